@@ -508,14 +508,14 @@ suspending() {
 	disk a 16 > /dev/null
 	exported e /dev/a
 	local how
-	for how in "export suspend e" "export remove e"; do
+	for how in "export suspend e" "export remove e --force"; do
 		volume r --policy linear --read-only export:e
 		# shellcheck disable=SC2086 # a list of words
 		at_most 20 dstctl $how
 		retry 10 node_is r 0 state failed
 		not dd if=/dev/dst/r of=/dev/null bs=4k count=1 iflag=direct 2> /dev/null
 		at_most 20 dstctl volume stop r
-		[ "$how" = "export remove e" ] || dstctl export resume e
+		[ "$how" != "export suspend e" ] || dstctl export resume e
 	done
 }
 
