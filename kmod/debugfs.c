@@ -32,7 +32,7 @@ static void show_volume(struct seq_file *m, struct dstb_volume *vol)
 	u32 i, j;
 
 	seq_printf(m, "%s: %s open %u held %u\n", vol->name,
-		   dstb_volume_state_name(READ_ONCE(vol->state)), dstb_volume_openers(vol),
+		   dstb_volume_state_name(READ_ONCE(vol->state)), READ_ONCE(vol->device.openers),
 		   READ_ONCE(vol->nr_held));
 	rcu_read_lock();
 	for (i = 0; (node = dstb_volume_node(vol, i)); i++) {

@@ -128,7 +128,8 @@ void dstb_fault_add(struct dstb_volume *vol)
 	struct dstb_faults *faults = &vol->faults;
 
 	faults->region_ms = READ_ONCE(first_region_ms);
-	faults->dir = debugfs_create_dir(strchr(vol->disk->disk_name, '!') + 1, faults_dir);
+	faults->dir = debugfs_create_dir(dstb_fault_machines ? vol->disk->disk_name : vol->name,
+					 faults_dir);
 	debugfs_create_u32("intent_ms", 0600, faults->dir, &faults->intent_ms);
 	debugfs_create_u32("age_before_ms", 0600, faults->dir, &faults->age_before_ms);
 	debugfs_create_u32("age_after_ms", 0600, faults->dir, &faults->age_after_ms);

@@ -249,15 +249,26 @@ int dstb_nl_volume_assemble_doit(struct sk_buff *skb, struct genl_info *info)
  */
 int dstb_nl_volume_stop_doit(struct sk_buff *skb, struct genl_info *info)
 {
+	bool force = nla_get_flag(info->attrs[DST_A_VOLUME_FORCE]);
 	char name[DSTB_VOLUME_NAME_LEN];
+	struct net *net;
 	int err;
 
 	err = dstb_netlink_name(info->attrs[DST_A_VOLUME_NAME], "volume", name, sizeof(name),
 				info->extack);
 	if (err)
 		return err;
-	return dstb_volume_stop(genl_info_net(info), name,
-				nla_get_flag(info->attrs[DST_A_VOLUME_FORCE]), info->extack);
+	net = dstb_volume_get_net(genl_info_net(info), name);
+	if (force || net_eq(net, genl_info_net(info))) {
+		err = dstb_volume_stop(net, name, force, info->extack);
+	} else {
+		dstb_set_error_msg(info->extack,
+				   "volume '%s' belongs to another network namespace: stop it there, or use --force, which fails its requests",
+				   name);
+		err = -EXDEV;
+	}
+	put_net(net);
+	return err;
 }
 
 /**
@@ -438,7 +449,7 @@ static int put_volume(struct sk_buff *skb, struct dstb_volume *vol)
 	    nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE, map->layout.block_size) ||
 	    nla_put_u32(skb, DST_A_VOLUME_COPIES, map->layout.copies) ||
 	    nla_put_u64_64bit(skb, DST_A_VOLUME_POLICY_FAULTS, faults, 0) ||
-	    nla_put_u32(skb, DST_A_VOLUME_OPEN, dstb_volume_openers(vol)) ||
+	    nla_put_u32(skb, DST_A_VOLUME_OPEN, READ_ONCE(vol->device.openers)) ||
 	    nla_put_u32(skb, DST_A_VOLUME_MAJOR, vol->disk->major) ||
 	    nla_put_u32(skb, DST_A_VOLUME_MINOR, vol->disk->first_minor) ||
 	    (vol->read_only && nla_put_flag(skb, DST_A_VOLUME_READ_ONLY)) ||

@@ -97,6 +97,7 @@ struct dstb_node_ops {
  *		its path up in (since 7.0)
  * @bdev_file:	local: the device, open
  * @bdev:	local: the device
+ * @bdev_link:	local: shows @bdev below the volume in sysfs
  * @session:	remote: the session; RCU for who starts a leg
  * @attached:	local export: what it is attached by
  * @probing:	remote: no node of its volume, only made to ask which export is there
@@ -177,6 +178,7 @@ struct dstb_node {
 	dev_t dev;
 	struct file *bdev_file;
 	struct block_device *bdev;
+	struct dstb_device_link bdev_link;
 	struct dstb_session __rcu *session;
 	struct dstb_local_session *attached;
 	bool probing;

@@ -38,6 +38,7 @@ static void export_close(struct dstb_node *node)
 	WRITE_ONCE(node->bdev, NULL);
 	while (dstb_node_busy(node))
 		msleep(20);
+	dstb_device_unlink(&node->vol->device, &node->bdev_link);
 	node->attached = NULL;
 	dstb_export_detach(attached, node->vol->vain);
 }
@@ -78,6 +79,7 @@ static int export_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 		return PTR_ERR(attached);
 	node->attached = attached;
 	node->bdev = dstb_export_bdev(attached);
+	dstb_device_link(&node->vol->device, &node->bdev_link, node->bdev);
 	dstb_node_bdev_limits(node);
 	/* As others are told: the device may have grown since, what was at its end is there. */
 	node->size = dstb_export_size(attached);

@@ -102,6 +102,7 @@ static void local_close(struct dstb_node *node)
 	WRITE_ONCE(node->bdev, NULL);
 	while (dstb_node_busy(node))
 		msleep(20);
+	dstb_device_unlink(&node->vol->device, &node->bdev_link);
 	node->bdev_file = NULL;
 	bdev_fput(file);
 }
@@ -218,6 +219,8 @@ static int local_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 		err = dstb_chain_check(node->vol, node->bdev, extack);
 	if (err)
 		local_close(node);
+	else
+		dstb_device_link(&node->vol->device, &node->bdev_link, node->bdev);
 	return err;
 }
 

@@ -280,27 +280,50 @@ static void held_work_fn(struct work_struct *work)
 
 /* ---- the block device ---- */
 
+static ssize_t name_show(struct device *dev, struct device_attribute *attr, char *buf)
+{
+	const struct dstb_volume *vol = dev_to_disk(dev)->private_data;
+
+	return sysfs_emit(buf, "%s\n", vol->name);
+}
+static DEVICE_ATTR_RO(name);
+
+static ssize_t state_show(struct device *dev, struct device_attribute *attr, char *buf)
+{
+	const struct dstb_volume *vol = dev_to_disk(dev)->private_data;
+
+	return sysfs_emit(buf, "%s\n", state_names[READ_ONCE(vol->state)]);
+}
+static DEVICE_ATTR_RO(state);
+
+/* NVMe uses the same format for a namespace that has a UUID. */
+static ssize_t wwid_show(struct device *dev, struct device_attribute *attr, char *buf)
+{
+	const struct dstb_volume *vol = dev_to_disk(dev)->private_data;
+
+	return sysfs_emit(buf, "uuid.%pUb\n", &vol->uuid);
+}
+static DEVICE_ATTR_RO(wwid);
+
+static struct attribute *volume_attrs[] = {
+	&dev_attr_name.attr, &dev_attr_state.attr, &dev_attr_wwid.attr, NULL,
+};
+
+static const struct attribute_group volume_group = { .name = "dst", .attrs = volume_attrs };
+static const struct attribute_group *volume_groups[] = { &volume_group, NULL };
+
 static int volume_open(struct gendisk *disk, blk_mode_t mode)
 {
 	struct dstb_volume *vol = disk->private_data;
-	int err = 0;
 
-	spin_lock_irq(&vol->lock);
-	if (vol->stopping)
-		err = -ENXIO;
-	else
-		vol->openers++;
-	spin_unlock_irq(&vol->lock);
-	return err;
+	return dstb_device_open(&vol->device, vol->net);
 }
 
 static void volume_close(struct gendisk *disk)
 {
 	struct dstb_volume *vol = disk->private_data;
 
-	spin_lock_irq(&vol->lock);
-	vol->openers--;
-	spin_unlock_irq(&vol->lock);
+	dstb_device_release(&vol->device);
 }
 
 static void volume_free_disk(struct gendisk *disk)
@@ -335,7 +358,10 @@ struct dstb_volume *dstb_volume_of(struct block_device *bdev)
  */
 static void volume_release(struct kref *kref)
 {
-	kfree(container_of(kref, struct dstb_volume, kref));
+	struct dstb_volume *vol = container_of(kref, struct dstb_volume, kref);
+
+	dstb_device_exit(&vol->device);
+	kfree(vol);
 	module_put(THIS_MODULE);
 }
 
@@ -348,17 +374,6 @@ static void volume_release(struct kref *kref)
 void dstb_volume_put(struct dstb_volume *vol)
 {
 	kref_put(&vol->kref, volume_release);
-}
-
-/**
- * dstb_volume_openers() - how many have the device open
- * @vol:	the volume
- *
- * Context: any.
- */
-u32 dstb_volume_openers(const struct dstb_volume *vol)
-{
-	return READ_ONCE(vol->openers);
 }
 
 /* Where that is does not change meanwhile. */
@@ -467,10 +482,6 @@ static int open_disk(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 		dstb_set_error_msg(extack, "can't make the disk (error %d)", (int)-PTR_ERR(disk));
 		return PTR_ERR(disk);
 	}
-	if (dstb_fault_machines && !net_eq(vol->net, &init_net))
-		snprintf(disk->disk_name, DISK_NAME_LEN, "dst!%s.%llu", vol->name, vol->serial);
-	else
-		snprintf(disk->disk_name, DISK_NAME_LEN, "dst!%s", vol->name);
 	disk->fops = &volume_fops;
 	disk->private_data = vol;
 	set_capacity(disk, vol->map.layout.capacity);
@@ -478,9 +489,9 @@ static int open_disk(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	vol->disk = disk;
 	/* the disk's: volume_free_disk(), which is called for a disk that was added only */
 	kref_get(&vol->kref);
-	err = add_disk(disk);
+	err = dstb_device_add(&vol->device, disk, volume_groups);
 	if (err) {
-		dstb_set_error_msg(extack, "can't add the disk dst/%s (error %d)", vol->name, -err);
+		dstb_set_error_msg(extack, "can't add the block device (error %d)", -err);
 		dstb_volume_put(vol);
 	}
 	return err;
@@ -598,6 +609,7 @@ static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volum
 	if (uuid_is_null(&vol->uuid))
 		uuid_gen(&vol->uuid);
 	vol->net = net;
+	dstb_device_init(&vol->device);
 	init_completion(&vol->unused);
 	init_completion(&vol->drained);
 	spin_lock_init(&vol->lock);
@@ -737,7 +749,7 @@ static void volume_stop(struct dstb_volume *vol, bool force)
 
 	if (force || READ_ONCE(vol->gate_dead))
 		volume_kill(vol, true);
-	del_gendisk(vol->disk);
+	dstb_device_del(&vol->device);
 	/* First who looks at it or changes it: one of them may have it frozen. */
 	percpu_ref_kill(&vol->users);
 	wait_for_completion(&vol->unused);
@@ -781,20 +793,15 @@ static void hurry_fn(void *arg)
 /* Takes the right to stop a volume: once, and only while nobody has it open, unless by force. */
 static int volume_claim_stop(struct dstb_volume *vol, bool force, struct netlink_ext_ack *extack)
 {
-	int err = 0;
+	int err = dstb_device_close(&vol->device, force);
 
-	spin_lock_irq(&vol->lock);
-	if (vol->stopping) {
+	if (err == -EALREADY) {
 		dstb_set_error_msg(extack, "volume '%s' is being stopped", vol->name);
-		err = force ? -EINPROGRESS : -EBUSY;
-	} else if (vol->openers && !force) {
+		return force ? -EINPROGRESS : -EBUSY;
+	}
+	if (err)
 		dstb_set_error_msg(extack, "volume '%s' is in use (mounted, exported, open)",
 				   vol->name);
-		err = -EBUSY;
-	} else {
-		vol->stopping = true;
-	}
-	spin_unlock_irq(&vol->lock);
 	return err;
 }
 

@@ -19,6 +19,7 @@
 #include <linux/workqueue.h>
 
 #include "addr.h"
+#include "device.h"
 #include "dirty.h"
 #include "fault.h"
 #include "mapping.h"
@@ -118,10 +119,11 @@ struct dstb_io_pools {
  * @list:	in the list of volumes, under its mutex
  * @serial:	one more than that of the volume made before; the list is in this order
  * @kref:	the list's, the disk's and each user's of dstb_volume_get()
- * @name:	its name; also of the disk, as dst!NAME
+ * @name:	its name
  * @uuid:	its identity
  * @net:	the network namespace it was made in; stopped when that ends
  * @disk:	the block device
+ * @device:	its name, openers and links in sysfs
  * @users:	one reference for each who looks at it or changes it; killed by stop, first
  * @unused:	@users is zero
  * @inflight:	one reference for each bio (piece) under way and each submitter; killed by stop,
@@ -175,9 +177,7 @@ struct dstb_io_pools {
  * @connections: asked for; 0: default
  * @io_timeout_ms: asked for; 0: default
  * @added:	the disk is there: others may look at the volume
- * @stopping:	no longer; nobody can open it any more. Under @lock
  * @stop_force:	of who stops it
- * @openers:	how many have it open. Under @lock
  * @instance:	random, not 0: this life of the volume, for the targets
  * @takeover:	nodes are to be taken over from whoever writes to them: until each is in service
  * @metadata:	its nodes hold superblocks
@@ -242,6 +242,7 @@ struct dstb_volume {
 	uuid_t uuid;
 	struct net *net;
 	struct gendisk *disk;
+	struct dstb_device device;
 	struct percpu_ref users;
 	struct completion unused;
 	struct percpu_ref inflight;
@@ -276,7 +277,7 @@ struct dstb_volume {
 	struct workqueue_struct *node_wq;
 	struct bio_list flushed;
 	struct work_struct flushed_work;
-	spinlock_t lock; /* protects state, reason, held, stopping, openers */
+	spinlock_t lock; /* protects state, reason, held */
 	u32 state;
 	char reason[DSTB_REASON_LEN];
 	char fault[DSTB_REASON_LEN];
@@ -294,9 +295,7 @@ struct dstb_volume {
 	bool checksum;
 	u32 grace_ms;
 	bool added;
-	bool stopping;
 	bool stop_force;
-	u32 openers;
 	u64 instance;
 	bool takeover;
 	bool metadata;
@@ -375,7 +374,6 @@ void dstb_volume_unlock(void);
  */
 void dstb_volume_for_each(struct seq_file *m,
 			  void (*show)(struct seq_file *m, struct dstb_volume *vol));
-u32 dstb_volume_openers(const struct dstb_volume *vol);
 u32 dstb_volume_up_nodes(const struct dstb_volume *vol);
 
 /*
@@ -397,6 +395,7 @@ int dstb_volume_lay_out(struct dstb_volume *vol, const struct dstb_volume_config
 
 /* volume_list.c */
 int dstb_volume_reserve(struct dstb_volume *vol, struct netlink_ext_ack *extack);
+struct net *dstb_volume_get_net(struct net *net, const char *name);
 void dstb_volume_show(struct dstb_volume *vol);
 void dstb_volume_unlist(struct dstb_volume *vol);
 int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct netlink_ext_ack *extack);

@@ -2,6 +2,7 @@
 /*
  * The list of volumes: names taken, volumes found.
  */
+#include <linux/delay.h>
 #include <linux/netlink.h>
 #include <net/net_namespace.h>
 
@@ -12,6 +13,7 @@
 #include "volume.h"
 
 #define MAX_VOLUMES	1024
+#define ENDING_WAIT	(10 * HZ)	/* for a volume whose network namespace is ending */
 
 static LIST_HEAD(volumes);
 /* Protects the list, and the nodes of all that is in it from being destroyed. */
@@ -86,6 +88,26 @@ struct dstb_volume *dstb_volume_get(struct net *net, const char *name)
 		kref_get(&vol->kref);
 	mutex_unlock(&volumes_lock);
 	return vol;
+}
+
+/**
+ * dstb_volume_get_net() - the network namespace in which a command finds a volume
+ * @net:	the namespace of the command
+ * @name:	the name of the volume
+ *
+ * An open volume keeps its namespace alive, even if no process can enter it any more. So the
+ * initial namespace must be able to reach the volumes of all others.
+ *
+ * Context: process, may sleep.
+ * Return: the namespace of the volume, or @net; with a reference.
+ */
+struct net *dstb_volume_get_net(struct net *net, const char *name)
+{
+	struct dstb_volume *vol;
+
+	guard(mutex)(&volumes_lock);
+	vol = net_eq(net, &init_net) ? find(net, name) : NULL;
+	return vol && maybe_get_net(vol->net) ? vol->net : get_net(net);
 }
 
 /**
@@ -188,21 +210,52 @@ u32 dstb_volume_above(u8 chain[][16], u32 len, u32 i)
 	return len;
 }
 
+/* Returns true if the name ends like the link of a partition, /dev/dst/NAME-part1. */
+static bool is_partition_name(const char *name)
+{
+	const char *end = strrchr(name, '-');
+
+	if (!end || !str_has_prefix(end, "-part"))
+		return false;
+	end += strlen("-part");
+	return *end && !end[strspn(end, "0123456789")];
+}
+
+/* As find(), but waits for a volume to go whose namespace is ending. Drops the lock for that. */
+static struct dstb_volume *find_lasting(struct net *net, const char *name)
+{
+	unsigned long end = jiffies + ENDING_WAIT;
+	struct dstb_volume *vol;
+
+	while ((vol = find(net, name)) && !check_net(vol->net) && time_before(jiffies, end)) {
+		mutex_unlock(&volumes_lock);
+		msleep(100);
+		mutex_lock(&volumes_lock);
+	}
+	return vol;
+}
+
 /**
  * dstb_volume_reserve() - take the name: slow work can follow without a lock
  * @vol:	the volume
  * @extack:	gets the sentence
  *
  * Context: process, may sleep.
- * Return: 0, -EEXIST, or -EUSERS.
+ * Return: 0, -EINVAL, -EEXIST, or -EUSERS.
  */
 int dstb_volume_reserve(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	struct dstb_volume *other;
 	int err = 0;
 
+	if (is_partition_name(vol->name)) {
+		dstb_set_error_msg(extack,
+				   "volume name '%s' ends like the name of a partition: choose another one",
+				   vol->name);
+		return -EINVAL;
+	}
 	mutex_lock(&volumes_lock);
-	other = find(vol->net, vol->name);
+	other = find_lasting(vol->net, vol->name);
 	if (other) {
 		dstb_set_error_msg(extack, "volume name '%s' is taken%s", vol->name,
 				   net_eq(other->net, vol->net) ? "" :

@@ -34,7 +34,7 @@ remote() { echo "dst+unix:///$1?socket=$sock"; }
 # nothing_made: fails if the refused command left a volume
 nothing_made() {
 	equal volumes "$(dstctl volume list --json | jq length)" 0
-	[ ! -e "/sys/block/dst!v" ]
+	not sysfs v
 }
 
 as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
@@ -419,7 +419,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 @test "a WELCOME message with unusual hints does no harm" {
 	policies linear
 	target good --bad odd-hints
-	defer not test -e '/sys/block/dst!v'
+	defer not sysfs v
 	# Either the target is refused with one message, or the volume works.
 	if dstctl volume create v --policy linear "$(remote e)" 2> "$BATS_TEST_TMPDIR/err"; then
 		dd if=/dev/urandom of=/dev/dst/v bs=64k count=4 oflag=direct status=none

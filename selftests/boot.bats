@@ -60,8 +60,7 @@ udev() {
 look() { udevadm trigger --settle --action=change "$1"; }
 # has_link DEVICE -e FOLDER...: true if the device has a link in such a folder of /dev/disk
 has_link() { udevadm info --query=symlink "$1" | grep -w "${@:2}"; }
-# udev may have the volume open for a moment, so retry.
-stop() { retry 10 dstctl volume stop "$1"; }
+stop() { dstctl volume stop "$1"; }
 property() { udevadm info --query=property --property="$2" --value "$1"; }
 
 @test "udev does not create links to a node for the UUID and label of the file system in the volume" {
@@ -103,6 +102,31 @@ property() { udevadm info --query=property --property="$2" --value "$1"; }
 	look "$a"
 	equal type "$(property "$a" ID_FS_TYPE)" ext4
 	equal link "$(readlink -f /dev/disk/by-uuid/$uuid)" "$a"
+}
+
+@test "udev names a volume, its partitions and their file systems, also while the volume is suspended" {
+	requires command udevadm sfdisk
+	linear
+	local a wwn
+	a=$(loop_disk a 24M)
+	udev
+	dstctl volume create v --policy linear "$a"
+	wwn=uuid.$(dstctl volume show v --json | jq -r .uuid)
+	echo size=8M | sfdisk -q --lock /dev/dst/v
+	udevadm settle
+	flock /dev/dst/v mkfs.ext4 -q -L inside /dev/dst/v-part1
+	retry 20 test -b /dev/disk/by-label/inside
+	udevadm settle
+	dstctl volume suspend v
+	timeout 20 udevadm trigger --settle --action=change /dev/dst0p1
+	dstctl volume resume v
+	equal lsblk "$(lsblk -rn -o NAME,FSTYPE,LABEL,WWN /dev/disk/by-label/inside)" "dst0p1 ext4 inside $wwn"
+	equal link "$(readlink -f "/dev/disk/by-id/dst-$wwn")" /dev/dst0
+	# After this write udev opens the device. The stop must wait for that.
+	dd if=/dev/zero of=/dev/dst/v seek=40000 count=1 status=none
+	stop v
+	udevadm settle
+	[ ! -L /dev/disk/by-label/inside ]
 }
 
 # array OPTION...: creates a volume on /dev/md77, an array of two disks. The last whole MiB of each disk is also that of the

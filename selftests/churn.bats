@@ -54,7 +54,7 @@ grown() (
 # nothing_of_ours: fails if a workqueue (seen by its rescuer thread), a disk or a slab cache of the module exists
 nothing_of_ours() {
 	! cat /proc/[0-9]*/comm 2> /dev/null | grep '^kworker/R-dstb-' &&
-		! compgen -G '/sys/block/dst!*' &&
+		! compgen -G '/sys/block/dst[0-9]*' &&
 		! grep '^dstb' /proc/slabinfo
 }
 

@@ -237,7 +237,7 @@ not_fenced() {
 }
 
 # has_read NUMBER: true if v has completed more than NUMBER read requests
-has_read() { [ "$(awk '{ print $1 }' '/sys/block/dst!v/stat')" -gt "$1" ]; }
+has_read() { [ "$(awk '{ print $1 }' "$(sysfs v)/stat")" -gt "$1" ]; }
 
 # Guards against: the resync slows down other users of the disks, or pauses although there are none.
 @test "a resync pauses while the volume is in use, and runs at full speed when it is idle" {

@@ -161,7 +161,7 @@ no_exports() {
 @test "buffers of several parts that are not aligned to pages are stored correctly" {
 	on_linear 9
 	on_pieces() {
-		python3 - /dev/dst/v "/sys/block/dst!v/queue/dma_alignment" <<-'PY'
+		python3 - /dev/dst/v "$(sysfs v)/queue/dma_alignment" <<-'PY'
 		import mmap, os, random, sys
 		rnd = random.Random(7)
 		align = int(open(sys.argv[2]).read()) + 1

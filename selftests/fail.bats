@@ -501,7 +501,7 @@ failed_soon() {
 	hammer
 	local begin=$SECONDS
 	at_most 10 dstctl volume stop v --force
-	[ ! -e /sys/block/dst!v ]
+	not sysfs v
 	load_ends 10
 	not wait "$load"
 	[ $((SECONDS - begin)) -le 15 ]
@@ -513,7 +513,7 @@ failed_soon() {
 	cut_link far init
 	stuck
 	at_most 10 dstctl volume stop v --force
-	[ ! -e /sys/block/dst!v ]
+	not sysfs v
 	load_ends 10
 }
 
@@ -526,7 +526,7 @@ failed_soon() {
 	at_most 20 dstctl volume stop v --force
 	not sync -f "$fs" 2> /dev/null
 	at_most 20 umount "$fs"
-	[ ! -e /sys/block/dst!v ]
+	not sysfs v
 }
 
 @test "export remove ends on a silent link" {

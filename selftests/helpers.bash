@@ -154,7 +154,7 @@ nothing_left() {
 		left+=" pin:$name"
 		rm -rf "$name"
 	done
-	for name in /sys/block/dst!*; do [ ! -e "$name" ] || left+=" disk:$name"; done
+	for name in /sys/block/dst[0-9]*; do [ ! -e "$name" ] || left+=" disk:$name"; done
 	[ -n "$left" ] || return 0
 	echo "left behind:$left"
 	return 1
@@ -229,6 +229,15 @@ same_bytes() {
 }
 
 # ---- the module
+
+# sysfs VOLUME: prints the folder of the volume's block device. Fails if there is no such device.
+sysfs() {
+	local file name
+	for file in /sys/block/dst*/dst/name; do
+		if read -r name 2> /dev/null < "$file" && [ "$name" = "$1" ]; then echo "${file%/dst/name}"; return; fi
+	done
+	return 1
+}
 
 module_load() { modprobe dstblk "$@"; }
 # A process that just exited may hold a reference to the module for a moment.

@@ -338,7 +338,7 @@ verifier_says() {
 	at_most 10 dstctl volume stop v --force
 	not wait $writer
 	not wait $reader
-	[ ! -e '/sys/block/dst!v' ]
+	not sysfs v
 	dstctl policy load linear
 }
 

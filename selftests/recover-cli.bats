@@ -148,8 +148,8 @@ says() { dstctl status v | grep -qE "$1" || { dstctl status v; return 1; }; }
 	disk a 32 > /dev/null
 	volume below --policy linear /dev/a
 	echo "start=2048, size=$((24 * 2048))" | sfdisk -q --label dos /dev/dst/below
-	retry 5 test -b /dev/dst/below1
-	volume v --policy linear /dev/dst/below1
+	dstctl volume links
+	volume v --policy linear /dev/dst/below-part1
 	stop v
 	stop below
 	blockdev --rereadpt /dev/a
@@ -159,9 +159,8 @@ says() { dstctl status v | grep -qE "$1" || { dstctl status v; return 1; }; }
 	grep -q "warning: /dev/a1 is left out: /dev/a is a node, too" "$BATS_TEST_TMPDIR/said"
 	grep -q "no unused block device of this machine is a node of a volume v" "$BATS_TEST_TMPDIR/said"
 	again below --scan
-	retry 5 test -b /dev/dst/below1
 	again v --scan
-	equal where "$(node_field v 0 where)" /dev/dst/below1
+	equal where "$(node_field v 0 where)" /dev/dst/below-part1
 }
 
 @test "config restore finds a node on a partition of a disk that was a node before" {

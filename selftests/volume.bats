@@ -25,6 +25,38 @@ load peers
 	refused "v" dstctl volume show v
 }
 
+@test "the names of volumes and partitions do not collide, and an old link does not lead to another volume" {
+	policies linear
+	volume data --policy linear "$(disk a 16)"
+	volume data1 --policy linear "$(disk b 16)"
+	echo size=4M | sfdisk -q /dev/dst/data
+	dstctl volume links
+	equal links "$(readlink /dev/dst/data{,-part1,1} | paste -sd ' ')" "../dst0 ../dst0p1 ../dst1"
+	equal name "$(volume_field /dev/dst1 name)" data1
+	refused "like the name of a partition" dstctl volume create data-part2 --policy linear "$(disk c 16)"
+	stop data
+	equal links "$(ls /dev/dst)" data1
+	# A program that uses the library leaves such a link behind.
+	ln -s ../dst0 /dev/dst/data
+	volume other --policy linear /dev/c
+	equal links "$(echo /dev/dst/*)" "/dev/dst/data1 /dev/dst/other"
+}
+
+@test "lsblk shows the local disks that a volume uses" {
+	policies mirror
+	below() { lsblk --inverse --list --noheadings -o KNAME /dev/dst/v | tail -n +2 | sort | paste -sd ' '; }
+	disk a 8 > /dev/null
+	disk c 8 > /dev/null
+	exported e "$(disk b 8)"
+	volume v --policy mirror /dev/a export:e
+	equal disks "$(below)" "a b"
+	quiet v
+	dstctl node replace v 0 /dev/c
+	equal disks "$(below)" "b c"
+	stop v
+	equal holders "$(find /sys/block/{a,b,c}/holders -type l)" ""
+}
+
 @test "sizes: metadata takes the end of each node, a mirror has its smallest node's size, a stripe whole chunks" {
 	policies linear mirror stripe
 	local a b
@@ -161,10 +193,10 @@ flushes() { awk '{ print $16 }' "/sys/block/$1/stat"; }
 	a=$(disk a 16)
 	b=$(disk b 16)
 	volume v --policy stripe "$a" "$b"
-	read -ra before < "/sys/block/dst!v/stat"
+	read -ra before < "$(sysfs v)/stat"
 	dd if=/dev/zero of=/dev/dst/v bs=64k count=16 oflag=direct conv=notrunc status=none
 	dd if=/dev/dst/v of=/dev/null bs=64k count=8 iflag=direct status=none
-	read -ra after < "/sys/block/dst!v/stat"
+	read -ra after < "$(sysfs v)/stat"
 	equal "writes" $((after[4] - before[4])) 16
 	equal "sectors written" $((after[6] - before[6])) 2048
 	equal "sectors read" $((after[2] - before[2])) 1024
@@ -392,7 +424,28 @@ flushes() { awk '{ print $16 }' "/sys/block/$1/stat"; }
 	ns=a stop v
 }
 
-@test "when a network namespace is deleted, its volume is stopped" {
+@test "a mounted volume outlives its network namespace, and is stopped after the unmount" {
+	policies linear
+	local fs=$BATS_TEST_TMPDIR/fs
+	netns pod
+	ns=pod volume v --policy linear "$(disk a 16)"
+	ns=pod volume unused --policy linear "$(disk b 16)"
+	mkfs.ext4 -q /dev/dst/v
+	mounted /dev/dst/v "$fs"
+	echo before > "$fs/file"
+	ip netns delete pod
+	ip netns add pod    # for the cleanup
+	sleep 2
+	echo after >> "$fs/file"
+	umount "$fs"
+	dstctl volume assemble v /dev/a
+	defer _volume_gone v init
+	mounted /dev/dst/v "$fs"
+	equal file "$(paste -s "$fs/file")" $'before\tafter'
+	retry 20 not sysfs unused
+}
+
+@test "the initial network namespace can force a volume of a deleted one to stop" {
 	policies mirror
 	local a b
 	netns a b
@@ -406,15 +459,18 @@ flushes() { awk '{ print $16 }' "/sys/block/$1/stat"; }
 	written() { ns=b node_has v 1 writes 50; }
 	retry 20 written
 	ip netns delete b
-	retry 20 test ! -e "/sys/block/dst!v"
-	[ ! -e /dev/dst/v ]
-	# The process that uses the volume gets errors, and exits.
+	ip netns add b    # for the cleanup
+	refused "no volume" in_ns a dstctl volume stop v --force
+	refused "belongs to another network namespace" dstctl volume stop v
+	dstctl volume stop v --force
+	[ ! -L /dev/dst/v ]
+	# The process that uses the volume gets errors, and exits. The namespace ends, with its link.
 	retry 20 not kill -0 "$background"
+	retry 20 not ip -n a link show to-b
 	# The disk and the export can be used again.
 	none() { ns=a sessions_are e 0; }
 	retry 30 none
 	volume v --policy mirror --overwrite "$b"
-	ip netns add b    # for the cleanup
 }
 
 @test "when a network namespace is deleted, its export is removed" {

@@ -46,7 +46,7 @@ volume() {
 }
 _volume_gone() {
 	local ns=$2
-	[ -e "/sys/block/dst!$1" ] || return 0
+	sysfs "$1" > /dev/null || return 0
 	stop "$1" || { dst volume stop "$1" --force; return 1; }
 }
 # stop NAME: stops a volume. It retries, because a process may still be closing the device (io_uring does so in the background).
@@ -96,7 +96,7 @@ sessions_are() { shown export "$1" nr_sessions && [ "$value" = "$2" ]; }
 # data_bytes DISK: prints the size of the data area: whole MiB, minus the last one, which stores the metadata
 data_bytes() { echo $((($(blockdev --getsize64 "$1") >> 20) - 1 << 20)); }
 # queue VOLUME ATTRIBUTE: prints an attribute of the volume's request queue
-queue() { cat "/sys/block/dst!$1/queue/$2"; }
+queue() { cat "$(sysfs "$1")/queue/$2"; }
 
 # ---- data
 

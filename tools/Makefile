@@ -25,10 +25,11 @@ endif
 
 sources := main.c commands.c args.c guess.c help.c output.c sentence.c policy.c create.c volume.c wait.c node.c export.c \
 	   status.c tree.c events.c medium.c owner.c look.c scan.c probe.c wipe.c config.c \
-	   restore.c
+	   restore.c links.c
 objects := $(sources:%.c=build/%.o) build/disk.o
 man8 := build/dstctl.8
 rules := 64-0-dst.rules
+volume_rules := 60-persistent-storage-dst.rules
 units := dst.service dst-leave.service
 scripts := load-policies leave
 man7 := $(wildcard ../docs/man/*.7)
@@ -73,7 +74,7 @@ $(units:%=build/%) $(scripts:%=build/%): build/%: %.in build/prefix
 	$(say) GEN tools/$@
 	$(Q)sed -e 's|@PREFIX@|$(PREFIX)|g' $< > $@
 
-build/$(rules): dst.rules.in build/prefix
+build/$(rules): dst-node.rules.in build/prefix
 	$(say) GEN tools/$@
 	$(Q)sed -e 's|@PREFIX@|$(PREFIX)|g' $< > $@
 
@@ -90,6 +91,7 @@ install: all
 	$(Q)install -D -m 755 build/dstctl $(DESTDIR)$(PREFIX)/sbin/dstctl
 	$(Q)install -D -m 644 build/dstctl.bash $(DESTDIR)$(PREFIX)/share/bash-completion/completions/dstctl
 	$(Q)install -D -m 644 build/$(rules) $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(rules)
+	$(Q)install -m 644 dst-volume.rules $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(volume_rules)
 	$(Q)install -d $(addprefix $(DESTDIR)$(PREFIX)/,lib/systemd/system lib/dst share/man/man7 share/man/man8)
 	$(Q)install -m 644 $(units:%=build/%) $(DESTDIR)$(PREFIX)/lib/systemd/system/
 	$(Q)install -m 755 $(scripts:%=build/%) $(DESTDIR)$(PREFIX)/lib/dst/
@@ -99,7 +101,7 @@ install: all
 uninstall:
 	$(say) REMOVE $(DESTDIR)$(PREFIX)/sbin/dstctl
 	$(Q)rm -f $(addprefix $(DESTDIR)$(PREFIX)/,sbin/dstctl share/bash-completion/completions/dstctl lib/udev/rules.d/$(rules) \
-		$(units:%=lib/systemd/system/%) $(scripts:%=lib/dst/%)) \
+		lib/udev/rules.d/$(volume_rules) $(units:%=lib/systemd/system/%) $(scripts:%=lib/dst/%)) \
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man8/,$(notdir $(man8))) \
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man7/,$(notdir $(man7)))
 	$(Q)[ ! -d $(DESTDIR)$(PREFIX)/lib/dst ] || rmdir --ignore-fail-on-non-empty $(DESTDIR)$(PREFIX)/lib/dst

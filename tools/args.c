@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dstctl.h"
+#include "medium.h"
 
 /* Print errors as JSON. */
 static bool json_errors;
@@ -228,12 +228,17 @@ static int missing_argument(const struct context *ctx)
 /* Accepts the path of a volume's device instead of its name. */
 static void take_device_path(struct context *ctx)
 {
-	static const char folder[] = "/dev/dst/";
+	static char name[64];
 	bool volume = !strncmp(ctx->command->args, "VOL", 3) ||
 		      !strncmp(ctx->command->args, "[VOL", 4);
 
-	if (volume && ctx->nargs && !strncmp(ctx->args[0], folder, strlen(folder)))
-		ctx->args[0] += strlen(folder);
+	if (!volume || !ctx->nargs || !strchr(ctx->args[0], '/'))
+		return;
+	device_attribute(ctx->args[0], "dst/name", name, sizeof(name));
+	if (!strncmp(ctx->args[0], LINK_FOLDER, strlen(LINK_FOLDER)))
+		ctx->args[0] += strlen(LINK_FOLDER);
+	else if (*name)
+		ctx->args[0] = name;
 }
 
 /* Parses the words after the command. Returns 0 or an exit status. */

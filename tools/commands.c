@@ -148,6 +148,8 @@ const struct command commands[] = {
 	  "finish all requests that are under way. New ones wait", no_options, volume_suspend },
 	{ "volume", "resume", "VOL", 1, 1, "serve requests again after a suspend", no_options,
 	  volume_resume },
+	{ "volume", "links", "", 0, 0, "update the links in /dev/dst on a machine without udev",
+	  no_options, volume_links },
 	{ "node", "show", "VOL", 1, 1, "show the nodes of a volume", no_options, node_show },
 	{ "node", "suspend", "VOL INDEX", 2, 2, "stop using a node for a while", no_options,
 	  node_suspend },

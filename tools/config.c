@@ -2,6 +2,7 @@
 /*
  * dstctl config save: writes policies, exports and volumes as JSON. restore.c reads them.
  */
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <libgen.h>
@@ -62,6 +63,9 @@ static char *lasting_place(const char *where)
 	char *path = NULL;
 	int nr = 0, i;
 
+	/* The number in /dev/dst0 depends on the order in which volumes start. */
+	if (!strncmp(where, "/dev/dst", 8) && isdigit((unsigned char)where[8]))
+		path = volume_link(where);
 	/* Keep addresses, and paths in subfolders of /dev: the administrator chose these. */
 	if (!strncmp(where, "/dev/", 5) && !strchr(where + 5, '/'))
 		nr = scandir(BY_ID, &entries, is_name, alphasort);

@@ -6,13 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/sysmacros.h>
-#include <time.h>
 
 #include "medium.h"
-
-#define DEVICE_WAIT_MS	5000
 
 static int add_param(const struct context *ctx, struct dst_volume_spec *spec, const char *text)
 {
@@ -62,34 +57,6 @@ static int fill_spec(const struct context *ctx, struct dst_volume_spec *spec)
 	return status;
 }
 
-static int copy_number(const struct dst_volume_info *info, void *arg)
-{
-	*(struct dst_volume_info *)arg = *info;
-	return 0;
-}
-
-/* Waits until the volume's device is in /dev. With udev this may take a moment. */
-int wait_for_device(const struct context *ctx, const char *name)
-{
-	const struct timespec pause = { .tv_nsec = 20 * 1000 * 1000 };
-	struct dst_volume_info info;
-	char path[64];
-	struct stat st;
-	int waited;
-
-	if (dst_volume__for_each(ctx->dst, name, copy_number, &info))
-		return refused(ctx);
-	snprintf(path, sizeof(path), "/dev/dst/%s", name);
-	for (waited = 0; waited < DEVICE_WAIT_MS; waited += 20) {
-		if (!stat(path, &st) && S_ISBLK(st.st_mode) && major(st.st_rdev) == info.major &&
-		    minor(st.st_rdev) == info.minor)
-			return 0;
-		nanosleep(&pause, NULL);
-	}
-	return refuse("volume %s was made, but its device %s (%u:%u) did not appear in 5 seconds",
-		      name, path, info.major, info.minor);
-}
-
 /* Reads the options that create and assemble share. Returns false after an error. */
 static bool take_options(const struct context *ctx, struct dst_volume_opts *opts)
 {
@@ -120,7 +87,7 @@ static int print_made(const struct dst_volume_info *info, void *arg)
 
 static int tell_made(const struct context *ctx, const char *name)
 {
-	int status = wait_for_device(ctx, name);
+	int status = wait_for_link(name);
 
 	if (status)
 		return status;

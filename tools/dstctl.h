@@ -151,7 +151,13 @@ json_t *status_json(const struct context *ctx, const char *name);
 int64_t now_ms(void);
 struct table *node_table(void);
 int node_row(const struct dst_node_info *info, void *arg);
-int wait_for_device(const struct context *ctx, const char *name);
+
+/* links.c */
+#define LINK_FOLDER "/dev/dst/"
+bool udev_runs(void);
+char *volume_link(const char *device);
+int update_links(void);
+int wait_for_link(const char *name);
 
 /* the commands, one file for each object */
 int policy_load(struct context *ctx);
@@ -167,6 +173,7 @@ int volume_scrub(struct context *ctx);
 int volume_list(struct context *ctx);
 int volume_show(struct context *ctx);
 int volume_stop(struct context *ctx);
+int volume_links(struct context *ctx);
 int volume_map(struct context *ctx);
 int node_show(struct context *ctx);
 int node_suspend(struct context *ctx);

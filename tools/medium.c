@@ -41,6 +41,27 @@ bool same_device(const char *a, const char *b)
 	       x.st_rdev == y.st_rdev;
 }
 
+/* Reads the first line of a block device's file in sysfs. @buf is empty if there is none. */
+void device_attribute(const char *device, const char *which, char *buf, size_t size)
+{
+	char path[PATH_MAX];
+	struct stat st;
+	FILE *file;
+
+	*buf = '\0';
+	if (stat(device, &st) || !S_ISBLK(st.st_mode))
+		return;
+	snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/%s", major(st.st_rdev),
+		 minor(st.st_rdev), which);
+	file = fopen(path, "re");
+	if (!file)
+		return;
+	if (!fgets(buf, (int)size, file))
+		*buf = '\0';
+	fclose(file);
+	buf[strcspn(buf, "\n")] = '\0';
+}
+
 /* Reads @size bytes. Returns false if it can't. */
 bool read_at(int fd, void *into, size_t size, off_t at)
 {

@@ -14,6 +14,7 @@
 bool is_there(const char *path);
 bool is_block(const char *path);
 bool same_device(const char *a, const char *b);
+void device_attribute(const char *device, const char *which, char *buf, size_t size);
 bool is_busy(const char *path);
 bool is_raid_half(const char *path);
 bool is_in_node(const char *path, char disk[static PATH_MAX]);

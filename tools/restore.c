@@ -444,11 +444,17 @@ static int restore_volume(const struct context *ctx, struct item *item)
 		return 0;
 	/* save leaves out a policy that was unloaded while the volume used it. */
 	load_policy(ctx, json_text(item->json, "policy"));
-	if (!flag(item->json, "metadata"))
-		return create(ctx, item, &opts, uuid);
-	opts.has_grace = true;
-	opts.grace_ms = number(item->json, "grace_ms");
-	return assemble(ctx, item, &opts);
+	if (flag(item->json, "metadata")) {
+		opts.has_grace = true;
+		opts.grace_ms = number(item->json, "grace_ms");
+		err = assemble(ctx, item, &opts);
+	} else {
+		err = create(ctx, item, &opts, uuid);
+	}
+	/* An export or another volume may use this one by its link. */
+	if (!err && wait_for_link(item->name))
+		item->given_up = true;
+	return item->given_up ? -1 : err;
 }
 
 /* ---- all of it ---- */

@@ -35,39 +35,33 @@ static bool has_holders(const char *name)
 	return held;
 }
 
-/* Reads the first line of a file in sysfs. @buf is empty if there is none. */
-static void attribute(const char *name, const char *which, char *buf, size_t size)
-{
-	char path[PATH_MAX];
-	FILE *file;
-
-	*buf = '\0';
-	snprintf(path, sizeof(path), BLOCK "/%s/%s", name, which);
-	file = fopen(path, "re");
-	if (!file)
-		return;
-	if (!fgets(buf, (int)size, file))
-		*buf = '\0';
-	fclose(file);
-	buf[strcspn(buf, "\n")] = '\0';
-}
-
-/* Returns the path of a device. A mapped device has a name that stays the same after a reboot. */
+/* Returns the path of a device. Mapped devices and volumes have one that survives a reboot. */
 static char *device_path(const char *name)
 {
-	char *path = NULL, *bang, mapped[256];
+	char *path, *lasting, *bang, mapped[256];
 
-	attribute(name, "dm/name", mapped, sizeof(mapped));
-	if (*mapped && asprintf(&path, "/dev/mapper/%s", mapped) >= 0) {
-		if (!access(path, F_OK))
-			return path;
-		free(path);
-	}
 	if (asprintf(&path, "/dev/%s", name) < 0)
 		return NULL;
 	while ((bang = strchr(path, '!')))
 		*bang = '/';
+	device_attribute(path, "dm/name", mapped, sizeof(mapped));
+	if (!*mapped || asprintf(&lasting, "/dev/mapper/%s", mapped) < 0)
+		lasting = volume_link(path);
+	if (lasting && same_device(lasting, path)) {
+		free(path);
+		return lasting;
+	}
+	free(lasting);
 	return path;
+}
+
+/* It takes seconds to read floppy disks and CDs. */
+static bool is_slow(const char *path)
+{
+	char number[32];
+
+	device_attribute(path, "dev", number, sizeof(number));
+	return !strncmp(number, "2:", 2) || !strncmp(number, "11:", 3);
 }
 
 static bool matches(const struct dstb_super *super, const char *volume)
@@ -100,14 +94,9 @@ static int look_at(const char *name, const char *volume, struct scan *scan)
 {
 	struct dstb_super *super = NULL;
 	struct found *found;
-	char number[32], *path;
+	char *path = device_path(name);
 
-	attribute(name, "dev", number, sizeof(number));
-	/* Skip floppy disks and CDs, because it takes seconds to read them. */
-	if (!strncmp(number, "2:", 2) || !strncmp(number, "11:", 3) || has_holders(name))
-		return 0;
-	path = device_path(name);
-	if (path)
+	if (path && !is_slow(path) && !has_holders(name))
 		super = look(path);
 	if (!super || !matches(super, volume) || is_inside(path)) {
 		free(super);

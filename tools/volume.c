@@ -2,10 +2,14 @@
 /*
  * dstctl volume ...; create and assemble are in create.c, wait and scrub in wait.c.
  */
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "dstctl.h"
+
+#define UDEV_READ_MS	3000
 
 static int list_row(const struct dst_volume_info *info, void *arg)
 {
@@ -128,9 +132,16 @@ int volume_show(struct context *ctx)
 int volume_stop(struct context *ctx)
 {
 	DST_OPTS(dst_volume_stop_opts, opts, .force = option(ctx, "force"));
+	/* udev opens the device for a moment after it was made, and after each write to it. */
+	int64_t end = now_ms() + (udev_runs() ? UDEV_READ_MS : 0);
+	int err;
 
-	if (dst_volume__stop(ctx->dst, ctx->args[0], &opts))
+	while ((err = dst_volume__stop(ctx->dst, ctx->args[0], &opts)) == -EBUSY && now_ms() < end)
+		usleep(50 * 1000);
+	if (err)
 		return refused(ctx);
+	if (update_links())
+		return EXIT_REFUSED;
 	return ctx->json ? print_json(json_pack("{s:s}", "stopped", ctx->args[0])) : 0;
 }
 

@@ -762,10 +762,10 @@ static void hasten(void)
 
 	if (!home_is_on())
 		return;
-	copies = volume_copies_region();
+	status = volume_status((unsigned int)volume.home);
+	copies = volume_copies_region(&status);
 	begins = copies && !copied;
 	copied = copies;
-	status = volume_status((unsigned int)volume.home);
 	if (!begins && !memcmp(before, status.states, sizeof(before)))
 		return;
 	memcpy(before, status.states, sizeof(before));

@@ -134,7 +134,7 @@ const char *where(unsigned int m, unsigned int disk);
 void volume_create(void);
 struct status volume_status(unsigned int m);
 /* Does a resync wait at a fault point, after it has copied a region? */
-bool volume_copies_region(void);
+bool volume_copies_region(const struct status *status);
 /* Returns the path of the volume's device. */
 const char *volume_device(const struct status *status);
 command_fn volume_assemble;

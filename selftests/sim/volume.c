@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* sim: the volume, which machine has it, and the load on it. */
 #include <errno.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -60,15 +61,22 @@ static void set_delays(void)
 			      delays[i].ms);
 }
 
-bool volume_copies_region(void)
+bool volume_copies_region(const struct status *status)
 {
-	FILE *file;
+	char path[PATH_MAX], device[PATH_MAX];
 	int waiting = 0;
+	FILE *file;
 
 	/* Each write would wait, too. */
 	if (!delays[REGION].ms || delays[INTENT].ms)
 		return false;
-	file = fopen(FAULTS "/" VOLUME "/waiting", "r");
+	/* Several machines may have the volume, so the folder has the kernel's name for it. */
+	snprintf(path, sizeof(path), "/sys/dev/block/%u:%u", status->info.major,
+		 status->info.minor);
+	if (!realpath(path, device))
+		return false;
+	snprintf(path, sizeof(path), FAULTS "/%.16s/waiting", basename(device));
+	file = fopen(path, "r");
 	if (file && fscanf(file, "%d", &waiting) != 1)
 		waiting = 0;
 	if (file)
