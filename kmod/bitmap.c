@@ -189,6 +189,42 @@ void dstb_bitmap_mark(struct dstb_volume *vol, u32 nr)
 }
 
 /**
+ * dstb_bitmap_set() - set the bits of some regions in memory, and mark them to be written
+ * @vol:	the volume
+ * @first:	the first region
+ * @nr:		how many
+ *
+ * Context: the volume's meta_wq.
+ */
+void dstb_bitmap_set(struct dstb_volume *vol, u32 first, u32 nr)
+{
+	u32 i;
+
+	for (i = first; i < first + nr; i++) {
+		/* Atomic, because writes set other bits of the same word. */
+		set_bit(i, vol->dirty.bits);
+		if (i == first || !(i % DST_DISK_BITS))
+			dstb_bitmap_mark(vol, i);
+	}
+}
+
+/**
+ * dstb_bitmap_range_is_bad() - as dstb_bitmap_is_bad(), for several regions
+ * @dirty:	the dirty tracking
+ * @first:	the first region
+ * @nr:		how many, at least 1
+ *
+ * Context: any.
+ * Return: true if the bit of any of them can't be written.
+ */
+bool dstb_bitmap_range_is_bad(const struct dstb_dirty *dirty, u32 first, u32 nr)
+{
+	u32 end = DIV_ROUND_UP(first + nr, DST_DISK_BITS);
+
+	return find_next_bit(dirty->map->bad, end, first / DST_DISK_BITS) < end;
+}
+
+/**
  * dstb_bitmap_is_bad() - can a region's bit not be written?
  * @dirty:	the dirty tracking
  * @nr:		the region
@@ -279,6 +315,35 @@ bool dstb_bitmap_write(struct dstb_volume *vol, bool fua)
 	}
 	bitmap_zero(map->marked, MAX_SECTORS);
 	return ok;
+}
+
+/*
+ * Is a node in sync waited for? Where it is not, writes need no bit on a medium to fail there; who
+ * comes back is given it before it gets any.
+ */
+static bool any_awaited(const struct dstb_volume *vol)
+{
+	u32 i;
+
+	for (i = 0; i < vol->nr_data; i++)
+		if (dstb_node_in_sync(vol->nodes[i]) && !READ_ONCE(vol->nodes[i]->impatient))
+			return true;
+	return false;
+}
+
+/**
+ * dstb_bitmap_commit() - write what was marked, durably, for the requests that wait for it
+ * @vol:	the volume
+ *
+ * Context: the volume's meta_wq.
+ * Return: true if the requests may go on; false if they must wait for a node to return.
+ */
+bool dstb_bitmap_commit(struct dstb_volume *vol)
+{
+	bool written = dstb_bitmap_write(vol, true);
+
+	dstb_fault_wait(&vol->faults, &vol->faults.intent_ms);
+	return written || READ_ONCE(vol->gate_dead) || !any_awaited(vol);
 }
 
 /**

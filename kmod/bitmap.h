@@ -12,6 +12,9 @@ struct dstb_node;
 struct dstb_volume;
 
 void dstb_bitmap_mark(struct dstb_volume *vol, u32 nr);
+void dstb_bitmap_set(struct dstb_volume *vol, u32 first, u32 nr);
+bool dstb_bitmap_commit(struct dstb_volume *vol);
+bool dstb_bitmap_range_is_bad(const struct dstb_dirty *dirty, u32 first, u32 nr);
 bool dstb_bitmap_is_bad(const struct dstb_dirty *dirty, u32 nr);
 bool dstb_bitmap_any_bad(const struct dstb_dirty *dirty);
 bool dstb_bitmap_retry(struct dstb_volume *vol);

@@ -4,7 +4,8 @@
  *
  * A region that is written to has a struct dstb_region in the hash table, in one of these states:
  * PENDING: its bit is being set, writes wait. SET: the bit is on every node that is in service.
- * CLEANING: the bit is being cleared, writes wait. A bit without a region is set on the media, too.
+ * CLEANING: the bit is being cleared, writes wait. A bit without a region is set on the media, too,
+ * unless a long discard is just setting it (span.c).
  *
  * All I/O (bitmap.c) is done by one ordered worker (the volume's meta_wq), from one buffer: two
  * writes of the same block of the bitmap are never under way together, so the later one is the one
@@ -147,6 +148,14 @@ static bool is_bad(const struct dstb_dirty *dirty, const struct dstb_region *reg
 	return region->state == REGION_PENDING && dstb_bitmap_is_bad(dirty, region->nr);
 }
 
+/* Returns true if the bit of a region without a slot is known to be on the disks. */
+static bool is_durable(const struct dstb_dirty *dirty, u32 nr)
+{
+	/* In this order: pairs with mark_work_fn() */
+	return test_bit_acquire(nr, dirty->bits) && !smp_load_acquire(&dirty->spans.nr_unmarked) &&
+	       !dstb_bitmap_is_bad(dirty, nr);
+}
+
 static enum dstb_dirty_verdict enter(const struct dstb_dirty *dirty, struct dstb_region *region,
 				     struct dstb_io *io)
 {
@@ -200,7 +209,7 @@ again:
 		spin_unlock_irqrestore(&bucket->lock, flags);
 		return verdict;
 	}
-	set = test_bit(nr, dirty->bits);
+	set = is_durable(dirty, nr);
 	if (fresh && (set || !nowait)) {
 		region_init(fresh, nr, set ? REGION_SET : REGION_PENDING);
 		hlist_add_head(&fresh->hash, &bucket->regions);
@@ -254,14 +263,19 @@ void dstb_dirty_end(struct dstb_volume *vol, struct dstb_io *io)
 /**
  * dstb_dirty_unclean() - a write failed, on some legs maybe
  * @vol:	the volume
- * @io:		the write, which is still counted in its region
+ * @io:		the write, which is still counted in its region, or as a span
  *
  * Until resync has made the copies the same, only the first is believed.
  * Context: any.
  */
 void dstb_dirty_unclean(struct dstb_volume *vol, struct dstb_io *io)
 {
-	set_bit(io->region->nr, vol->dirty.unclean);
+	u32 i;
+
+	if (io->region)
+		set_bit(io->region->nr, vol->dirty.unclean);
+	for (i = 0; i < io->span.nr; i++)
+		set_bit(io->span.first + i, vol->dirty.unclean);
 	if (!READ_ONCE(vol->gate_dead) && READ_ONCE(vol->started))
 		dstb_resync_kick(vol);
 }
@@ -341,7 +355,7 @@ static bool is_quiet(struct dstb_dirty *dirty, u32 nr)
 	region = find(bucket, nr);
 	quiet = !region->count && (region->state == REGION_SET || is_bad(dirty, region));
 	spin_unlock_irqrestore(&bucket->lock, flags);
-	return quiet;
+	return dstb_spans_try_lock(&dirty->spans, nr) && quiet;
 }
 
 /**
@@ -398,23 +412,10 @@ void dstb_dirty_unlock(struct dstb_volume *vol, u32 nr)
 		hlist_del(&region->hash);
 	spin_unlock_irq(&bucket->lock);
 	resume_all(&waiters);
+	dstb_spans_unlock(&dirty->spans);
 }
 
 /* ---- setting bits ---- */
-
-/*
- * Is a node in sync waited for? Where it is not, writes need no bit on a medium to fail there; who
- * comes back is given it before it gets any.
- */
-static bool any_awaited(const struct dstb_volume *vol)
-{
-	u32 i;
-
-	for (i = 0; i < vol->nr_data; i++)
-		if (dstb_node_in_sync(vol->nodes[i]) && !READ_ONCE(vol->nodes[i]->impatient))
-			return true;
-	return false;
-}
 
 static void region_set(struct dstb_volume *vol, struct dstb_region *region)
 {
@@ -463,13 +464,10 @@ static void set_bits(struct dstb_volume *vol, struct list_head *pending)
 {
 	struct dstb_dirty *dirty = &vol->dirty;
 	struct dstb_region *region, *next;
-	bool ok;
 
 	list_for_each_entry(region, pending, queue)
 		dstb_bitmap_mark(vol, region->nr);
-	ok = dstb_bitmap_write(vol, true);
-	dstb_fault_wait(&vol->faults, &vol->faults.intent_ms);
-	if (!ok && !READ_ONCE(vol->gate_dead) && any_awaited(vol)) {
+	if (!dstb_bitmap_commit(vol)) {
 		/* Nobody took them. dstb_dirty_kick() comes when somebody returns. */
 		spin_lock_irq(&dirty->lock);
 		list_splice(pending, &dirty->pending);
@@ -554,7 +552,8 @@ static bool may_clean(const struct dstb_volume *vol, u32 nr)
 	const struct dstb_dirty *dirty = &vol->dirty;
 	u32 i;
 
-	if (test_bit(nr, dirty->unclean))
+	/* Pairs with dstb_span_end() */
+	if (smp_load_acquire(&dirty->spans.nr) || test_bit(nr, dirty->unclean))
 		return false;
 	for (i = 0; i < vol->nr_data; i++)
 		if (!READ_ONCE(vol->nodes[i]->ready) || !dstb_node_has(vol->nodes[i], nr))
@@ -834,6 +833,7 @@ int dstb_dirty_init(struct dstb_volume *vol, u64 capacity, u32 shift)
 	dirty->doubt_stamp = jiffies - HZ;
 	INIT_DELAYED_WORK(&dirty->intent_work, intent_work_fn);
 	INIT_DELAYED_WORK(&dirty->clean_work, clean_work_fn);
+	dstb_spans_init(&dirty->spans);
 	return dirty_alloc(dirty);
 }
 
@@ -849,6 +849,7 @@ void dstb_dirty_stop(struct dstb_volume *vol)
 		return;
 	disable_delayed_work_sync(&vol->dirty.clean_work);
 	disable_delayed_work_sync(&vol->dirty.intent_work);
+	disable_delayed_work_sync(&vol->dirty.spans.work);
 }
 
 /**

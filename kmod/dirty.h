@@ -12,6 +12,8 @@
 #include <linux/wait.h>
 #include <linux/workqueue.h>
 
+#include "span.h"
+
 struct dstb_io;
 struct dstb_node;
 struct dstb_volume;
@@ -77,6 +79,7 @@ struct dstb_dirty_bucket {
  * @doubts:	how often it was. With the volume's member_lock
  * @sweep:	there may be bits without a region in use that can be cleared
  * @wait:	for a region that is being locked, or the end of that wait
+ * @spans:	long discards
  * @map:	for I/O on the bitmap; the meta_wq's
  */
 struct dstb_dirty {
@@ -102,6 +105,7 @@ struct dstb_dirty {
 	u32 doubts;
 	bool sweep;
 	wait_queue_head_t wait;
+	struct dstb_spans spans;
 	struct dstb_bitmap *map;
 };
 

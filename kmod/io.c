@@ -47,6 +47,7 @@ static struct dstb_io *io_alloc(struct dstb_volume *vol, struct bio *bio, mempoo
 	io->start_time = 0;
 	io->raw = NULL;
 	io->region = NULL;
+	io->span.nr = 0;
 	io->in_overlap = false;
 	io->acked = 0;
 	io->zero_pages = false;
@@ -436,12 +437,28 @@ static void io_set_legs(struct dstb_io *io, const struct dstb_placement *place)
 	}
 }
 
+/* A local disk splits a request that is too long. An export would refuse it. */
+static u32 longest_span(const struct dstb_volume *vol, u64 sector)
+{
+	u32 block = vol->map.layout.block_size >> SECTOR_SHIFT;
+	u32 max = DSTB_ZONE - sector % DSTB_ZONE, limit, i;
+
+	for (i = 0; i < vol->nr_data; i++) {
+		limit = READ_ONCE(vol->nodes[i]->lim.max_write_zeroes_sectors);
+		if (!READ_ONCE(vol->nodes[i]->bdev))
+			max = min_not_zero(max, round_down(limit, block));
+	}
+	return max;
+}
+
 /* How much of a bio one request may be. */
 static u32 longest(const struct dstb_volume *vol, const struct bio *bio)
 {
 	u32 nr = bio_sectors(bio), max = vol->max_sectors;
 	u64 sector = bio->bi_iter.bi_sector;
 
+	if (bio_op(bio) == REQ_OP_DISCARD && vol->dirty.bits)
+		return min(nr, longest_span(vol, sector));
 	if (bio_op(bio) == REQ_OP_DISCARD)
 		max = vol->max_discard;
 	else if (bio_op(bio) == REQ_OP_WRITE_ZEROES)

@@ -11,6 +11,7 @@
 #include <linux/workqueue.h>
 
 #include "overlap.h"
+#include "span.h"
 
 struct dstb_io;
 struct dstb_io_pools;
@@ -58,6 +59,7 @@ struct dstb_leg {
  * @raw:	it is the module's own; most of the rest means nothing then
  * @region:	of the dirty tracking, while the write counts in it; before, a free one that it has
  *		waited for
+ * @span:	of a long discard, in place of @region
  * @overlap:	of writes with several copies; its wait is of any queue that the request waits in
  * @in_overlap:	@overlap is in the table
  * @acked:	@bio was ended although legs are under way
@@ -86,6 +88,7 @@ struct dstb_io {
 	unsigned long start_time;
 	struct dstb_raw *raw;
 	struct dstb_region *region;
+	struct dstb_span span;
 	struct dstb_overlap_entry overlap;
 	bool in_overlap;
 	unsigned long acked;

@@ -49,6 +49,8 @@ bool dstb_leg_readable(const struct dstb_leg *leg)
 {
 	const struct dstb_volume *vol = leg->io->vol;
 
+	if (unlikely(leg->io->span.nr))
+		return dstb_node_in_sync(leg->node);
 	return dstb_node_has(leg->node,
 			     dstb_dirty_region(&vol->dirty, leg->io->bio->bi_iter.bi_sector));
 }

@@ -263,6 +263,8 @@ static bool zeroes_refused(struct dstb_io *io)
 	for (i = 0; i < io->nr_legs; i++)
 		if (io->legs[i].state == LEG_FAILED)
 			WRITE_ONCE(io->legs[i].node->lim.max_write_zeroes_sectors, 0);
+	if (io->span.nr)
+		return false; /* too long for pages of zeroes: write_status() */
 	io->zero_pages = true;
 	dstb_io_later(io, zeroes_work_fn);
 	return true;
@@ -295,6 +297,9 @@ static blk_status_t write_status(struct dstb_io *io)
 {
 	u32 good = atomic_read(&io->good), refused = atomic_read(&io->refused);
 
+	/* A discard may be left undone. The resync makes the copies equal again. */
+	if (refused && io->span.nr)
+		return BLK_STS_NOTSUPP;
 	if (good && refused)
 		fail_refusers(io);
 	if (good && (!io->need || nr_believed(io) >= io->need))
@@ -352,6 +357,10 @@ static void write_end(struct dstb_io *io, blk_status_t status)
 
 	if (io->region)
 		dstb_dirty_end(io->vol, io);
+	if (unlikely(io->span.nr)) {
+		dstb_span_end(io);
+		dstb_dirty_sweep(io->vol);
+	}
 	if (io->in_overlap)
 		dstb_overlap_end(&io->vol->overlap, &io->overlap, resume_waiter);
 	if (acked)
@@ -392,7 +401,7 @@ void dstb_write_done(struct dstb_io *io)
 	if (!status && unlikely(dstb_io_missed(io)))
 		status = BLK_STS_IOERR;
 	/* Copies that stay in service may be different now, if it was sent to any. */
-	if (unlikely(status) && io->region && io->need <= io->nr_legs)
+	if (unlikely(status) && (io->region || io->span.nr) && io->need <= io->nr_legs)
 		dstb_dirty_unclean(vol, io);
 	/* Before the flushes that wait for it go on. */
 	if (unlikely(status) && acked) {
@@ -492,6 +501,27 @@ static void write_start(struct dstb_io *io)
 		dstb_io_done(io);
 }
 
+/* Called twice for a span: before and after its bits are written. */
+static void span_go(struct dstb_io *io)
+{
+	if (io->opf & REQ_NOWAIT) {
+		write_end(io, BLK_STS_AGAIN);
+	} else if (!io->span.nr) {
+		dstb_span_begin(io);
+	} else if (io->status) {
+		/* A sector of the bitmap is bad. This has it written again later. */
+		dstb_dirty_kick(io->vol);
+		write_end(io, io->status);
+	} else {
+		write_start(io);
+	}
+}
+
+static bool is_span(const struct dstb_io *io)
+{
+	return io->bio->bi_iter.bi_sector % DSTB_GRANULE + io->nr_sectors > DSTB_GRANULE;
+}
+
 /**
  * dstb_write_go() - start a write, or go on with one that waited
  * @io:		the write
@@ -509,6 +539,10 @@ void dstb_write_go(struct dstb_io *io)
 		io->in_overlap = true;
 	}
 	if (vol->dirty.bits && io->nr_legs > 1) {
+		if (unlikely(is_span(io))) {
+			span_go(io);
+			return;
+		}
 		switch (dstb_dirty_begin(vol, io)) {
 		case DSTB_DIRTY_GO:
 			break;

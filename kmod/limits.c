@@ -128,6 +128,9 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 	zeroes = round_down(zeroes, block);
 	vol->max_discard = discard;
 	vol->max_write_zeroes = zeroes;
+	/* With a bitmap, a discard is not cut into granules: span.c */
+	if (discard && vol->dirty.bits)
+		discard = DSTB_ZONE;
 	lim->max_hw_discard_sectors = discard;
 	lim->max_discard_sectors = discard;
 	lim->max_write_zeroes_sectors = zeroes;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The table of writes under way. Interval trees after lib/interval_tree.c, one for each bucket of
- * granules.
+ * zones.
  */
 #include <linux/interval_tree_generic.h>
 #include <linux/hash.h>
@@ -16,7 +16,7 @@ INTERVAL_TREE_DEFINE(struct dstb_overlap_entry, rb, u64, subtree_last, FIRST, LA
 
 static struct dstb_overlap_bucket *bucket_of(struct dstb_overlap *ov, u64 sector)
 {
-	return &ov->buckets[hash_64(sector >> DSTB_GRANULE_SHIFT, ilog2(DSTB_OVERLAP_BUCKETS))];
+	return &ov->buckets[hash_64(sector / DSTB_ZONE, ilog2(DSTB_OVERLAP_BUCKETS))];
 }
 
 /**
@@ -38,7 +38,7 @@ void dstb_overlap_init(struct dstb_overlap *ov)
  * @ov:		the table
  * @entry:	the request's entry
  * @sector:	first sector
- * @nr_sectors:	length; the range lies in one granule
+ * @nr_sectors:	length; the range lies in one zone
  *
  * Context: any.
  * Return: true: go on. False: it waits for one that overlaps, and goes on when dstb_overlap_end()
@@ -93,7 +93,7 @@ void dstb_overlap_end(struct dstb_overlap *ov, struct dstb_overlap_entry *entry,
  * dstb_overlap_for_each() - look at the requests under way that overlap a range
  * @ov:		the table
  * @sector:	first sector
- * @nr_sectors:	length; the range lies in one granule
+ * @nr_sectors:	length; the range lies in one zone
  * @fn:		called under the bucket's lock; true ends the walk
  * @arg:	for @fn
  *

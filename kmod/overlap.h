@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Writes of several copies that overlap are serialised: two of them in flight together would have
- * no order on one leg and another on the next. A table of the writes under way, by granule; nobody
+ * no order on one leg and another on the next. A table of the writes under way, by zone; nobody
  * waits unless two really overlap.
  */
 #ifndef _DSTB_OVERLAP_H
@@ -12,9 +12,10 @@
 #include <linux/spinlock.h>
 #include <linux/types.h>
 
-/* 1 MiB in sectors: no request of several copies crosses a multiple of it */
-#define DSTB_GRANULE_SHIFT	11
-#define DSTB_GRANULE		BIT(DSTB_GRANULE_SHIFT)
+/* 1 MiB in sectors: of the requests with several copies, only a span crosses a multiple of it */
+#define DSTB_GRANULE		BIT(11)
+/* 1 GiB in sectors: no request with several copies crosses a multiple of it */
+#define DSTB_ZONE		BIT(21)
 #define DSTB_OVERLAP_BUCKETS	64
 
 /**
@@ -36,7 +37,7 @@ struct dstb_overlap_entry {
 };
 
 /**
- * struct dstb_overlap_bucket - the requests of some granules
+ * struct dstb_overlap_bucket - the requests of some zones
  * @lock:	irq-safe
  * @tree:	interval tree of the requests under way
  */
@@ -48,7 +49,7 @@ struct dstb_overlap_bucket {
 
 /**
  * struct dstb_overlap - the table of a volume
- * @buckets:	by the hash of the granule
+ * @buckets:	by the hash of the zone
  */
 struct dstb_overlap {
 	struct dstb_overlap_bucket buckets[DSTB_OVERLAP_BUCKETS];

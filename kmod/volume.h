@@ -140,7 +140,7 @@ struct dstb_io_pools {
  * @nodes_lock:	for who goes through them and sleeps
  * @depth:	volumes of this kernel that lie on each other, with this one on top
  * @max_sectors: longest request that every node takes, in sectors
- * @max_discard: longest DISCARD, in sectors; 0: none
+ * @max_discard: longest DISCARD that is no span, in sectors; 0: none
  * @max_write_zeroes: longest WRITE_ZEROES, in sectors; 0: none
  * @pools:	of its requests
  * @erasing:	how many more discards and zeroes may be under way
