@@ -30,8 +30,9 @@ objects := $(sources:%.c=build/%.o) build/disk.o
 man8 := build/dstctl.8
 rules := 64-0-dst.rules
 volume_rules := 60-persistent-storage-dst.rules
-units := dst.service dst-leave.service
-scripts := load-policies leave
+units := dst.service dst-leave.service dst-shutdown.service
+shutdown_link := lib/systemd/system/shutdown.target.wants/dst-shutdown.service
+scripts := load-policies leave watch-shutdown
 man7 := $(wildcard ../docs/man/*.7)
 run := LD_LIBRARY_PATH=$(LIB)/build build/dstctl
 
@@ -92,8 +93,9 @@ install: all
 	$(Q)install -D -m 644 build/dstctl.bash $(DESTDIR)$(PREFIX)/share/bash-completion/completions/dstctl
 	$(Q)install -D -m 644 build/$(rules) $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(rules)
 	$(Q)install -m 644 dst-volume.rules $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(volume_rules)
-	$(Q)install -d $(addprefix $(DESTDIR)$(PREFIX)/,lib/systemd/system lib/dst share/man/man7 share/man/man8)
+	$(Q)install -d $(addprefix $(DESTDIR)$(PREFIX)/,$(dir $(shutdown_link)) lib/dst share/man/man7 share/man/man8)
 	$(Q)install -m 644 $(units:%=build/%) $(DESTDIR)$(PREFIX)/lib/systemd/system/
+	$(Q)ln -sf ../dst-shutdown.service $(DESTDIR)$(PREFIX)/$(shutdown_link)
 	$(Q)install -m 755 $(scripts:%=build/%) $(DESTDIR)$(PREFIX)/lib/dst/
 	$(Q)install -m 644 $(man8) $(DESTDIR)$(PREFIX)/share/man/man8/
 	$(Q)[ -z "$(man7)" ] || install -m 644 $(man7) $(DESTDIR)$(PREFIX)/share/man/man7/
@@ -101,7 +103,7 @@ install: all
 uninstall:
 	$(say) REMOVE $(DESTDIR)$(PREFIX)/sbin/dstctl
 	$(Q)rm -f $(addprefix $(DESTDIR)$(PREFIX)/,sbin/dstctl share/bash-completion/completions/dstctl lib/udev/rules.d/$(rules) \
-		lib/udev/rules.d/$(volume_rules) $(units:%=lib/systemd/system/%) $(scripts:%=lib/dst/%)) \
+		lib/udev/rules.d/$(volume_rules) $(shutdown_link) $(units:%=lib/systemd/system/%) $(scripts:%=lib/dst/%)) \
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man8/,$(notdir $(man8))) \
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man7/,$(notdir $(man7)))
 	$(Q)[ ! -d $(DESTDIR)$(PREFIX)/lib/dst ] || rmdir --ignore-fail-on-non-empty $(DESTDIR)$(PREFIX)/lib/dst

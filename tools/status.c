@@ -99,6 +99,7 @@ static int check_volume(const struct dst_volume_info *info, void *arg)
 			 checkup->nodes);
 	if (!json)
 		return -ENOMEM;
+	json_object_set_new(json, "copies", json_integer(info->copies));
 	json_object_set_new(json, "votes", json_integer(info->votes));
 	json_object_set_new(json, "nr_votes", json_integer(info->nr_votes));
 	json_object_set_new(json, "scrub_done", json_integer((json_int_t)info->scrub_done));

@@ -72,17 +72,25 @@ static bool is(const json_t *json, const char *state)
 	return !strcmp(json_string_value(json_object_get(json, "state")), state);
 }
 
-static bool in_sync(const json_t *volume)
+/* Returns how many nodes with data are not in sync. */
+static json_int_t nr_missing(const json_t *volume)
 {
 	const json_t *nodes = json_object_get(volume, "nodes"), *node;
+	json_int_t nr = 0;
 	size_t i;
 
 	for (i = 0; i < json_array_size(nodes); i++) {
 		node = json_array_get(nodes, i);
-		if (!is(node, "in-sync") && !json_is_true(json_object_get(node, "witness")))
-			return false;
+		nr += !is(node, "in-sync") && !json_is_true(json_object_get(node, "witness"));
 	}
-	return true;
+	return nr;
+}
+
+/* A degraded volume may have a quorum, but no copy of some sectors. */
+static bool serves_requests(const json_t *volume)
+{
+	return (is(volume, "active") || is(volume, "degraded")) &&
+	       nr_missing(volume) < json_integer_value(json_object_get(volume, "copies"));
 }
 
 static int look_at_volume(void *arg)
@@ -104,8 +112,8 @@ static int look_at_volume(void *arg)
 	if (!strcmp(wait->until, "active"))
 		return is(wait->volume, "active");
 	if (!strcmp(wait->until, "up"))
-		return is(wait->volume, "active") || is(wait->volume, "degraded");
-	return in_sync(wait->volume);
+		return serves_requests(wait->volume);
+	return !nr_missing(wait->volume);
 }
 
 int volume_wait(struct context *ctx)
