@@ -163,6 +163,35 @@ says() { dstctl status v | grep -qE "$1" || { dstctl status v; return 1; }; }
 	equal where "$(node_field v 0 where)" /dev/dst/below-part1
 }
 
+@test "an enlarged disk is called that, and the command in the message brings the volume back" {
+	policies linear
+	local a command
+	a=$(loop_disk a 16M)
+	volume v --policy linear "$a"
+	patterns 1
+	put "$old" /dev/dst/v
+	truncate -s 40M "$BATS_TEST_TMPDIR/a.img"
+	losetup -c "$a"
+	equal problem "$(dstctl status --json | jq -r '.[0].problems[].code')" node-enlarged
+	stop v
+	refused "node 0 of volume v, but it was enlarged to 40M" dstctl node probe "$a"
+	command=$(dstctl volume assemble v "$a" 2>&1 | grep -o "losetup [^']*")
+	a=$($command)
+	defer losetup -d "$a"
+	again v "$a"
+	got "$old" /dev/dst/v
+}
+
+@test "volume assemble --scan warns of a logical volume that uses a copy directly" {
+	policies mirror
+	volume v --policy mirror "$(disk a 8)" "$(disk b 8)"
+	stop v
+	dm_disk vg-lv "0 2048 linear /dev/a 2048" > /dev/null
+	dmsetup rename vg-lv --noudevsync --setuuid LVM-test
+	run -1 dstctl volume assemble v --scan
+	[[ $output == *"/dev/a is node 0 of volume v, but /dev/mapper/vg-lv uses it directly"* ]]
+}
+
 @test "config restore finds a node on a partition of a disk that was a node before" {
 	requires command sfdisk
 	policies linear

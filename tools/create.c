@@ -163,6 +163,11 @@ static int not_assembled(const struct context *ctx, int err)
 {
 	int i;
 
+	/* These errors say that a disk has no superblock, or that too few disks have one. */
+	if (err == -ENODEV || err == -EMEDIUMTYPE || err == -EAGAIN || err == -ENODATA)
+		for (i = 1; i < ctx->nargs; i++)
+			if (check_not_enlarged(ctx->args[i]))
+				return EXIT_REFUSED;
 	if (err == -EAGAIN && !option(ctx, "degraded"))
 		return refuse("%s (--degraded does without: %s)", dst_handle__error(ctx->dst),
 			      "only if nobody else uses those nodes; what only they have is lost");
@@ -213,6 +218,8 @@ int volume_assemble(struct context *ctx)
 	/* The scan accepts a uuid, but the library needs the name. */
 	if (!status)
 		status = assemble(ctx, scan.nr ? scan.found[0].super->name : name, &scan);
+	if (!status)
+		warn_of_lvm(&scan);
 	scan_free(&scan);
 	return status;
 }

@@ -18,7 +18,6 @@
 
 #include "medium.h"
 
-#define MIB		1048576UL
 #define SUPER_BYTES	(DST_DISK_COPIES * DST_DISK_SUPER_SECTORS * 512UL)
 
 bool is_there(const char *path)
@@ -83,7 +82,7 @@ bool read_at(int fd, void *into, size_t size, off_t at)
  * Opens a block device without the page cache, if possible: the kernel writes superblocks below the
  * cache, so cached data may be old. @flags is O_EXCL or 0. Returns -1 after an error.
  */
-static int open_medium(const char *path, int flags, uint64_t *size)
+int open_medium(const char *path, int flags, uint64_t *size)
 {
 	struct stat st;
 	int fd;
@@ -102,7 +101,7 @@ static int open_medium(const char *path, int flags, uint64_t *size)
 }
 
 /* Returns DSTB_DISK_FOREIGN if the device can't be read. */
-static enum dstb_disk_state read_super(int fd, uint64_t size, struct dstb_super *super)
+enum dstb_disk_state read_super(int fd, uint64_t size, struct dstb_super *super)
 {
 	enum dstb_disk_state state = DSTB_DISK_FOREIGN;
 	const char *why;

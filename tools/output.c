@@ -258,6 +258,7 @@ json_t *node_json(const struct dst_node_info *info)
 	json_object_set_new(json, "sync_total", integer(info->sync_total));
 	json_object_set_new(json, "sync_rate", integer(info->sync_rate));
 	json_object_set_new(json, "sync_same", integer(info->sync_same));
+	json_object_set_new(json, "disk_size", integer(info->disk_size));
 	json_object_set_new(json, "since_ms", integer(info->since_ms));
 	json_object_set_new(json, "left_ms", integer(info->left_ms));
 	return json;

@@ -134,6 +134,18 @@ static uint64_t lvm_size(const char *front)
 	return 0;
 }
 
+bool has_lvm_label(int fd)
+{
+	void *front;
+	bool found;
+
+	if (posix_memalign(&front, 4096, FRONT_BYTES))
+		return false;
+	found = read_at(fd, front, FRONT_BYTES, 0) && lvm_size(front);
+	free(front);
+	return found;
+}
+
 /*
  * Returns true if the physical volume is on the disk itself, not inside the DST volume. Inside, it
  * normally has the size of the volume, and it is never larger than the data area of a node. If

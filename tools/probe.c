@@ -56,6 +56,9 @@ int node_probe(struct context *ctx)
 		status = print_damaged(ctx);
 		break;
 	default:
+		status = option(ctx, "quick") ? 0 : check_not_enlarged(path);
+		if (status)
+			break;
 		status = refuse("'%s' is no node: there is no superblock of DST", path);
 		break;
 	}

@@ -10,7 +10,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "dstctl.h"
+#include "medium.h"
 
 #define BAR_WIDTH	30
 #define REDRAW_MS	1000
@@ -45,6 +45,8 @@ static int check_node(const struct dst_node_info *info, void *arg)
 	snprintf(code, sizeof(code), "node-%s", dst_node_state__name(info->state));
 	add_problem(checkup->problems, code, (int)info->index,
 		    node_problem(checkup->volume, info, buf));
+	add_problem(checkup->problems, "node-enlarged", (int)info->index,
+		    enlarged_problem(info->where, info->disk_size, buf));
 	return append_node_json(info, checkup->nodes);
 }
 
@@ -301,24 +303,15 @@ static int watch(struct context *ctx)
 	return status;
 }
 
-static int count_export(const struct dst_export_info *info, void *arg)
+static int print_export(const struct dst_export_info *info, void *arg)
 {
-	(void)info;
-	++*(unsigned int *)arg;
-	return 0;
-}
+	char buf[SENTENCE];
 
-/* Without volumes, shows whether there are exports. */
-static int print_no_volumes(struct context *ctx)
-{
-	unsigned int exports = 0;
-
-	if (dst_export__for_each(ctx->dst, NULL, count_export, &exports))
-		return refused(ctx);
-	if (exports)
-		printf("no volumes here, and %u exports: dstctl export list\n", exports);
-	else
-		puts("no volumes or exports here");
+	++*(size_t *)arg;
+	printf("export %s: %s, %u %s\n", info->name, info->suspended ? "suspended" : "offered",
+	       info->nr_sessions, info->nr_sessions == 1 ? "session" : "sessions");
+	if (enlarged_problem(info->device, info->size, buf))
+		print_wrapped(stdout, buf, terminal_width());
 	return 0;
 }
 
@@ -337,5 +330,9 @@ int status(struct context *ctx)
 	for (i = 0; i < json_array_size(volumes); i++)
 		print_status(stdout, json_array_get(volumes, i));
 	json_decref(volumes);
-	return i ? 0 : print_no_volumes(ctx);
+	if (!ctx->nargs && dst_export__for_each(ctx->dst, NULL, print_export, &i))
+		return refused(ctx);
+	if (!i)
+		puts("no volumes or exports here");
+	return 0;
 }

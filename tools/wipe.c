@@ -15,7 +15,6 @@
 
 #include "medium.h"
 
-#define MIB		1048576UL
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512UL)
 #define BLOCK		4096U
 

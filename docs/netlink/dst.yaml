@@ -106,6 +106,7 @@ attribute-sets:
       - { name: since-ms, type: u64, doc: "how long it has been in its state" }
       - { name: left-ms, type: u64, doc: "of one that is lost: what is left of the grace time" }
       - { name: sync-same, type: u64, doc: "bytes that the last resync found the same by their digests, and did not copy" }
+      - { name: disk-size, type: u64, doc: "bytes that its disk had when DST opened it; 0 if it never did" }
   -
     name: volume
     attributes:

@@ -538,6 +538,7 @@ struct dst_node_info {
 	uint64_t since_ms;	/* how long it has been in its state */
 	uint64_t left_ms;	/* if it is lost: how long writes still wait for it */
 	uint64_t sync_same;	/* bytes that its last resync did not copy: they were the same */
+	uint64_t disk_size;	/* bytes that its disk had when DST opened it, or 0 */
 };
 
 /**

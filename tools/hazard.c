@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A node has its data at the front of the disk, and its metadata at the end. That has two hazards,
+ * which this file finds and explains: an enlarged disk hides its metadata, and other programs can
+ * use the data directly.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "medium.h"
+
+#define SEARCH_MS	2000	/* for each of the two searches of a superblock */
+
+/* ---- enlarged disks ---- */
+
+/* Tries all smaller sizes that are multiples of @step. Returns the one with a superblock, or 0. */
+static uint64_t search(int fd, uint64_t size, uint64_t step, struct dstb_super *super)
+{
+	int64_t end = now_ms() + SEARCH_MS;
+
+	for (size = (size - MIB) / step * step; size && now_ms() < end; size -= step)
+		/* The superblock of a partition is not where it says that its data ends. */
+		if (read_super(fd, size, super) == DSTB_DISK_VALID &&
+		    super->nodes[super->index].size * 512 == size - MIB)
+			return size;
+	return 0;
+}
+
+/* Returns true if the disk is a node that was enlarged. @text, of SENTENCE bytes, says so. */
+static bool look_for_old_end(const char *path, void *text)
+{
+	struct dstb_super *super = malloc(sizeof(*super));
+	uint64_t size = 0, old = 0;
+	int fd = open_medium(path, 0, &size);
+	char now[32];
+
+	if (super && fd >= 0 && size > 2 * MIB && read_super(fd, size, super) != DSTB_DISK_VALID)
+		old = search(fd, size, 1024 * MIB, super) ?: search(fd, size, MIB, super);
+	if (old)
+		snprintf(text, SENTENCE,
+			 "%.150s is node %u of volume %s, but it was enlarged to %s, which hides its metadata. Its data is intact. Run 'losetup -f --show --sizelimit %juM %.150s', and use that loop device in its place",
+			 path, super->index, super->name, size_text(size, now),
+			 (uintmax_t)(old / MIB), path);
+	if (fd >= 0)
+		close(fd);
+	free(super);
+	return old;
+}
+
+/* Prints an error if the disk is a node that was enlarged. Returns an exit status. */
+int check_not_enlarged(const char *path)
+{
+	char text[SENTENCE];
+
+	if (!is_block(path) || !look_safely(path, look_for_old_end, text, sizeof(text)))
+		return 0;
+	return refuse("%s", text);
+}
+
+/* Describes a disk in use that has grown since DST opened it with @size bytes. Else NULL. */
+const char *enlarged_problem(const char *path, uint64_t size, char buf[static SENTENCE])
+{
+	char sectors[32];
+
+	device_attribute(path, "size", sectors, sizeof(sectors));
+	if (!size || strtoull(sectors, NULL, 10) * 512 / MIB <= size / MIB)
+		return NULL;
+	snprintf(buf, SENTENCE,
+		 "%.150s was enlarged. After the next stop or reboot DST will not find its metadata. Then run 'losetup -f --show --sizelimit %juM %.150s', and use that loop device in its place",
+		 path, (uintmax_t)(size / MIB), path);
+	return buf;
+}
+
+/* ---- disks that are used directly ---- */
+
+/* @holder is the device that uses the node. */
+void warn_used_directly(const char *path, const char *holder, const struct dstb_super *super)
+{
+	warn("warning: %s is node %u of volume %s, but %s uses it directly. What is written there is missing on the other copies. Deactivate %s. To keep these writes, assemble the volume from %s alone with --degraded, then replace the other nodes",
+	     path, super->index, super->name, holder, holder, path);
+}
+
+static bool look_for_lvm(const char *path, void *unused)
+{
+	uint64_t size;
+	int fd = open_medium(path, 0, &size);
+	bool found = fd >= 0 && has_lvm_label(fd);
+
+	(void)unused;
+	if (fd >= 0)
+		close(fd);
+	return found;
+}
+
+/* Warns if LVM can see its physical volume on a node that a scan has found. */
+void warn_of_lvm(const struct scan *scan)
+{
+	const struct found *found = scan->found;
+	char unused = 0;
+
+	if (scan->nr && found->super->copies > 1 &&
+	    look_safely(found->path, look_for_lvm, &unused, 1))
+		warn("warning: volume %s contains LVM, which can activate %s directly unless global_filter in lvm.conf rejects it. If it did, the copies differ: check with 'dstctl volume scrub %s --wait'",
+		     found->super->name, found->path, found->super->name);
+}
