@@ -27,7 +27,7 @@ dir-lib := libdstbpf
 dir-tools := tools
 
 .PHONY: all $(users) modules tests install install-modules install-user install-dkms uninstall check check-debug check-native \
-	check-power check-pressure check-long sim shell demo bench lint fuzz model clean help
+	check-power check-pressure check-long sim shell demo demo-native bench lint fuzz model clean help
 
 all: modules $(users)
 
@@ -118,6 +118,9 @@ shell:
 demo:
 	$(Q)selftests/demo/run
 
+demo-native: all
+	$(Q)selftests/demo/native
+
 bench:
 	$(Q)selftests/bench/run
 
@@ -162,6 +165,7 @@ help:
 	@echo '  sim              machines, disks and links fail at random, in virtual time, for MINUTES=5; SEED=N repeats a run'
 	@echo '  shell            a prompt in a VM with everything installed; KERNEL=7.3 for another kernel'
 	@echo '  demo             shows DST at work in a VM'
+	@echo '  demo-native      the same on this machine, without a VM; needs the packages for the build'
 	@echo '  bench            instructions per I/O of DST and its peers'
 	@echo '  lint             checkpatch, sparse, kernel-doc, shellcheck, codespell, mandoc, gcc -fanalyzer, unit tests, install'
 	@echo '  fuzz             libFuzzer, ASan and UBSan over the codecs of the medium and of the wire'
