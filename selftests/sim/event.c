@@ -533,64 +533,15 @@ static bool bad_spot(struct event *e)
 	return true;
 }
 
-/* Returns how many connections there are from here to exports, and their ports. */
-static unsigned int connections(unsigned int *ports, unsigned int room)
-{
-	FILE *list = fopen("/proc/self/net/tcp", "r");
-	unsigned int nr = 0, from, to, state;
-	char line[256];
-
-	while (list && nr < room && fgets(line, sizeof(line), list))
-		if (sscanf(line, "%*u: %*x:%x %*x:%x %x", &from, &to, &state) == 3 && to == 7700 &&
-		    state == 1)
-			ports[nr++] = from;
-	if (list)
-		fclose(list);
-	return nr;
-}
-
-/* Returns the port of a connection that is not in @old; 0 if there is none. */
-static unsigned int new_connection(const unsigned int *old, unsigned int nr_old)
-{
-	unsigned int ports[64], nr = connections(ports, ARRAY_SIZE(ports)), i, j;
-
-	for (i = 0; i < nr; i++) {
-		for (j = 0; j < nr_old && old[j] != ports[i]; j++)
-			;
-		if (j == nr_old)
-			return ports[i];
-	}
-	return 0;
-}
-
-/* Resets a connection between the volume and a node; or the next one that is made, after @ms. */
-static int connection_reset(struct dst_handle *dst, unsigned int which_one, unsigned int ms)
-{
-	unsigned int ports[64], nr = connections(ports, ARRAY_SIZE(ports));
-	unsigned int port = nr ? ports[which_one % nr] : 0;
-	double limit = now() + 20;
-
-	(void)dst;
-	if (ms) {
-		while (!(port = new_connection(ports, nr)) && now() < limit)
-			sleep_until(now() + 0.002);
-		sleep_until(now() + ms / 1000.0);
-	}
-	return port ? shell("ss -K -n 'sport = :%u' > /dev/null 2>&1", port) : 0;
-}
-
 static bool connection_breaks(struct event *e)
 {
-	/* In some 50 ms a new connection becomes a node that is in use. */
-	unsigned int ms = e->b % 4 ? 1 + e->c % 60 : 0;
+	unsigned int times = 1U << e->b % 4;
 
 	if (!home_is_on())
 		return false;
-	if (ms)
-		say("%u: the next connection of the volume breaks after %u ms", e->id, ms);
-	else
-		say("%u: a connection of the volume breaks", e->id);
-	operator_does((unsigned int)volume.home, "connection reset", connection_reset, e->a, ms);
+	say("%u: a connection of the volume breaks, %u times in a row", e->id, times);
+	operator_does((unsigned int)volume.home, "connection reset", connections_break, e->c,
+		      times);
 	return true;
 }
 

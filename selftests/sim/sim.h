@@ -99,6 +99,11 @@ bool operator_runs(const char *what);
 /* Kills all commands with that text. */
 void operator_gives_up(const char *what);
 
+/* ---- connection.c ---- */
+
+/* Breaks a connection to an export, then the ones that replace it: @b in all. @a is a seed. */
+command_fn connections_break;
+
 /* ---- volume.c: the volume and its load ---- */
 
 struct volume {
@@ -112,6 +117,7 @@ struct volume {
 	unsigned int io_timeout_ms;
 	unsigned int connections;
 	bool cache; /* disks have volatile caches */
+	bool discards; /* the load includes discards */
 	unsigned int writers;
 	unsigned int flush_every; /* so many writes of a writer */
 	int home; /* the machine where it should run */

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /* sim: the volume, which machine has it, and the load on it. */
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
+#include <linux/fs.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <sys/wait.h>
@@ -125,6 +129,10 @@ void volume_draw(u64 seed)
 	    volume.cache ? " with caches" : "", volume.checksum ? ", by digests" : "", volume.acks,
 	    volume.connections, volume.grace_ms, volume.io_timeout_ms, volume.home);
 	draw_delays(random);
+	random = random_start(seed, 1001);
+	volume.discards = !(random_next(&random) % 4) && !strcmp(volume.policy, "mirror");
+	if (volume.discards)
+		say("the load includes discards");
 }
 
 const char *where(unsigned int m, unsigned int disk)
@@ -274,10 +282,34 @@ const char *volume_device(const struct status *status)
 	return path;
 }
 
+/* In bytes: a range in two regions, after the one of the history. */
+#define DISCARD_LENGTH 8192
+#define DISCARD_START ((3 << 20) - DISCARD_LENGTH / 2)
+
+/* Writes and discards that range in turn. The check is that the copies are equal in the end. */
+static void *write_and_discard(void *unused)
+{
+	u64 range[] = { DISCARD_START, DISCARD_LENGTH }, random = random_start(opt.seed, 100);
+	void *data = memset(device_buffer(DISCARD_LENGTH), 0xd5, DISCARD_LENGTH);
+	int fd = device_open(opt.device, O_RDWR);
+	unsigned int n;
+
+	/* It ends early, so later requests do not hide a difference. */
+	for (n = 1 + random_next(&random) % 6; n; n--) {
+		if (pwrite(fd, data, DISCARD_LENGTH, DISCARD_START) < 0)
+			break;
+		sleep_until(now() + (double)(random_next(&random) % 12000) / 1000);
+		if (ioctl(fd, BLKDISCARD, range))
+			break;
+	}
+	return unused;
+}
+
 static void load_start(struct load *l, int m, const struct status *status, bool join)
 {
 	const char *device = volume_device(status), *log = HISTORY_LOG;
 	static uint64_t runs;
+	pthread_t thread;
 
 	set_delays();
 	l->m = m;
@@ -299,6 +331,11 @@ static void load_start(struct load *l, int m, const struct status *status, bool 
 	opt.join = join;
 	/* What it writes after an error must be there, too. One that nothing explains ends it. */
 	opt.errors = volume.errors ? 3 : 0;
+	if (volume.discards) {
+		opt.size = DISCARD_START >> SECTOR_SHIFT;
+		if (pthread_create(&thread, NULL, write_and_discard, NULL))
+			fail("no more threads");
+	}
 	_exit(command_write());
 }
 
