@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
-# Policies. Needs clang and libbpf's headers; no kernel, no vmlinux.h: one object fits every kernel.
+# Builds the policies. Needs only clang and libbpf's headers. One object works with every kernel.
 CLANG ?= $(firstword $(shell command -v clang-19 clang 2> /dev/null) clang)
 PREFIX ?= /usr
 DESTDIR ?=
@@ -23,7 +23,7 @@ flags := -g -O2 -target bpf -mcpu=v3 -Wall -Wextra -Wno-unused-parameter -Wno-un
 
 all: $(policies)
 
-# They answer wrongly, for the tests.
+# Test policies that give wrong answers.
 hostile: $(hostile)
 
 %.bpf.o: %.bpf.c dst_policy.bpf.h ../kmod/uapi/dst_policy.h hostile/hostile.h Makefile

@@ -27,7 +27,7 @@ int DSTB_PROG(layout, mirror_layout, struct dstb_layout_args *args)
 	if (args->nr_nodes > DSTB_MAX_LEGS)
 		return dstb_layout_refuse(args, "a mirror has at most 16 nodes");
 	if (acks > args->nr_nodes)
-		return dstb_layout_refuse(args, "acks is more than there are nodes");
+		return dstb_layout_refuse(args, "acks is more than the number of nodes");
 
 	bpf_for(i, 0, args->nr_nodes) {
 		struct dstb_layout_node node = {};

@@ -31,7 +31,7 @@ int DSTB_PROG(layout, stripe_layout, struct dstb_layout_args *args)
 	__u32 i;
 
 	if (chunk < 4096 || chunk & (chunk - 1))
-		return dstb_layout_refuse(args, "stripe is not a power of two from 4096 on");
+		return dstb_layout_refuse(args, "stripe is not a power of two of at least 4096");
 	if (chunk < args->block_size)
 		return dstb_layout_refuse(args, "stripe is less than the volume's block size");
 	chunk >>= DSTB_SECTOR_SHIFT;

@@ -131,7 +131,7 @@ static int enter_sync(struct dstb_node *node, bool lost, bool *sync, bool *was_o
 	node->cache_lost = other;
 	if (other)
 		scnprintf(reason, sizeof(reason),
-			  "its cache is lost: waits for node %u, which has what was in it",
+			  "lost its write cache; waiting for node %u, which has that data",
 			  other->index);
 	else
 		dstb_node_doubt(node);
@@ -196,7 +196,7 @@ void dstb_admit_failed(struct dstb_node *node, int err)
 		dstb_member_retry(node, MEMORY_MS);
 		return;
 	}
-	dstb_member_error(node, errno_to_blk_status(err), "looking at its medium");
+	dstb_member_error(node, errno_to_blk_status(err), "checking the disk");
 	/* Nobody else has its data, requests wait for it: it may be better later. */
 	if (READ_ONCE(node->part) != DSTB_PART_OUT)
 		dstb_member_retry(node, RETRY_MS);
@@ -305,12 +305,12 @@ int dstb_member_enter(struct dstb_node *node, struct netlink_ext_ack *extack)
 static bool let_in(struct dstb_node *node, bool sync, bool full)
 {
 	struct dstb_volume *vol = node->vol;
-	char reason[48] = "";
+	char reason[64] = "";
 	bool ok;
 
 	if (sync)
 		scnprintf(reason, sizeof(reason), "%s: %llu MiB to be copied",
-			  full ? "has nothing yet" : "may lack writes",
+			  full ? "full resync" : "may have missed writes",
 			  (u64)node->sync_total << (vol->dirty.shift - DST_DISK_MIN_REGION));
 	spin_lock_irq(&vol->member_lock);
 	ok = node->gen == node->admit_gen && !READ_ONCE(node->suspended) &&
@@ -377,7 +377,8 @@ void dstb_admit(struct dstb_node *node, const struct dstb_super *theirs, bool fu
 	if (err && was_out)
 		undo_sync(node);
 	if (err == -EUCLEAN) {
-		refuse(node, "its bitmap is damaged: dstctl node replace --overwrite");
+		refuse(node,
+		       "its bitmap is damaged. 'dstctl node replace --overwrite' erases the disk and copies the volume to it");
 		return;
 	}
 	if (err == -EAGAIN) {
@@ -445,7 +446,8 @@ static bool is_recorded_out(struct dstb_node *node)
  * The node has had a younger age than this: somebody put an old copy of its medium in its place.
  * What it lacks is in no bitmap any more (R4).
  */
-static void admit_old_copy(struct dstb_node *node, const struct dstb_super *theirs)
+static noinline_for_stack void admit_old_copy(struct dstb_node *node,
+					      const struct dstb_super *theirs)
 {
 	char reason[DSTB_REASON_LEN];
 
@@ -456,7 +458,7 @@ static void admit_old_copy(struct dstb_node *node, const struct dstb_super *thei
 	}
 	if (!node->vol->dirty.bits || !dstb_member_put_out(node, DSTB_PUT_OUT_SPARED)) {
 		scnprintf(reason, sizeof(reason),
-			  "an old copy of what it was (age %llu, it had %llu), and nobody else has its data",
+			  "the disk is an old copy (generation %llu, expected %llu), and no other node has its data. Attach the current disk",
 			  theirs->age.seq, node->age.seq);
 		refuse(node, reason);
 		return;
@@ -537,7 +539,7 @@ static void admit_known(struct dstb_node *node, const struct dstb_super *theirs)
 		return;
 	case DSTB_AGE_YOUNGER:
 		scnprintf(reason, sizeof(reason),
-			  "node %u was written by another one since (age %llu, ours is %llu)",
+			  "another machine has written to node %u (generation %llu, expected %llu)",
 			  node->index, theirs->age.seq, vol->super->age.seq);
 		dstb_member_fence(vol, reason);
 		node->ops->close(node);
@@ -553,7 +555,7 @@ static void admit_known(struct dstb_node *node, const struct dstb_super *theirs)
 			return;
 		}
 		refuse_as(node, true,
-			  "was written apart from this volume (split brain): dstctl node resolve");
+			  "split brain: it was written independently of this volume. 'dstctl node resolve' overwrites it, and writes that only this node has are lost");
 	}
 }
 
@@ -578,10 +580,10 @@ static void admit_valid(struct dstb_node *node, const struct dstb_super *theirs)
 		if (!memcmp(theirs->node, ours->nodes[i].uuid, sizeof(theirs->node)))
 			break;
 	if (i < ours->nr_nodes)
-		scnprintf(reason, sizeof(reason), "is node %u of this volume", i);
+		scnprintf(reason, sizeof(reason), "the disk is node %u of this volume", i);
 	else
 		scnprintf(reason, sizeof(reason),
-			  "is no part of this volume any more: dstctl node replace --overwrite");
+			  "the disk is no longer part of this volume. 'dstctl node replace --overwrite' erases it and copies the volume to it");
 	refuse(node, reason);
 }
 
@@ -615,7 +617,7 @@ void dstb_admit_new_medium(struct dstb_node *node)
 }
 
 /* A blank medium in the place of one that we had: it is taken, and gets everything (R4, R9). */
-static void admit_blank(struct dstb_node *node)
+static noinline_for_stack void admit_blank(struct dstb_node *node)
 {
 	struct dstb_volume *vol = node->vol;
 	bool redundant = node->config.witness || vol->dirty.bits;
@@ -626,19 +628,20 @@ static void admit_blank(struct dstb_node *node)
 	err = dstb_super_blank(node, &sector);
 	if (err == -EEXIST) {
 		scnprintf(reason, sizeof(reason),
-			  "no superblock, and not blank (sector %llu): dstctl node replace --overwrite",
+			  "no superblock, and not blank (sector %llu). The disk may have been enlarged: 'dstctl node probe DISK' tells more. 'dstctl node replace --overwrite' destroys all data on it",
 			  sector);
 		refuse(node, reason);
 	} else if (err) {
 		dstb_admit_failed(node, err);
 	} else if (!redundant) {
-		refuse(node, "blank, and nobody else has its data");
+		refuse(node, "the disk is blank, and no other node has its data");
 	} else if (READ_ONCE(vol->started) && dstb_record_check_medium(vol, node, NULL)) {
-		refuse(node, "blank, and too few of the others are there to let another medium in");
+		refuse(node,
+		       "the disk is blank, and too few other nodes are connected to accept a new disk");
 	} else if (node->look && dstb_member_is_spared(node)) {
 		own(node);
 	} else if (!dstb_member_put_out(node, DSTB_PUT_OUT_SPARED)) {
-		refuse(node, "blank, and the last one that had the data");
+		refuse(node, "the disk is blank, and this node was the last one with all data");
 	} else {
 		dstb_admit_begin(node);
 		dstb_node_end_pending(node);
@@ -674,7 +677,8 @@ void dstb_member_admit_now(struct dstb_node *node)
 		admit_valid(node, theirs);
 	} else if (state == DSTB_DISK_CORRUPT) {
 		scnprintf(reason, sizeof(reason),
-			  "its superblock is damaged (%s): dstctl node replace --overwrite", why);
+			  "its superblock is damaged (%s). 'dstctl node replace --overwrite' erases the disk and copies the volume to it",
+			  why);
 		refuse(node, reason);
 	} else {
 		admit_blank(node);

@@ -104,7 +104,7 @@ static int read_one(struct party *party, struct found *f, u32 i, struct netlink_
 		f->valid = true;
 		if (!strcmp(f->super->name, name))
 			return 0;
-		dstb_set_error_msg(extack, "node %u is one of volume '%s', not of '%s'", i,
+		dstb_set_error_msg(extack, "node %u belongs to volume '%s', not to '%s'", i,
 				   f->super->name, name);
 		return -EMEDIUMTYPE;
 	case DSTB_DISK_BLANK:
@@ -113,7 +113,9 @@ static int read_one(struct party *party, struct found *f, u32 i, struct netlink_
 		dstb_set_error_msg(extack, "the superblock of node %u is damaged: %s", i, why);
 		return -EUCLEAN;
 	default:
-		dstb_set_error_msg(extack, "node %u holds no volume of DST", i);
+		dstb_set_error_msg(extack,
+				   "node %u has no DST superblock. The disk may have been enlarged: 'dstctl node probe DISK' tells more",
+				   i);
 		return -EMEDIUMTYPE;
 	}
 }
@@ -162,13 +164,13 @@ static int check_same_volume(const struct party *party, struct netlink_ext_ack *
 				continue;
 			if (memcmp(a->super->volume, b->super->volume, sizeof(a->super->volume))) {
 				dstb_set_error_msg(extack,
-						   "nodes %u and %u are of two volumes with that name",
+						   "nodes %u and %u belong to different volumes with the same name",
 						   j, i);
 				return -EMEDIUMTYPE;
 			}
 			if (!memcmp(a->super->node, b->super->node, sizeof(a->super->node))) {
 				dstb_set_error_msg(extack,
-						   "nodes %u and %u are the same medium, or a copy of it",
+						   "nodes %u and %u are the same disk, or one is a clone. Give only one of them",
 						   j, i);
 				return -EEXIST;
 			}
@@ -213,7 +215,7 @@ static u32 followers(const struct party *party, const struct found *of)
 	return nr;
 }
 
-/* A sentence holds 79 characters: what can't be used, and why, is more of a help than what then. */
+/* Says why a node is missing, if that is known. */
 static int too_few(const struct party *party, u32 nr, struct netlink_ext_ack *extack)
 {
 	const char *trouble = first_trouble(party);
@@ -221,10 +223,12 @@ static int too_few(const struct party *party, u32 nr, struct netlink_ext_ack *ex
 	char text[DSTB_MSG_LEN];
 
 	if (trouble) {
-		scnprintf(text, sizeof(text), "%u of %u nodes; %s", nr, of, trouble);
+		scnprintf(text, sizeof(text), "only %u of %u nodes are available; %s",
+			  nr, of, trouble);
 		dstb_set_error_msg(extack, "%s", text);
 	} else {
-		dstb_set_error_msg(extack, "only %u of %u nodes are there, more than half must be",
+		dstb_set_error_msg(extack,
+				   "only %u of %u nodes are available, and more than half are needed",
 				   nr, of);
 	}
 	return -EAGAIN;
@@ -250,21 +254,23 @@ static int choose(struct party *party, bool degraded, struct netlink_ext_ack *ex
 	}
 	if (!valid) {
 		if (trouble)
-			dstb_set_error_msg(extack, "no node is there; %s", trouble);
+			dstb_set_error_msg(extack, "no node is available; %s", trouble);
 		else
 			NL_SET_ERR_MSG(extack,
-				       "no node with a superblock of this volume can be reached");
+				       "no node has a superblock of this volume. A disk may have been enlarged: 'dstctl node probe DISK' tells more");
 		return -ENODEV;
 	}
 	for (i = 0; i < party->nr && best * 2 <= party->best->super->nr_nodes && !degraded; i++) {
 		if (!party->all[i].valid || entry_of(party->all[i].super, party->best->super))
 			continue;
-		dstb_set_error_msg(extack, "node %u is no longer part of the volume", i);
+		dstb_set_error_msg(extack,
+				   "node %u is no longer part of the volume. Assemble without it",
+				   i);
 		return -EMEDIUMTYPE;
 	}
 	if (best < valid && best * 2 <= party->best->super->nr_nodes) {
 		NL_SET_ERR_MSG(extack,
-			       "nodes were written apart (split brain): give one side, --degraded");
+			       "split brain: the nodes were written independently. Assemble the nodes of one side with --degraded. The volume then lacks all writes of the other side");
 		return -ENOTUNIQ;
 	}
 	if (best * 2 <= party->best->super->nr_nodes && !degraded)
@@ -413,7 +419,8 @@ static int doubt_the_old(struct party *party, struct netlink_ext_ack *extack)
 			entry->flags &= ~DST_DISK_NODE_IN_SYNC;
 			entry->age = super->age;
 		} else if (f->super->age.seq < entry->age.seq) {
-			dstb_set_error_msg(extack, "node %u is an old copy of what it was",
+			dstb_set_error_msg(extack,
+					   "the disk of node %u is an old copy. Assemble with the current disk",
 					   f->slot);
 			return -EMEDIUMTYPE;
 		}
@@ -426,7 +433,8 @@ static int no_data(u32 slot, const char *trouble, struct netlink_ext_ack *extack
 	if (trouble)
 		dstb_set_error_msg(extack, "node %u has the only copy; %s", slot, trouble);
 	else
-		dstb_set_error_msg(extack, "node %u is not there, and nobody else has its data",
+		dstb_set_error_msg(extack,
+				   "node %u is missing, and no other node has its data. Assemble with that node",
 				   slot);
 	return -ENODATA;
 }
@@ -454,7 +462,7 @@ static int check_data(const struct party *party, bool degraded, struct netlink_e
 			return no_data(min(gone, slot), trouble, extack);
 		if (in && first && !here && crashed && super->flags & DST_DISK_EARLY && !degraded) {
 			dstb_set_error_msg(extack,
-					   "only node %u has all that was acknowledged: --degraded loses it",
+					   "only node %u has all acknowledged writes. Assemble with that node. With --degraded, writes that only it has are lost",
 					   slot);
 			return -ENODATA;
 		}
@@ -523,7 +531,7 @@ static int reopen_one(struct party *party, struct found *f, struct netlink_ext_a
 	err = again ? dstb_super_read(f->node, again, &state, &why) : -ENOMEM;
 	if (!err && (state != DSTB_DISK_VALID || again->sequence != f->super->sequence ||
 		     !dstb_age_equal(&again->age, &f->super->age))) {
-		dstb_set_error_msg(extack, "node %u was written by somebody else meanwhile",
+		dstb_set_error_msg(extack, "another machine wrote to node %u during assembly",
 				   f->node->index);
 		err = -EBUSY;
 	}
@@ -577,7 +585,8 @@ static int check_layout(const struct dstb_volume *vol, struct netlink_ext_ack *e
 	if (super->capacity == vol->map.layout.capacity &&
 	    super->copies == vol->map.layout.copies)
 		return 0;
-	dstb_set_error_msg(extack, "policy '%s' is another one: %llu sectors, %u copies",
+	dstb_set_error_msg(extack,
+			   "policy '%s' does not match the volume: it gives %llu sectors, %u copies. Load the original policy",
 			   super->policy, vol->map.layout.capacity, vol->map.layout.copies);
 	return -EINVAL;
 }
@@ -711,8 +720,8 @@ static int enter_nodes(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 		if (!node->super_seq) {
 			dstb_node_set_state(node, DST_NODE_STATE_OUTDATED,
 					    node->config.path[0] || node->config.addr.len ?
-						    "was not there when the volume was assembled" :
-						    "was not given: dstctl node replace");
+						    "was missing when the volume was assembled" :
+						    "was not given at assembly. Assemble the volume again with it, or use 'dstctl node replace'");
 		} else if (in) {
 			err = dstb_member_enter(node, extack);
 		}

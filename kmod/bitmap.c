@@ -125,7 +125,7 @@ static int read_blocks(struct dstb_node *node, u32 first, u32 nr)
 			continue;
 		if (!is_medium_error(err) || err == -EUCLEAN)
 			return err;
-		pr_warn_ratelimited("volume %s: node %u: sector %u of the bitmap can't be read: all of it is dirty\n",
+		pr_warn_ratelimited("volume %s: node %u: sector %u of the bitmap can't be read: its regions are marked dirty\n",
 				    node->vol->name, node->index, sector + i);
 		bitmap_fill(bits + i * SECTOR_LONGS, unit * DST_DISK_BITS);
 	}

@@ -111,7 +111,8 @@ int dstb_chain_check(const struct dstb_volume *vol, struct block_device *bdev,
 		return -ENOMEM;
 	dstb_chain_fill(vol, hello);
 	if (dstb_chain_loops(bdev, hello, name, sizeof(name))) {
-		dstb_set_error_msg(extack, "it lies on the volume, which would hold itself: '%s'",
+		dstb_set_error_msg(extack,
+				   "the disk is stacked on volume '%s', which would then contain itself (a cycle)",
 				   name);
 		err = -ELOOP;
 	}

@@ -63,7 +63,7 @@ void dstb_conn_fail(struct dstb_conn *conn, const char *fmt, ...)
 enum dstb_rx_verdict dstb_conn_violation(struct dstb_conn *conn, const char *why)
 {
 	WRITE_ONCE(conn->violated, true);
-	dstb_conn_fail(conn, "protocol broken: %s", why);
+	dstb_conn_fail(conn, "protocol error: %s", why);
 	return DSTB_RX_FAIL;
 }
 

@@ -121,12 +121,13 @@ struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref
 {
 	if (!vol->super) {
 		dstb_set_error_msg(extack,
-				   "volume '%s' has no metadata: its nodes are what they are",
+				   "volume '%s' has no metadata, so its nodes can't be changed",
 				   vol->name);
 		return ERR_PTR(-EOPNOTSUPP);
 	}
 	if (ref.table != vol->table || ref.index >= vol->nr_nodes) {
-		dstb_set_error_msg(extack, "the nodes of volume '%s' have changed meanwhile",
+		dstb_set_error_msg(extack,
+				   "the nodes of volume '%s' have changed meanwhile. Check the index and try again",
 				   vol->name);
 		return ERR_PTR(-EAGAIN);
 	}
@@ -200,7 +201,7 @@ int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
 		err = -EALREADY;
 	} else if (!node->config.path[0] && !node->config.addr.len) {
 		dstb_set_error_msg(extack,
-				   "node %u was not given: assemble with it, or 'node replace' it",
+				   "node %u was not given at assembly. Assemble the volume again with it, or use 'dstctl node replace'",
 				   ref.index);
 		err = -ENXIO;
 	} else {
@@ -260,7 +261,7 @@ static int still_fenced(struct dstb_node *node, struct netlink_ext_ack *extack)
 		return 0;
 	WRITE_ONCE(node->discard, false);
 	dstb_set_error_msg(extack,
-			   "fenced at node %u: remove its export and add it again, then resolve",
+			   "the export of node %u has fenced this volume. Remove the export and add it again, then repeat this command",
 			   node->index);
 	return -ESTALE;
 }
@@ -288,11 +289,12 @@ int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 				   dstb_node_state_name(READ_ONCE(node->state)));
 		err = -EINVAL;
 	} else if (!READ_ONCE(node->apart) && !READ_ONCE(node->fenced)) {
-		dstb_set_error_msg(extack, "node %u was not written apart: dstctl node replace",
+		dstb_set_error_msg(extack,
+				   "node %u has no split brain. 'dstctl status' says why it is rejected",
 				   ref.index);
 		err = -EINVAL;
 	} else if (!vol->dirty.bits && !node->config.witness) {
-		dstb_set_error_msg(extack, "nobody else has the data of node %u", ref.index);
+		dstb_set_error_msg(extack, "no other node has the data of node %u", ref.index);
 		err = -EINVAL;
 	} else {
 		WRITE_ONCE(node->discard, true);
@@ -360,8 +362,9 @@ int dstb_volume_suspend(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	if (err == -ECANCELED)
 		dstb_set_error_msg(extack, "volume '%s' was resumed meanwhile", vol->name);
 	else if (err)
-		dstb_set_error_msg(extack, "%s: new I/O is held, some is still under way",
-				   err == -EINTR ? "interrupted" : "it takes too long");
+		dstb_set_error_msg(extack,
+				   "%s: new requests wait, but earlier ones are still under way",
+				   err == -EINTR ? "interrupted" : "timed out");
 	return err;
 }
 
@@ -406,7 +409,7 @@ int dstb_volume_scrub(struct dstb_volume *vol, bool repair, bool end,
 
 	switch (err) {
 	case -EOPNOTSUPP:
-		dstb_set_error_msg(extack, "volume '%s' keeps no copies that could be compared",
+		dstb_set_error_msg(extack, "volume '%s' has no redundant copies to compare",
 				   vol->name);
 		break;
 	case -EALREADY:

@@ -30,7 +30,7 @@ static int check_unused(struct dstb_node *node, struct dstb_super *super,
 	err = dstb_super_read(node, super, &state, &why);
 	if (!err && state == DSTB_DISK_VALID) {
 		dstb_set_error_msg(extack,
-				   "node %u belongs to volume '%s': assemble that, or destroy it with --overwrite",
+				   "node %u belongs to volume '%s'. 'dstctl volume assemble' starts that volume. --overwrite destroys its data on this disk",
 				   node->index, super->name);
 		return -EEXIST;
 	}
@@ -38,7 +38,7 @@ static int check_unused(struct dstb_node *node, struct dstb_super *super,
 		err = dstb_super_blank(node, &sector);
 	if (err == -EEXIST)
 		dstb_set_error_msg(extack,
-				   "node %u is not blank (sector %llu): --overwrite destroys that",
+				   "node %u is not blank (sector %llu). --overwrite destroys all data on it",
 				   node->index, sector);
 	else if (err)
 		dstb_set_error_msg(extack, "node %u can't be read (error %d)", node->index, -err);
@@ -56,7 +56,7 @@ static int look_at_media(struct dstb_volume *vol, bool overwrite, struct netlink
 
 		if (node->lim.logical_block_size > MAX_BLOCK) {
 			dstb_set_error_msg(extack,
-					   "node %u has blocks of %u bytes, at most %u can be", i,
+					   "node %u has blocks of %u bytes, the maximum is %u", i,
 					   node->lim.logical_block_size, MAX_BLOCK);
 			err = -EMEDIUMTYPE;
 		} else if (!overwrite) {
@@ -104,9 +104,9 @@ int dstb_assemble_new_nodes(struct dstb_volume *vol, const struct dstb_volume_co
 	if (!vol->nr_data || (!vol->metadata && vol->nr_data < vol->nr_nodes)) {
 		if (vol->nr_data)
 			NL_SET_ERR_MSG(extack,
-				       "a volume without metadata has no use for a witness");
+				       "a volume without metadata can't have a witness");
 		else
-			NL_SET_ERR_MSG(extack, "a volume takes at least one node with data");
+			NL_SET_ERR_MSG(extack, "a volume needs at least one node with data");
 		return -EINVAL;
 	}
 	for (i = 0; i < vol->nr_nodes; i++) {
@@ -211,7 +211,8 @@ int dstb_assemble_new_metadata(struct dstb_volume *vol, const struct dstb_volume
 	else
 		dstb_set_error_msg(extack, "can't write metadata (error %d)", -err);
 	if (!err && vol->votes < vol->nr_nodes) {
-		dstb_set_error_msg(extack, "only %u of %u nodes took the superblock", vol->votes,
+		dstb_set_error_msg(extack, "the superblock could be written to only %u of %u nodes",
+				   vol->votes,
 				   vol->nr_nodes);
 		err = -EIO;
 	}

@@ -148,7 +148,7 @@ static const char *check_frame(const struct dst_disk_super *disk, u32 len)
 	u32 bytes, nr_nodes;
 
 	if (len < sizeof(*disk))
-		return "cut short";
+		return "truncated";
 	if (memcmp(disk->magic, DST_DISK_MAGIC, sizeof(disk->magic)))
 		return "bad magic";
 	bytes = le32_to_cpu(disk->bytes);
@@ -159,7 +159,7 @@ static const char *check_frame(const struct dst_disk_super *disk, u32 len)
 	if (le32_to_cpu(disk->version) > DST_DISK_VERSION || disk->incompat)
 		return needs_newer;
 	if (le32_to_cpu(disk->version) != DST_DISK_VERSION)
-		return "written by an older DST: it must be made anew";
+		return "written by an older DST, in a format that is no longer supported";
 	nr_nodes = le32_to_cpu(disk->nr_nodes);
 	if (!nr_nodes || nr_nodes > DST_DISK_MAX_NODES)
 		return "number of nodes out of bounds";
@@ -251,15 +251,15 @@ static const char *check_names(const struct dstb_super *super)
 	u32 i, k;
 
 	if (!is_name(super->name, sizeof(super->name)))
-		return "the volume's name is none";
+		return "invalid volume name";
 	if (!is_name(super->policy, sizeof(super->policy)))
-		return "the policy's name is none";
+		return "invalid policy name";
 	for (i = 0; i < super->nr_params; i++) {
 		if (!is_name(super->params[i].name, sizeof(super->params[i].name)))
-			return "a parameter's name is none";
+			return "invalid parameter name";
 		for (k = 0; k < i; k++)
 			if (!strcmp(super->params[i].name, super->params[k].name))
-				return "two parameters of one name";
+				return "duplicate parameter name";
 	}
 	return NULL;
 }
@@ -273,7 +273,7 @@ static const char *check_geometry(const struct dstb_super *super)
 	if (!super->capacity || super->capacity > MAX_SECTORS)
 		return "capacity out of bounds";
 	if (super->capacity & ((super->block_size >> 9) - 1))
-		return "capacity is no multiple of the block size";
+		return "capacity is not a multiple of the block size";
 	if (super->region_shift < DST_DISK_MIN_REGION || super->region_shift > MAX_REGION)
 		return "region size out of bounds";
 	if (super->region_shift < dstb_disk_region_shift(super->capacity))
@@ -292,18 +292,18 @@ static const char *check_ages(const struct dstb_super *super)
 	u32 i;
 
 	if (dstb_age_none(&super->age))
-		return "no age";
+		return "no generation";
 	if (!age_ok(&super->age))
-		return "malformed age";
+		return "malformed generation";
 	for (i = 0; i < DST_DISK_HISTORY; i++, younger = age++)
 		if (!age_ok(age) || (!dstb_age_none(age) && age->seq >= younger->seq))
 			return "malformed history";
 	for (i = 0; i < super->nr_nodes; i++) {
 		age = &super->nodes[i].age;
 		if (!age_ok(age))
-			return "malformed age of a node";
+			return "malformed generation of a node";
 		if (age->seq > super->age.seq)
-			return "age of a node from the future";
+			return "a node has a newer generation than the volume";
 	}
 	return NULL;
 }
@@ -320,7 +320,7 @@ static const char *check_nodes(const struct dstb_super *super)
 			return "a node without uuid";
 		for (k = 0; k < i; k++)
 			if (!memcmp(node->uuid, super->nodes[k].uuid, sizeof(node->uuid)))
-				return "two nodes of one uuid";
+				return "duplicate node uuid";
 		if (!node->weight || node->weight > MAX_WEIGHT)
 			return "weight of a node out of bounds";
 		witness = node->flags & DST_DISK_NODE_WITNESS;
@@ -335,7 +335,7 @@ static const char *check_nodes(const struct dstb_super *super)
 	if (super->index >= super->nr_nodes)
 		return "index out of bounds";
 	if (memcmp(super->node, super->nodes[super->index].uuid, sizeof(super->node)))
-		return "its own uuid is not that of the node with its index";
+		return "node uuid does not match the node table";
 	return NULL;
 }
 
@@ -364,7 +364,7 @@ const char *dstb_disk_decode(const void *buf, u32 len, struct dstb_super *super)
 		return why;
 	get_super(super, disk);
 	if (is_zero(super->volume, sizeof(super->volume)))
-		return "no uuid of the volume";
+		return "no volume uuid";
 	why = check_names(super);
 	if (!why)
 		why = check_geometry(super);

@@ -44,7 +44,8 @@ static int open_device(struct dstb_export *exp, struct netlink_ext_ack *extack)
 		int err = PTR_ERR(file);
 
 		if (err == -EBUSY)
-			dstb_set_error_msg(extack, "%s is busy: export it --read-only",
+			dstb_set_error_msg(extack,
+					   "%s is busy: stop what uses it, or export it --read-only",
 					   cfg->path);
 		else if (err == -EACCES || err == -EROFS)
 			dstb_set_error_msg(extack, "%s is read-only: export it --read-only",

@@ -116,7 +116,7 @@ static int settle(struct dstb_export *exp)
 	exp->settling = false;
 	wake_up_all(&exp->gone);
 	if (err)
-		pr_warn("export %s: can't be flushed (error %d): what its cache has may be lost\n",
+		pr_warn("export %s: can't be flushed (error %d): data in its write cache may be lost\n",
 			exp->config.name, -err);
 	return err;
 }
@@ -149,10 +149,11 @@ static int suspend(struct dstb_export *exp, struct netlink_ext_ack *extack)
 	}
 	if (err)
 		dstb_set_error_msg(extack,
-				   "interrupted: '%s' is suspended, its device is still busy",
+				   "interrupted: export '%s' is suspended, but its device is still busy",
 				   name);
 	if (lost)
-		dstb_set_error_msg(extack, "'%s' is suspended, but can't be flushed (error %d)",
+		dstb_set_error_msg(extack,
+				   "export '%s' is suspended, but can't be flushed (error %d)",
 				   name, -lost);
 	return err ? -EINTR : lost;
 }
@@ -217,7 +218,7 @@ static int wait_settled(struct dstb_export *exp, struct netlink_ext_ack *extack)
 	}
 	if (!err)
 		return 0;
-	dstb_set_error_msg(extack, "interrupted: '%s' is still being flushed",
+	dstb_set_error_msg(extack, "interrupted: export '%s' is still being flushed",
 			   exp->config.name);
 	return -EINTR;
 }

@@ -107,7 +107,7 @@ static int check_volume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 
 	if (!vol->super) {
 		dstb_set_error_msg(extack,
-				   "volume '%s' has no metadata: its nodes are what they are",
+				   "volume '%s' has no metadata, so its nodes can't be changed",
 				   vol->name);
 		return -EOPNOTSUPP;
 	}
@@ -142,7 +142,7 @@ static int check_lost(const struct change *c)
 		    READ_ONCE(node->ready))
 			continue;
 		dstb_set_error_msg(c->extack,
-				   "node %u is %s, requests wait for it: when it is back, or away",
+				   "node %u is %s, and requests wait for it. Try again when it is in-sync or outdated",
 				   i, dstb_node_state_name(READ_ONCE(node->state)));
 		return -EAGAIN;
 	}
@@ -274,7 +274,7 @@ static void switch_fn(struct change *c)
 	} else if (c->draft) {
 		c->err = dstb_mapping_switch_begin(&vol->map, c->draft);
 		if (c->err)
-			dstb_set_error_msg(c->extack, "policy '%s' was detached meanwhile",
+			dstb_set_error_msg(c->extack, "policy '%s' was unloaded meanwhile",
 					   vol->map.policy_name);
 	}
 	if (!c->err) {
@@ -295,9 +295,10 @@ static void switch_fn(struct change *c)
 static int not_still(const struct change *c, int err, const char *who)
 {
 	if (err == -EINTR)
-		NL_SET_ERR_MSG(c->extack, "interrupted, nothing is changed");
+		NL_SET_ERR_MSG(c->extack, "interrupted, nothing was changed");
 	else
-		dstb_set_error_msg(c->extack, "%s under way for too long, nothing is changed", who);
+		dstb_set_error_msg(c->extack,
+				   "timed out waiting for %s, nothing was changed. Try again", who);
 	return err;
 }
 
@@ -311,18 +312,20 @@ static int switch_over(struct change *c)
 	/* First the resync: requests need not wait for the region that it is at. */
 	err = dstb_resync_pause(vol, FREEZE_MS);
 	if (err)
-		return not_still(c, err, "resync is");
+		return not_still(c, err, "the resync to pause");
 	err = dstb_io_freeze(vol, FREEZE_MS);
 	if (err) {
 		dstb_resync_go_on(vol);
-		return not_still(c, err, "requests are");
+		return not_still(c, err, "requests to finish");
 	}
 	/* Memory must not be reclaimed through the volume now. */
 	noio = memalloc_noio_save();
 	if (limits)
 		err = dstb_limits_add(vol, c->node, &c->old);
 	if (err) {
-		dstb_set_error_msg(c->extack, "its limits don't suit the volume (error %d)", -err);
+		dstb_set_error_msg(c->extack,
+				   "the queue limits of the new disk don't fit the volume (error %d)",
+				   -err);
 	} else {
 		err = on_meta_wq(c, switch_fn);
 		if (err && limits)
@@ -354,11 +357,11 @@ static int check_stranger(struct change *c)
 
 	err = theirs ? dstb_super_read(c->node, theirs, &state, &why) : -ENOMEM;
 	if (err)
-		dstb_set_error_msg(c->extack, "it can't be read (error %d)", -err);
+		dstb_set_error_msg(c->extack, "the new disk can't be read (error %d)", -err);
 	for (i = 0; !err && state == DSTB_DISK_VALID && i < ours->nr_nodes; i++) {
 		if (memcmp(theirs->node, ours->nodes[i].uuid, sizeof(theirs->node)))
 			continue;
-		dstb_set_error_msg(c->extack, "it is the medium of node %u of the volume", i);
+		dstb_set_error_msg(c->extack, "the disk is already node %u of the volume", i);
 		err = -EEXIST;
 	}
 	kvfree(theirs);
@@ -372,7 +375,7 @@ static void look_fn(struct change *c)
 		return;
 	c->err = dstb_super_try(c->node);
 	if (c->err)
-		dstb_set_error_msg(c->extack, "it can't be written (error %d)", -c->err);
+		dstb_set_error_msg(c->extack, "the new disk can't be written (error %d)", -c->err);
 }
 
 /* It is a node, whatever happens from here on: what was on its medium is of no use any more. */
@@ -398,7 +401,8 @@ static int bring_in(struct change *c)
 
 	err = dstb_node_open(node, c->extack);
 	if (!err && node->config.witness && node->lim.logical_block_size > MAX_BLOCK) {
-		dstb_set_error_msg(c->extack, "it has blocks of %u bytes, at most %u can be",
+		dstb_set_error_msg(c->extack,
+				   "the new disk has blocks of %u bytes, the maximum is %u",
 				   node->lim.logical_block_size, MAX_BLOCK);
 		err = -EMEDIUMTYPE;
 	}
@@ -406,7 +410,7 @@ static int bring_in(struct change *c)
 		err = draft_mapping(c) ?: dstb_limits_suit(c->vol, node, c->extack);
 	if (!err && !node->config.witness && !c->vol->dirty.bits) {
 		NL_SET_ERR_MSG(c->extack,
-			       "a volume made with one copy can't get another: make one of two nodes");
+			       "a volume created with one copy can't get a second one. Create a new volume with two nodes");
 		err = -EOPNOTSUPP;
 	}
 	if (!err && node->look)
@@ -430,7 +434,7 @@ static int add(struct change *c, const struct dstb_node_config *cfg)
 
 	c->slot = cfg->witness ? vol->nr_nodes : vol->nr_data;
 	if (vol->nr_nodes == DSTB_MAX_NODES) {
-		dstb_set_error_msg(c->extack, "volume '%s' has %u nodes, no more are possible",
+		dstb_set_error_msg(c->extack, "volume '%s' already has the maximum of %u nodes",
 				   vol->name, vol->nr_nodes);
 		return -E2BIG;
 	}
@@ -539,10 +543,10 @@ static void let_go(struct change *c)
 	node->ops->close(node);
 	mutex_unlock(&node->link);
 	if (err)
-		pr_warn("volume %s: what was node %u keeps its superblock (error %d)\n",
+		pr_warn("volume %s: can't erase the superblock of removed node %u (error %d)\n",
 			c->vol->name, c->slot, -err);
 	dstb_event_node(node, dstb_node_state_name(READ_ONCE(node->state)), "removed",
-			err ? "its superblock is still there" : "");
+			err ? "its superblock could not be erased" : "");
 	synchronize_rcu(); /* who found it in the list */
 	dstb_node_destroy(node);
 }
@@ -558,13 +562,13 @@ static int check_data_node(struct change *c)
 		return err;
 	if (c->draft->layout.copies == 1) {
 		NL_SET_ERR_MSG(c->extack,
-			       "one copy would be left: dstctl node replace puts another there");
+			       "only one copy would be left. To change the disk, use 'dstctl node replace'");
 		return -EOPNOTSUPP;
 	}
 	/* What readers have seen in such a region may be on this node only (R3). */
 	if (c->node->part == DSTB_PART_IN && !bitmap_empty(dirty->unclean, dirty->nr_regions)) {
 		NL_SET_ERR_MSG(c->extack,
-			       "copies are still being compared: when nothing is dirty any more");
+			       "copies are still being compared. Try again when 'dstctl volume show' reports nothing dirty");
 		return -EAGAIN;
 	}
 	return 0;

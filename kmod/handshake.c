@@ -104,7 +104,7 @@ static int rejected(const struct talk *talk, const struct dstb_wire_msg *msg)
 	u32 i;
 
 	if (msg->length > DST_WIRE_TEXT || exact(talk, text, msg->length, false)) {
-		dstb_set_error_msg(extack, "%s speaks something else: malformed REJECT",
+		dstb_set_error_msg(extack, "%s does not follow the DST protocol: malformed REJECT",
 				   talk->where);
 		return -EPROTO;
 	}
@@ -141,11 +141,11 @@ static int answer(const struct talk *talk, struct dst_wire_welcome *welcome)
 	}
 	if (!why)
 		return 0;
-	dstb_set_error_msg(extack, "%s speaks something else: %s", where, why);
+	dstb_set_error_msg(extack, "%s does not follow the DST protocol: %s", where, why);
 	return -EPROTO;
 lost:
 	if (err == -ETIMEDOUT)
-		dstb_set_error_msg(extack, "%s: connected, but silent for %u s", where,
+		dstb_set_error_msg(extack, "%s: connected, but no answer for %u s", where,
 				   DST_WIRE_HANDSHAKE_MS / 1000);
 	else
 		dstb_set_error_msg(extack, "%s: connection lost in the handshake (error %d)",
@@ -157,7 +157,7 @@ static const char *connect_error(int err)
 {
 	switch (err) {
 	case -ECONNREFUSED:
-		return "connection refused: nobody listens there";
+		return "connection refused: no export listens on this address";
 	case -ETIMEDOUT:
 		return "no answer";
 	case -ENETUNREACH:
@@ -170,7 +170,7 @@ static const char *connect_error(int err)
 	case -ENOENT:
 		return "no such socket";
 	case -EAFNOSUPPORT:
-		return "this kernel lacks the address family";
+		return "this kernel does not support the address family";
 	default:
 		return "can't connect";
 	}
@@ -186,7 +186,6 @@ static const char *connect_error(int err)
  * @extack:	gets the sentence
  *
  * Context: process; sleeps, seconds at most.
- * A sentence to netlink holds 79 characters: a long address is cut, not what is wrong with it.
  * Return: the connected socket, or an ERR_PTR; -ESTALE: the volume is fenced there.
  */
 struct socket *dstb_handshake(struct dstb_node *node, u32 conn, u32 nr_conns, u64 session,

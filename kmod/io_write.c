@@ -323,7 +323,7 @@ static void lost_acked(struct dstb_volume *vol)
 	/* Its nodes went out by force, with what they have; no flush succeeds after that. */
 	if (READ_ONCE(vol->gate_dead))
 		return;
-	pr_warn_ratelimited("volume %s: a write failed that was acknowledged already\n", vol->name);
+	pr_warn_ratelimited("volume %s: a write failed after it was acknowledged\n", vol->name);
 	atomic_inc(&vol->losses);
 }
 

@@ -334,11 +334,11 @@ const char *dstb_lane_bye_reason(u32 status)
 	case DST_WIRE_EGONE:
 		return "the export was removed";
 	case DST_WIRE_EFENCED:
-		return "another initiator has taken the export over";
+		return "another machine has taken the export over";
 	case DST_WIRE_ESUSPENDED:
 		return "the export was suspended";
 	default:
-		return "the target said good-bye";
+		return "the target closed the session";
 	}
 }
 
@@ -410,7 +410,7 @@ static enum dstb_rx_verdict lane_header(struct dstb_conn *conn, const struct dst
 	WRITE_ONCE(slot->state, DSTB_SLOT_RECEIVING);
 	return DSTB_RX_OK;
 broken:
-	return dstb_conn_violation(conn, "a reply that nothing asked for");
+	return dstb_conn_violation(conn, "reply without a request");
 }
 
 static void lane_message(struct dstb_conn *conn, const struct dstb_wire_msg *msg)
@@ -529,14 +529,14 @@ const char *dstb_lane_overdue(const struct dstb_lane *lane, unsigned long timeou
 
 	if (time_after(jiffies,
 		       READ_ONCE(lane->conn.rx_stamp) + msecs_to_jiffies(DST_WIRE_DEAD_MS)))
-		return "silent for too long";
+		return "the peer stopped responding";
 	for (i = 0; i < lane->session->limits.depth; i++) {
 		const struct dstb_slot *slot = &lane->slots[i];
 
 		/* pairs with slot_queue() */
 		if (smp_load_acquire(&slot->state) != DSTB_SLOT_FREE &&
 		    time_after(jiffies, READ_ONCE(slot->started) + timeout))
-			return "a request took too long";
+			return "a request timed out";
 	}
 	return NULL;
 }

@@ -50,7 +50,8 @@ static int limits_check(struct dstb_volume *vol, struct queue_limits *lim, u32 b
 		return 0;
 	vol->max_sectors = round_down(vol->max_sectors, block);
 	if (!vol->max_sectors) {
-		dstb_set_error_msg(extack, "a node takes no requests of %u bytes, one block",
+		dstb_set_error_msg(extack,
+				   "a node does not accept requests as large as one block (%u bytes)",
 				   block << SECTOR_SHIFT);
 		return -EMEDIUMTYPE;
 	}
@@ -161,14 +162,14 @@ int dstb_limits_suit(const struct dstb_volume *vol, const struct dstb_node *node
 	if (node->lim.logical_block_size > vol->map.layout.block_size)
 		why = "has larger blocks than the volume";
 	else if (node->max_sectors && node->max_sectors < vol->max_sectors)
-		why = "takes shorter requests than the volume";
+		why = "has a smaller maximum request size than the volume";
 	else if (node->lim.max_write_zeroes_sectors < vol->max_write_zeroes)
 		why = "can't write zeroes or discard as the volume does";
 	else if (dstb_node_depth(node) >= DSTB_MAX_DEPTH)
-		why = "is a volume with too many below it";
+		why = "is a volume that is stacked too deeply";
 	if (!why)
 		return 0;
-	dstb_set_error_msg(extack, "it %s", why);
+	dstb_set_error_msg(extack, "the new disk %s", why);
 	return -EMEDIUMTYPE;
 }
 

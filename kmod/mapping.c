@@ -97,7 +97,7 @@ static int sample(struct dstb_mapping *map, const struct dstb_policy_ops *ops, u
 		map->fingerprint[i] = answer_hash(&answer);
 		wrong = dstb_place_ask(map, ops, sector, many, &answer);
 		if (!wrong && map->fingerprint[i] != answer_hash(&answer))
-			wrong = "asked twice, it answers differently";
+			wrong = "two calls gave different answers";
 	}
 	rcu_read_unlock();
 	if (!wrong)
@@ -116,24 +116,24 @@ static int check_layout(const struct dstb_mapping *map, const struct dstb_layout
 	for (i = 0; i < args->nr_nodes; i++)
 		sum += map->nodes[i].size;
 	if (!args->capacity)
-		say(why, "layout() answered a volume of no sectors");
+		say(why, "layout() returned a capacity of 0");
 	else if (args->capacity & mask)
-		say(why, "layout() answered %llu sectors, not a multiple of the block size",
+		say(why, "layout() returned %llu sectors, not a multiple of the block size",
 		    args->capacity);
 	else if (args->capacity > sum)
-		say(why, "layout() answered %llu sectors, the nodes have %llu",
+		say(why, "layout() returned %llu sectors, the nodes have %llu",
 		    args->capacity, sum);
 	else if (args->capacity > MAX_SECTORS)
-		say(why, "layout() answered %llu sectors, at most %llu can be",
+		say(why, "layout() returned %llu sectors, the maximum is %llu",
 		    args->capacity, (u64)MAX_SECTORS);
 	else if (args->run & mask)
-		say(why, "layout() answered runs of %llu sectors, not a multiple of the block size",
+		say(why, "layout() returned runs of %llu sectors, not a multiple of the block size",
 		    args->run);
 	else if (!args->copies || args->copies > DSTB_MAX_LEGS)
-		say(why, "layout() answered %u copies, 1 to %d can be",
+		say(why, "layout() returned %u copies, the valid range is 1 to %d",
 		    args->copies, DSTB_MAX_LEGS);
 	else if (args->copies > args->nr_nodes)
-		say(why, "layout() answered %u copies for %u nodes", args->copies, args->nr_nodes);
+		say(why, "layout() returned %u copies for %u nodes", args->copies, args->nr_nodes);
 	else
 		return 0;
 	return -EINVAL;
@@ -162,7 +162,7 @@ static int lay_out(struct dstb_mapping *map, const struct dstb_policy_ops *ops, 
 
 	ctx = kzalloc(sizeof(*ctx), GFP_KERNEL);
 	if (!ctx) {
-		say(why, "no memory");
+		say(why, "out of memory");
 		return -ENOMEM;
 	}
 	ctx->map = map;
@@ -278,16 +278,17 @@ static int check_config(const struct dstb_mapping_config *cfg, char *why)
 	u32 i;
 
 	if (cfg->nr_nodes < 1 || cfg->nr_nodes > DSTB_MAX_NODES)
-		say(why, "%u nodes, 1 to %d can be", cfg->nr_nodes, DSTB_MAX_NODES);
+		say(why, "%u nodes, the valid range is 1 to %d", cfg->nr_nodes, DSTB_MAX_NODES);
 	else if (cfg->nr_params > DSTB_MAX_PARAMS)
-		say(why, "%u parameters, at most %d can be", cfg->nr_params, DSTB_MAX_PARAMS);
+		say(why, "%u parameters, the maximum is %d", cfg->nr_params, DSTB_MAX_PARAMS);
 	else if (cfg->block_size < SECTOR_SIZE || !is_power_of_2(cfg->block_size))
-		say(why, "a block size of %u bytes", cfg->block_size);
+		say(why, "invalid block size of %u bytes", cfg->block_size);
 	else
 		why[0] = 0;
 	for (i = 0; !why[0] && i < cfg->nr_nodes; i++)
 		if (cfg->nodes[i].size > MAX_SECTORS)
-			say(why, "node %u has %llu sectors", i, cfg->nodes[i].size);
+			say(why, "node %u has an invalid size of %llu sectors",
+			    i, cfg->nodes[i].size);
 	return why[0] ? -EINVAL : 0;
 }
 
@@ -304,7 +305,7 @@ static int fill(struct dstb_mapping *map, const struct dstb_mapping_config *cfg,
 		return err;
 	map->nodes = kvcalloc(DSTB_MAX_NODES, sizeof(*map->nodes), GFP_KERNEL);
 	if (!map->nodes) {
-		say(why, "no memory");
+		say(why, "out of memory");
 		return -ENOMEM;
 	}
 	memcpy(map->nodes, cfg->nodes, cfg->nr_nodes * sizeof(*map->nodes));
@@ -331,7 +332,8 @@ static int check_fingerprint(const struct dstb_mapping *map, const u32 *fingerpr
 	for (i = 0; fingerprint && i < DSTB_MAPPING_SAMPLES; i++) {
 		if (map->fingerprint[i] == fingerprint[i])
 			continue;
-		say(why, "policy '%s' is another one: it places sector %llu elsewhere",
+		say(why,
+		    "policy '%s' does not match the volume: it places sector %llu elsewhere. Load the original policy",
 		    map->policy_name, dstb_mapping_sample(&map->layout, i));
 		return -EINVAL;
 	}
@@ -361,7 +363,7 @@ static int create(struct dstb_mapping *map, const struct dstb_mapping_config *cf
 	if (attached)
 		return 0;
 	call_exit(map, ops, DSTB_EXIT_FAILED);
-	say(why, "policy '%s' was detached meanwhile", map->policy_name);
+	say(why, "policy '%s' was unloaded meanwhile", map->policy_name);
 	return -ENOENT;
 }
 
@@ -396,7 +398,8 @@ int dstb_mapping_init(struct dstb_mapping *map, const struct dstb_mapping_config
 		err = create(map, cfg, &use, why);
 		dstb_policy_unuse(&use);
 	} else {
-		say(why, "no policy '%s' is registered: load it first", map->policy_name);
+		say(why, "policy '%s' is not loaded. Load it with 'dstctl policy load'",
+		    map->policy_name);
 		err = -ENOENT;
 	}
 	if (err) {
@@ -587,14 +590,16 @@ static int compare(const struct dstb_mapping *map, const struct dstb_mapping *ot
 	u32 i;
 
 	if (a->capacity != b->capacity || a->run != b->run || a->copies != b->copies) {
-		say(why, "policy '%s' came back but lays out %llu sectors, runs of %llu, %u copies",
+		say(why,
+		    "policy '%s' was reloaded with a different layout: %llu sectors, runs of %llu, %u copies. Load the original policy",
 		    map->policy_name, b->capacity, b->run, b->copies);
 		return -EINVAL;
 	}
 	for (i = 0; i < DSTB_MAPPING_SAMPLES; i++) {
 		if (map->fingerprint[i] == other->fingerprint[i])
 			continue;
-		say(why, "policy '%s' came back but places sector %llu elsewhere",
+		say(why,
+		    "policy '%s' was reloaded but places sector %llu elsewhere. Load the original policy",
 		    map->policy_name, dstb_mapping_sample(a, i));
 		return -EINVAL;
 	}
@@ -619,7 +624,7 @@ static void reattach(struct dstb_mapping *map, struct dstb_policy_use *use)
 {
 	const struct dstb_policy_ops *ops = use->policy->ops;
 	struct dstb_mapping *scratch = dstb_mapping_scratch(map);
-	char why[DSTB_REASON_LEN] = "no memory";
+	char why[DSTB_REASON_LEN] = "out of memory";
 	bool attached = false;
 	int err = -ENOMEM;
 

@@ -20,7 +20,7 @@ struct netlink_ext_ack;
 
 #define DSTB_MAX_PARAMS		16
 #define DSTB_MAPPING_SAMPLES	64
-#define DSTB_REASON_LEN		160	/* a sentence for people, with the terminating zero */
+#define DSTB_REASON_LEN		256	/* a sentence for people, with the terminating zero */
 
 /**
  * struct dstb_param - a parameter that the operator gave

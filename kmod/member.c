@@ -42,7 +42,7 @@
 static void after_loss(struct dstb_node *node, char reason[DSTB_REASON_LEN], const char *what)
 {
 	spin_lock_irq(&node->lock);
-	scnprintf(reason, DSTB_REASON_LEN, "%.100s%s%s", node->loss, node->loss[0] ? "; " : "",
+	scnprintf(reason, DSTB_REASON_LEN, "%.200s%s%s", node->loss, node->loss[0] ? "; " : "",
 		  what);
 	spin_unlock_irq(&node->lock);
 }
@@ -67,8 +67,8 @@ static void give_up(struct dstb_node *node)
 		return;
 	}
 	after_loss(node, reason,
-		   vol->no_wait ? "nobody else has its data; requests for it fail" :
-				  "nobody else has its data; requests for it wait");
+		   vol->no_wait ? "no other node has its data; requests for it fail" :
+				  "no other node has its data; requests for it wait");
 	dstb_node_set_state(node, DST_NODE_STATE_RECONNECTING, reason);
 	if (vol->no_wait) {
 		spin_lock_irq(&node->lock);
@@ -243,11 +243,11 @@ void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
 		return;
 	}
 	if (bye == DST_WIRE_EFENCED && is_member(node)) {
-		dstb_member_fence(vol, "another one has taken its nodes over");
+		dstb_member_fence(vol, "another machine has taken the volume over");
 		return;
 	}
 	if (bye == DST_WIRE_ESUSPENDED || READ_ONCE(node->leaving)) {
-		suspended(node, "by its target");
+		suspended(node, "its export is suspended");
 		return;
 	}
 	/* No time is counted, and it is not connected again before it is resumed. */
@@ -285,7 +285,7 @@ static void flush_last(struct dstb_node *node)
 	/* Another one may be back meanwhile. */
 	if (!err || err == -ENOLINK || READ_ONCE(node->part) != DSTB_PART_IN)
 		return;
-	pr_warn("volume %s: node %u can't be flushed (error %d): what its cache has may be lost\n",
+	pr_warn("volume %s: node %u can't be flushed (error %d): data in its write cache may be lost\n",
 		node->vol->name, node->index, -err);
 	/* The next flush says so. */
 	atomic_inc(&node->vol->losses);
@@ -302,9 +302,9 @@ static void leave_fn(struct dstb_node *node)
 	} else if (!node->vol->super || (status && status != DST_WIRE_ESUSPENDED)) {
 		/* An export of this kernel: nobody closes the session but us. */
 		WRITE_ONCE(node->leaving, false);
-		dstb_member_lost(node, status, "the export was taken from it");
+		dstb_member_lost(node, status, "its export ended the session");
 	} else {
-		suspended(node, "by its target");
+		suspended(node, "its export is suspended");
 		politely = true;
 	}
 	/* What is under way ends in peace; then the session. */
@@ -411,7 +411,7 @@ static void not_connected(struct dstb_node *node, int err, const char *why)
 	 */
 	if (err == -ESTALE) {
 		if (all_fenced(node)) {
-			dstb_member_fence(node->vol, "another one has taken its nodes over");
+			dstb_member_fence(node->vol, "another machine has taken the volume over");
 			return;
 		}
 		dstb_member_refuse(node, why);
@@ -421,7 +421,7 @@ static void not_connected(struct dstb_node *node, int err, const char *why)
 	if (err == -EBUSY)
 		dstb_node_look_first(node);
 	if (err == -EAGAIN) {
-		suspended(node, "by its target");
+		suspended(node, "its export is suspended");
 	} else if (err == -EMEDIUMTYPE && READ_ONCE(node->part) == DSTB_PART_OUT) {
 		dstb_node_look_first(node);
 		dstb_node_set_state(node, DST_NODE_STATE_REJECTED, why);
@@ -480,7 +480,7 @@ static bool reconnect(struct dstb_node *node)
 		WRITE_ONCE(node->leaving, false);
 		err = node->ops->reopen(node, &extack);
 		if (err) {
-			not_connected(node, err, extack._msg ?: "can't be connected");
+			not_connected(node, err, extack._msg ?: "can't connect");
 			return false;
 		}
 		WRITE_ONCE(node->fenced, 0);
@@ -558,7 +558,7 @@ void dstb_member_suspend(struct dstb_node *node)
 	WRITE_ONCE(node->suspended, true);
 	cancel_delayed_work_sync(&node->reconnect);
 	cancel_work_sync(&node->admit_work);
-	suspended(node, "by the operator");
+	suspended(node, "by an administrator");
 	while (dstb_node_busy(node) && !READ_ONCE(node->closing))
 		msleep(20);
 	cancel_delayed_work_sync(&node->reconnect);

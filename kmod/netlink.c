@@ -78,11 +78,12 @@ int dstb_netlink_check_name(const char *name, const char *what, size_t size,
 		return -EINVAL;
 	}
 	if (!dstb_name_len(name, size)) {
-		NL_SET_ERR_MSG_ATTR_FMT(extack, attr, "name of the %s: only [A-Za-z0-9_.-]", what);
+		NL_SET_ERR_MSG_ATTR_FMT(extack, attr,
+					"name of the %s: only [A-Za-z0-9_.-] are allowed", what);
 		return -EINVAL;
 	}
 	if (!strcmp(name, ".") || !strcmp(name, "..")) {
-		NL_SET_ERR_MSG_ATTR_FMT(extack, attr, "name of the %s: not '.' nor '..'", what);
+		NL_SET_ERR_MSG_ATTR_FMT(extack, attr, "name of the %s: can't be '.' or '..'", what);
 		return -EINVAL;
 	}
 	return 0;
@@ -132,7 +133,7 @@ int dstb_netlink_addr_get(const struct nlattr *nest, struct dstb_addr *addr,
 		return err;
 	if (NL_REQ_ATTR_CHECK(extack, nest, tb, DST_A_ADDR_TRANSPORT) ||
 	    NL_REQ_ATTR_CHECK(extack, nest, tb, DST_A_ADDR_SOCKADDR)) {
-		NL_SET_ERR_MSG(extack, "an address takes a transport and a sockaddr");
+		NL_SET_ERR_MSG(extack, "an address needs a transport and a sockaddr");
 		return -EINVAL;
 	}
 	memset(addr, 0, sizeof(*addr));

@@ -8,6 +8,7 @@
 #include <net/sock.h>
 
 #include "export.h"
+#include "message.h"
 #include "netlink.h"
 
 static int parse_path(struct genl_info *info, struct dstb_export_config *cfg)
@@ -52,7 +53,7 @@ static int parse_listen(struct genl_info *info, struct dstb_export_config *cfg)
 		cfg->nr_listen++;
 	}
 	if (!cfg->nr_listen) {
-		GENL_SET_ERR_MSG(info, "an export takes at least one address to listen on");
+		GENL_SET_ERR_MSG(info, "an export needs at least one address to listen on");
 		return -EINVAL;
 	}
 	return 0;
@@ -180,7 +181,8 @@ static struct dstb_export *get_export(struct genl_info *info)
 	exp = dstb_export_get(genl_info_net(info), name);
 	if (exp)
 		return exp;
-	NL_SET_ERR_MSG_ATTR_FMT(info->extack, attr, "there is no export %s", name);
+	NL_SET_BAD_ATTR(info->extack, attr);
+	dstb_set_error_msg(info->extack, "there is no export %s", name);
 	return ERR_PTR(-ENOENT);
 }
 

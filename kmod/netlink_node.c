@@ -62,11 +62,11 @@ static int parse_place(struct nlattr **tb, u32 index, struct dstb_node_config *n
 		       struct netlink_ext_ack *extack)
 {
 	if (!tb[DST_A_NODE_PATH] == !tb[DST_A_NODE_ADDR]) {
-		dstb_set_error_msg(extack, "node %u: give one of path and addr", index);
+		dstb_set_error_msg(extack, "node %u: give either path or addr", index);
 		return -EINVAL;
 	}
 	if (!tb[DST_A_NODE_ADDR] != !tb[DST_A_NODE_EXPORT]) {
-		dstb_set_error_msg(extack, "node %u: an export goes with addr, and addr takes one",
+		dstb_set_error_msg(extack, "node %u: addr and export must be given together",
 				   index);
 		return -EINVAL;
 	}
@@ -138,7 +138,7 @@ int dstb_netlink_nodes(struct genl_info *info, bool assemble, struct dstb_volume
 		cfg->nr_nodes++;
 	}
 	if (!cfg->nr_nodes) {
-		NL_SET_ERR_MSG(info->extack, "a volume takes at least one node");
+		NL_SET_ERR_MSG(info->extack, "a volume needs at least one node");
 		return -EINVAL;
 	}
 	return 0;
@@ -156,7 +156,7 @@ static int check_one(struct genl_info *info)
 		nr++;
 	if (nr == 1)
 		return 0;
-	dstb_set_error_msg(info->extack, "this is about one node, %d are given", nr);
+	dstb_set_error_msg(info->extack, "this command needs exactly one node, %d were given", nr);
 	return -EINVAL;
 }
 

@@ -114,14 +114,14 @@ static int check_role(struct genl_info *info, const struct dstb_volume_config *c
 
 	if (cfg->role == DST_ROLE_READER && !cfg->read_only) {
 		NL_SET_ERR_MSG_ATTR(info->extack, attrs[DST_A_VOLUME_ROLE],
-				    "role reader: the volume must be read-only then");
+				    "role reader needs a read-only volume");
 		return -EINVAL;
 	}
 	if (cfg->role == DST_ROLE_WRITER && !cfg->read_only)
 		return 0;
 	if (cfg->overwrite) {
 		NL_SET_ERR_MSG_ATTR(info->extack, attrs[DST_A_VOLUME_OVERWRITE],
-				    "overwrite: a read-only or shared volume takes any node as it is");
+				    "overwrite does not apply to a read-only or shared volume");
 		return -EINVAL;
 	}
 	if (cfg->nodes[cfg->nr_nodes - 1].witness) {
@@ -364,7 +364,7 @@ int dstb_nl_volume_scrub_doit(struct sk_buff *skb, struct genl_info *info)
 
 	if (repair && end) {
 		NL_SET_ERR_MSG_ATTR(info->extack, info->attrs[DST_A_VOLUME_END],
-				    "scrub: repair and end do not go together");
+				    "scrub: repair and end can't be combined");
 		return -EINVAL;
 	}
 	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
@@ -422,7 +422,7 @@ static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 	    (vol->checksum && nla_put_flag(skb, DST_A_VOLUME_CHECKSUM)) ||
 	    nla_put_u32(skb, DST_A_VOLUME_GRACE_MS, vol->grace_ms) ||
 	    (status.metadata && nla_put_flag(skb, DST_A_VOLUME_METADATA)) ||
-	    nla_put_u64_64bit(skb, DST_A_VOLUME_AGE, status.age, 0) ||
+	    nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, status.age, 0) ||
 	    nla_put_u32(skb, DST_A_VOLUME_VOTES, status.votes) ||
 	    nla_put_u32(skb, DST_A_VOLUME_NR_VOTES, status.nr_votes) ||
 	    put_bytes(skb, DST_A_VOLUME_REGION_SIZE, status.region) ||
@@ -575,7 +575,8 @@ static int map_range(struct genl_info *info, const struct dstb_volume *vol, u64 
 		return -ERANGE;
 	}
 	if (!*nr || *nr % block || *sector & (block - 1)) {
-		GENL_SET_ERR_MSG_FMT(info, "sector and length must be multiples of %u, not 0",
+		GENL_SET_ERR_MSG_FMT(info,
+				     "sector and length must be multiples of %u, and length can't be 0",
 				     block);
 		return -EINVAL;
 	}
@@ -661,9 +662,9 @@ int dstb_nl_map_get_doit(struct sk_buff *skb, struct genl_info *info)
 	if (err == -ENODEV)
 		GENL_SET_ERR_MSG_FMT(info, "volume %s is being stopped", vol->name);
 	else if (err == -EAGAIN)
-		GENL_SET_ERR_MSG_FMT(info, "policy %s is not registered now", vol->map.policy_name);
+		GENL_SET_ERR_MSG_FMT(info, "policy %s is not loaded", vol->map.policy_name);
 	else if (err)
-		GENL_SET_ERR_MSG_FMT(info, "policy %s answers wrongly at sector %llu",
+		GENL_SET_ERR_MSG_FMT(info, "policy %s gave a wrong answer for sector %llu",
 				     vol->map.policy_name, sector);
 	else
 		err = map_reply(info, vol, sector, &place);

@@ -316,7 +316,7 @@ static int check_size(struct dstb_node *node, struct netlink_ext_ack *extack)
 		return -ENOSPC;
 	}
 	if (node->size > DSTB_MAX_SECTORS) {
-		dstb_set_error_msg(extack, "node %u has %llu sectors, at most %llu can be",
+		dstb_set_error_msg(extack, "node %u has %llu sectors, the maximum is %llu",
 				   node->index, node->size, DSTB_MAX_SECTORS);
 		return -EFBIG;
 	}

@@ -268,6 +268,13 @@ static inline u64 dstb_node_meta(u64 size)
 		       round_down(size, DSTB_ALIGN_SECTORS) - DST_DISK_META_SECTORS;
 }
 
+/* Returns the sectors that a disk needs for the data and the metadata of the node. */
+static inline u64 dstb_node_min_size(const struct dstb_node *node)
+{
+	return max_t(u64, DSTB_MIN_SECTORS,
+		     round_up(node->data_sectors + DST_DISK_META_SECTORS, DSTB_ALIGN_SECTORS));
+}
+
 /* Has everything: may be read anywhere. */
 static inline bool dstb_node_in_sync(const struct dstb_node *node)
 {

@@ -49,7 +49,7 @@ static int open_error(const char *path, u32 index, int err, struct netlink_ext_a
 	case -ENOENT:
 	case -ENXIO:
 	case -ENODEV:
-		dstb_set_error_msg(extack, "node %u: there is no %s", index, path);
+		dstb_set_error_msg(extack, "node %u: %s does not exist", index, path);
 		break;
 	case -ENOTBLK:
 		dstb_set_error_msg(extack, "node %u: %s is not a block device", index, path);
@@ -156,10 +156,14 @@ static int bdev_suits(const struct dstb_node *node, struct netlink_ext_ack *exta
 	const struct dstb_volume *vol = node->vol;
 	const char *why = NULL;
 
-	if (node->meta < node->data_sectors || !node->meta)
-		why = "is too small";
-	else if (dstb_node_depth(node) >= DSTB_MAX_DEPTH)
-		why = "is a volume with too many below it";
+	if (node->meta < node->data_sectors || !node->meta) {
+		dstb_set_error_msg(extack, "%s is too small: %llu bytes, at least %llu are needed",
+				   node->config.path, (u64)node->size << 9,
+				   dstb_node_min_size(node) << 9);
+		return -EMEDIUMTYPE;
+	}
+	if (dstb_node_depth(node) >= DSTB_MAX_DEPTH)
+		why = "is a volume that is stacked too deeply";
 	else if (!node->config.witness && vol->started &&
 		 node->lim.logical_block_size > vol->map.layout.block_size)
 		why = "has larger blocks than the volume";

@@ -71,16 +71,20 @@ static int suits(const struct dstb_node *node, const struct dstb_session *sessio
 	const struct dstb_volume *vol = node->vol;
 	const char *why = NULL;
 
-	if (dstb_node_meta(lim->size) < node->data_sectors || !dstb_node_meta(lim->size))
-		why = "is too small";
-	else if (lim->read_only && !node->look)
+	if (dstb_node_meta(lim->size) < node->data_sectors || !dstb_node_meta(lim->size)) {
+		dstb_set_error_msg(extack,
+				   "the export is too small: %llu bytes, at least %llu are needed",
+				   (u64)lim->size << 9, dstb_node_min_size(node) << 9);
+		return -EMEDIUMTYPE;
+	}
+	if (lim->read_only && !node->look)
 		why = "is read-only";
 	else if (node->config.witness || !vol->started)
 		return 0;
 	else if (lim->block_size > vol->map.layout.block_size)
 		why = "has larger blocks than the volume";
 	else if (lim->max_request >> 9 < vol->max_sectors)
-		why = "takes shorter requests than the volume";
+		why = "has a smaller maximum request size than the volume";
 	if (!why)
 		return 0;
 	dstb_set_error_msg(extack, "the export %s", why);

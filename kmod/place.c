@@ -26,19 +26,19 @@ static const char *check_legs(const struct dstb_mapping *map, u64 mask,
 		u64 size;
 
 		if (unlikely(leg->node >= map->layout.nr_nodes))
-			return "a leg on a node that does not exist";
+			return "a copy on a node that does not exist";
 		if (unlikely(leg->sector & mask))
-			return "a leg is not aligned to blocks";
+			return "a copy is not aligned to blocks";
 		size = map->nodes[leg->node].size;
 		if (unlikely(leg->sector > size || out->nr_sectors > size - leg->sector))
-			return "a leg ends outside its node";
+			return "a copy ends outside its node";
 		for (j = 0; j < i; j++)
 			if (unlikely(out->legs[j].node == leg->node))
 				return "two copies on one node";
 	}
 	/* Who may be lost is counted by the layout: a sector must not have fewer copies. */
 	if (unlikely(out->nr_legs < map->layout.copies))
-		return "fewer legs than the layout's copies";
+		return "fewer copies than the layout has";
 	return NULL;
 }
 
@@ -50,11 +50,11 @@ static const char *check(const struct dstb_mapping *map, const struct dstb_place
 	u64 mask = (layout->block_size >> SECTOR_SHIFT) - 1;
 
 	if (unlikely(!out->nr_legs))
-		return "no legs";
+		return "no copies";
 	if (unlikely(out->nr_legs > DSTB_MAX_LEGS))
-		return "more than 16 legs";
+		return "more than 16 copies";
 	if (unlikely(out->nr_legs > layout->copies))
-		return "more legs than the layout's copies";
+		return "more copies than the layout has";
 	if (unlikely(!where->run))
 		return "an empty run";
 	if (unlikely(where->run > asked))
@@ -150,7 +150,7 @@ static noinline void choice_fault(struct dstb_mapping *map, const char *callback
 				  u32 nr_legs)
 {
 	atomic64_inc(&map->choice_faults);
-	pr_warn_ratelimited("volume %s: %s() of '%s' answered %d of %u legs; using the default\n",
+	pr_warn_ratelimited("volume %s: %s() of '%s' returned %d for %u copies; using the default\n",
 			    map->volume, callback, map->policy_name, answer, nr_legs);
 }
 

@@ -483,7 +483,7 @@ static int ops_init_member(const struct btf_type *type, const struct btf_member 
 	switch (member_offset(type, member)) {
 	case MEMBER(name):
 		if (!dstb_name_len(user->name, DSTB_POLICY_NAME_LEN)) {
-			pr_info("a policy's name is 1 to %d of A-Z a-z 0-9 _ . -\n",
+			pr_info("a policy name must have 1 to %d characters from A-Z a-z 0-9 _ . -\n",
 				DSTB_POLICY_NAME_LEN - 1);
 			return -EINVAL;
 		}
@@ -491,7 +491,8 @@ static int ops_init_member(const struct btf_type *type, const struct btf_member 
 		return 1;
 	case MEMBER(abi):
 		if (user->abi != DSTB_POLICY_ABI) {
-			pr_info("policy '%.15s' is for abi %u, this is %u\n", user->name,
+			pr_info("policy '%.15s' was built for ABI %u, but this module has ABI %u\n",
+				user->name,
 				user->abi, DSTB_POLICY_ABI);
 			return -EPROTONOSUPPORT;
 		}
@@ -591,7 +592,7 @@ static int ops_update(void *kdata, void *old_kdata, struct bpf_link *link)
 {
 	struct dstb_policy_ops *ops = kdata;
 
-	pr_info("policy '%s' can't be replaced in place yet: detach it, register the new one\n",
+	pr_info("policy '%s' can't be replaced in place: unload it, then load the new one\n",
 		ops->name);
 	return -EOPNOTSUPP;
 }

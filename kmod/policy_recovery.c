@@ -27,7 +27,7 @@ void dstb_recovery_fault(struct dstb_mapping *map, const char *callback, s64 ans
 			 const char *wrong)
 {
 	atomic64_inc(&map->choice_faults);
-	pr_warn_ratelimited("volume %s: %s() of '%s' answered %lld, %s; using the default\n",
+	pr_warn_ratelimited("volume %s: %s() of '%s' returned %lld, %s; using the default\n",
 			    map->volume, callback, map->policy_name, answer, wrong);
 }
 
@@ -100,9 +100,10 @@ bool dstb_ask_resync_next(struct dstb_mapping *map, struct dstb_resync_next *nex
 	if (answer)
 		dstb_recovery_fault(map, "resync_next", answer, "neither 0 nor negative");
 	else if (next->region >= next->nr_regions)
-		dstb_recovery_fault(map, "resync_next", next->region, "a region that is not there");
+		dstb_recovery_fault(map, "resync_next", next->region,
+				    "a region that does not exist");
 	else if (next->pause_ms > DSTB_RESYNC_PAUSE_MAX && next->pause_ms != DSTB_RESYNC_PAUSE)
-		dstb_recovery_fault(map, "resync_next", next->pause_ms, "a rest that is too long");
+		dstb_recovery_fault(map, "resync_next", next->pause_ms, "a pause that is too long");
 	else
 		return true;
 	return false;
@@ -159,10 +160,12 @@ int dstb_ask_io_error(struct dstb_mapping *map, struct dstb_io_error *error)
 	if (answer < 0)
 		return -1;
 	if (answer > DSTB_IO_RETRY || answer == (read ? DSTB_IO_RETRY : DSTB_IO_KEEP))
-		dstb_recovery_fault(map, "io_error", answer, "which is no answer to that");
+		dstb_recovery_fault(map, "io_error", answer,
+				    "an action that is invalid for this error");
 	else if (answer == DSTB_IO_RETRY && (error->retry_ms < DSTB_RETRY_MIN ||
 					     error->retry_ms > DSTB_RETRY_MAX))
-		dstb_recovery_fault(map, "io_error", error->retry_ms, "too soon, or too late");
+		dstb_recovery_fault(map, "io_error", error->retry_ms,
+				    "a retry delay that is out of range");
 	else
 		return answer;
 	return -1;

@@ -237,7 +237,7 @@ int dstb_record_check_votes(const struct dstb_volume *vol, const struct dstb_nod
 		nr += vol->nodes[i] != without && READ_ONCE(vol->nodes[i]->ready);
 	if (nr >= need)
 		return 0;
-	dstb_set_error_msg(extack, "no quorum: %u of the %snodes are there, %u must be", nr,
+	dstb_set_error_msg(extack, "no quorum: %u of the %snodes are connected, %u are needed", nr,
 			   more ? "" : "other ", need);
 	return -EAGAIN;
 }
@@ -450,10 +450,11 @@ int dstb_member_first_commit(struct dstb_volume *vol, struct netlink_ext_ack *ex
 	first = dstb_record_stuck(vol);
 	if (first)
 		dstb_set_error_msg(extack,
-				   "only node %u has all that was acknowledged, and it was lost",
+				   "only node %u has all acknowledged writes, and it is disconnected",
 				   first->index);
 	else if (vol->votes * 2 < vol->nr_nodes)
-		dstb_set_error_msg(extack, "only %u of %u nodes took the superblock", vol->votes,
+		dstb_set_error_msg(extack, "the superblock could be written to only %u of %u nodes",
+				   vol->votes,
 				   vol->nr_nodes);
 	else
 		dstb_recovery_no_quorum(vol, vol->votes, extack);

@@ -141,7 +141,7 @@ bool dstb_recovery_may_assemble(struct dstb_volume *vol)
 void dstb_recovery_no_quorum(const struct dstb_volume *vol, u32 votes,
 			     struct netlink_ext_ack *extack)
 {
-	dstb_set_error_msg(extack, "policy '%s' says that %u of %u nodes are too few",
+	dstb_set_error_msg(extack, "policy '%s' reports no quorum with %u of %u nodes",
 			   vol->map.policy_name, votes, vol->nr_nodes);
 }
 
@@ -176,7 +176,7 @@ u32 dstb_recovery_resync_next(struct dstb_volume *vol, u32 next, u32 busy, u32 *
 		/* What has come and gone meanwhile makes no difference to the default's region. */
 		if (ctx.next.region != next)
 			dstb_recovery_fault(&vol->map, "resync_next", ctx.next.region,
-					    "a region that no node lacks");
+					    "a region that needs no resync");
 		return next;
 	}
 	*pause_ms = ctx.next.pause_ms;
@@ -292,7 +292,7 @@ bool dstb_recovery_arbitrate(struct dstb_node *node, u64 theirs)
 
 	if (!dstb_ask_arbitrate(&vol->map, &question))
 		return false;
-	pr_warn("volume %s: node %u was written apart (age %llu, ours is %llu): that is thrown away, by the word of policy '%s'\n",
+	pr_warn("volume %s: split brain on node %u (generation %llu, the volume has %llu): policy '%s' discards the data of the node\n",
 		vol->name, question.node, theirs, question.ours, vol->map.policy_name);
 	return true;
 }

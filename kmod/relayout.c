@@ -72,19 +72,19 @@ static int compare(struct dstb_mapping *map, struct dstb_mapping *draft,
 
 	if (more->layout.copies != fewer->layout.copies + 1) {
 		dstb_set_error_msg(extack,
-				   "policy '%s' keeps no copy on each node: sectors would move",
+				   "policy '%s' does not keep a copy on each node: sectors would have to move",
 				   map->policy_name);
 		return -EOPNOTSUPP;
 	}
 	if (draft->layout.capacity < map->layout.capacity) {
 		dstb_set_error_msg(extack,
-				   "it is too small: the volume would have %llu sectors, not %llu",
+				   "the new disk is too small: it has room for %llu sectors, the volume needs %llu",
 				   draft->layout.capacity, map->layout.capacity);
 		return -ENOSPC;
 	}
 	if (draft->layout.capacity > map->layout.capacity) {
 		dstb_set_error_msg(extack,
-				   "the volume would have %llu sectors without it, not %llu",
+				   "without this node, the size of the volume would change to %llu sectors from %llu",
 				   draft->layout.capacity, map->layout.capacity);
 		return -EOPNOTSUPP;
 	}
@@ -135,7 +135,7 @@ struct dstb_mapping *dstb_mapping_draft(struct dstb_mapping *map,
 			err = compare(map, draft, use.policy->ops, node, extack);
 		dstb_policy_unuse(&use);
 	} else {
-		dstb_set_error_msg(extack, "policy '%s' is detached", map->policy_name);
+		dstb_set_error_msg(extack, "policy '%s' is not loaded", map->policy_name);
 		err = -EAGAIN;
 	}
 	if (!err)

@@ -38,10 +38,10 @@ int dstb_member_check_medium(struct dstb_node *node, bool overwrite,
 	err = overwrite ? 0 : dstb_super_blank(node, &sector);
 	if (err == -EEXIST)
 		dstb_set_error_msg(extack,
-				   "it is not blank (sector %llu): --overwrite destroys that",
+				   "the new disk is not blank (sector %llu). --overwrite destroys all data on it",
 				   sector);
 	else if (err)
-		dstb_set_error_msg(extack, "it can't be read (error %d)", -err);
+		dstb_set_error_msg(extack, "the new disk can't be read (error %d)", -err);
 	return err;
 }
 
@@ -76,11 +76,11 @@ static void replace_fn(struct work_struct *work)
 
 		if (first)
 			dstb_set_error_msg(r->extack,
-					   "only node %u has all that was acknowledged, and it is lost: try again",
+					   "only node %u has all acknowledged writes, and it is disconnected: try again when it is back",
 					   first->index);
 		else
 			dstb_set_error_msg(r->extack,
-					   "writes that were acknowledged early are under way: try again");
+					   "acknowledged writes have not reached all copies yet: try again");
 		r->err = -EBUSY;
 		return;
 	}
@@ -151,7 +151,7 @@ static int check_export(struct dstb_volume *vol, const struct dstb_node *node,
 		if (other == node || READ_ONCE(other->instance) != instance || !name ||
 		    strcmp(name, dstb_node_export(to)))
 			continue;
-		dstb_set_error_msg(extack, "that is the export of node %u of the volume", i);
+		dstb_set_error_msg(extack, "the export is already node %u of the volume", i);
 		err = -EEXIST;
 	}
 	return err;
@@ -179,7 +179,7 @@ int dstb_member_check_place(struct dstb_volume *vol, const struct dstb_node *nod
 		    (!to->path[0] && (!dstb_addr_equal(&other->addr, &to->addr) ||
 				      strcmp(other->export, to->export))))
 			continue;
-		dstb_set_error_msg(extack, "that is node %u of the volume", i);
+		dstb_set_error_msg(extack, "the disk is already node %u of the volume", i);
 		return -EEXIST;
 	}
 	return check_export(vol, node, to, extack);
@@ -234,7 +234,7 @@ int dstb_member_replace(struct dstb_node *node, const struct dstb_node_config *c
 
 	old.dev = node->dev;
 	if (!node->config.witness && !vol->dirty.bits) {
-		dstb_set_error_msg(extack, "nobody else has the data of node %u", node->index);
+		dstb_set_error_msg(extack, "no other node has the data of node %u", node->index);
 		return -EINVAL;
 	}
 	err = dstb_member_check_place(vol, node, cfg, extack) ?: put_out(node, extack);

@@ -101,7 +101,7 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	if (err == -EAGAIN)
 		return err;
 	if (err || memcmp(buf, again, len << SECTOR_SHIFT)) {
-		dstb_member_failed(node, "a read failed and could not be mended");
+		dstb_member_failed(node, "a read failed and could not be repaired");
 		return -EAGAIN;
 	}
 	d->mended += len;
@@ -153,7 +153,7 @@ static int read_damaged(struct damage *d, void *buf)
 	spin_lock_irq(&sync->lock);
 	sync->status.repaired++;
 	spin_unlock_irq(&sync->lock);
-	pr_info_ratelimited("volume %s: node %u: %u sectors from %llu on were mended from another copy\n",
+	pr_info_ratelimited("volume %s: node %u: %u sectors at sector %llu were repaired from another copy\n",
 			    sync->vol->name, d->place->legs[d->leg].node, d->mended, d->sector);
 	return err;
 }

@@ -161,7 +161,8 @@ static int open_lane(struct dstb_session *session, u32 index, struct socket *soc
 		    granted_depth(&w) != session->limits.depth ||
 		    le32_to_cpu(w.features) != session->limits.features ||
 		    granted_window(&w) != session->window) {
-			NL_SET_ERR_MSG(extack, "the target grants each connection something else");
+			NL_SET_ERR_MSG(extack,
+				       "the target grants different limits to connections of one session");
 			sock_release(sock);
 			return -EPROTO;
 		}
@@ -186,7 +187,8 @@ static int open_lanes(struct dstb_session *session, struct socket *first, unsign
 	queue_delayed_work(dstb_watch_wq, &session->tick, TICK);
 	for (i = 0; i < session->nr_lanes; i++) {
 		if (i && time_after(jiffies, end)) {
-			NL_SET_ERR_MSG(extack, "the target takes too long: fewer --connections");
+			NL_SET_ERR_MSG(extack,
+				       "connecting to the target takes too long: try fewer --connections");
 			return -ETIMEDOUT;
 		}
 		err = open_lane(session, i, i ? NULL : first, extack);
@@ -215,7 +217,7 @@ static int check_grant(const struct dstb_session *session, struct netlink_ext_ac
 
 	if (!session->node->vol->metadata || granted >= needed)
 		return 0;
-	dstb_set_error_msg(extack, "the target grants %u bytes at a time, superblocks need %u",
+	dstb_set_error_msg(extack, "the target limits requests to %u bytes, superblocks need %u",
 			   granted, needed);
 	return -EMEDIUMTYPE;
 }

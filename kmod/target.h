@@ -192,7 +192,7 @@ struct dstb_tsession {
 	u8 chain[DST_WIRE_MAX_CHAIN][16];
 	struct list_head tconns;
 	bool dead;
-	char why[DSTB_CONN_REASON];
+	char why[DSTB_REASON_LEN];
 	bool left;
 	bool vain;
 	struct dstb_identity before;

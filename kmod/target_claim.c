@@ -232,7 +232,7 @@ static u32 refuse(char *text, u32 status, const char *fmt, ...)
 
 static u32 refuse_full(const struct dstb_export *exp, char *text)
 {
-	return refuse(text, DST_WIRE_ELIMIT, "export '%s' has %u sessions, no more are allowed",
+	return refuse(text, DST_WIRE_ELIMIT, "export '%s' already has the maximum of %u sessions",
 		      exp->config.name, exp->config.max_sessions);
 }
 
@@ -248,21 +248,22 @@ static u32 check_export(const struct dstb_claim *claim, const struct dstb_export
 			      "export '%s' is suspended: try again later", name);
 	if (claim->replaced)
 		return refuse(text, DST_WIRE_ESESSION,
-			      "volume '%s' has asked for export '%s' again since", claim->volume,
+			      "volume '%s' has opened a newer session with export '%s'",
+			      claim->volume,
 			      name);
 	if (is_fenced(exp, &claim->who))
 		return refuse(text, DST_WIRE_EFENCED,
-			      "volume '%s' is fenced: another one has taken export '%s' over",
+			      "volume '%s' is fenced: another machine has taken export '%s' over",
 			      claim->volume, name);
 	if (exp->config.read_only && claim->role != DST_WIRE_READER)
 		return refuse(text, DST_WIRE_EROFS,
-			      "export '%s' is read-only: ask for it with --read-only", name);
+			      "export '%s' is read-only: create the volume --read-only", name);
 	if (claim->role == DST_WIRE_SHARED && !exp->config.shared)
 		return refuse(text, DST_WIRE_EBUSY,
-			      "export '%s' is not shared: it takes one writer", name);
+			      "export '%s' is not shared: it allows only one writer", name);
 	if (dstb_chain_loops(exp->bdev, hello, above, sizeof(above)))
 		return refuse(text, DST_WIRE_ELOOP,
-			      "export '%s' is on volume '%s', which would then hold itself (a cycle)",
+			      "export '%s' is stacked on volume '%s', which would then contain itself (a cycle)",
 			      name, above);
 	return DST_WIRE_OK;
 }
@@ -295,7 +296,7 @@ static u32 check_others(struct dstb_claim *claim, struct dstb_export *exp, bool 
 		}
 		if (!claim->takeover && !is_leaving(sess, claim))
 			return refuse(text, DST_WIRE_EBUSY,
-				      "export '%s' is busy: volume '%s' has it as %s",
+				      "export '%s' is busy: volume '%s' uses it as %s",
 				      exp->config.name, sess->info.volume,
 				      role_name(sess->info.role));
 		*wait = true;
@@ -308,7 +309,7 @@ static u32 check_others(struct dstb_claim *claim, struct dstb_export *exp, bool 
 			continue;
 		if (!claim->takeover)
 			return refuse(text, DST_WIRE_EBUSY,
-				      "export '%s' is busy: volume '%s' is about to have it as %s",
+				      "export '%s' is busy: volume '%s' is connecting to it as %s",
 				      exp->config.name, before->volume, role_name(before->role));
 		*wait = true;
 	}
@@ -370,7 +371,7 @@ u32 dstb_claim_decide(struct dstb_claim *claim, struct dstb_export *exp,
 		return DSTB_CLAIM_WAIT;
 	/* Not EBUSY: nobody else has it. */
 	return refuse(text, DST_WIRE_ETIMEDOUT,
-		      "export '%s' is busy: its device still has commands of an earlier session",
+		      "export '%s' is busy: its disk has not finished the requests of an earlier session",
 		      exp->config.name);
 }
 

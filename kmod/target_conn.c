@@ -96,7 +96,7 @@ static void tconn_message(struct dstb_conn *conn, const struct dstb_wire_msg *ms
 		if (msg->status)
 			WRITE_ONCE(tc->session->vain, true);
 		WRITE_ONCE(tc->session->left, true);
-		dstb_conn_fail(conn, "the initiator said good-bye");
+		dstb_conn_fail(conn, "the initiator closed the session");
 		return;
 	default:
 		dstb_export_io_message(tc, msg);
@@ -229,7 +229,7 @@ static void tick_fn(struct work_struct *work)
 	case DSTB_TCONN_LIVE:
 		if (!after_ms(READ_ONCE(tc->conn.rx_stamp), DST_WIRE_DEAD_MS + 1))
 			break;
-		dstb_conn_fail(&tc->conn, "silent for too long");
+		dstb_conn_fail(&tc->conn, "the peer stopped responding");
 		return;
 	default:
 		if (!answered || !after_ms(READ_ONCE(tc->since), DST_WIRE_HANDSHAKE_MS))

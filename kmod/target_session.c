@@ -277,7 +277,8 @@ static u32 hello_locked(struct dstb_tconn *tc)
 	u32 window;
 
 	if (h->version_min > DST_WIRE_VERSION || h->version_max < DST_WIRE_VERSION) {
-		reject(tc, DST_WIRE_EVERSION, "no version in common: the target speaks %u",
+		reject(tc, DST_WIRE_EVERSION,
+		       "no common protocol version: the target has version %u",
 		       DST_WIRE_VERSION);
 		return 0;
 	}

@@ -142,7 +142,7 @@ static u32 derived_state(const struct dstb_volume *vol, char *reason)
 		return DST_VOLUME_STATE_FAULTED;
 	}
 	if (vol->policy_lost) {
-		strscpy(reason, "the policy was detached; I/O waits until it is registered again",
+		strscpy(reason, "the policy was unloaded; I/O waits until it is loaded again",
 			DSTB_REASON_LEN);
 		return DST_VOLUME_STATE_POLICY_LOST;
 	}
@@ -152,11 +152,12 @@ static u32 derived_state(const struct dstb_volume *vol, char *reason)
 		return DST_VOLUME_STATE_NO_QUORUM;
 	}
 	if (vol->suspended) {
-		strscpy(reason, "by the operator", DSTB_REASON_LEN);
+		strscpy(reason, "by an administrator", DSTB_REASON_LEN);
 		return DST_VOLUME_STATE_SUSPENDED;
 	}
 	if (vol->weak) {
-		scnprintf(reason, DSTB_REASON_LEN, "%u of %u votes; policy '%s' says that will do",
+		scnprintf(reason, DSTB_REASON_LEN,
+			  "%u of %u votes; policy '%s' accepts that as a quorum",
 			  vol->votes, vol->nr_nodes, vol->map.policy_name);
 		return DST_VOLUME_STATE_DEGRADED;
 	}
@@ -246,7 +247,7 @@ static void policy_fault(struct dstb_mapping *map, const char *why)
 	struct dstb_volume *vol = of_map(map);
 	unsigned long flags;
 
-	pr_err("volume %s: %s; it takes no writes any more\n", vol->name, why);
+	pr_err("volume %s: %s; the volume is now read-only\n", vol->name, why);
 	spin_lock_irqsave(&vol->lock, flags);
 	strscpy(vol->fault, why, sizeof(vol->fault));
 	spin_unlock_irqrestore(&vol->lock, flags);
@@ -479,7 +480,8 @@ static int open_disk(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 		return err;
 	disk = blk_alloc_disk(&lim, NUMA_NO_NODE);
 	if (IS_ERR(disk)) {
-		dstb_set_error_msg(extack, "can't make the disk (error %d)", (int)-PTR_ERR(disk));
+		dstb_set_error_msg(extack, "can't create the block device (error %d)",
+				   (int)-PTR_ERR(disk));
 		return PTR_ERR(disk);
 	}
 	disk->fops = &volume_fops;

@@ -262,10 +262,11 @@ int dstb_volume_reserve(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 								  " in another network namespace");
 		err = -EEXIST;
 	} else if (find_uuid(vol->net, &vol->uuid)) {
-		dstb_set_error_msg(extack, "there is a volume with uuid %pUb", &vol->uuid);
+		dstb_set_error_msg(extack, "a volume with uuid %pUb is already running",
+				   &vol->uuid);
 		err = -EEXIST;
 	} else if (nr_volumes == MAX_VOLUMES) {
-		dstb_set_error_msg(extack, "there are %u volumes, no more are possible",
+		dstb_set_error_msg(extack, "the maximum of %u volumes is reached",
 				   MAX_VOLUMES);
 		err = -EUSERS;
 	} else {
@@ -294,7 +295,7 @@ int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct netlin
 	import_uuid(&id, uuid);
 	mutex_lock(&volumes_lock);
 	if (find_uuid(vol->net, &id)) {
-		dstb_set_error_msg(extack, "there is a volume with uuid %pUb", &id);
+		dstb_set_error_msg(extack, "a volume with uuid %pUb is already running", &id);
 		err = -EEXIST;
 	} else {
 		vol->uuid = id;

@@ -121,7 +121,7 @@ const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 	if (msg->status && (msg->op != DST_WIRE_BYE || msg->status != DST_WIRE_ECANCELED))
 		return "status in a command";
 	if (msg->payload_crc)
-		return "digest without agreement";
+		return "digest was not negotiated";
 	if (msg->op == DST_WIRE_BYE || msg->op == DST_WIRE_PING) {
 		if (msg->tag || msg->sector || msg->length)
 			return "reserved field not zero";
@@ -136,7 +136,7 @@ const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 		break;
 	case DST_WIRE_DIGEST:
 		if (!(lim->features & DST_WIRE_FEAT_DIGEST))
-			return "opcode without agreement";
+			return "opcode was not negotiated";
 		why = check_data(msg, lim);
 		break;
 	case DST_WIRE_WRITE:
@@ -250,7 +250,7 @@ const char *dstb_wire_check_hello(const struct dstb_wire_msg *msg,
 	if (hello->hello_flags && conn)
 		return "takeover or probe not on the first connection";
 	if (hello->hello_flags & DST_WIRE_HELLO_TAKEOVER && hello->role != DST_WIRE_WRITER)
-		return "takeover by no writer";
+		return "takeover without the writer role";
 	if (!hello->instance)
 		return "no instance";
 	if (!nr_conns || nr_conns > DST_WIRE_MAX_CONNS || conn >= nr_conns)
@@ -259,13 +259,13 @@ const char *dstb_wire_check_hello(const struct dstb_wire_msg *msg,
 		return "session number in the wrong place";
 	if (!le16_to_cpu(hello->depth) || le32_to_cpu(hello->max_request) < DST_WIRE_UNIT ||
 	    le32_to_cpu(hello->window) < DST_WIRE_UNIT)
-		return "wanted limits too small";
+		return "requested limits too small";
 	if (!chain || chain > DST_WIRE_MAX_CHAIN)
 		return "chain length out of bounds";
 	/* Names reach logs and people: the peer does not choose the characters. */
 	if (!dstb_name_len(hello->export, sizeof(hello->export)) ||
 	    !dstb_name_len(hello->volume, sizeof(hello->volume)))
-		return "not a name";
+		return "invalid name";
 	return NULL;
 }
 
@@ -313,13 +313,13 @@ const char *dstb_wire_check_welcome(const struct dstb_wire_msg *msg,
 		return "size out of bounds";
 	if (le32_to_cpu(w->io_min) & (lbs - 1) || le32_to_cpu(w->io_opt) & (lbs - 1) ||
 	    le32_to_cpu(w->discard_granularity) & (lbs - 1))
-		return "preferred sizes are no multiples of the block size";
+		return "preferred sizes are not multiples of the block size";
 	if (le32_to_cpu(w->max_discard) > DST_WIRE_MAX_RANGE ||
 	    le32_to_cpu(w->max_write_zeroes) > DST_WIRE_MAX_RANGE)
 		return "longest discard or zeroes out of bounds";
 	if (!w->instance)
 		return "no instance";
 	if (le32_to_cpu(w->features) & ~DSTB_WIRE_FEATURES || !w->session || !w->epoch)
-		return "grants what was not asked for";
+		return "grants a feature that was not requested";
 	return NULL;
 }

@@ -34,7 +34,7 @@ headers := include/dst/dst.h ../kmod/uapi/dst_netlink.h ../kmod/uapi/dst_policy.
 shared := $(sources:%.c=build/%.pic.o)
 static := $(sources:%.c=build/%.o)
 mans := $(wildcard ../docs/man/*.3)
-# "PAGE.3 NAME.3", a line each: a page is there under the name of every function in it
+# Prints "PAGE.3 NAME.3" for each function. Each man page gets a link for every function in it.
 links = for page in $(mans); do sed -n "/^.Nd/q; s|^.Nm \([a-z_]*\).*|$${page\#\#*/} \1.3|p" $$page; done
 
 .PHONY: all install uninstall clean check always
@@ -43,7 +43,7 @@ all: build/$(SONAME) build/libdstbpf.so build/libdstbpf.a build/libdstbpf.pc
 build:
 	$(Q)mkdir -p $@
 
-# What depends on PREFIX is made anew when that is another one.
+# Rebuilds the files that depend on PREFIX when PREFIX changes.
 build/prefix: always | build
 	$(Q)echo '$(PREFIX)' | cmp -s - $@ || echo '$(PREFIX)' > $@
 

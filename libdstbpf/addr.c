@@ -83,7 +83,7 @@ static int parse_port(struct dst_handle *handle, const struct parts *parts, unsi
 	unsigned long long value = DST_DEFAULT_PORT;
 
 	if (parts->port && (parse_number(parts->port, max, &value) || !value))
-		return bad_addr(handle, parts, "the port is not a number from 1 on that fits");
+		return bad_addr(handle, parts, "the port is not a number in the valid range");
 	*port = (unsigned int)value;
 	return 0;
 }
@@ -100,7 +100,7 @@ static int parse_tcp(struct dst_handle *handle, const struct parts *parts, bool 
 	if (err)
 		return err;
 	if (parts->query)
-		return bad_addr(handle, parts, "nothing may follow '?'");
+		return bad_addr(handle, parts, "this kind of address has no '?' parameters");
 	if (!*parts->host)
 		return bad_addr(handle, parts,
 			   listening ? "the host is missing (0.0.0.0 or [::] for any)" :
@@ -126,12 +126,12 @@ static int parse_vsock(struct dst_handle *handle, const struct parts *parts, boo
 	int err;
 
 	if (parts->query)
-		return bad_addr(handle, parts, "nothing may follow '?'");
+		return bad_addr(handle, parts, "this kind of address has no '?' parameters");
 	if (strcmp(parts->host, "any") && strcmp(parts->host, "-1")) {
 		if (parse_number(parts->host, UINT_MAX, &cid))
 			return bad_addr(handle, parts, "the CID is not a number");
 	} else if (!listening) {
-		return bad_addr(handle, parts, "'any' is to listen on, not to connect to");
+		return bad_addr(handle, parts, "'any' is valid only in an address to listen on");
 	}
 	err = parse_port(handle, parts, UINT_MAX - 1, &vm.svm_port);
 	if (err)
@@ -149,14 +149,16 @@ static int parse_unix(struct dst_handle *handle, const struct parts *parts, stru
 	const char *path;
 
 	if (*parts->host || parts->port)
-		return bad_addr(handle, parts, "no host here: dst+unix:///EXPORT?socket=PATH");
+		return bad_addr(handle, parts,
+				"a UNIX address has no host: dst+unix:///EXPORT?socket=PATH");
 	if (!parts->query || strncmp(parts->query, "socket=", 7))
 		return bad_addr(handle, parts, "'?socket=PATH' is missing");
 	path = parts->query + 7;
 	if (*path != '/')
 		return bad_addr(handle, parts, "the socket's path must start with '/'");
 	if (strchr(path, '&'))
-		return bad_addr(handle, parts, "'socket' is the only word that may follow '?'");
+		return bad_addr(handle, parts,
+				"'socket' is the only parameter that may follow '?'");
 	if (strlen(path) >= sizeof(un.sun_path))
 		return bad_addr(handle, parts, "the socket's path is longer than 107 characters");
 	strcpy(un.sun_path, path);
@@ -175,7 +177,7 @@ static int check_export(struct dst_handle *handle, const struct parts *parts, bo
 	if (listening && !*name)
 		return 0;
 	if (listening)
-		return bad_addr(handle, parts, "an address to listen on names no export");
+		return bad_addr(handle, parts, "an address to listen on can't have an export name");
 	if (!*name)
 		return bad_addr(handle, parts, "the export is missing: '/EXPORT'");
 	err = dsti_check_name(handle, "export", name, DST_EXPORT_NAME_MAX);
@@ -273,7 +275,7 @@ int dst_addr__parse(struct dst_handle *handle, const char *text, unsigned int fl
 
 	if (flags & ~(unsigned int)DST_ADDR_LISTEN)
 		err = dsti_error(handle, -EINVAL,
-				 "flags of an address that this libdstbpf does not know");
+				 "unknown address flags");
 	else if (!addr || !copy)
 		err = dsti_error(handle, -ENOMEM, "out of memory");
 	else
@@ -312,7 +314,7 @@ int dst_addr__from_sockaddr(struct dst_handle *handle, const struct sockaddr *sa
 			break;
 	if (i == ARRAY_SIZE(known) || len < known[i].min || len > sizeof(addr->ss))
 		return dsti_error(handle, -EAFNOSUPPORT,
-				  "an address of a family that DST does not know");
+				  "unknown address family");
 	addr = calloc(1, sizeof(*addr));
 	if (!addr)
 		return dsti_error(handle, -ENOMEM, "out of memory");

@@ -32,7 +32,7 @@ static int join(const struct dst_events *events, uint32_t group)
 	if (!mnl_socket_setsockopt(events->nl, NETLINK_ADD_MEMBERSHIP, &group, sizeof(group)))
 		return 0;
 	return dsti_error(events->handle, -errno,
-			  errno == EPERM ? "to listen to events needs the rights of root" :
+			  errno == EPERM ? "listening to events needs root privileges" :
 					   "can't listen to events: %m");
 }
 

@@ -96,7 +96,7 @@ int dst_export__add(struct dst_handle *handle, const struct dst_export_spec *spe
 
 	if (!spec->nr_listen)
 		return dsti_error(handle, -EINVAL,
-				  "an export takes at least one address to listen on");
+				  "an export needs at least one address to listen on");
 	err = dsti_connect(handle);
 	if (err)
 		return err;

@@ -70,11 +70,11 @@ int dsti_opts(struct dst_handle *handle, const void *given, void *known, size_t 
 		return 0;
 	memcpy(&sz, given, sizeof(sz));
 	if (sz < sizeof(sz))
-		return dsti_error(handle, -EINVAL, "the options have no size");
+		return dsti_error(handle, -EINVAL, "the size field of the options is not set");
 	for (i = size; i < sz; i++)
 		if (bytes[i])
 			return dsti_error(handle, -E2BIG,
-					  "an option that this libdstbpf (%s) does not know",
+					  "an option is set that this libdstbpf (%s) does not know",
 					  DST_VERSION);
 	memcpy(known, given, sz < size ? sz : size);
 	return 0;

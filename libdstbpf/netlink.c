@@ -168,7 +168,7 @@ static int refusal(struct dst_handle *handle, int err, const struct nlmsghdr *re
 		return dsti_error(handle, err, "%s", message);
 	}
 	if (err == -EPERM)
-		return dsti_error(handle, err, "this needs the rights of root (%s)",
+		return dsti_error(handle, err, "this needs root privileges (%s)",
 				  "CAP_NET_ADMIN and CAP_SYS_ADMIN");
 	return dsti_error(handle, err, "the kernel refuses: %s", strerror(-err));
 }

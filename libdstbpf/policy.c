@@ -144,7 +144,7 @@ static int find_map(struct loading *load)
 		    (strcmp(name, OPS_TYPE) && strncmp(name, OPS_TYPE "___", sizeof(OPS_TYPE) + 2)))
 			return dsti_error(load->handle, -EINVAL,
 					  "'%s' holds a struct %s: DST policies are a struct %s",
-					  load->path, name ? name : "of no name", OPS_TYPE);
+					  load->path, name ? name : "without a name", OPS_TYPE);
 		if (load->map)
 			return dsti_error(load->handle, -EINVAL, "'%s' holds more than one policy",
 					  load->path);
@@ -217,11 +217,11 @@ static int check_taken(struct loading *load, const char *pin)
 	if (taken < 0)
 		return taken;
 	if (taken)
-		return dsti_error(load->handle, -EEXIST, "policy %s is registered already",
+		return dsti_error(load->handle, -EEXIST, "policy %s is already loaded",
 				  load->name);
 	if (!access(pin, F_OK))
 		return dsti_error(load->handle, -EBUSY,
-				  "%s exists, though no policy %s is registered (remove it)", pin,
+				  "%s exists, but policy %s is not loaded. Remove that file", pin,
 				  load->name);
 	return 0;
 }
@@ -250,14 +250,14 @@ static int register_policy(struct loading *load, const char *pin)
 	err = bpf_object__load(load->obj);
 	if (err) {
 		verdict(load->handle->log, line, sizeof(line));
-		return dsti_error(load->handle, err, "the kernel does not take '%s': %s%s",
+		return dsti_error(load->handle, err, "the kernel refuses '%s': %s%s",
 				  load->path, strerror(-err), line);
 	}
 	link = bpf_map__attach_struct_ops(load->map);
 	if (!link) {
 		err = -errno;
 		if (err == -EEXIST || err == -EBUSY)
-			return dsti_error(load->handle, -EEXIST, "policy %s is registered already",
+			return dsti_error(load->handle, -EEXIST, "policy %s is already loaded",
 					  load->name);
 		return dsti_error(load->handle, err,
 				  "DST refuses policy %s of '%s': %s (see the kernel's log)",
@@ -398,7 +398,7 @@ static int show_policies(struct dst_handle *handle, const char *dir, const char 
 				break;
 		}
 		if (!err && name && !found)
-			err = dsti_error(handle, -ENOENT, "policy %s is not registered", name);
+			err = dsti_error(handle, -ENOENT, "policy %s is not loaded", name);
 	}
 	free(pins.pins);
 	free(answer.buf);
@@ -444,7 +444,7 @@ int dst_policy__unload(struct dst_handle *handle, const char *name,
 		return err;
 	if (!*pin)
 		return dsti_error(handle, -ENOENT,
-				  "policy %s is not pinned in %s: the program that registered it has to end",
+				  "policy %s is not pinned in %s. To unload it, stop the program that loaded it",
 				  name, dir);
 	if (unlink(pin))
 		return dsti_error(handle, -errno, "can't remove %s: %m", pin);

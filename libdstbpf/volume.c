@@ -212,7 +212,7 @@ static int make(struct dst_handle *handle, uint8_t cmd, const struct dst_volume_
 	int err;
 
 	if (!spec->nr_nodes)
-		return dsti_error(handle, -EINVAL, "a volume takes at least one node");
+		return dsti_error(handle, -EINVAL, "a volume needs at least one node");
 	err = dsti_connect(handle);
 	if (err)
 		return err;
@@ -233,7 +233,7 @@ int dst_volume__create(struct dst_handle *handle, const struct dst_volume_spec *
 	static const struct dst_volume_assemble_opts none;
 
 	if (!*spec->policy)
-		return dsti_error(handle, -EINVAL, "a new volume takes a policy");
+		return dsti_error(handle, -EINVAL, "a new volume needs a policy");
 	return make(handle, DST_CMD_VOLUME_CREATE, spec, &none);
 }
 
@@ -267,7 +267,8 @@ int dst_volume__assemble(struct dst_handle *handle, const struct dst_volume_spec
 	if (err)
 		return err;
 	if (why)
-		return dsti_error(handle, -EINVAL, "can't assemble volume %s so: %s", spec->name,
+		return dsti_error(handle, -EINVAL,
+				  "can't assemble volume %s with these options: %s", spec->name,
 				  why);
 	return make(handle, DST_CMD_VOLUME_ASSEMBLE, spec, &known);
 }
@@ -298,7 +299,7 @@ int dst_volume__scrub(struct dst_handle *handle, const char *name,
 	if (err)
 		return err;
 	if (known.repair && known.end)
-		return dsti_error(handle, -EINVAL, "to repair and to end do not go together");
+		return dsti_error(handle, -EINVAL, "scrub: repair and end can't be combined");
 	return simple(handle, DST_CMD_VOLUME_SCRUB, name,
 		      known.repair ? DST_A_VOLUME_REPAIR : known.end ? DST_A_VOLUME_END : 0);
 }
@@ -340,7 +341,7 @@ static void get_members(const struct nlattr **tb, struct dst_volume_info *info)
 	info->no_wait = tb[DST_A_VOLUME_NO_WAIT];
 	info->grace_ms = dsti_u32(tb[DST_A_VOLUME_GRACE_MS]);
 	info->metadata = tb[DST_A_VOLUME_METADATA];
-	info->age = dsti_u64(tb[DST_A_VOLUME_AGE]);
+	info->generation = dsti_u64(tb[DST_A_VOLUME_GENERATION]);
 	info->votes = dsti_u32(tb[DST_A_VOLUME_VOTES]);
 	info->nr_votes = dsti_u32(tb[DST_A_VOLUME_NR_VOTES]);
 	info->region_size = dsti_u64(tb[DST_A_VOLUME_REGION_SIZE]);

@@ -42,7 +42,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 # ---- permissions
 
 @test "users other than root can neither change nor list anything" {
-	local root='this needs the rights of root'
+	local root='this needs root privileges'
 	refused "$root" as_nobody dstctl volume list
 	refused "$root" as_nobody dstctl policy list
 	refused "$root" as_nobody dstctl export list
@@ -51,12 +51,12 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	refused "$root" as_nobody dstctl export add e /dev/null --listen dst://127.0.0.1
 	refused "$root" as_nobody dstctl export remove --force e
 	refused "$root" as_nobody dstctl map v 0
-	refused 'to listen to events needs the rights of root' as_nobody dstctl events --timeout 1
+	refused 'listening to events needs root privileges' as_nobody dstctl events --timeout 1
 }
 
 @test "root in a user namespace has no permissions" {
-	refused 'this needs the rights of root' as_nobody unshare --map-root-user --net dstctl volume list
-	refused 'this needs the rights of root' as_nobody unshare --map-root-user --net dstctl volume stop v
+	refused 'this needs root privileges' as_nobody unshare --map-root-user --net dstctl volume list
+	refused 'this needs root privileges' as_nobody unshare --map-root-user --net dstctl volume stop v
 }
 
 @test "CAP_NET_ADMIN alone is not enough" {
@@ -116,8 +116,8 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	refused "there is no volume w" dstctl status w
 	refused "there is no export w" dstctl export show w
 	refused "no export named 'w'" dstctl export remove --force w
-	refused "policy w is not registered" dstctl policy show w
-	refused "policy w is not registered" dstctl policy unload w
+	refused "policy w is not loaded" dstctl policy show w
+	refused "policy w is not loaded" dstctl policy unload w
 	refused "sector 14336 is past the end, the volume has 14336" dstctl map v 14336
 	refused "sector 18446744073709551615 is past the end" dstctl map v 18446744073709551615
 }
@@ -127,7 +127,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 @test "an unknown policy is refused, and the message says to load it" {
 	local a
 	a=$(disk a 8)
-	refused "no policy 'nosuch' is registered: load it first" dstctl volume create v --policy nosuch "$a"
+	refused "policy 'nosuch' is not loaded. Load it with" dstctl volume create v --policy nosuch "$a"
 	refused "name of the policy, 'x{16}', is longer than 15" dstctl volume create v --policy "$(printf 'x%.0s' {1..16})" "$a"
 	refused "name of the policy, 'a/b', may" dstctl volume create v --policy a/b "$a"
 	usage "missing option --policy" dstctl volume create v "$a"
@@ -152,7 +152,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	a=$(disk a 8)
 	policies linear stripe
 	refused "policy 'linear' has no parameter 'stripe'" dstctl volume create v --policy linear --param stripe=64k "$a"
-	refused "stripe is not a power of two from 4096 on" dstctl volume create v --policy stripe --param stripe=5000 "$a"
+	refused "stripe is not a power of two of at least 4096" dstctl volume create v --policy stripe --param stripe=5000 "$a"
 	refused "a node is smaller than a stripe" dstctl volume create v --policy stripe --param stripe=1G "$a"
 	refused "parameter 'stripe' is given twice" dstctl volume create v --policy stripe --param stripe=64k --param stripe=64k "$a"
 	refused "name of the parameter, 'x{32}', is longer than 31" dstctl volume create v --policy stripe \
@@ -180,12 +180,12 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 		dstctl policy load "$hostile/$name.bpf.o"
 		defer dstctl policy unload "$name"
 	done
-	refused 'layout\(\) answered a volume of no sectors' dstctl volume create v --policy capacity_0 "$a"
-	refused 'layout\(\) answered 14335 sectors, not a multiple of the block size' dstctl volume create v --policy capacity_odd "$a"
-	refused 'layout\(\) answered 1152921504606846976 sectors, the nodes have 14336' dstctl volume create v --policy capacity_big "$a"
-	refused 'layout\(\) answered runs of 3 sectors, not a multiple of the block size' dstctl volume create v --policy run_odd "$a"
-	refused 'layout\(\) answered 0 copies, 1 to 16 can be' dstctl volume create v --policy copies_0 "$a"
-	refused 'layout\(\) answered 17 copies, 1 to 16 can be' dstctl volume create v --policy copies_17 "$a"
+	refused 'layout\(\) returned a capacity of 0' dstctl volume create v --policy capacity_0 "$a"
+	refused 'layout\(\) returned 14335 sectors, not a multiple of the block size' dstctl volume create v --policy capacity_odd "$a"
+	refused 'layout\(\) returned 1152921504606846976 sectors, the nodes have 14336' dstctl volume create v --policy capacity_big "$a"
+	refused 'layout\(\) returned runs of 3 sectors, not a multiple of the block size' dstctl volume create v --policy run_odd "$a"
+	refused 'layout\(\) returned 0 copies, the valid range is 1 to 16' dstctl volume create v --policy copies_0 "$a"
+	refused 'layout\(\) returned 17 copies, the valid range is 1 to 16' dstctl volume create v --policy copies_17 "$a"
 	nothing_made
 }
 
@@ -210,7 +210,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	truncate -s 8M "$BATS_TEST_TMPDIR/file"
 	refused "node 0: .*/file is not a block device" dstctl volume create v --policy linear "$BATS_TEST_TMPDIR/file"
 	mknod "$BATS_TEST_TMPDIR/gone" b 240 7
-	refused 'node 0: there is no .*/gone' dstctl volume create v --policy linear "$BATS_TEST_TMPDIR/gone"
+	refused 'node 0: .*/gone does not exist' dstctl volume create v --policy linear "$BATS_TEST_TMPDIR/gone"
 	usage 'missing argument NODE' dstctl volume create v --policy linear
 	nothing_made
 }
@@ -341,12 +341,12 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 
 @test "if no target listens at the address, the message says so" {
 	policies linear
-	refused 'dst://127.0.0.1:7709.*: connection refused: nobody listens there' dstctl volume create v --policy linear \
+	refused 'dst://127.0.0.1:7709.*: connection refused: no export listens on this address' dstctl volume create v --policy linear \
 		dst://127.0.0.1:7709/e
 	refused ': no such socket' dstctl volume create v --policy linear 'dst+unix:///e?socket=/nonexistent'
 	: > /tmp/sock
 	defer rm /tmp/sock
-	refused 'connection refused: nobody listens there' dstctl volume create v --policy linear \
+	refused 'connection refused: no export listens on this address' dstctl volume create v --policy linear \
 		'dst+unix:///e?socket=/tmp/sock'
 	refused "can't be reached from here" dstctl volume create v --policy linear dst://203.0.113.1/e
 	nothing_made
@@ -356,7 +356,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	local start=$SECONDS
 	policies linear
 	target silent
-	refused 'connected, but silent for 5 s' dstctl volume create v --policy linear "$(remote e)"
+	refused 'connected, but no answer for 5 s' dstctl volume create v --policy linear "$(remote e)"
 	[ $((SECONDS - start)) -ge 4 ]
 	[ $((SECONDS - start)) -le 10 ]
 	nothing_made
@@ -374,11 +374,11 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 @test "a server with another protocol is refused" {
 	policies linear
 	target http
-	refused 'speaks something else: bad magic' dstctl volume create v --policy linear "$(remote e)"
+	refused 'does not follow the DST protocol: bad magic' dstctl volume create v --policy linear "$(remote e)"
 	target noise
-	refused 'speaks something else: bad magic' dstctl volume create v --policy linear "$(remote e)"
+	refused 'does not follow the DST protocol: bad magic' dstctl volume create v --policy linear "$(remote e)"
 	target echo
-	refused 'speaks something else: no WELCOME' dstctl volume create v --policy linear "$(remote e)"
+	refused 'does not follow the DST protocol: no WELCOME' dstctl volume create v --policy linear "$(remote e)"
 	target hangup
 	refused 'connection lost in the handshake' dstctl volume create v --policy linear "$(remote e)"
 	nothing_made
@@ -390,7 +390,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	long=/tmp/$(printf 'x%.0s' {1..90})
 	: > "$long"
 	defer rm "$long"
-	refused 'connection refused: nobody listens there' dstctl volume create v --policy linear "dst+unix:///e?socket=$long"
+	refused 'connection refused: no export listens on this address' dstctl volume create v --policy linear "dst+unix:///e?socket=$long"
 }
 
 @test "a server with another protocol is refused over TCP" {
@@ -398,7 +398,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	sock=127.0.0.1:7703
 	background "$peer" http $sock > "$BATS_TEST_TMPDIR/out"
 	retry 5 grep -q listening "$BATS_TEST_TMPDIR/out"
-	refused '127.0.0.1:7703.* speaks something else: bad magic' dstctl volume create v --policy linear dst://127.0.0.1:7703/e
+	refused '127.0.0.1:7703.* does not follow the DST protocol: bad magic' dstctl volume create v --policy linear dst://127.0.0.1:7703/e
 }
 
 @test "a WELCOME message with any invalid field is refused" {
@@ -410,9 +410,9 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 		session:grants epoch:grants instance:instance features:grants size-0:size size-huge:size size-odd:size block-0:block block-odd:block \
 		block-huge:block physical:block length:WELCOME status:WELCOME op:WELCOME \
 		flags:WELCOME reserved:reserved; do
-		refused "speaks something else: .*${bad#*:}" dstctl volume create v --policy linear "dst://127.0.0.1:7703/${bad%:*}"
+		refused "does not follow the DST protocol: .*${bad#*:}" dstctl volume create v --policy linear "dst://127.0.0.1:7703/${bad%:*}"
 	done
-	refused "grants 65536 bytes at a time, superblocks need 131072" dstctl volume create v --policy linear "dst://127.0.0.1:7703/narrow"
+	refused "limits requests to 65536 bytes, superblocks need 131072" dstctl volume create v --policy linear "dst://127.0.0.1:7703/narrow"
 	nothing_made
 }
 
@@ -481,11 +481,11 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	exported e "$b"
 	volume v --policy mirror "$a" dst://127.0.0.1/e
 	stop v
-	refused "1 of 2 nodes; dst://127.0.0.1:7700: no export named 'nosuch' here \\(--degraded" \
+	refused "1 of 2 nodes are available; dst://127.0.0.1:7700: no export named 'nosuch' here \\(--degraded" \
 		dstctl volume assemble v "$a" dst://127.0.0.1/nosuch
-	refused "1 of 2 nodes; dst://127.0.0.1:7701: connection refused: nobody listens there \\(--degraded" \
+	refused "1 of 2 nodes are available; dst://127.0.0.1:7701: connection refused: no export listens on this address. If .* --degraded" \
 		dstctl volume assemble v --scan dst://127.0.0.1:7701/e
-	refused "no node is there; dst://127.0.0.1:7700: no export named 'nosuch'" \
+	refused "no node is available; dst://127.0.0.1:7700: no export named 'nosuch'" \
 		dstctl volume assemble v dst://127.0.0.1/nosuch
 	nothing_made
 	volume w --policy linear --overwrite "$a" dst://127.0.0.1/e
@@ -519,7 +519,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	a=$(disk a 8)
 	policies linear
 	volume v --policy linear "$a"
-	refused "$a is busy: export it --read-only" \
+	refused "$a is busy: stop what uses it, or export it --read-only" \
 		dstctl export add e "$a" --listen dst://127.0.0.1
 	exported e "$a" --read-only
 	exported f "$a" --shared
@@ -531,8 +531,8 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	policies linear
 	exported e "$a"
 	volume v --policy linear dst://127.0.0.1/e
-	refused "node 0 belongs to volume 'v': assemble that, or destroy it with --overwrite" dstctl volume create w --policy linear dst://127.0.0.1/e
-	refused "export 'e' is busy: volume 'v' has it as writer" dstctl volume create w --policy linear --overwrite dst://127.0.0.1/e
+	refused "node 0 belongs to volume 'v'. 'dstctl volume assemble' starts .* --overwrite destroys" dstctl volume create w --policy linear dst://127.0.0.1/e
+	refused "export 'e' is busy: volume 'v' uses it as writer" dstctl volume create w --policy linear --overwrite dst://127.0.0.1/e
 	refused "export e is in use: stop the volumes that 'dstctl export show' lists" dstctl export remove e
 	refused "export 'e' is not shared" dstctl volume create w --policy linear --shared dst://127.0.0.1/e
 	volume w --policy linear --read-only dst://127.0.0.1/e
@@ -543,7 +543,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	a=$(disk a 8)
 	policies linear
 	exported e "$a" --read-only
-	refused "export 'e' is read-only: ask for it with --read-only" dstctl volume create v --policy linear dst://127.0.0.1/e
+	refused "export 'e' is read-only: create the volume --read-only" dstctl volume create v --policy linear dst://127.0.0.1/e
 	volume v --policy linear --read-only dst://127.0.0.1/e
 }
 
@@ -553,7 +553,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	policies linear
 	exported e "$a" --read-only --max-sessions 1
 	volume v --policy linear --read-only dst://127.0.0.1/e
-	refused "export 'e' has 1 sessions, no more are allowed" dstctl volume create w --policy linear --read-only dst://127.0.0.1/e
+	refused "export 'e' already has the maximum of 1 sessions" dstctl volume create w --policy linear --read-only dst://127.0.0.1/e
 	stop v
 	retry 5 dstctl volume create w --policy linear --read-only dst://127.0.0.1/e
 	defer _volume_gone w init
@@ -568,7 +568,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	exported outer /dev/dst/v --shared
 	run "$peer" --role reader --chain "$(volume_field v uuid)" hello 127.0.0.1:7700 outer
 	equal status "$status" 3
-	[[ $output =~ "export 'outer' is on volume 'v', which would then hold itself" ]]
+	[[ $output =~ "export 'outer' is stacked on volume 'v', which would then contain itself" ]]
 }
 
 @test "node add and node replace refuse a disk that lies on the same volume" {
@@ -577,8 +577,8 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	policies linear mirror
 	volume v --policy mirror "$a" "$b" --witness "$w"
 	volume upper --policy linear /dev/dst/v
-	refused "it lies on the volume, which would hold itself: 'upper'" at_most 20 dstctl node add v /dev/dst/upper --overwrite
-	refused "it lies on the volume, which would hold itself: 'upper'" at_most 20 dstctl node replace v 2 /dev/dst/upper --overwrite
+	refused "is stacked on volume 'upper', which would then contain itself" at_most 20 dstctl node add v /dev/dst/upper --overwrite
+	refused "is stacked on volume 'upper', which would then contain itself" at_most 20 dstctl node replace v 2 /dev/dst/upper --overwrite
 	node_is v 2 where "$w"
 	retry 10 node_is v 2 state in-sync
 	dd if=/dev/zero of=/dev/dst/upper bs=64k count=4 oflag=direct status=none
@@ -595,7 +595,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	dstctl node suspend v 1
 	dstctl node add lower /dev/dst/v --witness
 	dstctl node resume v 1
-	retry 20 eval '[[ $(node_field v 1 reason) =~ "it lies on the volume, which would hold itself: " ]]'
+	retry 20 eval '[[ $(node_field v 1 reason) =~ "which would then contain itself" ]]'
 	not node_is v 1 state in-sync
 	dstctl node remove lower 2
 	# DST also retries by itself from time to time, so the node may already be in service.
@@ -622,18 +622,18 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 @test "usage errors exit with status 2" {
 	usage "there is no command 'volume frobnicate'" dstctl volume frobnicate
 	usage "there is no command 'frobnicate'" dstctl frobnicate
-	usage "'volume' needs another word" dstctl volume
+	usage "'volume' needs a subcommand" dstctl volume
 	usage "there is no option '--frobnicate'" dstctl volume list --frobnicate
 	usage "unexpected argument 'x'" dstctl volume list x
 	usage "is given twice" dstctl volume create v --policy a --policy b /dev/null
 	usage "takes a value" dstctl volume create v /dev/null --policy
 	usage "takes no value" dstctl volume stop v --force=1
-	usage "'x' is not the number of a sector" dstctl map v x
+	usage "'x' is not a sector number" dstctl map v x
 	usage "--connections: '0' is not a number from 1 to 8" dstctl volume create v --policy linear --connections 0 /dev/null
 	usage "--connections: '9'" dstctl volume create v --policy linear --connections 9 /dev/null
 	usage "--io-timeout: '0'" dstctl volume create v --policy linear --io-timeout 0 /dev/null
 	usage "--max-sessions: '0'" dstctl export add e /dev/null --listen dst://127.0.0.1 --max-sessions 0
-	usage "do not go together" dstctl volume create v --policy linear --read-only --shared /dev/null
+	usage "can't be combined" dstctl volume create v --policy linear --read-only --shared /dev/null
 }
 
 @test "volume stop refuses a volume in use, and says so" {

@@ -92,12 +92,12 @@ property() { udevadm info --query=property --property="$2" --value "$1"; }
 	equal type "$(property "$plain" ID_FS_TYPE)" ext4
 	equal link "$(readlink -f /dev/disk/by-label/outside)" "$plain"
 	# This disk is not a node.
-	refused "'$plain' is no node" dstctl node wipe "$plain"
+	refused "'$plain' is not a node" dstctl node wipe "$plain"
 	dstctl volume assemble v "$a" "$b"
 	refused "'$a': it is in use" dstctl node wipe "$a"
 	stop v
 	equal wiped "$(dstctl node wipe "$a" --json | jq -r .wiped)" "$a"
-	refused "'$a' is no node" dstctl node probe "$a"
+	refused "'$a' is not a node" dstctl node probe "$a"
 	dstctl node probe "$b" > /dev/null
 	look "$a"
 	equal type "$(property "$a" ID_FS_TYPE)" ext4
@@ -150,7 +150,7 @@ found_on_array() {
 	look "$a"
 	equal type "$(property "$a" ID_FS_TYPE)" linux_raid_member
 	equal node "$(property "$a" DST_NODE)" ""
-	refused "no unused block device" dstctl volume assemble v --scan
+	refused "no unused disk" dstctl volume assemble v --scan
 	mdadm --assemble -q /dev/md77 "$a" "$b"
 	dstctl volume assemble v --scan
 	stop v
@@ -171,7 +171,7 @@ seems_node() {
 @test "a disk of an MD array with its metadata at the start is not taken for a node if the array is one" {
 	array --metadata=1.2 --data-offset=2048
 	seems_node "$a"
-	refused "'$a' is no node" dstctl node probe "$a"
+	refused "'$a' is not a node" dstctl node probe "$a"
 	found_on_array
 }
 
@@ -220,8 +220,8 @@ seems_node() {
 	stop v
 	lvm_on vgchange -an dstvg
 	seems_node "$a"
-	refused "'$a' is no node" dstctl node probe "$a"
-	refused "no unused block device" dstctl volume assemble v --scan
+	refused "'$a' is not a node" dstctl node probe "$a"
+	refused "no unused disk" dstctl volume assemble v --scan
 	lvm_on vgchange -ay dstvg
 	dstctl node probe /dev/dstvg/leg | grep -qx DST_VOLUME=v
 	dstctl volume assemble v --scan
@@ -247,7 +247,7 @@ lvm_on() {
 	dstctl volume create outer --policy linear "${disk}p1"
 	stop outer
 	dstctl node probe "${disk}p1" --json | jq -e '.volume == "outer" and .node == 0 and (.damaged | not)'
-	refused "'$disk' is no node" dstctl node probe "$disk"
+	refused "'$disk' is not a node" dstctl node probe "$disk"
 	dstctl volume assemble outer --scan
 	stop outer
 	dstctl volume create inner --policy linear "$leg"

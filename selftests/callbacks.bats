@@ -108,7 +108,7 @@ three_quorum() {
 	dstctl node suspend v 2
 	dstctl node suspend v 1
 	retry 10 volume_is v state degraded
-	retry 10 reason_is "1 of 3 votes; policy 'quorum' says that will do"
+	retry 10 reason_is "1 of 3 votes; policy 'quorum' accepts that as a quorum"
 	writes 0
 	[ "$("$superdump" /dev/a | jq -c '[.super.nodes[].in_sync]')" = '[true,false,false]' ]
 	switched quorum 0
@@ -133,7 +133,7 @@ three_quorum() {
 	dstctl node suspend v 1
 	retry 10 reason_is "node 1 is suspended"
 	dstctl node suspend v 2
-	retry 10 reason_is "1 of 3 votes; policy 'quorum' says that will do"
+	retry 10 reason_is "1 of 3 votes; policy 'quorum' accepts that as a quorum"
 	volume_is v state degraded
 	writes 0
 	dstctl node resume v 2
@@ -166,12 +166,12 @@ three_quorum() {
 	switched quorum 1
 	sum /dev/a > "$BATS_TEST_TMPDIR/before"
 	sum /dev/b >> "$BATS_TEST_TMPDIR/before"
-	refused "policy 'quorum' says that 2 of 3 nodes are too few" dstctl volume assemble v /dev/a /dev/b
+	refused "policy 'quorum' reports no quorum with 2 of 3 nodes" dstctl volume assemble v /dev/a /dev/b
 	sum /dev/a > "$BATS_TEST_TMPDIR/after"
 	sum /dev/b >> "$BATS_TEST_TMPDIR/after"
 	same_bytes "$BATS_TEST_TMPDIR/before" "$BATS_TEST_TMPDIR/after"
 	switched quorum 2
-	refused "only 1 of 3 nodes are there, more than half must" dstctl volume assemble v /dev/a
+	refused "only 1 of 3 nodes are available, and more than half are needed" dstctl volume assemble v /dev/a
 	# The operator's option --degraded overrides the policy.
 	switched quorum 1
 	again v --degraded /dev/a /dev/b
@@ -326,7 +326,7 @@ reason_of() { [[ $(node_field v "$1" reason) =~ $2 ]] || { node_field v "$1" rea
 	retry 10 state_is 0 suspended
 	writes 0
 	cut
-	retry 20 reason_of 1 "nobody else has its data" || { dstctl node show v; bpftool map dump name k_hold; false; }
+	retry 20 reason_of 1 "no other node has its data" || { dstctl node show v; bpftool map dump name k_hold; false; }
 	state_is 1 reconnecting
 	sleep 1
 	state_is 1 reconnecting
@@ -398,7 +398,7 @@ reads_flaw() { node_has v 0 errors "$1"; }
 	# By default DST tries to repair the sector, which is impossible here.
 	switched errs 0
 	retry 20 eval 'got "$new" /dev/dst/v && state_is 0 failed'
-	reason_of 0 "could not be mended"
+	reason_of 0 "could not be repaired"
 	got "$new" /dev/dst/v
 	faults_are 0
 }
@@ -423,7 +423,7 @@ reads_flaw() { node_has v 0 errors "$1"; }
 	put "$old" /dev/dst/v
 	retry 10 state_is 0 failed
 	# DST has retried the node, which still fails.
-	retry 20 reason_of 0 "looking at its medium failed"
+	retry 20 reason_of 0 "checking the disk failed"
 	got "$old" /dev/dst/v
 	dm_heal flaw /dev/a
 	in_sync v
@@ -467,7 +467,7 @@ reads_flaw() { node_has v 0 errors "$1"; }
 	before=$(faults)
 	bad_spot
 	retry 10 eval 'got "$old" /dev/dst/v && state_is 0 failed'
-	reason_of 0 "could not be mended"
+	reason_of 0 "could not be repaired"
 	[ "$(faults)" -gt "$before" ]
 	got "$old" /dev/dst/v
 }
@@ -489,14 +489,14 @@ sides() {
 	apart=$(sum /dev/b)
 	switched sides "$1"
 	# volume assemble refuses both copies together, whatever the policy answers.
-	refused "written apart .split brain." dstctl volume assemble v /dev/a "dst://$far/b"
-	refused "written apart .split brain." dstctl volume assemble v --degraded /dev/a "dst://$far/b"
+	refused "split brain: the nodes were written independently" dstctl volume assemble v /dev/a "dst://$far/b"
+	refused "split brain: the nodes were written independently" dstctl volume assemble v --degraded /dev/a "dst://$far/b"
 	unexport b
 	again v --degraded --grace 1 /dev/a "dst://$far/b"
 	remote b /dev/b
 }
 stays_apart() {
-	because 1 rejected "written apart from this volume .split brain." && got "$new" /dev/dst/v &&
+	because 1 rejected "split brain: it was written independently" && got "$new" /dev/dst/v &&
 		equal "what is on b" "$(sum /dev/b)" "$apart"
 }
 
@@ -505,7 +505,7 @@ stays_apart() {
 	in_sync v
 	got "$new" /dev/dst/v
 	faults_are 0
-	dmesg_since | grep "node 1 was written apart .* by the word of policy 'sides'"
+	dmesg_since | grep "split brain on node 1 .* policy 'sides' discards"
 	stopped_equal /dev/a /dev/b
 	got "$new" /dev/b
 }

@@ -98,7 +98,7 @@ teardown() { common_teardown && no_policies; }
 	dstctl node show v --json | jq -e '.[0].volume == "v" and .[0].local'
 	dstctl node show v --json | jq -e '.[0] | .witness == false and (.since_ms | type) == "number" and
 		has("in_sync") and has("uuid") and has("dirty") and has("sync_total") and has("sync_rate") and has("sync_same") and has("left_ms")'
-	dstctl volume show v --json | jq -e 'has("no_wait") and has("grace_ms") and has("checksum") and has("metadata") and has("age") and has("votes") and
+	dstctl volume show v --json | jq -e 'has("no_wait") and has("grace_ms") and has("checksum") and has("metadata") and has("generation") and has("votes") and
 		has("nr_votes") and has("region_size") and has("dirty") and has("scrub_done") and has("scrub_total") and
 		has("scrub_errors") and has("repaired")'
 	dstctl export show e --json | jq -e '.sessions == [] and .listen == ["dst://127.0.0.1:7700"]'
@@ -244,18 +244,18 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 
 @test "policy load refuses a policy that is loaded, and a pin that belongs to another policy" {
 	policies linear
-	refused "policy linear is registered already" dstctl policy load linear
+	refused "policy linear is already loaded" dstctl policy load linear
 	touch "$BATS_TEST_TMPDIR/x"
 	dstctl policy load mirror
 	mv /sys/fs/bpf/dst/mirror /sys/fs/bpf/dst/other
 	defer dstctl policy unload mirror
 	equal pin "$(dstctl policy show mirror --json | jq -r .pin)" /sys/fs/bpf/dst/other
-	refused "policy mirror is registered already" dstctl policy load mirror
+	refused "policy mirror is already loaded" dstctl policy load mirror
 	dstctl policy load mirror --if-needed
 	dstctl policy unload linear
 	retry 10 not dstctl policy show linear > /dev/null 2>&1
 	mv /sys/fs/bpf/dst/other /sys/fs/bpf/dst/linear
-	refused "/sys/fs/bpf/dst/linear exists, though no policy linear is registered" dstctl policy load linear --if-needed
+	refused "/sys/fs/bpf/dst/linear exists, but policy linear is not loaded" dstctl policy load linear --if-needed
 	dstctl policy unload mirror
 	dstctl policy load linear --if-needed
 	retry 10 dstctl policy load mirror 2> /dev/null
@@ -460,7 +460,7 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	stop lost
 	dstctl config save "$file" 2>> "$BATS_TEST_TMPDIR/said"
 	equal said "$(< "$BATS_TEST_TMPDIR/said")" \
-		"dstctl: warning: volume lost is not there now: it was in $file, which is kept as $file.old"
+		"dstctl: warning: volume lost is not running and is left out of $file. Old file: $file.old"
 	cmp "$BATS_TEST_TMPDIR/former" "$file.old"
 	# Another config save has nothing new to report.
 	dstctl config save "$file" 2> "$BATS_TEST_TMPDIR/said"
@@ -468,7 +468,7 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	cmp "$BATS_TEST_TMPDIR/former" "$file.old"
 	echo "{" > "$file"
 	dstctl config save "$file" 2> "$BATS_TEST_TMPDIR/said"
-	grep -q "could not be understood: it is kept as $file.old" "$BATS_TEST_TMPDIR/said"
+	grep -q "could not be parsed: it is kept as $file.old" "$BATS_TEST_TMPDIR/said"
 	equal kept "$(< "$file.old")" "{"
 }
 

@@ -47,7 +47,7 @@ not_fenced() {
 	dstctl policy unload mirror
 	background "$peer" --seconds 90 --client 00000000-0000-0000-0000-000000000002 watch "$tcp" a
 	retry 5 sessions_are a 1
-	refused "no policy 'mirror' is registered" dstctl volume assemble v $here/a $here/b --takeover
+	refused "policy 'mirror' is not loaded" dstctl volume assemble v $here/a $here/b --takeover
 	retry 5 sessions_are a 1
 	# The other writer would exit if it was fenced.
 	kill -0 "$background"
@@ -70,7 +70,7 @@ not_fenced() {
 	owned b
 	dstctl node resume v 1
 	because 1 rejected "is fenced"
-	refused "fenced at node 1: remove its export and add it again, then resolve" dstctl node resolve v 1 --discard
+	refused "export of node 1 has fenced this volume. Remove the export and add it again" dstctl node resolve v 1 --discard
 	dstctl export remove --force b
 	exported b /dev/b
 	# The command must have an immediate effect. By itself, the volume would retry some seconds later.
@@ -110,7 +110,7 @@ not_fenced() {
 		because $nr "${states[nr]}" "is fenced"
 	done
 	dstctl export remove --force b
-	refused "fenced at node 0" dstctl node resolve v 0 --discard
+	refused "export of node 0 has fenced this volume" dstctl node resolve v 0 --discard
 	exported b /dev/b
 	retry 30 works 1
 	reads 0
@@ -201,7 +201,7 @@ not_fenced() {
 	quiet v
 	cut
 	retry 30 state_is 2 outdated
-	dmesg_allow 'what was node 2 keeps its superblock'
+	dmesg_allow 'erase the superblock of removed node 2'
 	background dstctl node remove v 2
 	first=$background
 	retry 20 node_is v 2 where /dev/w

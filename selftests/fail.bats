@@ -64,7 +64,7 @@ lost() {
 # missed INDEX REGEX [SECONDS]: waits until that node disconnects for such a reason. No other node has its data, so requests fail.
 missed() {
 	retry "${3:-10}" told "$1" reconnecting "$2"
-	ends() { [[ $(node_field v "$1" reason) == *"; nobody else has its data; requests for it fail" ]]; }
+	ends() { [[ $(node_field v "$1" reason) == *"; no other node has its data; requests for it fail" ]]; }
 	retry 10 ends "$1"
 	node_is v "$1" state reconnecting
 	retry 5 volume_is v state degraded
@@ -112,7 +112,7 @@ missed() {
 	cut_link far init
 	local begin=$SECONDS
 	load_runs
-	lost 1 "took too long" 8
+	lost 1 "a request timed out" 8
 	[ $((SECONDS - begin)) -ge 2 ]
 	works 0
 	load_ends_well
@@ -122,7 +122,7 @@ missed() {
 @test "on a silent link, an idle node disconnects when its pings time out" {
 	pair 8 --grace 1
 	cut_link far init
-	lost 1 "silent" 20
+	lost 1 "stopped responding" 20
 	writes 0
 	reads 0
 	stop v
@@ -132,7 +132,7 @@ missed() {
 	pair 8 --grace 1
 	cut_link far init
 	at_most 25 dd if=/dev/zero of=/dev/dst/v bs=4k count=1 oflag=direct conv=notrunc status=none
-	lost 1 "silent|too long"
+	lost 1 "stopped responding|timed out"
 }
 
 @test "a link that recovers in time causes no disconnection" {
@@ -156,7 +156,7 @@ missed() {
 	load_start
 	ns=far dst export remove --force b
 	load_runs
-	lost 1 "removed|good-bye|connection"
+	lost 1 "removed|closed the session|connection"
 	works 0
 	load_ends_well
 	remote b /dev/b
@@ -270,7 +270,7 @@ missed() {
 	volume v --policy mirror --grace 1 /dev/a /dev/mapper/flaw
 	dm_table flaw "0 $(sectors /dev/b) flakey /dev/b 0 1 1"
 	verified /dev/dst/v 1 16 --rate=5m
-	failed 1 "failed .error 5|could not be mended"
+	failed 1 "failed .error 5|could not be repaired"
 	works 0
 }
 
@@ -316,7 +316,7 @@ missed() {
 	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
 	dm_fail flaw
 	got "$BATS_TEST_TMPDIR/data" /dev/dst/v
-	failed 0 "failed .error 5|could not be mended"
+	failed 0 "failed .error 5|could not be repaired"
 	got "$BATS_TEST_TMPDIR/data" /dev/dst/v
 }
 
@@ -535,7 +535,7 @@ failed_soon() {
 	cut_link init far
 	stuck
 	at_most 20 nsenter --net=/run/netns/far dstctl export remove --force b
-	lost 1 "silent|too long" 20
+	lost 1 "stopped responding|timed out" 20
 	local before
 	before=$(node_field v 0 writes)
 	retry 10 node_has v 0 writes $((before + 50))

@@ -84,7 +84,7 @@ alone() {
 	equal places "$(places)" "/dev/b /dev/c"
 	equal state "$(volume_field v state)" active
 	alone /dev/a "$BATS_TEST_TMPDIR/file"
-	refused "holds no volume of DST|no node with a superblock" dstctl volume assemble w /dev/a
+	refused "has no DST superblock|no node has a superblock" dstctl volume assemble w /dev/a
 	writes $((20 << 20))
 	stopped_equal /dev/b /dev/c
 	equal tables "$(table /dev/b), $(table /dev/c)" "0 ++, 1 ++"
@@ -183,7 +183,7 @@ alone() {
 	retry 20 state_is 2 outdated
 	patterns
 	put "$new" /dev/dst/v
-	dmesg_allow 'what was node 2 keeps its superblock'
+	dmesg_allow 'erase the superblock of removed node 2'
 	dstctl node remove v 2
 	equal state "$(volume_field v state)" active
 	equal places "$(places)" "/dev/a /dev/b"
@@ -213,7 +213,7 @@ alone() {
 	volume v --policy mirror /dev/a /dev/b /dev/mapper/bad
 	quiet v
 	dmesg_allow 'node 2 failed'
-	dmesg_allow 'what was node 2 keeps its superblock'
+	dmesg_allow 'erase the superblock of removed node 2'
 	dm_fail bad
 	writes 0
 	retry 10 state_is 2 failed
@@ -230,15 +230,15 @@ alone() {
 	disk small 8 > /dev/null
 	local before
 	before=$(table /dev/a)
-	refused "it is too small: the volume would have [0-9]+ sectors, not [0-9]+" dstctl node add v /dev/small
-	refused "that is node 1 of the volume" dstctl node add v /dev/b --overwrite
+	refused "the new disk is too small: it has room for [0-9]+ sectors, the volume needs [0-9]+" dstctl node add v /dev/small
+	refused "the disk is already node 1 of the volume" dstctl node add v /dev/b --overwrite
 	mkfs.ext4 -q /dev/c
 	refused "/dev/c holds ext4" dstctl node add v /dev/c
 	exported c /dev/c
-	refused "it is not blank \\(sector [0-9]+\\): --overwrite destroys that" dstctl node add v dst://127.0.0.1/c
+	refused "the new disk is not blank \\(sector [0-9]+\\). --overwrite destroys all data" dstctl node add v dst://127.0.0.1/c
 	dstctl export remove --force c
-	refused "lies on the volume|busy" dstctl node add v /dev/dst/v --overwrite
-	refused "one copy would be left: dstctl node replace" dstctl node remove v 1
+	refused "is stacked on volume|busy" dstctl node add v /dev/dst/v --overwrite
+	refused "one copy would be left. .*dstctl node replace" dstctl node remove v 1
 	refused "volume v has no node 7, its nodes are 0 to 1" dstctl node remove v 7
 	refused "there is no volume w" dstctl node add w /dev/c --overwrite
 	refused "there is no volume w" dstctl node remove w 0
@@ -248,7 +248,7 @@ alone() {
 	bpftool link detach pinned /sys/fs/bpf/dst/mirror
 	rm /sys/fs/bpf/dst/mirror
 	retry 5 volume_is v state policy-lost
-	refused "policy 'mirror' is detached" dstctl node add v /dev/c --overwrite
+	refused "policy 'mirror' is not loaded" dstctl node add v /dev/c --overwrite
 	equal "what was to be adopted" "$(sum /dev/c)" "$before"
 	equal places "$(places)" "/dev/a /dev/b"
 	dstctl policy load mirror
@@ -268,15 +268,15 @@ alone() {
 	session() { dstctl export show b --json | jq -c '.sessions | map(.id)'; }
 	session=$(session)
 	for name in dst://127.0.0.1:7701/b export:b; do
-		refused "that is the export of node 1 of the volume" dstctl node add v $name --overwrite
-		refused "that is the export of node 1 of the volume" dstctl node replace v 0 $name --overwrite
+		refused "the export is already node 1 of the volume" dstctl node add v $name --overwrite
+		refused "the export is already node 1 of the volume" dstctl node replace v 0 $name --overwrite
 	done
 	dstctl export suspend c
 	refused "export 'c' is suspended" dstctl node replace v 1 dst://127.0.0.1/c --overwrite
 	dstctl export resume c
 	exported d /dev/d --max-sessions 1
 	volume w --policy linear --read-only dst://127.0.0.1/d
-	refused "export 'd' has 1 sessions, no more are allowed" dstctl node replace v 1 dst://127.0.0.1/d --overwrite
+	refused "export 'd' already has the maximum of 1 sessions" dstctl node replace v 1 dst://127.0.0.1/d --overwrite
 	equal session "$(session)" "$session"
 	equal nodes "$(node_field v 0 state) $(node_field v 1 state)" "in-sync in-sync"
 	# A node can be replaced by its own export at a new address. Another export can be added.
@@ -284,7 +284,7 @@ alone() {
 	in_sync v
 	dstctl node add v dst://127.0.0.1/c
 	in_sync v
-	refused "that is the export of node 2 of the volume" dstctl node add v export:c --overwrite
+	refused "the export is already node 2 of the volume" dstctl node add v export:c --overwrite
 	equal places "$(places)" "/dev/a dst://127.0.0.1:7701/b dst://127.0.0.1:7700/c"
 }
 
@@ -294,8 +294,8 @@ alone() {
 	for policy in linear stripe; do
 		policies $policy
 		volume v --policy $policy --overwrite /dev/a /dev/b
-		refused "policy '$policy' keeps no copy on each node: sectors would move" dstctl node add v /dev/c
-		refused "policy '$policy' keeps no copy on each node: sectors would move" dstctl node remove v 1
+		refused "policy '$policy' does not keep a copy on each node: sectors would have to move" dstctl node add v /dev/c
+		refused "policy '$policy' does not keep a copy on each node: sectors would have to move" dstctl node remove v 1
 		# A witness can be added.
 		dstctl node add v /dev/c --witness
 		dstctl node remove v 2
@@ -304,7 +304,7 @@ alone() {
 	policies mirror
 	volume v --policy mirror --overwrite /dev/a 2> "$BATS_TEST_TMPDIR/said"
 	equal said "$(< "$BATS_TEST_TMPDIR/said")" "dstctl: warning: v has one copy, and can't get a second one later"
-	refused "a volume made with one copy can't get another: make one of two nodes" dstctl node add v /dev/c
+	refused "a volume created with one copy can't get a second one. Create a new volume with two nodes" dstctl node add v /dev/c
 	refused "node 0 is the only one with data" dstctl node remove v 0
 	stop v
 	volume v --policy linear --shared /dev/a
@@ -323,7 +323,7 @@ alone() {
 	unexport b
 	retry 20 state_is 1 outdated
 	writes 0
-	refused "no quorum: 1 of the other nodes are there, 2 must be" dstctl node remove v 2
+	refused "no quorum: 1 of the other nodes are connected, 2 are needed" dstctl node remove v 2
 	dstctl node remove v 1
 	# Of two data nodes, the one with all data can't be removed.
 	disk d 16 > /dev/null

@@ -80,7 +80,7 @@ rejected() { dstctl export show e --json | jq .rejected; }
 	wait=submitted start old --instance 5 submit "$tcp" e
 	parked first --instance 5 watch "$tcp" e
 	parked second --instance 5 watch "$tcp" e
-	retry 5 said first "reject status=37 .*volume 'wirepeer' has asked for export 'e' again since"
+	retry 5 said first "reject status=37 .*volume 'wirepeer' has opened a newer session with export 'e'"
 	release
 	retry 10 said second welcome
 	not said first welcome
@@ -91,7 +91,7 @@ rejected() { dstctl export show e --json | jq .rejected; }
 @test "another instance of the same volume is refused while the first one is connected" {
 	on_offer
 	start first --instance 5 watch "$tcp" e
-	says "^reject status=33 .*busy: volume 'wirepeer' has it as writer" 3 --instance 6 hello "$tcp" e
+	says "^reject status=33 .*busy: volume 'wirepeer' uses it as writer" 3 --instance 6 hello "$tcp" e
 	says "^reject status=33 .*busy" 3 --client $other --instance 5 hello "$tcp" e
 	not said first bye
 }
@@ -130,7 +130,7 @@ rejected() { dstctl export show e --json | jq .rejected; }
 	retry 10 said new 'read byte=aa'
 	# The fenced instance can't return, with or without --takeover.
 	retry 5 sessions_are e 0
-	says "^reject status=40 .*volume 'wirepeer' is fenced: another one has taken export 'e' over" 3 --instance 5 hello "$tcp" e
+	says "^reject status=40 .*volume 'wirepeer' is fenced: another machine has taken export 'e' over" 3 --instance 5 hello "$tcp" e
 	says "^reject status=40" 3 --instance 5 --takeover hello "$tcp" e
 	# A new instance of the same volume can connect.
 	says '^welcome' 0 --instance 6 hello "$tcp" e
@@ -199,7 +199,7 @@ rejected() { dstctl export show e --json | jq .rejected; }
 	says '^welcome' 0 --instance 5 hello "$tcp" e
 	retry 5 sessions_are e 0
 	start reader --role reader --client $third watch "$tcp" e
-	says "^reject .*has 1 sessions, no more are allowed" 3 --client $other --takeover hello "$tcp" e
+	says "^reject .*already has the maximum of 1 sessions" 3 --client $other --takeover hello "$tcp" e
 	kill "$background"
 	retry 5 sessions_are e 0
 	says '^welcome' 0 --instance 5 hello "$tcp" e
@@ -220,9 +220,9 @@ rejected() { dstctl export show e --json | jq .rejected; }
 	exported b /dev/b
 	volume v --policy mirror /dev/a $there/b
 	retry 60 node_is v 1 state in-sync
-	refused "it is not blank" dstctl node add v $there/c
+	refused "the new disk is not blank" dstctl node add v $there/c
 	owned c
-	refused "it is not blank" dstctl node replace v 1 $there/c
+	refused "the new disk is not blank" dstctl node replace v 1 $there/c
 	owned c
 	dstctl export remove --force c
 	stop v

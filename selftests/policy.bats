@@ -47,7 +47,7 @@ held_is() { volume_is v held "$1"; }
 	equal pin "$(policy_field linear pin)" /sys/fs/bpf/dst/linear
 	equal callbacks "$(policy_field linear 'callbacks | join(" ")')" "layout place"
 	equal volumes "$(policy_field linear volumes)" 0
-	refused 'policy linear is registered already' dstctl policy load linear
+	refused 'policy linear is already loaded' dstctl policy load linear
 	dstctl policy unload linear
 	[ ! -e /sys/fs/bpf/dst/linear ]
 	retry 5 not registered linear
@@ -134,7 +134,7 @@ held_is() { volume_is v held "$1"; }
 	detach_only() { bpftool link detach pinned /sys/fs/bpf/dst/linear; }
 	detach_only
 	not registered linear
-	refused '/sys/fs/bpf/dst/linear exists, though no policy linear is registered' dstctl policy load linear
+	refused '/sys/fs/bpf/dst/linear exists, but policy linear is not loaded' dstctl policy load linear
 	rm /sys/fs/bpf/dst/linear
 	dstctl policy load linear
 }
@@ -148,7 +148,7 @@ verifier_says() {
 @test "policies that break the rules are refused, and the verifier's reason is shown" {
 	local name
 	for name in wrong_kfunc random clock forged wrong_write wrong_sleep; do
-		refused "the kernel does not take '.*/$name.bpf.o'" dstctl policy load "$hostile/$name.bpf.o"
+		refused "the kernel refuses '.*/$name.bpf.o'" dstctl policy load "$hostile/$name.bpf.o"
 	done
 	verifier_says bpf_get_prandom_u32 random
 	verifier_says dstb_place_leg wrong_kfunc
@@ -157,8 +157,8 @@ verifier_says() {
 	for name in bad_abi bad_flags bad_name; do
 		refused "$name" dstctl policy load "$hostile/$name.bpf.o"
 	done
-	dmesg_since | grep -q "policy 'bad_abi' is for abi 2, this is 1"
-	dmesg_since | grep -q "a policy's name is 1 to 15 of"
+	dmesg_since | grep -q "policy 'bad_abi' was built for ABI 2, but this module has ABI 1"
+	dmesg_since | grep -q "a policy name must have 1 to 15 characters"
 	equal policies "$(dstctl policy list --json | jq length)" 0
 }
 
@@ -202,7 +202,7 @@ verifier_says() {
 	equal pin "$(policy_field linear pin)" ""
 	refused 'policy linear is not pinned' dstctl policy unload linear
 	# The volume still uses the policy, so no other policy can have this name.
-	refused 'policy linear is registered already' dstctl policy load linear
+	refused 'policy linear is already loaded' dstctl policy load linear
 	stop v
 	retry 5 not registered linear
 }
@@ -226,7 +226,7 @@ verifier_says() {
 	head -c 4096 /dev/urandom > "$BATS_TEST_TMPDIR/new"
 	detach linear
 	retry 5 volume_is v state policy-lost
-	[[ $(volume_field v reason) =~ "the policy was detached; I/O waits until it is registered again" ]]
+	[[ $(volume_field v reason) =~ "the policy was unloaded; I/O waits until it is loaded again" ]]
 	dd if=/dev/dst/v of="$BATS_TEST_TMPDIR/after" bs=4k count=1 skip=3 iflag=direct status=none &
 	reader=$!
 	defer kill_wait $reader
@@ -234,7 +234,7 @@ verifier_says() {
 	writer=$!
 	defer kill_wait $writer
 	retry 5 held_is 2
-	refused 'policy linear is not registered now' dstctl map v 0
+	refused 'policy linear is not loaded' dstctl map v 0
 	kill -0 $reader
 	kill -0 $writer
 	dstctl policy load linear
@@ -260,7 +260,7 @@ verifier_says() {
 	retry 5 held_is 1
 	dstctl policy load "$hostile/elsewhere.bpf.o"
 	defer policy_gone elsewhere
-	retry 5 eval '[[ $(volume_field v reason) =~ "policy '\''mirror'\'' came back but places sector "[0-9]+" elsewhere" ]]'
+	retry 5 eval '[[ $(volume_field v reason) =~ "policy '\''mirror'\'' was reloaded but places sector "[0-9]+" elsewhere" ]]'
 	# The volume has 14336 sectors. The policy places only the second half elsewhere.
 	[ "$(volume_field v reason | sed 's/.*sector \([0-9]*\) .*/\1/')" -ge 7168 ]
 	equal state "$(volume_field v state)" policy-lost
@@ -283,7 +283,7 @@ verifier_says() {
 	retry 5 volume_is v state policy-lost
 	dstctl policy load "$hostile/linear_mirror.bpf.o"
 	defer policy_gone linear_mirror
-	retry 5 eval '[[ $(volume_field v reason) =~ "came back but lays out 28672 sectors" ]]'
+	retry 5 eval '[[ $(volume_field v reason) =~ "was reloaded with a different layout: 28672 sectors" ]]'
 	equal state "$(volume_field v state)" policy-lost
 	rm /sys/fs/bpf/dst/linear_mirror
 	retry 5 not registered mirror
@@ -392,18 +392,18 @@ wrong_at_run_time() {
 	stop v
 }
 
-@test "a place() without legs is refused" { wrong_at_create no_legs 'no legs'; }
-@test "a place() of 17 legs is refused" { wrong_at_create legs_17 'more than 16 legs'; }
-@test "a place() of more legs than copies is refused" { wrong_at_create more_copies "more legs than the layout's copies"; }
-@test "a place() of fewer legs than copies is refused" { wrong_at_create fewer_copies "fewer legs than the layout's copies"; }
+@test "a place() without legs is refused" { wrong_at_create no_legs 'no copies'; }
+@test "a place() of 17 legs is refused" { wrong_at_create legs_17 'more than 16 copies'; }
+@test "a place() of more legs than copies is refused" { wrong_at_create more_copies "more copies than the layout has"; }
+@test "a place() of fewer legs than copies is refused" { wrong_at_create fewer_copies "fewer copies than the layout has"; }
 @test "a place() of two copies on one node is refused" { wrong_at_create same_node 'two copies on one node'; }
 @test "a place() of an empty run is refused" { wrong_at_create empty_run 'an empty run'; }
 @test "a place() of a run longer than asked for is refused" { wrong_at_create long_run 'a run longer than asked for'; }
 @test "a place() of a part of a block is refused" { wrong_at_create odd_run 'the run is not a multiple of the block size'; }
-@test "a place() outside of a node is refused" { wrong_at_create outside 'a leg ends outside its node'; }
-@test "a place() whose end exceeds 64 bits is refused" { wrong_at_create wrap_around 'a leg ends outside its node'; }
-@test "a place() on a node that does not exist is refused" { wrong_at_create no_node 'a leg on a node that does not exist' 2; }
-@test "a place() that is not aligned is refused" { wrong_at_create misaligned 'a leg is not aligned to blocks'; }
+@test "a place() outside of a node is refused" { wrong_at_create outside 'a copy ends outside its node'; }
+@test "a place() whose end exceeds 64 bits is refused" { wrong_at_create wrap_around 'a copy ends outside its node'; }
+@test "a place() on a node that does not exist is refused" { wrong_at_create no_node 'a copy on a node that does not exist' 2; }
+@test "a place() that is not aligned is refused" { wrong_at_create misaligned 'a copy is not aligned to blocks'; }
 @test "a place() that returns an error is refused" { wrong_at_create place_error 'it returned an error'; }
 @test "a place() that returns a positive number is refused" { wrong_at_create place_error 'it returned an error' 7; }
 
@@ -418,7 +418,7 @@ wrong_at_run_time() {
 	local a b
 	a=$(disk a 8) b=$(disk b 8)
 	loaded fickle
-	refused 'place\(\) is wrong at sector 0: asked twice, it answers differently' \
+	refused 'place\(\) is wrong at sector 0: two calls gave different answers' \
 		dstctl volume create v --policy fickle "$a" "$b"
 }
 
@@ -426,7 +426,7 @@ wrong_at_run_time() {
 	local a b
 	a=$(disk a 8) b=$(disk b 8)
 	loaded wrong_start
-	refused 'place\(\) is wrong at sector 0: no legs' dstctl volume create v --policy wrong_start "$a" "$b"
+	refused 'place\(\) is wrong at sector 0: no copies' dstctl volume create v --policy wrong_start "$a" "$b"
 }
 
 @test "if place() is invalid for a part of the volume, the rest can still be read" {
@@ -441,12 +441,12 @@ wrong_at_run_time() {
 	# The invalid part starts at 3.5 MiB, which is block 896.
 	not reads 896 2> /dev/null
 	volume_is v state faulted
-	[[ $(volume_field v reason) =~ "is wrong at sector 7168: no legs" ]]
+	[[ $(volume_field v reason) =~ "is wrong at sector 7168: no copies" ]]
 	dd if=/dev/dst/v bs=512k count=7 iflag=direct status=none | cmp -n $((7 << 19)) - "$BATS_TEST_TMPDIR/numbers"
 	not writes 0 2> /dev/null
 	# A flush is not a write, so it succeeds.
 	blockdev --flushbufs /dev/dst/v
-	refused "policy wrong_half answers wrongly at sector 7168" dstctl map v 7168
+	refused "policy wrong_half gave a wrong answer for sector 7168" dstctl map v 7168
 	dstctl map v 0 > /dev/null
 }
 

@@ -23,7 +23,7 @@ says() { dstctl status v | grep -qE "$1" || { dstctl status v; return 1; }; }
 
 @test "a new volume shows its metadata" {
 	mirrored --grace 7 --no-wait
-	dstctl volume show v --json | jq -e '.metadata and .no_wait and .grace_ms == 7000 and .age > 0 and .votes == 2 and .nr_votes == 2
+	dstctl volume show v --json | jq -e '.metadata and .no_wait and .grace_ms == 7000 and .generation > 0 and .votes == 2 and .nr_votes == 2
 		and .region_size >= 1048576 and .scrub_total == 0'
 	dstctl node show v --json | jq -e 'all(.in_sync and (.uuid | length == 36) and .dirty == 0 and .state == "in-sync")'
 	dstctl volume show v | grep -q '^votes  *2 of 2$'
@@ -130,14 +130,14 @@ says() { dstctl status v | grep -qE "$1" || { dstctl status v; return 1; }; }
 	local uuid
 	uuid=$(volume_field v uuid)
 	stop v
-	refused "there are two volumes v, .*: give the uuid" dstctl volume assemble v --scan
+	refused "two volumes have the name v, .*: give the uuid" dstctl volume assemble v --scan
 	dstctl volume assemble "$uuid" --scan
 	defer _volume_gone v init
 	equal where "$(node_field v 0 where)" /dev/b
 	stop v
 	dd if=/dev/b of=/dev/a bs=1M oflag=direct status=none
-	refused "/dev/[ab] and /dev/[ab] are copies of one node: give the nodes themselves" dstctl volume assemble v --scan
-	refused "no unused block device of this machine is a node of a volume w" dstctl volume assemble w --scan
+	refused "/dev/[ab] and /dev/[ab] are copies of one node: name the disks" dstctl volume assemble v --scan
+	refused "no unused disk of this machine is a node of volume w" dstctl volume assemble w --scan
 	refused "volume 'v'|of volume v" dstctl volume assemble w /dev/b
 }
 
@@ -156,8 +156,8 @@ says() { dstctl status v | grep -qE "$1" || { dstctl status v; return 1; }; }
 	retry 5 test -b /dev/a1
 	dstctl node probe /dev/a1 | grep -qx DST_VOLUME=v
 	not dstctl volume assemble v --scan 2> "$BATS_TEST_TMPDIR/said"
-	grep -q "warning: /dev/a1 is left out: /dev/a is a node, too" "$BATS_TEST_TMPDIR/said"
-	grep -q "no unused block device of this machine is a node of a volume v" "$BATS_TEST_TMPDIR/said"
+	grep -q "warning: /dev/a1 is left out: it is on /dev/a, which has a DST superblock" "$BATS_TEST_TMPDIR/said"
+	grep -q "no unused disk of this machine is a node of volume v" "$BATS_TEST_TMPDIR/said"
 	again below --scan
 	again v --scan
 	equal where "$(node_field v 0 where)" /dev/dst/below-part1
@@ -220,7 +220,7 @@ says() { dstctl status v | grep -qE "$1" || { dstctl status v; return 1; }; }
 	for at in 4096 61440 69632 131072 983040; do spoil /dev/a $(($(data_bytes /dev/a) + at)) 4096; done
 	dd if=/dev/a of="$before" bs=1M iflag=direct status=none
 	dstctl node wipe /dev/a
-	refused "is no node" dstctl node probe /dev/a
+	refused "is not a node" dstctl node probe /dev/a
 	for at in 0 65536; do
 		not cmp -s -i $(($(data_bytes /dev/a) + at)) -n 4096 "$before" /dev/a
 		dd if=/dev/zero of="$before" bs=4096 seek=$((($(data_bytes /dev/a) + at) / 4096)) count=1 conv=notrunc status=none
@@ -446,7 +446,7 @@ hung() {
 	refused "/dev/c holds ext4" dstctl node replace v 1 /dev/c
 	# For a remote disk only the kernel can check this, after it has closed the old node. The old node must return.
 	exported full /dev/c
-	refused "it is not blank \\(sector [0-9]+\\): --overwrite destroys that" dstctl node replace v 1 dst://127.0.0.1/full
+	refused "the new disk is not blank \\(sector [0-9]+\\). --overwrite destroys all data" dstctl node replace v 1 dst://127.0.0.1/full
 	in_sync v
 	equal where "$(node_field v 1 where)" /dev/b
 	dstctl export remove --force full
@@ -456,7 +456,7 @@ hung() {
 	cat /dev/c > /dev/b || :
 	dstctl node resume v 1
 	retry 20 node_is v 1 state rejected
-	refused "node 1 was not written apart: dstctl node replace" dstctl node resolve v 1 --discard
+	refused "node 1 has no split brain" dstctl node resolve v 1 --discard
 	cat "$BATS_TEST_TMPDIR/b" > /dev/b
 	dstctl node suspend v 1
 	dstctl node resume v 1
@@ -485,9 +485,9 @@ hung() {
 	dstctl volume show v | grep -q "^scrub .*nothing differed"
 	dd if=/dev/urandom of=/dev/b bs=4k count=1 seek=100 oflag=direct conv=notrunc status=none
 	dmesg_allow 'volume v: scrub: '
-	refused "compared, 4k differ \\(--repair makes them the same\\)" timeout 60 dstctl volume scrub v --wait
+	refused "compared, 4k differ \\(--repair overwrites them with the first copy\\)" timeout 60 dstctl volume scrub v --wait
 	says "4k differed in the last scrub"
-	dstctl volume scrub v --wait --repair | grep -q "4k differed and were made the same"
+	dstctl volume scrub v --wait --repair | grep -q "4k differed and were repaired"
 	dstctl volume scrub v --wait --json | jq -e '.differed == 0 and .compared > 0'
 	stop v
 	same_bytes /dev/a /dev/b "$(data_bytes /dev/a)"
@@ -616,7 +616,7 @@ hung() {
 	volume v --policy linear /dev/a
 	dstctl policy unload linear
 	dstctl policy load --if-needed linear 2> "$BATS_TEST_TMPDIR/said"
-	grep "policy linear was unloaded, and goes with the volumes that use it" "$BATS_TEST_TMPDIR/said"
+	grep "policy linear was unloaded, and stays only while volumes use it" "$BATS_TEST_TMPDIR/said"
 	dstctl config save "$BATS_TEST_TMPDIR/config"
 	stop v
 	# The kernel frees the policy a moment later.

@@ -370,7 +370,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 @test "a node that lost its cache is not used while the other node may still return with the data" {
 	host_disk=cache=8 both_lost --grace 60
 	back_without
-	retry 20 eval '[[ $(node_field v 0 reason) = "its cache is lost: waits for node 1,"* ]]'
+	retry 20 eval '[[ $(node_field v 0 reason) = "lost its write cache; waiting for node 1,"* ]]'
 	reading
 	sleep 2
 	kill -0 "$reading"
@@ -402,7 +402,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	retry 20 state_is 0 reconnecting
 	dd if="$old" of=/dev/a bs=1M seek=3 oflag=direct conv=notrunc status=none
 	exported e /dev/a
-	retry 20 eval '[[ $(node_field v 0 reason) = "its cache is lost: waits for node 1,"* ]]'
+	retry 20 eval '[[ $(node_field v 0 reason) = "lost its write cache; waiting for node 1,"* ]]'
 	heal
 	in_sync v
 	stop v
@@ -569,7 +569,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 @test "a disk with a damaged bitmap is rejected and not modified; node replace --overwrite resyncs all of it" {
 	without_b
 	damage_marks /dev/b
-	stays_out /dev/b "its bitmap is damaged: dstctl node replace --overwrite"
+	stays_out /dev/b "its bitmap is damaged. 'dstctl node replace --overwrite' erases"
 	remote b /dev/b
 	dstctl node replace v 1 "dst://$far/b" --overwrite
 	in_sync v
@@ -634,7 +634,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	retry 10 eval '[ "$(cat /sys/kernel/debug/dst/faults/v/lose_reply)" = 0 ]'
 	put "$new" /dev/dst/v 3
 	wait "$first"
-	retry 10 told 1 reconnecting "a request took too long"
+	retry 10 told 1 reconnecting "a request timed out"
 	got "$new" /dev/dst/v 3
 	in_sync v
 	stop v

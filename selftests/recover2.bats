@@ -55,10 +55,10 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	stop w
 	for name in a b c d e f g; do sum /dev/$name; done > "$BATS_TEST_TMPDIR/before"
 	refused "superblock of node '?1'?.* is damaged|node '/dev/c'.*damaged" dstctl volume assemble v /dev/a /dev/c
-	refused "nodes .* are the same medium, or a copy of it" dstctl volume assemble v /dev/a /dev/b /dev/d
-	refused "holds no volume of DST|only 1 of 2 nodes" dstctl volume assemble v /dev/a /dev/e
-	refused "is one of volume 'w', not of 'v'" dstctl volume assemble v /dev/a /dev/f
-	refused "only 1 of 2 nodes are there, more than half must.*--degraded" dstctl volume assemble v /dev/b
+	refused "nodes .* are the same disk, or one is a clone" dstctl volume assemble v /dev/a /dev/b /dev/d
+	refused "has no DST superblock|only 1 of 2 nodes" dstctl volume assemble v /dev/a /dev/e
+	refused "belongs to volume 'w', not to 'v'" dstctl volume assemble v /dev/a /dev/f
+	refused "only 1 of 2 nodes are available, and more than half are needed.*--degraded" dstctl volume assemble v /dev/b
 	refused "the bitmap of node 1 is damaged: assemble without it" dstctl volume assemble v /dev/a /dev/g
 	for name in a b c d e f g; do sum /dev/$name; done > "$BATS_TEST_TMPDIR/after"
 	same_bytes "$BATS_TEST_TMPDIR/before" "$BATS_TEST_TMPDIR/after"
@@ -106,7 +106,7 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	in_sync v
 	stop v
 	dm_hole flaw /dev/c $((16 * 2048 - 2048)) 8
-	refused "1 of 3 nodes; /dev/mapper/flaw can't be read [(]error 5[)]" dstctl volume assemble v /dev/a /dev/mapper/flaw
+	refused "1 of 3 nodes are available; /dev/mapper/flaw can't be read [(]error 5[)]" dstctl volume assemble v /dev/a /dev/mapper/flaw
 	again v /dev/a /dev/b /dev/mapper/flaw
 	retry 10 state_is 2 failed
 	dm_heal flaw /dev/c
@@ -204,7 +204,7 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	sum /dev/a > "$BATS_TEST_TMPDIR/before"
 	dstctl policy unload mirror
 	dstctl policy load "$BATS_TEST_DIRNAME/build/hostile/elsewhere.bpf.o"
-	refused "elsewhere|is another one" dstctl volume assemble v /dev/a /dev/b
+	refused "elsewhere|does not match the volume" dstctl volume assemble v /dev/a /dev/b
 	dstctl policy unload mirror
 	dstctl policy load mirror
 	sum /dev/a | same_bytes - "$BATS_TEST_TMPDIR/before"
@@ -348,7 +348,7 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	before=$(sum /dev/b)
 	background "$peer" --seconds 100 --client $other --instance 9 watch 127.0.0.1:7700 b > "$BATS_TEST_TMPDIR/peer"
 	retry 5 sessions_are b 1
-	refused "busy: volume 'wirepeer' has it as writer [(]--takeover fences" dstctl volume assemble v dst://127.0.0.1/b
+	refused "busy: volume 'wirepeer' uses it as writer. --takeover fences" dstctl volume assemble v dst://127.0.0.1/b
 	equal "what is on it" "$(sum /dev/b)" "$before"
 	again v --takeover dst://127.0.0.1/b
 	writes 0
@@ -459,16 +459,16 @@ majority() {
 	disk x 4 > /dev/null
 	unexport w
 	retry 20 state_is 2 outdated
-	refused "no quorum: 1 of the other nodes are there, 2 must be" dstctl node replace v 1 /dev/c
+	refused "no quorum: 1 of the other nodes are connected, 2 are needed" dstctl node replace v 1 /dev/c
 	works 1
 	unexport b
 	retry 20 volume_is v state no-quorum
 	background writes 0
 	local writer=$background
-	refused "no quorum: 1 of the other nodes are there, 2 must be" dstctl node replace v 1 /dev/c
-	refused "no quorum: 1 of the other nodes are there, 2 must be" dstctl node replace v 2 /dev/x
+	refused "no quorum: 1 of the other nodes are connected, 2 are needed" dstctl node replace v 1 /dev/c
+	refused "no quorum: 1 of the other nodes are connected, 2 are needed" dstctl node replace v 2 /dev/x
 	remote w /dev/x
-	because 2 rejected "blank, and too few of the others are there"
+	because 2 rejected "blank, and too few other nodes are connected"
 	volume_is v state no-quorum
 	kill -0 "$writer"
 	unexport w
@@ -536,8 +536,8 @@ apart() {
 	apart
 	local a b
 	a=$(sum /dev/a) b=$(sum /dev/b)
-	refused "written apart .split brain." dstctl volume assemble v /dev/a "dst://$far/b"
-	refused "written apart .split brain." dstctl volume assemble v --degraded "dst://$far/b" /dev/a
+	refused "split brain: the nodes were written independently" dstctl volume assemble v /dev/a "dst://$far/b"
+	refused "split brain: the nodes were written independently" dstctl volume assemble v --degraded "dst://$far/b" /dev/a
 	equal a "$(sum /dev/a)" "$a"
 	equal b "$(sum /dev/b)" "$b"
 }
@@ -549,7 +549,7 @@ apart() {
 	unexport b
 	again v --degraded --grace 1 /dev/a "dst://$far/b"
 	remote b /dev/b
-	because 1 rejected "written apart from this volume .split brain."
+	because 1 rejected "split brain: it was written independently"
 	got "$new" /dev/dst/v
 	equal b "$(sum /dev/b)" "$b"
 	dstctl node resolve v 1 --discard
@@ -561,7 +561,7 @@ apart() {
 @test "after a split brain one copy starts the volume, and node replace overwrites the other" {
 	apart
 	again v --degraded --grace 1 /dev/a
-	because 1 outdated "was not given: dstctl node replace"
+	because 1 outdated "was not given at assembly.*dstctl node replace"
 	refused "nothing to resolve" dstctl node resolve v 1 --discard
 	dstctl node replace v 1 "dst://$far/b" --overwrite
 	in_sync v
@@ -604,7 +604,7 @@ apart() {
 	pair 16
 	quiet v
 	dstctl node suspend v 1
-	refused "volume v: 0 compared, nothing differs; 15M were not, on every copy" dstctl volume scrub v --wait
+	refused "volume v: 0 compared, nothing differs; 15M not compared on every copy" dstctl volume scrub v --wait
 	dstctl status v | grep -q "the last scrub did not compare 15M on every copy"
 	dstctl node resume v 1
 	in_sync v

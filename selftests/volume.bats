@@ -337,7 +337,7 @@ flushes() { awk '{ print $16 }' "/sys/block/$1/stat"; }
 	a=$(disk a 16)
 	exported e "$a"
 	volume v --policy linear dst://127.0.0.1/e
-	refused "export 'e' is busy: volume 'v' has it as writer" dstctl volume create w --policy linear --overwrite dst://127.0.0.1/e
+	refused "export 'e' is busy: volume 'v' uses it as writer" dstctl volume create w --policy linear --overwrite dst://127.0.0.1/e
 	refused "not shared" dstctl volume create w --policy linear --shared dst://127.0.0.1/e
 	# A reader is accepted.
 	volume r --policy linear --read-only dst://127.0.0.1/e
@@ -351,7 +351,7 @@ flushes() { awk '{ print $16 }' "/sys/block/$1/stat"; }
 	a=$(disk a 16)
 	exported e "$a" --read-only --max-sessions 1
 	volume v --policy linear --read-only dst://127.0.0.1/e
-	refused "1 sessions, no more" dstctl volume create w --policy linear --read-only dst://127.0.0.1/e
+	refused "maximum of 1 sessions" dstctl volume create w --policy linear --read-only dst://127.0.0.1/e
 }
 
 @test "a mounted volume can only be exported read-only" {
@@ -482,7 +482,7 @@ flushes() { awk '{ print $16 }' "/sys/block/$1/stat"; }
 	ns=a exported e "$a" --listen "dst://$(address a b)"
 	ns=b volume v --policy linear --grace 1 --no-wait "dst://$(address a b)/e"
 	ip netns delete a
-	lost() { [[ $(ns=b node_field v 0 reason) == *"; nobody else has its data; requests for it fail" ]]; }
+	lost() { [[ $(ns=b node_field v 0 reason) == *"; no other node has its data; requests for it fail" ]]; }
 	retry 30 lost
 	not dd if=/dev/dst/v of=/dev/null bs=4k count=1 iflag=direct status=none 2> /dev/null
 	# The disk can be used again.

@@ -235,7 +235,7 @@ without_one() {
 	dstctl volume stop v --force
 	dm_heal flaw /dev/a
 	got "$old" /dev/b 3
-	refused "only node 0 has all that was acknowledged" dstctl volume assemble v /dev/b /dev/c /dev/d
+	refused "only node 0 has all acknowledged writes" dstctl volume assemble v /dev/b /dev/c /dev/d
 	again v /dev/mapper/flaw /dev/b /dev/c /dev/d
 	got "$new" /dev/dst/v 3
 	in_sync v
@@ -283,19 +283,19 @@ only_first() {
 # but now looks like an old copy of itself, and is overwritten.
 @test "no node gets a new age while the only copy with an acknowledged write is disconnected" {
 	only_first
-	refused "only node 0 has all that was acknowledged, and it is lost" dstctl node replace v 3 /dev/x
+	refused "only node 0 has all acknowledged writes, and it is disconnected" dstctl node replace v 3 /dev/x
 	equal age "$(age /dev/d1)" "$(age /dev/d0)"
 	equal "age of the witness" "$(age /dev/w)" "$(age /dev/d0)"
 	crash
 	got "$old" /dev/d1 5
-	refused "only node 0 has all that was acknowledged" dstctl volume assemble v --takeover "${where[@]:1}" /dev/w
+	refused "only node 0 has all acknowledged writes" dstctl volume assemble v --takeover "${where[@]:1}" /dev/w
 	again v --takeover --grace 1 "${where[@]}" /dev/w
 	settled 5 "$new"
 }
 
 @test "when the only copy with an acknowledged write is back, the disk of another node can be replaced" {
 	only_first
-	refused "only node 0 has all that was acknowledged, and it is lost" dstctl node replace v 3 /dev/x
+	refused "only node 0 has all acknowledged writes, and it is disconnected" dstctl node replace v 3 /dev/x
 	heal_host 0
 	retry 20 state_is 0 in-sync
 	dstctl node replace v 3 /dev/x
@@ -633,7 +633,7 @@ early_on_0_and_1() {
 	sleep 2
 	not equal "in sync, says node 0" "$(in_sync_says 0 0)" true
 	crash
-	refused "only node 0 has all that was acknowledged" dstctl volume assemble v --takeover "${where[@]}"
+	refused "only node 0 has all acknowledged writes" dstctl volume assemble v --takeover "${where[@]}"
 	back --degraded
 	settled 0 "$new"
 	got "$old" /dev/d0 5
@@ -653,7 +653,7 @@ early_on_0_and_1() {
 	early_on_0_and_1
 	dd if="$BATS_TEST_TMPDIR/apart" of=/dev/d0 bs=1M oflag=direct conv=notrunc status=none
 	export_host 0
-	because 0 rejected "written apart"
+	because 0 rejected "split brain"
 	dstctl node resolve v 0 --discard
 	sleep 2
 	not equal age "$("$superdump" /dev/d0 | jq -c .super.age)" "$("$superdump" /dev/d1 | jq -c .super.age)"

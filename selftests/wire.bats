@@ -139,14 +139,14 @@ closes() {
 	retry 5 sessions_are e 0
 	background "$peer" --client 00000000-0000-0000-0000-000000000002 --hold hello "$tcp" e > "$BATS_TEST_TMPDIR/other"
 	retry 5 grep -q '^welcome' "$BATS_TEST_TMPDIR/other"
-	says "^reject status=36 .*has 1 sessions, no more are allowed" 3 --probe hello "$tcp" e
+	says "^reject status=36 .*already has the maximum of 1 sessions" 3 --probe hello "$tcp" e
 	dstctl export suspend e
 	says "^reject status=41" 3 --probe hello "$tcp" e
 }
 
 @test "a valid HELLO that can't be granted is refused with the reason" {
 	on_offer a 8
-	says "^reject .*no version in common: the target speaks 1" 3 future "$tcp" e
+	says "^reject .*no common protocol version: the target has version 1" 3 future "$tcp" e
 	says "^reject .*no export named 'f' here" 3 hello "$tcp" f
 	says "^reject .*no such session at export 'e'" 3 --conn 1 --conns 2 --session 4711 hello "$tcp" e
 	says "^reject .*export 'e' is not shared" 3 --role shared hello "$un" e
@@ -473,7 +473,7 @@ breaks() {
 	policies linear
 	target named --sector 2048
 	for fault in unknown-tag free-tag short-reply long-reply wrong-op odd-status pong; do
-		breaks $fault 'a reply that nothing asked for' 5
+		breaks $fault 'reply without a request' 5
 	done
 }
 
@@ -498,7 +498,7 @@ breaks() {
 @test "a target that ends the session fails the node" {
 	policies linear
 	target named --sector 2048
-	breaks bye 'the target said good-bye' 5
+	breaks bye 'the target closed the session' 5
 	breaks close 'closed by the peer|connection lost' 5
 }
 
@@ -518,14 +518,14 @@ breaks() {
 	volume v --policy linear --read-only "dst+unix:///twice?socket=$sock"
 	dd if=/dev/dst/v of=/dev/null bs=4k skip=256 count=1 iflag=direct status=none || :
 	retry 5 node_is v 0 state failed
-	[[ $(node_field v 0 reason) =~ 'a reply that nothing asked for' ]]
+	[[ $(node_field v 0 reason) =~ 'reply without a request' ]]
 	stop v
 }
 
 @test "a request that is never answered fails the node after the I/O timeout" {
 	policies linear
 	target named --sector 2048
-	breaks stall 'a request took too long' 5 --io-timeout 1
+	breaks stall 'a request timed out' 5 --io-timeout 1
 }
 
 @test "a reply that arrives too slowly fails the node after the I/O timeout" {
@@ -543,7 +543,7 @@ breaks() {
 @test "a target that becomes silent fails the node after 12 seconds" {
 	policies linear
 	target named --sector 2048
-	breaks dead 'silent for too long' 17
+	breaks dead 'the peer stopped responding' 17
 }
 
 @test "a mirror continues when one of its targets violates the protocol after each reconnect" {

@@ -22,10 +22,10 @@ static const struct option_def policy_load_options[] = {
 static const char connections_help[] =
 	"connections to each remote node, 1 to 8 (default: one for each CPU)";
 static const char io_timeout_help[] =
-	"close a connection if a request gets no answer for so long, 1 to 3600 (default 30)";
+	"close a connection if a request gets no answer in this time, 1 to 3600 (default 30)";
 static const char no_wait_help[] =
 	"requests fail at once if they would wait for a node or for a quorum";
-static const char grace_help[] = "writes wait so long for a lost node, 0 to 3600 (default 30)";
+static const char grace_help[] = "how long writes wait for a lost node, 0 to 3600 (default 30)";
 static const char checksum_help[] = "a resync compares checksums, and copies only what differs";
 
 static const struct option_def volume_create_options[] = {
@@ -61,8 +61,8 @@ static const struct option_def volume_assemble_options[] = {
 
 static const struct option_def volume_wait_options[] = {
 	{ .name = "until", .arg = "STATE", .needed = true,
-	  .help = "up: requests are served; in-sync: all copies are; active: all nodes are up" },
-	{ .name = "timeout", .arg = "SECONDS", .help = "give up after so long, with status 1" },
+	  .help = "up (serves requests), in-sync (all copies) or active (all nodes in sync)" },
+	{ .name = "timeout", .arg = "SECONDS", .help = "give up after this time, with status 1" },
 	{ 0 },
 };
 
@@ -122,9 +122,9 @@ static const struct option_def export_add_options[] = {
 };
 
 static const struct option_def events_options[] = {
-	{ .name = "count", .arg = "NUMBER", .help = "end after so many events" },
+	{ .name = "count", .arg = "NUMBER", .help = "end after this number of events" },
 	{ .name = "timeout", .arg = "SECONDS",
-	  .help = "end after so long; status 1 if there were fewer events than --count" },
+	  .help = "end after this time; status 1 if there were fewer events than --count" },
 	{ 0 },
 };
 
@@ -169,7 +169,8 @@ const struct command commands[] = {
 	{ "node", "remove", "VOL INDEX", 2, 2, "remove a copy or a witness from a volume",
 	  no_options, node_remove },
 	{ "node", "resolve", "VOL INDEX", 2, 2,
-	  "after a split brain, overwrite a node with the data of the volume", node_resolve_options,
+	  "after a split brain, overwrite a node. Writes that only it has are lost",
+	  node_resolve_options,
 	  node_resolve },
 	{ "node", "probe", "DEV", 1, 1, "show to which volume a disk belongs", node_probe_options,
 	  node_probe },

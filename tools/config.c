@@ -293,7 +293,7 @@ static size_t tell_dropped(const json_t *all, const json_t *before, const char *
 			name = json_text(json_array_get(array, j), "name");
 			if (has(json_object_get(all, kinds[i][0]), name))
 				continue;
-			warn("warning: %s %s is not there now: it was in %s, which is kept as %s",
+			warn("warning: %s %s is not running and is left out of %s. Old file: %s",
 			     kinds[i][1], name, path, kept);
 			nr++;
 		}
@@ -314,7 +314,7 @@ static int keep_former(const json_t *all, const json_t *before, const char *path
 		kept = NULL;
 		err = -1;
 	} else if (!before) {
-		warn("warning: %s could not be understood: it is kept as %s", path, kept);
+		warn("warning: %s could not be parsed: it is kept as %s", path, kept);
 	}
 	if (!err && (!before || tell_dropped(all, before, path, kept))) {
 		unlink(kept);
@@ -336,7 +336,7 @@ static int write_file(const json_t *all, const char *path)
 
 	if (!stat(path, &st) && !S_ISREG(st.st_mode)) {
 		free(copy);
-		return refuse("%s is no regular file; '-' is the standard output", path);
+		return refuse("%s is not a regular file. Use '-' for the standard output", path);
 	}
 	if (st.st_size)
 		before = json_load_file(path, 0, NULL);

@@ -109,9 +109,9 @@ int volume_create(struct context *ctx)
 	if (!take_options(ctx, &opts))
 		return EXIT_USAGE;
 	if (read_only && shared)
-		return usage_error(ctx, "--read-only and --shared do not go together");
+		return usage_error(ctx, "--read-only and --shared can't be combined");
 	if ((read_only || shared) && (opts.overwrite || option(ctx, "witness")))
-		return usage_error(ctx, "--%s is not for a volume that is --read-only or --shared",
+		return usage_error(ctx, "--%s does not apply to a --read-only or --shared volume",
 				   opts.overwrite ? "overwrite" : "witness");
 	if (dst_volume_spec__new(ctx->dst, name, policy, &opts, &spec))
 		return refused(ctx);
@@ -169,15 +169,16 @@ static int not_assembled(const struct context *ctx, int err)
 			if (check_not_enlarged(ctx->args[i]))
 				return EXIT_REFUSED;
 	if (err == -EAGAIN && !option(ctx, "degraded"))
-		return refuse("%s (--degraded does without: %s)", dst_handle__error(ctx->dst),
-			      "only if nobody else uses those nodes; what only they have is lost");
+		return refuse("%s. If no other machine uses the missing nodes, %s",
+			      dst_handle__error(ctx->dst),
+			      "--degraded starts without them. Writes that only they have are lost");
 	for (i = 1; i < ctx->nargs && is_device_path(ctx->args[i]); i++)
 		;
 	/* --takeover ends the access of another machine. It does not help with local devices. */
 	if (err != -EBUSY || option(ctx, "takeover") || i == ctx->nargs ||
 	    strstr(dst_handle__error(ctx->dst), "something else uses it"))
 		return refused(ctx);
-	return refuse("%s (--takeover fences a machine that must not have it any more)",
+	return refuse("%s. --takeover fences the other machine: all its requests then fail",
 		      dst_handle__error(ctx->dst));
 }
 
@@ -213,7 +214,7 @@ int volume_assemble(struct context *ctx)
 	if (option(ctx, "scan"))
 		status = scan_for(name, &scan);
 	if (!status && option(ctx, "scan") && !scan.nr && ctx->nargs < 2)
-		status = refuse("no unused block device of this machine is a node of a volume %s",
+		status = refuse("no unused disk of this machine is a node of volume %s. If one was enlarged, run 'dstctl node probe DISK'",
 				name);
 	/* The scan accepts a uuid, but the library needs the name. */
 	if (!status)

@@ -118,7 +118,7 @@ static int show_text(const struct context *ctx, const struct dst_export_info *in
 	for (i = 0; i < info->nr_listen; i++)
 		line("listens on", "%s", info->listen[i]);
 	if (info->suspended)
-		line("suspended", "initiators do without it until it is resumed");
+		line("suspended", "other machines can't use it until it is resumed");
 	line("rejected", "%ju", (uintmax_t)info->rejected);
 	line("sessions", "%u, at most %u", info->nr_sessions, info->max_sessions);
 	if (!info->nr_sessions)

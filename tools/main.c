@@ -35,7 +35,7 @@ static const struct command *choose(const char *object, const char *verb)
 	if (command)
 		return command;
 	if (is_object(object) && !verb) {
-		fprintf(stderr, "dstctl: '%s' needs another word\n", object);
+		fprintf(stderr, "dstctl: '%s' needs a subcommand\n", object);
 		print_usage(object);
 		return NULL;
 	}

@@ -199,7 +199,7 @@ static char *say_super(int fd, uint64_t size)
 			       super->name, uuid_text(super->volume, uuid));
 		break;
 	case DSTB_DISK_CORRUPT:
-		len = asprintf(&text, "a damaged superblock of DST");
+		len = asprintf(&text, "a damaged DST superblock");
 		break;
 	default:
 		break;
@@ -247,7 +247,7 @@ static char *say_blkid(const char *path)
 	if (!found)
 		text = say_known(probe);
 	else if (found == -2)
-		text = strdup("more than one thing (wipefs lists them)");
+		text = strdup("several signatures (wipefs lists them)");
 	blkid_free_probe(probe);
 	return text;
 }

@@ -220,7 +220,7 @@ int volume_map(struct context *ctx)
 	int i, err;
 
 	if (!parse_number(ctx->args[1], &sector))
-		return usage_error(ctx, "'%s' is not the number of a sector", ctx->args[1]);
+		return usage_error(ctx, "'%s' is not a sector number", ctx->args[1]);
 	err = dst_node__for_each(ctx->dst, ctx->args[0], add_place, &mapping.places);
 	if (!err)
 		err = dst_volume__map(ctx->dst, ctx->args[0], sector, show_map, &mapping);

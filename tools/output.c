@@ -186,7 +186,7 @@ static void add_members(json_t *json, const struct dst_volume_info *info)
 	json_object_set_new(json, "grace_ms", integer(info->grace_ms));
 	json_object_set_new(json, "checksum", json_boolean(info->checksum));
 	json_object_set_new(json, "metadata", json_boolean(info->metadata));
-	json_object_set_new(json, "age", integer(info->age));
+	json_object_set_new(json, "generation", integer(info->generation));
 	json_object_set_new(json, "votes", integer(info->votes));
 	json_object_set_new(json, "nr_votes", integer(info->nr_votes));
 	json_object_set_new(json, "region_size", integer(info->region_size));

@@ -20,7 +20,7 @@ int policy_load(struct context *ctx)
 
 	if (err == -EEXIST && option(ctx, "if-needed") &&
 	    dst_policy__for_each(ctx->dst, ctx->args[0], is_unloaded, NULL) > 0) {
-		warn("warning: policy %s was unloaded, and goes with the volumes that use it",
+		warn("warning: policy %s was unloaded, and stays only while volumes use it",
 		     ctx->args[0]);
 		err = 0;
 	}

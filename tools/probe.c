@@ -59,7 +59,7 @@ int node_probe(struct context *ctx)
 		status = option(ctx, "quick") ? 0 : check_not_enlarged(path);
 		if (status)
 			break;
-		status = refuse("'%s' is no node: there is no superblock of DST", path);
+		status = refuse("'%s' is not a node: it has no DST superblock", path);
 		break;
 	}
 	free(super);

@@ -467,7 +467,7 @@ static int plan_array(struct plan *plan, const json_t *all, const char *key, con
 	size_t i;
 
 	if (!json_is_array(array))
-		return refuse("\"%s\" is no array", key);
+		return refuse("\"%s\" is not an array", key);
 	items = realloc(plan->items, (plan->nr + json_array_size(array) + 1) * sizeof(*items));
 	if (!items)
 		return refuse("out of memory");
@@ -475,7 +475,7 @@ static int plan_array(struct plan *plan, const json_t *all, const char *key, con
 	for (i = 0; i < json_array_size(array); i++) {
 		json = json_array_get(array, i);
 		if (!*json_text(json, "name"))
-			return refuse("\"%s\": one has no name", key);
+			return refuse("\"%s\": an entry has no name", key);
 		items[plan->nr++] = (struct item){ .kind = kind, .name = json_text(json, "name"),
 						   .json = json, .restore = restore_one };
 	}
@@ -485,7 +485,7 @@ static int plan_array(struct plan *plan, const json_t *all, const char *key, con
 static int make_plan(struct plan *plan, const json_t *all)
 {
 	if (json_integer_value(json_object_get(all, "version")) != CONFIG_VERSION)
-		return refuse("this is no configuration of this dstctl: \"version\" is not %d",
+		return refuse("unsupported configuration format: \"version\" is not %d",
 			      CONFIG_VERSION);
 	return plan_array(plan, all, "policies", "policy", restore_policy) ||
 	       plan_array(plan, all, "exports", "export", restore_export) ||

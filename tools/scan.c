@@ -83,7 +83,7 @@ static bool is_inside(const char *path)
 
 	if (!look_safely(path, in_node, disk, sizeof(disk)))
 		return false;
-	warn("warning: %s is left out: %s is a node, too (or was: dstctl node wipe)", path, disk);
+	warn("warning: %s is left out: it is on %s, which has a DST superblock too", path, disk);
 	return true;
 }
 
@@ -190,11 +190,11 @@ static int check_pair(const char *volume, const struct found *a, const struct fo
 	char uuid[37], other[37];
 
 	if (memcmp(a->super->volume, b->super->volume, 16))
-		return refuse("there are two volumes %s, %s and %s: give the uuid", volume,
+		return refuse("two volumes have the name %s, %s and %s: give the uuid", volume,
 			      uuid_text(a->super->volume, uuid),
 			      uuid_text(b->super->volume, other));
 	if (!memcmp(a->super->node, b->super->node, 16))
-		return refuse("%s and %s are copies of one node: give the nodes themselves",
+		return refuse("%s and %s are copies of one node: name the disks instead of --scan",
 			      a->path, b->path);
 	return 0;
 }

@@ -67,9 +67,9 @@ const char *progress_text(uint64_t done, uint64_t total, uint64_t rate, char buf
 }
 
 /* " (reason)", or nothing. */
-static const char *in_brackets(const char *reason, char buf[static 192])
+static const char *in_brackets(const char *reason, char buf[static 264])
 {
-	snprintf(buf, 192, *reason ? " (%.180s)" : "%.180s", reason);
+	snprintf(buf, 264, *reason ? " (%.255s)" : "%.255s", reason);
 	return buf;
 }
 
@@ -77,7 +77,7 @@ static void reconnecting_text(const struct dst_volume_info *volume,
 			      const struct dst_node_info *node, char *buf, size_t size)
 {
 	const char *what = volume->no_wait ? "fail" : "wait";
-	char since[32], left[32], reason[192], next[128];
+	char since[32], left[32], reason[264], next[128];
 
 	if (node->witness)
 		snprintf(next, sizeof(next), "Its vote is missing until it is back");
@@ -96,7 +96,7 @@ static void reconnecting_text(const struct dst_volume_info *volume,
 static void absent_text(const struct dst_node_info *node, const char *how, const char *until,
 			char *buf, size_t size)
 {
-	char since[32], reason[192], bytes[32], copy[64] = "";
+	char since[32], reason[264], bytes[32], copy[64] = "";
 
 	if (node->dirty)
 		snprintf(copy, sizeof(copy), ". Then %.20s are copied to it",

@@ -49,7 +49,7 @@ static void show_members(const struct dst_volume_info *info)
 	if (!info->metadata)
 		return;
 	line("votes", "%u of %u", info->votes, info->nr_votes);
-	line("age", "%ju", (uintmax_t)info->age);
+	line("generation", "%ju", (uintmax_t)info->generation);
 	if (info->no_wait)
 		line("without a node", "requests fail at once");
 	else if (info->copies < 2)

@@ -106,7 +106,7 @@ static int look_at_volume(void *arg)
 	wait->volume = json_incref(json_array_get(volumes, 0));
 	json_decref(volumes);
 	if (!wait->volume || is(wait->volume, "fenced")) {
-		refuse("volume %s is fenced: that does not end by itself", wait->name);
+		refuse("volume %s is fenced, and stays so until it is stopped", wait->name);
 		return -1;
 	}
 	if (!strcmp(wait->until, "active"))
@@ -184,11 +184,11 @@ static int tell_scrub(const struct scrub *scrub, bool repair)
 		return scrub->skipped || (scrub->errors && !repair) ? EXIT_REFUSED : 0;
 	}
 	if (scrub->errors)
-		snprintf(text, sizeof(text), repair ? "%s differed and were made the same" :
-			 "%s differ (--repair makes them the same)",
+		snprintf(text, sizeof(text), repair ? "%s differed and were repaired" :
+			 "%s differ (--repair overwrites them with the first copy)",
 			 size_text(scrub->errors, other));
 	if (scrub->skipped)
-		snprintf(skipped, sizeof(skipped), "; %s were not, on every copy",
+		snprintf(skipped, sizeof(skipped), "; %s not compared on every copy",
 			 size_text(scrub->skipped, other));
 	size_text(done, compared);
 	if (scrub->skipped || (scrub->errors && !repair))
@@ -204,7 +204,7 @@ int volume_scrub(struct context *ctx)
 
 	DST_OPTS(dst_volume_scrub_opts, opts, .repair = repair, .end = end);
 	if (end && (repair || option(ctx, "wait")))
-		return usage_error(ctx, "--stop goes with no other option");
+		return usage_error(ctx, "--stop can't be combined with other options");
 	if (dst_volume__scrub(ctx->dst, ctx->args[0], &opts))
 		return refused(ctx);
 	if (option(ctx, "wait"))

@@ -77,7 +77,7 @@ int node_wipe(struct context *ctx)
 	if (state == DSTB_DISK_VALID || state == DSTB_DISK_CORRUPT)
 		status = zero_supers(path, fd, super);
 	else
-		status = refuse("'%s' is no node: there is no superblock of DST", path);
+		status = refuse("'%s' is not a node: it has no DST superblock", path);
 	free(super);
 	close(fd);
 	return !status && ctx->json ? print_json(json_pack("{s:s}", "wiped", path)) : status;

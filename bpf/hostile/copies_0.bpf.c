@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* copies_0: layout() answers no copies. */
+/* copies_0: layout() returns no copies. */
 #include "hostile.h"
 
 HOSTILE_LAYOUT(copies_0)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* copies_17: layout() answers 17 copies. */
+/* copies_17: layout() returns 17 copies. */
 #include "hostile.h"
 
 HOSTILE_LAYOUT(copies_17)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* crosses_run: layout() promises runs of a block, place() answers longer ones. */
+/* crosses_run: layout() promises runs of a block, place() returns longer ones. */
 #include "hostile.h"
 
 HOSTILE_LAYOUT(crosses_run)

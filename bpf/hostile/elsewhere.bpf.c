@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/*
- * elsewhere: says that it is the policy mirror, but places the second half of the volume elsewhere.
- */
+/* elsewhere: has the name "mirror", but places the second half of the volume differently. */
 #include "hostile.h"
 
 int DSTB_PROG(layout, elsewhere_layout, struct dstb_layout_args *args)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* empty_run: when switched, place() answers a run of no sectors. */
+/* empty_run: if the switch is set, place() returns a run of no sectors. */
 #include "hostile.h"
 
 HOSTILE_PLACE(empty_run)

@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
 /*
- * errs: io_error() leaves it to the default (switch at 0); after a read, keeps the node (1) or
- * drops it (2); tries a node that is out again after a second (3), or too soon (4); keeps one that
- * is out, and wants to try one again that is not (5); answers nonsense (6).
+ * errs: the switch selects what io_error() does.
+ * 0: uses the default
+ * 1: keeps the node after a read error
+ * 2: drops the node
+ * 3: retries a failed node after a second
+ * 4: retries with a delay that is too short
+ * 5: returns an action that is invalid for the kind of error
+ * 6: returns an invalid value
  */
 #include "hostile.h"
 
@@ -13,7 +18,7 @@ int DSTB_PROG(io_error, errs_error, struct dstb_layout *layout, struct dstb_io_e
 	bool read = error->error == DSTB_ERROR_READ;
 	struct dstb_node_view view = {};
 
-	/* What is asked about is there, and has failed. */
+	/* Check the arguments: the node must exist and have errors. */
 	if (dstb_member_view(layout, error->node, &view, sizeof(view)) || !view.errors ||
 	    read != !!error->nr_sectors)
 		return 7;

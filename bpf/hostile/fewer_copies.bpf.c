@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* fewer_copies: when switched, place() answers fewer legs than layout() promised. */
+/* fewer_copies: if the switch is set, place() returns fewer copies than layout() promised. */
 #include "hostile.h"
 
 HOSTILE_PLACE(fewer_copies)

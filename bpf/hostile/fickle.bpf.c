@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* fickle: place() answers differently each time: one node, then another. */
+/* fickle: place() returns a different node on each call. */
 #include "hostile.h"
 
 static __u32 asked;

@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
 /*
- * hold: node_event() leaves it to the default (switch at 0), does without a lost node at once (1),
- * waits for one that is overdue a second more, each time (2), for one that is lost half a minute
- * (3); answers too long a time (4), or nonsense (5).
+ * hold: the switch selects what node_event() does.
+ * 0: uses the default
+ * 1: does not wait for a lost node
+ * 2: waits one more second each time a node is overdue
+ * 3: waits 30 seconds for a lost node
+ * 4: returns a time that is too long
+ * 5: returns an invalid value
  */
 #include "hostile.h"
 
@@ -13,7 +17,7 @@ int DSTB_PROG(node_event, hold_event, struct dstb_layout *layout, struct dstb_no
 	__u32 level = hostile_switch(&k_hold);
 	struct dstb_node_view view = {};
 
-	/* What is asked about is there, and is lost. */
+	/* Check the arguments: the node must exist and be disconnected. */
 	if (dstb_member_view(layout, event->node, &view, sizeof(view)) ||
 	    view.node != event->node || view.flags & DSTB_VIEW_HERE)
 		return 7;

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause */
 /*
- * Policies for the tests that answer wrongly, each in one way.
+ * Helpers for test policies. Each policy gives one kind of wrong answer.
  *
- * Those whose place() is wrong mirror over all nodes (up to 16), correctly, until their switch is
- * thrown, so that a volume can be made first: the switch is the array map k_NAME with one __u32,
+ * A policy with a wrong place() first works as a correct mirror of up to 16 nodes, so that a test
+ * can create a volume. The test then sets the switch, an array map k_NAME with one __u32:
  *
- *	bpftool map update name k_NAME key 0 0 0 0 value 1 0 0 0
+ *   bpftool map update name k_NAME key 0 0 0 0 value 1 0 0 0
  */
 #ifndef _HOSTILE_H
 #define _HOSTILE_H
@@ -20,7 +20,7 @@ struct {										\
 	__type(value, __u32);								\
 } k_##id SEC(".maps")
 
-/* What the switch is at. */
+/* Returns the value of the switch. */
 static __always_inline __u32 hostile_switch(void *map)
 {
 	__u32 key = 0, *value = bpf_map_lookup_elem(map, &key);
@@ -55,7 +55,7 @@ static __always_inline int hostile_mirror_place(struct dstb_layout *layout,
 	return 0;
 }
 
-/* HOSTILE_PLACE(NAME) { what place() does when the switch is at "level" instead of 0 } */
+/* HOSTILE_PLACE(NAME) { BODY }: place() runs BODY if the switch, "level", is not 0. */
 #define HOSTILE_PLACE(id)								\
 HOSTILE_SWITCH(id);									\
 static int wrong(struct dstb_layout *layout, struct dstb_place *where, __u32 level);	\
@@ -75,10 +75,7 @@ int DSTB_PROG(place, id##_place, struct dstb_layout *layout, struct dstb_place *
 DSTB_POLICY(id, .layout = (void *)id##_layout, .place = (void *)id##_place);		\
 static __always_inline int wrong(struct dstb_layout *layout, struct dstb_place *where, __u32 level)
 
-/*
- * HOSTILE_RECOVERY(NAME, MEMBERS...): a mirror, and a switch for the callbacks in MEMBERS, which
- * stand before it
- */
+/* HOSTILE_RECOVERY(NAME, MEMBERS...) defines a mirror with the extra callbacks in MEMBERS. */
 #define HOSTILE_RECOVERY(id, members...)						\
 int DSTB_PROG(layout, id##_layout, struct dstb_layout_args *args)			\
 {											\
@@ -91,7 +88,7 @@ int DSTB_PROG(place, id##_place, struct dstb_layout *layout, struct dstb_place *
 }											\
 DSTB_POLICY(id, .layout = (void *)id##_layout, .place = (void *)id##_place, members)
 
-/* HOSTILE_LAYOUT(NAME) { what layout() does after it has laid a mirror out } */
+/* HOSTILE_LAYOUT(NAME) { BODY }: layout() sets up a mirror, then runs BODY. */
 #define HOSTILE_LAYOUT(id)								\
 static int wrong(struct dstb_layout_args *args);					\
 int DSTB_PROG(layout, id##_layout, struct dstb_layout_args *args)			\

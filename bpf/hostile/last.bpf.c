@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
 /*
- * last: a mirror that reads from the last of the copies it is offered. If that is the one that is
- * being brought up to date, every read finds out whether it is offered what it lacks.
+ * last: a mirror that reads from the last copy that DST offers. If that copy is syncing, each read
+ * tests that DST does not offer stale data.
  */
 #include "hostile.h"
 

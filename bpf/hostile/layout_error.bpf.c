@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* layout_error: layout() refuses without a sentence. */
+/* layout_error: layout() fails without a message. */
 #include "hostile.h"
 
 HOSTILE_LAYOUT(layout_error)

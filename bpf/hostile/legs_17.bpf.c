@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* legs_17: when switched, place() answers 17 legs. Wants 16 nodes. */
+/* legs_17: if the switch is set, place() returns 17 copies. Needs 16 nodes. */
 #include "hostile.h"
 
 HOSTILE_PLACE(legs_17)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* long_run: when switched, place() answers a longer run than it was asked for. */
+/* long_run: if the switch is set, place() returns a longer run than it was asked for. */
 #include "hostile.h"
 
 HOSTILE_PLACE(long_run)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
 /*
- * misaligned: when switched, place() answers a leg that is not aligned to blocks. Wants blocks
- * above 512.
+ * misaligned: if the switch is set, place() returns a copy that is not aligned to blocks. Needs
+ * blocks larger than 512 bytes.
  */
 #include "hostile.h"
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* more_copies: when switched, place() answers more legs than layout() promised. */
+/* more_copies: if the switch is set, place() returns more copies than layout() promised. */
 #include "hostile.h"
 
 HOSTILE_PLACE(more_copies)

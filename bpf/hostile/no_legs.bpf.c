@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* no_legs: when switched, place() answers no legs. */
+/* no_legs: if the switch is set, place() returns no copies. */
 #include "hostile.h"
 
 HOSTILE_PLACE(no_legs)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* no_link: a policy without a link, which bpftool struct_ops unregister takes away. */
+/* no_link: a policy without a BPF link. "bpftool struct_ops unregister" removes it. */
 #include "hostile.h"
 
 #undef _DSTB_SEC_ops

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* no_node: when switched, place() answers a node that does not exist. */
+/* no_node: if the switch is set, place() returns a node that does not exist. */
 #include "hostile.h"
 
 HOSTILE_PLACE(no_node)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
 /*
- * odd_run: when switched, place() answers a run that is not a multiple of the block size. Wants
- * blocks above 512.
+ * odd_run: if the switch is set, place() returns a run that is not a multiple of the block size.
+ * Needs blocks larger than 512 bytes.
  */
 #include "hostile.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
 /*
- * old_object: built with a header of the first release, whose struct dstb_policy_ops ends with the
- * flags. It loads as it did then.
+ * old_object: uses struct dstb_policy_ops of the first release, which ends with the flags. It must
+ * still load.
  */
 #include <linux/bpf.h>
 #include <linux/types.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* outside: when switched, place() answers a leg that ends outside its node. */
+/* outside: if the switch is set, place() returns a copy that ends outside its node. */
 #include "hostile.h"
 
 HOSTILE_PLACE(outside)

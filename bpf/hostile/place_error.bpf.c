@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* place_error: when switched, place() returns an error, or what the switch is at. */
+/* place_error: place() returns -EINVAL if the switch is 1, or the value of a higher switch. */
 #include "hostile.h"
 
 HOSTILE_PLACE(place_error)

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
 /*
- * quorum: quorum() leaves it to the default (switch at 0), wants every node that has data (1), is
- * content with any (2), or answers nonsense (3).
+ * quorum: the switch selects what quorum() does.
+ * 0: uses the default
+ * 1: requires all data nodes
+ * 2: accepts any number of nodes
+ * 3: returns an invalid value
  */
 #include "hostile.h"
 
@@ -26,7 +29,7 @@ int DSTB_PROG(quorum, quorum_quorum, struct dstb_layout *layout, struct dstb_quo
 {
 	struct dstb_node_view view = {};
 
-	/* There is none behind the last. */
+	/* An index past the last node must fail. */
 	if (!dstb_member_view(layout, quorum->nr_nodes, &view, sizeof(view)))
 		return 7;
 	switch (hostile_switch(&k_quorum)) {

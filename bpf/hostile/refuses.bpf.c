@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* refuses: layout() refuses, with a sentence. */
+/* refuses: layout() refuses the volume with a message. */
 #include "hostile.h"
 
 HOSTILE_LAYOUT(refuses)

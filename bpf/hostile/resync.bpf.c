@@ -1,8 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
 /*
- * resync: resync_next() leaves it to the default (switch at 0), begins with the last region (1);
- * answers one that is not there (2), or that no node lacks (3), or too long a rest (4), or nonsense
- * (5); is right and rests for 300 ms (6), or for 10 s (7).
+ * resync: the switch selects what resync_next() does.
+ * 0: uses the default
+ * 1: begins with the last region
+ * 2: returns a region that does not exist
+ * 3: returns a region that needs no resync
+ * 4: returns a pause that is too long
+ * 5: returns an invalid value
+ * 6: pauses for 300 ms
+ * 7: pauses for 10 s
  */
 #include "hostile.h"
 

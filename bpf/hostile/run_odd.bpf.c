@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* run_odd: layout() answers runs that are not a multiple of the block size. */
+/* run_odd: layout() returns runs that are not a multiple of the block size. */
 #include "hostile.h"
 
 HOSTILE_LAYOUT(run_odd)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* same_node: when switched, place() answers two copies on one node. */
+/* same_node: if the switch is set, place() returns two copies on one node. */
 #include "hostile.h"
 
 HOSTILE_PLACE(same_node)

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
 /*
- * sides: arbitrate() leaves it to the default (switch at 0), says that the volume's side wins (1),
- * that nobody does (2), or answers nonsense (3).
+ * sides: the switch selects what arbitrate() does.
+ * 0: uses the default
+ * 1: lets the running volume win
+ * 2: lets neither side win
+ * 3: returns an invalid value
  */
 #include "hostile.h"
 
@@ -12,7 +15,7 @@ int DSTB_PROG(arbitrate, sides_arbitrate, struct dstb_layout *layout,
 {
 	struct dstb_node_view view = {};
 
-	/* It is a node's, which is not in service, and the volume is on others. */
+	/* Check the arguments: the node must exist and be unused, and the volume has a quorum. */
 	if (dstb_member_view(layout, arbitrate->node, &view, sizeof(view)) ||
 	    view.flags & (DSTB_VIEW_HERE | DSTB_VIEW_IN_SYNC) || !arbitrate->ours ||
 	    !arbitrate->theirs || arbitrate->votes * 2 < arbitrate->nr_nodes)

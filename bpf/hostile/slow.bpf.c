@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* slow: when switched, place() burns time: as many thousand rounds as the switch is at. */
+/* slow: place() wastes time. It loops 1000 times the value of the switch. */
 #include "hostile.h"
 
 static int burn(__u32 i, __u64 *sum)

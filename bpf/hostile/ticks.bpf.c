@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
 /*
- * ticks: tick() counts in m_ticks: how often it was called (0), how many nodes were there when it
- * was called last (1), and how often it was told something wrong (2).
+ * ticks: tick() keeps three counters in m_ticks.
+ * 0: calls
+ * 1: connected nodes at the last call
+ * 2: invalid node views
  */
 #include "hostile.h"
 

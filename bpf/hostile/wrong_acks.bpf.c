@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/*
- * wrong_acks: acks() answers more than there are legs, or a negative number for odd chunks of a
- * MiB.
- */
+/* wrong_acks: acks() returns more than the number of copies, or -1 in every second MiB. */
 #include "hostile.h"
 
 int DSTB_PROG(layout, wrong_acks_layout, struct dstb_layout_args *args)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* wrong_half: when switched, place() answers no legs for the second half of the volume. */
+/* wrong_half: if the switch is set, place() returns no copies for the second half of the volume. */
 #include "hostile.h"
 
 HOSTILE_PLACE(wrong_half)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* wrong_out: does not load: resync_next() writes to what it is told. */
+/* wrong_out: does not load: resync_next() writes to a read-only argument. */
 #include "hostile.h"
 
 int DSTB_PROG(resync_next, wrong_out_next, struct dstb_layout *layout,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* wrong_pick: pick_read() answers a leg that does not exist. */
+/* wrong_pick: pick_read() returns a copy that does not exist. */
 #include "hostile.h"
 
 int DSTB_PROG(layout, wrong_pick_layout, struct dstb_layout_args *args)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* wrong_sleep: does not load: place() in a section of programs that may sleep. */
+/* wrong_sleep: does not load: place() is in a sleepable section. */
 #include "hostile.h"
 
 #undef _DSTB_SEC_place

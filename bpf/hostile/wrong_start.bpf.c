@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* wrong_start: place() is right but for the first block of the volume. */
+/* wrong_start: place() is wrong only for the first block of the volume. */
 #include "hostile.h"
 
 int DSTB_PROG(layout, wrong_start_layout, struct dstb_layout_args *args)

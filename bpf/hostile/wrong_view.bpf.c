@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* wrong_view: does not load: acks() looks at the volume's nodes, which takes too long there. */
+/* wrong_view: does not load: acks() calls dstb_member_view(), which is too slow for I/O. */
 #include "hostile.h"
 
 int DSTB_PROG(acks, wrong_view_acks, struct dstb_layout *layout, struct dstb_acks *acks)

@@ -7,47 +7,47 @@ definitions:
   -
     name: volume-state
     type: enum
-    doc: What a volume does with I/O.
+    doc: The state of a volume.
     entries:
       - name: assembling
-        doc: being made; not there yet
+        doc: the volume is starting
       - name: active
-        doc: every node is up
+        doc: all nodes are in sync
       - name: degraded
-        doc: a node is not up; what is left of the data is served
+        doc: in use, but a node is missing or syncing
       - name: policy-lost
-        doc: the policy was detached; I/O waits until it is registered again
+        doc: the policy was unloaded; I/O waits until it is loaded again
       - name: faulted
-        doc: the policy answered wrongly where data lives; writes fail, the reason says why
+        doc: the policy returned an invalid placement; writes fail
       - name: stopped
-        doc: gone
-      - name: held
-        doc: no quorum, or no copy that may be used; I/O waits until nodes come back
+        doc: the volume was stopped
+      - name: no-quorum
+        doc: too few votes, or no usable copy; I/O waits until nodes come back
       - name: fenced
-        doc: another one has taken its nodes over; all I/O fails
+        doc: another machine took the volume over; all I/O fails
       - name: suspended
-        doc: by the operator; I/O waits until it is resumed
+        doc: an administrator suspended the volume; I/O waits
   -
     name: node-state
     type: enum
-    doc: What is known of a node.
+    doc: The state of a node.
     entries:
       - name: connecting
-        doc: being opened or connected
-      - name: up
-        doc: in service
+        doc: DST opens the node for the first time
+      - name: in-sync
+        doc: in use, with all data
       - name: failed
-        doc: its medium reports errors; out of service
-      - name: lost
-        doc: the connection broke; it may be back within the grace time, I/O for it waits
-      - name: away
-        doc: the volume goes on without it, connecting goes on
+        doc: the disk reports errors and is not used
+      - name: reconnecting
+        doc: the connection broke; I/O waits for the node, up to the grace time
+      - name: outdated
+        doc: the node misses new writes; DST keeps trying to connect
       - name: suspended
-        doc: by the operator or by its target
+        doc: an administrator suspended the node or its export
       - name: syncing
-        doc: gets writes and is being given what it missed
-      - name: refused
-        doc: must not be used; the reason says why
+        doc: the node gets new writes and the data that it missed
+      - name: rejected
+        doc: the node can't be used; the reason says why
   -
     name: role
     type: enum
@@ -79,11 +79,11 @@ attribute-sets:
       - { name: value, type: u64 }
   -
     name: node
-    doc: A node of a volume. One of path and addr says where it is.
+    doc: A node of a volume. Either path or addr gives its location.
     attributes:
       - { name: index, type: u32 }
       - { name: path, type: string, checks: { max-len: 255 }, doc: "a local block device, or export:NAME for an export of this machine, used without a socket" }
-      - { name: addr, type: nest, nested-attributes: addr, doc: "a remote node" }
+      - { name: addr, type: nest, nested-attributes: addr, doc: "address of a remote node" }
       - { name: export, type: string, checks: { max-len: 63 }, doc: "name of the export, with addr" }
       - { name: weight, type: u32, checks: { min: 1, max: 1000000 } }
       - { name: zone, type: u32 }
@@ -92,20 +92,20 @@ attribute-sets:
       - { name: size, type: u64, doc: "data area in bytes" }
       - { name: in-flight, type: u32 }
       - { name: errors, type: u64 }
-      - { name: reads, type: u64, doc: "completed" }
-      - { name: writes, type: u64, doc: "completed" }
-      - { name: latency-ns, type: u64, doc: "moving average of a read" }
-      - { name: connections, type: u32, doc: "of a remote node" }
-      - { name: volume, type: string, doc: "in a dump of nodes" }
+      - { name: reads, type: u64, doc: "completed reads" }
+      - { name: writes, type: u64, doc: "completed writes" }
+      - { name: latency-ns, type: u64, doc: "moving average of the read latency" }
+      - { name: connections, type: u32, doc: "number of connections to a remote node" }
+      - { name: volume, type: string, doc: "name of the volume, in a dump of nodes" }
       - { name: witness, type: flag, doc: "votes, holds no data" }
-      - { name: uuid, type: binary, checks: { exact-len: 16 }, doc: "of its medium" }
-      - { name: in-sync, type: flag, doc: "as the superblocks say" }
-      - { name: dirty, type: u64, doc: "bytes that it lacks; of one that is away, at most" }
-      - { name: sync-total, type: u64, doc: "bytes that this resync began with" }
-      - { name: sync-rate, type: u64, doc: "bytes a second, of late" }
+      - { name: uuid, type: binary, checks: { exact-len: 16 }, doc: "uuid of the disk" }
+      - { name: in-sync, type: flag, doc: "the superblocks record the node as in sync" }
+      - { name: dirty, type: u64, doc: "bytes to resync; an upper bound for an outdated node" }
+      - { name: sync-total, type: u64, doc: "bytes to copy when this resync began" }
+      - { name: sync-rate, type: u64, doc: "recent resync rate in bytes per second" }
       - { name: since-ms, type: u64, doc: "how long it has been in its state" }
-      - { name: left-ms, type: u64, doc: "of one that is lost: what is left of the grace time" }
-      - { name: sync-same, type: u64, doc: "bytes that the last resync found the same by their digests, and did not copy" }
+      - { name: left-ms, type: u64, doc: "remaining grace time of a reconnecting node" }
+      - { name: sync-same, type: u64, doc: "bytes that the last resync skipped because their checksums matched" }
       - { name: disk-size, type: u64, doc: "bytes that its disk had when DST opened it; 0 if it never did" }
   -
     name: volume
@@ -121,36 +121,36 @@ attribute-sets:
       - { name: block-size, type: u32 }
       - { name: copies, type: u32 }
       - { name: policy-faults, type: u64, doc: "wrong answers of the policy so far" }
-      - { name: open, type: u32, doc: "how many have the device open" }
+      - { name: open, type: u32, doc: "open count of the block device" }
       - { name: held, type: u32, doc: "requests that wait: for the policy, a quorum, or the end of a suspension" }
       - { name: major, type: u32 }
       - { name: minor, type: u32 }
-      - { name: force, type: flag, doc: "stop although it is open; what is under way fails" }
+      - { name: force, type: flag, doc: "stop the volume even if it is open; requests in flight fail" }
       - { name: read-only, type: flag }
       - { name: role, type: u32, enum: role, doc: "how remote nodes are opened" }
-      - { name: connections, type: u32, checks: { min: 1, max: 64 }, doc: "connections a remote node, at most" }
-      - { name: io-timeout-ms, type: u32, checks: { min: 1000, max: 3600000 }, doc: "after that time without an answer a remote node's connection is given up" }
+      - { name: connections, type: u32, checks: { min: 1, max: 64 }, doc: "maximum number of connections to each remote node" }
+      - { name: io-timeout-ms, type: u32, checks: { min: 1000, max: 3600000 }, doc: "DST closes a connection if a request gets no answer in this time" }
       - { name: in-sync-nodes, type: u32 }
       - { name: nr-nodes, type: u32 }
-      - { name: overwrite, type: flag, doc: "take nodes that are not blank; what is on them is lost" }
+      - { name: overwrite, type: flag, doc: "accept disks that are not blank; all data on them is lost" }
       - { name: no-wait, type: flag, doc: "requests that would wait for a node or a quorum fail at once" }
-      - { name: grace-ms, type: u32, checks: { max: 3600000 }, doc: "how long a lost node is waited for" }
-      - { name: degraded, type: flag, doc: "assemble without a quorum, or without nodes that are needed to be safe" }
-      - { name: takeover, type: flag, doc: "assemble although another one has the nodes: it is fenced" }
+      - { name: grace-ms, type: u32, checks: { max: 3600000 }, doc: "how long writes wait for a reconnecting node" }
+      - { name: degraded, type: flag, doc: "assemble without a quorum or without some nodes; writes that only they have are lost" }
+      - { name: takeover, type: flag, doc: "assemble even if another machine uses the nodes, and fence that machine" }
       - { name: metadata, type: flag, doc: "its nodes hold superblocks" }
-      - { name: age, type: u64, doc: "sequence number of its age" }
-      - { name: votes, type: u32, doc: "nodes with a superblock that are there now" }
+      - { name: generation, type: u64, doc: "increases when a node leaves or joins the nodes that are in sync" }
+      - { name: votes, type: u32, doc: "nodes with a superblock that can be reached" }
       - { name: nr-votes, type: u32, doc: "nodes with a superblock" }
       - { name: region-size, type: u64, doc: "bytes; 0 without dirty tracking" }
       - { name: dirty, type: u64, doc: "bytes in regions that are marked in the bitmap" }
-      - { name: repair, type: flag, doc: "scrub: make copies that differ the same as the first one" }
-      - { name: scrub-done, type: u64, doc: "bytes that the last or running scrub is through with" }
-      - { name: scrub-total, type: u64, doc: "bytes that it compares; 0 while none has run" }
+      - { name: repair, type: flag, doc: "scrub: overwrite copies that differ with the first copy" }
+      - { name: scrub-done, type: u64, doc: "bytes that the current or last scrub has processed" }
+      - { name: scrub-total, type: u64, doc: "total bytes of that scrub; 0 if no scrub has run" }
       - { name: scrub-errors, type: u64, doc: "bytes that differed" }
-      - { name: repaired, type: u64, doc: "reads that failed on one copy and were mended from another" }
-      - { name: end, type: flag, doc: "scrub: stop the one that runs" }
-      - { name: checksum, type: flag, doc: "resynchronization compares digests first, and copies only what differs" }
-      - { name: scrub-skipped, type: u64, doc: "bytes of scrub-done of which not every copy was there, or it was stopped before" }
+      - { name: repaired, type: u64, doc: "reads that failed on one copy and were repaired from another" }
+      - { name: end, type: flag, doc: "scrub: stop the running scrub" }
+      - { name: checksum, type: flag, doc: "a resync compares checksums first, and copies only what differs" }
+      - { name: scrub-skipped, type: u64, doc: "bytes of scrub-done that were skipped because a copy was missing or the scrub was stopped" }
   -
     name: export
     attributes:
@@ -162,17 +162,17 @@ attribute-sets:
       - { name: size, type: u64, doc: "bytes" }
       - { name: block-size, type: u32 }
       - { name: session, type: nest, nested-attributes: session, multi-attr: true }
-      - { name: rejected, type: u64, doc: "connections refused or closed for what they sent" }
+      - { name: rejected, type: u64, doc: "connections that were refused, or closed after a protocol error" }
       - { name: max-sessions, type: u32, checks: { min: 1, max: 1024 } }
       - { name: nr-sessions, type: u32 }
-      - { name: suspended, type: flag, doc: "sessions were asked to leave, new ones are refused for now" }
+      - { name: suspended, type: flag, doc: "initiators were asked to disconnect, and new sessions are refused" }
   -
     name: session
-    doc: One initiator at an export.
+    doc: The connections of one initiator to an export.
     attributes:
       - { name: id, type: u64 }
       - { name: client, type: binary, checks: { exact-len: 16 }, doc: "uuid of the initiator's volume" }
-      - { name: volume, type: string, doc: "what the initiator calls it" }
+      - { name: volume, type: string, doc: "name of the initiator's volume" }
       - { name: role, type: u32, enum: role }
       - { name: connections, type: u32 }
       - { name: in-flight, type: u32 }
@@ -181,9 +181,9 @@ attribute-sets:
     name: policy
     attributes:
       - { name: name, type: string, checks: { max-len: 15 } }
-      - { name: link-id, type: u32, doc: "of its BPF link; 0 if it has none" }
+      - { name: link-id, type: u32, doc: "id of the BPF link; 0 if the policy has none" }
       - { name: callbacks, type: u32, doc: "bit n: callback n of struct dstb_policy_ops" }
-      - { name: volumes, type: u32, doc: "how many use it" }
+      - { name: volumes, type: u32, doc: "number of volumes that use the policy" }
   -
     name: leg
     attributes:
@@ -192,30 +192,30 @@ attribute-sets:
       - { name: in-sync, type: flag }
   -
     name: map
-    doc: Where sectors of a volume live.
+    doc: Where sectors of a volume are stored.
     attributes:
       - { name: volume, type: string, checks: { max-len: 27 } }
       - { name: sector, type: u64 }
-      - { name: nr-sectors, type: u32, doc: "asked, and how long the run of the answer is" }
+      - { name: nr-sectors, type: u32, doc: "request: sectors to look up; reply: length of the contiguous run" }
       - { name: leg, type: nest, nested-attributes: leg, multi-attr: true }
   -
     name: event
     attributes:
       - { name: kind, type: u32, enum: event-kind }
-      - { name: name, type: string, doc: "of the volume, policy or export" }
-      - { name: node, type: u32, doc: "index, of a node's event" }
-      - { name: old, type: string, doc: "state before; empty for what is new" }
+      - { name: name, type: string, doc: "name of the volume, policy or export" }
+      - { name: node, type: u32, doc: "index of the node, in a node event" }
+      - { name: old, type: string, doc: "previous state; empty for a new object" }
       - { name: new, type: string, doc: "state now" }
       - { name: reason, type: string }
       - { name: time-ns, type: u64, doc: "CLOCK_REALTIME" }
-      - { name: uuid, type: binary, checks: { exact-len: 16 }, doc: "of the volume" }
+      - { name: uuid, type: binary, checks: { exact-len: 16 }, doc: "uuid of the volume" }
 
 operations:
   enum-model: unified
   list:
     -
       name: volume-create
-      doc: Make a volume; its block device is /dev/dst/NAME when this returns.
+      doc: Create a volume. Its block device exists when this returns.
       attribute-set: volume
       flags: [admin-perm]
       do:
@@ -226,7 +226,7 @@ operations:
           attributes: [name, uuid, major, minor, size]
     -
       name: volume-assemble
-      doc: Bring back a volume that is described by the superblocks of its nodes.
+      doc: Start an existing volume from the superblocks of its nodes.
       attribute-set: volume
       flags: [admin-perm]
       do:
@@ -237,7 +237,7 @@ operations:
           attributes: [name, uuid, major, minor, size]
     -
       name: volume-suspend
-      doc: Let what is under way end and hold new I/O until volume-resume.
+      doc: Finish the requests in flight. New requests wait until volume-resume.
       attribute-set: volume
       flags: [admin-perm]
       do:
@@ -246,7 +246,7 @@ operations:
           attributes: [name]
     -
       name: volume-resume
-      doc: Go on after volume-suspend.
+      doc: Serve requests again after volume-suspend.
       attribute-set: volume
       flags: [admin-perm]
       do:
@@ -255,7 +255,7 @@ operations:
           attributes: [name]
     -
       name: volume-scrub
-      doc: Compare the copies of a volume in the background, or end that.
+      doc: Start or stop a background comparison of the copies of a volume.
       attribute-set: volume
       flags: [admin-perm]
       do:
@@ -264,7 +264,7 @@ operations:
           attributes: [name, repair, end]
     -
       name: node-suspend
-      doc: Do without a node for a while; what it misses is resynchronized when it is resumed.
+      doc: Stop using a node. After node-resume, DST copies the writes that it missed.
       attribute-set: volume
       flags: [admin-perm]
       do:
@@ -273,7 +273,7 @@ operations:
           attributes: [name, node]
     -
       name: node-resume
-      doc: Go on with a node that was suspended, or has failed.
+      doc: Use a suspended or failed node again.
       attribute-set: volume
       flags: [admin-perm]
       do:
@@ -281,7 +281,7 @@ operations:
         request: *node-request
     -
       name: node-replace
-      doc: Put another medium in the place of a node; it gets everything by resynchronization.
+      doc: Replace the disk of a node, and copy all data to the new disk.
       attribute-set: volume
       flags: [admin-perm]
       do:
@@ -290,7 +290,7 @@ operations:
           attributes: [name, node, overwrite]
     -
       name: node-resolve
-      doc: Throw away what a diverged node has, and resynchronize it.
+      doc: Overwrite a node after a split brain. Writes that only this node has are lost.
       attribute-set: volume
       flags: [admin-perm]
       do:
@@ -316,14 +316,14 @@ operations:
           attributes: [name]
         reply: &volume-reply
           attributes: [name, uuid, policy, param, state, reason, size, block-size, copies, policy-faults, open, held, major,
-                       minor, read-only, role, connections, io-timeout-ms, in-sync-nodes, nr-nodes, no-wait, grace-ms, metadata, age, votes,
+                       minor, read-only, role, connections, io-timeout-ms, in-sync-nodes, nr-nodes, no-wait, grace-ms, metadata, generation, votes,
                        nr-votes, region-size, dirty, scrub-done, scrub-total, scrub-errors, repaired, checksum, scrub-skipped]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply
     -
       name: node-get
-      doc: Show the nodes of a volume, or of all, in order; a message a node.
+      doc: Show the nodes of one volume or of all volumes, in order, one message per node.
       attribute-set: volume
       flags: [admin-perm]
       dump:
@@ -343,7 +343,7 @@ operations:
           attributes: [name, path, listen, read-only, shared, max-sessions]
     -
       name: export-remove
-      doc: Take an export back; its sessions are closed.
+      doc: Remove an export and close its sessions.
       attribute-set: export
       flags: [admin-perm]
       do:
@@ -352,7 +352,7 @@ operations:
           attributes: [name]
     -
       name: export-suspend
-      doc: Ask the initiators to do without this export, until export-resume; waits until its device is idle.
+      doc: Ask the initiators to stop using an export until export-resume. Waits until its disk is idle.
       attribute-set: export
       flags: [admin-perm]
       do:
@@ -361,7 +361,7 @@ operations:
           attributes: [name]
     -
       name: export-resume
-      doc: Go on after export-suspend.
+      doc: Accept sessions again after export-suspend.
       attribute-set: export
       flags: [admin-perm]
       do:
@@ -384,7 +384,7 @@ operations:
         reply: *export-reply
     -
       name: session-get
-      doc: Show the sessions of an export, or of all; a message a session.
+      doc: Show the sessions of one export or of all exports, one message per session.
       attribute-set: export
       flags: [admin-perm]
       dump:
@@ -395,7 +395,7 @@ operations:
           attributes: [name, session]
     -
       name: policy-get
-      doc: Show the registered policies.
+      doc: Show the loaded policies.
       attribute-set: policy
       flags: [admin-perm]
       dump:
@@ -404,7 +404,7 @@ operations:
           attributes: [name, link-id, callbacks, volumes]
     -
       name: map-get
-      doc: Ask the policy where sectors live, and the core which legs are in sync.
+      doc: Show where sectors are stored, and which copies are in sync.
       attribute-set: map
       flags: [admin-perm]
       do:
@@ -422,7 +422,7 @@ operations:
       mcgrp: events
     -
       name: node-add
-      doc: Give a volume a node more while it runs; the reply has its index. Nodes with data come before witnesses.
+      doc: Add a node to a running volume. The reply has its index. Data nodes come before witnesses.
       attribute-set: volume
       flags: [admin-perm]
       do:
@@ -433,7 +433,7 @@ operations:
           attributes: [name, node]
     -
       name: node-remove
-      doc: Take a node from a volume while it runs; those after it get the index before theirs.
+      doc: Remove a node from a running volume. The index of each later node decreases by one.
       attribute-set: volume
       flags: [admin-perm]
       do:

@@ -11,21 +11,21 @@
 #define DST_FAMILY_VERSION	1
 
 /**
- * enum dst_volume_state - What a volume does with I/O.
- * @DST_VOLUME_STATE_ASSEMBLING: being made; not there yet
- * @DST_VOLUME_STATE_ACTIVE: every node is up
- * @DST_VOLUME_STATE_DEGRADED: a node is not up; what is left of the data is
- *   served
- * @DST_VOLUME_STATE_POLICY_LOST: the policy was detached; I/O waits until it
- *   is registered again
- * @DST_VOLUME_STATE_FAULTED: the policy answered wrongly where data lives;
- *   writes fail, the reason says why
- * @DST_VOLUME_STATE_STOPPED: gone
- * @DST_VOLUME_STATE_NO_QUORUM: no quorum, or no copy that may be used; I/O waits
+ * enum dst_volume_state - The state of a volume.
+ * @DST_VOLUME_STATE_ASSEMBLING: the volume is starting
+ * @DST_VOLUME_STATE_ACTIVE: all nodes are in sync
+ * @DST_VOLUME_STATE_DEGRADED: in use, but a node is missing or syncing
+ * @DST_VOLUME_STATE_POLICY_LOST: the policy was unloaded; I/O waits until it
+ *   is loaded again
+ * @DST_VOLUME_STATE_FAULTED: the policy returned an invalid placement; writes
+ *   fail
+ * @DST_VOLUME_STATE_STOPPED: the volume was stopped
+ * @DST_VOLUME_STATE_NO_QUORUM: too few votes, or no usable copy; I/O waits
  *   until nodes come back
- * @DST_VOLUME_STATE_FENCED: another one has taken its nodes over; all I/O
+ * @DST_VOLUME_STATE_FENCED: another machine took the volume over; all I/O
  *   fails
- * @DST_VOLUME_STATE_SUSPENDED: by the operator; I/O waits until it is resumed
+ * @DST_VOLUME_STATE_SUSPENDED: an administrator suspended the volume; I/O
+ *   waits
  */
 enum dst_volume_state {
 	DST_VOLUME_STATE_ASSEMBLING,
@@ -40,16 +40,18 @@ enum dst_volume_state {
 };
 
 /**
- * enum dst_node_state - What is known of a node.
- * @DST_NODE_STATE_CONNECTING: being opened or connected
- * @DST_NODE_STATE_IN_SYNC: in service
- * @DST_NODE_STATE_FAILED: its medium reports errors; out of service
- * @DST_NODE_STATE_RECONNECTING: the connection broke; it may be back within the grace
- *   time, I/O for it waits
- * @DST_NODE_STATE_OUTDATED: the volume goes on without it, connecting goes on
- * @DST_NODE_STATE_SUSPENDED: by the operator or by its target
- * @DST_NODE_STATE_SYNCING: gets writes and is being given what it missed
- * @DST_NODE_STATE_REJECTED: must not be used; the reason says why
+ * enum dst_node_state - The state of a node.
+ * @DST_NODE_STATE_CONNECTING: DST opens the node for the first time
+ * @DST_NODE_STATE_IN_SYNC: in use, with all data
+ * @DST_NODE_STATE_FAILED: the disk reports errors and is not used
+ * @DST_NODE_STATE_RECONNECTING: the connection broke; I/O waits for the node,
+ *   up to the grace time
+ * @DST_NODE_STATE_OUTDATED: the node misses new writes; DST keeps trying to
+ *   connect
+ * @DST_NODE_STATE_SUSPENDED: an administrator suspended the node or its export
+ * @DST_NODE_STATE_SYNCING: the node gets new writes and the data that it
+ *   missed
+ * @DST_NODE_STATE_REJECTED: the node can't be used; the reason says why
  */
 enum dst_node_state {
 	DST_NODE_STATE_CONNECTING,
@@ -168,7 +170,7 @@ enum {
 	DST_A_VOLUME_DEGRADED,
 	DST_A_VOLUME_TAKEOVER,
 	DST_A_VOLUME_METADATA,
-	DST_A_VOLUME_AGE,
+	DST_A_VOLUME_GENERATION,
 	DST_A_VOLUME_VOTES,
 	DST_A_VOLUME_NR_VOTES,
 	DST_A_VOLUME_REGION_SIZE,

@@ -102,13 +102,13 @@ static void addresses(void)
 	bad("dst://[::1]7700/x", 0, "may follow ']'");
 	bad("dst://127.0.0.1/a/b", 0, "may consist of");
 	bad("dst://127.0.0.1/..", 0, "can't be");
-	bad("dst://127.0.0.1/x?y=1", 0, "may follow '?'");
-	bad("dst://127.0.0.1/x", DST_ADDR_LISTEN, "names no export");
+	bad("dst://127.0.0.1/x?y=1", 0, "has no '?' parameters");
+	bad("dst://127.0.0.1/x", DST_ADDR_LISTEN, "can't have an export name");
 	bad("dst://256.0.0.1.invalid/x", 0, "host");
 	bad("dst+unix:///x", 0, "is missing");
 	bad("dst+unix:///x?socket=", 0, "must start with '/'");
 	bad("dst+unix:///x?socket=run", 0, "must start with '/'");
-	bad("dst+unix:///x?socket=/a&b=c", 0, "only word");
+	bad("dst+unix:///x?socket=/a&b=c", 0, "only parameter");
 	bad("dst+unix://host/x?socket=/a", 0, "no host");
 	bad("dst+vsock://any/x", 0, "to listen on");
 	bad("dst+vsock://x/x", 0, "CID");
@@ -232,7 +232,7 @@ static void check_nodes(void)
 	refused(dst_volume_spec__add_node(spec, "export:", NULL), "is empty");
 	refused(dst_volume_spec__add_node(spec, "export:a/b", NULL), "may consist of");
 	CHECK(!dst_volume_spec__add_node(spec, "export:a", NULL), "a local export");
-	refused(dst_volume__create(handle, spec), "takes a policy");
+	refused(dst_volume__create(handle, spec), "needs a policy");
 	CHECK(!dst_volume_spec__add_node(spec, "export:b", &witness), "a witness");
 	refused(dst_volume_spec__add_node(spec, "export:c", NULL), "comes after a witness");
 	refused(dst_volume__assemble(handle, spec, NULL), "witnesses are in the superblocks");
@@ -243,7 +243,7 @@ static void check_nodes(void)
 	CHECK(!dst_volume_spec__new(handle, "v", NULL, &overwrite, &spec), "overwrite");
 	refused(dst_volume__assemble(handle, spec, NULL), "for a new volume");
 	dst_volume_spec__free(spec);
-	refused(dst_volume__scrub(handle, "v", &scrub), "do not go together");
+	refused(dst_volume__scrub(handle, "v", &scrub), "can't be combined");
 	refused(dst_node__replace(handle, "v", 0, "/nonexistent", NULL), "No such file");
 }
 

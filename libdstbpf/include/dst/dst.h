@@ -454,7 +454,7 @@ struct dst_volume_info {
 	bool no_wait;
 	uint32_t grace_ms;	/* how long writes wait for a lost node */
 	bool metadata;		/* its nodes have superblocks */
-	uint64_t age;		/* changes when a node leaves or joins those in sync */
+	uint64_t generation;	/* changes when a node leaves or joins those in sync */
 	uint32_t votes;		/* nodes with a superblock that can be reached */
 	uint32_t nr_votes;	/* nodes with a superblock */
 	uint64_t region_size;	/* bytes; 0 if the volume has no bitmap */
