@@ -50,7 +50,7 @@ extern struct dstb_faults dstb_target_faults;
 
 /*
  * Each network namespace stands for a machine: volumes of two of them may have the same name and
- * uuid, and the device of one that is not in the initial namespace is dst/NAME.SERIAL.
+ * uuid. The folder with the fault points of a volume then has its kernel name, dstN.
  */
 extern bool dstb_fault_machines;
 

@@ -437,7 +437,10 @@ static void io_set_legs(struct dstb_io *io, const struct dstb_placement *place)
 	}
 }
 
-/* A local disk splits a request that is too long. An export would refuse it. */
+/*
+ * A local disk splits a request that is too long. An export refuses it. The limit of an export that
+ * was never connected is not known.
+ */
 static u32 longest_span(const struct dstb_volume *vol, u64 sector)
 {
 	u32 block = vol->map.layout.block_size >> SECTOR_SHIFT;
@@ -446,7 +449,7 @@ static u32 longest_span(const struct dstb_volume *vol, u64 sector)
 	for (i = 0; i < vol->nr_data; i++) {
 		limit = READ_ONCE(vol->nodes[i]->lim.max_write_zeroes_sectors);
 		if (!READ_ONCE(vol->nodes[i]->bdev))
-			max = min_not_zero(max, round_down(limit, block));
+			max = min_not_zero(max, round_down(limit, block) ?: vol->max_discard);
 	}
 	return max;
 }

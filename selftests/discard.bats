@@ -45,6 +45,8 @@ discarded() { zeroes "$1" 1536k 8M; }
 
 @test "the regions of a discard stay marked until it has ended, so the copies are equal after a crash" {
 	filled
+	# DST wants to clear the bits of these writes after 5 s.
+	put "$old" /dev/dst/v
 	window intent_ms
 	discarding
 	in_window
@@ -52,8 +54,6 @@ discarded() { zeroes "$1" 1536k 8M; }
 	fault hold_legs 2
 	fault intent_ms 0
 	retry 10 discarded "$a"
-	# A scrub makes DST look for bits that it can clear.
-	dstctl volume scrub v
 	sleep 15
 	got "$old" "$b"
 	dstctl volume stop v --force
