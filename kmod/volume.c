@@ -289,13 +289,22 @@ static ssize_t name_show(struct device *dev, struct device_attribute *attr, char
 }
 static DEVICE_ATTR_RO(name);
 
-static ssize_t state_show(struct device *dev, struct device_attribute *attr, char *buf)
+/* 1 if requests may have to wait: for a node, a quorum, the policy, or the end of a suspension. */
+static ssize_t blocked_show(struct device *dev, struct device_attribute *attr, char *buf)
 {
 	const struct dstb_volume *vol = dev_to_disk(dev)->private_data;
+	bool blocked = READ_ONCE(vol->gate_hold) || READ_ONCE(vol->policy_lost);
+	const struct dstb_node *node;
+	u32 i;
 
-	return sysfs_emit(buf, "%s\n", state_names[READ_ONCE(vol->state)]);
+	rcu_read_lock();
+	for (i = 0; (node = dstb_volume_node(vol, i)); i++)
+		blocked |= !node->config.witness && READ_ONCE(node->part) != DSTB_PART_OUT &&
+			   !READ_ONCE(node->ready);
+	rcu_read_unlock();
+	return sysfs_emit(buf, "%d\n", blocked);
 }
-static DEVICE_ATTR_RO(state);
+static DEVICE_ATTR_RO(blocked);
 
 /* NVMe uses the same format for a namespace that has a UUID. */
 static ssize_t wwid_show(struct device *dev, struct device_attribute *attr, char *buf)
@@ -307,7 +316,7 @@ static ssize_t wwid_show(struct device *dev, struct device_attribute *attr, char
 static DEVICE_ATTR_RO(wwid);
 
 static struct attribute *volume_attrs[] = {
-	&dev_attr_name.attr, &dev_attr_state.attr, &dev_attr_wwid.attr, NULL,
+	&dev_attr_name.attr, &dev_attr_blocked.attr, &dev_attr_wwid.attr, NULL,
 };
 
 static const struct attribute_group volume_group = { .name = "dst", .attrs = volume_attrs };

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "dstctl.h"
+#include "medium.h"
 
 #define UDEV_READ_MS	3000
 
@@ -132,12 +132,18 @@ int volume_show(struct context *ctx)
 int volume_stop(struct context *ctx)
 {
 	DST_OPTS(dst_volume_stop_opts, opts, .force = option(ctx, "force"));
-	/* udev opens the device for a moment after it was made, and after each write to it. */
-	int64_t end = now_ms() + (udev_runs() ? UDEV_READ_MS : 0);
-	int err;
+	int err = dst_volume__stop(ctx->dst, ctx->args[0], &opts);
+	int64_t end = 0;
+	char path[64];
 
-	while ((err = dst_volume__stop(ctx->dst, ctx->args[0], &opts)) == -EBUSY && now_ms() < end)
+	/* udev opens the device for a moment after each write to it, but not exclusively. */
+	snprintf(path, sizeof(path), LINK_FOLDER "%s", ctx->args[0]);
+	if (err == -EBUSY && udev_runs() && !is_busy(path))
+		end = now_ms() + UDEV_READ_MS;
+	while (err == -EBUSY && now_ms() < end) {
 		usleep(50 * 1000);
+		err = dst_volume__stop(ctx->dst, ctx->args[0], &opts);
+	}
 	if (err)
 		return refused(ctx);
 	if (update_links())
