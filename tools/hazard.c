@@ -14,16 +14,16 @@
 
 /* ---- enlarged disks ---- */
 
-/* Tries all smaller sizes that are multiples of @step. Returns the one with a superblock, or 0. */
+/* Returns the largest multiple of @step below @size that ends with a superblock, or 0. */
 static uint64_t search(int fd, uint64_t size, uint64_t step, struct dstb_super *super)
 {
 	int64_t end = now_ms() + SEARCH_MS;
+	uint64_t old;
 
-	for (size = (size - MIB) / step * step; size && now_ms() < end; size -= step)
-		/* The superblock of a partition is not where it says that its data ends. */
-		if (read_super(fd, size, super) == DSTB_DISK_VALID &&
-		    super->nodes[super->index].size * 512 == size - MIB)
-			return size;
+	for (old = (size - MIB) / step * step; old && now_ms() < end; old -= step)
+		if (read_super(fd, old, super) == DSTB_DISK_VALID &&
+		    is_own_super(fd, (old - MIB) / 512, size / 512, super))
+			return old;
 	return 0;
 }
 
@@ -36,10 +36,10 @@ static bool look_for_old_end(const char *path, void *text)
 	char now[32];
 
 	if (super && fd >= 0 && size > 2 * MIB && read_super(fd, size, super) != DSTB_DISK_VALID)
-		old = search(fd, size, 1024 * MIB, super) ?: search(fd, size, MIB, super);
+		old = search(fd, size, MIB, super) ?: search(fd, size, 1024 * MIB, super);
 	if (old)
 		snprintf(text, SENTENCE,
-			 "%.150s is node %u of volume %s, but it was enlarged to %s, which hides its metadata. Its data is intact. Run 'losetup -f --show --sizelimit %juM %.150s', and use that loop device in its place",
+			 "%.150s is node %u of volume %s, but it was enlarged to %s, which hides its metadata. Its data is intact. Make sure that nothing else uses it, run 'losetup -f --show --sizelimit %juM %.150s', and use that loop device in its place",
 			 path, super->index, super->name, size_text(size, now),
 			 (uintmax_t)(old / MIB), path);
 	if (fd >= 0)
@@ -77,7 +77,7 @@ const char *enlarged_problem(const char *path, uint64_t size, char buf[static SE
 /* @holder is the device that uses the node. */
 void warn_used_directly(const char *path, const char *holder, const struct dstb_super *super)
 {
-	warn("warning: %s is node %u of volume %s, but %s uses it directly. What is written there is missing on the other copies. Deactivate %s. To keep these writes, assemble the volume from %s alone with --degraded, then replace the other nodes",
+	warn("warning: %s is node %u of volume %s, but %s uses it directly. What is written there is missing on the other copies. Save the files that you need from %s, and deactivate it. Then overwrite %s with the data of the volume: dstctl node replace --overwrite",
 	     path, super->index, super->name, holder, holder, path);
 }
 
@@ -103,4 +103,27 @@ void warn_of_lvm(const struct scan *scan)
 	    look_safely(found->path, look_for_lvm, &unused, 1))
 		warn("warning: volume %s contains LVM, which can activate %s directly unless global_filter in lvm.conf rejects it. If it did, the copies differ: check with 'dstctl volume scrub %s --wait'",
 		     found->super->name, found->path, found->super->name);
+}
+
+/* ---- disks that are to be overwritten ---- */
+
+/* Refuses a device that is not blank. Only local devices can be checked here. */
+int check_blank(const char *where)
+{
+	char *holds;
+	int status;
+
+	if (!is_device_path(where))
+		return 0;
+	holds = medium_holds(where);
+	if (!holds)
+		return 0;
+	status = check_not_enlarged(where);
+	if (!status)
+		status = refuse("%s holds %s%s. --overwrite destroys its data", where, holds,
+				strstr(holds, " of the DST volume ") ?
+					". 'dstctl volume assemble' starts that volume" :
+					"");
+	free(holds);
+	return status;
 }

@@ -300,22 +300,3 @@ bool is_device_path(const char *where)
 {
 	return !strstr(where, "://") && strncmp(where, "export:", 7);
 }
-
-/* Refuses a device that is not blank. Only local devices can be checked here. */
-int check_blank(const char *where)
-{
-	char *holds;
-	int status;
-
-	if (!is_device_path(where))
-		return 0;
-	holds = medium_holds(where);
-	if (!holds)
-		return 0;
-	status = refuse("%s holds %s%s. --overwrite destroys its data", where, holds,
-			strstr(holds, " of the DST volume ") ?
-				". 'dstctl volume assemble' starts that volume" :
-				"");
-	free(holds);
-	return status;
-}

@@ -25,7 +25,6 @@ bool is_in_node(const char *path, char disk[static PATH_MAX]);
 enum dstb_disk_state medium_state(const char *path, struct dstb_super *super);
 char *medium_holds(const char *path);
 bool is_device_path(const char *where);
-int check_blank(const char *where);
 bool read_at(int fd, void *into, size_t size, off_t at);
 
 /* owner.c */
@@ -58,6 +57,7 @@ bool look_safely(const char *path, look_fn look_at, void *answer, size_t size);
 struct dstb_super *look(const char *path);
 
 /* hazard.c */
+int check_blank(const char *where);
 int check_not_enlarged(const char *path);
 const char *enlarged_problem(const char *path, uint64_t size, char buf[static SENTENCE]);
 void warn_used_directly(const char *path, const char *holder, const struct dstb_super *super);

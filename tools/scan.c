@@ -106,7 +106,8 @@ static bool is_held(const char *name, const char *path, const char *volume)
 	device_attribute(holder, "dm/uuid", uuid, sizeof(uuid));
 	if (!strncmp(uuid, "LVM-", 4))
 		super = malloc(sizeof(*super));
-	if (super && look_safely(path, has_super, super, sizeof(*super)) && matches(super, volume))
+	if (super && look_safely(path, has_super, super, sizeof(*super)) &&
+	    matches(super, volume) && super->copies > 1)
 		warn_used_directly(path, holder, super);
 	free(super);
 	free(holder);
