@@ -13,21 +13,28 @@ struct netlink_ext_ack;
 struct socket;
 
 #define DSTB_ADDR_TEXT	128
+#define DSTB_KEY_LEN	32
+#define DSTB_HOST_LEN	65
 
 /**
  * struct dstb_addr - where an export listens
  * @transport:	enum dst_transport
  * @len:	valid bytes of @ss
  * @ss:		the family's address
+ * @key:	with TLS: the name of the pre-shared key; empty for certificates
+ * @host:	with TLS: the name or address that the target's certificate must have
  */
 struct dstb_addr {
 	u32 transport;
 	u32 len;
 	struct sockaddr_storage ss;
+	char key[DSTB_KEY_LEN];
+	char host[DSTB_HOST_LEN];
 };
 
 int dstb_addr_check(const struct dstb_addr *addr, struct netlink_ext_ack *extack);
 bool dstb_addr_equal(const struct dstb_addr *a, const struct dstb_addr *b);
+bool dstb_addr_is_local(const struct dstb_addr *addr);
 const char *dstb_addr_text(const struct dstb_addr *addr, char *buf, size_t size);
 
 #endif /* _DSTB_ADDR_H */

@@ -187,6 +187,11 @@ static void tx_locked(struct dstb_conn *conn)
 		ret = sock_sendmsg(conn->sock, &msg);
 		if (ret == -EAGAIN || !ret)
 			return;
+		/* TLS does not wait for its lock if the submitter has a signal. */
+		if (unlikely(ret == -EINTR)) {
+			dstb_conn_send_later(conn);
+			return;
+		}
 		if (ret < 0) {
 			conn->tx_ended = true;
 			/* First what the peer said before it closed: BYE, perhaps; rx_work_fn() */
@@ -368,15 +373,28 @@ static int rx_actor(read_descriptor_t *desc, struct sk_buff *skb, unsigned int o
 	return done;
 }
 
+/* A record that is forged or has no data, such as an alert or a KeyUpdate, ends the connection. */
+static void rx_tls_done(struct dstb_conn *conn, int ret)
+{
+	const struct tcp_sock *tp = tcp_sk(conn->sock->sk);
+
+	WRITE_ONCE(conn->tls_bytes, max(tp->bytes_sent, tp->bytes_received));
+	if (ret < 0 && ret != -EAGAIN)
+		dstb_conn_fail(conn, "TLS connection lost (error %d)", -ret);
+}
+
 /* Takes what is there from the socket. Returns true when the budget ended it. Socket lock held. */
 static bool rx_read_sock(struct dstb_conn *conn)
 {
 	read_descriptor_t desc = { .arg.data = conn, .count = RX_BUDGET };
+	int ret;
 
 	if (READ_ONCE(conn->broken) || conn->rx_paused)
 		return false;
 	WRITE_ONCE(conn->rx_stamp, jiffies);
-	conn->sock->ops->read_sock(conn->sock->sk, &desc, rx_actor);
+	ret = conn->sock->ops->read_sock(conn->sock->sk, &desc, rx_actor);
+	if (conn->tls)
+		rx_tls_done(conn, ret);
 	if (conn->ops->received)
 		conn->ops->received(conn);
 	return !desc.count && !conn->rx_paused && !READ_ONCE(conn->broken);
@@ -486,7 +504,8 @@ static void conn_data_ready(struct sock *sk)
 		 * Called for the backlog, too, by who owns the socket, without its spinlock: then
 		 * the work item does it.
 		 */
-		if (!conn->reads_sock || sock_owned_by_user_nocheck(sk) || rx_read_sock(conn))
+		if (!conn->reads_sock || conn->tls || sock_owned_by_user_nocheck(sk) ||
+		    rx_read_sock(conn))
 			queue_work_on(conn->cpu, conn->wq, &conn->rx_work);
 	}
 	read_unlock_bh(&sk->sk_callback_lock);
@@ -498,11 +517,23 @@ static void conn_write_space(struct sock *sk)
 
 	read_lock_bh(&sk->sk_callback_lock);
 	conn = sk->sk_user_data;
+	/* TLS may have the rest of a record to send. */
+	if (conn && conn->tls)
+		conn->saved_write_space(sk);
 	if (conn && sk_stream_is_writeable(sk)) {
 		clear_bit(SOCK_NOSPACE, &sk->sk_socket->flags);
 		dstb_conn_send_later(conn);
 	}
 	read_unlock_bh(&sk->sk_callback_lock);
+}
+
+static int conn_woken(struct wait_queue_entry *wait, unsigned int mode, int flags, void *key)
+{
+	struct dstb_conn *conn = container_of(wait, struct dstb_conn, tx_wait);
+
+	if (READ_ONCE(conn->tx_head))
+		dstb_conn_send_later(conn);
+	return 0;
 }
 
 static void conn_state_change(struct sock *sk)
@@ -566,6 +597,11 @@ void dstb_conn_start(struct dstb_conn *conn, struct socket *sock)
 	conn->rx_stamp = jiffies;
 	conn->may_lend = dstb_transport_may_lend(sock);
 	conn->reads_sock = sk->sk_protocol == IPPROTO_TCP && sock->ops->read_sock;
+	conn->tls = conn->reads_sock && inet_csk_has_ulp(sk) && sock->file;
+	if (sk->sk_protocol == IPPROTO_MPTCP) {
+		init_waitqueue_func_entry(&conn->tx_wait, conn_woken);
+		add_wait_queue(sk_sleep(sk), &conn->tx_wait);
+	}
 	write_lock_bh(&sk->sk_callback_lock);
 	conn->saved_data_ready = sk->sk_data_ready;
 	conn->saved_write_space = sk->sk_write_space;
@@ -577,6 +613,36 @@ void dstb_conn_start(struct dstb_conn *conn, struct socket *sock)
 	write_unlock_bh(&sk->sk_callback_lock);
 	/* What came before the callbacks were there. */
 	queue_work_on(conn->cpu, conn->wq, &conn->rx_work);
+}
+
+static void restore_callbacks(struct dstb_conn *conn)
+{
+	struct sock *sk = conn->sock->sk;
+
+	if (sk->sk_user_data != conn)
+		return;
+	if (conn->tx_wait.func)
+		remove_wait_queue(sk_sleep(sk), &conn->tx_wait);
+	write_lock_bh(&sk->sk_callback_lock);
+	sk->sk_user_data = NULL;
+	sk->sk_data_ready = conn->saved_data_ready;
+	sk->sk_write_space = conn->saved_write_space;
+	sk->sk_state_change = conn->saved_state_change;
+	write_unlock_bh(&sk->sk_callback_lock);
+}
+
+/**
+ * dstb_conn_stop() - leave the socket to somebody else, until the next dstb_conn_start()
+ * @conn:	the connection; nothing is being sent
+ *
+ * Context: process, may sleep; not from the connection's own work.
+ * Return: false if a part of a message was received.
+ */
+bool dstb_conn_stop(struct dstb_conn *conn)
+{
+	restore_callbacks(conn);
+	cancel_work_sync(&conn->rx_work);
+	return !conn->rx_have;
 }
 
 /**
@@ -623,12 +689,7 @@ void dstb_conn_close(struct dstb_conn *conn)
 	noio = memalloc_noio_save();
 	sk = conn->sock->sk;
 	set_bit(0, &conn->broken);
-	write_lock_bh(&sk->sk_callback_lock);
-	sk->sk_user_data = NULL;
-	sk->sk_data_ready = conn->saved_data_ready;
-	sk->sk_write_space = conn->saved_write_space;
-	sk->sk_state_change = conn->saved_state_change;
-	write_unlock_bh(&sk->sk_callback_lock);
+	restore_callbacks(conn);
 	/* This pushes what is there to send: not what is about to be thrown away. */
 	if (READ_ONCE(conn->last))
 		kernel_sock_shutdown(conn->sock, SHUT_RDWR);
@@ -641,7 +702,7 @@ void dstb_conn_close(struct dstb_conn *conn)
 	 * back (R10).
 	 */
 	sock_no_linger(sk);
-	sock_release(conn->sock);
+	dstb_transport_release(conn->sock);
 	conn->sock = NULL;
 	tx_drop(conn);
 	mutex_unlock(&conn->tx_lock);

@@ -11,6 +11,7 @@
 #include <linux/mutex.h>
 #include <linux/types.h>
 #include <linux/uio.h>
+#include <linux/wait.h>
 #include <linux/workqueue.h>
 
 #include "wire.h"
@@ -77,6 +78,7 @@ struct dstb_conn_ops {
  * @wq:		where its work runs
  * @cpu:	on which CPU
  * @reads_sock:	the family lets data be taken in its data_ready callback
+ * @tls:	the socket is encrypted; receiving may sleep then, so only @rx_work does it
  * @may_lend:	pages may be lent to the socket
  * @broken:	set once by dstb_conn_fail()
  * @violated:	it broke because the peer broke the protocol
@@ -104,6 +106,8 @@ struct dstb_conn_ops {
  * @rx_vec:	for @rx_iter, where ops->header needs one piece
  * @rx_hello:	the same, of memory that has no page to name
  * @rx_paused:	ops->header said so
+ * @tls_bytes:	with TLS: bytes sent or received so far, whichever are more
+ * @tx_wait:	with MPTCP: waits for room in the socket, which calls no write_space on Linux 6.12
  * @saved_data_ready: the socket's own
  * @saved_write_space: the socket's own
  * @saved_state_change: the socket's own
@@ -114,6 +118,7 @@ struct dstb_conn {
 	struct workqueue_struct *wq;
 	int cpu;
 	bool reads_sock;
+	bool tls;
 	bool may_lend;
 	unsigned long broken;
 	bool violated;
@@ -141,6 +146,8 @@ struct dstb_conn {
 	struct kvec rx_hello;
 	bool rx_paused;
 
+	u64 tls_bytes;
+	struct wait_queue_entry tx_wait;
 	void (*saved_data_ready)(struct sock *sk);
 	void (*saved_write_space)(struct sock *sk);
 	void (*saved_state_change)(struct sock *sk);
@@ -149,6 +156,7 @@ struct dstb_conn {
 int dstb_conn_init(struct dstb_conn *conn, const struct dstb_conn_ops *ops,
 		   struct workqueue_struct *wq, int cpu);
 void dstb_conn_start(struct dstb_conn *conn, struct socket *sock);
+bool dstb_conn_stop(struct dstb_conn *conn);
 void dstb_conn_move(struct dstb_conn *conn, struct workqueue_struct *wq, int cpu);
 void dstb_conn_close(struct dstb_conn *conn);
 void dstb_conn_drain(struct dstb_conn *conn);

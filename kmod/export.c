@@ -196,6 +196,35 @@ struct dstb_export *dstb_export_lookup(struct net *net, const char *name)
 	return NULL;
 }
 
+static bool listens_at(const struct dstb_export *exp, const struct dstb_listener *listener)
+{
+	u32 i;
+
+	for (i = 0; !exp->removed && i < exp->config.nr_listen; i++)
+		if (exp->listeners[i] == listener)
+			return true;
+	return false;
+}
+
+/**
+ * dstb_export_next_at() - the exports that share a listener, one after the other
+ * @listener:	the listener
+ * @exp:	the export before; NULL to begin
+ *
+ * Context: process; dstb_target_lock held.
+ * Return: the next export, or NULL.
+ */
+struct dstb_export *dstb_export_next_at(const struct dstb_listener *listener,
+					struct dstb_export *exp)
+{
+	lockdep_assert_held(&dstb_target_lock);
+	exp = list_prepare_entry(exp, &exports, list);
+	list_for_each_entry_continue(exp, &exports, list)
+		if (listens_at(exp, listener))
+			return exp;
+	return NULL;
+}
+
 /**
  * dstb_export_find() - the export that a HELLO names
  * @listener:	where it came in
@@ -207,12 +236,8 @@ struct dstb_export *dstb_export_lookup(struct net *net, const char *name)
 struct dstb_export *dstb_export_find(struct dstb_listener *listener, const char *name)
 {
 	struct dstb_export *exp = dstb_export_lookup(listener->net, name);
-	u32 i;
 
-	for (i = 0; exp && !exp->removed && i < exp->config.nr_listen; i++)
-		if (exp->listeners[i] == listener)
-			return exp;
-	return NULL;
+	return exp && listens_at(exp, listener) ? exp : NULL;
 }
 
 /**
@@ -318,6 +343,7 @@ void dstb_export_info(struct dstb_export *exp, struct dstb_export_info *info)
 	info->size = exp->limits.size;
 	info->block_size = exp->limits.block_size;
 	info->rejected = atomic64_read(&exp->rejected);
+	info->denials = exp->denials;
 	info->suspended = exp->suspended;
 	for (i = 0; i < exp->config.nr_listen; i++)
 		if (exp->listeners[i])
@@ -443,6 +469,26 @@ static int export_listen(struct dstb_export *exp, struct netlink_ext_ack *extack
 	return 0;
 }
 
+static int check_listen(const struct dstb_addr *addr, const struct dstb_access *access,
+			struct netlink_ext_ack *extack)
+{
+	int err = dstb_addr_check(addr, extack);
+	char text[DSTB_ADDR_TEXT];
+	const char *why = NULL;
+
+	if (err)
+		return err;
+	if (addr->transport == DST_TRANSPORT_TLS ||
+	    (access->tls && addr->transport != DST_TRANSPORT_TCP))
+		why = "TLS needs --tls, and a plain TCP address to listen on";
+	else if (!access->tls && !access->nr_rules && !dstb_addr_is_local(addr))
+		why = "anyone who can connect could read and write the disk. Use --tls, or --allow ADDRESS. '--allow any' accepts the risk";
+	if (!why)
+		return 0;
+	dstb_set_error_msg(extack, "%s: %s", dstb_addr_text(addr, text, sizeof(text)), why);
+	return -EINVAL;
+}
+
 /**
  * dstb_export_add() - offer a block device
  * @net:	where its sockets are made
@@ -460,7 +506,7 @@ int dstb_export_add(struct net *net, const struct dstb_export_config *cfg,
 	u32 i;
 
 	for (i = 0; i < cfg->nr_listen; i++) {
-		err = dstb_addr_check(&cfg->listen[i], extack);
+		err = check_listen(&cfg->listen[i], &cfg->access, extack);
 		if (err)
 			return err;
 	}

@@ -9,6 +9,7 @@
 #include <linux/types.h>
 #include <linux/uuid.h>
 
+#include "access.h"
 #include "addr.h"
 #include "volume.h"
 
@@ -27,6 +28,7 @@ struct dstb_export;
  * @max_sessions: 0 for the default
  * @nr_listen:	1..DSTB_MAX_LISTEN
  * @listen:	addresses; several exports may share one
+ * @access:	who may use it
  */
 struct dstb_export_config {
 	char name[DSTB_EXPORT_NAME_LEN];
@@ -36,6 +38,7 @@ struct dstb_export_config {
 	u32 max_sessions;
 	u32 nr_listen;
 	struct dstb_addr listen[DSTB_MAX_LISTEN];
+	struct dstb_access access;
 };
 
 /**
@@ -47,6 +50,7 @@ struct dstb_export_config {
  * @connections: how many now
  * @in_flight:	commands with the device
  * @peer:	address of its first connection
+ * @name:	what TLS has proven of the peer; may be empty
  */
 struct dstb_session_info {
 	u64 id;
@@ -56,6 +60,17 @@ struct dstb_session_info {
 	u32 connections;
 	u32 in_flight;
 	char peer[DSTB_ADDR_TEXT];
+	char name[DSTB_PEER_NAME_LEN];
+};
+
+/**
+ * struct dstb_denials - connections that TLS or the allow-list did not let in
+ * @nr:		how many
+ * @last:	the address of the last one, and why
+ */
+struct dstb_denials {
+	u64 nr;
+	char last[DSTB_REASON_LEN];
 };
 
 /**
@@ -64,6 +79,7 @@ struct dstb_session_info {
  * @size:	in sectors
  * @block_size:	in bytes
  * @rejected:	connections refused or closed for what they sent
+ * @denials:	connections that were not allowed
  * @suspended:	takes nobody for now
  */
 struct dstb_export_info {
@@ -71,6 +87,7 @@ struct dstb_export_info {
 	u64 size;
 	u32 block_size;
 	u64 rejected;
+	struct dstb_denials denials;
 	bool suspended;
 };
 

@@ -86,6 +86,7 @@ static void claim_fill(struct dstb_claim *claim, const struct dstb_volume *vol, 
 	dstb_claim_init(claim, claim_kick);
 	claim->who.client = vol->uuid;
 	claim->who.instance = vol->instance;
+	claim->right = DST_RIGHT_TAKEOVER;
 	claim->volume = vol->name;
 	claim->role = role;
 	claim->takeover = takeover && role == DST_WIRE_WRITER;

@@ -17,6 +17,8 @@ DEFINE_STATIC_KEY_FALSE(dstb_fault_used);
 struct dstb_faults dstb_target_faults;
 
 bool dstb_fault_machines;
+/* RFC 8446, 5.5: a key of AES-GCM is good for 2^24.5 records of 16 KiB, which is 362 GiB. */
+u64 dstb_rekey_bytes = 256ULL << 30;
 
 static struct dentry *faults_dir;
 static u32 first_region_ms; /* region_ms of volumes that are made from now on */
@@ -115,6 +117,7 @@ void dstb_fault_module_init(struct dentry *root)
 	debugfs_create_u32("target_reply_ms", 0600, root, &dstb_target_faults.reply_ms);
 	debugfs_create_atomic_t("target_waiting", 0400, root, &dstb_target_faults.waiting);
 	debugfs_create_bool("machines", 0600, root, &dstb_fault_machines);
+	debugfs_create_u64("rekey_bytes", 0600, root, &dstb_rekey_bytes);
 }
 
 /**

@@ -54,6 +54,9 @@ extern struct dstb_faults dstb_target_faults;
  */
 extern bool dstb_fault_machines;
 
+/* A TLS connection is replaced after so many bytes. Tests lower this. */
+extern u64 dstb_rekey_bytes;
+
 DECLARE_STATIC_KEY_FALSE(dstb_fault_used);
 
 void dstb_fault_wait_slow(struct dstb_faults *faults, const u32 *ms);

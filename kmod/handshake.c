@@ -14,6 +14,7 @@
 #include "message.h"
 #include "node.h"
 #include "session.h"
+#include "tls.h"
 #include "transport.h"
 
 /**
@@ -33,6 +34,7 @@ struct hello_msg {
  * @where:	to whom, as text
  * @end:	jiffies when it must be over
  * @extack:	gets the sentence
+ * @tls:	the TLS handshake, if the address asks for one
  */
 struct talk {
 	const struct dstb_node *node;
@@ -40,6 +42,7 @@ struct talk {
 	const char *where;
 	unsigned long end;
 	struct netlink_ext_ack *extack;
+	struct dstb_tls tls;
 };
 
 static void hello_fill(struct hello_msg *m, const struct dstb_node *node, u32 conn, u32 nr_conns,
@@ -116,41 +119,98 @@ static int rejected(const struct talk *talk, const struct dstb_wire_msg *msg)
 	return dstb_wire_errno(msg->status);
 }
 
-static int answer(const struct talk *talk, struct dst_wire_welcome *welcome)
+static int tls_failed(const struct talk *talk, int err)
 {
-	struct netlink_ext_ack *extack = talk->extack;
-	const char *where = talk->where;
+	dstb_set_error_msg(talk->extack, "%s: %s%s", talk->where,
+			   err == -ESRCH || err == -ENOKEY ? "on this machine, " : "",
+			   dstb_tls_error(&talk->tls, err));
+	return -EACCES;
+}
+
+static int lost(const struct talk *talk, int err)
+{
+	/* In TLS 1.3 the client is done before the server has checked its certificate. */
+	if (talk->sock->file && talk->tls.method == DST_WIRE_TLS_X509 &&
+	    (err == -EIO || err == -EPIPE || err == -ECONNRESET || err == -EBADMSG))
+		return tls_failed(talk, -EKEYREJECTED);
+	if (err == -ETIMEDOUT)
+		dstb_set_error_msg(talk->extack, "%s: connected, but no answer for %u s",
+				   talk->where, DST_WIRE_HANDSHAKE_MS / 1000);
+	else
+		dstb_set_error_msg(talk->extack, "%s: connection lost in the handshake (error %d)",
+				   talk->where, -err);
+	return err;
+}
+
+static int violated(const struct talk *talk, const char *why)
+{
+	dstb_set_error_msg(talk->extack, "%s does not follow the DST protocol: %s", talk->where,
+			   why);
+	return -EPROTO;
+}
+
+/* Sends a message, and receives the header of the answer. A REJECT is an error. */
+static int ask(const struct talk *talk, void *request, size_t len, struct dstb_wire_msg *answer)
+{
 	struct dst_wire_hdr hdr;
+	const char *why;
+	int err;
+
+	err = exact(talk, request, len, true) ?: exact(talk, &hdr, sizeof(hdr), false);
+	if (err)
+		return lost(talk, err);
+	why = dstb_wire_decode(&hdr, answer);
+	if (why)
+		return violated(talk, why);
+	return answer->op == DST_WIRE_REJECT ? rejected(talk, answer) : 0;
+}
+
+static int greet(const struct talk *talk, struct hello_msg *hello, struct dst_wire_welcome *welcome)
+{
 	struct dstb_wire_msg msg;
 	const char *why;
 	int err;
 
-	err = exact(talk, &hdr, sizeof(hdr), false);
+	err = ask(talk, hello, sizeof(*hello), &msg);
 	if (err)
-		goto lost;
-	why = dstb_wire_decode(&hdr, &msg);
-	if (!why && msg.op == DST_WIRE_REJECT)
-		return rejected(talk, &msg);
-	if (!why && (msg.op != DST_WIRE_WELCOME || msg.length != sizeof(*welcome)))
-		why = "no WELCOME";
-	if (!why) {
-		err = exact(talk, welcome, sizeof(*welcome), false);
-		if (err)
-			goto lost;
-		why = dstb_wire_check_welcome(&msg, welcome);
-	}
-	if (!why)
-		return 0;
-	dstb_set_error_msg(extack, "%s does not follow the DST protocol: %s", where, why);
-	return -EPROTO;
-lost:
-	if (err == -ETIMEDOUT)
-		dstb_set_error_msg(extack, "%s: connected, but no answer for %u s", where,
-				   DST_WIRE_HANDSHAKE_MS / 1000);
-	else
-		dstb_set_error_msg(extack, "%s: connection lost in the handshake (error %d)",
-				   where, -err);
-	return err;
+		return err;
+	if (msg.op != DST_WIRE_WELCOME || msg.length != sizeof(*welcome))
+		return violated(talk, "no WELCOME");
+	err = exact(talk, welcome, sizeof(*welcome), false);
+	if (err)
+		return lost(talk, err);
+	why = dstb_wire_check_welcome(&msg, welcome);
+	return why ? violated(talk, why) : 0;
+}
+
+static int run_tls(struct talk *talk)
+{
+	unsigned long end = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS);
+	int err = dstb_tls_begin(&talk->tls, &talk->sock, &talk->node->config.addr);
+
+	while (!err && time_before(jiffies, end) && !READ_ONCE(talk->node->vol->gate_dead))
+		if (wait_for_completion_killable_timeout(&talk->tls.done, HZ / 5))
+			break;
+	err = err ?: dstb_tls_end(&talk->tls);
+	dstb_tls_exit(&talk->tls);
+	talk->end = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS);
+	return err ? tls_failed(talk, err) : 0;
+}
+
+static int start_tls(struct talk *talk)
+{
+	struct dstb_wire_msg msg = { .op = DST_WIRE_STARTTLS };
+	struct dst_wire_hdr hdr;
+
+	talk->tls.method = talk->node->config.addr.key[0] ? DST_WIRE_TLS_PSK : DST_WIRE_TLS_X509;
+	msg.tag = talk->tls.method;
+	dstb_wire_encode(&hdr, &msg);
+	/* Anybody may have sent this answer. So its status must not fence or suspend anything. */
+	if (ask(talk, &hdr, sizeof(hdr), &msg))
+		return -EACCES;
+	if (msg.op != DST_WIRE_STARTTLS || msg.flags != DST_WIRE_F_REPLY)
+		return violated(talk, "no reply to STARTTLS");
+	return run_tls(talk);
 }
 
 static const char *connect_error(int err)
@@ -169,6 +229,9 @@ static const char *connect_error(int err)
 		return "its volume is fenced, or being stopped";
 	case -ENOENT:
 		return "no such socket";
+	case -EPROTONOSUPPORT:
+	case -ENOPROTOOPT:
+		return "MPTCP is not in this kernel, or turned off (sysctl net.mptcp.enabled)";
 	case -EAFNOSUPPORT:
 		return "this kernel does not support the address family";
 	default:
@@ -213,14 +276,12 @@ struct socket *dstb_handshake(struct dstb_node *node, u32 conn, u32 nr_conns, u6
 			err = -EIO;
 		goto free;
 	}
-	err = exact(&talk, hello, sizeof(*hello), true);
+	if (node->config.addr.transport == DST_TRANSPORT_TLS)
+		err = start_tls(&talk);
+	if (!err)
+		err = greet(&talk, hello, welcome);
 	if (err)
-		dstb_set_error_msg(extack, "%s: connection lost in the handshake (error %d)",
-				   where, -err);
-	else
-		err = answer(&talk, welcome);
-	if (err)
-		sock_release(talk.sock);
+		dstb_transport_release(talk.sock);
 free:
 	kfree(hello);
 	return err ? ERR_PTR(err) : talk.sock;
@@ -246,6 +307,6 @@ int dstb_handshake_probe(struct dstb_node *node, u64 *instance, struct netlink_e
 	if (IS_ERR(sock))
 		return PTR_ERR(sock);
 	*instance = le64_to_cpu(w.instance);
-	sock_release(sock);
+	dstb_transport_release(sock);
 	return 0;
 }

@@ -6,7 +6,6 @@
 #include <linux/netlink.h>
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
-#include <net/ipv6.h>
 #include <net/sock.h>
 
 #include "main.h"
@@ -14,10 +13,8 @@
 #include "target.h"
 #include "transport.h"
 
-/* connections of one listener that have no session, or none yet */
-#define MAX_HANDSHAKES	256
-/* of them, from one machine */
-#define MAX_FROM_ONE	64
+/* Peers without a session cause at most so many lines of the log in ten minutes. */
+#define LOG_LINES	10
 /* until there may be memory again for a connection */
 #define ACCEPT_AGAIN	(HZ / 10)
 
@@ -48,20 +45,6 @@ static void disinherit(struct dstb_listener *listener, struct sock *sk)
 	write_unlock_bh(&sk->sk_callback_lock);
 }
 
-static bool has_room(const struct dstb_listener *listener, struct socket *sock)
-{
-	const struct dstb_tconn *tc;
-	struct in6_addr from;
-	u32 nr = 0;
-
-	if (listener->nr_tconns >= MAX_HANDSHAKES)
-		return false;
-	dstb_transport_from(sock, &from);
-	list_for_each_entry(tc, &listener->tconns, list)
-		nr += ipv6_addr_equal(&tc->from, &from);
-	return nr < MAX_FROM_ONE || ipv6_addr_any(&from);
-}
-
 static void accept_work_fn(struct work_struct *work)
 {
 	struct dstb_listener *listener =
@@ -79,9 +62,7 @@ static void accept_work_fn(struct work_struct *work)
 		dstb_transport_tune(sock);
 		mutex_lock(&dstb_target_lock);
 		go = listener->users;
-		if (go && has_room(listener, sock)) {
-			dstb_tconn_create(listener, sock);
-		} else {
+		if (!go || dstb_tconn_create(listener, sock)) {
 			atomic64_inc(&listener->rejected);
 			sock_release(sock);
 		}
@@ -156,6 +137,7 @@ static struct dstb_listener *make(struct net *net, const struct dstb_addr *addr,
 	INIT_DELAYED_WORK(&listener->accept_work, accept_work_fn);
 	INIT_LIST_HEAD(&listener->tconns);
 	init_waitqueue_head(&listener->gone);
+	ratelimit_state_init(&listener->log, 600 * HZ, LOG_LINES);
 	err = listener_open(listener, extack);
 	if (err) {
 		kfree(listener);

@@ -426,7 +426,8 @@ static void not_connected(struct dstb_node *node, int err, const char *why)
 		dstb_node_look_first(node);
 		dstb_node_set_state(node, DST_NODE_STATE_REJECTED, why);
 	} else if (READ_ONCE(node->state) == DST_NODE_STATE_OUTDATED ||
-		   READ_ONCE(node->state) == DST_NODE_STATE_CONNECTING) {
+		   READ_ONCE(node->state) == DST_NODE_STATE_CONNECTING ||
+		   (err == -EACCES && READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING)) {
 		dstb_node_set_state(node, READ_ONCE(node->state), why);
 	} else if (was_suspended(node)) {
 		lost(node, why, true);

@@ -59,6 +59,53 @@ static int parse_listen(struct genl_info *info, struct dstb_export_config *cfg)
 	return 0;
 }
 
+static int parse_rule(const struct nlattr *nest, struct dstb_rule *rule,
+		      struct netlink_ext_ack *extack)
+{
+	struct nlattr *tb[DST_A_RULE_MAX + 1];
+	int err = nla_parse_nested(tb, DST_A_RULE_MAX, nest, dstb_rule_nl_policy, extack);
+
+	if (err)
+		return err;
+	rule->right = dstb_netlink_u32(tb[DST_A_RULE_RIGHT], DST_RIGHT_NONE);
+	if (!rule->right || !tb[DST_A_RULE_PREFIX] != !tb[DST_A_RULE_PREFIX_LEN]) {
+		NL_SET_ERR_MSG_ATTR(extack, nest, "a rule needs a right, and a prefix its length");
+		return -EINVAL;
+	}
+	if (tb[DST_A_RULE_PREFIX]) {
+		rule->prefix = nla_get_in6_addr(tb[DST_A_RULE_PREFIX]);
+		rule->prefix_len = nla_get_u32(tb[DST_A_RULE_PREFIX_LEN]);
+	}
+	if (tb[DST_A_RULE_NAME])
+		nla_strscpy(rule->name, tb[DST_A_RULE_NAME], sizeof(rule->name));
+	return 0;
+}
+
+static int parse_access(struct genl_info *info, struct dstb_access *access)
+{
+	struct nlattr *attr;
+	int rem, err;
+
+	access->tls = nla_get_flag(info->attrs[DST_A_EXPORT_TLS]);
+	nla_for_each_attr_type(attr, DST_A_EXPORT_ALLOW, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
+			       nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
+		if (access->nr_rules == DSTB_MAX_RULES) {
+			NL_SET_ERR_MSG_ATTR_FMT(info->extack, attr, "more than %u rules",
+						DSTB_MAX_RULES);
+			return -E2BIG;
+		}
+		err = parse_rule(attr, &access->rules[access->nr_rules], info->extack);
+		if (err)
+			return err;
+		if (access->rules[access->nr_rules++].name[0] && !access->tls) {
+			NL_SET_ERR_MSG_ATTR(info->extack, attr,
+					    "a key or a certificate in the allow-list needs --tls");
+			return -EINVAL;
+		}
+	}
+	return 0;
+}
+
 /**
  * dstb_nl_export_add_doit() - offer a block device
  * @skb:	the request
@@ -79,6 +126,8 @@ int dstb_nl_export_add_doit(struct sk_buff *skb, struct genl_info *info)
 		err = parse_path(info, cfg);
 	if (!err)
 		err = parse_listen(info, cfg);
+	if (!err)
+		err = parse_access(info, &cfg->access);
 	if (!err) {
 		cfg->read_only = nla_get_flag(info->attrs[DST_A_EXPORT_READ_ONLY]);
 		cfg->shared = nla_get_flag(info->attrs[DST_A_EXPORT_SHARED]);
@@ -143,6 +192,23 @@ static int count_session(struct dstb_session_info *session, void *arg)
 	return 0;
 }
 
+static int put_access(struct sk_buff *skb, const struct dstb_access *access)
+{
+	const struct dstb_rule *rule;
+	struct nlattr *nest;
+
+	for (rule = access->rules; rule < access->rules + access->nr_rules; rule++) {
+		nest = nla_nest_start(skb, DST_A_EXPORT_ALLOW);
+		if (!nest || nla_put_u32(skb, DST_A_RULE_RIGHT, rule->right) ||
+		    nla_put_in6_addr(skb, DST_A_RULE_PREFIX, &rule->prefix) ||
+		    nla_put_u32(skb, DST_A_RULE_PREFIX_LEN, rule->prefix_len) ||
+		    nla_put_string(skb, DST_A_RULE_NAME, rule->name))
+			return -EMSGSIZE;
+		nla_nest_end(skb, nest);
+	}
+	return access->tls ? nla_put_flag(skb, DST_A_EXPORT_TLS) : 0;
+}
+
 static int put_export(struct sk_buff *skb, struct dstb_export *exp, struct dstb_export_info *info)
 {
 	const struct dstb_export_config *cfg = &info->config;
@@ -162,6 +228,9 @@ static int put_export(struct sk_buff *skb, struct dstb_export *exp, struct dstb_
 	    nla_put_u64_64bit(skb, DST_A_EXPORT_SIZE, info->size << SECTOR_SHIFT, 0) ||
 	    nla_put_u32(skb, DST_A_EXPORT_BLOCK_SIZE, info->block_size) ||
 	    nla_put_u64_64bit(skb, DST_A_EXPORT_REJECTED, info->rejected, 0) ||
+	    put_access(skb, &cfg->access) ||
+	    nla_put_u64_64bit(skb, DST_A_EXPORT_DENIED, info->denials.nr, 0) ||
+	    nla_put_string(skb, DST_A_EXPORT_LAST_DENIED, info->denials.last) ||
 	    nla_put_u32(skb, DST_A_EXPORT_MAX_SESSIONS, cfg->max_sessions) ||
 	    nla_put_u32(skb, DST_A_EXPORT_NR_SESSIONS, nr_sessions))
 		return -EMSGSIZE;
@@ -282,6 +351,7 @@ static int put_session(struct sk_buff *skb, const struct dstb_session_info *sess
 	    nla_put_u32(skb, DST_A_SESSION_ROLE, session->role) ||
 	    nla_put_u32(skb, DST_A_SESSION_CONNECTIONS, session->connections) ||
 	    nla_put_u32(skb, DST_A_SESSION_IN_FLIGHT, session->in_flight) ||
+	    nla_put_string(skb, DST_A_SESSION_PEER_NAME, session->name) ||
 	    nla_put_string(skb, DST_A_SESSION_PEER, session->peer))
 		return -EMSGSIZE;
 	nla_nest_end(skb, nest);

@@ -28,9 +28,11 @@ static const struct netlink_range_validation dstb_a_volume_grace_ms_range = {
 };
 
 /* Common nested types */
-const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_SOCKADDR + 1] = {
-	[DST_A_ADDR_TRANSPORT] = NLA_POLICY_MAX(NLA_U32, 2),
+const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_HOST + 1] = {
+	[DST_A_ADDR_TRANSPORT] = NLA_POLICY_MAX(NLA_U32, 4),
 	[DST_A_ADDR_SOCKADDR] = NLA_POLICY_MAX_LEN(128),
+	[DST_A_ADDR_KEY] = { .type = NLA_NUL_STRING, .len = 31, },
+	[DST_A_ADDR_HOST] = { .type = NLA_NUL_STRING, .len = 64, },
 };
 
 const struct nla_policy dstb_node_nl_policy[DST_A_NODE_DISK_SIZE + 1] = {
@@ -65,6 +67,13 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_DISK_SIZE + 1] = {
 const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1] = {
 	[DST_A_PARAM_NAME] = { .type = NLA_NUL_STRING, .len = 31, },
 	[DST_A_PARAM_VALUE] = { .type = NLA_U64, },
+};
+
+const struct nla_policy dstb_rule_nl_policy[DST_A_RULE_NAME + 1] = {
+	[DST_A_RULE_RIGHT] = NLA_POLICY_MAX(NLA_U32, 3),
+	[DST_A_RULE_PREFIX] = NLA_POLICY_EXACT_LEN(16),
+	[DST_A_RULE_PREFIX_LEN] = NLA_POLICY_MAX(NLA_U32, 128),
+	[DST_A_RULE_NAME] = { .type = NLA_NUL_STRING, .len = 71, },
 };
 
 /* DST_CMD_VOLUME_CREATE - do */
@@ -156,13 +165,15 @@ static const struct nla_policy dstb_node_get_nl_policy[DST_A_VOLUME_NAME + 1] = 
 };
 
 /* DST_CMD_EXPORT_ADD - do */
-static const struct nla_policy dstb_export_add_nl_policy[DST_A_EXPORT_MAX_SESSIONS + 1] = {
+static const struct nla_policy dstb_export_add_nl_policy[DST_A_EXPORT_ALLOW + 1] = {
 	[DST_A_EXPORT_NAME] = { .type = NLA_NUL_STRING, .len = 63, },
 	[DST_A_EXPORT_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_EXPORT_LISTEN] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
 	[DST_A_EXPORT_READ_ONLY] = { .type = NLA_FLAG, },
 	[DST_A_EXPORT_SHARED] = { .type = NLA_FLAG, },
 	[DST_A_EXPORT_MAX_SESSIONS] = NLA_POLICY_RANGE(NLA_U32, 1, 1024),
+	[DST_A_EXPORT_TLS] = { .type = NLA_FLAG, },
+	[DST_A_EXPORT_ALLOW] = NLA_POLICY_NESTED(dstb_rule_nl_policy),
 };
 
 /* DST_CMD_EXPORT_REMOVE - do */
@@ -319,7 +330,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_export_add_doit,
 		.policy		= dstb_export_add_nl_policy,
-		.maxattr	= DST_A_EXPORT_MAX_SESSIONS,
+		.maxattr	= DST_A_EXPORT_ALLOW,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{

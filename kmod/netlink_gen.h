@@ -13,9 +13,10 @@
 #include "uapi/dst_netlink.h"
 
 /* Common nested types */
-extern const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_SOCKADDR + 1];
+extern const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_HOST + 1];
 extern const struct nla_policy dstb_node_nl_policy[DST_A_NODE_DISK_SIZE + 1];
 extern const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1];
+extern const struct nla_policy dstb_rule_nl_policy[DST_A_RULE_NAME + 1];
 
 int dstb_nl_do_admin(const struct genl_split_ops *ops, struct sk_buff *skb,
 		     struct genl_info *info);

@@ -19,6 +19,7 @@
 #include "message.h"
 #include "node.h"
 #include "session.h"
+#include "transport.h"
 #include "uapi/dst_disk.h"
 #include "volume.h"
 
@@ -77,6 +78,10 @@ static void tick_fn(struct work_struct *work)
 		struct dstb_lane *lane = session->lanes[i];
 		const char *why = dstb_lane_overdue(lane, session->io_timeout);
 
+		/* A volume without metadata could not connect again. */
+		if (!why && session->node->vol->metadata &&
+		    READ_ONCE(lane->conn.tls_bytes) > READ_ONCE(dstb_rekey_bytes))
+			why = "TLS needs new session keys";
 		if (why) {
 			dstb_conn_fail(&lane->conn, "%s", why);
 			return;
@@ -147,8 +152,7 @@ static int open_lane(struct dstb_session *session, u32 index, struct socket *soc
 
 	lane = dstb_lane_create(session, index);
 	if (IS_ERR(lane)) {
-		if (sock)
-			sock_release(sock);
+		dstb_transport_release(sock);
 		return PTR_ERR(lane);
 	}
 	session->lanes[index] = lane;
@@ -163,7 +167,7 @@ static int open_lane(struct dstb_session *session, u32 index, struct socket *soc
 		    granted_window(&w) != session->window) {
 			NL_SET_ERR_MSG(extack,
 				       "the target grants different limits to connections of one session");
-			sock_release(sock);
+			dstb_transport_release(sock);
 			return -EPROTO;
 		}
 	}
@@ -276,7 +280,7 @@ struct dstb_session *dstb_session_open(struct dstb_node *node, struct netlink_ex
 			err = -ENOMEM;
 	}
 	if (err) {
-		sock_release(sock);
+		dstb_transport_release(sock);
 		kfree(session);
 		return ERR_PTR(err);
 	}

@@ -15,12 +15,14 @@
 #include <linux/kref.h>
 #include <linux/list.h>
 #include <linux/mutex.h>
+#include <linux/ratelimit.h>
 #include <linux/spinlock.h>
 #include <linux/wait.h>
 #include <linux/workqueue.h>
 
 #include "conn.h"
 #include "export.h"
+#include "tls.h"
 
 extern struct mutex dstb_target_lock;
 
@@ -43,6 +45,8 @@ struct dstb_identity {
  * @list:	in the export's queue of those who wait, else empty
  * @export:	whose queue that is, or NULL
  * @who:	who
+ * @peer:	where it comes from
+ * @right:	enum dst_right, what the export allows that peer
  * @volume:	what it is called; outlives the claim
  * @role:	enum dst_wire_role
  * @takeover:	other writers are to be fenced
@@ -54,6 +58,8 @@ struct dstb_claim {
 	struct list_head list;
 	struct dstb_export *export;
 	struct dstb_identity who;
+	struct dstb_peer peer;
+	u32 right;
 	const char *volume;
 	u32 role;
 	bool takeover;
@@ -79,6 +85,7 @@ struct dstb_claim {
  * @nr_tconns:	how many
  * @gone:	woken when @nr_tconns becomes zero
  * @rejected:	connections closed or refused before it was known which export they were for
+ * @log:	limits what peers without a session can write to the kernel's log
  * @saved_data_ready: the socket's own
  */
 struct dstb_listener {
@@ -92,6 +99,7 @@ struct dstb_listener {
 	u32 nr_tconns;
 	wait_queue_head_t gone;
 	atomic64_t rejected;
+	struct ratelimit_state log;
 	void (*saved_data_ready)(struct sock *sk);
 };
 
@@ -127,6 +135,7 @@ struct dstb_listener {
  * @added:	it was there once; else only its name is taken
  * @gone:	woken when a session has gone, and when @suspended, @settling or @removed changes
  * @rejected:	connections closed or refused for what they sent
+ * @denials:	connections that were not allowed
  */
 struct dstb_export {
 	struct list_head list;
@@ -156,6 +165,7 @@ struct dstb_export {
 	bool added;
 	wait_queue_head_t gone;
 	atomic64_t rejected;
+	struct dstb_denials denials;
 };
 
 /**
@@ -163,6 +173,8 @@ struct dstb_export {
  * @list:	in the export's
  * @export:	the export
  * @who:	who it is
+ * @peer:	where it comes from
+ * @right:	enum dst_right, what the export allows that peer
  * @local:	it is in this kernel and has no connections; else NULL
  * @info:	for status
  * @limits:	to hold commands against; constant
@@ -183,6 +195,8 @@ struct dstb_tsession {
 	struct list_head list;
 	struct dstb_export *export;
 	struct dstb_identity who;
+	struct dstb_peer peer;
+	u32 right;
 	struct dstb_local_session *local;
 	struct dstb_session_info info;
 	struct dstb_wire_limits limits;
@@ -259,6 +273,9 @@ struct dstb_cmd {
 
 enum dstb_tconn_state {
 	DSTB_TCONN_HELLO,	/* HELLO has not come yet */
+	DSTB_TCONN_STARTTLS,	/* STARTTLS is being looked at */
+	DSTB_TCONN_TLS,		/* tlshd has the socket; then HELLO again */
+	DSTB_TCONN_TLS_FAILED,	/* it counts as a handshake until its next tick */
 	DSTB_TCONN_DECIDING,	/* HELLO is being looked at */
 	DSTB_TCONN_PARKED,	/* its claim waits until others have left the export */
 	DSTB_TCONN_LIVE,
@@ -288,12 +305,14 @@ struct dstb_tctl {
  * struct dstb_tconn - a connection at the target
  * @conn:	the connection
  * @list:	in its listener's, later in its session's
- * @from:	address of the peer
+ * @peer:	its other end
+ * @stranger:	no export at its listener expects that address
+ * @tls:	its TLS handshake
  * @listener:	where it came in; NULL once it has a session
  * @session:	its session; NULL before
  * @state:	enum dstb_tconn_state
  * @index:	number of the connection in its session
- * @since:	jiffies when it was accepted, or answered
+ * @since:	jiffies when it was answered
  * @hello:	what it said
  * @claim:	of the first connection of a session, until it is decided
  * @hello_work:	looks at it
@@ -324,7 +343,9 @@ struct dstb_tctl {
 struct dstb_tconn {
 	struct dstb_conn conn;
 	struct list_head list;
-	struct in6_addr from;
+	struct dstb_peer peer;
+	bool stranger;
+	struct dstb_tls tls;
 	struct dstb_listener *listener;
 	struct dstb_tsession *session;
 	u8 state;
@@ -364,6 +385,19 @@ static inline bool dstb_identity_equal(const struct dstb_identity *a, const stru
 	return a->instance == b->instance && uuid_equal(&a->client, &b->client);
 }
 
+/*
+ * Does a claim come from the initiator @who, which has connected from @peer with @right before?
+ * Other targets know its identity, too. So another peer is believed only if it could take over
+ * anyway, and it never has to wait for a peer that may only read.
+ */
+static inline bool dstb_claim_is(const struct dstb_claim *claim, const struct dstb_identity *who,
+				 const struct dstb_peer *peer, u32 right)
+{
+	return dstb_identity_equal(&claim->who, who) &&
+	       ((claim->right == DST_RIGHT_TAKEOVER && right > DST_RIGHT_READ) ||
+		dstb_peer_equal(&claim->peer, peer));
+}
+
 /* Commands of a connection with the device; a hint. One is its own, until it closes. */
 static inline u32 dstb_tconn_busy(const struct dstb_tconn *tc)
 {
@@ -381,9 +415,17 @@ void dstb_listener_put(struct dstb_listener *listener);
 
 /* target_conn.c */
 int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock);
+void dstb_tconn_expect(struct dstb_tconn *tc, enum dstb_tconn_state state);
 void dstb_tconn_bye(struct dstb_tconn *tc, u32 status);
 void dstb_tconn_leaving(struct dstb_tconn *tc);
 void dstb_tconn_answer(struct dstb_tconn *tc, u8 op, u32 status, u32 length);
+
+/* target_access.c */
+bool dstb_target_has_room(struct dstb_listener *listener, const struct dstb_peer *peer,
+			  bool *stranger);
+bool dstb_target_allows(struct dstb_tconn *tc, struct dstb_export *exp);
+void dstb_target_begin_tls(struct dstb_tconn *tc);
+void dstb_target_end_tls(struct dstb_tconn *tc);
 
 /* target_session.c */
 void dstb_tsession_hello(struct dstb_tconn *tc);
@@ -410,6 +452,8 @@ u32 dstb_claim_probe(const struct dstb_claim *claim, const struct dstb_export *e
 struct dstb_export *dstb_export_lookup(struct net *net, const char *name);
 void dstb_export_new_life(struct dstb_export *exp);
 struct dstb_export *dstb_export_find(struct dstb_listener *listener, const char *name);
+struct dstb_export *dstb_export_next_at(const struct dstb_listener *listener,
+					struct dstb_export *exp);
 u32 dstb_export_above(u8 chain[][16], u32 len);
 void dstb_export_fill_welcome(const struct dstb_export *exp, struct dst_wire_welcome *w);
 void dstb_export_net_exit(struct net *net);

@@ -20,6 +20,9 @@
 #include "event.h"
 #include "target.h"
 
+/* Sessions that one peer may have at an export as a reader, and as a shared writer. */
+#define MAX_PEER_SESSIONS	4
+
 static const char *role_name(u32 role)
 {
 	static const char * const names[] = { "writer", "reader", "shared" };
@@ -123,7 +126,7 @@ static void replace_older(struct dstb_claim *claim, struct dstb_export *exp)
 	if (claim->export)
 		return;
 	list_for_each_entry(old, &exp->claims, list) {
-		if (!dstb_identity_equal(&old->who, &claim->who))
+		if (!dstb_claim_is(claim, &old->who, &old->peer, old->right))
 			continue;
 		list_replace_init(&old->list, &claim->list);
 		old->export = NULL;
@@ -230,10 +233,37 @@ static u32 refuse(char *text, u32 status, const char *fmt, ...)
 	return status;
 }
 
-static u32 refuse_full(const struct dstb_export *exp, char *text)
+/* The sessions and claims that take room from a claim: all, and those of the same peer. */
+struct crowd {
+	u32 all;
+	u32 own;
+};
+
+/*
+ * Readers take no room from writers. A volume reads the metadata before it connects as a writer. So
+ * peers that may only read take no room from the readers of peers that may write.
+ */
+static void count(struct crowd *crowd, const struct dstb_claim *claim, u32 role, u32 right,
+		  const struct dstb_peer *peer)
 {
-	return refuse(text, DST_WIRE_ELIMIT, "export '%s' already has the maximum of %u sessions",
-		      exp->config.name, exp->config.max_sessions);
+	if (role != claim->role || (right == DST_RIGHT_READ && claim->right > DST_RIGHT_READ))
+		return;
+	crowd->all++;
+	crowd->own += role != DST_WIRE_WRITER && !dstb_peer_is_local(peer) &&
+		      dstb_peer_equal(peer, &claim->peer);
+}
+
+static u32 check_room(const struct crowd *crowd, const struct dstb_export *exp, char *text)
+{
+	if (crowd->all >= exp->config.max_sessions)
+		return refuse(text, DST_WIRE_ELIMIT,
+			      "export '%s' already has the maximum of %u sessions",
+			      exp->config.name, exp->config.max_sessions);
+	if (crowd->own >= MAX_PEER_SESSIONS)
+		return refuse(text, DST_WIRE_ELIMIT,
+			      "export '%s' already has the maximum of %u sessions from this peer",
+			      exp->config.name, MAX_PEER_SESSIONS);
+	return DST_WIRE_OK;
 }
 
 /* What no waiting would change. */
@@ -283,15 +313,15 @@ static u32 check_others(struct dstb_claim *claim, struct dstb_export *exp, bool 
 {
 	struct dstb_claim *before;
 	struct dstb_tsession *sess;
-	u32 stay = 0;
+	struct crowd stay = {};
 
 	list_for_each_entry(sess, &exp->sessions, list) {
-		if (dstb_identity_equal(&sess->who, &claim->who)) {
+		if (dstb_claim_is(claim, &sess->who, &sess->peer, sess->right)) {
 			*wait = true;
 			continue;
 		}
 		if (!excludes(claim->role, sess->info.role)) {
-			stay++;
+			count(&stay, claim, sess->info.role, sess->right, &sess->peer);
 			continue;
 		}
 		if (!claim->takeover && !is_leaving(sess, claim))
@@ -304,7 +334,7 @@ static u32 check_others(struct dstb_claim *claim, struct dstb_export *exp, bool 
 	list_for_each_entry(before, &exp->claims, list) {
 		if (before == claim)
 			break;
-		stay++;
+		count(&stay, claim, before->role, before->right, &before->peer);
 		if (!excludes(claim->role, before->role))
 			continue;
 		if (!claim->takeover)
@@ -314,9 +344,7 @@ static u32 check_others(struct dstb_claim *claim, struct dstb_export *exp, bool 
 		*wait = true;
 	}
 	/* Before anybody is ended for it. */
-	if (stay >= exp->config.max_sessions)
-		return refuse_full(exp, text);
-	return DST_WIRE_OK;
+	return check_room(&stay, exp, text);
 }
 
 static void end_others(const struct dstb_claim *claim, struct dstb_export *exp)
@@ -326,7 +354,7 @@ static void end_others(const struct dstb_claim *claim, struct dstb_export *exp)
 	if (claim->takeover && !dstb_identity_equal(&exp->last_writer, &claim->who))
 		remember_fenced(exp, &exp->last_writer);
 	list_for_each_entry(sess, &exp->sessions, list) {
-		if (dstb_identity_equal(&sess->who, &claim->who)) {
+		if (dstb_claim_is(claim, &sess->who, &sess->peer, sess->right)) {
 			if (!sess->dead)
 				dstb_tsession_end(sess, DST_WIRE_ESESSION,
 						  "a new session of the same volume replaces it");
@@ -391,13 +419,12 @@ u32 dstb_claim_decide(struct dstb_claim *claim, struct dstb_export *exp,
 u32 dstb_claim_probe(const struct dstb_claim *claim, const struct dstb_export *exp,
 		     const struct dst_wire_hello *hello, char *text)
 {
-	u32 status = check_export(claim, exp, hello, text), others = 0;
 	const struct dstb_tsession *sess;
+	struct crowd others = {};
 
 	lockdep_assert_held(&dstb_target_lock);
 	list_for_each_entry(sess, &exp->sessions, list)
-		others += !uuid_equal(&sess->who.client, &claim->who.client);
-	if (!status && others >= exp->config.max_sessions)
-		status = refuse_full(exp, text);
-	return status;
+		if (!uuid_equal(&sess->who.client, &claim->who.client))
+			count(&others, claim, sess->info.role, sess->right, &sess->peer);
+	return check_export(claim, exp, hello, text) ?: check_room(&others, exp, text);
 }

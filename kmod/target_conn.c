@@ -37,6 +37,9 @@ static enum dstb_rx_verdict tconn_header(struct dstb_conn *conn, const struct ds
 
 	/* pairs with join() */
 	if (smp_load_acquire(&tc->state) != DSTB_TCONN_LIVE) {
+		if (tc->state == DSTB_TCONN_HELLO && msg->op == DST_WIRE_STARTTLS &&
+		    !tc->tls.method)
+			return DSTB_RX_OK;
 		if (tc->state != DSTB_TCONN_HELLO || msg->op != DST_WIRE_HELLO)
 			return dstb_conn_violation(conn, "no HELLO");
 		if (msg->length != sizeof(tc->hello))
@@ -80,6 +83,16 @@ static void tconn_message(struct dstb_conn *conn, const struct dstb_wire_msg *ms
 	const char *why;
 
 	switch (msg->op) {
+	case DST_WIRE_STARTTLS:
+		why = dstb_wire_check_starttls(msg);
+		if (why) {
+			dstb_conn_violation(conn, why);
+			return;
+		}
+		tc->tls.method = msg->tag;
+		WRITE_ONCE(tc->state, DSTB_TCONN_STARTTLS);
+		queue_work(dstb_wq, &tc->hello_work);
+		return;
 	case DST_WIRE_HELLO:
 		why = dstb_wire_check_hello(msg, &tc->hello);
 		if (why) {
@@ -212,6 +225,19 @@ static bool after_ms(unsigned long since, unsigned int ms)
 	return time_after_eq(jiffies, since + msecs_to_jiffies(ms));
 }
 
+/**
+ * dstb_tconn_expect() - begin a step of the handshake, for which the peer has a limited time
+ * @tc:		the connection
+ * @state:	the step
+ *
+ * Context: process.
+ */
+void dstb_tconn_expect(struct dstb_tconn *tc, enum dstb_tconn_state state)
+{
+	WRITE_ONCE(tc->state, state);
+	mod_delayed_work(dstb_watch_wq, &tc->tick, msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS));
+}
+
 static void tick_fn(struct work_struct *work)
 {
 	struct dstb_tconn *tc = container_of(to_delayed_work(work), struct dstb_tconn, tick);
@@ -222,11 +248,19 @@ static void tick_fn(struct work_struct *work)
 	case DSTB_TCONN_HELLO:
 		dstb_conn_violation(&tc->conn, "handshake took too long");
 		return;
+	case DSTB_TCONN_TLS_FAILED:
+		dstb_conn_fail(&tc->conn, "the TLS handshake failed");
+		return;
+	case DSTB_TCONN_TLS:
 	case DSTB_TCONN_PARKED:
 		/* Perhaps it has waited for too long. Not here: that takes the lock. */
 		queue_work(dstb_wq, &tc->hello_work);
 		break;
 	case DSTB_TCONN_LIVE:
+		if (dstb_tls_key_is_gone(&tc->tls)) {
+			dstb_conn_fail(&tc->conn, "its key was removed or replaced");
+			return;
+		}
 		if (!after_ms(READ_ONCE(tc->conn.rx_stamp), DST_WIRE_DEAD_MS + 1))
 			break;
 		dstb_conn_fail(&tc->conn, "the peer stopped responding");
@@ -244,8 +278,22 @@ static void hello_work_fn(struct work_struct *work)
 {
 	/* Who takes dstb_target_lock may be what memory is to be reclaimed through. */
 	unsigned int noio = memalloc_noio_save();
+	struct dstb_tconn *tc = container_of(work, struct dstb_tconn, hello_work);
 
-	dstb_tsession_hello(container_of(work, struct dstb_tconn, hello_work));
+	switch (READ_ONCE(tc->state)) {
+	case DSTB_TCONN_HELLO:
+	case DSTB_TCONN_TLS_FAILED:
+		/* Both tlshd and the end of its time have queued this work. */
+		break;
+	case DSTB_TCONN_STARTTLS:
+		dstb_target_begin_tls(tc);
+		break;
+	case DSTB_TCONN_TLS:
+		dstb_target_end_tls(tc);
+		break;
+	default:
+		dstb_tsession_hello(tc);
+	}
 	memalloc_noio_restore(noio);
 }
 
@@ -254,6 +302,7 @@ static void hello_work_fn(struct work_struct *work)
 static void tconn_free(struct dstb_tconn *tc)
 {
 	dstb_export_io_exit(tc, DSTB_TARGET_DEPTH);
+	dstb_tls_exit(&tc->tls);
 	dstb_conn_exit(&tc->conn);
 	free_page((unsigned long)tc->ctl);
 	kfree(tc);
@@ -264,7 +313,7 @@ static void count_rejected(struct dstb_tconn *tc)
 	if (!tc->conn.violated && !tc->rejecting)
 		return;
 	atomic64_inc(tc->session ? &tc->session->export->rejected : &tc->listener->rejected);
-	if (tc->conn.violated)
+	if (tc->conn.violated && (tc->session || __ratelimit(&tc->listener->log)))
 		pr_warn_ratelimited("export %s: connection closed: %s\n",
 				    tc->session ? tc->session->export->config.name : "?",
 				    tc->conn.reason);
@@ -277,6 +326,7 @@ static void close_work_fn(struct work_struct *work)
 
 	disable_delayed_work_sync(&tc->tick);
 	disable_work_sync(&tc->hello_work);
+	dstb_tls_end(&tc->tls);
 	dstb_conn_close(&tc->conn);
 	dstb_export_io_stop(tc);
 	dstb_conn_drain(&tc->conn);
@@ -318,18 +368,24 @@ static const struct dstb_conn_ops tconn_ops = {
 /**
  * dstb_tconn_create() - take an accepted socket
  * @listener:	where it came in
- * @sock:	the socket; the connection's from now on, released on failure, too
+ * @sock:	the socket; the connection's if this succeeds
  *
  * Context: process, may sleep; dstb_target_lock held.
- * Return: 0 or -ENOMEM.
+ * Return: 0, -ENOMEM, or -EUSERS if there is no room for this peer.
  */
 int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock)
 {
-	struct dstb_tconn *tc = kzalloc(sizeof(*tc), GFP_KERNEL);
+	struct dstb_tconn *tc;
+	struct dstb_peer peer;
+	bool stranger;
 
 	lockdep_assert_held(&dstb_target_lock);
+	dstb_transport_from(sock, &peer);
+	if (!dstb_target_has_room(listener, &peer, &stranger))
+		return -EUSERS;
+	tc = kzalloc(sizeof(*tc), GFP_KERNEL);
 	if (!tc)
-		goto release;
+		return -ENOMEM;
 	tc->ctl = (void *)get_zeroed_page(GFP_KERNEL);
 	if (!tc->ctl)
 		goto free;
@@ -337,8 +393,8 @@ int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock)
 	tc->pong.hdr = &tc->ctl->pong;
 	tc->bye.hdr = &tc->ctl->bye;
 	tc->leaving.hdr = &tc->ctl->leaving;
-	tc->since = jiffies;
-	dstb_transport_from(sock, &tc->from);
+	tc->peer = peer;
+	tc->stranger = stranger;
 	INIT_WORK(&tc->hello_work, hello_work_fn);
 	INIT_DELAYED_WORK(&tc->tick, tick_fn);
 	INIT_WORK(&tc->close_work, close_work_fn);
@@ -348,13 +404,11 @@ int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock)
 	tc->listener = listener;
 	list_add_tail(&tc->list, &listener->tconns);
 	listener->nr_tconns++;
-	queue_delayed_work(dstb_watch_wq, &tc->tick, msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS));
+	dstb_tconn_expect(tc, DSTB_TCONN_HELLO);
 	dstb_conn_start(&tc->conn, sock);
 	return 0;
 free:
 	free_page((unsigned long)tc->ctl);
 	kfree(tc);
-release:
-	sock_release(sock);
 	return -ENOMEM;
 }

@@ -68,7 +68,14 @@ void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
 	INIT_LIST_HEAD(&sess->tconns);
 	sess->export = exp;
 	sess->who = claim->who;
-	sess->chain_len = le16_to_cpu(hello->chain_len);
+	sess->peer = claim->peer;
+	sess->right = claim->right;
+	strscpy(sess->info.name, claim->peer.name, sizeof(sess->info.name));
+	/*
+	 * The volume below this export sends the chain on to its own targets, which may refuse it
+	 * for that. A reader must not be able to cause this, and can't be a part of a cycle.
+	 */
+	sess->chain_len = claim->role == DST_WIRE_READER ? 0 : le16_to_cpu(hello->chain_len);
 	memcpy(sess->chain, hello->chain, sizeof(sess->chain));
 	do {
 		sess->info.id = get_random_u64();
@@ -173,8 +180,8 @@ static struct dstb_tsession *session_find(struct dstb_tconn *tc, struct dstb_exp
 	list_for_each_entry(sess, &exp->sessions, list) {
 		if (sess->info.id != le64_to_cpu(tc->hello.session) || sess->dead)
 			continue;
-		if (!dstb_identity_equal(&sess->who, &tc->claim.who) || sess->local ||
-		    index >= sess->nr_conns || tc->hello.role != sess->info.role)
+		if (!dstb_claim_is(&tc->claim, &sess->who, &sess->peer, sess->right) ||
+		    sess->local || index >= sess->nr_conns || tc->hello.role != sess->info.role)
 			break;
 		list_for_each_entry(other, &sess->tconns, list)
 			if (other->index == index)
@@ -283,6 +290,8 @@ static u32 hello_locked(struct dstb_tconn *tc)
 		return 0;
 	}
 	exp = dstb_export_find(tc->listener, h->export);
+	if (!dstb_target_allows(tc, exp))
+		return 0;
 	if (!exp) {
 		reject(tc, DST_WIRE_ENOENT, "no export named '%s' here", h->export);
 		return 0;
@@ -321,6 +330,7 @@ static void claim_fill(struct dstb_tconn *tc)
 	dstb_claim_init(claim, claim_kick);
 	import_uuid(&claim->who.client, h->client);
 	claim->who.instance = le64_to_cpu(h->instance);
+	claim->peer = tc->peer;
 	claim->volume = h->volume;
 	claim->role = h->role;
 	claim->takeover = h->hello_flags & DST_WIRE_HELLO_TAKEOVER;

@@ -5,6 +5,7 @@
  */
 #include <linux/dcache.h>
 #include <linux/delay.h>
+#include <linux/file.h>
 #include <linux/fs.h>
 #include <linux/in.h>
 #include <linux/in6.h>
@@ -23,8 +24,10 @@
 #include <net/sock.h>
 #include <net/tcp.h>
 
+#include "access.h"
 #include "compat.h"
 #include "message.h"
+#include "name.h"
 #include "transport.h"
 #include "uapi/dst_netlink.h"
 
@@ -84,6 +87,47 @@ static int tcp_listen(struct socket *sock, const struct dstb_addr *addr)
 {
 	sock_set_reuseaddr(sock->sk);
 	return 0;
+}
+
+/* ---- TLS over TCP: the initiator asks for it on a connection to a TCP listener ---- */
+
+static const char *tls_check(const struct dstb_addr *addr)
+{
+	if (!addr->host[0])
+		return "TLS needs the name of the host";
+	if (addr->key[0] && !dstb_name_len(addr->key, sizeof(addr->key)))
+		return "the name of a key consists of [A-Za-z0-9_.-]";
+	return tcp_check(addr);
+}
+
+static void tls_text(const struct dstb_addr *addr, char *buf, size_t size)
+{
+	scnprintf(buf, size, "dst+tls://%pISpc", &addr->ss);
+}
+
+/* ---- Multipath TCP ---- */
+
+static void mptcp_text(const struct dstb_addr *addr, char *buf, size_t size)
+{
+	scnprintf(buf, size, "dst+mptcp://%pISpc", &addr->ss);
+}
+
+/* Only MPTCP's own setsockopt passes an option on to the subflows. */
+static int mptcp_enable(struct socket *sock, int level, int option)
+{
+	int on = 1;
+
+	return sock->ops->setsockopt(sock, level, option, KERNEL_SOCKPTR(&on), sizeof(on));
+}
+
+static void mptcp_tune(struct socket *sock)
+{
+	mptcp_enable(sock, SOL_TCP, TCP_NODELAY);
+}
+
+static int mptcp_listen(struct socket *sock, const struct dstb_addr *addr)
+{
+	return mptcp_enable(sock, SOL_SOCKET, SO_REUSEADDR);
 }
 
 /* ---- UNIX domain ---- */
@@ -200,6 +244,15 @@ static const struct transport transports[] = {
 		.unbind = unix_unbind,
 	},
 	[DST_TRANSPORT_VSOCK] = { .init_net = true, .check = vsock_check, .text = vsock_text },
+	[DST_TRANSPORT_TLS] = { .protocol = IPPROTO_TCP, .check = tls_check, .text = tls_text },
+	[DST_TRANSPORT_MPTCP] = {
+		.protocol = IPPROTO_MPTCP,
+		.holds_net = true,
+		.check = tcp_check,
+		.text = mptcp_text,
+		.tune = mptcp_tune,
+		.listen = mptcp_listen,
+	},
 };
 
 /* ---- for everyone ---- */
@@ -236,6 +289,25 @@ int dstb_addr_check(const struct dstb_addr *addr, struct netlink_ext_ack *extack
 bool dstb_addr_equal(const struct dstb_addr *a, const struct dstb_addr *b)
 {
 	return a->transport == b->transport && a->len == b->len && !memcmp(&a->ss, &b->ss, a->len);
+}
+
+/**
+ * dstb_addr_is_local() - can only this machine connect to an address?
+ * @addr:	checked
+ *
+ * Context: any.
+ * Return: true for loopback addresses and UNIX sockets.
+ */
+bool dstb_addr_is_local(const struct dstb_addr *addr)
+{
+	const struct sockaddr_in *in = (const void *)&addr->ss;
+	const struct sockaddr_in6 *in6 = (const void *)&addr->ss;
+
+	if (in->sin_family == AF_INET)
+		return ipv4_is_loopback(in->sin_addr.s_addr);
+	if (in6->sin6_family == AF_INET6)
+		return ipv6_addr_loopback(&in6->sin6_addr);
+	return addr->ss.ss_family == AF_UNIX;
 }
 
 /**
@@ -285,7 +357,28 @@ void dstb_transport_tune(struct socket *sock)
  */
 bool dstb_transport_may_lend(const struct socket *sock)
 {
-	return sock->sk->sk_family != AF_UNIX;
+	/* TLS reads the pages while it encrypts, so it gains nothing from keeping them. */
+	return sock->sk->sk_family != AF_UNIX && sock->sk->sk_protocol != IPPROTO_MPTCP &&
+	       !sock->file;
+}
+
+/**
+ * dstb_transport_release() - close a connected socket
+ * @sock:	the socket, or NULL
+ *
+ * A socket that was given to tlshd has a file, which tlshd may still hold. The shutdown ends its
+ * handshake.
+ *
+ * Context: process, may sleep.
+ */
+void dstb_transport_release(struct socket *sock)
+{
+	if (sock && sock->file) {
+		kernel_sock_shutdown(sock, SHUT_RDWR);
+		__fput_sync(sock->file);
+	} else if (sock) {
+		sock_release(sock);
+	}
 }
 
 static int create(struct net *net, const struct dstb_addr *addr, struct socket **sockp)
@@ -394,17 +487,17 @@ void dstb_transport_unlisten(const struct dstb_addr *addr, struct socket *sock)
 /**
  * dstb_transport_from() - which machine is at the other end?
  * @sock:	a connected socket
- * @from:	gets something that is the same for all connections from there; zeroes for this
- *		machine (a UNIX socket)
+ * @peer:	gets its family and address, and no name
  *
  * Context: process.
  */
-void dstb_transport_from(struct socket *sock, struct in6_addr *from)
+void dstb_transport_from(struct socket *sock, struct dstb_peer *peer)
 {
+	struct in6_addr *from = &peer->address;
 	const struct sock *sk = sock->sk;
 	struct sockaddr_storage ss;
 
-	memset(from, 0, sizeof(*from));
+	*peer = (struct dstb_peer) { .family = sk->sk_family };
 	switch (sk->sk_family) {
 	case AF_INET:
 		ipv6_addr_set_v4mapped(sk->sk_daddr, from);
@@ -442,7 +535,9 @@ void dstb_transport_peer(struct socket *sock, char *buf, size_t size)
 		addr.transport = DST_TRANSPORT_VSOCK;
 		break;
 	default:
-		addr.transport = DST_TRANSPORT_TCP;
+		addr.transport = sock->file ? DST_TRANSPORT_TLS : DST_TRANSPORT_TCP;
+		if (sock->sk->sk_protocol == IPPROTO_MPTCP)
+			addr.transport = DST_TRANSPORT_MPTCP;
 	}
 	len = kernel_getpeername(sock, (struct sockaddr *)&addr.ss);
 	if (len < 0) {

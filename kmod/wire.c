@@ -65,7 +65,7 @@ const char *dstb_wire_decode(const struct dst_wire_hdr *hdr, struct dstb_wire_ms
 	msg->length = le32_to_cpu(hdr->length);
 	msg->payload_crc = le32_to_cpu(hdr->payload_crc);
 	msg->epoch = le64_to_cpu(hdr->epoch);
-	if (msg->op < DST_WIRE_HELLO || msg->op > DST_WIRE_DIGEST)
+	if (msg->op < DST_WIRE_HELLO || msg->op > DST_WIRE_STARTTLS)
 		return "unknown opcode";
 	if (msg->flags & ~ALL_FLAGS)
 		return "unknown flag";
@@ -190,6 +190,23 @@ const char *dstb_wire_check_notice(const struct dstb_wire_msg *msg, u64 epoch)
 }
 
 /**
+ * dstb_wire_check_starttls() - check the request for TLS
+ * @msg:	a STARTTLS, decoded
+ *
+ * Context: any.
+ * Return: NULL, or in what way the peer broke the protocol.
+ */
+const char *dstb_wire_check_starttls(const struct dstb_wire_msg *msg)
+{
+	if (msg->flags || msg->status || msg->sector || msg->length || msg->payload_crc ||
+	    msg->epoch)
+		return "malformed STARTTLS";
+	if (msg->tag != DST_WIRE_TLS_PSK && msg->tag != DST_WIRE_TLS_X509)
+		return "unknown method of TLS";
+	return NULL;
+}
+
+/**
  * dstb_wire_errno() - the status of a REJECT or BYE as an error number
  * @status:	enum dst_wire_status, or what a peer sent instead
  *
@@ -209,6 +226,8 @@ int dstb_wire_errno(u32 status)
 		return -ENOENT;
 	case DST_WIRE_EBUSY:
 		return -EBUSY;
+	case DST_WIRE_EACCES:
+		return -EACCES;
 	case DST_WIRE_EVERSION:
 		return -EPROTONOSUPPORT;
 	case DST_WIRE_ELOOP:

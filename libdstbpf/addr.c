@@ -18,6 +18,12 @@
 
 #include "internal.h"
 
+static const char *const schemes[] = {
+	[DST_TRANSPORT_TCP] = "dst", [DST_TRANSPORT_UNIX] = "dst+unix",
+	[DST_TRANSPORT_VSOCK] = "dst+vsock", [DST_TRANSPORT_TLS] = "dst+tls",
+	[DST_TRANSPORT_MPTCP] = "dst+mptcp",
+};
+
 /* Parts of an address. They point into a copy of its text. */
 struct parts {
 	const char *text;	/* the whole address, for errors */
@@ -99,7 +105,7 @@ static int parse_tcp(struct dst_handle *handle, const struct parts *parts, bool 
 	err = parse_port(handle, parts, 65535, &port);
 	if (err)
 		return err;
-	if (parts->query)
+	if (parts->query && addr->transport != DST_TRANSPORT_TLS)
 		return bad_addr(handle, parts, "this kind of address has no '?' parameters");
 	if (!*parts->host)
 		return bad_addr(handle, parts,
@@ -111,11 +117,31 @@ static int parse_tcp(struct dst_handle *handle, const struct parts *parts, bool 
 		return dsti_error(handle, err == EAI_NONAME ? -ENOENT : -EHOSTUNREACH,
 				  "bad address '%s': host '%s': %s", parts->text, parts->host,
 				  gai_strerror(err));
-	addr->transport = DST_TRANSPORT_TCP;
 	addr->len = found->ai_addrlen;
 	memcpy(&addr->ss, found->ai_addr, found->ai_addrlen);
 	freeaddrinfo(found);
 	return 0;
+}
+
+static int parse_tls(struct dst_handle *handle, const struct parts *parts, bool listening,
+		     struct dst_addr *addr)
+{
+	const char *query = parts->query, *host = parts->host;
+	int err = 0;
+
+	if (listening)
+		return bad_addr(handle, parts, "listen on 'dst://', and give the export --tls");
+	if (query && !strncmp(query, "key=", 4)) {
+		err = dsti_check_name(handle, "key", query + 4, DST_KEY_NAME_MAX);
+		snprintf(addr->key, sizeof(addr->key), "%s", query + 4);
+	} else if (query && !strncmp(query, "name=", 5) && query[5] && !strchr(query, '&')) {
+		host = query + 5;
+	} else if (query) {
+		return bad_addr(handle, parts, "only 'key=NAME' or 'name=NAME' may follow '?'");
+	}
+	if (snprintf(addr->host, sizeof(addr->host), "%s", host) >= (int)sizeof(addr->host))
+		return bad_addr(handle, parts, "the name of the host is longer than 64 characters");
+	return err ? err : parse_tcp(handle, parts, listening, addr);
 }
 
 static int parse_vsock(struct dst_handle *handle, const struct parts *parts, bool listening,
@@ -137,7 +163,6 @@ static int parse_vsock(struct dst_handle *handle, const struct parts *parts, boo
 	if (err)
 		return err;
 	vm.svm_cid = (unsigned int)cid;
-	addr->transport = DST_TRANSPORT_VSOCK;
 	addr->len = sizeof(vm);
 	memcpy(&addr->ss, &vm, sizeof(vm));
 	return 0;
@@ -162,7 +187,6 @@ static int parse_unix(struct dst_handle *handle, const struct parts *parts, stru
 	if (strlen(path) >= sizeof(un.sun_path))
 		return bad_addr(handle, parts, "the socket's path is longer than 107 characters");
 	strcpy(un.sun_path, path);
-	addr->transport = DST_TRANSPORT_UNIX;
 	addr->len = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path) + 1);
 	memcpy(&addr->ss, &un, sizeof(un));
 	return 0;
@@ -203,9 +227,22 @@ static void add_scope(const struct sockaddr_in6 *in6, char *host, size_t size)
 		snprintf(host + len, size - len, "%%%u", in6->sin6_scope_id);
 }
 
+/* @host is the numeric address in the text so far. */
+static void add_tls_query(struct dst_addr *addr, const char *host)
+{
+	size_t len = strlen(addr->text);
+	char query[80] = "";
+
+	if (addr->key[0])
+		snprintf(query, sizeof(query), "?key=%s", addr->key);
+	else if (strcmp(addr->host, host))
+		snprintf(query, sizeof(query), "?name=%s", addr->host);
+	snprintf(addr->text + len, sizeof(addr->text) - len, "%s", query);
+}
+
 static void make_text(struct dst_addr *addr)
 {
-	const char *slash = addr->export_name[0] ? "/" : "";
+	const char *slash = addr->export_name[0] ? "/" : "", *scheme = schemes[addr->transport];
 	const struct sockaddr_in *in = (const void *)&addr->ss;
 	const struct sockaddr_in6 *in6 = (const void *)&addr->ss;
 	const struct sockaddr_vm *vm = (const void *)&addr->ss;
@@ -215,13 +252,13 @@ static void make_text(struct dst_addr *addr)
 	switch (addr->ss.ss_family) {
 	case AF_INET:
 		inet_ntop(AF_INET, &in->sin_addr, host, sizeof(host));
-		snprintf(addr->text, sizeof(addr->text), "dst://%s:%u%s%s", host,
+		snprintf(addr->text, sizeof(addr->text), "%s://%s:%u%s%s", scheme, host,
 			 ntohs(in->sin_port), slash, addr->export_name);
 		break;
 	case AF_INET6:
 		inet_ntop(AF_INET6, &in6->sin6_addr, host, INET6_ADDRSTRLEN);
 		add_scope(in6, host, sizeof(host));
-		snprintf(addr->text, sizeof(addr->text), "dst://[%s]:%u%s%s", host,
+		snprintf(addr->text, sizeof(addr->text), "%s://[%s]:%u%s%s", scheme, host,
 			 ntohs(in6->sin6_port), slash, addr->export_name);
 		break;
 	case AF_VSOCK:
@@ -234,35 +271,37 @@ static void make_text(struct dst_addr *addr)
 		snprintf(addr->text, sizeof(addr->text), "dst+unix:///%s?socket=%.107s",
 			 addr->export_name, un->sun_path);
 	}
+	if (addr->transport == DST_TRANSPORT_TLS)
+		add_tls_query(addr, host);
 }
 
 static int parse(struct dst_handle *handle, char *copy, struct parts *parts, bool listening,
 		 struct dst_addr *addr)
 {
 	char *rest = strstr(copy, "://");
+	size_t i = 0;
 	int err;
 
-	if (!rest)
+	if (rest)
+		*rest = '\0';
+	while (i < ARRAY_SIZE(schemes) && strcmp(copy, schemes[i]))
+		i++;
+	if (!rest || i == ARRAY_SIZE(schemes))
 		return bad_addr(handle, parts,
-			   "it does not begin with 'dst://', 'dst+unix://' or 'dst+vsock://'");
-	*rest = '\0';
-	if (!strcmp(copy, "dsts") || !strcmp(copy, "dst+mptcp"))
-		return dsti_error(handle, -EPROTONOSUPPORT,
-				  "bad address '%s': %s:// is not supported yet", parts->text,
-				  copy);
-	if (strcmp(copy, "dst") && strcmp(copy, "dst+unix") && strcmp(copy, "dst+vsock"))
-		return bad_addr(handle, parts,
-			   "it does not begin with 'dst://', 'dst+unix://' or 'dst+vsock://'");
+				"it does not begin with dst://, dst+tls://, dst+mptcp://, dst+unix:// or dst+vsock://");
+	addr->transport = (enum dst_transport)i;
 	err = split(handle, rest + 3, parts);
 	if (!err)
 		err = check_export(handle, parts, listening, addr);
 	if (err)
 		return err;
-	if (!strcmp(copy, "dst"))
-		return parse_tcp(handle, parts, listening, addr);
-	if (!strcmp(copy, "dst+unix"))
+	if (addr->transport == DST_TRANSPORT_TLS)
+		return parse_tls(handle, parts, listening, addr);
+	if (addr->transport == DST_TRANSPORT_UNIX)
 		return parse_unix(handle, parts, addr);
-	return parse_vsock(handle, parts, listening, addr);
+	if (addr->transport == DST_TRANSPORT_VSOCK)
+		return parse_vsock(handle, parts, listening, addr);
+	return parse_tcp(handle, parts, listening, addr);
 }
 
 int dst_addr__parse(struct dst_handle *handle, const char *text, unsigned int flags,
@@ -360,6 +399,8 @@ bool dsti_put_addr(struct nlmsghdr *nlh, size_t size, uint16_t type, const struc
 	struct nlattr *nest = mnl_attr_nest_start_check(nlh, size, type);
 
 	if (!nest || !mnl_attr_put_u32_check(nlh, size, DST_A_ADDR_TRANSPORT, addr->transport) ||
+	    !mnl_attr_put_strz_check(nlh, size, DST_A_ADDR_KEY, addr->key) ||
+	    !mnl_attr_put_strz_check(nlh, size, DST_A_ADDR_HOST, addr->host) ||
 	    !mnl_attr_put_check(nlh, size, DST_A_ADDR_SOCKADDR, addr->len, &addr->ss))
 		return false;
 	mnl_attr_nest_end(nlh, nest);
@@ -372,16 +413,28 @@ int dsti_get_addr(struct dst_handle *handle, const struct nlattr *nest, const ch
 {
 	const struct nlattr *tb[DST_A_ADDR_MAX + 1], *sa;
 	struct sockaddr_storage ss = { 0 };
+	uint32_t transport;
 	size_t len;
+	int err;
 
 	dsti_parse_nest(tb, DST_A_ADDR_MAX, nest);
+	transport = dsti_u32(tb[DST_A_ADDR_TRANSPORT]);
+	if (transport >= ARRAY_SIZE(schemes))
+		return dsti_error(handle, -EAFNOSUPPORT, "unknown transport %u", transport);
 	sa = tb[DST_A_ADDR_SOCKADDR];
 	len = sa ? mnl_attr_get_payload_len(sa) : 0;
 	if (len > sizeof(ss))
 		len = sizeof(ss);
 	if (sa)
 		memcpy(&ss, mnl_attr_get_payload(sa), len);
-	return dst_addr__from_sockaddr(handle, (struct sockaddr *)&ss, len, export_name, addr);
+	err = dst_addr__from_sockaddr(handle, (struct sockaddr *)&ss, len, export_name, addr);
+	if (err)
+		return err;
+	(*addr)->transport = transport;
+	snprintf((*addr)->key, sizeof((*addr)->key), "%s", dsti_str(tb[DST_A_ADDR_KEY]));
+	snprintf((*addr)->host, sizeof((*addr)->host), "%s", dsti_str(tb[DST_A_ADDR_HOST]));
+	make_text(*addr);
+	return 0;
 }
 
 int dst_size__parse(const char *text, uint64_t *bytes)

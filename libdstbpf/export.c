@@ -11,6 +11,7 @@
 #include "internal.h"
 
 #define MAX_LISTEN	8
+#define MAX_RULES	16
 #define PATH_LEN	256
 
 struct dst_export_spec {
@@ -22,6 +23,9 @@ struct dst_export_spec {
 	uint32_t max_sessions;
 	uint32_t nr_listen;
 	struct dst_addr *listen[MAX_LISTEN];
+	bool tls;
+	uint32_t nr_rules;
+	struct dsti_rule rules[MAX_RULES];
 };
 
 int dst_export_spec__new(struct dst_handle *handle, const char *name, const char *device,
@@ -58,6 +62,7 @@ int dst_export_spec__new(struct dst_handle *handle, const char *name, const char
 	strcpy(spec->name, name);
 	spec->read_only = known.read_only;
 	spec->shared = known.shared;
+	spec->tls = known.tls;
 	spec->max_sessions = known.max_sessions;
 	*specp = spec;
 	return 0;
@@ -73,6 +78,19 @@ int dst_export_spec__add_listen(struct dst_export_spec *spec, const char *uri)
 	err = dst_addr__parse(spec->handle, uri, DST_ADDR_LISTEN, &spec->listen[spec->nr_listen]);
 	if (!err)
 		spec->nr_listen++;
+	return err;
+}
+
+int dst_export_spec__allow(struct dst_export_spec *spec, const char *rule)
+{
+	int err;
+
+	if (spec->nr_rules == MAX_RULES)
+		return dsti_error(spec->handle, -E2BIG, "an allow-list has at most %u entries",
+				  MAX_RULES);
+	err = dsti_parse_rule(spec->handle, rule, &spec->rules[spec->nr_rules]);
+	if (!err)
+		spec->nr_rules++;
 	return err;
 }
 
@@ -113,6 +131,10 @@ int dst_export__add(struct dst_handle *handle, const struct dst_export_spec *spe
 		mnl_attr_put_u32(nlh, DST_A_EXPORT_MAX_SESSIONS, spec->max_sessions);
 	for (i = 0; i < spec->nr_listen; i++)
 		dsti_put_addr(nlh, size, DST_A_EXPORT_LISTEN, spec->listen[i]);
+	if (spec->tls)
+		mnl_attr_put(nlh, DST_A_EXPORT_TLS, 0, NULL);
+	for (i = 0; i < spec->nr_rules; i++)
+		dsti_put_rule(nlh, &spec->rules[i]);
 	return dsti_talk(handle, nlh, NULL);
 }
 
@@ -161,12 +183,30 @@ static int get_listen(struct dst_handle *handle, const struct nlmsghdr *nlh,
 	return 0;
 }
 
+/* Returns the number of rules. @texts point into @room. */
+static uint32_t get_rules(const struct nlmsghdr *nlh, char room[][DSTI_RULE_TEXT],
+			  const char **texts)
+{
+	const struct nlattr *attr;
+	uint32_t nr = 0;
+
+	mnl_attr_for_each(attr, nlh, sizeof(struct genlmsghdr)) {
+		if (mnl_attr_get_type(attr) != DST_A_EXPORT_ALLOW || nr == MAX_RULES)
+			continue;
+		dsti_rule_text(attr, room[nr]);
+		texts[nr] = room[nr];
+		nr++;
+	}
+	return nr;
+}
+
 static int show_export(struct dst_handle *handle, const struct nlmsghdr *nlh,
 		       int (*fn)(const struct dst_export_info *info, void *arg), void *arg)
 {
 	const struct nlattr *tb[DST_A_EXPORT_MAX + 1];
 	struct dst_addr *addrs[MAX_LISTEN];
-	const char *texts[MAX_LISTEN];
+	const char *texts[MAX_LISTEN], *allow[MAX_RULES];
+	char rules[MAX_RULES][DSTI_RULE_TEXT];
 	struct dst_export_info info;
 	uint32_t i, nr = 0;
 	int err;
@@ -188,6 +228,11 @@ static int show_export(struct dst_handle *handle, const struct nlmsghdr *nlh,
 			.max_sessions = dsti_u32(tb[DST_A_EXPORT_MAX_SESSIONS]),
 			.nr_sessions = dsti_u32(tb[DST_A_EXPORT_NR_SESSIONS]),
 			.suspended = tb[DST_A_EXPORT_SUSPENDED],
+			.tls = tb[DST_A_EXPORT_TLS],
+			.nr_allow = get_rules(nlh, rules, allow),
+			.allow = allow,
+			.denied = dsti_u64(tb[DST_A_EXPORT_DENIED]),
+			.last_denied = dsti_str(tb[DST_A_EXPORT_LAST_DENIED]),
 		};
 		err = fn(&info, arg);
 	}
@@ -238,6 +283,7 @@ static int show_session(const struct nlmsghdr *nlh,
 		.connections = dsti_u32(st[DST_A_SESSION_CONNECTIONS]),
 		.in_flight = dsti_u32(st[DST_A_SESSION_IN_FLIGHT]),
 		.peer = dsti_str(st[DST_A_SESSION_PEER]),
+		.peer_name = dsti_str(st[DST_A_SESSION_PEER_NAME]),
 	};
 	dsti_uuid(st[DST_A_SESSION_CLIENT], info.client);
 	return fn(&info, arg);

@@ -7,6 +7,7 @@
 #define DST_INTERNAL_H
 
 #include <libmnl/libmnl.h>
+#include <netinet/in.h>
 #include <stdint.h>
 
 #include "dst/dst.h"
@@ -38,6 +39,8 @@ struct dst_addr {
 	socklen_t len;
 	struct sockaddr_storage ss;
 	char export_name[DST_EXPORT_NAME_MAX + 1];
+	char key[DST_KEY_NAME_MAX + 1];	/* with TLS: the pre-shared key, or empty */
+	char host[65];			/* with TLS: the name in the certificate of the target */
 	char text[256];
 };
 
@@ -104,5 +107,26 @@ bool dsti_put_place(struct nlmsghdr *nlh, size_t size, const struct dsti_place *
 bool dsti_put_addr(struct nlmsghdr *nlh, size_t size, uint16_t type, const struct dst_addr *addr);
 int dsti_get_addr(struct dst_handle *handle, const struct nlattr *nest, const char *export_name,
 		  struct dst_addr **addr);
+
+/**
+ * struct dsti_rule - an entry of an allow-list
+ * @right:	enum dst_right
+ * @prefix_len:	bits of @prefix; 0: any address
+ * @prefix:	an IPv6 address; IPv4 is mapped to IPv6
+ * @name:	"key:NAME", "cert:NAME", or empty
+ */
+struct dsti_rule {
+	uint32_t right;
+	uint32_t prefix_len;
+	struct in6_addr prefix;
+	char name[72];
+};
+
+#define DSTI_RULE_TEXT	160
+
+/* rule.c */
+int dsti_parse_rule(struct dst_handle *handle, const char *text, struct dsti_rule *rule);
+void dsti_put_rule(struct nlmsghdr *nlh, const struct dsti_rule *rule);
+void dsti_rule_text(const struct nlattr *nest, char text[static DSTI_RULE_TEXT]);
 
 #endif /* DST_INTERNAL_H */

@@ -304,7 +304,6 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	dst+vsock://1:4294967295/e
 	http://127.0.0.1/e
 	dsts://127.0.0.1/e
-	dst+mptcp://127.0.0.1/e
 	URIS
 	nothing_made
 }
@@ -316,10 +315,10 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 		refused 'bad address' dstctl export add e "$a" --listen "$uri"
 	done
 	refused "can't listen on .*203.0.113.1.*: not an address of this machine" \
-		dstctl export add e "$a" --listen dst://203.0.113.1
+		dstctl export add e "$a" --listen dst://203.0.113.1 --allow any
 	netns far
 	refused "can't listen on .*: only in the initial network namespace" \
-		in_ns far dstctl export add e "$a" --listen dst+vsock://any:7700
+		in_ns far dstctl export add e "$a" --listen dst+vsock://any:7700 --allow any
 	refused "can't listen on .*/nonexistent/" dstctl export add e "$a" --listen 'dst+unix:///?socket=/nonexistent/sock'
 	usage "missing option --listen" dstctl export add e "$a"
 	equal exports "$(dstctl export list --json | jq length)" 0

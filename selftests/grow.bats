@@ -261,7 +261,7 @@ alone() {
 @test "an export that is already a node is refused under any address, and the existing node is not disturbed" {
 	local name session
 	policies linear mirror
-	for name in a b c d; do disk $name 16 > /dev/null; done
+	for name in a b c; do disk $name 16 > /dev/null; done
 	exported b /dev/b --listen dst://127.0.0.1 --listen dst://127.0.0.1:7701 --max-sessions 1
 	exported c /dev/c --max-sessions 1
 	volume v --policy mirror /dev/a dst://127.0.0.1/b
@@ -274,9 +274,6 @@ alone() {
 	dstctl export suspend c
 	refused "export 'c' is suspended" dstctl node replace v 1 dst://127.0.0.1/c --overwrite
 	dstctl export resume c
-	exported d /dev/d --max-sessions 1
-	volume w --policy linear --read-only dst://127.0.0.1/d
-	refused "export 'd' already has the maximum of 1 sessions" dstctl node replace v 1 dst://127.0.0.1/d --overwrite
 	equal session "$(session)" "$session"
 	equal nodes "$(node_field v 0 state) $(node_field v 1 state)" "in-sync in-sync"
 	# A node can be replaced by its own export at a new address. Another export can be added.

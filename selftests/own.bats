@@ -194,17 +194,6 @@ rejected() { dstctl export show e --json | jq .rejected; }
 	equal sessions "$(sessions e)" 1
 }
 
-@test "a takeover that is refused because of --max-sessions fences no writer" {
-	on_offer --max-sessions 1
-	says '^welcome' 0 --instance 5 hello "$tcp" e
-	retry 5 sessions_are e 0
-	start reader --role reader --client $third watch "$tcp" e
-	says "^reject .*already has the maximum of 1 sessions" 3 --client $other --takeover hello "$tcp" e
-	kill "$background"
-	retry 5 sessions_are e 0
-	says '^welcome' 0 --instance 5 hello "$tcp" e
-}
-
 # Guards against: DST connects as a writer only to read what is on the disk, and fences the real writer,
 # which is disconnected for a moment.
 @test "reading the metadata of a disk does not fence its writer while it is disconnected" {

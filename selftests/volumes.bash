@@ -53,9 +53,11 @@ _volume_gone() {
 stop() { retry 10 in_ns "${ns:-init}" timeout -k 5 60 dstctl volume stop "$1"; }
 
 # exported NAME DEVICE [OPTION...]: adds an export. Without --listen its address is dst://127.0.0.1.
+# Without --allow and --tls it allows any peer.
 exported() {
 	local listen=()
 	[[ " $* " == *" --listen "* ]] || listen=(--listen dst://127.0.0.1)
+	[[ " $* " == *" --allow "* || " $* " == *" --tls "* ]] || listen+=(--allow any)
 	dst export add "$@" "${listen[@]}" || return
 	defer _export_gone "$1" "${ns:-init}"
 }

@@ -25,13 +25,14 @@ endif
 
 sources := main.c commands.c args.c guess.c help.c output.c sentence.c policy.c create.c volume.c wait.c node.c export.c \
 	   status.c tree.c events.c medium.c owner.c look.c scan.c probe.c wipe.c config.c \
-	   restore.c links.c hazard.c
+	   restore.c links.c hazard.c key.c
 objects := $(sources:%.c=build/%.o) build/disk.o
 man8 := build/dstctl.8
 rules := 64-0-dst.rules
 volume_rules := 60-persistent-storage-dst.rules
 units := dst.service dst-leave.service dst-shutdown.service
 shutdown_link := lib/systemd/system/shutdown.target.wants/dst-shutdown.service
+drop_in := lib/systemd/system/tlshd.service.d/dst.conf
 scripts := load-policies leave watch-shutdown
 man7 := $(wildcard ../docs/man/*.7)
 run := LD_LIBRARY_PATH=$(LIB)/build build/dstctl
@@ -56,7 +57,7 @@ build/disk.o: ../kmod/disk.c Makefile | build
 
 build/dstctl: $(objects) | lib
 	$(say) LD tools/$@
-	$(Q)$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(objects) -L$(LIB)/build -ldstbpf -ljansson -lblkid -lsmartcols -Wl,-rpath-link,$(LIB)/build
+	$(Q)$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(objects) -L$(LIB)/build -ldstbpf -ljansson -lblkid -lkeyutils -lsmartcols -Wl,-rpath-link,$(LIB)/build
 
 # The commands in these come from dstctl's own table.
 build/dstctl.bash: dstctl.bash.in build/dstctl build/prefix
@@ -95,6 +96,7 @@ install: all
 	$(Q)install -m 644 dst-volume.rules $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(volume_rules)
 	$(Q)install -d $(addprefix $(DESTDIR)$(PREFIX)/,$(dir $(shutdown_link)) lib/dst share/man/man7 share/man/man8)
 	$(Q)install -m 644 $(units:%=build/%) $(DESTDIR)$(PREFIX)/lib/systemd/system/
+	$(Q)install -D -m 644 tlshd-drop-in.conf $(DESTDIR)$(PREFIX)/$(drop_in)
 	$(Q)ln -sf ../dst-shutdown.service $(DESTDIR)$(PREFIX)/$(shutdown_link)
 	$(Q)install -m 755 $(scripts:%=build/%) $(DESTDIR)$(PREFIX)/lib/dst/
 	$(Q)install -m 644 $(man8) $(DESTDIR)$(PREFIX)/share/man/man8/
@@ -103,7 +105,7 @@ install: all
 uninstall:
 	$(say) REMOVE $(DESTDIR)$(PREFIX)/sbin/dstctl
 	$(Q)rm -f $(addprefix $(DESTDIR)$(PREFIX)/,sbin/dstctl share/bash-completion/completions/dstctl lib/udev/rules.d/$(rules) \
-		lib/udev/rules.d/$(volume_rules) $(shutdown_link) $(units:%=lib/systemd/system/%) $(scripts:%=lib/dst/%)) \
+		lib/udev/rules.d/$(volume_rules) $(shutdown_link) $(drop_in) $(units:%=lib/systemd/system/%) $(scripts:%=lib/dst/%)) \
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man8/,$(notdir $(man8))) \
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man7/,$(notdir $(man7)))
 	$(Q)[ ! -d $(DESTDIR)$(PREFIX)/lib/dst ] || rmdir --ignore-fail-on-non-empty $(DESTDIR)$(PREFIX)/lib/dst

@@ -112,12 +112,15 @@ static const struct option_def export_remove_options[] = {
 
 static const struct option_def export_add_options[] = {
 	{ .name = "listen", .arg = "URI", .repeat = true, .needed = true,
-	  .help = "IP address, dst://HOST[:PORT], dst+unix:///?socket=PATH or dst+vsock://any" },
+	  .help = "IP address, dst://HOST[:PORT], dst+mptcp://HOST, or others: see man dstctl" },
+	{ .name = "tls", .help = "peers must use TLS, with a pre-shared key or a certificate" },
+	{ .name = "allow", .arg = "WHO", .repeat = true,
+	  .help = "ADDRESS[/LENGTH], key:NAME, cert:NAME or any. =read or =write limits it" },
 	{ .name = "read-only", .help = "other machines can't write" },
 	{ .name = "shared",
 	  .help = "several machines may write at the same time. Nothing coordinates them" },
 	{ .name = "max-sessions", .arg = "NUMBER",
-	  .help = "how many machines can connect, 1 to 1024 (default 64)" },
+	  .help = "how many readers or shared writers can connect, 1 to 1024 (default 64)" },
 	{ 0 },
 };
 
@@ -188,6 +191,10 @@ const struct command commands[] = {
 	  no_options, export_suspend },
 	{ "export", "resume", "NAME", 1, 1, "offer an export again after a suspend", no_options,
 	  export_resume },
+	{ "key", "create", "NAME", 1, 1, "create a pre-shared key for TLS in /etc/dst/keys",
+	  no_options, key_create },
+	{ "key", "load", "", 0, 0, "load the keys in /etc/dst/keys, and revoke those that are gone",
+	  no_options, key_load },
 	{ "policy", "load", "FILE|NAME", 1, 1, "load a policy: an object file, or one of DST's",
 	  policy_load_options, policy_load },
 	{ "policy", "unload", "NAME", 1, 1, "unload a policy as soon as no volume uses it",

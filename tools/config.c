@@ -90,22 +90,15 @@ static int save_export(const struct dst_export_info *info, void *arg)
 {
 	char *device = lasting_place(info->device);
 	struct collection *all = arg;
-	json_t *listen = json_array();
-	int err = device ? 0 : -ENOMEM;
-	uint32_t i;
+	json_t *json;
 
-	for (i = 0; i < info->nr_listen && !err; i++)
-		err = append(listen, json_string(info->listen[i]));
-	if (err)
-		json_decref(listen);
-	else
-		err = append(all->array, json_pack("{s:s, s:s, s:o, s:b, s:b, s:I}", "name",
-						   info->name, "device", device,
-						   "listen", listen, "read_only", info->read_only,
-						   "shared", info->shared, "max_sessions",
-						   (json_int_t)info->max_sessions));
+	json = json_pack("{s:s, s:s, s:o, s:b, s:o, s:b, s:b, s:I}", "name", info->name, "device",
+			 device, "listen", strings_json(info->listen, info->nr_listen), "tls",
+			 info->tls, "allow", strings_json(info->allow, info->nr_allow), "read_only",
+			 info->read_only, "shared", info->shared, "max_sessions",
+			 (json_int_t)info->max_sessions);
 	free(device);
-	return err;
+	return append(all->array, json);
 }
 
 static int save_node(const struct dst_node_info *info, void *arg)

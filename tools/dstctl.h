@@ -124,6 +124,7 @@ __printf(2, 3) void line(const char *key, const char *format, ...);
 int print_json(json_t *json);
 int print_list(const struct context *ctx, int err, json_t *array, struct table *table);
 const char *json_text(const json_t *json, const char *key);
+json_t *strings_json(const char *const *strings, uint32_t nr);
 json_t *policy_json(const struct dst_policy_info *info);
 json_t *volume_json(const struct dst_volume_info *info);
 json_t *node_json(const struct dst_node_info *info);
@@ -148,6 +149,7 @@ const char *scrub_text(const struct dst_volume_info *volume, char buf[static SEN
 
 /* functions that the files of commands share */
 json_t *status_json(const struct context *ctx, const char *name);
+int load_keys(json_t *loaded);
 int64_t now_ms(void);
 struct table *node_table(void);
 int node_row(const struct dst_node_info *info, void *arg);
@@ -190,6 +192,8 @@ int export_show(struct context *ctx);
 int export_remove(struct context *ctx);
 int export_suspend(struct context *ctx);
 int export_resume(struct context *ctx);
+int key_create(struct context *ctx);
+int key_load(struct context *ctx);
 int save(struct context *ctx);
 int restore(struct context *ctx);
 int status(struct context *ctx);

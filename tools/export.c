@@ -22,14 +22,18 @@ static int add_listen(struct dst_export_spec *spec, const char *address)
 	return dst_export_spec__add_listen(spec, uri);
 }
 
-static int add_listens(const struct context *ctx, struct dst_export_spec *spec)
+static int add_lists(const struct context *ctx, struct dst_export_spec *spec)
 {
 	int i;
 
-	for (i = 0; i < ctx->nopts; i++)
-		if (!strcmp(ctx->opts[i].def->name, "listen") &&
-		    add_listen(spec, ctx->opts[i].value))
+	for (i = 0; i < ctx->nopts; i++) {
+		const struct given *opt = &ctx->opts[i];
+
+		if (!strcmp(opt->def->name, "listen") && add_listen(spec, opt->value))
 			return refused(ctx);
+		if (!strcmp(opt->def->name, "allow") && dst_export_spec__allow(spec, opt->value))
+			return refused(ctx);
+	}
 	return 0;
 }
 
@@ -42,10 +46,11 @@ int export_add(struct context *ctx)
 	if (!option_number(ctx, "max-sessions", 1, 1024, &max_sessions))
 		return EXIT_USAGE;
 	DST_OPTS(dst_export_opts, opts, .read_only = option(ctx, "read-only"),
+		 .tls = option(ctx, "tls"),
 		 .shared = option(ctx, "shared"), .max_sessions = (uint32_t)max_sessions);
 	if (dst_export_spec__new(ctx->dst, ctx->args[0], ctx->args[1], &opts, &spec))
 		return refused(ctx);
-	status = add_listens(ctx, spec);
+	status = add_lists(ctx, spec);
 	if (!status && dst_export__add(ctx->dst, spec))
 		status = refused(ctx);
 	dst_export_spec__free(spec);
@@ -97,7 +102,7 @@ static int session_row(const struct dst_session_info *info, void *arg)
 	table_cell(arg, "%s", dst_role__name(info->role));
 	table_cell(arg, "%u", info->connections);
 	table_cell(arg, "%u", info->in_flight);
-	table_cell(arg, "%s", info->peer);
+	table_cell(arg, "%s%s%s", info->peer_name, *info->peer_name ? " " : "", info->peer);
 	table_cell(arg, "%s", uuid_text(info->client, uuid));
 	return 0;
 }
@@ -117,6 +122,11 @@ static int show_text(const struct context *ctx, const struct dst_export_info *in
 	     info->shared ? ", shared" : "");
 	for (i = 0; i < info->nr_listen; i++)
 		line("listens on", "%s", info->listen[i]);
+	line("TLS", "%s", info->tls ? "required" : "no");
+	for (i = 0; i < info->nr_allow; i++)
+		line("allows", "%s", info->allow[i]);
+	line("denied", "%ju%s%s", (uintmax_t)info->denied, info->denied ? ", last " : "",
+	     info->last_denied);
 	if (info->suspended)
 		line("suspended", "other machines can't use it until it is resumed");
 	line("rejected", "%ju", (uintmax_t)info->rejected);

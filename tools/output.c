@@ -264,20 +264,38 @@ json_t *node_json(const struct dst_node_info *info)
 	return json;
 }
 
-json_t *export_json(const struct dst_export_info *info)
+/* Returns an array of strings, or NULL if JSON can't represent one of them. */
+json_t *strings_json(const char *const *strings, uint32_t nr)
 {
-	json_t *listen = json_array();
+	json_t *array = json_array();
 	uint32_t i;
 
-	for (i = 0; i < info->nr_listen; i++)
-		json_array_append_new(listen, json_string(info->listen[i]));
-	return json_pack("{s:s, s:s, s:o, s:b, s:b, s:b, s:o, s:o, s:o, s:o, s:o}", "name",
-			 info->name, "device", info->device, "listen", listen, "read_only",
-			 info->read_only, "shared", info->shared, "suspended", info->suspended,
-			 "size", integer(info->size), "block_size",
-			 integer(info->block_size), "rejected", integer(info->rejected),
-			 "max_sessions", integer(info->max_sessions), "nr_sessions",
-			 integer(info->nr_sessions));
+	for (i = 0; i < nr; i++) {
+		if (json_array_append_new(array, json_string(strings[i]))) {
+			json_decref(array);
+			return NULL;
+		}
+	}
+	return array;
+}
+
+json_t *export_json(const struct dst_export_info *info)
+{
+	json_t *json = json_pack("{s:s, s:s, s:o, s:b, s:b, s:b, s:b}", "name", info->name,
+				 "device", info->device, "listen",
+				 strings_json(info->listen, info->nr_listen), "read_only",
+				 info->read_only, "shared", info->shared, "suspended",
+				 info->suspended, "tls", info->tls);
+
+	json_object_set_new(json, "allow", strings_json(info->allow, info->nr_allow));
+	json_object_set_new(json, "size", integer(info->size));
+	json_object_set_new(json, "block_size", integer(info->block_size));
+	json_object_set_new(json, "rejected", integer(info->rejected));
+	json_object_set_new(json, "denied", integer(info->denied));
+	json_object_set_new(json, "last_denied", json_string(info->last_denied));
+	json_object_set_new(json, "max_sessions", integer(info->max_sessions));
+	json_object_set_new(json, "nr_sessions", integer(info->nr_sessions));
+	return json;
 }
 
 json_t *session_json(const struct dst_session_info *info)
@@ -285,11 +303,13 @@ json_t *session_json(const struct dst_session_info *info)
 	char uuid[37];
 
 	/* Print the id as text: it has 64 bits, and many JSON parsers would round it. */
-	return json_pack("{s:s, s:o, s:s, s:s, s:s, s:o, s:o, s:s}", "export", info->export_name,
+	return json_pack("{s:s, s:o, s:s, s:s, s:s, s:o, s:o, s:s, s:s}", "export",
+			 info->export_name,
 			 "id", json_sprintf("%016jx", (uintmax_t)info->id), "client",
 			 uuid_text(info->client, uuid), "volume", info->volume, "role",
 			 dst_role__name(info->role), "connections", integer(info->connections),
-			 "in_flight", integer(info->in_flight), "peer", info->peer);
+			 "in_flight", integer(info->in_flight), "peer", info->peer, "peer_name",
+			 info->peer_name);
 }
 
 json_t *event_json(const struct dst_event_info *info)

@@ -81,22 +81,31 @@ static int restore_policy(const struct context *ctx, struct item *item)
 	return failed(ctx, item);
 }
 
+/* Returns 1 if the export has another device, or lets in other peers. */
 static int one_export(const struct dst_export_info *info, void *arg)
 {
+	const json_t *allow = json_object_get(arg, "allow");
 	const char *device = json_text(arg, "device");
+	size_t i;
 
+	if (info->tls != flag(arg, "tls") || info->nr_allow != json_array_size(allow))
+		return 1;
+	for (i = 0; i < info->nr_allow; i++)
+		if (strcmp(info->allow[i], text_at(allow, i)))
+			return 1;
 	return strcmp(info->device, device) && !same_device(info->device, device);
 }
 
 static int restore_export(const struct context *ctx, struct item *item)
 {
 	const json_t *listen = json_object_get(item->json, "listen");
+	const json_t *allow = json_object_get(item->json, "allow");
 	struct dst_export_spec *spec;
 	size_t i;
 	int err;
 
 	DST_OPTS(dst_export_opts, opts, .read_only = flag(item->json, "read_only"),
-		 .shared = flag(item->json, "shared"),
+		 .shared = flag(item->json, "shared"), .tls = flag(item->json, "tls"),
 		 .max_sessions = number(item->json, "max_sessions"));
 	err = dst_export__for_each(ctx->dst, item->name, one_export, (void *)item->json);
 	if (!err)
@@ -106,6 +115,8 @@ static int restore_export(const struct context *ctx, struct item *item)
 		return failed(ctx, item);
 	for (i = 0, err = 0; !err && i < json_array_size(listen); i++)
 		err = dst_export_spec__add_listen(spec, text_at(listen, i));
+	for (i = 0; !err && i < json_array_size(allow); i++)
+		err = dst_export_spec__allow(spec, text_at(allow, i));
 	if (!err)
 		err = dst_export__add(ctx->dst, spec);
 	dst_export_spec__free(spec);
@@ -552,9 +563,10 @@ int restore(struct context *ctx)
 		return refuse("%s, line %d: %s", path, error.line, error.text);
 	status = make_plan(&plan, all);
 	if (!status) {
+		status = load_keys(NULL);
 		while (go_round(&plan))
 			;
-		status = tell(&plan);
+		status |= tell(&plan);
 	}
 	for (i = 0; i < plan.nr; i++)
 		free(plan.items[i].why);

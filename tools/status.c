@@ -310,6 +310,10 @@ static int print_export(const struct dst_export_info *info, void *arg)
 	++*(size_t *)arg;
 	printf("export %s: %s, %u %s\n", info->name, info->suspended ? "suspended" : "offered",
 	       info->nr_sessions, info->nr_sessions == 1 ? "session" : "sessions");
+	snprintf(buf, sizeof(buf), "connections denied: %ju. The last one came from %s",
+		 (uintmax_t)info->denied, info->last_denied);
+	if (info->denied)
+		print_wrapped(stdout, buf, terminal_width());
 	if (enlarged_problem(info->device, info->size, buf))
 		print_wrapped(stdout, buf, terminal_width());
 	return 0;

@@ -57,7 +57,12 @@ definitions:
     name: transport
     type: enum
     doc: The kind of an address.
-    entries: [tcp, unix, vsock]
+    entries: [tcp, unix, vsock, tls, mptcp]
+  -
+    name: right
+    type: enum
+    doc: What an allow-list lets a peer do. Each right includes those before it.
+    entries: [none, read, write, takeover]
   -
     name: event-kind
     type: enum
@@ -71,6 +76,16 @@ attribute-sets:
     attributes:
       - { name: transport, type: u32, enum: transport }
       - { name: sockaddr, type: binary, checks: { max-len: 128 }, doc: "struct sockaddr of the family" }
+      - { name: key, type: string, checks: { max-len: 31 }, doc: "with TLS: the pre-shared key; without it, certificates are used" }
+      - { name: host, type: string, checks: { max-len: 64 }, doc: "with TLS: the name or address in the target's certificate" }
+  -
+    name: rule
+    doc: An entry of an allow-list. Without a prefix and a name it matches any peer.
+    attributes:
+      - { name: right, type: u32, enum: right }
+      - { name: prefix, type: binary, checks: { exact-len: 16 }, doc: "an IPv6 address; IPv4 is mapped to IPv6" }
+      - { name: prefix-len, type: u32, checks: { max: 128 } }
+      - { name: name, type: string, checks: { max-len: 71 }, doc: "key:NAME or cert:NAME" }
   -
     name: param
     doc: A parameter of a volume, for its policy.
@@ -166,6 +181,10 @@ attribute-sets:
       - { name: max-sessions, type: u32, checks: { min: 1, max: 1024 } }
       - { name: nr-sessions, type: u32 }
       - { name: suspended, type: flag, doc: "initiators were asked to disconnect, and new sessions are refused" }
+      - { name: tls, type: flag, doc: "peers must use TLS" }
+      - { name: allow, type: nest, nested-attributes: rule, multi-attr: true, doc: "the allow-list, up to 16 rules" }
+      - { name: denied, type: u64, doc: "connections that TLS or the allow-list did not let in" }
+      - { name: last-denied, type: string, doc: "the address of the last one, and why" }
   -
     name: session
     doc: The connections of one initiator to an export.
@@ -177,6 +196,7 @@ attribute-sets:
       - { name: connections, type: u32 }
       - { name: in-flight, type: u32 }
       - { name: peer, type: string, doc: "address of its first connection" }
+      - { name: peer-name, type: string, doc: "what TLS has proven: key:NAME or cert:NAME" }
   -
     name: policy
     attributes:
@@ -340,7 +360,7 @@ operations:
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, path, listen, read-only, shared, max-sessions]
+          attributes: [name, path, listen, read-only, shared, max-sessions, tls, allow]
     -
       name: export-remove
       doc: Remove an export and close its sessions.
@@ -378,7 +398,7 @@ operations:
         request:
           attributes: [name]
         reply: &export-reply
-          attributes: [name, path, listen, read-only, shared, size, block-size, rejected, max-sessions, nr-sessions, suspended]
+          attributes: [name, path, listen, read-only, shared, size, block-size, rejected, max-sessions, nr-sessions, suspended, tls, allow, denied, last-denied]
       dump:
         pre: dst-nl-dump-admin
         reply: *export-reply

@@ -50,6 +50,16 @@ enum dst_wire_op {
 	DST_WIRE_LEAVING = 11,
 	/* with DST_WIRE_FEAT_DIGEST; the reply carries the digest of what a READ would carry */
 	DST_WIRE_DIGEST = 12,
+	/* before HELLO; the tag is an enum dst_wire_tls. A TLS handshake follows the reply */
+	DST_WIRE_STARTTLS = 13,
+};
+
+/*
+ * enum dst_wire_tls - how both ends prove who they are
+ */
+enum dst_wire_tls {
+	DST_WIRE_TLS_PSK = 1,
+	DST_WIRE_TLS_X509 = 2,
 };
 
 #define DST_WIRE_FEAT_DIGEST	(1U << 0)	/* the target answers DIGEST */
@@ -83,6 +93,7 @@ enum dst_wire_status {
 	DST_WIRE_ESUSPENDED = 41,	/* the export is suspended: try again later */
 	/* BYE of an initiator: a volume that did not come to be, and has written nothing */
 	DST_WIRE_ECANCELED = 42,
+	DST_WIRE_EACCES = 43,		/* the peer is not allowed to do this */
 };
 
 /**

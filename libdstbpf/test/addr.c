@@ -38,8 +38,9 @@ static void good(const char *text, unsigned int flags, enum dst_transport transp
 	err = dst_addr__from_sockaddr(handle, sa, len, dst_addr__export(addr), &copy);
 	CHECK(!err, "%s", text);
 	if (!err) {
-		CHECK(!strcmp(dst_addr__text(copy), again), "%s became %s", text,
-		      dst_addr__text(copy));
+		/* A sockaddr says nothing of TLS and MPTCP. */
+		CHECK(transport >= DST_TRANSPORT_TLS || !strcmp(dst_addr__text(copy), again),
+		      "%s became %s", text, dst_addr__text(copy));
 		dst_addr__free(copy);
 	}
 	dst_addr__free(addr);
@@ -63,6 +64,12 @@ static void addresses(void)
 	good("dst://127.0.0.1/x", DST_ADDR_REMOTE, DST_TRANSPORT_TCP, "dst://127.0.0.1:7700/x");
 	good("dst://127.0.0.1:1/a.b-c_D", DST_ADDR_REMOTE, DST_TRANSPORT_TCP,
 	     "dst://127.0.0.1:1/a.b-c_D");
+	good("dst+tls://[::1]/x", DST_ADDR_REMOTE, DST_TRANSPORT_TLS, "dst+tls://[::1]:7700/x");
+	good("dst+tls://[::1]/x?key=k", DST_ADDR_REMOTE, DST_TRANSPORT_TLS,
+	     "dst+tls://[::1]:7700/x?key=k");
+	good("dst+tls://[::1]/x?name=b.example", DST_ADDR_REMOTE, DST_TRANSPORT_TLS,
+	     "dst+tls://[::1]:7700/x?name=b.example");
+	good("dst+mptcp://[::]", DST_ADDR_LISTEN, DST_TRANSPORT_MPTCP, "dst+mptcp://[::]:7700");
 	good("dst://[::1]/x", DST_ADDR_REMOTE, DST_TRANSPORT_TCP, "dst://[::1]:7700/x");
 	good("dst://[fd00::1]:65535/x", DST_ADDR_REMOTE, DST_TRANSPORT_TCP,
 	     "dst://[fd00::1]:65535/x");
@@ -86,8 +93,9 @@ static void addresses(void)
 	bad("", 0, "does not begin with");
 	bad("127.0.0.1/x", 0, "does not begin with");
 	bad("nbd://127.0.0.1/x", 0, "does not begin with");
-	bad("dsts://127.0.0.1/x", 0, "dsts:// is not supported yet");
-	bad("dst+mptcp://127.0.0.1/x", 0, "dst+mptcp:// is not supported yet");
+	bad("dst+tls://127.0.0.1", DST_ADDR_LISTEN, "--tls");
+	bad("dst+tls://127.0.0.1/x?key=", 0, "key");
+	bad("dst+tls://127.0.0.1/x?psk=a", 0, "may follow");
 	bad("dst://127.0.0.1", 0, "export is missing");
 	bad("dst://127.0.0.1/", 0, "export is missing");
 	bad("dst:///x", 0, "host is missing");

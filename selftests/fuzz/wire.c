@@ -191,6 +191,8 @@ int fuzz_one(const uint8_t *data, size_t len)
 		MUST(!memcmp(hdr, &again, sizeof(again)));
 		check_command(&msg, &lim);
 		check_notice(&msg, lim.epoch);
+		if (msg.op == DST_WIRE_STARTTLS && !fuzz_refused(dstb_wire_check_starttls(&msg)))
+			MUST(msg.tag && msg.tag <= DST_WIRE_TLS_X509 && !dstb_wire_payload(&msg));
 		check_payload(&msg, data + head, len - head, data[0]);
 	}
 	free(hdr);
@@ -244,7 +246,7 @@ int main(int argc, char **argv)
 	seed(argv[1], "hello", 0, &msg, &hello, sizeof(hello));
 	msg = (struct dstb_wire_msg) { .op = DST_WIRE_WELCOME, .length = sizeof(welcome) };
 	seed(argv[1], "welcome", FUZZ_OTHER, &msg, &welcome, sizeof(welcome));
-	for (op = DST_WIRE_READ; op <= DST_WIRE_DIGEST; op++) {
+	for (op = DST_WIRE_READ; op <= DST_WIRE_STARTTLS; op++) {
 		snprintf(name, sizeof(name), "op%u", op);
 		msg = (struct dstb_wire_msg) { .op = op, .epoch = 5, .tag = op };
 		if (op == DST_WIRE_READ || op == DST_WIRE_WRITE || op == DST_WIRE_DIGEST)

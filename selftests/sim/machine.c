@@ -52,6 +52,8 @@ static int add_export(struct dst_handle *dst, unsigned int disk)
 		return err;
 	err = dst_export_spec__add_listen(spec, listen);
 	if (!err)
+		err = dst_export_spec__allow(spec, "10.0.0.0/24");
+	if (!err)
 		err = dst_export__add(dst, spec);
 	dst_export_spec__free(spec);
 	return err;

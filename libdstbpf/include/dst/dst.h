@@ -31,6 +31,7 @@ extern "C" {
 #define DST_DEFAULT_PORT	7700
 #define DST_VOLUME_NAME_MAX	27	/* characters */
 #define DST_POLICY_NAME_MAX	15
+#define DST_KEY_NAME_MAX	31
 #define DST_EXPORT_NAME_MAX	63
 #define DST_PARAM_NAME_MAX	31
 #define DST_PIN_DIR		"/sys/fs/bpf/dst"
@@ -113,11 +114,14 @@ enum dst_addr_flags {
  * dst_addr__parse() - parse an address
  * @handle:	gets the error
  * @text:	dst://HOST[:PORT]/EXPORT (an IPv6 address in brackets),
+ *		dst+tls://HOST[:PORT]/EXPORT[?key=NAME|?name=NAME], dst+mptcp://HOST[:PORT]/EXPORT,
  *		dst+unix:///EXPORT?socket=PATH or dst+vsock://CID[:PORT]/EXPORT
  * @flags:	enum dst_addr_flags
  * @addr:	the address, for dst_addr__free()
  *
  * This resolves host names, which may take some seconds.
+ * With TLS, "key" names a pre-shared key. Without it the target needs a certificate for "name", by
+ * default for HOST.
  *
  * Return: 0 or a negative errno.
  */
@@ -653,6 +657,7 @@ struct dst_export_opts {
 	size_t sz;
 	bool read_only;
 	bool shared;		/* more than one writer at a time */
+	bool tls;		/* peers must prove who they are with TLS */
 	uint32_t max_sessions;	/* 0: the default */
 };
 
@@ -677,6 +682,20 @@ int dst_export_spec__new(struct dst_handle *handle, const char *name, const char
  * Return: 0 or a negative errno.
  */
 int dst_export_spec__add_listen(struct dst_export_spec *spec, const char *uri);
+
+/**
+ * dst_export_spec__allow() - add an entry to the allow-list
+ * @spec:	the description
+ * @rule:	WHO[=RIGHT]. WHO is an IP address, ADDRESS/LENGTH, key:NAME, cert:NAME or any. RIGHT
+ *		is read, write or takeover (the default); each includes those before it. A name
+ *		followed by \@ADDRESS is accepted only from there
+ *
+ * A peer has the highest right of the entries that match it. An export that other machines can
+ * reach needs TLS, or at least one entry.
+ *
+ * Return: 0; -EINVAL if @rule is not valid; -E2BIG if there are 16 entries already.
+ */
+int dst_export_spec__allow(struct dst_export_spec *spec, const char *rule);
 
 /**
  * dst_export_spec__free() - free a description
@@ -739,6 +758,11 @@ struct dst_export_info {
 	uint32_t max_sessions;
 	uint32_t nr_sessions;
 	bool suspended;
+	bool tls;
+	uint32_t nr_allow;
+	const char *const *allow;	/* as for dst_export_spec__allow() */
+	uint64_t denied;	/* connections that TLS or the allow-list did not let in */
+	const char *last_denied;	/* the address of the last one, and why; may be empty */
 };
 
 /**
@@ -764,6 +788,7 @@ struct dst_session_info {
 	uint32_t connections;
 	uint32_t in_flight;
 	const char *peer;	/* address of its first connection */
+	const char *peer_name;	/* what TLS has proven: key:NAME or cert:NAME; may be empty */
 };
 
 /**

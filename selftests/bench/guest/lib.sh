@@ -36,7 +36,14 @@ appears() {
 	return 1
 }
 
-# nvme_disk NAME: a disk NAME exported and connected over NVMe/TCP on loopback
+# tls_service: starts tlshd
+tls_service() {
+	modprobe -a nvme-keyring tls
+	tlshd -s > /tmp/tlshd 2>&1 &
+	sleep 1
+}
+
+# nvme_disk NAME [--tls]: a disk NAME exported and connected over NVMe/TCP on loopback
 nvme_disk() {
 	modprobe -a nvmet-tcp nvme-tcp
 	local t=/sys/kernel/config/nvmet
@@ -46,9 +53,10 @@ nvme_disk() {
 	echo 1 > "$t/subsystems/$1/namespaces/1/enable"
 	if mkdir "$t/ports/1" 2> /dev/null; then
 		(cd "$t/ports/1" && echo ipv4 > addr_adrfam && echo tcp > addr_trtype && echo 4420 > addr_trsvcid && echo 127.0.0.1 > addr_traddr)
+		[ ! "${2-}" ] || echo tls1.3 > "$t/ports/1/addr_tsas"
 	fi
 	ln -s "$t/subsystems/$1" "$t/ports/1/subsystems/$1"
-	appears '/dev/nvme*n1' nvme connect -t tcp -a 127.0.0.1 -s 4420 -n "$1" -i "$(nproc)"
+	appears '/dev/nvme*n1' nvme connect -t tcp -a 127.0.0.1 -s 4420 -n "$1" -i "$(nproc)" "${@:2}"
 }
 nvme_disk_gone() {
 	local t=/sys/kernel/config/nvmet
@@ -75,11 +83,11 @@ md_mirror() {
 }
 md_mirror_gone() { mdadm --stop /dev/md0 2> /dev/null; }
 
-# dst_export NAME: a disk NAME exported over TCP on loopback; prints its address
+# dst_export NAME [OPTION...]: a disk NAME exported over TCP on loopback; prints its address
 dst_export() {
 	local port=$((7700 + ${1#nullb}))
 	modprobe dstblk
-	dstctl export add "$1" "$(disk "$1")" --listen "dst://127.0.0.1:$port" >&2 || return
+	dstctl export add "$1" "$(disk "$1")" --listen "dst://127.0.0.1:$port" "${@:2}" >&2 || return
 	echo "dst://127.0.0.1:$port/$1"
 }
 dst_export_gone() { dstctl export remove --force "$1" >&2; disk_gone "$1"; }

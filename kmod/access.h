@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Allow-lists: which peer may do what with an export.
+ */
+#ifndef _DSTB_ACCESS_H
+#define _DSTB_ACCESS_H
+
+#include <linux/in6.h>
+#include <linux/socket.h>
+
+#include "uapi/dst_netlink.h"
+
+#define DSTB_MAX_RULES		16
+#define DSTB_PEER_NAME_LEN	72
+
+/**
+ * struct dstb_peer - what the target knows of the other end; nothing here is the peer's own word
+ * @family:	of the socket; AF_UNSPEC for a volume of this kernel that needs none
+ * @address:	its IP address, with IPv4 mapped to IPv6; its CID for vsock; else zeroes
+ * @name:	what TLS has proven: "key:NAME" or "cert:NAME"; empty without TLS
+ */
+struct dstb_peer {
+	sa_family_t family;
+	struct in6_addr address;
+	char name[DSTB_PEER_NAME_LEN];
+};
+
+/**
+ * struct dstb_rule - an entry of an allow-list
+ * @right:	enum dst_right
+ * @prefix_len:	bits of @prefix that the peer's address must match; 0 for any peer
+ * @prefix:	as the address in struct dstb_peer
+ * @name:	the name that the peer must have; empty for any peer
+ */
+struct dstb_rule {
+	u32 right;
+	u32 prefix_len;
+	struct in6_addr prefix;
+	char name[DSTB_PEER_NAME_LEN];
+};
+
+/**
+ * struct dstb_access - who may use an export
+ * @tls:	peers must prove a name with TLS
+ * @nr_rules:	0 allows everything to all peers that can connect and satisfy @tls
+ * @rules:	a peer has the highest right of the rules that match it
+ */
+struct dstb_access {
+	bool tls;
+	u32 nr_rules;
+	struct dstb_rule rules[DSTB_MAX_RULES];
+};
+
+enum dst_right dstb_access_right(const struct dstb_access *access, const struct dstb_peer *peer);
+bool dstb_access_expects(const struct dstb_access *access, const struct dstb_peer *peer);
+bool dstb_peer_is_local(const struct dstb_peer *peer);
+bool dstb_peer_equal(const struct dstb_peer *a, const struct dstb_peer *b);
+
+#endif /* _DSTB_ACCESS_H */
