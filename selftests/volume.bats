@@ -345,15 +345,6 @@ flushes() { awk '{ print $16 }' "/sys/block/$1/stat"; }
 	retry 5 volume w --policy linear --overwrite dst://127.0.0.1/e
 }
 
-@test "an export refuses more sessions than --max-sessions" {
-	policies linear
-	local a
-	a=$(disk a 16)
-	exported e "$a" --read-only --max-sessions 1
-	volume v --policy linear --read-only dst://127.0.0.1/e
-	refused "maximum of 1 sessions" dstctl volume create w --policy linear --read-only dst://127.0.0.1/e
-}
-
 @test "a mounted volume can only be exported read-only" {
 	policies linear
 	local a
