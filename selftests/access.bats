@@ -74,7 +74,7 @@ storm() {
 	dstctl config restore "$BATS_TEST_TMPDIR/config"
 	equal list "$(export_field 'allow | join(" ")')" "key:k=write cert:a.example@10.1.0.0/16=takeover fd77::/16=read 10.0.0.1=takeover 0.0.0.0/0=read"
 	sed -i s/key:k=write/key:k=read/ "$BATS_TEST_TMPDIR/config"
-	refused "exists" dstctl config restore "$BATS_TEST_TMPDIR/config"
+	refused "is taken" dstctl config restore "$BATS_TEST_TMPDIR/config"
 	gets "requires TLS" one --role reader
 	in_ns one "$peer" hello "$(address init one):7700" open
 }

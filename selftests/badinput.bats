@@ -480,7 +480,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	exported e "$b"
 	volume v --policy mirror "$a" dst://127.0.0.1/e
 	stop v
-	refused "1 of 2 nodes are available; dst://127.0.0.1:7700: no export named 'nosuch' here \\(--degraded" \
+	refused "1 of 2 nodes are available; dst://127.0.0.1:7700: no export named 'nosuch' here.* --degraded" \
 		dstctl volume assemble v "$a" dst://127.0.0.1/nosuch
 	refused "1 of 2 nodes are available; dst://127.0.0.1:7701: connection refused: no export listens on this address. If .* --degraded" \
 		dstctl volume assemble v --scan dst://127.0.0.1:7701/e

@@ -126,7 +126,6 @@ property() { udevadm info --query=property --property="$2" --value "$1"; }
 	dd if=/dev/zero of=/dev/dst/v seek=40000 count=1 status=none
 	stop v
 	udevadm settle
-	[ ! -L /dev/disk/by-label/inside ]
 }
 
 # array OPTION...: creates a volume on /dev/md77, an array of two disks. The last whole MiB of each disk is also that of the

@@ -3,6 +3,7 @@
 # Data is read back as written, and is stored where the policy says: with all transports, and with requests of many sizes.
 load helpers
 load volumes
+load peers
 
 # ---- test volumes. SIZE is the size of a node in MiB; further arguments are attributes of its disk.
 
@@ -388,4 +389,36 @@ xfs() { file_system xfs --unsupported -f -s size=512 -b size=4096 -l size=16m; }
 	no_exports low
 	# The data area gets smaller with each level, but always starts at sector 0.
 	same_bytes /dev/dst/low /dev/b $((63 << 20))
+}
+
+# flushes DISK: prints how many flushes the disk has completed. The kernel does not send flushes to a disk without a write cache.
+flushes() { awk '{ print $16 }' "/sys/block/$1/stat"; }
+
+@test "flushes and FUA writes reach the caches of local and remote nodes" {
+	policies linear
+	local a b before
+	a=$(disk a 16 cache=4)
+	b=$(disk b 16 cache=4)
+	exported b "$b"
+	volume v --policy linear "$a" dst://127.0.0.1/b
+	before="$(flushes a) $(flushes b)"
+	dd if=/dev/zero of=/dev/dst/v bs=4k count=1 oflag=direct status=none conv=notrunc,fsync
+	[ "$(flushes a)" -gt "${before% *}" ]
+	[ "$(flushes b)" -gt "${before#* }" ]
+	# A FUA write only reaches the node that stores the sector.
+	before="$(flushes a) $(flushes b)"
+	xfs_io -d -c "open -ds /dev/dst/v" -c "pwrite -b 4k 20m 4k" /dev/dst/v > /dev/null
+	[ "$(flushes b)" -gt "${before#* }" ]
+}
+
+# Guards against: all initiators pass the check for the session limit at the same time, and each of them allocates 4 MiB.
+@test "if many initiators connect at once, DST allocates memory only for those that it accepts" {
+	local probes=/sys/kernel/tracing/kprobe_events
+	exported e "$(disk a 8)" --max-sessions 1
+	echo p:dst_room dstb_export_io_init > $probes
+	defer eval "echo -:dst_room >> $probes"
+	echo 1 > /sys/kernel/tracing/events/kprobes/dst_room/enable
+	defer eval 'echo 0 > /sys/kernel/tracing/events/kprobes/dst_room/enable'
+	says '^crowd welcome=1$' 0 --role reader --count 60 crowd "$tcp" e
+	equal "with memory" "$(awk '$1 == "dst_room" { print $2 }' /sys/kernel/tracing/kprobe_profile)" 1
 }

@@ -25,7 +25,7 @@ discarding() {
 }
 discarded() { zeroes "$1" 1536k 8M; }
 
-@test "a discard of 4 GiB is 4 requests to local disks, and 64 to an export" {
+@test "a discard of 3 GiB is 3 requests to local disks, and 48 to an export" {
 	policies mirror
 	a=$(loop_disk a 5G)
 	b=$(loop_disk b 5G)
@@ -33,14 +33,14 @@ discarded() { zeroes "$1" 1536k 8M; }
 	defer eval 'echo 0 > /sys/kernel/debug/dst/first_region_ms'
 	volume v --policy mirror "$a" "$b"
 	writes $((3 << 30))
-	blkdiscard --force -l 4G /dev/dst/v
-	equal requests "$(node_field v 1 writes)" 5
+	blkdiscard --force -o 1G -l 3G /dev/dst/v
+	equal requests "$(node_field v 1 writes)" $((1 + 3))
 	zeroes "$b" 3G 4k
 	stop v
 	exported b "$b"
 	again v "$a" dst://127.0.0.1/b
-	blkdiscard --force -l 4G /dev/dst/v
-	equal requests "$(node_field v 1 writes)" 64
+	blkdiscard --force -o 1G -l 3G /dev/dst/v
+	equal requests "$(node_field v 1 writes)" 48
 }
 
 @test "the regions of a discard stay marked until it has ended, so the copies are equal after a crash" {
