@@ -485,7 +485,7 @@ hung() {
 	dstctl volume show v | grep -q "^scrub .*nothing differed"
 	dd if=/dev/urandom of=/dev/b bs=4k count=1 seek=100 oflag=direct conv=notrunc status=none
 	dmesg_allow 'volume v: scrub: '
-	refused "compared, 4k differ \\(--repair overwrites them with the first copy\\)" timeout 60 dstctl volume scrub v --wait
+	refused "compared, 4k differ \\(--repair keeps the first copy" timeout 60 dstctl volume scrub v --wait
 	says "4k differed in the last scrub"
 	dstctl volume scrub v --wait --repair | grep -q "4k differed and were repaired"
 	dstctl volume scrub v --wait --json | jq -e '.differed == 0 and .compared > 0'

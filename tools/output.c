@@ -75,10 +75,7 @@ struct table *table_new(const char *first, ...)
 	table->scols = scols_new_table();
 	va_start(args, first);
 	for (head = first; head; head = va_arg(args, const char *)) {
-		/* On a narrow terminal, truncate all columns but the first. */
-		if (!table->scols ||
-		    !scols_table_new_column(table->scols, head, 0,
-					    table->columns ? SCOLS_FL_TRUNC : 0))
+		if (!table->scols || !scols_table_new_column(table->scols, head, 0, 0))
 			no_memory();
 		table->columns++;
 	}
@@ -98,6 +95,10 @@ void table_cell(struct table *table, const char *format, ...)
 	    scols_line_refer_data(table->line, table->nr, text))
 		no_memory();
 	va_end(args);
+	/* On a narrow terminal, long cells go on in the next line. A cut address could mislead. */
+	if (strlen(text) > 16)
+		scols_column_set_flags(scols_table_get_column(table->scols, table->nr),
+				       SCOLS_FL_WRAP);
 	table->nr = (table->nr + 1) % table->columns;
 }
 

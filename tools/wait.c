@@ -185,7 +185,7 @@ static int tell_scrub(const struct scrub *scrub, bool repair)
 	}
 	if (scrub->errors)
 		snprintf(text, sizeof(text), repair ? "%s differed and were repaired" :
-			 "%s differ (--repair overwrites them with the first copy)",
+			 "%s differ (--repair keeps the first copy, even if it is wrong)",
 			 size_text(scrub->errors, other));
 	if (scrub->skipped)
 		snprintf(skipped, sizeof(skipped), "; %s not compared on every copy",
