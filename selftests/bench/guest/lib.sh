@@ -38,7 +38,8 @@ appears() {
 
 # tls_service: starts tlshd
 tls_service() {
-	modprobe -a nvme-keyring tls
+	# On a real machine, udev loads the driver for the AES instructions.
+	modprobe -a aesni-intel nvme-keyring tls
 	tlshd -s > /tmp/tlshd 2>&1 &
 	sleep 1
 }
