@@ -86,13 +86,17 @@ static void release_net(struct dstb_device *device)
  */
 int dstb_device_open(struct dstb_device *device, struct net *net)
 {
-	guard(spinlock)(&device->lock);
+	int err = 0;
+
+	spin_lock(&device->lock);
 	if (!device->closed && !device->net)
 		device->net = maybe_get_net(net);
-	if (!device->net)
-		return -ENXIO;
-	device->openers++;
-	return 0;
+	if (device->net)
+		device->openers++;
+	else
+		err = -ENXIO;
+	spin_unlock(&device->lock);
+	return err;
 }
 
 /**
@@ -103,9 +107,10 @@ int dstb_device_open(struct dstb_device *device, struct net *net)
  */
 void dstb_device_release(struct dstb_device *device)
 {
-	guard(spinlock)(&device->lock);
+	spin_lock(&device->lock);
 	if (!--device->openers)
 		release_net(device);
+	spin_unlock(&device->lock);
 }
 
 /**
@@ -119,14 +124,19 @@ void dstb_device_release(struct dstb_device *device)
  */
 int dstb_device_close(struct dstb_device *device, bool force)
 {
-	guard(spinlock)(&device->lock);
-	if (device->closed)
-		return -EALREADY;
-	if (device->openers && !force)
-		return -EBUSY;
-	device->closed = true;
-	release_net(device);
-	return 0;
+	int err = 0;
+
+	spin_lock(&device->lock);
+	if (device->closed) {
+		err = -EALREADY;
+	} else if (device->openers && !force) {
+		err = -EBUSY;
+	} else {
+		device->closed = true;
+		release_net(device);
+	}
+	spin_unlock(&device->lock);
+	return err;
 }
 
 /* ---- life ---- */

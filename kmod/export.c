@@ -482,7 +482,8 @@ static int check_listen(const struct dstb_addr *addr, const struct dstb_access *
 	    (access->tls && addr->transport != DST_TRANSPORT_TCP))
 		why = "TLS needs --tls, and a plain TCP address to listen on";
 	else if (!access->tls && !access->nr_rules && !dstb_addr_is_local(addr))
-		why = "anyone who can connect could read and write the disk. Use --tls, or --allow ADDRESS. '--allow any' accepts the risk";
+		why =
+			"anyone who can connect could read and write the disk. Use --tls, or --allow ADDRESS. '--allow any' accepts the risk";
 	if (!why)
 		return 0;
 	dstb_set_error_msg(extack, "%s: %s", dstb_addr_text(addr, text, sizeof(text)), why);

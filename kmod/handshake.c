@@ -127,7 +127,7 @@ static int tls_failed(const struct talk *talk, int err)
 	return -EACCES;
 }
 
-static int lost(const struct talk *talk, int err)
+static int io_failed(const struct talk *talk, int err)
 {
 	/* In TLS 1.3 the client is done before the server has checked its certificate. */
 	if (talk->sock->file && talk->tls.method == DST_WIRE_TLS_X509 &&
@@ -158,7 +158,7 @@ static int ask(const struct talk *talk, void *request, size_t len, struct dstb_w
 
 	err = exact(talk, request, len, true) ?: exact(talk, &hdr, sizeof(hdr), false);
 	if (err)
-		return lost(talk, err);
+		return io_failed(talk, err);
 	why = dstb_wire_decode(&hdr, answer);
 	if (why)
 		return violated(talk, why);
@@ -178,7 +178,7 @@ static int greet(const struct talk *talk, struct hello_msg *hello, struct dst_wi
 		return violated(talk, "no WELCOME");
 	err = exact(talk, welcome, sizeof(*welcome), false);
 	if (err)
-		return lost(talk, err);
+		return io_failed(talk, err);
 	why = dstb_wire_check_welcome(&msg, welcome);
 	return why ? violated(talk, why) : 0;
 }

@@ -88,14 +88,16 @@ void dstb_span_begin(struct dstb_io *io)
 	struct dstb_dirty *dirty = &io->vol->dirty;
 	u64 sector = io->bio->bi_iter.bi_sector;
 	struct dstb_spans *spans = &dirty->spans;
+	unsigned long flags;
 
 	io->span.first = dstb_dirty_region(dirty, sector);
 	io->span.nr = dstb_dirty_region(dirty, sector + io->nr_sectors - 1) - io->span.first + 1;
-	guard(spinlock_irqsave)(&spans->lock);
+	spin_lock_irqsave(&spans->lock, flags);
 	WRITE_ONCE(spans->nr, spans->nr + 1);
 	WRITE_ONCE(spans->nr_unmarked, spans->nr_unmarked + 1);
 	list_add_tail(&io->span.list, &spans->unmarked);
 	dstb_meta_now(io->vol, &spans->work);
+	spin_unlock_irqrestore(&spans->lock, flags);
 }
 
 /**
@@ -127,13 +129,15 @@ void dstb_span_end(struct dstb_io *io)
 bool dstb_spans_try_lock(struct dstb_spans *spans, u32 region)
 {
 	struct dstb_span *span;
+	unsigned long flags;
+	bool busy = false;
 
-	guard(spinlock_irqsave)(&spans->lock);
+	spin_lock_irqsave(&spans->lock, flags);
 	spans->locked = region;
 	list_for_each_entry(span, &spans->running, list)
-		if (covers(span, region))
-			return false;
-	return true;
+		busy |= covers(span, region);
+	spin_unlock_irqrestore(&spans->lock, flags);
+	return !busy;
 }
 
 /**
@@ -144,9 +148,12 @@ bool dstb_spans_try_lock(struct dstb_spans *spans, u32 region)
  */
 void dstb_spans_unlock(struct dstb_spans *spans)
 {
-	guard(spinlock_irqsave)(&spans->lock);
+	unsigned long flags;
+
+	spin_lock_irqsave(&spans->lock, flags);
 	spans->locked = U32_MAX;
 	start_marked(spans);
+	spin_unlock_irqrestore(&spans->lock, flags);
 }
 
 /**

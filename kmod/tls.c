@@ -27,7 +27,7 @@
 
 static struct key *find_key(const char *name, key_serial_t *keyring_id)
 {
-	key_serial_t (*get_id)(void) = symbol_get(nvme_keyring_id);
+	typeof(nvme_keyring_id) *get_id = symbol_get(nvme_keyring_id);
 	char description[DSTB_PEER_NAME_LEN];
 	struct key *keyring;
 	key_ref_t key;

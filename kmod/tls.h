@@ -76,11 +76,14 @@ static inline const char *dstb_tls_error(const struct dstb_tls *tls, int err)
 	case -ETIMEDOUT:
 		return "the TLS handshake timed out";
 	case -ENODATA:
-		return "the peer must send exactly one certificate, with a common name and an RSA or ECDSA key";
+		return
+			"the peer must send exactly one certificate, with a common name and an RSA or ECDSA key";
 	case -EKEYREJECTED:
 		if (tls->method == DST_WIRE_TLS_PSK)
-			return "the TLS handshake failed: the key is not loaded on both machines, or differs. Compare what 'dstctl key load' prints";
-		return "the TLS handshake failed: a certificate has expired, is missing or not trusted, or has the wrong name. See 'journalctl -u tlshd' on both machines";
+			return
+				"the TLS handshake failed: the key is not loaded on both machines, or differs. Compare what 'dstctl key load' prints";
+		return
+			"the TLS handshake failed: a certificate has expired, is missing or not trusted, or has the wrong name. See 'journalctl -u tlshd' on both machines";
 	default:
 		return "the TLS handshake could not begin: try again";
 	}

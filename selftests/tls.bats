@@ -101,7 +101,7 @@ denied() {
 	[[ $(far_field last_denied) == "127.0.0.1: the peer must send exactly one certificate"* ]]
 	certificate init alpha.example "${expired[@]}"
 	denied "a certificate has expired" "$node?name=beta.example"
-	(cd "$BATS_TEST_TMPDIR" && openssl req -x509 -key key -subj /CN=alpha.example -out init.pem)
+	env -C "$BATS_TEST_TMPDIR" openssl req -x509 -key key -subj /CN=alpha.example -out init.pem
 	refused "not trusted" dstctl volume create v --policy linear "$node?name=beta.example"
 	certificate init alpha.example
 	volume v --policy linear --overwrite "$node?name=beta.example"

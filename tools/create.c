@@ -214,8 +214,8 @@ int volume_assemble(struct context *ctx)
 	if (option(ctx, "scan"))
 		status = scan_for(name, &scan);
 	if (!status && option(ctx, "scan") && !scan.nr && ctx->nargs < 2)
-		status = refuse("no unused disk of this machine is a node of volume %s. If one was enlarged, run 'dstctl node probe DISK'",
-				name);
+		status = refuse("no unused disk of this machine is a node of volume %s. %s", name,
+				"If one was enlarged, run 'dstctl node probe DISK'");
 	/* The scan accepts a uuid, but the library needs the name. */
 	if (!status)
 		status = assemble(ctx, scan.nr ? scan.found[0].super->name : name, &scan);

@@ -77,8 +77,11 @@ const char *enlarged_problem(const char *path, uint64_t size, char buf[static SE
 /* @holder is the device that uses the node. */
 void warn_used_directly(const char *path, const char *holder, const struct dstb_super *super)
 {
-	warn("warning: %s is node %u of volume %s, but %s uses it directly. What is written there is missing on the other copies. Save the files that you need from %s, and deactivate it. Then overwrite %s with the data of the volume: dstctl node replace --overwrite",
-	     path, super->index, super->name, holder, holder, path);
+	warn("warning: %s is node %u of volume %s, but %s uses it directly", path, super->index,
+	     super->name, holder);
+	warn("what is written there is missing on the other copies");
+	warn("save the files that you need from %s, and deactivate it", holder);
+	warn("then overwrite %s with the volume's data: dstctl node replace --overwrite", path);
 }
 
 static bool look_for_lvm(const char *path, void *unused)
@@ -100,9 +103,13 @@ void warn_of_lvm(const struct scan *scan)
 	char unused = 0;
 
 	if (scan->nr && found->super->copies > 1 &&
-	    look_safely(found->path, look_for_lvm, &unused, 1))
-		warn("warning: volume %s contains LVM, which can activate %s directly unless global_filter in lvm.conf rejects it. If it did, the copies differ: check with 'dstctl volume scrub %s --wait'",
-		     found->super->name, found->path, found->super->name);
+	    look_safely(found->path, look_for_lvm, &unused, 1)) {
+		warn("warning: volume %s contains LVM, which can activate %s directly",
+		     found->super->name, found->path);
+		warn("to prevent that, reject the disk with global_filter in lvm.conf");
+		warn("to see if the copies differ already, run 'dstctl volume scrub %s --wait'",
+		     found->super->name);
+	}
 }
 
 /* ---- disks that are to be overwritten ---- */

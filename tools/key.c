@@ -43,7 +43,8 @@ static key_serial_t find_keyring(void)
 		if (keyctl_describe_alloc(id, &about) < 0)
 			continue;
 		name = 0;
-		if (!sscanf(about, "keyring;0;0;%*x;%n", &name) && !strcmp(about + name, ".nvme"))
+		if (sscanf(about, "keyring;0;0;%*x;%n", &name) == 0 &&
+		    !strcmp(about + name, ".nvme"))
 			ring = id;
 		free(about);
 	}

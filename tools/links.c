@@ -81,7 +81,7 @@ static int add_link(const char *device)
 	return status;
 }
 
-static int for_each_path(const char *pattern, int (*fn)(const char *path))
+static int visit_paths(const char *pattern, int (*fn)(const char *path))
 {
 	int status = 0;
 	glob_t paths;
@@ -103,8 +103,8 @@ int update_links(void)
 	if (lock >= 0)
 		flock(lock, LOCK_EX);
 	mkdir(LINK_FOLDER, 0755);
-	status = for_each_path(LINK_FOLDER "*", remove_if_old);
-	status |= for_each_path("/dev/dst[0-9]*", add_link);
+	status = visit_paths(LINK_FOLDER "*", remove_if_old);
+	status |= visit_paths("/dev/dst[0-9]*", add_link);
 	/* This only removes an empty folder. */
 	rmdir(LINK_FOLDER);
 	if (lock >= 0)
