@@ -714,6 +714,7 @@ static void hasten(void)
 	if (!home_is_on())
 		return;
 	status = volume_status((unsigned int)volume.home);
+	check_minority(&status);
 	copies = volume_copies_region(&status);
 	begins = copies && !copied;
 	copied = copies;

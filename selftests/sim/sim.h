@@ -135,6 +135,7 @@ struct status {
 extern struct volume volume;
 
 void volume_draw(u64 seed);
+double volume_record_delay(void);
 /* Returns how machine @m addresses a disk. */
 const char *where(unsigned int m, unsigned int disk);
 void volume_create(void);
@@ -181,6 +182,7 @@ void wait_until_in_sync(void);
 
 /* All events have ended: checks data, copies, and the kernel's log. */
 void check_all(unsigned int round);
+void check_minority(const struct status *status);
 /* A line of the kernel's log that matches is a finding from now on. */
 void kernel_listen(const char *regex);
 

@@ -29,6 +29,7 @@ static struct load {
 
 /* In this list: */
 #define INTENT 0
+#define AGE_BEFORE 1
 #define REGION 4
 
 /* Fault points: where the module waits for so many milliseconds, if it is not 0. */
@@ -63,6 +64,12 @@ static void set_delays(void)
 		if (delays[i].ms)
 			shell("for f in " FAULTS "/*/%s; do echo %u > $f; done", delays[i].name,
 			      delays[i].ms);
+}
+
+/* Returns the seconds between the decision for a new generation and its record. */
+double volume_record_delay(void)
+{
+	return delays[AGE_BEFORE].ms / 1000.0;
 }
 
 bool volume_copies_region(const struct status *status)
