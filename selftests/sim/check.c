@@ -83,6 +83,7 @@ static bool home_reaches(unsigned int disk)
 void check_minority(const struct status *status)
 {
 	unsigned int reached = volume.witness && home_reaches(WITNESS), serve = 0, i;
+	static unsigned int served;
 	static double since, last;
 	static u64 generation;
 
@@ -93,6 +94,10 @@ void check_minority(const struct status *status)
 			 status->states[i] == DST_NODE_STATE_SYNCING;
 	if (reached * 2 >= status->nr_nodes || serve * 2 >= status->nr_nodes || now() > last + 0.3)
 		since = now();
+	/* Known: a minority may record a generation when a node returns to it. */
+	if (!known_faults && (reached > serve || serve > served))
+		since = now();
+	served = serve;
 	if (now() > since + 0.5 + volume_record_delay() && status->info.generation != generation)
 		finding("a minority has recorded a new generation");
 	generation = status->info.generation;
