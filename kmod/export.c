@@ -474,19 +474,21 @@ static int check_listen(const struct dstb_addr *addr, const struct dstb_access *
 {
 	int err = dstb_addr_check(addr, extack);
 	char text[DSTB_ADDR_TEXT];
-	const char *why = NULL;
 
 	if (err)
 		return err;
+	dstb_addr_text(addr, text, sizeof(text));
 	if (addr->transport == DST_TRANSPORT_TLS ||
 	    (access->tls && addr->transport != DST_TRANSPORT_TCP))
-		why = "TLS needs --tls, and a plain TCP address to listen on";
+		dstb_set_error_msg(extack,
+				   "%s: TLS needs --tls, and a plain TCP address to listen on",
+				   text);
 	else if (!access->tls && !access->nr_rules && !dstb_addr_is_local(addr))
-		why =
-			"anyone who can connect could read and write the disk. Use --tls, or --allow ADDRESS. '--allow any' accepts the risk";
-	if (!why)
+		dstb_set_error_msg(extack,
+				   "%s: anyone who can connect could read and write the disk. Use --tls, or --allow ADDRESS. '--allow any' accepts the risk",
+				   text);
+	else
 		return 0;
-	dstb_set_error_msg(extack, "%s: %s", dstb_addr_text(addr, text, sizeof(text)), why);
 	return -EINVAL;
 }
 

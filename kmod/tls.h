@@ -66,27 +66,39 @@ static inline void dstb_tls_exit(struct dstb_tls *tls)
 /* Describes an error of a handshake. tlshd does not tell the kernel what it has found wrong. */
 static inline const char *dstb_tls_error(const struct dstb_tls *tls, int err)
 {
-	switch (err) {
-	case -EOPNOTSUPP:
-		return "the kernel lacks what TLS needs (CONFIG_NVME_TCP_TLS selects it)";
-	case -ESRCH:
-		return "tlshd does not run: install ktls-utils, and run 'systemctl start tlshd'";
-	case -ENOKEY:
-		return "the key is not loaded: put it into /etc/dst/keys, and run 'dstctl key load'";
-	case -ETIMEDOUT:
-		return "the TLS handshake timed out";
-	case -ENODATA:
-		return
-			"the peer must send exactly one certificate, with a common name and an RSA or ECDSA key";
-	case -EKEYREJECTED:
-		if (tls->method == DST_WIRE_TLS_PSK)
-			return
-				"the TLS handshake failed: the key is not loaded on both machines, or differs. Compare what 'dstctl key load' prints";
-		return
-			"the TLS handshake failed: a certificate has expired, is missing or not trusted, or has the wrong name. See 'journalctl -u tlshd' on both machines";
-	default:
-		return "the TLS handshake could not begin: try again";
-	}
+	static const struct {
+		int err;
+		u32 method;	/* 0: each one */
+		const char *text;
+	} errors[] = {
+		{ -EOPNOTSUPP, 0,
+		  "the kernel lacks what TLS needs (CONFIG_NVME_TCP_TLS selects it)",
+		},
+		{ -ESRCH, 0,
+		  "tlshd does not run: install ktls-utils, and run 'systemctl start tlshd'",
+		},
+		{ -ENOKEY, 0,
+		  "the key is not loaded: put it into /etc/dst/keys, and run 'dstctl key load'",
+		},
+		{ -ETIMEDOUT, 0,
+		  "the TLS handshake timed out",
+		},
+		{ -ENODATA, 0,
+		  "the peer must send exactly one certificate, with a common name and an RSA or ECDSA key",
+		},
+		{ -EKEYREJECTED, DST_WIRE_TLS_PSK,
+		  "the TLS handshake failed: the key is not loaded on both machines, or differs. Compare what 'dstctl key load' prints",
+		},
+		{ -EKEYREJECTED, DST_WIRE_TLS_X509,
+		  "the TLS handshake failed: a certificate has expired, is missing or not trusted, or has the wrong name. See 'journalctl -u tlshd' on both machines",
+		},
+	};
+	u32 i;
+
+	for (i = 0; i < ARRAY_SIZE(errors); i++)
+		if (errors[i].err == err && (!errors[i].method || errors[i].method == tls->method))
+			return errors[i].text;
+	return "the TLS handshake could not begin: try again";
 }
 
 #endif /* _DSTB_TLS_H */

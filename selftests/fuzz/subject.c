@@ -17,9 +17,11 @@ int fuzz_one(const uint8_t *data, size_t len)
 int main(int argc, char **argv)
 {
 	/* O=o, CN=host */
-	u8 subject[] =
-		"\x31\x0a\x30\x08\x06\x03\x55\x04\x0a\x0c\x01o\x31\x0d\x30\x0b\x06\x03\x55\x04\x03\x0c\x04host";
-	size_t len = sizeof(subject) - 1;
+	u8 subject[] = {
+		0x31, 10, 0x30, 8, 6, 3, 0x55, 4, 10, 0x0c, 1, 'o',
+		0x31, 13, 0x30, 11, 6, 3, 0x55, 4, 3, 0x0c, 4, 'h', 'o', 's', 't',
+	};
+	size_t len = sizeof(subject);
 	char name[65];
 
 	MUST(argc == 2);
