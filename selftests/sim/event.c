@@ -753,3 +753,39 @@ void events_run(double until, const char *without)
 			until += let_happen(e);
 	} while (e);
 }
+
+static void on_other_nodes(unsigned int node, const char *what, command_fn *fn)
+{
+	unsigned int i;
+
+	for (i = 0; i < volume.nr_disks; i++)
+		if (i != node)
+			operator_did((unsigned int)volume.home, what, fn, i, 0);
+}
+
+/*
+ * Random events rarely meet in this way, and later writes hide the damage when they do. So the load
+ * does not flush, and it ends with the failure.
+ */
+bool events_lose_source(u64 seed, unsigned int round, const char *without)
+{
+	u64 random = random_start(seed, 2000 + round);
+	unsigned int node = (unsigned int)(random_next(&random) % volume.nr_disks);
+	unsigned int m = machine_of(volume.disks[node]), ms = 320U << random_next(&random) % 4;
+
+	if (strcmp(volume.policy, "mirror") || !volume.cache || volume.home == (int)m ||
+	    listed(without, round * 100))
+		return false;
+	say("%u: node %u loses its cache while it is the source of a resync", round * 100, node);
+	volume.errors = true;
+	volume.flush_every = 0;
+	volume_slow_resync(ms);
+	load_watch();
+	on_other_nodes(node, "node suspend", node_suspend);
+	sleep_until(now() + 2);
+	on_other_nodes(node, "node resume", node_resume);
+	sleep_until(now() + (double)(random_next(&random) % (4 * ms)) / 1000);
+	load_leave();
+	operator_did(m, RESTART, exports_restart, m, 1);
+	return true;
+}

@@ -76,6 +76,8 @@ int main(int argc, char **argv)
 		events_run(begin + EVENTFUL, without);
 		check_all(round);
 	}
+	if (events_lose_source(seed, round, without))
+		check_all(round);
 	say("good");
 	return 0;
 }

@@ -136,6 +136,8 @@ extern struct volume volume;
 
 void volume_draw(u64 seed);
 double volume_record_delay(void);
+/* From the next load on, each region of a resync takes @ms, and no other fault point waits. */
+void volume_slow_resync(unsigned int ms);
 /* Returns how machine @m addresses a disk. */
 const char *where(unsigned int m, unsigned int disk);
 void volume_create(void);
@@ -174,6 +176,8 @@ struct event {
 /* Draws the events of a round, then runs them; @without lists numbers of events to leave out. */
 void events_draw(u64 seed, unsigned int round, double from, double lasts);
 void events_run(double until, const char *without);
+/* A last round: the source of a resync loses its cache. Returns false if the volume has none. */
+bool events_lose_source(u64 seed, unsigned int round, const char *without);
 
 /* ---- check.c ---- */
 

@@ -66,6 +66,15 @@ static void set_delays(void)
 			      delays[i].ms);
 }
 
+void volume_slow_resync(unsigned int ms)
+{
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(delays); i++)
+		delays[i].ms = i == REGION ? ms : 0;
+	shell("for f in " FAULTS "/*/*_ms; do echo 0 > $f; done");
+}
+
 /* Returns the seconds between the decision for a new generation and its record. */
 double volume_record_delay(void)
 {
