@@ -271,16 +271,6 @@ struct dstb_cmd {
 	struct work_struct digest_work;
 };
 
-enum dstb_tconn_state {
-	DSTB_TCONN_HELLO,	/* HELLO has not come yet */
-	DSTB_TCONN_STARTTLS,	/* STARTTLS is being looked at */
-	DSTB_TCONN_TLS,		/* tlshd has the socket; then HELLO again */
-	DSTB_TCONN_TLS_FAILED,	/* it counts as a handshake until its next tick */
-	DSTB_TCONN_DECIDING,	/* HELLO is being looked at */
-	DSTB_TCONN_PARKED,	/* its claim waits until others have left the export */
-	DSTB_TCONN_LIVE,
-};
-
 /**
  * struct dstb_tctl - what a connection sends besides replies, in a page of its own
  * @answer:	header of WELCOME or REJECT

@@ -30,24 +30,42 @@ static struct dstb_tconn *to_tconn(struct dstb_conn *conn)
 
 /* ---- what comes in ---- */
 
+static enum dstb_rx_verdict handshake_header(struct dstb_tconn *tc, enum dstb_tconn_state state,
+					     const struct dstb_wire_msg *msg)
+{
+	const char *why = dstb_wire_check_step(state, tc->tls.method, msg);
+	struct dstb_conn *conn = &tc->conn;
+
+	if (why)
+		return dstb_conn_violation(conn, why);
+	conn->rx_hello = (struct kvec) { .iov_base = &tc->hello, .iov_len = sizeof(tc->hello) };
+	iov_iter_kvec(&conn->rx_iter, ITER_DEST, &conn->rx_hello, 1, sizeof(tc->hello));
+	return DSTB_RX_OK;
+}
+
+/* Not inline: its variable would give each command the cost of a stack protector. */
+static noinline void handshake_message(struct dstb_tconn *tc, const struct dstb_wire_msg *msg)
+{
+	enum dstb_tconn_state next;
+	const char *why = dstb_wire_next_step(msg, &tc->hello, &next);
+
+	if (why) {
+		dstb_conn_violation(&tc->conn, why);
+		return;
+	}
+	if (next == DSTB_TCONN_STARTTLS)
+		tc->tls.method = msg->tag;
+	WRITE_ONCE(tc->state, next);
+	queue_work(dstb_wq, &tc->hello_work);
+}
+
 static enum dstb_rx_verdict tconn_header(struct dstb_conn *conn, const struct dstb_wire_msg *msg)
 {
 	struct dstb_tconn *tc = to_tconn(conn);
-	struct kvec vec = { .iov_base = &tc->hello, .iov_len = sizeof(tc->hello) };
+	u8 state = smp_load_acquire(&tc->state); /* pairs with join() */
 
-	/* pairs with join() */
-	if (smp_load_acquire(&tc->state) != DSTB_TCONN_LIVE) {
-		if (tc->state == DSTB_TCONN_HELLO && msg->op == DST_WIRE_STARTTLS &&
-		    !tc->tls.method)
-			return DSTB_RX_OK;
-		if (tc->state != DSTB_TCONN_HELLO || msg->op != DST_WIRE_HELLO)
-			return dstb_conn_violation(conn, "no HELLO");
-		if (msg->length != sizeof(tc->hello))
-			return dstb_conn_violation(conn, "malformed HELLO");
-		conn->rx_hello = vec;
-		iov_iter_kvec(&conn->rx_iter, ITER_DEST, &conn->rx_hello, 1, vec.iov_len);
-		return DSTB_RX_OK;
-	}
+	if (state != DSTB_TCONN_LIVE)
+		return handshake_header(tc, state, msg);
 	if (msg->op != DST_WIRE_PING && msg->op != DST_WIRE_BYE)
 		return dstb_export_io_header(tc, msg);
 	if (dstb_wire_check_command(msg, &tc->session->limits))
@@ -80,27 +98,11 @@ static void tconn_pong(struct dstb_tconn *tc)
 static void tconn_message(struct dstb_conn *conn, const struct dstb_wire_msg *msg)
 {
 	struct dstb_tconn *tc = to_tconn(conn);
-	const char *why;
 
 	switch (msg->op) {
 	case DST_WIRE_STARTTLS:
-		why = dstb_wire_check_starttls(msg);
-		if (why) {
-			dstb_conn_violation(conn, why);
-			return;
-		}
-		tc->tls.method = msg->tag;
-		WRITE_ONCE(tc->state, DSTB_TCONN_STARTTLS);
-		queue_work(dstb_wq, &tc->hello_work);
-		return;
 	case DST_WIRE_HELLO:
-		why = dstb_wire_check_hello(msg, &tc->hello);
-		if (why) {
-			dstb_conn_violation(conn, why);
-			return;
-		}
-		WRITE_ONCE(tc->state, DSTB_TCONN_DECIDING);
-		queue_work(dstb_wq, &tc->hello_work);
+		handshake_message(tc, msg);
 		return;
 	case DST_WIRE_PING:
 		tconn_pong(tc);

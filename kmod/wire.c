@@ -288,6 +288,48 @@ const char *dstb_wire_check_hello(const struct dstb_wire_msg *msg,
 	return NULL;
 }
 
+/**
+ * dstb_wire_check_step() - check that a message is allowed at this step of the handshake
+ * @state:	of the connection. In DSTB_TCONN_LIVE, dstb_wire_check_command() decides instead
+ * @tls:	the peer has sent STARTTLS before
+ * @msg:	the header, decoded
+ *
+ * Context: any.
+ * Return: NULL, and the payload is empty or a struct dst_wire_hello; or in what way the peer broke
+ * the protocol.
+ */
+const char *dstb_wire_check_step(enum dstb_tconn_state state, bool tls,
+				 const struct dstb_wire_msg *msg)
+{
+	if (state != DSTB_TCONN_HELLO)
+		return "message out of turn in the handshake";
+	if (msg->op == DST_WIRE_STARTTLS)
+		return tls ? "second STARTTLS" : NULL;
+	if (msg->op != DST_WIRE_HELLO)
+		return "no HELLO";
+	return msg->length == sizeof(struct dst_wire_hello) ? NULL : "malformed HELLO";
+}
+
+/**
+ * dstb_wire_next_step() - check a whole message of the handshake, and find the next step
+ * @msg:	the header, which dstb_wire_check_step() has allowed
+ * @hello:	the payload, if @msg is a HELLO
+ * @next:	gets the next state of the connection; undefined when refused
+ *
+ * Context: any.
+ * Return: NULL, or in what way the peer broke the protocol.
+ */
+const char *dstb_wire_next_step(const struct dstb_wire_msg *msg, const struct dst_wire_hello *hello,
+				enum dstb_tconn_state *next)
+{
+	if (msg->op == DST_WIRE_STARTTLS) {
+		*next = DSTB_TCONN_STARTTLS;
+		return dstb_wire_check_starttls(msg);
+	}
+	*next = DSTB_TCONN_DECIDING;
+	return dstb_wire_check_hello(msg, hello);
+}
+
 static bool is_pow2(u32 n)
 {
 	return n && !(n & (n - 1));

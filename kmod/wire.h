@@ -63,6 +63,17 @@ struct dstb_wire_limits {
 	bool read_only;
 };
 
+/* The steps of a connection at the target. */
+enum dstb_tconn_state {
+	DSTB_TCONN_HELLO,	/* HELLO has not come yet */
+	DSTB_TCONN_STARTTLS,	/* STARTTLS is being looked at */
+	DSTB_TCONN_TLS,		/* tlshd has the socket; then HELLO again */
+	DSTB_TCONN_TLS_FAILED,	/* it counts as a handshake until its next tick */
+	DSTB_TCONN_DECIDING,	/* HELLO is being looked at */
+	DSTB_TCONN_PARKED,	/* its claim waits until others have left the export */
+	DSTB_TCONN_LIVE,
+};
+
 void dstb_wire_encode(struct dst_wire_hdr *hdr, const struct dstb_wire_msg *msg);
 const char *dstb_wire_decode(const struct dst_wire_hdr *hdr, struct dstb_wire_msg *msg);
 const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
@@ -72,6 +83,10 @@ const char *dstb_wire_check_starttls(const struct dstb_wire_msg *msg);
 int dstb_wire_errno(u32 status);
 const char *dstb_wire_check_hello(const struct dstb_wire_msg *msg,
 				  const struct dst_wire_hello *hello);
+const char *dstb_wire_check_step(enum dstb_tconn_state state, bool tls,
+				 const struct dstb_wire_msg *msg);
+const char *dstb_wire_next_step(const struct dstb_wire_msg *msg, const struct dst_wire_hello *hello,
+				enum dstb_tconn_state *next);
 const char *dstb_wire_check_welcome(const struct dstb_wire_msg *msg,
 				    const struct dst_wire_welcome *w);
 
