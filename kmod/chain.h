@@ -9,6 +9,7 @@
 
 struct block_device;
 struct dst_wire_hello;
+struct dstb_node_config;
 struct dstb_volume;
 struct netlink_ext_ack;
 
@@ -18,5 +19,9 @@ bool dstb_chain_loops(struct block_device *bdev, const struct dst_wire_hello *he
 		      size_t size);
 int dstb_chain_check(const struct dstb_volume *vol, struct block_device *bdev,
 		     struct netlink_ext_ack *extack);
+bool dstb_chain_add_hearsay(struct dst_wire_hello *hello);
+void dstb_chain_note_hearsay(struct netlink_ext_ack *extack);
+int dstb_chain_check_hearsay(const struct dstb_volume *vol, const struct dstb_node_config *to,
+			     struct netlink_ext_ack *extack);
 
 #endif /* _DSTB_CHAIN_H */

@@ -125,13 +125,13 @@ void dstb_export_fill_welcome(const struct dstb_export *exp, struct dst_wire_wel
 	w->max_write_zeroes = cpu_to_le32(exp->limits.max_write_zeroes);
 }
 
-static u32 sessions_above(const struct dstb_export *exp, u8 chain[][16], u32 len)
+static u32 sessions_above(const struct dstb_export *exp, u8 chain[][16], u32 len, bool hearsay)
 {
 	const struct dstb_tsession *sess;
 	u32 i;
 
 	list_for_each_entry(sess, &exp->sessions, list)
-		for (i = 0; i < sess->chain_len; i++)
+		for (i = 0; (sess->local || hearsay) && i < sess->chain_len; i++)
 			len = dstb_chain_add(chain, len, sess->chain[i]);
 	return len;
 }
@@ -140,11 +140,12 @@ static u32 sessions_above(const struct dstb_export *exp, u8 chain[][16], u32 len
  * dstb_export_above() - add the volumes that have one of a chain as a node by way of an export
  * @chain:	the chain
  * @len:	its length
+ * @hearsay:	also those that remote writers have named
  *
  * Context: process, may sleep.
  * Return: its length now.
  */
-u32 dstb_export_above(u8 chain[][16], u32 len)
+u32 dstb_export_above(u8 chain[][16], u32 len, bool hearsay)
 {
 	const struct dstb_export *exp;
 	const struct dstb_volume *vol;
@@ -155,7 +156,7 @@ u32 dstb_export_above(u8 chain[][16], u32 len)
 		list_for_each_entry(exp, &exports, list) {
 			vol = exp->added && exp->bdev ? dstb_volume_of(exp->bdev) : NULL;
 			if (vol && !memcmp(chain[i], &vol->uuid, sizeof(vol->uuid)))
-				len = sessions_above(exp, chain, len);
+				len = sessions_above(exp, chain, len, hearsay);
 		}
 	}
 	mutex_unlock(&dstb_target_lock);

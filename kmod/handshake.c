@@ -260,6 +260,7 @@ struct socket *dstb_handshake(struct dstb_node *node, u32 conn, u32 nr_conns, u6
 		.end = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS),
 	};
 	struct hello_msg *hello;
+	bool hearsay;
 	int err;
 
 	dstb_addr_text(&node->config.addr, where, sizeof(where));
@@ -267,6 +268,7 @@ struct socket *dstb_handshake(struct dstb_node *node, u32 conn, u32 nr_conns, u6
 	if (!hello)
 		return ERR_PTR(-ENOMEM);
 	hello_fill(hello, node, conn, nr_conns, session);
+	hearsay = node->probing && dstb_chain_add_hearsay(&hello->hello);
 	err = dstb_transport_connect(node->vol->net, &node->config.addr, DST_WIRE_HANDSHAKE_MS,
 				     &node->vol->gate_dead, &talk.sock);
 	if (err) {
@@ -280,6 +282,8 @@ struct socket *dstb_handshake(struct dstb_node *node, u32 conn, u32 nr_conns, u6
 		err = start_tls(&talk);
 	if (!err)
 		err = greet(&talk, hello, welcome);
+	if (err == -ELOOP && hearsay)
+		dstb_chain_note_hearsay(extack);
 	if (err)
 		dstb_transport_release(talk.sock);
 free:

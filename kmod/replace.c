@@ -7,6 +7,7 @@
 #include <linux/netlink.h>
 #include <linux/slab.h>
 
+#include "chain.h"
 #include "dirty.h"
 #include "export.h"
 #include "io.h"
@@ -116,7 +117,7 @@ static int find_instance(struct dstb_volume *vol, const struct dstb_node_config 
 	if (to->path[0]) {
 		if (dstb_node_export(to))
 			*instance = dstb_export_instance_of(vol->net, dstb_node_export(to));
-		return 0;
+		return dstb_chain_check_hearsay(vol, to, extack);
 	}
 	err = dstb_addr_check(&to->addr, extack);
 	if (err)

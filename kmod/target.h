@@ -444,7 +444,7 @@ void dstb_export_new_life(struct dstb_export *exp);
 struct dstb_export *dstb_export_find(struct dstb_listener *listener, const char *name);
 struct dstb_export *dstb_export_next_at(const struct dstb_listener *listener,
 					struct dstb_export *exp);
-u32 dstb_export_above(u8 chain[][16], u32 len);
+u32 dstb_export_above(u8 chain[][16], u32 len, bool hearsay);
 void dstb_export_fill_welcome(const struct dstb_export *exp, struct dst_wire_welcome *w);
 void dstb_export_net_exit(struct net *net);
 

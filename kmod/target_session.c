@@ -71,10 +71,7 @@ void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
 	sess->peer = claim->peer;
 	sess->right = claim->right;
 	strscpy(sess->info.name, claim->peer.name, sizeof(sess->info.name));
-	/*
-	 * The volume below this export sends the chain on to its own targets, which may refuse it
-	 * for that. A reader must not be able to cause this, and can't be a part of a cycle.
-	 */
+	/* A reader can't be a part of a cycle, so its chain must not keep a new node out. */
 	sess->chain_len = claim->role == DST_WIRE_READER ? 0 : le16_to_cpu(hello->chain_len);
 	memcpy(sess->chain, hello->chain, sizeof(sess->chain));
 	do {

@@ -115,17 +115,33 @@ storm() {
 	volume v --policy linear dst://127.0.0.1/e
 }
 
-@test "a reader of an exported volume can't keep that volume from connecting to its node" {
+@test "a reader or writer of an exported volume can't keep that volume from connecting to its node" {
 	policies linear
-	hosts reader
+	hosts liar
 	volume low --policy linear "$(disk a 8)"
 	exported low /dev/dst/low --listen 127.0.0.1:7701
 	volume v --policy linear dst://127.0.0.1:7701/low
-	exported e /dev/dst/v --listen :: --allow any=read
-	holds reader --role reader --chain "$(volume_field low uuid)"
+	exported e /dev/dst/v --listen :: --allow any
+	holds liar --role reader --chain "$(volume_field low uuid)"
+	holds liar --chain "$(volume_field low uuid)"
 	dstctl node suspend v 0
 	dstctl node resume v 0
-	dstctl volume wait v --until active --timeout 10
+	dstctl volume wait v --until active --timeout 5
+	equal "sessions of the liar" "$(export_field 'sessions | length')" 2
+}
+
+@test "node add and node replace refuse a cycle that only a remote writer knows of, and say so" {
+	local node claim="volume 'upper', which would then contain itself.*claim of a remote writer"
+	policies linear mirror
+	volume v --policy mirror "$(disk a 16)" "$(disk b 16)" --witness "$(disk w 8)"
+	exported e /dev/dst/v
+	volume upper --policy linear dst://127.0.0.1/e
+	for node in /dev/dst/upper export:upper dst://127.0.0.1/upper; do
+		[ $node != export:upper ] || exported upper /dev/dst/upper
+		refused "$claim" dstctl node add v $node --witness --overwrite
+		refused "$claim" dstctl node replace v 2 $node --overwrite
+	done
+	dstctl node replace v 2 /dev/w --overwrite
 }
 
 @test "storms of silent connections are bounded, end after 5 s, fill no log, and keep no allowed peer out" {
