@@ -104,6 +104,15 @@ storm() {
 	gets welcome writer --instance 5
 }
 
+@test "a reader that connects first with the identity of the writer is not taken for the writer" {
+	hosts reader owner
+	offered --allow any=read --allow 10.77.2.2
+	holds reader --role reader --instance 5
+	holds owner --instance 5
+	# A writer that replaces a session must wait for all requests of that session.
+	equal sessions "$(export_field 'sessions | length')" 2
+}
+
 @test "one peer gets 4 sessions, and readers take no room from a volume that may write" {
 	policies linear
 	hosts one two

@@ -48,7 +48,7 @@ denied() {
 @test "pre-shared keys: each mistake is named; data is encrypted; new keys and reconnects need nobody" {
 	policies linear
 	far
-	local node=dst+tls://$far/e session
+	local node=dst+tls://$far/e session fake
 	key a
 	key ab
 	ns=far exported e "$(disk a 16)" --listen "$far" --tls --allow key:test-a
@@ -78,7 +78,10 @@ denied() {
 	in_sync v
 	session=$(far_field 'sessions[0].id')
 	rm /etc/dst/keys/test-a
+	fake=$(python3 -S "$BATS_TEST_DIRNAME/tools/fakering.py")
+	defer keyctl invalidate "$fake"
 	key a
+	equal "keys in a user's fake keyring" "$(keyctl rlist "$fake")" ""
 	retry 20 reconnected
 	writes 0
 }
@@ -109,6 +112,12 @@ denied() {
 	stop v
 
 	equal "data before TLS" "$(in_ns far python3 "$BATS_TEST_DIRNAME/tools/starttls.py" inject)" refused
+	run in_ns far python3 "$BATS_TEST_DIRNAME/tools/starttls.py" fail 8
+	if [ "$output" = late ]; then
+		echo "# this machine is too slow to test the limit on failed handshakes" >&3
+	else
+		equal "a handshake after 8 that failed" "$output" refused
+	fi
 	background in_ns far python3 "$BATS_TEST_DIRNAME/tools/starttls.py" stall 10 > "$BATS_TEST_TMPDIR/stalled"
 	retry 20 test -s "$BATS_TEST_TMPDIR/stalled"
 	equal "handshakes of one peer" "$(< "$BATS_TEST_TMPDIR/stalled")" 8

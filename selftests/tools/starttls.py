@@ -2,6 +2,7 @@
 """Peers that misbehave before and during TLS.
 usage: starttls.py reject STATUS    prints a REJECT
        starttls.py stall NUMBER     begins so many handshakes, and prints how many the target accepted; ends when it closes them
+       starttls.py fail NUMBER      makes so many handshakes fail, and prints whether the target accepts one more
        starttls.py inject           sends a byte after STARTTLS, and prints whether the target accepted
        starttls.py anonymous        does a handshake without a certificate, and ends when the target closes"""
 import contextlib
@@ -9,8 +10,10 @@ import socket
 import ssl
 import struct
 import sys
+import time
 
 REJECT, STARTTLS, X509 = 3, 13, 2
+SOURCES = {"stall": "127.0.0.2", "fail": "127.0.0.3"}
 
 
 def header(op, tag=0, status=0):
@@ -25,7 +28,7 @@ def header(op, tag=0, status=0):
 
 def begin(more=b""):
     """Returns the socket if the target accepts STARTTLS."""
-    sock = socket.create_connection(("127.0.0.1", 7700), timeout=20, source_address=("127.0.0.2" if mode == "stall" else "127.0.0.1", 0))
+    sock = socket.create_connection(("127.0.0.1", 7700), timeout=20, source_address=(SOURCES.get(mode, "127.0.0.1"), 0))
     sock.sendall(header(STARTTLS, X509) + more)
     with contextlib.suppress(ConnectionError):
         return sock if sock.recv(48)[5:6] == bytes([STARTTLS]) else None
@@ -45,6 +48,15 @@ elif mode == "stall":
     print(len(socks), flush=True)
     for sock in socks:
         wait_for_close(sock)
+elif mode == "fail":
+    start = time.monotonic()
+    socks = [begin() for _ in range(int(sys.argv[2]))]
+    for sock in socks:
+        sock.shutdown(socket.SHUT_WR)
+    for sock in socks:
+        wait_for_close(sock)
+    # A failed handshake counts for only 5 s.
+    print("refused" if not begin() else "accepted" if time.monotonic() - start < 4.9 else "late")
 elif mode == "inject":
     print("accepted" if begin(b"D") else "refused")
 else:
