@@ -16,7 +16,6 @@
 #include <linux/slab.h>
 
 #include "compat.h"
-#include "main.h"
 #include "target.h"
 #include "trace.h"
 
@@ -204,13 +203,17 @@ static void cmd_done(struct dstb_cmd *cmd, u32 status)
 	bios_put(tc); /* the last touch: the connection may be gone after it */
 }
 
-/*
+/**
+ * dstb_export_io_digest() - compute a digest and reply
+ * @cmd:	a DIGEST whose data was read
+ *
  * The digest takes the place of the data in the first page. The command counts in bios until it is
  * done, so its connection is there until then.
+ *
+ * Context: process, may sleep.
  */
-static void digest_work_fn(struct work_struct *work)
+void dstb_export_io_digest(struct dstb_cmd *cmd)
 {
-	struct dstb_cmd *cmd = container_of(work, struct dstb_cmd, digest_work);
 	u32 left = cmd->length, len;
 	dstb_blake2s blake;
 	struct page *page;
@@ -227,6 +230,16 @@ static void digest_work_fn(struct work_struct *work)
 	cmd_done(cmd, DST_WIRE_OK);
 }
 
+static void queue_digest(struct dstb_cmd *cmd)
+{
+	struct dstb_tconn *tc = cmd->tc;
+
+	/* The command may end at once. This keeps the connection, and so the queue. */
+	atomic_inc(&tc->bios);
+	dstb_digests_add(tc->digests, cmd);
+	bios_put(tc);
+}
+
 static void cmd_end_io(struct bio *bio)
 {
 	struct dstb_cmd *cmd = bio->bi_private;
@@ -235,7 +248,7 @@ static void cmd_end_io(struct bio *bio)
 	bio_put(bio);
 	/* Not here: it takes too long for an interrupt. */
 	if (cmd->op == DST_WIRE_DIGEST && !status)
-		queue_work(dstb_digest_wq, &cmd->digest_work);
+		queue_digest(cmd);
 	else
 		cmd_done(cmd, status);
 }
@@ -481,7 +494,6 @@ int dstb_export_io_init(struct dstb_tconn *tc, u32 depth, u32 window)
 		tc->cmds[i].tag = i;
 		tc->cmds[i].msg.hdr = hdr++;
 		INIT_LIST_HEAD(&tc->cmds[i].pages);
-		INIT_WORK(&tc->cmds[i].digest_work, digest_work_fn);
 	}
 	return 0;
 }

@@ -26,6 +26,7 @@ struct dstb_volume;
  * @bye_ms:	wait so long after a target's good-bye has come in, before anybody goes by it;
  *		not over TCP, where it may come in where nobody may wait
  * @reply_ms:	of targets: wait so long while a reply with data is being sent
+ * @digest_ms:	of targets: each digest takes so long
  * @hold_legs:	bit n: legs for node n are kept back until this is cleared
  * @lose_reply:	enum dst_wire_op: the next reply to such a command is lost; 0 again then
  * @waiting:	how many wait at one of the fault points now; read-only
@@ -40,6 +41,7 @@ struct dstb_faults {
 	u32 region_ms;
 	u32 bye_ms;
 	u32 reply_ms;
+	u32 digest_ms;
 	u32 hold_legs;
 	u32 lose_reply;
 	atomic_t waiting;

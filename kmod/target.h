@@ -237,12 +237,13 @@ enum dstb_cmd_state {
 	DSTB_CMD_REPLYING,	/* its reply is on the way */
 };
 
+struct dstb_digests;
 struct dstb_tconn;
 
 /**
  * struct dstb_cmd - a command, preallocated
  * @msg:	its reply
- * @ready:	in the connection's list of commands to submit
+ * @ready:	in the connection's list of commands to submit, later in the peer's of digests
  * @tc:		the connection
  * @state:	enum dstb_cmd_state
  * @op:		enum dst_wire_op
@@ -253,7 +254,6 @@ struct dstb_tconn;
  * @status:	enum dst_wire_status, of the reply
  * @pages:	its data; the connection's pool has them otherwise
  * @fill:	the page that is being received
- * @digest_work: of a DIGEST whose data was read: digests it
  */
 struct dstb_cmd {
 	struct dstb_msg msg;
@@ -268,7 +268,6 @@ struct dstb_cmd {
 	u32 status;
 	struct list_head pages;
 	struct page *fill;
-	struct work_struct digest_work;
 };
 
 /**
@@ -329,6 +328,7 @@ struct dstb_tctl {
  * @submitter:	the task that is doing so: it sends the replies that are there when it is done
  * @bios:	commands with the device, and one for the connection
  * @idle:	no more of them
+ * @digests:	its peer's queue of digests
  */
 struct dstb_tconn {
 	struct dstb_conn conn;
@@ -368,6 +368,7 @@ struct dstb_tconn {
 	struct task_struct *submitter;
 	atomic_t bios;
 	struct completion idle;
+	struct dstb_digests *digests;
 };
 
 static inline bool dstb_identity_equal(const struct dstb_identity *a, const struct dstb_identity *b)
@@ -438,6 +439,11 @@ u32 dstb_claim_decide(struct dstb_claim *claim, struct dstb_export *exp,
 u32 dstb_claim_probe(const struct dstb_claim *claim, const struct dstb_export *exp,
 		     const struct dst_wire_hello *hello, char *text);
 
+/* target_digest.c */
+struct dstb_digests *dstb_digests_get(const struct dstb_peer *peer);
+void dstb_digests_put(struct dstb_digests *queue);
+void dstb_digests_add(struct dstb_digests *queue, struct dstb_cmd *cmd);
+
 /* export.c */
 struct dstb_export *dstb_export_lookup(struct net *net, const char *name);
 void dstb_export_new_life(struct dstb_export *exp);
@@ -456,6 +462,7 @@ void dstb_export_io_piece(struct dstb_tconn *tc);
 void dstb_export_io_message(struct dstb_tconn *tc, const struct dstb_wire_msg *msg);
 void dstb_export_io_received(struct dstb_tconn *tc);
 u32 dstb_export_io_vecs(struct dstb_msg *msg, u32 off, struct bio_vec *vecs, u32 max);
+void dstb_export_io_digest(struct dstb_cmd *cmd);
 void dstb_export_io_sent(struct dstb_msg *msg);
 void dstb_export_io_stop(struct dstb_tconn *tc);
 

@@ -357,9 +357,10 @@ again:
 	WRITE_ONCE(tc->state, DSTB_TCONN_DECIDING);
 	window = hello_locked(tc);
 	if (window) {
+		tc->digests = tc->digests ?: dstb_digests_get(&tc->peer);
 		/* Without the lock: that may take a while. Its claim keeps its place meanwhile. */
 		mutex_unlock(&dstb_target_lock);
-		if (!dstb_export_io_init(tc, DSTB_TARGET_DEPTH, window))
+		if (tc->digests && !dstb_export_io_init(tc, DSTB_TARGET_DEPTH, window))
 			goto again;
 		mutex_lock(&dstb_target_lock);
 		reject(tc, DST_WIRE_ENOMEM, "the target is out of memory");

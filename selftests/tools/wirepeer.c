@@ -198,7 +198,7 @@ void seal(struct dst_wire_hdr *hdr)
 	hdr->header_crc = cpu_to_le32(~crc32c(~0U, hdr, offsetof(struct dst_wire_hdr, header_crc)));
 }
 
-static int64_t now_ms(void)
+int64_t now_ms(void)
 {
 	struct timespec ts;
 

@@ -60,6 +60,7 @@ struct packet {
 
 __printf(1, 2) void say(const char *format, ...);
 __printf(1, 2) __noreturn void fail(const char *format, ...);
+int64_t now_ms(void);
 uint64_t random_next(void);
 void random_fill(void *buf, size_t len);
 int peer_connect(void);

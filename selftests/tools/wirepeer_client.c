@@ -796,6 +796,28 @@ static int mode_ping_flood(int fd)
 	return PEER_DONE;
 }
 
+/* Keeps --count reads or digests in flight for --seconds, and prints the number of replies. */
+static int mode_flood(int fd)
+{
+	struct dstb_wire_msg reply, msg = {
+		.op = is("read-flood") ? DST_WIRE_READ : DST_WIRE_DIGEST,
+		.length = opt.length, .epoch = grant.epoch,
+	};
+	int64_t end = now_ms() + opt.seconds * 1000;
+	uint32_t replies;
+
+	say_welcome();
+	send_many(fd, &msg, opt.count < grant.depth ? opt.count : grant.depth, true);
+	for (replies = 0; now_ms() < end; replies++) {
+		if (peer_recv_msg(fd, &reply, &in, opt.seconds * 1000) != GOT_ALL || reply.status)
+			break;
+		msg.tag = reply.tag;
+		send_many(fd, &msg, 1, false);
+	}
+	say("replies=%u", replies);
+	return now_ms() < end ? PEER_OTHER : PEER_DONE;
+}
+
 static int mode_hello_twice(int fd)
 {
 	struct hello_packet p;
@@ -838,6 +860,8 @@ static const struct {
 	{ "window", mode_window, NULL },
 	{ "digest-window", mode_window, NULL },
 	{ "ping-flood", mode_ping_flood, NULL },
+	{ "read-flood", mode_flood, NULL },
+	{ "digest-flood", mode_flood, NULL },
 	{ "hello-twice", mode_hello_twice, NULL },
 	{ "storm", NULL, mode_storm },
 	{ "crowd", NULL, mode_crowd },
