@@ -628,7 +628,7 @@ static noinline_for_stack void admit_blank(struct dstb_node *node)
 	err = dstb_super_blank(node, &sector);
 	if (err == -EEXIST) {
 		scnprintf(reason, sizeof(reason),
-			  "no superblock, and not blank (sector %llu). 'dstctl node probe DISK' shows if it is an enlarged node. 'dstctl node replace --overwrite' destroys all data on it",
+			  "no superblock, and not blank (sector %llu). 'dstctl node replace --overwrite' destroys all data on it",
 			  sector);
 		refuse(node, reason);
 	} else if (err) {

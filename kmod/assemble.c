@@ -113,9 +113,7 @@ static int read_one(struct party *party, struct found *f, u32 i, struct netlink_
 		dstb_set_error_msg(extack, "the superblock of node %u is damaged: %s", i, why);
 		return -EUCLEAN;
 	default:
-		dstb_set_error_msg(extack,
-				   "node %u has no DST superblock. The disk may have been enlarged: 'dstctl node probe DISK' tells more",
-				   i);
+		dstb_set_error_msg(extack, "node %u has no DST superblock", i);
 		return -EMEDIUMTYPE;
 	}
 }
@@ -256,8 +254,7 @@ static int choose(struct party *party, bool degraded, struct netlink_ext_ack *ex
 		if (trouble)
 			dstb_set_error_msg(extack, "no node is available; %s", trouble);
 		else
-			NL_SET_ERR_MSG(extack,
-				       "no node has a superblock of this volume. A disk may have been enlarged: 'dstctl node probe DISK' tells more");
+			NL_SET_ERR_MSG(extack, "no node has a superblock of this volume");
 		return -ENODEV;
 	}
 	for (i = 0; i < party->nr && best * 2 <= party->best->super->nr_nodes && !degraded; i++) {

@@ -49,7 +49,7 @@ struct dstb_bitmap {
 
 static u64 sector_of(const struct dstb_node *node, u32 block)
 {
-	return node->meta + DST_DISK_BITMAP_SECTOR + block * BLOCK_SECTORS;
+	return DST_DISK_BITMAP_SECTOR + block * BLOCK_SECTORS;
 }
 
 /* The least that is written where a block has a bad sector. */

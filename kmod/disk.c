@@ -126,6 +126,7 @@ u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 	disk->copies = cpu_to_le32(super->copies);
 	disk->capacity = cpu_to_le64(super->capacity);
 	disk->region_shift = cpu_to_le32(super->region_shift);
+	disk->data_offset = cpu_to_le32(DST_DISK_META_SECTORS);
 	put_name(disk->policy, super->policy, sizeof(disk->policy));
 	disk->age = put_age(&super->age);
 	for (i = 0; i < DST_DISK_HISTORY; i++)
@@ -160,6 +161,10 @@ static const char *check_frame(const struct dst_disk_super *disk, u32 len)
 		return needs_newer;
 	if (le32_to_cpu(disk->version) != DST_DISK_VERSION)
 		return "written by an older DST, in a format that is no longer supported";
+	if (le32_to_cpu(disk->data_offset) < DST_DISK_META_SECTORS)
+		return "the data area overlaps the metadata";
+	if (le32_to_cpu(disk->data_offset) > DST_DISK_META_SECTORS)
+		return needs_newer;
 	nr_nodes = le32_to_cpu(disk->nr_nodes);
 	if (!nr_nodes || nr_nodes > DST_DISK_MAX_NODES)
 		return "number of nodes out of bounds";
@@ -177,7 +182,7 @@ static const char *check_unused(const struct dst_disk_super *disk)
 
 	if (le32_to_cpu(disk->flags) & ~(DST_DISK_CLEAN | DST_DISK_EARLY))
 		return "unknown flag";
-	if (disk->reserved || !is_zero(disk->reserved2, sizeof(disk->reserved2)))
+	if (!is_zero(disk->reserved2, sizeof(disk->reserved2)))
 		return "reserved field not zero";
 	if (!is_zero(&disk->params[nr_params],
 		     (DST_DISK_MAX_PARAMS - nr_params) * sizeof(disk->params[0])))

@@ -94,6 +94,26 @@ static void read_limits(struct dstb_export *exp)
 }
 
 /**
+ * dstb_export_update_size() - take the new size of a device that was enlarged
+ * @exp:	the export
+ *
+ * Open sessions may use the new sectors, too. An export never becomes smaller.
+ *
+ * Context: process; dstb_target_lock held.
+ */
+void dstb_export_update_size(struct dstb_export *exp)
+{
+	u64 size = round_down(bdev_nr_sectors(exp->bdev), exp->limits.block_size >> SECTOR_SHIFT);
+	struct dstb_tsession *sess;
+
+	if (size <= exp->limits.size)
+		return;
+	exp->limits.size = size;
+	list_for_each_entry(sess, &exp->sessions, list)
+		WRITE_ONCE(sess->limits.size, size);
+}
+
+/**
  * dstb_export_fill_welcome() - what a WELCOME says of the device
  * @exp:	the export
  * @w:		zeroed

@@ -192,18 +192,6 @@ struct block_device *dstb_export_bdev(const struct dstb_local_session *ls)
 }
 
 /**
- * dstb_export_size() - the size of an export that a volume is attached to
- * @ls:		the session
- *
- * Context: any.
- * Return: sectors, as in WELCOME.
- */
-u64 dstb_export_size(const struct dstb_local_session *ls)
-{
-	return ls->sess.export->limits.size;
-}
-
-/**
  * dstb_export_instance() - which life of the export a volume is attached to
  * @ls:		the session
  *

@@ -97,9 +97,9 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 			continue;
 		vol->depth = max(vol->depth, dstb_node_depth(node) + 1);
 		if (node->bdev)
-			queue_limits_stack_bdev(lim, node->bdev, 0, vol->name);
+			queue_limits_stack_bdev(lim, node->bdev, DST_DISK_META_SECTORS, vol->name);
 		else
-			blk_stack_limits(lim, &node->lim, 0);
+			blk_stack_limits(lim, &node->lim, DST_DISK_META_SECTORS);
 		discard = least(discard, node->lim.max_discard_sectors ?
 						 node->lim.max_hw_discard_sectors :
 						 0);
@@ -211,9 +211,9 @@ int dstb_limits_add(struct dstb_volume *vol, struct dstb_node *node, struct queu
 	queue_limits_cancel_update(vol->disk->queue);
 	lim = *old;
 	if (node->bdev)
-		queue_limits_stack_bdev(&lim, node->bdev, 0, vol->name);
+		queue_limits_stack_bdev(&lim, node->bdev, DST_DISK_META_SECTORS, vol->name);
 	else
-		blk_stack_limits(&lim, &node->lim, 0);
+		blk_stack_limits(&lim, &node->lim, DST_DISK_META_SECTORS);
 	lim.features &= ~NOT_FOR_VOLUMES;
 	lim.max_hw_discard_sectors = old->max_hw_discard_sectors;
 	lim.max_discard_sectors = old->max_discard_sectors;

@@ -612,7 +612,8 @@ static int put_map(struct sk_buff *skb, struct genl_info *info, const struct dst
 		struct nlattr *nest = nla_nest_start(skb, DST_A_MAP_LEG);
 
 		if (!nest || nla_put_u32(skb, DST_A_LEG_NODE, leg->node) ||
-		    nla_put_u64_64bit(skb, DST_A_LEG_SECTOR, leg->sector, 0) ||
+		    nla_put_u64_64bit(skb, DST_A_LEG_SECTOR, leg->sector - DST_DISK_META_SECTORS,
+				      0) ||
 		    (in_sync(vol, leg->node) && nla_put_flag(skb, DST_A_LEG_IN_SYNC)))
 			return -EMSGSIZE;
 		nla_nest_end(skb, nest);

@@ -325,7 +325,7 @@ static int check_size(struct dstb_node *node, struct netlink_ext_ack *extack)
 				   node->index);
 		return -EROFS;
 	}
-	node->data_sectors = node->meta;
+	node->data_sectors = dstb_node_room(node->size);
 	return 0;
 }
 

@@ -21,9 +21,10 @@ struct dstb_node;
 struct dstb_session;
 struct netlink_ext_ack;
 
-/* The end of each medium is kept for the superblocks and the bitmap: docs/recovery.md. */
+/* A disk has metadata, whole MiB of data, and an unused tail: docs/recovery.md. */
 #define DSTB_ALIGN_SECTORS	2048U
-#define DSTB_MIN_SECTORS	(DST_DISK_META_SECTORS + DSTB_ALIGN_SECTORS)
+#define DSTB_RESERVED_SECTORS	(DST_DISK_META_SECTORS + DST_DISK_TAIL_SECTORS)
+#define DSTB_MIN_SECTORS	(DSTB_RESERVED_SECTORS + DSTB_ALIGN_SECTORS)
 #define DSTB_MAX_SECTORS	((u64)LLONG_MAX >> SECTOR_SHIFT) /* 8 EiB: no device has more */
 
 /*
@@ -83,7 +84,6 @@ struct dstb_node_ops {
  * @size:	of the medium, in sectors
  * @data_sectors: of the data area: what the layout may use; what it was made with, whatever medium
  *		is in its place
- * @meta:	where the medium's metadata area begins, in sectors
  * @lim:	its queue limits, as first opened
  * @max_sectors: longest leg it takes, in sectors; 0: any
  * @volatile_cache: a flush means something to it; as it was when it was opened
@@ -165,7 +165,6 @@ struct dstb_node {
 	struct work_struct pend_work;
 	u64 size;
 	u64 data_sectors;
-	u64 meta;
 	struct queue_limits lim;
 	u32 max_sectors;
 	bool volatile_cache;
@@ -260,19 +259,19 @@ static inline u32 dstb_node_role(const struct dstb_node *node)
 	return node->look ? DST_ROLE_READER : node->vol->role;
 }
 
-/* The metadata is at the end of the medium. */
-static inline u64 dstb_node_meta(u64 size)
+/* Returns how many sectors of data fit on a disk of @size sectors. */
+static inline u64 dstb_node_room(u64 size)
 {
 	return size < DSTB_MIN_SECTORS ?
 		       0 :
-		       round_down(size, DSTB_ALIGN_SECTORS) - DST_DISK_META_SECTORS;
+		       round_down(size, DSTB_ALIGN_SECTORS) - DSTB_RESERVED_SECTORS;
 }
 
 /* Returns the sectors that a disk needs for the data and the metadata of the node. */
 static inline u64 dstb_node_min_size(const struct dstb_node *node)
 {
 	return max_t(u64, DSTB_MIN_SECTORS,
-		     round_up(node->data_sectors + DST_DISK_META_SECTORS, DSTB_ALIGN_SECTORS));
+		     round_up(node->data_sectors + DSTB_RESERVED_SECTORS, DSTB_ALIGN_SECTORS));
 }
 
 /* Has everything: may be read anywhere. */

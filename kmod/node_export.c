@@ -81,9 +81,6 @@ static int export_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 	node->bdev = dstb_export_bdev(attached);
 	dstb_device_link(&node->vol->device, &node->bdev_link, node->bdev);
 	dstb_node_bdev_limits(node);
-	/* As others are told: the device may have grown since, what was at its end is there. */
-	node->size = dstb_export_size(attached);
-	node->meta = dstb_node_meta(node->size);
 	return 0;
 }
 

@@ -114,7 +114,6 @@ static void local_close(struct dstb_node *node)
 void dstb_node_bdev_limits(struct dstb_node *node)
 {
 	node->size = bdev_nr_sectors(node->bdev);
-	node->meta = dstb_node_meta(node->size);
 	node->lim = bdev_get_queue(node->bdev)->limits;
 	node->volatile_cache = bdev_write_cache(node->bdev);
 	node->read_only = bdev_read_only(node->bdev);
@@ -156,7 +155,7 @@ static int bdev_suits(const struct dstb_node *node, struct netlink_ext_ack *exta
 	const struct dstb_volume *vol = node->vol;
 	const char *why = NULL;
 
-	if (node->meta < node->data_sectors || !node->meta) {
+	if (node->size < dstb_node_min_size(node)) {
 		dstb_set_error_msg(extack, "%s is too small: %llu bytes, at least %llu are needed",
 				   node->config.path, (u64)node->size << 9,
 				   dstb_node_min_size(node) << 9);

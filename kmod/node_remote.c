@@ -14,7 +14,6 @@
 static void take_limits(struct dstb_node *node, const struct dstb_session *session)
 {
 	node->size = session->limits.size;
-	node->meta = dstb_node_meta(node->size);
 	node->max_sectors = session->limits.max_request >> 9;
 	node->volatile_cache = session->device & DST_WIRE_DEV_VWC;
 	node->read_only = session->limits.read_only;
@@ -71,7 +70,7 @@ static int suits(const struct dstb_node *node, const struct dstb_session *sessio
 	const struct dstb_volume *vol = node->vol;
 	const char *why = NULL;
 
-	if (dstb_node_meta(lim->size) < node->data_sectors || !dstb_node_meta(lim->size)) {
+	if (lim->size < dstb_node_min_size(node)) {
 		dstb_set_error_msg(extack,
 				   "the export is too small: %llu bytes, at least %llu are needed",
 				   (u64)lim->size << 9, dstb_node_min_size(node) << 9);

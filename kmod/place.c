@@ -15,6 +15,7 @@
 #include "mapping.h"
 #include "place.h"
 #include "policy.h"
+#include "uapi/dst_disk.h"
 
 static const char *check_legs(const struct dstb_mapping *map, u64 mask,
 			      const struct dstb_placement *out)
@@ -122,6 +123,8 @@ static noinline void fault(struct dstb_mapping *map, u64 sector, const char *wro
  * @nr_sectors:	how many, 1 or more, inside the volume; a multiple of the block size
  * @out:	a checked answer, for the front of the sectors at least; undefined on errors
  *
+ * A policy counts sectors from the start of the data area. @out counts from the start of the disk.
+ *
  * Hot. Does not sleep; any context but hard interrupts. The caller keeps the mapping alive.
  *
  * Return: 0; -EAGAIN while the policy is lost; -EBADE when the policy's answer was wrong: the
@@ -131,6 +134,7 @@ int dstb_place(struct dstb_mapping *map, u64 sector, u32 nr_sectors, struct dstb
 {
 	const struct dstb_policy_ops *ops;
 	const char *wrong;
+	u32 i;
 
 	rcu_read_lock();
 	ops = rcu_dereference(map->ops);
@@ -140,10 +144,13 @@ int dstb_place(struct dstb_mapping *map, u64 sector, u32 nr_sectors, struct dstb
 	}
 	wrong = dstb_place_ask(map, ops, sector, nr_sectors, out);
 	rcu_read_unlock();
-	if (likely(!wrong))
-		return 0;
-	fault(map, sector, wrong);
-	return -EBADE;
+	if (unlikely(wrong)) {
+		fault(map, sector, wrong);
+		return -EBADE;
+	}
+	for (i = 0; i < out->nr_legs; i++)
+		out->legs[i].sector += DST_DISK_META_SECTORS;
+	return 0;
 }
 
 static noinline void choice_fault(struct dstb_mapping *map, const char *callback, int answer,

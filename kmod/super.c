@@ -16,7 +16,7 @@
 
 #define AREA_SECTORS	(DST_DISK_COPIES * DST_DISK_SUPER_SECTORS)
 #define AREA_BYTES	(AREA_SECTORS << SECTOR_SHIFT)
-#define BLANK_SECTORS	2048U	/* at the front of a medium that nobody uses */
+#define BLANK_SECTORS	2048U	/* of the data area are zero on a blank disk */
 #define BLOCK		4096U
 #define TOGETHER	8U	/* superblocks written at a time */
 
@@ -36,8 +36,7 @@ int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_
 	struct dstb_volume *vol = node->vol;
 	int err;
 
-	err = dstb_raw_one(node, REQ_OP_READ, true, node->meta, AREA_SECTORS,
-			   vol->super_area);
+	err = dstb_raw_one(node, REQ_OP_READ, true, 0, AREA_SECTORS, vol->super_area);
 	if (!err)
 		*state = dstb_disk_pick(vol->super_area, super, why);
 	return err;
@@ -57,7 +56,7 @@ int dstb_super_answers(struct dstb_node *node)
 	int err = -ENOMEM;
 
 	if (page)
-		err = dstb_raw_one(node, REQ_OP_READ, true, node->meta, PAGE_SECTORS, page);
+		err = dstb_raw_one(node, REQ_OP_READ, true, 0, PAGE_SECTORS, page);
 	free_page((unsigned long)page);
 	return err;
 }
@@ -66,12 +65,19 @@ int dstb_super_answers(struct dstb_node *node)
  * A blank medium is given its bitmap first, and may have been lost before its superblock. What is
  * there besides says whether somebody uses it.
  */
-static bool is_bitmap(const struct dstb_node *node, u64 sector, const void *data)
+static bool is_bitmap(u64 sector, const void *data)
 {
-	u64 first = node->meta + DST_DISK_BITMAP_SECTOR, words[DST_DISK_BITS_WORDS];
+	u64 first = DST_DISK_BITMAP_SECTOR, words[DST_DISK_BITS_WORDS];
 
 	return sector >= first && sector < first + DST_DISK_BITMAP_SECTORS &&
 	       dstb_disk_bits_decode(data, sector - first, words);
+}
+
+/* Returns the first sector of the last MiB. */
+static u64 tail_of(const struct dstb_node *node)
+{
+	return round_down(node->size, node->lim.logical_block_size >> SECTOR_SHIFT) -
+	       DST_DISK_TAIL_SECTORS;
 }
 
 static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
@@ -89,7 +95,7 @@ static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
 			const void *data = vol->super_area + (i << SECTOR_SHIFT);
 
 			*sector = first + done + i;
-			if (memchr_inv(data, 0, SECTOR_SIZE) && !is_bitmap(node, *sector, data))
+			if (memchr_inv(data, 0, SECTOR_SIZE) && !is_bitmap(*sector, data))
 				return -EEXIST;
 		}
 	}
@@ -102,15 +108,13 @@ static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
  * @sector:	gets the first sector that somebody uses
  *
  * Context: process, may sleep.
- * Return: 0 if its first MiB and its metadata area are all zeros, but for a bitmap; -EEXIST if not;
+ * Return: 0 if its first 2 MiB and its last MiB are all zeros, but for a bitmap; -EEXIST if not;
  * or another negative errno when it could not be read.
  */
 int dstb_super_blank(struct dstb_node *node, u64 *sector)
 {
-	u32 front = min_t(u64, node->meta, BLANK_SECTORS);
-
-	return blank_range(node, 0, front, sector) ?:
-	       blank_range(node, node->meta, DST_DISK_META_SECTORS, sector);
+	return blank_range(node, 0, DST_DISK_META_SECTORS + BLANK_SECTORS, sector) ?:
+	       blank_range(node, tail_of(node), DST_DISK_TAIL_SECTORS, sector);
 }
 
 static void *buf_of(const struct dstb_volume *vol, u32 slot)
@@ -131,7 +135,7 @@ static void prepare(struct dstb_node *node, struct dstb_raw *raw, void *buf, boo
 	dstb_disk_encode(super, buf);
 	*raw = (struct dstb_raw) {
 		.node = node, .op = REQ_OP_WRITE, .fua = true, .always = always,
-		.sector = node->meta + (node->super_seq & 1) * DST_DISK_SUPER_SECTORS,
+		.sector = (node->super_seq & 1) * DST_DISK_SUPER_SECTORS,
 		.nr_sectors = vol->super_bytes >> SECTOR_SHIFT, .buf = buf,
 	};
 	if (unlikely(vol->faults.super_sectors))
@@ -228,24 +232,34 @@ int dstb_super_try(struct dstb_node *node)
 {
 	void *area = node->vol->super_area;
 
-	return dstb_raw_one(node, REQ_OP_READ, true, node->meta, AREA_SECTORS, area) ?:
-	       dstb_raw_one(node, REQ_OP_WRITE, true, node->meta, AREA_SECTORS, area);
+	return dstb_raw_one(node, REQ_OP_READ, true, 0, AREA_SECTORS, area) ?:
+	       dstb_raw_one(node, REQ_OP_WRITE, true, 0, AREA_SECTORS, area);
+}
+
+static int zero_range(struct dstb_node *node, u64 first, u32 nr)
+{
+	void *zeros = memset(node->vol->super_area, 0, AREA_BYTES);
+	int err = 0;
+	u32 done;
+
+	for (done = 0; done < nr && !err; done += AREA_SECTORS)
+		err = dstb_raw_one(node, REQ_OP_WRITE, true, first + done,
+				   min(nr - done, AREA_SECTORS), zeros);
+	return err;
 }
 
 /**
- * dstb_super_wipe() - leave a medium without a superblock
+ * dstb_super_wipe() - zero the first and the last MiB of a disk
  * @node:	the node, open
  *
+ * That erases the superblocks of DST, and the signatures of what was on the disk before.
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
 int dstb_super_wipe(struct dstb_node *node)
 {
-	struct dstb_volume *vol = node->vol;
-
-	memset(vol->super_area, 0, AREA_BYTES);
-	return dstb_raw_one(node, REQ_OP_WRITE, true, node->meta, AREA_SECTORS,
-			    vol->super_area);
+	return zero_range(node, 0, DST_DISK_META_SECTORS) ?:
+	       zero_range(node, tail_of(node), DST_DISK_TAIL_SECTORS);
 }
 
 /**

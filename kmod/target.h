@@ -177,7 +177,7 @@ struct dstb_export {
  * @right:	enum dst_right, what the export allows that peer
  * @local:	it is in this kernel and has no connections; else NULL
  * @info:	for status
- * @limits:	to hold commands against; constant
+ * @limits:	to hold commands against; constant, except that the size can grow
  * @window:	granted, bytes of data under way on a connection
  * @nr_conns:	granted
  * @chain_len:	of @chain
@@ -451,6 +451,7 @@ struct dstb_export *dstb_export_find(struct dstb_listener *listener, const char 
 struct dstb_export *dstb_export_next_at(const struct dstb_listener *listener,
 					struct dstb_export *exp);
 u32 dstb_export_above(u8 chain[][16], u32 len, bool hearsay);
+void dstb_export_update_size(struct dstb_export *exp);
 void dstb_export_fill_welcome(const struct dstb_export *exp, struct dst_wire_welcome *w);
 void dstb_export_net_exit(struct net *net);
 

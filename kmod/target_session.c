@@ -158,6 +158,7 @@ static struct dstb_tsession *session_new(struct dstb_tconn *tc, struct dstb_expo
 	}
 	dstb_tsession_init(sess, exp, &tc->claim, h);
 	dstb_transport_peer(tc->conn.sock, sess->info.peer, sizeof(sess->info.peer));
+	dstb_export_update_size(exp);
 	session_limits(sess, h);
 	/*
 	 * One for each CPU, since each takes 4 MiB; two at least, so that tests on one CPU can

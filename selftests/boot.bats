@@ -77,7 +77,7 @@ property() { udevadm info --query=property --property="$2" --value "$1"; }
 	mkfs.ext4 -q -U $uuid -L inside /dev/dst/v
 	stop v
 	mkfs.ext4 -q -U ${uuid/0/f} -L outside "$plain"
-	equal "what a node looks like" "$(blkid -p -o value -s UUID "$a")" $uuid
+	not blkid -p "$a"
 	udev
 	look "$a"
 	look "$plain"
@@ -100,8 +100,7 @@ property() { udevadm info --query=property --property="$2" --value "$1"; }
 	refused "'$a' is not a node" dstctl node probe "$a"
 	dstctl node probe "$b" > /dev/null
 	look "$a"
-	equal type "$(property "$a" ID_FS_TYPE)" ext4
-	equal link "$(readlink -f /dev/disk/by-uuid/$uuid)" "$a"
+	equal type "$(property "$a" ID_FS_TYPE)" ""
 }
 
 @test "udev names a volume, its partitions and their file systems, also while the volume is suspended" {
@@ -128,8 +127,7 @@ property() { udevadm info --query=property --property="$2" --value "$1"; }
 	udevadm settle
 }
 
-# array OPTION...: creates a volume on /dev/md77, an array of two disks. The last whole MiB of each disk is also that of the
-# array. So the disks seem to be nodes, but only the array is one.
+# array OPTION...: creates a volume on /dev/md77, an array of two disks.
 array() {
 	requires command udevadm mdadm
 	requires module raid1
@@ -155,26 +153,13 @@ found_on_array() {
 	stop v
 }
 
-# seems_node DEVICE: a superblock must be at the place where a node has it
-seems_node() {
-	local place=$((($(blockdev --getsize64 "$1") >> 20) - 1))
-	equal magic "$(dd if="$1" bs=1M skip=$place count=1 iflag=direct status=none | head -c 8)" DSTSUPER
-}
-
 @test "a disk of an MD array is not taken for a node if the array is one" {
 	array --metadata=1.0
 	dstctl node probe "$a" | grep -qx DST_VOLUME=v
 	found_on_array
 }
 
-@test "a disk of an MD array with its metadata at the start is not taken for a node if the array is one" {
-	array --metadata=1.2 --data-offset=2048
-	seems_node "$a"
-	refused "'$a' is not a node" dstctl node probe "$a"
-	found_on_array
-}
-
-@test "disks are recognized as nodes if the volume contains an MD array or LVM, also larger disks" {
+@test "MD and LVM do not find the contents of a volume on its disks" {
 	requires command mdadm lvm
 	requires module raid1
 	defer module_unload
@@ -187,45 +172,26 @@ seems_node() {
 	b=$(loop_disk b 24M)
 	c=$(loop_disk c 40M)
 	dstctl volume create v --policy mirror "$a" "$b"
-	mdadm --create /dev/md77 --run --level=1 --raid-devices=2 --metadata=1.2 --bitmap=none /dev/dst/v missing 2> "$BATS_TEST_TMPDIR/mdadm"
+	mdadm --create /dev/md77 --run --level=1 --raid-devices=2 --metadata=1.0 --bitmap=none /dev/dst/v missing 2> "$BATS_TEST_TMPDIR/mdadm"
 	mdadm --stop -q /dev/md77
 	dstctl node replace v 1 "$c"
 	dstctl volume wait v --until in-sync --timeout 60
 	stop v
-	mdadm --examine "$c" | grep -q "Raid Level : raid1"
+	not mdadm --examine "$a"
 	dstctl node probe "$a" | grep -qx DST_VOLUME=v
 	dstctl node probe "$c" | grep -qx DST_VOLUME=v
 	dstctl volume assemble v --scan
 	mdadm --zero-superblock /dev/dst/v
 	lvm_on pvcreate /dev/dst/v
+	lvm_on vgcreate dstvg /dev/dst/v
 	stop v
-	grep -q LABELONE <(head -c 4096 "$c")
+	not lvm_on vgs dstvg
 	dstctl node probe "$a" | grep -qx DST_VOLUME=v
 	dstctl node probe "$c" | grep -qx DST_VOLUME=v
 	dstctl volume assemble v --scan
 	stop v
 }
 
-@test "a disk with a logical volume is not taken for a node if the logical volume is one" {
-	requires command lvm
-	linear
-	local a
-	a=$(loop_disk a $(((24 << 20) + (512 << 10))))
-	lvm_on pvcreate --dataalignment 1m "$a"
-	lvm_on vgcreate --physicalextentsize 1m dstvg "$a"
-	defer lvm_on vgchange -an dstvg
-	lvm_on lvcreate --name leg --extents 100%FREE --wipesignatures n --zero n dstvg
-	dstctl volume create v --policy linear /dev/dstvg/leg
-	stop v
-	lvm_on vgchange -an dstvg
-	seems_node "$a"
-	refused "'$a' is not a node" dstctl node probe "$a"
-	refused "no unused disk" dstctl volume assemble v --scan
-	lvm_on vgchange -ay dstvg
-	dstctl node probe /dev/dstvg/leg | grep -qx DST_VOLUME=v
-	dstctl volume assemble v --scan
-	stop v
-}
 # lvm_on COMMAND ARGUMENT...: runs an LVM command that works without udev
 lvm_on() {
 	local command=$1
@@ -234,11 +200,10 @@ lvm_on() {
 		> "$BATS_TEST_TMPDIR/lvm" 2>&1 || { cat "$BATS_TEST_TMPDIR/lvm"; return 1; }
 }
 
-@test "a node on a partition, and a partition in a volume, are distinguished from the whole disk" {
+@test "a node on a partition, and an old partition on a node, are distinguished from the whole disk" {
 	requires command udevadm sfdisk
 	linear
-	local disk leg whole
-	# The partition and the disk have the same last MiB.
+	local disk leg
 	disk=$(loop_disk disk $(((24 << 20) + 64 * 512)) -P)
 	leg=$(loop_disk leg 24M -P)
 	echo "start=2048, size=$((23 * 2048))" | sfdisk -q --label gpt "$disk"
@@ -249,12 +214,11 @@ lvm_on() {
 	refused "'$disk' is not a node" dstctl node probe "$disk"
 	dstctl volume assemble outer --scan
 	stop outer
-	dstctl volume create inner --policy linear "$leg"
-	whole=$(sectors /dev/dst/inner)
-	stop inner
-	echo "start=2048, size=$((whole - 2048))" | sfdisk -q --label dos "$leg"
+	echo start=2048 | sfdisk -q --label dos "$leg"
 	retry 5 test -b "${leg}p1"
-	mkfs.ext4 -q -L inside "${leg}p1"
+	dstctl volume create inner --policy linear --overwrite "$leg"
+	mkfs.ext4 -q -L inside /dev/dst/inner
+	stop inner
 	udev
 	look "$disk"
 	look "${disk}p1"

@@ -206,7 +206,7 @@ lacking() {
 	dstctl node resume v 1
 }
 # has_mib FILE N: true if MiB N of disk b is the same as in the file
-has_mib() { dd if="$1" bs=1M skip="$2" count=1 status=none | cmp -s - <(dd if=/dev/b bs=1M skip="$2" count=1 iflag=direct status=none); }
+has_mib() { dd if="$1" bs=1M skip="$2" count=1 status=none | cmp -s - <(dd if=/dev/b bs=1M skip=$(($2 + 1)) count=1 iflag=direct status=none); }
 
 @test "resync_next() selects the order of the resync" {
 	lacking 12 1 500

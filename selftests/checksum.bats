@@ -8,10 +8,10 @@ load members
 
 peer=$BATS_TEST_DIRNAME/build/wirepeer
 
-# copy FROM TO: copies the data, but not the last MiB, which stores the metadata
-copy() { dd if="$1" of="$2" bs=1M count=$(($(data_bytes "$1") >> 20)) iflag=direct oflag=direct conv=notrunc status=none; }
+# copy FROM TO: copies the data, but not the first MiB, which stores the metadata
+copy() { dd if="$1" of="$2" bs=1M skip=1 seek=1 count=$(($(data_bytes "$1") >> 20)) iflag=direct oflag=direct conv=notrunc status=none; }
 # twin NAME OF: creates a disk with the same data as the disk OF
-twin() { disk "$1" $(($(blockdev --getsize64 "$2") >> 20)) > /dev/null && copy "$2" "/dev/$1"; }
+twin() { raw=1 disk "$1" $(($(blockdev --getsize64 "$2") >> 20)) > /dev/null && copy "$2" "/dev/$1"; }
 # some_differ DISK: changes sectors in five blocks of 64 KiB: one sector, two adjacent sectors in two blocks, one sector each,
 # and the last sector
 some_differ() {
@@ -31,7 +31,7 @@ replaced() {
 	dstctl node replace v "$1" "$3" --overwrite
 	in_sync v
 	written=$((($(sectors_written "$2") - before) * 512))
-	[ $written -le $(($4 + (2 << 20))) ] || { echo "written to $2: $written bytes"; return 1; }
+	[ $written -le $(($4 + (3 << 20))) ] || { echo "written to $2: $written bytes"; return 1; }
 	copied "$1" "$4"
 }
 # carried: prints the number of bytes that were sent and received on the link to host far

@@ -118,9 +118,9 @@ teardown() { common_teardown && no_policies; }
 @test "a volume of 256 nodes is shown completely, and one of 257 nodes is refused" {
 	policies linear
 	local a n names=() nodes=() tables=
-	a=$(disk a 640)
+	a=$(disk a 771)
 	for ((n = 0; n < 257; n++)); do
-		tables+="n$n,,,rw,0 4096 linear $a $((n * 4096));"
+		tables+="n$n,,,rw,0 6144 linear $a $((n * 6144));"
 		names+=("n$n")
 		nodes+=("/dev/mapper/n$n")
 	done

@@ -130,7 +130,7 @@ not_fenced() {
 	dstctl node resume v 0
 	because 0 reconnecting .
 	eio reads 0
-	put "$was" /dev/a
+	raw=1 put "$was" /dev/a
 	retry 30 works 0
 	reads 0
 }

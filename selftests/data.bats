@@ -135,8 +135,8 @@ no_exports() {
 	tail -c 4M "$BATS_TEST_TMPDIR/data" > "$BATS_TEST_TMPDIR/second"
 	got "$BATS_TEST_TMPDIR/first" /dev/a
 	got "$BATS_TEST_TMPDIR/second" /dev/b
-	# The last MiB of each node stores the superblock, not data of the volume.
-	dd if=/dev/a bs=1M skip=4 count=1 status=none | grep -qa DSTSUPER
+	# The first MiB of each node stores the superblock, not data of the volume.
+	dd if=/dev/a bs=1M count=1 status=none | grep -qa DSTSUPER
 }
 
 # ---- sizes and alignment of requests
@@ -206,8 +206,8 @@ no_exports() {
 
 @test "discarded and zeroed sectors read as zeroes: linear" {
 	policies linear
-	a=$(loop_disk a 17M)
-	b=$(loop_disk b 17M)
+	a=$(loop_disk a 18M)
+	b=$(loop_disk b 18M)
 	exported b "$b"
 	volume v --policy linear "$a" dst://127.0.0.1/b
 	erases
@@ -217,7 +217,7 @@ no_exports() {
 	local name device
 	policies stripe
 	for name in a b c d; do
-		device=$(loop_disk $name 9M)
+		device=$(loop_disk $name 10M)
 		exported $name "$device"
 	done
 	volume v --policy stripe dst://127.0.0.1/{a,b,c,d}
@@ -227,9 +227,9 @@ no_exports() {
 @test "discarded and zeroed sectors read as zeroes: mirror; the copies are equal" {
 	local a b c
 	policies mirror
-	a=$(loop_disk a 33M)
-	b=$(loop_disk b 33M)
-	c=$(loop_disk c 33M)
+	a=$(loop_disk a 34M)
+	b=$(loop_disk b 34M)
+	c=$(loop_disk c 34M)
 	exported b "$b"
 	exported c "$c" --listen "dst+unix:///?socket=$BATS_TEST_TMPDIR/socket"
 	volume v --policy mirror "$a" dst://127.0.0.1/b "dst+unix:///c?socket=$BATS_TEST_TMPDIR/socket"
@@ -247,8 +247,8 @@ no_exports() {
 	mkfs.ext4 -q /dev/below
 	mounted /dev/below "$BATS_TEST_TMPDIR/ext4"
 	# Use zeroes that must not unmap. ext4 supports them. tmpfs does not, but only reports this when it gets such a request.
-	a=$(loop_disk ext4/a 33M)
-	b=$(loop_disk b 33M)
+	a=$(loop_disk ext4/a 34M)
+	b=$(loop_disk b 34M)
 	volume v --policy mirror "$a" "$b"
 	numbered "$BATS_TEST_TMPDIR/data" 32
 	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
@@ -288,8 +288,8 @@ erases() {
 @test "fstrim frees the unused space of a file system on all nodes" {
 	local a b
 	policies mirror
-	a=$(loop_disk a 65M)
-	b=$(loop_disk b 65M)
+	a=$(loop_disk a 66M)
+	b=$(loop_disk b 66M)
 	exported b "$b"
 	volume v --policy mirror "$a" dst://127.0.0.1/b
 	# Create the file system in a file. On the volume, mkfs would send zeroes that must not unmap. tmpfs does not support
@@ -387,8 +387,8 @@ xfs() { file_system xfs --unsupported -f -s size=512 -b size=4096 -l size=16m; }
 	no_exports middle
 	stop middle
 	no_exports low
-	# The data area gets smaller with each level, but always starts at sector 0.
-	same_bytes /dev/dst/low /dev/b $((63 << 20))
+	# Each level puts 1 MiB of metadata before its data.
+	cmp -n $((61 << 20)) <(dd if=/dev/dst/low bs=1M skip=2 iflag=direct status=none) <(dd if=/dev/b bs=1M skip=1 iflag=direct status=none)
 }
 
 # flushes DISK: prints how many flushes the disk has completed. The kernel does not send flushes to a disk without a write cache.

@@ -9,8 +9,8 @@ load members
 # filled: creates mirror v of 16 MiB over the disks $a and $b, and writes $old to it. $b is used through the device "slow".
 filled() {
 	policies mirror
-	a=$(loop_disk a 17M)
-	b=$(loop_disk b 17M)
+	a=$(loop_disk a 18M)
+	b=$(loop_disk b 18M)
 	volume v --policy mirror "$a" "$(dm_linear slow "$b")"
 	defer let_go
 	patterns 16
@@ -134,7 +134,7 @@ discarded() { zeroes "$1" 1536k 8M; }
 	filled
 	# This disk does not support write zeroes.
 	disk plain 17 > /dev/null
-	put "$b" /dev/plain
+	raw=1 put "$b" /dev/plain
 	dm_heal slow /dev/plain
 	defer dm_heal slow "$b"
 	blkdiscard --force -o 1536k -l 8M /dev/dst/v || :

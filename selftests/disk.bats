@@ -20,7 +20,7 @@ make_medium() {
 }
 
 # scribble OFFSET TEXT: overwrites a part of the metadata area of $medium
-scribble() { printf '%s' "$2" | dd of="$medium" bs=1 seek=$((2097152 + $1)) conv=notrunc status=none; }
+scribble() { printf '%s' "$2" | dd of="$medium" bs=1 seek="$1" conv=notrunc status=none; }
 
 @test "disktest passes: round trips, damaged fields, truncation, torn writes, ages and regions" {
 	"$programs/disktest"
@@ -28,7 +28,7 @@ scribble() { printf '%s' "$2" | dd of="$medium" bs=1 seek=$((2097152 + $1)) conv
 
 @test "superdump shows both superblocks, and which one is current" {
 	make_medium
-	dumped .offset 2097152
+	dumped .super.data_offset 2048
 	dumped '[.state, .why, .counts]' '["valid",null,1]'
 	dumped '[.copies[] | [.copy, .valid, .why, .super.sequence]]' '[[0,true,null,8],[1,true,null,9]]'
 	dumped '.super | [.sequence, .name, .policy, .nodes[1].witness, .clean]' '[9,"a_volume-1.x","mirror",true,true]'
@@ -66,21 +66,21 @@ scribble() { printf '%s' "$2" | dd of="$medium" bs=1 seek=$((2097152 + $1)) conv
 @test "superdump handles a blank disk, and a disk whose size is not a multiple of 1 MiB" {
 	local device
 	medium=$(disk a 4)
-	dumped '[.offset, .state, .why]' '[3145728,"blank",null]'
+	dumped '[.state, .why]' '["blank",null]'
 	equal bitmap "$("$programs/superdump" --bitmap "$medium")" ''
 	make_medium
 	truncate -s +1M "$medium"
 	truncate -s -512 "$medium"
-	dumped '[.offset, .state]' '[2097152,"valid"]'
+	dumped '[.state]' '["valid"]'
 	device=$(loop_disk b 3584K)
 	dd if="$medium" of="$device" bs=512 count=6144 oflag=direct status=none
 	medium=$device
-	dumped '[.offset, .state]' '[2097152,"valid"]'
+	dumped '[.state]' '["valid"]'
 }
 
 @test "superdump reports invalid arguments and unusable files" {
 	local status
-	truncate -s 2047K "$BATS_TEST_TMPDIR/small"
+	truncate -s 1023K "$BATS_TEST_TMPDIR/small"
 	for words in '' '--copy 2 x' '--copy x' '--bitmap --copy 0 x' /nowhere "$BATS_TEST_TMPDIR/small" "$BATS_TEST_TMPDIR"; do
 		status=0
 		# shellcheck disable=SC2086 # a list of words

@@ -552,7 +552,7 @@ on_flaw() {
 	volume v --policy mirror /dev/mapper/flaw /dev/b
 	quiet v
 }
-flawed() { dm_hole flaw /dev/a $(($(data_bytes /dev/a) / 512 + 512)) 1; }
+flawed() { raw=1 dm_hole flaw /dev/a 512 1; }
 
 # Guards against: all writes to clean regions wait forever.
 @test "with a bad sector in the bitmap of the last copy, only writes that must update this sector fail" {

@@ -24,11 +24,12 @@ table() {
 has_super() { "$superdump" "$1" | jq -e '.super != null' > /dev/null; }
 # alone DISK FILE: the disk must be mountable without DST, and contain the file
 alone() {
-	local fs=$BATS_TEST_TMPDIR/alone
-	mounted "$1" "$fs" -o ro
+	local fs=$BATS_TEST_TMPDIR/alone copy
+	copy=$(data_device "$1")
+	mounted "$copy" "$fs" -o ro
 	same_bytes "$fs/file" "$2"
 	umount "$fs"
-	e2fsck -fn "$1" > "$BATS_TEST_TMPDIR/fsck"
+	e2fsck -fn "$copy" > "$BATS_TEST_TMPDIR/fsck"
 }
 
 @test "a third copy can be added to a mounted mirror under load, and removed again" {

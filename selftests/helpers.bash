@@ -218,11 +218,17 @@ refused() {
 # equal WHAT GOT WANTED: fails, and prints both values, if they differ
 equal() { [ "$2" = "$3" ] || { echo "$1: got '$2', wanted '$3'"; return 1; }; }
 
-# same_bytes A B [BYTES]: compares two devices or files.
+# data_start DEVICE: sets $start to the byte at which the data of a volume begins: 1 MiB on a disk, 0 on a volume or in a file.
+# Helpers count their offsets from there. With raw=1 they count from the start of the disk: raw=1 spoil /dev/a 0 512
+data_start() { if [[ ! ${raw-} && -b $1 && $1 != /dev/dst* ]]; then start=$((1 << 20)); else start=0; fi; }
+
+# same_bytes A B [BYTES]: compares two devices or files. With BYTES, two disks are compared from data_start on.
 # For devices it avoids cmp, which reads 512 bytes at a time and takes seconds.
 same_bytes() {
+	local start
 	if [ -b "$1" ] && [ -b "$2" ]; then
-		"$BATS_TEST_DIRNAME/build/history" compare "$1" "$2" ${3:+--bytes "$3"}
+		data_start "$1"
+		"$BATS_TEST_DIRNAME/build/history" compare "$1" "$2" ${3:+--offset "$start" --bytes "$3"}
 	else
 		cmp ${3:+-n "$3"} "$1" "$2"
 	fi
@@ -248,12 +254,14 @@ _module_unload() { [ ! -d /sys/module/dstblk ] || modprobe -r dstblk 2> "$BATS_T
 
 # disk NAME MEGABYTES [ATTRIBUTE=VALUE]...: creates a null_blk device that stores its data. Attributes: blocksize=4096,
 # discard=1, cache=8 (MB of volatile write cache), or any other file in its configfs folder.
+# MEGABYTES counts data and metadata. Unless raw=1, the disk has one more MiB: the last one, which DST does not use.
 disk() {
 	local name=$1 size=$2 folder=/sys/kernel/config/nullb/$1 attribute
 	shift 2
 	[ -d /sys/kernel/config/nullb ] || modprobe null_blk nr_devices=0 || return
 	mkdir "$folder" || return
 	defer _disk_gone "$name"
+	[ "${raw-}" ] || size=$((size + 1))
 	echo "$size" > "$folder/size"
 	echo 1 > "$folder/memory_backed"
 	echo 512 > "$folder/blocksize"
@@ -288,6 +296,16 @@ loop_disk() {
 	defer losetup -d "$device"
 	echo "$device"
 }
+# data_device DISK: creates a read-only loop device that shows the data area of the disk
+data_device() {
+	local device
+	[ -e /dev/loop-control ] || modprobe loop || return
+	blockdev --flushbufs "$1" && device=$(losetup -f --show --read-only --offset 1M "$1") || return
+	defer losetup -d "$device"
+	echo "$device"
+}
+# enlarge LOOP-DEVICE SIZE: gives a loop_disk a new size
+enlarge() { truncate -s "$2" "$(< "/sys/block/${1#/dev/}/loop/backing_file")" && losetup -c "$1"; }
 
 sectors() { blockdev --getsz "$1"; }
 
@@ -308,8 +326,11 @@ dm_heal() { dm_table "$1" "0 $(sectors "$2") linear $2 0"; }
 # dm_hole NAME DEVICE SECTOR NUMBER: requests to NUMBER sectors from SECTOR on fail, until dm_heal. holed: prints that table
 dm_hole() { dm_table "$1" "$(holed "${@:2}")"; }
 holed() {
-	local end=$(($2 + $3))
-	printf '%s\n' "0 $2 linear $1 0" "$2 $3 error" "$end $(($(sectors "$1") - end)) linear $1 $end"
+	local start first end
+	data_start "$1"
+	first=$((start / 512 + $2)) end=$((start / 512 + $2 + $3))
+	[ $first = 0 ] || echo "0 $first linear $1 0"
+	printf '%s\n' "$first $3 error" "$end $(($(sectors "$1") - end)) linear $1 $end"
 }
 # dm_error NAME SECTORS: creates a disk on which all requests fail
 dm_error() { dm_disk "$1" "0 $2 error"; }

@@ -92,18 +92,21 @@ stopped_equal() { stop v && same_bytes "$1" "$2" "$(data_bytes "$1")"; }
 # sum DEVICE: prints a checksum of all data on the device
 sum() { dd if="$1" bs=1M iflag=direct status=none | sha256sum; }
 # spoil DISK OFFSET BYTES: overwrites a part of the disk with random data, without the volume's knowledge
-spoil() { dd if=/dev/urandom of="$1" bs="$3" count=1 seek="$2"B oflag=direct conv=notrunc status=none; }
+spoil() {
+	local start
+	data_start "$1"
+	dd if=/dev/urandom of="$1" bs="$3" count=1 seek=$((start + $2))B oflag=direct conv=notrunc status=none
+}
 # damage DISK [OFFSET]: overwrites 64 bytes at OFFSET in both superblocks. The disk must not be in use.
 damage() {
-	local area copy
-	area=$(data_bytes "$1")
+	local copy
 	for copy in 0 65536; do
-		head -c 64 /dev/urandom | dd of="$1" bs=1 seek=$((area + copy + ${2:-64})) conv=notrunc,fsync status=none
+		head -c 64 /dev/urandom | dd of="$1" bs=1 seek=$((copy + ${2:-64})) conv=notrunc,fsync status=none
 	done
 }
 # damage_marks DISK: overwrites the first sector of the bitmap. The disk must not be in use.
 damage_marks() {
-	dd if=/dev/urandom of="$1" bs=512 count=1 seek=$(($(data_bytes "$1") / 512 + 512)) oflag=direct conv=notrunc status=none
+	dd if=/dev/urandom of="$1" bs=512 count=1 seek=512 oflag=direct conv=notrunc status=none
 }
 # age_known INDEX DISK OTHER: true if the superblocks on DISK (node INDEX) and on OTHER have the same age for node INDEX
 age_known() { [ "$("$superdump" "$2" | jq -c .super.age)" = "$("$superdump" "$3" | jq -c ".super.nodes[$1].age")" ]; }

@@ -105,8 +105,8 @@ held_is() { volume_is v held "$1"; }
 	equal size "$(volume_field v size)" $((14 << 20))
 	numbered "$BATS_TEST_TMPDIR/numbers" 14
 	put "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
-	cmp -n $((7 << 20)) "$BATS_TEST_TMPDIR/numbers" "$a"
-	cmp -i $((7 << 20)):0 -n $((7 << 20)) "$BATS_TEST_TMPDIR/numbers" "$b"
+	cmp -i 0:1M -n $((7 << 20)) "$BATS_TEST_TMPDIR/numbers" "$a"
+	cmp -i $((7 << 20)):1M -n $((7 << 20)) "$BATS_TEST_TMPDIR/numbers" "$b"
 }
 
 @test "a policy without a BPF link can be used, unregistered and registered again" {
@@ -243,7 +243,7 @@ verifier_says() {
 	equal state "$(volume_field v state)" active
 	equal held "$(volume_field v held)" 0
 	cmp "$BATS_TEST_TMPDIR/before" "$BATS_TEST_TMPDIR/after"
-	cmp -i 0:36864 -n 4096 "$BATS_TEST_TMPDIR/new" "$a"
+	cmp -i 0:$(((1 << 20) + 36864)) -n 4096 "$BATS_TEST_TMPDIR/new" "$a"
 	equal volumes "$(policy_field linear volumes)" 1
 }
 
@@ -308,7 +308,7 @@ verifier_says() {
 		retry 5 volume_is v state active
 	done
 	wait $fio || { cat "$BATS_TEST_TMPDIR/verified"; return 1; }
-	cmp -n $((16 << 20)) "$a" "$b"
+	cmp -i 1M -n $((16 << 20)) "$a" "$b"
 }
 
 @test "a volume can be stopped without its policy" {
@@ -474,8 +474,8 @@ wrong_at_run_time() {
 	put "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
 	[ "$(volume_field v policy_faults)" -ge 4 ]
 	equal state "$(volume_field v state)" active
-	cmp -n $((4 << 20)) "$BATS_TEST_TMPDIR/numbers" "$a"
-	cmp -n $((4 << 20)) "$BATS_TEST_TMPDIR/numbers" "$b"
+	cmp -i 0:1M -n $((4 << 20)) "$BATS_TEST_TMPDIR/numbers" "$a"
+	cmp -i 0:1M -n $((4 << 20)) "$BATS_TEST_TMPDIR/numbers" "$b"
 }
 
 @test "a slow place() only makes I/O slower" {

@@ -142,54 +142,58 @@ says() { dstctl status v | grep -qE "$1" || { dstctl status v; return 1; }; }
 }
 
 # Guards against: DST uses the partition on the disk directly, and writes to one copy of the lower volume without its knowledge.
-@test "volume assemble --scan ignores a partition that the kernel finds on a node's disk" {
+@test "volume assemble --scan ignores an old partition that the kernel remembers on a node's disk" {
 	requires command sfdisk
 	policies linear
 	disk a 32 > /dev/null
-	volume below --policy linear /dev/a
-	echo "start=2048, size=$((24 * 2048))" | sfdisk -q --label dos /dev/dst/below
-	dstctl volume links
-	volume v --policy linear /dev/dst/below-part1
+	echo start=2048 | sfdisk -q --label dos /dev/a
+	retry 5 test -b /dev/a1
+	volume below --policy linear --overwrite /dev/a
+	volume v --policy linear /dev/dst/below
 	stop v
 	stop below
-	blockdev --rereadpt /dev/a
-	retry 5 test -b /dev/a1
 	dstctl node probe /dev/a1 | grep -qx DST_VOLUME=v
 	not dstctl volume assemble v --scan 2> "$BATS_TEST_TMPDIR/said"
 	grep -q "warning: /dev/a1 is left out: it is on /dev/a, which has a DST superblock" "$BATS_TEST_TMPDIR/said"
 	grep -q "no unused disk of this machine is a node of volume v" "$BATS_TEST_TMPDIR/said"
 	again below --scan
 	again v --scan
-	equal where "$(node_field v 0 where)" /dev/dst/below-part1
+	equal where "$(node_field v 0 where)" /dev/dst/below
 }
 
-@test "an enlarged disk is called that, and the command in the message brings the volume back" {
+@test "a disk stays usable if it is enlarged, while its volume runs or not" {
 	policies linear
-	local a command
+	local a
 	a=$(loop_disk a 16M)
 	volume v --policy linear "$a"
 	patterns 1
 	put "$old" /dev/dst/v
-	truncate -s 40M "$BATS_TEST_TMPDIR/a.img"
-	losetup -c "$a"
-	equal problem "$(dstctl status --json | jq -r '.[0].problems[].code')" node-enlarged
+	enlarge "$a" 40M
 	stop v
-	refused "node 0 of volume v, but it was enlarged to 40M" dstctl node probe "$a"
-	command=$(dstctl volume assemble v "$a" 2>&1 | grep -o "losetup [^']*")
-	a=$($command)
-	defer losetup -d "$a"
 	again v "$a"
+	stop v
+	enlarge "$a" 50M
+	again v --scan
+	equal size "$(volume_field v size)" $((14 << 20))
 	got "$old" /dev/dst/v
 }
 
-@test "volume assemble --scan warns of a logical volume that uses a copy directly" {
-	policies mirror
-	volume v --policy mirror "$(disk a 8)" "$(disk b 8)"
+@test "blkid finds neither the contents of a copy nor old signatures, but an operator can read the copy" {
+	requires command sfdisk
+	policies mirror linear
+	local a b copy
+	a=$(loop_disk a 16896K) b=$(loop_disk b 16M)
+	echo start=2048 | sfdisk -q --no-reread --no-tell-kernel --label gpt "$a"
+	mkfs.ext4 -q "$b"
+	volume v --policy mirror --overwrite "$a" "$b"
+	mkfs.ext4 -q -F -L inside /dev/dst/v
 	stop v
-	dm_disk vg-lv "0 2048 linear /dev/a 2048" > /dev/null
-	dmsetup rename vg-lv --noudevsync --setuuid LVM-test
-	run -1 dstctl volume assemble v --scan
-	[[ $output == *"/dev/a is node 0 of volume v, but /dev/mapper/vg-lv uses it directly"* ]]
+	equal signatures "$(wipefs --force "$a" "$b")" ""
+	raw=1 zeroes "$a" 15872K 1M
+	copy=$(data_device "$a")
+	equal label "$(blkid -p -o value -s LABEL "$copy")" inside
+	volume r --policy linear --read-only "$b"
+	equal label "$(blkid -p -o value -s LABEL /dev/dst/r)" inside
 }
 
 @test "config restore finds a node on a partition of a disk that was a node before" {
@@ -210,20 +214,20 @@ says() { dstctl status v | grep -qE "$1" || { dstctl status v; return 1; }; }
 	again v --scan
 }
 
-# Guards against: the disk is in other use by now, and node wipe destroys other data in its last MiB.
+# Guards against: the disk is in other use by now, and node wipe destroys other data in its first MiB.
 @test "node wipe erases the superblocks, and nothing else" {
 	policies linear
 	local at before=$BATS_TEST_TMPDIR/before
 	disk a 16 > /dev/null
 	volume v --policy linear /dev/a
 	stop v
-	for at in 4096 61440 69632 131072 983040; do spoil /dev/a $(($(data_bytes /dev/a) + at)) 4096; done
+	for at in 4096 61440 69632 131072 983040; do raw=1 spoil /dev/a $at 4096; done
 	dd if=/dev/a of="$before" bs=1M iflag=direct status=none
 	dstctl node wipe /dev/a
 	refused "is not a node" dstctl node probe /dev/a
 	for at in 0 65536; do
-		not cmp -s -i $(($(data_bytes /dev/a) + at)) -n 4096 "$before" /dev/a
-		dd if=/dev/zero of="$before" bs=4096 seek=$((($(data_bytes /dev/a) + at) / 4096)) count=1 conv=notrunc status=none
+		not cmp -s -i $at -n 4096 "$before" /dev/a
+		dd if=/dev/zero of="$before" bs=4096 seek=$((at / 4096)) count=1 conv=notrunc status=none
 	done
 	same_bytes "$before" /dev/a
 }
@@ -483,7 +487,7 @@ hung() {
 	at_most 60 dstctl volume scrub v --wait > "$BATS_TEST_TMPDIR/said"
 	grep -qx "volume v: .* compared, nothing differs" "$BATS_TEST_TMPDIR/said"
 	dstctl volume show v | grep -q "^scrub .*nothing differed"
-	dd if=/dev/urandom of=/dev/b bs=4k count=1 seek=100 oflag=direct conv=notrunc status=none
+	dd if=/dev/urandom of=/dev/b bs=4k count=1 seek=356 oflag=direct conv=notrunc status=none
 	dmesg_allow 'volume v: scrub: '
 	refused "compared, 4k differ \\(--repair keeps the first copy" timeout 60 dstctl volume scrub v --wait
 	says "4k differed in the last scrub"
@@ -501,7 +505,7 @@ hung() {
 	disk a 16 > /dev/null
 	disk b 16 > /dev/null
 	disk c 18 > /dev/null
-	# This device ends before disk c does, so disk c does not have DST metadata at its own end.
+	# This device begins 1 MiB into disk c, so disk c does not look like a node.
 	dm_disk late "$table" > /dev/null
 	volume v --policy mirror /dev/a /dev/b /dev/mapper/late
 	dstctl config save "$BATS_TEST_TMPDIR/config"

@@ -340,7 +340,7 @@ both_lost() {
 }
 # back_without: node 0 returns with $old in place of $new, as if it lost its cache
 back_without() {
-	dd if="$old" of=/dev/d0 bs=1M seek=3 oflag=direct conv=notrunc status=none
+	dd if="$old" of=/dev/d0 bs=1M seek=4 oflag=direct conv=notrunc status=none
 	export_host 0
 }
 # reading: starts a read of $new in the background; its pid is $reading. has_read: waits for the read, and checks the data
@@ -400,7 +400,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	retry 20 state_is 1 reconnecting
 	dstctl export remove --force e
 	retry 20 state_is 0 reconnecting
-	dd if="$old" of=/dev/a bs=1M seek=3 oflag=direct conv=notrunc status=none
+	dd if="$old" of=/dev/a bs=1M seek=4 oflag=direct conv=notrunc status=none
 	exported e /dev/a
 	retry 20 eval '[[ $(node_field v 0 reason) = "lost its write cache; waiting for node 1,"* ]]'
 	heal
@@ -534,7 +534,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	retry 20 state_is 1 outdated
 	unexport b
 	# DST writes the bitmap before the superblocks. So this disk has a bitmap, but no superblock.
-	dd if=/dev/zero of=/dev/b bs=64k count=$((($(data_bytes /dev/b) + bitmap) >> 16)) oflag=direct conv=notrunc status=none
+	dd if=/dev/zero of=/dev/b bs=64k count=$((bitmap >> 16)) oflag=direct conv=notrunc status=none
 	equal "superblocks" "$("$superdump" /dev/b | jq '[.copies[] | select(.valid)] | length')" 0
 	put "$new" /dev/dst/v 3
 	remote b /dev/b
@@ -578,8 +578,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 
 @test "a disk with two damaged superblocks is rejected and not modified; with one intact superblock it returns" {
 	without_b
-	local area copy
-	area=$(data_bytes /dev/b)
+	local copy
 	dd if=/dev/b of="$BATS_TEST_TMPDIR/copy" bs=1M iflag=direct status=none
 	damage /dev/b
 	stays_out /dev/b "its superblock is damaged"
@@ -587,7 +586,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	stays_out /dev/b "no superblock, and not blank .sector"
 	# Restore only the superblock copy that was current.
 	copy=$("$superdump" "$BATS_TEST_TMPDIR/copy" | jq .counts)
-	dd if="$BATS_TEST_TMPDIR/copy" of=/dev/b bs=1k skip=$((area / 1024 + copy * 64)) seek=$((area / 1024 + copy * 64)) count=64 oflag=direct conv=notrunc status=none
+	dd if="$BATS_TEST_TMPDIR/copy" of=/dev/b bs=1k skip=$((copy * 64)) seek=$((copy * 64)) count=64 oflag=direct conv=notrunc status=none
 	remote b /dev/b
 	in_sync v
 	stopped_equal /dev/a /dev/b
@@ -667,7 +666,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	# Stop the volume first. Otherwise its next session would end the connection that may still send.
 	os.system("dstctl volume stop v --force; ip netns exec far nft delete table inet cut-init; sleep 10")
 	E
-	not grep -q B <(dd if=/dev/b bs=64k skip=16 count=1 iflag=direct status=none)
+	not grep -q B <(dd if=/dev/b bs=64k skip=32 count=1 iflag=direct status=none)
 }
 
 # Guards against: a superblock stores a history of 16 ages (generations).

@@ -27,11 +27,10 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	local_pair 16
 	patterns
 	put "$new" /dev/dst/v
-	local copy area
-	area=$(data_bytes /dev/a)
+	local copy
 	for copy in 0 1; do
 		stop v
-		spoil /dev/b $((area + copy * 65536)) 4096
+		raw=1 spoil /dev/b $((copy * 65536)) 4096
 		equal "good copies" "$(dump /dev/b '[.copies[] | select(.valid)] | length')" 1
 		again v /dev/a /dev/b
 		quiet v
@@ -105,7 +104,7 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	volume v --policy mirror /dev/a /dev/b /dev/mapper/flaw
 	in_sync v
 	stop v
-	dm_hole flaw /dev/c $((16 * 2048 - 2048)) 8
+	raw=1 dm_hole flaw /dev/c 0 8
 	refused "1 of 3 nodes are available; /dev/mapper/flaw can't be read [(]error 5[)]" dstctl volume assemble v /dev/a /dev/mapper/flaw
 	again v /dev/a /dev/b /dev/mapper/flaw
 	retry 10 state_is 2 failed
@@ -130,7 +129,7 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	stop v
 	got "$new" /dev/b 3
 	not same_bytes /dev/a /dev/b "$(data_bytes /dev/a)" > /dev/null
-	cmp -n $((20 << 20)) /dev/a /dev/b
+	cmp -i 1M -n $((20 << 20)) /dev/a /dev/b
 	equal clean "$(dump /dev/a .super.clean)" true
 }
 
@@ -224,10 +223,11 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	for name in a b; do
 		before=$(sum /dev/$name)
 		blockdev --setro /dev/$name
-		mounted /dev/$name "$fs" -o ro
+		copy=$(data_device /dev/$name)
+		mounted "$copy" "$fs" -o ro
 		same_bytes "$fs/file" "$BATS_TEST_TMPDIR/file"
 		umount "$fs"
-		e2fsck -fn /dev/$name > "$BATS_TEST_TMPDIR/fsck"
+		e2fsck -fn "$copy" > "$BATS_TEST_TMPDIR/fsck"
 		blockdev --setrw /dev/$name
 		equal "what is on it" "$(sum /dev/$name)" "$before"
 	done
@@ -635,7 +635,7 @@ bad_spot() {
 @test "a read error on one copy is repaired from the other copy, and no node fails" {
 	local bad=4096
 	bad_spot $bad
-	not dd if=/dev/mapper/flaw of=/dev/null bs=4k skip=$((bad / 8)) count=1 iflag=direct status=none 2> /dev/null
+	not dd if=/dev/mapper/flaw of=/dev/null bs=4k skip=$((256 + bad / 8)) count=1 iflag=direct status=none 2> /dev/null
 	# Reads prefer the local disk.
 	exported b /dev/b
 	again v /dev/mapper/flaw dst://127.0.0.1/b

@@ -43,7 +43,7 @@ history_stop() {
 	wait "$history_pid"
 }
 
-# history_check [DEVICE] [OPTION...]: proves that all acknowledged writes are on the volume, or on the disk of one node. For
+# history_check [DEVICE] [OPTION...]: proves that all acknowledged writes are on the volume. For
 # options see `history check`. Use --durable flushed if a disk lost its cache: only flushed writes must be there.
 history_check() {
 	local device=$history_device
@@ -63,5 +63,5 @@ legs_equal() {
 	shift 2
 	[ $# -gt 0 ] || { echo "legs_equal: one leg is equal to itself"; return 1; }
 	bytes=$(blockdev --getsize64 "/dev/dst/$volume") || return
-	for leg; do "$history" compare "$first" "$leg" --bytes "$bytes" || return; done
+	for leg; do "$history" compare "$first" "$leg" --offset 1M --bytes "$bytes" || return; done
 }

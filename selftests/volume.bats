@@ -56,10 +56,10 @@ load volumes
 	equal holders "$(find /sys/block/{a,b,c}/holders -type l)" ""
 }
 
-@test "sizes: metadata takes the end of each node, a mirror has its smallest node's size, a stripe whole chunks" {
+@test "sizes: data skips both ends of each node, a mirror has its smallest node's size, a stripe whole chunks" {
 	policies linear mirror stripe
 	local a b
-	a=$(loop_disk a 10752k)    # 10.5 MiB: 9 for data
+	a=$(loop_disk a 11776k)    # 11.5 MiB: 9 for data
 	b=$(disk b 8)
 	volume v --policy linear "$a" "$b"
 	equal linear "$(blockdev --getsize64 /dev/dst/v)" $((16 << 20))
@@ -89,7 +89,7 @@ load volumes
 @test "a read-only disk can only be a node of a read-only volume" {
 	policies linear
 	local a
-	a=$(loop_disk a 16M --read-only)
+	a=$(loop_disk a 17M --read-only)
 	refused "read-only" dstctl volume create v --policy linear "$a"
 	volume v --policy linear --read-only "$a"
 	zeroes /dev/dst/v 0 $((15 << 20))

@@ -95,8 +95,8 @@ quiet() { retry 60 volume_is "$1" dirty 0; }
 sessions() { shown export "$1" nr_sessions && echo "$value"; }
 sessions_are() { shown export "$1" nr_sessions && [ "$value" = "$2" ]; }
 
-# data_bytes DISK: prints the size of the data area: whole MiB, minus the last one, which stores the metadata
-data_bytes() { echo $((($(blockdev --getsize64 "$1") >> 20) - 1 << 20)); }
+# data_bytes DISK: prints the size of the data area: whole MiB, minus the first one (metadata) and the last one
+data_bytes() { echo $((($(blockdev --getsize64 "$1") >> 20) - 2 << 20)); }
 # queue VOLUME ATTRIBUTE: prints an attribute of the volume's request queue
 queue() { cat "$(sysfs "$1")/queue/$2"; }
 
@@ -127,14 +127,23 @@ numbered() {
 }
 
 # put FILE DEVICE [SEEK-MB]: writes the file with direct I/O. got FILE DEVICE [SKIP-MB]: compares the device with the file
-put() { dd if="$1" of="$2" bs=1M seek="${3:-0}" oflag=direct conv=notrunc status=none; }
+put() {
+	local start
+	data_start "$2"
+	dd if="$1" of="$2" bs=1M seek=$(((start >> 20) + ${3:-0})) oflag=direct conv=notrunc status=none
+}
 got() {
-	local size
+	local size start
+	data_start "$2"
 	size=$(stat -c %s "$1")
-	dd if="$2" bs=1M skip="${3:-0}" count=$(((size + 1048575) >> 20)) iflag=direct status=none | cmp -n "$size" - "$1"
+	dd if="$2" bs=1M skip=$(((start >> 20) + ${3:-0})) count=$(((size + 1048575) >> 20)) iflag=direct status=none | cmp -n "$size" - "$1"
 }
 # zeroes DEVICE OFFSET LENGTH: true if that range reads as zeroes
-zeroes() { blockdev --flushbufs "$1" && cmp -i "$2:0" -n "$3" "$1" /dev/zero; }
+zeroes() {
+	local start
+	data_start "$1"
+	blockdev --flushbufs "$1" && cmp -i $((start + $(numfmt --from=iec "${2^^}"))):0 -n "$3" "$1" /dev/zero
+}
 
 # mounted DEVICE FOLDER [OPTION...]: mounts the device. The end of the test unmounts it.
 mounted() {

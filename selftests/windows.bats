@@ -402,12 +402,12 @@ only_first() {
 	dstctl node suspend v 1
 	put "$new" /dev/dst/v 5
 	stop v
-	dd if=/dev/a of="$BATS_TEST_TMPDIR/before" bs=1M skip=15 iflag=direct status=none
+	dd if=/dev/a of="$BATS_TEST_TMPDIR/before" bs=1M count=1 iflag=direct status=none
 	for n in 1 2 3; do
 		again v /dev/a /dev/w
 		got "$new" /dev/dst/v 5
 		dstctl volume stop v --force
-		dd if="$BATS_TEST_TMPDIR/before" of=/dev/a bs=1M seek=15 oflag=direct conv=notrunc status=none
+		dd if="$BATS_TEST_TMPDIR/before" of=/dev/a bs=1M oflag=direct conv=notrunc status=none
 	done
 	again v /dev/a /dev/b /dev/w
 	in_sync v
@@ -730,11 +730,11 @@ valid() { "$superdump" "/dev/d$1" | jq '[.copies[] | select(.valid)] | length'; 
 	sequences
 	bad=$((seq[0] < seq[1] ? 0 : 1))
 	local good=${seq[1 - bad]}
-	at=$((($(data_bytes /dev/a) >> 9) + bad * 128))
+	at=$((bad * 128))
 	fault age_before_ms 3000
 	defer let_go
 	dst node suspend v 1
-	dm_hole flaw /dev/a "$at" 128
+	raw=1 dm_hole flaw /dev/a "$at" 128
 	retry 20 node_has v 0 errors 1
 	dm_heal flaw /dev/a
 	written() { sequences; [ "${seq[bad]}" = $((good + 1)) ]; }
@@ -848,9 +848,9 @@ under_way() {
 	remote b /dev/mapper/held
 	volume v --policy linear --grace 60 "dst://$far/b"
 	files
-	# Do not delay writes to the metadata at the end of the disk.
-	dm_table held "0 8192 delay /dev/b 0 0 /dev/b 0 600000
-8192 $(($(sectors /dev/b) - 8192)) linear /dev/b 8192"
+	# Do not delay writes to the metadata at the front of the disk.
+	dm_table held "0 2048 linear /dev/b 0
+2048 $(($(sectors /dev/b) - 2048)) delay /dev/b 2048 0 /dev/b 2048 600000"
 	defer release
 }
 release() { dm_heal held /dev/b; }
@@ -892,7 +892,7 @@ at_device() { dmsetup status held | tee "$BATS_TEST_TMPDIR/status" | awk '$3 == 
 	defer release
 	retry 20 at_device
 	background nsenter --net=/run/netns/far "$peer" --seconds 90 --client 00000000-0000-0000-0000-000000000002 --instance 9 \
-		--takeover read "$far:7700" b > "$said"
+		--takeover --sector 2048 read "$far:7700" b > "$said"
 	retry 20 volume_is v state fenced
 	not wait "$writer"
 	not grep -E 'welcome|reject|read' "$said"

@@ -5,6 +5,10 @@ load helpers
 load volumes
 load peers
 
+# Peers address whole disks.
+# shellcheck disable=SC2034 # used by the helpers
+raw=1
+
 # on_offer NAME MEGABYTES [OPTION...]: exports a disk as e, on TCP and on the UNIX socket $un
 on_offer() {
 	local disk
@@ -471,7 +475,7 @@ breaks() {
 @test "a reply that matches no request fails the node" {
 	local fault
 	policies linear
-	target named --sector 2048
+	target named --sector 4096
 	for fault in unknown-tag free-tag short-reply long-reply wrong-op odd-status pong; do
 		breaks $fault 'reply without a request' 5
 	done
@@ -479,7 +483,7 @@ breaks() {
 
 @test "a reply that is not a valid message of the session fails the node" {
 	policies linear
-	target named --sector 2048
+	target named --sector 4096
 	breaks wrong-epoch 'wrong epoch' 5
 	breaks reply-flag 'flag not allowed' 5
 	breaks bad-reply-crc 'bad header crc' 5
@@ -488,7 +492,7 @@ breaks() {
 
 @test "a target may only send BYE or LEAVING without a request; any other message fails the node" {
 	policies linear
-	target named --sector 2048
+	target named --sector 4096
 	breaks no-reply 'opcode not allowed here' 5
 	breaks bye-epoch 'wrong epoch' 5
 	breaks bye-sector 'reserved field not zero' 5
@@ -497,14 +501,14 @@ breaks() {
 
 @test "a target that ends the session fails the node" {
 	policies linear
-	target named --sector 2048
+	target named --sector 4096
 	breaks bye 'the target closed the session' 5
 	breaks close 'closed by the peer|connection lost' 5
 }
 
 @test "an I/O error of a target's disk is returned to the application, and the session continues" {
 	policies linear
-	target eio --sector 2048
+	target eio --sector 4096
 	volume v --policy linear --read-only "dst+unix:///e?socket=$sock"
 	not at_most 5 dd if=/dev/dst/v of=/dev/null bs=4k skip=256 count=1 iflag=direct status=none 2> /dev/null
 	dd if=/dev/dst/v of=/dev/null bs=4k skip=1 count=1 iflag=direct status=none
@@ -514,7 +518,7 @@ breaks() {
 
 @test "a duplicate reply fails the node" {
 	policies linear
-	target named --sector 2048
+	target named --sector 4096
 	volume v --policy linear --read-only "dst+unix:///twice?socket=$sock"
 	dd if=/dev/dst/v of=/dev/null bs=4k skip=256 count=1 iflag=direct status=none || :
 	retry 5 node_is v 0 state failed
@@ -524,25 +528,25 @@ breaks() {
 
 @test "a request that is never answered fails the node after the I/O timeout" {
 	policies linear
-	target named --sector 2048
+	target named --sector 4096
 	breaks stall 'a request timed out' 5 --io-timeout 1
 }
 
 @test "a reply that arrives too slowly fails the node after the I/O timeout" {
 	policies linear
-	target named --sector 2048
+	target named --sector 4096
 	breaks trickle '.' 6 --io-timeout 1
 }
 
 @test "a target that stops in the middle of a reply fails the node within 17 seconds" {
 	policies linear
-	target named --sector 2048
+	target named --sector 4096
 	breaks half-reply '.' 17 --io-timeout 1
 }
 
 @test "a target that becomes silent fails the node after 12 seconds" {
 	policies linear
-	target named --sector 2048
+	target named --sector 4096
 	breaks dead 'the peer stopped responding' 17
 }
 
@@ -550,7 +554,7 @@ breaks() {
 	local a
 	a=$(disk a 64)
 	policies mirror
-	target named --sector 2048
+	target named --sector 4096
 	volume v --policy mirror --grace 1 "$a" "dst+unix:///unknown-tag?socket=$sock"
 	numbered "$BATS_TEST_TMPDIR/numbers" 4
 	at_most 30 dd if="$BATS_TEST_TMPDIR/numbers" of=/dev/dst/v bs=1M oflag=direct conv=notrunc status=none
@@ -567,7 +571,7 @@ breaks() {
 	a=$(disk a 64)
 	policies mirror
 	numbered "$BATS_TEST_TMPDIR/numbers" 4
-	target named --sector 2048 --features 1
+	target named --sector 4096 --features 1
 	for fault in short-reply long-reply wrong-op odd-status no-reply; do
 		volume v --policy mirror --checksum --grace 1 --overwrite "$a" "dst+unix:///$fault?socket=$sock"
 		put "$BATS_TEST_TMPDIR/numbers" /dev/dst/v 4
@@ -582,7 +586,7 @@ breaks() {
 
 @test "a forced stop ends at once, even if the target is silent" {
 	policies linear
-	target named --sector 2048
+	target named --sector 4096
 	volume v --policy linear "dst+unix:///dead?socket=$sock"
 	background dd if=/dev/dst/v of=/dev/null bs=4k skip=256 count=1 iflag=direct status=none
 	retry 5 grep -q 'now: dead' "$BATS_TEST_TMPDIR/named"

@@ -24,8 +24,8 @@ ifeq ($(WERROR),1)
 endif
 
 sources := main.c commands.c args.c guess.c help.c output.c sentence.c policy.c create.c volume.c wait.c node.c export.c \
-	   status.c tree.c events.c medium.c owner.c look.c scan.c probe.c wipe.c config.c \
-	   restore.c links.c hazard.c key.c
+	   status.c tree.c events.c medium.c look.c scan.c probe.c wipe.c config.c \
+	   restore.c links.c key.c
 objects := $(sources:%.c=build/%.o) build/disk.o
 man8 := build/dstctl.8
 rules := 64-0-dst.rules

@@ -90,11 +90,6 @@ static const struct option_def node_resolve_options[] = {
 	{ 0 },
 };
 
-static const struct option_def node_probe_options[] = {
-	{ .name = "quick", .help = "do not search for the metadata of a disk that was enlarged" },
-	{ 0 },
-};
-
 static const struct option_def status_options[] = {
 	{ .name = "watch", .help = "update it until interrupted" },
 	{ 0 },
@@ -175,7 +170,7 @@ const struct command commands[] = {
 	  "after a split brain, overwrite a node. Writes that only it has are lost",
 	  node_resolve_options,
 	  node_resolve },
-	{ "node", "probe", "DEV", 1, 1, "show to which volume a disk belongs", node_probe_options,
+	{ "node", "probe", "DEV", 1, 1, "show to which volume a disk belongs", no_options,
 	  node_probe },
 	{ "node", "wipe", "DEV", 1, 1, "remove the metadata of DST from an unused disk", no_options,
 	  node_wipe },

@@ -163,11 +163,6 @@ static int not_assembled(const struct context *ctx, int err)
 {
 	int i;
 
-	/* These errors say that a disk has no superblock, or that too few disks have one. */
-	if (err == -ENODEV || err == -EMEDIUMTYPE || err == -EAGAIN || err == -ENODATA)
-		for (i = 1; i < ctx->nargs; i++)
-			if (check_not_enlarged(ctx->args[i]))
-				return EXIT_REFUSED;
 	if (err == -EAGAIN && !option(ctx, "degraded"))
 		return refuse("%s. If no other machine uses the missing nodes, %s",
 			      dst_handle__error(ctx->dst),
@@ -214,13 +209,10 @@ int volume_assemble(struct context *ctx)
 	if (option(ctx, "scan"))
 		status = scan_for(name, &scan);
 	if (!status && option(ctx, "scan") && !scan.nr && ctx->nargs < 2)
-		status = refuse("no unused disk of this machine is a node of volume %s. %s", name,
-				"If one was enlarged, run 'dstctl node probe DISK'");
+		status = refuse("no unused disk of this machine is a node of volume %s", name);
 	/* The scan accepts a uuid, but the library needs the name. */
 	if (!status)
 		status = assemble(ctx, scan.nr ? scan.found[0].super->name : name, &scan);
-	if (!status)
-		warn_of_lvm(&scan);
 	scan_free(&scan);
 	return status;
 }

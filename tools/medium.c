@@ -62,7 +62,7 @@ void device_attribute(const char *device, const char *which, char *buf, size_t s
 }
 
 /* Reads @size bytes. Returns false if it can't. */
-bool read_at(int fd, void *into, size_t size, off_t at)
+static bool read_at(int fd, void *into, size_t size, off_t at)
 {
 	char *buf = into;
 	ssize_t len;
@@ -82,7 +82,7 @@ bool read_at(int fd, void *into, size_t size, off_t at)
  * Opens a block device without the page cache, if possible: the kernel writes superblocks below the
  * cache, so cached data may be old. @flags is O_EXCL or 0. Returns -1 after an error.
  */
-int open_medium(const char *path, int flags, uint64_t *size)
+static int open_medium(const char *path, int flags, uint64_t *size)
 {
 	struct stat st;
 	int fd;
@@ -101,24 +101,21 @@ int open_medium(const char *path, int flags, uint64_t *size)
 }
 
 /* Returns DSTB_DISK_FOREIGN if the device can't be read. */
-enum dstb_disk_state read_super(int fd, uint64_t size, struct dstb_super *super)
+static enum dstb_disk_state read_super(int fd, uint64_t size, struct dstb_super *super)
 {
 	enum dstb_disk_state state = DSTB_DISK_FOREIGN;
 	const char *why;
 	void *area;
 
-	if (size < 2 * MIB || posix_memalign(&area, 4096, SUPER_BYTES))
+	if (size < SUPER_BYTES || posix_memalign(&area, 4096, SUPER_BYTES))
 		return state;
-	if (read_at(fd, area, SUPER_BYTES, (off_t)((size / MIB - 1) * MIB)))
+	if (read_at(fd, area, SUPER_BYTES, 0))
 		state = dstb_disk_pick(area, super, &why);
 	free(area);
 	return state;
 }
 
-/*
- * Returns the state of the superblock that belongs to this block device. Ignores a superblock that
- * belongs to a partition, an array or a logical volume on the device.
- */
+/* Returns the state of the superblock on a block device. */
 enum dstb_disk_state medium_state(const char *path, struct dstb_super *super)
 {
 	enum dstb_disk_state state = DSTB_DISK_FOREIGN;
@@ -128,10 +125,6 @@ enum dstb_disk_state medium_state(const char *path, struct dstb_super *super)
 	if (fd < 0)
 		return state;
 	state = read_super(fd, size, super);
-	if ((state == DSTB_DISK_VALID || state == DSTB_DISK_CORRUPT) &&
-	    !is_own_super(fd, (size / MIB - 1) * (MIB / 512), size / 512,
-			  state == DSTB_DISK_VALID ? super : NULL))
-		state = DSTB_DISK_FOREIGN;
 	close(fd);
 	return state;
 }
@@ -158,8 +151,8 @@ static void disk_of(const char *path, char disk[static PATH_MAX])
 }
 
 /*
- * Returns true if the path is a partition on a node. Then the partition belongs to the volume. This
- * is also true if the disk was a node once and was not wiped. @disk gets the path of the disk.
+ * Returns true if the path is a partition on a node. The kernel remembers the partitions of a disk
+ * that was overwritten, and they show the data of the volume. @disk gets the path of the disk.
  */
 bool is_in_node(const char *path, char disk[static PATH_MAX])
 {
@@ -254,25 +247,21 @@ static char *say_blkid(const char *path)
 
 /*
  * Returns true if the disk is part of an array that has its own superblock at the end. Then the
- * last MiB of the array, with a superblock of DST, may also be found on each disk of the array. The
- * md formats 1.1 and 1.2 have their superblock at the front: is_own_super() checks these.
+ * first MiB of the array, with a superblock of DST, may also be that of each of its disks.
  */
 bool is_raid_half(const char *path)
 {
 	blkid_probe probe = blkid_new_probe_from_filename(path);
-	const char *type, *version;
+	const char *type;
 	bool half = false;
 
 	if (!probe)
 		return false;
 	blkid_probe_enable_superblocks(probe, 1);
-	blkid_probe_set_superblocks_flags(probe, BLKID_SUBLKS_TYPE | BLKID_SUBLKS_VERSION);
+	blkid_probe_set_superblocks_flags(probe, BLKID_SUBLKS_TYPE);
 	if (!blkid_do_safeprobe(probe)) {
 		type = value(probe, "TYPE");
-		version = value(probe, "VERSION");
-		half = type && strstr(type, "_raid_member") &&
-		       (strcmp(type, "linux_raid_member") ||
-			(version && strcmp(version, "1.1") && strcmp(version, "1.2")));
+		half = type && strstr(type, "_raid_member");
 	}
 	blkid_free_probe(probe);
 	return half;
@@ -299,4 +288,23 @@ char *medium_holds(const char *path)
 bool is_device_path(const char *where)
 {
 	return !strstr(where, "://") && strncmp(where, "export:", 7);
+}
+
+/* Refuses a device that is not blank. Only local devices can be checked here. */
+int check_blank(const char *where)
+{
+	char *holds;
+	int status;
+
+	if (!is_device_path(where))
+		return 0;
+	holds = medium_holds(where);
+	if (!holds)
+		return 0;
+	status = refuse("%s holds %s%s. --overwrite destroys its data", where, holds,
+			strstr(holds, " of the DST volume ") ?
+				". 'dstctl volume assemble' starts that volume" :
+				"");
+	free(holds);
+	return status;
 }

@@ -10,11 +10,7 @@
 #include "disk.h"
 #include "dstctl.h"
 
-#define MIB	1048576UL
-
 /* medium.c */
-int open_medium(const char *path, int flags, uint64_t *size);
-enum dstb_disk_state read_super(int fd, uint64_t size, struct dstb_super *super);
 bool is_there(const char *path);
 bool is_block(const char *path);
 bool same_device(const char *a, const char *b);
@@ -25,11 +21,7 @@ bool is_in_node(const char *path, char disk[static PATH_MAX]);
 enum dstb_disk_state medium_state(const char *path, struct dstb_super *super);
 char *medium_holds(const char *path);
 bool is_device_path(const char *where);
-bool read_at(int fd, void *into, size_t size, off_t at);
-
-/* owner.c */
-bool has_lvm_label(int fd);
-bool is_own_super(int fd, uint64_t sector, uint64_t end, const struct dstb_super *super);
+int check_blank(const char *where);
 
 /**
  * struct found - a block device with a superblock of the wanted volume
@@ -55,13 +47,6 @@ struct scan {
 typedef bool (*look_fn)(const char *path, void *answer);
 bool look_safely(const char *path, look_fn look_at, void *answer, size_t size);
 struct dstb_super *look(const char *path);
-
-/* hazard.c */
-int check_blank(const char *where);
-int check_not_enlarged(const char *path);
-const char *enlarged_problem(const char *path, uint64_t size, char buf[static SENTENCE]);
-void warn_used_directly(const char *path, const char *holder, const struct dstb_super *super);
-void warn_of_lvm(const struct scan *scan);
 
 /* scan.c */
 int scan_all(const char *volume, struct scan *scan);

@@ -56,9 +56,6 @@ int node_probe(struct context *ctx)
 		status = print_damaged(ctx);
 		break;
 	default:
-		status = option(ctx, "quick") ? 0 : check_not_enlarged(path);
-		if (status)
-			break;
 		status = refuse("'%s' is not a node: it has no DST superblock", path);
 		break;
 	}

@@ -35,21 +35,21 @@ static char *device_path(const char *name)
 	return path;
 }
 
-/* Returns the path of a device that is built on this one, or NULL. The caller frees it. */
-static char *holder_of(const char *name)
+/* Returns true if another device, such as a multipath device or an array, is built on this one. */
+static bool is_held(const char *name)
 {
-	char folder[PATH_MAX], *holder = NULL;
+	char folder[PATH_MAX];
 	struct dirent *entry;
+	bool held = false;
 	DIR *dir;
 
 	snprintf(folder, sizeof(folder), BLOCK "/%s/holders", name);
 	dir = opendir(folder);
-	while (dir && !holder && (entry = readdir(dir)))
-		if (entry->d_name[0] != '.')
-			holder = device_path(entry->d_name);
+	while (dir && !held && (entry = readdir(dir)))
+		held = entry->d_name[0] != '.';
 	if (dir)
 		closedir(dir);
-	return holder;
+	return held;
 }
 
 /* It takes seconds to read floppy disks and CDs. */
@@ -87,40 +87,13 @@ static bool is_inside(const char *path)
 	return true;
 }
 
-static bool has_super(const char *path, void *super)
-{
-	return medium_state(path, super) == DSTB_DISK_VALID;
-}
-
-/*
- * Returns true if another device is built on this one. That is normal for a multipath device or an
- * array, which has the same superblock. But a logical volume on a node bypasses the volume.
- */
-static bool is_held(const char *name, const char *path, const char *volume)
-{
-	char *holder = holder_of(name), uuid[16];
-	struct dstb_super *super = NULL;
-
-	if (!holder)
-		return false;
-	device_attribute(holder, "dm/uuid", uuid, sizeof(uuid));
-	if (!strncmp(uuid, "LVM-", 4))
-		super = malloc(sizeof(*super));
-	if (super && look_safely(path, has_super, super, sizeof(*super)) &&
-	    matches(super, volume) && super->copies > 1)
-		warn_used_directly(path, holder, super);
-	free(super);
-	free(holder);
-	return true;
-}
-
 static int look_at(const char *name, const char *volume, struct scan *scan)
 {
 	struct dstb_super *super = NULL;
 	struct found *found;
 	char *path = device_path(name);
 
-	if (path && !is_slow(path) && !is_held(name, path, volume))
+	if (path && !is_slow(path) && !is_held(name))
 		super = look(path);
 	if (!super || !matches(super, volume) || is_inside(path)) {
 		free(super);

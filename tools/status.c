@@ -45,8 +45,6 @@ static int check_node(const struct dst_node_info *info, void *arg)
 	snprintf(code, sizeof(code), "node-%s", dst_node_state__name(info->state));
 	add_problem(checkup->problems, code, (int)info->index,
 		    node_problem(checkup->volume, info, buf));
-	add_problem(checkup->problems, "node-enlarged", (int)info->index,
-		    enlarged_problem(info->where, info->disk_size, buf));
 	return append_node_json(info, checkup->nodes);
 }
 
@@ -313,8 +311,6 @@ static int print_export(const struct dst_export_info *info, void *arg)
 	snprintf(buf, sizeof(buf), "connections denied: %ju. The last one came from %s",
 		 (uintmax_t)info->denied, info->last_denied);
 	if (info->denied)
-		print_wrapped(stdout, buf, terminal_width());
-	if (enlarged_problem(info->device, info->size, buf))
 		print_wrapped(stdout, buf, terminal_width());
 	return 0;
 }

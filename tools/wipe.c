@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl node wipe: removes the superblock of DST from a disk that is no longer a node. Most
- * programs that format a disk do not overwrite its last MiB, and udev treats a disk with a
+ * dstctl node wipe: removes the superblock of DST from a disk that is no longer a node. Some
+ * programs that format a disk leave a copy of the superblock, and udev treats a disk with a
  * superblock as a node. This works without the kernel module.
  */
 #include <endian.h>
@@ -16,7 +16,6 @@
 #include "medium.h"
 
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512UL)
-#define BLOCK		4096U
 
 /* Zeroes one copy of the superblock. The space around it may have other data. */
 static bool zero_copy(int fd, off_t at, struct dstb_super *super)
@@ -28,13 +27,9 @@ static bool zero_copy(int fd, off_t at, struct dstb_super *super)
 
 	if (ok && !memcmp(copy->magic, DST_DISK_MAGIC, sizeof(copy->magic))) {
 		bytes = le32toh(copy->bytes);
-		/*
-		 * If the superblock is damaged, its length may be wrong. Then zero at most its
-		 * first block.
-		 */
-		if (dstb_disk_decode(copy, COPY_BYTES, super) && (!bytes || bytes > BLOCK))
-			bytes = BLOCK;
-		bytes = (bytes + 511) / 512 * 512;
+		/* The damage may be a new partition table. Then zero only the magic. */
+		if (dstb_disk_decode(copy, COPY_BYTES, super))
+			bytes = sizeof(copy->magic);
 		ok = pwrite(fd, zeroes, bytes, at) == (ssize_t)bytes;
 	}
 	free(copy);
@@ -43,17 +38,13 @@ static bool zero_copy(int fd, off_t at, struct dstb_super *super)
 
 static int zero_supers(const char *path, int fd, struct dstb_super *super)
 {
-	uint64_t size;
 	bool ok;
-	off_t at;
 	int i;
 
 	/* Drop the page cache: the kernel writes superblocks below it, so it may be old. */
-	ok = !ioctl(fd, BLKFLSBUF) && !ioctl(fd, BLKGETSIZE64, &size);
-	for (i = 0; ok && i < DST_DISK_COPIES; i++) {
-		at = (off_t)((size / MIB - 1) * MIB + i * COPY_BYTES);
-		ok = zero_copy(fd, at, super);
-	}
+	ok = !ioctl(fd, BLKFLSBUF);
+	for (i = 0; ok && i < DST_DISK_COPIES; i++)
+		ok = zero_copy(fd, (off_t)(i * COPY_BYTES), super);
 	return ok && !fsync(fd) ? 0 : refuse("can't wipe '%s': %s", path, strerror(errno));
 }
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: (GPL-2.0 WITH Linux-syscall-note) OR BSD-2-Clause */
 /*
- * What DST keeps at the end of each node's medium. Little-endian. docs/recovery.md says what it
- * means.
+ * The metadata that DST stores at the front of each disk. Little-endian. docs/recovery.md says
+ * what it means.
  *
- * The metadata area begins where the data area ends (the medium rounded down to 1 MiB, less 1 MiB)
- * and is DST_DISK_META_SECTORS long.
+ * The metadata area is the first DST_DISK_META_SECTORS of the disk. The data area follows it, and
+ * ends at least DST_DISK_TAIL_SECTORS before the end of the disk.
  */
 #ifndef _UAPI_DST_DISK_H
 #define _UAPI_DST_DISK_H
@@ -12,13 +12,17 @@
 #include <linux/types.h>
 
 #define DST_DISK_MAGIC		"DSTSUPER"	/* 8 bytes, no terminating zero */
-#define DST_DISK_VERSION	2	/* 1 had a bitmap without checksums */
+#define DST_DISK_VERSION	3	/* 2 had the metadata at the end of the disk */
 #define DST_DISK_META_SECTORS	2048U
+/* Never used for data, because md, GPT and ZFS look for their signatures at the end of a disk. */
+#define DST_DISK_TAIL_SECTORS	2048U
 /* room for a copy of the superblock; copy n begins at n times that */
 #define DST_DISK_SUPER_SECTORS	128U
 #define DST_DISK_COPIES		2
 #define DST_DISK_BITMAP_SECTOR	512U	/* where the bitmap begins in the metadata area */
 #define DST_DISK_BITMAP_SECTORS	1048U	/* room for DST_DISK_MAX_REGIONS */
+/* The rest of the metadata area is reserved for the extent map. */
+#define DST_DISK_MAP_SECTOR	(DST_DISK_BITMAP_SECTOR + DST_DISK_BITMAP_SECTORS)
 #define DST_DISK_BITS_WORDS	63U
 #define DST_DISK_BITS		(64U * DST_DISK_BITS_WORDS)	/* regions in a sector of it */
 #define DST_DISK_MAX_REGIONS	(1U << 22)
@@ -119,7 +123,7 @@ struct dst_disk_bits {
  * @copies:	of the layout
  * @capacity:	of the volume in sectors
  * @region_shift: log2 of the sectors of a region
- * @reserved:	0
+ * @data_offset: first sector of the data area. This version supports only DST_DISK_META_SECTORS
  * @policy:	its name, with a terminating zero
  * @age:	the age
  * @history:	the ages before it, the latest first
@@ -149,7 +153,7 @@ struct dst_disk_super {
 	__le32 copies;
 	__le64 capacity;
 	__le32 region_shift;
-	__le32 reserved;
+	__le32 data_offset;
 	char policy[16];
 	struct dst_disk_age age;
 	struct dst_disk_age history[DST_DISK_HISTORY];

@@ -110,7 +110,7 @@ static void format(void)
 	fill(&good, 2, 1, 7);
 	bytes = dstb_disk_encode(&good, image.bytes);
 	CHECK(bytes == HEAD_BYTES + 2 * 64, "%u bytes", bytes);
-	CHECK(!memcmp(image.bytes, "DSTSUPER\2\0\0\0\0\6\0\0", 16), "head");
+	CHECK(!memcmp(image.bytes, "DSTSUPER\3\0\0\0\0\6\0\0", 16), "head");
 	CHECK(image.bytes[24] == 7, "sequence");
 	bytes = disk->crc;
 	mend(image.bytes);
@@ -178,9 +178,9 @@ static const struct damage damages[] = {
 	{ AT(magic), 8, 0, "DSTSUPEr", "bad magic" },
 	{ AT(version), 4, 0, NULL,
 	  "written by an older DST, in a format that is no longer supported" },
-	{ AT(version), 4, 1, NULL,
+	{ AT(version), 4, 2, NULL,
 	  "written by an older DST, in a format that is no longer supported" },
-	{ AT(version), 4, 3, NULL, "needs a newer DST" },
+	{ AT(version), 4, 4, NULL, "needs a newer DST" },
 	{ AT(version), 4, ~0U, NULL, "needs a newer DST" },
 	{ AT(bytes), 4, 0, NULL, "length out of bounds" },
 	{ AT(bytes), 4, HEAD_BYTES - 1, NULL, "length out of bounds" },
@@ -253,7 +253,8 @@ static const struct damage damages[] = {
 	{ AT(region_shift), 4, 33, NULL, "region size out of bounds" },
 	{ AT(region_shift), 4, 64, NULL, "region size out of bounds" },
 	{ AT(region_shift), 4, ~0U, NULL, "region size out of bounds" },
-	{ AT(reserved), 4, 1, NULL, "reserved field not zero" },
+	{ AT(data_offset), 4, 2047, NULL, "the data area overlaps the metadata" },
+	{ AT(data_offset), 4, 4096, NULL, "needs a newer DST" },
 	{ AT(reserved2[0]), 1, 1, NULL, "reserved field not zero" },
 	{ AT(reserved2[63]), 1, 0x80, NULL, "reserved field not zero" },
 	{ AT(policy), 16, 0, NULL, "invalid policy name" },
@@ -706,7 +707,7 @@ static int write_medium(const char *path)
 		mark(words, marked[i]);
 	for (i = 0; i < DST_DISK_BITMAP_SECTORS; i++)
 		dstb_disk_bits_encode(&bitmap[i], i, words[i]);
-	bad = fseek(file, 2 * MIB * 512, SEEK_SET) || fwrite(&meta, sizeof(meta), 1, file) != 1;
+	bad = fwrite(&meta, sizeof(meta), 1, file) != 1;
 	return fclose(file) || bad;
 }
 

@@ -198,7 +198,7 @@ static void check_copies(uint64_t bytes)
 	snprintf(first, sizeof(first), "/dev/sim%u", volume.disks[0]);
 	opt.device = first;
 	opt.other = other;
-	opt.offset = 0;
+	opt.offset = DATA_START;
 	for (i = 1; i < volume.nr_disks; i++) {
 		snprintf(other, sizeof(other), "/dev/sim%u", volume.disks[i]);
 		opt.size = bytes >> SECTOR_SHIFT;
@@ -206,6 +206,7 @@ static void check_copies(uint64_t bytes)
 			finding("the copies on disks %u and %u differ", volume.disks[0],
 				volume.disks[i]);
 	}
+	opt.offset = 0;
 	opt.size = 0;
 }
 

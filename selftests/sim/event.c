@@ -517,7 +517,7 @@ static bool bad_spot(struct event *e)
 	unsigned int i;
 
 	say("%u: disk %u has a bad spot", e->id, some_disk(e));
-	disk_command(some_disk(e), "bad %u %u", e->b % 8000, 1 + e->c % 64);
+	disk_command(some_disk(e), "bad %u %u", DATA_START + e->b % 8000, 1 + e->c % 64);
 	on_home("volume scrub", scrub, 0);
 	do {
 		sleep_until(now() + 0.5);

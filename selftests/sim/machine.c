@@ -14,8 +14,8 @@
 
 #include "sim.h"
 
-#define DISK_SECTORS (5U << 11)
-#define WITNESS_SECTORS (2U << 11)
+#define DISK_SECTORS (6U << 11)
+#define WITNESS_SECTORS (3U << 11)
 
 struct machine machines[MACHINES];
 

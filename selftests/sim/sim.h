@@ -19,6 +19,7 @@
 #define DISKS 6 /* disk d is in machine d % MACHINES */
 #define WITNESS 3 /* the disk of the witness */
 #define VOLUME "v"
+#define DATA_START 2048U /* first sector of the data on a disk */
 #define HISTORY_LOG "/tmp/history"
 
 /* Known faults of DST are findings, too, and events that trigger them happen: docs/testing.md. */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * superdump: prints the metadata at the end of a disk as JSON: both copies of the superblock, and
+ * superdump: prints the metadata at the front of a disk as JSON: both copies of the superblock, and
  * which of them is in use. With --bitmap, prints the marked regions instead. Reads without the page
  * cache, to see what the module has just written.
  */
@@ -9,11 +9,8 @@
 #include <fcntl.h>
 #include <getopt.h>
 #include <jansson.h>
-#include <linux/fs.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/ioctl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "disk.h"
@@ -36,26 +33,11 @@ static __noreturn void fail(const char *path, const char *what, int err)
 	exit(2);
 }
 
-static u64 size_of(const char *path, int fd)
-{
-	struct stat st;
-	u64 size;
-
-	if (fstat(fd, &st))
-		fail(path, "stat", errno);
-	if (!S_ISBLK(st.st_mode))
-		return st.st_size;
-	if (ioctl(fd, BLKGETSIZE64, &size))
-		fail(path, "its size", errno);
-	return size;
-}
-
-/* Reads the whole metadata area. @offset gets its position in bytes. */
-static u8 *read_area(const char *path, u64 *offset)
+/* Reads the whole metadata area. */
+static u8 *read_area(const char *path)
 {
 	size_t done = 0;
 	ssize_t got;
-	u64 size;
 	u8 *area;
 	int fd;
 
@@ -64,15 +46,11 @@ static u8 *read_area(const char *path, u64 *offset)
 		fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		fail(path, "open", errno);
-	size = size_of(path, fd) / AREA_BYTES * AREA_BYTES;
-	if (size < 2 * AREA_BYTES)
-		fail(path, "no room for data and metadata: less than 2 MiB", 0);
-	*offset = size - AREA_BYTES;
 	area = aligned_alloc(ALIGNMENT, AREA_BYTES);
 	if (!area)
 		fail(path, "memory", ENOMEM);
 	for (; done < AREA_BYTES; done += got) {
-		got = pread(fd, area + done, AREA_BYTES - done, *offset + done);
+		got = pread(fd, area + done, AREA_BYTES - done, done);
 		if (got <= 0)
 			fail(path, "read", got ? errno : EIO);
 	}
@@ -163,6 +141,7 @@ static json_t *super_json(const struct dstb_super *super)
 	json_object_set_new(json, "block_size", number(super->block_size));
 	json_object_set_new(json, "copies", number(super->copies));
 	json_object_set_new(json, "capacity", number(super->capacity));
+	json_object_set_new(json, "data_offset", number(DST_DISK_META_SECTORS));
 	json_object_set_new(json, "region_shift", number(super->region_shift));
 	json_object_set_new(json, "regions",
 			    number(dstb_disk_regions(super->capacity, super->region_shift)));
@@ -188,7 +167,7 @@ static json_t *copy_json(const u8 *area, u32 n)
 	return json;
 }
 
-static json_t *all_json(const u8 *area, u64 offset)
+static json_t *all_json(const u8 *area)
 {
 	static const char *const states[] = {
 		[DSTB_DISK_VALID] = "valid",
@@ -205,7 +184,7 @@ static json_t *all_json(const u8 *area, u64 offset)
 	for (n = 0; n < DST_DISK_COPIES; n++)
 		json_array_append_new(copies, copy_json(area, n));
 	state = dstb_disk_pick(area, &super, &why);
-	return json_pack("{s:o, s:s, s:s?, s:o, s:o, s:o}", "offset", number(offset), "state",
+	return json_pack("{s:s, s:s?, s:o, s:o, s:o}", "state",
 			 states[state], "why", why, "counts",
 			 state == DSTB_DISK_VALID ? number(super.sequence % DST_DISK_COPIES) :
 						    json_null(),
@@ -276,7 +255,6 @@ int main(int argc, char **argv)
 	int o, copy = -1;
 	bool ok = true;
 	u8 *area;
-	u64 offset;
 
 	while ((o = getopt_long(argc, argv, "", options, NULL)) != -1) {
 		if (o == 'b') {
@@ -292,11 +270,11 @@ int main(int argc, char **argv)
 		fputs(usage, stderr);
 		return 2;
 	}
-	area = read_area(argv[optind], &offset);
+	area = read_area(argv[optind]);
 	if (bitmap)
 		ok = print_bitmap(argv[optind], area);
 	else
-		print(copy >= 0 ? copy_json(area, copy) : all_json(area, offset));
+		print(copy >= 0 ? copy_json(area, copy) : all_json(area));
 	free(area);
 	return fflush(stdout) ? 2 : !ok;
 }
