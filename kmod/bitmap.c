@@ -524,6 +524,19 @@ unsigned long *dstb_bitmap_alloc(u32 nr_regions)
 }
 
 /**
+ * dstb_bitmap_set_regions() - change the number of regions
+ * @dirty:	the dirty tracking; its bitmaps in memory are large enough
+ * @nr_regions:	the new number
+ *
+ * Context: the volume's meta_wq, without requests and resync.
+ */
+void dstb_bitmap_set_regions(struct dstb_dirty *dirty, u32 nr_regions)
+{
+	WRITE_ONCE(dirty->nr_regions, nr_regions);
+	dirty->map->nr_blocks = DIV_ROUND_UP(nr_regions, BLOCK_BITS);
+}
+
+/**
  * dstb_bitmap_init() - make what is needed for the bitmap on the media
  * @dirty:	the dirty tracking; nr_regions is known
  *

@@ -38,6 +38,7 @@ u64 dstb_node_lacked(const struct dstb_node *node)
 
 	if (!dirty->bits || node->config.witness || READ_ONCE(node->part) == DSTB_PART_IN)
 		return 0;
+	guard(rcu)(); /* resize.c replaces the bitmaps */
 	lacks = READ_ONCE(node->part) == DSTB_PART_SYNCING ? node->lacks : dirty->bits;
 	return (u64)bitmap_weight(lacks, dirty->nr_regions) << dirty->shift;
 }
@@ -95,7 +96,9 @@ void dstb_member_status(struct dstb_volume *vol, struct dstb_member_status *stat
 	if (!dirty->bits)
 		return;
 	status->region = 1ULL << dirty->shift;
+	rcu_read_lock(); /* resize.c replaces the bitmaps */
 	status->dirty = (u64)bitmap_weight(dirty->bits, dirty->nr_regions) << dirty->shift;
+	rcu_read_unlock();
 	dstb_resync_status(vol, &scrub);
 	status->scrub_done = scrub.done;
 	status->scrub_total = scrub.total;

@@ -299,8 +299,10 @@ void dstb_dirty_doubt(struct dstb_volume *vol)
 	spin_lock_irqsave(&vol->member_lock, flags);
 	WRITE_ONCE(dirty->doubts, dirty->doubts + 1);
 	spin_unlock_irqrestore(&vol->member_lock, flags);
+	rcu_read_lock(); /* resize.c replaces the bitmaps */
 	for_each_set_bit(nr, dirty->bits, dirty->nr_regions)
 		set_bit(nr, dirty->unclean);
+	rcu_read_unlock();
 	if (!READ_ONCE(vol->gate_dead) && READ_ONCE(vol->started))
 		dstb_resync_kick(vol);
 }

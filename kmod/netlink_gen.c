@@ -221,6 +221,11 @@ static const struct nla_policy dstb_node_remove_nl_policy[DST_A_VOLUME_NODE + 1]
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
 };
 
+/* DST_CMD_VOLUME_RESIZE - do */
+static const struct nla_policy dstb_volume_resize_nl_policy[DST_A_VOLUME_NAME + 1] = {
+	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
+};
+
 /* Ops table for dst */
 static const struct genl_split_ops dstb_nl_ops[] = {
 	{
@@ -407,6 +412,14 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_node_remove_doit,
 		.policy		= dstb_node_remove_nl_policy,
 		.maxattr	= DST_A_VOLUME_NODE,
+		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
+	},
+	{
+		.cmd		= DST_CMD_VOLUME_RESIZE,
+		.pre_doit	= dstb_nl_do_admin,
+		.doit		= dstb_nl_volume_resize_doit,
+		.policy		= dstb_volume_resize_nl_policy,
+		.maxattr	= DST_A_VOLUME_NAME,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 };

@@ -349,6 +349,18 @@ int dstb_nl_volume_resume_doit(struct sk_buff *skb, struct genl_info *info)
 }
 
 /**
+ * dstb_nl_volume_resize_doit() - enlarge a volume to the size of its disks
+ * @skb:	the request
+ * @info:	the request, parsed
+ *
+ * Return: 0 or a negative errno.
+ */
+int dstb_nl_volume_resize_doit(struct sk_buff *skb, struct genl_info *info)
+{
+	return change_volume(info, dstb_volume_resize);
+}
+
+/**
  * dstb_nl_volume_scrub_doit() - compare the copies of a volume, or end that
  * @skb:	the request
  * @info:	the request, parsed

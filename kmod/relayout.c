@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * A mapping for a node more, or less: only where no data moves for that. The same size, and each
- * sector's copies where they are, but for the one on the node that comes or goes.
+ * sector's copies where they are, but for the one on the node that comes or goes. Or a
+ * mapping for larger nodes, in which all old sectors stay where they are.
  */
 #include <linux/mutex.h>
 #include <linux/netlink.h>
@@ -63,6 +64,46 @@ static u64 first_moved(struct dstb_mapping *more, struct dstb_mapping *fewer,
 	return more->layout.capacity;
 }
 
+static bool same_legs(const struct dstb_placement *a, const struct dstb_placement *b)
+{
+	u32 i;
+
+	if (a->nr_legs != b->nr_legs)
+		return false;
+	for (i = 0; i < a->nr_legs; i++)
+		if (a->legs[i].node != b->legs[i].node || a->legs[i].sector != b->legs[i].sector)
+			return false;
+	return true;
+}
+
+/* Checks that the draft is larger, and that it moves none of the sampled sectors. */
+static noinline_for_stack int compare_larger(struct dstb_mapping *map, struct dstb_mapping *draft,
+					     const struct dstb_policy_ops *ops,
+					     struct netlink_ext_ack *extack)
+{
+	u32 block = map->layout.block_size >> SECTOR_SHIFT, i;
+	struct dstb_placement a, b;
+	bool same = true;
+	u64 sector;
+
+	if (draft->layout.capacity <= map->layout.capacity) {
+		dstb_set_error_msg(extack, "policy '%s' does not use the additional space",
+				   map->policy_name);
+		return -ENOSPC;
+	}
+	for (i = 0; same && i < DSTB_MAPPING_SAMPLES; i++) {
+		sector = dstb_mapping_sample(&map->layout, i);
+		rcu_read_lock();
+		same = !dstb_place_ask(map, ops, sector, block, &a) &&
+		       !dstb_place_ask(draft, ops, sector, block, &b) && same_legs(&a, &b);
+		rcu_read_unlock();
+	}
+	if (same)
+		return 0;
+	dstb_set_error_msg(extack, "policy '%s' would move sector %llu", map->policy_name, sector);
+	return -EOPNOTSUPP;
+}
+
 static int compare(struct dstb_mapping *map, struct dstb_mapping *draft,
 		   const struct dstb_policy_ops *ops, u32 node, struct netlink_ext_ack *extack)
 {
@@ -96,10 +137,10 @@ static int compare(struct dstb_mapping *map, struct dstb_mapping *draft,
 }
 
 /**
- * dstb_mapping_draft() - lay a volume out for a node more, or less
+ * dstb_mapping_draft() - lay a volume out for a node more, or less, or for larger nodes
  * @map:	its mapping
  * @nodes:	the nodes that it will have
- * @nr:		how many, one more or less than now
+ * @nr:		how many, one more or less than now; the same number for larger nodes
  * @node:	index of the one that comes or goes
  * @extack:	gets the sentence
  *
@@ -131,6 +172,8 @@ struct dstb_mapping *dstb_mapping_draft(struct dstb_mapping *map,
 		err = dstb_mapping_prepare(draft, use.policy->ops, why);
 		if (err)
 			dstb_set_error_msg(extack, "%s", why);
+		else if (nr == map->layout.nr_nodes)
+			err = compare_larger(map, draft, use.policy->ops, extack);
 		else
 			err = compare(map, draft, use.policy->ops, node, extack);
 		dstb_policy_unuse(&use);

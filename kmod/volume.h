@@ -401,6 +401,9 @@ void dstb_volume_unlist(struct dstb_volume *vol);
 int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct netlink_ext_ack *extack);
 u32 dstb_volume_above(u8 chain[][16], u32 len, u32 i);
 
+/* resize.c */
+int dstb_volume_resize(struct dstb_volume *vol, struct netlink_ext_ack *extack);
+
 /* limits.c */
 int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 		      struct netlink_ext_ack *extack);

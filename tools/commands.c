@@ -145,6 +145,8 @@ const struct command commands[] = {
 	{ "volume", "show", "VOL", 1, 1, "show a volume and its nodes", no_options, volume_show },
 	{ "volume", "wait", "VOL", 1, 1, "wait until a volume has a state", volume_wait_options,
 	  volume_wait },
+	{ "volume", "resize", "VOL", 1, 1, "enlarge a volume after its disks were enlarged",
+	  no_options, volume_resize },
 	{ "volume", "scrub", "VOL", 1, 1, "compare all copies in the background",
 	  volume_scrub_options, volume_scrub },
 	{ "volume", "suspend", "VOL", 1, 1,

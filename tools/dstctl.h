@@ -169,6 +169,7 @@ int policy_unload(struct context *ctx);
 int volume_create(struct context *ctx);
 int volume_assemble(struct context *ctx);
 int volume_suspend(struct context *ctx);
+int volume_resize(struct context *ctx);
 int volume_resume(struct context *ctx);
 int volume_wait(struct context *ctx);
 int volume_scrub(struct context *ctx);

@@ -55,6 +55,8 @@ static const char *const guesses[][2] = {
 	{ "volume destroy", "volume stop" },
 	{ "volume status", "status" },
 	{ "volume add", "node add" },
+	{ "volume grow", "volume resize" },
+	{ "volume extend", "volume resize" },
 	{ "volume verify", "volume scrub" },
 	{ "volume check", "volume scrub" },
 	{ "verify", "volume scrub" },

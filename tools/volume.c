@@ -164,3 +164,23 @@ int volume_resume(struct context *ctx)
 		return refused(ctx);
 	return ctx->json ? print_json(json_pack("{s:s}", "resumed", ctx->args[0])) : 0;
 }
+
+static int print_size(const struct dst_volume_info *info, void *arg)
+{
+	const struct context *ctx = arg;
+	char size[32];
+
+	if (ctx->json)
+		return print_json(json_pack("{s:s, s:I}", "resized", info->name, "size",
+					    (json_int_t)info->size));
+	printf("%s: %s\n", info->name, size_text(info->size, size));
+	return 0;
+}
+
+int volume_resize(struct context *ctx)
+{
+	if (dst_volume__resize(ctx->dst, ctx->args[0]) ||
+	    dst_volume__for_each(ctx->dst, ctx->args[0], print_size, ctx))
+		return refused(ctx);
+	return 0;
+}

@@ -459,6 +459,15 @@ operations:
       do:
         pre: dst-nl-do-admin
         request: *node-request
+    -
+      name: volume-resize
+      doc: Enlarge a running volume to the size that its disks have now.
+      attribute-set: volume
+      flags: [admin-perm]
+      do:
+        pre: dst-nl-do-admin
+        request:
+          attributes: [name]
 
 mcast-groups:
   list:

@@ -1,18 +1,15 @@
 /* SPDX-License-Identifier: LGPL-2.1 OR BSD-2-Clause */
 /*
- * libdstbpf controls DST, the distributed block device: policies (through libbpf), volumes, exports
- * and events (through generic netlink).
+ * libdstbpf controls DST, the distributed block device: policies, volumes, exports and events.
  *
  * Rules of this interface:
  * - Functions return 0 or a negative errno. After an error, dst_handle__error() returns a message.
  * - Only one thread at a time may use a handle and the objects that were made from it.
  * - A struct of options begins with its size, which DST_OPTS() sets. NULL means all defaults. New
- *   members replace bytes of "reserved", or follow it. Members that this library does not know must
- *   be zero.
+ *   members replace bytes of "reserved", or follow it. Members unknown to the library must be zero.
  * - A struct of information is valid until the callback returns. It begins with its size, and new
  *   members are only appended. A member beyond the size does not exist. Strings are never NULL.
- * - If a callback returns non-zero, the function ends and returns this value. Callbacks may call
- *   the library.
+ * - Callbacks may call the library. If one returns non-zero, the function ends with this value.
  */
 #ifndef DST_DST_H
 #define DST_DST_H
@@ -208,8 +205,7 @@ struct dst_policy_load_opts {
  *
  * The policy stays loaded after the program has ended, because it is pinned in @opts->pin_dir.
  *
- * Return: 0 or a negative errno: -EEXIST if a policy with this name is loaded, -EBUSY if the file
- * of the pin exists already.
+ * Return: 0 or a negative errno: -EEXIST if the name is in use, -EBUSY if the pin exists already.
  */
 int dst_policy__load(struct dst_handle *handle, const char *what,
 		     const struct dst_policy_load_opts *opts);
@@ -370,9 +366,7 @@ int dst_volume__assemble(struct dst_handle *handle, const struct dst_volume_spec
  * @handle:	the handle
  * @name:	the volume
  *
- * This waits for up to 30 seconds. After -ETIMEDOUT or -EINTR the volume is suspended, too.
- *
- * Return: 0 or a negative errno.
+ * Return: 0 or a negative errno. After -ETIMEDOUT (30 seconds) or -EINTR it is suspended, too.
  */
 int dst_volume__suspend(struct dst_handle *handle, const char *name);
 
@@ -384,6 +378,15 @@ int dst_volume__suspend(struct dst_handle *handle, const char *name);
  * Return: 0 or a negative errno.
  */
 int dst_volume__resume(struct dst_handle *handle, const char *name);
+
+/**
+ * dst_volume__resize() - enlarge a running volume to the size that its disks have now
+ * @handle:	the handle
+ * @name:	the volume: a mirror, a linear volume, or a volume on one disk
+ *
+ * Return: 0; -ENOSPC if the disks have no unused space; or another negative errno.
+ */
+int dst_volume__resize(struct dst_handle *handle, const char *name);
 
 /** struct dst_volume_scrub_opts - options of dst_volume__scrub() */
 struct dst_volume_scrub_opts {
