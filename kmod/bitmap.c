@@ -6,6 +6,9 @@
  * All of it is the volume's meta_wq's, or whoever makes or stops the volume; one buffer is enough.
  * Requests set bits in memory meanwhile: a bit that a write of the block missed is written again,
  * for who set it has asked for that.
+ *
+ * All writes happen in rounds, one round at a time. A round writes several runs of sectors to
+ * several nodes in parallel: add_run() encodes the sectors, end_round() sees each node's result.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -31,17 +34,32 @@
 #define MAX_BLOCKS	(DST_DISK_BITMAP_SECTORS / BLOCK_SECTORS)
 #define MAX_SECTORS	(MAX_BLOCKS * BLOCK_SECTORS)
 
+/* Consecutive sectors of the bitmap that one request writes. */
+struct run {
+	u16 first;
+	u16 nr;
+	u16 at;	/* first sector in the buffer */
+};
+
 /**
  * struct dstb_bitmap - memory for I/O on the bitmap
  * @nr_blocks:	that are in use
- * @buf:	as on the medium, BATCH blocks
- * @bits:	of as many, in the CPU's order
+ * @buf:	sectors as they are on the disk
+ * @buf_sectors: size of @buf; at least BATCH blocks
+ * @used:	sectors of @buf that the current round has filled
+ * @runs:	of the current round
+ * @nr_runs:	how many
+ * @bits:	of BATCH blocks, in the CPU's order
  * @marked:	a bit for each sector that is to be written
  * @bad:	likewise, for those that no copy in sync takes. Read anywhere
  */
 struct dstb_bitmap {
 	u32 nr_blocks;
 	struct dst_disk_bits *buf;
+	u32 buf_sectors;
+	u32 used;
+	struct run runs[DSTB_MAX_NODES];
+	u32 nr_runs;
 	unsigned long *bits;
 	DECLARE_BITMAP(marked, MAX_SECTORS);
 	DECLARE_BITMAP(bad, MAX_SECTORS);
@@ -67,18 +85,6 @@ static u32 regions_in(const struct dstb_dirty *dirty, u32 first, u32 nr)
 static unsigned long *bits_of(unsigned long *bits, u32 block)
 {
 	return bits + block * (BLOCK_BITS / BITS_PER_LONG);
-}
-
-/* Makes sectors of what is at @bits, in the buffer. */
-static void encode(struct dstb_bitmap *map, unsigned long *bits, u32 first, u32 nr)
-{
-	u64 words[DST_DISK_BITS_WORDS];
-	u32 i;
-
-	for (i = 0; i < nr; i++) {
-		bitmap_to_arr64(words, bits + i * SECTOR_LONGS, DST_DISK_BITS);
-		dstb_disk_bits_encode(&map->buf[i], first + i, words);
-	}
 }
 
 /* Is it the medium that can't, and not that there is no way to it, or no memory? */
@@ -132,40 +138,86 @@ static int read_blocks(struct dstb_node *node, u32 first, u32 nr)
 	return 0;
 }
 
-/*
- * Writes sectors to every node in service. Returns 0 when one in sync took them (who is syncing may
- * be gone when it is asked); -EIO when none did and one stays that can't, for it has the last copy;
- * -EAGAIN when nobody in sync was there.
- */
-static int write_sectors(struct dstb_volume *vol, unsigned long *bits, u32 first, u32 nr, bool fua)
+static void begin_round(struct dstb_bitmap *map)
 {
-	struct dstb_raw *raws = vol->raws;
-	bool good = false, bad = false;
+	map->nr_runs = 0;
+	map->used = 0;
+}
+
+/* Encodes @nr sectors from @bits, and adds them to the round. */
+static void add_run(struct dstb_bitmap *map, const unsigned long *bits, u32 first, u32 nr)
+{
+	u64 words[DST_DISK_BITS_WORDS];
 	u32 i;
 
-	encode(vol->dirty.map, bits, first, nr);
-	for (i = 0; i < vol->nr_data; i++) {
-		struct dstb_node *node = vol->nodes[i];
+	map->runs[map->nr_runs++] = (struct run) { .first = first, .nr = nr, .at = map->used };
+	for (i = 0; i < nr; i++) {
+		bitmap_to_arr64(words, bits + i * SECTOR_LONGS, DST_DISK_BITS);
+		dstb_disk_bits_encode(&map->buf[map->used++], first + i, words);
+	}
+	/* Each run begins at a block of the buffer, which suits the alignment of every disk. */
+	map->used = round_up(map->used, BLOCK_SECTORS);
+}
 
-		raws[i] = (struct dstb_raw) {
-			.node = READ_ONCE(node->part) != DSTB_PART_OUT ? node : NULL,
-			.op = REQ_OP_WRITE, .fua = fua, .sector = sector_of(node, 0) + first,
-			.nr_sectors = nr, .buf = vol->dirty.map->buf,
-		};
-	}
-	dstb_raw_run(vol, raws, vol->nr_data);
-	for (i = 0; i < vol->nr_data; i++) {
-		if (!raws[i].node)
+/* Handles the results of one node's @nr writes. The admission handles a joining node's errors. */
+static void end_round(struct dstb_node *node, const struct dstb_raw *raws, u32 nr)
+{
+	blk_status_t reported = BLK_STS_OK;
+	u32 i;
+
+	for (i = 0; i < nr; i++) {
+		if (!raws[i].status || raws[i].status == reported || raws[i].always)
 			continue;
-		if (!raws[i].status) {
-			good |= READ_ONCE(raws[i].node->part) == DSTB_PART_IN;
-			continue;
-		}
-		dstb_member_error(raws[i].node, raws[i].status, "writing the bitmap");
-		bad |= raws[i].status != BLK_STS_TRANSPORT &&
-		       READ_ONCE(raws[i].node->part) != DSTB_PART_OUT;
+		reported = raws[i].status;
+		dstb_member_error(node, reported, "writing the bitmap");
 	}
-	return good ? 0 : bad ? -EIO : -EAGAIN;
+}
+
+/*
+ * Writes the round to @joining, or to all nodes in service if that is NULL. Returns the number of
+ * requests. They are in vol->raws, sorted by node and then by run.
+ */
+static u32 write_round(struct dstb_volume *vol, struct dstb_node *joining, bool fua)
+{
+	struct dstb_bitmap *map = vol->dirty.map;
+	u32 i, k, nr = 0;
+
+	for (i = 0; i < (joining ? 1 : vol->nr_data); i++) {
+		struct dstb_node *node = joining ?: vol->nodes[i];
+
+		if (!joining && READ_ONCE(node->part) == DSTB_PART_OUT)
+			continue;
+		for (k = 0; k < map->nr_runs; k++)
+			vol->raws[nr++] = (struct dstb_raw) {
+				.node = node, .op = REQ_OP_WRITE, .fua = fua, .always = joining,
+				.sector = sector_of(node, 0) + map->runs[k].first,
+				.nr_sectors = map->runs[k].nr, .buf = map->buf + map->runs[k].at,
+			};
+	}
+	dstb_raw_run(vol, vol->raws, nr);
+	for (i = 0; i < nr; i += map->nr_runs)
+		end_round(vol->raws[i].node, &vol->raws[i], map->nr_runs);
+	return nr;
+}
+
+/*
+ * Returns 0 if a node in sync stored run @k; a syncing node may be gone when the bits are needed.
+ * Returns -EIO if the last copy can't store the run, and -EAGAIN if no node in sync was connected.
+ */
+static int run_result(const struct dstb_volume *vol, u32 k, u32 nr_raws)
+{
+	int err = -EAGAIN;
+
+	for (; k < nr_raws; k += vol->dirty.map->nr_runs) {
+		enum dstb_part part = READ_ONCE(vol->raws[k].node->part);
+		blk_status_t status = vol->raws[k].status;
+
+		if (!status && part == DSTB_PART_IN)
+			return 0;
+		if (status && status != BLK_STS_TRANSPORT && part != DSTB_PART_OUT)
+			err = -EIO;
+	}
+	return err;
 }
 
 /**
@@ -251,31 +303,59 @@ static void note(struct dstb_volume *vol, u32 first, u32 nr, bool bad)
 	}
 }
 
-/* Writes sectors, and notes whether they are bad; those are tried again. */
-static int write_noted(struct dstb_volume *vol, unsigned long *bits, u32 first, u32 nr, bool fua)
+/* Begins a round with the marked sectors from @next on. Returns where the next round begins. */
+static u32 fill_round(struct dstb_volume *vol, const unsigned long *bits, u32 base, u32 next,
+		      u32 longest)
 {
-	int err = write_sectors(vol, bits, first, nr, fua);
+	struct dstb_bitmap *map = vol->dirty.map;
+	u32 nr;
 
-	/* What is not durable is no sign; and no write waits for bits to be cleared. */
-	if (fua && (!err || (err == -EIO && nr <= unit_of(vol))))
-		note(vol, first, nr, err);
-	return err;
+	begin_round(map);
+	while (next < MAX_SECTORS && map->nr_runs < DSTB_MAX_NODES / vol->nr_data) {
+		nr = find_next_zero_bit(map->marked, min(next + longest, MAX_SECTORS), next) - next;
+		if (map->used + nr > map->buf_sectors)
+			break;
+		add_run(map, bits + (next - base) * SECTOR_LONGS, next, nr);
+		next = find_next_bit(map->marked, MAX_SECTORS, next + nr);
+	}
+	return next;
 }
 
-/* Returns whether somebody in sync was there. */
-static bool write_run(struct dstb_volume *vol, unsigned long *bits, u32 first, u32 nr, bool fua)
+/*
+ * Writes the marked sectors, in runs of at most @longest. @bits begins with sector @base. A run
+ * with a bad sector stays marked if it can be split. Returns false if no node in sync was there.
+ */
+static bool write_runs(struct dstb_volume *vol, const unsigned long *bits, u32 base, u32 longest,
+		       bool fua)
 {
-	u32 unit = unit_of(vol), i;
+	struct dstb_bitmap *map = vol->dirty.map;
+	u32 next = find_first_bit(map->marked, MAX_SECTORS), nr_raws, k;
 	bool ok = true;
-	int err;
 
-	err = write_noted(vol, bits, first, nr, fua);
-	if (err != -EIO || nr <= unit)
-		return err != -EAGAIN;
-	/* One of them is bad: each by itself. */
-	for (i = 0; i < nr; i += unit)
-		ok &= write_noted(vol, bits + i * SECTOR_LONGS, first + i, unit, fua) != -EAGAIN;
+	while (next < MAX_SECTORS) {
+		next = fill_round(vol, bits, base, next, longest);
+		nr_raws = write_round(vol, NULL, fua);
+		for (k = 0; k < map->nr_runs; k++) {
+			struct run run = map->runs[k];
+			int err = run_result(vol, k, nr_raws);
+
+			if (err == -EIO && run.nr > unit_of(vol))
+				continue;
+			bitmap_clear(map->marked, run.first, run.nr);
+			if (err == -EAGAIN)
+				ok = false;
+			else if (fua) /* a write to a cache says nothing about the sector */
+				note(vol, run.first, run.nr, err);
+		}
+	}
 	return ok;
+}
+
+static bool write_marked(struct dstb_volume *vol, const unsigned long *bits, u32 base, bool fua)
+{
+	bool ok = write_runs(vol, bits, base, BATCH * BLOCK_SECTORS, fua);
+
+	return write_runs(vol, bits, base, unit_of(vol), fua) && ok;
 }
 
 /*
@@ -284,7 +364,8 @@ static bool write_run(struct dstb_volume *vol, unsigned long *bits, u32 first, u
  */
 static void write_blocks(struct dstb_volume *vol, unsigned long *bits, u32 first, u32 nr)
 {
-	write_run(vol, bits, first * BLOCK_SECTORS, nr * BLOCK_SECTORS, true);
+	bitmap_set(vol->dirty.map->marked, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
+	write_marked(vol, bits, first * BLOCK_SECTORS, true);
 	/* It is tried again, whatever becomes of who is being let in. */
 	if (dstb_bitmap_any_bad(&vol->dirty))
 		dstb_dirty_kick(vol);
@@ -300,21 +381,7 @@ static void write_blocks(struct dstb_volume *vol, unsigned long *bits, u32 first
  */
 bool dstb_bitmap_write(struct dstb_volume *vol, bool fua)
 {
-	struct dstb_bitmap *map = vol->dirty.map;
-	u32 first, end, nr = map->nr_blocks * BLOCK_SECTORS;
-	bool ok = true;
-
-	for (first = 0; first < nr; first = end) {
-		first = find_next_bit(map->marked, nr, first);
-		if (first >= nr)
-			break;
-		end = find_next_zero_bit(map->marked, nr, first);
-		end = min(end, first + BATCH * BLOCK_SECTORS);
-		ok &= write_run(vol, vol->dirty.bits + first * SECTOR_LONGS, first, end - first,
-				fua);
-	}
-	bitmap_zero(map->marked, MAX_SECTORS);
-	return ok;
+	return write_marked(vol, vol->dirty.bits, 0, fua);
 }
 
 /*
@@ -367,13 +434,8 @@ bool dstb_bitmap_any_bad(const struct dstb_dirty *dirty)
  */
 bool dstb_bitmap_retry(struct dstb_volume *vol)
 {
-	struct dstb_bitmap *map = vol->dirty.map;
-	u32 unit = unit_of(vol), nr = map->nr_blocks * BLOCK_SECTORS, i;
-
-	for (i = find_first_bit(map->bad, nr); i < nr; i = find_next_bit(map->bad, nr, i + unit)) {
-		i = round_down(i, unit);
-		write_noted(vol, vol->dirty.bits + i * SECTOR_LONGS, i, unit, true);
-	}
+	bitmap_copy(vol->dirty.map->marked, vol->dirty.map->bad, MAX_SECTORS);
+	write_runs(vol, vol->dirty.bits, 0, unit_of(vol), true);
 	return dstb_bitmap_any_bad(&vol->dirty);
 }
 
@@ -389,18 +451,26 @@ static bool is_last(struct dstb_node *node)
 	return last;
 }
 
+/* Writes sectors durably to a node that is not in service yet. */
+static int give(struct dstb_node *node, u32 first, u32 nr)
+{
+	struct dstb_volume *vol = node->vol;
+
+	begin_round(vol->dirty.map);
+	add_run(vol->dirty.map, vol->dirty.bits + first * SECTOR_LONGS, first, nr);
+	write_round(vol, node, true);
+	return blk_status_to_errno(vol->raws[0].status);
+}
+
 /* Gives blocks to a node, without what it does not take. */
 static int give_each(struct dstb_node *node, u32 first, u32 nr)
 {
 	struct dstb_volume *vol = node->vol;
-	struct dstb_dirty *dirty = &vol->dirty;
 	u32 i = first * BLOCK_SECTORS, end = i + nr * BLOCK_SECTORS, unit = unit_of(vol);
 	int err;
 
 	for (; i < end; i += unit) {
-		encode(dirty->map, dirty->bits + i * SECTOR_LONGS, i, unit);
-		err = dstb_raw_one(node, REQ_OP_WRITE, true, sector_of(node, 0) + i, unit,
-				   dirty->map->buf);
+		err = give(node, i, unit);
 		if (err && !is_medium_error(err))
 			return err;
 		if (err)
@@ -426,9 +496,7 @@ int dstb_bitmap_write_all(struct dstb_node *node)
 
 	for (first = 0; first < map->nr_blocks && !err; first += nr) {
 		nr = min(map->nr_blocks - first, BATCH);
-		encode(map, bits_of(dirty->bits, first), first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
-		err = dstb_raw_one(node, REQ_OP_WRITE, true, sector_of(node, first),
-				   nr * BLOCK_SECTORS, map->buf);
+		err = give(node, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
 		if (is_medium_error(err) && is_last(node))
 			err = give_each(node, first, nr);
 	}
@@ -554,8 +622,8 @@ int dstb_bitmap_init(struct dstb_dirty *dirty)
 	if (!map)
 		return -ENOMEM;
 	map->nr_blocks = DIV_ROUND_UP(dirty->nr_regions, BLOCK_BITS);
-	map->buf = (void *)__get_free_pages(GFP_KERNEL | __GFP_COMP,
-					    get_order(BATCH * BLOCK_BYTES));
+	map->buf_sectors = max(map->nr_blocks, BATCH) * BLOCK_SECTORS;
+	map->buf = vmalloc(map->buf_sectors << SECTOR_SHIFT);
 	map->bits = kvcalloc(BATCH, BLOCK_BITS / BITS_PER_BYTE, GFP_KERNEL);
 	return map->buf && map->bits ? 0 : -ENOMEM;
 }
@@ -573,7 +641,6 @@ void dstb_bitmap_exit(struct dstb_dirty *dirty)
 	if (!map)
 		return;
 	kvfree(map->bits);
-	if (map->buf)
-		free_pages((unsigned long)map->buf, get_order(BATCH * BLOCK_BYTES));
+	vfree(map->buf);
 	kfree(map);
 }

@@ -31,8 +31,7 @@
 
 #define BAD_MAX		(60UL * HZ)	/* until a bad sector is tried again, at most */
 #define IDLE		(5 * HZ)	/* without a write before a region is cleaned */
-#define CLEAN_PASS	1024		/* regions cleaned in one go */
-#define SWEEP_RESERVE	(DSTB_DIRTY_SLOTS / 4)
+#define BUCKET_SLOTS	16		/* slots for each bucket of the hash table */
 
 enum region_state {
 	REGION_PENDING,
@@ -42,7 +41,7 @@ enum region_state {
 
 static struct dstb_dirty_bucket *bucket_of(struct dstb_dirty *dirty, u32 nr)
 {
-	return &dirty->buckets[hash_32(nr, ilog2(DSTB_DIRTY_BUCKETS))];
+	return &dirty->buckets[hash_32(nr, dirty->hash_bits)];
 }
 
 static struct dstb_region *find(const struct dstb_dirty_bucket *bucket, u32 nr)
@@ -69,6 +68,12 @@ static struct dstb_region *take_free(struct dstb_dirty *dirty, u32 reserve)
 	}
 	spin_unlock_irqrestore(&dirty->lock, flags);
 	return region;
+}
+
+/* Returns true if so few slots are free that regions are cleaned before they are idle. */
+static bool is_short(const struct dstb_dirty *dirty)
+{
+	return READ_ONCE(dirty->nr_free) < dirty->nr_slots / 16;
 }
 
 static void resume_all(struct list_head *waiters)
@@ -114,7 +119,7 @@ static void region_init(struct dstb_region *region, u32 nr, u8 state)
 
 /* ---- requests ---- */
 
-/* No slot is left: the longest unused one is to give way. */
+/* No slot is left: the request waits until a region is cleaned. */
 static bool starve(struct dstb_volume *vol, struct dstb_io *io)
 {
 	struct dstb_dirty *dirty = &vol->dirty;
@@ -488,7 +493,10 @@ static void set_bits(struct dstb_volume *vol, struct list_head *pending)
 			dstb_meta_later(vol, &dirty->intent_work, HZ);
 		}
 	}
-	dstb_meta_later(vol, &dirty->clean_work, IDLE);
+	if (is_short(dirty))
+		dstb_meta_now(vol, &dirty->clean_work);
+	else
+		dstb_meta_later(vol, &dirty->clean_work, IDLE);
 }
 
 /* Now and then, and not with the others: a medium may take seconds to find out that it can't. */
@@ -611,7 +619,7 @@ static u32 collect_bits(struct dstb_volume *vol, u32 max, struct list_head *clea
 			break;
 		if (!may_clean(vol, nr))
 			continue;
-		region = take_free(dirty, SWEEP_RESERVE);
+		region = take_free(dirty, dirty->nr_slots / 4);
 		if (!region)
 			break;
 		bucket = bucket_of(dirty, nr);
@@ -725,16 +733,17 @@ static bool clean_list(struct dstb_volume *vol, struct list_head *clean)
 	return ok;
 }
 
+/* Cleans up to a quarter of the slots, with one flush and one write of the bitmap. */
 static u32 clean_pass(struct dstb_volume *vol, unsigned long idle, bool *ok)
 {
 	struct dstb_dirty *dirty = &vol->dirty;
 	LIST_HEAD(clean);
-	u32 i, nr = 0;
+	u32 i, nr = 0, batch = dirty->nr_slots / 4, nr_buckets = BIT(dirty->hash_bits);
 
-	for (i = 0; i < DSTB_DIRTY_BUCKETS && nr < CLEAN_PASS; i++)
-		nr += collect_idle(vol, &dirty->buckets[i], idle, &clean);
-	if (READ_ONCE(dirty->sweep) && nr < CLEAN_PASS)
-		nr += collect_bits(vol, CLEAN_PASS - nr, &clean);
+	for (i = 0; i < nr_buckets && nr < batch; i++)
+		nr += collect_idle(vol, &dirty->buckets[dirty->hand++ % nr_buckets], idle, &clean);
+	if (READ_ONCE(dirty->sweep) && nr < batch)
+		nr += collect_bits(vol, batch - nr, &clean);
 	*ok = !nr || clean_list(vol, &clean);
 	return nr;
 }
@@ -744,20 +753,12 @@ static void clean_work_fn(struct work_struct *work)
 	struct dstb_volume *vol =
 		container_of(to_delayed_work(work), struct dstb_volume, dirty.clean_work);
 	struct dstb_dirty *dirty = &vol->dirty;
-	bool starving, more, ok;
-	u32 nr;
+	bool ok;
 
-	spin_lock_irq(&dirty->lock);
-	starving = !list_empty(&dirty->starved);
-	spin_unlock_irq(&dirty->lock);
-	nr = clean_pass(vol, starving ? 0 : IDLE, &ok);
-	spin_lock_irq(&dirty->lock);
-	more = dirty->nr_free < DSTB_DIRTY_SLOTS || dirty->sweep;
-	starving = !list_empty(&dirty->starved);
-	spin_unlock_irq(&dirty->lock);
-	if (more || starving)
-		dstb_meta_later(vol, &dirty->clean_work,
-				starving ? HZ / 20 : nr >= CLEAN_PASS && ok ? 0 : HZ);
+	if (clean_pass(vol, is_short(dirty) ? 0 : IDLE, &ok) >= dirty->nr_slots / 4 && ok)
+		dstb_meta_now(vol, &dirty->clean_work);
+	else if (READ_ONCE(dirty->nr_free) < dirty->nr_slots || READ_ONCE(dirty->sweep))
+		dstb_meta_later(vol, &dirty->clean_work, is_short(dirty) ? HZ / 20 : HZ);
 }
 
 /**
@@ -797,18 +798,22 @@ static int dirty_alloc(struct dstb_dirty *dirty)
 {
 	u32 i;
 
+	/* Powers of two: 1024 slots up to 512 MiB, 4096 from 2 GiB to 1 TiB, 16384 at 4 TiB. */
+	dirty->nr_slots = roundup_pow_of_two(max(clamp(2 * dirty->nr_regions, 1024U, 4096U),
+						 dirty->nr_regions / 256));
+	dirty->hash_bits = ilog2(dirty->nr_slots / BUCKET_SLOTS);
 	dirty->bits = dstb_bitmap_alloc(dirty->nr_regions);
 	dirty->unclean = dstb_bitmap_alloc(dirty->nr_regions);
 	dirty->seen = dstb_bitmap_alloc(dirty->nr_regions);
-	dirty->buckets = kvcalloc(DSTB_DIRTY_BUCKETS, sizeof(*dirty->buckets), GFP_KERNEL);
-	dirty->slots = kvcalloc(DSTB_DIRTY_SLOTS, sizeof(*dirty->slots), GFP_KERNEL);
+	dirty->buckets = kvcalloc(BIT(dirty->hash_bits), sizeof(*dirty->buckets), GFP_KERNEL);
+	dirty->slots = kvcalloc(dirty->nr_slots, sizeof(*dirty->slots), GFP_KERNEL);
 	if (!dirty->bits || !dirty->unclean || !dirty->seen || !dirty->buckets || !dirty->slots)
 		return -ENOMEM;
-	for (i = 0; i < DSTB_DIRTY_BUCKETS; i++)
+	for (i = 0; i < BIT(dirty->hash_bits); i++)
 		spin_lock_init(&dirty->buckets[i].lock);
-	for (i = 0; i < DSTB_DIRTY_SLOTS; i++)
+	for (i = 0; i < dirty->nr_slots; i++)
 		list_add_tail(&dirty->slots[i].queue, &dirty->free);
-	dirty->nr_free = DSTB_DIRTY_SLOTS;
+	dirty->nr_free = dirty->nr_slots;
 	return dstb_bitmap_init(dirty);
 }
 

@@ -18,9 +18,6 @@ struct dstb_io;
 struct dstb_node;
 struct dstb_volume;
 
-#define DSTB_DIRTY_BUCKETS	256
-#define DSTB_DIRTY_SLOTS	4096	/* regions that are written to at a time */
-
 /**
  * struct dstb_region - a region that is written to, or was lately
  * @hash:	in its bucket
@@ -63,7 +60,10 @@ struct dstb_dirty_bucket {
  * @unclean:	a bit for each region that may differ although no node lacks it
  * @seen:	a bit for each of these that was read since resync was there
  * @buckets:	regions that are written to
+ * @hash_bits:	log2 of their number
+ * @hand:	the bucket that is cleaned next
  * @slots:	memory of all regions
+ * @nr_slots:	how many regions can be in use at a time
  * @resync:	for a region that is resynced and not in use
  * @lock:	protects @free, @pending, @starved; irq-safe; inside no bucket's lock
  * @free:	slots of no region
@@ -89,7 +89,10 @@ struct dstb_dirty {
 	unsigned long *unclean;
 	unsigned long *seen;
 	struct dstb_dirty_bucket *buckets;
+	u32 hash_bits;
+	u32 hand;
 	struct dstb_region *slots;
+	u32 nr_slots;
 	struct dstb_region resync;
 	spinlock_t lock; /* protects free, pending, starved */
 	struct list_head free;

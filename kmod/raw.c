@@ -5,6 +5,7 @@
  */
 #include <linux/bio.h>
 #include <linux/completion.h>
+#include <linux/highmem.h>
 #include <linux/slab.h>
 
 #include "io.h"
@@ -44,6 +45,8 @@ void dstb_raw_end(struct dstb_leg *leg, blk_status_t status)
 	struct dstb_raw *raw = io->raw;
 
 	raw->status = status;
+	if (raw->op == REQ_OP_READ && !raw->digest && is_vmalloc_addr(raw->buf))
+		invalidate_kernel_vmap_range(raw->buf, raw->nr_sectors << SECTOR_SHIFT);
 	if (io->data)
 		bio_put(io->data);
 	mempool_free(io, &io->vol->raw_pool);
@@ -52,14 +55,22 @@ void dstb_raw_end(struct dstb_leg *leg, blk_status_t status)
 
 static struct bio *raw_bio(struct dstb_volume *vol, const struct dstb_raw *raw)
 {
-	u32 bytes = raw->digest ? DST_WIRE_DIGEST_BYTES : raw->nr_sectors << SECTOR_SHIFT, off;
+	u32 bytes = raw->digest ? DST_WIRE_DIGEST_BYTES : raw->nr_sectors << SECTOR_SHIFT;
+	bool mapped = is_vmalloc_addr(raw->buf);
 	struct bio *bio;
+	u32 off, len;
 
-	bio = bio_alloc_bioset(NULL, DIV_ROUND_UP(bytes, PAGE_SIZE), raw->op, GFP_NOIO,
+	bio = bio_alloc_bioset(NULL, PFN_UP(offset_in_page(raw->buf) + bytes), raw->op, GFP_NOIO,
 			       &vol->raw_bios);
-	for (off = 0; off < bytes; off += PAGE_SIZE)
-		__bio_add_page(bio, virt_to_page(raw->buf + off),
-			       min_t(u32, bytes - off, PAGE_SIZE), offset_in_page(raw->buf));
+	if (mapped)
+		flush_kernel_vmap_range(raw->buf, bytes);
+	for (off = 0; off < bytes; off += len) {
+		void *at = raw->buf + off;
+
+		len = min_t(u32, bytes - off, PAGE_SIZE - offset_in_page(at));
+		__bio_add_page(bio, mapped ? vmalloc_to_page(at) : virt_to_page(at), len,
+			       offset_in_page(at));
+	}
 	bio->bi_iter.bi_sector = raw->sector;
 	return bio;
 }
@@ -124,7 +135,7 @@ void dstb_raw_run(struct dstb_volume *vol, struct dstb_raw *raws, u32 nr)
  * @always:	although the node is not in service
  * @sector:	on the medium
  * @nr_sectors:	how many
- * @buf:	data; kernel memory in whole pages, not vmalloc()'s
+ * @buf:	data; kernel memory in whole pages, or from vmalloc()
  *
  * Context: process, may sleep; bounded by the node's own time limits.
  * Return: 0 or a negative errno.

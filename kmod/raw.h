@@ -24,7 +24,7 @@ struct dstb_volume;
  *		with BLK_STS_NOTSUPP where the node is local, or its target can't do that
  * @sector:	on the medium
  * @nr_sectors:	how many; at most DSTB_RAW_SECTORS
- * @buf:	data; kernel memory in whole pages (a digest: within one page), not vmalloc()'s
+ * @buf:	data; kernel memory in whole pages (a digest: within one page), or from vmalloc()
  * @status:	how it ended
  * @batch:	raw.c's
  */

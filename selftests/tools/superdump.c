@@ -23,6 +23,7 @@ static const char usage[] =
 	"usage: superdump DEVICE            both copies, as JSON\n"
 	"       superdump --copy N DEVICE   copy 0 or 1, as JSON\n"
 	"       superdump --bitmap DEVICE   marked regions, a range FIRST-LAST a line\n"
+	"       superdump --unmark DEVICE   clears the bitmap: a test skips the first resync\n"
 	"DEVICE may be a file. Status 0 whatever the medium holds, 1 when marks are damaged,\n"
 	"2 when it can't be read.\n";
 
@@ -234,6 +235,20 @@ static bool print_bitmap(const char *path, u8 *area)
 	return !damaged;
 }
 
+static void unmark(const char *path, u8 *area)
+{
+	struct dst_disk_bits *bitmap = (void *)(area + DST_DISK_BITMAP_SECTOR * 512);
+	const u64 words[DST_DISK_BITS_WORDS] = {};
+	int fd = open(path, O_WRONLY | O_SYNC | O_EXCL | O_CLOEXEC);
+	u32 n;
+
+	for (n = 0; n < DST_DISK_BITMAP_SECTORS; n++)
+		dstb_disk_bits_encode(&bitmap[n], n, words);
+	if (fd < 0 || pwrite(fd, area, AREA_BYTES, 0) != AREA_BYTES)
+		fail(path, "write", errno);
+	close(fd);
+}
+
 static void print(json_t *json)
 {
 	if (!json)
@@ -248,10 +263,11 @@ int main(int argc, char **argv)
 	static const struct option options[] = {
 		{ "copy", required_argument, NULL, 'c' },
 		{ "bitmap", no_argument, NULL, 'b' },
+		{ "unmark", no_argument, NULL, 'u' },
 		{ "help", no_argument, NULL, 'h' },
 		{},
 	};
-	bool bitmap = false;
+	bool bitmap = false, clear = false;
 	int o, copy = -1;
 	bool ok = true;
 	u8 *area;
@@ -259,6 +275,8 @@ int main(int argc, char **argv)
 	while ((o = getopt_long(argc, argv, "", options, NULL)) != -1) {
 		if (o == 'b') {
 			bitmap = true;
+		} else if (o == 'u') {
+			clear = true;
 		} else if (o == 'c' && (!strcmp(optarg, "0") || !strcmp(optarg, "1"))) {
 			copy = *optarg - '0';
 		} else {
@@ -271,7 +289,9 @@ int main(int argc, char **argv)
 		return 2;
 	}
 	area = read_area(argv[optind]);
-	if (bitmap)
+	if (clear)
+		unmark(argv[optind], area);
+	else if (bitmap)
 		ok = print_bitmap(argv[optind], area);
 	else
 		print(copy >= 0 ? copy_json(area, copy) : all_json(area));

@@ -1,0 +1,40 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# What a volume costs. The tests print the figures of docs/performance.md.
+load helpers
+load volumes
+
+# iops SIZE DEPTH WRITES [OPTION...]: prints the rate of random 4 KiB writes to the first SIZE bytes of volume v
+iops() {
+	fio --name=random --filename=/dev/dst/v --ioengine=io_uring --direct=1 --rw=randwrite --norandommap --size="$1" \
+		--iodepth="$2" --number_ios="$3" --randseed="$2" --iodepth_batch="$2" --iodepth_batch_complete_max="$2" \
+		--group_reporting --output-format=json "${@:4}" | jq '.jobs[0].write.iops | floor'
+}
+
+# huge NAME: creates a disk of 4 TiB with 1 ms latency. It stores only its first and last 32 MiB, for the metadata.
+huge() {
+	local ends rest end=65536 size=$((4 << 31))
+	ends=$(disk "$1-ends" 64)
+	rest=$(disk "$1-rest" $((4 << 20)) memory_backed=0)
+	dm_disk "$1" "$(printf '%s\n' "0 $end linear $ends 0" "$end $((size - 2 * end)) linear $rest 0" \
+		"$((size - end)) $end linear $ends $end")"
+}
+
+@test "random writes over 3 TiB reach 45 % of the rate over 2 GiB, and mark at most 64 GiB" {
+	policies mirror
+	disks=("$(huge a)" "$(huge b)")
+	volume v --policy mirror "${disks[@]}"
+	stop v
+	for disk in "${disks[@]}"; do "$BATS_TEST_DIRNAME/build/superdump" --unmark "$disk"; done
+	dst volume assemble v "${disks[@]}"
+	iops 2G 64 12000    # sets the bits
+	# Depth 4 is four processes that pause after each write, so their writes do not arrive together.
+	apart=(--ioengine=psync --numjobs=4 --thread --thinktime=30us)
+	near=([4]=$(iops 2G 1 200 "${apart[@]}") [32]=$(iops 2G 32 4000))
+	far=([32]=$(iops 3T 32 20000) [4]=$(iops 3T 1 400 "${apart[@]}"))
+	dirty=$(volume_field v dirty)
+	echo "# IOPS at depth 4 and 32: ${near[*]} over 2 GiB, ${far[*]} over 3 TiB; dirty: $dirty" >&3
+	for depth in 4 32; do [ $((100 * far[depth] / near[depth])) -ge 45 ]; done
+	[ "$dirty" -le $((64 << 30)) ]
+	quiet v
+}
