@@ -688,19 +688,17 @@ void dstb_member_admit_now(struct dstb_node *node)
 
 /**
  * dstb_admit_work_fn() - a node's admit_work
- * @work:	the work
+ * @arg:	the node
  */
-void dstb_admit_work_fn(struct work_struct *work)
+void dstb_admit_work_fn(void *arg)
 {
-	struct dstb_node *node = container_of(work, struct dstb_node, admit_work);
-	unsigned int noio = memalloc_noio_save();
+	struct dstb_node *node = arg;
 
 	/* Who connects it queues this again; the meta_wq does not wait for that. */
 	if (mutex_trylock(&node->link)) {
 		dstb_member_admit_now(node);
 		mutex_unlock(&node->link);
 	}
-	memalloc_noio_restore(noio);
 }
 
 /**

@@ -221,3 +221,34 @@ int dstb_chain_check_hearsay(const struct dstb_volume *vol, const struct dstb_no
 	kfree(hello);
 	return err;
 }
+
+/**
+ * dstb_chain_level() - the lowest level of workers for a volume that uses a device
+ * @bdev:	an open device, or NULL
+ *
+ * Return: 0 if the device is no volume.
+ */
+u32 dstb_chain_level(struct block_device *bdev)
+{
+	const struct dstb_volume *below = bdev ? dstb_volume_of(bdev) : NULL;
+
+	return below ? below->workers->level + 1 : 0;
+}
+
+/**
+ * dstb_chain_join_workers() - give a volume workqueues that no volume below it uses
+ * @vol:	the volume, being made; its nodes are open
+ *
+ * Context: process, may sleep.
+ * Return: 0 or -ENOMEM.
+ */
+int dstb_chain_join_workers(struct dstb_volume *vol)
+{
+	u32 level = dstb_export_level(vol->name), i;
+
+	for (i = 0; i < vol->nr_nodes; i++)
+		level = max(level, dstb_chain_level(vol->nodes[i]->bdev));
+	vol->meta_wq.workers = dstb_workers_get(level);
+	smp_store_release(&vol->workers, vol->meta_wq.workers); /* pairs with policy_back() */
+	return vol->workers ? 0 : -ENOMEM;
+}

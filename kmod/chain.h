@@ -23,5 +23,7 @@ bool dstb_chain_add_hearsay(struct dst_wire_hello *hello);
 void dstb_chain_note_hearsay(struct netlink_ext_ack *extack);
 int dstb_chain_check_hearsay(const struct dstb_volume *vol, const struct dstb_node_config *to,
 			     struct netlink_ext_ack *extack);
+u32 dstb_chain_level(struct block_device *bdev);
+int dstb_chain_join_workers(struct dstb_volume *vol);
 
 #endif /* _DSTB_CHAIN_H */

@@ -559,7 +559,7 @@ static int online(int cpu)
  * dstb_conn_init() - make a connection that has no socket yet
  * @conn:	the connection, zeroed
  * @ops:	what it is used for
- * @wq:		for its work; WQ_MEM_RECLAIM, and of one level of a tree only
+ * @wq:		for its work; WQ_MEM_RECLAIM, with no work that waits for this connection
  * @cpu:	where its work runs
  *
  * Context: process, may sleep.

@@ -392,7 +392,7 @@ int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 		return -EALREADY;
 	}
 	dstb_volume_node_changed(vol);
-	queue_work(vol->new_wq, &vol->held_work);
+	queue_work(vol->workers->submit, &vol->held_work);
 	return 0;
 }
 

@@ -132,7 +132,7 @@ static bool starve(struct dstb_volume *vol, struct dstb_io *io)
 		list_add_tail(&io->overlap.wait, &dirty->starved);
 	spin_unlock_irqrestore(&dirty->lock, flags);
 	if (wait)
-		dstb_meta_now(vol, &dirty->clean_work);
+		dstb_meta_now(&dirty->clean_work);
 	return wait;
 }
 
@@ -144,7 +144,7 @@ static void set_later(struct dstb_volume *vol, struct dstb_region *region)
 	spin_lock_irqsave(&dirty->lock, flags);
 	list_add_tail(&region->queue, &dirty->pending);
 	spin_unlock_irqrestore(&dirty->lock, flags);
-	dstb_meta_now(vol, &dirty->intent_work);
+	dstb_meta_now(&dirty->intent_work);
 }
 
 /* Its bit was to be set, and could not be. */
@@ -326,7 +326,7 @@ void dstb_dirty_doubt_later(struct dstb_volume *vol)
 	if (!READ_ONCE(dirty->doubt))
 		return;
 	if (time_before(jiffies, dirty->doubt_stamp + HZ)) {
-		dstb_meta_later(vol, &vol->member_work, HZ);
+		dstb_meta_later(&vol->member_work, HZ);
 		return;
 	}
 	WRITE_ONCE(dirty->doubt, false);
@@ -479,7 +479,7 @@ static void set_bits(struct dstb_volume *vol, struct list_head *pending)
 		spin_lock_irq(&dirty->lock);
 		list_splice(pending, &dirty->pending);
 		spin_unlock_irq(&dirty->lock);
-		dstb_meta_later(vol, &dirty->intent_work, HZ);
+		dstb_meta_later(&dirty->intent_work, HZ);
 		return;
 	}
 	list_for_each_entry_safe(region, next, pending, queue) {
@@ -490,13 +490,13 @@ static void set_bits(struct dstb_volume *vol, struct list_head *pending)
 			spin_lock_irq(&dirty->lock);
 			list_add_tail(&region->queue, &dirty->pending);
 			spin_unlock_irq(&dirty->lock);
-			dstb_meta_later(vol, &dirty->intent_work, HZ);
+			dstb_meta_later(&dirty->intent_work, HZ);
 		}
 	}
 	if (is_short(dirty))
-		dstb_meta_now(vol, &dirty->clean_work);
+		dstb_meta_now(&dirty->clean_work);
 	else
-		dstb_meta_later(vol, &dirty->clean_work, IDLE);
+		dstb_meta_later(&dirty->clean_work, IDLE);
 }
 
 /* Now and then, and not with the others: a medium may take seconds to find out that it can't. */
@@ -520,13 +520,12 @@ static void retry_bad(struct dstb_volume *vol)
 		dirty->bad_stamp = jiffies;
 	}
 	due = dirty->bad_stamp + READ_ONCE(dirty->bad_pause);
-	dstb_meta_later(vol, &dirty->intent_work, time_after(due, jiffies) ? due - jiffies : 1);
+	dstb_meta_later(&dirty->intent_work, time_after(due, jiffies) ? due - jiffies : 1);
 }
 
-static void intent_work_fn(struct work_struct *work)
+static void intent_work_fn(void *arg)
 {
-	struct dstb_volume *vol =
-		container_of(to_delayed_work(work), struct dstb_volume, dirty.intent_work);
+	struct dstb_volume *vol = arg;
 	struct dstb_dirty *dirty = &vol->dirty;
 	LIST_HEAD(pending);
 
@@ -551,7 +550,7 @@ void dstb_dirty_kick(struct dstb_volume *vol)
 		return;
 	/* Another one may take what nobody took. */
 	WRITE_ONCE(vol->dirty.bad_pause, 1);
-	dstb_meta_now(vol, &vol->dirty.intent_work);
+	dstb_meta_now(&vol->dirty.intent_work);
 }
 
 /* ---- cleaning ---- */
@@ -748,17 +747,16 @@ static u32 clean_pass(struct dstb_volume *vol, unsigned long idle, bool *ok)
 	return nr;
 }
 
-static void clean_work_fn(struct work_struct *work)
+static void clean_work_fn(void *arg)
 {
-	struct dstb_volume *vol =
-		container_of(to_delayed_work(work), struct dstb_volume, dirty.clean_work);
+	struct dstb_volume *vol = arg;
 	struct dstb_dirty *dirty = &vol->dirty;
 	bool ok;
 
 	if (clean_pass(vol, is_short(dirty) ? 0 : IDLE, &ok) >= dirty->nr_slots / 4 && ok)
-		dstb_meta_now(vol, &dirty->clean_work);
+		dstb_meta_now(&dirty->clean_work);
 	else if (READ_ONCE(dirty->nr_free) < dirty->nr_slots || READ_ONCE(dirty->sweep))
-		dstb_meta_later(vol, &dirty->clean_work, is_short(dirty) ? HZ / 20 : HZ);
+		dstb_meta_later(&dirty->clean_work, is_short(dirty) ? HZ / 20 : HZ);
 }
 
 /**
@@ -772,7 +770,7 @@ void dstb_dirty_sweep(struct dstb_volume *vol)
 	if (!vol->dirty.bits)
 		return;
 	WRITE_ONCE(vol->dirty.sweep, true);
-	dstb_meta_later(vol, &vol->dirty.clean_work, HZ);
+	dstb_meta_later(&vol->dirty.clean_work, HZ);
 }
 
 /**
@@ -838,9 +836,9 @@ int dstb_dirty_init(struct dstb_volume *vol, u64 capacity, u32 shift)
 	INIT_LIST_HEAD(&dirty->starved);
 	init_waitqueue_head(&dirty->wait);
 	dirty->doubt_stamp = jiffies - HZ;
-	INIT_DELAYED_WORK(&dirty->intent_work, intent_work_fn);
-	INIT_DELAYED_WORK(&dirty->clean_work, clean_work_fn);
-	dstb_spans_init(&dirty->spans);
+	dstb_meta_work_init(&dirty->intent_work, &vol->meta_wq, intent_work_fn, vol);
+	dstb_meta_work_init(&dirty->clean_work, &vol->meta_wq, clean_work_fn, vol);
+	dstb_spans_init(&dirty->spans, &vol->meta_wq);
 	return dirty_alloc(dirty);
 }
 
@@ -854,9 +852,9 @@ void dstb_dirty_stop(struct dstb_volume *vol)
 {
 	if (!vol->dirty.bits)
 		return;
-	disable_delayed_work_sync(&vol->dirty.clean_work);
-	disable_delayed_work_sync(&vol->dirty.intent_work);
-	disable_delayed_work_sync(&vol->dirty.spans.work);
+	dstb_meta_disable(&vol->dirty.clean_work);
+	dstb_meta_disable(&vol->dirty.intent_work);
+	dstb_meta_disable(&vol->dirty.spans.work);
 }
 
 /**

@@ -10,9 +10,9 @@
 #include <linux/spinlock.h>
 #include <linux/types.h>
 #include <linux/wait.h>
-#include <linux/workqueue.h>
 
 #include "span.h"
+#include "work.h"
 
 struct dstb_io;
 struct dstb_node;
@@ -101,8 +101,8 @@ struct dstb_dirty {
 	unsigned long bad_stamp;
 	unsigned long bad_pause;
 	struct list_head starved;
-	struct delayed_work intent_work;
-	struct delayed_work clean_work;
+	struct dstb_meta_work intent_work;
+	struct dstb_meta_work clean_work;
 	bool doubt;
 	unsigned long doubt_stamp;
 	u32 doubts;

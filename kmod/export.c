@@ -183,6 +183,27 @@ u32 dstb_export_above(u8 chain[][16], u32 len, bool hearsay)
 	return len;
 }
 
+/**
+ * dstb_export_level() - the highest dstb_chain_level() of the exports that a volume uses
+ * @volume:	its name. A volume of that name on another machine counts too, which is harmless
+ *
+ * Context: process, may sleep.
+ * Return: the level, or 0.
+ */
+u32 dstb_export_level(const char *volume)
+{
+	const struct dstb_tsession *sess;
+	const struct dstb_export *exp;
+	u32 level = 0;
+
+	guard(mutex)(&dstb_target_lock);
+	list_for_each_entry(exp, &exports, list)
+		list_for_each_entry(sess, &exp->sessions, list)
+			if (!strcmp(sess->info.volume, volume))
+				level = max(level, dstb_chain_level(exp->bdev));
+	return level;
+}
+
 /* ---- finding ---- */
 
 /**

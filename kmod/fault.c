@@ -82,7 +82,7 @@ static int holds_set(void *data, u64 value)
 	WRITE_ONCE(vol->faults.hold_legs, value);
 	rcu_read_lock();
 	for (i = 0; (node = dstb_volume_node(vol, i)); i++)
-		queue_work(vol->io_wq, &node->pend_work);
+		queue_work(vol->workers->io, &node->pend_work);
 	rcu_read_unlock();
 	return 0;
 }

@@ -42,8 +42,7 @@
 
 /**
  * struct change - a node that comes or goes
- * @work:	for the meta_wq
- * @fn:		what is to be done there
+ * @fn:		what is to be done on the meta_wq
  * @vol:	the volume
  * @node:	the node
  * @slot:	its index
@@ -56,7 +55,6 @@
  * @err:	how it went
  */
 struct change {
-	struct work_struct work;
 	void (*fn)(struct change *c);
 	struct dstb_volume *vol;
 	struct dstb_node *node;
@@ -70,23 +68,18 @@ struct change {
 	int err;
 };
 
-static void change_work_fn(struct work_struct *work)
+static void change_work_fn(void *arg)
 {
-	struct change *c = container_of(work, struct change, work);
-	unsigned int noio = memalloc_noio_save();
+	struct change *c = arg;
 
 	c->fn(c);
-	memalloc_noio_restore(noio);
 }
 
 static int on_meta_wq(struct change *c, void (*fn)(struct change *c))
 {
 	c->fn = fn;
 	c->err = 0;
-	INIT_WORK_ONSTACK(&c->work, change_work_fn);
-	queue_work(c->vol->meta_wq, &c->work);
-	flush_work(&c->work);
-	destroy_work_on_stack(&c->work);
+	dstb_meta_call(&c->vol->meta_wq, change_work_fn, c);
 	return c->err;
 }
 

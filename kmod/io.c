@@ -98,6 +98,26 @@ void dstb_io_bio_done(struct dstb_io *io, blk_status_t status)
 	bio_endio(bio);
 }
 
+static void later_work_fn(struct work_struct *work)
+{
+	struct dstb_io *io = container_of(work, struct dstb_io, work);
+	struct dstb_volume *vol = io->vol;
+
+	/* The request may end while this worker still uses a lane of the volume. */
+	percpu_ref_get(&vol->inflight);
+	io->later(io);
+	spin_lock_irq(&vol->later.lock);
+	io = list_first_entry_or_null(&vol->later.waiting, struct dstb_io, overlap.wait);
+	if (io) {
+		list_del(&io->overlap.wait);
+		queue_work(vol->workers->io, &io->work);
+	} else {
+		vol->later.active--;
+	}
+	spin_unlock_irq(&vol->later.lock);
+	percpu_ref_put(&vol->inflight);
+}
+
 /**
  * dstb_io_later() - go on with a request from a process
  * @io:		the request
@@ -105,10 +125,19 @@ void dstb_io_bio_done(struct dstb_io *io, blk_status_t status)
  *
  * Context: any.
  */
-void dstb_io_later(struct dstb_io *io, work_func_t fn)
+void dstb_io_later(struct dstb_io *io, void (*fn)(struct dstb_io *io))
 {
-	INIT_WORK(&io->work, fn);
-	queue_work(io->vol->io_wq, &io->work);
+	struct dstb_io_queue *later = &io->vol->later;
+
+	io->later = fn;
+	INIT_WORK(&io->work, later_work_fn);
+	guard(spinlock_irqsave)(&later->lock);
+	if (later->active < DSTB_WORK_SHARE) {
+		later->active++;
+		queue_work(io->vol->workers->io, &io->work);
+	} else {
+		list_add_tail(&io->overlap.wait, &later->waiting);
+	}
 }
 
 static void io_go(struct dstb_io *io)
@@ -119,11 +148,6 @@ static void io_go(struct dstb_io *io)
 		dstb_write_go(io);
 }
 
-static void go_work_fn(struct work_struct *work)
-{
-	io_go(container_of(work, struct dstb_io, work));
-}
-
 /**
  * dstb_io_resume() - a request that waited may go on
  * @io:		the request, in no queue any more
@@ -132,7 +156,7 @@ static void go_work_fn(struct work_struct *work)
  */
 void dstb_io_resume(struct dstb_io *io)
 {
-	dstb_io_later(io, go_work_fn);
+	dstb_io_later(io, io_go);
 }
 
 /* ---- what is acknowledged must be recorded ---- */
@@ -277,7 +301,7 @@ static void flush_next(struct dstb_io *io)
 	spin_lock_irqsave(&vol->lock, flags);
 	bio_list_add(&vol->flushed, bio);
 	/* With the lock: the bio may be taken and ended then, and nothing keeps the volume. */
-	queue_work(vol->new_wq, &vol->flushed_work);
+	queue_work(vol->workers->submit, &vol->flushed_work);
 	spin_unlock_irqrestore(&vol->lock, flags);
 }
 
@@ -364,11 +388,6 @@ static void flush_go(struct dstb_io *io)
 		dstb_io_done(io);
 }
 
-static void flush_work_fn(struct work_struct *work)
-{
-	flush_go(container_of(work, struct dstb_io, work));
-}
-
 /**
  * dstb_io_flush_resume() - a flush need not wait any more
  * @io:		the flush
@@ -377,7 +396,7 @@ static void flush_work_fn(struct work_struct *work)
  */
 void dstb_io_flush_resume(struct dstb_io *io)
 {
-	dstb_io_later(io, flush_work_fn);
+	dstb_io_later(io, flush_go);
 }
 
 static void flush_start(struct dstb_volume *vol, struct bio *bio)
@@ -503,7 +522,7 @@ static void hold(struct dstb_volume *vol, struct bio *bio)
 	again = !dstb_mapping_lost(&vol->map) && !vol->gate_hold;
 	spin_unlock_irqrestore(&vol->lock, flags);
 	if (again)
-		queue_work(vol->new_wq, &vol->held_work);
+		queue_work(vol->workers->submit, &vol->held_work);
 	percpu_ref_put(&vol->inflight);
 }
 
@@ -721,7 +740,7 @@ void dstb_io_release_held(struct dstb_volume *vol)
 	vol->nr_held -= nr;
 	if (!bio_list_empty(&erases)) {
 		bio_list_merge(&vol->erases, &erases);
-		queue_work(vol->new_wq, &vol->erase_work);
+		queue_work(vol->workers->submit, &vol->erase_work);
 	}
 	spin_unlock_irq(&vol->lock);
 }
@@ -789,6 +808,8 @@ int dstb_io_volume_init(struct dstb_volume *vol)
 	bio_list_init(&vol->erases);
 	INIT_WORK(&vol->erase_work, erase_work_fn);
 	INIT_WORK(&vol->flushed_work, flushed_work_fn);
+	spin_lock_init(&vol->later.lock);
+	INIT_LIST_HEAD(&vol->later.waiting);
 	INIT_LIST_HEAD(&vol->flushes);
 	INIT_LIST_HEAD(&vol->parked);
 	err = dstb_io_pools_make(&vol->pools, vol->map.layout.copies, vol->nr_data);

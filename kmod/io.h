@@ -76,6 +76,7 @@ struct dstb_leg {
  * @refused:	legs that said they don't do such things
  * @status:	the last error
  * @work:	what can't be done where a leg ends
+ * @later:	the function that @work calls
  * @legs:	as many as the layout has copies, or nodes in a flush
  */
 struct dstb_io {
@@ -104,6 +105,7 @@ struct dstb_io {
 	atomic_t refused;
 	blk_status_t status;
 	struct work_struct work;
+	void (*later)(struct dstb_io *io);
 	struct dstb_leg legs[];
 };
 

@@ -80,5 +80,5 @@ void dstb_io_thaw(struct dstb_volume *vol)
 	spin_lock_irq(&vol->lock);
 	vol->frozen = false;
 	spin_unlock_irq(&vol->lock);
-	queue_work(vol->new_wq, &vol->held_work);
+	queue_work(vol->workers->submit, &vol->held_work);
 }

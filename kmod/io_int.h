@@ -20,7 +20,7 @@ enum dstb_leg_state {
 void dstb_io_done(struct dstb_io *io);
 void dstb_io_bio_done(struct dstb_io *io, blk_status_t status);
 void dstb_io_free(struct dstb_io *io);
-void dstb_io_later(struct dstb_io *io, work_func_t fn);
+void dstb_io_later(struct dstb_io *io, void (*fn)(struct dstb_io *io));
 void dstb_io_flush_resume(struct dstb_io *io);
 bool dstb_io_missed(const struct dstb_io *io);
 bool dstb_io_park(struct dstb_io *io);

@@ -228,9 +228,8 @@ static struct bio *zeroes_bio(struct dstb_io *io)
 	return bio;
 }
 
-static void zeroes_work_fn(struct work_struct *work)
+static void zeroes_work_fn(struct dstb_io *io)
 {
-	struct dstb_io *io = container_of(work, struct dstb_io, work);
 	u32 i;
 
 	io->data = zeroes_bio(io);

@@ -646,7 +646,7 @@ struct dstb_lane *dstb_lane_create(struct dstb_session *session, u32 index)
 	atomic_set(&lane->window, session->window);
 	spin_lock_init(&lane->wait_lock);
 	INIT_LIST_HEAD(&lane->waiting);
-	err = dstb_conn_init(&lane->conn, &lane_conn_ops, session->node->vol->wq,
+	err = dstb_conn_init(&lane->conn, &lane_conn_ops, dstb_lane_wq,
 			     cpumask_local_spread(index, NUMA_NO_NODE));
 	if (!err)
 		err = lane_alloc(lane, session->limits.depth);

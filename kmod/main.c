@@ -11,6 +11,7 @@
 #include <linux/workqueue.h>
 #include <net/net_namespace.h>
 
+#include "compat.h"
 #include "debugfs.h"
 #include "main.h"
 #include "netlink.h"
@@ -21,6 +22,7 @@
 struct workqueue_struct *dstb_wq;
 struct workqueue_struct *dstb_watch_wq;
 struct workqueue_struct *dstb_digest_wq;
+struct workqueue_struct *dstb_lane_wq;
 /* What the operator may wait for. Waits for anything, so nothing that reclaim needs. */
 static struct workqueue_struct *run_wq;
 
@@ -111,6 +113,18 @@ static struct pernet_operations net_ops = {
 	.exit = net_exit,
 };
 
+static void destroy_workqueues(void)
+{
+	struct workqueue_struct *all[] = {
+		run_wq, dstb_lane_wq, dstb_digest_wq, dstb_watch_wq, dstb_wq,
+	};
+	u32 i;
+
+	for (i = 0; i < ARRAY_SIZE(all); i++)
+		if (all[i])
+			destroy_workqueue(all[i]);
+}
+
 static int __init dstb_init(void)
 {
 	int err;
@@ -119,8 +133,9 @@ static int __init dstb_init(void)
 	dstb_watch_wq = alloc_workqueue("dstb_watch", WQ_UNBOUND | WQ_MEM_RECLAIM, 0);
 	dstb_digest_wq = alloc_workqueue("dstb_digest", WQ_UNBOUND | WQ_MEM_RECLAIM,
 					 num_online_cpus());
+	dstb_lane_wq = alloc_workqueue("dstb_lane", WQ_PERCPU | WQ_MEM_RECLAIM, 0);
 	run_wq = alloc_workqueue("dstb_run", WQ_UNBOUND, 0);
-	if (!dstb_wq || !dstb_watch_wq || !dstb_digest_wq || !run_wq) {
+	if (!dstb_wq || !dstb_watch_wq || !dstb_digest_wq || !dstb_lane_wq || !run_wq) {
 		err = -ENOMEM;
 		goto queues;
 	}
@@ -142,14 +157,7 @@ pernet:
 debugfs:
 	dstb_debugfs_exit();
 queues:
-	if (run_wq)
-		destroy_workqueue(run_wq);
-	if (dstb_digest_wq)
-		destroy_workqueue(dstb_digest_wq);
-	if (dstb_watch_wq)
-		destroy_workqueue(dstb_watch_wq);
-	if (dstb_wq)
-		destroy_workqueue(dstb_wq);
+	destroy_workqueues();
 	return err;
 }
 
@@ -163,10 +171,7 @@ static void __exit dstb_exit(void)
 	dstb_policy_module_exit();
 	unregister_pernet_subsys(&net_ops);
 	dstb_debugfs_exit();
-	destroy_workqueue(run_wq);
-	destroy_workqueue(dstb_digest_wq);
-	destroy_workqueue(dstb_watch_wq);
-	destroy_workqueue(dstb_wq);
+	destroy_workqueues();
 	/* Who dropped the last reference on the module may still be on its way out of it. */
 	synchronize_rcu_tasks();
 }

@@ -28,6 +28,9 @@ extern struct workqueue_struct *dstb_watch_wq;
  */
 extern struct workqueue_struct *dstb_digest_wq;
 
+/* Sends and receives for the connections of all volumes. This work never waits for I/O. */
+extern struct workqueue_struct *dstb_lane_wq;
+
 int dstb_run_killable(struct net *net, void (*fn)(void *arg), void *arg);
 
 #endif /* _DSTB_MAIN_H */

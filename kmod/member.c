@@ -334,7 +334,7 @@ void dstb_member_leaving(struct dstb_node *node)
 	WRITE_ONCE(node->leaving, true);
 	smp_mb(); /* leaving, then the look: pairs with dstb_member_start() */
 	if (READ_ONCE(node->vol->started))
-		mod_delayed_work(node->vol->node_wq, &node->reconnect, 0);
+		mod_delayed_work(node->vol->workers->connect, &node->reconnect, 0);
 }
 
 /* ---- back: connecting ---- */
@@ -380,7 +380,8 @@ void dstb_member_refuse(struct dstb_node *node, const char *reason)
 	}
 	dstb_node_look_first(node);
 	dstb_member_kick(node->vol);
-	queue_delayed_work(node->vol->node_wq, &node->reconnect, msecs_to_jiffies(RETRY_RARE_MS));
+	queue_delayed_work(node->vol->workers->connect, &node->reconnect,
+			   msecs_to_jiffies(RETRY_RARE_MS));
 }
 
 /*
@@ -433,7 +434,7 @@ static void not_connected(struct dstb_node *node, int err, const char *why)
 		lost(node, why, true);
 	}
 	node->tries++;
-	queue_delayed_work(node->vol->node_wq, &node->reconnect,
+	queue_delayed_work(node->vol->workers->connect, &node->reconnect,
 			   msecs_to_jiffies(retry_ms(node, err)));
 }
 
@@ -473,7 +474,7 @@ static bool reconnect(struct dstb_node *node)
 		dstb_node_set_state(node, DST_NODE_STATE_CONNECTING, "");
 	if (!dstb_node_connections(node)) {
 		if (time_before(jiffies, not_before)) {
-			queue_delayed_work(node->vol->node_wq, &node->reconnect,
+			queue_delayed_work(node->vol->workers->connect, &node->reconnect,
 					   not_before - jiffies);
 			return false;
 		}
@@ -510,7 +511,7 @@ static void reconnect_fn(struct work_struct *work)
 	mutex_unlock(&node->link);
 	/* After the lock: the admission does not wait for it. */
 	if (admit)
-		queue_work(node->vol->meta_wq, &node->admit_work);
+		dstb_meta_now(&node->admit_work);
 	memalloc_noio_restore(noio);
 }
 
@@ -524,7 +525,7 @@ void dstb_member_reconnect(struct dstb_node *node)
 {
 	/* Something has happened: what was planned for later need not be waited for. */
 	if (node->vol->super && node->vol->started && !READ_ONCE(node->closing))
-		mod_delayed_work(node->vol->node_wq, &node->reconnect,
+		mod_delayed_work(node->vol->workers->connect, &node->reconnect,
 				 msecs_to_jiffies(RETRY_MIN_MS / 4));
 }
 
@@ -542,7 +543,8 @@ void dstb_member_retry(struct dstb_node *node, u32 ms)
 {
 	/* While the volume is made nobody else looks at its nodes. Then dstb_member_start does. */
 	if (READ_ONCE(node->vol->started) && !READ_ONCE(node->closing))
-		queue_delayed_work(node->vol->node_wq, &node->reconnect, msecs_to_jiffies(ms));
+		queue_delayed_work(node->vol->workers->connect, &node->reconnect,
+				   msecs_to_jiffies(ms));
 }
 
 /* ---- the operator ---- */
@@ -558,7 +560,7 @@ void dstb_member_suspend(struct dstb_node *node)
 {
 	WRITE_ONCE(node->suspended, true);
 	cancel_delayed_work_sync(&node->reconnect);
-	cancel_work_sync(&node->admit_work);
+	dstb_meta_cancel(&node->admit_work);
 	suspended(node, "by an administrator");
 	while (dstb_node_busy(node) && !READ_ONCE(node->closing))
 		msleep(20);
@@ -583,7 +585,7 @@ void dstb_member_resume(struct dstb_node *node)
 	node->tries = 0;
 	if (READ_ONCE(node->part) == DSTB_PART_OUT)
 		dstb_node_set_state(node, DST_NODE_STATE_CONNECTING, "");
-	mod_delayed_work(node->vol->node_wq, &node->reconnect, 0);
+	mod_delayed_work(node->vol->workers->connect, &node->reconnect, 0);
 }
 
 /* ---- life ---- */
@@ -600,7 +602,7 @@ void dstb_member_init_node(struct dstb_node *node)
 	node->grace_end = jiffies;
 	node->not_before = jiffies;
 	node->back = jiffies - node->grace;
-	INIT_WORK(&node->admit_work, dstb_admit_work_fn);
+	dstb_meta_work_init(&node->admit_work, &node->vol->meta_wq, dstb_admit_work_fn, node);
 }
 
 /**
@@ -612,9 +614,8 @@ void dstb_member_init_node(struct dstb_node *node)
  */
 int dstb_member_init(struct dstb_volume *vol)
 {
-	INIT_DELAYED_WORK(&vol->member_work, dstb_record_work_fn);
-	vol->meta_wq = alloc_ordered_workqueue("dstb-meta-%s", WQ_MEM_RECLAIM, vol->name);
-	return vol->meta_wq ? dstb_super_init(vol) : -ENOMEM;
+	dstb_meta_work_init(&vol->member_work, &vol->meta_wq, dstb_record_work_fn, vol);
+	return dstb_super_init(vol);
 }
 
 /**
@@ -658,7 +659,7 @@ void dstb_member_quiesce_node(struct dstb_node *node)
 	WRITE_ONCE(node->closing, true);
 	disable_delayed_work_sync(&node->reconnect);
 	disable_delayed_work_sync(&node->grace_work);
-	disable_work_sync(&node->admit_work);
+	dstb_meta_disable(&node->admit_work);
 }
 
 /**
@@ -688,7 +689,7 @@ void dstb_member_stop(struct dstb_volume *vol, bool clean)
 	if (!vol->super)
 		return;
 	dstb_resync_stop(vol);
-	disable_delayed_work_sync(&vol->member_work);
+	dstb_meta_disable(&vol->member_work);
 	dstb_dirty_stop(vol);
 	if (clean && !vol->gate_dead)
 		dstb_record_clean(vol);
@@ -702,8 +703,6 @@ void dstb_member_stop(struct dstb_volume *vol, bool clean)
  */
 void dstb_member_exit(struct dstb_volume *vol)
 {
-	if (vol->meta_wq)
-		destroy_workqueue(vol->meta_wq);
 	dstb_dirty_exit(vol);
 	dstb_super_exit(vol);
 }

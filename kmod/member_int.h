@@ -29,7 +29,7 @@ void dstb_admit(struct dstb_node *node, const struct dstb_super *theirs, bool fu
 bool dstb_admit_record_out(struct dstb_node *node);
 void dstb_admit_new_medium(struct dstb_node *node);
 void dstb_admit_failed(struct dstb_node *node, int err);
-void dstb_admit_work_fn(struct work_struct *work);
+void dstb_admit_work_fn(void *arg);
 
 /* replace.c */
 int dstb_member_check_medium(struct dstb_node *node, bool overwrite,
@@ -46,7 +46,7 @@ int dstb_record_check_votes(const struct dstb_volume *vol, const struct dstb_nod
 int dstb_record_check_medium(const struct dstb_volume *vol, const struct dstb_node *node,
 			     struct netlink_ext_ack *extack);
 bool dstb_record(struct dstb_volume *vol);
-void dstb_record_work_fn(struct work_struct *work);
+void dstb_record_work_fn(void *arg);
 void dstb_record_clean(struct dstb_volume *vol);
 
 #endif /* _DSTB_MEMBER_INT_H */

@@ -149,7 +149,7 @@ void dstb_member_kick(struct dstb_volume *vol)
 {
 	/* One that is being made records for itself. */
 	if (vol->super && READ_ONCE(vol->started))
-		dstb_meta_now(vol, &vol->member_work);
+		dstb_meta_now(&vol->member_work);
 }
 
 /**

@@ -115,7 +115,7 @@ void dstb_node_set_part(struct dstb_node *node, enum dstb_part part, bool ready)
 	if (ready) {
 		node->impatient = false;
 		if (!list_empty(&node->pending))
-			queue_work(node->vol->io_wq, &node->pend_work);
+			queue_work(node->vol->workers->io, &node->pend_work);
 	}
 	spin_unlock_irqrestore(&node->lock, flags);
 }
@@ -159,7 +159,7 @@ void dstb_node_pend(struct dstb_leg *leg)
 			WRITE_ONCE(node->nr_pending, node->nr_pending + 1);
 			/* It may have come back before we got here. */
 			if (node->ready)
-				queue_work(node->vol->io_wq, &node->pend_work);
+				queue_work(node->vol->workers->io, &node->pend_work);
 		}
 		spin_unlock_irqrestore(&node->lock, flags);
 	}

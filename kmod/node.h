@@ -14,6 +14,7 @@
 #include "disk.h"
 #include "mapping.h"
 #include "volume.h"
+#include "work.h"
 
 struct dstb_leg;
 struct dstb_local_session;
@@ -216,7 +217,7 @@ struct dstb_node {
 	unsigned long not_before;
 	bool suspended;
 	bool leaving;
-	struct work_struct admit_work;
+	struct dstb_meta_work admit_work;
 	bool dropped;
 	bool discard;
 	bool closing;

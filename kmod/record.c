@@ -297,7 +297,7 @@ static void set_quorum(struct dstb_volume *vol, bool ok, u32 votes)
 	spin_unlock_irq(&vol->lock);
 	dstb_volume_node_changed(vol);
 	if (ok || vol->no_wait)
-		queue_work(vol->new_wq, &vol->held_work);
+		queue_work(vol->workers->submit, &vol->held_work);
 }
 
 /*
@@ -392,19 +392,17 @@ bool dstb_record(struct dstb_volume *vol)
 		early_go_on(vol);
 	/* Somebody who is there may take it next time: nobody else would ask. */
 	if (!ok && vol->started && !READ_ONCE(vol->gate_dead))
-		dstb_meta_later(vol, &vol->member_work, RETRY);
+		dstb_meta_later(&vol->member_work, RETRY);
 	return ok;
 }
 
 /**
  * dstb_record_work_fn() - a volume's member_work
- * @work:	the work
+ * @arg:	the volume
  */
-void dstb_record_work_fn(struct work_struct *work)
+void dstb_record_work_fn(void *arg)
 {
-	struct dstb_volume *vol =
-		container_of(to_delayed_work(work), struct dstb_volume, member_work);
-	unsigned int noio = memalloc_noio_save();
+	struct dstb_volume *vol = arg;
 	bool recorded = false;
 	u32 i;
 
@@ -412,7 +410,7 @@ void dstb_record_work_fn(struct work_struct *work)
 	if (!READ_ONCE(vol->gate_dead))
 		recorded = dstb_record(vol);
 	else
-		queue_work(vol->new_wq, &vol->held_work); /* what was held fails */
+		queue_work(vol->workers->submit, &vol->held_work); /* what was held fails */
 	for (i = 0; i < vol->nr_nodes; i++)
 		if (READ_ONCE(vol->nodes[i]->part) == DSTB_PART_OUT)
 			dstb_node_end_pending(vol->nodes[i]);
@@ -425,7 +423,6 @@ void dstb_record_work_fn(struct work_struct *work)
 	for (i = 0; i < vol->nr_nodes; i++)
 		if (xchg(&vol->nodes[i]->dropped, false))
 			dstb_recovery_dropped(vol->nodes[i]);
-	memalloc_noio_restore(noio);
 }
 
 /**

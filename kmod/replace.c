@@ -48,23 +48,21 @@ int dstb_member_check_medium(struct dstb_node *node, bool overwrite,
 
 /**
  * struct replacement - a node's new medium, for the meta_wq
- * @work:	looks at it, or brings it in
  * @node:	the node
  * @overwrite:	although it is not blank
  * @extack:	gets the sentence
  * @err:	how it went
  */
 struct replacement {
-	struct work_struct work;
 	struct dstb_node *node;
 	bool overwrite;
 	struct netlink_ext_ack *extack;
 	int err;
 };
 
-static void replace_fn(struct work_struct *work)
+static void replace_fn(void *arg)
 {
-	struct replacement *r = container_of(work, struct replacement, work);
+	struct replacement *r = arg;
 	struct dstb_node *node = r->node;
 
 	if (node->look) {
@@ -99,10 +97,7 @@ static int bring_in(struct dstb_node *node, bool overwrite, struct netlink_ext_a
 {
 	struct replacement r = { .node = node, .overwrite = overwrite, .extack = extack };
 
-	INIT_WORK_ONSTACK(&r.work, replace_fn);
-	queue_work(node->vol->meta_wq, &r.work);
-	flush_work(&r.work);
-	destroy_work_on_stack(&r.work);
+	dstb_meta_call(&node->vol->meta_wq, replace_fn, &r);
 	return r.err;
 }
 
@@ -260,7 +255,7 @@ int dstb_member_replace(struct dstb_node *node, const struct dstb_node_config *c
 		return 0;
 	WRITE_ONCE(node->suspended, true);
 	cancel_delayed_work_sync(&node->reconnect);
-	cancel_work_sync(&node->admit_work);
+	dstb_meta_cancel(&node->admit_work);
 	mutex_lock(&node->link);
 	node->ops->close(node);
 	mutex_unlock(&node->link);

@@ -34,7 +34,6 @@
 
 /**
  * struct resize - a resize that is under way
- * @work:	changes the size, on the meta_wq
  * @vol:	the volume
  * @draft:	the mapping with the new size
  * @nr_regions:	regions of the new size; 0 if the volume has no bitmap
@@ -43,7 +42,6 @@
  * @err:	result of @work
  */
 struct resize {
-	struct work_struct work;
 	struct dstb_volume *vol;
 	struct dstb_mapping *draft;
 	u32 nr_regions;
@@ -331,13 +329,11 @@ static int change_size(struct resize *r)
 	return err ?: commit_size(r);
 }
 
-static void resize_work_fn(struct work_struct *work)
+static void resize_work_fn(void *arg)
 {
-	struct resize *r = container_of(work, struct resize, work);
-	unsigned int noio = memalloc_noio_save();
+	struct resize *r = arg;
 
 	r->err = change_size(r);
-	memalloc_noio_restore(noio);
 }
 
 /* ---- the command ---- */
@@ -362,10 +358,7 @@ static int freeze_and_change(struct resize *r)
 		dstb_resync_go_on(vol);
 		return report_busy(r->extack, err, "requests to finish");
 	}
-	INIT_WORK_ONSTACK(&r->work, resize_work_fn);
-	queue_work(vol->meta_wq, &r->work);
-	flush_work(&r->work);
-	destroy_work_on_stack(&r->work);
+	dstb_meta_call(&vol->meta_wq, resize_work_fn, r);
 	dstb_io_thaw(vol);
 	dstb_resync_go_on(vol);
 	/* Also after a failed commit: the volume repeats it, and holds requests until then. */

@@ -789,7 +789,8 @@ int dstb_resync_init(struct dstb_volume *vol)
 		if (!sync->sums)
 			return -ENOMEM;
 	}
-	vol->sync_wq = alloc_workqueue("dstb-sync-%s", WQ_MEM_RECLAIM | WQ_UNBOUND, 1, vol->name);
+	/* No rescuer: requests wait only for a resync that already has a worker. */
+	vol->sync_wq = alloc_workqueue("dstb-sync-%s", WQ_UNBOUND, 1, vol->name);
 	return sync->from && sync->to && sync->part && vol->sync_wq ? 0 : -ENOMEM;
 }
 

@@ -41,9 +41,9 @@ static void start_marked(struct dstb_spans *spans)
 	}
 }
 
-static void mark_work_fn(struct work_struct *work)
+static void mark_work_fn(void *arg)
 {
-	struct dstb_spans *spans = container_of(to_delayed_work(work), struct dstb_spans, work);
+	struct dstb_spans *spans = arg;
 	struct dstb_volume *vol = container_of(spans, struct dstb_volume, dirty.spans);
 	struct dstb_span *span;
 	LIST_HEAD(batch);
@@ -69,7 +69,7 @@ static void mark_work_fn(struct work_struct *work)
 		start_marked(spans);
 	} else {
 		list_splice(&batch, &spans->unmarked);
-		dstb_meta_later(vol, &spans->work, HZ);
+		dstb_meta_later(&spans->work, HZ);
 	}
 	spin_unlock_irq(&spans->lock);
 }
@@ -96,7 +96,7 @@ void dstb_span_begin(struct dstb_io *io)
 	WRITE_ONCE(spans->nr, spans->nr + 1);
 	WRITE_ONCE(spans->nr_unmarked, spans->nr_unmarked + 1);
 	list_add_tail(&io->span.list, &spans->unmarked);
-	dstb_meta_now(io->vol, &spans->work);
+	dstb_meta_now(&spans->work);
 	spin_unlock_irqrestore(&spans->lock, flags);
 }
 
@@ -159,15 +159,16 @@ void dstb_spans_unlock(struct dstb_spans *spans)
 /**
  * dstb_spans_init() - prepare for spans
  * @spans:	zeroed memory, in a volume
+ * @wq:		the volume's meta_wq
  *
  * Context: any.
  */
-void dstb_spans_init(struct dstb_spans *spans)
+void dstb_spans_init(struct dstb_spans *spans, struct dstb_meta_wq *wq)
 {
 	spin_lock_init(&spans->lock);
 	INIT_LIST_HEAD(&spans->unmarked);
 	INIT_LIST_HEAD(&spans->marked);
 	INIT_LIST_HEAD(&spans->running);
 	spans->locked = U32_MAX;
-	INIT_DELAYED_WORK(&spans->work, mark_work_fn);
+	dstb_meta_work_init(&spans->work, wq, mark_work_fn, spans);
 }

@@ -7,7 +7,8 @@
 
 #include <linux/list.h>
 #include <linux/spinlock.h>
-#include <linux/workqueue.h>
+
+#include "work.h"
 
 struct dstb_io;
 struct dstb_volume;
@@ -43,10 +44,10 @@ struct dstb_spans {
 	u32 nr;
 	u32 nr_unmarked;
 	u32 locked;
-	struct delayed_work work;
+	struct dstb_meta_work work;
 };
 
-void dstb_spans_init(struct dstb_spans *spans);
+void dstb_spans_init(struct dstb_spans *spans, struct dstb_meta_wq *wq);
 void dstb_span_begin(struct dstb_io *io);
 void dstb_span_end(struct dstb_io *io);
 bool dstb_spans_try_lock(struct dstb_spans *spans, u32 region);

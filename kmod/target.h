@@ -452,6 +452,7 @@ struct dstb_export *dstb_export_next_at(const struct dstb_listener *listener,
 					struct dstb_export *exp);
 u32 dstb_export_above(u8 chain[][16], u32 len, bool hearsay);
 void dstb_export_update_size(struct dstb_export *exp);
+u32 dstb_export_level(const char *volume);
 void dstb_export_fill_welcome(const struct dstb_export *exp, struct dst_wire_welcome *w);
 void dstb_export_net_exit(struct net *net);
 

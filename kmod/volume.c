@@ -17,6 +17,7 @@
 #include <net/net_namespace.h>
 
 #include "assemble.h"
+#include "chain.h"
 #include "compat.h"
 #include "dirty.h"
 #include "event.h"
@@ -225,7 +226,9 @@ static void policy_lost(struct dstb_mapping *map)
 static void policy_back(struct dstb_mapping *map)
 {
 	set_policy_lost(of_map(map), false);
-	queue_work(of_map(map)->new_wq, &of_map(map)->held_work);
+	/* Without workers, nothing is held yet. Pairs with dstb_chain_join_workers(). */
+	if (smp_load_acquire(&of_map(map)->workers))
+		queue_work(of_map(map)->workers->submit, &of_map(map)->held_work);
 	dstb_recovery_policy_back(of_map(map));
 }
 
@@ -508,6 +511,19 @@ static int open_disk(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	return err;
 }
 
+/* Waits for each item, because flushing a shared workqueue would wait for other volumes' disks. */
+static void stop_work(struct dstb_volume *vol)
+{
+	u32 i;
+
+	cancel_work_sync(&vol->meta_wq.runner);
+	disable_work_sync(&vol->held_work);
+	flush_work(&vol->erase_work);
+	flush_work(&vol->flushed_work);
+	for (i = 0; i < vol->nr_nodes; i++)
+		disable_work_sync(&vol->nodes[i]->pend_work);
+}
+
 /*
  * Takes everything apart that create made, in reverse. The disk is gone, or was never added;
  * nothing is under way.
@@ -522,14 +538,8 @@ static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason
 	dstb_member_stop(vol, reason == DSTB_EXIT_STOPPED && !vol->gate_dead);
 	if (vol->map.nodes)
 		dstb_mapping_exit(&vol->map, reason);
-	if (vol->new_wq) {
-		cancel_work_sync(&vol->held_work);
-		destroy_workqueue(vol->new_wq);
-	}
-	if (vol->io_wq) {
-		/* A worker may still be leaving a lane after the request it started there ended. */
-		destroy_workqueue(vol->io_wq);
-	}
+	if (vol->workers)
+		stop_work(vol);
 	dstb_volume_unlist(vol);
 	/* All are closed before the first is freed: what a target says of one may concern all. */
 	for (i = 0; vol->nodes && i < vol->nr_nodes; i++)
@@ -542,10 +552,8 @@ static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason
 	dstb_member_exit(vol);
 	dstb_raw_volume_exit(vol);
 	dstb_io_volume_exit(vol);
-	if (vol->node_wq)
-		destroy_workqueue(vol->node_wq);
-	if (vol->wq)
-		destroy_workqueue(vol->wq);
+	if (vol->workers)
+		dstb_workers_put(vol->workers);
 	vol->ended = true; /* that of one that could not be made, too: dstb_io_frozen() */
 	percpu_ref_exit(&vol->inflight);
 	percpu_ref_exit(&vol->users);
@@ -567,12 +575,8 @@ static int volume_prepare(struct dstb_volume *vol)
 				      GFP_KERNEL);
 	if (err)
 		return err;
-	vol->wq = alloc_workqueue("dstb-%s", WQ_MEM_RECLAIM | WQ_PERCPU, 0, vol->name);
-	vol->io_wq = alloc_workqueue("dstb-io-%s", WQ_MEM_RECLAIM | WQ_UNBOUND, 0, vol->name);
 	vol->nodes = kcalloc(DSTB_MAX_NODES, sizeof(*vol->nodes), GFP_KERNEL);
-	vol->new_wq = alloc_workqueue("dstb-new-%s", WQ_MEM_RECLAIM | WQ_UNBOUND, 0, vol->name);
-	vol->node_wq = alloc_workqueue("dstb-node-%s", WQ_MEM_RECLAIM | WQ_UNBOUND, 0, vol->name);
-	if (!vol->wq || !vol->io_wq || !vol->new_wq || !vol->node_wq || !vol->nodes)
+	if (!vol->nodes)
 		return -ENOMEM;
 	err = dstb_raw_volume_init(vol);
 	if (!err && vol->metadata)
@@ -590,7 +594,7 @@ static int volume_build(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 		err = vol->assembled ? dstb_assemble_nodes(vol, cfg, extack) :
 				       dstb_assemble_new_nodes(vol, cfg, extack);
 	if (!err)
-		err = dstb_io_volume_init(vol);
+		err = dstb_chain_join_workers(vol) ?: dstb_io_volume_init(vol);
 	if (!err && vol->metadata)
 		err = vol->assembled ? dstb_assemble_metadata(vol, cfg, extack) :
 				       dstb_assemble_new_metadata(vol, cfg, extack);
@@ -642,7 +646,7 @@ static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volum
 		vol->instance = get_random_u64();
 	} while (!vol->instance);
 	spin_lock_init(&vol->member_lock);
-	spin_lock_init(&vol->timer_lock);
+	dstb_meta_wq_init(&vol->meta_wq);
 	mutex_init(&vol->control_lock);
 	mutex_init(&vol->nodes_lock);
 	vol->metadata = !vol->read_only && vol->role == DST_ROLE_WRITER;

@@ -25,6 +25,7 @@
 #include "mapping.h"
 #include "overlap.h"
 #include "uapi/dst_netlink.h"
+#include "work.h"
 
 struct dstb_io;
 struct dstb_node;
@@ -112,6 +113,18 @@ struct dstb_io_pools {
 	mempool_t *flush;
 };
 
+/**
+ * struct dstb_io_queue - limits how many shared workers the requests of one volume occupy
+ * @lock:	irq-safe, inside all other locks
+ * @active:	requests on the workqueue, at most DSTB_WORK_SHARE
+ * @waiting:	the others, by their overlap.wait
+ */
+struct dstb_io_queue {
+	spinlock_t lock; /* protects active, waiting */
+	u32 active;
+	struct list_head waiting;
+};
+
 #define DSTB_MAX_DEPTH	16U	/* volumes of one kernel on each other */
 
 /**
@@ -155,11 +168,8 @@ struct dstb_io_pools {
  * @early_hold:	there must be no more of them for now: who is in sync is to change. Under @lock
  * @flushes:	flushes that wait for them. Under @lock
  * @overlap:	writes with several copies under way
- * @wq:		for its connections
- * @io_wq:	for its requests, where they need a process. Apart from @wq, which they may wait for
- * @new_wq:	for what takes new requests from the pools. Apart from @io_wq, which gives them back
- * @node_wq:	connects its nodes. Each volume's own: it may wait for a volume below, whose
- *		nodes are to be connected meanwhile
+ * @workers:	the workqueues that it shares with other volumes; set when its nodes are open
+ * @later:	requests that go on in a worker
  * @flushed:	bios whose flush is done, and whose data is to be written. Under @lock
  * @flushed_work: writes it
  * @lock:	protects @state, @reason, @held, @parked; irq-safe
@@ -200,7 +210,6 @@ struct dstb_io_pools {
  * @raw_bios:	likewise
  * @dirty:	its dirty tracking
  * @meta_wq:	ordered: everything that reads or writes metadata
- * @timer_lock:	held by who has work of @meta_wq done later; irq-safe, inside all others
  * @member_work: makes the superblocks say what has become of the nodes
  * @member_lock: one decision about who is out at a time; irq-safe; inside it, node->lock and @lock
  * @losses:	how often what was acknowledged was lost, with a node's cache, say, and nobody else
@@ -271,10 +280,8 @@ struct dstb_volume {
 	bool early_hold;
 	struct list_head flushes;
 	struct dstb_overlap overlap;
-	struct workqueue_struct *wq;
-	struct workqueue_struct *io_wq;
-	struct workqueue_struct *new_wq;
-	struct workqueue_struct *node_wq;
+	struct dstb_workers *workers;
+	struct dstb_io_queue later;
 	struct bio_list flushed;
 	struct work_struct flushed_work;
 	spinlock_t lock; /* protects state, reason, held */
@@ -313,9 +320,8 @@ struct dstb_volume {
 	mempool_t raw_pool;
 	struct bio_set raw_bios;
 	struct dstb_dirty dirty;
-	struct workqueue_struct *meta_wq;
-	spinlock_t timer_lock; /* timers of its work */
-	struct delayed_work member_work;
+	struct dstb_meta_wq meta_wq;
+	struct dstb_meta_work member_work;
 	spinlock_t member_lock; /* one decision about nodes at a time */
 	atomic_t losses;
 	u32 losses_told;
@@ -412,34 +418,5 @@ int dstb_limits_suit(const struct dstb_volume *vol, const struct dstb_node *node
 		     struct netlink_ext_ack *extack);
 int dstb_limits_set(struct dstb_volume *vol, const struct queue_limits *lim);
 int dstb_limits_add(struct dstb_volume *vol, struct dstb_node *node, struct queue_limits *old);
-
-/*
- * Have work of the meta_wq done after a while; dstb_meta_now() does not come when it counts as
- * pending and has no timer yet. Context: any.
- */
-static inline void dstb_meta_later(struct dstb_volume *vol, struct delayed_work *work,
-				   unsigned long delay)
-{
-	unsigned long flags;
-
-	spin_lock_irqsave(&vol->timer_lock, flags);
-	queue_delayed_work(vol->meta_wq, work, delay);
-	spin_unlock_irqrestore(&vol->timer_lock, flags);
-}
-
-/*
- * At once, instead of when its timer ends; work that is queued keeps its place. Context: any.
- */
-static inline void dstb_meta_now(struct dstb_volume *vol, struct delayed_work *work)
-{
-	unsigned long flags;
-
-	if (queue_delayed_work(vol->meta_wq, work, 0))
-		return;
-	spin_lock_irqsave(&vol->timer_lock, flags);
-	if (timer_pending(&work->timer))
-		mod_delayed_work(vol->meta_wq, work, 0);
-	spin_unlock_irqrestore(&vol->timer_lock, flags);
-}
 
 #endif /* _DSTB_VOLUME_H */

@@ -38,3 +38,46 @@ huge() {
 	[ "$dirty" -le $((64 << 30)) ]
 	quiet v
 }
+
+# threads: prints the number of DST's kernel threads
+threads() { cat /proc/[0-9]*/comm 2> /dev/null | grep -c '^kworker/R-dstb'; }
+# mirrors FIRST LAST: creates the mirrors vFIRST to vLAST, each of the disks aN and bN
+mirrors() {
+	local n
+	for ((n = $1; n <= $2; n++)); do volume "v$n" --policy mirror --overwrite "/dev/a$n" "/dev/b$n"; done
+	for ((n = $1; n <= $2; n++)); do quiet "v$n"; done
+}
+# disks LAST: creates the disks for the mirrors 0 to LAST. They store nothing, so they use no memory.
+disks() {
+	local n
+	for ((n = 0; n <= $1; n++)); do disk "a$n" 32 memory_backed=0 && disk "b$n" 32 memory_backed=0; done
+}
+
+@test "mirrors share their threads, but not with a volume below them" {
+	policies mirror linear
+	none=$(threads)
+	disks 2
+	mirrors 0 0
+	one=$(threads)
+	mirrors 1 2
+	equal "threads of three mirrors" "$(threads)" "$one"
+	volume above --policy linear --overwrite /dev/dst/v0
+	equal "threads of two levels" "$(threads)" $((2 * one - none))
+	exported e /dev/dst/above
+	before=$(threads)
+	volume top --policy linear --overwrite dst://127.0.0.1/e
+	equal "threads of three levels" "$(threads)" $((before + one - none))
+}
+
+@test "a disk that hangs does not stall another volume, nor its stop" {
+	policies mirror
+	disks 1
+	volume hung --policy mirror --overwrite /dev/a1 "$(dm_linear slow /dev/b1)"
+	quiet hung
+	dmsetup suspend --noudevsync slow
+	background dd if=/dev/zero of=/dev/dst/hung bs=4k count=1 oflag=direct
+	defer dmsetup resume --noudevsync slow
+	mirrors 0 0
+	at_most 1 dd if=/dev/zero of=/dev/dst/v0 bs=1M count=8 oflag=direct
+	at_most 5 dstctl volume stop v0
+}

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Where the work of a volume runs: workqueues that volumes share, and each volume's meta_wq.
+ */
+#ifndef _DSTB_WORK_H
+#define _DSTB_WORK_H
+
+#include <linux/wait.h>
+#include <linux/workqueue.h>
+
+/* Work items that one volume may have on a shared workqueue without delaying other volumes. */
+#define DSTB_WORK_SHARE	16
+
+/**
+ * struct dstb_workers - the workqueues of a group of volumes, none of which is stacked on another
+ * @list:	in the list of all groups
+ * @level:	0, or one more than the highest level below the volumes
+ * @users:	number of volumes
+ * @io:		continues requests that need a process
+ * @submit:	starts requests. They may wait for the mempool, which work on @io refills
+ * @connect:	connects nodes
+ * @meta:	runs the meta_wq of each volume
+ */
+struct dstb_workers {
+	struct list_head list;
+	u32 level;
+	u32 users;
+	struct workqueue_struct *io;
+	struct workqueue_struct *submit;
+	struct workqueue_struct *connect;
+	struct workqueue_struct *meta;
+};
+
+/**
+ * struct dstb_meta_wq - runs the metadata work of one volume in order, one item at a time
+ * @lock:	protects @queued, @running and the items; irq-safe, inside all other locks
+ * @queued:	items that wait for their turn
+ * @running:	the item that runs now, or NULL
+ * @done:	woken after each item
+ * @workers:	where @runner runs; set before the first item is queued
+ * @runner:	runs the first item, with memalloc_noio_save()
+ */
+struct dstb_meta_wq {
+	spinlock_t lock; /* protects queued, running */
+	struct list_head queued;
+	struct dstb_meta_work *running;
+	wait_queue_head_t done;
+	struct dstb_workers *workers;
+	struct work_struct runner;
+};
+
+/**
+ * struct dstb_meta_work - an item for a meta_wq
+ * @wq:		its queue
+ * @fn:		does the work
+ * @arg:	for @fn
+ * @list:	in the queue, or empty
+ * @timer:	for dstb_meta_later()
+ * @disabled:	the item is not queued while this count is above 0
+ */
+struct dstb_meta_work {
+	struct dstb_meta_wq *wq;
+	void (*fn)(void *arg);
+	void *arg;
+	struct list_head list;
+	struct timer_list timer;
+	u32 disabled;
+};
+
+struct dstb_workers *dstb_workers_get(u32 level);
+void dstb_workers_put(struct dstb_workers *workers);
+
+void dstb_meta_wq_init(struct dstb_meta_wq *wq);
+void dstb_meta_work_init(struct dstb_meta_work *work, struct dstb_meta_wq *wq,
+			 void (*fn)(void *arg), void *arg);
+void dstb_meta_now(struct dstb_meta_work *work);
+void dstb_meta_later(struct dstb_meta_work *work, unsigned long delay);
+void dstb_meta_call(struct dstb_meta_wq *wq, void (*fn)(void *arg), void *arg);
+void dstb_meta_disable(struct dstb_meta_work *work);
+void dstb_meta_cancel(struct dstb_meta_work *work);
+
+#endif /* _DSTB_WORK_H */
