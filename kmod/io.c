@@ -24,7 +24,6 @@
 #include "volume.h"
 
 #define POOL_MIN	64	/* requests that go on without memory */
-#define COPY_PAGES	512	/* pages of writes acknowledged before all legs are done */
 #define MAX_ERASING	1024	/* discards and zeroes under way */
 
 static void io_start(struct dstb_volume *vol, struct bio *bio);
@@ -815,11 +814,8 @@ int dstb_io_volume_init(struct dstb_volume *vol)
 	err = dstb_io_pools_make(&vol->pools, vol->map.layout.copies, vol->nr_data);
 	if (!err && vol->map.layout.copies > 1)
 		err = dstb_write_zeroes_init(vol);
-	if (!err && asks_acks(vol)) {
+	if (!err && asks_acks(vol))
 		err = bioset_init(&vol->copy_bios, 2, 0, BIOSET_NEED_BVECS);
-		if (!err)
-			err = mempool_init_page_pool(&vol->copy_pages, COPY_PAGES, 0);
-	}
 	return err;
 }
 
@@ -832,7 +828,6 @@ int dstb_io_volume_init(struct dstb_volume *vol)
 void dstb_io_volume_exit(struct dstb_volume *vol)
 {
 	kfree(vol->zeroes);
-	mempool_exit(&vol->copy_pages);
 	bioset_exit(&vol->copy_bios);
 	dstb_io_pools_free(&vol->pools);
 }

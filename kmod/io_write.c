@@ -102,7 +102,7 @@ static void copy_free(struct dstb_io *io)
 	if (io->data == io->bio)
 		return;
 	bio_for_each_bvec_all(vec, io->data, i)
-		mempool_free(vec->bv_page, &io->vol->copy_pages);
+		__free_page(vec->bv_page);
 	bio_put(io->data);
 	io->data = io->bio;
 }
@@ -118,7 +118,7 @@ static void copy_make(struct dstb_io *io)
 	u32 left = io->nr_sectors << 9;
 	struct bio *copy;
 
-	if (io->op != REQ_OP_WRITE || !mempool_initialized(&vol->copy_pages))
+	if (io->op != REQ_OP_WRITE || !bioset_initialized(&vol->copy_bios))
 		return;
 	copy = bio_alloc_bioset(NULL, DIV_ROUND_UP(left, PAGE_SIZE), REQ_OP_WRITE, GFP_NOWAIT,
 				&vol->copy_bios);
@@ -126,7 +126,7 @@ static void copy_make(struct dstb_io *io)
 		return;
 	io->data = copy;
 	while (left) {
-		struct page *page = mempool_alloc(&vol->copy_pages, GFP_NOWAIT | __GFP_NOWARN);
+		struct page *page = alloc_page(GFP_NOWAIT | __GFP_NOMEMALLOC | __GFP_NOWARN);
 
 		if (!page) {
 			copy_free(io);

@@ -12,6 +12,7 @@
 #include <linux/ktime.h>
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
+#include <linux/vmalloc.h>
 
 #include "dirty.h"
 #include "event.h"
@@ -609,16 +610,22 @@ static void sync_work_fn(struct work_struct *work)
 {
 	struct dstb_sync *sync = container_of(to_delayed_work(work), struct dstb_sync, work);
 	unsigned int noio;
-	int err;
+	int err = -ENOMEM;
 
 	/* How long a request may be is not known before. dstb_member_start() kicks it. */
 	if (!READ_ONCE(sync->vol->started))
 		return;
 	noio = memalloc_noio_save();
-	dstb_mend_all(sync);
-	err = resync(sync);
-	if (!err || err == -EIO)
-		err = scrub(sync, err) ?: err;
+	/* Before a region is locked: no request waits for this memory. */
+	sync->from = __vmalloc(2 * BUF_BYTES, GFP_KERNEL | __GFP_NOWARN);
+	if (sync->from) {
+		sync->to = sync->from + BUF_BYTES;
+		dstb_mend_all(sync);
+		err = resync(sync);
+		if (!err || err == -EIO)
+			err = scrub(sync, err) ?: err;
+		vfree(sync->from);
+	}
 	dstb_dirty_sweep(sync->vol);
 	if (err && !READ_ONCE(sync->stop))
 		queue_delayed_work(sync->vol->sync_wq, &sync->work, RETRY);
@@ -781,8 +788,6 @@ int dstb_resync_init(struct dstb_volume *vol)
 	sync->seen_from = jiffies;
 	spin_lock_init(&sync->lock);
 	INIT_DELAYED_WORK(&sync->work, sync_work_fn);
-	sync->from = alloc_pages_exact(BUF_BYTES, GFP_KERNEL);
-	sync->to = alloc_pages_exact(BUF_BYTES, GFP_KERNEL);
 	sync->part = (void *)__get_free_page(GFP_KERNEL);
 	if (vol->checksum) {
 		sync->sums = dstb_sums_alloc();
@@ -791,7 +796,7 @@ int dstb_resync_init(struct dstb_volume *vol)
 	}
 	/* No rescuer: requests wait only for a resync that already has a worker. */
 	vol->sync_wq = alloc_workqueue("dstb-sync-%s", WQ_UNBOUND, 1, vol->name);
-	return sync->from && sync->to && sync->part && vol->sync_wq ? 0 : -ENOMEM;
+	return sync->part && vol->sync_wq ? 0 : -ENOMEM;
 }
 
 /**
@@ -808,10 +813,6 @@ void dstb_resync_exit(struct dstb_volume *vol)
 		destroy_workqueue(vol->sync_wq);
 	if (!sync)
 		return;
-	if (sync->from)
-		free_pages_exact(sync->from, BUF_BYTES);
-	if (sync->to)
-		free_pages_exact(sync->to, BUF_BYTES);
 	free_page((unsigned long)sync->part);
 	dstb_sums_free(sync->sums);
 	kvfree(sync);

@@ -36,7 +36,7 @@ struct dstb_repair {
  * @work:	does it all
  * @stop:	no more
  * @from:	a region's data, of the copy that is believed
- * @to:		that of another, to compare
+ * @to:		that of another, to compare. Both exist only while @work runs
  * @part:	a page, of what was mended
  * @cursor:	the next region to look at
  * @unreadable:	one before it can't be read from any copy

@@ -170,11 +170,12 @@ static void not_written(struct dstb_node *node)
  */
 u32 dstb_super_write(struct dstb_volume *vol)
 {
+	u32 together = min_t(u32, TOGETHER, vol->super_alloc / vol->super_bytes);
 	struct dstb_raw raws[TOGETHER];
 	u32 i = 0, nr, k, good = 0;
 
 	while (i < vol->nr_nodes) {
-		for (nr = 0; nr < TOGETHER && i < vol->nr_nodes; i++)
+		for (nr = 0; nr < together && i < vol->nr_nodes; i++)
 			if (READ_ONCE(vol->nodes[i]->ready)) {
 				prepare(vol->nodes[i], &raws[nr], buf_of(vol, nr), false);
 				nr++;
@@ -286,7 +287,7 @@ int dstb_super_init(struct dstb_volume *vol)
 	const u32 nr = DST_DISK_MAX_NODES;
 
 	dstb_super_resize(vol);
-	vol->super_alloc = TOGETHER * round_up(dstb_disk_bytes(nr), BLOCK);
+	vol->super_alloc = max(TOGETHER * BLOCK, round_up(dstb_disk_bytes(nr), BLOCK));
 	vol->super_bufs = alloc_pages_exact(vol->super_alloc, GFP_KERNEL);
 	vol->super_area = alloc_pages_exact(AREA_BYTES, GFP_KERNEL);
 	vol->super = kvzalloc(sizeof(*vol->super), GFP_KERNEL);

@@ -160,7 +160,6 @@ struct dstb_io_queue {
  * @erases:	those that were held, and go on. Under @lock
  * @erase_work:	sends them
  * @copy_bios:	for writes that are acknowledged before all legs are done
- * @copy_pages:	likewise
  * @zeroes:	the page of zeroes, a granule of it; NULL with one copy
  * @early:	the policy has asked for that; set once
  * @nr_early:	such writes under way. Under @lock
@@ -272,7 +271,6 @@ struct dstb_volume {
 	struct bio_list erases;
 	struct work_struct erase_work;
 	struct bio_set copy_bios;
-	mempool_t copy_pages;
 	struct bio_vec *zeroes;
 	bool early;
 	u32 nr_early;

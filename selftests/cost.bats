@@ -81,3 +81,21 @@ disks() {
 	at_most 1 dd if=/dev/zero of=/dev/dst/v0 bs=1M count=8 oflag=direct
 	at_most 5 dstctl volume stop v0
 }
+
+# free_kib: prints the free memory, including the pages in the lists of the CPUs
+free_kib() {
+	echo 3 > /proc/sys/vm/drop_caches
+	sleep 3
+	awk '$1 == "nr_free_pages" || $1 == "count:" { pages += $2 } END { print 4 * pages }' /proc/zoneinfo
+}
+
+@test "a small idle mirror uses at most 1 MiB of memory" {
+	policies mirror
+	disks 8
+	mirrors 0 0
+	before=$(free_kib)
+	mirrors 1 8
+	each=$(((before - $(free_kib)) / 8))
+	echo "# KiB for each mirror: $each" >&3
+	[ $each -le 1024 ]
+}
