@@ -18,6 +18,9 @@
  */
 static DEFINE_MUTEX(hello_lock);
 
+/* Connections of sessions whose work runs on each CPU. Under dstb_target_lock. */
+static DEFINE_PER_CPU(u32, cpu_conns);
+
 /* The sentence is in the connection's text already. */
 static void reject_text(struct dstb_tconn *tc, u32 status)
 {
@@ -232,6 +235,22 @@ static void answer_probe(struct dstb_tconn *tc, struct dstb_export *exp)
 	dstb_tconn_answer(tc, DST_WIRE_WELCOME, 0, sizeof(struct dst_wire_welcome));
 }
 
+/*
+ * Returns the CPU with the fewest connections. Each connection of a session chooses among different
+ * CPUs, so that the session can use all its connections in parallel.
+ */
+static int pick_cpu(const struct dstb_tsession *sess, u32 index)
+{
+	int best = cpumask_local_spread(index, NUMA_NO_NODE), cpu;
+
+	while ((index += sess->nr_conns) < num_online_cpus()) {
+		cpu = cpumask_local_spread(index, NUMA_NO_NODE);
+		if (per_cpu(cpu_conns, cpu) < per_cpu(cpu_conns, best))
+			best = cpu;
+	}
+	return best;
+}
+
 /* The connection becomes one of the session. From here on its work is the export's. */
 static void join(struct dstb_tconn *tc, struct dstb_tsession *sess)
 {
@@ -242,6 +261,7 @@ static void join(struct dstb_tconn *tc, struct dstb_tsession *sess)
 	tc->listener = NULL;
 	list_move_tail(&tc->list, &sess->tconns);
 	tc->session = sess;
+	per_cpu(cpu_conns, tc->conn.cpu)++;
 	tc->index = le16_to_cpu(tc->hello.conn);
 	grant(tc, sess);
 	/* It may have waited in silence. */
@@ -314,8 +334,7 @@ static u32 hello_locked(struct dstb_tconn *tc)
 			kfree(sess);
 		return window;
 	}
-	dstb_conn_move(&tc->conn, exp->wq,
-		       cpumask_local_spread(le16_to_cpu(h->conn), NUMA_NO_NODE));
+	dstb_conn_move(&tc->conn, exp->wq, pick_cpu(sess, le16_to_cpu(h->conn)));
 	join(tc, sess);
 	return 0;
 }
@@ -388,6 +407,7 @@ void dstb_tsession_leave(struct dstb_tconn *tc)
 	struct dstb_tconn *other;
 
 	lockdep_assert_held(&dstb_target_lock);
+	per_cpu(cpu_conns, tc->conn.cpu)--;
 	if (!sess->dead)
 		strscpy(sess->why, tc->conn.reason, sizeof(sess->why));
 	sess->dead = true;

@@ -422,3 +422,18 @@ flushes() { awk '{ print $16 }' "/sys/block/$1/stat"; }
 	says '^crowd welcome=1$' 0 --role reader --count 60 crowd "$tcp" e
 	equal "with memory" "$(awk '$1 == "dst_room" { print $2 }' /sys/kernel/tracing/kprobe_profile)" 1
 }
+
+@test "sessions with one connection use different CPUs of the target" {
+	local trace=/sys/kernel/tracing/instances/dst name
+	[ "$(nproc)" -ge 2 ] || skip "needs two CPUs"
+	policies linear
+	for name in a b; do
+		exported $name "$(disk $name 8)"
+		volume $name --policy linear --connections 1 dst://127.0.0.1/$name
+	done
+	mkdir $trace
+	defer rmdir $trace
+	echo 1 > $trace/events/workqueue/workqueue_queue_work/enable
+	for name in a b; do dd if=/dev/dst/$name of=/dev/null bs=4k count=1 iflag=direct; done
+	equal CPUs "$(grep submit_work_fn $trace/trace | grep -o 'req_cpu=[0-9]*' | sort -u | wc -l)" 2
+}
