@@ -27,7 +27,7 @@ dir-lib := libdstbpf
 dir-tools := tools
 
 .PHONY: all $(users) modules tests install install-modules install-user install-dkms uninstall check check-debug check-native \
-	check-power check-pressure check-long sim shell demo demo-native bench lint fuzz model clean help
+	check-power check-pressure check-long sim shell demo demo-native bench lint fuzz clean help
 
 all: modules $(users)
 
@@ -71,10 +71,9 @@ install-user: $(users)
 install-dkms:
 	$(Q)folder="$(DESTDIR)/usr/src/dst-$$(sed -n 's/^PACKAGE_VERSION="\(.*\)"/\1/p' dkms.conf)" && \
 	echo "  INSTALL $$folder" && \
-	install -d "$$folder/kmod/uapi" && \
+	install -d "$$folder" && \
 	install -m 644 Makefile dkms.conf COPYING "$$folder/" && \
-	install -m 644 kmod/Kbuild kmod/*.[ch] "$$folder/kmod/" && \
-	install -m 644 kmod/uapi/*.h "$$folder/kmod/uapi/"
+	find kmod \( -name Kbuild -o -name '*.[ch]' ! -name '*.mod.c' \) -exec install -D -m 644 {} "$$folder/{}" \;
 
 # Removes the module of every kernel. Keeps modules that DKMS installed, and the configuration in /etc/dst.
 uninstall:
@@ -105,7 +104,8 @@ check-power:
 check-pressure:
 	$(Q)selftests/pressure/run
 
-check-long: check-power check-pressure model
+check-long: check-power check-pressure
+	$(Q)selftests/checker/run triples
 	$(Q)MINUTES=60 selftests/sim/run
 
 # Random faults in virtual time.
@@ -129,9 +129,6 @@ lint:
 
 fuzz:
 	$(Q)selftests/fuzz/run $(FUZZ_SECONDS)
-
-model:
-	$(Q)docs/model/run
 
 clean:
 	$(Q)if [ -e "$(KDIR)/Makefile" ]; then $(kbuild) clean; else \
@@ -169,7 +166,6 @@ help:
 	@echo '  bench            instructions per I/O of DST, md, dm and NVMe/TCP'
 	@echo '  lint             checkpatch, sparse, kernel-doc, shellcheck, codespell, mandoc, gcc -fanalyzer, unit tests, install'
 	@echo '  fuzz             fuzzes the superblock and protocol parsers (libFuzzer, ASan, UBSan)'
-	@echo '  model            checks the model of recovery (docs/model/README.md); installs spin'
 	@echo
 	@echo 'Variables:'
 	@echo '  KDIR=$(KDIR)'

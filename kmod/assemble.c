@@ -4,8 +4,8 @@
  *
  * First the nodes are only read, with remote ones opened as a reader: whoever uses them is not
  * disturbed, and a refusal changes nothing. When it is clear what they are, they are opened for
- * writing (with --takeover, that fences who had them), looked at once more, and the volume begins a
- * new age.
+ * writing (with --takeover, that fences who had them), looked at once more, and the volume is
+ * claimed. The recovery core decides which record counts: recovery/election.c.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -49,12 +49,16 @@ struct found {
  * @nr:		how many
  * @all:	the nodes
  * @best:	the one whose superblock counts
+ * @labels:	of the nodes, for the election
+ * @election:	its result
  */
 struct party {
 	struct dstb_volume *vol;
 	u32 nr;
 	struct found *all;
 	struct found *best;
+	const struct dstb_label **labels;
+	struct dstb_election election;
 };
 
 /* ---- reading ---- */
@@ -102,6 +106,7 @@ static int read_one(struct party *party, struct found *f, u32 i, struct netlink_
 	switch (state) {
 	case DSTB_DISK_VALID:
 		f->valid = true;
+		party->labels[i] = &f->super->label;
 		if (!strcmp(f->super->name, name))
 			return 0;
 		dstb_set_error_msg(extack, "node %u belongs to volume '%s', not to '%s'", i,
@@ -166,7 +171,7 @@ static int check_same_volume(const struct party *party, struct netlink_ext_ack *
 						   j, i);
 				return -EMEDIUMTYPE;
 			}
-			if (!memcmp(a->super->node, b->super->node, sizeof(a->super->node))) {
+			if (a->super->label.id == b->super->label.id) {
 				dstb_set_error_msg(extack,
 						   "nodes %u and %u are the same disk, or one is a clone. Give only one of them",
 						   j, i);
@@ -177,101 +182,78 @@ static int check_same_volume(const struct party *party, struct netlink_ext_ack *
 	return 0;
 }
 
-/*
- * What the other says of the node whose superblock this is; NULL when it is none of its nodes: it
- * was replaced. By its uuid: its index need not be the same in both.
- */
-static const struct dstb_super_node *entry_of(const struct dstb_super *theirs,
-					      const struct dstb_super *of)
+static int no_quorum(const struct party *party, struct netlink_ext_ack *extack)
 {
+	const struct dstb_record *record = &party->best->super->label.record;
+	const char *trouble = first_trouble(party);
 	u32 i;
 
-	for (i = 0; i < of->nr_nodes; i++)
-		if (!memcmp(of->nodes[i].uuid, theirs->node, sizeof(theirs->node)))
-			return &of->nodes[i];
-	return NULL;
-}
-
-/* How many superblocks are of the history of this one. */
-static u32 followers(const struct party *party, const struct found *of)
-{
-	u32 nr = 0, i;
-
 	for (i = 0; i < party->nr; i++) {
-		const struct dstb_super *theirs = party->all[i].super;
-		const struct dstb_super_node *entry;
-		enum dstb_age_relation rel;
-
-		entry = party->all[i].valid ? entry_of(theirs, of->super) : NULL;
-		if (!entry)
-			continue;
-		rel = dstb_age_relate(theirs, of->super);
-		nr += rel == DSTB_AGE_EQUAL || rel == DSTB_AGE_OLDER ||
-		      /* so old that the history has forgotten it; the record has not */
-		      dstb_age_equal(&theirs->age, &entry->age);
-	}
-	return nr;
-}
-
-/* Says why a node is missing, if that is known. */
-static int too_few(const struct party *party, u32 nr, struct netlink_ext_ack *extack)
-{
-	const char *trouble = first_trouble(party);
-	u32 of = party->best->super->nr_nodes;
-	char text[DSTB_MSG_LEN];
-
-	if (trouble) {
-		scnprintf(text, sizeof(text), "only %u of %u nodes are available; %s",
-			  nr, of, trouble);
-		dstb_set_error_msg(extack, "%s", text);
-	} else {
-		dstb_set_error_msg(extack,
-				   "only %u of %u nodes are available, and more than half are needed",
-				   nr, of);
-	}
-	return -EAGAIN;
-}
-
-/* The superblock with the most behind it. What is of another history stays out (R8). */
-static int choose(struct party *party, bool degraded, struct netlink_ext_ack *extack)
-{
-	const char *trouble = first_trouble(party);
-	u32 i, best = 0, valid = 0, nr;
-
-	for (i = 0; i < party->nr; i++) {
-		struct found *f = &party->all[i];
-
-		if (!f->valid)
-			continue;
-		valid++;
-		nr = followers(party, f);
-		if (nr > best || (nr == best && f->super->age.seq > party->best->super->age.seq)) {
-			best = nr;
-			party->best = f;
-		}
-	}
-	if (!valid) {
-		if (trouble)
-			dstb_set_error_msg(extack, "no node is available; %s", trouble);
-		else
-			NL_SET_ERR_MSG(extack, "no node has a superblock of this volume");
-		return -ENODEV;
-	}
-	for (i = 0; i < party->nr && best * 2 <= party->best->super->nr_nodes && !degraded; i++) {
-		if (!party->all[i].valid || entry_of(party->all[i].super, party->best->super))
+		if (!party->labels[i] || dstb_record_find(record, party->labels[i]->id) < record->nr)
 			continue;
 		dstb_set_error_msg(extack,
 				   "node %u is no longer part of the volume. Assemble without it",
 				   i);
 		return -EMEDIUMTYPE;
 	}
-	if (best < valid && best * 2 <= party->best->super->nr_nodes) {
+	dstb_set_error_msg(extack, "only %u of %u nodes are available%s%s", party->election.votes,
+			   record->nr, trouble ? "; " : ", and more than half are needed",
+			   trouble ?: "");
+	return -EAGAIN;
+}
+
+static int no_copy(const struct party *party, struct netlink_ext_ack *extack)
+{
+	const char *trouble = first_trouble(party);
+	u32 slot = party->election.culprit;
+
+	if (party->election.seats[slot] == DSTB_SEAT_INVALID) {
+		dstb_set_error_msg(extack,
+				   "the disk of node %u is an old copy. Assemble with the current disk",
+				   slot);
+		return -EMEDIUMTYPE;
+	}
+	if (trouble)
+		dstb_set_error_msg(extack, "node %u has the only copy; %s", slot, trouble);
+	else
+		dstb_set_error_msg(extack,
+				   "node %u is missing, and no other node has its data. Assemble with that node",
+				   slot);
+	return -ENODATA;
+}
+
+static int elect(struct party *party, bool degraded, struct netlink_ext_ack *extack)
+{
+	enum dstb_outcome outcome = dstb_elect(&party->election, party->labels, party->nr, degraded);
+	const char *trouble = first_trouble(party);
+
+	party->best = &party->all[party->election.winner];
+	switch (outcome) {
+	case DSTB_ELECTED:
+		break;
+	case DSTB_NO_LABEL:
+		if (trouble)
+			dstb_set_error_msg(extack, "no node is available; %s", trouble);
+		else
+			NL_SET_ERR_MSG(extack, "no node has a superblock of this volume");
+		return -ENODEV;
+	case DSTB_NO_QUORUM:
+		return no_quorum(party, extack);
+	case DSTB_SPLIT_BRAIN:
 		NL_SET_ERR_MSG(extack,
 			       "split brain: the nodes were written independently. Assemble the nodes of one side with --degraded. The volume then lacks all writes of the other side");
 		return -ENOTUNIQ;
+	case DSTB_NO_COPY:
+		return no_copy(party, extack);
+	case DSTB_NO_SOURCE:
+		dstb_set_error_msg(extack,
+				   "only node %u has all acknowledged writes. %s. With --degraded, writes that only it has are lost",
+				   party->election.culprit,
+				   party->election.seats[party->election.culprit] ?
+				   "Its disk is an old copy: assemble with the current disk" :
+				   "Assemble with that node");
+		return -ENODATA;
 	}
-	if (best * 2 <= party->best->super->nr_nodes && !degraded)
-		return too_few(party, best, extack);
 	return 0;
 }
 
@@ -287,36 +269,25 @@ static int seat(struct party *party, struct netlink_ext_ack *extack)
 
 		if (!f->valid)
 			continue;
-		for (slot = 0; slot < super->nr_nodes; slot++)
-			if (!memcmp(super->nodes[slot].uuid, f->super->node,
-				    sizeof(f->super->node)))
-				break;
-		f->slot = slot;
-		if (slot == super->nr_nodes)
-			f->out = true; /* it was replaced */
-		else
-			__set_bit(slot, taken);
+		f->slot = dstb_record_find(&super->label.record, f->super->label.id);
+		f->out = f->slot == super->label.record.nr ||
+			 party->election.seats[f->slot] == DSTB_SEAT_DIVERGED;
+		if (f->slot < super->label.record.nr)
+			__set_bit(f->slot, taken);
 	}
 	for (i = 0; i < party->nr; i++) {
 		if (party->all[i].valid)
 			continue;
-		slot = find_first_zero_bit(taken, super->nr_nodes);
-		if (slot >= super->nr_nodes) {
+		slot = find_first_zero_bit(taken, super->label.record.nr);
+		if (slot >= super->label.record.nr) {
 			dstb_set_error_msg(extack, "%u nodes were given, the volume has %u",
-					   party->nr, super->nr_nodes);
+					   party->nr, super->label.record.nr);
 			return -E2BIG;
 		}
 		party->all[i].slot = slot;
 		__set_bit(slot, taken);
 	}
 	return 0;
-}
-
-/* The age that a node had, as far as its superblock tells the others. */
-static struct dstb_age super_age(const struct dstb_super *super, u32 slot)
-{
-	return super->nodes[slot].flags & DST_DISK_NODE_IN_SYNC ? super->age :
-								  super->nodes[slot].age;
 }
 
 static int take_seats(struct party *party)
@@ -328,12 +299,12 @@ static int take_seats(struct party *party)
 
 	for (i = 0; i < party->nr; i++)
 		vol->nodes[i] = NULL;
-	vol->nr_nodes = super->nr_nodes;
+	vol->nr_nodes = super->label.record.nr;
 	vol->nr_data = 0;
 	for (i = 0; i < party->nr; i++) {
 		struct found *f = &party->all[i];
 
-		if (f->slot == super->nr_nodes) {
+		if (f->slot == super->label.record.nr) {
 			f->node->ops->close(f->node);
 			synchronize_rcu(); /* who found it in the list */
 			dstb_node_destroy(f->node);
@@ -358,158 +329,13 @@ static int take_seats(struct party *party)
 		}
 		node->config.weight = entry->weight;
 		node->config.zone = entry->zone;
-		node->config.witness = entry->flags & DST_DISK_NODE_WITNESS;
+		node->config.witness = dstb_record_is_witness(&super->label.record, i);
 		node->data_sectors = entry->size;
-		/* At least: older than that is an old copy of it. */
-		node->age = super_age(super, i);
 		import_uuid(&node->uuid, entry->uuid);
 		vol->nr_data += !node->config.witness;
 	}
 	*vol->super = *super;
-	dstb_super_resize(vol);
 	return 0;
-}
-
-static bool is_here(const struct party *party, u32 slot)
-{
-	u32 i;
-
-	for (i = 0; i < party->nr; i++)
-		if (party->all[i].valid && !party->all[i].out && party->all[i].slot == slot)
-			return true;
-	return false;
-}
-
-static u32 nr_missing(const struct party *party)
-{
-	const struct dstb_super *super = party->best->super;
-	u32 nr = 0, slot;
-
-	for (slot = 0; slot < super->nr_nodes; slot++)
-		if (!(super->nodes[slot].flags & DST_DISK_NODE_WITNESS) &&
-		    (!(super->nodes[slot].flags & DST_DISK_NODE_IN_SYNC) || !is_here(party, slot)))
-			nr++;
-	return nr;
-}
-
-/*
- * A node in sync has the age of the others; or the one before it, after a crash while the new one
- * was being written. Or it is an old copy, which lacks what no bitmap has any more (R4): so it gets
- * everything, where there are copies enough.
- */
-static int doubt_the_old(struct party *party, struct netlink_ext_ack *extack)
-{
-	struct dstb_super *super = party->best->super;
-	u32 i;
-
-	for (i = 0; i < party->nr; i++) {
-		struct found *f = &party->all[i];
-		struct dstb_super_node *entry;
-
-		if (!f->valid || f->out)
-			continue;
-		entry = &super->nodes[f->slot];
-		if (!(entry->flags & DST_DISK_NODE_IN_SYNC) ||
-		    dstb_age_equal(&f->super->age, &super->age))
-			continue;
-		if (nr_missing(party) + 1 < super->copies) {
-			entry->flags &= ~DST_DISK_NODE_IN_SYNC;
-			entry->age = super->age;
-		} else if (f->super->age.seq < entry->age.seq) {
-			dstb_set_error_msg(extack,
-					   "the disk of node %u is an old copy. Assemble with the current disk",
-					   f->slot);
-			return -EMEDIUMTYPE;
-		}
-	}
-	return 0;
-}
-
-static int no_data(u32 slot, const char *trouble, struct netlink_ext_ack *extack)
-{
-	if (trouble)
-		dstb_set_error_msg(extack, "node %u has the only copy; %s", slot, trouble);
-	else
-		dstb_set_error_msg(extack,
-				   "node %u is missing, and no other node has its data. Assemble with that node",
-				   slot);
-	return -ENODATA;
-}
-
-/* Are all data there, on nodes in sync? And after a crash, the copy that is believed? */
-static int check_data(const struct party *party, bool degraded, struct netlink_ext_ack *extack)
-{
-	const struct dstb_super *super = party->best->super;
-	bool crashed = !(super->flags & DST_DISK_CLEAN), first = true;
-	const char *trouble = first_trouble(party);
-	u32 missing = 0, gone = super->nr_nodes, slot;
-
-	for (slot = 0; slot < super->nr_nodes; slot++) {
-		bool in = super->nodes[slot].flags & DST_DISK_NODE_IN_SYNC;
-		bool here = is_here(party, slot);
-
-		if (super->nodes[slot].flags & DST_DISK_NODE_WITNESS)
-			continue;
-		if (!in || !here)
-			missing++;
-		/* The first that has something which is not there. */
-		if (in && !here)
-			gone = min(gone, slot);
-		if (missing >= super->copies)
-			return no_data(min(gone, slot), trouble, extack);
-		if (in && first && !here && crashed && super->flags & DST_DISK_EARLY && !degraded) {
-			dstb_set_error_msg(extack,
-					   "only node %u has all acknowledged writes. Assemble with that node. With --degraded, writes that only it has are lost",
-					   slot);
-			return -ENODATA;
-		}
-		first = first && !in;
-	}
-	return 0;
-}
-
-static void mark_diverged(struct party *party)
-{
-	u32 i;
-
-	for (i = 0; i < party->nr; i++) {
-		struct found *f = &party->all[i];
-
-		if (!f->valid || f->out || f == party->best)
-			continue;
-		switch (dstb_age_relate(f->super, party->best->super)) {
-		case DSTB_AGE_EQUAL:
-		case DSTB_AGE_OLDER:
-			break;
-		default:
-			f->out = !dstb_age_equal(&f->super->age,
-						 &party->best->super->nodes[f->slot].age);
-		}
-	}
-}
-
-/*
- * Was the volume stopped? That is what those say that were in sync: others, a witness say, may not
- * have been there then. One that was stopped while another was not may lack what was in a cache.
- */
-static void ask_clean(struct party *party)
-{
-	struct dstb_super *super = party->best->super;
-	bool clean = true, told = false;
-	u32 i;
-
-	for (i = 0; i < party->nr; i++) {
-		const struct found *f = &party->all[i];
-
-		if (!f->valid || f->out || !(super->nodes[f->slot].flags & DST_DISK_NODE_IN_SYNC))
-			continue;
-		clean = clean && f->super->flags & DST_DISK_CLEAN;
-		told = told || dstb_age_equal(&f->super->age, &super->age);
-	}
-	if (!clean)
-		super->flags &= ~DST_DISK_CLEAN;
-	else if (told)
-		super->flags |= DST_DISK_CLEAN;
 }
 
 /* ---- opening for good ---- */
@@ -527,17 +353,17 @@ static int reopen_one(struct party *party, struct found *f, struct netlink_ext_a
 	again = kvzalloc(sizeof(*again), GFP_KERNEL);
 	err = again ? dstb_super_read(f->node, again, &state, &why) : -ENOMEM;
 	if (!err && (state != DSTB_DISK_VALID || again->sequence != f->super->sequence ||
-		     !dstb_age_equal(&again->age, &f->super->age))) {
+		     memcmp(&again->label, &f->super->label, sizeof(again->label)))) {
 		dstb_set_error_msg(extack, "another machine wrote to node %u during assembly",
 				   f->node->index);
 		err = -EBUSY;
 	}
 	kvfree(again);
 	f->node->super_seq = f->super->sequence;
-	/* It may have the age before the last one, and will until it is given the next. */
-	if (party->best->super->nodes[f->slot].flags & DST_DISK_NODE_IN_SYNC)
-		f->node->age = f->super->age;
-	return err;
+	if (!err)
+		err = dstb_super_read_stamp(f->node, f->super);
+	/* A damaged bitmap is reported when its bits are needed. */
+	return err == -EUCLEAN ? 0 : err;
 }
 
 static int reopen_all(struct party *party, struct netlink_ext_ack *extack)
@@ -558,7 +384,6 @@ static int reopen_all(struct party *party, struct netlink_ext_ack *extack)
 		err = reopen_one(party, f, extack);
 		if (err)
 			return err;
-		dstb_member_admitted(f->node);
 	}
 	return 0;
 }
@@ -580,7 +405,7 @@ static int check_layout(const struct dstb_volume *vol, struct netlink_ext_ack *e
 	const struct dstb_super *super = vol->super;
 
 	if (super->capacity == vol->map.layout.capacity &&
-	    super->copies == vol->map.layout.copies)
+	    super->label.record.copies == vol->map.layout.copies)
 		return 0;
 	dstb_set_error_msg(extack,
 			   "policy '%s' does not match the volume: it gives %llu sectors, %u copies. Load the original policy",
@@ -598,16 +423,9 @@ static int assemble(struct party *party, struct dstb_volume_config *cfg,
 	if (!err)
 		err = check_same_volume(party, extack);
 	if (!err)
-		err = choose(party, cfg->degraded, extack);
+		err = elect(party, cfg->degraded, extack);
 	if (!err)
 		err = seat(party, extack);
-	if (err)
-		return err;
-	mark_diverged(party);
-	ask_clean(party);
-	err = doubt_the_old(party, extack);
-	if (!err)
-		err = check_data(party, cfg->degraded, extack);
 	if (!err)
 		err = dstb_volume_take_uuid(vol, party->best->super->volume, extack);
 	if (!err)
@@ -618,7 +436,15 @@ static int assemble(struct party *party, struct dstb_volume_config *cfg,
 	err = dstb_volume_lay_out(vol, cfg, vol->super->fingerprint, extack);
 	if (!err)
 		err = check_layout(vol, extack);
-	return err ?: reopen_all(party, extack);
+	/* Elect once more with the stamps. They can be compared only when no other writer is left. */
+	err = err ?: reopen_all(party, extack) ?: elect(party, cfg->degraded, extack);
+	if (err)
+		return err;
+	spin_lock_irq(&vol->member_lock);
+	dstb_core_assemble(vol->core, &party->election, party->labels, party->nr, vol->instance);
+	dstb_member_publish(vol);
+	spin_unlock_irq(&vol->member_lock);
+	return dstb_assemble_check_links(vol, extack);
 }
 
 /**
@@ -640,7 +466,9 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 	party.all = kvcalloc(party.nr, sizeof(*party.all), GFP_KERNEL);
 	if (!party.all)
 		return -ENOMEM;
-	err = assemble(&party, cfg, extack);
+	party.labels = kcalloc(party.nr, sizeof(*party.labels), GFP_KERNEL);
+	err = party.labels ? assemble(&party, cfg, extack) : -ENOMEM;
+	kfree(party.labels);
 	for (i = 0; i < party.nr; i++)
 		kvfree(party.all[i].super);
 	kvfree(party.all);
@@ -649,37 +477,15 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 
 /* ---- the metadata ---- */
 
-/* Has it alone what was acknowledged early? Then it is done without by the operator's word only. */
-static bool is_needed(struct dstb_node *node, bool degraded)
-{
-	bool alone;
-
-	spin_lock_irq(&node->vol->member_lock);
-	alone = dstb_member_is_alone(node);
-	spin_unlock_irq(&node->vol->member_lock);
-	return alone && !degraded;
-}
-
-/* One that does not take it has failed, as it would have in service, if there are others. */
-static int write_bitmap(struct dstb_node *node, bool degraded)
-{
-	int err = dstb_bitmap_write_all(node);
-
-	if (!err || err == -ENOLINK || err == -ENOMEM || is_needed(node, degraded))
-		return err;
-	dstb_member_error(node, errno_to_blk_status(err), "writing the bitmap");
-	return READ_ONCE(node->part) == DSTB_PART_OUT ? 0 : err;
-}
-
-static int read_bitmaps(struct dstb_volume *vol, bool degraded, struct netlink_ext_ack *extack)
+static int read_bitmaps(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	struct dstb_dirty *dirty = &vol->dirty;
-	bool crashed = !(vol->super->flags & DST_DISK_CLEAN);
+	bool crashed = !(vol->core->record.flags & DST_DISK_CLEAN);
 	int err = 0;
 	u32 i;
 
 	for (i = 0; i < vol->nr_data && !err; i++)
-		if (READ_ONCE(vol->nodes[i]->part) == DSTB_PART_IN)
+		if (READ_ONCE(vol->nodes[i]->part) == DSTB_DATA_IN_SYNC)
 			err = dstb_bitmap_read(vol->nodes[i]);
 	if (err == -EUCLEAN)
 		dstb_set_error_msg(extack, "the bitmap of node %u is damaged: assemble without it",
@@ -692,42 +498,11 @@ static int read_bitmaps(struct dstb_volume *vol, bool degraded, struct netlink_e
 	/* Writes were under way: their regions may differ between copies (R3). */
 	if (crashed)
 		bitmap_copy(dirty->unclean, dirty->bits, dirty->nr_regions);
-	vol->first_alone = crashed && vol->super->flags & DST_DISK_EARLY;
-	vol->vain = false;
-	for (i = 0; i < vol->nr_data && !err; i++)
-		if (READ_ONCE(vol->nodes[i]->part) == DSTB_PART_IN)
-			err = write_bitmap(vol->nodes[i], degraded);
-	if (err)
-		dstb_set_error_msg(extack, "can't write the bitmap of node %u (error %d)", i - 1,
-				   -err);
-	return err;
-}
-
-/* Those in sync are in; those that are there and are not, get what they lack. */
-static int enter_nodes(struct dstb_volume *vol, struct netlink_ext_ack *extack)
-{
-	int err = 0;
-	u32 i;
-
-	for (i = 0; i < vol->nr_nodes && !err; i++) {
-		struct dstb_node *node = vol->nodes[i];
-		bool in = vol->super->nodes[i].flags &
-			  (DST_DISK_NODE_IN_SYNC | DST_DISK_NODE_WITNESS);
-
-		if (!node->super_seq) {
-			dstb_node_set_state(node, DST_NODE_STATE_OUTDATED,
-					    node->config.path[0] || node->config.addr.len ?
-						    "was missing when the volume was assembled" :
-						    "was not given at assembly. Assemble the volume again with it, or use 'dstctl node replace'");
-		} else if (in) {
-			err = dstb_member_enter(node, extack);
-		}
-	}
-	return err;
+	return 0;
 }
 
 /**
- * dstb_assemble_metadata() - begin a new age of a volume that was there before
+ * dstb_assemble_metadata() - claim a volume that was there before
  * @vol:	the volume
  * @cfg:	how it is to run
  * @extack:	gets the sentence
@@ -739,30 +514,21 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 			   struct netlink_ext_ack *extack)
 {
 	struct dstb_super *super = vol->super;
-	int err;
+	int err = 0;
 	u32 i;
 
-	err = enter_nodes(vol, extack);
-	if (err)
-		return err;
-	if (!cfg->degraded && !dstb_recovery_may_assemble(vol)) {
-		dstb_recovery_no_quorum(vol, vol->votes, extack);
-		return -EAGAIN;
+	for (i = 0; i < vol->nr_nodes; i++) {
+		struct dstb_node *node = vol->nodes[i];
+
+		if (!node->super_seq)
+			dstb_node_set_state(node, DST_NODE_STATE_OUTDATED,
+					    node->config.path[0] || node->config.addr.len ?
+						    "was missing when the volume was assembled" :
+						    "was not given at assembly. Assemble the volume again with it, or use 'dstctl node replace'");
 	}
-	vol->vain = super->copies > 1;
-	if (super->copies > 1) {
-		err = dstb_dirty_init(vol, super->capacity, super->region_shift);
-		if (!err)
-			err = dstb_resync_init(vol);
-		if (!err)
-			err = read_bitmaps(vol, cfg->degraded, extack);
-	}
-	if (err)
-		return err;
-	for (i = 0; i < vol->nr_nodes; i++)
-		if (vol->nodes[i]->super_seq && !READ_ONCE(vol->nodes[i]->ready))
-			dstb_member_admit_now(vol->nodes[i]);
-	super->flags &= ~DST_DISK_CLEAN;
+	if (vol->map.layout.copies > 1)
+		err = dstb_dirty_init(vol, super->capacity, super->region_shift) ?:
+		      dstb_resync_init(vol) ?: read_bitmaps(vol, extack);
 	vol->degraded_ok = cfg->degraded;
-	return dstb_member_first_commit(vol, extack);
+	return err ?: dstb_member_first_commit(vol, extack);
 }

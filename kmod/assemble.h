@@ -19,6 +19,7 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 			struct netlink_ext_ack *extack);
 int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 			   struct netlink_ext_ack *extack);
+int dstb_assemble_check_links(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 void dstb_assemble_undo(struct dstb_volume *vol);
 
 #endif /* _DSTB_ASSEMBLE_H */

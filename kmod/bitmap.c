@@ -21,7 +21,6 @@
 #include "dirty.h"
 #include "disk.h"
 #include "member.h"
-#include "member_int.h"
 #include "node.h"
 #include "raw.h"
 #include "volume.h"
@@ -50,6 +49,8 @@ struct run {
  * @runs:	of the current round
  * @nr_runs:	how many
  * @bits:	of BATCH blocks, in the CPU's order
+ * @stamp:	of the round
+ * @stamped:	jiffies of the last round for all nodes
  * @marked:	a bit for each sector that is to be written
  * @bad:	likewise, for those that no copy in sync takes. Read anywhere
  */
@@ -61,6 +62,8 @@ struct dstb_bitmap {
 	struct run runs[DSTB_MAX_NODES];
 	u32 nr_runs;
 	unsigned long *bits;
+	u64 stamp;
+	unsigned long stamped;
 	DECLARE_BITMAP(marked, MAX_SECTORS);
 	DECLARE_BITMAP(bad, MAX_SECTORS);
 };
@@ -101,10 +104,15 @@ static int read_sectors(struct dstb_node *node, u32 first, u32 nr, unsigned long
 {
 	struct dstb_bitmap *map = node->vol->dirty.map;
 	u64 words[DST_DISK_BITS_WORDS];
+	struct dstb_raw raw = {
+		.node = node, .op = REQ_OP_READ, .joining = true,
+		.sector = sector_of(node, 0) + first, .nr_sectors = nr, .buf = map->buf,
+	};
 	u32 i;
 	int err;
 
-	err = dstb_raw_one(node, REQ_OP_READ, true, sector_of(node, 0) + first, nr, map->buf);
+	dstb_raw_run(node->vol, &raw, 1);
+	err = blk_status_to_errno(raw.status);
 	for (i = 0; i < nr && !err; i++) {
 		if (!dstb_disk_bits_decode(&map->buf[i], first + i, words))
 			err = -EUCLEAN;
@@ -138,8 +146,9 @@ static int read_blocks(struct dstb_node *node, u32 first, u32 nr)
 	return 0;
 }
 
-static void begin_round(struct dstb_bitmap *map)
+static void begin_round(struct dstb_bitmap *map, u64 stamp)
 {
+	map->stamp = stamp;
 	map->nr_runs = 0;
 	map->used = 0;
 }
@@ -153,7 +162,7 @@ static void add_run(struct dstb_bitmap *map, const unsigned long *bits, u32 firs
 	map->runs[map->nr_runs++] = (struct run) { .first = first, .nr = nr, .at = map->used };
 	for (i = 0; i < nr; i++) {
 		bitmap_to_arr64(words, bits + i * SECTOR_LONGS, DST_DISK_BITS);
-		dstb_disk_bits_encode(&map->buf[map->used++], first + i, words);
+		dstb_disk_bits_encode(&map->buf[map->used++], first + i, map->stamp, words);
 	}
 	/* Each run begins at a block of the buffer, which suits the alignment of every disk. */
 	map->used = round_up(map->used, BLOCK_SECTORS);
@@ -165,8 +174,12 @@ static void end_round(struct dstb_node *node, const struct dstb_raw *raws, u32 n
 	blk_status_t reported = BLK_STS_OK;
 	u32 i;
 
+	spin_lock_irq(&node->vol->member_lock);
+	if (!raws[0].status)
+		dstb_core_stamped(node->vol->core, node->index);
+	spin_unlock_irq(&node->vol->member_lock);
 	for (i = 0; i < nr; i++) {
-		if (!raws[i].status || raws[i].status == reported || raws[i].always)
+		if (!raws[i].status || raws[i].status == reported || raws[i].joining)
 			continue;
 		reported = raws[i].status;
 		dstb_member_error(node, reported, "writing the bitmap");
@@ -177,7 +190,7 @@ static void end_round(struct dstb_node *node, const struct dstb_raw *raws, u32 n
  * Writes the round to @joining, or to all nodes in service if that is NULL. Returns the number of
  * requests. They are in vol->raws, sorted by node and then by run.
  */
-static u32 write_round(struct dstb_volume *vol, struct dstb_node *joining, bool fua)
+static u32 write_round(struct dstb_volume *vol, struct dstb_node *joining)
 {
 	struct dstb_bitmap *map = vol->dirty.map;
 	u32 i, k, nr = 0;
@@ -185,11 +198,11 @@ static u32 write_round(struct dstb_volume *vol, struct dstb_node *joining, bool 
 	for (i = 0; i < (joining ? 1 : vol->nr_data); i++) {
 		struct dstb_node *node = joining ?: vol->nodes[i];
 
-		if (!joining && READ_ONCE(node->part) == DSTB_PART_OUT)
+		if (!joining && READ_ONCE(node->part) == DSTB_DATA_OUTDATED)
 			continue;
 		for (k = 0; k < map->nr_runs; k++)
 			vol->raws[nr++] = (struct dstb_raw) {
-				.node = node, .op = REQ_OP_WRITE, .fua = fua, .always = joining,
+				.node = node, .op = REQ_OP_WRITE, .fua = true, .joining = joining,
 				.sector = sector_of(node, 0) + map->runs[k].first,
 				.nr_sectors = map->runs[k].nr, .buf = map->buf + map->runs[k].at,
 			};
@@ -209,12 +222,12 @@ static int run_result(const struct dstb_volume *vol, u32 k, u32 nr_raws)
 	int err = -EAGAIN;
 
 	for (; k < nr_raws; k += vol->dirty.map->nr_runs) {
-		enum dstb_part part = READ_ONCE(vol->raws[k].node->part);
+		enum dstb_data_state part = READ_ONCE(vol->raws[k].node->part);
 		blk_status_t status = vol->raws[k].status;
 
-		if (!status && part == DSTB_PART_IN)
+		if (!status && part == DSTB_DATA_IN_SYNC)
 			return 0;
-		if (status && status != BLK_STS_TRANSPORT && part != DSTB_PART_OUT)
+		if (status && status != BLK_STS_TRANSPORT && part != DSTB_DATA_OUTDATED)
 			err = -EIO;
 	}
 	return err;
@@ -310,7 +323,10 @@ static u32 fill_round(struct dstb_volume *vol, const unsigned long *bits, u32 ba
 	struct dstb_bitmap *map = vol->dirty.map;
 	u32 nr;
 
-	begin_round(map);
+	spin_lock_irq(&vol->member_lock);
+	begin_round(map, dstb_core_next_stamp(vol->core));
+	spin_unlock_irq(&vol->member_lock);
+	map->stamped = jiffies;
 	while (next < MAX_SECTORS && map->nr_runs < DSTB_MAX_NODES / vol->nr_data) {
 		nr = find_next_zero_bit(map->marked, min(next + longest, MAX_SECTORS), next) - next;
 		if (map->used + nr > map->buf_sectors)
@@ -326,7 +342,7 @@ static u32 fill_round(struct dstb_volume *vol, const unsigned long *bits, u32 ba
  * with a bad sector stays marked if it can be split. Returns false if no node in sync was there.
  */
 static bool write_runs(struct dstb_volume *vol, const unsigned long *bits, u32 base, u32 longest,
-		       bool fua)
+		       bool needed)
 {
 	struct dstb_bitmap *map = vol->dirty.map;
 	u32 next = find_first_bit(map->marked, MAX_SECTORS), nr_raws, k;
@@ -334,7 +350,7 @@ static bool write_runs(struct dstb_volume *vol, const unsigned long *bits, u32 b
 
 	while (next < MAX_SECTORS) {
 		next = fill_round(vol, bits, base, next, longest);
-		nr_raws = write_round(vol, NULL, fua);
+		nr_raws = write_round(vol, NULL);
 		for (k = 0; k < map->nr_runs; k++) {
 			struct run run = map->runs[k];
 			int err = run_result(vol, k, nr_raws);
@@ -344,18 +360,18 @@ static bool write_runs(struct dstb_volume *vol, const unsigned long *bits, u32 b
 			bitmap_clear(map->marked, run.first, run.nr);
 			if (err == -EAGAIN)
 				ok = false;
-			else if (fua) /* a write to a cache says nothing about the sector */
+			else if (needed)
 				note(vol, run.first, run.nr, err);
 		}
 	}
 	return ok;
 }
 
-static bool write_marked(struct dstb_volume *vol, const unsigned long *bits, u32 base, bool fua)
+static bool write_marked(struct dstb_volume *vol, const unsigned long *bits, u32 base, bool needed)
 {
-	bool ok = write_runs(vol, bits, base, BATCH * BLOCK_SECTORS, fua);
+	bool ok = write_runs(vol, bits, base, BATCH * BLOCK_SECTORS, needed);
 
-	return write_runs(vol, bits, base, unit_of(vol), fua) && ok;
+	return write_runs(vol, bits, base, unit_of(vol), needed) && ok;
 }
 
 /*
@@ -374,14 +390,14 @@ static void write_blocks(struct dstb_volume *vol, unsigned long *bits, u32 first
 /**
  * dstb_bitmap_write() - write what was marked, to every node in service
  * @vol:	the volume
- * @fua:	durably
+ * @needed:	requests wait for it. If a sector can't be written, they are to fail
  *
  * Context: the volume's meta_wq, or while the volume is made or stopped.
  * Return: whether each of it is on a node in sync, or dstb_bitmap_is_bad().
  */
-bool dstb_bitmap_write(struct dstb_volume *vol, bool fua)
+bool dstb_bitmap_write(struct dstb_volume *vol, bool needed)
 {
-	return write_marked(vol, vol->dirty.bits, 0, fua);
+	return write_marked(vol, vol->dirty.bits, 0, needed);
 }
 
 /*
@@ -439,16 +455,19 @@ bool dstb_bitmap_retry(struct dstb_volume *vol)
 	return dstb_bitmap_any_bad(&vol->dirty);
 }
 
-/* Can nobody do without it? */
-static bool is_last(struct dstb_node *node)
+/**
+ * dstb_bitmap_restamp() - write a new stamp, so that a rollback shows although no bit changes
+ * @vol:	the volume, which is being written to
+ * @age:	only if the last stamp is older than so many jiffies
+ *
+ * Context: the volume's meta_wq.
+ */
+void dstb_bitmap_restamp(struct dstb_volume *vol, unsigned long age)
 {
-	struct dstb_volume *vol = node->vol;
-	bool last;
-
-	spin_lock_irq(&vol->member_lock);
-	last = node->part == DSTB_PART_IN && !dstb_member_may_lose(node, false);
-	spin_unlock_irq(&vol->member_lock);
-	return last;
+	if (jiffies - vol->dirty.map->stamped < age || dstb_bitmap_is_bad(&vol->dirty, 0))
+		return;
+	dstb_bitmap_mark(vol, 0);
+	dstb_bitmap_write(vol, false);
 }
 
 /* Writes sectors durably to a node that is not in service yet. */
@@ -456,9 +475,9 @@ static int give(struct dstb_node *node, u32 first, u32 nr)
 {
 	struct dstb_volume *vol = node->vol;
 
-	begin_round(vol->dirty.map);
+	begin_round(vol->dirty.map, vol->core->stamp);
 	add_run(vol->dirty.map, vol->dirty.bits + first * SECTOR_LONGS, first, nr);
-	write_round(vol, node, true);
+	write_round(vol, node);
 	return blk_status_to_errno(vol->raws[0].status);
 }
 
@@ -497,7 +516,7 @@ int dstb_bitmap_write_all(struct dstb_node *node)
 	for (first = 0; first < map->nr_blocks && !err; first += nr) {
 		nr = min(map->nr_blocks - first, BATCH);
 		err = give(node, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
-		if (is_medium_error(err) && is_last(node))
+		if (is_medium_error(err) && !dstb_member_may_give_up(node, DSTB_GIVE_UP_BROKEN))
 			err = give_each(node, first, nr);
 	}
 	return err;

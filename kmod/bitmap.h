@@ -18,7 +18,8 @@ bool dstb_bitmap_range_is_bad(const struct dstb_dirty *dirty, u32 first, u32 nr)
 bool dstb_bitmap_is_bad(const struct dstb_dirty *dirty, u32 nr);
 bool dstb_bitmap_any_bad(const struct dstb_dirty *dirty);
 bool dstb_bitmap_retry(struct dstb_volume *vol);
-bool dstb_bitmap_write(struct dstb_volume *vol, bool fua);
+bool dstb_bitmap_write(struct dstb_volume *vol, bool needed);
+void dstb_bitmap_restamp(struct dstb_volume *vol, unsigned long age);
 int dstb_bitmap_write_all(struct dstb_node *node);
 int dstb_bitmap_merge(struct dstb_node *node);
 void dstb_bitmap_fill(struct dstb_volume *vol);

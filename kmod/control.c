@@ -36,10 +36,10 @@ u64 dstb_node_lacked(const struct dstb_node *node)
 	const struct dstb_dirty *dirty = &node->vol->dirty;
 	const unsigned long *lacks;
 
-	if (!dirty->bits || node->config.witness || READ_ONCE(node->part) == DSTB_PART_IN)
+	if (!dirty->bits || node->config.witness || READ_ONCE(node->part) == DSTB_DATA_IN_SYNC)
 		return 0;
 	guard(rcu)(); /* resize.c replaces the bitmaps */
-	lacks = READ_ONCE(node->part) == DSTB_PART_SYNCING ? node->lacks : dirty->bits;
+	lacks = READ_ONCE(node->part) == DSTB_DATA_SYNCING ? node->lacks : dirty->bits;
 	return (u64)bitmap_weight(lacks, dirty->nr_regions) << dirty->shift;
 }
 
@@ -63,7 +63,7 @@ void dstb_node_status(struct dstb_node *node, struct dstb_node_status *status)
 		status->left_ms = jiffies_to_msecs(grace_end - now);
 	status->dirty = dstb_node_lacked(node);
 	status->sync_same = READ_ONCE(node->sync_same);
-	if (READ_ONCE(node->part) != DSTB_PART_SYNCING)
+	if (READ_ONCE(node->part) != DSTB_DATA_SYNCING)
 		return;
 	status->sync_total = (u64)node->sync_total << dirty->shift;
 	if (ms)
@@ -87,11 +87,11 @@ void dstb_member_status(struct dstb_volume *vol, struct dstb_member_status *stat
 	status->metadata = vol->super;
 	if (!vol->super)
 		return;
-	status->age = READ_ONCE(vol->super->age.seq);
+	status->age = READ_ONCE(vol->generation);
 	status->nr_votes = vol->nr_nodes;
 	rcu_read_lock();
 	for (i = 0; (node = dstb_volume_node(vol, i)); i++)
-		status->votes += READ_ONCE(node->ready);
+		status->votes += READ_ONCE(node->up);
 	rcu_read_unlock();
 	if (!dirty->bits)
 		return;

@@ -10,6 +10,7 @@
 #include "bitmap.h"
 #include "dirty.h"
 #include "member.h"
+#include "member_int.h"
 #include "message.h"
 #include "node.h"
 #include "resync.h"
@@ -87,6 +88,54 @@ static int own_media(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 }
 
 /**
+ * dstb_assemble_check_links() - check that no node was lost before the recovery core could hear it
+ * @vol:	the volume; its recovery core has just been started
+ * @extack:	gets the sentence
+ *
+ * Context: process, may sleep.
+ * Return: 0 or -EIO.
+ */
+int dstb_assemble_check_links(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+{
+	u32 i;
+
+	for (i = 0; i < vol->nr_nodes; i++) {
+		struct dstb_node *node = vol->nodes[i];
+
+		if (vol->assembled && !node->super_seq)
+			continue;
+		dstb_admit_instance(node);
+		if (READ_ONCE(node->up) && !dstb_admit_is_breaking(node))
+			continue;
+		dstb_set_error_msg(extack, "node %u failed: %s", i,
+				   node->reason[0] ? node->reason : "its connection broke");
+		return -EIO;
+	}
+	return 0;
+}
+
+static void start_core(struct dstb_volume *vol)
+{
+	struct dstb_record *record = &vol->core->record;
+	u32 i;
+
+	spin_lock_irq(&vol->member_lock);
+	record->nr = vol->nr_nodes;
+	record->copies = vol->map.layout.copies;
+	for (i = vol->nr_data; i < vol->nr_nodes; i++)
+		record->entries[i].flags = DST_DISK_NODE_WITNESS;
+	dstb_core_create(vol->core, vol->instance);
+	/* Without metadata there is nothing to commit. */
+	for (i = 0; !vol->metadata && i < vol->nr_nodes; i++) {
+		dstb_core_ready(vol->core, i);
+		if (vol->nodes[i]->state == DST_NODE_STATE_CONNECTING)
+			dstb_node_set_state(vol->nodes[i], DST_NODE_STATE_IN_SYNC, "");
+	}
+	dstb_member_publish(vol);
+	spin_unlock_irq(&vol->member_lock);
+}
+
+/**
  * dstb_assemble_new_nodes() - open the nodes of a new volume
  * @vol:	the volume; gets its mapping
  * @cfg:	where they are
@@ -124,9 +173,10 @@ int dstb_assemble_new_nodes(struct dstb_volume *vol, const struct dstb_volume_co
 		err = dstb_volume_lay_out(vol, cfg, NULL, extack);
 	if (!err)
 		err = own_media(vol, extack);
-	for (i = 0; !err && i < vol->nr_nodes; i++)
-		err = dstb_member_enter(vol->nodes[i], extack);
-	return err;
+	if (err)
+		return err;
+	start_core(vol);
+	return dstb_assemble_check_links(vol, extack);
 }
 
 static void fill_super(struct dstb_volume *vol)
@@ -138,10 +188,8 @@ static void fill_super(struct dstb_volume *vol)
 	export_uuid(super->volume, &vol->uuid);
 	strscpy(super->name, vol->name, sizeof(super->name));
 	super->layout_version = map->layout.version;
-	super->nr_nodes = vol->nr_nodes;
 	super->nr_params = map->nr_params;
 	super->block_size = map->layout.block_size;
-	super->copies = map->layout.copies;
 	super->capacity = map->layout.capacity;
 	super->region_shift = dstb_disk_region_shift(map->layout.capacity);
 	strscpy(super->policy, map->policy_name, sizeof(super->policy));
@@ -159,8 +207,7 @@ static void fill_super(struct dstb_volume *vol)
 		super->nodes[i].size = node->data_sectors;
 		super->nodes[i].weight = node->config.weight;
 		super->nodes[i].zone = node->config.zone;
-		super->nodes[i].flags = node->config.witness ? DST_DISK_NODE_WITNESS :
-							       DST_DISK_NODE_IN_SYNC;
+		vol->core->record.entries[i].id = dstb_disk_id(super->nodes[i].uuid);
 	}
 }
 
@@ -203,19 +250,13 @@ int dstb_assemble_new_metadata(struct dstb_volume *vol, const struct dstb_volume
 	if (!err) {
 		fill_super(vol);
 		vol->wrote = true;
-		if (vol->super->copies > 1)
+		if (vol->map.layout.copies > 1)
 			err = begin_tracking(vol);
 	}
 	if (!err)
 		err = dstb_member_first_commit(vol, extack);
 	else
 		dstb_set_error_msg(extack, "can't write metadata (error %d)", -err);
-	if (!err && vol->votes < vol->nr_nodes) {
-		dstb_set_error_msg(extack, "the superblock could be written to only %u of %u nodes",
-				   vol->votes,
-				   vol->nr_nodes);
-		err = -EIO;
-	}
 	return err;
 }
 
@@ -230,7 +271,7 @@ void dstb_assemble_undo(struct dstb_volume *vol)
 	u32 i;
 
 	for (i = 0; vol->wrote && i < vol->nr_nodes; i++)
-		if (vol->nodes[i] && READ_ONCE(vol->nodes[i]->ready))
+		if (vol->nodes[i] && READ_ONCE(vol->nodes[i]->up))
 			dstb_super_wipe(vol->nodes[i]);
 	vol->gate_dead = true; /* nothing is recorded any more */
 }

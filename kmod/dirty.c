@@ -649,7 +649,7 @@ static bool flush_nodes(struct dstb_volume *vol, bool in_service)
 	for (i = 0; i < vol->nr_data; i++) {
 		struct dstb_node *node = vol->nodes[i];
 		bool pass = !dstb_node_may_cache(node) ||
-			    (in_service && READ_ONCE(node->part) == DSTB_PART_OUT);
+			    (in_service && READ_ONCE(node->part) == DSTB_DATA_OUTDATED);
 
 		raws[i] = (struct dstb_raw) { .node = pass ? NULL : node, .op = REQ_OP_FLUSH };
 	}
@@ -661,12 +661,12 @@ static bool flush_nodes(struct dstb_volume *vol, bool in_service)
 		dstb_member_error(raws[i].node, raws[i].status, "a flush");
 		/* Nobody has asked for it: the next that does is told. */
 		if (raws[i].status != BLK_STS_TRANSPORT &&
-		    READ_ONCE(raws[i].node->part) != DSTB_PART_OUT) {
+		    READ_ONCE(raws[i].node->part) != DSTB_DATA_OUTDATED) {
 			atomic_inc(&vol->losses);
 			dstb_dirty_doubt(vol);
 		}
 	}
-	/* One that failed meanwhile: dstb_record_work_fn() is about to look at these bits. */
+	/* One that failed meanwhile: dstb_commit_work_fn() is about to look at these bits. */
 	return ok && !READ_ONCE(vol->dirty.doubt);
 }
 
@@ -757,6 +757,8 @@ static void clean_work_fn(void *arg)
 		dstb_meta_now(&dirty->clean_work);
 	else if (READ_ONCE(dirty->nr_free) < dirty->nr_slots || READ_ONCE(dirty->sweep))
 		dstb_meta_later(&dirty->clean_work, is_short(dirty) ? HZ / 20 : HZ);
+	if (data_race(dirty->nr_free) < dirty->nr_slots && !READ_ONCE(vol->gate_hold))
+		dstb_bitmap_restamp(vol, IDLE + HZ);
 }
 
 /**

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The codec of the medium's format: encode, decode, validate, and how ages relate. Touches nothing
- * but its arguments.
+ * The codec of the medium's format: encode, decode, validate. Touches nothing but its arguments.
  */
 #include "disk.h"
 #include "name.h"
@@ -44,20 +43,29 @@ static u32 crc_of(const struct dst_disk_super *disk, u32 bytes)
 	return ~crc32c(crc, (const u8 *)disk + after, bytes - after);
 }
 
-static struct dst_disk_age put_age(const struct dstb_age *age)
+static struct dst_disk_gen put_gen(struct dstb_gen gen)
 {
-	return (struct dst_disk_age) {
-		.seq = cpu_to_le64(age->seq),
-		.nonce = cpu_to_le64(age->nonce),
-	};
+	return (struct dst_disk_gen) { cpu_to_le64(gen.term), cpu_to_le64(gen.index) };
 }
 
-static struct dstb_age get_age(const struct dst_disk_age *age)
+static struct dstb_gen get_gen(struct dst_disk_gen gen)
 {
-	return (struct dstb_age) {
-		.seq = le64_to_cpu(age->seq),
-		.nonce = le64_to_cpu(age->nonce),
-	};
+	return (struct dstb_gen) { le64_to_cpu(gen.term), le64_to_cpu(gen.index) };
+}
+
+/**
+ * dstb_disk_id() - the permanent id of a node
+ * @uuid:	the uuid of its disk
+ *
+ * Context: any.
+ * Return: the id.
+ */
+u64 dstb_disk_id(const u8 *uuid)
+{
+	__le64 id;
+
+	memcpy(&id, uuid, sizeof(id));
+	return le64_to_cpu(id);
 }
 
 /* What an earlier, longer name left behind its end does not reach the medium. */
@@ -89,8 +97,28 @@ static void put_node(struct dst_disk_node *disk, const struct dstb_super_node *n
 	disk->size = cpu_to_le64(node->size);
 	disk->weight = cpu_to_le32(node->weight);
 	disk->zone = cpu_to_le32(node->zone);
-	disk->flags = cpu_to_le32(node->flags);
-	disk->age = put_age(&node->age);
+}
+
+static void put_label(struct dst_disk_super *disk, const struct dstb_label *label)
+{
+	const struct dstb_record *record = &label->record;
+	u32 i;
+
+	disk->promised = cpu_to_le64(label->promised);
+	disk->gen = put_gen(record->gen);
+	disk->flags = cpu_to_le32(record->flags);
+	disk->nr_nodes = cpu_to_le32(record->nr);
+	disk->nr_before = cpu_to_le32(record->nr_before);
+	disk->copies = cpu_to_le32(record->copies);
+	for (i = 0; i < DST_DISK_FORKS; i++) {
+		disk->forks[i].lineage = cpu_to_le64(record->forks[i].lineage);
+		disk->forks[i].from = put_gen(record->forks[i].from);
+	}
+	for (i = 0; i < record->nr; i++) {
+		disk->nodes[i].flags = cpu_to_le32(record->entries[i].flags);
+		disk->nodes[i].gen = put_gen(record->entries[i].gen);
+		disk->nodes[i].stamp = cpu_to_le64(record->entries[i].stamp);
+	}
 }
 
 /**
@@ -103,14 +131,13 @@ static void put_node(struct dst_disk_node *disk, const struct dstb_super_node *n
  */
 u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 {
-	u32 bytes = dstb_disk_bytes(super->nr_nodes), i;
+	u32 bytes = dstb_disk_bytes(super->label.record.nr), i;
 	struct dst_disk_super *disk = buf;
 
 	memset(disk, 0, sizeof(*disk));
 	memcpy(disk->magic, DST_DISK_MAGIC, sizeof(disk->magic));
 	disk->version = cpu_to_le32(DST_DISK_VERSION);
 	disk->bytes = cpu_to_le32(bytes);
-	disk->flags = cpu_to_le32(super->flags);
 	disk->sequence = cpu_to_le64(super->sequence);
 	disk->compat = cpu_to_le64(super->compat);
 	disk->ro_compat = cpu_to_le64(super->ro_compat);
@@ -120,25 +147,21 @@ u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 	put_name(disk->name, super->name, sizeof(disk->name));
 	disk->index = cpu_to_le32(super->index);
 	disk->layout_version = cpu_to_le32(super->layout_version);
-	disk->nr_nodes = cpu_to_le32(super->nr_nodes);
 	disk->nr_params = cpu_to_le32(super->nr_params);
 	disk->block_size = cpu_to_le32(super->block_size);
-	disk->copies = cpu_to_le32(super->copies);
 	disk->capacity = cpu_to_le64(super->capacity);
 	disk->region_shift = cpu_to_le32(super->region_shift);
 	disk->data_offset = cpu_to_le32(DST_DISK_META_SECTORS);
 	put_name(disk->policy, super->policy, sizeof(disk->policy));
-	disk->age = put_age(&super->age);
-	for (i = 0; i < DST_DISK_HISTORY; i++)
-		disk->history[i] = put_age(&super->history[i]);
 	for (i = 0; i < super->nr_params; i++) {
 		put_name(disk->params[i].name, super->params[i].name, sizeof(disk->params[i].name));
 		disk->params[i].value = cpu_to_le64(super->params[i].value);
 	}
 	for (i = 0; i < DST_DISK_SAMPLES; i++)
 		disk->fingerprint[i] = cpu_to_le32(super->fingerprint[i]);
-	for (i = 0; i < super->nr_nodes; i++)
+	for (i = 0; i < super->label.record.nr; i++)
 		put_node(&disk->nodes[i], &super->nodes[i]);
+	put_label(disk, &super->label);
 	disk->crc = cpu_to_le32(crc_of(disk, bytes));
 	return bytes;
 }
@@ -166,10 +189,13 @@ static const char *check_frame(const struct dst_disk_super *disk, u32 len)
 	if (le32_to_cpu(disk->data_offset) > DST_DISK_META_SECTORS)
 		return needs_newer;
 	nr_nodes = le32_to_cpu(disk->nr_nodes);
-	if (!nr_nodes || nr_nodes > DST_DISK_MAX_NODES)
+	if (!nr_nodes || nr_nodes > DST_DISK_MAX_NODES ||
+	    le32_to_cpu(disk->nr_before) > DST_DISK_MAX_NODES)
 		return "number of nodes out of bounds";
 	if (bytes != dstb_disk_bytes(nr_nodes))
 		return "length does not fit the number of nodes";
+	if (le32_to_cpu(disk->copies) > MAX_COPIES)
+		return "number of copies out of bounds";
 	if (le32_to_cpu(disk->nr_params) > DST_DISK_MAX_PARAMS)
 		return "number of parameters out of bounds";
 	return NULL;
@@ -190,9 +216,10 @@ static const char *check_unused(const struct dst_disk_super *disk)
 	for (i = 0; i < nr_nodes; i++) {
 		const struct dst_disk_node *node = &disk->nodes[i];
 
-		if (le32_to_cpu(node->flags) & ~(DST_DISK_NODE_IN_SYNC | DST_DISK_NODE_WITNESS))
+		if (le32_to_cpu(node->flags) & ~(DST_DISK_NODE_IN_SYNC | DST_DISK_NODE_WITNESS |
+						 DST_DISK_NODE_INVALID | DST_DISK_NODE_NEW))
 			return "unknown flag of a node";
-		if (node->reserved || !is_zero(node->reserved2, sizeof(node->reserved2)))
+		if (node->reserved)
 			return "reserved field of a node not zero";
 	}
 	return NULL;
@@ -204,8 +231,31 @@ static void get_node(struct dstb_super_node *node, const struct dst_disk_node *d
 	node->size = le64_to_cpu(disk->size);
 	node->weight = le32_to_cpu(disk->weight);
 	node->zone = le32_to_cpu(disk->zone);
-	node->flags = le32_to_cpu(disk->flags);
-	node->age = get_age(&disk->age);
+}
+
+static void get_label(struct dstb_label *label, const struct dst_disk_super *disk)
+{
+	struct dstb_record *record = &label->record;
+	u32 i;
+
+	label->id = dstb_disk_id(disk->node);
+	label->promised = le64_to_cpu(disk->promised);
+	label->stamp = DSTB_NO_STAMP;
+	record->gen = get_gen(disk->gen);
+	record->flags = le32_to_cpu(disk->flags);
+	record->nr = le32_to_cpu(disk->nr_nodes);
+	record->nr_before = le32_to_cpu(disk->nr_before);
+	record->copies = le32_to_cpu(disk->copies);
+	for (i = 0; i < DST_DISK_FORKS; i++) {
+		record->forks[i].lineage = le64_to_cpu(disk->forks[i].lineage);
+		record->forks[i].from = get_gen(disk->forks[i].from);
+	}
+	for (i = 0; i < record->nr; i++) {
+		record->entries[i].id = dstb_disk_id(disk->nodes[i].uuid);
+		record->entries[i].flags = le32_to_cpu(disk->nodes[i].flags);
+		record->entries[i].gen = get_gen(disk->nodes[i].gen);
+		record->entries[i].stamp = le64_to_cpu(disk->nodes[i].stamp);
+	}
 }
 
 static void get_super(struct dstb_super *super, const struct dst_disk_super *disk)
@@ -213,7 +263,6 @@ static void get_super(struct dstb_super *super, const struct dst_disk_super *dis
 	u32 i;
 
 	memset(super, 0, sizeof(*super));
-	super->flags = le32_to_cpu(disk->flags);
 	super->sequence = le64_to_cpu(disk->sequence);
 	super->compat = le64_to_cpu(disk->compat);
 	super->ro_compat = le64_to_cpu(disk->ro_compat);
@@ -223,23 +272,19 @@ static void get_super(struct dstb_super *super, const struct dst_disk_super *dis
 	memcpy(super->name, disk->name, sizeof(super->name));
 	super->index = le32_to_cpu(disk->index);
 	super->layout_version = le32_to_cpu(disk->layout_version);
-	super->nr_nodes = le32_to_cpu(disk->nr_nodes);
 	super->nr_params = le32_to_cpu(disk->nr_params);
 	super->block_size = le32_to_cpu(disk->block_size);
-	super->copies = le32_to_cpu(disk->copies);
 	super->capacity = le64_to_cpu(disk->capacity);
 	super->region_shift = le32_to_cpu(disk->region_shift);
 	memcpy(super->policy, disk->policy, sizeof(super->policy));
-	super->age = get_age(&disk->age);
-	for (i = 0; i < DST_DISK_HISTORY; i++)
-		super->history[i] = get_age(&disk->history[i]);
+	get_label(&super->label, disk);
 	for (i = 0; i < super->nr_params; i++) {
 		memcpy(super->params[i].name, disk->params[i].name, sizeof(super->params[i].name));
 		super->params[i].value = le64_to_cpu(disk->params[i].value);
 	}
 	for (i = 0; i < DST_DISK_SAMPLES; i++)
 		super->fingerprint[i] = le32_to_cpu(disk->fingerprint[i]);
-	for (i = 0; i < super->nr_nodes; i++)
+	for (i = 0; i < super->label.record.nr; i++)
 		get_node(&super->nodes[i], &disk->nodes[i]);
 }
 
@@ -286,30 +331,21 @@ static const char *check_geometry(const struct dstb_super *super)
 	return NULL;
 }
 
-static bool age_ok(const struct dstb_age *age)
+static const char *check_generations(const struct dstb_label *label)
 {
-	return !age->seq == !age->nonce;
-}
-
-static const char *check_ages(const struct dstb_super *super)
-{
-	const struct dstb_age *younger = &super->age, *age = super->history;
+	const struct dstb_record *record = &label->record;
 	u32 i;
 
-	if (dstb_age_none(&super->age))
+	if (!record->gen.term || !record->gen.index)
 		return "no generation";
-	if (!age_ok(&super->age))
-		return "malformed generation";
-	for (i = 0; i < DST_DISK_HISTORY; i++, younger = age++)
-		if (!age_ok(age) || (!dstb_age_none(age) && age->seq >= younger->seq))
-			return "malformed history";
-	for (i = 0; i < super->nr_nodes; i++) {
-		age = &super->nodes[i].age;
-		if (!age_ok(age))
-			return "malformed generation of a node";
-		if (age->seq > super->age.seq)
+	/* Neither may wrap around. */
+	if ((label->promised | record->gen.index) >> 63)
+		return "generation out of bounds";
+	if (label->promised < record->gen.term)
+		return "the promise is older than the generation";
+	for (i = 0; i < record->nr; i++)
+		if (dstb_gen_before(record->gen, record->entries[i].gen))
 			return "a node has a newer generation than the volume";
-	}
 	return NULL;
 }
 
@@ -318,26 +354,26 @@ static const char *check_nodes(const struct dstb_super *super)
 	u32 data = 0, i, k;
 	bool witness;
 
-	for (i = 0; i < super->nr_nodes; i++) {
+	for (i = 0; i < super->label.record.nr; i++) {
 		const struct dstb_super_node *node = &super->nodes[i];
 
 		if (is_zero(node->uuid, sizeof(node->uuid)))
 			return "a node without uuid";
 		for (k = 0; k < i; k++)
-			if (!memcmp(node->uuid, super->nodes[k].uuid, sizeof(node->uuid)))
+			if (dstb_disk_id(node->uuid) == dstb_disk_id(super->nodes[k].uuid))
 				return "duplicate node uuid";
 		if (!node->weight || node->weight > MAX_WEIGHT)
 			return "weight of a node out of bounds";
-		witness = node->flags & DST_DISK_NODE_WITNESS;
+		witness = dstb_record_is_witness(&super->label.record, i);
 		if (!witness && data != i)
 			return "a witness before a node with data";
 		if (node->size > MAX_SECTORS || (!node->size && !witness))
 			return "size of a node out of bounds";
 		data += !witness;
 	}
-	if (!super->copies || super->copies > MAX_COPIES || super->copies > data)
+	if (!super->label.record.copies || super->label.record.copies > data)
 		return "number of copies out of bounds";
-	if (super->index >= super->nr_nodes)
+	if (super->index >= super->label.record.nr)
 		return "index out of bounds";
 	if (memcmp(super->node, super->nodes[super->index].uuid, sizeof(super->node)))
 		return "node uuid does not match the node table";
@@ -374,7 +410,7 @@ const char *dstb_disk_decode(const void *buf, u32 len, struct dstb_super *super)
 	if (!why)
 		why = check_geometry(super);
 	if (!why)
-		why = check_ages(super);
+		why = check_generations(&super->label);
 	if (!why)
 		why = check_nodes(super);
 	return why;
@@ -445,97 +481,6 @@ enum dstb_disk_state dstb_disk_pick(const void *area, struct dstb_super *super, 
 }
 
 /**
- * dstb_age_equal() - compare two ages
- * @a:		one
- * @b:		the other
- *
- * Context: any.
- * Return: whether they are the same.
- */
-bool dstb_age_equal(const struct dstb_age *a, const struct dstb_age *b)
-{
-	return a->seq == b->seq && a->nonce == b->nonce;
-}
-
-/**
- * dstb_age_none() - is there an age?
- * @age:	the age
- *
- * Context: any.
- * Return: true if not.
- */
-bool dstb_age_none(const struct dstb_age *age)
-{
-	return !age->seq && !age->nonce;
-}
-
-static bool in_history(const struct dstb_super *super, const struct dstb_age *age)
-{
-	u32 i;
-
-	/* The unused end of a history holds no ages. */
-	if (dstb_age_none(age))
-		return false;
-	for (i = 0; i < DST_DISK_HISTORY; i++)
-		if (dstb_age_equal(age, &super->history[i]))
-			return true;
-	return false;
-}
-
-/**
- * dstb_age_known() - has a superblock seen an age?
- * @super:	the superblock
- * @age:	the age
- *
- * Context: any.
- * Return: whether @age is its age or in its history. One that is more than DST_DISK_HISTORY ages
- * back is forgotten.
- */
-bool dstb_age_known(const struct dstb_super *super, const struct dstb_age *age)
-{
-	return in_history(super, age) ||
-	       (!dstb_age_none(age) && dstb_age_equal(age, &super->age));
-}
-
-/**
- * dstb_age_relate() - how the history of one superblock relates to that of another
- * @a:		one
- * @b:		the other
- *
- * Context: any.
- * Return: what @a is, seen from @b. DSTB_AGE_DIVERGED also when the common past is more than
- * DST_DISK_HISTORY ages back: nobody can tell any more.
- */
-enum dstb_age_relation dstb_age_relate(const struct dstb_super *a, const struct dstb_super *b)
-{
-	if (dstb_age_equal(&a->age, &b->age))
-		return DSTB_AGE_EQUAL;
-	if (in_history(b, &a->age))
-		return DSTB_AGE_OLDER;
-	if (in_history(a, &b->age))
-		return DSTB_AGE_YOUNGER;
-	return DSTB_AGE_DIVERGED;
-}
-
-/**
- * dstb_age_bump() - begin a new age
- * @super:	gets it; the old one, if there was one, becomes its latest ancestor
- * @nonce:	random, not 0
- *
- * Context: any.
- */
-void dstb_age_bump(struct dstb_super *super, u64 nonce)
-{
-	if (!dstb_age_none(&super->age)) {
-		memmove(super->history + 1, super->history,
-			(DST_DISK_HISTORY - 1) * sizeof(super->history[0]));
-		super->history[0] = super->age;
-	}
-	super->age.seq++;
-	super->age.nonce = nonce;
-}
-
-/**
  * dstb_disk_region_shift() - choose the size of regions
  * @capacity:	of the volume in sectors
  *
@@ -574,16 +519,18 @@ static u32 crc_of_bits(const struct dst_disk_bits *disk)
  * dstb_disk_bits_encode() - make a sector of the bitmap
  * @disk:	where to
  * @index:	which
+ * @stamp:	of this write
  * @words:	DST_DISK_BITS_WORDS of bits
  *
  * Context: any.
  */
-void dstb_disk_bits_encode(struct dst_disk_bits *disk, u32 index, const u64 *words)
+void dstb_disk_bits_encode(struct dst_disk_bits *disk, u32 index, u64 stamp, const u64 *words)
 {
 	u32 i;
 
 	for (i = 0; i < DST_DISK_BITS_WORDS; i++)
 		disk->words[i] = cpu_to_le64(words[i]);
+	disk->stamp = cpu_to_le64(stamp);
 	disk->index = cpu_to_le32(index);
 	disk->crc = cpu_to_le32(crc_of_bits(disk));
 }

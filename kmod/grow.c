@@ -113,7 +113,7 @@ static int check_volume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 		return -EBUSY;
 	}
 	spin_lock_irq(&vol->lock);
-	quorum = vol->quorum && !vol->degraded_ok;
+	quorum = vol->quorum && !vol->core->forced;
 	spin_unlock_irq(&vol->lock);
 	if (!quorum) {
 		dstb_set_error_msg(extack, "volume '%s' has no quorum", vol->name);
@@ -131,7 +131,7 @@ static int check_lost(const struct change *c)
 	for (i = 0; i < vol->nr_data; i++) {
 		const struct dstb_node *node = vol->nodes[i];
 
-		if (node == c->node || READ_ONCE(node->part) == DSTB_PART_OUT ||
+		if (node == c->node || READ_ONCE(node->part) == DSTB_DATA_OUTDATED ||
 		    READ_ONCE(node->ready))
 			continue;
 		dstb_set_error_msg(c->extack,
@@ -197,14 +197,13 @@ static void table_add(struct change *c)
 		.size = c->node->data_sectors,
 		.weight = c->node->config.weight,
 		.zone = c->node->config.zone,
-		.flags = c->node->config.witness ? DST_DISK_NODE_WITNESS : 0,
 	};
 	export_uuid(entry->uuid, &c->node->uuid);
 	/* The node, then the pointer, then the number: pairs with dstb_volume_node(). */
 	smp_store_release(&vol->nodes[c->slot], c->node);
 	/* likewise */
 	smp_store_release(&vol->nr_nodes, vol->nr_nodes + 1);
-	vol->newcomer = c->node;
+	dstb_core_add(vol->core, c->slot, dstb_disk_id(entry->uuid), c->node->config.witness);
 }
 
 static void table_remove(struct change *c)
@@ -222,6 +221,7 @@ static void table_remove(struct change *c)
 	/* Nobody looks for it any more, then it is not there. */
 	smp_store_release(&vol->nr_nodes, i);
 	WRITE_ONCE(vol->nodes[i], NULL);
+	dstb_core_remove(vol->core, c->slot);
 }
 
 static void change_table(struct change *c)
@@ -230,7 +230,6 @@ static void change_table(struct change *c)
 	struct dstb_super *super = vol->super;
 	int more = c->add ? 1 : -1;
 
-	vol->nr_before = vol->nr_nodes;
 	WRITE_ONCE(vol->table, vol->table + 1);
 	spin_lock_irq(&vol->member_lock);
 	if (c->add)
@@ -238,16 +237,12 @@ static void change_table(struct change *c)
 	else
 		table_remove(c);
 	if (c->draft) {
-		/* With the nodes: how many may be lost depends on both (dstb_member_may_lose()). */
 		dstb_mapping_switch(&vol->map, c->draft);
 		vol->nr_data += more;
 	}
 	spin_unlock_irq(&vol->member_lock);
-	super->nr_nodes = vol->nr_nodes;
-	dstb_super_resize(vol);
 	if (!c->draft)
 		return;
-	super->copies = vol->map.layout.copies;
 	memcpy(super->fingerprint, vol->map.fingerprint, sizeof(super->fingerprint));
 	swap(vol->pools, c->pools);
 	if (c->add)
@@ -258,6 +253,9 @@ static void switch_fn(struct change *c)
 {
 	struct dstb_volume *vol = c->vol;
 
+	c->err = dstb_commit_before_change(vol, c->add ? NULL : c->node, c->extack);
+	if (c->err && !READ_ONCE(vol->gate_dead))
+		return;
 	mutex_lock(&vol->nodes_lock);
 	/* Under the lock: who ends everything finds the node, if it does that later. */
 	if (READ_ONCE(vol->gate_dead)) {
@@ -276,13 +274,8 @@ static void switch_fn(struct change *c)
 			dstb_mapping_switch_end();
 	}
 	mutex_unlock(&vol->nodes_lock);
-	if (c->err)
-		return;
-	/* The table of nodes is another one: so is the age. */
-	vol->unrecorded = true;
-	vol->activating = true;
-	if (!READ_ONCE(vol->gate_dead))
-		dstb_record(vol);
+	if (!c->err)
+		dstb_commit(vol);
 }
 
 static int not_still(const struct change *c, int err, const char *who)
@@ -351,7 +344,7 @@ static int check_stranger(struct change *c)
 	err = theirs ? dstb_super_read(c->node, theirs, &state, &why) : -ENOMEM;
 	if (err)
 		dstb_set_error_msg(c->extack, "the new disk can't be read (error %d)", -err);
-	for (i = 0; !err && state == DSTB_DISK_VALID && i < ours->nr_nodes; i++) {
+	for (i = 0; !err && state == DSTB_DISK_VALID && i < c->vol->nr_nodes; i++) {
 		if (memcmp(theirs->node, ours->nodes[i].uuid, sizeof(theirs->node)))
 			continue;
 		dstb_set_error_msg(c->extack, "the disk is already node %u of the volume", i);
@@ -378,12 +371,11 @@ static void admit_fn(struct change *c)
 
 	if (READ_ONCE(c->vol->gate_dead))
 		return;
-	dstb_admit_begin(c->node);
 	err = dstb_super_wipe(c->node);
 	if (err)
-		dstb_admit_failed(c->node, err);
+		dstb_join_failed(c->node, err);
 	else
-		dstb_admit(c->node, NULL, true);
+		dstb_admit_added(c->node);
 }
 
 /* With the node's link: who looks at it, or is to leave it, waits. */
@@ -432,7 +424,7 @@ static int add(struct change *c, const struct dstb_node_config *cfg)
 		return -E2BIG;
 	}
 	err = dstb_member_check_place(vol, NULL, cfg, c->extack) ?: check_lost(c) ?:
-	      dstb_record_check_votes(c->vol, c->node, c->add, c->extack);
+	      dstb_commit_check_votes(vol, c->node, c->extack);
 	if (err)
 		return err;
 	node = dstb_node_alloc(vol, c->slot, cfg);
@@ -500,15 +492,15 @@ static void wipe_fn(struct change *c)
 	u8 uuid[16];
 
 	export_uuid(uuid, &c->node->uuid);
-	if (c->vol->nr_before || READ_ONCE(c->vol->gate_dead))
+	if (c->vol->core->record.nr_before || READ_ONCE(c->vol->gate_dead))
 		c->err = -EAGAIN;
 	else
 		c->err = theirs ? dstb_super_read(c->node, theirs, &state, &why) : -ENOMEM;
 	if (!c->err && (state != DSTB_DISK_VALID ||
 			memcmp(theirs->volume, ours->volume, sizeof(ours->volume)) ||
 			memcmp(theirs->node, uuid, sizeof(uuid)) ||
-			!(dstb_age_known(ours, &theirs->age) ||
-			  dstb_age_equal(&theirs->age, &c->node->age))))
+			dstb_record_relate(&theirs->label.record, &c->vol->core->record) !=
+			DSTB_FOLLOWS))
 		c->err = -EMEDIUMTYPE;
 	if (!c->err && !c->node->look)
 		c->err = dstb_super_wipe(c->node);
@@ -559,7 +551,7 @@ static int check_data_node(struct change *c)
 		return -EOPNOTSUPP;
 	}
 	/* What readers have seen in such a region may be on this node only (R3). */
-	if (c->node->part == DSTB_PART_IN && !bitmap_empty(dirty->unclean, dirty->nr_regions)) {
+	if (c->node->part == DSTB_DATA_IN_SYNC && !bitmap_empty(dirty->unclean, dirty->nr_regions)) {
 		NL_SET_ERR_MSG(c->extack,
 			       "copies are still being compared. Try again when 'dstctl volume show' reports nothing dirty");
 		return -EAGAIN;
@@ -578,10 +570,10 @@ static int take_out(struct change *c)
 		return -EBUSY;
 	}
 	err = check_lost(c) ?:
-	      dstb_record_check_votes(c->vol, c->node, c->add, c->extack);
+	      dstb_commit_check_votes(vol, c->node, c->extack);
 	if (!err && !node->config.witness)
 		err = check_data_node(c);
-	if (!err && !dstb_member_put_out(node, DSTB_PUT_OUT_SPARED)) {
+	if (!err && !dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT)) {
 		dstb_set_error_msg(c->extack, "node %u is the last one that has all data", c->slot);
 		err = -EBUSY;
 	}

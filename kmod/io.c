@@ -176,16 +176,15 @@ bool dstb_io_missed(const struct dstb_io *io)
 
 		if (io->flush && leg->state == LEG_UNUSED && !dstb_node_may_cache(leg->node))
 			continue;
-		/* One that is syncing may have lost what was in its cache. */
-		if (READ_ONCE(leg->state) == LEG_DONE &&
-		    READ_ONCE(leg->node->part) != DSTB_PART_SYNCING)
+		/* A node that is not in sync any more may have lost its cache. */
+		if (READ_ONCE(leg->state) == LEG_DONE && dstb_node_in_sync(leg->node))
 			continue;
-		smp_mb(); /* who is out, then what is recorded: pairs with update_super() */
+		smp_rmb(); /* its part, then what is recorded: pairs with dstb_node_set_part() */
 		if (READ_ONCE(leg->node->recorded))
 			return true;
 		/* It is believed, if not by the record yet, and could not be put out. */
 		if (!io->flush && READ_ONCE(leg->state) == LEG_FAILED &&
-		    READ_ONCE(leg->node->part) == DSTB_PART_IN)
+		    READ_ONCE(leg->node->part) == DSTB_DATA_IN_SYNC)
 			return true;
 	}
 	return false;
@@ -205,7 +204,7 @@ static bool recordable(const struct dstb_io *io)
 		if (io->flush && leg->state == LEG_UNUSED && !dstb_node_may_cache(leg->node))
 			continue;
 		if (READ_ONCE(leg->state) != LEG_DONE &&
-		    READ_ONCE(leg->node->part) == DSTB_PART_IN)
+		    READ_ONCE(leg->node->part) == DSTB_DATA_IN_SYNC)
 			return false;
 	}
 	return true;
@@ -268,7 +267,7 @@ static bool flush_lost_data(const struct dstb_io *io)
 	u32 failed = 0, i;
 
 	for (i = 0; i < vol->nr_data; i++)
-		failed += READ_ONCE(vol->nodes[i]->part) == DSTB_PART_OUT;
+		failed += READ_ONCE(vol->nodes[i]->part) == DSTB_DATA_OUTDATED;
 	/* As many nodes gone as a sector has copies: what was acknowledged may be on none. */
 	return failed >= vol->map.layout.copies;
 }
@@ -378,7 +377,7 @@ static void flush_go(struct dstb_io *io)
 	/* After all of them are filled in: the first may end at once. */
 	for (i = 0; i < vol->nr_data; i++) {
 		if (!dstb_node_may_cache(vol->nodes[i]) ||
-		    READ_ONCE(vol->nodes[i]->part) == DSTB_PART_OUT)
+		    READ_ONCE(vol->nodes[i]->part) == DSTB_DATA_OUTDATED)
 			continue;
 		atomic_inc(&io->left);
 		dstb_leg_start(&io->legs[i], true);
@@ -498,6 +497,12 @@ static void bio_fail(struct dstb_volume *vol, struct bio *bio, blk_status_t stat
 	percpu_ref_put(&vol->inflight);
 }
 
+static bool must_hold(const struct dstb_volume *vol, const struct bio *bio)
+{
+	return READ_ONCE(vol->gate_hold) ||
+	       (bio_op(bio) == REQ_OP_READ && !dstb_volume_may_read(vol));
+}
+
 /* The policy is gone, or the volume held: the bio waits, unless it or the volume does not. */
 static void hold(struct dstb_volume *vol, struct bio *bio)
 {
@@ -518,7 +523,7 @@ static void hold(struct dstb_volume *vol, struct bio *bio)
 	bio_list_add(&vol->held, bio);
 	vol->nr_held++;
 	/* It may have come back before we got here. */
-	again = !dstb_mapping_lost(&vol->map) && !vol->gate_hold;
+	again = !dstb_mapping_lost(&vol->map) && !must_hold(vol, bio);
 	spin_unlock_irqrestore(&vol->lock, flags);
 	if (again)
 		queue_work(vol->workers->submit, &vol->held_work);
@@ -633,7 +638,7 @@ static bool can_discard(const struct dstb_volume *vol)
 	for (i = 0; vol->map.layout.copies > 1 && i < vol->nr_data; i++) {
 		const struct dstb_node *node = vol->nodes[i];
 
-		if (READ_ONCE(node->part) != DSTB_PART_OUT &&
+		if (READ_ONCE(node->part) != DSTB_DATA_OUTDATED &&
 		    (!node->lim.max_discard_sectors ||
 		     READ_ONCE(node->lim.max_write_zeroes_sectors) < vol->max_discard))
 			return false;
@@ -688,7 +693,7 @@ void dstb_submit_bio(struct bio *bio)
 	status = gate(vol, bio);
 	if (unlikely(status))
 		bio_fail(vol, bio, status);
-	else if (unlikely(READ_ONCE(vol->gate_hold)))
+	else if (unlikely(must_hold(vol, bio)))
 		hold(vol, bio);
 	else if (bio->bi_opf & REQ_PREFLUSH)
 		flush_start(vol, bio);

@@ -145,7 +145,7 @@ static bool is_all(const struct dstb_leg *leg, blk_status_t status)
 
 	return (io->op == REQ_OP_READ ||
 		(io->nr_legs == 1 && (status == BLK_STS_NOSPC || io->op == REQ_OP_DISCARD))) &&
-	       !dstb_member_is_spared(leg->node);
+	       !dstb_member_may_give_up(leg->node, DSTB_GIVE_UP_ABSENT);
 }
 
 /**
@@ -206,7 +206,7 @@ static void leg_bad(struct dstb_leg *leg, blk_status_t status)
 	} else {
 		dstb_leg_failed(leg, status);
 		/* The last copy goes on, without what it should have flushed, perhaps. */
-		if (io->flush && READ_ONCE(leg->node->part) != DSTB_PART_OUT) {
+		if (io->flush && READ_ONCE(leg->node->part) != DSTB_DATA_OUTDATED) {
 			atomic_inc(&io->vol->losses);
 			dstb_dirty_flush_failed(io->vol);
 		}
@@ -245,6 +245,7 @@ void dstb_leg_end(struct dstb_leg *leg, blk_status_t status)
 	struct dstb_io *io = leg->io;
 
 	atomic_dec(&leg->node->in_flight);
+	WRITE_ONCE(leg->node->answered, jiffies);
 	if (unlikely(io->raw)) {
 		dstb_raw_end(leg, status);
 		return;

@@ -239,7 +239,7 @@ static void zeroes_work_fn(struct dstb_io *io)
 	atomic_set(&io->left, 1);
 	for (i = 0; i < io->nr_legs; i++) {
 		if (io->legs[i].state != LEG_FAILED ||
-		    READ_ONCE(io->legs[i].node->part) == DSTB_PART_OUT)
+		    READ_ONCE(io->legs[i].node->part) == DSTB_DATA_OUTDATED)
 			continue;
 		atomic_inc(&io->left);
 		dstb_leg_start(&io->legs[i], true);
@@ -278,7 +278,7 @@ static void fail_refusers(struct dstb_io *io)
 
 	for (i = 0; i < io->nr_legs; i++)
 		if (io->legs[i].state == LEG_FAILED &&
-		    READ_ONCE(io->legs[i].node->part) != DSTB_PART_OUT)
+		    READ_ONCE(io->legs[i].node->part) != DSTB_DATA_OUTDATED)
 			dstb_leg_failed(&io->legs[i], io->status);
 }
 
@@ -334,14 +334,13 @@ static void keep_first(const struct dstb_io *io)
 {
 	struct dstb_volume *vol = io->vol;
 	unsigned long flags;
-	u32 i = 0;
+	u32 i;
 
 	/* Its region is unclean already: pairs with finish_nodes() */
 	spin_lock_irqsave(&vol->member_lock, flags);
-	while (i < io->nr_legs && !dstb_node_in_sync(io->legs[i].node))
-		i++;
+	i = dstb_core_source(vol->core);
 	if (i < io->nr_legs && io->legs[i].state == LEG_DONE)
-		WRITE_ONCE(vol->first_alone, true);
+		WRITE_ONCE(vol->core->one_source, true);
 	spin_unlock_irqrestore(&vol->member_lock, flags);
 }
 
@@ -420,7 +419,7 @@ static u32 write_legs(struct dstb_io *io, u32 *in_sync)
 	smp_mb();
 	*in_sync = 0;
 	for (i = 0; i < io->nr_legs; i++) {
-		bool out = READ_ONCE(io->legs[i].node->part) == DSTB_PART_OUT;
+		bool out = READ_ONCE(io->legs[i].node->part) == DSTB_DATA_OUTDATED;
 
 		io->legs[i].state = out ? LEG_UNUSED : LEG_STARTED;
 		live += !out;

@@ -391,9 +391,14 @@ static enum dstb_rx_verdict lane_header(struct dstb_conn *conn, const struct dst
 	if (msg->payload_crc)
 		goto broken;
 	if (msg->op == DST_WIRE_PING) {
+		/* Before the bit is cleared: the next PING changes it. */
+		unsigned long sent = READ_ONCE(lane->ping_stamp);
+
 		if (msg->tag || msg->length ||
 		    !test_and_clear_bit(DSTB_PING_DUE, &lane->ping_state))
 			goto broken;
+		if (!lane->index)
+			WRITE_ONCE(lane->session->heard, sent);
 		return DSTB_RX_OK;
 	}
 	if (msg->tag >= lane->session->limits.depth || msg->status >= ARRAY_SIZE(wire_errors))
@@ -496,6 +501,7 @@ void dstb_lane_ping(struct dstb_lane *lane)
 {
 	if (READ_ONCE(lane->ping_state))
 		return;
+	WRITE_ONCE(lane->ping_stamp, jiffies);
 	set_bit(DSTB_PING_DUE, &lane->ping_state);
 	set_bit(DSTB_PING_QUEUED, &lane->ping_state);
 	dstb_conn_queue(&lane->conn, lane_fill(lane, &lane->ping, DST_WIRE_PING, 0));

@@ -5,7 +5,7 @@
  *
  * Whether a node may go out of service is decided in member_out.c, and recorded later (record.c):
  * dstb_node.recorded is what writes ask before they are acknowledged. One that is connected again
- * comes back through admit_work, on the volume's ordered meta_wq (admit.c).
+ * comes back through admit.c and join.c.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -52,9 +52,9 @@ static void give_up(struct dstb_node *node)
 	struct dstb_volume *vol = node->vol;
 	char reason[DSTB_REASON_LEN], what[40];
 
-	if (READ_ONCE(node->ready) || !vol->started)
+	if (READ_ONCE(node->up) || !vol->started)
 		return;
-	if (dstb_member_put_out(node, DSTB_PUT_OUT_SPARED)) {
+	if (dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT)) {
 		scnprintf(what, sizeof(what), "not back within %u s",
 			  jiffies_to_msecs(READ_ONCE(node->grace)) / 1000);
 		after_loss(node, reason, what);
@@ -111,7 +111,7 @@ static void grace_work_fn(struct work_struct *work)
 	if (READ_ONCE(node->ready) || !READ_ONCE(node->vol->started))
 		return;
 	/* It was done without meanwhile: it has failed, say. */
-	if (READ_ONCE(node->part) == DSTB_PART_OUT)
+	if (READ_ONCE(node->part) == DSTB_DATA_OUTDATED)
 		return;
 	/*
 	 * It may have been suspended just now: then no time is counted. Or a while ago, when nobody
@@ -120,7 +120,7 @@ static void grace_work_fn(struct work_struct *work)
 	 */
 	if (state == DST_NODE_STATE_SUSPENDED) {
 		if (READ_ONCE(node->suspended))
-			dstb_member_do_without(node, DSTB_PUT_OUT_SPARED);
+			dstb_member_do_without(node, DSTB_GIVE_UP_ABSENT);
 		return;
 	}
 	/* Somebody who came in may have hurried it: dstb_member_overdue(). */
@@ -156,13 +156,13 @@ void dstb_member_overdue(struct dstb_volume *vol)
 /* By its target, or by the operator: no time is counted, and nobody waits who need not. */
 static void suspended(struct dstb_node *node, const char *reason)
 {
-	if (!dstb_member_put_out(node, DSTB_PUT_OUT_SPARED))
+	if (!dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT))
 		dstb_member_not_ready(node);
 	cancel_delayed_work(&node->grace_work);
 	WRITE_ONCE(node->grace_asks, false);
 	dstb_node_set_state(node, DST_NODE_STATE_SUSPENDED, reason);
 	/* Once more: whoever came in until now did not find it suspended. dstb_member_overdue() */
-	dstb_member_do_without(node, DSTB_PUT_OUT_SPARED);
+	dstb_member_do_without(node, DSTB_GIVE_UP_ABSENT);
 	dstb_dirty_kick(node->vol);
 }
 
@@ -217,8 +217,7 @@ static bool is_member(const struct dstb_node *node)
 	bool ok;
 
 	spin_lock_irq(&vol->member_lock);
-	ok = !vol->started ||
-	     (node->index < vol->nr_nodes && vol->nodes[node->index] == node);
+	ok = !vol->started || dstb_member_is_listed(node);
 	spin_unlock_irq(&vol->member_lock);
 	return ok;
 }
@@ -237,7 +236,7 @@ void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
 	struct dstb_volume *vol = node->vol;
 
 	if (!vol->super) {
-		dstb_member_put_out(node, DSTB_PUT_OUT_ALWAYS);
+		dstb_member_put_out(node, DSTB_GIVE_UP_ALWAYS);
 		dstb_node_set_state(node, DST_NODE_STATE_FAILED, reason);
 		dstb_node_end_pending(node);
 		return;
@@ -256,7 +255,8 @@ void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
 		return;
 	}
 	if (!dstb_member_not_ready(node)) {
-		if (READ_ONCE(node->state) == DST_NODE_STATE_CONNECTING)
+		if (READ_ONCE(node->state) == DST_NODE_STATE_CONNECTING ||
+		    READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING)
 			dstb_node_set_state(node, DST_NODE_STATE_OUTDATED, reason);
 		return;
 	}
@@ -275,7 +275,7 @@ static void flush_last(struct dstb_node *node)
 	int err;
 
 	lockdep_assert_held(&node->link);
-	if (READ_ONCE(node->part) != DSTB_PART_IN || node->config.witness ||
+	if (READ_ONCE(node->part) != DSTB_DATA_IN_SYNC || node->config.witness ||
 	    !dstb_node_may_cache(node) || READ_ONCE(node->closing))
 		return;
 	err = dstb_raw_one(node, REQ_OP_FLUSH, true, 0, 0, NULL);
@@ -283,7 +283,7 @@ static void flush_last(struct dstb_node *node)
 	if (!err && same)
 		WRITE_ONCE(node->had_cache, false);
 	/* Another one may be back meanwhile. */
-	if (!err || err == -ENOLINK || READ_ONCE(node->part) != DSTB_PART_IN)
+	if (!err || err == -ENOLINK || READ_ONCE(node->part) != DSTB_DATA_IN_SYNC)
 		return;
 	pr_warn("volume %s: node %u can't be flushed (error %d): data in its write cache may be lost\n",
 		node->vol->name, node->index, -err);
@@ -356,7 +356,7 @@ static u32 retry_ms(const struct dstb_node *node, int err)
 static bool was_suspended(const struct dstb_node *node)
 {
 	return READ_ONCE(node->state) == DST_NODE_STATE_SUSPENDED && !node->suspended &&
-	       READ_ONCE(node->part) != DSTB_PART_OUT;
+	       READ_ONCE(node->part) != DSTB_DATA_OUTDATED;
 }
 
 /**
@@ -372,7 +372,7 @@ void dstb_member_refuse(struct dstb_node *node, const char *reason)
 	/* Else nobody would count its time. */
 	if (was_suspended(node))
 		lost(node, reason, true);
-	if (dstb_member_put_out(node, DSTB_PUT_OUT_SPARED)) {
+	if (dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT)) {
 		dstb_node_set_state(node, DST_NODE_STATE_REJECTED, reason);
 		dstb_node_end_pending(node);
 	} else {
@@ -423,7 +423,7 @@ static void not_connected(struct dstb_node *node, int err, const char *why)
 		dstb_node_look_first(node);
 	if (err == -EAGAIN) {
 		suspended(node, "its export is suspended");
-	} else if (err == -EMEDIUMTYPE && READ_ONCE(node->part) == DSTB_PART_OUT) {
+	} else if (err == -EMEDIUMTYPE && READ_ONCE(node->part) == DSTB_DATA_OUTDATED) {
 		dstb_node_look_first(node);
 		dstb_node_set_state(node, DST_NODE_STATE_REJECTED, why);
 	} else if (READ_ONCE(node->state) == DST_NODE_STATE_OUTDATED ||
@@ -466,7 +466,7 @@ static bool reconnect(struct dstb_node *node)
 	/* Without metadata it does not come back: it may have been asked twice to leave. */
 	if (READ_ONCE(node->vol->gate_dead) || !node->vol->super)
 		return false;
-	if (READ_ONCE(node->ready) || node->suspended ||
+	if (READ_ONCE(node->up) || node->suspended ||
 	    (!node->config.path[0] && !node->config.addr.len))
 		return false;
 	/* It is tried again. From here on it may fail anew. */
@@ -489,13 +489,7 @@ static bool reconnect(struct dstb_node *node)
 		connected(node);
 	}
 	/* Whoever ends what is under way, by force, may have been here before the new session. */
-	if (READ_ONCE(node->vol->gate_dead) || READ_ONCE(node->closing))
-		return false;
-	/* The meta_wq, which writes wait for, is not to find out that nothing comes of it. */
-	err = dstb_super_answers(node);
-	if (err)
-		dstb_admit_failed(node, err);
-	return !err;
+	return !READ_ONCE(node->vol->gate_dead) && !READ_ONCE(node->closing);
 }
 
 static void reconnect_fn(struct work_struct *work)
@@ -504,14 +498,11 @@ static void reconnect_fn(struct work_struct *work)
 		container_of(to_delayed_work(work), struct dstb_node, reconnect);
 	/* The volume may be what memory is to be reclaimed through. */
 	unsigned int noio = memalloc_noio_save();
-	bool admit;
 
 	mutex_lock(&node->link);
-	admit = reconnect(node);
+	if (reconnect(node))
+		dstb_admit(node);
 	mutex_unlock(&node->link);
-	/* After the lock: the admission does not wait for it. */
-	if (admit)
-		dstb_meta_now(&node->admit_work);
 	memalloc_noio_restore(noio);
 }
 
@@ -560,7 +551,6 @@ void dstb_member_suspend(struct dstb_node *node)
 {
 	WRITE_ONCE(node->suspended, true);
 	cancel_delayed_work_sync(&node->reconnect);
-	dstb_meta_cancel(&node->admit_work);
 	suspended(node, "by an administrator");
 	while (dstb_node_busy(node) && !READ_ONCE(node->closing))
 		msleep(20);
@@ -583,7 +573,7 @@ void dstb_member_resume(struct dstb_node *node)
 	WRITE_ONCE(node->suspended, false);
 	WRITE_ONCE(node->not_before, jiffies);
 	node->tries = 0;
-	if (READ_ONCE(node->part) == DSTB_PART_OUT)
+	if (READ_ONCE(node->part) == DSTB_DATA_OUTDATED)
 		dstb_node_set_state(node, DST_NODE_STATE_CONNECTING, "");
 	mod_delayed_work(node->vol->workers->connect, &node->reconnect, 0);
 }
@@ -602,7 +592,6 @@ void dstb_member_init_node(struct dstb_node *node)
 	node->grace_end = jiffies;
 	node->not_before = jiffies;
 	node->back = jiffies - node->grace;
-	dstb_meta_work_init(&node->admit_work, &node->vol->meta_wq, dstb_admit_work_fn, node);
 }
 
 /**
@@ -614,7 +603,8 @@ void dstb_member_init_node(struct dstb_node *node)
  */
 int dstb_member_init(struct dstb_volume *vol)
 {
-	dstb_meta_work_init(&vol->member_work, &vol->meta_wq, dstb_record_work_fn, vol);
+	dstb_meta_work_init(&vol->member_work, &vol->meta_wq, dstb_commit_work_fn, vol);
+	dstb_watch_init(vol);
 	return dstb_super_init(vol);
 }
 
@@ -645,6 +635,7 @@ void dstb_member_start(struct dstb_volume *vol)
 		dstb_dirty_kick(vol);
 		dstb_member_overdue(vol);
 		dstb_resync_kick(vol);
+		queue_delayed_work(dstb_watch_wq, &vol->watch_work, 0);
 	}
 }
 
@@ -659,7 +650,6 @@ void dstb_member_quiesce_node(struct dstb_node *node)
 	WRITE_ONCE(node->closing, true);
 	disable_delayed_work_sync(&node->reconnect);
 	disable_delayed_work_sync(&node->grace_work);
-	dstb_meta_disable(&node->admit_work);
 }
 
 /**
@@ -692,7 +682,9 @@ void dstb_member_stop(struct dstb_volume *vol, bool clean)
 	dstb_meta_disable(&vol->member_work);
 	dstb_dirty_stop(vol);
 	if (clean && !vol->gate_dead)
-		dstb_record_clean(vol);
+		dstb_commit_clean(vol);
+	/* Last: the steps before may wait for a silent disk. */
+	disable_delayed_work_sync(&vol->watch_work);
 }
 
 /**

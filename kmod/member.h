@@ -10,6 +10,8 @@
 #include <linux/types.h>
 #include <linux/uuid.h>
 
+#include "recovery/core.h"
+
 struct dstb_node;
 struct dstb_node_config;
 struct dstb_volume;
@@ -78,17 +80,10 @@ void dstb_member_leaving(struct dstb_node *node);
 void dstb_member_kick(struct dstb_volume *vol);
 bool dstb_member_early(struct dstb_volume *vol);
 
-/* When a node may be put out of service. */
-enum dstb_put_out {
-	DSTB_PUT_OUT_SPARED,	/* if every sector has a copy that is there now */
-	DSTB_PUT_OUT_IN_SYNC,	/* if every sector has a copy, that may be lost for now */
-	DSTB_PUT_OUT_ALWAYS,
-};
-
 /* volume.c: its life */
-bool dstb_member_is_spared(const struct dstb_node *node);
-bool dstb_member_put_out(struct dstb_node *node, enum dstb_put_out how);
-void dstb_member_do_without(struct dstb_node *node, enum dstb_put_out how);
+bool dstb_member_may_give_up(const struct dstb_node *node, enum dstb_give_up why);
+bool dstb_member_put_out(struct dstb_node *node, enum dstb_give_up how);
+void dstb_member_do_without(struct dstb_node *node, enum dstb_give_up how);
 int dstb_member_init(struct dstb_volume *vol);
 void dstb_member_start(struct dstb_volume *vol);
 int dstb_member_first_commit(struct dstb_volume *vol, struct netlink_ext_ack *extack);
@@ -102,11 +97,6 @@ void dstb_member_suspend(struct dstb_node *node);
 void dstb_member_resume(struct dstb_node *node);
 int dstb_member_replace(struct dstb_node *node, const struct dstb_node_config *cfg, bool overwrite,
 			struct netlink_ext_ack *extack);
-
-/* create.c, assemble.c */
-void dstb_member_admitted(struct dstb_node *node);
-int dstb_member_enter(struct dstb_node *node, struct netlink_ext_ack *extack);
-void dstb_member_admit_now(struct dstb_node *node);
 
 /* resync.c */
 void dstb_member_overdue(struct dstb_volume *vol);

@@ -5,7 +5,7 @@
 #ifndef _DSTB_MEMBER_INT_H
 #define _DSTB_MEMBER_INT_H
 
-#include <linux/types.h>
+#include "recovery/core.h"
 
 struct dstb_node;
 struct dstb_node_config;
@@ -15,8 +15,8 @@ struct netlink_ext_ack;
 struct work_struct;
 
 /* member_out.c */
-bool dstb_member_is_alone(const struct dstb_node *node);
-bool dstb_member_may_lose(const struct dstb_node *node, bool now);
+void dstb_member_publish(struct dstb_volume *vol);
+bool dstb_member_is_listed(const struct dstb_node *node);
 bool dstb_member_not_ready(struct dstb_node *node);
 void dstb_member_fence(struct dstb_volume *vol, const char *reason);
 
@@ -24,12 +24,20 @@ void dstb_member_fence(struct dstb_volume *vol, const char *reason);
 void dstb_member_refuse(struct dstb_node *node, const char *reason);
 
 /* admit.c */
-void dstb_admit_begin(struct dstb_node *node);
-void dstb_admit(struct dstb_node *node, const struct dstb_super *theirs, bool full);
-bool dstb_admit_record_out(struct dstb_node *node);
-void dstb_admit_new_medium(struct dstb_node *node);
-void dstb_admit_failed(struct dstb_node *node, int err);
-void dstb_admit_work_fn(void *arg);
+void dstb_admit(struct dstb_node *node);
+void dstb_admit_added(struct dstb_node *node);
+void dstb_admit_new_disk(struct dstb_node *node);
+enum dstb_doubt dstb_admit_instance(struct dstb_node *node);
+bool dstb_admit_is_breaking(const struct dstb_node *node);
+
+/* join.c */
+void dstb_join_failed(struct dstb_node *node, int err);
+bool dstb_join(struct dstb_node *node);
+
+/* watch.c */
+void dstb_watch_init(struct dstb_volume *vol);
+void dstb_lease_renew(struct dstb_volume *vol);
+void dstb_lease_wait(void);
 
 /* replace.c */
 int dstb_member_check_medium(struct dstb_node *node, bool overwrite,
@@ -38,15 +46,12 @@ int dstb_member_check_place(struct dstb_volume *vol, const struct dstb_node *nod
 			    const struct dstb_node_config *to, struct netlink_ext_ack *extack);
 
 /* record.c */
-bool dstb_record_age(struct dstb_volume *vol, const struct dstb_node *node);
-bool dstb_record_waits(const struct dstb_volume *vol, const struct dstb_node *node);
-const struct dstb_node *dstb_record_stuck(const struct dstb_volume *vol);
-int dstb_record_check_votes(const struct dstb_volume *vol, const struct dstb_node *without,
-			    bool more, struct netlink_ext_ack *extack);
-int dstb_record_check_medium(const struct dstb_volume *vol, const struct dstb_node *node,
-			     struct netlink_ext_ack *extack);
-bool dstb_record(struct dstb_volume *vol);
-void dstb_record_work_fn(void *arg);
-void dstb_record_clean(struct dstb_volume *vol);
+int dstb_commit_check_votes(struct dstb_volume *vol, const struct dstb_node *leaving,
+			    struct netlink_ext_ack *extack);
+int dstb_commit_before_change(struct dstb_volume *vol, const struct dstb_node *leaving,
+			      struct netlink_ext_ack *extack);
+bool dstb_commit(struct dstb_volume *vol);
+void dstb_commit_work_fn(void *arg);
+void dstb_commit_clean(struct dstb_volume *vol);
 
 #endif /* _DSTB_MEMBER_INT_H */

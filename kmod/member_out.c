@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Who is out of service, and may be. A node goes at once, from any context: its part changes, and
- * from then on requests pass it by; there is one decision at a time, under the member_lock. What
- * was missed is acknowledged only when the superblocks say so: record.c.
+ * Reports to the recovery core that nodes leave, and publishes its decisions to the requests. A node
+ * leaves at once, from any context. The commit follows: record.c.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -15,128 +14,114 @@
 #include "volume.h"
 
 /**
- * dstb_member_may_lose() - would every sector keep a copy on a node in sync without this one?
- * @node:	the node
- * @now:	nodes that are lost for now don't count
+ * dstb_member_publish() - copy the state of the recovery core to where requests read it
+ * @vol:	the volume
  *
- * Context: any, with the volume's member_lock.
+ * Context: any, with the member_lock.
  */
-bool dstb_member_may_lose(const struct dstb_node *node, bool now)
+void dstb_member_publish(struct dstb_volume *vol)
 {
-	const struct dstb_volume *vol = node->vol;
-	u32 lost = 1, i;
+	const struct dstb_core *core = vol->core;
+	u32 i;
 
 	lockdep_assert_held(&vol->member_lock);
-	for (i = 0; i < vol->nr_data; i++)
-		if (vol->nodes[i] != node &&
-		    (!dstb_node_in_sync(vol->nodes[i]) || vol->nodes[i]->cache_lost ||
-		     (now && !READ_ONCE(vol->nodes[i]->ready))))
-			lost++;
-	return lost < vol->map.layout.copies;
+	for (i = 0; i < core->record.nr; i++) {
+		const struct dstb_member *m = &core->members[i];
+		struct dstb_node *node = vol->nodes[i];
+		bool ready = m->link == DSTB_LINK_READY;
+
+		/* With one copy, no commit follows a failure. So no request may wait for one. */
+		WRITE_ONCE(node->recorded,
+			   m->marks & DSTB_MARK_RECORDED && (core->record.copies > 1 || m->data));
+		WRITE_ONCE(node->sure, m->marks & DSTB_MARK_COMMITTED);
+		WRITE_ONCE(node->up, m->link);
+		if (node->part == m->data && node->ready == ready)
+			continue;
+		dstb_node_set_part(node, m->data, ready);
+		if (!ready)
+			dstb_node_doubt(node);
+	}
 }
 
 /**
- * dstb_member_is_alone() - may a node alone have what was acknowledged before a crash?
+ * dstb_member_is_listed() - check that the recovery core knows a node
  * @node:	the node
  *
- * That is the first copy in sync, while the volume has first_alone.
- * Context: any, with the volume's member_lock.
+ * Context: any, with the member_lock.
+ * Return: false while the node or its volume is being made, and after the node was removed.
  */
-bool dstb_member_is_alone(const struct dstb_node *node)
+bool dstb_member_is_listed(const struct dstb_node *node)
 {
 	const struct dstb_volume *vol = node->vol;
-	u32 i = 0;
 
-	lockdep_assert_held(&vol->member_lock);
-	if (likely(!READ_ONCE(vol->first_alone)))
-		return false;
-	while (i < vol->nr_data && !dstb_node_in_sync(vol->nodes[i]))
-		i++;
-	return i < vol->nr_data && vol->nodes[i] == node;
-}
-
-/* Spared: those that are lost for now don't count. */
-static bool may_put_out(const struct dstb_node *node, enum dstb_put_out how)
-{
-	if (how == DSTB_PUT_OUT_ALWAYS || node->config.witness || node->part != DSTB_PART_IN)
-		return true;
-	return (how != DSTB_PUT_OUT_SPARED || !dstb_member_is_alone(node)) &&
-	       dstb_member_may_lose(node, how == DSTB_PUT_OUT_SPARED);
+	return node->index < vol->core->record.nr && vol->nodes[node->index] == node;
 }
 
 /**
- * dstb_member_is_spared() - could a node be put out now? DSTB_PUT_OUT_SPARED
+ * dstb_member_may_give_up() - ask whether the volume could go on without a node
  * @node:	the node
+ * @why:	what is wrong with it
  *
  * Context: any.
+ * Return: true if it could.
  */
-bool dstb_member_is_spared(const struct dstb_node *node)
+bool dstb_member_may_give_up(const struct dstb_node *node, enum dstb_give_up why)
 {
 	struct dstb_volume *vol = node->vol;
 	unsigned long flags;
 	bool ok;
 
 	spin_lock_irqsave(&vol->member_lock, flags);
-	ok = may_put_out(node, DSTB_PUT_OUT_SPARED);
+	ok = !dstb_member_is_listed(node) || dstb_core_may_give_up(vol->core, node->index, why);
 	spin_unlock_irqrestore(&vol->member_lock, flags);
 	return ok;
 }
 
-/*
- * Not ready any more, with this part from now on. What was found on it while it was may be gone
- * when it is back; one that was not let in since changes nothing. With the member_lock.
- */
-static void take_out(struct dstb_node *node, enum dstb_part part)
-{
-	bool ready = node->ready;
-
-	node->gen++;
-	dstb_node_set_part(node, part, false);
-	if (ready)
-		dstb_node_doubt(node);
-}
-
 /**
- * dstb_member_put_out() - put a node out of service, if the volume can do without it
+ * dstb_member_put_out() - go on without a node, if the volume can
  * @node:	the node
- * @how:	enum dstb_put_out
+ * @why:	what is wrong with it
  *
- * What waits for it is the caller's to end.
+ * The caller must end the requests that wait for it.
  * Context: any.
- * Return: whether it is out.
+ * Return: true if it is outdated now.
  */
-bool dstb_member_put_out(struct dstb_node *node, enum dstb_put_out how)
+bool dstb_member_put_out(struct dstb_node *node, enum dstb_give_up why)
 {
 	struct dstb_volume *vol = node->vol;
 	unsigned long flags;
 	bool ok;
 
 	spin_lock_irqsave(&vol->member_lock, flags);
-	ok = may_put_out(node, how);
-	if (ok)
-		take_out(node, DSTB_PART_OUT);
+	ok = !dstb_member_is_listed(node) || dstb_core_give_up(vol->core, node->index, why);
+	dstb_member_publish(vol);
 	spin_unlock_irqrestore(&vol->member_lock, flags);
+	/* If it stays, another node may stop waiting for it: dstb_core_awaited(). */
+	if (why == DSTB_GIVE_UP_ABSENT)
+		dstb_member_kick(vol);
 	return ok;
 }
 
 /**
- * dstb_member_not_ready() - a node is not there: what part it has stays
+ * dstb_member_not_ready() - report that the session with a node has ended
  * @node:	the node
  *
  * Context: any.
- * Return: whether it has any.
+ * Return: true if requests wait for it.
  */
 bool dstb_member_not_ready(struct dstb_node *node)
 {
 	struct dstb_volume *vol = node->vol;
 	unsigned long flags;
-	bool has_part;
+	bool awaited;
 
 	spin_lock_irqsave(&vol->member_lock, flags);
-	has_part = node->part != DSTB_PART_OUT;
-	take_out(node, node->part);
+	if (dstb_member_is_listed(node))
+		dstb_core_link_down(vol->core, node->index);
+	dstb_member_publish(vol);
+	awaited = node->part != DSTB_DATA_OUTDATED;
 	spin_unlock_irqrestore(&vol->member_lock, flags);
-	return has_part;
+	return awaited;
 }
 
 /**
@@ -161,15 +146,19 @@ void dstb_member_kick(struct dstb_volume *vol)
  */
 bool dstb_member_early(struct dstb_volume *vol)
 {
+	unsigned long flags;
+
 	if (!vol->super)
 		return true;
 	/* Else who is first is another one for each sector, and one of them is believed of all. */
 	if (vol->map.layout.copies < vol->nr_data)
 		return false;
-	if (likely(READ_ONCE(vol->early_ok)))
+	if (likely(READ_ONCE(vol->core->granted) & DST_DISK_EARLY))
 		return true;
-	if (!READ_ONCE(vol->early_wanted)) {
-		WRITE_ONCE(vol->early_wanted, true);
+	if (!(READ_ONCE(vol->core->wanted) & DST_DISK_EARLY)) {
+		spin_lock_irqsave(&vol->member_lock, flags);
+		vol->core->wanted |= DST_DISK_EARLY;
+		spin_unlock_irqrestore(&vol->member_lock, flags);
 		dstb_member_kick(vol);
 	}
 	return false;
@@ -186,11 +175,14 @@ bool dstb_member_early(struct dstb_volume *vol)
 void dstb_member_failed(struct dstb_node *node, const char *reason)
 {
 	struct dstb_volume *vol = node->vol;
-	bool last_copy = vol->super && vol->map.layout.copies > 1;
 
-	if (!dstb_member_put_out(node, last_copy ? DSTB_PUT_OUT_IN_SYNC : DSTB_PUT_OUT_ALWAYS))
+	/* An assembly fails rather than lose writes that were acknowledged early. */
+	if (!READ_ONCE(vol->started) && vol->core->one_source &&
+	    dstb_core_source(vol->core) == node->index)
 		return;
-	/* Then the work that asks: dstb_record_work_fn(). */
+	if (!dstb_member_put_out(node, vol->super ? DSTB_GIVE_UP_BROKEN : DSTB_GIVE_UP_ALWAYS))
+		return;
+	/* Then the work that asks: dstb_commit_work_fn(). */
 	if (dstb_node_set_state(node, DST_NODE_STATE_FAILED, reason))
 		WRITE_ONCE(node->dropped, true);
 	dstb_member_kick(vol);
@@ -239,7 +231,7 @@ void dstb_member_fence(struct dstb_volume *vol, const char *reason)
 	spin_unlock_irqrestore(&vol->lock, flags);
 	rcu_read_lock();
 	for (i = 0; (node = dstb_volume_node(vol, i)); i++) {
-		dstb_member_put_out(node, DSTB_PUT_OUT_ALWAYS);
+		dstb_member_put_out(node, DSTB_GIVE_UP_ALWAYS);
 		dstb_node_set_state(node, DST_NODE_STATE_REJECTED, "the volume is fenced");
 	}
 	rcu_read_unlock();
@@ -250,11 +242,11 @@ void dstb_member_fence(struct dstb_volume *vol, const char *reason)
 /**
  * dstb_member_do_without() - put a node out of service, and have nobody wait for it
  * @node:	the node, in a state that says why
- * @how:	enum dstb_put_out
+ * @how:	enum dstb_give_up
  *
  * Context: any.
  */
-void dstb_member_do_without(struct dstb_node *node, enum dstb_put_out how)
+void dstb_member_do_without(struct dstb_node *node, enum dstb_give_up how)
 {
 	if (!dstb_member_put_out(node, how))
 		return;

@@ -105,7 +105,7 @@ bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
  * What waits for it is started when it is ready; when it is out, dstb_node_end_pending() is due.
  * Context: any.
  */
-void dstb_node_set_part(struct dstb_node *node, enum dstb_part part, bool ready)
+void dstb_node_set_part(struct dstb_node *node, enum dstb_data_state part, bool ready)
 {
 	unsigned long flags;
 
@@ -148,7 +148,7 @@ void dstb_node_pend(struct dstb_leg *leg)
 		wait = false;
 	if (wait) {
 		spin_lock_irqsave(&node->lock, flags);
-		wait = node->part != DSTB_PART_OUT && !node->impatient;
+		wait = node->part != DSTB_DATA_OUTDATED && !node->impatient;
 		if (is_outdated(leg)) {
 			/* It is to choose anew: perhaps this one again. */
 			leg->patient = false;
@@ -377,6 +377,7 @@ struct dstb_node *dstb_node_alloc(struct dstb_volume *vol, u32 index,
 	node->state = DST_NODE_STATE_CONNECTING;
 	node->since = jiffies;
 	spin_lock_init(&node->lock);
+	node->answered = jiffies;
 	mutex_init(&node->link);
 	INIT_LIST_HEAD(&node->pending);
 	INIT_WORK(&node->pend_work, pend_work_fn);

@@ -28,15 +28,6 @@ struct netlink_ext_ack;
 #define DSTB_MIN_SECTORS	(DSTB_RESERVED_SECTORS + DSTB_ALIGN_SECTORS)
 #define DSTB_MAX_SECTORS	((u64)LLONG_MAX >> SECTOR_SHIFT) /* 8 EiB: no device has more */
 
-/*
- * enum dstb_part - which part a node has in requests; apart from its state, which says why
- */
-enum dstb_part {
-	DSTB_PART_OUT,		/* none */
-	DSTB_PART_SYNCING,	/* is written; serves reads of regions that it does not lack */
-	DSTB_PART_IN,		/* is written and read */
-};
-
 /**
  * struct dstb_node_ops - a kind of node
  * @open:	opens or connects; fills size, limits, flags of the node. Process context, may
@@ -51,6 +42,8 @@ enum dstb_part {
  * @close:	the reverse of @open; nothing is under way. Process context, may sleep. Does nothing
  *		when it is not open
  * @connections: how many now. Optional
+ * @heard:	jiffies at which its target still had this session. Any context. Optional
+ * @silence:	jiffies since its target has sent anything. Under RCU. Optional
  * @instance:	which life of its target it is connected to, or of its disk. Process context, may
  *		sleep
  */
@@ -58,9 +51,11 @@ struct dstb_node_ops {
 	int (*open)(struct dstb_node *node, struct netlink_ext_ack *extack);
 	int (*reopen)(struct dstb_node *node, struct netlink_ext_ack *extack);
 	void (*start)(struct dstb_leg *leg);
-	void (*abort)(struct dstb_node *node);
+	void (*abort)(struct dstb_node *node, const char *why);
 	void (*close)(struct dstb_node *node);
 	u32 (*connections)(const struct dstb_node *node);
+	unsigned long (*heard)(const struct dstb_node *node);
+	unsigned long (*silence)(const struct dstb_node *node);
 	u64 (*instance)(const struct dstb_node *node);
 };
 
@@ -76,7 +71,8 @@ struct dstb_node_ops {
  * @reason:	a sentence for people
  * @loss:	that of its last loss
  * @since:	jiffies when it came into its state
- * @part:	enum dstb_part; read anywhere
+ * @part:	enum dstb_data_state; read anywhere
+ * @up:		it votes, and metadata may be written to it. Read anywhere
  * @ready:	legs may be started; else they wait in @pending. Read anywhere
  * @impatient:	legs do not wait, they fail
  * @pending:	legs that wait for it
@@ -90,6 +86,7 @@ struct dstb_node_ops {
  * @volatile_cache: a flush means something to it; as it was when it was opened
  * @read_only:	takes no writes
  * @in_flight:	legs under way
+ * @answered:	jiffies when it last ended a leg, or had none
  * @errors:	legs that failed
  * @reads:	legs that were read
  * @writes:	legs that were written
@@ -106,14 +103,10 @@ struct dstb_node_ops {
  *
  * Of volumes with metadata (member.c; what is not said to be read elsewhere is its worker's):
  * @uuid:	of the medium
- * @age:	the last that was written to it
  * @super_seq:	sequence number of the superblock written last
  * @super_failed: the next one failed in its place
- * @missed:	it has not got the superblocks that were written last. Read anywhere
  * @recorded:	superblocks may say that it is in sync. Read by who ends writes
  * @sure:	a quorum of them does
- * @gen:	one more with each time that it goes out or is lost. Under the volume's member_lock
- * @admit_gen:	what @gen was when its admission began
  * @link:	held by who connects it, looks at its medium, or closes it
  * @instance:	of the export or the disk, when it was last in service
  * @lacks:	while it is syncing, a bit for each region that it has not got. Made before it
@@ -127,8 +120,6 @@ struct dstb_node_ops {
  * @look:	it is connected, or will be, as a reader: only its medium is to be looked at. Under
  *		@link, or while the volume is made
  * @taken:	it has been in service: who has it now, if it is not us, has taken it from us
- * @cache_lost:	it is there without what was in its cache, and waits for one that has it. Under the
- *		volume's member_lock
  * @had_cache:	it has acknowledged what may be in a volatile cache, or was, and it is believed to
  *		have; whatever it has now
  * @apart:	it was refused because it was written apart: its data may be thrown away
@@ -143,7 +134,6 @@ struct dstb_node_ops {
  * @not_before:	jiffies; it is not connected again before
  * @suspended:	by the operator: is not connected again
  * @leaving:	its target has asked to do without it
- * @admit_work:	looks at its medium
  * @dropped:	an error has put it out: the policy is to be asked
  * @discard:	what it has that was written apart is to be thrown away
  * @closing:	no reconnect is begun any more
@@ -159,6 +149,7 @@ struct dstb_node {
 	char loss[DSTB_REASON_LEN];
 	unsigned long since;
 	u8 part;
+	bool up;
 	bool ready;
 	bool impatient;
 	struct list_head pending;
@@ -171,6 +162,7 @@ struct dstb_node {
 	bool volatile_cache;
 	bool read_only;
 	atomic_t in_flight;
+	unsigned long answered;
 	atomic64_t errors;
 	atomic64_t reads;
 	atomic64_t writes;
@@ -185,14 +177,10 @@ struct dstb_node {
 	u32 leave_status;
 
 	uuid_t uuid;
-	struct dstb_age age;
 	u64 super_seq;
 	bool super_failed;
-	bool missed;
 	bool recorded;
 	bool sure;
-	u32 gen;
-	u32 admit_gen;
 	struct mutex link; /* connecting, closing */
 	u64 instance;
 	unsigned long *lacks;
@@ -203,7 +191,6 @@ struct dstb_node {
 	u32 sync_gen;
 	bool look;
 	bool taken;
-	bool cache_lost;
 	bool had_cache;
 	bool apart;
 	u8 fenced;
@@ -217,7 +204,6 @@ struct dstb_node {
 	unsigned long not_before;
 	bool suspended;
 	bool leaving;
-	struct dstb_meta_work admit_work;
 	bool dropped;
 	bool discard;
 	bool closing;
@@ -229,7 +215,7 @@ int dstb_node_open(struct dstb_node *node, struct netlink_ext_ack *extack);
 int dstb_node_own(struct dstb_node *node, struct netlink_ext_ack *extack);
 void dstb_node_destroy(struct dstb_node *node);
 bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason);
-void dstb_node_set_part(struct dstb_node *node, enum dstb_part part, bool ready);
+void dstb_node_set_part(struct dstb_node *node, enum dstb_data_state part, bool ready);
 void dstb_node_pend(struct dstb_leg *leg);
 void dstb_node_end_pending(struct dstb_node *node);
 void dstb_node_look_around(struct dstb_volume *vol);
@@ -278,7 +264,7 @@ static inline u64 dstb_node_min_size(const struct dstb_node *node)
 /* Has everything: may be read anywhere. */
 static inline bool dstb_node_in_sync(const struct dstb_node *node)
 {
-	return READ_ONCE(node->part) == DSTB_PART_IN;
+	return READ_ONCE(node->part) == DSTB_DATA_IN_SYNC;
 }
 
 /*
@@ -296,8 +282,8 @@ static inline bool dstb_node_has(const struct dstb_node *node, u32 region)
 {
 	u8 part = smp_load_acquire(&node->part); /* then @lacks: pairs with dstb_node_set_part() */
 
-	return likely(part == DSTB_PART_IN) ||
-	       (part == DSTB_PART_SYNCING && !test_bit(region, node->lacks));
+	return likely(part == DSTB_DATA_IN_SYNC) ||
+	       (part == DSTB_DATA_SYNCING && !test_bit(region, node->lacks));
 }
 
 /* What was found on it need not be there any more. With the volume's member_lock. */

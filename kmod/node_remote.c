@@ -132,7 +132,7 @@ static bool is_supported(const struct dstb_leg *leg, const struct dstb_session *
  */
 static bool may_start(const struct dstb_leg *leg)
 {
-	return READ_ONCE(leg->node->ready) || (leg->io->raw && leg->io->raw->always);
+	return READ_ONCE(leg->node->ready) || (leg->io->raw && dstb_raw_may_start(leg->io->raw));
 }
 
 static void remote_start(struct dstb_leg *leg)
@@ -168,14 +168,14 @@ static void remote_start(struct dstb_leg *leg)
 	}
 }
 
-static void remote_abort(struct dstb_node *node)
+static void remote_abort(struct dstb_node *node, const char *why)
 {
 	struct dstb_session *session;
 
 	rcu_read_lock();
 	session = rcu_dereference(node->session);
 	if (session)
-		dstb_session_abort(session);
+		dstb_session_abort(session, why);
 	rcu_read_unlock();
 }
 
@@ -199,6 +199,27 @@ static u32 remote_connections(const struct dstb_node *node)
 	return nr;
 }
 
+static unsigned long remote_heard(const struct dstb_node *node)
+{
+	unsigned long heard = jiffies - MAX_JIFFY_OFFSET;
+	struct dstb_session *session;
+
+	rcu_read_lock();
+	session = rcu_dereference(node->session);
+	if (session)
+		heard = READ_ONCE(session->heard);
+	rcu_read_unlock();
+	return heard;
+}
+
+static unsigned long remote_silence(const struct dstb_node *node)
+{
+	const struct dstb_session *session = rcu_dereference(node->session);
+	unsigned long last = session ? READ_ONCE(session->lanes[0]->conn.rx_stamp) : jiffies;
+
+	return jiffies - last;
+}
+
 static u64 remote_instance(const struct dstb_node *node)
 {
 	struct dstb_session *session;
@@ -219,5 +240,7 @@ const struct dstb_node_ops dstb_node_remote_ops = {
 	.abort = remote_abort,
 	.close = remote_close,
 	.connections = remote_connections,
+	.heard = remote_heard,
+	.silence = remote_silence,
 	.instance = remote_instance,
 };

@@ -75,6 +75,19 @@ static struct bio *raw_bio(struct dstb_volume *vol, const struct dstb_raw *raw)
 	return bio;
 }
 
+/**
+ * dstb_raw_may_start() - check that the state of its node allows an I/O
+ * @raw:	the I/O
+ *
+ * Context: any.
+ * Return: true if it does.
+ */
+bool dstb_raw_may_start(const struct dstb_raw *raw)
+{
+	return raw->always || READ_ONCE(raw->node->ready) ||
+	       (raw->joining && READ_ONCE(raw->node->up));
+}
+
 static void raw_start(struct dstb_volume *vol, struct dstb_raw *raw)
 {
 	struct dstb_io *io = mempool_alloc(&vol->raw_pool, GFP_NOIO);
@@ -95,7 +108,7 @@ static void raw_start(struct dstb_volume *vol, struct dstb_raw *raw)
 	leg->sector = raw->sector;
 	atomic_inc(&raw->node->in_flight);
 	smp_mb__after_atomic(); /* as in dstb_leg_start() */
-	if (raw->always || READ_ONCE(raw->node->ready))
+	if (dstb_raw_may_start(raw))
 		raw->node->ops->start(leg);
 	else
 		dstb_leg_end(leg, BLK_STS_TRANSPORT);

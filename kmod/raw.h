@@ -19,7 +19,8 @@ struct dstb_volume;
  * @node:	where; NULL: not part of the batch
  * @op:		REQ_OP_READ, REQ_OP_WRITE or REQ_OP_FLUSH
  * @fua:	a write is durable when it ends
- * @always:	although the node is not in service
+ * @always:	whatever the state of the node is. Only for the holder of the node's link
+ * @joining:	also to a node that is up, but not ready
  * @digest:	a read that is not to bring the data but its digest, DST_WIRE_DIGEST_BYTES. It ends
  *		with BLK_STS_NOTSUPP where the node is local, or its target can't do that
  * @sector:	on the medium
@@ -33,6 +34,7 @@ struct dstb_raw {
 	enum req_op op;
 	bool fua;
 	bool always;
+	bool joining;
 	bool digest;
 	u64 sector;
 	u32 nr_sectors;
@@ -52,6 +54,7 @@ static inline bool dstb_raw_digests(const struct dstb_raw *raw)
 	return unlikely(raw) && raw->digest;
 }
 
+bool dstb_raw_may_start(const struct dstb_raw *raw);
 void dstb_raw_run(struct dstb_volume *vol, struct dstb_raw *raws, u32 nr);
 int dstb_raw_one(struct dstb_node *node, enum req_op op, bool always, u64 sector, u32 nr_sectors,
 		 void *buf);

@@ -31,18 +31,6 @@ static_assert(DSTB_NODE_SUSPENDED == (u32)DST_NODE_STATE_SUSPENDED);
 static_assert(DSTB_NODE_SYNCING == (u32)DST_NODE_STATE_SYNCING);
 static_assert(DSTB_NODE_REJECTED == (u32)DST_NODE_STATE_REJECTED);
 
-/*
- * Not who has not taken the last record: quorum() is asked who has it. Of a volume that is being
- * made, those that are to be let in are there, too.
- */
-static bool is_here(const struct dstb_node *node)
-{
-	if (READ_ONCE(node->missed))
-		return false;
-	return READ_ONCE(node->ready) ||
-	       (!READ_ONCE(node->vol->started) && READ_ONCE(node->super_seq));
-}
-
 /**
  * dstb_recovery_view() - a node as the callbacks of recovery see it
  * @node:	the node
@@ -54,7 +42,7 @@ static bool is_here(const struct dstb_node *node)
 void dstb_recovery_view(struct dstb_node *node, struct dstb_node_view *view)
 {
 	dstb_node_view(node, view);
-	view->flags |= (is_here(node) ? DSTB_VIEW_HERE : 0) |
+	view->flags |= (READ_ONCE(node->up) ? DSTB_VIEW_HERE : 0) |
 		       (node->config.witness ? DSTB_VIEW_WITNESS : 0);
 	view->lacks = dstb_node_lacked(node);
 }
@@ -73,7 +61,16 @@ void dstb_recovery_policy_back(struct dstb_volume *vol)
 	dstb_recovery_start(vol);
 }
 
-static int ask_quorum(struct dstb_volume *vol, u32 votes)
+/**
+ * dstb_recovery_quorum() - ask the policy whether some votes are enough
+ * @vol:	the volume
+ * @votes:	nodes that are up
+ *
+ * The recovery core must agree, too. So a policy can only be stricter than the default.
+ * Context: the volume's meta_wq, or while the volume is made.
+ * Return: false if the policy objects.
+ */
+bool dstb_recovery_quorum(struct dstb_volume *vol, u32 votes)
 {
 	bool assemble = vol->assembled && !READ_ONCE(vol->started);
 	struct dstb_quorum question = {
@@ -83,51 +80,7 @@ static int ask_quorum(struct dstb_volume *vol, u32 votes)
 		.flags = assemble ? DSTB_QUORUM_ASSEMBLE : 0,
 	};
 
-	return dstb_ask_quorum(&vol->map, &question);
-}
-
-/**
- * dstb_recovery_quorum() - are so many votes enough to go on with?
- * @vol:	the volume
- * @votes:	nodes that are there, or that took the record
- *
- * The operator's word (degraded_ok) is not looked at here. Nobody is asked about no votes: what is
- * acknowledged must be recorded somewhere (R1).
- * Context: the volume's meta_wq, or while the volume is made.
- * Return: whether they are.
- */
-bool dstb_recovery_quorum(struct dstb_volume *vol, u32 votes)
-{
-	bool half = votes >= DIV_ROUND_UP(vol->nr_nodes, 2);
-	int answer;
-
-	if (!votes)
-		return false;
-	answer = ask_quorum(vol, votes);
-	if (answer < 0)
-		return half;
-	/* Whoever has the others may be making it, too: not both. */
-	if (!READ_ONCE(vol->started))
-		return answer && half;
-	return answer;
-}
-
-/**
- * dstb_recovery_may_assemble() - are the nodes that are there enough to assemble the volume?
- * @vol:	the volume; the default has found that they are
- *
- * Asked before anything is written.
- * Context: process, while the volume is made.
- * Return: whether they are.
- */
-bool dstb_recovery_may_assemble(struct dstb_volume *vol)
-{
-	u32 votes = 0, i;
-
-	for (i = 0; i < vol->nr_nodes; i++)
-		votes += is_here(vol->nodes[i]);
-	vol->votes = votes;
-	return ask_quorum(vol, votes) != 0;
+	return votes && dstb_ask_quorum(&vol->map, &question);
 }
 
 /**
@@ -283,7 +236,7 @@ bool dstb_recovery_arbitrate(struct dstb_node *node, u64 theirs)
 {
 	struct dstb_volume *vol = node->vol;
 	struct dstb_arbitrate question = {
-		.ours = vol->super->age.seq,
+		.ours = vol->generation,
 		.theirs = theirs,
 		.node = node->index,
 		.nr_nodes = vol->nr_nodes,

@@ -35,7 +35,6 @@ bool dstb_call_tick(struct dstb_mapping *map, struct dstb_tick *tick);
 void dstb_recovery_view(struct dstb_node *node, struct dstb_node_view *view);
 void dstb_recovery_policy_back(struct dstb_volume *vol);
 bool dstb_recovery_quorum(struct dstb_volume *vol, u32 votes);
-bool dstb_recovery_may_assemble(struct dstb_volume *vol);
 u32 dstb_recovery_resync_next(struct dstb_volume *vol, u32 next, u32 busy, u32 *pause_ms);
 bool dstb_recovery_hold(struct dstb_node *node, enum dstb_node_event_kind event, u32 *ms);
 int dstb_recovery_read_error(struct dstb_node *node, u64 sector, u32 nr_sectors);

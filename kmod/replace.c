@@ -27,7 +27,7 @@
  * @overwrite:	it need not be
  * @extack:	gets the sentence
  *
- * Context: the volume's meta_wq.
+ * Context: process, with the node's link.
  * Return: 0 or a negative errno.
  */
 int dstb_member_check_medium(struct dstb_node *node, bool overwrite,
@@ -46,59 +46,31 @@ int dstb_member_check_medium(struct dstb_node *node, bool overwrite,
 	return err;
 }
 
-/**
- * struct replacement - a node's new medium, for the meta_wq
- * @node:	the node
- * @overwrite:	although it is not blank
- * @extack:	gets the sentence
- * @err:	how it went
- */
 struct replacement {
 	struct dstb_node *node;
-	bool overwrite;
 	struct netlink_ext_ack *extack;
 	int err;
 };
 
-static void replace_fn(void *arg)
+static void commit_fn(void *arg)
 {
 	struct replacement *r = arg;
-	struct dstb_node *node = r->node;
 
-	if (node->look) {
-		r->err = dstb_member_check_medium(node, r->overwrite, r->extack);
-		return;
-	}
-	/* It is out; its superblock must not say that it is in sync. */
-	if (!dstb_admit_record_out(node)) {
-		const struct dstb_node *first = dstb_record_stuck(node->vol);
-
-		if (first)
-			dstb_set_error_msg(r->extack,
-					   "only node %u has all acknowledged writes, and it is disconnected: try again when it is back",
-					   first->index);
-		else
-			dstb_set_error_msg(r->extack,
-					   "acknowledged writes have not reached all copies yet: try again");
-		r->err = -EBUSY;
-		return;
-	}
-	dstb_admit_begin(node);
-	r->err = dstb_member_check_medium(node, r->overwrite, r->extack);
-	if (!r->err)
-		r->err = dstb_super_wipe(node);
-	if (r->err)
-		return;
-	node->super_seq = 0;
-	dstb_admit_new_medium(node);
+	r->err = dstb_commit_before_change(r->node->vol, r->node, r->extack);
 }
 
 static int bring_in(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack)
 {
-	struct replacement r = { .node = node, .overwrite = overwrite, .extack = extack };
+	struct replacement r = { .node = node, .extack = extack };
+	int err = dstb_member_check_medium(node, overwrite, extack);
 
-	dstb_meta_call(&node->vol->meta_wq, replace_fn, &r);
-	return r.err;
+	if (err || node->look)
+		return err;
+	dstb_meta_call(&node->vol->meta_wq, commit_fn, &r);
+	err = r.err ?: dstb_super_wipe(node);
+	if (!err)
+		dstb_admit_new_disk(node);
+	return err;
 }
 
 /* Which life of an export is there? 0: of none, it is a device. */
@@ -201,9 +173,9 @@ static int put_out(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
 	int err = -EBUSY;
 
-	if (dstb_member_is_spared(node))
-		err = dstb_record_check_medium(node->vol, node, extack);
-	if (!err && !dstb_member_put_out(node, DSTB_PUT_OUT_SPARED))
+	if (dstb_member_may_give_up(node, DSTB_GIVE_UP_ABSENT))
+		err = dstb_commit_check_votes(node->vol, node, extack);
+	if (!err && !dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT))
 		err = -EBUSY;
 	if (err == -EBUSY)
 		dstb_set_error_msg(extack, "node %u is the last one that has all data",
@@ -255,7 +227,6 @@ int dstb_member_replace(struct dstb_node *node, const struct dstb_node_config *c
 		return 0;
 	WRITE_ONCE(node->suspended, true);
 	cancel_delayed_work_sync(&node->reconnect);
-	dstb_meta_cancel(&node->admit_work);
 	mutex_lock(&node->link);
 	node->ops->close(node);
 	mutex_unlock(&node->link);

@@ -89,7 +89,7 @@ static int check_state(const struct dstb_volume *vol, struct netlink_ext_ack *ex
 				   dstb_node_state_name(READ_ONCE(node->state)));
 		return -EAGAIN;
 	}
-	return dstb_record_check_votes(vol, NULL, false, extack);
+	return 0;
 }
 
 /* The PROBE also makes the target accept the new sectors in the node's session. */
@@ -131,9 +131,6 @@ static int measure(struct dstb_node *node, struct netlink_ext_ack *extack)
 		WRITE_ONCE(node->size, bdev_nr_sectors(node->bdev));
 	mutex_unlock(&node->link);
 	memalloc_noio_restore(noio);
-	/* An admission gives up if it finds the link locked. */
-	if (!READ_ONCE(node->ready) && READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING)
-		dstb_member_reconnect(node);
 	return err;
 }
 
@@ -303,10 +300,10 @@ static int commit_size(struct resize *r)
 	super->region_shift = max(super->region_shift, dstb_disk_region_shift(super->capacity));
 	memcpy(super->fingerprint, vol->map.fingerprint, sizeof(super->fingerprint));
 	/* As with a new table of nodes, requests wait until a quorum has this generation. */
-	vol->nr_before = vol->nr_before ?: vol->nr_nodes;
-	vol->unrecorded = true;
-	vol->activating = true;
-	if (!READ_ONCE(vol->gate_dead) && dstb_record(vol))
+	spin_lock_irq(&vol->member_lock);
+	dstb_core_resize(vol->core);
+	spin_unlock_irq(&vol->member_lock);
+	if (dstb_commit(vol))
 		return 0;
 	dstb_set_error_msg(r->extack,
 			   "too few nodes have stored the new size of volume '%s'. Check its size when it is active again",
@@ -316,8 +313,13 @@ static int commit_size(struct resize *r)
 
 static int change_size(struct resize *r)
 {
-	int err = check_state(r->vol, r->extack);
+	int err;
 
+	if (!dstb_commit(r->vol)) {
+		dstb_set_error_msg(r->extack, "volume '%s' has no quorum", r->vol->name);
+		return -EAGAIN;
+	}
+	err = check_state(r->vol, r->extack);
 	if (err)
 		return err;
 	if (r->nr_regions)

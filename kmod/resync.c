@@ -65,7 +65,7 @@ static int source_of(const struct dstb_volume *vol, const struct dstb_placement 
  */
 bool dstb_sync_lacks(const struct dstb_node *node, u32 nr)
 {
-	return READ_ONCE(node->part) == DSTB_PART_SYNCING && !dstb_node_has(node, nr);
+	return READ_ONCE(node->part) == DSTB_DATA_SYNCING && !dstb_node_has(node, nr);
 }
 
 /**
@@ -186,7 +186,7 @@ static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, 
 
 		if (i == from || (!all && !lacks))
 			continue;
-		if (READ_ONCE(node->part) == DSTB_PART_OUT) {
+		if (READ_ONCE(node->part) == DSTB_DATA_OUTDATED) {
 			sync->scrub_missed = true;
 			continue;
 		}
@@ -274,7 +274,7 @@ static void end_region(struct dstb_sync *sync, u32 nr, bool unclean)
 		struct dstb_node *node = vol->nodes[i];
 
 		/* What one lacks that is just coming in is being found out. */
-		if (node->part != DSTB_PART_SYNCING || !node->ready || test_bit(i, sync->wrong) ||
+		if (node->part != DSTB_DATA_SYNCING || !node->ready || test_bit(i, sync->wrong) ||
 		    !test_bit(nr, node->lacks))
 			continue;
 		clear_bit(nr, node->lacks);
@@ -286,18 +286,14 @@ static void end_region(struct dstb_sync *sync, u32 nr, bool unclean)
 	spin_unlock_irq(&vol->member_lock);
 }
 
-/*
- * Is it still to be recorded who is in sync? Making copies the same counts no earlier: after a
- * crash another copy would be believed. docs/model: EQUALIZE_BEFORE_AGE.
- */
-static bool is_unrecorded(const struct dstb_volume *vol)
+static bool may_equalize(struct dstb_volume *vol)
 {
-	u32 i;
+	bool may;
 
-	for (i = 0; i < vol->nr_data; i++)
-		if (READ_ONCE(vol->nodes[i]->recorded) != dstb_node_in_sync(vol->nodes[i]))
-			return true;
-	return false;
+	spin_lock_irq(&vol->member_lock);
+	may = dstb_core_may_equalize(vol->core);
+	spin_unlock_irq(&vol->member_lock);
+	return may;
 }
 
 static int sync_region(struct dstb_sync *sync, u32 nr)
@@ -311,7 +307,7 @@ static int sync_region(struct dstb_sync *sync, u32 nr)
 		return -ESHUTDOWN;
 	/* With the lock: the last write in it may have failed, and put its node out. */
 	unclean = test_bit(nr, vol->dirty.unclean);
-	if (unclean && is_unrecorded(vol)) {
+	if (unclean && !may_equalize(vol)) {
 		dstb_member_kick(vol);
 		err = -EAGAIN;
 	} else {
@@ -357,13 +353,13 @@ u32 dstb_resync_region(const struct dstb_volume *vol, u32 from)
 	for (i = 0; i < vol->nr_data; i++) {
 		const struct dstb_node *node = vol->nodes[i];
 
-		if (READ_ONCE(node->part) == DSTB_PART_SYNCING && READ_ONCE(node->ready))
+		if (READ_ONCE(node->part) == DSTB_DATA_SYNCING && READ_ONCE(node->ready))
 			next = min_t(u32, next, find_next_bit(node->lacks, next, from));
 	}
 	return next;
 }
 
-/* What it was given is durable before the superblocks say that it has it. JOIN_UNFLUSHED. */
+/* What it was given is durable before the superblocks say that it has it. */
 static bool flush_node(struct dstb_node *node)
 {
 	struct dstb_raw raw = { .node = node, .op = REQ_OP_FLUSH };
@@ -383,12 +379,12 @@ static void finish_nodes(struct dstb_volume *vol)
 	u32 i;
 
 	/* Copies are the same again: the first need not be waited for any more. */
-	if (READ_ONCE(vol->first_alone)) {
+	if (READ_ONCE(vol->core->one_source)) {
 		/* Somebody may be making them differ: keep_first(). */
 		spin_lock_irq(&vol->member_lock);
 		same = bitmap_empty(vol->dirty.unclean, vol->dirty.nr_regions);
 		if (same)
-			WRITE_ONCE(vol->first_alone, false);
+			WRITE_ONCE(vol->core->one_source, false);
 		spin_unlock_irq(&vol->member_lock);
 	}
 	if (same)
@@ -396,7 +392,7 @@ static void finish_nodes(struct dstb_volume *vol)
 	for (i = 0; i < vol->nr_data; i++) {
 		struct dstb_node *node = vol->nodes[i];
 
-		if (READ_ONCE(node->part) == DSTB_PART_SYNCING && READ_ONCE(node->ready) &&
+		if (READ_ONCE(node->part) == DSTB_DATA_SYNCING && READ_ONCE(node->ready) &&
 		    bitmap_empty(node->lacks, vol->dirty.nr_regions) && flush_node(node))
 			dstb_member_synced(node);
 	}

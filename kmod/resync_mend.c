@@ -166,7 +166,7 @@ static bool is_to_mend(struct dstb_node *node, u64 sector, u32 nr_sectors)
 	if (may_differ(node->vol, sector) || !READ_ONCE(node->ready))
 		return true;
 	verdict = dstb_recovery_read_error(node, sector, nr_sectors);
-	if (verdict == DSTB_IO_DROP && dstb_member_is_spared(node))
+	if (verdict == DSTB_IO_DROP && dstb_member_may_give_up(node, DSTB_GIVE_UP_ABSENT))
 		dstb_member_failed(node, "a read failed");
 	return verdict < 0;
 }
@@ -212,7 +212,7 @@ static int mend_run(struct dstb_sync *sync, const struct dstb_placement *place,
 {
 	struct damage damage = {
 		.sync = sync, .place = place, .sector = sector, .nr = nr, .mend = true,
-		.whole = may_differ(sync->vol, sector) && !READ_ONCE(sync->vol->first_alone),
+		.whole = may_differ(sync->vol, sector) && !READ_ONCE(sync->vol->core->one_source),
 	};
 	int err;
 

@@ -67,7 +67,7 @@ static u32 node_gen(struct dstb_sync *sync, u32 node)
 	u32 gen;
 
 	spin_lock_irq(&vol->member_lock);
-	gen = vol->nodes[node]->gen;
+	gen = vol->nodes[node]->sync_gen;
 	spin_unlock_irq(&vol->member_lock);
 	return gen;
 }
@@ -309,7 +309,7 @@ int dstb_sums_run(struct dstb_sync *sync, const struct dstb_placement *place, u3
 		const struct dstb_node *node = sync->vol->nodes[leg->node];
 		bool lacks = dstb_sync_lacks(node, nr);
 
-		if (i == from || READ_ONCE(node->part) == DSTB_PART_OUT || (!all && !lacks))
+		if (i == from || READ_ONCE(node->part) == DSTB_DATA_OUTDATED || (!all && !lacks))
 			continue;
 		if (!begun)
 			err = digest_source(sync, source, place->nr_sectors, nr);

@@ -86,11 +86,10 @@ static void tick_fn(struct work_struct *work)
 			dstb_conn_fail(&lane->conn, "%s", why);
 			return;
 		}
-		/* However much comes in: the target must hear something, too. */
-		if (time_after(jiffies, lane->ping_stamp + msecs_to_jiffies(DST_WIRE_PING_MS))) {
-			lane->ping_stamp = jiffies;
+		/* The target must hear something, too. A mirror renews its lease with each tick. */
+		if ((!i && session->node->vol->dirty.bits) ||
+		    time_after(jiffies, lane->ping_stamp + msecs_to_jiffies(DST_WIRE_PING_MS)))
 			dstb_lane_ping(lane);
-		}
 	}
 	queue_delayed_work(dstb_watch_wq, &session->tick, TICK);
 }
@@ -258,6 +257,7 @@ struct dstb_session *dstb_session_open(struct dstb_node *node, struct netlink_ex
 	if (!session)
 		return ERR_PTR(-ENOMEM);
 	session->node = node;
+	session->heard = jiffies;
 	session->io_timeout = msecs_to_jiffies(node->vol->io_timeout_ms ?: IO_TIMEOUT_MS);
 	INIT_WORK(&session->fail_work, fail_work_fn);
 	INIT_DELAYED_WORK(&session->tick, tick_fn);
@@ -302,12 +302,13 @@ struct dstb_session *dstb_session_open(struct dstb_node *node, struct netlink_ex
 /**
  * dstb_session_abort() - have everything under way end with an error, within a bounded time
  * @session:	the session, which is not freed meanwhile
+ * @why:	a sentence
  *
  * Context: any.
  */
-void dstb_session_abort(struct dstb_session *session)
+void dstb_session_abort(struct dstb_session *session, const char *why)
 {
-	dstb_conn_fail(&session->lanes[0]->conn, "stopped by force");
+	dstb_conn_fail(&session->lanes[0]->conn, "%s", why);
 }
 
 /**

@@ -113,6 +113,7 @@ struct dstb_lane {
  * @fail_work:	ends everything under way; the only one to do it while the volume lives
  * @tick:	looks for silence and for requests that take too long
  * @io_timeout:	in jiffies
+ * @heard:	jiffies when the last PING was sent that the first connection has answered
  */
 struct dstb_session {
 	struct dstb_node *node;
@@ -130,10 +131,11 @@ struct dstb_session {
 	struct work_struct fail_work;
 	struct delayed_work tick;
 	unsigned long io_timeout;
+	unsigned long heard;
 };
 
 struct dstb_session *dstb_session_open(struct dstb_node *node, struct netlink_ext_ack *extack);
-void dstb_session_abort(struct dstb_session *session);
+void dstb_session_abort(struct dstb_session *session, const char *why);
 void dstb_session_close(struct dstb_session *session);
 
 /* lane.c */

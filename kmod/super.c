@@ -3,12 +3,11 @@
  * Superblocks: read from and written to media. What they mean is member.c's; their format,
  * disk.c's.
  *
- * All of this runs on the volume's meta_wq, or while the volume is made or stopped: one at a time.
+ * dstb_super_write() runs on the volume's meta_wq. The rest is for the holder of a node's link.
  */
 #include <linux/slab.h>
 #include <linux/string.h>
 
-#include "member.h"
 #include "node.h"
 #include "raw.h"
 #include "super.h"
@@ -18,7 +17,8 @@
 #define AREA_BYTES	(AREA_SECTORS << SECTOR_SHIFT)
 #define BLANK_SECTORS	2048U	/* of the data area are zero on a blank disk */
 #define BLOCK		4096U
-#define TOGETHER	8U	/* superblocks written at a time */
+#define BLOCK_SECTORS	(BLOCK >> SECTOR_SHIFT)
+#define BUF_BYTES	(8 * BLOCK)	/* for the superblocks that are written at a time */
 
 /**
  * dstb_super_read() - read the superblock of a node
@@ -33,38 +33,48 @@
 int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_disk_state *state,
 		    const char **why)
 {
-	struct dstb_volume *vol = node->vol;
-	int err;
+	void *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
+	int err = area ? dstb_raw_one(node, REQ_OP_READ, true, 0, AREA_SECTORS, area) : -ENOMEM;
 
-	err = dstb_raw_one(node, REQ_OP_READ, true, 0, AREA_SECTORS, vol->super_area);
 	if (!err)
-		*state = dstb_disk_pick(vol->super_area, super, why);
+		*state = dstb_disk_pick(area, super, why);
 	return err;
 }
 
 /**
- * dstb_super_answers() - can anything be read from a node?
+ * dstb_super_read_stamp() - find the highest stamp in the bitmap of a node
  * @node:	the node, open
+ * @super:	its superblock. Gets the stamp, if the node has a bitmap and all of it can be read
  *
- * A link may carry a handshake and no data, and a disk may hang: whoever waits for that is to be
- * nobody that others wait for. Context: process; sleeps, as long as the node's time limits say.
- * Return: 0 or a negative errno.
+ * Context: process, may sleep.
+ * Return: 0, -EUCLEAN if the bitmap is damaged, -ENOLINK or -ENOMEM.
  */
-int dstb_super_answers(struct dstb_node *node)
+int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super)
 {
-	void *page = (void *)__get_free_page(GFP_NOIO);
-	int err = -ENOMEM;
+	struct dst_disk_bits *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
+	u32 nr = DIV_ROUND_UP(dstb_disk_regions(super->capacity, super->region_shift), DST_DISK_BITS);
+	u64 words[DST_DISK_BITS_WORDS], stamp = 0;
+	int err = area ? 0 : -ENOMEM;
+	u32 i;
 
-	if (page)
-		err = dstb_raw_one(node, REQ_OP_READ, true, 0, PAGE_SECTORS, page);
-	free_page((unsigned long)page);
+	if (super->label.record.copies == 1 || node->config.witness)
+		return 0;
+	for (i = 0; i < nr && !err; i++) {
+		if (!(i % AREA_SECTORS))
+			err = dstb_raw_one(node, REQ_OP_READ, true, DST_DISK_BITMAP_SECTOR + i,
+					   min(round_up(nr - i, BLOCK_SECTORS), AREA_SECTORS), area);
+		if (err)
+			return err == -ENOLINK || err == -ENOMEM ? err : 0;
+		if (!dstb_disk_bits_decode(&area[i % AREA_SECTORS], i, words))
+			return -EUCLEAN;
+		stamp = max(stamp, le64_to_cpu(area[i % AREA_SECTORS].stamp));
+	}
+	if (!err)
+		super->label.stamp = stamp;
 	return err;
 }
 
-/*
- * A blank medium is given its bitmap first, and may have been lost before its superblock. What is
- * there besides says whether somebody uses it.
- */
+/* A disk whose superblocks were wiped may still have its bitmap. */
 static bool is_bitmap(u64 sector, const void *data)
 {
 	u64 first = DST_DISK_BITMAP_SECTOR, words[DST_DISK_BITS_WORDS];
@@ -82,17 +92,19 @@ static u64 tail_of(const struct dstb_node *node)
 
 static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
 {
-	struct dstb_volume *vol = node->vol;
+	void *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
 	u32 done, len, i;
 	int err;
 
+	if (!area)
+		return -ENOMEM;
 	for (done = 0; done < nr; done += len) {
 		len = min(nr - done, AREA_SECTORS);
-		err = dstb_raw_one(node, REQ_OP_READ, true, first + done, len, vol->super_area);
+		err = dstb_raw_one(node, REQ_OP_READ, true, first + done, len, area);
 		if (err)
 			return err;
 		for (i = 0; i < len; i++) {
-			const void *data = vol->super_area + (i << SECTOR_SHIFT);
+			const void *data = area + (i << SECTOR_SHIFT);
 
 			*sector = first + done + i;
 			if (memchr_inv(data, 0, SECTOR_SIZE) && !is_bitmap(*sector, data))
@@ -117,130 +129,117 @@ int dstb_super_blank(struct dstb_node *node, u64 *sector)
 	       blank_range(node, tail_of(node), DST_DISK_TAIL_SECTORS, sector);
 }
 
-static void *buf_of(const struct dstb_volume *vol, u32 slot)
+/* Prepares the write of @super to the older of the node's two places. */
+static void prepare(struct dstb_node *node, struct dstb_super *super, struct dstb_raw *raw,
+		    void *buf)
 {
-	return vol->super_bufs + slot * vol->super_bytes;
-}
-
-/* Makes what is to be written to a node next; @always: although it is not in service. */
-static void prepare(struct dstb_node *node, struct dstb_raw *raw, void *buf, bool always)
-{
+	u32 bytes = round_up(dstb_disk_bytes(super->label.record.nr), BLOCK);
 	struct dstb_volume *vol = node->vol;
-	struct dstb_super *super = vol->super;
 
-	super->index = node->index;
-	memcpy(super->node, super->nodes[node->index].uuid, sizeof(super->node));
+	super->label.promised = vol->core->term;
 	super->sequence = ++node->super_seq;
-	memset(buf, 0, vol->super_bytes);
+	memset(buf, 0, bytes);
 	dstb_disk_encode(super, buf);
 	*raw = (struct dstb_raw) {
-		.node = node, .op = REQ_OP_WRITE, .fua = true, .always = always,
+		.node = node, .op = REQ_OP_WRITE, .fua = true, .joining = true,
 		.sector = (node->super_seq & 1) * DST_DISK_SUPER_SECTORS,
-		.nr_sectors = vol->super_bytes >> SECTOR_SHIFT, .buf = buf,
+		.nr_sectors = min_not_zero(bytes >> SECTOR_SHIFT, vol->faults.super_sectors),
+		.buf = buf,
 	};
-	if (unlikely(vol->faults.super_sectors))
-		raw->nr_sectors = min(raw->nr_sectors, vol->faults.super_sectors);
-}
-
-static void written(struct dstb_node *node)
-{
-	node->age = node->vol->super->age;
-	node->super_failed = false;
-	WRITE_ONCE(node->missed, false);
 }
 
 /*
- * What is there may be torn, so that is the place of the next one, too: the other copy is good. A
- * place that fails twice is bad for ever; the last copy of the data goes on with the other.
+ * After a failed write the place may be torn, so the next write goes there again: the other copy is
+ * good. If that fails too, the place is bad, and the next write uses the other one.
  */
-static void not_written(struct dstb_node *node)
+static void finish(const struct dstb_raw *raw)
 {
-	if (!node->super_failed)
-		node->super_seq--;
-	node->super_failed = !node->super_failed;
-	WRITE_ONCE(node->missed, true);
+	struct dstb_node *node = raw->node;
+
+	node->super_failed = raw->status && !node->super_failed;
+	node->super_seq -= node->super_failed;
 }
 
 /**
- * dstb_super_write() - write the superblock of each node that is in service
+ * dstb_super_write() - write the latest record to some nodes
  * @vol:	the volume
+ * @raws:	each has a node that is up, and gets the status of its write
+ * @nr:		how many
  *
  * Context: process, may sleep.
- * Return: how many have it now.
  */
-u32 dstb_super_write(struct dstb_volume *vol)
+void dstb_super_write(struct dstb_volume *vol, struct dstb_raw *raws, u32 nr)
 {
-	u32 together = min_t(u32, TOGETHER, vol->super_alloc / vol->super_bytes);
-	struct dstb_raw raws[TOGETHER];
-	u32 i = 0, nr, k, good = 0;
+	u32 bytes = round_up(dstb_disk_bytes(vol->nr_nodes), BLOCK), batch, i;
+	struct dstb_super *super = vol->super;
 
-	while (i < vol->nr_nodes) {
-		for (nr = 0; nr < together && i < vol->nr_nodes; i++)
-			if (READ_ONCE(vol->nodes[i]->ready)) {
-				prepare(vol->nodes[i], &raws[nr], buf_of(vol, nr), false);
-				nr++;
-			} else {
-				WRITE_ONCE(vol->nodes[i]->missed, true);
-			}
-		dstb_raw_run(vol, raws, nr);
-		for (k = 0; k < nr; k++) {
-			if (raws[k].status) {
-				not_written(raws[k].node);
-				dstb_member_error(raws[k].node, raws[k].status,
-						  "writing the superblock");
-			} else {
-				written(raws[k].node);
-				good++;
-			}
+	super->label.record = vol->core->record;
+	for (; nr; raws += batch, nr -= batch) {
+		batch = min(nr, BUF_BYTES / bytes);
+		for (i = 0; i < batch; i++) {
+			super->index = raws[i].node->index;
+			memcpy(super->node, super->nodes[super->index].uuid, sizeof(super->node));
+			prepare(raws[i].node, super, &raws[i], vol->super_bufs + i * bytes);
 		}
+		dstb_raw_run(vol, raws, batch);
+		for (i = 0; i < batch; i++)
+			finish(&raws[i]);
 	}
-	return good;
 }
 
 /**
- * dstb_super_write_one() - write the superblock of one node
- * @node:	the node
- * @always:	although it is not in service yet
+ * dstb_super_promise() - store the volume's term on a node, and keep the node's own record
+ * @node:	the node, up
  *
- * Context: process, may sleep.
- * Return: 0 or a negative errno; -ESHUTDOWN when the volume is dead.
+ * Context: as dstb_super_write().
+ * Return: the status.
  */
-int dstb_super_write_one(struct dstb_node *node, bool always)
+blk_status_t dstb_super_promise(struct dstb_node *node)
 {
-	struct dstb_raw raw;
+	struct dstb_super *theirs __free(kvfree) = kvmalloc(sizeof(*theirs), GFP_KERNEL);
+	void *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
+	struct dstb_raw raw = {
+		.node = node, .op = REQ_OP_READ, .joining = true, .nr_sectors = AREA_SECTORS,
+		.buf = area,
+	};
+	const char *why;
 
-	/* What the superblock says now may only be that its nodes were put out by force. */
-	if (READ_ONCE(node->vol->gate_dead))
-		return -ESHUTDOWN;
-	prepare(node, &raw, buf_of(node->vol, 0), always);
+	if (!theirs || !area)
+		return BLK_STS_TRANSPORT; /* not the fault of the disk */
 	dstb_raw_run(node->vol, &raw, 1);
-	if (raw.status)
-		not_written(node);
-	else
-		written(node);
-	return blk_status_to_errno(raw.status);
+	if (raw.status || dstb_disk_pick(area, theirs, &why) != DSTB_DISK_VALID)
+		return raw.status ?: BLK_STS_IOERR;
+	prepare(node, theirs, &raw, area);
+	dstb_raw_run(node->vol, &raw, 1);
+	finish(&raw);
+	return raw.status;
 }
 
 /**
- * dstb_super_try() - can a medium be written where superblocks are?
+ * dstb_super_try() - check that a disk can be written, without changing it
  * @node:	the node, open
  *
- * What is there stays.
- * Context: process, may sleep.
+ * A link may lose only long packets, and a disk may hang only in writes. The meta_wq must not be
+ * the first to find that out, because requests wait for it.
+ *
+ * Context: process; sleeps as long as the node's timeouts allow.
  * Return: 0 or a negative errno.
  */
 int dstb_super_try(struct dstb_node *node)
 {
-	void *area = node->vol->super_area;
+	void *block __free(kfree) = kmalloc(BLOCK, GFP_NOIO);
 
-	return dstb_raw_one(node, REQ_OP_READ, true, 0, AREA_SECTORS, area) ?:
-	       dstb_raw_one(node, REQ_OP_WRITE, true, 0, AREA_SECTORS, area);
+	if (!block)
+		return -ENOMEM;
+	/* The block after the superblocks is unused. */
+	return dstb_raw_one(node, REQ_OP_READ, true, AREA_SECTORS, BLOCK_SECTORS, block) ?:
+	       dstb_raw_one(node, REQ_OP_WRITE, true, AREA_SECTORS, BLOCK_SECTORS, block);
 }
 
 static int zero_range(struct dstb_node *node, u64 first, u32 nr)
 {
-	void *zeros = memset(node->vol->super_area, 0, AREA_BYTES);
-	int err = 0;
+	void *zeros __free(kvfree) = kvzalloc(AREA_BYTES, GFP_KERNEL);
+	int err = zeros ? 0 : -ENOMEM;
 	u32 done;
 
 	for (done = 0; done < nr && !err; done += AREA_SECTORS)
@@ -264,17 +263,6 @@ int dstb_super_wipe(struct dstb_node *node)
 }
 
 /**
- * dstb_super_resize() - a volume's number of nodes is known, or another one
- * @vol:	the volume
- *
- * Context: as all of this.
- */
-void dstb_super_resize(struct dstb_volume *vol)
-{
-	vol->super_bytes = round_up(dstb_disk_bytes(vol->nr_nodes), BLOCK);
-}
-
-/**
  * dstb_super_init() - make the memory of a volume's superblocks
  * @vol:	the volume
  *
@@ -283,16 +271,10 @@ void dstb_super_resize(struct dstb_volume *vol)
  */
 int dstb_super_init(struct dstb_volume *vol)
 {
-	/* How many nodes it will have is not known. */
-	const u32 nr = DST_DISK_MAX_NODES;
-
-	dstb_super_resize(vol);
-	vol->super_alloc = max(TOGETHER * BLOCK, round_up(dstb_disk_bytes(nr), BLOCK));
-	vol->super_bufs = alloc_pages_exact(vol->super_alloc, GFP_KERNEL);
-	vol->super_area = alloc_pages_exact(AREA_BYTES, GFP_KERNEL);
+	vol->super_bufs = kvmalloc(BUF_BYTES, GFP_KERNEL);
 	vol->super = kvzalloc(sizeof(*vol->super), GFP_KERNEL);
-	vol->raws = kvcalloc(nr, sizeof(*vol->raws), GFP_KERNEL);
-	return vol->super_bufs && vol->super_area && vol->super && vol->raws ? 0 : -ENOMEM;
+	vol->raws = kvcalloc(DST_DISK_MAX_NODES, sizeof(*vol->raws), GFP_KERNEL);
+	return vol->super_bufs && vol->super && vol->raws ? 0 : -ENOMEM;
 }
 
 /**
@@ -303,10 +285,7 @@ int dstb_super_init(struct dstb_volume *vol)
  */
 void dstb_super_exit(struct dstb_volume *vol)
 {
-	if (vol->super_bufs)
-		free_pages_exact(vol->super_bufs, vol->super_alloc);
-	if (vol->super_area)
-		free_pages_exact(vol->super_area, AREA_BYTES);
+	kvfree(vol->super_bufs);
 	kvfree(vol->super);
 	kvfree(vol->raws);
 }

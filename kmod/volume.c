@@ -35,6 +35,7 @@
 #include "volume.h"
 
 #define GRACE_MS	30000
+#define MIRROR_GRACE_MS	5000	/* short, because another copy can take over */
 
 /* ---- state ---- */
 
@@ -155,12 +156,6 @@ static u32 derived_state(const struct dstb_volume *vol, char *reason)
 	if (vol->suspended) {
 		strscpy(reason, "by an administrator", DSTB_REASON_LEN);
 		return DST_VOLUME_STATE_SUSPENDED;
-	}
-	if (vol->weak) {
-		scnprintf(reason, DSTB_REASON_LEN,
-			  "%u of %u votes; policy '%s' accepts that as a quorum",
-			  vol->votes, vol->nr_nodes, vol->map.policy_name);
-		return DST_VOLUME_STATE_DEGRADED;
 	}
 	if (dstb_volume_up_nodes(vol) < vol->nr_nodes) {
 		node_reason(vol, reason);
@@ -296,13 +291,14 @@ static DEVICE_ATTR_RO(name);
 static ssize_t blocked_show(struct device *dev, struct device_attribute *attr, char *buf)
 {
 	const struct dstb_volume *vol = dev_to_disk(dev)->private_data;
-	bool blocked = READ_ONCE(vol->gate_hold) || READ_ONCE(vol->policy_lost);
+	bool blocked = READ_ONCE(vol->gate_hold) || READ_ONCE(vol->policy_lost) ||
+		       !dstb_volume_may_read(vol);
 	const struct dstb_node *node;
 	u32 i;
 
 	rcu_read_lock();
 	for (i = 0; (node = dstb_volume_node(vol, i)); i++)
-		blocked |= !node->config.witness && READ_ONCE(node->part) != DSTB_PART_OUT &&
+		blocked |= !node->config.witness && READ_ONCE(node->part) != DSTB_DATA_OUTDATED &&
 			   !READ_ONCE(node->ready);
 	rcu_read_unlock();
 	return sysfs_emit(buf, "%d\n", blocked);
@@ -477,6 +473,8 @@ int dstb_volume_lay_out(struct dstb_volume *vol, const struct dstb_volume_config
 	}
 	mc.nodes = nodes;
 	err = dstb_mapping_init(&vol->map, &mc, &mapping_ops, extack);
+	if (!err && !cfg->grace_given && vol->map.layout.copies > 1)
+		vol->grace_ms = MIRROR_GRACE_MS;
 	kfree(nodes);
 	return err;
 }
@@ -557,6 +555,7 @@ static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason
 	vol->ended = true; /* that of one that could not be made, too: dstb_io_frozen() */
 	percpu_ref_exit(&vol->inflight);
 	percpu_ref_exit(&vol->users);
+	kvfree(vol->core);
 	kfree(vol->nodes);
 	vol->nodes = NULL;
 	if (vol->disk)
@@ -576,7 +575,8 @@ static int volume_prepare(struct dstb_volume *vol)
 	if (err)
 		return err;
 	vol->nodes = kcalloc(DSTB_MAX_NODES, sizeof(*vol->nodes), GFP_KERNEL);
-	if (!vol->nodes)
+	vol->core = kvzalloc(sizeof(*vol->core), GFP_KERNEL);
+	if (!vol->nodes || !vol->core)
 		return -ENOMEM;
 	err = dstb_raw_volume_init(vol);
 	if (!err && vol->metadata)
@@ -727,9 +727,9 @@ static void let_all_go(struct dstb_volume *vol)
 		struct dstb_node *node = vol->nodes[i];
 		const struct dstb_node_ops *ops = READ_ONCE(node->ops);
 
-		dstb_member_put_out(node, DSTB_PUT_OUT_ALWAYS);
+		dstb_member_put_out(node, DSTB_GIVE_UP_ALWAYS);
 		if (ops->abort)
-			ops->abort(node);
+			ops->abort(node, "stopped by force");
 		dstb_node_end_pending(node);
 	}
 	dstb_dirty_kick(vol);

@@ -24,6 +24,7 @@
 #include "fault.h"
 #include "mapping.h"
 #include "overlap.h"
+#include "recovery/core.h"
 #include "uapi/dst_netlink.h"
 #include "work.h"
 
@@ -193,48 +194,38 @@ struct dstb_io_queue {
  * @assembled:	it was there before
  * @vain:	and may still not come to be: nothing has been written
  * @wrote:	its nodes have got superblocks
- * @degraded_ok: fewer than half of the votes will do, by the operator's word
+ * @degraded_ok: the policy's quorum() is overruled until it agrees, by --degraded
  * @no_wait:	requests that would wait for a node or a quorum fail
  * @checksum:	resync compares digests first
  * @grace_ms:	how long a lost node is waited for
  *
  * Of volumes with metadata (member.c, super.c, resync.c):
  * @super:	what the superblocks say; NULL: there are none. The meta_wq's once it is made
- * @super_bytes: of one, encoded, in whole blocks
- * @super_alloc: bytes of @super_bufs
  * @super_bufs:	for writing some of them
- * @super_area:	for reading both copies of one, and for looking whether a medium is blank
  * @raws:	for I/O on all nodes. The meta_wq's
  * @raw_pool:	of the module's own I/O
  * @raw_bios:	likewise
  * @dirty:	its dirty tracking
  * @meta_wq:	ordered: everything that reads or writes metadata
  * @member_work: makes the superblocks say what has become of the nodes
- * @member_lock: one decision about who is out at a time; irq-safe; inside it, node->lock and @lock
+ * @member_lock: protects @core; irq-safe; inside it, node->lock and @lock
+ * @core:	decides who is in sync. Its record changes only on the meta_wq
+ * @generation:	index of the last committed record
+ * @lease_end:	jiffies until which a volume with a bitmap may start reads
+ * @watch_work:	renews the lease, and looks for silent disks
  * @losses:	how often what was acknowledged was lost, with a node's cache, say, and nobody else
  *		had it
  * @losses_told: how many of them a flush has failed for
  * @comings:	how often a node has come in, or got everything: dstb_node_look_around()
  * @parked:	writes and flushes that wait for the superblocks. Under @lock
  * @park_fails:	they fail instead, and so do new ones: no quorum, and @no_wait. Under @lock
- * @unrecorded:	the superblocks are to be written. The meta_wq's
- * @activating:	with a new age: what they say is another thing. The meta_wq's
- * @fresh:	they have been since writes and flushes that wait for that were looked at. Likewise
- * @nr_before:	their table of nodes is another one, and not recorded yet: how many the old one had;
- *		else 0. The meta_wq's
- * @newcomer:	the node that was not in it, or whose medium was not. The meta_wq's
- * @quorum:	enough of them could be. Under @lock
- * @votes:	how many were
- * @weak:	they are fewer than half, and enough by the policy's word. Under @lock
+ * @quorum:	requests may go on. Under @lock
+ * @votes:	nodes that vote now
  * @fenced:	why it is; empty while it is not. Under @lock
  * @suspended:	by the operator. Under @lock
  * @control_lock: one change by the operator at a time
  * @table:	one more whenever nodes have got another index. Changed under @control_lock
  * @drained_once: stopping it has only to take it apart. Under @control_lock
- * @early_wanted: writes are to be acknowledged before all legs are done
- * @early_ok:	and the superblocks say so
- * @first_alone: after a crash the first copy in sync may alone have what was acknowledged before
- *		all legs were done: until resync has made the others the same
  * @started:	its nodes may come and go
  * @tick_work:	the policy's tick(): recovery.c
  * @ticks:	how many there were; its own
@@ -310,10 +301,7 @@ struct dstb_volume {
 	bool degraded_ok;
 
 	struct dstb_super *super;
-	u32 super_bytes;
-	u32 super_alloc;
 	void *super_bufs;
-	void *super_area;
 	struct dstb_raw *raws;
 	mempool_t raw_pool;
 	struct bio_set raw_bios;
@@ -321,27 +309,22 @@ struct dstb_volume {
 	struct dstb_meta_wq meta_wq;
 	struct dstb_meta_work member_work;
 	spinlock_t member_lock; /* one decision about nodes at a time */
+	struct dstb_core *core;
+	u64 generation;
+	unsigned long lease_end;
+	struct delayed_work watch_work;
 	atomic_t losses;
 	u32 losses_told;
 	atomic_t comings;
 	struct list_head parked;
 	bool park_fails;
-	bool unrecorded;
-	bool activating;
-	bool fresh;
-	u32 nr_before;
-	struct dstb_node *newcomer;
 	bool quorum;
 	u32 votes;
-	bool weak;
 	char fenced[DSTB_REASON_LEN];
 	bool suspended;
 	struct mutex control_lock; /* changes by the operator */
 	u32 table;
 	bool drained_once;
-	bool early_wanted;
-	bool early_ok;
-	bool first_alone;
 	bool started;
 	struct delayed_work tick_work;
 	u64 ticks;
@@ -359,6 +342,12 @@ static inline struct dstb_node *dstb_volume_node(const struct dstb_volume *vol, 
 {
 	/* The number, then the node: pairs with grow.c. */
 	return i < smp_load_acquire(&vol->nr_nodes) ? READ_ONCE(vol->nodes[i]) : NULL;
+}
+
+/* Without a lease, another machine may have taken the volume over, and written newer data. */
+static inline bool dstb_volume_may_read(const struct dstb_volume *vol)
+{
+	return !vol->dirty.bits || time_before(jiffies, READ_ONCE(vol->lease_end));
 }
 
 int dstb_volume_create(struct net *net, struct dstb_volume_config *cfg, struct dstb_volume **volp,

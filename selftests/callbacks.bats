@@ -102,47 +102,16 @@ three_quorum() {
 	same_bytes /dev/a /dev/c "$(data_bytes /dev/a)"
 }
 
-@test "quorum() can accept less than half of the votes, and status says so" {
+@test "quorum() can't accept less than half of the votes" {
 	three_quorum
 	switched quorum 2
 	dstctl node suspend v 2
 	dstctl node suspend v 1
-	retry 10 volume_is v state degraded
-	retry 10 reason_is "1 of 3 votes; policy 'quorum' accepts that as a quorum"
-	writes 0
-	[ "$("$superdump" /dev/a | jq -c '[.super.nodes[].in_sync]')" = '[true,false,false]' ]
-	switched quorum 0
-	# DST asks the policy when it updates the metadata, for example when a node returns that is not in sync yet.
+	retry 10 volume_is v state no-quorum
 	dstctl node resume v 2
-	retry 20 works 2
 	dstctl node resume v 1
 	in_sync v
-	retry 10 volume_is v state active
 	faults_are 0
-	stop v
-	same_bytes /dev/a /dev/b "$(data_bytes /dev/a)"
-	same_bytes /dev/a /dev/c "$(data_bytes /dev/a)"
-}
-
-@test "if quorum() accepts less than half of the votes, status still follows the state of a witness" {
-	disks 8 a b w
-	loaded quorum
-	volume v --policy quorum --witness /dev/w /dev/a /dev/b
-	quiet v
-	switched quorum 2
-	dstctl node suspend v 1
-	retry 10 reason_is "node 1 is suspended"
-	dstctl node suspend v 2
-	retry 10 reason_is "1 of 3 votes; policy 'quorum' accepts that as a quorum"
-	volume_is v state degraded
-	writes 0
-	dstctl node resume v 2
-	retry 10 reason_is "node 1 is suspended"
-	dstctl node resume v 1
-	in_sync v
-	retry 10 volume_is v state active
-	faults_are 0
-	stopped_equal /dev/a /dev/b
 }
 
 @test "an invalid answer of quorum() is counted, and half of the votes decide" {

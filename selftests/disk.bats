@@ -33,8 +33,8 @@ scribble() { printf '%s' "$2" | dd of="$medium" bs=1 seek="$1" conv=notrunc stat
 	dumped '[.copies[] | [.copy, .valid, .why, .super.sequence]]' '[[0,true,null,8],[1,true,null,9]]'
 	dumped '.super | [.sequence, .name, .policy, .nodes[1].witness, .clean]' '[9,"a_volume-1.x","mirror",true,true]'
 	dumped .super.node 01a0a0a0-a0a0-a0a0-a0a0-a0a0a0a0a0a0
-	dumped '[.super.age.seq, .super.age.nonce]' '[5,"0000000000000005"]'
-	dumped '[.super.history[].seq]' '[4,3,2,1]'
+	dumped '[.super.gen.term, .super.gen.index]' '["0000000000000007",5]'
+	dumped '[.super.forks[].index]' '[4]'
 	dumped '[.super.sequence, .valid]' '[8,true]' --copy 0
 	dumped '[.super.sequence, .valid]' '[9,true]' --copy 1
 }

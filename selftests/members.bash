@@ -108,8 +108,6 @@ damage() {
 damage_marks() {
 	dd if=/dev/urandom of="$1" bs=512 count=1 seek=512 oflag=direct conv=notrunc status=none
 }
-# age_known INDEX DISK OTHER: true if the superblocks on DISK (node INDEX) and on OTHER have the same age for node INDEX
-age_known() { [ "$("$superdump" "$2" | jq -c .super.age)" = "$("$superdump" "$3" | jq -c ".super.nodes[$1].age")" ]; }
 # sectors_written DISK: prints how many sectors were written to the disk so far
 sectors_written() { awk '{ print $7 }' "/sys/block/${1#/dev/}/stat"; }
 # fault NAME VALUE: sets a fault injection point of v

@@ -761,21 +761,6 @@ mended_after_a_crash() {
 	stop v
 }
 
-# Guards against: the node has a newer age (generation) than the other nodes have recorded for it, which looks like a split brain.
-@test "the other nodes record the current age (generation) of a syncing node" {
-	pair 16 --grace 1
-	unexport b
-	retry 20 state_is 1 outdated
-	writes 0
-	defer let_go
-	window region_ms
-	remote b /dev/b
-	retry 20 state_is 1 syncing
-	retry 10 age_known 1 /dev/b /dev/a
-	let_go
-	in_sync v
-}
-
 # ---- reads
 
 # Guards against: the read waits only for the node that was selected first, although another node has returned.

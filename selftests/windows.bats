@@ -53,7 +53,7 @@ crash() {
 	for n in "${!where[@]}"; do heal_host "$n"; done
 }
 # back [OPTION...]: assembles v from all of its nodes
-back() { again v --takeover --grace 1 "$@" "${where[@]}"; }
+back() { again v --takeover --grace 1 "$@" "${where[@]}" ${witness:+"$witness"}; }
 # alone N: assembles v from node N only. All other exports are removed.
 alone() {
 	local n
@@ -256,11 +256,12 @@ without_one() {
 	quiet v
 	crash
 	dd if="$BATS_TEST_TMPDIR/copy" of=/dev/d0 bs=1M oflag=direct conv=notrunc status=none
-	back
+	refused "Its disk is an old copy" dstctl volume assemble v --takeover "${where[@]}"
+	again v --takeover --degraded "${where[@]}"
 	settled 5 "$new"
 }
 
-age() { "$superdump" "$1" | jq .super.age.seq; }
+age() { "$superdump" "$1" | jq .super.gen.index; }
 # only_first: creates v with three copies on hosts, and the witness w. Only the first copy has the acknowledged write of $new at
 # 5 MiB, and this copy is disconnected. x is a spare disk.
 only_first() {
@@ -281,53 +282,15 @@ only_first() {
 
 # Guards against: another metadata update gives all other nodes a new age. The first copy was only disconnected for a moment,
 # but now looks like an old copy of itself, and is overwritten.
-@test "no node gets a new age while the only copy with an acknowledged write is disconnected" {
+@test "the only copy with an acknowledged write stays the source, although it has missed a commit" {
 	only_first
-	refused "only node 0 has all acknowledged writes, and it is disconnected" dstctl node replace v 3 /dev/x
-	equal age "$(age /dev/d1)" "$(age /dev/d0)"
-	equal "age of the witness" "$(age /dev/w)" "$(age /dev/d0)"
+	dstctl node replace v 3 /dev/x
+	[ "$(age /dev/d1)" -gt "$(age /dev/d0)" ]
 	crash
 	got "$old" /dev/d1 5
-	refused "only node 0 has all acknowledged writes" dstctl volume assemble v --takeover "${where[@]:1}" /dev/w
-	again v --takeover --grace 1 "${where[@]}" /dev/w
+	refused "only node 0 has all acknowledged writes" dstctl volume assemble v --takeover "${where[@]:1}" /dev/x
+	again v --takeover --grace 1 "${where[@]}" /dev/x
 	settled 5 "$new"
-}
-
-@test "when the only copy with an acknowledged write is back, the disk of another node can be replaced" {
-	only_first
-	refused "only node 0 has all acknowledged writes, and it is disconnected" dstctl node replace v 3 /dev/x
-	heal_host 0
-	retry 20 state_is 0 in-sync
-	dstctl node replace v 3 /dev/x
-	retry 20 state_is 3 in-sync
-	let_go
-	retry 20 eval '[ "$(age /dev/x)" = "$(age /dev/d2)" ]'
-	settled 5 "$new"
-}
-
-# Guards against: after a crash in between, the only copy with the write looks like an old copy.
-@test "the only copy that may have a write gets a new age before the other nodes" {
-	local name before replacing
-	requires module dm_delay
-	policies mirror
-	for name in a b w x; do disk $name 16 > /dev/null; done
-	dm_delay slow /dev/a 0 > /dev/null
-	volume v --policy mirror --param acks=1 /dev/mapper/slow /dev/b --witness /dev/w
-	patterns 1
-	put "$old" /dev/dst/v 5
-	retry 20 eval '[ "$("$superdump" /dev/b | jq .super.early)" = true ]'
-	quiet v
-	before=$(age /dev/b)
-	dm_table slow "0 $(sectors /dev/a) delay /dev/a 0 0 /dev/a 0 600000"
-	defer dm_heal slow /dev/a
-	background dstctl node replace v 2 /dev/x
-	replacing=$background
-	retry 20 slowed
-	equal "age of the second" "$(age /dev/b)" "$before"
-	dm_heal slow /dev/a
-	wait "$replacing"
-	[ "$(age /dev/a)" -gt "$before" ]
-	equal "age of the second" "$(age /dev/b)" "$(age /dev/a)"
 }
 
 # Guards against: no copy in use has the write, but the flush succeeds (R7).
@@ -540,7 +503,9 @@ maybe_alone() {
 # joining POINT: node 1 has received all data, and the age that records this is held in window POINT. Node 0 is disconnected,
 # and a write has reached only node 1.
 joining() {
-	mirrored 2 16 --grace 1
+	# Without a witness, node 0 would be the survivor of a pair, which DST does not give up before the commit.
+	witness=$(disk w 4)
+	mirrored 2 16 --grace 1 --witness "$witness"
 	files
 	cut_host 1
 	retry 20 state_is 1 outdated
@@ -551,9 +516,7 @@ joining() {
 	putter=$background
 	window region_ms
 	heal_host 1
-	# DST also records an age when the node starts to sync. That is another window, so wait until it is over.
 	retry 20 state_is 1 syncing
-	retry 20 age_known 1 /dev/d1 /dev/d0
 	window "$1"
 	fault region_ms 0
 	retry 20 works 1
@@ -656,7 +619,7 @@ early_on_0_and_1() {
 	because 0 rejected "split brain"
 	dstctl node resolve v 0 --discard
 	sleep 2
-	not equal age "$("$superdump" /dev/d0 | jq -c .super.age)" "$("$superdump" /dev/d1 | jq -c .super.age)"
+	not equal age "$("$superdump" /dev/d0 | jq -c .super.gen)" "$("$superdump" /dev/d1 | jq -c .super.gen)"
 	heal_host 2
 	settled 0 "$new"
 	got "$old" /dev/d0 5
@@ -679,7 +642,7 @@ early_on_0_and_1() {
 	put "$old" /dev/d0 5
 	echo write through > /sys/block/d0/queue/write_cache
 	export_host 0
-	retry 20 eval '[ "$(cat /sys/kernel/debug/dst/faults/v/waiting)" = 2 ]'
+	in_window
 	background dd if=/dev/null of=/dev/dst/v conv=fsync,notrunc status=none
 	writer=$background
 	defer let_go

@@ -239,7 +239,7 @@ static bool was_removed(const json_t *nodes, size_t index, const struct scan *sc
 	super = youngest(scan);
 	for (i = 0; i < nr; i++)
 		strangers += is_stranger(json_array_get(nodes, i), super);
-	return strangers + super->nr_nodes == nr &&
+	return strangers + super->label.record.nr == nr &&
 	       is_stranger(json_array_get(nodes, index), super);
 }
 
@@ -255,8 +255,8 @@ static size_t missing_of(const json_t *nodes, const struct scan *scan)
 		have += *saved_place(nodes, i) && !is_device_path(saved_place(nodes, i)) &&
 			!was_removed(nodes, i, scan);
 	/* Some nodes may have been removed after the save. */
-	if (scan->nr && youngest(scan)->nr_nodes < nr)
-		nr = youngest(scan)->nr_nodes;
+	if (scan->nr && youngest(scan)->label.record.nr < nr)
+		nr = youngest(scan)->label.record.nr;
 	return nr > have ? nr - have : 0;
 }
 

@@ -126,7 +126,7 @@ const struct dstb_super *youngest(const struct scan *scan)
 	size_t i;
 
 	for (i = 1; i < scan->nr; i++)
-		if (scan->found[i].super->age.seq > best->age.seq)
+		if (dstb_gen_before(best->label.record.gen, scan->found[i].super->label.record.gen))
 			best = scan->found[i].super;
 	return best;
 }
@@ -136,7 +136,7 @@ bool has_node(const struct dstb_super *super, const uint8_t node[16])
 {
 	uint32_t i;
 
-	for (i = 0; i < super->nr_nodes; i++)
+	for (i = 0; i < super->label.record.nr; i++)
 		if (!memcmp(super->nodes[i].uuid, node, 16))
 			return true;
 	return false;

@@ -12,7 +12,7 @@
 #include <linux/types.h>
 
 #define DST_DISK_MAGIC		"DSTSUPER"	/* 8 bytes, no terminating zero */
-#define DST_DISK_VERSION	3	/* 2 had the metadata at the end of the disk */
+#define DST_DISK_VERSION	4
 #define DST_DISK_META_SECTORS	2048U
 /* Never used for data, because md, GPT and ZFS look for their signatures at the end of a disk. */
 #define DST_DISK_TAIL_SECTORS	2048U
@@ -20,43 +20,53 @@
 #define DST_DISK_SUPER_SECTORS	128U
 #define DST_DISK_COPIES		2
 #define DST_DISK_BITMAP_SECTOR	512U	/* where the bitmap begins in the metadata area */
-#define DST_DISK_BITMAP_SECTORS	1048U	/* room for DST_DISK_MAX_REGIONS */
+#define DST_DISK_BITMAP_SECTORS	1064U	/* room for DST_DISK_MAX_REGIONS */
 /* The rest of the metadata area is reserved for the extent map. */
 #define DST_DISK_MAP_SECTOR	(DST_DISK_BITMAP_SECTOR + DST_DISK_BITMAP_SECTORS)
-#define DST_DISK_BITS_WORDS	63U
+#define DST_DISK_BITS_WORDS	62U
 #define DST_DISK_BITS		(64U * DST_DISK_BITS_WORDS)	/* regions in a sector of it */
 #define DST_DISK_MAX_REGIONS	(1U << 22)
 #define DST_DISK_MIN_REGION	11	/* log2 of sectors: 1 MiB */
-#define DST_DISK_HISTORY	16
+#define DST_DISK_FORKS		16
 #define DST_DISK_MAX_NODES	256
 #define DST_DISK_MAX_PARAMS	16
 #define DST_DISK_SAMPLES	64
 
 /**
- * struct dst_disk_age - which state of the volume a medium has seen
- * @seq:	one more with each age
- * @nonce:	random, not 0: two ages with the same number are told apart by it
- *
- * All zero: none.
+ * struct dst_disk_gen - a generation; ordered by term, then by index. All zero: none
+ * @term:	the claim of the writer. Its low 32 bits are random
+ * @index:	one more with each record
  */
-struct dst_disk_age {
-	__le64 seq;
-	__le64 nonce;
+struct dst_disk_gen {
+	__le64 term;
+	__le64 index;
 } __attribute__((packed));
 
-#define DST_DISK_NODE_IN_SYNC	(1U << 0)	/* at the superblock's age it had everything */
+/**
+ * struct dst_disk_fork - an assembly without a quorum. All zero: none
+ * @lineage:	the first term after it
+ * @from:	the last generation before it
+ */
+struct dst_disk_fork {
+	__le64 lineage;
+	struct dst_disk_gen from;
+} __attribute__((packed));
+
+#define DST_DISK_NODE_IN_SYNC	(1U << 0)	/* has all acknowledged writes */
 #define DST_DISK_NODE_WITNESS	(1U << 1)	/* votes, holds no data */
+#define DST_DISK_NODE_INVALID	(1U << 2)	/* needs a full resync */
+#define DST_DISK_NODE_NEW	(1U << 3)	/* was not among the nr_before nodes */
 
 /**
  * struct dst_disk_node - a node of the layout
- * @uuid:	of the node, random; stays with the medium
+ * @uuid:	of the disk, random. Its first 8 bytes are the permanent id of the node
  * @size:	of its data area in sectors
  * @weight:	as in the layout
  * @zone:	as in the layout
  * @flags:	DST_DISK_NODE_*
  * @reserved:	0
- * @age:	the last age at which it was in sync; none: never
- * @reserved2:	0
+ * @gen:	the last generation that its disk is known to have stored
+ * @stamp:	the last stamp that its disk is known to have stored
  */
 struct dst_disk_node {
 	__u8 uuid[16];
@@ -65,8 +75,8 @@ struct dst_disk_node {
 	__le32 zone;
 	__le32 flags;
 	__le32 reserved;
-	struct dst_disk_age age;
-	__u8 reserved2[8];
+	struct dst_disk_gen gen;
+	__le64 stamp;
 } __attribute__((packed));
 
 /**
@@ -82,6 +92,7 @@ struct dst_disk_param {
 /**
  * struct dst_disk_bits - a sector of the bitmap
  * @words:	a bit a region, the least significant first; beyond the last region 0
+ * @stamp:	numbers the writes of the bitmap, so that a rollback of the disk shows
  * @index:	its place in the bitmap, from 0
  * @crc:	crc32c of what comes before
  *
@@ -89,6 +100,7 @@ struct dst_disk_param {
  */
 struct dst_disk_bits {
 	__le64 words[DST_DISK_BITS_WORDS];
+	__le64 stamp;
 	__le32 index;
 	__le32 crc;
 } __attribute__((packed, aligned(8)));
@@ -125,10 +137,12 @@ struct dst_disk_bits {
  * @region_shift: log2 of the sectors of a region
  * @data_offset: first sector of the data area. This version supports only DST_DISK_META_SECTORS
  * @policy:	its name, with a terminating zero
- * @age:	the age
- * @history:	the ages before it, the latest first
+ * @gen:	the generation
+ * @forks:	the latest first
  * @params:	for the policy
  * @fingerprint: hashes of what place() answers at sampled sectors
+ * @promised:	this disk accepts no generation of a lower term
+ * @nr_before:	@nr_nodes before a change that may not be committed yet; else 0
  * @reserved2:	0
  * @nodes:	the nodes of the layout, then the witnesses
  */
@@ -155,11 +169,13 @@ struct dst_disk_super {
 	__le32 region_shift;
 	__le32 data_offset;
 	char policy[16];
-	struct dst_disk_age age;
-	struct dst_disk_age history[DST_DISK_HISTORY];
+	struct dst_disk_gen gen;
+	struct dst_disk_fork forks[DST_DISK_FORKS];
 	struct dst_disk_param params[DST_DISK_MAX_PARAMS];
 	__le32 fingerprint[DST_DISK_SAMPLES];
-	__u8 reserved2[64];
+	__le64 promised;
+	__le32 nr_before;
+	__u8 reserved2[52];
 	struct dst_disk_node nodes[];
 } __attribute__((packed, aligned(8)));
 

@@ -31,7 +31,7 @@ static void mend(void *buf, size_t len)
 /* @super must encode to exactly the bytes that it was decoded from. */
 static void check_same(const void *from)
 {
-	u32 bytes = dstb_disk_bytes(super.nr_nodes);
+	u32 bytes = dstb_disk_bytes(super.label.record.nr);
 	void *again = malloc(bytes);
 
 	MUST(again);
@@ -45,34 +45,20 @@ static void check_taken(void)
 {
 	u32 regions = dstb_disk_regions(super.capacity, super.region_shift), i;
 
-	MUST(super.nr_nodes && super.nr_nodes <= DST_DISK_MAX_NODES);
-	MUST(super.index < super.nr_nodes);
+	MUST(super.label.record.nr && super.label.record.nr <= DST_DISK_MAX_NODES);
+	MUST(super.index < super.label.record.nr);
 	MUST(super.nr_params <= DST_DISK_MAX_PARAMS);
 	MUST(regions && regions <= DST_DISK_MAX_REGIONS);
 	MUST(((u64)regions << super.region_shift) >= super.capacity);
 	MUST(super.block_size >= 512 && super.block_size <= 65536);
-	MUST(super.copies && super.copies <= super.nr_nodes);
+	MUST(super.label.record.copies && super.label.record.copies <= super.label.record.nr);
 	MUST(memchr(super.name, 0, sizeof(super.name)) && super.name[0]);
 	MUST(memchr(super.policy, 0, sizeof(super.policy)) && super.policy[0]);
 	for (i = 0; i < super.nr_params; i++)
 		MUST(memchr(super.params[i].name, 0, sizeof(super.params[i].name)));
-	for (i = 0; i < super.nr_nodes; i++)
+	for (i = 0; i < super.label.record.nr; i++)
 		MUST(super.nodes[i].weight);
 	MUST(!memcmp(super.node, super.nodes[super.index].uuid, sizeof(super.node)));
-}
-
-static void check_ages(void)
-{
-	u32 i;
-
-	MUST(dstb_age_known(&super, &super.age));
-	MUST(dstb_age_relate(&super, &super) == DSTB_AGE_EQUAL);
-	other = super;
-	for (i = 0; i < DST_DISK_HISTORY; i++) {
-		dstb_age_bump(&other, super.age.nonce ^ (i + 1) ?: 1);
-		MUST(dstb_age_relate(&super, &other) == DSTB_AGE_OLDER);
-		MUST(dstb_age_relate(&other, &super) == DSTB_AGE_YOUNGER);
-	}
 }
 
 static void decode(const u8 *data, size_t len, u8 flags)
@@ -84,7 +70,6 @@ static void decode(const u8 *data, size_t len, u8 flags)
 	if (!fuzz_refused(dstb_disk_decode(copy, len, &super))) {
 		check_same(copy);
 		check_taken();
-		check_ages();
 	}
 	free(copy);
 }
@@ -178,14 +163,14 @@ static u32 make(void *buf, u32 nr_nodes, u64 sequence)
 	strcpy(super.name, "vol");
 	strcpy(super.policy, "mirror");
 	super.layout_version = 1;
-	super.nr_nodes = nr_nodes;
+	super.label.record.nr = nr_nodes;
 	super.nr_params = nr_nodes % 3;
 	super.block_size = 512 << nr_nodes % 8;
-	super.copies = 1;
+	super.label.record.copies = 1;
 	super.capacity = 1ULL << (11 + nr_nodes % 32);
 	super.region_shift = dstb_disk_region_shift(super.capacity);
-	for (i = 0; i < nr_nodes % 20 + 1; i++)
-		dstb_age_bump(&super, i + 1);
+	super.label.promised = 2;
+	super.label.record.gen = (struct dstb_gen) { 1, nr_nodes };
 	for (i = 0; i < super.nr_params; i++)
 		super.params[i].name[0] = 'a' + i;
 	for (i = 0; i < nr_nodes; i++) {
@@ -193,8 +178,8 @@ static u32 make(void *buf, u32 nr_nodes, u64 sequence)
 		super.nodes[i].uuid[0] = 1;
 		super.nodes[i].size = super.capacity;
 		super.nodes[i].weight = 100;
-		super.nodes[i].flags = i % 3;
-		super.nodes[i].age = super.age;
+		super.label.record.entries[i].flags = i % 3;
+		super.label.record.entries[i].gen = super.label.record.gen;
 	}
 	memcpy(super.node, super.nodes[0].uuid, sizeof(super.node));
 	return dstb_disk_encode(&super, buf);

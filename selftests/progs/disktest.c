@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Tests the codec of the metadata on disk, kmod/disk.c: wrong fields, torn writes, ages, regions
+ * Tests the codec of the metadata on disk, kmod/disk.c: wrong fields, torn writes, regions
  * and marks. Prints each failure. With an argument, writes a disk image of 3 MiB to that file
  * instead, for tests of programs that read one.
  */
@@ -12,7 +12,7 @@
 
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512)
 #define AREA_BYTES	(DST_DISK_COPIES * COPY_BYTES)
-#define HEAD_BYTES	1408
+#define HEAD_BYTES	1536
 #define MIB		2048ULL /* in sectors */
 #define ARRAY_SIZE(a)	(sizeof(a) / sizeof((a)[0]))
 
@@ -43,7 +43,7 @@ static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequ
 	u32 i;
 
 	memset(super, 0, sizeof(*super));
-	super->flags = DST_DISK_CLEAN | DST_DISK_EARLY;
+	super->label.record.flags = DST_DISK_CLEAN | DST_DISK_EARLY;
 	super->sequence = sequence;
 	super->compat = 1ULL << 63;
 	super->ro_compat = 1;
@@ -51,15 +51,17 @@ static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequ
 	strcpy(super->name, "a_volume-1.x");
 	super->index = nr_nodes - 1;
 	super->layout_version = 3;
-	super->nr_nodes = nr_nodes;
+	super->label.record.nr = nr_nodes;
 	super->nr_params = nr_params;
 	super->block_size = 4096;
-	super->copies = 1;
+	super->label.record.copies = 1;
 	super->capacity = 1000 * MIB;
 	super->region_shift = 12;
 	strcpy(super->policy, "mirror");
-	for (i = 0; i < 5; i++)
-		dstb_age_bump(super, 0xfeedfacecafe0000 + i);
+	super->label.promised = 8;
+	super->label.stamp = DSTB_NO_STAMP;
+	super->label.record.gen = (struct dstb_gen) { 7, 5 };
+	super->label.record.forks[0] = (struct dstb_fork) { 7, { 6, 4 } };
 	for (i = 0; i < nr_params; i++) {
 		snprintf(super->params[i].name, sizeof(super->params[i].name), "param%u", i);
 		super->params[i].value = ~0ULL - i;
@@ -67,6 +69,7 @@ static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequ
 	for (i = 0; i < DST_DISK_SAMPLES; i++)
 		super->fingerprint[i] = 0x80000000 + i;
 	for (i = 0; i < nr_nodes; i++) {
+		struct dstb_entry *entry = &super->label.record.entries[i];
 		struct dstb_super_node *node = &super->nodes[i];
 
 		memset(node->uuid, 0xa0, sizeof(node->uuid));
@@ -74,11 +77,14 @@ static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequ
 		node->size = 1000 * MIB + i;
 		node->weight = 100 + i;
 		node->zone = i;
-		node->flags = i && i == nr_nodes - 1 ? DST_DISK_NODE_WITNESS :
-						       DST_DISK_NODE_IN_SYNC;
+		entry->id = dstb_disk_id(node->uuid);
+		entry->flags = i && i == nr_nodes - 1 ? DST_DISK_NODE_WITNESS :
+							DST_DISK_NODE_IN_SYNC;
+		entry->stamp = i;
 		if (i != 2)
-			node->age = super->age;
+			entry->gen = super->label.record.gen;
 	}
+	super->label.id = super->label.record.entries[super->index].id;
 	memcpy(super->node, super->nodes[super->index].uuid, sizeof(super->node));
 }
 
@@ -102,15 +108,15 @@ static void format(void)
 	CHECK(sizeof(struct dst_disk_node) == 64, "%zu", sizeof(struct dst_disk_node));
 	CHECK(offsetof(struct dst_disk_super, volume) == 56, "volume");
 	CHECK(offsetof(struct dst_disk_super, capacity) == 144, "capacity");
-	CHECK(offsetof(struct dst_disk_super, age) == 176, "age");
-	CHECK(offsetof(struct dst_disk_super, params) == 448, "params");
-	CHECK(offsetof(struct dst_disk_super, fingerprint) == 1088, "fingerprint");
+	CHECK(offsetof(struct dst_disk_super, gen) == 176, "gen");
+	CHECK(offsetof(struct dst_disk_super, params) == 576, "params");
+	CHECK(offsetof(struct dst_disk_super, fingerprint) == 1216, "fingerprint");
 	CHECK(dstb_disk_bytes(DST_DISK_MAX_NODES) <= COPY_BYTES, "no room");
 
 	fill(&good, 2, 1, 7);
 	bytes = dstb_disk_encode(&good, image.bytes);
 	CHECK(bytes == HEAD_BYTES + 2 * 64, "%u bytes", bytes);
-	CHECK(!memcmp(image.bytes, "DSTSUPER\3\0\0\0\0\6\0\0", 16), "head");
+	CHECK(!memcmp(image.bytes, "DSTSUPER\4\0\0\0\200\6\0\0", 16), "head");
 	CHECK(image.bytes[24] == 7, "sequence");
 	bytes = disk->crc;
 	mend(image.bytes);
@@ -256,25 +262,20 @@ static const struct damage damages[] = {
 	{ AT(data_offset), 4, 2047, NULL, "the data area overlaps the metadata" },
 	{ AT(data_offset), 4, 4096, NULL, "needs a newer DST" },
 	{ AT(reserved2[0]), 1, 1, NULL, "reserved field not zero" },
-	{ AT(reserved2[63]), 1, 0x80, NULL, "reserved field not zero" },
+	{ AT(reserved2[51]), 1, 0x80, NULL, "reserved field not zero" },
 	{ AT(policy), 16, 0, NULL, "invalid policy name" },
 	{ AT(policy), 16, 'x', NULL, "invalid policy name" },
 	{ AT(policy), 16, 0, "mir ror", "invalid policy name" },
 	{ AT(policy), 16, 0, "..", "invalid policy name" },
 	{ AT(policy[15]), 1, 1, NULL, "invalid policy name" },
-	{ AT(age), 16, 0, NULL, "no generation" },
-	{ AT(age.seq), 8, 0, NULL, "malformed generation" },
-	{ AT(age.nonce), 8, 0, NULL, "malformed generation" },
-	{ AT(age.nonce), 8, 1, NULL, NULL },
-	{ AT(age.seq), 8, 4, NULL, "malformed history" },
-	{ AT(age.seq), 8, ~0ULL, NULL, NULL },
-	{ AT(history[0].nonce), 8, 0, NULL, "malformed history" },
-	{ AT(history[0].seq), 8, 0, NULL, "malformed history" },
-	{ AT(history[0].seq), 8, 5, NULL, "malformed history" },
-	{ AT(history[0]), 16, 0, NULL, "malformed history" },
-	{ AT(history[1].seq), 8, 4, NULL, "malformed history" },
-	{ AT(history[4]), 16, 1, NULL, "malformed history" },
-	{ AT(history[15]), 16, 1, NULL, "malformed history" },
+	{ AT(gen.term), 8, 0, NULL, "no generation" },
+	{ AT(gen.index), 8, 0, NULL, "no generation" },
+	{ AT(gen.index), 8, 6, NULL, NULL },
+	{ AT(gen.index), 8, ~0ULL, NULL, "generation out of bounds" },
+	{ AT(promised), 8, ~0ULL, NULL, "generation out of bounds" },
+	{ AT(promised), 8, 1, NULL, "the promise is older than the generation" },
+	{ AT(nr_before), 4, 4, NULL, NULL },
+	{ AT(nr_before), 4, 257, NULL, "number of nodes out of bounds" },
 	{ AT(params[0].name), 32, 0, NULL, "invalid parameter name" },
 	{ AT(params[1].name), 32, 'x', NULL, "invalid parameter name" },
 	{ AT(params[1].name), 32, 0, "a=b", "invalid parameter name" },
@@ -299,16 +300,12 @@ static const struct damage damages[] = {
 	{ AT(nodes[0].flags), 4, 0, NULL, NULL },
 	{ AT(nodes[0].flags), 4, DST_DISK_NODE_WITNESS, NULL,
 	  "a witness before a node with data" },
-	{ AT(nodes[0].flags), 4, 1U << 2, NULL, "unknown flag of a node" },
+	{ AT(nodes[0].flags), 4, 1U << 4, NULL, "unknown flag of a node" },
 	{ AT(nodes[2].flags), 4, 1U << 31, NULL, "unknown flag of a node" },
 	{ AT(nodes[1].reserved), 4, 1, NULL, "reserved field of a node not zero" },
-	{ AT(nodes[1].reserved2[0]), 1, 1, NULL, "reserved field of a node not zero" },
-	{ AT(nodes[2].reserved2[7]), 1, 1, NULL, "reserved field of a node not zero" },
-	{ AT(nodes[0].age), 16, 0, NULL, NULL },
-	{ AT(nodes[0].age.nonce), 8, 0, NULL, "malformed generation of a node" },
-	{ AT(nodes[0].age.seq), 8, 0, NULL, "malformed generation of a node" },
-	{ AT(nodes[0].age.seq), 8, 6, NULL, "a node has a newer generation than the volume" },
-	{ AT(nodes[0].age.seq), 8, ~0ULL, NULL, "a node has a newer generation than the volume" },
+	{ AT(nodes[0].gen), 16, 0, NULL, NULL },
+	{ AT(nodes[0].gen.index), 8, 6, NULL, "a node has a newer generation than the volume" },
+	{ AT(nodes[0].gen.term), 8, 9, NULL, "a node has a newer generation than the volume" },
 };
 
 static void inflict(const struct damage *damage)
@@ -414,8 +411,7 @@ static void truncated(u32 nr_nodes)
 static void put(struct dstb_super *super, void *to, u32 nr_nodes, u64 sequence)
 {
 	fill(super, nr_nodes, nr_nodes % DST_DISK_MAX_PARAMS, sequence);
-	super->age.nonce = sequence / 2 + 1;
-	super->nodes[0].age = (struct dstb_age) {};
+	super->label.promised += sequence / 2;
 	dstb_disk_encode(super, to);
 }
 
@@ -572,50 +568,6 @@ static void needs_newer(void)
 	picks(DSTB_DISK_CORRUPT, "needs a newer DST", 0, "one newer, one torn");
 }
 
-static void related(const struct dstb_super *a, const struct dstb_super *b,
-		    enum dstb_age_relation there, enum dstb_age_relation back, const char *what)
-{
-	CHECK(dstb_age_relate(a, b) == there, "%s: %d", what, dstb_age_relate(a, b));
-	CHECK(dstb_age_relate(b, a) == back, "%s, turned: %d", what, dstb_age_relate(b, a));
-}
-
-static void relations(void)
-{
-	static struct dstb_super a, b;
-	struct dstb_age none = {}, first, other = { 1, 2 };
-	u32 i;
-
-	CHECK(dstb_age_none(&none) && !dstb_age_none(&other), "none");
-	CHECK(!dstb_age_known(&a, &none), "none is not known");
-	related(&a, &b, DSTB_AGE_EQUAL, DSTB_AGE_EQUAL, "none and none");
-	dstb_age_bump(&a, 1);
-	first = a.age;
-	CHECK(a.age.seq == 1 && a.age.nonce == 1 && dstb_age_none(&a.history[0]), "first age");
-	CHECK(!dstb_age_equal(&a.age, &other), "another nonce");
-	CHECK(!dstb_age_known(&a, &other) && dstb_age_known(&a, &first), "known");
-	CHECK(!dstb_age_known(&a, &none), "none is not known");
-	related(&a, &b, DSTB_AGE_DIVERGED, DSTB_AGE_DIVERGED, "something and none");
-	b = a;
-	related(&a, &b, DSTB_AGE_EQUAL, DSTB_AGE_EQUAL, "a copy");
-	for (i = 1; i <= DST_DISK_HISTORY; i++) {
-		dstb_age_bump(&b, 100 + i);
-		CHECK(b.age.seq == 1 + i && b.age.nonce == 100 + i, "bump %u", i);
-		CHECK(dstb_age_equal(&b.history[i - 1], &first), "bump %u", i);
-		CHECK(dstb_age_known(&b, &first), "bump %u", i);
-		related(&a, &b, DSTB_AGE_OLDER, DSTB_AGE_YOUNGER, "so many ages before");
-	}
-	dstb_age_bump(&b, 200);
-	CHECK(!dstb_age_known(&b, &first), "forgotten");
-	related(&a, &b, DSTB_AGE_DIVERGED, DSTB_AGE_DIVERGED, "one age too many");
-	/* Both continue independently from the same age, so they have the same number. */
-	b = a;
-	dstb_age_bump(&a, 7);
-	dstb_age_bump(&b, 8);
-	related(&a, &b, DSTB_AGE_DIVERGED, DSTB_AGE_DIVERGED, "written apart");
-	dstb_age_bump(&a, 9);
-	related(&a, &b, DSTB_AGE_DIVERGED, DSTB_AGE_DIVERGED, "written apart, and on");
-}
-
 static void region(u64 capacity, u32 shift, u32 regions)
 {
 	u32 got = dstb_disk_region_shift(capacity);
@@ -664,7 +616,7 @@ static void marks(void)
 	CHECK((u64)DST_DISK_BITMAP_SECTORS * DST_DISK_BITS >= DST_DISK_MAX_REGIONS, "too few");
 	for (i = 0; i < DST_DISK_BITS_WORDS; i++)
 		words[i] = 0x0102030405060708ULL * (i + 1);
-	dstb_disk_bits_encode(&made, 1047, words);
+	dstb_disk_bits_encode(&made, 1047, 9, words);
 	CHECK(((u8 *)&made)[0] == 8 && ((u8 *)&made)[7] == 1, "not little-endian");
 	CHECK(dstb_disk_bits_decode(&made, 1047, seen), "refused");
 	CHECK(!memcmp(words, seen, sizeof(words)), "other bits");
@@ -706,7 +658,7 @@ static int write_medium(const char *path)
 	for (i = 0; i < sizeof(marked) / sizeof(*marked); i++)
 		mark(words, marked[i]);
 	for (i = 0; i < DST_DISK_BITMAP_SECTORS; i++)
-		dstb_disk_bits_encode(&bitmap[i], i, words[i]);
+		dstb_disk_bits_encode(&bitmap[i], i, 9, words[i]);
 	bad = fwrite(&meta, sizeof(meta), 1, file) != 1;
 	return fclose(file) || bad;
 }
@@ -725,10 +677,9 @@ int main(int argc, char **argv)
 	nothing_of_ours();
 	choices();
 	needs_newer();
-	relations();
 	regions();
 	marks();
 	if (!failed)
-		printf("disktest: superblocks, torn writes, ages, regions and marks passed\n");
+		printf("disktest: superblocks, torn writes, regions and marks passed\n");
 	return !!failed;
 }

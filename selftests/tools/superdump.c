@@ -90,37 +90,39 @@ static json_t *number(u64 value)
 	return value > INT64_MAX ? hex_number(value) : json_integer((json_int_t)value);
 }
 
-static json_t *age_json(const struct dstb_age *age)
+static json_t *gen_json(struct dstb_gen gen)
 {
-	if (dstb_age_none(age))
+	if (!gen.term)
 		return json_null();
-	return json_pack("{s:o, s:o}", "seq", number(age->seq), "nonce", hex_number(age->nonce));
+	return json_pack("{s:o, s:o}", "term", hex_number(gen.term), "index", number(gen.index));
 }
 
-static json_t *node_json(const struct dstb_super_node *node)
+static json_t *node_json(const struct dstb_super_node *node, const struct dstb_entry *entry)
 {
-	return json_pack("{s:o, s:o, s:o, s:o, s:b, s:b, s:o}", "uuid", uuid(node->uuid), "size",
-			 number(node->size), "weight", number(node->weight), "zone",
-			 number(node->zone), "in_sync", !!(node->flags & DST_DISK_NODE_IN_SYNC),
-			 "witness", !!(node->flags & DST_DISK_NODE_WITNESS), "age",
-			 age_json(&node->age));
+	return json_pack("{s:o, s:o, s:o, s:o, s:b, s:b, s:b, s:o, s:o}", "uuid", uuid(node->uuid),
+			 "size", number(node->size), "weight", number(node->weight), "zone",
+			 number(node->zone), "in_sync", !!(entry->flags & DST_DISK_NODE_IN_SYNC),
+			 "witness", !!(entry->flags & DST_DISK_NODE_WITNESS),
+			 "invalid", !!(entry->flags & DST_DISK_NODE_INVALID),
+			 "gen", gen_json(entry->gen), "stamp", number(entry->stamp));
 }
 
 static void add_lists(json_t *json, const struct dstb_super *super)
 {
-	json_t *history = json_array(), *params = json_object(), *nodes = json_array();
+	json_t *forks = json_array(), *params = json_object(), *nodes = json_array();
+	const struct dstb_record *record = &super->label.record;
 	json_t *fingerprint = json_array();
 	u32 i;
 
-	for (i = 0; i < DST_DISK_HISTORY && !dstb_age_none(&super->history[i]); i++)
-		json_array_append_new(history, age_json(&super->history[i]));
+	for (i = 0; i < DST_DISK_FORKS && record->forks[i].lineage; i++)
+		json_array_append_new(forks, gen_json(record->forks[i].from));
 	for (i = 0; i < super->nr_params; i++)
 		json_object_set_new(params, super->params[i].name, number(super->params[i].value));
 	for (i = 0; i < DST_DISK_SAMPLES; i++)
 		json_array_append_new(fingerprint, number(super->fingerprint[i]));
-	for (i = 0; i < super->nr_nodes; i++)
-		json_array_append_new(nodes, node_json(&super->nodes[i]));
-	json_object_set_new(json, "history", history);
+	for (i = 0; i < super->label.record.nr; i++)
+		json_array_append_new(nodes, node_json(&super->nodes[i], &record->entries[i]));
+	json_object_set_new(json, "forks", forks);
 	json_object_set_new(json, "params", params);
 	json_object_set_new(json, "fingerprint", fingerprint);
 	json_object_set_new(json, "nodes", nodes);
@@ -128,11 +130,12 @@ static void add_lists(json_t *json, const struct dstb_super *super)
 
 static json_t *super_json(const struct dstb_super *super)
 {
+	u32 flags = super->label.record.flags;
 	json_t *json;
 
 	json = json_pack("{s:o, s:b, s:b, s:o, s:o, s:o, s:o, s:o}", "sequence",
-			 number(super->sequence), "clean", !!(super->flags & DST_DISK_CLEAN),
-			 "early", !!(super->flags & DST_DISK_EARLY), "compat",
+			 number(super->sequence), "clean", !!(flags & DST_DISK_CLEAN),
+			 "early", !!(flags & DST_DISK_EARLY), "compat",
 			 hex_number(super->compat), "ro_compat", hex_number(super->ro_compat),
 			 "incompat", hex_number(super->incompat), "volume", uuid(super->volume),
 			 "node", uuid(super->node));
@@ -140,14 +143,15 @@ static json_t *super_json(const struct dstb_super *super)
 	json_object_set_new(json, "index", number(super->index));
 	json_object_set_new(json, "layout_version", number(super->layout_version));
 	json_object_set_new(json, "block_size", number(super->block_size));
-	json_object_set_new(json, "copies", number(super->copies));
+	json_object_set_new(json, "copies", number(super->label.record.copies));
 	json_object_set_new(json, "capacity", number(super->capacity));
 	json_object_set_new(json, "data_offset", number(DST_DISK_META_SECTORS));
 	json_object_set_new(json, "region_shift", number(super->region_shift));
 	json_object_set_new(json, "regions",
 			    number(dstb_disk_regions(super->capacity, super->region_shift)));
 	json_object_set_new(json, "policy", json_string(super->policy));
-	json_object_set_new(json, "age", age_json(&super->age));
+	json_object_set_new(json, "gen", gen_json(super->label.record.gen));
+	json_object_set_new(json, "promised", hex_number(super->label.promised));
 	add_lists(json, super);
 	return json;
 }
@@ -243,7 +247,7 @@ static void unmark(const char *path, u8 *area)
 	u32 n;
 
 	for (n = 0; n < DST_DISK_BITMAP_SECTORS; n++)
-		dstb_disk_bits_encode(&bitmap[n], n, words);
+		dstb_disk_bits_encode(&bitmap[n], n, le64_to_cpu(bitmap[n].stamp), words);
 	if (fd < 0 || pwrite(fd, area, AREA_BYTES, 0) != AREA_BYTES)
 		fail(path, "write", errno);
 	close(fd);

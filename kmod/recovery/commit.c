@@ -1,0 +1,290 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Claims and commits: who may write, and when a record counts.
+ *
+ * This is Paxos with disks as acceptors. A disk has one writer at a time, and that writer reads the
+ * disk's label before it writes. So the writer can keep the disk's promise for it.
+ *
+ * The caller works in rounds: dstb_core_propose(), a write to each member that needs one,
+ * dstb_core_count(). Only between rounds may a link come up, or the table change.
+ */
+#include "recovery/core.h"
+
+/**
+ * dstb_core_claim() - begin a new term
+ * @core:	the core; the low bits of its term identify the writer
+ * @above:	the term to outbid
+ */
+void dstb_core_claim(struct dstb_core *core, DSTB_COUNTER above)
+{
+	const DSTB_COUNTER owner = ((DSTB_COUNTER)1 << DSTB_OWNER_BITS) - 1;
+	u32 i;
+
+	core->term = (above | owner) + 1 + (core->term & owner);
+	core->phase = DSTB_CLAIMING;
+	for (i = 0; i < core->record.nr; i++)
+		core->members[i].marks &= ~DSTB_MARK_PROMISED;
+}
+
+/* Returns true if no election can succeed without one of the members in @set. */
+static bool is_quorum(const struct dstb_core *core, const bool *set, bool forced)
+{
+	struct dstb_votes votes = {};
+	u32 i;
+
+	for (i = 0; i < core->record.nr; i++) {
+		if (set[i])
+			dstb_votes_add(&votes, &core->record, i);
+		else if (core->members[i].marks & DSTB_MARK_SURVIVOR)
+			return false;
+	}
+	return forced ? votes.all : dstb_votes_commit(&votes, &core->record);
+}
+
+static bool is_quorum_up(const struct dstb_core *core, u8 without_mark)
+{
+	bool up[DSTB_MAX_MEMBERS] = {};
+	u32 i;
+
+	for (i = 0; i < core->record.nr; i++)
+		up[i] = core->members[i].link && !(core->members[i].marks & without_mark);
+	return is_quorum(core, up, core->forced);
+}
+
+/**
+ * dstb_core_has_quorum() - decide whether this machine may write
+ * @core:	the core
+ *
+ * Return: true if its term and its table are committed, and enough members could store the next
+ * record.
+ */
+bool dstb_core_has_quorum(const struct dstb_core *core)
+{
+	if (core->record.nr_before && core->phase != DSTB_COMMITTED)
+		return false;
+	return core->phase >= DSTB_COMMITTING && is_quorum_up(core, DSTB_MARK_MISSED);
+}
+
+/**
+ * dstb_core_has_lease() - decide whether this machine may read
+ * @core:	the core
+ * @renewed:	for each member: its link is up, and has been so since some point in time
+ *
+ * Return: true if no other writer can have claimed the volume before that time. A lease runs from
+ * then.
+ */
+bool dstb_core_has_lease(const struct dstb_core *core, const bool *renewed)
+{
+	return core->phase >= DSTB_COMMITTING && is_quorum(core, renewed, core->forced);
+}
+
+/* With one copy, no other node has the member's data. Even a failed member stays in sync. */
+static u8 data_flags(const struct dstb_core *core, u32 i)
+{
+	const struct dstb_member *m = &core->members[i];
+
+	if (dstb_record_is_witness(&core->record, i))
+		return DST_DISK_NODE_WITNESS;
+	if (m->data == DSTB_DATA_IN_SYNC || core->record.copies == 1)
+		return DST_DISK_NODE_IN_SYNC;
+	return m->doubt == DSTB_DOUBT_INVALID ? DST_DISK_NODE_INVALID : 0;
+}
+
+static u8 changed_flags(const struct dstb_core *core, u32 i)
+{
+	return (core->record.entries[i].flags & ~DST_DISK_NODE_NEW) ^ data_flags(core, i);
+}
+
+/**
+ * dstb_core_sync_changed() - compare the members in sync with the latest record
+ * @core:	the core
+ *
+ * The next record may then name another first copy. So the caller must not propose it while a write
+ * that was acknowledged early has not reached all copies.
+ *
+ * Return: true if they differ.
+ */
+bool dstb_core_sync_changed(const struct dstb_core *core)
+{
+	u32 i;
+
+	for (i = 0; i < core->record.nr; i++)
+		if (changed_flags(core, i) & DST_DISK_NODE_IN_SYNC)
+			return true;
+	return false;
+}
+
+/**
+ * dstb_core_new_record() - make the next record from the current state
+ * @core:	the core, not in phase DSTB_CLAIMING
+ */
+void dstb_core_new_record(struct dstb_core *core)
+{
+	struct dstb_record *record = &core->record;
+	u32 i;
+
+	record->gen.term = core->term;
+	record->gen.index++;
+	record->flags = core->wanted;
+	for (i = 0; i < record->nr; i++) {
+		struct dstb_entry *entry = &record->entries[i];
+		struct dstb_member *m = &core->members[i];
+
+		entry->flags ^= changed_flags(core, i);
+		if (!record->nr_before)
+			entry->flags &= ~DST_DISK_NODE_NEW;
+		entry->gen = m->gen;
+		entry->stamp = m->stamp;
+		if (dstb_record_in_sync(record, i))
+			m->marks |= DSTB_MARK_RECORDED;
+		else
+			m->marks &= ~DSTB_MARK_COMMITTED;
+	}
+	if (core->phase == DSTB_COMMITTED)
+		core->phase = DSTB_COMMITTING;
+}
+
+/**
+ * dstb_core_propose() - make a new record, if there is news and a quorum could store it
+ * @core:	the core
+ *
+ * Return: true if there is a new record.
+ */
+bool dstb_core_propose(struct dstb_core *core)
+{
+	struct dstb_record *record = &core->record;
+	bool news = record->gen.term != core->term || record->flags != core->wanted;
+	u32 i;
+
+	if (core->phase == DSTB_CLAIMING || core->old_lease || !is_quorum_up(core, 0))
+		return false;
+	if (record->nr_before && core->phase == DSTB_COMMITTED) {
+		record->nr_before = 0;
+		news = true;
+	}
+	for (i = 0; i < record->nr; i++)
+		news |= changed_flags(core, i);
+	if (news)
+		dstb_core_new_record(core);
+	return news;
+}
+
+/**
+ * dstb_core_begin_write() - ask what to write to the superblock of a member
+ * @core:	the core
+ * @i:		the member
+ *
+ * Return: what to write. dstb_core_end_write() must follow, unless it is nothing.
+ */
+enum dstb_write dstb_core_begin_write(struct dstb_core *core, u32 i)
+{
+	struct dstb_member *m = &core->members[i];
+
+	if (!m->link)
+		return DSTB_WRITE_NOTHING;
+	/* A disk without a record of our lineage has nowhere to store a promise. */
+	if (core->phase == DSTB_CLAIMING)
+		return m->marks & DSTB_MARK_PROMISED || !m->gen.term ? DSTB_WRITE_NOTHING :
+								       DSTB_WRITE_PROMISE;
+	if (core->record.gen.term != core->term || !dstb_gen_before(m->gen, core->record.gen))
+		return DSTB_WRITE_NOTHING;
+	/* The record would overwrite the evidence of a rollback. */
+	if (data_flags(core, i) == DST_DISK_NODE_INVALID && changed_flags(core, i))
+		return DSTB_WRITE_NOTHING;
+	if (dstb_record_is_survivor(&core->record, i))
+		m->marks |= DSTB_MARK_SURVIVOR;
+	return DSTB_WRITE_RECORD;
+}
+
+/**
+ * dstb_core_end_write() - report the end of a write to a superblock
+ * @core:	the core
+ * @i:		the member
+ * @what:	from dstb_core_begin_write()
+ * @ok:		it is on stable storage. Else it may be there or not
+ */
+void dstb_core_end_write(struct dstb_core *core, u32 i, enum dstb_write what, bool ok)
+{
+	struct dstb_member *m = &core->members[i];
+
+	if (!ok) {
+		m->marks |= DSTB_MARK_MISSED;
+		return;
+	}
+	m->marks = (m->marks & ~DSTB_MARK_MISSED) | DSTB_MARK_PROMISED;
+	if (what != DSTB_WRITE_RECORD)
+		return;
+	m->gen = core->record.gen;
+	if (!dstb_record_is_survivor(&core->record, i))
+		m->marks &= ~DSTB_MARK_SURVIVOR;
+}
+
+static void count_promises(struct dstb_core *core)
+{
+	struct dstb_votes votes = {};
+	bool copy_left = false;
+	u32 i;
+
+	for (i = 0; i < core->record.nr; i++) {
+		const struct dstb_member *m = &core->members[i];
+
+		if (m->marks & DSTB_MARK_PROMISED)
+			dstb_votes_add(&votes, &core->record, i);
+		else if (dstb_record_is_witness(&core->record, i))
+			continue;
+		else if (m->data == DSTB_DATA_IN_SYNC && !(m->marks & DSTB_MARK_COMMITTED))
+			return; /* we rely on its bitmap, which the last writer could still change */
+		else
+			copy_left = true;
+	}
+	if (core->forced ? votes.all : dstb_votes_elect(&votes, &core->record))
+		core->phase = DSTB_CLAIMED;
+	/* The last writer can't read from a copy that has promised our term. */
+	core->old_lease &= copy_left;
+}
+
+/**
+ * dstb_core_count() - count the promises, or the members that have stored the record
+ * @core:	the core
+ */
+void dstb_core_count(struct dstb_core *core)
+{
+	bool stored[DSTB_MAX_MEMBERS] = {};
+	u32 i;
+
+	if (core->phase == DSTB_CLAIMING)
+		count_promises(core);
+	for (i = 0; i < core->record.nr; i++)
+		stored[i] = !dstb_gen_before(core->members[i].gen, core->record.gen);
+	if (core->record.gen.term != core->term || !is_quorum(core, stored, core->forced))
+		return;
+	core->phase = DSTB_COMMITTED;
+	core->granted = core->record.flags;
+	core->forced = !is_quorum(core, stored, false);
+	for (i = 0; i < core->record.nr; i++) {
+		if (dstb_record_in_sync(&core->record, i))
+			core->members[i].marks |= DSTB_MARK_COMMITTED;
+		else
+			core->members[i].marks &= ~DSTB_MARK_RECORDED;
+	}
+}
+
+/**
+ * dstb_core_next_stamp() - number the next write of the bitmap
+ * @core:	the core
+ *
+ * The number grows only when all copies in sync have the last one. So a copy that is more than one
+ * behind another was rolled back.
+ *
+ * Return: the stamp.
+ */
+DSTB_COUNTER dstb_core_next_stamp(struct dstb_core *core)
+{
+	u32 i;
+
+	for (i = 0; i < core->record.nr; i++)
+		if (core->members[i].marks & DSTB_MARK_RECORDED &&
+		    core->members[i].stamp != core->stamp)
+			return core->stamp;
+	return ++core->stamp;
+}

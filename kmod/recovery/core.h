@@ -1,0 +1,182 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The recovery core: the state of a running volume, and all rules that change it.
+ *
+ * It has no locks, no clock, no memory of its own and does no I/O. Its caller reports events, asks
+ * what to do next, and does it. The module and selftests/checker are the two callers.
+ */
+#ifndef _DSTB_CORE_H
+#define _DSTB_CORE_H
+
+#include "recovery/election.h"
+
+enum dstb_link {
+	DSTB_LINK_DOWN,
+	DSTB_LINK_UP,		/* its label was accepted: it votes, and gets records */
+	DSTB_LINK_READY,	/* it also has the bitmap, and gets requests */
+};
+
+enum dstb_data_state {
+	DSTB_DATA_OUTDATED,	/* requests pass it by */
+	DSTB_DATA_SYNCING,	/* gets all writes; serves reads of the regions that it has */
+	DSTB_DATA_IN_SYNC,	/* gets all writes, and serves all reads */
+};
+
+/* Why a member may lack data although it has missed no write. A higher value is worse. */
+enum dstb_doubt {
+	DSTB_DOUBT_NONE,
+	DSTB_DOUBT_RESTARTED,	/* its export or disk has restarted */
+	DSTB_DOUBT_BEHIND,	/* DSTB_SEAT_BEHIND */
+	DSTB_DOUBT_CACHE_LOST,	/* it has restarted, and had a volatile cache */
+	DSTB_DOUBT_INVALID,	/* it is new, was rolled back, or its data was discarded */
+};
+
+enum dstb_mark {
+	/* The next election may find it in sync. No request that misses it may be acknowledged. */
+	DSTB_MARK_RECORDED = 1,
+	/* The next election will find it in sync. */
+	DSTB_MARK_COMMITTED = 2,
+	/* Its disk may have a record that lets it assemble the volume alone. */
+	DSTB_MARK_SURVIVOR = 4,
+	/* It has promised our term. */
+	DSTB_MARK_PROMISED = 8,
+	/* The last write of its superblock has failed. */
+	DSTB_MARK_MISSED = 16,
+	/* It is down, and not expected back soon. */
+	DSTB_MARK_OVERDUE = 32,
+};
+
+/**
+ * struct dstb_member - what the writer knows about a member
+ * @gen:	the last record that its disk has stored
+ * @stamp:	the last stamp that its disk has stored
+ * @link:	enum dstb_link
+ * @data:	enum dstb_data_state. A witness is "in sync" until it is given up
+ * @doubt:	enum dstb_doubt
+ * @marks:	enum dstb_mark
+ */
+struct dstb_member {
+	struct dstb_gen gen;
+	DSTB_COUNTER stamp;
+	u8 link;
+	u8 data;
+	u8 doubt;
+	u8 marks;
+};
+
+enum dstb_phase {
+	DSTB_CLAIMING,		/* collects promises for its term */
+	DSTB_CLAIMED,		/* has them; no record of the term is committed yet */
+	DSTB_COMMITTING,	/* runs; the latest record is not committed yet */
+	DSTB_COMMITTED,		/* runs */
+};
+
+/**
+ * struct dstb_core - the state of a volume's writer
+ * @term:	its term
+ * @stamp:	what writes of the bitmap carry now
+ * @phase:	enum dstb_phase
+ * @wanted:	flags that the next record gets
+ * @granted:	flags of the last committed record
+ * @forced:	one vote is a quorum, by --degraded, until a real quorum has stored a record
+ * @old_lease:	an earlier writer may still serve reads
+ * @one_source:	only the first copy in sync is known to have all acknowledged writes
+ * @record:	the latest record
+ * @members:	in the order of the record
+ */
+struct dstb_core {
+	DSTB_COUNTER term;
+	DSTB_COUNTER stamp;
+	u8 phase;
+	u8 wanted;
+	u8 granted;
+	bool forced;
+	bool old_lease;
+	bool one_source;
+	struct dstb_record record;
+	struct dstb_member members[DSTB_MAX_MEMBERS];
+};
+
+/* ---- commit.c ---- */
+
+enum dstb_write {
+	DSTB_WRITE_NOTHING,
+	DSTB_WRITE_PROMISE,	/* its own record again, with our term as its promise */
+	DSTB_WRITE_RECORD,	/* our record, with our term as its promise */
+};
+
+void dstb_core_claim(struct dstb_core *core, DSTB_COUNTER above);
+bool dstb_core_has_quorum(const struct dstb_core *core);
+bool dstb_core_has_lease(const struct dstb_core *core, const bool *renewed);
+bool dstb_core_sync_changed(const struct dstb_core *core);
+void dstb_core_new_record(struct dstb_core *core);
+bool dstb_core_propose(struct dstb_core *core);
+enum dstb_write dstb_core_begin_write(struct dstb_core *core, u32 i);
+void dstb_core_end_write(struct dstb_core *core, u32 i, enum dstb_write what, bool ok);
+void dstb_core_count(struct dstb_core *core);
+DSTB_COUNTER dstb_core_next_stamp(struct dstb_core *core);
+
+/* Member @i has stored a write of the bitmap with the current stamp. */
+static inline void dstb_core_stamped(struct dstb_core *core, u32 i)
+{
+	core->members[i].stamp = core->stamp;
+}
+
+/* A full lease has passed in phase DSTB_CLAIMED. */
+static inline void dstb_core_lease_expired(struct dstb_core *core)
+{
+	core->old_lease = false;
+}
+
+/* ---- membership.c ---- */
+
+enum dstb_verdict {
+	DSTB_VERDICT_VALID,	/* it lacks at most what the bitmaps say */
+	DSTB_VERDICT_INVALID,	/* it needs a full resync */
+	DSTB_VERDICT_DIVERGED,	/* it may have acknowledged writes that this volume lacks */
+	DSTB_VERDICT_FENCED,	/* another writer has taken the volume over */
+};
+
+/* Why a member is given up. */
+enum dstb_give_up {
+	DSTB_GIVE_UP_ABSENT,	/* only if the other copies can serve requests now */
+	DSTB_GIVE_UP_BROKEN,	/* even if the other copies are reconnecting */
+	DSTB_GIVE_UP_ALWAYS,	/* the volume ends */
+};
+
+enum dstb_join {
+	DSTB_JOIN_NOTHING,
+	DSTB_JOIN_OUTDATED,	/* it is outdated now; ask again after the commit */
+	DSTB_JOIN_KEEP,		/* write the bitmap to it, then call dstb_core_ready() */
+	DSTB_JOIN_RESYNC,	/* the same, but first add its bitmap to ours */
+	DSTB_JOIN_FULL_RESYNC,	/* the same, but first set all bits */
+};
+
+void dstb_core_create(struct dstb_core *core, DSTB_COUNTER owner);
+void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *election,
+			const struct dstb_label *const *labels, u32 nr, DSTB_COUNTER owner);
+enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
+				    const struct dstb_label *label);
+bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *label,
+		       enum dstb_doubt doubt);
+void dstb_core_link_down(struct dstb_core *core, u32 i);
+u32 dstb_core_source(const struct dstb_core *core);
+bool dstb_core_may_give_up(const struct dstb_core *core, u32 i, enum dstb_give_up why);
+bool dstb_core_give_up(struct dstb_core *core, u32 i, enum dstb_give_up why);
+u32 dstb_core_awaited(const struct dstb_core *core, u32 i);
+enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool *loss);
+bool dstb_core_ready(struct dstb_core *core, u32 i);
+bool dstb_core_synced(struct dstb_core *core, u32 i);
+bool dstb_core_may_equalize(const struct dstb_core *core);
+bool dstb_core_stop(struct dstb_core *core);
+
+/* ---- table.c ---- */
+
+u32 dstb_core_votes_missing(const struct dstb_core *core, u32 leaving);
+bool dstb_core_may_change(const struct dstb_core *core, u32 leaving);
+void dstb_core_add(struct dstb_core *core, u32 i, DSTB_COUNTER id, bool witness);
+void dstb_core_remove(struct dstb_core *core, u32 i);
+void dstb_core_replace(struct dstb_core *core, u32 i, DSTB_COUNTER id);
+void dstb_core_resize(struct dstb_core *core);
+
+#endif /* _DSTB_CORE_H */

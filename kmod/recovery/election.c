@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The election. It only reads labels. The winner must then claim the volume: commit.c.
+ */
+#include "recovery/election.h"
+
+/* Within one lineage, the latest record has the most followers. Returns @nr without any label. */
+static u32 choose(const struct dstb_label *const *labels, u32 nr)
+{
+	u32 winner = nr, most = 0, followers, i, k;
+
+	for (i = 0; i < nr; i++) {
+		followers = 0;
+		for (k = 0; labels[i] && k < nr; k++)
+			if (labels[k] && dstb_record_relate(&labels[k]->record,
+							    &labels[i]->record) == DSTB_FOLLOWS)
+				followers++;
+		if (followers > most) {
+			most = followers;
+			winner = i;
+		}
+	}
+	return winner;
+}
+
+static enum dstb_seat seat_of(const struct dstb_record *record, u32 i,
+			      const struct dstb_label *label)
+{
+	const struct dstb_entry *entry = &record->entries[i];
+
+	if (dstb_record_relate(&label->record, record) != DSTB_FOLLOWS)
+		return DSTB_SEAT_DIVERGED;
+	if (dstb_record_is_witness(record, i))
+		return DSTB_SEAT_VOTER;
+	if (entry->flags & DST_DISK_NODE_INVALID ||
+	    dstb_label_is_invalid(label, entry->gen, entry->stamp))
+		return DSTB_SEAT_INVALID;
+	return dstb_record_in_sync(record, i) ? DSTB_SEAT_IN_SYNC : DSTB_SEAT_VOTER;
+}
+
+static void take_seats(struct dstb_election *e, const struct dstb_label *const *labels, u32 nr)
+{
+	const struct dstb_record *record = &labels[e->winner]->record;
+	u32 i, k;
+
+	for (k = 0; k < nr; k++) {
+		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
+		if (i == record->nr)
+			continue;
+		e->seats[i] = seat_of(record, i, labels[k]);
+		if (labels[k]->promised > e->promised)
+			e->promised = labels[k]->promised;
+		if (e->seats[i] == DSTB_SEAT_IN_SYNC && labels[k]->stamp != DSTB_NO_STAMP &&
+		    labels[k]->stamp > e->stamp)
+			e->stamp = labels[k]->stamp;
+	}
+	/* A crash leaves the stamps at most one apart: dstb_core_next_stamp(). */
+	for (k = 0; k < nr; k++) {
+		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
+		if (i < record->nr && e->seats[i] == DSTB_SEAT_IN_SYNC &&
+		    labels[k]->stamp < e->stamp)
+			e->seats[i] = labels[k]->stamp + 1 < e->stamp ? DSTB_SEAT_INVALID :
+									DSTB_SEAT_BEHIND;
+	}
+}
+
+static enum dstb_outcome check_votes(struct dstb_election *e, const struct dstb_record *record)
+{
+	struct dstb_votes votes = {};
+	bool diverged = false;
+	u32 i;
+
+	for (i = 0; i < record->nr; i++) {
+		diverged |= e->seats[i] == DSTB_SEAT_DIVERGED;
+		if (e->seats[i] >= DSTB_SEAT_INVALID)
+			dstb_votes_add(&votes, record, i);
+	}
+	e->votes = votes.all;
+	if (diverged && 2 * votes.all <= record->nr)
+		return DSTB_SPLIT_BRAIN;
+	return dstb_votes_elect(&votes, record) ? DSTB_ELECTED : DSTB_NO_QUORUM;
+}
+
+static enum dstb_outcome check_data(struct dstb_election *e, const struct dstb_record *record)
+{
+	u32 missing = 0, first = 0, i = record->nr;
+
+	while (i--) {
+		if (dstb_record_in_sync(record, i))
+			first = i;
+		if (dstb_record_is_witness(record, i) || e->seats[i] >= DSTB_SEAT_BEHIND)
+			continue;
+		missing++;
+		if (dstb_record_in_sync(record, i))
+			e->culprit = i;
+	}
+	if (missing >= record->copies)
+		return DSTB_NO_COPY;
+	/* An early acknowledgement waits for the first copy in sync, and maybe for no other. */
+	if (record->flags == DST_DISK_EARLY && e->seats[first] < DSTB_SEAT_BEHIND)
+		return DSTB_NO_SOURCE;
+	return DSTB_ELECTED;
+}
+
+/**
+ * dstb_elect() - decide whether a volume can be assembled from some disks
+ * @election:	gets the details
+ * @labels:	what the disks say, in any order; NULL for a disk without a label. No id occurs twice
+ * @nr:		length of @labels
+ * @degraded:	the operator accepts that acknowledged writes may be lost
+ *
+ * Return: DSTB_ELECTED, or why not.
+ */
+enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_label *const *labels,
+			     u32 nr, bool degraded)
+{
+	enum dstb_outcome votes, data;
+
+	memset(election, 0, sizeof(*election));
+	election->winner = choose(labels, nr);
+	if (election->winner == nr)
+		return DSTB_NO_LABEL;
+	take_seats(election, labels, nr);
+	votes = check_votes(election, &labels[election->winner]->record);
+	if (votes == DSTB_SPLIT_BRAIN || (votes && !degraded))
+		return votes;
+	data = check_data(election, &labels[election->winner]->record);
+	if (data == DSTB_NO_COPY || (data && !degraded))
+		return data;
+	election->forced = votes || data;
+	return DSTB_ELECTED;
+}

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The election: which record a volume is assembled from, and whether enough nodes are there.
+ */
+#ifndef _DSTB_ELECTION_H
+#define _DSTB_ELECTION_H
+
+#include "recovery/record.h"
+
+/* What the election has found for a member. All from DSTB_SEAT_INVALID on vote. */
+enum dstb_seat {
+	DSTB_SEAT_EMPTY,
+	DSTB_SEAT_DIVERGED,
+	DSTB_SEAT_INVALID,	/* needs a full resync */
+	DSTB_SEAT_VOTER,	/* an outdated copy, or a witness */
+	DSTB_SEAT_BEHIND,	/* in sync, but has missed the last write of the bitmap */
+	DSTB_SEAT_IN_SYNC,
+};
+
+enum dstb_outcome {
+	DSTB_ELECTED,
+	DSTB_NO_LABEL,
+	DSTB_NO_QUORUM,
+	DSTB_SPLIT_BRAIN,
+	DSTB_NO_COPY,	/* no copy of some data is there; member @culprit had one */
+	DSTB_NO_SOURCE,	/* only member @culprit is known to have all acknowledged writes */
+};
+
+/**
+ * struct dstb_election - the result of an election
+ * @winner:	the label whose record counts
+ * @votes:	how many members follow that record
+ * @culprit:	see enum dstb_outcome
+ * @promised:	the highest term that one of them has promised
+ * @stamp:	the highest stamp of a copy in sync
+ * @forced:	the election has succeeded only because of --degraded
+ * @seats:	enum dstb_seat of each member
+ */
+struct dstb_election {
+	u32 winner;
+	u32 votes;
+	u32 culprit;
+	DSTB_COUNTER promised;
+	DSTB_COUNTER stamp;
+	bool forced;
+	u8 seats[DSTB_MAX_MEMBERS];
+};
+
+enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_label *const *labels,
+			     u32 nr, bool degraded);
+
+#endif /* _DSTB_ELECTION_H */

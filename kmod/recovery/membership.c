@@ -1,0 +1,372 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Membership: how a member leaves the copies in sync, and how it returns.
+ *
+ * It leaves at once, and a commit follows. It returns in steps: its label is inspected, its link
+ * comes up, it joins, it is ready, and its resync ends.
+ */
+#include "recovery/core.h"
+
+/**
+ * dstb_core_create() - start a new volume, with all members up and in sync
+ * @core:	zeroes, except for the record's members and copies
+ * @owner:	a random number that identifies this writer
+ */
+void dstb_core_create(struct dstb_core *core, DSTB_COUNTER owner)
+{
+	u32 i;
+
+	core->term = owner;
+	dstb_core_claim(core, 0);
+	core->phase = DSTB_CLAIMED;
+	for (i = 0; i < core->record.nr; i++) {
+		core->members[i].link = DSTB_LINK_UP;
+		core->members[i].data = DSTB_DATA_IN_SYNC;
+	}
+}
+
+static void take_seat(struct dstb_core *core, u32 i, enum dstb_seat seat)
+{
+	const struct dstb_record *record = &core->record;
+	const struct dstb_entry *entry = &record->entries[i];
+	struct dstb_member *m = &core->members[i];
+
+	m->gen = entry->gen;
+	m->stamp = entry->stamp;
+	if (m->stamp > core->stamp)
+		core->stamp = m->stamp;
+	if (dstb_record_in_sync(record, i))
+		m->marks = DSTB_MARK_RECORDED;
+	if (seat >= DSTB_SEAT_BEHIND)
+		m->data = DSTB_DATA_IN_SYNC;
+	if (seat == DSTB_SEAT_BEHIND)
+		m->doubt = DSTB_DOUBT_BEHIND;
+	if (seat == DSTB_SEAT_INVALID || entry->flags & DST_DISK_NODE_INVALID)
+		m->doubt = DSTB_DOUBT_INVALID;
+}
+
+/**
+ * dstb_core_assemble() - start a volume after an election
+ * @core:	gets the state; the links of all voters are up
+ * @election:	from dstb_elect(), which returned DSTB_ELECTED
+ * @labels:	as given there. No other writer has had these disks since they were read
+ * @nr:		length of @labels
+ * @owner:	a random number that identifies this writer
+ */
+void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *election,
+			const struct dstb_label *const *labels, u32 nr, DSTB_COUNTER owner)
+{
+	struct dstb_record *record = &core->record;
+	u32 i, k;
+
+	memset(core, 0, sizeof(*core));
+	*record = labels[election->winner]->record;
+	core->term = owner;
+	dstb_core_claim(core, election->promised);
+	core->stamp = election->stamp;
+	core->forced = election->forced;
+	core->old_lease = !core->forced && !(record->flags & DST_DISK_CLEAN);
+	core->wanted = record->flags & DST_DISK_EARLY;
+	core->one_source = record->flags == DST_DISK_EARLY;
+	for (i = 0; i < record->nr; i++)
+		take_seat(core, i, election->seats[i]);
+	for (k = 0; k < nr; k++) {
+		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
+		if (i < record->nr && election->seats[i] >= DSTB_SEAT_INVALID)
+			dstb_core_link_up(core, i, labels[k], DSTB_DOUBT_NONE);
+	}
+	if (!core->forced)
+		return;
+	memmove(record->forks + 1, record->forks, sizeof(record->forks) - sizeof(record->forks[0]));
+	record->forks[0] = (struct dstb_fork) { .lineage = core->term, .from = record->gen };
+}
+
+/* ---- leaving ---- */
+
+/**
+ * dstb_core_link_down() - report that the session with a member has ended
+ * @core:	the core
+ * @i:		the member. Requests wait for it, unless it is outdated
+ */
+void dstb_core_link_down(struct dstb_core *core, u32 i)
+{
+	core->members[i].link = DSTB_LINK_DOWN;
+}
+
+/**
+ * dstb_core_source() - decide which copy of a mirror counts where copies differ (R3)
+ * @core:	the core
+ *
+ * Return: the first member that is in sync, or the number of members.
+ */
+u32 dstb_core_source(const struct dstb_core *core)
+{
+	u32 i = 0;
+
+	while (i < core->record.nr && core->members[i].data != DSTB_DATA_IN_SYNC)
+		i++;
+	return i;
+}
+
+static bool is_only_source(const struct dstb_core *core, u32 i)
+{
+	return core->one_source && dstb_core_source(core) == i;
+}
+
+static bool has_all(const struct dstb_member *m)
+{
+	return m->data == DSTB_DATA_IN_SYNC && m->doubt < DSTB_DOUBT_BEHIND;
+}
+
+/* Returns true if each sector has a copy on another member, whose link is at least @link. */
+static bool is_redundant(const struct dstb_core *core, u32 i, enum dstb_link link)
+{
+	u32 missing = 0, k;
+
+	for (k = 0; k < core->record.nr && !dstb_record_is_witness(&core->record, k); k++)
+		missing += k == i || !has_all(&core->members[k]) || core->members[k].link < link;
+	return missing < core->record.copies;
+}
+
+/* If the survivor were given up, both disks of a pair could say that they may go on alone. */
+static bool is_spare(const struct dstb_core *core, u32 i, enum dstb_link link)
+{
+	return !(core->members[i].marks & DSTB_MARK_SURVIVOR) && is_redundant(core, i, link);
+}
+
+/**
+ * dstb_core_may_give_up() - decide whether the volume can go on without a member
+ * @core:	the core
+ * @i:		the member
+ * @why:	what is wrong with it
+ *
+ * Return: true if it can.
+ */
+bool dstb_core_may_give_up(const struct dstb_core *core, u32 i, enum dstb_give_up why)
+{
+	if (why == DSTB_GIVE_UP_ALWAYS || core->members[i].data != DSTB_DATA_IN_SYNC ||
+	    dstb_record_is_witness(&core->record, i))
+		return true;
+	if (why == DSTB_GIVE_UP_BROKEN)
+		return core->record.copies == 1 || is_spare(core, i, DSTB_LINK_DOWN);
+	return !is_only_source(core, i) && is_spare(core, i, DSTB_LINK_READY);
+}
+
+/**
+ * dstb_core_give_up() - go on without a member, if the volume can
+ * @core:	the core
+ * @i:		the member
+ * @why:	what is wrong with it
+ *
+ * Return: true if it is outdated now, and its link is down.
+ */
+bool dstb_core_give_up(struct dstb_core *core, u32 i, enum dstb_give_up why)
+{
+	struct dstb_member *m = &core->members[i];
+
+	if (!dstb_core_may_give_up(core, i, why)) {
+		if (!m->link)
+			m->marks |= DSTB_MARK_OVERDUE;
+		return false;
+	}
+	m->link = DSTB_LINK_DOWN;
+	m->data = DSTB_DATA_OUTDATED;
+	return true;
+}
+
+/* ---- returning ---- */
+
+/**
+ * dstb_core_inspect() - judge the disk of a member that has reconnected
+ * @core:	the core
+ * @i:		the member
+ * @label:	what its disk says; it has the member's id
+ *
+ * Return: the verdict.
+ */
+enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
+				    const struct dstb_label *label)
+{
+	enum dstb_relation relation = dstb_record_relate(&label->record, &core->record);
+	const struct dstb_member *m = &core->members[i];
+
+	if (relation != DSTB_FOLLOWS)
+		return relation == DSTB_LEADS ? DSTB_VERDICT_FENCED : DSTB_VERDICT_DIVERGED;
+	if (m->doubt == DSTB_DOUBT_INVALID || dstb_label_is_invalid(label, m->gen, m->stamp))
+		return DSTB_VERDICT_INVALID;
+	return DSTB_VERDICT_VALID;
+}
+
+/**
+ * dstb_core_link_up() - accept the disk of a member
+ * @core:	the core
+ * @i:		the member, whose link is down
+ * @label:	what its disk says, with the verdict valid or invalid. NULL for a new disk, and for a
+ *		diverged one that the operator has discarded
+ * @doubt:	whether it has restarted since its link was up
+ *
+ * Return: false if the disk is invalid, and the volume needs the data that it should have.
+ */
+bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *label,
+		       enum dstb_doubt doubt)
+{
+	struct dstb_member *m = &core->members[i];
+
+	if (!label || dstb_core_inspect(core, i, label) == DSTB_VERDICT_INVALID) {
+		if (core->record.copies == 1 && !dstb_record_is_witness(&core->record, i))
+			return false;
+		if (!dstb_core_give_up(core, i, DSTB_GIVE_UP_ABSENT))
+			return false;
+		doubt = DSTB_DOUBT_INVALID;
+	}
+	m->link = DSTB_LINK_UP;
+	m->marks &= DSTB_MARK_RECORDED | DSTB_MARK_COMMITTED;
+	if (m->data == DSTB_DATA_SYNCING)
+		m->data = DSTB_DATA_OUTDATED;
+	if (doubt > m->doubt)
+		m->doubt = doubt;
+	m->gen = label ? label->record.gen : (struct dstb_gen) {};
+	if (!label)
+		return true;
+	if (dstb_record_is_survivor(&label->record, dstb_record_find(&label->record, label->id)))
+		m->marks |= DSTB_MARK_SURVIVOR;
+	/* A promise alone fences no writer: the other one may have given up. */
+	if (label->promised > core->term)
+		dstb_core_claim(core, label->promised);
+	return true;
+}
+
+/**
+ * dstb_core_awaited() - find a better copy than a member that may have lost data (R1)
+ * @core:	the core
+ * @i:		the member
+ *
+ * Return: a member that has this data and may be ready soon, or the number of members.
+ */
+u32 dstb_core_awaited(const struct dstb_core *core, u32 i)
+{
+	const struct dstb_member *m = core->members;
+	u32 k;
+
+	if (m[i].doubt < DSTB_DOUBT_BEHIND || !is_redundant(core, i, DSTB_LINK_DOWN))
+		return core->record.nr;
+	for (k = 0; k < core->record.nr && !dstb_record_is_witness(&core->record, k); k++)
+		if (has_all(&m[k]) && !(m[k].marks & DSTB_MARK_OVERDUE) &&
+		    (m[k].link != DSTB_LINK_READY || m[i].marks & DSTB_MARK_SURVIVOR))
+			return k;
+	return core->record.nr;
+}
+
+static enum dstb_join join_in_sync(struct dstb_core *core, u32 i, bool *loss)
+{
+	struct dstb_member *m = &core->members[i];
+
+	if (m->doubt && !is_only_source(core, i)) {
+		if (is_spare(core, i, DSTB_LINK_READY)) {
+			m->data = DSTB_DATA_OUTDATED;
+			return DSTB_JOIN_OUTDATED;
+		}
+		if (dstb_core_awaited(core, i) < core->record.nr)
+			return DSTB_JOIN_NOTHING;
+	}
+	*loss = m->doubt == DSTB_DOUBT_CACHE_LOST;
+	m->doubt = DSTB_DOUBT_NONE;
+	m->data = DSTB_DATA_IN_SYNC;
+	return DSTB_JOIN_KEEP;
+}
+
+/**
+ * dstb_core_join() - ask how to bring a member whose link is up into service
+ * @core:	the core, between two rounds of writes
+ * @i:		the member
+ * @loss:	gets true if the volume goes on with a copy that has lost its cache. The next flush
+ *		must fail then, and all regions in the bitmap may differ
+ *
+ * Return: what to do.
+ */
+enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool *loss)
+{
+	struct dstb_member *m = &core->members[i];
+
+	*loss = false;
+	if (m->link != DSTB_LINK_UP || core->phase == DSTB_CLAIMING)
+		return DSTB_JOIN_NOTHING;
+	/* After a second claim, the commit may wait for early writes that this member must get. */
+	if (core->phase == DSTB_CLAIMED && !(m->marks & DSTB_MARK_COMMITTED))
+		return DSTB_JOIN_NOTHING;
+	if (dstb_record_is_witness(&core->record, i)) {
+		m->data = DSTB_DATA_IN_SYNC;
+		return DSTB_JOIN_KEEP;
+	}
+	if (m->data == DSTB_DATA_IN_SYNC || core->record.copies == 1)
+		return join_in_sync(core, i, loss);
+	/* A resync makes a copy inconsistent for a while. No election may choose it then. */
+	if (m->marks & DSTB_MARK_RECORDED || dstb_gen_before(m->gen, core->record.gen))
+		return DSTB_JOIN_NOTHING;
+	m->data = DSTB_DATA_SYNCING;
+	return m->doubt == DSTB_DOUBT_INVALID ? DSTB_JOIN_FULL_RESYNC : DSTB_JOIN_RESYNC;
+}
+
+/**
+ * dstb_core_ready() - report that a joining member has stored the bitmap
+ * @core:	the core
+ * @i:		the member
+ *
+ * Return: false if its link has gone down since dstb_core_join().
+ */
+bool dstb_core_ready(struct dstb_core *core, u32 i)
+{
+	struct dstb_member *m = &core->members[i];
+
+	if (!m->link)
+		return false;
+	m->link = DSTB_LINK_READY;
+	m->doubt = DSTB_DOUBT_NONE;
+	return true;
+}
+
+/**
+ * dstb_core_synced() - report that a member has all regions, on stable storage
+ * @core:	the core
+ * @i:		the member
+ *
+ * Return: true if it was syncing, and is in sync now.
+ */
+bool dstb_core_synced(struct dstb_core *core, u32 i)
+{
+	struct dstb_member *m = &core->members[i];
+
+	if (m->link != DSTB_LINK_READY || m->data != DSTB_DATA_SYNCING)
+		return false;
+	m->data = DSTB_DATA_IN_SYNC;
+	return true;
+}
+
+/**
+ * dstb_core_may_equalize() - decide whether copies that may differ can be made equal now (R3)
+ * @core:	the core
+ *
+ * Return: false while an election could still choose a copy that this would pass by.
+ */
+bool dstb_core_may_equalize(const struct dstb_core *core)
+{
+	return core->phase == DSTB_COMMITTED && !dstb_core_sync_changed(core);
+}
+
+/**
+ * dstb_core_stop() - ask for a last record, which says that all copies in sync are equal
+ * @core:	the core. No request is under way, and all members that are ready were flushed
+ *
+ * Return: false if a copy in sync is missing. The stop then counts as a crash.
+ */
+bool dstb_core_stop(struct dstb_core *core)
+{
+	u32 i;
+
+	for (i = 0; i < core->record.nr && !dstb_record_is_witness(&core->record, i); i++)
+		if (core->members[i].data == DSTB_DATA_IN_SYNC &&
+		    core->members[i].link != DSTB_LINK_READY)
+			return false;
+	core->wanted |= DST_DISK_CLEAN;
+	return true;
+}

@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The record: which nodes a volume has, and which of them are in sync. Every node stores it in its
+ * superblock. This header also says how records are ordered, and how their votes are counted.
+ */
+#ifndef _DSTB_RECORD_H
+#define _DSTB_RECORD_H
+
+#ifdef __KERNEL__
+#include <linux/string.h>
+#include <linux/types.h>
+#else
+#include "wire_user.h"
+#endif
+
+#include "uapi/dst_disk.h"
+
+/* The checker stores millions of states, so it defines smaller sizes. */
+#ifndef DSTB_COUNTER
+#define DSTB_COUNTER		u64
+#define DSTB_MAX_MEMBERS	DST_DISK_MAX_NODES
+#define DSTB_MAX_FORKS		DST_DISK_FORKS
+#define DSTB_OWNER_BITS		32
+#endif
+
+/* The stamp of a disk that has no bitmap, or whose bitmap can't be read completely. */
+#define DSTB_NO_STAMP		((DSTB_COUNTER)-1)
+
+/**
+ * struct dstb_gen - a generation: the place of a record in the order of all records
+ * @term:	the claim of the writer that made the record. The low DSTB_OWNER_BITS identify that
+ *		writer, so two writers never have the same term
+ * @index:	one more than that of the record before
+ */
+struct dstb_gen {
+	DSTB_COUNTER term;
+	DSTB_COUNTER index;
+};
+
+/**
+ * struct dstb_entry - a member in a record
+ * @id:		identifies its disk; never reused
+ * @gen:	the last record that the disk is known to have stored
+ * @stamp:	the last write of the bitmap that the disk is known to have stored
+ * @flags:	DST_DISK_NODE_*
+ */
+struct dstb_entry {
+	DSTB_COUNTER id;
+	struct dstb_gen gen;
+	DSTB_COUNTER stamp;
+	u8 flags;
+};
+
+/**
+ * struct dstb_fork - an assembly without a quorum, which starts a new lineage of records
+ * @lineage:	the first term of the new lineage; 0: this element is unused
+ * @from:	the last record of the lineage before
+ */
+struct dstb_fork {
+	DSTB_COUNTER lineage;
+	struct dstb_gen from;
+};
+
+/**
+ * struct dstb_record - the members of a volume at one generation
+ * @gen:	the generation
+ * @nr:		number of members
+ * @nr_before:	their number before a change that is not committed yet; else 0
+ * @copies:	copies of each sector
+ * @flags:	DST_DISK_CLEAN, DST_DISK_EARLY
+ * @forks:	the latest first
+ * @entries:	the members with data, then the witnesses
+ */
+struct dstb_record {
+	struct dstb_gen gen;
+	u16 nr;
+	u16 nr_before;
+	u8 copies;
+	u8 flags;
+	struct dstb_fork forks[DSTB_MAX_FORKS];
+	struct dstb_entry entries[DSTB_MAX_MEMBERS];
+};
+
+/**
+ * struct dstb_label - what one disk says about itself
+ * @id:		its id in @record
+ * @promised:	it accepts no record of a lower term
+ * @stamp:	the highest stamp in its bitmap, or DSTB_NO_STAMP
+ * @record:	the last record that it stored
+ */
+struct dstb_label {
+	DSTB_COUNTER id;
+	DSTB_COUNTER promised;
+	DSTB_COUNTER stamp;
+	struct dstb_record record;
+};
+
+/**
+ * struct dstb_votes - a count of members; start with zeroes
+ * @all:	how many
+ * @old:	how many of them were members before the change that is not committed yet
+ * @in_sync:	how many of them the record calls in sync
+ */
+struct dstb_votes {
+	u32 all;
+	u32 old;
+	u32 in_sync;
+};
+
+enum dstb_relation {
+	DSTB_FOLLOWS,	/* the same record, or an earlier one */
+	DSTB_LEADS,	/* a later one */
+	DSTB_DIVERGED,	/* both have gone on after a fork */
+};
+
+static inline bool dstb_gen_before(struct dstb_gen a, struct dstb_gen b)
+{
+	return a.term != b.term ? a.term < b.term : a.index < b.index;
+}
+
+static inline bool dstb_record_in_sync(const struct dstb_record *record, u32 i)
+{
+	return record->entries[i].flags & DST_DISK_NODE_IN_SYNC;
+}
+
+static inline bool dstb_record_is_witness(const struct dstb_record *record, u32 i)
+{
+	return record->entries[i].flags & DST_DISK_NODE_WITNESS;
+}
+
+u32 dstb_record_find(const struct dstb_record *record, DSTB_COUNTER id);
+enum dstb_relation dstb_record_relate(const struct dstb_record *theirs,
+				      const struct dstb_record *ours);
+bool dstb_label_is_invalid(const struct dstb_label *label, struct dstb_gen gen, DSTB_COUNTER stamp);
+void dstb_votes_add(struct dstb_votes *votes, const struct dstb_record *record, u32 i);
+bool dstb_votes_commit(const struct dstb_votes *votes, const struct dstb_record *record);
+bool dstb_votes_elect(const struct dstb_votes *votes, const struct dstb_record *record);
+bool dstb_record_is_survivor(const struct dstb_record *record, u32 i);
+
+#endif /* _DSTB_RECORD_H */

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Changes of the table of members, one at a time.
+ *
+ * A change takes two commits. The first needs a quorum of the old members and one of the new. After
+ * it the old members can win no election, and the second commit forgets them.
+ */
+#include "recovery/core.h"
+
+/**
+ * dstb_core_votes_missing() - check that a change of the table could be committed
+ * @core:	the core
+ * @leaving:	the member to remove or replace; the number of members to add one
+ *
+ * Return: how many more links must be up.
+ */
+u32 dstb_core_votes_missing(const struct dstb_core *core, u32 leaving)
+{
+	u32 nr = core->record.nr, missing = core->forced ? 1 : (nr + (leaving == nr) + 1) / 2, i;
+
+	for (i = 0; missing && i < nr; i++)
+		missing -= i != leaving && core->members[i].link;
+	return missing;
+}
+
+/**
+ * dstb_core_may_change() - decide whether the table may change now
+ * @core:	the core
+ * @leaving:	as for dstb_core_votes_missing()
+ *
+ * Return: true if everything before is committed, including that @leaving was given up.
+ */
+bool dstb_core_may_change(const struct dstb_core *core, u32 leaving)
+{
+	if (leaving < core->record.nr && dstb_record_in_sync(&core->record, leaving))
+		return false;
+	return core->phase == DSTB_COMMITTED && !core->record.nr_before &&
+	       !dstb_core_sync_changed(core) && !dstb_core_votes_missing(core, leaving);
+}
+
+static void set_new(struct dstb_core *core, u32 i, DSTB_COUNTER id, bool witness)
+{
+	core->record.entries[i] = (struct dstb_entry) {
+		.id = id,
+		.flags = DST_DISK_NODE_NEW | (witness ? DST_DISK_NODE_WITNESS : 0),
+	};
+	core->members[i] = (struct dstb_member) { .doubt = DSTB_DOUBT_INVALID };
+}
+
+static void move(struct dstb_core *core, u32 to, u32 from)
+{
+	struct dstb_record *record = &core->record;
+	u32 nr = record->nr - from;
+
+	memmove(record->entries + to, record->entries + from, nr * sizeof(record->entries[0]));
+	memmove(core->members + to, core->members + from, nr * sizeof(core->members[0]));
+	record->nr_before = record->nr;
+	record->nr = to + nr;
+}
+
+/**
+ * dstb_core_add() - add a member, whose link is down
+ * @core:	the core, after dstb_core_may_change()
+ * @i:		its index; the members from there on move up
+ * @id:		the id of its disk
+ * @witness:	it has no data. Else each sector gets one more copy
+ */
+void dstb_core_add(struct dstb_core *core, u32 i, DSTB_COUNTER id, bool witness)
+{
+	move(core, i + 1, i);
+	set_new(core, i, id, witness);
+	core->record.copies += !witness;
+	dstb_core_new_record(core);
+}
+
+/**
+ * dstb_core_remove() - remove a member
+ * @core:	the core, after dstb_core_may_change()
+ * @i:		the member; those after it move down
+ */
+void dstb_core_remove(struct dstb_core *core, u32 i)
+{
+	core->record.copies -= !dstb_record_is_witness(&core->record, i);
+	move(core, i, i + 1);
+	dstb_core_new_record(core);
+}
+
+/**
+ * dstb_core_replace() - give a member another disk, whose link is down
+ * @core:	the core, after dstb_core_may_change()
+ * @i:		the member
+ * @id:		the id of the new disk
+ */
+void dstb_core_replace(struct dstb_core *core, u32 i, DSTB_COUNTER id)
+{
+	core->record.nr_before = core->record.nr;
+	set_new(core, i, id, dstb_record_is_witness(&core->record, i));
+	dstb_core_new_record(core);
+}
+
+/**
+ * dstb_core_resize() - commit a new size of the members, like a new table
+ * @core:	the core, in phase DSTB_COMMITTED
+ */
+void dstb_core_resize(struct dstb_core *core)
+{
+	core->record.nr_before = core->record.nr;
+	dstb_core_new_record(core);
+}

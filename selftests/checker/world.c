@@ -1,0 +1,838 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The world of the checker: disks, machines and faults.
+ *
+ * All decisions about members come from the real core. Requests, the bitmap and the resync are a
+ * model of what the module does around it. A disk has one session at a time, and an old session's
+ * commands end before the next one begins. The target guarantees that (R5, R6): selftests/own.bats.
+ *
+ * A step changes a copy of the world. It returns false if it is impossible in that state.
+ */
+#include "world.h"
+
+#define for_each_member(i, h)	for (u32 i = 0; i < (h)->core.record.nr; i++)
+
+static struct disk *disk_of(struct world *w, const struct host *h, u32 i)
+{
+	return &w->disks[h->disks[i]];
+}
+
+static struct host *other_host(struct world *w, const struct host *h)
+{
+	return &w->hosts[h == w->hosts];
+}
+
+/* Returns the members with data that have at least these states, and these marks. */
+static u8 copies(const struct host *h, enum dstb_link link, enum dstb_data_state data, u8 marks)
+{
+	u8 set = 0;
+
+	for_each_member(i, h) {
+		const struct dstb_member *m = &h->core.members[i];
+
+		if (!dstb_record_is_witness(&h->core.record, i) && m->link >= link &&
+		    m->data >= data && (m->marks & marks) == marks)
+			set |= BIT(i);
+	}
+	return set;
+}
+
+#define ALL(h)		copies(h, DSTB_LINK_DOWN, DSTB_DATA_OUTDATED, 0)
+#define WRITTEN(h)	copies(h, DSTB_LINK_DOWN, DSTB_DATA_SYNCING, 0)
+#define IN_SYNC(h)	copies(h, DSTB_LINK_DOWN, DSTB_DATA_IN_SYNC, 0)
+#define READY(h)	copies(h, DSTB_LINK_READY, DSTB_DATA_SYNCING, 0)
+#define MARKED(h, mark)	copies(h, DSTB_LINK_DOWN, DSTB_DATA_OUTDATED, DSTB_MARK_ ## mark)
+
+static u8 first_of(u8 set)
+{
+	return set & -set;
+}
+
+/* Returns the members that may serve a read or a resync. */
+static u8 sources(const struct host *h)
+{
+	u8 have = WRITTEN(h) & ~h->lacks;
+
+	if (h->early)
+		have &= h->done;
+	return (h->unclean ? first_of(have) : have) & READY(h);
+}
+
+static u32 member_with_session(const struct host *h, u32 disk)
+{
+	for_each_member(i, h)
+		if (h->disks[i] == disk && h->core.members[i].link)
+			return i;
+	return NONE;
+}
+
+static void end_sessions(struct world *w, u32 disk)
+{
+	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
+		if (member_with_session(h, disk) != NONE)
+			dstb_core_link_down(&h->core, member_with_session(h, disk));
+}
+
+static void flush(struct world *w, const struct host *h, u8 set)
+{
+	for_each_member(i, h)
+		if (set & BIT(i))
+			disk_of(w, h, i)->stable = disk_of(w, h, i)->value;
+}
+
+static void store_bit(struct world *w, struct host *h, u8 set)
+{
+	for_each_member(i, h) {
+		if (!(set & BIT(i)))
+			continue;
+		disk_of(w, h, i)->bit = h->intent != CLEAR;
+		disk_of(w, h, i)->label.stamp = h->core.stamp;
+		dstb_core_stamped(&h->core, i);
+	}
+}
+
+static bool is_stopping(const struct host *h)
+{
+	return h->core.wanted & DST_DISK_CLEAN;
+}
+
+static bool crash(struct world *w, struct host *h, u32 unused)
+{
+	memset(h, 0, sizeof(*h));
+	return true;
+}
+
+/* ---- commits ---- */
+
+static enum dstb_write store_label(struct world *w, struct host *h, u32 i)
+{
+	enum dstb_write what = dstb_core_begin_write(&h->core, i);
+	struct dstb_label *label = &disk_of(w, h, i)->label;
+
+	if (what)
+		label->promised = h->core.term;
+	if (what == DSTB_WRITE_RECORD) {
+		label->record = h->core.record;
+		label->id = label->record.entries[i].id;
+	}
+	return what;
+}
+
+static bool write_label(struct world *w, struct host *h, u32 i)
+{
+	if (!(h->round & BIT(i)))
+		return false;
+	h->round &= ~BIT(i);
+	dstb_core_end_write(&h->core, i, store_label(w, h, i), true);
+	return true;
+}
+
+static bool begin_round(struct world *w, struct host *h, u32 unused)
+{
+	u8 phase = h->core.phase;
+
+	if (!(h->early && h->todo && dstb_core_sync_changed(&h->core)))
+		dstb_core_propose(&h->core);
+	for_each_member(i, h)
+		if (dstb_core_begin_write(&h->core, i))
+			h->round |= BIT(i);
+	return h->round || phase != h->core.phase;
+}
+
+static bool wait_for_lease(struct world *w, struct host *h, u32 unused)
+{
+	if (h->core.phase != DSTB_CLAIMED || !h->core.old_lease)
+		return false;
+	dstb_core_lease_expired(&h->core);
+	other_host(w, h)->lease = false;
+	return true;
+}
+
+/* ---- members ---- */
+
+static bool give_up(struct world *w, struct host *h, u32 i)
+{
+	struct dstb_member *m = &h->core.members[i];
+	u8 marks = m->marks;
+
+	/* The state of a witness is only for the operator. */
+	if (m->link || !(WRITTEN(h) & BIT(i)))
+		return false;
+	return dstb_core_give_up(&h->core, i, DSTB_GIVE_UP_ABSENT) || m->marks != marks;
+}
+
+static bool connect_blank(struct world *w, struct host *h, u32 i)
+{
+	if (h->fresh & BIT(i)) {
+		h->fresh = 0;
+		return !h->core.record.nr_before &&
+		       dstb_core_link_up(&h->core, i, NULL, DSTB_DOUBT_NONE);
+	}
+	if (!dstb_core_give_up(&h->core, i, DSTB_GIVE_UP_ABSENT) ||
+	    !dstb_core_may_change(&h->core, i))
+		return false;
+	w->places[++w->ids] = h->disks[i];
+	dstb_core_replace(&h->core, i, w->ids);
+	h->fresh = BIT(i);
+	return true;
+}
+
+static bool connect(struct world *w, struct host *h, u32 i)
+{
+	u8 d = h->disks[i], doubt = h->restarted & BIT(d) ? DSTB_DOUBT_CACHE_LOST : DSTB_DOUBT_NONE;
+	const struct dstb_label *label = &w->disks[d].label;
+
+	if (h->core.members[i].link || member_with_session(other_host(w, h), d) != NONE)
+		return false;
+	h->restarted &= ~BIT(d);
+	h->leaving &= ~BIT(i);
+	if (!label->id)
+		return connect_blank(w, h, i);
+	if (label->id != h->core.record.entries[i].id)
+		return false;
+	switch (dstb_core_inspect(&h->core, i, label)) {
+	case DSTB_VERDICT_FENCED:
+		return crash(w, h, 0);
+	case DSTB_VERDICT_DIVERGED:
+		if (!(w->excuses & FORKED))
+			broken("R9: a split brain without --degraded");
+		return false;
+	default:
+		return dstb_core_link_up(&h->core, i, label, doubt);
+	}
+}
+
+static bool join(struct world *w, struct host *h, u32 i)
+{
+	bool loss;
+	enum dstb_join how = dstb_core_join(&h->core, i, &loss);
+
+	if (how < DSTB_JOIN_KEEP)
+		return how;
+	if (loss) {
+		/* The next flush fails, and so does the write under way. */
+		w->readable |= w->flushed;
+		h->unclean = h->intent != CLEAR;
+		h->failed = h->done != 0;
+		other_host(w, h)->failed = other_host(w, h)->done != 0;
+	}
+	if (how == DSTB_JOIN_FULL_RESYNC || (how == DSTB_JOIN_RESYNC && disk_of(w, h, i)->bit)) {
+		h->intent = SET;
+		store_bit(w, h, READY(h));
+	}
+	if (how != DSTB_JOIN_KEEP && h->intent)
+		h->lacks |= BIT(i);
+	if (how != DSTB_JOIN_KEEP && disk_of(w, h, i)->acked & ~h->acked && w->excuses == FORKED &&
+	    !config.early)
+		broken("R8: a resync overwrites a write that another lineage has acknowledged");
+	store_bit(w, h, ALL(h) & BIT(i));
+	return dstb_core_ready(&h->core, i);
+}
+
+static bool resync(struct world *w, struct host *h, u32 unused)
+{
+	u8 from = sources(h), to = h->unclean ? WRITTEN(h) : h->lacks & READY(h);
+
+	if (h->write || !from || !to || to & ~READY(h) ||
+	    (h->unclean && !dstb_core_may_equalize(&h->core)))
+		return false;
+	for_each_member(i, h) {
+		if (!(to & BIT(i)))
+			continue;
+		disk_of(w, h, i)->value = disk_of(w, h, __builtin_ctz(from))->value;
+		disk_of(w, h, i)->acked = h->acked;
+	}
+	h->lacks &= ~to;
+	h->unclean = false;
+	return true;
+}
+
+static bool end_resync(struct world *w, struct host *h, u32 i)
+{
+	if (h->lacks & BIT(i) || !dstb_core_synced(&h->core, i))
+		return false;
+	flush(w, h, BIT(i));
+	return true;
+}
+
+/* ---- requests ---- */
+
+static bool begin_write(struct world *w, struct host *h, u32 unused)
+{
+	if (h->write || w->writes == config.writes || !dstb_core_has_quorum(&h->core) ||
+	    !(READY(h) & IN_SYNC(h)) || (!h->intent && h->round))
+		return false;
+	h->write = ++w->writes;
+	w->readable |= BIT(h->write);
+	w->flushed |= BIT(h->write);
+	h->todo = WRITTEN(h);
+	if (!h->intent) {
+		h->intent = SETTING;
+		h->todo = READY(h);
+		dstb_core_next_stamp(&h->core);
+	}
+	return true;
+}
+
+static bool write_leg(struct world *w, struct host *h, u32 i)
+{
+	if (!(h->todo & READY(h) & BIT(i)))
+		return false;
+	h->todo &= ~BIT(i);
+	if (h->intent == SETTING) {
+		store_bit(w, h, BIT(i));
+	} else {
+		disk_of(w, h, i)->value = h->write;
+		h->done |= BIT(i);
+	}
+	return true;
+}
+
+static void acknowledge(struct world *w, struct host *h)
+{
+	struct host *other = other_host(w, h);
+
+	w->readable &= -BIT(h->write);
+	/* The order of two writes that overlap in time is open. */
+	if (other->write && !other->early)
+		w->readable |= BIT(other->write);
+	if (!(config.kinds & BIT(DEGRADED)))
+		return;
+	h->acked |= BIT(h->write);
+	for_each_member(i, h) {
+		if (!(h->done & BIT(i)) || disk_of(w, h, i)->value != h->write)
+			continue;
+		disk_of(w, h, i)->acked |= BIT(h->write);
+		if (other->core.term && other->seen & BIT(h->write))
+			other->acked |= BIT(h->write);
+	}
+}
+
+static bool acknowledge_early(struct world *w, struct host *h, u32 unused)
+{
+	u8 recorded = MARKED(h, RECORDED);
+
+	if (!(h->core.granted & DST_DISK_EARLY) || h->early || h->failed || !h->todo ||
+	    recorded != MARKED(h, COMMITTED) || recorded & ~(h->todo | h->done) ||
+	    !(h->done & first_of(recorded) & IN_SYNC(h)))
+		return false;
+	h->early = true;
+	acknowledge(w, h);
+	return true;
+}
+
+static bool end_write(struct world *w, struct host *h, u32 unused)
+{
+	if (!h->write || h->todo || (!h->failed && MARKED(h, RECORDED) & ~(h->done & IN_SYNC(h))))
+		return false;
+	if (!h->early && !h->failed)
+		acknowledge(w, h);
+	h->unclean |= h->failed;
+	h->write = 0;
+	h->done = 0;
+	h->early = false;
+	h->failed = false;
+	return true;
+}
+
+static bool flush_volume(struct world *w, struct host *h, u32 unused)
+{
+	if (!(config.kinds & BIT(POWER)) || h->write || !dstb_core_has_quorum(&h->core) ||
+	    (WRITTEN(h) | MARKED(h, RECORDED)) & ~READY(h) || other_host(w, h)->core.term)
+		return false;
+	flush(w, h, READY(h));
+	w->flushed = w->readable;
+	return true;
+}
+
+/* Once a value was read from equal copies, no other one may come back. */
+static bool read_block(struct world *w, struct host *h, u32 unused)
+{
+	if (!h->lease || !sources(h) || h->unclean || h->write || other_host(w, h)->write)
+		return false;
+	w->readable &= BIT(disk_of(w, h, __builtin_ctz(sources(h)))->value);
+	return true;
+}
+
+static bool clear_bit(struct world *w, struct host *h, u32 unused)
+{
+	if (!h->intent || h->write || h->unclean || h->lacks || READY(h) != ALL(h))
+		return false;
+	flush(w, h, ALL(h));
+	h->intent = CLEAR;
+	dstb_core_next_stamp(&h->core);
+	store_bit(w, h, ALL(h));
+	return true;
+}
+
+/* ---- assembly ---- */
+
+static void find_disks(struct world *w, struct host *h)
+{
+	for_each_member(i, h)
+		h->disks[i] = w->places[h->core.record.entries[i].id];
+}
+
+static bool assemble(struct world *w, struct host *h, u32 set, bool degraded)
+{
+	const struct dstb_label *labels[DISKS] = {};
+	struct dstb_election election;
+
+	for (u32 d = 0; d < DISKS; d++) {
+		if (!w->disks[d].label.id && set & BIT(d))
+			return false;
+		/* A rollback shows only beside a copy that has seen later writes. */
+		if (w->disks[d].label.id && !(set & BIT(d)) && w->excuses & ROLLED_BACK)
+			return false;
+		labels[d] = set & BIT(d) ? &w->disks[d].label : NULL;
+	}
+	if (dstb_elect(&election, labels, DISKS, degraded) || election.forced != degraded)
+		return false;
+	for (u32 d = 0; d < DISKS; d++)
+		if (labels[d])
+			end_sessions(w, d);
+	dstb_core_assemble(&h->core, &election, labels, DISKS, ++w->assemblies);
+	find_disks(w, h);
+	for_each_member(i, h) {
+		if (!(IN_SYNC(h) & BIT(i)))
+			continue;
+		h->intent |= disk_of(w, h, i)->bit ? SET : CLEAR;
+		h->acked |= disk_of(w, h, i)->acked;
+		h->seen |= BIT(disk_of(w, h, i)->value);
+	}
+	h->unclean = h->intent && !(h->core.record.flags & DST_DISK_CLEAN);
+	w->excuses |= degraded ? FORKED : 0;
+	return true;
+}
+
+static bool restart(struct world *w, struct host *h, u32 set)
+{
+	return !other_host(w, h)->core.term && assemble(w, h, set, false);
+}
+
+static bool take_over(struct world *w, struct host *h, u32 set)
+{
+	return other_host(w, h)->core.term && assemble(w, h, set, false);
+}
+
+static bool force(struct world *w, struct host *h, u32 set)
+{
+	return assemble(w, h, set, true);
+}
+
+/* ---- faults ---- */
+
+static bool cut(struct world *w, struct host *h, u32 i)
+{
+	if (!h->core.members[i].link)
+		return false;
+	dstb_core_link_down(&h->core, i);
+	return true;
+}
+
+static bool cut_after_label(struct world *w, struct host *h, u32 i)
+{
+	return h->round & BIT(i) && store_label(w, h, i) && cut(w, h, i);
+}
+
+static bool cut_after_data(struct world *w, struct host *h, u32 i)
+{
+	if (h->intent != SET || !(h->todo & READY(h) & BIT(i)))
+		return false;
+	disk_of(w, h, i)->value = h->write;
+	return cut(w, h, i);
+}
+
+static bool stop(struct world *w, struct host *h, u32 unused)
+{
+	flush(w, h, READY(h));
+	return !h->write && !h->unclean && dstb_core_stop(&h->core);
+}
+
+/* The volume has stopped, or its assembly has failed. */
+static bool end_stop(struct world *w, struct host *h, u32 unused)
+{
+	if (!is_stopping(h) && (h->started || begin_round(w, h, 0) || wait_for_lease(w, h, 0)))
+		return false;
+	return crash(w, h, 0);
+}
+
+static bool lose_power(struct world *w, struct host *h, u32 i)
+{
+	disk_of(w, h, i)->value = disk_of(w, h, i)->stable;
+	end_sessions(w, h->disks[i]);
+	for (struct host *any = w->hosts; any < w->hosts + HOSTS; any++)
+		any->restarted |= any->core.term ? BIT(h->disks[i]) : 0;
+	w->excuses |= CACHE_LOST;
+	return ALL(h) & BIT(i);
+}
+
+/* With early acknowledgement, R1 accepts that writes are lost with the only disk that has them. */
+static bool fail(struct world *w, struct host *h, u32 i)
+{
+	return READY(h) & BIT(i) && !h->core.one_source &&
+	       dstb_core_give_up(&h->core, i, DSTB_GIVE_UP_BROKEN);
+}
+
+static bool swap(struct world *w, struct host *h, u32 i)
+{
+	*disk_of(w, h, i) = (struct disk) { .value = GARBAGE, .stable = GARBAGE };
+	end_sessions(w, h->disks[i]);
+	w->excuses |= DESTROYED;
+	return true;
+}
+
+/* The disk returns to its state at the start. A disk can't keep the promises that it forgets. */
+static bool roll_back(struct world *w, struct host *h, u32 i)
+{
+	struct world start;
+
+	if (w->excuses || other_host(w, h)->core.term || !(MARKED(h, COMMITTED) & ~BIT(i)) ||
+	    config.early)
+		return false;
+	world_init(&start);
+	*disk_of(w, h, i) = *disk_of(&start, h, i);
+	end_sessions(w, h->disks[i]);
+	w->excuses |= DESTROYED | ROLLED_BACK;
+	return true;
+}
+
+/* The module changes the table only while no request and no resync is under way. */
+static bool is_still(const struct host *h)
+{
+	return !h->write && !h->lacks && !h->fresh && !h->core.forced;
+}
+
+static bool spare_is_unused(const struct world *w)
+{
+	return !memchr(w->places, DISKS - 1, sizeof(w->places));
+}
+
+static bool add(struct world *w, struct host *h, bool witness)
+{
+	u32 i = witness ? h->core.record.nr : h->core.record.copies;
+
+	if (!is_still(h) || !spare_is_unused(w) || !dstb_core_may_change(&h->core, h->core.record.nr))
+		return false;
+	w->places[++w->ids] = DISKS - 1;
+	dstb_core_add(&h->core, i, w->ids, witness);
+	find_disks(w, h);
+	h->fresh = BIT(i);
+	return true;
+}
+
+static bool add_copy(struct world *w, struct host *h, u32 unused)
+{
+	return add(w, h, false);
+}
+
+static bool add_witness(struct world *w, struct host *h, u32 unused)
+{
+	return add(w, h, true);
+}
+
+/* The first half of "node remove" and "node replace". The old disk keeps its label. */
+static bool suspend(struct world *w, struct host *h, u32 i)
+{
+	if (h->leaving)
+		return false;
+	h->leaving = BIT(i);
+	return dstb_core_give_up(&h->core, i, DSTB_GIVE_UP_ABSENT);
+}
+
+static bool may_leave(struct host *h, u32 i)
+{
+	if (h->leaving != BIT(i) || h->core.members[i].link || WRITTEN(h) & BIT(i))
+		return false;
+	h->leaving = 0;
+	return is_still(h) && dstb_core_may_change(&h->core, i);
+}
+
+static bool remove_member(struct world *w, struct host *h, u32 i)
+{
+	if (!may_leave(h, i) || (ALL(h) & BIT(i) && h->core.record.copies == 2))
+		return false;
+	dstb_core_remove(&h->core, i);
+	find_disks(w, h);
+	return true;
+}
+
+static bool replace_member(struct world *w, struct host *h, u32 i)
+{
+	if (!may_leave(h, i) || !spare_is_unused(w))
+		return false;
+	h->disks[i] = DISKS - 1;
+	return connect_blank(w, h, i);
+}
+
+/* ---- all together ---- */
+
+enum {
+	EACH = 1,	/* for each member */
+	SETS = 2,	/* for each set of disks, on a machine without the volume */
+	META = 4,	/* not while the worker for metadata is busy */
+	ANY_TIME = 8,	/* also while the volume starts or stops */
+	OPTIONAL = 16,	/* recovery must not depend on it */
+};
+
+static const struct rule {
+	bool (*step)(struct world *w, struct host *h, u32 which);
+	unsigned int flags;
+	enum fault fault;
+	const char *what;
+} rules[] = {
+	{ begin_round, META | ANY_TIME, FAULTS, "begins to write superblocks" },
+	{ write_label, EACH | ANY_TIME, FAULTS, "member %u stores its superblock" },
+	{ wait_for_lease, META | ANY_TIME, FAULTS, "waits for a full lease" },
+	{ end_stop, META | ANY_TIME, FAULTS, "ends" },
+	{ give_up, EACH, FAULTS, "the grace time of member %u ends" },
+	{ connect, EACH | META, FAULTS, "connects to member %u" },
+	{ join, EACH | META, FAULTS, "member %u joins" },
+	{ resync, 0, FAULTS, "resyncs the block" },
+	{ end_resync, EACH, FAULTS, "member %u is in sync" },
+	{ begin_write, OPTIONAL, FAULTS, "begins a write" },
+	{ write_leg, EACH, FAULTS, "member %u stores the bit, or the data" },
+	{ acknowledge_early, 0, FAULTS, "acknowledges the write early" },
+	{ end_write, 0, FAULTS, "ends the write" },
+	{ flush_volume, OPTIONAL, FAULTS, "flushes" },
+	{ read_block, OPTIONAL, FAULTS, "reads" },
+	{ clear_bit, META, FAULTS, "clears the bit" },
+	{ remove_member, EACH | META | OPTIONAL, FAULTS, "removes member %u" },
+	{ replace_member, EACH | META | OPTIONAL, FAULTS, "replaces member %u" },
+	{ restart, SETS, FAULTS, "assembles from disks %#x" },
+	{ take_over, SETS, TAKEOVER, "takes over disks %#x" },
+	{ force, SETS, DEGRADED, "assembles from disks %#x with --degraded" },
+	{ cut, EACH | ANY_TIME, CUT, "loses member %u" },
+	{ cut_after_label, EACH | ANY_TIME, CUT, "loses member %u, which has stored its superblock" },
+	{ cut_after_data, EACH, CUT, "loses member %u, which has stored the data" },
+	{ crash, ANY_TIME, CRASH, "crashes" },
+	{ stop, META, STOP, "stops the volume" },
+	{ lose_power, EACH | ANY_TIME, POWER, "member %u loses power" },
+	{ fail, EACH, ERROR, "member %u reports an error" },
+	{ swap, EACH, SWAP, "member %u gets a blank disk" },
+	{ roll_back, EACH, ROLLBACK, "member %u is rolled back" },
+	{ add_copy, META, TABLE, "adds a copy" },
+	{ add_witness, META, TABLE, "adds a witness" },
+	{ suspend, EACH, TABLE, "suspends member %u" },
+};
+
+static bool applies(const struct world *w, const struct host *h, const struct rule *rule)
+{
+	if (rule->fault != FAULTS &&
+	    (w->faults == config.faults || !(config.kinds & BIT(rule->fault))))
+		return false;
+	if (rule->flags & SETS)
+		return !h->core.term && (h == w->hosts || w->hosts[0].core.term);
+	if (rule->flags & META && (h->round || h->intent == SETTING))
+		return false;
+	return h->core.term && (rule->flags & ANY_TIME || (h->started && !is_stopping(h)));
+}
+
+static void check_reads(const struct world *w, const struct host *h)
+{
+	u8 from = h->lease && !is_stopping(h) ? sources(h) : 0, values = 0;
+
+	for_each_member(i, h)
+		if (from & BIT(i))
+			values |= BIT(w->disks[h->disks[i]].value);
+	if (values & BIT(GARBAGE))
+		broken("R4: a read returns what was never written");
+	if (values & ~w->readable && !(w->excuses & FORKED))
+		broken("R1, R2, R5 or R7: a read returns an old value");
+	if (!h->write && values != first_of(values))
+		broken("R3: two copies that serve reads differ");
+}
+
+static bool is_healthy(const struct host *h)
+{
+	return h->core.phase == DSTB_COMMITTED && MARKED(h, COMMITTED) == ALL(h) && !h->intent;
+}
+
+void world_steps(const struct world *w)
+{
+	const struct rule *rule, *end = rules + sizeof(rules) / sizeof(rules[0]);
+	bool progress = false;
+	struct world next;
+	u32 n, nr;
+
+	for (n = 0; n < HOSTS; n++) {
+		const struct host *h = &w->hosts[n];
+
+		check_reads(w, h);
+		for (rule = rules; rule < end; rule++) {
+			if (!applies(w, h, rule))
+				continue;
+			nr = rule->flags & EACH ? h->core.record.nr : 1;
+			for (nr = rule->flags & SETS ? BIT(DISKS) : nr; nr--;) {
+				next = *w;
+				if (!rule->step(&next, &next.hosts[n], nr))
+					continue;
+				next.faults += rule->fault != FAULTS;
+				progress |= rule->fault == FAULTS && !(rule->flags & OPTIONAL);
+				reach(&next, rule->what, n, nr);
+			}
+		}
+	}
+	/* After a takeover the operator must stop the old volume, which may hold some disks. */
+	if (!progress && !w->hosts[1].core.term && !is_healthy(w->hosts) &&
+	    !(w->excuses & (FORKED | DESTROYED)))
+		broken("R9: all nodes are there, and the volume does not recover");
+}
+
+/* What a machine does at once after each step. */
+static void settle(struct world *w, struct host *h)
+{
+	bool up[DISKS] = {};
+
+	for_each_member(i, h) {
+		up[i] = h->core.members[i].link;
+		if (!up[i])
+			h->round &= ~BIT(i);
+		/* Only a fault could show in which order the disks store metadata. */
+		if (w->faults == config.faults && !write_label(w, h, i) && h->intent == SETTING)
+			write_leg(w, h, i);
+	}
+	if (!h->round)
+		dstb_core_count(&h->core);
+	/* A new writer need not find what was never flushed. */
+	if (!h->started && w->excuses & CACHE_LOST) {
+		w->readable |= w->flushed;
+		other_host(w, h)->failed = other_host(w, h)->done != 0;
+	}
+	h->started |= h->core.phase == DSTB_COMMITTED;
+	h->lease |= dstb_core_has_lease(&h->core, up);
+	h->lacks &= WRITTEN(h);
+	h->todo &= h->intent == SETTING ? READY(h) : WRITTEN(h);
+	if (h->intent == SETTING && !h->todo) {
+		h->intent = SET;
+		h->todo = WRITTEN(h);
+	}
+	if (!h->unclean)
+		h->core.one_source = false;
+}
+
+/* Returns true if the machine keeps the volume for ever, in its current term. */
+static bool is_last_writer(struct world *w, struct host *h)
+{
+	if (w->faults < config.faults || other_host(w, h)->core.term || is_stopping(h) ||
+	    h->core.phase < DSTB_COMMITTING)
+		return false;
+	for (u32 d = 0; d < DISKS; d++)
+		if (w->disks[d].label.promised > h->core.term)
+			return false;
+	return true;
+}
+
+/* No election follows. Replaces each label by the simplest one that gets the same verdict. */
+static void forget_labels(struct world *w, struct host *h)
+{
+	struct dstb_record *record = &h->core.record;
+	struct dstb_label labels[DISKS] = {};
+
+	for_each_member(i, h) {
+		struct dstb_label *old = &disk_of(w, h, i)->label, *new = &labels[h->disks[i]];
+		struct dstb_member *m = &h->core.members[i];
+
+		new->id = m->link ? 0 : old->id;
+		if (new->id == record->entries[i].id) {
+			enum dstb_verdict verdict = dstb_core_inspect(&h->core, i, old);
+			u32 own = dstb_record_find(&old->record, old->id);
+
+			new->record.gen.term = verdict == DSTB_VERDICT_FENCED ? 3 : 2;
+			new->record.gen.index = !dstb_gen_before(old->record.gen, record->gen);
+			new->record.forks[0].lineage = verdict == DSTB_VERDICT_DIVERGED;
+			new->record.nr = dstb_record_is_survivor(&old->record, own) ? 1 : 3;
+			new->record.entries[0].id = new->id;
+			new->stamp = verdict != DSTB_VERDICT_INVALID;
+		}
+		m->gen = (struct dstb_gen) { 2, !dstb_gen_before(m->gen, record->gen) };
+		m->stamp = 1;
+		m->marks |= DSTB_MARK_PROMISED;
+		record->entries[i].gen = (struct dstb_gen) {};
+		record->entries[i].stamp = 0;
+	}
+	for (u32 d = 0; d < DISKS; d++)
+		w->disks[d].label = labels[d];
+	memset(record->forks, 0, sizeof(record->forks));
+	record->gen = (struct dstb_gen) { 2, 1 };
+	h->core.term = 2;
+	h->core.stamp = 1;
+	h->seen = 0;
+	w->assemblies = 0;
+}
+
+/* Only the order of indexes matters, not their distance. So number them without gaps. */
+static void renumber(struct world *w)
+{
+	struct dstb_gen *gens[(HOSTS + DISKS) * (1 + DSTB_MAX_FORKS + 2 * DISKS)];
+	u64 used[BIT(DSTB_OWNER_BITS)] = {};
+	u32 nr = 0, n, i;
+
+	for (n = 0; n < HOSTS + DISKS; n++) {
+		struct dstb_record *record = n < HOSTS ? &w->hosts[n].core.record :
+							 &w->disks[n - HOSTS].label.record;
+
+		gens[nr++] = &record->gen;
+		for (i = 0; i < DSTB_MAX_FORKS && record->forks[i].lineage; i++)
+			gens[nr++] = &record->forks[i].from;
+		for (i = 0; i < record->nr; i++) {
+			gens[nr++] = &record->entries[i].gen;
+			if (n < HOSTS)
+				gens[nr++] = &w->hosts[n].core.members[i].gen;
+		}
+	}
+	for (i = 0; i < nr; i++)
+		used[gens[i]->term % BIT(DSTB_OWNER_BITS)] |= 1ULL << gens[i]->index;
+	for (i = 0; i < nr; i++)
+		gens[i]->index = __builtin_popcountll(used[gens[i]->term % BIT(DSTB_OWNER_BITS)] &
+						      ((1ULL << gens[i]->index) - 1));
+}
+
+void world_settle(struct world *w)
+{
+	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
+		if (h->core.term)
+			settle(w, h);
+	/* The machines are alike. */
+	if (!w->hosts[0].core.term) {
+		w->hosts[0] = w->hosts[1];
+		crash(w, &w->hosts[1], 0);
+	}
+	if (is_last_writer(w, w->hosts))
+		forget_labels(w, w->hosts);
+	else
+		renumber(w);
+	/* Caches matter only if they can be lost. */
+	if (w->faults < config.faults && config.kinds & BIT(POWER))
+		return;
+	for (u32 d = 0; d < DISKS; d++)
+		w->disks[d].stable = 0;
+	if (!(w->excuses & CACHE_LOST))
+		w->flushed = 0;
+}
+
+void world_init(struct world *w)
+{
+	struct host *h = w->hosts;
+
+	memset(w, 0, sizeof(*w));
+	w->readable = BIT(0);
+	w->flushed = BIT(0);
+	w->disks[DISKS - 1] = (struct disk) { .value = GARBAGE, .stable = GARBAGE };
+	h->core.record.nr = config.copies + config.witnesses;
+	h->core.record.copies = config.copies;
+	for_each_member(i, h) {
+		w->places[++w->ids] = i;
+		h->core.record.entries[i].id = w->ids;
+		h->core.record.entries[i].flags = i < config.copies ? 0 : DST_DISK_NODE_WITNESS;
+	}
+	find_disks(w, h);
+	dstb_core_create(&h->core, 0);
+	h->core.wanted = config.early ? DST_DISK_EARLY : 0;
+	begin_round(w, h, 0);
+	for_each_member(i, h)
+		write_label(w, h, i);
+	settle(w, h);
+	for_each_member(i, h)
+		join(w, h, i);
+}
