@@ -7,7 +7,7 @@
  * The holder submits to the export's device itself. So it is the holder who knows when nothing of
  * it is with the device: it is asked to leave, stops, waits, and detaches; until then nobody takes
  * its place. dstb_target_lock protects the session; leave() is called with it held, so it is not
- * called any more when dstb_export_detach() has returned.
+ * called any more when dstb_export_leave() has returned.
  */
 #include <linux/netlink.h>
 #include <linux/slab.h>
@@ -157,20 +157,36 @@ free:
 	return ERR_PTR(err);
 }
 
+static void no_holder(void *arg, u32 status, const char *why)
+{
+}
+
 /**
- * dstb_export_detach() - let go of an export
- * @ls:		the session; gone after this. Nothing of the holder is with the device any more:
- *		others are let in at once
- * @vain:	it has written nothing: whose place it has taken may have that back
+ * dstb_export_leave() - announce that a volume sends no more requests to an export
+ * @ls:		the session; its leave() is not called any more
+ * @vain:	the volume has written nothing, and never will
  *
- * Context: process, may sleep, not for the device.
+ * Context: process, may sleep.
  */
-void dstb_export_detach(struct dstb_local_session *ls, bool vain)
+void dstb_export_leave(struct dstb_local_session *ls, bool vain)
+{
+	guard(mutex)(&dstb_target_lock);
+	ls->sess.vain = vain;
+	ls->sess.left = true;
+	ls->leave = no_holder;
+}
+
+/**
+ * dstb_export_detach() - end a session after dstb_export_leave()
+ * @ls:		the session; the device has ended all its requests
+ *
+ * Context: process, may sleep.
+ */
+void dstb_export_detach(struct dstb_local_session *ls)
 {
 	struct dstb_export *exp = ls->sess.export;
 
 	mutex_lock(&dstb_target_lock);
-	ls->sess.vain = vain;
 	dstb_tsession_closed(&ls->sess, "detached");
 	mutex_unlock(&dstb_target_lock);
 	dstb_export_put(exp);

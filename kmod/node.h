@@ -11,6 +11,7 @@
 #include <linux/spinlock.h>
 #include <linux/types.h>
 
+#include "abandon.h"
 #include "disk.h"
 #include "mapping.h"
 #include "volume.h"
@@ -87,6 +88,7 @@ struct dstb_node_ops {
  * @read_only:	takes no writes
  * @in_flight:	legs under way
  * @answered:	jiffies when it last ended a leg, or had none
+ * @silent_since: what @answered was when its writes were abandoned
  * @errors:	legs that failed
  * @reads:	legs that were read
  * @writes:	legs that were written
@@ -96,6 +98,7 @@ struct dstb_node_ops {
  * @bdev_file:	local: the device, open
  * @bdev:	local: the device
  * @bdev_link:	local: shows @bdev below the volume in sysfs
+ * @disk_writes: local: writes that can be abandoned, or NULL; freed after an RCU grace period
  * @session:	remote: the session; RCU for who starts a leg
  * @attached:	local export: what it is attached by
  * @probing:	remote: no node of its volume, only made to ask which export is there
@@ -163,6 +166,7 @@ struct dstb_node {
 	bool read_only;
 	atomic_t in_flight;
 	unsigned long answered;
+	unsigned long silent_since;
 	atomic64_t errors;
 	atomic64_t reads;
 	atomic64_t writes;
@@ -171,6 +175,7 @@ struct dstb_node {
 	struct file *bdev_file;
 	struct block_device *bdev;
 	struct dstb_device_link bdev_link;
+	struct dstb_disk_writes *disk_writes;
 	struct dstb_session __rcu *session;
 	struct dstb_local_session *attached;
 	bool probing;
@@ -295,6 +300,7 @@ static inline void dstb_node_doubt(struct dstb_node *node)
 
 /* node_local.c: what devices of this kernel share */
 int dstb_node_find(struct dstb_node_config *cfg, u32 index, struct netlink_ext_ack *extack);
+void dstb_node_bdev_track(struct dstb_node *node);
 void dstb_node_bdev_limits(struct dstb_node *node);
 u32 dstb_node_depth(const struct dstb_node *node);
 void dstb_node_deepen(const struct dstb_node *node);

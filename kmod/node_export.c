@@ -28,6 +28,11 @@ static void leave(void *arg, u32 status, const char *why)
 	dstb_member_leaving(node);
 }
 
+static void release_session(void *attached)
+{
+	dstb_export_detach(attached);
+}
+
 static void export_close(struct dstb_node *node)
 {
 	struct dstb_local_session *attached = node->attached;
@@ -40,7 +45,8 @@ static void export_close(struct dstb_node *node)
 		msleep(20);
 	dstb_device_unlink(&node->vol->device, &node->bdev_link);
 	node->attached = NULL;
-	dstb_export_detach(attached, node->vol->vain);
+	dstb_export_leave(attached, node->vol->vain);
+	dstb_disk_writes_close(xchg(&node->disk_writes, NULL), release_session, attached);
 }
 
 /* The second session of a volume would take the place of the first. */
@@ -79,6 +85,7 @@ static int export_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 		return PTR_ERR(attached);
 	node->attached = attached;
 	node->bdev = dstb_export_bdev(attached);
+	dstb_node_bdev_track(node);
 	dstb_device_link(&node->vol->device, &node->bdev_link, node->bdev);
 	dstb_node_bdev_limits(node);
 	return 0;

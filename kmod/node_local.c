@@ -92,6 +92,11 @@ int dstb_node_find(struct dstb_node_config *cfg, u32 index, struct netlink_ext_a
 	return err ? open_error(cfg->path, index, err, extack) : 0;
 }
 
+static void release_file(void *file)
+{
+	bdev_fput(file);
+}
+
 static void local_close(struct dstb_node *node)
 {
 	struct file *file = node->bdev_file;
@@ -104,7 +109,25 @@ static void local_close(struct dstb_node *node)
 		msleep(20);
 	dstb_device_unlink(&node->vol->device, &node->bdev_link);
 	node->bdev_file = NULL;
-	bdev_fput(file);
+	dstb_disk_writes_close(xchg(&node->disk_writes, NULL), release_file, file);
+}
+
+static void end_leg(void *leg, blk_status_t status)
+{
+	dstb_leg_end(leg, status);
+}
+
+/**
+ * dstb_node_bdev_track() - make it possible to abandon writes to a node's device
+ * @node:	the node; its device has just been opened
+ *
+ * Context: process, may sleep.
+ */
+void dstb_node_bdev_track(struct dstb_node *node)
+{
+	node->dev = node->bdev->bd_dev;
+	/* Its members first: pairs with watch_local_disk() */
+	smp_store_release(&node->disk_writes, dstb_disk_writes_open(node->dev, end_leg));
 }
 
 /**
@@ -209,7 +232,12 @@ static int local_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 		return open_error(node->config.path, node->index, PTR_ERR(file), extack);
 	node->bdev_file = file;
 	node->bdev = file_bdev(file);
-	node->dev = node->bdev->bd_dev;
+	dstb_node_bdev_track(node);
+	/* The disk may still be claimed by a freed node that had the address of this one. */
+	if (dstb_disk_hangs(node->dev)) {
+		local_close(node);
+		return open_error(node->config.path, node->index, -EBUSY, extack);
+	}
 	if (bdev_is_zoned(node->bdev)) {
 		dstb_set_error_msg(extack, "node %u: %s is a zoned device, which can't be a node",
 				   node->index, node->config.path);
@@ -244,6 +272,12 @@ int dstb_node_bdev_reopen(struct dstb_node *node, struct netlink_ext_ack *extack
 	    node->instance == node->ops->instance(node))
 		WRITE_ONCE(node->had_cache, true);
 	node->ops->close(node);
+	if (dstb_disk_hangs(node->dev)) {
+		dstb_set_error_msg(extack, "no answer for %u s: %s has not ended earlier writes",
+				   jiffies_to_msecs(jiffies - node->silent_since) / 1000,
+				   node->config.path);
+		return -ETIMEDOUT;
+	}
 	err = node->ops->open(node, extack);
 	if (err)
 		return err;
@@ -265,6 +299,21 @@ static void local_end_io(struct bio *bio)
 	 * A device that can't be reached is a device that fails: it has nobody to connect it again.
 	 */
 	dstb_leg_end(leg, status == BLK_STS_TRANSPORT ? BLK_STS_IOERR : status);
+}
+
+/* Only a mirror can go on without a disk. Without memory, the write waits for the disk. */
+static struct bio *write_bio(struct dstb_leg *leg)
+{
+	enum dstb_write_data kind = DSTB_PAGES_CHANGES;
+	struct dstb_io *io = leg->io;
+
+	if (io->flush)
+		return dstb_disk_write_alloc(NULL, DSTB_PAGES_STAYS) ?: &leg->bio;
+	if (leg->sector < DST_DISK_META_SECTORS)
+		kind = DSTB_PAGES_COPY;
+	else if (!io->raw && io->data != io->bio)
+		kind = DSTB_PAGES_STAYS;
+	return dstb_disk_write_alloc(io->data, kind) ?: &leg->bio;
 }
 
 /**
@@ -289,6 +338,8 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 		dstb_node_pend(leg);
 		return;
 	}
+	if (io->op != REQ_OP_READ && io->vol->dirty.bits && leg->node->disk_writes)
+		bio = write_bio(leg);
 	if (io->flush) {
 		bio_init(bio, bdev, NULL, 0, REQ_OP_WRITE | REQ_PREFLUSH | REQ_SYNC);
 	} else {
@@ -302,6 +353,10 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 		if (unlikely(bio->bi_opf & REQ_NOWAIT && !bdev_nowait(bdev)))
 			bio->bi_opf &= ~REQ_NOWAIT;
 		bio->bi_iter.bi_sector = leg->sector;
+	}
+	if (bio != &leg->bio) {
+		dstb_disk_write_submit(leg->node->disk_writes, bio, leg);
+		return;
 	}
 	bio->bi_private = leg;
 	bio->bi_end_io = local_end_io;

@@ -60,6 +60,28 @@ void dstb_lease_wait(void)
 	msleep(LEASE_MS + DRIFT_MS);
 }
 
+/*
+ * A local disk has no connection that could break, so it is given up when the grace time has passed,
+ * too. Its metadata writes are abandoned first, which lets the commit go on. Data follows after the
+ * commit: before it, an election could choose this disk with pages that were changed (R10).
+ */
+static void watch_local_disk(struct dstb_node *node, unsigned long answered, const char *reason)
+{
+	/* Pairs with dstb_node_bdev_track() */
+	struct dstb_disk_writes *writes = smp_load_acquire(&node->disk_writes);
+	bool was_up = READ_ONCE(node->up);
+
+	if (!writes || !dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT))
+		return;
+	node->silent_since = answered;
+	if (was_up || READ_ONCE(node->state) == DST_NODE_STATE_OUTDATED)
+		dstb_node_set_state(node, DST_NODE_STATE_OUTDATED, reason);
+	if (was_up)
+		dstb_member_reconnect(node);
+	dstb_disk_writes_abandon(writes, !READ_ONCE(node->recorded));
+	WRITE_ONCE(node->answered, answered);
+}
+
 static void watch_node(struct dstb_node *node)
 {
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
@@ -80,6 +102,8 @@ static void watch_node(struct dstb_node *node)
 	if (node->ready && dstb_node_in_sync(node))
 		dstb_node_set_state(node, DST_NODE_STATE_IN_SYNC, reason);
 	spin_unlock_irq(&vol->member_lock);
+	if (vol->dirty.bits && disk_ms >= max_t(u64, (u64)limit + vol->grace_ms, SHOW_MS))
+		watch_local_disk(node, answered, reason);
 	/* With --io-timeout, the session has its own limit for each request. */
 	if (!READ_ONCE(node->up) || !vol->dirty.bits || !ops->abort || vol->io_timeout_ms)
 		return;

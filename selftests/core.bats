@@ -106,3 +106,49 @@ write_within() {
 	in_ns far nft delete table inet small
 	in_sync v
 }
+
+# hung_disk NODE: creates v on NODE and b. NODE is the disk "slow" or its export, and stops answering during a write.
+hung_disk() {
+	policies mirror
+	for name in a b c; do disk $name 16 > /dev/null; done
+	dm_delay slow /dev/a 0 > /dev/null
+	[ "$1" != export:a ] || exported a /dev/mapper/slow --listen dst://127.0.0.1
+	volume v --policy mirror "$1" /dev/b
+	quiet v
+	patterns 1
+	put "$old" /dev/dst/v 3
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	defer dmsetup resume --noudevsync slow
+	# One write hangs with its data, the other one with its bit.
+	background write_within 15 3
+	write_within 15 5
+	wait "$background"
+	because 0 outdated "no answer for 1[0-9] s"
+	put "$new" /dev/dst/v 3
+}
+
+@test "a mirror goes on without a local disk that hangs, and resyncs it when it answers" {
+	hung_disk /dev/mapper/slow
+	sleep 10
+	state_is 0 outdated
+	dmsetup resume --noudevsync slow
+	in_sync v
+	stopped_equal /dev/a /dev/b
+	got "$new" /dev/a 3
+}
+
+@test "a local export whose disk hangs can be suspended and replaced" {
+	hung_disk export:a
+	dstctl node suspend v 0
+	dstctl node replace v 0 /dev/c
+	in_sync v
+	stopped_equal /dev/c /dev/b
+}
+
+@test "a local disk that hangs can be removed" {
+	hung_disk /dev/mapper/slow
+	dstctl node add v /dev/c
+	dstctl node remove v 0
+	in_sync v
+	stopped_equal /dev/b /dev/c
+}
