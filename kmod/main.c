@@ -11,13 +11,13 @@
 #include <linux/workqueue.h>
 #include <net/net_namespace.h>
 
-#include "compat.h"
-#include "debugfs.h"
+#include "control/debugfs.h"
+#include "control/netlink.h"
+#include "lib/compat.h"
 #include "main.h"
-#include "netlink.h"
-#include "policy.h"
-#include "target.h"
-#include "volume.h"
+#include "policy/policy.h"
+#include "target/target.h"
+#include "volume/volume.h"
 
 struct workqueue_struct *dstb_wq;
 struct workqueue_struct *dstb_watch_wq;

@@ -29,9 +29,9 @@ endif
 progs := $(patsubst progs/%.c,build/%,$(wildcard progs/*.c))
 policies := $(patsubst bpf/%.bpf.c,build/%.bpf.o,$(wildcard bpf/*.bpf.c))
 hostile := $(patsubst ../bpf/hostile/%.bpf.c,build/hostile/%.bpf.o,$(wildcard ../bpf/hostile/*.bpf.c))
-disk := ../kmod/disk.c ../kmod/disk.h ../kmod/wire_user.h ../kmod/uapi/dst_disk.h
-with-disktest := ../kmod/disk.c
-peer := $(sort $(wildcard tools/wirepeer*.c)) ../kmod/wire.c
+disk := ../kmod/recovery/record.h ../kmod/format/superblock.c ../kmod/format/superblock.h ../kmod/lib/user.h ../kmod/uapi/dst_disk.h
+with-disktest := ../kmod/format/superblock.c
+peer := $(sort $(wildcard tools/wirepeer*.c)) ../kmod/format/wire.c
 
 .PHONY: all clean install
 all: $(progs) $(policies) $(hostile) build/wirepeer build/superdump build/history build/sim
@@ -44,7 +44,7 @@ build/disktest: $(disk)
 build/superdump: tools/superdump.c $(disk) | build
 	$(say) CC $@
 	$(Q)$(CC) $(CFLAGS) -D__noreturn=_Noreturn -o $@ $(filter %.c,$^) -ljansson
-build/wirepeer: $(peer) tools/wirepeer.h ../kmod/wire.h ../kmod/wire_user.h ../kmod/uapi/dst_wire.h | build
+build/wirepeer: $(peer) tools/wirepeer.h ../kmod/format/wire.h ../kmod/lib/user.h ../kmod/uapi/dst_wire.h | build
 	$(say) CC $@
 	$(Q)$(CC) $(CFLAGS) $(attributes) -Itools -o $@ $(peer)
 build/hostile/%.bpf.o: ../bpf/hostile/%.bpf.o | build/hostile
@@ -65,3 +65,7 @@ build/%.bpf.o: bpf/%.bpf.c | build
 install:
 clean:
 	$(Q)rm -rf build
+
+# An old dependency file may name a source that has moved.
+../kmod/%.h: ;
+../kmod/%.c: ;

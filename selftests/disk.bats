@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# The on-disk format: the encoder and decoder in kmod/disk.c (tested by progs/disktest.c), and the tool superdump,
+# The on-disk format: the encoder and decoder in kmod/format/superblock.c (tested by progs/disktest.c), and the tool superdump,
 # which other tests use.
 load helpers
 

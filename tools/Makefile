@@ -26,7 +26,7 @@ endif
 sources := main.c commands.c args.c guess.c help.c output.c sentence.c policy.c create.c volume.c wait.c node.c export.c \
 	   status.c tree.c events.c medium.c look.c scan.c probe.c wipe.c config.c \
 	   restore.c links.c key.c
-objects := $(sources:%.c=build/%.o) build/disk.o
+objects := $(sources:%.c=build/%.o) build/superblock.o
 man8 := build/dstctl.8
 rules := 64-0-dst.rules
 volume_rules := 60-persistent-storage-dst.rules
@@ -51,7 +51,7 @@ build/%.o: %.c Makefile | build
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
 
 # The kernel module's codec of the superblock.
-build/disk.o: ../kmod/disk.c Makefile | build
+build/superblock.o: ../kmod/format/superblock.c Makefile | build
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
 
@@ -114,3 +114,6 @@ clean:
 	$(Q)rm -rf build
 
 -include $(wildcard build/*.d)
+
+# An old dependency file may name a source that has moved.
+../kmod/%.h: ;

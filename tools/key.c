@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * dstctl key ...: pre-shared keys for TLS. Each is a file in /etc/dst/keys with 64 hexadecimal
- * digits. kmod/tls.c says how they are stored in the kernel's keyring.
+ * digits. kmod/net/tlshd.c says how they are stored in the kernel's keyring.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "medium.h"
-#include "name.h"
+#include "lib/name.h"
 
 #define KEY_FOLDER	"/etc/dst/keys"
 #define KEY_BYTES	32

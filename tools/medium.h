@@ -7,7 +7,7 @@
 
 #include <limits.h>
 
-#include "disk.h"
+#include "format/superblock.h"
 #include "dstctl.h"
 
 /* medium.c */

@@ -10,7 +10,7 @@
 #include <linux/string.h>
 #include <linux/types.h>
 #else
-#include "wire_user.h"
+#include "lib/user.h"
 #endif
 
 #include "uapi/dst_disk.h"

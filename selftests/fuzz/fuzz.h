@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "wire_user.h"
+#include "lib/user.h"
 
 #define FUZZ_MEND	1	/* correct the checksums, to reach the code behind them */
 #define FUZZ_OTHER	2	/* each fuzzer defines its meaning */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /* Fuzzes the parser of a certificate's subject. After the byte of flags, an input is a subject. */
 #include "fuzz.h"
-#include "name.h"
-#include "subject.h"
+#include "lib/name.h"
+#include "format/subject.h"
 
 int fuzz_one(const uint8_t *data, size_t len)
 {

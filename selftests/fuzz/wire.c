@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Fuzzes kmod/wire.c, which checks all messages from a peer.
+ * Fuzzes kmod/format/wire.c, which checks all messages from a peer.
  *
  * After the flags, the input has the limits of a session (struct limits), a header and its payload:
  * HELLO, or with FUZZ_OTHER WELCOME.
  */
 #include "fuzz.h"
-#include "wire.h"
+#include "format/wire.h"
 
 /**
  * struct limits - the limits that the target granted, as the fuzzer chooses them

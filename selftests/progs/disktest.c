@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Tests the codec of the metadata on disk, kmod/disk.c: wrong fields, torn writes, regions
+ * Tests the codec of the metadata on disk, kmod/format/superblock.c: wrong fields, torn writes, regions
  * and marks. Prints each failure. With an argument, writes a disk image of 3 MiB to that file
  * instead, for tests of programs that read one.
  */
@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "disk.h"
+#include "format/superblock.h"
 
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512)
 #define AREA_BYTES	(DST_DISK_COPIES * COPY_BYTES)

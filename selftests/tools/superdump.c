@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "disk.h"
+#include "format/superblock.h"
 
 #define AREA_BYTES	(DST_DISK_META_SECTORS * 512)
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512)

@@ -3,7 +3,7 @@
 #ifndef _WIREPEER_H
 #define _WIREPEER_H
 
-#include "wire.h"
+#include "format/wire.h"
 
 /* Exit status. */
 enum {

@@ -1,0 +1,316 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The initiator's half of the handshake: connect, HELLO, WELCOME or REJECT. Runs in the process of
+ * whoever makes the volume or connects a node again; all of it is bounded by
+ * DST_WIRE_HANDSHAKE_MS, and ends soon when the volume is stopped by force.
+ */
+#include <linux/net.h>
+#include <linux/netlink.h>
+#include <linux/random.h>
+#include <linux/slab.h>
+#include <net/sock.h>
+
+#include "initiator/session.h"
+#include "lib/message.h"
+#include "net/tlshd.h"
+#include "net/transport.h"
+#include "node/node.h"
+#include "volume/stacking.h"
+
+/**
+ * struct hello_msg - a HELLO as it travels
+ * @hdr:	its header
+ * @hello:	its payload
+ */
+struct hello_msg {
+	struct dst_wire_hdr hdr;
+	struct dst_wire_hello hello;
+} __packed __aligned(8);
+
+/**
+ * struct talk - a handshake under way
+ * @node:	whose
+ * @sock:	the connection
+ * @where:	to whom, as text
+ * @end:	jiffies when it must be over
+ * @extack:	gets the sentence
+ * @tls:	the TLS handshake, if the address asks for one
+ */
+struct talk {
+	const struct dstb_node *node;
+	struct socket *sock;
+	const char *where;
+	unsigned long end;
+	struct netlink_ext_ack *extack;
+	struct dstb_tls tls;
+};
+
+static void hello_fill(struct hello_msg *m, const struct dstb_node *node, u32 conn, u32 nr_conns,
+		       u64 session)
+{
+	struct dstb_wire_msg msg = { .op = DST_WIRE_HELLO, .length = sizeof(m->hello) };
+	struct dst_wire_hello *h = &m->hello;
+
+	h->version_min = DST_WIRE_VERSION;
+	h->version_max = DST_WIRE_VERSION;
+	h->role = dstb_node_role(node);
+	h->conn = cpu_to_le16(conn);
+	h->nr_conns = cpu_to_le16(nr_conns);
+	h->depth = cpu_to_le16(DSTB_WANTED_DEPTH);
+	dstb_chain_fill(node->vol, h);
+	h->max_request = cpu_to_le32(DST_WIRE_MAX_REQUEST);
+	h->window = cpu_to_le32(DSTB_WANTED_WINDOW);
+	h->features = cpu_to_le32(DSTB_WIRE_FEATURES);
+	/* Who reconnects does not ask again. */
+	if (node->vol->takeover && !READ_ONCE(node->taken) && h->role == DST_WIRE_WRITER && !conn)
+		h->hello_flags = DST_WIRE_HELLO_TAKEOVER;
+	if (node->probing)
+		h->hello_flags = DST_WIRE_HELLO_PROBE;
+	/* A target that does not know the flag is not to take it for a node of the volume. */
+	h->instance = cpu_to_le64(node->probing ? get_random_u64() | 1 : node->vol->instance);
+	h->session = cpu_to_le64(session);
+	export_uuid(h->client, &node->vol->uuid);
+	strscpy(h->volume, node->vol->name, sizeof(h->volume));
+	strscpy(h->export, node->config.export, sizeof(h->export));
+	dstb_wire_encode(&m->hdr, &msg);
+}
+
+/* Within the time that a handshake may take, and as long as the volume is to be. */
+static int exact(const struct talk *talk, void *buf, size_t len, bool send)
+{
+	struct socket *sock = talk->sock;
+	size_t done = 0;
+
+	while (done < len) {
+		struct kvec vec = { .iov_base = buf + done, .iov_len = len - done };
+		struct msghdr msg = { .msg_flags = MSG_NOSIGNAL };
+		int ret = send ? kernel_sendmsg(sock, &msg, &vec, 1, len - done) :
+				 kernel_recvmsg(sock, &msg, &vec, 1, len - done, msg.msg_flags);
+
+		if (!ret)
+			return -ECONNRESET;
+		if (ret < 0 && ret != -EAGAIN)
+			return ret;
+		done += max(ret, 0);
+		if (done < len && READ_ONCE(talk->node->vol->gate_dead))
+			return -ECANCELED;
+		if (done < len && time_after(jiffies, talk->end))
+			return -ETIMEDOUT;
+	}
+	return 0;
+}
+
+static int rejected(const struct talk *talk, const struct dstb_wire_msg *msg)
+{
+	struct netlink_ext_ack *extack = talk->extack;
+	char text[DST_WIRE_TEXT + 1] = "";
+	u32 i;
+
+	if (msg->length > DST_WIRE_TEXT || exact(talk, text, msg->length, false)) {
+		dstb_set_error_msg(extack, "%s does not follow the DST protocol: malformed REJECT",
+				   talk->where);
+		return -EPROTO;
+	}
+	/* It is the peer's text: nothing but characters that can be printed. */
+	for (i = 0; text[i]; i++)
+		if (!isascii(text[i]) || !isprint(text[i]))
+			text[i] = '?';
+	dstb_set_error_msg(extack, "%s: %s", talk->where, text);
+	return dstb_wire_errno(msg->status);
+}
+
+static int tls_failed(const struct talk *talk, int err)
+{
+	dstb_set_error_msg(talk->extack, "%s: %s%s", talk->where,
+			   err == -ESRCH || err == -ENOKEY ? "on this machine, " : "",
+			   dstb_tls_error(&talk->tls, err));
+	return -EACCES;
+}
+
+static int io_failed(const struct talk *talk, int err)
+{
+	/* In TLS 1.3 the client is done before the server has checked its certificate. */
+	if (talk->sock->file && talk->tls.method == DST_WIRE_TLS_X509 &&
+	    (err == -EIO || err == -EPIPE || err == -ECONNRESET || err == -EBADMSG))
+		return tls_failed(talk, -EKEYREJECTED);
+	if (err == -ETIMEDOUT)
+		dstb_set_error_msg(talk->extack, "%s: connected, but no answer for %u s",
+				   talk->where, DST_WIRE_HANDSHAKE_MS / 1000);
+	else
+		dstb_set_error_msg(talk->extack, "%s: connection lost in the handshake (error %d)",
+				   talk->where, -err);
+	return err;
+}
+
+static int violated(const struct talk *talk, const char *why)
+{
+	dstb_set_error_msg(talk->extack, "%s does not follow the DST protocol: %s", talk->where,
+			   why);
+	return -EPROTO;
+}
+
+/* Sends a message, and receives the header of the answer. A REJECT is an error. */
+static int ask(const struct talk *talk, void *request, size_t len, struct dstb_wire_msg *answer)
+{
+	struct dst_wire_hdr hdr;
+	const char *why;
+	int err;
+
+	err = exact(talk, request, len, true) ?: exact(talk, &hdr, sizeof(hdr), false);
+	if (err)
+		return io_failed(talk, err);
+	why = dstb_wire_decode(&hdr, answer);
+	if (why)
+		return violated(talk, why);
+	return answer->op == DST_WIRE_REJECT ? rejected(talk, answer) : 0;
+}
+
+static int greet(const struct talk *talk, struct hello_msg *hello, struct dst_wire_welcome *welcome)
+{
+	struct dstb_wire_msg msg;
+	const char *why;
+	int err;
+
+	err = ask(talk, hello, sizeof(*hello), &msg);
+	if (err)
+		return err;
+	if (msg.op != DST_WIRE_WELCOME || msg.length != sizeof(*welcome))
+		return violated(talk, "no WELCOME");
+	err = exact(talk, welcome, sizeof(*welcome), false);
+	if (err)
+		return io_failed(talk, err);
+	why = dstb_wire_check_welcome(&msg, welcome);
+	return why ? violated(talk, why) : 0;
+}
+
+static int run_tls(struct talk *talk)
+{
+	unsigned long end = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS);
+	int err = dstb_tls_begin(&talk->tls, &talk->sock, &talk->node->config.addr);
+
+	while (!err && time_before(jiffies, end) && !READ_ONCE(talk->node->vol->gate_dead))
+		if (wait_for_completion_killable_timeout(&talk->tls.done, HZ / 5))
+			break;
+	err = err ?: dstb_tls_end(&talk->tls);
+	dstb_tls_exit(&talk->tls);
+	talk->end = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS);
+	return err ? tls_failed(talk, err) : 0;
+}
+
+static int start_tls(struct talk *talk)
+{
+	struct dstb_wire_msg msg = { .op = DST_WIRE_STARTTLS };
+	struct dst_wire_hdr hdr;
+
+	talk->tls.method = talk->node->config.addr.key[0] ? DST_WIRE_TLS_PSK : DST_WIRE_TLS_X509;
+	msg.tag = talk->tls.method;
+	dstb_wire_encode(&hdr, &msg);
+	/* Anybody may have sent this answer. So its status must not fence or suspend anything. */
+	if (ask(talk, &hdr, sizeof(hdr), &msg))
+		return -EACCES;
+	if (msg.op != DST_WIRE_STARTTLS || msg.flags != DST_WIRE_F_REPLY)
+		return violated(talk, "no reply to STARTTLS");
+	return run_tls(talk);
+}
+
+static const char *connect_error(int err)
+{
+	switch (err) {
+	case -ECONNREFUSED:
+		return "connection refused: no export listens on this address";
+	case -ETIMEDOUT:
+		return "no answer";
+	case -ENETUNREACH:
+	case -EHOSTUNREACH:
+	case -EADDRNOTAVAIL:
+	case -ENODEV:
+		return "can't be reached from here";
+	case -ECANCELED:
+		return "its volume is fenced, or being stopped";
+	case -ENOENT:
+		return "no such socket";
+	case -EPROTONOSUPPORT:
+	case -ENOPROTOOPT:
+		return "MPTCP is not in this kernel, or turned off (sysctl net.mptcp.enabled)";
+	case -EAFNOSUPPORT:
+		return "this kernel does not support the address family";
+	default:
+		return "can't connect";
+	}
+}
+
+/**
+ * dstb_handshake() - open one connection of a session
+ * @node:	the node
+ * @conn:	number of the connection
+ * @nr_conns:	connections wanted
+ * @session:	number of the session; 0 for the first connection
+ * @welcome:	gets what the target granted, checked
+ * @extack:	gets the sentence
+ *
+ * Context: process; sleeps, seconds at most.
+ * Return: the connected socket, or an ERR_PTR; -ESTALE: the volume is fenced there.
+ */
+struct socket *dstb_handshake(struct dstb_node *node, u32 conn, u32 nr_conns, u64 session,
+			      struct dst_wire_welcome *welcome, struct netlink_ext_ack *extack)
+{
+	char where[DSTB_ADDR_TEXT];
+	struct talk talk = {
+		.node = node, .where = where, .extack = extack,
+		.end = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS),
+	};
+	struct hello_msg *hello;
+	bool hearsay;
+	int err;
+
+	dstb_addr_text(&node->config.addr, where, sizeof(where));
+	hello = kzalloc(sizeof(*hello), GFP_KERNEL);
+	if (!hello)
+		return ERR_PTR(-ENOMEM);
+	hello_fill(hello, node, conn, nr_conns, session);
+	hearsay = node->probing && dstb_chain_add_hearsay(&hello->hello);
+	err = dstb_transport_connect(node->vol->net, &node->config.addr, DST_WIRE_HANDSHAKE_MS,
+				     &node->vol->gate_dead, &talk.sock);
+	if (err) {
+		dstb_set_error_msg(extack, "%s: %s", where, connect_error(err));
+		/* Here it is a file system's. That the volume is fenced only a REJECT says. */
+		if (err == -ESTALE)
+			err = -EIO;
+		goto free;
+	}
+	if (node->config.addr.transport == DST_TRANSPORT_TLS)
+		err = start_tls(&talk);
+	if (!err)
+		err = greet(&talk, hello, welcome);
+	if (err == -ELOOP && hearsay)
+		dstb_chain_note_hearsay(extack);
+	if (err)
+		dstb_transport_release(talk.sock);
+free:
+	kfree(hello);
+	return err ? ERR_PTR(err) : talk.sock;
+}
+
+/**
+ * dstb_handshake_probe() - which life of an export is at a node's address?
+ * @node:	the node, probing and not open
+ * @instance:	gets the number
+ * @extack:	gets the sentence
+ *
+ * No session is opened for that, and none ends: it may be that of a node of the same volume.
+ *
+ * Context: process; sleeps, seconds at most.
+ * Return: 0 or a negative errno.
+ */
+int dstb_handshake_probe(struct dstb_node *node, u64 *instance, struct netlink_ext_ack *extack)
+{
+	struct dst_wire_welcome w;
+	struct socket *sock;
+
+	sock = dstb_handshake(node, 0, 1, 0, &w, extack);
+	if (IS_ERR(sock))
+		return PTR_ERR(sock);
+	*instance = le64_to_cpu(w.instance);
+	dstb_transport_release(sock);
+	return 0;
+}

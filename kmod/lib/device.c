@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The block device of a volume is called dstN, and its partitions dstNpM. So no name of a volume
+ * can collide with a partition of another one. User space makes the links in /dev/dst.
+ */
+#include <linux/blkdev.h>
+#include <linux/idr.h>
+#include <net/net_namespace.h>
+
+#include "lib/device.h"
+
+static DEFINE_IDA(numbers);
+
+/* ---- the disks below it ---- */
+
+/*
+ * The block layer only links a disk that is open exclusively, which that of a shared export is not.
+ * A missing link is no error: only programs like lsblk read it.
+ */
+static void show_link(struct dstb_device *device, struct dstb_device_link *link)
+{
+	link->shown = device->disk && READ_ONCE(link->bdev->bd_holder) &&
+		      !bd_link_disk_holder(link->bdev, device->disk);
+}
+
+static void hide_link(struct dstb_device *device, struct dstb_device_link *link)
+{
+	if (link->shown)
+		bd_unlink_disk_holder(link->bdev, device->disk);
+	link->shown = false;
+}
+
+/**
+ * dstb_device_link() - show in sysfs that the volume uses a disk
+ * @device:	the device; it need not be added yet
+ * @link:	memory for the link
+ * @bdev:	the disk; it must stay open until dstb_device_unlink()
+ *
+ * Context: process, may sleep.
+ */
+void dstb_device_link(struct dstb_device *device, struct dstb_device_link *link,
+		      struct block_device *bdev)
+{
+	guard(mutex)(&device->links_lock);
+	link->bdev = bdev;
+	list_add_tail(&link->list, &device->links);
+	show_link(device, link);
+}
+
+/**
+ * dstb_device_unlink() - the reverse of dstb_device_link()
+ * @device:	the device
+ * @link:	the link; nothing happens if it is not in use
+ *
+ * Context: process, may sleep.
+ */
+void dstb_device_unlink(struct dstb_device *device, struct dstb_device_link *link)
+{
+	guard(mutex)(&device->links_lock);
+	if (!link->bdev)
+		return;
+	hide_link(device, link);
+	list_del(&link->list);
+	link->bdev = NULL;
+}
+
+/* ---- openers ---- */
+
+static void release_net(struct dstb_device *device)
+{
+	if (device->net)
+		put_net(device->net);
+	device->net = NULL;
+}
+
+/**
+ * dstb_device_open() - count an opener
+ * @device:	the device
+ * @net:	the network namespace of the volume
+ *
+ * The end of a namespace stops its volumes. An open device keeps the namespace alive, so a mounted
+ * file system does not lose its device.
+ *
+ * Context: process.
+ * Return: 0, or -ENXIO if the volume is being stopped.
+ */
+int dstb_device_open(struct dstb_device *device, struct net *net)
+{
+	int err = 0;
+
+	spin_lock(&device->lock);
+	if (!device->closed && !device->net)
+		device->net = maybe_get_net(net);
+	if (device->net)
+		device->openers++;
+	else
+		err = -ENXIO;
+	spin_unlock(&device->lock);
+	return err;
+}
+
+/**
+ * dstb_device_release() - the reverse of dstb_device_open()
+ * @device:	the device
+ *
+ * Context: process.
+ */
+void dstb_device_release(struct dstb_device *device)
+{
+	spin_lock(&device->lock);
+	if (!--device->openers)
+		release_net(device);
+	spin_unlock(&device->lock);
+}
+
+/**
+ * dstb_device_close() - refuse new openers, because the volume will be stopped
+ * @device:	the device
+ * @force:	also if it is open
+ *
+ * Context: process.
+ * Return: 0 for the one caller that may stop the volume; -EBUSY if the device is open; -EALREADY if
+ * it was closed before.
+ */
+int dstb_device_close(struct dstb_device *device, bool force)
+{
+	int err = 0;
+
+	spin_lock(&device->lock);
+	if (device->closed) {
+		err = -EALREADY;
+	} else if (device->openers && !force) {
+		err = -EBUSY;
+	} else {
+		device->closed = true;
+		release_net(device);
+	}
+	spin_unlock(&device->lock);
+	return err;
+}
+
+/* ---- life ---- */
+
+/**
+ * dstb_device_init() - prepare a device
+ * @device:	zeroed memory
+ *
+ * Context: any.
+ */
+void dstb_device_init(struct dstb_device *device)
+{
+	device->number = -1;
+	mutex_init(&device->links_lock);
+	INIT_LIST_HEAD(&device->links);
+	spin_lock_init(&device->lock);
+}
+
+/**
+ * dstb_device_add() - name a disk, and add it to the system
+ * @device:	the device
+ * @disk:	its disk, ready for requests
+ * @groups:	its files in sysfs; they exist when udev hears of the disk
+ *
+ * Context: process; sleeps while the partition table is read.
+ * Return: 0 or a negative errno.
+ */
+int dstb_device_add(struct dstb_device *device, struct gendisk *disk,
+		    const struct attribute_group **groups)
+{
+	struct dstb_device_link *link;
+	int err;
+
+	device->number = ida_alloc(&numbers, GFP_KERNEL);
+	if (device->number < 0)
+		return device->number;
+	snprintf(disk->disk_name, DISK_NAME_LEN, "dst%d", device->number);
+	err = device_add_disk(NULL, disk, groups);
+	if (err)
+		return err;
+	mutex_lock(&device->links_lock);
+	device->disk = disk;
+	list_for_each_entry(link, &device->links, list)
+		show_link(device, link);
+	mutex_unlock(&device->links_lock);
+	return 0;
+}
+
+/**
+ * dstb_device_del() - the reverse of dstb_device_add()
+ * @device:	the device
+ *
+ * Context: process, may sleep.
+ */
+void dstb_device_del(struct dstb_device *device)
+{
+	struct gendisk *disk = device->disk;
+	struct dstb_device_link *link;
+
+	mutex_lock(&device->links_lock);
+	list_for_each_entry(link, &device->links, list)
+		hide_link(device, link);
+	device->disk = NULL;
+	mutex_unlock(&device->links_lock);
+	del_gendisk(disk);
+}
+
+/**
+ * dstb_device_exit() - let another device have the name
+ * @device:	the device; its disk is freed. Until then, a file system that is still mounted after
+ *		a forced stop uses the name in /sys/fs
+ *
+ * Context: any.
+ */
+void dstb_device_exit(struct dstb_device *device)
+{
+	if (device->number >= 0)
+		ida_free(&numbers, device->number);
+}

@@ -1,0 +1,225 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A workqueue that makes progress without memory costs a thread, so volumes share workqueues.
+ * docs/decisions.md, "Shared workqueues", explains which volumes may share them.
+ */
+#include <linux/moduleparam.h>
+#include <linux/sched/mm.h>
+#include <linux/slab.h>
+
+#include "lib/work.h"
+
+#define GROUP_SIZE	32	/* volumes */
+
+static bool share_workers = true;
+module_param(share_workers, bool, 0444);
+MODULE_PARM_DESC(share_workers, "Volumes share their kernel threads (default: Y)");
+
+static DEFINE_MUTEX(groups_lock); /* protects groups, and their users */
+static LIST_HEAD(groups);
+
+static void workers_free(struct dstb_workers *w)
+{
+	struct workqueue_struct *all[] = { w->io, w->submit, w->connect, w->meta };
+	u32 i;
+
+	for (i = 0; i < ARRAY_SIZE(all); i++)
+		if (all[i])
+			destroy_workqueue(all[i]);
+	list_del(&w->list);
+	kfree(w);
+}
+
+static struct dstb_workers *workers_alloc(u32 level)
+{
+	const u32 flags = WQ_MEM_RECLAIM | WQ_UNBOUND, active = GROUP_SIZE * DSTB_WORK_SHARE;
+	struct dstb_workers *w = kzalloc(sizeof(*w), GFP_KERNEL);
+
+	if (!w)
+		return NULL;
+	list_add(&w->list, &groups);
+	w->level = level;
+	w->users = 1;
+	w->io = alloc_workqueue("dstb-io/%u", flags, active, level);
+	w->submit = alloc_workqueue("dstb-submit/%u", flags, active, level);
+	w->connect = alloc_workqueue("dstb-connect/%u", flags, active, level);
+	w->meta = alloc_workqueue("dstb-meta/%u", flags, active, level);
+	if (w->io && w->submit && w->connect && w->meta)
+		return w;
+	workers_free(w);
+	return NULL;
+}
+
+/**
+ * dstb_workers_get() - join a group of volumes, or start a new group
+ * @level:	higher than the level of each volume below the new one
+ *
+ * Context: process, may sleep.
+ * Return: the group's workqueues, or NULL without memory.
+ */
+struct dstb_workers *dstb_workers_get(u32 level)
+{
+	struct dstb_workers *w;
+
+	guard(mutex)(&groups_lock);
+	list_for_each_entry(w, &groups, list) {
+		if (share_workers && w->level == level && w->users < GROUP_SIZE) {
+			w->users++;
+			return w;
+		}
+	}
+	return workers_alloc(level);
+}
+
+/**
+ * dstb_workers_put() - leave a group
+ * @workers:	the group; the caller has waited for its own work
+ *
+ * Context: process, may sleep.
+ */
+void dstb_workers_put(struct dstb_workers *workers)
+{
+	guard(mutex)(&groups_lock);
+	if (!--workers->users)
+		workers_free(workers);
+}
+
+/* Runs only one item, so that volumes take turns when the rescuer is the only worker. */
+static void runner_fn(struct work_struct *runner)
+{
+	struct dstb_meta_wq *wq = container_of(runner, struct dstb_meta_wq, runner);
+	unsigned int noio = memalloc_noio_save();
+	struct dstb_meta_work *work;
+
+	spin_lock_irq(&wq->lock);
+	work = list_first_entry_or_null(&wq->queued, struct dstb_meta_work, list);
+	if (work) {
+		list_del_init(&work->list);
+		wq->running = work;
+		spin_unlock_irq(&wq->lock);
+		work->fn(work->arg);
+		spin_lock_irq(&wq->lock);
+		wq->running = NULL;
+		wake_up_all(&wq->done);
+	}
+	if (!list_empty(&wq->queued))
+		queue_work(wq->workers->meta, runner);
+	spin_unlock_irq(&wq->lock);
+	memalloc_noio_restore(noio);
+}
+
+static void enqueue(struct dstb_meta_work *work)
+{
+	list_add_tail(&work->list, &work->wq->queued);
+	if (!work->wq->running)
+		queue_work(work->wq->workers->meta, &work->wq->runner);
+}
+
+/**
+ * dstb_meta_now() - queue an item, and stop its timer. An item that is queued keeps its place
+ * @work:	the item
+ *
+ * Context: any.
+ */
+void dstb_meta_now(struct dstb_meta_work *work)
+{
+	guard(spinlock_irqsave)(&work->wq->lock);
+	if (!work->disabled && list_empty(&work->list)) {
+		timer_delete(&work->timer);
+		enqueue(work);
+	}
+}
+
+/**
+ * dstb_meta_later() - queue an item after a delay, unless it is queued or its timer runs
+ * @work:	the item
+ * @delay:	in jiffies
+ *
+ * Context: any.
+ */
+void dstb_meta_later(struct dstb_meta_work *work, unsigned long delay)
+{
+	guard(spinlock_irqsave)(&work->wq->lock);
+	if (!work->disabled && list_empty(&work->list) && !timer_pending(&work->timer))
+		mod_timer(&work->timer, jiffies + delay);
+}
+
+/**
+ * dstb_meta_call() - run a function after the items that are queued, and wait for it
+ * @wq:		the queue
+ * @fn:		the function
+ * @arg:	for @fn
+ *
+ * Context: process, sleeps; not on @wq.
+ */
+void dstb_meta_call(struct dstb_meta_wq *wq, void (*fn)(void *arg), void *arg)
+{
+	struct dstb_meta_work work = { .wq = wq, .fn = fn, .arg = arg };
+
+	guard(spinlock_irq)(&wq->lock);
+	enqueue(&work);
+	wait_event_lock_irq(wq->done, list_empty(&work.list) && wq->running != &work, wq->lock);
+}
+
+/**
+ * dstb_meta_disable() - dequeue an item for good, and wait if it is running
+ * @work:	the item
+ *
+ * Context: process, may sleep.
+ */
+void dstb_meta_disable(struct dstb_meta_work *work)
+{
+	struct dstb_meta_wq *wq = work->wq;
+
+	spin_lock_irq(&wq->lock);
+	work->disabled++;
+	list_del_init(&work->list);
+	wait_event_lock_irq(wq->done, wq->running != work, wq->lock);
+	spin_unlock_irq(&wq->lock);
+	timer_delete_sync(&work->timer);
+}
+
+/**
+ * dstb_meta_cancel() - as dstb_meta_disable(), but the item can be queued again afterwards
+ * @work:	the item
+ *
+ * Context: process, may sleep.
+ */
+void dstb_meta_cancel(struct dstb_meta_work *work)
+{
+	dstb_meta_disable(work);
+	guard(spinlock_irq)(&work->wq->lock);
+	work->disabled--;
+}
+
+static void timer_fn(struct timer_list *timer)
+{
+	dstb_meta_now(container_of(timer, struct dstb_meta_work, timer));
+}
+
+/**
+ * dstb_meta_work_init() - prepare an item
+ * @work:	the item
+ * @wq:		its queue
+ * @fn:		does the work
+ * @arg:	for @fn
+ */
+void dstb_meta_work_init(struct dstb_meta_work *work, struct dstb_meta_wq *wq,
+			 void (*fn)(void *arg), void *arg)
+{
+	*work = (struct dstb_meta_work) { .wq = wq, .fn = fn, .arg = arg };
+	INIT_LIST_HEAD(&work->list);
+	timer_setup(&work->timer, timer_fn, 0);
+}
+
+/**
+ * dstb_meta_wq_init() - prepare a queue. To end it, disable its items and cancel its runner
+ * @wq:		the queue, zeroed
+ */
+void dstb_meta_wq_init(struct dstb_meta_wq *wq)
+{
+	spin_lock_init(&wq->lock);
+	INIT_LIST_HEAD(&wq->queued);
+	init_waitqueue_head(&wq->done);
+	INIT_WORK(&wq->runner, runner_fn);
+}

@@ -1,0 +1,318 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Admission: the disk of a node that has reconnected is inspected. Then its link comes up, or it is
+ * rejected.
+ *
+ * This runs in the node's own worker, which holds the node's link. Only the last step runs on the
+ * meta_wq, so a disk that hangs here does not delay requests.
+ */
+#include <linux/slab.h>
+
+#include "members/callbacks.h"
+#include "members/member.h"
+#include "members/member_int.h"
+#include "members/super.h"
+#include "node/node.h"
+#include "volume/volume.h"
+
+#define BUSY_MS	500	/* until a node that had to wait for a commit tries again */
+
+/**
+ * struct admission - arguments for the meta_wq
+ * @node:	the node
+ * @label:	what its disk says; NULL if its data does not count
+ * @sequence:	of its superblock
+ * @discard:	gets the answer of the policy
+ */
+struct admission {
+	struct dstb_node *node;
+	const struct dstb_label *label;
+	u64 sequence;
+	bool discard;
+};
+
+__printf(3, 4)
+static void reject(struct dstb_node *node, bool diverged, const char *format, ...)
+{
+	char reason[DSTB_REASON_LEN];
+	va_list args;
+
+	va_start(args, format);
+	vscnprintf(reason, sizeof(reason), format, args);
+	va_end(args);
+	WRITE_ONCE(node->apart, diverged);
+	/* "node resolve" and --takeover were meant for the disk that was there before. */
+	WRITE_ONCE(node->discard, false);
+	WRITE_ONCE(node->taken, true);
+	dstb_member_refuse(node, reason);
+	node->ops->close(node);
+}
+
+/**
+ * dstb_admit_is_breaking() - check whether the session of a node is about to end
+ * @node:	the node
+ *
+ * Context: any.
+ * Return: true if it is. dstb_member_lost() may have been called for it already.
+ */
+bool dstb_admit_is_breaking(const struct dstb_node *node)
+{
+	return READ_ONCE(node->ops)->connections && !dstb_node_connections(node);
+}
+
+/**
+ * dstb_admit_instance() - remember which instance of its export or disk a node has
+ * @node:	the node, open
+ *
+ * Context: process, may sleep.
+ * Return: what the node may have lost since the last call.
+ */
+enum dstb_doubt dstb_admit_instance(struct dstb_node *node)
+{
+	u64 before = node->instance;
+	bool had_cache = node->had_cache;
+
+	node->instance = node->ops->instance(node);
+	WRITE_ONCE(node->had_cache, had_cache || node->volatile_cache);
+	WRITE_ONCE(node->taken, true);
+	if (!before || before == node->instance)
+		return DSTB_DOUBT_NONE;
+	return had_cache ? DSTB_DOUBT_CACHE_LOST : DSTB_DOUBT_RESTARTED;
+}
+
+static void link_up(void *arg)
+{
+	const struct admission *a = arg;
+	struct dstb_node *node = a->node;
+	struct dstb_volume *vol = node->vol;
+	u64 instance = node->instance;
+	enum dstb_doubt doubt = dstb_admit_instance(node);
+	bool up;
+
+	spin_lock_irq(&vol->member_lock);
+	up = !READ_ONCE(node->suspended) && !READ_ONCE(vol->gate_dead) &&
+	     !dstb_admit_is_breaking(node) &&
+	     dstb_core_link_up(vol->core, node->index, a->label, doubt);
+	dstb_member_publish(vol);
+	spin_unlock_irq(&vol->member_lock);
+	if (up) {
+		node->super_seq = a->sequence;
+		node->super_failed = false;
+		WRITE_ONCE(node->discard, false);
+		dstb_member_kick(vol);
+	} else {
+		node->instance = instance;
+		dstb_member_retry(node, BUSY_MS);
+	}
+}
+
+/* Returns true if the node is connected as a writer, and its writes end. Else it is tried again. */
+static bool is_writable(struct dstb_node *node)
+{
+	int err;
+
+	if (node->look) {
+		node->look = false;
+		node->ops->close(node);
+		dstb_member_reconnect(node);
+		return false;
+	}
+	/* An error of the disk is an answer. The last copy may have to go on in spite of it. */
+	err = dstb_super_try(node);
+	if (err != -ENOLINK && err != -ENOMEM)
+		return true;
+	dstb_join_failed(node, err);
+	return false;
+}
+
+/* ---- a disk without a superblock ---- */
+
+/**
+ * dstb_admit_added() - bring up a node that has just got a new id
+ * @node:	the node, open; its disk has no superblock
+ *
+ * Context: the volume's meta_wq; the caller has the node's link.
+ */
+void dstb_admit_added(struct dstb_node *node)
+{
+	struct admission a = { .node = node };
+
+	/* It may vote only when the old members have agreed. Until then it stays blank. */
+	if (node->vol->core->record.nr_before) {
+		dstb_member_retry(node, BUSY_MS);
+		return;
+	}
+	link_up(&a);
+	dstb_commit(node->vol);
+}
+
+static void replace_disk(void *arg)
+{
+	struct dstb_node *node = arg;
+	struct dstb_volume *vol = node->vol;
+	u8 *uuid = vol->super->nodes[node->index].uuid;
+	bool may = dstb_commit(vol);
+
+	spin_lock_irq(&vol->member_lock);
+	may = may && dstb_core_may_change(vol->core, node->index);
+	if (may) {
+		uuid_gen(&node->uuid);
+		export_uuid(uuid, &node->uuid);
+		dstb_core_replace(vol->core, node->index, dstb_disk_id(uuid));
+	}
+	spin_unlock_irq(&vol->member_lock);
+	if (may && dstb_commit(vol))
+		dstb_admit_added(node);
+	else
+		dstb_member_retry(node, BUSY_MS);
+}
+
+/**
+ * dstb_admit_new_disk() - accept a disk without a superblock in the place of a node's old disk
+ * @node:	the node, given up and open
+ *
+ * Context: process, with the node's link; sleeps.
+ */
+void dstb_admit_new_disk(struct dstb_node *node)
+{
+	dstb_meta_call(&node->vol->meta_wq, replace_disk, node);
+}
+
+/* A blank disk is accepted without the operator, and gets all data (R4, R9). */
+static void admit_blank(struct dstb_node *node)
+{
+	u64 sector;
+	int err = dstb_super_blank(node, &sector);
+
+	if (err == -EEXIST)
+		reject(node, false,
+		       "no superblock, and not blank (sector %llu). 'dstctl node replace --overwrite' destroys all data on it",
+		       sector);
+	else if (err)
+		dstb_join_failed(node, err);
+	else if (!node->config.witness && !node->vol->dirty.bits)
+		reject(node, false, "the disk is blank, and no other node has its data");
+	else if (dstb_commit_check_votes(node->vol, node, NULL))
+		reject(node, false,
+		       "the disk is blank, and too few other nodes are connected to accept a new disk");
+	else if (!dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT))
+		reject(node, false,
+		       "the disk is blank, and this node was the last one with all data");
+	else if (is_writable(node))
+		dstb_admit_new_disk(node);
+}
+
+/* ---- a disk with a superblock ---- */
+
+/* Only a volume with a real quorum may discard a diverged disk by itself. */
+static void arbitrate(void *arg)
+{
+	struct admission *a = arg;
+	struct dstb_node *node = a->node;
+	struct dstb_volume *vol = node->vol;
+
+	if (!dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT) || !dstb_commit(vol) ||
+	    !vol->quorum || vol->core->forced)
+		return;
+	a->discard = node->config.witness ||
+		     (vol->dirty.bits && dstb_recovery_arbitrate(node, a->label->record.gen.index));
+}
+
+static bool is_discarded(struct admission *a)
+{
+	a->discard = READ_ONCE(a->node->discard);
+	if (!a->discard)
+		dstb_meta_call(&a->node->vol->meta_wq, arbitrate, a);
+	a->label = NULL;
+	return a->discard;
+}
+
+static void fence(struct dstb_node *node, u64 theirs)
+{
+	char reason[DSTB_REASON_LEN];
+
+	scnprintf(reason, sizeof(reason),
+		  "another machine has written to node %u (generation %llu, expected %llu)",
+		  node->index, theirs, READ_ONCE(node->vol->generation));
+	dstb_member_fence(node->vol, reason);
+	node->ops->close(node);
+}
+
+static void admit_member(struct dstb_node *node, struct dstb_super *theirs)
+{
+	struct admission a = { .node = node, .label = &theirs->label };
+	int err = dstb_super_read_stamp(node, theirs);
+	struct dstb_volume *vol = node->vol;
+	enum dstb_verdict verdict;
+	bool spare;
+
+	spin_lock_irq(&vol->member_lock);
+	verdict = dstb_core_inspect(vol->core, node->index, a.label);
+	spin_unlock_irq(&vol->member_lock);
+	spare = (vol->dirty.bits || node->config.witness) && dstb_member_may_give_up(node, DSTB_GIVE_UP_ABSENT);
+	if (verdict == DSTB_VERDICT_FENCED) {
+		fence(node, a.label->record.gen.index);
+	} else if (verdict == DSTB_VERDICT_DIVERGED && !is_discarded(&a)) {
+		reject(node, true,
+		       "split brain: it was written independently of this volume. 'dstctl node resolve' overwrites it, and writes that only this node has are lost");
+	} else if (verdict == DSTB_VERDICT_INVALID && !spare) {
+		reject(node, false,
+		       "the disk is an old copy, and no other node has its data. Attach the current disk");
+	} else if (err == -EUCLEAN && verdict == DSTB_VERDICT_VALID && spare) {
+		dstb_join_failed(node, err);
+		node->ops->close(node);
+	} else if (err && err != -EUCLEAN) {
+		dstb_join_failed(node, err);
+	} else if (is_writable(node)) {
+		a.sequence = theirs->sequence;
+		dstb_meta_call(&vol->meta_wq, link_up, &a);
+	}
+}
+
+static void admit_valid(struct dstb_node *node, struct dstb_super *theirs)
+{
+	struct dstb_volume *vol = node->vol;
+	bool is_member, is_this;
+	u32 i;
+
+	spin_lock_irq(&vol->member_lock);
+	i = dstb_record_find(&vol->core->record, theirs->label.id);
+	is_member = i < vol->nr_nodes;
+	is_this = i == node->index;
+	spin_unlock_irq(&vol->member_lock);
+	if (memcmp(theirs->volume, &vol->uuid, sizeof(theirs->volume)))
+		reject(node, false, "belongs to volume %s, not to this one", theirs->name);
+	else if (!is_member)
+		reject(node, false,
+		       "the disk is no longer part of this volume. 'dstctl node replace --overwrite' erases it and copies the volume to it");
+	else if (!is_this)
+		reject(node, false, "the disk is node %u of this volume", i);
+	else
+		admit_member(node, theirs);
+}
+
+/**
+ * dstb_admit() - inspect the disk of a node, and accept or reject it
+ * @node:	the node, open; its link is down
+ *
+ * Context: process, with the node's link; sleeps.
+ */
+void dstb_admit(struct dstb_node *node)
+{
+	struct dstb_super *theirs __free(kvfree) = kvzalloc(sizeof(*theirs), GFP_KERNEL);
+	enum dstb_disk_state state;
+	const char *why = NULL;
+	int err;
+
+	err = theirs ? dstb_super_read(node, theirs, &state, &why) : -ENOMEM;
+	if (err)
+		dstb_join_failed(node, err);
+	else if (state == DSTB_DISK_VALID)
+		admit_valid(node, theirs);
+	else if (state == DSTB_DISK_CORRUPT)
+		reject(node, false,
+		       "its superblock is damaged (%s). 'dstctl node replace --overwrite' erases the disk and copies the volume to it",
+		       why);
+	else
+		admit_blank(node);
+}

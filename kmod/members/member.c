@@ -1,0 +1,700 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Membership: nodes that are lost, given up, suspended, connected again. docs/recovery.md says what
+ * happens when; here is who does it.
+ *
+ * Whether a node may go out of service is decided in leave.c, and recorded later (commit.c):
+ * dstb_node.recorded is what writes ask before they are acknowledged. One that is connected again
+ * comes back through admission.c and join.c.
+ */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
+#include <linux/delay.h>
+#include <linux/netlink.h>
+#include <linux/random.h>
+#include <linux/sched/mm.h>
+#include <linux/slab.h>
+
+#include "initiator/session.h"
+#include "io/io.h"
+#include "lib/event.h"
+#include "main.h"
+#include "members/callbacks.h"
+#include "members/member.h"
+#include "members/member_int.h"
+#include "members/super.h"
+#include "node/meta_io.h"
+#include "node/node.h"
+#include "regions/write_intent.h"
+#include "resync/resync.h"
+#include "volume/volume.h"
+
+#define RETRY_MIN_MS	200
+#define RETRY_MAX_MS	5000U
+#define RETRY_RARE_MS	10000	/* for what an operator has to mend */
+#define RETRY_LEAVE_MS	1000
+#define STEADY_MS	1000	/* a session that lasts for longer */
+#define FENCED		2	/* refusals that say that we are, for good */
+
+/* ---- lost ---- */
+
+/* What became of a lost node, after why it was lost, which nobody is to have to look for. */
+static void after_loss(struct dstb_node *node, char reason[DSTB_REASON_LEN], const char *what)
+{
+	spin_lock_irq(&node->lock);
+	scnprintf(reason, DSTB_REASON_LEN, "%.200s%s%s", node->loss, node->loss[0] ? "; " : "",
+		  what);
+	spin_unlock_irq(&node->lock);
+}
+
+static void give_up(struct dstb_node *node)
+{
+	struct dstb_volume *vol = node->vol;
+	char reason[DSTB_REASON_LEN], what[40];
+
+	if (READ_ONCE(node->up) || !vol->started)
+		return;
+	if (dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT)) {
+		scnprintf(what, sizeof(what), "not back within %u s",
+			  jiffies_to_msecs(READ_ONCE(node->grace)) / 1000);
+		after_loss(node, reason, what);
+		dstb_node_set_state(node, DST_NODE_STATE_OUTDATED, reason);
+		dstb_node_end_pending(node);
+		dstb_member_kick(vol);
+		dstb_dirty_kick(vol);
+		/* It may be there just now, and have been looked at in vain. */
+		dstb_member_reconnect(node);
+		return;
+	}
+	after_loss(node, reason,
+		   vol->no_wait ? "no other node has its data; requests for it fail" :
+				  "no other node has its data; requests for it wait");
+	dstb_node_set_state(node, DST_NODE_STATE_RECONNECTING, reason);
+	if (vol->no_wait) {
+		spin_lock_irq(&node->lock);
+		node->impatient = !node->ready;
+		spin_unlock_irq(&node->lock);
+		dstb_node_end_pending(node);
+	}
+}
+
+/*
+ * Asks the policy how long the node is waited for, or how much longer. Says whether it is. One that
+ * was lost anew meanwhile has a time of its own: its work is queued already.
+ */
+static bool waits_on(struct dstb_node *node, bool begins)
+{
+	u32 ms = begins ? node->vol->grace_ms : 0;
+	unsigned long time;
+
+	if (!dstb_recovery_hold(node, begins ? DSTB_EVENT_LOST : DSTB_EVENT_OVERDUE, &ms) &&
+	    !begins)
+		return false;
+	time = msecs_to_jiffies(ms);
+	if (begins || time > READ_ONCE(node->grace))
+		WRITE_ONCE(node->grace, time);
+	WRITE_ONCE(node->grace_end, jiffies + time);
+	/* One whose time is over at once is overdue, and that is another question. */
+	if (begins || time)
+		queue_delayed_work(dstb_watch_wq, &node->grace_work, time);
+	return begins || time;
+}
+
+static void grace_work_fn(struct work_struct *work)
+{
+	struct dstb_node *node =
+		container_of(to_delayed_work(work), struct dstb_node, grace_work);
+	bool begins = xchg(&node->grace_asks, false);
+	unsigned long end = READ_ONCE(node->grace_end);
+	u32 state = READ_ONCE(node->state);
+
+	if (READ_ONCE(node->ready) || !READ_ONCE(node->vol->started))
+		return;
+	/* It was done without meanwhile: it has failed, say. */
+	if (READ_ONCE(node->part) == DSTB_DATA_OUTDATED)
+		return;
+	/*
+	 * It may have been suspended just now: then no time is counted. Or a while ago, when nobody
+	 * else had what it has, and somebody has now. One that its target suspended is asked again
+	 * soon.
+	 */
+	if (state == DST_NODE_STATE_SUSPENDED) {
+		if (READ_ONCE(node->suspended))
+			dstb_member_do_without(node, DSTB_GIVE_UP_ABSENT);
+		return;
+	}
+	/* Somebody who came in may have hurried it: dstb_member_overdue(). */
+	if (state == DST_NODE_STATE_RECONNECTING && !begins && time_before(jiffies, end)) {
+		queue_delayed_work(dstb_watch_wq, &node->grace_work, end - jiffies);
+		return;
+	}
+	if (state != DST_NODE_STATE_RECONNECTING || !waits_on(node, begins))
+		give_up(node);
+}
+
+/**
+ * dstb_member_overdue() - somebody came in: lost nodes whose time is over may go now, and those
+ * that are suspended
+ * @vol:	the volume
+ *
+ * Context: any.
+ */
+void dstb_member_overdue(struct dstb_volume *vol)
+{
+	struct dstb_node *node;
+	u32 i;
+
+	rcu_read_lock();
+	for (i = 0; (node = dstb_volume_node(vol, i)); i++)
+		if ((READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING ||
+		     READ_ONCE(node->state) == DST_NODE_STATE_SUSPENDED) &&
+		    !delayed_work_pending(&node->grace_work))
+			mod_delayed_work(dstb_watch_wq, &node->grace_work, 0);
+	rcu_read_unlock();
+}
+
+/* By its target, or by the operator: no time is counted, and nobody waits who need not. */
+static void suspended(struct dstb_node *node, const char *reason)
+{
+	if (!dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT))
+		dstb_member_not_ready(node);
+	cancel_delayed_work(&node->grace_work);
+	WRITE_ONCE(node->grace_asks, false);
+	dstb_node_set_state(node, DST_NODE_STATE_SUSPENDED, reason);
+	/* Once more: whoever came in until now did not find it suspended. dstb_member_overdue() */
+	dstb_member_do_without(node, DSTB_GIVE_UP_ABSENT);
+	dstb_dirty_kick(node->vol);
+}
+
+/*
+ * A node's time begins. The policy is asked by the work, which is ended before the policy goes; who
+ * calls this may come later. Says when the work is due.
+ */
+static unsigned long begin_grace(struct dstb_node *node)
+{
+	struct dstb_volume *vol = node->vol;
+	unsigned long grace = msecs_to_jiffies(vol->grace_ms);
+	bool asks = READ_ONCE(vol->started) && dstb_has(&vol->map, node_event);
+
+	WRITE_ONCE(node->grace, grace);
+	WRITE_ONCE(node->grace_end, jiffies + grace);
+	WRITE_ONCE(node->grace_asks, asks);
+	return asks ? 0 : grace;
+}
+
+/*
+ * A node that breaks again before it was there for as long as it may be missing, gets no more time
+ * by having come back: else one that breaks at every request would hold that request for ever. Nor
+ * does one that breaks before it is let in.
+ */
+static unsigned long go_on_with_grace(struct dstb_node *node)
+{
+	unsigned long grace = msecs_to_jiffies(node->vol->grace_ms), now = jiffies;
+	unsigned long end = READ_ONCE(node->grace_end);
+
+	if (READ_ONCE(node->state) != DST_NODE_STATE_RECONNECTING &&
+	    time_after_eq(now, node->back + min(READ_ONCE(node->grace), grace)))
+		return begin_grace(node);
+	return !READ_ONCE(node->grace_asks) && time_after(end, now) ? end - now : 0;
+}
+
+/*
+ * Its time first, then its state: dstb_member_overdue() lets the work run at once where it sees
+ * that the node is lost.
+ */
+static void lost(struct dstb_node *node, const char *reason, bool anew)
+{
+	unsigned long due = anew ? begin_grace(node) : go_on_with_grace(node);
+
+	dstb_node_set_state(node, DST_NODE_STATE_RECONNECTING, reason);
+	mod_delayed_work(dstb_watch_wq, &node->grace_work, due);
+}
+
+/* Or is it one that is just being added, or has been removed? */
+static bool is_member(const struct dstb_node *node)
+{
+	struct dstb_volume *vol = node->vol;
+	bool ok;
+
+	spin_lock_irq(&vol->member_lock);
+	ok = !vol->started || dstb_member_is_listed(node);
+	spin_unlock_irq(&vol->member_lock);
+	return ok;
+}
+
+/**
+ * dstb_member_lost() - the session of a node is broken
+ * @node:	the node
+ * @bye:	enum dst_wire_status that the target said good-bye with; 0: it did not
+ * @reason:	a sentence
+ *
+ * Comes before what was under way is given back to the node.
+ * Context: process, may sleep.
+ */
+void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
+{
+	struct dstb_volume *vol = node->vol;
+
+	if (!vol->super) {
+		dstb_member_put_out(node, DSTB_GIVE_UP_ALWAYS);
+		dstb_node_set_state(node, DST_NODE_STATE_FAILED, reason);
+		dstb_node_end_pending(node);
+		return;
+	}
+	if (bye == DST_WIRE_EFENCED && is_member(node)) {
+		dstb_member_fence(vol, "another machine has taken the volume over");
+		return;
+	}
+	if (bye == DST_WIRE_ESUSPENDED || READ_ONCE(node->leaving)) {
+		suspended(node, "its export is suspended");
+		return;
+	}
+	/* No time is counted, and it is not connected again before it is resumed. */
+	if (READ_ONCE(node->suspended)) {
+		dstb_member_not_ready(node);
+		return;
+	}
+	if (!dstb_member_not_ready(node)) {
+		if (READ_ONCE(node->state) == DST_NODE_STATE_CONNECTING ||
+		    READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING)
+			dstb_node_set_state(node, DST_NODE_STATE_OUTDATED, reason);
+		return;
+	}
+	lost(node, reason, false);
+}
+
+/*
+ * Nobody else has what may be in the node's cache, and who suspends a disk may well take its power
+ * away, or have its target boot. A target that can't be reached tells by its life whether it has it
+ * still; a disk whose power comes back unseen does not.
+ */
+static void flush_last(struct dstb_node *node)
+{
+	/* One that was not looked at yet may have lost it already. */
+	bool same = node->instance == node->ops->instance(node);
+	int err;
+
+	lockdep_assert_held(&node->link);
+	if (READ_ONCE(node->part) != DSTB_DATA_IN_SYNC || node->config.witness ||
+	    !dstb_node_may_cache(node) || READ_ONCE(node->closing))
+		return;
+	err = dstb_raw_one(node, REQ_OP_FLUSH, true, 0, 0, NULL);
+	/* It gets no writes any more: another life of it has lost nothing. */
+	if (!err && same)
+		WRITE_ONCE(node->had_cache, false);
+	/* Another one may be back meanwhile. */
+	if (!err || err == -ENOLINK || READ_ONCE(node->part) != DSTB_DATA_IN_SYNC)
+		return;
+	pr_warn("volume %s: node %u can't be flushed (error %d): data in its write cache may be lost\n",
+		node->vol->name, node->index, -err);
+	/* The next flush says so. */
+	atomic_inc(&node->vol->losses);
+	dstb_dirty_doubt(node->vol);
+}
+
+static void leave_fn(struct dstb_node *node)
+{
+	u32 status = READ_ONCE(node->leave_status);
+	bool politely = false;
+
+	if (READ_ONCE(node->vol->gate_dead)) {
+		WRITE_ONCE(node->leaving, false);
+	} else if (!node->vol->super || (status && status != DST_WIRE_ESUSPENDED)) {
+		/* An export of this kernel: nobody closes the session but us. */
+		WRITE_ONCE(node->leaving, false);
+		dstb_member_lost(node, status, "its export ended the session");
+	} else {
+		suspended(node, "its export is suspended");
+		politely = true;
+	}
+	/* What is under way ends in peace; then the session. */
+	while (dstb_node_busy(node) && !READ_ONCE(node->closing))
+		msleep(20);
+	if (politely)
+		flush_last(node);
+	node->ops->close(node);
+	dstb_member_reconnect(node);
+}
+
+/**
+ * dstb_member_leaving() - a node's target asks to do without it
+ * @node:	the node
+ *
+ * A volume that is being made does so when it is there.
+ * Context: any.
+ */
+void dstb_member_leaving(struct dstb_node *node)
+{
+	/*
+	 * Without metadata it could not come back: it stays until the session is closed. An export
+	 * of this kernel does not do that.
+	 */
+	if (!node->vol->super && node->config.addr.len)
+		return;
+	WRITE_ONCE(node->leaving, true);
+	smp_mb(); /* leaving, then the look: pairs with dstb_member_start() */
+	if (READ_ONCE(node->vol->started))
+		mod_delayed_work(node->vol->workers->connect, &node->reconnect, 0);
+}
+
+/* ---- back: connecting ---- */
+
+static u32 retry_ms(const struct dstb_node *node, int err)
+{
+	u32 ms = RETRY_MIN_MS << min(node->tries, 6U);
+
+	ms = min(ms, RETRY_MAX_MS);
+	if (err == -EAGAIN)
+		ms = RETRY_LEAVE_MS;
+	if (err == -EMEDIUMTYPE)
+		ms = RETRY_RARE_MS;
+	/* Not all at the same time, when a switch comes back. */
+	return ms * 3 / 4 + get_random_u32_below(ms / 2 + 1);
+}
+
+/* Requests may wait for it, and it is nobody's maintenance any more. */
+static bool was_suspended(const struct dstb_node *node)
+{
+	return READ_ONCE(node->state) == DST_NODE_STATE_SUSPENDED && !node->suspended &&
+	       READ_ONCE(node->part) != DSTB_DATA_OUTDATED;
+}
+
+/**
+ * dstb_member_refuse() - a node is not let in; it is tried again, rarely
+ * @node:	the node
+ * @reason:	a sentence
+ *
+ * Where nobody else has its data, requests wait for the right medium.
+ * Context: process, may sleep.
+ */
+void dstb_member_refuse(struct dstb_node *node, const char *reason)
+{
+	/* Else nobody would count its time. */
+	if (was_suspended(node))
+		lost(node, reason, true);
+	if (dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT)) {
+		dstb_node_set_state(node, DST_NODE_STATE_REJECTED, reason);
+		dstb_node_end_pending(node);
+	} else {
+		dstb_node_set_state(node, DST_NODE_STATE_RECONNECTING, reason);
+	}
+	dstb_node_look_first(node);
+	dstb_member_kick(node->vol);
+	queue_delayed_work(node->vol->workers->connect, &node->reconnect,
+			   msecs_to_jiffies(RETRY_RARE_MS));
+}
+
+/*
+ * We have been fenced at this node. Is there data that all nodes which have it refuse us for that?
+ * They will as long as this volume lives, if they have done so twice: who had one for a moment only
+ * is gone by then.
+ */
+static bool all_fenced(struct dstb_node *node)
+{
+	struct dstb_volume *vol = node->vol;
+	u32 gone = 0, i;
+
+	WRITE_ONCE(node->fenced, min(node->fenced + 1, FENCED));
+	spin_lock_irq(&vol->member_lock);
+	for (i = 0; i < vol->nr_data; i++)
+		gone += !dstb_node_in_sync(vol->nodes[i]) ||
+			READ_ONCE(vol->nodes[i]->fenced) == FENCED;
+	spin_unlock_irq(&vol->member_lock);
+	return !node->config.witness && node->fenced == FENCED && gone >= vol->map.layout.copies;
+}
+
+static void not_connected(struct dstb_node *node, int err, const char *why)
+{
+	/*
+	 * Another one wrote to it since we did. That alone is no reason to stop: it may be about to
+	 * give up again, and has not written yet. So it is asked once more. Without this node we go
+	 * on, if there is a quorum and others have its data.
+	 */
+	if (err == -ESTALE) {
+		if (all_fenced(node)) {
+			dstb_member_fence(node->vol, "another machine has taken the volume over");
+			return;
+		}
+		dstb_member_refuse(node, why);
+		return;
+	}
+	/* Another one writes to it. When he is away for a moment, it may not be ours any more. */
+	if (err == -EBUSY)
+		dstb_node_look_first(node);
+	if (err == -EAGAIN) {
+		suspended(node, "its export is suspended");
+	} else if (err == -EMEDIUMTYPE && READ_ONCE(node->part) == DSTB_DATA_OUTDATED) {
+		dstb_node_look_first(node);
+		dstb_node_set_state(node, DST_NODE_STATE_REJECTED, why);
+	} else if (READ_ONCE(node->state) == DST_NODE_STATE_OUTDATED ||
+		   READ_ONCE(node->state) == DST_NODE_STATE_CONNECTING ||
+		   (err == -EACCES && READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING)) {
+		dstb_node_set_state(node, READ_ONCE(node->state), why);
+	} else if (was_suspended(node)) {
+		lost(node, why, true);
+	}
+	node->tries++;
+	queue_delayed_work(node->vol->workers->connect, &node->reconnect,
+			   msecs_to_jiffies(retry_ms(node, err)));
+}
+
+/* One that breaks as soon as it is connected is left alone for longer and longer. */
+static void connected(struct dstb_node *node)
+{
+	if (time_after(jiffies, READ_ONCE(node->not_before) + msecs_to_jiffies(STEADY_MS)))
+		node->tries = 0;
+	else
+		node->tries++;
+	WRITE_ONCE(node->not_before,
+		   jiffies + msecs_to_jiffies(node->tries ? retry_ms(node, 0) : 0));
+}
+
+/* Says whether its medium is to be looked at. */
+static bool reconnect(struct dstb_node *node)
+{
+	unsigned long not_before = READ_ONCE(node->not_before);
+	struct netlink_ext_ack extack = {};
+	int err;
+
+	if (READ_ONCE(node->closing))
+		return false;
+	/* Somebody waits for that, whatever has become of the volume. */
+	if (READ_ONCE(node->leaving) && dstb_node_connections(node)) {
+		leave_fn(node);
+		return false;
+	}
+	/* Without metadata it does not come back: it may have been asked twice to leave. */
+	if (READ_ONCE(node->vol->gate_dead) || !node->vol->super)
+		return false;
+	if (READ_ONCE(node->up) || node->suspended ||
+	    (!node->config.path[0] && !node->config.addr.len))
+		return false;
+	/* It is tried again. From here on it may fail anew. */
+	if (READ_ONCE(node->state) == DST_NODE_STATE_FAILED)
+		dstb_node_set_state(node, DST_NODE_STATE_CONNECTING, "");
+	if (!dstb_node_connections(node)) {
+		if (time_before(jiffies, not_before)) {
+			queue_delayed_work(node->vol->workers->connect, &node->reconnect,
+					   not_before - jiffies);
+			return false;
+		}
+		/* That was about the session that is gone. */
+		WRITE_ONCE(node->leaving, false);
+		err = node->ops->reopen(node, &extack);
+		if (err) {
+			not_connected(node, err, extack._msg ?: "can't connect");
+			return false;
+		}
+		WRITE_ONCE(node->fenced, 0);
+		connected(node);
+	}
+	/* Whoever ends what is under way, by force, may have been here before the new session. */
+	return !READ_ONCE(node->vol->gate_dead) && !READ_ONCE(node->closing);
+}
+
+static void reconnect_fn(struct work_struct *work)
+{
+	struct dstb_node *node =
+		container_of(to_delayed_work(work), struct dstb_node, reconnect);
+	/* The volume may be what memory is to be reclaimed through. */
+	unsigned int noio = memalloc_noio_save();
+
+	mutex_lock(&node->link);
+	if (reconnect(node))
+		dstb_admit(node);
+	mutex_unlock(&node->link);
+	memalloc_noio_restore(noio);
+}
+
+/**
+ * dstb_member_reconnect() - connect a node again, soon
+ * @node:	the node
+ *
+ * Context: any.
+ */
+void dstb_member_reconnect(struct dstb_node *node)
+{
+	/* Something has happened: what was planned for later need not be waited for. */
+	if (node->vol->super && node->vol->started && !READ_ONCE(node->closing))
+		mod_delayed_work(node->vol->workers->connect, &node->reconnect,
+				 msecs_to_jiffies(RETRY_MIN_MS / 4));
+}
+
+/**
+ * dstb_member_retry() - connect a node again after a while, even if it has failed
+ * @node:	the node, not in service
+ * @ms:		when, at the latest: whoever has something sooner in mind goes first
+ *
+ * Nothing happens then if the operator has suspended it, or it is in service. If it can't be
+ * connected, it is tried again like any other. A volume that is being made, or taken apart, does
+ * not.
+ * Context: any.
+ */
+void dstb_member_retry(struct dstb_node *node, u32 ms)
+{
+	/* While the volume is made nobody else looks at its nodes. Then dstb_member_start does. */
+	if (READ_ONCE(node->vol->started) && !READ_ONCE(node->closing))
+		queue_delayed_work(node->vol->workers->connect, &node->reconnect,
+				   msecs_to_jiffies(ms));
+}
+
+/* ---- the operator ---- */
+
+/**
+ * dstb_member_suspend() - do without a node until dstb_member_resume()
+ * @node:	the node
+ *
+ * Context: process; sleeps until what is under way on it has ended, and, where nobody else has its
+ * data, it has been flushed.
+ */
+void dstb_member_suspend(struct dstb_node *node)
+{
+	WRITE_ONCE(node->suspended, true);
+	cancel_delayed_work_sync(&node->reconnect);
+	suspended(node, "by an administrator");
+	while (dstb_node_busy(node) && !READ_ONCE(node->closing))
+		msleep(20);
+	cancel_delayed_work_sync(&node->reconnect);
+	/* Its target may have asked to leave just now: leave_fn(). */
+	mutex_lock(&node->link);
+	flush_last(node);
+	node->ops->close(node);
+	mutex_unlock(&node->link);
+}
+
+/**
+ * dstb_member_resume() - connect a node and look at it
+ * @node:	the node, not in service
+ *
+ * Context: process, may sleep.
+ */
+void dstb_member_resume(struct dstb_node *node)
+{
+	WRITE_ONCE(node->suspended, false);
+	WRITE_ONCE(node->not_before, jiffies);
+	node->tries = 0;
+	if (READ_ONCE(node->part) == DSTB_DATA_OUTDATED)
+		dstb_node_set_state(node, DST_NODE_STATE_CONNECTING, "");
+	mod_delayed_work(node->vol->workers->connect, &node->reconnect, 0);
+}
+
+/* ---- life ---- */
+
+/**
+ * dstb_member_init_node() - prepare a node
+ * @node:	the node
+ */
+void dstb_member_init_node(struct dstb_node *node)
+{
+	INIT_DELAYED_WORK(&node->reconnect, reconnect_fn);
+	INIT_DELAYED_WORK(&node->grace_work, grace_work_fn);
+	node->grace = msecs_to_jiffies(node->vol->grace_ms);
+	node->grace_end = jiffies;
+	node->not_before = jiffies;
+	node->back = jiffies - node->grace;
+}
+
+/**
+ * dstb_member_init() - prepare a volume with metadata
+ * @vol:	the volume, being made
+ *
+ * Context: process, may sleep.
+ * Return: 0 or -ENOMEM; dstb_member_exit() either way.
+ */
+int dstb_member_init(struct dstb_volume *vol)
+{
+	dstb_meta_work_init(&vol->member_work, &vol->meta_wq, dstb_commit_work_fn, vol);
+	dstb_watch_init(vol);
+	return dstb_super_init(vol);
+}
+
+/**
+ * dstb_member_start() - nodes may come and go from now on
+ * @vol:	the volume, made
+ *
+ * Context: process.
+ */
+void dstb_member_start(struct dstb_volume *vol)
+{
+	u32 i;
+
+	WRITE_ONCE(vol->started, true);
+	smp_mb(); /* then the look for those that were lost before, or are to be left */
+	mutex_lock(&vol->nodes_lock);
+	for (i = 0; i < vol->nr_nodes; i++) {
+		struct dstb_node *node = vol->nodes[i];
+
+		if (READ_ONCE(node->leaving))
+			dstb_member_leaving(node);
+		else if (!READ_ONCE(node->ready))
+			dstb_member_reconnect(node);
+	}
+	mutex_unlock(&vol->nodes_lock);
+	if (vol->super) {
+		dstb_member_kick(vol);
+		dstb_dirty_kick(vol);
+		dstb_member_overdue(vol);
+		dstb_resync_kick(vol);
+		queue_delayed_work(dstb_watch_wq, &vol->watch_work, 0);
+	}
+}
+
+/**
+ * dstb_member_quiesce_node() - a node comes and goes no longer
+ * @node:	the node
+ *
+ * Context: process, may sleep; its link is not held.
+ */
+void dstb_member_quiesce_node(struct dstb_node *node)
+{
+	WRITE_ONCE(node->closing, true);
+	disable_delayed_work_sync(&node->reconnect);
+	disable_delayed_work_sync(&node->grace_work);
+}
+
+/**
+ * dstb_member_quiesce() - nodes come and go no longer: the volume is being stopped
+ * @vol:	the volume
+ *
+ * Context: process, may sleep.
+ */
+void dstb_member_quiesce(struct dstb_volume *vol)
+{
+	u32 i;
+
+	for (i = 0; vol->nodes && i < vol->nr_nodes; i++)
+		if (vol->nodes[i])
+			dstb_member_quiesce_node(vol->nodes[i]);
+}
+
+/**
+ * dstb_member_stop() - the end of a volume's metadata
+ * @vol:	the volume; nothing is under way, dstb_member_quiesce() was called
+ * @clean:	it was stopped in an orderly way
+ *
+ * Context: process, may sleep.
+ */
+void dstb_member_stop(struct dstb_volume *vol, bool clean)
+{
+	if (!vol->super)
+		return;
+	dstb_resync_stop(vol);
+	dstb_meta_disable(&vol->member_work);
+	dstb_dirty_stop(vol);
+	if (clean && !vol->gate_dead)
+		dstb_commit_clean(vol);
+	/* Last: the steps before may wait for a silent disk. */
+	disable_delayed_work_sync(&vol->watch_work);
+}
+
+/**
+ * dstb_member_exit() - the reverse of dstb_member_init()
+ * @vol:	the volume, stopped or never made
+ *
+ * Context: process, may sleep.
+ */
+void dstb_member_exit(struct dstb_volume *vol)
+{
+	dstb_dirty_exit(vol);
+	dstb_super_exit(vol);
+}

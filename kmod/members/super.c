@@ -1,0 +1,291 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Superblocks: read from and written to media. What they mean is member.c's; their format,
+ * superblock.c's.
+ *
+ * dstb_super_write() runs on the volume's meta_wq. The rest is for the holder of a node's link.
+ */
+#include <linux/slab.h>
+#include <linux/string.h>
+
+#include "members/super.h"
+#include "node/meta_io.h"
+#include "node/node.h"
+#include "volume/volume.h"
+
+#define AREA_SECTORS	(DST_DISK_COPIES * DST_DISK_SUPER_SECTORS)
+#define AREA_BYTES	(AREA_SECTORS << SECTOR_SHIFT)
+#define BLANK_SECTORS	2048U	/* of the data area are zero on a blank disk */
+#define BLOCK		4096U
+#define BLOCK_SECTORS	(BLOCK >> SECTOR_SHIFT)
+#define BUF_BYTES	(8 * BLOCK)	/* for the superblocks that are written at a time */
+
+/**
+ * dstb_super_read() - read the superblock of a node
+ * @node:	the node, open
+ * @super:	gets it, if it is valid
+ * @state:	gets what is there
+ * @why:	gets what is wrong with a damaged one
+ *
+ * Context: process, may sleep.
+ * Return: 0, or a negative errno when the medium could not be read.
+ */
+int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_disk_state *state,
+		    const char **why)
+{
+	void *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
+	int err = area ? dstb_raw_one(node, REQ_OP_READ, true, 0, AREA_SECTORS, area) : -ENOMEM;
+
+	if (!err)
+		*state = dstb_disk_pick(area, super, why);
+	return err;
+}
+
+/**
+ * dstb_super_read_stamp() - find the highest stamp in the bitmap of a node
+ * @node:	the node, open
+ * @super:	its superblock. Gets the stamp, if the node has a bitmap and all of it can be read
+ *
+ * Context: process, may sleep.
+ * Return: 0, -EUCLEAN if the bitmap is damaged, -ENOLINK or -ENOMEM.
+ */
+int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super)
+{
+	struct dst_disk_bits *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
+	u32 nr = DIV_ROUND_UP(dstb_disk_regions(super->capacity, super->region_shift), DST_DISK_BITS);
+	u64 words[DST_DISK_BITS_WORDS], stamp = 0;
+	int err = area ? 0 : -ENOMEM;
+	u32 i;
+
+	if (super->label.record.copies == 1 || node->config.witness)
+		return 0;
+	for (i = 0; i < nr && !err; i++) {
+		if (!(i % AREA_SECTORS))
+			err = dstb_raw_one(node, REQ_OP_READ, true, DST_DISK_BITMAP_SECTOR + i,
+					   min(round_up(nr - i, BLOCK_SECTORS), AREA_SECTORS), area);
+		if (err)
+			return err == -ENOLINK || err == -ENOMEM ? err : 0;
+		if (!dstb_disk_bits_decode(&area[i % AREA_SECTORS], i, words))
+			return -EUCLEAN;
+		stamp = max(stamp, le64_to_cpu(area[i % AREA_SECTORS].stamp));
+	}
+	if (!err)
+		super->label.stamp = stamp;
+	return err;
+}
+
+/* A disk whose superblocks were wiped may still have its bitmap. */
+static bool is_bitmap(u64 sector, const void *data)
+{
+	u64 first = DST_DISK_BITMAP_SECTOR, words[DST_DISK_BITS_WORDS];
+
+	return sector >= first && sector < first + DST_DISK_BITMAP_SECTORS &&
+	       dstb_disk_bits_decode(data, sector - first, words);
+}
+
+/* Returns the first sector of the last MiB. */
+static u64 tail_of(const struct dstb_node *node)
+{
+	return round_down(node->size, node->lim.logical_block_size >> SECTOR_SHIFT) -
+	       DST_DISK_TAIL_SECTORS;
+}
+
+static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
+{
+	void *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
+	u32 done, len, i;
+	int err;
+
+	if (!area)
+		return -ENOMEM;
+	for (done = 0; done < nr; done += len) {
+		len = min(nr - done, AREA_SECTORS);
+		err = dstb_raw_one(node, REQ_OP_READ, true, first + done, len, area);
+		if (err)
+			return err;
+		for (i = 0; i < len; i++) {
+			const void *data = area + (i << SECTOR_SHIFT);
+
+			*sector = first + done + i;
+			if (memchr_inv(data, 0, SECTOR_SIZE) && !is_bitmap(*sector, data))
+				return -EEXIST;
+		}
+	}
+	return 0;
+}
+
+/**
+ * dstb_super_blank() - does nobody use a medium? (R4)
+ * @node:	the node, open
+ * @sector:	gets the first sector that somebody uses
+ *
+ * Context: process, may sleep.
+ * Return: 0 if its first 2 MiB and its last MiB are all zeros, but for a bitmap; -EEXIST if not;
+ * or another negative errno when it could not be read.
+ */
+int dstb_super_blank(struct dstb_node *node, u64 *sector)
+{
+	return blank_range(node, 0, DST_DISK_META_SECTORS + BLANK_SECTORS, sector) ?:
+	       blank_range(node, tail_of(node), DST_DISK_TAIL_SECTORS, sector);
+}
+
+/* Prepares the write of @super to the older of the node's two places. */
+static void prepare(struct dstb_node *node, struct dstb_super *super, struct dstb_raw *raw,
+		    void *buf)
+{
+	u32 bytes = round_up(dstb_disk_bytes(super->label.record.nr), BLOCK);
+	struct dstb_volume *vol = node->vol;
+
+	super->label.promised = vol->core->term;
+	super->sequence = ++node->super_seq;
+	memset(buf, 0, bytes);
+	dstb_disk_encode(super, buf);
+	*raw = (struct dstb_raw) {
+		.node = node, .op = REQ_OP_WRITE, .fua = true, .joining = true,
+		.sector = (node->super_seq & 1) * DST_DISK_SUPER_SECTORS,
+		.nr_sectors = min_not_zero(bytes >> SECTOR_SHIFT, vol->faults.super_sectors),
+		.buf = buf,
+	};
+}
+
+/*
+ * After a failed write the place may be torn, so the next write goes there again: the other copy is
+ * good. If that fails too, the place is bad, and the next write uses the other one.
+ */
+static void finish(const struct dstb_raw *raw)
+{
+	struct dstb_node *node = raw->node;
+
+	node->super_failed = raw->status && !node->super_failed;
+	node->super_seq -= node->super_failed;
+}
+
+/**
+ * dstb_super_write() - write the latest record to some nodes
+ * @vol:	the volume
+ * @raws:	each has a node that is up, and gets the status of its write
+ * @nr:		how many
+ *
+ * Context: process, may sleep.
+ */
+void dstb_super_write(struct dstb_volume *vol, struct dstb_raw *raws, u32 nr)
+{
+	u32 bytes = round_up(dstb_disk_bytes(vol->nr_nodes), BLOCK), batch, i;
+	struct dstb_super *super = vol->super;
+
+	super->label.record = vol->core->record;
+	for (; nr; raws += batch, nr -= batch) {
+		batch = min(nr, BUF_BYTES / bytes);
+		for (i = 0; i < batch; i++) {
+			super->index = raws[i].node->index;
+			memcpy(super->node, super->nodes[super->index].uuid, sizeof(super->node));
+			prepare(raws[i].node, super, &raws[i], vol->super_bufs + i * bytes);
+		}
+		dstb_raw_run(vol, raws, batch);
+		for (i = 0; i < batch; i++)
+			finish(&raws[i]);
+	}
+}
+
+/**
+ * dstb_super_promise() - store the volume's term on a node, and keep the node's own record
+ * @node:	the node, up
+ *
+ * Context: as dstb_super_write().
+ * Return: the status.
+ */
+blk_status_t dstb_super_promise(struct dstb_node *node)
+{
+	struct dstb_super *theirs __free(kvfree) = kvmalloc(sizeof(*theirs), GFP_KERNEL);
+	void *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
+	struct dstb_raw raw = {
+		.node = node, .op = REQ_OP_READ, .joining = true, .nr_sectors = AREA_SECTORS,
+		.buf = area,
+	};
+	const char *why;
+
+	if (!theirs || !area)
+		return BLK_STS_TRANSPORT; /* not the fault of the disk */
+	dstb_raw_run(node->vol, &raw, 1);
+	if (raw.status || dstb_disk_pick(area, theirs, &why) != DSTB_DISK_VALID)
+		return raw.status ?: BLK_STS_IOERR;
+	prepare(node, theirs, &raw, area);
+	dstb_raw_run(node->vol, &raw, 1);
+	finish(&raw);
+	return raw.status;
+}
+
+/**
+ * dstb_super_try() - check that a disk can be written, without changing it
+ * @node:	the node, open
+ *
+ * A link may lose only long packets, and a disk may hang only in writes. The meta_wq must not be
+ * the first to find that out, because requests wait for it.
+ *
+ * Context: process; sleeps as long as the node's timeouts allow.
+ * Return: 0 or a negative errno.
+ */
+int dstb_super_try(struct dstb_node *node)
+{
+	void *block __free(kfree) = kmalloc(BLOCK, GFP_NOIO);
+
+	if (!block)
+		return -ENOMEM;
+	/* The block after the superblocks is unused. */
+	return dstb_raw_one(node, REQ_OP_READ, true, AREA_SECTORS, BLOCK_SECTORS, block) ?:
+	       dstb_raw_one(node, REQ_OP_WRITE, true, AREA_SECTORS, BLOCK_SECTORS, block);
+}
+
+static int zero_range(struct dstb_node *node, u64 first, u32 nr)
+{
+	void *zeros __free(kvfree) = kvzalloc(AREA_BYTES, GFP_KERNEL);
+	int err = zeros ? 0 : -ENOMEM;
+	u32 done;
+
+	for (done = 0; done < nr && !err; done += AREA_SECTORS)
+		err = dstb_raw_one(node, REQ_OP_WRITE, true, first + done,
+				   min(nr - done, AREA_SECTORS), zeros);
+	return err;
+}
+
+/**
+ * dstb_super_wipe() - zero the first and the last MiB of a disk
+ * @node:	the node, open
+ *
+ * That erases the superblocks of DST, and the signatures of what was on the disk before.
+ * Context: process, may sleep.
+ * Return: 0 or a negative errno.
+ */
+int dstb_super_wipe(struct dstb_node *node)
+{
+	return zero_range(node, 0, DST_DISK_META_SECTORS) ?:
+	       zero_range(node, tail_of(node), DST_DISK_TAIL_SECTORS);
+}
+
+/**
+ * dstb_super_init() - make the memory of a volume's superblocks
+ * @vol:	the volume
+ *
+ * Context: process, may sleep.
+ * Return: 0 or -ENOMEM; dstb_super_exit() either way.
+ */
+int dstb_super_init(struct dstb_volume *vol)
+{
+	vol->super_bufs = kvmalloc(BUF_BYTES, GFP_KERNEL);
+	vol->super = kvzalloc(sizeof(*vol->super), GFP_KERNEL);
+	vol->raws = kvcalloc(DST_DISK_MAX_NODES, sizeof(*vol->raws), GFP_KERNEL);
+	return vol->super_bufs && vol->super && vol->raws ? 0 : -ENOMEM;
+}
+
+/**
+ * dstb_super_exit() - the reverse of dstb_super_init()
+ * @vol:	the volume
+ *
+ * Context: process, may sleep.
+ */
+void dstb_super_exit(struct dstb_volume *vol)
+{
+	kvfree(vol->super_bufs);
+	kvfree(vol->super);
+	kvfree(vol->raws);
+}

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What a volume does once a second: it renews its lease for reads, and looks for silent nodes.
+ *
+ * A target answers a PING only while the session is ours. So an answer proves that no other writer
+ * had claimed that node when the PING was sent (Gray and Cheriton, "Leases", 1989).
+ */
+#include <linux/delay.h>
+
+#include "main.h"
+#include "members/member.h"
+#include "members/member_int.h"
+#include "node/node.h"
+#include "volume/volume.h"
+
+#define LEASE_MS	5000
+#define DRIFT_MS	500	/* the clocks of two machines may differ by so much in a lease */
+#define SHOW_MS		3000	/* status names a node that is silent for so long */
+#define SILENT_MS	7000	/* a node of a mirror is lost then, unless --io-timeout is given */
+
+/* Returns the jiffies since the node was last known to be ours. A local disk is while it is open. */
+static unsigned long unheard(const struct dstb_node *node, unsigned long now)
+{
+	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
+	unsigned long heard = ops->heard ? ops->heard(node) : now;
+
+	return time_before(heard, now) ? now - heard : 0;
+}
+
+/**
+ * dstb_lease_renew() - extend the lease as far as the answers of the nodes allow
+ * @vol:	the volume
+ *
+ * Context: process.
+ */
+void dstb_lease_renew(struct dstb_volume *vol)
+{
+	unsigned long lease = msecs_to_jiffies(LEASE_MS), now = jiffies, age;
+	bool renewed[DSTB_MAX_MEMBERS] = {};
+	u32 i;
+
+	spin_lock_irq(&vol->member_lock);
+	for (age = 0; age < lease; age += HZ / 4) {
+		for (i = 0; i < vol->nr_nodes; i++)
+			renewed[i] = vol->nodes[i]->up && unheard(vol->nodes[i], now) <= age;
+		if (dstb_core_has_lease(vol->core, renewed))
+			break;
+	}
+	WRITE_ONCE(vol->lease_end, now - age + lease);
+	spin_unlock_irq(&vol->member_lock);
+}
+
+/**
+ * dstb_lease_wait() - sleep until the lease of an earlier writer has ended
+ *
+ * Context: process.
+ */
+void dstb_lease_wait(void)
+{
+	msleep(LEASE_MS + DRIFT_MS);
+}
+
+/*
+ * A local disk has no connection that could break, so it is given up when the grace time has passed,
+ * too. Its metadata writes are abandoned first, which lets the commit go on. Data follows after the
+ * commit: before it, an election could choose this disk with pages that were changed (R10).
+ */
+static void watch_local_disk(struct dstb_node *node, unsigned long answered, const char *reason)
+{
+	/* Pairs with dstb_node_bdev_track() */
+	struct dstb_disk_writes *writes = smp_load_acquire(&node->disk_writes);
+	bool was_up = READ_ONCE(node->up);
+
+	if (!writes || !dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT))
+		return;
+	node->silent_since = answered;
+	if (was_up || READ_ONCE(node->state) == DST_NODE_STATE_OUTDATED)
+		dstb_node_set_state(node, DST_NODE_STATE_OUTDATED, reason);
+	if (was_up)
+		dstb_member_reconnect(node);
+	dstb_disk_writes_abandon(writes, !READ_ONCE(node->recorded));
+	WRITE_ONCE(node->answered, answered);
+}
+
+static void watch_node(struct dstb_node *node)
+{
+	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
+	struct dstb_volume *vol = node->vol;
+	u32 limit = vol->io_timeout_ms ?: SILENT_MS, disk_ms, peer_ms = 0;
+	unsigned long answered;
+	char reason[48] = "";
+
+	if (!dstb_node_busy(node))
+		WRITE_ONCE(node->answered, jiffies);
+	answered = READ_ONCE(node->answered);
+	disk_ms = jiffies_to_msecs(jiffies - answered);
+	if (ops->silence)
+		peer_ms = jiffies_to_msecs(ops->silence(node));
+	if (disk_ms >= SHOW_MS || (vol->dirty.bits && peer_ms >= SHOW_MS))
+		scnprintf(reason, sizeof(reason), "no answer for %u s", max(disk_ms, peer_ms) / 1000);
+	spin_lock_irq(&vol->member_lock);
+	if (node->ready && dstb_node_in_sync(node))
+		dstb_node_set_state(node, DST_NODE_STATE_IN_SYNC, reason);
+	spin_unlock_irq(&vol->member_lock);
+	if (vol->dirty.bits && disk_ms >= max_t(u64, (u64)limit + vol->grace_ms, SHOW_MS))
+		watch_local_disk(node, answered, reason);
+	/* With --io-timeout, the session has its own limit for each request. */
+	if (!READ_ONCE(node->up) || !vol->dirty.bits || !ops->abort || vol->io_timeout_ms)
+		return;
+	if (peer_ms >= limit)
+		ops->abort(node, "the peer stopped responding");
+	else if (disk_ms >= limit && dstb_member_may_give_up(node, DSTB_GIVE_UP_ABSENT))
+		ops->abort(node, "its disk stopped responding");
+}
+
+static void watch_work_fn(struct work_struct *work)
+{
+	struct dstb_volume *vol =
+		container_of(to_delayed_work(work), struct dstb_volume, watch_work);
+	struct dstb_node *node;
+	u32 i;
+
+	dstb_lease_renew(vol);
+	if (READ_ONCE(vol->nr_held) && !READ_ONCE(vol->gate_hold) && !dstb_mapping_lost(&vol->map))
+		queue_work(vol->workers->submit, &vol->held_work);
+	rcu_read_lock();
+	for (i = 0; (node = dstb_volume_node(vol, i)); i++)
+		watch_node(node);
+	rcu_read_unlock();
+	queue_delayed_work(dstb_watch_wq, &vol->watch_work, HZ);
+}
+
+/**
+ * dstb_watch_init() - prepare the watch; dstb_member_start() starts it
+ * @vol:	the volume
+ *
+ * Context: any.
+ */
+void dstb_watch_init(struct dstb_volume *vol)
+{
+	INIT_DELAYED_WORK(&vol->watch_work, watch_work_fn);
+}

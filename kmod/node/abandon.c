@@ -1,0 +1,274 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The block layer can't cancel a bio. So a write that may be abandoned has a bio and a list of pages
+ * of its own, and takes references on these pages when it is abandoned. The disk stays open until
+ * it has ended all such writes, and no node may use it before (R6).
+ *
+ * A read can't be abandoned: the disk could fill its pages after they were reused.
+ */
+#include <linux/blkdev.h>
+#include <linux/module.h>
+#include <linux/net.h>
+#include <linux/slab.h>
+
+#include "main.h"
+#include "node/abandon.h"
+
+/**
+ * struct dstb_disk_writes - the writes to one open disk
+ * @lock:	protects @active, and the owner of each write; irq-safe
+ * @active:	writes that were not abandoned
+ * @end:	tells an owner that its write has ended; BLK_STS_TRANSPORT: was abandoned
+ * @refs:	one until the disk is closed, and one for each abandoned write
+ * @dev:	the disk
+ * @closed:	in the list of disks that were closed with abandoned writes
+ * @work:	calls @release after the last of them
+ * @release:	closes the disk
+ * @arg:	for @release
+ */
+struct dstb_disk_writes {
+	spinlock_t lock; /* protects active */
+	struct list_head active;
+	void (*end)(void *owner, blk_status_t status);
+	refcount_t refs;
+	dev_t dev;
+	struct list_head closed;
+	struct work_struct work;
+	void (*release)(void *arg);
+	void *arg;
+};
+
+struct disk_write {
+	struct list_head list;
+	void *owner;	/* NULL once it is abandoned */
+	void *copy;
+	u32 nr_vecs;	/* that belong to the owner */
+	bool changes;
+	struct bio bio;
+	struct bio_vec vecs[];
+};
+
+static LIST_HEAD(closed_disks);
+static DEFINE_MUTEX(closed_lock);
+
+enum page_action { CHECK, GET, PUT };
+
+/* Returns false if a page has no reference count, as those of the slab allocator. */
+static bool for_each_page(const struct disk_write *write, enum page_action action)
+{
+	const struct bio_vec *vec;
+	unsigned long i;
+
+	for (vec = write->vecs; vec < write->vecs + write->nr_vecs; vec++) {
+		for (i = PFN_DOWN(vec->bv_offset); i < PFN_UP(vec->bv_offset + vec->bv_len); i++) {
+			if (action == GET)
+				get_page(vec->bv_page + i);
+			else if (action == PUT)
+				put_page(vec->bv_page + i);
+			else if (!sendpage_ok(vec->bv_page + i))
+				return false;
+		}
+	}
+	return true;
+}
+
+static void write_end_io(struct bio *bio)
+{
+	struct disk_write *write = container_of(bio, struct disk_write, bio);
+	struct dstb_disk_writes *writes = bio->bi_private;
+	blk_status_t status = bio->bi_status;
+	unsigned long flags;
+	void *owner;
+
+	spin_lock_irqsave(&writes->lock, flags);
+	owner = write->owner;
+	if (owner)
+		list_del(&write->list);
+	spin_unlock_irqrestore(&writes->lock, flags);
+	if (unlikely(!owner))
+		for_each_page(write, PUT);
+	bio_uninit(bio);
+	if (unlikely(write->copy))
+		kfree(write->copy);
+	kfree(write);
+	if (likely(owner))
+		writes->end(owner, status == BLK_STS_TRANSPORT ? BLK_STS_IOERR : status);
+	else if (refcount_dec_and_test(&writes->refs))
+		queue_work(dstb_wq, &writes->work);
+}
+
+/**
+ * dstb_disk_write_alloc() - make a write that can be abandoned
+ * @data:	the bio that it will be a clone of; NULL for a flush
+ * @kind:	what happens to that data. With DSTB_PAGES_COPY, @data must not have been split
+ *
+ * Context: any.
+ * Return: a bio to initialize, for dstb_disk_write_submit(); NULL if memory is short.
+ */
+struct bio *dstb_disk_write_alloc(struct bio *data, enum dstb_write_data kind)
+{
+	const gfp_t gfp = GFP_NOWAIT | __GFP_NOWARN;
+	struct disk_write *write;
+	struct bvec_iter iter;
+	struct bio_vec vec;
+	u32 nr = 0;
+
+	if (data && bio_has_data(data))
+		bio_for_each_bvec(vec, data, iter)
+			nr++;
+	write = kmalloc(struct_size(write, vecs, nr), gfp);
+	if (!write)
+		return NULL;
+	write->copy = NULL;
+	write->nr_vecs = kind == DSTB_PAGES_COPY ? 0 : nr;
+	write->changes = nr && kind == DSTB_PAGES_CHANGES;
+	if (write->nr_vecs)
+		memcpy(write->vecs, data->bi_io_vec + data->bi_iter.bi_idx, nr * sizeof(vec));
+	if (kind != DSTB_PAGES_COPY)
+		return &write->bio;
+	/* kmalloc() aligns such a size to at least a sector. */
+	write->copy = kmalloc(data->bi_iter.bi_size, gfp);
+	if (!write->copy) {
+		kfree(write);
+		return NULL;
+	}
+	bvec_set_virt(write->vecs, write->copy, data->bi_iter.bi_size);
+	bio_for_each_segment(vec, data, iter)
+		memcpy_from_bvec(write->copy + data->bi_iter.bi_size - iter.bi_size, &vec);
+	return &write->bio;
+}
+
+/**
+ * dstb_disk_write_submit() - send a write to its disk
+ * @writes:	of that disk
+ * @bio:	from dstb_disk_write_alloc(), initialized
+ * @owner:	for the callback that reports its end
+ *
+ * Context: process; may sleep as submit_bio() does.
+ */
+void dstb_disk_write_submit(struct dstb_disk_writes *writes, struct bio *bio, void *owner)
+{
+	struct disk_write *write = container_of(bio, struct disk_write, bio);
+
+	bio->bi_io_vec = write->nr_vecs || write->copy ? write->vecs : NULL;
+	bio->bi_iter.bi_idx = 0;
+	bio->bi_private = writes;
+	bio->bi_end_io = write_end_io;
+	write->owner = owner;
+	spin_lock_irq(&writes->lock);
+	list_add_tail(&write->list, &writes->active);
+	spin_unlock_irq(&writes->lock);
+	submit_bio_noacct(bio);
+}
+
+static void *abandon_one(struct dstb_disk_writes *writes, bool may_change)
+{
+	struct disk_write *write;
+	void *owner = NULL;
+
+	spin_lock_irq(&writes->lock);
+	list_for_each_entry(write, &writes->active, list) {
+		if ((write->changes && !may_change) || !for_each_page(write, CHECK))
+			continue;
+		for_each_page(write, GET);
+		refcount_inc(&writes->refs);
+		list_del(&write->list);
+		swap(owner, write->owner);
+		break;
+	}
+	spin_unlock_irq(&writes->lock);
+	return owner;
+}
+
+/**
+ * dstb_disk_writes_abandon() - end the writes that a disk has not answered
+ * @writes:	of that disk
+ * @may_change:	the disk may store other data than was written, because it will be resynced
+ *
+ * Context: process, under RCU.
+ */
+void dstb_disk_writes_abandon(struct dstb_disk_writes *writes, bool may_change)
+{
+	void *owner;
+
+	while ((owner = abandon_one(writes, may_change)))
+		writes->end(owner, BLK_STS_TRANSPORT);
+}
+
+/**
+ * dstb_disk_hangs() - check whether a disk was closed, and still has abandoned writes
+ * @dev:	the disk
+ *
+ * Context: process, may sleep.
+ * Return: true if so.
+ */
+bool dstb_disk_hangs(dev_t dev)
+{
+	const struct dstb_disk_writes *writes;
+
+	guard(mutex)(&closed_lock);
+	list_for_each_entry(writes, &closed_disks, closed)
+		if (writes->dev == dev)
+			return true;
+	return false;
+}
+
+static void release_work_fn(struct work_struct *work)
+{
+	struct dstb_disk_writes *writes = container_of(work, struct dstb_disk_writes, work);
+
+	writes->release(writes->arg);
+	mutex_lock(&closed_lock);
+	list_del(&writes->closed);
+	mutex_unlock(&closed_lock);
+	kfree_rcu_mightsleep(writes);
+	module_put(THIS_MODULE);
+}
+
+/**
+ * dstb_disk_writes_open() - begin to track the writes to a disk
+ * @dev:	the disk
+ * @end:	reports the end of a write, in any context
+ *
+ * Context: process, may sleep.
+ * Return: the tracking, or NULL.
+ */
+struct dstb_disk_writes *dstb_disk_writes_open(dev_t dev,
+					       void (*end)(void *owner, blk_status_t status))
+{
+	struct dstb_disk_writes *writes = kzalloc(sizeof(*writes), GFP_KERNEL);
+
+	if (!writes)
+		return NULL;
+	__module_get(THIS_MODULE);
+	spin_lock_init(&writes->lock);
+	INIT_LIST_HEAD(&writes->active);
+	INIT_WORK(&writes->work, release_work_fn);
+	refcount_set(&writes->refs, 1);
+	writes->dev = dev;
+	writes->end = end;
+	return writes;
+}
+
+/**
+ * dstb_disk_writes_close() - close a disk now, or when it has ended its abandoned writes
+ * @writes:	of that disk, or NULL. All other writes have ended
+ * @release:	closes it
+ * @arg:	for @release
+ *
+ * Context: process, may sleep.
+ */
+void dstb_disk_writes_close(struct dstb_disk_writes *writes, void (*release)(void *arg), void *arg)
+{
+	if (!writes) {
+		release(arg);
+		return;
+	}
+	writes->release = release;
+	writes->arg = arg;
+	mutex_lock(&closed_lock);
+	list_add(&writes->closed, &closed_disks);
+	mutex_unlock(&closed_lock);
+	if (refcount_dec_and_test(&writes->refs))
+		release_work_fn(&writes->work);
+}

@@ -1,0 +1,665 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The bitmap on the media: what write_intent.c wants there, read and written in blocks of sectors that
+ * each have a checksum.
+ *
+ * All of it is the volume's meta_wq's, or whoever makes or stops the volume; one buffer is enough.
+ * Requests set bits in memory meanwhile: a bit that a write of the block missed is written again,
+ * for who set it has asked for that.
+ *
+ * All writes happen in rounds, one round at a time. A round writes several runs of sectors to
+ * several nodes in parallel: add_run() encodes the sectors, end_round() sees each node's result.
+ */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
+#include <linux/bitmap.h>
+#include <linux/printk.h>
+#include <linux/slab.h>
+#include <linux/vmalloc.h>
+
+#include "format/superblock.h"
+#include "members/member.h"
+#include "node/meta_io.h"
+#include "node/node.h"
+#include "regions/bitmap.h"
+#include "regions/write_intent.h"
+#include "volume/volume.h"
+
+#define BLOCK_BYTES	4096U	/* what is written at once, at least */
+#define BLOCK_SECTORS	(BLOCK_BYTES >> SECTOR_SHIFT)
+#define BLOCK_BITS	(BLOCK_SECTORS * DST_DISK_BITS)
+#define BATCH		16U	/* blocks in one I/O */
+#define SECTOR_LONGS	(DST_DISK_BITS / BITS_PER_LONG)
+#define MAX_BLOCKS	(DST_DISK_BITMAP_SECTORS / BLOCK_SECTORS)
+#define MAX_SECTORS	(MAX_BLOCKS * BLOCK_SECTORS)
+
+/* Consecutive sectors of the bitmap that one request writes. */
+struct run {
+	u16 first;
+	u16 nr;
+	u16 at;	/* first sector in the buffer */
+};
+
+/**
+ * struct dstb_bitmap - memory for I/O on the bitmap
+ * @nr_blocks:	that are in use
+ * @buf:	sectors as they are on the disk
+ * @buf_sectors: size of @buf; at least BATCH blocks
+ * @used:	sectors of @buf that the current round has filled
+ * @runs:	of the current round
+ * @nr_runs:	how many
+ * @bits:	of BATCH blocks, in the CPU's order
+ * @stamp:	of the round
+ * @stamped:	jiffies of the last round for all nodes
+ * @marked:	a bit for each sector that is to be written
+ * @bad:	likewise, for those that no copy in sync takes. Read anywhere
+ */
+struct dstb_bitmap {
+	u32 nr_blocks;
+	struct dst_disk_bits *buf;
+	u32 buf_sectors;
+	u32 used;
+	struct run runs[DSTB_MAX_NODES];
+	u32 nr_runs;
+	unsigned long *bits;
+	u64 stamp;
+	unsigned long stamped;
+	DECLARE_BITMAP(marked, MAX_SECTORS);
+	DECLARE_BITMAP(bad, MAX_SECTORS);
+};
+
+static u64 sector_of(const struct dstb_node *node, u32 block)
+{
+	return DST_DISK_BITMAP_SECTOR + block * BLOCK_SECTORS;
+}
+
+/* The least that is written where a block has a bad sector. */
+static u32 unit_of(const struct dstb_volume *vol)
+{
+	return clamp(vol->map.layout.block_size >> SECTOR_SHIFT, 1U, BLOCK_SECTORS);
+}
+
+/* How many regions the blocks have. */
+static u32 regions_in(const struct dstb_dirty *dirty, u32 first, u32 nr)
+{
+	return min(nr * BLOCK_BITS, dirty->nr_regions - first * BLOCK_BITS);
+}
+
+static unsigned long *bits_of(unsigned long *bits, u32 block)
+{
+	return bits + block * (BLOCK_BITS / BITS_PER_LONG);
+}
+
+/* Is it the medium that can't, and not that there is no way to it, or no memory? */
+static bool is_medium_error(int err)
+{
+	return err && err != -ENOLINK && err != -ENOMEM;
+}
+
+/*
+ * Reads sectors of the bitmap to map->bits, from @to on. Return: 0, -EUCLEAN when they are damaged,
+ * or another errno.
+ */
+static int read_sectors(struct dstb_node *node, u32 first, u32 nr, unsigned long *to)
+{
+	struct dstb_bitmap *map = node->vol->dirty.map;
+	u64 words[DST_DISK_BITS_WORDS];
+	struct dstb_raw raw = {
+		.node = node, .op = REQ_OP_READ, .joining = true,
+		.sector = sector_of(node, 0) + first, .nr_sectors = nr, .buf = map->buf,
+	};
+	u32 i;
+	int err;
+
+	dstb_raw_run(node->vol, &raw, 1);
+	err = blk_status_to_errno(raw.status);
+	for (i = 0; i < nr && !err; i++) {
+		if (!dstb_disk_bits_decode(&map->buf[i], first + i, words))
+			err = -EUCLEAN;
+		else
+			bitmap_from_arr64(to + i * SECTOR_LONGS, words, DST_DISK_BITS);
+	}
+	return err;
+}
+
+/* Reads blocks to map->bits. What can't be read is dirty: then nothing is missed. */
+static int read_blocks(struct dstb_node *node, u32 first, u32 nr)
+{
+	u32 sector = first * BLOCK_SECTORS, unit = unit_of(node->vol), i;
+	unsigned long *bits = node->vol->dirty.map->bits;
+	int err;
+
+	nr *= BLOCK_SECTORS;
+	err = read_sectors(node, sector, nr, bits);
+	if (!is_medium_error(err) || err == -EUCLEAN)
+		return err;
+	for (i = 0; i < nr; i += unit) {
+		err = read_sectors(node, sector + i, unit, bits + i * SECTOR_LONGS);
+		if (!err)
+			continue;
+		if (!is_medium_error(err) || err == -EUCLEAN)
+			return err;
+		pr_warn_ratelimited("volume %s: node %u: sector %u of the bitmap can't be read: its regions are marked dirty\n",
+				    node->vol->name, node->index, sector + i);
+		bitmap_fill(bits + i * SECTOR_LONGS, unit * DST_DISK_BITS);
+	}
+	return 0;
+}
+
+static void begin_round(struct dstb_bitmap *map, u64 stamp)
+{
+	map->stamp = stamp;
+	map->nr_runs = 0;
+	map->used = 0;
+}
+
+/* Encodes @nr sectors from @bits, and adds them to the round. */
+static void add_run(struct dstb_bitmap *map, const unsigned long *bits, u32 first, u32 nr)
+{
+	u64 words[DST_DISK_BITS_WORDS];
+	u32 i;
+
+	map->runs[map->nr_runs++] = (struct run) { .first = first, .nr = nr, .at = map->used };
+	for (i = 0; i < nr; i++) {
+		bitmap_to_arr64(words, bits + i * SECTOR_LONGS, DST_DISK_BITS);
+		dstb_disk_bits_encode(&map->buf[map->used++], first + i, map->stamp, words);
+	}
+	/* Each run begins at a block of the buffer, which suits the alignment of every disk. */
+	map->used = round_up(map->used, BLOCK_SECTORS);
+}
+
+/* Handles the results of one node's @nr writes. The admission handles a joining node's errors. */
+static void end_round(struct dstb_node *node, const struct dstb_raw *raws, u32 nr)
+{
+	blk_status_t reported = BLK_STS_OK;
+	u32 i;
+
+	spin_lock_irq(&node->vol->member_lock);
+	if (!raws[0].status)
+		dstb_core_stamped(node->vol->core, node->index);
+	spin_unlock_irq(&node->vol->member_lock);
+	for (i = 0; i < nr; i++) {
+		if (!raws[i].status || raws[i].status == reported || raws[i].joining)
+			continue;
+		reported = raws[i].status;
+		dstb_member_error(node, reported, "writing the bitmap");
+	}
+}
+
+/*
+ * Writes the round to @joining, or to all nodes in service if that is NULL. Returns the number of
+ * requests. They are in vol->raws, sorted by node and then by run.
+ */
+static u32 write_round(struct dstb_volume *vol, struct dstb_node *joining)
+{
+	struct dstb_bitmap *map = vol->dirty.map;
+	u32 i, k, nr = 0;
+
+	for (i = 0; i < (joining ? 1 : vol->nr_data); i++) {
+		struct dstb_node *node = joining ?: vol->nodes[i];
+
+		if (!joining && READ_ONCE(node->part) == DSTB_DATA_OUTDATED)
+			continue;
+		for (k = 0; k < map->nr_runs; k++)
+			vol->raws[nr++] = (struct dstb_raw) {
+				.node = node, .op = REQ_OP_WRITE, .fua = true, .joining = joining,
+				.sector = sector_of(node, 0) + map->runs[k].first,
+				.nr_sectors = map->runs[k].nr, .buf = map->buf + map->runs[k].at,
+			};
+	}
+	dstb_raw_run(vol, vol->raws, nr);
+	for (i = 0; i < nr; i += map->nr_runs)
+		end_round(vol->raws[i].node, &vol->raws[i], map->nr_runs);
+	return nr;
+}
+
+/*
+ * Returns 0 if a node in sync stored run @k; a syncing node may be gone when the bits are needed.
+ * Returns -EIO if the last copy can't store the run, and -EAGAIN if no node in sync was connected.
+ */
+static int run_result(const struct dstb_volume *vol, u32 k, u32 nr_raws)
+{
+	int err = -EAGAIN;
+
+	for (; k < nr_raws; k += vol->dirty.map->nr_runs) {
+		enum dstb_data_state part = READ_ONCE(vol->raws[k].node->part);
+		blk_status_t status = vol->raws[k].status;
+
+		if (!status && part == DSTB_DATA_IN_SYNC)
+			return 0;
+		if (status && status != BLK_STS_TRANSPORT && part != DSTB_DATA_OUTDATED)
+			err = -EIO;
+	}
+	return err;
+}
+
+/**
+ * dstb_bitmap_mark() - a region's bit is to be written
+ * @vol:	the volume
+ * @nr:		the region
+ *
+ * With the block around it, but not with what is known to be bad there.
+ * Context: as dstb_bitmap_write().
+ */
+void dstb_bitmap_mark(struct dstb_volume *vol, u32 nr)
+{
+	struct dstb_bitmap *map = vol->dirty.map;
+	u32 sector = nr / DST_DISK_BITS, block = round_down(sector, BLOCK_SECTORS);
+	u32 end = block + BLOCK_SECTORS, unit = unit_of(vol);
+
+	if (find_next_bit(map->bad, end, block) == end)
+		bitmap_set(map->marked, block, BLOCK_SECTORS);
+	else
+		bitmap_set(map->marked, round_down(sector, unit), unit);
+}
+
+/**
+ * dstb_bitmap_set() - set the bits of some regions in memory, and mark them to be written
+ * @vol:	the volume
+ * @first:	the first region
+ * @nr:		how many
+ *
+ * Context: the volume's meta_wq.
+ */
+void dstb_bitmap_set(struct dstb_volume *vol, u32 first, u32 nr)
+{
+	u32 i;
+
+	for (i = first; i < first + nr; i++) {
+		/* Atomic, because writes set other bits of the same word. */
+		set_bit(i, vol->dirty.bits);
+		if (i == first || !(i % DST_DISK_BITS))
+			dstb_bitmap_mark(vol, i);
+	}
+}
+
+/**
+ * dstb_bitmap_range_is_bad() - as dstb_bitmap_is_bad(), for several regions
+ * @dirty:	the dirty tracking
+ * @first:	the first region
+ * @nr:		how many, at least 1
+ *
+ * Context: any.
+ * Return: true if the bit of any of them can't be written.
+ */
+bool dstb_bitmap_range_is_bad(const struct dstb_dirty *dirty, u32 first, u32 nr)
+{
+	u32 end = DIV_ROUND_UP(first + nr, DST_DISK_BITS);
+
+	return find_next_bit(dirty->map->bad, end, first / DST_DISK_BITS) < end;
+}
+
+/**
+ * dstb_bitmap_is_bad() - can a region's bit not be written?
+ * @dirty:	the dirty tracking
+ * @nr:		the region
+ *
+ * Context: any.
+ * Return: true when no copy in sync took it the last time.
+ */
+bool dstb_bitmap_is_bad(const struct dstb_dirty *dirty, u32 nr)
+{
+	return unlikely(test_bit(nr / DST_DISK_BITS, dirty->map->bad));
+}
+
+static void note(struct dstb_volume *vol, u32 first, u32 nr, bool bad)
+{
+	struct dstb_bitmap *map = vol->dirty.map;
+	u32 i;
+
+	for (i = first; i < first + nr; i++) {
+		if (!bad)
+			clear_bit(i, map->bad);
+		else if (!test_and_set_bit(i, map->bad))
+			pr_warn_ratelimited("volume %s: sector %u of the bitmap can't be written: writes that need it fail\n",
+					    vol->name, i);
+	}
+}
+
+/* Begins a round with the marked sectors from @next on. Returns where the next round begins. */
+static u32 fill_round(struct dstb_volume *vol, const unsigned long *bits, u32 base, u32 next,
+		      u32 longest)
+{
+	struct dstb_bitmap *map = vol->dirty.map;
+	u32 nr;
+
+	spin_lock_irq(&vol->member_lock);
+	begin_round(map, dstb_core_next_stamp(vol->core));
+	spin_unlock_irq(&vol->member_lock);
+	map->stamped = jiffies;
+	while (next < MAX_SECTORS && map->nr_runs < DSTB_MAX_NODES / vol->nr_data) {
+		nr = find_next_zero_bit(map->marked, min(next + longest, MAX_SECTORS), next) - next;
+		if (map->used + nr > map->buf_sectors)
+			break;
+		add_run(map, bits + (next - base) * SECTOR_LONGS, next, nr);
+		next = find_next_bit(map->marked, MAX_SECTORS, next + nr);
+	}
+	return next;
+}
+
+/*
+ * Writes the marked sectors, in runs of at most @longest. @bits begins with sector @base. A run
+ * with a bad sector stays marked if it can be split. Returns false if no node in sync was there.
+ */
+static bool write_runs(struct dstb_volume *vol, const unsigned long *bits, u32 base, u32 longest,
+		       bool needed)
+{
+	struct dstb_bitmap *map = vol->dirty.map;
+	u32 next = find_first_bit(map->marked, MAX_SECTORS), nr_raws, k;
+	bool ok = true;
+
+	while (next < MAX_SECTORS) {
+		next = fill_round(vol, bits, base, next, longest);
+		nr_raws = write_round(vol, NULL);
+		for (k = 0; k < map->nr_runs; k++) {
+			struct run run = map->runs[k];
+			int err = run_result(vol, k, nr_raws);
+
+			if (err == -EIO && run.nr > unit_of(vol))
+				continue;
+			bitmap_clear(map->marked, run.first, run.nr);
+			if (err == -EAGAIN)
+				ok = false;
+			else if (needed)
+				note(vol, run.first, run.nr, err);
+		}
+	}
+	return ok;
+}
+
+static bool write_marked(struct dstb_volume *vol, const unsigned long *bits, u32 base, bool needed)
+{
+	bool ok = write_runs(vol, bits, base, BATCH * BLOCK_SECTORS, needed);
+
+	return write_runs(vol, bits, base, unit_of(vol), needed) && ok;
+}
+
+/*
+ * Writes blocks with bits that are about to be set in memory, where they are taken for durable: but
+ * not those of sectors that are bad. Nobody may be there: who comes is given all of it.
+ */
+static void write_blocks(struct dstb_volume *vol, unsigned long *bits, u32 first, u32 nr)
+{
+	bitmap_set(vol->dirty.map->marked, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
+	write_marked(vol, bits, first * BLOCK_SECTORS, true);
+	/* It is tried again, whatever becomes of who is being let in. */
+	if (dstb_bitmap_any_bad(&vol->dirty))
+		dstb_dirty_kick(vol);
+}
+
+/**
+ * dstb_bitmap_write() - write what was marked, to every node in service
+ * @vol:	the volume
+ * @needed:	requests wait for it. If a sector can't be written, they are to fail
+ *
+ * Context: the volume's meta_wq, or while the volume is made or stopped.
+ * Return: whether each of it is on a node in sync, or dstb_bitmap_is_bad().
+ */
+bool dstb_bitmap_write(struct dstb_volume *vol, bool needed)
+{
+	return write_marked(vol, vol->dirty.bits, 0, needed);
+}
+
+/*
+ * Is a node in sync waited for? Where it is not, writes need no bit on a medium to fail there; who
+ * comes back is given it before it gets any.
+ */
+static bool any_awaited(const struct dstb_volume *vol)
+{
+	u32 i;
+
+	for (i = 0; i < vol->nr_data; i++)
+		if (dstb_node_in_sync(vol->nodes[i]) && !READ_ONCE(vol->nodes[i]->impatient))
+			return true;
+	return false;
+}
+
+/**
+ * dstb_bitmap_commit() - write what was marked, durably, for the requests that wait for it
+ * @vol:	the volume
+ *
+ * Context: the volume's meta_wq.
+ * Return: true if the requests may go on; false if they must wait for a node to return.
+ */
+bool dstb_bitmap_commit(struct dstb_volume *vol)
+{
+	bool written = dstb_bitmap_write(vol, true);
+
+	dstb_fault_wait(&vol->faults, &vol->faults.intent_ms);
+	return written || READ_ONCE(vol->gate_dead) || !any_awaited(vol);
+}
+
+/**
+ * dstb_bitmap_any_bad() - is there anything that no copy in sync takes?
+ * @dirty:	the dirty tracking
+ *
+ * Context: any.
+ * Return: whether.
+ */
+bool dstb_bitmap_any_bad(const struct dstb_dirty *dirty)
+{
+	return find_first_bit(dirty->map->bad, MAX_SECTORS) < MAX_SECTORS;
+}
+
+/**
+ * dstb_bitmap_retry() - try again to write what no copy in sync took
+ * @vol:	the volume
+ *
+ * Context: the volume's meta_wq.
+ * Return: whether some of it is bad still.
+ */
+bool dstb_bitmap_retry(struct dstb_volume *vol)
+{
+	bitmap_copy(vol->dirty.map->marked, vol->dirty.map->bad, MAX_SECTORS);
+	write_runs(vol, vol->dirty.bits, 0, unit_of(vol), true);
+	return dstb_bitmap_any_bad(&vol->dirty);
+}
+
+/**
+ * dstb_bitmap_restamp() - write a new stamp, so that a rollback shows although no bit changes
+ * @vol:	the volume, which is being written to
+ * @age:	only if the last stamp is older than so many jiffies
+ *
+ * Context: the volume's meta_wq.
+ */
+void dstb_bitmap_restamp(struct dstb_volume *vol, unsigned long age)
+{
+	if (jiffies - vol->dirty.map->stamped < age || dstb_bitmap_is_bad(&vol->dirty, 0))
+		return;
+	dstb_bitmap_mark(vol, 0);
+	dstb_bitmap_write(vol, false);
+}
+
+/* Writes sectors durably to a node that is not in service yet. */
+static int give(struct dstb_node *node, u32 first, u32 nr)
+{
+	struct dstb_volume *vol = node->vol;
+
+	begin_round(vol->dirty.map, vol->core->stamp);
+	add_run(vol->dirty.map, vol->dirty.bits + first * SECTOR_LONGS, first, nr);
+	write_round(vol, node);
+	return blk_status_to_errno(vol->raws[0].status);
+}
+
+/* Gives blocks to a node, without what it does not take. */
+static int give_each(struct dstb_node *node, u32 first, u32 nr)
+{
+	struct dstb_volume *vol = node->vol;
+	u32 i = first * BLOCK_SECTORS, end = i + nr * BLOCK_SECTORS, unit = unit_of(vol);
+	int err;
+
+	for (; i < end; i += unit) {
+		err = give(node, i, unit);
+		if (err && !is_medium_error(err))
+			return err;
+		if (err)
+			note(vol, i, unit, true);
+	}
+	return 0;
+}
+
+/**
+ * dstb_bitmap_write_all() - give a node the whole bitmap, durably
+ * @node:	the node, not in service yet
+ *
+ * One that nobody can do without need not take all of it: dstb_bitmap_is_bad().
+ * Context: the volume's meta_wq, or while the volume is made or stopped.
+ * Return: 0 or a negative errno.
+ */
+int dstb_bitmap_write_all(struct dstb_node *node)
+{
+	struct dstb_dirty *dirty = &node->vol->dirty;
+	struct dstb_bitmap *map = dirty->map;
+	u32 first, nr;
+	int err = 0;
+
+	for (first = 0; first < map->nr_blocks && !err; first += nr) {
+		nr = min(map->nr_blocks - first, BATCH);
+		err = give(node, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
+		if (is_medium_error(err) && !dstb_member_may_give_up(node, DSTB_GIVE_UP_BROKEN))
+			err = give_each(node, first, nr);
+	}
+	return err;
+}
+
+/* Adds what a node's bitmap says. @tell: news are written to the nodes in service before. */
+static int add_bits(struct dstb_node *node, bool tell)
+{
+	struct dstb_dirty *dirty = &node->vol->dirty;
+	struct dstb_bitmap *map = dirty->map;
+	u32 first, nr, bits, bit;
+	unsigned long *ours;
+	int err;
+
+	for (first = 0; first < map->nr_blocks; first += nr) {
+		nr = min(map->nr_blocks - first, BATCH);
+		err = read_blocks(node, first, nr);
+		if (err)
+			return err;
+		bits = regions_in(dirty, first, nr);
+		ours = bits_of(dirty->bits, first);
+		if (bitmap_subset(map->bits, ours, bits))
+			continue;
+		bitmap_or(map->bits, map->bits, ours, bits);
+		if (tell)
+			write_blocks(node->vol, map->bits, first, nr);
+		/* One by one: writes set others in the same word meanwhile. */
+		for_each_set_bit(bit, map->bits, bits)
+			set_bit(bit, ours);
+	}
+	return 0;
+}
+
+/**
+ * dstb_bitmap_merge() - take what a returning node's bitmap says into the volume's
+ * @node:	the node, not in service yet
+ *
+ * A write that finds a bit set takes it for durable: so it is written to the nodes in service
+ * first.
+ * Context: the volume's meta_wq.
+ * Return: 0, -EUCLEAN when it is damaged, or another negative errno.
+ */
+int dstb_bitmap_merge(struct dstb_node *node)
+{
+	return add_bits(node, true);
+}
+
+/**
+ * dstb_bitmap_read() - take what a node's bitmap says into that of a volume that is being made
+ * @node:	the node
+ *
+ * When all have been read, each is given all of it: dstb_bitmap_write_all().
+ * Context: process, may sleep.
+ * Return: 0, -EUCLEAN when it is damaged, or another negative errno.
+ */
+int dstb_bitmap_read(struct dstb_node *node)
+{
+	return add_bits(node, false);
+}
+
+/**
+ * dstb_bitmap_fill() - every region is dirty now, durably
+ * @vol:	the volume
+ *
+ * Context: the volume's meta_wq.
+ */
+void dstb_bitmap_fill(struct dstb_volume *vol)
+{
+	struct dstb_dirty *dirty = &vol->dirty;
+	struct dstb_bitmap *map = dirty->map;
+	u32 first, nr;
+
+	for (first = 0; first < map->nr_blocks; first += nr) {
+		nr = min(map->nr_blocks - first, BATCH);
+		bitmap_zero(map->bits, nr * BLOCK_BITS);
+		bitmap_set(map->bits, 0, regions_in(dirty, first, nr));
+		write_blocks(vol, map->bits, first, nr);
+	}
+	bitmap_set(dirty->bits, 0, dirty->nr_regions);
+}
+
+/**
+ * dstb_bitmap_alloc() - memory for a bitmap in memory
+ * @nr_regions:	its bits
+ *
+ * Context: process, may sleep.
+ * Return: no bit set, for vfree(); whole blocks, so that they can be encoded; or NULL.
+ */
+unsigned long *dstb_bitmap_alloc(u32 nr_regions)
+{
+	return vzalloc(DIV_ROUND_UP(nr_regions, BLOCK_BITS) * (BLOCK_BITS / BITS_PER_BYTE));
+}
+
+/**
+ * dstb_bitmap_set_regions() - change the number of regions
+ * @dirty:	the dirty tracking; its bitmaps in memory are large enough
+ * @nr_regions:	the new number
+ *
+ * Context: the volume's meta_wq, without requests and resync.
+ */
+void dstb_bitmap_set_regions(struct dstb_dirty *dirty, u32 nr_regions)
+{
+	WRITE_ONCE(dirty->nr_regions, nr_regions);
+	dirty->map->nr_blocks = DIV_ROUND_UP(nr_regions, BLOCK_BITS);
+}
+
+/**
+ * dstb_bitmap_init() - make what is needed for the bitmap on the media
+ * @dirty:	the dirty tracking; nr_regions is known
+ *
+ * Context: process, may sleep.
+ * Return: 0 or -ENOMEM; dstb_bitmap_exit() either way.
+ */
+int dstb_bitmap_init(struct dstb_dirty *dirty)
+{
+	struct dstb_bitmap *map;
+
+	BUILD_BUG_ON(DST_DISK_BITMAP_SECTORS % BLOCK_SECTORS || DST_DISK_BITS % BITS_PER_LONG);
+	BUILD_BUG_ON(MAX_BLOCKS * BLOCK_BITS < DST_DISK_MAX_REGIONS);
+	map = kzalloc(sizeof(*map), GFP_KERNEL);
+	dirty->map = map;
+	if (!map)
+		return -ENOMEM;
+	map->nr_blocks = DIV_ROUND_UP(dirty->nr_regions, BLOCK_BITS);
+	map->buf_sectors = max(map->nr_blocks, BATCH) * BLOCK_SECTORS;
+	map->buf = vmalloc(map->buf_sectors << SECTOR_SHIFT);
+	map->bits = kvcalloc(BATCH, BLOCK_BITS / BITS_PER_BYTE, GFP_KERNEL);
+	return map->buf && map->bits ? 0 : -ENOMEM;
+}
+
+/**
+ * dstb_bitmap_exit() - the reverse of dstb_bitmap_init()
+ * @dirty:	the dirty tracking
+ *
+ * Context: process, may sleep.
+ */
+void dstb_bitmap_exit(struct dstb_dirty *dirty)
+{
+	struct dstb_bitmap *map = dirty->map;
+
+	if (!map)
+		return;
+	kvfree(map->bits);
+	vfree(map->buf);
+	kfree(map);
+}

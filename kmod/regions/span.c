@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A write lies in one region, and is counted there (write_intent.c). For a discard of gigabytes that would
+ * take thousands of requests. So a long discard is one request, a span, which keeps the same three
+ * rules in another way:
+ *
+ * - Its bits are on the disks before it is sent. The spans that wait share one write of the bitmap.
+ * - Its bits are not cleared before it has ended: no bit is, while there is a span.
+ * - It does not run while the resync copies one of its regions.
+ */
+#include "io/io.h"
+#include "regions/bitmap.h"
+#include "regions/span.h"
+#include "volume/volume.h"
+
+/* A disk may take long to zero a range. What waits in its queue counts for the I/O timeout. */
+#define MAX_RUNNING	8
+
+static struct dstb_io *io_of(struct dstb_span *span)
+{
+	return container_of(span, struct dstb_io, span);
+}
+
+static bool covers(const struct dstb_span *span, u32 region)
+{
+	return in_range(region, span->first, span->nr);
+}
+
+static void start_marked(struct dstb_spans *spans)
+{
+	struct dstb_span *span, *next;
+
+	lockdep_assert_held(&spans->lock);
+	list_for_each_entry_safe(span, next, &spans->marked, list) {
+		if (list_count_nodes(&spans->running) == MAX_RUNNING)
+			break;
+		if (covers(span, spans->locked))
+			continue;
+		list_move_tail(&span->list, &spans->running);
+		dstb_io_resume(io_of(span));
+	}
+}
+
+static void mark_work_fn(void *arg)
+{
+	struct dstb_spans *spans = arg;
+	struct dstb_volume *vol = container_of(spans, struct dstb_volume, dirty.spans);
+	struct dstb_span *span;
+	LIST_HEAD(batch);
+	bool done;
+
+	spin_lock_irq(&spans->lock);
+	list_splice_init(&spans->unmarked, &batch);
+	spin_unlock_irq(&spans->lock);
+	smp_mb(); /* @nr_unmarked, then the bits: pairs with is_durable() */
+	list_for_each_entry(span, &batch, list)
+		dstb_bitmap_set(vol, span->first, span->nr);
+	done = dstb_bitmap_commit(vol);
+	list_for_each_entry(span, &batch, list)
+		if (done && dstb_bitmap_range_is_bad(&vol->dirty, span->first, span->nr))
+			io_of(span)->status = BLK_STS_IOERR;
+
+	spin_lock_irq(&spans->lock);
+	if (done) {
+		/* Bad sectors are noted by now: pairs with is_durable() */
+		smp_store_release(&spans->nr_unmarked,
+				  spans->nr_unmarked - list_count_nodes(&batch));
+		list_splice_tail(&batch, &spans->marked);
+		start_marked(spans);
+	} else {
+		list_splice(&batch, &spans->unmarked);
+		dstb_meta_later(&spans->work, HZ);
+	}
+	spin_unlock_irq(&spans->lock);
+}
+
+/**
+ * dstb_span_begin() - prepare the regions of a long discard
+ * @io:		the request, of a volume with a bitmap
+ *
+ * The request is resumed when it may be sent. Its status is an error then if its bits can't be
+ * written. It needs dstb_span_end() in both cases.
+ *
+ * Context: any.
+ */
+void dstb_span_begin(struct dstb_io *io)
+{
+	struct dstb_dirty *dirty = &io->vol->dirty;
+	u64 sector = io->bio->bi_iter.bi_sector;
+	struct dstb_spans *spans = &dirty->spans;
+	unsigned long flags;
+
+	io->span.first = dstb_dirty_region(dirty, sector);
+	io->span.nr = dstb_dirty_region(dirty, sector + io->nr_sectors - 1) - io->span.first + 1;
+	spin_lock_irqsave(&spans->lock, flags);
+	WRITE_ONCE(spans->nr, spans->nr + 1);
+	WRITE_ONCE(spans->nr_unmarked, spans->nr_unmarked + 1);
+	list_add_tail(&io->span.list, &spans->unmarked);
+	dstb_meta_now(&spans->work);
+	spin_unlock_irqrestore(&spans->lock, flags);
+}
+
+/**
+ * dstb_span_end() - a span has ended on all nodes, and it is recorded which ones missed it
+ * @io:		the request
+ *
+ * Context: any.
+ */
+void dstb_span_end(struct dstb_io *io)
+{
+	struct dstb_spans *spans = &io->vol->dirty.spans;
+
+	guard(spinlock_irqsave)(&spans->lock);
+	list_del(&io->span.list);
+	/* Unclean regions and lost nodes are noted by now: pairs with may_clean() */
+	smp_store_release(&spans->nr, spans->nr - 1);
+	start_marked(spans);
+	wake_up_all(&io->vol->dirty.wait);
+}
+
+/**
+ * dstb_spans_try_lock() - keep new spans out of a region, until dstb_spans_unlock()
+ * @spans:	the spans of a volume
+ * @region:	the region; only one at a time
+ *
+ * Context: any.
+ * Return: true if no span runs there. Else try again when the volume's dirty.wait is woken.
+ */
+bool dstb_spans_try_lock(struct dstb_spans *spans, u32 region)
+{
+	struct dstb_span *span;
+	unsigned long flags;
+	bool busy = false;
+
+	spin_lock_irqsave(&spans->lock, flags);
+	spans->locked = region;
+	list_for_each_entry(span, &spans->running, list)
+		busy |= covers(span, region);
+	spin_unlock_irqrestore(&spans->lock, flags);
+	return !busy;
+}
+
+/**
+ * dstb_spans_unlock() - start the spans that wait for the locked region
+ * @spans:	the spans of a volume
+ *
+ * Context: any.
+ */
+void dstb_spans_unlock(struct dstb_spans *spans)
+{
+	unsigned long flags;
+
+	spin_lock_irqsave(&spans->lock, flags);
+	spans->locked = U32_MAX;
+	start_marked(spans);
+	spin_unlock_irqrestore(&spans->lock, flags);
+}
+
+/**
+ * dstb_spans_init() - prepare for spans
+ * @spans:	zeroed memory, in a volume
+ * @wq:		the volume's meta_wq
+ *
+ * Context: any.
+ */
+void dstb_spans_init(struct dstb_spans *spans, struct dstb_meta_wq *wq)
+{
+	spin_lock_init(&spans->lock);
+	INIT_LIST_HEAD(&spans->unmarked);
+	INIT_LIST_HEAD(&spans->marked);
+	INIT_LIST_HEAD(&spans->running);
+	spans->locked = U32_MAX;
+	dstb_meta_work_init(&spans->work, wq, mark_work_fn, spans);
+}

@@ -1,0 +1,332 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Mending: what can't be read from one copy is taken from another, and written where it can't be
+ * read. That is how resync and scrub read, and it is done after a request's read has failed on one
+ * copy, and gone on to the next.
+ *
+ * Only what can't be read is replaced, a page at a time; where copies may differ, all of a request
+ * that was read from another copy.
+ */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
+#include <linux/blkdev.h>
+#include <linux/jiffies.h>
+
+#include "members/callbacks.h"
+#include "members/member.h"
+#include "node/meta_io.h"
+#include "node/node.h"
+#include "policy/place.h"
+#include "regions/write_intent.h"
+#include "resync/resync_int.h"
+#include "volume/volume.h"
+
+#define PART	((u32)PAGE_SECTORS)
+#define LONGEST	(5 * HZ)	/* then those who wait for the region have their turn */
+
+/**
+ * struct damage - a run that can't be read from one of its copies
+ * @sync:	the worker
+ * @place:	where the run is
+ * @leg:	which copy
+ * @sector:	its first sector, in the volume
+ * @nr:		the region that it is in
+ * @mend:	what can't be read is to be written there
+ * @whole:	as if none of it could be read; sync->to is not in use
+ * @mended:	sectors that were
+ */
+struct damage {
+	struct dstb_sync *sync;
+	const struct dstb_placement *place;
+	u32 leg;
+	u64 sector;
+	u32 nr;
+	bool mend;
+	bool whole;
+	u32 mended;
+};
+
+static struct dstb_node *node_of(const struct damage *d, u32 leg)
+{
+	return d->sync->vol->nodes[d->place->legs[leg].node];
+}
+
+static int read_part(const struct damage *d, u32 leg, u32 at, u32 len, void *buf)
+{
+	return dstb_sync_read(d->sync->vol, &d->place->legs[leg], at, len, buf);
+}
+
+static bool may_differ(const struct dstb_volume *vol, u64 sector)
+{
+	return test_bit(dstb_dirty_region(&vol->dirty, sector), vol->dirty.unclean);
+}
+
+/* Returns 0; -EIO when no other copy can be read there; -EAGAIN when one that has it is lost. */
+static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
+{
+	int err, result = -EIO;
+	u32 i;
+
+	for (i = 0; i < d->place->nr_legs; i++) {
+		if (i == d->leg || !dstb_node_has(node_of(d, i), d->nr))
+			continue;
+		err = read_part(d, i, at, len, buf);
+		if (!err)
+			return dstb_sync_holds(d->sync) ? 0 : -EAGAIN;
+		if (err == -EAGAIN)
+			result = err;
+		/* It is back in a moment, and has been read from (R3). */
+		if (result == -EAGAIN && may_differ(d->sync->vol, d->sector))
+			break;
+	}
+	if (result == -EIO)
+		pr_warn_ratelimited("volume %s: sector %llu can't be read from any copy\n",
+				    d->sync->vol->name, d->sector + at);
+	return result;
+}
+
+/* Returns 0; or -EAGAIN, and the node has failed if it is there, and can't. */
+static int write_back(struct damage *d, u32 at, u32 len, void *buf)
+{
+	const struct dstb_leg_addr *leg = &d->place->legs[d->leg];
+	struct dstb_node *node = node_of(d, d->leg);
+	void *again = len > PART ? d->sync->to : d->sync->part;
+	int err;
+
+	err = dstb_raw_one(node, REQ_OP_WRITE, false, leg->sector + at, len, buf);
+	if (err == -ENOLINK || err == -ENOMEM)
+		return -EAGAIN;
+	if (!err)
+		err = read_part(d, d->leg, at, len, again);
+	if (err == -EAGAIN)
+		return err;
+	if (err || memcmp(buf, again, len << SECTOR_SHIFT)) {
+		dstb_member_failed(node, "a read failed and could not be repaired");
+		return -EAGAIN;
+	}
+	d->mended += len;
+	return 0;
+}
+
+/*
+ * Reads it, part by part. A disk may take its time for each that it can't read: so what is left
+ * when others have waited for long is for the next time, and what is not mended is tried once only.
+ * Returns 0, -EIO or -EAGAIN, as read_other().
+ */
+static int read_parts(struct damage *d, void *buf)
+{
+	u32 nr_sectors = d->place->nr_sectors, at, len;
+	unsigned long end = jiffies + LONGEST;
+	bool other = false;
+	int err = 0;
+
+	for (at = 0; at < nr_sectors && !err; at += len) {
+		void *part = buf + (at << SECTOR_SHIFT);
+
+		if (READ_ONCE(d->sync->stop) || (d->mended && time_after(jiffies, end)))
+			return -EAGAIN;
+		len = min(nr_sectors - at, PART);
+		err = other ? -EIO : read_part(d, d->leg, at, len, part);
+		if (err != -EIO)
+			continue;
+		err = read_other(d, at, len, part);
+		if (!err && d->mend)
+			err = write_back(d, at, len, part);
+		other = !d->mend;
+	}
+	return err;
+}
+
+static int replace_all(struct damage *d, void *buf)
+{
+	return read_other(d, 0, d->place->nr_sectors, buf) ?:
+	       write_back(d, 0, d->place->nr_sectors, buf);
+}
+
+static int read_damaged(struct damage *d, void *buf)
+{
+	struct dstb_sync *sync = d->sync;
+	int err = d->whole ? replace_all(d, buf) : read_parts(d, buf);
+
+	if (!d->mended)
+		return err;
+	spin_lock_irq(&sync->lock);
+	sync->status.repaired++;
+	spin_unlock_irq(&sync->lock);
+	pr_info_ratelimited("volume %s: node %u: %u sectors at sector %llu were repaired from another copy\n",
+			    sync->vol->name, d->place->legs[d->leg].node, d->mended, d->sector);
+	return err;
+}
+
+/* Where copies may differ nobody is asked: they must not be read in turns (R3). */
+static bool is_to_mend(struct dstb_node *node, u64 sector, u32 nr_sectors)
+{
+	int verdict;
+
+	if (may_differ(node->vol, sector) || !READ_ONCE(node->ready))
+		return true;
+	verdict = dstb_recovery_read_error(node, sector, nr_sectors);
+	if (verdict == DSTB_IO_DROP && dstb_member_may_give_up(node, DSTB_GIVE_UP_ABSENT))
+		dstb_member_failed(node, "a read failed");
+	return verdict < 0;
+}
+
+/**
+ * dstb_mend_read() - read a run from a copy; what can't be read there comes from another
+ * @sync:	the worker; dstb_sync_begin() was called, the region is locked
+ * @place:	where the run is, DSTB_RAW_SECTORS at most
+ * @leg:	which copy
+ * @sector:	its first sector, in the volume
+ * @nr:		the region that it is in
+ * @buf:	where to, as for dstb_raw_one()
+ *
+ * It is mended there, unless the policy wants it otherwise. A node that can't be mended has failed,
+ * if there is another one.
+ * Context: process, may sleep.
+ * Return: 0; -EIO when no copy that is there can be read; -EAGAIN when it is to be tried again.
+ */
+int dstb_mend_read(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg, u64 sector,
+		   u32 nr, void *buf)
+{
+	struct damage damage = {
+		.sync = sync, .place = place, .leg = leg, .sector = sector, .nr = nr,
+	};
+	struct dstb_node *node = node_of(&damage, leg);
+	int err = read_part(&damage, leg, 0, place->nr_sectors, buf);
+
+	if (err != -EIO)
+		return err;
+	atomic64_inc(&node->errors);
+	damage.mend = is_to_mend(node, sector, place->nr_sectors);
+	return READ_ONCE(node->ready) ? read_damaged(&damage, buf) : -EAGAIN;
+}
+
+/* ---- reads of requests ---- */
+
+/*
+ * Where copies may differ, all of the request has been read from another one, and must be what is
+ * read from here, too (R3); unless this one may alone have what was acknowledged.
+ */
+static int mend_run(struct dstb_sync *sync, const struct dstb_placement *place,
+		    const struct dstb_node *node, u64 sector, u32 nr)
+{
+	struct damage damage = {
+		.sync = sync, .place = place, .sector = sector, .nr = nr, .mend = true,
+		.whole = may_differ(sync->vol, sector) && !READ_ONCE(sync->vol->core->one_source),
+	};
+	int err;
+
+	while (node_of(&damage, damage.leg) != node)
+		if (++damage.leg == place->nr_legs)
+			return 0;
+	/* Once more when nodes have come or gone meanwhile. */
+	do {
+		dstb_sync_begin(sync);
+		err = read_damaged(&damage, sync->from);
+	} while (err == -EAGAIN && !dstb_sync_holds(sync) && !READ_ONCE(sync->stop));
+	return err;
+}
+
+static void mend(struct dstb_sync *sync, const struct dstb_repair *repair)
+{
+	struct dstb_volume *vol = sync->vol;
+	u32 nr = dstb_dirty_region(&vol->dirty, repair->sector);
+	/* Whole blocks of the medium: to write a part of one it would have to be read. */
+	u64 sector = round_down(repair->sector, PART);
+	u64 end = min_t(u64, round_up(repair->sector + repair->nr_sectors, PART),
+			vol->map.layout.capacity);
+	/* A target may have granted less than a MiB. */
+	u32 longest = min_not_zero(vol->max_sectors, DSTB_RAW_SECTORS);
+	struct dstb_placement place;
+	int err = 0;
+
+	if (!is_to_mend(repair->node, repair->sector, repair->nr_sectors))
+		return;
+	if (!dstb_dirty_lock(vol, nr, &sync->stop)) {
+		/* Later: dstb_resync_go_on(). */
+		dstb_resync_repair(repair->node, repair->sector, repair->nr_sectors);
+		return;
+	}
+	/* What nobody has just now: whoever reads there next asks again. */
+	for (; sector < end && !err; sector += place.nr_sectors)
+		err = dstb_place(&vol->map, sector, min_t(u64, end - sector, longest), &place) ?:
+		      mend_run(sync, &place, repair->node, sector, nr);
+	dstb_dirty_unlock(vol, nr);
+}
+
+/**
+ * dstb_mend_all() - mend what dstb_resync_repair() was asked for
+ * @sync:	the worker
+ *
+ * Context: process, may sleep.
+ */
+void dstb_mend_all(struct dstb_sync *sync)
+{
+	struct dstb_repair repair;
+
+	while (!READ_ONCE(sync->stop)) {
+		spin_lock_irq(&sync->lock);
+		if (!sync->nr_repairs) {
+			spin_unlock_irq(&sync->lock);
+			return;
+		}
+		repair = sync->repairs[0];
+		sync->nr_repairs--;
+		memmove(sync->repairs, sync->repairs + 1,
+			sync->nr_repairs * sizeof(sync->repairs[0]));
+		spin_unlock_irq(&sync->lock);
+		mend(sync, &repair);
+	}
+}
+
+/**
+ * dstb_resync_repair() - a read failed on a node: have it mended from another copy
+ * @node:	the node
+ * @sector:	first sector, in the volume
+ * @nr_sectors:	how many, in one region
+ *
+ * Context: any.
+ * Return: false when that can't be done: then the node has failed.
+ */
+bool dstb_resync_repair(struct dstb_node *node, u64 sector, u32 nr_sectors)
+{
+	struct dstb_sync *sync = node->vol->sync;
+	unsigned long flags;
+	bool ok = false;
+
+	if (!sync)
+		return false;
+	spin_lock_irqsave(&sync->lock, flags);
+	if (sync->nr_repairs < DSTB_MAX_REPAIRS) {
+		sync->repairs[sync->nr_repairs++] = (struct dstb_repair) {
+			.node = node, .sector = sector, .nr_sectors = nr_sectors,
+		};
+		ok = true;
+	}
+	spin_unlock_irqrestore(&sync->lock, flags);
+	if (ok)
+		dstb_resync_kick(node->vol);
+	return ok;
+}
+
+/**
+ * dstb_resync_forget() - nothing is mended any more on a node that has gone
+ * @vol:	the volume, its resync is stopped
+ * @gone:	the node; there are no requests
+ *
+ * Context: process.
+ */
+void dstb_resync_forget(struct dstb_volume *vol, const struct dstb_node *gone)
+{
+	struct dstb_sync *sync = vol->sync;
+	u32 i, left = 0;
+
+	if (!sync)
+		return;
+	spin_lock_irq(&sync->lock);
+	for (i = 0; i < sync->nr_repairs; i++)
+		if (sync->repairs[i].node != gone)
+			sync->repairs[left++] = sync->repairs[i];
+	sync->nr_repairs = left;
+	spin_unlock_irq(&sync->lock);
+}

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Allow-lists. All functions work in any context. docs/security.md has the threat model.
+ */
+#include <net/ipv6.h>
+
+#include "target/access.h"
+
+/**
+ * dstb_peer_is_local() - does the peer come without a network?
+ * @peer:	the peer
+ *
+ * Return: true for a volume of this kernel, and for a UNIX socket, which its file mode protects.
+ */
+bool dstb_peer_is_local(const struct dstb_peer *peer)
+{
+	return peer->family == AF_UNSPEC || peer->family == AF_UNIX;
+}
+
+/**
+ * dstb_peer_equal() - are two connections from the same peer?
+ * @a:		one
+ * @b:		the other
+ *
+ * Return: true if they have the same name, or no name and the same address.
+ */
+bool dstb_peer_equal(const struct dstb_peer *a, const struct dstb_peer *b)
+{
+	return !strcmp(a->name, b->name) &&
+	       (a->name[0] || ipv6_addr_equal(&a->address, &b->address));
+}
+
+static bool address_matches(const struct dstb_rule *rule, const struct dstb_peer *peer)
+{
+	if (!rule->prefix_len)
+		return true;
+	return (peer->family == AF_INET || peer->family == AF_INET6) &&
+	       ipv6_prefix_equal(&rule->prefix, &peer->address, rule->prefix_len);
+}
+
+/**
+ * dstb_access_right() - what may a peer do?
+ * @access:	of the export
+ * @peer:	the peer
+ *
+ * Return: its right; each one includes the lower ones.
+ */
+enum dst_right dstb_access_right(const struct dstb_access *access, const struct dstb_peer *peer)
+{
+	/* tlshd may trust a CA that was meant for another service, or all public ones. */
+	bool only_by_name = access->tls && str_has_prefix(peer->name, "cert:");
+	const struct dstb_rule *rule;
+	u32 right = DST_RIGHT_NONE;
+
+	if (dstb_peer_is_local(peer))
+		return DST_RIGHT_TAKEOVER;
+	if (access->tls && !peer->name[0])
+		return DST_RIGHT_NONE;
+	if (!access->nr_rules && !only_by_name)
+		return DST_RIGHT_TAKEOVER;
+	for (rule = access->rules; rule < access->rules + access->nr_rules; rule++)
+		if (address_matches(rule, peer) &&
+		    (rule->name[0] ? !strcmp(rule->name, peer->name) : !only_by_name))
+			right = max(right, rule->right);
+	return right;
+}
+
+/**
+ * dstb_access_expects() - can a peer with this address get any right?
+ * @access:	of the export
+ * @peer:	the peer; it need not have proven a name yet
+ *
+ * Return: false if no name would help it.
+ */
+bool dstb_access_expects(const struct dstb_access *access, const struct dstb_peer *peer)
+{
+	u32 i;
+
+	for (i = 0; i < access->nr_rules; i++)
+		if (address_matches(&access->rules[i], peer))
+			return true;
+	return !access->nr_rules || dstb_peer_is_local(peer);
+}

@@ -1,0 +1,242 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What a peer must pass before it can claim an export: TLS, and the allow-list.
+ *
+ * Until then it costs one struct dstb_tconn and a socket, for a limited time. A peer whose address
+ * no export expects can't use up the room of the others, and never makes tlshd work.
+ */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
+#include <linux/net.h>
+#include <net/ipv6.h>
+
+#include "main.h"
+#include "net/transport.h"
+#include "target/target.h"
+
+/* Connections of one listener that have no session: in all, from one address, from strangers. */
+#define MAX_WAITING		256
+#define MAX_WAITING_FROM_ONE	64
+#define MAX_STRANGERS		16
+/* TLS handshakes of one listener, each a process of tlshd: in all, and from one address. */
+#define MAX_TLS			32
+#define MAX_TLS_FROM_ONE	8
+
+/* Returns true if an export at the listener may let the peer in. @tls: only those with TLS. */
+static bool is_expected(const struct dstb_listener *listener, const struct dstb_peer *peer,
+			bool tls)
+{
+	struct dstb_export *exp = NULL;
+
+	while ((exp = dstb_export_next_at(listener, exp)))
+		if ((!tls || exp->config.access.tls) &&
+		    dstb_access_expects(&exp->config.access, peer))
+			return true;
+	return false;
+}
+
+/* Counts, shows and logs a denial. @only: the export; NULL: all at the listener. */
+static void record_denial(struct dstb_listener *listener, struct dstb_export *only,
+			  const struct dstb_peer *peer, const char *why)
+{
+	struct dstb_export *exp = NULL;
+	char text[DSTB_REASON_LEN];
+
+	lockdep_assert_held(&dstb_target_lock);
+	if (ipv6_addr_v4mapped(&peer->address))
+		scnprintf(text, sizeof(text), "%pI4: %s", &peer->address.s6_addr32[3], why);
+	else
+		scnprintf(text, sizeof(text), "%pI6c: %s", &peer->address, why);
+	while ((exp = dstb_export_next_at(listener, exp))) {
+		if (only && exp != only)
+			continue;
+		exp->denials.nr++;
+		strscpy(exp->denials.last, text, sizeof(exp->denials.last));
+	}
+	if (__ratelimit(&listener->log))
+		pr_warn("denied %s\n", text);
+}
+
+/* Both ends get the same sentence. */
+__printf(3, 4)
+static void deny(struct dstb_tconn *tc, struct dstb_export *exp, const char *format, ...)
+{
+	va_list args;
+	int len;
+
+	va_start(args, format);
+	len = vscnprintf(tc->ctl->text, sizeof(tc->ctl->text), format, args);
+	va_end(args);
+	record_denial(tc->listener, exp, &tc->peer, tc->ctl->text);
+	dstb_tconn_answer(tc, DST_WIRE_REJECT, DST_WIRE_EACCES, len);
+}
+
+static const char not_listed[] = "the address is not in the allow-list of the export (--allow)";
+
+/**
+ * dstb_target_has_room() - may a peer have one more connection without a session?
+ * @listener:	where it has connected
+ * @peer:	the peer
+ * @stranger:	gets true if no export there expects its address
+ *
+ * Context: process; dstb_target_lock held.
+ * Return: false if the connection must be closed at once.
+ */
+bool dstb_target_has_room(struct dstb_listener *listener, const struct dstb_peer *peer,
+			  bool *stranger)
+{
+	u32 same = 0, strangers = 0;
+	const struct dstb_tconn *tc;
+
+	*stranger = dstb_export_next_at(listener, NULL) && !is_expected(listener, peer, false);
+	list_for_each_entry(tc, &listener->tconns, list) {
+		same += ipv6_addr_equal(&tc->peer.address, &peer->address);
+		strangers += tc->stranger;
+	}
+	if (*stranger && strangers >= MAX_STRANGERS) {
+		record_denial(listener, NULL, peer, not_listed);
+		return false;
+	}
+	return listener->nr_tconns < MAX_WAITING &&
+	       (same < MAX_WAITING_FROM_ONE || dstb_peer_is_local(peer));
+}
+
+/**
+ * dstb_target_allows() - hold a HELLO against the allow-list, and reject it if it asks too much
+ * @tc:		the connection; its claim gets the peer's right
+ * @exp:	the export that the HELLO names, or NULL if there is none
+ *
+ * Context: process, may sleep; dstb_target_lock held.
+ * Return: false if the HELLO was rejected.
+ */
+bool dstb_target_allows(struct dstb_tconn *tc, struct dstb_export *exp)
+{
+	const char *who = tc->peer.name[0] ? tc->peer.name : "the address";
+	struct dstb_claim *claim = &tc->claim;
+
+	/* A stranger does not learn which exports exist. */
+	if (tc->stranger || (exp && !dstb_access_expects(&exp->config.access, &tc->peer))) {
+		deny(tc, exp, "%s", not_listed);
+		return false;
+	}
+	if (!exp)
+		return true;
+	claim->right = dstb_access_right(&exp->config.access, &tc->peer);
+	if (!claim->right && !tc->peer.name[0])
+		deny(tc, exp, "the export requires TLS: connect with dst+tls://");
+	else if (!claim->right)
+		deny(tc, exp, "%s is not in the allow-list of the export (--allow)", who);
+	else if (claim->role != DST_WIRE_READER && claim->right < DST_RIGHT_WRITE)
+		deny(tc, exp, "the allow-list of the export lets %s read, but not write", who);
+	else if (claim->takeover && claim->right < DST_RIGHT_TAKEOVER)
+		deny(tc, exp, "the allow-list of the export lets %s write, but not take over", who);
+	return !tc->answered;
+}
+
+/* ---- TLS ---- */
+
+static bool tls_has_room(const struct dstb_tconn *tc)
+{
+	const struct dstb_tconn *other;
+	u32 all = 0, same = 0;
+
+	list_for_each_entry(other, &tc->listener->tconns, list) {
+		u8 state = READ_ONCE(other->state);
+
+		if (state != DSTB_TCONN_TLS && state != DSTB_TCONN_TLS_FAILED)
+			continue;
+		all++;
+		same += ipv6_addr_equal(&other->peer.address, &tc->peer.address);
+	}
+	return all < MAX_TLS && same < MAX_TLS_FROM_ONE;
+}
+
+static bool may_begin_tls(struct dstb_tconn *tc)
+{
+	guard(mutex)(&dstb_target_lock);
+	if (tc->stranger)
+		deny(tc, NULL, "%s", not_listed);
+	else if (tc->listener->addr.transport != DST_TRANSPORT_TCP ||
+		 !is_expected(tc->listener, &tc->peer, true))
+		deny(tc, NULL, "the target offers no export with TLS to this address (--tls)");
+	else if (!tls_has_room(tc))
+		deny(tc, NULL, "the target has too many TLS handshakes under way: try again");
+	else
+		dstb_tconn_expect(tc, DSTB_TCONN_TLS);
+	return !tc->answered;
+}
+
+static void tls_done(struct dstb_tls *tls)
+{
+	queue_work(dstb_wq, &container_of(tls, struct dstb_tconn, tls)->hello_work);
+}
+
+/* tlshd has the socket and waits. The initiator sends its ClientHello when it has this reply. */
+static void reply_starttls(struct dstb_tconn *tc)
+{
+	struct dstb_wire_msg reply = { .op = DST_WIRE_STARTTLS, .flags = DST_WIRE_F_REPLY };
+	struct msghdr msg = { .msg_flags = MSG_DONTWAIT | MSG_NOSIGNAL };
+	struct kvec vec = { &tc->ctl->answer, sizeof(tc->ctl->answer) };
+
+	dstb_wire_encode(&tc->ctl->answer, &reply);
+	if (kernel_sendmsg(tc->conn.sock, &msg, &vec, 1, vec.iov_len) != vec.iov_len)
+		kernel_sock_shutdown(tc->conn.sock, SHUT_RDWR);
+}
+
+/**
+ * dstb_target_begin_tls() - answer STARTTLS
+ * @tc:		the connection
+ *
+ * Context: its hello_work, which is queued again when tlshd is done.
+ */
+void dstb_target_begin_tls(struct dstb_tconn *tc)
+{
+	int err;
+
+	if (!may_begin_tls(tc))
+		return;
+	/* Bytes that came in the clear must not count as a part of the first encrypted message. */
+	if (!dstb_conn_stop(&tc->conn)) {
+		dstb_conn_violation(&tc->conn, "data after STARTTLS");
+		return;
+	}
+	/* After this, the peer can't make the connection give up its place among the handshakes. */
+	if (READ_ONCE(tc->conn.broken))
+		return;
+	tc->tls.notify = tls_done;
+	err = dstb_tls_begin(&tc->tls, &tc->conn.sock, NULL);
+	if (!err) {
+		reply_starttls(tc);
+	} else if (tc->conn.sock) {
+		WRITE_ONCE(tc->state, DSTB_TCONN_DECIDING);
+		dstb_conn_start(&tc->conn, tc->conn.sock);
+		guard(mutex)(&dstb_target_lock);
+		deny(tc, NULL, "on the target, %s", dstb_tls_error(&tc->tls, err));
+	} else {
+		dstb_conn_fail(&tc->conn, "out of memory");
+	}
+}
+
+/**
+ * dstb_target_end_tls() - the handshake is done, or its time is over
+ * @tc:		the connection
+ *
+ * Context: its hello_work.
+ */
+void dstb_target_end_tls(struct dstb_tconn *tc)
+{
+	int err = dstb_tls_end(&tc->tls);
+
+	guard(mutex)(&dstb_target_lock);
+	if (READ_ONCE(tc->conn.broken))
+		return;
+	if (err) {
+		record_denial(tc->listener, NULL, &tc->peer, dstb_tls_error(&tc->tls, err));
+		kernel_sock_shutdown(tc->conn.sock, SHUT_RDWR);
+		WRITE_ONCE(tc->state, DSTB_TCONN_TLS_FAILED);
+		return;
+	}
+	strscpy(tc->peer.name, tc->tls.name, sizeof(tc->peer.name));
+	dstb_tconn_expect(tc, DSTB_TCONN_HELLO);
+	dstb_conn_start(&tc->conn, tc->conn.sock);
+}

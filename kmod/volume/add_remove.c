@@ -1,0 +1,632 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A node more, or one less, while a volume runs. docs/recovery.md says why no crash finds two
+ * volumes afterwards.
+ *
+ * All that can fail is done before anything changes: the new node is opened and looked at, the
+ * policy asked, memory taken. Then, for a moment, there are no requests (dstb_io_freeze()), no
+ * resync, and nothing else on the meta_wq; nobody commands (control_lock), goes through the nodes
+ * (nodes_lock) or decides who is out (member_lock). In that moment the nodes, the mapping and the
+ * table of the superblocks become others, and a new age with that table is recorded. If that finds
+ * no quorum the volume is held until it does, as with any other age.
+ *
+ * The new node is let in after that, like one that was replaced: not before is anything on its
+ * medium lost. A node that goes is put out and closed before that, as for a suspension; its memory
+ * goes a grace period after it is in no list.
+ *
+ * The command waits for as long as the media take; for resync and requests under way FREEZE_MS at
+ * most. To add one it does so until it is interrupted, with the lock of generic netlink that keeps
+ * families from coming and going; to remove one, in a worker. It has the control_lock meanwhile.
+ */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
+#include <linux/netlink.h>
+#include <linux/rcupdate.h>
+#include <linux/sched/mm.h>
+#include <linux/slab.h>
+
+#include "io/io.h"
+#include "lib/event.h"
+#include "lib/message.h"
+#include "main.h"
+#include "members/member.h"
+#include "members/member_int.h"
+#include "members/super.h"
+#include "node/node.h"
+#include "regions/write_intent.h"
+#include "resync/resync.h"
+#include "volume/volume.h"
+
+#define FREEZE_MS	10000	/* for resync; then for requests under way, while new ones wait */
+#define MAX_BLOCK	4096U	/* metadata is written in blocks of that size */
+
+/**
+ * struct change - a node that comes or goes
+ * @fn:		what is to be done on the meta_wq
+ * @vol:	the volume
+ * @node:	the node
+ * @slot:	its index
+ * @add:	it comes
+ * @overwrite:	although its medium is not blank
+ * @draft:	the mapping then; NULL: it is a witness, and the mapping stays
+ * @pools:	what requests are made from then; afterwards, what they were made from
+ * @old:	limits of the queue before
+ * @extack:	gets the sentence
+ * @err:	how it went
+ */
+struct change {
+	void (*fn)(struct change *c);
+	struct dstb_volume *vol;
+	struct dstb_node *node;
+	u32 slot;
+	bool add;
+	bool overwrite;
+	struct dstb_mapping *draft;
+	struct dstb_io_pools pools;
+	struct queue_limits old;
+	struct netlink_ext_ack *extack;
+	int err;
+};
+
+static void change_work_fn(void *arg)
+{
+	struct change *c = arg;
+
+	c->fn(c);
+}
+
+static int on_meta_wq(struct change *c, void (*fn)(struct change *c))
+{
+	c->fn = fn;
+	c->err = 0;
+	dstb_meta_call(&c->vol->meta_wq, change_work_fn, c);
+	return c->err;
+}
+
+/* ---- may it be? ---- */
+
+/* Another command may take as long as a device does. */
+static int begin(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+{
+	if (!mutex_lock_interruptible(&vol->control_lock))
+		return 0;
+	NL_SET_ERR_MSG(extack, "interrupted while another command was under way");
+	return -EINTR;
+}
+
+static int check_volume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+{
+	bool quorum;
+
+	if (!vol->super) {
+		dstb_set_error_msg(extack,
+				   "volume '%s' has no metadata, so its nodes can't be changed",
+				   vol->name);
+		return -EOPNOTSUPP;
+	}
+	if (!READ_ONCE(vol->started) || READ_ONCE(vol->gate_dead)) {
+		dstb_set_error_msg(extack, "volume '%s' is fenced, or not in service", vol->name);
+		return -EBUSY;
+	}
+	if (test_bit(0, &vol->map.faulted)) {
+		dstb_set_error_msg(extack, "volume '%s' is faulted", vol->name);
+		return -EBUSY;
+	}
+	spin_lock_irq(&vol->lock);
+	quorum = vol->quorum && !vol->core->forced;
+	spin_unlock_irq(&vol->lock);
+	if (!quorum) {
+		dstb_set_error_msg(extack, "volume '%s' has no quorum", vol->name);
+		return -EAGAIN;
+	}
+	return 0;
+}
+
+/* Requests for a node that is lost wait for it: they would not end. */
+static int check_lost(const struct change *c)
+{
+	const struct dstb_volume *vol = c->vol;
+	u32 i;
+
+	for (i = 0; i < vol->nr_data; i++) {
+		const struct dstb_node *node = vol->nodes[i];
+
+		if (node == c->node || READ_ONCE(node->part) == DSTB_DATA_OUTDATED ||
+		    READ_ONCE(node->ready))
+			continue;
+		dstb_set_error_msg(c->extack,
+				   "node %u is %s, and requests wait for it. Try again when it is in-sync or outdated",
+				   i, dstb_node_state_name(READ_ONCE(node->state)));
+		return -EAGAIN;
+	}
+	return 0;
+}
+
+/* Asks the policy about the nodes that there will be. */
+static int draft_mapping(struct change *c)
+{
+	struct dstb_volume *vol = c->vol;
+	struct dstb_layout_node *nodes;
+	u32 i, nr = 0;
+	int err;
+
+	nodes = kcalloc(vol->nr_data + 1, sizeof(*nodes), GFP_KERNEL);
+	if (!nodes)
+		return -ENOMEM;
+	for (i = 0; i < vol->nr_data + c->add; i++) {
+		const struct dstb_node *node = i < vol->nr_data ? vol->nodes[i] : c->node;
+
+		if (!c->add && node == c->node)
+			continue;
+		nodes[nr++] = (struct dstb_layout_node) {
+			.size = node->data_sectors,
+			.weight = node->config.weight,
+			.zone = node->config.zone,
+		};
+	}
+	c->draft = dstb_mapping_draft(&vol->map, nodes, nr, c->slot, c->extack);
+	kfree(nodes);
+	if (!IS_ERR(c->draft))
+		return dstb_io_pools_make(&c->pools, c->draft->layout.copies, nr);
+	err = PTR_ERR(c->draft);
+	c->draft = NULL;
+	return err;
+}
+
+static void change_free(struct change *c)
+{
+	dstb_mapping_scratch_free(c->draft);
+	dstb_io_pools_free(&c->pools);
+}
+
+/* ---- the moment ---- */
+
+static void table_add(struct change *c)
+{
+	struct dstb_volume *vol = c->vol;
+	struct dstb_super *super = vol->super;
+	struct dstb_super_node *entry = &super->nodes[c->slot];
+	u32 i;
+
+	for (i = vol->nr_nodes; i > c->slot; i--) {
+		WRITE_ONCE(vol->nodes[i], vol->nodes[i - 1]);
+		WRITE_ONCE(vol->nodes[i]->index, i);
+		super->nodes[i] = super->nodes[i - 1];
+	}
+	*entry = (struct dstb_super_node) {
+		.size = c->node->data_sectors,
+		.weight = c->node->config.weight,
+		.zone = c->node->config.zone,
+	};
+	export_uuid(entry->uuid, &c->node->uuid);
+	/* The node, then the pointer, then the number: pairs with dstb_volume_node(). */
+	smp_store_release(&vol->nodes[c->slot], c->node);
+	/* likewise */
+	smp_store_release(&vol->nr_nodes, vol->nr_nodes + 1);
+	dstb_core_add(vol->core, c->slot, dstb_disk_id(entry->uuid), c->node->config.witness);
+}
+
+static void table_remove(struct change *c)
+{
+	struct dstb_volume *vol = c->vol;
+	struct dstb_super *super = vol->super;
+	u32 i;
+
+	for (i = c->slot; i + 1 < vol->nr_nodes; i++) {
+		WRITE_ONCE(vol->nodes[i], vol->nodes[i + 1]);
+		WRITE_ONCE(vol->nodes[i]->index, i);
+		super->nodes[i] = super->nodes[i + 1];
+	}
+	memset(&super->nodes[i], 0, sizeof(super->nodes[i]));
+	/* Nobody looks for it any more, then it is not there. */
+	smp_store_release(&vol->nr_nodes, i);
+	WRITE_ONCE(vol->nodes[i], NULL);
+	dstb_core_remove(vol->core, c->slot);
+}
+
+static void change_table(struct change *c)
+{
+	struct dstb_volume *vol = c->vol;
+	struct dstb_super *super = vol->super;
+	int more = c->add ? 1 : -1;
+
+	WRITE_ONCE(vol->table, vol->table + 1);
+	spin_lock_irq(&vol->member_lock);
+	if (c->add)
+		table_add(c);
+	else
+		table_remove(c);
+	if (c->draft) {
+		dstb_mapping_switch(&vol->map, c->draft);
+		vol->nr_data += more;
+	}
+	spin_unlock_irq(&vol->member_lock);
+	if (!c->draft)
+		return;
+	memcpy(super->fingerprint, vol->map.fingerprint, sizeof(super->fingerprint));
+	swap(vol->pools, c->pools);
+	if (c->add)
+		dstb_node_deepen(c->node);
+}
+
+static void switch_fn(struct change *c)
+{
+	struct dstb_volume *vol = c->vol;
+
+	c->err = dstb_commit_before_change(vol, c->add ? NULL : c->node, c->extack);
+	if (c->err && !READ_ONCE(vol->gate_dead))
+		return;
+	mutex_lock(&vol->nodes_lock);
+	/* Under the lock: who ends everything finds the node, if it does that later. */
+	if (READ_ONCE(vol->gate_dead)) {
+		dstb_set_error_msg(c->extack, "volume '%s' is fenced, or being stopped",
+				   vol->name);
+		c->err = -EBUSY;
+	} else if (c->draft) {
+		c->err = dstb_mapping_switch_begin(&vol->map, c->draft);
+		if (c->err)
+			dstb_set_error_msg(c->extack, "policy '%s' was unloaded meanwhile",
+					   vol->map.policy_name);
+	}
+	if (!c->err) {
+		change_table(c);
+		if (c->draft)
+			dstb_mapping_switch_end();
+	}
+	mutex_unlock(&vol->nodes_lock);
+	if (!c->err)
+		dstb_commit(vol);
+}
+
+static int not_still(const struct change *c, int err, const char *who)
+{
+	if (err == -EINTR)
+		NL_SET_ERR_MSG(c->extack, "interrupted, nothing was changed");
+	else
+		dstb_set_error_msg(c->extack,
+				   "timed out waiting for %s, nothing was changed. Try again", who);
+	return err;
+}
+
+static int switch_over(struct change *c)
+{
+	struct dstb_volume *vol = c->vol;
+	bool limits = c->add && c->draft;
+	unsigned int noio;
+	int err;
+
+	/* First the resync: requests need not wait for the region that it is at. */
+	err = dstb_resync_pause(vol, FREEZE_MS);
+	if (err)
+		return not_still(c, err, "the resync to pause");
+	err = dstb_io_freeze(vol, FREEZE_MS);
+	if (err) {
+		dstb_resync_go_on(vol);
+		return not_still(c, err, "requests to finish");
+	}
+	/* Memory must not be reclaimed through the volume now. */
+	noio = memalloc_noio_save();
+	if (limits)
+		err = dstb_limits_add(vol, c->node, &c->old);
+	if (err) {
+		dstb_set_error_msg(c->extack,
+				   "the queue limits of the new disk don't fit the volume (error %d)",
+				   -err);
+	} else {
+		err = on_meta_wq(c, switch_fn);
+		if (err && limits)
+			dstb_limits_set(vol, &c->old);
+	}
+	if (!err && !c->add)
+		dstb_resync_forget(vol, c->node);
+	dstb_io_thaw(vol);
+	dstb_resync_go_on(vol);
+	memalloc_noio_restore(noio);
+	if (err)
+		return err;
+	dstb_volume_changed();
+	dstb_volume_node_changed(vol);
+	return 0;
+}
+
+/* ---- a node more ---- */
+
+/* A node that is suspended, or away, is not open here: by another name its medium may be given. */
+static int check_stranger(struct change *c)
+{
+	struct dstb_super *theirs = kvzalloc(sizeof(*theirs), GFP_NOIO);
+	const struct dstb_super *ours = c->vol->super;
+	enum dstb_disk_state state;
+	const char *why;
+	int err;
+	u32 i;
+
+	err = theirs ? dstb_super_read(c->node, theirs, &state, &why) : -ENOMEM;
+	if (err)
+		dstb_set_error_msg(c->extack, "the new disk can't be read (error %d)", -err);
+	for (i = 0; !err && state == DSTB_DISK_VALID && i < c->vol->nr_nodes; i++) {
+		if (memcmp(theirs->node, ours->nodes[i].uuid, sizeof(theirs->node)))
+			continue;
+		dstb_set_error_msg(c->extack, "the disk is already node %u of the volume", i);
+		err = -EEXIST;
+	}
+	kvfree(theirs);
+	return err;
+}
+
+static void look_fn(struct change *c)
+{
+	c->err = dstb_member_check_medium(c->node, c->overwrite, c->extack) ?: check_stranger(c);
+	if (c->err || c->node->look)
+		return;
+	c->err = dstb_super_try(c->node);
+	if (c->err)
+		dstb_set_error_msg(c->extack, "the new disk can't be written (error %d)", -c->err);
+}
+
+/* It is a node, whatever happens from here on: what was on its medium is of no use any more. */
+static void admit_fn(struct change *c)
+{
+	int err;
+
+	if (READ_ONCE(c->vol->gate_dead))
+		return;
+	err = dstb_super_wipe(c->node);
+	if (err)
+		dstb_join_failed(c->node, err);
+	else
+		dstb_admit_added(c->node);
+}
+
+/* With the node's link: who looks at it, or is to leave it, waits. */
+static int bring_in(struct change *c)
+{
+	struct dstb_node *node = c->node;
+	int err;
+
+	err = dstb_node_open(node, c->extack);
+	if (!err && node->config.witness && node->lim.logical_block_size > MAX_BLOCK) {
+		dstb_set_error_msg(c->extack,
+				   "the new disk has blocks of %u bytes, the maximum is %u",
+				   node->lim.logical_block_size, MAX_BLOCK);
+		err = -EMEDIUMTYPE;
+	}
+	if (!err && !node->config.witness)
+		err = draft_mapping(c) ?: dstb_limits_suit(c->vol, node, c->extack);
+	if (!err && !node->config.witness && !c->vol->dirty.bits) {
+		NL_SET_ERR_MSG(c->extack,
+			       "a volume created with one copy can't get a second one. Create a new volume with two nodes");
+		err = -EOPNOTSUPP;
+	}
+	if (!err && node->look)
+		err = on_meta_wq(c, look_fn) ?: dstb_node_own(node, c->extack);
+	if (!err)
+		err = on_meta_wq(c, look_fn);
+	if (!err)
+		err = switch_over(c);
+	if (err)
+		return err;
+	dstb_event_node(node, NULL, dstb_node_state_name(READ_ONCE(node->state)), "added");
+	on_meta_wq(c, admit_fn);
+	return 0;
+}
+
+static int add(struct change *c, const struct dstb_node_config *cfg)
+{
+	struct dstb_volume *vol = c->vol;
+	struct dstb_node *node;
+	int err;
+
+	c->slot = cfg->witness ? vol->nr_nodes : vol->nr_data;
+	if (vol->nr_nodes == DSTB_MAX_NODES) {
+		dstb_set_error_msg(c->extack, "volume '%s' already has the maximum of %u nodes",
+				   vol->name, vol->nr_nodes);
+		return -E2BIG;
+	}
+	err = dstb_member_check_place(vol, NULL, cfg, c->extack) ?: check_lost(c) ?:
+	      dstb_commit_check_votes(vol, c->node, c->extack);
+	if (err)
+		return err;
+	node = dstb_node_alloc(vol, c->slot, cfg);
+	if (!node)
+		return -ENOMEM;
+	/* Whoever has it keeps it, even if the volume has taken over the others. */
+	node->taken = true;
+	if (!c->overwrite)
+		dstb_node_look_first(node);
+	uuid_gen(&node->uuid);
+	c->node = node;
+	mutex_lock(&node->link);
+	err = bring_in(c);
+	/* With the link: who has waited for it to connect the node again finds that it is none. */
+	if (err)
+		WRITE_ONCE(node->closing, true);
+	mutex_unlock(&node->link);
+	if (err) {
+		dstb_member_quiesce_node(node);
+		dstb_node_destroy(node);
+	}
+	return err;
+}
+
+/**
+ * dstb_node_add() - a node more
+ * @vol:	the volume
+ * @cfg:	where it is, and whether it is a witness
+ * @overwrite:	although it is not blank
+ * @index:	gets its index
+ * @extack:	gets the sentence
+ *
+ * Nodes with data come before witnesses, whose indices change then.
+ *
+ * Return: 0, and it is a node, its resync has begun; or a negative errno, and nothing is changed.
+ */
+int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, bool overwrite,
+		  u32 *index, struct netlink_ext_ack *extack)
+{
+	struct change c = { .vol = vol, .add = true, .overwrite = overwrite, .extack = extack };
+	int err;
+
+	err = begin(vol, extack);
+	if (err)
+		return err;
+	err = check_volume(vol, extack) ?: add(&c, cfg);
+	mutex_unlock(&vol->control_lock);
+	change_free(&c);
+	*index = c.slot;
+	return err;
+}
+
+/* ---- a node less ---- */
+
+/*
+ * It is to be of use elsewhere. Only what is ours, and has nothing that we have not; and when the
+ * others know that they are without it.
+ */
+static void wipe_fn(struct change *c)
+{
+	const struct dstb_super *ours = c->vol->super;
+	struct dstb_super *theirs = kvzalloc(sizeof(*theirs), GFP_NOIO);
+	enum dstb_disk_state state;
+	const char *why;
+	u8 uuid[16];
+
+	export_uuid(uuid, &c->node->uuid);
+	if (c->vol->core->record.nr_before || READ_ONCE(c->vol->gate_dead))
+		c->err = -EAGAIN;
+	else
+		c->err = theirs ? dstb_super_read(c->node, theirs, &state, &why) : -ENOMEM;
+	if (!c->err && (state != DSTB_DISK_VALID ||
+			memcmp(theirs->volume, ours->volume, sizeof(ours->volume)) ||
+			memcmp(theirs->node, uuid, sizeof(uuid)) ||
+			dstb_record_relate(&theirs->label.record, &c->vol->core->record) !=
+			DSTB_FOLLOWS))
+		c->err = -EMEDIUMTYPE;
+	if (!c->err && !c->node->look)
+		c->err = dstb_super_wipe(c->node);
+	kvfree(theirs);
+}
+
+/* It is in no list any more. */
+static void let_go(struct change *c)
+{
+	struct netlink_ext_ack ignored = {};
+	struct dstb_node *node = c->node;
+	int err;
+
+	dstb_member_quiesce_node(node);
+	disable_work_sync(&node->pend_work);
+	WRITE_ONCE(node->taken, true); /* whoever has it by now keeps it */
+	mutex_lock(&node->link);
+	dstb_node_look_first(node);
+	err = node->config.path[0] || node->config.addr.len ? node->ops->reopen(node, &ignored) :
+							      -ENODEV;
+	if (!err && node->look)
+		err = on_meta_wq(c, wipe_fn) ?: dstb_node_own(node, &ignored);
+	if (!err)
+		err = on_meta_wq(c, wipe_fn);
+	node->ops->close(node);
+	mutex_unlock(&node->link);
+	if (err)
+		pr_warn("volume %s: can't erase the superblock of removed node %u (error %d)\n",
+			c->vol->name, c->slot, -err);
+	dstb_event_node(node, dstb_node_state_name(READ_ONCE(node->state)), "removed",
+			err ? "its superblock could not be erased" : "");
+	synchronize_rcu(); /* who found it in the list */
+	dstb_node_destroy(node);
+}
+
+static int check_data_node(struct change *c)
+{
+	struct dstb_volume *vol = c->vol;
+	struct dstb_dirty *dirty = &vol->dirty;
+	int err;
+
+	err = draft_mapping(c);
+	if (err)
+		return err;
+	if (c->draft->layout.copies == 1) {
+		NL_SET_ERR_MSG(c->extack,
+			       "only one copy would be left. To change the disk, use 'dstctl node replace'");
+		return -EOPNOTSUPP;
+	}
+	/* What readers have seen in such a region may be on this node only (R3). */
+	if (c->node->part == DSTB_DATA_IN_SYNC && !bitmap_empty(dirty->unclean, dirty->nr_regions)) {
+		NL_SET_ERR_MSG(c->extack,
+			       "copies are still being compared. Try again when 'dstctl volume show' reports nothing dirty");
+		return -EAGAIN;
+	}
+	return 0;
+}
+
+static int take_out(struct change *c)
+{
+	struct dstb_volume *vol = c->vol;
+	struct dstb_node *node = c->node;
+	int err;
+
+	if (!node->config.witness && vol->nr_data == 1) {
+		dstb_set_error_msg(c->extack, "node %u is the only one with data", c->slot);
+		return -EBUSY;
+	}
+	err = check_lost(c) ?:
+	      dstb_commit_check_votes(vol, c->node, c->extack);
+	if (!err && !node->config.witness)
+		err = check_data_node(c);
+	if (!err && !dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT)) {
+		dstb_set_error_msg(c->extack, "node %u is the last one that has all data", c->slot);
+		err = -EBUSY;
+	}
+	if (err)
+		return err;
+	dstb_member_kick(vol);
+	dstb_member_suspend(node);
+	return 0;
+}
+
+/**
+ * dstb_node_remove() - a node less
+ * @vol:	the volume
+ * @ref:	the node
+ * @extack:	gets the sentence
+ *
+ * Those after it get the index before theirs.
+ *
+ * Return: 0, and its medium is blank but for the data, if it could be reached; or a negative errno,
+ * and it is a node as before; one that was in service comes back, others are suspended.
+ */
+int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref,
+		     struct netlink_ext_ack *extack)
+{
+	struct change c = { .vol = vol, .slot = ref.index, .extack = extack };
+	struct dstb_node *node;
+	bool was = false;
+	int err;
+
+	err = begin(vol, extack);
+	if (err)
+		return err;
+	err = check_volume(vol, extack);
+	if (!err) {
+		node = dstb_node_of(vol, ref, extack);
+		err = PTR_ERR_OR_ZERO(node);
+	}
+	if (!err) {
+		c.node = node;
+		was = node->suspended || READ_ONCE(node->state) == DST_NODE_STATE_FAILED ||
+		      READ_ONCE(node->state) == DST_NODE_STATE_REJECTED;
+		err = take_out(&c);
+	}
+	if (!err)
+		err = switch_over(&c);
+	if (!err)
+		let_go(&c);
+	/* That may take a while: whoever meant this node until now does not mean the next one. */
+	if (!err)
+		WRITE_ONCE(vol->table, vol->table + 1);
+	else if (c.node && c.node->suspended && !was)
+		dstb_member_resume(c.node);
+	mutex_unlock(&vol->control_lock);
+	change_free(&c);
+	return err;
+}

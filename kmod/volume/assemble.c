@@ -1,0 +1,534 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A volume from what the superblocks of its nodes say.
+ *
+ * First the nodes are only read, with remote ones opened as a reader: whoever uses them is not
+ * disturbed, and a refusal changes nothing. When it is clear what they are, they are opened for
+ * writing (with --takeover, that fences who had them), looked at once more, and the volume is
+ * claimed. The recovery core decides which record counts: recovery/election.c.
+ */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
+#include <linux/netlink.h>
+#include <linux/slab.h>
+#include <linux/vmalloc.h>
+
+#include "lib/message.h"
+#include "members/callbacks.h"
+#include "members/member.h"
+#include "members/member_int.h"
+#include "members/super.h"
+#include "node/node.h"
+#include "regions/bitmap.h"
+#include "regions/write_intent.h"
+#include "resync/resync.h"
+#include "volume/assemble.h"
+#include "volume/volume.h"
+
+/**
+ * struct found - a node that was given, and what it holds
+ * @node:	the node
+ * @super:	its superblock
+ * @valid:	there is one
+ * @slot:	its place in the volume, once that is known
+ * @out:	it can't be used: another history, or no part of the volume any more
+ * @why:	the sentence about one that can't be reached, or read
+ */
+struct found {
+	struct dstb_node *node;
+	struct dstb_super *super;
+	bool valid;
+	u32 slot;
+	bool out;
+	char why[DSTB_MSG_LEN];
+};
+
+/**
+ * struct party - all nodes that were given
+ * @vol:	the volume
+ * @nr:		how many
+ * @all:	the nodes
+ * @best:	the one whose superblock counts
+ * @labels:	of the nodes, for the election
+ * @election:	its result
+ */
+struct party {
+	struct dstb_volume *vol;
+	u32 nr;
+	struct found *all;
+	struct found *best;
+	const struct dstb_label **labels;
+	struct dstb_election election;
+};
+
+/* ---- reading ---- */
+
+/* There may be enough others. If not, the refusal tells it. */
+static void cannot_use(const struct party *party, struct found *f, const char *why)
+{
+	pr_warn("volume %s: %s\n", party->vol->name, why);
+	strscpy(f->why, why, sizeof(f->why));
+}
+
+/* Of the first node that can't be used; NULL when all were what they are. */
+static const char *first_trouble(const struct party *party)
+{
+	u32 i;
+
+	for (i = 0; i < party->nr; i++)
+		if (party->all[i].why[0])
+			return party->all[i].why;
+	return NULL;
+}
+
+static int read_one(struct party *party, struct found *f, u32 i, struct netlink_ext_ack *extack)
+{
+	const char *name = party->vol->name;
+	char text[DSTB_MSG_LEN];
+	enum dstb_disk_state state;
+	const char *why = NULL;
+	int err;
+
+	err = dstb_super_read(f->node, f->super, &state, &why);
+	if (err == -ENOMEM) {
+		dstb_set_error_msg(extack, "node %u can't be read (error %d)", i, -err);
+		return err;
+	}
+	/* As one that can't be reached. */
+	if (err) {
+		scnprintf(text, sizeof(text), "%s can't be read (error %d)",
+			  f->node->config.path[0] ? f->node->config.path : f->node->config.export,
+			  -err);
+		cannot_use(party, f, text);
+		f->node->ops->close(f->node);
+		return 0;
+	}
+	switch (state) {
+	case DSTB_DISK_VALID:
+		f->valid = true;
+		party->labels[i] = &f->super->label;
+		if (!strcmp(f->super->name, name))
+			return 0;
+		dstb_set_error_msg(extack, "node %u belongs to volume '%s', not to '%s'", i,
+				   f->super->name, name);
+		return -EMEDIUMTYPE;
+	case DSTB_DISK_BLANK:
+		return 0; /* a new medium: it is adopted when the volume is there */
+	case DSTB_DISK_CORRUPT:
+		dstb_set_error_msg(extack, "the superblock of node %u is damaged: %s", i, why);
+		return -EUCLEAN;
+	default:
+		dstb_set_error_msg(extack, "node %u has no DST superblock", i);
+		return -EMEDIUMTYPE;
+	}
+}
+
+/* Nodes that can't be reached, or read, now may come later; what can be read must be ours. */
+static int read_all(struct party *party, const struct dstb_volume_config *cfg,
+		    struct netlink_ext_ack *extack)
+{
+	int err = 0;
+	u32 i;
+
+	for (i = 0; i < party->nr && !err; i++) {
+		struct netlink_ext_ack ignored = {};
+		struct found *f = &party->all[i];
+
+		f->super = kvzalloc(sizeof(*f->super), GFP_KERNEL);
+		f->node = dstb_node_alloc(party->vol, i, &cfg->nodes[i]);
+		/* same_twice() looks for those before it there */
+		party->vol->nodes[i] = f->node;
+		if (!f->super || !f->node)
+			return -ENOMEM;
+		dstb_node_look_first(f->node);
+		err = dstb_node_open(f->node, &ignored);
+		if (err == -EEXIST || (err == -EBUSY && cfg->nodes[i].path[0])) {
+			dstb_set_error_msg(extack, "%s", ignored._msg ?: "busy");
+			return err;
+		}
+		if (err)
+			cannot_use(party, f, ignored._msg ?: "can't be opened");
+		err = err ? 0 : read_one(party, f, i, extack);
+	}
+	return err;
+}
+
+/* ---- deciding ---- */
+
+static int check_same_volume(const struct party *party, struct netlink_ext_ack *extack)
+{
+	u32 i, j;
+
+	for (i = 0; i < party->nr; i++) {
+		for (j = 0; j < i; j++) {
+			const struct found *a = &party->all[i], *b = &party->all[j];
+
+			if (!a->valid || !b->valid)
+				continue;
+			if (memcmp(a->super->volume, b->super->volume, sizeof(a->super->volume))) {
+				dstb_set_error_msg(extack,
+						   "nodes %u and %u belong to different volumes with the same name",
+						   j, i);
+				return -EMEDIUMTYPE;
+			}
+			if (a->super->label.id == b->super->label.id) {
+				dstb_set_error_msg(extack,
+						   "nodes %u and %u are the same disk, or one is a clone. Give only one of them",
+						   j, i);
+				return -EEXIST;
+			}
+		}
+	}
+	return 0;
+}
+
+static int no_quorum(const struct party *party, struct netlink_ext_ack *extack)
+{
+	const struct dstb_record *record = &party->best->super->label.record;
+	const char *trouble = first_trouble(party);
+	u32 i;
+
+	for (i = 0; i < party->nr; i++) {
+		if (!party->labels[i] || dstb_record_find(record, party->labels[i]->id) < record->nr)
+			continue;
+		dstb_set_error_msg(extack,
+				   "node %u is no longer part of the volume. Assemble without it",
+				   i);
+		return -EMEDIUMTYPE;
+	}
+	dstb_set_error_msg(extack, "only %u of %u nodes are available%s%s", party->election.votes,
+			   record->nr, trouble ? "; " : ", and more than half are needed",
+			   trouble ?: "");
+	return -EAGAIN;
+}
+
+static int no_copy(const struct party *party, struct netlink_ext_ack *extack)
+{
+	const char *trouble = first_trouble(party);
+	u32 slot = party->election.culprit;
+
+	if (party->election.seats[slot] == DSTB_SEAT_INVALID) {
+		dstb_set_error_msg(extack,
+				   "the disk of node %u is an old copy. Assemble with the current disk",
+				   slot);
+		return -EMEDIUMTYPE;
+	}
+	if (trouble)
+		dstb_set_error_msg(extack, "node %u has the only copy; %s", slot, trouble);
+	else
+		dstb_set_error_msg(extack,
+				   "node %u is missing, and no other node has its data. Assemble with that node",
+				   slot);
+	return -ENODATA;
+}
+
+static int elect(struct party *party, bool degraded, struct netlink_ext_ack *extack)
+{
+	enum dstb_outcome outcome = dstb_elect(&party->election, party->labels, party->nr, degraded);
+	const char *trouble = first_trouble(party);
+
+	party->best = &party->all[party->election.winner];
+	switch (outcome) {
+	case DSTB_ELECTED:
+		break;
+	case DSTB_NO_LABEL:
+		if (trouble)
+			dstb_set_error_msg(extack, "no node is available; %s", trouble);
+		else
+			NL_SET_ERR_MSG(extack, "no node has a superblock of this volume");
+		return -ENODEV;
+	case DSTB_NO_QUORUM:
+		return no_quorum(party, extack);
+	case DSTB_SPLIT_BRAIN:
+		NL_SET_ERR_MSG(extack,
+			       "split brain: the nodes were written independently. Assemble the nodes of one side with --degraded. The volume then lacks all writes of the other side");
+		return -ENOTUNIQ;
+	case DSTB_NO_COPY:
+		return no_copy(party, extack);
+	case DSTB_NO_SOURCE:
+		dstb_set_error_msg(extack,
+				   "only node %u has all acknowledged writes. %s. With --degraded, writes that only it has are lost",
+				   party->election.culprit,
+				   party->election.seats[party->election.culprit] ?
+				   "Its disk is an old copy: assemble with the current disk" :
+				   "Assemble with that node");
+		return -ENODATA;
+	}
+	return 0;
+}
+
+/* Each node to its place; those that did not say who they are, to the places that are left. */
+static int seat(struct party *party, struct netlink_ext_ack *extack)
+{
+	const struct dstb_super *super = party->best->super;
+	DECLARE_BITMAP(taken, DST_DISK_MAX_NODES) = {};
+	u32 i, slot;
+
+	for (i = 0; i < party->nr; i++) {
+		struct found *f = &party->all[i];
+
+		if (!f->valid)
+			continue;
+		f->slot = dstb_record_find(&super->label.record, f->super->label.id);
+		f->out = f->slot == super->label.record.nr ||
+			 party->election.seats[f->slot] == DSTB_SEAT_DIVERGED;
+		if (f->slot < super->label.record.nr)
+			__set_bit(f->slot, taken);
+	}
+	for (i = 0; i < party->nr; i++) {
+		if (party->all[i].valid)
+			continue;
+		slot = find_first_zero_bit(taken, super->label.record.nr);
+		if (slot >= super->label.record.nr) {
+			dstb_set_error_msg(extack, "%u nodes were given, the volume has %u",
+					   party->nr, super->label.record.nr);
+			return -E2BIG;
+		}
+		party->all[i].slot = slot;
+		__set_bit(slot, taken);
+	}
+	return 0;
+}
+
+static int take_seats(struct party *party)
+{
+	const struct dstb_super *super = party->best->super;
+	static const struct dstb_node_config nowhere = {};
+	struct dstb_volume *vol = party->vol;
+	u32 i;
+
+	for (i = 0; i < party->nr; i++)
+		vol->nodes[i] = NULL;
+	vol->nr_nodes = super->label.record.nr;
+	vol->nr_data = 0;
+	for (i = 0; i < party->nr; i++) {
+		struct found *f = &party->all[i];
+
+		if (f->slot == super->label.record.nr) {
+			f->node->ops->close(f->node);
+			synchronize_rcu(); /* who found it in the list */
+			dstb_node_destroy(f->node);
+			f->node = NULL;
+			continue;
+		}
+		vol->nodes[f->slot] = f->node;
+		f->node->index = f->slot;
+		/* It was written apart: whoever did that keeps it, if the others are taken over. */
+		if (f->out)
+			f->node->taken = true;
+	}
+	for (i = 0; i < vol->nr_nodes; i++) {
+		struct dstb_node *node = vol->nodes[i];
+		const struct dstb_super_node *entry = &super->nodes[i];
+
+		if (!node) {
+			node = dstb_node_alloc(vol, i, &nowhere);
+			if (!node)
+				return -ENOMEM;
+			vol->nodes[i] = node;
+		}
+		node->config.weight = entry->weight;
+		node->config.zone = entry->zone;
+		node->config.witness = dstb_record_is_witness(&super->label.record, i);
+		node->data_sectors = entry->size;
+		import_uuid(&node->uuid, entry->uuid);
+		vol->nr_data += !node->config.witness;
+	}
+	*vol->super = *super;
+	return 0;
+}
+
+/* ---- opening for good ---- */
+
+static int reopen_one(struct party *party, struct found *f, struct netlink_ext_ack *extack)
+{
+	struct dstb_super *again;
+	enum dstb_disk_state state;
+	const char *why = NULL;
+	int err;
+
+	err = dstb_node_own(f->node, extack);
+	if (err)
+		return err;
+	again = kvzalloc(sizeof(*again), GFP_KERNEL);
+	err = again ? dstb_super_read(f->node, again, &state, &why) : -ENOMEM;
+	if (!err && (state != DSTB_DISK_VALID || again->sequence != f->super->sequence ||
+		     memcmp(&again->label, &f->super->label, sizeof(again->label)))) {
+		dstb_set_error_msg(extack, "another machine wrote to node %u during assembly",
+				   f->node->index);
+		err = -EBUSY;
+	}
+	kvfree(again);
+	f->node->super_seq = f->super->sequence;
+	if (!err)
+		err = dstb_super_read_stamp(f->node, f->super);
+	/* A damaged bitmap is reported when its bits are needed. */
+	return err == -EUCLEAN ? 0 : err;
+}
+
+static int reopen_all(struct party *party, struct netlink_ext_ack *extack)
+{
+	u32 i;
+	int err;
+
+	party->vol->vain = true;
+	for (i = 0; i < party->nr; i++) {
+		struct found *f = &party->all[i];
+
+		if (!f->node)
+			continue;
+		if (!f->valid || f->out) {
+			f->node->ops->close(f->node);
+			continue;
+		}
+		err = reopen_one(party, f, extack);
+		if (err)
+			return err;
+	}
+	return 0;
+}
+
+static void fill_config(struct dstb_volume_config *cfg, const struct dstb_super *super)
+{
+	u32 i;
+
+	strscpy(cfg->policy, super->policy, sizeof(cfg->policy));
+	cfg->nr_params = super->nr_params;
+	for (i = 0; i < super->nr_params; i++) {
+		strscpy(cfg->params[i].name, super->params[i].name, sizeof(cfg->params[i].name));
+		cfg->params[i].value = super->params[i].value;
+	}
+}
+
+static int check_layout(const struct dstb_volume *vol, struct netlink_ext_ack *extack)
+{
+	const struct dstb_super *super = vol->super;
+
+	if (super->capacity == vol->map.layout.capacity &&
+	    super->label.record.copies == vol->map.layout.copies)
+		return 0;
+	dstb_set_error_msg(extack,
+			   "policy '%s' does not match the volume: it gives %llu sectors, %u copies. Load the original policy",
+			   super->policy, vol->map.layout.capacity, vol->map.layout.copies);
+	return -EINVAL;
+}
+
+static int assemble(struct party *party, struct dstb_volume_config *cfg,
+		    struct netlink_ext_ack *extack)
+{
+	struct dstb_volume *vol = party->vol;
+	int err;
+
+	err = read_all(party, cfg, extack);
+	if (!err)
+		err = check_same_volume(party, extack);
+	if (!err)
+		err = elect(party, cfg->degraded, extack);
+	if (!err)
+		err = seat(party, extack);
+	if (!err)
+		err = dstb_volume_take_uuid(vol, party->best->super->volume, extack);
+	if (!err)
+		err = take_seats(party);
+	if (err)
+		return err;
+	fill_config(cfg, vol->super);
+	err = dstb_volume_lay_out(vol, cfg, vol->super->fingerprint, extack);
+	if (!err)
+		err = check_layout(vol, extack);
+	/* Elect once more with the stamps. They can be compared only when no other writer is left. */
+	err = err ?: reopen_all(party, extack) ?: elect(party, cfg->degraded, extack);
+	if (err)
+		return err;
+	spin_lock_irq(&vol->member_lock);
+	dstb_core_assemble(vol->core, &party->election, party->labels, party->nr, vol->instance);
+	dstb_member_publish(vol);
+	spin_unlock_irq(&vol->member_lock);
+	return dstb_assemble_check_links(vol, extack);
+}
+
+/**
+ * dstb_assemble_nodes() - open the nodes of a volume that was there before
+ * @vol:	the volume; gets its superblock, its nodes in their order, its mapping
+ * @cfg:	its nodes, in any order; gets policy and parameters
+ * @extack:	gets the sentence
+ *
+ * Context: process; sleeps, seconds for each node at most.
+ * Return: 0 or a negative errno, and nothing is changed on the media.
+ */
+int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
+			struct netlink_ext_ack *extack)
+{
+	struct party party = { .vol = vol, .nr = cfg->nr_nodes };
+	u32 i;
+	int err;
+
+	party.all = kvcalloc(party.nr, sizeof(*party.all), GFP_KERNEL);
+	if (!party.all)
+		return -ENOMEM;
+	party.labels = kcalloc(party.nr, sizeof(*party.labels), GFP_KERNEL);
+	err = party.labels ? assemble(&party, cfg, extack) : -ENOMEM;
+	kfree(party.labels);
+	for (i = 0; i < party.nr; i++)
+		kvfree(party.all[i].super);
+	kvfree(party.all);
+	return err;
+}
+
+/* ---- the metadata ---- */
+
+static int read_bitmaps(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+{
+	struct dstb_dirty *dirty = &vol->dirty;
+	bool crashed = !(vol->core->record.flags & DST_DISK_CLEAN);
+	int err = 0;
+	u32 i;
+
+	for (i = 0; i < vol->nr_data && !err; i++)
+		if (READ_ONCE(vol->nodes[i]->part) == DSTB_DATA_IN_SYNC)
+			err = dstb_bitmap_read(vol->nodes[i]);
+	if (err == -EUCLEAN)
+		dstb_set_error_msg(extack, "the bitmap of node %u is damaged: assemble without it",
+				   i - 1);
+	else if (err)
+		dstb_set_error_msg(extack, "can't read the bitmap of node %u (error %d)", i - 1,
+				   -err);
+	if (err)
+		return err;
+	/* Writes were under way: their regions may differ between copies (R3). */
+	if (crashed)
+		bitmap_copy(dirty->unclean, dirty->bits, dirty->nr_regions);
+	return 0;
+}
+
+/**
+ * dstb_assemble_metadata() - claim a volume that was there before
+ * @vol:	the volume
+ * @cfg:	how it is to run
+ * @extack:	gets the sentence
+ *
+ * Context: process; sleeps.
+ * Return: 0 or a negative errno.
+ */
+int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
+			   struct netlink_ext_ack *extack)
+{
+	struct dstb_super *super = vol->super;
+	int err = 0;
+	u32 i;
+
+	for (i = 0; i < vol->nr_nodes; i++) {
+		struct dstb_node *node = vol->nodes[i];
+
+		if (!node->super_seq)
+			dstb_node_set_state(node, DST_NODE_STATE_OUTDATED,
+					    node->config.path[0] || node->config.addr.len ?
+						    "was missing when the volume was assembled" :
+						    "was not given at assembly. Assemble the volume again with it, or use 'dstctl node replace'");
+	}
+	if (vol->map.layout.copies > 1)
+		err = dstb_dirty_init(vol, super->capacity, super->region_shift) ?:
+		      dstb_resync_init(vol) ?: read_bitmaps(vol, extack);
+	vol->degraded_ok = cfg->degraded;
+	return err ?: dstb_member_first_commit(vol, extack);
+}

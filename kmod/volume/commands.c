@@ -1,0 +1,426 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What the operator can do to a volume and its nodes while it runs, and what there is to see.
+ */
+#include <linux/blkdev.h>
+#include <linux/delay.h>
+#include <linux/netlink.h>
+#include <linux/slab.h>
+
+#include "io/io.h"
+#include "lib/compat.h"
+#include "lib/message.h"
+#include "main.h"
+#include "members/member.h"
+#include "members/super.h"
+#include "node/node.h"
+#include "regions/write_intent.h"
+#include "resync/resync.h"
+#include "volume/volume.h"
+
+#define DRAIN_MS	1000	/* then who stops the volume by force has his turn */
+#define DRAIN_MAX_MS	30000	/* others wait, too, for netlink's lock */
+#define LOCK_MS		20	/* another command may take as long as a device does */
+
+/* ---- status ---- */
+
+/**
+ * dstb_node_lacked() - how much a node lacks
+ * @node:	the node
+ *
+ * Context: any, while the volume is there.
+ * Return: sectors in regions that it lacks.
+ */
+u64 dstb_node_lacked(const struct dstb_node *node)
+{
+	const struct dstb_dirty *dirty = &node->vol->dirty;
+	const unsigned long *lacks;
+
+	if (!dirty->bits || node->config.witness || READ_ONCE(node->part) == DSTB_DATA_IN_SYNC)
+		return 0;
+	guard(rcu)(); /* resize.c replaces the bitmaps */
+	lacks = READ_ONCE(node->part) == DSTB_DATA_SYNCING ? node->lacks : dirty->bits;
+	return (u64)bitmap_weight(lacks, dirty->nr_regions) << dirty->shift;
+}
+
+/**
+ * dstb_node_status() - what there is to say of a node
+ * @node:	the node
+ * @status:	where to
+ */
+void dstb_node_status(struct dstb_node *node, struct dstb_node_status *status)
+{
+	const struct dstb_dirty *dirty = &node->vol->dirty;
+	u32 ms = jiffies_to_msecs(jiffies - READ_ONCE(node->sync_stamp));
+	unsigned long grace_end = READ_ONCE(node->grace_end), now = jiffies;
+
+	memset(status, 0, sizeof(*status));
+	status->witness = node->config.witness;
+	status->in_sync = READ_ONCE(node->recorded);
+	status->uuid = node->uuid;
+	status->since_ms = jiffies64_to_msecs(jiffies - READ_ONCE(node->since));
+	if (READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING && time_after(grace_end, now))
+		status->left_ms = jiffies_to_msecs(grace_end - now);
+	status->dirty = dstb_node_lacked(node);
+	status->sync_same = READ_ONCE(node->sync_same);
+	if (READ_ONCE(node->part) != DSTB_DATA_SYNCING)
+		return;
+	status->sync_total = (u64)node->sync_total << dirty->shift;
+	if (ms)
+		status->sync_rate =
+			div_u64(((u64)node->sync_done << dirty->shift) * MSEC_PER_SEC, ms);
+}
+
+/**
+ * dstb_member_status() - what there is to say of a volume's members
+ * @vol:	the volume
+ * @status:	where to
+ */
+void dstb_member_status(struct dstb_volume *vol, struct dstb_member_status *status)
+{
+	struct dstb_dirty *dirty = &vol->dirty;
+	struct dstb_scrub_status scrub;
+	struct dstb_node *node;
+	u32 i;
+
+	memset(status, 0, sizeof(*status));
+	status->metadata = vol->super;
+	if (!vol->super)
+		return;
+	status->age = READ_ONCE(vol->generation);
+	status->nr_votes = vol->nr_nodes;
+	rcu_read_lock();
+	for (i = 0; (node = dstb_volume_node(vol, i)); i++)
+		status->votes += READ_ONCE(node->up);
+	rcu_read_unlock();
+	if (!dirty->bits)
+		return;
+	status->region = 1ULL << dirty->shift;
+	rcu_read_lock(); /* resize.c replaces the bitmaps */
+	status->dirty = (u64)bitmap_weight(dirty->bits, dirty->nr_regions) << dirty->shift;
+	rcu_read_unlock();
+	dstb_resync_status(vol, &scrub);
+	status->scrub_done = scrub.done;
+	status->scrub_total = scrub.total;
+	status->scrub_skipped = scrub.skipped;
+	status->scrub_errors = scrub.errors;
+	status->repaired = scrub.repaired;
+}
+
+/* ---- nodes ---- */
+
+/**
+ * dstb_node_of() - the node that somebody means
+ * @vol:	the volume
+ * @ref:	the node
+ * @extack:	gets the sentence
+ *
+ * Others may have come or gone while he waited for the lock, and have his node's index now.
+ * Context: process, with the control_lock: it stays as long as that is held.
+ * Return: the node, or an ERR_PTR.
+ */
+struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
+			       struct netlink_ext_ack *extack)
+{
+	if (!vol->super) {
+		dstb_set_error_msg(extack,
+				   "volume '%s' has no metadata, so its nodes can't be changed",
+				   vol->name);
+		return ERR_PTR(-EOPNOTSUPP);
+	}
+	if (ref.table != vol->table || ref.index >= vol->nr_nodes) {
+		dstb_set_error_msg(extack,
+				   "the nodes of volume '%s' have changed meanwhile. Check the index and try again",
+				   vol->name);
+		return ERR_PTR(-EAGAIN);
+	}
+	return vol->nodes[ref.index];
+}
+
+/**
+ * dstb_node_suspend() - do without a node for a while
+ * @vol:	the volume
+ * @ref:	the node
+ * @extack:	gets the sentence
+ *
+ * What is under way on it ends in peace, then its session or device is closed. Where nobody else
+ * has its data, requests for it wait, and it is flushed before. Return: 0 or a negative errno.
+ */
+int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,
+		      struct netlink_ext_ack *extack)
+{
+	struct dstb_node *node;
+	int err = 0;
+
+	mutex_lock(&vol->control_lock);
+	node = dstb_node_of(vol, ref, extack);
+	if (IS_ERR(node)) {
+		err = PTR_ERR(node);
+	} else if (node->suspended) {
+		dstb_set_error_msg(extack, "node %u is suspended already", ref.index);
+		err = -EALREADY;
+	} else {
+		dstb_member_suspend(node);
+	}
+	mutex_unlock(&vol->control_lock);
+	return err;
+}
+
+/* The device may have another number by now. */
+static void find_again(struct dstb_node *node)
+{
+	struct fs_struct *own;
+	dev_t dev;
+
+	if (node->config.path[0] != '/')
+		return;
+	own = dstb_paths_begin();
+	if (!lookup_bdev(node->config.path, &dev))
+		node->dev = dev;
+	dstb_paths_end(own);
+}
+
+/**
+ * dstb_node_resume() - go on with a node that was suspended, has failed, or was refused
+ * @vol:	the volume
+ * @ref:	the node
+ * @extack:	gets the sentence
+ *
+ * It is connected and looked at in the background.
+ * Return: 0 or a negative errno.
+ */
+int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
+		     struct netlink_ext_ack *extack)
+{
+	struct dstb_node *node;
+	int err = 0;
+
+	mutex_lock(&vol->control_lock);
+	node = dstb_node_of(vol, ref, extack);
+	if (IS_ERR(node)) {
+		err = PTR_ERR(node);
+	} else if (READ_ONCE(node->ready)) {
+		dstb_set_error_msg(extack, "node %u is in service", ref.index);
+		err = -EALREADY;
+	} else if (!node->config.path[0] && !node->config.addr.len) {
+		dstb_set_error_msg(extack,
+				   "node %u was not given at assembly. Assemble the volume again with it, or use 'dstctl node replace'",
+				   ref.index);
+		err = -ENXIO;
+	} else {
+		find_again(node);
+		dstb_member_resume(node);
+	}
+	mutex_unlock(&vol->control_lock);
+	return err;
+}
+
+/**
+ * dstb_node_replace() - put another medium in the place of a node
+ * @vol:	the volume
+ * @ref:	the node
+ * @cfg:	where the new one is
+ * @overwrite:	although it is not blank
+ * @extack:	gets the sentence
+ *
+ * Return: 0, and its resync has begun; or a negative errno, and the node is where it was; one that
+ * was in service comes back, others are suspended.
+ */
+int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
+		      const struct dstb_node_config *cfg, bool overwrite,
+		      struct netlink_ext_ack *extack)
+{
+	struct dstb_node *node;
+	bool was;
+	int err;
+
+	mutex_lock(&vol->control_lock);
+	node = dstb_node_of(vol, ref, extack);
+	if (IS_ERR(node)) {
+		mutex_unlock(&vol->control_lock);
+		return PTR_ERR(node);
+	}
+	was = node->suspended || READ_ONCE(node->state) == DST_NODE_STATE_FAILED ||
+	      READ_ONCE(node->state) == DST_NODE_STATE_REJECTED;
+	err = dstb_member_replace(node, cfg, overwrite, extack);
+	if (err && node->suspended && !was) {
+		find_again(node);
+		dstb_member_resume(node);
+	}
+	mutex_unlock(&vol->control_lock);
+	return err;
+}
+
+/*
+ * One that has fenced the volume refuses it again, whatever is thrown away, unless its export is
+ * another one by now: it is being connected.
+ */
+static int still_fenced(struct dstb_node *node, struct netlink_ext_ack *extack)
+{
+	if (!READ_ONCE(node->fenced))
+		return 0;
+	flush_delayed_work(&node->reconnect);
+	if (!READ_ONCE(node->fenced))
+		return 0;
+	WRITE_ONCE(node->discard, false);
+	dstb_set_error_msg(extack,
+			   "the export of node %u has fenced this volume. Remove the export and add it again, then repeat this command",
+			   node->index);
+	return -ESTALE;
+}
+
+/**
+ * dstb_node_resolve() - throw away what a node has that was written apart
+ * @vol:	the volume
+ * @ref:	the node
+ * @extack:	gets the sentence
+ *
+ * Return: 0, and its resync begins; or a negative errno.
+ */
+int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
+		      struct netlink_ext_ack *extack)
+{
+	struct dstb_node *node;
+	int err = 0;
+
+	mutex_lock(&vol->control_lock);
+	node = dstb_node_of(vol, ref, extack);
+	if (IS_ERR(node)) {
+		err = PTR_ERR(node);
+	} else if (READ_ONCE(node->state) != DST_NODE_STATE_REJECTED) {
+		dstb_set_error_msg(extack, "node %u is %s: there is nothing to resolve", ref.index,
+				   dstb_node_state_name(READ_ONCE(node->state)));
+		err = -EINVAL;
+	} else if (!READ_ONCE(node->apart) && !READ_ONCE(node->fenced)) {
+		dstb_set_error_msg(extack,
+				   "node %u has no split brain. 'dstctl status' says why it is rejected",
+				   ref.index);
+		err = -EINVAL;
+	} else if (!vol->dirty.bits && !node->config.witness) {
+		dstb_set_error_msg(extack, "no other node has the data of node %u", ref.index);
+		err = -EINVAL;
+	} else {
+		WRITE_ONCE(node->discard, true);
+		dstb_member_resume(node);
+		err = still_fenced(node, extack);
+	}
+	mutex_unlock(&vol->control_lock);
+	return err;
+}
+
+/* ---- volumes ---- */
+
+/*
+ * Waits until no request is under way. What the legs of nodes are would not do: those of resync go
+ * on, and a request that waits for a bit of the bitmap has none. The control_lock is given back now
+ * and then: who stops the volume by force ends what this waits for, and takes it.
+ */
+static int drain(struct dstb_volume *vol)
+{
+	unsigned long end = jiffies + msecs_to_jiffies(DRAIN_MAX_MS);
+	int err;
+
+	do {
+		err = -ETIMEDOUT;
+		if (mutex_trylock(&vol->control_lock)) {
+			err = dstb_io_freeze(vol, DRAIN_MS);
+			if (!err)
+				dstb_io_thaw(vol);
+			mutex_unlock(&vol->control_lock);
+		} else if (msleep_interruptible(LOCK_MS)) {
+			return -EINTR;
+		}
+		/* Else nobody would get through who has been let go on. */
+		if (!READ_ONCE(vol->suspended))
+			return -ECANCELED;
+	} while (err == -ETIMEDOUT && time_before(jiffies, end));
+	return err;
+}
+
+/**
+ * dstb_volume_suspend() - hold new I/O
+ * @vol:	the volume
+ * @extack:	gets the sentence
+ *
+ * Returns when what was under way has ended; or -EINTR or -ETIMEDOUT, and new I/O is held all the
+ * same.
+ * Return: 0 or a negative errno.
+ */
+int dstb_volume_suspend(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+{
+	bool was;
+	int err;
+
+	spin_lock_irq(&vol->lock);
+	was = vol->suspended;
+	vol->suspended = true;
+	WRITE_ONCE(vol->gate_hold, true);
+	spin_unlock_irq(&vol->lock);
+	if (was) {
+		dstb_set_error_msg(extack, "volume '%s' is suspended already", vol->name);
+		return -EALREADY;
+	}
+	dstb_volume_node_changed(vol);
+	err = drain(vol);
+	if (err == -ECANCELED)
+		dstb_set_error_msg(extack, "volume '%s' was resumed meanwhile", vol->name);
+	else if (err)
+		dstb_set_error_msg(extack,
+				   "%s: new requests wait, but earlier ones are still under way",
+				   err == -EINTR ? "interrupted" : "timed out");
+	return err;
+}
+
+/**
+ * dstb_volume_resume() - go on after dstb_volume_suspend()
+ * @vol:	the volume
+ * @extack:	gets the sentence
+ *
+ * Return: 0 or a negative errno.
+ */
+int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+{
+	bool was;
+
+	spin_lock_irq(&vol->lock);
+	was = vol->suspended;
+	vol->suspended = false;
+	WRITE_ONCE(vol->gate_hold, vol->super && !vol->quorum);
+	spin_unlock_irq(&vol->lock);
+	if (!was) {
+		dstb_set_error_msg(extack, "volume '%s' is not suspended", vol->name);
+		return -EALREADY;
+	}
+	dstb_volume_node_changed(vol);
+	queue_work(vol->workers->submit, &vol->held_work);
+	return 0;
+}
+
+/**
+ * dstb_volume_scrub() - compare the copies of a volume in the background, or end that
+ * @vol:	the volume
+ * @repair:	make copies that differ the same as the first
+ * @end:	end the one that runs
+ * @extack:	gets the sentence
+ *
+ * Return: 0 or a negative errno.
+ */
+int dstb_volume_scrub(struct dstb_volume *vol, bool repair, bool end,
+		      struct netlink_ext_ack *extack)
+{
+	int err = dstb_resync_scrub(vol, repair, end);
+
+	switch (err) {
+	case -EOPNOTSUPP:
+		dstb_set_error_msg(extack, "volume '%s' has no redundant copies to compare",
+				   vol->name);
+		break;
+	case -EALREADY:
+		dstb_set_error_msg(extack, "a scrub of volume '%s' is under way", vol->name);
+		break;
+	case -ENOENT:
+		dstb_set_error_msg(extack, "no scrub of volume '%s' is under way", vol->name);
+		break;
+	}
+	return err;
+}

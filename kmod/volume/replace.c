@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Another medium in the place of a node, while the volume runs.
+ */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
+#include <linux/netlink.h>
+#include <linux/slab.h>
+
+#include "initiator/session.h"
+#include "io/io.h"
+#include "lib/message.h"
+#include "main.h"
+#include "members/member.h"
+#include "members/member_int.h"
+#include "members/super.h"
+#include "node/node.h"
+#include "regions/write_intent.h"
+#include "resync/resync.h"
+#include "target/export.h"
+#include "volume/stacking.h"
+#include "volume/volume.h"
+
+/**
+ * dstb_member_check_medium() - a medium is to be a node's: is it free for that?
+ * @node:	the node, open
+ * @overwrite:	it need not be
+ * @extack:	gets the sentence
+ *
+ * Context: process, with the node's link.
+ * Return: 0 or a negative errno.
+ */
+int dstb_member_check_medium(struct dstb_node *node, bool overwrite,
+			     struct netlink_ext_ack *extack)
+{
+	u64 sector;
+	int err;
+
+	err = overwrite ? 0 : dstb_super_blank(node, &sector);
+	if (err == -EEXIST)
+		dstb_set_error_msg(extack,
+				   "the new disk is not blank (sector %llu). --overwrite destroys all data on it",
+				   sector);
+	else if (err)
+		dstb_set_error_msg(extack, "the new disk can't be read (error %d)", -err);
+	return err;
+}
+
+struct replacement {
+	struct dstb_node *node;
+	struct netlink_ext_ack *extack;
+	int err;
+};
+
+static void commit_fn(void *arg)
+{
+	struct replacement *r = arg;
+
+	r->err = dstb_commit_before_change(r->node->vol, r->node, r->extack);
+}
+
+static int bring_in(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack)
+{
+	struct replacement r = { .node = node, .extack = extack };
+	int err = dstb_member_check_medium(node, overwrite, extack);
+
+	if (err || node->look)
+		return err;
+	dstb_meta_call(&node->vol->meta_wq, commit_fn, &r);
+	err = r.err ?: dstb_super_wipe(node);
+	if (!err)
+		dstb_admit_new_disk(node);
+	return err;
+}
+
+/* Which life of an export is there? 0: of none, it is a device. */
+static int find_instance(struct dstb_volume *vol, const struct dstb_node_config *to, u64 *instance,
+			 struct netlink_ext_ack *extack)
+{
+	struct dstb_node *probe;
+	int err;
+
+	*instance = 0;
+	if (to->path[0]) {
+		if (dstb_node_export(to))
+			*instance = dstb_export_instance_of(vol->net, dstb_node_export(to));
+		return dstb_chain_check_hearsay(vol, to, extack);
+	}
+	err = dstb_addr_check(&to->addr, extack);
+	if (err)
+		return err;
+	probe = dstb_node_alloc(vol, vol->nr_nodes, to);
+	if (!probe)
+		return -ENOMEM;
+	probe->look = true;
+	probe->probing = true;
+	err = dstb_handshake_probe(probe, instance, extack);
+	dstb_node_destroy(probe);
+	return err;
+}
+
+/*
+ * The same export by another address: the target would end the session of the node that is there,
+ * before anything could be seen of its medium.
+ */
+static int check_export(struct dstb_volume *vol, const struct dstb_node *node,
+			const struct dstb_node_config *to, struct netlink_ext_ack *extack)
+{
+	u64 instance;
+	int err;
+	u32 i;
+
+	err = find_instance(vol, to, &instance, extack);
+	for (i = 0; !err && instance && i < vol->nr_nodes; i++) {
+		const struct dstb_node *other = vol->nodes[i];
+		const char *name = dstb_node_export(&other->config);
+
+		/* Numbers of targets that are not ours may be not so random: the name, too. */
+		if (other == node || READ_ONCE(other->instance) != instance || !name ||
+		    strcmp(name, dstb_node_export(to)))
+			continue;
+		dstb_set_error_msg(extack, "the export is already node %u of the volume", i);
+		err = -EEXIST;
+	}
+	return err;
+}
+
+/**
+ * dstb_member_check_place() - is another node of the volume there already?
+ * @vol:	the volume
+ * @node:	the node that is to be there; NULL: none of its yet
+ * @to:		where
+ * @extack:	gets the sentence
+ *
+ * Context: process, with the control_lock; sleeps, seconds at most.
+ * Return: 0, -EEXIST, or why it can't be asked.
+ */
+int dstb_member_check_place(struct dstb_volume *vol, const struct dstb_node *node,
+			    const struct dstb_node_config *to, struct netlink_ext_ack *extack)
+{
+	u32 i;
+
+	for (i = 0; i < vol->nr_nodes; i++) {
+		const struct dstb_node_config *other = &vol->nodes[i]->config;
+
+		if (vol->nodes[i] == node || strcmp(other->path, to->path) ||
+		    (!to->path[0] && (!dstb_addr_equal(&other->addr, &to->addr) ||
+				      strcmp(other->export, to->export))))
+			continue;
+		dstb_set_error_msg(extack, "the disk is already node %u of the volume", i);
+		return -EEXIST;
+	}
+	return check_export(vol, node, to, extack);
+}
+
+/* Where the node is from now on; it is closed. Whoever shows it looks under its lock. */
+static void move_node(struct dstb_node *node, const struct dstb_node_config *to)
+{
+	spin_lock_irq(&node->lock);
+	strscpy(node->config.path, to->path, sizeof(node->config.path));
+	node->config.addr = to->addr;
+	strscpy(node->config.export, to->export, sizeof(node->config.export));
+	WRITE_ONCE(node->ops, dstb_node_ops_of(to));
+	WRITE_ONCE(node->fenced, 0);
+	node->dev = to->dev;
+	spin_unlock_irq(&node->lock);
+	/* Whoever has it keeps it, even if the volume has taken over the others. */
+	WRITE_ONCE(node->taken, true);
+}
+
+/* Its old medium may be found by somebody else: that must not make a quorum. */
+static int put_out(struct dstb_node *node, struct netlink_ext_ack *extack)
+{
+	int err = -EBUSY;
+
+	if (dstb_member_may_give_up(node, DSTB_GIVE_UP_ABSENT))
+		err = dstb_commit_check_votes(node->vol, node, extack);
+	if (!err && !dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT))
+		err = -EBUSY;
+	if (err == -EBUSY)
+		dstb_set_error_msg(extack, "node %u is the last one that has all data",
+				   node->index);
+	return err;
+}
+
+/**
+ * dstb_member_replace() - put another medium in the place of a node
+ * @node:	the node
+ * @cfg:	where the new one is
+ * @overwrite:	although it is not blank
+ * @extack:	gets the sentence
+ *
+ * Context: process; sleeps.
+ * Return: 0 or a negative errno, and the node is what it was, but suspended.
+ */
+int dstb_member_replace(struct dstb_node *node, const struct dstb_node_config *cfg, bool overwrite,
+			struct netlink_ext_ack *extack)
+{
+	struct dstb_node_config old = node->config;
+	struct dstb_volume *vol = node->vol;
+	int err;
+
+	old.dev = node->dev;
+	if (!node->config.witness && !vol->dirty.bits) {
+		dstb_set_error_msg(extack, "no other node has the data of node %u", node->index);
+		return -EINVAL;
+	}
+	err = dstb_member_check_place(vol, node, cfg, extack) ?: put_out(node, extack);
+	if (err)
+		return err;
+	dstb_member_kick(vol);
+	dstb_member_suspend(node);
+	move_node(node, cfg);
+	/* Until it is in: whoever looks at it, or is to leave it, waits. */
+	mutex_lock(&node->link);
+	if (!overwrite)
+		dstb_node_look_first(node);
+	err = node->ops->reopen(node, extack);
+	if (!err && node->look)
+		err = bring_in(node, overwrite, extack) ?: dstb_node_own(node, extack);
+	if (!err) {
+		WRITE_ONCE(node->suspended, false);
+		err = bring_in(node, overwrite, extack);
+	}
+	mutex_unlock(&node->link);
+	if (!err)
+		return 0;
+	WRITE_ONCE(node->suspended, true);
+	cancel_delayed_work_sync(&node->reconnect);
+	mutex_lock(&node->link);
+	node->ops->close(node);
+	mutex_unlock(&node->link);
+	move_node(node, &old);
+	return err;
+}

@@ -1,0 +1,395 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Enlarges a running volume after its disks were enlarged. No data moves.
+ *
+ * The command first measures the disks, asks the policy, and allocates memory. Then it pauses the
+ * resync and all requests, like add_remove.c, and takes three steps:
+ *
+ * 1. It marks the new regions in the bitmap of every copy, because the copies differ there.
+ * 2. It records a new generation with the new size.
+ * 3. It enlarges the block device.
+ *
+ * After a crash before step 2 the volume has its old size, and ignores the additional bits. After a
+ * later crash it has the new size, and the bitmap makes it compare the new regions.
+ */
+#include <linux/netlink.h>
+#include <linux/rcupdate.h>
+#include <linux/sched/mm.h>
+#include <linux/slab.h>
+#include <linux/vmalloc.h>
+
+#include "initiator/session.h"
+#include "io/io.h"
+#include "lib/message.h"
+#include "members/member.h"
+#include "members/member_int.h"
+#include "net/transport.h"
+#include "node/node.h"
+#include "regions/bitmap.h"
+#include "resync/resync.h"
+#include "volume/volume.h"
+
+#define FREEZE_MS	10000	/* limit for the resync to pause, and for requests to finish */
+#define NR_BITMAPS	3	/* bits, unclean and seen of struct dstb_dirty */
+
+/**
+ * struct resize - a resize that is under way
+ * @vol:	the volume
+ * @draft:	the mapping with the new size
+ * @nr_regions:	regions of the new size; 0 if the volume has no bitmap
+ * @bitmaps:	the larger bitmaps; after swap_bitmaps(), the old ones
+ * @extack:	gets the error message
+ * @err:	result of @work
+ */
+struct resize {
+	struct dstb_volume *vol;
+	struct dstb_mapping *draft;
+	u32 nr_regions;
+	unsigned long *bitmaps[NR_BITMAPS];
+	struct netlink_ext_ack *extack;
+	int err;
+};
+
+/* ---- preparing ---- */
+
+static int check_layout(const struct dstb_volume *vol, struct netlink_ext_ack *extack)
+{
+	const struct dstb_layout *layout = &vol->map.layout;
+
+	if (!vol->super) {
+		dstb_set_error_msg(extack, "volume '%s' has no metadata, so it can't be resized",
+				   vol->name);
+		return -EOPNOTSUPP;
+	}
+	if (layout->copies == vol->nr_data || (layout->copies == 1 && !layout->run))
+		return 0;
+	dstb_set_error_msg(extack,
+			   "volume '%s' has policy '%s'. Only mirrors, linear volumes and volumes on one disk can be resized",
+			   vol->name, vol->map.policy_name);
+	return -EOPNOTSUPP;
+}
+
+/* Every node with data must get the larger bitmap, so none of them may be missing. */
+static int check_state(const struct dstb_volume *vol, struct netlink_ext_ack *extack)
+{
+	u32 state = READ_ONCE(vol->state), i;
+
+	if (!READ_ONCE(vol->started) || READ_ONCE(vol->gate_dead) ||
+	    (state != DST_VOLUME_STATE_ACTIVE && state != DST_VOLUME_STATE_DEGRADED)) {
+		dstb_set_error_msg(extack, "volume '%s' does not serve requests: its state is %s",
+				   vol->name, dstb_volume_state_name(state));
+		return -EBUSY;
+	}
+	for (i = 0; i < vol->nr_data; i++) {
+		const struct dstb_node *node = vol->nodes[i];
+
+		if (dstb_node_in_sync(node) && READ_ONCE(node->ready))
+			continue;
+		dstb_set_error_msg(extack, "node %u is %s. Try again when it is in-sync", i,
+				   dstb_node_state_name(READ_ONCE(node->state)));
+		return -EAGAIN;
+	}
+	return 0;
+}
+
+/* The PROBE also makes the target accept the new sectors in the node's session. */
+static int measure_remote(struct dstb_node *node, struct netlink_ext_ack *extack)
+{
+	struct dstb_node *probe = dstb_node_alloc(node->vol, node->index, &node->config);
+	struct dst_wire_welcome welcome;
+	struct socket *sock;
+
+	if (!probe)
+		return -ENOMEM;
+	probe->look = true;
+	probe->probing = true;
+	sock = dstb_handshake(probe, 0, 1, 0, &welcome, extack);
+	dstb_node_destroy(probe);
+	if (IS_ERR(sock))
+		return PTR_ERR(sock);
+	dstb_transport_release(sock);
+	if (le64_to_cpu(welcome.instance) != node->ops->instance(node)) {
+		dstb_set_error_msg(extack, "the export of node %u has restarted. Try again",
+				   node->index);
+		return -EAGAIN;
+	}
+	WRITE_ONCE(node->size, le64_to_cpu(welcome.size));
+	return 0;
+}
+
+/* Updates node->size. */
+static int measure(struct dstb_node *node, struct netlink_ext_ack *extack)
+{
+	/* A reconnect needs the link, and memory reclaim may wait for that reconnect. */
+	unsigned int noio = memalloc_noio_save();
+	int err = 0;
+
+	mutex_lock(&node->link);
+	if (!node->config.path[0])
+		err = measure_remote(node, extack);
+	else if (node->bdev)
+		WRITE_ONCE(node->size, bdev_nr_sectors(node->bdev));
+	mutex_unlock(&node->link);
+	memalloc_noio_restore(noio);
+	return err;
+}
+
+/* Fills in @nodes. A linear volume grows only at its last node: otherwise data would move. */
+static int measure_all(struct resize *r, struct dstb_layout_node *nodes)
+{
+	struct dstb_volume *vol = r->vol;
+	bool linear = vol->map.layout.copies < vol->nr_data;
+	int err;
+	u32 i;
+
+	for (i = 0; i < vol->nr_data; i++) {
+		struct dstb_node *node = vol->nodes[i];
+
+		nodes[i].size = node->data_sectors;
+		nodes[i].weight = node->config.weight;
+		nodes[i].zone = node->config.zone;
+		if (linear && i + 1 < vol->nr_data)
+			continue;
+		err = measure(node, r->extack);
+		if (err)
+			return err;
+		nodes[i].size = dstb_node_room(READ_ONCE(node->size));
+		if (nodes[i].size > (linear ? node->data_sectors : vol->map.layout.capacity))
+			continue;
+		dstb_set_error_msg(r->extack, "node %u has no unused space. %s", i,
+				   linear ? "A linear volume grows only at its last disk" :
+					    "Enlarge its disk first");
+		return -ENOSPC;
+	}
+	return 0;
+}
+
+static int draft_mapping(struct resize *r)
+{
+	struct dstb_volume *vol = r->vol;
+	struct dstb_layout_node *nodes = kcalloc(vol->nr_data, sizeof(*nodes), GFP_KERNEL);
+	int err = nodes ? measure_all(r, nodes) : -ENOMEM;
+	struct dstb_mapping *draft;
+
+	if (!err) {
+		draft = dstb_mapping_draft(&vol->map, nodes, vol->nr_data, 0, r->extack);
+		err = PTR_ERR_OR_ZERO(draft);
+		r->draft = err ? NULL : draft;
+	}
+	kfree(nodes);
+	return err;
+}
+
+static int alloc_bitmaps(struct resize *r)
+{
+	u64 capacity = r->draft->layout.capacity;
+	u32 shift = r->vol->dirty.shift, i;
+
+	if (!r->vol->dirty.bits)
+		return 0;
+	if (dstb_disk_region_shift(capacity) > shift) {
+		dstb_set_error_msg(r->extack,
+				   "volume '%s' can't grow beyond %llu TiB, because its bitmap is full",
+				   r->vol->name,
+				   (u64)DST_DISK_MAX_REGIONS << shift >> (40 - SECTOR_SHIFT));
+		return -EFBIG;
+	}
+	r->nr_regions = dstb_disk_regions(capacity, shift);
+	for (i = 0; i < NR_BITMAPS; i++) {
+		r->bitmaps[i] = dstb_bitmap_alloc(r->nr_regions);
+		if (!r->bitmaps[i])
+			return -ENOMEM;
+	}
+	return 0;
+}
+
+/* ---- on the meta_wq, without requests and resync ---- */
+
+/* Status queries and dstb_dirty_doubt() can still use the bitmaps. They do so under RCU. */
+static void swap_bitmaps(struct resize *r)
+{
+	struct dstb_volume *vol = r->vol;
+	struct dstb_dirty *dirty = &vol->dirty;
+	unsigned long **live[NR_BITMAPS] = { &dirty->bits, &dirty->unclean, &dirty->seen };
+	unsigned long *old_unclean = dirty->unclean;
+	u32 i;
+
+	for (i = 0; i < NR_BITMAPS; i++) {
+		bitmap_copy(r->bitmaps[i], *live[i], dirty->nr_regions);
+		r->bitmaps[i] = xchg(live[i], r->bitmaps[i]);
+	}
+	synchronize_rcu();
+	for_each_set_bit(i, old_unclean, dirty->nr_regions)
+		set_bit(i, dirty->unclean);
+	/* No node is syncing. The next resync allocates this with the new size. */
+	for (i = 0; i < vol->nr_data; i++)
+		kvfree(xchg(&vol->nodes[i]->lacks, NULL));
+}
+
+static int mark_new_regions(struct resize *r)
+{
+	struct dstb_volume *vol = r->vol;
+	struct dstb_dirty *dirty = &vol->dirty;
+	int result = 0, err;
+	u32 i;
+
+	swap_bitmaps(r);
+	dstb_bitmap_set_regions(dirty, r->nr_regions);
+	/* The last old region grows too, if it was a short one. */
+	for (i = dstb_dirty_region(dirty, vol->map.layout.capacity); i < r->nr_regions; i++) {
+		set_bit(i, dirty->bits);
+		set_bit(i, dirty->unclean);
+	}
+	/* Go on after an error: a bit that is set in memory must be on each node in service. */
+	for (i = 0; i < vol->nr_data; i++) {
+		err = dstb_bitmap_write_all(vol->nodes[i]);
+		if (!err)
+			continue;
+		dstb_member_error(vol->nodes[i], errno_to_blk_status(err), "writing the bitmap");
+		dstb_set_error_msg(r->extack,
+				   "can't write the bitmap of node %u (error %d). The size is unchanged",
+				   i, -err);
+		result = err;
+	}
+	return result;
+}
+
+static void drop_new_regions(struct resize *r)
+{
+	struct dstb_dirty *dirty = &r->vol->dirty;
+	u32 i;
+
+	dstb_bitmap_set_regions(dirty,
+				dstb_disk_regions(r->vol->map.layout.capacity, dirty->shift));
+	for (i = dirty->nr_regions; i < r->nr_regions; i++) {
+		clear_bit(i, dirty->bits);
+		clear_bit(i, dirty->unclean);
+	}
+}
+
+static int switch_mapping(struct resize *r)
+{
+	struct dstb_volume *vol = r->vol;
+	int err;
+
+	mutex_lock(&vol->nodes_lock);
+	err = dstb_mapping_switch_begin(&vol->map, r->draft);
+	if (err) {
+		dstb_set_error_msg(r->extack, "policy '%s' was unloaded meanwhile",
+				   vol->map.policy_name);
+	} else {
+		dstb_mapping_switch(&vol->map, r->draft);
+		dstb_mapping_switch_end();
+	}
+	mutex_unlock(&vol->nodes_lock);
+	return err;
+}
+
+static int commit_size(struct resize *r)
+{
+	struct dstb_volume *vol = r->vol;
+	struct dstb_super *super = vol->super;
+	u32 i;
+
+	for (i = 0; i < vol->nr_data; i++) {
+		WRITE_ONCE(vol->nodes[i]->data_sectors, r->draft->nodes[i].size);
+		super->nodes[i].size = r->draft->nodes[i].size;
+	}
+	super->capacity = vol->map.layout.capacity;
+	/* This changes only for a volume without a bitmap. */
+	super->region_shift = max(super->region_shift, dstb_disk_region_shift(super->capacity));
+	memcpy(super->fingerprint, vol->map.fingerprint, sizeof(super->fingerprint));
+	/* As with a new table of nodes, requests wait until a quorum has this generation. */
+	spin_lock_irq(&vol->member_lock);
+	dstb_core_resize(vol->core);
+	spin_unlock_irq(&vol->member_lock);
+	if (dstb_commit(vol))
+		return 0;
+	dstb_set_error_msg(r->extack,
+			   "too few nodes have stored the new size of volume '%s'. Check its size when it is active again",
+			   vol->name);
+	return -EIO;
+}
+
+static int change_size(struct resize *r)
+{
+	int err;
+
+	if (!dstb_commit(r->vol)) {
+		dstb_set_error_msg(r->extack, "volume '%s' has no quorum", r->vol->name);
+		return -EAGAIN;
+	}
+	err = check_state(r->vol, r->extack);
+	if (err)
+		return err;
+	if (r->nr_regions)
+		err = mark_new_regions(r);
+	if (!err)
+		err = switch_mapping(r);
+	if (err && r->nr_regions)
+		drop_new_regions(r);
+	return err ?: commit_size(r);
+}
+
+static void resize_work_fn(void *arg)
+{
+	struct resize *r = arg;
+
+	r->err = change_size(r);
+}
+
+/* ---- the command ---- */
+
+static int report_busy(struct netlink_ext_ack *extack, int err, const char *what)
+{
+	dstb_set_error_msg(extack, "%s while waiting for %s. The size is unchanged",
+			   err == -EINTR ? "interrupted" : "timed out", what);
+	return err;
+}
+
+static int freeze_and_change(struct resize *r)
+{
+	struct dstb_volume *vol = r->vol;
+	int err;
+
+	err = dstb_resync_pause(vol, FREEZE_MS);
+	if (err)
+		return report_busy(r->extack, err, "the resync to pause");
+	err = dstb_io_freeze(vol, FREEZE_MS);
+	if (err) {
+		dstb_resync_go_on(vol);
+		return report_busy(r->extack, err, "requests to finish");
+	}
+	dstb_meta_call(&vol->meta_wq, resize_work_fn, r);
+	dstb_io_thaw(vol);
+	dstb_resync_go_on(vol);
+	/* Also after a failed commit: the volume repeats it, and holds requests until then. */
+	if (!READ_ONCE(vol->gate_dead))
+		set_capacity_and_notify(vol->disk, vol->map.layout.capacity);
+	return r->err;
+}
+
+/**
+ * dstb_volume_resize() - enlarge a volume to the size that its disks have now
+ * @vol:	the volume
+ * @extack:	gets the error message
+ *
+ * Context: process; sleeps.
+ * Return: 0 if a quorum of the nodes has stored the new size, or a negative errno.
+ */
+int dstb_volume_resize(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+{
+	struct resize r = { .vol = vol, .extack = extack };
+	int err;
+	u32 i;
+
+	if (mutex_lock_interruptible(&vol->control_lock))
+		return report_busy(extack, -EINTR, "another command");
+	err = check_layout(vol, extack) ?: check_state(vol, extack) ?: draft_mapping(&r) ?:
+	      alloc_bitmaps(&r) ?: freeze_and_change(&r);
+	mutex_unlock(&vol->control_lock);
+	for (i = 0; i < NR_BITMAPS; i++)
+		vfree(r.bitmaps[i]);
+	dstb_mapping_scratch_free(r.draft);
+	return err;
+}
