@@ -25,7 +25,8 @@ static const char io_timeout_help[] =
 	"close a connection if a request gets no answer in this time, 1 to 3600 (default 30)";
 static const char no_wait_help[] =
 	"requests fail at once if they would wait for a node or for a quorum";
-static const char grace_help[] = "how long writes wait for a lost node, 0 to 3600 (default 30)";
+static const char grace_help[] =
+	"how long writes wait for a lost node, 0 to 3600 (default 5 for a mirror, else 30)";
 static const char checksum_help[] = "a resync compares checksums, and copies only what differs";
 
 static const struct option_def volume_create_options[] = {

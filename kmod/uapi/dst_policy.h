@@ -421,9 +421,8 @@ struct dstb_policy_ops {
 	 * may have something new to say, once a second while they are not enough, and when the
 	 * volume is assembled; not about no votes at all. The operator's --degraded is above it.
 	 * Return: 1: they are; 0: they are not, I/O waits; a negative number for the default, which
-	 * is what absent means: half of the nodes, more than half to assemble. A volume is
-	 * assembled from more than half in any case. Yes to fewer than half is the operator's risk:
-	 * another one can assemble the volume from the others.
+	 * is what absent means: half of the nodes, more than half to assemble. DST needs these
+	 * votes in any case, so a policy can only be stricter.
 	 */
 	int (*quorum)(struct dstb_layout *layout, struct dstb_quorum *quorum);
 	/**
