@@ -67,7 +67,7 @@ missed() {
 	ends() { [[ $(node_field v "$1" reason) == *"; no other node has its data; requests for it fail" ]]; }
 	retry 10 ends "$1"
 	node_is v "$1" state reconnecting
-	retry 5 volume_is v state degraded
+	retry 5 volume_is v state "${state:-degraded}"
 	dstctl status v | grep -qE "^  node $1( [(].*[)]|): "
 }
 
@@ -358,7 +358,7 @@ missed() {
 	writes $((8 << 20))
 	failed 0 "failed .error 5"
 	cut
-	missed 1 "."
+	state=no-quorum missed 1 "."
 	eio reads 0
 	eio writes 0
 	eio blockdev --flushbufs /dev/dst/v || :
@@ -383,7 +383,7 @@ failed_soon() {
 	dstctl node suspend v 0
 	writes 0
 	cut
-	missed 1 "."
+	state=no-quorum missed 1 "."
 	failed_soon $((8 << 20))
 	heal
 	retry 20 works 1
@@ -394,7 +394,7 @@ failed_soon() {
 	retry 20 state_is 0 syncing
 	forget
 	cut
-	missed 1 "."
+	state=no-quorum missed 1 "."
 	failed_soon $((12 << 20))
 	heal
 	let_go

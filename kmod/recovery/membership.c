@@ -25,8 +25,9 @@ void dstb_core_create(struct dstb_core *core, DSTB_COUNTER owner)
 	}
 }
 
-static void take_seat(struct dstb_core *core, u32 i, enum dstb_seat seat)
+static void take_seat(struct dstb_core *core, u32 i, const struct dstb_election *election)
 {
+	enum dstb_seat seat = election->seats[i];
 	const struct dstb_record *record = &core->record;
 	const struct dstb_entry *entry = &record->entries[i];
 	struct dstb_member *m = &core->members[i];
@@ -37,6 +38,9 @@ static void take_seat(struct dstb_core *core, u32 i, enum dstb_seat seat)
 		core->stamp = m->stamp;
 	if (dstb_record_in_sync(record, i))
 		m->marks = DSTB_MARK_RECORDED;
+	/* A missing copy in sync was at most one behind the others. */
+	if (dstb_record_in_sync(record, i) && m->stamp + 1 < election->stamp)
+		m->stamp = election->stamp - 1;
 	if (seat >= DSTB_SEAT_BEHIND)
 		m->data = DSTB_DATA_IN_SYNC;
 	if (seat == DSTB_SEAT_BEHIND)
@@ -69,7 +73,7 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 	core->wanted = record->flags & DST_DISK_EARLY;
 	core->one_source = record->flags == DST_DISK_EARLY;
 	for (i = 0; i < record->nr; i++)
-		take_seat(core, i, election->seats[i]);
+		take_seat(core, i, election);
 	for (k = 0; k < nr; k++) {
 		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
 		if (i < record->nr && election->seats[i] >= DSTB_SEAT_INVALID)

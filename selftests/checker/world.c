@@ -164,7 +164,7 @@ static bool give_up(struct world *w, struct host *h, u32 i)
 static bool connect_blank(struct world *w, struct host *h, u32 i)
 {
 	if (h->fresh & BIT(i)) {
-		h->fresh = 0;
+		h->fresh &= ~BIT(i);
 		return !h->core.record.nr_before &&
 		       dstb_core_link_up(&h->core, i, NULL, DSTB_DOUBT_NONE);
 	}
@@ -173,7 +173,7 @@ static bool connect_blank(struct world *w, struct host *h, u32 i)
 		return false;
 	w->places[++w->ids] = h->disks[i];
 	dstb_core_replace(&h->core, i, w->ids);
-	h->fresh = BIT(i);
+	h->fresh |= BIT(i);
 	return true;
 }
 
@@ -240,7 +240,7 @@ static bool resync(struct world *w, struct host *h, u32 unused)
 		if (!(to & BIT(i)))
 			continue;
 		disk_of(w, h, i)->value = disk_of(w, h, __builtin_ctz(from))->value;
-		disk_of(w, h, i)->acked = h->acked;
+		disk_of(w, h, i)->acked = disk_of(w, h, __builtin_ctz(from))->acked;
 	}
 	h->lacks &= ~to;
 	h->unclean = false;
@@ -296,16 +296,10 @@ static void acknowledge(struct world *w, struct host *h)
 	/* The order of two writes that overlap in time is open. */
 	if (other->write && !other->early)
 		w->readable |= BIT(other->write);
-	if (!(config.kinds & BIT(DEGRADED)))
-		return;
 	h->acked |= BIT(h->write);
-	for_each_member(i, h) {
-		if (!(h->done & BIT(i)) || disk_of(w, h, i)->value != h->write)
-			continue;
-		disk_of(w, h, i)->acked |= BIT(h->write);
-		if (other->core.term && other->seen & BIT(h->write))
-			other->acked |= BIT(h->write);
-	}
+	for_each_member(i, h)
+		if (h->done & READY(h) & BIT(i))
+			disk_of(w, h, i)->acked |= BIT(h->write);
 }
 
 static bool acknowledge_early(struct world *w, struct host *h, u32 unused)
@@ -397,8 +391,7 @@ static bool assemble(struct world *w, struct host *h, u32 set, bool degraded)
 		if (!(IN_SYNC(h) & BIT(i)))
 			continue;
 		h->intent |= disk_of(w, h, i)->bit ? SET : CLEAR;
-		h->acked |= disk_of(w, h, i)->acked;
-		h->seen |= BIT(disk_of(w, h, i)->value);
+		h->acked |= disk_of(w, h, i)->acked | (BIT(disk_of(w, h, i)->value) & ~1);
 	}
 	h->unclean = h->intent && !(h->core.record.flags & DST_DISK_CLEAN);
 	w->excuses |= degraded ? FORKED : 0;
@@ -517,7 +510,7 @@ static bool add(struct world *w, struct host *h, bool witness)
 	w->places[++w->ids] = DISKS - 1;
 	dstb_core_add(&h->core, i, w->ids, witness);
 	find_disks(w, h);
-	h->fresh = BIT(i);
+	h->fresh |= BIT(i);
 	return true;
 }
 
@@ -757,7 +750,6 @@ static void forget_labels(struct world *w, struct host *h)
 	record->gen = (struct dstb_gen) { 2, 1 };
 	h->core.term = 2;
 	h->core.stamp = 1;
-	h->seen = 0;
 	w->assemblies = 0;
 }
 
@@ -802,6 +794,11 @@ void world_settle(struct world *w)
 		forget_labels(w, w->hosts);
 	else
 		renumber(w);
+	/* Lineages matter only after a fork. */
+	for (u32 d = 0; d < DISKS && w->faults == config.faults && w->excuses != FORKED; d++) {
+		w->disks[d].acked = 0;
+		w->hosts[d % HOSTS].acked = 0;
+	}
 	/* Caches matter only if they can be lost. */
 	if (w->faults < config.faults && config.kinds & BIT(POWER))
 		return;

@@ -63,9 +63,8 @@ struct host {
 	u8 done;	/* members that have its data */
 	u8 early;	/* it was acknowledged already */
 	u8 failed;	/* it will fail */
-	u8 seen;	/* a bit for each value that its assembly has found */
 	u8 lease;	/* it may serve reads */
-	u8 acked;	/* a bit for each acknowledged write that its data includes */
+	u8 acked;	/* a bit for each write that its data includes */
 };
 
 struct world {
