@@ -123,7 +123,7 @@ hung_disk() {
 	background write_within 15 3
 	write_within 15 5
 	wait "$background"
-	because 0 outdated "no answer for 1[0-9] s"
+	because 0 outdated "no answer for [0-9]+ s"
 	put "$new" /dev/dst/v 3
 }
 
@@ -151,4 +151,29 @@ hung_disk() {
 	dstctl node remove v 0
 	in_sync v
 	stopped_equal /dev/b /dev/c
+}
+
+@test "a mirror goes on when the queue of a local disk that hangs is full" {
+	local loop n writers=()
+	policies mirror
+	for name in a b; do disk $name 16 > /dev/null; done
+	dm_delay slow /dev/a 0 > /dev/null
+	loop=$(losetup -f --show --direct-io=on /dev/mapper/slow)
+	defer losetup -d "$loop"
+	echo 4 > "/sys/block/${loop#/dev/}/queue/nr_requests"
+	volume v --policy mirror "$loop" /dev/b
+	quiet v
+	for n in {0..7}; do write_within 2 "$n"; done
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	defer dmsetup resume --noudevsync slow
+	for n in {0..7}; do
+		background write_within 60 "$n"
+		writers+=("$background")
+	done
+	sleep 1
+	background write_within 15 12
+	sleep 20
+	dmsetup resume --noudevsync slow
+	for n in "${writers[@]}" "$background"; do wait "$n"; done
+	in_sync v
 }

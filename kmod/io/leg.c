@@ -245,7 +245,9 @@ void dstb_leg_end(struct dstb_leg *leg, blk_status_t status)
 	struct dstb_io *io = leg->io;
 
 	atomic_dec(&leg->node->in_flight);
-	WRITE_ONCE(leg->node->answered, jiffies);
+	/* A disk may hang only in its data area. */
+	if (leg->sector >= DST_DISK_META_SECTORS || io->flush)
+		WRITE_ONCE(leg->node->answered, jiffies);
 	if (unlikely(io->raw)) {
 		dstb_raw_end(leg, status);
 		return;

@@ -52,9 +52,14 @@ static void give_up(struct dstb_node *node)
 	struct dstb_volume *vol = node->vol;
 	char reason[DSTB_REASON_LEN], what[40];
 
-	if (READ_ONCE(node->up) || !vol->started)
+	if (READ_ONCE(node->ready) || !vol->started)
 		return;
-	if (dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT)) {
+	/* A node that is up is about to join, unless the volume has no quorum. */
+	if (READ_ONCE(node->up) && READ_ONCE(vol->quorum)) {
+		queue_delayed_work(dstb_watch_wq, &node->grace_work, HZ);
+		return;
+	}
+	if (!READ_ONCE(node->up) && dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT)) {
 		scnprintf(what, sizeof(what), "not back within %u s",
 			  jiffies_to_msecs(READ_ONCE(node->grace)) / 1000);
 		after_loss(node, reason, what);
@@ -472,7 +477,8 @@ static bool reconnect(struct dstb_node *node)
 	/* It is tried again. From here on it may fail anew. */
 	if (READ_ONCE(node->state) == DST_NODE_STATE_FAILED)
 		dstb_node_set_state(node, DST_NODE_STATE_CONNECTING, "");
-	if (!dstb_node_connections(node)) {
+	/* A local disk is always opened again, which waits for its abandoned writes (R6). */
+	if (node->config.path[0] || !dstb_node_connections(node)) {
 		if (time_before(jiffies, not_before)) {
 			queue_delayed_work(node->vol->workers->connect, &node->reconnect,
 					   not_before - jiffies);

@@ -61,28 +61,28 @@ void dstb_lease_wait(void)
 }
 
 /*
- * A local disk has no connection that could break, so it is given up when the grace time has passed,
- * too. Its metadata writes are abandoned first, which lets the commit go on. Data follows after the
- * commit: before it, an election could choose this disk with pages that were changed (R10).
+ * A silent local disk counts as lost, like a broken connection. Its metadata writes are abandoned at
+ * once, which lets the meta_wq go on. Data follows when a commit calls the disk outdated. Before
+ * that, an election could choose the disk with pages that were changed (R10).
  */
 static void watch_local_disk(struct dstb_node *node, unsigned long answered, const char *reason)
 {
 	/* Pairs with dstb_node_bdev_track() */
 	struct dstb_disk_writes *writes = smp_load_acquire(&node->disk_writes);
-	bool was_up = READ_ONCE(node->up);
 
-	if (!writes || !dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT))
+	if (!writes || !dstb_member_may_give_up(node, DSTB_GIVE_UP_BROKEN))
 		return;
 	node->silent_since = answered;
-	if (was_up || READ_ONCE(node->state) == DST_NODE_STATE_OUTDATED)
-		dstb_node_set_state(node, DST_NODE_STATE_OUTDATED, reason);
-	if (was_up)
+	if (READ_ONCE(node->up)) {
+		dstb_member_lost(node, 0, reason);
 		dstb_member_reconnect(node);
-	dstb_disk_writes_abandon(writes, !READ_ONCE(node->recorded));
+	}
+	dstb_disk_writes_abandon(writes, !READ_ONCE(node->part) && !READ_ONCE(node->recorded));
 	WRITE_ONCE(node->answered, answered);
 }
 
-static void watch_node(struct dstb_node *node)
+/* An abort takes effect later. So only one slow disk is aborted in a round, never the last copy. */
+static void watch_node(struct dstb_node *node, u32 *aborted)
 {
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
 	struct dstb_volume *vol = node->vol;
@@ -102,14 +102,15 @@ static void watch_node(struct dstb_node *node)
 	if (node->ready && dstb_node_in_sync(node))
 		dstb_node_set_state(node, DST_NODE_STATE_IN_SYNC, reason);
 	spin_unlock_irq(&vol->member_lock);
-	if (vol->dirty.bits && disk_ms >= max_t(u64, (u64)limit + vol->grace_ms, SHOW_MS))
+	if (vol->dirty.bits && disk_ms >= max_t(u32, limit, SHOW_MS))
 		watch_local_disk(node, answered, reason);
 	/* With --io-timeout, the session has its own limit for each request. */
 	if (!READ_ONCE(node->up) || !vol->dirty.bits || !ops->abort || vol->io_timeout_ms)
 		return;
 	if (peer_ms >= limit)
 		ops->abort(node, "the peer stopped responding");
-	else if (disk_ms >= limit && dstb_member_may_give_up(node, DSTB_GIVE_UP_ABSENT))
+	else if (disk_ms >= limit && dstb_member_may_give_up(node, DSTB_GIVE_UP_ABSENT) &&
+		 !(*aborted)++)
 		ops->abort(node, "its disk stopped responding");
 }
 
@@ -118,14 +119,14 @@ static void watch_work_fn(struct work_struct *work)
 	struct dstb_volume *vol =
 		container_of(to_delayed_work(work), struct dstb_volume, watch_work);
 	struct dstb_node *node;
-	u32 i;
+	u32 aborted = 0, i;
 
 	dstb_lease_renew(vol);
 	if (READ_ONCE(vol->nr_held) && !READ_ONCE(vol->gate_hold) && !dstb_mapping_lost(&vol->map))
 		queue_work(vol->workers->submit, &vol->held_work);
 	rcu_read_lock();
 	for (i = 0; (node = dstb_volume_node(vol, i)); i++)
-		watch_node(node);
+		watch_node(node, &aborted);
 	rcu_read_unlock();
 	queue_delayed_work(dstb_watch_wq, &vol->watch_work, HZ);
 }

@@ -18,6 +18,8 @@
  * struct dstb_disk_writes - the writes to one open disk
  * @lock:	protects @active, and the owner of each write; irq-safe
  * @active:	writes that were not abandoned
+ * @queued:	bios for @submit_work. Under @lock
+ * @submit_work: submits them
  * @end:	tells an owner that its write has ended; BLK_STS_TRANSPORT: was abandoned
  * @refs:	one until the disk is closed, and one for each abandoned write
  * @dev:	the disk
@@ -29,6 +31,8 @@
 struct dstb_disk_writes {
 	spinlock_t lock; /* protects active */
 	struct list_head active;
+	struct bio_list queued;
+	struct work_struct submit_work;
 	void (*end)(void *owner, blk_status_t status);
 	refcount_t refs;
 	dev_t dev;
@@ -138,6 +142,22 @@ struct bio *dstb_disk_write_alloc(struct bio *data, enum dstb_write_data kind)
 	return &write->bio;
 }
 
+static void submit_work_fn(struct work_struct *work)
+{
+	struct dstb_disk_writes *writes = container_of(work, struct dstb_disk_writes, submit_work);
+	struct bio_list bios = BIO_EMPTY_LIST;
+	struct blk_plug plug;
+	struct bio *bio;
+
+	spin_lock_irq(&writes->lock);
+	swap(bios, writes->queued);
+	spin_unlock_irq(&writes->lock);
+	blk_start_plug(&plug);
+	while ((bio = bio_list_pop(&bios)))
+		submit_bio_noacct(bio);
+	blk_finish_plug(&plug);
+}
+
 /**
  * dstb_disk_write_submit() - send a write to its disk
  * @writes:	of that disk
@@ -149,6 +169,11 @@ struct bio *dstb_disk_write_alloc(struct bio *data, enum dstb_write_data kind)
 void dstb_disk_write_submit(struct dstb_disk_writes *writes, struct bio *bio, void *owner)
 {
 	struct disk_write *write = container_of(bio, struct disk_write, bio);
+	/*
+	 * Outside of submit_bio() this is a worker of the volume, which must not wait for the full
+	 * queue of a disk that hangs. A volume has no such queue, and may itself need dstb_wq.
+	 */
+	bool defer = !current->bio_list && bio->bi_bdev->bd_disk->fops->owner != THIS_MODULE;
 
 	bio->bi_io_vec = write->nr_vecs || write->copy ? write->vecs : NULL;
 	bio->bi_iter.bi_idx = 0;
@@ -157,8 +182,13 @@ void dstb_disk_write_submit(struct dstb_disk_writes *writes, struct bio *bio, vo
 	write->owner = owner;
 	spin_lock_irq(&writes->lock);
 	list_add_tail(&write->list, &writes->active);
+	if (defer) {
+		bio_list_add(&writes->queued, bio);
+		queue_work(dstb_wq, &writes->submit_work);
+	}
 	spin_unlock_irq(&writes->lock);
-	submit_bio_noacct(bio);
+	if (!defer)
+		submit_bio_noacct(bio);
 }
 
 static void *abandon_one(struct dstb_disk_writes *writes, bool may_change)
@@ -217,6 +247,7 @@ static void release_work_fn(struct work_struct *work)
 {
 	struct dstb_disk_writes *writes = container_of(work, struct dstb_disk_writes, work);
 
+	cancel_work_sync(&writes->submit_work);
 	writes->release(writes->arg);
 	mutex_lock(&closed_lock);
 	list_del(&writes->closed);
@@ -244,6 +275,7 @@ struct dstb_disk_writes *dstb_disk_writes_open(dev_t dev,
 	spin_lock_init(&writes->lock);
 	INIT_LIST_HEAD(&writes->active);
 	INIT_WORK(&writes->work, release_work_fn);
+	INIT_WORK(&writes->submit_work, submit_work_fn);
 	refcount_set(&writes->refs, 1);
 	writes->dev = dev;
 	writes->end = end;

@@ -114,7 +114,10 @@ static void local_close(struct dstb_node *node)
 
 static void end_leg(void *leg, blk_status_t status)
 {
-	dstb_leg_end(leg, status);
+	if (unlikely(status == BLK_STS_TRANSPORT))
+		dstb_node_pend(leg);
+	else
+		dstb_leg_end(leg, status);
 }
 
 /**
@@ -309,7 +312,8 @@ static struct bio *write_bio(struct dstb_leg *leg)
 
 	if (io->flush)
 		return dstb_disk_write_alloc(NULL, DSTB_PAGES_STAYS) ?: &leg->bio;
-	if (leg->sector < DST_DISK_META_SECTORS)
+	/* Metadata and repairs: no resync would correct what the disk stores. */
+	if (io->raw && io->raw->fua)
 		kind = DSTB_PAGES_COPY;
 	else if (!io->raw && io->data != io->bio)
 		kind = DSTB_PAGES_STAYS;
