@@ -52,7 +52,8 @@ int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_
 int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super)
 {
 	struct dst_disk_bits *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
-	u32 nr = DIV_ROUND_UP(dstb_disk_regions(super->capacity, super->region_shift), DST_DISK_BITS);
+	u32 regions = dstb_disk_regions(super->capacity, super->region_shift);
+	u32 nr = round_up(DIV_ROUND_UP(regions, DST_DISK_BITS), BLOCK_SECTORS);
 	u64 words[DST_DISK_BITS_WORDS], stamp = 0;
 	int err = area ? 0 : -ENOMEM;
 	u32 i;
@@ -62,7 +63,7 @@ int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super)
 	for (i = 0; i < nr && !err; i++) {
 		if (!(i % AREA_SECTORS))
 			err = dstb_raw_one(node, REQ_OP_READ, true, DST_DISK_BITMAP_SECTOR + i,
-					   min(round_up(nr - i, BLOCK_SECTORS), AREA_SECTORS), area);
+					   min(nr - i, AREA_SECTORS), area);
 		if (err)
 			return err == -ENOLINK || err == -ENOMEM ? err : 0;
 		if (!dstb_disk_bits_decode(&area[i % AREA_SECTORS], i, words))

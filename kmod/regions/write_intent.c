@@ -224,6 +224,8 @@ again:
 		spin_unlock_irqrestore(&bucket->lock, flags);
 		if (!set)
 			set_later(vol, fresh);
+		else
+			dstb_meta_later(&dirty->clean_work, IDLE);
 		return verdict;
 	}
 	spin_unlock_irqrestore(&bucket->lock, flags);
