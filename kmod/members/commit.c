@@ -150,6 +150,9 @@ static bool commit_round(struct dstb_volume *vol)
 	progress = write_superblocks(vol);
 	committed = count(vol);
 	release_requests(vol, committed);
+	/* The survivor of a pair can be given up only after a commit. */
+	if (committed)
+		dstb_member_overdue(vol);
 	if (progress || committed)
 		return true;
 	for (i = 0; i < vol->nr_nodes; i++)

@@ -83,6 +83,13 @@ static int on_meta_wq(struct change *c, void (*fn)(struct change *c))
 	return c->err;
 }
 
+/* For I/O on a disk that is no member. If it hangs, the meta_wq must not wait for it. */
+static int in_caller(struct change *c, void (*fn)(struct change *c))
+{
+	fn(c);
+	return c->err;
+}
+
 /* ---- may it be? ---- */
 
 /* Another command may take as long as a device does. */
@@ -399,9 +406,9 @@ static int bring_in(struct change *c)
 		err = -EOPNOTSUPP;
 	}
 	if (!err && node->look)
-		err = on_meta_wq(c, look_fn) ?: dstb_node_own(node, c->extack);
+		err = in_caller(c, look_fn) ?: dstb_node_own(node, c->extack);
 	if (!err)
-		err = on_meta_wq(c, look_fn);
+		err = in_caller(c, look_fn);
 	if (!err)
 		err = switch_over(c);
 	if (err)
@@ -522,9 +529,9 @@ static void let_go(struct change *c)
 	err = node->config.path[0] || node->config.addr.len ? node->ops->reopen(node, &ignored) :
 							      -ENODEV;
 	if (!err && node->look)
-		err = on_meta_wq(c, wipe_fn) ?: dstb_node_own(node, &ignored);
+		err = in_caller(c, wipe_fn) ?: dstb_node_own(node, &ignored);
 	if (!err)
-		err = on_meta_wq(c, wipe_fn);
+		err = in_caller(c, wipe_fn);
 	node->ops->close(node);
 	mutex_unlock(&node->link);
 	if (err)

@@ -109,6 +109,19 @@ void dstb_member_status(struct dstb_volume *vol, struct dstb_member_status *stat
 
 /* ---- nodes ---- */
 
+/* A node is shown as in sync a moment before the commit that lets it replace another one. */
+static void wait_for_commit(struct dstb_volume *vol)
+{
+	unsigned long end = jiffies + 2 * HZ;
+	bool done;
+
+	do {
+		spin_lock_irq(&vol->member_lock);
+		done = dstb_core_may_equalize(vol->core);
+		spin_unlock_irq(&vol->member_lock);
+	} while (!done && time_before(jiffies, end) && !msleep_interruptible(LOCK_MS));
+}
+
 /**
  * dstb_node_of() - the node that somebody means
  * @vol:	the volume
@@ -134,6 +147,7 @@ struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref
 				   vol->name);
 		return ERR_PTR(-EAGAIN);
 	}
+	wait_for_commit(vol);
 	return vol->nodes[ref.index];
 }
 
