@@ -268,7 +268,9 @@ struct socket *dstb_handshake(struct dstb_node *node, u32 conn, u32 nr_conns, u6
 	if (!hello)
 		return ERR_PTR(-ENOMEM);
 	hello_fill(hello, node, conn, nr_conns, session);
-	hearsay = node->probing && dstb_chain_add_hearsay(&hello->hello);
+	/* Only for the probe of a new node. That of a member has its index. */
+	hearsay = node->probing && node->index == node->vol->nr_nodes &&
+		  dstb_chain_add_hearsay(&hello->hello);
 	err = dstb_transport_connect(node->vol->net, &node->config.addr, DST_WIRE_HANDSHAKE_MS,
 				     &node->vol->gate_dead, &talk.sock);
 	if (err) {

@@ -161,6 +161,11 @@ static int measure_all(struct resize *r, struct dstb_layout_node *nodes)
 					    "Enlarge its disk first");
 		return -ENOSPC;
 	}
+	/* A replacement must be as large as the recorded size. A mirror needs only the smallest. */
+	for (i = 1; !linear && i < vol->nr_data; i++)
+		nodes[0].size = min(nodes[0].size, nodes[i].size);
+	for (i = 1; !linear && i < vol->nr_data; i++)
+		nodes[i].size = nodes[0].size;
 	return 0;
 }
 
