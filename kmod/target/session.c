@@ -243,9 +243,12 @@ static int pick_cpu(const struct dstb_tsession *sess, u32 index)
 {
 	int best = cpumask_local_spread(index, NUMA_NO_NODE), cpu;
 
+	/* cpumask_local_spread() returns nr_cpu_ids if a CPU has just gone offline. */
+	if (best >= nr_cpu_ids)
+		return raw_smp_processor_id();
 	while ((index += sess->nr_conns) < num_online_cpus()) {
 		cpu = cpumask_local_spread(index, NUMA_NO_NODE);
-		if (per_cpu(cpu_conns, cpu) < per_cpu(cpu_conns, best))
+		if (cpu < nr_cpu_ids && per_cpu(cpu_conns, cpu) < per_cpu(cpu_conns, best))
 			best = cpu;
 	}
 	return best;
