@@ -198,3 +198,11 @@ storm() {
 	sleep 1
 	refused '"code":"EACCES"' dstctl volume create v --policy linear dst+tls://127.0.0.1:7701/e --json
 }
+
+@test "readers with many addresses can't keep the writer from connecting" {
+	hosts good r1 r2 r3 r4
+	offered --allow 10.77.1.2 --allow 10.77.0.0/16=read
+	for name in r1 r2 r3 r4; do storm $name 64; done
+	sleep 1
+	gets welcome good
+}

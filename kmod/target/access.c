@@ -81,3 +81,21 @@ bool dstb_access_expects(const struct dstb_access *access, const struct dstb_pee
 			return true;
 	return !access->nr_rules || dstb_peer_is_local(peer);
 }
+
+/**
+ * dstb_access_expects_writer() - can a peer with this address get the right to write?
+ * @access:	of the export
+ * @peer:	the peer; it need not have proven a name yet
+ *
+ * Return: false if it can at most read.
+ */
+bool dstb_access_expects_writer(const struct dstb_access *access, const struct dstb_peer *peer)
+{
+	u32 i;
+
+	for (i = 0; i < access->nr_rules; i++)
+		if (access->rules[i].right > DST_RIGHT_READ &&
+		    address_matches(&access->rules[i], peer))
+			return true;
+	return !access->nr_rules || dstb_peer_is_local(peer);
+}

@@ -52,6 +52,7 @@ struct dstb_access {
 };
 
 enum dst_right dstb_access_right(const struct dstb_access *access, const struct dstb_peer *peer);
+bool dstb_access_expects_writer(const struct dstb_access *access, const struct dstb_peer *peer);
 bool dstb_access_expects(const struct dstb_access *access, const struct dstb_peer *peer);
 bool dstb_peer_is_local(const struct dstb_peer *peer);
 bool dstb_peer_equal(const struct dstb_peer *a, const struct dstb_peer *b);

@@ -35,6 +35,17 @@ static bool is_expected(const struct dstb_listener *listener, const struct dstb_
 	return false;
 }
 
+/* Half of each limit of a listener is reserved for addresses that may write. */
+static u32 limit_for(const struct dstb_listener *listener, const struct dstb_peer *peer, u32 limit)
+{
+	struct dstb_export *exp = NULL;
+
+	while ((exp = dstb_export_next_at(listener, exp)))
+		if (dstb_access_expects_writer(&exp->config.access, peer))
+			return limit;
+	return limit / 2;
+}
+
 /* Counts, shows and logs a denial. @only: the export; NULL: all at the listener. */
 static void record_denial(struct dstb_listener *listener, struct dstb_export *only,
 			  const struct dstb_peer *peer, const char *why)
@@ -97,7 +108,7 @@ bool dstb_target_has_room(struct dstb_listener *listener, const struct dstb_peer
 		record_denial(listener, NULL, peer, not_listed);
 		return false;
 	}
-	return listener->nr_tconns < MAX_WAITING &&
+	return listener->nr_tconns < limit_for(listener, peer, MAX_WAITING) &&
 	       (same < MAX_WAITING_FROM_ONE || dstb_peer_is_local(peer));
 }
 
@@ -148,7 +159,7 @@ static bool tls_has_room(const struct dstb_tconn *tc)
 		all++;
 		same += ipv6_addr_equal(&other->peer.address, &tc->peer.address);
 	}
-	return all < MAX_TLS && same < MAX_TLS_FROM_ONE;
+	return all < limit_for(tc->listener, &tc->peer, MAX_TLS) && same < MAX_TLS_FROM_ONE;
 }
 
 static bool may_begin_tls(struct dstb_tconn *tc)
