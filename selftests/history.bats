@@ -236,7 +236,7 @@ unacknowledged() { awk -v from="$1" '/^H/ { run++ } !(/^A/ && run >= from)' log 
 	run -1 "$history" compare disk other
 	[[ ${lines[0]} == "sector $n differs" ]]
 	[[ ${lines[1]} == *"disk: write "* ]]
-	[[ $output == *"32768 sectors compared, 1 differ" ]]
+	[[ $output == *"34816 sectors compared, 1 differ" ]]
 	"$history" compare disk other --bytes $((n * 512))
 }
 
