@@ -130,7 +130,10 @@ const char *node_problem(const struct dst_volume_info *volume, const struct dst_
 
 	switch (node->state) {
 	case DST_NODE_STATE_IN_SYNC:
-		return NULL;
+		if (!*node->reason)
+			return NULL;
+		snprintf(buf, SENTENCE, "node %u (%s): %s", node->index, node->where, node->reason);
+		break;
 	case DST_NODE_STATE_RECONNECTING:
 		reconnecting_text(volume, node, buf, SENTENCE);
 		break;
