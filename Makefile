@@ -110,7 +110,7 @@ check-long: check-power check-pressure
 
 # Random faults in virtual time.
 sim:
-	$(Q)selftests/sim/run $(if $(filter 1,$(KNOWN)),--known) $(if $(filter 1,$(DEBUG)),--debug)
+	$(Q)selftests/sim/run $(if $(filter 1,$(DEBUG)),--debug)
 
 shell:
 	$(Q)selftests/vm/shell
@@ -182,7 +182,6 @@ help:
 	@echo '  SEED=N           repeats a random run (sim and check-power print their seed)'
 	@echo '  MINUTES=5        sim: run time; COUNT=N runs N scenarios instead'
 	@echo '  DEBUG=1          sim: on a kernel with KASAN, lockdep and others'
-	@echo '  KNOWN=1          sim: includes scenarios that trigger known bugs (docs/testing.md)'
 	@echo '  FUZZ_SECONDS=60  how long to fuzz each target'
 	@echo '  DST_CACHE=~/.cache/dst  where trees, kernels, builds and results are kept'
 	@echo '  DST_MIRROR=URL   Debian mirror (default: the one that apt here uses)'

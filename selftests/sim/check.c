@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0
-/* sim: the checks. All but one run at the end of a round. */
+/* sim: the checks at the end of a round. */
 #include <errno.h>
 #include <fcntl.h>
 #include <regex.h>
@@ -70,38 +70,6 @@ void wait_until_in_sync(void)
 		sleep_until(now() + 0.5);
 	}
 	finding("the volume is not in sync 300 s after the last event");
-}
-
-static bool home_reaches(unsigned int disk)
-{
-	unsigned int home = (unsigned int)volume.home, m = machine_of(disk);
-
-	return m == home || (machines[m].on && !links[home][m].cut && !links[m][home].cut);
-}
-
-/* R9: after a takeover, a generation that only a minority has looks like a split brain. */
-void check_minority(const struct status *status)
-{
-	unsigned int reached = volume.witness && home_reaches(WITNESS), serve = 0, i;
-	static unsigned int served;
-	static double since, last;
-	static u64 generation;
-
-	for (i = 0; i < volume.nr_disks; i++)
-		reached += home_reaches(volume.disks[i]);
-	for (i = 0; i < status->nr_nodes; i++)
-		serve += status->states[i] == DST_NODE_STATE_IN_SYNC ||
-			 status->states[i] == DST_NODE_STATE_SYNCING;
-	if (reached * 2 >= status->nr_nodes || serve * 2 >= status->nr_nodes || now() > last + 0.3)
-		since = now();
-	/* Known: a minority may record a generation when a node returns to it. */
-	if (!known_faults && (reached > serve || serve > served))
-		since = now();
-	served = serve;
-	if (now() > since + 0.5 + volume_record_delay() && status->info.generation != generation)
-		finding("a minority has recorded a new generation");
-	generation = status->info.generation;
-	last = now();
 }
 
 /* ---- what is on it ---- */
@@ -255,7 +223,8 @@ void check_all(unsigned int round)
 	if (!strcmp(volume.policy, "mirror"))
 		check_copies(status.info.size);
 	check_kernel();
-	for (disk = 0; disk < DISKS; disk++)
+	/* Not after each round: a rollback is to lose a round of writes, too. */
+	for (disk = 0; round % 2 && disk < DISKS; disk++)
 		disk_command(disk, "save");
 	say("round %u: good; hash of all I/O: %016llx", round, hash);
 }

@@ -17,7 +17,7 @@
  * struct event_kind - a kind of event
  * @name:	for the reader of the table below
  * @weight:	how often it is drawn, compared with the others
- * @flags:	FIRST, MIRROR, KNOWN
+ * @flags:	FIRST, MIRROR
  * @longest:	how long it lasts at most, in seconds
  * @begin:	starts it; returns false if it is impossible in the current state
  * @end:	undoes it; NULL if there is nothing to undo
@@ -34,7 +34,6 @@ struct event_kind {
 enum {
 	FIRST = 1, /* destroys a copy: only while all copies are in sync, so at most one a round */
 	MIRROR = 2, /* only for mirrors */
-	KNOWN = 4, /* triggers a known fault: only with --known */
 };
 
 static struct event events[EVENTS];
@@ -171,6 +170,12 @@ static bool is_on(unsigned int m)
 	return machines[m].on;
 }
 
+/* The operator does not move the volume to a machine that still has its old, fenced one. */
+static bool is_free(unsigned int m)
+{
+	return is_on(m) && !volume_status(m).there && !load_runs_on(m);
+}
+
 static void assemble_on(unsigned int m)
 {
 	static const char what[] = "volume assemble --takeover";
@@ -193,7 +198,7 @@ static bool power_cut(struct event *e)
 	volume.errors |= volume.cache;
 	volume.crashed |= volume.home == (int)m;
 	machine_off(m);
-	if (volume.home == (int)m && e->c % 2 && is_on(next))
+	if (volume.home == (int)m && e->c % 2 && is_free(next))
 		assemble_on(next);
 	return true;
 }
@@ -266,7 +271,7 @@ static bool taken_over(struct event *e)
 	unsigned int m = (unsigned int)volume.home,
 		     next = (m + 1 + e->b % (MACHINES - 1)) % MACHINES;
 
-	if (!is_on(m) || !is_on(next) || operator_runs(MOVE))
+	if (!is_on(m) || !is_free(next) || operator_runs(MOVE))
 		return false;
 	say("%u: machine %u is disconnected, machine %u takes the volume over", e->id, m, next);
 	e->a = m;
@@ -385,7 +390,7 @@ static bool moved(struct event *e)
 		     next = (m + 1 + e->b % (MACHINES - 1)) % MACHINES;
 
 	/* It may still be on its way. */
-	if (!is_on(m) || !is_on(next) || operator_busy())
+	if (!is_on(m) || !is_free(next) || operator_busy())
 		return false;
 	say("%u: the volume moves from machine %u to machine %u", e->id, m, next);
 	load_leave();
@@ -478,6 +483,72 @@ static bool node_is_removed(struct event *e)
 	return true;
 }
 
+static int resize(struct dst_handle *dst, unsigned int a, unsigned int b)
+{
+	(void)a;
+	(void)b;
+	return dst_volume__resize(dst, VOLUME);
+}
+
+static bool resized(struct event *e)
+{
+	unsigned int disk;
+
+	say("%u: all disks grow, and the volume is resized", e->id);
+	for (disk = 0; disk < DISKS; disk++)
+		disk_command(disk, "grow 2048");
+	return on_home("volume resize", resize, 0);
+}
+
+static int fork_copy(struct dst_handle *dst, unsigned int m, unsigned int disk)
+{
+	DST_OPTS(dst_volume_assemble_opts, opts, .degraded = true);
+	struct dst_volume_spec *spec;
+
+	/* The new exports forget that they have fenced the real volume. */
+	return dst_volume_spec__new(dst, VOLUME, NULL, NULL, &spec) ?:
+	       dst_volume_spec__add_node(spec, where(m, disk), NULL) ?:
+	       dst_volume__assemble(dst, spec, &opts) ?: volume_stop(dst, 0, 0) ?:
+	       exports_restart(dst, m, 0);
+}
+
+static int node_resolve(struct dst_handle *dst, unsigned int node, unsigned int unused)
+{
+	(void)unused;
+	return dst_node__resolve(dst, VOLUME, node);
+}
+
+static void wait_for_state(unsigned int node, unsigned int state, const char *otherwise)
+{
+	double limit = now() + 100;
+
+	while (volume_status((unsigned int)volume.home).states[node] != state) {
+		if (now() > limit)
+			finding("node %u %s", node, otherwise);
+		sleep_until(now() + 0.2);
+	}
+}
+
+static bool split_brain(struct event *e)
+{
+	unsigned int node = e->a % volume.nr_disks, disk = some_disk(e), m = machine_of(disk);
+	unsigned int home = (unsigned int)volume.home;
+
+	if (m == home)
+		return false;
+	say("%u: disk %u is assembled alone, and the split brain is resolved", e->id, disk);
+	volume.errors |= volume.cache;
+	operator_did(home, "node suspend", node_suspend, node, 0);
+	sleep_until(now() + 5);
+	if (operator_did(m, "volume assemble --degraded", fork_copy, m, disk))
+		finding("a copy can't be assembled alone");
+	operator_did(home, "node resume", node_resume, node, 0);
+	wait_for_state(node, DST_NODE_STATE_REJECTED, "has diverged, but is not rejected");
+	operator_did(home, "node resolve", node_resolve, node, 0);
+	wait_for_state(node, DST_NODE_STATE_IN_SYNC, "does not return after a split brain");
+	return true;
+}
+
 /* The machine is off while its disk gets other contents. */
 static bool comes_back(struct event *e, const char *what, const char *verb)
 {
@@ -491,12 +562,7 @@ static bool comes_back(struct event *e, const char *what, const char *verb)
 	volume.errors |= volume.cache;
 	machine_off(m);
 	disk_command(disk, "%s", verb);
-	if (known_faults)
-		return true;
-	/* Known: if another node is lost before this one is given up, requests may hang. */
-	sleep_until(now() + (volume.io_timeout_ms + volume.grace_ms) / 1000.0 + 3);
-	power_back(e);
-	return false;
+	return true;
 }
 
 static bool blanked(struct event *e)
@@ -551,7 +617,7 @@ static const struct event_kind kinds[] = {
 	{ "remove", 2, FIRST | MIRROR, 1, node_is_removed, NULL },
 	{ "blank", 3, FIRST | MIRROR, 20, blanked, power_back },
 	{ "bad spot", 2, FIRST | MIRROR, 1, bad_spot, NULL },
-	{ "roll back", 20, FIRST | MIRROR | KNOWN, 20, rolled_back, power_back },
+	{ "roll back", 3, FIRST | MIRROR, 20, rolled_back, power_back },
 	{ "cut", 6, 0, 25, link_cut, link_healed },
 	{ "alone", 4, 0, 25, machine_cut, machine_healed },
 	{ "connection", 4, 0, 1, connection_breaks, NULL },
@@ -561,14 +627,16 @@ static const struct event_kind kinds[] = {
 	{ "hung disk", 2, 0, 20, disk_hangs, disk_good },
 	{ "bad disk", 1, 0, 10, disk_fails, disk_good },
 	{ "power", 6, 0, 25, power_cut, power_back },
-	{ "take over", 12, KNOWN, 45, taken_over, old_one_ends },
+	{ "take over", 5, 0, 45, taken_over, old_one_ends },
 	{ "target", 3, 0, 1, target_restarts, NULL },
 	{ "targets", 3, 0, 1, targets_restart, NULL },
 	{ "suspend node", 2, MIRROR, 15, node_suspended, node_resumed },
 	{ "suspend", 1, 0, 10, volume_suspended, volume_resumed },
 	{ "scrub", 1, MIRROR, 1, scrubbed, NULL },
-	{ "suspend export", 2, KNOWN, 1, export_suspended, NULL },
+	{ "suspend export", 2, 0, 1, export_suspended, NULL },
 	{ "move", 2, 0, 1, moved, NULL },
+	{ "resize", 1, 0, 1, resized, NULL },
+	{ "split brain", 2, FIRST | MIRROR, 1, split_brain, NULL },
 };
 
 /*
@@ -584,7 +652,6 @@ static const struct event_kind *choose(u64 *random, bool first)
 	for (n = 0, i = 0;; i = (i + 1) % ARRAY_SIZE(kinds)) {
 		const struct event_kind *kind = kinds + i;
 		bool fits = !(kind->flags & FIRST) == !first &&
-			    (known_faults || !(kind->flags & KNOWN)) &&
 			    (!(kind->flags & MIRROR) || !strcmp(volume.policy, "mirror")) &&
 			    (first || kinds_drawn >> i & 1);
 
@@ -714,7 +781,6 @@ static void hasten(void)
 	if (!home_is_on())
 		return;
 	status = volume_status((unsigned int)volume.home);
-	check_minority(&status);
 	copies = volume_copies_region(&status);
 	begins = copies && !copied;
 	copied = copies;

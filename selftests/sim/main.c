@@ -13,12 +13,10 @@
 #define ROUND 75 /* seconds: events for 45, then all is healed */
 #define EVENTFUL 45
 
-bool known_faults;
-
 static const struct option options[] = {
 	{ "seed", required_argument, NULL, 's' },    { "rounds", required_argument, NULL, 'r' },
 	{ "without", required_argument, NULL, 'w' }, { "complaints", required_argument, NULL, 'c' },
-	{ "known", no_argument, NULL, 'k' },	     { NULL, 0, NULL, 0 },
+	{ NULL, 0, NULL, 0 },
 };
 
 static void prepare(void)
@@ -54,9 +52,6 @@ int main(int argc, char **argv)
 			break;
 		case 'c':
 			complaints = optarg;
-			break;
-		case 'k':
-			known_faults = true;
 			break;
 		default:
 			return 2;

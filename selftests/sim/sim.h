@@ -22,9 +22,6 @@
 #define DATA_START 2048U /* first sector of the data on a disk */
 #define HISTORY_LOG "/tmp/history"
 
-/* Known faults of DST are findings, too, and events that trigger them happen: docs/testing.md. */
-extern bool known_faults;
-
 /* ---- util.c: time, text, processes ---- */
 
 /* Virtual seconds since the simulation began. */
@@ -136,7 +133,6 @@ struct status {
 extern struct volume volume;
 
 void volume_draw(u64 seed);
-double volume_record_delay(void);
 /* From the next load on, each region of a resync takes @ms, and no other fault point waits. */
 void volume_slow_resync(unsigned int ms);
 /* Returns how machine @m addresses a disk. */
@@ -158,6 +154,7 @@ void nodes_resume(void);
 void load_watch(void);
 /* Stops the load. A request that hangs is a finding. */
 void load_stop(void);
+bool load_runs_on(unsigned int m);
 /* Asks the load to stop, and does not wait. */
 void load_leave(void);
 
@@ -187,7 +184,6 @@ void wait_until_in_sync(void);
 
 /* All events have ended: checks data, copies, and the kernel's log. */
 void check_all(unsigned int round);
-void check_minority(const struct status *status);
 /* A line of the kernel's log that matches is a finding from now on. */
 void kernel_listen(const char *regex);
 

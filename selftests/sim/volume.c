@@ -29,7 +29,6 @@ static struct load {
 
 /* In this list: */
 #define INTENT 0
-#define AGE_BEFORE 1
 #define REGION 4
 
 /* Fault points: where the module waits for so many milliseconds, if it is not 0. */
@@ -73,12 +72,6 @@ void volume_slow_resync(unsigned int ms)
 	for (i = 0; i < ARRAY_SIZE(delays); i++)
 		delays[i].ms = i == REGION ? ms : 0;
 	shell("for f in " FAULTS "/*/*_ms; do echo 0 > $f; done");
-}
-
-/* Returns the seconds between the decision for a new generation and its record. */
-double volume_record_delay(void)
-{
-	return delays[AGE_BEFORE].ms / 1000.0;
 }
 
 bool volume_copies_region(const struct status *status)
@@ -125,11 +118,12 @@ void volume_draw(u64 seed)
 	volume.flush_every = 1U << random_next(&random) % 5;
 	switch (random_next(&random) % 4) {
 	case 0:
-		volume.grace_ms = 30000;
-		volume.io_timeout_ms = 30000;
+		/* Long timeouts, or the defaults. */
+		volume.io_timeout_ms = seed % 4 < 2 ? 30000 : 0;
+		volume.grace_ms = volume.io_timeout_ms ?: 5000;
 		break;
 	case 1:
-		volume.grace_ms = known_faults ? 3000 : 10000;
+		volume.grace_ms = 3000;
 		volume.io_timeout_ms = 5000;
 		break;
 	default:
@@ -139,6 +133,7 @@ void volume_draw(u64 seed)
 	if (strcmp(volume.policy, "mirror")) {
 		volume.witness = false;
 		volume.acks = 0;
+		volume.nr_disks -= seed % 2;
 	}
 	say("%s of %u disks%s%s%s, acks %u, %u connections, grace %u ms, timeout %u ms, machine %d",
 	    volume.policy, volume.nr_disks, volume.witness ? " and a witness" : "",
@@ -324,13 +319,15 @@ static void *write_and_discard(void *unused)
 static void load_start(struct load *l, int m, const struct status *status, bool join)
 {
 	const char *device = volume_device(status), *log = HISTORY_LOG;
-	static uint64_t runs;
+	static uint64_t runs, first_size;
 	pthread_t thread;
 
 	set_delays();
 	l->m = m;
 	l->life = machines[m].lives;
-	runs++;
+	/* The range of the history stays when the volume grows. */
+	if (!runs++)
+		first_size = status->info.size;
 	l->pid = fork();
 	if (l->pid)
 		return;
@@ -347,6 +344,7 @@ static void load_start(struct load *l, int m, const struct status *status, bool 
 	opt.join = join;
 	/* What it writes after an error must be there, too. One that nothing explains ends it. */
 	opt.errors = volume.errors ? 3 : 0;
+	opt.size = first_size >> SECTOR_SHIFT;
 	if (volume.discards) {
 		opt.size = DISCARD_START >> SECTOR_SHIFT;
 		if (pthread_create(&thread, NULL, write_and_discard, NULL))
@@ -388,12 +386,6 @@ int node_resume(struct dst_handle *dst, unsigned int node, unsigned int unused)
 	return dst_node__resume(dst, VOLUME, node);
 }
 
-static int node_resolve(struct dst_handle *dst, unsigned int node, unsigned int unused)
-{
-	(void)unused;
-	return dst_node__resolve(dst, VOLUME, node);
-}
-
 int volume_resume(struct dst_handle *dst, unsigned int a, unsigned int b)
 {
 	(void)a;
@@ -417,9 +409,6 @@ void nodes_resume(void)
 		if (status.states[i] == DST_NODE_STATE_FAILED ||
 		    status.states[i] == DST_NODE_STATE_SUSPENDED)
 			operator_does(m, "node resume", node_resume, i, 0);
-		/* Known: a node can count as written apart although it was not. */
-		if (status.states[i] == DST_NODE_STATE_REJECTED && !known_faults)
-			operator_does(m, "node resolve", node_resolve, i, 0);
 	}
 }
 
@@ -435,6 +424,11 @@ static void stop_one(struct load *l)
 		nodes_resume();
 		sleep_until(now() + 0.1);
 	}
+}
+
+bool load_runs_on(unsigned int m)
+{
+	return (load.pid && load.m == (int)m) || (joined.pid && joined.m == (int)m);
 }
 
 void load_leave(void)

@@ -383,6 +383,10 @@ static int set(struct sim_disk *d, const char *verb, u64 a, u64 b)
 	if (!strcmp(verb, "delay")) {
 		d->min_us = a;
 		d->max_us = max(a, b);
+	} else if (!strcmp(verb, "grow")) {
+		d->sectors += a;
+		if (d->disk)
+			set_capacity(d->disk, d->sectors);
 	} else if (!strcmp(verb, "hang")) {
 		d->hang = a;
 	} else if (!strcmp(verb, "fail")) {
