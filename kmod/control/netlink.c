@@ -16,10 +16,9 @@
 
 #include "control/netlink.h"
 #include "lib/event.h"
-#include "lib/message.h"
 #include "lib/name.h"
-#include "net/addr.h"
 #include "policy/policy.h"
+#include "volume/volume.h"
 
 static int check_admin(struct sk_buff *request, struct netlink_ext_ack *extack)
 {
@@ -232,7 +231,7 @@ int dstb_nl_policy_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
  */
 int __init dstb_netlink_init(void)
 {
-	int err = dstb_event_init();
+	int err = dstb_event_init(&dstb_nl_family, DST_NLGRP_EVENTS);
 
 	if (err)
 		return err;
@@ -255,3 +254,81 @@ void dstb_netlink_exit(void)
 
 /* Asking for the family loads the module. */
 MODULE_ALIAS_GENL_FAMILY(DST_FAMILY_NAME);
+
+/**
+ * dstb_netlink_hold() - keep nodes and disk of a volume from being taken apart, for a moment
+ * @vol:	the volume; stopping it waits for dstb_netlink_release()
+ *
+ * Return: false when it is being stopped already.
+ */
+bool dstb_netlink_hold(struct dstb_volume *vol)
+{
+	return percpu_ref_tryget_live(&vol->users);
+}
+
+/**
+ * dstb_netlink_release() - the reverse of dstb_netlink_hold()
+ * @vol:	the volume
+ */
+void dstb_netlink_release(struct dstb_volume *vol)
+{
+	percpu_ref_put(&vol->users);
+}
+
+/**
+ * dstb_netlink_get_volume() - a volume by its name, held
+ * @info:	the request, parsed
+ * @attr:	the name
+ *
+ * Return: the volume, for dstb_netlink_put_volume(), or an ERR_PTR.
+ */
+struct dstb_volume *dstb_netlink_get_volume(struct genl_info *info, const struct nlattr *attr)
+{
+	char name[DSTB_VOLUME_NAME_LEN];
+	struct dstb_volume *vol;
+	int err;
+
+	err = dstb_netlink_name(attr, "volume", name, sizeof(name), info->extack);
+	if (err)
+		return ERR_PTR(err);
+	vol = dstb_volume_get(genl_info_net(info), name);
+	if (!vol) {
+		NL_SET_ERR_MSG_ATTR_FMT(info->extack, attr, "there is no volume %s", name);
+		return ERR_PTR(-ENOENT);
+	}
+	if (!dstb_netlink_hold(vol)) {
+		dstb_volume_put(vol);
+		NL_SET_ERR_MSG_ATTR_FMT(info->extack, attr, "volume %s is being stopped", name);
+		return ERR_PTR(-ENODEV);
+	}
+	return vol;
+}
+
+/**
+ * dstb_netlink_put_volume() - the reverse of dstb_netlink_get_volume()
+ * @vol:	the volume
+ */
+void dstb_netlink_put_volume(struct dstb_volume *vol)
+{
+	dstb_netlink_release(vol);
+	dstb_volume_put(vol);
+}
+
+/**
+ * dstb_netlink_volume_head() - begin a message of a dump
+ * @skb:	gets it
+ * @cb:		the dump, whose seq is dstb_volume_generation()
+ * @cmd:	enum of the command
+ *
+ * Return: for genlmsg_end() or genlmsg_cancel(), or NULL.
+ */
+void *dstb_netlink_volume_head(struct sk_buff *skb, struct netlink_callback *cb, u8 cmd)
+{
+	void *head;
+
+	head = genlmsg_put(skb, NETLINK_CB(cb->skb).portid, cb->nlh->nlmsg_seq, &dstb_nl_family,
+			   NLM_F_MULTI, cmd);
+	if (head)
+		genl_dump_check_consistent(cb, head);
+	return head;
+}

@@ -11,20 +11,10 @@
 #include "control/netlink_gen.h"
 
 struct dstb_addr;
+struct dstb_volume;
+struct dstb_volume_config;
 struct netlink_ext_ack;
 struct sk_buff;
-
-int dstb_netlink_init(void);
-void dstb_netlink_exit(void);
-
-/* for the handlers, in all files */
-int dstb_netlink_check_name(const char *name, const char *what, size_t size,
-			    const struct nlattr *attr, struct netlink_ext_ack *extack);
-int dstb_netlink_name(const struct nlattr *attr, const char *what, char *buf, size_t size,
-		      struct netlink_ext_ack *extack);
-int dstb_netlink_addr_get(const struct nlattr *nest, struct dstb_addr *addr,
-			  struct netlink_ext_ack *extack);
-int dstb_netlink_addr_put(struct sk_buff *skb, int type, const struct dstb_addr *addr);
 
 /**
  * struct dstb_netlink_dump - where a dump goes on, in cb->ctx
@@ -52,5 +42,24 @@ static inline u32 dstb_netlink_u32(const struct nlattr *attr, u32 absent)
 {
 	return attr ? nla_get_u32(attr) : absent;
 }
+
+/* netlink.c */
+int dstb_netlink_check_name(const char *name, const char *what, size_t size,
+			    const struct nlattr *attr, struct netlink_ext_ack *extack);
+int dstb_netlink_name(const struct nlattr *attr, const char *what, char *buf, size_t size,
+		      struct netlink_ext_ack *extack);
+int dstb_netlink_addr_get(const struct nlattr *nest, struct dstb_addr *addr,
+			  struct netlink_ext_ack *extack);
+int dstb_netlink_addr_put(struct sk_buff *skb, int type, const struct dstb_addr *addr);
+int dstb_netlink_init(void);
+void dstb_netlink_exit(void);
+bool dstb_netlink_hold(struct dstb_volume *vol);
+void dstb_netlink_release(struct dstb_volume *vol);
+struct dstb_volume *dstb_netlink_get_volume(struct genl_info *info, const struct nlattr *attr);
+void dstb_netlink_put_volume(struct dstb_volume *vol);
+void *dstb_netlink_volume_head(struct sk_buff *skb, struct netlink_callback *cb, u8 cmd);
+
+/* netlink_node.c */
+int dstb_netlink_nodes(struct genl_info *info, bool assemble, struct dstb_volume_config *cfg);
 
 #endif /* _DSTB_NETLINK_H */

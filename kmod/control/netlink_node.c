@@ -11,9 +11,8 @@
 #include <net/sock.h>
 
 #include "control/netlink.h"
-#include "control/netlink_volume.h"
 #include "lib/message.h"
-#include "main.h"
+#include "lib/work.h"
 #include "members/member.h"
 #include "node/node.h"
 #include "volume/volume.h"

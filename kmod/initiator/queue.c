@@ -18,7 +18,7 @@
 #include "io/io.h"
 #include "lib/compat.h"
 #include "lib/trace.h"
-#include "main.h"
+#include "lib/work.h"
 #include "members/member.h"
 #include "node/meta_io.h"
 #include "node/node.h"

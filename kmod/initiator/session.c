@@ -16,7 +16,7 @@
 #include "lib/compat.h"
 #include "lib/fault.h"
 #include "lib/message.h"
-#include "main.h"
+#include "lib/work.h"
 #include "members/member.h"
 #include "net/transport.h"
 #include "node/node.h"

@@ -19,7 +19,7 @@
 #include "lib/trace.h"
 #include "members/member.h"
 #include "node/node.h"
-#include "policy/place.h"
+#include "policy/mapping.h"
 #include "regions/write_intent.h"
 #include "volume/volume.h"
 

@@ -7,7 +7,7 @@
 #include "io/io_int.h"
 #include "lib/compat.h"
 #include "node/node.h"
-#include "policy/place.h"
+#include "policy/mapping.h"
 #include "regions/write_intent.h"
 #include "volume/volume.h"
 

@@ -15,7 +15,7 @@
 #include "io/io_int.h"
 #include "members/member.h"
 #include "node/node.h"
-#include "policy/place.h"
+#include "policy/mapping.h"
 #include "regions/write_intent.h"
 #include "volume/volume.h"
 

@@ -12,7 +12,6 @@
 #include <net/genetlink.h>
 #include <net/net_namespace.h>
 
-#include "control/netlink_gen.h"
 #include "lib/event.h"
 #include "node/node.h"
 #include "uapi/dst_netlink.h"
@@ -46,6 +45,8 @@ struct queued {
 	struct nlattr *time;
 };
 
+static const struct genl_family *family;
+static u32 group;
 static struct workqueue_struct *event_wq;
 static struct sk_buff_head queue;
 
@@ -57,8 +58,7 @@ static void send_queued(struct work_struct *work)
 		struct net *net = ((struct queued *)skb->cb)->net;
 
 		memset(skb->cb, 0, sizeof(struct queued));
-		genlmsg_multicast_netns(&dstb_nl_family, net, skb, 0, DST_NLGRP_EVENTS,
-					GFP_KERNEL);
+		genlmsg_multicast_netns(family, net, skb, 0, group, GFP_KERNEL);
 		put_net(net);
 	}
 }
@@ -73,7 +73,7 @@ static struct sk_buff *event_message(const struct event *event)
 
 	if (!skb)
 		return NULL;
-	head = genlmsg_put(skb, 0, 0, &dstb_nl_family, 0, DST_CMD_EVENT);
+	head = genlmsg_put(skb, 0, 0, family, 0, DST_CMD_EVENT);
 	time = head ? nla_reserve_64bit(skb, DST_A_EVENT_TIME_NS, sizeof(u64), 0) : NULL;
 	if (!time || nla_put_u32(skb, DST_A_EVENT_KIND, event->kind) ||
 	    nla_put_string(skb, DST_A_EVENT_NAME, event->name) ||
@@ -122,11 +122,10 @@ static bool queue_event(struct net *net, const struct event *event)
 
 static void send_event(struct net *net, const struct event *event)
 {
-	if (!event_wq || !genl_has_listeners(&dstb_nl_family, net, DST_NLGRP_EVENTS) ||
-	    !maybe_get_net(net))
+	if (!event_wq || !genl_has_listeners(family, net, group) || !maybe_get_net(net))
 		return;
 	if (!queue_event(net, event))
-		genl_set_err(&dstb_nl_family, net, 0, DST_NLGRP_EVENTS, -ENOBUFS);
+		genl_set_err(family, net, 0, group, -ENOBUFS);
 	put_net(net);
 }
 
@@ -231,11 +230,15 @@ void dstb_event_session(struct net *net, const char *export, const char *old, co
 
 /**
  * dstb_event_init() - begin to send events; before, they are dropped
+ * @to_family:	the netlink family
+ * @to_group:	its multicast group for events
  *
  * Return: 0 or -ENOMEM.
  */
-int __init dstb_event_init(void)
+int __init dstb_event_init(const struct genl_family *to_family, u32 to_group)
 {
+	family = to_family;
+	group = to_group;
 	skb_queue_head_init(&queue);
 	event_wq = alloc_ordered_workqueue("dstb_event", 0);
 	return event_wq ? 0 : -ENOMEM;

@@ -10,10 +10,8 @@
 
 struct dstb_node;
 struct dstb_volume;
+struct genl_family;
 struct net;
-
-int dstb_event_init(void);
-void dstb_event_exit(void);
 
 void dstb_event_volume(const struct dstb_volume *vol, const char *old, const char *new,
 		       const char *reason);
@@ -24,5 +22,7 @@ void dstb_event_export(struct net *net, const char *name, const char *old, const
 		       const char *reason);
 void dstb_event_session(struct net *net, const char *export, const char *old, const char *new,
 			const char *reason);
+int dstb_event_init(const struct genl_family *to_family, u32 to_group);
+void dstb_event_exit(void);
 
 #endif /* _DSTB_EVENT_H */

@@ -7,6 +7,7 @@
 
 struct netlink_ext_ack;
 
+#define DSTB_REASON_LEN	256	/* a sentence for people, with the terminating zero */
 #define DSTB_MSG_LEN	256	/* room for a message, with its NUL */
 
 __printf(2, 3)

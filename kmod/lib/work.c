@@ -3,10 +3,13 @@
  * A workqueue that makes progress without memory costs a thread, so volumes share workqueues.
  * docs/decisions.md, "Shared workqueues", explains which volumes may share them.
  */
+#include <linux/file.h>
 #include <linux/moduleparam.h>
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
+#include <net/net_namespace.h>
 
+#include "lib/compat.h"
 #include "lib/work.h"
 
 #define GROUP_SIZE	32	/* volumes */
@@ -222,4 +225,115 @@ void dstb_meta_wq_init(struct dstb_meta_wq *wq)
 	INIT_LIST_HEAD(&wq->queued);
 	init_waitqueue_head(&wq->done);
 	INIT_WORK(&wq->runner, runner_fn);
+}
+
+/* ---- the workqueues of the module ---- */
+
+struct workqueue_struct *dstb_wq;
+struct workqueue_struct *dstb_watch_wq;
+struct workqueue_struct *dstb_digest_wq;
+struct workqueue_struct *dstb_lane_wq;
+/* What the operator may wait for. Waits for anything, so nothing that reclaim needs. */
+static struct workqueue_struct *run_wq;
+
+/* ---- what the operator waits for, unless killed ---- */
+
+/**
+ * struct run - something that may take as long as a device does
+ * @work:	does it
+ * @done:	it is over
+ * @refs:	of the work, and of who waits
+ * @net:	stays for as long as it takes
+ * @fn:		what
+ * @arg:	for @fn
+ */
+struct run {
+	struct work_struct work;
+	struct completion done;
+	refcount_t refs;
+	struct net *net;
+	void (*fn)(void *arg);
+	void *arg;
+};
+
+static void run_put(struct run *run)
+{
+	if (refcount_dec_and_test(&run->refs))
+		kfree(run);
+}
+
+static void run_work_fn(struct work_struct *work)
+{
+	struct run *run = container_of(work, struct run, work);
+
+	run->fn(run->arg);
+	/* Devices that a worker closes are closed later: whoever waits may want them. */
+	flush_delayed_fput();
+	put_net(run->net);
+	complete(&run->done);
+	run_put(run);
+}
+
+/**
+ * dstb_run_killable() - do something that may take long, and wait for it unless killed
+ * @net:	network namespace, which does not end meanwhile
+ * @fn:		what to do; goes on when the caller is killed
+ * @arg:	for @fn
+ *
+ * Handlers of generic netlink are called with a lock that everybody needs who registers a family: a
+ * process that waits there for a device that hangs must be one that can be killed.
+ *
+ * Context: process, may sleep.
+ * Return: 0, or -EINTR when it goes on without us.
+ */
+int dstb_run_killable(struct net *net, void (*fn)(void *arg), void *arg)
+{
+	struct run *run = kzalloc(sizeof(*run), GFP_KERNEL);
+	int err;
+
+	if (!run) {
+		fn(arg);
+		return 0;
+	}
+	INIT_WORK(&run->work, run_work_fn);
+	init_completion(&run->done);
+	refcount_set(&run->refs, 2);
+	run->net = get_net(net);
+	run->fn = fn;
+	run->arg = arg;
+	queue_work(run_wq, &run->work);
+	err = wait_for_completion_killable(&run->done);
+	run_put(run);
+	return err ? -EINTR : 0;
+}
+
+/**
+ * dstb_workqueues_exit() - destroy the workqueues of the module
+ */
+void dstb_workqueues_exit(void)
+{
+	struct workqueue_struct *all[] = {
+		run_wq, dstb_lane_wq, dstb_digest_wq, dstb_watch_wq, dstb_wq,
+	};
+	u32 i;
+
+	for (i = 0; i < ARRAY_SIZE(all); i++)
+		if (all[i])
+			destroy_workqueue(all[i]);
+}
+
+/**
+ * dstb_workqueues_init() - create the workqueues of the module
+ *
+ * Return: 0 or -ENOMEM. Call dstb_workqueues_exit() in both cases.
+ */
+int dstb_workqueues_init(void)
+{
+	dstb_wq = alloc_workqueue("dstb", WQ_UNBOUND | WQ_MEM_RECLAIM, 0);
+	dstb_watch_wq = alloc_workqueue("dstb_watch", WQ_UNBOUND | WQ_MEM_RECLAIM, 0);
+	dstb_digest_wq = alloc_workqueue("dstb_digest", WQ_UNBOUND | WQ_MEM_RECLAIM,
+					 num_online_cpus());
+	dstb_lane_wq = alloc_workqueue("dstb_lane", WQ_PERCPU | WQ_MEM_RECLAIM, 0);
+	run_wq = alloc_workqueue("dstb_run", WQ_UNBOUND, 0);
+	return dstb_wq && dstb_watch_wq && dstb_digest_wq && dstb_lane_wq && run_wq ? 0 : -ENOMEM;
 }

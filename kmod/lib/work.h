@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Where the work of a volume runs: workqueues that volumes share, and each volume's meta_wq.
+ * Where work runs: the module's workqueues, those that volumes share, and each volume's meta_wq.
  */
 #ifndef _DSTB_WORK_H
 #define _DSTB_WORK_H
@@ -67,16 +67,42 @@ struct dstb_meta_work {
 	u32 disabled;
 };
 
+struct net;
+
+/*
+ * Slow work of the target: accepting, handshakes, closing. Unbound; WQ_MEM_RECLAIM: the way out of
+ * trouble needs no memory.
+ */
+extern struct workqueue_struct *dstb_wq;
+
+/*
+ * What ends I/O that others may wait for, and never waits for I/O itself: watching, failing. Apart
+ * from dstb_wq, where closing a target's connection waits for a device that may be a volume.
+ */
+extern struct workqueue_struct *dstb_watch_wq;
+
+/*
+ * Digests of the target. They take the CPU for long and wait for nothing; apart from what
+ * has replies to send, and as many at a time as there are CPUs. WQ_MEM_RECLAIM: who writes to a
+ * region waits for its resync.
+ */
+extern struct workqueue_struct *dstb_digest_wq;
+
+/* Sends and receives for the connections of all volumes. This work never waits for I/O. */
+extern struct workqueue_struct *dstb_lane_wq;
+
 struct dstb_workers *dstb_workers_get(u32 level);
 void dstb_workers_put(struct dstb_workers *workers);
-
-void dstb_meta_wq_init(struct dstb_meta_wq *wq);
-void dstb_meta_work_init(struct dstb_meta_work *work, struct dstb_meta_wq *wq,
-			 void (*fn)(void *arg), void *arg);
 void dstb_meta_now(struct dstb_meta_work *work);
 void dstb_meta_later(struct dstb_meta_work *work, unsigned long delay);
 void dstb_meta_call(struct dstb_meta_wq *wq, void (*fn)(void *arg), void *arg);
 void dstb_meta_disable(struct dstb_meta_work *work);
 void dstb_meta_cancel(struct dstb_meta_work *work);
+void dstb_meta_work_init(struct dstb_meta_work *work, struct dstb_meta_wq *wq,
+			 void (*fn)(void *arg), void *arg);
+void dstb_meta_wq_init(struct dstb_meta_wq *wq);
+int dstb_run_killable(struct net *net, void (*fn)(void *arg), void *arg);
+void dstb_workqueues_exit(void);
+int dstb_workqueues_init(void);
 
 #endif /* _DSTB_WORK_H */

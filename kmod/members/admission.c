@@ -249,7 +249,8 @@ static void admit_member(struct dstb_node *node, struct dstb_super *theirs)
 	spin_lock_irq(&vol->member_lock);
 	verdict = dstb_core_inspect(vol->core, node->index, a.label);
 	spin_unlock_irq(&vol->member_lock);
-	spare = (vol->dirty.bits || node->config.witness) && dstb_member_may_give_up(node, DSTB_GIVE_UP_ABSENT);
+	spare = (vol->dirty.bits || node->config.witness) &&
+		dstb_member_may_give_up(node, DSTB_GIVE_UP_ABSENT);
 	if (verdict == DSTB_VERDICT_FENCED) {
 		fence(node, a.label->record.gen.index);
 	} else if (verdict == DSTB_VERDICT_DIVERGED && !is_discarded(&a)) {

@@ -12,7 +12,7 @@
 #include <linux/netlink.h>
 
 #include "lib/message.h"
-#include "main.h"
+#include "lib/work.h"
 #include "members/callbacks.h"
 #include "members/member.h"
 #include "node/node.h"

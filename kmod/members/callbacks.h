@@ -3,33 +3,18 @@
  * Recovery as a policy wants it: what the callbacks of recovery are asked, and what becomes of the
  * answers. All of it is away from the way of requests.
  */
-#ifndef _DSTB_RECOVERY_H
-#define _DSTB_RECOVERY_H
+#ifndef _DSTB_CALLBACKS_H
+#define _DSTB_CALLBACKS_H
 
 #include <linux/stddef.h>
 #include <linux/types.h>
 
+#include "policy/recovery.h"
 #include "uapi/dst_policy.h"
 
-struct dstb_mapping;
 struct dstb_node;
 struct dstb_volume;
 struct netlink_ext_ack;
-
-/* recovery.c: asks a policy, checks what it answers */
-void dstb_recovery_fault(struct dstb_mapping *map, const char *callback, s64 answer,
-			 const char *wrong);
-bool dstb_has_callback(struct dstb_mapping *map, size_t offset);
-int dstb_ask_quorum(struct dstb_mapping *map, struct dstb_quorum *question);
-bool dstb_ask_resync_next(struct dstb_mapping *map, struct dstb_resync_next *next);
-bool dstb_ask_node_event(struct dstb_mapping *map, struct dstb_node_event *event);
-int dstb_ask_io_error(struct dstb_mapping *map, struct dstb_io_error *error);
-bool dstb_ask_arbitrate(struct dstb_mapping *map, struct dstb_arbitrate *question);
-bool dstb_call_tick(struct dstb_mapping *map, struct dstb_tick *tick);
-
-/* Does the policy of a mapping have that callback? */
-#define dstb_has(map, callback)	\
-	dstb_has_callback(map, offsetof(struct dstb_policy_ops, callback))
 
 /* callbacks.c: makes the questions, goes by the answers */
 void dstb_recovery_view(struct dstb_node *node, struct dstb_node_view *view);
@@ -46,4 +31,4 @@ void dstb_recovery_stop(struct dstb_volume *vol);
 void dstb_recovery_no_quorum(const struct dstb_volume *vol, u32 votes,
 			     struct netlink_ext_ack *extack);
 
-#endif /* _DSTB_RECOVERY_H */
+#endif /* _DSTB_CALLBACKS_H */

@@ -268,8 +268,8 @@ static int check_started(struct dstb_volume *vol, struct netlink_ext_ack *extack
 
 		if (!dstb_node_in_sync(node) || READ_ONCE(node->ready))
 			continue;
-		dstb_set_error_msg(extack, "node %u failed: %s", i,
-				   node->reason[0] ? node->reason : "its metadata can't be written");
+		dstb_set_error_msg(extack, "node %u failed: %s", i, node->reason[0] ? node->reason :
+				   "its metadata can't be written");
 		return -EIO;
 	}
 	return 0;

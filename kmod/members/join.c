@@ -87,7 +87,8 @@ static enum dstb_join decide(struct dstb_node *node)
 	awaited = dstb_core_awaited(vol->core, node->index);
 	if (node->up && dstb_node_in_sync(node) && awaited < vol->nr_nodes) {
 		scnprintf(reason, sizeof(reason),
-			  "lost its write cache; waiting for node %u, which has that data", awaited);
+			  "lost its write cache; waiting for node %u, which has that data",
+			  awaited);
 		dstb_node_set_state(node, DST_NODE_STATE_RECONNECTING, reason);
 	}
 	spin_unlock_irq(&vol->member_lock);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Reports to the recovery core that nodes leave, and publishes its decisions to the requests. A node
- * leaves at once, from any context. The commit follows: commit.c.
+ * Reports to the recovery core that nodes leave, and publishes its decisions to the requests. A
+ * node leaves at once, from any context. The commit follows: commit.c.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 

@@ -18,7 +18,7 @@
 #include "initiator/session.h"
 #include "io/io.h"
 #include "lib/event.h"
-#include "main.h"
+#include "lib/work.h"
 #include "members/callbacks.h"
 #include "members/member.h"
 #include "members/member_int.h"

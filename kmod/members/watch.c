@@ -7,7 +7,7 @@
  */
 #include <linux/delay.h>
 
-#include "main.h"
+#include "lib/work.h"
 #include "members/member.h"
 #include "members/member_int.h"
 #include "node/node.h"
@@ -18,7 +18,9 @@
 #define SHOW_MS		3000	/* status names a node that is silent for so long */
 #define SILENT_MS	7000	/* a node of a mirror is lost then, unless --io-timeout is given */
 
-/* Returns the jiffies since the node was last known to be ours. A local disk is while it is open. */
+/*
+ * Returns the jiffies since the node was last known to be ours. A local disk is while it is open.
+ */
 static unsigned long unheard(const struct dstb_node *node, unsigned long now)
 {
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
@@ -61,8 +63,8 @@ void dstb_lease_wait(void)
 }
 
 /*
- * A silent local disk counts as lost, like a broken connection. Its metadata writes are abandoned at
- * once, which lets the meta_wq go on. Data follows when a commit calls the disk outdated. Before
+ * A silent local disk counts as lost, like a broken connection. Its metadata writes are abandoned
+ * at once, which lets the meta_wq go on. Data follows when a commit calls the disk outdated. Before
  * that, an election could choose the disk with pages that were changed (R10).
  */
 static void watch_local_disk(struct dstb_node *node, unsigned long answered, const char *reason)
@@ -97,7 +99,8 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	if (ops->silence)
 		peer_ms = jiffies_to_msecs(ops->silence(node));
 	if (disk_ms >= SHOW_MS || (vol->dirty.bits && peer_ms >= SHOW_MS))
-		scnprintf(reason, sizeof(reason), "no answer for %u s", max(disk_ms, peer_ms) / 1000);
+		scnprintf(reason, sizeof(reason), "no answer for %u s",
+			  max(disk_ms, peer_ms) / 1000);
 	spin_lock_irq(&vol->member_lock);
 	if (node->ready && dstb_node_in_sync(node))
 		dstb_node_set_state(node, DST_NODE_STATE_IN_SYNC, reason);

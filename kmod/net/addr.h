@@ -8,13 +8,14 @@
 #include <linux/socket.h>
 #include <linux/types.h>
 
-struct net;
 struct netlink_ext_ack;
-struct socket;
 
 #define DSTB_ADDR_TEXT	128
 #define DSTB_KEY_LEN	32
 #define DSTB_HOST_LEN	65
+
+#define DSTB_EXPORT_NAME_LEN	64
+#define DSTB_PATH_LEN		256
 
 /**
  * struct dstb_addr - where an export listens

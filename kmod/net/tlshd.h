@@ -9,7 +9,7 @@
 #include <linux/errno.h>
 #include <linux/key.h>
 
-#include "target/access.h"
+#include "net/access.h"
 #include "uapi/dst_wire.h"
 
 struct dstb_addr;

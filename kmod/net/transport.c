@@ -27,8 +27,8 @@
 #include "lib/compat.h"
 #include "lib/message.h"
 #include "lib/name.h"
+#include "net/access.h"
 #include "net/transport.h"
-#include "target/access.h"
 #include "uapi/dst_netlink.h"
 
 #define LISTEN_BACKLOG	128

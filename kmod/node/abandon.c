@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The block layer can't cancel a bio. So a write that may be abandoned has a bio and a list of pages
- * of its own, and takes references on these pages when it is abandoned. The disk stays open until
- * it has ended all such writes, and no node may use it before (R6).
+ * The block layer can't cancel a bio. So a write that may be abandoned has a bio and a list of
+ * pages of its own, and takes references on these pages when it is abandoned. The disk stays open
+ * until it has ended all such writes, and no node may use it before (R6).
  *
  * A read can't be abandoned: the disk could fill its pages after they were reused.
  */
@@ -11,7 +11,7 @@
 #include <linux/net.h>
 #include <linux/slab.h>
 
-#include "main.h"
+#include "lib/work.h"
 #include "node/abandon.h"
 
 /**

@@ -7,7 +7,6 @@
 #include <linux/minmax.h>
 
 #include "node/node.h"
-#include "policy/place.h"
 #include "policy/policy.h"
 
 /**

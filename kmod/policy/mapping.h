@@ -11,6 +11,7 @@
 #include <linux/types.h>
 #include <linux/uuid.h>
 
+#include "lib/message.h"
 #include "uapi/dst_policy.h"
 
 struct bpf_link;
@@ -20,7 +21,6 @@ struct netlink_ext_ack;
 
 #define DSTB_MAX_PARAMS		16
 #define DSTB_MAPPING_SAMPLES	64
-#define DSTB_REASON_LEN		256	/* a sentence for people, with the terminating zero */
 
 /**
  * struct dstb_param - a parameter that the operator gave
@@ -96,7 +96,7 @@ struct dstb_mapping_config {
  *		far
  * @place_faults: wrong answers of place so far
  *
- * The rest belongs to mapping.c, under dstb_policy_lock:
+ * The rest belongs to binding.c, under dstb_policy_lock:
  * @list:	of all mappings
  * @policy:	the policy in use; NULL while it is lost
  * @link:	a reference on the policy's link: the policy stays when its pin goes
@@ -120,7 +120,7 @@ struct dstb_mapping {
 	atomic64_t choice_faults;
 	atomic64_t place_faults;
 
-	/* mapping.c: under its mutex */
+	/* binding.c: under its mutex */
 	struct list_head list;
 	struct dstb_policy *policy;
 	struct bpf_link *link;
@@ -135,10 +135,53 @@ struct dstb_mapping {
 	u32 fingerprint[DSTB_MAPPING_SAMPLES];
 };
 
+/**
+ * struct dstb_leg_addr - where one copy of a run lives
+ * @node:	index of the node
+ * @sector:	first sector in the node's data area
+ */
+struct dstb_leg_addr {
+	u32 node;
+	u64 sector;
+};
+
+/**
+ * struct dstb_placement - a checked answer of place()
+ * @nr_sectors:	how long the run is: 1..asked, a multiple of the block size
+ * @nr_legs:	the layout's copies
+ * @legs:	each inside its node, no two on one node, block-aligned
+ */
+struct dstb_placement {
+	u32 nr_sectors;
+	u32 nr_legs;
+	struct dstb_leg_addr legs[DSTB_MAX_LEGS];
+};
+
+/**
+ * struct dstb_pick_leg - a leg that a read may choose
+ * @node:	the node
+ */
+struct dstb_pick_leg {
+	struct dstb_node *node;
+};
+
+/* binding.c */
+u64 dstb_mapping_sample(const struct dstb_layout *layout, u32 i);
+int dstb_mapping_prepare(struct dstb_mapping *map, const struct dstb_policy_ops *ops, char *why);
 int dstb_mapping_init(struct dstb_mapping *map, const struct dstb_mapping_config *cfg,
 		      const struct dstb_mapping_ops *owner_ops, struct netlink_ext_ack *extack);
 void dstb_mapping_exit(struct dstb_mapping *map, enum dstb_exit_reason reason);
 bool dstb_mapping_lost(const struct dstb_mapping *map);
+struct dstb_mapping *dstb_mapping_scratch(const struct dstb_mapping *map);
+void dstb_mapping_scratch_free(struct dstb_mapping *scratch);
+
+/* place.c */
+const char *dstb_place_ask(struct dstb_mapping *map, const struct dstb_policy_ops *ops, u64 sector,
+			   u32 nr_sectors, struct dstb_placement *out);
+int dstb_place(struct dstb_mapping *map, u64 sector, u32 nr_sectors, struct dstb_placement *out);
+u32 dstb_pick_read(struct dstb_mapping *map, u64 sector, u32 nr_sectors,
+		   const struct dstb_pick_leg *legs, u32 nr_legs);
+u32 dstb_acks(struct dstb_mapping *map, const struct dstb_acks *question);
 
 /* relayout.c */
 struct dstb_mapping *dstb_mapping_draft(struct dstb_mapping *map,
@@ -147,6 +190,5 @@ struct dstb_mapping *dstb_mapping_draft(struct dstb_mapping *map,
 int dstb_mapping_switch_begin(const struct dstb_mapping *map, const struct dstb_mapping *draft);
 void dstb_mapping_switch(struct dstb_mapping *map, const struct dstb_mapping *draft);
 void dstb_mapping_switch_end(void);
-void dstb_mapping_scratch_free(struct dstb_mapping *scratch);
 
 #endif /* _DSTB_MAPPING_H */

@@ -12,8 +12,6 @@
 #include <linux/printk.h>
 #include <linux/rcupdate.h>
 
-#include "policy/mapping.h"
-#include "policy/place.h"
 #include "policy/policy.h"
 #include "uapi/dst_disk.h"
 

@@ -14,8 +14,6 @@
 #include "uapi/dst_policy.h"
 
 struct bpf_link;
-struct dstb_pick_leg;
-struct dstb_placement;
 struct dstb_volume;
 
 /**
@@ -115,9 +113,7 @@ struct dstb_policy_info {
  * callbacks.
  */
 extern struct mutex dstb_policy_lock;
-
-int dstb_policy_module_init(void);
-void dstb_policy_module_exit(void);
+extern struct list_head dstb_policies;
 
 /* SRCU across functions: sparse, which counts within one, is told that nothing is held. */
 static inline int dstb_policy_srcu_lock(struct dstb_policy *policy)
@@ -134,28 +130,25 @@ static inline void dstb_policy_srcu_unlock(struct dstb_policy *policy, int idx)
 	srcu_read_unlock(&policy->srcu, idx);
 }
 
-bool dstb_policy_use(const char *name, struct dstb_policy_use *use);
-void dstb_policy_unuse(struct dstb_policy_use *use);
-
-/* mapping.c: what the registry tells the mappings */
+/* binding.c */
+void dstb_mapping_policy_detached(struct dstb_policy *policy);
+void dstb_mapping_policy_registered(const struct dstb_policy *policy);
 int dstb_mapping_module_init(void);
 void dstb_mapping_module_exit(void);
-void dstb_mapping_policy_registered(const struct dstb_policy *policy);
-void dstb_mapping_policy_detached(struct dstb_policy *policy);
 
-/*
- * Calls @fn for each registered policy, under the registry's mutex; a non-zero return ends the walk
- * and is returned.
- */
-int dstb_policy_for_each(int (*fn)(const struct dstb_policy_info *info, void *arg), void *arg);
-
-/* default.c: what a volume gets whose policy does not implement a callback */
+/* default.c */
 void dstb_default_layout(struct dstb_layout_args *args, struct dstb_layout_node *nodes);
 void dstb_default_place(const struct dstb_layout *layout, const struct dstb_layout_node *nodes,
 			struct dstb_place *where, struct dstb_placement *out);
 u32 dstb_default_pick_read(const struct dstb_pick_leg *legs, u32 nr_legs);
 
-/* policy.c: kfuncs, for programs only; documented in uapi/dst_policy.h */
+/* registry.c */
+struct dstb_policy *dstb_policy_find(const char *name);
+int dstb_policy_publish(struct dstb_policy *policy);
+bool dstb_policy_use(const char *name, struct dstb_policy_use *use);
+void dstb_policy_unuse(struct dstb_policy_use *use);
+
+/* struct_ops.c */
 int dstb_layout_node(struct dstb_layout_args *args, u32 node, void *out, u32 out__sz);
 int dstb_layout_set_value(struct dstb_layout_args *args, u32 node, u64 value);
 u64 dstb_layout_param(struct dstb_layout_args *args, const char *name__str, u64 dflt);
@@ -165,5 +158,8 @@ int dstb_place_leg(struct dstb_place *where, u32 node, u64 sector);
 int dstb_pick_view(struct dstb_pick *pick, u32 leg, void *view, u32 view__sz);
 int dstb_member_view(struct dstb_layout *layout, u32 node, void *view, u32 view__sz);
 u32 dstb_resync_lacked(struct dstb_resync_next *next, u32 from);
+int dstb_policy_for_each(int (*fn)(const struct dstb_policy_info *info, void *arg), void *arg);
+int dstb_policy_module_init(void);
+void dstb_policy_module_exit(void);
 
 #endif /* _DSTB_POLICY_H */

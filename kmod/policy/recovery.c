@@ -11,8 +11,7 @@
 #include <linux/printk.h>
 #include <linux/rcupdate.h>
 
-#include "members/callbacks.h"
-#include "policy/mapping.h"
+#include "policy/recovery.h"
 
 /**
  * dstb_recovery_fault() - count an answer that is not gone by

@@ -4,16 +4,13 @@
  * sector's copies where they are, but for the one on the node that comes or goes. Or a
  * mapping for larger nodes, in which all old sectors stay where they are.
  */
+#include <linux/blkdev.h>
 #include <linux/mutex.h>
 #include <linux/netlink.h>
 #include <linux/rcupdate.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 
-#include "lib/message.h"
-#include "policy/mapping.h"
-#include "policy/mapping_int.h"
-#include "policy/place.h"
 #include "policy/policy.h"
 
 /* The index that a node had, or will have, without @node. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The bitmap on the media: what write_intent.c wants there, read and written in blocks of sectors that
- * each have a checksum.
+ * The bitmap on the media: what write_intent.c wants there, read and written in blocks of sectors
+ * that each have a checksum.
  *
  * All of it is the volume's meta_wq's, or whoever makes or stops the volume; one buffer is enough.
  * Requests set bits in memory meanwhile: a bit that a write of the block missed is written again,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A write lies in one region, and is counted there (write_intent.c). For a discard of gigabytes that would
- * take thousands of requests. So a long discard is one request, a span, which keeps the same three
- * rules in another way:
+ * A write lies in one region, and is counted there (write_intent.c). For a discard of gigabytes
+ * that would take thousands of requests. So a long discard is one request, a span, which keeps the
+ * same three rules in another way:
  *
  * - Its bits are on the disks before it is sent. The spans that wait share one write of the bitmap.
  * - Its bits are not cleared before it has ended: no bit is, while there is a span.

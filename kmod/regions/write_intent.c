@@ -20,7 +20,7 @@
 
 #include "format/superblock.h"
 #include "io/io.h"
-#include "main.h"
+#include "lib/work.h"
 #include "members/member.h"
 #include "node/meta_io.h"
 #include "node/node.h"

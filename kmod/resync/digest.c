@@ -17,7 +17,7 @@
 #include "lib/compat.h"
 #include "node/meta_io.h"
 #include "node/node.h"
-#include "policy/place.h"
+#include "policy/mapping.h"
 #include "resync/resync_int.h"
 #include "uapi/dst_wire.h"
 

@@ -20,7 +20,7 @@
 #include "members/member.h"
 #include "node/meta_io.h"
 #include "node/node.h"
-#include "policy/place.h"
+#include "policy/mapping.h"
 #include "regions/write_intent.h"
 #include "resync/resync_int.h"
 #include "volume/volume.h"

@@ -10,8 +10,6 @@
 #include <linux/net.h>
 #include <net/ipv6.h>
 
-#include "main.h"
-#include "net/transport.h"
 #include "target/target.h"
 
 /* Connections of one listener that have no session: in all, from one address, from strangers. */

@@ -18,8 +18,6 @@
 #include <linux/slab.h>
 
 #include "lib/compat.h"
-#include "lib/fault.h"
-#include "main.h"
 #include "net/transport.h"
 #include "target/target.h"
 
@@ -155,89 +153,11 @@ static void tconn_sent(struct dstb_conn *conn, struct dstb_msg *msg)
 	}
 }
 
-/**
- * dstb_tconn_answer() - answer a HELLO
- * @tc:		the connection; its ctl has the payload
- * @op:		DST_WIRE_WELCOME or DST_WIRE_REJECT. Where no session begins it is the peer that
- *		closes, so that the answer arrives; one that does not is closed after as long as a
- *		handshake may take
- * @status:	of a REJECT
- * @length:	of the payload
- *
- * Context: process, may sleep.
- */
-void dstb_tconn_answer(struct dstb_tconn *tc, u8 op, u32 status, u32 length)
-{
-	struct dstb_wire_msg msg = { .op = op, .status = status, .length = length };
-
-	tc->rejecting = op == DST_WIRE_REJECT;
-	WRITE_ONCE(tc->since, jiffies);
-	/* since, then answered: tick_fn() */
-	smp_store_release(&tc->answered, true);
-	dstb_wire_encode(tc->answer.hdr, &msg);
-	tc->answer.payload = length;
-	dstb_conn_queue(&tc->conn, &tc->answer);
-	dstb_conn_send(&tc->conn);
-}
-
-/**
- * dstb_tconn_bye() - tell the peer that a connection ends; the caller breaks it then
- * @tc:		the connection, of a session
- * @status:	enum dst_wire_status, what to say
- *
- * Context: process, may sleep; dstb_target_lock held.
- */
-void dstb_tconn_bye(struct dstb_tconn *tc, u32 status)
-{
-	struct dstb_wire_msg msg = {
-		.op = DST_WIRE_BYE, .status = status, .epoch = tc->session->limits.epoch,
-	};
-
-	lockdep_assert_held(&dstb_target_lock);
-	if (READ_ONCE(tc->conn.broken))
-		return;
-	dstb_wire_encode(tc->bye.hdr, &msg);
-	dstb_conn_bye(&tc->conn, &tc->bye);
-}
-
-/**
- * dstb_tconn_leaving() - tell the initiator that it will have to do without the export
- * @tc:		the connection, of a session
- *
- * Context: process, may sleep; dstb_target_lock held.
- */
-void dstb_tconn_leaving(struct dstb_tconn *tc)
-{
-	struct dstb_wire_msg msg = {
-		.op = DST_WIRE_LEAVING, .epoch = tc->session->limits.epoch,
-	};
-
-	lockdep_assert_held(&dstb_target_lock);
-	if (READ_ONCE(tc->conn.broken) || test_and_set_bit(0, &tc->leaving_busy))
-		return;
-	dstb_wire_encode(tc->leaving.hdr, &msg);
-	dstb_conn_queue(&tc->conn, &tc->leaving);
-	dstb_conn_send(&tc->conn);
-}
-
 /* ---- watch ---- */
 
 static bool after_ms(unsigned long since, unsigned int ms)
 {
 	return time_after_eq(jiffies, since + msecs_to_jiffies(ms));
-}
-
-/**
- * dstb_tconn_expect() - begin a step of the handshake, for which the peer has a limited time
- * @tc:		the connection
- * @state:	the step
- *
- * Context: process.
- */
-void dstb_tconn_expect(struct dstb_tconn *tc, enum dstb_tconn_state state)
-{
-	WRITE_ONCE(tc->state, state);
-	mod_delayed_work(dstb_watch_wq, &tc->tick, msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS));
 }
 
 static void tick_fn(struct work_struct *work)

@@ -6,8 +6,6 @@
  */
 #include <linux/slab.h>
 
-#include "lib/fault.h"
-#include "main.h"
 #include "target/target.h"
 
 /**
@@ -17,6 +15,7 @@
  * @users:	its connections; under dstb_target_lock
  * @added:	commands whose data was read, newest first
  * @taken:	older commands, oldest first; only @work uses this
+ * @compute:	computes one digest, and replies
  * @work:	computes one digest, then queues itself behind the other peers
  */
 struct dstb_digests {
@@ -25,6 +24,7 @@ struct dstb_digests {
 	u32 users;
 	struct llist_head added;
 	struct llist_node *taken;
+	void (*compute)(struct dstb_cmd *cmd);
 	struct work_struct work;
 };
 
@@ -40,7 +40,7 @@ static void digest_work_fn(struct work_struct *work)
 		return;
 	queue->taken = first->next;
 	dstb_fault_wait(&dstb_target_faults, &dstb_target_faults.digest_ms);
-	dstb_export_io_digest(llist_entry(first, struct dstb_cmd, ready));
+	queue->compute(llist_entry(first, struct dstb_cmd, ready));
 	if (queue->taken || !llist_empty(&queue->added))
 		queue_work(dstb_digest_wq, work);
 }
@@ -61,11 +61,13 @@ void dstb_digests_add(struct dstb_digests *queue, struct dstb_cmd *cmd)
 /**
  * dstb_digests_get() - find or make the queue of a peer
  * @peer:	the peer
+ * @compute:	computes one digest, and replies
  *
  * Context: process, may sleep; dstb_target_lock held.
  * Return: the queue, with one user more; NULL without memory.
  */
-struct dstb_digests *dstb_digests_get(const struct dstb_peer *peer)
+struct dstb_digests *dstb_digests_get(const struct dstb_peer *peer,
+				      void (*compute)(struct dstb_cmd *cmd))
 {
 	struct dstb_digests *queue;
 
@@ -81,6 +83,7 @@ struct dstb_digests *dstb_digests_get(const struct dstb_peer *peer)
 		return NULL;
 	queue->peer = *peer;
 	queue->users = 1;
+	queue->compute = compute;
 	INIT_WORK(&queue->work, digest_work_fn);
 	list_add(&queue->list, &queues);
 	return queue;

@@ -9,8 +9,8 @@
 #include <linux/types.h>
 #include <linux/uuid.h>
 
+#include "net/access.h"
 #include "net/addr.h"
-#include "target/access.h"
 #include "volume/volume.h"
 
 struct net;

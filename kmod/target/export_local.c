@@ -12,7 +12,6 @@
 #include <linux/netlink.h>
 #include <linux/slab.h>
 
-#include "lib/message.h"
 #include "target/target.h"
 #include "volume/stacking.h"
 

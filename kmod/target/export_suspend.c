@@ -15,7 +15,6 @@
 #include <linux/sched/signal.h>
 
 #include "lib/event.h"
-#include "lib/message.h"
 #include "target/target.h"
 
 #define PATIENCE_MS	30000	/* for initiators that are asked to leave */

@@ -8,8 +8,6 @@
 #include <linux/slab.h>
 #include <net/sock.h>
 
-#include "lib/message.h"
-#include "main.h"
 #include "net/transport.h"
 #include "target/target.h"
 

@@ -8,7 +8,6 @@
 #include <linux/slab.h>
 
 #include "lib/event.h"
-#include "main.h"
 #include "net/transport.h"
 #include "target/target.h"
 
@@ -121,32 +120,6 @@ void dstb_tsession_closed(struct dstb_tsession *sess, const char *why)
 	exp->nr_sessions--;
 	wake_up_all(&exp->gone);
 	dstb_claim_kick(exp);
-}
-
-/**
- * dstb_tsession_end() - have a session end
- * @sess:	the session; gone some time after this, when the device has finished its commands
- * @status:	enum dst_wire_status, what to tell the initiator
- * @why:	a sentence
- *
- * Context: process, may sleep, not for the device; dstb_target_lock held.
- */
-void dstb_tsession_end(struct dstb_tsession *sess, u32 status, const char *why)
-{
-	struct dstb_tconn *tc;
-
-	lockdep_assert_held(&dstb_target_lock);
-	/* The peer closes when it has BYE: then that is not why. */
-	if (!sess->dead)
-		strscpy(sess->why, why, sizeof(sess->why));
-	sess->dead = true;
-	if (sess->local)
-		sess->local->leave(sess->local->arg, status, why);
-	/* On all of them, then the end: one that breaks ends them all for the peer. */
-	list_for_each_entry(tc, &sess->tconns, list)
-		dstb_tconn_bye(tc, status);
-	list_for_each_entry(tc, &sess->tconns, list)
-		dstb_conn_fail(&tc->conn, "%s", why);
 }
 
 static struct dstb_tsession *session_new(struct dstb_tconn *tc, struct dstb_export *exp)
@@ -380,7 +353,7 @@ again:
 	WRITE_ONCE(tc->state, DSTB_TCONN_DECIDING);
 	window = hello_locked(tc);
 	if (window) {
-		tc->digests = tc->digests ?: dstb_digests_get(&tc->peer);
+		tc->digests = tc->digests ?: dstb_digests_get(&tc->peer, dstb_export_io_digest);
 		/* Without the lock: that may take a while. Its claim keeps its place meanwhile. */
 		mutex_unlock(&dstb_target_lock);
 		if (tc->digests && !dstb_export_io_init(tc, DSTB_TARGET_DEPTH, window))

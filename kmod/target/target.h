@@ -25,6 +25,7 @@
 #include "target/export.h"
 
 extern struct mutex dstb_target_lock;
+extern struct list_head dstb_exports;
 
 #define DSTB_FENCED	16U	/* fenced initiators that an export remembers */
 
@@ -399,18 +400,6 @@ static inline u32 dstb_tconn_busy(const struct dstb_tconn *tc)
 #define DSTB_TARGET_WINDOW	(4U << 20)	/* bytes of data a connection */
 #define DSTB_TARGET_CONNS	8U		/* connections a session */
 
-/* listener.c */
-struct dstb_listener *dstb_listener_get(struct net *net, const struct dstb_addr *addr,
-					struct netlink_ext_ack *extack);
-void dstb_listener_put(struct dstb_listener *listener);
-
-/* connection.c */
-int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock);
-void dstb_tconn_expect(struct dstb_tconn *tc, enum dstb_tconn_state state);
-void dstb_tconn_bye(struct dstb_tconn *tc, u32 status);
-void dstb_tconn_leaving(struct dstb_tconn *tc);
-void dstb_tconn_answer(struct dstb_tconn *tc, u8 op, u32 status, u32 length);
-
 /* admission.c */
 bool dstb_target_has_room(struct dstb_listener *listener, const struct dstb_peer *peer,
 			  bool *stranger);
@@ -418,54 +407,71 @@ bool dstb_target_allows(struct dstb_tconn *tc, struct dstb_export *exp);
 void dstb_target_begin_tls(struct dstb_tconn *tc);
 void dstb_target_end_tls(struct dstb_tconn *tc);
 
-/* session.c */
-void dstb_tsession_hello(struct dstb_tconn *tc);
-void dstb_tsession_leave(struct dstb_tconn *tc);
-void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
-			const struct dstb_claim *claim, const struct dst_wire_hello *hello);
-void dstb_tsession_opened(struct dstb_tsession *sess);
-void dstb_tsession_closed(struct dstb_tsession *sess, const char *why);
+/* connection.c */
+int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock);
+
+/* digest.c */
+void dstb_digests_add(struct dstb_digests *queue, struct dstb_cmd *cmd);
+struct dstb_digests *dstb_digests_get(const struct dstb_peer *peer,
+				      void (*compute)(struct dstb_cmd *cmd));
+void dstb_digests_put(struct dstb_digests *queue);
+
+/* export_io.c */
+void dstb_export_io_sent(struct dstb_msg *msg);
+u32 dstb_export_io_vecs(struct dstb_msg *msg, u32 off, struct bio_vec *vecs, u32 max);
+void dstb_export_io_digest(struct dstb_cmd *cmd);
+enum dstb_rx_verdict dstb_export_io_header(struct dstb_tconn *tc, const struct dstb_wire_msg *msg);
+void dstb_export_io_piece(struct dstb_tconn *tc);
+void dstb_export_io_message(struct dstb_tconn *tc, const struct dstb_wire_msg *msg);
+void dstb_export_io_received(struct dstb_tconn *tc);
+void dstb_export_io_stop(struct dstb_tconn *tc);
+int dstb_export_io_init(struct dstb_tconn *tc, u32 depth, u32 window);
+void dstb_export_io_exit(struct dstb_tconn *tc, u32 depth);
+
+/* exports.c */
+u32 dstb_export_above(u8 chain[][16], u32 len, bool hearsay);
+u32 dstb_export_level(const char *volume);
+void dstb_export_new_life(struct dstb_export *exp);
+void dstb_export_net_exit(struct net *net);
+
+/* listener.c */
+struct dstb_listener *dstb_listener_get(struct net *net, const struct dstb_addr *addr,
+					struct netlink_ext_ack *extack);
+void dstb_listener_put(struct dstb_listener *listener);
+
+/* notify.c */
+void dstb_tconn_expect(struct dstb_tconn *tc, enum dstb_tconn_state state);
+void dstb_tconn_answer(struct dstb_tconn *tc, u8 op, u32 status, u32 length);
+void dstb_tconn_bye(struct dstb_tconn *tc, u32 status);
+void dstb_tconn_leaving(struct dstb_tconn *tc);
 void dstb_tsession_end(struct dstb_tsession *sess, u32 status, const char *why);
+
+/* registry.c */
+struct dstb_export *dstb_export_lookup(struct net *net, const char *name);
+struct dstb_export *dstb_export_next_at(const struct dstb_listener *listener,
+					struct dstb_export *exp);
+struct dstb_export *dstb_export_find(struct dstb_listener *listener, const char *name);
+void dstb_export_update_size(struct dstb_export *exp);
+void dstb_export_fill_welcome(const struct dstb_export *exp, struct dst_wire_welcome *w);
 
 /* reservation.c */
 void dstb_claim_init(struct dstb_claim *claim, void (*kick)(struct dstb_claim *claim));
+void dstb_claim_kick(struct dstb_export *exp);
+void dstb_claim_kick_all(struct dstb_export *exp);
 void dstb_claim_drop(struct dstb_claim *claim);
 void dstb_claim_opened(struct dstb_tsession *sess);
 void dstb_claim_closed(const struct dstb_tsession *sess);
-void dstb_claim_kick(struct dstb_export *exp);
-void dstb_claim_kick_all(struct dstb_export *exp);
 u32 dstb_claim_decide(struct dstb_claim *claim, struct dstb_export *exp,
 		      const struct dst_wire_hello *hello, char *text);
 u32 dstb_claim_probe(const struct dstb_claim *claim, const struct dstb_export *exp,
 		     const struct dst_wire_hello *hello, char *text);
 
-/* digest.c */
-struct dstb_digests *dstb_digests_get(const struct dstb_peer *peer);
-void dstb_digests_put(struct dstb_digests *queue);
-void dstb_digests_add(struct dstb_digests *queue, struct dstb_cmd *cmd);
-
-/* export.c */
-struct dstb_export *dstb_export_lookup(struct net *net, const char *name);
-void dstb_export_new_life(struct dstb_export *exp);
-struct dstb_export *dstb_export_find(struct dstb_listener *listener, const char *name);
-struct dstb_export *dstb_export_next_at(const struct dstb_listener *listener,
-					struct dstb_export *exp);
-u32 dstb_export_above(u8 chain[][16], u32 len, bool hearsay);
-void dstb_export_update_size(struct dstb_export *exp);
-u32 dstb_export_level(const char *volume);
-void dstb_export_fill_welcome(const struct dstb_export *exp, struct dst_wire_welcome *w);
-void dstb_export_net_exit(struct net *net);
-
-/* export_io.c */
-int dstb_export_io_init(struct dstb_tconn *tc, u32 depth, u32 window);
-void dstb_export_io_exit(struct dstb_tconn *tc, u32 depth);
-enum dstb_rx_verdict dstb_export_io_header(struct dstb_tconn *tc, const struct dstb_wire_msg *msg);
-void dstb_export_io_piece(struct dstb_tconn *tc);
-void dstb_export_io_message(struct dstb_tconn *tc, const struct dstb_wire_msg *msg);
-void dstb_export_io_received(struct dstb_tconn *tc);
-u32 dstb_export_io_vecs(struct dstb_msg *msg, u32 off, struct bio_vec *vecs, u32 max);
-void dstb_export_io_digest(struct dstb_cmd *cmd);
-void dstb_export_io_sent(struct dstb_msg *msg);
-void dstb_export_io_stop(struct dstb_tconn *tc);
+/* session.c */
+void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
+			const struct dstb_claim *claim, const struct dst_wire_hello *hello);
+void dstb_tsession_opened(struct dstb_tsession *sess);
+void dstb_tsession_closed(struct dstb_tsession *sess, const char *why);
+void dstb_tsession_hello(struct dstb_tconn *tc);
+void dstb_tsession_leave(struct dstb_tconn *tc);
 
 #endif /* _DSTB_TARGET_H */

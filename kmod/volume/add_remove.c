@@ -28,7 +28,7 @@
 #include "io/io.h"
 #include "lib/event.h"
 #include "lib/message.h"
-#include "main.h"
+#include "lib/work.h"
 #include "members/member.h"
 #include "members/member_int.h"
 #include "members/super.h"
@@ -558,7 +558,8 @@ static int check_data_node(struct change *c)
 		return -EOPNOTSUPP;
 	}
 	/* What readers have seen in such a region may be on this node only (R3). */
-	if (c->node->part == DSTB_DATA_IN_SYNC && !bitmap_empty(dirty->unclean, dirty->nr_regions)) {
+	if (c->node->part == DSTB_DATA_IN_SYNC &&
+	    !bitmap_empty(dirty->unclean, dirty->nr_regions)) {
 		NL_SET_ERR_MSG(c->extack,
 			       "copies are still being compared. Try again when 'dstctl volume show' reports nothing dirty");
 		return -EAGAIN;

@@ -189,7 +189,8 @@ static int no_quorum(const struct party *party, struct netlink_ext_ack *extack)
 	u32 i;
 
 	for (i = 0; i < party->nr; i++) {
-		if (!party->labels[i] || dstb_record_find(record, party->labels[i]->id) < record->nr)
+		if (!party->labels[i] ||
+		    dstb_record_find(record, party->labels[i]->id) < record->nr)
 			continue;
 		dstb_set_error_msg(extack,
 				   "node %u is no longer part of the volume. Assemble without it",
@@ -224,7 +225,8 @@ static int no_copy(const struct party *party, struct netlink_ext_ack *extack)
 
 static int elect(struct party *party, bool degraded, struct netlink_ext_ack *extack)
 {
-	enum dstb_outcome outcome = dstb_elect(&party->election, party->labels, party->nr, degraded);
+	enum dstb_outcome outcome = dstb_elect(&party->election, party->labels, party->nr,
+					       degraded);
 	const char *trouble = first_trouble(party);
 
 	party->best = &party->all[party->election.winner];
@@ -436,7 +438,9 @@ static int assemble(struct party *party, struct dstb_volume_config *cfg,
 	err = dstb_volume_lay_out(vol, cfg, vol->super->fingerprint, extack);
 	if (!err)
 		err = check_layout(vol, extack);
-	/* Elect once more with the stamps. They can be compared only when no other writer is left. */
+	/*
+	 * Elect once more with the stamps. They can be compared only when no other writer is left.
+	 */
 	err = err ?: reopen_all(party, extack) ?: elect(party, cfg->degraded, extack);
 	if (err)
 		return err;

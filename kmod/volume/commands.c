@@ -10,7 +10,7 @@
 #include "io/io.h"
 #include "lib/compat.h"
 #include "lib/message.h"
-#include "main.h"
+#include "lib/work.h"
 #include "members/member.h"
 #include "members/super.h"
 #include "node/node.h"

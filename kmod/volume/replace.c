@@ -10,7 +10,7 @@
 #include "initiator/session.h"
 #include "io/io.h"
 #include "lib/message.h"
-#include "main.h"
+#include "lib/work.h"
 #include "members/member.h"
 #include "members/member_int.h"
 #include "members/super.h"

@@ -28,17 +28,13 @@
 #include "regions/write_intent.h"
 #include "uapi/dst_netlink.h"
 
-struct dstb_io;
 struct dstb_node;
-struct dstb_placement;
 struct dstb_raw;
 struct dstb_super;
 struct dstb_sync;
 struct netlink_ext_ack;
 struct seq_file;
 
-#define DSTB_EXPORT_NAME_LEN	64
-#define DSTB_PATH_LEN		256
 #define DSTB_PATH_EXPORT	"export:"	/* then the name of a local export */
 
 /**

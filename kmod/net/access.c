@@ -4,7 +4,7 @@
  */
 #include <net/ipv6.h>
 
-#include "target/access.h"
+#include "net/access.h"
 
 /**
  * dstb_peer_is_local() - does the peer come without a network?

@@ -18,10 +18,6 @@
 #include <linux/wait.h>
 #include <linux/workqueue.h>
 
-#include "lib/message.h"
-#include "policy/mapping.h"
-#include "policy/mapping_int.h"
-#include "policy/place.h"
 #include "policy/policy.h"
 
 #define MAX_SECTORS	(LLONG_MAX >> SECTOR_SHIFT)

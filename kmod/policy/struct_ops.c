@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Policies: the struct_ops type, its kfuncs, and the registry of names.
+ * Policies: the struct_ops type, and its kfuncs.
  *
  * Locks: BPF's update_mutex (held around ->reg, ->update, and ->unreg of a detach) ->
  * dstb_policy_lock.
@@ -20,8 +20,6 @@
 #include "lib/event.h"
 #include "lib/name.h"
 #include "node/node.h"
-#include "policy/mapping.h"
-#include "policy/place.h"
 #include "policy/policy.h"
 #include "resync/resync.h"
 
@@ -65,8 +63,6 @@ static const struct callback {
 };
 
 /* policy.h says what it protects. */
-DEFINE_MUTEX(dstb_policy_lock);
-static LIST_HEAD(policies);	/* under dstb_policy_lock */
 
 /*
  * What the module's BTF is here. The ids that the build put into lists are those of the BTF that
@@ -509,30 +505,6 @@ static int ops_validate(void *kdata)
 	return 0;
 }
 
-static struct dstb_policy *find(const char *name)
-{
-	struct dstb_policy *policy;
-
-	lockdep_assert_held(&dstb_policy_lock);
-	list_for_each_entry(policy, &policies, list)
-		if (!strcmp(policy->ops->name, name))
-			return policy;
-	return NULL;
-}
-
-static int publish(struct dstb_policy *policy)
-{
-	int err = 0;
-
-	mutex_lock(&dstb_policy_lock);
-	if (find(policy->ops->name))
-		err = -EEXIST;
-	else
-		list_add_tail(&policy->list, &policies);
-	mutex_unlock(&dstb_policy_lock);
-	return err;
-}
-
 /*
  * Under BPF's update_mutex, or without a link under the map's mutex. Nothing can undo it before it
  * has returned.
@@ -552,7 +524,7 @@ static int ops_reg(void *kdata, struct bpf_link *link)
 	err = init_srcu_struct(&policy->srcu);
 	if (err)
 		goto err_free;
-	err = publish(policy);
+	err = dstb_policy_publish(policy);
 	if (err)
 		goto err_srcu;
 	dstb_event_policy(policy->ops->name, NULL, "registered", NULL);
@@ -573,7 +545,7 @@ static void ops_unreg(void *kdata, struct bpf_link *link)
 	struct dstb_policy *policy;
 
 	mutex_lock(&dstb_policy_lock);
-	policy = find(ops->name);
+	policy = dstb_policy_find(ops->name);
 	mutex_unlock(&dstb_policy_lock);
 	if (WARN_ON_ONCE(!policy || policy->ops != ops))
 		return;
@@ -685,47 +657,6 @@ static struct bpf_struct_ops struct_ops = {
 	.owner = THIS_MODULE,
 };
 
-/**
- * dstb_policy_use() - begins to use a policy
- * @name:	its name
- * @use:	filled
- *
- * Until dstb_policy_unuse(), its sleepable callbacks may be called, and its link has one more
- * reference. The caller holds dstb_policy_lock, and may release it then.
- *
- * Return: whether there is such a policy.
- */
-bool dstb_policy_use(const char *name, struct dstb_policy_use *use)
-{
-	struct dstb_policy *policy = find(name);
-
-	if (!policy || policy->dead)
-		return false;
-	use->link = NULL;
-	if (policy->link) {
-		use->link = bpf_link_inc_not_zero(policy->link);
-		/* Its last reference is gone, ->unreg is on its way. */
-		if (IS_ERR(use->link))
-			return false;
-	}
-	use->policy = policy;
-	use->idx = dstb_policy_srcu_lock(policy);
-	return true;
-}
-
-/**
- * dstb_policy_unuse() - the reverse of dstb_policy_use()
- * @use:	what it filled; the link is set to NULL by who keeps the reference
- *
- * Process context; dstb_policy_lock is not held.
- */
-void dstb_policy_unuse(struct dstb_policy_use *use)
-{
-	dstb_policy_srcu_unlock(use->policy, use->idx);
-	if (use->link)
-		bpf_link_put(use->link);
-}
-
 static void fill_info(const struct dstb_policy *policy, struct dstb_policy_info *info)
 {
 	const struct dstb_policy_ops *ops = policy->ops;
@@ -754,7 +685,7 @@ int dstb_policy_for_each(int (*fn)(const struct dstb_policy_info *info, void *ar
 	int ret = 0;
 
 	mutex_lock(&dstb_policy_lock);
-	list_for_each_entry(policy, &policies, list) {
+	list_for_each_entry(policy, &dstb_policies, list) {
 		if (policy->dead)
 			continue;
 		fill_info(policy, &info);
@@ -801,6 +732,6 @@ int dstb_policy_module_init(void)
  */
 void dstb_policy_module_exit(void)
 {
-	WARN_ON(!list_empty(&policies));
+	WARN_ON(!list_empty(&dstb_policies));
 	dstb_mapping_module_exit();
 }

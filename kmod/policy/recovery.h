@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Asks a policy about failures, and checks its answers.
+ */
+#ifndef _DSTB_RECOVERY_H
+#define _DSTB_RECOVERY_H
+
+#include "policy/mapping.h"
+
+/* Does the policy of a mapping have that callback? */
+#define dstb_has(map, callback)	\
+	dstb_has_callback(map, offsetof(struct dstb_policy_ops, callback))
+
+void dstb_recovery_fault(struct dstb_mapping *map, const char *callback, s64 answer,
+			 const char *wrong);
+bool dstb_has_callback(struct dstb_mapping *map, size_t offset);
+int dstb_ask_quorum(struct dstb_mapping *map, struct dstb_quorum *question);
+bool dstb_ask_resync_next(struct dstb_mapping *map, struct dstb_resync_next *next);
+bool dstb_ask_node_event(struct dstb_mapping *map, struct dstb_node_event *event);
+int dstb_ask_io_error(struct dstb_mapping *map, struct dstb_io_error *error);
+bool dstb_ask_arbitrate(struct dstb_mapping *map, struct dstb_arbitrate *question);
+bool dstb_call_tick(struct dstb_mapping *map, struct dstb_tick *tick);
+
+#endif /* _DSTB_RECOVERY_H */
