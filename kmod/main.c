@@ -14,7 +14,6 @@
 #include "control/debugfs.h"
 #include "control/netlink.h"
 #include "lib/compat.h"
-#include "lib/work.h"
 #include "policy/policy.h"
 #include "target/target.h"
 #include "volume/volume.h"

@@ -8,9 +8,6 @@
 #include <net/net_namespace.h>
 
 #include "control/debugfs.h"
-#include "initiator/session.h"
-#include "lib/fault.h"
-#include "node/node.h"
 #include "volume/volume.h"
 
 static struct dentry *root;
@@ -31,14 +28,14 @@ static void show_volume(struct seq_file *m, struct dstb_volume *vol)
 	struct dstb_node *node;
 	u32 i, j;
 
-	seq_printf(m, "%s: %s open %u held %u\n", vol->name,
+	seq_printf(m, "%s: %s open %u held %u\n", vol->set.client.name,
 		   dstb_volume_state_name(READ_ONCE(vol->state)), READ_ONCE(vol->device.openers),
-		   READ_ONCE(vol->nr_held));
+		   READ_ONCE(vol->path.nr_held));
 	rcu_read_lock();
-	for (i = 0; (node = dstb_volume_node(vol, i)); i++) {
+	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++) {
 		seq_printf(m, "  node %u: %s in flight %d\n", i,
 			   dstb_node_state_name(READ_ONCE(node->state)),
-			   atomic_read(&node->in_flight));
+			   atomic_read(&node->stats.in_flight));
 		session = rcu_dereference(node->session);
 		for (j = 0; session && j < session->nr_lanes; j++)
 			show_lane(m, session->lanes[j]);

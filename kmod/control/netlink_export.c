@@ -8,8 +8,7 @@
 #include <net/sock.h>
 
 #include "control/netlink.h"
-#include "lib/message.h"
-#include "target/export.h"
+#include "target/target.h"
 
 static int parse_path(struct genl_info *info, struct dstb_export_config *cfg)
 {

@@ -11,10 +11,6 @@
 #include <net/sock.h>
 
 #include "control/netlink.h"
-#include "lib/message.h"
-#include "lib/work.h"
-#include "members/member.h"
-#include "node/node.h"
 #include "volume/volume.h"
 
 /* What a request may say of a node. */
@@ -190,11 +186,11 @@ static struct dstb_volume *get_node(struct genl_info *info, struct dstb_node_ref
 	if (IS_ERR(vol))
 		return vol;
 	ref->table = READ_ONCE(vol->table);
-	if (ref->index < vol->nr_nodes)
+	if (ref->index < vol->set.nr_nodes)
 		return vol;
 	NL_SET_ERR_MSG_ATTR_FMT(info->extack, tb[DST_A_NODE_INDEX],
-				"volume %s has no node %u, its nodes are 0 to %u", vol->name,
-				ref->index, vol->nr_nodes - 1);
+				"volume %s has no node %u, its nodes are 0 to %u",
+				vol->set.client.name, ref->index, vol->set.nr_nodes - 1);
 	dstb_netlink_put_volume(vol);
 	return ERR_PTR(-ENOENT);
 }
@@ -345,7 +341,7 @@ static void added_reply(struct sk_buff *skb, struct genl_info *info, const struc
 	struct nlattr *nest = NULL;
 
 	/* It fits: the message was made with room for much more. */
-	if (head && !nla_put_string(skb, DST_A_VOLUME_NAME, vol->name))
+	if (head && !nla_put_string(skb, DST_A_VOLUME_NAME, vol->set.client.name))
 		nest = nla_nest_start(skb, DST_A_VOLUME_NODE);
 	if (WARN_ON_ONCE(!nest || nla_put_u32(skb, DST_A_NODE_INDEX, index))) {
 		nlmsg_free(skb);
@@ -462,15 +458,15 @@ static int put_node(struct sk_buff *skb, struct dstb_node *node)
 	struct nlattr *nest = nla_nest_start(skb, DST_A_VOLUME_NODE);
 
 	if (!nest || nla_put_u32(skb, DST_A_NODE_INDEX, node->index) || put_state(skb, node) ||
-	    nla_put_string(skb, DST_A_NODE_VOLUME, node->vol->name) ||
+	    nla_put_string(skb, DST_A_NODE_VOLUME, node->set->client.name) ||
 	    nla_put_u32(skb, DST_A_NODE_WEIGHT, node->config.weight) ||
 	    nla_put_u32(skb, DST_A_NODE_ZONE, node->config.zone) ||
 	    put_bytes(skb, DST_A_NODE_SIZE, node->data_sectors) ||
 	    nla_put_u32(skb, DST_A_NODE_IN_FLIGHT, dstb_node_in_flight(node)) ||
-	    nla_put_u64_64bit(skb, DST_A_NODE_ERRORS, atomic64_read(&node->errors), 0) ||
-	    nla_put_u64_64bit(skb, DST_A_NODE_READS, atomic64_read(&node->reads), 0) ||
-	    nla_put_u64_64bit(skb, DST_A_NODE_WRITES, atomic64_read(&node->writes), 0) ||
-	    nla_put_u64_64bit(skb, DST_A_NODE_LATENCY_NS, READ_ONCE(node->latency_ns), 0) ||
+	    nla_put_u64_64bit(skb, DST_A_NODE_ERRORS, atomic64_read(&node->stats.errors), 0) ||
+	    nla_put_u64_64bit(skb, DST_A_NODE_READS, atomic64_read(&node->stats.reads), 0) ||
+	    nla_put_u64_64bit(skb, DST_A_NODE_WRITES, atomic64_read(&node->stats.writes), 0) ||
+	    nla_put_u64_64bit(skb, DST_A_NODE_LATENCY_NS, READ_ONCE(node->stats.latency_ns), 0) ||
 	    nla_put_u32(skb, DST_A_NODE_CONNECTIONS, dstb_node_connections(node)) ||
 	    put_member(skb, node))
 		return -EMSGSIZE;
@@ -489,9 +485,9 @@ static int put_nodes(struct sk_buff *skb, struct netlink_callback *cb, struct ds
 		return 0;
 	ctx->found = true;
 	rcu_read_lock();
-	for (; (node = dstb_volume_node(vol, ctx->part)); ctx->part++) {
+	for (; (node = dstb_nodes_at(&vol->set, ctx->part)); ctx->part++) {
 		head = dstb_netlink_volume_head(skb, cb, DST_CMD_NODE_GET);
-		if (!head || nla_put_string(skb, DST_A_VOLUME_NAME, vol->name) ||
+		if (!head || nla_put_string(skb, DST_A_VOLUME_NAME, vol->set.client.name) ||
 		    put_node(skb, node)) {
 			genlmsg_cancel(skb, head);
 			err = -EMSGSIZE;
@@ -520,7 +516,7 @@ int dstb_nl_node_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 	cb->seq = dstb_volume_generation();
 	while ((vol = dstb_volume_next(sock_net(skb->sk), ctx->object))) {
 		dstb_netlink_dump_next(ctx, vol->serial);
-		if ((!name || !nla_strcmp(name, vol->name)) && put_nodes(skb, cb, vol)) {
+		if ((!name || !nla_strcmp(name, vol->set.client.name)) && put_nodes(skb, cb, vol)) {
 			dstb_volume_put(vol);
 			return -EMSGSIZE;
 		}

@@ -10,10 +10,6 @@
 #include <net/sock.h>
 
 #include "control/netlink.h"
-#include "lib/message.h"
-#include "members/member.h"
-#include "node/node.h"
-#include "policy/mapping.h"
 #include "volume/volume.h"
 
 static int parse_param(struct genl_info *info, const struct nlattr *nest,
@@ -77,12 +73,12 @@ static int parse_common(struct genl_info *info, bool assemble, struct dstb_volum
 		err = dstb_netlink_nodes(info, assemble, cfg);
 	if (err)
 		return err;
-	cfg->connections = dstb_netlink_u32(attrs[DST_A_VOLUME_CONNECTIONS], 0);
-	cfg->io_timeout_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_IO_TIMEOUT_MS], 0);
-	cfg->no_wait = nla_get_flag(attrs[DST_A_VOLUME_NO_WAIT]);
-	cfg->checksum = nla_get_flag(attrs[DST_A_VOLUME_CHECKSUM]);
+	cfg->opts.connections = dstb_netlink_u32(attrs[DST_A_VOLUME_CONNECTIONS], 0);
+	cfg->opts.io_timeout_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_IO_TIMEOUT_MS], 0);
+	cfg->opts.no_wait = nla_get_flag(attrs[DST_A_VOLUME_NO_WAIT]);
+	cfg->opts.checksum = nla_get_flag(attrs[DST_A_VOLUME_CHECKSUM]);
 	cfg->grace_given = attrs[DST_A_VOLUME_GRACE_MS];
-	cfg->grace_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_GRACE_MS], 0);
+	cfg->opts.grace_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_GRACE_MS], 0);
 	return 0;
 }
 
@@ -90,12 +86,12 @@ static int check_role(struct genl_info *info, const struct dstb_volume_config *c
 {
 	struct nlattr **attrs = info->attrs;
 
-	if (cfg->role == DST_ROLE_READER && !cfg->read_only) {
+	if (cfg->opts.role == DST_ROLE_READER && !cfg->opts.read_only) {
 		NL_SET_ERR_MSG_ATTR(info->extack, attrs[DST_A_VOLUME_ROLE],
 				    "role reader needs a read-only volume");
 		return -EINVAL;
 	}
-	if (cfg->role == DST_ROLE_WRITER && !cfg->read_only)
+	if (cfg->opts.role == DST_ROLE_WRITER && !cfg->opts.read_only)
 		return 0;
 	if (cfg->overwrite) {
 		NL_SET_ERR_MSG_ATTR(info->extack, attrs[DST_A_VOLUME_OVERWRITE],
@@ -125,17 +121,17 @@ static int parse_create(struct genl_info *info, struct dstb_volume_config *cfg)
 	if (attrs[DST_A_VOLUME_UUID])
 		import_uuid(&cfg->uuid, nla_data(attrs[DST_A_VOLUME_UUID]));
 	cfg->overwrite = nla_get_flag(attrs[DST_A_VOLUME_OVERWRITE]);
-	cfg->read_only = nla_get_flag(attrs[DST_A_VOLUME_READ_ONLY]);
-	cfg->role = dstb_netlink_u32(attrs[DST_A_VOLUME_ROLE],
-				     cfg->read_only ? DST_ROLE_READER : DST_ROLE_WRITER);
+	cfg->opts.read_only = nla_get_flag(attrs[DST_A_VOLUME_READ_ONLY]);
+	cfg->opts.role = dstb_netlink_u32(attrs[DST_A_VOLUME_ROLE],
+					  cfg->opts.read_only ? DST_ROLE_READER : DST_ROLE_WRITER);
 	return check_role(info, cfg);
 }
 
 static int parse_assemble(struct genl_info *info, struct dstb_volume_config *cfg)
 {
-	cfg->role = DST_ROLE_WRITER;
+	cfg->opts.role = DST_ROLE_WRITER;
 	cfg->degraded = nla_get_flag(info->attrs[DST_A_VOLUME_DEGRADED]);
-	cfg->takeover = nla_get_flag(info->attrs[DST_A_VOLUME_TAKEOVER]);
+	cfg->opts.takeover = nla_get_flag(info->attrs[DST_A_VOLUME_TAKEOVER]);
 	return parse_common(info, true, cfg);
 }
 
@@ -144,12 +140,12 @@ static void made_reply(struct sk_buff *skb, struct genl_info *info, const struct
 	void *head = genlmsg_put_reply(skb, info, &dstb_nl_family, 0, info->genlhdr->cmd);
 
 	/* It fits: the message was made with room for much more. */
-	if (WARN_ON_ONCE(!head || nla_put_string(skb, DST_A_VOLUME_NAME, vol->name) ||
-			 nla_put(skb, DST_A_VOLUME_UUID, UUID_SIZE, &vol->uuid) ||
-			 nla_put_u32(skb, DST_A_VOLUME_MAJOR, vol->disk->major) ||
-			 nla_put_u32(skb, DST_A_VOLUME_MINOR, vol->disk->first_minor) ||
+	if (WARN_ON_ONCE(!head || nla_put_string(skb, DST_A_VOLUME_NAME, vol->set.client.name) ||
+			 nla_put(skb, DST_A_VOLUME_UUID, UUID_SIZE, &vol->set.client.uuid) ||
+			 nla_put_u32(skb, DST_A_VOLUME_MAJOR, vol->path.disk->major) ||
+			 nla_put_u32(skb, DST_A_VOLUME_MINOR, vol->path.disk->first_minor) ||
 			 nla_put_u64_64bit(skb, DST_A_VOLUME_SIZE,
-					   vol->map.layout.capacity << SECTOR_SHIFT, 0))) {
+					   vol->set.map.layout.capacity << SECTOR_SHIFT, 0))) {
 		nlmsg_free(skb);
 		return;
 	}
@@ -347,11 +343,11 @@ static int put_volume_state(struct sk_buff *skb, struct dstb_volume *vol)
 	unsigned long flags;
 	u32 state, held;
 
-	spin_lock_irqsave(&vol->lock, flags);
+	spin_lock_irqsave(&vol->path.lock, flags);
 	state = vol->state;
-	held = vol->nr_held;
+	held = vol->path.nr_held;
 	strscpy(reason, vol->reason);
-	spin_unlock_irqrestore(&vol->lock, flags);
+	spin_unlock_irqrestore(&vol->path.lock, flags);
 	if (nla_put_u32(skb, DST_A_VOLUME_STATE, state) ||
 	    nla_put_string(skb, DST_A_VOLUME_REASON, reason) ||
 	    nla_put_u32(skb, DST_A_VOLUME_HELD, held))
@@ -369,9 +365,9 @@ static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 	struct dstb_member_status status = { 0 };
 
 	dstb_member_status(vol, &status);
-	if ((vol->no_wait && nla_put_flag(skb, DST_A_VOLUME_NO_WAIT)) ||
-	    (vol->checksum && nla_put_flag(skb, DST_A_VOLUME_CHECKSUM)) ||
-	    nla_put_u32(skb, DST_A_VOLUME_GRACE_MS, vol->grace_ms) ||
+	if ((vol->set.opts.no_wait && nla_put_flag(skb, DST_A_VOLUME_NO_WAIT)) ||
+	    (vol->set.opts.checksum && nla_put_flag(skb, DST_A_VOLUME_CHECKSUM)) ||
+	    nla_put_u32(skb, DST_A_VOLUME_GRACE_MS, vol->set.opts.grace_ms) ||
 	    (status.metadata && nla_put_flag(skb, DST_A_VOLUME_METADATA)) ||
 	    nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, status.age, 0) ||
 	    nla_put_u32(skb, DST_A_VOLUME_VOTES, status.votes) ||
@@ -389,26 +385,25 @@ static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 
 static int put_volume(struct sk_buff *skb, struct dstb_volume *vol)
 {
-	const struct dstb_mapping *map = &vol->map;
+	const struct dstb_mapping *map = &vol->set.map;
 	u64 faults = atomic64_read(&map->choice_faults) + atomic64_read(&map->place_faults);
 
-	if (nla_put_string(skb, DST_A_VOLUME_NAME, vol->name) ||
-	    nla_put(skb, DST_A_VOLUME_UUID, UUID_SIZE, &vol->uuid) ||
-	    nla_put_string(skb, DST_A_VOLUME_POLICY, map->policy_name) ||
-	    put_params(skb, map) || put_volume_state(skb, vol) ||
-	    put_bytes(skb, DST_A_VOLUME_SIZE, map->layout.capacity) ||
+	if (nla_put_string(skb, DST_A_VOLUME_NAME, vol->set.client.name) ||
+	    nla_put(skb, DST_A_VOLUME_UUID, UUID_SIZE, &vol->set.client.uuid) ||
+	    nla_put_string(skb, DST_A_VOLUME_POLICY, map->policy_name) || put_params(skb, map) ||
+	    put_volume_state(skb, vol) || put_bytes(skb, DST_A_VOLUME_SIZE, map->layout.capacity) ||
 	    nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE, map->layout.block_size) ||
 	    nla_put_u32(skb, DST_A_VOLUME_COPIES, map->layout.copies) ||
 	    nla_put_u64_64bit(skb, DST_A_VOLUME_POLICY_FAULTS, faults, 0) ||
 	    nla_put_u32(skb, DST_A_VOLUME_OPEN, READ_ONCE(vol->device.openers)) ||
-	    nla_put_u32(skb, DST_A_VOLUME_MAJOR, vol->disk->major) ||
-	    nla_put_u32(skb, DST_A_VOLUME_MINOR, vol->disk->first_minor) ||
-	    (vol->read_only && nla_put_flag(skb, DST_A_VOLUME_READ_ONLY)) ||
-	    nla_put_u32(skb, DST_A_VOLUME_ROLE, vol->role) ||
-	    nla_put_u32(skb, DST_A_VOLUME_CONNECTIONS, vol->connections) ||
-	    nla_put_u32(skb, DST_A_VOLUME_IO_TIMEOUT_MS, vol->io_timeout_ms) ||
+	    nla_put_u32(skb, DST_A_VOLUME_MAJOR, vol->path.disk->major) ||
+	    nla_put_u32(skb, DST_A_VOLUME_MINOR, vol->path.disk->first_minor) ||
+	    (vol->set.opts.read_only && nla_put_flag(skb, DST_A_VOLUME_READ_ONLY)) ||
+	    nla_put_u32(skb, DST_A_VOLUME_ROLE, vol->set.opts.role) ||
+	    nla_put_u32(skb, DST_A_VOLUME_CONNECTIONS, vol->set.opts.connections) ||
+	    nla_put_u32(skb, DST_A_VOLUME_IO_TIMEOUT_MS, vol->set.opts.io_timeout_ms) ||
 	    nla_put_u32(skb, DST_A_VOLUME_IN_SYNC_NODES, dstb_volume_up_nodes(vol)) ||
-	    nla_put_u32(skb, DST_A_VOLUME_NR_NODES, vol->nr_nodes) || put_members(skb, vol))
+	    nla_put_u32(skb, DST_A_VOLUME_NR_NODES, vol->set.nr_nodes) || put_members(skb, vol))
 		return -EMSGSIZE;
 	return 0;
 }
@@ -491,8 +486,8 @@ int dstb_nl_volume_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 static int map_range(struct genl_info *info, const struct dstb_volume *vol, u64 *sector, u32 *nr)
 {
 	struct nlattr **attrs = info->attrs;
-	u64 capacity = vol->map.layout.capacity;
-	u32 block = vol->map.layout.block_size >> SECTOR_SHIFT;
+	u64 capacity = vol->set.map.layout.capacity;
+	u32 block = vol->set.map.layout.block_size >> SECTOR_SHIFT;
 
 	if (GENL_REQ_ATTR_CHECK(info, DST_A_MAP_SECTOR)) {
 		GENL_SET_ERR_MSG(info, "the sector is missing");
@@ -523,7 +518,7 @@ static bool in_sync(const struct dstb_volume *vol, u32 index)
 	bool ok;
 
 	rcu_read_lock();
-	node = dstb_volume_node(vol, index);
+	node = dstb_nodes_at(&vol->set, index);
 	ok = node && dstb_node_in_sync(node);
 	rcu_read_unlock();
 	return ok;
@@ -535,7 +530,7 @@ static int put_map(struct sk_buff *skb, struct genl_info *info, const struct dst
 	void *head = genlmsg_put_reply(skb, info, &dstb_nl_family, 0, DST_CMD_MAP_GET);
 	u32 i;
 
-	if (!head || nla_put_string(skb, DST_A_MAP_VOLUME, vol->name) ||
+	if (!head || nla_put_string(skb, DST_A_MAP_VOLUME, vol->set.client.name) ||
 	    nla_put_u64_64bit(skb, DST_A_MAP_SECTOR, sector, 0) ||
 	    nla_put_u32(skb, DST_A_MAP_NR_SECTORS, place->nr_sectors))
 		return -EMSGSIZE;
@@ -593,12 +588,12 @@ int dstb_nl_map_get_doit(struct sk_buff *skb, struct genl_info *info)
 		goto put;
 	err = dstb_volume_map(vol, sector, nr, &place);
 	if (err == -ENODEV)
-		GENL_SET_ERR_MSG_FMT(info, "volume %s is being stopped", vol->name);
+		GENL_SET_ERR_MSG_FMT(info, "volume %s is being stopped", vol->set.client.name);
 	else if (err == -EAGAIN)
-		GENL_SET_ERR_MSG_FMT(info, "policy %s is not loaded", vol->map.policy_name);
+		GENL_SET_ERR_MSG_FMT(info, "policy %s is not loaded", vol->set.map.policy_name);
 	else if (err)
 		GENL_SET_ERR_MSG_FMT(info, "policy %s gave a wrong answer for sector %llu",
-				     vol->map.policy_name, sector);
+				     vol->set.map.policy_name, sector);
 	else
 		err = map_reply(info, vol, sector, &place);
 put:

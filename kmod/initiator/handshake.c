@@ -10,12 +10,9 @@
 #include <linux/slab.h>
 #include <net/sock.h>
 
-#include "initiator/session.h"
-#include "lib/message.h"
+#include "initiator/initiator.h"
 #include "net/tlshd.h"
 #include "net/transport.h"
-#include "node/node.h"
-#include "volume/stacking.h"
 
 /**
  * struct hello_msg - a HELLO as it travels
@@ -29,7 +26,7 @@ struct hello_msg {
 
 /**
  * struct talk - a handshake under way
- * @node:	whose
+ * @cfg:	who connects, and to which export
  * @sock:	the connection
  * @where:	to whom, as text
  * @end:	jiffies when it must be over
@@ -37,7 +34,7 @@ struct hello_msg {
  * @tls:	the TLS handshake, if the address asks for one
  */
 struct talk {
-	const struct dstb_node *node;
+	const struct dstb_session_config *cfg;
 	struct socket *sock;
 	const char *where;
 	unsigned long end;
@@ -45,33 +42,32 @@ struct talk {
 	struct dstb_tls tls;
 };
 
-static void hello_fill(struct hello_msg *m, const struct dstb_node *node, u32 conn, u32 nr_conns,
-		       u64 session)
+static void hello_fill(struct hello_msg *m, const struct dstb_session_config *cfg, u32 conn,
+		       u32 nr_conns, u64 session)
 {
 	struct dstb_wire_msg msg = { .op = DST_WIRE_HELLO, .length = sizeof(m->hello) };
 	struct dst_wire_hello *h = &m->hello;
 
 	h->version_min = DST_WIRE_VERSION;
 	h->version_max = DST_WIRE_VERSION;
-	h->role = dstb_node_role(node);
+	h->role = cfg->role;
 	h->conn = cpu_to_le16(conn);
 	h->nr_conns = cpu_to_le16(nr_conns);
 	h->depth = cpu_to_le16(DSTB_WANTED_DEPTH);
-	dstb_chain_fill(node->vol, h);
+	cfg->client->fill_chain(cfg->client, h);
 	h->max_request = cpu_to_le32(DST_WIRE_MAX_REQUEST);
 	h->window = cpu_to_le32(DSTB_WANTED_WINDOW);
 	h->features = cpu_to_le32(DSTB_WIRE_FEATURES);
-	/* Who reconnects does not ask again. */
-	if (node->vol->takeover && !READ_ONCE(node->taken) && h->role == DST_WIRE_WRITER && !conn)
+	if (cfg->takeover && h->role == DST_WIRE_WRITER && !conn)
 		h->hello_flags = DST_WIRE_HELLO_TAKEOVER;
-	if (node->probing)
+	if (cfg->probe)
 		h->hello_flags = DST_WIRE_HELLO_PROBE;
 	/* A target that does not know the flag is not to take it for a node of the volume. */
-	h->instance = cpu_to_le64(node->probing ? get_random_u64() | 1 : node->vol->instance);
+	h->instance = cpu_to_le64(cfg->probe ? get_random_u64() | 1 : cfg->client->instance);
 	h->session = cpu_to_le64(session);
-	export_uuid(h->client, &node->vol->uuid);
-	strscpy(h->volume, node->vol->name, sizeof(h->volume));
-	strscpy(h->export, node->config.export, sizeof(h->export));
+	export_uuid(h->client, &cfg->client->uuid);
+	strscpy(h->volume, cfg->client->name, sizeof(h->volume));
+	strscpy(h->export, cfg->export, sizeof(h->export));
 	dstb_wire_encode(&m->hdr, &msg);
 }
 
@@ -92,7 +88,7 @@ static int exact(const struct talk *talk, void *buf, size_t len, bool send)
 		if (ret < 0 && ret != -EAGAIN)
 			return ret;
 		done += max(ret, 0);
-		if (done < len && READ_ONCE(talk->node->vol->gate_dead))
+		if (done < len && READ_ONCE(talk->cfg->client->dead))
 			return -ECANCELED;
 		if (done < len && time_after(jiffies, talk->end))
 			return -ETIMEDOUT;
@@ -186,9 +182,9 @@ static int greet(const struct talk *talk, struct hello_msg *hello, struct dst_wi
 static int run_tls(struct talk *talk)
 {
 	unsigned long end = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS);
-	int err = dstb_tls_begin(&talk->tls, &talk->sock, &talk->node->config.addr);
+	int err = dstb_tls_begin(&talk->tls, &talk->sock, talk->cfg->addr);
 
-	while (!err && time_before(jiffies, end) && !READ_ONCE(talk->node->vol->gate_dead))
+	while (!err && time_before(jiffies, end) && !READ_ONCE(talk->cfg->client->dead))
 		if (wait_for_completion_killable_timeout(&talk->tls.done, HZ / 5))
 			break;
 	err = err ?: dstb_tls_end(&talk->tls);
@@ -202,7 +198,7 @@ static int start_tls(struct talk *talk)
 	struct dstb_wire_msg msg = { .op = DST_WIRE_STARTTLS };
 	struct dst_wire_hdr hdr;
 
-	talk->tls.method = talk->node->config.addr.key[0] ? DST_WIRE_TLS_PSK : DST_WIRE_TLS_X509;
+	talk->tls.method = talk->cfg->addr->key[0] ? DST_WIRE_TLS_PSK : DST_WIRE_TLS_X509;
 	msg.tag = talk->tls.method;
 	dstb_wire_encode(&hdr, &msg);
 	/* Anybody may have sent this answer. So its status must not fence or suspend anything. */
@@ -241,7 +237,7 @@ static const char *connect_error(int err)
 
 /**
  * dstb_handshake() - open one connection of a session
- * @node:	the node
+ * @cfg:	who connects, and to which export
  * @conn:	number of the connection
  * @nr_conns:	connections wanted
  * @session:	number of the session; 0 for the first connection
@@ -251,28 +247,27 @@ static const char *connect_error(int err)
  * Context: process; sleeps, seconds at most.
  * Return: the connected socket, or an ERR_PTR; -ESTALE: the volume is fenced there.
  */
-struct socket *dstb_handshake(struct dstb_node *node, u32 conn, u32 nr_conns, u64 session,
+struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u32 nr_conns,
+			      u64 session,
 			      struct dst_wire_welcome *welcome, struct netlink_ext_ack *extack)
 {
 	char where[DSTB_ADDR_TEXT];
 	struct talk talk = {
-		.node = node, .where = where, .extack = extack,
+		.cfg = cfg, .where = where, .extack = extack,
 		.end = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS),
 	};
 	struct hello_msg *hello;
 	bool hearsay;
 	int err;
 
-	dstb_addr_text(&node->config.addr, where, sizeof(where));
+	dstb_addr_text(cfg->addr, where, sizeof(where));
 	hello = kzalloc(sizeof(*hello), GFP_KERNEL);
 	if (!hello)
 		return ERR_PTR(-ENOMEM);
-	hello_fill(hello, node, conn, nr_conns, session);
-	/* Only for the probe of a new node. That of a member has its index. */
-	hearsay = node->probing && node->index == node->vol->nr_nodes &&
-		  dstb_chain_add_hearsay(&hello->hello);
-	err = dstb_transport_connect(node->vol->net, &node->config.addr, DST_WIRE_HANDSHAKE_MS,
-				     &node->vol->gate_dead, &talk.sock);
+	hello_fill(hello, cfg, conn, nr_conns, session);
+	hearsay = cfg->add_hearsay && cfg->add_hearsay(&hello->hello);
+	err = dstb_transport_connect(cfg->client->net, cfg->addr, DST_WIRE_HANDSHAKE_MS,
+				     &cfg->client->dead, &talk.sock);
 	if (err) {
 		dstb_set_error_msg(extack, "%s: %s", where, connect_error(err));
 		/* Here it is a file system's. That the volume is fenced only a REJECT says. */
@@ -280,7 +275,7 @@ struct socket *dstb_handshake(struct dstb_node *node, u32 conn, u32 nr_conns, u6
 			err = -EIO;
 		goto free;
 	}
-	if (node->config.addr.transport == DST_TRANSPORT_TLS)
+	if (cfg->addr->transport == DST_TRANSPORT_TLS)
 		err = start_tls(&talk);
 	if (!err)
 		err = greet(&talk, hello, welcome);
@@ -291,28 +286,4 @@ struct socket *dstb_handshake(struct dstb_node *node, u32 conn, u32 nr_conns, u6
 free:
 	kfree(hello);
 	return err ? ERR_PTR(err) : talk.sock;
-}
-
-/**
- * dstb_handshake_probe() - which life of an export is at a node's address?
- * @node:	the node, probing and not open
- * @instance:	gets the number
- * @extack:	gets the sentence
- *
- * No session is opened for that, and none ends: it may be that of a node of the same volume.
- *
- * Context: process; sleeps, seconds at most.
- * Return: 0 or a negative errno.
- */
-int dstb_handshake_probe(struct dstb_node *node, u64 *instance, struct netlink_ext_ack *extack)
-{
-	struct dst_wire_welcome w;
-	struct socket *sock;
-
-	sock = dstb_handshake(node, 0, 1, 0, &w, extack);
-	if (IS_ERR(sock))
-		return PTR_ERR(sock);
-	*instance = le64_to_cpu(w.instance);
-	dstb_transport_release(sock);
-	return 0;
 }

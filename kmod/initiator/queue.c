@@ -14,14 +14,9 @@
 #include <linux/module.h>
 #include <linux/slab.h>
 
-#include "initiator/session.h"
-#include "io/io.h"
+#include "initiator/initiator.h"
 #include "lib/compat.h"
-#include "lib/trace.h"
 #include "lib/work.h"
-#include "members/member.h"
-#include "node/meta_io.h"
-#include "node/node.h"
 
 static struct dstb_lane *to_lane(struct dstb_conn *conn)
 {
@@ -43,9 +38,8 @@ static bool window_take(struct dstb_lane *lane, u32 bytes)
 
 static u32 leg_bytes(const struct dstb_leg *leg)
 {
-	return leg->io->op == REQ_OP_READ || leg->io->op == REQ_OP_WRITE ?
-		       leg->io->nr_sectors << 9 :
-		       0;
+	return leg->req->op == REQ_OP_READ || leg->req->op == REQ_OP_WRITE ?
+	       leg->req->nr_sectors << 9 : 0;
 }
 
 /*
@@ -54,7 +48,7 @@ static u32 leg_bytes(const struct dstb_leg *leg)
  */
 static u32 leg_window(const struct dstb_lane *lane, const struct dstb_leg *leg)
 {
-	if (leg->io->op == REQ_OP_DISCARD || leg->io->op == REQ_OP_WRITE_ZEROES)
+	if (leg->req->op == REQ_OP_DISCARD || leg->req->op == REQ_OP_WRITE_ZEROES)
 		return lane->session->limits.max_request;
 	return dstb_wire_window(leg_bytes(leg));
 }
@@ -115,7 +109,7 @@ static void slot_put(struct dstb_slot *slot)
 	/* All of that before the tag: who takes it finds the slot so. */
 	clear_bit_unlock(slot->tag, lane->tags);
 	if (unlikely(status == BLK_STS_TRANSPORT))
-		dstb_node_pend(leg);
+		lane->session->config.ops->requeue(leg);
 	else
 		dstb_leg_end(leg, status);
 	/* The tag back, then the look: who found none enters the queue, then tries again. */
@@ -124,11 +118,11 @@ static void slot_put(struct dstb_slot *slot)
 		lane_restart(lane);
 }
 
-static u8 wire_op(const struct dstb_io *io)
+static u8 wire_op(const struct dstb_request *req)
 {
-	switch (io->op) {
+	switch (req->op) {
 	case REQ_OP_READ:
-		return dstb_raw_digests(io->raw) ? DST_WIRE_DIGEST : DST_WIRE_READ;
+		return req->digest ? DST_WIRE_DIGEST : DST_WIRE_READ;
 	case REQ_OP_WRITE:
 		return DST_WIRE_WRITE;
 	case REQ_OP_FLUSH:
@@ -143,25 +137,25 @@ static u8 wire_op(const struct dstb_io *io)
 static void slot_queue(struct dstb_slot *slot, struct dstb_leg *leg)
 {
 	struct dstb_lane *lane = slot->lane;
-	const struct dstb_io *io = leg->io;
+	const struct dstb_request *req = leg->req;
 	struct dstb_wire_msg msg = {
-		.op = wire_op(io),
+		.op = wire_op(req),
 		.tag = slot->tag,
 		.sector = leg->sector,
 		.length = leg_bytes(leg),
 		.epoch = lane->session->limits.epoch,
 	};
 
-	if (io->op == REQ_OP_FLUSH)
+	if (req->op == REQ_OP_FLUSH)
 		msg.sector = 0;
 	else if (!msg.length)
-		msg.length = io->nr_sectors;
-	if (io->opf & REQ_FUA && io->op == REQ_OP_WRITE)
+		msg.length = req->nr_sectors;
+	if (req->opf & REQ_FUA && req->op == REQ_OP_WRITE)
 		msg.flags |= DST_WIRE_F_FUA;
-	if (io->op == REQ_OP_WRITE_ZEROES && io->opf & REQ_NOUNMAP)
+	if (req->op == REQ_OP_WRITE_ZEROES && req->opf & REQ_NOUNMAP)
 		msg.flags |= DST_WIRE_F_NOUNMAP;
 	dstb_wire_encode(slot->msg.hdr, &msg);
-	slot->msg.payload = io->op == REQ_OP_WRITE ? msg.length : 0;
+	slot->msg.payload = req->op == REQ_OP_WRITE ? msg.length : 0;
 	slot->leg = leg;
 	slot->op = msg.op;
 	slot->status = BLK_STS_IOERR;
@@ -359,13 +353,13 @@ static u32 reply_bytes(const struct dstb_slot *slot)
 static enum dstb_rx_verdict lane_notice(struct dstb_conn *conn, const struct dstb_wire_msg *msg)
 {
 	struct dstb_session *session = to_lane(conn)->session;
-	struct dstb_faults *faults = &session->node->vol->faults;
+	struct dstb_faults *faults = session->config.faults;
 	const char *why = dstb_wire_check_notice(msg, session->limits.epoch);
 
 	if (why)
 		return dstb_conn_violation(conn, why);
 	if (msg->op == DST_WIRE_LEAVING) {
-		dstb_member_leaving(session->node);
+		session->config.ops->leaving(session->config.owner);
 		return DSTB_RX_OK;
 	}
 	if (!conn->reads_sock)
@@ -411,7 +405,7 @@ static enum dstb_rx_verdict lane_header(struct dstb_conn *conn, const struct dst
 	if (msg->length != bytes)
 		goto broken;
 	if (bytes)
-		receive_into(conn, slot->leg->io->data);
+		receive_into(conn, slot->leg->req->data);
 	WRITE_ONCE(slot->state, DSTB_SLOT_RECEIVING);
 	return DSTB_RX_OK;
 broken:
@@ -427,7 +421,7 @@ static void lane_message(struct dstb_conn *conn, const struct dstb_wire_msg *msg
 		return;
 	slot = &lane->slots[msg->tag];
 	if (static_branch_unlikely(&dstb_fault_used) &&
-	    dstb_fault_lose(&lane->session->node->vol->faults, msg->op)) {
+	    dstb_fault_lose(lane->session->config.faults, msg->op)) {
 		WRITE_ONCE(slot->state, DSTB_SLOT_WAITING);
 		return;
 	}
@@ -440,7 +434,7 @@ static u32 lane_vecs(struct dstb_conn *conn, struct dstb_msg *msg, u32 off, stru
 		     u32 max)
 {
 	const struct dstb_slot *slot = container_of(msg, struct dstb_slot, msg);
-	const struct bio *bio = slot->leg->io->data;
+	const struct bio *bio = slot->leg->req->data;
 	struct bvec_iter iter = bio->bi_iter;
 	u32 nr = 0;
 
@@ -516,7 +510,7 @@ void dstb_lane_ping(struct dstb_lane *lane)
  */
 void dstb_lane_bye(struct dstb_lane *lane)
 {
-	u32 status = lane->session->node->vol->vain ? DST_WIRE_ECANCELED : DST_WIRE_OK;
+	u32 status = lane->session->config.client->vain ? DST_WIRE_ECANCELED : DST_WIRE_OK;
 
 	dstb_conn_bye(&lane->conn, lane_fill(lane, &lane->bye, DST_WIRE_BYE, status));
 }
@@ -566,7 +560,7 @@ void dstb_lane_fail_all(struct dstb_lane *lane)
 	list_splice_init(&lane->waiting, &waiting);
 	spin_unlock_irq(&lane->wait_lock);
 	list_for_each_entry_safe(leg, next, &waiting, wait)
-		dstb_node_pend(leg);
+		lane->session->config.ops->requeue(leg);
 	/*
 	 * Nothing is received or sent any more: what is not replied has only the reply's reference
 	 * left.

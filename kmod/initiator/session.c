@@ -11,17 +11,11 @@
 #include <linux/slab.h>
 #include <net/sock.h>
 
-#include "initiator/session.h"
-#include "io/io.h"
+#include "initiator/initiator.h"
 #include "lib/compat.h"
-#include "lib/fault.h"
-#include "lib/message.h"
 #include "lib/work.h"
-#include "members/member.h"
 #include "net/transport.h"
-#include "node/node.h"
 #include "uapi/dst_disk.h"
-#include "volume/volume.h"
 
 #define TICK		HZ
 #define CONNS_DEFAULT	8U
@@ -44,7 +38,7 @@ static void session_end(struct dstb_session *session)
 static void fail_work_fn(struct work_struct *work)
 {
 	struct dstb_session *session = container_of(work, struct dstb_session, fail_work);
-	struct dstb_faults *faults = &session->node->vol->faults;
+	struct dstb_faults *faults = session->config.faults;
 	char reason[DSTB_CONN_REASON] = "stopped";
 	u32 bye, i;
 
@@ -60,10 +54,10 @@ static void fail_work_fn(struct work_struct *work)
 	if (bye)
 		strscpy(reason, dstb_lane_bye_reason(bye), sizeof(reason));
 	/* Before any leg ends: a write is not acknowledged before it is known who missed it. */
-	dstb_member_lost(session->node, bye, reason);
+	session->config.ops->lost(session->config.owner, bye, reason);
 	dstb_fault_wait(faults, &faults->lost_ms);
 	session_end(session);
-	dstb_member_reconnect(session->node);
+	session->config.ops->ended(session->config.owner);
 }
 
 static void tick_fn(struct work_struct *work)
@@ -79,7 +73,7 @@ static void tick_fn(struct work_struct *work)
 		const char *why = dstb_lane_overdue(lane, session->io_timeout);
 
 		/* A volume without metadata could not connect again. */
-		if (!why && session->node->vol->metadata &&
+		if (!why && session->config.metadata &&
 		    READ_ONCE(lane->conn.tls_bytes) > READ_ONCE(dstb_rekey_bytes))
 			why = "TLS needs new session keys";
 		if (why) {
@@ -87,7 +81,7 @@ static void tick_fn(struct work_struct *work)
 			return;
 		}
 		/* The target must hear something, too. A mirror renews its lease with each tick. */
-		if ((!i && session->node->vol->dirty.bits) ||
+		if ((!i && READ_ONCE(*session->config.lease)) ||
 		    time_after(jiffies, lane->ping_stamp + msecs_to_jiffies(DST_WIRE_PING_MS)))
 			dstb_lane_ping(lane);
 	}
@@ -156,7 +150,7 @@ static int open_lane(struct dstb_session *session, u32 index, struct socket *soc
 	}
 	session->lanes[index] = lane;
 	if (!sock) {
-		sock = dstb_handshake(session->node, index, session->nr_lanes, session->id, &w,
+		sock = dstb_handshake(&session->config, index, session->nr_lanes, session->id, &w,
 				      extack);
 		if (IS_ERR(sock))
 			return PTR_ERR(sock);
@@ -218,7 +212,7 @@ static int check_grant(const struct dstb_session *session, struct netlink_ext_ac
 	u32 needed = DST_DISK_COPIES * DST_DISK_SUPER_SECTORS << SECTOR_SHIFT;
 	u32 granted = min(session->limits.max_request, session->window);
 
-	if (!session->node->vol->metadata || granted >= needed)
+	if (!session->config.metadata || granted >= needed)
 		return 0;
 	dstb_set_error_msg(extack, "the target limits requests to %u bytes, superblocks need %u",
 			   granted, needed);
@@ -238,15 +232,16 @@ static void session_free(struct dstb_session *session)
 
 /**
  * dstb_session_open() - connect a node
- * @node:	the node; nothing of it is changed
+ * @cfg:	who connects, and to which export
  * @extack:	gets the sentence
  *
  * Context: process; sleeps, OPEN_MS and the time of a handshake at most.
  * Return: the session, or an ERR_PTR.
  */
-struct dstb_session *dstb_session_open(struct dstb_node *node, struct netlink_ext_ack *extack)
+struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
+				       struct netlink_ext_ack *extack)
 {
-	u32 wanted = node->vol->connections ?: min(num_online_cpus(), CONNS_DEFAULT), i;
+	u32 wanted = cfg->connections ?: min(num_online_cpus(), CONNS_DEFAULT), i;
 	unsigned long end = jiffies + msecs_to_jiffies(OPEN_MS);
 	struct dst_wire_welcome w;
 	struct dstb_session *session;
@@ -256,9 +251,9 @@ struct dstb_session *dstb_session_open(struct dstb_node *node, struct netlink_ex
 	session = kzalloc(sizeof(*session), GFP_KERNEL);
 	if (!session)
 		return ERR_PTR(-ENOMEM);
-	session->node = node;
+	session->config = *cfg;
 	session->heard = jiffies;
-	session->io_timeout = msecs_to_jiffies(node->vol->io_timeout_ms ?: IO_TIMEOUT_MS);
+	session->io_timeout = msecs_to_jiffies(cfg->io_timeout_ms ?: IO_TIMEOUT_MS);
 	INIT_WORK(&session->fail_work, fail_work_fn);
 	INIT_DELAYED_WORK(&session->tick, tick_fn);
 	/*
@@ -267,7 +262,7 @@ struct dstb_session *dstb_session_open(struct dstb_node *node, struct netlink_ex
 	 */
 	disable_work(&session->fail_work);
 
-	sock = dstb_handshake(node, 0, wanted, 0, &w, extack);
+	sock = dstb_handshake(cfg, 0, wanted, 0, &w, extack);
 	if (IS_ERR(sock)) {
 		kfree(session);
 		return ERR_CAST(sock);
@@ -314,16 +309,17 @@ void dstb_session_abort(struct dstb_session *session, const char *why)
 /**
  * dstb_session_close() - the reverse of dstb_session_open()
  * @session:	the session; nothing is under way, unless the volume is being stopped by force
+ * @idle:	the session has no legs
  *
  * Context: process, may sleep.
  */
-void dstb_session_close(struct dstb_session *session)
+void dstb_session_close(struct dstb_session *session, bool idle)
 {
 	disable_delayed_work_sync(&session->tick);
 	/* Once it has heard BYE the target closes: from here on that is no failure. */
 	disable_work_sync(&session->fail_work);
 	/* After BYE what is still to be sent is: not pages that are about to be given back. */
-	if (!dstb_node_busy(session->node))
+	if (idle)
 		say_bye(session);
 	session_end(session);
 	session_free(session);

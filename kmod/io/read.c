@@ -4,12 +4,8 @@
  */
 #include <linux/blkdev.h>
 
-#include "io/io_int.h"
+#include "io/io.h"
 #include "lib/compat.h"
-#include "node/node.h"
-#include "policy/mapping.h"
-#include "regions/write_intent.h"
-#include "volume/volume.h"
 
 /**
  * struct stragglers - legs that must not serve a read: an acknowledged write is still on its way to
@@ -33,8 +29,8 @@ static bool find_stragglers(struct dstb_overlap_entry *entry, void *arg)
 
 	if (!test_bit(0, &write->acked))
 		return false;
-	for (i = 0; i < io->nr_legs; i++) {
-		for (j = 0; j < write->nr_legs; j++)
+	for (i = 0; i < io->req.nr_legs; i++) {
+		for (j = 0; j < write->req.nr_legs; j++)
 			if (write->legs[j].node == io->legs[i].node &&
 			    READ_ONCE(write->legs[j].state) != LEG_DONE)
 				s->behind |= BIT(i);
@@ -54,14 +50,14 @@ static bool find_stragglers(struct dstb_overlap_entry *entry, void *arg)
 static bool is_waited_for(const struct dstb_leg *leg)
 {
 	return leg->state == LEG_FAILED && leg->patient &&
-	       leg->io->status == BLK_STS_TRANSPORT && dstb_leg_readable(leg);
+	       dstb_leg_io(leg)->status == BLK_STS_TRANSPORT && dstb_leg_readable(leg);
 }
 
 static bool has_given_up(const struct dstb_io *io)
 {
 	u32 i;
 
-	for (i = 0; i < io->nr_legs; i++)
+	for (i = 0; i < io->req.nr_legs; i++)
 		if (is_waited_for(&io->legs[i]))
 			return true;
 	return false;
@@ -73,15 +69,15 @@ static bool has_given_up(const struct dstb_io *io)
  */
 static u32 candidates(struct dstb_io *io, u32 behind, u32 *index, bool *patient)
 {
-	const struct dstb_dirty *dirty = &io->vol->dirty;
-	u32 region = dstb_dirty_region(dirty, io->bio->bi_iter.bi_sector);
+	const struct dstb_dirty *dirty = io->path->dirty;
+	u32 region = io->req.region;
 	bool fixed = dirty->unclean && unlikely(test_bit(region, dirty->unclean));
 	u32 nr = 0, i, away = DSTB_MAX_LEGS;
 
 	/* Resync makes it the same next: the only copy that has what is read now may be lost. */
 	if (fixed && !test_bit(region, dirty->seen))
 		set_bit(region, dirty->seen);
-	for (i = 0; i < io->nr_legs; i++) {
+	for (i = 0; i < io->req.nr_legs; i++) {
 		if (fixed && is_waited_for(&io->legs[i]))
 			break;
 		if (io->legs[i].state != LEG_UNUSED || behind & BIT(i) ||
@@ -117,19 +113,20 @@ void dstb_read_go(struct dstb_io *io)
 	struct stragglers s = { .io = io };
 	struct dstb_pick_leg legs[DSTB_MAX_LEGS] DSTB_UNINITIALIZED;
 	u32 index[DSTB_MAX_LEGS] DSTB_UNINITIALIZED;
-	u64 sector = io->bio->bi_iter.bi_sector;
+	u64 sector = io->req.bio->bi_iter.bi_sector;
 	u32 nr, i, pick = 0;
 	bool patient;
 
-	if (unlikely(READ_ONCE(io->vol->early)) &&
-	    dstb_overlap_for_each(&io->vol->overlap, sector, io->nr_sectors, find_stragglers, &s))
+	if (unlikely(READ_ONCE(io->path->early.used)) &&
+	    dstb_overlap_for_each(&io->path->overlap, sector, io->req.nr_sectors, find_stragglers,
+				  &s))
 		return;
 	/* Then who is there: pairs with dstb_node_look_around() */
-	io->comings = atomic_read_acquire(&io->vol->comings);
+	io->req.comings = atomic_read_acquire(&io->path->set->comings);
 	nr = candidates(io, s.behind, index, &patient);
 	/* Who was to have it has just gone: it is the next round that waits for the write. */
 	if (!nr && s.behind && !has_given_up(io)) {
-		dstb_io_resume(io);
+		dstb_io_later(io, dstb_read_go);
 		return;
 	}
 	if (!nr) {
@@ -139,8 +136,8 @@ void dstb_read_go(struct dstb_io *io)
 	}
 	if (nr > 1) {
 		for (i = 0; i < nr; i++)
-			legs[i].node = io->legs[index[i]].node;
-		pick = dstb_pick_read(&io->vol->map, sector, io->nr_sectors, legs, nr);
+			legs[i] = dstb_node_pick_leg(io->legs[index[i]].node);
+		pick = dstb_pick_read(&io->path->set->map, sector, io->req.nr_sectors, legs, nr);
 	}
 	atomic_set(&io->left, 1);
 	dstb_leg_start(&io->legs[index[pick]], patient);
@@ -149,10 +146,10 @@ void dstb_read_go(struct dstb_io *io)
 /* Another leg may have it; or the same one, later, if its node was only away, or may be back. */
 static bool read_again(struct dstb_io *io)
 {
-	bool came = atomic_read(&io->vol->comings) != io->comings, again = false;
+	bool came = atomic_read(&io->path->set->comings) != io->req.comings, again = false;
 	u32 i;
 
-	for (i = 0; i < io->nr_legs; i++) {
+	for (i = 0; i < io->req.nr_legs; i++) {
 		struct dstb_leg *leg = &io->legs[i];
 
 		if (leg->state == LEG_FAILED && io->status == BLK_STS_TRANSPORT &&
@@ -176,7 +173,7 @@ void dstb_read_done(struct dstb_io *io)
 		dstb_io_free(io);
 	} else if (read_again(io)) {
 		/* From a process, this may be an interrupt. */
-		dstb_io_resume(io);
+		dstb_io_later(io, dstb_read_go);
 	} else {
 		dstb_io_bio_done(io, read_error(io));
 		dstb_io_free(io);

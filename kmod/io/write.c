@@ -12,12 +12,7 @@
 #include <linux/blkdev.h>
 #include <linux/slab.h>
 
-#include "io/io_int.h"
-#include "members/member.h"
-#include "node/node.h"
-#include "policy/mapping.h"
-#include "regions/write_intent.h"
-#include "volume/volume.h"
+#include "io/io.h"
 
 #define ZERO_VECS	((DSTB_GRANULE << SECTOR_SHIFT) / PAGE_SIZE)
 
@@ -27,70 +22,70 @@
  */
 static bool lost_meanwhile(const struct dstb_io *io)
 {
-	return io->nr_legs > 1 && !(io->opf & REQ_FUA) &&
-	       unlikely(atomic_read(&io->vol->losses) != READ_ONCE(io->losses));
+	return io->req.nr_legs > 1 && !(io->req.opf & REQ_FUA) &&
+	       unlikely(atomic_read(&io->path->set->losses) != READ_ONCE(io->losses));
 }
 
 /* ---- acknowledged early ---- */
 
-static bool early_enter(struct dstb_volume *vol)
+static bool early_enter(struct dstb_io_path *path)
 {
 	unsigned long flags;
 	bool ok;
 
-	spin_lock_irqsave(&vol->lock, flags);
-	ok = list_empty(&vol->flushes) && !vol->early_hold;
-	vol->nr_early += ok;
-	vol->nr_early_legs += ok;
-	spin_unlock_irqrestore(&vol->lock, flags);
+	spin_lock_irqsave(&path->lock, flags);
+	ok = list_empty(&path->early.flushes) && !path->early.hold;
+	path->early.nr += ok;
+	path->early.nr_sending += ok;
+	spin_unlock_irqrestore(&path->lock, flags);
 	return ok;
 }
 
 /* All legs have ended. The record of who missed it, which it waits for, may wait for that. */
-static void early_landed(struct dstb_volume *vol)
+static void early_landed(struct dstb_io_path *path)
 {
 	unsigned long flags;
 	bool kick;
 
-	spin_lock_irqsave(&vol->lock, flags);
-	kick = !--vol->nr_early_legs && vol->early_hold;
-	spin_unlock_irqrestore(&vol->lock, flags);
+	spin_lock_irqsave(&path->lock, flags);
+	kick = !--path->early.nr_sending && path->early.hold;
+	spin_unlock_irqrestore(&path->lock, flags);
 	if (kick)
-		dstb_member_kick(vol);
+		dstb_nodes_kick_commit(path->set);
 }
 
-static void early_exit(struct dstb_volume *vol)
+static void early_exit(struct dstb_io_path *path)
 {
 	struct dstb_io *io, *next;
 	unsigned long flags;
 	LIST_HEAD(flushes);
 
-	spin_lock_irqsave(&vol->lock, flags);
-	if (!--vol->nr_early)
-		list_splice_init(&vol->flushes, &flushes);
-	spin_unlock_irqrestore(&vol->lock, flags);
+	spin_lock_irqsave(&path->lock, flags);
+	if (!--path->early.nr)
+		list_splice_init(&path->early.flushes, &flushes);
+	spin_unlock_irqrestore(&path->lock, flags);
 	list_for_each_entry_safe(io, next, &flushes, overlap.wait)
-		dstb_io_flush_resume(io);
+		dstb_io_later(io, dstb_flush_go);
 }
 
 /**
  * dstb_write_early_wait() - must a flush wait for writes that were acknowledged early?
- * @vol:	the volume
+ * @path:	the I/O path of the volume
  * @flush:	the flush
  *
  * Context: any.
- * Return: true: dstb_io_flush_resume() follows.
+ * Return: true: dstb_flush_go() follows.
  */
-bool dstb_write_early_wait(struct dstb_volume *vol, struct dstb_io *flush)
+bool dstb_write_early_wait(struct dstb_io_path *path, struct dstb_io *flush)
 {
 	unsigned long flags;
 	bool wait;
 
-	spin_lock_irqsave(&vol->lock, flags);
-	wait = vol->nr_early;
+	spin_lock_irqsave(&path->lock, flags);
+	wait = path->early.nr;
 	if (wait)
-		list_add_tail(&flush->overlap.wait, &vol->flushes);
-	spin_unlock_irqrestore(&vol->lock, flags);
+		list_add_tail(&flush->overlap.wait, &path->early.flushes);
+	spin_unlock_irqrestore(&path->lock, flags);
 	return wait;
 }
 
@@ -99,12 +94,12 @@ static void copy_free(struct dstb_io *io)
 	struct bio_vec *vec;
 	int i;
 
-	if (io->data == io->bio)
+	if (io->req.data == io->req.bio)
 		return;
-	bio_for_each_bvec_all(vec, io->data, i)
+	bio_for_each_bvec_all(vec, io->req.data, i)
 		__free_page(vec->bv_page);
-	bio_put(io->data);
-	io->data = io->bio;
+	bio_put(io->req.data);
+	io->req.data = io->req.bio;
 }
 
 /*
@@ -114,17 +109,17 @@ static void copy_free(struct dstb_io *io)
  */
 static void copy_make(struct dstb_io *io)
 {
-	struct dstb_volume *vol = io->vol;
-	u32 left = io->nr_sectors << 9;
+	struct dstb_io_path *path = io->path;
+	u32 left = io->req.nr_sectors << 9;
 	struct bio *copy;
 
-	if (io->op != REQ_OP_WRITE || !bioset_initialized(&vol->copy_bios))
+	if (io->req.op != REQ_OP_WRITE || !bioset_initialized(&path->copy_bios))
 		return;
 	copy = bio_alloc_bioset(NULL, DIV_ROUND_UP(left, PAGE_SIZE), REQ_OP_WRITE, GFP_NOWAIT,
-				&vol->copy_bios);
+				&path->copy_bios);
 	if (!copy)
 		return;
-	io->data = copy;
+	io->req.data = copy;
 	while (left) {
 		struct page *page = alloc_page(GFP_NOWAIT | __GFP_NOMEMALLOC | __GFP_NOWARN);
 
@@ -135,7 +130,7 @@ static void copy_make(struct dstb_io *io)
 		__bio_add_page(copy, page, min_t(u32, left, PAGE_SIZE), 0);
 		left -= min_t(u32, left, PAGE_SIZE);
 	}
-	bio_copy_data(copy, io->bio);
+	bio_copy_data(copy, io->req.bio);
 }
 
 /*
@@ -149,23 +144,23 @@ static bool early_ok(const struct dstb_io *io)
 	bool first = true;
 	u32 i, done = 0;
 
-	for (i = 0; i < io->nr_legs; i++) {
+	for (i = 0; i < io->req.nr_legs; i++) {
 		const struct dstb_node *node = io->legs[i].node;
 		/* Its bio may be another leg's to end. */
-		bool has = !io->region || dstb_node_has(node, io->region->nr);
+		bool has = !io->intent.region || dstb_node_has(node, io->intent.region->nr);
 		u8 state = READ_ONCE(io->legs[i].state);
 
 		/* After a crash nobody believes it, so it does not count. */
-		if (io->vol->super && !READ_ONCE(node->recorded))
+		if (io->path->set->opts.metadata && !READ_ONCE(node->recorded))
 			continue;
-		if (io->vol->super && !READ_ONCE(node->sure))
+		if (io->path->set->opts.metadata && !READ_ONCE(node->sure))
 			return false;
 		done += state == LEG_DONE && has;
 		if (state == LEG_UNUSED || state == LEG_FAILED) {
 			if (READ_ONCE(node->recorded))
 				return false;
 		} else if (first) {
-			if (io->vol->super && state != LEG_DONE)
+			if (io->path->set->opts.metadata && state != LEG_DONE)
 				return false;
 			first = !has;
 		}
@@ -181,12 +176,12 @@ static bool early_ok(const struct dstb_io *io)
  */
 void dstb_write_early_ack(struct dstb_io *io)
 {
-	if (test_bit(0, &io->acked) || !early_ok(io) || !early_enter(io->vol))
+	if (test_bit(0, &io->acked) || !early_ok(io) || !early_enter(io->path))
 		return;
 	/* Who is believed may have changed until it was counted; from here on that waits for it. */
 	if (lost_meanwhile(io) || !early_ok(io) || test_and_set_bit(0, &io->acked)) {
-		early_landed(io->vol);
-		early_exit(io->vol);
+		early_landed(io->path);
+		early_exit(io->path);
 	} else {
 		dstb_io_bio_done(io, BLK_STS_OK);
 	}
@@ -196,20 +191,20 @@ void dstb_write_early_ack(struct dstb_io *io)
 
 /**
  * dstb_write_zeroes_init() - make what is written where zeroes are refused
- * @vol:	the volume, of several copies
+ * @path:	the I/O path of the volume, of several copies
  *
  * Context: process, may sleep.
  * Return: 0 or -ENOMEM; @zeroes of the volume is for kfree().
  */
-int dstb_write_zeroes_init(struct dstb_volume *vol)
+int dstb_write_zeroes_init(struct dstb_io_path *path)
 {
 	u32 i;
 
-	vol->zeroes = kcalloc(ZERO_VECS, sizeof(*vol->zeroes), GFP_KERNEL);
-	if (!vol->zeroes)
+	path->zeroes = kcalloc(ZERO_VECS, sizeof(*path->zeroes), GFP_KERNEL);
+	if (!path->zeroes)
 		return -ENOMEM;
 	for (i = 0; i < ZERO_VECS; i++)
-		bvec_set_page(&vol->zeroes[i], ZERO_PAGE(0), PAGE_SIZE, 0);
+		bvec_set_page(&path->zeroes[i], ZERO_PAGE(0), PAGE_SIZE, 0);
 	return 0;
 }
 
@@ -219,12 +214,12 @@ static struct bio *zeroes_bio(struct dstb_io *io)
 	struct bio *bio = NULL;
 	u32 i;
 
-	for (i = 0; i < io->nr_legs && !bio; i++)
+	for (i = 0; i < io->req.nr_legs && !bio; i++)
 		if (io->legs[i].state == LEG_DONE)
 			bio = &io->legs[i].bio;
-	bio_init(bio, NULL, io->vol->zeroes, ZERO_VECS, REQ_OP_WRITE);
-	bio->bi_vcnt = DIV_ROUND_UP(io->nr_sectors << SECTOR_SHIFT, PAGE_SIZE);
-	bio->bi_iter.bi_size = io->nr_sectors << SECTOR_SHIFT;
+	bio_init(bio, NULL, io->path->zeroes, ZERO_VECS, REQ_OP_WRITE);
+	bio->bi_vcnt = DIV_ROUND_UP(io->req.nr_sectors << SECTOR_SHIFT, PAGE_SIZE);
+	bio->bi_iter.bi_size = io->req.nr_sectors << SECTOR_SHIFT;
 	return bio;
 }
 
@@ -232,12 +227,12 @@ static void zeroes_work_fn(struct dstb_io *io)
 {
 	u32 i;
 
-	io->data = zeroes_bio(io);
-	io->op = REQ_OP_WRITE;
-	io->opf &= ~REQ_NOUNMAP;
+	io->req.data = zeroes_bio(io);
+	io->req.op = REQ_OP_WRITE;
+	io->req.opf &= ~REQ_NOUNMAP;
 	atomic_set(&io->refused, 0);
 	atomic_set(&io->left, 1);
-	for (i = 0; i < io->nr_legs; i++) {
+	for (i = 0; i < io->req.nr_legs; i++) {
 		if (io->legs[i].state != LEG_FAILED ||
 		    READ_ONCE(io->legs[i].node->part) == DSTB_DATA_OUTDATED)
 			continue;
@@ -245,7 +240,7 @@ static void zeroes_work_fn(struct dstb_io *io)
 		dstb_leg_start(&io->legs[i], true);
 	}
 	if (atomic_dec_and_test(&io->left))
-		dstb_io_done(io);
+		dstb_write_done(io);
 }
 
 /*
@@ -256,13 +251,14 @@ static bool zeroes_refused(struct dstb_io *io)
 {
 	u32 i;
 
-	if (io->op != REQ_OP_WRITE_ZEROES || !atomic_read(&io->refused) || !atomic_read(&io->good))
+	if (io->req.op != REQ_OP_WRITE_ZEROES || !atomic_read(&io->refused) ||
+	    !atomic_read(&io->good))
 		return false;
 	/* Until it is opened anew, nobody discards: can_discard() */
-	for (i = 0; i < io->nr_legs; i++)
+	for (i = 0; i < io->req.nr_legs; i++)
 		if (io->legs[i].state == LEG_FAILED)
 			WRITE_ONCE(io->legs[i].node->lim.max_write_zeroes_sectors, 0);
-	if (io->span.nr)
+	if (io->intent.nr)
 		return false; /* too long for pages of zeroes: write_status() */
 	io->zero_pages = true;
 	dstb_io_later(io, zeroes_work_fn);
@@ -276,7 +272,7 @@ static void fail_refusers(struct dstb_io *io)
 {
 	u32 i;
 
-	for (i = 0; i < io->nr_legs; i++)
+	for (i = 0; i < io->req.nr_legs; i++)
 		if (io->legs[i].state == LEG_FAILED &&
 		    READ_ONCE(io->legs[i].node->part) != DSTB_DATA_OUTDATED)
 			dstb_leg_failed(&io->legs[i], io->status);
@@ -287,7 +283,7 @@ static u32 nr_believed(const struct dstb_io *io)
 {
 	u32 nr = 0, i;
 
-	for (i = 0; i < io->nr_legs; i++)
+	for (i = 0; i < io->req.nr_legs; i++)
 		nr += io->legs[i].state == LEG_DONE && dstb_leg_readable(&io->legs[i]);
 	return nr;
 }
@@ -297,7 +293,7 @@ static blk_status_t write_status(struct dstb_io *io)
 	u32 good = atomic_read(&io->good), refused = atomic_read(&io->refused);
 
 	/* A discard may be left undone. The resync makes the copies equal again. */
-	if (refused && io->span.nr)
+	if (refused && io->intent.nr)
 		return BLK_STS_NOTSUPP;
 	if (good && refused)
 		fail_refusers(io);
@@ -310,20 +306,21 @@ static blk_status_t write_status(struct dstb_io *io)
 	 * are not written writes pages of them, whatever has become of other copies, or a disk says
 	 * that has found out just now.
 	 */
-	if (io->op == REQ_OP_WRITE_ZEROES && io->status != BLK_STS_AGAIN &&
+	if (io->req.op == REQ_OP_WRITE_ZEROES && io->status != BLK_STS_AGAIN &&
 	    io->status != BLK_STS_INVAL)
 		return BLK_STS_NOTSUPP;
 	return io->status;
 }
 
 /* It was acknowledged, and now nobody who is believed has it: the next flush says so. */
-static void lost_acked(struct dstb_volume *vol)
+static void lost_acked(struct dstb_node_set *set)
 {
 	/* Its nodes went out by force, with what they have; no flush succeeds after that. */
-	if (READ_ONCE(vol->gate_dead))
+	if (READ_ONCE(set->client.dead))
 		return;
-	pr_warn_ratelimited("volume %s: a write failed after it was acknowledged\n", vol->name);
-	atomic_inc(&vol->losses);
+	pr_warn_ratelimited("volume %s: a write failed after it was acknowledged\n",
+			    set->client.name);
+	atomic_inc(&set->losses);
 }
 
 /*
@@ -332,37 +329,39 @@ static void lost_acked(struct dstb_volume *vol)
  */
 static void keep_first(const struct dstb_io *io)
 {
-	struct dstb_volume *vol = io->vol;
+	struct dstb_node_set *set = io->path->set;
 	unsigned long flags;
 	u32 i;
 
 	/* Its region is unclean already: pairs with finish_nodes() */
-	spin_lock_irqsave(&vol->member_lock, flags);
-	i = dstb_core_source(vol->core);
-	if (i < io->nr_legs && io->legs[i].state == LEG_DONE)
-		WRITE_ONCE(vol->core->one_source, true);
-	spin_unlock_irqrestore(&vol->member_lock, flags);
+	spin_lock_irqsave(&set->lock, flags);
+	i = dstb_core_source(set->core);
+	if (i < io->req.nr_legs && io->legs[i].state == LEG_DONE)
+		WRITE_ONCE(set->core->one_source, true);
+	spin_unlock_irqrestore(&set->lock, flags);
 }
 
 static void resume_waiter(struct dstb_overlap_entry *waiter)
 {
-	dstb_io_resume(container_of(waiter, struct dstb_io, overlap));
+	struct dstb_io *io = container_of(waiter, struct dstb_io, overlap);
+
+	dstb_io_later(io, io->req.op == REQ_OP_READ ? dstb_read_go : dstb_write_go);
 }
 
 static void write_end(struct dstb_io *io, blk_status_t status)
 {
 	bool acked = test_bit(0, &io->acked);
 
-	if (io->region)
-		dstb_dirty_end(io->vol, io);
-	if (unlikely(io->span.nr)) {
-		dstb_span_end(io);
-		dstb_dirty_sweep(io->vol);
+	if (io->intent.region)
+		dstb_dirty_end(io->path->dirty, &io->intent);
+	if (unlikely(io->intent.nr)) {
+		dstb_span_end(io->path->dirty, &io->intent);
+		dstb_dirty_sweep(io->path->dirty);
 	}
 	if (io->in_overlap)
-		dstb_overlap_end(&io->vol->overlap, &io->overlap, resume_waiter);
+		dstb_overlap_end(&io->path->overlap, &io->overlap, resume_waiter);
 	if (acked)
-		early_exit(io->vol);
+		early_exit(io->path);
 	else
 		dstb_io_bio_done(io, status);
 	copy_free(io);
@@ -378,19 +377,19 @@ static void write_end(struct dstb_io *io, blk_status_t status)
 void dstb_write_done(struct dstb_io *io)
 {
 	bool acked = test_bit(0, &io->acked);
-	struct dstb_volume *vol = io->vol;
+	struct dstb_io_path *path = io->path;
 	blk_status_t status;
 
 	if (unlikely(zeroes_refused(io)))
 		return;
 	if (unlikely(io->zero_pages))
-		io->data = io->bio;
+		io->req.data = io->req.bio;
 	status = acked ? BLK_STS_OK : write_status(io);
 	if (!acked && !status && lost_meanwhile(io))
 		status = BLK_STS_IOERR;
 	/* Once: it may be parked after that. */
 	if (acked && !test_and_set_bit(1, &io->acked))
-		early_landed(vol);
+		early_landed(path);
 	if (acked && atomic_read(&io->refused))
 		fail_refusers(io);
 	/* One that fails needs no record. */
@@ -399,12 +398,12 @@ void dstb_write_done(struct dstb_io *io)
 	if (!status && unlikely(dstb_io_missed(io)))
 		status = BLK_STS_IOERR;
 	/* Copies that stay in service may be different now, if it was sent to any. */
-	if (unlikely(status) && (io->region || io->span.nr) && io->need <= io->nr_legs)
-		dstb_dirty_unclean(vol, io);
+	if (unlikely(status) && (io->intent.region || io->intent.nr) && io->need <= io->req.nr_legs)
+		dstb_dirty_unclean(path->dirty, &io->intent);
 	/* Before the flushes that wait for it go on. */
 	if (unlikely(status) && acked) {
 		keep_first(io);
-		lost_acked(vol);
+		lost_acked(path->set);
 	}
 	write_end(io, status);
 }
@@ -418,7 +417,7 @@ static u32 write_legs(struct dstb_io *io, u32 *in_sync)
 	/* The bit of the region, then the look at who is there: pairs with begin_sync(). */
 	smp_mb();
 	*in_sync = 0;
-	for (i = 0; i < io->nr_legs; i++) {
+	for (i = 0; i < io->req.nr_legs; i++) {
 		bool out = READ_ONCE(io->legs[i].node->part) == DSTB_DATA_OUTDATED;
 
 		io->legs[i].state = out ? LEG_UNUSED : LEG_STARTED;
@@ -433,7 +432,7 @@ static bool in_order(const struct dstb_io *io)
 {
 	u32 i;
 
-	for (i = 1; i < io->nr_legs; i++)
+	for (i = 1; i < io->req.nr_legs; i++)
 		if (io->legs[i].node->index < io->legs[i - 1].node->index)
 			return false;
 	return true;
@@ -442,17 +441,17 @@ static bool in_order(const struct dstb_io *io)
 static void ask_acks(struct dstb_io *io, u32 in_sync)
 {
 	struct dstb_acks acks = {
-		.sector = io->bio->bi_iter.bi_sector,
-		.nr_sectors = io->nr_sectors,
-		.flags = (io->opf & REQ_FUA ? DSTB_REQ_FUA : 0) |
-			 (io->opf & REQ_META ? DSTB_REQ_META : 0),
-		.nr_legs = io->nr_legs,
+		.sector = io->req.bio->bi_iter.bi_sector,
+		.nr_sectors = io->req.nr_sectors,
+		.flags = (io->req.opf & REQ_FUA ? DSTB_REQ_FUA : 0) |
+			 (io->req.opf & REQ_META ? DSTB_REQ_META : 0),
+		.nr_legs = io->req.nr_legs,
 		.nr_in_sync = in_sync,
 	};
 
-	io->need = dstb_acks(&io->vol->map, &acks);
+	io->need = dstb_acks(&io->path->set->map, &acks);
 	/* Part of the legs refusing for lack of a moment would leave them different. */
-	io->opf &= ~REQ_NOWAIT;
+	io->req.opf &= ~REQ_NOWAIT;
 }
 
 /* Nobody waits for a copy in sync that is lost, or does without it: no write can succeed. */
@@ -460,7 +459,7 @@ static bool is_hopeless(const struct dstb_io *io)
 {
 	u32 i;
 
-	for (i = 0; i < io->nr_legs; i++) {
+	for (i = 0; i < io->req.nr_legs; i++) {
 		const struct dstb_node *node = io->legs[i].node;
 
 		if (READ_ONCE(node->impatient) && !READ_ONCE(node->ready) &&
@@ -472,44 +471,46 @@ static bool is_hopeless(const struct dstb_io *io)
 
 static void write_start(struct dstb_io *io)
 {
-	struct dstb_volume *vol = io->vol;
+	struct dstb_io_path *path = io->path;
 	u32 i, in_sync, live = write_legs(io, &in_sync);
 
-	if (io->nr_legs > 1)
+	if (io->req.nr_legs > 1)
 		ask_acks(io, in_sync);
 	atomic_set(&io->left, 1);
-	if (!in_sync || io->need > in_sync || (unlikely(vol->no_wait) && is_hopeless(io))) {
-		for (i = 0; i < io->nr_legs; i++)
+	if (!in_sync || io->need > in_sync ||
+	    (unlikely(path->set->opts.no_wait) && is_hopeless(io))) {
+		for (i = 0; i < io->req.nr_legs; i++)
 			io->legs[i].state = LEG_UNUSED;
-		io->need = io->nr_legs + 1;
-		dstb_io_done(io);
+		io->need = io->req.nr_legs + 1;
+		dstb_write_done(io);
 		return;
 	}
-	if (io->need && io->need < live && in_order(io) && dstb_member_early(vol)) {
-		WRITE_ONCE(vol->early, true);
+	if (io->need && io->need < live && in_order(io) && dstb_nodes_may_ack_early(path->set)) {
+		WRITE_ONCE(path->early.used, true);
 		copy_make(io);
 	}
-	for (i = 0; i < io->nr_legs; i++) {
+	for (i = 0; i < io->req.nr_legs; i++) {
 		if (io->legs[i].state == LEG_UNUSED)
 			continue;
 		atomic_inc(&io->left);
 		dstb_leg_start(&io->legs[i], true);
 	}
 	if (atomic_dec_and_test(&io->left))
-		dstb_io_done(io);
+		dstb_write_done(io);
 }
 
 /* Called twice for a span: before and after its bits are written. */
 static void span_go(struct dstb_io *io)
 {
-	if (io->opf & REQ_NOWAIT) {
+	if (io->req.opf & REQ_NOWAIT) {
 		write_end(io, BLK_STS_AGAIN);
-	} else if (!io->span.nr) {
-		dstb_span_begin(io);
-	} else if (io->status) {
+	} else if (!io->intent.nr) {
+		dstb_span_begin(io->path->dirty, &io->intent, io->req.bio->bi_iter.bi_sector,
+				io->req.nr_sectors);
+	} else if (io->intent.bad) {
 		/* A sector of the bitmap is bad. This has it written again later. */
-		dstb_dirty_kick(io->vol);
-		write_end(io, io->status);
+		dstb_dirty_kick(io->path->dirty);
+		write_end(io, BLK_STS_IOERR);
 	} else {
 		write_start(io);
 	}
@@ -517,7 +518,7 @@ static void span_go(struct dstb_io *io)
 
 static bool is_span(const struct dstb_io *io)
 {
-	return io->bio->bi_iter.bi_sector % DSTB_GRANULE + io->nr_sectors > DSTB_GRANULE;
+	return io->req.bio->bi_iter.bi_sector % DSTB_GRANULE + io->req.nr_sectors > DSTB_GRANULE;
 }
 
 /**
@@ -528,24 +529,25 @@ static bool is_span(const struct dstb_io *io)
  */
 void dstb_write_go(struct dstb_io *io)
 {
-	struct dstb_volume *vol = io->vol;
+	struct dstb_io_path *path = io->path;
 
-	if (io->nr_legs > 1 && !io->in_overlap) {
-		if (!dstb_overlap_begin(&vol->overlap, &io->overlap, io->bio->bi_iter.bi_sector,
-					io->nr_sectors))
+	if (io->req.nr_legs > 1 && !io->in_overlap) {
+		if (!dstb_overlap_begin(&path->overlap, &io->overlap,
+					io->req.bio->bi_iter.bi_sector, io->req.nr_sectors))
 			return; /* resume_waiter() goes on */
 		io->in_overlap = true;
 	}
-	if (vol->dirty.bits && io->nr_legs > 1) {
+	if (path->dirty->bits && io->req.nr_legs > 1) {
 		if (unlikely(is_span(io))) {
 			span_go(io);
 			return;
 		}
-		switch (dstb_dirty_begin(vol, io)) {
+		switch (dstb_dirty_begin(path->dirty, &io->intent, io->req.bio->bi_iter.bi_sector,
+					 io->req.opf & REQ_NOWAIT)) {
 		case DSTB_DIRTY_GO:
 			break;
 		case DSTB_DIRTY_WAITS:
-			return; /* dstb_io_resume() goes on */
+			return; /* dstb_write_resume() goes on */
 		case DSTB_DIRTY_AGAIN:
 			write_end(io, BLK_STS_AGAIN);
 			return;
@@ -555,4 +557,15 @@ void dstb_write_go(struct dstb_io *io)
 		}
 	}
 	write_start(io);
+}
+
+/**
+ * dstb_write_resume() - go on with a write that has waited for the bitmap
+ * @intent:	of the write
+ *
+ * Context: any.
+ */
+void dstb_write_resume(struct dstb_intent *intent)
+{
+	dstb_io_later(container_of(intent, struct dstb_io, intent), dstb_write_go);
 }

@@ -13,9 +13,7 @@
 #include <net/net_namespace.h>
 
 #include "lib/event.h"
-#include "node/node.h"
 #include "uapi/dst_netlink.h"
-#include "volume/volume.h"
 
 /**
  * struct event - what there is to tell
@@ -131,37 +129,38 @@ static void send_event(struct net *net, const struct event *event)
 
 /**
  * dstb_event_volume() - tell that a volume changed its state
- * @vol:	the volume
+ * @client:	the volume
  * @old:	its state before, NULL for a new one
  * @new:	its state now
  * @reason:	a sentence, or NULL
  *
  * Context: any.
  */
-void dstb_event_volume(const struct dstb_volume *vol, const char *old, const char *new,
+void dstb_event_volume(const struct dstb_client *client, const char *old, const char *new,
 		       const char *reason)
 {
-	send_event(vol->net, &(struct event){
-		.kind = DST_EVENT_KIND_VOLUME, .name = vol->name, .uuid = &vol->uuid,
+	send_event(client->net, &(struct event){
+		.kind = DST_EVENT_KIND_VOLUME, .name = client->name, .uuid = &client->uuid,
 		.old = old, .new = new, .reason = reason,
 	});
 }
 
 /**
  * dstb_event_node() - tell that a node changed its state
- * @node:	the node
+ * @client:	its volume
+ * @node:	its index
  * @old:	its state before, NULL for a new one
  * @new:	its state now
  * @reason:	a sentence, or NULL
  *
  * Context: any.
  */
-void dstb_event_node(const struct dstb_node *node, const char *old, const char *new,
+void dstb_event_node(const struct dstb_client *client, u32 node, const char *old, const char *new,
 		     const char *reason)
 {
-	send_event(node->vol->net, &(struct event){
-		.kind = DST_EVENT_KIND_NODE, .name = node->vol->name, .uuid = &node->vol->uuid,
-		.node = node->index, .old = old, .new = new, .reason = reason,
+	send_event(client->net, &(struct event){
+		.kind = DST_EVENT_KIND_NODE, .name = client->name, .uuid = &client->uuid,
+		.node = node, .old = old, .new = new, .reason = reason,
 	});
 }
 

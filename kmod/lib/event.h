@@ -8,14 +8,14 @@
 
 #include <linux/types.h>
 
-struct dstb_node;
-struct dstb_volume;
+#include "lib/client.h"
+
 struct genl_family;
 struct net;
 
-void dstb_event_volume(const struct dstb_volume *vol, const char *old, const char *new,
+void dstb_event_volume(const struct dstb_client *client, const char *old, const char *new,
 		       const char *reason);
-void dstb_event_node(const struct dstb_node *node, const char *old, const char *new,
+void dstb_event_node(const struct dstb_client *client, u32 node, const char *old, const char *new,
 		     const char *reason);
 void dstb_event_policy(const char *name, const char *old, const char *new, const char *reason);
 void dstb_event_export(struct net *net, const char *name, const char *old, const char *new,

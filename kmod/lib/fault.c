@@ -8,8 +8,6 @@
 #include <linux/workqueue.h>
 
 #include "lib/fault.h"
-#include "node/node.h"
-#include "volume/volume.h"
 
 DEFINE_STATIC_KEY_FALSE(dstb_fault_used);
 
@@ -42,13 +40,14 @@ void dstb_fault_wait_slow(struct dstb_faults *faults, const u32 *ms)
 
 /**
  * dstb_fault_hold() - is a leg for this node to be kept back?
- * @node:	the node
+ * @faults:	the volume's
+ * @node:	index of the node
  *
  * Context: any; asked only while dstb_fault_used is set.
  */
-bool dstb_fault_hold(const struct dstb_node *node)
+bool dstb_fault_hold(const struct dstb_faults *faults, u32 node)
 {
-	return node->index < 32 && READ_ONCE(node->vol->faults.hold_legs) & BIT(node->index);
+	return node < 32 && READ_ONCE(faults->hold_legs) & BIT(node);
 }
 
 /**
@@ -65,25 +64,20 @@ bool dstb_fault_lose(struct dstb_faults *faults, u8 op)
 
 static int holds_get(void *data, u64 *value)
 {
-	struct dstb_volume *vol = data;
+	struct dstb_faults *faults = data;
 
-	*value = vol->faults.hold_legs;
+	*value = faults->hold_legs;
 	return 0;
 }
 
 static int holds_set(void *data, u64 value)
 {
-	struct dstb_volume *vol = data;
-	struct dstb_node *node;
-	u32 i;
+	struct dstb_faults *faults = data;
 
 	/* Once it was used, it stays: it is for tests. */
 	static_branch_enable(&dstb_fault_used);
-	WRITE_ONCE(vol->faults.hold_legs, value);
-	rcu_read_lock();
-	for (i = 0; (node = dstb_volume_node(vol, i)); i++)
-		queue_work(vol->workers->io, &node->pend_work);
-	rcu_read_unlock();
+	WRITE_ONCE(faults->hold_legs, value);
+	faults->release(faults);
 	return 0;
 }
 DEFINE_DEBUGFS_ATTRIBUTE(holds_fops, holds_get, holds_set, "%llu\n");
@@ -123,17 +117,18 @@ void dstb_fault_module_init(struct dentry *root)
 
 /**
  * dstb_fault_add() - make a volume's folder
- * @vol:	the volume, made
+ * @faults:	its fault points
+ * @name:	of the folder
+ * @release:	starts the legs that are no longer held
  *
  * Context: process, may sleep.
  */
-void dstb_fault_add(struct dstb_volume *vol)
+void dstb_fault_add(struct dstb_faults *faults, const char *name,
+		    void (*release)(struct dstb_faults *faults))
 {
-	struct dstb_faults *faults = &vol->faults;
-
+	faults->release = release;
 	faults->region_ms = READ_ONCE(first_region_ms);
-	faults->dir = debugfs_create_dir(dstb_fault_machines ? vol->disk->disk_name : vol->name,
-					 faults_dir);
+	faults->dir = debugfs_create_dir(name, faults_dir);
 	debugfs_create_u32("intent_ms", 0600, faults->dir, &faults->intent_ms);
 	debugfs_create_u32("age_before_ms", 0600, faults->dir, &faults->age_before_ms);
 	debugfs_create_u32("age_after_ms", 0600, faults->dir, &faults->age_after_ms);
@@ -142,20 +137,18 @@ void dstb_fault_add(struct dstb_volume *vol)
 	debugfs_create_u32("region_ms", 0600, faults->dir, &faults->region_ms);
 	debugfs_create_u32("bye_ms", 0600, faults->dir, &faults->bye_ms);
 	debugfs_create_atomic_t("waiting", 0400, faults->dir, &faults->waiting);
-	debugfs_create_file_unsafe("hold_legs", 0600, faults->dir, vol, &holds_fops);
+	debugfs_create_file_unsafe("hold_legs", 0600, faults->dir, faults, &holds_fops);
 	debugfs_create_file_unsafe("lose_reply", 0600, faults->dir, faults, &lose_fops);
 }
 
 /**
  * dstb_fault_remove() - the reverse of dstb_fault_add(): nobody sets anything any more, or waits
- * @vol:	the volume; its nodes are there
+ * @faults:	of a volume that still has its nodes
  *
  * Context: process, may sleep.
  */
-void dstb_fault_remove(struct dstb_volume *vol)
+void dstb_fault_remove(struct dstb_faults *faults)
 {
-	struct dstb_faults *faults = &vol->faults;
-
 	debugfs_remove(faults->dir);
 	faults->dir = NULL;
 	/* Nobody else can let go any more who waits in one. */

@@ -12,8 +12,6 @@
 #include <linux/types.h>
 
 struct dentry;
-struct dstb_node;
-struct dstb_volume;
 
 /**
  * struct dstb_faults - what is to go wrong in a volume; 0: nothing
@@ -30,6 +28,7 @@ struct dstb_volume;
  * @hold_legs:	bit n: legs for node n are kept back until this is cleared
  * @lose_reply:	enum dst_wire_op: the next reply to such a command is lost; 0 again then
  * @waiting:	how many wait at one of the fault points now; read-only
+ * @release:	called when @hold_legs has changed
  * @dir:	the folder
  */
 struct dstb_faults {
@@ -45,6 +44,7 @@ struct dstb_faults {
 	u32 hold_legs;
 	u32 lose_reply;
 	atomic_t waiting;
+	void (*release)(struct dstb_faults *faults);
 	struct dentry *dir;
 };
 
@@ -70,10 +70,11 @@ static inline void dstb_fault_wait(struct dstb_faults *faults, const u32 *ms)
 		dstb_fault_wait_slow(faults, ms);
 }
 
-bool dstb_fault_hold(const struct dstb_node *node);
+bool dstb_fault_hold(const struct dstb_faults *faults, u32 node);
 bool dstb_fault_lose(struct dstb_faults *faults, u8 op);
 void dstb_fault_module_init(struct dentry *root);
-void dstb_fault_add(struct dstb_volume *vol);
-void dstb_fault_remove(struct dstb_volume *vol);
+void dstb_fault_add(struct dstb_faults *faults, const char *name,
+		    void (*release)(struct dstb_faults *faults));
+void dstb_fault_remove(struct dstb_faults *faults);
 
 #endif /* _DSTB_FAULT_H */

@@ -8,12 +8,7 @@
  */
 #include <linux/slab.h>
 
-#include "members/callbacks.h"
-#include "members/member.h"
-#include "members/member_int.h"
-#include "members/super.h"
-#include "node/node.h"
-#include "volume/volume.h"
+#include "members/members.h"
 
 #define BUSY_MS	500	/* until a node that had to wait for a commit tries again */
 
@@ -49,18 +44,6 @@ static void reject(struct dstb_node *node, bool diverged, const char *format, ..
 }
 
 /**
- * dstb_admit_is_breaking() - check whether the session of a node is about to end
- * @node:	the node
- *
- * Context: any.
- * Return: true if it is. dstb_member_lost() may have been called for it already.
- */
-bool dstb_admit_is_breaking(const struct dstb_node *node)
-{
-	return READ_ONCE(node->ops)->connections && !dstb_node_connections(node);
-}
-
-/**
  * dstb_admit_instance() - remember which instance of its export or disk a node has
  * @node:	the node, open
  *
@@ -84,22 +67,22 @@ static void link_up(void *arg)
 {
 	const struct admission *a = arg;
 	struct dstb_node *node = a->node;
-	struct dstb_volume *vol = node->vol;
+	struct dstb_node_set *set = node->set;
 	u64 instance = node->instance;
 	enum dstb_doubt doubt = dstb_admit_instance(node);
 	bool up;
 
-	spin_lock_irq(&vol->member_lock);
-	up = !READ_ONCE(node->suspended) && !READ_ONCE(vol->gate_dead) &&
-	     !dstb_admit_is_breaking(node) &&
-	     dstb_core_link_up(vol->core, node->index, a->label, doubt);
-	dstb_member_publish(vol);
-	spin_unlock_irq(&vol->member_lock);
+	spin_lock_irq(&set->lock);
+	up = !READ_ONCE(node->suspended) && !READ_ONCE(set->client.dead) &&
+	     !dstb_node_is_breaking(node) &&
+	     dstb_core_link_up(set->core, node->index, a->label, doubt);
+	dstb_nodes_publish(set);
+	spin_unlock_irq(&set->lock);
 	if (up) {
 		node->super_seq = a->sequence;
 		node->super_failed = false;
 		WRITE_ONCE(node->discard, false);
-		dstb_member_kick(vol);
+		dstb_nodes_kick_commit(set);
 	} else {
 		node->instance = instance;
 		dstb_member_retry(node, BUSY_MS);
@@ -138,30 +121,30 @@ void dstb_admit_added(struct dstb_node *node)
 	struct admission a = { .node = node };
 
 	/* It may vote only when the old members have agreed. Until then it stays blank. */
-	if (node->vol->core->record.nr_before) {
+	if (node->set->core->record.nr_before) {
 		dstb_member_retry(node, BUSY_MS);
 		return;
 	}
 	link_up(&a);
-	dstb_commit(node->vol);
+	dstb_commit(dstb_members_of(node->set));
 }
 
 static void replace_disk(void *arg)
 {
 	struct dstb_node *node = arg;
-	struct dstb_volume *vol = node->vol;
-	u8 *uuid = vol->super->nodes[node->index].uuid;
-	bool may = dstb_commit(vol);
+	struct dstb_members *members = dstb_members_of(node->set);
+	u8 *uuid = members->super->nodes[node->index].uuid;
+	bool may = dstb_commit(members);
 
-	spin_lock_irq(&vol->member_lock);
-	may = may && dstb_core_may_change(vol->core, node->index);
+	spin_lock_irq(&members->set->lock);
+	may = may && dstb_core_may_change(members->set->core, node->index);
 	if (may) {
 		uuid_gen(&node->uuid);
 		export_uuid(uuid, &node->uuid);
-		dstb_core_replace(vol->core, node->index, dstb_disk_id(uuid));
+		dstb_core_replace(members->set->core, node->index, dstb_disk_id(uuid));
 	}
-	spin_unlock_irq(&vol->member_lock);
-	if (may && dstb_commit(vol))
+	spin_unlock_irq(&members->set->lock);
+	if (may && dstb_commit(members))
 		dstb_admit_added(node);
 	else
 		dstb_member_retry(node, BUSY_MS);
@@ -175,7 +158,7 @@ static void replace_disk(void *arg)
  */
 void dstb_admit_new_disk(struct dstb_node *node)
 {
-	dstb_meta_call(&node->vol->meta_wq, replace_disk, node);
+	dstb_meta_call(&node->set->meta_wq, replace_disk, node);
 }
 
 /* A blank disk is accepted without the operator, and gets all data (R4, R9). */
@@ -190,12 +173,12 @@ static void admit_blank(struct dstb_node *node)
 		       sector);
 	else if (err)
 		dstb_join_failed(node, err);
-	else if (!node->config.witness && !node->vol->dirty.bits)
+	else if (!node->config.witness && !node->set->has_bitmap)
 		reject(node, false, "the disk is blank, and no other node has its data");
-	else if (dstb_commit_check_votes(node->vol, node, NULL))
+	else if (dstb_commit_check_votes(node->set, node, NULL))
 		reject(node, false,
 		       "the disk is blank, and too few other nodes are connected to accept a new disk");
-	else if (!dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT))
+	else if (!dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT))
 		reject(node, false,
 		       "the disk is blank, and this node was the last one with all data");
 	else if (is_writable(node))
@@ -209,20 +192,21 @@ static void arbitrate(void *arg)
 {
 	struct admission *a = arg;
 	struct dstb_node *node = a->node;
-	struct dstb_volume *vol = node->vol;
+	struct dstb_members *members = dstb_members_of(node->set);
 
-	if (!dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT) || !dstb_commit(vol) ||
-	    !vol->quorum || vol->core->forced)
+	if (!dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT) || !dstb_commit(members) ||
+	    !members->path->quorum || members->set->core->forced)
 		return;
 	a->discard = node->config.witness ||
-		     (vol->dirty.bits && dstb_recovery_arbitrate(node, a->label->record.gen.index));
+		     (members->set->has_bitmap &&
+		      dstb_recovery_arbitrate(node, a->label->record.gen.index));
 }
 
 static bool is_discarded(struct admission *a)
 {
 	a->discard = READ_ONCE(a->node->discard);
 	if (!a->discard)
-		dstb_meta_call(&a->node->vol->meta_wq, arbitrate, a);
+		dstb_meta_call(&a->node->set->meta_wq, arbitrate, a);
 	a->label = NULL;
 	return a->discard;
 }
@@ -233,8 +217,8 @@ static void fence(struct dstb_node *node, u64 theirs)
 
 	scnprintf(reason, sizeof(reason),
 		  "another machine has written to node %u (generation %llu, expected %llu)",
-		  node->index, theirs, READ_ONCE(node->vol->generation));
-	dstb_member_fence(node->vol, reason);
+		  node->index, theirs, READ_ONCE(dstb_members_of(node->set)->generation));
+	dstb_member_fence(dstb_members_of(node->set), reason);
 	node->ops->close(node);
 }
 
@@ -242,15 +226,15 @@ static void admit_member(struct dstb_node *node, struct dstb_super *theirs)
 {
 	struct admission a = { .node = node, .label = &theirs->label };
 	int err = dstb_super_read_stamp(node, theirs);
-	struct dstb_volume *vol = node->vol;
+	struct dstb_node_set *set = node->set;
 	enum dstb_verdict verdict;
 	bool spare;
 
-	spin_lock_irq(&vol->member_lock);
-	verdict = dstb_core_inspect(vol->core, node->index, a.label);
-	spin_unlock_irq(&vol->member_lock);
-	spare = (vol->dirty.bits || node->config.witness) &&
-		dstb_member_may_give_up(node, DSTB_GIVE_UP_ABSENT);
+	spin_lock_irq(&set->lock);
+	verdict = dstb_core_inspect(set->core, node->index, a.label);
+	spin_unlock_irq(&set->lock);
+	spare = (set->has_bitmap || node->config.witness) &&
+		dstb_node_may_give_up(node, DSTB_GIVE_UP_ABSENT);
 	if (verdict == DSTB_VERDICT_FENCED) {
 		fence(node, a.label->record.gen.index);
 	} else if (verdict == DSTB_VERDICT_DIVERGED && !is_discarded(&a)) {
@@ -266,22 +250,22 @@ static void admit_member(struct dstb_node *node, struct dstb_super *theirs)
 		dstb_join_failed(node, err);
 	} else if (is_writable(node)) {
 		a.sequence = theirs->sequence;
-		dstb_meta_call(&vol->meta_wq, link_up, &a);
+		dstb_meta_call(&set->meta_wq, link_up, &a);
 	}
 }
 
 static void admit_valid(struct dstb_node *node, struct dstb_super *theirs)
 {
-	struct dstb_volume *vol = node->vol;
+	struct dstb_node_set *set = node->set;
 	bool is_member, is_this;
 	u32 i;
 
-	spin_lock_irq(&vol->member_lock);
-	i = dstb_record_find(&vol->core->record, theirs->label.id);
-	is_member = i < vol->nr_nodes;
+	spin_lock_irq(&set->lock);
+	i = dstb_record_find(&set->core->record, theirs->label.id);
+	is_member = i < set->nr_nodes;
 	is_this = i == node->index;
-	spin_unlock_irq(&vol->member_lock);
-	if (memcmp(theirs->volume, &vol->uuid, sizeof(theirs->volume)))
+	spin_unlock_irq(&set->lock);
+	if (memcmp(theirs->volume, &set->client.uuid, sizeof(theirs->volume)))
 		reject(node, false, "belongs to volume %s, not to this one", theirs->name);
 	else if (!is_member)
 		reject(node, false,

@@ -11,16 +11,8 @@
 #include <linux/mutex.h>
 #include <linux/netlink.h>
 
-#include "lib/message.h"
-#include "lib/work.h"
-#include "members/callbacks.h"
-#include "members/member.h"
-#include "node/node.h"
-#include "policy/policy.h"
-#include "resync/resync.h"
-#include "volume/volume.h"
-
-#define RETRY_MS	10000	/* what io_error() finds there */
+#include "members/members.h"
+#include "policy/recovery.h"
 
 static_assert(DSTB_NODE_CONNECTING == (u32)DST_NODE_STATE_CONNECTING);
 static_assert(DSTB_NODE_IN_SYNC == (u32)DST_NODE_STATE_IN_SYNC);
@@ -41,108 +33,76 @@ static_assert(DSTB_NODE_REJECTED == (u32)DST_NODE_STATE_REJECTED);
  */
 void dstb_recovery_view(struct dstb_node *node, struct dstb_node_view *view)
 {
-	dstb_node_view(node, view);
+	struct dstb_pick_leg leg = dstb_node_pick_leg(node);
+
+	dstb_leg_view(&leg, view);
+	view->size = node->data_sectors;
+	view->weight = node->config.weight;
+	view->zone = node->config.zone;
 	view->flags |= (READ_ONCE(node->up) ? DSTB_VIEW_HERE : 0) |
 		       (node->config.witness ? DSTB_VIEW_WITNESS : 0);
-	view->lacks = dstb_node_lacked(node);
+	view->lacks = dstb_node_lacked(dstb_members_of(node->set)->dirty, node);
 }
 
 /**
  * dstb_recovery_policy_back() - a policy of the volume's name has come back
- * @vol:	the volume
+ * @members:	the membership of the volume
  *
  * What was decided meanwhile, was by the defaults: it is asked now.
  * Context: process.
  */
-void dstb_recovery_policy_back(struct dstb_volume *vol)
+void dstb_recovery_policy_back(struct dstb_members *members)
 {
-	if (dstb_has(&vol->map, quorum))
-		dstb_member_kick(vol);
-	dstb_recovery_start(vol);
+	if (dstb_has(&members->set->map, quorum))
+		dstb_nodes_kick_commit(members->set);
+	dstb_recovery_start(members);
 }
 
 /**
  * dstb_recovery_quorum() - ask the policy whether some votes are enough
- * @vol:	the volume
+ * @members:	the membership of the volume
  * @votes:	nodes that are up
  *
  * The recovery core must agree, too. So a policy can only be stricter than the default.
  * Context: the volume's meta_wq, or while the volume is made.
  * Return: false if the policy objects.
  */
-bool dstb_recovery_quorum(struct dstb_volume *vol, u32 votes)
+bool dstb_recovery_quorum(struct dstb_members *members, u32 votes)
 {
-	bool assemble = vol->assembled && !READ_ONCE(vol->started);
+	struct dstb_node_set *set = members->set;
+	bool assemble = members->assembled && !READ_ONCE(set->started);
 	struct dstb_quorum question = {
 		.votes = votes,
-		.nr_nodes = vol->nr_nodes,
-		.enough = assemble ? vol->nr_nodes / 2 + 1 : DIV_ROUND_UP(vol->nr_nodes, 2),
+		.nr_nodes = set->nr_nodes,
+		.enough = assemble ? set->nr_nodes / 2 + 1 : DIV_ROUND_UP(set->nr_nodes, 2),
 		.flags = assemble ? DSTB_QUORUM_ASSEMBLE : 0,
 	};
 
-	return votes && dstb_ask_quorum(&vol->map, &question);
+	return votes && dstb_ask_quorum(&set->map, &question);
 }
 
 /**
  * dstb_recovery_no_quorum() - say that the policy does not go on with so few
- * @vol:	the volume
+ * @set:	the nodes of the volume
  * @votes:	how many
  * @extack:	gets the sentence
  *
  * Context: process.
  */
-void dstb_recovery_no_quorum(const struct dstb_volume *vol, u32 votes,
+void dstb_recovery_no_quorum(const struct dstb_node_set *set, u32 votes,
 			     struct netlink_ext_ack *extack)
 {
 	dstb_set_error_msg(extack, "policy '%s' reports no quorum with %u of %u nodes",
-			   vol->map.policy_name, votes, vol->nr_nodes);
-}
-
-/**
- * dstb_recovery_resync_next() - which region is to be copied next?
- * @vol:	the volume
- * @next:	by the default
- * @busy:	legs of requests that ended since it was asked before
- * @pause_ms:	gets how long to rest then; DSTB_RESYNC_PAUSE: as the default does
- *
- * Context: the worker of resync.
- * Return: a region that some node lacks, or lacked just now.
- */
-u32 dstb_recovery_resync_next(struct dstb_volume *vol, u32 next, u32 busy, u32 *pause_ms)
-{
-	struct dstb_resync_ctx ctx = {
-		.next = {
-			.region_sectors = 1ULL << vol->dirty.shift,
-			.nr_regions = vol->dirty.nr_regions,
-			.nr_nodes = vol->nr_nodes,
-			.busy = busy,
-			.region = next,
-			.pause_ms = DSTB_RESYNC_PAUSE,
-		},
-		.vol = vol,
-	};
-
-	*pause_ms = DSTB_RESYNC_PAUSE;
-	if (!dstb_ask_resync_next(&vol->map, &ctx.next))
-		return next;
-	if (dstb_resync_region(vol, ctx.next.region) != ctx.next.region) {
-		/* What has come and gone meanwhile makes no difference to the default's region. */
-		if (ctx.next.region != next)
-			dstb_recovery_fault(&vol->map, "resync_next", ctx.next.region,
-					    "a region that needs no resync");
-		return next;
-	}
-	*pause_ms = ctx.next.pause_ms;
-	return ctx.next.region;
+			   set->map.policy_name, votes, set->nr_nodes);
 }
 
 /* A node that is just being added, or has been removed, has no place that could be asked about. */
 static bool is_listed(const struct dstb_node *node)
 {
-	const struct dstb_volume *vol = node->vol;
+	const struct dstb_node_set *set = node->set;
 
-	lockdep_assert_held(&vol->nodes_lock);
-	return node->index < vol->nr_nodes && vol->nodes[node->index] == node;
+	lockdep_assert_held(&set->nodes_lock);
+	return node->index < set->nr_nodes && set->nodes[node->index] == node;
 }
 
 /**
@@ -156,7 +116,7 @@ static bool is_listed(const struct dstb_node *node)
  */
 bool dstb_recovery_hold(struct dstb_node *node, enum dstb_node_event_kind event, u32 *ms)
 {
-	struct dstb_volume *vol = node->vol;
+	struct dstb_node_set *set = node->set;
 	struct dstb_node_event question = {
 		.event = event,
 		.hold_ms = *ms,
@@ -165,44 +125,16 @@ bool dstb_recovery_hold(struct dstb_node *node, enum dstb_node_event_kind event,
 	bool answered = false;
 
 	/* The layout and the nodes' indexes stay what they are. */
-	mutex_lock(&vol->nodes_lock);
+	mutex_lock(&set->nodes_lock);
 	if (is_listed(node)) {
 		question.node = node->index;
-		question.nr_nodes = vol->nr_nodes;
-		answered = dstb_ask_node_event(&vol->map, &question);
+		question.nr_nodes = set->nr_nodes;
+		answered = dstb_ask_node_event(&set->map, &question);
 	}
-	mutex_unlock(&vol->nodes_lock);
+	mutex_unlock(&set->nodes_lock);
 	if (answered)
 		*ms = question.hold_ms;
 	return answered;
-}
-
-static int ask_io_error(struct dstb_node *node, struct dstb_io_error *question)
-{
-	question->node = node->index;
-	question->nr_nodes = node->vol->nr_nodes;
-	question->retry_ms = RETRY_MS;
-	return dstb_ask_io_error(&node->vol->map, question);
-}
-
-/**
- * dstb_recovery_read_error() - a read failed on a node: is that to be mended?
- * @node:	the node
- * @sector:	first sector, in the volume
- * @nr_sectors:	how many
- *
- * Context: the worker of resync.
- * Return: DSTB_IO_KEEP: no, that is all; DSTB_IO_DROP: no, the node is to fail; -1: yes.
- */
-int dstb_recovery_read_error(struct dstb_node *node, u64 sector, u32 nr_sectors)
-{
-	struct dstb_io_error question = {
-		.error = DSTB_ERROR_READ,
-		.sector = sector,
-		.nr_sectors = nr_sectors,
-	};
-
-	return ask_io_error(node, &question);
 }
 
 /**
@@ -219,7 +151,7 @@ void dstb_recovery_dropped(struct dstb_node *node)
 
 	if (READ_ONCE(node->state) != DST_NODE_STATE_FAILED || READ_ONCE(node->suspended))
 		return;
-	if (ask_io_error(node, &question) == DSTB_IO_RETRY)
+	if (dstb_node_ask_io_error(node, &question) == DSTB_IO_RETRY)
 		dstb_member_retry(node, question.retry_ms);
 }
 
@@ -234,19 +166,20 @@ void dstb_recovery_dropped(struct dstb_node *node)
  */
 bool dstb_recovery_arbitrate(struct dstb_node *node, u64 theirs)
 {
-	struct dstb_volume *vol = node->vol;
+	struct dstb_members *members = dstb_members_of(node->set);
 	struct dstb_arbitrate question = {
-		.ours = vol->generation,
+		.ours = members->generation,
 		.theirs = theirs,
 		.node = node->index,
-		.nr_nodes = vol->nr_nodes,
-		.votes = vol->votes,
+		.nr_nodes = members->set->nr_nodes,
+		.votes = members->votes,
 	};
 
-	if (!dstb_ask_arbitrate(&vol->map, &question))
+	if (!dstb_ask_arbitrate(&members->set->map, &question))
 		return false;
 	pr_warn("volume %s: split brain on node %u (generation %llu, the volume has %llu): policy '%s' discards the data of the node\n",
-		vol->name, question.node, theirs, question.ours, vol->map.policy_name);
+		members->set->client.name, question.node, theirs, question.ours,
+		members->set->map.policy_name);
 	return true;
 }
 
@@ -254,55 +187,55 @@ bool dstb_recovery_arbitrate(struct dstb_node *node, u64 theirs)
 
 static void tick_work_fn(struct work_struct *work)
 {
-	struct dstb_volume *vol =
-		container_of(to_delayed_work(work), struct dstb_volume, tick_work);
-	struct dstb_tick tick = { .nr = vol->ticks };
+	struct dstb_members *members =
+		container_of(to_delayed_work(work), struct dstb_members, tick_work);
+	struct dstb_tick tick = { .nr = members->ticks };
 	bool goes_on;
 
-	export_uuid(tick.uuid, &vol->uuid);
+	export_uuid(tick.uuid, &members->set->client.uuid);
 	/* The layout and the nodes stay what they are. */
-	mutex_lock(&vol->nodes_lock);
-	tick.nr_nodes = vol->nr_nodes;
-	goes_on = dstb_call_tick(&vol->map, &tick);
-	mutex_unlock(&vol->nodes_lock);
+	mutex_lock(&members->set->nodes_lock);
+	tick.nr_nodes = members->set->nr_nodes;
+	goes_on = dstb_call_tick(&members->set->map, &tick);
+	mutex_unlock(&members->set->nodes_lock);
 	if (!goes_on)
 		return;
-	vol->ticks++;
-	queue_delayed_work(dstb_watch_wq, &vol->tick_work, HZ);
+	members->ticks++;
+	queue_delayed_work(dstb_watch_wq, &members->tick_work, HZ);
 }
 
 /**
  * dstb_recovery_init() - prepare a volume
- * @vol:	the volume, being made
+ * @members:	the membership of the volume, being made
  *
  * Context: any.
  */
-void dstb_recovery_init(struct dstb_volume *vol)
+void dstb_recovery_init(struct dstb_members *members)
 {
-	INIT_DELAYED_WORK(&vol->tick_work, tick_work_fn);
+	INIT_DELAYED_WORK(&members->tick_work, tick_work_fn);
 }
 
 /**
  * dstb_recovery_start() - the policy's ticks begin, if it has any
- * @vol:	the volume
+ * @members:	the membership of the volume
  *
  * When it is made, and when a policy of its policy's name has come back; a tick that finds none is
  * the last one. Before the volume is made, and when it is being taken apart, nothing happens.
  * Context: process.
  */
-void dstb_recovery_start(struct dstb_volume *vol)
+void dstb_recovery_start(struct dstb_members *members)
 {
-	if (READ_ONCE(vol->started) && dstb_has(&vol->map, tick))
-		queue_delayed_work(dstb_watch_wq, &vol->tick_work, HZ);
+	if (READ_ONCE(members->set->started) && dstb_has(&members->set->map, tick))
+		queue_delayed_work(dstb_watch_wq, &members->tick_work, HZ);
 }
 
 /**
  * dstb_recovery_stop() - there are no ticks any more
- * @vol:	the volume, being taken apart; dstb_recovery_init() was called
+ * @members:	the membership of the volume, being taken apart; dstb_recovery_init() was called
  *
  * Before its mapping and its nodes go. Context: process, may sleep.
  */
-void dstb_recovery_stop(struct dstb_volume *vol)
+void dstb_recovery_stop(struct dstb_members *members)
 {
-	disable_delayed_work_sync(&vol->tick_work);
+	disable_delayed_work_sync(&members->tick_work);
 }

@@ -7,215 +7,214 @@
 
 #include <linux/netlink.h>
 
-#include "io/io.h"
-#include "lib/message.h"
-#include "members/callbacks.h"
-#include "members/member.h"
-#include "members/member_int.h"
-#include "members/super.h"
-#include "node/meta_io.h"
-#include "node/node.h"
-#include "regions/write_intent.h"
-#include "volume/volume.h"
+#include "members/members.h"
 
 #define RETRY	HZ	/* after a record that no quorum took */
 
-static u32 count_votes(const struct dstb_volume *vol)
+static u32 count_votes(const struct dstb_node_set *set)
 {
 	u32 votes = 0, i;
 
-	for (i = 0; i < vol->nr_nodes; i++)
-		votes += READ_ONCE(vol->nodes[i]->up);
+	for (i = 0; i < set->nr_nodes; i++)
+		votes += READ_ONCE(set->nodes[i]->up);
 	return votes;
 }
 
-static bool policy_agrees(struct dstb_volume *vol)
+static bool policy_agrees(struct dstb_members *members)
 {
-	if (!dstb_recovery_quorum(vol, count_votes(vol)))
-		return vol->degraded_ok;
-	vol->degraded_ok &= vol->core->forced;
+	if (!dstb_recovery_quorum(members, count_votes(members->set)))
+		return members->degraded_ok;
+	members->degraded_ok &= members->set->core->forced;
 	return true;
 }
 
 /* A new first copy must wait until it has all writes that were acknowledged early. */
-static void propose(struct dstb_volume *vol)
+static void propose(struct dstb_members *members)
 {
-	spin_lock_irq(&vol->member_lock);
-	spin_lock(&vol->lock);
-	vol->early_hold = dstb_core_sync_changed(vol->core);
+	struct dstb_node_set *set = members->set;
+
+	spin_lock_irq(&set->lock);
+	spin_lock(&members->path->lock);
+	members->path->early.hold = dstb_core_sync_changed(set->core);
 	/* A volume that ends gives up its nodes one by one. They have missed nothing. */
-	if (!vol->gate_dead && !(vol->early_hold && vol->nr_early_legs))
-		dstb_core_propose(vol->core);
-	spin_unlock(&vol->lock);
-	dstb_member_publish(vol);
-	spin_unlock_irq(&vol->member_lock);
+	if (!set->client.dead && !(members->path->early.hold && members->path->early.nr_sending))
+		dstb_core_propose(set->core);
+	spin_unlock(&members->path->lock);
+	dstb_nodes_publish(set);
+	spin_unlock_irq(&set->lock);
 }
 
-/* Puts the nodes that need a write into vol->raws. Returns how many. */
-static u32 begin_writes(struct dstb_volume *vol, enum dstb_write *what)
+/* Puts the nodes that need a write into set->raws. Returns how many. */
+static u32 begin_writes(struct dstb_node_set *set, enum dstb_write *what)
 {
 	enum dstb_write write;
 	u32 nr = 0, i;
 
-	spin_lock_irq(&vol->member_lock);
-	for (i = 0; i < vol->nr_nodes && !READ_ONCE(vol->gate_dead); i++) {
-		write = dstb_core_begin_write(vol->core, i);
+	spin_lock_irq(&set->lock);
+	for (i = 0; i < set->nr_nodes && !READ_ONCE(set->client.dead); i++) {
+		write = dstb_core_begin_write(set->core, i);
 		if (!write)
 			continue;
 		*what = write;
-		vol->raws[nr++].node = vol->nodes[i];
+		set->raws[nr++].node = set->nodes[i];
 	}
-	spin_unlock_irq(&vol->member_lock);
+	spin_unlock_irq(&set->lock);
 	return nr;
 }
 
 /* Returns true if a node has stored its superblock, or has left. */
-static bool write_superblocks(struct dstb_volume *vol)
+static bool write_superblocks(struct dstb_members *members)
 {
-	bool is_new = vol->core->phase != DSTB_COMMITTED, progress = false;
+	struct dstb_node_set *set = members->set;
+	bool is_new = set->core->phase != DSTB_COMMITTED, progress = false;
 	enum dstb_write what = DSTB_WRITE_NOTHING;
-	u32 nr = begin_writes(vol, &what);
+	u32 nr = begin_writes(set, &what);
 	struct dstb_raw *raw;
 
 	if (nr && is_new)
-		dstb_fault_wait(&vol->faults, &vol->faults.age_before_ms);
+		dstb_fault_wait(&set->faults, &set->faults.age_before_ms);
 	if (what == DSTB_WRITE_RECORD)
-		dstb_super_write(vol, vol->raws, nr);
-	for (raw = vol->raws; raw < vol->raws + nr; raw++) {
+		dstb_super_write(members, set->raws, nr);
+	for (raw = set->raws; raw < set->raws + nr; raw++) {
 		if (what == DSTB_WRITE_PROMISE)
 			raw->status = dstb_super_promise(raw->node);
-		spin_lock_irq(&vol->member_lock);
-		dstb_core_end_write(vol->core, raw->node->index, what, !raw->status);
-		spin_unlock_irq(&vol->member_lock);
+		spin_lock_irq(&set->lock);
+		dstb_core_end_write(set->core, raw->node->index, what, !raw->status);
+		spin_unlock_irq(&set->lock);
 		if (raw->status)
-			dstb_member_error(raw->node, raw->status, "writing the superblock");
+			dstb_node_error(raw->node, raw->status, "writing the superblock");
 		if (!raw->status || !READ_ONCE(raw->node->up))
 			progress = true;
-		else if (vol->started)
-			dstb_meta_later(&vol->member_work, RETRY);
+		else if (set->started)
+			dstb_meta_later(&members->commit_work, RETRY);
 	}
 	if (nr && is_new)
-		dstb_fault_wait(&vol->faults, &vol->faults.age_after_ms);
+		dstb_fault_wait(&set->faults, &set->faults.age_after_ms);
 	return progress;
 }
 
 /* Counts the writes, and opens or closes the gate for requests. Returns true after a commit. */
-static bool count(struct dstb_volume *vol)
+static bool count(struct dstb_members *members)
 {
-	bool quorum = policy_agrees(vol);
-	struct dstb_core *core = vol->core;
+	struct dstb_node_set *set = members->set;
+	bool quorum = policy_agrees(members);
+	struct dstb_core *core = set->core;
 	u8 phase = core->phase;
 
-	spin_lock_irq(&vol->member_lock);
+	spin_lock_irq(&set->lock);
 	if (quorum)
 		dstb_core_count(core);
-	dstb_member_publish(vol);
+	dstb_nodes_publish(set);
 	quorum = quorum && dstb_core_has_quorum(core);
-	spin_unlock_irq(&vol->member_lock);
+	spin_unlock_irq(&set->lock);
 	if (core->phase == DSTB_COMMITTED)
-		WRITE_ONCE(vol->generation, core->record.gen.index);
-	dstb_lease_renew(vol);
+		WRITE_ONCE(members->generation, core->record.gen.index);
+	dstb_lease_renew(members);
 
-	spin_lock_irq(&vol->lock);
-	vol->quorum = quorum;
-	vol->votes = count_votes(vol);
-	vol->park_fails = !quorum && vol->no_wait;
-	WRITE_ONCE(vol->gate_hold, !quorum || vol->suspended);
-	spin_unlock_irq(&vol->lock);
+	spin_lock_irq(&members->path->lock);
+	members->path->quorum = quorum;
+	members->votes = count_votes(set);
+	members->path->park_fails = !quorum && set->opts.no_wait;
+	WRITE_ONCE(set->paused, !quorum || members->path->suspended);
+	spin_unlock_irq(&members->path->lock);
 	return core->phase != phase;
 }
 
-static void release_requests(struct dstb_volume *vol, bool committed)
+static void release_requests(struct dstb_members *members, bool committed)
 {
-	bool fail = READ_ONCE(vol->gate_dead) || vol->park_fails;
+	struct dstb_node_set *set = members->set;
+	bool fail = READ_ONCE(set->client.dead) || members->path->park_fails;
 	u32 i;
 
-	for (i = 0; i < vol->nr_nodes; i++)
-		if (READ_ONCE(vol->nodes[i]->part) == DSTB_DATA_OUTDATED)
-			dstb_node_end_pending(vol->nodes[i]);
+	for (i = 0; i < set->nr_nodes; i++)
+		if (READ_ONCE(set->nodes[i]->part) == DSTB_DATA_OUTDATED)
+			dstb_node_end_pending(set->nodes[i]);
 	if (committed || fail)
-		dstb_io_release_parked(vol);
-	if (vol->quorum || fail)
-		queue_work(vol->workers->submit, &vol->held_work);
+		dstb_io_release_parked(members->path);
+	if (members->path->quorum || fail)
+		queue_work(set->workers->submit, &members->path->held_work);
 }
 
 /* Returns true if another round may get further. */
-static bool commit_round(struct dstb_volume *vol)
+static bool commit_round(struct dstb_members *members)
 {
 	bool progress, committed;
 	u32 i;
 
-	if (policy_agrees(vol))
-		propose(vol);
-	progress = write_superblocks(vol);
-	committed = count(vol);
-	release_requests(vol, committed);
+	if (policy_agrees(members))
+		propose(members);
+	progress = write_superblocks(members);
+	committed = count(members);
+	release_requests(members, committed);
 	/* The survivor of a pair can be given up only after a commit. */
 	if (committed)
-		dstb_member_overdue(vol);
+		dstb_member_overdue(members->set);
 	if (progress || committed)
 		return true;
-	for (i = 0; i < vol->nr_nodes; i++)
-		if (dstb_join(vol->nodes[i]))
+	for (i = 0; i < members->set->nr_nodes; i++)
+		if (dstb_join(members->set->nodes[i]))
 			return true;
 	return false;
 }
 
 /**
  * dstb_commit() - do everything that the recovery core asks for
- * @vol:	the volume
+ * @members:	the membership of the volume
  *
  * Context: the volume's meta_wq, or while the volume is made or stopped.
  * Return: true if the latest record is committed.
  */
-bool dstb_commit(struct dstb_volume *vol)
+bool dstb_commit(struct dstb_members *members)
 {
-	while (commit_round(vol))
+	struct dstb_node_set *set = members->set;
+
+	while (commit_round(members))
 		cond_resched();
-	if (READ_ONCE(vol->gate_dead))
+	if (READ_ONCE(set->client.dead))
 		return false;
-	dstb_volume_node_changed(vol);
+	set->ops->changed(set);
 	/* The policy may change its mind. */
-	if (!vol->quorum && vol->started)
-		dstb_meta_later(&vol->member_work, RETRY);
-	return vol->core->phase == DSTB_COMMITTED;
+	if (!members->path->quorum && set->started)
+		dstb_meta_later(&members->commit_work, RETRY);
+	return set->core->phase == DSTB_COMMITTED;
 }
 
 /**
- * dstb_commit_work_fn() - a volume's member_work
+ * dstb_commit_work_fn() - a volume's commit_work
  * @arg:	the volume
  */
 void dstb_commit_work_fn(void *arg)
 {
-	struct dstb_volume *vol = arg;
+	struct dstb_members *members = arg;
 	u32 i;
 
-	dstb_dirty_doubt_later(vol);
-	dstb_commit(vol);
-	dstb_dirty_kick(vol);
-	for (i = 0; i < vol->nr_nodes; i++)
-		if (xchg(&vol->nodes[i]->dropped, false))
-			dstb_recovery_dropped(vol->nodes[i]);
+	if (dstb_dirty_doubt_later(members->dirty))
+		dstb_meta_later(&members->commit_work, HZ);
+	dstb_commit(members);
+	dstb_dirty_kick(members->dirty);
+	for (i = 0; i < members->set->nr_nodes; i++)
+		if (xchg(&members->set->nodes[i]->dropped, false))
+			dstb_recovery_dropped(members->set->nodes[i]);
 }
 
 /**
  * dstb_commit_check_votes() - check that enough nodes are there to change the table
- * @vol:	the volume
+ * @set:	the nodes of the volume
  * @leaving:	the node to remove or replace; NULL to add one
  * @extack:	gets the sentence
  *
  * Context: process.
  * Return: 0 or -EAGAIN.
  */
-int dstb_commit_check_votes(struct dstb_volume *vol, const struct dstb_node *leaving,
+int dstb_commit_check_votes(struct dstb_node_set *set, const struct dstb_node *leaving,
 			    struct netlink_ext_ack *extack)
 {
 	u32 missing, votes;
 
-	spin_lock_irq(&vol->member_lock);
-	missing = dstb_core_votes_missing(vol->core, leaving ? leaving->index : vol->nr_nodes);
-	votes = count_votes(vol) - (leaving && leaving->up);
-	spin_unlock_irq(&vol->member_lock);
+	spin_lock_irq(&set->lock);
+	missing = dstb_core_votes_missing(set->core, leaving ? leaving->index : set->nr_nodes);
+	votes = count_votes(set) - (leaving && leaving->up);
+	spin_unlock_irq(&set->lock);
 	if (!missing)
 		return 0;
 	dstb_set_error_msg(extack, "no quorum: %u of the %snodes are connected, %u are needed",
@@ -225,46 +224,48 @@ int dstb_commit_check_votes(struct dstb_volume *vol, const struct dstb_node *lea
 
 /**
  * dstb_commit_before_change() - commit all news, so that the table may change
- * @vol:	the volume
+ * @members:	the membership of the volume
  * @leaving:	the node to remove or replace, given up; NULL to add one
  * @extack:	gets the sentence
  *
  * Context: the volume's meta_wq.
  * Return: 0, -EAGAIN or -EBUSY.
  */
-int dstb_commit_before_change(struct dstb_volume *vol, const struct dstb_node *leaving,
+int dstb_commit_before_change(struct dstb_members *members, const struct dstb_node *leaving,
 			      struct netlink_ext_ack *extack)
 {
-	bool may = dstb_commit(vol);
+	struct dstb_node_set *set = members->set;
+	bool may = dstb_commit(members);
 
-	spin_lock_irq(&vol->member_lock);
-	may = may && dstb_core_may_change(vol->core, leaving ? leaving->index : vol->nr_nodes);
-	spin_unlock_irq(&vol->member_lock);
+	spin_lock_irq(&set->lock);
+	may = may && dstb_core_may_change(set->core, leaving ? leaving->index : set->nr_nodes);
+	spin_unlock_irq(&set->lock);
 	if (may)
 		return 0;
-	if (dstb_commit_check_votes(vol, leaving, extack))
+	if (dstb_commit_check_votes(set, leaving, extack))
 		return -EAGAIN;
-	if (vol->early_hold && vol->quorum)
+	if (members->path->early.hold && members->path->quorum)
 		dstb_set_error_msg(extack,
 				   "acknowledged writes have not reached all copies yet: try again");
 	else
-		dstb_set_error_msg(extack, "volume '%s' has no quorum", vol->name);
+		dstb_set_error_msg(extack, "volume '%s' has no quorum", set->client.name);
 	return -EBUSY;
 }
 
-static int check_started(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+static int check_started(struct dstb_members *members, struct netlink_ext_ack *extack)
 {
+	struct dstb_node_set *set = members->set;
 	u32 stored = 0, i;
 
-	for (i = 0; i < vol->nr_nodes; i++)
-		stored += vol->nodes[i]->up && !(vol->core->members[i].marks & DSTB_MARK_MISSED);
-	if (!vol->quorum || (!vol->assembled && stored < vol->nr_nodes)) {
+	for (i = 0; i < set->nr_nodes; i++)
+		stored += set->nodes[i]->up && !(set->core->members[i].marks & DSTB_MARK_MISSED);
+	if (!members->path->quorum || (!members->assembled && stored < set->nr_nodes)) {
 		dstb_set_error_msg(extack, "the superblock could be written to only %u of %u nodes",
-				   stored, vol->nr_nodes);
+				   stored, set->nr_nodes);
 		return -EIO;
 	}
-	for (i = 0; i < vol->nr_data; i++) {
-		const struct dstb_node *node = vol->nodes[i];
+	for (i = 0; i < set->nr_data; i++) {
+		const struct dstb_node *node = set->nodes[i];
 
 		if (!dstb_node_in_sync(node) || READ_ONCE(node->ready))
 			continue;
@@ -277,49 +278,51 @@ static int check_started(struct dstb_volume *vol, struct netlink_ext_ack *extack
 
 /**
  * dstb_member_first_commit() - claim the volume, and bring its nodes into service
- * @vol:	the volume; its recovery core is started
+ * @members:	the membership of the volume; its recovery core is started
  * @extack:	gets the sentence
  *
  * Context: process, while the volume is made. Sleeps for a lease if a copy is missing.
  * Return: 0, -EAGAIN if the policy sees no quorum, or -EIO.
  */
-int dstb_member_first_commit(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ack *extack)
 {
+	struct dstb_node_set *set = members->set;
 	int tries;
 
-	if (!policy_agrees(vol)) {
-		dstb_recovery_no_quorum(vol, count_votes(vol), extack);
+	if (!policy_agrees(members)) {
+		dstb_recovery_no_quorum(set, count_votes(set), extack);
 		return -EAGAIN;
 	}
-	vol->vain = false;
+	set->client.vain = false;
 	/* The promise and the record may each meet a bad place twice: super.c. */
-	for (tries = 0; tries < 6 && !dstb_commit(vol); tries++) {
-		if (vol->core->phase != DSTB_CLAIMED || !vol->core->old_lease)
+	for (tries = 0; tries < 6 && !dstb_commit(members); tries++) {
+		if (set->core->phase != DSTB_CLAIMED || !set->core->old_lease)
 			continue;
 		dstb_lease_wait();
-		dstb_core_lease_expired(vol->core);
+		dstb_core_lease_expired(set->core);
 	}
-	return check_started(vol, extack);
+	return check_started(members, extack);
 }
 
 /**
  * dstb_commit_clean() - commit that the volume was stopped, and that its copies are equal
- * @vol:	the volume, stopped
+ * @members:	the membership of the volume, stopped
  *
  * Context: process, may sleep.
  */
-void dstb_commit_clean(struct dstb_volume *vol)
+void dstb_commit_clean(struct dstb_members *members)
 {
 	bool clean;
 
-	if (vol->dirty.bits && (dstb_dirty_clean_now(vol) || !dstb_dirty_flush(vol) ||
-				!bitmap_empty(vol->dirty.unclean, vol->dirty.nr_regions)))
+	if (members->dirty->bits &&
+	    (dstb_dirty_clean_now(members->dirty) || !dstb_dirty_flush(members->dirty) ||
+	     !bitmap_empty(members->dirty->unclean, members->dirty->nr_regions)))
 		return;
-	spin_lock_irq(&vol->member_lock);
-	clean = dstb_core_stop(vol->core);
-	spin_unlock_irq(&vol->member_lock);
+	spin_lock_irq(&members->set->lock);
+	clean = dstb_core_stop(members->set->core);
+	spin_unlock_irq(&members->set->lock);
 	if (!clean)
 		return;
-	propose(vol);
-	write_superblocks(vol);
+	propose(members);
+	write_superblocks(members);
 }

@@ -5,13 +5,7 @@
  */
 #include <linux/slab.h>
 
-#include "members/member.h"
-#include "members/member_int.h"
-#include "node/node.h"
-#include "regions/bitmap.h"
-#include "regions/write_intent.h"
-#include "resync/resync.h"
-#include "volume/volume.h"
+#include "members/members.h"
 
 #define RETRY_MS	10000	/* if the last copy can't be read */
 #define MEMORY_MS	1000	/* if memory is short */
@@ -28,12 +22,12 @@ void dstb_join_failed(struct dstb_node *node, int err)
 	if (err == -EUCLEAN) {
 		dstb_member_refuse(node,
 				   "its bitmap is damaged. 'dstctl node replace --overwrite' erases the disk and copies the volume to it");
-	} else if (err == -ENOLINK || dstb_admit_is_breaking(node)) {
+	} else if (err == -ENOLINK || dstb_node_is_breaking(node)) {
 		dstb_member_reconnect(node);
 	} else if (err == -ENOMEM) {
 		dstb_member_retry(node, MEMORY_MS);
 	} else {
-		dstb_member_error(node, errno_to_blk_status(err), "checking the disk");
+		dstb_node_error(node, errno_to_blk_status(err), "checking the disk");
 		/* Requests wait for the last copy. It may work later. */
 		if (READ_ONCE(node->part) != DSTB_DATA_OUTDATED)
 			dstb_member_retry(node, RETRY_MS);
@@ -43,7 +37,7 @@ void dstb_join_failed(struct dstb_node *node, int err)
 /* A node that begins to sync lacks all regions, until begin_resync() knows better. */
 static int prepare_lacks(struct dstb_node *node)
 {
-	u32 nr = node->vol->dirty.nr_regions;
+	u32 nr = dstb_members_of(node->set)->dirty->nr_regions;
 
 	if (!node->lacks)
 		node->lacks = kvzalloc(BITS_TO_LONGS(nr) * sizeof(long), GFP_KERNEL);
@@ -56,15 +50,15 @@ static int prepare_lacks(struct dstb_node *node)
 /* The node lacks what our bitmap says, and what it had under way by its own bitmap. */
 static int begin_resync(struct dstb_node *node, bool full)
 {
-	struct dstb_dirty *dirty = &node->vol->dirty;
+	struct dstb_dirty *dirty = dstb_members_of(node->set)->dirty;
 	int err = 0;
 
 	/* A write that passes the node by has set its bit before: pairs with write_legs(). */
 	smp_mb();
 	if (full)
-		dstb_bitmap_fill(node->vol);
+		dstb_bitmap_fill(dstb_members_of(node->set)->dirty);
 	else
-		err = dstb_bitmap_merge(node);
+		err = dstb_bitmap_merge(dstb_members_of(node->set)->dirty, node);
 	bitmap_copy(node->lacks, dirty->bits, dirty->nr_regions);
 	node->sync_total = bitmap_weight(node->lacks, dirty->nr_regions);
 	node->sync_done = 0;
@@ -75,26 +69,26 @@ static int begin_resync(struct dstb_node *node, bool full)
 
 static enum dstb_join decide(struct dstb_node *node)
 {
-	struct dstb_volume *vol = node->vol;
+	struct dstb_members *members = dstb_members_of(node->set);
 	enum dstb_join how;
 	char reason[80];
 	u32 awaited;
 	bool loss;
 
-	spin_lock_irq(&vol->member_lock);
-	how = dstb_core_join(vol->core, node->index, &loss);
-	dstb_member_publish(vol);
-	awaited = dstb_core_awaited(vol->core, node->index);
-	if (node->up && dstb_node_in_sync(node) && awaited < vol->nr_nodes) {
+	spin_lock_irq(&members->set->lock);
+	how = dstb_core_join(members->set->core, node->index, &loss);
+	dstb_nodes_publish(members->set);
+	awaited = dstb_core_awaited(members->set->core, node->index);
+	if (node->up && dstb_node_in_sync(node) && awaited < members->set->nr_nodes) {
 		scnprintf(reason, sizeof(reason),
 			  "lost its write cache; waiting for node %u, which has that data",
 			  awaited);
 		dstb_node_set_state(node, DST_NODE_STATE_RECONNECTING, reason);
 	}
-	spin_unlock_irq(&vol->member_lock);
+	spin_unlock_irq(&members->set->lock);
 	if (loss) {
-		atomic_inc(&vol->losses);
-		dstb_dirty_doubt(vol);
+		atomic_inc(&members->set->losses);
+		dstb_dirty_doubt(members->dirty);
 		WRITE_ONCE(node->had_cache, node->volatile_cache);
 	}
 	return how;
@@ -103,25 +97,25 @@ static enum dstb_join decide(struct dstb_node *node)
 /* The state changes under the lock, so whoever gives the node up afterwards has the last word. */
 static int make_ready(struct dstb_node *node, enum dstb_join how)
 {
-	struct dstb_volume *vol = node->vol;
+	struct dstb_members *members = dstb_members_of(node->set);
 	bool resync = how != DSTB_JOIN_KEEP, ok;
 	char reason[64] = "";
 
 	if (resync)
 		scnprintf(reason, sizeof(reason), "%s: %llu MiB to be copied",
 			  how == DSTB_JOIN_FULL_RESYNC ? "full resync" : "may have missed writes",
-			  (u64)node->sync_total << (vol->dirty.shift - DST_DISK_MIN_REGION));
-	if (READ_ONCE(vol->started))
+			  (u64)node->sync_total << (members->dirty->shift - DST_DISK_MIN_REGION));
+	if (READ_ONCE(members->set->started))
 		node->back = jiffies;
-	spin_lock_irq(&vol->member_lock);
+	spin_lock_irq(&members->set->lock);
 	/* A region that is being copied just now does not count for this node. */
 	dstb_node_doubt(node);
-	ok = dstb_core_ready(vol->core, node->index);
-	dstb_member_publish(vol);
+	ok = dstb_core_ready(members->set->core, node->index);
+	dstb_nodes_publish(members->set);
 	if (ok)
 		dstb_node_set_state(node, resync ? DST_NODE_STATE_SYNCING : DST_NODE_STATE_IN_SYNC,
 				    reason);
-	spin_unlock_irq(&vol->member_lock);
+	spin_unlock_irq(&members->set->lock);
 	return ok ? 0 : -ENOLINK;
 }
 
@@ -134,12 +128,12 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
  */
 bool dstb_join(struct dstb_node *node)
 {
-	struct dstb_volume *vol = node->vol;
-	bool has_bitmap = vol->dirty.bits && !node->config.witness;
+	struct dstb_members *members = dstb_members_of(node->set);
+	bool has_bitmap = members->dirty->bits && !node->config.witness;
 	enum dstb_join how = DSTB_JOIN_NOTHING;
 	int err = 0;
 
-	if (!READ_ONCE(node->up) || READ_ONCE(node->ready) || READ_ONCE(vol->gate_dead))
+	if (!READ_ONCE(node->up) || READ_ONCE(node->ready) || READ_ONCE(members->set->client.dead))
 		return false;
 	if (has_bitmap && !dstb_node_in_sync(node))
 		err = prepare_lacks(node);
@@ -150,21 +144,21 @@ bool dstb_join(struct dstb_node *node)
 	if (how > DSTB_JOIN_KEEP)
 		err = begin_resync(node, how == DSTB_JOIN_FULL_RESYNC);
 	if (!err && has_bitmap)
-		err = dstb_bitmap_write_all(node);
+		err = dstb_bitmap_write_all(members->dirty, node);
 	if (!err)
 		err = make_ready(node, how);
 	if (err) {
-		dstb_member_not_ready(node);
+		dstb_node_not_ready(node);
 		/* Requests have not waited for it before. */
 		if (how != DSTB_JOIN_KEEP)
-			dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT);
+			dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT);
 		dstb_join_failed(node, err);
 		return true;
 	}
-	dstb_dirty_kick(vol);
-	dstb_resync_kick(vol);
-	dstb_member_overdue(vol);
-	dstb_node_look_around(vol);
+	dstb_dirty_kick(members->dirty);
+	dstb_resync_kick(members->sync);
+	dstb_member_overdue(members->set);
+	dstb_node_look_around(members->set);
 	return true;
 }
 
@@ -176,24 +170,24 @@ bool dstb_join(struct dstb_node *node)
  */
 void dstb_member_synced(struct dstb_node *node)
 {
-	struct dstb_volume *vol = node->vol;
+	struct dstb_members *members = dstb_members_of(node->set);
 	bool ok;
 
-	spin_lock_irq(&vol->member_lock);
+	spin_lock_irq(&members->set->lock);
 	/* It may have been lost meanwhile, and begun anew. */
-	ok = bitmap_empty(node->lacks, vol->dirty.nr_regions) &&
-	     dstb_core_synced(vol->core, node->index);
+	ok = bitmap_empty(node->lacks, members->dirty->nr_regions) &&
+	     dstb_core_synced(members->set->core, node->index);
 	if (ok) {
 		/* What it had before it has got anew, and flushed. */
 		WRITE_ONCE(node->had_cache, node->volatile_cache);
-		dstb_member_publish(vol);
+		dstb_nodes_publish(members->set);
 		dstb_node_set_state(node, DST_NODE_STATE_IN_SYNC, "");
 	}
-	spin_unlock_irq(&vol->member_lock);
+	spin_unlock_irq(&members->set->lock);
 	if (!ok)
 		return;
-	dstb_member_kick(vol);
-	dstb_dirty_sweep(vol);
-	dstb_member_overdue(vol);
-	dstb_node_look_around(vol);
+	dstb_nodes_kick_commit(members->set);
+	dstb_dirty_sweep(members->dirty);
+	dstb_member_overdue(members->set);
+	dstb_node_look_around(members->set);
 }

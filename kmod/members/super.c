@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Superblocks: read from and written to media. What they mean is member.c's; their format,
+ * Superblocks: read from and written to media. What they mean is members/link.c's; their format,
  * superblock.c's.
  *
  * dstb_super_write() runs on the volume's meta_wq. The rest is for the holder of a node's link.
@@ -8,10 +8,7 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
-#include "members/super.h"
-#include "node/meta_io.h"
-#include "node/node.h"
-#include "volume/volume.h"
+#include "members/members.h"
 
 #define AREA_SECTORS	(DST_DISK_COPIES * DST_DISK_SUPER_SECTORS)
 #define AREA_BYTES	(AREA_SECTORS << SECTOR_SHIFT)
@@ -135,16 +132,16 @@ static void prepare(struct dstb_node *node, struct dstb_super *super, struct dst
 		    void *buf)
 {
 	u32 bytes = round_up(dstb_disk_bytes(super->label.record.nr), BLOCK);
-	struct dstb_volume *vol = node->vol;
+	struct dstb_node_set *set = node->set;
 
-	super->label.promised = vol->core->term;
+	super->label.promised = set->core->term;
 	super->sequence = ++node->super_seq;
 	memset(buf, 0, bytes);
 	dstb_disk_encode(super, buf);
 	*raw = (struct dstb_raw) {
 		.node = node, .op = REQ_OP_WRITE, .fua = true, .joining = true,
 		.sector = (node->super_seq & 1) * DST_DISK_SUPER_SECTORS,
-		.nr_sectors = min_not_zero(bytes >> SECTOR_SHIFT, vol->faults.super_sectors),
+		.nr_sectors = min_not_zero(bytes >> SECTOR_SHIFT, set->faults.super_sectors),
 		.buf = buf,
 	};
 }
@@ -163,26 +160,26 @@ static void finish(const struct dstb_raw *raw)
 
 /**
  * dstb_super_write() - write the latest record to some nodes
- * @vol:	the volume
+ * @members:	the membership of the volume
  * @raws:	each has a node that is up, and gets the status of its write
  * @nr:		how many
  *
  * Context: process, may sleep.
  */
-void dstb_super_write(struct dstb_volume *vol, struct dstb_raw *raws, u32 nr)
+void dstb_super_write(struct dstb_members *members, struct dstb_raw *raws, u32 nr)
 {
-	u32 bytes = round_up(dstb_disk_bytes(vol->nr_nodes), BLOCK), batch, i;
-	struct dstb_super *super = vol->super;
+	u32 bytes = round_up(dstb_disk_bytes(members->set->nr_nodes), BLOCK), batch, i;
+	struct dstb_super *super = members->super;
 
-	super->label.record = vol->core->record;
+	super->label.record = members->set->core->record;
 	for (; nr; raws += batch, nr -= batch) {
 		batch = min(nr, BUF_BYTES / bytes);
 		for (i = 0; i < batch; i++) {
 			super->index = raws[i].node->index;
 			memcpy(super->node, super->nodes[super->index].uuid, sizeof(super->node));
-			prepare(raws[i].node, super, &raws[i], vol->super_bufs + i * bytes);
+			prepare(raws[i].node, super, &raws[i], members->super_bufs + i * bytes);
 		}
-		dstb_raw_run(vol, raws, batch);
+		dstb_raw_run(members->set, raws, batch);
 		for (i = 0; i < batch; i++)
 			finish(&raws[i]);
 	}
@@ -207,11 +204,11 @@ blk_status_t dstb_super_promise(struct dstb_node *node)
 
 	if (!theirs || !area)
 		return BLK_STS_TRANSPORT; /* not the fault of the disk */
-	dstb_raw_run(node->vol, &raw, 1);
+	dstb_raw_run(node->set, &raw, 1);
 	if (raw.status || dstb_disk_pick(area, theirs, &why) != DSTB_DISK_VALID)
 		return raw.status ?: BLK_STS_IOERR;
 	prepare(node, theirs, &raw, area);
-	dstb_raw_run(node->vol, &raw, 1);
+	dstb_raw_run(node->set, &raw, 1);
 	finish(&raw);
 	return raw.status;
 }
@@ -265,28 +262,28 @@ int dstb_super_wipe(struct dstb_node *node)
 
 /**
  * dstb_super_init() - make the memory of a volume's superblocks
- * @vol:	the volume
+ * @members:	the membership of the volume
  *
  * Context: process, may sleep.
  * Return: 0 or -ENOMEM; dstb_super_exit() either way.
  */
-int dstb_super_init(struct dstb_volume *vol)
+int dstb_super_init(struct dstb_members *members)
 {
-	vol->super_bufs = kvmalloc(BUF_BYTES, GFP_KERNEL);
-	vol->super = kvzalloc(sizeof(*vol->super), GFP_KERNEL);
-	vol->raws = kvcalloc(DST_DISK_MAX_NODES, sizeof(*vol->raws), GFP_KERNEL);
-	return vol->super_bufs && vol->super && vol->raws ? 0 : -ENOMEM;
+	members->super_bufs = kvmalloc(BUF_BYTES, GFP_KERNEL);
+	members->super = kvzalloc(sizeof(*members->super), GFP_KERNEL);
+	members->set->raws = kvcalloc(DST_DISK_MAX_NODES, sizeof(*members->set->raws), GFP_KERNEL);
+	return members->super_bufs && members->super && members->set->raws ? 0 : -ENOMEM;
 }
 
 /**
  * dstb_super_exit() - the reverse of dstb_super_init()
- * @vol:	the volume
+ * @members:	the membership of the volume
  *
  * Context: process, may sleep.
  */
-void dstb_super_exit(struct dstb_volume *vol)
+void dstb_super_exit(struct dstb_members *members)
 {
-	kvfree(vol->super_bufs);
-	kvfree(vol->super);
-	kvfree(vol->raws);
+	kvfree(members->super_bufs);
+	kvfree(members->super);
+	kvfree(members->set->raws);
 }

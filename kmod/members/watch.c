@@ -7,11 +7,7 @@
  */
 #include <linux/delay.h>
 
-#include "lib/work.h"
-#include "members/member.h"
-#include "members/member_int.h"
-#include "node/node.h"
-#include "volume/volume.h"
+#include "members/members.h"
 
 #define LEASE_MS	5000
 #define DRIFT_MS	500	/* the clocks of two machines may differ by so much in a lease */
@@ -31,25 +27,26 @@ static unsigned long unheard(const struct dstb_node *node, unsigned long now)
 
 /**
  * dstb_lease_renew() - extend the lease as far as the answers of the nodes allow
- * @vol:	the volume
+ * @members:	the membership of the volume
  *
  * Context: process.
  */
-void dstb_lease_renew(struct dstb_volume *vol)
+void dstb_lease_renew(struct dstb_members *members)
 {
+	struct dstb_node_set *set = members->set;
 	unsigned long lease = msecs_to_jiffies(LEASE_MS), now = jiffies, age;
 	bool renewed[DSTB_MAX_MEMBERS] = {};
 	u32 i;
 
-	spin_lock_irq(&vol->member_lock);
+	spin_lock_irq(&set->lock);
 	for (age = 0; age < lease; age += HZ / 4) {
-		for (i = 0; i < vol->nr_nodes; i++)
-			renewed[i] = vol->nodes[i]->up && unheard(vol->nodes[i], now) <= age;
-		if (dstb_core_has_lease(vol->core, renewed))
+		for (i = 0; i < set->nr_nodes; i++)
+			renewed[i] = set->nodes[i]->up && unheard(set->nodes[i], now) <= age;
+		if (dstb_core_has_lease(set->core, renewed))
 			break;
 	}
-	WRITE_ONCE(vol->lease_end, now - age + lease);
-	spin_unlock_irq(&vol->member_lock);
+	WRITE_ONCE(members->path->lease_end, now - age + lease);
+	spin_unlock_irq(&set->lock);
 }
 
 /**
@@ -72,7 +69,7 @@ static void watch_local_disk(struct dstb_node *node, unsigned long answered, con
 	/* Pairs with dstb_node_bdev_track() */
 	struct dstb_disk_writes *writes = smp_load_acquire(&node->disk_writes);
 
-	if (!writes || !dstb_member_may_give_up(node, DSTB_GIVE_UP_BROKEN))
+	if (!writes || !dstb_node_may_give_up(node, DSTB_GIVE_UP_BROKEN))
 		return;
 	node->silent_since = answered;
 	if (READ_ONCE(node->up)) {
@@ -87,8 +84,8 @@ static void watch_local_disk(struct dstb_node *node, unsigned long answered, con
 static void watch_node(struct dstb_node *node, u32 *aborted)
 {
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
-	struct dstb_volume *vol = node->vol;
-	u32 limit = vol->io_timeout_ms ?: SILENT_MS, disk_ms, peer_ms = 0;
+	struct dstb_node_set *set = node->set;
+	u32 limit = set->opts.io_timeout_ms ?: SILENT_MS, disk_ms, peer_ms = 0;
 	unsigned long answered;
 	char reason[48] = "";
 
@@ -98,49 +95,50 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	disk_ms = jiffies_to_msecs(jiffies - answered);
 	if (ops->silence)
 		peer_ms = jiffies_to_msecs(ops->silence(node));
-	if (disk_ms >= SHOW_MS || (vol->dirty.bits && peer_ms >= SHOW_MS))
+	if (disk_ms >= SHOW_MS || (set->has_bitmap && peer_ms >= SHOW_MS))
 		scnprintf(reason, sizeof(reason), "no answer for %u s",
 			  max(disk_ms, peer_ms) / 1000);
-	spin_lock_irq(&vol->member_lock);
+	spin_lock_irq(&set->lock);
 	if (node->ready && dstb_node_in_sync(node))
 		dstb_node_set_state(node, DST_NODE_STATE_IN_SYNC, reason);
-	spin_unlock_irq(&vol->member_lock);
-	if (vol->dirty.bits && disk_ms >= max_t(u32, limit, SHOW_MS))
+	spin_unlock_irq(&set->lock);
+	if (set->has_bitmap && disk_ms >= max_t(u32, limit, SHOW_MS))
 		watch_local_disk(node, answered, reason);
 	/* With --io-timeout, the session has its own limit for each request. */
-	if (!READ_ONCE(node->up) || !vol->dirty.bits || !ops->abort || vol->io_timeout_ms)
+	if (!READ_ONCE(node->up) || !set->has_bitmap || !ops->abort || set->opts.io_timeout_ms)
 		return;
 	if (peer_ms >= limit)
 		ops->abort(node, "the peer stopped responding");
-	else if (disk_ms >= limit && dstb_member_may_give_up(node, DSTB_GIVE_UP_ABSENT) &&
+	else if (disk_ms >= limit && dstb_node_may_give_up(node, DSTB_GIVE_UP_ABSENT) &&
 		 !(*aborted)++)
 		ops->abort(node, "its disk stopped responding");
 }
 
 static void watch_work_fn(struct work_struct *work)
 {
-	struct dstb_volume *vol =
-		container_of(to_delayed_work(work), struct dstb_volume, watch_work);
+	struct dstb_members *members =
+		container_of(to_delayed_work(work), struct dstb_members, watch_work);
 	struct dstb_node *node;
 	u32 aborted = 0, i;
 
-	dstb_lease_renew(vol);
-	if (READ_ONCE(vol->nr_held) && !READ_ONCE(vol->gate_hold) && !dstb_mapping_lost(&vol->map))
-		queue_work(vol->workers->submit, &vol->held_work);
+	dstb_lease_renew(members);
+	if (READ_ONCE(members->path->nr_held) && !READ_ONCE(members->set->paused) &&
+	    !dstb_mapping_lost(&members->set->map))
+		queue_work(members->set->workers->submit, &members->path->held_work);
 	rcu_read_lock();
-	for (i = 0; (node = dstb_volume_node(vol, i)); i++)
+	for (i = 0; (node = dstb_nodes_at(members->set, i)); i++)
 		watch_node(node, &aborted);
 	rcu_read_unlock();
-	queue_delayed_work(dstb_watch_wq, &vol->watch_work, HZ);
+	queue_delayed_work(dstb_watch_wq, &members->watch_work, HZ);
 }
 
 /**
  * dstb_watch_init() - prepare the watch; dstb_member_start() starts it
- * @vol:	the volume
+ * @members:	the membership of the volume
  *
  * Context: any.
  */
-void dstb_watch_init(struct dstb_volume *vol)
+void dstb_watch_init(struct dstb_members *members)
 {
-	INIT_DELAYED_WORK(&vol->watch_work, watch_work_fn);
+	INIT_DELAYED_WORK(&members->watch_work, watch_work_fn);
 }

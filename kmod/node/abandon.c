@@ -20,7 +20,7 @@
  * @active:	writes that were not abandoned
  * @queued:	bios for @submit_work. Under @lock
  * @submit_work: submits them
- * @end:	tells an owner that its write has ended; BLK_STS_TRANSPORT: was abandoned
+ * @requeue:	gives back the leg of an abandoned write
  * @refs:	one until the disk is closed, and one for each abandoned write
  * @dev:	the disk
  * @closed:	in the list of disks that were closed with abandoned writes
@@ -33,7 +33,7 @@ struct dstb_disk_writes {
 	struct list_head active;
 	struct bio_list queued;
 	struct work_struct submit_work;
-	void (*end)(void *owner, blk_status_t status);
+	void (*requeue)(struct dstb_leg *leg);
 	refcount_t refs;
 	dev_t dev;
 	struct list_head closed;
@@ -44,7 +44,7 @@ struct dstb_disk_writes {
 
 struct disk_write {
 	struct list_head list;
-	void *owner;	/* NULL once it is abandoned */
+	struct dstb_leg *owner;	/* NULL once it is abandoned */
 	void *copy;
 	u32 nr_vecs;	/* that belong to the owner */
 	bool changes;
@@ -82,7 +82,7 @@ static void write_end_io(struct bio *bio)
 	struct dstb_disk_writes *writes = bio->bi_private;
 	blk_status_t status = bio->bi_status;
 	unsigned long flags;
-	void *owner;
+	struct dstb_leg *owner;
 
 	spin_lock_irqsave(&writes->lock, flags);
 	owner = write->owner;
@@ -96,7 +96,7 @@ static void write_end_io(struct bio *bio)
 		kfree(write->copy);
 	kfree(write);
 	if (likely(owner))
-		writes->end(owner, status == BLK_STS_TRANSPORT ? BLK_STS_IOERR : status);
+		dstb_leg_end(owner, status == BLK_STS_TRANSPORT ? BLK_STS_IOERR : status);
 	else if (refcount_dec_and_test(&writes->refs))
 		queue_work(dstb_wq, &writes->work);
 }
@@ -162,11 +162,12 @@ static void submit_work_fn(struct work_struct *work)
  * dstb_disk_write_submit() - send a write to its disk
  * @writes:	of that disk
  * @bio:	from dstb_disk_write_alloc(), initialized
- * @owner:	for the callback that reports its end
+ * @owner:	ends with it, unless the write is abandoned
  *
  * Context: process; may sleep as submit_bio() does.
  */
-void dstb_disk_write_submit(struct dstb_disk_writes *writes, struct bio *bio, void *owner)
+void dstb_disk_write_submit(struct dstb_disk_writes *writes, struct bio *bio,
+			    struct dstb_leg *owner)
 {
 	struct disk_write *write = container_of(bio, struct disk_write, bio);
 	/*
@@ -191,10 +192,10 @@ void dstb_disk_write_submit(struct dstb_disk_writes *writes, struct bio *bio, vo
 		submit_bio_noacct(bio);
 }
 
-static void *abandon_one(struct dstb_disk_writes *writes, bool may_change)
+static struct dstb_leg *abandon_one(struct dstb_disk_writes *writes, bool may_change)
 {
 	struct disk_write *write;
-	void *owner = NULL;
+	struct dstb_leg *owner = NULL;
 
 	spin_lock_irq(&writes->lock);
 	list_for_each_entry(write, &writes->active, list) {
@@ -219,10 +220,10 @@ static void *abandon_one(struct dstb_disk_writes *writes, bool may_change)
  */
 void dstb_disk_writes_abandon(struct dstb_disk_writes *writes, bool may_change)
 {
-	void *owner;
+	struct dstb_leg *owner;
 
 	while ((owner = abandon_one(writes, may_change)))
-		writes->end(owner, BLK_STS_TRANSPORT);
+		writes->requeue(owner);
 }
 
 /**
@@ -259,13 +260,12 @@ static void release_work_fn(struct work_struct *work)
 /**
  * dstb_disk_writes_open() - begin to track the writes to a disk
  * @dev:	the disk
- * @end:	reports the end of a write, in any context
+ * @requeue:	gives back the leg of an abandoned write
  *
  * Context: process, may sleep.
  * Return: the tracking, or NULL.
  */
-struct dstb_disk_writes *dstb_disk_writes_open(dev_t dev,
-					       void (*end)(void *owner, blk_status_t status))
+struct dstb_disk_writes *dstb_disk_writes_open(dev_t dev, void (*requeue)(struct dstb_leg *leg))
 {
 	struct dstb_disk_writes *writes = kzalloc(sizeof(*writes), GFP_KERNEL);
 
@@ -278,7 +278,7 @@ struct dstb_disk_writes *dstb_disk_writes_open(dev_t dev,
 	INIT_WORK(&writes->submit_work, submit_work_fn);
 	refcount_set(&writes->refs, 1);
 	writes->dev = dev;
-	writes->end = end;
+	writes->requeue = requeue;
 	return writes;
 }
 

@@ -7,6 +7,8 @@
 
 #include <linux/blk_types.h>
 
+#include "lib/leg.h"
+
 struct dstb_disk_writes;
 
 /* What happens to the data of a write after it has ended. */
@@ -16,11 +18,11 @@ enum dstb_write_data {
 	DSTB_PAGES_COPY,		/* the disk must never see a change, so it gets a copy */
 };
 
-struct dstb_disk_writes *dstb_disk_writes_open(dev_t dev,
-					       void (*end)(void *owner, blk_status_t status));
+struct dstb_disk_writes *dstb_disk_writes_open(dev_t dev, void (*requeue)(struct dstb_leg *leg));
 void dstb_disk_writes_close(struct dstb_disk_writes *writes, void (*release)(void *arg), void *arg);
 struct bio *dstb_disk_write_alloc(struct bio *data, enum dstb_write_data kind);
-void dstb_disk_write_submit(struct dstb_disk_writes *writes, struct bio *bio, void *owner);
+void dstb_disk_write_submit(struct dstb_disk_writes *writes, struct bio *bio,
+			    struct dstb_leg *owner);
 void dstb_disk_writes_abandon(struct dstb_disk_writes *writes, bool may_change);
 bool dstb_disk_hangs(dev_t dev);
 

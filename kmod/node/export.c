@@ -7,12 +7,8 @@
 #include <linux/delay.h>
 #include <linux/netlink.h>
 
-#include "lib/message.h"
-#include "members/member.h"
 #include "node/node.h"
-#include "target/export.h"
-#include "uapi/dst_wire.h"
-#include "volume/volume.h"
+#include "target/target.h"
 
 static const char *export_name(const struct dstb_node *node)
 {
@@ -25,7 +21,7 @@ static void leave(void *arg, u32 status, const char *why)
 	struct dstb_node *node = arg;
 
 	WRITE_ONCE(node->leave_status, status);
-	dstb_member_leaving(node);
+	node->set->ops->session.leaving(node);
 }
 
 static void release_session(void *attached)
@@ -43,9 +39,9 @@ static void export_close(struct dstb_node *node)
 	WRITE_ONCE(node->bdev, NULL);
 	while (dstb_node_busy(node))
 		msleep(20);
-	dstb_device_unlink(&node->vol->device, &node->bdev_link);
+	dstb_device_unlink(node->set->device, &node->bdev_link);
 	node->attached = NULL;
-	dstb_export_leave(attached, node->vol->vain);
+	dstb_export_leave(attached, node->set->client.vain);
 	dstb_disk_writes_close(xchg(&node->disk_writes, NULL), release_session, attached);
 }
 
@@ -57,7 +53,7 @@ static bool same_twice(const struct dstb_node *node, struct netlink_ext_ack *ext
 	u32 i;
 
 	rcu_read_lock();
-	for (i = 0; !twice && (other = dstb_volume_node(node->vol, i)); i++) {
+	for (i = 0; !twice && (other = dstb_nodes_at(node->set, i)); i++) {
 		twice = other != node && READ_ONCE(other->attached) &&
 			!strcmp(other->config.path, node->config.path);
 		if (twice)
@@ -71,22 +67,22 @@ static bool same_twice(const struct dstb_node *node, struct netlink_ext_ack *ext
 
 static int export_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
-	const struct dstb_volume *vol = node->vol;
+	const struct dstb_node_set *set = node->set;
 	struct dstb_local_session *attached;
 	bool takeover;
 
 	if (same_twice(node, extack))
 		return -EEXIST;
 	WRITE_ONCE(node->leave_status, 0);
-	takeover = vol->takeover && !READ_ONCE(node->taken);
-	attached = dstb_export_attach(vol, export_name(node), dstb_node_role(node), takeover,
-				      leave, node, extack);
+	takeover = set->opts.takeover && !READ_ONCE(node->taken);
+	attached = dstb_export_attach(&set->client, export_name(node), dstb_node_role(node),
+				      takeover, leave, node, extack);
 	if (IS_ERR(attached))
 		return PTR_ERR(attached);
 	node->attached = attached;
 	node->bdev = dstb_export_bdev(attached);
 	dstb_node_bdev_track(node);
-	dstb_device_link(&node->vol->device, &node->bdev_link, node->bdev);
+	dstb_device_link(node->set->device, &node->bdev_link, node->bdev);
 	dstb_node_bdev_limits(node);
 	return 0;
 }

@@ -7,12 +7,8 @@
 #include <linux/delay.h>
 #include <linux/netlink.h>
 
-#include "io/io.h"
 #include "lib/compat.h"
-#include "lib/message.h"
-#include "node/meta_io.h"
 #include "node/node.h"
-#include "volume/stacking.h"
 
 /*
  * The flags of a request that its leg must not have: the block layer's own, and what makes a leg
@@ -23,14 +19,14 @@
 
 static int same_twice(const struct dstb_node *node, dev_t dev, struct netlink_ext_ack *extack)
 {
-	const struct dstb_volume *vol = node->vol;
+	const struct dstb_node_set *set = node->set;
 	const struct dstb_node *other;
 	int err = 0;
 	u32 i;
 
 	/* A block_device is freed after a grace period. */
 	rcu_read_lock();
-	for (i = 0; !err && (other = dstb_volume_node(vol, i)); i++) {
+	for (i = 0; !err && (other = dstb_nodes_at(set, i)); i++) {
 		const struct block_device *bdev = READ_ONCE(other->bdev);
 
 		if (other == node || !bdev || bdev->bd_dev != dev)
@@ -107,17 +103,9 @@ static void local_close(struct dstb_node *node)
 	WRITE_ONCE(node->bdev, NULL);
 	while (dstb_node_busy(node))
 		msleep(20);
-	dstb_device_unlink(&node->vol->device, &node->bdev_link);
+	dstb_device_unlink(node->set->device, &node->bdev_link);
 	node->bdev_file = NULL;
 	dstb_disk_writes_close(xchg(&node->disk_writes, NULL), release_file, file);
-}
-
-static void end_leg(void *leg, blk_status_t status)
-{
-	if (unlikely(status == BLK_STS_TRANSPORT))
-		dstb_node_pend(leg);
-	else
-		dstb_leg_end(leg, status);
 }
 
 /**
@@ -130,7 +118,7 @@ void dstb_node_bdev_track(struct dstb_node *node)
 {
 	node->dev = node->bdev->bd_dev;
 	/* Its members first: pairs with watch_local_disk() */
-	smp_store_release(&node->disk_writes, dstb_disk_writes_open(node->dev, end_leg));
+	smp_store_release(&node->disk_writes, dstb_disk_writes_open(node->dev, dstb_node_pend));
 }
 
 /**
@@ -153,7 +141,7 @@ void dstb_node_bdev_limits(struct dstb_node *node)
  */
 u32 dstb_node_depth(const struct dstb_node *node)
 {
-	const struct dstb_volume *below = node->bdev ? dstb_volume_of(node->bdev) : NULL;
+	const struct dstb_client *below = node->bdev ? dstb_client_of(node->bdev) : NULL;
 
 	return below ? below->depth : 0;
 }
@@ -166,19 +154,19 @@ u32 dstb_node_depth(const struct dstb_node *node)
  */
 void dstb_node_deepen(const struct dstb_node *node)
 {
-	struct dstb_volume *vol = node->vol;
+	struct dstb_node_set *set = node->set;
 	u32 depth = dstb_node_depth(node) + 1;
 
-	spin_lock_irq(&vol->member_lock);
-	if (vol->depth < depth && !node->config.witness)
-		WRITE_ONCE(vol->depth, depth);
-	spin_unlock_irq(&vol->member_lock);
+	spin_lock_irq(&set->lock);
+	if (set->client.depth < depth && !node->config.witness)
+		WRITE_ONCE(set->client.depth, depth);
+	spin_unlock_irq(&set->lock);
 }
 
 /* Does it suit the volume, which is what it is? */
 static int bdev_suits(const struct dstb_node *node, struct netlink_ext_ack *extack)
 {
-	const struct dstb_volume *vol = node->vol;
+	const struct dstb_node_set *set = node->set;
 	const char *why = NULL;
 
 	if (node->size < dstb_node_min_size(node)) {
@@ -189,8 +177,8 @@ static int bdev_suits(const struct dstb_node *node, struct netlink_ext_ack *exta
 	}
 	if (dstb_node_depth(node) >= DSTB_MAX_DEPTH)
 		why = "is a volume that is stacked too deeply";
-	else if (!node->config.witness && vol->started &&
-		 node->lim.logical_block_size > vol->map.layout.block_size)
+	else if (!node->config.witness && set->started &&
+		 node->lim.logical_block_size > set->map.layout.block_size)
 		why = "has larger blocks than the volume";
 	if (!why)
 		return 0;
@@ -216,7 +204,7 @@ static int open_path(struct dstb_node *node, blk_mode_t mode, struct file **file
 
 static int local_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
-	blk_mode_t mode = BLK_OPEN_READ | (node->vol->read_only ? 0 : BLK_OPEN_WRITE);
+	blk_mode_t mode = BLK_OPEN_READ | (node->set->opts.read_only ? 0 : BLK_OPEN_WRITE);
 	struct file *file;
 	int err = 0;
 
@@ -249,12 +237,12 @@ static int local_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 	}
 	dstb_node_bdev_limits(node);
 	/* Nobody is above a volume that is still being made. */
-	if (READ_ONCE(node->vol->started))
-		err = dstb_chain_check(node->vol, node->bdev, extack);
+	if (READ_ONCE(node->set->started))
+		err = dstb_chain_check(node->set, node->bdev, extack);
 	if (err)
 		local_close(node);
 	else
-		dstb_device_link(&node->vol->device, &node->bdev_link, node->bdev);
+		dstb_device_link(node->set->device, &node->bdev_link, node->bdev);
 	return err;
 }
 
@@ -287,7 +275,7 @@ int dstb_node_bdev_reopen(struct dstb_node *node, struct netlink_ext_ack *extack
 	err = bdev_suits(node, extack);
 	if (err)
 		node->ops->close(node);
-	else if (READ_ONCE(node->vol->started))
+	else if (READ_ONCE(node->set->started))
 		dstb_node_deepen(node);
 	return err;
 }
@@ -308,16 +296,16 @@ static void local_end_io(struct bio *bio)
 static struct bio *write_bio(struct dstb_leg *leg)
 {
 	enum dstb_write_data kind = DSTB_PAGES_CHANGES;
-	struct dstb_io *io = leg->io;
+	struct dstb_request *req = leg->req;
 
-	if (io->flush)
+	if (req->op == REQ_OP_FLUSH)
 		return dstb_disk_write_alloc(NULL, DSTB_PAGES_STAYS) ?: &leg->bio;
 	/* Metadata and repairs: no resync would correct what the disk stores. */
-	if (io->raw && io->raw->fua)
+	if (req->internal && req->opf & REQ_FUA)
 		kind = DSTB_PAGES_COPY;
-	else if (!io->raw && io->data != io->bio)
+	else if (req->data != req->bio)
 		kind = DSTB_PAGES_STAYS;
-	return dstb_disk_write_alloc(io->data, kind) ?: &leg->bio;
+	return dstb_disk_write_alloc(req->data, kind) ?: &leg->bio;
 }
 
 /**
@@ -328,12 +316,12 @@ static struct bio *write_bio(struct dstb_leg *leg)
  */
 void dstb_node_bdev_start(struct dstb_leg *leg)
 {
-	struct dstb_io *io = leg->io;
+	struct dstb_request *req = leg->req;
 	struct block_device *bdev = READ_ONCE(leg->node->bdev);
 	struct bio *bio = &leg->bio;
 
 	/* Who wants a digest reads, and makes it himself. */
-	if (dstb_raw_digests(io->raw)) {
+	if (req->digest) {
 		dstb_leg_end(leg, BLK_STS_NOTSUPP);
 		return;
 	}
@@ -342,17 +330,17 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 		dstb_node_pend(leg);
 		return;
 	}
-	if (io->op != REQ_OP_READ && io->vol->dirty.bits && leg->node->disk_writes)
+	if (req->op != REQ_OP_READ && leg->node->set->has_bitmap && leg->node->disk_writes)
 		bio = write_bio(leg);
-	if (io->flush) {
+	if (req->op == REQ_OP_FLUSH) {
 		bio_init(bio, bdev, NULL, 0, REQ_OP_WRITE | REQ_PREFLUSH | REQ_SYNC);
 	} else {
 		/*
 		 * Nothing to clone but the description: no integrity, no inline encryption, so this
 		 * allocates nothing.
 		 */
-		bio_init_clone(bdev, bio, io->data, GFP_NOIO);
-		bio->bi_opf = io->op | (io->opf & ~NOT_FOR_LEGS);
+		bio_init_clone(bdev, bio, req->data, GFP_NOIO);
+		bio->bi_opf = req->op | (req->opf & ~NOT_FOR_LEGS);
 		/* The volume's first nodes could do that; one that came later need not. */
 		if (unlikely(bio->bi_opf & REQ_NOWAIT && !bdev_nowait(bdev)))
 			bio->bi_opf &= ~REQ_NOWAIT;

@@ -8,11 +8,7 @@
 #include <linux/highmem.h>
 #include <linux/slab.h>
 
-#include "io/io.h"
 #include "node/meta_io.h"
-#include "node/node.h"
-#include "uapi/dst_wire.h"
-#include "volume/volume.h"
 
 #define POOL_MIN	4 /* I/Os that go on without memory */
 
@@ -26,34 +22,35 @@ struct dstb_raw_batch {
 	struct completion done;
 };
 
+/* An element of the pool. */
+struct meta_request {
+	struct dstb_request req;
+	struct dstb_leg leg;
+	struct dstb_raw *raw;
+};
+
 static void batch_put(struct dstb_raw_batch *batch)
 {
 	if (atomic_dec_and_test(&batch->left))
 		complete(&batch->done);
 }
 
-/**
- * dstb_raw_end() - the leg of one has ended
- * @leg:	the leg
- * @status:	how
- *
- * Context: any.
- */
-void dstb_raw_end(struct dstb_leg *leg, blk_status_t status)
+static void end_request(struct dstb_leg *leg, blk_status_t status)
 {
-	struct dstb_io *io = leg->io;
-	struct dstb_raw *raw = io->raw;
+	struct meta_request *mr = container_of(leg, struct meta_request, leg);
+	struct dstb_raw *raw = mr->raw;
 
+	dstb_node_leg_ended(leg);
 	raw->status = status;
 	if (raw->op == REQ_OP_READ && !raw->digest && is_vmalloc_addr(raw->buf))
 		invalidate_kernel_vmap_range(raw->buf, raw->nr_sectors << SECTOR_SHIFT);
-	if (io->data)
-		bio_put(io->data);
-	mempool_free(io, &io->vol->raw_pool);
+	if (mr->req.data)
+		bio_put(mr->req.data);
+	mempool_free(mr, &leg->node->set->raw_pool);
 	batch_put(raw->batch); /* the last touch: the batch is on its waiter's stack */
 }
 
-static struct bio *raw_bio(struct dstb_volume *vol, const struct dstb_raw *raw)
+static struct bio *raw_bio(struct dstb_node_set *set, const struct dstb_raw *raw)
 {
 	u32 bytes = raw->digest ? DST_WIRE_DIGEST_BYTES : raw->nr_sectors << SECTOR_SHIFT;
 	bool mapped = is_vmalloc_addr(raw->buf);
@@ -61,7 +58,7 @@ static struct bio *raw_bio(struct dstb_volume *vol, const struct dstb_raw *raw)
 	u32 off, len;
 
 	bio = bio_alloc_bioset(NULL, PFN_UP(offset_in_page(raw->buf) + bytes), raw->op, GFP_NOIO,
-			       &vol->raw_bios);
+			       &set->raw_bios);
 	if (mapped)
 		flush_kernel_vmap_range(raw->buf, bytes);
 	for (off = 0; off < bytes; off += len) {
@@ -75,40 +72,26 @@ static struct bio *raw_bio(struct dstb_volume *vol, const struct dstb_raw *raw)
 	return bio;
 }
 
-/**
- * dstb_raw_may_start() - check that the state of its node allows an I/O
- * @raw:	the I/O
- *
- * Context: any.
- * Return: true if it does.
- */
-bool dstb_raw_may_start(const struct dstb_raw *raw)
+static void raw_start(struct dstb_node_set *set, struct dstb_raw *raw)
 {
-	return raw->always || READ_ONCE(raw->node->ready) ||
-	       (raw->joining && READ_ONCE(raw->node->up));
-}
+	struct meta_request *mr = mempool_alloc(&set->raw_pool, GFP_NOIO);
+	struct bio *bio = raw->op == REQ_OP_FLUSH ? NULL : raw_bio(set, raw);
+	struct dstb_leg *leg = &mr->leg;
 
-static void raw_start(struct dstb_volume *vol, struct dstb_raw *raw)
-{
-	struct dstb_io *io = mempool_alloc(&vol->raw_pool, GFP_NOIO);
-	struct dstb_leg *leg = &io->legs[0];
-
-	memset(io, 0, struct_size(io, legs, 1));
-	io->vol = vol;
-	io->raw = raw;
-	io->op = raw->op;
-	io->opf = REQ_SYNC | REQ_META | (raw->fua ? REQ_FUA : 0);
-	io->flush = raw->op == REQ_OP_FLUSH;
-	io->nr_sectors = io->flush ? 0 : raw->nr_sectors;
-	io->nr_legs = 1;
-	if (!io->flush)
-		io->data = raw_bio(vol, raw);
-	leg->io = io;
+	mr->raw = raw;
+	mr->req = (struct dstb_request) {
+		.end = end_request, .bio = bio, .data = bio, .op = raw->op,
+		.opf = REQ_SYNC | REQ_META | (raw->fua ? REQ_FUA : 0),
+		.nr_sectors = bio ? raw->nr_sectors : 0, .nr_legs = 1, .internal = true,
+		.digest = raw->digest, .joining = raw->joining, .always = raw->always,
+	};
+	memset(leg, 0, sizeof(*leg));
+	leg->req = &mr->req;
 	leg->node = raw->node;
 	leg->sector = raw->sector;
-	atomic_inc(&raw->node->in_flight);
+	atomic_inc(&raw->node->stats.in_flight);
 	smp_mb__after_atomic(); /* as in dstb_leg_start() */
-	if (dstb_raw_may_start(raw))
+	if (dstb_leg_may_start(leg))
 		raw->node->ops->start(leg);
 	else
 		dstb_leg_end(leg, BLK_STS_TRANSPORT);
@@ -116,13 +99,13 @@ static void raw_start(struct dstb_volume *vol, struct dstb_raw *raw)
 
 /**
  * dstb_raw_run() - start I/Os and wait for all of them
- * @vol:	the volume
+ * @set:	the nodes of the volume
  * @raws:	the I/Os; those without a node are passed over
  * @nr:		how many
  *
  * Context: process, may sleep; bounded by the nodes' own time limits.
  */
-void dstb_raw_run(struct dstb_volume *vol, struct dstb_raw *raws, u32 nr)
+void dstb_raw_run(struct dstb_node_set *set, struct dstb_raw *raws, u32 nr)
 {
 	struct dstb_raw_batch batch = {
 		.left = ATOMIC_INIT(1),
@@ -135,7 +118,7 @@ void dstb_raw_run(struct dstb_volume *vol, struct dstb_raw *raws, u32 nr)
 			continue;
 		raws[i].batch = &batch;
 		atomic_inc(&batch.left);
-		raw_start(vol, &raws[i]);
+		raw_start(set, &raws[i]);
 	}
 	batch_put(&batch);
 	wait_for_completion(&batch.done);
@@ -161,36 +144,35 @@ int dstb_raw_one(struct dstb_node *node, enum req_op op, bool always, u64 sector
 		.sector = sector, .nr_sectors = nr_sectors, .buf = buf,
 	};
 
-	dstb_raw_run(node->vol, &raw, 1);
+	dstb_raw_run(node->set, &raw, 1);
 	return blk_status_to_errno(raw.status);
 }
 
 /**
- * dstb_raw_volume_init() - make the pools of a volume
- * @vol:	the volume
+ * dstb_raw_init() - make the pools of a volume
+ * @set:	the nodes of the volume
  *
  * Context: process, may sleep.
- * Return: 0 or -ENOMEM; dstb_raw_volume_exit() either way.
+ * Return: 0 or -ENOMEM; dstb_raw_exit() either way.
  */
-int dstb_raw_volume_init(struct dstb_volume *vol)
+int dstb_raw_init(struct dstb_node_set *set)
 {
 	/* Metadata must not wait for digests of a node that does not answer. */
-	u32 reserve = POOL_MIN + (vol->checksum ? DSTB_RAW_DIGESTS : 0);
-	struct dstb_io *io;
+	u32 reserve = POOL_MIN + (set->opts.checksum ? DSTB_RAW_DIGESTS : 0);
 	int err;
 
-	err = mempool_init_kmalloc_pool(&vol->raw_pool, reserve, struct_size(io, legs, 1));
-	return err ?: bioset_init(&vol->raw_bios, reserve, 0, BIOSET_NEED_BVECS);
+	err = mempool_init_kmalloc_pool(&set->raw_pool, reserve, sizeof(struct meta_request));
+	return err ?: bioset_init(&set->raw_bios, reserve, 0, BIOSET_NEED_BVECS);
 }
 
 /**
- * dstb_raw_volume_exit() - the reverse of dstb_raw_volume_init()
- * @vol:	the volume; nothing is under way
+ * dstb_raw_exit() - the reverse of dstb_raw_init()
+ * @set:	the nodes of the volume; nothing is under way
  *
  * Context: process, may sleep.
  */
-void dstb_raw_volume_exit(struct dstb_volume *vol)
+void dstb_raw_exit(struct dstb_node_set *set)
 {
-	bioset_exit(&vol->raw_bios);
-	mempool_exit(&vol->raw_pool);
+	bioset_exit(&set->raw_bios);
+	mempool_exit(&set->raw_pool);
 }

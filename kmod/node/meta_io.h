@@ -9,10 +9,9 @@
 #include <linux/blk_types.h>
 #include <linux/types.h>
 
-struct dstb_leg;
-struct dstb_node;
+#include "node/node.h"
+
 struct dstb_raw_batch;
-struct dstb_volume;
 
 /**
  * struct dstb_raw - one I/O
@@ -48,18 +47,10 @@ struct dstb_raw {
 /* Digests that resync asks for at a time, of as many parts of such an I/O. */
 #define DSTB_RAW_DIGESTS	16U
 
-/* Does a request want a digest? @raw: its raw; NULL for those that are not the module's own. */
-static inline bool dstb_raw_digests(const struct dstb_raw *raw)
-{
-	return unlikely(raw) && raw->digest;
-}
-
-bool dstb_raw_may_start(const struct dstb_raw *raw);
-void dstb_raw_run(struct dstb_volume *vol, struct dstb_raw *raws, u32 nr);
+void dstb_raw_run(struct dstb_node_set *set, struct dstb_raw *raws, u32 nr);
 int dstb_raw_one(struct dstb_node *node, enum req_op op, bool always, u64 sector, u32 nr_sectors,
 		 void *buf);
-void dstb_raw_end(struct dstb_leg *leg, blk_status_t status);
-int dstb_raw_volume_init(struct dstb_volume *vol);
-void dstb_raw_volume_exit(struct dstb_volume *vol);
+int dstb_raw_init(struct dstb_node_set *set);
+void dstb_raw_exit(struct dstb_node_set *set);
 
 #endif /* _DSTB_RAW_H */

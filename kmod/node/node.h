@@ -12,15 +12,11 @@
 #include <linux/types.h>
 
 #include "format/superblock.h"
-#include "lib/work.h"
 #include "node/abandon.h"
-#include "policy/mapping.h"
-#include "volume/volume.h"
+#include "node/set.h"
 
-struct dstb_leg;
 struct dstb_local_session;
 struct dstb_node;
-struct dstb_session;
 struct netlink_ext_ack;
 
 /* A disk has metadata, whole MiB of data, and an unused tail: docs/recovery.md. */
@@ -28,6 +24,29 @@ struct netlink_ext_ack;
 #define DSTB_RESERVED_SECTORS	(DST_DISK_META_SECTORS + DST_DISK_TAIL_SECTORS)
 #define DSTB_MIN_SECTORS	(DSTB_RESERVED_SECTORS + DSTB_ALIGN_SECTORS)
 #define DSTB_MAX_SECTORS	((u64)LLONG_MAX >> SECTOR_SHIFT) /* 8 EiB: no device has more */
+
+#define DSTB_PATH_EXPORT	"export:"	/* then the name of a local export */
+
+/**
+ * struct dstb_node_config - where a node of a new volume is
+ * @path:	a local block device, or DSTB_PATH_EXPORT and the name of a local export, which is
+ *		used without a socket; empty for a remote node
+ * @addr:	a remote node's address
+ * @export:	a remote node's export
+ * @dev:	what @path means to who has said it: dstb_node_find(); 0: not looked up
+ * @weight:	relative share of data
+ * @zone:	failure domain
+ * @witness:	votes, holds no data; such nodes come last
+ */
+struct dstb_node_config {
+	char path[DSTB_PATH_LEN];
+	struct dstb_addr addr;
+	char export[DSTB_EXPORT_NAME_LEN];
+	dev_t dev;
+	u32 weight;
+	u32 zone;
+	bool witness;
+};
 
 /**
  * struct dstb_node_ops - a kind of node
@@ -62,7 +81,7 @@ struct dstb_node_ops {
 
 /**
  * struct dstb_node - a member of a volume
- * @vol:	the volume
+ * @set:	the nodes of its volume
  * @index:	its place in it, 0..nr_nodes-1
  * @ops:	its kind
  * @config:	where it is
@@ -86,13 +105,9 @@ struct dstb_node_ops {
  * @max_sectors: longest leg it takes, in sectors; 0: any
  * @volatile_cache: a flush means something to it; as it was when it was opened
  * @read_only:	takes no writes
- * @in_flight:	legs under way
+ * @stats:	its counters
  * @answered:	jiffies when it last ended a leg, or had none
  * @silent_since: what @answered was when its writes were abandoned
- * @errors:	legs that failed
- * @reads:	legs that were read
- * @writes:	legs that were written
- * @latency_ns:	moving average of a read, an eighth of weight for the newest
  * @dev:	local: the device's number, once it was opened: kernel threads have no root to look
  *		its path up in (since 7.0)
  * @bdev_file:	local: the device, open
@@ -101,10 +116,9 @@ struct dstb_node_ops {
  * @disk_writes: local: writes that can be abandoned, or NULL; freed after an RCU grace period
  * @session:	remote: the session; RCU for who starts a leg
  * @attached:	local export: what it is attached by
- * @probing:	remote: no node of its volume, only made to ask which export is there
  * @leave_status: local export: enum dst_wire_status, why it is to be left; 0: it is not
  *
- * Of volumes with metadata (member.c; what is not said to be read elsewhere is its worker's):
+ * Of volumes with metadata (members/link.c; what is not said to be read elsewhere is its worker's):
  * @uuid:	of the medium
  * @super_seq:	sequence number of the superblock written last
  * @super_failed: the next one failed in its place
@@ -142,7 +156,7 @@ struct dstb_node_ops {
  * @closing:	no reconnect is begun any more
  */
 struct dstb_node {
-	struct dstb_volume *vol;
+	struct dstb_node_set *set;
 	u32 index;
 	const struct dstb_node_ops *ops;
 	struct dstb_node_config config;
@@ -164,13 +178,9 @@ struct dstb_node {
 	u32 max_sectors;
 	bool volatile_cache;
 	bool read_only;
-	atomic_t in_flight;
+	struct dstb_node_stats stats;
 	unsigned long answered;
 	unsigned long silent_since;
-	atomic64_t errors;
-	atomic64_t reads;
-	atomic64_t writes;
-	u64 latency_ns;
 	dev_t dev;
 	struct file *bdev_file;
 	struct block_device *bdev;
@@ -178,7 +188,6 @@ struct dstb_node {
 	struct dstb_disk_writes *disk_writes;
 	struct dstb_session __rcu *session;
 	struct dstb_local_session *attached;
-	bool probing;
 	u32 leave_status;
 
 	uuid_t uuid;
@@ -214,25 +223,9 @@ struct dstb_node {
 	bool closing;
 };
 
-struct dstb_node *dstb_node_alloc(struct dstb_volume *vol, u32 index,
-				  const struct dstb_node_config *cfg);
-int dstb_node_open(struct dstb_node *node, struct netlink_ext_ack *extack);
-int dstb_node_own(struct dstb_node *node, struct netlink_ext_ack *extack);
-void dstb_node_destroy(struct dstb_node *node);
-bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason);
-void dstb_node_set_part(struct dstb_node *node, enum dstb_data_state part, bool ready);
-void dstb_node_pend(struct dstb_leg *leg);
-void dstb_node_end_pending(struct dstb_node *node);
-void dstb_node_look_around(struct dstb_volume *vol);
-u32 dstb_node_busy(struct dstb_node *node);
-const char *dstb_node_state_name(u32 state);
-void dstb_node_view(const struct dstb_node *node, struct dstb_node_view *view);
-u32 dstb_node_connections(const struct dstb_node *node);
-const char *dstb_node_export(const struct dstb_node_config *cfg);
-
 static inline u32 dstb_node_in_flight(const struct dstb_node *node)
 {
-	return atomic_read(&node->in_flight);
+	return atomic_read(&node->stats.in_flight);
 }
 
 /*
@@ -248,7 +241,7 @@ static inline void dstb_node_look_first(struct dstb_node *node)
 /* enum dst_role, how it is opened */
 static inline u32 dstb_node_role(const struct dstb_node *node)
 {
-	return node->look ? DST_ROLE_READER : node->vol->role;
+	return node->look ? DST_ROLE_READER : node->set->opts.role;
 }
 
 /* Returns how many sectors of data fit on a disk of @size sectors. */
@@ -291,14 +284,52 @@ static inline bool dstb_node_has(const struct dstb_node *node, u32 region)
 	       (part == DSTB_DATA_SYNCING && !test_bit(region, node->lacks));
 }
 
-/* What was found on it need not be there any more. With the volume's member_lock. */
+/* What was found on it need not be there any more. With the lock of the node set. */
 static inline void dstb_node_doubt(struct dstb_node *node)
 {
 	/* After its part, and whether it is ready: pairs with dstb_leg_may_read() */
 	smp_store_release(&node->sync_gen, node->sync_gen + 1);
 }
 
-/* local.c: what devices of this kernel share */
+extern const struct dstb_node_ops dstb_node_local_ops;
+extern const struct dstb_node_ops dstb_node_export_ops;
+extern const struct dstb_node_ops dstb_node_remote_ops;
+
+/* Returns true if the state of its node lets a leg start. */
+static inline bool dstb_leg_may_start(const struct dstb_leg *leg)
+{
+	return READ_ONCE(leg->node->ready) || leg->req->always ||
+	       (leg->req->joining && READ_ONCE(leg->node->up));
+}
+
+/* Returns true if the node has the data of a read. The end of the leg checks @sync_gen again. */
+static inline bool dstb_leg_may_read(struct dstb_leg *leg)
+{
+	/* Then its part, and whether it is ready: pairs with dstb_node_doubt() */
+	leg->sync_gen = smp_load_acquire(&leg->node->sync_gen);
+	return dstb_node_has(leg->node, leg->req->region);
+}
+
+/* The end() of each request calls this first. */
+static inline void dstb_node_leg_ended(const struct dstb_leg *leg)
+{
+	atomic_dec(&leg->node->stats.in_flight);
+	/* A disk may hang only in its data area. */
+	if (leg->sector >= DST_DISK_META_SECTORS || leg->req->op == REQ_OP_FLUSH)
+		WRITE_ONCE(leg->node->answered, jiffies);
+}
+
+/* Describes a node for a policy. */
+static inline struct dstb_pick_leg dstb_node_pick_leg(const struct dstb_node *node)
+{
+	return (struct dstb_pick_leg) {
+		.stats = &node->stats, .node = node->index, .state = READ_ONCE(node->state),
+		.flags = (node->config.path[0] ? DSTB_VIEW_LOCAL : 0) |
+			 (dstb_node_in_sync(node) ? DSTB_VIEW_IN_SYNC : 0),
+	};
+}
+
+/* local.c */
 int dstb_node_find(struct dstb_node_config *cfg, u32 index, struct netlink_ext_ack *extack);
 void dstb_node_bdev_track(struct dstb_node *node);
 void dstb_node_bdev_limits(struct dstb_node *node);
@@ -307,10 +338,48 @@ void dstb_node_deepen(const struct dstb_node *node);
 int dstb_node_bdev_reopen(struct dstb_node *node, struct netlink_ext_ack *extack);
 void dstb_node_bdev_start(struct dstb_leg *leg);
 
+/* open.c */
 const struct dstb_node_ops *dstb_node_ops_of(const struct dstb_node_config *cfg);
+struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
+				  const struct dstb_node_config *cfg);
+int dstb_node_open(struct dstb_node *node, struct netlink_ext_ack *extack);
+int dstb_node_own(struct dstb_node *node, struct netlink_ext_ack *extack);
+void dstb_node_destroy(struct dstb_node *node);
 
-extern const struct dstb_node_ops dstb_node_local_ops;
-extern const struct dstb_node_ops dstb_node_export_ops;
-extern const struct dstb_node_ops dstb_node_remote_ops;
+/* remote.c */
+int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_config *to,
+		     bool is_new, struct dst_wire_welcome *welcome, struct netlink_ext_ack *extack);
+
+/* service.c */
+void dstb_nodes_publish(struct dstb_node_set *set);
+bool dstb_node_is_listed(const struct dstb_node *node);
+bool dstb_node_may_give_up(const struct dstb_node *node, enum dstb_give_up why);
+bool dstb_node_put_out(struct dstb_node *node, enum dstb_give_up why);
+bool dstb_node_not_ready(struct dstb_node *node);
+void dstb_nodes_kick_commit(struct dstb_node_set *set);
+bool dstb_nodes_may_ack_early(struct dstb_node_set *set);
+void dstb_node_failed(struct dstb_node *node, const char *reason);
+void dstb_node_error(struct dstb_node *node, blk_status_t status, const char *what);
+int dstb_node_ask_io_error(struct dstb_node *node, struct dstb_io_error *question);
+
+/* stacking.c */
+bool dstb_chain_add_hearsay(struct dst_wire_hello *hello);
+int dstb_chain_check(const struct dstb_node_set *set, struct block_device *bdev,
+		     struct netlink_ext_ack *extack);
+int dstb_chain_check_hearsay(const struct dstb_node_set *set, const struct dstb_node_config *to,
+			     struct netlink_ext_ack *extack);
+
+/* state.c */
+const char *dstb_node_state_name(u32 state);
+bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason);
+void dstb_node_set_part(struct dstb_node *node, enum dstb_data_state part, bool ready);
+void dstb_node_pend(struct dstb_leg *leg);
+u32 dstb_node_busy(struct dstb_node *node);
+void dstb_node_end_pending(struct dstb_node *node);
+void dstb_node_look_around(struct dstb_node_set *set);
+void dstb_node_pend_work(struct work_struct *work);
+u32 dstb_node_connections(const struct dstb_node *node);
+const char *dstb_node_export(const struct dstb_node_config *cfg);
+bool dstb_node_is_breaking(const struct dstb_node *node);
 
 #endif /* _DSTB_NODE_H */

@@ -5,11 +5,49 @@
 #include <linux/netlink.h>
 #include <linux/smp.h>
 
-#include "initiator/session.h"
-#include "io/io.h"
-#include "lib/message.h"
-#include "node/meta_io.h"
+#include "net/transport.h"
 #include "node/node.h"
+
+static struct dstb_session *open_session(struct dstb_node *node, struct netlink_ext_ack *extack)
+{
+	struct dstb_node_set *set = node->set;
+	const struct dstb_session_config cfg = {
+		.ops = &set->ops->session, .owner = node, .client = &set->client,
+		.addr = &node->config.addr, .export = node->config.export,
+		.role = dstb_node_role(node), .connections = set->opts.connections,
+		.io_timeout_ms = set->opts.io_timeout_ms, .metadata = set->opts.metadata,
+		.takeover = set->opts.takeover && !READ_ONCE(node->taken),
+		.lease = &set->has_bitmap, .faults = &set->faults,
+	};
+
+	return dstb_session_open(&cfg, extack);
+}
+
+/**
+ * dstb_nodes_probe() - ask a target about an export, without opening or ending a session
+ * @set:	the nodes of the volume
+ * @to:		where the export is
+ * @is_new:	it is no member yet, so hearsay about a cycle counts
+ * @welcome:	gets the answer
+ * @extack:	gets the error message
+ *
+ * Context: process; sleeps, seconds at most.
+ * Return: 0 or a negative errno.
+ */
+int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_config *to,
+		     bool is_new, struct dst_wire_welcome *welcome, struct netlink_ext_ack *extack)
+{
+	const struct dstb_session_config cfg = {
+		.client = &set->client, .addr = &to->addr, .export = to->export,
+		.role = DST_ROLE_READER, .probe = true,
+		.add_hearsay = is_new ? dstb_chain_add_hearsay : NULL,
+	};
+	struct socket *sock = dstb_handshake(&cfg, 0, 1, 0, welcome, extack);
+
+	if (!IS_ERR(sock))
+		dstb_transport_release(sock);
+	return PTR_ERR_OR_ZERO(sock);
+}
 
 static void take_limits(struct dstb_node *node, const struct dstb_session *session)
 {
@@ -22,7 +60,7 @@ static void take_limits(struct dstb_node *node, const struct dstb_session *sessi
 
 static int remote_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
-	const struct dstb_volume *vol = node->vol;
+	const struct dstb_node_set *set = node->set;
 	struct dstb_session *session;
 	u32 i;
 	int err;
@@ -31,7 +69,7 @@ static int remote_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 	if (err)
 		return err;
 	for (i = 0; i < node->index; i++) {
-		const struct dstb_node_config *other = &vol->nodes[i]->config;
+		const struct dstb_node_config *other = &set->nodes[i]->config;
 
 		if (!other->path[0] && dstb_addr_equal(&other->addr, &node->config.addr) &&
 		    !strcmp(other->export, node->config.export)) {
@@ -40,7 +78,7 @@ static int remote_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 			return -EEXIST;
 		}
 	}
-	session = dstb_session_open(node, extack);
+	session = open_session(node, extack);
 	if (IS_ERR(session))
 		return PTR_ERR(session);
 	take_limits(node, session);
@@ -56,7 +94,7 @@ static void remote_close(struct dstb_node *node)
 		return;
 	/* The grace period for who starts a leg is the session's own. */
 	RCU_INIT_POINTER(node->session, NULL);
-	dstb_session_close(session);
+	dstb_session_close(session, !dstb_node_busy(node));
 }
 
 /*
@@ -67,7 +105,7 @@ static int suits(const struct dstb_node *node, const struct dstb_session *sessio
 		 struct netlink_ext_ack *extack)
 {
 	const struct dstb_wire_limits *lim = &session->limits;
-	const struct dstb_volume *vol = node->vol;
+	const struct dstb_node_set *set = node->set;
 	const char *why = NULL;
 
 	if (lim->size < dstb_node_min_size(node)) {
@@ -78,11 +116,11 @@ static int suits(const struct dstb_node *node, const struct dstb_session *sessio
 	}
 	if (lim->read_only && !node->look)
 		why = "is read-only";
-	else if (node->config.witness || !vol->started)
+	else if (node->config.witness || !set->started)
 		return 0;
-	else if (lim->block_size > vol->map.layout.block_size)
+	else if (lim->block_size > set->map.layout.block_size)
 		why = "has larger blocks than the volume";
-	else if (lim->max_request >> 9 < vol->max_sectors)
+	else if (lim->max_request >> 9 < set->max_sectors)
 		why = "has a smaller maximum request size than the volume";
 	if (!why)
 		return 0;
@@ -96,12 +134,12 @@ static int remote_reopen(struct dstb_node *node, struct netlink_ext_ack *extack)
 	int err;
 
 	remote_close(node);
-	session = dstb_session_open(node, extack);
+	session = open_session(node, extack);
 	if (IS_ERR(session))
 		return PTR_ERR(session);
 	err = suits(node, session, extack);
 	if (err) {
-		dstb_session_close(session);
+		dstb_session_close(session, !dstb_node_busy(node));
 		return err;
 	}
 	take_limits(node, session);
@@ -116,23 +154,13 @@ static int remote_reopen(struct dstb_node *node, struct netlink_ext_ack *extack)
 static bool is_supported(const struct dstb_leg *leg, const struct dstb_session *session)
 {
 	const struct dstb_wire_limits *lim = &session->limits;
-	const struct dstb_io *io = leg->io;
+	const struct dstb_request *req = leg->req;
 
-	if (dstb_raw_digests(io->raw))
+	if (req->digest)
 		return lim->features & DST_WIRE_FEAT_DIGEST;
-	if (io->op == REQ_OP_DISCARD)
-		return io->nr_sectors <= lim->max_discard;
-	return io->op != REQ_OP_WRITE_ZEROES || io->nr_sectors <= lim->max_write_zeroes;
-}
-
-/*
- * Since its node was looked at its session may have been replaced, after a grace period in which
- * that was not ready any more: nothing is sent over the new one before the node is let in, but for
- * what that takes. Under RCU, when the session is known.
- */
-static bool may_start(const struct dstb_leg *leg)
-{
-	return READ_ONCE(leg->node->ready) || (leg->io->raw && dstb_raw_may_start(leg->io->raw));
+	if (req->op == REQ_OP_DISCARD)
+		return req->nr_sectors <= lim->max_discard;
+	return req->op != REQ_OP_WRITE_ZEROES || req->nr_sectors <= lim->max_write_zeroes;
 }
 
 static void remote_start(struct dstb_leg *leg)
@@ -143,7 +171,8 @@ static void remote_start(struct dstb_leg *leg)
 
 	rcu_read_lock();
 	session = rcu_dereference(leg->node->session);
-	if (unlikely(!session || !may_start(leg))) {
+	/* The session may be a new one by now. It gets no requests before the node is ready. */
+	if (unlikely(!session || !dstb_leg_may_start(leg))) {
 		rcu_read_unlock();
 		dstb_node_pend(leg);
 		return;

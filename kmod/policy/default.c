@@ -6,7 +6,6 @@
 #include <linux/math.h>
 #include <linux/minmax.h>
 
-#include "node/node.h"
 #include "policy/policy.h"
 
 /**
@@ -74,11 +73,11 @@ void dstb_default_place(const struct dstb_layout *layout, const struct dstb_layo
  */
 u32 dstb_default_pick_read(const struct dstb_pick_leg *legs, u32 nr_legs)
 {
-	u32 best = 0, least = dstb_node_in_flight(legs[0].node);
+	u32 best = 0, least = atomic_read(&legs[0].stats->in_flight);
 	u32 i;
 
 	for (i = 1; i < nr_legs && least; i++) {
-		u32 n = dstb_node_in_flight(legs[i].node);
+		u32 n = atomic_read(&legs[i].stats->in_flight);
 
 		if (n < least) {
 			least = n;

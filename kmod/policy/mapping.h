@@ -158,12 +158,45 @@ struct dstb_placement {
 };
 
 /**
+ * struct dstb_node_stats - the counters of a node
+ * @in_flight:	legs under way
+ * @errors:	legs that failed
+ * @reads:	legs that were read
+ * @writes:	legs that were written
+ * @latency_ns:	moving average of a read, an eighth of weight for the newest
+ */
+struct dstb_node_stats {
+	atomic_t in_flight;
+	atomic64_t errors;
+	atomic64_t reads;
+	atomic64_t writes;
+	u64 latency_ns;
+};
+
+/**
  * struct dstb_pick_leg - a leg that a read may choose
- * @node:	the node
+ * @stats:	of its node
+ * @node:	index of its node
+ * @flags:	DSTB_VIEW_LOCAL, DSTB_VIEW_IN_SYNC
+ * @state:	enum dst_node_state
  */
 struct dstb_pick_leg {
-	struct dstb_node *node;
+	const struct dstb_node_stats *stats;
+	u16 node;
+	u8 flags;
+	u8 state;
 };
+
+/* Fills in all of a view but the size, weight and zone. */
+static inline void dstb_leg_view(const struct dstb_pick_leg *leg, struct dstb_node_view *view)
+{
+	view->node = leg->node;
+	view->flags = leg->flags;
+	view->state = leg->state;
+	view->in_flight = atomic_read(&leg->stats->in_flight);
+	view->errors = atomic64_read(&leg->stats->errors);
+	view->latency_ns = READ_ONCE(leg->stats->latency_ns);
+}
 
 /* binding.c */
 u64 dstb_mapping_sample(const struct dstb_layout *layout, u32 i);

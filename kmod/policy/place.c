@@ -188,6 +188,7 @@ u32 dstb_pick_read(struct dstb_mapping *map, u64 sector, u32 nr_sectors,
 		ctx.pick.nr_sectors = nr_sectors;
 		ctx.pick.nr_legs = nr_legs;
 		ctx.legs = legs;
+		ctx.nodes = map->nodes;
 		leg = ops->pick_read(&map->layout, &ctx.pick);
 	}
 	rcu_read_unlock();

@@ -14,7 +14,7 @@
 #include "uapi/dst_policy.h"
 
 struct bpf_link;
-struct dstb_volume;
+struct dstb_sync;
 
 /**
  * struct dstb_policy - a registered policy
@@ -77,20 +77,24 @@ struct dstb_place_ctx {
  * struct dstb_pick_ctx - the kernel's side of a question to pick_read()
  * @pick:	what the program sees
  * @legs:	the legs
+ * @nodes:	of the layout
  */
 struct dstb_pick_ctx {
 	struct dstb_pick pick;
 	const struct dstb_pick_leg *legs;
+	const struct dstb_layout_node *nodes;
 };
 
 /**
  * struct dstb_resync_ctx - the kernel's side of a question to resync_next()
  * @next:	what the program sees
- * @vol:	whose regions they are
+ * @sync:	for @lacked
+ * @lacked:	finds the next region that a node lacks
  */
 struct dstb_resync_ctx {
 	struct dstb_resync_next next;
-	const struct dstb_volume *vol;
+	const struct dstb_sync *sync;
+	u32 (*lacked)(const struct dstb_sync *sync, u32 from);
 };
 
 /**

@@ -19,9 +19,7 @@
 #include "lib/compat.h"
 #include "lib/event.h"
 #include "lib/name.h"
-#include "node/node.h"
 #include "policy/policy.h"
-#include "resync/resync.h"
 
 #define MEMBER(name)	offsetof(struct dstb_policy_ops, name)
 
@@ -249,7 +247,10 @@ __bpf_kfunc int dstb_pick_view(struct dstb_pick *pick, u32 leg, void *view, u32 
 		memset(view, 0, len);
 		return -ERANGE;
 	}
-	dstb_node_view(ctx->legs[leg].node, &full);
+	dstb_leg_view(&ctx->legs[leg], &full);
+	full.size = ctx->nodes[full.node].size;
+	full.weight = ctx->nodes[full.node].weight;
+	full.zone = ctx->nodes[full.node].zone;
 	memcpy(view, &full, len);
 	return 0;
 }
@@ -289,7 +290,7 @@ __bpf_kfunc u32 dstb_resync_lacked(struct dstb_resync_next *next, u32 from)
 {
 	const struct dstb_resync_ctx *ctx = container_of(next, struct dstb_resync_ctx, next);
 
-	return dstb_resync_region(ctx->vol, min(from, next->nr_regions));
+	return ctx->lacked(ctx->sync, min(from, next->nr_regions));
 }
 
 __bpf_kfunc_end_defs();

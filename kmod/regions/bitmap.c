@@ -17,13 +17,8 @@
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
 
-#include "format/superblock.h"
-#include "members/member.h"
 #include "node/meta_io.h"
-#include "node/node.h"
-#include "regions/bitmap.h"
-#include "regions/write_intent.h"
-#include "volume/volume.h"
+#include "regions/regions.h"
 
 #define BLOCK_BYTES	4096U	/* what is written at once, at least */
 #define BLOCK_SECTORS	(BLOCK_BYTES >> SECTOR_SHIFT)
@@ -74,9 +69,9 @@ static u64 sector_of(const struct dstb_node *node, u32 block)
 }
 
 /* The least that is written where a block has a bad sector. */
-static u32 unit_of(const struct dstb_volume *vol)
+static u32 unit_of(const struct dstb_node_set *set)
 {
-	return clamp(vol->map.layout.block_size >> SECTOR_SHIFT, 1U, BLOCK_SECTORS);
+	return clamp(set->map.layout.block_size >> SECTOR_SHIFT, 1U, BLOCK_SECTORS);
 }
 
 /* How many regions the blocks have. */
@@ -100,9 +95,10 @@ static bool is_medium_error(int err)
  * Reads sectors of the bitmap to map->bits, from @to on. Return: 0, -EUCLEAN when they are damaged,
  * or another errno.
  */
-static int read_sectors(struct dstb_node *node, u32 first, u32 nr, unsigned long *to)
+static int read_sectors(struct dstb_dirty *dirty, struct dstb_node *node, u32 first, u32 nr,
+			unsigned long *to)
 {
-	struct dstb_bitmap *map = node->vol->dirty.map;
+	struct dstb_bitmap *map = dirty->map;
 	u64 words[DST_DISK_BITS_WORDS];
 	struct dstb_raw raw = {
 		.node = node, .op = REQ_OP_READ, .joining = true,
@@ -111,7 +107,7 @@ static int read_sectors(struct dstb_node *node, u32 first, u32 nr, unsigned long
 	u32 i;
 	int err;
 
-	dstb_raw_run(node->vol, &raw, 1);
+	dstb_raw_run(dirty->set, &raw, 1);
 	err = blk_status_to_errno(raw.status);
 	for (i = 0; i < nr && !err; i++) {
 		if (!dstb_disk_bits_decode(&map->buf[i], first + i, words))
@@ -123,24 +119,24 @@ static int read_sectors(struct dstb_node *node, u32 first, u32 nr, unsigned long
 }
 
 /* Reads blocks to map->bits. What can't be read is dirty: then nothing is missed. */
-static int read_blocks(struct dstb_node *node, u32 first, u32 nr)
+static int read_blocks(struct dstb_dirty *dirty, struct dstb_node *node, u32 first, u32 nr)
 {
-	u32 sector = first * BLOCK_SECTORS, unit = unit_of(node->vol), i;
-	unsigned long *bits = node->vol->dirty.map->bits;
+	u32 sector = first * BLOCK_SECTORS, unit = unit_of(dirty->set), i;
+	unsigned long *bits = dirty->map->bits;
 	int err;
 
 	nr *= BLOCK_SECTORS;
-	err = read_sectors(node, sector, nr, bits);
+	err = read_sectors(dirty, node, sector, nr, bits);
 	if (!is_medium_error(err) || err == -EUCLEAN)
 		return err;
 	for (i = 0; i < nr; i += unit) {
-		err = read_sectors(node, sector + i, unit, bits + i * SECTOR_LONGS);
+		err = read_sectors(dirty, node, sector + i, unit, bits + i * SECTOR_LONGS);
 		if (!err)
 			continue;
 		if (!is_medium_error(err) || err == -EUCLEAN)
 			return err;
 		pr_warn_ratelimited("volume %s: node %u: sector %u of the bitmap can't be read: its regions are marked dirty\n",
-				    node->vol->name, node->index, sector + i);
+				    dirty->set->client.name, node->index, sector + i);
 		bitmap_fill(bits + i * SECTOR_LONGS, unit * DST_DISK_BITS);
 	}
 	return 0;
@@ -174,42 +170,43 @@ static void end_round(struct dstb_node *node, const struct dstb_raw *raws, u32 n
 	blk_status_t reported = BLK_STS_OK;
 	u32 i;
 
-	spin_lock_irq(&node->vol->member_lock);
+	spin_lock_irq(&node->set->lock);
 	if (!raws[0].status)
-		dstb_core_stamped(node->vol->core, node->index);
-	spin_unlock_irq(&node->vol->member_lock);
+		dstb_core_stamped(node->set->core, node->index);
+	spin_unlock_irq(&node->set->lock);
 	for (i = 0; i < nr; i++) {
 		if (!raws[i].status || raws[i].status == reported || raws[i].joining)
 			continue;
 		reported = raws[i].status;
-		dstb_member_error(node, reported, "writing the bitmap");
+		dstb_node_error(node, reported, "writing the bitmap");
 	}
 }
 
 /*
  * Writes the round to @joining, or to all nodes in service if that is NULL. Returns the number of
- * requests. They are in vol->raws, sorted by node and then by run.
+ * requests. They are in set->raws, sorted by node and then by run.
  */
-static u32 write_round(struct dstb_volume *vol, struct dstb_node *joining)
+static u32 write_round(struct dstb_dirty *dirty, struct dstb_node *joining)
 {
-	struct dstb_bitmap *map = vol->dirty.map;
+	struct dstb_node_set *set = dirty->set;
+	struct dstb_bitmap *map = dirty->map;
 	u32 i, k, nr = 0;
 
-	for (i = 0; i < (joining ? 1 : vol->nr_data); i++) {
-		struct dstb_node *node = joining ?: vol->nodes[i];
+	for (i = 0; i < (joining ? 1 : set->nr_data); i++) {
+		struct dstb_node *node = joining ?: set->nodes[i];
 
 		if (!joining && READ_ONCE(node->part) == DSTB_DATA_OUTDATED)
 			continue;
 		for (k = 0; k < map->nr_runs; k++)
-			vol->raws[nr++] = (struct dstb_raw) {
+			set->raws[nr++] = (struct dstb_raw) {
 				.node = node, .op = REQ_OP_WRITE, .fua = true, .joining = joining,
 				.sector = sector_of(node, 0) + map->runs[k].first,
 				.nr_sectors = map->runs[k].nr, .buf = map->buf + map->runs[k].at,
 			};
 	}
-	dstb_raw_run(vol, vol->raws, nr);
+	dstb_raw_run(set, set->raws, nr);
 	for (i = 0; i < nr; i += map->nr_runs)
-		end_round(vol->raws[i].node, &vol->raws[i], map->nr_runs);
+		end_round(set->raws[i].node, &set->raws[i], map->nr_runs);
 	return nr;
 }
 
@@ -217,13 +214,13 @@ static u32 write_round(struct dstb_volume *vol, struct dstb_node *joining)
  * Returns 0 if a node in sync stored run @k; a syncing node may be gone when the bits are needed.
  * Returns -EIO if the last copy can't store the run, and -EAGAIN if no node in sync was connected.
  */
-static int run_result(const struct dstb_volume *vol, u32 k, u32 nr_raws)
+static int run_result(const struct dstb_dirty *dirty, u32 k, u32 nr_raws)
 {
 	int err = -EAGAIN;
 
-	for (; k < nr_raws; k += vol->dirty.map->nr_runs) {
-		enum dstb_data_state part = READ_ONCE(vol->raws[k].node->part);
-		blk_status_t status = vol->raws[k].status;
+	for (; k < nr_raws; k += dirty->map->nr_runs) {
+		enum dstb_data_state part = READ_ONCE(dirty->set->raws[k].node->part);
+		blk_status_t status = dirty->set->raws[k].status;
 
 		if (!status && part == DSTB_DATA_IN_SYNC)
 			return 0;
@@ -235,17 +232,17 @@ static int run_result(const struct dstb_volume *vol, u32 k, u32 nr_raws)
 
 /**
  * dstb_bitmap_mark() - a region's bit is to be written
- * @vol:	the volume
+ * @dirty:	the bitmap of the volume
  * @nr:		the region
  *
  * With the block around it, but not with what is known to be bad there.
  * Context: as dstb_bitmap_write().
  */
-void dstb_bitmap_mark(struct dstb_volume *vol, u32 nr)
+void dstb_bitmap_mark(struct dstb_dirty *dirty, u32 nr)
 {
-	struct dstb_bitmap *map = vol->dirty.map;
+	struct dstb_bitmap *map = dirty->map;
 	u32 sector = nr / DST_DISK_BITS, block = round_down(sector, BLOCK_SECTORS);
-	u32 end = block + BLOCK_SECTORS, unit = unit_of(vol);
+	u32 end = block + BLOCK_SECTORS, unit = unit_of(dirty->set);
 
 	if (find_next_bit(map->bad, end, block) == end)
 		bitmap_set(map->marked, block, BLOCK_SECTORS);
@@ -255,21 +252,21 @@ void dstb_bitmap_mark(struct dstb_volume *vol, u32 nr)
 
 /**
  * dstb_bitmap_set() - set the bits of some regions in memory, and mark them to be written
- * @vol:	the volume
+ * @dirty:	the bitmap of the volume
  * @first:	the first region
  * @nr:		how many
  *
  * Context: the volume's meta_wq.
  */
-void dstb_bitmap_set(struct dstb_volume *vol, u32 first, u32 nr)
+void dstb_bitmap_set(struct dstb_dirty *dirty, u32 first, u32 nr)
 {
 	u32 i;
 
 	for (i = first; i < first + nr; i++) {
 		/* Atomic, because writes set other bits of the same word. */
-		set_bit(i, vol->dirty.bits);
+		set_bit(i, dirty->bits);
 		if (i == first || !(i % DST_DISK_BITS))
-			dstb_bitmap_mark(vol, i);
+			dstb_bitmap_mark(dirty, i);
 	}
 }
 
@@ -302,9 +299,9 @@ bool dstb_bitmap_is_bad(const struct dstb_dirty *dirty, u32 nr)
 	return unlikely(test_bit(nr / DST_DISK_BITS, dirty->map->bad));
 }
 
-static void note(struct dstb_volume *vol, u32 first, u32 nr, bool bad)
+static void note(struct dstb_dirty *dirty, u32 first, u32 nr, bool bad)
 {
-	struct dstb_bitmap *map = vol->dirty.map;
+	struct dstb_bitmap *map = dirty->map;
 	u32 i;
 
 	for (i = first; i < first + nr; i++) {
@@ -312,22 +309,22 @@ static void note(struct dstb_volume *vol, u32 first, u32 nr, bool bad)
 			clear_bit(i, map->bad);
 		else if (!test_and_set_bit(i, map->bad))
 			pr_warn_ratelimited("volume %s: sector %u of the bitmap can't be written: writes that need it fail\n",
-					    vol->name, i);
+					    dirty->set->client.name, i);
 	}
 }
 
 /* Begins a round with the marked sectors from @next on. Returns where the next round begins. */
-static u32 fill_round(struct dstb_volume *vol, const unsigned long *bits, u32 base, u32 next,
+static u32 fill_round(struct dstb_dirty *dirty, const unsigned long *bits, u32 base, u32 next,
 		      u32 longest)
 {
-	struct dstb_bitmap *map = vol->dirty.map;
+	struct dstb_bitmap *map = dirty->map;
 	u32 nr;
 
-	spin_lock_irq(&vol->member_lock);
-	begin_round(map, dstb_core_next_stamp(vol->core));
-	spin_unlock_irq(&vol->member_lock);
+	spin_lock_irq(&dirty->set->lock);
+	begin_round(map, dstb_core_next_stamp(dirty->set->core));
+	spin_unlock_irq(&dirty->set->lock);
 	map->stamped = jiffies;
-	while (next < MAX_SECTORS && map->nr_runs < DSTB_MAX_NODES / vol->nr_data) {
+	while (next < MAX_SECTORS && map->nr_runs < DSTB_MAX_NODES / dirty->set->nr_data) {
 		nr = find_next_zero_bit(map->marked, min(next + longest, MAX_SECTORS), next) - next;
 		if (map->used + nr > map->buf_sectors)
 			break;
@@ -341,92 +338,92 @@ static u32 fill_round(struct dstb_volume *vol, const unsigned long *bits, u32 ba
  * Writes the marked sectors, in runs of at most @longest. @bits begins with sector @base. A run
  * with a bad sector stays marked if it can be split. Returns false if no node in sync was there.
  */
-static bool write_runs(struct dstb_volume *vol, const unsigned long *bits, u32 base, u32 longest,
+static bool write_runs(struct dstb_dirty *dirty, const unsigned long *bits, u32 base, u32 longest,
 		       bool needed)
 {
-	struct dstb_bitmap *map = vol->dirty.map;
+	struct dstb_bitmap *map = dirty->map;
 	u32 next = find_first_bit(map->marked, MAX_SECTORS), nr_raws, k;
 	bool ok = true;
 
 	while (next < MAX_SECTORS) {
-		next = fill_round(vol, bits, base, next, longest);
-		nr_raws = write_round(vol, NULL);
+		next = fill_round(dirty, bits, base, next, longest);
+		nr_raws = write_round(dirty, NULL);
 		for (k = 0; k < map->nr_runs; k++) {
 			struct run run = map->runs[k];
-			int err = run_result(vol, k, nr_raws);
+			int err = run_result(dirty, k, nr_raws);
 
-			if (err == -EIO && run.nr > unit_of(vol))
+			if (err == -EIO && run.nr > unit_of(dirty->set))
 				continue;
 			bitmap_clear(map->marked, run.first, run.nr);
 			if (err == -EAGAIN)
 				ok = false;
 			else if (needed)
-				note(vol, run.first, run.nr, err);
+				note(dirty, run.first, run.nr, err);
 		}
 	}
 	return ok;
 }
 
-static bool write_marked(struct dstb_volume *vol, const unsigned long *bits, u32 base, bool needed)
+static bool write_marked(struct dstb_dirty *dirty, const unsigned long *bits, u32 base, bool needed)
 {
-	bool ok = write_runs(vol, bits, base, BATCH * BLOCK_SECTORS, needed);
+	bool ok = write_runs(dirty, bits, base, BATCH * BLOCK_SECTORS, needed);
 
-	return write_runs(vol, bits, base, unit_of(vol), needed) && ok;
+	return write_runs(dirty, bits, base, unit_of(dirty->set), needed) && ok;
 }
 
 /*
  * Writes blocks with bits that are about to be set in memory, where they are taken for durable: but
  * not those of sectors that are bad. Nobody may be there: who comes is given all of it.
  */
-static void write_blocks(struct dstb_volume *vol, unsigned long *bits, u32 first, u32 nr)
+static void write_blocks(struct dstb_dirty *dirty, unsigned long *bits, u32 first, u32 nr)
 {
-	bitmap_set(vol->dirty.map->marked, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
-	write_marked(vol, bits, first * BLOCK_SECTORS, true);
+	bitmap_set(dirty->map->marked, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
+	write_marked(dirty, bits, first * BLOCK_SECTORS, true);
 	/* It is tried again, whatever becomes of who is being let in. */
-	if (dstb_bitmap_any_bad(&vol->dirty))
-		dstb_dirty_kick(vol);
+	if (dstb_bitmap_any_bad(dirty))
+		dstb_dirty_kick(dirty);
 }
 
 /**
  * dstb_bitmap_write() - write what was marked, to every node in service
- * @vol:	the volume
+ * @dirty:	the bitmap of the volume
  * @needed:	requests wait for it. If a sector can't be written, they are to fail
  *
  * Context: the volume's meta_wq, or while the volume is made or stopped.
  * Return: whether each of it is on a node in sync, or dstb_bitmap_is_bad().
  */
-bool dstb_bitmap_write(struct dstb_volume *vol, bool needed)
+bool dstb_bitmap_write(struct dstb_dirty *dirty, bool needed)
 {
-	return write_marked(vol, vol->dirty.bits, 0, needed);
+	return write_marked(dirty, dirty->bits, 0, needed);
 }
 
 /*
  * Is a node in sync waited for? Where it is not, writes need no bit on a medium to fail there; who
  * comes back is given it before it gets any.
  */
-static bool any_awaited(const struct dstb_volume *vol)
+static bool any_awaited(const struct dstb_node_set *set)
 {
 	u32 i;
 
-	for (i = 0; i < vol->nr_data; i++)
-		if (dstb_node_in_sync(vol->nodes[i]) && !READ_ONCE(vol->nodes[i]->impatient))
+	for (i = 0; i < set->nr_data; i++)
+		if (dstb_node_in_sync(set->nodes[i]) && !READ_ONCE(set->nodes[i]->impatient))
 			return true;
 	return false;
 }
 
 /**
  * dstb_bitmap_commit() - write what was marked, durably, for the requests that wait for it
- * @vol:	the volume
+ * @dirty:	the bitmap of the volume
  *
  * Context: the volume's meta_wq.
  * Return: true if the requests may go on; false if they must wait for a node to return.
  */
-bool dstb_bitmap_commit(struct dstb_volume *vol)
+bool dstb_bitmap_commit(struct dstb_dirty *dirty)
 {
-	bool written = dstb_bitmap_write(vol, true);
+	bool written = dstb_bitmap_write(dirty, true);
 
-	dstb_fault_wait(&vol->faults, &vol->faults.intent_ms);
-	return written || READ_ONCE(vol->gate_dead) || !any_awaited(vol);
+	dstb_fault_wait(&dirty->set->faults, &dirty->set->faults.intent_ms);
+	return written || READ_ONCE(dirty->set->client.dead) || !any_awaited(dirty->set);
 }
 
 /**
@@ -443,89 +440,85 @@ bool dstb_bitmap_any_bad(const struct dstb_dirty *dirty)
 
 /**
  * dstb_bitmap_retry() - try again to write what no copy in sync took
- * @vol:	the volume
+ * @dirty:	the bitmap of the volume
  *
  * Context: the volume's meta_wq.
  * Return: whether some of it is bad still.
  */
-bool dstb_bitmap_retry(struct dstb_volume *vol)
+bool dstb_bitmap_retry(struct dstb_dirty *dirty)
 {
-	bitmap_copy(vol->dirty.map->marked, vol->dirty.map->bad, MAX_SECTORS);
-	write_runs(vol, vol->dirty.bits, 0, unit_of(vol), true);
-	return dstb_bitmap_any_bad(&vol->dirty);
+	bitmap_copy(dirty->map->marked, dirty->map->bad, MAX_SECTORS);
+	write_runs(dirty, dirty->bits, 0, unit_of(dirty->set), true);
+	return dstb_bitmap_any_bad(dirty);
 }
 
 /**
  * dstb_bitmap_restamp() - write a new stamp, so that a rollback shows although no bit changes
- * @vol:	the volume, which is being written to
+ * @dirty:	the bitmap of the volume, which is being written to
  * @age:	only if the last stamp is older than so many jiffies
  *
  * Context: the volume's meta_wq.
  */
-void dstb_bitmap_restamp(struct dstb_volume *vol, unsigned long age)
+void dstb_bitmap_restamp(struct dstb_dirty *dirty, unsigned long age)
 {
-	if (jiffies - vol->dirty.map->stamped < age || dstb_bitmap_is_bad(&vol->dirty, 0))
+	if (jiffies - dirty->map->stamped < age || dstb_bitmap_is_bad(dirty, 0))
 		return;
-	dstb_bitmap_mark(vol, 0);
-	dstb_bitmap_write(vol, false);
+	dstb_bitmap_mark(dirty, 0);
+	dstb_bitmap_write(dirty, false);
 }
 
 /* Writes sectors durably to a node that is not in service yet. */
-static int give(struct dstb_node *node, u32 first, u32 nr)
+static int give(struct dstb_dirty *dirty, struct dstb_node *node, u32 first, u32 nr)
 {
-	struct dstb_volume *vol = node->vol;
-
-	begin_round(vol->dirty.map, vol->core->stamp);
-	add_run(vol->dirty.map, vol->dirty.bits + first * SECTOR_LONGS, first, nr);
-	write_round(vol, node);
-	return blk_status_to_errno(vol->raws[0].status);
+	begin_round(dirty->map, dirty->set->core->stamp);
+	add_run(dirty->map, dirty->bits + first * SECTOR_LONGS, first, nr);
+	write_round(dirty, node);
+	return blk_status_to_errno(dirty->set->raws[0].status);
 }
 
 /* Gives blocks to a node, without what it does not take. */
-static int give_each(struct dstb_node *node, u32 first, u32 nr)
+static int give_each(struct dstb_dirty *dirty, struct dstb_node *node, u32 first, u32 nr)
 {
-	struct dstb_volume *vol = node->vol;
-	u32 i = first * BLOCK_SECTORS, end = i + nr * BLOCK_SECTORS, unit = unit_of(vol);
+	u32 i = first * BLOCK_SECTORS, end = i + nr * BLOCK_SECTORS, unit = unit_of(dirty->set);
 	int err;
 
 	for (; i < end; i += unit) {
-		err = give(node, i, unit);
+		err = give(dirty, node, i, unit);
 		if (err && !is_medium_error(err))
 			return err;
 		if (err)
-			note(vol, i, unit, true);
+			note(dirty, i, unit, true);
 	}
 	return 0;
 }
 
 /**
  * dstb_bitmap_write_all() - give a node the whole bitmap, durably
+ * @dirty:	the bitmap of the volume
  * @node:	the node, not in service yet
  *
  * One that nobody can do without need not take all of it: dstb_bitmap_is_bad().
  * Context: the volume's meta_wq, or while the volume is made or stopped.
  * Return: 0 or a negative errno.
  */
-int dstb_bitmap_write_all(struct dstb_node *node)
+int dstb_bitmap_write_all(struct dstb_dirty *dirty, struct dstb_node *node)
 {
-	struct dstb_dirty *dirty = &node->vol->dirty;
 	struct dstb_bitmap *map = dirty->map;
 	u32 first, nr;
 	int err = 0;
 
 	for (first = 0; first < map->nr_blocks && !err; first += nr) {
 		nr = min(map->nr_blocks - first, BATCH);
-		err = give(node, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
-		if (is_medium_error(err) && !dstb_member_may_give_up(node, DSTB_GIVE_UP_BROKEN))
-			err = give_each(node, first, nr);
+		err = give(dirty, node, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
+		if (is_medium_error(err) && !dstb_node_may_give_up(node, DSTB_GIVE_UP_BROKEN))
+			err = give_each(dirty, node, first, nr);
 	}
 	return err;
 }
 
 /* Adds what a node's bitmap says. @tell: news are written to the nodes in service before. */
-static int add_bits(struct dstb_node *node, bool tell)
+static int add_bits(struct dstb_dirty *dirty, struct dstb_node *node, bool tell)
 {
-	struct dstb_dirty *dirty = &node->vol->dirty;
 	struct dstb_bitmap *map = dirty->map;
 	u32 first, nr, bits, bit;
 	unsigned long *ours;
@@ -533,7 +526,7 @@ static int add_bits(struct dstb_node *node, bool tell)
 
 	for (first = 0; first < map->nr_blocks; first += nr) {
 		nr = min(map->nr_blocks - first, BATCH);
-		err = read_blocks(node, first, nr);
+		err = read_blocks(dirty, node, first, nr);
 		if (err)
 			return err;
 		bits = regions_in(dirty, first, nr);
@@ -542,7 +535,7 @@ static int add_bits(struct dstb_node *node, bool tell)
 			continue;
 		bitmap_or(map->bits, map->bits, ours, bits);
 		if (tell)
-			write_blocks(node->vol, map->bits, first, nr);
+			write_blocks(dirty, map->bits, first, nr);
 		/* One by one: writes set others in the same word meanwhile. */
 		for_each_set_bit(bit, map->bits, bits)
 			set_bit(bit, ours);
@@ -552,6 +545,7 @@ static int add_bits(struct dstb_node *node, bool tell)
 
 /**
  * dstb_bitmap_merge() - take what a returning node's bitmap says into the volume's
+ * @dirty:	the bitmap of the volume
  * @node:	the node, not in service yet
  *
  * A write that finds a bit set takes it for durable: so it is written to the nodes in service
@@ -559,33 +553,33 @@ static int add_bits(struct dstb_node *node, bool tell)
  * Context: the volume's meta_wq.
  * Return: 0, -EUCLEAN when it is damaged, or another negative errno.
  */
-int dstb_bitmap_merge(struct dstb_node *node)
+int dstb_bitmap_merge(struct dstb_dirty *dirty, struct dstb_node *node)
 {
-	return add_bits(node, true);
+	return add_bits(dirty, node, true);
 }
 
 /**
  * dstb_bitmap_read() - take what a node's bitmap says into that of a volume that is being made
+ * @dirty:	the bitmap of the volume
  * @node:	the node
  *
  * When all have been read, each is given all of it: dstb_bitmap_write_all().
  * Context: process, may sleep.
  * Return: 0, -EUCLEAN when it is damaged, or another negative errno.
  */
-int dstb_bitmap_read(struct dstb_node *node)
+int dstb_bitmap_read(struct dstb_dirty *dirty, struct dstb_node *node)
 {
-	return add_bits(node, false);
+	return add_bits(dirty, node, false);
 }
 
 /**
  * dstb_bitmap_fill() - every region is dirty now, durably
- * @vol:	the volume
+ * @dirty:	the bitmap of the volume
  *
  * Context: the volume's meta_wq.
  */
-void dstb_bitmap_fill(struct dstb_volume *vol)
+void dstb_bitmap_fill(struct dstb_dirty *dirty)
 {
-	struct dstb_dirty *dirty = &vol->dirty;
 	struct dstb_bitmap *map = dirty->map;
 	u32 first, nr;
 
@@ -593,7 +587,7 @@ void dstb_bitmap_fill(struct dstb_volume *vol)
 		nr = min(map->nr_blocks - first, BATCH);
 		bitmap_zero(map->bits, nr * BLOCK_BITS);
 		bitmap_set(map->bits, 0, regions_in(dirty, first, nr));
-		write_blocks(vol, map->bits, first, nr);
+		write_blocks(dirty, map->bits, first, nr);
 	}
 	bitmap_set(dirty->bits, 0, dirty->nr_regions);
 }
@@ -662,4 +656,39 @@ void dstb_bitmap_exit(struct dstb_dirty *dirty)
 	kvfree(map->bits);
 	vfree(map->buf);
 	kfree(map);
+}
+
+/**
+ * dstb_dirty_kick() - a node came or went: set bits that could not be set before
+ * @dirty:	the bitmap of the volume
+ *
+ * Context: any.
+ */
+void dstb_dirty_kick(struct dstb_dirty *dirty)
+{
+	/* The bitmap is whoever makes the volume's until then: dstb_member_start() kicks it. */
+	if (!dirty->bits || !READ_ONCE(dirty->set->started))
+		return;
+	/* Another one may take what nobody took. */
+	WRITE_ONCE(dirty->bad_pause, 1);
+	dstb_meta_now(&dirty->intent_work);
+}
+
+/**
+ * dstb_node_lacked() - how much a node lacks
+ * @dirty:	the bitmap of the volume
+ * @node:	the node
+ *
+ * Context: any, while the volume is there.
+ * Return: sectors in regions that it lacks.
+ */
+u64 dstb_node_lacked(const struct dstb_dirty *dirty, const struct dstb_node *node)
+{
+	const unsigned long *lacks;
+
+	if (!dirty->bits || node->config.witness || READ_ONCE(node->part) == DSTB_DATA_IN_SYNC)
+		return 0;
+	guard(rcu)(); /* resize.c replaces the bitmaps */
+	lacks = READ_ONCE(node->part) == DSTB_DATA_SYNCING ? node->lacks : dirty->bits;
+	return (u64)bitmap_weight(lacks, dirty->nr_regions) << dirty->shift;
 }

@@ -8,27 +8,19 @@
  * - Its bits are not cleared before it has ended: no bit is, while there is a span.
  * - It does not run while the resync copies one of its regions.
  */
-#include "io/io.h"
-#include "regions/bitmap.h"
-#include "regions/span.h"
-#include "volume/volume.h"
+#include "regions/regions.h"
 
 /* A disk may take long to zero a range. What waits in its queue counts for the I/O timeout. */
 #define MAX_RUNNING	8
 
-static struct dstb_io *io_of(struct dstb_span *span)
-{
-	return container_of(span, struct dstb_io, span);
-}
-
-static bool covers(const struct dstb_span *span, u32 region)
+static bool covers(const struct dstb_intent *span, u32 region)
 {
 	return in_range(region, span->first, span->nr);
 }
 
 static void start_marked(struct dstb_spans *spans)
 {
-	struct dstb_span *span, *next;
+	struct dstb_intent *span, *next;
 
 	lockdep_assert_held(&spans->lock);
 	list_for_each_entry_safe(span, next, &spans->marked, list) {
@@ -37,15 +29,15 @@ static void start_marked(struct dstb_spans *spans)
 		if (covers(span, spans->locked))
 			continue;
 		list_move_tail(&span->list, &spans->running);
-		dstb_io_resume(io_of(span));
+		container_of(spans, struct dstb_dirty, spans)->ops->resume(span);
 	}
 }
 
 static void mark_work_fn(void *arg)
 {
 	struct dstb_spans *spans = arg;
-	struct dstb_volume *vol = container_of(spans, struct dstb_volume, dirty.spans);
-	struct dstb_span *span;
+	struct dstb_dirty *dirty = container_of(spans, struct dstb_dirty, spans);
+	struct dstb_intent *span;
 	LIST_HEAD(batch);
 	bool done;
 
@@ -54,11 +46,10 @@ static void mark_work_fn(void *arg)
 	spin_unlock_irq(&spans->lock);
 	smp_mb(); /* @nr_unmarked, then the bits: pairs with is_durable() */
 	list_for_each_entry(span, &batch, list)
-		dstb_bitmap_set(vol, span->first, span->nr);
-	done = dstb_bitmap_commit(vol);
+		dstb_bitmap_set(dirty, span->first, span->nr);
+	done = dstb_bitmap_commit(dirty);
 	list_for_each_entry(span, &batch, list)
-		if (done && dstb_bitmap_range_is_bad(&vol->dirty, span->first, span->nr))
-			io_of(span)->status = BLK_STS_IOERR;
+		span->bad = done && dstb_bitmap_range_is_bad(dirty, span->first, span->nr);
 
 	spin_lock_irq(&spans->lock);
 	if (done) {
@@ -76,46 +67,48 @@ static void mark_work_fn(void *arg)
 
 /**
  * dstb_span_begin() - prepare the regions of a long discard
- * @io:		the request, of a volume with a bitmap
+ * @dirty:	the bitmap of the volume
+ * @span:	the request
+ * @sector:	its first sector
+ * @nr_sectors:	its length
  *
- * The request is resumed when it may be sent. Its status is an error then if its bits can't be
+ * The request is resumed when it may be sent. It is marked bad then if its bits can't be
  * written. It needs dstb_span_end() in both cases.
  *
  * Context: any.
  */
-void dstb_span_begin(struct dstb_io *io)
+void dstb_span_begin(struct dstb_dirty *dirty, struct dstb_intent *span, u64 sector, u32 nr_sectors)
 {
-	struct dstb_dirty *dirty = &io->vol->dirty;
-	u64 sector = io->bio->bi_iter.bi_sector;
 	struct dstb_spans *spans = &dirty->spans;
 	unsigned long flags;
 
-	io->span.first = dstb_dirty_region(dirty, sector);
-	io->span.nr = dstb_dirty_region(dirty, sector + io->nr_sectors - 1) - io->span.first + 1;
+	span->first = dstb_dirty_region(dirty, sector);
+	span->nr = dstb_dirty_region(dirty, sector + nr_sectors - 1) - span->first + 1;
 	spin_lock_irqsave(&spans->lock, flags);
 	WRITE_ONCE(spans->nr, spans->nr + 1);
 	WRITE_ONCE(spans->nr_unmarked, spans->nr_unmarked + 1);
-	list_add_tail(&io->span.list, &spans->unmarked);
+	list_add_tail(&span->list, &spans->unmarked);
 	dstb_meta_now(&spans->work);
 	spin_unlock_irqrestore(&spans->lock, flags);
 }
 
 /**
  * dstb_span_end() - a span has ended on all nodes, and it is recorded which ones missed it
- * @io:		the request
+ * @dirty:	the bitmap of the volume
+ * @span:	the request
  *
  * Context: any.
  */
-void dstb_span_end(struct dstb_io *io)
+void dstb_span_end(struct dstb_dirty *dirty, struct dstb_intent *span)
 {
-	struct dstb_spans *spans = &io->vol->dirty.spans;
+	struct dstb_spans *spans = &dirty->spans;
 
 	guard(spinlock_irqsave)(&spans->lock);
-	list_del(&io->span.list);
+	list_del(&span->list);
 	/* Unclean regions and lost nodes are noted by now: pairs with may_clean() */
 	smp_store_release(&spans->nr, spans->nr - 1);
 	start_marked(spans);
-	wake_up_all(&io->vol->dirty.wait);
+	wake_up_all(&dirty->wait);
 }
 
 /**
@@ -128,7 +121,7 @@ void dstb_span_end(struct dstb_io *io)
  */
 bool dstb_spans_try_lock(struct dstb_spans *spans, u32 region)
 {
-	struct dstb_span *span;
+	struct dstb_intent *span;
 	unsigned long flags;
 	bool busy = false;
 

@@ -18,16 +18,8 @@
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
 
-#include "format/superblock.h"
-#include "io/io.h"
-#include "lib/work.h"
-#include "members/member.h"
 #include "node/meta_io.h"
-#include "node/node.h"
-#include "regions/bitmap.h"
-#include "regions/write_intent.h"
-#include "resync/resync.h"
-#include "volume/volume.h"
+#include "regions/regions.h"
 
 #define BAD_MAX		(60UL * HZ)	/* until a bad sector is tried again, at most */
 #define IDLE		(5 * HZ)	/* without a write before a region is cleaned */
@@ -76,12 +68,12 @@ static bool is_short(const struct dstb_dirty *dirty)
 	return READ_ONCE(dirty->nr_free) < dirty->nr_slots / 16;
 }
 
-static void resume_all(struct list_head *waiters)
+static void resume_all(const struct dstb_dirty *dirty, struct list_head *waiters)
 {
-	struct dstb_io *io, *next;
+	struct dstb_intent *intent, *next;
 
-	list_for_each_entry_safe(io, next, waiters, overlap.wait)
-		dstb_io_resume(io);
+	list_for_each_entry_safe(intent, next, waiters, list)
+		dirty->ops->resume(intent);
 }
 
 /*
@@ -90,21 +82,21 @@ static void resume_all(struct list_head *waiters)
  */
 static void give_free(struct dstb_dirty *dirty, struct dstb_region *region)
 {
-	struct dstb_io *io;
+	struct dstb_intent *intent;
 	unsigned long flags;
 
 	spin_lock_irqsave(&dirty->lock, flags);
-	io = list_first_entry_or_null(&dirty->starved, struct dstb_io, overlap.wait);
-	if (io) {
-		list_del(&io->overlap.wait);
-		io->region = region;
+	intent = list_first_entry_or_null(&dirty->starved, struct dstb_intent, list);
+	if (intent) {
+		list_del(&intent->list);
+		intent->region = region;
 	} else {
 		list_add(&region->queue, &dirty->free);
 		dirty->nr_free++;
 	}
 	spin_unlock_irqrestore(&dirty->lock, flags);
-	if (io)
-		dstb_io_resume(io);
+	if (intent)
+		dirty->ops->resume(intent);
 }
 
 static void region_init(struct dstb_region *region, u32 nr, u8 state)
@@ -120,25 +112,23 @@ static void region_init(struct dstb_region *region, u32 nr, u8 state)
 /* ---- requests ---- */
 
 /* No slot is left: the request waits until a region is cleaned. */
-static bool starve(struct dstb_volume *vol, struct dstb_io *io)
+static bool starve(struct dstb_dirty *dirty, struct dstb_intent *intent)
 {
-	struct dstb_dirty *dirty = &vol->dirty;
 	unsigned long flags;
 	bool wait;
 
 	spin_lock_irqsave(&dirty->lock, flags);
 	wait = !dirty->nr_free;
 	if (wait)
-		list_add_tail(&io->overlap.wait, &dirty->starved);
+		list_add_tail(&intent->list, &dirty->starved);
 	spin_unlock_irqrestore(&dirty->lock, flags);
 	if (wait)
 		dstb_meta_now(&dirty->clean_work);
 	return wait;
 }
 
-static void set_later(struct dstb_volume *vol, struct dstb_region *region)
+static void set_later(struct dstb_dirty *dirty, struct dstb_region *region)
 {
-	struct dstb_dirty *dirty = &vol->dirty;
 	unsigned long flags;
 
 	spin_lock_irqsave(&dirty->lock, flags);
@@ -162,41 +152,43 @@ static bool is_durable(const struct dstb_dirty *dirty, u32 nr)
 }
 
 static enum dstb_dirty_verdict enter(const struct dstb_dirty *dirty, struct dstb_region *region,
-				     struct dstb_io *io)
+				     struct dstb_intent *intent, bool nowait)
 {
 	if (region->state == REGION_SET && !region->locked) {
 		region->count++;
-		io->region = region;
+		intent->region = region;
 		return DSTB_DIRTY_GO;
 	}
 	if (is_bad(dirty, region))
 		return DSTB_DIRTY_FAILS;
-	if (io->opf & REQ_NOWAIT)
+	if (nowait)
 		return DSTB_DIRTY_AGAIN;
-	list_add_tail(&io->overlap.wait, &region->waiters);
+	list_add_tail(&intent->list, &region->waiters);
 	return DSTB_DIRTY_WAITS;
 }
 
 /**
  * dstb_dirty_begin() - a write is about to be sent
- * @vol:	the volume, with dirty tracking
- * @io:		the write; it lies in one region
+ * @dirty:	the bitmap of the volume, with dirty tracking
+ * @intent:	the write; it lies in one region
+ * @sector:	its first sector
+ * @nowait:	it must not wait
  *
  * Context: any.
  * Return: DSTB_DIRTY_GO when the region's bit is durable, with a count that dstb_dirty_end() drops.
  */
-enum dstb_dirty_verdict dstb_dirty_begin(struct dstb_volume *vol, struct dstb_io *io)
+enum dstb_dirty_verdict dstb_dirty_begin(struct dstb_dirty *dirty, struct dstb_intent *intent,
+					 u64 sector, bool nowait)
 {
-	struct dstb_dirty *dirty = &vol->dirty;
-	u32 nr = dstb_dirty_region(dirty, io->bio->bi_iter.bi_sector);
+	u32 nr = dstb_dirty_region(dirty, sector);
 	struct dstb_dirty_bucket *bucket = bucket_of(dirty, nr);
 	/* One that waited for a slot has it: give_free() */
-	struct dstb_region *region, *fresh = io->region;
-	bool nowait = io->opf & REQ_NOWAIT, set, bad;
+	struct dstb_region *region, *fresh = intent->region;
+	bool set, bad;
 	enum dstb_dirty_verdict verdict;
 	unsigned long flags;
 
-	io->region = NULL;
+	intent->region = NULL;
 again:
 	spin_lock_irqsave(&bucket->lock, flags);
 	region = find(bucket, nr);
@@ -210,7 +202,7 @@ again:
 		goto again;
 	}
 	if (region || bad) {
-		verdict = bad ? DSTB_DIRTY_FAILS : enter(dirty, region, io);
+		verdict = bad ? DSTB_DIRTY_FAILS : enter(dirty, region, intent, nowait);
 		spin_unlock_irqrestore(&bucket->lock, flags);
 		return verdict;
 	}
@@ -220,10 +212,10 @@ again:
 		hlist_add_head(&fresh->hash, &bucket->regions);
 		if (!set)
 			set_bit(nr, dirty->bits);
-		verdict = enter(dirty, fresh, io);
+		verdict = enter(dirty, fresh, intent, nowait);
 		spin_unlock_irqrestore(&bucket->lock, flags);
 		if (!set)
-			set_later(vol, fresh);
+			set_later(dirty, fresh);
 		else
 			dstb_meta_later(&dirty->clean_work, IDLE);
 		return verdict;
@@ -238,22 +230,21 @@ again:
 		goto again;
 	if (nowait)
 		return DSTB_DIRTY_AGAIN;
-	if (!starve(vol, io))
+	if (!starve(dirty, intent))
 		goto again;
 	return DSTB_DIRTY_WAITS;
 }
 
 /**
  * dstb_dirty_end() - a write is over on all its legs, and who missed it is recorded
- * @vol:	the volume
- * @io:		the write
+ * @dirty:	the bitmap of the volume
+ * @intent:	the write
  *
  * Context: any.
  */
-void dstb_dirty_end(struct dstb_volume *vol, struct dstb_io *io)
+void dstb_dirty_end(struct dstb_dirty *dirty, struct dstb_intent *intent)
 {
-	struct dstb_dirty *dirty = &vol->dirty;
-	struct dstb_region *region = io->region;
+	struct dstb_region *region = intent->region;
 	struct dstb_dirty_bucket *bucket = bucket_of(dirty, region->nr);
 	unsigned long flags;
 	bool wake;
@@ -262,93 +253,91 @@ void dstb_dirty_end(struct dstb_volume *vol, struct dstb_io *io)
 	region->stamp = jiffies;
 	wake = !--region->count && region->locked;
 	spin_unlock_irqrestore(&bucket->lock, flags);
-	io->region = NULL;
+	intent->region = NULL;
 	if (wake)
 		wake_up_all(&dirty->wait);
 }
 
 /**
  * dstb_dirty_unclean() - a write failed, on some legs maybe
- * @vol:	the volume
- * @io:		the write, which is still counted in its region, or as a span
+ * @dirty:	the bitmap of the volume
+ * @intent:	the write, which is still counted in its region, or as a span
  *
  * Until resync has made the copies the same, only the first is believed.
  * Context: any.
  */
-void dstb_dirty_unclean(struct dstb_volume *vol, struct dstb_io *io)
+void dstb_dirty_unclean(struct dstb_dirty *dirty, struct dstb_intent *intent)
 {
 	u32 i;
 
-	if (io->region)
-		set_bit(io->region->nr, vol->dirty.unclean);
-	for (i = 0; i < io->span.nr; i++)
-		set_bit(io->span.first + i, vol->dirty.unclean);
-	if (!READ_ONCE(vol->gate_dead) && READ_ONCE(vol->started))
-		dstb_resync_kick(vol);
+	if (intent->region)
+		set_bit(intent->region->nr, dirty->unclean);
+	for (i = 0; i < intent->nr; i++)
+		set_bit(intent->first + i, dirty->unclean);
+	if (!READ_ONCE(dirty->set->client.dead) && READ_ONCE(dirty->set->started))
+		dirty->ops->unclean(dirty->set);
 }
 
 /**
  * dstb_dirty_doubt() - what was written lately may be gone from the copy that is believed
- * @vol:	the volume
+ * @dirty:	the bitmap of the volume
  *
  * Others may have it: until all are the same again, the first is believed.
  * Context: any.
  */
-void dstb_dirty_doubt(struct dstb_volume *vol)
+void dstb_dirty_doubt(struct dstb_dirty *dirty)
 {
-	struct dstb_dirty *dirty = &vol->dirty;
+	struct dstb_node_set *set = dirty->set;
 	unsigned long flags;
 	u32 nr;
 
 	if (!dirty->bits)
 		return;
 	/* The region that is just being compared, too: it is compared once more. */
-	spin_lock_irqsave(&vol->member_lock, flags);
+	spin_lock_irqsave(&set->lock, flags);
 	WRITE_ONCE(dirty->doubts, dirty->doubts + 1);
-	spin_unlock_irqrestore(&vol->member_lock, flags);
+	spin_unlock_irqrestore(&set->lock, flags);
 	rcu_read_lock(); /* resize.c replaces the bitmaps */
 	for_each_set_bit(nr, dirty->bits, dirty->nr_regions)
 		set_bit(nr, dirty->unclean);
 	rcu_read_unlock();
-	if (!READ_ONCE(vol->gate_dead) && READ_ONCE(vol->started))
-		dstb_resync_kick(vol);
+	if (!READ_ONCE(set->client.dead) && READ_ONCE(set->started))
+		dirty->ops->unclean(set);
 }
 
 /**
  * dstb_dirty_doubt_later() - what dstb_dirty_flush_failed() has asked for
- * @vol:	the volume
+ * @dirty:	the bitmap of the volume
  *
  * Once a second at most: all is compared again. Until then no bit is cleared.
  * Context: process; the volume's meta_wq.
+ * Return: true if it must be called again in a second.
  */
-void dstb_dirty_doubt_later(struct dstb_volume *vol)
+bool dstb_dirty_doubt_later(struct dstb_dirty *dirty)
 {
-	struct dstb_dirty *dirty = &vol->dirty;
-
 	if (!READ_ONCE(dirty->doubt))
-		return;
-	if (time_before(jiffies, dirty->doubt_stamp + HZ)) {
-		dstb_meta_later(&vol->member_work, HZ);
-		return;
-	}
+		return false;
+	if (time_before(jiffies, dirty->doubt_stamp + HZ))
+		return true;
 	WRITE_ONCE(dirty->doubt, false);
 	dirty->doubt_stamp = jiffies;
-	dstb_dirty_doubt(vol);
+	dstb_dirty_doubt(dirty);
+	return false;
 }
 
 /**
  * dstb_dirty_flush_failed() - a node that is not put out by that could not be flushed
- * @vol:	the volume
+ * @dirty:	the bitmap of the volume
  *
  * Whoever waited for the flush has been told, or is about to be.
  * Context: any.
  */
-void dstb_dirty_flush_failed(struct dstb_volume *vol)
+void dstb_dirty_flush_failed(struct dstb_dirty *dirty)
 {
-	if (!vol->dirty.bits)
+	if (!dirty->bits)
 		return;
-	WRITE_ONCE(vol->dirty.doubt, true);
-	dstb_member_kick(vol);
+	WRITE_ONCE(dirty->doubt, true);
+	dstb_nodes_kick_commit(dirty->set);
 }
 
 /* ---- resync ---- */
@@ -369,16 +358,15 @@ static bool is_quiet(struct dstb_dirty *dirty, u32 nr)
 
 /**
  * dstb_dirty_lock() - keep writers out of a region, wait until none is left in it
- * @vol:	the volume
+ * @dirty:	the bitmap of the volume
  * @nr:		the region; its bit is set
  * @stop:	gives up when it is set; the volume's dirty.wait is to be woken then
  *
  * Context: process, may sleep; one region at a time, until dstb_dirty_unlock().
  * Return: whether it is locked.
  */
-bool dstb_dirty_lock(struct dstb_volume *vol, u32 nr, const bool *stop)
+bool dstb_dirty_lock(struct dstb_dirty *dirty, u32 nr, const bool *stop)
 {
-	struct dstb_dirty *dirty = &vol->dirty;
 	struct dstb_dirty_bucket *bucket = bucket_of(dirty, nr);
 	struct dstb_region *region;
 	bool quiet;
@@ -395,20 +383,19 @@ bool dstb_dirty_lock(struct dstb_volume *vol, u32 nr, const bool *stop)
 	/* A writer may wait for a node that is lost, for as long as that is. */
 	wait_event(dirty->wait, (quiet = is_quiet(dirty, nr)) || READ_ONCE(*stop));
 	if (!quiet)
-		dstb_dirty_unlock(vol, nr);
+		dstb_dirty_unlock(dirty, nr);
 	return quiet;
 }
 
 /**
  * dstb_dirty_unlock() - let writers into a region again
- * @vol:	the volume
+ * @dirty:	the bitmap of the volume
  * @nr:		the region
  *
  * Context: process.
  */
-void dstb_dirty_unlock(struct dstb_volume *vol, u32 nr)
+void dstb_dirty_unlock(struct dstb_dirty *dirty, u32 nr)
 {
-	struct dstb_dirty *dirty = &vol->dirty;
 	struct dstb_dirty_bucket *bucket = bucket_of(dirty, nr);
 	struct dstb_region *region;
 	LIST_HEAD(waiters);
@@ -420,15 +407,15 @@ void dstb_dirty_unlock(struct dstb_volume *vol, u32 nr)
 	if (region == &dirty->resync)
 		hlist_del(&region->hash);
 	spin_unlock_irq(&bucket->lock);
-	resume_all(&waiters);
+	resume_all(dirty, &waiters);
 	dstb_spans_unlock(&dirty->spans);
 }
 
 /* ---- setting bits ---- */
 
-static void region_set(struct dstb_volume *vol, struct dstb_region *region)
+static void region_set(struct dstb_dirty *dirty, struct dstb_region *region)
 {
-	struct dstb_dirty_bucket *bucket = bucket_of(&vol->dirty, region->nr);
+	struct dstb_dirty_bucket *bucket = bucket_of(dirty, region->nr);
 	unsigned long flags;
 	LIST_HEAD(waiters);
 	bool wake;
@@ -440,17 +427,17 @@ static void region_set(struct dstb_volume *vol, struct dstb_region *region)
 		list_splice_init(&region->waiters, &waiters);
 	spin_unlock_irqrestore(&bucket->lock, flags);
 	if (wake)
-		wake_up_all(&vol->dirty.wait);
-	resume_all(&waiters);
+		wake_up_all(&dirty->wait);
+	resume_all(dirty, &waiters);
 }
 
 /*
  * Its bit can't be set: who waits fails. The bit stays in memory, so that it is written when the
  * sector is taken again; until then nobody believes it. One that resync has locked stays.
  */
-static bool drop_region(struct dstb_volume *vol, struct dstb_region *region)
+static bool drop_region(struct dstb_dirty *dirty, struct dstb_region *region)
 {
-	struct dstb_dirty_bucket *bucket = bucket_of(&vol->dirty, region->nr);
+	struct dstb_dirty_bucket *bucket = bucket_of(dirty, region->nr);
 	LIST_HEAD(waiters);
 	bool locked;
 
@@ -461,22 +448,21 @@ static bool drop_region(struct dstb_volume *vol, struct dstb_region *region)
 		hlist_del(&region->hash);
 	spin_unlock_irq(&bucket->lock);
 	if (locked)
-		wake_up_all(&vol->dirty.wait);
+		wake_up_all(&dirty->wait);
 	else
-		give_free(&vol->dirty, region);
-	resume_all(&waiters);
+		give_free(dirty, region);
+	resume_all(dirty, &waiters);
 	return !locked;
 }
 
 /* All of them, but for those that are bad; or none, while nobody is there who could. */
-static void set_bits(struct dstb_volume *vol, struct list_head *pending)
+static void set_bits(struct dstb_dirty *dirty, struct list_head *pending)
 {
-	struct dstb_dirty *dirty = &vol->dirty;
 	struct dstb_region *region, *next;
 
 	list_for_each_entry(region, pending, queue)
-		dstb_bitmap_mark(vol, region->nr);
-	if (!dstb_bitmap_commit(vol)) {
+		dstb_bitmap_mark(dirty, region->nr);
+	if (!dstb_bitmap_commit(dirty)) {
 		/* Nobody took them. dstb_dirty_kick() comes when somebody returns. */
 		spin_lock_irq(&dirty->lock);
 		list_splice(pending, &dirty->pending);
@@ -487,8 +473,8 @@ static void set_bits(struct dstb_volume *vol, struct list_head *pending)
 	list_for_each_entry_safe(region, next, pending, queue) {
 		list_del(&region->queue);
 		if (!dstb_bitmap_is_bad(dirty, region->nr)) {
-			region_set(vol, region);
-		} else if (!drop_region(vol, region)) {
+			region_set(dirty, region);
+		} else if (!drop_region(dirty, region)) {
 			spin_lock_irq(&dirty->lock);
 			list_add_tail(&region->queue, &dirty->pending);
 			spin_unlock_irq(&dirty->lock);
@@ -502,9 +488,8 @@ static void set_bits(struct dstb_volume *vol, struct list_head *pending)
 }
 
 /* Now and then, and not with the others: a medium may take seconds to find out that it can't. */
-static void retry_bad(struct dstb_volume *vol)
+static void retry_bad(struct dstb_dirty *dirty)
 {
-	struct dstb_dirty *dirty = &vol->dirty;
 	unsigned long pause = READ_ONCE(dirty->bad_pause), due;
 
 	if (!dstb_bitmap_any_bad(dirty)) {
@@ -515,7 +500,7 @@ static void retry_bad(struct dstb_volume *vol)
 		/* Before it is tried: somebody who comes meanwhile sets it anew. */
 		WRITE_ONCE(dirty->bad_pause, clamp(2 * pause, (unsigned long)HZ, BAD_MAX));
 		/* The first time it has just been tried, for those who wanted it. */
-		if (pause && !dstb_bitmap_retry(vol)) {
+		if (pause && !dstb_bitmap_retry(dirty)) {
 			WRITE_ONCE(dirty->bad_pause, 0);
 			return;
 		}
@@ -527,53 +512,36 @@ static void retry_bad(struct dstb_volume *vol)
 
 static void intent_work_fn(void *arg)
 {
-	struct dstb_volume *vol = arg;
-	struct dstb_dirty *dirty = &vol->dirty;
+	struct dstb_dirty *dirty = arg;
 	LIST_HEAD(pending);
 
 	spin_lock_irq(&dirty->lock);
 	list_splice_init(&dirty->pending, &pending);
 	spin_unlock_irq(&dirty->lock);
 	if (!list_empty(&pending))
-		set_bits(vol, &pending);
-	retry_bad(vol);
-}
-
-/**
- * dstb_dirty_kick() - a node came or went: set bits that could not be set before
- * @vol:	the volume
- *
- * Context: any.
- */
-void dstb_dirty_kick(struct dstb_volume *vol)
-{
-	/* The bitmap is whoever makes the volume's until then: dstb_member_start() kicks it. */
-	if (!vol->dirty.bits || !READ_ONCE(vol->started))
-		return;
-	/* Another one may take what nobody took. */
-	WRITE_ONCE(vol->dirty.bad_pause, 1);
-	dstb_meta_now(&vol->dirty.intent_work);
+		set_bits(dirty, &pending);
+	retry_bad(dirty);
 }
 
 /* ---- cleaning ---- */
 
 /* Does every node have the region, and is in service? */
-static bool may_clean(const struct dstb_volume *vol, u32 nr)
+static bool may_clean(const struct dstb_dirty *dirty, u32 nr)
 {
-	const struct dstb_dirty *dirty = &vol->dirty;
 	u32 i;
 
 	/* Pairs with dstb_span_end() */
 	if (smp_load_acquire(&dirty->spans.nr) || test_bit(nr, dirty->unclean))
 		return false;
-	for (i = 0; i < vol->nr_data; i++)
-		if (!READ_ONCE(vol->nodes[i]->ready) || !dstb_node_has(vol->nodes[i], nr))
+	for (i = 0; i < dirty->set->nr_data; i++)
+		if (!READ_ONCE(dirty->set->nodes[i]->ready) ||
+		    !dstb_node_has(dirty->set->nodes[i], nr))
 			return false;
 	return true;
 }
 
 /* Takes the regions of a bucket that nobody has written to for a while out of use. */
-static u32 collect_idle(struct dstb_volume *vol, struct dstb_dirty_bucket *bucket,
+static u32 collect_idle(struct dstb_dirty *dirty, struct dstb_dirty_bucket *bucket,
 			unsigned long idle, struct list_head *clean)
 {
 	struct dstb_region *region;
@@ -584,10 +552,9 @@ static u32 collect_idle(struct dstb_volume *vol, struct dstb_dirty_bucket *bucke
 	spin_lock_irq(&bucket->lock);
 	hlist_for_each_entry_safe(region, next, &bucket->regions, hash) {
 		if (region->state != REGION_SET || region->count || region->locked ||
-		    region == &vol->dirty.resync ||
-		    time_before(jiffies, region->stamp + idle))
+		    region == &dirty->resync || time_before(jiffies, region->stamp + idle))
 			continue;
-		if (may_clean(vol, region->nr)) {
+		if (may_clean(dirty, region->nr)) {
 			region->state = REGION_CLEANING;
 			list_add_tail(&region->queue, clean);
 			nr++;
@@ -600,15 +567,14 @@ static u32 collect_idle(struct dstb_volume *vol, struct dstb_dirty_bucket *bucke
 	spin_unlock_irq(&bucket->lock);
 	while ((region = list_first_entry_or_null(&unused, struct dstb_region, queue))) {
 		list_del(&region->queue);
-		give_free(&vol->dirty, region);
+		give_free(dirty, region);
 	}
 	return nr;
 }
 
 /* Bits without a region in use, as resync leaves them. */
-static u32 collect_bits(struct dstb_volume *vol, u32 max, struct list_head *clean)
+static u32 collect_bits(struct dstb_dirty *dirty, u32 max, struct list_head *clean)
 {
-	struct dstb_dirty *dirty = &vol->dirty;
 	struct dstb_dirty_bucket *bucket;
 	struct dstb_region *region;
 	u32 nr, found = 0;
@@ -618,7 +584,7 @@ static u32 collect_bits(struct dstb_volume *vol, u32 max, struct list_head *clea
 	for_each_set_bit(nr, dirty->bits, dirty->nr_regions) {
 		if (found == max)
 			break;
-		if (!may_clean(vol, nr))
+		if (!may_clean(dirty, nr))
 			continue;
 		region = take_free(dirty, dirty->nr_slots / 4);
 		if (!region)
@@ -642,55 +608,56 @@ static u32 collect_bits(struct dstb_volume *vol, u32 max, struct list_head *clea
 }
 
 /* What was written is durable on every node (of those in service), or false. */
-static bool flush_nodes(struct dstb_volume *vol, bool in_service)
+static bool flush_nodes(struct dstb_dirty *dirty, bool in_service)
 {
-	struct dstb_raw *raws = vol->raws;
+	struct dstb_node_set *set = dirty->set;
+	struct dstb_raw *raws = set->raws;
 	bool ok = true;
 	u32 i;
 
-	for (i = 0; i < vol->nr_data; i++) {
-		struct dstb_node *node = vol->nodes[i];
+	for (i = 0; i < set->nr_data; i++) {
+		struct dstb_node *node = set->nodes[i];
 		bool pass = !dstb_node_may_cache(node) ||
 			    (in_service && READ_ONCE(node->part) == DSTB_DATA_OUTDATED);
 
 		raws[i] = (struct dstb_raw) { .node = pass ? NULL : node, .op = REQ_OP_FLUSH };
 	}
-	dstb_raw_run(vol, raws, vol->nr_data);
-	for (i = 0; i < vol->nr_data; i++) {
+	dstb_raw_run(set, raws, set->nr_data);
+	for (i = 0; i < set->nr_data; i++) {
 		if (!raws[i].node || !raws[i].status)
 			continue;
 		ok = false;
-		dstb_member_error(raws[i].node, raws[i].status, "a flush");
+		dstb_node_error(raws[i].node, raws[i].status, "a flush");
 		/* Nobody has asked for it: the next that does is told. */
 		if (raws[i].status != BLK_STS_TRANSPORT &&
 		    READ_ONCE(raws[i].node->part) != DSTB_DATA_OUTDATED) {
-			atomic_inc(&vol->losses);
-			dstb_dirty_doubt(vol);
+			atomic_inc(&set->losses);
+			dstb_dirty_doubt(dirty);
 		}
 	}
 	/* One that failed meanwhile: dstb_commit_work_fn() is about to look at these bits. */
-	return ok && !READ_ONCE(vol->dirty.doubt);
+	return ok && !READ_ONCE(dirty->doubt);
 }
 
 /**
  * dstb_dirty_flush() - make durable what the nodes in service have
- * @vol:	the volume, stopped
+ * @dirty:	the bitmap of the volume, stopped
  *
  * Context: process, may sleep.
  * Return: whether that went well.
  */
-bool dstb_dirty_flush(struct dstb_volume *vol)
+bool dstb_dirty_flush(struct dstb_dirty *dirty)
 {
-	return flush_nodes(vol, true);
+	return flush_nodes(dirty, true);
 }
 
 /* The regions are no longer in use, whether their bits were cleared or not. */
-static void release_cleaned(struct dstb_volume *vol, struct list_head *clean)
+static void release_cleaned(struct dstb_dirty *dirty, struct list_head *clean)
 {
 	struct dstb_region *region;
 
 	while ((region = list_first_entry_or_null(clean, struct dstb_region, queue))) {
-		struct dstb_dirty_bucket *bucket = bucket_of(&vol->dirty, region->nr);
+		struct dstb_dirty_bucket *bucket = bucket_of(dirty, region->nr);
 		LIST_HEAD(waiters);
 		bool locked;
 
@@ -703,93 +670,91 @@ static void release_cleaned(struct dstb_volume *vol, struct list_head *clean)
 			 * more.
 			 */
 			region->state = REGION_PENDING;
-			set_bit(region->nr, vol->dirty.bits);
+			set_bit(region->nr, dirty->bits);
 		} else {
 			hlist_del(&region->hash);
 			list_splice_init(&region->waiters, &waiters);
 		}
 		spin_unlock_irq(&bucket->lock);
 		if (locked)
-			set_later(vol, region);
+			set_later(dirty, region);
 		else
-			give_free(&vol->dirty, region);
-		resume_all(&waiters);
+			give_free(dirty, region);
+		resume_all(dirty, &waiters);
 	}
 }
 
-static bool clean_list(struct dstb_volume *vol, struct list_head *clean)
+static bool clean_list(struct dstb_dirty *dirty, struct list_head *clean)
 {
-	struct dstb_dirty *dirty = &vol->dirty;
 	struct dstb_region *region;
-	bool ok = flush_nodes(vol, false);
+	bool ok = flush_nodes(dirty, false);
 
 	if (ok) {
 		list_for_each_entry(region, clean, queue) {
 			clear_bit(region->nr, dirty->bits);
-			dstb_bitmap_mark(vol, region->nr);
+			dstb_bitmap_mark(dirty, region->nr);
 		}
-		dstb_bitmap_write(vol, false);
+		dstb_bitmap_write(dirty, false);
 	}
-	release_cleaned(vol, clean);
+	release_cleaned(dirty, clean);
 	return ok;
 }
 
 /* Cleans up to a quarter of the slots, with one flush and one write of the bitmap. */
-static u32 clean_pass(struct dstb_volume *vol, unsigned long idle, bool *ok)
+static u32 clean_pass(struct dstb_dirty *dirty, unsigned long idle, bool *ok)
 {
-	struct dstb_dirty *dirty = &vol->dirty;
 	LIST_HEAD(clean);
 	u32 i, nr = 0, batch = dirty->nr_slots / 4, nr_buckets = BIT(dirty->hash_bits);
 
 	for (i = 0; i < nr_buckets && nr < batch; i++)
-		nr += collect_idle(vol, &dirty->buckets[dirty->hand++ % nr_buckets], idle, &clean);
+		nr += collect_idle(dirty, &dirty->buckets[dirty->hand++ % nr_buckets], idle,
+				   &clean);
 	if (READ_ONCE(dirty->sweep) && nr < batch)
-		nr += collect_bits(vol, batch - nr, &clean);
-	*ok = !nr || clean_list(vol, &clean);
+		nr += collect_bits(dirty, batch - nr, &clean);
+	*ok = !nr || clean_list(dirty, &clean);
 	return nr;
 }
 
 static void clean_work_fn(void *arg)
 {
-	struct dstb_volume *vol = arg;
-	struct dstb_dirty *dirty = &vol->dirty;
+	struct dstb_dirty *dirty = arg;
 	bool ok;
 
-	if (clean_pass(vol, is_short(dirty) ? 0 : IDLE, &ok) >= dirty->nr_slots / 4 && ok)
+	if (clean_pass(dirty, is_short(dirty) ? 0 : IDLE, &ok) >= dirty->nr_slots / 4 && ok)
 		dstb_meta_now(&dirty->clean_work);
 	else if (READ_ONCE(dirty->nr_free) < dirty->nr_slots || READ_ONCE(dirty->sweep))
 		dstb_meta_later(&dirty->clean_work, is_short(dirty) ? HZ / 20 : HZ);
-	if (data_race(dirty->nr_free) < dirty->nr_slots && !READ_ONCE(vol->gate_hold))
-		dstb_bitmap_restamp(vol, IDLE + HZ);
+	if (data_race(dirty->nr_free) < dirty->nr_slots && !READ_ONCE(dirty->set->paused))
+		dstb_bitmap_restamp(dirty, IDLE + HZ);
 }
 
 /**
  * dstb_dirty_sweep() - bits may have become unnecessary: look, soon
- * @vol:	the volume
+ * @dirty:	the bitmap of the volume
  *
  * Context: any.
  */
-void dstb_dirty_sweep(struct dstb_volume *vol)
+void dstb_dirty_sweep(struct dstb_dirty *dirty)
 {
-	if (!vol->dirty.bits)
+	if (!dirty->bits)
 		return;
-	WRITE_ONCE(vol->dirty.sweep, true);
-	dstb_meta_later(&vol->dirty.clean_work, HZ);
+	WRITE_ONCE(dirty->sweep, true);
+	dstb_meta_later(&dirty->clean_work, HZ);
 }
 
 /**
  * dstb_dirty_clean_now() - clear every bit that can be: the volume is being stopped
- * @vol:	the volume; nobody writes any more, dstb_dirty_stop() was called
+ * @dirty:	the bitmap of the volume; nobody writes any more, dstb_dirty_stop() was called
  *
  * Context: process, may sleep.
  * Return: 0, or -EIO when the nodes could not be flushed: then the volume is not clean.
  */
-int dstb_dirty_clean_now(struct dstb_volume *vol)
+int dstb_dirty_clean_now(struct dstb_dirty *dirty)
 {
 	bool ok = true;
 
-	WRITE_ONCE(vol->dirty.sweep, true);
-	while (clean_pass(vol, 0, &ok) && ok)
+	WRITE_ONCE(dirty->sweep, true);
+	while (clean_pass(dirty, 0, &ok) && ok)
 		;
 	return ok ? 0 : -EIO;
 }
@@ -805,6 +770,7 @@ static int dirty_alloc(struct dstb_dirty *dirty)
 						 dirty->nr_regions / 256));
 	dirty->hash_bits = ilog2(dirty->nr_slots / BUCKET_SLOTS);
 	dirty->bits = dstb_bitmap_alloc(dirty->nr_regions);
+	WRITE_ONCE(dirty->set->has_bitmap, dirty->bits);
 	dirty->unclean = dstb_bitmap_alloc(dirty->nr_regions);
 	dirty->seen = dstb_bitmap_alloc(dirty->nr_regions);
 	dirty->buckets = kvcalloc(BIT(dirty->hash_bits), sizeof(*dirty->buckets), GFP_KERNEL);
@@ -821,17 +787,15 @@ static int dirty_alloc(struct dstb_dirty *dirty)
 
 /**
  * dstb_dirty_init() - begin to track, with no bit set
- * @vol:	the volume, which is being made
+ * @dirty:	the bitmap of the volume, which is being made
  * @capacity:	of the volume in sectors
  * @shift:	log2 of a region's sectors
  *
  * Context: process, may sleep.
  * Return: 0 or -ENOMEM; dstb_dirty_exit() either way.
  */
-int dstb_dirty_init(struct dstb_volume *vol, u64 capacity, u32 shift)
+int dstb_dirty_init(struct dstb_dirty *dirty, u64 capacity, u32 shift)
 {
-	struct dstb_dirty *dirty = &vol->dirty;
-
 	dirty->shift = shift;
 	dirty->nr_regions = dstb_disk_regions(capacity, shift);
 	spin_lock_init(&dirty->lock);
@@ -840,37 +804,35 @@ int dstb_dirty_init(struct dstb_volume *vol, u64 capacity, u32 shift)
 	INIT_LIST_HEAD(&dirty->starved);
 	init_waitqueue_head(&dirty->wait);
 	dirty->doubt_stamp = jiffies - HZ;
-	dstb_meta_work_init(&dirty->intent_work, &vol->meta_wq, intent_work_fn, vol);
-	dstb_meta_work_init(&dirty->clean_work, &vol->meta_wq, clean_work_fn, vol);
-	dstb_spans_init(&dirty->spans, &vol->meta_wq);
+	dstb_meta_work_init(&dirty->intent_work, &dirty->set->meta_wq, intent_work_fn, dirty);
+	dstb_meta_work_init(&dirty->clean_work, &dirty->set->meta_wq, clean_work_fn, dirty);
+	dstb_spans_init(&dirty->spans, &dirty->set->meta_wq);
 	return dirty_alloc(dirty);
 }
 
 /**
  * dstb_dirty_stop() - no bit is changed by itself any more
- * @vol:	the volume; nothing is under way
+ * @dirty:	the bitmap of the volume; nothing is under way
  *
  * Context: process, may sleep.
  */
-void dstb_dirty_stop(struct dstb_volume *vol)
+void dstb_dirty_stop(struct dstb_dirty *dirty)
 {
-	if (!vol->dirty.bits)
+	if (!dirty->bits)
 		return;
-	dstb_meta_disable(&vol->dirty.clean_work);
-	dstb_meta_disable(&vol->dirty.intent_work);
-	dstb_meta_disable(&vol->dirty.spans.work);
+	dstb_meta_disable(&dirty->clean_work);
+	dstb_meta_disable(&dirty->intent_work);
+	dstb_meta_disable(&dirty->spans.work);
 }
 
 /**
  * dstb_dirty_exit() - the reverse of dstb_dirty_init()
- * @vol:	the volume; dstb_dirty_stop() was called
+ * @dirty:	the bitmap of the volume; dstb_dirty_stop() was called
  *
  * Context: process, may sleep.
  */
-void dstb_dirty_exit(struct dstb_volume *vol)
+void dstb_dirty_exit(struct dstb_dirty *dirty)
 {
-	struct dstb_dirty *dirty = &vol->dirty;
-
 	dstb_bitmap_exit(dirty);
 	kvfree(dirty->slots);
 	kvfree(dirty->buckets);

@@ -16,10 +16,7 @@
 
 #include "lib/compat.h"
 #include "node/meta_io.h"
-#include "node/node.h"
-#include "policy/mapping.h"
-#include "resync/resync_int.h"
-#include "uapi/dst_wire.h"
+#include "resync/resync.h"
 
 #define PIECES	DSTB_RAW_DIGESTS
 #define PIECE	(DSTB_RAW_SECTORS / PIECES) /* sectors: so much is copied for one that differs */
@@ -63,12 +60,11 @@ static bool is_local(const struct dstb_node *node)
 
 static u32 node_gen(struct dstb_sync *sync, u32 node)
 {
-	struct dstb_volume *vol = sync->vol;
 	u32 gen;
 
-	spin_lock_irq(&vol->member_lock);
-	gen = vol->nodes[node]->sync_gen;
-	spin_unlock_irq(&vol->member_lock);
+	spin_lock_irq(&sync->set->lock);
+	gen = sync->set->nodes[node]->sync_gen;
+	spin_unlock_irq(&sync->set->lock);
 	return gen;
 }
 
@@ -76,7 +72,7 @@ static u32 node_gen(struct dstb_sync *sync, u32 node)
 static int ask(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
 	       u8 (*digests)[DST_WIRE_DIGEST_BYTES])
 {
-	struct dstb_node *node = sync->vol->nodes[leg->node];
+	struct dstb_node *node = sync->set->nodes[leg->node];
 	struct dstb_raw *raws = sync->sums->raws;
 	u32 nr = DIV_ROUND_UP(nr_sectors, PIECE), i;
 
@@ -88,7 +84,7 @@ static int ask(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_s
 			.sector = leg->sector + i * PIECE, .nr_sectors = piece_len(nr_sectors, i),
 			.buf = digests[i],
 		};
-	dstb_raw_run(sync->vol, raws, nr);
+	dstb_raw_run(sync->set, raws, nr);
 	for (i = 0; i < nr; i++)
 		if (raws[i].status)
 			return blk_status_to_errno(raws[i].status);
@@ -122,7 +118,7 @@ static bool source_stayed(struct dstb_sync *sync, const struct dstb_leg_addr *le
 static int digest_source(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
 			 u32 nr)
 {
-	const struct dstb_node *node = sync->vol->nodes[leg->node];
+	const struct dstb_node *node = sync->set->nodes[leg->node];
 	struct dstb_sums *sums = sync->sums;
 	int err;
 
@@ -132,7 +128,7 @@ static int digest_source(struct dstb_sync *sync, const struct dstb_leg_addr *leg
 	if (!READ_ONCE(node->ready) || !dstb_node_has(node, nr))
 		return -EAGAIN;
 	if (ask(sync, leg, nr_sectors, sums->page->from)) {
-		err = dstb_sync_read(sync->vol, leg, 0, nr_sectors, sync->from);
+		err = dstb_sync_read(sync->set, leg, 0, nr_sectors, sync->from);
 		if (err)
 			return err;
 		sums->have = ~0U;
@@ -147,7 +143,7 @@ static int digest_source(struct dstb_sync *sync, const struct dstb_leg_addr *leg
  */
 static int digest_lacking(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors)
 {
-	struct dstb_node *node = sync->vol->nodes[leg->node];
+	struct dstb_node *node = sync->set->nodes[leg->node];
 	int err;
 
 	if (!is_local(node))
@@ -165,7 +161,7 @@ static int digest_other(struct dstb_sync *sync, const struct dstb_leg_addr *leg,
 
 	if (!ask(sync, leg, nr_sectors, sync->sums->page->to))
 		return 0;
-	err = dstb_sync_read(sync->vol, leg, 0, nr_sectors, sync->to);
+	err = dstb_sync_read(sync->set, leg, 0, nr_sectors, sync->to);
 	if (!err)
 		make(sync->to, nr_sectors, sync->sums->page->to);
 	return err;
@@ -231,7 +227,7 @@ static int fetch(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr
 		return 0;
 	while (missing) {
 		at = take_extent(&missing, nr_sectors, &len);
-		err = dstb_sync_read(sync->vol, leg, at, len, sync->from + (at << SECTOR_SHIFT));
+		err = dstb_sync_read(sync->set, leg, at, len, sync->from + (at << SECTOR_SHIFT));
 		if (err)
 			return err;
 	}
@@ -252,7 +248,7 @@ static int store(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr
 
 		at = take_extent(&pieces, nr_sectors, &len);
 		to = moved(leg, at);
-		err = dstb_sync_write(sync->vol, &to, len, sync->from + (at << SECTOR_SHIFT),
+		err = dstb_sync_write(sync->set, &to, len, sync->from + (at << SECTOR_SHIFT),
 				      false);
 	}
 	return err;
@@ -306,7 +302,7 @@ int dstb_sums_run(struct dstb_sync *sync, const struct dstb_placement *place, u3
 
 	for (i = 0; i < place->nr_legs; i++) {
 		const struct dstb_leg_addr *leg = &place->legs[i];
-		const struct dstb_node *node = sync->vol->nodes[leg->node];
+		const struct dstb_node *node = sync->set->nodes[leg->node];
 		bool lacks = dstb_sync_lacks(node, nr);
 
 		if (i == from || READ_ONCE(node->part) == DSTB_DATA_OUTDATED || (!all && !lacks))

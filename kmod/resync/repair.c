@@ -12,14 +12,8 @@
 #include <linux/blkdev.h>
 #include <linux/jiffies.h>
 
-#include "members/callbacks.h"
-#include "members/member.h"
 #include "node/meta_io.h"
-#include "node/node.h"
-#include "policy/mapping.h"
-#include "regions/write_intent.h"
-#include "resync/resync_int.h"
-#include "volume/volume.h"
+#include "resync/resync.h"
 
 #define PART	((u32)PAGE_SECTORS)
 #define LONGEST	(5 * HZ)	/* then those who wait for the region have their turn */
@@ -48,17 +42,17 @@ struct damage {
 
 static struct dstb_node *node_of(const struct damage *d, u32 leg)
 {
-	return d->sync->vol->nodes[d->place->legs[leg].node];
+	return d->sync->set->nodes[d->place->legs[leg].node];
 }
 
 static int read_part(const struct damage *d, u32 leg, u32 at, u32 len, void *buf)
 {
-	return dstb_sync_read(d->sync->vol, &d->place->legs[leg], at, len, buf);
+	return dstb_sync_read(d->sync->set, &d->place->legs[leg], at, len, buf);
 }
 
-static bool may_differ(const struct dstb_volume *vol, u64 sector)
+static bool may_differ(const struct dstb_sync *sync, u64 sector)
 {
-	return test_bit(dstb_dirty_region(&vol->dirty, sector), vol->dirty.unclean);
+	return test_bit(dstb_dirty_region(sync->dirty, sector), sync->dirty->unclean);
 }
 
 /* Returns 0; -EIO when no other copy can be read there; -EAGAIN when one that has it is lost. */
@@ -76,12 +70,12 @@ static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 		if (err == -EAGAIN)
 			result = err;
 		/* It is back in a moment, and has been read from (R3). */
-		if (result == -EAGAIN && may_differ(d->sync->vol, d->sector))
+		if (result == -EAGAIN && may_differ(d->sync, d->sector))
 			break;
 	}
 	if (result == -EIO)
 		pr_warn_ratelimited("volume %s: sector %llu can't be read from any copy\n",
-				    d->sync->vol->name, d->sector + at);
+				    d->sync->set->client.name, d->sector + at);
 	return result;
 }
 
@@ -101,7 +95,7 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	if (err == -EAGAIN)
 		return err;
 	if (err || memcmp(buf, again, len << SECTOR_SHIFT)) {
-		dstb_member_failed(node, "a read failed and could not be repaired");
+		dstb_node_failed(node, "a read failed and could not be repaired");
 		return -EAGAIN;
 	}
 	d->mended += len;
@@ -154,20 +148,24 @@ static int read_damaged(struct damage *d, void *buf)
 	sync->status.repaired++;
 	spin_unlock_irq(&sync->lock);
 	pr_info_ratelimited("volume %s: node %u: %u sectors at sector %llu were repaired from another copy\n",
-			    sync->vol->name, d->place->legs[d->leg].node, d->mended, d->sector);
+			    sync->set->client.name, d->place->legs[d->leg].node, d->mended,
+			    d->sector);
 	return err;
 }
 
 /* Where copies may differ nobody is asked: they must not be read in turns (R3). */
-static bool is_to_mend(struct dstb_node *node, u64 sector, u32 nr_sectors)
+static bool is_to_mend(struct dstb_sync *sync, struct dstb_node *node, u64 sector, u32 nr_sectors)
 {
+	struct dstb_io_error question = {
+		.error = DSTB_ERROR_READ, .sector = sector, .nr_sectors = nr_sectors,
+	};
 	int verdict;
 
-	if (may_differ(node->vol, sector) || !READ_ONCE(node->ready))
+	if (may_differ(sync, sector) || !READ_ONCE(node->ready))
 		return true;
-	verdict = dstb_recovery_read_error(node, sector, nr_sectors);
-	if (verdict == DSTB_IO_DROP && dstb_member_may_give_up(node, DSTB_GIVE_UP_ABSENT))
-		dstb_member_failed(node, "a read failed");
+	verdict = dstb_node_ask_io_error(node, &question);
+	if (verdict == DSTB_IO_DROP && dstb_node_may_give_up(node, DSTB_GIVE_UP_ABSENT))
+		dstb_node_failed(node, "a read failed");
 	return verdict < 0;
 }
 
@@ -196,8 +194,8 @@ int dstb_mend_read(struct dstb_sync *sync, const struct dstb_placement *place, u
 
 	if (err != -EIO)
 		return err;
-	atomic64_inc(&node->errors);
-	damage.mend = is_to_mend(node, sector, place->nr_sectors);
+	atomic64_inc(&node->stats.errors);
+	damage.mend = is_to_mend(sync, node, sector, place->nr_sectors);
 	return READ_ONCE(node->ready) ? read_damaged(&damage, buf) : -EAGAIN;
 }
 
@@ -212,7 +210,7 @@ static int mend_run(struct dstb_sync *sync, const struct dstb_placement *place,
 {
 	struct damage damage = {
 		.sync = sync, .place = place, .sector = sector, .nr = nr, .mend = true,
-		.whole = may_differ(sync->vol, sector) && !READ_ONCE(sync->vol->core->one_source),
+		.whole = may_differ(sync, sector) && !READ_ONCE(sync->set->core->one_source),
 	};
 	int err;
 
@@ -229,29 +227,28 @@ static int mend_run(struct dstb_sync *sync, const struct dstb_placement *place,
 
 static void mend(struct dstb_sync *sync, const struct dstb_repair *repair)
 {
-	struct dstb_volume *vol = sync->vol;
-	u32 nr = dstb_dirty_region(&vol->dirty, repair->sector);
+	u32 nr = dstb_dirty_region(sync->dirty, repair->sector);
 	/* Whole blocks of the medium: to write a part of one it would have to be read. */
 	u64 sector = round_down(repair->sector, PART);
 	u64 end = min_t(u64, round_up(repair->sector + repair->nr_sectors, PART),
-			vol->map.layout.capacity);
+			sync->set->map.layout.capacity);
 	/* A target may have granted less than a MiB. */
-	u32 longest = min_not_zero(vol->max_sectors, DSTB_RAW_SECTORS);
+	u32 longest = min_not_zero(sync->set->max_sectors, DSTB_RAW_SECTORS);
 	struct dstb_placement place;
 	int err = 0;
 
-	if (!is_to_mend(repair->node, repair->sector, repair->nr_sectors))
+	if (!is_to_mend(sync, repair->node, repair->sector, repair->nr_sectors))
 		return;
-	if (!dstb_dirty_lock(vol, nr, &sync->stop)) {
+	if (!dstb_dirty_lock(sync->dirty, nr, &sync->stop)) {
 		/* Later: dstb_resync_go_on(). */
-		dstb_resync_repair(repair->node, repair->sector, repair->nr_sectors);
+		dstb_resync_repair(sync, repair->node, repair->sector, repair->nr_sectors);
 		return;
 	}
 	/* What nobody has just now: whoever reads there next asks again. */
 	for (; sector < end && !err; sector += place.nr_sectors)
-		err = dstb_place(&vol->map, sector, min_t(u64, end - sector, longest), &place) ?:
-		      mend_run(sync, &place, repair->node, sector, nr);
-	dstb_dirty_unlock(vol, nr);
+		err = dstb_place(&sync->set->map, sector, min_t(u64, end - sector, longest),
+				 &place) ?: mend_run(sync, &place, repair->node, sector, nr);
+	dstb_dirty_unlock(sync->dirty, nr);
 }
 
 /**
@@ -281,6 +278,7 @@ void dstb_mend_all(struct dstb_sync *sync)
 
 /**
  * dstb_resync_repair() - a read failed on a node: have it mended from another copy
+ * @sync:	the resync of the volume
  * @node:	the node
  * @sector:	first sector, in the volume
  * @nr_sectors:	how many, in one region
@@ -288,9 +286,8 @@ void dstb_mend_all(struct dstb_sync *sync)
  * Context: any.
  * Return: false when that can't be done: then the node has failed.
  */
-bool dstb_resync_repair(struct dstb_node *node, u64 sector, u32 nr_sectors)
+bool dstb_resync_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector, u32 nr_sectors)
 {
-	struct dstb_sync *sync = node->vol->sync;
 	unsigned long flags;
 	bool ok = false;
 
@@ -305,20 +302,19 @@ bool dstb_resync_repair(struct dstb_node *node, u64 sector, u32 nr_sectors)
 	}
 	spin_unlock_irqrestore(&sync->lock, flags);
 	if (ok)
-		dstb_resync_kick(node->vol);
+		dstb_resync_kick(sync);
 	return ok;
 }
 
 /**
  * dstb_resync_forget() - nothing is mended any more on a node that has gone
- * @vol:	the volume, its resync is stopped
+ * @sync:	the resync of the volume, its resync is stopped
  * @gone:	the node; there are no requests
  *
  * Context: process.
  */
-void dstb_resync_forget(struct dstb_volume *vol, const struct dstb_node *gone)
+void dstb_resync_forget(struct dstb_sync *sync, const struct dstb_node *gone)
 {
-	struct dstb_sync *sync = vol->sync;
 	u32 i, left = 0;
 
 	if (!sync)

@@ -7,8 +7,7 @@
 
 #include <linux/types.h>
 
-struct dstb_node;
-struct dstb_volume;
+#include "regions/regions.h"
 
 /**
  * struct dstb_scrub_status - how a scrub is getting on
@@ -26,16 +25,124 @@ struct dstb_scrub_status {
 	u64 repaired;
 };
 
-int dstb_resync_init(struct dstb_volume *vol);
-void dstb_resync_exit(struct dstb_volume *vol);
-void dstb_resync_kick(struct dstb_volume *vol);
-void dstb_resync_forget(struct dstb_volume *vol, const struct dstb_node *gone);
-void dstb_resync_go_on(struct dstb_volume *vol);
-void dstb_resync_stop(struct dstb_volume *vol);
-int dstb_resync_pause(struct dstb_volume *vol, u32 ms);
-int dstb_resync_scrub(struct dstb_volume *vol, bool repair, bool end);
-void dstb_resync_status(struct dstb_volume *vol, struct dstb_scrub_status *status);
-u32 dstb_resync_region(const struct dstb_volume *vol, u32 from);
-bool dstb_resync_repair(struct dstb_node *node, u64 sector, u32 nr_sectors);
+struct dstb_sums;
+
+#define DSTB_MAX_REPAIRS	32
+
+/**
+ * struct dstb_repair - a read that failed on one node
+ * @node:	which
+ * @sector:	in the volume
+ * @nr_sectors:	how many
+ */
+struct dstb_repair {
+	struct dstb_node *node;
+	u64 sector;
+	u32 nr_sectors;
+};
+
+/**
+ * struct dstb_sync_ops - what the worker tells its owner
+ * @synced:	a syncing node has all regions, and was flushed
+ * @equal:	the copies are equal again, so the first one may be given up
+ */
+struct dstb_sync_ops {
+	void (*synced)(struct dstb_node *node);
+	void (*equal)(struct dstb_node_set *set);
+};
+
+/**
+ * struct dstb_sync - the worker of a volume
+ * @set:	its nodes
+ * @dirty:	its bitmap
+ * @ops:	gets the news
+ * @wq:		for @work
+ * @work:	does it all
+ * @stop:	no more
+ * @from:	a region's data, of the copy that is believed
+ * @to:		that of another, to compare. Both exist only while @work runs
+ * @part:	a page, of what was mended
+ * @cursor:	the next region to look at
+ * @unreadable:	one before it can't be read from any copy
+ * @seen_from:	jiffies from when on regions that were read come first
+ * @seen_after:	where to look for the next one: after the last that could not be copied
+ * @asked:	what requests() said when the policy was asked last
+ * @gens:	of the nodes, when the region at hand was begun
+ * @doubts:	of dirty tracking, likewise
+ * @wrong:	a bit for each node that did not get all of it
+ * @same:	of each node: sectors of it that needed no copy
+ * @sums:	for comparing digests; NULL: the volume does not
+ * @lock:	protects the rest
+ * @repairs:	reads to mend, oldest first
+ * @nr_repairs:	how many
+ * @scrub:	a scrub is to go on
+ * @mend:	it makes different copies the same
+ * @scrub_next:	its next region
+ * @scrub_missed: not every copy of the present one was there
+ * @status:	how it is getting on
+ */
+struct dstb_sync {
+	struct dstb_node_set *set;
+	struct dstb_dirty *dirty;
+	const struct dstb_sync_ops *ops;
+	struct workqueue_struct *wq;
+	struct delayed_work work;
+	bool stop;
+	void *from;
+	void *to;
+	void *part;
+	u32 cursor;
+	bool unreadable;
+	unsigned long seen_from;
+	u32 seen_after;
+	u64 asked;
+	u32 gens[DSTB_MAX_NODES];
+	u32 doubts;
+	DECLARE_BITMAP(wrong, DSTB_MAX_NODES);
+	u64 same[DSTB_MAX_NODES];
+	struct dstb_sums *sums;
+	spinlock_t lock; /* protects repairs, scrub */
+	struct dstb_repair repairs[DSTB_MAX_REPAIRS];
+	u32 nr_repairs;
+	bool scrub;
+	bool mend;
+	u32 scrub_next;
+	bool scrub_missed;
+	struct dstb_scrub_status status;
+};
+
+/* copy.c */
+bool dstb_sync_lacks(const struct dstb_node *node, u32 nr);
+int dstb_sync_read(struct dstb_node_set *set, const struct dstb_leg_addr *leg, u32 at,
+		   u32 nr_sectors, void *buf);
+int dstb_sync_write(struct dstb_node_set *set, const struct dstb_leg_addr *leg, u32 nr_sectors,
+		    void *buf, bool fua);
+void dstb_sync_begin(struct dstb_sync *sync);
+bool dstb_sync_holds(const struct dstb_sync *sync);
+void dstb_resync_kick(struct dstb_sync *sync);
+
+/* digest.c */
+int dstb_sums_run(struct dstb_sync *sync, const struct dstb_placement *place, u32 from, u32 nr,
+		  bool all);
+struct dstb_sums *dstb_sums_alloc(void);
+void dstb_sums_free(struct dstb_sums *sums);
+
+/* repair.c */
+int dstb_mend_read(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg, u64 sector,
+		   u32 nr, void *buf);
+void dstb_mend_all(struct dstb_sync *sync);
+bool dstb_resync_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector, u32 nr_sectors);
+void dstb_resync_forget(struct dstb_sync *sync, const struct dstb_node *gone);
+
+/* worker.c */
+u32 dstb_resync_region(const struct dstb_sync *sync, u32 from);
+int dstb_resync_scrub(struct dstb_sync *sync, bool repair, bool end);
+void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status);
+void dstb_resync_stop(struct dstb_sync *sync);
+int dstb_resync_pause(struct dstb_sync *sync, u32 ms);
+void dstb_resync_go_on(struct dstb_sync *sync);
+int dstb_resync_init(struct dstb_sync **syncp, struct dstb_dirty *dirty,
+		     const struct dstb_sync_ops *ops);
+void dstb_resync_exit(struct dstb_sync *sync);
 
 #endif /* _DSTB_RESYNC_H */

@@ -10,6 +10,7 @@
 #include <linux/net.h>
 #include <net/ipv6.h>
 
+#include "lib/work.h"
 #include "target/target.h"
 
 /* Connections of one listener that have no session: in all, from one address, from strangers. */

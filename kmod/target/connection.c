@@ -18,6 +18,8 @@
 #include <linux/slab.h>
 
 #include "lib/compat.h"
+#include "lib/fault.h"
+#include "lib/work.h"
 #include "net/transport.h"
 #include "target/target.h"
 

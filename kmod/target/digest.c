@@ -6,6 +6,8 @@
  */
 #include <linux/slab.h>
 
+#include "lib/fault.h"
+#include "lib/work.h"
 #include "target/target.h"
 
 /**

@@ -9,9 +9,9 @@
 #include <linux/types.h>
 #include <linux/uuid.h>
 
+#include "lib/client.h"
 #include "net/access.h"
 #include "net/addr.h"
-#include "volume/volume.h"
 
 struct net;
 struct netlink_ext_ack;
@@ -111,7 +111,7 @@ int dstb_export_resume(struct net *net, const char *name, struct netlink_ext_ack
 /* export_local.c: volumes of this kernel that use an export without a socket */
 struct block_device;
 struct dstb_local_session;
-struct dstb_local_session *dstb_export_attach(const struct dstb_volume *vol, const char *name,
+struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, const char *name,
 					      u32 role, bool takeover,
 					      void (*leave)(void *arg, u32 status, const char *why),
 					      void *arg, struct netlink_ext_ack *extack);

@@ -13,7 +13,6 @@
 #include <linux/slab.h>
 
 #include "target/target.h"
-#include "volume/stacking.h"
 
 #define LOOK_MS	200
 
@@ -28,7 +27,7 @@ static void claim_kick(struct dstb_claim *claim)
  * stopped by force, nobody waits on.
  */
 static int wait_decided(struct dstb_local_session *ls, struct dstb_export *exp,
-			const struct dstb_volume *vol, const struct dst_wire_hello *hello,
+			const struct dstb_client *client, const struct dst_wire_hello *hello,
 			u32 *status, char *text)
 {
 	long left;
@@ -49,7 +48,7 @@ static int wait_decided(struct dstb_local_session *ls, struct dstb_export *exp,
 		mutex_lock(&dstb_target_lock);
 		if (left < 0)
 			return -EINTR;
-		if (READ_ONCE(vol->gate_dead))
+		if (READ_ONCE(client->dead))
 			return -ECANCELED;
 		/* After the lock: a kick that has come since is about what is looked at now. */
 		reinit_completion(&ls->kicked);
@@ -57,14 +56,14 @@ static int wait_decided(struct dstb_local_session *ls, struct dstb_export *exp,
 }
 
 static int attach(struct dstb_local_session *ls, struct dstb_export *exp,
-		  const struct dstb_volume *vol, const struct dst_wire_hello *hello,
+		  const struct dstb_client *client, const struct dst_wire_hello *hello,
 		  struct netlink_ext_ack *extack)
 {
 	char text[DST_WIRE_TEXT];
 	u32 status;
 	int err;
 
-	err = wait_decided(ls, exp, vol, hello, &status, text);
+	err = wait_decided(ls, exp, client, hello, &status, text);
 	if (!err && status) {
 		dstb_set_error_msg(extack, "%s", text);
 		err = dstb_wire_errno(status);
@@ -79,21 +78,21 @@ static int attach(struct dstb_local_session *ls, struct dstb_export *exp,
 	return err;
 }
 
-static void claim_fill(struct dstb_claim *claim, const struct dstb_volume *vol, u32 role,
+static void claim_fill(struct dstb_claim *claim, const struct dstb_client *client, u32 role,
 		       bool takeover)
 {
 	dstb_claim_init(claim, claim_kick);
-	claim->who.client = vol->uuid;
-	claim->who.instance = vol->instance;
+	claim->who.client = client->uuid;
+	claim->who.instance = client->instance;
 	claim->right = DST_RIGHT_TAKEOVER;
-	claim->volume = vol->name;
+	claim->volume = client->name;
 	claim->role = role;
 	claim->takeover = takeover && role == DST_WIRE_WRITER;
 }
 
 /**
  * dstb_export_attach() - use the device of an export of this kernel, as its owner
- * @vol:	the volume; the export is looked for in its network namespace. Its uuid and
+ * @client:	the volume; the export is looked for in its network namespace. Its uuid and
  *		instance are what the export goes by
  * @name:	name of the export
  * @role:	enum dst_wire_role
@@ -117,7 +116,7 @@ static void claim_fill(struct dstb_claim *claim, const struct dstb_volume *vol, 
  * export is suspended, -EROFS, -ELOOP, -EUSERS, -EINTR, -ENOMEM, -ECANCELED the volume is stopped
  * by force.
  */
-struct dstb_local_session *dstb_export_attach(const struct dstb_volume *vol, const char *name,
+struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, const char *name,
 					      u32 role, bool takeover,
 					      void (*leave)(void *arg, u32 status, const char *why),
 					      void *arg, struct netlink_ext_ack *extack)
@@ -131,15 +130,15 @@ struct dstb_local_session *dstb_export_attach(const struct dstb_volume *vol, con
 	hello = kzalloc(sizeof(*hello), GFP_KERNEL);
 	if (!ls || !hello)
 		goto free;
-	claim_fill(&ls->claim, vol, role, takeover);
-	dstb_chain_fill(vol, hello);
+	claim_fill(&ls->claim, client, role, takeover);
+	client->fill_chain(client, hello);
 	init_completion(&ls->kicked);
 	ls->leave = leave;
 	ls->arg = arg;
-	exp = dstb_export_get(vol->net, name);
+	exp = dstb_export_get(client->net, name);
 	if (exp) {
 		mutex_lock(&dstb_target_lock);
-		err = attach(ls, exp, vol, hello, extack);
+		err = attach(ls, exp, client, hello, extack);
 		mutex_unlock(&dstb_target_lock);
 		/* The session keeps the reference. */
 		if (err)

@@ -10,8 +10,8 @@
 #include <net/net_namespace.h>
 
 #include "lib/event.h"
+#include "lib/work.h"
 #include "target/target.h"
-#include "volume/stacking.h"
 
 #define MAX_SESSIONS	64
 /* sectors of one DISCARD or WRITE_ZEROES: what a slow device does well within a timeout */
@@ -111,14 +111,14 @@ static u32 sessions_above(const struct dstb_export *exp, u8 chain[][16], u32 len
 u32 dstb_export_above(u8 chain[][16], u32 len, bool hearsay)
 {
 	const struct dstb_export *exp;
-	const struct dstb_volume *vol;
+	const struct dstb_client *below;
 	u32 i;
 
 	mutex_lock(&dstb_target_lock);
 	for (i = 0; i < len; i++) {
 		list_for_each_entry(exp, &dstb_exports, list) {
-			vol = exp->added && exp->bdev ? dstb_volume_of(exp->bdev) : NULL;
-			if (vol && !memcmp(chain[i], &vol->uuid, sizeof(vol->uuid)))
+			below = exp->added && exp->bdev ? dstb_client_of(exp->bdev) : NULL;
+			if (below && !memcmp(chain[i], &below->uuid, sizeof(below->uuid)))
 				len = sessions_above(exp, chain, len, hearsay);
 		}
 	}

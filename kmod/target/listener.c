@@ -8,6 +8,7 @@
 #include <linux/slab.h>
 #include <net/sock.h>
 
+#include "lib/work.h"
 #include "net/transport.h"
 #include "target/target.h"
 

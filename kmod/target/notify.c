@@ -2,6 +2,7 @@
 /*
  * What the target sends besides replies: the answer to a handshake, LEAVING and BYE.
  */
+#include "lib/work.h"
 #include "target/target.h"
 
 /**

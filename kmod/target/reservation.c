@@ -18,7 +18,6 @@
 
 #include "lib/event.h"
 #include "target/target.h"
-#include "volume/stacking.h"
 
 /* Sessions that one peer may have at an export as a reader, and as a shared writer. */
 #define MAX_PEER_SESSIONS	4

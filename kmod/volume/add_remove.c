@@ -6,9 +6,9 @@
  * All that can fail is done before anything changes: the new node is opened and looked at, the
  * policy asked, memory taken. Then, for a moment, there are no requests (dstb_io_freeze()), no
  * resync, and nothing else on the meta_wq; nobody commands (control_lock), goes through the nodes
- * (nodes_lock) or decides who is out (member_lock). In that moment the nodes, the mapping and the
- * table of the superblocks become others, and a new age with that table is recorded. If that finds
- * no quorum the volume is held until it does, as with any other age.
+ * (nodes_lock) or decides who is out (the lock of the node set). In that moment the nodes, the
+ * mapping and the table of the superblocks become others, and a new age with that table is
+ * recorded. If that finds no quorum the volume is held until it does, as with any other age.
  *
  * The new node is let in after that, like one that was replaced: not before is anything on its
  * medium lost. A node that goes is put out and closed before that, as for a suspension; its memory
@@ -25,16 +25,7 @@
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
 
-#include "io/io.h"
 #include "lib/event.h"
-#include "lib/message.h"
-#include "lib/work.h"
-#include "members/member.h"
-#include "members/member_int.h"
-#include "members/super.h"
-#include "node/node.h"
-#include "regions/write_intent.h"
-#include "resync/resync.h"
 #include "volume/volume.h"
 
 #define FREEZE_MS	10000	/* for resync; then for requests under way, while new ones wait */
@@ -79,7 +70,7 @@ static int on_meta_wq(struct change *c, void (*fn)(struct change *c))
 {
 	c->fn = fn;
 	c->err = 0;
-	dstb_meta_call(&c->vol->meta_wq, change_work_fn, c);
+	dstb_meta_call(&c->vol->set.meta_wq, change_work_fn, c);
 	return c->err;
 }
 
@@ -105,25 +96,26 @@ static int check_volume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	bool quorum;
 
-	if (!vol->super) {
+	if (!vol->members.super) {
 		dstb_set_error_msg(extack,
 				   "volume '%s' has no metadata, so its nodes can't be changed",
-				   vol->name);
+				   vol->set.client.name);
 		return -EOPNOTSUPP;
 	}
-	if (!READ_ONCE(vol->started) || READ_ONCE(vol->gate_dead)) {
-		dstb_set_error_msg(extack, "volume '%s' is fenced, or not in service", vol->name);
+	if (!READ_ONCE(vol->set.started) || READ_ONCE(vol->set.client.dead)) {
+		dstb_set_error_msg(extack, "volume '%s' is fenced, or not in service",
+				   vol->set.client.name);
 		return -EBUSY;
 	}
-	if (test_bit(0, &vol->map.faulted)) {
-		dstb_set_error_msg(extack, "volume '%s' is faulted", vol->name);
+	if (test_bit(0, &vol->set.map.faulted)) {
+		dstb_set_error_msg(extack, "volume '%s' is faulted", vol->set.client.name);
 		return -EBUSY;
 	}
-	spin_lock_irq(&vol->lock);
-	quorum = vol->quorum && !vol->core->forced;
-	spin_unlock_irq(&vol->lock);
+	spin_lock_irq(&vol->path.lock);
+	quorum = vol->path.quorum && !vol->set.core->forced;
+	spin_unlock_irq(&vol->path.lock);
 	if (!quorum) {
-		dstb_set_error_msg(extack, "volume '%s' has no quorum", vol->name);
+		dstb_set_error_msg(extack, "volume '%s' has no quorum", vol->set.client.name);
 		return -EAGAIN;
 	}
 	return 0;
@@ -132,11 +124,11 @@ static int check_volume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 /* Requests for a node that is lost wait for it: they would not end. */
 static int check_lost(const struct change *c)
 {
-	const struct dstb_volume *vol = c->vol;
+	const struct dstb_node_set *set = &c->vol->set;
 	u32 i;
 
-	for (i = 0; i < vol->nr_data; i++) {
-		const struct dstb_node *node = vol->nodes[i];
+	for (i = 0; i < set->nr_data; i++) {
+		const struct dstb_node *node = set->nodes[i];
 
 		if (node == c->node || READ_ONCE(node->part) == DSTB_DATA_OUTDATED ||
 		    READ_ONCE(node->ready))
@@ -152,16 +144,16 @@ static int check_lost(const struct change *c)
 /* Asks the policy about the nodes that there will be. */
 static int draft_mapping(struct change *c)
 {
-	struct dstb_volume *vol = c->vol;
+	struct dstb_node_set *set = &c->vol->set;
 	struct dstb_layout_node *nodes;
 	u32 i, nr = 0;
 	int err;
 
-	nodes = kcalloc(vol->nr_data + 1, sizeof(*nodes), GFP_KERNEL);
+	nodes = kcalloc(set->nr_data + 1, sizeof(*nodes), GFP_KERNEL);
 	if (!nodes)
 		return -ENOMEM;
-	for (i = 0; i < vol->nr_data + c->add; i++) {
-		const struct dstb_node *node = i < vol->nr_data ? vol->nodes[i] : c->node;
+	for (i = 0; i < set->nr_data + c->add; i++) {
+		const struct dstb_node *node = i < set->nr_data ? set->nodes[i] : c->node;
 
 		if (!c->add && node == c->node)
 			continue;
@@ -171,7 +163,7 @@ static int draft_mapping(struct change *c)
 			.zone = node->config.zone,
 		};
 	}
-	c->draft = dstb_mapping_draft(&vol->map, nodes, nr, c->slot, c->extack);
+	c->draft = dstb_mapping_draft(&set->map, nodes, nr, c->slot, c->extack);
 	kfree(nodes);
 	if (!IS_ERR(c->draft))
 		return dstb_io_pools_make(&c->pools, c->draft->layout.copies, nr);
@@ -191,13 +183,13 @@ static void change_free(struct change *c)
 static void table_add(struct change *c)
 {
 	struct dstb_volume *vol = c->vol;
-	struct dstb_super *super = vol->super;
+	struct dstb_super *super = vol->members.super;
 	struct dstb_super_node *entry = &super->nodes[c->slot];
 	u32 i;
 
-	for (i = vol->nr_nodes; i > c->slot; i--) {
-		WRITE_ONCE(vol->nodes[i], vol->nodes[i - 1]);
-		WRITE_ONCE(vol->nodes[i]->index, i);
+	for (i = vol->set.nr_nodes; i > c->slot; i--) {
+		WRITE_ONCE(vol->set.nodes[i], vol->set.nodes[i - 1]);
+		WRITE_ONCE(vol->set.nodes[i]->index, i);
 		super->nodes[i] = super->nodes[i - 1];
 	}
 	*entry = (struct dstb_super_node) {
@@ -206,52 +198,52 @@ static void table_add(struct change *c)
 		.zone = c->node->config.zone,
 	};
 	export_uuid(entry->uuid, &c->node->uuid);
-	/* The node, then the pointer, then the number: pairs with dstb_volume_node(). */
-	smp_store_release(&vol->nodes[c->slot], c->node);
+	/* The node, then the pointer, then the number: pairs with dstb_nodes_at(). */
+	smp_store_release(&vol->set.nodes[c->slot], c->node);
 	/* likewise */
-	smp_store_release(&vol->nr_nodes, vol->nr_nodes + 1);
-	dstb_core_add(vol->core, c->slot, dstb_disk_id(entry->uuid), c->node->config.witness);
+	smp_store_release(&vol->set.nr_nodes, vol->set.nr_nodes + 1);
+	dstb_core_add(vol->set.core, c->slot, dstb_disk_id(entry->uuid), c->node->config.witness);
 }
 
 static void table_remove(struct change *c)
 {
 	struct dstb_volume *vol = c->vol;
-	struct dstb_super *super = vol->super;
+	struct dstb_super *super = vol->members.super;
 	u32 i;
 
-	for (i = c->slot; i + 1 < vol->nr_nodes; i++) {
-		WRITE_ONCE(vol->nodes[i], vol->nodes[i + 1]);
-		WRITE_ONCE(vol->nodes[i]->index, i);
+	for (i = c->slot; i + 1 < vol->set.nr_nodes; i++) {
+		WRITE_ONCE(vol->set.nodes[i], vol->set.nodes[i + 1]);
+		WRITE_ONCE(vol->set.nodes[i]->index, i);
 		super->nodes[i] = super->nodes[i + 1];
 	}
 	memset(&super->nodes[i], 0, sizeof(super->nodes[i]));
 	/* Nobody looks for it any more, then it is not there. */
-	smp_store_release(&vol->nr_nodes, i);
-	WRITE_ONCE(vol->nodes[i], NULL);
-	dstb_core_remove(vol->core, c->slot);
+	smp_store_release(&vol->set.nr_nodes, i);
+	WRITE_ONCE(vol->set.nodes[i], NULL);
+	dstb_core_remove(vol->set.core, c->slot);
 }
 
 static void change_table(struct change *c)
 {
 	struct dstb_volume *vol = c->vol;
-	struct dstb_super *super = vol->super;
+	struct dstb_super *super = vol->members.super;
 	int more = c->add ? 1 : -1;
 
 	WRITE_ONCE(vol->table, vol->table + 1);
-	spin_lock_irq(&vol->member_lock);
+	spin_lock_irq(&vol->set.lock);
 	if (c->add)
 		table_add(c);
 	else
 		table_remove(c);
 	if (c->draft) {
-		dstb_mapping_switch(&vol->map, c->draft);
-		vol->nr_data += more;
+		dstb_mapping_switch(&vol->set.map, c->draft);
+		vol->set.nr_data += more;
 	}
-	spin_unlock_irq(&vol->member_lock);
+	spin_unlock_irq(&vol->set.lock);
 	if (!c->draft)
 		return;
-	memcpy(super->fingerprint, vol->map.fingerprint, sizeof(super->fingerprint));
-	swap(vol->pools, c->pools);
+	memcpy(super->fingerprint, vol->set.map.fingerprint, sizeof(super->fingerprint));
+	swap(vol->path.pools, c->pools);
 	if (c->add)
 		dstb_node_deepen(c->node);
 }
@@ -260,29 +252,29 @@ static void switch_fn(struct change *c)
 {
 	struct dstb_volume *vol = c->vol;
 
-	c->err = dstb_commit_before_change(vol, c->add ? NULL : c->node, c->extack);
-	if (c->err && !READ_ONCE(vol->gate_dead))
+	c->err = dstb_commit_before_change(&vol->members, c->add ? NULL : c->node, c->extack);
+	if (c->err && !READ_ONCE(vol->set.client.dead))
 		return;
-	mutex_lock(&vol->nodes_lock);
+	mutex_lock(&vol->set.nodes_lock);
 	/* Under the lock: who ends everything finds the node, if it does that later. */
-	if (READ_ONCE(vol->gate_dead)) {
+	if (READ_ONCE(vol->set.client.dead)) {
 		dstb_set_error_msg(c->extack, "volume '%s' is fenced, or being stopped",
-				   vol->name);
+				   vol->set.client.name);
 		c->err = -EBUSY;
 	} else if (c->draft) {
-		c->err = dstb_mapping_switch_begin(&vol->map, c->draft);
+		c->err = dstb_mapping_switch_begin(&vol->set.map, c->draft);
 		if (c->err)
 			dstb_set_error_msg(c->extack, "policy '%s' was unloaded meanwhile",
-					   vol->map.policy_name);
+					   vol->set.map.policy_name);
 	}
 	if (!c->err) {
 		change_table(c);
 		if (c->draft)
 			dstb_mapping_switch_end();
 	}
-	mutex_unlock(&vol->nodes_lock);
+	mutex_unlock(&vol->set.nodes_lock);
 	if (!c->err)
-		dstb_commit(vol);
+		dstb_commit(&vol->members);
 }
 
 static int not_still(const struct change *c, int err, const char *who)
@@ -303,12 +295,12 @@ static int switch_over(struct change *c)
 	int err;
 
 	/* First the resync: requests need not wait for the region that it is at. */
-	err = dstb_resync_pause(vol, FREEZE_MS);
+	err = dstb_resync_pause(vol->members.sync, FREEZE_MS);
 	if (err)
 		return not_still(c, err, "the resync to pause");
-	err = dstb_io_freeze(vol, FREEZE_MS);
+	err = dstb_io_freeze(&vol->path, FREEZE_MS);
 	if (err) {
-		dstb_resync_go_on(vol);
+		dstb_resync_go_on(vol->members.sync);
 		return not_still(c, err, "requests to finish");
 	}
 	/* Memory must not be reclaimed through the volume now. */
@@ -325,14 +317,14 @@ static int switch_over(struct change *c)
 			dstb_limits_set(vol, &c->old);
 	}
 	if (!err && !c->add)
-		dstb_resync_forget(vol, c->node);
-	dstb_io_thaw(vol);
-	dstb_resync_go_on(vol);
+		dstb_resync_forget(vol->members.sync, c->node);
+	dstb_io_thaw(&vol->path);
+	dstb_resync_go_on(vol->members.sync);
 	memalloc_noio_restore(noio);
 	if (err)
 		return err;
 	dstb_volume_changed();
-	dstb_volume_node_changed(vol);
+	dstb_volume_update(vol);
 	return 0;
 }
 
@@ -342,7 +334,7 @@ static int switch_over(struct change *c)
 static int check_stranger(struct change *c)
 {
 	struct dstb_super *theirs = kvzalloc(sizeof(*theirs), GFP_NOIO);
-	const struct dstb_super *ours = c->vol->super;
+	const struct dstb_super *ours = c->vol->members.super;
 	enum dstb_disk_state state;
 	const char *why;
 	int err;
@@ -351,7 +343,7 @@ static int check_stranger(struct change *c)
 	err = theirs ? dstb_super_read(c->node, theirs, &state, &why) : -ENOMEM;
 	if (err)
 		dstb_set_error_msg(c->extack, "the new disk can't be read (error %d)", -err);
-	for (i = 0; !err && state == DSTB_DISK_VALID && i < c->vol->nr_nodes; i++) {
+	for (i = 0; !err && state == DSTB_DISK_VALID && i < c->vol->set.nr_nodes; i++) {
 		if (memcmp(theirs->node, ours->nodes[i].uuid, sizeof(theirs->node)))
 			continue;
 		dstb_set_error_msg(c->extack, "the disk is already node %u of the volume", i);
@@ -376,7 +368,7 @@ static void admit_fn(struct change *c)
 {
 	int err;
 
-	if (READ_ONCE(c->vol->gate_dead))
+	if (READ_ONCE(c->vol->set.client.dead))
 		return;
 	err = dstb_super_wipe(c->node);
 	if (err)
@@ -413,7 +405,8 @@ static int bring_in(struct change *c)
 		err = switch_over(c);
 	if (err)
 		return err;
-	dstb_event_node(node, NULL, dstb_node_state_name(READ_ONCE(node->state)), "added");
+	dstb_event_node(&node->set->client, node->index, NULL,
+			dstb_node_state_name(READ_ONCE(node->state)), "added");
 	on_meta_wq(c, admit_fn);
 	return 0;
 }
@@ -424,17 +417,17 @@ static int add(struct change *c, const struct dstb_node_config *cfg)
 	struct dstb_node *node;
 	int err;
 
-	c->slot = cfg->witness ? vol->nr_nodes : vol->nr_data;
-	if (vol->nr_nodes == DSTB_MAX_NODES) {
+	c->slot = cfg->witness ? vol->set.nr_nodes : vol->set.nr_data;
+	if (vol->set.nr_nodes == DSTB_MAX_NODES) {
 		dstb_set_error_msg(c->extack, "volume '%s' already has the maximum of %u nodes",
-				   vol->name, vol->nr_nodes);
+				   vol->set.client.name, vol->set.nr_nodes);
 		return -E2BIG;
 	}
 	err = dstb_member_check_place(vol, NULL, cfg, c->extack) ?: check_lost(c) ?:
-	      dstb_commit_check_votes(vol, c->node, c->extack);
+	      dstb_commit_check_votes(&vol->set, c->node, c->extack);
 	if (err)
 		return err;
-	node = dstb_node_alloc(vol, c->slot, cfg);
+	node = dstb_node_alloc(&vol->set, c->slot, cfg);
 	if (!node)
 		return -ENOMEM;
 	/* Whoever has it keeps it, even if the volume has taken over the others. */
@@ -492,21 +485,21 @@ int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, b
  */
 static void wipe_fn(struct change *c)
 {
-	const struct dstb_super *ours = c->vol->super;
+	const struct dstb_super *ours = c->vol->members.super;
 	struct dstb_super *theirs = kvzalloc(sizeof(*theirs), GFP_NOIO);
 	enum dstb_disk_state state;
 	const char *why;
 	u8 uuid[16];
 
 	export_uuid(uuid, &c->node->uuid);
-	if (c->vol->core->record.nr_before || READ_ONCE(c->vol->gate_dead))
+	if (c->vol->set.core->record.nr_before || READ_ONCE(c->vol->set.client.dead))
 		c->err = -EAGAIN;
 	else
 		c->err = theirs ? dstb_super_read(c->node, theirs, &state, &why) : -ENOMEM;
 	if (!c->err && (state != DSTB_DISK_VALID ||
 			memcmp(theirs->volume, ours->volume, sizeof(ours->volume)) ||
 			memcmp(theirs->node, uuid, sizeof(uuid)) ||
-			dstb_record_relate(&theirs->label.record, &c->vol->core->record) !=
+			dstb_record_relate(&theirs->label.record, &c->vol->set.core->record) !=
 			DSTB_FOLLOWS))
 		c->err = -EMEDIUMTYPE;
 	if (!c->err && !c->node->look)
@@ -536,8 +529,9 @@ static void let_go(struct change *c)
 	mutex_unlock(&node->link);
 	if (err)
 		pr_warn("volume %s: can't erase the superblock of removed node %u (error %d)\n",
-			c->vol->name, c->slot, -err);
-	dstb_event_node(node, dstb_node_state_name(READ_ONCE(node->state)), "removed",
+			c->vol->set.client.name, c->slot, -err);
+	dstb_event_node(&node->set->client, node->index,
+			dstb_node_state_name(READ_ONCE(node->state)), "removed",
 			err ? "its superblock could not be erased" : "");
 	synchronize_rcu(); /* who found it in the list */
 	dstb_node_destroy(node);
@@ -569,25 +563,24 @@ static int check_data_node(struct change *c)
 
 static int take_out(struct change *c)
 {
-	struct dstb_volume *vol = c->vol;
+	struct dstb_node_set *set = &c->vol->set;
 	struct dstb_node *node = c->node;
 	int err;
 
-	if (!node->config.witness && vol->nr_data == 1) {
+	if (!node->config.witness && set->nr_data == 1) {
 		dstb_set_error_msg(c->extack, "node %u is the only one with data", c->slot);
 		return -EBUSY;
 	}
-	err = check_lost(c) ?:
-	      dstb_commit_check_votes(vol, c->node, c->extack);
+	err = check_lost(c) ?: dstb_commit_check_votes(set, c->node, c->extack);
 	if (!err && !node->config.witness)
 		err = check_data_node(c);
-	if (!err && !dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT)) {
+	if (!err && !dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT)) {
 		dstb_set_error_msg(c->extack, "node %u is the last one that has all data", c->slot);
 		err = -EBUSY;
 	}
 	if (err)
 		return err;
-	dstb_member_kick(vol);
+	dstb_nodes_kick_commit(set);
 	dstb_member_suspend(node);
 	return 0;
 }

@@ -13,16 +13,6 @@
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
 
-#include "lib/message.h"
-#include "members/callbacks.h"
-#include "members/member.h"
-#include "members/member_int.h"
-#include "members/super.h"
-#include "node/node.h"
-#include "regions/bitmap.h"
-#include "regions/write_intent.h"
-#include "resync/resync.h"
-#include "volume/assemble.h"
 #include "volume/volume.h"
 
 /**
@@ -66,7 +56,7 @@ struct party {
 /* There may be enough others. If not, the refusal tells it. */
 static void cannot_use(const struct party *party, struct found *f, const char *why)
 {
-	pr_warn("volume %s: %s\n", party->vol->name, why);
+	pr_warn("volume %s: %s\n", party->vol->set.client.name, why);
 	strscpy(f->why, why, sizeof(f->why));
 }
 
@@ -83,7 +73,7 @@ static const char *first_trouble(const struct party *party)
 
 static int read_one(struct party *party, struct found *f, u32 i, struct netlink_ext_ack *extack)
 {
-	const char *name = party->vol->name;
+	const char *name = party->vol->set.client.name;
 	char text[DSTB_MSG_LEN];
 	enum dstb_disk_state state;
 	const char *why = NULL;
@@ -135,9 +125,9 @@ static int read_all(struct party *party, const struct dstb_volume_config *cfg,
 		struct found *f = &party->all[i];
 
 		f->super = kvzalloc(sizeof(*f->super), GFP_KERNEL);
-		f->node = dstb_node_alloc(party->vol, i, &cfg->nodes[i]);
+		f->node = dstb_node_alloc(&party->vol->set, i, &cfg->nodes[i]);
 		/* same_twice() looks for those before it there */
-		party->vol->nodes[i] = f->node;
+		party->vol->set.nodes[i] = f->node;
 		if (!f->super || !f->node)
 			return -ENOMEM;
 		dstb_node_look_first(f->node);
@@ -300,9 +290,9 @@ static int take_seats(struct party *party)
 	u32 i;
 
 	for (i = 0; i < party->nr; i++)
-		vol->nodes[i] = NULL;
-	vol->nr_nodes = super->label.record.nr;
-	vol->nr_data = 0;
+		vol->set.nodes[i] = NULL;
+	vol->set.nr_nodes = super->label.record.nr;
+	vol->set.nr_data = 0;
 	for (i = 0; i < party->nr; i++) {
 		struct found *f = &party->all[i];
 
@@ -313,30 +303,30 @@ static int take_seats(struct party *party)
 			f->node = NULL;
 			continue;
 		}
-		vol->nodes[f->slot] = f->node;
+		vol->set.nodes[f->slot] = f->node;
 		f->node->index = f->slot;
 		/* It was written apart: whoever did that keeps it, if the others are taken over. */
 		if (f->out)
 			f->node->taken = true;
 	}
-	for (i = 0; i < vol->nr_nodes; i++) {
-		struct dstb_node *node = vol->nodes[i];
+	for (i = 0; i < vol->set.nr_nodes; i++) {
+		struct dstb_node *node = vol->set.nodes[i];
 		const struct dstb_super_node *entry = &super->nodes[i];
 
 		if (!node) {
-			node = dstb_node_alloc(vol, i, &nowhere);
+			node = dstb_node_alloc(&vol->set, i, &nowhere);
 			if (!node)
 				return -ENOMEM;
-			vol->nodes[i] = node;
+			vol->set.nodes[i] = node;
 		}
 		node->config.weight = entry->weight;
 		node->config.zone = entry->zone;
 		node->config.witness = dstb_record_is_witness(&super->label.record, i);
 		node->data_sectors = entry->size;
 		import_uuid(&node->uuid, entry->uuid);
-		vol->nr_data += !node->config.witness;
+		vol->set.nr_data += !node->config.witness;
 	}
-	*vol->super = *super;
+	*vol->members.super = *super;
 	return 0;
 }
 
@@ -373,7 +363,7 @@ static int reopen_all(struct party *party, struct netlink_ext_ack *extack)
 	u32 i;
 	int err;
 
-	party->vol->vain = true;
+	party->vol->set.client.vain = true;
 	for (i = 0; i < party->nr; i++) {
 		struct found *f = &party->all[i];
 
@@ -404,14 +394,14 @@ static void fill_config(struct dstb_volume_config *cfg, const struct dstb_super 
 
 static int check_layout(const struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
-	const struct dstb_super *super = vol->super;
+	const struct dstb_super *super = vol->members.super;
 
-	if (super->capacity == vol->map.layout.capacity &&
-	    super->label.record.copies == vol->map.layout.copies)
+	if (super->capacity == vol->set.map.layout.capacity &&
+	    super->label.record.copies == vol->set.map.layout.copies)
 		return 0;
 	dstb_set_error_msg(extack,
 			   "policy '%s' does not match the volume: it gives %llu sectors, %u copies. Load the original policy",
-			   super->policy, vol->map.layout.capacity, vol->map.layout.copies);
+			   super->policy, vol->set.map.layout.capacity, vol->set.map.layout.copies);
 	return -EINVAL;
 }
 
@@ -434,8 +424,8 @@ static int assemble(struct party *party, struct dstb_volume_config *cfg,
 		err = take_seats(party);
 	if (err)
 		return err;
-	fill_config(cfg, vol->super);
-	err = dstb_volume_lay_out(vol, cfg, vol->super->fingerprint, extack);
+	fill_config(cfg, vol->members.super);
+	err = dstb_volume_lay_out(vol, cfg, vol->members.super->fingerprint, extack);
 	if (!err)
 		err = check_layout(vol, extack);
 	/*
@@ -444,10 +434,11 @@ static int assemble(struct party *party, struct dstb_volume_config *cfg,
 	err = err ?: reopen_all(party, extack) ?: elect(party, cfg->degraded, extack);
 	if (err)
 		return err;
-	spin_lock_irq(&vol->member_lock);
-	dstb_core_assemble(vol->core, &party->election, party->labels, party->nr, vol->instance);
-	dstb_member_publish(vol);
-	spin_unlock_irq(&vol->member_lock);
+	spin_lock_irq(&vol->set.lock);
+	dstb_core_assemble(vol->set.core, &party->election, party->labels, party->nr,
+			   vol->set.client.instance);
+	dstb_nodes_publish(&vol->set);
+	spin_unlock_irq(&vol->set.lock);
 	return dstb_assemble_check_links(vol, extack);
 }
 
@@ -484,13 +475,13 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 static int read_bitmaps(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	struct dstb_dirty *dirty = &vol->dirty;
-	bool crashed = !(vol->core->record.flags & DST_DISK_CLEAN);
+	bool crashed = !(vol->set.core->record.flags & DST_DISK_CLEAN);
 	int err = 0;
 	u32 i;
 
-	for (i = 0; i < vol->nr_data && !err; i++)
-		if (READ_ONCE(vol->nodes[i]->part) == DSTB_DATA_IN_SYNC)
-			err = dstb_bitmap_read(vol->nodes[i]);
+	for (i = 0; i < vol->set.nr_data && !err; i++)
+		if (READ_ONCE(vol->set.nodes[i]->part) == DSTB_DATA_IN_SYNC)
+			err = dstb_bitmap_read(&vol->dirty, vol->set.nodes[i]);
 	if (err == -EUCLEAN)
 		dstb_set_error_msg(extack, "the bitmap of node %u is damaged: assemble without it",
 				   i - 1);
@@ -517,12 +508,11 @@ static int read_bitmaps(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 			   struct netlink_ext_ack *extack)
 {
-	struct dstb_super *super = vol->super;
 	int err = 0;
 	u32 i;
 
-	for (i = 0; i < vol->nr_nodes; i++) {
-		struct dstb_node *node = vol->nodes[i];
+	for (i = 0; i < vol->set.nr_nodes; i++) {
+		struct dstb_node *node = vol->set.nodes[i];
 
 		if (!node->super_seq)
 			dstb_node_set_state(node, DST_NODE_STATE_OUTDATED,
@@ -530,9 +520,8 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 						    "was missing when the volume was assembled" :
 						    "was not given at assembly. Assemble the volume again with it, or use 'dstctl node replace'");
 	}
-	if (vol->map.layout.copies > 1)
-		err = dstb_dirty_init(vol, super->capacity, super->region_shift) ?:
-		      dstb_resync_init(vol) ?: read_bitmaps(vol, extack);
-	vol->degraded_ok = cfg->degraded;
-	return err ?: dstb_member_first_commit(vol, extack);
+	if (vol->set.map.layout.copies > 1)
+		err = dstb_member_init_mirror(&vol->members) ?: read_bitmaps(vol, extack);
+	vol->members.degraded_ok = cfg->degraded;
+	return err ?: dstb_member_first_commit(&vol->members, extack);
 }

@@ -7,15 +7,7 @@
 #include <linux/netlink.h>
 #include <linux/slab.h>
 
-#include "io/io.h"
 #include "lib/compat.h"
-#include "lib/message.h"
-#include "lib/work.h"
-#include "members/member.h"
-#include "members/super.h"
-#include "node/node.h"
-#include "regions/write_intent.h"
-#include "resync/resync.h"
 #include "volume/volume.h"
 
 #define DRAIN_MS	1000	/* then who stops the volume by force has his turn */
@@ -25,32 +17,13 @@
 /* ---- status ---- */
 
 /**
- * dstb_node_lacked() - how much a node lacks
- * @node:	the node
- *
- * Context: any, while the volume is there.
- * Return: sectors in regions that it lacks.
- */
-u64 dstb_node_lacked(const struct dstb_node *node)
-{
-	const struct dstb_dirty *dirty = &node->vol->dirty;
-	const unsigned long *lacks;
-
-	if (!dirty->bits || node->config.witness || READ_ONCE(node->part) == DSTB_DATA_IN_SYNC)
-		return 0;
-	guard(rcu)(); /* resize.c replaces the bitmaps */
-	lacks = READ_ONCE(node->part) == DSTB_DATA_SYNCING ? node->lacks : dirty->bits;
-	return (u64)bitmap_weight(lacks, dirty->nr_regions) << dirty->shift;
-}
-
-/**
  * dstb_node_status() - what there is to say of a node
  * @node:	the node
  * @status:	where to
  */
 void dstb_node_status(struct dstb_node *node, struct dstb_node_status *status)
 {
-	const struct dstb_dirty *dirty = &node->vol->dirty;
+	const struct dstb_dirty *dirty = dstb_members_of(node->set)->dirty;
 	u32 ms = jiffies_to_msecs(jiffies - READ_ONCE(node->sync_stamp));
 	unsigned long grace_end = READ_ONCE(node->grace_end), now = jiffies;
 
@@ -61,7 +34,7 @@ void dstb_node_status(struct dstb_node *node, struct dstb_node_status *status)
 	status->since_ms = jiffies64_to_msecs(jiffies - READ_ONCE(node->since));
 	if (READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING && time_after(grace_end, now))
 		status->left_ms = jiffies_to_msecs(grace_end - now);
-	status->dirty = dstb_node_lacked(node);
+	status->dirty = dstb_node_lacked(dstb_members_of(node->set)->dirty, node);
 	status->sync_same = READ_ONCE(node->sync_same);
 	if (READ_ONCE(node->part) != DSTB_DATA_SYNCING)
 		return;
@@ -84,13 +57,13 @@ void dstb_member_status(struct dstb_volume *vol, struct dstb_member_status *stat
 	u32 i;
 
 	memset(status, 0, sizeof(*status));
-	status->metadata = vol->super;
-	if (!vol->super)
+	status->metadata = vol->members.super;
+	if (!vol->members.super)
 		return;
-	status->age = READ_ONCE(vol->generation);
-	status->nr_votes = vol->nr_nodes;
+	status->age = READ_ONCE(vol->members.generation);
+	status->nr_votes = vol->set.nr_nodes;
 	rcu_read_lock();
-	for (i = 0; (node = dstb_volume_node(vol, i)); i++)
+	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++)
 		status->votes += READ_ONCE(node->up);
 	rcu_read_unlock();
 	if (!dirty->bits)
@@ -99,7 +72,7 @@ void dstb_member_status(struct dstb_volume *vol, struct dstb_member_status *stat
 	rcu_read_lock(); /* resize.c replaces the bitmaps */
 	status->dirty = (u64)bitmap_weight(dirty->bits, dirty->nr_regions) << dirty->shift;
 	rcu_read_unlock();
-	dstb_resync_status(vol, &scrub);
+	dstb_resync_status(vol->members.sync, &scrub);
 	status->scrub_done = scrub.done;
 	status->scrub_total = scrub.total;
 	status->scrub_skipped = scrub.skipped;
@@ -110,15 +83,15 @@ void dstb_member_status(struct dstb_volume *vol, struct dstb_member_status *stat
 /* ---- nodes ---- */
 
 /* A node is shown as in sync a moment before the commit that lets it replace another one. */
-static void wait_for_commit(struct dstb_volume *vol)
+static void wait_for_commit(struct dstb_node_set *set)
 {
 	unsigned long end = jiffies + 2 * HZ;
 	bool done;
 
 	do {
-		spin_lock_irq(&vol->member_lock);
-		done = dstb_core_may_equalize(vol->core);
-		spin_unlock_irq(&vol->member_lock);
+		spin_lock_irq(&set->lock);
+		done = dstb_core_may_equalize(set->core);
+		spin_unlock_irq(&set->lock);
 	} while (!done && time_before(jiffies, end) && !msleep_interruptible(LOCK_MS));
 }
 
@@ -135,20 +108,20 @@ static void wait_for_commit(struct dstb_volume *vol)
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
 			       struct netlink_ext_ack *extack)
 {
-	if (!vol->super) {
+	if (!vol->members.super) {
 		dstb_set_error_msg(extack,
 				   "volume '%s' has no metadata, so its nodes can't be changed",
-				   vol->name);
+				   vol->set.client.name);
 		return ERR_PTR(-EOPNOTSUPP);
 	}
-	if (ref.table != vol->table || ref.index >= vol->nr_nodes) {
+	if (ref.table != vol->table || ref.index >= vol->set.nr_nodes) {
 		dstb_set_error_msg(extack,
 				   "the nodes of volume '%s' have changed meanwhile. Check the index and try again",
-				   vol->name);
+				   vol->set.client.name);
 		return ERR_PTR(-EAGAIN);
 	}
-	wait_for_commit(vol);
-	return vol->nodes[ref.index];
+	wait_for_commit(&vol->set);
+	return vol->set.nodes[ref.index];
 }
 
 /**
@@ -337,15 +310,15 @@ static int drain(struct dstb_volume *vol)
 	do {
 		err = -ETIMEDOUT;
 		if (mutex_trylock(&vol->control_lock)) {
-			err = dstb_io_freeze(vol, DRAIN_MS);
+			err = dstb_io_freeze(&vol->path, DRAIN_MS);
 			if (!err)
-				dstb_io_thaw(vol);
+				dstb_io_thaw(&vol->path);
 			mutex_unlock(&vol->control_lock);
 		} else if (msleep_interruptible(LOCK_MS)) {
 			return -EINTR;
 		}
 		/* Else nobody would get through who has been let go on. */
-		if (!READ_ONCE(vol->suspended))
+		if (!READ_ONCE(vol->path.suspended))
 			return -ECANCELED;
 	} while (err == -ETIMEDOUT && time_before(jiffies, end));
 	return err;
@@ -365,19 +338,21 @@ int dstb_volume_suspend(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	bool was;
 	int err;
 
-	spin_lock_irq(&vol->lock);
-	was = vol->suspended;
-	vol->suspended = true;
-	WRITE_ONCE(vol->gate_hold, true);
-	spin_unlock_irq(&vol->lock);
+	spin_lock_irq(&vol->path.lock);
+	was = vol->path.suspended;
+	vol->path.suspended = true;
+	WRITE_ONCE(vol->set.paused, true);
+	spin_unlock_irq(&vol->path.lock);
 	if (was) {
-		dstb_set_error_msg(extack, "volume '%s' is suspended already", vol->name);
+		dstb_set_error_msg(extack, "volume '%s' is suspended already",
+				   vol->set.client.name);
 		return -EALREADY;
 	}
-	dstb_volume_node_changed(vol);
+	dstb_volume_update(vol);
 	err = drain(vol);
 	if (err == -ECANCELED)
-		dstb_set_error_msg(extack, "volume '%s' was resumed meanwhile", vol->name);
+		dstb_set_error_msg(extack, "volume '%s' was resumed meanwhile",
+				   vol->set.client.name);
 	else if (err)
 		dstb_set_error_msg(extack,
 				   "%s: new requests wait, but earlier ones are still under way",
@@ -396,17 +371,17 @@ int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	bool was;
 
-	spin_lock_irq(&vol->lock);
-	was = vol->suspended;
-	vol->suspended = false;
-	WRITE_ONCE(vol->gate_hold, vol->super && !vol->quorum);
-	spin_unlock_irq(&vol->lock);
+	spin_lock_irq(&vol->path.lock);
+	was = vol->path.suspended;
+	vol->path.suspended = false;
+	WRITE_ONCE(vol->set.paused, vol->members.super && !vol->path.quorum);
+	spin_unlock_irq(&vol->path.lock);
 	if (!was) {
-		dstb_set_error_msg(extack, "volume '%s' is not suspended", vol->name);
+		dstb_set_error_msg(extack, "volume '%s' is not suspended", vol->set.client.name);
 		return -EALREADY;
 	}
-	dstb_volume_node_changed(vol);
-	queue_work(vol->workers->submit, &vol->held_work);
+	dstb_volume_update(vol);
+	queue_work(vol->set.workers->submit, &vol->path.held_work);
 	return 0;
 }
 
@@ -422,18 +397,20 @@ int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 int dstb_volume_scrub(struct dstb_volume *vol, bool repair, bool end,
 		      struct netlink_ext_ack *extack)
 {
-	int err = dstb_resync_scrub(vol, repair, end);
+	int err = dstb_resync_scrub(vol->members.sync, repair, end);
 
 	switch (err) {
 	case -EOPNOTSUPP:
 		dstb_set_error_msg(extack, "volume '%s' has no redundant copies to compare",
-				   vol->name);
+				   vol->set.client.name);
 		break;
 	case -EALREADY:
-		dstb_set_error_msg(extack, "a scrub of volume '%s' is under way", vol->name);
+		dstb_set_error_msg(extack, "a scrub of volume '%s' is under way",
+				   vol->set.client.name);
 		break;
 	case -ENOENT:
-		dstb_set_error_msg(extack, "no scrub of volume '%s' is under way", vol->name);
+		dstb_set_error_msg(extack, "no scrub of volume '%s' is under way",
+				   vol->set.client.name);
 		break;
 	}
 	return err;

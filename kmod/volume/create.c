@@ -6,15 +6,6 @@
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
 
-#include "lib/message.h"
-#include "members/member.h"
-#include "members/member_int.h"
-#include "members/super.h"
-#include "node/node.h"
-#include "regions/bitmap.h"
-#include "regions/write_intent.h"
-#include "resync/resync.h"
-#include "volume/assemble.h"
 #include "volume/volume.h"
 
 #define MAX_BLOCK	4096U	/* metadata is written in blocks of that size */
@@ -46,14 +37,14 @@ static int check_unused(struct dstb_node *node, struct dstb_super *super,
 	return err;
 }
 
-static int look_at_media(struct dstb_volume *vol, bool overwrite, struct netlink_ext_ack *extack)
+static int look_at_media(struct dstb_node_set *set, bool overwrite, struct netlink_ext_ack *extack)
 {
 	struct dstb_super *super = kvzalloc(sizeof(*super), GFP_KERNEL);
 	int err = super ? 0 : -ENOMEM;
 	u32 i;
 
-	for (i = 0; !err && i < vol->nr_nodes; i++) {
-		struct dstb_node *node = vol->nodes[i];
+	for (i = 0; !err && i < set->nr_nodes; i++) {
+		struct dstb_node *node = set->nodes[i];
 
 		if (node->lim.logical_block_size > MAX_BLOCK) {
 			dstb_set_error_msg(extack,
@@ -72,19 +63,19 @@ static int look_at_media(struct dstb_volume *vol, bool overwrite, struct netlink
  * Their media are free. Whoever had one is fenced only now; and what somebody else did with it
  * since the look, is seen.
  */
-static int own_media(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+static int own_media(struct dstb_node_set *set, struct netlink_ext_ack *extack)
 {
 	bool looked = false;
 	int err = 0;
 	u32 i;
 
-	for (i = 0; !err && i < vol->nr_nodes; i++) {
-		if (!vol->nodes[i]->look)
+	for (i = 0; !err && i < set->nr_nodes; i++) {
+		if (!set->nodes[i]->look)
 			continue;
 		looked = true;
-		err = dstb_node_own(vol->nodes[i], extack);
+		err = dstb_node_own(set->nodes[i], extack);
 	}
-	return err || !looked ? err : look_at_media(vol, false, extack);
+	return err || !looked ? err : look_at_media(set, false, extack);
 }
 
 /**
@@ -99,13 +90,13 @@ int dstb_assemble_check_links(struct dstb_volume *vol, struct netlink_ext_ack *e
 {
 	u32 i;
 
-	for (i = 0; i < vol->nr_nodes; i++) {
-		struct dstb_node *node = vol->nodes[i];
+	for (i = 0; i < vol->set.nr_nodes; i++) {
+		struct dstb_node *node = vol->set.nodes[i];
 
-		if (vol->assembled && !node->super_seq)
+		if (vol->members.assembled && !node->super_seq)
 			continue;
 		dstb_admit_instance(node);
-		if (READ_ONCE(node->up) && !dstb_admit_is_breaking(node))
+		if (READ_ONCE(node->up) && !dstb_node_is_breaking(node))
 			continue;
 		dstb_set_error_msg(extack, "node %u failed: %s", i,
 				   node->reason[0] ? node->reason : "its connection broke");
@@ -114,25 +105,25 @@ int dstb_assemble_check_links(struct dstb_volume *vol, struct netlink_ext_ack *e
 	return 0;
 }
 
-static void start_core(struct dstb_volume *vol)
+static void start_core(struct dstb_node_set *set)
 {
-	struct dstb_record *record = &vol->core->record;
+	struct dstb_record *record = &set->core->record;
 	u32 i;
 
-	spin_lock_irq(&vol->member_lock);
-	record->nr = vol->nr_nodes;
-	record->copies = vol->map.layout.copies;
-	for (i = vol->nr_data; i < vol->nr_nodes; i++)
+	spin_lock_irq(&set->lock);
+	record->nr = set->nr_nodes;
+	record->copies = set->map.layout.copies;
+	for (i = set->nr_data; i < set->nr_nodes; i++)
 		record->entries[i].flags = DST_DISK_NODE_WITNESS;
-	dstb_core_create(vol->core, vol->instance);
+	dstb_core_create(set->core, set->client.instance);
 	/* Without metadata there is nothing to commit. */
-	for (i = 0; !vol->metadata && i < vol->nr_nodes; i++) {
-		dstb_core_ready(vol->core, i);
-		if (vol->nodes[i]->state == DST_NODE_STATE_CONNECTING)
-			dstb_node_set_state(vol->nodes[i], DST_NODE_STATE_IN_SYNC, "");
+	for (i = 0; !set->opts.metadata && i < set->nr_nodes; i++) {
+		dstb_core_ready(set->core, i);
+		if (set->nodes[i]->state == DST_NODE_STATE_CONNECTING)
+			dstb_node_set_state(set->nodes[i], DST_NODE_STATE_IN_SYNC, "");
 	}
-	dstb_member_publish(vol);
-	spin_unlock_irq(&vol->member_lock);
+	dstb_nodes_publish(set);
+	spin_unlock_irq(&set->lock);
 }
 
 /**
@@ -150,43 +141,44 @@ int dstb_assemble_new_nodes(struct dstb_volume *vol, const struct dstb_volume_co
 	u32 i;
 	int err;
 
-	if (!vol->nr_data || (!vol->metadata && vol->nr_data < vol->nr_nodes)) {
-		if (vol->nr_data)
+	if (!vol->set.nr_data ||
+	    (!vol->set.opts.metadata && vol->set.nr_data < vol->set.nr_nodes)) {
+		if (vol->set.nr_data)
 			NL_SET_ERR_MSG(extack,
 				       "a volume without metadata can't have a witness");
 		else
 			NL_SET_ERR_MSG(extack, "a volume needs at least one node with data");
 		return -EINVAL;
 	}
-	for (i = 0; i < vol->nr_nodes; i++) {
-		vol->nodes[i] = dstb_node_alloc(vol, i, &cfg->nodes[i]);
-		if (!vol->nodes[i])
+	for (i = 0; i < vol->set.nr_nodes; i++) {
+		vol->set.nodes[i] = dstb_node_alloc(&vol->set, i, &cfg->nodes[i]);
+		if (!vol->set.nodes[i])
 			return -ENOMEM;
-		if (vol->metadata && !cfg->overwrite)
-			dstb_node_look_first(vol->nodes[i]);
-		err = dstb_node_open(vol->nodes[i], extack);
+		if (vol->set.opts.metadata && !cfg->overwrite)
+			dstb_node_look_first(vol->set.nodes[i]);
+		err = dstb_node_open(vol->set.nodes[i], extack);
 		if (err)
 			return err;
 	}
-	err = vol->metadata ? look_at_media(vol, cfg->overwrite, extack) : 0;
+	err = vol->set.opts.metadata ? look_at_media(&vol->set, cfg->overwrite, extack) : 0;
 	if (!err)
 		err = dstb_volume_lay_out(vol, cfg, NULL, extack);
 	if (!err)
-		err = own_media(vol, extack);
+		err = own_media(&vol->set, extack);
 	if (err)
 		return err;
-	start_core(vol);
+	start_core(&vol->set);
 	return dstb_assemble_check_links(vol, extack);
 }
 
 static void fill_super(struct dstb_volume *vol)
 {
-	const struct dstb_mapping *map = &vol->map;
-	struct dstb_super *super = vol->super;
+	const struct dstb_mapping *map = &vol->set.map;
+	struct dstb_super *super = vol->members.super;
 	u32 i;
 
-	export_uuid(super->volume, &vol->uuid);
-	strscpy(super->name, vol->name, sizeof(super->name));
+	export_uuid(super->volume, &vol->set.client.uuid);
+	strscpy(super->name, vol->set.client.name, sizeof(super->name));
 	super->layout_version = map->layout.version;
 	super->nr_params = map->nr_params;
 	super->block_size = map->layout.block_size;
@@ -199,15 +191,15 @@ static void fill_super(struct dstb_volume *vol)
 	}
 	BUILD_BUG_ON(sizeof(super->fingerprint) != sizeof(map->fingerprint));
 	memcpy(super->fingerprint, map->fingerprint, sizeof(super->fingerprint));
-	for (i = 0; i < vol->nr_nodes; i++) {
-		struct dstb_node *node = vol->nodes[i];
+	for (i = 0; i < vol->set.nr_nodes; i++) {
+		struct dstb_node *node = vol->set.nodes[i];
 
 		uuid_gen(&node->uuid);
 		export_uuid(super->nodes[i].uuid, &node->uuid);
 		super->nodes[i].size = node->data_sectors;
 		super->nodes[i].weight = node->config.weight;
 		super->nodes[i].zone = node->config.zone;
-		vol->core->record.entries[i].id = dstb_disk_id(super->nodes[i].uuid);
+		vol->set.core->record.entries[i].id = dstb_disk_id(super->nodes[i].uuid);
 	}
 }
 
@@ -218,15 +210,13 @@ static int begin_tracking(struct dstb_volume *vol)
 	int err;
 	u32 i;
 
-	err = dstb_dirty_init(vol, vol->super->capacity, vol->super->region_shift);
-	if (!err)
-		err = dstb_resync_init(vol);
+	err = dstb_member_init_mirror(&vol->members);
 	if (err)
 		return err;
 	bitmap_set(dirty->bits, 0, dirty->nr_regions);
 	bitmap_set(dirty->unclean, 0, dirty->nr_regions);
-	for (i = 0; i < vol->nr_data && !err; i++)
-		err = dstb_bitmap_write_all(vol->nodes[i]);
+	for (i = 0; i < vol->set.nr_data && !err; i++)
+		err = dstb_bitmap_write_all(&vol->dirty, vol->set.nodes[i]);
 	return err;
 }
 
@@ -245,16 +235,16 @@ int dstb_assemble_new_metadata(struct dstb_volume *vol, const struct dstb_volume
 	int err = 0;
 	u32 i;
 
-	for (i = 0; i < vol->nr_nodes && !err; i++)
-		err = dstb_super_wipe(vol->nodes[i]);
+	for (i = 0; i < vol->set.nr_nodes && !err; i++)
+		err = dstb_super_wipe(vol->set.nodes[i]);
 	if (!err) {
 		fill_super(vol);
 		vol->wrote = true;
-		if (vol->map.layout.copies > 1)
+		if (vol->set.map.layout.copies > 1)
 			err = begin_tracking(vol);
 	}
 	if (!err)
-		err = dstb_member_first_commit(vol, extack);
+		err = dstb_member_first_commit(&vol->members, extack);
 	else
 		dstb_set_error_msg(extack, "can't write metadata (error %d)", -err);
 	return err;
@@ -270,8 +260,8 @@ void dstb_assemble_undo(struct dstb_volume *vol)
 {
 	u32 i;
 
-	for (i = 0; vol->wrote && i < vol->nr_nodes; i++)
-		if (vol->nodes[i] && READ_ONCE(vol->nodes[i]->up))
-			dstb_super_wipe(vol->nodes[i]);
-	vol->gate_dead = true; /* nothing is recorded any more */
+	for (i = 0; vol->wrote && i < vol->set.nr_nodes; i++)
+		if (vol->set.nodes[i] && READ_ONCE(vol->set.nodes[i]->up))
+			dstb_super_wipe(vol->set.nodes[i]);
+	vol->set.client.dead = true; /* nothing is recorded any more */
 }

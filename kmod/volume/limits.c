@@ -5,10 +5,7 @@
 #include <linux/blkdev.h>
 #include <linux/netlink.h>
 
-#include "format/superblock.h"
 #include "lib/compat.h"
-#include "lib/message.h"
-#include "node/node.h"
 #include "volume/volume.h"
 
 #define MAX_IO_MIN	(16U << 20) /* bytes: a run longer than this tells a file system nothing */
@@ -26,10 +23,10 @@ u32 dstb_limits_block_size(const struct dstb_volume *vol)
 {
 	u32 size = SECTOR_SIZE, i;
 
-	if (vol->assembled)
-		return vol->super->block_size;
-	for (i = 0; i < vol->nr_data; i++)
-		size = max(size, vol->nodes[i]->lim.logical_block_size);
+	if (vol->members.assembled)
+		return vol->members.super->block_size;
+	for (i = 0; i < vol->set.nr_data; i++)
+		size = max(size, vol->set.nodes[i]->lim.logical_block_size);
 	return size;
 }
 
@@ -38,24 +35,24 @@ static u32 least(u32 a, u32 b)
 	return min(a, b);
 }
 
-static int limits_check(struct dstb_volume *vol, struct queue_limits *lim, u32 block,
+static int limits_check(struct dstb_node_set *set, struct queue_limits *lim, u32 block,
 			struct netlink_ext_ack *extack)
 {
-	if (vol->depth > DSTB_MAX_DEPTH) {
+	if (set->client.depth > DSTB_MAX_DEPTH) {
 		dstb_set_error_msg(extack, "more than %u volumes would be stacked",
 				   DSTB_MAX_DEPTH);
 		return -ELOOP;
 	}
-	if (!vol->max_sectors)
+	if (!set->max_sectors)
 		return 0;
-	vol->max_sectors = round_down(vol->max_sectors, block);
-	if (!vol->max_sectors) {
+	set->max_sectors = round_down(set->max_sectors, block);
+	if (!set->max_sectors) {
 		dstb_set_error_msg(extack,
 				   "a node does not accept requests as large as one block (%u bytes)",
 				   block << SECTOR_SHIFT);
 		return -EMEDIUMTYPE;
 	}
-	lim->max_hw_sectors = min_not_zero(lim->max_hw_sectors, vol->max_sectors);
+	lim->max_hw_sectors = min_not_zero(lim->max_hw_sectors, set->max_sectors);
 	return 0;
 }
 
@@ -81,23 +78,24 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 		      struct netlink_ext_ack *extack)
 {
 	u32 discard = UINT_MAX >> 9, zeroes = UINT_MAX >> 9, block, i;
-	bool copies = vol->map.layout.copies > 1;
+	bool copies = vol->set.map.layout.copies > 1;
 
 	blk_set_stacking_limits(lim);
 	lim->logical_block_size = dstb_limits_block_size(vol);
 	lim->features |= BLK_FEAT_NOWAIT | BLK_FEAT_IO_STAT;
 	block = lim->logical_block_size >> SECTOR_SHIFT;
-	vol->max_sectors = copies ? DSTB_GRANULE : 0;
-	vol->depth = 1;
-	for (i = 0; i < vol->nr_data; i++) {
-		struct dstb_node *node = vol->nodes[i];
+	vol->set.max_sectors = copies ? DSTB_GRANULE : 0;
+	vol->set.client.depth = 1;
+	for (i = 0; i < vol->set.nr_data; i++) {
+		struct dstb_node *node = vol->set.nodes[i];
 
 		/* One that is not there yet must suit those that are, when it comes. */
 		if (!node->size)
 			continue;
-		vol->depth = max(vol->depth, dstb_node_depth(node) + 1);
+		vol->set.client.depth = max(vol->set.client.depth, dstb_node_depth(node) + 1);
 		if (node->bdev)
-			queue_limits_stack_bdev(lim, node->bdev, DST_DISK_META_SECTORS, vol->name);
+			queue_limits_stack_bdev(lim, node->bdev, DST_DISK_META_SECTORS,
+						vol->set.client.name);
 		else
 			blk_stack_limits(lim, &node->lim, DST_DISK_META_SECTORS);
 		discard = least(discard, node->lim.max_discard_sectors ?
@@ -105,7 +103,8 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 						 0);
 		zeroes = least(zeroes, node->lim.max_write_zeroes_sectors);
 		if (node->max_sectors)
-			vol->max_sectors = min_not_zero(vol->max_sectors, node->max_sectors);
+			vol->set.max_sectors = min_not_zero(vol->set.max_sectors,
+							    node->max_sectors);
 	}
 	lim->features &= ~NOT_FOR_VOLUMES;
 	/*
@@ -120,15 +119,15 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 		 * reads as zeroes. Who refuses these is written pages of zeroes, in one request.
 		 */
 		lim->features |= BLK_FEAT_STABLE_WRITES;
-		zeroes = least(zeroes, vol->max_sectors);
+		zeroes = least(zeroes, vol->set.max_sectors);
 		/* Zeroes for real on a disk that can't discard are not what was asked for. */
 		discard = discard ? zeroes : 0;
 	}
 	/* The nodes' own need not be multiples of the largest block. */
 	discard = round_down(discard, block);
 	zeroes = round_down(zeroes, block);
-	vol->max_discard = discard;
-	vol->max_write_zeroes = zeroes;
+	vol->path.max_discard = discard;
+	vol->path.max_write_zeroes = zeroes;
 	/* With a bitmap, a discard is not cut into granules: span.c */
 	if (discard && vol->dirty.bits)
 		discard = DSTB_ZONE;
@@ -140,9 +139,9 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 		lim->discard_granularity = lim->logical_block_size;
 	dstb_limits_plain_zeroes(lim);
 	limits_cap(lim);
-	if (vol->map.layout.run && vol->map.layout.run <= MAX_IO_MIN >> 9)
-		lim->io_min = max_t(u32, lim->io_min, vol->map.layout.run << 9);
-	return limits_check(vol, lim, block, extack);
+	if (vol->set.map.layout.run && vol->set.map.layout.run <= MAX_IO_MIN >> 9)
+		lim->io_min = max_t(u32, lim->io_min, vol->set.map.layout.run << 9);
+	return limits_check(&vol->set, lim, block, extack);
 }
 
 /**
@@ -159,11 +158,11 @@ int dstb_limits_suit(const struct dstb_volume *vol, const struct dstb_node *node
 {
 	const char *why = NULL;
 
-	if (node->lim.logical_block_size > vol->map.layout.block_size)
+	if (node->lim.logical_block_size > vol->set.map.layout.block_size)
 		why = "has larger blocks than the volume";
-	else if (node->max_sectors && node->max_sectors < vol->max_sectors)
+	else if (node->max_sectors && node->max_sectors < vol->set.max_sectors)
 		why = "has a smaller maximum request size than the volume";
-	else if (node->lim.max_write_zeroes_sectors < vol->max_write_zeroes)
+	else if (node->lim.max_write_zeroes_sectors < vol->path.max_write_zeroes)
 		why = "can't write zeroes or discard as the volume does";
 	else if (dstb_node_depth(node) >= DSTB_MAX_DEPTH)
 		why = "is a volume that is stacked too deeply";
@@ -183,7 +182,7 @@ int dstb_limits_suit(const struct dstb_volume *vol, const struct dstb_node *node
  */
 int dstb_limits_set(struct dstb_volume *vol, const struct queue_limits *lim)
 {
-	struct request_queue *queue = vol->disk->queue;
+	struct request_queue *queue = vol->path.disk->queue;
 	struct queue_limits new = *lim, now = queue_limits_start_update(queue);
 
 	/* Written to in sysfs meanwhile. */
@@ -207,11 +206,12 @@ int dstb_limits_add(struct dstb_volume *vol, struct dstb_node *node, struct queu
 {
 	struct queue_limits lim;
 
-	*old = queue_limits_start_update(vol->disk->queue);
-	queue_limits_cancel_update(vol->disk->queue);
+	*old = queue_limits_start_update(vol->path.disk->queue);
+	queue_limits_cancel_update(vol->path.disk->queue);
 	lim = *old;
 	if (node->bdev)
-		queue_limits_stack_bdev(&lim, node->bdev, DST_DISK_META_SECTORS, vol->name);
+		queue_limits_stack_bdev(&lim, node->bdev, DST_DISK_META_SECTORS,
+					vol->set.client.name);
 	else
 		blk_stack_limits(&lim, &node->lim, DST_DISK_META_SECTORS);
 	lim.features &= ~NOT_FOR_VOLUMES;

@@ -6,10 +6,7 @@
 #include <linux/netlink.h>
 #include <net/net_namespace.h>
 
-#include "lib/fault.h"
-#include "lib/message.h"
-#include "node/node.h"
-#include "volume/stacking.h"
+#include "target/target.h"
 #include "volume/volume.h"
 
 #define MAX_VOLUMES	1024
@@ -41,9 +38,9 @@ void dstb_volume_unlock(void)
 }
 
 /* Names and uuids are taken for all network namespaces, unless a test has each be a machine. */
-static bool same_machine(const struct dstb_volume *vol, struct net *net)
+static bool same_machine(const struct dstb_node_set *set, struct net *net)
 {
-	return !dstb_fault_machines || net_eq(vol->net, net);
+	return !dstb_fault_machines || net_eq(set->client.net, net);
 }
 
 static struct dstb_volume *find(struct net *net, const char *name)
@@ -52,7 +49,7 @@ static struct dstb_volume *find(struct net *net, const char *name)
 
 	lockdep_assert_held(&volumes_lock);
 	list_for_each_entry(vol, &volumes, list)
-		if (!strcmp(vol->name, name) && same_machine(vol, net))
+		if (!strcmp(vol->set.client.name, name) && same_machine(&vol->set, net))
 			return vol;
 	return NULL;
 }
@@ -63,7 +60,7 @@ static bool find_uuid(struct net *net, const uuid_t *uuid)
 
 	lockdep_assert_held(&volumes_lock);
 	list_for_each_entry(vol, &volumes, list)
-		if (uuid_equal(&vol->uuid, uuid) && same_machine(vol, net))
+		if (uuid_equal(&vol->set.client.uuid, uuid) && same_machine(&vol->set, net))
 			return true;
 	return false;
 }
@@ -82,7 +79,7 @@ struct dstb_volume *dstb_volume_get(struct net *net, const char *name)
 
 	mutex_lock(&volumes_lock);
 	vol = find(net, name);
-	if (vol && (!vol->added || !net_eq(vol->net, net)))
+	if (vol && (!vol->path.added || !net_eq(vol->set.client.net, net)))
 		vol = NULL;
 	if (vol)
 		kref_get(&vol->kref);
@@ -107,7 +104,7 @@ struct net *dstb_volume_get_net(struct net *net, const char *name)
 
 	guard(mutex)(&volumes_lock);
 	vol = net_eq(net, &init_net) ? find(net, name) : NULL;
-	return vol && maybe_get_net(vol->net) ? vol->net : get_net(net);
+	return vol && maybe_get_net(vol->set.client.net) ? vol->set.client.net : get_net(net);
 }
 
 /**
@@ -124,7 +121,7 @@ struct dstb_volume *dstb_volume_next(struct net *net, u64 serial)
 
 	mutex_lock(&volumes_lock);
 	list_for_each_entry(vol, &volumes, list) {
-		if (vol->serial > serial && vol->added && net_eq(vol->net, net)) {
+		if (vol->serial > serial && vol->path.added && net_eq(vol->set.client.net, net)) {
 			kref_get(&vol->kref);
 			next = vol;
 			break;
@@ -145,6 +142,13 @@ u32 dstb_volume_generation(void)
 	return READ_ONCE(generation) ?: 1;
 }
 
+/**
+ * dstb_volume_for_each() - show the volumes of all network namespaces
+ * @m:		for @show
+ * @show:	called for each volume
+ *
+ * Context: process, with dstb_volume_lock().
+ */
 void dstb_volume_for_each(struct seq_file *m,
 			  void (*show)(struct seq_file *m, struct dstb_volume *vol))
 {
@@ -152,7 +156,7 @@ void dstb_volume_for_each(struct seq_file *m,
 
 	lockdep_assert_held(&volumes_lock);
 	list_for_each_entry(vol, &volumes, list)
-		if (vol->added)
+		if (vol->path.added)
 			show(m, vol);
 }
 
@@ -168,7 +172,7 @@ void dstb_volume_changed(void)
 	mutex_unlock(&volumes_lock);
 }
 
-static bool has_disk(const struct dstb_volume *vol, const struct gendisk *disk)
+static bool has_disk(const struct dstb_node_set *set, const struct gendisk *disk)
 {
 	struct dstb_node *node;
 	bool found = false;
@@ -176,7 +180,7 @@ static bool has_disk(const struct dstb_volume *vol, const struct gendisk *disk)
 
 	/* A block_device is freed after a grace period. */
 	rcu_read_lock();
-	for (i = 0; !found && (node = dstb_volume_node(vol, i)); i++) {
+	for (i = 0; !found && (node = dstb_nodes_at(set, i)); i++) {
 		const struct block_device *bdev = READ_ONCE(node->bdev);
 
 		found = bdev && bdev->bd_disk == disk;
@@ -185,28 +189,21 @@ static bool has_disk(const struct dstb_volume *vol, const struct gendisk *disk)
 	return found;
 }
 
-/**
- * dstb_volume_above() - add the volumes that have one of a chain as a local node
- * @chain:	the chain
- * @len:	its length
- * @i:		which one
- *
- * Context: process; dstb_volume_lock() held.
- * Return: its length now.
- */
-u32 dstb_volume_above(u8 chain[][16], u32 len, u32 i)
+/* Adds the volumes that have volume @i of the chain as a local node. Returns the new length. */
+static u32 add_above(u8 chain[][16], u32 len, u32 i)
 {
 	const struct dstb_volume *vol, *below = NULL;
 
 	lockdep_assert_held(&volumes_lock);
 	list_for_each_entry(vol, &volumes, list)
-		if (vol->added && !memcmp(chain[i], &vol->uuid, sizeof(vol->uuid)))
+		if (vol->path.added &&
+		    !memcmp(chain[i], &vol->set.client.uuid, sizeof(vol->set.client.uuid)))
 			below = vol;
 	if (!below)
 		return len;
 	list_for_each_entry(vol, &volumes, list)
-		if (vol->added && has_disk(vol, below->disk))
-			len = dstb_chain_add(chain, len, (const u8 *)&vol->uuid);
+		if (vol->path.added && has_disk(&vol->set, below->path.disk))
+			len = dstb_chain_add(chain, len, (const u8 *)&vol->set.client.uuid);
 	return len;
 }
 
@@ -227,7 +224,8 @@ static struct dstb_volume *find_lasting(struct net *net, const char *name)
 	unsigned long end = jiffies + ENDING_WAIT;
 	struct dstb_volume *vol;
 
-	while ((vol = find(net, name)) && !check_net(vol->net) && time_before(jiffies, end)) {
+	while ((vol = find(net, name)) && !check_net(vol->set.client.net) &&
+	       time_before(jiffies, end)) {
 		mutex_unlock(&volumes_lock);
 		msleep(100);
 		mutex_lock(&volumes_lock);
@@ -248,22 +246,22 @@ int dstb_volume_reserve(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	struct dstb_volume *other;
 	int err = 0;
 
-	if (is_partition_name(vol->name)) {
+	if (is_partition_name(vol->set.client.name)) {
 		dstb_set_error_msg(extack,
 				   "volume name '%s' ends like the name of a partition: choose another one",
-				   vol->name);
+				   vol->set.client.name);
 		return -EINVAL;
 	}
 	mutex_lock(&volumes_lock);
-	other = find_lasting(vol->net, vol->name);
+	other = find_lasting(vol->set.client.net, vol->set.client.name);
 	if (other) {
-		dstb_set_error_msg(extack, "volume name '%s' is taken%s", vol->name,
-				   net_eq(other->net, vol->net) ? "" :
-								  " in another network namespace");
+		dstb_set_error_msg(extack, "volume name '%s' is taken%s", vol->set.client.name,
+				   net_eq(other->set.client.net, vol->set.client.net) ? "" :
+				   " in another network namespace");
 		err = -EEXIST;
-	} else if (find_uuid(vol->net, &vol->uuid)) {
+	} else if (find_uuid(vol->set.client.net, &vol->set.client.uuid)) {
 		dstb_set_error_msg(extack, "a volume with uuid %pUb is already running",
-				   &vol->uuid);
+				   &vol->set.client.uuid);
 		err = -EEXIST;
 	} else if (nr_volumes == MAX_VOLUMES) {
 		dstb_set_error_msg(extack, "the maximum of %u volumes is reached",
@@ -294,11 +292,11 @@ int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct netlin
 
 	import_uuid(&id, uuid);
 	mutex_lock(&volumes_lock);
-	if (find_uuid(vol->net, &id)) {
+	if (find_uuid(vol->set.client.net, &id)) {
 		dstb_set_error_msg(extack, "a volume with uuid %pUb is already running", &id);
 		err = -EEXIST;
 	} else {
-		vol->uuid = id;
+		vol->set.client.uuid = id;
 	}
 	mutex_unlock(&volumes_lock);
 	return err;
@@ -313,9 +311,9 @@ int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct netlin
 void dstb_volume_show(struct dstb_volume *vol)
 {
 	mutex_lock(&volumes_lock);
-	spin_lock_irq(&vol->lock);
-	vol->added = true;
-	spin_unlock_irq(&vol->lock);
+	spin_lock_irq(&vol->path.lock);
+	vol->path.added = true;
+	spin_unlock_irq(&vol->path.lock);
 	WRITE_ONCE(generation, generation + 1);
 	mutex_unlock(&volumes_lock);
 }
@@ -333,4 +331,27 @@ void dstb_volume_unlist(struct dstb_volume *vol)
 	WRITE_ONCE(generation, generation + 1);
 	nr_volumes--;
 	mutex_unlock(&volumes_lock);
+}
+
+/**
+ * dstb_chain_fill() - a volume, and all that are above it
+ * @client:	the volume
+ * @hello:	gets the chain; the nearest DST_WIRE_MAX_CHAIN volumes if there are more
+ *
+ * Context: process, may sleep.
+ */
+void dstb_chain_fill(const struct dstb_client *client, struct dst_wire_hello *hello)
+{
+	const struct dstb_volume *vol = dstb_volume_of(client);
+	u32 len = 1, i;
+
+	export_uuid(hello->chain[0], &vol->set.client.uuid);
+	if (vol->path.disk) {
+		dstb_volume_lock();
+		for (i = 0; i < len; i++)
+			len = add_above(hello->chain, len, i);
+		dstb_volume_unlock();
+		len = dstb_export_above(hello->chain, len, false);
+	}
+	hello->chain_len = cpu_to_le16(len);
 }

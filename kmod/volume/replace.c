@@ -7,18 +7,7 @@
 #include <linux/netlink.h>
 #include <linux/slab.h>
 
-#include "initiator/session.h"
-#include "io/io.h"
-#include "lib/message.h"
-#include "lib/work.h"
-#include "members/member.h"
-#include "members/member_int.h"
-#include "members/super.h"
-#include "node/node.h"
-#include "regions/write_intent.h"
-#include "resync/resync.h"
 #include "target/export.h"
-#include "volume/stacking.h"
 #include "volume/volume.h"
 
 /**
@@ -56,7 +45,7 @@ static void commit_fn(void *arg)
 {
 	struct replacement *r = arg;
 
-	r->err = dstb_commit_before_change(r->node->vol, r->node, r->extack);
+	r->err = dstb_commit_before_change(dstb_members_of(r->node->set), r->node, r->extack);
 }
 
 static int bring_in(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack)
@@ -66,7 +55,7 @@ static int bring_in(struct dstb_node *node, bool overwrite, struct netlink_ext_a
 
 	if (err || node->look)
 		return err;
-	dstb_meta_call(&node->vol->meta_wq, commit_fn, &r);
+	dstb_meta_call(&node->set->meta_wq, commit_fn, &r);
 	err = r.err ?: dstb_super_wipe(node);
 	if (!err)
 		dstb_admit_new_disk(node);
@@ -74,28 +63,22 @@ static int bring_in(struct dstb_node *node, bool overwrite, struct netlink_ext_a
 }
 
 /* Which life of an export is there? 0: of none, it is a device. */
-static int find_instance(struct dstb_volume *vol, const struct dstb_node_config *to, u64 *instance,
-			 struct netlink_ext_ack *extack)
+static int find_instance(struct dstb_node_set *set, const struct dstb_node_config *to,
+			 u64 *instance, struct netlink_ext_ack *extack)
 {
-	struct dstb_node *probe;
+	struct dst_wire_welcome welcome;
 	int err;
 
 	*instance = 0;
 	if (to->path[0]) {
 		if (dstb_node_export(to))
-			*instance = dstb_export_instance_of(vol->net, dstb_node_export(to));
-		return dstb_chain_check_hearsay(vol, to, extack);
+			*instance = dstb_export_instance_of(set->client.net, dstb_node_export(to));
+		return dstb_chain_check_hearsay(set, to, extack);
 	}
-	err = dstb_addr_check(&to->addr, extack);
-	if (err)
-		return err;
-	probe = dstb_node_alloc(vol, vol->nr_nodes, to);
-	if (!probe)
-		return -ENOMEM;
-	probe->look = true;
-	probe->probing = true;
-	err = dstb_handshake_probe(probe, instance, extack);
-	dstb_node_destroy(probe);
+	err = dstb_addr_check(&to->addr, extack) ?:
+	      dstb_nodes_probe(set, to, true, &welcome, extack);
+	if (!err)
+		*instance = le64_to_cpu(welcome.instance);
 	return err;
 }
 
@@ -103,16 +86,16 @@ static int find_instance(struct dstb_volume *vol, const struct dstb_node_config 
  * The same export by another address: the target would end the session of the node that is there,
  * before anything could be seen of its medium.
  */
-static int check_export(struct dstb_volume *vol, const struct dstb_node *node,
+static int check_export(struct dstb_node_set *set, const struct dstb_node *node,
 			const struct dstb_node_config *to, struct netlink_ext_ack *extack)
 {
 	u64 instance;
 	int err;
 	u32 i;
 
-	err = find_instance(vol, to, &instance, extack);
-	for (i = 0; !err && instance && i < vol->nr_nodes; i++) {
-		const struct dstb_node *other = vol->nodes[i];
+	err = find_instance(set, to, &instance, extack);
+	for (i = 0; !err && instance && i < set->nr_nodes; i++) {
+		const struct dstb_node *other = set->nodes[i];
 		const char *name = dstb_node_export(&other->config);
 
 		/* Numbers of targets that are not ours may be not so random: the name, too. */
@@ -140,17 +123,17 @@ int dstb_member_check_place(struct dstb_volume *vol, const struct dstb_node *nod
 {
 	u32 i;
 
-	for (i = 0; i < vol->nr_nodes; i++) {
-		const struct dstb_node_config *other = &vol->nodes[i]->config;
+	for (i = 0; i < vol->set.nr_nodes; i++) {
+		const struct dstb_node_config *other = &vol->set.nodes[i]->config;
 
-		if (vol->nodes[i] == node || strcmp(other->path, to->path) ||
+		if (vol->set.nodes[i] == node || strcmp(other->path, to->path) ||
 		    (!to->path[0] && (!dstb_addr_equal(&other->addr, &to->addr) ||
 				      strcmp(other->export, to->export))))
 			continue;
 		dstb_set_error_msg(extack, "the disk is already node %u of the volume", i);
 		return -EEXIST;
 	}
-	return check_export(vol, node, to, extack);
+	return check_export(&vol->set, node, to, extack);
 }
 
 /* Where the node is from now on; it is closed. Whoever shows it looks under its lock. */
@@ -173,9 +156,9 @@ static int put_out(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
 	int err = -EBUSY;
 
-	if (dstb_member_may_give_up(node, DSTB_GIVE_UP_ABSENT))
-		err = dstb_commit_check_votes(node->vol, node, extack);
-	if (!err && !dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT))
+	if (dstb_node_may_give_up(node, DSTB_GIVE_UP_ABSENT))
+		err = dstb_commit_check_votes(node->set, node, extack);
+	if (!err && !dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT))
 		err = -EBUSY;
 	if (err == -EBUSY)
 		dstb_set_error_msg(extack, "node %u is the last one that has all data",
@@ -197,18 +180,18 @@ int dstb_member_replace(struct dstb_node *node, const struct dstb_node_config *c
 			struct netlink_ext_ack *extack)
 {
 	struct dstb_node_config old = node->config;
-	struct dstb_volume *vol = node->vol;
+	struct dstb_volume *vol = dstb_volume_of(&node->set->client);
 	int err;
 
 	old.dev = node->dev;
-	if (!node->config.witness && !vol->dirty.bits) {
+	if (!node->config.witness && !vol->set.has_bitmap) {
 		dstb_set_error_msg(extack, "no other node has the data of node %u", node->index);
 		return -EINVAL;
 	}
 	err = dstb_member_check_place(vol, node, cfg, extack) ?: put_out(node, extack);
 	if (err)
 		return err;
-	dstb_member_kick(vol);
+	dstb_nodes_kick_commit(&vol->set);
 	dstb_member_suspend(node);
 	move_node(node, cfg);
 	/* Until it is in: whoever looks at it, or is to leave it, waits. */

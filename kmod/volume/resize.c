@@ -18,15 +18,6 @@
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
 
-#include "initiator/session.h"
-#include "io/io.h"
-#include "lib/message.h"
-#include "members/member.h"
-#include "members/member_int.h"
-#include "net/transport.h"
-#include "node/node.h"
-#include "regions/bitmap.h"
-#include "resync/resync.h"
 #include "volume/volume.h"
 
 #define FREEZE_MS	10000	/* limit for the resync to pause, and for requests to finish */
@@ -54,18 +45,18 @@ struct resize {
 
 static int check_layout(const struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
-	const struct dstb_layout *layout = &vol->map.layout;
+	const struct dstb_layout *layout = &vol->set.map.layout;
 
-	if (!vol->super) {
+	if (!vol->members.super) {
 		dstb_set_error_msg(extack, "volume '%s' has no metadata, so it can't be resized",
-				   vol->name);
+				   vol->set.client.name);
 		return -EOPNOTSUPP;
 	}
-	if (layout->copies == vol->nr_data || (layout->copies == 1 && !layout->run))
+	if (layout->copies == vol->set.nr_data || (layout->copies == 1 && !layout->run))
 		return 0;
 	dstb_set_error_msg(extack,
 			   "volume '%s' has policy '%s'. Only mirrors, linear volumes and volumes on one disk can be resized",
-			   vol->name, vol->map.policy_name);
+			   vol->set.client.name, vol->set.map.policy_name);
 	return -EOPNOTSUPP;
 }
 
@@ -74,14 +65,14 @@ static int check_state(const struct dstb_volume *vol, struct netlink_ext_ack *ex
 {
 	u32 state = READ_ONCE(vol->state), i;
 
-	if (!READ_ONCE(vol->started) || READ_ONCE(vol->gate_dead) ||
+	if (!READ_ONCE(vol->set.started) || READ_ONCE(vol->set.client.dead) ||
 	    (state != DST_VOLUME_STATE_ACTIVE && state != DST_VOLUME_STATE_DEGRADED)) {
 		dstb_set_error_msg(extack, "volume '%s' does not serve requests: its state is %s",
-				   vol->name, dstb_volume_state_name(state));
+				   vol->set.client.name, dstb_volume_state_name(state));
 		return -EBUSY;
 	}
-	for (i = 0; i < vol->nr_data; i++) {
-		const struct dstb_node *node = vol->nodes[i];
+	for (i = 0; i < vol->set.nr_data; i++) {
+		const struct dstb_node *node = vol->set.nodes[i];
 
 		if (dstb_node_in_sync(node) && READ_ONCE(node->ready))
 			continue;
@@ -95,19 +86,11 @@ static int check_state(const struct dstb_volume *vol, struct netlink_ext_ack *ex
 /* The PROBE also makes the target accept the new sectors in the node's session. */
 static int measure_remote(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
-	struct dstb_node *probe = dstb_node_alloc(node->vol, node->index, &node->config);
 	struct dst_wire_welcome welcome;
-	struct socket *sock;
+	int err = dstb_nodes_probe(node->set, &node->config, false, &welcome, extack);
 
-	if (!probe)
-		return -ENOMEM;
-	probe->look = true;
-	probe->probing = true;
-	sock = dstb_handshake(probe, 0, 1, 0, &welcome, extack);
-	dstb_node_destroy(probe);
-	if (IS_ERR(sock))
-		return PTR_ERR(sock);
-	dstb_transport_release(sock);
+	if (err)
+		return err;
 	if (le64_to_cpu(welcome.instance) != node->ops->instance(node)) {
 		dstb_set_error_msg(extack, "the export of node %u has restarted. Try again",
 				   node->index);
@@ -137,24 +120,24 @@ static int measure(struct dstb_node *node, struct netlink_ext_ack *extack)
 /* Fills in @nodes. A linear volume grows only at its last node: otherwise data would move. */
 static int measure_all(struct resize *r, struct dstb_layout_node *nodes)
 {
-	struct dstb_volume *vol = r->vol;
-	bool linear = vol->map.layout.copies < vol->nr_data;
+	struct dstb_node_set *set = &r->vol->set;
+	bool linear = set->map.layout.copies < set->nr_data;
 	int err;
 	u32 i;
 
-	for (i = 0; i < vol->nr_data; i++) {
-		struct dstb_node *node = vol->nodes[i];
+	for (i = 0; i < set->nr_data; i++) {
+		struct dstb_node *node = set->nodes[i];
 
 		nodes[i].size = node->data_sectors;
 		nodes[i].weight = node->config.weight;
 		nodes[i].zone = node->config.zone;
-		if (linear && i + 1 < vol->nr_data)
+		if (linear && i + 1 < set->nr_data)
 			continue;
 		err = measure(node, r->extack);
 		if (err)
 			return err;
 		nodes[i].size = dstb_node_room(READ_ONCE(node->size));
-		if (nodes[i].size > (linear ? node->data_sectors : vol->map.layout.capacity))
+		if (nodes[i].size > (linear ? node->data_sectors : set->map.layout.capacity))
 			continue;
 		dstb_set_error_msg(r->extack, "node %u has no unused space. %s", i,
 				   linear ? "A linear volume grows only at its last disk" :
@@ -162,22 +145,22 @@ static int measure_all(struct resize *r, struct dstb_layout_node *nodes)
 		return -ENOSPC;
 	}
 	/* A replacement must be as large as the recorded size. A mirror needs only the smallest. */
-	for (i = 1; !linear && i < vol->nr_data; i++)
+	for (i = 1; !linear && i < set->nr_data; i++)
 		nodes[0].size = min(nodes[0].size, nodes[i].size);
-	for (i = 1; !linear && i < vol->nr_data; i++)
+	for (i = 1; !linear && i < set->nr_data; i++)
 		nodes[i].size = nodes[0].size;
 	return 0;
 }
 
 static int draft_mapping(struct resize *r)
 {
-	struct dstb_volume *vol = r->vol;
-	struct dstb_layout_node *nodes = kcalloc(vol->nr_data, sizeof(*nodes), GFP_KERNEL);
+	struct dstb_node_set *set = &r->vol->set;
+	struct dstb_layout_node *nodes = kcalloc(set->nr_data, sizeof(*nodes), GFP_KERNEL);
 	int err = nodes ? measure_all(r, nodes) : -ENOMEM;
 	struct dstb_mapping *draft;
 
 	if (!err) {
-		draft = dstb_mapping_draft(&vol->map, nodes, vol->nr_data, 0, r->extack);
+		draft = dstb_mapping_draft(&set->map, nodes, set->nr_data, 0, r->extack);
 		err = PTR_ERR_OR_ZERO(draft);
 		r->draft = err ? NULL : draft;
 	}
@@ -195,7 +178,7 @@ static int alloc_bitmaps(struct resize *r)
 	if (dstb_disk_region_shift(capacity) > shift) {
 		dstb_set_error_msg(r->extack,
 				   "volume '%s' can't grow beyond %llu TiB, because its bitmap is full",
-				   r->vol->name,
+				   r->vol->set.client.name,
 				   (u64)DST_DISK_MAX_REGIONS << shift >> (40 - SECTOR_SHIFT));
 		return -EFBIG;
 	}
@@ -227,8 +210,8 @@ static void swap_bitmaps(struct resize *r)
 	for_each_set_bit(i, old_unclean, dirty->nr_regions)
 		set_bit(i, dirty->unclean);
 	/* No node is syncing. The next resync allocates this with the new size. */
-	for (i = 0; i < vol->nr_data; i++)
-		kvfree(xchg(&vol->nodes[i]->lacks, NULL));
+	for (i = 0; i < vol->set.nr_data; i++)
+		kvfree(xchg(&vol->set.nodes[i]->lacks, NULL));
 }
 
 static int mark_new_regions(struct resize *r)
@@ -241,16 +224,16 @@ static int mark_new_regions(struct resize *r)
 	swap_bitmaps(r);
 	dstb_bitmap_set_regions(dirty, r->nr_regions);
 	/* The last old region grows too, if it was a short one. */
-	for (i = dstb_dirty_region(dirty, vol->map.layout.capacity); i < r->nr_regions; i++) {
+	for (i = dstb_dirty_region(dirty, vol->set.map.layout.capacity); i < r->nr_regions; i++) {
 		set_bit(i, dirty->bits);
 		set_bit(i, dirty->unclean);
 	}
 	/* Go on after an error: a bit that is set in memory must be on each node in service. */
-	for (i = 0; i < vol->nr_data; i++) {
-		err = dstb_bitmap_write_all(vol->nodes[i]);
+	for (i = 0; i < vol->set.nr_data; i++) {
+		err = dstb_bitmap_write_all(&vol->dirty, vol->set.nodes[i]);
 		if (!err)
 			continue;
-		dstb_member_error(vol->nodes[i], errno_to_blk_status(err), "writing the bitmap");
+		dstb_node_error(vol->set.nodes[i], errno_to_blk_status(err), "writing the bitmap");
 		dstb_set_error_msg(r->extack,
 				   "can't write the bitmap of node %u (error %d). The size is unchanged",
 				   i, -err);
@@ -265,7 +248,7 @@ static void drop_new_regions(struct resize *r)
 	u32 i;
 
 	dstb_bitmap_set_regions(dirty,
-				dstb_disk_regions(r->vol->map.layout.capacity, dirty->shift));
+				dstb_disk_regions(r->vol->set.map.layout.capacity, dirty->shift));
 	for (i = dirty->nr_regions; i < r->nr_regions; i++) {
 		clear_bit(i, dirty->bits);
 		clear_bit(i, dirty->unclean);
@@ -274,45 +257,45 @@ static void drop_new_regions(struct resize *r)
 
 static int switch_mapping(struct resize *r)
 {
-	struct dstb_volume *vol = r->vol;
+	struct dstb_node_set *set = &r->vol->set;
 	int err;
 
-	mutex_lock(&vol->nodes_lock);
-	err = dstb_mapping_switch_begin(&vol->map, r->draft);
+	mutex_lock(&set->nodes_lock);
+	err = dstb_mapping_switch_begin(&set->map, r->draft);
 	if (err) {
 		dstb_set_error_msg(r->extack, "policy '%s' was unloaded meanwhile",
-				   vol->map.policy_name);
+				   set->map.policy_name);
 	} else {
-		dstb_mapping_switch(&vol->map, r->draft);
+		dstb_mapping_switch(&set->map, r->draft);
 		dstb_mapping_switch_end();
 	}
-	mutex_unlock(&vol->nodes_lock);
+	mutex_unlock(&set->nodes_lock);
 	return err;
 }
 
 static int commit_size(struct resize *r)
 {
 	struct dstb_volume *vol = r->vol;
-	struct dstb_super *super = vol->super;
+	struct dstb_super *super = vol->members.super;
 	u32 i;
 
-	for (i = 0; i < vol->nr_data; i++) {
-		WRITE_ONCE(vol->nodes[i]->data_sectors, r->draft->nodes[i].size);
+	for (i = 0; i < vol->set.nr_data; i++) {
+		WRITE_ONCE(vol->set.nodes[i]->data_sectors, r->draft->nodes[i].size);
 		super->nodes[i].size = r->draft->nodes[i].size;
 	}
-	super->capacity = vol->map.layout.capacity;
+	super->capacity = vol->set.map.layout.capacity;
 	/* This changes only for a volume without a bitmap. */
 	super->region_shift = max(super->region_shift, dstb_disk_region_shift(super->capacity));
-	memcpy(super->fingerprint, vol->map.fingerprint, sizeof(super->fingerprint));
+	memcpy(super->fingerprint, vol->set.map.fingerprint, sizeof(super->fingerprint));
 	/* As with a new table of nodes, requests wait until a quorum has this generation. */
-	spin_lock_irq(&vol->member_lock);
-	dstb_core_resize(vol->core);
-	spin_unlock_irq(&vol->member_lock);
-	if (dstb_commit(vol))
+	spin_lock_irq(&vol->set.lock);
+	dstb_core_resize(vol->set.core);
+	spin_unlock_irq(&vol->set.lock);
+	if (dstb_commit(&vol->members))
 		return 0;
 	dstb_set_error_msg(r->extack,
 			   "too few nodes have stored the new size of volume '%s'. Check its size when it is active again",
-			   vol->name);
+			   vol->set.client.name);
 	return -EIO;
 }
 
@@ -320,8 +303,8 @@ static int change_size(struct resize *r)
 {
 	int err;
 
-	if (!dstb_commit(r->vol)) {
-		dstb_set_error_msg(r->extack, "volume '%s' has no quorum", r->vol->name);
+	if (!dstb_commit(&r->vol->members)) {
+		dstb_set_error_msg(r->extack, "volume '%s' has no quorum", r->vol->set.client.name);
 		return -EAGAIN;
 	}
 	err = check_state(r->vol, r->extack);
@@ -357,20 +340,20 @@ static int freeze_and_change(struct resize *r)
 	struct dstb_volume *vol = r->vol;
 	int err;
 
-	err = dstb_resync_pause(vol, FREEZE_MS);
+	err = dstb_resync_pause(vol->members.sync, FREEZE_MS);
 	if (err)
 		return report_busy(r->extack, err, "the resync to pause");
-	err = dstb_io_freeze(vol, FREEZE_MS);
+	err = dstb_io_freeze(&vol->path, FREEZE_MS);
 	if (err) {
-		dstb_resync_go_on(vol);
+		dstb_resync_go_on(vol->members.sync);
 		return report_busy(r->extack, err, "requests to finish");
 	}
-	dstb_meta_call(&vol->meta_wq, resize_work_fn, r);
-	dstb_io_thaw(vol);
-	dstb_resync_go_on(vol);
+	dstb_meta_call(&vol->set.meta_wq, resize_work_fn, r);
+	dstb_io_thaw(&vol->path);
+	dstb_resync_go_on(vol->members.sync);
 	/* Also after a failed commit: the volume repeats it, and holds requests until then. */
-	if (!READ_ONCE(vol->gate_dead))
-		set_capacity_and_notify(vol->disk, vol->map.layout.capacity);
+	if (!READ_ONCE(vol->set.client.dead))
+		set_capacity_and_notify(vol->path.disk, vol->set.map.layout.capacity);
 	return r->err;
 }
 

@@ -14,16 +14,11 @@
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
 
-#include "io/io.h"
 #include "lib/event.h"
-#include "members/callbacks.h"
-#include "members/member.h"
 #include "node/meta_io.h"
-#include "node/node.h"
-#include "policy/mapping.h"
-#include "regions/write_intent.h"
-#include "resync/resync_int.h"
-#include "volume/volume.h"
+#include "policy/policy.h"
+#include "policy/recovery.h"
+#include "resync/resync.h"
 
 #define BUF_BYTES	(DSTB_RAW_SECTORS << SECTOR_SHIFT)
 #define PAUSE_MAX_MS	200	/* a region at least so often, however busy the volume is */
@@ -38,13 +33,13 @@
  * The copy that is believed: the first that has the region and is there. @first: where copies may
  * differ, only the first that has it; it may be back in a moment, and has been read from (R3).
  */
-static int source_of(const struct dstb_volume *vol, const struct dstb_placement *place, u32 nr,
+static int source_of(const struct dstb_node_set *set, const struct dstb_placement *place, u32 nr,
 		     bool first)
 {
 	u32 i;
 
 	for (i = 0; i < place->nr_legs; i++) {
-		struct dstb_node *node = vol->nodes[place->legs[i].node];
+		struct dstb_node *node = set->nodes[place->legs[i].node];
 
 		if (!dstb_node_has(node, nr))
 			continue;
@@ -56,89 +51,8 @@ static int source_of(const struct dstb_volume *vol, const struct dstb_placement 
 	return -1;
 }
 
-/**
- * dstb_sync_lacks() - is a node to get a region that it has not got yet?
- * @node:	the node
- * @nr:		the region
- *
- * Context: any.
- */
-bool dstb_sync_lacks(const struct dstb_node *node, u32 nr)
-{
-	return READ_ONCE(node->part) == DSTB_DATA_SYNCING && !dstb_node_has(node, nr);
-}
-
-/**
- * dstb_sync_read() - read from a copy
- * @vol:	the volume
- * @leg:	where it begins
- * @at:		so many sectors after that
- * @nr_sectors:	how many, at most DSTB_RAW_SECTORS
- * @buf:	where to, as for dstb_raw_one()
- *
- * Context: process, may sleep; the region is locked.
- * Return: 0; -EIO when it can't be read there; -EAGAIN when there is no way to its node just now.
- */
-int dstb_sync_read(struct dstb_volume *vol, const struct dstb_leg_addr *leg, u32 at, u32 nr_sectors,
-		   void *buf)
-{
-	struct dstb_node *node = vol->nodes[leg->node];
-	int err = dstb_raw_one(node, REQ_OP_READ, false, leg->sector + at, nr_sectors, buf);
-
-	if (!err)
-		return 0;
-	return err == -ENOLINK || err == -ENOMEM || !READ_ONCE(node->ready) ? -EAGAIN : -EIO;
-}
-
-/**
- * dstb_sync_write() - write to a copy that lacks it, or has something else
- * @vol:	the volume
- * @leg:	where
- * @nr_sectors:	how many, at most DSTB_RAW_SECTORS
- * @buf:	what, as for dstb_raw_one()
- * @fua:	durable: no bit says that it may be gone with a cache
- *
- * A node that can't write has failed, or was lost.
- * Context: process, may sleep; the region is locked.
- * Return: 0 or a negative errno.
- */
-int dstb_sync_write(struct dstb_volume *vol, const struct dstb_leg_addr *leg, u32 nr_sectors,
-		    void *buf, bool fua)
-{
-	struct dstb_node *node = vol->nodes[leg->node];
-	struct dstb_raw raw = {
-		.node = node, .op = REQ_OP_WRITE, .fua = fua, .sector = leg->sector,
-		.nr_sectors = nr_sectors, .buf = buf,
-	};
-
-	dstb_raw_run(vol, &raw, 1);
-	if (raw.status)
-		dstb_member_error(node, raw.status, "writing for resync");
-	return blk_status_to_errno(raw.status);
-}
-
-/**
- * dstb_sync_holds() - is every node the one that the region was copied from, or to?
- * @sync:	the worker; dstb_sync_begin() was called
- *
- * Else what was in its cache may be gone, whether it is synced anew or believed all the same:
- * cache_lost().
- * Context: process.
- */
-bool dstb_sync_holds(const struct dstb_sync *sync)
-{
-	const struct dstb_volume *vol = sync->vol;
-	u32 i;
-
-	for (i = 0; i < vol->nr_data; i++)
-		if (READ_ONCE(vol->nodes[i]->sync_gen) != sync->gens[i])
-			return false;
-	return READ_ONCE(vol->dirty.doubts) == sync->doubts;
-}
-
 static void differs(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg, u64 sector)
 {
-	struct dstb_volume *vol = sync->vol;
 	const u8 *a = sync->from, *b = sync->to;
 	u32 i, nr = 0, first = 0;
 
@@ -151,8 +65,8 @@ static void differs(struct dstb_sync *sync, const struct dstb_placement *place, 
 	spin_lock_irq(&sync->lock);
 	sync->status.errors += nr;
 	spin_unlock_irq(&sync->lock);
-	pr_warn_ratelimited("volume %s: scrub: %u sectors from %llu differ on node %u\n", vol->name,
-			    nr, sector + first, place->legs[leg].node);
+	pr_warn_ratelimited("volume %s: scrub: %u sectors from %llu differ on node %u\n",
+			    sync->set->client.name, nr, sector + first, place->legs[leg].node);
 }
 
 /*
@@ -162,8 +76,7 @@ static void differs(struct dstb_sync *sync, const struct dstb_placement *place, 
 static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, u64 sector, u32 nr,
 		    bool all, bool mend, bool scrub)
 {
-	struct dstb_volume *vol = sync->vol;
-	int from = source_of(vol, place, nr, all), err;
+	int from = source_of(sync->set, place, nr, all), err;
 	u32 i;
 
 	if (from < 0)
@@ -181,7 +94,7 @@ static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, 
 		return -EAGAIN;
 	for (i = 0; i < place->nr_legs; i++) {
 		const struct dstb_leg_addr *leg = &place->legs[i];
-		struct dstb_node *node = vol->nodes[leg->node];
+		struct dstb_node *node = sync->set->nodes[leg->node];
 		bool lacks = dstb_sync_lacks(node, nr);
 
 		if (i == from || (!all && !lacks))
@@ -201,7 +114,7 @@ static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, 
 			if (!mend)
 				continue;
 		}
-		if (dstb_sync_write(vol, leg, place->nr_sectors, sync->from, scrub)) {
+		if (dstb_sync_write(sync->set, leg, place->nr_sectors, sync->from, scrub)) {
 			__set_bit(leg->node, sync->wrong);
 			if (all)
 				return -EAGAIN;
@@ -212,18 +125,18 @@ static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, 
 
 static int sync_runs(struct dstb_sync *sync, u32 nr, bool all, bool mend, bool scrub)
 {
-	struct dstb_volume *vol = sync->vol;
-	u64 sector = (u64)nr << vol->dirty.shift;
-	u64 end = min(sector + (1ULL << vol->dirty.shift), vol->map.layout.capacity);
+	u64 sector = (u64)nr << sync->dirty->shift;
+	u64 end = min(sector + (1ULL << sync->dirty->shift), sync->set->map.layout.capacity);
 	/* No longer than what every node takes: a target may have granted less than a MiB. */
-	u32 longest = min_not_zero(vol->max_sectors, DSTB_RAW_SECTORS);
+	u32 longest = min_not_zero(sync->set->max_sectors, DSTB_RAW_SECTORS);
 	struct dstb_placement place;
 	int err;
 
 	for (; sector < end; sector += place.nr_sectors) {
 		if (READ_ONCE(sync->stop))
 			return -ESHUTDOWN;
-		err = dstb_place(&vol->map, sector, min_t(u64, end - sector, longest), &place);
+		err = dstb_place(&sync->set->map, sector, min_t(u64, end - sector, longest),
+				 &place);
 		if (err)
 			return -EAGAIN;
 		err = sync_run(sync, &place, sector, nr, all, mend, scrub);
@@ -238,40 +151,19 @@ static int sync_runs(struct dstb_sync *sync, u32 nr, bool all, bool mend, bool s
 
 /* ---- one region ---- */
 
-/**
- * dstb_sync_begin() - a region is about to be looked at: dstb_sync_holds()
- * @sync:	the worker
- *
- * Context: process.
- */
-void dstb_sync_begin(struct dstb_sync *sync)
-{
-	struct dstb_volume *vol = sync->vol;
-	u32 i;
-
-	bitmap_zero(sync->wrong, DSTB_MAX_NODES);
-	memset(sync->same, 0, sizeof(sync->same));
-	spin_lock_irq(&vol->member_lock);
-	for (i = 0; i < vol->nr_data; i++)
-		sync->gens[i] = vol->nodes[i]->sync_gen;
-	sync->doubts = vol->dirty.doubts;
-	spin_unlock_irq(&vol->member_lock);
-}
-
 /*
  * The region is the same everywhere, but where it could not be written; or it is copied again. It
  * is no longer @unclean if it was when that began.
  */
 static void end_region(struct dstb_sync *sync, u32 nr, bool unclean)
 {
-	struct dstb_volume *vol = sync->vol;
 	bool same;
 	u32 i;
 
-	spin_lock_irq(&vol->member_lock);
+	spin_lock_irq(&sync->set->lock);
 	same = dstb_sync_holds(sync);
-	for (i = 0; same && i < vol->nr_data; i++) {
-		struct dstb_node *node = vol->nodes[i];
+	for (i = 0; same && i < sync->set->nr_data; i++) {
+		struct dstb_node *node = sync->set->nodes[i];
 
 		/* What one lacks that is just coming in is being found out. */
 		if (node->part != DSTB_DATA_SYNCING || !node->ready || test_bit(i, sync->wrong) ||
@@ -282,42 +174,41 @@ static void end_region(struct dstb_sync *sync, u32 nr, bool unclean)
 		WRITE_ONCE(node->sync_same, node->sync_same + sync->same[i]);
 	}
 	if (same && unclean)
-		clear_bit(nr, vol->dirty.unclean);
-	spin_unlock_irq(&vol->member_lock);
+		clear_bit(nr, sync->dirty->unclean);
+	spin_unlock_irq(&sync->set->lock);
 }
 
-static bool may_equalize(struct dstb_volume *vol)
+static bool may_equalize(struct dstb_node_set *set)
 {
 	bool may;
 
-	spin_lock_irq(&vol->member_lock);
-	may = dstb_core_may_equalize(vol->core);
-	spin_unlock_irq(&vol->member_lock);
+	spin_lock_irq(&set->lock);
+	may = dstb_core_may_equalize(set->core);
+	spin_unlock_irq(&set->lock);
 	return may;
 }
 
 static int sync_region(struct dstb_sync *sync, u32 nr)
 {
-	struct dstb_volume *vol = sync->vol;
 	bool unclean;
 	int err;
 
 	dstb_sync_begin(sync);
-	if (!dstb_dirty_lock(vol, nr, &sync->stop))
+	if (!dstb_dirty_lock(sync->dirty, nr, &sync->stop))
 		return -ESHUTDOWN;
 	/* With the lock: the last write in it may have failed, and put its node out. */
-	unclean = test_bit(nr, vol->dirty.unclean);
-	if (unclean && !may_equalize(vol)) {
-		dstb_member_kick(vol);
+	unclean = test_bit(nr, sync->dirty->unclean);
+	if (unclean && !may_equalize(sync->set)) {
+		dstb_nodes_kick_commit(sync->set);
 		err = -EAGAIN;
 	} else {
 		err = sync_runs(sync, nr, unclean, unclean, false);
 	}
 	if (!err) {
-		dstb_fault_wait(&vol->faults, &vol->faults.region_ms);
+		dstb_fault_wait(&sync->set->faults, &sync->set->faults.region_ms);
 		end_region(sync, nr, unclean);
 	}
-	dstb_dirty_unlock(vol, nr);
+	dstb_dirty_unlock(sync->dirty, nr);
 	return err;
 }
 
@@ -327,10 +218,10 @@ static int scrub_region(struct dstb_sync *sync, u32 nr)
 
 	dstb_sync_begin(sync);
 	sync->scrub_missed = false;
-	if (!dstb_dirty_lock(sync->vol, nr, &sync->stop))
+	if (!dstb_dirty_lock(sync->dirty, nr, &sync->stop))
 		return -ESHUTDOWN;
 	err = sync_runs(sync, nr, true, READ_ONCE(sync->mend), true);
-	dstb_dirty_unlock(sync->vol, nr);
+	dstb_dirty_unlock(sync->dirty, nr);
 	return err;
 }
 
@@ -338,20 +229,20 @@ static int scrub_region(struct dstb_sync *sync, u32 nr)
 
 /**
  * dstb_resync_region() - look for a region that somebody lacks
- * @vol:	the volume
+ * @sync:	the resync of the volume
  * @from:	the first to look at
  *
  * Context: any, from the worker of resync.
  * Return: the region, or nr_regions.
  */
-u32 dstb_resync_region(const struct dstb_volume *vol, u32 from)
+u32 dstb_resync_region(const struct dstb_sync *sync, u32 from)
 {
-	const struct dstb_dirty *dirty = &vol->dirty;
+	const struct dstb_dirty *dirty = sync->dirty;
 	u32 next = dirty->nr_regions, i;
 
 	next = find_next_bit(dirty->unclean, next, from);
-	for (i = 0; i < vol->nr_data; i++) {
-		const struct dstb_node *node = vol->nodes[i];
+	for (i = 0; i < sync->set->nr_data; i++) {
+		const struct dstb_node *node = sync->set->nodes[i];
 
 		if (READ_ONCE(node->part) == DSTB_DATA_SYNCING && READ_ONCE(node->ready))
 			next = min_t(u32, next, find_next_bit(node->lacks, next, from));
@@ -366,45 +257,47 @@ static bool flush_node(struct dstb_node *node)
 
 	if (!dstb_node_may_cache(node))
 		return true;
-	dstb_raw_run(node->vol, &raw, 1);
+	dstb_raw_run(node->set, &raw, 1);
 	if (raw.status)
-		dstb_member_error(node, raw.status, "a flush after resync");
+		dstb_node_error(node, raw.status, "a flush after resync");
 	return !raw.status;
 }
 
 /* Nodes that have got everything are in sync. */
-static void finish_nodes(struct dstb_volume *vol)
+static void finish_nodes(struct dstb_sync *sync)
 {
+	struct dstb_node_set *set = sync->set;
 	bool same = false;
 	u32 i;
 
 	/* Copies are the same again: the first need not be waited for any more. */
-	if (READ_ONCE(vol->core->one_source)) {
+	if (READ_ONCE(set->core->one_source)) {
 		/* Somebody may be making them differ: keep_first(). */
-		spin_lock_irq(&vol->member_lock);
-		same = bitmap_empty(vol->dirty.unclean, vol->dirty.nr_regions);
+		spin_lock_irq(&set->lock);
+		same = bitmap_empty(sync->dirty->unclean, sync->dirty->nr_regions);
 		if (same)
-			WRITE_ONCE(vol->core->one_source, false);
-		spin_unlock_irq(&vol->member_lock);
+			WRITE_ONCE(set->core->one_source, false);
+		spin_unlock_irq(&set->lock);
 	}
 	if (same)
-		dstb_member_overdue(vol);
-	for (i = 0; i < vol->nr_data; i++) {
-		struct dstb_node *node = vol->nodes[i];
+		sync->ops->equal(set);
+	for (i = 0; i < set->nr_data; i++) {
+		struct dstb_node *node = set->nodes[i];
 
 		if (READ_ONCE(node->part) == DSTB_DATA_SYNCING && READ_ONCE(node->ready) &&
-		    bitmap_empty(node->lacks, vol->dirty.nr_regions) && flush_node(node))
-			dstb_member_synced(node);
+		    bitmap_empty(node->lacks, sync->dirty->nr_regions) && flush_node(node))
+			sync->ops->synced(node);
 	}
 }
 
-static u64 requests(const struct dstb_volume *vol)
+static u64 requests(const struct dstb_node_set *set)
 {
 	u64 nr = 0;
 	u32 i;
 
-	for (i = 0; i < vol->nr_data; i++)
-		nr += atomic64_read(&vol->nodes[i]->reads) + atomic64_read(&vol->nodes[i]->writes);
+	for (i = 0; i < set->nr_data; i++)
+		nr += atomic64_read(&set->nodes[i]->stats.reads) +
+		      atomic64_read(&set->nodes[i]->stats.writes);
 	return nr;
 }
 
@@ -426,8 +319,38 @@ static void pace(struct dstb_sync *sync, u64 before, u64 began_ns, u32 pause_ms)
 		rest(sync, pause_ms);
 		return;
 	}
-	if (requests(sync->vol) != before)
+	if (requests(sync->set) != before)
 		msleep(clamp_t(u64, 3 * took_ms, 1, PAUSE_MAX_MS));
+}
+
+/* Lets the policy choose a region other than @next. @busy: legs that ended since it was asked. */
+static u32 ask_next(struct dstb_sync *sync, u32 next, u32 busy, u32 *pause_ms)
+{
+	struct dstb_resync_ctx ctx = {
+		.next = {
+			.region_sectors = 1ULL << sync->dirty->shift,
+			.nr_regions = sync->dirty->nr_regions,
+			.nr_nodes = sync->set->nr_nodes,
+			.busy = busy,
+			.region = next,
+			.pause_ms = DSTB_RESYNC_PAUSE,
+		},
+		.sync = sync,
+		.lacked = dstb_resync_region,
+	};
+
+	*pause_ms = DSTB_RESYNC_PAUSE;
+	if (!dstb_ask_resync_next(&sync->set->map, &ctx.next))
+		return next;
+	if (dstb_resync_region(sync, ctx.next.region) != ctx.next.region) {
+		/* What has come and gone meanwhile makes no difference to the default's region. */
+		if (ctx.next.region != next)
+			dstb_recovery_fault(&sync->set->map, "resync_next", ctx.next.region,
+					    "a region that needs no resync");
+		return next;
+	}
+	*pause_ms = ctx.next.pause_ms;
+	return ctx.next.region;
 }
 
 /*
@@ -436,14 +359,13 @@ static void pace(struct dstb_sync *sync, u64 before, u64 began_ns, u32 pause_ms)
  */
 static u32 choose_region(struct dstb_sync *sync, u32 next, bool ask, u32 *pause_ms)
 {
-	struct dstb_volume *vol = sync->vol;
 	u64 before = sync->asked;
 	u32 nr = next;
 
 	*pause_ms = DSTB_RESYNC_PAUSE;
 	if (ask) {
-		sync->asked = requests(vol);
-		nr = dstb_recovery_resync_next(vol, next, sync->asked - before, pause_ms);
+		sync->asked = requests(sync->set);
+		nr = ask_next(sync, next, sync->asked - before, pause_ms);
 	}
 	if (nr == next)
 		sync->cursor = nr + 1;
@@ -457,7 +379,7 @@ static u32 choose_region(struct dstb_sync *sync, u32 next, bool ask, u32 *pause_
  */
 static u32 seen_region(const struct dstb_sync *sync)
 {
-	const struct dstb_dirty *dirty = &sync->vol->dirty;
+	const struct dstb_dirty *dirty = sync->dirty;
 	u32 total = dirty->nr_regions, nr;
 
 	if (time_before(jiffies, sync->seen_from))
@@ -476,7 +398,7 @@ static void seen_copied(struct dstb_sync *sync, u32 nr, bool failed, u64 began_n
 	u64 took_ms = div_u64(ktime_get_ns() - began_ns, NSEC_PER_MSEC);
 
 	if (!failed) {
-		clear_bit(nr, sync->vol->dirty.seen);
+		clear_bit(nr, sync->dirty->seen);
 		return;
 	}
 	sync->seen_from = jiffies + max_t(unsigned long, HZ, msecs_to_jiffies(8 * took_ms));
@@ -489,18 +411,17 @@ static void seen_copied(struct dstb_sync *sync, u32 nr, bool failed, u64 began_n
  */
 static int resync(struct dstb_sync *sync)
 {
-	struct dstb_volume *vol = sync->vol;
-	u32 nr, pause_ms, skipped = 0, total = vol->dirty.nr_regions, seen, cursor;
+	u32 nr, pause_ms, skipped = 0, total = sync->dirty->nr_regions, seen, cursor;
 	u64 before, began;
 	int err = 0, failed;
 
 	while (!READ_ONCE(sync->stop)) {
 		seen = seen_region(sync);
-		nr = seen < total ? seen : dstb_resync_region(vol, sync->cursor);
+		nr = seen < total ? seen : dstb_resync_region(sync, sync->cursor);
 		if (nr >= total && sync->cursor) {
 			sync->cursor = 0;
 			/* Who has all need not wait for regions that are to be compared again. */
-			finish_nodes(vol);
+			finish_nodes(sync);
 			if (!err && sync->unreadable)
 				err = -EIO;
 			sync->unreadable = false;
@@ -514,7 +435,7 @@ static int resync(struct dstb_sync *sync)
 		nr = choose_region(sync, nr, !skipped, &pause_ms);
 		if (seen < total)
 			sync->cursor = cursor;
-		before = requests(vol);
+		before = requests(sync->set);
 		began = ktime_get_ns();
 		failed = sync_region(sync, nr);
 		if (seen < total)
@@ -525,18 +446,18 @@ static int resync(struct dstb_sync *sync)
 			err = -EAGAIN;
 		/* Nobody can serve any, it seems. */
 		if (failed && ++skipped == 16) {
-			finish_nodes(vol);
+			finish_nodes(sync);
 			return -EAGAIN;
 		}
 		/* At most once a second: so much is copied again when it is interrupted. */
-		dstb_dirty_sweep(vol);
+		dstb_dirty_sweep(sync->dirty);
 		pace(sync, before, began, pause_ms);
 		/* Whoever asked for that has queued the work once more. */
 		if (READ_ONCE(sync->nr_repairs))
 			return -EAGAIN;
 	}
 	if (!err)
-		finish_nodes(vol);
+		finish_nodes(sync);
 	return err;
 }
 
@@ -544,7 +465,7 @@ static int resync(struct dstb_sync *sync)
 static void scrubbed(struct dstb_sync *sync, u32 nr)
 {
 	struct dstb_scrub_status *status = &sync->status;
-	u64 end = min((u64)(nr + 1) << sync->vol->dirty.shift, status->total);
+	u64 end = min((u64)(nr + 1) << sync->dirty->shift, status->total);
 
 	spin_lock_irq(&sync->lock);
 	if (sync->scrub && sync->scrub_next == nr) {
@@ -562,30 +483,29 @@ static void scrub_ended(struct dstb_sync *sync)
 	const char *result = NULL;
 
 	spin_lock_irq(&sync->lock);
-	if (sync->scrub && sync->scrub_next >= sync->vol->dirty.nr_regions) {
+	if (sync->scrub && sync->scrub_next >= sync->dirty->nr_regions) {
 		WRITE_ONCE(sync->scrub, false);
 		result = status->errors ? "differs" : status->skipped ? "incomplete" : "same";
 	}
 	spin_unlock_irq(&sync->lock);
 	if (result)
-		dstb_event_volume(sync->vol, "scrub", result, "");
+		dstb_event_volume(&sync->set->client, "scrub", result, "");
 }
 
 /* @stuck: what somebody lacks can't be read. That is tried again now and then. */
 static int scrub(struct dstb_sync *sync, bool stuck)
 {
 	unsigned long end = jiffies + SCRUB_TURN;
-	struct dstb_volume *vol = sync->vol;
 	u64 before, began;
 	u32 nr;
 
 	while (READ_ONCE(sync->scrub) && !READ_ONCE(sync->stop)) {
 		nr = sync->scrub_next;
-		if (nr >= vol->dirty.nr_regions) {
+		if (nr >= sync->dirty->nr_regions) {
 			scrub_ended(sync);
 			break;
 		}
-		before = requests(vol);
+		before = requests(sync->set);
 		began = ktime_get_ns();
 		if (scrub_region(sync, nr))
 			return -EAGAIN;
@@ -594,7 +514,7 @@ static int scrub(struct dstb_sync *sync, bool stuck)
 		/* A scrub takes hours; what is known to be missing does not wait for it. */
 		if (READ_ONCE(sync->nr_repairs) ||
 		    ((!stuck || time_after(jiffies, end)) &&
-		     dstb_resync_region(vol, 0) < vol->dirty.nr_regions))
+		     dstb_resync_region(sync, 0) < sync->dirty->nr_regions))
 			return -EAGAIN;
 	}
 	return 0;
@@ -609,7 +529,7 @@ static void sync_work_fn(struct work_struct *work)
 	int err = -ENOMEM;
 
 	/* How long a request may be is not known before. dstb_member_start() kicks it. */
-	if (!READ_ONCE(sync->vol->started))
+	if (!READ_ONCE(sync->set->started))
 		return;
 	noio = memalloc_noio_save();
 	/* Before a region is locked: no request waits for this memory. */
@@ -622,36 +542,23 @@ static void sync_work_fn(struct work_struct *work)
 			err = scrub(sync, err) ?: err;
 		vfree(sync->from);
 	}
-	dstb_dirty_sweep(sync->vol);
+	dstb_dirty_sweep(sync->dirty);
 	if (err && !READ_ONCE(sync->stop))
-		queue_delayed_work(sync->vol->sync_wq, &sync->work, RETRY);
+		queue_delayed_work(sync->wq, &sync->work, RETRY);
 	memalloc_noio_restore(noio);
 }
 
 /**
- * dstb_resync_kick() - there may be something to do
- * @vol:	the volume
- *
- * Context: any.
- */
-void dstb_resync_kick(struct dstb_volume *vol)
-{
-	if (vol->sync)
-		mod_delayed_work(vol->sync_wq, &vol->sync->work, 0);
-}
-
-/**
  * dstb_resync_scrub() - begin to compare copies, or end that
- * @vol:	the volume
+ * @sync:	the resync of the volume
  * @repair:	make those that differ the same
  * @end:	end it
  *
  * Context: process.
  * Return: 0; -EOPNOTSUPP when there are no copies; -EALREADY when one runs; -ENOENT when none does.
  */
-int dstb_resync_scrub(struct dstb_volume *vol, bool repair, bool end)
+int dstb_resync_scrub(struct dstb_sync *sync, bool repair, bool end)
 {
-	struct dstb_sync *sync = vol->sync;
 	int err = 0;
 
 	if (!sync)
@@ -670,26 +577,24 @@ int dstb_resync_scrub(struct dstb_volume *vol, bool repair, bool end)
 		sync->status.done = 0;
 		sync->status.skipped = 0;
 		sync->status.errors = 0;
-		sync->status.total = vol->map.layout.capacity;
+		sync->status.total = sync->set->map.layout.capacity;
 		sync->scrub = true;
 	}
 	spin_unlock_irq(&sync->lock);
 	if (!err)
-		dstb_resync_kick(vol);
+		dstb_resync_kick(sync);
 	return err;
 }
 
 /**
  * dstb_resync_status() - how the scrub is getting on
- * @vol:	the volume
+ * @sync:	the resync of the volume
  * @status:	where to
  *
  * Context: process.
  */
-void dstb_resync_status(struct dstb_volume *vol, struct dstb_scrub_status *status)
+void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status)
 {
-	struct dstb_sync *sync = vol->sync;
-
 	memset(status, 0, sizeof(*status));
 	if (!sync)
 		return;
@@ -700,44 +605,43 @@ void dstb_resync_status(struct dstb_volume *vol, struct dstb_scrub_status *statu
 
 /**
  * dstb_resync_stop() - nothing is resynced any more
- * @vol:	the volume
+ * @sync:	the resync of the volume
  *
  * Context: process; sleeps until what is under way has ended.
  */
-void dstb_resync_stop(struct dstb_volume *vol)
+void dstb_resync_stop(struct dstb_sync *sync)
 {
-	if (!vol->sync)
+	if (!sync)
 		return;
-	WRITE_ONCE(vol->sync->stop, true);
-	wake_up_all(&vol->dirty.wait);
-	disable_delayed_work_sync(&vol->sync->work);
+	WRITE_ONCE(sync->stop, true);
+	wake_up_all(&sync->dirty->wait);
+	disable_delayed_work_sync(&sync->work);
 }
 
 static void go_on(struct dstb_sync *sync)
 {
 	WRITE_ONCE(sync->stop, false);
 	enable_delayed_work(&sync->work);
-	dstb_resync_kick(sync->vol);
+	dstb_resync_kick(sync);
 }
 
 /**
  * dstb_resync_pause() - nothing is resynced until dstb_resync_go_on()
- * @vol:	the volume; what calls this holds its control_lock
+ * @sync:	the resync of the volume; what calls this holds its control_lock
  * @ms:		how long to wait for what is under way: a medium may take its time
  *
  * Context: process, may sleep.
  * Return: 0; or -ETIMEDOUT or -EINTR, and it goes on.
  */
-int dstb_resync_pause(struct dstb_volume *vol, u32 ms)
+int dstb_resync_pause(struct dstb_sync *sync, u32 ms)
 {
 	unsigned long end = jiffies + msecs_to_jiffies(ms);
-	struct dstb_sync *sync = vol->sync;
 	int err = 0;
 
 	if (!sync)
 		return 0;
 	WRITE_ONCE(sync->stop, true);
-	wake_up_all(&vol->dirty.wait);
+	wake_up_all(&sync->dirty->wait);
 	/* It does not begin any more: so once it is not running, that is the end. */
 	disable_delayed_work(&sync->work);
 	while (!err && work_busy(&sync->work.work) & WORK_BUSY_RUNNING) {
@@ -753,62 +657,65 @@ int dstb_resync_pause(struct dstb_volume *vol, u32 ms)
 
 /**
  * dstb_resync_go_on() - the reverse of dstb_resync_pause()
- * @vol:	the volume
+ * @sync:	the resync of the volume
  *
  * Context: process.
  */
-void dstb_resync_go_on(struct dstb_volume *vol)
+void dstb_resync_go_on(struct dstb_sync *sync)
 {
-	if (!vol->sync)
+	if (!sync)
 		return;
 	/* Of the nodes that there are now. */
-	vol->sync->asked = requests(vol);
-	go_on(vol->sync);
+	sync->asked = requests(sync->set);
+	go_on(sync);
 }
 
 /**
  * dstb_resync_init() - prepare for resync
- * @vol:	the volume, with dirty tracking
+ * @syncp:	gets the worker
+ * @dirty:	the bitmap of the volume
+ * @ops:	gets the news
  *
  * Context: process, may sleep.
  * Return: 0 or -ENOMEM; dstb_resync_exit() either way.
  */
-int dstb_resync_init(struct dstb_volume *vol)
+int dstb_resync_init(struct dstb_sync **syncp, struct dstb_dirty *dirty,
+		     const struct dstb_sync_ops *ops)
 {
 	struct dstb_sync *sync = kvzalloc(sizeof(*sync), GFP_KERNEL);
 
 	if (!sync)
 		return -ENOMEM;
-	vol->sync = sync;
-	sync->vol = vol;
+	*syncp = sync;
+	sync->set = dirty->set;
+	sync->dirty = dirty;
+	sync->ops = ops;
 	sync->seen_from = jiffies;
 	spin_lock_init(&sync->lock);
 	INIT_DELAYED_WORK(&sync->work, sync_work_fn);
 	sync->part = (void *)__get_free_page(GFP_KERNEL);
-	if (vol->checksum) {
+	if (sync->set->opts.checksum) {
 		sync->sums = dstb_sums_alloc();
 		if (!sync->sums)
 			return -ENOMEM;
 	}
 	/* No rescuer: requests wait only for a resync that already has a worker. */
-	vol->sync_wq = alloc_workqueue("dstb-sync-%s", WQ_UNBOUND, 1, vol->name);
-	return sync->part && vol->sync_wq ? 0 : -ENOMEM;
+	sync->wq = alloc_workqueue("dstb-sync-%s", WQ_UNBOUND, 1, sync->set->client.name);
+	return sync->part && sync->wq ? 0 : -ENOMEM;
 }
 
 /**
  * dstb_resync_exit() - the reverse of dstb_resync_init()
- * @vol:	the volume; dstb_resync_stop() was called
+ * @sync:	the resync of the volume; dstb_resync_stop() was called
  *
  * Context: process, may sleep.
  */
-void dstb_resync_exit(struct dstb_volume *vol)
+void dstb_resync_exit(struct dstb_sync *sync)
 {
-	struct dstb_sync *sync = vol->sync;
-
-	if (vol->sync_wq)
-		destroy_workqueue(vol->sync_wq);
 	if (!sync)
 		return;
+	if (sync->wq)
+		destroy_workqueue(sync->wq);
 	free_page((unsigned long)sync->part);
 	dstb_sums_free(sync->sums);
 	kvfree(sync);

@@ -3,8 +3,8 @@
  * Sessions: the initiator's relation with one export. A connection for each CPU (or as many as were
  * granted), each with its own table of slots.
  */
-#ifndef _DSTB_SESSION_H
-#define _DSTB_SESSION_H
+#ifndef _DSTB_INITIATOR_H
+#define _DSTB_INITIATOR_H
 
 #include <linux/atomic.h>
 #include <linux/blkdev.h>
@@ -12,10 +12,13 @@
 #include <linux/spinlock.h>
 #include <linux/workqueue.h>
 
+#include "lib/client.h"
+#include "lib/fault.h"
+#include "lib/leg.h"
+#include "net/addr.h"
 #include "net/conn.h"
 
 struct dstb_lane;
-struct dstb_leg;
 struct dstb_node;
 struct dstb_session;
 struct netlink_ext_ack;
@@ -97,8 +100,58 @@ struct dstb_lane {
 };
 
 /**
+ * struct dstb_session_ops - what a session tells its owner
+ * @leaving:	the target asks it to close the session. Any context
+ * @lost:	the session broke; no leg was given back yet. @bye is the status of the target's
+ *		BYE, or 0. May sleep
+ * @requeue:	gives back a leg that got no reply. Any context
+ * @ended:	after @lost, when all legs were given back
+ */
+struct dstb_session_ops {
+	void (*leaving)(struct dstb_node *owner);
+	void (*lost)(struct dstb_node *owner, u32 bye, const char *reason);
+	void (*requeue)(struct dstb_leg *leg);
+	void (*ended)(struct dstb_node *owner);
+};
+
+/**
+ * struct dstb_session_config - what a session is opened with
+ * @ops:	gets its news
+ * @owner:	for @ops; opaque here
+ * @client:	who connects
+ * @addr:	of the target
+ * @export:	name of the export
+ * @role:	enum dst_role
+ * @connections: asked for; 0: default
+ * @io_timeout_ms: asked for; 0: default
+ * @takeover:	fence another writer
+ * @metadata:	the owner reads superblocks, and can connect again
+ * @lease:	while this is true, the session sends a PING every second
+ * @faults:	what tests make go wrong
+ * @probe:	the HELLO only asks about the export
+ * @add_hearsay: adds what remote writers claim to the HELLO, and returns true if there was any.
+ *		Optional
+ */
+struct dstb_session_config {
+	const struct dstb_session_ops *ops;
+	struct dstb_node *owner;
+	const struct dstb_client *client;
+	const struct dstb_addr *addr;
+	const char *export;
+	u32 role;
+	u32 connections;
+	u32 io_timeout_ms;
+	bool takeover;
+	bool metadata;
+	const bool *lease;
+	struct dstb_faults *faults;
+	bool probe;
+	bool (*add_hearsay)(struct dst_wire_hello *hello);
+};
+
+/**
  * struct dstb_session - a session
- * @node:	whose
+ * @config:	what it was opened with
  * @id:		the target's number for it
  * @limits:	what was granted
  * @window:	bytes of data under way on a connection
@@ -116,7 +169,7 @@ struct dstb_lane {
  * @heard:	jiffies when the last PING was sent that the first connection has answered
  */
 struct dstb_session {
-	struct dstb_node *node;
+	struct dstb_session_config config;
 	u64 id;
 	struct dstb_wire_limits limits;
 	u32 window;
@@ -134,35 +187,37 @@ struct dstb_session {
 	unsigned long heard;
 };
 
-struct dstb_session *dstb_session_open(struct dstb_node *node, struct netlink_ext_ack *extack);
-void dstb_session_abort(struct dstb_session *session, const char *why);
-void dstb_session_close(struct dstb_session *session);
-
-/* queue.c */
-struct dstb_lane *dstb_lane_create(struct dstb_session *session, u32 index);
-void dstb_lane_put(struct dstb_lane *lane);
 enum dstb_lane_queued {
 	DSTB_LANE_SEND,
 	DSTB_LANE_WAITS,
 	DSTB_LANE_BROKEN,
 };
 
-enum dstb_lane_queued dstb_lane_start(struct dstb_lane *lane, struct dstb_leg *leg);
-void dstb_lane_send(struct dstb_lane *lane);
-void dstb_lane_fail_all(struct dstb_lane *lane);
-void dstb_lane_ping(struct dstb_lane *lane);
-const char *dstb_lane_bye_reason(u32 status);
-void dstb_lane_bye(struct dstb_lane *lane);
-const char *dstb_lane_overdue(const struct dstb_lane *lane, unsigned long timeout);
-
-/* handshake.c: commands under way, and bytes of their data, that each connection asks for */
 #define DSTB_WANTED_DEPTH	128U
 #define DSTB_WANTED_WINDOW	(4U << 20)
 
 struct socket;
-struct dst_wire_welcome;
-struct socket *dstb_handshake(struct dstb_node *node, u32 conn, u32 nr_conns, u64 session,
-			      struct dst_wire_welcome *welcome, struct netlink_ext_ack *extack);
-int dstb_handshake_probe(struct dstb_node *node, u64 *instance, struct netlink_ext_ack *extack);
 
-#endif /* _DSTB_SESSION_H */
+/* handshake.c */
+struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u32 nr_conns,
+			      u64 session,
+			      struct dst_wire_welcome *welcome, struct netlink_ext_ack *extack);
+
+/* queue.c */
+enum dstb_lane_queued dstb_lane_start(struct dstb_lane *lane, struct dstb_leg *leg);
+void dstb_lane_send(struct dstb_lane *lane);
+const char *dstb_lane_bye_reason(u32 status);
+void dstb_lane_ping(struct dstb_lane *lane);
+void dstb_lane_bye(struct dstb_lane *lane);
+const char *dstb_lane_overdue(const struct dstb_lane *lane, unsigned long timeout);
+void dstb_lane_fail_all(struct dstb_lane *lane);
+void dstb_lane_put(struct dstb_lane *lane);
+struct dstb_lane *dstb_lane_create(struct dstb_session *session, u32 index);
+
+/* session.c */
+struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
+				       struct netlink_ext_ack *extack);
+void dstb_session_abort(struct dstb_session *session, const char *why);
+void dstb_session_close(struct dstb_session *session, bool idle);
+
+#endif /* _DSTB_INITIATOR_H */

@@ -3,7 +3,7 @@
  * Membership: nodes that are lost, given up, suspended, connected again. docs/recovery.md says what
  * happens when; here is who does it.
  *
- * Whether a node may go out of service is decided in leave.c, and recorded later (commit.c):
+ * Whether a node may go out of service is decided in node/service.c, and recorded later (commit.c):
  * dstb_node.recorded is what writes ask before they are acknowledged. One that is connected again
  * comes back through admission.c and join.c.
  */
@@ -15,19 +15,8 @@
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
 
-#include "initiator/session.h"
-#include "io/io.h"
-#include "lib/event.h"
-#include "lib/work.h"
-#include "members/callbacks.h"
-#include "members/member.h"
-#include "members/member_int.h"
-#include "members/super.h"
-#include "node/meta_io.h"
-#include "node/node.h"
-#include "regions/write_intent.h"
-#include "resync/resync.h"
-#include "volume/volume.h"
+#include "members/members.h"
+#include "policy/recovery.h"
 
 #define RETRY_MIN_MS	200
 #define RETRY_MAX_MS	5000U
@@ -49,33 +38,33 @@ static void after_loss(struct dstb_node *node, char reason[DSTB_REASON_LEN], con
 
 static void give_up(struct dstb_node *node)
 {
-	struct dstb_volume *vol = node->vol;
+	struct dstb_members *members = dstb_members_of(node->set);
 	char reason[DSTB_REASON_LEN], what[40];
 
-	if (READ_ONCE(node->ready) || !vol->started)
+	if (READ_ONCE(node->ready) || !members->set->started)
 		return;
 	/* A node that is up is about to join, unless the volume has no quorum. */
-	if (READ_ONCE(node->up) && READ_ONCE(vol->quorum)) {
+	if (READ_ONCE(node->up) && READ_ONCE(members->path->quorum)) {
 		queue_delayed_work(dstb_watch_wq, &node->grace_work, HZ);
 		return;
 	}
-	if (!READ_ONCE(node->up) && dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT)) {
+	if (!READ_ONCE(node->up) && dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT)) {
 		scnprintf(what, sizeof(what), "not back within %u s",
 			  jiffies_to_msecs(READ_ONCE(node->grace)) / 1000);
 		after_loss(node, reason, what);
 		dstb_node_set_state(node, DST_NODE_STATE_OUTDATED, reason);
 		dstb_node_end_pending(node);
-		dstb_member_kick(vol);
-		dstb_dirty_kick(vol);
+		dstb_nodes_kick_commit(members->set);
+		dstb_dirty_kick(members->dirty);
 		/* It may be there just now, and have been looked at in vain. */
 		dstb_member_reconnect(node);
 		return;
 	}
 	after_loss(node, reason,
-		   vol->no_wait ? "no other node has its data; requests for it fail" :
-				  "no other node has its data; requests for it wait");
+		   members->set->opts.no_wait ? "no other node has its data; requests for it fail" :
+		   "no other node has its data; requests for it wait");
 	dstb_node_set_state(node, DST_NODE_STATE_RECONNECTING, reason);
-	if (vol->no_wait) {
+	if (members->set->opts.no_wait) {
 		spin_lock_irq(&node->lock);
 		node->impatient = !node->ready;
 		spin_unlock_irq(&node->lock);
@@ -89,7 +78,7 @@ static void give_up(struct dstb_node *node)
  */
 static bool waits_on(struct dstb_node *node, bool begins)
 {
-	u32 ms = begins ? node->vol->grace_ms : 0;
+	u32 ms = begins ? node->set->opts.grace_ms : 0;
 	unsigned long time;
 
 	if (!dstb_recovery_hold(node, begins ? DSTB_EVENT_LOST : DSTB_EVENT_OVERDUE, &ms) &&
@@ -105,7 +94,11 @@ static bool waits_on(struct dstb_node *node, bool begins)
 	return begins || time;
 }
 
-static void grace_work_fn(struct work_struct *work)
+/**
+ * dstb_member_grace_work() - give a lost node up if its grace time is over
+ * @work:	the node's grace_work
+ */
+void dstb_member_grace_work(struct work_struct *work)
 {
 	struct dstb_node *node =
 		container_of(to_delayed_work(work), struct dstb_node, grace_work);
@@ -113,7 +106,7 @@ static void grace_work_fn(struct work_struct *work)
 	unsigned long end = READ_ONCE(node->grace_end);
 	u32 state = READ_ONCE(node->state);
 
-	if (READ_ONCE(node->ready) || !READ_ONCE(node->vol->started))
+	if (READ_ONCE(node->ready) || !READ_ONCE(node->set->started))
 		return;
 	/* It was done without meanwhile: it has failed, say. */
 	if (READ_ONCE(node->part) == DSTB_DATA_OUTDATED)
@@ -140,17 +133,17 @@ static void grace_work_fn(struct work_struct *work)
 /**
  * dstb_member_overdue() - somebody came in: lost nodes whose time is over may go now, and those
  * that are suspended
- * @vol:	the volume
+ * @set:	the nodes of the volume
  *
  * Context: any.
  */
-void dstb_member_overdue(struct dstb_volume *vol)
+void dstb_member_overdue(struct dstb_node_set *set)
 {
 	struct dstb_node *node;
 	u32 i;
 
 	rcu_read_lock();
-	for (i = 0; (node = dstb_volume_node(vol, i)); i++)
+	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
 		if ((READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING ||
 		     READ_ONCE(node->state) == DST_NODE_STATE_SUSPENDED) &&
 		    !delayed_work_pending(&node->grace_work))
@@ -161,14 +154,14 @@ void dstb_member_overdue(struct dstb_volume *vol)
 /* By its target, or by the operator: no time is counted, and nobody waits who need not. */
 static void suspended(struct dstb_node *node, const char *reason)
 {
-	if (!dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT))
-		dstb_member_not_ready(node);
+	if (!dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT))
+		dstb_node_not_ready(node);
 	cancel_delayed_work(&node->grace_work);
 	WRITE_ONCE(node->grace_asks, false);
 	dstb_node_set_state(node, DST_NODE_STATE_SUSPENDED, reason);
 	/* Once more: whoever came in until now did not find it suspended. dstb_member_overdue() */
 	dstb_member_do_without(node, DSTB_GIVE_UP_ABSENT);
-	dstb_dirty_kick(node->vol);
+	dstb_dirty_kick(dstb_members_of(node->set)->dirty);
 }
 
 /*
@@ -177,9 +170,9 @@ static void suspended(struct dstb_node *node, const char *reason)
  */
 static unsigned long begin_grace(struct dstb_node *node)
 {
-	struct dstb_volume *vol = node->vol;
-	unsigned long grace = msecs_to_jiffies(vol->grace_ms);
-	bool asks = READ_ONCE(vol->started) && dstb_has(&vol->map, node_event);
+	struct dstb_node_set *set = node->set;
+	unsigned long grace = msecs_to_jiffies(set->opts.grace_ms);
+	bool asks = READ_ONCE(set->started) && dstb_has(&set->map, node_event);
 
 	WRITE_ONCE(node->grace, grace);
 	WRITE_ONCE(node->grace_end, jiffies + grace);
@@ -194,7 +187,7 @@ static unsigned long begin_grace(struct dstb_node *node)
  */
 static unsigned long go_on_with_grace(struct dstb_node *node)
 {
-	unsigned long grace = msecs_to_jiffies(node->vol->grace_ms), now = jiffies;
+	unsigned long grace = msecs_to_jiffies(node->set->opts.grace_ms), now = jiffies;
 	unsigned long end = READ_ONCE(node->grace_end);
 
 	if (READ_ONCE(node->state) != DST_NODE_STATE_RECONNECTING &&
@@ -218,12 +211,12 @@ static void lost(struct dstb_node *node, const char *reason, bool anew)
 /* Or is it one that is just being added, or has been removed? */
 static bool is_member(const struct dstb_node *node)
 {
-	struct dstb_volume *vol = node->vol;
+	struct dstb_node_set *set = node->set;
 	bool ok;
 
-	spin_lock_irq(&vol->member_lock);
-	ok = !vol->started || dstb_member_is_listed(node);
-	spin_unlock_irq(&vol->member_lock);
+	spin_lock_irq(&set->lock);
+	ok = !set->started || dstb_node_is_listed(node);
+	spin_unlock_irq(&set->lock);
 	return ok;
 }
 
@@ -238,16 +231,16 @@ static bool is_member(const struct dstb_node *node)
  */
 void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
 {
-	struct dstb_volume *vol = node->vol;
+	struct dstb_members *members = dstb_members_of(node->set);
 
-	if (!vol->super) {
-		dstb_member_put_out(node, DSTB_GIVE_UP_ALWAYS);
+	if (!members->super) {
+		dstb_node_put_out(node, DSTB_GIVE_UP_ALWAYS);
 		dstb_node_set_state(node, DST_NODE_STATE_FAILED, reason);
 		dstb_node_end_pending(node);
 		return;
 	}
 	if (bye == DST_WIRE_EFENCED && is_member(node)) {
-		dstb_member_fence(vol, "another machine has taken the volume over");
+		dstb_member_fence(members, "another machine has taken the volume over");
 		return;
 	}
 	if (bye == DST_WIRE_ESUSPENDED || READ_ONCE(node->leaving)) {
@@ -256,10 +249,10 @@ void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
 	}
 	/* No time is counted, and it is not connected again before it is resumed. */
 	if (READ_ONCE(node->suspended)) {
-		dstb_member_not_ready(node);
+		dstb_node_not_ready(node);
 		return;
 	}
-	if (!dstb_member_not_ready(node)) {
+	if (!dstb_node_not_ready(node)) {
 		if (READ_ONCE(node->state) == DST_NODE_STATE_CONNECTING ||
 		    READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING)
 			dstb_node_set_state(node, DST_NODE_STATE_OUTDATED, reason);
@@ -291,10 +284,10 @@ static void flush_last(struct dstb_node *node)
 	if (!err || err == -ENOLINK || READ_ONCE(node->part) != DSTB_DATA_IN_SYNC)
 		return;
 	pr_warn("volume %s: node %u can't be flushed (error %d): data in its write cache may be lost\n",
-		node->vol->name, node->index, -err);
+		node->set->client.name, node->index, -err);
 	/* The next flush says so. */
-	atomic_inc(&node->vol->losses);
-	dstb_dirty_doubt(node->vol);
+	atomic_inc(&node->set->losses);
+	dstb_dirty_doubt(dstb_members_of(node->set)->dirty);
 }
 
 static void leave_fn(struct dstb_node *node)
@@ -302,9 +295,9 @@ static void leave_fn(struct dstb_node *node)
 	u32 status = READ_ONCE(node->leave_status);
 	bool politely = false;
 
-	if (READ_ONCE(node->vol->gate_dead)) {
+	if (READ_ONCE(node->set->client.dead)) {
 		WRITE_ONCE(node->leaving, false);
-	} else if (!node->vol->super || (status && status != DST_WIRE_ESUSPENDED)) {
+	} else if (!node->set->opts.metadata || (status && status != DST_WIRE_ESUSPENDED)) {
 		/* An export of this kernel: nobody closes the session but us. */
 		WRITE_ONCE(node->leaving, false);
 		dstb_member_lost(node, status, "its export ended the session");
@@ -334,12 +327,12 @@ void dstb_member_leaving(struct dstb_node *node)
 	 * Without metadata it could not come back: it stays until the session is closed. An export
 	 * of this kernel does not do that.
 	 */
-	if (!node->vol->super && node->config.addr.len)
+	if (!node->set->opts.metadata && node->config.addr.len)
 		return;
 	WRITE_ONCE(node->leaving, true);
 	smp_mb(); /* leaving, then the look: pairs with dstb_member_start() */
-	if (READ_ONCE(node->vol->started))
-		mod_delayed_work(node->vol->workers->connect, &node->reconnect, 0);
+	if (READ_ONCE(node->set->started))
+		mod_delayed_work(node->set->workers->connect, &node->reconnect, 0);
 }
 
 /* ---- back: connecting ---- */
@@ -377,15 +370,15 @@ void dstb_member_refuse(struct dstb_node *node, const char *reason)
 	/* Else nobody would count its time. */
 	if (was_suspended(node))
 		lost(node, reason, true);
-	if (dstb_member_put_out(node, DSTB_GIVE_UP_ABSENT)) {
+	if (dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT)) {
 		dstb_node_set_state(node, DST_NODE_STATE_REJECTED, reason);
 		dstb_node_end_pending(node);
 	} else {
 		dstb_node_set_state(node, DST_NODE_STATE_RECONNECTING, reason);
 	}
 	dstb_node_look_first(node);
-	dstb_member_kick(node->vol);
-	queue_delayed_work(node->vol->workers->connect, &node->reconnect,
+	dstb_nodes_kick_commit(node->set);
+	queue_delayed_work(node->set->workers->connect, &node->reconnect,
 			   msecs_to_jiffies(RETRY_RARE_MS));
 }
 
@@ -396,16 +389,16 @@ void dstb_member_refuse(struct dstb_node *node, const char *reason)
  */
 static bool all_fenced(struct dstb_node *node)
 {
-	struct dstb_volume *vol = node->vol;
+	struct dstb_node_set *set = node->set;
 	u32 gone = 0, i;
 
 	WRITE_ONCE(node->fenced, min(node->fenced + 1, FENCED));
-	spin_lock_irq(&vol->member_lock);
-	for (i = 0; i < vol->nr_data; i++)
-		gone += !dstb_node_in_sync(vol->nodes[i]) ||
-			READ_ONCE(vol->nodes[i]->fenced) == FENCED;
-	spin_unlock_irq(&vol->member_lock);
-	return !node->config.witness && node->fenced == FENCED && gone >= vol->map.layout.copies;
+	spin_lock_irq(&set->lock);
+	for (i = 0; i < set->nr_data; i++)
+		gone += !dstb_node_in_sync(set->nodes[i]) ||
+			READ_ONCE(set->nodes[i]->fenced) == FENCED;
+	spin_unlock_irq(&set->lock);
+	return !node->config.witness && node->fenced == FENCED && gone >= set->map.layout.copies;
 }
 
 static void not_connected(struct dstb_node *node, int err, const char *why)
@@ -417,7 +410,8 @@ static void not_connected(struct dstb_node *node, int err, const char *why)
 	 */
 	if (err == -ESTALE) {
 		if (all_fenced(node)) {
-			dstb_member_fence(node->vol, "another machine has taken the volume over");
+			dstb_member_fence(dstb_members_of(node->set),
+					  "another machine has taken the volume over");
 			return;
 		}
 		dstb_member_refuse(node, why);
@@ -439,7 +433,7 @@ static void not_connected(struct dstb_node *node, int err, const char *why)
 		lost(node, why, true);
 	}
 	node->tries++;
-	queue_delayed_work(node->vol->workers->connect, &node->reconnect,
+	queue_delayed_work(node->set->workers->connect, &node->reconnect,
 			   msecs_to_jiffies(retry_ms(node, err)));
 }
 
@@ -454,8 +448,14 @@ static void connected(struct dstb_node *node)
 		   jiffies + msecs_to_jiffies(node->tries ? retry_ms(node, 0) : 0));
 }
 
-/* Says whether its medium is to be looked at. */
-static bool reconnect(struct dstb_node *node)
+/**
+ * dstb_member_connect() - connect a node, or leave it if its target has asked for that
+ * @node:	the node
+ *
+ * Context: process, with the node's link; sleeps.
+ * Return: true if its disk must be inspected now.
+ */
+bool dstb_member_connect(struct dstb_node *node)
 {
 	unsigned long not_before = READ_ONCE(node->not_before);
 	struct netlink_ext_ack extack = {};
@@ -469,7 +469,7 @@ static bool reconnect(struct dstb_node *node)
 		return false;
 	}
 	/* Without metadata it does not come back: it may have been asked twice to leave. */
-	if (READ_ONCE(node->vol->gate_dead) || !node->vol->super)
+	if (READ_ONCE(node->set->client.dead) || !node->set->opts.metadata)
 		return false;
 	if (READ_ONCE(node->up) || node->suspended ||
 	    (!node->config.path[0] && !node->config.addr.len))
@@ -480,7 +480,7 @@ static bool reconnect(struct dstb_node *node)
 	/* A local disk is always opened again, which waits for its abandoned writes (R6). */
 	if (node->config.path[0] || !dstb_node_connections(node)) {
 		if (time_before(jiffies, not_before)) {
-			queue_delayed_work(node->vol->workers->connect, &node->reconnect,
+			queue_delayed_work(node->set->workers->connect, &node->reconnect,
 					   not_before - jiffies);
 			return false;
 		}
@@ -495,21 +495,7 @@ static bool reconnect(struct dstb_node *node)
 		connected(node);
 	}
 	/* Whoever ends what is under way, by force, may have been here before the new session. */
-	return !READ_ONCE(node->vol->gate_dead) && !READ_ONCE(node->closing);
-}
-
-static void reconnect_fn(struct work_struct *work)
-{
-	struct dstb_node *node =
-		container_of(to_delayed_work(work), struct dstb_node, reconnect);
-	/* The volume may be what memory is to be reclaimed through. */
-	unsigned int noio = memalloc_noio_save();
-
-	mutex_lock(&node->link);
-	if (reconnect(node))
-		dstb_admit(node);
-	mutex_unlock(&node->link);
-	memalloc_noio_restore(noio);
+	return !READ_ONCE(node->set->client.dead) && !READ_ONCE(node->closing);
 }
 
 /**
@@ -521,27 +507,9 @@ static void reconnect_fn(struct work_struct *work)
 void dstb_member_reconnect(struct dstb_node *node)
 {
 	/* Something has happened: what was planned for later need not be waited for. */
-	if (node->vol->super && node->vol->started && !READ_ONCE(node->closing))
-		mod_delayed_work(node->vol->workers->connect, &node->reconnect,
+	if (node->set->opts.metadata && node->set->started && !READ_ONCE(node->closing))
+		mod_delayed_work(node->set->workers->connect, &node->reconnect,
 				 msecs_to_jiffies(RETRY_MIN_MS / 4));
-}
-
-/**
- * dstb_member_retry() - connect a node again after a while, even if it has failed
- * @node:	the node, not in service
- * @ms:		when, at the latest: whoever has something sooner in mind goes first
- *
- * Nothing happens then if the operator has suspended it, or it is in service. If it can't be
- * connected, it is tried again like any other. A volume that is being made, or taken apart, does
- * not.
- * Context: any.
- */
-void dstb_member_retry(struct dstb_node *node, u32 ms)
-{
-	/* While the volume is made nobody else looks at its nodes. Then dstb_member_start does. */
-	if (READ_ONCE(node->vol->started) && !READ_ONCE(node->closing))
-		queue_delayed_work(node->vol->workers->connect, &node->reconnect,
-				   msecs_to_jiffies(ms));
 }
 
 /* ---- the operator ---- */
@@ -581,126 +549,5 @@ void dstb_member_resume(struct dstb_node *node)
 	node->tries = 0;
 	if (READ_ONCE(node->part) == DSTB_DATA_OUTDATED)
 		dstb_node_set_state(node, DST_NODE_STATE_CONNECTING, "");
-	mod_delayed_work(node->vol->workers->connect, &node->reconnect, 0);
-}
-
-/* ---- life ---- */
-
-/**
- * dstb_member_init_node() - prepare a node
- * @node:	the node
- */
-void dstb_member_init_node(struct dstb_node *node)
-{
-	INIT_DELAYED_WORK(&node->reconnect, reconnect_fn);
-	INIT_DELAYED_WORK(&node->grace_work, grace_work_fn);
-	node->grace = msecs_to_jiffies(node->vol->grace_ms);
-	node->grace_end = jiffies;
-	node->not_before = jiffies;
-	node->back = jiffies - node->grace;
-}
-
-/**
- * dstb_member_init() - prepare a volume with metadata
- * @vol:	the volume, being made
- *
- * Context: process, may sleep.
- * Return: 0 or -ENOMEM; dstb_member_exit() either way.
- */
-int dstb_member_init(struct dstb_volume *vol)
-{
-	dstb_meta_work_init(&vol->member_work, &vol->meta_wq, dstb_commit_work_fn, vol);
-	dstb_watch_init(vol);
-	return dstb_super_init(vol);
-}
-
-/**
- * dstb_member_start() - nodes may come and go from now on
- * @vol:	the volume, made
- *
- * Context: process.
- */
-void dstb_member_start(struct dstb_volume *vol)
-{
-	u32 i;
-
-	WRITE_ONCE(vol->started, true);
-	smp_mb(); /* then the look for those that were lost before, or are to be left */
-	mutex_lock(&vol->nodes_lock);
-	for (i = 0; i < vol->nr_nodes; i++) {
-		struct dstb_node *node = vol->nodes[i];
-
-		if (READ_ONCE(node->leaving))
-			dstb_member_leaving(node);
-		else if (!READ_ONCE(node->ready))
-			dstb_member_reconnect(node);
-	}
-	mutex_unlock(&vol->nodes_lock);
-	if (vol->super) {
-		dstb_member_kick(vol);
-		dstb_dirty_kick(vol);
-		dstb_member_overdue(vol);
-		dstb_resync_kick(vol);
-		queue_delayed_work(dstb_watch_wq, &vol->watch_work, 0);
-	}
-}
-
-/**
- * dstb_member_quiesce_node() - a node comes and goes no longer
- * @node:	the node
- *
- * Context: process, may sleep; its link is not held.
- */
-void dstb_member_quiesce_node(struct dstb_node *node)
-{
-	WRITE_ONCE(node->closing, true);
-	disable_delayed_work_sync(&node->reconnect);
-	disable_delayed_work_sync(&node->grace_work);
-}
-
-/**
- * dstb_member_quiesce() - nodes come and go no longer: the volume is being stopped
- * @vol:	the volume
- *
- * Context: process, may sleep.
- */
-void dstb_member_quiesce(struct dstb_volume *vol)
-{
-	u32 i;
-
-	for (i = 0; vol->nodes && i < vol->nr_nodes; i++)
-		if (vol->nodes[i])
-			dstb_member_quiesce_node(vol->nodes[i]);
-}
-
-/**
- * dstb_member_stop() - the end of a volume's metadata
- * @vol:	the volume; nothing is under way, dstb_member_quiesce() was called
- * @clean:	it was stopped in an orderly way
- *
- * Context: process, may sleep.
- */
-void dstb_member_stop(struct dstb_volume *vol, bool clean)
-{
-	if (!vol->super)
-		return;
-	dstb_resync_stop(vol);
-	dstb_meta_disable(&vol->member_work);
-	dstb_dirty_stop(vol);
-	if (clean && !vol->gate_dead)
-		dstb_commit_clean(vol);
-	/* Last: the steps before may wait for a silent disk. */
-	disable_delayed_work_sync(&vol->watch_work);
-}
-
-/**
- * dstb_member_exit() - the reverse of dstb_member_init()
- * @vol:	the volume, stopped or never made
- *
- * Context: process, may sleep.
- */
-void dstb_member_exit(struct dstb_volume *vol)
-{
-	dstb_dirty_exit(vol);
-	dstb_super_exit(vol);
+	mod_delayed_work(node->set->workers->connect, &node->reconnect, 0);
 }

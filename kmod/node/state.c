@@ -1,19 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Nodes: made, watched, unmade. What differs between local and remote is behind struct
- * dstb_node_ops; what makes them come and go, in member.c.
+ * The state of a node, and the legs that wait for it.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
 #include <linux/netlink.h>
 #include <linux/slab.h>
 
-#include "io/io.h"
 #include "lib/event.h"
-#include "lib/fault.h"
-#include "lib/message.h"
 #include "lib/trace.h"
-#include "members/member.h"
 #include "node/node.h"
 
 static const char * const state_names[] = {
@@ -86,13 +81,14 @@ bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
 	spin_unlock_irqrestore(&node->lock, flags);
 	if (!ok)
 		return false;
-	trace_dstb_node_state(node->vol->name, node->index, old, state);
+	trace_dstb_node_state(node->set->client.name, node->index, old, state);
 	if (state == DST_NODE_STATE_FAILED || state == DST_NODE_STATE_RECONNECTING ||
 	    state == DST_NODE_STATE_OUTDATED || state == DST_NODE_STATE_REJECTED)
-		pr_warn("volume %s: node %u %s: %s\n", node->vol->name, node->index,
+		pr_warn("volume %s: node %u %s: %s\n", node->set->client.name, node->index,
 			state_names[state], reason);
-	dstb_event_node(node, state_names[old], state_names[state], reason);
-	dstb_volume_node_changed(node->vol);
+	dstb_event_node(&node->set->client, node->index, state_names[old], state_names[state],
+			reason);
+	node->set->ops->changed(node->set);
 	return true;
 }
 
@@ -115,7 +111,7 @@ void dstb_node_set_part(struct dstb_node *node, enum dstb_data_state part, bool 
 	if (ready) {
 		node->impatient = false;
 		if (!list_empty(&node->pending))
-			queue_work(node->vol->workers->io, &node->pend_work);
+			queue_work(node->set->workers->io, &node->pend_work);
 	}
 	spin_unlock_irqrestore(&node->lock, flags);
 }
@@ -123,10 +119,10 @@ void dstb_node_set_part(struct dstb_node *node, enum dstb_data_state part, bool 
 /* Somebody has come in since it was found that only this node could do the read. */
 static bool is_outdated(const struct dstb_leg *leg)
 {
-	const struct dstb_io *io = leg->io;
+	const struct dstb_request *req = leg->req;
 
-	return io->op == REQ_OP_READ && io->nr_legs > 1 &&
-	       atomic_read(&io->vol->comings) != io->comings;
+	return req->op == REQ_OP_READ && req->nr_legs > 1 &&
+	       atomic_read(&leg->node->set->comings) != req->comings;
 }
 
 /**
@@ -144,7 +140,8 @@ void dstb_node_pend(struct dstb_leg *leg)
 	bool wait = leg->patient;
 
 	/* The partitions of a disk that is being made: nobody brings its nodes back yet. */
-	if (leg->io->op == REQ_OP_READ && node->vol->super && !READ_ONCE(node->vol->started))
+	if (leg->req->op == REQ_OP_READ && node->set->opts.metadata &&
+	    !READ_ONCE(node->set->started))
 		wait = false;
 	if (wait) {
 		spin_lock_irqsave(&node->lock, flags);
@@ -159,7 +156,7 @@ void dstb_node_pend(struct dstb_leg *leg)
 			WRITE_ONCE(node->nr_pending, node->nr_pending + 1);
 			/* It may have come back before we got here. */
 			if (node->ready)
-				queue_work(node->vol->workers->io, &node->pend_work);
+				queue_work(node->set->workers->io, &node->pend_work);
 		}
 		spin_unlock_irqrestore(&node->lock, flags);
 	}
@@ -181,7 +178,7 @@ u32 dstb_node_busy(struct dstb_node *node)
 	smp_mb(); /* it can't be started on, then who is counted: pairs with dstb_leg_start() */
 	spin_lock_irqsave(&node->lock, flags);
 	/* Together: a leg leaves both counts, one after the other. */
-	nr = atomic_read(&node->in_flight) - node->nr_pending;
+	nr = atomic_read(&node->stats.in_flight) - node->nr_pending;
 	spin_unlock_irqrestore(&node->lock, flags);
 	return nr;
 }
@@ -219,7 +216,7 @@ static void take_reads(struct dstb_node *node, struct list_head *legs)
 
 	spin_lock_irqsave(&node->lock, flags);
 	list_for_each_entry_safe(leg, next, &node->pending, wait) {
-		if (leg->io->op != REQ_OP_READ || leg->io->nr_legs == 1)
+		if (leg->req->op != REQ_OP_READ || leg->req->nr_legs == 1)
 			continue;
 		list_move_tail(&leg->wait, legs);
 		WRITE_ONCE(node->nr_pending, node->nr_pending - 1);
@@ -229,12 +226,12 @@ static void take_reads(struct dstb_node *node, struct list_head *legs)
 
 /**
  * dstb_node_look_around() - a node has come in, or has everything now
- * @vol:	the volume
+ * @set:	the nodes of the volume
  *
  * Reads that wait for others that are lost choose anew: it may have what they want.
  * Context: process.
  */
-void dstb_node_look_around(struct dstb_volume *vol)
+void dstb_node_look_around(struct dstb_node_set *set)
 {
 	struct dstb_leg *leg, *next;
 	struct dstb_node *node;
@@ -242,9 +239,9 @@ void dstb_node_look_around(struct dstb_volume *vol)
 	u32 i;
 
 	/* After it is ready, before the look: who queues a read later has seen both, or neither. */
-	atomic_inc_return(&vol->comings);
+	atomic_inc_return(&set->comings);
 	rcu_read_lock();
-	for (i = 0; (node = dstb_volume_node(vol, i)); i++)
+	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
 		take_reads(node, &legs);
 	rcu_read_unlock();
 	list_for_each_entry_safe(leg, next, &legs, wait) {
@@ -253,44 +250,27 @@ void dstb_node_look_around(struct dstb_volume *vol)
 	}
 }
 
-static void pend_work_fn(struct work_struct *work)
+/**
+ * dstb_node_pend_work() - start the legs that wait for a node, if it is ready
+ * @work:	the node's pend_work
+ */
+void dstb_node_pend_work(struct work_struct *work)
 {
 	struct dstb_node *node = container_of(work, struct dstb_node, pend_work);
 	struct dstb_leg *leg, *next;
 	LIST_HEAD(legs);
 
-	if (READ_ONCE(node->ready) && !dstb_fault_hold(node))
+	if (READ_ONCE(node->ready) && !dstb_fault_hold(&node->set->faults, node->index))
 		take_pending(node, &legs);
 	list_for_each_entry_safe(leg, next, &legs, wait) {
 		/* It may have come back without what is to be read. */
-		if (leg->io->op == REQ_OP_READ && !dstb_leg_may_read(leg))
+		if (leg->req->op == REQ_OP_READ && !dstb_leg_may_read(leg))
 			dstb_leg_end(leg, BLK_STS_TRANSPORT);
 		else if (READ_ONCE(node->ready))
 			node->ops->start(leg);
 		else /* lost once more */
 			dstb_node_pend(leg);
 	}
-}
-
-/**
- * dstb_node_view() - a node as policies see it
- * @node:	the node
- * @view:	where to
- *
- * Context: any.
- */
-void dstb_node_view(const struct dstb_node *node, struct dstb_node_view *view)
-{
-	view->node = node->index;
-	view->flags = (node->config.path[0] ? DSTB_VIEW_LOCAL : 0) |
-		      (dstb_node_in_sync(node) ? DSTB_VIEW_IN_SYNC : 0);
-	view->in_flight = atomic_read(&node->in_flight);
-	view->errors = atomic64_read(&node->errors);
-	view->latency_ns = READ_ONCE(node->latency_ns);
-	view->size = node->data_sectors;
-	view->weight = node->config.weight;
-	view->zone = node->config.zone;
-	view->state = READ_ONCE(node->state);
 }
 
 /**
@@ -307,39 +287,6 @@ u32 dstb_node_connections(const struct dstb_node *node)
 	return ops->connections ? ops->connections(node) : 0;
 }
 
-static int check_size(struct dstb_node *node, struct netlink_ext_ack *extack)
-{
-	if (node->size < DSTB_MIN_SECTORS) {
-		dstb_set_error_msg(extack,
-				   "node %u is too small: %llu bytes, at least %llu are needed",
-				   node->index, (u64)node->size << 9, (u64)DSTB_MIN_SECTORS << 9);
-		return -ENOSPC;
-	}
-	if (node->size > DSTB_MAX_SECTORS) {
-		dstb_set_error_msg(extack, "node %u has %llu sectors, the maximum is %llu",
-				   node->index, node->size, DSTB_MAX_SECTORS);
-		return -EFBIG;
-	}
-	if (node->read_only && !node->vol->read_only && !node->look) {
-		dstb_set_error_msg(extack, "node %u is read-only: create the volume --read-only",
-				   node->index);
-		return -EROFS;
-	}
-	node->data_sectors = dstb_node_room(node->size);
-	return 0;
-}
-
-/**
- * dstb_node_ops_of() - which kind of node is this?
- * @cfg:	where it is
- */
-const struct dstb_node_ops *dstb_node_ops_of(const struct dstb_node_config *cfg)
-{
-	if (str_has_prefix(cfg->path, DSTB_PATH_EXPORT))
-		return &dstb_node_export_ops;
-	return cfg->path[0] ? &dstb_node_local_ops : &dstb_node_remote_ops;
-}
-
 /**
  * dstb_node_export() - which export is this, by its name?
  * @cfg:	where the node is
@@ -354,84 +301,13 @@ const char *dstb_node_export(const struct dstb_node_config *cfg)
 }
 
 /**
- * dstb_node_alloc() - make a node that is not open
- * @vol:	the volume
- * @index:	its place in it
- * @cfg:	where it is
- *
- * Context: process, may sleep.
- * Return: the node, out, or NULL.
- */
-struct dstb_node *dstb_node_alloc(struct dstb_volume *vol, u32 index,
-				  const struct dstb_node_config *cfg)
-{
-	struct dstb_node *node = kzalloc(sizeof(*node), GFP_KERNEL);
-
-	if (!node)
-		return NULL;
-	node->vol = vol;
-	node->index = index;
-	node->config = *cfg;
-	if (!node->config.weight)
-		node->config.weight = 100;
-	node->state = DST_NODE_STATE_CONNECTING;
-	node->since = jiffies;
-	spin_lock_init(&node->lock);
-	node->answered = jiffies;
-	mutex_init(&node->link);
-	INIT_LIST_HEAD(&node->pending);
-	INIT_WORK(&node->pend_work, pend_work_fn);
-	dstb_member_init_node(node);
-	node->ops = dstb_node_ops_of(cfg);
-	return node;
-}
-
-/**
- * dstb_node_open() - open or connect a node for the first time
+ * dstb_node_is_breaking() - check whether the session of a node is about to end
  * @node:	the node
- * @extack:	gets the sentence
  *
- * Context: process; sleeps, seconds at most.
- * Return: 0, and its size and limits are known; or a negative errno, and it is not open.
+ * Context: any.
+ * Return: true if it is. dstb_member_lost() may have been called for it already.
  */
-int dstb_node_open(struct dstb_node *node, struct netlink_ext_ack *extack)
+bool dstb_node_is_breaking(const struct dstb_node *node)
 {
-	int err = node->ops->open(node, extack);
-
-	if (err)
-		return err;
-	err = check_size(node, extack);
-	if (err)
-		node->ops->close(node);
-	return err;
-}
-
-/**
- * dstb_node_own() - what was looked at is opened for good
- * @node:	the node, open as a reader
- * @extack:	gets the sentence
- *
- * Another one may have taken it meanwhile: it is to be looked at again.
- * Context: process; sleeps, seconds at most; the node's link is held, or its volume is being made.
- * Return: 0, or a negative errno, and it is closed.
- */
-int dstb_node_own(struct dstb_node *node, struct netlink_ext_ack *extack)
-{
-	node->look = false;
-	/* That was about the session that only read. */
-	WRITE_ONCE(node->leaving, false);
-	return node->ops->reopen(node, extack);
-}
-
-/**
- * dstb_node_destroy() - close a node
- * @node:	the node; nothing is under way on it, and nothing is done to it any more
- *
- * Context: process, may sleep.
- */
-void dstb_node_destroy(struct dstb_node *node)
-{
-	node->ops->close(node);
-	kvfree(node->lacks);
-	kfree(node);
+	return READ_ONCE(node->ops)->connections && !dstb_node_connections(node);
 }

@@ -16,56 +16,9 @@
 #include <linux/slab.h>
 #include <linux/uuid.h>
 
-#include "format/wire.h"
 #include "lib/compat.h"
-#include "lib/message.h"
 #include "node/node.h"
 #include "target/target.h"
-#include "volume/stacking.h"
-#include "volume/volume.h"
-
-/**
- * dstb_chain_add() - a volume more
- * @chain:	the chain, of DST_WIRE_MAX_CHAIN
- * @len:	its length
- * @uuid:	of the volume
- *
- * Context: any.
- * Return: the length now.
- */
-u32 dstb_chain_add(u8 chain[][16], u32 len, const u8 *uuid)
-{
-	u32 i;
-
-	for (i = 0; i < len; i++)
-		if (!memcmp(chain[i], uuid, sizeof(chain[i])))
-			return len;
-	if (len < DST_WIRE_MAX_CHAIN)
-		memcpy(chain[len++], uuid, sizeof(*chain));
-	return len;
-}
-
-/**
- * dstb_chain_fill() - a volume, and all that are above it
- * @vol:	the volume
- * @hello:	gets the chain; the nearest DST_WIRE_MAX_CHAIN volumes if there are more
- *
- * Context: process, may sleep.
- */
-void dstb_chain_fill(const struct dstb_volume *vol, struct dst_wire_hello *hello)
-{
-	u32 len = 1, i;
-
-	export_uuid(hello->chain[0], &vol->uuid);
-	if (vol->disk) {
-		dstb_volume_lock();
-		for (i = 0; i < len; i++)
-			len = dstb_volume_above(hello->chain, len, i);
-		dstb_volume_unlock();
-		len = dstb_export_above(hello->chain, len, false);
-	}
-	hello->chain_len = cpu_to_le16(len);
-}
 
 /**
  * dstb_chain_add_hearsay() - add the volumes that remote writers claim to be above a chain
@@ -83,45 +36,6 @@ bool dstb_chain_add_hearsay(struct dst_wire_hello *hello)
 	return len > known;
 }
 
-/**
- * dstb_chain_note_hearsay() - add to the message about a cycle that a peer may have made it up
- * @extack:	has the message; may be NULL
- *
- * Context: any.
- */
-void dstb_chain_note_hearsay(struct netlink_ext_ack *extack)
-{
-	if (extack)
-		dstb_set_error_msg(extack,
-				   "%s. This may be only the claim of a remote writer: see dstctl export show",
-				   extack->_msg);
-}
-
-/**
- * dstb_chain_loops() - would a device hold itself?
- * @bdev:	what is exported
- * @hello:	from the one that wants it; checked
- * @name:	gets the name of the volume that would
- * @size:	of @name
- *
- * Context: process.
- * Return: true if so.
- */
-bool dstb_chain_loops(struct block_device *bdev, const struct dst_wire_hello *hello, char *name,
-		      size_t size)
-{
-	struct dstb_volume *vol = dstb_volume_of(bdev);
-	u32 i;
-
-	for (i = 0; vol && i < le16_to_cpu(hello->chain_len); i++) {
-		if (!memcmp(hello->chain[i], &vol->uuid, sizeof(vol->uuid))) {
-			strscpy(name, vol->name, size);
-			return true;
-		}
-	}
-	return false;
-}
-
 static int refuse_cycle(struct block_device *bdev, const struct dst_wire_hello *hello,
 			struct netlink_ext_ack *extack)
 {
@@ -137,7 +51,7 @@ static int refuse_cycle(struct block_device *bdev, const struct dst_wire_hello *
 
 /**
  * dstb_chain_check() - would a volume hold itself, with a device as its node?
- * @vol:	the volume
+ * @set:	the nodes of the volume
  * @bdev:	the device
  * @extack:	gets the sentence
  *
@@ -145,18 +59,18 @@ static int refuse_cycle(struct block_device *bdev, const struct dst_wire_hello *
  * Context: process, may sleep.
  * Return: 0, -ELOOP, or -ENOMEM.
  */
-int dstb_chain_check(const struct dstb_volume *vol, struct block_device *bdev,
+int dstb_chain_check(const struct dstb_node_set *set, struct block_device *bdev,
 		     struct netlink_ext_ack *extack)
 {
 	struct dst_wire_hello *hello;
 	int err;
 
-	if (!dstb_volume_of(bdev))
+	if (!dstb_client_of(bdev))
 		return 0;
 	hello = kzalloc(sizeof(*hello), GFP_NOIO);
 	if (!hello)
 		return -ENOMEM;
-	dstb_chain_fill(vol, hello);
+	set->client.fill_chain(&set->client, hello);
 	err = refuse_cycle(bdev, hello, extack);
 	kfree(hello);
 	return err;
@@ -198,14 +112,14 @@ static int refuse_cycle_at(struct net *net, const struct dstb_node_config *to,
 
 /**
  * dstb_chain_check_hearsay() - hold a new local node against the chains of remote writers
- * @vol:	the volume
+ * @set:	the nodes of the volume
  * @to:		a disk or an export of this kernel. For a remote node, the probe does this check
  * @extack:	gets the sentence
  *
  * Context: process, may sleep.
  * Return: 0, -ELOOP, or -ENOMEM.
  */
-int dstb_chain_check_hearsay(const struct dstb_volume *vol, const struct dstb_node_config *to,
+int dstb_chain_check_hearsay(const struct dstb_node_set *set, const struct dstb_node_config *to,
 			     struct netlink_ext_ack *extack)
 {
 	struct dst_wire_hello *hello = kzalloc(sizeof(*hello), GFP_NOIO);
@@ -213,42 +127,11 @@ int dstb_chain_check_hearsay(const struct dstb_volume *vol, const struct dstb_no
 
 	if (!hello)
 		return -ENOMEM;
-	dstb_chain_fill(vol, hello);
+	set->client.fill_chain(&set->client, hello);
 	if (dstb_chain_add_hearsay(hello))
-		err = refuse_cycle_at(vol->net, to, hello, extack);
+		err = refuse_cycle_at(set->client.net, to, hello, extack);
 	if (err)
 		dstb_chain_note_hearsay(extack);
 	kfree(hello);
 	return err;
-}
-
-/**
- * dstb_chain_level() - the lowest level of workers for a volume that uses a device
- * @bdev:	an open device, or NULL
- *
- * Return: 0 if the device is no volume.
- */
-u32 dstb_chain_level(struct block_device *bdev)
-{
-	const struct dstb_volume *below = bdev ? dstb_volume_of(bdev) : NULL;
-
-	return below ? below->workers->level + 1 : 0;
-}
-
-/**
- * dstb_chain_join_workers() - give a volume workqueues that no volume below it uses
- * @vol:	the volume, being made; its nodes are open
- *
- * Context: process, may sleep.
- * Return: 0 or -ENOMEM.
- */
-int dstb_chain_join_workers(struct dstb_volume *vol)
-{
-	u32 level = dstb_export_level(vol->name), i;
-
-	for (i = 0; i < vol->nr_nodes; i++)
-		level = max(level, dstb_chain_level(vol->nodes[i]->bdev));
-	vol->meta_wq.workers = dstb_workers_get(level);
-	smp_store_release(&vol->workers, vol->meta_wq.workers); /* pairs with policy_back() */
-	return vol->workers ? 0 : -ENOMEM;
 }

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A flush goes to each node in service that may have a volatile cache (R7).
+ */
+#include "io/io.h"
+
+static bool flush_lost_data(const struct dstb_io *io)
+{
+	const struct dstb_node_set *set = io->path->set;
+	u32 failed = 0, i;
+
+	for (i = 0; i < set->nr_data; i++)
+		failed += READ_ONCE(set->nodes[i]->part) == DSTB_DATA_OUTDATED;
+	/* As many nodes gone as a sector has copies: what was acknowledged may be on none. */
+	return failed >= set->map.layout.copies;
+}
+
+static void flush_next(struct dstb_io *io)
+{
+	struct dstb_io_path *path = io->path;
+	struct bio *bio = io->req.bio;
+	unsigned long flags;
+
+	bio->bi_opf &= ~REQ_PREFLUSH;
+	mempool_free(io, path->pools.flush);
+	spin_lock_irqsave(&path->lock, flags);
+	bio_list_add(&path->flushed, bio);
+	/* With the lock: the bio may be taken and ended then, and nothing keeps the volume. */
+	queue_work(path->set->workers->submit, &path->flushed_work);
+	spin_unlock_irqrestore(&path->lock, flags);
+}
+
+/*
+ * What a node had acknowledged is gone, and nobody else has it: every flush says so that was under
+ * way then, or that begins before one has said it. Its target may have restarted while they waited
+ * for it.
+ */
+static bool flush_lost_cache(const struct dstb_io *io)
+{
+	u32 losses = atomic_read(&io->path->set->losses);
+
+	if (likely(losses == io->losses))
+		return false;
+	/* Those that are held were there before this one fails, too. */
+	if (!READ_ONCE(io->path->nr_held))
+		WRITE_ONCE(io->path->losses_told, losses);
+	return true;
+}
+
+/*
+ * A node that was out when the flush began is in sync now: it is to be flushed, too. One that is
+ * lost once more is waited for like any other, unless nothing is.
+ */
+static bool flush_came_in(const struct dstb_io *io)
+{
+	u32 i;
+
+	for (i = 0; i < io->path->set->nr_data && !READ_ONCE(io->path->set->client.dead); i++) {
+		const struct dstb_node *node = io->legs[i].node;
+
+		if (io->legs[i].state == LEG_UNUSED && dstb_node_may_cache(node) &&
+		    dstb_node_in_sync(node) &&
+		    (READ_ONCE(node->ready) || !READ_ONCE(node->impatient)))
+			return true;
+	}
+	return false;
+}
+
+/**
+ * dstb_flush_done() - all legs of a flush have ended
+ * @io:		the flush
+ *
+ * Context: any.
+ */
+void dstb_flush_done(struct dstb_io *io)
+{
+	bool lost = flush_lost_data(io) || flush_lost_cache(io);
+
+	if (!lost && unlikely(flush_came_in(io))) {
+		dstb_io_later(io, dstb_flush_go);
+		return;
+	}
+	if (!lost && dstb_io_park(io))
+		return;
+	if (lost || dstb_io_missed(io)) {
+		dstb_io_bio_done(io, BLK_STS_IOERR);
+		dstb_io_free(io);
+	} else if (bio_sectors(io->req.bio)) {
+		flush_next(io);
+	} else {
+		dstb_io_bio_done(io, BLK_STS_OK);
+		dstb_io_free(io);
+	}
+}
+
+/**
+ * dstb_flush_go() - send a flush to the nodes
+ * @io:		the flush
+ *
+ * Context: process.
+ */
+void dstb_flush_go(struct dstb_io *io)
+{
+	struct dstb_node_set *set = io->path->set;
+	u32 i;
+
+	atomic_set(&io->left, 1);
+	for (i = 0; i < set->nr_data; i++) {
+		struct dstb_leg *leg = &io->legs[i];
+
+		leg->req = &io->req;
+		leg->node = set->nodes[i];
+		leg->sector = 0;
+		leg->state = LEG_UNUSED;
+	}
+	/* After all of them are filled in: the first may end at once. */
+	for (i = 0; i < set->nr_data; i++) {
+		if (!dstb_node_may_cache(set->nodes[i]) ||
+		    READ_ONCE(set->nodes[i]->part) == DSTB_DATA_OUTDATED)
+			continue;
+		atomic_inc(&io->left);
+		dstb_leg_start(&io->legs[i], true);
+	}
+	if (atomic_dec_and_test(&io->left))
+		dstb_flush_done(io);
+}

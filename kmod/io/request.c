@@ -1,0 +1,263 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What reads, writes and flushes share: starting legs, waiting for a commit, and ending.
+ */
+#include "io/io.h"
+#include "lib/trace.h"
+
+/**
+ * dstb_io_free() - a request is over
+ * @io:		the request; its bio is ended
+ *
+ * Context: any.
+ */
+void dstb_io_free(struct dstb_io *io)
+{
+	struct dstb_io_path *path = io->path;
+
+	if (io->erases)
+		up(&path->erasing);
+	mempool_free(io, io->flush ? path->pools.flush : path->pools.io);
+	percpu_ref_put(&path->inflight);
+}
+
+/**
+ * dstb_io_bio_done() - end the bio of a request
+ * @io:		the request
+ * @status:	how
+ *
+ * Context: any.
+ */
+void dstb_io_bio_done(struct dstb_io *io, blk_status_t status)
+{
+	struct bio *bio = io->req.bio;
+
+	if (io->start_time)
+		bio_end_io_acct(bio, io->start_time);
+	trace_dstb_io_end(io->path->set->client.name, (__force u32)io->req.op,
+			  bio->bi_iter.bi_sector, io->req.nr_sectors, blk_status_to_errno(status));
+	/* Of one that was split, an earlier piece may have failed: bio_chain() has said so. */
+	if (unlikely(status))
+		bio->bi_status = status;
+	bio_endio(bio);
+}
+
+static void later_work_fn(struct work_struct *work)
+{
+	struct dstb_io *io = container_of(work, struct dstb_io, work);
+	struct dstb_io_path *path = io->path;
+
+	/* The request may end while this worker still uses a lane of the volume. */
+	percpu_ref_get(&path->inflight);
+	io->later(io);
+	spin_lock_irq(&path->later.lock);
+	io = list_first_entry_or_null(&path->later.waiting, struct dstb_io, overlap.wait);
+	if (io) {
+		list_del(&io->overlap.wait);
+		queue_work(path->set->workers->io, &io->work);
+	} else {
+		path->later.active--;
+	}
+	spin_unlock_irq(&path->later.lock);
+	percpu_ref_put(&path->inflight);
+}
+
+/**
+ * dstb_io_later() - go on with a request from a process
+ * @io:		the request
+ * @fn:		of its work; allocates nothing: on that queue requests end that others wait for
+ *
+ * Context: any.
+ */
+void dstb_io_later(struct dstb_io *io, void (*fn)(struct dstb_io *io))
+{
+	struct dstb_io_queue *later = &io->path->later;
+
+	io->later = fn;
+	INIT_WORK(&io->work, later_work_fn);
+	guard(spinlock_irqsave)(&later->lock);
+	if (later->active < DSTB_WORK_SHARE) {
+		later->active++;
+		queue_work(io->path->set->workers->io, &io->work);
+	} else {
+		list_add_tail(&io->overlap.wait, &later->waiting);
+	}
+}
+
+/**
+ * dstb_leg_start() - send a leg to its node
+ * @leg:	the leg; one of io->left is its
+ * @patient:	it waits for the node when that is away for a while
+ *
+ * Context: process; may sleep as the node's start does.
+ */
+void dstb_leg_start(struct dstb_leg *leg, bool patient)
+{
+	struct dstb_node *node = leg->node;
+
+	leg->state = LEG_STARTED;
+	leg->patient = patient;
+	leg->started_ns = leg->req->op == REQ_OP_READ && leg->req->nr_legs > 1 ? ktime_get_ns() : 0;
+	atomic_inc(&node->stats.in_flight);
+	smp_mb__after_atomic(); /* counted, then whether it can be started: dstb_node_busy() */
+	if (static_branch_unlikely(&dstb_fault_used) &&
+	    dstb_fault_hold(&node->set->faults, node->index))
+		dstb_node_pend(leg);
+	else if (likely(READ_ONCE(node->ready)))
+		node->ops->start(leg);
+	else
+		dstb_node_pend(leg);
+}
+
+/**
+ * dstb_leg_readable() - does a leg's node have what the leg is about?
+ * @leg:	the leg
+ *
+ * Context: any.
+ */
+bool dstb_leg_readable(const struct dstb_leg *leg)
+{
+	if (unlikely(dstb_leg_io(leg)->intent.nr))
+		return dstb_node_in_sync(leg->node);
+	return dstb_node_has(leg->node, leg->req->region);
+}
+
+static const char *op_name(enum req_op op)
+{
+	switch (op) {
+	case REQ_OP_READ:
+		return "a read";
+	case REQ_OP_WRITE:
+		return "a write";
+	case REQ_OP_FLUSH:
+		return "a flush";
+	case REQ_OP_DISCARD:
+		return "a discard";
+	default:
+		return "writing zeroes";
+	}
+}
+
+/* Another copy has what could not be read: it may be mended. */
+static bool may_mend(const struct dstb_leg *leg)
+{
+	const struct dstb_io *io = dstb_leg_io(leg);
+
+	return io->req.op == REQ_OP_READ && io->req.nr_legs > 1 &&
+	       io->path->repair(leg->node, io->req.bio->bi_iter.bi_sector, io->req.nr_sectors);
+}
+
+/*
+ * Is what failed all that is lost? What could not be read is where it was, and so is the rest; a
+ * device that has no room for a write may have some later, and what was to be discarded is of no
+ * use to anybody. A node is not put out by that when nobody else has its data, or those who have
+ * are lost for now.
+ */
+static bool is_all(const struct dstb_leg *leg, blk_status_t status)
+{
+	const struct dstb_io *io = dstb_leg_io(leg);
+
+	return (io->req.op == REQ_OP_READ ||
+		(io->req.nr_legs == 1 &&
+		 (status == BLK_STS_NOSPC || io->req.op == REQ_OP_DISCARD))) &&
+	       !dstb_node_may_give_up(leg->node, DSTB_GIVE_UP_ABSENT);
+}
+
+/**
+ * dstb_leg_failed() - a leg's node could not do it
+ * @leg:	the leg
+ * @status:	what it said
+ *
+ * Context: any.
+ */
+void dstb_leg_failed(struct dstb_leg *leg, blk_status_t status)
+{
+	char reason[80];
+
+	atomic64_inc(&leg->node->stats.errors);
+	if (may_mend(leg) || is_all(leg, status))
+		return;
+	scnprintf(reason, sizeof(reason), "%s at sector %llu failed (error %d)",
+		  op_name(leg->req->op), leg->sector, -blk_status_to_errno(status));
+	dstb_node_failed(leg->node, reason);
+}
+
+/**
+ * dstb_io_missed() - is a write, or a flush, missing on a node that is recorded to have everything?
+ * @io:		the request, its legs have ended
+ *
+ * Then it must not be acknowledged yet (R1, R7).
+ * Context: any.
+ */
+bool dstb_io_missed(const struct dstb_io *io)
+{
+	u32 nr = io->flush ? io->path->set->nr_data : io->req.nr_legs, i;
+
+	for (i = 0; i < nr; i++) {
+		const struct dstb_leg *leg = &io->legs[i];
+
+		if (io->flush && leg->state == LEG_UNUSED && !dstb_node_may_cache(leg->node))
+			continue;
+		/* A node that is not in sync any more may have lost its cache. */
+		if (READ_ONCE(leg->state) == LEG_DONE && dstb_node_in_sync(leg->node))
+			continue;
+		smp_rmb(); /* its part, then what is recorded: pairs with dstb_node_set_part() */
+		if (READ_ONCE(leg->node->recorded))
+			return true;
+		/* It is believed, if not by the record yet, and could not be put out. */
+		if (!io->flush && READ_ONCE(leg->state) == LEG_FAILED &&
+		    READ_ONCE(leg->node->part) == DSTB_DATA_IN_SYNC)
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Will it ever be recorded that they missed it? A node that stays in sync although it failed
+ * (nobody else has its data) never is.
+ */
+static bool recordable(const struct dstb_io *io)
+{
+	u32 nr = io->flush ? io->path->set->nr_data : io->req.nr_legs, i;
+
+	for (i = 0; i < nr; i++) {
+		const struct dstb_leg *leg = &io->legs[i];
+
+		if (io->flush && leg->state == LEG_UNUSED && !dstb_node_may_cache(leg->node))
+			continue;
+		if (READ_ONCE(leg->state) != LEG_DONE &&
+		    READ_ONCE(leg->node->part) == DSTB_DATA_IN_SYNC)
+			return false;
+	}
+	return true;
+}
+
+/**
+ * dstb_io_park() - is a request to wait until what a node missed is recorded?
+ * @io:		the request, its legs have ended
+ *
+ * Context: any.
+ * Return: true: it waits; request_done() is called once more when there is something new.
+ */
+bool dstb_io_park(struct dstb_io *io)
+{
+	struct dstb_io_path *path = io->path;
+	unsigned long flags;
+	bool wait;
+
+	if (likely(!dstb_io_missed(io)))
+		return false;
+	spin_lock_irqsave(&path->lock, flags);
+	/* What is recorded is so before dstb_io_release_parked() takes the lock. */
+	wait = dstb_io_missed(io) && recordable(io) && !path->set->client.dead && !path->park_fails;
+	if (wait)
+		list_add_tail(&io->overlap.wait, &path->parked);
+	/*
+	 * Without a quorum it is tried again in any case, at its own pace. With the lock: whoever
+	 * takes it next may end the request, and then nothing keeps the volume.
+	 */
+	if (wait && READ_ONCE(path->quorum))
+		dstb_nodes_kick_commit(path->set);
+	spin_unlock_irqrestore(&path->lock, flags);
+	return wait;
+}

@@ -1,0 +1,511 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The start of a request: gate, run, legs. It goes on in write.c, read.c or flush.c.
+ *
+ * One submit_bio makes one struct dstb_io, for the first run of the bio; the rest goes back to the
+ * block layer and comes again. So each call takes one element of the volume's pool, and the pool's
+ * guarantee holds. A request holds one reference of the volume's inflight from submit_bio to its
+ * end, held ones excepted.
+ *
+ * Legs end in any context, softirq mostly. What may sleep (another try of a read, the data after a
+ * flush, a write that waited for one that overlaps) is the volume's workqueue's.
+ */
+#include <linux/blkdev.h>
+#include <linux/slab.h>
+
+#include "io/io.h"
+#include "lib/compat.h"
+#include "lib/trace.h"
+
+#define POOL_MIN	64	/* requests that go on without memory */
+#define MAX_ERASING	1024	/* discards and zeroes under way */
+
+static void io_start(struct dstb_io_path *path, struct bio *bio);
+
+/* ---- objects ---- */
+
+static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, mempool_t *pool)
+{
+	gfp_t gfp = bio->bi_opf & REQ_NOWAIT ? GFP_NOWAIT | __GFP_NOWARN : GFP_NOIO;
+	struct dstb_io *io = mempool_alloc(pool, gfp);
+
+	if (!io)
+		return NULL;
+	io->path = path;
+	io->req.bio = bio;
+	io->req.data = bio;
+	io->req.op = bio_op(bio);
+	io->req.opf = bio->bi_opf & ~REQ_OP_MASK;
+	io->req.nr_sectors = bio_sectors(bio);
+	io->start_time = 0;
+	io->req.end = dstb_io_leg_end;
+	io->req.internal = false;
+	io->req.digest = false;
+	io->req.joining = false;
+	io->req.always = false;
+	io->intent.region = NULL;
+	io->intent.nr = 0;
+	io->in_overlap = false;
+	io->acked = 0;
+	io->zero_pages = false;
+	io->erases = false;
+	io->flush = false;
+	io->req.nr_legs = 0;
+	io->need = 0;
+	atomic_set(&io->good, 0);
+	atomic_set(&io->refused, 0);
+	io->status = BLK_STS_OK;
+	return io;
+}
+
+static void io_go(struct dstb_io *io)
+{
+	if (io->req.op == REQ_OP_READ)
+		dstb_read_go(io);
+	else
+		dstb_write_go(io);
+}
+
+/* ---- flushes ---- */
+
+/* The data of bios whose flush is done: apart from what ends requests, for it takes new ones. */
+static void flushed_work_fn(struct work_struct *work)
+{
+	struct dstb_io_path *path = container_of(work, struct dstb_io_path, flushed_work);
+	struct bio_list bios;
+	struct bio *bio;
+
+	spin_lock_irq(&path->lock);
+	bios = path->flushed;
+	bio_list_init(&path->flushed);
+	spin_unlock_irq(&path->lock);
+	/* The reference of inflight goes on with the bio. */
+	while ((bio = bio_list_pop(&bios)))
+		io_start(path, bio);
+}
+
+static void flush_start(struct dstb_io_path *path, struct bio *bio)
+{
+	struct dstb_io *io = io_alloc(path, bio, path->pools.flush);
+
+	if (!io) {
+		bio_wouldblock_error(bio);
+		percpu_ref_put(&path->inflight);
+		return;
+	}
+	io->flush = true;
+	io->req.op = REQ_OP_FLUSH;
+	io->req.opf = 0;
+	io->req.nr_sectors = 0;
+	io->losses = READ_ONCE(path->losses_told);
+	if (unlikely(READ_ONCE(path->early.used)) && dstb_write_early_wait(path, io))
+		return; /* dstb_flush_go() goes on */
+	dstb_flush_go(io);
+}
+
+/* ---- all together ---- */
+
+static void io_set_legs(struct dstb_io *io, const struct dstb_placement *place)
+{
+	u32 i;
+
+	io->req.nr_legs = place->nr_legs;
+	io->req.region = dstb_dirty_region(io->path->dirty, io->req.bio->bi_iter.bi_sector);
+	for (i = 0; i < place->nr_legs; i++) {
+		struct dstb_leg *leg = &io->legs[i];
+
+		leg->req = &io->req;
+		leg->node = io->path->set->nodes[place->legs[i].node];
+		leg->sector = place->legs[i].sector;
+		leg->state = LEG_UNUSED;
+	}
+	/* What is discarded from a mirror must read the same everywhere. */
+	if (io->req.op == REQ_OP_DISCARD && io->path->set->map.layout.copies > 1) {
+		io->req.op = REQ_OP_WRITE_ZEROES;
+		io->req.opf &= ~REQ_NOUNMAP;
+	}
+}
+
+/*
+ * A local disk splits a request that is too long. An export refuses it. The limit of an export that
+ * was never connected is not known.
+ */
+static u32 longest_span(const struct dstb_io_path *path, u64 sector)
+{
+	u32 block = path->set->map.layout.block_size >> SECTOR_SHIFT;
+	u32 max = DSTB_ZONE - sector % DSTB_ZONE, limit, i;
+
+	for (i = 0; i < path->set->nr_data; i++) {
+		limit = READ_ONCE(path->set->nodes[i]->lim.max_write_zeroes_sectors);
+		if (!READ_ONCE(path->set->nodes[i]->bdev))
+			max = min_not_zero(max, round_down(limit, block) ?: path->max_discard);
+	}
+	return max;
+}
+
+/* How much of a bio one request may be. */
+static u32 longest(const struct dstb_io_path *path, const struct bio *bio)
+{
+	u32 nr = bio_sectors(bio), max = path->set->max_sectors;
+	u64 sector = bio->bi_iter.bi_sector;
+
+	if (bio_op(bio) == REQ_OP_DISCARD && path->dirty->bits)
+		return min(nr, longest_span(path, sector));
+	if (bio_op(bio) == REQ_OP_DISCARD)
+		max = path->max_discard;
+	else if (bio_op(bio) == REQ_OP_WRITE_ZEROES)
+		max = path->max_write_zeroes;
+	if (max)
+		nr = min(nr, max);
+	if (path->set->map.layout.copies > 1)
+		nr = min_t(u32, nr, DSTB_GRANULE - (sector & (DSTB_GRANULE - 1)));
+	return nr;
+}
+
+static void bio_fail(struct dstb_io_path *path, struct bio *bio, blk_status_t status)
+{
+	bio->bi_status = status;
+	bio_endio(bio);
+	percpu_ref_put(&path->inflight);
+}
+
+static bool must_hold(const struct dstb_io_path *path, const struct bio *bio)
+{
+	return READ_ONCE(path->set->paused) ||
+	       (bio_op(bio) == REQ_OP_READ && !dstb_io_may_read(path));
+}
+
+/* The policy is gone, or the volume held: the bio waits, unless it or the volume does not. */
+static void hold(struct dstb_io_path *path, struct bio *bio)
+{
+	unsigned long flags;
+	bool again;
+
+	if (bio->bi_opf & REQ_NOWAIT) {
+		bio_fail(path, bio, BLK_STS_AGAIN);
+		return;
+	}
+	spin_lock_irqsave(&path->lock, flags);
+	/* Nobody could end the wait of one that is still being made. */
+	if (path->set->client.dead || !path->added || path->park_fails) {
+		spin_unlock_irqrestore(&path->lock, flags);
+		bio_fail(path, bio, BLK_STS_IOERR);
+		return;
+	}
+	bio_list_add(&path->held, bio);
+	path->nr_held++;
+	/* It may have come back before we got here. */
+	again = !dstb_mapping_lost(&path->set->map) && !must_hold(path, bio);
+	spin_unlock_irqrestore(&path->lock, flags);
+	if (again)
+		queue_work(path->set->workers->submit, &path->held_work);
+	percpu_ref_put(&path->inflight);
+}
+
+/* One page again and again: so zeroes are written where devices don't do that by themselves. */
+static bool repeats_a_page(const struct bio *bio)
+{
+	const struct bio_vec *vec;
+
+	if (bio->bi_iter.bi_size <= PAGE_SIZE)
+		return false;
+	vec = __bvec_iter_bvec(bio->bi_io_vec, bio->bi_iter);
+	return bio->bi_iter.bi_size > vec->bv_len && vec[0].bv_page == vec[1].bv_page;
+}
+
+static bool is_erase(const struct bio *bio)
+{
+	switch (bio_op(bio)) {
+	case REQ_OP_DISCARD:
+	case REQ_OP_WRITE_ZEROES:
+		return true;
+	case REQ_OP_WRITE:
+		return repeats_a_page(bio);
+	default:
+		return false;
+	}
+}
+
+/*
+ * A discard, or zeroes: they take no pages of their own, so nothing else would keep who erases a
+ * whole volume from having all its runs under way at once. As with the pool, what is under way ends
+ * without whoever waits here: its bios for other devices go there first (submit_bio_noacct()).
+ */
+static struct dstb_io *erase_alloc(struct dstb_io_path *path, struct bio *bio)
+{
+	struct dstb_io *io;
+
+	if (!(bio->bi_opf & REQ_NOWAIT))
+		down(&path->erasing);
+	else if (down_trylock(&path->erasing))
+		return NULL;
+	io = io_alloc(path, bio, path->pools.io);
+	if (io)
+		io->erases = true;
+	else
+		up(&path->erasing);
+	return io;
+}
+
+/* Starts the first run of a bio; the rest of it is submitted again. Has a reference of inflight. */
+static void io_start(struct dstb_io_path *path, struct bio *bio)
+{
+	struct dstb_placement place DSTB_UNINITIALIZED;
+	bool erase = is_erase(bio);
+	struct bio *rest = NULL;
+	struct dstb_io *io;
+	int err;
+
+	err = dstb_place(&path->set->map, bio->bi_iter.bi_sector, longest(path, bio), &place);
+	if (unlikely(err == -EAGAIN)) {
+		hold(path, bio);
+		return;
+	}
+	if (unlikely(err)) {
+		bio_fail(path, bio, BLK_STS_IOERR);
+		return;
+	}
+	if (place.nr_sectors < bio_sectors(bio)) {
+		struct bio *front;
+
+		if (bio->bi_opf & REQ_NOWAIT) {
+			bio_fail(path, bio, BLK_STS_AGAIN);
+			return;
+		}
+		front = dstb_bio_split(bio, place.nr_sectors, &path->disk->bio_split);
+		if (!front) {
+			bio_fail(path, bio, BLK_STS_IOERR);
+			return;
+		}
+		bio_chain(front, bio);
+		rest = bio;
+		bio = front;
+	}
+	if (unlikely(erase))
+		io = erase_alloc(path, bio);
+	else
+		io = io_alloc(path, bio, path->pools.io);
+	if (!io) {
+		bio_fail(path, bio, BLK_STS_AGAIN);
+		return;
+	}
+	if (blk_queue_io_stat(path->disk->queue))
+		io->start_time = bio_start_io_acct(bio);
+	trace_dstb_io_start(path->set->client.name, (__force u32)io->req.op, bio->bi_iter.bi_sector,
+			    io->req.nr_sectors, 0);
+	io_set_legs(io, &place);
+	io_go(io);
+	if (rest)
+		submit_bio_noacct(rest);
+}
+
+/*
+ * Copies are written zeroes for a discard, and one that came later may have to do that for real:
+ * then nobody discards. limits.c
+ */
+static bool can_discard(const struct dstb_io_path *path)
+{
+	u32 i;
+
+	for (i = 0; path->set->map.layout.copies > 1 && i < path->set->nr_data; i++) {
+		const struct dstb_node *node = path->set->nodes[i];
+
+		if (READ_ONCE(node->part) != DSTB_DATA_OUTDATED &&
+		    (!node->lim.max_discard_sectors ||
+		     READ_ONCE(node->lim.max_write_zeroes_sectors) < path->max_discard))
+			return false;
+	}
+	return true;
+}
+
+/* Must it fail before anybody is asked? */
+static blk_status_t gate(const struct dstb_io_path *path, const struct bio *bio)
+{
+	u32 mask = (path->set->map.layout.block_size >> SECTOR_SHIFT) - 1;
+	bool writes = op_is_write(bio_op(bio)) && bio_sectors(bio);
+
+	if (unlikely(READ_ONCE(path->set->client.dead) ||
+		     (writes &&
+		      (path->set->opts.read_only || test_bit(0, &path->set->map.faulted)))))
+		return BLK_STS_IOERR;
+	switch (bio_op(bio)) {
+	case REQ_OP_READ:
+	case REQ_OP_WRITE:
+	case REQ_OP_WRITE_ZEROES:
+		break;
+	case REQ_OP_DISCARD:
+		if (can_discard(path))
+			break;
+		fallthrough;
+	default:
+		return BLK_STS_NOTSUPP;
+	}
+	/*
+	 * The block layer checks that for requests, but not for bios (partitions, stacked devices).
+	 */
+	if (unlikely((bio->bi_iter.bi_sector | bio_sectors(bio)) & mask ||
+		     (!bio_sectors(bio) && !(bio->bi_opf & REQ_PREFLUSH))))
+		return BLK_STS_INVAL;
+	return BLK_STS_OK;
+}
+
+/**
+ * dstb_submit_bio() - the block layer's way in
+ * @path:	the I/O path of the volume
+ * @bio:	what of
+ *
+ * Context: process.
+ */
+void dstb_submit_bio(struct dstb_io_path *path, struct bio *bio)
+{
+	blk_status_t status;
+
+	while (unlikely(!percpu_ref_tryget_live(&path->inflight)))
+		if (dstb_io_frozen(path, bio))
+			return;
+	status = gate(path, bio);
+	if (unlikely(status))
+		bio_fail(path, bio, status);
+	else if (unlikely(must_hold(path, bio)))
+		hold(path, bio);
+	else if (bio->bi_opf & REQ_PREFLUSH)
+		flush_start(path, bio);
+	else
+		io_start(path, bio);
+}
+
+/* Discards and zeroes that were held: apart from what must not wait until they are all sent. */
+static void erase_work_fn(struct work_struct *work)
+{
+	struct dstb_io_path *path = container_of(work, struct dstb_io_path, erase_work);
+	struct bio_list erases;
+	struct bio *bio;
+
+	spin_lock_irq(&path->lock);
+	erases = path->erases;
+	bio_list_init(&path->erases);
+	spin_unlock_irq(&path->lock);
+	while ((bio = bio_list_pop(&erases)))
+		dstb_submit_bio(path, bio);
+}
+
+/**
+ * dstb_io_release_held() - try what waited for the policy again; fail it when the volume is dead
+ * @path:	the I/O path of the volume
+ *
+ * Context: process, may sleep; a reference of inflight, or nobody submits any more.
+ */
+void dstb_io_release_held(struct dstb_io_path *path)
+{
+	struct bio_list held, erases = BIO_EMPTY_LIST;
+	struct bio *bio;
+	u32 nr = 0;
+
+	spin_lock_irq(&path->lock);
+	held = path->held;
+	bio_list_init(&path->held);
+	spin_unlock_irq(&path->lock);
+	while ((bio = bio_list_pop(&held))) {
+		if (is_erase(bio))
+			bio_list_add(&erases, bio);
+		else
+			dstb_submit_bio(path, bio);
+		nr++;
+	}
+	/* Flushes count until they have begun: flush_lost_cache(). Some are held once more. */
+	spin_lock_irq(&path->lock);
+	path->nr_held -= nr;
+	if (!bio_list_empty(&erases)) {
+		bio_list_merge(&path->erases, &erases);
+		queue_work(path->set->workers->submit, &path->erase_work);
+	}
+	spin_unlock_irq(&path->lock);
+}
+
+/* ---- what a volume needs for it ---- */
+
+/* Can a write be acknowledged before all its legs are done? */
+static bool asks_acks(const struct dstb_node_set *set)
+{
+	const struct dstb_policy_ops *ops;
+	bool asks;
+
+	rcu_read_lock();
+	ops = rcu_dereference(set->map.ops);
+	asks = set->map.layout.copies > 1 && ops && ops->acks;
+	rcu_read_unlock();
+	return asks;
+}
+
+/**
+ * dstb_io_pools_make() - make pools of requests
+ * @pools:	gets them
+ * @copies:	legs of a request
+ * @nodes:	legs of a flush
+ *
+ * Context: process, may sleep.
+ * Return: 0 or -ENOMEM; dstb_io_pools_free() either way.
+ */
+int dstb_io_pools_make(struct dstb_io_pools *pools, u32 copies, u32 nodes)
+{
+	struct dstb_io *io;
+
+	pools->io = mempool_create_kmalloc_pool(POOL_MIN, struct_size(io, legs, copies));
+	pools->flush = mempool_create_kmalloc_pool(2, struct_size(io, legs, nodes));
+	return pools->io && pools->flush ? 0 : -ENOMEM;
+}
+
+/**
+ * dstb_io_pools_free() - the reverse of dstb_io_pools_make()
+ * @pools:	the pools, nothing is taken from them
+ *
+ * Context: process, may sleep.
+ */
+void dstb_io_pools_free(struct dstb_io_pools *pools)
+{
+	mempool_destroy(pools->flush);
+	mempool_destroy(pools->io);
+}
+
+/**
+ * dstb_io_init() - make the pools of a volume
+ * @path:	the I/O path of the volume; nodes and layout are known
+ *
+ * Context: process, may sleep.
+ * Return: 0 or -ENOMEM; dstb_io_exit() either way.
+ */
+int dstb_io_init(struct dstb_io_path *path)
+{
+	int err;
+
+	dstb_overlap_init(&path->overlap);
+	sema_init(&path->erasing, MAX_ERASING);
+	bio_list_init(&path->held);
+	bio_list_init(&path->flushed);
+	bio_list_init(&path->erases);
+	INIT_WORK(&path->erase_work, erase_work_fn);
+	INIT_WORK(&path->flushed_work, flushed_work_fn);
+	spin_lock_init(&path->later.lock);
+	INIT_LIST_HEAD(&path->later.waiting);
+	INIT_LIST_HEAD(&path->early.flushes);
+	INIT_LIST_HEAD(&path->parked);
+	err = dstb_io_pools_make(&path->pools, path->set->map.layout.copies, path->set->nr_data);
+	if (!err && path->set->map.layout.copies > 1)
+		err = dstb_write_zeroes_init(path);
+	if (!err && asks_acks(path->set))
+		err = bioset_init(&path->copy_bios, 2, 0, BIOSET_NEED_BVECS);
+	return err;
+}
+
+/**
+ * dstb_io_exit() - the reverse of dstb_io_init()
+ * @path:	the I/O path of the volume; nothing is under way
+ *
+ * Context: process, may sleep.
+ */
+void dstb_io_exit(struct dstb_io_path *path)
+{
+	kfree(path->zeroes);
+	bioset_exit(&path->copy_bios);
+	dstb_io_pools_free(&path->pools);
+}

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Helpers for volumes that are stacked. node/stacking.c explains how cycles are found.
+ */
+#include <linux/netlink.h>
+
+#include "lib/client.h"
+
+/**
+ * dstb_chain_add() - a volume more
+ * @chain:	the chain, of DST_WIRE_MAX_CHAIN
+ * @len:	its length
+ * @uuid:	of the volume
+ *
+ * Context: any.
+ * Return: the length now.
+ */
+u32 dstb_chain_add(u8 chain[][16], u32 len, const u8 *uuid)
+{
+	u32 i;
+
+	for (i = 0; i < len; i++)
+		if (!memcmp(chain[i], uuid, sizeof(chain[i])))
+			return len;
+	if (len < DST_WIRE_MAX_CHAIN)
+		memcpy(chain[len++], uuid, sizeof(*chain));
+	return len;
+}
+
+/**
+ * dstb_chain_note_hearsay() - add to the message about a cycle that a peer may have made it up
+ * @extack:	has the message; may be NULL
+ *
+ * Context: any.
+ */
+void dstb_chain_note_hearsay(struct netlink_ext_ack *extack)
+{
+	if (extack)
+		dstb_set_error_msg(extack,
+				   "%s. This may be only the claim of a remote writer: see dstctl export show",
+				   extack->_msg);
+}
+
+/**
+ * dstb_chain_loops() - would a device hold itself?
+ * @bdev:	what is exported
+ * @hello:	from the one that wants it; checked
+ * @name:	gets the name of the volume that would
+ * @size:	of @name
+ *
+ * Context: process.
+ * Return: true if so.
+ */
+bool dstb_chain_loops(struct block_device *bdev, const struct dst_wire_hello *hello, char *name,
+		      size_t size)
+{
+	const struct dstb_client *below = dstb_client_of(bdev);
+	u32 i;
+
+	for (i = 0; below && i < le16_to_cpu(hello->chain_len); i++) {
+		if (!memcmp(hello->chain[i], &below->uuid, sizeof(below->uuid))) {
+			strscpy(name, below->name, size);
+			return true;
+		}
+	}
+	return false;
+}
+
+/**
+ * dstb_chain_level() - the lowest level of workers for a volume that uses a device
+ * @bdev:	an open device, or NULL
+ *
+ * Return: 0 if the device is no volume.
+ */
+u32 dstb_chain_level(struct block_device *bdev)
+{
+	const struct dstb_client *below = bdev ? dstb_client_of(bdev) : NULL;
+
+	return below ? below->level + 1 : 0;
+}

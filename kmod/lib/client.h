@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * A volume as targets, events and other volumes know it.
+ */
+#ifndef _DSTB_CLIENT_H
+#define _DSTB_CLIENT_H
+
+#include <linux/blkdev.h>
+#include <linux/module.h>
+
+#include "lib/message.h"
+#include "uapi/dst_policy.h"
+#include "uapi/dst_wire.h"
+
+/**
+ * struct dstb_client - the identity of a volume; the private_data of its disk
+ * @name:	its name
+ * @uuid:	its identity
+ * @net:	the network namespace it was made in; stopped when that ends
+ * @instance:	random, not 0: tells targets that the volume was started again
+ * @depth:	volumes of this kernel that are stacked, with this one on top
+ * @level:	of its workqueues
+ * @dead:	it was stopped by force, or fenced: requests and handshakes fail
+ * @vain:	its assembly has written nothing yet, and may still be abandoned
+ * @fill_chain:	names the volume in a HELLO, and those that are stacked on it. May sleep
+ */
+struct dstb_client {
+	char name[DSTB_VOLUME_NAME_LEN];
+	uuid_t uuid;
+	struct net *net;
+	u64 instance;
+	u32 depth;
+	u32 level;
+	bool dead;
+	bool vain;
+	void (*fill_chain)(const struct dstb_client *client, struct dst_wire_hello *hello);
+};
+
+/* Returns the volume behind an open block device, or NULL if it is no volume. */
+static inline const struct dstb_client *dstb_client_of(struct block_device *bdev)
+{
+	return bdev->bd_disk->fops->owner == THIS_MODULE ? bdev->bd_disk->private_data : NULL;
+}
+
+u32 dstb_chain_add(u8 chain[][16], u32 len, const u8 *uuid);
+void dstb_chain_note_hearsay(struct netlink_ext_ack *extack);
+bool dstb_chain_loops(struct block_device *bdev, const struct dst_wire_hello *hello, char *name,
+		      size_t size);
+u32 dstb_chain_level(struct block_device *bdev);
+
+#endif /* _DSTB_CLIENT_H */

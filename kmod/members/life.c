@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Starts and stops the membership of a volume, and receives the news of the lower layers.
+ */
+#include <linux/sched/mm.h>
+
+#include "members/members.h"
+
+static void reconnect_fn(struct work_struct *work)
+{
+	struct dstb_node *node =
+		container_of(to_delayed_work(work), struct dstb_node, reconnect);
+	/* The volume may be what memory is to be reclaimed through. */
+	unsigned int noio = memalloc_noio_save();
+
+	mutex_lock(&node->link);
+	if (dstb_member_connect(node))
+		dstb_admit(node);
+	mutex_unlock(&node->link);
+	memalloc_noio_restore(noio);
+}
+
+/**
+ * dstb_member_init_node() - prepare a node
+ * @node:	the node
+ */
+void dstb_member_init_node(struct dstb_node *node)
+{
+	INIT_DELAYED_WORK(&node->reconnect, reconnect_fn);
+	INIT_DELAYED_WORK(&node->grace_work, dstb_member_grace_work);
+	node->grace = msecs_to_jiffies(node->set->opts.grace_ms);
+	node->grace_end = jiffies;
+	node->not_before = jiffies;
+	node->back = jiffies - node->grace;
+}
+
+/**
+ * dstb_member_init() - prepare a volume with metadata
+ * @members:	the membership of the volume, being made
+ *
+ * Context: process, may sleep.
+ * Return: 0 or -ENOMEM; dstb_member_exit() either way.
+ */
+int dstb_member_init(struct dstb_members *members)
+{
+	dstb_meta_work_init(&members->commit_work, &members->set->meta_wq, dstb_commit_work_fn,
+			    members);
+	dstb_watch_init(members);
+	return dstb_super_init(members);
+}
+
+static void kick_resync(struct dstb_node_set *set)
+{
+	dstb_resync_kick(dstb_members_of(set)->sync);
+}
+
+static const struct dstb_dirty_ops dirty_ops = {
+	.resume = dstb_write_resume,
+	.unclean = kick_resync,
+};
+
+static const struct dstb_sync_ops sync_ops = {
+	.synced = dstb_member_synced,
+	.equal = dstb_member_overdue,
+};
+
+/**
+ * dstb_member_init_mirror() - prepare the bitmap and the resync
+ * @members:	the membership of the volume; its superblock is filled in
+ *
+ * Context: process, may sleep.
+ * Return: 0 or -ENOMEM.
+ */
+int dstb_member_init_mirror(struct dstb_members *members)
+{
+	members->dirty->ops = &dirty_ops;
+	return dstb_dirty_init(members->dirty, members->super->capacity,
+			       members->super->region_shift) ?:
+	       dstb_resync_init(&members->sync, members->dirty, &sync_ops);
+}
+
+/**
+ * dstb_member_start() - nodes may come and go from now on
+ * @members:	the membership of the volume, made
+ *
+ * Context: process.
+ */
+void dstb_member_start(struct dstb_members *members)
+{
+	struct dstb_node_set *set = members->set;
+	u32 i;
+
+	WRITE_ONCE(set->started, true);
+	smp_mb(); /* then the look for those that were lost before, or are to be left */
+	mutex_lock(&set->nodes_lock);
+	for (i = 0; i < set->nr_nodes; i++) {
+		struct dstb_node *node = set->nodes[i];
+
+		if (READ_ONCE(node->leaving))
+			dstb_member_leaving(node);
+		else if (!READ_ONCE(node->ready))
+			dstb_member_reconnect(node);
+	}
+	mutex_unlock(&set->nodes_lock);
+	if (members->super) {
+		dstb_nodes_kick_commit(set);
+		dstb_dirty_kick(members->dirty);
+		dstb_member_overdue(set);
+		dstb_resync_kick(members->sync);
+		queue_delayed_work(dstb_watch_wq, &members->watch_work, 0);
+	}
+}
+
+/**
+ * dstb_member_quiesce_node() - a node comes and goes no longer
+ * @node:	the node
+ *
+ * Context: process, may sleep; its link is not held.
+ */
+void dstb_member_quiesce_node(struct dstb_node *node)
+{
+	WRITE_ONCE(node->closing, true);
+	disable_delayed_work_sync(&node->reconnect);
+	disable_delayed_work_sync(&node->grace_work);
+}
+
+/**
+ * dstb_member_quiesce() - nodes come and go no longer: the volume is being stopped
+ * @set:	the nodes of the volume
+ *
+ * Context: process, may sleep.
+ */
+void dstb_member_quiesce(struct dstb_node_set *set)
+{
+	u32 i;
+
+	for (i = 0; set->nodes && i < set->nr_nodes; i++)
+		if (set->nodes[i])
+			dstb_member_quiesce_node(set->nodes[i]);
+}
+
+/**
+ * dstb_member_stop() - the end of a volume's metadata
+ * @members:	the membership of the volume; nothing is under way, dstb_member_quiesce() was called
+ * @clean:	it was stopped in an orderly way
+ *
+ * Context: process, may sleep.
+ */
+void dstb_member_stop(struct dstb_members *members, bool clean)
+{
+	if (!members->super)
+		return;
+	dstb_resync_stop(members->sync);
+	dstb_meta_disable(&members->commit_work);
+	dstb_dirty_stop(members->dirty);
+	if (clean && !members->set->client.dead)
+		dstb_commit_clean(members);
+	/* Last: the steps before may wait for a silent disk. */
+	disable_delayed_work_sync(&members->watch_work);
+}
+
+/**
+ * dstb_member_exit() - the reverse of dstb_member_init()
+ * @members:	the membership of the volume, stopped or never made
+ *
+ * Context: process, may sleep.
+ */
+void dstb_member_exit(struct dstb_members *members)
+{
+	dstb_dirty_exit(members->dirty);
+	dstb_super_exit(members);
+}

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Creates, opens and destroys nodes. struct dstb_node_ops hides what differs between their kinds.
+ */
+#include <linux/slab.h>
+
+#include "node/node.h"
+
+static int check_size(struct dstb_node *node, struct netlink_ext_ack *extack)
+{
+	if (node->size < DSTB_MIN_SECTORS) {
+		dstb_set_error_msg(extack,
+				   "node %u is too small: %llu bytes, at least %llu are needed",
+				   node->index, (u64)node->size << 9, (u64)DSTB_MIN_SECTORS << 9);
+		return -ENOSPC;
+	}
+	if (node->size > DSTB_MAX_SECTORS) {
+		dstb_set_error_msg(extack, "node %u has %llu sectors, the maximum is %llu",
+				   node->index, node->size, DSTB_MAX_SECTORS);
+		return -EFBIG;
+	}
+	if (node->read_only && !node->set->opts.read_only && !node->look) {
+		dstb_set_error_msg(extack, "node %u is read-only: create the volume --read-only",
+				   node->index);
+		return -EROFS;
+	}
+	node->data_sectors = dstb_node_room(node->size);
+	return 0;
+}
+
+/**
+ * dstb_node_ops_of() - which kind of node is this?
+ * @cfg:	where it is
+ */
+const struct dstb_node_ops *dstb_node_ops_of(const struct dstb_node_config *cfg)
+{
+	if (str_has_prefix(cfg->path, DSTB_PATH_EXPORT))
+		return &dstb_node_export_ops;
+	return cfg->path[0] ? &dstb_node_local_ops : &dstb_node_remote_ops;
+}
+
+/**
+ * dstb_node_alloc() - make a node that is not open
+ * @set:	the nodes of the volume
+ * @index:	its place in it
+ * @cfg:	where it is
+ *
+ * Context: process, may sleep.
+ * Return: the node, out, or NULL.
+ */
+struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
+				  const struct dstb_node_config *cfg)
+{
+	struct dstb_node *node = kzalloc(sizeof(*node), GFP_KERNEL);
+
+	if (!node)
+		return NULL;
+	node->set = set;
+	node->index = index;
+	node->config = *cfg;
+	if (!node->config.weight)
+		node->config.weight = 100;
+	node->state = DST_NODE_STATE_CONNECTING;
+	node->since = jiffies;
+	spin_lock_init(&node->lock);
+	node->answered = jiffies;
+	mutex_init(&node->link);
+	INIT_LIST_HEAD(&node->pending);
+	INIT_WORK(&node->pend_work, dstb_node_pend_work);
+	set->ops->init_node(node);
+	node->ops = dstb_node_ops_of(cfg);
+	return node;
+}
+
+/**
+ * dstb_node_open() - open or connect a node for the first time
+ * @node:	the node
+ * @extack:	gets the sentence
+ *
+ * Context: process; sleeps, seconds at most.
+ * Return: 0, and its size and limits are known; or a negative errno, and it is not open.
+ */
+int dstb_node_open(struct dstb_node *node, struct netlink_ext_ack *extack)
+{
+	int err = node->ops->open(node, extack);
+
+	if (err)
+		return err;
+	err = check_size(node, extack);
+	if (err)
+		node->ops->close(node);
+	return err;
+}
+
+/**
+ * dstb_node_own() - what was looked at is opened for good
+ * @node:	the node, open as a reader
+ * @extack:	gets the sentence
+ *
+ * Another one may have taken it meanwhile: it is to be looked at again.
+ * Context: process; sleeps, seconds at most; the node's link is held, or its volume is being made.
+ * Return: 0, or a negative errno, and it is closed.
+ */
+int dstb_node_own(struct dstb_node *node, struct netlink_ext_ack *extack)
+{
+	node->look = false;
+	/* That was about the session that only read. */
+	WRITE_ONCE(node->leaving, false);
+	return node->ops->reopen(node, extack);
+}
+
+/**
+ * dstb_node_destroy() - close a node
+ * @node:	the node; nothing is under way on it, and nothing is done to it any more
+ *
+ * Context: process, may sleep.
+ */
+void dstb_node_destroy(struct dstb_node *node)
+{
+	node->ops->close(node);
+	kvfree(node->lacks);
+	kfree(node);
+}

@@ -1,0 +1,225 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Reports to the recovery core that nodes leave, and publishes its decisions to the requests. A
+ * node leaves at once, from any context. The commit follows: members/commit.c.
+ */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
+#include <linux/blkdev.h>
+
+#include "node/node.h"
+#include "policy/recovery.h"
+
+#define RETRY_MS	10000	/* what io_error() finds there */
+
+/**
+ * dstb_nodes_publish() - copy the state of the recovery core to where requests read it
+ * @set:	the nodes of the volume
+ *
+ * Context: any, with the lock of the node set.
+ */
+void dstb_nodes_publish(struct dstb_node_set *set)
+{
+	const struct dstb_core *core = set->core;
+	u32 i;
+
+	lockdep_assert_held(&set->lock);
+	for (i = 0; i < core->record.nr; i++) {
+		const struct dstb_member *m = &core->members[i];
+		struct dstb_node *node = set->nodes[i];
+		bool ready = m->link == DSTB_LINK_READY;
+
+		/* With one copy, no commit follows a failure. So no request may wait for one. */
+		WRITE_ONCE(node->recorded,
+			   m->marks & DSTB_MARK_RECORDED && (core->record.copies > 1 || m->data));
+		WRITE_ONCE(node->sure, m->marks & DSTB_MARK_COMMITTED);
+		WRITE_ONCE(node->up, m->link);
+		if (node->part == m->data && node->ready == ready)
+			continue;
+		dstb_node_set_part(node, m->data, ready);
+		if (!ready)
+			dstb_node_doubt(node);
+	}
+}
+
+/**
+ * dstb_node_is_listed() - check that the recovery core knows a node
+ * @node:	the node
+ *
+ * Context: any, with the lock of the node set.
+ * Return: false while the node or its volume is being made, and after the node was removed.
+ */
+bool dstb_node_is_listed(const struct dstb_node *node)
+{
+	const struct dstb_node_set *set = node->set;
+
+	return node->index < set->core->record.nr && set->nodes[node->index] == node;
+}
+
+/**
+ * dstb_node_may_give_up() - ask whether the volume could go on without a node
+ * @node:	the node
+ * @why:	what is wrong with it
+ *
+ * Context: any.
+ * Return: true if it could.
+ */
+bool dstb_node_may_give_up(const struct dstb_node *node, enum dstb_give_up why)
+{
+	struct dstb_node_set *set = node->set;
+	unsigned long flags;
+	bool ok;
+
+	spin_lock_irqsave(&set->lock, flags);
+	ok = !dstb_node_is_listed(node) || dstb_core_may_give_up(set->core, node->index, why);
+	spin_unlock_irqrestore(&set->lock, flags);
+	return ok;
+}
+
+/**
+ * dstb_node_put_out() - go on without a node, if the volume can
+ * @node:	the node
+ * @why:	what is wrong with it
+ *
+ * The caller must end the requests that wait for it.
+ * Context: any.
+ * Return: true if it is outdated now.
+ */
+bool dstb_node_put_out(struct dstb_node *node, enum dstb_give_up why)
+{
+	struct dstb_node_set *set = node->set;
+	unsigned long flags;
+	bool ok;
+
+	spin_lock_irqsave(&set->lock, flags);
+	ok = !dstb_node_is_listed(node) || dstb_core_give_up(set->core, node->index, why);
+	dstb_nodes_publish(set);
+	spin_unlock_irqrestore(&set->lock, flags);
+	/* If it stays, another node may stop waiting for it: dstb_core_awaited(). */
+	if (why == DSTB_GIVE_UP_ABSENT)
+		dstb_nodes_kick_commit(set);
+	return ok;
+}
+
+/**
+ * dstb_node_not_ready() - report that the session with a node has ended
+ * @node:	the node
+ *
+ * Context: any.
+ * Return: true if requests wait for it.
+ */
+bool dstb_node_not_ready(struct dstb_node *node)
+{
+	struct dstb_node_set *set = node->set;
+	unsigned long flags;
+	bool awaited;
+
+	spin_lock_irqsave(&set->lock, flags);
+	if (dstb_node_is_listed(node))
+		dstb_core_link_down(set->core, node->index);
+	dstb_nodes_publish(set);
+	awaited = node->part != DSTB_DATA_OUTDATED;
+	spin_unlock_irqrestore(&set->lock, flags);
+	return awaited;
+}
+
+/**
+ * dstb_nodes_kick_commit() - something is to be recorded
+ * @set:	the nodes of the volume
+ *
+ * Context: any.
+ */
+void dstb_nodes_kick_commit(struct dstb_node_set *set)
+{
+	/* One that is being made records for itself. */
+	if (set->opts.metadata && READ_ONCE(set->started))
+		set->ops->commit(set);
+}
+
+/**
+ * dstb_nodes_may_ack_early() - may writes be acknowledged before all legs are done?
+ * @set:	the nodes of the volume
+ *
+ * After a crash the first leg in sync is needed then; that must be recorded before.
+ * Context: any.
+ */
+bool dstb_nodes_may_ack_early(struct dstb_node_set *set)
+{
+	unsigned long flags;
+
+	if (!set->opts.metadata)
+		return true;
+	/* Else who is first is another one for each sector, and one of them is believed of all. */
+	if (set->map.layout.copies < set->nr_data)
+		return false;
+	if (likely(READ_ONCE(set->core->granted) & DST_DISK_EARLY))
+		return true;
+	if (!(READ_ONCE(set->core->wanted) & DST_DISK_EARLY)) {
+		spin_lock_irqsave(&set->lock, flags);
+		set->core->wanted |= DST_DISK_EARLY;
+		spin_unlock_irqrestore(&set->lock, flags);
+		dstb_nodes_kick_commit(set);
+	}
+	return false;
+}
+
+/**
+ * dstb_node_failed() - a node's medium reported an error
+ * @node:	the node
+ * @reason:	a sentence
+ *
+ * It is out of service, unless it has the last copy of several: then only what failed is lost.
+ * Context: any.
+ */
+void dstb_node_failed(struct dstb_node *node, const char *reason)
+{
+	struct dstb_node_set *set = node->set;
+
+	/* An assembly fails rather than lose writes that were acknowledged early. */
+	if (!READ_ONCE(set->started) && set->core->one_source &&
+	    dstb_core_source(set->core) == node->index)
+		return;
+	if (!dstb_node_put_out(node,
+			       set->opts.metadata ? DSTB_GIVE_UP_BROKEN : DSTB_GIVE_UP_ALWAYS))
+		return;
+	/* Then the work that asks: dstb_commit_work_fn(). */
+	if (dstb_node_set_state(node, DST_NODE_STATE_FAILED, reason))
+		WRITE_ONCE(node->dropped, true);
+	dstb_nodes_kick_commit(set);
+}
+
+/**
+ * dstb_node_error() - the module's own I/O on a node failed
+ * @node:	the node
+ * @status:	how; BLK_STS_TRANSPORT is dealt with where the connection is
+ * @what:	it was
+ *
+ * Context: any.
+ */
+void dstb_node_error(struct dstb_node *node, blk_status_t status, const char *what)
+{
+	char reason[80];
+
+	if (status == BLK_STS_TRANSPORT)
+		return;
+	atomic64_inc(&node->stats.errors);
+	scnprintf(reason, sizeof(reason), "%s failed (error %d)", what,
+		  -blk_status_to_errno(status));
+	dstb_node_failed(node, reason);
+}
+
+/**
+ * dstb_node_ask_io_error() - ask the policy about an error of a node's disk
+ * @node:	the node
+ * @question:	describes the error; gets the rest
+ *
+ * Context: process.
+ * Return: as dstb_ask_io_error().
+ */
+int dstb_node_ask_io_error(struct dstb_node *node, struct dstb_io_error *question)
+{
+	question->node = node->index;
+	question->nr_nodes = node->set->nr_nodes;
+	question->retry_ms = RETRY_MS;
+	return dstb_ask_io_error(&node->set->map, question);
+}

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The nodes of one volume, and what they share. The higher layers build on this object.
+ */
+#ifndef _DSTB_SET_H
+#define _DSTB_SET_H
+
+#include <linux/mempool.h>
+
+#include "initiator/initiator.h"
+#include "lib/device.h"
+#include "lib/work.h"
+#include "policy/mapping.h"
+#include "recovery/core.h"
+#include "uapi/dst_netlink.h"
+
+#define DSTB_MAX_DEPTH	16U	/* volumes of one kernel on each other */
+
+struct dstb_node_set;
+struct dstb_raw;
+
+/**
+ * struct dstb_options - how a volume uses its nodes
+ * @role:	enum dst_role, how remote nodes are opened
+ * @connections: connections a remote node, at most; 0 for the default
+ * @io_timeout_ms: a remote request that takes longer fails its node; 0 for the default
+ * @grace_ms:	how long a lost node is waited for
+ * @read_only:	no writes
+ * @metadata:	the nodes hold superblocks; follows from @role and @read_only
+ * @takeover:	take each node over from its writer, until it has been in service
+ * @no_wait:	requests that would wait for a node or a quorum fail
+ * @checksum:	resync compares digests first
+ */
+struct dstb_options {
+	u32 role;
+	u32 connections;
+	u32 io_timeout_ms;
+	u32 grace_ms;
+	bool read_only;
+	bool metadata;
+	bool takeover;
+	bool no_wait;
+	bool checksum;
+};
+
+/**
+ * struct dstb_node_set_ops - what a set of nodes tells its owner
+ * @session:	news of a node's session. A local export calls its leaving(), too
+ * @init_node:	a node was allocated
+ * @commit:	the recovery core has something to commit. Any context
+ * @changed:	the state that users see may have changed. Any context
+ */
+struct dstb_node_set_ops {
+	struct dstb_session_ops session;
+	void (*init_node)(struct dstb_node *node);
+	void (*commit)(struct dstb_node_set *set);
+	void (*changed)(struct dstb_node_set *set);
+};
+
+/**
+ * struct dstb_node_set - the nodes of a volume
+ * @client:	who uses the nodes
+ * @opts:	how
+ * @ops:	gets the news
+ * @owner:	for @ops
+ * @device:	shows the local disks in sysfs
+ * @map:	which sector lives on which node
+ * @nr_nodes:	how many nodes
+ * @nr_data:	of them hold data; the rest are witnesses
+ * @nodes:	they change only on the meta_wq, without requests and resync, and under @nodes_lock,
+ *		@lock and the volume's control_lock. Other code uses dstb_nodes_at()
+ * @nodes_lock:	for who goes through them and sleeps
+ * @max_sectors: longest request that every node takes, in sectors
+ * @started:	the volume runs, so nodes may come and go
+ * @paused:	requests wait, for a quorum or the operator. Under the lock of the I/O path
+ * @has_bitmap:	the nodes hold a write-intent bitmap
+ * @losses:	how often acknowledged data was lost, for example with the cache of the last copy
+ * @comings:	how often a node has come in, or got everything: dstb_node_look_around()
+ * @lock:	irq-safe. The locks of a node and of the I/O path nest inside it
+ * @core:	decides who is in sync. Its record changes only on the meta_wq
+ * @workers:	the workqueues that it shares with other volumes; set when its nodes are open
+ * @meta_wq:	ordered: everything that reads or writes metadata
+ * @raws:	for I/O on all nodes. The meta_wq's
+ * @raw_pool:	of the module's own I/O
+ * @raw_bios:	likewise
+ * @faults:	what tests make go wrong
+ */
+struct dstb_node_set {
+	struct dstb_client client;
+	struct dstb_options opts;
+	const struct dstb_node_set_ops *ops;
+	void *owner;
+	struct dstb_device *device;
+	struct dstb_mapping map;
+	u32 nr_nodes;
+	u32 nr_data;
+	struct dstb_node **nodes;
+	struct mutex nodes_lock; /* no node comes or goes */
+	u32 max_sectors;
+	bool started;
+	bool paused;
+	bool has_bitmap;
+	atomic_t losses;
+	atomic_t comings;
+	spinlock_t lock; /* protects core */
+	struct dstb_core *core;
+	struct dstb_workers *workers;
+	struct dstb_meta_wq meta_wq;
+	struct dstb_raw *raws;
+	mempool_t raw_pool;
+	struct bio_set raw_bios;
+	struct dstb_faults faults;
+};
+
+/*
+ * Node @i, or NULL when there are no more, for who looks at one or all of them under
+ * rcu_read_lock(), or with interrupts off: they may change meanwhile, and then one may be seen
+ * twice, or not at all.
+ */
+static inline struct dstb_node *dstb_nodes_at(const struct dstb_node_set *set, u32 i)
+{
+	/* The number, then the node: pairs with add_remove.c. */
+	return i < smp_load_acquire(&set->nr_nodes) ? READ_ONCE(set->nodes[i]) : NULL;
+}
+
+#endif /* _DSTB_SET_H */

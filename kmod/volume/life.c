@@ -1,0 +1,639 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Volumes: made, shown, stopped.
+ *
+ * Life. The list of volumes, the disk, and each user of dstb_volume_get() hold a reference on the
+ * memory. What a request needs (nodes, pools, policy) is there from create until stop has drained
+ * inflight; a device that is still open after a forced stop only finds inflight dead.
+ */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
+#include <linux/blkdev.h>
+#include <linux/delay.h>
+#include <linux/module.h>
+#include <linux/netlink.h>
+#include <linux/random.h>
+#include <linux/slab.h>
+#include <net/net_namespace.h>
+
+#include "lib/compat.h"
+#include "target/target.h"
+#include "volume/volume.h"
+
+#define GRACE_MS	30000
+
+static void held_work_fn(struct work_struct *work)
+{
+	dstb_io_release_held(container_of(work, struct dstb_io_path, held_work));
+}
+
+/* ---- the block device ---- */
+
+static ssize_t name_show(struct device *dev, struct device_attribute *attr, char *buf)
+{
+	const struct dstb_volume *vol = dstb_volume_of(dev_to_disk(dev)->private_data);
+
+	return sysfs_emit(buf, "%s\n", vol->set.client.name);
+}
+static DEVICE_ATTR_RO(name);
+
+/* 1 if requests may have to wait: for a node, a quorum, the policy, or the end of a suspension. */
+static ssize_t blocked_show(struct device *dev, struct device_attribute *attr, char *buf)
+{
+	const struct dstb_volume *vol = dstb_volume_of(dev_to_disk(dev)->private_data);
+	bool blocked = READ_ONCE(vol->set.paused) || READ_ONCE(vol->policy_lost) ||
+		       !dstb_io_may_read(&vol->path);
+	const struct dstb_node *node;
+	u32 i;
+
+	rcu_read_lock();
+	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++)
+		blocked |= !node->config.witness && READ_ONCE(node->part) != DSTB_DATA_OUTDATED &&
+			   !READ_ONCE(node->ready);
+	rcu_read_unlock();
+	return sysfs_emit(buf, "%d\n", blocked);
+}
+static DEVICE_ATTR_RO(blocked);
+
+/* NVMe uses the same format for a namespace that has a UUID. */
+static ssize_t wwid_show(struct device *dev, struct device_attribute *attr, char *buf)
+{
+	const struct dstb_volume *vol = dstb_volume_of(dev_to_disk(dev)->private_data);
+
+	return sysfs_emit(buf, "uuid.%pUb\n", &vol->set.client.uuid);
+}
+static DEVICE_ATTR_RO(wwid);
+
+static struct attribute *volume_attrs[] = {
+	&dev_attr_name.attr, &dev_attr_blocked.attr, &dev_attr_wwid.attr, NULL,
+};
+
+static const struct attribute_group volume_group = { .name = "dst", .attrs = volume_attrs };
+static const struct attribute_group *volume_groups[] = { &volume_group, NULL };
+
+static void volume_submit_bio(struct bio *bio)
+{
+	dstb_submit_bio(&dstb_volume_of(bio->bi_bdev->bd_disk->private_data)->path, bio);
+}
+
+static int volume_open(struct gendisk *disk, blk_mode_t mode)
+{
+	struct dstb_volume *vol = dstb_volume_of(disk->private_data);
+
+	return dstb_device_open(&vol->device, vol->set.client.net);
+}
+
+static void volume_close(struct gendisk *disk)
+{
+	struct dstb_volume *vol = dstb_volume_of(disk->private_data);
+
+	dstb_device_release(&vol->device);
+}
+
+static void volume_free_disk(struct gendisk *disk)
+{
+	dstb_volume_put(dstb_volume_of(disk->private_data));
+}
+
+static const struct block_device_operations volume_fops = {
+	.owner = THIS_MODULE,
+	.submit_bio = volume_submit_bio,
+	.open = volume_open,
+	.release = volume_close,
+	.free_disk = volume_free_disk,
+};
+
+/* ---- memory ---- */
+
+/*
+ * The module stays for as long as the memory: the last to let go may be the block layer, after the
+ * last close.
+ */
+static void volume_release(struct kref *kref)
+{
+	struct dstb_volume *vol = container_of(kref, struct dstb_volume, kref);
+
+	dstb_device_exit(&vol->device);
+	kfree(vol);
+	module_put(THIS_MODULE);
+}
+
+/**
+ * dstb_volume_put() - drop a reference
+ * @vol:	the volume
+ *
+ * Context: any.
+ */
+void dstb_volume_put(struct dstb_volume *vol)
+{
+	kref_put(&vol->kref, volume_release);
+}
+
+/* Where that is does not change meanwhile. */
+static int place(struct dstb_node_set *set, u64 sector, u32 nr_sectors, struct dstb_placement *out)
+{
+	int err;
+
+	mutex_lock(&set->nodes_lock);
+	err = dstb_place(&set->map, sector, nr_sectors, out);
+	mutex_unlock(&set->nodes_lock);
+	return err;
+}
+
+/**
+ * dstb_volume_map() - ask the policy where sectors live
+ * @vol:	the volume
+ * @sector:	first sector
+ * @nr_sectors:	how many
+ * @out:	the first run
+ *
+ * Context: process, may sleep.
+ * Return: 0; -ENODEV when it is being stopped; -EAGAIN while the policy is lost; -EBADE when it
+ * answers wrongly; -EINVAL for sectors past the end.
+ */
+int dstb_volume_map(struct dstb_volume *vol, u64 sector, u32 nr_sectors, struct dstb_placement *out)
+{
+	u64 size = vol->set.map.layout.capacity;
+	int err;
+
+	if (!percpu_ref_tryget_live(&vol->users))
+		return -ENODEV;
+	if (!nr_sectors || nr_sectors > size || sector > size - nr_sectors)
+		err = -EINVAL;
+	else
+		err = place(&vol->set, sector, nr_sectors, out);
+	percpu_ref_put(&vol->users);
+	return err;
+}
+
+/* ---- life ---- */
+
+static void users_release(struct percpu_ref *ref)
+{
+	complete(&container_of(ref, struct dstb_volume, users)->unused);
+}
+
+static void inflight_release(struct percpu_ref *ref)
+{
+	complete(&container_of(ref, struct dstb_io_path, inflight)->drained);
+}
+
+static int open_disk(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+{
+	struct queue_limits lim;
+	struct gendisk *disk;
+	int err;
+
+	err = dstb_limits_stack(vol, &lim, extack);
+	if (err)
+		return err;
+	disk = blk_alloc_disk(&lim, NUMA_NO_NODE);
+	if (IS_ERR(disk)) {
+		dstb_set_error_msg(extack, "can't create the block device (error %d)",
+				   (int)-PTR_ERR(disk));
+		return PTR_ERR(disk);
+	}
+	disk->fops = &volume_fops;
+	disk->private_data = &vol->set.client;
+	set_capacity(disk, vol->set.map.layout.capacity);
+	set_disk_ro(disk, vol->set.opts.read_only);
+	vol->path.disk = disk;
+	/* the disk's: volume_free_disk(), which is called for a disk that was added only */
+	kref_get(&vol->kref);
+	err = dstb_device_add(&vol->device, disk, volume_groups);
+	if (err) {
+		dstb_set_error_msg(extack, "can't add the block device (error %d)", -err);
+		dstb_volume_put(vol);
+	}
+	return err;
+}
+
+/* Waits for each item, because flushing a shared workqueue would wait for other volumes' disks. */
+static void stop_work(struct dstb_volume *vol)
+{
+	u32 i;
+
+	cancel_work_sync(&vol->set.meta_wq.runner);
+	disable_work_sync(&vol->path.held_work);
+	flush_work(&vol->path.erase_work);
+	flush_work(&vol->path.flushed_work);
+	for (i = 0; i < vol->set.nr_nodes; i++)
+		disable_work_sync(&vol->set.nodes[i]->pend_work);
+}
+
+/*
+ * Takes everything apart that create made, in reverse. The disk is gone, or was never added;
+ * nothing is under way.
+ */
+static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason)
+{
+	u32 i;
+
+	dstb_fault_remove(&vol->set.faults);
+	dstb_recovery_stop(&vol->members);
+	dstb_member_quiesce(&vol->set);
+	dstb_member_stop(&vol->members, reason == DSTB_EXIT_STOPPED && !vol->set.client.dead);
+	if (vol->set.map.nodes)
+		dstb_mapping_exit(&vol->set.map, reason);
+	if (vol->set.workers)
+		stop_work(vol);
+	dstb_volume_unlist(vol);
+	/* All are closed before the first is freed: what a target says of one may concern all. */
+	for (i = 0; vol->set.nodes && i < vol->set.nr_nodes; i++)
+		if (vol->set.nodes[i])
+			vol->set.nodes[i]->ops->close(vol->set.nodes[i]);
+	for (i = 0; vol->set.nodes && i < vol->set.nr_nodes; i++)
+		if (vol->set.nodes[i])
+			dstb_node_destroy(vol->set.nodes[i]);
+	dstb_resync_exit(vol->members.sync);
+	dstb_member_exit(&vol->members);
+	dstb_raw_exit(&vol->set);
+	dstb_io_exit(&vol->path);
+	if (vol->set.workers)
+		dstb_workers_put(vol->set.workers);
+	/* that of one that could not be made, too: dstb_io_frozen() */
+	vol->path.entry = DSTB_ENTRY_ENDED;
+	percpu_ref_exit(&vol->path.inflight);
+	percpu_ref_exit(&vol->users);
+	kvfree(vol->set.core);
+	kfree(vol->set.nodes);
+	vol->set.nodes = NULL;
+	if (vol->path.disk)
+		put_disk(vol->path.disk);
+	dstb_volume_put(vol);
+}
+
+/* What a volume needs whatever it is made from. */
+static int volume_prepare(struct dstb_volume *vol)
+{
+	int err;
+
+	err = percpu_ref_init(&vol->users, users_release, 0, GFP_KERNEL);
+	if (!err)
+		err = percpu_ref_init(&vol->path.inflight, inflight_release,
+				      PERCPU_REF_ALLOW_REINIT, GFP_KERNEL);
+	if (err)
+		return err;
+	vol->set.nodes = kcalloc(DSTB_MAX_NODES, sizeof(*vol->set.nodes), GFP_KERNEL);
+	vol->set.core = kvzalloc(sizeof(*vol->set.core), GFP_KERNEL);
+	if (!vol->set.nodes || !vol->set.core)
+		return -ENOMEM;
+	err = dstb_raw_init(&vol->set);
+	if (!err && vol->set.opts.metadata)
+		err = dstb_member_init(&vol->members);
+	return err;
+}
+
+/* Gives a volume workqueues that no volume below it uses. Its nodes are open. */
+static int join_workers(struct dstb_node_set *set)
+{
+	u32 level = dstb_export_level(set->client.name), i;
+
+	for (i = 0; i < set->nr_nodes; i++)
+		level = max(level, dstb_chain_level(set->nodes[i]->bdev));
+	set->client.level = level;
+	set->meta_wq.workers = dstb_workers_get(level);
+	smp_store_release(&set->workers, set->meta_wq.workers); /* pairs with policy_back() */
+	return set->workers ? 0 : -ENOMEM;
+}
+
+static int volume_build(struct dstb_volume *vol, struct dstb_volume_config *cfg,
+			struct netlink_ext_ack *extack)
+{
+	int err;
+
+	err = volume_prepare(vol);
+	if (!err)
+		err = vol->members.assembled ? dstb_assemble_nodes(vol, cfg, extack) :
+		      dstb_assemble_new_nodes(vol, cfg, extack);
+	if (!err)
+		err = join_workers(&vol->set) ?: dstb_io_init(&vol->path);
+	if (!err && vol->set.opts.metadata)
+		err = vol->members.assembled ? dstb_assemble_metadata(vol, cfg, extack) :
+		      dstb_assemble_new_metadata(vol, cfg, extack);
+	if (!err)
+		err = open_disk(vol, extack);
+	if (err && vol->set.opts.metadata && !vol->members.assembled)
+		dstb_assemble_undo(vol);
+	return err;
+}
+
+static void nodes_commit(struct dstb_node_set *set)
+{
+	dstb_meta_now(&dstb_members_of(set)->commit_work);
+}
+
+static void nodes_changed(struct dstb_node_set *set)
+{
+	dstb_volume_update(dstb_volume_of(&set->client));
+}
+
+static const struct dstb_node_set_ops nodes_ops = {
+	.session.leaving = dstb_member_leaving,
+	.session.lost = dstb_member_lost,
+	.session.requeue = dstb_node_pend,
+	.session.ended = dstb_member_reconnect,
+	.init_node = dstb_member_init_node,
+	.commit = nodes_commit,
+	.changed = nodes_changed,
+};
+
+static bool repair_read(struct dstb_node *node, u64 sector, u32 nr_sectors)
+{
+	return dstb_resync_repair(dstb_members_of(node->set)->sync, node, sector, nr_sectors);
+}
+
+/* Each object gets the objects below it, and the callbacks for its news. */
+static void connect_layers(struct dstb_volume *vol)
+{
+	vol->set.client.fill_chain = dstb_chain_fill;
+	vol->set.ops = &nodes_ops;
+	vol->set.owner = &vol->members;
+	vol->set.device = &vol->device;
+	vol->dirty.set = &vol->set;
+	vol->path.set = &vol->set;
+	vol->path.dirty = &vol->dirty;
+	vol->path.repair = repair_read;
+	vol->members.set = &vol->set;
+	vol->members.dirty = &vol->dirty;
+	vol->members.path = &vol->path;
+}
+
+static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volume_config *cfg)
+{
+	struct dstb_volume *vol;
+	u32 i;
+
+	/* The netlink handler holds no reference, and the module may be on its way out. */
+	if (!try_module_get(THIS_MODULE))
+		return NULL;
+	vol = kzalloc(sizeof(*vol), GFP_KERNEL);
+	if (!vol) {
+		module_put(THIS_MODULE);
+		return NULL;
+	}
+	kref_init(&vol->kref);
+	connect_layers(vol);
+	strscpy(vol->set.client.name, cfg->name, sizeof(vol->set.client.name));
+	vol->set.client.uuid = cfg->uuid;
+	if (uuid_is_null(&vol->set.client.uuid))
+		uuid_gen(&vol->set.client.uuid);
+	vol->set.client.net = net;
+	dstb_device_init(&vol->device);
+	init_completion(&vol->unused);
+	init_completion(&vol->path.drained);
+	spin_lock_init(&vol->path.lock);
+	INIT_WORK(&vol->path.held_work, held_work_fn);
+	dstb_recovery_init(&vol->members);
+	vol->state = DST_VOLUME_STATE_ASSEMBLING;
+	vol->set.opts = cfg->opts;
+	vol->set.opts.role = cfg->opts.read_only ? DST_ROLE_READER : cfg->opts.role;
+	vol->set.nr_nodes = cfg->nr_nodes;
+	for (i = 0; i < cfg->nr_nodes; i++)
+		vol->set.nr_data += !cfg->nodes[i].witness;
+	vol->set.opts.grace_ms = cfg->grace_given ? cfg->opts.grace_ms : GRACE_MS;
+	do {
+		vol->set.client.instance = get_random_u64();
+	} while (!vol->set.client.instance);
+	spin_lock_init(&vol->set.lock);
+	dstb_meta_wq_init(&vol->set.meta_wq);
+	mutex_init(&vol->control_lock);
+	mutex_init(&vol->set.nodes_lock);
+	vol->set.opts.metadata = !vol->set.opts.read_only && vol->set.opts.role == DST_ROLE_WRITER;
+	return vol;
+}
+
+static void release_legs(struct dstb_faults *faults)
+{
+	struct dstb_node_set *set = container_of(faults, struct dstb_node_set, faults);
+	struct dstb_node *node;
+	u32 i;
+
+	guard(rcu)();
+	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
+		queue_work(set->workers->io, &node->pend_work);
+}
+
+static int volume_make(struct net *net, struct dstb_volume_config *cfg, bool assemble,
+		       struct dstb_volume **volp, struct netlink_ext_ack *extack)
+{
+	struct dstb_volume *vol = volume_alloc(net, cfg);
+	int err;
+
+	if (!vol)
+		return -ENOMEM;
+	vol->members.assembled = assemble;
+	err = dstb_volume_reserve(vol, extack);
+	if (err) {
+		dstb_volume_put(vol);
+		return err;
+	}
+	err = volume_build(vol, cfg, extack);
+	if (err) {
+		volume_destroy(vol, DSTB_EXIT_FAILED);
+		return err;
+	}
+	kref_get(&vol->kref);
+	/* From here on it may be stopped; it is not taken apart before it is all there. */
+	percpu_ref_get(&vol->users);
+	dstb_volume_show(vol);
+	dstb_fault_add(&vol->set.faults, dstb_fault_machines ? vol->path.disk->disk_name :
+		       vol->set.client.name, release_legs);
+	dstb_member_start(&vol->members);
+	dstb_recovery_start(&vol->members);
+	dstb_volume_update(vol);
+	percpu_ref_put(&vol->users);
+	*volp = vol;
+	return 0;
+}
+
+/**
+ * dstb_volume_create() - make a volume
+ * @net:	where its sockets are made
+ * @cfg:	what from
+ * @volp:	gets the volume with a reference
+ * @extack:	gets the sentence
+ *
+ * Context: process; sleeps, seconds for each node at most.
+ * Return: 0 or a negative errno; nothing is left behind then.
+ */
+int dstb_volume_create(struct net *net, struct dstb_volume_config *cfg, struct dstb_volume **volp,
+		       struct netlink_ext_ack *extack)
+{
+	return volume_make(net, cfg, false, volp, extack);
+}
+
+/**
+ * dstb_volume_assemble() - bring back a volume from what the superblocks of its nodes say
+ * @net:	where its sockets are made
+ * @cfg:	its name and nodes, and how it is to run; the rest is filled in
+ * @volp:	gets the volume with a reference
+ * @extack:	gets the sentence
+ *
+ * Context: process; sleeps, seconds for each node at most.
+ * Return: 0 or a negative errno; nothing is changed then, but that a takeover may have fenced
+ * another.
+ */
+int dstb_volume_assemble(struct net *net, struct dstb_volume_config *cfg, struct dstb_volume **volp,
+			 struct netlink_ext_ack *extack)
+{
+	return volume_make(net, cfg, true, volp, extack);
+}
+
+/* All that can end without a device that does not answer. Nobody need be waited for. */
+static void let_all_go(struct dstb_volume *vol)
+{
+	u32 i;
+
+	for (i = 0; i < vol->set.nr_nodes; i++) {
+		struct dstb_node *node = vol->set.nodes[i];
+		const struct dstb_node_ops *ops = READ_ONCE(node->ops);
+
+		dstb_node_put_out(node, DSTB_GIVE_UP_ALWAYS);
+		if (ops->abort)
+			ops->abort(node, "stopped by force");
+		dstb_node_end_pending(node);
+	}
+	dstb_dirty_kick(&vol->dirty);
+	dstb_io_release_held(&vol->path);
+	dstb_io_release_parked(&vol->path);
+}
+
+/*
+ * By force: what is under way ends, what waits fails. @gone: who has the disk open is told, too,
+ * by who takes it apart.
+ */
+static void volume_kill(struct dstb_volume *vol, bool gone)
+{
+	/* Whoever changes the list of nodes looks for that under this lock: it stays as it is. */
+	mutex_lock(&vol->set.nodes_lock);
+	spin_lock_irq(&vol->path.lock);
+	vol->set.client.dead = true;
+	spin_unlock_irq(&vol->path.lock);
+	mutex_unlock(&vol->set.nodes_lock);
+	let_all_go(vol);
+	if (gone)
+		blk_mark_disk_dead(vol->path.disk);
+	/* This may wait for a local device. Then once more: for what was just being connected. */
+	dstb_member_quiesce(&vol->set);
+	let_all_go(vol);
+}
+
+static void volume_stop(struct dstb_volume *vol, bool force)
+{
+	if (force || READ_ONCE(vol->set.client.dead))
+		volume_kill(vol, true);
+	dstb_device_del(&vol->device);
+	/* First who looks at it or changes it: one of them may have it frozen. */
+	percpu_ref_kill(&vol->users);
+	wait_for_completion(&vol->unused);
+	spin_lock_irq(&vol->path.lock);
+	vol->path.entry = DSTB_ENTRY_ENDED;
+	spin_unlock_irq(&vol->path.lock);
+	reinit_completion(&vol->path.drained);
+	percpu_ref_kill(&vol->path.inflight);
+	wait_for_completion(&vol->path.drained);
+	mutex_lock(&vol->control_lock);
+	vol->drained_once = true;
+	mutex_unlock(&vol->control_lock);
+	dstb_volume_set_stopped(vol, force ? "stopped by force" : "");
+	volume_destroy(vol, DSTB_EXIT_STOPPED);
+}
+
+/*
+ * It is being stopped, and waits: what it waits for ends now. The one who stops it goes on, but not
+ * to take it apart before this is over.
+ */
+static void volume_hurry(struct dstb_volume *vol)
+{
+	mutex_lock(&vol->control_lock);
+	if (!vol->drained_once && !READ_ONCE(vol->set.client.dead))
+		volume_kill(vol, false);
+	mutex_unlock(&vol->control_lock);
+}
+
+static void hurry_fn(void *arg)
+{
+	struct dstb_volume *vol = arg;
+
+	volume_hurry(vol);
+	dstb_volume_put(vol);
+}
+
+/* Takes the right to stop a volume: once, and only while nobody has it open, unless by force. */
+static int volume_claim_stop(struct dstb_volume *vol, bool force, struct netlink_ext_ack *extack)
+{
+	int err = dstb_device_close(&vol->device, force);
+
+	if (err == -EALREADY) {
+		dstb_set_error_msg(extack, "volume '%s' is being stopped", vol->set.client.name);
+		return force ? -EINPROGRESS : -EBUSY;
+	}
+	if (err)
+		dstb_set_error_msg(extack, "volume '%s' is in use (mounted, exported, open)",
+				   vol->set.client.name);
+	return err;
+}
+
+static void stop_fn(void *arg)
+{
+	struct dstb_volume *vol = arg;
+
+	volume_stop(vol, vol->stop_force);
+	dstb_volume_put(vol);
+}
+
+/**
+ * dstb_volume_stop() - stop a volume
+ * @net:	network namespace
+ * @name:	its name
+ * @force:	even if it is open: what is under way, or waits, fails
+ * @extack:	gets the sentence
+ *
+ * Context: process; sleeps until what is under way on local devices has ended, unless killed: then
+ * the stopping goes on.
+ * Return: 0, -ENOENT, -EBUSY, -EINTR.
+ */
+int dstb_volume_stop(struct net *net, const char *name, bool force, struct netlink_ext_ack *extack)
+{
+	struct dstb_volume *vol = dstb_volume_get(net, name);
+	int err;
+
+	if (!vol) {
+		dstb_set_error_msg(extack, "no volume named '%s'", name);
+		return -ENOENT;
+	}
+	err = volume_claim_stop(vol, force, extack);
+	if (!err) {
+		vol->stop_force = force;
+		kref_get(&vol->kref);
+		err = dstb_run_killable(net, stop_fn, vol);
+	} else if (err == -EINPROGRESS) {
+		kref_get(&vol->kref);
+		if (dstb_run_killable(net, hurry_fn, vol))
+			err = -EINTR;
+	}
+	dstb_volume_put(vol);
+	return err;
+}
+
+/**
+ * dstb_volume_net_exit() - a network namespace ends, and its volumes with it
+ * @net:	the namespace
+ *
+ * Context: process, may sleep.
+ */
+void dstb_volume_net_exit(struct net *net)
+{
+	struct dstb_volume *vol;
+
+	while ((vol = dstb_volume_next(net, 0))) {
+		if (!volume_claim_stop(vol, true, NULL)) {
+			volume_stop(vol, true);
+		} else {
+			volume_hurry(vol);
+			msleep(20);
+		}
+		dstb_volume_put(vol);
+	}
+}
