@@ -362,7 +362,7 @@ static enum dstb_rx_verdict lane_notice(struct dstb_conn *conn, const struct dst
 		session->config.ops->leaving(session->config.owner);
 		return DSTB_RX_OK;
 	}
-	if (!conn->reads_sock)
+	if (conn->rx_mode == DSTB_RX_RECVMSG)
 		dstb_fault_wait(faults, &faults->bye_ms);
 	/* Without a reason is as one that was replaced. */
 	WRITE_ONCE(session->bye, msg->status ?: DST_WIRE_ESESSION);

@@ -15,7 +15,7 @@
 static bool is_stale(const struct dstb_leg *leg)
 {
 	return leg->req->op == REQ_OP_READ && leg->req->nr_legs > 1 &&
-	       READ_ONCE(leg->node->sync_gen) != leg->sync_gen;
+	       READ_ONCE(leg->node->sync.gen) != leg->sync_gen;
 }
 
 /* It has just found out that its device does not do this: blk-lib.c and dm.c look at the same. */
@@ -26,7 +26,7 @@ static bool gave_up(const struct dstb_node *node, enum req_op op)
 
 	/* The leg does not count any more: its node may be closed, and the device go. */
 	rcu_read_lock();
-	bdev = READ_ONCE(node->bdev);
+	bdev = READ_ONCE(node->local.bdev);
 	ok = bdev && ((op == REQ_OP_WRITE_ZEROES && !bdev_write_zeroes_sectors(bdev)) ||
 		      (op == REQ_OP_DISCARD && !bdev_max_discard_sectors(bdev)));
 	rcu_read_unlock();
@@ -70,7 +70,7 @@ static void leg_count(struct dstb_leg *leg)
  */
 static bool is_excused(const struct dstb_node *node)
 {
-	return READ_ONCE(node->suspended) || READ_ONCE(node->leaving) ||
+	return READ_ONCE(node->link.suspended) || READ_ONCE(node->link.leaving) ||
 	       READ_ONCE(node->state) == DST_NODE_STATE_SUSPENDED;
 }
 

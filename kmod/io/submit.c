@@ -136,8 +136,8 @@ static u32 longest_span(const struct dstb_io_path *path, u64 sector)
 	u32 max = DSTB_ZONE - sector % DSTB_ZONE, limit, i;
 
 	for (i = 0; i < path->set->nr_data; i++) {
-		limit = READ_ONCE(path->set->nodes[i]->lim.max_write_zeroes_sectors);
-		if (!READ_ONCE(path->set->nodes[i]->bdev))
+		limit = READ_ONCE(path->set->nodes[i]->disk.lim.max_write_zeroes_sectors);
+		if (!READ_ONCE(path->set->nodes[i]->local.bdev))
 			max = min_not_zero(max, round_down(limit, block) ?: path->max_discard);
 	}
 	return max;
@@ -311,8 +311,8 @@ static bool can_discard(const struct dstb_io_path *path)
 		const struct dstb_node *node = path->set->nodes[i];
 
 		if (READ_ONCE(node->part) != DSTB_DATA_OUTDATED &&
-		    (!node->lim.max_discard_sectors ||
-		     READ_ONCE(node->lim.max_write_zeroes_sectors) < path->max_discard))
+		    (!node->disk.lim.max_discard_sectors ||
+		     READ_ONCE(node->disk.lim.max_write_zeroes_sectors) < path->max_discard))
 			return false;
 	}
 	return true;

@@ -257,7 +257,7 @@ static bool zeroes_refused(struct dstb_io *io)
 	/* Until it is opened anew, nobody discards: can_discard() */
 	for (i = 0; i < io->req.nr_legs; i++)
 		if (io->legs[i].state == LEG_FAILED)
-			WRITE_ONCE(io->legs[i].node->lim.max_write_zeroes_sectors, 0);
+			WRITE_ONCE(io->legs[i].node->disk.lim.max_write_zeroes_sectors, 0);
 	if (io->intent.nr)
 		return false; /* too long for pages of zeroes: write_status() */
 	io->zero_pages = true;

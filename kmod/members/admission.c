@@ -35,10 +35,10 @@ static void reject(struct dstb_node *node, bool diverged, const char *format, ..
 	va_start(args, format);
 	vscnprintf(reason, sizeof(reason), format, args);
 	va_end(args);
-	WRITE_ONCE(node->apart, diverged);
+	WRITE_ONCE(node->refusal.apart, diverged);
 	/* "node resolve" and --takeover were meant for the disk that was there before. */
-	WRITE_ONCE(node->discard, false);
-	WRITE_ONCE(node->taken, true);
+	WRITE_ONCE(node->refusal.discard, false);
+	WRITE_ONCE(node->link.taken, true);
 	dstb_member_refuse(node, reason);
 	node->ops->close(node);
 }
@@ -52,13 +52,13 @@ static void reject(struct dstb_node *node, bool diverged, const char *format, ..
  */
 enum dstb_doubt dstb_admit_instance(struct dstb_node *node)
 {
-	u64 before = node->instance;
-	bool had_cache = node->had_cache;
+	u64 before = node->disk.instance;
+	bool had_cache = node->disk.had_cache;
 
-	node->instance = node->ops->instance(node);
-	WRITE_ONCE(node->had_cache, had_cache || node->volatile_cache);
-	WRITE_ONCE(node->taken, true);
-	if (!before || before == node->instance)
+	node->disk.instance = node->ops->instance(node);
+	WRITE_ONCE(node->disk.had_cache, had_cache || node->disk.volatile_cache);
+	WRITE_ONCE(node->link.taken, true);
+	if (!before || before == node->disk.instance)
 		return DSTB_DOUBT_NONE;
 	return had_cache ? DSTB_DOUBT_CACHE_LOST : DSTB_DOUBT_RESTARTED;
 }
@@ -68,23 +68,23 @@ static void link_up(void *arg)
 	const struct admission *a = arg;
 	struct dstb_node *node = a->node;
 	struct dstb_node_set *set = node->set;
-	u64 instance = node->instance;
+	u64 instance = node->disk.instance;
 	enum dstb_doubt doubt = dstb_admit_instance(node);
 	bool up;
 
 	spin_lock_irq(&set->lock);
-	up = !READ_ONCE(node->suspended) && !READ_ONCE(set->client.dead) &&
+	up = !READ_ONCE(node->link.suspended) && !READ_ONCE(set->client.dead) &&
 	     !dstb_node_is_breaking(node) &&
 	     dstb_core_link_up(set->core, node->index, a->label, doubt);
 	dstb_nodes_publish(set);
 	spin_unlock_irq(&set->lock);
 	if (up) {
-		node->super_seq = a->sequence;
-		node->super_failed = false;
-		WRITE_ONCE(node->discard, false);
+		node->disk.super_seq = a->sequence;
+		node->disk.super_failed = false;
+		WRITE_ONCE(node->refusal.discard, false);
 		dstb_nodes_kick_commit(set);
 	} else {
-		node->instance = instance;
+		node->disk.instance = instance;
 		dstb_member_retry(node, BUSY_MS);
 	}
 }
@@ -94,8 +94,8 @@ static bool is_writable(struct dstb_node *node)
 {
 	int err;
 
-	if (node->look) {
-		node->look = false;
+	if (node->link.look) {
+		node->link.look = false;
 		node->ops->close(node);
 		dstb_member_reconnect(node);
 		return false;
@@ -139,8 +139,8 @@ static void replace_disk(void *arg)
 	spin_lock_irq(&members->set->lock);
 	may = may && dstb_core_may_change(members->set->core, node->index);
 	if (may) {
-		uuid_gen(&node->uuid);
-		export_uuid(uuid, &node->uuid);
+		uuid_gen(&node->disk.uuid);
+		export_uuid(uuid, &node->disk.uuid);
 		dstb_core_replace(members->set->core, node->index, dstb_disk_id(uuid));
 	}
 	spin_unlock_irq(&members->set->lock);
@@ -204,7 +204,7 @@ static void arbitrate(void *arg)
 
 static bool is_discarded(struct admission *a)
 {
-	a->discard = READ_ONCE(a->node->discard);
+	a->discard = READ_ONCE(a->node->refusal.discard);
 	if (!a->discard)
 		dstb_meta_call(&a->node->set->meta_wq, arbitrate, a);
 	a->label = NULL;

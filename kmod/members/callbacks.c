@@ -149,7 +149,7 @@ void dstb_recovery_dropped(struct dstb_node *node)
 {
 	struct dstb_io_error question = { .error = DSTB_ERROR_DROPPED };
 
-	if (READ_ONCE(node->state) != DST_NODE_STATE_FAILED || READ_ONCE(node->suspended))
+	if (READ_ONCE(node->state) != DST_NODE_STATE_FAILED || READ_ONCE(node->link.suspended))
 		return;
 	if (dstb_node_ask_io_error(node, &question) == DSTB_IO_RETRY)
 		dstb_member_retry(node, question.retry_ms);

@@ -193,7 +193,7 @@ void dstb_commit_work_fn(void *arg)
 	dstb_commit(members);
 	dstb_dirty_kick(members->dirty);
 	for (i = 0; i < members->set->nr_nodes; i++)
-		if (xchg(&members->set->nodes[i]->dropped, false))
+		if (xchg(&members->set->nodes[i]->refusal.dropped, false))
 			dstb_recovery_dropped(members->set->nodes[i]);
 }
 

@@ -39,11 +39,11 @@ static int prepare_lacks(struct dstb_node *node)
 {
 	u32 nr = dstb_members_of(node->set)->dirty->nr_regions;
 
-	if (!node->lacks)
-		node->lacks = kvzalloc(BITS_TO_LONGS(nr) * sizeof(long), GFP_KERNEL);
-	if (!node->lacks)
+	if (!node->sync.lacks)
+		node->sync.lacks = kvzalloc(BITS_TO_LONGS(nr) * sizeof(long), GFP_KERNEL);
+	if (!node->sync.lacks)
 		return -ENOMEM;
-	bitmap_fill(node->lacks, nr);
+	bitmap_fill(node->sync.lacks, nr);
 	return 0;
 }
 
@@ -59,11 +59,11 @@ static int begin_resync(struct dstb_node *node, bool full)
 		dstb_bitmap_fill(dstb_members_of(node->set)->dirty);
 	else
 		err = dstb_bitmap_merge(dstb_members_of(node->set)->dirty, node);
-	bitmap_copy(node->lacks, dirty->bits, dirty->nr_regions);
-	node->sync_total = bitmap_weight(node->lacks, dirty->nr_regions);
-	node->sync_done = 0;
-	WRITE_ONCE(node->sync_same, 0);
-	node->sync_stamp = jiffies;
+	bitmap_copy(node->sync.lacks, dirty->bits, dirty->nr_regions);
+	node->sync.total = bitmap_weight(node->sync.lacks, dirty->nr_regions);
+	node->sync.done = 0;
+	WRITE_ONCE(node->sync.same, 0);
+	node->sync.stamp = jiffies;
 	return err;
 }
 
@@ -89,7 +89,7 @@ static enum dstb_join decide(struct dstb_node *node)
 	if (loss) {
 		atomic_inc(&members->set->losses);
 		dstb_dirty_doubt(members->dirty);
-		WRITE_ONCE(node->had_cache, node->volatile_cache);
+		WRITE_ONCE(node->disk.had_cache, node->disk.volatile_cache);
 	}
 	return how;
 }
@@ -104,9 +104,9 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
 	if (resync)
 		scnprintf(reason, sizeof(reason), "%s: %llu MiB to be copied",
 			  how == DSTB_JOIN_FULL_RESYNC ? "full resync" : "may have missed writes",
-			  (u64)node->sync_total << (members->dirty->shift - DST_DISK_MIN_REGION));
+			  (u64)node->sync.total << (members->dirty->shift - DST_DISK_MIN_REGION));
 	if (READ_ONCE(members->set->started))
-		node->back = jiffies;
+		node->grace.back = jiffies;
 	spin_lock_irq(&members->set->lock);
 	/* A region that is being copied just now does not count for this node. */
 	dstb_node_doubt(node);
@@ -175,11 +175,11 @@ void dstb_member_synced(struct dstb_node *node)
 
 	spin_lock_irq(&members->set->lock);
 	/* It may have been lost meanwhile, and begun anew. */
-	ok = bitmap_empty(node->lacks, members->dirty->nr_regions) &&
+	ok = bitmap_empty(node->sync.lacks, members->dirty->nr_regions) &&
 	     dstb_core_synced(members->set->core, node->index);
 	if (ok) {
 		/* What it had before it has got anew, and flushed. */
-		WRITE_ONCE(node->had_cache, node->volatile_cache);
+		WRITE_ONCE(node->disk.had_cache, node->disk.volatile_cache);
 		dstb_nodes_publish(members->set);
 		dstb_node_set_state(node, DST_NODE_STATE_IN_SYNC, "");
 	}

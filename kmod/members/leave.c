@@ -66,7 +66,7 @@ void dstb_member_do_without(struct dstb_node *node, enum dstb_give_up how)
 void dstb_member_retry(struct dstb_node *node, u32 ms)
 {
 	/* While the volume is made nobody else looks at its nodes. Then dstb_member_start does. */
-	if (READ_ONCE(node->set->started) && !READ_ONCE(node->closing))
-		queue_delayed_work(node->set->workers->connect, &node->reconnect,
+	if (READ_ONCE(node->set->started) && !READ_ONCE(node->link.closing))
+		queue_delayed_work(node->set->workers->connect, &node->link.reconnect,
 				   msecs_to_jiffies(ms));
 }

@@ -9,14 +9,14 @@
 static void reconnect_fn(struct work_struct *work)
 {
 	struct dstb_node *node =
-		container_of(to_delayed_work(work), struct dstb_node, reconnect);
+		container_of(to_delayed_work(work), struct dstb_node, link.reconnect);
 	/* The volume may be what memory is to be reclaimed through. */
 	unsigned int noio = memalloc_noio_save();
 
-	mutex_lock(&node->link);
+	mutex_lock(&node->link.lock);
 	if (dstb_member_connect(node))
 		dstb_admit(node);
-	mutex_unlock(&node->link);
+	mutex_unlock(&node->link.lock);
 	memalloc_noio_restore(noio);
 }
 
@@ -26,12 +26,12 @@ static void reconnect_fn(struct work_struct *work)
  */
 void dstb_member_init_node(struct dstb_node *node)
 {
-	INIT_DELAYED_WORK(&node->reconnect, reconnect_fn);
-	INIT_DELAYED_WORK(&node->grace_work, dstb_member_grace_work);
-	node->grace = msecs_to_jiffies(node->set->opts.grace_ms);
-	node->grace_end = jiffies;
-	node->not_before = jiffies;
-	node->back = jiffies - node->grace;
+	INIT_DELAYED_WORK(&node->link.reconnect, reconnect_fn);
+	INIT_DELAYED_WORK(&node->grace.work, dstb_member_grace_work);
+	node->grace.time = msecs_to_jiffies(node->set->opts.grace_ms);
+	node->grace.end = jiffies;
+	node->link.not_before = jiffies;
+	node->grace.back = jiffies - node->grace.time;
 }
 
 /**
@@ -96,7 +96,7 @@ void dstb_member_start(struct dstb_members *members)
 	for (i = 0; i < set->nr_nodes; i++) {
 		struct dstb_node *node = set->nodes[i];
 
-		if (READ_ONCE(node->leaving))
+		if (READ_ONCE(node->link.leaving))
 			dstb_member_leaving(node);
 		else if (!READ_ONCE(node->ready))
 			dstb_member_reconnect(node);
@@ -119,9 +119,9 @@ void dstb_member_start(struct dstb_members *members)
  */
 void dstb_member_quiesce_node(struct dstb_node *node)
 {
-	WRITE_ONCE(node->closing, true);
-	disable_delayed_work_sync(&node->reconnect);
-	disable_delayed_work_sync(&node->grace_work);
+	WRITE_ONCE(node->link.closing, true);
+	disable_delayed_work_sync(&node->link.reconnect);
+	disable_delayed_work_sync(&node->grace.work);
 }
 
 /**

@@ -45,12 +45,12 @@ static void give_up(struct dstb_node *node)
 		return;
 	/* A node that is up is about to join, unless the volume has no quorum. */
 	if (READ_ONCE(node->up) && READ_ONCE(members->path->quorum)) {
-		queue_delayed_work(dstb_watch_wq, &node->grace_work, HZ);
+		queue_delayed_work(dstb_watch_wq, &node->grace.work, HZ);
 		return;
 	}
 	if (!READ_ONCE(node->up) && dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT)) {
 		scnprintf(what, sizeof(what), "not back within %u s",
-			  jiffies_to_msecs(READ_ONCE(node->grace)) / 1000);
+			  jiffies_to_msecs(READ_ONCE(node->grace.time)) / 1000);
 		after_loss(node, reason, what);
 		dstb_node_set_state(node, DST_NODE_STATE_OUTDATED, reason);
 		dstb_node_end_pending(node);
@@ -85,12 +85,12 @@ static bool waits_on(struct dstb_node *node, bool begins)
 	    !begins)
 		return false;
 	time = msecs_to_jiffies(ms);
-	if (begins || time > READ_ONCE(node->grace))
-		WRITE_ONCE(node->grace, time);
-	WRITE_ONCE(node->grace_end, jiffies + time);
+	if (begins || time > READ_ONCE(node->grace.time))
+		WRITE_ONCE(node->grace.time, time);
+	WRITE_ONCE(node->grace.end, jiffies + time);
 	/* One whose time is over at once is overdue, and that is another question. */
 	if (begins || time)
-		queue_delayed_work(dstb_watch_wq, &node->grace_work, time);
+		queue_delayed_work(dstb_watch_wq, &node->grace.work, time);
 	return begins || time;
 }
 
@@ -100,10 +100,9 @@ static bool waits_on(struct dstb_node *node, bool begins)
  */
 void dstb_member_grace_work(struct work_struct *work)
 {
-	struct dstb_node *node =
-		container_of(to_delayed_work(work), struct dstb_node, grace_work);
-	bool begins = xchg(&node->grace_asks, false);
-	unsigned long end = READ_ONCE(node->grace_end);
+	struct dstb_node *node = container_of(to_delayed_work(work), struct dstb_node, grace.work);
+	bool begins = xchg(&node->grace.asks, false);
+	unsigned long end = READ_ONCE(node->grace.end);
 	u32 state = READ_ONCE(node->state);
 
 	if (READ_ONCE(node->ready) || !READ_ONCE(node->set->started))
@@ -117,13 +116,13 @@ void dstb_member_grace_work(struct work_struct *work)
 	 * soon.
 	 */
 	if (state == DST_NODE_STATE_SUSPENDED) {
-		if (READ_ONCE(node->suspended))
+		if (READ_ONCE(node->link.suspended))
 			dstb_member_do_without(node, DSTB_GIVE_UP_ABSENT);
 		return;
 	}
 	/* Somebody who came in may have hurried it: dstb_member_overdue(). */
 	if (state == DST_NODE_STATE_RECONNECTING && !begins && time_before(jiffies, end)) {
-		queue_delayed_work(dstb_watch_wq, &node->grace_work, end - jiffies);
+		queue_delayed_work(dstb_watch_wq, &node->grace.work, end - jiffies);
 		return;
 	}
 	if (state != DST_NODE_STATE_RECONNECTING || !waits_on(node, begins))
@@ -146,8 +145,8 @@ void dstb_member_overdue(struct dstb_node_set *set)
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
 		if ((READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING ||
 		     READ_ONCE(node->state) == DST_NODE_STATE_SUSPENDED) &&
-		    !delayed_work_pending(&node->grace_work))
-			mod_delayed_work(dstb_watch_wq, &node->grace_work, 0);
+		    !delayed_work_pending(&node->grace.work))
+			mod_delayed_work(dstb_watch_wq, &node->grace.work, 0);
 	rcu_read_unlock();
 }
 
@@ -156,8 +155,8 @@ static void suspended(struct dstb_node *node, const char *reason)
 {
 	if (!dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT))
 		dstb_node_not_ready(node);
-	cancel_delayed_work(&node->grace_work);
-	WRITE_ONCE(node->grace_asks, false);
+	cancel_delayed_work(&node->grace.work);
+	WRITE_ONCE(node->grace.asks, false);
 	dstb_node_set_state(node, DST_NODE_STATE_SUSPENDED, reason);
 	/* Once more: whoever came in until now did not find it suspended. dstb_member_overdue() */
 	dstb_member_do_without(node, DSTB_GIVE_UP_ABSENT);
@@ -174,9 +173,9 @@ static unsigned long begin_grace(struct dstb_node *node)
 	unsigned long grace = msecs_to_jiffies(set->opts.grace_ms);
 	bool asks = READ_ONCE(set->started) && dstb_has(&set->map, node_event);
 
-	WRITE_ONCE(node->grace, grace);
-	WRITE_ONCE(node->grace_end, jiffies + grace);
-	WRITE_ONCE(node->grace_asks, asks);
+	WRITE_ONCE(node->grace.time, grace);
+	WRITE_ONCE(node->grace.end, jiffies + grace);
+	WRITE_ONCE(node->grace.asks, asks);
 	return asks ? 0 : grace;
 }
 
@@ -188,12 +187,12 @@ static unsigned long begin_grace(struct dstb_node *node)
 static unsigned long go_on_with_grace(struct dstb_node *node)
 {
 	unsigned long grace = msecs_to_jiffies(node->set->opts.grace_ms), now = jiffies;
-	unsigned long end = READ_ONCE(node->grace_end);
+	unsigned long end = READ_ONCE(node->grace.end);
 
 	if (READ_ONCE(node->state) != DST_NODE_STATE_RECONNECTING &&
-	    time_after_eq(now, node->back + min(READ_ONCE(node->grace), grace)))
+	    time_after_eq(now, node->grace.back + min(READ_ONCE(node->grace.time), grace)))
 		return begin_grace(node);
-	return !READ_ONCE(node->grace_asks) && time_after(end, now) ? end - now : 0;
+	return !READ_ONCE(node->grace.asks) && time_after(end, now) ? end - now : 0;
 }
 
 /*
@@ -205,7 +204,7 @@ static void lost(struct dstb_node *node, const char *reason, bool anew)
 	unsigned long due = anew ? begin_grace(node) : go_on_with_grace(node);
 
 	dstb_node_set_state(node, DST_NODE_STATE_RECONNECTING, reason);
-	mod_delayed_work(dstb_watch_wq, &node->grace_work, due);
+	mod_delayed_work(dstb_watch_wq, &node->grace.work, due);
 }
 
 /* Or is it one that is just being added, or has been removed? */
@@ -243,12 +242,12 @@ void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
 		dstb_member_fence(members, "another machine has taken the volume over");
 		return;
 	}
-	if (bye == DST_WIRE_ESUSPENDED || READ_ONCE(node->leaving)) {
+	if (bye == DST_WIRE_ESUSPENDED || READ_ONCE(node->link.leaving)) {
 		suspended(node, "its export is suspended");
 		return;
 	}
 	/* No time is counted, and it is not connected again before it is resumed. */
-	if (READ_ONCE(node->suspended)) {
+	if (READ_ONCE(node->link.suspended)) {
 		dstb_node_not_ready(node);
 		return;
 	}
@@ -269,17 +268,17 @@ void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
 static void flush_last(struct dstb_node *node)
 {
 	/* One that was not looked at yet may have lost it already. */
-	bool same = node->instance == node->ops->instance(node);
+	bool same = node->disk.instance == node->ops->instance(node);
 	int err;
 
-	lockdep_assert_held(&node->link);
+	lockdep_assert_held(&node->link.lock);
 	if (READ_ONCE(node->part) != DSTB_DATA_IN_SYNC || node->config.witness ||
-	    !dstb_node_may_cache(node) || READ_ONCE(node->closing))
+	    !dstb_node_may_cache(node) || READ_ONCE(node->link.closing))
 		return;
 	err = dstb_raw_one(node, REQ_OP_FLUSH, true, 0, 0, NULL);
 	/* It gets no writes any more: another life of it has lost nothing. */
 	if (!err && same)
-		WRITE_ONCE(node->had_cache, false);
+		WRITE_ONCE(node->disk.had_cache, false);
 	/* Another one may be back meanwhile. */
 	if (!err || err == -ENOLINK || READ_ONCE(node->part) != DSTB_DATA_IN_SYNC)
 		return;
@@ -292,21 +291,21 @@ static void flush_last(struct dstb_node *node)
 
 static void leave_fn(struct dstb_node *node)
 {
-	u32 status = READ_ONCE(node->leave_status);
+	u32 status = READ_ONCE(node->local.leave_status);
 	bool politely = false;
 
 	if (READ_ONCE(node->set->client.dead)) {
-		WRITE_ONCE(node->leaving, false);
+		WRITE_ONCE(node->link.leaving, false);
 	} else if (!node->set->opts.metadata || (status && status != DST_WIRE_ESUSPENDED)) {
 		/* An export of this kernel: nobody closes the session but us. */
-		WRITE_ONCE(node->leaving, false);
+		WRITE_ONCE(node->link.leaving, false);
 		dstb_member_lost(node, status, "its export ended the session");
 	} else {
 		suspended(node, "its export is suspended");
 		politely = true;
 	}
 	/* What is under way ends in peace; then the session. */
-	while (dstb_node_busy(node) && !READ_ONCE(node->closing))
+	while (dstb_node_busy(node) && !READ_ONCE(node->link.closing))
 		msleep(20);
 	if (politely)
 		flush_last(node);
@@ -329,17 +328,17 @@ void dstb_member_leaving(struct dstb_node *node)
 	 */
 	if (!node->set->opts.metadata && node->config.addr.len)
 		return;
-	WRITE_ONCE(node->leaving, true);
+	WRITE_ONCE(node->link.leaving, true);
 	smp_mb(); /* leaving, then the look: pairs with dstb_member_start() */
 	if (READ_ONCE(node->set->started))
-		mod_delayed_work(node->set->workers->connect, &node->reconnect, 0);
+		mod_delayed_work(node->set->workers->connect, &node->link.reconnect, 0);
 }
 
 /* ---- back: connecting ---- */
 
 static u32 retry_ms(const struct dstb_node *node, int err)
 {
-	u32 ms = RETRY_MIN_MS << min(node->tries, 6U);
+	u32 ms = RETRY_MIN_MS << min(node->link.tries, 6U);
 
 	ms = min(ms, RETRY_MAX_MS);
 	if (err == -EAGAIN)
@@ -353,7 +352,7 @@ static u32 retry_ms(const struct dstb_node *node, int err)
 /* Requests may wait for it, and it is nobody's maintenance any more. */
 static bool was_suspended(const struct dstb_node *node)
 {
-	return READ_ONCE(node->state) == DST_NODE_STATE_SUSPENDED && !node->suspended &&
+	return READ_ONCE(node->state) == DST_NODE_STATE_SUSPENDED && !node->link.suspended &&
 	       READ_ONCE(node->part) != DSTB_DATA_OUTDATED;
 }
 
@@ -378,7 +377,7 @@ void dstb_member_refuse(struct dstb_node *node, const char *reason)
 	}
 	dstb_node_look_first(node);
 	dstb_nodes_kick_commit(node->set);
-	queue_delayed_work(node->set->workers->connect, &node->reconnect,
+	queue_delayed_work(node->set->workers->connect, &node->link.reconnect,
 			   msecs_to_jiffies(RETRY_RARE_MS));
 }
 
@@ -392,13 +391,14 @@ static bool all_fenced(struct dstb_node *node)
 	struct dstb_node_set *set = node->set;
 	u32 gone = 0, i;
 
-	WRITE_ONCE(node->fenced, min(node->fenced + 1, FENCED));
+	WRITE_ONCE(node->refusal.fenced, min(node->refusal.fenced + 1, FENCED));
 	spin_lock_irq(&set->lock);
 	for (i = 0; i < set->nr_data; i++)
 		gone += !dstb_node_in_sync(set->nodes[i]) ||
-			READ_ONCE(set->nodes[i]->fenced) == FENCED;
+			READ_ONCE(set->nodes[i]->refusal.fenced) == FENCED;
 	spin_unlock_irq(&set->lock);
-	return !node->config.witness && node->fenced == FENCED && gone >= set->map.layout.copies;
+	return !node->config.witness && node->refusal.fenced == FENCED &&
+	       gone >= set->map.layout.copies;
 }
 
 static void not_connected(struct dstb_node *node, int err, const char *why)
@@ -432,20 +432,20 @@ static void not_connected(struct dstb_node *node, int err, const char *why)
 	} else if (was_suspended(node)) {
 		lost(node, why, true);
 	}
-	node->tries++;
-	queue_delayed_work(node->set->workers->connect, &node->reconnect,
+	node->link.tries++;
+	queue_delayed_work(node->set->workers->connect, &node->link.reconnect,
 			   msecs_to_jiffies(retry_ms(node, err)));
 }
 
 /* One that breaks as soon as it is connected is left alone for longer and longer. */
 static void connected(struct dstb_node *node)
 {
-	if (time_after(jiffies, READ_ONCE(node->not_before) + msecs_to_jiffies(STEADY_MS)))
-		node->tries = 0;
+	if (time_after(jiffies, READ_ONCE(node->link.not_before) + msecs_to_jiffies(STEADY_MS)))
+		node->link.tries = 0;
 	else
-		node->tries++;
-	WRITE_ONCE(node->not_before,
-		   jiffies + msecs_to_jiffies(node->tries ? retry_ms(node, 0) : 0));
+		node->link.tries++;
+	WRITE_ONCE(node->link.not_before,
+		   jiffies + msecs_to_jiffies(node->link.tries ? retry_ms(node, 0) : 0));
 }
 
 /**
@@ -457,21 +457,21 @@ static void connected(struct dstb_node *node)
  */
 bool dstb_member_connect(struct dstb_node *node)
 {
-	unsigned long not_before = READ_ONCE(node->not_before);
+	unsigned long not_before = READ_ONCE(node->link.not_before);
 	struct netlink_ext_ack extack = {};
 	int err;
 
-	if (READ_ONCE(node->closing))
+	if (READ_ONCE(node->link.closing))
 		return false;
 	/* Somebody waits for that, whatever has become of the volume. */
-	if (READ_ONCE(node->leaving) && dstb_node_connections(node)) {
+	if (READ_ONCE(node->link.leaving) && dstb_node_connections(node)) {
 		leave_fn(node);
 		return false;
 	}
 	/* Without metadata it does not come back: it may have been asked twice to leave. */
 	if (READ_ONCE(node->set->client.dead) || !node->set->opts.metadata)
 		return false;
-	if (READ_ONCE(node->up) || node->suspended ||
+	if (READ_ONCE(node->up) || node->link.suspended ||
 	    (!node->config.path[0] && !node->config.addr.len))
 		return false;
 	/* It is tried again. From here on it may fail anew. */
@@ -480,22 +480,22 @@ bool dstb_member_connect(struct dstb_node *node)
 	/* A local disk is always opened again, which waits for its abandoned writes (R6). */
 	if (node->config.path[0] || !dstb_node_connections(node)) {
 		if (time_before(jiffies, not_before)) {
-			queue_delayed_work(node->set->workers->connect, &node->reconnect,
+			queue_delayed_work(node->set->workers->connect, &node->link.reconnect,
 					   not_before - jiffies);
 			return false;
 		}
 		/* That was about the session that is gone. */
-		WRITE_ONCE(node->leaving, false);
+		WRITE_ONCE(node->link.leaving, false);
 		err = node->ops->reopen(node, &extack);
 		if (err) {
 			not_connected(node, err, extack._msg ?: "can't connect");
 			return false;
 		}
-		WRITE_ONCE(node->fenced, 0);
+		WRITE_ONCE(node->refusal.fenced, 0);
 		connected(node);
 	}
 	/* Whoever ends what is under way, by force, may have been here before the new session. */
-	return !READ_ONCE(node->set->client.dead) && !READ_ONCE(node->closing);
+	return !READ_ONCE(node->set->client.dead) && !READ_ONCE(node->link.closing);
 }
 
 /**
@@ -507,8 +507,8 @@ bool dstb_member_connect(struct dstb_node *node)
 void dstb_member_reconnect(struct dstb_node *node)
 {
 	/* Something has happened: what was planned for later need not be waited for. */
-	if (node->set->opts.metadata && node->set->started && !READ_ONCE(node->closing))
-		mod_delayed_work(node->set->workers->connect, &node->reconnect,
+	if (node->set->opts.metadata && node->set->started && !READ_ONCE(node->link.closing))
+		mod_delayed_work(node->set->workers->connect, &node->link.reconnect,
 				 msecs_to_jiffies(RETRY_MIN_MS / 4));
 }
 
@@ -523,17 +523,17 @@ void dstb_member_reconnect(struct dstb_node *node)
  */
 void dstb_member_suspend(struct dstb_node *node)
 {
-	WRITE_ONCE(node->suspended, true);
-	cancel_delayed_work_sync(&node->reconnect);
+	WRITE_ONCE(node->link.suspended, true);
+	cancel_delayed_work_sync(&node->link.reconnect);
 	suspended(node, "by an administrator");
-	while (dstb_node_busy(node) && !READ_ONCE(node->closing))
+	while (dstb_node_busy(node) && !READ_ONCE(node->link.closing))
 		msleep(20);
-	cancel_delayed_work_sync(&node->reconnect);
+	cancel_delayed_work_sync(&node->link.reconnect);
 	/* Its target may have asked to leave just now: leave_fn(). */
-	mutex_lock(&node->link);
+	mutex_lock(&node->link.lock);
 	flush_last(node);
 	node->ops->close(node);
-	mutex_unlock(&node->link);
+	mutex_unlock(&node->link.lock);
 }
 
 /**
@@ -544,10 +544,10 @@ void dstb_member_suspend(struct dstb_node *node)
  */
 void dstb_member_resume(struct dstb_node *node)
 {
-	WRITE_ONCE(node->suspended, false);
-	WRITE_ONCE(node->not_before, jiffies);
-	node->tries = 0;
+	WRITE_ONCE(node->link.suspended, false);
+	WRITE_ONCE(node->link.not_before, jiffies);
+	node->link.tries = 0;
 	if (READ_ONCE(node->part) == DSTB_DATA_OUTDATED)
 		dstb_node_set_state(node, DST_NODE_STATE_CONNECTING, "");
-	mod_delayed_work(node->set->workers->connect, &node->reconnect, 0);
+	mod_delayed_work(node->set->workers->connect, &node->link.reconnect, 0);
 }

@@ -84,7 +84,7 @@ static bool is_bitmap(u64 sector, const void *data)
 /* Returns the first sector of the last MiB. */
 static u64 tail_of(const struct dstb_node *node)
 {
-	return round_down(node->size, node->lim.logical_block_size >> SECTOR_SHIFT) -
+	return round_down(node->disk.size, node->disk.lim.logical_block_size >> SECTOR_SHIFT) -
 	       DST_DISK_TAIL_SECTORS;
 }
 
@@ -135,12 +135,12 @@ static void prepare(struct dstb_node *node, struct dstb_super *super, struct dst
 	struct dstb_node_set *set = node->set;
 
 	super->label.promised = set->core->term;
-	super->sequence = ++node->super_seq;
+	super->sequence = ++node->disk.super_seq;
 	memset(buf, 0, bytes);
 	dstb_disk_encode(super, buf);
 	*raw = (struct dstb_raw) {
 		.node = node, .op = REQ_OP_WRITE, .fua = true, .joining = true,
-		.sector = (node->super_seq & 1) * DST_DISK_SUPER_SECTORS,
+		.sector = (node->disk.super_seq & 1) * DST_DISK_SUPER_SECTORS,
 		.nr_sectors = min_not_zero(bytes >> SECTOR_SHIFT, set->faults.super_sectors),
 		.buf = buf,
 	};
@@ -154,8 +154,8 @@ static void finish(const struct dstb_raw *raw)
 {
 	struct dstb_node *node = raw->node;
 
-	node->super_failed = raw->status && !node->super_failed;
-	node->super_seq -= node->super_failed;
+	node->disk.super_failed = raw->status && !node->disk.super_failed;
+	node->disk.super_seq -= node->disk.super_failed;
 }
 
 /**

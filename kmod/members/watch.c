@@ -67,11 +67,11 @@ void dstb_lease_wait(void)
 static void watch_local_disk(struct dstb_node *node, unsigned long answered, const char *reason)
 {
 	/* Pairs with dstb_node_bdev_track() */
-	struct dstb_disk_writes *writes = smp_load_acquire(&node->disk_writes);
+	struct dstb_disk_writes *writes = smp_load_acquire(&node->local.writes);
 
 	if (!writes || !dstb_node_may_give_up(node, DSTB_GIVE_UP_BROKEN))
 		return;
-	node->silent_since = answered;
+	node->local.silent_since = answered;
 	if (READ_ONCE(node->up)) {
 		dstb_member_lost(node, 0, reason);
 		dstb_member_reconnect(node);

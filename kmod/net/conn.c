@@ -139,7 +139,7 @@ static void tx_advance(struct dstb_conn *conn, size_t bytes)
 		if (!conn->tx_head)
 			conn->tx_tail = &conn->tx_head;
 		if (msg == READ_ONCE(conn->last))
-			conn->tx_ended = true;
+			conn->tx_state = DSTB_TX_ENDED;
 		conn->ops->sent(conn, msg);
 	}
 }
@@ -166,7 +166,7 @@ static void tx_locked(struct dstb_conn *conn)
 	u32 nr;
 
 	lockdep_assert_held(&conn->tx_lock);
-	if (conn->closed) {
+	if (conn->tx_state == DSTB_TX_CLOSED) {
 		tx_drop(conn);
 		return;
 	}
@@ -174,7 +174,7 @@ static void tx_locked(struct dstb_conn *conn)
 		struct msghdr msg = { .msg_flags = MSG_DONTWAIT | MSG_NOSIGNAL };
 
 		tx_collect(conn);
-		if (READ_ONCE(conn->broken) || conn->tx_ended)
+		if (READ_ONCE(conn->broken) || conn->tx_state != DSTB_TX_OPEN)
 			return;
 		nr = tx_describe(conn, &bytes, &lend, &more);
 		if (!nr)
@@ -193,7 +193,7 @@ static void tx_locked(struct dstb_conn *conn)
 			return;
 		}
 		if (ret < 0) {
-			conn->tx_ended = true;
+			conn->tx_state = DSTB_TX_ENDED;
 			/* First what the peer said before it closed: BYE, perhaps; rx_work_fn() */
 			smp_store_release(&conn->tx_error, -ret);
 			queue_work_on(conn->cpu, conn->wq, &conn->rx_work);
@@ -393,7 +393,7 @@ static bool rx_read_sock(struct dstb_conn *conn)
 		return false;
 	WRITE_ONCE(conn->rx_stamp, jiffies);
 	ret = conn->sock->ops->read_sock(conn->sock->sk, &desc, rx_actor);
-	if (conn->tls)
+	if (conn->rx_mode == DSTB_RX_TLS)
 		rx_tls_done(conn, ret);
 	if (conn->ops->received)
 		conn->ops->received(conn);
@@ -459,16 +459,16 @@ static void rx_work_fn(struct work_struct *work)
 	int tx_error;
 	bool more;
 
-	if (conn->reads_sock)
+	if (conn->rx_mode != DSTB_RX_RECVMSG)
 		lock_sock(sk);
 	/* What came before sending failed is there by now: this, then what there is to receive. */
 	tx_error = smp_load_acquire(&conn->tx_error); /* pairs with tx_locked() */
 	if (conn->rx_paused && !READ_ONCE(conn->broken))
 		rx_header(conn);
-	more = conn->reads_sock ? rx_read_sock(conn) : rx_recvmsg(conn);
+	more = conn->rx_mode != DSTB_RX_RECVMSG ? rx_read_sock(conn) : rx_recvmsg(conn);
 	if (!more && tx_error)
 		dstb_conn_fail(conn, "sending failed (error %d)", tx_error);
-	if (conn->reads_sock) {
+	if (conn->rx_mode != DSTB_RX_RECVMSG) {
 		if (!more && !conn->rx_paused)
 			rx_check_end(conn);
 		release_sock(sk);
@@ -504,7 +504,7 @@ static void conn_data_ready(struct sock *sk)
 		 * Called for the backlog, too, by who owns the socket, without its spinlock: then
 		 * the work item does it.
 		 */
-		if (!conn->reads_sock || conn->tls || sock_owned_by_user_nocheck(sk) ||
+		if (conn->rx_mode != DSTB_RX_READ_SOCK || sock_owned_by_user_nocheck(sk) ||
 		    rx_read_sock(conn))
 			queue_work_on(conn->cpu, conn->wq, &conn->rx_work);
 	}
@@ -518,7 +518,7 @@ static void conn_write_space(struct sock *sk)
 	read_lock_bh(&sk->sk_callback_lock);
 	conn = sk->sk_user_data;
 	/* TLS may have the rest of a record to send. */
-	if (conn && conn->tls)
+	if (conn && conn->rx_mode == DSTB_RX_TLS)
 		conn->saved_write_space(sk);
 	if (conn && sk_stream_is_writeable(sk)) {
 		clear_bit(SOCK_NOSPACE, &sk->sk_socket->flags);
@@ -596,8 +596,11 @@ void dstb_conn_start(struct dstb_conn *conn, struct socket *sock)
 	conn->sock = sock;
 	conn->rx_stamp = jiffies;
 	conn->may_lend = dstb_transport_may_lend(sock);
-	conn->reads_sock = sk->sk_protocol == IPPROTO_TCP && sock->ops->read_sock;
-	conn->tls = conn->reads_sock && inet_csk_has_ulp(sk) && sock->file;
+	if (sk->sk_protocol != IPPROTO_TCP || !sock->ops->read_sock)
+		conn->rx_mode = DSTB_RX_RECVMSG;
+	else
+		conn->rx_mode = inet_csk_has_ulp(sk) &&
+				sock->file ? DSTB_RX_TLS : DSTB_RX_READ_SOCK;
 	if (sk->sk_protocol == IPPROTO_MPTCP) {
 		init_waitqueue_func_entry(&conn->tx_wait, conn_woken);
 		add_wait_queue(sk_sleep(sk), &conn->tx_wait);
@@ -696,7 +699,7 @@ void dstb_conn_close(struct dstb_conn *conn)
 	disable_work_sync(&conn->rx_work);
 
 	mutex_lock(&conn->tx_lock);
-	conn->closed = true;
+	conn->tx_state = DSTB_TX_CLOSED;
 	/*
 	 * With no linger the close is a disconnect: the send queue is thrown away, and pages go
 	 * back (R10).

@@ -71,18 +71,29 @@ struct dstb_conn_ops {
 	void (*broken)(struct dstb_conn *conn);
 };
 
+/* How a connection receives. */
+enum dstb_rx_mode {
+	DSTB_RX_RECVMSG,	/* only in its rx_work */
+	DSTB_RX_READ_SOCK,	/* also in the socket's data_ready callback */
+	DSTB_RX_TLS,		/* with read_sock, but only in its rx_work: decrypting may sleep */
+};
+
+enum dstb_tx_state {
+	DSTB_TX_OPEN,
+	DSTB_TX_ENDED,		/* nothing more is sent, after BYE or an error */
+	DSTB_TX_CLOSED,		/* the socket is gone */
+};
+
 /**
  * struct dstb_conn - a connection
  * @ops:	what it is used for
  * @sock:	its socket; released by dstb_conn_close(), under @tx_lock
  * @wq:		where its work runs
  * @cpu:	on which CPU
- * @reads_sock:	the family lets data be taken in its data_ready callback
- * @tls:	the socket is encrypted; receiving may sleep then, so only @rx_work does it
+ * @rx_mode:	how it receives
  * @may_lend:	pages may be lent to the socket
  * @broken:	set once by dstb_conn_fail()
  * @violated:	it broke because the peer broke the protocol
- * @closed:	nothing is sent any more
  * @last:	BYE, once it is to be said: it should still reach the peer, and nothing is sent
  *		after it
  * @reason:	why it broke; stable once @broken is set and ops->broken was called
@@ -92,9 +103,9 @@ struct dstb_conn_ops {
  * @tx_head:	messages being sent, oldest first
  * @tx_tail:	where the next one goes
  * @tx_vecs:	describes what one sendmsg sends, DSTB_TX_VECS pieces
- * @tx_ended:	nothing is sent any more
- * @tx_error:	why, where that is the socket's error, positive: the connection breaks when what
- *		has come in is received (by @rx_work, which reads this without the lock)
+ * @tx_state:	whether it still sends
+ * @tx_error:	why it does not, if that is the socket's error, positive: the connection breaks when
+ *		what has come in is received (by @rx_work, which reads this without the lock)
  * @tx_work:	sends when nobody else can
  * @rx_work:	receives when data_ready can't; sees the end
  * @rx_hdr:	header being received. This and the rest is protected by the socket lock (by
@@ -117,12 +128,10 @@ struct dstb_conn {
 	struct socket *sock;
 	struct workqueue_struct *wq;
 	int cpu;
-	bool reads_sock;
-	bool tls;
+	enum dstb_rx_mode rx_mode;
 	bool may_lend;
 	unsigned long broken;
 	bool violated;
-	bool closed;
 	struct dstb_msg *last;
 	char reason[DSTB_CONN_REASON];
 	unsigned long rx_stamp;
@@ -132,7 +141,7 @@ struct dstb_conn {
 	struct dstb_msg *tx_head;
 	struct dstb_msg **tx_tail;
 	struct bio_vec *tx_vecs;
-	bool tx_ended;
+	enum dstb_tx_state tx_state;
 	int tx_error;
 	struct work_struct tx_work;
 

@@ -20,7 +20,7 @@ static void leave(void *arg, u32 status, const char *why)
 {
 	struct dstb_node *node = arg;
 
-	WRITE_ONCE(node->leave_status, status);
+	WRITE_ONCE(node->local.leave_status, status);
 	node->set->ops->session.leaving(node);
 }
 
@@ -31,18 +31,18 @@ static void release_session(void *attached)
 
 static void export_close(struct dstb_node *node)
 {
-	struct dstb_local_session *attached = node->attached;
+	struct dstb_local_session *attached = node->local.attached;
 
 	if (!attached)
 		return;
 	/* What is with the device ends by its own limits; then it is somebody else's. */
-	WRITE_ONCE(node->bdev, NULL);
+	WRITE_ONCE(node->local.bdev, NULL);
 	while (dstb_node_busy(node))
 		msleep(20);
-	dstb_device_unlink(node->set->device, &node->bdev_link);
-	node->attached = NULL;
+	dstb_device_unlink(node->set->device, &node->local.link);
+	node->local.attached = NULL;
 	dstb_export_leave(attached, node->set->client.vain);
-	dstb_disk_writes_close(xchg(&node->disk_writes, NULL), release_session, attached);
+	dstb_disk_writes_close(xchg(&node->local.writes, NULL), release_session, attached);
 }
 
 /* The second session of a volume would take the place of the first. */
@@ -54,7 +54,7 @@ static bool same_twice(const struct dstb_node *node, struct netlink_ext_ack *ext
 
 	rcu_read_lock();
 	for (i = 0; !twice && (other = dstb_nodes_at(node->set, i)); i++) {
-		twice = other != node && READ_ONCE(other->attached) &&
+		twice = other != node && READ_ONCE(other->local.attached) &&
 			!strcmp(other->config.path, node->config.path);
 		if (twice)
 			dstb_set_error_msg(extack, "nodes %u and %u are the same export, '%s'",
@@ -73,28 +73,28 @@ static int export_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 
 	if (same_twice(node, extack))
 		return -EEXIST;
-	WRITE_ONCE(node->leave_status, 0);
-	takeover = set->opts.takeover && !READ_ONCE(node->taken);
+	WRITE_ONCE(node->local.leave_status, 0);
+	takeover = set->opts.takeover && !READ_ONCE(node->link.taken);
 	attached = dstb_export_attach(&set->client, export_name(node), dstb_node_role(node),
 				      takeover, leave, node, extack);
 	if (IS_ERR(attached))
 		return PTR_ERR(attached);
-	node->attached = attached;
-	node->bdev = dstb_export_bdev(attached);
+	node->local.attached = attached;
+	node->local.bdev = dstb_export_bdev(attached);
 	dstb_node_bdev_track(node);
-	dstb_device_link(node->set->device, &node->bdev_link, node->bdev);
+	dstb_device_link(node->set->device, &node->local.link, node->local.bdev);
 	dstb_node_bdev_limits(node);
 	return 0;
 }
 
 static u32 export_connections(const struct dstb_node *node)
 {
-	return READ_ONCE(node->attached) ? 1 : 0;
+	return READ_ONCE(node->local.attached) ? 1 : 0;
 }
 
 static u64 export_instance(const struct dstb_node *node)
 {
-	return node->attached ? dstb_export_instance(node->attached) : 0;
+	return node->local.attached ? dstb_export_instance(node->local.attached) : 0;
 }
 
 const struct dstb_node_ops dstb_node_export_ops = {

@@ -27,7 +27,7 @@ static int same_twice(const struct dstb_node *node, dev_t dev, struct netlink_ex
 	/* A block_device is freed after a grace period. */
 	rcu_read_lock();
 	for (i = 0; !err && (other = dstb_nodes_at(set, i)); i++) {
-		const struct block_device *bdev = READ_ONCE(other->bdev);
+		const struct block_device *bdev = READ_ONCE(other->local.bdev);
 
 		if (other == node || !bdev || bdev->bd_dev != dev)
 			continue;
@@ -95,17 +95,17 @@ static void release_file(void *file)
 
 static void local_close(struct dstb_node *node)
 {
-	struct file *file = node->bdev_file;
+	struct file *file = node->local.file;
 
 	if (!file)
 		return;
 	/* What is with the device ends by its own limits; then it may go away. */
-	WRITE_ONCE(node->bdev, NULL);
+	WRITE_ONCE(node->local.bdev, NULL);
 	while (dstb_node_busy(node))
 		msleep(20);
-	dstb_device_unlink(node->set->device, &node->bdev_link);
-	node->bdev_file = NULL;
-	dstb_disk_writes_close(xchg(&node->disk_writes, NULL), release_file, file);
+	dstb_device_unlink(node->set->device, &node->local.link);
+	node->local.file = NULL;
+	dstb_disk_writes_close(xchg(&node->local.writes, NULL), release_file, file);
 }
 
 /**
@@ -116,9 +116,10 @@ static void local_close(struct dstb_node *node)
  */
 void dstb_node_bdev_track(struct dstb_node *node)
 {
-	node->dev = node->bdev->bd_dev;
+	node->local.dev = node->local.bdev->bd_dev;
 	/* Its members first: pairs with watch_local_disk() */
-	smp_store_release(&node->disk_writes, dstb_disk_writes_open(node->dev, dstb_node_pend));
+	smp_store_release(&node->local.writes,
+			  dstb_disk_writes_open(node->local.dev, dstb_node_pend));
 }
 
 /**
@@ -127,10 +128,10 @@ void dstb_node_bdev_track(struct dstb_node *node)
  */
 void dstb_node_bdev_limits(struct dstb_node *node)
 {
-	node->size = bdev_nr_sectors(node->bdev);
-	node->lim = bdev_get_queue(node->bdev)->limits;
-	node->volatile_cache = bdev_write_cache(node->bdev);
-	node->read_only = bdev_read_only(node->bdev);
+	node->disk.size = bdev_nr_sectors(node->local.bdev);
+	node->disk.lim = bdev_get_queue(node->local.bdev)->limits;
+	node->disk.volatile_cache = bdev_write_cache(node->local.bdev);
+	node->disk.read_only = bdev_read_only(node->local.bdev);
 }
 
 /**
@@ -141,7 +142,8 @@ void dstb_node_bdev_limits(struct dstb_node *node)
  */
 u32 dstb_node_depth(const struct dstb_node *node)
 {
-	const struct dstb_client *below = node->bdev ? dstb_client_of(node->bdev) : NULL;
+	const struct dstb_client *below = node->local.bdev ? dstb_client_of(node->local.bdev) :
+		NULL;
 
 	return below ? below->depth : 0;
 }
@@ -169,16 +171,16 @@ static int bdev_suits(const struct dstb_node *node, struct netlink_ext_ack *exta
 	const struct dstb_node_set *set = node->set;
 	const char *why = NULL;
 
-	if (node->size < dstb_node_min_size(node)) {
+	if (node->disk.size < dstb_node_min_size(node)) {
 		dstb_set_error_msg(extack, "%s is too small: %llu bytes, at least %llu are needed",
-				   node->config.path, (u64)node->size << 9,
+				   node->config.path, (u64)node->disk.size << 9,
 				   dstb_node_min_size(node) << 9);
 		return -EMEDIUMTYPE;
 	}
 	if (dstb_node_depth(node) >= DSTB_MAX_DEPTH)
 		why = "is a volume that is stacked too deeply";
 	else if (!node->config.witness && set->started &&
-		 node->lim.logical_block_size > set->map.layout.block_size)
+		 node->disk.lim.logical_block_size > set->map.layout.block_size)
 		why = "has larger blocks than the volume";
 	if (!why)
 		return 0;
@@ -209,11 +211,11 @@ static int local_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 	int err = 0;
 
 	/* The node is the holder: exclusive, against other nodes of the volume, too. */
-	if (node->dev) {
-		err = same_twice(node, node->dev, extack);
+	if (node->local.dev) {
+		err = same_twice(node, node->local.dev, extack);
 		if (err)
 			return err;
-		file = bdev_file_open_by_dev(node->dev, mode, node, NULL);
+		file = bdev_file_open_by_dev(node->local.dev, mode, node, NULL);
 	} else {
 		err = open_path(node, mode, &file, extack);
 		if (err)
@@ -221,15 +223,15 @@ static int local_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 	}
 	if (IS_ERR(file))
 		return open_error(node->config.path, node->index, PTR_ERR(file), extack);
-	node->bdev_file = file;
-	node->bdev = file_bdev(file);
+	node->local.file = file;
+	node->local.bdev = file_bdev(file);
 	dstb_node_bdev_track(node);
 	/* The disk may still be claimed by a freed node that had the address of this one. */
-	if (dstb_disk_hangs(node->dev)) {
+	if (dstb_disk_hangs(node->local.dev)) {
 		local_close(node);
 		return open_error(node->config.path, node->index, -EBUSY, extack);
 	}
-	if (bdev_is_zoned(node->bdev)) {
+	if (bdev_is_zoned(node->local.bdev)) {
 		dstb_set_error_msg(extack, "node %u: %s is a zoned device, which can't be a node",
 				   node->index, node->config.path);
 		local_close(node);
@@ -238,11 +240,11 @@ static int local_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 	dstb_node_bdev_limits(node);
 	/* Nobody is above a volume that is still being made. */
 	if (READ_ONCE(node->set->started))
-		err = dstb_chain_check(node->set, node->bdev, extack);
+		err = dstb_chain_check(node->set, node->local.bdev, extack);
 	if (err)
 		local_close(node);
 	else
-		dstb_device_link(node->set->device, &node->bdev_link, node->bdev);
+		dstb_device_link(node->set->device, &node->local.link, node->local.bdev);
 	return err;
 }
 
@@ -259,13 +261,13 @@ int dstb_node_bdev_reopen(struct dstb_node *node, struct netlink_ext_ack *extack
 	int err;
 
 	/* It may have been switched on since the device was let in. */
-	if (node->bdev && bdev_write_cache(node->bdev) &&
-	    node->instance == node->ops->instance(node))
-		WRITE_ONCE(node->had_cache, true);
+	if (node->local.bdev && bdev_write_cache(node->local.bdev) &&
+	    node->disk.instance == node->ops->instance(node))
+		WRITE_ONCE(node->disk.had_cache, true);
 	node->ops->close(node);
-	if (dstb_disk_hangs(node->dev)) {
+	if (dstb_disk_hangs(node->local.dev)) {
 		dstb_set_error_msg(extack, "no answer for %u s: %s has not ended earlier writes",
-				   jiffies_to_msecs(jiffies - node->silent_since) / 1000,
+				   jiffies_to_msecs(jiffies - node->local.silent_since) / 1000,
 				   node->config.path);
 		return -ETIMEDOUT;
 	}
@@ -317,7 +319,7 @@ static struct bio *write_bio(struct dstb_leg *leg)
 void dstb_node_bdev_start(struct dstb_leg *leg)
 {
 	struct dstb_request *req = leg->req;
-	struct block_device *bdev = READ_ONCE(leg->node->bdev);
+	struct block_device *bdev = READ_ONCE(leg->node->local.bdev);
 	struct bio *bio = &leg->bio;
 
 	/* Who wants a digest reads, and makes it himself. */
@@ -330,7 +332,7 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 		dstb_node_pend(leg);
 		return;
 	}
-	if (req->op != REQ_OP_READ && leg->node->set->has_bitmap && leg->node->disk_writes)
+	if (req->op != REQ_OP_READ && leg->node->set->has_bitmap && leg->node->local.writes)
 		bio = write_bio(leg);
 	if (req->op == REQ_OP_FLUSH) {
 		bio_init(bio, bdev, NULL, 0, REQ_OP_WRITE | REQ_PREFLUSH | REQ_SYNC);
@@ -347,7 +349,7 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 		bio->bi_iter.bi_sector = leg->sector;
 	}
 	if (bio != &leg->bio) {
-		dstb_disk_write_submit(leg->node->disk_writes, bio, leg);
+		dstb_disk_write_submit(leg->node->local.writes, bio, leg);
 		return;
 	}
 	bio->bi_private = leg;
@@ -358,7 +360,7 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 /* One that was pulled out and is back has another number, and need not have what was cached. */
 static u64 local_instance(const struct dstb_node *node)
 {
-	return node->bdev ? node->bdev->bd_disk->diskseq : 0;
+	return node->local.bdev ? node->local.bdev->bd_disk->diskseq : 0;
 }
 
 const struct dstb_node_ops dstb_node_local_ops = {

@@ -80,10 +80,136 @@ struct dstb_node_ops {
 };
 
 /**
+ * struct dstb_node_disk - the disk of a node
+ * @size:	of the medium, in sectors
+ * @lim:	its queue limits, as first opened
+ * @max_sectors: longest leg it takes, in sectors; 0: any
+ * @volatile_cache: a flush means something to it; as it was when it was opened
+ * @read_only:	takes no writes
+ * @had_cache:	it has acknowledged what may be in a volatile cache, or was, and it is believed to
+ *		have; whatever it has now
+ * @instance:	of the export or the disk, when it was last in service
+ * @uuid:	of the medium
+ * @super_seq:	sequence number of the superblock written last
+ * @super_failed: the next one failed in its place
+ */
+struct dstb_node_disk {
+	u64 size;
+	struct queue_limits lim;
+	u32 max_sectors;
+	bool volatile_cache;
+	bool read_only;
+	bool had_cache;
+	u64 instance;
+	uuid_t uuid;
+	u64 super_seq;
+	bool super_failed;
+};
+
+/**
+ * struct dstb_node_local - a disk or an export of this kernel
+ * @dev:	the device's number, once it was opened: kernel threads have no root to look
+ *		its path up in (since 7.0)
+ * @file:	the device, open
+ * @bdev:	the device
+ * @link:	shows @bdev below the volume in sysfs
+ * @writes:	writes that can be abandoned, or NULL; freed after an RCU grace period
+ * @silent_since: what the node's @answered was when its writes were abandoned
+ * @attached:	local export: what it is attached by
+ * @leave_status: local export: enum dst_wire_status, why it is to be left; 0: it is not
+ */
+struct dstb_node_local {
+	dev_t dev;
+	struct file *file;
+	struct block_device *bdev;
+	struct dstb_device_link link;
+	struct dstb_disk_writes *writes;
+	unsigned long silent_since;
+	struct dstb_local_session *attached;
+	u32 leave_status;
+};
+
+/**
+ * struct dstb_node_link - how and when a node is connected
+ * @lock:	held by who connects it, looks at its medium, or closes it
+ * @look:	it is connected, or will be, as a reader: only its medium is to be looked at. Under
+ *		@lock, or while the volume is made
+ * @taken:	it has been in service: who has it now, if it is not us, has taken it from us
+ * @suspended:	by the operator: is not connected again
+ * @leaving:	its target has asked to do without it
+ * @closing:	no reconnect is begun any more
+ * @reconnect:	connects it again
+ * @tries:	attempts to connect since it was lost, and sessions that broke at once
+ * @not_before:	jiffies; it is not connected again before
+ */
+struct dstb_node_link {
+	struct mutex lock; /* connecting, closing */
+	bool look;
+	bool taken;
+	bool suspended;
+	bool leaving;
+	bool closing;
+	struct delayed_work reconnect;
+	u32 tries;
+	unsigned long not_before;
+};
+
+/**
+ * struct dstb_node_grace - how long requests wait for a lost node
+ * @work:	ends the time that it is waited for
+ * @end:	jiffies then
+ * @time:	how long it may be missing, in jiffies: the volume's, or what the policy said last
+ * @asks:	@work is to ask the policy for it
+ * @back:	jiffies when it was let in
+ */
+struct dstb_node_grace {
+	struct delayed_work work;
+	unsigned long end;
+	unsigned long time;
+	bool asks;
+	unsigned long back;
+};
+
+/**
+ * struct dstb_node_refusal - why a node is kept out of service
+ * @apart:	it was refused because it was written apart: its data may be thrown away
+ * @discard:	what it has that was written apart is to be thrown away
+ * @dropped:	an error has put it out: the policy is to be asked
+ * @fenced:	how often in a row its target has refused us, who have been fenced there; 2: or more
+ */
+struct dstb_node_refusal {
+	bool apart;
+	bool discard;
+	bool dropped;
+	u8 fenced;
+};
+
+/**
+ * struct dstb_node_sync - the resync of a node
+ * @lacks:	while it is syncing, a bit for each region that it has not got. Made before it
+ *		begins, kept until the node goes
+ * @gen:	one more each time that it is not ready any more, and that it is found that it need
+ *		not have what it had: dstb_node_doubt()
+ * @total:	regions that @lacks began with
+ * @done:	regions that it got since
+ * @same:	sectors of the regions that it got since, that were found the same and not copied
+ * @stamp:	jiffies when its resync began
+ */
+struct dstb_node_sync {
+	unsigned long *lacks;
+	u32 gen;
+	u32 total;
+	u32 done;
+	u64 same;
+	unsigned long stamp;
+};
+
+/**
  * struct dstb_node - a member of a volume
  * @set:	the nodes of its volume
  * @index:	its place in it, 0..nr_nodes-1
  * @ops:	its kind
+ * @session:	remote: the session; RCU for who starts a leg
  * @config:	where it is
  * @state:	enum dst_node_state; changed by dstb_node_set_state() only, read anywhere
  * @lock:	protects changes of @state, @reason, @loss, @part, @ready, @impatient, @pending;
@@ -94,71 +220,28 @@ struct dstb_node_ops {
  * @part:	enum dstb_data_state; read anywhere
  * @up:		it votes, and metadata may be written to it. Read anywhere
  * @ready:	legs may be started; else they wait in @pending. Read anywhere
+ * @recorded:	superblocks may say that it is in sync. Read by who ends writes
+ * @sure:	a quorum of them does
  * @impatient:	legs do not wait, they fail
  * @pending:	legs that wait for it
  * @nr_pending:	how many
  * @pend_work:	starts them
- * @size:	of the medium, in sectors
  * @data_sectors: of the data area: what the layout may use; what it was made with, whatever medium
  *		is in its place
- * @lim:	its queue limits, as first opened
- * @max_sectors: longest leg it takes, in sectors; 0: any
- * @volatile_cache: a flush means something to it; as it was when it was opened
- * @read_only:	takes no writes
  * @stats:	its counters
  * @answered:	jiffies when it last ended a leg, or had none
- * @silent_since: what @answered was when its writes were abandoned
- * @dev:	local: the device's number, once it was opened: kernel threads have no root to look
- *		its path up in (since 7.0)
- * @bdev_file:	local: the device, open
- * @bdev:	local: the device
- * @bdev_link:	local: shows @bdev below the volume in sysfs
- * @disk_writes: local: writes that can be abandoned, or NULL; freed after an RCU grace period
- * @session:	remote: the session; RCU for who starts a leg
- * @attached:	local export: what it is attached by
- * @leave_status: local export: enum dst_wire_status, why it is to be left; 0: it is not
- *
- * Of volumes with metadata (members/link.c; what is not said to be read elsewhere is its worker's):
- * @uuid:	of the medium
- * @super_seq:	sequence number of the superblock written last
- * @super_failed: the next one failed in its place
- * @recorded:	superblocks may say that it is in sync. Read by who ends writes
- * @sure:	a quorum of them does
- * @link:	held by who connects it, looks at its medium, or closes it
- * @instance:	of the export or the disk, when it was last in service
- * @lacks:	while it is syncing, a bit for each region that it has not got. Made before it
- *		begins, kept until the node goes
- * @sync_total:	regions that @lacks began with
- * @sync_done:	regions that it got since
- * @sync_same:	sectors of the regions that it got since, that were found the same and not copied
- * @sync_stamp:	jiffies when its resync began
- * @sync_gen:	one more each time that it is not ready any more, and that it is found that it need
- *		not have what it had: dstb_node_doubt()
- * @look:	it is connected, or will be, as a reader: only its medium is to be looked at. Under
- *		@link, or while the volume is made
- * @taken:	it has been in service: who has it now, if it is not us, has taken it from us
- * @had_cache:	it has acknowledged what may be in a volatile cache, or was, and it is believed to
- *		have; whatever it has now
- * @apart:	it was refused because it was written apart: its data may be thrown away
- * @fenced:	how often in a row its target has refused us, who have been fenced there; 2: or more
- * @reconnect:	connects it again
- * @grace_work:	ends the time that it is waited for
- * @grace_end:	jiffies then
- * @grace:	how long it may be missing, in jiffies: the volume's, or what the policy said last
- * @grace_asks:	@grace_work is to ask the policy for it
- * @back:	jiffies when it was let in
- * @tries:	attempts to connect since it was lost, and sessions that broke at once
- * @not_before:	jiffies; it is not connected again before
- * @suspended:	by the operator: is not connected again
- * @leaving:	its target has asked to do without it
- * @dropped:	an error has put it out: the policy is to be asked
- * @discard:	what it has that was written apart is to be thrown away
- * @closing:	no reconnect is begun any more
+ * @link:	how and when the node is connected
+ * @grace:	how long requests wait for a lost node
+ * @refusal:	why the node is kept out of service
+ * @sync:	the resync of the node
+ * @local:	a disk or an export of this kernel
+ * @disk:	the disk of the node
  */
 struct dstb_node {
 	struct dstb_node_set *set;
 	u32 index;
 	const struct dstb_node_ops *ops;
+	struct dstb_session __rcu *session;
 	struct dstb_node_config config;
 	u32 state;
 	spinlock_t lock; /* protects state, reason, loss, part, ready, pending */
@@ -168,59 +251,21 @@ struct dstb_node {
 	u8 part;
 	bool up;
 	bool ready;
+	bool recorded;
+	bool sure;
 	bool impatient;
 	struct list_head pending;
 	u32 nr_pending;
 	struct work_struct pend_work;
-	u64 size;
 	u64 data_sectors;
-	struct queue_limits lim;
-	u32 max_sectors;
-	bool volatile_cache;
-	bool read_only;
 	struct dstb_node_stats stats;
 	unsigned long answered;
-	unsigned long silent_since;
-	dev_t dev;
-	struct file *bdev_file;
-	struct block_device *bdev;
-	struct dstb_device_link bdev_link;
-	struct dstb_disk_writes *disk_writes;
-	struct dstb_session __rcu *session;
-	struct dstb_local_session *attached;
-	u32 leave_status;
-
-	uuid_t uuid;
-	u64 super_seq;
-	bool super_failed;
-	bool recorded;
-	bool sure;
-	struct mutex link; /* connecting, closing */
-	u64 instance;
-	unsigned long *lacks;
-	u32 sync_total;
-	u32 sync_done;
-	u64 sync_same;
-	unsigned long sync_stamp;
-	u32 sync_gen;
-	bool look;
-	bool taken;
-	bool had_cache;
-	bool apart;
-	u8 fenced;
-	struct delayed_work reconnect;
-	struct delayed_work grace_work;
-	unsigned long grace_end;
-	unsigned long grace;
-	bool grace_asks;
-	unsigned long back;
-	u32 tries;
-	unsigned long not_before;
-	bool suspended;
-	bool leaving;
-	bool dropped;
-	bool discard;
-	bool closing;
+	struct dstb_node_link link;
+	struct dstb_node_grace grace;
+	struct dstb_node_refusal refusal;
+	struct dstb_node_sync sync;
+	struct dstb_node_local local;
+	struct dstb_node_disk disk;
 };
 
 static inline u32 dstb_node_in_flight(const struct dstb_node *node)
@@ -235,13 +280,13 @@ static inline u32 dstb_node_in_flight(const struct dstb_node *node)
  */
 static inline void dstb_node_look_first(struct dstb_node *node)
 {
-	node->look = node->ops->connections;
+	node->link.look = node->ops->connections;
 }
 
 /* enum dst_role, how it is opened */
 static inline u32 dstb_node_role(const struct dstb_node *node)
 {
-	return node->look ? DST_ROLE_READER : node->set->opts.role;
+	return node->link.look ? DST_ROLE_READER : node->set->opts.role;
 }
 
 /* Returns how many sectors of data fit on a disk of @size sectors. */
@@ -272,7 +317,7 @@ static inline bool dstb_node_in_sync(const struct dstb_node *node)
  */
 static inline bool dstb_node_may_cache(const struct dstb_node *node)
 {
-	return node->volatile_cache || READ_ONCE(node->had_cache) || node->config.path[0];
+	return node->disk.volatile_cache || READ_ONCE(node->disk.had_cache) || node->config.path[0];
 }
 
 /* Does it have this region? */
@@ -281,14 +326,14 @@ static inline bool dstb_node_has(const struct dstb_node *node, u32 region)
 	u8 part = smp_load_acquire(&node->part); /* then @lacks: pairs with dstb_node_set_part() */
 
 	return likely(part == DSTB_DATA_IN_SYNC) ||
-	       (part == DSTB_DATA_SYNCING && !test_bit(region, node->lacks));
+	       (part == DSTB_DATA_SYNCING && !test_bit(region, node->sync.lacks));
 }
 
 /* What was found on it need not be there any more. With the lock of the node set. */
 static inline void dstb_node_doubt(struct dstb_node *node)
 {
 	/* After its part, and whether it is ready: pairs with dstb_leg_may_read() */
-	smp_store_release(&node->sync_gen, node->sync_gen + 1);
+	smp_store_release(&node->sync.gen, node->sync.gen + 1);
 }
 
 extern const struct dstb_node_ops dstb_node_local_ops;
@@ -306,7 +351,7 @@ static inline bool dstb_leg_may_start(const struct dstb_leg *leg)
 static inline bool dstb_leg_may_read(struct dstb_leg *leg)
 {
 	/* Then its part, and whether it is ready: pairs with dstb_node_doubt() */
-	leg->sync_gen = smp_load_acquire(&leg->node->sync_gen);
+	leg->sync_gen = smp_load_acquire(&leg->node->sync.gen);
 	return dstb_node_has(leg->node, leg->req->region);
 }
 

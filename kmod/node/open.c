@@ -8,23 +8,24 @@
 
 static int check_size(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
-	if (node->size < DSTB_MIN_SECTORS) {
+	if (node->disk.size < DSTB_MIN_SECTORS) {
 		dstb_set_error_msg(extack,
 				   "node %u is too small: %llu bytes, at least %llu are needed",
-				   node->index, (u64)node->size << 9, (u64)DSTB_MIN_SECTORS << 9);
+				   node->index, (u64)node->disk.size << 9,
+				   (u64)DSTB_MIN_SECTORS << 9);
 		return -ENOSPC;
 	}
-	if (node->size > DSTB_MAX_SECTORS) {
+	if (node->disk.size > DSTB_MAX_SECTORS) {
 		dstb_set_error_msg(extack, "node %u has %llu sectors, the maximum is %llu",
-				   node->index, node->size, DSTB_MAX_SECTORS);
+				   node->index, node->disk.size, DSTB_MAX_SECTORS);
 		return -EFBIG;
 	}
-	if (node->read_only && !node->set->opts.read_only && !node->look) {
+	if (node->disk.read_only && !node->set->opts.read_only && !node->link.look) {
 		dstb_set_error_msg(extack, "node %u is read-only: create the volume --read-only",
 				   node->index);
 		return -EROFS;
 	}
-	node->data_sectors = dstb_node_room(node->size);
+	node->data_sectors = dstb_node_room(node->disk.size);
 	return 0;
 }
 
@@ -64,7 +65,7 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 	node->since = jiffies;
 	spin_lock_init(&node->lock);
 	node->answered = jiffies;
-	mutex_init(&node->link);
+	mutex_init(&node->link.lock);
 	INIT_LIST_HEAD(&node->pending);
 	INIT_WORK(&node->pend_work, dstb_node_pend_work);
 	set->ops->init_node(node);
@@ -103,9 +104,9 @@ int dstb_node_open(struct dstb_node *node, struct netlink_ext_ack *extack)
  */
 int dstb_node_own(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
-	node->look = false;
+	node->link.look = false;
 	/* That was about the session that only read. */
-	WRITE_ONCE(node->leaving, false);
+	WRITE_ONCE(node->link.leaving, false);
 	return node->ops->reopen(node, extack);
 }
 
@@ -118,6 +119,6 @@ int dstb_node_own(struct dstb_node *node, struct netlink_ext_ack *extack)
 void dstb_node_destroy(struct dstb_node *node)
 {
 	node->ops->close(node);
-	kvfree(node->lacks);
+	kvfree(node->sync.lacks);
 	kfree(node);
 }

@@ -16,7 +16,7 @@ static struct dstb_session *open_session(struct dstb_node *node, struct netlink_
 		.addr = &node->config.addr, .export = node->config.export,
 		.role = dstb_node_role(node), .connections = set->opts.connections,
 		.io_timeout_ms = set->opts.io_timeout_ms, .metadata = set->opts.metadata,
-		.takeover = set->opts.takeover && !READ_ONCE(node->taken),
+		.takeover = set->opts.takeover && !READ_ONCE(node->link.taken),
 		.lease = &set->has_bitmap, .faults = &set->faults,
 	};
 
@@ -51,11 +51,11 @@ int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_con
 
 static void take_limits(struct dstb_node *node, const struct dstb_session *session)
 {
-	node->size = session->limits.size;
-	node->max_sectors = session->limits.max_request >> 9;
-	node->volatile_cache = session->device & DST_WIRE_DEV_VWC;
-	node->read_only = session->limits.read_only;
-	node->lim = session->lim;
+	node->disk.size = session->limits.size;
+	node->disk.max_sectors = session->limits.max_request >> 9;
+	node->disk.volatile_cache = session->device & DST_WIRE_DEV_VWC;
+	node->disk.read_only = session->limits.read_only;
+	node->disk.lim = session->lim;
 }
 
 static int remote_open(struct dstb_node *node, struct netlink_ext_ack *extack)
@@ -114,7 +114,7 @@ static int suits(const struct dstb_node *node, const struct dstb_session *sessio
 				   (u64)lim->size << 9, dstb_node_min_size(node) << 9);
 		return -EMEDIUMTYPE;
 	}
-	if (lim->read_only && !node->look)
+	if (lim->read_only && !node->link.look)
 		why = "is read-only";
 	else if (node->config.witness || !set->started)
 		return 0;

@@ -184,7 +184,7 @@ void dstb_node_failed(struct dstb_node *node, const char *reason)
 		return;
 	/* Then the work that asks: dstb_commit_work_fn(). */
 	if (dstb_node_set_state(node, DST_NODE_STATE_FAILED, reason))
-		WRITE_ONCE(node->dropped, true);
+		WRITE_ONCE(node->refusal.dropped, true);
 	dstb_nodes_kick_commit(set);
 }
 

@@ -689,6 +689,6 @@ u64 dstb_node_lacked(const struct dstb_dirty *dirty, const struct dstb_node *nod
 	if (!dirty->bits || node->config.witness || READ_ONCE(node->part) == DSTB_DATA_IN_SYNC)
 		return 0;
 	guard(rcu)(); /* resize.c replaces the bitmaps */
-	lacks = READ_ONCE(node->part) == DSTB_DATA_SYNCING ? node->lacks : dirty->bits;
+	lacks = READ_ONCE(node->part) == DSTB_DATA_SYNCING ? node->sync.lacks : dirty->bits;
 	return (u64)bitmap_weight(lacks, dirty->nr_regions) << dirty->shift;
 }

@@ -80,7 +80,7 @@ void dstb_sync_begin(struct dstb_sync *sync)
 	memset(sync->same, 0, sizeof(sync->same));
 	spin_lock_irq(&sync->set->lock);
 	for (i = 0; i < sync->set->nr_data; i++)
-		sync->gens[i] = sync->set->nodes[i]->sync_gen;
+		sync->gens[i] = sync->set->nodes[i]->sync.gen;
 	sync->doubts = sync->dirty->doubts;
 	spin_unlock_irq(&sync->set->lock);
 }
@@ -98,7 +98,7 @@ bool dstb_sync_holds(const struct dstb_sync *sync)
 	u32 i;
 
 	for (i = 0; i < sync->set->nr_data; i++)
-		if (READ_ONCE(sync->set->nodes[i]->sync_gen) != sync->gens[i])
+		if (READ_ONCE(sync->set->nodes[i]->sync.gen) != sync->gens[i])
 			return false;
 	return READ_ONCE(sync->dirty->doubts) == sync->doubts;
 }

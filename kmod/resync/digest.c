@@ -63,7 +63,7 @@ static u32 node_gen(struct dstb_sync *sync, u32 node)
 	u32 gen;
 
 	spin_lock_irq(&sync->set->lock);
-	gen = sync->set->nodes[node]->sync_gen;
+	gen = sync->set->nodes[node]->sync.gen;
 	spin_unlock_irq(&sync->set->lock);
 	return gen;
 }

@@ -167,11 +167,11 @@ static void end_region(struct dstb_sync *sync, u32 nr, bool unclean)
 
 		/* What one lacks that is just coming in is being found out. */
 		if (node->part != DSTB_DATA_SYNCING || !node->ready || test_bit(i, sync->wrong) ||
-		    !test_bit(nr, node->lacks))
+		    !test_bit(nr, node->sync.lacks))
 			continue;
-		clear_bit(nr, node->lacks);
-		node->sync_done++;
-		WRITE_ONCE(node->sync_same, node->sync_same + sync->same[i]);
+		clear_bit(nr, node->sync.lacks);
+		node->sync.done++;
+		WRITE_ONCE(node->sync.same, node->sync.same + sync->same[i]);
 	}
 	if (same && unclean)
 		clear_bit(nr, sync->dirty->unclean);
@@ -245,7 +245,7 @@ u32 dstb_resync_region(const struct dstb_sync *sync, u32 from)
 		const struct dstb_node *node = sync->set->nodes[i];
 
 		if (READ_ONCE(node->part) == DSTB_DATA_SYNCING && READ_ONCE(node->ready))
-			next = min_t(u32, next, find_next_bit(node->lacks, next, from));
+			next = min_t(u32, next, find_next_bit(node->sync.lacks, next, from));
 	}
 	return next;
 }
@@ -285,7 +285,7 @@ static void finish_nodes(struct dstb_sync *sync)
 		struct dstb_node *node = set->nodes[i];
 
 		if (READ_ONCE(node->part) == DSTB_DATA_SYNCING && READ_ONCE(node->ready) &&
-		    bitmap_empty(node->lacks, sync->dirty->nr_regions) && flush_node(node))
+		    bitmap_empty(node->sync.lacks, sync->dirty->nr_regions) && flush_node(node))
 			sync->ops->synced(node);
 	}
 }

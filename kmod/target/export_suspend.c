@@ -106,13 +106,13 @@ static int settle(struct dstb_export *exp)
 
 	if (!has_cache(exp))
 		return 0;
-	exp->settling = true;
+	exp->step = DSTB_SUSPEND_FLUSHING;
 	file = get_file(exp->bdev_file);
 	mutex_unlock(&dstb_target_lock);
 	err = blkdev_issue_flush(file_bdev(file));
 	mutex_lock(&dstb_target_lock);
 	fput(file);
-	exp->settling = false;
+	exp->step = DSTB_SUSPEND_WAITING;
 	wake_up_all(&exp->gone);
 	if (err)
 		pr_warn("export %s: can't be flushed (error %d): data in its write cache may be lost\n",
@@ -126,7 +126,7 @@ static int suspend(struct dstb_export *exp, struct netlink_ext_ack *extack)
 	int err, lost = 0;
 
 	exp->suspended = true;
-	exp->suspending = true;
+	exp->step = DSTB_SUSPEND_WAITING;
 	exp->unsettled = false;
 	dstb_event_export(exp->net, name, "added", "suspended", "");
 	dstb_claim_kick_all(exp);
@@ -137,7 +137,7 @@ static int suspend(struct dstb_export *exp, struct netlink_ext_ack *extack)
 		lost = err ? 0 : settle(exp);
 		exp->unsettled = lost || (err && has_cache(exp));
 	}
-	exp->suspending = false;
+	exp->step = DSTB_SUSPEND_NONE;
 	if (exp->removed) {
 		dstb_set_error_msg(extack, "export '%s' was removed meanwhile", name);
 		return -ENOENT;
@@ -193,7 +193,7 @@ int dstb_export_suspend(struct net *net, const char *name, struct netlink_ext_ac
 	}
 	/* It was resumed, and who had suspended it has yet to look. */
 	err = -EBUSY;
-	if (exp->suspending) {
+	if (exp->step != DSTB_SUSPEND_NONE) {
 		dstb_set_error_msg(extack, "export '%s' is being resumed: try again", name);
 		goto unlock;
 	}
@@ -210,9 +210,10 @@ static int wait_settled(struct dstb_export *exp, struct netlink_ext_ack *extack)
 {
 	int err = 0;
 
-	while (exp->settling && !err) {
+	while (exp->step == DSTB_SUSPEND_FLUSHING && !err) {
 		mutex_unlock(&dstb_target_lock);
-		err = wait_event_interruptible(exp->gone, !READ_ONCE(exp->settling));
+		err = wait_event_interruptible(exp->gone,
+					       READ_ONCE(exp->step) != DSTB_SUSPEND_FLUSHING);
 		mutex_lock(&dstb_target_lock);
 	}
 	if (!err)

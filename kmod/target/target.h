@@ -104,6 +104,13 @@ struct dstb_listener {
 	void (*saved_data_ready)(struct sock *sk);
 };
 
+/* What the command that suspends an export is doing. */
+enum dstb_suspend_step {
+	DSTB_SUSPEND_NONE,
+	DSTB_SUSPEND_WAITING,
+	DSTB_SUSPEND_FLUSHING,
+};
+
 /**
  * struct dstb_export - a block device on offer
  * @list:	in the list of exports
@@ -129,12 +136,11 @@ struct dstb_listener {
  * @nr_fenced:	how many there have been
  * @last_writer: who opened it last other than as a reader
  * @suspended:	takes nobody for now
- * @suspending:	who suspends it waits
- * @settling:	its device is being flushed for that
+ * @step:	of the command that suspends it
  * @unsettled:	it was not flushed when it was suspended
  * @removed:	takes nobody any more, or not yet
  * @added:	it was there once; else only its name is taken
- * @gone:	woken when a session has gone, and when @suspended, @settling or @removed changes
+ * @gone:	woken when a session has gone, and when @suspended, @step or @removed changes
  * @rejected:	connections closed or refused for what they sent
  * @denials:	connections that were not allowed
  */
@@ -159,8 +165,7 @@ struct dstb_export {
 	u32 nr_fenced;
 	struct dstb_identity last_writer;
 	bool suspended;
-	bool suspending;
-	bool settling;
+	enum dstb_suspend_step step;
 	bool unsettled;
 	bool removed;
 	bool added;

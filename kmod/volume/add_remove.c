@@ -197,7 +197,7 @@ static void table_add(struct change *c)
 		.weight = c->node->config.weight,
 		.zone = c->node->config.zone,
 	};
-	export_uuid(entry->uuid, &c->node->uuid);
+	export_uuid(entry->uuid, &c->node->disk.uuid);
 	/* The node, then the pointer, then the number: pairs with dstb_nodes_at(). */
 	smp_store_release(&vol->set.nodes[c->slot], c->node);
 	/* likewise */
@@ -356,7 +356,7 @@ static int check_stranger(struct change *c)
 static void look_fn(struct change *c)
 {
 	c->err = dstb_member_check_medium(c->node, c->overwrite, c->extack) ?: check_stranger(c);
-	if (c->err || c->node->look)
+	if (c->err || c->node->link.look)
 		return;
 	c->err = dstb_super_try(c->node);
 	if (c->err)
@@ -384,10 +384,10 @@ static int bring_in(struct change *c)
 	int err;
 
 	err = dstb_node_open(node, c->extack);
-	if (!err && node->config.witness && node->lim.logical_block_size > MAX_BLOCK) {
+	if (!err && node->config.witness && node->disk.lim.logical_block_size > MAX_BLOCK) {
 		dstb_set_error_msg(c->extack,
 				   "the new disk has blocks of %u bytes, the maximum is %u",
-				   node->lim.logical_block_size, MAX_BLOCK);
+				   node->disk.lim.logical_block_size, MAX_BLOCK);
 		err = -EMEDIUMTYPE;
 	}
 	if (!err && !node->config.witness)
@@ -397,7 +397,7 @@ static int bring_in(struct change *c)
 			       "a volume created with one copy can't get a second one. Create a new volume with two nodes");
 		err = -EOPNOTSUPP;
 	}
-	if (!err && node->look)
+	if (!err && node->link.look)
 		err = in_caller(c, look_fn) ?: dstb_node_own(node, c->extack);
 	if (!err)
 		err = in_caller(c, look_fn);
@@ -431,17 +431,17 @@ static int add(struct change *c, const struct dstb_node_config *cfg)
 	if (!node)
 		return -ENOMEM;
 	/* Whoever has it keeps it, even if the volume has taken over the others. */
-	node->taken = true;
+	node->link.taken = true;
 	if (!c->overwrite)
 		dstb_node_look_first(node);
-	uuid_gen(&node->uuid);
+	uuid_gen(&node->disk.uuid);
 	c->node = node;
-	mutex_lock(&node->link);
+	mutex_lock(&node->link.lock);
 	err = bring_in(c);
 	/* With the link: who has waited for it to connect the node again finds that it is none. */
 	if (err)
-		WRITE_ONCE(node->closing, true);
-	mutex_unlock(&node->link);
+		WRITE_ONCE(node->link.closing, true);
+	mutex_unlock(&node->link.lock);
 	if (err) {
 		dstb_member_quiesce_node(node);
 		dstb_node_destroy(node);
@@ -491,7 +491,7 @@ static void wipe_fn(struct change *c)
 	const char *why;
 	u8 uuid[16];
 
-	export_uuid(uuid, &c->node->uuid);
+	export_uuid(uuid, &c->node->disk.uuid);
 	if (c->vol->set.core->record.nr_before || READ_ONCE(c->vol->set.client.dead))
 		c->err = -EAGAIN;
 	else
@@ -502,7 +502,7 @@ static void wipe_fn(struct change *c)
 			dstb_record_relate(&theirs->label.record, &c->vol->set.core->record) !=
 			DSTB_FOLLOWS))
 		c->err = -EMEDIUMTYPE;
-	if (!c->err && !c->node->look)
+	if (!c->err && !c->node->link.look)
 		c->err = dstb_super_wipe(c->node);
 	kvfree(theirs);
 }
@@ -516,17 +516,17 @@ static void let_go(struct change *c)
 
 	dstb_member_quiesce_node(node);
 	disable_work_sync(&node->pend_work);
-	WRITE_ONCE(node->taken, true); /* whoever has it by now keeps it */
-	mutex_lock(&node->link);
+	WRITE_ONCE(node->link.taken, true); /* whoever has it by now keeps it */
+	mutex_lock(&node->link.lock);
 	dstb_node_look_first(node);
 	err = node->config.path[0] || node->config.addr.len ? node->ops->reopen(node, &ignored) :
 							      -ENODEV;
-	if (!err && node->look)
+	if (!err && node->link.look)
 		err = in_caller(c, wipe_fn) ?: dstb_node_own(node, &ignored);
 	if (!err)
 		err = in_caller(c, wipe_fn);
 	node->ops->close(node);
-	mutex_unlock(&node->link);
+	mutex_unlock(&node->link.lock);
 	if (err)
 		pr_warn("volume %s: can't erase the superblock of removed node %u (error %d)\n",
 			c->vol->set.client.name, c->slot, -err);
@@ -614,7 +614,7 @@ int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref,
 	}
 	if (!err) {
 		c.node = node;
-		was = node->suspended || READ_ONCE(node->state) == DST_NODE_STATE_FAILED ||
+		was = node->link.suspended || READ_ONCE(node->state) == DST_NODE_STATE_FAILED ||
 		      READ_ONCE(node->state) == DST_NODE_STATE_REJECTED;
 		err = take_out(&c);
 	}
@@ -625,7 +625,7 @@ int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref,
 	/* That may take a while: whoever meant this node until now does not mean the next one. */
 	if (!err)
 		WRITE_ONCE(vol->table, vol->table + 1);
-	else if (c.node && c.node->suspended && !was)
+	else if (c.node && c.node->link.suspended && !was)
 		dstb_member_resume(c.node);
 	mutex_unlock(&vol->control_lock);
 	change_free(&c);

@@ -307,7 +307,7 @@ static int take_seats(struct party *party)
 		f->node->index = f->slot;
 		/* It was written apart: whoever did that keeps it, if the others are taken over. */
 		if (f->out)
-			f->node->taken = true;
+			f->node->link.taken = true;
 	}
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		struct dstb_node *node = vol->set.nodes[i];
@@ -323,7 +323,7 @@ static int take_seats(struct party *party)
 		node->config.zone = entry->zone;
 		node->config.witness = dstb_record_is_witness(&super->label.record, i);
 		node->data_sectors = entry->size;
-		import_uuid(&node->uuid, entry->uuid);
+		import_uuid(&node->disk.uuid, entry->uuid);
 		vol->set.nr_data += !node->config.witness;
 	}
 	*vol->members.super = *super;
@@ -351,7 +351,7 @@ static int reopen_one(struct party *party, struct found *f, struct netlink_ext_a
 		err = -EBUSY;
 	}
 	kvfree(again);
-	f->node->super_seq = f->super->sequence;
+	f->node->disk.super_seq = f->super->sequence;
 	if (!err)
 		err = dstb_super_read_stamp(f->node, f->super);
 	/* A damaged bitmap is reported when its bits are needed. */
@@ -514,7 +514,7 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		struct dstb_node *node = vol->set.nodes[i];
 
-		if (!node->super_seq)
+		if (!node->disk.super_seq)
 			dstb_node_set_state(node, DST_NODE_STATE_OUTDATED,
 					    node->config.path[0] || node->config.addr.len ?
 						    "was missing when the volume was assembled" :

@@ -24,24 +24,24 @@
 void dstb_node_status(struct dstb_node *node, struct dstb_node_status *status)
 {
 	const struct dstb_dirty *dirty = dstb_members_of(node->set)->dirty;
-	u32 ms = jiffies_to_msecs(jiffies - READ_ONCE(node->sync_stamp));
-	unsigned long grace_end = READ_ONCE(node->grace_end), now = jiffies;
+	u32 ms = jiffies_to_msecs(jiffies - READ_ONCE(node->sync.stamp));
+	unsigned long grace_end = READ_ONCE(node->grace.end), now = jiffies;
 
 	memset(status, 0, sizeof(*status));
 	status->witness = node->config.witness;
 	status->in_sync = READ_ONCE(node->recorded);
-	status->uuid = node->uuid;
+	status->uuid = node->disk.uuid;
 	status->since_ms = jiffies64_to_msecs(jiffies - READ_ONCE(node->since));
 	if (READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING && time_after(grace_end, now))
 		status->left_ms = jiffies_to_msecs(grace_end - now);
 	status->dirty = dstb_node_lacked(dstb_members_of(node->set)->dirty, node);
-	status->sync_same = READ_ONCE(node->sync_same);
+	status->sync_same = READ_ONCE(node->sync.same);
 	if (READ_ONCE(node->part) != DSTB_DATA_SYNCING)
 		return;
-	status->sync_total = (u64)node->sync_total << dirty->shift;
+	status->sync_total = (u64)node->sync.total << dirty->shift;
 	if (ms)
 		status->sync_rate =
-			div_u64(((u64)node->sync_done << dirty->shift) * MSEC_PER_SEC, ms);
+			div_u64(((u64)node->sync.done << dirty->shift) * MSEC_PER_SEC, ms);
 }
 
 /**
@@ -143,7 +143,7 @@ int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,
 	node = dstb_node_of(vol, ref, extack);
 	if (IS_ERR(node)) {
 		err = PTR_ERR(node);
-	} else if (node->suspended) {
+	} else if (node->link.suspended) {
 		dstb_set_error_msg(extack, "node %u is suspended already", ref.index);
 		err = -EALREADY;
 	} else {
@@ -163,7 +163,7 @@ static void find_again(struct dstb_node *node)
 		return;
 	own = dstb_paths_begin();
 	if (!lookup_bdev(node->config.path, &dev))
-		node->dev = dev;
+		node->local.dev = dev;
 	dstb_paths_end(own);
 }
 
@@ -227,10 +227,10 @@ int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 		mutex_unlock(&vol->control_lock);
 		return PTR_ERR(node);
 	}
-	was = node->suspended || READ_ONCE(node->state) == DST_NODE_STATE_FAILED ||
+	was = node->link.suspended || READ_ONCE(node->state) == DST_NODE_STATE_FAILED ||
 	      READ_ONCE(node->state) == DST_NODE_STATE_REJECTED;
 	err = dstb_member_replace(node, cfg, overwrite, extack);
-	if (err && node->suspended && !was) {
+	if (err && node->link.suspended && !was) {
 		find_again(node);
 		dstb_member_resume(node);
 	}
@@ -244,12 +244,12 @@ int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
  */
 static int still_fenced(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
-	if (!READ_ONCE(node->fenced))
+	if (!READ_ONCE(node->refusal.fenced))
 		return 0;
-	flush_delayed_work(&node->reconnect);
-	if (!READ_ONCE(node->fenced))
+	flush_delayed_work(&node->link.reconnect);
+	if (!READ_ONCE(node->refusal.fenced))
 		return 0;
-	WRITE_ONCE(node->discard, false);
+	WRITE_ONCE(node->refusal.discard, false);
 	dstb_set_error_msg(extack,
 			   "the export of node %u has fenced this volume. Remove the export and add it again, then repeat this command",
 			   node->index);
@@ -278,7 +278,7 @@ int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 		dstb_set_error_msg(extack, "node %u is %s: there is nothing to resolve", ref.index,
 				   dstb_node_state_name(READ_ONCE(node->state)));
 		err = -EINVAL;
-	} else if (!READ_ONCE(node->apart) && !READ_ONCE(node->fenced)) {
+	} else if (!READ_ONCE(node->refusal.apart) && !READ_ONCE(node->refusal.fenced)) {
 		dstb_set_error_msg(extack,
 				   "node %u has no split brain. 'dstctl status' says why it is rejected",
 				   ref.index);
@@ -287,7 +287,7 @@ int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 		dstb_set_error_msg(extack, "no other node has the data of node %u", ref.index);
 		err = -EINVAL;
 	} else {
-		WRITE_ONCE(node->discard, true);
+		WRITE_ONCE(node->refusal.discard, true);
 		dstb_member_resume(node);
 		err = still_fenced(node, extack);
 	}

@@ -46,10 +46,10 @@ static int look_at_media(struct dstb_node_set *set, bool overwrite, struct netli
 	for (i = 0; !err && i < set->nr_nodes; i++) {
 		struct dstb_node *node = set->nodes[i];
 
-		if (node->lim.logical_block_size > MAX_BLOCK) {
+		if (node->disk.lim.logical_block_size > MAX_BLOCK) {
 			dstb_set_error_msg(extack,
 					   "node %u has blocks of %u bytes, the maximum is %u", i,
-					   node->lim.logical_block_size, MAX_BLOCK);
+					   node->disk.lim.logical_block_size, MAX_BLOCK);
 			err = -EMEDIUMTYPE;
 		} else if (!overwrite) {
 			err = check_unused(node, super, extack);
@@ -70,7 +70,7 @@ static int own_media(struct dstb_node_set *set, struct netlink_ext_ack *extack)
 	u32 i;
 
 	for (i = 0; !err && i < set->nr_nodes; i++) {
-		if (!set->nodes[i]->look)
+		if (!set->nodes[i]->link.look)
 			continue;
 		looked = true;
 		err = dstb_node_own(set->nodes[i], extack);
@@ -93,7 +93,7 @@ int dstb_assemble_check_links(struct dstb_volume *vol, struct netlink_ext_ack *e
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		struct dstb_node *node = vol->set.nodes[i];
 
-		if (vol->members.assembled && !node->super_seq)
+		if (vol->members.assembled && !node->disk.super_seq)
 			continue;
 		dstb_admit_instance(node);
 		if (READ_ONCE(node->up) && !dstb_node_is_breaking(node))
@@ -194,8 +194,8 @@ static void fill_super(struct dstb_volume *vol)
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		struct dstb_node *node = vol->set.nodes[i];
 
-		uuid_gen(&node->uuid);
-		export_uuid(super->nodes[i].uuid, &node->uuid);
+		uuid_gen(&node->disk.uuid);
+		export_uuid(super->nodes[i].uuid, &node->disk.uuid);
 		super->nodes[i].size = node->data_sectors;
 		super->nodes[i].weight = node->config.weight;
 		super->nodes[i].zone = node->config.zone;

@@ -290,7 +290,7 @@ static int join_workers(struct dstb_node_set *set)
 	u32 level = dstb_export_level(set->client.name), i;
 
 	for (i = 0; i < set->nr_nodes; i++)
-		level = max(level, dstb_chain_level(set->nodes[i]->bdev));
+		level = max(level, dstb_chain_level(set->nodes[i]->local.bdev));
 	set->client.level = level;
 	set->meta_wq.workers = dstb_workers_get(level);
 	smp_store_release(&set->workers, set->meta_wq.workers); /* pairs with policy_back() */

@@ -26,7 +26,7 @@ u32 dstb_limits_block_size(const struct dstb_volume *vol)
 	if (vol->members.assembled)
 		return vol->members.super->block_size;
 	for (i = 0; i < vol->set.nr_data; i++)
-		size = max(size, vol->set.nodes[i]->lim.logical_block_size);
+		size = max(size, vol->set.nodes[i]->disk.lim.logical_block_size);
 	return size;
 }
 
@@ -90,21 +90,20 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 		struct dstb_node *node = vol->set.nodes[i];
 
 		/* One that is not there yet must suit those that are, when it comes. */
-		if (!node->size)
+		if (!node->disk.size)
 			continue;
 		vol->set.client.depth = max(vol->set.client.depth, dstb_node_depth(node) + 1);
-		if (node->bdev)
-			queue_limits_stack_bdev(lim, node->bdev, DST_DISK_META_SECTORS,
+		if (node->local.bdev)
+			queue_limits_stack_bdev(lim, node->local.bdev, DST_DISK_META_SECTORS,
 						vol->set.client.name);
 		else
-			blk_stack_limits(lim, &node->lim, DST_DISK_META_SECTORS);
-		discard = least(discard, node->lim.max_discard_sectors ?
-						 node->lim.max_hw_discard_sectors :
-						 0);
-		zeroes = least(zeroes, node->lim.max_write_zeroes_sectors);
-		if (node->max_sectors)
+			blk_stack_limits(lim, &node->disk.lim, DST_DISK_META_SECTORS);
+		discard = least(discard, node->disk.lim.max_discard_sectors ?
+				node->disk.lim.max_hw_discard_sectors : 0);
+		zeroes = least(zeroes, node->disk.lim.max_write_zeroes_sectors);
+		if (node->disk.max_sectors)
 			vol->set.max_sectors = min_not_zero(vol->set.max_sectors,
-							    node->max_sectors);
+							    node->disk.max_sectors);
 	}
 	lim->features &= ~NOT_FOR_VOLUMES;
 	/*
@@ -158,11 +157,11 @@ int dstb_limits_suit(const struct dstb_volume *vol, const struct dstb_node *node
 {
 	const char *why = NULL;
 
-	if (node->lim.logical_block_size > vol->set.map.layout.block_size)
+	if (node->disk.lim.logical_block_size > vol->set.map.layout.block_size)
 		why = "has larger blocks than the volume";
-	else if (node->max_sectors && node->max_sectors < vol->set.max_sectors)
+	else if (node->disk.max_sectors && node->disk.max_sectors < vol->set.max_sectors)
 		why = "has a smaller maximum request size than the volume";
-	else if (node->lim.max_write_zeroes_sectors < vol->path.max_write_zeroes)
+	else if (node->disk.lim.max_write_zeroes_sectors < vol->path.max_write_zeroes)
 		why = "can't write zeroes or discard as the volume does";
 	else if (dstb_node_depth(node) >= DSTB_MAX_DEPTH)
 		why = "is a volume that is stacked too deeply";
@@ -209,11 +208,11 @@ int dstb_limits_add(struct dstb_volume *vol, struct dstb_node *node, struct queu
 	*old = queue_limits_start_update(vol->path.disk->queue);
 	queue_limits_cancel_update(vol->path.disk->queue);
 	lim = *old;
-	if (node->bdev)
-		queue_limits_stack_bdev(&lim, node->bdev, DST_DISK_META_SECTORS,
+	if (node->local.bdev)
+		queue_limits_stack_bdev(&lim, node->local.bdev, DST_DISK_META_SECTORS,
 					vol->set.client.name);
 	else
-		blk_stack_limits(&lim, &node->lim, DST_DISK_META_SECTORS);
+		blk_stack_limits(&lim, &node->disk.lim, DST_DISK_META_SECTORS);
 	lim.features &= ~NOT_FOR_VOLUMES;
 	lim.max_hw_discard_sectors = old->max_hw_discard_sectors;
 	lim.max_discard_sectors = old->max_discard_sectors;

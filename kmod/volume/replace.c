@@ -53,7 +53,7 @@ static int bring_in(struct dstb_node *node, bool overwrite, struct netlink_ext_a
 	struct replacement r = { .node = node, .extack = extack };
 	int err = dstb_member_check_medium(node, overwrite, extack);
 
-	if (err || node->look)
+	if (err || node->link.look)
 		return err;
 	dstb_meta_call(&node->set->meta_wq, commit_fn, &r);
 	err = r.err ?: dstb_super_wipe(node);
@@ -99,7 +99,7 @@ static int check_export(struct dstb_node_set *set, const struct dstb_node *node,
 		const char *name = dstb_node_export(&other->config);
 
 		/* Numbers of targets that are not ours may be not so random: the name, too. */
-		if (other == node || READ_ONCE(other->instance) != instance || !name ||
+		if (other == node || READ_ONCE(other->disk.instance) != instance || !name ||
 		    strcmp(name, dstb_node_export(to)))
 			continue;
 		dstb_set_error_msg(extack, "the export is already node %u of the volume", i);
@@ -144,11 +144,11 @@ static void move_node(struct dstb_node *node, const struct dstb_node_config *to)
 	node->config.addr = to->addr;
 	strscpy(node->config.export, to->export, sizeof(node->config.export));
 	WRITE_ONCE(node->ops, dstb_node_ops_of(to));
-	WRITE_ONCE(node->fenced, 0);
-	node->dev = to->dev;
+	WRITE_ONCE(node->refusal.fenced, 0);
+	node->local.dev = to->dev;
 	spin_unlock_irq(&node->lock);
 	/* Whoever has it keeps it, even if the volume has taken over the others. */
-	WRITE_ONCE(node->taken, true);
+	WRITE_ONCE(node->link.taken, true);
 }
 
 /* Its old medium may be found by somebody else: that must not make a quorum. */
@@ -183,7 +183,7 @@ int dstb_member_replace(struct dstb_node *node, const struct dstb_node_config *c
 	struct dstb_volume *vol = dstb_volume_of(&node->set->client);
 	int err;
 
-	old.dev = node->dev;
+	old.dev = node->local.dev;
 	if (!node->config.witness && !vol->set.has_bitmap) {
 		dstb_set_error_msg(extack, "no other node has the data of node %u", node->index);
 		return -EINVAL;
@@ -195,24 +195,24 @@ int dstb_member_replace(struct dstb_node *node, const struct dstb_node_config *c
 	dstb_member_suspend(node);
 	move_node(node, cfg);
 	/* Until it is in: whoever looks at it, or is to leave it, waits. */
-	mutex_lock(&node->link);
+	mutex_lock(&node->link.lock);
 	if (!overwrite)
 		dstb_node_look_first(node);
 	err = node->ops->reopen(node, extack);
-	if (!err && node->look)
+	if (!err && node->link.look)
 		err = bring_in(node, overwrite, extack) ?: dstb_node_own(node, extack);
 	if (!err) {
-		WRITE_ONCE(node->suspended, false);
+		WRITE_ONCE(node->link.suspended, false);
 		err = bring_in(node, overwrite, extack);
 	}
-	mutex_unlock(&node->link);
+	mutex_unlock(&node->link.lock);
 	if (!err)
 		return 0;
-	WRITE_ONCE(node->suspended, true);
-	cancel_delayed_work_sync(&node->reconnect);
-	mutex_lock(&node->link);
+	WRITE_ONCE(node->link.suspended, true);
+	cancel_delayed_work_sync(&node->link.reconnect);
+	mutex_lock(&node->link.lock);
 	node->ops->close(node);
-	mutex_unlock(&node->link);
+	mutex_unlock(&node->link.lock);
 	move_node(node, &old);
 	return err;
 }

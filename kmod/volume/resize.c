@@ -96,23 +96,23 @@ static int measure_remote(struct dstb_node *node, struct netlink_ext_ack *extack
 				   node->index);
 		return -EAGAIN;
 	}
-	WRITE_ONCE(node->size, le64_to_cpu(welcome.size));
+	WRITE_ONCE(node->disk.size, le64_to_cpu(welcome.size));
 	return 0;
 }
 
-/* Updates node->size. */
+/* Updates node->disk.size. */
 static int measure(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
 	/* A reconnect needs the link, and memory reclaim may wait for that reconnect. */
 	unsigned int noio = memalloc_noio_save();
 	int err = 0;
 
-	mutex_lock(&node->link);
+	mutex_lock(&node->link.lock);
 	if (!node->config.path[0])
 		err = measure_remote(node, extack);
-	else if (node->bdev)
-		WRITE_ONCE(node->size, bdev_nr_sectors(node->bdev));
-	mutex_unlock(&node->link);
+	else if (node->local.bdev)
+		WRITE_ONCE(node->disk.size, bdev_nr_sectors(node->local.bdev));
+	mutex_unlock(&node->link.lock);
 	memalloc_noio_restore(noio);
 	return err;
 }
@@ -136,7 +136,7 @@ static int measure_all(struct resize *r, struct dstb_layout_node *nodes)
 		err = measure(node, r->extack);
 		if (err)
 			return err;
-		nodes[i].size = dstb_node_room(READ_ONCE(node->size));
+		nodes[i].size = dstb_node_room(READ_ONCE(node->disk.size));
 		if (nodes[i].size > (linear ? node->data_sectors : set->map.layout.capacity))
 			continue;
 		dstb_set_error_msg(r->extack, "node %u has no unused space. %s", i,
@@ -211,7 +211,7 @@ static void swap_bitmaps(struct resize *r)
 		set_bit(i, dirty->unclean);
 	/* No node is syncing. The next resync allocates this with the new size. */
 	for (i = 0; i < vol->set.nr_data; i++)
-		kvfree(xchg(&vol->set.nodes[i]->lacks, NULL));
+		kvfree(xchg(&vol->set.nodes[i]->sync.lacks, NULL));
 }
 
 static int mark_new_regions(struct resize *r)
