@@ -7,7 +7,6 @@
 #include <linux/module.h>
 #include <linux/rcupdate.h>
 #include <linux/refcount.h>
-#include <linux/slab.h>
 #include <linux/workqueue.h>
 #include <net/net_namespace.h>
 

@@ -45,9 +45,7 @@ static void show_volume(struct seq_file *m, struct dstb_volume *vol)
 
 static int volumes_show(struct seq_file *m, void *unused)
 {
-	dstb_volume_lock();
 	dstb_volume_for_each(m, show_volume);
-	dstb_volume_unlock();
 	return 0;
 }
 DEFINE_SHOW_ATTRIBUTE(volumes);

@@ -435,20 +435,29 @@ static int put_bytes(struct sk_buff *skb, int type, u64 sectors)
 
 static int put_member(struct sk_buff *skb, struct dstb_node *node)
 {
-	struct dstb_node_status status = { 0 };
+	const struct dstb_dirty *dirty = dstb_members_of(node->set)->dirty;
+	unsigned long since = READ_ONCE(node->since), end = READ_ONCE(node->grace.end);
+	u32 ms = jiffies_to_msecs(jiffies - READ_ONCE(node->sync.stamp));
+	u64 left_ms = 0, total = 0, done = 0;
+	unsigned long now = jiffies;
 
-	dstb_node_status(node, &status);
-	if ((status.witness && nla_put_flag(skb, DST_A_NODE_WITNESS)) ||
-	    (status.in_sync && nla_put_flag(skb, DST_A_NODE_IN_SYNC)) ||
-	    (!uuid_is_null(&status.uuid) &&
-	     nla_put(skb, DST_A_NODE_UUID, UUID_SIZE, &status.uuid)) ||
-	    put_bytes(skb, DST_A_NODE_DIRTY, status.dirty) ||
-	    put_bytes(skb, DST_A_NODE_SYNC_TOTAL, status.sync_total) ||
-	    put_bytes(skb, DST_A_NODE_SYNC_RATE, status.sync_rate) ||
-	    put_bytes(skb, DST_A_NODE_SYNC_SAME, status.sync_same) ||
+	if (READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING && time_after(end, now))
+		left_ms = jiffies_to_msecs(end - now);
+	if (READ_ONCE(node->part) == DSTB_DATA_SYNCING) {
+		total = (u64)node->sync.total << dirty->shift;
+		done = (u64)node->sync.done << dirty->shift;
+	}
+	if ((node->config.witness && nla_put_flag(skb, DST_A_NODE_WITNESS)) ||
+	    (READ_ONCE(node->recorded) && nla_put_flag(skb, DST_A_NODE_IN_SYNC)) ||
+	    (!uuid_is_null(&node->disk.uuid) &&
+	     nla_put(skb, DST_A_NODE_UUID, UUID_SIZE, &node->disk.uuid)) ||
+	    put_bytes(skb, DST_A_NODE_DIRTY, dstb_node_lacked(dirty, node)) ||
+	    put_bytes(skb, DST_A_NODE_SYNC_TOTAL, total) ||
+	    put_bytes(skb, DST_A_NODE_SYNC_RATE, ms ? div_u64(done * MSEC_PER_SEC, ms) : 0) ||
+	    put_bytes(skb, DST_A_NODE_SYNC_SAME, READ_ONCE(node->sync.same)) ||
 	    put_bytes(skb, DST_A_NODE_DISK_SIZE, READ_ONCE(node->disk.size)) ||
-	    nla_put_u64_64bit(skb, DST_A_NODE_SINCE_MS, status.since_ms, 0) ||
-	    nla_put_u64_64bit(skb, DST_A_NODE_LEFT_MS, status.left_ms, 0))
+	    nla_put_u64_64bit(skb, DST_A_NODE_SINCE_MS, jiffies64_to_msecs(now - since), 0) ||
+	    nla_put_u64_64bit(skb, DST_A_NODE_LEFT_MS, left_ms, 0))
 		return -EMSGSIZE;
 	return 0;
 }
@@ -462,7 +471,7 @@ static int put_node(struct sk_buff *skb, struct dstb_node *node)
 	    nla_put_u32(skb, DST_A_NODE_WEIGHT, node->config.weight) ||
 	    nla_put_u32(skb, DST_A_NODE_ZONE, node->config.zone) ||
 	    put_bytes(skb, DST_A_NODE_SIZE, node->data_sectors) ||
-	    nla_put_u32(skb, DST_A_NODE_IN_FLIGHT, dstb_node_in_flight(node)) ||
+	    nla_put_u32(skb, DST_A_NODE_IN_FLIGHT, atomic_read(&node->stats.in_flight)) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_ERRORS, atomic64_read(&node->stats.errors), 0) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_READS, atomic64_read(&node->stats.reads), 0) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_WRITES, atomic64_read(&node->stats.writes), 0) ||

@@ -154,10 +154,7 @@ static void made_reply(struct sk_buff *skb, struct genl_info *info, const struct
 }
 
 /* Makes a volume, one way or the other. */
-static int make_volume(struct genl_info *info,
-		       int (*parse)(struct genl_info *info, struct dstb_volume_config *cfg),
-		       int (*make)(struct net *net, struct dstb_volume_config *cfg,
-				   struct dstb_volume **volp, struct netlink_ext_ack *extack))
+static int make_volume(struct genl_info *info, bool assemble)
 {
 	struct dstb_volume_config *cfg;
 	struct dstb_volume *vol;
@@ -170,9 +167,9 @@ static int make_volume(struct genl_info *info,
 	reply = genlmsg_new(GENLMSG_DEFAULT_SIZE, GFP_KERNEL);
 	cfg->nodes = kvcalloc(DSTB_MAX_NODES, sizeof(*cfg->nodes), GFP_KERNEL);
 	if (reply && cfg->nodes)
-		err = parse(info, cfg);
+		err = (assemble ? parse_assemble : parse_create)(info, cfg);
 	if (!err)
-		err = make(genl_info_net(info), cfg, &vol, info->extack);
+		err = dstb_volume_make(genl_info_net(info), cfg, assemble, &vol, info->extack);
 	if (!err) {
 		/* Stopped since? Then there is nothing to tell but that it was made. */
 		if (dstb_netlink_hold(vol)) {
@@ -199,7 +196,7 @@ static int make_volume(struct genl_info *info,
  */
 int dstb_nl_volume_create_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	return make_volume(info, parse_create, dstb_volume_create);
+	return make_volume(info, false);
 }
 
 /**
@@ -211,7 +208,7 @@ int dstb_nl_volume_create_doit(struct sk_buff *skb, struct genl_info *info)
  */
 int dstb_nl_volume_assemble_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	return make_volume(info, parse_assemble, dstb_volume_assemble);
+	return make_volume(info, true);
 }
 
 /**
@@ -362,23 +359,33 @@ static int put_bytes(struct sk_buff *skb, int type, u64 sectors)
 
 static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 {
-	struct dstb_member_status status = { 0 };
+	const struct dstb_dirty *dirty = &vol->dirty;
+	bool metadata = vol->set.opts.metadata;
+	struct dstb_scrub_status scrub;
+	struct dstb_node *node;
+	u32 votes = 0, i;
+	u64 marked;
 
-	dstb_member_status(vol, &status);
+	rcu_read_lock(); /* resize.c replaces the bitmaps */
+	for (i = 0; metadata && (node = dstb_nodes_at(&vol->set, i)); i++)
+		votes += READ_ONCE(node->up);
+	marked = dirty->bits ? bitmap_weight(dirty->bits, dirty->nr_regions) : 0;
+	rcu_read_unlock();
+	dstb_resync_status(vol->members.sync, &scrub);
 	if ((vol->set.opts.no_wait && nla_put_flag(skb, DST_A_VOLUME_NO_WAIT)) ||
 	    (vol->set.opts.checksum && nla_put_flag(skb, DST_A_VOLUME_CHECKSUM)) ||
 	    nla_put_u32(skb, DST_A_VOLUME_GRACE_MS, vol->set.opts.grace_ms) ||
-	    (status.metadata && nla_put_flag(skb, DST_A_VOLUME_METADATA)) ||
-	    nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, status.age, 0) ||
-	    nla_put_u32(skb, DST_A_VOLUME_VOTES, status.votes) ||
-	    nla_put_u32(skb, DST_A_VOLUME_NR_VOTES, status.nr_votes) ||
-	    put_bytes(skb, DST_A_VOLUME_REGION_SIZE, status.region) ||
-	    put_bytes(skb, DST_A_VOLUME_DIRTY, status.dirty) ||
-	    put_bytes(skb, DST_A_VOLUME_SCRUB_DONE, status.scrub_done) ||
-	    put_bytes(skb, DST_A_VOLUME_SCRUB_TOTAL, status.scrub_total) ||
-	    put_bytes(skb, DST_A_VOLUME_SCRUB_SKIPPED, status.scrub_skipped) ||
-	    put_bytes(skb, DST_A_VOLUME_SCRUB_ERRORS, status.scrub_errors) ||
-	    nla_put_u64_64bit(skb, DST_A_VOLUME_REPAIRED, status.repaired, 0))
+	    (metadata && nla_put_flag(skb, DST_A_VOLUME_METADATA)) ||
+	    nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, READ_ONCE(vol->members.generation),
+			      0) || nla_put_u32(skb, DST_A_VOLUME_VOTES, votes) ||
+	    nla_put_u32(skb, DST_A_VOLUME_NR_VOTES, metadata ? vol->set.nr_nodes : 0) ||
+	    put_bytes(skb, DST_A_VOLUME_REGION_SIZE, dirty->bits ? 1ULL << dirty->shift : 0) ||
+	    put_bytes(skb, DST_A_VOLUME_DIRTY, marked << dirty->shift) ||
+	    put_bytes(skb, DST_A_VOLUME_SCRUB_DONE, scrub.done) ||
+	    put_bytes(skb, DST_A_VOLUME_SCRUB_TOTAL, scrub.total) ||
+	    put_bytes(skb, DST_A_VOLUME_SCRUB_SKIPPED, scrub.skipped) ||
+	    put_bytes(skb, DST_A_VOLUME_SCRUB_ERRORS, scrub.errors) ||
+	    nla_put_u64_64bit(skb, DST_A_VOLUME_REPAIRED, scrub.repaired, 0))
 		return -EMSGSIZE;
 	return 0;
 }

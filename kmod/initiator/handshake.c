@@ -5,7 +5,6 @@
  * DST_WIRE_HANDSHAKE_MS, and ends soon when the volume is stopped by force.
  */
 #include <linux/net.h>
-#include <linux/netlink.h>
 #include <linux/random.h>
 #include <linux/slab.h>
 #include <net/sock.h>

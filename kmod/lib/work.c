@@ -182,19 +182,6 @@ void dstb_meta_disable(struct dstb_meta_work *work)
 	timer_delete_sync(&work->timer);
 }
 
-/**
- * dstb_meta_cancel() - as dstb_meta_disable(), but the item can be queued again afterwards
- * @work:	the item
- *
- * Context: process, may sleep.
- */
-void dstb_meta_cancel(struct dstb_meta_work *work)
-{
-	dstb_meta_disable(work);
-	guard(spinlock_irq)(&work->wq->lock);
-	work->disabled--;
-}
-
 static void timer_fn(struct timer_list *timer)
 {
 	dstb_meta_now(container_of(timer, struct dstb_meta_work, timer));

@@ -97,7 +97,6 @@ void dstb_meta_now(struct dstb_meta_work *work);
 void dstb_meta_later(struct dstb_meta_work *work, unsigned long delay);
 void dstb_meta_call(struct dstb_meta_wq *wq, void (*fn)(void *arg), void *arg);
 void dstb_meta_disable(struct dstb_meta_work *work);
-void dstb_meta_cancel(struct dstb_meta_work *work);
 void dstb_meta_work_init(struct dstb_meta_work *work, struct dstb_meta_wq *wq,
 			 void (*fn)(void *arg), void *arg);
 void dstb_meta_wq_init(struct dstb_meta_wq *wq);

@@ -9,7 +9,6 @@
 #include <linux/jiffies.h>
 #include <linux/math.h>
 #include <linux/mutex.h>
-#include <linux/netlink.h>
 
 #include "members/members.h"
 #include "policy/recovery.h"
@@ -79,21 +78,6 @@ bool dstb_recovery_quorum(struct dstb_members *members, u32 votes)
 	};
 
 	return votes && dstb_ask_quorum(&set->map, &question);
-}
-
-/**
- * dstb_recovery_no_quorum() - say that the policy does not go on with so few
- * @set:	the nodes of the volume
- * @votes:	how many
- * @extack:	gets the sentence
- *
- * Context: process.
- */
-void dstb_recovery_no_quorum(const struct dstb_node_set *set, u32 votes,
-			     struct netlink_ext_ack *extack)
-{
-	dstb_set_error_msg(extack, "policy '%s' reports no quorum with %u of %u nodes",
-			   set->map.policy_name, votes, set->nr_nodes);
 }
 
 /* A node that is just being added, or has been removed, has no place that could be asked about. */

@@ -3,10 +3,6 @@
  * Carries out the commits that the recovery core asks for, and lets nodes join between them. All of
  * it runs on the volume's meta_wq, or while the volume is made or stopped.
  */
-#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
-
-#include <linux/netlink.h>
-
 #include "members/members.h"
 
 #define RETRY	HZ	/* after a record that no quorum took */
@@ -181,7 +177,7 @@ bool dstb_commit(struct dstb_members *members)
 
 /**
  * dstb_commit_work_fn() - a volume's commit_work
- * @arg:	the volume
+ * @arg:	its struct dstb_members
  */
 void dstb_commit_work_fn(void *arg)
 {
@@ -290,7 +286,8 @@ int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ac
 	int tries;
 
 	if (!policy_agrees(members)) {
-		dstb_recovery_no_quorum(set, count_votes(set), extack);
+		dstb_set_error_msg(extack, "policy '%s' reports no quorum with %u of %u nodes",
+				   set->map.policy_name, count_votes(set), set->nr_nodes);
 		return -EAGAIN;
 	}
 	set->client.vain = false;

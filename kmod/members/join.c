@@ -166,7 +166,7 @@ bool dstb_join(struct dstb_node *node)
  * dstb_member_synced() - a node lacks nothing any more
  * @node:	the node, syncing
  *
- * Context: process; resync.c.
+ * Context: the worker of the resync.
  */
 void dstb_member_synced(struct dstb_node *node)
 {

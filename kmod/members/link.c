@@ -12,8 +12,6 @@
 #include <linux/delay.h>
 #include <linux/netlink.h>
 #include <linux/random.h>
-#include <linux/sched/mm.h>
-#include <linux/slab.h>
 
 #include "members/members.h"
 #include "policy/recovery.h"

@@ -67,8 +67,6 @@ void dstb_admit(struct dstb_node *node);
 void dstb_recovery_view(struct dstb_node *node, struct dstb_node_view *view);
 void dstb_recovery_policy_back(struct dstb_members *members);
 bool dstb_recovery_quorum(struct dstb_members *members, u32 votes);
-void dstb_recovery_no_quorum(const struct dstb_node_set *set, u32 votes,
-			     struct netlink_ext_ack *extack);
 bool dstb_recovery_hold(struct dstb_node *node, enum dstb_node_event_kind event, u32 *ms);
 void dstb_recovery_dropped(struct dstb_node *node);
 bool dstb_recovery_arbitrate(struct dstb_node *node, u64 theirs);

@@ -13,7 +13,6 @@
 #include <linux/mount.h>
 #include <linux/namei.h>
 #include <linux/net.h>
-#include <linux/netlink.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 #include <linux/tcp.h>

@@ -58,7 +58,7 @@ static DEFINE_MUTEX(closed_lock);
 enum page_action { CHECK, GET, PUT };
 
 /* Returns false if a page has no reference count, as those of the slab allocator. */
-static bool for_each_page(const struct disk_write *write, enum page_action action)
+static bool visit_pages(const struct disk_write *write, enum page_action action)
 {
 	const struct bio_vec *vec;
 	unsigned long i;
@@ -90,7 +90,7 @@ static void write_end_io(struct bio *bio)
 		list_del(&write->list);
 	spin_unlock_irqrestore(&writes->lock, flags);
 	if (unlikely(!owner))
-		for_each_page(write, PUT);
+		visit_pages(write, PUT);
 	bio_uninit(bio);
 	if (unlikely(write->copy))
 		kfree(write->copy);
@@ -199,9 +199,9 @@ static struct dstb_leg *abandon_one(struct dstb_disk_writes *writes, bool may_ch
 
 	spin_lock_irq(&writes->lock);
 	list_for_each_entry(write, &writes->active, list) {
-		if ((write->changes && !may_change) || !for_each_page(write, CHECK))
+		if ((write->changes && !may_change) || !visit_pages(write, CHECK))
 			continue;
-		for_each_page(write, GET);
+		visit_pages(write, GET);
 		refcount_inc(&writes->refs);
 		list_del(&write->list);
 		swap(owner, write->owner);

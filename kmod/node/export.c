@@ -5,7 +5,6 @@
  */
 #include <linux/blkdev.h>
 #include <linux/delay.h>
-#include <linux/netlink.h>
 
 #include "node/node.h"
 #include "target/target.h"

@@ -5,7 +5,6 @@
  */
 #include <linux/blkdev.h>
 #include <linux/delay.h>
-#include <linux/netlink.h>
 
 #include "lib/compat.h"
 #include "node/node.h"

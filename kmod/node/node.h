@@ -268,11 +268,6 @@ struct dstb_node {
 	struct dstb_node_disk disk;
 };
 
-static inline u32 dstb_node_in_flight(const struct dstb_node *node)
-{
-	return atomic_read(&node->stats.in_flight);
-}
-
 /*
  * Until it is clear whose its medium is, it is opened as a reader: to be connected as a writer
  * fences whoever wrote before, and may just be away (R5). Nobody but the holder has a device of

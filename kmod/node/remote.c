@@ -2,7 +2,6 @@
 /*
  * Remote nodes: exports of other machines. A leg goes to the lane of the CPU it is started on.
  */
-#include <linux/netlink.h>
 #include <linux/smp.h>
 
 #include "net/transport.h"

@@ -3,8 +3,6 @@
  * Reports to the recovery core that nodes leave, and publishes its decisions to the requests. A
  * node leaves at once, from any context. The commit follows: members/commit.c.
  */
-#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
-
 #include <linux/blkdev.h>
 
 #include "node/node.h"

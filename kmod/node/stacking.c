@@ -12,7 +12,6 @@
  */
 #include <linux/blkdev.h>
 #include <linux/file.h>
-#include <linux/netlink.h>
 #include <linux/slab.h>
 #include <linux/uuid.h>
 

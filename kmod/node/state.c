@@ -4,9 +4,6 @@
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
-#include <linux/netlink.h>
-#include <linux/slab.h>
-
 #include "lib/event.h"
 #include "lib/trace.h"
 #include "node/node.h"

@@ -3,14 +3,11 @@
  * Mappings: a volume's use of a policy, from layout() to exit(), through the loss of the policy and
  * its return.
  */
-#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
-
 #include <linux/blkdev.h>
 #include <linux/bpf.h>
 #include <linux/log2.h>
 #include <linux/math64.h>
 #include <linux/mutex.h>
-#include <linux/netlink.h>
 #include <linux/rcupdate.h>
 #include <linux/sched/mm.h>
 #include <linux/slab.h>

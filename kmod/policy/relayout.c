@@ -6,7 +6,6 @@
  */
 #include <linux/blkdev.h>
 #include <linux/mutex.h>
-#include <linux/netlink.h>
 #include <linux/rcupdate.h>
 #include <linux/slab.h>
 #include <linux/string.h>

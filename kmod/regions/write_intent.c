@@ -724,7 +724,7 @@ static void clean_work_fn(void *arg)
 		dstb_meta_now(&dirty->clean_work);
 	else if (READ_ONCE(dirty->nr_free) < dirty->nr_slots || READ_ONCE(dirty->sweep))
 		dstb_meta_later(&dirty->clean_work, is_short(dirty) ? HZ / 20 : HZ);
-	if (data_race(dirty->nr_free) < dirty->nr_slots && !READ_ONCE(dirty->set->paused))
+	if (READ_ONCE(dirty->nr_free) < dirty->nr_slots && !READ_ONCE(dirty->set->paused))
 		dstb_bitmap_restamp(dirty, IDLE + HZ);
 }
 

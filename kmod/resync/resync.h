@@ -135,7 +135,6 @@ bool dstb_resync_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sect
 void dstb_resync_forget(struct dstb_sync *sync, const struct dstb_node *gone);
 
 /* worker.c */
-u32 dstb_resync_region(const struct dstb_sync *sync, u32 from);
 int dstb_resync_scrub(struct dstb_sync *sync, bool repair, bool end);
 void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status);
 void dstb_resync_stop(struct dstb_sync *sync);

@@ -227,15 +227,8 @@ static int scrub_region(struct dstb_sync *sync, u32 nr)
 
 /* ---- which region ---- */
 
-/**
- * dstb_resync_region() - look for a region that somebody lacks
- * @sync:	the resync of the volume
- * @from:	the first to look at
- *
- * Context: any, from the worker of resync.
- * Return: the region, or nr_regions.
- */
-u32 dstb_resync_region(const struct dstb_sync *sync, u32 from)
+/* Returns the first region from @from on that needs a resync, or nr_regions. */
+static u32 next_lacked(const struct dstb_sync *sync, u32 from)
 {
 	const struct dstb_dirty *dirty = sync->dirty;
 	u32 next = dirty->nr_regions, i;
@@ -336,13 +329,13 @@ static u32 ask_next(struct dstb_sync *sync, u32 next, u32 busy, u32 *pause_ms)
 			.pause_ms = DSTB_RESYNC_PAUSE,
 		},
 		.sync = sync,
-		.lacked = dstb_resync_region,
+		.lacked = next_lacked,
 	};
 
 	*pause_ms = DSTB_RESYNC_PAUSE;
 	if (!dstb_ask_resync_next(&sync->set->map, &ctx.next))
 		return next;
-	if (dstb_resync_region(sync, ctx.next.region) != ctx.next.region) {
+	if (next_lacked(sync, ctx.next.region) != ctx.next.region) {
 		/* What has come and gone meanwhile makes no difference to the default's region. */
 		if (ctx.next.region != next)
 			dstb_recovery_fault(&sync->set->map, "resync_next", ctx.next.region,
@@ -417,7 +410,7 @@ static int resync(struct dstb_sync *sync)
 
 	while (!READ_ONCE(sync->stop)) {
 		seen = seen_region(sync);
-		nr = seen < total ? seen : dstb_resync_region(sync, sync->cursor);
+		nr = seen < total ? seen : next_lacked(sync, sync->cursor);
 		if (nr >= total && sync->cursor) {
 			sync->cursor = 0;
 			/* Who has all need not wait for regions that are to be compared again. */
@@ -512,9 +505,8 @@ static int scrub(struct dstb_sync *sync, bool stuck)
 		scrubbed(sync, nr);
 		pace(sync, before, began, DSTB_RESYNC_PAUSE);
 		/* A scrub takes hours; what is known to be missing does not wait for it. */
-		if (READ_ONCE(sync->nr_repairs) ||
-		    ((!stuck || time_after(jiffies, end)) &&
-		     dstb_resync_region(sync, 0) < sync->dirty->nr_regions))
+		if (READ_ONCE(sync->nr_repairs) || ((!stuck || time_after(jiffies, end)) &&
+						    next_lacked(sync, 0) < sync->dirty->nr_regions))
 			return -EAGAIN;
 	}
 	return 0;

@@ -9,7 +9,6 @@
  * its place. dstb_target_lock protects the session; leave() is called with it held, so it is not
  * called any more when dstb_export_leave() has returned.
  */
-#include <linux/netlink.h>
 #include <linux/slab.h>
 
 #include "target/target.h"

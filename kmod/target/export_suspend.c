@@ -11,7 +11,6 @@
 
 #include <linux/blkdev.h>
 #include <linux/file.h>
-#include <linux/netlink.h>
 #include <linux/sched/signal.h>
 
 #include "lib/event.h"

@@ -3,7 +3,6 @@
  * Listening sockets, shared by the exports that name the same address.
  */
 #include <linux/net.h>
-#include <linux/netlink.h>
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
 #include <net/sock.h>

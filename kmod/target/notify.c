@@ -43,14 +43,8 @@ void dstb_tconn_answer(struct dstb_tconn *tc, u8 op, u32 status, u32 length)
 	dstb_conn_send(&tc->conn);
 }
 
-/**
- * dstb_tconn_bye() - tell the peer that a connection ends; the caller breaks it then
- * @tc:		the connection, of a session
- * @status:	enum dst_wire_status, what to say
- *
- * Context: process, may sleep; dstb_target_lock held.
- */
-void dstb_tconn_bye(struct dstb_tconn *tc, u32 status)
+/* Tells the initiator why its session ends, if the connection still works. */
+static void send_bye(struct dstb_tconn *tc, u32 status)
 {
 	struct dstb_wire_msg msg = {
 		.op = DST_WIRE_BYE, .status = status, .epoch = tc->session->limits.epoch,
@@ -104,7 +98,7 @@ void dstb_tsession_end(struct dstb_tsession *sess, u32 status, const char *why)
 		sess->local->leave(sess->local->arg, status, why);
 	/* On all of them, then the end: one that breaks ends them all for the peer. */
 	list_for_each_entry(tc, &sess->tconns, list)
-		dstb_tconn_bye(tc, status);
+		send_bye(tc, status);
 	list_for_each_entry(tc, &sess->tconns, list)
 		dstb_conn_fail(&tc->conn, "%s", why);
 }

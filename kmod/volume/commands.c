@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What the operator can do to a volume and its nodes while it runs, and what there is to see.
+ * What the operator can do to a volume and its nodes while it runs.
  */
 #include <linux/blkdev.h>
 #include <linux/delay.h>
-#include <linux/netlink.h>
 #include <linux/slab.h>
 
 #include "lib/compat.h"
@@ -13,72 +12,6 @@
 #define DRAIN_MS	1000	/* then who stops the volume by force has his turn */
 #define DRAIN_MAX_MS	30000	/* others wait, too, for netlink's lock */
 #define LOCK_MS		20	/* another command may take as long as a device does */
-
-/* ---- status ---- */
-
-/**
- * dstb_node_status() - what there is to say of a node
- * @node:	the node
- * @status:	where to
- */
-void dstb_node_status(struct dstb_node *node, struct dstb_node_status *status)
-{
-	const struct dstb_dirty *dirty = dstb_members_of(node->set)->dirty;
-	u32 ms = jiffies_to_msecs(jiffies - READ_ONCE(node->sync.stamp));
-	unsigned long grace_end = READ_ONCE(node->grace.end), now = jiffies;
-
-	memset(status, 0, sizeof(*status));
-	status->witness = node->config.witness;
-	status->in_sync = READ_ONCE(node->recorded);
-	status->uuid = node->disk.uuid;
-	status->since_ms = jiffies64_to_msecs(jiffies - READ_ONCE(node->since));
-	if (READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING && time_after(grace_end, now))
-		status->left_ms = jiffies_to_msecs(grace_end - now);
-	status->dirty = dstb_node_lacked(dstb_members_of(node->set)->dirty, node);
-	status->sync_same = READ_ONCE(node->sync.same);
-	if (READ_ONCE(node->part) != DSTB_DATA_SYNCING)
-		return;
-	status->sync_total = (u64)node->sync.total << dirty->shift;
-	if (ms)
-		status->sync_rate =
-			div_u64(((u64)node->sync.done << dirty->shift) * MSEC_PER_SEC, ms);
-}
-
-/**
- * dstb_member_status() - what there is to say of a volume's members
- * @vol:	the volume
- * @status:	where to
- */
-void dstb_member_status(struct dstb_volume *vol, struct dstb_member_status *status)
-{
-	struct dstb_dirty *dirty = &vol->dirty;
-	struct dstb_scrub_status scrub;
-	struct dstb_node *node;
-	u32 i;
-
-	memset(status, 0, sizeof(*status));
-	status->metadata = vol->members.super;
-	if (!vol->members.super)
-		return;
-	status->age = READ_ONCE(vol->members.generation);
-	status->nr_votes = vol->set.nr_nodes;
-	rcu_read_lock();
-	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++)
-		status->votes += READ_ONCE(node->up);
-	rcu_read_unlock();
-	if (!dirty->bits)
-		return;
-	status->region = 1ULL << dirty->shift;
-	rcu_read_lock(); /* resize.c replaces the bitmaps */
-	status->dirty = (u64)bitmap_weight(dirty->bits, dirty->nr_regions) << dirty->shift;
-	rcu_read_unlock();
-	dstb_resync_status(vol->members.sync, &scrub);
-	status->scrub_done = scrub.done;
-	status->scrub_total = scrub.total;
-	status->scrub_skipped = scrub.skipped;
-	status->scrub_errors = scrub.errors;
-	status->repaired = scrub.repaired;
-}
 
 /* ---- nodes ---- */
 

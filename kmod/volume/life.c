@@ -6,12 +6,9 @@
  * memory. What a request needs (nodes, pools, policy) is there from create until stop has drained
  * inflight; a device that is still open after a forced stop only finds inflight dead.
  */
-#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
-
 #include <linux/blkdev.h>
 #include <linux/delay.h>
 #include <linux/module.h>
-#include <linux/netlink.h>
 #include <linux/random.h>
 #include <linux/slab.h>
 #include <net/net_namespace.h>
@@ -414,8 +411,19 @@ static void release_legs(struct dstb_faults *faults)
 		queue_work(set->workers->io, &node->pend_work);
 }
 
-static int volume_make(struct net *net, struct dstb_volume_config *cfg, bool assemble,
-		       struct dstb_volume **volp, struct netlink_ext_ack *extack)
+/**
+ * dstb_volume_make() - create or assemble a volume
+ * @net:	where its sockets are made
+ * @cfg:	what it is made from. An assembly fills in what the superblocks say
+ * @assemble:	the volume exists on its nodes
+ * @volp:	gets the volume with a reference
+ * @extack:	gets the error message
+ *
+ * Context: process; sleeps, seconds for each node at most.
+ * Return: 0, or a negative errno. Nothing is left then, but a takeover may have fenced a writer.
+ */
+int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assemble,
+		     struct dstb_volume **volp, struct netlink_ext_ack *extack)
 {
 	struct dstb_volume *vol = volume_alloc(net, cfg);
 	int err;
@@ -445,39 +453,6 @@ static int volume_make(struct net *net, struct dstb_volume_config *cfg, bool ass
 	percpu_ref_put(&vol->users);
 	*volp = vol;
 	return 0;
-}
-
-/**
- * dstb_volume_create() - make a volume
- * @net:	where its sockets are made
- * @cfg:	what from
- * @volp:	gets the volume with a reference
- * @extack:	gets the sentence
- *
- * Context: process; sleeps, seconds for each node at most.
- * Return: 0 or a negative errno; nothing is left behind then.
- */
-int dstb_volume_create(struct net *net, struct dstb_volume_config *cfg, struct dstb_volume **volp,
-		       struct netlink_ext_ack *extack)
-{
-	return volume_make(net, cfg, false, volp, extack);
-}
-
-/**
- * dstb_volume_assemble() - bring back a volume from what the superblocks of its nodes say
- * @net:	where its sockets are made
- * @cfg:	its name and nodes, and how it is to run; the rest is filled in
- * @volp:	gets the volume with a reference
- * @extack:	gets the sentence
- *
- * Context: process; sleeps, seconds for each node at most.
- * Return: 0 or a negative errno; nothing is changed then, but that a takeover may have fenced
- * another.
- */
-int dstb_volume_assemble(struct net *net, struct dstb_volume_config *cfg, struct dstb_volume **volp,
-			 struct netlink_ext_ack *extack)
-{
-	return volume_make(net, cfg, true, volp, extack);
 }
 
 /* All that can end without a device that does not answer. Nobody need be waited for. */

@@ -3,7 +3,6 @@
  * Queue limits of a volume: those of its nodes, stacked.
  */
 #include <linux/blkdev.h>
-#include <linux/netlink.h>
 
 #include "lib/compat.h"
 #include "volume/volume.h"
@@ -28,11 +27,6 @@ u32 dstb_limits_block_size(const struct dstb_volume *vol)
 	for (i = 0; i < vol->set.nr_data; i++)
 		size = max(size, vol->set.nodes[i]->disk.lim.logical_block_size);
 	return size;
-}
-
-static u32 least(u32 a, u32 b)
-{
-	return min(a, b);
 }
 
 static int limits_check(struct dstb_node_set *set, struct queue_limits *lim, u32 block,
@@ -63,6 +57,28 @@ static void limits_cap(struct queue_limits *lim)
 		lim->io_opt = 0;
 	if (lim->io_min > MAX_IO_MIN)
 		lim->io_min = lim->physical_block_size;
+}
+
+static void set_erase_limits(struct dstb_volume *vol, struct queue_limits *lim, u32 discard,
+			     u32 zeroes)
+{
+	u32 block = lim->logical_block_size >> SECTOR_SHIFT;
+
+	/* The nodes' own need not be multiples of the largest block. */
+	discard = round_down(discard, block);
+	zeroes = round_down(zeroes, block);
+	vol->path.max_discard = discard;
+	vol->path.max_write_zeroes = zeroes;
+	/* With a bitmap, a discard is not cut into granules: span.c */
+	if (discard && vol->dirty.bits)
+		discard = DSTB_ZONE;
+	lim->max_hw_discard_sectors = discard;
+	lim->max_discard_sectors = discard;
+	lim->max_write_zeroes_sectors = zeroes;
+	lim->max_secure_erase_sectors = 0;
+	if (discard && !lim->discard_granularity)
+		lim->discard_granularity = lim->logical_block_size;
+	dstb_limits_plain_zeroes(lim);
 }
 
 /**
@@ -98,9 +114,9 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 						vol->set.client.name);
 		else
 			blk_stack_limits(lim, &node->disk.lim, DST_DISK_META_SECTORS);
-		discard = least(discard, node->disk.lim.max_discard_sectors ?
+		discard = min_t(u32, discard, node->disk.lim.max_discard_sectors ?
 				node->disk.lim.max_hw_discard_sectors : 0);
-		zeroes = least(zeroes, node->disk.lim.max_write_zeroes_sectors);
+		zeroes = min_t(u32, zeroes, node->disk.lim.max_write_zeroes_sectors);
 		if (node->disk.max_sectors)
 			vol->set.max_sectors = min_not_zero(vol->set.max_sectors,
 							    node->disk.max_sectors);
@@ -118,25 +134,11 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 		 * reads as zeroes. Who refuses these is written pages of zeroes, in one request.
 		 */
 		lim->features |= BLK_FEAT_STABLE_WRITES;
-		zeroes = least(zeroes, vol->set.max_sectors);
+		zeroes = min_t(u32, zeroes, vol->set.max_sectors);
 		/* Zeroes for real on a disk that can't discard are not what was asked for. */
 		discard = discard ? zeroes : 0;
 	}
-	/* The nodes' own need not be multiples of the largest block. */
-	discard = round_down(discard, block);
-	zeroes = round_down(zeroes, block);
-	vol->path.max_discard = discard;
-	vol->path.max_write_zeroes = zeroes;
-	/* With a bitmap, a discard is not cut into granules: span.c */
-	if (discard && vol->dirty.bits)
-		discard = DSTB_ZONE;
-	lim->max_hw_discard_sectors = discard;
-	lim->max_discard_sectors = discard;
-	lim->max_write_zeroes_sectors = zeroes;
-	lim->max_secure_erase_sectors = 0;
-	if (discard && !lim->discard_granularity)
-		lim->discard_granularity = lim->logical_block_size;
-	dstb_limits_plain_zeroes(lim);
+	set_erase_limits(vol, lim, discard, zeroes);
 	limits_cap(lim);
 	if (vol->set.map.layout.run && vol->set.map.layout.run <= MAX_IO_MIN >> 9)
 		lim->io_min = max_t(u32, lim->io_min, vol->set.map.layout.run << 9);

@@ -3,7 +3,6 @@
  * The list of volumes: names taken, volumes found.
  */
 #include <linux/delay.h>
-#include <linux/netlink.h>
 #include <net/net_namespace.h>
 
 #include "target/target.h"
@@ -18,24 +17,6 @@ static DEFINE_MUTEX(volumes_lock);
 static u32 nr_volumes;
 static u64 last_serial;
 static u32 generation = 1; /* one more with each volume, or node of one, that comes or goes */
-
-/**
- * dstb_volume_lock() - keep volumes from being taken apart, while they are looked at
- *
- * Context: process, may sleep. Not while a reference to a volume is all that is needed.
- */
-void dstb_volume_lock(void)
-{
-	mutex_lock(&volumes_lock);
-}
-
-/**
- * dstb_volume_unlock() - the reverse of dstb_volume_lock()
- */
-void dstb_volume_unlock(void)
-{
-	mutex_unlock(&volumes_lock);
-}
 
 /* Names and uuids are taken for all network namespaces, unless a test has each be a machine. */
 static bool same_machine(const struct dstb_node_set *set, struct net *net)
@@ -147,14 +128,14 @@ u32 dstb_volume_generation(void)
  * @m:		for @show
  * @show:	called for each volume
  *
- * Context: process, with dstb_volume_lock().
+ * Context: process, may sleep.
  */
 void dstb_volume_for_each(struct seq_file *m,
 			  void (*show)(struct seq_file *m, struct dstb_volume *vol))
 {
 	struct dstb_volume *vol;
 
-	lockdep_assert_held(&volumes_lock);
+	guard(mutex)(&volumes_lock);
 	list_for_each_entry(vol, &volumes, list)
 		if (vol->path.added)
 			show(m, vol);
@@ -347,10 +328,10 @@ void dstb_chain_fill(const struct dstb_client *client, struct dst_wire_hello *he
 
 	export_uuid(hello->chain[0], &vol->set.client.uuid);
 	if (vol->path.disk) {
-		dstb_volume_lock();
+		mutex_lock(&volumes_lock);
 		for (i = 0; i < len; i++)
 			len = add_above(hello->chain, len, i);
-		dstb_volume_unlock();
+		mutex_unlock(&volumes_lock);
 		len = dstb_export_above(hello->chain, len, false);
 	}
 	hello->chain_len = cpu_to_le16(len);

@@ -2,11 +2,6 @@
 /*
  * Another medium in the place of a node, while the volume runs.
  */
-#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
-
-#include <linux/netlink.h>
-#include <linux/slab.h>
-
 #include "target/export.h"
 #include "volume/volume.h"
 

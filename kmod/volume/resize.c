@@ -12,7 +12,6 @@
  * After a crash before step 2 the volume has its old size, and ignores the additional bits. After a
  * later crash it has the new size, and the bitmap makes it compare the new regions.
  */
-#include <linux/netlink.h>
 #include <linux/rcupdate.h>
 #include <linux/sched/mm.h>
 #include <linux/slab.h>

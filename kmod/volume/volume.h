@@ -85,58 +85,6 @@ struct dstb_volume {
 };
 
 /**
- * struct dstb_node_status - what there is to say of a node, for status
- * @witness:	votes, holds no data
- * @in_sync:	as the superblocks say
- * @uuid:	of its medium; null when it has none
- * @dirty:	sectors that it lacks
- * @sync_total:	sectors that its resync began with
- * @sync_rate:	sectors a second, of late
- * @sync_same:	sectors that its last resync found the same, and did not copy
- * @since_ms:	how long it has been in its state
- * @left_ms:	of one that is lost: what is left of the grace time
- */
-struct dstb_node_status {
-	bool witness;
-	bool in_sync;
-	uuid_t uuid;
-	u64 dirty;
-	u64 sync_total;
-	u64 sync_rate;
-	u64 sync_same;
-	u64 since_ms;
-	u64 left_ms;
-};
-
-/**
- * struct dstb_member_status - what there is to say of a volume, for status
- * @metadata:	its nodes hold superblocks
- * @age:	sequence number of its age
- * @votes:	nodes with a superblock that are there now
- * @nr_votes:	nodes with a superblock
- * @region:	sectors of a region; 0 without dirty tracking
- * @dirty:	sectors in regions that are marked in the bitmap
- * @scrub_done:	sectors that the last or running scrub is through with
- * @scrub_skipped: of these, sectors of which not every copy was compared
- * @scrub_total: sectors that it compares
- * @scrub_errors: sectors that differed
- * @repaired:	reads that were mended from another copy
- */
-struct dstb_member_status {
-	bool metadata;
-	u64 age;
-	u32 votes;
-	u32 nr_votes;
-	u64 region;
-	u64 dirty;
-	u64 scrub_done;
-	u64 scrub_skipped;
-	u64 scrub_total;
-	u64 scrub_errors;
-	u64 repaired;
-};
-
-/**
  * struct dstb_node_ref - a node, as somebody means it who has seen the volume's
  * @index:	of the node
  * @table:	dstb_volume.table when it had that
@@ -164,8 +112,6 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 			   struct netlink_ext_ack *extack);
 
 /* commands.c */
-void dstb_node_status(struct dstb_node *node, struct dstb_node_status *status);
-void dstb_member_status(struct dstb_volume *vol, struct dstb_member_status *status);
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
 			       struct netlink_ext_ack *extack);
 int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,
@@ -194,10 +140,8 @@ void dstb_assemble_undo(struct dstb_volume *vol);
 void dstb_volume_put(struct dstb_volume *vol);
 int dstb_volume_map(struct dstb_volume *vol, u64 sector, u32 nr_sectors,
 		    struct dstb_placement *out);
-int dstb_volume_create(struct net *net, struct dstb_volume_config *cfg, struct dstb_volume **volp,
-		       struct netlink_ext_ack *extack);
-int dstb_volume_assemble(struct net *net, struct dstb_volume_config *cfg, struct dstb_volume **volp,
-			 struct netlink_ext_ack *extack);
+int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assemble,
+		     struct dstb_volume **volp, struct netlink_ext_ack *extack);
 int dstb_volume_stop(struct net *net, const char *name, bool force, struct netlink_ext_ack *extack);
 void dstb_volume_net_exit(struct net *net);
 
@@ -211,8 +155,6 @@ int dstb_limits_set(struct dstb_volume *vol, const struct queue_limits *lim);
 int dstb_limits_add(struct dstb_volume *vol, struct dstb_node *node, struct queue_limits *old);
 
 /* list.c */
-void dstb_volume_lock(void);
-void dstb_volume_unlock(void);
 struct dstb_volume *dstb_volume_get(struct net *net, const char *name);
 struct net *dstb_volume_get_net(struct net *net, const char *name);
 struct dstb_volume *dstb_volume_next(struct net *net, u64 serial);
