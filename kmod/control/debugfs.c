@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * /sys/kernel/debug/dst/volumes: requests and slots under way, for developers. Fault points are in
- * fault.c.
+ * /sys/kernel/debug/dst/volumes: requests and commands under way, for developers. Fault points are
+ * in fault.c.
  */
 #include <linux/debugfs.h>
 #include <linux/seq_file.h>
@@ -12,14 +12,13 @@
 
 static struct dentry *root;
 
-static void show_lane(struct seq_file *m, struct dstb_lane *lane)
+static void show_queue(struct seq_file *m, struct dstb_queue *queue)
 {
-	u32 slots = bitmap_weight(lane->tags, lane->session->limits.depth);
+	u32 cmds = bitmap_weight(queue->tags, queue->session->limits.depth);
 
 	seq_printf(m, "    lane %u: slots %u window %d waiting %d broken %lu silent %u ms\n",
-		   lane->index, slots, atomic_read(&lane->window), !list_empty(&lane->waiting),
-		   lane->conn.broken,
-		   jiffies_to_msecs(jiffies - READ_ONCE(lane->conn.rx_stamp)));
+		   queue->index, cmds, atomic_read(&queue->window), !list_empty(&queue->waiting),
+		   queue->conn.broken, jiffies_to_msecs(jiffies - READ_ONCE(queue->conn.rx_stamp)));
 }
 
 static void show_volume(struct seq_file *m, struct dstb_volume *vol)
@@ -37,8 +36,8 @@ static void show_volume(struct seq_file *m, struct dstb_volume *vol)
 			   dstb_node_state_name(READ_ONCE(node->state)),
 			   atomic_read(&node->stats.in_flight));
 		session = rcu_dereference(node->session);
-		for (j = 0; session && j < session->nr_lanes; j++)
-			show_lane(m, session->lanes[j]);
+		for (j = 0; session && j < session->nr_queues; j++)
+			show_queue(m, session->queues[j]);
 	}
 	rcu_read_unlock();
 }

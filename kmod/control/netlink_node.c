@@ -435,7 +435,7 @@ static int put_bytes(struct sk_buff *skb, int type, u64 sectors)
 
 static int put_member(struct sk_buff *skb, struct dstb_node *node)
 {
-	const struct dstb_dirty *dirty = dstb_members_of(node->set)->dirty;
+	const struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
 	unsigned long since = READ_ONCE(node->since), end = READ_ONCE(node->grace.end);
 	u32 ms = jiffies_to_msecs(jiffies - READ_ONCE(node->sync.stamp));
 	u64 left_ms = 0, total = 0, done = 0;
@@ -443,15 +443,15 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 
 	if (READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING && time_after(end, now))
 		left_ms = jiffies_to_msecs(end - now);
-	if (READ_ONCE(node->part) == DSTB_DATA_SYNCING) {
-		total = (u64)node->sync.total << dirty->shift;
-		done = (u64)node->sync.done << dirty->shift;
+	if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING) {
+		total = (u64)node->sync.total << wi->shift;
+		done = (u64)node->sync.done << wi->shift;
 	}
 	if ((node->config.witness && nla_put_flag(skb, DST_A_NODE_WITNESS)) ||
 	    (READ_ONCE(node->recorded) && nla_put_flag(skb, DST_A_NODE_IN_SYNC)) ||
 	    (!uuid_is_null(&node->disk.uuid) &&
 	     nla_put(skb, DST_A_NODE_UUID, UUID_SIZE, &node->disk.uuid)) ||
-	    put_bytes(skb, DST_A_NODE_DIRTY, dstb_node_lacked(dirty, node)) ||
+	    put_bytes(skb, DST_A_NODE_DIRTY, dstb_node_lacked(wi, node)) ||
 	    put_bytes(skb, DST_A_NODE_SYNC_TOTAL, total) ||
 	    put_bytes(skb, DST_A_NODE_SYNC_RATE, ms ? div_u64(done * MSEC_PER_SEC, ms) : 0) ||
 	    put_bytes(skb, DST_A_NODE_SYNC_SAME, READ_ONCE(node->sync.same)) ||

@@ -359,7 +359,7 @@ static int put_bytes(struct sk_buff *skb, int type, u64 sectors)
 
 static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 {
-	const struct dstb_dirty *dirty = &vol->dirty;
+	const struct dstb_write_intent *wi = &vol->wi;
 	bool metadata = vol->set.opts.metadata;
 	struct dstb_scrub_status scrub;
 	struct dstb_node *node;
@@ -369,7 +369,7 @@ static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 	rcu_read_lock(); /* resize.c replaces the bitmaps */
 	for (i = 0; metadata && (node = dstb_nodes_at(&vol->set, i)); i++)
 		votes += READ_ONCE(node->up);
-	marked = dirty->bits ? bitmap_weight(dirty->bits, dirty->nr_regions) : 0;
+	marked = wi->bits ? bitmap_weight(wi->bits, wi->nr_regions) : 0;
 	rcu_read_unlock();
 	dstb_resync_status(vol->members.sync, &scrub);
 	if ((vol->set.opts.no_wait && nla_put_flag(skb, DST_A_VOLUME_NO_WAIT)) ||
@@ -379,8 +379,8 @@ static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 	    nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, READ_ONCE(vol->members.generation),
 			      0) || nla_put_u32(skb, DST_A_VOLUME_VOTES, votes) ||
 	    nla_put_u32(skb, DST_A_VOLUME_NR_VOTES, metadata ? vol->set.nr_nodes : 0) ||
-	    put_bytes(skb, DST_A_VOLUME_REGION_SIZE, dirty->bits ? 1ULL << dirty->shift : 0) ||
-	    put_bytes(skb, DST_A_VOLUME_DIRTY, marked << dirty->shift) ||
+	    put_bytes(skb, DST_A_VOLUME_REGION_SIZE, wi->bits ? 1ULL << wi->shift : 0) ||
+	    put_bytes(skb, DST_A_VOLUME_DIRTY, marked << wi->shift) ||
 	    put_bytes(skb, DST_A_VOLUME_SCRUB_DONE, scrub.done) ||
 	    put_bytes(skb, DST_A_VOLUME_SCRUB_TOTAL, scrub.total) ||
 	    put_bytes(skb, DST_A_VOLUME_SCRUB_SKIPPED, scrub.skipped) ||

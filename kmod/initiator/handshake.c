@@ -53,7 +53,7 @@ static void hello_fill(struct hello_msg *m, const struct dstb_session_config *cf
 	h->conn = cpu_to_le16(conn);
 	h->nr_conns = cpu_to_le16(nr_conns);
 	h->depth = cpu_to_le16(DSTB_WANTED_DEPTH);
-	cfg->client->fill_chain(cfg->client, h);
+	cfg->client->fill_stacking(cfg->client, h);
 	h->max_request = cpu_to_le32(DST_WIRE_MAX_REQUEST);
 	h->window = cpu_to_le32(DSTB_WANTED_WINDOW);
 	h->features = cpu_to_le32(DSTB_WIRE_FEATURES);
@@ -279,7 +279,7 @@ struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u
 	if (!err)
 		err = greet(&talk, hello, welcome);
 	if (err == -ELOOP && hearsay)
-		dstb_chain_note_hearsay(extack);
+		dstb_stacking_note_hearsay(extack);
 	if (err)
 		dstb_transport_release(talk.sock);
 free:

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * Sessions: the initiator's relation with one export. A connection for each CPU (or as many as were
- * granted), each with its own table of slots.
+ * granted), each with its own table of commands.
  */
 #ifndef _DSTB_INITIATOR_H
 #define _DSTB_INITIATOR_H
@@ -18,34 +18,34 @@
 #include "net/addr.h"
 #include "net/conn.h"
 
-struct dstb_lane;
+struct dstb_queue;
 struct dstb_node;
 struct dstb_session;
 struct netlink_ext_ack;
 
-enum dstb_slot_state {
-	DSTB_SLOT_FREE,		/* in nobody's hands */
-	DSTB_SLOT_WAITING,	/* sent, or about to be */
-	DSTB_SLOT_RECEIVING,	/* its reply is coming in */
-	DSTB_SLOT_REPLIED,	/* the reply is there */
+enum dstb_command_state {
+	DSTB_COMMAND_FREE,		/* in nobody's hands */
+	DSTB_COMMAND_WAITING,	/* sent, or about to be */
+	DSTB_COMMAND_RECEIVING,	/* its reply is coming in */
+	DSTB_COMMAND_REPLIED,	/* the reply is there */
 };
 
 /**
- * struct dstb_slot - a command under way
+ * struct dstb_command - a command under way
  * @msg:	its message
- * @lane:	the connection's
+ * @queue:	the connection's
  * @leg:	what it is for
  * @refs:	one of the sender, one of the reply; the leg ends with the last
- * @state:	enum dstb_slot_state
- * @tag:	index in the lane's table
+ * @state:	enum dstb_command_state
+ * @tag:	index in the queue's table
  * @op:		enum dst_wire_op
  * @window:	bytes it takes of the window
  * @status:	how it ended
  * @started:	jiffies
  */
-struct dstb_slot {
+struct dstb_command {
 	struct dstb_msg msg;
-	struct dstb_lane *lane;
+	struct dstb_queue *queue;
 	struct dstb_leg *leg;
 	atomic_t refs;
 	u8 state;
@@ -62,32 +62,32 @@ enum dstb_ping {
 };
 
 /**
- * struct dstb_lane - a connection and its slots
+ * struct dstb_queue - a connection and its commands
  * @conn:	the connection
  * @session:	whose
  * @kref:	the session's, and one for each plug that will send
  * @index:	number of the connection
- * @tags:	slots in use
+ * @tags:	commands in use
  * @next_tag:	where a free one is looked for first
- * @slots:	the table, of the session's depth
+ * @cmds:	the table, of the session's depth
  * @hdrs:	their headers, in pages of their own: lent to the socket
  * @hdrs_order:	of @hdrs
  * @window:	bytes of data that may still be under way
  * @wait_lock:	protects @waiting; irq-safe
- * @waiting:	legs that wait for a slot, oldest first
+ * @waiting:	legs that wait for a free command, oldest first
  * @ping:	asks whether the peer is alive
  * @bye:	says good-bye
  * @ping_state:	bits of enum dstb_ping
  * @ping_stamp:	jiffies when it was asked last
  */
-struct dstb_lane {
+struct dstb_queue {
 	struct dstb_conn conn;
 	struct dstb_session *session;
 	struct kref kref;
 	u32 index;
 	unsigned long *tags;
 	u32 next_tag;
-	struct dstb_slot *slots;
+	struct dstb_command *cmds;
 	struct page *hdrs;
 	unsigned int hdrs_order;
 	atomic_t window;
@@ -155,9 +155,9 @@ struct dstb_session_config {
  * @id:		the target's number for it
  * @limits:	what was granted
  * @window:	bytes of data under way on a connection
- * @nr_lanes:	connections
+ * @nr_queues:	connections
  * @nr_open:	those of them that are open: all, but while the session is being opened
- * @lanes:	the connections
+ * @queues:	the connections
  * @broken:	set once: no leg is started any more. Read under RCU with the start of a leg
  * @device:	DST_WIRE_DEV_* of the export
  * @instance:	of the export
@@ -173,9 +173,9 @@ struct dstb_session {
 	u64 id;
 	struct dstb_wire_limits limits;
 	u32 window;
-	u32 nr_lanes;
+	u32 nr_queues;
 	u32 nr_open;
-	struct dstb_lane **lanes;
+	struct dstb_queue **queues;
 	unsigned long broken;
 	u32 device;
 	u64 instance;
@@ -187,10 +187,10 @@ struct dstb_session {
 	unsigned long heard;
 };
 
-enum dstb_lane_queued {
-	DSTB_LANE_SEND,
-	DSTB_LANE_WAITS,
-	DSTB_LANE_BROKEN,
+enum dstb_queue_result {
+	DSTB_QUEUE_SEND,
+	DSTB_QUEUE_WAITS,
+	DSTB_QUEUE_BROKEN,
 };
 
 #define DSTB_WANTED_DEPTH	128U
@@ -204,15 +204,15 @@ struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u
 			      struct dst_wire_welcome *welcome, struct netlink_ext_ack *extack);
 
 /* queue.c */
-enum dstb_lane_queued dstb_lane_start(struct dstb_lane *lane, struct dstb_leg *leg);
-void dstb_lane_send(struct dstb_lane *lane);
-const char *dstb_lane_bye_reason(u32 status);
-void dstb_lane_ping(struct dstb_lane *lane);
-void dstb_lane_bye(struct dstb_lane *lane);
-const char *dstb_lane_overdue(const struct dstb_lane *lane, unsigned long timeout);
-void dstb_lane_fail_all(struct dstb_lane *lane);
-void dstb_lane_put(struct dstb_lane *lane);
-struct dstb_lane *dstb_lane_create(struct dstb_session *session, u32 index);
+enum dstb_queue_result dstb_queue_start(struct dstb_queue *queue, struct dstb_leg *leg);
+void dstb_queue_send(struct dstb_queue *queue);
+const char *dstb_queue_bye_reason(u32 status);
+void dstb_queue_ping(struct dstb_queue *queue);
+void dstb_queue_bye(struct dstb_queue *queue);
+const char *dstb_queue_overdue(const struct dstb_queue *queue, unsigned long timeout);
+void dstb_queue_fail_all(struct dstb_queue *queue);
+void dstb_queue_put(struct dstb_queue *queue);
+struct dstb_queue *dstb_queue_create(struct dstb_session *session, u32 index);
 
 /* session.c */
 struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,

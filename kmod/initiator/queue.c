@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Lanes: one connection of a session and the commands under way on it.
+ * Queues: one connection of a session and the commands under way on it.
  *
- * A slot has two references while it is in use: the sender's, dropped when the socket has the whole
- * message (or never will), and the reply's. The leg ends with the last one: a reply that is quicker
- * than the return of sendmsg does not pull the message away below the sender.
+ * A command has two references while it is in use: the sender's, dropped when the socket has the
+ * whole message (or never will), and the reply's. The leg ends with the last one: a reply that is
+ * quicker than the return of sendmsg does not pull the message away below the sender.
  *
  * A header's memory is used again when its tag is: the target has answered, so it has received the
  * header, so TCP will not send it again.
@@ -18,21 +18,21 @@
 #include "lib/compat.h"
 #include "lib/work.h"
 
-static struct dstb_lane *to_lane(struct dstb_conn *conn)
+static struct dstb_queue *to_queue(struct dstb_conn *conn)
 {
-	return container_of(conn, struct dstb_lane, conn);
+	return container_of(conn, struct dstb_queue, conn);
 }
 
-/* ---- slots ---- */
+/* ---- commands ---- */
 
-static bool window_take(struct dstb_lane *lane, u32 bytes)
+static bool window_take(struct dstb_queue *queue, u32 bytes)
 {
-	int old = atomic_read(&lane->window);
+	int old = atomic_read(&queue->window);
 
 	do {
 		if (old < (int)bytes)
 			return false;
-	} while (!atomic_try_cmpxchg(&lane->window, &old, old - bytes));
+	} while (!atomic_try_cmpxchg(&queue->window, &old, old - bytes));
 	return true;
 }
 
@@ -46,76 +46,77 @@ static u32 leg_bytes(const struct dstb_leg *leg)
  * What a leg takes of the window. Discards and zeroes have no data, but the device takes its time
  * for them: few of them at a time.
  */
-static u32 leg_window(const struct dstb_lane *lane, const struct dstb_leg *leg)
+static u32 leg_window(const struct dstb_queue *queue, const struct dstb_leg *leg)
 {
 	if (leg->req->op == REQ_OP_DISCARD || leg->req->op == REQ_OP_WRITE_ZEROES)
-		return lane->session->limits.max_request;
+		return queue->session->limits.max_request;
 	return dstb_wire_window(leg_bytes(leg));
 }
 
 /*
- * A free slot's number, or -1. No sbitmap: that has percpu memory, whose mutex may be held by
- * somebody who reclaims memory through this volume, while the lane is made that would let it go on.
+ * A free command's number, or -1. No sbitmap: that has percpu memory, whose mutex may be held by
+ * somebody who reclaims memory through this volume, while the queue is made that would let it go
+ * on.
  */
-static int tag_get(struct dstb_lane *lane)
+static int tag_get(struct dstb_queue *queue)
 {
-	u32 depth = lane->session->limits.depth, tag = READ_ONCE(lane->next_tag);
+	u32 depth = queue->session->limits.depth, tag = READ_ONCE(queue->next_tag);
 
 	do {
-		tag = find_next_zero_bit(lane->tags, depth, tag);
+		tag = find_next_zero_bit(queue->tags, depth, tag);
 		if (tag >= depth)
-			tag = find_first_zero_bit(lane->tags, depth);
+			tag = find_first_zero_bit(queue->tags, depth);
 		if (tag >= depth)
 			return -1;
-	} while (test_and_set_bit_lock(tag, lane->tags));
-	WRITE_ONCE(lane->next_tag, tag + 1);
+	} while (test_and_set_bit_lock(tag, queue->tags));
+	WRITE_ONCE(queue->next_tag, tag + 1);
 	return tag;
 }
 
-static struct dstb_slot *slot_get(struct dstb_lane *lane, const struct dstb_leg *leg)
+static struct dstb_command *command_get(struct dstb_queue *queue, const struct dstb_leg *leg)
 {
-	u32 window = leg_window(lane, leg);
-	struct dstb_slot *slot;
+	u32 window = leg_window(queue, leg);
+	struct dstb_command *cmd;
 	int tag;
 
-	tag = tag_get(lane);
+	tag = tag_get(queue);
 	if (tag < 0)
 		return NULL;
-	if (!window_take(lane, window)) {
-		clear_bit_unlock(tag, lane->tags);
+	if (!window_take(queue, window)) {
+		clear_bit_unlock(tag, queue->tags);
 		return NULL;
 	}
-	slot = &lane->slots[tag];
-	slot->window = window;
-	return slot;
+	cmd = &queue->cmds[tag];
+	cmd->window = window;
+	return cmd;
 }
 
-static void lane_restart(struct dstb_lane *lane);
+static void queue_restart(struct dstb_queue *queue);
 
-static void slot_put(struct dstb_slot *slot)
+static void command_put(struct dstb_command *cmd)
 {
-	struct dstb_lane *lane = slot->lane;
+	struct dstb_queue *queue = cmd->queue;
 	struct dstb_leg *leg;
 	blk_status_t status;
 
-	if (!atomic_dec_and_test(&slot->refs))
+	if (!atomic_dec_and_test(&cmd->refs))
 		return;
 	/* Only the last one knows that the other has written them. */
-	leg = slot->leg;
-	status = slot->status;
-	slot->leg = NULL;
-	WRITE_ONCE(slot->state, DSTB_SLOT_FREE);
-	atomic_add(slot->window, &lane->window);
-	/* All of that before the tag: who takes it finds the slot so. */
-	clear_bit_unlock(slot->tag, lane->tags);
+	leg = cmd->leg;
+	status = cmd->status;
+	cmd->leg = NULL;
+	WRITE_ONCE(cmd->state, DSTB_COMMAND_FREE);
+	atomic_add(cmd->window, &queue->window);
+	/* All of that before the tag: who takes it finds the command so. */
+	clear_bit_unlock(cmd->tag, queue->tags);
 	if (unlikely(status == BLK_STS_TRANSPORT))
-		lane->session->config.ops->requeue(leg);
+		queue->session->config.ops->requeue(leg);
 	else
 		dstb_leg_end(leg, status);
-	/* The tag back, then the look: who found none enters the queue, then tries again. */
+	/* The tag back, then the look: who found none enters the wait list, then tries again. */
 	smp_mb();
-	if (!list_empty(&lane->waiting))
-		lane_restart(lane);
+	if (!list_empty(&queue->waiting))
+		queue_restart(queue);
 }
 
 static u8 wire_op(const struct dstb_request *req)
@@ -134,16 +135,16 @@ static u8 wire_op(const struct dstb_request *req)
 	}
 }
 
-static void slot_queue(struct dstb_slot *slot, struct dstb_leg *leg)
+static void command_submit(struct dstb_command *cmd, struct dstb_leg *leg)
 {
-	struct dstb_lane *lane = slot->lane;
+	struct dstb_queue *queue = cmd->queue;
 	const struct dstb_request *req = leg->req;
 	struct dstb_wire_msg msg = {
 		.op = wire_op(req),
-		.tag = slot->tag,
+		.tag = cmd->tag,
 		.sector = leg->sector,
 		.length = leg_bytes(leg),
-		.epoch = lane->session->limits.epoch,
+		.epoch = queue->session->limits.epoch,
 	};
 
 	if (req->op == REQ_OP_FLUSH)
@@ -154,66 +155,66 @@ static void slot_queue(struct dstb_slot *slot, struct dstb_leg *leg)
 		msg.flags |= DST_WIRE_F_FUA;
 	if (req->op == REQ_OP_WRITE_ZEROES && req->opf & REQ_NOUNMAP)
 		msg.flags |= DST_WIRE_F_NOUNMAP;
-	dstb_wire_encode(slot->msg.hdr, &msg);
-	slot->msg.payload = req->op == REQ_OP_WRITE ? msg.length : 0;
-	slot->leg = leg;
-	slot->op = msg.op;
-	slot->status = BLK_STS_IOERR;
-	WRITE_ONCE(slot->started, jiffies);
-	atomic_set(&slot->refs, 2);
-	/* all of the above, then WAITING: pairs with lane_header() */
-	smp_store_release(&slot->state, DSTB_SLOT_WAITING);
-	dstb_conn_queue(&lane->conn, &slot->msg);
+	dstb_wire_encode(cmd->msg.hdr, &msg);
+	cmd->msg.payload = req->op == REQ_OP_WRITE ? msg.length : 0;
+	cmd->leg = leg;
+	cmd->op = msg.op;
+	cmd->status = BLK_STS_IOERR;
+	WRITE_ONCE(cmd->started, jiffies);
+	atomic_set(&cmd->refs, 2);
+	/* all of the above, then WAITING: pairs with queue_header() */
+	smp_store_release(&cmd->state, DSTB_COMMAND_WAITING);
+	dstb_conn_queue(&queue->conn, &cmd->msg);
 }
 
-/* Gives slots to legs that wait, as far as there are any. */
-static void lane_restart(struct dstb_lane *lane)
+/* Gives commands to legs that wait, as far as there are any. */
+static void queue_restart(struct dstb_queue *queue)
 {
-	struct dstb_slot *slot;
+	struct dstb_command *cmd;
 	struct dstb_leg *leg;
 	unsigned long flags;
 	bool any = false;
 
-	rcu_read_lock(); /* as whoever calls dstb_lane_start() */
-	spin_lock_irqsave(&lane->wait_lock, flags);
-	while (!READ_ONCE(lane->session->broken) &&
-	       (leg = list_first_entry_or_null(&lane->waiting, struct dstb_leg, wait))) {
-		slot = slot_get(lane, leg);
-		if (!slot)
+	rcu_read_lock(); /* as whoever calls dstb_queue_start() */
+	spin_lock_irqsave(&queue->wait_lock, flags);
+	while (!READ_ONCE(queue->session->broken) &&
+	       (leg = list_first_entry_or_null(&queue->waiting, struct dstb_leg, wait))) {
+		cmd = command_get(queue, leg);
+		if (!cmd)
 			break;
 		list_del(&leg->wait);
-		slot_queue(slot, leg);
+		command_submit(cmd, leg);
 		any = true;
 	}
-	spin_unlock_irqrestore(&lane->wait_lock, flags);
+	spin_unlock_irqrestore(&queue->wait_lock, flags);
 	rcu_read_unlock();
 	if (any)
-		dstb_conn_send_later(&lane->conn);
+		dstb_conn_send_later(&queue->conn);
 }
 
 /* ---- starting legs ---- */
 
 /**
- * struct lane_plug - sends what was queued while the submitter's plug was held
+ * struct queue_plug - sends what was queued while the submitter's plug was held
  * @cb:		the block layer's
- * @lane:	holds a reference: the requests may be over, and the volume gone, before the plug
- *		is. And the lane has one on the module, which lane_unplug() is part of
+ * @queue:	holds a reference: the requests may be over, and the volume gone, before the plug
+ *		is. And the queue has one on the module, which queue_unplug() is part of
  */
-struct lane_plug {
+struct queue_plug {
 	struct blk_plug_cb cb;
-	struct dstb_lane *lane;
+	struct dstb_queue *queue;
 };
 
-static void lane_unplug(struct blk_plug_cb *cb, bool from_schedule)
+static void queue_unplug(struct blk_plug_cb *cb, bool from_schedule)
 {
-	struct lane_plug *plug = container_of(cb, struct lane_plug, cb);
+	struct queue_plug *plug = container_of(cb, struct queue_plug, cb);
 
 	/* On its way to sleep the task must not sleep for the socket lock. */
 	if (from_schedule)
-		dstb_conn_send_later(&plug->lane->conn);
+		dstb_conn_send_later(&plug->queue->conn);
 	else
-		dstb_conn_send(&plug->lane->conn);
-	dstb_lane_put(plug->lane);
+		dstb_conn_send(&plug->queue->conn);
+	dstb_queue_put(plug->queue);
 	kfree(plug);
 }
 
@@ -221,62 +222,62 @@ static void lane_unplug(struct blk_plug_cb *cb, bool from_schedule)
  * Leaves the sending to the end of the submitter's plug, if it has one: a plug's worth of requests
  * is one sendmsg.
  */
-static bool lane_plugged(struct dstb_lane *lane)
+static bool queue_plugged(struct dstb_queue *queue)
 {
-	struct blk_plug_cb *cb = blk_check_plugged(lane_unplug, lane, sizeof(struct lane_plug));
-	struct lane_plug *plug;
+	struct blk_plug_cb *cb = blk_check_plugged(queue_unplug, queue, sizeof(struct queue_plug));
+	struct queue_plug *plug;
 
 	if (!cb)
 		return false;
-	plug = container_of(cb, struct lane_plug, cb);
-	if (!plug->lane) {
-		kref_get(&lane->kref);
-		plug->lane = lane;
+	plug = container_of(cb, struct queue_plug, cb);
+	if (!plug->queue) {
+		kref_get(&queue->kref);
+		plug->queue = queue;
 	}
 	return true;
 }
 
 /**
- * dstb_lane_start() - queue a leg's command, now or when there is a slot for it
- * @lane:	the lane
+ * dstb_queue_start() - queue a leg, now or when a command is free
+ * @queue:	the queue
  * @leg:	the leg
  *
- * Context: process, in the RCU section in which the lane was found: whoever sets broken waits for a
- * grace period before it collects what was started.
- * Return: DSTB_LANE_SEND: dstb_lane_send() is due. DSTB_LANE_WAITS: the leg waits for a slot.
- * DSTB_LANE_BROKEN: the session is broken, the leg is still the caller's.
+ * Context: process, in the RCU section in which the queue was found: whoever sets broken waits for
+ * a grace period before it collects what was started.
+ * Return: DSTB_QUEUE_SEND: dstb_queue_send() is due. DSTB_QUEUE_WAITS: the leg waits for a free
+ * command. DSTB_QUEUE_BROKEN: the session is broken, the leg is still the caller's.
  */
-enum dstb_lane_queued dstb_lane_start(struct dstb_lane *lane, struct dstb_leg *leg)
+enum dstb_queue_result dstb_queue_start(struct dstb_queue *queue, struct dstb_leg *leg)
 {
-	struct dstb_slot *slot = NULL;
+	struct dstb_command *cmd = NULL;
 	unsigned long flags;
 
-	if (unlikely(READ_ONCE(lane->session->broken)))
-		return DSTB_LANE_BROKEN;
-	if (likely(list_empty(&lane->waiting)))
-		slot = slot_get(lane, leg);
-	if (likely(slot)) {
-		slot_queue(slot, leg);
-		return DSTB_LANE_SEND;
+	if (unlikely(READ_ONCE(queue->session->broken)))
+		return DSTB_QUEUE_BROKEN;
+	if (likely(list_empty(&queue->waiting)))
+		cmd = command_get(queue, leg);
+	if (likely(cmd)) {
+		command_submit(cmd, leg);
+		return DSTB_QUEUE_SEND;
 	}
-	spin_lock_irqsave(&lane->wait_lock, flags);
-	list_add_tail(&leg->wait, &lane->waiting);
-	spin_unlock_irqrestore(&lane->wait_lock, flags);
-	smp_mb(); /* as in slot_put() */
-	lane_restart(lane);
-	return DSTB_LANE_WAITS;
+	spin_lock_irqsave(&queue->wait_lock, flags);
+	list_add_tail(&leg->wait, &queue->waiting);
+	spin_unlock_irqrestore(&queue->wait_lock, flags);
+	smp_mb(); /* as in command_put() */
+	queue_restart(queue);
+	return DSTB_QUEUE_WAITS;
 }
 
 /**
- * dstb_lane_send() - send what is queued, now or at the end of the submitter's plug
- * @lane:	the lane, with a reference
+ * dstb_queue_send() - send what is queued, now or at the end of the submitter's plug
+ * @queue:	the queue, with a reference
  *
  * Context: process; may sleep for the socket lock.
  */
-void dstb_lane_send(struct dstb_lane *lane)
+void dstb_queue_send(struct dstb_queue *queue)
 {
-	if (!lane_plugged(lane))
-		dstb_conn_send(&lane->conn);
+	if (!queue_plugged(queue))
+		dstb_conn_send(&queue->conn);
 }
 
 /* ---- what comes back ---- */
@@ -316,13 +317,13 @@ static void receive_into(struct dstb_conn *conn, const struct bio *bio)
 }
 
 /**
- * dstb_lane_bye_reason() - why a target has said good-bye
+ * dstb_queue_bye_reason() - why a target has said good-bye
  * @status:	enum dst_wire_status that it said it with
  *
  * Context: any.
  * Return: the sentence.
  */
-const char *dstb_lane_bye_reason(u32 status)
+const char *dstb_queue_bye_reason(u32 status)
 {
 	switch (status) {
 	case DST_WIRE_EGONE:
@@ -337,11 +338,11 @@ const char *dstb_lane_bye_reason(u32 status)
 }
 
 /* Bytes that the reply to a command that worked carries. */
-static u32 reply_bytes(const struct dstb_slot *slot)
+static u32 reply_bytes(const struct dstb_command *cmd)
 {
-	switch (slot->op) {
+	switch (cmd->op) {
 	case DST_WIRE_READ:
-		return leg_bytes(slot->leg);
+		return leg_bytes(cmd->leg);
 	case DST_WIRE_DIGEST:
 		return DST_WIRE_DIGEST_BYTES;
 	default:
@@ -350,9 +351,9 @@ static u32 reply_bytes(const struct dstb_slot *slot)
 }
 
 /* What nothing asked for: only BYE and LEAVING may come. */
-static enum dstb_rx_verdict lane_notice(struct dstb_conn *conn, const struct dstb_wire_msg *msg)
+static enum dstb_rx_verdict queue_notice(struct dstb_conn *conn, const struct dstb_wire_msg *msg)
 {
-	struct dstb_session *session = to_lane(conn)->session;
+	struct dstb_session *session = to_queue(conn)->session;
 	struct dstb_faults *faults = session->config.faults;
 	const char *why = dstb_wire_check_notice(msg, session->limits.epoch);
 
@@ -366,19 +367,19 @@ static enum dstb_rx_verdict lane_notice(struct dstb_conn *conn, const struct dst
 		dstb_fault_wait(faults, &faults->bye_ms);
 	/* Without a reason is as one that was replaced. */
 	WRITE_ONCE(session->bye, msg->status ?: DST_WIRE_ESESSION);
-	dstb_conn_fail(conn, "%s", dstb_lane_bye_reason(msg->status));
+	dstb_conn_fail(conn, "%s", dstb_queue_bye_reason(msg->status));
 	return DSTB_RX_FAIL;
 }
 
-static enum dstb_rx_verdict lane_header(struct dstb_conn *conn, const struct dstb_wire_msg *msg)
+static enum dstb_rx_verdict queue_header(struct dstb_conn *conn, const struct dstb_wire_msg *msg)
 {
-	struct dstb_lane *lane = to_lane(conn);
-	struct dstb_slot *slot;
+	struct dstb_queue *queue = to_queue(conn);
+	struct dstb_command *cmd;
 	u32 bytes;
 
 	if (!(msg->flags & DST_WIRE_F_REPLY))
-		return lane_notice(conn, msg);
-	if (msg->epoch != lane->session->limits.epoch)
+		return queue_notice(conn, msg);
+	if (msg->epoch != queue->session->limits.epoch)
 		return dstb_conn_violation(conn, "wrong epoch");
 	if (msg->flags != DST_WIRE_F_REPLY)
 		return dstb_conn_violation(conn, "flag not allowed");
@@ -386,55 +387,55 @@ static enum dstb_rx_verdict lane_header(struct dstb_conn *conn, const struct dst
 		goto broken;
 	if (msg->op == DST_WIRE_PING) {
 		/* Before the bit is cleared: the next PING changes it. */
-		unsigned long sent = READ_ONCE(lane->ping_stamp);
+		unsigned long sent = READ_ONCE(queue->ping_stamp);
 
 		if (msg->tag || msg->length ||
-		    !test_and_clear_bit(DSTB_PING_DUE, &lane->ping_state))
+		    !test_and_clear_bit(DSTB_PING_DUE, &queue->ping_state))
 			goto broken;
-		if (!lane->index)
-			WRITE_ONCE(lane->session->heard, sent);
+		if (!queue->index)
+			WRITE_ONCE(queue->session->heard, sent);
 		return DSTB_RX_OK;
 	}
-	if (msg->tag >= lane->session->limits.depth || msg->status >= ARRAY_SIZE(wire_errors))
+	if (msg->tag >= queue->session->limits.depth || msg->status >= ARRAY_SIZE(wire_errors))
 		goto broken;
-	slot = &lane->slots[msg->tag];
-	/* pairs with slot_queue() */
-	if (smp_load_acquire(&slot->state) != DSTB_SLOT_WAITING || slot->op != msg->op)
+	cmd = &queue->cmds[msg->tag];
+	/* pairs with command_submit() */
+	if (smp_load_acquire(&cmd->state) != DSTB_COMMAND_WAITING || cmd->op != msg->op)
 		goto broken;
-	bytes = msg->status ? 0 : reply_bytes(slot);
+	bytes = msg->status ? 0 : reply_bytes(cmd);
 	if (msg->length != bytes)
 		goto broken;
 	if (bytes)
-		receive_into(conn, slot->leg->req->data);
-	WRITE_ONCE(slot->state, DSTB_SLOT_RECEIVING);
+		receive_into(conn, cmd->leg->req->data);
+	WRITE_ONCE(cmd->state, DSTB_COMMAND_RECEIVING);
 	return DSTB_RX_OK;
 broken:
 	return dstb_conn_violation(conn, "reply without a request");
 }
 
-static void lane_message(struct dstb_conn *conn, const struct dstb_wire_msg *msg)
+static void queue_message(struct dstb_conn *conn, const struct dstb_wire_msg *msg)
 {
-	struct dstb_lane *lane = to_lane(conn);
-	struct dstb_slot *slot;
+	struct dstb_queue *queue = to_queue(conn);
+	struct dstb_command *cmd;
 
 	if (msg->op == DST_WIRE_PING || msg->op == DST_WIRE_LEAVING)
 		return;
-	slot = &lane->slots[msg->tag];
+	cmd = &queue->cmds[msg->tag];
 	if (static_branch_unlikely(&dstb_fault_used) &&
-	    dstb_fault_lose(lane->session->config.faults, msg->op)) {
-		WRITE_ONCE(slot->state, DSTB_SLOT_WAITING);
+	    dstb_fault_lose(queue->session->config.faults, msg->op)) {
+		WRITE_ONCE(cmd->state, DSTB_COMMAND_WAITING);
 		return;
 	}
-	slot->status = wire_errors[msg->status];
-	WRITE_ONCE(slot->state, DSTB_SLOT_REPLIED);
-	slot_put(slot);
+	cmd->status = wire_errors[msg->status];
+	WRITE_ONCE(cmd->state, DSTB_COMMAND_REPLIED);
+	command_put(cmd);
 }
 
-static u32 lane_vecs(struct dstb_conn *conn, struct dstb_msg *msg, u32 off, struct bio_vec *vecs,
-		     u32 max)
+static u32 queue_vecs(struct dstb_conn *conn, struct dstb_msg *msg, u32 off, struct bio_vec *vecs,
+		      u32 max)
 {
-	const struct dstb_slot *slot = container_of(msg, struct dstb_slot, msg);
-	const struct bio *bio = slot->leg->req->data;
+	const struct dstb_command *cmd = container_of(msg, struct dstb_command, msg);
+	const struct bio *bio = cmd->leg->req->data;
 	struct bvec_iter iter = bio->bi_iter;
 	u32 nr = 0;
 
@@ -447,37 +448,38 @@ static u32 lane_vecs(struct dstb_conn *conn, struct dstb_msg *msg, u32 off, stru
 	return nr;
 }
 
-static void lane_sent(struct dstb_conn *conn, struct dstb_msg *msg)
+static void queue_sent(struct dstb_conn *conn, struct dstb_msg *msg)
 {
-	struct dstb_lane *lane = to_lane(conn);
+	struct dstb_queue *queue = to_queue(conn);
 
-	if (msg == &lane->ping)
-		clear_bit(DSTB_PING_QUEUED, &lane->ping_state);
-	else if (msg != &lane->bye)
-		slot_put(container_of(msg, struct dstb_slot, msg));
+	if (msg == &queue->ping)
+		clear_bit(DSTB_PING_QUEUED, &queue->ping_state);
+	else if (msg != &queue->bye)
+		command_put(container_of(msg, struct dstb_command, msg));
 }
 
-static void lane_broken(struct dstb_conn *conn)
+static void queue_broken(struct dstb_conn *conn)
 {
-	struct dstb_session *session = to_lane(conn)->session;
+	struct dstb_session *session = to_queue(conn)->session;
 
 	queue_work(dstb_watch_wq, &session->fail_work);
 }
 
-static const struct dstb_conn_ops lane_conn_ops = {
-	.header = lane_header,
-	.message = lane_message,
-	.vecs = lane_vecs,
-	.sent = lane_sent,
-	.broken = lane_broken,
+static const struct dstb_conn_ops queue_conn_ops = {
+	.header = queue_header,
+	.message = queue_message,
+	.vecs = queue_vecs,
+	.sent = queue_sent,
+	.broken = queue_broken,
 };
 
 /* ---- keeping watch ---- */
 
-static struct dstb_msg *lane_fill(struct dstb_lane *lane, struct dstb_msg *msg, u8 op, u32 status)
+static struct dstb_msg *queue_fill(struct dstb_queue *queue, struct dstb_msg *msg, u8 op,
+				   u32 status)
 {
 	struct dstb_wire_msg wire = {
-		.op = op, .status = status, .epoch = lane->session->limits.epoch,
+		.op = op, .status = status, .epoch = queue->session->limits.epoch,
 	};
 
 	dstb_wire_encode(msg->hdr, &wire);
@@ -486,56 +488,56 @@ static struct dstb_msg *lane_fill(struct dstb_lane *lane, struct dstb_msg *msg, 
 }
 
 /**
- * dstb_lane_ping() - ask whether the peer is alive, unless it has still to answer that
- * @lane:	the lane
+ * dstb_queue_ping() - ask whether the peer is alive, unless it has still to answer that
+ * @queue:	the queue
  *
  * Context: process; one at a time.
  */
-void dstb_lane_ping(struct dstb_lane *lane)
+void dstb_queue_ping(struct dstb_queue *queue)
 {
-	if (READ_ONCE(lane->ping_state))
+	if (READ_ONCE(queue->ping_state))
 		return;
-	WRITE_ONCE(lane->ping_stamp, jiffies);
-	set_bit(DSTB_PING_DUE, &lane->ping_state);
-	set_bit(DSTB_PING_QUEUED, &lane->ping_state);
-	dstb_conn_queue(&lane->conn, lane_fill(lane, &lane->ping, DST_WIRE_PING, 0));
-	dstb_conn_send_later(&lane->conn);
+	WRITE_ONCE(queue->ping_stamp, jiffies);
+	set_bit(DSTB_PING_DUE, &queue->ping_state);
+	set_bit(DSTB_PING_QUEUED, &queue->ping_state);
+	dstb_conn_queue(&queue->conn, queue_fill(queue, &queue->ping, DST_WIRE_PING, 0));
+	dstb_conn_send_later(&queue->conn);
 }
 
 /**
- * dstb_lane_bye() - tell the peer that this is an orderly end
- * @lane:	the lane
+ * dstb_queue_bye() - tell the peer that this is an orderly end
+ * @queue:	the queue
  *
  * Context: process; nothing else is under way.
  */
-void dstb_lane_bye(struct dstb_lane *lane)
+void dstb_queue_bye(struct dstb_queue *queue)
 {
-	u32 status = lane->session->config.client->vain ? DST_WIRE_ECANCELED : DST_WIRE_OK;
+	u32 status = queue->session->config.client->vain ? DST_WIRE_ECANCELED : DST_WIRE_OK;
 
-	dstb_conn_bye(&lane->conn, lane_fill(lane, &lane->bye, DST_WIRE_BYE, status));
+	dstb_conn_bye(&queue->conn, queue_fill(queue, &queue->bye, DST_WIRE_BYE, status));
 }
 
 /**
- * dstb_lane_overdue() - has the peer taken too long?
- * @lane:	the lane
+ * dstb_queue_overdue() - has the peer taken too long?
+ * @queue:	the queue
  * @timeout:	for one command, in jiffies
  *
  * Context: any.
  * Return: NULL, or in what way.
  */
-const char *dstb_lane_overdue(const struct dstb_lane *lane, unsigned long timeout)
+const char *dstb_queue_overdue(const struct dstb_queue *queue, unsigned long timeout)
 {
 	u32 i;
 
 	if (time_after(jiffies,
-		       READ_ONCE(lane->conn.rx_stamp) + msecs_to_jiffies(DST_WIRE_DEAD_MS)))
+		       READ_ONCE(queue->conn.rx_stamp) + msecs_to_jiffies(DST_WIRE_DEAD_MS)))
 		return "the peer stopped responding";
-	for (i = 0; i < lane->session->limits.depth; i++) {
-		const struct dstb_slot *slot = &lane->slots[i];
+	for (i = 0; i < queue->session->limits.depth; i++) {
+		const struct dstb_command *cmd = &queue->cmds[i];
 
-		/* pairs with slot_queue() */
-		if (smp_load_acquire(&slot->state) != DSTB_SLOT_FREE &&
-		    time_after(jiffies, READ_ONCE(slot->started) + timeout))
+		/* pairs with command_submit() */
+		if (smp_load_acquire(&cmd->state) != DSTB_COMMAND_FREE &&
+		    time_after(jiffies, READ_ONCE(cmd->started) + timeout))
 			return "a request timed out";
 	}
 	return NULL;
@@ -544,115 +546,115 @@ const char *dstb_lane_overdue(const struct dstb_lane *lane, unsigned long timeou
 /* ---- life ---- */
 
 /**
- * dstb_lane_fail_all() - give everything on a lane whose connection is closed back to the node
- * @lane:	the lane; the session has been broken for a grace period
+ * dstb_queue_fail_all() - give everything on a queue whose connection is closed back to the node
+ * @queue:	the queue; the session has been broken for a grace period
  *
  * Context: process, may sleep.
  */
-void dstb_lane_fail_all(struct dstb_lane *lane)
+void dstb_queue_fail_all(struct dstb_queue *queue)
 {
 	struct dstb_leg *leg, *next;
 	LIST_HEAD(waiting);
 	u32 i;
 
-	dstb_conn_drain(&lane->conn);
-	spin_lock_irq(&lane->wait_lock);
-	list_splice_init(&lane->waiting, &waiting);
-	spin_unlock_irq(&lane->wait_lock);
+	dstb_conn_drain(&queue->conn);
+	spin_lock_irq(&queue->wait_lock);
+	list_splice_init(&queue->waiting, &waiting);
+	spin_unlock_irq(&queue->wait_lock);
 	list_for_each_entry_safe(leg, next, &waiting, wait)
-		lane->session->config.ops->requeue(leg);
+		queue->session->config.ops->requeue(leg);
 	/*
 	 * Nothing is received or sent any more: what is not replied has only the reply's reference
 	 * left.
 	 */
-	for (i = 0; i < lane->session->limits.depth; i++) {
-		struct dstb_slot *slot = &lane->slots[i];
+	for (i = 0; i < queue->session->limits.depth; i++) {
+		struct dstb_command *cmd = &queue->cmds[i];
 
-		if (slot->state == DSTB_SLOT_WAITING || slot->state == DSTB_SLOT_RECEIVING) {
-			slot->status = BLK_STS_TRANSPORT;
-			slot->state = DSTB_SLOT_REPLIED;
-			slot_put(slot);
+		if (cmd->state == DSTB_COMMAND_WAITING || cmd->state == DSTB_COMMAND_RECEIVING) {
+			cmd->status = BLK_STS_TRANSPORT;
+			cmd->state = DSTB_COMMAND_REPLIED;
+			command_put(cmd);
 		}
 	}
 }
 
-static void lane_release(struct kref *kref)
+static void queue_release(struct kref *kref)
 {
-	struct dstb_lane *lane = container_of(kref, struct dstb_lane, kref);
+	struct dstb_queue *queue = container_of(kref, struct dstb_queue, kref);
 
-	dstb_conn_exit(&lane->conn);
-	bitmap_free(lane->tags);
-	if (lane->hdrs)
-		__free_pages(lane->hdrs, lane->hdrs_order);
-	kfree(lane->slots);
-	kfree(lane);
+	dstb_conn_exit(&queue->conn);
+	bitmap_free(queue->tags);
+	if (queue->hdrs)
+		__free_pages(queue->hdrs, queue->hdrs_order);
+	kfree(queue->cmds);
+	kfree(queue);
 	module_put(THIS_MODULE);
 }
 
 /**
- * dstb_lane_put() - drop a reference
- * @lane:	the lane
+ * dstb_queue_put() - drop a reference
+ * @queue:	the queue
  *
  * Context: any but hard interrupts.
  */
-void dstb_lane_put(struct dstb_lane *lane)
+void dstb_queue_put(struct dstb_queue *queue)
 {
-	kref_put(&lane->kref, lane_release);
+	kref_put(&queue->kref, queue_release);
 }
 
-static int lane_alloc(struct dstb_lane *lane, u32 depth)
+static int queue_alloc(struct dstb_queue *queue, u32 depth)
 {
 	struct dst_wire_hdr *hdr;
 	u32 i;
 
-	lane->slots = kcalloc(depth, sizeof(*lane->slots), GFP_KERNEL);
-	lane->tags = bitmap_zalloc(depth, GFP_KERNEL);
-	lane->hdrs_order = get_order((depth + 2) * sizeof(*hdr));
-	lane->hdrs = alloc_pages(GFP_KERNEL | __GFP_COMP, lane->hdrs_order);
-	if (!lane->slots || !lane->tags || !lane->hdrs)
+	queue->cmds = kcalloc(depth, sizeof(*queue->cmds), GFP_KERNEL);
+	queue->tags = bitmap_zalloc(depth, GFP_KERNEL);
+	queue->hdrs_order = get_order((depth + 2) * sizeof(*hdr));
+	queue->hdrs = alloc_pages(GFP_KERNEL | __GFP_COMP, queue->hdrs_order);
+	if (!queue->cmds || !queue->tags || !queue->hdrs)
 		return -ENOMEM;
-	hdr = page_address(lane->hdrs);
+	hdr = page_address(queue->hdrs);
 	for (i = 0; i < depth; i++) {
-		lane->slots[i].lane = lane;
-		lane->slots[i].tag = i;
-		lane->slots[i].msg.hdr = hdr++;
+		queue->cmds[i].queue = queue;
+		queue->cmds[i].tag = i;
+		queue->cmds[i].msg.hdr = hdr++;
 	}
-	lane->ping.hdr = hdr++;
-	lane->bye.hdr = hdr;
+	queue->ping.hdr = hdr++;
+	queue->bye.hdr = hdr;
 	return 0;
 }
 
 /**
- * dstb_lane_create() - make a lane that is not connected yet
+ * dstb_queue_create() - make a queue that is not connected yet
  * @session:	whose; its limits are known
  * @index:	number of the connection
  *
  * Context: process, may sleep.
- * Return: the lane, or an ERR_PTR.
+ * Return: the queue, or an ERR_PTR.
  */
-struct dstb_lane *dstb_lane_create(struct dstb_session *session, u32 index)
+struct dstb_queue *dstb_queue_create(struct dstb_session *session, u32 index)
 {
-	struct dstb_lane *lane;
+	struct dstb_queue *queue;
 	int err;
 
-	lane = kzalloc(sizeof(*lane), GFP_KERNEL);
-	if (!lane)
+	queue = kzalloc(sizeof(*queue), GFP_KERNEL);
+	if (!queue)
 		return ERR_PTR(-ENOMEM);
 	__module_get(THIS_MODULE); /* the volume has one */
-	lane->session = session;
-	lane->index = index;
-	lane->ping_stamp = jiffies - msecs_to_jiffies(DST_WIRE_PING_MS); /* with the first tick */
-	kref_init(&lane->kref);
-	atomic_set(&lane->window, session->window);
-	spin_lock_init(&lane->wait_lock);
-	INIT_LIST_HEAD(&lane->waiting);
-	err = dstb_conn_init(&lane->conn, &lane_conn_ops, dstb_lane_wq,
+	queue->session = session;
+	queue->index = index;
+	queue->ping_stamp = jiffies - msecs_to_jiffies(DST_WIRE_PING_MS); /* with the first tick */
+	kref_init(&queue->kref);
+	atomic_set(&queue->window, session->window);
+	spin_lock_init(&queue->wait_lock);
+	INIT_LIST_HEAD(&queue->waiting);
+	err = dstb_conn_init(&queue->conn, &queue_conn_ops, dstb_queue_wq,
 			     cpumask_local_spread(index, NUMA_NO_NODE));
 	if (!err)
-		err = lane_alloc(lane, session->limits.depth);
+		err = queue_alloc(queue, session->limits.depth);
 	if (err) {
-		dstb_lane_put(lane);
+		dstb_queue_put(queue);
 		return ERR_PTR(err);
 	}
-	return lane;
+	return queue;
 }

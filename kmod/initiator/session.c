@@ -30,9 +30,9 @@ static void session_end(struct dstb_session *session)
 	set_bit(0, &session->broken);
 	synchronize_rcu();
 	for (i = 0; i < session->nr_open; i++)
-		dstb_conn_close(&session->lanes[i]->conn);
+		dstb_conn_close(&session->queues[i]->conn);
 	for (i = 0; i < session->nr_open; i++)
-		dstb_lane_fail_all(session->lanes[i]);
+		dstb_queue_fail_all(session->queues[i]);
 }
 
 static void fail_work_fn(struct work_struct *work)
@@ -42,17 +42,17 @@ static void fail_work_fn(struct work_struct *work)
 	char reason[DSTB_CONN_REASON] = "stopped";
 	u32 bye, i;
 
-	for (i = 0; i < session->nr_lanes; i++) {
-		if (session->lanes[i]->conn.reason[0]) {
-			strscpy(reason, session->lanes[i]->conn.reason, sizeof(reason));
+	for (i = 0; i < session->nr_queues; i++) {
+		if (session->queues[i]->conn.reason[0]) {
+			strscpy(reason, session->queues[i]->conn.reason, sizeof(reason));
 			break;
 		}
 	}
-	smp_rmb(); /* reason, then bye: the other way round in lane_notice() */
+	smp_rmb(); /* reason, then bye: the other way round in queue_notice() */
 	bye = READ_ONCE(session->bye);
 	/* What the target said, on whichever connection; the others may just have been closed. */
 	if (bye)
-		strscpy(reason, dstb_lane_bye_reason(bye), sizeof(reason));
+		strscpy(reason, dstb_queue_bye_reason(bye), sizeof(reason));
 	/* Before any leg ends: a write is not acknowledged before it is known who missed it. */
 	session->config.ops->lost(session->config.owner, bye, reason);
 	dstb_fault_wait(faults, &faults->lost_ms);
@@ -64,26 +64,26 @@ static void tick_fn(struct work_struct *work)
 {
 	struct dstb_session *session =
 		container_of(to_delayed_work(work), struct dstb_session, tick);
-	u32 nr = smp_load_acquire(&session->nr_open), i; /* pairs with open_lanes() */
+	u32 nr = smp_load_acquire(&session->nr_open), i; /* pairs with open_queues() */
 
 	if (READ_ONCE(session->broken))
 		return;
 	for (i = 0; i < nr; i++) {
-		struct dstb_lane *lane = session->lanes[i];
-		const char *why = dstb_lane_overdue(lane, session->io_timeout);
+		struct dstb_queue *queue = session->queues[i];
+		const char *why = dstb_queue_overdue(queue, session->io_timeout);
 
 		/* A volume without metadata could not connect again. */
 		if (!why && session->config.metadata &&
-		    READ_ONCE(lane->conn.tls_bytes) > READ_ONCE(dstb_rekey_bytes))
+		    READ_ONCE(queue->conn.tls_bytes) > READ_ONCE(dstb_rekey_bytes))
 			why = "TLS needs new session keys";
 		if (why) {
-			dstb_conn_fail(&lane->conn, "%s", why);
+			dstb_conn_fail(&queue->conn, "%s", why);
 			return;
 		}
 		/* The target must hear something, too. A mirror renews its lease with each tick. */
 		if ((!i && READ_ONCE(*session->config.lease)) ||
-		    time_after(jiffies, lane->ping_stamp + msecs_to_jiffies(DST_WIRE_PING_MS)))
-			dstb_lane_ping(lane);
+		    time_after(jiffies, queue->ping_stamp + msecs_to_jiffies(DST_WIRE_PING_MS)))
+			dstb_queue_ping(queue);
 	}
 	queue_delayed_work(dstb_watch_wq, &session->tick, TICK);
 }
@@ -107,7 +107,7 @@ static void grant(struct dstb_session *session, const struct dst_wire_welcome *w
 
 	session->id = le64_to_cpu(w->session);
 	session->window = granted_window(w);
-	session->nr_lanes = min_t(u32, wanted, le16_to_cpu(w->nr_conns));
+	session->nr_queues = min_t(u32, wanted, le16_to_cpu(w->nr_conns));
 	session->device = device;
 	session->instance = le64_to_cpu(w->instance);
 	lim->size = le64_to_cpu(w->size);
@@ -137,20 +137,20 @@ static void grant(struct dstb_session *session, const struct dst_wire_welcome *w
 			  (device & DST_WIRE_DEV_ROTATIONAL ? BLK_FEAT_ROTATIONAL : 0);
 }
 
-static int open_lane(struct dstb_session *session, u32 index, struct socket *sock,
-		     struct netlink_ext_ack *extack)
+static int open_queue(struct dstb_session *session, u32 index, struct socket *sock,
+		      struct netlink_ext_ack *extack)
 {
 	struct dst_wire_welcome w;
-	struct dstb_lane *lane;
+	struct dstb_queue *queue;
 
-	lane = dstb_lane_create(session, index);
-	if (IS_ERR(lane)) {
+	queue = dstb_queue_create(session, index);
+	if (IS_ERR(queue)) {
 		dstb_transport_release(sock);
-		return PTR_ERR(lane);
+		return PTR_ERR(queue);
 	}
-	session->lanes[index] = lane;
+	session->queues[index] = queue;
 	if (!sock) {
-		sock = dstb_handshake(&session->config, index, session->nr_lanes, session->id, &w,
+		sock = dstb_handshake(&session->config, index, session->nr_queues, session->id, &w,
 				      extack);
 		if (IS_ERR(sock))
 			return PTR_ERR(sock);
@@ -167,7 +167,7 @@ static int open_lane(struct dstb_session *session, u32 index, struct socket *soc
 	/* The handshake's timeouts are not for the data path, where nobody waits. */
 	sock->sk->sk_rcvtimeo = MAX_SCHEDULE_TIMEOUT;
 	sock->sk->sk_sndtimeo = MAX_SCHEDULE_TIMEOUT;
-	dstb_conn_start(&lane->conn, sock);
+	dstb_conn_start(&queue->conn, sock);
 	return 0;
 }
 
@@ -175,23 +175,23 @@ static int open_lane(struct dstb_session *session, u32 index, struct socket *soc
  * Those that are open are watched while the rest are opened: that may take longer than either end
  * puts up with silence.
  */
-static int open_lanes(struct dstb_session *session, struct socket *first, unsigned long end,
-		      struct netlink_ext_ack *extack)
+static int open_queues(struct dstb_session *session, struct socket *first, unsigned long end,
+		       struct netlink_ext_ack *extack)
 {
 	u32 i;
 	int err;
 
 	queue_delayed_work(dstb_watch_wq, &session->tick, TICK);
-	for (i = 0; i < session->nr_lanes; i++) {
+	for (i = 0; i < session->nr_queues; i++) {
 		if (i && time_after(jiffies, end)) {
 			NL_SET_ERR_MSG(extack,
 				       "connecting to the target takes too long: try fewer --connections");
 			return -ETIMEDOUT;
 		}
-		err = open_lane(session, i, i ? NULL : first, extack);
+		err = open_queue(session, i, i ? NULL : first, extack);
 		if (err)
 			return err;
-		/* the lane, then the number: pairs with tick_fn() */
+		/* the queue, then the number: pairs with tick_fn() */
 		smp_store_release(&session->nr_open, i + 1);
 	}
 	return 0;
@@ -203,7 +203,7 @@ static void say_bye(struct dstb_session *session)
 	u32 i;
 
 	for (i = 0; i < session->nr_open && !READ_ONCE(session->broken); i++)
-		dstb_lane_bye(session->lanes[i]);
+		dstb_queue_bye(session->queues[i]);
 }
 
 /* Superblocks are read whole, and no request is longer than what was granted. */
@@ -223,10 +223,10 @@ static void session_free(struct dstb_session *session)
 {
 	u32 i;
 
-	for (i = 0; session->lanes && i < session->nr_lanes; i++)
-		if (session->lanes[i])
-			dstb_lane_put(session->lanes[i]);
-	kfree(session->lanes);
+	for (i = 0; session->queues && i < session->nr_queues; i++)
+		if (session->queues[i])
+			dstb_queue_put(session->queues[i]);
+	kfree(session->queues);
 	kfree(session);
 }
 
@@ -270,8 +270,8 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 	grant(session, &w, wanted);
 	err = check_grant(session, extack);
 	if (!err) {
-		session->lanes = kcalloc(session->nr_lanes, sizeof(*session->lanes), GFP_KERNEL);
-		if (!session->lanes)
+		session->queues = kcalloc(session->nr_queues, sizeof(*session->queues), GFP_KERNEL);
+		if (!session->queues)
 			err = -ENOMEM;
 	}
 	if (err) {
@@ -279,7 +279,7 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 		kfree(session);
 		return ERR_PTR(err);
 	}
-	err = open_lanes(session, sock, end, extack);
+	err = open_queues(session, sock, end, extack);
 	if (err) {
 		disable_delayed_work_sync(&session->tick);
 		say_bye(session);
@@ -288,8 +288,8 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 		return ERR_PTR(err);
 	}
 	enable_work(&session->fail_work);
-	for (i = 0; i < session->nr_lanes; i++)
-		if (READ_ONCE(session->lanes[i]->conn.broken))
+	for (i = 0; i < session->nr_queues; i++)
+		if (READ_ONCE(session->queues[i]->conn.broken))
 			queue_work(dstb_watch_wq, &session->fail_work);
 	return session;
 }
@@ -303,7 +303,7 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
  */
 void dstb_session_abort(struct dstb_session *session, const char *why)
 {
-	dstb_conn_fail(&session->lanes[0]->conn, "%s", why);
+	dstb_conn_fail(&session->queues[0]->conn, "%s", why);
 }
 
 /**

@@ -10,7 +10,7 @@ static bool flush_lost_data(const struct dstb_io *io)
 	u32 failed = 0, i;
 
 	for (i = 0; i < set->nr_data; i++)
-		failed += READ_ONCE(set->nodes[i]->part) == DSTB_DATA_OUTDATED;
+		failed += READ_ONCE(set->nodes[i]->data_state) == DSTB_DATA_OUTDATED;
 	/* As many nodes gone as a sector has copies: what was acknowledged may be on none. */
 	return failed >= set->map.layout.copies;
 }
@@ -60,7 +60,7 @@ static bool flush_came_in(const struct dstb_io *io)
 
 		if (io->legs[i].state == LEG_UNUSED && dstb_node_may_cache(node) &&
 		    dstb_node_in_sync(node) &&
-		    (READ_ONCE(node->ready) || !READ_ONCE(node->impatient)))
+		    (READ_ONCE(node->ready) || !READ_ONCE(node->fail_fast)))
 			return true;
 	}
 	return false;
@@ -116,7 +116,7 @@ void dstb_flush_go(struct dstb_io *io)
 	/* After all of them are filled in: the first may end at once. */
 	for (i = 0; i < set->nr_data; i++) {
 		if (!dstb_node_may_cache(set->nodes[i]) ||
-		    READ_ONCE(set->nodes[i]->part) == DSTB_DATA_OUTDATED)
+		    READ_ONCE(set->nodes[i]->data_state) == DSTB_DATA_OUTDATED)
 			continue;
 		atomic_inc(&io->left);
 		dstb_leg_start(&io->legs[i], true);

@@ -29,7 +29,7 @@ struct dstb_io_pools {
  * struct dstb_io_queue - limits how many shared workers the requests of one volume occupy
  * @lock:	irq-safe, inside all other locks
  * @active:	requests on the workqueue, at most DSTB_WORK_SHARE
- * @waiting:	the others, by their overlap.wait
+ * @waiting:	the others, by their range_lock.wait
  */
 struct dstb_io_queue {
 	spinlock_t lock; /* protects active, waiting */
@@ -63,7 +63,7 @@ enum dstb_entry_state {
 /**
  * struct dstb_io_path - the requests of a volume
  * @set:	its nodes
- * @dirty:	its bitmap
+ * @wi:		its bitmap
  * @repair:	reports a read that failed on one copy; returns true if that will be repaired. Any
  *		context
  * @disk:	the block device
@@ -80,7 +80,7 @@ enum dstb_entry_state {
  * @copy_bios:	for writes that are acknowledged before all legs are done
  * @zeroes:	the page of zeroes, a granule of it; NULL with one copy
  * @early:	early acknowledgements
- * @overlap:	writes with several copies under way
+ * @range_lock:	writes with several copies under way
  * @later:	requests that go on in a worker
  * @flushed:	bios whose flush is done, and whose data is to be written. Under @lock
  * @flushed_work: writes it
@@ -98,7 +98,7 @@ enum dstb_entry_state {
  */
 struct dstb_io_path {
 	struct dstb_node_set *set;
-	struct dstb_dirty *dirty;
+	struct dstb_write_intent *wi;
 	bool (*repair)(struct dstb_node *node, u64 sector, u32 nr_sectors);
 	struct gendisk *disk;
 	struct percpu_ref inflight;
@@ -113,7 +113,7 @@ struct dstb_io_path {
 	struct bio_set copy_bios;
 	struct bio_vec *zeroes;
 	struct dstb_early early;
-	struct dstb_overlap overlap;
+	struct dstb_range_lock range_lock;
 	struct dstb_io_queue later;
 	struct bio_list flushed;
 	struct work_struct flushed_work;
@@ -143,8 +143,8 @@ enum dstb_leg_state {
  * @path:	it holds one reference of this path's inflight
  * @start_time:	of the statistics; 0 without
  * @intent:	of a write to a volume with a bitmap
- * @overlap:	of writes with several copies; its wait is of any queue that the request waits in
- * @in_overlap:	@overlap is in the table
+ * @range_lock:	of writes with several copies; its wait is of any queue that the request waits in
+ * @range_locked: @range_lock is in the table
  * @acked:	@bio was ended although legs are under way
  * @losses:	of the set: those that were told when the flush began; all of them when the first
  *		leg of the write was done
@@ -165,8 +165,8 @@ struct dstb_io {
 	struct dstb_io_path *path;
 	unsigned long start_time;
 	struct dstb_intent intent;
-	struct dstb_overlap_entry overlap;
-	bool in_overlap;
+	struct dstb_range_lock_entry range_lock;
+	bool range_locked;
 	unsigned long acked;
 	u32 losses;
 	bool zero_pages;
@@ -190,7 +190,7 @@ static inline struct dstb_io *dstb_leg_io(const struct dstb_leg *leg)
 /* Without a lease, another machine may have taken the volume over, and written newer data. */
 static inline bool dstb_io_may_read(const struct dstb_io_path *path)
 {
-	return !path->dirty->bits || time_before(jiffies, READ_ONCE(path->lease_end));
+	return !path->wi->bits || time_before(jiffies, READ_ONCE(path->lease_end));
 }
 
 /* flush.c */

@@ -66,7 +66,8 @@ static void leg_count(struct dstb_leg *leg)
 
 /*
  * A leg that came too late for a node that is being suspended, or waited for it, was never sent:
- * nothing is wrong with the node. Its marks come before its part is changed (dstb_node_pend()).
+ * nothing is wrong with the node. Its marks come before its data state is changed
+ * (dstb_node_pend()).
  */
 static bool is_excused(const struct dstb_node *node)
 {
@@ -86,9 +87,9 @@ static void leg_bad(struct dstb_leg *leg, blk_status_t status)
 	} else {
 		dstb_leg_failed(leg, status);
 		/* The last copy goes on, without what it should have flushed, perhaps. */
-		if (io->flush && READ_ONCE(leg->node->part) != DSTB_DATA_OUTDATED) {
+		if (io->flush && READ_ONCE(leg->node->data_state) != DSTB_DATA_OUTDATED) {
 			atomic_inc(&io->path->set->losses);
-			dstb_dirty_flush_failed(io->path->dirty);
+			dstb_write_intent_flush_failed(io->path->wi);
 		}
 	}
 	WRITE_ONCE(io->status, status);
@@ -171,6 +172,6 @@ void dstb_io_release_parked(struct dstb_io_path *path)
 	spin_lock_irq(&path->lock);
 	list_splice_init(&path->parked, &parked);
 	spin_unlock_irq(&path->lock);
-	list_for_each_entry_safe(io, next, &parked, overlap.wait)
+	list_for_each_entry_safe(io, next, &parked, range_lock.wait)
 		request_done(io);
 }

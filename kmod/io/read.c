@@ -20,9 +20,9 @@ struct stragglers {
 	bool waits;
 };
 
-static bool find_stragglers(struct dstb_overlap_entry *entry, void *arg)
+static bool find_stragglers(struct dstb_range_lock_entry *entry, void *arg)
 {
-	struct dstb_io *write = container_of(entry, struct dstb_io, overlap);
+	struct dstb_io *write = container_of(entry, struct dstb_io, range_lock);
 	struct stragglers *s = arg;
 	struct dstb_io *io = s->io;
 	u32 i, j, usable = 0;
@@ -41,7 +41,7 @@ static bool find_stragglers(struct dstb_overlap_entry *entry, void *arg)
 	if (usable)
 		return false;
 	/* Every leg that is left is behind. They will not stay so. */
-	list_add_tail(&io->overlap.wait, &entry->waiters);
+	list_add_tail(&io->range_lock.wait, &entry->waiters);
 	s->waits = true;
 	return true;
 }
@@ -69,14 +69,14 @@ static bool has_given_up(const struct dstb_io *io)
  */
 static u32 candidates(struct dstb_io *io, u32 behind, u32 *index, bool *patient)
 {
-	const struct dstb_dirty *dirty = io->path->dirty;
+	const struct dstb_write_intent *wi = io->path->wi;
 	u32 region = io->req.region;
-	bool fixed = dirty->unclean && unlikely(test_bit(region, dirty->unclean));
+	bool fixed = wi->unclean && unlikely(test_bit(region, wi->unclean));
 	u32 nr = 0, i, away = DSTB_MAX_LEGS;
 
 	/* Resync makes it the same next: the only copy that has what is read now may be lost. */
-	if (fixed && !test_bit(region, dirty->seen))
-		set_bit(region, dirty->seen);
+	if (fixed && !test_bit(region, wi->seen))
+		set_bit(region, wi->seen);
 	for (i = 0; i < io->req.nr_legs; i++) {
 		if (fixed && is_waited_for(&io->legs[i]))
 			break;
@@ -118,10 +118,10 @@ void dstb_read_go(struct dstb_io *io)
 	bool patient;
 
 	if (unlikely(READ_ONCE(io->path->early.used)) &&
-	    dstb_overlap_for_each(&io->path->overlap, sector, io->req.nr_sectors, find_stragglers,
-				  &s))
+	    dstb_range_lock_for_each(&io->path->range_lock, sector, io->req.nr_sectors,
+				     find_stragglers, &s))
 		return;
-	/* Then who is there: pairs with dstb_node_look_around() */
+	/* Then who is there: pairs with dstb_nodes_retry_reads() */
 	io->req.comings = atomic_read_acquire(&io->path->set->comings);
 	nr = candidates(io, s.behind, index, &patient);
 	/* Who was to have it has just gone: it is the next round that waits for the write. */

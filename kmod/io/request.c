@@ -47,13 +47,13 @@ static void later_work_fn(struct work_struct *work)
 	struct dstb_io *io = container_of(work, struct dstb_io, work);
 	struct dstb_io_path *path = io->path;
 
-	/* The request may end while this worker still uses a lane of the volume. */
+	/* The request may end while this worker still uses a queue of the volume. */
 	percpu_ref_get(&path->inflight);
 	io->later(io);
 	spin_lock_irq(&path->later.lock);
-	io = list_first_entry_or_null(&path->later.waiting, struct dstb_io, overlap.wait);
+	io = list_first_entry_or_null(&path->later.waiting, struct dstb_io, range_lock.wait);
 	if (io) {
-		list_del(&io->overlap.wait);
+		list_del(&io->range_lock.wait);
 		queue_work(path->set->workers->io, &io->work);
 	} else {
 		path->later.active--;
@@ -80,7 +80,7 @@ void dstb_io_later(struct dstb_io *io, void (*fn)(struct dstb_io *io))
 		later->active++;
 		queue_work(io->path->set->workers->io, &io->work);
 	} else {
-		list_add_tail(&io->overlap.wait, &later->waiting);
+		list_add_tail(&io->range_lock.wait, &later->waiting);
 	}
 }
 
@@ -138,8 +138,8 @@ static const char *op_name(enum req_op op)
 	}
 }
 
-/* Another copy has what could not be read: it may be mended. */
-static bool may_mend(const struct dstb_leg *leg)
+/* Another copy has what could not be read: it may be repaired. */
+static bool may_repair(const struct dstb_leg *leg)
 {
 	const struct dstb_io *io = dstb_leg_io(leg);
 
@@ -175,7 +175,7 @@ void dstb_leg_failed(struct dstb_leg *leg, blk_status_t status)
 	char reason[80];
 
 	atomic64_inc(&leg->node->stats.errors);
-	if (may_mend(leg) || is_all(leg, status))
+	if (may_repair(leg) || is_all(leg, status))
 		return;
 	scnprintf(reason, sizeof(reason), "%s at sector %llu failed (error %d)",
 		  op_name(leg->req->op), leg->sector, -blk_status_to_errno(status));
@@ -201,12 +201,13 @@ bool dstb_io_missed(const struct dstb_io *io)
 		/* A node that is not in sync any more may have lost its cache. */
 		if (READ_ONCE(leg->state) == LEG_DONE && dstb_node_in_sync(leg->node))
 			continue;
-		smp_rmb(); /* its part, then what is recorded: pairs with dstb_node_set_part() */
+		/* its data state, then what is recorded: pairs with dstb_node_set_data_state() */
+		smp_rmb();
 		if (READ_ONCE(leg->node->recorded))
 			return true;
 		/* It is believed, if not by the record yet, and could not be put out. */
 		if (!io->flush && READ_ONCE(leg->state) == LEG_FAILED &&
-		    READ_ONCE(leg->node->part) == DSTB_DATA_IN_SYNC)
+		    READ_ONCE(leg->node->data_state) == DSTB_DATA_IN_SYNC)
 			return true;
 	}
 	return false;
@@ -226,7 +227,7 @@ static bool recordable(const struct dstb_io *io)
 		if (io->flush && leg->state == LEG_UNUSED && !dstb_node_may_cache(leg->node))
 			continue;
 		if (READ_ONCE(leg->state) != LEG_DONE &&
-		    READ_ONCE(leg->node->part) == DSTB_DATA_IN_SYNC)
+		    READ_ONCE(leg->node->data_state) == DSTB_DATA_IN_SYNC)
 			return false;
 	}
 	return true;
@@ -251,7 +252,7 @@ bool dstb_io_park(struct dstb_io *io)
 	/* What is recorded is so before dstb_io_release_parked() takes the lock. */
 	wait = dstb_io_missed(io) && recordable(io) && !path->set->client.dead && !path->park_fails;
 	if (wait)
-		list_add_tail(&io->overlap.wait, &path->parked);
+		list_add_tail(&io->range_lock.wait, &path->parked);
 	/*
 	 * Without a quorum it is tried again in any case, at its own pace. With the lock: whoever
 	 * takes it next may end the request, and then nothing keeps the volume.

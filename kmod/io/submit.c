@@ -45,7 +45,7 @@ static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, memp
 	io->req.always = false;
 	io->intent.region = NULL;
 	io->intent.nr = 0;
-	io->in_overlap = false;
+	io->range_locked = false;
 	io->acked = 0;
 	io->zero_pages = false;
 	io->erases = false;
@@ -110,7 +110,7 @@ static void io_set_legs(struct dstb_io *io, const struct dstb_placement *place)
 	u32 i;
 
 	io->req.nr_legs = place->nr_legs;
-	io->req.region = dstb_dirty_region(io->path->dirty, io->req.bio->bi_iter.bi_sector);
+	io->req.region = dstb_write_intent_region(io->path->wi, io->req.bio->bi_iter.bi_sector);
 	for (i = 0; i < place->nr_legs; i++) {
 		struct dstb_leg *leg = &io->legs[i];
 
@@ -149,7 +149,7 @@ static u32 longest(const struct dstb_io_path *path, const struct bio *bio)
 	u32 nr = bio_sectors(bio), max = path->set->max_sectors;
 	u64 sector = bio->bi_iter.bi_sector;
 
-	if (bio_op(bio) == REQ_OP_DISCARD && path->dirty->bits)
+	if (bio_op(bio) == REQ_OP_DISCARD && path->wi->bits)
 		return min(nr, longest_span(path, sector));
 	if (bio_op(bio) == REQ_OP_DISCARD)
 		max = path->max_discard;
@@ -310,7 +310,7 @@ static bool can_discard(const struct dstb_io_path *path)
 	for (i = 0; path->set->map.layout.copies > 1 && i < path->set->nr_data; i++) {
 		const struct dstb_node *node = path->set->nodes[i];
 
-		if (READ_ONCE(node->part) != DSTB_DATA_OUTDATED &&
+		if (READ_ONCE(node->data_state) != DSTB_DATA_OUTDATED &&
 		    (!node->disk.lim.max_discard_sectors ||
 		     READ_ONCE(node->disk.lim.max_write_zeroes_sectors) < path->max_discard))
 			return false;
@@ -478,7 +478,7 @@ int dstb_io_init(struct dstb_io_path *path)
 {
 	int err;
 
-	dstb_overlap_init(&path->overlap);
+	dstb_range_lock_init(&path->range_lock);
 	sema_init(&path->erasing, MAX_ERASING);
 	bio_list_init(&path->held);
 	bio_list_init(&path->flushed);

@@ -64,7 +64,7 @@ static void early_exit(struct dstb_io_path *path)
 	if (!--path->early.nr)
 		list_splice_init(&path->early.flushes, &flushes);
 	spin_unlock_irqrestore(&path->lock, flags);
-	list_for_each_entry_safe(io, next, &flushes, overlap.wait)
+	list_for_each_entry_safe(io, next, &flushes, range_lock.wait)
 		dstb_io_later(io, dstb_flush_go);
 }
 
@@ -84,7 +84,7 @@ bool dstb_write_early_wait(struct dstb_io_path *path, struct dstb_io *flush)
 	spin_lock_irqsave(&path->lock, flags);
 	wait = path->early.nr;
 	if (wait)
-		list_add_tail(&flush->overlap.wait, &path->early.flushes);
+		list_add_tail(&flush->range_lock.wait, &path->early.flushes);
 	spin_unlock_irqrestore(&path->lock, flags);
 	return wait;
 }
@@ -153,7 +153,7 @@ static bool early_ok(const struct dstb_io *io)
 		/* After a crash nobody believes it, so it does not count. */
 		if (io->path->set->opts.metadata && !READ_ONCE(node->recorded))
 			continue;
-		if (io->path->set->opts.metadata && !READ_ONCE(node->sure))
+		if (io->path->set->opts.metadata && !READ_ONCE(node->committed))
 			return false;
 		done += state == LEG_DONE && has;
 		if (state == LEG_UNUSED || state == LEG_FAILED) {
@@ -234,7 +234,7 @@ static void zeroes_work_fn(struct dstb_io *io)
 	atomic_set(&io->left, 1);
 	for (i = 0; i < io->req.nr_legs; i++) {
 		if (io->legs[i].state != LEG_FAILED ||
-		    READ_ONCE(io->legs[i].node->part) == DSTB_DATA_OUTDATED)
+		    READ_ONCE(io->legs[i].node->data_state) == DSTB_DATA_OUTDATED)
 			continue;
 		atomic_inc(&io->left);
 		dstb_leg_start(&io->legs[i], true);
@@ -274,7 +274,7 @@ static void fail_refusers(struct dstb_io *io)
 
 	for (i = 0; i < io->req.nr_legs; i++)
 		if (io->legs[i].state == LEG_FAILED &&
-		    READ_ONCE(io->legs[i].node->part) != DSTB_DATA_OUTDATED)
+		    READ_ONCE(io->legs[i].node->data_state) != DSTB_DATA_OUTDATED)
 			dstb_leg_failed(&io->legs[i], io->status);
 }
 
@@ -341,9 +341,9 @@ static void keep_first(const struct dstb_io *io)
 	spin_unlock_irqrestore(&set->lock, flags);
 }
 
-static void resume_waiter(struct dstb_overlap_entry *waiter)
+static void resume_waiter(struct dstb_range_lock_entry *waiter)
 {
-	struct dstb_io *io = container_of(waiter, struct dstb_io, overlap);
+	struct dstb_io *io = container_of(waiter, struct dstb_io, range_lock);
 
 	dstb_io_later(io, io->req.op == REQ_OP_READ ? dstb_read_go : dstb_write_go);
 }
@@ -353,13 +353,13 @@ static void write_end(struct dstb_io *io, blk_status_t status)
 	bool acked = test_bit(0, &io->acked);
 
 	if (io->intent.region)
-		dstb_dirty_end(io->path->dirty, &io->intent);
+		dstb_write_intent_end(io->path->wi, &io->intent);
 	if (unlikely(io->intent.nr)) {
-		dstb_span_end(io->path->dirty, &io->intent);
-		dstb_dirty_sweep(io->path->dirty);
+		dstb_span_end(io->path->wi, &io->intent);
+		dstb_write_intent_sweep(io->path->wi);
 	}
-	if (io->in_overlap)
-		dstb_overlap_end(&io->path->overlap, &io->overlap, resume_waiter);
+	if (io->range_locked)
+		dstb_range_lock_end(&io->path->range_lock, &io->range_lock, resume_waiter);
 	if (acked)
 		early_exit(io->path);
 	else
@@ -399,7 +399,7 @@ void dstb_write_done(struct dstb_io *io)
 		status = BLK_STS_IOERR;
 	/* Copies that stay in service may be different now, if it was sent to any. */
 	if (unlikely(status) && (io->intent.region || io->intent.nr) && io->need <= io->req.nr_legs)
-		dstb_dirty_unclean(path->dirty, &io->intent);
+		dstb_write_intent_unclean(path->wi, &io->intent);
 	/* Before the flushes that wait for it go on. */
 	if (unlikely(status) && acked) {
 		keep_first(io);
@@ -418,7 +418,7 @@ static u32 write_legs(struct dstb_io *io, u32 *in_sync)
 	smp_mb();
 	*in_sync = 0;
 	for (i = 0; i < io->req.nr_legs; i++) {
-		bool out = READ_ONCE(io->legs[i].node->part) == DSTB_DATA_OUTDATED;
+		bool out = READ_ONCE(io->legs[i].node->data_state) == DSTB_DATA_OUTDATED;
 
 		io->legs[i].state = out ? LEG_UNUSED : LEG_STARTED;
 		live += !out;
@@ -462,7 +462,7 @@ static bool is_hopeless(const struct dstb_io *io)
 	for (i = 0; i < io->req.nr_legs; i++) {
 		const struct dstb_node *node = io->legs[i].node;
 
-		if (READ_ONCE(node->impatient) && !READ_ONCE(node->ready) &&
+		if (READ_ONCE(node->fail_fast) && !READ_ONCE(node->ready) &&
 		    dstb_node_in_sync(node))
 			return true;
 	}
@@ -505,11 +505,11 @@ static void span_go(struct dstb_io *io)
 	if (io->req.opf & REQ_NOWAIT) {
 		write_end(io, BLK_STS_AGAIN);
 	} else if (!io->intent.nr) {
-		dstb_span_begin(io->path->dirty, &io->intent, io->req.bio->bi_iter.bi_sector,
+		dstb_span_begin(io->path->wi, &io->intent, io->req.bio->bi_iter.bi_sector,
 				io->req.nr_sectors);
 	} else if (io->intent.bad) {
 		/* A sector of the bitmap is bad. This has it written again later. */
-		dstb_dirty_kick(io->path->dirty);
+		dstb_write_intent_kick(io->path->wi);
 		write_end(io, BLK_STS_IOERR);
 	} else {
 		write_start(io);
@@ -531,27 +531,28 @@ void dstb_write_go(struct dstb_io *io)
 {
 	struct dstb_io_path *path = io->path;
 
-	if (io->req.nr_legs > 1 && !io->in_overlap) {
-		if (!dstb_overlap_begin(&path->overlap, &io->overlap,
-					io->req.bio->bi_iter.bi_sector, io->req.nr_sectors))
+	if (io->req.nr_legs > 1 && !io->range_locked) {
+		if (!dstb_range_lock_begin(&path->range_lock, &io->range_lock,
+					   io->req.bio->bi_iter.bi_sector, io->req.nr_sectors))
 			return; /* resume_waiter() goes on */
-		io->in_overlap = true;
+		io->range_locked = true;
 	}
-	if (path->dirty->bits && io->req.nr_legs > 1) {
+	if (path->wi->bits && io->req.nr_legs > 1) {
 		if (unlikely(is_span(io))) {
 			span_go(io);
 			return;
 		}
-		switch (dstb_dirty_begin(path->dirty, &io->intent, io->req.bio->bi_iter.bi_sector,
-					 io->req.opf & REQ_NOWAIT)) {
-		case DSTB_DIRTY_GO:
+		switch (dstb_write_intent_begin(path->wi, &io->intent,
+						io->req.bio->bi_iter.bi_sector,
+						io->req.opf & REQ_NOWAIT)) {
+		case DSTB_INTENT_GO:
 			break;
-		case DSTB_DIRTY_WAITS:
+		case DSTB_INTENT_WAITS:
 			return; /* dstb_write_resume() goes on */
-		case DSTB_DIRTY_AGAIN:
+		case DSTB_INTENT_AGAIN:
 			write_end(io, BLK_STS_AGAIN);
 			return;
-		case DSTB_DIRTY_FAILS:
+		case DSTB_INTENT_FAILS:
 			write_end(io, BLK_STS_IOERR);
 			return;
 		}

@@ -7,7 +7,7 @@
 #include "lib/client.h"
 
 /**
- * dstb_chain_add() - a volume more
+ * dstb_stacking_add() - a volume more
  * @chain:	the chain, of DST_WIRE_MAX_CHAIN
  * @len:	its length
  * @uuid:	of the volume
@@ -15,7 +15,7 @@
  * Context: any.
  * Return: the length now.
  */
-u32 dstb_chain_add(u8 chain[][16], u32 len, const u8 *uuid)
+u32 dstb_stacking_add(u8 chain[][16], u32 len, const u8 *uuid)
 {
 	u32 i;
 
@@ -28,12 +28,12 @@ u32 dstb_chain_add(u8 chain[][16], u32 len, const u8 *uuid)
 }
 
 /**
- * dstb_chain_note_hearsay() - add to the message about a cycle that a peer may have made it up
+ * dstb_stacking_note_hearsay() - add to the message about a cycle that a peer may have made it up
  * @extack:	has the message; may be NULL
  *
  * Context: any.
  */
-void dstb_chain_note_hearsay(struct netlink_ext_ack *extack)
+void dstb_stacking_note_hearsay(struct netlink_ext_ack *extack)
 {
 	if (extack)
 		dstb_set_error_msg(extack,
@@ -42,7 +42,7 @@ void dstb_chain_note_hearsay(struct netlink_ext_ack *extack)
 }
 
 /**
- * dstb_chain_loops() - would a device hold itself?
+ * dstb_stacking_loops() - would a device hold itself?
  * @bdev:	what is exported
  * @hello:	from the one that wants it; checked
  * @name:	gets the name of the volume that would
@@ -51,8 +51,8 @@ void dstb_chain_note_hearsay(struct netlink_ext_ack *extack)
  * Context: process.
  * Return: true if so.
  */
-bool dstb_chain_loops(struct block_device *bdev, const struct dst_wire_hello *hello, char *name,
-		      size_t size)
+bool dstb_stacking_loops(struct block_device *bdev, const struct dst_wire_hello *hello, char *name,
+			 size_t size)
 {
 	const struct dstb_client *below = dstb_client_of(bdev);
 	u32 i;
@@ -67,12 +67,12 @@ bool dstb_chain_loops(struct block_device *bdev, const struct dst_wire_hello *he
 }
 
 /**
- * dstb_chain_level() - the lowest level of workers for a volume that uses a device
+ * dstb_stacking_level() - the lowest level of workers for a volume that uses a device
  * @bdev:	an open device, or NULL
  *
  * Return: 0 if the device is no volume.
  */
-u32 dstb_chain_level(struct block_device *bdev)
+u32 dstb_stacking_level(struct block_device *bdev)
 {
 	const struct dstb_client *below = bdev ? dstb_client_of(bdev) : NULL;
 

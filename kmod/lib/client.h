@@ -22,7 +22,7 @@
  * @level:	of its workqueues
  * @dead:	it was stopped by force, or fenced: requests and handshakes fail
  * @vain:	its assembly has written nothing yet, and may still be abandoned
- * @fill_chain:	names the volume in a HELLO, and those that are stacked on it. May sleep
+ * @fill_stacking: names the volume in a HELLO, and those that are stacked on it. May sleep
  */
 struct dstb_client {
 	char name[DSTB_VOLUME_NAME_LEN];
@@ -33,7 +33,7 @@ struct dstb_client {
 	u32 level;
 	bool dead;
 	bool vain;
-	void (*fill_chain)(const struct dstb_client *client, struct dst_wire_hello *hello);
+	void (*fill_stacking)(const struct dstb_client *client, struct dst_wire_hello *hello);
 };
 
 /* Returns the volume behind an open block device, or NULL if it is no volume. */
@@ -42,10 +42,10 @@ static inline const struct dstb_client *dstb_client_of(struct block_device *bdev
 	return bdev->bd_disk->fops->owner == THIS_MODULE ? bdev->bd_disk->private_data : NULL;
 }
 
-u32 dstb_chain_add(u8 chain[][16], u32 len, const u8 *uuid);
-void dstb_chain_note_hearsay(struct netlink_ext_ack *extack);
-bool dstb_chain_loops(struct block_device *bdev, const struct dst_wire_hello *hello, char *name,
-		      size_t size);
-u32 dstb_chain_level(struct block_device *bdev);
+u32 dstb_stacking_add(u8 chain[][16], u32 len, const u8 *uuid);
+void dstb_stacking_note_hearsay(struct netlink_ext_ack *extack);
+bool dstb_stacking_loops(struct block_device *bdev, const struct dst_wire_hello *hello, char *name,
+			 size_t size);
+u32 dstb_stacking_level(struct block_device *bdev);
 
 #endif /* _DSTB_CLIENT_H */

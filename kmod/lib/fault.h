@@ -16,8 +16,8 @@ struct dentry;
 /**
  * struct dstb_faults - what is to go wrong in a volume; 0: nothing
  * @intent_ms:	wait so long after a region's bit is durable, before the data goes
- * @age_before_ms: wait so long before a new age is written
- * @age_after_ms: wait so long after a new age is written, before anybody goes by it
+ * @generation_before_ms: wait so long before a new generation is written
+ * @generation_after_ms: wait so long after a new generation is written, before anybody goes by it
  * @super_sectors: only so many sectors of a superblock reach the medium (torn)
  * @lost_ms:	wait so long after a node is known to be lost, before its session ends
  * @region_ms:	wait so long after a region was copied, before it counts as such
@@ -33,8 +33,8 @@ struct dentry;
  */
 struct dstb_faults {
 	u32 intent_ms;
-	u32 age_before_ms;
-	u32 age_after_ms;
+	u32 generation_before_ms;
+	u32 generation_after_ms;
 	u32 super_sectors;
 	u32 lost_ms;
 	u32 region_ms;

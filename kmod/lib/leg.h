@@ -54,7 +54,7 @@ struct dstb_request {
  * @state:	LEG_*
  * @patient:	it waits for its node when that is away
  * @bio:	local nodes: what the device gets
- * @wait:	remote nodes: in the queue for a slot
+ * @wait:	remote nodes: in the queue for a free command
  */
 struct dstb_leg {
 	struct dstb_request *req;

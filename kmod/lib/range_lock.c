@@ -11,44 +11,44 @@
 #define FIRST(entry)	((entry)->start)
 #define LAST(entry)	((entry)->last)
 
-INTERVAL_TREE_DEFINE(struct dstb_overlap_entry, rb, u64, subtree_last, FIRST, LAST,
+INTERVAL_TREE_DEFINE(struct dstb_range_lock_entry, rb, u64, subtree_last, FIRST, LAST,
 		     static __maybe_unused, tree)
 
-static struct dstb_overlap_bucket *bucket_of(struct dstb_overlap *ov, u64 sector)
+static struct dstb_range_lock_bucket *bucket_of(struct dstb_range_lock *table, u64 sector)
 {
-	return &ov->buckets[hash_64(sector / DSTB_ZONE, ilog2(DSTB_OVERLAP_BUCKETS))];
+	return &table->buckets[hash_64(sector / DSTB_ZONE, ilog2(DSTB_RANGE_LOCK_BUCKETS))];
 }
 
 /**
- * dstb_overlap_init() - make an empty table
- * @ov:		the table
+ * dstb_range_lock_init() - make an empty table
+ * @table:	the table
  */
-void dstb_overlap_init(struct dstb_overlap *ov)
+void dstb_range_lock_init(struct dstb_range_lock *table)
 {
 	unsigned int i;
 
-	for (i = 0; i < DSTB_OVERLAP_BUCKETS; i++) {
-		spin_lock_init(&ov->buckets[i].lock);
-		ov->buckets[i].tree = RB_ROOT_CACHED;
+	for (i = 0; i < DSTB_RANGE_LOCK_BUCKETS; i++) {
+		spin_lock_init(&table->buckets[i].lock);
+		table->buckets[i].tree = RB_ROOT_CACHED;
 	}
 }
 
 /**
- * dstb_overlap_begin() - enter a request
- * @ov:		the table
+ * dstb_range_lock_begin() - enter a request
+ * @table:	the table
  * @entry:	the request's entry
  * @sector:	first sector
  * @nr_sectors:	length; the range lies in one zone
  *
  * Context: any.
- * Return: true: go on. False: it waits for one that overlaps, and goes on when dstb_overlap_end()
- * of that resumes it; it is then to call this again.
+ * Return: true: go on. False: it waits for one that overlaps, and goes on when
+ * dstb_range_lock_end() of that resumes it; it is then to call this again.
  */
-bool dstb_overlap_begin(struct dstb_overlap *ov, struct dstb_overlap_entry *entry, u64 sector,
-			u32 nr_sectors)
+bool dstb_range_lock_begin(struct dstb_range_lock *table, struct dstb_range_lock_entry *entry,
+			   u64 sector, u32 nr_sectors)
 {
-	struct dstb_overlap_bucket *bucket = bucket_of(ov, sector);
-	struct dstb_overlap_entry *other;
+	struct dstb_range_lock_bucket *bucket = bucket_of(table, sector);
+	struct dstb_range_lock_entry *other;
 	unsigned long flags;
 
 	entry->start = sector;
@@ -65,19 +65,19 @@ bool dstb_overlap_begin(struct dstb_overlap *ov, struct dstb_overlap_entry *entr
 }
 
 /**
- * dstb_overlap_end() - a request is over on all its legs
- * @ov:		the table
+ * dstb_range_lock_end() - a request is over on all its legs
+ * @table:	the table
  * @entry:	the request's entry
  * @resume:	called for each that waited for it, oldest first, without a lock; must not run it on
  *		the spot where the caller's context forbids that
  *
  * Context: any.
  */
-void dstb_overlap_end(struct dstb_overlap *ov, struct dstb_overlap_entry *entry,
-		      void (*resume)(struct dstb_overlap_entry *waiter))
+void dstb_range_lock_end(struct dstb_range_lock *table, struct dstb_range_lock_entry *entry,
+			 void (*resume)(struct dstb_range_lock_entry *waiter))
 {
-	struct dstb_overlap_bucket *bucket = bucket_of(ov, entry->start);
-	struct dstb_overlap_entry *waiter, *next;
+	struct dstb_range_lock_bucket *bucket = bucket_of(table, entry->start);
+	struct dstb_range_lock_entry *waiter, *next;
 	unsigned long flags;
 	LIST_HEAD(waiters);
 
@@ -90,8 +90,8 @@ void dstb_overlap_end(struct dstb_overlap *ov, struct dstb_overlap_entry *entry,
 }
 
 /**
- * dstb_overlap_for_each() - look at the requests under way that overlap a range
- * @ov:		the table
+ * dstb_range_lock_for_each() - look at the requests under way that overlap a range
+ * @table:	the table
  * @sector:	first sector
  * @nr_sectors:	length; the range lies in one zone
  * @fn:		called under the bucket's lock; true ends the walk
@@ -100,12 +100,12 @@ void dstb_overlap_end(struct dstb_overlap *ov, struct dstb_overlap_entry *entry,
  * Context: any.
  * Return: true if @fn ended the walk.
  */
-bool dstb_overlap_for_each(struct dstb_overlap *ov, u64 sector, u32 nr_sectors,
-			   bool (*fn)(struct dstb_overlap_entry *entry, void *arg), void *arg)
+bool dstb_range_lock_for_each(struct dstb_range_lock *table, u64 sector, u32 nr_sectors,
+			      bool (*fn)(struct dstb_range_lock_entry *entry, void *arg), void *arg)
 {
-	struct dstb_overlap_bucket *bucket = bucket_of(ov, sector);
+	struct dstb_range_lock_bucket *bucket = bucket_of(table, sector);
 	u64 last = sector + nr_sectors - 1;
-	struct dstb_overlap_entry *entry;
+	struct dstb_range_lock_entry *entry;
 	unsigned long flags;
 	bool ended = false;
 

@@ -4,8 +4,8 @@
  * no order on one leg and another on the next. A table of the writes under way, by zone; nobody
  * waits unless two really overlap.
  */
-#ifndef _DSTB_OVERLAP_H
-#define _DSTB_OVERLAP_H
+#ifndef _DSTB_RANGE_LOCK_H
+#define _DSTB_RANGE_LOCK_H
 
 #include <linux/list.h>
 #include <linux/rbtree.h>
@@ -16,10 +16,10 @@
 #define DSTB_GRANULE		BIT(11)
 /* 1 GiB in sectors: no request with several copies crosses a multiple of it */
 #define DSTB_ZONE		BIT(21)
-#define DSTB_OVERLAP_BUCKETS	64
+#define DSTB_RANGE_LOCK_BUCKETS	64
 
 /**
- * struct dstb_overlap_entry - one request in the table
+ * struct dstb_range_lock_entry - one request in the table
  * @rb:		in its bucket's interval tree
  * @start:	first sector
  * @last:	last sector
@@ -27,7 +27,7 @@
  * @waiters:	requests that overlap and came later, oldest first
  * @wait:	in the @waiters of the request that this one waits for
  */
-struct dstb_overlap_entry {
+struct dstb_range_lock_entry {
 	struct rb_node rb;
 	u64 start;
 	u64 last;
@@ -37,31 +37,32 @@ struct dstb_overlap_entry {
 };
 
 /**
- * struct dstb_overlap_bucket - the requests of some zones
+ * struct dstb_range_lock_bucket - the requests of some zones
  * @lock:	irq-safe
  * @tree:	interval tree of the requests under way
  */
-struct dstb_overlap_bucket {
+struct dstb_range_lock_bucket {
 	/* protects the tree, and @waiters and @wait of all that is in it or waits for it */
 	spinlock_t lock;
 	struct rb_root_cached tree;
 };
 
 /**
- * struct dstb_overlap - the table of a volume
+ * struct dstb_range_lock - the table of a volume
  * @buckets:	by the hash of the zone
  */
-struct dstb_overlap {
-	struct dstb_overlap_bucket buckets[DSTB_OVERLAP_BUCKETS];
+struct dstb_range_lock {
+	struct dstb_range_lock_bucket buckets[DSTB_RANGE_LOCK_BUCKETS];
 };
 
-void dstb_overlap_init(struct dstb_overlap *ov);
-bool dstb_overlap_begin(struct dstb_overlap *ov, struct dstb_overlap_entry *entry, u64 sector,
-			u32 nr_sectors);
-void dstb_overlap_end(struct dstb_overlap *ov, struct dstb_overlap_entry *entry,
-		      void (*resume)(struct dstb_overlap_entry *waiter));
+void dstb_range_lock_init(struct dstb_range_lock *table);
+bool dstb_range_lock_begin(struct dstb_range_lock *table, struct dstb_range_lock_entry *entry,
+			   u64 sector, u32 nr_sectors);
+void dstb_range_lock_end(struct dstb_range_lock *table, struct dstb_range_lock_entry *entry,
+			 void (*resume)(struct dstb_range_lock_entry *waiter));
 /* Calls @fn for each entry that overlaps, under the bucket's lock, until it returns true. */
-bool dstb_overlap_for_each(struct dstb_overlap *ov, u64 sector, u32 nr_sectors,
-			   bool (*fn)(struct dstb_overlap_entry *entry, void *arg), void *arg);
+bool dstb_range_lock_for_each(struct dstb_range_lock *table, u64 sector, u32 nr_sectors,
+			      bool (*fn)(struct dstb_range_lock_entry *entry, void *arg),
+			      void *arg);
 
-#endif /* _DSTB_OVERLAP_H */
+#endif /* _DSTB_RANGE_LOCK_H */

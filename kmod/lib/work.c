@@ -219,7 +219,7 @@ void dstb_meta_wq_init(struct dstb_meta_wq *wq)
 struct workqueue_struct *dstb_wq;
 struct workqueue_struct *dstb_watch_wq;
 struct workqueue_struct *dstb_digest_wq;
-struct workqueue_struct *dstb_lane_wq;
+struct workqueue_struct *dstb_queue_wq;
 /* What the operator may wait for. Waits for anything, so nothing that reclaim needs. */
 static struct workqueue_struct *run_wq;
 
@@ -300,7 +300,7 @@ int dstb_run_killable(struct net *net, void (*fn)(void *arg), void *arg)
 void dstb_workqueues_exit(void)
 {
 	struct workqueue_struct *all[] = {
-		run_wq, dstb_lane_wq, dstb_digest_wq, dstb_watch_wq, dstb_wq,
+		run_wq, dstb_queue_wq, dstb_digest_wq, dstb_watch_wq, dstb_wq,
 	};
 	u32 i;
 
@@ -320,7 +320,7 @@ int dstb_workqueues_init(void)
 	dstb_watch_wq = alloc_workqueue("dstb_watch", WQ_UNBOUND | WQ_MEM_RECLAIM, 0);
 	dstb_digest_wq = alloc_workqueue("dstb_digest", WQ_UNBOUND | WQ_MEM_RECLAIM,
 					 num_online_cpus());
-	dstb_lane_wq = alloc_workqueue("dstb_lane", WQ_PERCPU | WQ_MEM_RECLAIM, 0);
+	dstb_queue_wq = alloc_workqueue("dstb_lane", WQ_PERCPU | WQ_MEM_RECLAIM, 0);
 	run_wq = alloc_workqueue("dstb_run", WQ_UNBOUND, 0);
-	return dstb_wq && dstb_watch_wq && dstb_digest_wq && dstb_lane_wq && run_wq ? 0 : -ENOMEM;
+	return dstb_wq && dstb_watch_wq && dstb_digest_wq && dstb_queue_wq && run_wq ? 0 : -ENOMEM;
 }

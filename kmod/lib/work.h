@@ -89,7 +89,7 @@ extern struct workqueue_struct *dstb_watch_wq;
 extern struct workqueue_struct *dstb_digest_wq;
 
 /* Sends and receives for the connections of all volumes. This work never waits for I/O. */
-extern struct workqueue_struct *dstb_lane_wq;
+extern struct workqueue_struct *dstb_queue_wq;
 
 struct dstb_workers *dstb_workers_get(u32 level);
 void dstb_workers_put(struct dstb_workers *workers);

@@ -35,7 +35,7 @@ static void reject(struct dstb_node *node, bool diverged, const char *format, ..
 	va_start(args, format);
 	vscnprintf(reason, sizeof(reason), format, args);
 	va_end(args);
-	WRITE_ONCE(node->refusal.apart, diverged);
+	WRITE_ONCE(node->refusal.diverged, diverged);
 	/* "node resolve" and --takeover were meant for the disk that was there before. */
 	WRITE_ONCE(node->refusal.discard, false);
 	WRITE_ONCE(node->link.taken, true);
@@ -94,8 +94,8 @@ static bool is_writable(struct dstb_node *node)
 {
 	int err;
 
-	if (node->link.look) {
-		node->link.look = false;
+	if (node->link.inspecting) {
+		node->link.inspecting = false;
 		node->ops->close(node);
 		dstb_member_reconnect(node);
 		return false;

@@ -40,7 +40,7 @@ void dstb_recovery_view(struct dstb_node *node, struct dstb_node_view *view)
 	view->zone = node->config.zone;
 	view->flags |= (READ_ONCE(node->up) ? DSTB_VIEW_HERE : 0) |
 		       (node->config.witness ? DSTB_VIEW_WITNESS : 0);
-	view->lacks = dstb_node_lacked(dstb_members_of(node->set)->dirty, node);
+	view->lacks = dstb_node_lacked(dstb_members_of(node->set)->wi, node);
 }
 
 /**
@@ -140,9 +140,9 @@ void dstb_recovery_dropped(struct dstb_node *node)
 }
 
 /**
- * dstb_recovery_arbitrate() - a node was written apart: is what it has to be thrown away?
+ * dstb_recovery_arbitrate() - a node has diverged: is what it has to be thrown away?
  * @node:	the node
- * @theirs:	sequence number of its medium's age
+ * @theirs:	sequence number of its medium's generation
  *
  * The caller has seen that the volume runs with a quorum of its own.
  * Context: the volume's meta_wq.

@@ -40,7 +40,7 @@ static void propose(struct dstb_members *members)
 	spin_unlock_irq(&set->lock);
 }
 
-/* Puts the nodes that need a write into set->raws. Returns how many. */
+/* Puts the nodes that need a write into set->mios. Returns how many. */
 static u32 begin_writes(struct dstb_node_set *set, enum dstb_write *what)
 {
 	enum dstb_write write;
@@ -52,7 +52,7 @@ static u32 begin_writes(struct dstb_node_set *set, enum dstb_write *what)
 		if (!write)
 			continue;
 		*what = write;
-		set->raws[nr++].node = set->nodes[i];
+		set->mios[nr++].node = set->nodes[i];
 	}
 	spin_unlock_irq(&set->lock);
 	return nr;
@@ -65,27 +65,27 @@ static bool write_superblocks(struct dstb_members *members)
 	bool is_new = set->core->phase != DSTB_COMMITTED, progress = false;
 	enum dstb_write what = DSTB_WRITE_NOTHING;
 	u32 nr = begin_writes(set, &what);
-	struct dstb_raw *raw;
+	struct dstb_meta_io *mio;
 
 	if (nr && is_new)
-		dstb_fault_wait(&set->faults, &set->faults.age_before_ms);
+		dstb_fault_wait(&set->faults, &set->faults.generation_before_ms);
 	if (what == DSTB_WRITE_RECORD)
-		dstb_super_write(members, set->raws, nr);
-	for (raw = set->raws; raw < set->raws + nr; raw++) {
+		dstb_super_write(members, set->mios, nr);
+	for (mio = set->mios; mio < set->mios + nr; mio++) {
 		if (what == DSTB_WRITE_PROMISE)
-			raw->status = dstb_super_promise(raw->node);
+			mio->status = dstb_super_promise(mio->node);
 		spin_lock_irq(&set->lock);
-		dstb_core_end_write(set->core, raw->node->index, what, !raw->status);
+		dstb_core_end_write(set->core, mio->node->index, what, !mio->status);
 		spin_unlock_irq(&set->lock);
-		if (raw->status)
-			dstb_node_error(raw->node, raw->status, "writing the superblock");
-		if (!raw->status || !READ_ONCE(raw->node->up))
+		if (mio->status)
+			dstb_node_error(mio->node, mio->status, "writing the superblock");
+		if (!mio->status || !READ_ONCE(mio->node->up))
 			progress = true;
 		else if (set->started)
 			dstb_meta_later(&members->commit_work, RETRY);
 	}
 	if (nr && is_new)
-		dstb_fault_wait(&set->faults, &set->faults.age_after_ms);
+		dstb_fault_wait(&set->faults, &set->faults.generation_after_ms);
 	return progress;
 }
 
@@ -123,7 +123,7 @@ static void release_requests(struct dstb_members *members, bool committed)
 	u32 i;
 
 	for (i = 0; i < set->nr_nodes; i++)
-		if (READ_ONCE(set->nodes[i]->part) == DSTB_DATA_OUTDATED)
+		if (READ_ONCE(set->nodes[i]->data_state) == DSTB_DATA_OUTDATED)
 			dstb_node_end_pending(set->nodes[i]);
 	if (committed || fail)
 		dstb_io_release_parked(members->path);
@@ -184,10 +184,10 @@ void dstb_commit_work_fn(void *arg)
 	struct dstb_members *members = arg;
 	u32 i;
 
-	if (dstb_dirty_doubt_later(members->dirty))
+	if (dstb_write_intent_doubt_later(members->wi))
 		dstb_meta_later(&members->commit_work, HZ);
 	dstb_commit(members);
-	dstb_dirty_kick(members->dirty);
+	dstb_write_intent_kick(members->wi);
 	for (i = 0; i < members->set->nr_nodes; i++)
 		if (xchg(&members->set->nodes[i]->refusal.dropped, false))
 			dstb_recovery_dropped(members->set->nodes[i]);
@@ -311,9 +311,9 @@ void dstb_commit_clean(struct dstb_members *members)
 {
 	bool clean;
 
-	if (members->dirty->bits &&
-	    (dstb_dirty_clean_now(members->dirty) || !dstb_dirty_flush(members->dirty) ||
-	     !bitmap_empty(members->dirty->unclean, members->dirty->nr_regions)))
+	if (members->wi->bits &&
+	    (dstb_write_intent_clean_now(members->wi) || !dstb_write_intent_flush(members->wi) ||
+	     !bitmap_empty(members->wi->unclean, members->wi->nr_regions)))
 		return;
 	spin_lock_irq(&members->set->lock);
 	clean = dstb_core_stop(members->set->core);

@@ -29,7 +29,7 @@ void dstb_join_failed(struct dstb_node *node, int err)
 	} else {
 		dstb_node_error(node, errno_to_blk_status(err), "checking the disk");
 		/* Requests wait for the last copy. It may work later. */
-		if (READ_ONCE(node->part) != DSTB_DATA_OUTDATED)
+		if (READ_ONCE(node->data_state) != DSTB_DATA_OUTDATED)
 			dstb_member_retry(node, RETRY_MS);
 	}
 }
@@ -37,7 +37,7 @@ void dstb_join_failed(struct dstb_node *node, int err)
 /* A node that begins to sync lacks all regions, until begin_resync() knows better. */
 static int prepare_lacks(struct dstb_node *node)
 {
-	u32 nr = dstb_members_of(node->set)->dirty->nr_regions;
+	u32 nr = dstb_members_of(node->set)->wi->nr_regions;
 
 	if (!node->sync.lacks)
 		node->sync.lacks = kvzalloc(BITS_TO_LONGS(nr) * sizeof(long), GFP_KERNEL);
@@ -50,17 +50,17 @@ static int prepare_lacks(struct dstb_node *node)
 /* The node lacks what our bitmap says, and what it had under way by its own bitmap. */
 static int begin_resync(struct dstb_node *node, bool full)
 {
-	struct dstb_dirty *dirty = dstb_members_of(node->set)->dirty;
+	struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
 	int err = 0;
 
 	/* A write that passes the node by has set its bit before: pairs with write_legs(). */
 	smp_mb();
 	if (full)
-		dstb_bitmap_fill(dstb_members_of(node->set)->dirty);
+		dstb_bitmap_fill(dstb_members_of(node->set)->wi);
 	else
-		err = dstb_bitmap_merge(dstb_members_of(node->set)->dirty, node);
-	bitmap_copy(node->sync.lacks, dirty->bits, dirty->nr_regions);
-	node->sync.total = bitmap_weight(node->sync.lacks, dirty->nr_regions);
+		err = dstb_bitmap_merge(dstb_members_of(node->set)->wi, node);
+	bitmap_copy(node->sync.lacks, wi->bits, wi->nr_regions);
+	node->sync.total = bitmap_weight(node->sync.lacks, wi->nr_regions);
 	node->sync.done = 0;
 	WRITE_ONCE(node->sync.same, 0);
 	node->sync.stamp = jiffies;
@@ -88,7 +88,7 @@ static enum dstb_join decide(struct dstb_node *node)
 	spin_unlock_irq(&members->set->lock);
 	if (loss) {
 		atomic_inc(&members->set->losses);
-		dstb_dirty_doubt(members->dirty);
+		dstb_write_intent_doubt(members->wi);
 		WRITE_ONCE(node->disk.had_cache, node->disk.volatile_cache);
 	}
 	return how;
@@ -104,7 +104,7 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
 	if (resync)
 		scnprintf(reason, sizeof(reason), "%s: %llu MiB to be copied",
 			  how == DSTB_JOIN_FULL_RESYNC ? "full resync" : "may have missed writes",
-			  (u64)node->sync.total << (members->dirty->shift - DST_DISK_MIN_REGION));
+			  (u64)node->sync.total << (members->wi->shift - DST_DISK_MIN_REGION));
 	if (READ_ONCE(members->set->started))
 		node->grace.back = jiffies;
 	spin_lock_irq(&members->set->lock);
@@ -129,7 +129,7 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
 bool dstb_join(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
-	bool has_bitmap = members->dirty->bits && !node->config.witness;
+	bool has_bitmap = members->wi->bits && !node->config.witness;
 	enum dstb_join how = DSTB_JOIN_NOTHING;
 	int err = 0;
 
@@ -144,7 +144,7 @@ bool dstb_join(struct dstb_node *node)
 	if (how > DSTB_JOIN_KEEP)
 		err = begin_resync(node, how == DSTB_JOIN_FULL_RESYNC);
 	if (!err && has_bitmap)
-		err = dstb_bitmap_write_all(members->dirty, node);
+		err = dstb_bitmap_write_all(members->wi, node);
 	if (!err)
 		err = make_ready(node, how);
 	if (err) {
@@ -155,10 +155,10 @@ bool dstb_join(struct dstb_node *node)
 		dstb_join_failed(node, err);
 		return true;
 	}
-	dstb_dirty_kick(members->dirty);
+	dstb_write_intent_kick(members->wi);
 	dstb_resync_kick(members->sync);
 	dstb_member_overdue(members->set);
-	dstb_node_look_around(members->set);
+	dstb_nodes_retry_reads(members->set);
 	return true;
 }
 
@@ -175,7 +175,7 @@ void dstb_member_synced(struct dstb_node *node)
 
 	spin_lock_irq(&members->set->lock);
 	/* It may have been lost meanwhile, and begun anew. */
-	ok = bitmap_empty(node->sync.lacks, members->dirty->nr_regions) &&
+	ok = bitmap_empty(node->sync.lacks, members->wi->nr_regions) &&
 	     dstb_core_synced(members->set->core, node->index);
 	if (ok) {
 		/* What it had before it has got anew, and flushed. */
@@ -187,7 +187,7 @@ void dstb_member_synced(struct dstb_node *node)
 	if (!ok)
 		return;
 	dstb_nodes_kick_commit(members->set);
-	dstb_dirty_sweep(members->dirty);
+	dstb_write_intent_sweep(members->wi);
 	dstb_member_overdue(members->set);
-	dstb_node_look_around(members->set);
+	dstb_nodes_retry_reads(members->set);
 }

@@ -50,7 +50,7 @@ void dstb_member_do_without(struct dstb_node *node, enum dstb_give_up how)
 		return;
 	dstb_node_end_pending(node);
 	dstb_nodes_kick_commit(node->set);
-	dstb_dirty_kick(dstb_members_of(node->set)->dirty);
+	dstb_write_intent_kick(dstb_members_of(node->set)->wi);
 }
 
 /**

@@ -54,7 +54,7 @@ static void kick_resync(struct dstb_node_set *set)
 	dstb_resync_kick(dstb_members_of(set)->sync);
 }
 
-static const struct dstb_dirty_ops dirty_ops = {
+static const struct dstb_write_intent_ops write_intent_ops = {
 	.resume = dstb_write_resume,
 	.unclean = kick_resync,
 };
@@ -73,10 +73,10 @@ static const struct dstb_sync_ops sync_ops = {
  */
 int dstb_member_init_mirror(struct dstb_members *members)
 {
-	members->dirty->ops = &dirty_ops;
-	return dstb_dirty_init(members->dirty, members->super->capacity,
-			       members->super->region_shift) ?:
-	       dstb_resync_init(&members->sync, members->dirty, &sync_ops);
+	members->wi->ops = &write_intent_ops;
+	return dstb_write_intent_init(members->wi, members->super->capacity,
+				      members->super->region_shift) ?:
+	       dstb_resync_init(&members->sync, members->wi, &sync_ops);
 }
 
 /**
@@ -104,7 +104,7 @@ void dstb_member_start(struct dstb_members *members)
 	mutex_unlock(&set->nodes_lock);
 	if (members->super) {
 		dstb_nodes_kick_commit(set);
-		dstb_dirty_kick(members->dirty);
+		dstb_write_intent_kick(members->wi);
 		dstb_member_overdue(set);
 		dstb_resync_kick(members->sync);
 		queue_delayed_work(dstb_watch_wq, &members->watch_work, 0);
@@ -152,7 +152,7 @@ void dstb_member_stop(struct dstb_members *members, bool clean)
 		return;
 	dstb_resync_stop(members->sync);
 	dstb_meta_disable(&members->commit_work);
-	dstb_dirty_stop(members->dirty);
+	dstb_write_intent_stop(members->wi);
 	if (clean && !members->set->client.dead)
 		dstb_commit_clean(members);
 	/* Last: the steps before may wait for a silent disk. */
@@ -167,6 +167,6 @@ void dstb_member_stop(struct dstb_members *members, bool clean)
  */
 void dstb_member_exit(struct dstb_members *members)
 {
-	dstb_dirty_exit(members->dirty);
+	dstb_write_intent_exit(members->wi);
 	dstb_super_exit(members);
 }

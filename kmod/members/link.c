@@ -18,7 +18,7 @@
 
 #define RETRY_MIN_MS	200
 #define RETRY_MAX_MS	5000U
-#define RETRY_RARE_MS	10000	/* for what an operator has to mend */
+#define RETRY_RARE_MS	10000	/* for what an operator has to repair */
 #define RETRY_LEAVE_MS	1000
 #define STEADY_MS	1000	/* a session that lasts for longer */
 #define FENCED		2	/* refusals that say that we are, for good */
@@ -53,7 +53,7 @@ static void give_up(struct dstb_node *node)
 		dstb_node_set_state(node, DST_NODE_STATE_OUTDATED, reason);
 		dstb_node_end_pending(node);
 		dstb_nodes_kick_commit(members->set);
-		dstb_dirty_kick(members->dirty);
+		dstb_write_intent_kick(members->wi);
 		/* It may be there just now, and have been looked at in vain. */
 		dstb_member_reconnect(node);
 		return;
@@ -64,7 +64,7 @@ static void give_up(struct dstb_node *node)
 	dstb_node_set_state(node, DST_NODE_STATE_RECONNECTING, reason);
 	if (members->set->opts.no_wait) {
 		spin_lock_irq(&node->lock);
-		node->impatient = !node->ready;
+		node->fail_fast = !node->ready;
 		spin_unlock_irq(&node->lock);
 		dstb_node_end_pending(node);
 	}
@@ -106,7 +106,7 @@ void dstb_member_grace_work(struct work_struct *work)
 	if (READ_ONCE(node->ready) || !READ_ONCE(node->set->started))
 		return;
 	/* It was done without meanwhile: it has failed, say. */
-	if (READ_ONCE(node->part) == DSTB_DATA_OUTDATED)
+	if (READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED)
 		return;
 	/*
 	 * It may have been suspended just now: then no time is counted. Or a while ago, when nobody
@@ -158,7 +158,7 @@ static void suspended(struct dstb_node *node, const char *reason)
 	dstb_node_set_state(node, DST_NODE_STATE_SUSPENDED, reason);
 	/* Once more: whoever came in until now did not find it suspended. dstb_member_overdue() */
 	dstb_member_do_without(node, DSTB_GIVE_UP_ABSENT);
-	dstb_dirty_kick(dstb_members_of(node->set)->dirty);
+	dstb_write_intent_kick(dstb_members_of(node->set)->wi);
 }
 
 /*
@@ -270,21 +270,21 @@ static void flush_last(struct dstb_node *node)
 	int err;
 
 	lockdep_assert_held(&node->link.lock);
-	if (READ_ONCE(node->part) != DSTB_DATA_IN_SYNC || node->config.witness ||
+	if (READ_ONCE(node->data_state) != DSTB_DATA_IN_SYNC || node->config.witness ||
 	    !dstb_node_may_cache(node) || READ_ONCE(node->link.closing))
 		return;
-	err = dstb_raw_one(node, REQ_OP_FLUSH, true, 0, 0, NULL);
+	err = dstb_meta_io_one(node, REQ_OP_FLUSH, true, 0, 0, NULL);
 	/* It gets no writes any more: another life of it has lost nothing. */
 	if (!err && same)
 		WRITE_ONCE(node->disk.had_cache, false);
 	/* Another one may be back meanwhile. */
-	if (!err || err == -ENOLINK || READ_ONCE(node->part) != DSTB_DATA_IN_SYNC)
+	if (!err || err == -ENOLINK || READ_ONCE(node->data_state) != DSTB_DATA_IN_SYNC)
 		return;
 	pr_warn("volume %s: node %u can't be flushed (error %d): data in its write cache may be lost\n",
 		node->set->client.name, node->index, -err);
 	/* The next flush says so. */
 	atomic_inc(&node->set->losses);
-	dstb_dirty_doubt(dstb_members_of(node->set)->dirty);
+	dstb_write_intent_doubt(dstb_members_of(node->set)->wi);
 }
 
 static void leave_fn(struct dstb_node *node)
@@ -351,7 +351,7 @@ static u32 retry_ms(const struct dstb_node *node, int err)
 static bool was_suspended(const struct dstb_node *node)
 {
 	return READ_ONCE(node->state) == DST_NODE_STATE_SUSPENDED && !node->link.suspended &&
-	       READ_ONCE(node->part) != DSTB_DATA_OUTDATED;
+	       READ_ONCE(node->data_state) != DSTB_DATA_OUTDATED;
 }
 
 /**
@@ -373,7 +373,7 @@ void dstb_member_refuse(struct dstb_node *node, const char *reason)
 	} else {
 		dstb_node_set_state(node, DST_NODE_STATE_RECONNECTING, reason);
 	}
-	dstb_node_look_first(node);
+	dstb_node_inspect_first(node);
 	dstb_nodes_kick_commit(node->set);
 	queue_delayed_work(node->set->workers->connect, &node->link.reconnect,
 			   msecs_to_jiffies(RETRY_RARE_MS));
@@ -417,11 +417,11 @@ static void not_connected(struct dstb_node *node, int err, const char *why)
 	}
 	/* Another one writes to it. When he is away for a moment, it may not be ours any more. */
 	if (err == -EBUSY)
-		dstb_node_look_first(node);
+		dstb_node_inspect_first(node);
 	if (err == -EAGAIN) {
 		suspended(node, "its export is suspended");
-	} else if (err == -EMEDIUMTYPE && READ_ONCE(node->part) == DSTB_DATA_OUTDATED) {
-		dstb_node_look_first(node);
+	} else if (err == -EMEDIUMTYPE && READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED) {
+		dstb_node_inspect_first(node);
 		dstb_node_set_state(node, DST_NODE_STATE_REJECTED, why);
 	} else if (READ_ONCE(node->state) == DST_NODE_STATE_OUTDATED ||
 		   READ_ONCE(node->state) == DST_NODE_STATE_CONNECTING ||
@@ -545,7 +545,7 @@ void dstb_member_resume(struct dstb_node *node)
 	WRITE_ONCE(node->link.suspended, false);
 	WRITE_ONCE(node->link.not_before, jiffies);
 	node->link.tries = 0;
-	if (READ_ONCE(node->part) == DSTB_DATA_OUTDATED)
+	if (READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED)
 		dstb_node_set_state(node, DST_NODE_STATE_CONNECTING, "");
 	mod_delayed_work(node->set->workers->connect, &node->link.reconnect, 0);
 }

@@ -19,7 +19,7 @@ struct netlink_ext_ack;
 /**
  * struct dstb_members - the membership of a volume
  * @set:	its nodes, and the recovery core. This object is their owner
- * @dirty:	its bitmap
+ * @wi:		its bitmap
  * @path:	its requests
  * @sync:	its resync; NULL without a bitmap
  * @super:	what the superblocks say; NULL: there are none. The meta_wq's once it is made
@@ -36,7 +36,7 @@ struct netlink_ext_ack;
  */
 struct dstb_members {
 	struct dstb_node_set *set;
-	struct dstb_dirty *dirty;
+	struct dstb_write_intent *wi;
 	struct dstb_io_path *path;
 	struct dstb_sync *sync;
 	struct dstb_super *super;
@@ -120,7 +120,7 @@ int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_
 		    const char **why);
 int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super);
 int dstb_super_blank(struct dstb_node *node, u64 *sector);
-void dstb_super_write(struct dstb_members *members, struct dstb_raw *raws, u32 nr);
+void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr);
 blk_status_t dstb_super_promise(struct dstb_node *node);
 int dstb_super_try(struct dstb_node *node);
 int dstb_super_wipe(struct dstb_node *node);

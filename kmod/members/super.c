@@ -31,7 +31,7 @@ int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_
 		    const char **why)
 {
 	void *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
-	int err = area ? dstb_raw_one(node, REQ_OP_READ, true, 0, AREA_SECTORS, area) : -ENOMEM;
+	int err = area ? dstb_meta_io_one(node, REQ_OP_READ, true, 0, AREA_SECTORS, area) : -ENOMEM;
 
 	if (!err)
 		*state = dstb_disk_pick(area, super, why);
@@ -59,8 +59,8 @@ int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super)
 		return 0;
 	for (i = 0; i < nr && !err; i++) {
 		if (!(i % AREA_SECTORS))
-			err = dstb_raw_one(node, REQ_OP_READ, true, DST_DISK_BITMAP_SECTOR + i,
-					   min(nr - i, AREA_SECTORS), area);
+			err = dstb_meta_io_one(node, REQ_OP_READ, true, DST_DISK_BITMAP_SECTOR + i,
+					       min(nr - i, AREA_SECTORS), area);
 		if (err)
 			return err == -ENOLINK || err == -ENOMEM ? err : 0;
 		if (!dstb_disk_bits_decode(&area[i % AREA_SECTORS], i, words))
@@ -98,7 +98,7 @@ static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
 		return -ENOMEM;
 	for (done = 0; done < nr; done += len) {
 		len = min(nr - done, AREA_SECTORS);
-		err = dstb_raw_one(node, REQ_OP_READ, true, first + done, len, area);
+		err = dstb_meta_io_one(node, REQ_OP_READ, true, first + done, len, area);
 		if (err)
 			return err;
 		for (i = 0; i < len; i++) {
@@ -128,7 +128,7 @@ int dstb_super_blank(struct dstb_node *node, u64 *sector)
 }
 
 /* Prepares the write of @super to the older of the node's two places. */
-static void prepare(struct dstb_node *node, struct dstb_super *super, struct dstb_raw *raw,
+static void prepare(struct dstb_node *node, struct dstb_super *super, struct dstb_meta_io *mio,
 		    void *buf)
 {
 	u32 bytes = round_up(dstb_disk_bytes(super->label.record.nr), BLOCK);
@@ -138,7 +138,7 @@ static void prepare(struct dstb_node *node, struct dstb_super *super, struct dst
 	super->sequence = ++node->disk.super_seq;
 	memset(buf, 0, bytes);
 	dstb_disk_encode(super, buf);
-	*raw = (struct dstb_raw) {
+	*mio = (struct dstb_meta_io) {
 		.node = node, .op = REQ_OP_WRITE, .fua = true, .joining = true,
 		.sector = (node->disk.super_seq & 1) * DST_DISK_SUPER_SECTORS,
 		.nr_sectors = min_not_zero(bytes >> SECTOR_SHIFT, set->faults.super_sectors),
@@ -150,38 +150,38 @@ static void prepare(struct dstb_node *node, struct dstb_super *super, struct dst
  * After a failed write the place may be torn, so the next write goes there again: the other copy is
  * good. If that fails too, the place is bad, and the next write uses the other one.
  */
-static void finish(const struct dstb_raw *raw)
+static void finish(const struct dstb_meta_io *mio)
 {
-	struct dstb_node *node = raw->node;
+	struct dstb_node *node = mio->node;
 
-	node->disk.super_failed = raw->status && !node->disk.super_failed;
+	node->disk.super_failed = mio->status && !node->disk.super_failed;
 	node->disk.super_seq -= node->disk.super_failed;
 }
 
 /**
  * dstb_super_write() - write the latest record to some nodes
  * @members:	the membership of the volume
- * @raws:	each has a node that is up, and gets the status of its write
+ * @mios:	each has a node that is up, and gets the status of its write
  * @nr:		how many
  *
  * Context: process, may sleep.
  */
-void dstb_super_write(struct dstb_members *members, struct dstb_raw *raws, u32 nr)
+void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr)
 {
 	u32 bytes = round_up(dstb_disk_bytes(members->set->nr_nodes), BLOCK), batch, i;
 	struct dstb_super *super = members->super;
 
 	super->label.record = members->set->core->record;
-	for (; nr; raws += batch, nr -= batch) {
+	for (; nr; mios += batch, nr -= batch) {
 		batch = min(nr, BUF_BYTES / bytes);
 		for (i = 0; i < batch; i++) {
-			super->index = raws[i].node->index;
+			super->index = mios[i].node->index;
 			memcpy(super->node, super->nodes[super->index].uuid, sizeof(super->node));
-			prepare(raws[i].node, super, &raws[i], members->super_bufs + i * bytes);
+			prepare(mios[i].node, super, &mios[i], members->super_bufs + i * bytes);
 		}
-		dstb_raw_run(members->set, raws, batch);
+		dstb_meta_io_run(members->set, mios, batch);
 		for (i = 0; i < batch; i++)
-			finish(&raws[i]);
+			finish(&mios[i]);
 	}
 }
 
@@ -196,7 +196,7 @@ blk_status_t dstb_super_promise(struct dstb_node *node)
 {
 	struct dstb_super *theirs __free(kvfree) = kvmalloc(sizeof(*theirs), GFP_KERNEL);
 	void *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
-	struct dstb_raw raw = {
+	struct dstb_meta_io mio = {
 		.node = node, .op = REQ_OP_READ, .joining = true, .nr_sectors = AREA_SECTORS,
 		.buf = area,
 	};
@@ -204,13 +204,13 @@ blk_status_t dstb_super_promise(struct dstb_node *node)
 
 	if (!theirs || !area)
 		return BLK_STS_TRANSPORT; /* not the fault of the disk */
-	dstb_raw_run(node->set, &raw, 1);
-	if (raw.status || dstb_disk_pick(area, theirs, &why) != DSTB_DISK_VALID)
-		return raw.status ?: BLK_STS_IOERR;
-	prepare(node, theirs, &raw, area);
-	dstb_raw_run(node->set, &raw, 1);
-	finish(&raw);
-	return raw.status;
+	dstb_meta_io_run(node->set, &mio, 1);
+	if (mio.status || dstb_disk_pick(area, theirs, &why) != DSTB_DISK_VALID)
+		return mio.status ?: BLK_STS_IOERR;
+	prepare(node, theirs, &mio, area);
+	dstb_meta_io_run(node->set, &mio, 1);
+	finish(&mio);
+	return mio.status;
 }
 
 /**
@@ -230,8 +230,8 @@ int dstb_super_try(struct dstb_node *node)
 	if (!block)
 		return -ENOMEM;
 	/* The block after the superblocks is unused. */
-	return dstb_raw_one(node, REQ_OP_READ, true, AREA_SECTORS, BLOCK_SECTORS, block) ?:
-	       dstb_raw_one(node, REQ_OP_WRITE, true, AREA_SECTORS, BLOCK_SECTORS, block);
+	return dstb_meta_io_one(node, REQ_OP_READ, true, AREA_SECTORS, BLOCK_SECTORS, block) ?:
+	       dstb_meta_io_one(node, REQ_OP_WRITE, true, AREA_SECTORS, BLOCK_SECTORS, block);
 }
 
 static int zero_range(struct dstb_node *node, u64 first, u32 nr)
@@ -241,8 +241,8 @@ static int zero_range(struct dstb_node *node, u64 first, u32 nr)
 	u32 done;
 
 	for (done = 0; done < nr && !err; done += AREA_SECTORS)
-		err = dstb_raw_one(node, REQ_OP_WRITE, true, first + done,
-				   min(nr - done, AREA_SECTORS), zeros);
+		err = dstb_meta_io_one(node, REQ_OP_WRITE, true, first + done,
+				       min(nr - done, AREA_SECTORS), zeros);
 	return err;
 }
 
@@ -271,8 +271,8 @@ int dstb_super_init(struct dstb_members *members)
 {
 	members->super_bufs = kvmalloc(BUF_BYTES, GFP_KERNEL);
 	members->super = kvzalloc(sizeof(*members->super), GFP_KERNEL);
-	members->set->raws = kvcalloc(DST_DISK_MAX_NODES, sizeof(*members->set->raws), GFP_KERNEL);
-	return members->super_bufs && members->super && members->set->raws ? 0 : -ENOMEM;
+	members->set->mios = kvcalloc(DST_DISK_MAX_NODES, sizeof(*members->set->mios), GFP_KERNEL);
+	return members->super_bufs && members->super && members->set->mios ? 0 : -ENOMEM;
 }
 
 /**
@@ -285,5 +285,5 @@ void dstb_super_exit(struct dstb_members *members)
 {
 	kvfree(members->super_bufs);
 	kvfree(members->super);
-	kvfree(members->set->raws);
+	kvfree(members->set->mios);
 }

@@ -76,7 +76,8 @@ static void watch_local_disk(struct dstb_node *node, unsigned long answered, con
 		dstb_member_lost(node, 0, reason);
 		dstb_member_reconnect(node);
 	}
-	dstb_disk_writes_abandon(writes, !READ_ONCE(node->part) && !READ_ONCE(node->recorded));
+	dstb_disk_writes_abandon(writes, !READ_ONCE(node->data_state) &&
+				 !READ_ONCE(node->recorded));
 	WRITE_ONCE(node->answered, answered);
 }
 

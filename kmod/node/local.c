@@ -239,7 +239,7 @@ static int local_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 	dstb_node_bdev_limits(node);
 	/* Nobody is above a volume that is still being made. */
 	if (READ_ONCE(node->set->started))
-		err = dstb_chain_check(node->set, node->local.bdev, extack);
+		err = dstb_stacking_check(node->set, node->local.bdev, extack);
 	if (err)
 		local_close(node);
 	else

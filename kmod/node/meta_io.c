@@ -13,11 +13,11 @@
 #define POOL_MIN	4 /* I/Os that go on without memory */
 
 /**
- * struct dstb_raw_batch - I/Os that are waited for together
+ * struct dstb_meta_io_batch - I/Os that are waited for together
  * @left:	not ended yet, and one for who starts them
  * @done:	all have
  */
-struct dstb_raw_batch {
+struct dstb_meta_io_batch {
 	atomic_t left;
 	struct completion done;
 };
@@ -26,10 +26,10 @@ struct dstb_raw_batch {
 struct meta_request {
 	struct dstb_request req;
 	struct dstb_leg leg;
-	struct dstb_raw *raw;
+	struct dstb_meta_io *mio;
 };
 
-static void batch_put(struct dstb_raw_batch *batch)
+static void batch_put(struct dstb_meta_io_batch *batch)
 {
 	if (atomic_dec_and_test(&batch->left))
 		complete(&batch->done);
@@ -38,94 +38,94 @@ static void batch_put(struct dstb_raw_batch *batch)
 static void end_request(struct dstb_leg *leg, blk_status_t status)
 {
 	struct meta_request *mr = container_of(leg, struct meta_request, leg);
-	struct dstb_raw *raw = mr->raw;
+	struct dstb_meta_io *mio = mr->mio;
 
 	dstb_node_leg_ended(leg);
-	raw->status = status;
-	if (raw->op == REQ_OP_READ && !raw->digest && is_vmalloc_addr(raw->buf))
-		invalidate_kernel_vmap_range(raw->buf, raw->nr_sectors << SECTOR_SHIFT);
+	mio->status = status;
+	if (mio->op == REQ_OP_READ && !mio->digest && is_vmalloc_addr(mio->buf))
+		invalidate_kernel_vmap_range(mio->buf, mio->nr_sectors << SECTOR_SHIFT);
 	if (mr->req.data)
 		bio_put(mr->req.data);
-	mempool_free(mr, &leg->node->set->raw_pool);
-	batch_put(raw->batch); /* the last touch: the batch is on its waiter's stack */
+	mempool_free(mr, &leg->node->set->meta_pool);
+	batch_put(mio->batch); /* the last touch: the batch is on its waiter's stack */
 }
 
-static struct bio *raw_bio(struct dstb_node_set *set, const struct dstb_raw *raw)
+static struct bio *meta_bio(struct dstb_node_set *set, const struct dstb_meta_io *mio)
 {
-	u32 bytes = raw->digest ? DST_WIRE_DIGEST_BYTES : raw->nr_sectors << SECTOR_SHIFT;
-	bool mapped = is_vmalloc_addr(raw->buf);
+	u32 bytes = mio->digest ? DST_WIRE_DIGEST_BYTES : mio->nr_sectors << SECTOR_SHIFT;
+	bool mapped = is_vmalloc_addr(mio->buf);
 	struct bio *bio;
 	u32 off, len;
 
-	bio = bio_alloc_bioset(NULL, PFN_UP(offset_in_page(raw->buf) + bytes), raw->op, GFP_NOIO,
-			       &set->raw_bios);
+	bio = bio_alloc_bioset(NULL, PFN_UP(offset_in_page(mio->buf) + bytes), mio->op, GFP_NOIO,
+			       &set->meta_bios);
 	if (mapped)
-		flush_kernel_vmap_range(raw->buf, bytes);
+		flush_kernel_vmap_range(mio->buf, bytes);
 	for (off = 0; off < bytes; off += len) {
-		void *at = raw->buf + off;
+		void *at = mio->buf + off;
 
 		len = min_t(u32, bytes - off, PAGE_SIZE - offset_in_page(at));
 		__bio_add_page(bio, mapped ? vmalloc_to_page(at) : virt_to_page(at), len,
 			       offset_in_page(at));
 	}
-	bio->bi_iter.bi_sector = raw->sector;
+	bio->bi_iter.bi_sector = mio->sector;
 	return bio;
 }
 
-static void raw_start(struct dstb_node_set *set, struct dstb_raw *raw)
+static void meta_start(struct dstb_node_set *set, struct dstb_meta_io *mio)
 {
-	struct meta_request *mr = mempool_alloc(&set->raw_pool, GFP_NOIO);
-	struct bio *bio = raw->op == REQ_OP_FLUSH ? NULL : raw_bio(set, raw);
+	struct meta_request *mr = mempool_alloc(&set->meta_pool, GFP_NOIO);
+	struct bio *bio = mio->op == REQ_OP_FLUSH ? NULL : meta_bio(set, mio);
 	struct dstb_leg *leg = &mr->leg;
 
-	mr->raw = raw;
+	mr->mio = mio;
 	mr->req = (struct dstb_request) {
-		.end = end_request, .bio = bio, .data = bio, .op = raw->op,
-		.opf = REQ_SYNC | REQ_META | (raw->fua ? REQ_FUA : 0),
-		.nr_sectors = bio ? raw->nr_sectors : 0, .nr_legs = 1, .internal = true,
-		.digest = raw->digest, .joining = raw->joining, .always = raw->always,
+		.end = end_request, .bio = bio, .data = bio, .op = mio->op,
+		.opf = REQ_SYNC | REQ_META | (mio->fua ? REQ_FUA : 0),
+		.nr_sectors = bio ? mio->nr_sectors : 0, .nr_legs = 1, .internal = true,
+		.digest = mio->digest, .joining = mio->joining, .always = mio->always,
 	};
 	memset(leg, 0, sizeof(*leg));
 	leg->req = &mr->req;
-	leg->node = raw->node;
-	leg->sector = raw->sector;
-	atomic_inc(&raw->node->stats.in_flight);
+	leg->node = mio->node;
+	leg->sector = mio->sector;
+	atomic_inc(&mio->node->stats.in_flight);
 	smp_mb__after_atomic(); /* as in dstb_leg_start() */
 	if (dstb_leg_may_start(leg))
-		raw->node->ops->start(leg);
+		mio->node->ops->start(leg);
 	else
 		dstb_leg_end(leg, BLK_STS_TRANSPORT);
 }
 
 /**
- * dstb_raw_run() - start I/Os and wait for all of them
+ * dstb_meta_io_run() - start I/Os and wait for all of them
  * @set:	the nodes of the volume
- * @raws:	the I/Os; those without a node are passed over
+ * @mios:	the I/Os; those without a node are passed over
  * @nr:		how many
  *
  * Context: process, may sleep; bounded by the nodes' own time limits.
  */
-void dstb_raw_run(struct dstb_node_set *set, struct dstb_raw *raws, u32 nr)
+void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr)
 {
-	struct dstb_raw_batch batch = {
+	struct dstb_meta_io_batch batch = {
 		.left = ATOMIC_INIT(1),
 		.done = COMPLETION_INITIALIZER_ONSTACK(batch.done),
 	};
 	u32 i;
 
 	for (i = 0; i < nr; i++) {
-		if (!raws[i].node)
+		if (!mios[i].node)
 			continue;
-		raws[i].batch = &batch;
+		mios[i].batch = &batch;
 		atomic_inc(&batch.left);
-		raw_start(set, &raws[i]);
+		meta_start(set, &mios[i]);
 	}
 	batch_put(&batch);
 	wait_for_completion(&batch.done);
 }
 
 /**
- * dstb_raw_one() - do one I/O
+ * dstb_meta_io_one() - do one I/O
  * @node:	where
  * @op:		REQ_OP_READ, REQ_OP_WRITE (durable when it ends) or REQ_OP_FLUSH
  * @always:	although the node is not in service
@@ -136,43 +136,43 @@ void dstb_raw_run(struct dstb_node_set *set, struct dstb_raw *raws, u32 nr)
  * Context: process, may sleep; bounded by the node's own time limits.
  * Return: 0 or a negative errno.
  */
-int dstb_raw_one(struct dstb_node *node, enum req_op op, bool always, u64 sector, u32 nr_sectors,
-		 void *buf)
+int dstb_meta_io_one(struct dstb_node *node, enum req_op op, bool always, u64 sector,
+		     u32 nr_sectors, void *buf)
 {
-	struct dstb_raw raw = {
+	struct dstb_meta_io mio = {
 		.node = node, .op = op, .fua = op == REQ_OP_WRITE, .always = always,
 		.sector = sector, .nr_sectors = nr_sectors, .buf = buf,
 	};
 
-	dstb_raw_run(node->set, &raw, 1);
-	return blk_status_to_errno(raw.status);
+	dstb_meta_io_run(node->set, &mio, 1);
+	return blk_status_to_errno(mio.status);
 }
 
 /**
- * dstb_raw_init() - make the pools of a volume
+ * dstb_meta_io_init() - make the pools of a volume
  * @set:	the nodes of the volume
  *
  * Context: process, may sleep.
- * Return: 0 or -ENOMEM; dstb_raw_exit() either way.
+ * Return: 0 or -ENOMEM; dstb_meta_io_exit() either way.
  */
-int dstb_raw_init(struct dstb_node_set *set)
+int dstb_meta_io_init(struct dstb_node_set *set)
 {
 	/* Metadata must not wait for digests of a node that does not answer. */
-	u32 reserve = POOL_MIN + (set->opts.checksum ? DSTB_RAW_DIGESTS : 0);
+	u32 reserve = POOL_MIN + (set->opts.checksum ? DSTB_META_IO_DIGESTS : 0);
 	int err;
 
-	err = mempool_init_kmalloc_pool(&set->raw_pool, reserve, sizeof(struct meta_request));
-	return err ?: bioset_init(&set->raw_bios, reserve, 0, BIOSET_NEED_BVECS);
+	err = mempool_init_kmalloc_pool(&set->meta_pool, reserve, sizeof(struct meta_request));
+	return err ?: bioset_init(&set->meta_bios, reserve, 0, BIOSET_NEED_BVECS);
 }
 
 /**
- * dstb_raw_exit() - the reverse of dstb_raw_init()
+ * dstb_meta_io_exit() - the reverse of dstb_meta_io_init()
  * @set:	the nodes of the volume; nothing is under way
  *
  * Context: process, may sleep.
  */
-void dstb_raw_exit(struct dstb_node_set *set)
+void dstb_meta_io_exit(struct dstb_node_set *set)
 {
-	bioset_exit(&set->raw_bios);
-	mempool_exit(&set->raw_pool);
+	bioset_exit(&set->meta_bios);
+	mempool_exit(&set->meta_pool);
 }

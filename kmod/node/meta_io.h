@@ -3,18 +3,18 @@
  * The module's own I/O on nodes: superblocks, bitmap, resync. Legs like those of requests, but they
  * never wait for a node that is away.
  */
-#ifndef _DSTB_RAW_H
-#define _DSTB_RAW_H
+#ifndef _DSTB_META_IO_H
+#define _DSTB_META_IO_H
 
 #include <linux/blk_types.h>
 #include <linux/types.h>
 
 #include "node/node.h"
 
-struct dstb_raw_batch;
+struct dstb_meta_io_batch;
 
 /**
- * struct dstb_raw - one I/O
+ * struct dstb_meta_io - one I/O
  * @node:	where; NULL: not part of the batch
  * @op:		REQ_OP_READ, REQ_OP_WRITE or REQ_OP_FLUSH
  * @fua:	a write is durable when it ends
@@ -23,12 +23,12 @@ struct dstb_raw_batch;
  * @digest:	a read that is not to bring the data but its digest, DST_WIRE_DIGEST_BYTES. It ends
  *		with BLK_STS_NOTSUPP where the node is local, or its target can't do that
  * @sector:	on the medium
- * @nr_sectors:	how many; at most DSTB_RAW_SECTORS
+ * @nr_sectors:	how many; at most DSTB_META_IO_SECTORS
  * @buf:	data; kernel memory in whole pages (a digest: within one page), or from vmalloc()
  * @status:	how it ended
  * @batch:	meta_io.c's
  */
-struct dstb_raw {
+struct dstb_meta_io {
 	struct dstb_node *node;
 	enum req_op op;
 	bool fua;
@@ -39,18 +39,18 @@ struct dstb_raw {
 	u32 nr_sectors;
 	void *buf;
 	blk_status_t status;
-	struct dstb_raw_batch *batch;
+	struct dstb_meta_io_batch *batch;
 };
 
 /* The longest I/O: 1 MiB. */
-#define DSTB_RAW_SECTORS	2048U
+#define DSTB_META_IO_SECTORS	2048U
 /* Digests that resync asks for at a time, of as many parts of such an I/O. */
-#define DSTB_RAW_DIGESTS	16U
+#define DSTB_META_IO_DIGESTS	16U
 
-void dstb_raw_run(struct dstb_node_set *set, struct dstb_raw *raws, u32 nr);
-int dstb_raw_one(struct dstb_node *node, enum req_op op, bool always, u64 sector, u32 nr_sectors,
-		 void *buf);
-int dstb_raw_init(struct dstb_node_set *set);
-void dstb_raw_exit(struct dstb_node_set *set);
+void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr);
+int dstb_meta_io_one(struct dstb_node *node, enum req_op op, bool always, u64 sector,
+		     u32 nr_sectors, void *buf);
+int dstb_meta_io_init(struct dstb_node_set *set);
+void dstb_meta_io_exit(struct dstb_node_set *set);
 
-#endif /* _DSTB_RAW_H */
+#endif /* _DSTB_META_IO_H */

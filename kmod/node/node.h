@@ -132,7 +132,7 @@ struct dstb_node_local {
 /**
  * struct dstb_node_link - how and when a node is connected
  * @lock:	held by who connects it, looks at its medium, or closes it
- * @look:	it is connected, or will be, as a reader: only its medium is to be looked at. Under
+ * @inspecting:	it is connected, or will be, as a reader: only its medium is to be looked at. Under
  *		@lock, or while the volume is made
  * @taken:	it has been in service: who has it now, if it is not us, has taken it from us
  * @suspended:	by the operator: is not connected again
@@ -144,7 +144,7 @@ struct dstb_node_local {
  */
 struct dstb_node_link {
 	struct mutex lock; /* connecting, closing */
-	bool look;
+	bool inspecting;
 	bool taken;
 	bool suspended;
 	bool leaving;
@@ -172,13 +172,13 @@ struct dstb_node_grace {
 
 /**
  * struct dstb_node_refusal - why a node is kept out of service
- * @apart:	it was refused because it was written apart: its data may be thrown away
- * @discard:	what it has that was written apart is to be thrown away
+ * @diverged:	it was refused because it has diverged: its data may be thrown away
+ * @discard:	its diverged data is to be discarded
  * @dropped:	an error has put it out: the policy is to be asked
  * @fenced:	how often in a row its target has refused us, who have been fenced there; 2: or more
  */
 struct dstb_node_refusal {
-	bool apart;
+	bool diverged;
 	bool discard;
 	bool dropped;
 	u8 fenced;
@@ -212,17 +212,17 @@ struct dstb_node_sync {
  * @session:	remote: the session; RCU for who starts a leg
  * @config:	where it is
  * @state:	enum dst_node_state; changed by dstb_node_set_state() only, read anywhere
- * @lock:	protects changes of @state, @reason, @loss, @part, @ready, @impatient, @pending;
- *		irq-safe
+ * @lock:	protects changes of @state, @reason, @loss, @data_state, @ready, @fail_fast,
+ *		@pending; irq-safe
  * @reason:	a sentence for people
  * @loss:	that of its last loss
  * @since:	jiffies when it came into its state
- * @part:	enum dstb_data_state; read anywhere
+ * @data_state:	enum dstb_data_state; read anywhere
  * @up:		it votes, and metadata may be written to it. Read anywhere
  * @ready:	legs may be started; else they wait in @pending. Read anywhere
  * @recorded:	superblocks may say that it is in sync. Read by who ends writes
- * @sure:	a quorum of them does
- * @impatient:	legs do not wait, they fail
+ * @committed:	a quorum of them does
+ * @fail_fast:	legs do not wait, they fail
  * @pending:	legs that wait for it
  * @nr_pending:	how many
  * @pend_work:	starts them
@@ -244,16 +244,16 @@ struct dstb_node {
 	struct dstb_session __rcu *session;
 	struct dstb_node_config config;
 	u32 state;
-	spinlock_t lock; /* protects state, reason, loss, part, ready, pending */
+	spinlock_t lock; /* protects state, reason, loss, data_state, ready, pending */
 	char reason[DSTB_REASON_LEN];
 	char loss[DSTB_REASON_LEN];
 	unsigned long since;
-	u8 part;
+	u8 data_state;
 	bool up;
 	bool ready;
 	bool recorded;
-	bool sure;
-	bool impatient;
+	bool committed;
+	bool fail_fast;
 	struct list_head pending;
 	u32 nr_pending;
 	struct work_struct pend_work;
@@ -273,15 +273,15 @@ struct dstb_node {
  * fences whoever wrote before, and may just be away (R5). Nobody but the holder has a device of
  * this kernel.
  */
-static inline void dstb_node_look_first(struct dstb_node *node)
+static inline void dstb_node_inspect_first(struct dstb_node *node)
 {
-	node->link.look = node->ops->connections;
+	node->link.inspecting = node->ops->connections;
 }
 
 /* enum dst_role, how it is opened */
 static inline u32 dstb_node_role(const struct dstb_node *node)
 {
-	return node->link.look ? DST_ROLE_READER : node->set->opts.role;
+	return node->link.inspecting ? DST_ROLE_READER : node->set->opts.role;
 }
 
 /* Returns how many sectors of data fit on a disk of @size sectors. */
@@ -302,7 +302,7 @@ static inline u64 dstb_node_min_size(const struct dstb_node *node)
 /* Has everything: may be read anywhere. */
 static inline bool dstb_node_in_sync(const struct dstb_node *node)
 {
-	return READ_ONCE(node->part) == DSTB_DATA_IN_SYNC;
+	return READ_ONCE(node->data_state) == DSTB_DATA_IN_SYNC;
 }
 
 /*
@@ -318,16 +318,17 @@ static inline bool dstb_node_may_cache(const struct dstb_node *node)
 /* Does it have this region? */
 static inline bool dstb_node_has(const struct dstb_node *node, u32 region)
 {
-	u8 part = smp_load_acquire(&node->part); /* then @lacks: pairs with dstb_node_set_part() */
+	/* then @lacks: pairs with dstb_node_set_data_state() */
+	u8 data_state = smp_load_acquire(&node->data_state);
 
-	return likely(part == DSTB_DATA_IN_SYNC) ||
-	       (part == DSTB_DATA_SYNCING && !test_bit(region, node->sync.lacks));
+	return likely(data_state == DSTB_DATA_IN_SYNC) ||
+	       (data_state == DSTB_DATA_SYNCING && !test_bit(region, node->sync.lacks));
 }
 
 /* What was found on it need not be there any more. With the lock of the node set. */
 static inline void dstb_node_doubt(struct dstb_node *node)
 {
-	/* After its part, and whether it is ready: pairs with dstb_leg_may_read() */
+	/* After its data state, and whether it is ready: pairs with dstb_leg_may_read() */
 	smp_store_release(&node->sync.gen, node->sync.gen + 1);
 }
 
@@ -345,7 +346,7 @@ static inline bool dstb_leg_may_start(const struct dstb_leg *leg)
 /* Returns true if the node has the data of a read. The end of the leg checks @sync_gen again. */
 static inline bool dstb_leg_may_read(struct dstb_leg *leg)
 {
-	/* Then its part, and whether it is ready: pairs with dstb_node_doubt() */
+	/* Then its data state, and whether it is ready: pairs with dstb_node_doubt() */
 	leg->sync_gen = smp_load_acquire(&leg->node->sync.gen);
 	return dstb_node_has(leg->node, leg->req->region);
 }
@@ -403,20 +404,20 @@ void dstb_node_error(struct dstb_node *node, blk_status_t status, const char *wh
 int dstb_node_ask_io_error(struct dstb_node *node, struct dstb_io_error *question);
 
 /* stacking.c */
-bool dstb_chain_add_hearsay(struct dst_wire_hello *hello);
-int dstb_chain_check(const struct dstb_node_set *set, struct block_device *bdev,
-		     struct netlink_ext_ack *extack);
-int dstb_chain_check_hearsay(const struct dstb_node_set *set, const struct dstb_node_config *to,
-			     struct netlink_ext_ack *extack);
+bool dstb_stacking_add_hearsay(struct dst_wire_hello *hello);
+int dstb_stacking_check(const struct dstb_node_set *set, struct block_device *bdev,
+			struct netlink_ext_ack *extack);
+int dstb_stacking_check_hearsay(const struct dstb_node_set *set, const struct dstb_node_config *to,
+				struct netlink_ext_ack *extack);
 
 /* state.c */
 const char *dstb_node_state_name(u32 state);
 bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason);
-void dstb_node_set_part(struct dstb_node *node, enum dstb_data_state part, bool ready);
+void dstb_node_set_data_state(struct dstb_node *node, enum dstb_data_state data_state, bool ready);
 void dstb_node_pend(struct dstb_leg *leg);
 u32 dstb_node_busy(struct dstb_node *node);
 void dstb_node_end_pending(struct dstb_node *node);
-void dstb_node_look_around(struct dstb_node_set *set);
+void dstb_nodes_retry_reads(struct dstb_node_set *set);
 void dstb_node_pend_work(struct work_struct *work);
 u32 dstb_node_connections(const struct dstb_node *node);
 const char *dstb_node_export(const struct dstb_node_config *cfg);

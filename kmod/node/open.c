@@ -20,7 +20,7 @@ static int check_size(struct dstb_node *node, struct netlink_ext_ack *extack)
 				   node->index, node->disk.size, DSTB_MAX_SECTORS);
 		return -EFBIG;
 	}
-	if (node->disk.read_only && !node->set->opts.read_only && !node->link.look) {
+	if (node->disk.read_only && !node->set->opts.read_only && !node->link.inspecting) {
 		dstb_set_error_msg(extack, "node %u is read-only: create the volume --read-only",
 				   node->index);
 		return -EROFS;
@@ -104,7 +104,7 @@ int dstb_node_open(struct dstb_node *node, struct netlink_ext_ack *extack)
  */
 int dstb_node_own(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
-	node->link.look = false;
+	node->link.inspecting = false;
 	/* That was about the session that only read. */
 	WRITE_ONCE(node->link.leaving, false);
 	return node->ops->reopen(node, extack);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Remote nodes: exports of other machines. A leg goes to the lane of the CPU it is started on.
+ * Remote nodes: exports of other machines. A leg goes to the queue of the CPU it is started on.
  */
 #include <linux/smp.h>
 
@@ -39,7 +39,7 @@ int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_con
 	const struct dstb_session_config cfg = {
 		.client = &set->client, .addr = &to->addr, .export = to->export,
 		.role = DST_ROLE_READER, .probe = true,
-		.add_hearsay = is_new ? dstb_chain_add_hearsay : NULL,
+		.add_hearsay = is_new ? dstb_stacking_add_hearsay : NULL,
 	};
 	struct socket *sock = dstb_handshake(&cfg, 0, 1, 0, welcome, extack);
 
@@ -113,7 +113,7 @@ static int suits(const struct dstb_node *node, const struct dstb_session *sessio
 				   (u64)lim->size << 9, dstb_node_min_size(node) << 9);
 		return -EMEDIUMTYPE;
 	}
-	if (lim->read_only && !node->link.look)
+	if (lim->read_only && !node->link.inspecting)
 		why = "is read-only";
 	else if (node->config.witness || !set->started)
 		return 0;
@@ -165,8 +165,8 @@ static bool is_supported(const struct dstb_leg *leg, const struct dstb_session *
 static void remote_start(struct dstb_leg *leg)
 {
 	struct dstb_session *session;
-	enum dstb_lane_queued queued;
-	struct dstb_lane *lane;
+	enum dstb_queue_result queued;
+	struct dstb_queue *queue;
 
 	rcu_read_lock();
 	session = rcu_dereference(leg->node->session);
@@ -182,16 +182,16 @@ static void remote_start(struct dstb_leg *leg)
 		dstb_leg_end(leg, BLK_STS_NOTSUPP);
 		return;
 	}
-	lane = session->lanes[raw_smp_processor_id() % session->nr_lanes];
-	queued = dstb_lane_start(lane, leg);
+	queue = session->queues[raw_smp_processor_id() % session->nr_queues];
+	queued = dstb_queue_start(queue, leg);
 	/* For the sending: the leg may end, and the session be replaced, meanwhile. */
-	if (queued == DSTB_LANE_SEND)
-		kref_get(&lane->kref);
+	if (queued == DSTB_QUEUE_SEND)
+		kref_get(&queue->kref);
 	rcu_read_unlock();
-	if (queued == DSTB_LANE_SEND) {
-		dstb_lane_send(lane);
-		dstb_lane_put(lane);
-	} else if (unlikely(queued == DSTB_LANE_BROKEN)) {
+	if (queued == DSTB_QUEUE_SEND) {
+		dstb_queue_send(queue);
+		dstb_queue_put(queue);
+	} else if (unlikely(queued == DSTB_QUEUE_BROKEN)) {
 		dstb_node_pend(leg);
 	}
 }
@@ -219,9 +219,9 @@ static u32 remote_connections(const struct dstb_node *node)
 	rcu_read_lock();
 	session = rcu_dereference(node->session);
 	if (session && !READ_ONCE(session->broken))
-		nr = session->nr_lanes;
+		nr = session->nr_queues;
 	for (i = 0; i < nr; i++)
-		if (READ_ONCE(session->lanes[i]->conn.broken))
+		if (READ_ONCE(session->queues[i]->conn.broken))
 			nr = 0;
 	rcu_read_unlock();
 	return nr;
@@ -243,7 +243,7 @@ static unsigned long remote_heard(const struct dstb_node *node)
 static unsigned long remote_silence(const struct dstb_node *node)
 {
 	const struct dstb_session *session = rcu_dereference(node->session);
-	unsigned long last = session ? READ_ONCE(session->lanes[0]->conn.rx_stamp) : jiffies;
+	unsigned long last = session ? READ_ONCE(session->queues[0]->conn.rx_stamp) : jiffies;
 
 	return jiffies - last;
 }

@@ -30,11 +30,11 @@ void dstb_nodes_publish(struct dstb_node_set *set)
 		/* With one copy, no commit follows a failure. So no request may wait for one. */
 		WRITE_ONCE(node->recorded,
 			   m->marks & DSTB_MARK_RECORDED && (core->record.copies > 1 || m->data));
-		WRITE_ONCE(node->sure, m->marks & DSTB_MARK_COMMITTED);
+		WRITE_ONCE(node->committed, m->marks & DSTB_MARK_COMMITTED);
 		WRITE_ONCE(node->up, m->link);
-		if (node->part == m->data && node->ready == ready)
+		if (node->data_state == m->data && node->ready == ready)
 			continue;
-		dstb_node_set_part(node, m->data, ready);
+		dstb_node_set_data_state(node, m->data, ready);
 		if (!ready)
 			dstb_node_doubt(node);
 	}
@@ -116,7 +116,7 @@ bool dstb_node_not_ready(struct dstb_node *node)
 	if (dstb_node_is_listed(node))
 		dstb_core_link_down(set->core, node->index);
 	dstb_nodes_publish(set);
-	awaited = node->part != DSTB_DATA_OUTDATED;
+	awaited = node->data_state != DSTB_DATA_OUTDATED;
 	spin_unlock_irqrestore(&set->lock, flags);
 	return awaited;
 }

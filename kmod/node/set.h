@@ -17,7 +17,7 @@
 #define DSTB_MAX_DEPTH	16U	/* volumes of one kernel on each other */
 
 struct dstb_node_set;
-struct dstb_raw;
+struct dstb_meta_io;
 
 /**
  * struct dstb_options - how a volume uses its nodes
@@ -75,14 +75,14 @@ struct dstb_node_set_ops {
  * @paused:	requests wait, for a quorum or the operator. Under the lock of the I/O path
  * @has_bitmap:	the nodes hold a write-intent bitmap
  * @losses:	how often acknowledged data was lost, for example with the cache of the last copy
- * @comings:	how often a node has come in, or got everything: dstb_node_look_around()
+ * @comings:	how often a node has come in, or got everything: dstb_nodes_retry_reads()
  * @lock:	irq-safe. The locks of a node and of the I/O path nest inside it
  * @core:	decides who is in sync. Its record changes only on the meta_wq
  * @workers:	the workqueues that it shares with other volumes; set when its nodes are open
  * @meta_wq:	ordered: everything that reads or writes metadata
- * @raws:	for I/O on all nodes. The meta_wq's
- * @raw_pool:	of the module's own I/O
- * @raw_bios:	likewise
+ * @mios:	for I/O on all nodes. The meta_wq's
+ * @meta_pool:	of the module's own I/O
+ * @meta_bios:	likewise
  * @faults:	what tests make go wrong
  */
 struct dstb_node_set {
@@ -106,9 +106,9 @@ struct dstb_node_set {
 	struct dstb_core *core;
 	struct dstb_workers *workers;
 	struct dstb_meta_wq meta_wq;
-	struct dstb_raw *raws;
-	mempool_t raw_pool;
-	struct bio_set raw_bios;
+	struct dstb_meta_io *mios;
+	mempool_t meta_pool;
+	struct bio_set meta_bios;
 	struct dstb_faults faults;
 };
 

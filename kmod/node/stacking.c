@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Chains. A volume is above another when it has it as a node. A HELLO carries the chain of its
+ * Stacking. A volume is above another when it has it as a node. A HELLO carries the chain of its
  * volume; a target whose export is on a volume of the chain refuses.
  *
  * Nobody can be above a volume that is being made. But nodes are connected again later: the chain
@@ -20,13 +20,13 @@
 #include "target/target.h"
 
 /**
- * dstb_chain_add_hearsay() - add the volumes that remote writers claim to be above a chain
- * @hello:	has the chain from dstb_chain_fill()
+ * dstb_stacking_add_hearsay() - add the volumes that remote writers claim to be above a chain
+ * @hello:	has the chain from dstb_stacking_fill()
  *
  * Context: process, may sleep.
  * Return: true if the chain has grown.
  */
-bool dstb_chain_add_hearsay(struct dst_wire_hello *hello)
+bool dstb_stacking_add_hearsay(struct dst_wire_hello *hello)
 {
 	u32 known = le16_to_cpu(hello->chain_len);
 	u32 len = dstb_export_above(hello->chain, known, true);
@@ -40,7 +40,7 @@ static int refuse_cycle(struct block_device *bdev, const struct dst_wire_hello *
 {
 	char name[DSTB_VOLUME_NAME_LEN];
 
-	if (!dstb_chain_loops(bdev, hello, name, sizeof(name)))
+	if (!dstb_stacking_loops(bdev, hello, name, sizeof(name)))
 		return 0;
 	dstb_set_error_msg(extack,
 			   "the disk is stacked on volume '%s', which would then contain itself (a cycle)",
@@ -49,17 +49,18 @@ static int refuse_cycle(struct block_device *bdev, const struct dst_wire_hello *
 }
 
 /**
- * dstb_chain_check() - would a volume hold itself, with a device as its node?
+ * dstb_stacking_check() - would a volume hold itself, with a device as its node?
  * @set:	the nodes of the volume
  * @bdev:	the device
  * @extack:	gets the sentence
  *
- * Who exports a device asks dstb_chain_loops() itself, for remote nodes and those of this kernel.
+ * Who exports a device asks dstb_stacking_loops() itself, for remote nodes and those of this
+ * kernel.
  * Context: process, may sleep.
  * Return: 0, -ELOOP, or -ENOMEM.
  */
-int dstb_chain_check(const struct dstb_node_set *set, struct block_device *bdev,
-		     struct netlink_ext_ack *extack)
+int dstb_stacking_check(const struct dstb_node_set *set, struct block_device *bdev,
+			struct netlink_ext_ack *extack)
 {
 	struct dst_wire_hello *hello;
 	int err;
@@ -69,7 +70,7 @@ int dstb_chain_check(const struct dstb_node_set *set, struct block_device *bdev,
 	hello = kzalloc(sizeof(*hello), GFP_NOIO);
 	if (!hello)
 		return -ENOMEM;
-	set->client.fill_chain(&set->client, hello);
+	set->client.fill_stacking(&set->client, hello);
 	err = refuse_cycle(bdev, hello, extack);
 	kfree(hello);
 	return err;
@@ -110,7 +111,7 @@ static int refuse_cycle_at(struct net *net, const struct dstb_node_config *to,
 }
 
 /**
- * dstb_chain_check_hearsay() - hold a new local node against the chains of remote writers
+ * dstb_stacking_check_hearsay() - hold a new local node against the chains of remote writers
  * @set:	the nodes of the volume
  * @to:		a disk or an export of this kernel. For a remote node, the probe does this check
  * @extack:	gets the sentence
@@ -118,19 +119,19 @@ static int refuse_cycle_at(struct net *net, const struct dstb_node_config *to,
  * Context: process, may sleep.
  * Return: 0, -ELOOP, or -ENOMEM.
  */
-int dstb_chain_check_hearsay(const struct dstb_node_set *set, const struct dstb_node_config *to,
-			     struct netlink_ext_ack *extack)
+int dstb_stacking_check_hearsay(const struct dstb_node_set *set, const struct dstb_node_config *to,
+				struct netlink_ext_ack *extack)
 {
 	struct dst_wire_hello *hello = kzalloc(sizeof(*hello), GFP_NOIO);
 	int err = 0;
 
 	if (!hello)
 		return -ENOMEM;
-	set->client.fill_chain(&set->client, hello);
-	if (dstb_chain_add_hearsay(hello))
+	set->client.fill_stacking(&set->client, hello);
+	if (dstb_stacking_add_hearsay(hello))
 		err = refuse_cycle_at(set->client.net, to, hello, extack);
 	if (err)
-		dstb_chain_note_hearsay(extack);
+		dstb_stacking_note_hearsay(extack);
 	kfree(hello);
 	return err;
 }

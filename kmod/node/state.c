@@ -90,23 +90,24 @@ bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
 }
 
 /**
- * dstb_node_set_part() - change the part that a node has in requests
+ * dstb_node_set_data_state() - change the data state of a node
  * @node:	the node
- * @part:	its part from now on
+ * @data_state:	its data state from now on
  * @ready:	legs may be started
  *
  * What waits for it is started when it is ready; when it is out, dstb_node_end_pending() is due.
  * Context: any.
  */
-void dstb_node_set_part(struct dstb_node *node, enum dstb_data_state part, bool ready)
+void dstb_node_set_data_state(struct dstb_node *node, enum dstb_data_state data_state, bool ready)
 {
 	unsigned long flags;
 
 	spin_lock_irqsave(&node->lock, flags);
-	smp_store_release(&node->part, part); /* after @lacks: pairs with dstb_node_has() */
+	/* after @lacks: pairs with dstb_node_has() */
+	smp_store_release(&node->data_state, data_state);
 	WRITE_ONCE(node->ready, ready);
 	if (ready) {
-		node->impatient = false;
+		node->fail_fast = false;
 		if (!list_empty(&node->pending))
 			queue_work(node->set->workers->io, &node->pend_work);
 	}
@@ -142,7 +143,7 @@ void dstb_node_pend(struct dstb_leg *leg)
 		wait = false;
 	if (wait) {
 		spin_lock_irqsave(&node->lock, flags);
-		wait = node->part != DSTB_DATA_OUTDATED && !node->impatient;
+		wait = node->data_state != DSTB_DATA_OUTDATED && !node->fail_fast;
 		if (is_outdated(leg)) {
 			/* It is to choose anew: perhaps this one again. */
 			leg->patient = false;
@@ -192,7 +193,7 @@ static void take_pending(struct dstb_node *node, struct list_head *legs)
 
 /**
  * dstb_node_end_pending() - nothing waits for the node any more
- * @node:	the node, out or impatient
+ * @node:	the node, outdated or set to fail fast
  *
  * Context: process, may sleep.
  */
@@ -222,13 +223,13 @@ static void take_reads(struct dstb_node *node, struct list_head *legs)
 }
 
 /**
- * dstb_node_look_around() - a node has come in, or has everything now
+ * dstb_nodes_retry_reads() - a node has come in, or has everything now
  * @set:	the nodes of the volume
  *
  * Reads that wait for others that are lost choose anew: it may have what they want.
  * Context: process.
  */
-void dstb_node_look_around(struct dstb_node_set *set)
+void dstb_nodes_retry_reads(struct dstb_node_set *set)
 {
 	struct dstb_leg *leg, *next;
 	struct dstb_node *node;

@@ -171,7 +171,7 @@ int dstb_ask_io_error(struct dstb_mapping *map, struct dstb_io_error *error)
 }
 
 /**
- * dstb_ask_arbitrate() - a node was written apart: is what it has to be thrown away?
+ * dstb_ask_arbitrate() - a node has diverged: is what it has to be thrown away?
  * @map:	the mapping
  * @question:	about which node
  *

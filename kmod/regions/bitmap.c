@@ -75,9 +75,9 @@ static u32 unit_of(const struct dstb_node_set *set)
 }
 
 /* How many regions the blocks have. */
-static u32 regions_in(const struct dstb_dirty *dirty, u32 first, u32 nr)
+static u32 regions_in(const struct dstb_write_intent *wi, u32 first, u32 nr)
 {
-	return min(nr * BLOCK_BITS, dirty->nr_regions - first * BLOCK_BITS);
+	return min(nr * BLOCK_BITS, wi->nr_regions - first * BLOCK_BITS);
 }
 
 static unsigned long *bits_of(unsigned long *bits, u32 block)
@@ -95,20 +95,20 @@ static bool is_medium_error(int err)
  * Reads sectors of the bitmap to map->bits, from @to on. Return: 0, -EUCLEAN when they are damaged,
  * or another errno.
  */
-static int read_sectors(struct dstb_dirty *dirty, struct dstb_node *node, u32 first, u32 nr,
+static int read_sectors(struct dstb_write_intent *wi, struct dstb_node *node, u32 first, u32 nr,
 			unsigned long *to)
 {
-	struct dstb_bitmap *map = dirty->map;
+	struct dstb_bitmap *map = wi->map;
 	u64 words[DST_DISK_BITS_WORDS];
-	struct dstb_raw raw = {
+	struct dstb_meta_io mio = {
 		.node = node, .op = REQ_OP_READ, .joining = true,
 		.sector = sector_of(node, 0) + first, .nr_sectors = nr, .buf = map->buf,
 	};
 	u32 i;
 	int err;
 
-	dstb_raw_run(dirty->set, &raw, 1);
-	err = blk_status_to_errno(raw.status);
+	dstb_meta_io_run(wi->set, &mio, 1);
+	err = blk_status_to_errno(mio.status);
 	for (i = 0; i < nr && !err; i++) {
 		if (!dstb_disk_bits_decode(&map->buf[i], first + i, words))
 			err = -EUCLEAN;
@@ -119,24 +119,24 @@ static int read_sectors(struct dstb_dirty *dirty, struct dstb_node *node, u32 fi
 }
 
 /* Reads blocks to map->bits. What can't be read is dirty: then nothing is missed. */
-static int read_blocks(struct dstb_dirty *dirty, struct dstb_node *node, u32 first, u32 nr)
+static int read_blocks(struct dstb_write_intent *wi, struct dstb_node *node, u32 first, u32 nr)
 {
-	u32 sector = first * BLOCK_SECTORS, unit = unit_of(dirty->set), i;
-	unsigned long *bits = dirty->map->bits;
+	u32 sector = first * BLOCK_SECTORS, unit = unit_of(wi->set), i;
+	unsigned long *bits = wi->map->bits;
 	int err;
 
 	nr *= BLOCK_SECTORS;
-	err = read_sectors(dirty, node, sector, nr, bits);
+	err = read_sectors(wi, node, sector, nr, bits);
 	if (!is_medium_error(err) || err == -EUCLEAN)
 		return err;
 	for (i = 0; i < nr; i += unit) {
-		err = read_sectors(dirty, node, sector + i, unit, bits + i * SECTOR_LONGS);
+		err = read_sectors(wi, node, sector + i, unit, bits + i * SECTOR_LONGS);
 		if (!err)
 			continue;
 		if (!is_medium_error(err) || err == -EUCLEAN)
 			return err;
 		pr_warn_ratelimited("volume %s: node %u: sector %u of the bitmap can't be read: its regions are marked dirty\n",
-				    dirty->set->client.name, node->index, sector + i);
+				    wi->set->client.name, node->index, sector + i);
 		bitmap_fill(bits + i * SECTOR_LONGS, unit * DST_DISK_BITS);
 	}
 	return 0;
@@ -165,48 +165,48 @@ static void add_run(struct dstb_bitmap *map, const unsigned long *bits, u32 firs
 }
 
 /* Handles the results of one node's @nr writes. The admission handles a joining node's errors. */
-static void end_round(struct dstb_node *node, const struct dstb_raw *raws, u32 nr)
+static void end_round(struct dstb_node *node, const struct dstb_meta_io *mios, u32 nr)
 {
 	blk_status_t reported = BLK_STS_OK;
 	u32 i;
 
 	spin_lock_irq(&node->set->lock);
-	if (!raws[0].status)
+	if (!mios[0].status)
 		dstb_core_stamped(node->set->core, node->index);
 	spin_unlock_irq(&node->set->lock);
 	for (i = 0; i < nr; i++) {
-		if (!raws[i].status || raws[i].status == reported || raws[i].joining)
+		if (!mios[i].status || mios[i].status == reported || mios[i].joining)
 			continue;
-		reported = raws[i].status;
+		reported = mios[i].status;
 		dstb_node_error(node, reported, "writing the bitmap");
 	}
 }
 
 /*
  * Writes the round to @joining, or to all nodes in service if that is NULL. Returns the number of
- * requests. They are in set->raws, sorted by node and then by run.
+ * requests. They are in set->mios, sorted by node and then by run.
  */
-static u32 write_round(struct dstb_dirty *dirty, struct dstb_node *joining)
+static u32 write_round(struct dstb_write_intent *wi, struct dstb_node *joining)
 {
-	struct dstb_node_set *set = dirty->set;
-	struct dstb_bitmap *map = dirty->map;
+	struct dstb_node_set *set = wi->set;
+	struct dstb_bitmap *map = wi->map;
 	u32 i, k, nr = 0;
 
 	for (i = 0; i < (joining ? 1 : set->nr_data); i++) {
 		struct dstb_node *node = joining ?: set->nodes[i];
 
-		if (!joining && READ_ONCE(node->part) == DSTB_DATA_OUTDATED)
+		if (!joining && READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED)
 			continue;
 		for (k = 0; k < map->nr_runs; k++)
-			set->raws[nr++] = (struct dstb_raw) {
+			set->mios[nr++] = (struct dstb_meta_io) {
 				.node = node, .op = REQ_OP_WRITE, .fua = true, .joining = joining,
 				.sector = sector_of(node, 0) + map->runs[k].first,
 				.nr_sectors = map->runs[k].nr, .buf = map->buf + map->runs[k].at,
 			};
 	}
-	dstb_raw_run(set, set->raws, nr);
+	dstb_meta_io_run(set, set->mios, nr);
 	for (i = 0; i < nr; i += map->nr_runs)
-		end_round(set->raws[i].node, &set->raws[i], map->nr_runs);
+		end_round(set->mios[i].node, &set->mios[i], map->nr_runs);
 	return nr;
 }
 
@@ -214,17 +214,17 @@ static u32 write_round(struct dstb_dirty *dirty, struct dstb_node *joining)
  * Returns 0 if a node in sync stored run @k; a syncing node may be gone when the bits are needed.
  * Returns -EIO if the last copy can't store the run, and -EAGAIN if no node in sync was connected.
  */
-static int run_result(const struct dstb_dirty *dirty, u32 k, u32 nr_raws)
+static int run_result(const struct dstb_write_intent *wi, u32 k, u32 nr_mios)
 {
 	int err = -EAGAIN;
 
-	for (; k < nr_raws; k += dirty->map->nr_runs) {
-		enum dstb_data_state part = READ_ONCE(dirty->set->raws[k].node->part);
-		blk_status_t status = dirty->set->raws[k].status;
+	for (; k < nr_mios; k += wi->map->nr_runs) {
+		enum dstb_data_state data_state = READ_ONCE(wi->set->mios[k].node->data_state);
+		blk_status_t status = wi->set->mios[k].status;
 
-		if (!status && part == DSTB_DATA_IN_SYNC)
+		if (!status && data_state == DSTB_DATA_IN_SYNC)
 			return 0;
-		if (status && status != BLK_STS_TRANSPORT && part != DSTB_DATA_OUTDATED)
+		if (status && status != BLK_STS_TRANSPORT && data_state != DSTB_DATA_OUTDATED)
 			err = -EIO;
 	}
 	return err;
@@ -232,17 +232,17 @@ static int run_result(const struct dstb_dirty *dirty, u32 k, u32 nr_raws)
 
 /**
  * dstb_bitmap_mark() - a region's bit is to be written
- * @dirty:	the bitmap of the volume
+ * @wi:		the bitmap of the volume
  * @nr:		the region
  *
  * With the block around it, but not with what is known to be bad there.
  * Context: as dstb_bitmap_write().
  */
-void dstb_bitmap_mark(struct dstb_dirty *dirty, u32 nr)
+void dstb_bitmap_mark(struct dstb_write_intent *wi, u32 nr)
 {
-	struct dstb_bitmap *map = dirty->map;
+	struct dstb_bitmap *map = wi->map;
 	u32 sector = nr / DST_DISK_BITS, block = round_down(sector, BLOCK_SECTORS);
-	u32 end = block + BLOCK_SECTORS, unit = unit_of(dirty->set);
+	u32 end = block + BLOCK_SECTORS, unit = unit_of(wi->set);
 
 	if (find_next_bit(map->bad, end, block) == end)
 		bitmap_set(map->marked, block, BLOCK_SECTORS);
@@ -252,56 +252,56 @@ void dstb_bitmap_mark(struct dstb_dirty *dirty, u32 nr)
 
 /**
  * dstb_bitmap_set() - set the bits of some regions in memory, and mark them to be written
- * @dirty:	the bitmap of the volume
+ * @wi:		the bitmap of the volume
  * @first:	the first region
  * @nr:		how many
  *
  * Context: the volume's meta_wq.
  */
-void dstb_bitmap_set(struct dstb_dirty *dirty, u32 first, u32 nr)
+void dstb_bitmap_set(struct dstb_write_intent *wi, u32 first, u32 nr)
 {
 	u32 i;
 
 	for (i = first; i < first + nr; i++) {
 		/* Atomic, because writes set other bits of the same word. */
-		set_bit(i, dirty->bits);
+		set_bit(i, wi->bits);
 		if (i == first || !(i % DST_DISK_BITS))
-			dstb_bitmap_mark(dirty, i);
+			dstb_bitmap_mark(wi, i);
 	}
 }
 
 /**
  * dstb_bitmap_range_is_bad() - as dstb_bitmap_is_bad(), for several regions
- * @dirty:	the dirty tracking
+ * @wi:		the write-intent bitmap
  * @first:	the first region
  * @nr:		how many, at least 1
  *
  * Context: any.
  * Return: true if the bit of any of them can't be written.
  */
-bool dstb_bitmap_range_is_bad(const struct dstb_dirty *dirty, u32 first, u32 nr)
+bool dstb_bitmap_range_is_bad(const struct dstb_write_intent *wi, u32 first, u32 nr)
 {
 	u32 end = DIV_ROUND_UP(first + nr, DST_DISK_BITS);
 
-	return find_next_bit(dirty->map->bad, end, first / DST_DISK_BITS) < end;
+	return find_next_bit(wi->map->bad, end, first / DST_DISK_BITS) < end;
 }
 
 /**
  * dstb_bitmap_is_bad() - can a region's bit not be written?
- * @dirty:	the dirty tracking
+ * @wi:		the write-intent bitmap
  * @nr:		the region
  *
  * Context: any.
  * Return: true when no copy in sync took it the last time.
  */
-bool dstb_bitmap_is_bad(const struct dstb_dirty *dirty, u32 nr)
+bool dstb_bitmap_is_bad(const struct dstb_write_intent *wi, u32 nr)
 {
-	return unlikely(test_bit(nr / DST_DISK_BITS, dirty->map->bad));
+	return unlikely(test_bit(nr / DST_DISK_BITS, wi->map->bad));
 }
 
-static void note(struct dstb_dirty *dirty, u32 first, u32 nr, bool bad)
+static void note(struct dstb_write_intent *wi, u32 first, u32 nr, bool bad)
 {
-	struct dstb_bitmap *map = dirty->map;
+	struct dstb_bitmap *map = wi->map;
 	u32 i;
 
 	for (i = first; i < first + nr; i++) {
@@ -309,22 +309,22 @@ static void note(struct dstb_dirty *dirty, u32 first, u32 nr, bool bad)
 			clear_bit(i, map->bad);
 		else if (!test_and_set_bit(i, map->bad))
 			pr_warn_ratelimited("volume %s: sector %u of the bitmap can't be written: writes that need it fail\n",
-					    dirty->set->client.name, i);
+					    wi->set->client.name, i);
 	}
 }
 
 /* Begins a round with the marked sectors from @next on. Returns where the next round begins. */
-static u32 fill_round(struct dstb_dirty *dirty, const unsigned long *bits, u32 base, u32 next,
+static u32 fill_round(struct dstb_write_intent *wi, const unsigned long *bits, u32 base, u32 next,
 		      u32 longest)
 {
-	struct dstb_bitmap *map = dirty->map;
+	struct dstb_bitmap *map = wi->map;
 	u32 nr;
 
-	spin_lock_irq(&dirty->set->lock);
-	begin_round(map, dstb_core_next_stamp(dirty->set->core));
-	spin_unlock_irq(&dirty->set->lock);
+	spin_lock_irq(&wi->set->lock);
+	begin_round(map, dstb_core_next_stamp(wi->set->core));
+	spin_unlock_irq(&wi->set->lock);
 	map->stamped = jiffies;
-	while (next < MAX_SECTORS && map->nr_runs < DSTB_MAX_NODES / dirty->set->nr_data) {
+	while (next < MAX_SECTORS && map->nr_runs < DSTB_MAX_NODES / wi->set->nr_data) {
 		nr = find_next_zero_bit(map->marked, min(next + longest, MAX_SECTORS), next) - next;
 		if (map->used + nr > map->buf_sectors)
 			break;
@@ -338,63 +338,64 @@ static u32 fill_round(struct dstb_dirty *dirty, const unsigned long *bits, u32 b
  * Writes the marked sectors, in runs of at most @longest. @bits begins with sector @base. A run
  * with a bad sector stays marked if it can be split. Returns false if no node in sync was there.
  */
-static bool write_runs(struct dstb_dirty *dirty, const unsigned long *bits, u32 base, u32 longest,
-		       bool needed)
+static bool write_runs(struct dstb_write_intent *wi, const unsigned long *bits, u32 base,
+		       u32 longest, bool needed)
 {
-	struct dstb_bitmap *map = dirty->map;
-	u32 next = find_first_bit(map->marked, MAX_SECTORS), nr_raws, k;
+	struct dstb_bitmap *map = wi->map;
+	u32 next = find_first_bit(map->marked, MAX_SECTORS), nr_mios, k;
 	bool ok = true;
 
 	while (next < MAX_SECTORS) {
-		next = fill_round(dirty, bits, base, next, longest);
-		nr_raws = write_round(dirty, NULL);
+		next = fill_round(wi, bits, base, next, longest);
+		nr_mios = write_round(wi, NULL);
 		for (k = 0; k < map->nr_runs; k++) {
 			struct run run = map->runs[k];
-			int err = run_result(dirty, k, nr_raws);
+			int err = run_result(wi, k, nr_mios);
 
-			if (err == -EIO && run.nr > unit_of(dirty->set))
+			if (err == -EIO && run.nr > unit_of(wi->set))
 				continue;
 			bitmap_clear(map->marked, run.first, run.nr);
 			if (err == -EAGAIN)
 				ok = false;
 			else if (needed)
-				note(dirty, run.first, run.nr, err);
+				note(wi, run.first, run.nr, err);
 		}
 	}
 	return ok;
 }
 
-static bool write_marked(struct dstb_dirty *dirty, const unsigned long *bits, u32 base, bool needed)
+static bool write_marked(struct dstb_write_intent *wi, const unsigned long *bits, u32 base,
+			 bool needed)
 {
-	bool ok = write_runs(dirty, bits, base, BATCH * BLOCK_SECTORS, needed);
+	bool ok = write_runs(wi, bits, base, BATCH * BLOCK_SECTORS, needed);
 
-	return write_runs(dirty, bits, base, unit_of(dirty->set), needed) && ok;
+	return write_runs(wi, bits, base, unit_of(wi->set), needed) && ok;
 }
 
 /*
  * Writes blocks with bits that are about to be set in memory, where they are taken for durable: but
  * not those of sectors that are bad. Nobody may be there: who comes is given all of it.
  */
-static void write_blocks(struct dstb_dirty *dirty, unsigned long *bits, u32 first, u32 nr)
+static void write_blocks(struct dstb_write_intent *wi, unsigned long *bits, u32 first, u32 nr)
 {
-	bitmap_set(dirty->map->marked, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
-	write_marked(dirty, bits, first * BLOCK_SECTORS, true);
+	bitmap_set(wi->map->marked, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
+	write_marked(wi, bits, first * BLOCK_SECTORS, true);
 	/* It is tried again, whatever becomes of who is being let in. */
-	if (dstb_bitmap_any_bad(dirty))
-		dstb_dirty_kick(dirty);
+	if (dstb_bitmap_any_bad(wi))
+		dstb_write_intent_kick(wi);
 }
 
 /**
  * dstb_bitmap_write() - write what was marked, to every node in service
- * @dirty:	the bitmap of the volume
+ * @wi:		the bitmap of the volume
  * @needed:	requests wait for it. If a sector can't be written, they are to fail
  *
  * Context: the volume's meta_wq, or while the volume is made or stopped.
  * Return: whether each of it is on a node in sync, or dstb_bitmap_is_bad().
  */
-bool dstb_bitmap_write(struct dstb_dirty *dirty, bool needed)
+bool dstb_bitmap_write(struct dstb_write_intent *wi, bool needed)
 {
-	return write_marked(dirty, dirty->bits, 0, needed);
+	return write_marked(wi, wi->bits, 0, needed);
 }
 
 /*
@@ -406,136 +407,136 @@ static bool any_awaited(const struct dstb_node_set *set)
 	u32 i;
 
 	for (i = 0; i < set->nr_data; i++)
-		if (dstb_node_in_sync(set->nodes[i]) && !READ_ONCE(set->nodes[i]->impatient))
+		if (dstb_node_in_sync(set->nodes[i]) && !READ_ONCE(set->nodes[i]->fail_fast))
 			return true;
 	return false;
 }
 
 /**
  * dstb_bitmap_commit() - write what was marked, durably, for the requests that wait for it
- * @dirty:	the bitmap of the volume
+ * @wi:		the bitmap of the volume
  *
  * Context: the volume's meta_wq.
  * Return: true if the requests may go on; false if they must wait for a node to return.
  */
-bool dstb_bitmap_commit(struct dstb_dirty *dirty)
+bool dstb_bitmap_commit(struct dstb_write_intent *wi)
 {
-	bool written = dstb_bitmap_write(dirty, true);
+	bool written = dstb_bitmap_write(wi, true);
 
-	dstb_fault_wait(&dirty->set->faults, &dirty->set->faults.intent_ms);
-	return written || READ_ONCE(dirty->set->client.dead) || !any_awaited(dirty->set);
+	dstb_fault_wait(&wi->set->faults, &wi->set->faults.intent_ms);
+	return written || READ_ONCE(wi->set->client.dead) || !any_awaited(wi->set);
 }
 
 /**
  * dstb_bitmap_any_bad() - is there anything that no copy in sync takes?
- * @dirty:	the dirty tracking
+ * @wi:		the write-intent bitmap
  *
  * Context: any.
  * Return: whether.
  */
-bool dstb_bitmap_any_bad(const struct dstb_dirty *dirty)
+bool dstb_bitmap_any_bad(const struct dstb_write_intent *wi)
 {
-	return find_first_bit(dirty->map->bad, MAX_SECTORS) < MAX_SECTORS;
+	return find_first_bit(wi->map->bad, MAX_SECTORS) < MAX_SECTORS;
 }
 
 /**
  * dstb_bitmap_retry() - try again to write what no copy in sync took
- * @dirty:	the bitmap of the volume
+ * @wi:		the bitmap of the volume
  *
  * Context: the volume's meta_wq.
  * Return: whether some of it is bad still.
  */
-bool dstb_bitmap_retry(struct dstb_dirty *dirty)
+bool dstb_bitmap_retry(struct dstb_write_intent *wi)
 {
-	bitmap_copy(dirty->map->marked, dirty->map->bad, MAX_SECTORS);
-	write_runs(dirty, dirty->bits, 0, unit_of(dirty->set), true);
-	return dstb_bitmap_any_bad(dirty);
+	bitmap_copy(wi->map->marked, wi->map->bad, MAX_SECTORS);
+	write_runs(wi, wi->bits, 0, unit_of(wi->set), true);
+	return dstb_bitmap_any_bad(wi);
 }
 
 /**
  * dstb_bitmap_restamp() - write a new stamp, so that a rollback shows although no bit changes
- * @dirty:	the bitmap of the volume, which is being written to
+ * @wi:		the bitmap of the volume, which is being written to
  * @age:	only if the last stamp is older than so many jiffies
  *
  * Context: the volume's meta_wq.
  */
-void dstb_bitmap_restamp(struct dstb_dirty *dirty, unsigned long age)
+void dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long age)
 {
-	if (jiffies - dirty->map->stamped < age || dstb_bitmap_is_bad(dirty, 0))
+	if (jiffies - wi->map->stamped < age || dstb_bitmap_is_bad(wi, 0))
 		return;
-	dstb_bitmap_mark(dirty, 0);
-	dstb_bitmap_write(dirty, false);
+	dstb_bitmap_mark(wi, 0);
+	dstb_bitmap_write(wi, false);
 }
 
 /* Writes sectors durably to a node that is not in service yet. */
-static int give(struct dstb_dirty *dirty, struct dstb_node *node, u32 first, u32 nr)
+static int give(struct dstb_write_intent *wi, struct dstb_node *node, u32 first, u32 nr)
 {
-	begin_round(dirty->map, dirty->set->core->stamp);
-	add_run(dirty->map, dirty->bits + first * SECTOR_LONGS, first, nr);
-	write_round(dirty, node);
-	return blk_status_to_errno(dirty->set->raws[0].status);
+	begin_round(wi->map, wi->set->core->stamp);
+	add_run(wi->map, wi->bits + first * SECTOR_LONGS, first, nr);
+	write_round(wi, node);
+	return blk_status_to_errno(wi->set->mios[0].status);
 }
 
 /* Gives blocks to a node, without what it does not take. */
-static int give_each(struct dstb_dirty *dirty, struct dstb_node *node, u32 first, u32 nr)
+static int give_each(struct dstb_write_intent *wi, struct dstb_node *node, u32 first, u32 nr)
 {
-	u32 i = first * BLOCK_SECTORS, end = i + nr * BLOCK_SECTORS, unit = unit_of(dirty->set);
+	u32 i = first * BLOCK_SECTORS, end = i + nr * BLOCK_SECTORS, unit = unit_of(wi->set);
 	int err;
 
 	for (; i < end; i += unit) {
-		err = give(dirty, node, i, unit);
+		err = give(wi, node, i, unit);
 		if (err && !is_medium_error(err))
 			return err;
 		if (err)
-			note(dirty, i, unit, true);
+			note(wi, i, unit, true);
 	}
 	return 0;
 }
 
 /**
  * dstb_bitmap_write_all() - give a node the whole bitmap, durably
- * @dirty:	the bitmap of the volume
+ * @wi:		the bitmap of the volume
  * @node:	the node, not in service yet
  *
  * One that nobody can do without need not take all of it: dstb_bitmap_is_bad().
  * Context: the volume's meta_wq, or while the volume is made or stopped.
  * Return: 0 or a negative errno.
  */
-int dstb_bitmap_write_all(struct dstb_dirty *dirty, struct dstb_node *node)
+int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
 {
-	struct dstb_bitmap *map = dirty->map;
+	struct dstb_bitmap *map = wi->map;
 	u32 first, nr;
 	int err = 0;
 
 	for (first = 0; first < map->nr_blocks && !err; first += nr) {
 		nr = min(map->nr_blocks - first, BATCH);
-		err = give(dirty, node, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
+		err = give(wi, node, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
 		if (is_medium_error(err) && !dstb_node_may_give_up(node, DSTB_GIVE_UP_BROKEN))
-			err = give_each(dirty, node, first, nr);
+			err = give_each(wi, node, first, nr);
 	}
 	return err;
 }
 
 /* Adds what a node's bitmap says. @tell: news are written to the nodes in service before. */
-static int add_bits(struct dstb_dirty *dirty, struct dstb_node *node, bool tell)
+static int add_bits(struct dstb_write_intent *wi, struct dstb_node *node, bool tell)
 {
-	struct dstb_bitmap *map = dirty->map;
+	struct dstb_bitmap *map = wi->map;
 	u32 first, nr, bits, bit;
 	unsigned long *ours;
 	int err;
 
 	for (first = 0; first < map->nr_blocks; first += nr) {
 		nr = min(map->nr_blocks - first, BATCH);
-		err = read_blocks(dirty, node, first, nr);
+		err = read_blocks(wi, node, first, nr);
 		if (err)
 			return err;
-		bits = regions_in(dirty, first, nr);
-		ours = bits_of(dirty->bits, first);
+		bits = regions_in(wi, first, nr);
+		ours = bits_of(wi->bits, first);
 		if (bitmap_subset(map->bits, ours, bits))
 			continue;
 		bitmap_or(map->bits, map->bits, ours, bits);
 		if (tell)
-			write_blocks(dirty, map->bits, first, nr);
+			write_blocks(wi, map->bits, first, nr);
 		/* One by one: writes set others in the same word meanwhile. */
 		for_each_set_bit(bit, map->bits, bits)
 			set_bit(bit, ours);
@@ -545,7 +546,7 @@ static int add_bits(struct dstb_dirty *dirty, struct dstb_node *node, bool tell)
 
 /**
  * dstb_bitmap_merge() - take what a returning node's bitmap says into the volume's
- * @dirty:	the bitmap of the volume
+ * @wi:		the bitmap of the volume
  * @node:	the node, not in service yet
  *
  * A write that finds a bit set takes it for durable: so it is written to the nodes in service
@@ -553,43 +554,43 @@ static int add_bits(struct dstb_dirty *dirty, struct dstb_node *node, bool tell)
  * Context: the volume's meta_wq.
  * Return: 0, -EUCLEAN when it is damaged, or another negative errno.
  */
-int dstb_bitmap_merge(struct dstb_dirty *dirty, struct dstb_node *node)
+int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node)
 {
-	return add_bits(dirty, node, true);
+	return add_bits(wi, node, true);
 }
 
 /**
  * dstb_bitmap_read() - take what a node's bitmap says into that of a volume that is being made
- * @dirty:	the bitmap of the volume
+ * @wi:		the bitmap of the volume
  * @node:	the node
  *
  * When all have been read, each is given all of it: dstb_bitmap_write_all().
  * Context: process, may sleep.
  * Return: 0, -EUCLEAN when it is damaged, or another negative errno.
  */
-int dstb_bitmap_read(struct dstb_dirty *dirty, struct dstb_node *node)
+int dstb_bitmap_read(struct dstb_write_intent *wi, struct dstb_node *node)
 {
-	return add_bits(dirty, node, false);
+	return add_bits(wi, node, false);
 }
 
 /**
  * dstb_bitmap_fill() - every region is dirty now, durably
- * @dirty:	the bitmap of the volume
+ * @wi:		the bitmap of the volume
  *
  * Context: the volume's meta_wq.
  */
-void dstb_bitmap_fill(struct dstb_dirty *dirty)
+void dstb_bitmap_fill(struct dstb_write_intent *wi)
 {
-	struct dstb_bitmap *map = dirty->map;
+	struct dstb_bitmap *map = wi->map;
 	u32 first, nr;
 
 	for (first = 0; first < map->nr_blocks; first += nr) {
 		nr = min(map->nr_blocks - first, BATCH);
 		bitmap_zero(map->bits, nr * BLOCK_BITS);
-		bitmap_set(map->bits, 0, regions_in(dirty, first, nr));
-		write_blocks(dirty, map->bits, first, nr);
+		bitmap_set(map->bits, 0, regions_in(wi, first, nr));
+		write_blocks(wi, map->bits, first, nr);
 	}
-	bitmap_set(dirty->bits, 0, dirty->nr_regions);
+	bitmap_set(wi->bits, 0, wi->nr_regions);
 }
 
 /**
@@ -606,35 +607,35 @@ unsigned long *dstb_bitmap_alloc(u32 nr_regions)
 
 /**
  * dstb_bitmap_set_regions() - change the number of regions
- * @dirty:	the dirty tracking; its bitmaps in memory are large enough
+ * @wi:		the write-intent bitmap; its bitmaps in memory are large enough
  * @nr_regions:	the new number
  *
  * Context: the volume's meta_wq, without requests and resync.
  */
-void dstb_bitmap_set_regions(struct dstb_dirty *dirty, u32 nr_regions)
+void dstb_bitmap_set_regions(struct dstb_write_intent *wi, u32 nr_regions)
 {
-	WRITE_ONCE(dirty->nr_regions, nr_regions);
-	dirty->map->nr_blocks = DIV_ROUND_UP(nr_regions, BLOCK_BITS);
+	WRITE_ONCE(wi->nr_regions, nr_regions);
+	wi->map->nr_blocks = DIV_ROUND_UP(nr_regions, BLOCK_BITS);
 }
 
 /**
  * dstb_bitmap_init() - make what is needed for the bitmap on the media
- * @dirty:	the dirty tracking; nr_regions is known
+ * @wi:		the write-intent bitmap; nr_regions is known
  *
  * Context: process, may sleep.
  * Return: 0 or -ENOMEM; dstb_bitmap_exit() either way.
  */
-int dstb_bitmap_init(struct dstb_dirty *dirty)
+int dstb_bitmap_init(struct dstb_write_intent *wi)
 {
 	struct dstb_bitmap *map;
 
 	BUILD_BUG_ON(DST_DISK_BITMAP_SECTORS % BLOCK_SECTORS || DST_DISK_BITS % BITS_PER_LONG);
 	BUILD_BUG_ON(MAX_BLOCKS * BLOCK_BITS < DST_DISK_MAX_REGIONS);
 	map = kzalloc(sizeof(*map), GFP_KERNEL);
-	dirty->map = map;
+	wi->map = map;
 	if (!map)
 		return -ENOMEM;
-	map->nr_blocks = DIV_ROUND_UP(dirty->nr_regions, BLOCK_BITS);
+	map->nr_blocks = DIV_ROUND_UP(wi->nr_regions, BLOCK_BITS);
 	map->buf_sectors = max(map->nr_blocks, BATCH) * BLOCK_SECTORS;
 	map->buf = vmalloc(map->buf_sectors << SECTOR_SHIFT);
 	map->bits = kvcalloc(BATCH, BLOCK_BITS / BITS_PER_BYTE, GFP_KERNEL);
@@ -643,13 +644,13 @@ int dstb_bitmap_init(struct dstb_dirty *dirty)
 
 /**
  * dstb_bitmap_exit() - the reverse of dstb_bitmap_init()
- * @dirty:	the dirty tracking
+ * @wi:		the write-intent bitmap
  *
  * Context: process, may sleep.
  */
-void dstb_bitmap_exit(struct dstb_dirty *dirty)
+void dstb_bitmap_exit(struct dstb_write_intent *wi)
 {
-	struct dstb_bitmap *map = dirty->map;
+	struct dstb_bitmap *map = wi->map;
 
 	if (!map)
 		return;
@@ -659,36 +660,36 @@ void dstb_bitmap_exit(struct dstb_dirty *dirty)
 }
 
 /**
- * dstb_dirty_kick() - a node came or went: set bits that could not be set before
- * @dirty:	the bitmap of the volume
+ * dstb_write_intent_kick() - a node came or went: set bits that could not be set before
+ * @wi:		the bitmap of the volume
  *
  * Context: any.
  */
-void dstb_dirty_kick(struct dstb_dirty *dirty)
+void dstb_write_intent_kick(struct dstb_write_intent *wi)
 {
 	/* The bitmap is whoever makes the volume's until then: dstb_member_start() kicks it. */
-	if (!dirty->bits || !READ_ONCE(dirty->set->started))
+	if (!wi->bits || !READ_ONCE(wi->set->started))
 		return;
 	/* Another one may take what nobody took. */
-	WRITE_ONCE(dirty->bad_pause, 1);
-	dstb_meta_now(&dirty->intent_work);
+	WRITE_ONCE(wi->bad_pause, 1);
+	dstb_meta_now(&wi->intent_work);
 }
 
 /**
  * dstb_node_lacked() - how much a node lacks
- * @dirty:	the bitmap of the volume
+ * @wi:		the bitmap of the volume
  * @node:	the node
  *
  * Context: any, while the volume is there.
  * Return: sectors in regions that it lacks.
  */
-u64 dstb_node_lacked(const struct dstb_dirty *dirty, const struct dstb_node *node)
+u64 dstb_node_lacked(const struct dstb_write_intent *wi, const struct dstb_node *node)
 {
 	const unsigned long *lacks;
 
-	if (!dirty->bits || node->config.witness || READ_ONCE(node->part) == DSTB_DATA_IN_SYNC)
+	if (!wi->bits || node->config.witness || READ_ONCE(node->data_state) == DSTB_DATA_IN_SYNC)
 		return 0;
 	guard(rcu)(); /* resize.c replaces the bitmaps */
-	lacks = READ_ONCE(node->part) == DSTB_DATA_SYNCING ? node->sync.lacks : dirty->bits;
-	return (u64)bitmap_weight(lacks, dirty->nr_regions) << dirty->shift;
+	lacks = READ_ONCE(node->data_state) == DSTB_DATA_SYNCING ? node->sync.lacks : wi->bits;
+	return (u64)bitmap_weight(lacks, wi->nr_regions) << wi->shift;
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Dirty tracking: which regions of a volume with several copies may differ between them. A bit a
- * region, in memory and on each node's medium, set durably before the first write to the region.
+ * The write-intent bitmap: which regions of a volume with several copies may differ between them. A
+ * bit a region, in memory and on each node's medium, set durably before the first write to the
+ * region.
  */
 #ifndef _DSTB_REGIONS_H
 #define _DSTB_REGIONS_H
@@ -37,11 +38,11 @@ struct dstb_region {
 };
 
 /**
- * struct dstb_dirty_bucket - the regions of a hash value
+ * struct dstb_write_intent_bucket - the regions of a hash value
  * @lock:	irq-safe
  * @regions:	by @hash
  */
-struct dstb_dirty_bucket {
+struct dstb_write_intent_bucket {
 	spinlock_t lock; /* protects the regions */
 	struct hlist_head regions;
 };
@@ -85,20 +86,20 @@ struct dstb_spans {
 };
 
 /**
- * struct dstb_dirty_ops - what the bitmap tells its owner, in any context
+ * struct dstb_write_intent_ops - what the bitmap tells its owner, in any context
  * @resume:	a write that waited may go on
  * @unclean:	there are new regions whose copies may differ
  */
-struct dstb_dirty_ops {
+struct dstb_write_intent_ops {
 	void (*resume)(struct dstb_intent *intent);
 	void (*unclean)(struct dstb_node_set *set);
 };
 
 /**
- * struct dstb_dirty - the dirty tracking of a volume
+ * struct dstb_write_intent - the write-intent bitmap of a volume
  * @set:	the nodes that store it
  * @ops:	gets the news
- * @bits:	a bit a region, what is on the media or is to be; NULL: no dirty tracking
+ * @bits:	a bit a region, what is on the media or is to be; NULL: no bitmap
  * @nr_regions:	how many
  * @shift:	log2 of a region's sectors
  * @unclean:	a bit for each region that may differ although no node lacks it
@@ -116,9 +117,9 @@ struct dstb_dirty_ops {
  * @bad_stamp:	jiffies when what no copy in sync takes was tried last. The meta_wq's
  * @bad_pause:	until they are tried again, in jiffies; 0: at once
  * @starved:	requests that wait for a slot
- * @intent_work: sets bits. As all of dirty tracking's I/O, on the volume's meta_wq
+ * @intent_work: sets bits. As all of the write-intent bitmap's I/O, on the volume's meta_wq
  * @clean_work:	clears bits
- * @doubt:	dstb_dirty_doubt() is to be called
+ * @doubt:	dstb_write_intent_doubt() is to be called
  * @doubt_stamp: jiffies when it was for that. The meta_wq's
  * @doubts:	how often it was. With the lock of the node set
  * @sweep:	there may be bits without a region in use that can be cleared
@@ -126,15 +127,15 @@ struct dstb_dirty_ops {
  * @spans:	long discards
  * @map:	for I/O on the bitmap; the meta_wq's
  */
-struct dstb_dirty {
+struct dstb_write_intent {
 	struct dstb_node_set *set;
-	const struct dstb_dirty_ops *ops;
+	const struct dstb_write_intent_ops *ops;
 	unsigned long *bits;
 	u32 nr_regions;
 	u32 shift;
 	unsigned long *unclean;
 	unsigned long *seen;
-	struct dstb_dirty_bucket *buckets;
+	struct dstb_write_intent_bucket *buckets;
 	u32 hash_bits;
 	u32 hand;
 	struct dstb_region *slots;
@@ -158,63 +159,64 @@ struct dstb_dirty {
 	struct dstb_bitmap *map;
 };
 
-enum dstb_dirty_verdict {
-	DSTB_DIRTY_GO,
-	DSTB_DIRTY_WAITS,	/* the request is started again when it can go on */
-	DSTB_DIRTY_AGAIN,	/* it would wait, and must not */
-	DSTB_DIRTY_FAILS,	/* the bit can't be written */
+enum dstb_write_intent_verdict {
+	DSTB_INTENT_GO,
+	DSTB_INTENT_WAITS,	/* the request is started again when it can go on */
+	DSTB_INTENT_AGAIN,	/* it would wait, and must not */
+	DSTB_INTENT_FAILS,	/* the bit can't be written */
 };
 
 /* The region of a sector of the volume. */
-static inline u32 dstb_dirty_region(const struct dstb_dirty *dirty, u64 sector)
+static inline u32 dstb_write_intent_region(const struct dstb_write_intent *wi, u64 sector)
 {
-	return sector >> dirty->shift;
+	return sector >> wi->shift;
 }
 
 /* bitmap.c */
-void dstb_bitmap_mark(struct dstb_dirty *dirty, u32 nr);
-void dstb_bitmap_set(struct dstb_dirty *dirty, u32 first, u32 nr);
-bool dstb_bitmap_range_is_bad(const struct dstb_dirty *dirty, u32 first, u32 nr);
-bool dstb_bitmap_is_bad(const struct dstb_dirty *dirty, u32 nr);
-bool dstb_bitmap_write(struct dstb_dirty *dirty, bool needed);
-bool dstb_bitmap_commit(struct dstb_dirty *dirty);
-bool dstb_bitmap_any_bad(const struct dstb_dirty *dirty);
-bool dstb_bitmap_retry(struct dstb_dirty *dirty);
-void dstb_bitmap_restamp(struct dstb_dirty *dirty, unsigned long age);
-int dstb_bitmap_write_all(struct dstb_dirty *dirty, struct dstb_node *node);
-int dstb_bitmap_merge(struct dstb_dirty *dirty, struct dstb_node *node);
-int dstb_bitmap_read(struct dstb_dirty *dirty, struct dstb_node *node);
-void dstb_bitmap_fill(struct dstb_dirty *dirty);
+void dstb_bitmap_mark(struct dstb_write_intent *wi, u32 nr);
+void dstb_bitmap_set(struct dstb_write_intent *wi, u32 first, u32 nr);
+bool dstb_bitmap_range_is_bad(const struct dstb_write_intent *wi, u32 first, u32 nr);
+bool dstb_bitmap_is_bad(const struct dstb_write_intent *wi, u32 nr);
+bool dstb_bitmap_write(struct dstb_write_intent *wi, bool needed);
+bool dstb_bitmap_commit(struct dstb_write_intent *wi);
+bool dstb_bitmap_any_bad(const struct dstb_write_intent *wi);
+bool dstb_bitmap_retry(struct dstb_write_intent *wi);
+void dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long age);
+int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node);
+int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node);
+int dstb_bitmap_read(struct dstb_write_intent *wi, struct dstb_node *node);
+void dstb_bitmap_fill(struct dstb_write_intent *wi);
 unsigned long *dstb_bitmap_alloc(u32 nr_regions);
-void dstb_bitmap_set_regions(struct dstb_dirty *dirty, u32 nr_regions);
-int dstb_bitmap_init(struct dstb_dirty *dirty);
-void dstb_bitmap_exit(struct dstb_dirty *dirty);
-void dstb_dirty_kick(struct dstb_dirty *dirty);
-u64 dstb_node_lacked(const struct dstb_dirty *dirty, const struct dstb_node *node);
+void dstb_bitmap_set_regions(struct dstb_write_intent *wi, u32 nr_regions);
+int dstb_bitmap_init(struct dstb_write_intent *wi);
+void dstb_bitmap_exit(struct dstb_write_intent *wi);
+void dstb_write_intent_kick(struct dstb_write_intent *wi);
+u64 dstb_node_lacked(const struct dstb_write_intent *wi, const struct dstb_node *node);
 
 /* span.c */
-void dstb_span_begin(struct dstb_dirty *dirty, struct dstb_intent *span, u64 sector,
+void dstb_span_begin(struct dstb_write_intent *wi, struct dstb_intent *span, u64 sector,
 		     u32 nr_sectors);
-void dstb_span_end(struct dstb_dirty *dirty, struct dstb_intent *span);
+void dstb_span_end(struct dstb_write_intent *wi, struct dstb_intent *span);
 bool dstb_spans_try_lock(struct dstb_spans *spans, u32 region);
 void dstb_spans_unlock(struct dstb_spans *spans);
 void dstb_spans_init(struct dstb_spans *spans, struct dstb_meta_wq *wq);
 
 /* write_intent.c */
-enum dstb_dirty_verdict dstb_dirty_begin(struct dstb_dirty *dirty, struct dstb_intent *intent,
-					 u64 sector, bool nowait);
-void dstb_dirty_end(struct dstb_dirty *dirty, struct dstb_intent *intent);
-void dstb_dirty_unclean(struct dstb_dirty *dirty, struct dstb_intent *intent);
-void dstb_dirty_doubt(struct dstb_dirty *dirty);
-bool dstb_dirty_doubt_later(struct dstb_dirty *dirty);
-void dstb_dirty_flush_failed(struct dstb_dirty *dirty);
-bool dstb_dirty_lock(struct dstb_dirty *dirty, u32 nr, const bool *stop);
-void dstb_dirty_unlock(struct dstb_dirty *dirty, u32 nr);
-bool dstb_dirty_flush(struct dstb_dirty *dirty);
-void dstb_dirty_sweep(struct dstb_dirty *dirty);
-int dstb_dirty_clean_now(struct dstb_dirty *dirty);
-int dstb_dirty_init(struct dstb_dirty *dirty, u64 capacity, u32 shift);
-void dstb_dirty_stop(struct dstb_dirty *dirty);
-void dstb_dirty_exit(struct dstb_dirty *dirty);
+enum dstb_write_intent_verdict dstb_write_intent_begin(struct dstb_write_intent *wi,
+						       struct dstb_intent *intent,
+						       u64 sector, bool nowait);
+void dstb_write_intent_end(struct dstb_write_intent *wi, struct dstb_intent *intent);
+void dstb_write_intent_unclean(struct dstb_write_intent *wi, struct dstb_intent *intent);
+void dstb_write_intent_doubt(struct dstb_write_intent *wi);
+bool dstb_write_intent_doubt_later(struct dstb_write_intent *wi);
+void dstb_write_intent_flush_failed(struct dstb_write_intent *wi);
+bool dstb_write_intent_lock(struct dstb_write_intent *wi, u32 nr, const bool *stop);
+void dstb_write_intent_unlock(struct dstb_write_intent *wi, u32 nr);
+bool dstb_write_intent_flush(struct dstb_write_intent *wi);
+void dstb_write_intent_sweep(struct dstb_write_intent *wi);
+int dstb_write_intent_clean_now(struct dstb_write_intent *wi);
+int dstb_write_intent_init(struct dstb_write_intent *wi, u64 capacity, u32 shift);
+void dstb_write_intent_stop(struct dstb_write_intent *wi);
+void dstb_write_intent_exit(struct dstb_write_intent *wi);
 
 #endif /* _DSTB_REGIONS_H */

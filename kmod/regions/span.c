@@ -29,14 +29,14 @@ static void start_marked(struct dstb_spans *spans)
 		if (covers(span, spans->locked))
 			continue;
 		list_move_tail(&span->list, &spans->running);
-		container_of(spans, struct dstb_dirty, spans)->ops->resume(span);
+		container_of(spans, struct dstb_write_intent, spans)->ops->resume(span);
 	}
 }
 
 static void mark_work_fn(void *arg)
 {
 	struct dstb_spans *spans = arg;
-	struct dstb_dirty *dirty = container_of(spans, struct dstb_dirty, spans);
+	struct dstb_write_intent *wi = container_of(spans, struct dstb_write_intent, spans);
 	struct dstb_intent *span;
 	LIST_HEAD(batch);
 	bool done;
@@ -46,10 +46,10 @@ static void mark_work_fn(void *arg)
 	spin_unlock_irq(&spans->lock);
 	smp_mb(); /* @nr_unmarked, then the bits: pairs with is_durable() */
 	list_for_each_entry(span, &batch, list)
-		dstb_bitmap_set(dirty, span->first, span->nr);
-	done = dstb_bitmap_commit(dirty);
+		dstb_bitmap_set(wi, span->first, span->nr);
+	done = dstb_bitmap_commit(wi);
 	list_for_each_entry(span, &batch, list)
-		span->bad = done && dstb_bitmap_range_is_bad(dirty, span->first, span->nr);
+		span->bad = done && dstb_bitmap_range_is_bad(wi, span->first, span->nr);
 
 	spin_lock_irq(&spans->lock);
 	if (done) {
@@ -67,7 +67,7 @@ static void mark_work_fn(void *arg)
 
 /**
  * dstb_span_begin() - prepare the regions of a long discard
- * @dirty:	the bitmap of the volume
+ * @wi:		the bitmap of the volume
  * @span:	the request
  * @sector:	its first sector
  * @nr_sectors:	its length
@@ -77,13 +77,14 @@ static void mark_work_fn(void *arg)
  *
  * Context: any.
  */
-void dstb_span_begin(struct dstb_dirty *dirty, struct dstb_intent *span, u64 sector, u32 nr_sectors)
+void dstb_span_begin(struct dstb_write_intent *wi, struct dstb_intent *span, u64 sector,
+		     u32 nr_sectors)
 {
-	struct dstb_spans *spans = &dirty->spans;
+	struct dstb_spans *spans = &wi->spans;
 	unsigned long flags;
 
-	span->first = dstb_dirty_region(dirty, sector);
-	span->nr = dstb_dirty_region(dirty, sector + nr_sectors - 1) - span->first + 1;
+	span->first = dstb_write_intent_region(wi, sector);
+	span->nr = dstb_write_intent_region(wi, sector + nr_sectors - 1) - span->first + 1;
 	spin_lock_irqsave(&spans->lock, flags);
 	WRITE_ONCE(spans->nr, spans->nr + 1);
 	WRITE_ONCE(spans->nr_unmarked, spans->nr_unmarked + 1);
@@ -94,21 +95,21 @@ void dstb_span_begin(struct dstb_dirty *dirty, struct dstb_intent *span, u64 sec
 
 /**
  * dstb_span_end() - a span has ended on all nodes, and it is recorded which ones missed it
- * @dirty:	the bitmap of the volume
+ * @wi:		the bitmap of the volume
  * @span:	the request
  *
  * Context: any.
  */
-void dstb_span_end(struct dstb_dirty *dirty, struct dstb_intent *span)
+void dstb_span_end(struct dstb_write_intent *wi, struct dstb_intent *span)
 {
-	struct dstb_spans *spans = &dirty->spans;
+	struct dstb_spans *spans = &wi->spans;
 
 	guard(spinlock_irqsave)(&spans->lock);
 	list_del(&span->list);
 	/* Unclean regions and lost nodes are noted by now: pairs with may_clean() */
 	smp_store_release(&spans->nr, spans->nr - 1);
 	start_marked(spans);
-	wake_up_all(&dirty->wait);
+	wake_up_all(&wi->wait);
 }
 
 /**
@@ -117,7 +118,7 @@ void dstb_span_end(struct dstb_dirty *dirty, struct dstb_intent *span)
  * @region:	the region; only one at a time
  *
  * Context: any.
- * Return: true if no span runs there. Else try again when the volume's dirty.wait is woken.
+ * Return: true if no span runs there. Else try again when wi->wait is woken.
  */
 bool dstb_spans_try_lock(struct dstb_spans *spans, u32 region)
 {

@@ -14,7 +14,7 @@
  */
 bool dstb_sync_lacks(const struct dstb_node *node, u32 nr)
 {
-	return READ_ONCE(node->part) == DSTB_DATA_SYNCING && !dstb_node_has(node, nr);
+	return READ_ONCE(node->data_state) == DSTB_DATA_SYNCING && !dstb_node_has(node, nr);
 }
 
 /**
@@ -22,8 +22,8 @@ bool dstb_sync_lacks(const struct dstb_node *node, u32 nr)
  * @set:	the nodes of the volume
  * @leg:	where it begins
  * @at:		so many sectors after that
- * @nr_sectors:	how many, at most DSTB_RAW_SECTORS
- * @buf:	where to, as for dstb_raw_one()
+ * @nr_sectors:	how many, at most DSTB_META_IO_SECTORS
+ * @buf:	where to, as for dstb_meta_io_one()
  *
  * Context: process, may sleep; the region is locked.
  * Return: 0; -EIO when it can't be read there; -EAGAIN when there is no way to its node just now.
@@ -32,7 +32,7 @@ int dstb_sync_read(struct dstb_node_set *set, const struct dstb_leg_addr *leg, u
 		   u32 nr_sectors, void *buf)
 {
 	struct dstb_node *node = set->nodes[leg->node];
-	int err = dstb_raw_one(node, REQ_OP_READ, false, leg->sector + at, nr_sectors, buf);
+	int err = dstb_meta_io_one(node, REQ_OP_READ, false, leg->sector + at, nr_sectors, buf);
 
 	if (!err)
 		return 0;
@@ -43,8 +43,8 @@ int dstb_sync_read(struct dstb_node_set *set, const struct dstb_leg_addr *leg, u
  * dstb_sync_write() - write to a copy that lacks it, or has something else
  * @set:	the nodes of the volume
  * @leg:	where
- * @nr_sectors:	how many, at most DSTB_RAW_SECTORS
- * @buf:	what, as for dstb_raw_one()
+ * @nr_sectors:	how many, at most DSTB_META_IO_SECTORS
+ * @buf:	what, as for dstb_meta_io_one()
  * @fua:	durable: no bit says that it may be gone with a cache
  *
  * A node that can't write has failed, or was lost.
@@ -55,15 +55,15 @@ int dstb_sync_write(struct dstb_node_set *set, const struct dstb_leg_addr *leg, 
 		    void *buf, bool fua)
 {
 	struct dstb_node *node = set->nodes[leg->node];
-	struct dstb_raw raw = {
+	struct dstb_meta_io mio = {
 		.node = node, .op = REQ_OP_WRITE, .fua = fua, .sector = leg->sector,
 		.nr_sectors = nr_sectors, .buf = buf,
 	};
 
-	dstb_raw_run(set, &raw, 1);
-	if (raw.status)
-		dstb_node_error(node, raw.status, "writing for resync");
-	return blk_status_to_errno(raw.status);
+	dstb_meta_io_run(set, &mio, 1);
+	if (mio.status)
+		dstb_node_error(node, mio.status, "writing for resync");
+	return blk_status_to_errno(mio.status);
 }
 
 /**
@@ -81,7 +81,7 @@ void dstb_sync_begin(struct dstb_sync *sync)
 	spin_lock_irq(&sync->set->lock);
 	for (i = 0; i < sync->set->nr_data; i++)
 		sync->gens[i] = sync->set->nodes[i]->sync.gen;
-	sync->doubts = sync->dirty->doubts;
+	sync->doubts = sync->wi->doubts;
 	spin_unlock_irq(&sync->set->lock);
 }
 
@@ -100,7 +100,7 @@ bool dstb_sync_holds(const struct dstb_sync *sync)
 	for (i = 0; i < sync->set->nr_data; i++)
 		if (READ_ONCE(sync->set->nodes[i]->sync.gen) != sync->gens[i])
 			return false;
-	return READ_ONCE(sync->dirty->doubts) == sync->doubts;
+	return READ_ONCE(sync->wi->doubts) == sync->doubts;
 }
 
 /**

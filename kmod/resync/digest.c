@@ -18,29 +18,30 @@
 #include "node/meta_io.h"
 #include "resync/resync.h"
 
-#define PIECES	DSTB_RAW_DIGESTS
-#define PIECE	(DSTB_RAW_SECTORS / PIECES) /* sectors: so much is copied for one that differs */
+#define PIECES	DSTB_META_IO_DIGESTS
+/* sectors: so much is copied for one that differs */
+#define PIECE	(DSTB_META_IO_SECTORS / PIECES)
 
 /**
- * struct sums_page - digests of a run; a page, for none of them may cross one
+ * struct digest_page - digests of a run; a page, for none of them may cross one
  * @from:	of the copy that is believed
  * @to:		of another
  */
-struct sums_page {
+struct digest_page {
 	u8 from[PIECES][DST_WIRE_DIGEST_BYTES];
 	u8 to[PIECES][DST_WIRE_DIGEST_BYTES];
 };
 
 /**
- * struct dstb_sums - what comparing digests needs
- * @raws:	asks for those of a run, all at once
+ * struct dstb_sync_digest - what comparing digests needs
+ * @mios:	asks for those of a run, all at once
  * @page:	they go there
  * @have:	a bit for each piece: its data is in dstb_sync.from
  * @gen:	of the node of the copy that is believed, when its digests were asked for
  */
-struct dstb_sums {
-	struct dstb_raw raws[PIECES];
-	struct sums_page *page;
+struct dstb_sync_digest {
+	struct dstb_meta_io mios[PIECES];
+	struct digest_page *page;
 	u32 have;
 	u32 gen;
 };
@@ -73,21 +74,21 @@ static int ask(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_s
 	       u8 (*digests)[DST_WIRE_DIGEST_BYTES])
 {
 	struct dstb_node *node = sync->set->nodes[leg->node];
-	struct dstb_raw *raws = sync->sums->raws;
+	struct dstb_meta_io *mios = sync->digest->mios;
 	u32 nr = DIV_ROUND_UP(nr_sectors, PIECE), i;
 
 	if (is_local(node))
 		return -EOPNOTSUPP;
 	for (i = 0; i < nr; i++)
-		raws[i] = (struct dstb_raw) {
+		mios[i] = (struct dstb_meta_io) {
 			.node = node, .op = REQ_OP_READ, .digest = true,
 			.sector = leg->sector + i * PIECE, .nr_sectors = piece_len(nr_sectors, i),
 			.buf = digests[i],
 		};
-	dstb_raw_run(sync->set, raws, nr);
+	dstb_meta_io_run(sync->set, mios, nr);
 	for (i = 0; i < nr; i++)
-		if (raws[i].status)
-			return blk_status_to_errno(raws[i].status);
+		if (mios[i].status)
+			return blk_status_to_errno(mios[i].status);
 	return 0;
 }
 
@@ -111,7 +112,7 @@ static void make(const void *buf, u32 nr_sectors, u8 (*digests)[DST_WIRE_DIGEST_
  */
 static bool source_stayed(struct dstb_sync *sync, const struct dstb_leg_addr *leg)
 {
-	return node_gen(sync, leg->node) == sync->sums->gen;
+	return node_gen(sync, leg->node) == sync->digest->gen;
 }
 
 /* The digests of a run on the copy that is believed. */
@@ -119,20 +120,20 @@ static int digest_source(struct dstb_sync *sync, const struct dstb_leg_addr *leg
 			 u32 nr)
 {
 	const struct dstb_node *node = sync->set->nodes[leg->node];
-	struct dstb_sums *sums = sync->sums;
+	struct dstb_sync_digest *digest = sync->digest;
 	int err;
 
-	sums->have = 0;
-	sums->gen = node_gen(sync, leg->node);
+	digest->have = 0;
+	digest->gen = node_gen(sync, leg->node);
 	/* With this gen: source_of() has looked before. */
 	if (!READ_ONCE(node->ready) || !dstb_node_has(node, nr))
 		return -EAGAIN;
-	if (ask(sync, leg, nr_sectors, sums->page->from)) {
+	if (ask(sync, leg, nr_sectors, digest->page->from)) {
 		err = dstb_sync_read(sync->set, leg, 0, nr_sectors, sync->from);
 		if (err)
 			return err;
-		sums->have = ~0U;
-		make(sync->from, nr_sectors, sums->page->from);
+		digest->have = ~0U;
+		make(sync->from, nr_sectors, digest->page->from);
 	}
 	return source_stayed(sync, leg) ? 0 : -EAGAIN;
 }
@@ -147,10 +148,10 @@ static int digest_lacking(struct dstb_sync *sync, const struct dstb_leg_addr *le
 	int err;
 
 	if (!is_local(node))
-		return ask(sync, leg, nr_sectors, sync->sums->page->to);
-	err = dstb_raw_one(node, REQ_OP_READ, false, leg->sector, nr_sectors, sync->to);
+		return ask(sync, leg, nr_sectors, sync->digest->page->to);
+	err = dstb_meta_io_one(node, REQ_OP_READ, false, leg->sector, nr_sectors, sync->to);
 	if (!err)
-		make(sync->to, nr_sectors, sync->sums->page->to);
+		make(sync->to, nr_sectors, sync->digest->page->to);
 	return err;
 }
 
@@ -159,11 +160,11 @@ static int digest_other(struct dstb_sync *sync, const struct dstb_leg_addr *leg,
 {
 	int err;
 
-	if (!ask(sync, leg, nr_sectors, sync->sums->page->to))
+	if (!ask(sync, leg, nr_sectors, sync->digest->page->to))
 		return 0;
 	err = dstb_sync_read(sync->set, leg, 0, nr_sectors, sync->to);
 	if (!err)
-		make(sync->to, nr_sectors, sync->sums->page->to);
+		make(sync->to, nr_sectors, sync->digest->page->to);
 	return err;
 }
 
@@ -175,12 +176,12 @@ static u32 all_pieces(u32 nr_sectors)
 }
 
 /* A bit for each piece whose digests differ. */
-static u32 compare(const struct dstb_sums *sums, u32 nr_sectors)
+static u32 compare(const struct dstb_sync_digest *digest, u32 nr_sectors)
 {
 	u32 nr = DIV_ROUND_UP(nr_sectors, PIECE), differ = 0, i;
 
 	for (i = 0; i < nr; i++)
-		if (memcmp(sums->page->from[i], sums->page->to[i], DST_WIRE_DIGEST_BYTES))
+		if (memcmp(digest->page->from[i], digest->page->to[i], DST_WIRE_DIGEST_BYTES))
 			differ |= BIT(i);
 	return differ;
 }
@@ -220,7 +221,7 @@ static struct dstb_leg_addr moved(const struct dstb_leg_addr *leg, u32 sectors)
 static int fetch(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
 		 u32 pieces)
 {
-	u32 missing = pieces & ~sync->sums->have, len, at;
+	u32 missing = pieces & ~sync->digest->have, len, at;
 	int err;
 
 	if (!missing)
@@ -233,7 +234,7 @@ static int fetch(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr
 	}
 	if (!source_stayed(sync, leg))
 		return -EAGAIN;
-	sync->sums->have |= pieces;
+	sync->digest->have |= pieces;
 	return 0;
 }
 
@@ -268,7 +269,7 @@ static int run_leg(struct dstb_sync *sync, const struct dstb_leg_addr *from,
 		err = digest_other(sync, leg, nr_sectors);
 	if (err && !lacks)
 		return err;
-	differ = err ? all_pieces(nr_sectors) : compare(sync->sums, nr_sectors);
+	differ = err ? all_pieces(nr_sectors) : compare(sync->digest, nr_sectors);
 	err = fetch(sync, from, nr_sectors, differ);
 	if (err)
 		return err;
@@ -280,9 +281,9 @@ static int run_leg(struct dstb_sync *sync, const struct dstb_leg_addr *from,
 }
 
 /**
- * dstb_sums_run() - make a run the same on its copies, by copying what differs
- * @sync:	the volume's, with sums; its buffers are used
- * @place:	where the run is, DSTB_RAW_SECTORS at most
+ * dstb_sync_digest_run() - make a run the same on its copies, by copying what differs
+ * @sync:	the volume's, with digests; its buffers are used
+ * @place:	where the run is, DSTB_META_IO_SECTORS at most
  * @from:	the leg that is believed
  * @nr:		the region that it is in
  * @all:	on every copy; else on those that lack the region
@@ -290,10 +291,10 @@ static int run_leg(struct dstb_sync *sync, const struct dstb_leg_addr *from,
  * Nodes that could not be written are marked in sync->wrong.
  * Context: process, may sleep; the region is locked, from the worker of resync.
  * Return: 0; -EAGAIN when it is to be tried again later; -EIO when a copy can't be read, and is to
- * be mended: dstb_mend_read().
+ * be repaired: dstb_repair_read().
  */
-int dstb_sums_run(struct dstb_sync *sync, const struct dstb_placement *place, u32 from, u32 nr,
-		  bool all)
+int dstb_sync_digest_run(struct dstb_sync *sync, const struct dstb_placement *place, u32 from,
+			 u32 nr, bool all)
 {
 	const struct dstb_leg_addr *source = &place->legs[from];
 	bool begun = false;
@@ -305,7 +306,8 @@ int dstb_sums_run(struct dstb_sync *sync, const struct dstb_placement *place, u3
 		const struct dstb_node *node = sync->set->nodes[leg->node];
 		bool lacks = dstb_sync_lacks(node, nr);
 
-		if (i == from || READ_ONCE(node->part) == DSTB_DATA_OUTDATED || (!all && !lacks))
+		if (i == from || READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED ||
+		    (!all && !lacks))
 			continue;
 		if (!begun)
 			err = digest_source(sync, source, place->nr_sectors, nr);
@@ -323,35 +325,35 @@ int dstb_sums_run(struct dstb_sync *sync, const struct dstb_placement *place, u3
 /* ---- life ---- */
 
 /**
- * dstb_sums_alloc() - make what comparing digests needs
+ * dstb_sync_digest_alloc() - make what comparing digests needs
  *
  * Context: process, may sleep.
- * Return: it, for dstb_sums_free(); or NULL.
+ * Return: it, for dstb_sync_digest_free(); or NULL.
  */
-struct dstb_sums *dstb_sums_alloc(void)
+struct dstb_sync_digest *dstb_sync_digest_alloc(void)
 {
-	struct dstb_sums *sums = kzalloc(sizeof(*sums), GFP_KERNEL);
+	struct dstb_sync_digest *digest = kzalloc(sizeof(*digest), GFP_KERNEL);
 
-	BUILD_BUG_ON(sizeof(struct sums_page) > PAGE_SIZE);
-	if (!sums)
+	BUILD_BUG_ON(sizeof(struct digest_page) > PAGE_SIZE);
+	if (!digest)
 		return NULL;
-	sums->page = (void *)get_zeroed_page(GFP_KERNEL);
-	if (sums->page)
-		return sums;
-	kfree(sums);
+	digest->page = (void *)get_zeroed_page(GFP_KERNEL);
+	if (digest->page)
+		return digest;
+	kfree(digest);
 	return NULL;
 }
 
 /**
- * dstb_sums_free() - the reverse of dstb_sums_alloc()
- * @sums:	what it returned
+ * dstb_sync_digest_free() - the reverse of dstb_sync_digest_alloc()
+ * @digest:	what it returned
  *
  * Context: process.
  */
-void dstb_sums_free(struct dstb_sums *sums)
+void dstb_sync_digest_free(struct dstb_sync_digest *digest)
 {
-	if (!sums)
+	if (!digest)
 		return;
-	free_page((unsigned long)sums->page);
-	kfree(sums);
+	free_page((unsigned long)digest->page);
+	kfree(digest);
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Mending: what can't be read from one copy is taken from another, and written where it can't be
+ * Repair: what can't be read from one copy is taken from another, and written where it can't be
  * read. That is how resync and scrub read, and it is done after a request's read has failed on one
  * copy, and gone on to the next.
  *
@@ -25,9 +25,9 @@
  * @leg:	which copy
  * @sector:	its first sector, in the volume
  * @nr:		the region that it is in
- * @mend:	what can't be read is to be written there
+ * @repair:	what can't be read is to be written there
  * @whole:	as if none of it could be read; sync->to is not in use
- * @mended:	sectors that were
+ * @repaired:	sectors that were
  */
 struct damage {
 	struct dstb_sync *sync;
@@ -35,9 +35,9 @@ struct damage {
 	u32 leg;
 	u64 sector;
 	u32 nr;
-	bool mend;
+	bool repair;
 	bool whole;
-	u32 mended;
+	u32 repaired;
 };
 
 static struct dstb_node *node_of(const struct damage *d, u32 leg)
@@ -52,7 +52,7 @@ static int read_part(const struct damage *d, u32 leg, u32 at, u32 len, void *buf
 
 static bool may_differ(const struct dstb_sync *sync, u64 sector)
 {
-	return test_bit(dstb_dirty_region(sync->dirty, sector), sync->dirty->unclean);
+	return test_bit(dstb_write_intent_region(sync->wi, sector), sync->wi->unclean);
 }
 
 /* Returns 0; -EIO when no other copy can be read there; -EAGAIN when one that has it is lost. */
@@ -87,7 +87,7 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	void *again = len > PART ? d->sync->to : d->sync->part;
 	int err;
 
-	err = dstb_raw_one(node, REQ_OP_WRITE, false, leg->sector + at, len, buf);
+	err = dstb_meta_io_one(node, REQ_OP_WRITE, false, leg->sector + at, len, buf);
 	if (err == -ENOLINK || err == -ENOMEM)
 		return -EAGAIN;
 	if (!err)
@@ -98,14 +98,14 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 		dstb_node_failed(node, "a read failed and could not be repaired");
 		return -EAGAIN;
 	}
-	d->mended += len;
+	d->repaired += len;
 	return 0;
 }
 
 /*
  * Reads it, part by part. A disk may take its time for each that it can't read: so what is left
- * when others have waited for long is for the next time, and what is not mended is tried once only.
- * Returns 0, -EIO or -EAGAIN, as read_other().
+ * when others have waited for long is for the next time, and what is not repaired is tried once
+ * only. Returns 0, -EIO or -EAGAIN, as read_other().
  */
 static int read_parts(struct damage *d, void *buf)
 {
@@ -117,16 +117,16 @@ static int read_parts(struct damage *d, void *buf)
 	for (at = 0; at < nr_sectors && !err; at += len) {
 		void *part = buf + (at << SECTOR_SHIFT);
 
-		if (READ_ONCE(d->sync->stop) || (d->mended && time_after(jiffies, end)))
+		if (READ_ONCE(d->sync->stop) || (d->repaired && time_after(jiffies, end)))
 			return -EAGAIN;
 		len = min(nr_sectors - at, PART);
 		err = other ? -EIO : read_part(d, d->leg, at, len, part);
 		if (err != -EIO)
 			continue;
 		err = read_other(d, at, len, part);
-		if (!err && d->mend)
+		if (!err && d->repair)
 			err = write_back(d, at, len, part);
-		other = !d->mend;
+		other = !d->repair;
 	}
 	return err;
 }
@@ -142,19 +142,20 @@ static int read_damaged(struct damage *d, void *buf)
 	struct dstb_sync *sync = d->sync;
 	int err = d->whole ? replace_all(d, buf) : read_parts(d, buf);
 
-	if (!d->mended)
+	if (!d->repaired)
 		return err;
 	spin_lock_irq(&sync->lock);
 	sync->status.repaired++;
 	spin_unlock_irq(&sync->lock);
 	pr_info_ratelimited("volume %s: node %u: %u sectors at sector %llu were repaired from another copy\n",
-			    sync->set->client.name, d->place->legs[d->leg].node, d->mended,
+			    sync->set->client.name, d->place->legs[d->leg].node, d->repaired,
 			    d->sector);
 	return err;
 }
 
 /* Where copies may differ nobody is asked: they must not be read in turns (R3). */
-static bool is_to_mend(struct dstb_sync *sync, struct dstb_node *node, u64 sector, u32 nr_sectors)
+static bool should_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector,
+			  u32 nr_sectors)
 {
 	struct dstb_io_error question = {
 		.error = DSTB_ERROR_READ, .sector = sector, .nr_sectors = nr_sectors,
@@ -170,21 +171,21 @@ static bool is_to_mend(struct dstb_sync *sync, struct dstb_node *node, u64 secto
 }
 
 /**
- * dstb_mend_read() - read a run from a copy; what can't be read there comes from another
+ * dstb_repair_read() - read a run from a copy; what can't be read there comes from another
  * @sync:	the worker; dstb_sync_begin() was called, the region is locked
- * @place:	where the run is, DSTB_RAW_SECTORS at most
+ * @place:	where the run is, DSTB_META_IO_SECTORS at most
  * @leg:	which copy
  * @sector:	its first sector, in the volume
  * @nr:		the region that it is in
- * @buf:	where to, as for dstb_raw_one()
+ * @buf:	where to, as for dstb_meta_io_one()
  *
- * It is mended there, unless the policy wants it otherwise. A node that can't be mended has failed,
- * if there is another one.
+ * It is repaired there, unless the policy wants it otherwise. A node that can't be repaired has
+ * failed, if there is another one.
  * Context: process, may sleep.
  * Return: 0; -EIO when no copy that is there can be read; -EAGAIN when it is to be tried again.
  */
-int dstb_mend_read(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg, u64 sector,
-		   u32 nr, void *buf)
+int dstb_repair_read(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
+		     u64 sector, u32 nr, void *buf)
 {
 	struct damage damage = {
 		.sync = sync, .place = place, .leg = leg, .sector = sector, .nr = nr,
@@ -195,7 +196,7 @@ int dstb_mend_read(struct dstb_sync *sync, const struct dstb_placement *place, u
 	if (err != -EIO)
 		return err;
 	atomic64_inc(&node->stats.errors);
-	damage.mend = is_to_mend(sync, node, sector, place->nr_sectors);
+	damage.repair = should_repair(sync, node, sector, place->nr_sectors);
 	return READ_ONCE(node->ready) ? read_damaged(&damage, buf) : -EAGAIN;
 }
 
@@ -205,11 +206,11 @@ int dstb_mend_read(struct dstb_sync *sync, const struct dstb_placement *place, u
  * Where copies may differ, all of the request has been read from another one, and must be what is
  * read from here, too (R3); unless this one may alone have what was acknowledged.
  */
-static int mend_run(struct dstb_sync *sync, const struct dstb_placement *place,
-		    const struct dstb_node *node, u64 sector, u32 nr)
+static int repair_run(struct dstb_sync *sync, const struct dstb_placement *place,
+		      const struct dstb_node *node, u64 sector, u32 nr)
 {
 	struct damage damage = {
-		.sync = sync, .place = place, .sector = sector, .nr = nr, .mend = true,
+		.sync = sync, .place = place, .sector = sector, .nr = nr, .repair = true,
 		.whole = may_differ(sync, sector) && !READ_ONCE(sync->set->core->one_source),
 	};
 	int err;
@@ -225,21 +226,21 @@ static int mend_run(struct dstb_sync *sync, const struct dstb_placement *place,
 	return err;
 }
 
-static void mend(struct dstb_sync *sync, const struct dstb_repair *repair)
+static void repair_one(struct dstb_sync *sync, const struct dstb_repair *repair)
 {
-	u32 nr = dstb_dirty_region(sync->dirty, repair->sector);
+	u32 nr = dstb_write_intent_region(sync->wi, repair->sector);
 	/* Whole blocks of the medium: to write a part of one it would have to be read. */
 	u64 sector = round_down(repair->sector, PART);
 	u64 end = min_t(u64, round_up(repair->sector + repair->nr_sectors, PART),
 			sync->set->map.layout.capacity);
 	/* A target may have granted less than a MiB. */
-	u32 longest = min_not_zero(sync->set->max_sectors, DSTB_RAW_SECTORS);
+	u32 longest = min_not_zero(sync->set->max_sectors, DSTB_META_IO_SECTORS);
 	struct dstb_placement place;
 	int err = 0;
 
-	if (!is_to_mend(sync, repair->node, repair->sector, repair->nr_sectors))
+	if (!should_repair(sync, repair->node, repair->sector, repair->nr_sectors))
 		return;
-	if (!dstb_dirty_lock(sync->dirty, nr, &sync->stop)) {
+	if (!dstb_write_intent_lock(sync->wi, nr, &sync->stop)) {
 		/* Later: dstb_resync_go_on(). */
 		dstb_resync_repair(sync, repair->node, repair->sector, repair->nr_sectors);
 		return;
@@ -247,17 +248,17 @@ static void mend(struct dstb_sync *sync, const struct dstb_repair *repair)
 	/* What nobody has just now: whoever reads there next asks again. */
 	for (; sector < end && !err; sector += place.nr_sectors)
 		err = dstb_place(&sync->set->map, sector, min_t(u64, end - sector, longest),
-				 &place) ?: mend_run(sync, &place, repair->node, sector, nr);
-	dstb_dirty_unlock(sync->dirty, nr);
+				 &place) ?: repair_run(sync, &place, repair->node, sector, nr);
+	dstb_write_intent_unlock(sync->wi, nr);
 }
 
 /**
- * dstb_mend_all() - mend what dstb_resync_repair() was asked for
+ * dstb_repair_all() - repair what dstb_resync_repair() was asked for
  * @sync:	the worker
  *
  * Context: process, may sleep.
  */
-void dstb_mend_all(struct dstb_sync *sync)
+void dstb_repair_all(struct dstb_sync *sync)
 {
 	struct dstb_repair repair;
 
@@ -272,12 +273,12 @@ void dstb_mend_all(struct dstb_sync *sync)
 		memmove(sync->repairs, sync->repairs + 1,
 			sync->nr_repairs * sizeof(sync->repairs[0]));
 		spin_unlock_irq(&sync->lock);
-		mend(sync, &repair);
+		repair_one(sync, &repair);
 	}
 }
 
 /**
- * dstb_resync_repair() - a read failed on a node: have it mended from another copy
+ * dstb_resync_repair() - a read failed on a node: have it repaired from another copy
  * @sync:	the resync of the volume
  * @node:	the node
  * @sector:	first sector, in the volume
@@ -307,7 +308,7 @@ bool dstb_resync_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sect
 }
 
 /**
- * dstb_resync_forget() - nothing is mended any more on a node that has gone
+ * dstb_resync_forget() - nothing is repaired any more on a node that has gone
  * @sync:	the resync of the volume, its resync is stopped
  * @gone:	the node; there are no requests
  *

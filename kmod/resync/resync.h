@@ -15,7 +15,7 @@
  * @skipped:	of these, sectors of which not every copy was compared
  * @total:	sectors that it looks at; 0: none has run
  * @errors:	sectors that differed
- * @repaired:	reads that were mended from another copy
+ * @repaired:	reads that were repaired from another copy
  */
 struct dstb_scrub_status {
 	u64 done;
@@ -25,7 +25,7 @@ struct dstb_scrub_status {
 	u64 repaired;
 };
 
-struct dstb_sums;
+struct dstb_sync_digest;
 
 #define DSTB_MAX_REPAIRS	32
 
@@ -54,36 +54,36 @@ struct dstb_sync_ops {
 /**
  * struct dstb_sync - the worker of a volume
  * @set:	its nodes
- * @dirty:	its bitmap
+ * @wi:		its bitmap
  * @ops:	gets the news
  * @wq:		for @work
  * @work:	does it all
  * @stop:	no more
  * @from:	a region's data, of the copy that is believed
  * @to:		that of another, to compare. Both exist only while @work runs
- * @part:	a page, of what was mended
+ * @part:	a page, of what was repaired
  * @cursor:	the next region to look at
  * @unreadable:	one before it can't be read from any copy
  * @seen_from:	jiffies from when on regions that were read come first
  * @seen_after:	where to look for the next one: after the last that could not be copied
  * @asked:	what requests() said when the policy was asked last
  * @gens:	of the nodes, when the region at hand was begun
- * @doubts:	of dirty tracking, likewise
+ * @doubts:	of the write-intent bitmap, likewise
  * @wrong:	a bit for each node that did not get all of it
  * @same:	of each node: sectors of it that needed no copy
- * @sums:	for comparing digests; NULL: the volume does not
+ * @digest:	for comparing digests; NULL: the volume does not
  * @lock:	protects the rest
- * @repairs:	reads to mend, oldest first
+ * @repairs:	reads to repair, oldest first
  * @nr_repairs:	how many
  * @scrub:	a scrub is to go on
- * @mend:	it makes different copies the same
+ * @repair:	it makes different copies the same
  * @scrub_next:	its next region
  * @scrub_missed: not every copy of the present one was there
  * @status:	how it is getting on
  */
 struct dstb_sync {
 	struct dstb_node_set *set;
-	struct dstb_dirty *dirty;
+	struct dstb_write_intent *wi;
 	const struct dstb_sync_ops *ops;
 	struct workqueue_struct *wq;
 	struct delayed_work work;
@@ -100,12 +100,12 @@ struct dstb_sync {
 	u32 doubts;
 	DECLARE_BITMAP(wrong, DSTB_MAX_NODES);
 	u64 same[DSTB_MAX_NODES];
-	struct dstb_sums *sums;
+	struct dstb_sync_digest *digest;
 	spinlock_t lock; /* protects repairs, scrub */
 	struct dstb_repair repairs[DSTB_MAX_REPAIRS];
 	u32 nr_repairs;
 	bool scrub;
-	bool mend;
+	bool repair;
 	u32 scrub_next;
 	bool scrub_missed;
 	struct dstb_scrub_status status;
@@ -122,15 +122,15 @@ bool dstb_sync_holds(const struct dstb_sync *sync);
 void dstb_resync_kick(struct dstb_sync *sync);
 
 /* digest.c */
-int dstb_sums_run(struct dstb_sync *sync, const struct dstb_placement *place, u32 from, u32 nr,
-		  bool all);
-struct dstb_sums *dstb_sums_alloc(void);
-void dstb_sums_free(struct dstb_sums *sums);
+int dstb_sync_digest_run(struct dstb_sync *sync, const struct dstb_placement *place, u32 from,
+			 u32 nr, bool all);
+struct dstb_sync_digest *dstb_sync_digest_alloc(void);
+void dstb_sync_digest_free(struct dstb_sync_digest *digest);
 
 /* repair.c */
-int dstb_mend_read(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg, u64 sector,
-		   u32 nr, void *buf);
-void dstb_mend_all(struct dstb_sync *sync);
+int dstb_repair_read(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
+		     u64 sector, u32 nr, void *buf);
+void dstb_repair_all(struct dstb_sync *sync);
 bool dstb_resync_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector, u32 nr_sectors);
 void dstb_resync_forget(struct dstb_sync *sync, const struct dstb_node *gone);
 
@@ -140,7 +140,7 @@ void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status
 void dstb_resync_stop(struct dstb_sync *sync);
 int dstb_resync_pause(struct dstb_sync *sync, u32 ms);
 void dstb_resync_go_on(struct dstb_sync *sync);
-int dstb_resync_init(struct dstb_sync **syncp, struct dstb_dirty *dirty,
+int dstb_resync_init(struct dstb_sync **syncp, struct dstb_write_intent *wi,
 		     const struct dstb_sync_ops *ops);
 void dstb_resync_exit(struct dstb_sync *sync);
 

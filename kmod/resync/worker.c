@@ -20,7 +20,7 @@
 #include "policy/recovery.h"
 #include "resync/resync.h"
 
-#define BUF_BYTES	(DSTB_RAW_SECTORS << SECTOR_SHIFT)
+#define BUF_BYTES	(DSTB_META_IO_SECTORS << SECTOR_SHIFT)
 #define PAUSE_MAX_MS	200	/* a region at least so often, however busy the volume is */
 #define REST_MS		50U	/* then whether to go on is looked at */
 #define STOP_MS		20	/* until it is looked whether the worker has stopped */
@@ -70,11 +70,12 @@ static void differs(struct dstb_sync *sync, const struct dstb_placement *place, 
 }
 
 /*
- * @all: every copy is compared, those that differ are written if @mend. Else those are written that
+ * @all: every copy is compared, those that differ are written if @repair. Else those are written
+ *		that
  * lack the region.
  */
 static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, u64 sector, u32 nr,
-		    bool all, bool mend, bool scrub)
+		    bool all, bool repair, bool scrub)
 {
 	int from = source_of(sync->set, place, nr, all), err;
 	u32 i;
@@ -82,12 +83,12 @@ static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, 
 	if (from < 0)
 		return -EAGAIN;
 	/* A scrub says which sectors differ: it looks at the data. */
-	if (sync->sums && !scrub) {
-		err = dstb_sums_run(sync, place, from, nr, all);
+	if (sync->digest && !scrub) {
+		err = dstb_sync_digest_run(sync, place, from, nr, all);
 		if (err != -EIO)
 			return err;
 	}
-	err = dstb_mend_read(sync, place, from, sector, nr, sync->from);
+	err = dstb_repair_read(sync, place, from, sector, nr, sync->from);
 	if (err)
 		return err;
 	if (!dstb_sync_holds(sync))
@@ -99,19 +100,19 @@ static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, 
 
 		if (i == from || (!all && !lacks))
 			continue;
-		if (READ_ONCE(node->part) == DSTB_DATA_OUTDATED) {
+		if (READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED) {
 			sync->scrub_missed = true;
 			continue;
 		}
 		if (!lacks) {
-			err = dstb_mend_read(sync, place, i, sector, nr, sync->to);
+			err = dstb_repair_read(sync, place, i, sector, nr, sync->to);
 			if (err)
 				return err;
 			if (!memcmp(sync->from, sync->to, place->nr_sectors << SECTOR_SHIFT))
 				continue;
 			if (scrub)
 				differs(sync, place, i, sector);
-			if (!mend)
+			if (!repair)
 				continue;
 		}
 		if (dstb_sync_write(sync->set, leg, place->nr_sectors, sync->from, scrub)) {
@@ -123,12 +124,12 @@ static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, 
 	return 0;
 }
 
-static int sync_runs(struct dstb_sync *sync, u32 nr, bool all, bool mend, bool scrub)
+static int sync_runs(struct dstb_sync *sync, u32 nr, bool all, bool repair, bool scrub)
 {
-	u64 sector = (u64)nr << sync->dirty->shift;
-	u64 end = min(sector + (1ULL << sync->dirty->shift), sync->set->map.layout.capacity);
+	u64 sector = (u64)nr << sync->wi->shift;
+	u64 end = min(sector + (1ULL << sync->wi->shift), sync->set->map.layout.capacity);
 	/* No longer than what every node takes: a target may have granted less than a MiB. */
-	u32 longest = min_not_zero(sync->set->max_sectors, DSTB_RAW_SECTORS);
+	u32 longest = min_not_zero(sync->set->max_sectors, DSTB_META_IO_SECTORS);
 	struct dstb_placement place;
 	int err;
 
@@ -139,7 +140,7 @@ static int sync_runs(struct dstb_sync *sync, u32 nr, bool all, bool mend, bool s
 				 &place);
 		if (err)
 			return -EAGAIN;
-		err = sync_run(sync, &place, sector, nr, all, mend, scrub);
+		err = sync_run(sync, &place, sector, nr, all, repair, scrub);
 		/* Nobody can read it: a scrub goes on, what is to be copied is tried again. */
 		if (err == -EIO && scrub)
 			sync->scrub_missed = true;
@@ -166,15 +167,15 @@ static void end_region(struct dstb_sync *sync, u32 nr, bool unclean)
 		struct dstb_node *node = sync->set->nodes[i];
 
 		/* What one lacks that is just coming in is being found out. */
-		if (node->part != DSTB_DATA_SYNCING || !node->ready || test_bit(i, sync->wrong) ||
-		    !test_bit(nr, node->sync.lacks))
+		if (node->data_state != DSTB_DATA_SYNCING || !node->ready ||
+		    test_bit(i, sync->wrong) || !test_bit(nr, node->sync.lacks))
 			continue;
 		clear_bit(nr, node->sync.lacks);
 		node->sync.done++;
 		WRITE_ONCE(node->sync.same, node->sync.same + sync->same[i]);
 	}
 	if (same && unclean)
-		clear_bit(nr, sync->dirty->unclean);
+		clear_bit(nr, sync->wi->unclean);
 	spin_unlock_irq(&sync->set->lock);
 }
 
@@ -194,10 +195,10 @@ static int sync_region(struct dstb_sync *sync, u32 nr)
 	int err;
 
 	dstb_sync_begin(sync);
-	if (!dstb_dirty_lock(sync->dirty, nr, &sync->stop))
+	if (!dstb_write_intent_lock(sync->wi, nr, &sync->stop))
 		return -ESHUTDOWN;
 	/* With the lock: the last write in it may have failed, and put its node out. */
-	unclean = test_bit(nr, sync->dirty->unclean);
+	unclean = test_bit(nr, sync->wi->unclean);
 	if (unclean && !may_equalize(sync->set)) {
 		dstb_nodes_kick_commit(sync->set);
 		err = -EAGAIN;
@@ -208,7 +209,7 @@ static int sync_region(struct dstb_sync *sync, u32 nr)
 		dstb_fault_wait(&sync->set->faults, &sync->set->faults.region_ms);
 		end_region(sync, nr, unclean);
 	}
-	dstb_dirty_unlock(sync->dirty, nr);
+	dstb_write_intent_unlock(sync->wi, nr);
 	return err;
 }
 
@@ -218,10 +219,10 @@ static int scrub_region(struct dstb_sync *sync, u32 nr)
 
 	dstb_sync_begin(sync);
 	sync->scrub_missed = false;
-	if (!dstb_dirty_lock(sync->dirty, nr, &sync->stop))
+	if (!dstb_write_intent_lock(sync->wi, nr, &sync->stop))
 		return -ESHUTDOWN;
-	err = sync_runs(sync, nr, true, READ_ONCE(sync->mend), true);
-	dstb_dirty_unlock(sync->dirty, nr);
+	err = sync_runs(sync, nr, true, READ_ONCE(sync->repair), true);
+	dstb_write_intent_unlock(sync->wi, nr);
 	return err;
 }
 
@@ -230,14 +231,14 @@ static int scrub_region(struct dstb_sync *sync, u32 nr)
 /* Returns the first region from @from on that needs a resync, or nr_regions. */
 static u32 next_lacked(const struct dstb_sync *sync, u32 from)
 {
-	const struct dstb_dirty *dirty = sync->dirty;
-	u32 next = dirty->nr_regions, i;
+	const struct dstb_write_intent *wi = sync->wi;
+	u32 next = wi->nr_regions, i;
 
-	next = find_next_bit(dirty->unclean, next, from);
+	next = find_next_bit(wi->unclean, next, from);
 	for (i = 0; i < sync->set->nr_data; i++) {
 		const struct dstb_node *node = sync->set->nodes[i];
 
-		if (READ_ONCE(node->part) == DSTB_DATA_SYNCING && READ_ONCE(node->ready))
+		if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING && READ_ONCE(node->ready))
 			next = min_t(u32, next, find_next_bit(node->sync.lacks, next, from));
 	}
 	return next;
@@ -246,14 +247,14 @@ static u32 next_lacked(const struct dstb_sync *sync, u32 from)
 /* What it was given is durable before the superblocks say that it has it. */
 static bool flush_node(struct dstb_node *node)
 {
-	struct dstb_raw raw = { .node = node, .op = REQ_OP_FLUSH };
+	struct dstb_meta_io mio = { .node = node, .op = REQ_OP_FLUSH };
 
 	if (!dstb_node_may_cache(node))
 		return true;
-	dstb_raw_run(node->set, &raw, 1);
-	if (raw.status)
-		dstb_node_error(node, raw.status, "a flush after resync");
-	return !raw.status;
+	dstb_meta_io_run(node->set, &mio, 1);
+	if (mio.status)
+		dstb_node_error(node, mio.status, "a flush after resync");
+	return !mio.status;
 }
 
 /* Nodes that have got everything are in sync. */
@@ -267,7 +268,7 @@ static void finish_nodes(struct dstb_sync *sync)
 	if (READ_ONCE(set->core->one_source)) {
 		/* Somebody may be making them differ: keep_first(). */
 		spin_lock_irq(&set->lock);
-		same = bitmap_empty(sync->dirty->unclean, sync->dirty->nr_regions);
+		same = bitmap_empty(sync->wi->unclean, sync->wi->nr_regions);
 		if (same)
 			WRITE_ONCE(set->core->one_source, false);
 		spin_unlock_irq(&set->lock);
@@ -277,8 +278,8 @@ static void finish_nodes(struct dstb_sync *sync)
 	for (i = 0; i < set->nr_data; i++) {
 		struct dstb_node *node = set->nodes[i];
 
-		if (READ_ONCE(node->part) == DSTB_DATA_SYNCING && READ_ONCE(node->ready) &&
-		    bitmap_empty(node->sync.lacks, sync->dirty->nr_regions) && flush_node(node))
+		if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING && READ_ONCE(node->ready) &&
+		    bitmap_empty(node->sync.lacks, sync->wi->nr_regions) && flush_node(node))
 			sync->ops->synced(node);
 	}
 }
@@ -321,8 +322,8 @@ static u32 ask_next(struct dstb_sync *sync, u32 next, u32 busy, u32 *pause_ms)
 {
 	struct dstb_resync_ctx ctx = {
 		.next = {
-			.region_sectors = 1ULL << sync->dirty->shift,
-			.nr_regions = sync->dirty->nr_regions,
+			.region_sectors = 1ULL << sync->wi->shift,
+			.nr_regions = sync->wi->nr_regions,
 			.nr_nodes = sync->set->nr_nodes,
 			.busy = busy,
 			.region = next,
@@ -372,15 +373,15 @@ static u32 choose_region(struct dstb_sync *sync, u32 next, bool ask, u32 *pause_
  */
 static u32 seen_region(const struct dstb_sync *sync)
 {
-	const struct dstb_dirty *dirty = sync->dirty;
-	u32 total = dirty->nr_regions, nr;
+	const struct dstb_write_intent *wi = sync->wi;
+	u32 total = wi->nr_regions, nr;
 
 	if (time_before(jiffies, sync->seen_from))
 		return total;
-	for_each_set_bit_wrap(nr, dirty->seen, total, sync->seen_after) {
-		if (test_bit(nr, dirty->unclean))
+	for_each_set_bit_wrap(nr, wi->seen, total, sync->seen_after) {
+		if (test_bit(nr, wi->unclean))
 			return nr;
-		clear_bit(nr, dirty->seen);
+		clear_bit(nr, wi->seen);
 	}
 	return total;
 }
@@ -391,7 +392,7 @@ static void seen_copied(struct dstb_sync *sync, u32 nr, bool failed, u64 began_n
 	u64 took_ms = div_u64(ktime_get_ns() - began_ns, NSEC_PER_MSEC);
 
 	if (!failed) {
-		clear_bit(nr, sync->dirty->seen);
+		clear_bit(nr, sync->wi->seen);
 		return;
 	}
 	sync->seen_from = jiffies + max_t(unsigned long, HZ, msecs_to_jiffies(8 * took_ms));
@@ -404,7 +405,7 @@ static void seen_copied(struct dstb_sync *sync, u32 nr, bool failed, u64 began_n
  */
 static int resync(struct dstb_sync *sync)
 {
-	u32 nr, pause_ms, skipped = 0, total = sync->dirty->nr_regions, seen, cursor;
+	u32 nr, pause_ms, skipped = 0, total = sync->wi->nr_regions, seen, cursor;
 	u64 before, began;
 	int err = 0, failed;
 
@@ -443,7 +444,7 @@ static int resync(struct dstb_sync *sync)
 			return -EAGAIN;
 		}
 		/* At most once a second: so much is copied again when it is interrupted. */
-		dstb_dirty_sweep(sync->dirty);
+		dstb_write_intent_sweep(sync->wi);
 		pace(sync, before, began, pause_ms);
 		/* Whoever asked for that has queued the work once more. */
 		if (READ_ONCE(sync->nr_repairs))
@@ -458,7 +459,7 @@ static int resync(struct dstb_sync *sync)
 static void scrubbed(struct dstb_sync *sync, u32 nr)
 {
 	struct dstb_scrub_status *status = &sync->status;
-	u64 end = min((u64)(nr + 1) << sync->dirty->shift, status->total);
+	u64 end = min((u64)(nr + 1) << sync->wi->shift, status->total);
 
 	spin_lock_irq(&sync->lock);
 	if (sync->scrub && sync->scrub_next == nr) {
@@ -476,7 +477,7 @@ static void scrub_ended(struct dstb_sync *sync)
 	const char *result = NULL;
 
 	spin_lock_irq(&sync->lock);
-	if (sync->scrub && sync->scrub_next >= sync->dirty->nr_regions) {
+	if (sync->scrub && sync->scrub_next >= sync->wi->nr_regions) {
 		WRITE_ONCE(sync->scrub, false);
 		result = status->errors ? "differs" : status->skipped ? "incomplete" : "same";
 	}
@@ -494,7 +495,7 @@ static int scrub(struct dstb_sync *sync, bool stuck)
 
 	while (READ_ONCE(sync->scrub) && !READ_ONCE(sync->stop)) {
 		nr = sync->scrub_next;
-		if (nr >= sync->dirty->nr_regions) {
+		if (nr >= sync->wi->nr_regions) {
 			scrub_ended(sync);
 			break;
 		}
@@ -506,7 +507,7 @@ static int scrub(struct dstb_sync *sync, bool stuck)
 		pace(sync, before, began, DSTB_RESYNC_PAUSE);
 		/* A scrub takes hours; what is known to be missing does not wait for it. */
 		if (READ_ONCE(sync->nr_repairs) || ((!stuck || time_after(jiffies, end)) &&
-						    next_lacked(sync, 0) < sync->dirty->nr_regions))
+						    next_lacked(sync, 0) < sync->wi->nr_regions))
 			return -EAGAIN;
 	}
 	return 0;
@@ -528,13 +529,13 @@ static void sync_work_fn(struct work_struct *work)
 	sync->from = __vmalloc(2 * BUF_BYTES, GFP_KERNEL | __GFP_NOWARN);
 	if (sync->from) {
 		sync->to = sync->from + BUF_BYTES;
-		dstb_mend_all(sync);
+		dstb_repair_all(sync);
 		err = resync(sync);
 		if (!err || err == -EIO)
 			err = scrub(sync, err) ?: err;
 		vfree(sync->from);
 	}
-	dstb_dirty_sweep(sync->dirty);
+	dstb_write_intent_sweep(sync->wi);
 	if (err && !READ_ONCE(sync->stop))
 		queue_delayed_work(sync->wq, &sync->work, RETRY);
 	memalloc_noio_restore(noio);
@@ -564,7 +565,7 @@ int dstb_resync_scrub(struct dstb_sync *sync, bool repair, bool end)
 	} else if (sync->scrub) {
 		err = -EALREADY;
 	} else {
-		sync->mend = repair;
+		sync->repair = repair;
 		sync->scrub_next = 0;
 		sync->status.done = 0;
 		sync->status.skipped = 0;
@@ -606,7 +607,7 @@ void dstb_resync_stop(struct dstb_sync *sync)
 	if (!sync)
 		return;
 	WRITE_ONCE(sync->stop, true);
-	wake_up_all(&sync->dirty->wait);
+	wake_up_all(&sync->wi->wait);
 	disable_delayed_work_sync(&sync->work);
 }
 
@@ -633,7 +634,7 @@ int dstb_resync_pause(struct dstb_sync *sync, u32 ms)
 	if (!sync)
 		return 0;
 	WRITE_ONCE(sync->stop, true);
-	wake_up_all(&sync->dirty->wait);
+	wake_up_all(&sync->wi->wait);
 	/* It does not begin any more: so once it is not running, that is the end. */
 	disable_delayed_work(&sync->work);
 	while (!err && work_busy(&sync->work.work) & WORK_BUSY_RUNNING) {
@@ -665,13 +666,13 @@ void dstb_resync_go_on(struct dstb_sync *sync)
 /**
  * dstb_resync_init() - prepare for resync
  * @syncp:	gets the worker
- * @dirty:	the bitmap of the volume
+ * @wi:		the bitmap of the volume
  * @ops:	gets the news
  *
  * Context: process, may sleep.
  * Return: 0 or -ENOMEM; dstb_resync_exit() either way.
  */
-int dstb_resync_init(struct dstb_sync **syncp, struct dstb_dirty *dirty,
+int dstb_resync_init(struct dstb_sync **syncp, struct dstb_write_intent *wi,
 		     const struct dstb_sync_ops *ops)
 {
 	struct dstb_sync *sync = kvzalloc(sizeof(*sync), GFP_KERNEL);
@@ -679,16 +680,16 @@ int dstb_resync_init(struct dstb_sync **syncp, struct dstb_dirty *dirty,
 	if (!sync)
 		return -ENOMEM;
 	*syncp = sync;
-	sync->set = dirty->set;
-	sync->dirty = dirty;
+	sync->set = wi->set;
+	sync->wi = wi;
 	sync->ops = ops;
 	sync->seen_from = jiffies;
 	spin_lock_init(&sync->lock);
 	INIT_DELAYED_WORK(&sync->work, sync_work_fn);
 	sync->part = (void *)__get_free_page(GFP_KERNEL);
 	if (sync->set->opts.checksum) {
-		sync->sums = dstb_sums_alloc();
-		if (!sync->sums)
+		sync->digest = dstb_sync_digest_alloc();
+		if (!sync->digest)
 			return -ENOMEM;
 	}
 	/* No rescuer: requests wait only for a resync that already has a worker. */
@@ -709,6 +710,6 @@ void dstb_resync_exit(struct dstb_sync *sync)
 	if (sync->wq)
 		destroy_workqueue(sync->wq);
 	free_page((unsigned long)sync->part);
-	dstb_sums_free(sync->sums);
+	dstb_sync_digest_free(sync->digest);
 	kvfree(sync);
 }

@@ -130,7 +130,7 @@ struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, 
 	if (!ls || !hello)
 		goto free;
 	claim_fill(&ls->claim, client, role, takeover);
-	client->fill_chain(client, hello);
+	client->fill_stacking(client, hello);
 	init_completion(&ls->kicked);
 	ls->leave = leave;
 	ls->arg = arg;

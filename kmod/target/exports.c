@@ -95,7 +95,7 @@ static u32 sessions_above(const struct dstb_export *exp, u8 chain[][16], u32 len
 
 	list_for_each_entry(sess, &exp->sessions, list)
 		for (i = 0; (sess->local || hearsay) && i < sess->chain_len; i++)
-			len = dstb_chain_add(chain, len, sess->chain[i]);
+			len = dstb_stacking_add(chain, len, sess->chain[i]);
 	return len;
 }
 
@@ -127,7 +127,7 @@ u32 dstb_export_above(u8 chain[][16], u32 len, bool hearsay)
 }
 
 /**
- * dstb_export_level() - the highest dstb_chain_level() of the exports that a volume uses
+ * dstb_export_level() - the highest dstb_stacking_level() of the exports that a volume uses
  * @volume:	its name. A volume of that name on another machine counts too, which is harmless
  *
  * Context: process, may sleep.
@@ -143,7 +143,7 @@ u32 dstb_export_level(const char *volume)
 	list_for_each_entry(exp, &dstb_exports, list)
 		list_for_each_entry(sess, &exp->sessions, list)
 			if (!strcmp(sess->info.volume, volume))
-				level = max(level, dstb_chain_level(exp->bdev));
+				level = max(level, dstb_stacking_level(exp->bdev));
 	return level;
 }
 

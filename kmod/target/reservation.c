@@ -290,7 +290,7 @@ static u32 check_export(const struct dstb_claim *claim, const struct dstb_export
 	if (claim->role == DST_WIRE_SHARED && !exp->config.shared)
 		return refuse(text, DST_WIRE_EBUSY,
 			      "export '%s' is not shared: it allows only one writer", name);
-	if (dstb_chain_loops(exp->bdev, hello, above, sizeof(above)))
+	if (dstb_stacking_loops(exp->bdev, hello, above, sizeof(above)))
 		return refuse(text, DST_WIRE_ELOOP,
 			      "export '%s' is stacked on volume '%s', which would then contain itself (a cycle)",
 			      name, above);

@@ -7,8 +7,8 @@
  * policy asked, memory taken. Then, for a moment, there are no requests (dstb_io_freeze()), no
  * resync, and nothing else on the meta_wq; nobody commands (control_lock), goes through the nodes
  * (nodes_lock) or decides who is out (the lock of the node set). In that moment the nodes, the
- * mapping and the table of the superblocks become others, and a new age with that table is
- * recorded. If that finds no quorum the volume is held until it does, as with any other age.
+ * mapping and the table of the superblocks become others, and a new generation with that table is
+ * recorded. If that finds no quorum the volume is held until it does, as with any other generation.
  *
  * The new node is let in after that, like one that was replaced: not before is anything on its
  * medium lost. A node that goes is put out and closed before that, as for a suspension; its memory
@@ -36,7 +36,7 @@
  * @fn:		what is to be done on the meta_wq
  * @vol:	the volume
  * @node:	the node
- * @slot:	its index
+ * @index:	its index
  * @add:	it comes
  * @overwrite:	although its medium is not blank
  * @draft:	the mapping then; NULL: it is a witness, and the mapping stays
@@ -49,7 +49,7 @@ struct change {
 	void (*fn)(struct change *c);
 	struct dstb_volume *vol;
 	struct dstb_node *node;
-	u32 slot;
+	u32 index;
 	bool add;
 	bool overwrite;
 	struct dstb_mapping *draft;
@@ -130,7 +130,7 @@ static int check_lost(const struct change *c)
 	for (i = 0; i < set->nr_data; i++) {
 		const struct dstb_node *node = set->nodes[i];
 
-		if (node == c->node || READ_ONCE(node->part) == DSTB_DATA_OUTDATED ||
+		if (node == c->node || READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED ||
 		    READ_ONCE(node->ready))
 			continue;
 		dstb_set_error_msg(c->extack,
@@ -163,7 +163,7 @@ static int draft_mapping(struct change *c)
 			.zone = node->config.zone,
 		};
 	}
-	c->draft = dstb_mapping_draft(&set->map, nodes, nr, c->slot, c->extack);
+	c->draft = dstb_mapping_draft(&set->map, nodes, nr, c->index, c->extack);
 	kfree(nodes);
 	if (!IS_ERR(c->draft))
 		return dstb_io_pools_make(&c->pools, c->draft->layout.copies, nr);
@@ -184,10 +184,10 @@ static void table_add(struct change *c)
 {
 	struct dstb_volume *vol = c->vol;
 	struct dstb_super *super = vol->members.super;
-	struct dstb_super_node *entry = &super->nodes[c->slot];
+	struct dstb_super_node *entry = &super->nodes[c->index];
 	u32 i;
 
-	for (i = vol->set.nr_nodes; i > c->slot; i--) {
+	for (i = vol->set.nr_nodes; i > c->index; i--) {
 		WRITE_ONCE(vol->set.nodes[i], vol->set.nodes[i - 1]);
 		WRITE_ONCE(vol->set.nodes[i]->index, i);
 		super->nodes[i] = super->nodes[i - 1];
@@ -199,10 +199,10 @@ static void table_add(struct change *c)
 	};
 	export_uuid(entry->uuid, &c->node->disk.uuid);
 	/* The node, then the pointer, then the number: pairs with dstb_nodes_at(). */
-	smp_store_release(&vol->set.nodes[c->slot], c->node);
+	smp_store_release(&vol->set.nodes[c->index], c->node);
 	/* likewise */
 	smp_store_release(&vol->set.nr_nodes, vol->set.nr_nodes + 1);
-	dstb_core_add(vol->set.core, c->slot, dstb_disk_id(entry->uuid), c->node->config.witness);
+	dstb_core_add(vol->set.core, c->index, dstb_disk_id(entry->uuid), c->node->config.witness);
 }
 
 static void table_remove(struct change *c)
@@ -211,7 +211,7 @@ static void table_remove(struct change *c)
 	struct dstb_super *super = vol->members.super;
 	u32 i;
 
-	for (i = c->slot; i + 1 < vol->set.nr_nodes; i++) {
+	for (i = c->index; i + 1 < vol->set.nr_nodes; i++) {
 		WRITE_ONCE(vol->set.nodes[i], vol->set.nodes[i + 1]);
 		WRITE_ONCE(vol->set.nodes[i]->index, i);
 		super->nodes[i] = super->nodes[i + 1];
@@ -220,7 +220,7 @@ static void table_remove(struct change *c)
 	/* Nobody looks for it any more, then it is not there. */
 	smp_store_release(&vol->set.nr_nodes, i);
 	WRITE_ONCE(vol->set.nodes[i], NULL);
-	dstb_core_remove(vol->set.core, c->slot);
+	dstb_core_remove(vol->set.core, c->index);
 }
 
 static void change_table(struct change *c)
@@ -353,10 +353,10 @@ static int check_stranger(struct change *c)
 	return err;
 }
 
-static void look_fn(struct change *c)
+static void inspect_fn(struct change *c)
 {
 	c->err = dstb_member_check_medium(c->node, c->overwrite, c->extack) ?: check_stranger(c);
-	if (c->err || c->node->link.look)
+	if (c->err || c->node->link.inspecting)
 		return;
 	c->err = dstb_super_try(c->node);
 	if (c->err)
@@ -392,15 +392,15 @@ static int bring_in(struct change *c)
 	}
 	if (!err && !node->config.witness)
 		err = draft_mapping(c) ?: dstb_limits_suit(c->vol, node, c->extack);
-	if (!err && !node->config.witness && !c->vol->dirty.bits) {
+	if (!err && !node->config.witness && !c->vol->wi.bits) {
 		NL_SET_ERR_MSG(c->extack,
 			       "a volume created with one copy can't get a second one. Create a new volume with two nodes");
 		err = -EOPNOTSUPP;
 	}
-	if (!err && node->link.look)
-		err = in_caller(c, look_fn) ?: dstb_node_own(node, c->extack);
+	if (!err && node->link.inspecting)
+		err = in_caller(c, inspect_fn) ?: dstb_node_own(node, c->extack);
 	if (!err)
-		err = in_caller(c, look_fn);
+		err = in_caller(c, inspect_fn);
 	if (!err)
 		err = switch_over(c);
 	if (err)
@@ -417,7 +417,7 @@ static int add(struct change *c, const struct dstb_node_config *cfg)
 	struct dstb_node *node;
 	int err;
 
-	c->slot = cfg->witness ? vol->set.nr_nodes : vol->set.nr_data;
+	c->index = cfg->witness ? vol->set.nr_nodes : vol->set.nr_data;
 	if (vol->set.nr_nodes == DSTB_MAX_NODES) {
 		dstb_set_error_msg(c->extack, "volume '%s' already has the maximum of %u nodes",
 				   vol->set.client.name, vol->set.nr_nodes);
@@ -427,13 +427,13 @@ static int add(struct change *c, const struct dstb_node_config *cfg)
 	      dstb_commit_check_votes(&vol->set, c->node, c->extack);
 	if (err)
 		return err;
-	node = dstb_node_alloc(&vol->set, c->slot, cfg);
+	node = dstb_node_alloc(&vol->set, c->index, cfg);
 	if (!node)
 		return -ENOMEM;
 	/* Whoever has it keeps it, even if the volume has taken over the others. */
 	node->link.taken = true;
 	if (!c->overwrite)
-		dstb_node_look_first(node);
+		dstb_node_inspect_first(node);
 	uuid_gen(&node->disk.uuid);
 	c->node = node;
 	mutex_lock(&node->link.lock);
@@ -473,7 +473,7 @@ int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, b
 	err = check_volume(vol, extack) ?: add(&c, cfg);
 	mutex_unlock(&vol->control_lock);
 	change_free(&c);
-	*index = c.slot;
+	*index = c.index;
 	return err;
 }
 
@@ -502,7 +502,7 @@ static void wipe_fn(struct change *c)
 			dstb_record_relate(&theirs->label.record, &c->vol->set.core->record) !=
 			DSTB_FOLLOWS))
 		c->err = -EMEDIUMTYPE;
-	if (!c->err && !c->node->link.look)
+	if (!c->err && !c->node->link.inspecting)
 		c->err = dstb_super_wipe(c->node);
 	kvfree(theirs);
 }
@@ -518,10 +518,10 @@ static void let_go(struct change *c)
 	disable_work_sync(&node->pend_work);
 	WRITE_ONCE(node->link.taken, true); /* whoever has it by now keeps it */
 	mutex_lock(&node->link.lock);
-	dstb_node_look_first(node);
+	dstb_node_inspect_first(node);
 	err = node->config.path[0] || node->config.addr.len ? node->ops->reopen(node, &ignored) :
 							      -ENODEV;
-	if (!err && node->link.look)
+	if (!err && node->link.inspecting)
 		err = in_caller(c, wipe_fn) ?: dstb_node_own(node, &ignored);
 	if (!err)
 		err = in_caller(c, wipe_fn);
@@ -529,7 +529,7 @@ static void let_go(struct change *c)
 	mutex_unlock(&node->link.lock);
 	if (err)
 		pr_warn("volume %s: can't erase the superblock of removed node %u (error %d)\n",
-			c->vol->set.client.name, c->slot, -err);
+			c->vol->set.client.name, c->index, -err);
 	dstb_event_node(&node->set->client, node->index,
 			dstb_node_state_name(READ_ONCE(node->state)), "removed",
 			err ? "its superblock could not be erased" : "");
@@ -540,7 +540,7 @@ static void let_go(struct change *c)
 static int check_data_node(struct change *c)
 {
 	struct dstb_volume *vol = c->vol;
-	struct dstb_dirty *dirty = &vol->dirty;
+	struct dstb_write_intent *wi = &vol->wi;
 	int err;
 
 	err = draft_mapping(c);
@@ -552,8 +552,8 @@ static int check_data_node(struct change *c)
 		return -EOPNOTSUPP;
 	}
 	/* What readers have seen in such a region may be on this node only (R3). */
-	if (c->node->part == DSTB_DATA_IN_SYNC &&
-	    !bitmap_empty(dirty->unclean, dirty->nr_regions)) {
+	if (c->node->data_state == DSTB_DATA_IN_SYNC &&
+	    !bitmap_empty(wi->unclean, wi->nr_regions)) {
 		NL_SET_ERR_MSG(c->extack,
 			       "copies are still being compared. Try again when 'dstctl volume show' reports nothing dirty");
 		return -EAGAIN;
@@ -568,14 +568,15 @@ static int take_out(struct change *c)
 	int err;
 
 	if (!node->config.witness && set->nr_data == 1) {
-		dstb_set_error_msg(c->extack, "node %u is the only one with data", c->slot);
+		dstb_set_error_msg(c->extack, "node %u is the only one with data", c->index);
 		return -EBUSY;
 	}
 	err = check_lost(c) ?: dstb_commit_check_votes(set, c->node, c->extack);
 	if (!err && !node->config.witness)
 		err = check_data_node(c);
 	if (!err && !dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT)) {
-		dstb_set_error_msg(c->extack, "node %u is the last one that has all data", c->slot);
+		dstb_set_error_msg(c->extack, "node %u is the last one that has all data",
+				   c->index);
 		err = -EBUSY;
 	}
 	if (err)
@@ -599,7 +600,7 @@ static int take_out(struct change *c)
 int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref,
 		     struct netlink_ext_ack *extack)
 {
-	struct change c = { .vol = vol, .slot = ref.index, .extack = extack };
+	struct change c = { .vol = vol, .index = ref.index, .extack = extack };
 	struct dstb_node *node;
 	bool was = false;
 	int err;

@@ -20,7 +20,7 @@
  * @node:	the node
  * @super:	its superblock
  * @valid:	there is one
- * @slot:	its place in the volume, once that is known
+ * @index:	its place in the volume, once that is known
  * @out:	it can't be used: another history, or no part of the volume any more
  * @why:	the sentence about one that can't be reached, or read
  */
@@ -28,7 +28,7 @@ struct found {
 	struct dstb_node *node;
 	struct dstb_super *super;
 	bool valid;
-	u32 slot;
+	u32 index;
 	bool out;
 	char why[DSTB_MSG_LEN];
 };
@@ -130,7 +130,7 @@ static int read_all(struct party *party, const struct dstb_volume_config *cfg,
 		party->vol->set.nodes[i] = f->node;
 		if (!f->super || !f->node)
 			return -ENOMEM;
-		dstb_node_look_first(f->node);
+		dstb_node_inspect_first(f->node);
 		err = dstb_node_open(f->node, &ignored);
 		if (err == -EEXIST || (err == -EBUSY && cfg->nodes[i].path[0])) {
 			dstb_set_error_msg(extack, "%s", ignored._msg ?: "busy");
@@ -196,20 +196,20 @@ static int no_quorum(const struct party *party, struct netlink_ext_ack *extack)
 static int no_copy(const struct party *party, struct netlink_ext_ack *extack)
 {
 	const char *trouble = first_trouble(party);
-	u32 slot = party->election.culprit;
+	u32 index = party->election.culprit;
 
-	if (party->election.seats[slot] == DSTB_SEAT_INVALID) {
+	if (party->election.seats[index] == DSTB_SEAT_INVALID) {
 		dstb_set_error_msg(extack,
 				   "the disk of node %u is an old copy. Assemble with the current disk",
-				   slot);
+				   index);
 		return -EMEDIUMTYPE;
 	}
 	if (trouble)
-		dstb_set_error_msg(extack, "node %u has the only copy; %s", slot, trouble);
+		dstb_set_error_msg(extack, "node %u has the only copy; %s", index, trouble);
 	else
 		dstb_set_error_msg(extack,
 				   "node %u is missing, and no other node has its data. Assemble with that node",
-				   slot);
+				   index);
 	return -ENODATA;
 }
 
@@ -254,30 +254,30 @@ static int seat(struct party *party, struct netlink_ext_ack *extack)
 {
 	const struct dstb_super *super = party->best->super;
 	DECLARE_BITMAP(taken, DST_DISK_MAX_NODES) = {};
-	u32 i, slot;
+	u32 i, index;
 
 	for (i = 0; i < party->nr; i++) {
 		struct found *f = &party->all[i];
 
 		if (!f->valid)
 			continue;
-		f->slot = dstb_record_find(&super->label.record, f->super->label.id);
-		f->out = f->slot == super->label.record.nr ||
-			 party->election.seats[f->slot] == DSTB_SEAT_DIVERGED;
-		if (f->slot < super->label.record.nr)
-			__set_bit(f->slot, taken);
+		f->index = dstb_record_find(&super->label.record, f->super->label.id);
+		f->out = f->index == super->label.record.nr ||
+			 party->election.seats[f->index] == DSTB_SEAT_DIVERGED;
+		if (f->index < super->label.record.nr)
+			__set_bit(f->index, taken);
 	}
 	for (i = 0; i < party->nr; i++) {
 		if (party->all[i].valid)
 			continue;
-		slot = find_first_zero_bit(taken, super->label.record.nr);
-		if (slot >= super->label.record.nr) {
+		index = find_first_zero_bit(taken, super->label.record.nr);
+		if (index >= super->label.record.nr) {
 			dstb_set_error_msg(extack, "%u nodes were given, the volume has %u",
 					   party->nr, super->label.record.nr);
 			return -E2BIG;
 		}
-		party->all[i].slot = slot;
-		__set_bit(slot, taken);
+		party->all[i].index = index;
+		__set_bit(index, taken);
 	}
 	return 0;
 }
@@ -296,16 +296,16 @@ static int take_seats(struct party *party)
 	for (i = 0; i < party->nr; i++) {
 		struct found *f = &party->all[i];
 
-		if (f->slot == super->label.record.nr) {
+		if (f->index == super->label.record.nr) {
 			f->node->ops->close(f->node);
 			synchronize_rcu(); /* who found it in the list */
 			dstb_node_destroy(f->node);
 			f->node = NULL;
 			continue;
 		}
-		vol->set.nodes[f->slot] = f->node;
-		f->node->index = f->slot;
-		/* It was written apart: whoever did that keeps it, if the others are taken over. */
+		vol->set.nodes[f->index] = f->node;
+		f->node->index = f->index;
+		/* It has diverged: whoever did that keeps it, if the others are taken over. */
 		if (f->out)
 			f->node->link.taken = true;
 	}
@@ -474,14 +474,14 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 
 static int read_bitmaps(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
-	struct dstb_dirty *dirty = &vol->dirty;
+	struct dstb_write_intent *wi = &vol->wi;
 	bool crashed = !(vol->set.core->record.flags & DST_DISK_CLEAN);
 	int err = 0;
 	u32 i;
 
 	for (i = 0; i < vol->set.nr_data && !err; i++)
-		if (READ_ONCE(vol->set.nodes[i]->part) == DSTB_DATA_IN_SYNC)
-			err = dstb_bitmap_read(&vol->dirty, vol->set.nodes[i]);
+		if (READ_ONCE(vol->set.nodes[i]->data_state) == DSTB_DATA_IN_SYNC)
+			err = dstb_bitmap_read(&vol->wi, vol->set.nodes[i]);
 	if (err == -EUCLEAN)
 		dstb_set_error_msg(extack, "the bitmap of node %u is damaged: assemble without it",
 				   i - 1);
@@ -492,7 +492,7 @@ static int read_bitmaps(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 		return err;
 	/* Writes were under way: their regions may differ between copies (R3). */
 	if (crashed)
-		bitmap_copy(dirty->unclean, dirty->bits, dirty->nr_regions);
+		bitmap_copy(wi->unclean, wi->bits, wi->nr_regions);
 	return 0;
 }
 

@@ -190,7 +190,7 @@ static int still_fenced(struct dstb_node *node, struct netlink_ext_ack *extack)
 }
 
 /**
- * dstb_node_resolve() - throw away what a node has that was written apart
+ * dstb_node_resolve() - throw away what a node has that has diverged
  * @vol:	the volume
  * @ref:	the node
  * @extack:	gets the sentence
@@ -211,12 +211,12 @@ int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 		dstb_set_error_msg(extack, "node %u is %s: there is nothing to resolve", ref.index,
 				   dstb_node_state_name(READ_ONCE(node->state)));
 		err = -EINVAL;
-	} else if (!READ_ONCE(node->refusal.apart) && !READ_ONCE(node->refusal.fenced)) {
+	} else if (!READ_ONCE(node->refusal.diverged) && !READ_ONCE(node->refusal.fenced)) {
 		dstb_set_error_msg(extack,
 				   "node %u has no split brain. 'dstctl status' says why it is rejected",
 				   ref.index);
 		err = -EINVAL;
-	} else if (!vol->dirty.bits && !node->config.witness) {
+	} else if (!vol->wi.bits && !node->config.witness) {
 		dstb_set_error_msg(extack, "no other node has the data of node %u", ref.index);
 		err = -EINVAL;
 	} else {

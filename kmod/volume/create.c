@@ -37,7 +37,7 @@ static int check_unused(struct dstb_node *node, struct dstb_super *super,
 	return err;
 }
 
-static int look_at_media(struct dstb_node_set *set, bool overwrite, struct netlink_ext_ack *extack)
+static int inspect_disks(struct dstb_node_set *set, bool overwrite, struct netlink_ext_ack *extack)
 {
 	struct dstb_super *super = kvzalloc(sizeof(*super), GFP_KERNEL);
 	int err = super ? 0 : -ENOMEM;
@@ -70,12 +70,12 @@ static int own_media(struct dstb_node_set *set, struct netlink_ext_ack *extack)
 	u32 i;
 
 	for (i = 0; !err && i < set->nr_nodes; i++) {
-		if (!set->nodes[i]->link.look)
+		if (!set->nodes[i]->link.inspecting)
 			continue;
 		looked = true;
 		err = dstb_node_own(set->nodes[i], extack);
 	}
-	return err || !looked ? err : look_at_media(set, false, extack);
+	return err || !looked ? err : inspect_disks(set, false, extack);
 }
 
 /**
@@ -155,12 +155,12 @@ int dstb_assemble_new_nodes(struct dstb_volume *vol, const struct dstb_volume_co
 		if (!vol->set.nodes[i])
 			return -ENOMEM;
 		if (vol->set.opts.metadata && !cfg->overwrite)
-			dstb_node_look_first(vol->set.nodes[i]);
+			dstb_node_inspect_first(vol->set.nodes[i]);
 		err = dstb_node_open(vol->set.nodes[i], extack);
 		if (err)
 			return err;
 	}
-	err = vol->set.opts.metadata ? look_at_media(&vol->set, cfg->overwrite, extack) : 0;
+	err = vol->set.opts.metadata ? inspect_disks(&vol->set, cfg->overwrite, extack) : 0;
 	if (!err)
 		err = dstb_volume_lay_out(vol, cfg, NULL, extack);
 	if (!err)
@@ -206,17 +206,17 @@ static void fill_super(struct dstb_volume *vol)
 /* What the media have may differ: every region is unclean until it has been compared. */
 static int begin_tracking(struct dstb_volume *vol)
 {
-	struct dstb_dirty *dirty = &vol->dirty;
+	struct dstb_write_intent *wi = &vol->wi;
 	int err;
 	u32 i;
 
 	err = dstb_member_init_mirror(&vol->members);
 	if (err)
 		return err;
-	bitmap_set(dirty->bits, 0, dirty->nr_regions);
-	bitmap_set(dirty->unclean, 0, dirty->nr_regions);
+	bitmap_set(wi->bits, 0, wi->nr_regions);
+	bitmap_set(wi->unclean, 0, wi->nr_regions);
 	for (i = 0; i < vol->set.nr_data && !err; i++)
-		err = dstb_bitmap_write_all(&vol->dirty, vol->set.nodes[i]);
+		err = dstb_bitmap_write_all(&vol->wi, vol->set.nodes[i]);
 	return err;
 }
 

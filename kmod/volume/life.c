@@ -45,8 +45,8 @@ static ssize_t blocked_show(struct device *dev, struct device_attribute *attr, c
 
 	rcu_read_lock();
 	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++)
-		blocked |= !node->config.witness && READ_ONCE(node->part) != DSTB_DATA_OUTDATED &&
-			   !READ_ONCE(node->ready);
+		blocked |= !node->config.witness && READ_ONCE(node->data_state) !=
+			   DSTB_DATA_OUTDATED && !READ_ONCE(node->ready);
 	rcu_read_unlock();
 	return sysfs_emit(buf, "%d\n", blocked);
 }
@@ -244,7 +244,7 @@ static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason
 			dstb_node_destroy(vol->set.nodes[i]);
 	dstb_resync_exit(vol->members.sync);
 	dstb_member_exit(&vol->members);
-	dstb_raw_exit(&vol->set);
+	dstb_meta_io_exit(&vol->set);
 	dstb_io_exit(&vol->path);
 	if (vol->set.workers)
 		dstb_workers_put(vol->set.workers);
@@ -275,7 +275,7 @@ static int volume_prepare(struct dstb_volume *vol)
 	vol->set.core = kvzalloc(sizeof(*vol->set.core), GFP_KERNEL);
 	if (!vol->set.nodes || !vol->set.core)
 		return -ENOMEM;
-	err = dstb_raw_init(&vol->set);
+	err = dstb_meta_io_init(&vol->set);
 	if (!err && vol->set.opts.metadata)
 		err = dstb_member_init(&vol->members);
 	return err;
@@ -287,7 +287,7 @@ static int join_workers(struct dstb_node_set *set)
 	u32 level = dstb_export_level(set->client.name), i;
 
 	for (i = 0; i < set->nr_nodes; i++)
-		level = max(level, dstb_chain_level(set->nodes[i]->local.bdev));
+		level = max(level, dstb_stacking_level(set->nodes[i]->local.bdev));
 	set->client.level = level;
 	set->meta_wq.workers = dstb_workers_get(level);
 	smp_store_release(&set->workers, set->meta_wq.workers); /* pairs with policy_back() */
@@ -343,16 +343,16 @@ static bool repair_read(struct dstb_node *node, u64 sector, u32 nr_sectors)
 /* Each object gets the objects below it, and the callbacks for its news. */
 static void connect_layers(struct dstb_volume *vol)
 {
-	vol->set.client.fill_chain = dstb_chain_fill;
+	vol->set.client.fill_stacking = dstb_stacking_fill;
 	vol->set.ops = &nodes_ops;
 	vol->set.owner = &vol->members;
 	vol->set.device = &vol->device;
-	vol->dirty.set = &vol->set;
+	vol->wi.set = &vol->set;
 	vol->path.set = &vol->set;
-	vol->path.dirty = &vol->dirty;
+	vol->path.wi = &vol->wi;
 	vol->path.repair = repair_read;
 	vol->members.set = &vol->set;
-	vol->members.dirty = &vol->dirty;
+	vol->members.wi = &vol->wi;
 	vol->members.path = &vol->path;
 }
 
@@ -469,7 +469,7 @@ static void let_all_go(struct dstb_volume *vol)
 			ops->abort(node, "stopped by force");
 		dstb_node_end_pending(node);
 	}
-	dstb_dirty_kick(&vol->dirty);
+	dstb_write_intent_kick(&vol->wi);
 	dstb_io_release_held(&vol->path);
 	dstb_io_release_parked(&vol->path);
 }

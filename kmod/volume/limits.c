@@ -70,7 +70,7 @@ static void set_erase_limits(struct dstb_volume *vol, struct queue_limits *lim, 
 	vol->path.max_discard = discard;
 	vol->path.max_write_zeroes = zeroes;
 	/* With a bitmap, a discard is not cut into granules: span.c */
-	if (discard && vol->dirty.bits)
+	if (discard && vol->wi.bits)
 		discard = DSTB_ZONE;
 	lim->max_hw_discard_sectors = discard;
 	lim->max_discard_sectors = discard;

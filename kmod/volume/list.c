@@ -184,7 +184,7 @@ static u32 add_above(u8 chain[][16], u32 len, u32 i)
 		return len;
 	list_for_each_entry(vol, &volumes, list)
 		if (vol->path.added && has_disk(&vol->set, below->path.disk))
-			len = dstb_chain_add(chain, len, (const u8 *)&vol->set.client.uuid);
+			len = dstb_stacking_add(chain, len, (const u8 *)&vol->set.client.uuid);
 	return len;
 }
 
@@ -315,13 +315,13 @@ void dstb_volume_unlist(struct dstb_volume *vol)
 }
 
 /**
- * dstb_chain_fill() - a volume, and all that are above it
+ * dstb_stacking_fill() - a volume, and all that are above it
  * @client:	the volume
  * @hello:	gets the chain; the nearest DST_WIRE_MAX_CHAIN volumes if there are more
  *
  * Context: process, may sleep.
  */
-void dstb_chain_fill(const struct dstb_client *client, struct dst_wire_hello *hello)
+void dstb_stacking_fill(const struct dstb_client *client, struct dst_wire_hello *hello)
 {
 	const struct dstb_volume *vol = dstb_volume_of(client);
 	u32 len = 1, i;

@@ -48,7 +48,7 @@ static int bring_in(struct dstb_node *node, bool overwrite, struct netlink_ext_a
 	struct replacement r = { .node = node, .extack = extack };
 	int err = dstb_member_check_medium(node, overwrite, extack);
 
-	if (err || node->link.look)
+	if (err || node->link.inspecting)
 		return err;
 	dstb_meta_call(&node->set->meta_wq, commit_fn, &r);
 	err = r.err ?: dstb_super_wipe(node);
@@ -68,7 +68,7 @@ static int find_instance(struct dstb_node_set *set, const struct dstb_node_confi
 	if (to->path[0]) {
 		if (dstb_node_export(to))
 			*instance = dstb_export_instance_of(set->client.net, dstb_node_export(to));
-		return dstb_chain_check_hearsay(set, to, extack);
+		return dstb_stacking_check_hearsay(set, to, extack);
 	}
 	err = dstb_addr_check(&to->addr, extack) ?:
 	      dstb_nodes_probe(set, to, true, &welcome, extack);
@@ -192,9 +192,9 @@ int dstb_member_replace(struct dstb_node *node, const struct dstb_node_config *c
 	/* Until it is in: whoever looks at it, or is to leave it, waits. */
 	mutex_lock(&node->link.lock);
 	if (!overwrite)
-		dstb_node_look_first(node);
+		dstb_node_inspect_first(node);
 	err = node->ops->reopen(node, extack);
-	if (!err && node->link.look)
+	if (!err && node->link.inspecting)
 		err = bring_in(node, overwrite, extack) ?: dstb_node_own(node, extack);
 	if (!err) {
 		WRITE_ONCE(node->link.suspended, false);

@@ -20,7 +20,7 @@
 #include "volume/volume.h"
 
 #define FREEZE_MS	10000	/* limit for the resync to pause, and for requests to finish */
-#define NR_BITMAPS	3	/* bits, unclean and seen of struct dstb_dirty */
+#define NR_BITMAPS	3	/* bits, unclean and seen of struct dstb_write_intent */
 
 /**
  * struct resize - a resize that is under way
@@ -170,9 +170,9 @@ static int draft_mapping(struct resize *r)
 static int alloc_bitmaps(struct resize *r)
 {
 	u64 capacity = r->draft->layout.capacity;
-	u32 shift = r->vol->dirty.shift, i;
+	u32 shift = r->vol->wi.shift, i;
 
-	if (!r->vol->dirty.bits)
+	if (!r->vol->wi.bits)
 		return 0;
 	if (dstb_disk_region_shift(capacity) > shift) {
 		dstb_set_error_msg(r->extack,
@@ -192,22 +192,22 @@ static int alloc_bitmaps(struct resize *r)
 
 /* ---- on the meta_wq, without requests and resync ---- */
 
-/* Status queries and dstb_dirty_doubt() can still use the bitmaps. They do so under RCU. */
+/* Status queries and dstb_write_intent_doubt() can still use the bitmaps. They do so under RCU. */
 static void swap_bitmaps(struct resize *r)
 {
 	struct dstb_volume *vol = r->vol;
-	struct dstb_dirty *dirty = &vol->dirty;
-	unsigned long **live[NR_BITMAPS] = { &dirty->bits, &dirty->unclean, &dirty->seen };
-	unsigned long *old_unclean = dirty->unclean;
+	struct dstb_write_intent *wi = &vol->wi;
+	unsigned long **live[NR_BITMAPS] = { &wi->bits, &wi->unclean, &wi->seen };
+	unsigned long *old_unclean = wi->unclean;
 	u32 i;
 
 	for (i = 0; i < NR_BITMAPS; i++) {
-		bitmap_copy(r->bitmaps[i], *live[i], dirty->nr_regions);
+		bitmap_copy(r->bitmaps[i], *live[i], wi->nr_regions);
 		r->bitmaps[i] = xchg(live[i], r->bitmaps[i]);
 	}
 	synchronize_rcu();
-	for_each_set_bit(i, old_unclean, dirty->nr_regions)
-		set_bit(i, dirty->unclean);
+	for_each_set_bit(i, old_unclean, wi->nr_regions)
+		set_bit(i, wi->unclean);
 	/* No node is syncing. The next resync allocates this with the new size. */
 	for (i = 0; i < vol->set.nr_data; i++)
 		kvfree(xchg(&vol->set.nodes[i]->sync.lacks, NULL));
@@ -216,20 +216,21 @@ static void swap_bitmaps(struct resize *r)
 static int mark_new_regions(struct resize *r)
 {
 	struct dstb_volume *vol = r->vol;
-	struct dstb_dirty *dirty = &vol->dirty;
+	struct dstb_write_intent *wi = &vol->wi;
 	int result = 0, err;
 	u32 i;
 
 	swap_bitmaps(r);
-	dstb_bitmap_set_regions(dirty, r->nr_regions);
+	dstb_bitmap_set_regions(wi, r->nr_regions);
 	/* The last old region grows too, if it was a short one. */
-	for (i = dstb_dirty_region(dirty, vol->set.map.layout.capacity); i < r->nr_regions; i++) {
-		set_bit(i, dirty->bits);
-		set_bit(i, dirty->unclean);
+	for (i = dstb_write_intent_region(wi, vol->set.map.layout.capacity); i < r->nr_regions;
+	     i++) {
+		set_bit(i, wi->bits);
+		set_bit(i, wi->unclean);
 	}
 	/* Go on after an error: a bit that is set in memory must be on each node in service. */
 	for (i = 0; i < vol->set.nr_data; i++) {
-		err = dstb_bitmap_write_all(&vol->dirty, vol->set.nodes[i]);
+		err = dstb_bitmap_write_all(&vol->wi, vol->set.nodes[i]);
 		if (!err)
 			continue;
 		dstb_node_error(vol->set.nodes[i], errno_to_blk_status(err), "writing the bitmap");
@@ -243,14 +244,13 @@ static int mark_new_regions(struct resize *r)
 
 static void drop_new_regions(struct resize *r)
 {
-	struct dstb_dirty *dirty = &r->vol->dirty;
+	struct dstb_write_intent *wi = &r->vol->wi;
 	u32 i;
 
-	dstb_bitmap_set_regions(dirty,
-				dstb_disk_regions(r->vol->set.map.layout.capacity, dirty->shift));
-	for (i = dirty->nr_regions; i < r->nr_regions; i++) {
-		clear_bit(i, dirty->bits);
-		clear_bit(i, dirty->unclean);
+	dstb_bitmap_set_regions(wi, dstb_disk_regions(r->vol->set.map.layout.capacity, wi->shift));
+	for (i = wi->nr_regions; i < r->nr_regions; i++) {
+		clear_bit(i, wi->bits);
+		clear_bit(i, wi->unclean);
 	}
 }
 

@@ -43,7 +43,7 @@ struct dstb_volume_config {
 /**
  * struct dstb_volume - a volume: one object of each layer, and what the operator sees
  * @set:	its nodes
- * @dirty:	its write-intent bitmap
+ * @wi:		its write-intent bitmap
  * @path:	its requests
  * @members:	its membership and resync
  * @list:	in the list of volumes, under its mutex
@@ -64,7 +64,7 @@ struct dstb_volume_config {
  */
 struct dstb_volume {
 	struct dstb_node_set set;
-	struct dstb_dirty dirty;
+	struct dstb_write_intent wi;
 	struct dstb_io_path path;
 	struct dstb_members members;
 	struct list_head list;
@@ -166,7 +166,7 @@ int dstb_volume_reserve(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct netlink_ext_ack *extack);
 void dstb_volume_show(struct dstb_volume *vol);
 void dstb_volume_unlist(struct dstb_volume *vol);
-void dstb_chain_fill(const struct dstb_client *client, struct dst_wire_hello *hello);
+void dstb_stacking_fill(const struct dstb_client *client, struct dst_wire_hello *hello);
 
 /* replace.c */
 int dstb_member_check_medium(struct dstb_node *node, bool overwrite,
