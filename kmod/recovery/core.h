@@ -174,6 +174,7 @@ bool dstb_core_stop(struct dstb_core *core);
 
 u32 dstb_core_votes_missing(const struct dstb_core *core, u32 leaving);
 bool dstb_core_may_change(const struct dstb_core *core, u32 leaving);
+bool dstb_core_may_clear_bits(const struct dstb_core *core);
 void dstb_core_add(struct dstb_core *core, u32 i, DSTB_COUNTER id, bool witness);
 void dstb_core_remove(struct dstb_core *core, u32 i);
 void dstb_core_replace(struct dstb_core *core, u32 i, DSTB_COUNTER id);

@@ -38,6 +38,17 @@ bool dstb_core_may_change(const struct dstb_core *core, u32 leaving)
 	       !dstb_core_sync_changed(core) && !dstb_core_votes_missing(core, leaving);
 }
 
+/**
+ * dstb_core_may_clear_bits() - decide whether the bitmap may forget regions that all members have
+ * @core:	the core
+ *
+ * Return: false while an election could bring back a removed member, which lacks these regions.
+ */
+bool dstb_core_may_clear_bits(const struct dstb_core *core)
+{
+	return !core->record.nr_before;
+}
+
 static void set_new(struct dstb_core *core, u32 i, DSTB_COUNTER id, bool witness)
 {
 	core->record.entries[i] = (struct dstb_entry) {

@@ -536,6 +536,8 @@ static bool may_clean(const struct dstb_write_intent *wi, u32 nr)
 	/* Pairs with dstb_span_end() */
 	if (smp_load_acquire(&wi->spans.nr) || test_bit(nr, wi->unclean))
 		return false;
+	if (!dstb_core_may_clear_bits(wi->set->core))
+		return false;
 	for (i = 0; i < wi->set->nr_data; i++)
 		if (!READ_ONCE(wi->set->nodes[i]->ready) || !dstb_node_has(wi->set->nodes[i], nr))
 			return false;

@@ -350,7 +350,8 @@ static bool read_block(struct world *w, struct host *h, u32 unused)
 
 static bool clear_bit(struct world *w, struct host *h, u32 unused)
 {
-	if (!h->intent || h->write || h->unclean || h->lacks || READY(h) != ALL(h))
+	if (!h->intent || h->write || h->unclean || h->lacks || READY(h) != ALL(h) ||
+	    !dstb_core_may_clear_bits(&h->core))
 		return false;
 	flush(w, h, ALL(h));
 	h->intent = CLEAR;
