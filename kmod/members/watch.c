@@ -78,7 +78,6 @@ static void watch_local_disk(struct dstb_node *node, unsigned long answered, con
 	}
 	dstb_disk_writes_abandon(writes, !READ_ONCE(node->data_state) &&
 				 !READ_ONCE(node->recorded));
-	WRITE_ONCE(node->answered, answered);
 }
 
 /* An abort takes effect later. So only one slow disk is aborted in a round, never the last copy. */

@@ -40,7 +40,7 @@ static void end_request(struct dstb_leg *leg, blk_status_t status)
 	struct meta_request *mr = container_of(leg, struct meta_request, leg);
 	struct dstb_meta_io *mio = mr->mio;
 
-	dstb_node_leg_ended(leg);
+	dstb_node_leg_ended(leg, status);
 	mio->status = status;
 	if (mio->op == REQ_OP_READ && !mio->digest && is_vmalloc_addr(mio->buf))
 		invalidate_kernel_vmap_range(mio->buf, mio->nr_sectors << SECTOR_SHIFT);

@@ -352,11 +352,10 @@ static inline bool dstb_leg_may_read(struct dstb_leg *leg)
 }
 
 /* The end() of each request calls this first. */
-static inline void dstb_node_leg_ended(const struct dstb_leg *leg)
+static inline void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status)
 {
 	atomic_dec(&leg->node->stats.in_flight);
-	/* A disk may hang only in its data area. */
-	if (leg->sector >= DST_DISK_META_SECTORS || leg->req->op == REQ_OP_FLUSH)
+	if (likely(status != BLK_STS_TRANSPORT))
 		WRITE_ONCE(leg->node->answered, jiffies);
 }
 

@@ -462,6 +462,13 @@ bool dstb_bitmap_retry(struct dstb_write_intent *wi)
  */
 void dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long age)
 {
+	u32 i;
+
+	/* The answer to this write would hide a disk that hangs only in its data area. */
+	for (i = 0; i < wi->set->nr_data; i++)
+		if (READ_ONCE(wi->set->nodes[i]->ready) &&
+		    time_is_before_jiffies(READ_ONCE(wi->set->nodes[i]->answered) + 2 * HZ))
+			return;
 	if (jiffies - wi->map->stamped < age || dstb_bitmap_is_bad(wi, 0))
 		return;
 	dstb_bitmap_mark(wi, 0);
