@@ -14,10 +14,16 @@
 #include "lib/work.h"
 #include "node/abandon.h"
 
+/* Writes with up to so many bio_vecs are reused, and so many of them are kept for a disk. */
+#define SPARE_VECS	32
+#define MAX_SPARE	64
+
 /**
  * struct dstb_disk_writes - the writes to one open disk
  * @lock:	protects @active, and the owner of each write; irq-safe
  * @active:	writes that were not abandoned
+ * @spare:	writes for reuse. Under @lock
+ * @nr_spare:	how many
  * @queued:	bios for @submit_work. Under @lock
  * @submit_work: submits them
  * @requeue:	gives back the leg of an abandoned write
@@ -31,6 +37,8 @@
 struct dstb_disk_writes {
 	spinlock_t lock; /* protects active */
 	struct list_head active;
+	struct list_head spare;
+	u32 nr_spare;
 	struct bio_list queued;
 	struct work_struct submit_work;
 	void (*requeue)(struct dstb_leg *leg);
@@ -84,32 +92,55 @@ static void write_end_io(struct bio *bio)
 	unsigned long flags;
 	struct dstb_leg *owner;
 
-	spin_lock_irqsave(&writes->lock, flags);
-	owner = write->owner;
-	if (owner)
-		list_del(&write->list);
-	spin_unlock_irqrestore(&writes->lock, flags);
-	if (unlikely(!owner))
-		visit_pages(write, PUT);
 	bio_uninit(bio);
 	if (unlikely(write->copy))
 		kfree(write->copy);
-	kfree(write);
+	spin_lock_irqsave(&writes->lock, flags);
+	owner = write->owner;
+	if (likely(owner && write->nr_vecs <= SPARE_VECS && writes->nr_spare < MAX_SPARE)) {
+		list_move(&write->list, &writes->spare);
+		writes->nr_spare++;
+		write = NULL;
+	} else if (owner) {
+		list_del(&write->list);
+	}
+	spin_unlock_irqrestore(&writes->lock, flags);
+	if (unlikely(write)) {
+		if (!owner)
+			visit_pages(write, PUT);
+		kfree(write);
+	}
 	if (likely(owner))
 		dstb_leg_end(owner, status == BLK_STS_TRANSPORT ? BLK_STS_IOERR : status);
 	else if (refcount_dec_and_test(&writes->refs))
 		queue_work(dstb_wq, &writes->work);
 }
 
+static struct disk_write *take_spare(struct dstb_disk_writes *writes)
+{
+	struct disk_write *write;
+
+	spin_lock_irq(&writes->lock);
+	write = list_first_entry_or_null(&writes->spare, struct disk_write, list);
+	if (write) {
+		list_del(&write->list);
+		writes->nr_spare--;
+	}
+	spin_unlock_irq(&writes->lock);
+	return write;
+}
+
 /**
  * dstb_disk_write_alloc() - make a write that can be abandoned
+ * @writes:	of its disk
  * @data:	the bio that it will be a clone of; NULL for a flush
  * @kind:	what happens to that data. With DSTB_PAGES_COPY, @data must not have been split
  *
- * Context: any.
+ * Context: process; does not sleep.
  * Return: a bio to initialize, for dstb_disk_write_submit(); NULL if memory is short.
  */
-struct bio *dstb_disk_write_alloc(struct bio *data, enum dstb_write_data kind)
+struct bio *dstb_disk_write_alloc(struct dstb_disk_writes *writes, struct bio *data,
+				  enum dstb_write_data kind)
 {
 	const gfp_t gfp = GFP_NOWAIT | __GFP_NOWARN;
 	struct disk_write *write;
@@ -120,14 +151,16 @@ struct bio *dstb_disk_write_alloc(struct bio *data, enum dstb_write_data kind)
 	if (data && bio_has_data(data))
 		bio_for_each_bvec(vec, data, iter)
 			nr++;
-	write = kmalloc(struct_size(write, vecs, nr), gfp);
+	write = nr <= SPARE_VECS ? take_spare(writes) : NULL;
+	if (!write)
+		write = kmalloc(struct_size(write, vecs, max_t(u32, nr, SPARE_VECS)), gfp);
 	if (!write)
 		return NULL;
 	write->copy = NULL;
 	write->nr_vecs = kind == DSTB_PAGES_COPY ? 0 : nr;
 	write->changes = nr && kind == DSTB_PAGES_CHANGES;
-	if (write->nr_vecs)
-		memcpy(write->vecs, data->bi_io_vec + data->bi_iter.bi_idx, nr * sizeof(vec));
+	for (nr = 0; nr < write->nr_vecs; nr++)
+		write->vecs[nr] = data->bi_io_vec[data->bi_iter.bi_idx + nr];
 	if (kind != DSTB_PAGES_COPY)
 		return &write->bio;
 	/* kmalloc() aligns such a size to at least a sector. */
@@ -249,6 +282,8 @@ static void release_work_fn(struct work_struct *work)
 	struct dstb_disk_writes *writes = container_of(work, struct dstb_disk_writes, work);
 
 	cancel_work_sync(&writes->submit_work);
+	while (writes->nr_spare)
+		kfree(take_spare(writes));
 	writes->release(writes->arg);
 	mutex_lock(&closed_lock);
 	list_del(&writes->closed);
@@ -274,6 +309,7 @@ struct dstb_disk_writes *dstb_disk_writes_open(dev_t dev, void (*requeue)(struct
 	__module_get(THIS_MODULE);
 	spin_lock_init(&writes->lock);
 	INIT_LIST_HEAD(&writes->active);
+	INIT_LIST_HEAD(&writes->spare);
 	INIT_WORK(&writes->work, release_work_fn);
 	INIT_WORK(&writes->submit_work, submit_work_fn);
 	refcount_set(&writes->refs, 1);

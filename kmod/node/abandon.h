@@ -20,7 +20,8 @@ enum dstb_write_data {
 
 struct dstb_disk_writes *dstb_disk_writes_open(dev_t dev, void (*requeue)(struct dstb_leg *leg));
 void dstb_disk_writes_close(struct dstb_disk_writes *writes, void (*release)(void *arg), void *arg);
-struct bio *dstb_disk_write_alloc(struct bio *data, enum dstb_write_data kind);
+struct bio *dstb_disk_write_alloc(struct dstb_disk_writes *writes, struct bio *data,
+				  enum dstb_write_data kind);
 void dstb_disk_write_submit(struct dstb_disk_writes *writes, struct bio *bio,
 			    struct dstb_leg *owner);
 void dstb_disk_writes_abandon(struct dstb_disk_writes *writes, bool may_change);

@@ -296,17 +296,18 @@ static void local_end_io(struct bio *bio)
 /* Only a mirror can go on without a disk. Without memory, the write waits for the disk. */
 static struct bio *write_bio(struct dstb_leg *leg)
 {
+	struct dstb_disk_writes *writes = leg->node->local.writes;
 	enum dstb_write_data kind = DSTB_PAGES_CHANGES;
 	struct dstb_request *req = leg->req;
 
 	if (req->op == REQ_OP_FLUSH)
-		return dstb_disk_write_alloc(NULL, DSTB_PAGES_STAYS) ?: &leg->bio;
+		return dstb_disk_write_alloc(writes, NULL, DSTB_PAGES_STAYS) ?: &leg->bio;
 	/* Metadata and repairs: no resync would correct what the disk stores. */
 	if (req->internal && req->opf & REQ_FUA)
 		kind = DSTB_PAGES_COPY;
-	else if (req->data != req->bio)
+	else if (!req->internal && req->data != req->bio)
 		kind = DSTB_PAGES_STAYS;
-	return dstb_disk_write_alloc(req->data, kind) ?: &leg->bio;
+	return dstb_disk_write_alloc(writes, req->data, kind) ?: &leg->bio;
 }
 
 /**
