@@ -107,13 +107,13 @@ write_within() {
 	in_sync v
 }
 
-# hung_disk NODE: creates v on NODE and b. NODE is the disk "slow" or its export, and stops answering during a write.
+# hung_disk NODE [DISK]: creates v on these and b. NODE is the disk "slow" or its export, and stops answering during a write.
 hung_disk() {
 	policies mirror
 	for name in a b c; do disk $name 16 > /dev/null; done
 	dm_delay slow /dev/a 0 > /dev/null
 	[ "$1" != export:a ] || exported a /dev/mapper/slow --listen dst://127.0.0.1
-	volume v --policy mirror "$1" /dev/b
+	volume v --policy mirror "$@" /dev/b
 	quiet v
 	patterns 1
 	put "$old" /dev/dst/v 3
@@ -146,8 +146,7 @@ hung_disk() {
 }
 
 @test "a local disk that hangs can be removed" {
-	hung_disk /dev/mapper/slow
-	dstctl node add v /dev/c
+	hung_disk /dev/mapper/slow /dev/c
 	dstctl node remove v 0
 	in_sync v
 	stopped_equal /dev/b /dev/c

@@ -230,12 +230,12 @@ static void count_promises(struct dstb_core *core)
 
 		if (m->marks & DSTB_MARK_PROMISED)
 			dstb_votes_add(&votes, &core->record, i);
-		else if (dstb_record_is_witness(&core->record, i))
+		if (m->marks & DSTB_MARK_PROMISED || dstb_record_is_witness(&core->record, i))
 			continue;
-		else if (m->data == DSTB_DATA_IN_SYNC && !(m->marks & DSTB_MARK_COMMITTED))
-			return; /* we rely on its bitmap, which the last writer could still change */
-		else
-			copy_left = true;
+		/* The assembly has read its bitmap, which the last writer could still change. */
+		if (m->data == DSTB_DATA_IN_SYNC && !(m->marks & DSTB_MARK_COMMITTED))
+			return;
+		copy_left = true;
 	}
 	if (core->forced ? votes.all : dstb_votes_elect(&votes, &core->record))
 		core->phase = DSTB_CLAIMED;

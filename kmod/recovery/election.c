@@ -96,7 +96,7 @@ static enum dstb_outcome check_data(struct dstb_election *e, const struct dstb_r
 	}
 	if (missing >= record->copies)
 		return DSTB_NO_COPY;
-	/* An early acknowledgement waits for the first copy in sync, and maybe for no other. */
+	/* An early acknowledgment waits for the first copy in sync, and maybe for no other. */
 	if (record->flags == DST_DISK_EARLY && e->seats[first] < DSTB_SEAT_BEHIND)
 		return DSTB_NO_SOURCE;
 	return DSTB_ELECTED;
@@ -105,7 +105,7 @@ static enum dstb_outcome check_data(struct dstb_election *e, const struct dstb_r
 /**
  * dstb_elect() - decide whether a volume can be assembled from some disks
  * @election:	gets the details
- * @labels:	what the disks say, in any order; NULL for a disk without a label. No id occurs twice
+ * @labels:	what the disks say, in any order; NULL for a disk without one. No id occurs twice
  * @nr:		length of @labels
  * @degraded:	the operator accepts that acknowledged writes may be lost
  *

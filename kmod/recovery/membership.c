@@ -205,8 +205,8 @@ enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
  * dstb_core_link_up() - accept the disk of a member
  * @core:	the core
  * @i:		the member, whose link is down
- * @label:	what its disk says, with the verdict valid or invalid. NULL for a new disk, and for a
- *		diverged one that the operator has discarded
+ * @label:	what its disk says, with the verdict valid or invalid. NULL for a new disk, and for
+ *		a diverged one that the operator has discarded
  * @doubt:	whether it has restarted since its link was up
  *
  * Return: false if the disk is invalid, and the volume needs the data that it should have.

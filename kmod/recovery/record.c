@@ -3,7 +3,7 @@
  * The order of records, and the two quorums.
  *
  * A commit needs half of the votes, and an election more than half. So every election sees every
- * commit (Howard et al., "Flexible Paxos", 2016). While the members change, both the old and the new
+ * commit (Howard et al., "Flexible Paxos", 2016). While the members change, the old and the new
  * members must agree (Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm",
  * 2014, section 6).
  *

@@ -24,7 +24,7 @@
 #endif
 
 /* The stamp of a disk that has no bitmap, or whose bitmap can't be read completely. */
-#define DSTB_NO_STAMP		((DSTB_COUNTER)-1)
+#define DSTB_NO_STAMP		((DSTB_COUNTER)~0ULL)
 
 /**
  * struct dstb_gen - a generation: the place of a record in the order of all records

@@ -10,7 +10,9 @@
  */
 #include "world.h"
 
-#define for_each_member(i, h)	for (u32 i = 0; i < (h)->core.record.nr; i++)
+#define ARRAY_SIZE(a)		(sizeof(a) / sizeof((a)[0]))
+/* Loops over i. */
+#define for_each_member(h)	for (u32 i = 0; i < (h)->core.record.nr; i++)
 
 static struct disk *disk_of(struct world *w, const struct host *h, u32 i)
 {
@@ -27,7 +29,7 @@ static u8 copies(const struct host *h, enum dstb_link link, enum dstb_data_state
 {
 	u8 set = 0;
 
-	for_each_member(i, h) {
+	for_each_member(h) {
 		const struct dstb_member *m = &h->core.members[i];
 
 		if (!dstb_record_is_witness(&h->core.record, i) && m->link >= link &&
@@ -60,7 +62,7 @@ static u8 sources(const struct host *h)
 
 static u32 member_with_session(const struct host *h, u32 disk)
 {
-	for_each_member(i, h)
+	for_each_member(h)
 		if (h->disks[i] == disk && h->core.members[i].link)
 			return i;
 	return NONE;
@@ -75,14 +77,14 @@ static void end_sessions(struct world *w, u32 disk)
 
 static void flush(struct world *w, const struct host *h, u8 set)
 {
-	for_each_member(i, h)
+	for_each_member(h)
 		if (set & BIT(i))
 			disk_of(w, h, i)->stable = disk_of(w, h, i)->value;
 }
 
 static void store_bit(struct world *w, struct host *h, u8 set)
 {
-	for_each_member(i, h) {
+	for_each_member(h) {
 		if (!(set & BIT(i)))
 			continue;
 		disk_of(w, h, i)->bit = h->intent != CLEAR;
@@ -133,7 +135,7 @@ static bool begin_round(struct world *w, struct host *h, u32 unused)
 
 	if (!(h->early && h->todo && dstb_core_sync_changed(&h->core)))
 		dstb_core_propose(&h->core);
-	for_each_member(i, h)
+	for_each_member(h)
 		if (dstb_core_begin_write(&h->core, i))
 			h->round |= BIT(i);
 	return h->round || phase != h->core.phase;
@@ -236,7 +238,7 @@ static bool resync(struct world *w, struct host *h, u32 unused)
 	if (h->write || !from || !to || to & ~READY(h) ||
 	    (h->unclean && !dstb_core_may_equalize(&h->core)))
 		return false;
-	for_each_member(i, h) {
+	for_each_member(h) {
 		if (!(to & BIT(i)))
 			continue;
 		disk_of(w, h, i)->value = disk_of(w, h, __builtin_ctz(from))->value;
@@ -297,7 +299,7 @@ static void acknowledge(struct world *w, struct host *h)
 	if (other->write && !other->early)
 		w->readable |= BIT(other->write);
 	h->acked |= BIT(h->write);
-	for_each_member(i, h)
+	for_each_member(h)
 		if (h->done & READY(h) & BIT(i))
 			disk_of(w, h, i)->acked |= BIT(h->write);
 }
@@ -364,7 +366,7 @@ static bool clear_bit(struct world *w, struct host *h, u32 unused)
 
 static void find_disks(struct world *w, struct host *h)
 {
-	for_each_member(i, h)
+	for_each_member(h)
 		h->disks[i] = w->places[h->core.record.entries[i].id];
 }
 
@@ -388,7 +390,7 @@ static bool assemble(struct world *w, struct host *h, u32 set, bool degraded)
 			end_sessions(w, d);
 	dstb_core_assemble(&h->core, &election, labels, DISKS, ++w->assemblies);
 	find_disks(w, h);
-	for_each_member(i, h) {
+	for_each_member(h) {
 		if (!(IN_SYNC(h) & BIT(i)))
 			continue;
 		h->intent |= disk_of(w, h, i)->bit ? SET : CLEAR;
@@ -461,7 +463,7 @@ static bool lose_power(struct world *w, struct host *h, u32 i)
 	return ALL(h) & BIT(i);
 }
 
-/* With early acknowledgement, R1 accepts that writes are lost with the only disk that has them. */
+/* With early acknowledgment, R1 accepts that writes are lost with the only disk that has them. */
 static bool fail(struct world *w, struct host *h, u32 i)
 {
 	return READY(h) & BIT(i) && !h->core.one_source &&
@@ -506,7 +508,11 @@ static bool add(struct world *w, struct host *h, bool witness)
 {
 	u32 i = witness ? h->core.record.nr : h->core.record.copies;
 
-	if (!is_still(h) || !spare_is_unused(w) || !dstb_core_may_change(&h->core, h->core.record.nr))
+	/* At most three copies, and a witness only for a pair. */
+	if (h->core.record.copies > 2 || (witness && h->core.record.nr > 2))
+		return false;
+	if (!is_still(h) || !spare_is_unused(w) ||
+	    !dstb_core_may_change(&h->core, h->core.record.nr))
 		return false;
 	w->places[++w->ids] = DISKS - 1;
 	dstb_core_add(&h->core, i, w->ids, witness);
@@ -597,7 +603,7 @@ static const struct rule {
 	{ take_over, SETS, TAKEOVER, "takes over disks %#x" },
 	{ force, SETS, DEGRADED, "assembles from disks %#x with --degraded" },
 	{ cut, EACH | ANY_TIME, CUT, "loses member %u" },
-	{ cut_after_label, EACH | ANY_TIME, CUT, "loses member %u, which has stored its superblock" },
+	{ cut_after_label, EACH | ANY_TIME, CUT, "loses member %u, which has stored its label" },
 	{ cut_after_data, EACH, CUT, "loses member %u, which has stored the data" },
 	{ crash, ANY_TIME, CRASH, "crashes" },
 	{ stop, META, STOP, "stops the volume" },
@@ -626,7 +632,7 @@ static void check_reads(const struct world *w, const struct host *h)
 {
 	u8 from = h->lease && !is_stopping(h) ? sources(h) : 0, values = 0;
 
-	for_each_member(i, h)
+	for_each_member(h)
 		if (from & BIT(i))
 			values |= BIT(w->disks[h->disks[i]].value);
 	if (values & BIT(GARBAGE))
@@ -644,7 +650,7 @@ static bool is_healthy(const struct host *h)
 
 void world_steps(const struct world *w)
 {
-	const struct rule *rule, *end = rules + sizeof(rules) / sizeof(rules[0]);
+	const struct rule *rule, *end = rules + ARRAY_SIZE(rules);
 	bool progress = false;
 	struct world next;
 	u32 n, nr;
@@ -678,7 +684,7 @@ static void settle(struct world *w, struct host *h)
 {
 	bool up[DISKS] = {};
 
-	for_each_member(i, h) {
+	for_each_member(h) {
 		up[i] = h->core.members[i].link;
 		if (!up[i])
 			h->round &= ~BIT(i);
@@ -723,7 +729,7 @@ static void forget_labels(struct world *w, struct host *h)
 	struct dstb_record *record = &h->core.record;
 	struct dstb_label labels[DISKS] = {};
 
-	for_each_member(i, h) {
+	for_each_member(h) {
 		struct dstb_label *old = &disk_of(w, h, i)->label, *new = &labels[h->disks[i]];
 		struct dstb_member *m = &h->core.members[i];
 
@@ -819,7 +825,7 @@ void world_init(struct world *w)
 	w->disks[DISKS - 1] = (struct disk) { .value = GARBAGE, .stable = GARBAGE };
 	h->core.record.nr = config.copies + config.witnesses;
 	h->core.record.copies = config.copies;
-	for_each_member(i, h) {
+	for_each_member(h) {
 		w->places[++w->ids] = i;
 		h->core.record.entries[i].id = w->ids;
 		h->core.record.entries[i].flags = i < config.copies ? 0 : DST_DISK_NODE_WITNESS;
@@ -828,9 +834,9 @@ void world_init(struct world *w)
 	dstb_core_create(&h->core, 0);
 	h->core.wanted = config.early ? DST_DISK_EARLY : 0;
 	begin_round(w, h, 0);
-	for_each_member(i, h)
+	for_each_member(h)
 		write_label(w, h, i);
 	settle(w, h);
-	for_each_member(i, h)
+	for_each_member(h)
 		join(w, h, i);
 }

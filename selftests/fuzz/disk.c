@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Fuzzes kmod/format/superblock.c, because a superblock may be damaged or come from another machine.
+ * Fuzzes kmod/format/superblock.c, because a superblock may be damaged or come from another
+ * machine.
  *
  * After the flags, the input is a superblock. With FUZZ_OTHER it is both copies: two bytes with the
  * length of the first copy, then the copies. Bytes that are missing from a copy are zero.

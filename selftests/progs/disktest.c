@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Tests the codec of the metadata on disk, kmod/format/superblock.c: wrong fields, torn writes, regions
+ * Tests the codec of the metadata on disk, kmod/format/superblock.c: wrong fields, torn writes,
+ * regions
  * and marks. Prints each failure. With an argument, writes a disk image of 3 MiB to that file
  * instead, for tests of programs that read one.
  */

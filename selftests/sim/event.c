@@ -490,7 +490,7 @@ static int resize(struct dst_handle *dst, unsigned int a, unsigned int b)
 	return dst_volume__resize(dst, VOLUME);
 }
 
-static bool resized(struct event *e)
+static bool disks_grow(struct event *e)
 {
 	unsigned int disk;
 
@@ -635,7 +635,7 @@ static const struct event_kind kinds[] = {
 	{ "scrub", 1, MIRROR, 1, scrubbed, NULL },
 	{ "suspend export", 2, 0, 1, export_suspended, NULL },
 	{ "move", 2, 0, 1, moved, NULL },
-	{ "resize", 1, 0, 1, resized, NULL },
+	{ "resize", 1, 0, 1, disks_grow, NULL },
 	{ "split brain", 2, FIRST | MIRROR, 1, split_brain, NULL },
 };
 

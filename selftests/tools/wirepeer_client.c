@@ -9,7 +9,6 @@
 #include "wirepeer.h"
 
 struct grant grant;
-
 static struct packet in;
 static uint8_t data[DST_WIRE_MAX_REQUEST];
 
