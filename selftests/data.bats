@@ -120,7 +120,7 @@ no_exports() {
 	data, chunk = open(sys.argv[1], "rb").read(), 65536
 	for node, name in enumerate("abcd"):
 	    wanted = b"".join(data[n:n + chunk] for n in range(node * chunk, len(data), 4 * chunk))
-	    found = open("/dev/" + name, "rb").read(len(wanted))
+	    found = open("/dev/" + name, "rb").read((1 << 20) + len(wanted))[1 << 20:]
 	    assert found == wanted, f"node {name} differs"
 	PY
 }

@@ -160,8 +160,8 @@ static void remember_fenced(struct dstb_export *exp, const struct dstb_identity 
  * @sess:	the session
  *
  * Who wrote before has lost the export for good: the one who writes now has looked at its medium,
- * and goes on from there, although it may have broken off before it left a trace (docs/model:
- * NO_CLAIM). Context: process; dstb_target_lock held.
+ * and goes on from there, although it may have broken off before it left a trace.
+ * Context: process; dstb_target_lock held.
  */
 void dstb_claim_opened(struct dstb_tsession *sess)
 {
