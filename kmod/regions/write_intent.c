@@ -14,6 +14,7 @@
  * The worker does not wait for nodes that are away. A node that comes back is given the whole
  * bitmap before it gets any write (admission.c), on the same worker.
  */
+#include <linux/delay.h>
 #include <linux/hash.h>
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
@@ -513,6 +514,19 @@ static void retry_bad(struct dstb_write_intent *wi)
 	dstb_meta_later(&wi->intent_work, time_after(due, jiffies) ? due - jiffies : 1);
 }
 
+/*
+ * Under load, the writes of the round before end at about the same time as this round. The writes
+ * that follow them would just miss the next round, and wait for a whole one. So it starts a little
+ * later, as a group commit does.
+ */
+static void gather_writes(struct dstb_write_intent *wi, ktime_t began)
+{
+	unsigned long us = min_t(s64, ktime_us_delta(ktime_get(), began) >> 5, USEC_PER_MSEC);
+
+	if (us >= 10 && !list_empty_careful(&wi->pending))
+		usleep_range(us, us + 1);
+}
+
 static void intent_work_fn(void *arg)
 {
 	struct dstb_write_intent *wi = arg;
@@ -521,8 +535,12 @@ static void intent_work_fn(void *arg)
 	spin_lock_irq(&wi->lock);
 	list_splice_init(&wi->pending, &pending);
 	spin_unlock_irq(&wi->lock);
-	if (!list_empty(&pending))
+	if (!list_empty(&pending)) {
+		ktime_t began = ktime_get();
+
 		set_bits(wi, &pending);
+		gather_writes(wi, began);
+	}
 	retry_bad(wi);
 }
 
