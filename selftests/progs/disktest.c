@@ -187,7 +187,7 @@ static const struct damage damages[] = {
 	  "written by an older DST, in a format that is no longer supported" },
 	{ AT(version), 4, 2, NULL,
 	  "written by an older DST, in a format that is no longer supported" },
-	{ AT(version), 4, 4, NULL, "needs a newer DST" },
+	{ AT(version), 4, DST_DISK_VERSION + 1, NULL, "needs a newer DST" },
 	{ AT(version), 4, ~0U, NULL, "needs a newer DST" },
 	{ AT(bytes), 4, 0, NULL, "length out of bounds" },
 	{ AT(bytes), 4, HEAD_BYTES - 1, NULL, "length out of bounds" },
@@ -412,7 +412,7 @@ static void truncated(u32 nr_nodes)
 static void put(struct dstb_super *super, void *to, u32 nr_nodes, u64 sequence)
 {
 	fill(super, nr_nodes, nr_nodes % DST_DISK_MAX_PARAMS, sequence);
-	super->label.promised += sequence / 2;
+	super->label.promised += sequence % 1000;
 	dstb_disk_encode(super, to);
 }
 
