@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Fuzzes the order of messages at the target. kmod/format/wire.c decides about each message, as it does in
- * the module. The target's own steps (the results of tlshd and of a claim) are a model here.
+ * Fuzzes the order of messages at the target. kmod/format/wire.c decides about each message.
+ * The target's own steps (the results of tlshd and of a claim) are a model here.
  *
  * After the flags, the input is a list of struct event. With FUZZ_OTHER the session is read-only.
  * The checks use only the history of the connection, never the state that the codec has returned.
