@@ -72,16 +72,18 @@ static void later_work_fn(struct work_struct *work)
 void dstb_io_later(struct dstb_io *io, void (*fn)(struct dstb_io *io))
 {
 	struct dstb_io_queue *later = &io->path->later;
+	unsigned long flags;
 
 	io->later = fn;
 	INIT_WORK(&io->work, later_work_fn);
-	guard(spinlock_irqsave)(&later->lock);
+	spin_lock_irqsave(&later->lock, flags);
 	if (later->active < DSTB_WORK_SHARE) {
 		later->active++;
 		queue_work(io->path->set->workers->io, &io->work);
 	} else {
 		list_add_tail(&io->range_lock.wait, &later->waiting);
 	}
+	spin_unlock_irqrestore(&later->lock, flags);
 }
 
 /**
