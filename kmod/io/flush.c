@@ -74,23 +74,22 @@ static bool flush_came_in(const struct dstb_io *io)
  */
 void dstb_flush_done(struct dstb_io *io)
 {
-	bool lost = flush_lost_data(io) || flush_lost_cache(io);
-
-	if (!lost && unlikely(flush_came_in(io))) {
+	if (flush_lost_data(io) || flush_lost_cache(io)) {
+		dstb_io_end(io, BLK_STS_IOERR);
+		return;
+	}
+	if (unlikely(flush_came_in(io))) {
 		dstb_io_later(io, dstb_flush_go);
 		return;
 	}
-	if (!lost && dstb_io_park(io))
+	if (dstb_io_park(io))
 		return;
-	if (lost || dstb_io_missed(io)) {
-		dstb_io_bio_done(io, BLK_STS_IOERR);
-		dstb_io_free(io);
-	} else if (bio_sectors(io->req.bio)) {
+	if (dstb_io_missed(io))
+		dstb_io_end(io, BLK_STS_IOERR);
+	else if (bio_sectors(io->req.bio))
 		flush_next(io);
-	} else {
-		dstb_io_bio_done(io, BLK_STS_OK);
-		dstb_io_free(io);
-	}
+	else
+		dstb_io_end(io, BLK_STS_OK);
 }
 
 /**

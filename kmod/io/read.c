@@ -130,8 +130,7 @@ void dstb_read_go(struct dstb_io *io)
 		return;
 	}
 	if (!nr) {
-		dstb_io_bio_done(io, read_error(io));
-		dstb_io_free(io);
+		dstb_io_end(io, read_error(io));
 		return;
 	}
 	if (nr > 1) {
@@ -168,14 +167,12 @@ static bool read_again(struct dstb_io *io)
  */
 void dstb_read_done(struct dstb_io *io)
 {
-	if (likely(atomic_read(&io->good)) || atomic_read(&io->refused)) {
-		dstb_io_bio_done(io, atomic_read(&io->good) ? BLK_STS_OK : io->status);
-		dstb_io_free(io);
-	} else if (read_again(io)) {
-		/* From a process, this may be an interrupt. */
+	if (likely(atomic_read(&io->good)))
+		dstb_io_end(io, BLK_STS_OK);
+	else if (atomic_read(&io->refused))
+		dstb_io_end(io, io->status);
+	else if (read_again(io))
 		dstb_io_later(io, dstb_read_go);
-	} else {
-		dstb_io_bio_done(io, read_error(io));
-		dstb_io_free(io);
-	}
+	else
+		dstb_io_end(io, read_error(io));
 }

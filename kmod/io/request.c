@@ -42,6 +42,13 @@ void dstb_io_bio_done(struct dstb_io *io, blk_status_t status)
 	bio_endio(bio);
 }
 
+/* Ends the bio of a request, and frees the request. Any context. */
+void dstb_io_end(struct dstb_io *io, blk_status_t status)
+{
+	dstb_io_bio_done(io, status);
+	dstb_io_free(io);
+}
+
 static void later_work_fn(struct work_struct *work)
 {
 	struct dstb_io *io = container_of(work, struct dstb_io, work);
