@@ -12,12 +12,10 @@
  * them
  * @io:		the read
  * @behind:	bit n: leg n is behind
- * @waits:	the read waits for the write
  */
 struct stragglers {
 	struct dstb_io *io;
 	u32 behind;
-	bool waits;
 };
 
 static bool find_stragglers(struct dstb_range_lock_entry *entry, void *arg)
@@ -42,7 +40,6 @@ static bool find_stragglers(struct dstb_range_lock_entry *entry, void *arg)
 		return false;
 	/* Every leg that is left is behind. They will not stay so. */
 	list_add_tail(&io->range_lock.wait, &entry->waiters);
-	s->waits = true;
 	return true;
 }
 
