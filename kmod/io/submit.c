@@ -20,8 +20,6 @@
 #define POOL_MIN	64	/* requests that go on without memory */
 #define MAX_ERASING	1024	/* discards and zeroes under way */
 
-static void io_start(struct dstb_io_path *path, struct bio *bio);
-
 /* ---- objects ---- */
 
 static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, mempool_t *pool)
@@ -67,22 +65,6 @@ static void io_go(struct dstb_io *io)
 }
 
 /* ---- flushes ---- */
-
-/* The data of bios whose flush is done: apart from what ends requests, for it takes new ones. */
-static void flushed_work_fn(struct work_struct *work)
-{
-	struct dstb_io_path *path = container_of(work, struct dstb_io_path, flushed_work);
-	struct bio_list bios;
-	struct bio *bio;
-
-	spin_lock_irq(&path->lock);
-	bios = path->flushed;
-	bio_list_init(&path->flushed);
-	spin_unlock_irq(&path->lock);
-	/* The reference of inflight goes on with the bio. */
-	while ((bio = bio_list_pop(&bios)))
-		io_start(path, bio);
-}
 
 static void flush_start(struct dstb_io_path *path, struct bio *bio)
 {
@@ -374,17 +356,35 @@ void dstb_submit_bio(struct dstb_io_path *path, struct bio *bio)
 		io_start(path, bio);
 }
 
+static struct bio_list take_bios(struct dstb_io_path *path, struct bio_list *list)
+{
+	struct bio_list bios = BIO_EMPTY_LIST;
+
+	spin_lock_irq(&path->lock);
+	bio_list_merge_init(&bios, list);
+	spin_unlock_irq(&path->lock);
+	return bios;
+}
+
+/* Allocates requests, so it must not run on the workqueue that ends requests. */
+static void flushed_work_fn(struct work_struct *work)
+{
+	struct dstb_io_path *path = container_of(work, struct dstb_io_path, flushed_work);
+	struct bio_list bios = take_bios(path, &path->flushed);
+	struct bio *bio;
+
+	/* Each bio still has the inflight reference of its flush. */
+	while ((bio = bio_list_pop(&bios)))
+		io_start(path, bio);
+}
+
 /* Discards and zeroes that were held: apart from what must not wait until they are all sent. */
 static void erase_work_fn(struct work_struct *work)
 {
 	struct dstb_io_path *path = container_of(work, struct dstb_io_path, erase_work);
-	struct bio_list erases;
+	struct bio_list erases = take_bios(path, &path->erases);
 	struct bio *bio;
 
-	spin_lock_irq(&path->lock);
-	erases = path->erases;
-	bio_list_init(&path->erases);
-	spin_unlock_irq(&path->lock);
 	while ((bio = bio_list_pop(&erases)))
 		dstb_submit_bio(path, bio);
 }
@@ -397,14 +397,10 @@ static void erase_work_fn(struct work_struct *work)
  */
 void dstb_io_release_held(struct dstb_io_path *path)
 {
-	struct bio_list held, erases = BIO_EMPTY_LIST;
+	struct bio_list held = take_bios(path, &path->held), erases = BIO_EMPTY_LIST;
 	struct bio *bio;
 	u32 nr = 0;
 
-	spin_lock_irq(&path->lock);
-	held = path->held;
-	bio_list_init(&path->held);
-	spin_unlock_irq(&path->lock);
 	while ((bio = bio_list_pop(&held))) {
 		if (is_erase(bio))
 			bio_list_add(&erases, bio);
