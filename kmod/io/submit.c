@@ -56,14 +56,6 @@ static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, memp
 	return io;
 }
 
-static void io_go(struct dstb_io *io)
-{
-	if (io->req.op == REQ_OP_READ)
-		dstb_read_go(io);
-	else
-		dstb_write_go(io);
-}
-
 /* ---- flushes ---- */
 
 static void flush_start(struct dstb_io_path *path, struct bio *bio)
@@ -276,7 +268,10 @@ static void io_start(struct dstb_io_path *path, struct bio *bio)
 	trace_dstb_io_start(path->set->client.name, (__force u32)io->req.op, bio->bi_iter.bi_sector,
 			    io->req.nr_sectors, 0);
 	io_set_legs(io, &place);
-	io_go(io);
+	if (io->req.op == REQ_OP_READ)
+		dstb_read_go(io);
+	else
+		dstb_write_go(io);
 	if (rest)
 		submit_bio_noacct(rest);
 }
