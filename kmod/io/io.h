@@ -230,7 +230,6 @@ int dstb_io_init(struct dstb_io_path *path);
 void dstb_io_exit(struct dstb_io_path *path);
 
 /* write.c */
-bool dstb_write_early_wait(struct dstb_io_path *path, struct dstb_io *flush);
 void dstb_write_early_ack(struct dstb_io *io);
 int dstb_write_zeroes_init(struct dstb_io_path *path);
 void dstb_write_done(struct dstb_io *io);

@@ -58,6 +58,20 @@ static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, memp
 
 /* ---- flushes ---- */
 
+/* Returns true if the flush waits for writes that were acknowledged early: see write.c. */
+static bool wait_for_early_writes(struct dstb_io_path *path, struct dstb_io *flush)
+{
+	unsigned long flags;
+	bool wait;
+
+	spin_lock_irqsave(&path->lock, flags);
+	wait = path->early.nr;
+	if (wait)
+		list_add_tail(&flush->range_lock.wait, &path->early.flushes);
+	spin_unlock_irqrestore(&path->lock, flags);
+	return wait;
+}
+
 static void flush_start(struct dstb_io_path *path, struct bio *bio)
 {
 	struct dstb_io *io = io_alloc(path, bio, path->pools.flush);
@@ -72,7 +86,7 @@ static void flush_start(struct dstb_io_path *path, struct bio *bio)
 	io->req.opf = 0;
 	io->req.nr_sectors = 0;
 	io->losses = READ_ONCE(path->losses_told);
-	if (unlikely(READ_ONCE(path->early.used)) && dstb_write_early_wait(path, io))
+	if (unlikely(READ_ONCE(path->early.used)) && wait_for_early_writes(path, io))
 		return; /* dstb_flush_go() goes on */
 	dstb_flush_go(io);
 }

@@ -68,27 +68,6 @@ static void early_exit(struct dstb_io_path *path)
 		dstb_io_later(io, dstb_flush_go);
 }
 
-/**
- * dstb_write_early_wait() - must a flush wait for writes that were acknowledged early?
- * @path:	the I/O path of the volume
- * @flush:	the flush
- *
- * Context: any.
- * Return: true: dstb_flush_go() follows.
- */
-bool dstb_write_early_wait(struct dstb_io_path *path, struct dstb_io *flush)
-{
-	unsigned long flags;
-	bool wait;
-
-	spin_lock_irqsave(&path->lock, flags);
-	wait = path->early.nr;
-	if (wait)
-		list_add_tail(&flush->range_lock.wait, &path->early.flushes);
-	spin_unlock_irqrestore(&path->lock, flags);
-	return wait;
-}
-
 static void copy_free(struct dstb_io *io)
 {
 	struct bio_vec *vec;
