@@ -137,6 +137,12 @@ enum dstb_leg_state {
 	LEG_FAILED,	/* and its node with it, unless it only refused, or was not there */
 };
 
+/* Bits of dstb_io.acked */
+enum {
+	IO_ACKED,	/* the bio was ended early */
+	IO_LEGS_ENDED,	/* the write no longer counts in dstb_early.nr_sending */
+};
+
 /**
  * struct dstb_io - a request of the block device
  * @req:	what the nodes see of it

@@ -25,7 +25,7 @@ static bool find_stragglers(struct dstb_range_lock_entry *entry, void *arg)
 	struct dstb_io *io = s->io;
 	u32 i, j, usable = 0;
 
-	if (!test_bit(0, &write->acked))
+	if (!test_bit(IO_ACKED, &write->acked))
 		return false;
 	for (i = 0; i < io->req.nr_legs; i++) {
 		for (j = 0; j < write->req.nr_legs; j++)

@@ -155,10 +155,10 @@ static bool early_ok(const struct dstb_io *io)
  */
 void dstb_write_early_ack(struct dstb_io *io)
 {
-	if (test_bit(0, &io->acked) || !early_ok(io) || !early_enter(io->path))
+	if (test_bit(IO_ACKED, &io->acked) || !early_ok(io) || !early_enter(io->path))
 		return;
 	/* Who is believed may have changed until it was counted; from here on that waits for it. */
-	if (lost_meanwhile(io) || !early_ok(io) || test_and_set_bit(0, &io->acked)) {
+	if (lost_meanwhile(io) || !early_ok(io) || test_and_set_bit(IO_ACKED, &io->acked)) {
 		early_landed(io->path);
 		early_exit(io->path);
 	} else {
@@ -329,7 +329,7 @@ static void resume_waiter(struct dstb_range_lock_entry *waiter)
 
 static void write_end(struct dstb_io *io, blk_status_t status)
 {
-	bool acked = test_bit(0, &io->acked);
+	bool acked = test_bit(IO_ACKED, &io->acked);
 
 	if (io->intent.region)
 		dstb_write_intent_end(io->path->wi, &io->intent);
@@ -355,7 +355,7 @@ static void write_end(struct dstb_io *io, blk_status_t status)
  */
 void dstb_write_done(struct dstb_io *io)
 {
-	bool acked = test_bit(0, &io->acked);
+	bool acked = test_bit(IO_ACKED, &io->acked);
 	struct dstb_io_path *path = io->path;
 	blk_status_t status;
 
@@ -367,7 +367,7 @@ void dstb_write_done(struct dstb_io *io)
 	if (!acked && !status && lost_meanwhile(io))
 		status = BLK_STS_IOERR;
 	/* Once: it may be parked after that. */
-	if (acked && !test_and_set_bit(1, &io->acked))
+	if (acked && !test_and_set_bit(IO_LEGS_ENDED, &io->acked))
 		early_landed(path);
 	if (acked && atomic_read(&io->refused))
 		fail_refusers(io);
