@@ -210,7 +210,7 @@ bool dstb_io_missed(const struct dstb_io *io)
 		/* A node that is not in sync any more may have lost its cache. */
 		if (READ_ONCE(leg->state) == LEG_DONE && dstb_node_in_sync(leg->node))
 			continue;
-		/* its data state, then what is recorded: pairs with dstb_node_set_data_state() */
+		/* its data state, then what is recorded: pairs with set_data_state() */
 		smp_rmb();
 		if (READ_ONCE(leg->node->recorded))
 			return true;

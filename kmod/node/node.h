@@ -318,7 +318,7 @@ static inline bool dstb_node_may_cache(const struct dstb_node *node)
 /* Does it have this region? */
 static inline bool dstb_node_has(const struct dstb_node *node, u32 region)
 {
-	/* then @lacks: pairs with dstb_node_set_data_state() */
+	/* then @lacks: pairs with set_data_state() */
 	u8 data_state = smp_load_acquire(&node->data_state);
 
 	return likely(data_state == DSTB_DATA_IN_SYNC) ||
@@ -412,7 +412,6 @@ int dstb_stacking_check_hearsay(const struct dstb_node_set *set, const struct ds
 /* state.c */
 const char *dstb_node_state_name(u32 state);
 bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason);
-void dstb_node_set_data_state(struct dstb_node *node, enum dstb_data_state data_state, bool ready);
 void dstb_node_pend(struct dstb_leg *leg);
 u32 dstb_node_busy(struct dstb_node *node);
 void dstb_node_end_pending(struct dstb_node *node);

@@ -10,6 +10,23 @@
 
 #define RETRY_MS	10000	/* what io_error() finds there */
 
+/* Starts the pending legs of a ready node. An outdated node needs dstb_node_end_pending(). */
+static void set_data_state(struct dstb_node *node, enum dstb_data_state data_state, bool ready)
+{
+	unsigned long flags;
+
+	spin_lock_irqsave(&node->lock, flags);
+	/* after @lacks: pairs with dstb_node_has() */
+	smp_store_release(&node->data_state, data_state);
+	WRITE_ONCE(node->ready, ready);
+	if (ready) {
+		node->fail_fast = false;
+		if (!list_empty(&node->pending))
+			queue_work(node->set->workers->io, &node->pend_work);
+	}
+	spin_unlock_irqrestore(&node->lock, flags);
+}
+
 /**
  * dstb_nodes_publish() - copy the state of the recovery core to where requests read it
  * @set:	the nodes of the volume
@@ -34,7 +51,7 @@ void dstb_nodes_publish(struct dstb_node_set *set)
 		WRITE_ONCE(node->up, m->link);
 		if (node->data_state == m->data && node->ready == ready)
 			continue;
-		dstb_node_set_data_state(node, m->data, ready);
+		set_data_state(node, m->data, ready);
 		if (!ready)
 			dstb_node_doubt(node);
 	}

@@ -89,31 +89,6 @@ bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
 	return true;
 }
 
-/**
- * dstb_node_set_data_state() - change the data state of a node
- * @node:	the node
- * @data_state:	its data state from now on
- * @ready:	legs may be started
- *
- * What waits for it is started when it is ready; when it is out, dstb_node_end_pending() is due.
- * Context: any.
- */
-void dstb_node_set_data_state(struct dstb_node *node, enum dstb_data_state data_state, bool ready)
-{
-	unsigned long flags;
-
-	spin_lock_irqsave(&node->lock, flags);
-	/* after @lacks: pairs with dstb_node_has() */
-	smp_store_release(&node->data_state, data_state);
-	WRITE_ONCE(node->ready, ready);
-	if (ready) {
-		node->fail_fast = false;
-		if (!list_empty(&node->pending))
-			queue_work(node->set->workers->io, &node->pend_work);
-	}
-	spin_unlock_irqrestore(&node->lock, flags);
-}
-
 /* Somebody has come in since it was found that only this node could do the read. */
 static bool is_outdated(const struct dstb_leg *leg)
 {
