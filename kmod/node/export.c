@@ -4,7 +4,6 @@
  * owns it. That is how a disk that is exported to a partner is used here.
  */
 #include <linux/blkdev.h>
-#include <linux/delay.h>
 
 #include "node/node.h"
 #include "target/target.h"
@@ -34,11 +33,7 @@ static void export_close(struct dstb_node *node)
 
 	if (!attached)
 		return;
-	/* What is with the device ends by its own limits; then it is somebody else's. */
-	WRITE_ONCE(node->local.bdev, NULL);
-	while (dstb_node_busy(node))
-		msleep(20);
-	dstb_device_unlink(node->set->device, &node->local.link);
+	dstb_node_bdev_drain(node);
 	node->local.attached = NULL;
 	dstb_export_leave(attached, node->set->client.vain);
 	dstb_disk_writes_close(xchg(&node->local.writes, NULL), release_session, attached);

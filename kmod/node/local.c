@@ -87,6 +87,15 @@ int dstb_node_find(struct dstb_node_config *cfg, u32 index, struct netlink_ext_a
 	return err ? open_error(cfg->path, index, err, extack) : 0;
 }
 
+/* Stops new legs, and sleeps until the disk has none. Only its own timeouts limit the wait. */
+void dstb_node_bdev_drain(struct dstb_node *node)
+{
+	WRITE_ONCE(node->local.bdev, NULL);
+	while (dstb_node_busy(node))
+		msleep(20);
+	dstb_device_unlink(node->set->device, &node->local.link);
+}
+
 static void release_file(void *file)
 {
 	bdev_fput(file);
@@ -98,11 +107,7 @@ static void local_close(struct dstb_node *node)
 
 	if (!file)
 		return;
-	/* What is with the device ends by its own limits; then it may go away. */
-	WRITE_ONCE(node->local.bdev, NULL);
-	while (dstb_node_busy(node))
-		msleep(20);
-	dstb_device_unlink(node->set->device, &node->local.link);
+	dstb_node_bdev_drain(node);
 	node->local.file = NULL;
 	dstb_disk_writes_close(xchg(&node->local.writes, NULL), release_file, file);
 }

@@ -371,6 +371,7 @@ static inline struct dstb_pick_leg dstb_node_pick_leg(const struct dstb_node *no
 
 /* local.c */
 int dstb_node_find(struct dstb_node_config *cfg, u32 index, struct netlink_ext_ack *extack);
+void dstb_node_bdev_drain(struct dstb_node *node);
 void dstb_node_bdev_track(struct dstb_node *node);
 void dstb_node_bdev_limits(struct dstb_node *node);
 u32 dstb_node_depth(const struct dstb_node *node);
