@@ -48,13 +48,14 @@ int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_con
 	return PTR_ERR_OR_ZERO(sock);
 }
 
-static void take_limits(struct dstb_node *node, const struct dstb_session *session)
+static void install_session(struct dstb_node *node, struct dstb_session *session)
 {
 	node->disk.size = session->limits.size;
 	node->disk.max_sectors = session->limits.max_request >> 9;
 	node->disk.volatile_cache = session->device & DST_WIRE_DEV_VWC;
 	node->disk.read_only = session->limits.read_only;
 	node->disk.lim = session->lim;
+	rcu_assign_pointer(node->session, session);
 }
 
 static int remote_open(struct dstb_node *node, struct netlink_ext_ack *extack)
@@ -80,8 +81,7 @@ static int remote_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 	session = open_session(node, extack);
 	if (IS_ERR(session))
 		return PTR_ERR(session);
-	take_limits(node, session);
-	rcu_assign_pointer(node->session, session);
+	install_session(node, session);
 	return 0;
 }
 
@@ -141,8 +141,7 @@ static int remote_reopen(struct dstb_node *node, struct netlink_ext_ack *extack)
 		dstb_session_close(session, !dstb_node_busy(node));
 		return err;
 	}
-	take_limits(node, session);
-	rcu_assign_pointer(node->session, session);
+	install_session(node, session);
 	return 0;
 }
 
