@@ -62,8 +62,7 @@ static int refuse_cycle(struct block_device *bdev, const struct dst_wire_hello *
 int dstb_stacking_check(const struct dstb_node_set *set, struct block_device *bdev,
 			struct netlink_ext_ack *extack)
 {
-	struct dst_wire_hello *hello;
-	int err;
+	struct dst_wire_hello *hello __free(kfree) = NULL;
 
 	if (!dstb_client_of(bdev))
 		return 0;
@@ -71,9 +70,7 @@ int dstb_stacking_check(const struct dstb_node_set *set, struct block_device *bd
 	if (!hello)
 		return -ENOMEM;
 	set->client.fill_stacking(&set->client, hello);
-	err = refuse_cycle(bdev, hello, extack);
-	kfree(hello);
-	return err;
+	return refuse_cycle(bdev, hello, extack);
 }
 
 static struct file *open_disk(const struct dstb_node_config *cfg)
@@ -122,7 +119,7 @@ static int refuse_cycle_at(struct net *net, const struct dstb_node_config *to,
 int dstb_stacking_check_hearsay(const struct dstb_node_set *set, const struct dstb_node_config *to,
 				struct netlink_ext_ack *extack)
 {
-	struct dst_wire_hello *hello = kzalloc(sizeof(*hello), GFP_NOIO);
+	struct dst_wire_hello *hello __free(kfree) = kzalloc(sizeof(*hello), GFP_NOIO);
 	int err = 0;
 
 	if (!hello)
@@ -132,6 +129,5 @@ int dstb_stacking_check_hearsay(const struct dstb_node_set *set, const struct ds
 		err = refuse_cycle_at(set->client.net, to, hello, extack);
 	if (err)
 		dstb_stacking_note_hearsay(extack);
-	kfree(hello);
 	return err;
 }
