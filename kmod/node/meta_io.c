@@ -12,13 +12,9 @@
 
 #define POOL_MIN	4 /* I/Os that go on without memory */
 
-/**
- * struct dstb_meta_io_batch - I/Os that are waited for together
- * @left:	not ended yet, and one for who starts them
- * @done:	all have
- */
-struct dstb_meta_io_batch {
-	atomic_t left;
+/* The I/Os of one dstb_meta_io_run(). */
+struct meta_batch {
+	atomic_t left; /* I/Os in flight, plus one while they are being started */
 	struct completion done;
 };
 
@@ -27,9 +23,10 @@ struct meta_request {
 	struct dstb_request req;
 	struct dstb_leg leg;
 	struct dstb_meta_io *mio;
+	struct meta_batch *batch;
 };
 
-static void batch_put(struct dstb_meta_io_batch *batch)
+static void batch_put(struct meta_batch *batch)
 {
 	if (atomic_dec_and_test(&batch->left))
 		complete(&batch->done);
@@ -38,6 +35,7 @@ static void batch_put(struct dstb_meta_io_batch *batch)
 static void end_request(struct dstb_leg *leg, blk_status_t status)
 {
 	struct meta_request *mr = container_of(leg, struct meta_request, leg);
+	struct meta_batch *batch = mr->batch;
 	struct dstb_meta_io *mio = mr->mio;
 
 	dstb_node_leg_ended(leg, status);
@@ -47,7 +45,7 @@ static void end_request(struct dstb_leg *leg, blk_status_t status)
 	if (mr->req.data)
 		bio_put(mr->req.data);
 	mempool_free(mr, &leg->node->set->meta_pool);
-	batch_put(mio->batch); /* the last touch: the batch is on its waiter's stack */
+	batch_put(batch); /* the last touch: the batch is on its waiter's stack */
 }
 
 static struct bio *meta_bio(struct dstb_node_set *set, const struct dstb_meta_io *mio)
@@ -72,13 +70,15 @@ static struct bio *meta_bio(struct dstb_node_set *set, const struct dstb_meta_io
 	return bio;
 }
 
-static void meta_start(struct dstb_node_set *set, struct dstb_meta_io *mio)
+static void meta_start(struct dstb_node_set *set, struct dstb_meta_io *mio,
+		       struct meta_batch *batch)
 {
 	struct meta_request *mr = mempool_alloc(&set->meta_pool, GFP_NOIO);
 	struct bio *bio = mio->op == REQ_OP_FLUSH ? NULL : meta_bio(set, mio);
 	struct dstb_leg *leg = &mr->leg;
 
 	mr->mio = mio;
+	mr->batch = batch;
 	mr->req = (struct dstb_request) {
 		.end = end_request, .bio = bio, .data = bio, .op = mio->op,
 		.opf = REQ_SYNC | REQ_META | (mio->fua ? REQ_FUA : 0),
@@ -107,7 +107,7 @@ static void meta_start(struct dstb_node_set *set, struct dstb_meta_io *mio)
  */
 void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr)
 {
-	struct dstb_meta_io_batch batch = {
+	struct meta_batch batch = {
 		.left = ATOMIC_INIT(1),
 		.done = COMPLETION_INITIALIZER_ONSTACK(batch.done),
 	};
@@ -116,9 +116,8 @@ void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 
 	for (i = 0; i < nr; i++) {
 		if (!mios[i].node)
 			continue;
-		mios[i].batch = &batch;
 		atomic_inc(&batch.left);
-		meta_start(set, &mios[i]);
+		meta_start(set, &mios[i], &batch);
 	}
 	batch_put(&batch);
 	wait_for_completion(&batch.done);

@@ -11,8 +11,6 @@
 
 #include "node/node.h"
 
-struct dstb_meta_io_batch;
-
 /**
  * struct dstb_meta_io - one I/O
  * @node:	where; NULL: not part of the batch
@@ -26,7 +24,6 @@ struct dstb_meta_io_batch;
  * @nr_sectors:	how many; at most DSTB_META_IO_SECTORS
  * @buf:	data; kernel memory in whole pages (a digest: within one page), or from vmalloc()
  * @status:	how it ended
- * @batch:	meta_io.c's
  */
 struct dstb_meta_io {
 	struct dstb_node *node;
@@ -39,7 +36,6 @@ struct dstb_meta_io {
 	u32 nr_sectors;
 	void *buf;
 	blk_status_t status;
-	struct dstb_meta_io_batch *batch;
 };
 
 /* The longest I/O: 1 MiB. */
