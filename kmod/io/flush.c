@@ -15,7 +15,7 @@ static bool flush_lost_data(const struct dstb_io *io)
 	return failed >= set->map.layout.copies;
 }
 
-static void flush_next(struct dstb_io *io)
+static void queue_flush_data(struct dstb_io *io)
 {
 	struct dstb_io_path *path = io->path;
 	struct bio *bio = io->req.bio;
@@ -43,7 +43,7 @@ static bool flush_lost_cache(const struct dstb_io *io)
 		return false;
 	/* Those that are held were there before this one fails, too. */
 	if (!READ_ONCE(io->path->nr_held))
-		WRITE_ONCE(io->path->losses_told, losses);
+		WRITE_ONCE(io->path->losses_reported, losses);
 	return true;
 }
 
@@ -51,7 +51,7 @@ static bool flush_lost_cache(const struct dstb_io *io)
  * A node that was out when the flush began is in sync now: it is to be flushed, too. One that is
  * lost once more is waited for like any other, unless nothing is.
  */
-static bool flush_came_in(const struct dstb_io *io)
+static bool flush_skipped_node(const struct dstb_io *io)
 {
 	u32 i;
 
@@ -78,7 +78,7 @@ void dstb_flush_done(struct dstb_io *io)
 		dstb_io_end(io, BLK_STS_IOERR);
 		return;
 	}
-	if (unlikely(flush_came_in(io))) {
+	if (unlikely(flush_skipped_node(io))) {
 		dstb_io_later(io, dstb_flush_go);
 		return;
 	}
@@ -87,7 +87,7 @@ void dstb_flush_done(struct dstb_io *io)
 	if (dstb_io_missed(io))
 		dstb_io_end(io, BLK_STS_IOERR);
 	else if (bio_sectors(io->req.bio))
-		flush_next(io);
+		queue_flush_data(io);
 	else
 		dstb_io_end(io, BLK_STS_OK);
 }

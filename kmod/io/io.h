@@ -84,7 +84,7 @@ enum dstb_entry_state {
  * @later:	requests that go on in a worker
  * @flushed:	bios whose flush is done, and whose data is to be written. Under @lock
  * @flushed_work: writes it
- * @losses_told: how many of the set's losses a flush has failed for
+ * @losses_reported: how many of the set's losses a flush has failed for
  * @lock:	irq-safe. The state of the volume follows from the gate, and uses this lock too
  * @entry:	under @lock
  * @added:	the disk is there: others may look at the volume
@@ -117,7 +117,7 @@ struct dstb_io_path {
 	struct dstb_io_queue later;
 	struct bio_list flushed;
 	struct work_struct flushed_work;
-	u32 losses_told;
+	u32 losses_reported;
 	spinlock_t lock; /* protects the gate, and the lists */
 	enum dstb_entry_state entry;
 	bool added;

@@ -19,7 +19,7 @@ static bool is_stale(const struct dstb_leg *leg)
 }
 
 /* It has just found out that its device does not do this: blk-lib.c and dm.c look at the same. */
-static bool gave_up(const struct dstb_node *node, enum req_op op)
+static bool disk_disabled_op(const struct dstb_node *node, enum req_op op)
 {
 	struct block_device *bdev;
 	bool ok;
@@ -44,10 +44,10 @@ static bool is_refusal(const struct dstb_leg *leg, blk_status_t status)
 	if (status == BLK_STS_AGAIN || status == BLK_STS_INVAL)
 		return true;
 	return (op == REQ_OP_DISCARD || op == REQ_OP_WRITE_ZEROES) &&
-	       (status == BLK_STS_NOTSUPP || status == BLK_STS_TARGET || gave_up(leg->node, op));
+	       (status == BLK_STS_NOTSUPP || status == BLK_STS_TARGET || disk_disabled_op(leg->node, op));
 }
 
-static void leg_count(struct dstb_leg *leg)
+static void account_leg(struct dstb_leg *leg)
 {
 	struct dstb_node *node = leg->node;
 	u64 old, took;
@@ -69,18 +69,18 @@ static void leg_count(struct dstb_leg *leg)
  * nothing is wrong with the node. Its marks come before its data state is changed
  * (dstb_node_pend()).
  */
-static bool is_excused(const struct dstb_node *node)
+static bool is_suspending(const struct dstb_node *node)
 {
 	return READ_ONCE(node->link.suspended) || READ_ONCE(node->link.leaving) ||
 	       READ_ONCE(node->state) == DST_NODE_STATE_SUSPENDED;
 }
 
-static void leg_bad(struct dstb_leg *leg, blk_status_t status)
+static void handle_leg_error(struct dstb_leg *leg, blk_status_t status)
 {
 	struct dstb_io *io = dstb_leg_io(leg);
 
 	if (status == BLK_STS_TRANSPORT) {
-		if (!is_excused(leg->node))
+		if (!is_suspending(leg->node))
 			atomic64_inc(&leg->node->stats.errors);
 	} else if (is_refusal(leg, status)) {
 		atomic_inc(&io->refused);
@@ -102,7 +102,7 @@ static void leg_bad(struct dstb_leg *leg, blk_status_t status)
  * What one leg had done when something was lost may be gone: lost_meanwhile(). Legs that only
  * waited then are done later.
  */
-static u32 leg_good(struct dstb_io *io)
+static u32 count_good_leg(struct dstb_io *io)
 {
 	/* Before it counts: whatever is lost from here on is seen. */
 	u32 losses = atomic_read(&io->path->set->losses), good = atomic_inc_return(&io->good);
@@ -144,14 +144,14 @@ void dstb_io_leg_end(struct dstb_leg *leg, blk_status_t status)
 		WRITE_ONCE(io->status, BLK_STS_TRANSPORT);
 		WRITE_ONCE(leg->state, LEG_UNUSED);
 	} else if (likely(!status)) {
-		leg_count(leg);
+		account_leg(leg);
 		WRITE_ONCE(leg->state, LEG_DONE);
 		/* The count comes last: request_done() may follow at once. */
-		if (leg_good(io) >= io->need && io->need && io->req.data != io->req.bio &&
+		if (count_good_leg(io) >= io->need && io->need && io->req.data != io->req.bio &&
 		    !io->zero_pages)
 			dstb_write_early_ack(io);
 	} else {
-		leg_bad(leg, status);
+		handle_leg_error(leg, status);
 	}
 	if (atomic_dec_and_test(&io->left))
 		request_done(io);

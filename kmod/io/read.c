@@ -44,18 +44,18 @@ static bool find_stragglers(struct dstb_range_lock_entry *entry, void *arg)
 }
 
 /* Its node is lost, not out, and the read does not wait any more: that makes no other one right. */
-static bool is_waited_for(const struct dstb_leg *leg)
+static bool wait_expired(const struct dstb_leg *leg)
 {
 	return leg->state == LEG_FAILED && leg->patient &&
 	       dstb_leg_io(leg)->status == BLK_STS_TRANSPORT && dstb_leg_readable(leg);
 }
 
-static bool has_given_up(const struct dstb_io *io)
+static bool any_wait_expired(const struct dstb_io *io)
 {
 	u32 i;
 
 	for (i = 0; i < io->req.nr_legs; i++)
-		if (is_waited_for(&io->legs[i]))
+		if (wait_expired(&io->legs[i]))
 			return true;
 	return false;
 }
@@ -75,7 +75,7 @@ static u32 candidates(struct dstb_io *io, u32 behind, u32 *index, bool *patient)
 	if (fixed && !test_bit(region, wi->seen))
 		set_bit(region, wi->seen);
 	for (i = 0; i < io->req.nr_legs; i++) {
-		if (fixed && is_waited_for(&io->legs[i]))
+		if (fixed && wait_expired(&io->legs[i]))
 			break;
 		if (io->legs[i].state != LEG_UNUSED || behind & BIT(i) ||
 		    !dstb_leg_may_read(&io->legs[i]))
@@ -122,7 +122,7 @@ void dstb_read_go(struct dstb_io *io)
 	io->req.comings = atomic_read_acquire(&io->path->set->comings);
 	nr = candidates(io, s.behind, index, &patient);
 	/* Who was to have it has just gone: it is the next round that waits for the write. */
-	if (!nr && s.behind && !has_given_up(io)) {
+	if (!nr && s.behind && !any_wait_expired(io)) {
 		dstb_io_later(io, dstb_read_go);
 		return;
 	}

@@ -162,7 +162,7 @@ static bool may_repair(const struct dstb_leg *leg)
  * use to anybody. A node is not put out by that when nobody else has its data, or those who have
  * are lost for now.
  */
-static bool is_all(const struct dstb_leg *leg, blk_status_t status)
+static bool fails_request_only(const struct dstb_leg *leg, blk_status_t status)
 {
 	const struct dstb_io *io = dstb_leg_io(leg);
 
@@ -184,7 +184,7 @@ void dstb_leg_failed(struct dstb_leg *leg, blk_status_t status)
 	char reason[80];
 
 	atomic64_inc(&leg->node->stats.errors);
-	if (may_repair(leg) || is_all(leg, status))
+	if (may_repair(leg) || fails_request_only(leg, status))
 		return;
 	scnprintf(reason, sizeof(reason), "%s at sector %llu failed (error %d)",
 		  op_name(leg->req->op), leg->sector, -blk_status_to_errno(status));

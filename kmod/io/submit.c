@@ -85,7 +85,7 @@ static void flush_start(struct dstb_io_path *path, struct bio *bio)
 	io->req.op = REQ_OP_FLUSH;
 	io->req.opf = 0;
 	io->req.nr_sectors = 0;
-	io->losses = READ_ONCE(path->losses_told);
+	io->losses = READ_ONCE(path->losses_reported);
 	if (unlikely(READ_ONCE(path->early.used)) && wait_for_early_writes(path, io))
 		return; /* dstb_flush_go() goes on */
 	dstb_flush_go(io);
@@ -118,7 +118,7 @@ static void io_set_legs(struct dstb_io *io, const struct dstb_placement *place)
  * A local disk splits a request that is too long. An export refuses it. The limit of an export that
  * was never connected is not known.
  */
-static u32 longest_span(const struct dstb_io_path *path, u64 sector)
+static u32 max_span_sectors(const struct dstb_io_path *path, u64 sector)
 {
 	u32 block = path->set->map.layout.block_size >> SECTOR_SHIFT;
 	u32 max = DSTB_ZONE - sector % DSTB_ZONE, limit, i;
@@ -132,13 +132,13 @@ static u32 longest_span(const struct dstb_io_path *path, u64 sector)
 }
 
 /* How much of a bio one request may be. */
-static u32 longest(const struct dstb_io_path *path, const struct bio *bio)
+static u32 max_request_sectors(const struct dstb_io_path *path, const struct bio *bio)
 {
 	u32 nr = bio_sectors(bio), max = path->set->max_sectors;
 	u64 sector = bio->bi_iter.bi_sector;
 
 	if (bio_op(bio) == REQ_OP_DISCARD && path->wi->bits)
-		return min(nr, longest_span(path, sector));
+		return min(nr, max_span_sectors(path, sector));
 	if (bio_op(bio) == REQ_OP_DISCARD)
 		max = path->max_discard;
 	else if (bio_op(bio) == REQ_OP_WRITE_ZEROES)
@@ -244,7 +244,8 @@ static void io_start(struct dstb_io_path *path, struct bio *bio)
 	struct dstb_io *io;
 	int err;
 
-	err = dstb_place(&path->set->map, bio->bi_iter.bi_sector, longest(path, bio), &place);
+	err = dstb_place(&path->set->map, bio->bi_iter.bi_sector, max_request_sectors(path, bio),
+			 &place);
 	if (unlikely(err == -EAGAIN)) {
 		hold(path, bio);
 		return;
@@ -310,7 +311,7 @@ static bool can_discard(const struct dstb_io_path *path)
 }
 
 /* Must it fail before anybody is asked? */
-static blk_status_t gate(const struct dstb_io_path *path, const struct bio *bio)
+static blk_status_t check_bio(const struct dstb_io_path *path, const struct bio *bio)
 {
 	u32 mask = (path->set->map.layout.block_size >> SECTOR_SHIFT) - 1;
 	bool writes = op_is_write(bio_op(bio)) && bio_sectors(bio);
@@ -354,7 +355,7 @@ void dstb_submit_bio(struct dstb_io_path *path, struct bio *bio)
 	while (unlikely(!percpu_ref_tryget_live(&path->inflight)))
 		if (dstb_io_frozen(path, bio))
 			return;
-	status = gate(path, bio);
+	status = check_bio(path, bio);
 	if (unlikely(status))
 		bio_fail(path, bio, status);
 	else if (unlikely(must_hold(path, bio)))

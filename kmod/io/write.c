@@ -42,7 +42,7 @@ static bool early_enter(struct dstb_io_path *path)
 }
 
 /* All legs have ended. The record of who missed it, which it waits for, may wait for that. */
-static void early_landed(struct dstb_io_path *path)
+static void early_legs_ended(struct dstb_io_path *path)
 {
 	unsigned long flags;
 	bool kick;
@@ -159,7 +159,7 @@ void dstb_write_early_ack(struct dstb_io *io)
 		return;
 	/* Who is believed may have changed until it was counted; from here on that waits for it. */
 	if (lost_meanwhile(io) || !early_ok(io) || test_and_set_bit(IO_ACKED, &io->acked)) {
-		early_landed(io->path);
+		early_legs_ended(io->path);
 		early_exit(io->path);
 	} else {
 		dstb_io_bio_done(io, BLK_STS_OK);
@@ -202,7 +202,7 @@ static struct bio *zeroes_bio(struct dstb_io *io)
 	return bio;
 }
 
-static void zeroes_work_fn(struct dstb_io *io)
+static void write_zero_pages(struct dstb_io *io)
 {
 	u32 i;
 
@@ -240,7 +240,7 @@ static bool zeroes_refused(struct dstb_io *io)
 	if (io->intent.nr)
 		return false; /* too long for pages of zeroes: write_status() */
 	io->zero_pages = true;
-	dstb_io_later(io, zeroes_work_fn);
+	dstb_io_later(io, write_zero_pages);
 	return true;
 }
 
@@ -258,7 +258,7 @@ static void fail_refusers(struct dstb_io *io)
 }
 
 /* Legs that have it and are believed: not of nodes that lack its region, as in write_legs(). */
-static u32 nr_believed(const struct dstb_io *io)
+static u32 nr_readable(const struct dstb_io *io)
 {
 	u32 nr = 0, i;
 
@@ -276,7 +276,7 @@ static blk_status_t write_status(struct dstb_io *io)
 		return BLK_STS_NOTSUPP;
 	if (good && refused)
 		fail_refusers(io);
-	if (good && (!io->need || nr_believed(io) >= io->need))
+	if (good && (!io->need || nr_readable(io) >= io->need))
 		return BLK_STS_OK;
 	if (good || !refused)
 		return BLK_STS_IOERR;
@@ -292,7 +292,7 @@ static blk_status_t write_status(struct dstb_io *io)
 }
 
 /* It was acknowledged, and now nobody who is believed has it: the next flush says so. */
-static void lost_acked(struct dstb_node_set *set)
+static void report_lost_write(struct dstb_node_set *set)
 {
 	/* Its nodes went out by force, with what they have; no flush succeeds after that. */
 	if (READ_ONCE(set->client.dead))
@@ -368,7 +368,7 @@ void dstb_write_done(struct dstb_io *io)
 		status = BLK_STS_IOERR;
 	/* Once: it may be parked after that. */
 	if (acked && !test_and_set_bit(IO_LEGS_ENDED, &io->acked))
-		early_landed(path);
+		early_legs_ended(path);
 	if (acked && atomic_read(&io->refused))
 		fail_refusers(io);
 	/* One that fails needs no record. */
@@ -382,7 +382,7 @@ void dstb_write_done(struct dstb_io *io)
 	/* Before the flushes that wait for it go on. */
 	if (unlikely(status) && acked) {
 		keep_first(io);
-		lost_acked(path->set);
+		report_lost_write(path->set);
 	}
 	write_end(io, status);
 }
@@ -397,11 +397,11 @@ static u32 write_legs(struct dstb_io *io, u32 *in_sync)
 	smp_mb();
 	*in_sync = 0;
 	for (i = 0; i < io->req.nr_legs; i++) {
-		bool out = READ_ONCE(io->legs[i].node->data_state) == DSTB_DATA_OUTDATED;
+		bool outdated = READ_ONCE(io->legs[i].node->data_state) == DSTB_DATA_OUTDATED;
 
-		io->legs[i].state = out ? LEG_UNUSED : LEG_STARTED;
-		live += !out;
-		*in_sync += !out && dstb_leg_readable(&io->legs[i]);
+		io->legs[i].state = outdated ? LEG_UNUSED : LEG_STARTED;
+		live += !outdated;
+		*in_sync += !outdated && dstb_leg_readable(&io->legs[i]);
 	}
 	return live;
 }
@@ -434,7 +434,7 @@ static void ask_acks(struct dstb_io *io, u32 in_sync)
 }
 
 /* Nobody waits for a copy in sync that is lost, or does without it: no write can succeed. */
-static bool is_hopeless(const struct dstb_io *io)
+static bool must_fail_fast(const struct dstb_io *io)
 {
 	u32 i;
 
@@ -457,7 +457,7 @@ static void write_start(struct dstb_io *io)
 		ask_acks(io, in_sync);
 	atomic_set(&io->left, 1);
 	if (!in_sync || io->need > in_sync ||
-	    (unlikely(path->set->opts.no_wait) && is_hopeless(io))) {
+	    (unlikely(path->set->opts.no_wait) && must_fail_fast(io))) {
 		for (i = 0; i < io->req.nr_legs; i++)
 			io->legs[i].state = LEG_UNUSED;
 		io->need = io->req.nr_legs + 1;

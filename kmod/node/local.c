@@ -170,7 +170,7 @@ void dstb_node_deepen(const struct dstb_node *node)
 }
 
 /* Does it suit the volume, which is what it is? */
-static int bdev_suits(const struct dstb_node *node, struct netlink_ext_ack *extack)
+static int check_bdev(const struct dstb_node *node, struct netlink_ext_ack *extack)
 {
 	const struct dstb_node_set *set = node->set;
 	const char *why = NULL;
@@ -278,7 +278,7 @@ int dstb_node_bdev_reopen(struct dstb_node *node, struct netlink_ext_ack *extack
 	err = node->ops->open(node, extack);
 	if (err)
 		return err;
-	err = bdev_suits(node, extack);
+	err = check_bdev(node, extack);
 	if (err)
 		node->ops->close(node);
 	else if (READ_ONCE(node->set->started))

@@ -100,8 +100,8 @@ static void remote_close(struct dstb_node *node)
  * Does the export suit the volume, which is what it is? One that does not write zeroes or discard
  * any more says so when it is to: is_supported().
  */
-static int suits(const struct dstb_node *node, const struct dstb_session *session,
-		 struct netlink_ext_ack *extack)
+static int check_export(const struct dstb_node *node, const struct dstb_session *session,
+			struct netlink_ext_ack *extack)
 {
 	const struct dstb_wire_limits *lim = &session->limits;
 	const struct dstb_node_set *set = node->set;
@@ -136,7 +136,7 @@ static int remote_reopen(struct dstb_node *node, struct netlink_ext_ack *extack)
 	session = open_session(node, extack);
 	if (IS_ERR(session))
 		return PTR_ERR(session);
-	err = suits(node, session, extack);
+	err = check_export(node, session, extack);
 	if (err) {
 		dstb_session_close(session, !dstb_node_busy(node));
 		return err;

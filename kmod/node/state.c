@@ -90,7 +90,7 @@ bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
 }
 
 /* Somebody has come in since it was found that only this node could do the read. */
-static bool is_outdated(const struct dstb_leg *leg)
+static bool must_pick_again(const struct dstb_leg *leg)
 {
 	const struct dstb_request *req = leg->req;
 
@@ -119,7 +119,7 @@ void dstb_node_pend(struct dstb_leg *leg)
 	if (wait) {
 		spin_lock_irqsave(&node->lock, flags);
 		wait = node->data_state != DSTB_DATA_OUTDATED && !node->fail_fast;
-		if (is_outdated(leg)) {
+		if (must_pick_again(leg)) {
 			/* It is to choose anew: perhaps this one again. */
 			leg->patient = false;
 			wait = false;
