@@ -11,7 +11,7 @@ static bool flush_lost_data(const struct dstb_io *io)
 
 	for (i = 0; i < set->nr_data; i++)
 		failed += READ_ONCE(set->nodes[i]->data_state) == DSTB_DATA_OUTDATED;
-	/* As many nodes gone as a sector has copies: what was acknowledged may be on none. */
+	/* With as many outdated nodes as copies, acknowledged data may have no copy left. */
 	return failed >= set->map.layout.copies;
 }
 
@@ -25,15 +25,15 @@ static void queue_flush_data(struct dstb_io *io)
 	mempool_free(io, path->pools.flush);
 	spin_lock_irqsave(&path->lock, flags);
 	bio_list_add(&path->flushed, bio);
-	/* With the lock: the bio may be taken and ended then, and nothing keeps the volume. */
+	/* Queue under the lock: after the unlock, the bio may end and the volume be freed. */
 	queue_work(path->set->workers->submit, &path->flushed_work);
 	spin_unlock_irqrestore(&path->lock, flags);
 }
 
 /*
- * What a node had acknowledged is gone, and nobody else has it: every flush says so that was under
- * way then, or that begins before one has said it. Its target may have restarted while they waited
- * for it.
+ * Returns true if the flush must report that the last copy of acknowledged data was lost. That
+ * applies to each flush that was in flight at the loss, or starts before the first report. For
+ * example, the target may have restarted while the flush waited for it.
  */
 static bool flush_lost_cache(const struct dstb_io *io)
 {
@@ -41,15 +41,15 @@ static bool flush_lost_cache(const struct dstb_io *io)
 
 	if (likely(losses == io->losses))
 		return false;
-	/* Those that are held were there before this one fails, too. */
+	/* Held flushes were submitted before this one fails, so they must fail too. */
 	if (!READ_ONCE(io->path->nr_held))
 		WRITE_ONCE(io->path->losses_reported, losses);
 	return true;
 }
 
 /*
- * A node that was out when the flush began is in sync now: it is to be flushed, too. One that is
- * lost once more is waited for like any other, unless nothing is.
+ * Returns true if the flush has skipped a node that is in sync now, so it must be repeated. If that
+ * node is lost again, the flush waits for it as usual, unless it is set to fail fast.
  */
 static bool flush_skipped_node(const struct dstb_io *io)
 {
@@ -66,12 +66,7 @@ static bool flush_skipped_node(const struct dstb_io *io)
 	return false;
 }
 
-/**
- * dstb_flush_done() - all legs of a flush have ended
- * @io:		the flush
- *
- * Context: any.
- */
+/* Ends, parks or repeats a flush whose legs have all ended. Any context. */
 void dstb_flush_done(struct dstb_io *io)
 {
 	if (flush_lost_data(io) || flush_lost_cache(io)) {
@@ -92,12 +87,7 @@ void dstb_flush_done(struct dstb_io *io)
 		dstb_io_end(io, BLK_STS_OK);
 }
 
-/**
- * dstb_flush_go() - send a flush to the nodes
- * @io:		the flush
- *
- * Context: process.
- */
+/* Sends a flush to the nodes. Process context. */
 void dstb_flush_go(struct dstb_io *io)
 {
 	struct dstb_node_set *set = io->path->set;
@@ -112,7 +102,7 @@ void dstb_flush_go(struct dstb_io *io)
 		leg->sector = 0;
 		leg->state = LEG_UNUSED;
 	}
-	/* After all of them are filled in: the first may end at once. */
+	/* Start the legs only when all are filled in, because the first may end at once. */
 	for (i = 0; i < set->nr_data; i++) {
 		if (!dstb_node_may_cache(set->nodes[i]) ||
 		    READ_ONCE(set->nodes[i]->data_state) == DSTB_DATA_OUTDATED)

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * No request for a moment: those under way end, new ones wait. Not even one that waits for a bit of
- * the bitmap, or for another request, is left then: what requests are made from, and where they
- * go, can be changed.
+ * A freeze lets all running requests end, and holds new bios. No request is left then, not even one
+ * that waits for the bitmap or for another request. So the pools and the layout can change.
  *
- * The volume's inflight is killed as when it is stopped, and brought back. Who submits then finds
- * it dead, and looks under the volume's lock for why.
+ * A freeze kills the inflight reference, as a stop does. A submitter that finds it dead reads the
+ * reason from path->entry.
  */
 #include <linux/blkdev.h>
 #include <linux/completion.h>
@@ -14,12 +13,12 @@
 #include "io/io.h"
 
 /**
- * dstb_io_frozen() - a request could not get a reference of inflight
+ * dstb_io_frozen() - hold or fail a bio that got no inflight reference
  * @path:	the I/O path of the volume
- * @bio:	what of
+ * @bio:	the new bio
  *
  * Context: process.
- * Return: true: it waits, or has been ended; false: it is to be tried again.
+ * Return: true if the bio is held or ended; false if the caller must try again.
  */
 bool dstb_io_frozen(struct dstb_io_path *path, struct bio *bio)
 {
@@ -42,12 +41,12 @@ bool dstb_io_frozen(struct dstb_io_path *path, struct bio *bio)
 }
 
 /**
- * dstb_io_freeze() - let every request end, and have new ones wait
- * @path:	the I/O path of the volume; what calls this holds its users, and its control_lock
- * @ms:		how long to wait for them
+ * dstb_io_freeze() - wait for all requests to end, and hold new bios
+ * @path:	the I/O path of the volume
+ * @ms:		the longest wait, in milliseconds
  *
- * Context: process, may sleep.
- * Return: 0, and there is none until dstb_io_thaw(); or -ETIMEDOUT or -EINTR, and they go on.
+ * Context: process, may sleep. The caller holds the volume's control_lock and a users reference.
+ * Return: 0, and no request runs until dstb_io_thaw(); or -ETIMEDOUT or -EINTR, and requests go on.
  */
 int dstb_io_freeze(struct dstb_io_path *path, u32 ms)
 {
@@ -66,7 +65,7 @@ int dstb_io_freeze(struct dstb_io_path *path, u32 ms)
 }
 
 /**
- * dstb_io_thaw() - requests go on
+ * dstb_io_thaw() - end a freeze, and submit the held bios
  * @path:	the I/O path of the volume, frozen
  *
  * Context: process, may sleep.
@@ -74,7 +73,7 @@ int dstb_io_freeze(struct dstb_io_path *path, u32 ms)
 void dstb_io_thaw(struct dstb_io_path *path)
 {
 	percpu_ref_resurrect(&path->inflight);
-	/* The last put may have seen zero, and not yet said so: not to be of the next time. */
+	/* The last put may not have completed @drained yet. That must not end the next freeze. */
 	synchronize_rcu();
 	spin_lock_irq(&path->lock);
 	path->entry = DSTB_ENTRY_OPEN;

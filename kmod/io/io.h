@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Requests: one bio (piece) of a volume, and its legs.
+ * The I/O path. A request serves one bio of a volume, or a piece of it, with one leg for each copy.
  */
 #ifndef _DSTB_IO_H
 #define _DSTB_IO_H
@@ -16,34 +16,29 @@
 #include "regions/regions.h"
 
 /**
- * struct dstb_io_pools - what requests are made from
- * @io:		of struct dstb_io with room for the layout's copies
- * @flush:	of struct dstb_io with room for a leg on every node with data
+ * struct dstb_io_pools - the mempools of struct dstb_io
+ * @io:		requests with a leg for each copy
+ * @flush:	requests with a leg for each node that holds data
  */
 struct dstb_io_pools {
 	mempool_t *io;
 	mempool_t *flush;
 };
 
-/**
- * struct dstb_io_queue - limits how many shared workers the requests of one volume occupy
- * @lock:	irq-safe, inside all other locks
- * @active:	requests on the workqueue, at most DSTB_WORK_SHARE
- * @waiting:	the others, by their range_lock.wait
- */
+/* Limits how many shared workers the requests of one volume occupy. */
 struct dstb_io_queue {
-	spinlock_t lock; /* protects active, waiting */
-	u32 active;
-	struct list_head waiting;
+	spinlock_t lock; /* protects the rest; irq-safe, nests inside all other locks */
+	u32 active; /* requests on the workqueue, at most DSTB_WORK_SHARE */
+	struct list_head waiting; /* the other requests, linked by range_lock.wait */
 };
 
 /**
  * struct dstb_early - writes that are acknowledged before all legs are done
- * @used:	the policy has asked for that; set once. The lock of the path protects the rest
- * @hold:	no more of them for now, because the copies in sync are about to change
- * @nr:		such writes under way
- * @nr_sending:	those of them with legs under way
- * @flushes:	flushes that wait for them
+ * @used:	the policy has asked for such a write; never cleared. path->lock protects the rest
+ * @hold:	acknowledge no write early for now, because the copies in sync are about to change
+ * @nr:		acknowledged writes that have not ended
+ * @nr_sending:	those of @nr that have legs in flight
+ * @flushes:	flushes that wait until @nr is zero
  */
 struct dstb_early {
 	bool used;
@@ -63,38 +58,38 @@ enum dstb_entry_state {
 /**
  * struct dstb_io_path - the requests of a volume
  * @set:	its nodes
- * @wi:		its bitmap
- * @repair:	reports a read that failed on one copy; returns true if that will be repaired. Any
+ * @wi:		its write-intent bitmap
+ * @repair:	reports a read that failed on one copy; returns true if a repair follows. Any
  *		context
  * @disk:	the block device
- * @inflight:	one reference for each bio (piece) under way and each submitter; killed by stop,
- *		and for a moment by dstb_io_freeze()
- * @drained:	@inflight is zero
+ * @inflight:	one reference for each running request and each submitter; killed by a stop or a
+ *		freeze
+ * @drained:	completes when @inflight reaches zero
  * @lease_end:	jiffies until which a volume with a bitmap may start reads
- * @max_discard: longest DISCARD that is no span, in sectors; 0: none
+ * @max_discard: longest DISCARD in sectors, except for spans (struct dstb_intent); 0: none
  * @max_write_zeroes: longest WRITE_ZEROES, in sectors; 0: none
- * @pools:	of its requests
- * @erasing:	how many more discards and zeroes may be under way
- * @erases:	those that were held, and go on. Under @lock
- * @erase_work:	sends them
- * @copy_bios:	for writes that are acknowledged before all legs are done
- * @zeroes:	the page of zeroes, a granule of it; NULL with one copy
+ * @pools:	the mempools of requests
+ * @erasing:	limits the erases (discards and writes of zeroes) in flight
+ * @erases:	erases that were held and may go on. Under @lock
+ * @erase_work:	submits @erases
+ * @copy_bios:	for the copied data of writes that are acknowledged early
+ * @zeroes:	DSTB_GRANULE sectors of the zero page; NULL with one copy
  * @early:	early acknowledgements
- * @range_lock:	writes with several copies under way
+ * @range_lock:	orders overlapping writes with several copies
  * @later:	requests that go on in a worker
  * @flushed:	bios whose flush is done, and whose data is to be written. Under @lock
- * @flushed_work: writes it
- * @losses_reported: how many of the set's losses a flush has failed for
- * @lock:	irq-safe. The state of the volume follows from the gate, and uses this lock too
- * @entry:	under @lock
- * @added:	the disk is there: others may look at the volume
- * @quorum:	requests may go on. Under @lock
- * @suspended:	by the operator. Under @lock
- * @held:	bios that wait for the policy, the lease, or the end of a pause
- * @nr_held:	how many
- * @held_work:	submits what was held
- * @parked:	writes and flushes that wait for the superblocks. Under @lock
- * @park_fails:	they fail instead, and so do new ones: no quorum, and --no-wait. Under @lock
+ * @flushed_work: starts @flushed
+ * @losses_reported: the value of set->losses that a failed flush has reported
+ * @lock:	irq-safe. Also protects the state of the volume, which follows from the fields below
+ * @entry:	what happens to a new bio. Under @lock
+ * @added:	the block device exists, and lookups find the volume
+ * @quorum:	the volume has a quorum. Under @lock
+ * @suspended:	the operator has suspended the volume. Under @lock
+ * @held:	bios that wait for the policy, the lease, or the end of a pause or freeze
+ * @nr_held:	bios in @held, plus those that are being resubmitted
+ * @held_work:	resubmits @held
+ * @parked:	writes and flushes that wait for a commit. Under @lock
+ * @park_fails:	parked and held requests fail: no quorum, and --no-wait. Under @lock
  */
 struct dstb_io_path {
 	struct dstb_node_set *set;
@@ -118,7 +113,7 @@ struct dstb_io_path {
 	struct bio_list flushed;
 	struct work_struct flushed_work;
 	u32 losses_reported;
-	spinlock_t lock; /* protects the gate, and the lists */
+	spinlock_t lock; /* protects the lists, and the fields that admit bios */
 	enum dstb_entry_state entry;
 	bool added;
 	bool quorum;
@@ -131,10 +126,10 @@ struct dstb_io_path {
 };
 
 enum dstb_leg_state {
-	LEG_UNUSED,	/* its node is out */
+	LEG_UNUSED,	/* not sent, or to be sent again */
 	LEG_STARTED,
-	LEG_DONE,	/* ended well */
-	LEG_FAILED,	/* and its node with it, unless it only refused, or was not there */
+	LEG_DONE,	/* succeeded */
+	LEG_FAILED,	/* its node failed, refused it, or was not reachable */
 };
 
 /* Bits of dstb_io.acked */
@@ -143,49 +138,27 @@ enum {
 	IO_LEGS_ENDED,	/* the write no longer counts in dstb_early.nr_sending */
 };
 
-/**
- * struct dstb_io - a request of the block device
- * @req:	what the nodes see of it
- * @path:	it holds one reference of this path's inflight
- * @start_time:	of the statistics; 0 without
- * @intent:	of a write to a volume with a bitmap
- * @range_lock:	of writes with several copies; its wait is of any queue that the request waits in
- * @range_locked: @range_lock is in the table
- * @acked:	@bio was ended although legs are under way
- * @losses:	of the set: those that were told when the flush began; all of them when the first
- *		leg of the write was done
- * @zero_pages:	legs that refused to write zeroes are given pages of them
- * @erases:	it counts in its volume's erasing
- * @flush:	it is a flush, from the flush pool: a leg for each node that needs one
- * @need:	legs that must be durable; 0: every one that is in sync
- * @left:	legs under way, and one for who starts them
- * @good:	legs that ended well
- * @refused:	legs that said they don't do such things
- * @status:	the last error
- * @work:	what can't be done where a leg ends
- * @later:	the function that @work calls
- * @legs:	as many as the layout has copies, or nodes in a flush
- */
+/* A request of the block device. It holds one reference of path->inflight. */
 struct dstb_io {
-	struct dstb_request req;
+	struct dstb_request req;	/* the part that nodes see */
 	struct dstb_io_path *path;
-	unsigned long start_time;
-	struct dstb_intent intent;
-	struct dstb_range_lock_entry range_lock;
-	bool range_locked;
-	unsigned long acked;
-	u32 losses;
-	bool zero_pages;
-	bool erases;
-	bool flush;
-	u16 need;
-	atomic_t left;
-	atomic_t good;
-	atomic_t refused;
-	blk_status_t status;
-	struct work_struct work;
+	unsigned long start_time;	/* for I/O accounting; 0 if that is off */
+	struct dstb_intent intent;	/* of a write to a volume with a bitmap */
+	struct dstb_range_lock_entry range_lock; /* its .wait links the request in any wait list */
+	bool range_locked;		/* the write holds @range_lock */
+	unsigned long acked;		/* IO_ACKED, IO_LEGS_ENDED */
+	u32 losses;			/* set->losses: see flush_lost_cache(), count_good_leg() */
+	bool zero_pages;		/* legs that refused WRITE_ZEROES get pages of zeroes */
+	bool erases;			/* holds a count of path->erasing */
+	bool flush;			/* a flush, from pools.flush */
+	u16 need;			/* legs that must succeed; 0: all that are in sync */
+	atomic_t left;			/* legs in flight, plus one while they are being started */
+	atomic_t good;			/* legs that succeeded */
+	atomic_t refused;		/* legs that a healthy node rejected: is_refusal() */
+	blk_status_t status;		/* the last error */
+	struct work_struct work;	/* calls @later in process context */
 	void (*later)(struct dstb_io *io);
-	struct dstb_leg legs[];
+	struct dstb_leg legs[];		/* one for each copy; in a flush, for each data node */
 };
 
 static inline struct dstb_io *dstb_leg_io(const struct dstb_leg *leg)

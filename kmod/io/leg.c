@@ -9,8 +9,8 @@
 #include "lib/trace.h"
 
 /*
- * Its node went after it was found to have what was to be read, and may have come back without it
- * before that was read there (R2).
+ * Returns true if the node was lost after the read chose it. It may have returned without the data
+ * before it served the read (R2).
  */
 static bool is_stale(const struct dstb_leg *leg)
 {
@@ -18,13 +18,13 @@ static bool is_stale(const struct dstb_leg *leg)
 	       READ_ONCE(leg->node->sync.gen) != leg->sync_gen;
 }
 
-/* It has just found out that its device does not do this: blk-lib.c and dm.c look at the same. */
+/* A disk clears its limit when it finds that it lacks @op. blk-lib.c and dm.c check this too. */
 static bool disk_disabled_op(const struct dstb_node *node, enum req_op op)
 {
 	struct block_device *bdev;
 	bool ok;
 
-	/* The leg does not count any more: its node may be closed, and the device go. */
+	/* The leg no longer counts as in flight, so the disk may be closed meanwhile. */
 	rcu_read_lock();
 	bdev = READ_ONCE(node->local.bdev);
 	ok = bdev && ((op == REQ_OP_WRITE_ZEROES && !bdev_write_zeroes_sectors(bdev)) ||
@@ -33,14 +33,14 @@ static bool disk_disabled_op(const struct dstb_node *node, enum req_op op)
 	return ok;
 }
 
-/* Says this status that the node does not do such things, rather than that it failed? */
+/* Returns true if @status means that the node rejects this request, but is healthy. */
 static bool is_refusal(const struct dstb_leg *leg, blk_status_t status)
 {
 	enum req_op op = leg->req->op;
 
 	if (op == REQ_OP_FLUSH)
 		return false;
-	/* It was not fit for the device: whoever made it is to blame. */
+	/* The request did not suit the disk, which is the submitter's problem. */
 	if (status == BLK_STS_AGAIN || status == BLK_STS_INVAL)
 		return true;
 	return (op == REQ_OP_DISCARD || op == REQ_OP_WRITE_ZEROES) &&
@@ -65,9 +65,8 @@ static void account_leg(struct dstb_leg *leg)
 }
 
 /*
- * A leg that came too late for a node that is being suspended, or waited for it, was never sent:
- * nothing is wrong with the node. Its marks come before its data state is changed
- * (dstb_node_pend()).
+ * A leg for a node that is being suspended was never sent, so it is no error of the node. These
+ * flags are set before the data state changes and dstb_node_pend() ends the leg.
  */
 static bool is_suspending(const struct dstb_node *node)
 {
@@ -86,25 +85,25 @@ static void handle_leg_error(struct dstb_leg *leg, blk_status_t status)
 		atomic_inc(&io->refused);
 	} else {
 		dstb_leg_failed(leg, status);
-		/* The last copy goes on, without what it should have flushed, perhaps. */
+		/* The last copy stays in service, but may have lost the data in its cache. */
 		if (io->flush && READ_ONCE(leg->node->data_state) != DSTB_DATA_OUTDATED) {
 			atomic_inc(&io->path->set->losses);
 			dstb_write_intent_flush_failed(io->path->wi);
 		}
 	}
 	WRITE_ONCE(io->status, status);
-	/* A flush that its node may not have had: one that comes in again is asked for it anew. */
+	/* The flush may not have reached the node. It is sent again if the node returns. */
 	WRITE_ONCE(leg->state,
 		   io->flush && status == BLK_STS_TRANSPORT ? LEG_UNUSED : LEG_FAILED);
 }
 
 /*
- * What one leg had done when something was lost may be gone: lost_meanwhile(). Legs that only
- * waited then are done later.
+ * Returns the number of good legs. The first good leg of a write samples set->losses for
+ * lost_meanwhile(). An earlier loss is harmless, because the legs were only waiting then.
  */
 static u32 count_good_leg(struct dstb_io *io)
 {
-	/* Before it counts: whatever is lost from here on is seen. */
+	/* Sample before the leg counts, so that each later loss is noticed. */
 	u32 losses = atomic_read(&io->path->set->losses), good = atomic_inc_return(&io->good);
 
 	if (good == 1 && !io->flush)
@@ -123,14 +122,9 @@ static void request_done(struct dstb_io *io)
 		dstb_write_done(io);
 }
 
-/**
- * dstb_io_leg_end() - a leg is over
- * @leg:	the leg
- * @status:	how it ended; BLK_STS_TRANSPORT: its node was not there, and may have done it or not
- *
- * A leg that failed takes its node out before the request can be acknowledged: what it missed is
- * never read from there.
- * Context: any.
+/*
+ * The end() of all requests of the block device. Any context. A failed leg takes its node out of
+ * service before the request can be acknowledged, so no read gets the old data from there.
  */
 void dstb_io_leg_end(struct dstb_leg *leg, blk_status_t status)
 {
@@ -140,13 +134,15 @@ void dstb_io_leg_end(struct dstb_leg *leg, blk_status_t status)
 	trace_dstb_leg_end(io->path->set->client.name, leg->node->index, (__force u32)io->req.op,
 			   leg->sector, io->req.nr_sectors, blk_status_to_errno(status));
 	if (unlikely(!status && is_stale(leg))) {
-		/* Once more: from whoever has it now. */
+		/* Repeat the read on a node that has the data now. */
 		WRITE_ONCE(io->status, BLK_STS_TRANSPORT);
 		WRITE_ONCE(leg->state, LEG_UNUSED);
 	} else if (likely(!status)) {
 		account_leg(leg);
 		WRITE_ONCE(leg->state, LEG_DONE);
-		/* The count comes last: request_done() may follow at once. */
+		/*
+		 * Count the leg after its state is set: another leg may act on the count at once.
+		 */
 		if (count_good_leg(io) >= io->need && io->need && io->req.data != io->req.bio &&
 		    !io->zero_pages)
 			dstb_write_early_ack(io);
@@ -158,10 +154,11 @@ void dstb_io_leg_end(struct dstb_leg *leg, blk_status_t status)
 }
 
 /**
- * dstb_io_release_parked() - a new state of the superblocks is recorded, or there will be none
+ * dstb_io_release_parked() - check the parked requests again
  * @path:	the I/O path of the volume
  *
- * Writes and flushes that waited for it are acknowledged, or wait on, or fail.
+ * Call this after a commit, or when none will come. Each request succeeds, fails or is parked
+ * again.
  * Context: process, may sleep.
  */
 void dstb_io_release_parked(struct dstb_io_path *path)

@@ -1,21 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Reads: one leg after the other, until one has it.
+ * A read tries one copy after the other, until one returns the data.
  */
 #include <linux/blkdev.h>
 
 #include "io/io.h"
 #include "lib/compat.h"
 
-/**
- * struct stragglers - legs that must not serve a read: an acknowledged write is still on its way to
- * them
- * @io:		the read
- * @behind:	bit n: leg n is behind
- */
+/* The copies that must not serve a read, because an acknowledged write has not reached them. */
 struct stragglers {
-	struct dstb_io *io;
-	u32 behind;
+	struct dstb_io *io; /* the read */
+	u32 behind; /* a bit for each such leg */
 };
 
 static bool find_stragglers(struct dstb_range_lock_entry *entry, void *arg)
@@ -38,12 +33,15 @@ static bool find_stragglers(struct dstb_range_lock_entry *entry, void *arg)
 	}
 	if (usable)
 		return false;
-	/* Every leg that is left is behind. They will not stay so. */
+	/* All remaining copies are behind, so wait until the write ends. */
 	list_add_tail(&io->range_lock.wait, &entry->waiters);
 	return true;
 }
 
-/* Its node is lost, not out, and the read does not wait any more: that makes no other one right. */
+/*
+ * Returns true if the read has stopped waiting for a lost node that still has the data. That does
+ * not make another copy valid.
+ */
 static bool wait_expired(const struct dstb_leg *leg)
 {
 	return leg->state == LEG_FAILED && leg->patient &&
@@ -61,8 +59,8 @@ static bool any_wait_expired(const struct dstb_io *io)
 }
 
 /*
- * Legs that may serve a read: those whose node is there. If there are none, one whose node may come
- * back: the read waits for it.
+ * Fills @index with the legs that may serve the read and whose nodes are ready, and returns their
+ * number. If none is ready, it offers one lost node and sets @patient: the read waits for it.
  */
 static u32 candidates(struct dstb_io *io, u32 behind, u32 *index, bool *patient)
 {
@@ -71,7 +69,7 @@ static u32 candidates(struct dstb_io *io, u32 behind, u32 *index, bool *patient)
 	bool fixed = wi->unclean && unlikely(test_bit(region, wi->unclean));
 	u32 nr = 0, i, away = DSTB_MAX_LEGS;
 
-	/* Resync makes it the same next: the only copy that has what is read now may be lost. */
+	/* The resync takes this region first, because the only copy of this data may be lost. */
 	if (fixed && !test_bit(region, wi->seen))
 		set_bit(region, wi->seen);
 	for (i = 0; i < io->req.nr_legs; i++) {
@@ -84,7 +82,7 @@ static u32 candidates(struct dstb_io *io, u32 behind, u32 *index, bool *patient)
 			index[nr++] = i;
 		else if (away == DSTB_MAX_LEGS)
 			away = i;
-		/* Until the copies are the same, only the first is believed (R3). */
+		/* Until the copies are equal, only the first one serves reads (R3). */
 		if (fixed)
 			break;
 	}
@@ -99,12 +97,7 @@ static blk_status_t read_error(const struct dstb_io *io)
 	return io->status && io->status != BLK_STS_TRANSPORT ? io->status : BLK_STS_IOERR;
 }
 
-/**
- * dstb_read_go() - start a read, or its next try
- * @io:		the read
- *
- * Context: process.
- */
+/* Starts a read, or its next attempt. Process context. */
 void dstb_read_go(struct dstb_io *io)
 {
 	struct stragglers s = { .io = io };
@@ -118,10 +111,10 @@ void dstb_read_go(struct dstb_io *io)
 	    dstb_range_lock_for_each(&io->path->range_lock, sector, io->req.nr_sectors,
 				     find_stragglers, &s))
 		return;
-	/* Then who is there: pairs with dstb_nodes_retry_reads() */
+	/* Read the count before the states of the nodes: pairs with dstb_nodes_retry_reads(). */
 	io->req.comings = atomic_read_acquire(&io->path->set->comings);
 	nr = candidates(io, s.behind, index, &patient);
-	/* Who was to have it has just gone: it is the next round that waits for the write. */
+	/* The last usable node has just left. The next attempt waits for the write. */
 	if (!nr && s.behind && !any_wait_expired(io)) {
 		dstb_io_later(io, dstb_read_go);
 		return;
@@ -139,7 +132,7 @@ void dstb_read_go(struct dstb_io *io)
 	dstb_leg_start(&io->legs[index[pick]], patient);
 }
 
-/* Another leg may have it; or the same one, later, if its node was only away, or may be back. */
+/* Returns true if a leg is left to try. A node that was only unreachable may be tried again. */
 static bool read_again(struct dstb_io *io)
 {
 	bool came = atomic_read(&io->path->set->comings) != io->req.comings, again = false;
@@ -156,12 +149,7 @@ static bool read_again(struct dstb_io *io)
 	return again;
 }
 
-/**
- * dstb_read_done() - a read's leg has ended
- * @io:		the read
- *
- * Context: any.
- */
+/* Ends or repeats a read whose leg has ended. Any context. */
 void dstb_read_done(struct dstb_io *io)
 {
 	if (likely(atomic_read(&io->good)))

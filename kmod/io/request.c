@@ -5,12 +5,7 @@
 #include "io/io.h"
 #include "lib/trace.h"
 
-/**
- * dstb_io_free() - a request is over
- * @io:		the request; its bio is ended
- *
- * Context: any.
- */
+/* Frees a request whose bio has ended. Any context. */
 void dstb_io_free(struct dstb_io *io)
 {
 	struct dstb_io_path *path = io->path;
@@ -21,13 +16,7 @@ void dstb_io_free(struct dstb_io *io)
 	percpu_ref_put(&path->inflight);
 }
 
-/**
- * dstb_io_bio_done() - end the bio of a request
- * @io:		the request
- * @status:	how
- *
- * Context: any.
- */
+/* Ends the bio of a request, but keeps the request. Any context. */
 void dstb_io_bio_done(struct dstb_io *io, blk_status_t status)
 {
 	struct bio *bio = io->req.bio;
@@ -36,7 +25,7 @@ void dstb_io_bio_done(struct dstb_io *io, blk_status_t status)
 		bio_end_io_acct(bio, io->start_time);
 	trace_dstb_io_end(io->path->set->client.name, (__force u32)io->req.op,
 			  bio->bi_iter.bi_sector, io->req.nr_sectors, blk_status_to_errno(status));
-	/* Of one that was split, an earlier piece may have failed: bio_chain() has said so. */
+	/* Keep the error that an earlier piece of a split bio has left through bio_chain(). */
 	if (unlikely(status))
 		bio->bi_status = status;
 	bio_endio(bio);
@@ -69,12 +58,9 @@ static void later_work_fn(struct work_struct *work)
 	percpu_ref_put(&path->inflight);
 }
 
-/**
- * dstb_io_later() - go on with a request from a process
- * @io:		the request
- * @fn:		of its work; allocates nothing: on that queue requests end that others wait for
- *
- * Context: any.
+/*
+ * Calls @fn from a worker. Any context. @fn must not wait for memory or a mempool, because this
+ * workqueue ends the requests that would free it.
  */
 void dstb_io_later(struct dstb_io *io, void (*fn)(struct dstb_io *io))
 {
@@ -93,12 +79,9 @@ void dstb_io_later(struct dstb_io *io, void (*fn)(struct dstb_io *io))
 	spin_unlock_irqrestore(&later->lock, flags);
 }
 
-/**
- * dstb_leg_start() - send a leg to its node
- * @leg:	the leg; one of io->left is its
- * @patient:	it waits for the node when that is away for a while
- *
- * Context: process; may sleep as the node's start does.
+/*
+ * Sends a leg, which the caller has counted in io->left. With @patient, the leg waits for a lost
+ * node. Process context; may sleep as dstb_node_ops.start() does.
  */
 void dstb_leg_start(struct dstb_leg *leg, bool patient)
 {
@@ -108,7 +91,7 @@ void dstb_leg_start(struct dstb_leg *leg, bool patient)
 	leg->patient = patient;
 	leg->started_ns = leg->req->op == REQ_OP_READ && leg->req->nr_legs > 1 ? ktime_get_ns() : 0;
 	atomic_inc(&node->stats.in_flight);
-	smp_mb__after_atomic(); /* counted, then whether it can be started: dstb_node_busy() */
+	smp_mb__after_atomic(); /* count, then check the node: pairs with dstb_node_busy() */
 	if (static_branch_unlikely(&dstb_fault_used) &&
 	    dstb_fault_hold(&node->set->faults, node->index))
 		dstb_node_pend(leg);
@@ -118,12 +101,7 @@ void dstb_leg_start(struct dstb_leg *leg, bool patient)
 		dstb_node_pend(leg);
 }
 
-/**
- * dstb_leg_readable() - does a leg's node have what the leg is about?
- * @leg:	the leg
- *
- * Context: any.
- */
+/* Returns true if the node has valid data in all regions of the request. Any context. */
 bool dstb_leg_readable(const struct dstb_leg *leg)
 {
 	if (unlikely(dstb_leg_io(leg)->intent.nr))
@@ -147,7 +125,7 @@ static const char *op_name(enum req_op op)
 	}
 }
 
-/* Another copy has what could not be read: it may be repaired. */
+/* Asks for a repair of a failed read from another copy. Returns true if one follows. */
 static bool may_repair(const struct dstb_leg *leg)
 {
 	const struct dstb_io *io = dstb_leg_io(leg);
@@ -157,10 +135,9 @@ static bool may_repair(const struct dstb_leg *leg)
 }
 
 /*
- * Is what failed all that is lost? What could not be read is where it was, and so is the rest; a
- * device that has no room for a write may have some later, and what was to be discarded is of no
- * use to anybody. A node is not put out by that when nobody else has its data, or those who have
- * are lost for now.
+ * Returns true if the node stays in service, because no other copy is reachable and the error harms
+ * no other data. A failed read changes nothing. A full disk may have room later. The data of a
+ * failed discard is not needed.
  */
 static bool fails_request_only(const struct dstb_leg *leg, blk_status_t status)
 {
@@ -172,13 +149,7 @@ static bool fails_request_only(const struct dstb_leg *leg, blk_status_t status)
 	       !dstb_node_may_give_up(leg->node, DSTB_GIVE_UP_ABSENT);
 }
 
-/**
- * dstb_leg_failed() - a leg's node could not do it
- * @leg:	the leg
- * @status:	what it said
- *
- * Context: any.
- */
+/* Handles a disk error: starts a repair, or fails the node if necessary. Any context. */
 void dstb_leg_failed(struct dstb_leg *leg, blk_status_t status)
 {
 	char reason[80];
@@ -191,12 +162,9 @@ void dstb_leg_failed(struct dstb_leg *leg, blk_status_t status)
 	dstb_node_failed(leg->node, reason);
 }
 
-/**
- * dstb_io_missed() - is a write, or a flush, missing on a node that is recorded to have everything?
- * @io:		the request, its legs have ended
- *
- * Then it must not be acknowledged yet (R1, R7).
- * Context: any.
+/*
+ * Returns true if a write or flush has missed a node that the record calls in sync. It must not be
+ * acknowledged then (R1, R7). All its legs have ended. Any context.
  */
 bool dstb_io_missed(const struct dstb_io *io)
 {
@@ -210,11 +178,11 @@ bool dstb_io_missed(const struct dstb_io *io)
 		/* A node that is not in sync any more may have lost its cache. */
 		if (READ_ONCE(leg->state) == LEG_DONE && dstb_node_in_sync(leg->node))
 			continue;
-		/* its data state, then what is recorded: pairs with set_data_state() */
+		/* Read the data state before @recorded: pairs with set_data_state(). */
 		smp_rmb();
 		if (READ_ONCE(leg->node->recorded))
 			return true;
-		/* It is believed, if not by the record yet, and could not be put out. */
+		/* The node serves reads, though not yet recorded, and could not be given up. */
 		if (!io->flush && READ_ONCE(leg->state) == LEG_FAILED &&
 		    READ_ONCE(leg->node->data_state) == DSTB_DATA_IN_SYNC)
 			return true;
@@ -223,8 +191,8 @@ bool dstb_io_missed(const struct dstb_io *io)
 }
 
 /*
- * Will it ever be recorded that they missed it? A node that stays in sync although it failed
- * (nobody else has its data) never is.
+ * Returns true if a commit can record the nodes that missed the request. That is impossible for the
+ * last copy, which stays in sync after a failure.
  */
 static bool recordable(const struct dstb_io *io)
 {
@@ -242,12 +210,9 @@ static bool recordable(const struct dstb_io *io)
 	return true;
 }
 
-/**
- * dstb_io_park() - is a request to wait until what a node missed is recorded?
- * @io:		the request, its legs have ended
- *
- * Context: any.
- * Return: true: it waits; request_done() is called once more when there is something new.
+/*
+ * Parks a request until a commit records the nodes that missed it. All its legs have ended. Any
+ * context. Returns true if it is parked; dstb_io_release_parked() then goes on with it.
  */
 bool dstb_io_park(struct dstb_io *io)
 {
@@ -258,13 +223,13 @@ bool dstb_io_park(struct dstb_io *io)
 	if (likely(!dstb_io_missed(io)))
 		return false;
 	spin_lock_irqsave(&path->lock, flags);
-	/* What is recorded is so before dstb_io_release_parked() takes the lock. */
+	/* Check again: a commit is published before dstb_io_release_parked() takes the lock. */
 	wait = dstb_io_missed(io) && recordable(io) && !path->set->client.dead && !path->park_fails;
 	if (wait)
 		list_add_tail(&io->range_lock.wait, &path->parked);
 	/*
-	 * Without a quorum it is tried again in any case, at its own pace. With the lock: whoever
-	 * takes it next may end the request, and then nothing keeps the volume.
+	 * Without a quorum, the commit is retried at its own pace. Kick under the lock: after the
+	 * unlock, the request may end and the volume be freed.
 	 */
 	if (wait && READ_ONCE(path->quorum))
 		dstb_nodes_kick_commit(path->set);

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The start of a request: gate, run, legs. It goes on in write.c, read.c or flush.c.
+ * Checks a bio, and makes a request from it. The request goes on in write.c, read.c or flush.c.
  *
- * One submit_bio makes one struct dstb_io, for the first run of the bio; the rest goes back to the
- * block layer and comes again. So each call takes one element of the volume's pool, and the pool's
- * guarantee holds. A request holds one reference of the volume's inflight from submit_bio to its
- * end, held ones excepted.
+ * One submit_bio() makes one request, for the first piece that the policy places. The rest of the
+ * bio goes back to the block layer. So each call takes only one element of the mempool, which
+ * guarantees progress. A bio holds one inflight reference until it ends or is held.
  *
- * Legs end in any context, softirq mostly. What may sleep (another try of a read, the data after a
- * flush, a write that waited for one that overlaps) is the volume's workqueue's.
+ * Legs end in any context, mostly softirq. Steps that may sleep run in a worker: the next attempt
+ * of a read, the data after a flush, and a write that has waited.
  */
 #include <linux/blkdev.h>
 #include <linux/slab.h>
@@ -17,10 +16,8 @@
 #include "lib/compat.h"
 #include "lib/trace.h"
 
-#define POOL_MIN	64	/* requests that go on without memory */
-#define MAX_ERASING	1024	/* discards and zeroes under way */
-
-/* ---- objects ---- */
+#define POOL_MIN	64	/* requests in reserve */
+#define MAX_ERASING	1024	/* discards and writes of zeroes in flight */
 
 static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, mempool_t *pool)
 {
@@ -56,8 +53,6 @@ static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, memp
 	return io;
 }
 
-/* ---- flushes ---- */
-
 /* Returns true if the flush waits for writes that were acknowledged early: see write.c. */
 static bool wait_for_early_writes(struct dstb_io_path *path, struct dstb_io *flush)
 {
@@ -87,11 +82,9 @@ static void flush_start(struct dstb_io_path *path, struct bio *bio)
 	io->req.nr_sectors = 0;
 	io->losses = READ_ONCE(path->losses_reported);
 	if (unlikely(READ_ONCE(path->early.used)) && wait_for_early_writes(path, io))
-		return; /* dstb_flush_go() goes on */
+		return; /* early_exit() starts it */
 	dstb_flush_go(io);
 }
-
-/* ---- all together ---- */
 
 static void io_set_legs(struct dstb_io *io, const struct dstb_placement *place)
 {
@@ -107,7 +100,7 @@ static void io_set_legs(struct dstb_io *io, const struct dstb_placement *place)
 		leg->sector = place->legs[i].sector;
 		leg->state = LEG_UNUSED;
 	}
-	/* What is discarded from a mirror must read the same everywhere. */
+	/* Discarded sectors of a mirror must read the same on all copies. */
 	if (io->req.op == REQ_OP_DISCARD && io->path->set->map.layout.copies > 1) {
 		io->req.op = REQ_OP_WRITE_ZEROES;
 		io->req.opf &= ~REQ_NOUNMAP;
@@ -131,7 +124,6 @@ static u32 max_span_sectors(const struct dstb_io_path *path, u64 sector)
 	return max;
 }
 
-/* How much of a bio one request may be. */
 static u32 max_request_sectors(const struct dstb_io_path *path, const struct bio *bio)
 {
 	u32 nr = bio_sectors(bio), max = path->set->max_sectors;
@@ -163,7 +155,10 @@ static bool must_hold(const struct dstb_io_path *path, const struct bio *bio)
 	       (bio_op(bio) == REQ_OP_READ && !dstb_io_may_read(path));
 }
 
-/* The policy is gone, or the volume held: the bio waits, unless it or the volume does not. */
+/*
+ * Holds a bio until the policy or the lease is back, or the pause ends. Fails it if it may not
+ * wait. Drops its inflight reference.
+ */
 static void hold(struct dstb_io_path *path, struct bio *bio)
 {
 	unsigned long flags;
@@ -174,7 +169,7 @@ static void hold(struct dstb_io_path *path, struct bio *bio)
 		return;
 	}
 	spin_lock_irqsave(&path->lock, flags);
-	/* Nobody could end the wait of one that is still being made. */
+	/* Nothing could end the wait while the volume is being created. */
 	if (path->set->client.dead || !path->added || path->park_fails) {
 		spin_unlock_irqrestore(&path->lock, flags);
 		bio_fail(path, bio, BLK_STS_IOERR);
@@ -182,7 +177,7 @@ static void hold(struct dstb_io_path *path, struct bio *bio)
 	}
 	bio_list_add(&path->held, bio);
 	path->nr_held++;
-	/* It may have come back before we got here. */
+	/* The reason to wait may have ended before the bio was in the list. */
 	again = !dstb_mapping_lost(&path->set->map) && !must_hold(path, bio);
 	spin_unlock_irqrestore(&path->lock, flags);
 	if (again)
@@ -190,7 +185,7 @@ static void hold(struct dstb_io_path *path, struct bio *bio)
 	percpu_ref_put(&path->inflight);
 }
 
-/* One page again and again: so zeroes are written where devices don't do that by themselves. */
+/* Detects the writes of the zero page with which the block layer emulates WRITE_ZEROES. */
 static bool repeats_a_page(const struct bio *bio)
 {
 	const struct bio_vec *vec;
@@ -215,9 +210,9 @@ static bool is_erase(const struct bio *bio)
 }
 
 /*
- * A discard, or zeroes: they take no pages of their own, so nothing else would keep who erases a
- * whole volume from having all its runs under way at once. As with the pool, what is under way ends
- * without whoever waits here: its bios for other devices go there first (submit_bio_noacct()).
+ * Erases need no pages, so only the semaphore keeps an erase of the whole volume from starting all
+ * its requests at once. The wait can't deadlock, as with the mempool: submit_bio_noacct() sends
+ * this task's bios for lower devices first.
  */
 static struct dstb_io *erase_alloc(struct dstb_io_path *path, struct bio *bio)
 {
@@ -235,7 +230,7 @@ static struct dstb_io *erase_alloc(struct dstb_io_path *path, struct bio *bio)
 	return io;
 }
 
-/* Starts the first run of a bio; the rest of it is submitted again. Has a reference of inflight. */
+/* Starts the first piece of a bio, and resubmits the rest. Consumes an inflight reference. */
 static void io_start(struct dstb_io_path *path, struct bio *bio)
 {
 	struct dstb_placement place DSTB_UNINITIALIZED;
@@ -292,8 +287,8 @@ static void io_start(struct dstb_io_path *path, struct bio *bio)
 }
 
 /*
- * Copies are written zeroes for a discard, and one that came later may have to do that for real:
- * then nobody discards. limits.c
+ * A mirror sends a discard as WRITE_ZEROES (volume/limits.c). A node that joined later may have to
+ * write these zeroes in full. The volume then refuses discards.
  */
 static bool can_discard(const struct dstb_io_path *path)
 {
@@ -310,7 +305,6 @@ static bool can_discard(const struct dstb_io_path *path)
 	return true;
 }
 
-/* Must it fail before anybody is asked? */
 static blk_status_t check_bio(const struct dstb_io_path *path, const struct bio *bio)
 {
 	u32 mask = (path->set->map.layout.block_size >> SECTOR_SHIFT) - 1;
@@ -332,9 +326,7 @@ static blk_status_t check_bio(const struct dstb_io_path *path, const struct bio 
 	default:
 		return BLK_STS_NOTSUPP;
 	}
-	/*
-	 * The block layer checks that for requests, but not for bios (partitions, stacked devices).
-	 */
+	/* The block layer checks the alignment only for request-based drivers. */
 	if (unlikely((bio->bi_iter.bi_sector | bio_sectors(bio)) & mask ||
 		     (!bio_sectors(bio) && !(bio->bi_opf & REQ_PREFLUSH))))
 		return BLK_STS_INVAL;
@@ -342,9 +334,9 @@ static blk_status_t check_bio(const struct dstb_io_path *path, const struct bio 
 }
 
 /**
- * dstb_submit_bio() - the block layer's way in
+ * dstb_submit_bio() - start, hold or fail a bio of the block device
  * @path:	the I/O path of the volume
- * @bio:	what of
+ * @bio:	the new bio
  *
  * Context: process.
  */
@@ -388,7 +380,7 @@ static void flushed_work_fn(struct work_struct *work)
 		io_start(path, bio);
 }
 
-/* Discards and zeroes that were held: apart from what must not wait until they are all sent. */
+/* Erases may wait long for the semaphore. Their own work keeps them from delaying other bios. */
 static void erase_work_fn(struct work_struct *work)
 {
 	struct dstb_io_path *path = container_of(work, struct dstb_io_path, erase_work);
@@ -400,10 +392,10 @@ static void erase_work_fn(struct work_struct *work)
 }
 
 /**
- * dstb_io_release_held() - try what waited for the policy again; fail it when the volume is dead
+ * dstb_io_release_held() - resubmit the held bios; they fail if the volume is dead
  * @path:	the I/O path of the volume
  *
- * Context: process, may sleep; a reference of inflight, or nobody submits any more.
+ * Context: process, may sleep. The caller has an inflight reference, or submissions have ended.
  */
 void dstb_io_release_held(struct dstb_io_path *path)
 {
@@ -418,7 +410,7 @@ void dstb_io_release_held(struct dstb_io_path *path)
 			dstb_submit_bio(path, bio);
 		nr++;
 	}
-	/* Flushes count until they have begun: flush_lost_cache(). Some are held once more. */
+	/* Held flushes count until they have begun: flush_lost_cache(). Some are held again. */
 	spin_lock_irq(&path->lock);
 	path->nr_held -= nr;
 	if (!bio_list_empty(&erases)) {
@@ -428,9 +420,7 @@ void dstb_io_release_held(struct dstb_io_path *path)
 	spin_unlock_irq(&path->lock);
 }
 
-/* ---- what a volume needs for it ---- */
-
-/* Can a write be acknowledged before all its legs are done? */
+/* Returns true if the policy may ask for early acknowledgements. */
 static bool asks_acks(const struct dstb_node_set *set)
 {
 	const struct dstb_policy_ops *ops;
@@ -444,13 +434,13 @@ static bool asks_acks(const struct dstb_node_set *set)
 }
 
 /**
- * dstb_io_pools_make() - make pools of requests
- * @pools:	gets them
+ * dstb_io_pools_make() - create the mempools of requests
+ * @pools:	gets the mempools
  * @copies:	legs of a request
  * @nodes:	legs of a flush
  *
  * Context: process, may sleep.
- * Return: 0 or -ENOMEM; dstb_io_pools_free() either way.
+ * Return: 0 or -ENOMEM. Call dstb_io_pools_free() in both cases.
  */
 int dstb_io_pools_make(struct dstb_io_pools *pools, u32 copies, u32 nodes)
 {
@@ -463,7 +453,7 @@ int dstb_io_pools_make(struct dstb_io_pools *pools, u32 copies, u32 nodes)
 
 /**
  * dstb_io_pools_free() - the reverse of dstb_io_pools_make()
- * @pools:	the pools, nothing is taken from them
+ * @pools:	the mempools; no element is in use
  *
  * Context: process, may sleep.
  */
@@ -474,11 +464,11 @@ void dstb_io_pools_free(struct dstb_io_pools *pools)
 }
 
 /**
- * dstb_io_init() - make the pools of a volume
+ * dstb_io_init() - set up the lists and mempools of an I/O path
  * @path:	the I/O path of the volume; nodes and layout are known
  *
  * Context: process, may sleep.
- * Return: 0 or -ENOMEM; dstb_io_exit() either way.
+ * Return: 0 or -ENOMEM. Call dstb_io_exit() in both cases.
  */
 int dstb_io_init(struct dstb_io_path *path)
 {
@@ -505,7 +495,7 @@ int dstb_io_init(struct dstb_io_path *path)
 
 /**
  * dstb_io_exit() - the reverse of dstb_io_init()
- * @path:	the I/O path of the volume; nothing is under way
+ * @path:	the I/O path of the volume; no request is in flight
  *
  * Context: process, may sleep.
  */

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Writes, discards, zeroes: all legs at once. Those of several copies wait for writes that overlap,
- * and for the bit of their region.
+ * Writes, discards and writes of zeroes start all their legs at once. With several copies, they
+ * first wait for overlapping writes, and for the bit of their region.
  *
- * Writes may be acknowledged before all legs are done. A flush must not overtake the legs that such
- * a write still has under way (R7): it waits until there are none. While one waits, no further
- * write is acknowledged early, so it does not wait for ever.
+ * A write may be acknowledged early, before all legs are done. A flush must not overtake the
+ * remaining legs (R7), so it waits for them. While a flush waits, no further write is acknowledged
+ * early, so the flush can't starve.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -17,8 +17,8 @@
 #define ZERO_VECS	((DSTB_GRANULE << SECTOR_SHIFT) / PAGE_SIZE)
 
 /*
- * A node may have lost with its cache what it had of the write, and be believed all the same. A
- * flush that was under way has said so; none will after the write is acknowledged.
+ * Returns true if a node that stays in sync may have lost this write with its cache. The write must
+ * fail then: a concurrent flush may have reported the loss, and no later flush would.
  */
 static bool lost_meanwhile(const struct dstb_io *io)
 {
@@ -26,7 +26,7 @@ static bool lost_meanwhile(const struct dstb_io *io)
 	       unlikely(atomic_read(&io->path->set->losses) != READ_ONCE(io->losses));
 }
 
-/* ---- acknowledged early ---- */
+/* ---- early acknowledgement ---- */
 
 static bool early_enter(struct dstb_io_path *path)
 {
@@ -41,7 +41,7 @@ static bool early_enter(struct dstb_io_path *path)
 	return ok;
 }
 
-/* All legs have ended. The record of who missed it, which it waits for, may wait for that. */
+/* Separate from early_exit(): the write may wait for a commit that waits for its legs. */
 static void early_legs_ended(struct dstb_io_path *path)
 {
 	unsigned long flags;
@@ -82,9 +82,8 @@ static void copy_free(struct dstb_io *io)
 }
 
 /*
- * The pages are the submitter's again once the write is acknowledged, so the legs that are still
- * under way then need pages of their own. Without memory for them the write simply waits for every
- * leg.
+ * Copies the data, because the submitter may reuse its pages after an early acknowledgement.
+ * Without memory for the copy, the write waits for all legs.
  */
 static void copy_make(struct dstb_io *io)
 {
@@ -113,10 +112,9 @@ static void copy_make(struct dstb_io *io)
 }
 
 /*
- * Legs are under way, enough others are done: may the write be acknowledged? The first leg in sync
- * must be among those that are done: after a crash it is the one that is believed (R3). And the
- * first that has the region: it is believed now. Nobody may have missed it for good without a
- * record of that.
+ * Returns true if the write may be acknowledged while legs are in flight. The first copy in sync
+ * must have it, because that copy is read after a crash (R3). So must the first copy that has the
+ * region, which is read now. No node that the record calls in sync may have missed it.
  */
 static bool early_ok(const struct dstb_io *io)
 {
@@ -125,11 +123,11 @@ static bool early_ok(const struct dstb_io *io)
 
 	for (i = 0; i < io->req.nr_legs; i++) {
 		const struct dstb_node *node = io->legs[i].node;
-		/* Its bio may be another leg's to end. */
+		/* Do not use the bio here: another leg may have ended it. */
 		bool has = !io->intent.region || dstb_node_has(node, io->intent.region->nr);
 		u8 state = READ_ONCE(io->legs[i].state);
 
-		/* After a crash nobody believes it, so it does not count. */
+		/* This copy would not be read after a crash, so it does not count. */
 		if (io->path->set->opts.metadata && !READ_ONCE(node->recorded))
 			continue;
 		if (io->path->set->opts.metadata && !READ_ONCE(node->committed))
@@ -147,17 +145,15 @@ static bool early_ok(const struct dstb_io *io)
 	return done >= io->need;
 }
 
-/**
- * dstb_write_early_ack() - enough legs of a write are done: acknowledge it, if that may be
- * @io:		the write, its data is a copy
- *
- * Context: any. By exactly one leg.
+/*
+ * Acknowledges a write with enough good legs, if that is safe. Its data is a copy. Any context.
+ * Several legs may call this at once, but only one ends the bio.
  */
 void dstb_write_early_ack(struct dstb_io *io)
 {
 	if (test_bit(IO_ACKED, &io->acked) || !early_ok(io) || !early_enter(io->path))
 		return;
-	/* Who is believed may have changed until it was counted; from here on that waits for it. */
+	/* The copies in sync may have changed before early_enter(). Now a commit has to wait. */
 	if (lost_meanwhile(io) || !early_ok(io) || test_and_set_bit(IO_ACKED, &io->acked)) {
 		early_legs_ended(io->path);
 		early_exit(io->path);
@@ -168,13 +164,7 @@ void dstb_write_early_ack(struct dstb_io *io)
 
 /* ---- zeroes that a copy refuses ---- */
 
-/**
- * dstb_write_zeroes_init() - make what is written where zeroes are refused
- * @path:	the I/O path of the volume, of several copies
- *
- * Context: process, may sleep.
- * Return: 0 or -ENOMEM; @zeroes of the volume is for kfree().
- */
+/* Allocates path->zeroes, which dstb_io_exit() frees. May sleep. */
 int dstb_write_zeroes_init(struct dstb_io_path *path)
 {
 	u32 i;
@@ -187,7 +177,7 @@ int dstb_write_zeroes_init(struct dstb_io_path *path)
 	return 0;
 }
 
-/* The bio of a leg that is done is nobody's any more: so this takes no memory. */
+/* Reuses the bio of a finished leg, so this needs no memory. */
 static struct bio *zeroes_bio(struct dstb_io *io)
 {
 	struct bio *bio = NULL;
@@ -223,8 +213,8 @@ static void write_zero_pages(struct dstb_io *io)
 }
 
 /*
- * Some copies have written zeroes, others don't do that: a device may find out late, and the limits
- * of one that came later may be lower. No node is the worse for it.
+ * If only some copies have refused WRITE_ZEROES, sends them pages of zeroes and returns true. No
+ * node fails for this: a disk may learn its limits late, and a new node may have lower ones.
  */
 static bool zeroes_refused(struct dstb_io *io)
 {
@@ -233,20 +223,20 @@ static bool zeroes_refused(struct dstb_io *io)
 	if (io->req.op != REQ_OP_WRITE_ZEROES || !atomic_read(&io->refused) ||
 	    !atomic_read(&io->good))
 		return false;
-	/* Until it is opened anew, nobody discards: can_discard() */
+	/* Stop discards until the node is reopened: see can_discard(). */
 	for (i = 0; i < io->req.nr_legs; i++)
 		if (io->legs[i].state == LEG_FAILED)
 			WRITE_ONCE(io->legs[i].node->disk.lim.max_write_zeroes_sectors, 0);
 	if (io->intent.nr)
-		return false; /* too long for pages of zeroes: write_status() */
+		return false; /* a span is too long for pages of zeroes: see write_status() */
 	io->zero_pages = true;
 	dstb_io_later(io, write_zero_pages);
 	return true;
 }
 
-/* ---- the end ---- */
+/* ---- completion ---- */
 
-/* Legs that refused what others did are behind: their nodes are out. */
+/* A node that refused a write which other nodes did has old data now, so it fails. */
 static void fail_refusers(struct dstb_io *io)
 {
 	u32 i;
@@ -257,7 +247,7 @@ static void fail_refusers(struct dstb_io *io)
 			dstb_leg_failed(&io->legs[i], io->status);
 }
 
-/* Legs that have it and are believed: not of nodes that lack its region, as in write_legs(). */
+/* Counts the good legs on nodes that have the region, as write_legs() does for @in_sync. */
 static u32 nr_readable(const struct dstb_io *io)
 {
 	u32 nr = 0, i;
@@ -281,9 +271,9 @@ static blk_status_t write_status(struct dstb_io *io)
 	if (good || !refused)
 		return BLK_STS_IOERR;
 	/*
-	 * Nobody did it, and somebody said so: no node is the worse for it. Who is told that zeroes
-	 * are not written writes pages of them, whatever has become of other copies, or a disk says
-	 * that has found out just now.
+	 * No leg succeeded and at least one refused, so no copy is behind. BLK_STS_NOTSUPP makes
+	 * the submitter write pages of zeroes. So it replaces the errors of other legs, and the
+	 * status of a disk that has just found that it lacks WRITE_ZEROES.
 	 */
 	if (io->req.op == REQ_OP_WRITE_ZEROES && io->status != BLK_STS_AGAIN &&
 	    io->status != BLK_STS_INVAL)
@@ -291,10 +281,10 @@ static blk_status_t write_status(struct dstb_io *io)
 	return io->status;
 }
 
-/* It was acknowledged, and now nobody who is believed has it: the next flush says so. */
+/* An acknowledged write has failed on a copy that serves reads. The next flush reports it. */
 static void report_lost_write(struct dstb_node_set *set)
 {
-	/* Its nodes went out by force, with what they have; no flush succeeds after that. */
+	/* The nodes were dropped by force, and keep their data. All later flushes fail anyway. */
 	if (READ_ONCE(set->client.dead))
 		return;
 	pr_warn_ratelimited("volume %s: a write failed after it was acknowledged\n",
@@ -303,8 +293,8 @@ static void report_lost_write(struct dstb_node_set *set)
 }
 
 /*
- * The first copy may still have it, if it is only lost. Nobody does without it until resync has
- * given that to the others: else one that is back sooner would be believed.
+ * The first copy may still have the acknowledged write, if it is only disconnected. It must not be
+ * given up until the resync has spread its data. Otherwise a copy that returns sooner is read.
  */
 static void keep_first(const struct dstb_io *io)
 {
@@ -312,7 +302,7 @@ static void keep_first(const struct dstb_io *io)
 	unsigned long flags;
 	u32 i;
 
-	/* Its region is unclean already: pairs with finish_nodes() */
+	/* The region is already marked unclean: pairs with finish_nodes(). */
 	spin_lock_irqsave(&set->lock, flags);
 	i = dstb_core_source(set->core);
 	if (i < io->req.nr_legs && io->legs[i].state == LEG_DONE)
@@ -347,12 +337,7 @@ static void write_end(struct dstb_io *io, blk_status_t status)
 	dstb_io_free(io);
 }
 
-/**
- * dstb_write_done() - all legs of a write have ended
- * @io:		the write
- *
- * Context: any.
- */
+/* Ends or parks a write whose legs have all ended. Any context. */
 void dstb_write_done(struct dstb_io *io)
 {
 	bool acked = test_bit(IO_ACKED, &io->acked);
@@ -366,20 +351,20 @@ void dstb_write_done(struct dstb_io *io)
 	status = acked ? BLK_STS_OK : write_status(io);
 	if (!acked && !status && lost_meanwhile(io))
 		status = BLK_STS_IOERR;
-	/* Once: it may be parked after that. */
+	/* Only once: a parked write comes here again. */
 	if (acked && !test_and_set_bit(IO_LEGS_ENDED, &io->acked))
 		early_legs_ended(path);
 	if (acked && atomic_read(&io->refused))
 		fail_refusers(io);
-	/* One that fails needs no record. */
+	/* A failed write needs no commit. */
 	if (!status && dstb_io_park(io))
 		return;
 	if (!status && unlikely(dstb_io_missed(io)))
 		status = BLK_STS_IOERR;
-	/* Copies that stay in service may be different now, if it was sent to any. */
+	/* The copies in service may differ now, unless write_start() has sent no leg. */
 	if (unlikely(status) && (io->intent.region || io->intent.nr) && io->need <= io->req.nr_legs)
 		dstb_write_intent_unclean(path->wi, &io->intent);
-	/* Before the flushes that wait for it go on. */
+	/* Report the loss before write_end() starts the waiting flushes. */
 	if (unlikely(status) && acked) {
 		keep_first(io);
 		report_lost_write(path->set);
@@ -387,13 +372,13 @@ void dstb_write_done(struct dstb_io *io)
 	write_end(io, status);
 }
 
-/* ---- the start ---- */
+/* ---- submission ---- */
 
 static u32 write_legs(struct dstb_io *io, u32 *in_sync)
 {
 	u32 i, live = 0;
 
-	/* The bit of the region, then the look at who is there: pairs with begin_sync(). */
+	/* Set the bit of the region before reading the data states: pairs with begin_resync(). */
 	smp_mb();
 	*in_sync = 0;
 	for (i = 0; i < io->req.nr_legs; i++) {
@@ -406,7 +391,7 @@ static u32 write_legs(struct dstb_io *io, u32 *in_sync)
 	return live;
 }
 
-/* Is the first leg what superblocks call the first copy? That is believed after a crash. */
+/* Returns true if the legs are in the order of the record, whose first copy wins after a crash. */
 static bool in_order(const struct dstb_io *io)
 {
 	u32 i;
@@ -429,11 +414,11 @@ static void ask_acks(struct dstb_io *io, u32 in_sync)
 	};
 
 	io->need = dstb_acks(&io->path->set->map, &acks);
-	/* Part of the legs refusing for lack of a moment would leave them different. */
+	/* The copies would differ if only some legs failed with BLK_STS_AGAIN. */
 	io->req.opf &= ~REQ_NOWAIT;
 }
 
-/* Nobody waits for a copy in sync that is lost, or does without it: no write can succeed. */
+/* No write can succeed while a lost copy in sync is neither waited for nor given up. */
 static bool must_fail_fast(const struct dstb_io *io)
 {
 	u32 i;
@@ -478,7 +463,7 @@ static void write_start(struct dstb_io *io)
 		dstb_write_done(io);
 }
 
-/* Called twice for a span: before and after its bits are written. */
+/* Called twice for a span (a long discard): before and after its bits are written. */
 static void span_go(struct dstb_io *io)
 {
 	if (io->req.opf & REQ_NOWAIT) {
@@ -487,7 +472,7 @@ static void span_go(struct dstb_io *io)
 		dstb_span_begin(io->path->wi, &io->intent, io->req.bio->bi_iter.bi_sector,
 				io->req.nr_sectors);
 	} else if (io->intent.bad) {
-		/* A sector of the bitmap is bad. This has it written again later. */
+		/* A sector of the bitmap is bad. The kick writes it again later. */
 		dstb_write_intent_kick(io->path->wi);
 		write_end(io, BLK_STS_IOERR);
 	} else {
@@ -500,12 +485,7 @@ static bool is_span(const struct dstb_io *io)
 	return io->req.bio->bi_iter.bi_sector % DSTB_GRANULE + io->req.nr_sectors > DSTB_GRANULE;
 }
 
-/**
- * dstb_write_go() - start a write, or go on with one that waited
- * @io:		the write
- *
- * Context: process.
- */
+/* Starts a write, or continues one that has waited. Process context. */
 void dstb_write_go(struct dstb_io *io)
 {
 	struct dstb_io_path *path = io->path;
