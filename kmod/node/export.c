@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Nodes that are exports of this kernel: the device without a socket, with the export's say in who
- * owns it. That is how a disk that is exported to a partner is used here.
+ * Nodes that are exports of this kernel. I/O goes straight to the disk, but the export decides
+ * which writer owns it. This lets a machine use a disk that it also exports to its partner.
  */
 #include <linux/blkdev.h>
 
@@ -13,7 +13,7 @@ static const char *export_name(const struct dstb_node *node)
 	return dstb_node_export(&node->config);
 }
 
-/* With the target's lock held: only remembers it. */
+/* Runs under dstb_target_lock, so it only notes the request to leave. */
 static void leave(void *arg, u32 status, const char *why)
 {
 	struct dstb_node *node = arg;

@@ -9,10 +9,7 @@
 #include "lib/compat.h"
 #include "node/node.h"
 
-/*
- * The flags of a request that its leg must not have: the block layer's own, and what makes a leg
- * fail before its time.
- */
+/* Legs do not inherit the block layer's own flags, or flags that make them fail early. */
 #define NOT_FOR_LEGS \
 	(REQ_POLLED | REQ_ALLOC_CACHE | REQ_PREFLUSH | REQ_RAHEAD | REQ_FAILFAST_MASK)
 
@@ -63,17 +60,17 @@ static int open_error(const char *path, u32 index, int err, struct netlink_ext_a
 		dstb_set_error_msg(extack, "node %u: can't open %s (error %d)", index, path,
 				   -err);
 	}
-	/* To whoever called that says that the volume is fenced, which a device never does. */
+	/* For the callers, -ESTALE means that the volume is fenced. A disk never fences. */
 	return err == -ESTALE ? -EIO : err;
 }
 
 /**
- * dstb_node_find() - find out which device is meant by who asks, if one is
- * @cfg:	where a node is to be; gets the device's number
- * @index:	of the node
- * @extack:	gets the sentence
+ * dstb_node_find() - look up the path of a local disk in the mounts of the calling process
+ * @cfg:	the location of a node; gets the device number if it is a local disk
+ * @index:	of the node, for the error message
+ * @extack:	gets the error message
  *
- * A worker that opens it would look elsewhere, where this process has other mounts.
+ * The worker that opens the disk later may see other mounts.
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
@@ -112,24 +109,16 @@ static void local_close(struct dstb_node *node)
 	dstb_disk_writes_close(xchg(&node->local.writes, NULL), release_file, file);
 }
 
-/**
- * dstb_node_bdev_track() - make it possible to abandon writes to a node's device
- * @node:	the node; its device has just been opened
- *
- * Context: process, may sleep.
- */
+/* Makes it possible to abandon writes to a disk that has just been opened. May sleep. */
 void dstb_node_bdev_track(struct dstb_node *node)
 {
 	node->local.dev = node->local.bdev->bd_dev;
-	/* Its members first: pairs with watch_local_disk() */
+	/* Initialize the object before publishing it: pairs with watch_local_disk(). */
 	smp_store_release(&node->local.writes,
 			  dstb_disk_writes_open(node->local.dev, dstb_node_pend));
 }
 
-/**
- * dstb_node_bdev_limits() - take what a node's device is and can do
- * @node:	the node; its device is known
- */
+/* Copies the size and the limits of the open disk to the node. */
 void dstb_node_bdev_limits(struct dstb_node *node)
 {
 	node->disk.size = bdev_nr_sectors(node->local.bdev);
@@ -139,10 +128,11 @@ void dstb_node_bdev_limits(struct dstb_node *node)
 }
 
 /**
- * dstb_node_depth() - how many volumes of this kernel a node's device has below it, with itself
+ * dstb_node_depth() - count the levels of local volumes that a node consists of
  * @node:	the node
  *
- * Context: process; nobody opens the node again meanwhile.
+ * Context: process. The node must not be reopened meanwhile.
+ * Return: the stacking depth of its disk; 0 if that is no volume of this kernel.
  */
 u32 dstb_node_depth(const struct dstb_node *node)
 {
@@ -153,10 +143,10 @@ u32 dstb_node_depth(const struct dstb_node *node)
 }
 
 /**
- * dstb_node_deepen() - a volume has got a node: it may have more volumes below it than before
+ * dstb_node_deepen() - raise the stacking depth of a volume for a new node
  * @node:	the node, open
  *
- * Context: process; nobody opens the node again meanwhile.
+ * Context: process. The node must not be reopened meanwhile.
  */
 void dstb_node_deepen(const struct dstb_node *node)
 {
@@ -169,7 +159,7 @@ void dstb_node_deepen(const struct dstb_node *node)
 	spin_unlock_irq(&set->lock);
 }
 
-/* Does it suit the volume, which is what it is? */
+/* Checks a reopened disk against the size and limits that the volume already has. */
 static int check_bdev(const struct dstb_node *node, struct netlink_ext_ack *extack)
 {
 	const struct dstb_node_set *set = node->set;
@@ -199,7 +189,7 @@ static int open_path(struct dstb_node *node, blk_mode_t mode, struct file **file
 	dev_t dev;
 	int err = 0;
 
-	/* If there is none the open says it better. */
+	/* If the lookup fails, the open reports the error. */
 	if (!lookup_bdev(node->config.path, &dev))
 		err = same_twice(node, dev, extack);
 	if (!err)
@@ -214,7 +204,7 @@ static int local_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 	struct file *file;
 	int err = 0;
 
-	/* The node is the holder: exclusive, against other nodes of the volume, too. */
+	/* The node is the exclusive holder, so other nodes of the volume are kept out too. */
 	if (node->local.dev) {
 		err = same_twice(node, node->local.dev, extack);
 		if (err)
@@ -242,7 +232,7 @@ static int local_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 		return -EOPNOTSUPP;
 	}
 	dstb_node_bdev_limits(node);
-	/* Nobody is above a volume that is still being made. */
+	/* No volume is stacked on one that has not started, so there can be no cycle. */
 	if (READ_ONCE(node->set->started))
 		err = dstb_stacking_check(node->set, node->local.bdev, extack);
 	if (err)
@@ -252,19 +242,12 @@ static int local_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 	return err;
 }
 
-/**
- * dstb_node_bdev_reopen() - open a node's device again
- * @node:	the node
- * @extack:	gets the sentence
- *
- * Context: process, may sleep.
- * Return: 0, or a negative errno, and it is closed.
- */
+/* The reopen() of local disks and local exports. After an error, the node is closed. */
 int dstb_node_bdev_reopen(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
 	int err;
 
-	/* It may have been switched on since the device was let in. */
+	/* The write cache may have been switched on since the disk was admitted. */
 	if (node->local.bdev && bdev_write_cache(node->local.bdev) &&
 	    node->disk.instance == node->ops->instance(node))
 		WRITE_ONCE(node->disk.had_cache, true);
@@ -292,9 +275,7 @@ static void local_end_io(struct bio *bio)
 	blk_status_t status = bio->bi_status;
 
 	bio_uninit(bio);
-	/*
-	 * A device that can't be reached is a device that fails: it has nobody to connect it again.
-	 */
+	/* BLK_STS_TRANSPORT would mean that DST reconnects the node. Here the disk has failed. */
 	dstb_leg_end(leg, status == BLK_STS_TRANSPORT ? BLK_STS_IOERR : status);
 }
 
@@ -307,7 +288,7 @@ static struct bio *write_bio(struct dstb_leg *leg)
 
 	if (req->op == REQ_OP_FLUSH)
 		return dstb_disk_write_alloc(writes, NULL, DSTB_PAGES_STAYS) ?: &leg->bio;
-	/* Metadata and repairs: no resync would correct what the disk stores. */
+	/* Metadata and repairs get a copy: no resync would correct what the disk stores. */
 	if (req->internal && req->opf & REQ_FUA)
 		kind = DSTB_PAGES_COPY;
 	else if (!req->internal && req->data != req->bio)
@@ -315,24 +296,19 @@ static struct bio *write_bio(struct dstb_leg *leg)
 	return dstb_disk_write_alloc(writes, req->data, kind) ?: &leg->bio;
 }
 
-/**
- * dstb_node_bdev_start() - start a leg on a device of this kernel
- * @leg:	the leg
- *
- * Context: process; may sleep as submit_bio() does.
- */
+/* The start() of local disks and local exports. May sleep as submit_bio() does. */
 void dstb_node_bdev_start(struct dstb_leg *leg)
 {
 	struct dstb_request *req = leg->req;
 	struct block_device *bdev = READ_ONCE(leg->node->local.bdev);
 	struct bio *bio = &leg->bio;
 
-	/* Who wants a digest reads, and makes it himself. */
+	/* The caller then reads the data, and computes the digest itself. */
 	if (req->digest) {
 		dstb_leg_end(leg, BLK_STS_NOTSUPP);
 		return;
 	}
-	/* It is being opened again. */
+	/* The node is being reopened. */
 	if (unlikely(!bdev)) {
 		dstb_node_pend(leg);
 		return;
@@ -342,13 +318,10 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 	if (req->op == REQ_OP_FLUSH) {
 		bio_init(bio, bdev, NULL, 0, REQ_OP_WRITE | REQ_PREFLUSH | REQ_SYNC);
 	} else {
-		/*
-		 * Nothing to clone but the description: no integrity, no inline encryption, so this
-		 * allocates nothing.
-		 */
+		/* This allocates nothing: the bio has no integrity data or inline encryption. */
 		bio_init_clone(bdev, bio, req->data, GFP_NOIO);
 		bio->bi_opf = req->op | (req->opf & ~NOT_FOR_LEGS);
-		/* The volume's first nodes could do that; one that came later need not. */
+		/* A node that joined later may lack the REQ_NOWAIT that the volume offers. */
 		if (unlikely(bio->bi_opf & REQ_NOWAIT && !bdev_nowait(bdev)))
 			bio->bi_opf &= ~REQ_NOWAIT;
 		bio->bi_iter.bi_sector = leg->sector;
@@ -362,7 +335,7 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 	submit_bio_noacct(bio);
 }
 
-/* One that was pulled out and is back has another number, and need not have what was cached. */
+/* A disk that was unplugged returns with a new diskseq, and may have lost its cache. */
 static u64 local_instance(const struct dstb_node *node)
 {
 	return node->local.bdev ? node->local.bdev->bd_disk->diskseq : 0;

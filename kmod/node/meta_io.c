@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The module's own I/O on nodes. A request of one leg, from pools of its own: what a request waits
- * for must not wait for requests.
+ * The module's own I/O on nodes. Each I/O is a request with one leg. Requests of the block device
+ * wait for this I/O, so it has its own mempools.
  */
 #include <linux/bio.h>
 #include <linux/completion.h>
@@ -10,7 +10,7 @@
 
 #include "node/meta_io.h"
 
-#define POOL_MIN	4 /* I/Os that go on without memory */
+#define POOL_MIN	4 /* I/Os in reserve */
 
 /* The I/Os of one dstb_meta_io_run(). */
 struct meta_batch {
@@ -45,7 +45,7 @@ static void end_request(struct dstb_leg *leg, blk_status_t status)
 	if (mr->req.data)
 		bio_put(mr->req.data);
 	mempool_free(mr, &leg->node->set->meta_pool);
-	batch_put(batch); /* the last touch: the batch is on its waiter's stack */
+	batch_put(batch); /* must be last: the waiter may then free @batch and @mio */
 }
 
 static struct bio *meta_bio(struct dstb_node_set *set, const struct dstb_meta_io *mio)
@@ -100,8 +100,8 @@ static void meta_start(struct dstb_node_set *set, struct dstb_meta_io *mio,
 /**
  * dstb_meta_io_run() - start I/Os and wait for all of them
  * @set:	the nodes of the volume
- * @mios:	the I/Os; those without a node are passed over
- * @nr:		how many
+ * @mios:	the I/Os; each gets its status. Entries without a node are skipped
+ * @nr:		entries in @mios
  *
  * Context: process, may sleep; bounded by the nodes' own time limits.
  */
@@ -124,12 +124,12 @@ void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 
 }
 
 /**
- * dstb_meta_io_one() - do one I/O
- * @node:	where
+ * dstb_meta_io_one() - do one I/O and wait for it
+ * @node:	the node
  * @op:		REQ_OP_READ, REQ_OP_WRITE (durable when it ends) or REQ_OP_FLUSH
- * @always:	although the node is not in service
- * @sector:	on the medium
- * @nr_sectors:	how many
+ * @always:	send it in any state of the node; see struct dstb_meta_io
+ * @sector:	from the start of the disk
+ * @nr_sectors:	length, at most DSTB_META_IO_SECTORS
  * @buf:	data; kernel memory in whole pages, or from vmalloc()
  *
  * Context: process, may sleep; bounded by the node's own time limits.
@@ -148,11 +148,11 @@ int dstb_meta_io_one(struct dstb_node *node, enum req_op op, bool always, u64 se
 }
 
 /**
- * dstb_meta_io_init() - make the pools of a volume
+ * dstb_meta_io_init() - create the mempools for the module's own I/O
  * @set:	the nodes of the volume
  *
  * Context: process, may sleep.
- * Return: 0 or -ENOMEM; dstb_meta_io_exit() either way.
+ * Return: 0 or -ENOMEM. Call dstb_meta_io_exit() in both cases.
  */
 int dstb_meta_io_init(struct dstb_node_set *set)
 {
@@ -166,7 +166,7 @@ int dstb_meta_io_init(struct dstb_node_set *set)
 
 /**
  * dstb_meta_io_exit() - the reverse of dstb_meta_io_init()
- * @set:	the nodes of the volume; nothing is under way
+ * @set:	the nodes of the volume; no I/O is in flight
  *
  * Context: process, may sleep.
  */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The module's own I/O on nodes: superblocks, bitmap, resync. Legs like those of requests, but they
- * never wait for a node that is away.
+ * The module's own I/O on nodes: superblocks, bitmap and resync. It never waits for a lost node.
  */
 #ifndef _DSTB_META_IO_H
 #define _DSTB_META_IO_H
@@ -13,17 +12,17 @@
 
 /**
  * struct dstb_meta_io - one I/O
- * @node:	where; NULL: not part of the batch
+ * @node:	the node; NULL: skip this entry
  * @op:		REQ_OP_READ, REQ_OP_WRITE or REQ_OP_FLUSH
  * @fua:	a write is durable when it ends
- * @always:	whatever the state of the node is. Only for the holder of the node's link
- * @joining:	also to a node that is up, but not ready
- * @digest:	a read that is not to bring the data but its digest, DST_WIRE_DIGEST_BYTES. It ends
- *		with BLK_STS_NOTSUPP where the node is local, or its target can't do that
- * @sector:	on the medium
- * @nr_sectors:	how many; at most DSTB_META_IO_SECTORS
+ * @always:	send it in any state of the node. Only for the holder of node->link.lock
+ * @joining:	send it also to a node that is up, but not ready
+ * @digest:	read the digest of the data, DST_WIRE_DIGEST_BYTES long. Ends with BLK_STS_NOTSUPP
+ *		if the node is local, or its target has no digests
+ * @sector:	from the start of the disk
+ * @nr_sectors:	length, at most DSTB_META_IO_SECTORS
  * @buf:	data; kernel memory in whole pages (a digest: within one page), or from vmalloc()
- * @status:	how it ended
+ * @status:	gets the result
  */
 struct dstb_meta_io {
 	struct dstb_node *node;
@@ -40,7 +39,7 @@ struct dstb_meta_io {
 
 /* The longest I/O: 1 MiB. */
 #define DSTB_META_IO_SECTORS	2048U
-/* Digests that resync asks for at a time, of as many parts of such an I/O. */
+/* The resync cuts such an I/O into this many parts, and asks for their digests at once. */
 #define DSTB_META_IO_DIGESTS	16U
 
 void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Nodes: the members of a volume. One table of operations, two kinds: local and remote.
+ * Nodes are the members of a volume: local disks, local exports and remote exports.
  */
 #ifndef _DSTB_NODE_H
 #define _DSTB_NODE_H
@@ -25,15 +25,15 @@ struct netlink_ext_ack;
 #define DSTB_MIN_SECTORS	(DSTB_RESERVED_SECTORS + DSTB_ALIGN_SECTORS)
 #define DSTB_MAX_SECTORS	((u64)LLONG_MAX >> SECTOR_SHIFT) /* 8 EiB: no device has more */
 
-#define DSTB_PATH_EXPORT	"export:"	/* then the name of a local export */
+#define DSTB_PATH_EXPORT	"export:"	/* followed by the name of a local export */
 
 /**
- * struct dstb_node_config - where a node of a new volume is
+ * struct dstb_node_config - the location and the settings of a node
  * @path:	a local block device, or DSTB_PATH_EXPORT and the name of a local export, which is
  *		used without a socket; empty for a remote node
  * @addr:	a remote node's address
  * @export:	a remote node's export
- * @dev:	what @path means to who has said it: dstb_node_find(); 0: not looked up
+ * @dev:	the device number of @path, from dstb_node_find(); 0: not looked up
  * @weight:	relative share of data
  * @zone:	failure domain
  * @witness:	votes, holds no data; such nodes come last
@@ -50,22 +50,18 @@ struct dstb_node_config {
 
 /**
  * struct dstb_node_ops - a kind of node
- * @open:	opens or connects; fills size, limits, flags of the node. Process context, may
- *		sleep, seconds at most
- * @reopen:	opens or connects again what was open before, whatever has become of it: its limits
- *		must still suit the volume. Process context, may sleep, seconds at most
- * @start:	starts a leg; dstb_leg_end() or dstb_node_pend() is called for it once, here or
- *		later, in any context. Submitter's context or a worker's: may sleep on preallocated
- *		pools only
- * @abort:	makes everything under way end within a bounded time, with dstb_node_pend(). Any
- *		context. Not for local devices, whose own timeouts must do. Optional
- * @close:	the reverse of @open; nothing is under way. Process context, may sleep. Does nothing
- *		when it is not open
- * @connections: how many now. Optional
- * @heard:	jiffies at which its target still had this session. Any context. Optional
- * @silence:	jiffies since its target has sent anything. Under RCU. Optional
- * @instance:	which life of its target it is connected to, or of its disk. Process context, may
- *		sleep
+ * @open:	opens or connects, and fills in node->disk. May sleep, for seconds at most
+ * @reopen:	closes the node if it is open, and opens it again. Its limits must still suit the
+ *		volume. May sleep, for seconds at most
+ * @start:	starts a leg. One call of dstb_leg_end() or dstb_node_pend() follows, now or later,
+ *		in any context. Process context; may sleep only on preallocated pools
+ * @abort:	hands all legs in flight to dstb_node_pend() within a bounded time. Any context.
+ *		Remote nodes only
+ * @close:	the reverse of @open; does nothing if the node is closed. May sleep
+ * @connections: returns the number of working connections. NULL for a local disk
+ * @heard:	returns the last jiffies at which the target had this session. Any context. Optional
+ * @silence:	returns the jiffies since the target last sent anything. Under RCU. Optional
+ * @instance:	returns a number that changes when the export or the disk restarts. May sleep
  */
 struct dstb_node_ops {
 	int (*open)(struct dstb_node *node, struct netlink_ext_ack *extack);
@@ -81,17 +77,16 @@ struct dstb_node_ops {
 
 /**
  * struct dstb_node_disk - the disk of a node
- * @size:	of the medium, in sectors
- * @lim:	its queue limits, as first opened
+ * @size:	in sectors
+ * @lim:	its queue limits when it was last opened
  * @max_sectors: longest leg it takes, in sectors; 0: any
- * @volatile_cache: a flush means something to it; as it was when it was opened
+ * @volatile_cache: it had a volatile write cache when it was last opened
  * @read_only:	takes no writes
- * @had_cache:	it has acknowledged what may be in a volatile cache, or was, and it is believed to
- *		have; whatever it has now
+ * @had_cache:	acknowledged writes may depend on a volatile cache, even if the disk has none now
  * @instance:	of the export or the disk, when it was last in service
- * @uuid:	of the medium
+ * @uuid:	identifies the disk in the record
  * @super_seq:	sequence number of the superblock written last
- * @super_failed: the next one failed in its place
+ * @super_failed: the write of the next superblock failed; the retry uses the same slot
  */
 struct dstb_node_disk {
 	u64 size;
@@ -108,15 +103,14 @@ struct dstb_node_disk {
 
 /**
  * struct dstb_node_local - a disk or an export of this kernel
- * @dev:	the device's number, once it was opened: kernel threads have no root to look
- *		its path up in (since 7.0)
- * @file:	the device, open
- * @bdev:	the device
+ * @dev:	the device number, for a reopen. Since Linux 7.0, kernel threads can't look up paths
+ * @file:	the open disk; NULL for a local export
+ * @bdev:	the disk; NULL while the node is closed
  * @link:	shows @bdev below the volume in sysfs
  * @writes:	writes that can be abandoned, or NULL; freed after an RCU grace period
  * @silent_since: what the node's @answered was when its writes were abandoned
- * @attached:	local export: what it is attached by
- * @leave_status: local export: enum dst_wire_status, why it is to be left; 0: it is not
+ * @attached:	the session with a local export
+ * @leave_status: enum dst_wire_status with which a local export asks the node to leave, or 0
  */
 struct dstb_node_local {
 	dev_t dev;
@@ -131,19 +125,19 @@ struct dstb_node_local {
 
 /**
  * struct dstb_node_link - how and when a node is connected
- * @lock:	held by who connects it, looks at its medium, or closes it
- * @inspecting:	it is connected, or will be, as a reader: only its medium is to be looked at. Under
- *		@lock, or while the volume is made
- * @taken:	it has been in service: who has it now, if it is not us, has taken it from us
- * @suspended:	by the operator: is not connected again
- * @leaving:	its target has asked to do without it
- * @closing:	no reconnect is begun any more
+ * @lock:	serializes connecting, inspecting and closing the node
+ * @inspecting:	the node is opened as a reader, only to read its metadata. Under @lock, or while the
+ *		volume is being created
+ * @taken:	--takeover no longer applies to the node, usually because it has been in service
+ * @suspended:	the operator has suspended the node, so it is not reconnected
+ * @leaving:	its target has asked the volume to go on without it
+ * @closing:	no further reconnect may start
  * @reconnect:	connects it again
  * @tries:	attempts to connect since it was lost, and sessions that broke at once
- * @not_before:	jiffies; it is not connected again before
+ * @not_before:	jiffies of the earliest next attempt
  */
 struct dstb_node_link {
-	struct mutex lock; /* connecting, closing */
+	struct mutex lock; /* serializes connecting, inspecting and closing */
 	bool inspecting;
 	bool taken;
 	bool suspended;
@@ -156,11 +150,11 @@ struct dstb_node_link {
 
 /**
  * struct dstb_node_grace - how long requests wait for a lost node
- * @work:	ends the time that it is waited for
- * @end:	jiffies then
- * @time:	how long it may be missing, in jiffies: the volume's, or what the policy said last
- * @asks:	@work is to ask the policy for it
- * @back:	jiffies when it was let in
+ * @work:	runs when the grace time ends
+ * @end:	jiffies at which it ends
+ * @time:	its length in jiffies: the volume's setting, or the policy's last answer
+ * @asks:	@work must first ask the policy for @time
+ * @back:	jiffies at which the node last joined
  */
 struct dstb_node_grace {
 	struct delayed_work work;
@@ -172,10 +166,10 @@ struct dstb_node_grace {
 
 /**
  * struct dstb_node_refusal - why a node is kept out of service
- * @diverged:	it was refused because it has diverged: its data may be thrown away
- * @discard:	its diverged data is to be discarded
- * @dropped:	an error has put it out: the policy is to be asked
- * @fenced:	how often in a row its target has refused us, who have been fenced there; 2: or more
+ * @diverged:	it was rejected for a split brain; the operator may discard its data
+ * @discard:	the operator has asked to discard its diverged data
+ * @dropped:	it has failed, and the policy has not been asked about that yet
+ * @fenced:	how often in a row its target has refused this volume as fenced; stops at 2
  */
 struct dstb_node_refusal {
 	bool diverged;
@@ -186,13 +180,12 @@ struct dstb_node_refusal {
 
 /**
  * struct dstb_node_sync - the resync of a node
- * @lacks:	while it is syncing, a bit for each region that it has not got. Made before it
- *		begins, kept until the node goes
- * @gen:	one more each time that it is not ready any more, and that it is found that it need
- *		not have what it had: dstb_node_doubt()
+ * @lacks:	while the node is syncing, a bit for each region that it lacks. Allocated before the
+ *		first resync, freed with the node
+ * @gen:	increases when the node stops being ready, or may have lost data: dstb_node_doubt()
  * @total:	regions that @lacks began with
- * @done:	regions that it got since
- * @same:	sectors of the regions that it got since, that were found the same and not copied
+ * @done:	regions that are resynced
+ * @same:	sectors in those regions that were already equal, and were not copied
  * @stamp:	jiffies when its resync began
  */
 struct dstb_node_sync {
@@ -207,27 +200,27 @@ struct dstb_node_sync {
 /**
  * struct dstb_node - a member of a volume
  * @set:	the nodes of its volume
- * @index:	its place in it, 0..nr_nodes-1
+ * @index:	its position in set->nodes
  * @ops:	its kind
- * @session:	remote: the session; RCU for who starts a leg
- * @config:	where it is
+ * @session:	the session of a remote node; RCU-protected
+ * @config:	its location and settings
  * @state:	enum dst_node_state; changed by dstb_node_set_state() only, read anywhere
  * @lock:	protects changes of @state, @reason, @loss, @data_state, @ready, @fail_fast,
  *		@pending; irq-safe
- * @reason:	a sentence for people
- * @loss:	that of its last loss
- * @since:	jiffies when it came into its state
+ * @reason:	explains @state to the user
+ * @loss:	the @reason with which it last lost its connection
+ * @since:	jiffies of the last change of @state
  * @data_state:	enum dstb_data_state; read anywhere
  * @up:		it votes, and metadata may be written to it. Read anywhere
  * @ready:	legs may be started; else they wait in @pending. Read anywhere
- * @recorded:	superblocks may say that it is in sync. Read by who ends writes
- * @committed:	a quorum of them does
- * @fail_fast:	legs do not wait, they fail
- * @pending:	legs that wait for it
- * @nr_pending:	how many
- * @pend_work:	starts them
- * @data_sectors: of the data area: what the layout may use; what it was made with, whatever medium
- *		is in its place
+ * @recorded:	a superblock may call it in sync. Read when a write ends
+ * @committed:	a quorum of superblocks calls it in sync
+ * @fail_fast:	legs fail instead of waiting in @pending
+ * @pending:	legs that wait until it is ready
+ * @nr_pending:	length of @pending
+ * @pend_work:	starts @pending
+ * @data_sectors: size of the data area that the layout may use; a replacement disk does not change
+ *		it
  * @stats:	its counters
  * @answered:	jiffies when it last ended a leg, or had none
  * @link:	how and when the node is connected
@@ -269,16 +262,16 @@ struct dstb_node {
 };
 
 /*
- * Until it is clear whose its medium is, it is opened as a reader: to be connected as a writer
- * fences whoever wrote before, and may just be away (R5). Nobody but the holder has a device of
- * this kernel.
+ * Makes an export open as a reader until its metadata is checked. A writer would fence the previous
+ * writer, which may only be disconnected (R5). A local disk is opened exclusively, so it has no
+ * other writer.
  */
 static inline void dstb_node_inspect_first(struct dstb_node *node)
 {
 	node->link.inspecting = node->ops->connections;
 }
 
-/* enum dst_role, how it is opened */
+/* Returns the enum dst_role with which the node is opened. */
 static inline u32 dstb_node_role(const struct dstb_node *node)
 {
 	return node->link.inspecting ? DST_ROLE_READER : node->set->opts.role;
@@ -299,36 +292,36 @@ static inline u64 dstb_node_min_size(const struct dstb_node *node)
 		     round_up(node->data_sectors + DSTB_RESERVED_SECTORS, DSTB_ALIGN_SECTORS));
 }
 
-/* Has everything: may be read anywhere. */
+/* Returns true if the node has all data, so it may serve any read. */
 static inline bool dstb_node_in_sync(const struct dstb_node *node)
 {
 	return READ_ONCE(node->data_state) == DSTB_DATA_IN_SYNC;
 }
 
 /*
- * May a flush mean something to it? The cache of a device of this kernel can be switched on at any
- * time; the block layer knows. A target may come back without the one that it had: what was in that
- * is to be accounted for.
+ * Returns true if the node needs flushes. A local disk always gets them, because its cache can be
+ * switched on at any time. A target may return without its cache, and a flush must still account
+ * for the data that was in it.
  */
 static inline bool dstb_node_may_cache(const struct dstb_node *node)
 {
 	return node->disk.volatile_cache || READ_ONCE(node->disk.had_cache) || node->config.path[0];
 }
 
-/* Does it have this region? */
+/* Returns true if the node has valid data in @region. */
 static inline bool dstb_node_has(const struct dstb_node *node, u32 region)
 {
-	/* then @lacks: pairs with set_data_state() */
+	/* Read the data state before @lacks: pairs with set_data_state(). */
 	u8 data_state = smp_load_acquire(&node->data_state);
 
 	return likely(data_state == DSTB_DATA_IN_SYNC) ||
 	       (data_state == DSTB_DATA_SYNCING && !test_bit(region, node->sync.lacks));
 }
 
-/* What was found on it need not be there any more. With the lock of the node set. */
+/* Invalidates the reads in flight, because the node may have lost data. Needs set->lock. */
 static inline void dstb_node_doubt(struct dstb_node *node)
 {
-	/* After its data state, and whether it is ready: pairs with dstb_leg_may_read() */
+	/* Store after @data_state and @ready: pairs with dstb_leg_may_read(). */
 	smp_store_release(&node->sync.gen, node->sync.gen + 1);
 }
 
@@ -346,7 +339,7 @@ static inline bool dstb_leg_may_start(const struct dstb_leg *leg)
 /* Returns true if the node has the data of a read. The end of the leg checks @sync_gen again. */
 static inline bool dstb_leg_may_read(struct dstb_leg *leg)
 {
-	/* Then its data state, and whether it is ready: pairs with dstb_node_doubt() */
+	/* Load before @data_state and @ready: pairs with dstb_node_doubt(). */
 	leg->sync_gen = smp_load_acquire(&leg->node->sync.gen);
 	return dstb_node_has(leg->node, leg->req->region);
 }

@@ -30,8 +30,10 @@ static int check_size(struct dstb_node *node, struct netlink_ext_ack *extack)
 }
 
 /**
- * dstb_node_ops_of() - which kind of node is this?
- * @cfg:	where it is
+ * dstb_node_ops_of() - find the kind of a node
+ * @cfg:	its location
+ *
+ * Return: the operations for a local export, a local disk or a remote export.
  */
 const struct dstb_node_ops *dstb_node_ops_of(const struct dstb_node_config *cfg)
 {
@@ -41,13 +43,13 @@ const struct dstb_node_ops *dstb_node_ops_of(const struct dstb_node_config *cfg)
 }
 
 /**
- * dstb_node_alloc() - make a node that is not open
+ * dstb_node_alloc() - allocate a node, without opening it
  * @set:	the nodes of the volume
- * @index:	its place in it
- * @cfg:	where it is
+ * @index:	its position in set->nodes
+ * @cfg:	its location and settings
  *
  * Context: process, may sleep.
- * Return: the node, out, or NULL.
+ * Return: the node, with outdated data; NULL without memory.
  */
 struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 				  const struct dstb_node_config *cfg)
@@ -76,7 +78,7 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 /**
  * dstb_node_open() - open or connect a node for the first time
  * @node:	the node
- * @extack:	gets the sentence
+ * @extack:	gets the error message
  *
  * Context: process; sleeps, seconds at most.
  * Return: 0, and its size and limits are known; or a negative errno, and it is not open.
@@ -94,25 +96,26 @@ int dstb_node_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 }
 
 /**
- * dstb_node_own() - what was looked at is opened for good
+ * dstb_node_own() - reopen an inspected node in the role of its volume
  * @node:	the node, open as a reader
- * @extack:	gets the sentence
+ * @extack:	gets the error message
  *
- * Another one may have taken it meanwhile: it is to be looked at again.
- * Context: process; sleeps, seconds at most; the node's link is held, or its volume is being made.
+ * Another writer may have used the node meanwhile, so the caller must inspect it again.
+ * Context: process; sleeps, seconds at most. Needs node->link.lock, unless the volume is being
+ * created.
  * Return: 0, or a negative errno, and it is closed.
  */
 int dstb_node_own(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
 	node->link.inspecting = false;
-	/* That was about the session that only read. */
+	/* A request to leave applied only to the reader's session. */
 	WRITE_ONCE(node->link.leaving, false);
 	return node->ops->reopen(node, extack);
 }
 
 /**
- * dstb_node_destroy() - close a node
- * @node:	the node; nothing is under way on it, and nothing is done to it any more
+ * dstb_node_destroy() - close and free a node
+ * @node:	the node; it has no legs, works or other users left
  *
  * Context: process, may sleep.
  */

@@ -26,7 +26,7 @@ static struct dstb_session *open_session(struct dstb_node *node, struct netlink_
  * dstb_nodes_probe() - ask a target about an export, without opening or ending a session
  * @set:	the nodes of the volume
  * @to:		where the export is
- * @is_new:	it is no member yet, so hearsay about a cycle counts
+ * @is_new:	the export is no member yet, so hearsay about a cycle counts: see stacking.c
  * @welcome:	gets the answer
  * @extack:	gets the error message
  *
@@ -91,14 +91,14 @@ static void remote_close(struct dstb_node *node)
 
 	if (!session)
 		return;
-	/* The grace period for who starts a leg is the session's own. */
+	/* The session itself waits for the RCU grace period that remote_start() needs. */
 	RCU_INIT_POINTER(node->session, NULL);
 	dstb_session_close(session, !dstb_node_busy(node));
 }
 
 /*
- * Does the export suit the volume, which is what it is? One that does not write zeroes or discard
- * any more says so when it is to: is_supported().
+ * Checks a reconnected export against the size and limits that the volume already has.
+ * is_supported() checks discards and writes of zeroes later, for each leg.
  */
 static int check_export(const struct dstb_node *node, const struct dstb_session *session,
 			struct netlink_ext_ack *extack)
@@ -146,8 +146,8 @@ static int remote_reopen(struct dstb_node *node, struct netlink_ext_ack *extack)
 }
 
 /*
- * What this session's target does not do would end the session. Who came back may do less than who
- * was there when the volume got its limits.
+ * An unsupported command would end the session. After a reconnect, the target may support less than
+ * it did when the volume got its limits.
  */
 static bool is_supported(const struct dstb_leg *leg, const struct dstb_session *session)
 {
@@ -175,7 +175,7 @@ static void remote_start(struct dstb_leg *leg)
 		dstb_node_pend(leg);
 		return;
 	}
-	/* Here, and not before: it is this session's target that is asked. */
+	/* Check under RCU, against the same session that gets the leg. */
 	if (unlikely(!is_supported(leg, session))) {
 		rcu_read_unlock();
 		dstb_leg_end(leg, BLK_STS_NOTSUPP);
@@ -183,7 +183,7 @@ static void remote_start(struct dstb_leg *leg)
 	}
 	queue = session->queues[raw_smp_processor_id() % session->nr_queues];
 	queued = dstb_queue_start(queue, leg);
-	/* For the sending: the leg may end, and the session be replaced, meanwhile. */
+	/* Keep the queue while sending: the leg may end, and the session be replaced. */
 	if (queued == DSTB_QUEUE_SEND)
 		kref_get(&queue->kref);
 	rcu_read_unlock();
@@ -207,8 +207,8 @@ static void remote_abort(struct dstb_node *node, const char *why)
 }
 
 /*
- * One that broke ends them all, if not just now: nobody is to be let in on a session that its
- * fail_work is about to end.
+ * Returns 0 as soon as one connection is broken. The session's fail_work is about to close the
+ * others, so the node must not join with this session.
  */
 static u32 remote_connections(const struct dstb_node *node)
 {

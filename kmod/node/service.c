@@ -8,7 +8,7 @@
 #include "node/node.h"
 #include "policy/recovery.h"
 
-#define RETRY_MS	10000	/* what io_error() finds there */
+#define RETRY_MS	10000	/* default retry_ms for the policy's io_error() */
 
 /* Starts the pending legs of a ready node. An outdated node needs dstb_node_end_pending(). */
 static void set_data_state(struct dstb_node *node, enum dstb_data_state data_state, bool ready)
@@ -16,7 +16,7 @@ static void set_data_state(struct dstb_node *node, enum dstb_data_state data_sta
 	unsigned long flags;
 
 	spin_lock_irqsave(&node->lock, flags);
-	/* after @lacks: pairs with dstb_node_has() */
+	/* Store after @lacks: pairs with dstb_node_has(). */
 	smp_store_release(&node->data_state, data_state);
 	WRITE_ONCE(node->ready, ready);
 	if (ready) {
@@ -139,24 +139,26 @@ bool dstb_node_not_ready(struct dstb_node *node)
 }
 
 /**
- * dstb_nodes_kick_commit() - something is to be recorded
+ * dstb_nodes_kick_commit() - schedule a commit
  * @set:	the nodes of the volume
  *
  * Context: any.
  */
 void dstb_nodes_kick_commit(struct dstb_node_set *set)
 {
-	/* One that is being made records for itself. */
+	/* Creation and assembly make their own commits. */
 	if (set->opts.metadata && READ_ONCE(set->started))
 		set->ops->commit(set);
 }
 
 /**
- * dstb_nodes_may_ack_early() - may writes be acknowledged before all legs are done?
+ * dstb_nodes_may_ack_early() - check that writes may be acknowledged before all legs are done
  * @set:	the nodes of the volume
  *
- * After a crash the first leg in sync is needed then; that must be recorded before.
+ * An assembly after a crash then needs the first copy in sync. The record must say so beforehand,
+ * so the first call schedules a commit.
  * Context: any.
+ * Return: true if early acknowledgements are allowed now.
  */
 bool dstb_nodes_may_ack_early(struct dstb_node_set *set)
 {
@@ -164,7 +166,7 @@ bool dstb_nodes_may_ack_early(struct dstb_node_set *set)
 
 	if (!set->opts.metadata)
 		return true;
-	/* Else who is first is another one for each sector, and one of them is believed of all. */
+	/* The first copy would differ between sectors, but recovery uses one for all. */
 	if (set->map.layout.copies < set->nr_data)
 		return false;
 	if (likely(READ_ONCE(set->core->granted) & DST_DISK_EARLY))
@@ -179,11 +181,11 @@ bool dstb_nodes_may_ack_early(struct dstb_node_set *set)
 }
 
 /**
- * dstb_node_failed() - a node's medium reported an error
+ * dstb_node_failed() - take a node out of service after a disk error
  * @node:	the node
- * @reason:	a sentence
+ * @reason:	the message for the user
  *
- * It is out of service, unless it has the last copy of several: then only what failed is lost.
+ * The last copy of a mirror stays in service, and only the request fails.
  * Context: any.
  */
 void dstb_node_failed(struct dstb_node *node, const char *reason)
@@ -197,17 +199,17 @@ void dstb_node_failed(struct dstb_node *node, const char *reason)
 	if (!dstb_node_put_out(node,
 			       set->opts.metadata ? DSTB_GIVE_UP_BROKEN : DSTB_GIVE_UP_ALWAYS))
 		return;
-	/* Then the work that asks: dstb_commit_work_fn(). */
+	/* Set the flag before the kick: dstb_commit_work_fn() then asks the policy. */
 	if (dstb_node_set_state(node, DST_NODE_STATE_FAILED, reason))
 		WRITE_ONCE(node->refusal.dropped, true);
 	dstb_nodes_kick_commit(set);
 }
 
 /**
- * dstb_node_error() - the module's own I/O on a node failed
+ * dstb_node_error() - report that the module's own I/O on a node has failed
  * @node:	the node
- * @status:	how; BLK_STS_TRANSPORT is dealt with where the connection is
- * @what:	it was
+ * @status:	the error. BLK_STS_TRANSPORT is ignored, because the session reports it
+ * @what:	names the I/O in the message for the user
  *
  * Context: any.
  */
@@ -226,7 +228,7 @@ void dstb_node_error(struct dstb_node *node, blk_status_t status, const char *wh
 /**
  * dstb_node_ask_io_error() - ask the policy about an error of a node's disk
  * @node:	the node
- * @question:	describes the error; gets the rest
+ * @question:	describes the error; this function fills in the node and the defaults
  *
  * Context: process.
  * Return: as dstb_ask_io_error().

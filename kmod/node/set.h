@@ -14,7 +14,7 @@
 #include "recovery/core.h"
 #include "uapi/dst_netlink.h"
 
-#define DSTB_MAX_DEPTH	16U	/* volumes of one kernel on each other */
+#define DSTB_MAX_DEPTH	16U	/* most volumes of one kernel in one stack */
 
 struct dstb_node_set;
 struct dstb_meta_io;
@@ -22,7 +22,7 @@ struct dstb_meta_io;
 /**
  * struct dstb_options - how a volume uses its nodes
  * @role:	enum dst_role, how remote nodes are opened
- * @connections: connections a remote node, at most; 0 for the default
+ * @connections: most connections for each remote node; 0 for the default
  * @io_timeout_ms: a remote request that takes longer fails its node; 0 for the default
  * @grace_ms:	how long a lost node is waited for
  * @read_only:	no writes
@@ -45,7 +45,7 @@ struct dstb_options {
 
 /**
  * struct dstb_node_set_ops - what a set of nodes tells its owner
- * @session:	news of a node's session. A local export calls its leaving(), too
+ * @session:	events of a node's session. A local export calls its leaving(), too
  * @init_node:	a node was allocated
  * @commit:	the recovery core has something to commit. Any context
  * @changed:	the state that users see may have changed. Any context
@@ -59,31 +59,31 @@ struct dstb_node_set_ops {
 
 /**
  * struct dstb_node_set - the nodes of a volume
- * @client:	who uses the nodes
- * @opts:	how
- * @ops:	gets the news
+ * @client:	identifies the volume to the lower layers
+ * @opts:	the options of the volume
+ * @ops:	callbacks to the volume
  * @owner:	for @ops
  * @device:	shows the local disks in sysfs
  * @map:	which sector lives on which node
- * @nr_nodes:	how many nodes
- * @nr_data:	of them hold data; the rest are witnesses
- * @nodes:	they change only on the meta_wq, without requests and resync, and under @nodes_lock,
- *		@lock and the volume's control_lock. Other code uses dstb_nodes_at()
- * @nodes_lock:	for who goes through them and sleeps
+ * @nr_nodes:	entries in @nodes
+ * @nr_data:	nodes that hold data; they come first, and the rest are witnesses
+ * @nodes:	the table. It changes only on @meta_wq, without requests and resync, and under
+ *		@nodes_lock, @lock and the volume's control_lock. Other code uses dstb_nodes_at()
+ * @nodes_lock:	keeps @nodes stable for code that sleeps
  * @max_sectors: longest request that every node takes, in sectors
  * @started:	the volume runs, so nodes may come and go
  * @paused:	requests wait, for a quorum or the operator. Under the lock of the I/O path
  * @has_bitmap:	the nodes hold a write-intent bitmap
  * @losses:	how often acknowledged data was lost, for example with the cache of the last copy
- * @comings:	how often a node has come in, or got everything: dstb_nodes_retry_reads()
+ * @comings:	how often a node has joined, or finished its resync: dstb_nodes_retry_reads()
  * @lock:	irq-safe. The locks of a node and of the I/O path nest inside it
- * @core:	decides who is in sync. Its record changes only on the meta_wq
+ * @core:	decides which nodes are in sync. Its record changes only on @meta_wq
  * @workers:	the workqueues that it shares with other volumes; set when its nodes are open
- * @meta_wq:	ordered: everything that reads or writes metadata
- * @mios:	for I/O on all nodes. The meta_wq's
- * @meta_pool:	of the module's own I/O
- * @meta_bios:	likewise
- * @faults:	what tests make go wrong
+ * @meta_wq:	runs all reads and writes of metadata, one at a time
+ * @mios:	one entry for each node; only works on @meta_wq use them
+ * @meta_pool:	requests for the module's own I/O
+ * @meta_bios:	bios for the module's own I/O
+ * @faults:	fault injection for tests
  */
 struct dstb_node_set {
 	struct dstb_client client;
@@ -95,7 +95,7 @@ struct dstb_node_set {
 	u32 nr_nodes;
 	u32 nr_data;
 	struct dstb_node **nodes;
-	struct mutex nodes_lock; /* no node comes or goes */
+	struct mutex nodes_lock; /* protects nodes, nr_nodes */
 	u32 max_sectors;
 	bool started;
 	bool paused;
@@ -113,13 +113,12 @@ struct dstb_node_set {
 };
 
 /*
- * Node @i, or NULL when there are no more, for who looks at one or all of them under
- * rcu_read_lock(), or with interrupts off: they may change meanwhile, and then one may be seen
- * twice, or not at all.
+ * Returns node @i, or NULL past the end. The caller holds rcu_read_lock(), or has interrupts off.
+ * The table may change meanwhile, so a loop may see a node twice or miss it.
  */
 static inline struct dstb_node *dstb_nodes_at(const struct dstb_node_set *set, u32 i)
 {
-	/* The number, then the node: pairs with add_remove.c. */
+	/* Load the count before the node: pairs with volume/add_remove.c. */
 	return i < smp_load_acquire(&set->nr_nodes) ? READ_ONCE(set->nodes[i]) : NULL;
 }
 

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Stacking. A volume is above another when it has it as a node. A HELLO carries the chain of its
- * volume; a target whose export is on a volume of the chain refuses.
+ * Finds cycles of stacked volumes. A volume is above another one if it uses that one as a node. A
+ * HELLO carries a chain: its volume, and the volumes above it. A target refuses the HELLO if its
+ * export is on a volume of the chain.
  *
- * Nobody can be above a volume that is being made. But nodes are connected again later: the chain
- * then has the volumes of this kernel that have this one, or one of them, as a local node.
+ * No volume is above one that is being created. At a later reconnect, the chain has all volumes of
+ * this kernel that are above it, directly or indirectly.
  *
  * The chain that a remote writer has sent is hearsay: the writer may lie. It counts only when the
  * operator adds or replaces a node, so it can't keep a member from connecting. docs/decisions.md
@@ -19,12 +20,9 @@
 #include "node/node.h"
 #include "target/target.h"
 
-/**
- * dstb_stacking_add_hearsay() - add the volumes that remote writers claim to be above a chain
- * @hello:	has the chain from dstb_stacking_fill()
- *
- * Context: process, may sleep.
- * Return: true if the chain has grown.
+/*
+ * Extends the chain in @hello by the volumes that remote writers claim to be above it. May sleep.
+ * Returns true if the chain has grown.
  */
 bool dstb_stacking_add_hearsay(struct dst_wire_hello *hello)
 {
@@ -48,16 +46,9 @@ static int refuse_cycle(struct block_device *bdev, const struct dst_wire_hello *
 	return -ELOOP;
 }
 
-/**
- * dstb_stacking_check() - would a volume hold itself, with a device as its node?
- * @set:	the nodes of the volume
- * @bdev:	the device
- * @extack:	gets the sentence
- *
- * Who exports a device asks dstb_stacking_loops() itself, for remote nodes and those of this
- * kernel.
- * Context: process, may sleep.
- * Return: 0, -ELOOP, or -ENOMEM.
+/*
+ * Returns -ELOOP if the volume would contain itself with @bdev as a node, else 0 or -ENOMEM. May
+ * sleep. For a local or remote export, the target makes this check.
  */
 int dstb_stacking_check(const struct dstb_node_set *set, struct block_device *bdev,
 			struct netlink_ext_ack *extack)
@@ -108,10 +99,10 @@ static int refuse_cycle_at(struct net *net, const struct dstb_node_config *to,
 }
 
 /**
- * dstb_stacking_check_hearsay() - hold a new local node against the chains of remote writers
+ * dstb_stacking_check_hearsay() - check a new local node against the chains of remote writers
  * @set:	the nodes of the volume
  * @to:		a disk or an export of this kernel. For a remote node, the probe does this check
- * @extack:	gets the sentence
+ * @extack:	gets the error message
  *
  * Context: process, may sleep.
  * Return: 0, -ELOOP, or -ENOMEM.

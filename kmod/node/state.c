@@ -20,14 +20,14 @@ static const char * const state_names[] = {
 };
 
 #define TO(name)	BIT(DST_NODE_STATE_ ## name)
-/* What a node that is out of service may become, besides being connected again. */
+/* The next states of a node that is out of service. */
 #define FROM_OUT	(TO(CONNECTING) | TO(IN_SYNC) | TO(SYNCING) | TO(SUSPENDED) | \
 			 TO(REJECTED) | TO(FAILED))
-/* What a node in service may become. */
+/* The next states of a node in service. */
 #define FROM_IN		(TO(RECONNECTING) | TO(OUTDATED) | TO(SUSPENDED) | TO(REJECTED) | \
 			 TO(FAILED))
 
-/* From (row) to (bit). */
+/* For each state, a bit for each state that may follow. */
 static const u8 transitions[] = {
 	[DST_NODE_STATE_CONNECTING] = TO(IN_SYNC) | TO(SYNCING) | (FROM_IN & ~TO(RECONNECTING)),
 	[DST_NODE_STATE_IN_SYNC] = FROM_IN | TO(SYNCING),
@@ -40,8 +40,10 @@ static const u8 transitions[] = {
 };
 
 /**
- * dstb_node_state_name() - a state for people
+ * dstb_node_state_name() - name a state of a node
  * @state:	enum dst_node_state
+ *
+ * Return: the name that users see, or "unknown".
  */
 const char *dstb_node_state_name(u32 state)
 {
@@ -49,14 +51,14 @@ const char *dstb_node_state_name(u32 state)
 }
 
 /**
- * dstb_node_set_state() - the only way a node changes its state
+ * dstb_node_set_state() - change the state that users see, and report the change
  * @node:	the node
  * @state:	enum dst_node_state
- * @reason:	a sentence for people
+ * @reason:	the message for the user
  *
+ * If the node is already in @state, only its reason changes. A failed node keeps its first reason.
  * Context: any.
- * Return: true if it changed; false if the table forbids it, or it is in that state: then only the
- * reason is taken, where the state is the same.
+ * Return: true if the state changed; false if it is the same, or transitions[] forbids the change.
  */
 bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
 {
@@ -89,7 +91,7 @@ bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
 	return true;
 }
 
-/* Somebody has come in since it was found that only this node could do the read. */
+/* Returns true if a node has joined since the read chose to wait for this one. */
 static bool must_pick_again(const struct dstb_leg *leg)
 {
 	const struct dstb_request *req = leg->req;
@@ -99,11 +101,11 @@ static bool must_pick_again(const struct dstb_leg *leg)
 }
 
 /**
- * dstb_node_pend() - a leg can't be started, or its connection broke below it
- * @leg:	the leg; nobody else has it any more
+ * dstb_node_pend() - make a leg wait until its node is ready
+ * @leg:	a leg that could not start, or whose connection broke; the caller gives it up
  *
- * It waits for the node to come back, and ends with BLK_STS_TRANSPORT where that is of no use: when
- * the node is out, when a read can go elsewhere, when it is the module's own.
+ * The leg ends with BLK_STS_TRANSPORT instead if the node is outdated or fails fast, if a read can
+ * use another copy, or if the leg is the module's own I/O.
  * Context: any.
  */
 void dstb_node_pend(struct dstb_leg *leg)
@@ -112,7 +114,7 @@ void dstb_node_pend(struct dstb_leg *leg)
 	unsigned long flags;
 	bool wait = leg->patient;
 
-	/* The partitions of a disk that is being made: nobody brings its nodes back yet. */
+	/* The partition scan of a new volume must not wait: no node is reconnected yet. */
 	if (leg->req->op == REQ_OP_READ && node->set->opts.metadata &&
 	    !READ_ONCE(node->set->started))
 		wait = false;
@@ -120,14 +122,14 @@ void dstb_node_pend(struct dstb_leg *leg)
 		spin_lock_irqsave(&node->lock, flags);
 		wait = node->data_state != DSTB_DATA_OUTDATED && !node->fail_fast;
 		if (must_pick_again(leg)) {
-			/* It is to choose anew: perhaps this one again. */
+			/* The read chooses again, and may choose this node. */
 			leg->patient = false;
 			wait = false;
 		}
 		if (wait) {
 			list_add_tail(&leg->wait, &node->pending);
 			WRITE_ONCE(node->nr_pending, node->nr_pending + 1);
-			/* It may have come back before we got here. */
+			/* The node may have returned before the leg was in the list. */
 			if (node->ready)
 				queue_work(node->set->workers->io, &node->pend_work);
 		}
@@ -138,19 +140,20 @@ void dstb_node_pend(struct dstb_leg *leg)
 }
 
 /**
- * dstb_node_busy() - how many legs the medium has now, apart from those that wait for it
+ * dstb_node_busy() - count the legs that a node is working on
  * @node:	the node
  *
  * Context: any.
+ * Return: the legs in flight, without those that wait in node->pending.
  */
 u32 dstb_node_busy(struct dstb_node *node)
 {
 	unsigned long flags;
 	u32 nr;
 
-	smp_mb(); /* it can't be started on, then who is counted: pairs with dstb_leg_start() */
+	smp_mb(); /* stop new legs, then read the count: pairs with dstb_leg_start() */
 	spin_lock_irqsave(&node->lock, flags);
-	/* Together: a leg leaves both counts, one after the other. */
+	/* Read both under the lock, because a leg leaves the two counts one after the other. */
 	nr = atomic_read(&node->stats.in_flight) - node->nr_pending;
 	spin_unlock_irqrestore(&node->lock, flags);
 	return nr;
@@ -167,7 +170,7 @@ static void take_pending(struct dstb_node *node, struct list_head *legs)
 }
 
 /**
- * dstb_node_end_pending() - nothing waits for the node any more
+ * dstb_node_end_pending() - end the legs that wait for a node with BLK_STS_TRANSPORT
  * @node:	the node, outdated or set to fail fast
  *
  * Context: process, may sleep.
@@ -198,10 +201,10 @@ static void take_reads(struct dstb_node *node, struct list_head *legs)
 }
 
 /**
- * dstb_nodes_retry_reads() - a node has come in, or has everything now
+ * dstb_nodes_retry_reads() - make the reads that wait for lost nodes choose a copy again
  * @set:	the nodes of the volume
  *
- * Reads that wait for others that are lost choose anew: it may have what they want.
+ * Call this when a node has joined or finished its resync, because it may have their data.
  * Context: process.
  */
 void dstb_nodes_retry_reads(struct dstb_node_set *set)
@@ -211,7 +214,10 @@ void dstb_nodes_retry_reads(struct dstb_node_set *set)
 	LIST_HEAD(legs);
 	u32 i;
 
-	/* After it is ready, before the look: who queues a read later has seen both, or neither. */
+	/*
+	 * A full barrier after the node became ready, and before the scan. A read that is queued
+	 * later has either seen the ready node, or finds that the count has changed.
+	 */
 	atomic_inc_return(&set->comings);
 	rcu_read_lock();
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
@@ -223,10 +229,7 @@ void dstb_nodes_retry_reads(struct dstb_node_set *set)
 	}
 }
 
-/**
- * dstb_node_pend_work() - start the legs that wait for a node, if it is ready
- * @work:	the node's pend_work
- */
+/* Starts the legs that wait for a node, if it is ready. */
 void dstb_node_pend_work(struct work_struct *work)
 {
 	struct dstb_node *node = container_of(work, struct dstb_node, pend_work);
@@ -236,35 +239,36 @@ void dstb_node_pend_work(struct work_struct *work)
 	if (READ_ONCE(node->ready) && !dstb_fault_hold(&node->set->faults, node->index))
 		take_pending(node, &legs);
 	list_for_each_entry_safe(leg, next, &legs, wait) {
-		/* It may have come back without what is to be read. */
+		/* The node may have returned without the data of this read. */
 		if (leg->req->op == REQ_OP_READ && !dstb_leg_may_read(leg))
 			dstb_leg_end(leg, BLK_STS_TRANSPORT);
 		else if (READ_ONCE(node->ready))
 			node->ops->start(leg);
-		else /* lost once more */
+		else /* the node is lost again */
 			dstb_node_pend(leg);
 	}
 }
 
 /**
- * dstb_node_connections() - how many connections a node has now
+ * dstb_node_connections() - count the working connections of a node
  * @node:	the node
  *
  * Context: any.
+ * Return: their number; 1 for an attached local export, 0 for a local disk.
  */
 u32 dstb_node_connections(const struct dstb_node *node)
 {
-	/* dstb_member_replace() may give it others meanwhile. */
+	/* dstb_member_replace() may change the operations meanwhile. */
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
 
 	return ops->connections ? ops->connections(node) : 0;
 }
 
 /**
- * dstb_node_export() - which export is this, by its name?
+ * dstb_node_export() - get the name of a node's export
  * @cfg:	where the node is
  *
- * Return: the name, or NULL for a device.
+ * Return: the name, or NULL for a local disk.
  */
 const char *dstb_node_export(const struct dstb_node_config *cfg)
 {
