@@ -70,7 +70,7 @@ static bool flush_skipped_node(const struct dstb_io *io)
 void dstb_flush_done(struct dstb_io *io)
 {
 	if (flush_lost_data(io) || flush_lost_cache(io)) {
-		dstb_io_end(io, BLK_STS_IOERR);
+		dstb_io_finish(io, BLK_STS_IOERR);
 		return;
 	}
 	if (unlikely(flush_skipped_node(io))) {
@@ -80,11 +80,11 @@ void dstb_flush_done(struct dstb_io *io)
 	if (dstb_io_park(io))
 		return;
 	if (dstb_io_missed(io))
-		dstb_io_end(io, BLK_STS_IOERR);
+		dstb_io_finish(io, BLK_STS_IOERR);
 	else if (bio_sectors(io->req.bio))
 		queue_flush_data(io);
 	else
-		dstb_io_end(io, BLK_STS_OK);
+		dstb_io_finish(io, BLK_STS_OK);
 }
 
 /* Sends a flush to the nodes. Process context. */

@@ -192,7 +192,7 @@ void dstb_read_done(struct dstb_io *io);
 /* request.c */
 void dstb_io_free(struct dstb_io *io);
 void dstb_io_bio_done(struct dstb_io *io, blk_status_t status);
-void dstb_io_end(struct dstb_io *io, blk_status_t status);
+void dstb_io_finish(struct dstb_io *io, blk_status_t status);
 void dstb_io_later(struct dstb_io *io, void (*fn)(struct dstb_io *io));
 void dstb_leg_start(struct dstb_leg *leg, bool patient);
 bool dstb_leg_readable(const struct dstb_leg *leg);

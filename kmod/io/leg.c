@@ -44,7 +44,8 @@ static bool is_refusal(const struct dstb_leg *leg, blk_status_t status)
 	if (status == BLK_STS_AGAIN || status == BLK_STS_INVAL)
 		return true;
 	return (op == REQ_OP_DISCARD || op == REQ_OP_WRITE_ZEROES) &&
-	       (status == BLK_STS_NOTSUPP || status == BLK_STS_TARGET || disk_disabled_op(leg->node, op));
+	       (status == BLK_STS_NOTSUPP || status == BLK_STS_TARGET ||
+		disk_disabled_op(leg->node, op));
 }
 
 static void account_leg(struct dstb_leg *leg)

@@ -120,7 +120,7 @@ void dstb_read_go(struct dstb_io *io)
 		return;
 	}
 	if (!nr) {
-		dstb_io_end(io, read_error(io));
+		dstb_io_finish(io, read_error(io));
 		return;
 	}
 	if (nr > 1) {
@@ -153,11 +153,11 @@ static bool read_again(struct dstb_io *io)
 void dstb_read_done(struct dstb_io *io)
 {
 	if (likely(atomic_read(&io->good)))
-		dstb_io_end(io, BLK_STS_OK);
+		dstb_io_finish(io, BLK_STS_OK);
 	else if (atomic_read(&io->refused))
-		dstb_io_end(io, io->status);
+		dstb_io_finish(io, io->status);
 	else if (read_again(io))
 		dstb_io_later(io, dstb_read_go);
 	else
-		dstb_io_end(io, read_error(io));
+		dstb_io_finish(io, read_error(io));
 }

@@ -32,7 +32,7 @@ void dstb_io_bio_done(struct dstb_io *io, blk_status_t status)
 }
 
 /* Ends the bio of a request, and frees the request. Any context. */
-void dstb_io_end(struct dstb_io *io, blk_status_t status)
+void dstb_io_finish(struct dstb_io *io, blk_status_t status)
 {
 	dstb_io_bio_done(io, status);
 	dstb_io_free(io);
