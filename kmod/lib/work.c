@@ -126,11 +126,14 @@ static void enqueue(struct dstb_meta_work *work)
  */
 void dstb_meta_now(struct dstb_meta_work *work)
 {
-	guard(spinlock_irqsave)(&work->wq->lock);
+	unsigned long flags;
+
+	spin_lock_irqsave(&work->wq->lock, flags);
 	if (!work->disabled && list_empty(&work->list)) {
 		timer_delete(&work->timer);
 		enqueue(work);
 	}
+	spin_unlock_irqrestore(&work->wq->lock, flags);
 }
 
 /**
@@ -142,9 +145,12 @@ void dstb_meta_now(struct dstb_meta_work *work)
  */
 void dstb_meta_later(struct dstb_meta_work *work, unsigned long delay)
 {
-	guard(spinlock_irqsave)(&work->wq->lock);
+	unsigned long flags;
+
+	spin_lock_irqsave(&work->wq->lock, flags);
 	if (!work->disabled && list_empty(&work->list) && !timer_pending(&work->timer))
 		mod_timer(&work->timer, jiffies + delay);
+	spin_unlock_irqrestore(&work->wq->lock, flags);
 }
 
 /**
@@ -159,9 +165,10 @@ void dstb_meta_call(struct dstb_meta_wq *wq, void (*fn)(void *arg), void *arg)
 {
 	struct dstb_meta_work work = { .wq = wq, .fn = fn, .arg = arg };
 
-	guard(spinlock_irq)(&wq->lock);
+	spin_lock_irq(&wq->lock);
 	enqueue(&work);
 	wait_event_lock_irq(wq->done, list_empty(&work.list) && wq->running != &work, wq->lock);
+	spin_unlock_irq(&wq->lock);
 }
 
 /**
