@@ -179,6 +179,17 @@ int dstb_netlink_addr_put(struct sk_buff *skb, int type, const struct dstb_addr 
 	return 0;
 }
 
+/* Begins a message of a dump. If cb->seq has changed, it marks the dump as interrupted. */
+void *dstb_netlink_dump_begin(struct sk_buff *skb, struct netlink_callback *cb, u8 cmd)
+{
+	void *head = genlmsg_put(skb, NETLINK_CB(cb->skb).portid, cb->nlh->nlmsg_seq,
+				 &dstb_nl_family, NLM_F_MULTI, cmd);
+
+	if (head)
+		genl_dump_check_consistent(cb, head);
+	return head;
+}
+
 struct policy_dump {
 	struct sk_buff *skb;
 	struct netlink_callback *cb;
@@ -194,11 +205,8 @@ static int put_policy(const struct dstb_policy_info *info, void *arg)
 
 	if (dump->index++ < ctx->object)
 		return 0;
-	head = genlmsg_put(dump->skb, NETLINK_CB(cb->skb).portid, cb->nlh->nlmsg_seq,
-			   &dstb_nl_family, NLM_F_MULTI, DST_CMD_POLICY_GET);
-	if (!head)
-		return -EMSGSIZE;
-	if (nla_put_string(dump->skb, DST_A_POLICY_NAME, info->name) ||
+	head = dstb_netlink_dump_begin(dump->skb, cb, DST_CMD_POLICY_GET);
+	if (!head || nla_put_string(dump->skb, DST_A_POLICY_NAME, info->name) ||
 	    nla_put_u32(dump->skb, DST_A_POLICY_LINK_ID, info->link_id) ||
 	    nla_put_u32(dump->skb, DST_A_POLICY_CALLBACKS, info->callbacks) ||
 	    nla_put_u32(dump->skb, DST_A_POLICY_VOLUMES, info->nr_volumes)) {
@@ -312,23 +320,4 @@ void dstb_netlink_put_volume(struct dstb_volume *vol)
 {
 	dstb_netlink_release(vol);
 	dstb_volume_put(vol);
-}
-
-/**
- * dstb_netlink_volume_head() - begin a message of a dump
- * @skb:	gets it
- * @cb:		the dump, whose seq is dstb_volume_generation()
- * @cmd:	enum of the command
- *
- * Return: for genlmsg_end() or genlmsg_cancel(), or NULL.
- */
-void *dstb_netlink_volume_head(struct sk_buff *skb, struct netlink_callback *cb, u8 cmd)
-{
-	void *head;
-
-	head = genlmsg_put(skb, NETLINK_CB(cb->skb).portid, cb->nlh->nlmsg_seq, &dstb_nl_family,
-			   NLM_F_MULTI, cmd);
-	if (head)
-		genl_dump_check_consistent(cb, head);
-	return head;
 }

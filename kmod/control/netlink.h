@@ -5,7 +5,7 @@
 #ifndef _DSTB_NETLINK_H
 #define _DSTB_NETLINK_H
 
-#include <linux/types.h>
+#include <linux/blk_types.h>
 #include <net/genetlink.h>
 
 #include "control/netlink_gen.h"
@@ -13,8 +13,6 @@
 struct dstb_addr;
 struct dstb_volume;
 struct dstb_volume_config;
-struct netlink_ext_ack;
-struct sk_buff;
 
 /**
  * struct dstb_netlink_dump - where a dump goes on, in cb->ctx
@@ -43,6 +41,11 @@ static inline u32 dstb_netlink_u32(const struct nlattr *attr, u32 absent)
 	return attr ? nla_get_u32(attr) : absent;
 }
 
+static inline int dstb_netlink_put_bytes(struct sk_buff *skb, int type, u64 sectors)
+{
+	return nla_put_u64_64bit(skb, type, sectors << SECTOR_SHIFT, 0);
+}
+
 /* netlink.c */
 int dstb_netlink_check_name(const char *name, const char *what, size_t size,
 			    const struct nlattr *attr, struct netlink_ext_ack *extack);
@@ -57,7 +60,7 @@ bool dstb_netlink_hold(struct dstb_volume *vol);
 void dstb_netlink_release(struct dstb_volume *vol);
 struct dstb_volume *dstb_netlink_get_volume(struct genl_info *info, const struct nlattr *attr);
 void dstb_netlink_put_volume(struct dstb_volume *vol);
-void *dstb_netlink_volume_head(struct sk_buff *skb, struct netlink_callback *cb, u8 cmd);
+void *dstb_netlink_dump_begin(struct sk_buff *skb, struct netlink_callback *cb, u8 cmd);
 
 /* netlink_node.c */
 int dstb_netlink_nodes(struct genl_info *info, bool assemble, struct dstb_volume_config *cfg);

@@ -224,7 +224,7 @@ static int put_export(struct sk_buff *skb, struct dstb_export *exp, struct dstb_
 	    (cfg->read_only && nla_put_flag(skb, DST_A_EXPORT_READ_ONLY)) ||
 	    (cfg->shared && nla_put_flag(skb, DST_A_EXPORT_SHARED)) ||
 	    (info->suspended && nla_put_flag(skb, DST_A_EXPORT_SUSPENDED)) ||
-	    nla_put_u64_64bit(skb, DST_A_EXPORT_SIZE, info->size << SECTOR_SHIFT, 0) ||
+	    dstb_netlink_put_bytes(skb, DST_A_EXPORT_SIZE, info->size) ||
 	    nla_put_u32(skb, DST_A_EXPORT_BLOCK_SIZE, info->block_size) ||
 	    nla_put_u64_64bit(skb, DST_A_EXPORT_REJECTED, info->rejected, 0) ||
 	    put_access(skb, &cfg->access) ||
@@ -288,16 +288,6 @@ int dstb_nl_export_get_doit(struct sk_buff *skb, struct genl_info *info)
 	return genlmsg_reply(reply, info);
 }
 
-static void *dump_head(struct sk_buff *skb, struct netlink_callback *cb, u8 cmd)
-{
-	void *head = genlmsg_put(skb, NETLINK_CB(cb->skb).portid, cb->nlh->nlmsg_seq,
-				 &dstb_nl_family, NLM_F_MULTI, cmd);
-
-	if (head)
-		genl_dump_check_consistent(cb, head);
-	return head;
-}
-
 /**
  * dstb_nl_export_get_dumpit() - show the exports
  * @skb:	gets the messages
@@ -318,7 +308,7 @@ int dstb_nl_export_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 		return -ENOMEM;
 	cb->seq = dstb_export_generation();
 	while ((exp = dstb_export_next(sock_net(skb->sk), ctx->object))) {
-		head = dump_head(skb, cb, DST_CMD_EXPORT_GET);
+		head = dstb_netlink_dump_begin(skb, cb, DST_CMD_EXPORT_GET);
 		err = head ? put_export(skb, exp, data) : -EMSGSIZE;
 		if (err) {
 			genlmsg_cancel(skb, head);
@@ -365,7 +355,7 @@ static int dump_session(struct dstb_session_info *session, void *arg)
 
 	if (dump->index++ < ctx->part)
 		return 0;
-	head = dump_head(dump->skb, dump->cb, DST_CMD_SESSION_GET);
+	head = dstb_netlink_dump_begin(dump->skb, dump->cb, DST_CMD_SESSION_GET);
 	if (!head || nla_put_string(dump->skb, DST_A_EXPORT_NAME, dump->export) ||
 	    put_session(dump->skb, session)) {
 		genlmsg_cancel(dump->skb, head);

@@ -428,11 +428,6 @@ static int put_state(struct sk_buff *skb, struct dstb_node *node)
 	return err;
 }
 
-static int put_bytes(struct sk_buff *skb, int type, u64 sectors)
-{
-	return nla_put_u64_64bit(skb, type, sectors << SECTOR_SHIFT, 0);
-}
-
 static int put_member(struct sk_buff *skb, struct dstb_node *node)
 {
 	const struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
@@ -451,11 +446,12 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 	    (READ_ONCE(node->recorded) && nla_put_flag(skb, DST_A_NODE_IN_SYNC)) ||
 	    (!uuid_is_null(&node->disk.uuid) &&
 	     nla_put(skb, DST_A_NODE_UUID, UUID_SIZE, &node->disk.uuid)) ||
-	    put_bytes(skb, DST_A_NODE_DIRTY, dstb_node_lacked(wi, node)) ||
-	    put_bytes(skb, DST_A_NODE_SYNC_TOTAL, total) ||
-	    put_bytes(skb, DST_A_NODE_SYNC_RATE, ms ? div_u64(done * MSEC_PER_SEC, ms) : 0) ||
-	    put_bytes(skb, DST_A_NODE_SYNC_SAME, READ_ONCE(node->sync.same)) ||
-	    put_bytes(skb, DST_A_NODE_DISK_SIZE, READ_ONCE(node->disk.size)) ||
+	    dstb_netlink_put_bytes(skb, DST_A_NODE_DIRTY, dstb_node_lacked(wi, node)) ||
+	    dstb_netlink_put_bytes(skb, DST_A_NODE_SYNC_TOTAL, total) ||
+	    dstb_netlink_put_bytes(skb, DST_A_NODE_SYNC_RATE,
+				   ms ? div_u64(done * MSEC_PER_SEC, ms) : 0) ||
+	    dstb_netlink_put_bytes(skb, DST_A_NODE_SYNC_SAME, READ_ONCE(node->sync.same)) ||
+	    dstb_netlink_put_bytes(skb, DST_A_NODE_DISK_SIZE, READ_ONCE(node->disk.size)) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_SINCE_MS, jiffies64_to_msecs(now - since), 0) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_LEFT_MS, left_ms, 0))
 		return -EMSGSIZE;
@@ -470,7 +466,7 @@ static int put_node(struct sk_buff *skb, struct dstb_node *node)
 	    nla_put_string(skb, DST_A_NODE_VOLUME, node->set->client.name) ||
 	    nla_put_u32(skb, DST_A_NODE_WEIGHT, node->config.weight) ||
 	    nla_put_u32(skb, DST_A_NODE_ZONE, node->config.zone) ||
-	    put_bytes(skb, DST_A_NODE_SIZE, node->data_sectors) ||
+	    dstb_netlink_put_bytes(skb, DST_A_NODE_SIZE, node->data_sectors) ||
 	    nla_put_u32(skb, DST_A_NODE_IN_FLIGHT, atomic_read(&node->stats.in_flight)) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_ERRORS, atomic64_read(&node->stats.errors), 0) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_READS, atomic64_read(&node->stats.reads), 0) ||
@@ -495,7 +491,7 @@ static int put_nodes(struct sk_buff *skb, struct netlink_callback *cb, struct ds
 	ctx->found = true;
 	rcu_read_lock();
 	for (; (node = dstb_nodes_at(&vol->set, ctx->part)); ctx->part++) {
-		head = dstb_netlink_volume_head(skb, cb, DST_CMD_NODE_GET);
+		head = dstb_netlink_dump_begin(skb, cb, DST_CMD_NODE_GET);
 		if (!head || nla_put_string(skb, DST_A_VOLUME_NAME, vol->set.client.name) ||
 		    put_node(skb, node)) {
 			genlmsg_cancel(skb, head);

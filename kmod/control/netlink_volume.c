@@ -352,11 +352,6 @@ static int put_volume_state(struct sk_buff *skb, struct dstb_volume *vol)
 	return 0;
 }
 
-static int put_bytes(struct sk_buff *skb, int type, u64 sectors)
-{
-	return nla_put_u64_64bit(skb, type, sectors << SECTOR_SHIFT, 0);
-}
-
 static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 {
 	const struct dstb_write_intent *wi = &vol->wi;
@@ -379,12 +374,13 @@ static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 	    nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, READ_ONCE(vol->members.generation),
 			      0) || nla_put_u32(skb, DST_A_VOLUME_VOTES, votes) ||
 	    nla_put_u32(skb, DST_A_VOLUME_NR_VOTES, metadata ? vol->set.nr_nodes : 0) ||
-	    put_bytes(skb, DST_A_VOLUME_REGION_SIZE, wi->bits ? 1ULL << wi->shift : 0) ||
-	    put_bytes(skb, DST_A_VOLUME_DIRTY, marked << wi->shift) ||
-	    put_bytes(skb, DST_A_VOLUME_SCRUB_DONE, scrub.done) ||
-	    put_bytes(skb, DST_A_VOLUME_SCRUB_TOTAL, scrub.total) ||
-	    put_bytes(skb, DST_A_VOLUME_SCRUB_SKIPPED, scrub.skipped) ||
-	    put_bytes(skb, DST_A_VOLUME_SCRUB_ERRORS, scrub.errors) ||
+	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_REGION_SIZE,
+				   wi->bits ? 1ULL << wi->shift : 0) ||
+	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_DIRTY, marked << wi->shift) ||
+	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_DONE, scrub.done) ||
+	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_TOTAL, scrub.total) ||
+	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_SKIPPED, scrub.skipped) ||
+	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_ERRORS, scrub.errors) ||
 	    nla_put_u64_64bit(skb, DST_A_VOLUME_REPAIRED, scrub.repaired, 0))
 		return -EMSGSIZE;
 	return 0;
@@ -398,7 +394,8 @@ static int put_volume(struct sk_buff *skb, struct dstb_volume *vol)
 	if (nla_put_string(skb, DST_A_VOLUME_NAME, vol->set.client.name) ||
 	    nla_put(skb, DST_A_VOLUME_UUID, UUID_SIZE, &vol->set.client.uuid) ||
 	    nla_put_string(skb, DST_A_VOLUME_POLICY, map->policy_name) || put_params(skb, map) ||
-	    put_volume_state(skb, vol) || put_bytes(skb, DST_A_VOLUME_SIZE, map->layout.capacity) ||
+	    put_volume_state(skb, vol) ||
+	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, map->layout.capacity) ||
 	    nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE, map->layout.block_size) ||
 	    nla_put_u32(skb, DST_A_VOLUME_COPIES, map->layout.copies) ||
 	    nla_put_u64_64bit(skb, DST_A_VOLUME_POLICY_FAULTS, faults, 0) ||
@@ -456,7 +453,7 @@ static int dump_volume(struct sk_buff *skb, struct netlink_callback *cb, struct 
 
 	if (!dstb_netlink_hold(vol))
 		return 0;
-	head = dstb_netlink_volume_head(skb, cb, DST_CMD_VOLUME_GET);
+	head = dstb_netlink_dump_begin(skb, cb, DST_CMD_VOLUME_GET);
 	err = head ? put_volume(skb, vol) : -EMSGSIZE;
 	dstb_netlink_release(vol);
 	if (err)
