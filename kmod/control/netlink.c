@@ -179,6 +179,28 @@ int dstb_netlink_addr_put(struct sk_buff *skb, int type, const struct dstb_addr 
 	return 0;
 }
 
+/* Allocates the reply to a request, with its header. Returns NULL without memory. */
+struct sk_buff *dstb_netlink_reply_new(const struct genl_info *info)
+{
+	struct sk_buff *reply = genlmsg_new(GENLMSG_DEFAULT_SIZE, GFP_KERNEL);
+
+	if (reply && genlmsg_iput(reply, info))
+		return reply;
+	nlmsg_free(reply);
+	return NULL;
+}
+
+/* Sends @reply. If @err is set, frees @reply instead, which may then be NULL, and returns @err. */
+int dstb_netlink_reply_end(struct sk_buff *reply, struct genl_info *info, int err)
+{
+	if (err) {
+		nlmsg_free(reply);
+		return err;
+	}
+	nlmsg_end(reply, nlmsg_hdr(reply));
+	return genlmsg_reply(reply, info);
+}
+
 /* Begins a message of a dump. If cb->seq has changed, it marks the dump as interrupted. */
 void *dstb_netlink_dump_begin(struct sk_buff *skb, struct netlink_callback *cb, u8 cmd)
 {

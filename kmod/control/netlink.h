@@ -60,6 +60,8 @@ bool dstb_netlink_hold(struct dstb_volume *vol);
 void dstb_netlink_release(struct dstb_volume *vol);
 struct dstb_volume *dstb_netlink_get_volume(struct genl_info *info, const struct nlattr *attr);
 void dstb_netlink_put_volume(struct dstb_volume *vol);
+struct sk_buff *dstb_netlink_reply_new(const struct genl_info *info);
+int dstb_netlink_reply_end(struct sk_buff *reply, struct genl_info *info, int err);
 void *dstb_netlink_dump_begin(struct sk_buff *skb, struct netlink_callback *cb, u8 cmd);
 
 /* netlink_node.c */

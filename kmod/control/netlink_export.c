@@ -208,11 +208,15 @@ static int put_access(struct sk_buff *skb, const struct dstb_access *access)
 	return access->tls ? nla_put_flag(skb, DST_A_EXPORT_TLS) : 0;
 }
 
-static int put_export(struct sk_buff *skb, struct dstb_export *exp, struct dstb_export_info *info)
+static int put_export(struct sk_buff *skb, struct dstb_export *exp)
 {
-	const struct dstb_export_config *cfg = &info->config;
+	struct dstb_export_info *info __free(kfree) = kzalloc(sizeof(*info), GFP_KERNEL);
+	const struct dstb_export_config *cfg;
 	u32 i, nr_sessions = 0;
 
+	if (!info)
+		return -ENOMEM;
+	cfg = &info->config;
 	dstb_export_info(exp, info);
 	dstb_export_walk(exp, count_session, &nr_sessions);
 	for (i = 0; i < cfg->nr_listen; i++) {
@@ -236,24 +240,6 @@ static int put_export(struct sk_buff *skb, struct dstb_export *exp, struct dstb_
 	return 0;
 }
 
-static struct dstb_export *get_export(struct genl_info *info)
-{
-	const struct nlattr *attr = info->attrs[DST_A_EXPORT_NAME];
-	char name[DSTB_EXPORT_NAME_LEN];
-	struct dstb_export *exp;
-	int err;
-
-	err = dstb_netlink_name(attr, "export", name, sizeof(name), info->extack);
-	if (err)
-		return ERR_PTR(err);
-	exp = dstb_export_get(genl_info_net(info), name);
-	if (exp)
-		return exp;
-	NL_SET_BAD_ATTR(info->extack, attr);
-	dstb_set_error_msg(info->extack, "there is no export %s", name);
-	return ERR_PTR(-ENOENT);
-}
-
 /**
  * dstb_nl_export_get_doit() - show an export
  * @skb:	the request
@@ -263,29 +249,25 @@ static struct dstb_export *get_export(struct genl_info *info)
  */
 int dstb_nl_export_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	struct dstb_export_info *data;
+	const struct nlattr *attr = info->attrs[DST_A_EXPORT_NAME];
+	char name[DSTB_EXPORT_NAME_LEN];
 	struct dstb_export *exp;
 	struct sk_buff *reply;
-	int err = -ENOMEM;
-	void *head;
+	int err;
 
-	exp = get_export(info);
-	if (IS_ERR(exp))
-		return PTR_ERR(exp);
-	data = kzalloc(sizeof(*data), GFP_KERNEL);
-	reply = genlmsg_new(GENLMSG_DEFAULT_SIZE, GFP_KERNEL);
-	if (data && reply) {
-		head = genlmsg_put_reply(reply, info, &dstb_nl_family, 0, DST_CMD_EXPORT_GET);
-		err = head ? put_export(reply, exp, data) : -EMSGSIZE;
-	}
-	dstb_export_put(exp);
-	kfree(data);
-	if (err) {
-		nlmsg_free(reply);
+	err = dstb_netlink_name(attr, "export", name, sizeof(name), info->extack);
+	if (err)
 		return err;
+	exp = dstb_export_get(genl_info_net(info), name);
+	if (!exp) {
+		NL_SET_BAD_ATTR(info->extack, attr);
+		dstb_set_error_msg(info->extack, "there is no export %s", name);
+		return -ENOENT;
 	}
-	genlmsg_end(reply, head);
-	return genlmsg_reply(reply, info);
+	reply = dstb_netlink_reply_new(info);
+	err = reply ? put_export(reply, exp) : -ENOMEM;
+	dstb_export_put(exp);
+	return dstb_netlink_reply_end(reply, info, err);
 }
 
 /**
@@ -299,27 +281,21 @@ int dstb_nl_export_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
 	struct dstb_export *exp;
-	struct dstb_export_info *data;
 	void *head;
 	int err = 0;
 
-	data = kzalloc(sizeof(*data), GFP_KERNEL);
-	if (!data)
-		return -ENOMEM;
 	cb->seq = dstb_export_generation();
-	while ((exp = dstb_export_next(sock_net(skb->sk), ctx->object))) {
+	while (!err && (exp = dstb_export_next(sock_net(skb->sk), ctx->object))) {
 		head = dstb_netlink_dump_begin(skb, cb, DST_CMD_EXPORT_GET);
-		err = head ? put_export(skb, exp, data) : -EMSGSIZE;
+		err = head ? put_export(skb, exp) : -EMSGSIZE;
 		if (err) {
 			genlmsg_cancel(skb, head);
-			dstb_export_put(exp);
-			break;
+		} else {
+			genlmsg_end(skb, head);
+			ctx->object = exp->serial;
 		}
-		genlmsg_end(skb, head);
-		ctx->object = dstb_export_serial(exp);
 		dstb_export_put(exp);
 	}
-	kfree(data);
 	return err;
 }
 

@@ -141,7 +141,8 @@ int dstb_netlink_nodes(struct genl_info *info, bool assemble, struct dstb_volume
 
 /* ---- changing one ---- */
 
-static int check_one(struct genl_info *info)
+/* Parses the only node of a request into @tb. */
+static int parse_one(struct genl_info *info, u32 allowed, struct nlattr **tb)
 {
 	const struct nlattr *attr;
 	int rem, nr = 0;
@@ -150,7 +151,7 @@ static int check_one(struct genl_info *info)
 			       nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem)
 		nr++;
 	if (nr == 1)
-		return 0;
+		return parse_attrs(info->attrs[DST_A_VOLUME_NODE], 0, allowed, tb, info->extack);
 	dstb_set_error_msg(info->extack, "this command needs exactly one node, %d were given", nr);
 	return -EINVAL;
 }
@@ -167,10 +168,7 @@ static struct dstb_volume *get_node(struct genl_info *info, struct dstb_node_ref
 	struct dstb_volume *vol;
 	int err;
 
-	err = check_one(info);
-	if (err)
-		return ERR_PTR(err);
-	err = parse_attrs(nest, 0, cfg ? INDEX | PLACE : INDEX, tb, info->extack);
+	err = parse_one(info, cfg ? INDEX | PLACE : INDEX, tb);
 	if (err)
 		return ERR_PTR(err);
 	if (NL_REQ_ATTR_CHECK(info->extack, nest, tb, DST_A_NODE_INDEX)) {
@@ -334,39 +332,17 @@ int dstb_nl_node_remove_doit(struct sk_buff *skb, struct genl_info *info)
 	return run_job(info, dstb_node_remove);
 }
 
-static void added_reply(struct sk_buff *skb, struct genl_info *info, const struct dstb_volume *vol,
-			u32 index)
+static int put_added(struct sk_buff *skb, const struct dstb_volume *vol, u32 index)
 {
-	void *head = genlmsg_put_reply(skb, info, &dstb_nl_family, 0, info->genlhdr->cmd);
-	struct nlattr *nest = NULL;
+	struct nlattr *nest;
 
-	/* It fits: the message was made with room for much more. */
-	if (head && !nla_put_string(skb, DST_A_VOLUME_NAME, vol->set.client.name))
-		nest = nla_nest_start(skb, DST_A_VOLUME_NODE);
-	if (WARN_ON_ONCE(!nest || nla_put_u32(skb, DST_A_NODE_INDEX, index))) {
-		nlmsg_free(skb);
-		return;
-	}
+	if (nla_put_string(skb, DST_A_VOLUME_NAME, vol->set.client.name))
+		return -EMSGSIZE;
+	nest = nla_nest_start(skb, DST_A_VOLUME_NODE);
+	if (!nest || nla_put_u32(skb, DST_A_NODE_INDEX, index))
+		return -EMSGSIZE;
 	nla_nest_end(skb, nest);
-	genlmsg_end(skb, head);
-	genlmsg_reply(skb, info);
-}
-
-static int add_node(struct genl_info *info, struct dstb_node_config *cfg, u32 *index,
-		    struct sk_buff *reply)
-{
-	struct dstb_volume *vol;
-	int err;
-
-	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
-	if (IS_ERR(vol))
-		return PTR_ERR(vol);
-	err = dstb_node_add(vol, cfg, nla_get_flag(info->attrs[DST_A_VOLUME_OVERWRITE]), index,
-			    info->extack);
-	if (!err)
-		added_reply(reply, info, vol, *index);
-	dstb_netlink_put_volume(vol);
-	return err;
+	return 0;
 }
 
 /**
@@ -378,26 +354,28 @@ static int add_node(struct genl_info *info, struct dstb_node_config *cfg, u32 *i
  */
 int dstb_nl_node_add_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	struct dstb_node_config *cfg = kzalloc(sizeof(*cfg), GFP_KERNEL);
+	struct dstb_node_config *cfg __free(kfree) = kzalloc(sizeof(*cfg), GFP_KERNEL);
+	bool overwrite = nla_get_flag(info->attrs[DST_A_VOLUME_OVERWRITE]);
 	struct nlattr *tb[DST_A_NODE_MAX + 1];
+	struct dstb_volume *vol;
 	struct sk_buff *reply;
 	u32 index = 0;
 	int err;
 
-	reply = genlmsg_new(GENLMSG_DEFAULT_SIZE, GFP_KERNEL);
-	err = cfg && reply ? check_one(info) : -ENOMEM;
-	if (!err)
-		err = parse_attrs(info->attrs[DST_A_VOLUME_NODE], 0, PLACE | LAYOUT, tb,
-				  info->extack);
-	if (!err)
-		err = parse_place(tb, 0, cfg, info->extack);
-	if (!err) {
-		parse_layout(tb, cfg);
-		err = add_node(info, cfg, &index, reply);
-	}
+	if (!cfg)
+		return -ENOMEM;
+	err = parse_one(info, PLACE | LAYOUT, tb) ?: parse_place(tb, 0, cfg, info->extack);
 	if (err)
-		nlmsg_free(reply);
-	kfree(cfg);
+		return err;
+	parse_layout(tb, cfg);
+	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
+	if (IS_ERR(vol))
+		return PTR_ERR(vol);
+	/* The command must not fail once the node is added, so the reply is allocated first. */
+	reply = dstb_netlink_reply_new(info);
+	err = reply ? dstb_node_add(vol, cfg, overwrite, &index, info->extack) : -ENOMEM;
+	dstb_netlink_reply_end(reply, info, err ?: put_added(reply, vol, index));
+	dstb_netlink_put_volume(vol);
 	return err;
 }
 

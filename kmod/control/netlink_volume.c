@@ -135,55 +135,43 @@ static int parse_assemble(struct genl_info *info, struct dstb_volume_config *cfg
 	return parse_common(info, true, cfg);
 }
 
-static void made_reply(struct sk_buff *skb, struct genl_info *info, const struct dstb_volume *vol)
+/* A volume that was stopped meanwhile has no disk. The command then succeeds without a reply. */
+static int put_made(struct sk_buff *skb, struct dstb_volume *vol)
 {
-	void *head = genlmsg_put_reply(skb, info, &dstb_nl_family, 0, info->genlhdr->cmd);
+	int err;
 
-	/* It fits: the message was made with room for much more. */
-	if (WARN_ON_ONCE(!head || nla_put_string(skb, DST_A_VOLUME_NAME, vol->set.client.name) ||
-			 nla_put(skb, DST_A_VOLUME_UUID, UUID_SIZE, &vol->set.client.uuid) ||
-			 nla_put_u32(skb, DST_A_VOLUME_MAJOR, vol->path.disk->major) ||
-			 nla_put_u32(skb, DST_A_VOLUME_MINOR, vol->path.disk->first_minor) ||
-			 nla_put_u64_64bit(skb, DST_A_VOLUME_SIZE,
-					   vol->set.map.layout.capacity << SECTOR_SHIFT, 0))) {
-		nlmsg_free(skb);
-		return;
-	}
-	genlmsg_end(skb, head);
-	genlmsg_reply(skb, info);
+	if (!dstb_netlink_hold(vol))
+		return -ENODEV;
+	err = nla_put_string(skb, DST_A_VOLUME_NAME, vol->set.client.name) ?:
+	      nla_put(skb, DST_A_VOLUME_UUID, UUID_SIZE, &vol->set.client.uuid) ?:
+	      nla_put_u32(skb, DST_A_VOLUME_MAJOR, vol->path.disk->major) ?:
+	      nla_put_u32(skb, DST_A_VOLUME_MINOR, vol->path.disk->first_minor) ?:
+	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, vol->set.map.layout.capacity);
+	dstb_netlink_release(vol);
+	return err;
 }
 
 /* Makes a volume, one way or the other. */
 static int make_volume(struct genl_info *info, bool assemble)
 {
-	struct dstb_volume_config *cfg;
+	struct dstb_volume_config *cfg __free(kvfree) = kvzalloc(sizeof(*cfg), GFP_KERNEL);
 	struct dstb_volume *vol;
 	struct sk_buff *reply;
 	int err = -ENOMEM;
 
-	cfg = kvzalloc(sizeof(*cfg), GFP_KERNEL);
 	if (!cfg)
 		return -ENOMEM;
-	reply = genlmsg_new(GENLMSG_DEFAULT_SIZE, GFP_KERNEL);
+	/* The command must not fail once the volume exists, so the reply is allocated first. */
+	reply = dstb_netlink_reply_new(info);
 	cfg->nodes = kvcalloc(DSTB_MAX_NODES, sizeof(*cfg->nodes), GFP_KERNEL);
 	if (reply && cfg->nodes)
 		err = (assemble ? parse_assemble : parse_create)(info, cfg);
 	if (!err)
 		err = dstb_volume_make(genl_info_net(info), cfg, assemble, &vol, info->extack);
-	if (!err) {
-		/* Stopped since? Then there is nothing to tell but that it was made. */
-		if (dstb_netlink_hold(vol)) {
-			made_reply(reply, info, vol);
-			dstb_netlink_release(vol);
-		} else {
-			nlmsg_free(reply);
-		}
+	dstb_netlink_reply_end(reply, info, err ?: put_made(reply, vol));
+	if (!err)
 		dstb_volume_put(vol);
-	} else {
-		nlmsg_free(reply);
-	}
 	kvfree(cfg->nodes);
-	kvfree(cfg);
 	return err;
 }
 
@@ -421,29 +409,16 @@ static int put_volume(struct sk_buff *skb, struct dstb_volume *vol)
  */
 int dstb_nl_volume_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
+	struct dstb_volume *vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
 	struct sk_buff *reply;
-	struct dstb_volume *vol;
-	int err = -EMSGSIZE;
-	void *head;
+	int err;
 
-	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
-	reply = genlmsg_new(GENLMSG_DEFAULT_SIZE, GFP_KERNEL);
-	if (!reply) {
-		dstb_netlink_put_volume(vol);
-		return -ENOMEM;
-	}
-	head = genlmsg_put_reply(reply, info, &dstb_nl_family, 0, DST_CMD_VOLUME_GET);
-	if (head)
-		err = put_volume(reply, vol);
+	reply = dstb_netlink_reply_new(info);
+	err = reply ? put_volume(reply, vol) : -ENOMEM;
 	dstb_netlink_put_volume(vol);
-	if (err) {
-		nlmsg_free(reply);
-		return err;
-	}
-	genlmsg_end(reply, head);
-	return genlmsg_reply(reply, info);
+	return dstb_netlink_reply_end(reply, info, err);
 }
 
 static int dump_volume(struct sk_buff *skb, struct netlink_callback *cb, struct dstb_volume *vol)
@@ -528,13 +503,12 @@ static bool in_sync(const struct dstb_volume *vol, u32 index)
 	return ok;
 }
 
-static int put_map(struct sk_buff *skb, struct genl_info *info, const struct dstb_volume *vol,
-		   u64 sector, const struct dstb_placement *place)
+static int put_map(struct sk_buff *skb, const struct dstb_volume *vol, u64 sector,
+		   const struct dstb_placement *place)
 {
-	void *head = genlmsg_put_reply(skb, info, &dstb_nl_family, 0, DST_CMD_MAP_GET);
 	u32 i;
 
-	if (!head || nla_put_string(skb, DST_A_MAP_VOLUME, vol->set.client.name) ||
+	if (nla_put_string(skb, DST_A_MAP_VOLUME, vol->set.client.name) ||
 	    nla_put_u64_64bit(skb, DST_A_MAP_SECTOR, sector, 0) ||
 	    nla_put_u32(skb, DST_A_MAP_NR_SECTORS, place->nr_sectors))
 		return -EMSGSIZE;
@@ -549,24 +523,17 @@ static int put_map(struct sk_buff *skb, struct genl_info *info, const struct dst
 			return -EMSGSIZE;
 		nla_nest_end(skb, nest);
 	}
-	genlmsg_end(skb, head);
 	return 0;
 }
 
 static int map_reply(struct genl_info *info, const struct dstb_volume *vol, u64 sector,
 		     const struct dstb_placement *place)
 {
-	struct sk_buff *reply = genlmsg_new(GENLMSG_DEFAULT_SIZE, GFP_KERNEL);
-	int err;
+	struct sk_buff *reply = dstb_netlink_reply_new(info);
 
 	if (!reply)
 		return -ENOMEM;
-	err = put_map(reply, info, vol, sector, place);
-	if (err) {
-		nlmsg_free(reply);
-		return err;
-	}
-	return genlmsg_reply(reply, info);
+	return dstb_netlink_reply_end(reply, info, put_map(reply, vol, sector, place));
 }
 
 /**
