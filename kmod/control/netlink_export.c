@@ -342,21 +342,6 @@ static int dump_session(struct dstb_session_info *session, void *arg)
 	return 0;
 }
 
-/* Shows the sessions of one export, from where the dump stands. */
-static int dump_sessions(struct sk_buff *skb, struct netlink_callback *cb, struct dstb_export *exp,
-			 struct dstb_export_info *info)
-{
-	struct session_dump dump = { .skb = skb, .cb = cb, .export = info->config.name };
-	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
-	int err;
-
-	ctx->found = true;
-	err = dstb_export_walk(exp, dump_session, &dump);
-	if (!err)
-		ctx->part = 0;
-	return err;
-}
-
 /**
  * dstb_nl_session_get_dumpit() - show the sessions of an export, or of all
  * @skb:	gets the messages
@@ -368,27 +353,22 @@ int dstb_nl_session_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	const struct nlattr *name = genl_info_dump(cb)->attrs[DST_A_EXPORT_NAME];
 	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
-	struct dstb_export_info *data;
 	struct dstb_export *exp;
 	int err = 0;
 
-	data = kzalloc(sizeof(*data), GFP_KERNEL);
-	if (!data)
-		return -ENOMEM;
 	cb->seq = dstb_export_generation();
-	while ((exp = dstb_export_next(sock_net(skb->sk), ctx->object))) {
-		dstb_netlink_dump_next(ctx, dstb_export_serial(exp));
-		dstb_export_info(exp, data);
-		if (!name || !nla_strcmp(name, data->config.name))
-			err = dump_sessions(skb, cb, exp, data);
-		if (err) {
-			dstb_export_put(exp);
-			break;
+	while (!err && (exp = dstb_export_next(sock_net(skb->sk), ctx->object))) {
+		struct session_dump dump = { .skb = skb, .cb = cb, .export = exp->config.name };
+
+		dstb_netlink_dump_next(ctx, exp->serial);
+		if (!name || !nla_strcmp(name, dump.export)) {
+			ctx->found = true;
+			err = dstb_export_walk(exp, dump_session, &dump);
 		}
-		ctx->object = dstb_export_serial(exp);
+		if (!err)
+			ctx->object = exp->serial;
 		dstb_export_put(exp);
 	}
-	kfree(data);
 	if (err || !name || ctx->found)
 		return err;
 	NL_SET_ERR_MSG_ATTR(cb->extack, name, "there is no such export");
