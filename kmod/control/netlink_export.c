@@ -114,27 +114,29 @@ static int parse_access(struct genl_info *info, struct dstb_access *access)
  */
 int dstb_nl_export_add_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	struct dstb_export_config *cfg = kzalloc(sizeof(*cfg), GFP_KERNEL);
-	int err;
+	struct dstb_export_config *cfg __free(kfree) = kzalloc(sizeof(*cfg), GFP_KERNEL);
 
 	if (!cfg)
 		return -ENOMEM;
-	err = dstb_netlink_name(info->attrs[DST_A_EXPORT_NAME], "export", cfg->name,
-				sizeof(cfg->name), info->extack);
-	if (!err)
-		err = parse_path(info, cfg);
-	if (!err)
-		err = parse_listen(info, cfg);
-	if (!err)
-		err = parse_access(info, &cfg->access);
-	if (!err) {
-		cfg->read_only = nla_get_flag(info->attrs[DST_A_EXPORT_READ_ONLY]);
-		cfg->shared = nla_get_flag(info->attrs[DST_A_EXPORT_SHARED]);
-		cfg->max_sessions = dstb_netlink_u32(info->attrs[DST_A_EXPORT_MAX_SESSIONS], 0);
-		err = dstb_export_add(genl_info_net(info), cfg, info->extack);
-	}
-	kfree(cfg);
-	return err;
+	cfg->read_only = nla_get_flag(info->attrs[DST_A_EXPORT_READ_ONLY]);
+	cfg->shared = nla_get_flag(info->attrs[DST_A_EXPORT_SHARED]);
+	cfg->max_sessions = dstb_netlink_u32(info->attrs[DST_A_EXPORT_MAX_SESSIONS], 0);
+	return dstb_netlink_name(info->attrs[DST_A_EXPORT_NAME], "export", cfg->name,
+				 sizeof(cfg->name), info->extack) ?:
+	       parse_path(info, cfg) ?:
+	       parse_listen(info, cfg) ?:
+	       parse_access(info, &cfg->access) ?:
+	       dstb_export_add(genl_info_net(info), cfg, info->extack);
+}
+
+static int change_export(struct genl_info *info,
+			 int (*change)(struct net *, const char *, struct netlink_ext_ack *))
+{
+	char name[DSTB_EXPORT_NAME_LEN];
+
+	return dstb_netlink_name(info->attrs[DST_A_EXPORT_NAME], "export", name, sizeof(name),
+				 info->extack) ?:
+	       change(genl_info_net(info), name, info->extack);
 }
 
 /**
@@ -146,11 +148,7 @@ int dstb_nl_export_add_doit(struct sk_buff *skb, struct genl_info *info)
  */
 int dstb_nl_export_remove_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	char name[DSTB_EXPORT_NAME_LEN];
-
-	return dstb_netlink_name(info->attrs[DST_A_EXPORT_NAME], "export", name, sizeof(name),
-				 info->extack) ?:
-	       dstb_export_remove(genl_info_net(info), name, info->extack);
+	return change_export(info, dstb_export_remove);
 }
 
 /**
@@ -162,11 +160,7 @@ int dstb_nl_export_remove_doit(struct sk_buff *skb, struct genl_info *info)
  */
 int dstb_nl_export_suspend_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	char name[DSTB_EXPORT_NAME_LEN];
-
-	return dstb_netlink_name(info->attrs[DST_A_EXPORT_NAME], "export", name, sizeof(name),
-				 info->extack) ?:
-	       dstb_export_suspend(genl_info_net(info), name, info->extack);
+	return change_export(info, dstb_export_suspend);
 }
 
 /**
@@ -178,11 +172,7 @@ int dstb_nl_export_suspend_doit(struct sk_buff *skb, struct genl_info *info)
  */
 int dstb_nl_export_resume_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	char name[DSTB_EXPORT_NAME_LEN];
-
-	return dstb_netlink_name(info->attrs[DST_A_EXPORT_NAME], "export", name, sizeof(name),
-				 info->extack) ?:
-	       dstb_export_resume(genl_info_net(info), name, info->extack);
+	return change_export(info, dstb_export_resume);
 }
 
 static int count_session(struct dstb_session_info *session, void *arg)
