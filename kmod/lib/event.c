@@ -7,6 +7,7 @@
  */
 #include <linux/skbuff.h>
 #include <linux/timekeeping.h>
+#include <linux/unaligned.h>
 #include <linux/uuid.h>
 #include <linux/workqueue.h>
 #include <net/genetlink.h>
@@ -37,11 +38,8 @@ struct event {
 
 #define MAX_QUEUED	4096
 
-/* In the control block of a queued message. @time: where its time is to be. */
-struct queued {
-	struct net *net;
-	struct nlattr *time;
-};
+/* A queued message holds a reference on its namespace, in the control block. */
+#define EVENT_NET(skb)	(*(struct net **)(skb)->cb)
 
 static const struct genl_family *family;
 static u32 group;
@@ -53,9 +51,9 @@ static void send_queued(struct work_struct *work)
 	struct sk_buff *skb;
 
 	while ((skb = skb_dequeue(&queue))) {
-		struct net *net = ((struct queued *)skb->cb)->net;
+		struct net *net = EVENT_NET(skb);
 
-		memset(skb->cb, 0, sizeof(struct queued));
+		EVENT_NET(skb) = NULL;
 		genlmsg_multicast_netns(family, net, skb, 0, group, GFP_KERNEL);
 		put_net(net);
 	}
@@ -63,14 +61,15 @@ static void send_queued(struct work_struct *work)
 
 static DECLARE_WORK(send_work, send_queued);
 
-static struct sk_buff *event_message(const struct event *event)
+static bool queue_event(struct net *net, const struct event *event)
 {
 	struct sk_buff *skb = genlmsg_new(GENLMSG_DEFAULT_SIZE, GFP_ATOMIC);
 	struct nlattr *time;
+	unsigned long flags;
 	void *head;
 
 	if (!skb)
-		return NULL;
+		return false;
 	head = genlmsg_put(skb, 0, 0, family, 0, DST_CMD_EVENT);
 	time = head ? nla_reserve_64bit(skb, DST_A_EVENT_TIME_NS, sizeof(u64), 0) : NULL;
 	if (!time || nla_put_u32(skb, DST_A_EVENT_KIND, event->kind) ||
@@ -82,38 +81,16 @@ static struct sk_buff *event_message(const struct event *event)
 	    nla_put_string(skb, DST_A_EVENT_REASON, event->reason ?: "") ||
 	    (event->uuid && nla_put(skb, DST_A_EVENT_UUID, UUID_SIZE, event->uuid))) {
 		nlmsg_free(skb);
-		return NULL;
+		return false;
 	}
 	genlmsg_end(skb, head);
-	((struct queued *)skb->cb)->time = time;
-	return skb;
-}
+	EVENT_NET(skb) = get_net(net);
 
-/* Those that happen at the same time on several CPUs get their times in the order of the queue. */
-static void stamp_and_queue(struct sk_buff *skb)
-{
-	struct nlattr *time = ((struct queued *)skb->cb)->time;
-	unsigned long flags;
-	u64 now;
-
+	/* The time is taken under the lock, so the events of all CPUs are queued in time order. */
 	spin_lock_irqsave(&queue.lock, flags);
-	now = ktime_get_real_ns();
-	memcpy(nla_data(time), &now, sizeof(now));
+	put_unaligned(ktime_get_real_ns(), (u64 *)nla_data(time));
 	__skb_queue_tail(&queue, skb);
 	spin_unlock_irqrestore(&queue.lock, flags);
-}
-
-static bool queue_event(struct net *net, const struct event *event)
-{
-	struct sk_buff *skb;
-
-	if (skb_queue_len_lockless(&queue) >= MAX_QUEUED)
-		return false;
-	skb = event_message(event);
-	if (!skb)
-		return false;
-	((struct queued *)skb->cb)->net = get_net(net);
-	stamp_and_queue(skb);
 	queue_work(event_wq, &send_work);
 	return true;
 }
@@ -122,7 +99,7 @@ static void send_event(struct net *net, const struct event *event)
 {
 	if (!event_wq || !genl_has_listeners(family, net, group) || !maybe_get_net(net))
 		return;
-	if (!queue_event(net, event))
+	if (skb_queue_len_lockless(&queue) >= MAX_QUEUED || !queue_event(net, event))
 		genl_set_err(family, net, 0, group, -ENOBUFS);
 	put_net(net);
 }
