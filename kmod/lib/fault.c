@@ -5,7 +5,6 @@
 #include <linux/debugfs.h>
 #include <linux/delay.h>
 #include <linux/jiffies.h>
-#include <linux/workqueue.h>
 
 #include "lib/fault.h"
 
@@ -36,30 +35,6 @@ void dstb_fault_wait_slow(struct dstb_faults *faults, const u32 *ms)
 	while (time_before(jiffies, begin + msecs_to_jiffies(READ_ONCE(*ms))))
 		msleep(20);
 	atomic_dec(&faults->waiting);
-}
-
-/**
- * dstb_fault_hold() - is a leg for this node to be kept back?
- * @faults:	the volume's
- * @node:	index of the node
- *
- * Context: any; asked only while dstb_fault_used is set.
- */
-bool dstb_fault_hold(const struct dstb_faults *faults, u32 node)
-{
-	return node < 32 && READ_ONCE(faults->hold_legs) & BIT(node);
-}
-
-/**
- * dstb_fault_lose() - is a reply to be lost?
- * @faults:	the volume's
- * @op:		enum dst_wire_op
- *
- * Context: any; asked only while dstb_fault_used is set.
- */
-bool dstb_fault_lose(struct dstb_faults *faults, u8 op)
-{
-	return cmpxchg(&faults->lose_reply, op, 0) == op;
 }
 
 static int holds_get(void *data, u64 *value)

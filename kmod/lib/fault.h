@@ -7,7 +7,8 @@
 #ifndef _DSTB_FAULT_H
 #define _DSTB_FAULT_H
 
-#include <linux/compiler.h>
+#include <linux/atomic.h>
+#include <linux/bits.h>
 #include <linux/jump_label.h>
 #include <linux/types.h>
 
@@ -70,8 +71,18 @@ static inline void dstb_fault_wait(struct dstb_faults *faults, const u32 *ms)
 		dstb_fault_wait_slow(faults, ms);
 }
 
-bool dstb_fault_hold(const struct dstb_faults *faults, u32 node);
-bool dstb_fault_lose(struct dstb_faults *faults, u8 op);
+/* Returns true if the legs for the node with this index must be held back. */
+static inline bool dstb_fault_hold(const struct dstb_faults *faults, u32 node)
+{
+	return node < 32 && READ_ONCE(faults->hold_legs) & BIT(node);
+}
+
+/* Returns true, once, if a reply to @op (enum dst_wire_op) must be dropped. */
+static inline bool dstb_fault_lose(struct dstb_faults *faults, u8 op)
+{
+	return cmpxchg(&faults->lose_reply, op, 0) == op;
+}
+
 void dstb_fault_module_init(struct dentry *root);
 void dstb_fault_add(struct dstb_faults *faults, const char *name,
 		    void (*release)(struct dstb_faults *faults));
