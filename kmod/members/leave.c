@@ -38,22 +38,6 @@ void dstb_member_fence(struct dstb_members *members, const char *reason)
 }
 
 /**
- * dstb_member_do_without() - put a node out of service, and have nobody wait for it
- * @node:	the node, in a state that says why
- * @how:	enum dstb_give_up
- *
- * Context: any.
- */
-void dstb_member_do_without(struct dstb_node *node, enum dstb_give_up how)
-{
-	if (!dstb_node_put_out(node, how))
-		return;
-	dstb_node_end_pending(node);
-	dstb_nodes_kick_commit(node->set);
-	dstb_write_intent_kick(dstb_members_of(node->set)->wi);
-}
-
-/**
  * dstb_member_retry() - connect a node again after a while, even if it has failed
  * @node:	the node, not in service
  * @ms:		when, at the latest: whoever has something sooner in mind goes first

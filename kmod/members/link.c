@@ -34,6 +34,14 @@ static void after_loss(struct dstb_node *node, char reason[DSTB_REASON_LEN], con
 	spin_unlock_irq(&node->lock);
 }
 
+/* Lets the requests and the bitmap go on without a node that was just given up. */
+static void stop_waiting(struct dstb_node *node)
+{
+	dstb_node_end_pending(node);
+	dstb_nodes_kick_commit(node->set);
+	dstb_write_intent_kick(dstb_members_of(node->set)->wi);
+}
+
 static void give_up(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
@@ -51,9 +59,7 @@ static void give_up(struct dstb_node *node)
 			  jiffies_to_msecs(READ_ONCE(node->grace.time)) / 1000);
 		after_loss(node, reason, what);
 		dstb_node_set_state(node, DST_NODE_STATE_OUTDATED, reason);
-		dstb_node_end_pending(node);
-		dstb_nodes_kick_commit(members->set);
-		dstb_write_intent_kick(members->wi);
+		stop_waiting(node);
 		/* It may be there just now, and have been looked at in vain. */
 		dstb_member_reconnect(node);
 		return;
@@ -114,8 +120,8 @@ void dstb_member_grace_work(struct work_struct *work)
 	 * soon.
 	 */
 	if (state == DST_NODE_STATE_SUSPENDED) {
-		if (READ_ONCE(node->link.suspended))
-			dstb_member_do_without(node, DSTB_GIVE_UP_ABSENT);
+		if (READ_ONCE(node->link.suspended) && dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT))
+			stop_waiting(node);
 		return;
 	}
 	/* Somebody who came in may have hurried it: dstb_member_overdue(). */
@@ -157,7 +163,8 @@ static void suspended(struct dstb_node *node, const char *reason)
 	WRITE_ONCE(node->grace.asks, false);
 	dstb_node_set_state(node, DST_NODE_STATE_SUSPENDED, reason);
 	/* Once more: whoever came in until now did not find it suspended. dstb_member_overdue() */
-	dstb_member_do_without(node, DSTB_GIVE_UP_ABSENT);
+	if (dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT))
+		stop_waiting(node);
 	dstb_write_intent_kick(dstb_members_of(node->set)->wi);
 }
 

@@ -91,7 +91,6 @@ void dstb_member_synced(struct dstb_node *node);
 
 /* leave.c */
 void dstb_member_fence(struct dstb_members *members, const char *reason);
-void dstb_member_do_without(struct dstb_node *node, enum dstb_give_up how);
 void dstb_member_retry(struct dstb_node *node, u32 ms);
 
 /* life.c */
