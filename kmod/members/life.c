@@ -45,7 +45,7 @@ int dstb_member_init(struct dstb_members *members)
 {
 	dstb_meta_work_init(&members->commit_work, &members->set->meta_wq, dstb_commit_work_fn,
 			    members);
-	dstb_watch_init(members);
+	INIT_DELAYED_WORK(&members->watch_work, dstb_watch_work_fn);
 	return dstb_super_init(members);
 }
 

@@ -129,6 +129,6 @@ void dstb_super_exit(struct dstb_members *members);
 /* watch.c */
 void dstb_lease_renew(struct dstb_members *members);
 void dstb_lease_wait(void);
-void dstb_watch_init(struct dstb_members *members);
+void dstb_watch_work_fn(struct work_struct *work);
 
 #endif /* _DSTB_MEMBERS_H */

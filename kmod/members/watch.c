@@ -114,7 +114,7 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 		ops->abort(node, "its disk stopped responding");
 }
 
-static void watch_work_fn(struct work_struct *work)
+void dstb_watch_work_fn(struct work_struct *work)
 {
 	struct dstb_members *members =
 		container_of(to_delayed_work(work), struct dstb_members, watch_work);
@@ -130,15 +130,4 @@ static void watch_work_fn(struct work_struct *work)
 		watch_node(node, &aborted);
 	rcu_read_unlock();
 	queue_delayed_work(dstb_watch_wq, &members->watch_work, HZ);
-}
-
-/**
- * dstb_watch_init() - prepare the watch; dstb_member_start() starts it
- * @members:	the membership of the volume
- *
- * Context: any.
- */
-void dstb_watch_init(struct dstb_members *members)
-{
-	INIT_DELAYED_WORK(&members->watch_work, watch_work_fn);
 }
