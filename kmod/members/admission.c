@@ -228,22 +228,22 @@ static void admit_member(struct dstb_node *node, struct dstb_super *theirs)
 	int err = dstb_super_read_stamp(node, theirs);
 	struct dstb_node_set *set = node->set;
 	enum dstb_verdict verdict;
-	bool spare;
+	bool dispensable;
 
 	spin_lock_irq(&set->lock);
 	verdict = dstb_core_inspect(set->core, node->index, a.label);
 	spin_unlock_irq(&set->lock);
-	spare = (set->has_bitmap || node->config.witness) &&
-		dstb_node_may_give_up(node, DSTB_GIVE_UP_ABSENT);
+	dispensable = (set->has_bitmap || node->config.witness) &&
+		      dstb_node_may_give_up(node, DSTB_GIVE_UP_ABSENT);
 	if (verdict == DSTB_VERDICT_FENCED) {
 		fence(node, a.label->record.gen.index);
 	} else if (verdict == DSTB_VERDICT_DIVERGED && !is_discarded(&a)) {
 		reject(node, true,
 		       "split brain: it was written independently of this volume. 'dstctl node resolve' overwrites it, and writes that only this node has are lost");
-	} else if (verdict == DSTB_VERDICT_INVALID && !spare) {
+	} else if (verdict == DSTB_VERDICT_INVALID && !dispensable) {
 		reject(node, false,
 		       "the disk is an old copy, and no other node has its data. Attach the current disk");
-	} else if (err == -EUCLEAN && verdict == DSTB_VERDICT_VALID && spare) {
+	} else if (err == -EUCLEAN && verdict == DSTB_VERDICT_VALID && dispensable) {
 		dstb_join_failed(node, err);
 		node->ops->close(node);
 	} else if (err && err != -EUCLEAN) {

@@ -56,9 +56,9 @@ static int begin_resync(struct dstb_node *node, bool full)
 	/* A write that passes the node by has set its bit before: pairs with write_legs(). */
 	smp_mb();
 	if (full)
-		dstb_bitmap_fill(dstb_members_of(node->set)->wi);
+		dstb_bitmap_fill(wi);
 	else
-		err = dstb_bitmap_merge(dstb_members_of(node->set)->wi, node);
+		err = dstb_bitmap_merge(wi, node);
 	bitmap_copy(node->sync.lacks, wi->bits, wi->nr_regions);
 	node->sync.total = bitmap_weight(node->sync.lacks, wi->nr_regions);
 	node->sync.done = 0;

@@ -26,7 +26,7 @@
 /* ---- lost ---- */
 
 /* What became of a lost node, after why it was lost, which nobody is to have to look for. */
-static void after_loss(struct dstb_node *node, char reason[DSTB_REASON_LEN], const char *what)
+static void describe_loss(struct dstb_node *node, char reason[DSTB_REASON_LEN], const char *what)
 {
 	spin_lock_irq(&node->lock);
 	scnprintf(reason, DSTB_REASON_LEN, "%.200s%s%s", node->loss, node->loss[0] ? "; " : "",
@@ -57,16 +57,16 @@ static void give_up(struct dstb_node *node)
 	if (!READ_ONCE(node->up) && dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT)) {
 		scnprintf(what, sizeof(what), "not back within %u s",
 			  jiffies_to_msecs(READ_ONCE(node->grace.time)) / 1000);
-		after_loss(node, reason, what);
+		describe_loss(node, reason, what);
 		dstb_node_set_state(node, DST_NODE_STATE_OUTDATED, reason);
 		stop_waiting(node);
 		/* It may be there just now, and have been looked at in vain. */
 		dstb_member_reconnect(node);
 		return;
 	}
-	after_loss(node, reason,
-		   members->set->opts.no_wait ? "no other node has its data; requests for it fail" :
-		   "no other node has its data; requests for it wait");
+	describe_loss(node, reason, members->set->opts.no_wait ?
+		      "no other node has its data; requests for it fail" :
+		      "no other node has its data; requests for it wait");
 	dstb_node_set_state(node, DST_NODE_STATE_RECONNECTING, reason);
 	if (members->set->opts.no_wait) {
 		spin_lock_irq(&node->lock);
@@ -80,7 +80,7 @@ static void give_up(struct dstb_node *node)
  * Asks the policy how long the node is waited for, or how much longer. Says whether it is. One that
  * was lost anew meanwhile has a time of its own: its work is queued already.
  */
-static bool waits_on(struct dstb_node *node, bool begins)
+static bool extend_grace(struct dstb_node *node, bool begins)
 {
 	u32 ms = begins ? node->set->opts.grace_ms : 0;
 	unsigned long time;
@@ -129,7 +129,7 @@ void dstb_member_grace_work(struct work_struct *work)
 		queue_delayed_work(dstb_watch_wq, &node->grace.work, end - jiffies);
 		return;
 	}
-	if (state != DST_NODE_STATE_RECONNECTING || !waits_on(node, begins))
+	if (state != DST_NODE_STATE_RECONNECTING || !extend_grace(node, begins))
 		give_up(node);
 }
 
@@ -155,7 +155,7 @@ void dstb_member_overdue(struct dstb_node_set *set)
 }
 
 /* By its target, or by the operator: no time is counted, and nobody waits who need not. */
-static void suspended(struct dstb_node *node, const char *reason)
+static void mark_suspended(struct dstb_node *node, const char *reason)
 {
 	if (!dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT))
 		dstb_node_not_ready(node);
@@ -189,7 +189,7 @@ static unsigned long begin_grace(struct dstb_node *node)
  * by having come back: else one that breaks at every request would hold that request for ever. Nor
  * does one that breaks before it is let in.
  */
-static unsigned long go_on_with_grace(struct dstb_node *node)
+static unsigned long continue_grace(struct dstb_node *node)
 {
 	unsigned long grace = msecs_to_jiffies(node->set->opts.grace_ms), now = jiffies;
 	unsigned long end = READ_ONCE(node->grace.end);
@@ -204,9 +204,9 @@ static unsigned long go_on_with_grace(struct dstb_node *node)
  * Its time first, then its state: dstb_member_overdue() lets the work run at once where it sees
  * that the node is lost.
  */
-static void lost(struct dstb_node *node, const char *reason, bool anew)
+static void mark_lost(struct dstb_node *node, const char *reason, bool restart)
 {
-	unsigned long due = anew ? begin_grace(node) : go_on_with_grace(node);
+	unsigned long due = restart ? begin_grace(node) : continue_grace(node);
 
 	dstb_node_set_state(node, DST_NODE_STATE_RECONNECTING, reason);
 	mod_delayed_work(dstb_watch_wq, &node->grace.work, due);
@@ -248,7 +248,7 @@ void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
 		return;
 	}
 	if (bye == DST_WIRE_ESUSPENDED || READ_ONCE(node->link.leaving)) {
-		suspended(node, "its export is suspended");
+		mark_suspended(node, "its export is suspended");
 		return;
 	}
 	/* No time is counted, and it is not connected again before it is resumed. */
@@ -262,7 +262,7 @@ void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
 			dstb_node_set_state(node, DST_NODE_STATE_OUTDATED, reason);
 		return;
 	}
-	lost(node, reason, false);
+	mark_lost(node, reason, false);
 }
 
 /*
@@ -270,7 +270,7 @@ void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
  * away, or have its target boot. A target that can't be reached tells by its life whether it has it
  * still; a disk whose power comes back unseen does not.
  */
-static void flush_last(struct dstb_node *node)
+static void flush_last_copy(struct dstb_node *node)
 {
 	/* One that was not looked at yet may have lost it already. */
 	bool same = node->disk.instance == node->ops->instance(node);
@@ -294,10 +294,10 @@ static void flush_last(struct dstb_node *node)
 	dstb_write_intent_doubt(dstb_members_of(node->set)->wi);
 }
 
-static void leave_fn(struct dstb_node *node)
+static void leave_export(struct dstb_node *node)
 {
 	u32 status = READ_ONCE(node->local.leave_status);
-	bool politely = false;
+	bool flush = false;
 
 	if (READ_ONCE(node->set->client.dead)) {
 		WRITE_ONCE(node->link.leaving, false);
@@ -306,14 +306,14 @@ static void leave_fn(struct dstb_node *node)
 		WRITE_ONCE(node->link.leaving, false);
 		dstb_member_lost(node, status, "its export ended the session");
 	} else {
-		suspended(node, "its export is suspended");
-		politely = true;
+		mark_suspended(node, "its export is suspended");
+		flush = true;
 	}
 	/* What is under way ends in peace; then the session. */
 	while (dstb_node_busy(node) && !READ_ONCE(node->link.closing))
 		msleep(20);
-	if (politely)
-		flush_last(node);
+	if (flush)
+		flush_last_copy(node);
 	node->ops->close(node);
 	dstb_member_reconnect(node);
 }
@@ -373,7 +373,7 @@ void dstb_member_refuse(struct dstb_node *node, const char *reason)
 {
 	/* Else nobody would count its time. */
 	if (was_suspended(node))
-		lost(node, reason, true);
+		mark_lost(node, reason, true);
 	if (dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT)) {
 		dstb_node_set_state(node, DST_NODE_STATE_REJECTED, reason);
 		dstb_node_end_pending(node);
@@ -406,7 +406,7 @@ static bool all_fenced(struct dstb_node *node)
 	       gone >= set->map.layout.copies;
 }
 
-static void not_connected(struct dstb_node *node, int err, const char *why)
+static void handle_connect_error(struct dstb_node *node, int err, const char *why)
 {
 	/*
 	 * Another one wrote to it since we did. That alone is no reason to stop: it may be about to
@@ -426,7 +426,7 @@ static void not_connected(struct dstb_node *node, int err, const char *why)
 	if (err == -EBUSY)
 		dstb_node_inspect_first(node);
 	if (err == -EAGAIN) {
-		suspended(node, "its export is suspended");
+		mark_suspended(node, "its export is suspended");
 	} else if (err == -EMEDIUMTYPE && READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED) {
 		dstb_node_inspect_first(node);
 		dstb_node_set_state(node, DST_NODE_STATE_REJECTED, why);
@@ -435,7 +435,7 @@ static void not_connected(struct dstb_node *node, int err, const char *why)
 		   (err == -EACCES && READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING)) {
 		dstb_node_set_state(node, READ_ONCE(node->state), why);
 	} else if (was_suspended(node)) {
-		lost(node, why, true);
+		mark_lost(node, why, true);
 	}
 	node->link.tries++;
 	queue_delayed_work(node->set->workers->connect, &node->link.reconnect,
@@ -443,7 +443,7 @@ static void not_connected(struct dstb_node *node, int err, const char *why)
 }
 
 /* One that breaks as soon as it is connected is left alone for longer and longer. */
-static void connected(struct dstb_node *node)
+static void update_backoff(struct dstb_node *node)
 {
 	if (time_after(jiffies, READ_ONCE(node->link.not_before) + msecs_to_jiffies(STEADY_MS)))
 		node->link.tries = 0;
@@ -470,7 +470,7 @@ bool dstb_member_connect(struct dstb_node *node)
 		return false;
 	/* Somebody waits for that, whatever has become of the volume. */
 	if (READ_ONCE(node->link.leaving) && dstb_node_connections(node)) {
-		leave_fn(node);
+		leave_export(node);
 		return false;
 	}
 	/* Without metadata it does not come back: it may have been asked twice to leave. */
@@ -493,11 +493,11 @@ bool dstb_member_connect(struct dstb_node *node)
 		WRITE_ONCE(node->link.leaving, false);
 		err = node->ops->reopen(node, &extack);
 		if (err) {
-			not_connected(node, err, extack._msg ?: "can't connect");
+			handle_connect_error(node, err, extack._msg ?: "can't connect");
 			return false;
 		}
 		WRITE_ONCE(node->refusal.fenced, 0);
-		connected(node);
+		update_backoff(node);
 	}
 	/* Whoever ends what is under way, by force, may have been here before the new session. */
 	return !READ_ONCE(node->set->client.dead) && !READ_ONCE(node->link.closing);
@@ -530,13 +530,13 @@ void dstb_member_suspend(struct dstb_node *node)
 {
 	WRITE_ONCE(node->link.suspended, true);
 	cancel_delayed_work_sync(&node->link.reconnect);
-	suspended(node, "by an administrator");
+	mark_suspended(node, "by an administrator");
 	while (dstb_node_busy(node) && !READ_ONCE(node->link.closing))
 		msleep(20);
 	cancel_delayed_work_sync(&node->link.reconnect);
-	/* Its target may have asked to leave just now: leave_fn(). */
+	/* Its target may have asked to leave just now: leave_export(). */
 	mutex_lock(&node->link.lock);
-	flush_last(node);
+	flush_last_copy(node);
 	node->ops->close(node);
 	mutex_unlock(&node->link.lock);
 }
