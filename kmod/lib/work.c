@@ -182,7 +182,7 @@ void dstb_meta_disable(struct dstb_meta_work *work)
 	struct dstb_meta_wq *wq = work->wq;
 
 	spin_lock_irq(&wq->lock);
-	work->disabled++;
+	work->disabled = true;
 	list_del_init(&work->list);
 	wait_event_lock_irq(wq->done, wq->running != work, wq->lock);
 	spin_unlock_irq(&wq->lock);

@@ -56,7 +56,7 @@ struct dstb_meta_wq {
  * @arg:	for @fn
  * @list:	in the queue, or empty
  * @timer:	for dstb_meta_later()
- * @disabled:	the item is not queued while this count is above 0
+ * @disabled:	the item is never queued again
  */
 struct dstb_meta_work {
 	struct dstb_meta_wq *wq;
@@ -64,7 +64,7 @@ struct dstb_meta_work {
 	void *arg;
 	struct list_head list;
 	struct timer_list timer;
-	u32 disabled;
+	bool disabled;
 };
 
 struct net;
