@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * /sys/kernel/debug/dst/volumes: requests and commands under way, for developers. Fault points are
- * in fault.c.
+ * /sys/kernel/debug/dst/volumes shows the requests and commands in flight. The fault points are in
+ * lib/fault.c.
  */
 #include <linux/debugfs.h>
 #include <linux/seq_file.h>
@@ -50,7 +50,7 @@ static int volumes_show(struct seq_file *m, void *unused)
 DEFINE_SHOW_ATTRIBUTE(volumes);
 
 /**
- * dstb_debugfs_init() - make the files
+ * dstb_debugfs_init() - create /sys/kernel/debug/dst
  *
  * Context: process, may sleep.
  */
@@ -62,7 +62,7 @@ void dstb_debugfs_init(void)
 }
 
 /**
- * dstb_debugfs_exit() - the reverse of dstb_debugfs_init()
+ * dstb_debugfs_exit() - remove /sys/kernel/debug/dst
  *
  * Context: process, may sleep.
  */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * /sys/kernel/debug/dst: what is inside, for developers. No interface: it changes without notice.
+ * /sys/kernel/debug/dst shows internal state to developers. Its format may change at any time.
  */
 #ifndef _DSTB_DEBUGFS_H
 #define _DSTB_DEBUGFS_H

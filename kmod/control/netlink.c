@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The generic netlink family "dst" (docs/netlink/dst.yaml): registration, permission, what the
- * handlers share, and the handlers that are about policies. Volumes are in netlink_volume.c
- * and netlink_node.c, exports in netlink_export.c, events in event.c.
+ * The generic netlink family "dst": registration, permissions, shared helpers, and the dump of
+ * policies. docs/netlink/dst.yaml describes the command of each dstb_nl_*() handler.
  *
- * Handlers run in parallel: whatever they call does its own locking. Sizes are bytes here and
- * sectors in the core. Every refusal says in a sentence what is wrong and points to the
- * attribute.
+ * Handlers run in parallel, so the functions that they call do their own locking. Sizes are bytes
+ * in netlink, and sectors in the lower layers. A handler that refuses a request sets a message, and
+ * points to the bad attribute. A dump returns -EMSGSIZE when its skb is full, and netlink then
+ * calls it again.
  */
 #include <linux/capability.h>
 #include <linux/module.h>
@@ -22,48 +22,27 @@
 
 static int check_admin(struct sk_buff *request, struct netlink_ext_ack *extack)
 {
-	/* GENL_ADMIN_PERM has asked for CAP_NET_ADMIN; a block device takes more. */
+	/* GENL_ADMIN_PERM checks only CAP_NET_ADMIN, which is too little for block devices. */
 	if (netlink_capable(request, CAP_SYS_ADMIN))
 		return 0;
 	NL_SET_ERR_MSG(extack, "this needs CAP_SYS_ADMIN (root)");
 	return -EPERM;
 }
 
-/**
- * dstb_nl_do_admin() - may the sender do this? Before each doit
- * @ops:	which operation
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or -EPERM.
- */
+/* Runs before each doit handler. */
 int dstb_nl_do_admin(const struct genl_split_ops *ops, struct sk_buff *skb, struct genl_info *info)
 {
 	return check_admin(skb, info->extack);
 }
 
-/**
- * dstb_nl_dump_admin() - may the sender see this? Before each dumpit
- * @cb:		the dump
- *
- * Return: 0 or -EPERM.
- */
+/* Runs before each dump. */
 int dstb_nl_dump_admin(struct netlink_callback *cb)
 {
 	BUILD_BUG_ON(sizeof(struct dstb_netlink_dump) > sizeof(cb->ctx));
 	return check_admin(cb->skb, cb->extack);
 }
 
-/**
- * dstb_netlink_check_name() - may this be a name?
- * @name:	the name
- * @what:	what it names, for the sentence
- * @size:	room for it, with the terminating zero
- * @attr:	where it comes from
- * @extack:	gets the sentence
- *
- * Return: 0 or a negative errno.
- */
+/* Checks a name from @attr. @what is the kind of object, for the message. @size counts the NUL. */
 int dstb_netlink_check_name(const char *name, const char *what, size_t size,
 			    const struct nlattr *attr, struct netlink_ext_ack *extack)
 {
@@ -88,16 +67,7 @@ int dstb_netlink_check_name(const char *name, const char *what, size_t size,
 	return 0;
 }
 
-/**
- * dstb_netlink_name() - get a name from an attribute, checked
- * @attr:	the attribute, or NULL
- * @what:	what it names, for the sentence
- * @buf:	where it goes
- * @size:	of @buf
- * @extack:	gets the sentence
- *
- * Return: 0 or a negative errno.
- */
+/* Copies a name from @attr to @buf, and checks it. A NULL @attr is reported as missing. */
 int dstb_netlink_name(const struct nlattr *attr, const char *what, char *buf, size_t size,
 		      struct netlink_ext_ack *extack)
 {
@@ -113,14 +83,6 @@ int dstb_netlink_name(const struct nlattr *attr, const char *what, char *buf, si
 	return dstb_netlink_check_name(buf, what, size, attr, extack);
 }
 
-/**
- * dstb_netlink_addr_get() - get an address from an attribute, checked
- * @nest:	the attribute
- * @addr:	where it goes
- * @extack:	gets the sentence
- *
- * Return: 0 or a negative errno.
- */
 int dstb_netlink_addr_get(const struct nlattr *nest, struct dstb_addr *addr,
 			  struct netlink_ext_ack *extack)
 {
@@ -154,14 +116,6 @@ int dstb_netlink_addr_get(const struct nlattr *nest, struct dstb_addr *addr,
 	return err;
 }
 
-/**
- * dstb_netlink_addr_put() - put an address into a message
- * @skb:	the message
- * @type:	the attribute that holds it
- * @addr:	the address
- *
- * Return: 0 or -EMSGSIZE.
- */
 int dstb_netlink_addr_put(struct sk_buff *skb, int type, const struct dstb_addr *addr)
 {
 	struct nlattr *nest = nla_nest_start(skb, type);
@@ -240,13 +194,6 @@ static int put_policy(const struct dstb_policy_info *info, void *arg)
 	return 0;
 }
 
-/**
- * dstb_nl_policy_get_dumpit() - show the registered policies
- * @skb:	gets the messages
- * @cb:		the dump
- *
- * Return: 0 when all was shown, else -EMSGSIZE.
- */
 int dstb_nl_policy_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	struct policy_dump dump = { .skb = skb, .cb = cb };
@@ -255,7 +202,7 @@ int dstb_nl_policy_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 }
 
 /**
- * dstb_netlink_init() - register the family, begin to send events
+ * dstb_netlink_init() - register the netlink family, and start to send events
  *
  * Return: 0 or a negative errno.
  */
@@ -265,7 +212,7 @@ int __init dstb_netlink_init(void)
 
 	if (err)
 		return err;
-	/* Last: from here on there are volumes and exports. */
+	/* This comes last, because commands can create volumes and exports from now on. */
 	err = genl_register_family(&dstb_nl_family);
 	if (err)
 		dstb_event_exit();
@@ -273,45 +220,33 @@ int __init dstb_netlink_init(void)
 }
 
 /**
- * dstb_netlink_exit() - the reverse: no handler runs, nothing has events any more
+ * dstb_netlink_exit() - unregister the netlink family, after all sources of events are gone
  */
 void dstb_netlink_exit(void)
 {
-	/* The last events are still the family's. */
+	/* Queued events need the family, so they are sent first. */
 	dstb_event_exit();
 	genl_unregister_family(&dstb_nl_family);
 }
 
-/* Asking for the family loads the module. */
+/* A lookup of the family loads the module. */
 MODULE_ALIAS_GENL_FAMILY(DST_FAMILY_NAME);
 
-/**
- * dstb_netlink_hold() - keep nodes and disk of a volume from being taken apart, for a moment
- * @vol:	the volume; stopping it waits for dstb_netlink_release()
- *
- * Return: false when it is being stopped already.
+/*
+ * Keeps the nodes and the disk of a volume alive: a stop waits for dstb_netlink_release(). Returns
+ * false if the volume is already being stopped.
  */
 bool dstb_netlink_hold(struct dstb_volume *vol)
 {
 	return percpu_ref_tryget_live(&vol->users);
 }
 
-/**
- * dstb_netlink_release() - the reverse of dstb_netlink_hold()
- * @vol:	the volume
- */
 void dstb_netlink_release(struct dstb_volume *vol)
 {
 	percpu_ref_put(&vol->users);
 }
 
-/**
- * dstb_netlink_get_volume() - a volume by its name, held
- * @info:	the request, parsed
- * @attr:	the name
- *
- * Return: the volume, for dstb_netlink_put_volume(), or an ERR_PTR.
- */
+/* Returns the volume that @attr names, referenced and held, or an ERR_PTR. */
 struct dstb_volume *dstb_netlink_get_volume(struct genl_info *info, const struct nlattr *attr)
 {
 	char name[DSTB_VOLUME_NAME_LEN];
@@ -334,10 +269,6 @@ struct dstb_volume *dstb_netlink_get_volume(struct genl_info *info, const struct
 	return vol;
 }
 
-/**
- * dstb_netlink_put_volume() - the reverse of dstb_netlink_get_volume()
- * @vol:	the volume
- */
 void dstb_netlink_put_volume(struct dstb_volume *vol)
 {
 	dstb_netlink_release(vol);

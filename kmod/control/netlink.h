@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The generic netlink family "dst" (docs/netlink/dst.yaml): what its handlers share.
+ * Helpers for the handlers of the generic netlink family "dst" (docs/netlink/dst.yaml).
  */
 #ifndef _DSTB_NETLINK_H
 #define _DSTB_NETLINK_H
@@ -14,21 +14,15 @@ struct dstb_addr;
 struct dstb_volume;
 struct dstb_volume_config;
 
-/**
- * struct dstb_netlink_dump - where a dump goes on, in cb->ctx
- * @object:	serial number of the last object that is done; of policies, how many are
- * @part:	how many parts (nodes, sessions) of @part_of are done
- * @part_of:	serial number of the object that comes next, if it is still there
- * @found:	the object that was asked for was there
- */
+/* The position at which a dump continues, in cb->ctx. The parts are nodes or sessions. */
 struct dstb_netlink_dump {
-	u64 object;
-	u64 part_of;
-	unsigned long part;
-	bool found;
+	u64 object; /* serial number of the last finished object; for policies, a count */
+	u64 part_of; /* serial number of the object in progress, which may be gone by now */
+	unsigned long part; /* number of finished parts of that object */
+	bool found; /* the object that the request names exists */
 };
 
-/* An object comes next: its parts are shown from where the dump stands, or from the first. */
+/* Selects the object to dump. It starts at its first part, unless the dump stopped inside it. */
 static inline void dstb_netlink_dump_next(struct dstb_netlink_dump *ctx, u64 serial)
 {
 	if (ctx->part_of != serial)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Netlink handlers about exports and their sessions.
+ * Netlink handlers for exports and their sessions.
  */
 #include <linux/netlink.h>
 #include <linux/slab.h>
@@ -105,13 +105,6 @@ static int parse_access(struct genl_info *info, struct dstb_access *access)
 	return 0;
 }
 
-/**
- * dstb_nl_export_add_doit() - offer a block device
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_export_add_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct dstb_export_config *cfg __free(kfree) = kzalloc(sizeof(*cfg), GFP_KERNEL);
@@ -139,37 +132,16 @@ static int change_export(struct genl_info *info,
 	       change(genl_info_net(info), name, info->extack);
 }
 
-/**
- * dstb_nl_export_remove_doit() - take an export back
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_export_remove_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return change_export(info, dstb_export_remove);
 }
 
-/**
- * dstb_nl_export_suspend_doit() - have everybody leave an export
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_export_suspend_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return change_export(info, dstb_export_suspend);
 }
 
-/**
- * dstb_nl_export_resume_doit() - let initiators in again
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_export_resume_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return change_export(info, dstb_export_resume);
@@ -230,13 +202,6 @@ static int put_export(struct sk_buff *skb, struct dstb_export *exp)
 	return 0;
 }
 
-/**
- * dstb_nl_export_get_doit() - show an export
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_export_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	const struct nlattr *attr = info->attrs[DST_A_EXPORT_NAME];
@@ -260,13 +225,6 @@ int dstb_nl_export_get_doit(struct sk_buff *skb, struct genl_info *info)
 	return dstb_netlink_reply_end(reply, info, err);
 }
 
-/**
- * dstb_nl_export_get_dumpit() - show the exports
- * @skb:	gets the messages
- * @cb:		the dump
- *
- * Return: 0 when all was shown, -EMSGSIZE when there is more, or another negative errno.
- */
 int dstb_nl_export_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
@@ -332,13 +290,6 @@ static int dump_session(struct dstb_session_info *session, void *arg)
 	return 0;
 }
 
-/**
- * dstb_nl_session_get_dumpit() - show the sessions of an export, or of all
- * @skb:	gets the messages
- * @cb:		the dump
- *
- * Return: 0 when all was shown, -EMSGSIZE when there is more, or another negative errno.
- */
 int dstb_nl_session_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	const struct nlattr *name = genl_info_dump(cb)->attrs[DST_A_EXPORT_NAME];

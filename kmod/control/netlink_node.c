@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Netlink handlers about the nodes of volumes, and how requests describe nodes.
+ * Netlink handlers for nodes, and the parser for the nodes in a request.
  */
 #include <linux/bits.h>
 #include <linux/netlink.h>
@@ -13,13 +13,13 @@
 #include "control/netlink.h"
 #include "volume/volume.h"
 
-/* What a request may say of a node. */
+/* Groups of node attributes that a command can allow. */
 #define PLACE (BIT(DST_A_NODE_PATH) | BIT(DST_A_NODE_ADDR) | BIT(DST_A_NODE_EXPORT))
 #define LAYOUT (BIT(DST_A_NODE_WEIGHT) | BIT(DST_A_NODE_ZONE) | BIT(DST_A_NODE_WITNESS))
 #define INDEX BIT(DST_A_NODE_INDEX)
 static_assert(DST_A_NODE_MAX < 32);
 
-/* Parses a node; attributes that are not among @allowed are refused. @index is for the sentence. */
+/* Parses a node, and refuses attributes outside @allowed. @index is for the error message. */
 static int parse_attrs(const struct nlattr *nest, u32 index, u32 allowed, struct nlattr **tb,
 		       struct netlink_ext_ack *extack)
 {
@@ -107,14 +107,7 @@ static int parse_node(const struct nlattr *nest, u32 allowed, struct dstb_volume
 	return 0;
 }
 
-/**
- * dstb_netlink_nodes() - get the nodes of a volume from a request, checked
- * @info:	the request, parsed
- * @assemble:	the rest is in their superblocks, and must not be given
- * @cfg:	gets them
- *
- * Return: 0 or a negative errno.
- */
+/* Parses all nodes of a request. An assembly may not give a layout: the superblocks have it. */
 int dstb_netlink_nodes(struct genl_info *info, bool assemble, struct dstb_volume_config *cfg)
 {
 	struct nlattr *attr;
@@ -139,7 +132,7 @@ int dstb_netlink_nodes(struct genl_info *info, bool assemble, struct dstb_volume
 	return 0;
 }
 
-/* ---- changing one ---- */
+/* ---- commands that change a node ---- */
 
 /* Parses the only node of a request into @tb. */
 static int parse_one(struct genl_info *info, u32 allowed, struct nlattr **tb)
@@ -157,8 +150,8 @@ static int parse_one(struct genl_info *info, u32 allowed, struct nlattr **tb)
 }
 
 /*
- * The volume and the node that a request is about; the volume for dstb_netlink_put_volume(). @cfg
- * is NULL where the node's index says it all.
+ * Finds the node that a request names. Returns its volume, for dstb_netlink_put_volume(), or an
+ * ERR_PTR. @cfg gets the location of a new disk; it is NULL if the command takes only an index.
  */
 static struct dstb_volume *get_node(struct genl_info *info, struct dstb_node_ref *ref,
 				    struct dstb_node_config *cfg)
@@ -193,25 +186,15 @@ static struct dstb_volume *get_node(struct genl_info *info, struct dstb_node_ref
 	return ERR_PTR(-ENOENT);
 }
 
-/**
- * struct node_job - a change of a node, in a worker: it may wait for a device that does not answer
- * @refs:	who has it: the worker, and who waits
- * @vol:	the volume, held
- * @ref:	the node
- * @change:	what to do
- * @cfg:	where its new medium is
- * @overwrite:	although that is not blank
- * @extack:	gets the sentence
- * @err:	how it went
- */
+/* A command for a node. It runs in a worker, because it may wait for a disk that hangs. */
 struct node_job {
-	refcount_t refs;
+	refcount_t refs; /* one for the worker, one for the waiting handler */
 	struct dstb_volume *vol;
 	struct dstb_node_ref ref;
 	int (*change)(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      struct netlink_ext_ack *extack);
-	struct dstb_node_config cfg;
-	bool overwrite;
+	struct dstb_node_config cfg; /* for a replace: the new disk */
+	bool overwrite; /* for a replace: accept a disk that is not blank */
 	struct netlink_ext_ack extack;
 	int err;
 };
@@ -235,7 +218,7 @@ static void job_fn(void *arg)
 	job_put(job);
 }
 
-/* @change: NULL for replace. Goes on when who asked for it is killed. */
+/* A NULL @change replaces the node. The job holds the volume, and outlives a killed caller. */
 static int run_job(struct genl_info *info,
 		   int (*change)(struct dstb_volume *vol, struct dstb_node_ref ref,
 				 struct netlink_ext_ack *extack))
@@ -259,7 +242,7 @@ static int run_job(struct genl_info *info,
 	}
 	refcount_set(&job->refs, 2);
 	job->change = change;
-	/* Other commands have not so many attributes. */
+	/* For the other commands, info->attrs is too short for this index. */
 	if (!change)
 		job->overwrite = nla_get_flag(info->attrs[DST_A_VOLUME_OVERWRITE]);
 	err = dstb_run_killable(genl_info_net(info), job_fn, job);
@@ -272,61 +255,26 @@ static int run_job(struct genl_info *info,
 	return err;
 }
 
-/**
- * dstb_nl_node_suspend_doit() - do without a node for a while
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_node_suspend_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return run_job(info, dstb_node_suspend);
 }
 
-/**
- * dstb_nl_node_resume_doit() - go on with a node that was suspended, or has failed
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_node_resume_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return run_job(info, dstb_node_resume);
 }
 
-/**
- * dstb_nl_node_resolve_doit() - throw away what a diverged node has, and resynchronize it
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_node_resolve_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return run_job(info, dstb_node_resolve);
 }
 
-/**
- * dstb_nl_node_replace_doit() - put another medium in the place of a node
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_node_replace_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return run_job(info, NULL);
 }
 
-/**
- * dstb_nl_node_remove_doit() - take a node from a volume
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_node_remove_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return run_job(info, dstb_node_remove);
@@ -345,13 +293,6 @@ static int put_added(struct sk_buff *skb, const struct dstb_volume *vol, u32 ind
 	return 0;
 }
 
-/**
- * dstb_nl_node_add_doit() - give a volume a node more
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_node_add_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct dstb_node_config *cfg __free(kfree) = kzalloc(sizeof(*cfg), GFP_KERNEL);
@@ -379,9 +320,9 @@ int dstb_nl_node_add_doit(struct sk_buff *skb, struct genl_info *info)
 	return err;
 }
 
-/* ---- showing them ---- */
+/* ---- the dump of nodes ---- */
 
-/* A node that was not given when the volume was assembled is nowhere. */
+/* A node that was not given to the assembly has neither a path nor an address. */
 static int put_place(struct sk_buff *skb, const struct dstb_node_config *cfg)
 {
 	if (cfg->path[0])
@@ -392,7 +333,7 @@ static int put_place(struct sk_buff *skb, const struct dstb_node_config *cfg)
 	       nla_put_string(skb, DST_A_NODE_EXPORT, cfg->export);
 }
 
-/* What may change at any time: node-replace changes the place, under the node's lock. */
+/* The lock also covers the location, which "node replace" changes. */
 static int put_state(struct sk_buff *skb, struct dstb_node *node)
 {
 	unsigned long flags;
@@ -483,13 +424,6 @@ static int put_nodes(struct sk_buff *skb, struct netlink_callback *cb, struct ds
 	return err;
 }
 
-/**
- * dstb_nl_node_get_dumpit() - show the nodes of a volume, or of all
- * @skb:	gets the messages
- * @cb:		the dump
- *
- * Return: 0 when all was shown, -EMSGSIZE when there is more, or another negative errno.
- */
 int dstb_nl_node_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	const struct nlattr *name = genl_info_dump(cb)->attrs[DST_A_VOLUME_NAME];

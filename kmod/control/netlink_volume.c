@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Netlink handlers about volumes, and where their sectors live. Their nodes: netlink_node.c.
+ * Netlink handlers for volumes, and for the lookup of their sectors.
  */
 #include <linux/blkdev.h>
 #include <linux/netlink.h>
@@ -61,7 +61,7 @@ static int parse_params(struct genl_info *info, struct dstb_volume_config *cfg)
 	return 0;
 }
 
-/* What a volume that is made and one that is assembled have in common. */
+/* Parses the attributes that "create" and "assemble" share. */
 static int parse_common(struct genl_info *info, bool assemble, struct dstb_volume_config *cfg)
 {
 	struct nlattr **attrs = info->attrs;
@@ -151,7 +151,6 @@ static int put_made(struct sk_buff *skb, struct dstb_volume *vol)
 	return err;
 }
 
-/* Makes a volume, one way or the other. */
 static int make_volume(struct genl_info *info, bool assemble)
 {
 	struct dstb_volume_config *cfg __free(kvfree) = kvzalloc(sizeof(*cfg), GFP_KERNEL);
@@ -175,37 +174,16 @@ static int make_volume(struct genl_info *info, bool assemble)
 	return err;
 }
 
-/**
- * dstb_nl_volume_create_doit() - make a volume
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_volume_create_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return make_volume(info, false);
 }
 
-/**
- * dstb_nl_volume_assemble_doit() - bring back a volume that its nodes describe
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_volume_assemble_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return make_volume(info, true);
 }
 
-/**
- * dstb_nl_volume_stop_doit() - stop a volume
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_volume_stop_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	bool force = nla_get_flag(info->attrs[DST_A_VOLUME_FORCE]);
@@ -244,49 +222,21 @@ static int change_volume(struct genl_info *info,
 	return err;
 }
 
-/**
- * dstb_nl_volume_suspend_doit() - let what is under way end and hold new I/O
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_volume_suspend_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return change_volume(info, dstb_volume_suspend);
 }
 
-/**
- * dstb_nl_volume_resume_doit() - go on after that
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_volume_resume_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return change_volume(info, dstb_volume_resume);
 }
 
-/**
- * dstb_nl_volume_resize_doit() - enlarge a volume to the size of its disks
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_volume_resize_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return change_volume(info, dstb_volume_resize);
 }
 
-/**
- * dstb_nl_volume_scrub_doit() - compare the copies of a volume, or end that
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_volume_scrub_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	bool repair = nla_get_flag(info->attrs[DST_A_VOLUME_REPAIR]);
@@ -349,7 +299,7 @@ static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 	u32 votes = 0, i;
 	u64 marked;
 
-	rcu_read_lock(); /* resize.c replaces the bitmaps */
+	rcu_read_lock(); /* volume/resize.c replaces the bitmaps */
 	for (i = 0; metadata && (node = dstb_nodes_at(&vol->set, i)); i++)
 		votes += READ_ONCE(node->up);
 	marked = wi->bits ? bitmap_weight(wi->bits, wi->nr_regions) : 0;
@@ -400,13 +350,6 @@ static int put_volume(struct sk_buff *skb, struct dstb_volume *vol)
 	return 0;
 }
 
-/**
- * dstb_nl_volume_get_doit() - show a volume
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_volume_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct dstb_volume *vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
@@ -438,13 +381,6 @@ static int dump_volume(struct sk_buff *skb, struct netlink_callback *cb, struct 
 	return err;
 }
 
-/**
- * dstb_nl_volume_get_dumpit() - show the volumes
- * @skb:	gets the messages
- * @cb:		the dump
- *
- * Return: 0 when all was shown, else -EMSGSIZE.
- */
 int dstb_nl_volume_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
@@ -461,7 +397,7 @@ int dstb_nl_volume_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 	return err;
 }
 
-/* Checks and completes what is asked: as much as there is when no length is given. */
+/* Parses and checks the range to look up. Without a length, it is as long as possible. */
 static int map_range(struct genl_info *info, const struct dstb_volume *vol, u64 *sector, u32 *nr)
 {
 	struct nlattr **attrs = info->attrs;
@@ -490,7 +426,7 @@ static int map_range(struct genl_info *info, const struct dstb_volume *vol, u64 
 	return 0;
 }
 
-/* The node may have gone since. */
+/* The node may have been removed since the policy answered. */
 static bool in_sync(const struct dstb_volume *vol, u32 index)
 {
 	const struct dstb_node *node;
@@ -536,13 +472,6 @@ static int map_reply(struct genl_info *info, const struct dstb_volume *vol, u64 
 	return dstb_netlink_reply_end(reply, info, put_map(reply, vol, sector, place));
 }
 
-/**
- * dstb_nl_map_get_doit() - say where sectors of a volume live
- * @skb:	the request
- * @info:	the request, parsed
- *
- * Return: 0 or a negative errno.
- */
 int dstb_nl_map_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct dstb_placement place;
