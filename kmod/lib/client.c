@@ -7,13 +7,13 @@
 #include "lib/client.h"
 
 /**
- * dstb_stacking_add() - a volume more
- * @chain:	the chain, of DST_WIRE_MAX_CHAIN
+ * dstb_stacking_add() - add a volume to a chain, unless the chain has it or is full
+ * @chain:	uuids of stacked volumes, with room for DST_WIRE_MAX_CHAIN
  * @len:	its length
  * @uuid:	of the volume
  *
  * Context: any.
- * Return: the length now.
+ * Return: the new length.
  */
 u32 dstb_stacking_add(u8 chain[][16], u32 len, const u8 *uuid)
 {
@@ -42,14 +42,14 @@ void dstb_stacking_note_hearsay(struct netlink_ext_ack *extack)
 }
 
 /**
- * dstb_stacking_loops() - would a device hold itself?
- * @bdev:	what is exported
- * @hello:	from the one that wants it; checked
- * @name:	gets the name of the volume that would
+ * dstb_stacking_loops() - check whether a volume would be stacked on itself
+ * @bdev:	the device that an initiator wants to use
+ * @hello:	the HELLO of that initiator, already validated
+ * @name:	gets the name of the volume, if there is a cycle
  * @size:	of @name
  *
  * Context: process.
- * Return: true if so.
+ * Return: true if @bdev is a volume in the chain of @hello.
  */
 bool dstb_stacking_loops(struct block_device *bdev, const struct dst_wire_hello *hello, char *name,
 			 size_t size)

@@ -16,13 +16,13 @@
  * struct dstb_client - the identity of a volume; the private_data of its disk
  * @name:	its name
  * @uuid:	its identity
- * @net:	the network namespace it was made in; stopped when that ends
+ * @net:	its network namespace; the volume stops when the namespace ends
  * @instance:	random, not 0: tells targets that the volume was started again
- * @depth:	volumes of this kernel that are stacked, with this one on top
+ * @depth:	height of the stack of local volumes that has this one on top
  * @level:	of its workqueues
  * @dead:	it was stopped by force, or fenced: requests and handshakes fail
  * @vain:	its assembly has written nothing yet, and may still be abandoned
- * @fill_stacking: names the volume in a HELLO, and those that are stacked on it. May sleep
+ * @fill_stacking: lists the volume, and the volumes stacked on it, in a HELLO. May sleep
  */
 struct dstb_client {
 	char name[DSTB_VOLUME_NAME_LEN];

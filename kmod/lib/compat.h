@@ -20,8 +20,8 @@
 #include <net/netlink.h>
 
 /*
- * Debian's kernels zero what is on the stack: not what is large, written before it is read, and
- * made for each request.
+ * Debian's kernels zero all stack variables. This exempts a large variable on the path of each
+ * request. The code must write it before it reads it.
  */
 #if __has_attribute(__uninitialized__)
 #define DSTB_UNINITIALIZED __attribute__((__uninitialized__))
@@ -45,17 +45,14 @@ typedef struct sockaddr_unsized dstb_sockaddr;
 typedef struct sockaddr dstb_sockaddr;
 #endif
 
-/* What a BLAKE2s digest is made in got another name in 6.19. */
+/* The BLAKE2s context was renamed in 6.19. */
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 19, 0)
 typedef struct blake2s_ctx dstb_blake2s;
 #else
 typedef struct blake2s_state dstb_blake2s;
 #endif
 
-/*
- * A separate limit for zeroes that unmap came with 6.17; where it is set it must equal the other
- * one.
- */
+/* 6.17 added a limit for zeroes that unmap. It must be 0 or equal max_write_zeroes_sectors. */
 static inline void dstb_limits_plain_zeroes(struct queue_limits *lim)
 {
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 17, 0)
@@ -63,14 +60,7 @@ static inline void dstb_limits_plain_zeroes(struct queue_limits *lim)
 #endif
 }
 
-/**
- * dstb_bio_split() - bio_split(), NULL on failure on every kernel
- * @bio:	to split
- * @sectors:	length of the front
- * @bs:		where the front comes from
- *
- * Return: the front, or NULL.
- */
+/* Like bio_split(), but returns NULL on failure. Newer kernels return an ERR_PTR. */
 static inline struct bio *dstb_bio_split(struct bio *bio, int sectors, struct bio_set *bs)
 {
 	struct bio *front = bio_split(bio, sectors, GFP_NOIO, bs);
@@ -79,10 +69,11 @@ static inline struct bio *dstb_bio_split(struct bio *bio, int sectors, struct bi
 }
 
 /**
- * dstb_paths_begin() - from here on, paths mean to a kernel thread what they mean to init
+ * dstb_paths_begin() - make a kernel thread look up paths from the root of init
  *
- * On 7.x it has an empty root folder. Others look from their own, as ever.
- * Return: for dstb_paths_end().
+ * On 7.x a kernel thread has an empty root directory. Other tasks keep their own root.
+ *
+ * Return: the argument for dstb_paths_end().
  */
 static inline struct fs_struct *dstb_paths_begin(void)
 {
@@ -94,8 +85,8 @@ static inline struct fs_struct *dstb_paths_begin(void)
 }
 
 /**
- * dstb_paths_end() - the reverse of dstb_paths_begin()
- * @own:	what it returned
+ * dstb_paths_end() - restore the root of the thread
+ * @own:	the result of dstb_paths_begin()
  */
 static inline void dstb_paths_end(struct fs_struct *own)
 {
@@ -106,11 +97,11 @@ static inline void dstb_paths_end(struct fs_struct *own)
 }
 
 /**
- * dstb_start_removing() - what start_removing_dentry() is since 6.19
- * @parent:	the folder; locked on success
- * @child:	what is to be removed from it
+ * dstb_start_removing() - start_removing_dentry(), also for kernels before 6.19
+ * @parent:	the directory; locked on success
+ * @child:	the entry to remove
  *
- * Return: @child with one more reference, or an ERR_PTR: it is there no more.
+ * Return: @child with one more reference, or an ERR_PTR if it is no longer in @parent.
  */
 static inline struct dentry *dstb_start_removing(struct dentry *parent, struct dentry *child)
 {
@@ -126,9 +117,9 @@ static inline struct dentry *dstb_start_removing(struct dentry *parent, struct d
 }
 
 /**
- * dstb_end_removing() - the reverse of dstb_start_removing()
- * @parent:	the folder
- * @child:	what it returned
+ * dstb_end_removing() - unlock the directory, and drop the reference on the entry
+ * @parent:	the directory
+ * @child:	the result of dstb_start_removing()
  */
 static inline void dstb_end_removing(struct dentry *parent, struct dentry *child)
 {

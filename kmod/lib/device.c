@@ -11,11 +11,11 @@
 
 static DEFINE_IDA(numbers);
 
-/* ---- the disks below it ---- */
+/* ---- links to the underlying disks ---- */
 
 /*
- * The block layer only links a disk that is open exclusively, which that of a shared export is not.
- * A missing link is no error: only programs like lsblk read it.
+ * The block layer links only disks that are open exclusively. The disk of a shared export is not. A
+ * missing link is no error: only programs like lsblk read it.
  */
 static void show_link(struct dstb_device *device, struct dstb_device_link *link)
 {
@@ -139,7 +139,7 @@ int dstb_device_close(struct dstb_device *device, bool force)
 	return err;
 }
 
-/* ---- life ---- */
+/* ---- setup and teardown ---- */
 
 /**
  * dstb_device_init() - prepare a device

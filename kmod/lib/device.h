@@ -35,7 +35,7 @@ struct dstb_device_link {
  * @links:	the local disks that the volume has open
  * @lock:	protects the following members
  * @openers:	how often the device and its partitions are open
- * @closed:	the volume is being stopped, so nobody can open the device
+ * @closed:	the volume is being stopped, so each new open fails
  * @net:	the network namespace that the openers keep alive, or NULL
  */
 struct dstb_device {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Events: to the multicast group "events" of the netlink family, in the network namespace of the
- * object. Whoever has one may hold locks or sit in an interrupt, so the message is made there and
- * sent by a worker, in order. A listener that is too slow loses some, and so do all when the
- * worker is or there is no memory: they are told so by their sockets (ENOBUFS).
+ * Sends events to the netlink multicast group "events", in the network namespace of the object.
+ *
+ * A caller may hold locks or run in an interrupt. So it only builds the message, and a worker sends
+ * the messages in order. A slow listener loses events. All listeners do if the queue is full or
+ * memory is short. Their sockets then report ENOBUFS.
  */
 #include <linux/skbuff.h>
 #include <linux/timekeeping.h>
@@ -16,21 +17,11 @@
 #include "lib/event.h"
 #include "uapi/dst_netlink.h"
 
-/**
- * struct event - what there is to tell
- * @kind:	enum dst_event_kind
- * @name:	of the object
- * @uuid:	of the volume, or NULL
- * @node:	index of the node, with DST_EVENT_KIND_NODE
- * @old:	state before; NULL for what is new
- * @new:	state now
- * @reason:	a sentence, or NULL
- */
 struct event {
-	u32 kind;
+	u32 kind; /* enum dst_event_kind */
 	const char *name;
-	const uuid_t *uuid;
-	u32 node;
+	const uuid_t *uuid; /* of the volume, or NULL */
+	u32 node; /* index of the node, for DST_EVENT_KIND_NODE */
 	const char *old;
 	const char *new;
 	const char *reason;
@@ -105,11 +96,11 @@ static void send_event(struct net *net, const struct event *event)
 }
 
 /**
- * dstb_event_volume() - tell that a volume changed its state
+ * dstb_event_volume() - report a new state of a volume
  * @client:	the volume
  * @old:	its state before, NULL for a new one
  * @new:	its state now
- * @reason:	a sentence, or NULL
+ * @reason:	text for the operator, or NULL
  *
  * Context: any.
  */
@@ -123,12 +114,12 @@ void dstb_event_volume(const struct dstb_client *client, const char *old, const 
 }
 
 /**
- * dstb_event_node() - tell that a node changed its state
+ * dstb_event_node() - report a new state of a node
  * @client:	its volume
  * @node:	its index
  * @old:	its state before, NULL for a new one
  * @new:	its state now
- * @reason:	a sentence, or NULL
+ * @reason:	text for the operator, or NULL
  *
  * Context: any.
  */
@@ -142,13 +133,13 @@ void dstb_event_node(const struct dstb_client *client, u32 node, const char *old
 }
 
 /**
- * dstb_event_policy() - tell that a policy came or went
+ * dstb_event_policy() - report that a policy was registered or detached
  * @name:	its name
  * @old:	its state before, NULL for a new one
  * @new:	its state now
- * @reason:	a sentence, or NULL
+ * @reason:	text for the operator, or NULL
  *
- * Policies are the whole machine's: every network namespace hears of them.
+ * Policies are global, so the event goes to every network namespace.
  *
  * Context: any.
  */
@@ -167,12 +158,12 @@ void dstb_event_policy(const char *name, const char *old, const char *new, const
 }
 
 /**
- * dstb_event_export() - tell that an export came or went
+ * dstb_event_export() - report a new state of an export
  * @net:	its network namespace
  * @name:	its name
  * @old:	its state before, NULL for a new one
  * @new:	its state now
- * @reason:	a sentence, or NULL
+ * @reason:	text for the operator, or NULL
  *
  * Context: any.
  */
@@ -186,12 +177,12 @@ void dstb_event_export(struct net *net, const char *name, const char *old, const
 }
 
 /**
- * dstb_event_session() - tell that an initiator came or went
+ * dstb_event_session() - report that a session of an export was opened, fenced or closed
  * @net:	network namespace of the export
  * @export:	name of the export
  * @old:	its state before, NULL for a new one
  * @new:	its state now
- * @reason:	a sentence that says who, or NULL
+ * @reason:	the name of the initiator's volume, or why the session ends; may be NULL
  *
  * Context: any.
  */
@@ -205,7 +196,7 @@ void dstb_event_session(struct net *net, const char *export, const char *old, co
 }
 
 /**
- * dstb_event_init() - begin to send events; before, they are dropped
+ * dstb_event_init() - start to send events. Earlier events are dropped
  * @to_family:	the netlink family
  * @to_group:	its multicast group for events
  *
@@ -221,7 +212,7 @@ int __init dstb_event_init(const struct genl_family *to_family, u32 to_group)
 }
 
 /**
- * dstb_event_exit() - send what is left; nothing has events any more
+ * dstb_event_exit() - send the queued events, after all sources of events are gone
  */
 void dstb_event_exit(void)
 {

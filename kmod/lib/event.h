@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Events: every change of state of every object, to the multicast group "events" of the netlink
- * family. Callable from any context.
+ * Events report each change of state to user space. Any context can send them.
  */
 #ifndef _DSTB_EVENT_H
 #define _DSTB_EVENT_H

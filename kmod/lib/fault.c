@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Fault points.
+ * The debugfs files of the fault points.
  */
 #include <linux/debugfs.h>
 #include <linux/delay.h>
@@ -10,7 +10,7 @@
 
 DEFINE_STATIC_KEY_FALSE(dstb_fault_used);
 
-/* What is to go wrong in all exports: reply_ms and digest_ms, no more. */
+/* The fault points of all exports. They use only reply_ms and digest_ms. */
 struct dstb_faults dstb_target_faults;
 
 bool dstb_fault_machines;
@@ -20,13 +20,7 @@ u64 dstb_rekey_bytes = 256ULL << 30;
 static struct dentry *faults_dir;
 static u32 first_region_ms; /* region_ms of volumes that are made from now on */
 
-/**
- * dstb_fault_wait_slow() - wait as a fault point says, or until it is cleared
- * @faults:	the volume's, or dstb_target_faults
- * @ms:		the fault point, one of them
- *
- * Context: process, may sleep.
- */
+/* Reads @ms again and again, so that a test can end the wait early. */
 void dstb_fault_wait_slow(struct dstb_faults *faults, const u32 *ms)
 {
 	unsigned long begin = jiffies;
@@ -49,7 +43,7 @@ static int holds_set(void *data, u64 value)
 {
 	struct dstb_faults *faults = data;
 
-	/* Once it was used, it stays: it is for tests. */
+	/* The key is never disabled again, because only tests get here. */
 	static_branch_enable(&dstb_fault_used);
 	WRITE_ONCE(faults->hold_legs, value);
 	faults->release(faults);
@@ -76,8 +70,8 @@ static int lose_set(void *data, u64 value)
 DEFINE_DEBUGFS_ATTRIBUTE(lose_fops, lose_get, lose_set, "%llu\n");
 
 /**
- * dstb_fault_module_init() - make the folder that volumes have theirs in
- * @root:	the module's folder of debugfs, which removes all of it at the end
+ * dstb_fault_module_init() - create the global fault points, and the folder for those of volumes
+ * @root:	the module's folder in debugfs. Its removal also removes these files
  */
 void dstb_fault_module_init(struct dentry *root)
 {
@@ -91,7 +85,7 @@ void dstb_fault_module_init(struct dentry *root)
 }
 
 /**
- * dstb_fault_add() - make a volume's folder
+ * dstb_fault_add() - create the folder with the fault points of a volume
  * @faults:	its fault points
  * @name:	of the folder
  * @release:	starts the legs that are no longer held
@@ -117,7 +111,7 @@ void dstb_fault_add(struct dstb_faults *faults, const char *name,
 }
 
 /**
- * dstb_fault_remove() - the reverse of dstb_fault_add(): nobody sets anything any more, or waits
+ * dstb_fault_remove() - remove the folder of a volume, and end all waits at its fault points
  * @faults:	of a volume that still has its nodes
  *
  * Context: process, may sleep.
@@ -126,7 +120,7 @@ void dstb_fault_remove(struct dstb_faults *faults)
 {
 	debugfs_remove(faults->dir);
 	faults->dir = NULL;
-	/* Nobody else can let go any more who waits in one. */
+	/* Without the files, a test can no longer end these waits. */
 	WRITE_ONCE(faults->intent_ms, 0);
 	WRITE_ONCE(faults->generation_before_ms, 0);
 	WRITE_ONCE(faults->generation_after_ms, 0);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Fault points: windows that matter held open, so that tests can look into them. A folder for each
- * volume, /sys/kernel/debug/dst/faults/VOLUME; all exports' are ../../target_*. All are off, and
- * cost nothing, until they are set. One that is set to 0 while somebody waits there lets go of him.
+ * Fault points let tests inject errors, and hold race windows open. They are off until a test sets
+ * them. A delay ends early when it is set to 0.
+ *
+ * Each volume has its own in /sys/kernel/debug/dst/faults/VOLUME. All exports share
+ * /sys/kernel/debug/dst/target_*.
  */
 #ifndef _DSTB_FAULT_H
 #define _DSTB_FAULT_H
@@ -15,20 +17,20 @@
 struct dentry;
 
 /**
- * struct dstb_faults - what is to go wrong in a volume; 0: nothing
- * @intent_ms:	wait so long after a region's bit is durable, before the data goes
- * @generation_before_ms: wait so long before a new generation is written
- * @generation_after_ms: wait so long after a new generation is written, before anybody goes by it
- * @super_sectors: only so many sectors of a superblock reach the medium (torn)
- * @lost_ms:	wait so long after a node is known to be lost, before its session ends
- * @region_ms:	wait so long after a region was copied, before it counts as such
- * @bye_ms:	wait so long after a target's good-bye has come in, before anybody goes by it;
- *		not over TCP, where it may come in where nobody may wait
- * @reply_ms:	of targets: wait so long while a reply with data is being sent
- * @digest_ms:	of targets: each digest takes so long
- * @hold_legs:	bit n: legs for node n are kept back until this is cleared
- * @lose_reply:	enum dst_wire_op: the next reply to such a command is lost; 0 again then
- * @waiting:	how many wait at one of the fault points now; read-only
+ * struct dstb_faults - the fault points of a volume, or of all exports; 0 means off
+ * @intent_ms:	delay after the bit of a region is durable, before the data is written
+ * @generation_before_ms: delay before a new record is written
+ * @generation_after_ms: delay after a new record is written, before it counts as committed
+ * @super_sectors: tears each write of a superblock after this many sectors
+ * @lost_ms:	delay after a node is found to be lost, before its session ends
+ * @region_ms:	delay after the resync has copied a region, before it counts as copied
+ * @bye_ms:	delay before a received BYE is handled. It does not apply to plain TCP, whose
+ *		receiver may not sleep
+ * @reply_ms:	at the target: delay while a reply with data is sent
+ * @digest_ms:	at the target: delay for each digest
+ * @hold_legs:	the legs for node n are held back while bit n is set
+ * @lose_reply:	enum dst_wire_op: the next reply to such a command is dropped, which resets this
+ * @waiting:	number of tasks that are in a delay now; read-only
  * @release:	called when @hold_legs has changed
  * @dir:	the folder
  */
@@ -64,7 +66,7 @@ DECLARE_STATIC_KEY_FALSE(dstb_fault_used);
 
 void dstb_fault_wait_slow(struct dstb_faults *faults, const u32 *ms);
 
-/* Waits as the fault point @ms of @faults says. Context: process, may sleep. */
+/* Sleeps for the delay @ms, which is a member of @faults. Context: process. */
 static inline void dstb_fault_wait(struct dstb_faults *faults, const u32 *ms)
 {
 	if (unlikely(READ_ONCE(*ms)))

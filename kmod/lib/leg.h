@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What a node is asked to do. Requests of the block device and metadata I/O both use this.
+ * Requests, and their legs: one for each node. I/O of the block device and metadata I/O use both.
  */
 #ifndef _DSTB_LEG_H
 #define _DSTB_LEG_H
@@ -11,17 +11,16 @@ struct dstb_leg;
 struct dstb_node;
 
 /**
- * struct dstb_request - what all legs of a request have in common
- * @end:	called once for each leg, in any context. BLK_STS_TRANSPORT: its node was not there,
- *		and may have done it or not
- * @bio:	the piece, the volume's until it is ended
- * @data:	what the legs move: @bio, or a copy where the write is acknowledged before all legs
- *		are done
+ * struct dstb_request - the state that all legs of a request share
+ * @end:	called once for each leg, in any context. BLK_STS_TRANSPORT means that the node was
+ *		unreachable, and may or may not have done the I/O
+ * @bio:	the submitted bio, or a split of it. The volume owns it until it ends it
+ * @data:	the data of the legs: @bio, or a copy if the write is acknowledged early
  * @op:		REQ_OP_* of the legs
  * @opf:	flags of the legs
  * @nr_sectors:	length
  * @region:	of the write-intent bitmap, in which it begins
- * @comings:	of the node set, before a read chose its node
+ * @comings:	the node set's count of nodes that became readable, before a read chose its node
  * @nr_legs:	copies of its data; 0 for a flush of all nodes
  * @internal:	it is the module's own I/O. Only then can the next three be set
  * @digest:	a read that asks for the digest of its data
@@ -48,13 +47,13 @@ struct dstb_request {
  * struct dstb_leg - one node's share of one request
  * @req:	the request
  * @node:	the node
- * @sector:	where in the node's data area
- * @started_ns:	when; 0 when nobody wants to know
- * @sync_gen:	its node's, when that had what is to be read
+ * @sector:	first sector on the disk of the node
+ * @started_ns:	start time; 0 if the latency is not measured
+ * @sync_gen:	for a read: sync.gen of the node when it was found to have the data
  * @state:	LEG_*
- * @patient:	it waits for its node when that is away
- * @bio:	local nodes: what the device gets
- * @wait:	remote nodes: in the queue for a free command
+ * @patient:	the leg waits if its node is not ready, instead of failing
+ * @bio:	local nodes: the bio for the disk
+ * @wait:	in a list of legs that wait for their node, or for a free command
  */
 struct dstb_leg {
 	struct dstb_request *req;

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
-/* Messages of errors for whoever gave a command. */
+/*
+ * Error messages for the sender of a netlink command.
+ */
 #ifndef _DSTB_MESSAGE_H
 #define _DSTB_MESSAGE_H
 
@@ -7,7 +9,7 @@
 
 struct netlink_ext_ack;
 
-#define DSTB_REASON_LEN	256	/* a sentence for people, with the terminating zero */
+#define DSTB_REASON_LEN	256	/* room for the reason of a state, with its NUL */
 #define DSTB_MSG_LEN	256	/* room for a message, with its NUL */
 
 __printf(2, 3)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What a name may be made of, whether it comes from the operator, a policy, a peer or a medium.
- * Needs nothing of the kernel: the codecs are built for userspace, too.
+ * The rules for names, whether they come from the operator, a policy, a peer or a disk. This file
+ * is also compiled in user space.
  */
 #ifndef _DSTB_NAME_H
 #define _DSTB_NAME_H
@@ -17,13 +17,13 @@ static inline bool dstb_name_char(char c)
 }
 
 /**
- * dstb_name_len() - how long a name is
- * @s:		the name; may come from anywhere
- * @size:	room for it, with the terminating zero
+ * dstb_name_len() - validate a name, and return its length
+ * @s:		the name; untrusted
+ * @size:	size of its buffer, including the NUL
  *
  * Context: any.
- * Return: its length in bytes, or 0 when it is none: empty, not terminated, or of other
- * characters than [A-Za-z0-9_.-].
+ * Return: the length in bytes. 0 if the name is empty, is not terminated, or has a character
+ * outside [A-Za-z0-9_.-].
  */
 static inline size_t dstb_name_len(const char *s, size_t size)
 {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The table of writes under way. Interval trees after lib/interval_tree.c, one for each bucket of
- * zones.
+ * Each zone hashes to a bucket. Each bucket has an interval tree of the locked ranges.
  */
 #include <linux/interval_tree_generic.h>
 #include <linux/hash.h>
@@ -34,15 +33,15 @@ void dstb_range_lock_init(struct dstb_range_lock *table)
 }
 
 /**
- * dstb_range_lock_begin() - enter a request
+ * dstb_range_lock_begin() - lock a range, or queue the request behind one that overlaps
  * @table:	the table
  * @entry:	the request's entry
  * @sector:	first sector
  * @nr_sectors:	length; the range lies in one zone
  *
  * Context: any.
- * Return: true: go on. False: it waits for one that overlaps, and goes on when
- * dstb_range_lock_end() of that resumes it; it is then to call this again.
+ * Return: true if the range is locked. Otherwise dstb_range_lock_end() of the other request resumes
+ * this one, which must then call this function again.
  */
 bool dstb_range_lock_begin(struct dstb_range_lock *table, struct dstb_range_lock_entry *entry,
 			   u64 sector, u32 nr_sectors)
@@ -65,11 +64,11 @@ bool dstb_range_lock_begin(struct dstb_range_lock *table, struct dstb_range_lock
 }
 
 /**
- * dstb_range_lock_end() - a request is over on all its legs
+ * dstb_range_lock_end() - unlock a range, after all legs of its request have ended
  * @table:	the table
  * @entry:	the request's entry
- * @resume:	called for each that waited for it, oldest first, without a lock; must not run it on
- *		the spot where the caller's context forbids that
+ * @resume:	called for each waiter, oldest first, without the lock. It runs in the caller's
+ *		context, so it may have to defer the request to a worker
  *
  * Context: any.
  */
@@ -90,7 +89,7 @@ void dstb_range_lock_end(struct dstb_range_lock *table, struct dstb_range_lock_e
 }
 
 /**
- * dstb_range_lock_for_each() - look at the requests under way that overlap a range
+ * dstb_range_lock_for_each() - call a function for each locked range that overlaps a range
  * @table:	the table
  * @sector:	first sector
  * @nr_sectors:	length; the range lies in one zone

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Writes of several copies that overlap are serialised: two of them in flight together would have
- * no order on one leg and another on the next. A table of the writes under way, by zone; nobody
- * waits unless two really overlap.
+ * Serialises overlapping writes that have several copies. If two were in flight together, the
+ * copies could apply them in different orders. A write waits only if it really overlaps another.
  */
 #ifndef _DSTB_RANGE_LOCK_H
 #define _DSTB_RANGE_LOCK_H
@@ -36,21 +35,14 @@ struct dstb_range_lock_entry {
 	struct list_head wait;
 };
 
-/**
- * struct dstb_range_lock_bucket - the requests of some zones
- * @lock:	irq-safe
- * @tree:	interval tree of the requests under way
- */
+/* The locked ranges of all zones with the same hash. */
 struct dstb_range_lock_bucket {
-	/* protects the tree, and @waiters and @wait of all that is in it or waits for it */
+	/* irq-safe; protects the tree, and @waiters and @wait of its entries and their waiters */
 	spinlock_t lock;
 	struct rb_root_cached tree;
 };
 
-/**
- * struct dstb_range_lock - the table of a volume
- * @buckets:	by the hash of the zone
- */
+/* The table of a volume. */
 struct dstb_range_lock {
 	struct dstb_range_lock_bucket buckets[DSTB_RANGE_LOCK_BUCKETS];
 };
@@ -60,7 +52,6 @@ bool dstb_range_lock_begin(struct dstb_range_lock *table, struct dstb_range_lock
 			   u64 sector, u32 nr_sectors);
 void dstb_range_lock_end(struct dstb_range_lock *table, struct dstb_range_lock_entry *entry,
 			 void (*resume)(struct dstb_range_lock_entry *waiter));
-/* Calls @fn for each entry that overlaps, under the bucket's lock, until it returns true. */
 bool dstb_range_lock_for_each(struct dstb_range_lock *table, u64 sector, u32 nr_sectors,
 			      bool (*fn)(struct dstb_range_lock_entry *entry, void *arg),
 			      void *arg);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The one place where the tracepoints are made.
+ * Instantiates the tracepoints.
  */
 #include <linux/types.h>
 

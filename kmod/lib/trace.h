@@ -63,7 +63,7 @@ TRACE_EVENT(dstb_leg_end,
 		      __entry->node, __entry->op, __entry->sector, __entry->nr_sectors,
 		      __entry->status));
 
-/* at the target; op and status are the wire's */
+/* At the target. op and status are values of the wire protocol. */
 TRACE_EVENT(dstb_cmd_done, TP_PROTO(u32 op, u32 tag, u64 sector, u32 length, u32 status),
 	    TP_ARGS(op, tag, sector, length, status),
 	    TP_STRUCT__entry(__field(u64, sector) __field(u32, op) __field(u32, tag)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * What wire.c needs of the kernel, for userspace.
+ * Kernel types and helpers for the files that are also compiled in user space.
  */
 #ifndef _DSTB_WIRE_USER_H
 #define _DSTB_WIRE_USER_H

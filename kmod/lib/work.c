@@ -227,24 +227,14 @@ struct workqueue_struct *dstb_wq;
 struct workqueue_struct *dstb_watch_wq;
 struct workqueue_struct *dstb_digest_wq;
 struct workqueue_struct *dstb_queue_wq;
-/* What the operator may wait for. Waits for anything, so nothing that reclaim needs. */
+/* For dstb_run_killable(). Its work may wait for anything, so reclaim must not depend on it. */
 static struct workqueue_struct *run_wq;
 
-/* ---- what the operator waits for, unless killed ---- */
-
-/**
- * struct run - something that may take as long as a device does
- * @work:	does it
- * @done:	it is over
- * @refs:	of the work, and of who waits
- * @net:	stays for as long as it takes
- * @fn:		what
- * @arg:	for @fn
- */
+/* One call of dstb_run_killable(). */
 struct run {
 	struct work_struct work;
 	struct completion done;
-	refcount_t refs;
+	refcount_t refs; /* one for the worker, one for the waiting caller */
 	struct net *net;
 	void (*fn)(void *arg);
 	void *arg;
@@ -261,7 +251,7 @@ static void run_work_fn(struct work_struct *work)
 	struct run *run = container_of(work, struct run, work);
 
 	run->fn(run->arg);
-	/* Devices that a worker closes are closed later: whoever waits may want them. */
+	/* fput() in a worker is deferred. The caller may want to reopen a closed disk at once. */
 	flush_delayed_fput();
 	put_net(run->net);
 	complete(&run->done);
@@ -269,16 +259,16 @@ static void run_work_fn(struct work_struct *work)
 }
 
 /**
- * dstb_run_killable() - do something that may take long, and wait for it unless killed
- * @net:	network namespace, which does not end meanwhile
- * @fn:		what to do; goes on when the caller is killed
+ * dstb_run_killable() - run a function in a worker, and wait for it unless the caller is killed
+ * @net:	a network namespace to keep alive meanwhile
+ * @fn:		the function; it continues if the caller is killed
  * @arg:	for @fn
  *
- * Handlers of generic netlink are called with a lock that everybody needs who registers a family: a
- * process that waits there for a device that hangs must be one that can be killed.
+ * Generic netlink calls its handlers with a lock that each registration of a family needs. So a
+ * handler that waits for a hung disk must be killable. Without memory, the caller runs @fn itself.
  *
  * Context: process, may sleep.
- * Return: 0, or -EINTR when it goes on without us.
+ * Return: 0, or -EINTR if the caller was killed and @fn may still run.
  */
 int dstb_run_killable(struct net *net, void (*fn)(void *arg), void *arg)
 {

@@ -70,21 +70,21 @@ struct dstb_meta_work {
 struct net;
 
 /*
- * Slow work of the target: accepting, handshakes, closing. Unbound; WQ_MEM_RECLAIM: the way out of
- * trouble needs no memory.
+ * Slow work, mostly of the target: accepting, handshakes and closing. It has WQ_MEM_RECLAIM,
+ * because recovery must work without free memory.
  */
 extern struct workqueue_struct *dstb_wq;
 
 /*
- * What ends I/O that others may wait for, and never waits for I/O itself: watching, failing. Apart
- * from dstb_wq, where closing a target's connection waits for a device that may be a volume.
+ * Timeouts and the handling of failures. This work ends stuck I/O, so it must never wait for I/O.
+ * It can't use dstb_wq, where closing a connection waits for a disk that may be a volume.
  */
 extern struct workqueue_struct *dstb_watch_wq;
 
 /*
- * Digests of the target. They take the CPU for long and wait for nothing; apart from what
- * has replies to send, and as many at a time as there are CPUs. WQ_MEM_RECLAIM: who writes to a
- * region waits for its resync.
+ * Computes the digests of the target, at most as many at a time as there are CPUs. They use much
+ * CPU time, and must not delay replies. It has WQ_MEM_RECLAIM, because a write to a region waits
+ * for the resync of that region.
  */
 extern struct workqueue_struct *dstb_digest_wq;
 
