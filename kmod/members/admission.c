@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Admission: the disk of a node that has reconnected is inspected. Then its link comes up, or it is
- * rejected.
+ * Admission inspects the disk of a node that has reconnected. Then it brings the link of the node
+ * up, or rejects the node.
  *
- * This runs in the node's own worker, which holds the node's link. Only the last step runs on the
+ * This runs in the node's reconnect work, with node->link.lock. Only the last step runs on the
  * meta_wq, so a disk that hangs here does not delay requests.
  */
 #include <linux/slab.h>
@@ -12,18 +12,12 @@
 
 #define BUSY_MS	500	/* until a node that had to wait for a commit tries again */
 
-/**
- * struct admission - arguments for the meta_wq
- * @node:	the node
- * @label:	what its disk says; NULL if its data does not count
- * @sequence:	of its superblock
- * @discard:	gets the answer of the policy
- */
+/* Arguments for the steps that run on the meta_wq. */
 struct admission {
 	struct dstb_node *node;
-	const struct dstb_label *label;
-	u64 sequence;
-	bool discard;
+	const struct dstb_label *label; /* from its superblock; NULL if its data does not count */
+	u64 sequence; /* of its superblock */
+	bool discard; /* result of arbitrate() */
 };
 
 __printf(3, 4)
@@ -89,7 +83,7 @@ static void link_up(void *arg)
 	}
 }
 
-/* Returns true if the node is connected as a writer, and its writes end. Else it is tried again. */
+/* Returns true if the node is open as a writer and answers a write. Otherwise plans a retry. */
 static bool is_writable(struct dstb_node *node)
 {
 	int err;
@@ -100,7 +94,7 @@ static bool is_writable(struct dstb_node *node)
 		dstb_member_reconnect(node);
 		return false;
 	}
-	/* An error of the disk is an answer. The last copy may have to go on in spite of it. */
+	/* An I/O error counts as an answer, because the last copy stays in use despite errors. */
 	err = dstb_super_try(node);
 	if (err != -ENOLINK && err != -ENOMEM)
 		return true;
@@ -114,7 +108,7 @@ static bool is_writable(struct dstb_node *node)
  * dstb_admit_added() - bring up a node that has just got a new id
  * @node:	the node, open; its disk has no superblock
  *
- * Context: the volume's meta_wq; the caller has the node's link.
+ * Context: the volume's meta_wq, on behalf of a task that holds node->link.lock.
  */
 void dstb_admit_added(struct dstb_node *node)
 {
@@ -154,7 +148,7 @@ static void replace_disk(void *arg)
  * dstb_admit_new_disk() - accept a disk without a superblock in the place of a node's old disk
  * @node:	the node, given up and open
  *
- * Context: process, with the node's link; sleeps.
+ * Context: process, with node->link.lock; sleeps.
  */
 void dstb_admit_new_disk(struct dstb_node *node)
 {
@@ -276,12 +270,7 @@ static void admit_valid(struct dstb_node *node, struct dstb_super *theirs)
 		admit_member(node, theirs);
 }
 
-/**
- * dstb_admit() - inspect the disk of a node, and accept or reject it
- * @node:	the node, open; its link is down
- *
- * Context: process, with the node's link; sleeps.
- */
+/* Inspects the disk of an open node whose link is down, and accepts or rejects it. Sleeps. */
 void dstb_admit(struct dstb_node *node)
 {
 	struct dstb_super *theirs __free(kvfree) = kvzalloc(sizeof(*theirs), GFP_KERNEL);

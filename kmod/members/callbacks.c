@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Recovery as a policy wants it: makes the questions out of what is known of the volume and its
- * nodes, and goes by the answers as far as no acknowledged data is given up.
+ * Calls the policy's callbacks for failures. DST follows an answer only as far as it loses no
+ * acknowledged data.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -23,12 +23,11 @@ static_assert(DSTB_NODE_SYNCING == (u32)DST_NODE_STATE_SYNCING);
 static_assert(DSTB_NODE_REJECTED == (u32)DST_NODE_STATE_REJECTED);
 
 /**
- * dstb_recovery_view() - a node as the callbacks of recovery see it
+ * dstb_recovery_view() - describe a node for the policy's callbacks for failures
  * @node:	the node
- * @view:	where to
+ * @view:	gets the description
  *
- * Counts the regions that it lacks: up to half a MiB of bits.
- * Context: any.
+ * Context: any. Scans up to 512 KiB of bitmap, to count the regions that the node lacks.
  */
 void dstb_recovery_view(struct dstb_node *node, struct dstb_node_view *view)
 {
@@ -44,10 +43,11 @@ void dstb_recovery_view(struct dstb_node *node, struct dstb_node_view *view)
 }
 
 /**
- * dstb_recovery_policy_back() - a policy of the volume's name has come back
+ * dstb_recovery_policy_back() - resume the callbacks after the policy was loaded again
  * @members:	the membership of the volume
  *
- * What was decided meanwhile, was by the defaults: it is asked now.
+ * The default rule has decided about the quorum meanwhile, so the policy is asked now.
+ *
  * Context: process.
  */
 void dstb_recovery_policy_back(struct dstb_members *members)
@@ -57,14 +57,9 @@ void dstb_recovery_policy_back(struct dstb_members *members)
 	dstb_recovery_start(members);
 }
 
-/**
- * dstb_recovery_quorum() - ask the policy whether some votes are enough
- * @members:	the membership of the volume
- * @votes:	nodes that are up
- *
- * The recovery core must agree, too. So a policy can only be stricter than the default.
- * Context: the volume's meta_wq, or while the volume is made.
- * Return: false if the policy objects.
+/*
+ * Returns false if the policy finds @votes too few. The recovery core must agree too, so a policy
+ * can only be stricter than the default. Runs in the context of dstb_commit().
  */
 bool dstb_recovery_quorum(struct dstb_members *members, u32 votes)
 {
@@ -80,7 +75,7 @@ bool dstb_recovery_quorum(struct dstb_members *members, u32 votes)
 	return votes && dstb_ask_quorum(&set->map, &question);
 }
 
-/* A node that is just being added, or has been removed, has no place that could be asked about. */
+/* A node that is being added, or was removed, has no index that the policy knows. */
 static bool is_listed(const struct dstb_node *node)
 {
 	const struct dstb_node_set *set = node->set;
@@ -89,14 +84,9 @@ static bool is_listed(const struct dstb_node *node)
 	return node->index < set->nr_nodes && set->nodes[node->index] == node;
 }
 
-/**
- * dstb_recovery_hold() - how long is a lost node waited for?
- * @node:	the node
- * @event:	its time begins, or is over
- * @ms:		by the default; gets how long
- *
- * Context: process, the node's grace_work; may sleep, but for no I/O.
- * Return: whether the policy has said so; else @ms is what it was.
+/*
+ * Asks the policy how long to wait for a lost node. Returns true if its answer has replaced the
+ * default in @ms. Runs in the node's grace work, so it may sleep, but must not wait for I/O.
  */
 bool dstb_recovery_hold(struct dstb_node *node, enum dstb_node_event_kind event, u32 *ms)
 {
@@ -108,7 +98,7 @@ bool dstb_recovery_hold(struct dstb_node *node, enum dstb_node_event_kind event,
 	};
 	bool answered = false;
 
-	/* The layout and the nodes' indexes stay what they are. */
+	/* The lock keeps the layout and the indexes of the nodes stable. */
 	mutex_lock(&set->nodes_lock);
 	if (is_listed(node)) {
 		question.node = node->index;
@@ -121,13 +111,10 @@ bool dstb_recovery_hold(struct dstb_node *node, enum dstb_node_event_kind event,
 	return answered;
 }
 
-/**
- * dstb_recovery_dropped() - a node is out of service by an error: is it to be tried again?
- * @node:	the node
- *
- * What it missed is recorded, or will be before that is acknowledged; it comes back as one that was
- * away does. The operator's word stands above the policy's.
- * Context: the volume's meta_wq.
+/*
+ * Asks the policy whether to retry a failed node, unless the operator has suspended it. A retry is
+ * safe: a write that misses the node waits for a commit, so the node returns as an outdated one.
+ * Runs on the meta_wq.
  */
 void dstb_recovery_dropped(struct dstb_node *node)
 {
@@ -139,14 +126,9 @@ void dstb_recovery_dropped(struct dstb_node *node)
 		dstb_member_retry(node, question.retry_ms);
 }
 
-/**
- * dstb_recovery_arbitrate() - a node has diverged: is what it has to be thrown away?
- * @node:	the node
- * @theirs:	sequence number of its medium's generation
- *
- * The caller has seen that the volume runs with a quorum of its own.
- * Context: the volume's meta_wq.
- * Return: whether it is, by the policy's word; else nobody wins.
+/*
+ * Returns true if the policy discards the data of a diverged node, whose generation has the index
+ * @theirs. The caller has checked that the quorum is not forced. Runs on the meta_wq.
  */
 bool dstb_recovery_arbitrate(struct dstb_node *node, u64 theirs)
 {
@@ -177,7 +159,7 @@ static void tick_work_fn(struct work_struct *work)
 	bool goes_on;
 
 	export_uuid(tick.uuid, &members->set->client.uuid);
-	/* The layout and the nodes stay what they are. */
+	/* The lock keeps the layout and the table of nodes stable. */
 	mutex_lock(&members->set->nodes_lock);
 	tick.nr_nodes = members->set->nr_nodes;
 	goes_on = dstb_call_tick(&members->set->map, &tick);
@@ -189,7 +171,7 @@ static void tick_work_fn(struct work_struct *work)
 }
 
 /**
- * dstb_recovery_init() - prepare a volume
+ * dstb_recovery_init() - prepare the work that calls the policy's tick()
  * @members:	the membership of the volume, being made
  *
  * Context: any.
@@ -200,11 +182,12 @@ void dstb_recovery_init(struct dstb_members *members)
 }
 
 /**
- * dstb_recovery_start() - the policy's ticks begin, if it has any
+ * dstb_recovery_start() - call the policy's tick() every second, if it has one
  * @members:	the membership of the volume
  *
- * When it is made, and when a policy of its policy's name has come back; a tick that finds none is
- * the last one. Before the volume is made, and when it is being taken apart, nothing happens.
+ * The ticks end when the policy is unloaded. This function does nothing before the volume has
+ * started, or after dstb_recovery_stop().
+ *
  * Context: process.
  */
 void dstb_recovery_start(struct dstb_members *members)
@@ -214,10 +197,10 @@ void dstb_recovery_start(struct dstb_members *members)
 }
 
 /**
- * dstb_recovery_stop() - there are no ticks any more
- * @members:	the membership of the volume, being taken apart; dstb_recovery_init() was called
+ * dstb_recovery_stop() - end the ticks for good, before the mapping and the nodes are freed
+ * @members:	the membership of the volume, after dstb_recovery_init()
  *
- * Before its mapping and its nodes go. Context: process, may sleep.
+ * Context: process, may sleep.
  */
 void dstb_recovery_stop(struct dstb_members *members)
 {

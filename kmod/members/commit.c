@@ -5,7 +5,7 @@
  */
 #include "members/members.h"
 
-#define RETRY	HZ	/* after a record that no quorum took */
+#define RETRY	HZ	/* delay after a failed write, or without a quorum */
 
 static u32 count_votes(const struct dstb_node_set *set)
 {
@@ -32,7 +32,7 @@ static void propose(struct dstb_members *members)
 	spin_lock_irq(&set->lock);
 	spin_lock(&members->path->lock);
 	members->path->early.hold = dstb_core_sync_changed(set->core);
-	/* A volume that ends gives up its nodes one by one. They have missed nothing. */
+	/* A dead volume gives up its nodes one by one. They missed nothing, so don't record it. */
 	if (!set->client.dead && !(members->path->early.hold && members->path->early.nr_sending))
 		dstb_core_propose(set->core);
 	spin_unlock(&members->path->lock);
@@ -175,10 +175,6 @@ bool dstb_commit(struct dstb_members *members)
 	return set->core->phase == DSTB_COMMITTED;
 }
 
-/**
- * dstb_commit_work_fn() - a volume's commit_work
- * @arg:	its struct dstb_members
- */
 void dstb_commit_work_fn(void *arg)
 {
 	struct dstb_members *members = arg;
@@ -197,7 +193,7 @@ void dstb_commit_work_fn(void *arg)
  * dstb_commit_check_votes() - check that enough nodes are there to change the table
  * @set:	the nodes of the volume
  * @leaving:	the node to remove or replace; NULL to add one
- * @extack:	gets the sentence
+ * @extack:	gets the error message; may be NULL
  *
  * Context: process.
  * Return: 0 or -EAGAIN.
@@ -219,10 +215,10 @@ int dstb_commit_check_votes(struct dstb_node_set *set, const struct dstb_node *l
 }
 
 /**
- * dstb_commit_before_change() - commit all news, so that the table may change
+ * dstb_commit_before_change() - commit all pending changes, so that the table may change
  * @members:	the membership of the volume
  * @leaving:	the node to remove or replace, given up; NULL to add one
- * @extack:	gets the sentence
+ * @extack:	gets the error message
  *
  * Context: the volume's meta_wq.
  * Return: 0, -EAGAIN or -EBUSY.
@@ -275,7 +271,7 @@ static int check_started(struct dstb_members *members, struct netlink_ext_ack *e
 /**
  * dstb_member_first_commit() - claim the volume, and bring its nodes into service
  * @members:	the membership of the volume; its recovery core is started
- * @extack:	gets the sentence
+ * @extack:	gets the error message
  *
  * Context: process, while the volume is made. Sleeps for a lease if a copy is missing.
  * Return: 0, -EAGAIN if the policy sees no quorum, or -EIO.
@@ -291,7 +287,7 @@ int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ac
 		return -EAGAIN;
 	}
 	set->client.vain = false;
-	/* The promise and the record may each meet a bad place twice: super.c. */
+	/* The promise and the record may each fail twice at a bad sector: finish() in super.c. */
 	for (tries = 0; tries < 6 && !dstb_commit(members); tries++) {
 		if (set->core->phase != DSTB_CLAIMED || !set->core->old_lease)
 			continue;
@@ -301,12 +297,7 @@ int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ac
 	return check_started(members, extack);
 }
 
-/**
- * dstb_commit_clean() - commit that the volume was stopped, and that its copies are equal
- * @members:	the membership of the volume, stopped
- *
- * Context: process, may sleep.
- */
+/* Records a clean stop, if the copies of the stopped volume are equal. Sleeps. */
 void dstb_commit_clean(struct dstb_members *members)
 {
 	bool clean;

@@ -34,7 +34,7 @@ void dstb_join_failed(struct dstb_node *node, int err)
 	}
 }
 
-/* A node that begins to sync lacks all regions, until begin_resync() knows better. */
+/* A node that begins to sync lacks all regions, until begin_resync() has the exact set. */
 static int prepare_lacks(struct dstb_node *node)
 {
 	u32 nr = dstb_members_of(node->set)->wi->nr_regions;
@@ -47,13 +47,13 @@ static int prepare_lacks(struct dstb_node *node)
 	return 0;
 }
 
-/* The node lacks what our bitmap says, and what it had under way by its own bitmap. */
+/* The node lacks the regions in the volume's bitmap, and those in its own bitmap. */
 static int begin_resync(struct dstb_node *node, bool full)
 {
 	struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
 	int err = 0;
 
-	/* A write that passes the node by has set its bit before: pairs with write_legs(). */
+	/* A write that skips the node has set its bit before: pairs with write_legs(). */
 	smp_mb();
 	if (full)
 		dstb_bitmap_fill(wi);
@@ -94,7 +94,7 @@ static enum dstb_join decide(struct dstb_node *node)
 	return how;
 }
 
-/* The state changes under the lock, so whoever gives the node up afterwards has the last word. */
+/* The state changes under set->lock, so it can't overwrite the state of a later give-up. */
 static int make_ready(struct dstb_node *node, enum dstb_join how)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
@@ -119,13 +119,7 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
 	return ok ? 0 : -ENOLINK;
 }
 
-/**
- * dstb_join() - bring a node into service, if the recovery core allows it now
- * @node:	any node of the volume
- *
- * Context: the volume's meta_wq, or while the volume is made.
- * Return: true if the state of the node has changed.
- */
+/* Brings a node into service if the recovery core allows it. Returns true if the node changed. */
 bool dstb_join(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
@@ -149,7 +143,7 @@ bool dstb_join(struct dstb_node *node)
 		err = make_ready(node, how);
 	if (err) {
 		dstb_node_not_ready(node);
-		/* Requests have not waited for it before. */
+		/* The node was outdated before, so requests must not begin to wait for it. */
 		if (how != DSTB_JOIN_KEEP)
 			dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT);
 		dstb_join_failed(node, err);
@@ -162,23 +156,18 @@ bool dstb_join(struct dstb_node *node)
 	return true;
 }
 
-/**
- * dstb_member_synced() - a node lacks nothing any more
- * @node:	the node, syncing
- *
- * Context: the worker of the resync.
- */
+/* Marks a syncing node as in sync. The resync worker calls this after the last region. */
 void dstb_member_synced(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
 	bool ok;
 
 	spin_lock_irq(&members->set->lock);
-	/* It may have been lost meanwhile, and begun anew. */
+	/* The node may have been lost meanwhile, and have begun another resync. */
 	ok = bitmap_empty(node->sync.lacks, members->wi->nr_regions) &&
 	     dstb_core_synced(members->set->core, node->index);
 	if (ok) {
-		/* What it had before it has got anew, and flushed. */
+		/* The resync has rewritten and flushed all data that an earlier cache held. */
 		WRITE_ONCE(node->disk.had_cache, node->disk.volatile_cache);
 		dstb_nodes_publish(members->set);
 		dstb_node_set_state(node, DST_NODE_STATE_IN_SYNC, "");

@@ -1,17 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Takes nodes out of service, and plans their next connection.
+ * Fences a volume, and plans the next connection of a node. Both work in any context.
  */
 #include "members/members.h"
 
-/**
- * dstb_member_fence() - another initiator has what is ours
- * @members:	the membership of the volume: nothing is written any more, and nothing comes back by
- *		itself
- * @reason:	a sentence
- *
- * Context: any.
- */
+/* Gives up all nodes for good, because another machine has taken the volume over. */
 void dstb_member_fence(struct dstb_members *members, const char *reason)
 {
 	struct dstb_node_set *set = members->set;
@@ -34,22 +27,16 @@ void dstb_member_fence(struct dstb_members *members, const char *reason)
 	}
 	rcu_read_unlock();
 	set->ops->changed(set);
-	dstb_nodes_kick_commit(set); /* ends what waits */
+	dstb_nodes_kick_commit(set); /* fails the waiting requests */
 }
 
-/**
- * dstb_member_retry() - connect a node again after a while, even if it has failed
- * @node:	the node, not in service
- * @ms:		when, at the latest: whoever has something sooner in mind goes first
- *
- * Nothing happens then if the operator has suspended it, or it is in service. If it can't be
- * connected, it is tried again like any other. A volume that is being made, or taken apart, does
- * not.
- * Context: any.
+/*
+ * Reconnects a node after @ms, even if it has failed. An attempt that is already planned keeps its
+ * time. The attempt does nothing if the node is up by then, or the operator has suspended it.
  */
 void dstb_member_retry(struct dstb_node *node, u32 ms)
 {
-	/* While the volume is made nobody else looks at its nodes. Then dstb_member_start does. */
+	/* Only the task that makes a volume may use its nodes, until dstb_member_start(). */
 	if (READ_ONCE(node->set->started) && !READ_ONCE(node->link.closing))
 		queue_delayed_work(node->set->workers->connect, &node->link.reconnect,
 				   msecs_to_jiffies(ms));

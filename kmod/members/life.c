@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Starts and stops the membership of a volume, and receives the news of the lower layers.
+ * Starts and stops the membership of a volume, and sets the callbacks of the lower layers.
  */
 #include <linux/sched/mm.h>
 
@@ -10,7 +10,7 @@ static void reconnect_fn(struct work_struct *work)
 {
 	struct dstb_node *node =
 		container_of(to_delayed_work(work), struct dstb_node, link.reconnect);
-	/* The volume may be what memory is to be reclaimed through. */
+	/* Memory reclaim may write to this volume, and wait for this node. */
 	unsigned int noio = memalloc_noio_save();
 
 	mutex_lock(&node->link.lock);
@@ -21,7 +21,7 @@ static void reconnect_fn(struct work_struct *work)
 }
 
 /**
- * dstb_member_init_node() - prepare a node
+ * dstb_member_init_node() - prepare the reconnect work and the grace time of a node
  * @node:	the node
  */
 void dstb_member_init_node(struct dstb_node *node)
@@ -39,7 +39,7 @@ void dstb_member_init_node(struct dstb_node *node)
  * @members:	the membership of the volume, being made
  *
  * Context: process, may sleep.
- * Return: 0 or -ENOMEM; dstb_member_exit() either way.
+ * Return: 0 or -ENOMEM. Call dstb_member_exit() in both cases.
  */
 int dstb_member_init(struct dstb_members *members)
 {
@@ -80,8 +80,8 @@ int dstb_member_init_mirror(struct dstb_members *members)
 }
 
 /**
- * dstb_member_start() - nodes may come and go from now on
- * @members:	the membership of the volume, made
+ * dstb_member_start() - start reconnects, commits, the resync and the watch
+ * @members:	the membership of a volume that was just created or assembled
  *
  * Context: process.
  */
@@ -91,7 +91,7 @@ void dstb_member_start(struct dstb_members *members)
 	u32 i;
 
 	WRITE_ONCE(set->started, true);
-	smp_mb(); /* then the look for those that were lost before, or are to be left */
+	smp_mb(); /* set started, then read ready and leaving: dstb_member_leaving() */
 	mutex_lock(&set->nodes_lock);
 	for (i = 0; i < set->nr_nodes; i++) {
 		struct dstb_node *node = set->nodes[i];
@@ -112,10 +112,10 @@ void dstb_member_start(struct dstb_members *members)
 }
 
 /**
- * dstb_member_quiesce_node() - a node comes and goes no longer
+ * dstb_member_quiesce_node() - stop the reconnect work and the grace work of a node for good
  * @node:	the node
  *
- * Context: process, may sleep; its link is not held.
+ * Context: process, may sleep. The caller must not hold node->link.lock.
  */
 void dstb_member_quiesce_node(struct dstb_node *node)
 {
@@ -125,7 +125,7 @@ void dstb_member_quiesce_node(struct dstb_node *node)
 }
 
 /**
- * dstb_member_quiesce() - nodes come and go no longer: the volume is being stopped
+ * dstb_member_quiesce() - quiesce all nodes, because the volume is being stopped
  * @set:	the nodes of the volume
  *
  * Context: process, may sleep.
@@ -140,9 +140,9 @@ void dstb_member_quiesce(struct dstb_node_set *set)
 }
 
 /**
- * dstb_member_stop() - the end of a volume's metadata
- * @members:	the membership of the volume; nothing is under way, dstb_member_quiesce() was called
- * @clean:	it was stopped in an orderly way
+ * dstb_member_stop() - stop all work on the metadata of a volume
+ * @members:	the membership of the volume, after dstb_member_quiesce(); no request is in flight
+ * @clean:	the stop is orderly, and the superblocks may record that
  *
  * Context: process, may sleep.
  */
@@ -155,7 +155,7 @@ void dstb_member_stop(struct dstb_members *members, bool clean)
 	dstb_write_intent_stop(members->wi);
 	if (clean && !members->set->client.dead)
 		dstb_commit_clean(members);
-	/* Last: the steps before may wait for a silent disk. */
+	/* The watch ends last, because the steps above may wait for a silent disk. */
 	disable_delayed_work_sync(&members->watch_work);
 }
 

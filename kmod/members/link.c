@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Membership: nodes that are lost, given up, suspended, connected again. docs/recovery.md says what
- * happens when; here is who does it.
+ * The link to a node: its loss, the grace time, suspension and reconnects. See docs/recovery.md.
  *
- * Whether a node may go out of service is decided in node/service.c, and recorded later (commit.c):
- * dstb_node.recorded is what writes ask before they are acknowledged. One that is connected again
- * comes back through admission.c and join.c.
+ * The recovery core decides at once whether a node may be given up (node/service.c). commit.c
+ * records that later. Until then, dstb_node.recorded holds back the writes that missed the node. A
+ * node that has reconnected returns through admission.c and join.c.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -18,14 +17,14 @@
 
 #define RETRY_MIN_MS	200
 #define RETRY_MAX_MS	5000U
-#define RETRY_RARE_MS	10000	/* for what an operator has to repair */
+#define RETRY_RARE_MS	10000	/* for problems that the operator has to repair */
 #define RETRY_LEAVE_MS	1000
-#define STEADY_MS	1000	/* a session that lasts for longer */
-#define FENCED		2	/* refusals that say that we are, for good */
+#define STEADY_MS	1000	/* a session that lasts longer resets the backoff */
+#define FENCED		2	/* after so many refusals in a row, a fence counts as final */
 
-/* ---- lost ---- */
+/* ---- losing a node ---- */
 
-/* What became of a lost node, after why it was lost, which nobody is to have to look for. */
+/* Puts the cause of the loss before @what, so that the status still shows it. */
 static void describe_loss(struct dstb_node *node, char reason[DSTB_REASON_LEN], const char *what)
 {
 	spin_lock_irq(&node->lock);
@@ -60,7 +59,10 @@ static void give_up(struct dstb_node *node)
 		describe_loss(node, reason, what);
 		dstb_node_set_state(node, DST_NODE_STATE_OUTDATED, reason);
 		stop_waiting(node);
-		/* It may be there just now, and have been looked at in vain. */
+		/*
+		 * The node may be reachable, but have been refused while it still counted as in
+		 * sync.
+		 */
 		dstb_member_reconnect(node);
 		return;
 	}
@@ -77,8 +79,8 @@ static void give_up(struct dstb_node *node)
 }
 
 /*
- * Asks the policy how long the node is waited for, or how much longer. Says whether it is. One that
- * was lost anew meanwhile has a time of its own: its work is queued already.
+ * Asks the policy for the grace time if it @begins, or else for an extension. Returns true if the
+ * wait goes on. If the node was lost again meanwhile, its work is already queued and stays so.
  */
 static bool extend_grace(struct dstb_node *node, bool begins)
 {
@@ -92,16 +94,13 @@ static bool extend_grace(struct dstb_node *node, bool begins)
 	if (begins || time > READ_ONCE(node->grace.time))
 		WRITE_ONCE(node->grace.time, time);
 	WRITE_ONCE(node->grace.end, jiffies + time);
-	/* One whose time is over at once is overdue, and that is another question. */
+	/* A first answer of 0 also queues the work, which then asks with DSTB_EVENT_OVERDUE. */
 	if (begins || time)
 		queue_delayed_work(dstb_watch_wq, &node->grace.work, time);
 	return begins || time;
 }
 
-/**
- * dstb_member_grace_work() - give a lost node up if its grace time is over
- * @work:	the node's grace_work
- */
+/* Gives up a lost node if its grace time is over. */
 void dstb_member_grace_work(struct work_struct *work)
 {
 	struct dstb_node *node = container_of(to_delayed_work(work), struct dstb_node, grace.work);
@@ -111,20 +110,20 @@ void dstb_member_grace_work(struct work_struct *work)
 
 	if (READ_ONCE(node->ready) || !READ_ONCE(node->set->started))
 		return;
-	/* It was done without meanwhile: it has failed, say. */
+	/* The node was given up meanwhile, for example because it failed. */
 	if (READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED)
 		return;
 	/*
-	 * It may have been suspended just now: then no time is counted. Or a while ago, when nobody
-	 * else had what it has, and somebody has now. One that its target suspended is asked again
-	 * soon.
+	 * A suspended node has no grace time. If the operator suspended it as the last copy,
+	 * another node may have its data by now. If its target suspended it, the next reconnect
+	 * checks that.
 	 */
 	if (state == DST_NODE_STATE_SUSPENDED) {
 		if (READ_ONCE(node->link.suspended) && dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT))
 			stop_waiting(node);
 		return;
 	}
-	/* Somebody who came in may have hurried it: dstb_member_overdue(). */
+	/* dstb_member_overdue() may have run this work early. */
 	if (state == DST_NODE_STATE_RECONNECTING && !begins && time_before(jiffies, end)) {
 		queue_delayed_work(dstb_watch_wq, &node->grace.work, end - jiffies);
 		return;
@@ -133,12 +132,9 @@ void dstb_member_grace_work(struct work_struct *work)
 		give_up(node);
 }
 
-/**
- * dstb_member_overdue() - somebody came in: lost nodes whose time is over may go now, and those
- * that are suspended
- * @set:	the nodes of the volume
- *
- * Context: any.
+/*
+ * Tries again to give up the nodes that are suspended, or lost for longer than their grace time. A
+ * join, a resync or a commit may have made that possible. Works in any context.
  */
 void dstb_member_overdue(struct dstb_node_set *set)
 {
@@ -154,7 +150,7 @@ void dstb_member_overdue(struct dstb_node_set *set)
 	rcu_read_unlock();
 }
 
-/* By its target, or by the operator: no time is counted, and nobody waits who need not. */
+/* The target or the operator suspends a node. Requests wait only if it can't be given up. */
 static void mark_suspended(struct dstb_node *node, const char *reason)
 {
 	if (!dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT))
@@ -162,15 +158,15 @@ static void mark_suspended(struct dstb_node *node, const char *reason)
 	cancel_delayed_work(&node->grace.work);
 	WRITE_ONCE(node->grace.asks, false);
 	dstb_node_set_state(node, DST_NODE_STATE_SUSPENDED, reason);
-	/* Once more: whoever came in until now did not find it suspended. dstb_member_overdue() */
+	/* Try again: a dstb_member_overdue() since the first try did not see the new state. */
 	if (dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT))
 		stop_waiting(node);
 	dstb_write_intent_kick(dstb_members_of(node->set)->wi);
 }
 
 /*
- * A node's time begins. The policy is asked by the work, which is ended before the policy goes; who
- * calls this may come later. Says when the work is due.
+ * Starts the grace time, and returns the delay for the grace work. Only that work asks the policy,
+ * because it is stopped before the mapping is freed. The caller may run later than that.
  */
 static unsigned long begin_grace(struct dstb_node *node)
 {
@@ -185,9 +181,8 @@ static unsigned long begin_grace(struct dstb_node *node)
 }
 
 /*
- * A node that breaks again before it was there for as long as it may be missing, gets no more time
- * by having come back: else one that breaks at every request would hold that request for ever. Nor
- * does one that breaks before it is let in.
+ * A node gets a new grace time only if it was back in service for a whole grace time. Otherwise a
+ * node that breaks at each request would hold that request forever. Returns as begin_grace().
  */
 static unsigned long continue_grace(struct dstb_node *node)
 {
@@ -201,8 +196,8 @@ static unsigned long continue_grace(struct dstb_node *node)
 }
 
 /*
- * Its time first, then its state: dstb_member_overdue() lets the work run at once where it sees
- * that the node is lost.
+ * Sets the grace time before the state, because dstb_member_overdue() runs the work at once for a
+ * reconnecting node.
  */
 static void mark_lost(struct dstb_node *node, const char *reason, bool restart)
 {
@@ -212,7 +207,7 @@ static void mark_lost(struct dstb_node *node, const char *reason, bool restart)
 	mod_delayed_work(dstb_watch_wq, &node->grace.work, due);
 }
 
-/* Or is it one that is just being added, or has been removed? */
+/* Returns false for a node that is being added, or was removed. */
 static bool is_member(const struct dstb_node *node)
 {
 	struct dstb_node_set *set = node->set;
@@ -225,13 +220,14 @@ static bool is_member(const struct dstb_node *node)
 }
 
 /**
- * dstb_member_lost() - the session of a node is broken
+ * dstb_member_lost() - handle the broken session of a node
  * @node:	the node
- * @bye:	enum dst_wire_status that the target said good-bye with; 0: it did not
- * @reason:	a sentence
+ * @bye:	enum dst_wire_status from the target's BYE; 0 without a BYE
+ * @reason:	text for the operator
  *
- * Comes before what was under way is given back to the node.
- * Context: process, may sleep.
+ * Call this before the legs in flight are given back to the node.
+ *
+ * Context: process. It must not sleep, because the watch calls it under RCU.
  */
 void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
 {
@@ -251,7 +247,7 @@ void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
 		mark_suspended(node, "its export is suspended");
 		return;
 	}
-	/* No time is counted, and it is not connected again before it is resumed. */
+	/* A suspended node has no grace time, and does not reconnect until it is resumed. */
 	if (READ_ONCE(node->link.suspended)) {
 		dstb_node_not_ready(node);
 		return;
@@ -266,13 +262,13 @@ void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
 }
 
 /*
- * Nobody else has what may be in the node's cache, and who suspends a disk may well take its power
- * away, or have its target boot. A target that can't be reached tells by its life whether it has it
- * still; a disk whose power comes back unseen does not.
+ * Flushes a suspended node that is still in sync. Its cache may hold the only copy of some data,
+ * and maintenance often cuts the power or reboots the target. A reboot shows in the instance
+ * number, but a power cycle of only the disk goes unnoticed.
  */
 static void flush_last_copy(struct dstb_node *node)
 {
-	/* One that was not looked at yet may have lost it already. */
+	/* A node that has restarted, and was not admitted since, may have lost its cache. */
 	bool same = node->disk.instance == node->ops->instance(node);
 	int err;
 
@@ -281,15 +277,15 @@ static void flush_last_copy(struct dstb_node *node)
 	    !dstb_node_may_cache(node) || READ_ONCE(node->link.closing))
 		return;
 	err = dstb_meta_io_one(node, REQ_OP_FLUSH, true, 0, 0, NULL);
-	/* It gets no writes any more: another life of it has lost nothing. */
+	/* The node gets no more writes, so a restart can't lose data. */
 	if (!err && same)
 		WRITE_ONCE(node->disk.had_cache, false);
-	/* Another one may be back meanwhile. */
+	/* Another copy may have returned meanwhile, so that this node was given up. */
 	if (!err || err == -ENOLINK || READ_ONCE(node->data_state) != DSTB_DATA_IN_SYNC)
 		return;
 	pr_warn("volume %s: node %u can't be flushed (error %d): data in its write cache may be lost\n",
 		node->set->client.name, node->index, -err);
-	/* The next flush says so. */
+	/* This makes the next flush of the volume fail. */
 	atomic_inc(&node->set->losses);
 	dstb_write_intent_doubt(dstb_members_of(node->set)->wi);
 }
@@ -302,14 +298,14 @@ static void leave_export(struct dstb_node *node)
 	if (READ_ONCE(node->set->client.dead)) {
 		WRITE_ONCE(node->link.leaving, false);
 	} else if (!node->set->opts.metadata || (status && status != DST_WIRE_ESUSPENDED)) {
-		/* An export of this kernel: nobody closes the session but us. */
+		/* A local export can't close the session itself, so the volume does it. */
 		WRITE_ONCE(node->link.leaving, false);
 		dstb_member_lost(node, status, "its export ended the session");
 	} else {
 		mark_suspended(node, "its export is suspended");
 		flush = true;
 	}
-	/* What is under way ends in peace; then the session. */
+	/* Let the legs in flight finish before the session closes. */
 	while (dstb_node_busy(node) && !READ_ONCE(node->link.closing))
 		msleep(20);
 	if (flush)
@@ -319,27 +315,28 @@ static void leave_export(struct dstb_node *node)
 }
 
 /**
- * dstb_member_leaving() - a node's target asks to do without it
+ * dstb_member_leaving() - handle the request of a target to stop using its export
  * @node:	the node
  *
- * A volume that is being made does so when it is there.
+ * If the volume has not started yet, dstb_member_start() handles the request.
+ *
  * Context: any.
  */
 void dstb_member_leaving(struct dstb_node *node)
 {
 	/*
-	 * Without metadata it could not come back: it stays until the session is closed. An export
-	 * of this kernel does not do that.
+	 * Without metadata a node can't return, so a remote node stays until its target closes the
+	 * session. A local export never closes it.
 	 */
 	if (!node->set->opts.metadata && node->config.addr.len)
 		return;
 	WRITE_ONCE(node->link.leaving, true);
-	smp_mb(); /* leaving, then the look: pairs with dstb_member_start() */
+	smp_mb(); /* set leaving, then read started: pairs with dstb_member_start() */
 	if (READ_ONCE(node->set->started))
 		mod_delayed_work(node->set->workers->connect, &node->link.reconnect, 0);
 }
 
-/* ---- back: connecting ---- */
+/* ---- reconnecting ---- */
 
 static u32 retry_ms(const struct dstb_node *node, int err)
 {
@@ -350,28 +347,24 @@ static u32 retry_ms(const struct dstb_node *node, int err)
 		ms = RETRY_LEAVE_MS;
 	if (err == -EMEDIUMTYPE)
 		ms = RETRY_RARE_MS;
-	/* Not all at the same time, when a switch comes back. */
+	/* Jitter keeps the nodes from reconnecting all at once after a network outage. */
 	return ms * 3 / 4 + get_random_u32_below(ms / 2 + 1);
 }
 
-/* Requests may wait for it, and it is nobody's maintenance any more. */
+/* Returns true if requests may wait for a node that is suspended, but not by the operator. */
 static bool was_suspended(const struct dstb_node *node)
 {
 	return READ_ONCE(node->state) == DST_NODE_STATE_SUSPENDED && !node->link.suspended &&
 	       READ_ONCE(node->data_state) != DSTB_DATA_OUTDATED;
 }
 
-/**
- * dstb_member_refuse() - a node is not let in; it is tried again, rarely
- * @node:	the node
- * @reason:	a sentence
- *
- * Where nobody else has its data, requests wait for the right medium.
- * Context: process, may sleep.
+/*
+ * Rejects a node, and retries it rarely. If it is the last copy, requests wait for the right disk.
+ * Needs process context.
  */
 void dstb_member_refuse(struct dstb_node *node, const char *reason)
 {
-	/* Else nobody would count its time. */
+	/* The suspension is over, so the grace time must begin. */
 	if (was_suspended(node))
 		mark_lost(node, reason, true);
 	if (dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT)) {
@@ -387,9 +380,9 @@ void dstb_member_refuse(struct dstb_node *node, const char *reason)
 }
 
 /*
- * We have been fenced at this node. Is there data that all nodes which have it refuse us for that?
- * They will as long as this volume lives, if they have done so twice: who had one for a moment only
- * is gone by then.
+ * Counts that the target of @node has refused this volume as fenced. Returns true if some data may
+ * have only such copies left. The second refusal in a row is final: a writer that claimed the node
+ * only briefly has gone by then.
  */
 static bool all_fenced(struct dstb_node *node)
 {
@@ -409,9 +402,9 @@ static bool all_fenced(struct dstb_node *node)
 static void handle_connect_error(struct dstb_node *node, int err, const char *why)
 {
 	/*
-	 * Another one wrote to it since we did. That alone is no reason to stop: it may be about to
-	 * give up again, and has not written yet. So it is asked once more. Without this node we go
-	 * on, if there is a quorum and others have its data.
+	 * Another writer has claimed the node. That alone does not fence the volume, because that
+	 * writer may give up before it writes. So the node is tried again. The volume goes on
+	 * without it, if it has a quorum and another copy.
 	 */
 	if (err == -ESTALE) {
 		if (all_fenced(node)) {
@@ -422,7 +415,7 @@ static void handle_connect_error(struct dstb_node *node, int err, const char *wh
 		dstb_member_refuse(node, why);
 		return;
 	}
-	/* Another one writes to it. When he is away for a moment, it may not be ours any more. */
+	/* Another writer has the node. Don't fence that writer when it is briefly disconnected. */
 	if (err == -EBUSY)
 		dstb_node_inspect_first(node);
 	if (err == -EAGAIN) {
@@ -442,7 +435,7 @@ static void handle_connect_error(struct dstb_node *node, int err, const char *wh
 			   msecs_to_jiffies(retry_ms(node, err)));
 }
 
-/* One that breaks as soon as it is connected is left alone for longer and longer. */
+/* Called after a connect. The delay grows while each session breaks soon after its start. */
 static void update_backoff(struct dstb_node *node)
 {
 	if (time_after(jiffies, READ_ONCE(node->link.not_before) + msecs_to_jiffies(STEADY_MS)))
@@ -453,12 +446,9 @@ static void update_backoff(struct dstb_node *node)
 		   jiffies + msecs_to_jiffies(node->link.tries ? retry_ms(node, 0) : 0));
 }
 
-/**
- * dstb_member_connect() - connect a node, or leave it if its target has asked for that
- * @node:	the node
- *
- * Context: process, with the node's link; sleeps.
- * Return: true if its disk must be inspected now.
+/*
+ * Connects a node, or leaves it if its target has asked for that. Returns true if its disk must be
+ * inspected now. Needs node->link.lock, and sleeps.
  */
 bool dstb_member_connect(struct dstb_node *node)
 {
@@ -468,18 +458,18 @@ bool dstb_member_connect(struct dstb_node *node)
 
 	if (READ_ONCE(node->link.closing))
 		return false;
-	/* Somebody waits for that, whatever has become of the volume. */
+	/* The target waits for the node to leave, even if the volume is dead. */
 	if (READ_ONCE(node->link.leaving) && dstb_node_connections(node)) {
 		leave_export(node);
 		return false;
 	}
-	/* Without metadata it does not come back: it may have been asked twice to leave. */
+	/* Without metadata a node never returns. A second request to leave can lead here. */
 	if (READ_ONCE(node->set->client.dead) || !node->set->opts.metadata)
 		return false;
 	if (READ_ONCE(node->up) || node->link.suspended ||
 	    (!node->config.path[0] && !node->config.addr.len))
 		return false;
-	/* It is tried again. From here on it may fail anew. */
+	/* Leave the failed state, so that the next failure counts as a new one. */
 	if (READ_ONCE(node->state) == DST_NODE_STATE_FAILED)
 		dstb_node_set_state(node, DST_NODE_STATE_CONNECTING, "");
 	/* A local disk is always opened again, which waits for its abandoned writes (R6). */
@@ -489,7 +479,7 @@ bool dstb_member_connect(struct dstb_node *node)
 					   not_before - jiffies);
 			return false;
 		}
-		/* That was about the session that is gone. */
+		/* A request to leave applied only to the old session. */
 		WRITE_ONCE(node->link.leaving, false);
 		err = node->ops->reopen(node, &extack);
 		if (err) {
@@ -499,32 +489,31 @@ bool dstb_member_connect(struct dstb_node *node)
 		WRITE_ONCE(node->refusal.fenced, 0);
 		update_backoff(node);
 	}
-	/* Whoever ends what is under way, by force, may have been here before the new session. */
+	/* A forced stop may have aborted the sessions before this one existed. */
 	return !READ_ONCE(node->set->client.dead) && !READ_ONCE(node->link.closing);
 }
 
 /**
- * dstb_member_reconnect() - connect a node again, soon
+ * dstb_member_reconnect() - reconnect a node soon
  * @node:	the node
  *
  * Context: any.
  */
 void dstb_member_reconnect(struct dstb_node *node)
 {
-	/* Something has happened: what was planned for later need not be waited for. */
+	/* The situation has changed, so this replaces an attempt that was planned for later. */
 	if (node->set->opts.metadata && node->set->started && !READ_ONCE(node->link.closing))
 		mod_delayed_work(node->set->workers->connect, &node->link.reconnect,
 				 msecs_to_jiffies(RETRY_MIN_MS / 4));
 }
 
-/* ---- the operator ---- */
+/* ---- commands of the operator ---- */
 
 /**
- * dstb_member_suspend() - do without a node until dstb_member_resume()
+ * dstb_member_suspend() - stop using a node until dstb_member_resume()
  * @node:	the node
  *
- * Context: process; sleeps until what is under way on it has ended, and, where nobody else has its
- * data, it has been flushed.
+ * Context: process. Sleeps until the node's legs have ended, and a last copy is flushed.
  */
 void dstb_member_suspend(struct dstb_node *node)
 {
@@ -534,7 +523,7 @@ void dstb_member_suspend(struct dstb_node *node)
 	while (dstb_node_busy(node) && !READ_ONCE(node->link.closing))
 		msleep(20);
 	cancel_delayed_work_sync(&node->link.reconnect);
-	/* Its target may have asked to leave just now: leave_export(). */
+	/* The lock excludes leave_export(), in case the target has just asked to leave. */
 	mutex_lock(&node->link.lock);
 	flush_last_copy(node);
 	node->ops->close(node);
@@ -542,7 +531,7 @@ void dstb_member_suspend(struct dstb_node *node)
 }
 
 /**
- * dstb_member_resume() - connect a node and look at it
+ * dstb_member_resume() - reconnect a node now, and inspect its disk
  * @node:	the node, not in service
  *
  * Context: process, may sleep.

@@ -22,17 +22,18 @@ struct netlink_ext_ack;
  * @wi:		its bitmap
  * @path:	its requests
  * @sync:	its resync; NULL without a bitmap
- * @super:	what the superblocks say; NULL: there are none. The meta_wq's once it is made
- * @super_bufs:	for writing some of them
- * @commit_work: makes the superblocks say what has become of the nodes
+ * @super:	the content of the superblocks; NULL without metadata. After the start, only the
+ *		meta_wq uses it
+ * @super_bufs:	buffer for one batch of superblock writes
+ * @commit_work: runs dstb_commit() on the meta_wq
  * @generation:	index of the last committed record
  * @votes:	nodes that vote now
- * @assembled:	the volume existed before
- * @degraded_ok: the policy's quorum() is overruled until it agrees, by --degraded
+ * @assembled:	the volume was assembled, not created
+ * @degraded_ok: --degraded overrules the policy's quorum() until that agrees
  * @fenced:	why the volume is fenced, or empty. Under the lock of @path
  * @watch_work:	renews the lease, and looks for silent disks
- * @tick_work:	the policy's tick(): callbacks.c
- * @ticks:	how many there were; its own
+ * @tick_work:	calls the policy's tick()
+ * @ticks:	number of ticks so far; only @tick_work uses it
  */
 struct dstb_members {
 	struct dstb_node_set *set;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Superblocks: read from and written to media. What they mean is members/link.c's; their format,
- * superblock.c's.
+ * Reads and writes superblocks. format/superblock.c encodes them, and recovery/ interprets them.
  *
- * dstb_super_write() runs on the volume's meta_wq. The rest is for the holder of a node's link.
+ * dstb_super_write() and dstb_super_promise() run in the context of dstb_commit(). The other I/O
+ * needs node->link.lock once the volume has started.
  */
 #include <linux/slab.h>
 #include <linux/string.h>
@@ -21,11 +21,11 @@
  * dstb_super_read() - read the superblock of a node
  * @node:	the node, open
  * @super:	gets it, if it is valid
- * @state:	gets what is there
- * @why:	gets what is wrong with a damaged one
+ * @state:	gets whether the disk has a valid superblock, a damaged one, or none
+ * @why:	gets a description of the damage
  *
  * Context: process, may sleep.
- * Return: 0, or a negative errno when the medium could not be read.
+ * Return: 0, or a negative errno if the disk can't be read.
  */
 int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_disk_state *state,
 		    const char **why)
@@ -113,13 +113,13 @@ static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
 }
 
 /**
- * dstb_super_blank() - does nobody use a medium? (R4)
+ * dstb_super_blank() - check that a disk is blank (R4)
  * @node:	the node, open
- * @sector:	gets the first sector that somebody uses
+ * @sector:	gets the first sector with data, for -EEXIST
  *
  * Context: process, may sleep.
- * Return: 0 if its first 2 MiB and its last MiB are all zeros, but for a bitmap; -EEXIST if not;
- * or another negative errno when it could not be read.
+ * Return: 0 if its first 2 MiB and its last MiB are zero, except for a bitmap of DST; -EEXIST if
+ * not; another negative errno if the disk can't be read.
  */
 int dstb_super_blank(struct dstb_node *node, u64 *sector)
 {
@@ -127,7 +127,7 @@ int dstb_super_blank(struct dstb_node *node, u64 *sector)
 	       blank_range(node, tail_of(node), DST_DISK_TAIL_SECTORS, sector);
 }
 
-/* Prepares the write of @super to the older of the node's two places. */
+/* Prepares a write of @super over the older of the node's two superblocks. */
 static void prepare(struct dstb_node *node, struct dstb_super *super, struct dstb_meta_io *mio,
 		    void *buf)
 {
@@ -147,8 +147,8 @@ static void prepare(struct dstb_node *node, struct dstb_super *super, struct dst
 }
 
 /*
- * After a failed write the place may be torn, so the next write goes there again: the other copy is
- * good. If that fails too, the place is bad, and the next write uses the other one.
+ * A failed write may have torn its superblock. So the next write goes there again, which keeps the
+ * good one intact. If that fails too, those sectors are bad, and the next write uses the other one.
  */
 static void finish(const struct dstb_meta_io *mio)
 {
@@ -158,14 +158,7 @@ static void finish(const struct dstb_meta_io *mio)
 	node->disk.super_seq -= node->disk.super_failed;
 }
 
-/**
- * dstb_super_write() - write the latest record to some nodes
- * @members:	the membership of the volume
- * @mios:	each has a node that is up, and gets the status of its write
- * @nr:		how many
- *
- * Context: process, may sleep.
- */
+/* Writes the latest record to the nodes in @mios, which are up. Each entry gets its status. */
 void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr)
 {
 	u32 bytes = round_up(dstb_disk_bytes(members->set->nr_nodes), BLOCK), batch, i;
@@ -185,13 +178,7 @@ void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u
 	}
 }
 
-/**
- * dstb_super_promise() - store the volume's term on a node, and keep the node's own record
- * @node:	the node, up
- *
- * Context: as dstb_super_write().
- * Return: the status.
- */
+/* Stores the volume's term on a node that is up, and keeps the node's own record. */
 blk_status_t dstb_super_promise(struct dstb_node *node)
 {
 	struct dstb_super *theirs __free(kvfree) = kvmalloc(sizeof(*theirs), GFP_KERNEL);
@@ -260,13 +247,7 @@ int dstb_super_wipe(struct dstb_node *node)
 	       zero_range(node, tail_of(node), DST_DISK_TAIL_SECTORS);
 }
 
-/**
- * dstb_super_init() - make the memory of a volume's superblocks
- * @members:	the membership of the volume
- *
- * Context: process, may sleep.
- * Return: 0 or -ENOMEM; dstb_super_exit() either way.
- */
+/* Call dstb_super_exit() also after a failure. */
 int dstb_super_init(struct dstb_members *members)
 {
 	members->super_bufs = kvmalloc(BUF_BYTES, GFP_KERNEL);
@@ -275,12 +256,6 @@ int dstb_super_init(struct dstb_members *members)
 	return members->super_bufs && members->super && members->set->mios ? 0 : -ENOMEM;
 }
 
-/**
- * dstb_super_exit() - the reverse of dstb_super_init()
- * @members:	the membership of the volume
- *
- * Context: process, may sleep.
- */
 void dstb_super_exit(struct dstb_members *members)
 {
 	kvfree(members->super_bufs);

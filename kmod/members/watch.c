@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What a volume does once a second: it renews its lease for reads, and looks for silent nodes.
+ * The watch runs once a second. It renews the lease for reads, and looks for silent nodes.
  *
- * A target answers a PING only while the session is ours. So an answer proves that no other writer
+ * A target answers a PING only while the session is valid. So an answer proves that no other writer
  * had claimed that node when the PING was sent (Gray and Cheriton, "Leases", 1989).
  */
 #include <linux/delay.h>
@@ -14,9 +14,7 @@
 #define SHOW_MS		3000	/* status names a node that is silent for so long */
 #define SILENT_MS	7000	/* a node of a mirror is lost then, unless --io-timeout is given */
 
-/*
- * Returns the jiffies since the node was last known to be ours. A local disk is while it is open.
- */
+/* Returns the jiffies since the target last confirmed the session; 0 for a local disk. */
 static unsigned long unheard(const struct dstb_node *node, unsigned long now)
 {
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
@@ -25,12 +23,7 @@ static unsigned long unheard(const struct dstb_node *node, unsigned long now)
 	return time_before(heard, now) ? now - heard : 0;
 }
 
-/**
- * dstb_lease_renew() - extend the lease as far as the answers of the nodes allow
- * @members:	the membership of the volume
- *
- * Context: process.
- */
+/* Extends the lease as far as the answers of the nodes allow. Needs process context. */
 void dstb_lease_renew(struct dstb_members *members)
 {
 	struct dstb_node_set *set = members->set;
@@ -49,11 +42,7 @@ void dstb_lease_renew(struct dstb_members *members)
 	spin_unlock_irq(&set->lock);
 }
 
-/**
- * dstb_lease_wait() - sleep until the lease of an earlier writer has ended
- *
- * Context: process.
- */
+/* Sleeps until the lease of an earlier writer has ended. */
 void dstb_lease_wait(void)
 {
 	msleep(LEASE_MS + DRIFT_MS);
