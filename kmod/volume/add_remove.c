@@ -33,7 +33,6 @@
 
 /**
  * struct change - a node that comes or goes
- * @fn:		what is to be done on the meta_wq
  * @vol:	the volume
  * @node:	the node
  * @index:	its index
@@ -46,7 +45,6 @@
  * @err:	how it went
  */
 struct change {
-	void (*fn)(struct change *c);
 	struct dstb_volume *vol;
 	struct dstb_node *node;
 	u32 index;
@@ -58,28 +56,6 @@ struct change {
 	struct netlink_ext_ack *extack;
 	int err;
 };
-
-static void change_work_fn(void *arg)
-{
-	struct change *c = arg;
-
-	c->fn(c);
-}
-
-static int on_meta_wq(struct change *c, void (*fn)(struct change *c))
-{
-	c->fn = fn;
-	c->err = 0;
-	dstb_meta_call(&c->vol->set.meta_wq, change_work_fn, c);
-	return c->err;
-}
-
-/* For I/O on a disk that is no member. If it hangs, the meta_wq must not wait for it. */
-static int in_caller(struct change *c, void (*fn)(struct change *c))
-{
-	fn(c);
-	return c->err;
-}
 
 /* ---- may it be? ---- */
 
@@ -248,8 +224,9 @@ static void change_table(struct change *c)
 		dstb_node_deepen(c->node);
 }
 
-static void switch_fn(struct change *c)
+static void switch_fn(void *arg)
 {
+	struct change *c = arg;
 	struct dstb_volume *vol = c->vol;
 
 	c->err = dstb_commit_before_change(&vol->members, c->add ? NULL : c->node, c->extack);
@@ -312,7 +289,8 @@ static int switch_over(struct change *c)
 				   "the queue limits of the new disk don't fit the volume (error %d)",
 				   -err);
 	} else {
-		err = on_meta_wq(c, switch_fn);
+		dstb_meta_call(&vol->set.meta_wq, switch_fn, c);
+		err = c->err;
 		if (err && limits)
 			dstb_limits_set(vol, &c->old);
 	}
@@ -353,19 +331,22 @@ static int check_stranger(struct change *c)
 	return err;
 }
 
-static void inspect_fn(struct change *c)
+static int inspect_disk(struct change *c)
 {
-	c->err = dstb_member_check_medium(c->node, c->overwrite, c->extack) ?: check_stranger(c);
-	if (c->err || c->node->link.inspecting)
-		return;
-	c->err = dstb_super_try(c->node);
-	if (c->err)
-		dstb_set_error_msg(c->extack, "the new disk can't be written (error %d)", -c->err);
+	int err = dstb_member_check_medium(c->node, c->overwrite, c->extack) ?: check_stranger(c);
+
+	if (err || c->node->link.inspecting)
+		return err;
+	err = dstb_super_try(c->node);
+	if (err)
+		dstb_set_error_msg(c->extack, "the new disk can't be written (error %d)", -err);
+	return err;
 }
 
 /* It is a node, whatever happens from here on: what was on its medium is of no use any more. */
-static void admit_fn(struct change *c)
+static void admit_fn(void *arg)
 {
+	struct change *c = arg;
 	int err;
 
 	if (READ_ONCE(c->vol->set.client.dead))
@@ -398,16 +379,16 @@ static int bring_in(struct change *c)
 		err = -EOPNOTSUPP;
 	}
 	if (!err && node->link.inspecting)
-		err = in_caller(c, inspect_fn) ?: dstb_node_own(node, c->extack);
+		err = inspect_disk(c) ?: dstb_node_own(node, c->extack);
 	if (!err)
-		err = in_caller(c, inspect_fn);
+		err = inspect_disk(c);
 	if (!err)
 		err = switch_over(c);
 	if (err)
 		return err;
 	dstb_event_node(&node->set->client, node->index, NULL,
 			dstb_node_state_name(READ_ONCE(node->state)), "added");
-	on_meta_wq(c, admit_fn);
+	dstb_meta_call(&node->set->meta_wq, admit_fn, c);
 	return 0;
 }
 
@@ -483,28 +464,25 @@ int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, b
  * It is to be of use elsewhere. Only what is ours, and has nothing that we have not; and when the
  * others know that they are without it.
  */
-static void wipe_fn(struct change *c)
+static int erase_super(struct change *c)
 {
-	const struct dstb_super *ours = c->vol->members.super;
-	struct dstb_super *theirs = kvzalloc(sizeof(*theirs), GFP_NOIO);
+	struct dstb_super *theirs __free(kvfree) = kvzalloc(sizeof(*theirs), GFP_NOIO);
+	const struct dstb_record *record = &c->vol->set.core->record;
 	enum dstb_disk_state state;
 	const char *why;
-	u8 uuid[16];
+	int err;
 
-	export_uuid(uuid, &c->node->disk.uuid);
-	if (c->vol->set.core->record.nr_before || READ_ONCE(c->vol->set.client.dead))
-		c->err = -EAGAIN;
-	else
-		c->err = theirs ? dstb_super_read(c->node, theirs, &state, &why) : -ENOMEM;
-	if (!c->err && (state != DSTB_DISK_VALID ||
-			memcmp(theirs->volume, ours->volume, sizeof(ours->volume)) ||
-			memcmp(theirs->node, uuid, sizeof(uuid)) ||
-			dstb_record_relate(&theirs->label.record, &c->vol->set.core->record) !=
-			DSTB_FOLLOWS))
-		c->err = -EMEDIUMTYPE;
-	if (!c->err && !c->node->link.inspecting)
-		c->err = dstb_super_wipe(c->node);
-	kvfree(theirs);
+	if (record->nr_before || READ_ONCE(c->vol->set.client.dead))
+		return -EAGAIN;
+	err = theirs ? dstb_super_read(c->node, theirs, &state, &why) : -ENOMEM;
+	if (err)
+		return err;
+	if (state != DSTB_DISK_VALID ||
+	    memcmp(theirs->volume, c->vol->members.super->volume, UUID_SIZE) ||
+	    memcmp(theirs->node, &c->node->disk.uuid, UUID_SIZE) ||
+	    dstb_record_relate(&theirs->label.record, record) != DSTB_FOLLOWS)
+		return -EMEDIUMTYPE;
+	return c->node->link.inspecting ? 0 : dstb_super_wipe(c->node);
 }
 
 /* It is in no list any more. */
@@ -522,9 +500,9 @@ static void let_go(struct change *c)
 	err = node->config.path[0] || node->config.addr.len ? node->ops->reopen(node, &ignored) :
 							      -ENODEV;
 	if (!err && node->link.inspecting)
-		err = in_caller(c, wipe_fn) ?: dstb_node_own(node, &ignored);
+		err = erase_super(c) ?: dstb_node_own(node, &ignored);
 	if (!err)
-		err = in_caller(c, wipe_fn);
+		err = erase_super(c);
 	node->ops->close(node);
 	mutex_unlock(&node->link.lock);
 	if (err)
