@@ -28,9 +28,6 @@
 #include "lib/event.h"
 #include "volume/volume.h"
 
-#define FREEZE_MS	10000	/* for resync; then for requests under way, while new ones wait */
-#define MAX_BLOCK	4096U	/* metadata is written in blocks of that size */
-
 /**
  * struct change - a node that comes or goes
  * @vol:	the volume
@@ -72,12 +69,8 @@ static int check_volume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	bool quorum;
 
-	if (!vol->members.super) {
-		dstb_set_error_msg(extack,
-				   "volume '%s' has no metadata, so its nodes can't be changed",
-				   vol->set.client.name);
+	if (dstb_volume_check_metadata(vol, extack))
 		return -EOPNOTSUPP;
-	}
 	if (!READ_ONCE(vol->set.started) || READ_ONCE(vol->set.client.dead)) {
 		dstb_set_error_msg(extack, "volume '%s' is fenced, or not in service",
 				   vol->set.client.name);
@@ -128,17 +121,11 @@ static int draft_mapping(struct change *c)
 	nodes = kcalloc(set->nr_data + 1, sizeof(*nodes), GFP_KERNEL);
 	if (!nodes)
 		return -ENOMEM;
-	for (i = 0; i < set->nr_data + c->add; i++) {
-		const struct dstb_node *node = i < set->nr_data ? set->nodes[i] : c->node;
-
-		if (!c->add && node == c->node)
-			continue;
-		nodes[nr++] = (struct dstb_layout_node) {
-			.size = node->data_sectors,
-			.weight = node->config.weight,
-			.zone = node->config.zone,
-		};
-	}
+	for (i = 0; i < set->nr_data; i++)
+		if (set->nodes[i] != c->node)
+			nodes[nr++] = dstb_node_layout(set->nodes[i]);
+	if (c->add)
+		nodes[nr++] = dstb_node_layout(c->node);
 	c->draft = dstb_mapping_draft(&set->map, nodes, nr, c->index, c->extack);
 	kfree(nodes);
 	if (!IS_ERR(c->draft))
@@ -168,12 +155,7 @@ static void table_add(struct change *c)
 		WRITE_ONCE(vol->set.nodes[i]->index, i);
 		super->nodes[i] = super->nodes[i - 1];
 	}
-	*entry = (struct dstb_super_node) {
-		.size = c->node->data_sectors,
-		.weight = c->node->config.weight,
-		.zone = c->node->config.zone,
-	};
-	export_uuid(entry->uuid, &c->node->disk.uuid);
+	dstb_super_fill_node(entry, c->node);
 	/* The node, then the pointer, then the number: pairs with dstb_nodes_at(). */
 	smp_store_release(&vol->set.nodes[c->index], c->node);
 	/* likewise */
@@ -254,32 +236,23 @@ static void switch_fn(void *arg)
 		dstb_commit(&vol->members);
 }
 
-static int not_still(const struct change *c, int err, const char *who)
-{
-	if (err == -EINTR)
-		NL_SET_ERR_MSG(c->extack, "interrupted, nothing was changed");
-	else
-		dstb_set_error_msg(c->extack,
-				   "timed out waiting for %s, nothing was changed. Try again", who);
-	return err;
-}
-
 static int switch_over(struct change *c)
 {
 	struct dstb_volume *vol = c->vol;
 	bool limits = c->add && c->draft;
 	unsigned int noio;
+	const char *what;
 	int err;
 
-	/* First the resync: requests need not wait for the region that it is at. */
-	err = dstb_resync_pause(vol->members.sync, FREEZE_MS);
+	err = dstb_volume_freeze(vol, &what);
+	if (err == -EINTR)
+		NL_SET_ERR_MSG(c->extack, "interrupted, nothing was changed");
+	else if (err)
+		dstb_set_error_msg(c->extack,
+				   "timed out waiting for %s, nothing was changed. Try again",
+				   what);
 	if (err)
-		return not_still(c, err, "the resync to pause");
-	err = dstb_io_freeze(&vol->path, FREEZE_MS);
-	if (err) {
-		dstb_resync_go_on(vol->members.sync);
-		return not_still(c, err, "requests to finish");
-	}
+		return err;
 	/* Memory must not be reclaimed through the volume now. */
 	noio = memalloc_noio_save();
 	if (limits)
@@ -296,8 +269,7 @@ static int switch_over(struct change *c)
 	}
 	if (!err && !c->add)
 		dstb_resync_forget(vol->members.sync, c->node);
-	dstb_io_thaw(&vol->path);
-	dstb_resync_go_on(vol->members.sync);
+	dstb_volume_thaw(vol);
 	memalloc_noio_restore(noio);
 	if (err)
 		return err;
@@ -365,10 +337,10 @@ static int bring_in(struct change *c)
 	int err;
 
 	err = dstb_node_open(node, c->extack);
-	if (!err && node->config.witness && node->disk.lim.logical_block_size > MAX_BLOCK) {
+	if (!err && node->config.witness && node->disk.lim.logical_block_size > DSTB_MAX_BLOCK) {
 		dstb_set_error_msg(c->extack,
 				   "the new disk has blocks of %u bytes, the maximum is %u",
-				   node->disk.lim.logical_block_size, MAX_BLOCK);
+				   node->disk.lim.logical_block_size, DSTB_MAX_BLOCK);
 		err = -EMEDIUMTYPE;
 	}
 	if (!err && !node->config.witness)
@@ -497,8 +469,7 @@ static void let_go(struct change *c)
 	WRITE_ONCE(node->link.taken, true); /* whoever has it by now keeps it */
 	mutex_lock(&node->link.lock);
 	dstb_node_inspect_first(node);
-	err = node->config.path[0] || node->config.addr.len ? node->ops->reopen(node, &ignored) :
-							      -ENODEV;
+	err = dstb_node_has_location(node) ? node->ops->reopen(node, &ignored) : -ENODEV;
 	if (!err && node->link.inspecting)
 		err = erase_super(c) ?: dstb_node_own(node, &ignored);
 	if (!err)
@@ -593,8 +564,7 @@ int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref,
 	}
 	if (!err) {
 		c.node = node;
-		was = node->link.suspended || READ_ONCE(node->state) == DST_NODE_STATE_FAILED ||
-		      READ_ONCE(node->state) == DST_NODE_STATE_REJECTED;
+		was = dstb_node_needs_resume(node);
 		err = take_out(&c);
 	}
 	if (!err)

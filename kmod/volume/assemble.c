@@ -516,7 +516,7 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 
 		if (!node->disk.super_seq)
 			dstb_node_set_state(node, DST_NODE_STATE_OUTDATED,
-					    node->config.path[0] || node->config.addr.len ?
+					    dstb_node_has_location(node) ?
 						    "was missing when the volume was assembled" :
 						    "was not given at assembly. Assemble the volume again with it, or use 'dstctl node replace'");
 	}

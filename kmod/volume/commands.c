@@ -9,6 +9,7 @@
 #include "lib/compat.h"
 #include "volume/volume.h"
 
+#define FREEZE_MS	10000	/* limit for the resync to pause, and for requests to finish */
 #define DRAIN_MS	1000	/* then who stops the volume by force has his turn */
 #define DRAIN_MAX_MS	30000	/* others wait, too, for netlink's lock */
 #define LOCK_MS		20	/* another command may take as long as a device does */
@@ -28,6 +29,15 @@ static void wait_for_commit(struct dstb_node_set *set)
 	} while (!done && time_before(jiffies, end) && !msleep_interruptible(LOCK_MS));
 }
 
+int dstb_volume_check_metadata(const struct dstb_volume *vol, struct netlink_ext_ack *extack)
+{
+	if (vol->members.super)
+		return 0;
+	dstb_set_error_msg(extack, "volume '%s' has no metadata, so its nodes can't be changed",
+			   vol->set.client.name);
+	return -EOPNOTSUPP;
+}
+
 /**
  * dstb_node_of() - the node that somebody means
  * @vol:	the volume
@@ -41,12 +51,8 @@ static void wait_for_commit(struct dstb_node_set *set)
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
 			       struct netlink_ext_ack *extack)
 {
-	if (!vol->members.super) {
-		dstb_set_error_msg(extack,
-				   "volume '%s' has no metadata, so its nodes can't be changed",
-				   vol->set.client.name);
+	if (dstb_volume_check_metadata(vol, extack))
 		return ERR_PTR(-EOPNOTSUPP);
-	}
 	if (ref.table != vol->table || ref.index >= vol->set.nr_nodes) {
 		dstb_set_error_msg(extack,
 				   "the nodes of volume '%s' have changed meanwhile. Check the index and try again",
@@ -122,7 +128,7 @@ int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
 	} else if (READ_ONCE(node->ready)) {
 		dstb_set_error_msg(extack, "node %u is in service", ref.index);
 		err = -EALREADY;
-	} else if (!node->config.path[0] && !node->config.addr.len) {
+	} else if (!dstb_node_has_location(node)) {
 		dstb_set_error_msg(extack,
 				   "node %u was not given at assembly. Assemble the volume again with it, or use 'dstctl node replace'",
 				   ref.index);
@@ -160,8 +166,7 @@ int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 		mutex_unlock(&vol->control_lock);
 		return PTR_ERR(node);
 	}
-	was = node->link.suspended || READ_ONCE(node->state) == DST_NODE_STATE_FAILED ||
-	      READ_ONCE(node->state) == DST_NODE_STATE_REJECTED;
+	was = dstb_node_needs_resume(node);
 	err = dstb_member_replace(node, cfg, overwrite, extack);
 	if (err && node->link.suspended && !was) {
 		find_again(node);
@@ -229,6 +234,32 @@ int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 }
 
 /* ---- volumes ---- */
+
+/*
+ * Pauses the resync and all requests until dstb_volume_thaw(). The caller holds the control_lock.
+ * On -ETIMEDOUT or -EINTR both go on, and @what names the wait that failed.
+ */
+int dstb_volume_freeze(struct dstb_volume *vol, const char **what)
+{
+	int err;
+
+	/* The resync comes first, so that requests don't wait while it finishes its region. */
+	*what = "the resync to pause";
+	err = dstb_resync_pause(vol->members.sync, FREEZE_MS);
+	if (err)
+		return err;
+	*what = "requests to finish";
+	err = dstb_io_freeze(&vol->path, FREEZE_MS);
+	if (err)
+		dstb_resync_go_on(vol->members.sync);
+	return err;
+}
+
+void dstb_volume_thaw(struct dstb_volume *vol)
+{
+	dstb_io_thaw(&vol->path);
+	dstb_resync_go_on(vol->members.sync);
+}
 
 /*
  * Waits until no request is under way. What the legs of nodes are would not do: those of resync go

@@ -8,8 +8,6 @@
 
 #include "volume/volume.h"
 
-#define MAX_BLOCK	4096U	/* metadata is written in blocks of that size */
-
 /* Refuses what carries anything (R4). */
 static int check_unused(struct dstb_node *node, struct dstb_super *super,
 			struct netlink_ext_ack *extack)
@@ -46,10 +44,10 @@ static int inspect_disks(struct dstb_node_set *set, bool overwrite, struct netli
 	for (i = 0; !err && i < set->nr_nodes; i++) {
 		struct dstb_node *node = set->nodes[i];
 
-		if (node->disk.lim.logical_block_size > MAX_BLOCK) {
+		if (node->disk.lim.logical_block_size > DSTB_MAX_BLOCK) {
 			dstb_set_error_msg(extack,
 					   "node %u has blocks of %u bytes, the maximum is %u", i,
-					   node->disk.lim.logical_block_size, MAX_BLOCK);
+					   node->disk.lim.logical_block_size, DSTB_MAX_BLOCK);
 			err = -EMEDIUMTYPE;
 		} else if (!overwrite) {
 			err = check_unused(node, super, extack);
@@ -171,6 +169,14 @@ int dstb_assemble_new_nodes(struct dstb_volume *vol, const struct dstb_volume_co
 	return dstb_assemble_check_links(vol, extack);
 }
 
+void dstb_super_fill_node(struct dstb_super_node *entry, const struct dstb_node *node)
+{
+	export_uuid(entry->uuid, &node->disk.uuid);
+	entry->size = node->data_sectors;
+	entry->weight = node->config.weight;
+	entry->zone = node->config.zone;
+}
+
 static void fill_super(struct dstb_volume *vol)
 {
 	const struct dstb_mapping *map = &vol->set.map;
@@ -195,10 +201,7 @@ static void fill_super(struct dstb_volume *vol)
 		struct dstb_node *node = vol->set.nodes[i];
 
 		uuid_gen(&node->disk.uuid);
-		export_uuid(super->nodes[i].uuid, &node->disk.uuid);
-		super->nodes[i].size = node->data_sectors;
-		super->nodes[i].weight = node->config.weight;
-		super->nodes[i].zone = node->config.zone;
+		dstb_super_fill_node(&super->nodes[i], node);
 		vol->set.core->record.entries[i].id = dstb_disk_id(super->nodes[i].uuid);
 	}
 }

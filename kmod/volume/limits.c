@@ -29,6 +29,15 @@ u32 dstb_limits_block_size(const struct dstb_volume *vol)
 	return size;
 }
 
+static void stack_node(struct queue_limits *lim, struct dstb_node *node)
+{
+	if (node->local.bdev)
+		queue_limits_stack_bdev(lim, node->local.bdev, DST_DISK_META_SECTORS,
+					node->set->client.name);
+	else
+		blk_stack_limits(lim, &node->disk.lim, DST_DISK_META_SECTORS);
+}
+
 static int limits_check(struct dstb_node_set *set, struct queue_limits *lim, u32 block,
 			struct netlink_ext_ack *extack)
 {
@@ -109,17 +118,11 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 		if (!node->disk.size)
 			continue;
 		vol->set.client.depth = max(vol->set.client.depth, dstb_node_depth(node) + 1);
-		if (node->local.bdev)
-			queue_limits_stack_bdev(lim, node->local.bdev, DST_DISK_META_SECTORS,
-						vol->set.client.name);
-		else
-			blk_stack_limits(lim, &node->disk.lim, DST_DISK_META_SECTORS);
+		stack_node(lim, node);
 		discard = min_t(u32, discard, node->disk.lim.max_discard_sectors ?
 				node->disk.lim.max_hw_discard_sectors : 0);
 		zeroes = min_t(u32, zeroes, node->disk.lim.max_write_zeroes_sectors);
-		if (node->disk.max_sectors)
-			vol->set.max_sectors = min_not_zero(vol->set.max_sectors,
-							    node->disk.max_sectors);
+		vol->set.max_sectors = min_not_zero(vol->set.max_sectors, node->disk.max_sectors);
 	}
 	lim->features &= ~NOT_FOR_VOLUMES;
 	/*
@@ -210,11 +213,7 @@ int dstb_limits_add(struct dstb_volume *vol, struct dstb_node *node, struct queu
 	*old = queue_limits_start_update(vol->path.disk->queue);
 	queue_limits_cancel_update(vol->path.disk->queue);
 	lim = *old;
-	if (node->local.bdev)
-		queue_limits_stack_bdev(&lim, node->local.bdev, DST_DISK_META_SECTORS,
-					vol->set.client.name);
-	else
-		blk_stack_limits(&lim, &node->disk.lim, DST_DISK_META_SECTORS);
+	stack_node(&lim, node);
 	lim.features &= ~NOT_FOR_VOLUMES;
 	lim.max_hw_discard_sectors = old->max_hw_discard_sectors;
 	lim.max_discard_sectors = old->max_discard_sectors;

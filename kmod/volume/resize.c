@@ -19,7 +19,6 @@
 
 #include "volume/volume.h"
 
-#define FREEZE_MS	10000	/* limit for the resync to pause, and for requests to finish */
 #define NR_BITMAPS	3	/* bits, unclean and seen of struct dstb_write_intent */
 
 /**
@@ -127,9 +126,7 @@ static int measure_all(struct resize *r, struct dstb_layout_node *nodes)
 	for (i = 0; i < set->nr_data; i++) {
 		struct dstb_node *node = set->nodes[i];
 
-		nodes[i].size = node->data_sectors;
-		nodes[i].weight = node->config.weight;
-		nodes[i].zone = node->config.zone;
+		nodes[i] = dstb_node_layout(node);
 		if (linear && i + 1 < set->nr_data)
 			continue;
 		err = measure(node, r->extack);
@@ -337,19 +334,14 @@ static int report_busy(struct netlink_ext_ack *extack, int err, const char *what
 static int freeze_and_change(struct resize *r)
 {
 	struct dstb_volume *vol = r->vol;
+	const char *what;
 	int err;
 
-	err = dstb_resync_pause(vol->members.sync, FREEZE_MS);
+	err = dstb_volume_freeze(vol, &what);
 	if (err)
-		return report_busy(r->extack, err, "the resync to pause");
-	err = dstb_io_freeze(&vol->path, FREEZE_MS);
-	if (err) {
-		dstb_resync_go_on(vol->members.sync);
-		return report_busy(r->extack, err, "requests to finish");
-	}
+		return report_busy(r->extack, err, what);
 	dstb_meta_call(&vol->set.meta_wq, resize_work_fn, r);
-	dstb_io_thaw(&vol->path);
-	dstb_resync_go_on(vol->members.sync);
+	dstb_volume_thaw(vol);
 	/* Also after a failed commit: the volume repeats it, and holds requests until then. */
 	if (!READ_ONCE(vol->set.client.dead))
 		set_capacity_and_notify(vol->path.disk, vol->set.map.layout.capacity);

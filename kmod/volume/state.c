@@ -267,11 +267,8 @@ int dstb_volume_lay_out(struct dstb_volume *vol, const struct dstb_volume_config
 	nodes = kcalloc(vol->set.nr_data, sizeof(*nodes), GFP_KERNEL);
 	if (!nodes)
 		return -ENOMEM;
-	for (i = 0; i < vol->set.nr_data; i++) {
-		nodes[i].size = vol->set.nodes[i]->data_sectors;
-		nodes[i].weight = vol->set.nodes[i]->config.weight;
-		nodes[i].zone = vol->set.nodes[i]->config.zone;
-	}
+	for (i = 0; i < vol->set.nr_data; i++)
+		nodes[i] = dstb_node_layout(vol->set.nodes[i]);
 	mc.nodes = nodes;
 	err = dstb_mapping_init(&vol->set.map, &mc, &mapping_ops, extack);
 	if (!err && !cfg->grace_given && vol->set.map.layout.copies > 1)

@@ -12,6 +12,8 @@
 struct netlink_ext_ack;
 struct seq_file;
 
+#define DSTB_MAX_BLOCK	4096U	/* metadata is written in blocks of this size */
+
 /**
  * struct dstb_volume_config - what a volume is made from
  * @name:	name, 1 to 27 characters
@@ -99,6 +101,28 @@ static inline struct dstb_volume *dstb_volume_of(const struct dstb_client *clien
 	return container_of(client, struct dstb_volume, set.client);
 }
 
+/* Returns false for a node that was not given at assembly. */
+static inline bool dstb_node_has_location(const struct dstb_node *node)
+{
+	return node->config.path[0] || node->config.addr.len;
+}
+
+/* Returns true if the node stays out of service until a command resumes it. */
+static inline bool dstb_node_needs_resume(const struct dstb_node *node)
+{
+	return node->link.suspended || READ_ONCE(node->state) == DST_NODE_STATE_FAILED ||
+	       READ_ONCE(node->state) == DST_NODE_STATE_REJECTED;
+}
+
+static inline struct dstb_layout_node dstb_node_layout(const struct dstb_node *node)
+{
+	return (struct dstb_layout_node) {
+		.size = node->data_sectors,
+		.weight = node->config.weight,
+		.zone = node->config.zone,
+	};
+}
+
 /* add_remove.c */
 int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, bool overwrite,
 		  u32 *index, struct netlink_ext_ack *extack);
@@ -112,6 +136,7 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 			   struct netlink_ext_ack *extack);
 
 /* commands.c */
+int dstb_volume_check_metadata(const struct dstb_volume *vol, struct netlink_ext_ack *extack);
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
 			       struct netlink_ext_ack *extack);
 int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,
@@ -123,12 +148,15 @@ int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      struct netlink_ext_ack *extack);
 int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      struct netlink_ext_ack *extack);
+int dstb_volume_freeze(struct dstb_volume *vol, const char **what);
+void dstb_volume_thaw(struct dstb_volume *vol);
 int dstb_volume_suspend(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_volume_scrub(struct dstb_volume *vol, bool repair, bool end,
 		      struct netlink_ext_ack *extack);
 
 /* create.c */
+void dstb_super_fill_node(struct dstb_super_node *entry, const struct dstb_node *node);
 int dstb_assemble_check_links(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_assemble_new_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 			    struct netlink_ext_ack *extack);
