@@ -135,8 +135,9 @@ static int draft_mapping(struct change *c)
 	return err;
 }
 
-static void change_free(struct change *c)
+static void end_change(struct change *c)
 {
+	mutex_unlock(&c->vol->control_lock);
 	dstb_mapping_scratch_free(c->draft);
 	dstb_io_pools_free(&c->pools);
 }
@@ -185,7 +186,6 @@ static void change_table(struct change *c)
 {
 	struct dstb_volume *vol = c->vol;
 	struct dstb_super *super = vol->members.super;
-	int more = c->add ? 1 : -1;
 
 	WRITE_ONCE(vol->table, vol->table + 1);
 	spin_lock_irq(&vol->set.lock);
@@ -195,7 +195,7 @@ static void change_table(struct change *c)
 		table_remove(c);
 	if (c->draft) {
 		dstb_mapping_switch(&vol->set.map, c->draft);
-		vol->set.nr_data += more;
+		vol->set.nr_data += c->add ? 1 : -1;
 	}
 	spin_unlock_irq(&vol->set.lock);
 	if (!c->draft)
@@ -283,7 +283,7 @@ static int switch_over(struct change *c)
 /* A node that is suspended, or away, is not open here: by another name its medium may be given. */
 static int check_stranger(struct change *c)
 {
-	struct dstb_super *theirs = kvzalloc(sizeof(*theirs), GFP_NOIO);
+	struct dstb_super *theirs __free(kvfree) = kvzalloc(sizeof(*theirs), GFP_NOIO);
 	const struct dstb_super *ours = c->vol->members.super;
 	enum dstb_disk_state state;
 	const char *why;
@@ -299,7 +299,6 @@ static int check_stranger(struct change *c)
 		dstb_set_error_msg(c->extack, "the disk is already node %u of the volume", i);
 		err = -EEXIST;
 	}
-	kvfree(theirs);
 	return err;
 }
 
@@ -353,9 +352,7 @@ static int bring_in(struct change *c)
 	if (!err && node->link.inspecting)
 		err = inspect_disk(c) ?: dstb_node_own(node, c->extack);
 	if (!err)
-		err = inspect_disk(c);
-	if (!err)
-		err = switch_over(c);
+		err = inspect_disk(c) ?: switch_over(c);
 	if (err)
 		return err;
 	dstb_event_node(&node->set->client, node->index, NULL,
@@ -424,8 +421,7 @@ int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, b
 	if (err)
 		return err;
 	err = check_volume(vol, extack) ?: add(&c, cfg);
-	mutex_unlock(&vol->control_lock);
-	change_free(&c);
+	end_change(&c);
 	*index = c.index;
 	return err;
 }
@@ -535,6 +531,27 @@ static int take_out(struct change *c)
 	return 0;
 }
 
+static int remove_node(struct change *c, struct dstb_node_ref ref)
+{
+	bool was_stopped;
+	int err;
+
+	c->node = dstb_node_of(c->vol, ref, c->extack);
+	if (IS_ERR(c->node))
+		return PTR_ERR(c->node);
+	was_stopped = dstb_node_needs_resume(c->node);
+	err = take_out(c) ?: switch_over(c);
+	if (err) {
+		if (c->node->link.suspended && !was_stopped)
+			dstb_member_resume(c->node);
+		return err;
+	}
+	let_go(c);
+	/* That takes time. A command sent meanwhile for this index must not hit the next node. */
+	WRITE_ONCE(c->vol->table, c->vol->table + 1);
+	return 0;
+}
+
 /**
  * dstb_node_remove() - a node less
  * @vol:	the volume
@@ -550,33 +567,12 @@ int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref,
 		     struct netlink_ext_ack *extack)
 {
 	struct change c = { .vol = vol, .index = ref.index, .extack = extack };
-	struct dstb_node *node;
-	bool was = false;
 	int err;
 
 	err = begin(vol, extack);
 	if (err)
 		return err;
-	err = check_volume(vol, extack);
-	if (!err) {
-		node = dstb_node_of(vol, ref, extack);
-		err = PTR_ERR_OR_ZERO(node);
-	}
-	if (!err) {
-		c.node = node;
-		was = dstb_node_needs_resume(node);
-		err = take_out(&c);
-	}
-	if (!err)
-		err = switch_over(&c);
-	if (!err)
-		let_go(&c);
-	/* That may take a while: whoever meant this node until now does not mean the next one. */
-	if (!err)
-		WRITE_ONCE(vol->table, vol->table + 1);
-	else if (c.node && c.node->link.suspended && !was)
-		dstb_member_resume(c.node);
-	mutex_unlock(&vol->control_lock);
-	change_free(&c);
+	err = check_volume(vol, extack) ?: remove_node(&c, ref);
+	end_change(&c);
 	return err;
 }

@@ -332,7 +332,7 @@ static int take_seats(struct party *party)
 
 /* ---- opening for good ---- */
 
-static int reopen_one(struct party *party, struct found *f, struct netlink_ext_ack *extack)
+static int reopen_one(struct found *f, struct netlink_ext_ack *extack)
 {
 	struct dstb_super *again;
 	enum dstb_disk_state state;
@@ -360,24 +360,19 @@ static int reopen_one(struct party *party, struct found *f, struct netlink_ext_a
 
 static int reopen_all(struct party *party, struct netlink_ext_ack *extack)
 {
+	int err = 0;
 	u32 i;
-	int err;
 
 	party->vol->set.client.vain = true;
-	for (i = 0; i < party->nr; i++) {
+	for (i = 0; i < party->nr && !err; i++) {
 		struct found *f = &party->all[i];
 
-		if (!f->node)
-			continue;
-		if (!f->valid || f->out) {
+		if (f->valid && !f->out)
+			err = reopen_one(f, extack);
+		else if (f->node)
 			f->node->ops->close(f->node);
-			continue;
-		}
-		err = reopen_one(party, f, extack);
-		if (err)
-			return err;
 	}
-	return 0;
+	return err;
 }
 
 static void fill_config(struct dstb_volume_config *cfg, const struct dstb_super *super)
@@ -411,23 +406,14 @@ static int assemble(struct party *party, struct dstb_volume_config *cfg,
 	struct dstb_volume *vol = party->vol;
 	int err;
 
-	err = read_all(party, cfg, extack);
-	if (!err)
-		err = check_same_volume(party, extack);
-	if (!err)
-		err = elect(party, cfg->degraded, extack);
-	if (!err)
-		err = seat(party, extack);
-	if (!err)
-		err = dstb_volume_take_uuid(vol, party->best->super->volume, extack);
-	if (!err)
-		err = take_seats(party);
+	err = read_all(party, cfg, extack) ?: check_same_volume(party, extack) ?:
+	      elect(party, cfg->degraded, extack) ?: seat(party, extack) ?:
+	      dstb_volume_take_uuid(vol, party->best->super->volume, extack) ?: take_seats(party);
 	if (err)
 		return err;
 	fill_config(cfg, vol->members.super);
-	err = dstb_volume_lay_out(vol, cfg, vol->members.super->fingerprint, extack);
-	if (!err)
-		err = check_layout(vol, extack);
+	err = dstb_volume_lay_out(vol, cfg, vol->members.super->fingerprint, extack) ?:
+	      check_layout(vol, extack);
 	/*
 	 * Elect once more with the stamps. They can be compared only when no other writer is left.
 	 */

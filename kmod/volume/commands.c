@@ -76,20 +76,17 @@ int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      struct netlink_ext_ack *extack)
 {
 	struct dstb_node *node;
-	int err = 0;
 
-	mutex_lock(&vol->control_lock);
+	guard(mutex)(&vol->control_lock);
 	node = dstb_node_of(vol, ref, extack);
-	if (IS_ERR(node)) {
-		err = PTR_ERR(node);
-	} else if (node->link.suspended) {
+	if (IS_ERR(node))
+		return PTR_ERR(node);
+	if (node->link.suspended) {
 		dstb_set_error_msg(extack, "node %u is suspended already", ref.index);
-		err = -EALREADY;
-	} else {
-		dstb_member_suspend(node);
+		return -EALREADY;
 	}
-	mutex_unlock(&vol->control_lock);
-	return err;
+	dstb_member_suspend(node);
+	return 0;
 }
 
 /* The device may have another number by now. */
@@ -119,26 +116,24 @@ int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
 		     struct netlink_ext_ack *extack)
 {
 	struct dstb_node *node;
-	int err = 0;
 
-	mutex_lock(&vol->control_lock);
+	guard(mutex)(&vol->control_lock);
 	node = dstb_node_of(vol, ref, extack);
-	if (IS_ERR(node)) {
-		err = PTR_ERR(node);
-	} else if (READ_ONCE(node->ready)) {
+	if (IS_ERR(node))
+		return PTR_ERR(node);
+	if (READ_ONCE(node->ready)) {
 		dstb_set_error_msg(extack, "node %u is in service", ref.index);
-		err = -EALREADY;
-	} else if (!dstb_node_has_location(node)) {
+		return -EALREADY;
+	}
+	if (!dstb_node_has_location(node)) {
 		dstb_set_error_msg(extack,
 				   "node %u was not given at assembly. Assemble the volume again with it, or use 'dstctl node replace'",
 				   ref.index);
-		err = -ENXIO;
-	} else {
-		find_again(node);
-		dstb_member_resume(node);
+		return -ENXIO;
 	}
-	mutex_unlock(&vol->control_lock);
-	return err;
+	find_again(node);
+	dstb_member_resume(node);
+	return 0;
 }
 
 /**
@@ -157,22 +152,19 @@ int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      struct netlink_ext_ack *extack)
 {
 	struct dstb_node *node;
-	bool was;
+	bool was_stopped;
 	int err;
 
-	mutex_lock(&vol->control_lock);
+	guard(mutex)(&vol->control_lock);
 	node = dstb_node_of(vol, ref, extack);
-	if (IS_ERR(node)) {
-		mutex_unlock(&vol->control_lock);
+	if (IS_ERR(node))
 		return PTR_ERR(node);
-	}
-	was = dstb_node_needs_resume(node);
+	was_stopped = dstb_node_needs_resume(node);
 	err = dstb_member_replace(node, cfg, overwrite, extack);
-	if (err && node->link.suspended && !was) {
+	if (err && node->link.suspended && !was_stopped) {
 		find_again(node);
 		dstb_member_resume(node);
 	}
-	mutex_unlock(&vol->control_lock);
 	return err;
 }
 
@@ -206,31 +198,29 @@ int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      struct netlink_ext_ack *extack)
 {
 	struct dstb_node *node;
-	int err = 0;
 
-	mutex_lock(&vol->control_lock);
+	guard(mutex)(&vol->control_lock);
 	node = dstb_node_of(vol, ref, extack);
-	if (IS_ERR(node)) {
-		err = PTR_ERR(node);
-	} else if (READ_ONCE(node->state) != DST_NODE_STATE_REJECTED) {
+	if (IS_ERR(node))
+		return PTR_ERR(node);
+	if (READ_ONCE(node->state) != DST_NODE_STATE_REJECTED) {
 		dstb_set_error_msg(extack, "node %u is %s: there is nothing to resolve", ref.index,
 				   dstb_node_state_name(READ_ONCE(node->state)));
-		err = -EINVAL;
-	} else if (!READ_ONCE(node->refusal.diverged) && !READ_ONCE(node->refusal.fenced)) {
+		return -EINVAL;
+	}
+	if (!READ_ONCE(node->refusal.diverged) && !READ_ONCE(node->refusal.fenced)) {
 		dstb_set_error_msg(extack,
 				   "node %u has no split brain. 'dstctl status' says why it is rejected",
 				   ref.index);
-		err = -EINVAL;
-	} else if (!vol->wi.bits && !node->config.witness) {
-		dstb_set_error_msg(extack, "no other node has the data of node %u", ref.index);
-		err = -EINVAL;
-	} else {
-		WRITE_ONCE(node->refusal.discard, true);
-		dstb_member_resume(node);
-		err = still_fenced(node, extack);
+		return -EINVAL;
 	}
-	mutex_unlock(&vol->control_lock);
-	return err;
+	if (!vol->wi.bits && !node->config.witness) {
+		dstb_set_error_msg(extack, "no other node has the data of node %u", ref.index);
+		return -EINVAL;
+	}
+	WRITE_ONCE(node->refusal.discard, true);
+	dstb_member_resume(node);
+	return still_fenced(node, extack);
 }
 
 /* ---- volumes ---- */

@@ -37,7 +37,7 @@ static int check_unused(struct dstb_node *node, struct dstb_super *super,
 
 static int inspect_disks(struct dstb_node_set *set, bool overwrite, struct netlink_ext_ack *extack)
 {
-	struct dstb_super *super = kvzalloc(sizeof(*super), GFP_KERNEL);
+	struct dstb_super *super __free(kvfree) = kvzalloc(sizeof(*super), GFP_KERNEL);
 	int err = super ? 0 : -ENOMEM;
 	u32 i;
 
@@ -53,7 +53,6 @@ static int inspect_disks(struct dstb_node_set *set, bool overwrite, struct netli
 			err = check_unused(node, super, extack);
 		}
 	}
-	kvfree(super);
 	return err;
 }
 
@@ -160,9 +159,7 @@ int dstb_assemble_new_nodes(struct dstb_volume *vol, const struct dstb_volume_co
 	}
 	err = vol->set.opts.metadata ? inspect_disks(&vol->set, cfg->overwrite, extack) : 0;
 	if (!err)
-		err = dstb_volume_lay_out(vol, cfg, NULL, extack);
-	if (!err)
-		err = own_media(&vol->set, extack);
+		err = dstb_volume_lay_out(vol, cfg, NULL, extack) ?: own_media(&vol->set, extack);
 	if (err)
 		return err;
 	start_core(&vol->set);
@@ -247,9 +244,8 @@ int dstb_assemble_new_metadata(struct dstb_volume *vol, const struct dstb_volume
 			err = begin_tracking(vol);
 	}
 	if (!err)
-		err = dstb_member_first_commit(&vol->members, extack);
-	else
-		dstb_set_error_msg(extack, "can't write metadata (error %d)", -err);
+		return dstb_member_first_commit(&vol->members, extack);
+	dstb_set_error_msg(extack, "can't write metadata (error %d)", -err);
 	return err;
 }
 

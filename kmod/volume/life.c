@@ -82,9 +82,7 @@ static int volume_open(struct gendisk *disk, blk_mode_t mode)
 
 static void volume_close(struct gendisk *disk)
 {
-	struct dstb_volume *vol = dstb_volume_of(disk->private_data);
-
-	dstb_device_release(&vol->device);
+	dstb_device_release(&dstb_volume_of(disk->private_data)->device);
 }
 
 static void volume_free_disk(struct gendisk *disk)
@@ -126,17 +124,6 @@ void dstb_volume_put(struct dstb_volume *vol)
 	kref_put(&vol->kref, volume_release);
 }
 
-/* Where that is does not change meanwhile. */
-static int place(struct dstb_node_set *set, u64 sector, u32 nr_sectors, struct dstb_placement *out)
-{
-	int err;
-
-	mutex_lock(&set->nodes_lock);
-	err = dstb_place(&set->map, sector, nr_sectors, out);
-	mutex_unlock(&set->nodes_lock);
-	return err;
-}
-
 /**
  * dstb_volume_map() - ask the policy where sectors live
  * @vol:	the volume
@@ -153,12 +140,13 @@ int dstb_volume_map(struct dstb_volume *vol, u64 sector, u32 nr_sectors, struct 
 	u64 size = vol->set.map.layout.capacity;
 	int err;
 
+	if (!nr_sectors || nr_sectors > size || sector > size - nr_sectors)
+		return -EINVAL;
 	if (!percpu_ref_tryget_live(&vol->users))
 		return -ENODEV;
-	if (!nr_sectors || nr_sectors > size || sector > size - nr_sectors)
-		err = -EINVAL;
-	else
-		err = place(&vol->set, sector, nr_sectors, out);
+	mutex_lock(&vol->set.nodes_lock); /* keeps the mapping from being switched */
+	err = dstb_place(&vol->set.map, sector, nr_sectors, out);
+	mutex_unlock(&vol->set.nodes_lock);
 	percpu_ref_put(&vol->users);
 	return err;
 }
@@ -265,10 +253,9 @@ static int volume_prepare(struct dstb_volume *vol)
 {
 	int err;
 
-	err = percpu_ref_init(&vol->users, users_release, 0, GFP_KERNEL);
-	if (!err)
-		err = percpu_ref_init(&vol->path.inflight, inflight_release,
-				      PERCPU_REF_ALLOW_REINIT, GFP_KERNEL);
+	err = percpu_ref_init(&vol->users, users_release, 0, GFP_KERNEL) ?:
+	      percpu_ref_init(&vol->path.inflight, inflight_release, PERCPU_REF_ALLOW_REINIT,
+			      GFP_KERNEL);
 	if (err)
 		return err;
 	vol->set.nodes = kcalloc(DSTB_MAX_NODES, sizeof(*vol->set.nodes), GFP_KERNEL);
@@ -521,10 +508,9 @@ static void volume_stop(struct dstb_volume *vol, bool force)
  */
 static void volume_hurry(struct dstb_volume *vol)
 {
-	mutex_lock(&vol->control_lock);
+	guard(mutex)(&vol->control_lock);
 	if (!vol->drained_once && !READ_ONCE(vol->set.client.dead))
 		volume_kill(vol, false);
-	mutex_unlock(&vol->control_lock);
 }
 
 static void hurry_fn(void *arg)

@@ -14,7 +14,6 @@
 static LIST_HEAD(volumes);
 /* Protects the list, and the nodes of all that is in it from being destroyed. */
 static DEFINE_MUTEX(volumes_lock);
-static u32 nr_volumes;
 static u64 last_serial;
 static u32 generation = 1; /* one more with each volume, or node of one, that comes or goes */
 
@@ -35,15 +34,18 @@ static struct dstb_volume *find(struct net *net, const char *name)
 	return NULL;
 }
 
-static bool find_uuid(struct net *net, const uuid_t *uuid)
+static int check_uuid(struct net *net, const uuid_t *uuid, struct netlink_ext_ack *extack)
 {
 	struct dstb_volume *vol;
 
 	lockdep_assert_held(&volumes_lock);
-	list_for_each_entry(vol, &volumes, list)
-		if (uuid_equal(&vol->set.client.uuid, uuid) && same_machine(&vol->set, net))
-			return true;
-	return false;
+	list_for_each_entry(vol, &volumes, list) {
+		if (!uuid_equal(&vol->set.client.uuid, uuid) || !same_machine(&vol->set, net))
+			continue;
+		dstb_set_error_msg(extack, "a volume with uuid %pUb is already running", uuid);
+		return -EEXIST;
+	}
+	return 0;
 }
 
 /**
@@ -58,13 +60,11 @@ struct dstb_volume *dstb_volume_get(struct net *net, const char *name)
 {
 	struct dstb_volume *vol;
 
-	mutex_lock(&volumes_lock);
+	guard(mutex)(&volumes_lock);
 	vol = find(net, name);
-	if (vol && (!vol->path.added || !net_eq(vol->set.client.net, net)))
-		vol = NULL;
-	if (vol)
-		kref_get(&vol->kref);
-	mutex_unlock(&volumes_lock);
+	if (!vol || !vol->path.added || !net_eq(vol->set.client.net, net))
+		return NULL;
+	kref_get(&vol->kref);
 	return vol;
 }
 
@@ -98,18 +98,16 @@ struct net *dstb_volume_get_net(struct net *net, const char *name)
  */
 struct dstb_volume *dstb_volume_next(struct net *net, u64 serial)
 {
-	struct dstb_volume *vol, *next = NULL;
+	struct dstb_volume *vol;
 
-	mutex_lock(&volumes_lock);
+	guard(mutex)(&volumes_lock);
 	list_for_each_entry(vol, &volumes, list) {
 		if (vol->serial > serial && vol->path.added && net_eq(vol->set.client.net, net)) {
 			kref_get(&vol->kref);
-			next = vol;
-			break;
+			return vol;
 		}
 	}
-	mutex_unlock(&volumes_lock);
-	return next;
+	return NULL;
 }
 
 /**
@@ -148,9 +146,8 @@ void dstb_volume_for_each(struct seq_file *m,
  */
 void dstb_volume_changed(void)
 {
-	mutex_lock(&volumes_lock);
+	guard(mutex)(&volumes_lock);
 	WRITE_ONCE(generation, generation + 1);
-	mutex_unlock(&volumes_lock);
 }
 
 static bool has_disk(const struct dstb_node_set *set, const struct gendisk *disk)
@@ -225,7 +222,6 @@ static struct dstb_volume *find_lasting(struct net *net, const char *name)
 int dstb_volume_reserve(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	struct dstb_volume *other;
-	int err = 0;
 
 	if (is_partition_name(vol->set.client.name)) {
 		dstb_set_error_msg(extack,
@@ -233,28 +229,23 @@ int dstb_volume_reserve(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 				   vol->set.client.name);
 		return -EINVAL;
 	}
-	mutex_lock(&volumes_lock);
+	guard(mutex)(&volumes_lock);
 	other = find_lasting(vol->set.client.net, vol->set.client.name);
 	if (other) {
 		dstb_set_error_msg(extack, "volume name '%s' is taken%s", vol->set.client.name,
 				   net_eq(other->set.client.net, vol->set.client.net) ? "" :
 				   " in another network namespace");
-		err = -EEXIST;
-	} else if (find_uuid(vol->set.client.net, &vol->set.client.uuid)) {
-		dstb_set_error_msg(extack, "a volume with uuid %pUb is already running",
-				   &vol->set.client.uuid);
-		err = -EEXIST;
-	} else if (nr_volumes == MAX_VOLUMES) {
-		dstb_set_error_msg(extack, "the maximum of %u volumes is reached",
-				   MAX_VOLUMES);
-		err = -EUSERS;
-	} else {
-		vol->serial = ++last_serial;
-		list_add_tail(&vol->list, &volumes);
-		nr_volumes++;
+		return -EEXIST;
 	}
-	mutex_unlock(&volumes_lock);
-	return err;
+	if (check_uuid(vol->set.client.net, &vol->set.client.uuid, extack))
+		return -EEXIST;
+	if (list_count_nodes(&volumes) == MAX_VOLUMES) {
+		dstb_set_error_msg(extack, "the maximum of %u volumes is reached", MAX_VOLUMES);
+		return -EUSERS;
+	}
+	vol->serial = ++last_serial;
+	list_add_tail(&vol->list, &volumes);
+	return 0;
 }
 
 /**
@@ -269,18 +260,13 @@ int dstb_volume_reserve(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct netlink_ext_ack *extack)
 {
 	uuid_t id;
-	int err = 0;
 
 	import_uuid(&id, uuid);
-	mutex_lock(&volumes_lock);
-	if (find_uuid(vol->set.client.net, &id)) {
-		dstb_set_error_msg(extack, "a volume with uuid %pUb is already running", &id);
-		err = -EEXIST;
-	} else {
-		vol->set.client.uuid = id;
-	}
-	mutex_unlock(&volumes_lock);
-	return err;
+	guard(mutex)(&volumes_lock);
+	if (check_uuid(vol->set.client.net, &id, extack))
+		return -EEXIST;
+	vol->set.client.uuid = id;
+	return 0;
 }
 
 /**
@@ -291,12 +277,11 @@ int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct netlin
  */
 void dstb_volume_show(struct dstb_volume *vol)
 {
-	mutex_lock(&volumes_lock);
+	guard(mutex)(&volumes_lock);
 	spin_lock_irq(&vol->path.lock);
 	vol->path.added = true;
 	spin_unlock_irq(&vol->path.lock);
 	WRITE_ONCE(generation, generation + 1);
-	mutex_unlock(&volumes_lock);
 }
 
 /**
@@ -307,11 +292,9 @@ void dstb_volume_show(struct dstb_volume *vol)
  */
 void dstb_volume_unlist(struct dstb_volume *vol)
 {
-	mutex_lock(&volumes_lock);
+	guard(mutex)(&volumes_lock);
 	list_del(&vol->list);
 	WRITE_ONCE(generation, generation + 1);
-	nr_volumes--;
-	mutex_unlock(&volumes_lock);
 }
 
 /**
