@@ -22,22 +22,11 @@ static const char * const state_names[] = {
 	[DST_VOLUME_STATE_SUSPENDED] = "suspended",
 };
 
-#define TO(name)	BIT(DST_VOLUME_STATE_ ## name)
-/* What a volume that is there may become. */
-#define RUNNING		(TO(ACTIVE) | TO(DEGRADED) | TO(POLICY_LOST) | TO(FAULTED) | \
-			 TO(NO_QUORUM) | TO(FENCED) | TO(SUSPENDED) | TO(STOPPED))
-
-/* From (row) to (bit). */
-static const u16 transitions[] = {
-	[DST_VOLUME_STATE_ASSEMBLING] = RUNNING,
-	[DST_VOLUME_STATE_ACTIVE] = RUNNING & ~TO(ACTIVE),
-	[DST_VOLUME_STATE_DEGRADED] = RUNNING & ~TO(DEGRADED),
-	[DST_VOLUME_STATE_POLICY_LOST] = RUNNING & ~TO(POLICY_LOST),
-	[DST_VOLUME_STATE_NO_QUORUM] = RUNNING & ~TO(NO_QUORUM),
-	[DST_VOLUME_STATE_SUSPENDED] = RUNNING & ~TO(SUSPENDED),
-	[DST_VOLUME_STATE_FAULTED] = TO(FENCED) | TO(STOPPED),
-	[DST_VOLUME_STATE_FENCED] = TO(STOPPED),
-	[DST_VOLUME_STATE_STOPPED] = 0,
+/* A volume never returns to a state with a lower number. The other states have 0. */
+static const u8 finality[ARRAY_SIZE(state_names)] = {
+	[DST_VOLUME_STATE_FAULTED] = 1,
+	[DST_VOLUME_STATE_FENCED] = 2,
+	[DST_VOLUME_STATE_STOPPED] = 3,
 };
 
 /**
@@ -53,7 +42,7 @@ const char *dstb_volume_state_name(u32 state)
 static bool change_state(struct dstb_volume *vol, u32 state, const char *reason)
 {
 	lockdep_assert_held(&vol->path.lock);
-	if (!(transitions[vol->state] & BIT(state)))
+	if (state == vol->state || finality[state] < finality[vol->state])
 		return false;
 	strscpy(vol->reason, reason, sizeof(vol->reason));
 	WRITE_ONCE(vol->state, state);
