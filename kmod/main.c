@@ -2,12 +2,8 @@
 /*
  * DST: a distributed block device. Init in order, exit in exact reverse.
  */
-#include <linux/completion.h>
-#include <linux/file.h>
 #include <linux/module.h>
 #include <linux/rcupdate.h>
-#include <linux/refcount.h>
-#include <linux/workqueue.h>
 #include <net/net_namespace.h>
 
 #include "control/debugfs.h"

@@ -11,7 +11,6 @@
 
 #include <linux/netlink.h>
 #include <linux/slab.h>
-#include <linux/vmalloc.h>
 
 #include "volume/volume.h"
 

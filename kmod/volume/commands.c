@@ -4,7 +4,6 @@
  */
 #include <linux/blkdev.h>
 #include <linux/delay.h>
-#include <linux/slab.h>
 
 #include "lib/compat.h"
 #include "volume/volume.h"

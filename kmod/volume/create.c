@@ -2,9 +2,7 @@
 /*
  * A new volume on its nodes: they are opened, looked at, and given superblocks.
  */
-#include <linux/netlink.h>
 #include <linux/slab.h>
-#include <linux/vmalloc.h>
 
 #include "volume/volume.h"
 
@@ -138,15 +136,6 @@ int dstb_assemble_new_nodes(struct dstb_volume *vol, const struct dstb_volume_co
 	u32 i;
 	int err;
 
-	if (!vol->set.nr_data ||
-	    (!vol->set.opts.metadata && vol->set.nr_data < vol->set.nr_nodes)) {
-		if (vol->set.nr_data)
-			NL_SET_ERR_MSG(extack,
-				       "a volume without metadata can't have a witness");
-		else
-			NL_SET_ERR_MSG(extack, "a volume needs at least one node with data");
-		return -EINVAL;
-	}
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		vol->set.nodes[i] = dstb_node_alloc(&vol->set, i, &cfg->nodes[i]);
 		if (!vol->set.nodes[i])
@@ -223,14 +212,12 @@ static int begin_tracking(struct dstb_volume *vol)
 /**
  * dstb_assemble_new_metadata() - give the nodes of a new volume their superblocks
  * @vol:	the volume; its layout is known
- * @cfg:	what it is made from
  * @extack:	gets the sentence
  *
  * Context: process; sleeps.
  * Return: 0 or a negative errno; dstb_assemble_undo() is due then.
  */
-int dstb_assemble_new_metadata(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
-			       struct netlink_ext_ack *extack)
+int dstb_assemble_new_metadata(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	int err = 0;
 	u32 i;

@@ -294,7 +294,7 @@ static int volume_build(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 		err = join_workers(&vol->set) ?: dstb_io_init(&vol->path);
 	if (!err && vol->set.opts.metadata)
 		err = vol->members.assembled ? dstb_assemble_metadata(vol, cfg, extack) :
-		      dstb_assemble_new_metadata(vol, cfg, extack);
+		      dstb_assemble_new_metadata(vol, extack);
 	if (!err)
 		err = open_disk(vol, extack);
 	if (err && vol->set.opts.metadata && !vol->members.assembled)

@@ -160,8 +160,7 @@ void dstb_super_fill_node(struct dstb_super_node *entry, const struct dstb_node 
 int dstb_assemble_check_links(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_assemble_new_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 			    struct netlink_ext_ack *extack);
-int dstb_assemble_new_metadata(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
-			       struct netlink_ext_ack *extack);
+int dstb_assemble_new_metadata(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 void dstb_assemble_undo(struct dstb_volume *vol);
 
 /* life.c */
