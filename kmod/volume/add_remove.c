@@ -57,7 +57,7 @@ struct change {
 /* ---- may it be? ---- */
 
 /* Another command may take as long as a device does. */
-static int begin(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+static int begin_change(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	if (!mutex_lock_interruptible(&vol->control_lock))
 		return 0;
@@ -91,7 +91,7 @@ static int check_volume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 }
 
 /* Requests for a node that is lost wait for it: they would not end. */
-static int check_lost(const struct change *c)
+static int check_no_waiting(const struct change *c)
 {
 	const struct dstb_node_set *set = &c->vol->set;
 	u32 i;
@@ -281,7 +281,7 @@ static int switch_over(struct change *c)
 /* ---- a node more ---- */
 
 /* A node that is suspended, or away, is not open here: by another name its medium may be given. */
-static int check_stranger(struct change *c)
+static int check_not_member(struct change *c)
 {
 	struct dstb_super *theirs __free(kvfree) = kvzalloc(sizeof(*theirs), GFP_NOIO);
 	const struct dstb_super *ours = c->vol->members.super;
@@ -304,7 +304,7 @@ static int check_stranger(struct change *c)
 
 static int inspect_disk(struct change *c)
 {
-	int err = dstb_member_check_medium(c->node, c->overwrite, c->extack) ?: check_stranger(c);
+	int err = dstb_check_blank(c->node, c->overwrite, c->extack) ?: check_not_member(c);
 
 	if (err || c->node->link.inspecting)
 		return err;
@@ -330,7 +330,7 @@ static void admit_fn(void *arg)
 }
 
 /* With the node's link: who looks at it, or is to leave it, waits. */
-static int bring_in(struct change *c)
+static int attach_node(struct change *c)
 {
 	struct dstb_node *node = c->node;
 	int err;
@@ -343,7 +343,7 @@ static int bring_in(struct change *c)
 		err = -EMEDIUMTYPE;
 	}
 	if (!err && !node->config.witness)
-		err = draft_mapping(c) ?: dstb_limits_suit(c->vol, node, c->extack);
+		err = draft_mapping(c) ?: dstb_limits_check_node(c->vol, node, c->extack);
 	if (!err && !node->config.witness && !c->vol->wi.bits) {
 		NL_SET_ERR_MSG(c->extack,
 			       "a volume created with one copy can't get a second one. Create a new volume with two nodes");
@@ -361,7 +361,7 @@ static int bring_in(struct change *c)
 	return 0;
 }
 
-static int add(struct change *c, const struct dstb_node_config *cfg)
+static int add_node(struct change *c, const struct dstb_node_config *cfg)
 {
 	struct dstb_volume *vol = c->vol;
 	struct dstb_node *node;
@@ -373,7 +373,7 @@ static int add(struct change *c, const struct dstb_node_config *cfg)
 				   vol->set.client.name, vol->set.nr_nodes);
 		return -E2BIG;
 	}
-	err = dstb_member_check_place(vol, NULL, cfg, c->extack) ?: check_lost(c) ?:
+	err = dstb_check_location(vol, NULL, cfg, c->extack) ?: check_no_waiting(c) ?:
 	      dstb_commit_check_votes(&vol->set, c->node, c->extack);
 	if (err)
 		return err;
@@ -387,7 +387,7 @@ static int add(struct change *c, const struct dstb_node_config *cfg)
 	uuid_gen(&node->disk.uuid);
 	c->node = node;
 	mutex_lock(&node->link.lock);
-	err = bring_in(c);
+	err = attach_node(c);
 	/* With the link: who has waited for it to connect the node again finds that it is none. */
 	if (err)
 		WRITE_ONCE(node->link.closing, true);
@@ -417,10 +417,10 @@ int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, b
 	struct change c = { .vol = vol, .add = true, .overwrite = overwrite, .extack = extack };
 	int err;
 
-	err = begin(vol, extack);
+	err = begin_change(vol, extack);
 	if (err)
 		return err;
-	err = check_volume(vol, extack) ?: add(&c, cfg);
+	err = check_volume(vol, extack) ?: add_node(&c, cfg);
 	end_change(&c);
 	*index = c.index;
 	return err;
@@ -454,7 +454,7 @@ static int erase_super(struct change *c)
 }
 
 /* It is in no list any more. */
-static void let_go(struct change *c)
+static void release_node(struct change *c)
 {
 	struct netlink_ext_ack ignored = {};
 	struct dstb_node *node = c->node;
@@ -506,7 +506,7 @@ static int check_data_node(struct change *c)
 	return 0;
 }
 
-static int take_out(struct change *c)
+static int retire_node(struct change *c)
 {
 	struct dstb_node_set *set = &c->vol->set;
 	struct dstb_node *node = c->node;
@@ -516,7 +516,7 @@ static int take_out(struct change *c)
 		dstb_set_error_msg(c->extack, "node %u is the only one with data", c->index);
 		return -EBUSY;
 	}
-	err = check_lost(c) ?: dstb_commit_check_votes(set, c->node, c->extack);
+	err = check_no_waiting(c) ?: dstb_commit_check_votes(set, c->node, c->extack);
 	if (!err && !node->config.witness)
 		err = check_data_node(c);
 	if (!err && !dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT)) {
@@ -540,13 +540,13 @@ static int remove_node(struct change *c, struct dstb_node_ref ref)
 	if (IS_ERR(c->node))
 		return PTR_ERR(c->node);
 	was_stopped = dstb_node_needs_resume(c->node);
-	err = take_out(c) ?: switch_over(c);
+	err = retire_node(c) ?: switch_over(c);
 	if (err) {
 		if (c->node->link.suspended && !was_stopped)
 			dstb_member_resume(c->node);
 		return err;
 	}
-	let_go(c);
+	release_node(c);
 	/* That takes time. A command sent meanwhile for this index must not hit the next node. */
 	WRITE_ONCE(c->vol->table, c->vol->table + 1);
 	return 0;
@@ -569,7 +569,7 @@ int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref,
 	struct change c = { .vol = vol, .index = ref.index, .extack = extack };
 	int err;
 
-	err = begin(vol, extack);
+	err = begin_change(vol, extack);
 	if (err)
 		return err;
 	err = check_volume(vol, extack) ?: remove_node(&c, ref);

@@ -15,25 +15,25 @@
 #include "volume/volume.h"
 
 /**
- * struct found - a node that was given, and what it holds
+ * struct candidate - a node that was given, and what it holds
  * @node:	the node
  * @super:	its superblock
  * @valid:	there is one
  * @index:	its place in the volume, once that is known
- * @out:	it can't be used: another history, or no part of the volume any more
+ * @excluded:	it can't be used: another history, or no part of the volume any more
  * @why:	the sentence about one that can't be reached, or read
  */
-struct found {
+struct candidate {
 	struct dstb_node *node;
 	struct dstb_super *super;
 	bool valid;
 	u32 index;
-	bool out;
+	bool excluded;
 	char why[DSTB_MSG_LEN];
 };
 
 /**
- * struct party - all nodes that were given
+ * struct assembly - all nodes that were given
  * @vol:	the volume
  * @nr:		how many
  * @all:	the nodes
@@ -41,11 +41,11 @@ struct found {
  * @labels:	of the nodes, for the election
  * @election:	its result
  */
-struct party {
+struct assembly {
 	struct dstb_volume *vol;
 	u32 nr;
-	struct found *all;
-	struct found *best;
+	struct candidate *all;
+	struct candidate *best;
 	const struct dstb_label **labels;
 	struct dstb_election election;
 };
@@ -53,32 +53,32 @@ struct party {
 /* ---- reading ---- */
 
 /* There may be enough others. If not, the refusal tells it. */
-static void cannot_use(const struct party *party, struct found *f, const char *why)
+static void note_unusable(const struct assembly *as, struct candidate *c, const char *why)
 {
-	pr_warn("volume %s: %s\n", party->vol->set.client.name, why);
-	strscpy(f->why, why, sizeof(f->why));
+	pr_warn("volume %s: %s\n", as->vol->set.client.name, why);
+	strscpy(c->why, why, sizeof(c->why));
 }
 
 /* Of the first node that can't be used; NULL when all were what they are. */
-static const char *first_trouble(const struct party *party)
+static const char *first_error(const struct assembly *as)
 {
 	u32 i;
 
-	for (i = 0; i < party->nr; i++)
-		if (party->all[i].why[0])
-			return party->all[i].why;
+	for (i = 0; i < as->nr; i++)
+		if (as->all[i].why[0])
+			return as->all[i].why;
 	return NULL;
 }
 
-static int read_one(struct party *party, struct found *f, u32 i, struct netlink_ext_ack *extack)
+static int read_one(struct assembly *as, struct candidate *c, u32 i, struct netlink_ext_ack *extack)
 {
-	const char *name = party->vol->set.client.name;
+	const char *name = as->vol->set.client.name;
 	char text[DSTB_MSG_LEN];
 	enum dstb_disk_state state;
 	const char *why = NULL;
 	int err;
 
-	err = dstb_super_read(f->node, f->super, &state, &why);
+	err = dstb_super_read(c->node, c->super, &state, &why);
 	if (err == -ENOMEM) {
 		dstb_set_error_msg(extack, "node %u can't be read (error %d)", i, -err);
 		return err;
@@ -86,20 +86,20 @@ static int read_one(struct party *party, struct found *f, u32 i, struct netlink_
 	/* As one that can't be reached. */
 	if (err) {
 		scnprintf(text, sizeof(text), "%s can't be read (error %d)",
-			  f->node->config.path[0] ? f->node->config.path : f->node->config.export,
+			  c->node->config.path[0] ? c->node->config.path : c->node->config.export,
 			  -err);
-		cannot_use(party, f, text);
-		f->node->ops->close(f->node);
+		note_unusable(as, c, text);
+		c->node->ops->close(c->node);
 		return 0;
 	}
 	switch (state) {
 	case DSTB_DISK_VALID:
-		f->valid = true;
-		party->labels[i] = &f->super->label;
-		if (!strcmp(f->super->name, name))
+		c->valid = true;
+		as->labels[i] = &c->super->label;
+		if (!strcmp(c->super->name, name))
 			return 0;
 		dstb_set_error_msg(extack, "node %u belongs to volume '%s', not to '%s'", i,
-				   f->super->name, name);
+				   c->super->name, name);
 		return -EMEDIUMTYPE;
 	case DSTB_DISK_BLANK:
 		return 0; /* a new medium: it is adopted when the volume is there */
@@ -113,44 +113,44 @@ static int read_one(struct party *party, struct found *f, u32 i, struct netlink_
 }
 
 /* Nodes that can't be reached, or read, now may come later; what can be read must be ours. */
-static int read_all(struct party *party, const struct dstb_volume_config *cfg,
+static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 		    struct netlink_ext_ack *extack)
 {
 	int err = 0;
 	u32 i;
 
-	for (i = 0; i < party->nr && !err; i++) {
+	for (i = 0; i < as->nr && !err; i++) {
 		struct netlink_ext_ack ignored = {};
-		struct found *f = &party->all[i];
+		struct candidate *c = &as->all[i];
 
-		f->super = kvzalloc(sizeof(*f->super), GFP_KERNEL);
-		f->node = dstb_node_alloc(&party->vol->set, i, &cfg->nodes[i]);
+		c->super = kvzalloc(sizeof(*c->super), GFP_KERNEL);
+		c->node = dstb_node_alloc(&as->vol->set, i, &cfg->nodes[i]);
 		/* same_twice() looks for those before it there */
-		party->vol->set.nodes[i] = f->node;
-		if (!f->super || !f->node)
+		as->vol->set.nodes[i] = c->node;
+		if (!c->super || !c->node)
 			return -ENOMEM;
-		dstb_node_inspect_first(f->node);
-		err = dstb_node_open(f->node, &ignored);
+		dstb_node_inspect_first(c->node);
+		err = dstb_node_open(c->node, &ignored);
 		if (err == -EEXIST || (err == -EBUSY && cfg->nodes[i].path[0])) {
 			dstb_set_error_msg(extack, "%s", ignored._msg ?: "busy");
 			return err;
 		}
 		if (err)
-			cannot_use(party, f, ignored._msg ?: "can't be opened");
-		err = err ? 0 : read_one(party, f, i, extack);
+			note_unusable(as, c, ignored._msg ?: "can't be opened");
+		err = err ? 0 : read_one(as, c, i, extack);
 	}
 	return err;
 }
 
 /* ---- deciding ---- */
 
-static int check_same_volume(const struct party *party, struct netlink_ext_ack *extack)
+static int check_same_volume(const struct assembly *as, struct netlink_ext_ack *extack)
 {
 	u32 i, j;
 
-	for (i = 0; i < party->nr; i++) {
+	for (i = 0; i < as->nr; i++) {
 		for (j = 0; j < i; j++) {
-			const struct found *a = &party->all[i], *b = &party->all[j];
+			const struct candidate *a = &as->all[i], *b = &as->all[j];
 
 			if (!a->valid || !b->valid)
 				continue;
@@ -171,40 +171,40 @@ static int check_same_volume(const struct party *party, struct netlink_ext_ack *
 	return 0;
 }
 
-static int no_quorum(const struct party *party, struct netlink_ext_ack *extack)
+static int report_no_quorum(const struct assembly *as, struct netlink_ext_ack *extack)
 {
-	const struct dstb_record *record = &party->best->super->label.record;
-	const char *trouble = first_trouble(party);
+	const struct dstb_record *record = &as->best->super->label.record;
+	const char *error = first_error(as);
 	u32 i;
 
-	for (i = 0; i < party->nr; i++) {
-		if (!party->labels[i] ||
-		    dstb_record_find(record, party->labels[i]->id) < record->nr)
+	for (i = 0; i < as->nr; i++) {
+		if (!as->labels[i] ||
+		    dstb_record_find(record, as->labels[i]->id) < record->nr)
 			continue;
 		dstb_set_error_msg(extack,
 				   "node %u is no longer part of the volume. Assemble without it",
 				   i);
 		return -EMEDIUMTYPE;
 	}
-	dstb_set_error_msg(extack, "only %u of %u nodes are available%s%s", party->election.votes,
-			   record->nr, trouble ? "; " : ", and more than half are needed",
-			   trouble ?: "");
+	dstb_set_error_msg(extack, "only %u of %u nodes are available%s%s", as->election.votes,
+			   record->nr, error ? "; " : ", and more than half are needed",
+			   error ?: "");
 	return -EAGAIN;
 }
 
-static int no_copy(const struct party *party, struct netlink_ext_ack *extack)
+static int report_no_copy(const struct assembly *as, struct netlink_ext_ack *extack)
 {
-	const char *trouble = first_trouble(party);
-	u32 index = party->election.culprit;
+	const char *error = first_error(as);
+	u32 index = as->election.culprit;
 
-	if (party->election.seats[index] == DSTB_SEAT_INVALID) {
+	if (as->election.seats[index] == DSTB_SEAT_INVALID) {
 		dstb_set_error_msg(extack,
 				   "the disk of node %u is an old copy. Assemble with the current disk",
 				   index);
 		return -EMEDIUMTYPE;
 	}
-	if (trouble)
-		dstb_set_error_msg(extack, "node %u has the only copy; %s", index, trouble);
+	if (error)
+		dstb_set_error_msg(extack, "node %u has the only copy; %s", index, error);
 	else
 		dstb_set_error_msg(extack,
 				   "node %u is missing, and no other node has its data. Assemble with that node",
@@ -212,35 +212,34 @@ static int no_copy(const struct party *party, struct netlink_ext_ack *extack)
 	return -ENODATA;
 }
 
-static int elect(struct party *party, bool degraded, struct netlink_ext_ack *extack)
+static int elect(struct assembly *as, bool degraded, struct netlink_ext_ack *extack)
 {
-	enum dstb_outcome outcome = dstb_elect(&party->election, party->labels, party->nr,
-					       degraded);
-	const char *trouble = first_trouble(party);
+	enum dstb_outcome outcome = dstb_elect(&as->election, as->labels, as->nr, degraded);
+	const char *error = first_error(as);
 
-	party->best = &party->all[party->election.winner];
+	as->best = &as->all[as->election.winner];
 	switch (outcome) {
 	case DSTB_ELECTED:
 		break;
 	case DSTB_NO_LABEL:
-		if (trouble)
-			dstb_set_error_msg(extack, "no node is available; %s", trouble);
+		if (error)
+			dstb_set_error_msg(extack, "no node is available; %s", error);
 		else
 			NL_SET_ERR_MSG(extack, "no node has a superblock of this volume");
 		return -ENODEV;
 	case DSTB_NO_QUORUM:
-		return no_quorum(party, extack);
+		return report_no_quorum(as, extack);
 	case DSTB_SPLIT_BRAIN:
 		NL_SET_ERR_MSG(extack,
 			       "split brain: the nodes were written independently. Assemble the nodes of one side with --degraded. The volume then lacks all writes of the other side");
 		return -ENOTUNIQ;
 	case DSTB_NO_COPY:
-		return no_copy(party, extack);
+		return report_no_copy(as, extack);
 	case DSTB_NO_SOURCE:
 		dstb_set_error_msg(extack,
 				   "only node %u has all acknowledged writes. %s. With --degraded, writes that only it has are lost",
-				   party->election.culprit,
-				   party->election.seats[party->election.culprit] ?
+				   as->election.culprit,
+				   as->election.seats[as->election.culprit] ?
 				   "Its disk is an old copy: assemble with the current disk" :
 				   "Assemble with that node");
 		return -ENODATA;
@@ -249,64 +248,64 @@ static int elect(struct party *party, bool degraded, struct netlink_ext_ack *ext
 }
 
 /* Each node to its place; those that did not say who they are, to the places that are left. */
-static int seat(struct party *party, struct netlink_ext_ack *extack)
+static int assign_indices(struct assembly *as, struct netlink_ext_ack *extack)
 {
-	const struct dstb_super *super = party->best->super;
+	const struct dstb_super *super = as->best->super;
 	DECLARE_BITMAP(taken, DST_DISK_MAX_NODES) = {};
 	u32 i, index;
 
-	for (i = 0; i < party->nr; i++) {
-		struct found *f = &party->all[i];
+	for (i = 0; i < as->nr; i++) {
+		struct candidate *c = &as->all[i];
 
-		if (!f->valid)
+		if (!c->valid)
 			continue;
-		f->index = dstb_record_find(&super->label.record, f->super->label.id);
-		f->out = f->index == super->label.record.nr ||
-			 party->election.seats[f->index] == DSTB_SEAT_DIVERGED;
-		if (f->index < super->label.record.nr)
-			__set_bit(f->index, taken);
+		c->index = dstb_record_find(&super->label.record, c->super->label.id);
+		c->excluded = c->index == super->label.record.nr ||
+			 as->election.seats[c->index] == DSTB_SEAT_DIVERGED;
+		if (c->index < super->label.record.nr)
+			__set_bit(c->index, taken);
 	}
-	for (i = 0; i < party->nr; i++) {
-		if (party->all[i].valid)
+	for (i = 0; i < as->nr; i++) {
+		if (as->all[i].valid)
 			continue;
 		index = find_first_zero_bit(taken, super->label.record.nr);
 		if (index >= super->label.record.nr) {
 			dstb_set_error_msg(extack, "%u nodes were given, the volume has %u",
-					   party->nr, super->label.record.nr);
+					   as->nr, super->label.record.nr);
 			return -E2BIG;
 		}
-		party->all[i].index = index;
+		as->all[i].index = index;
 		__set_bit(index, taken);
 	}
 	return 0;
 }
 
-static int take_seats(struct party *party)
+static int build_table(struct assembly *as)
 {
-	const struct dstb_super *super = party->best->super;
+	const struct dstb_super *super = as->best->super;
 	static const struct dstb_node_config nowhere = {};
-	struct dstb_volume *vol = party->vol;
+	struct dstb_volume *vol = as->vol;
 	u32 i;
 
-	for (i = 0; i < party->nr; i++)
+	for (i = 0; i < as->nr; i++)
 		vol->set.nodes[i] = NULL;
 	vol->set.nr_nodes = super->label.record.nr;
 	vol->set.nr_data = 0;
-	for (i = 0; i < party->nr; i++) {
-		struct found *f = &party->all[i];
+	for (i = 0; i < as->nr; i++) {
+		struct candidate *c = &as->all[i];
 
-		if (f->index == super->label.record.nr) {
-			f->node->ops->close(f->node);
+		if (c->index == super->label.record.nr) {
+			c->node->ops->close(c->node);
 			synchronize_rcu(); /* who found it in the list */
-			dstb_node_destroy(f->node);
-			f->node = NULL;
+			dstb_node_destroy(c->node);
+			c->node = NULL;
 			continue;
 		}
-		vol->set.nodes[f->index] = f->node;
-		f->node->index = f->index;
+		vol->set.nodes[c->index] = c->node;
+		c->node->index = c->index;
 		/* It has diverged: whoever did that keeps it, if the others are taken over. */
-		if (f->out)
-			f->node->link.taken = true;
+		if (c->excluded)
+			c->node->link.taken = true;
 	}
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		struct dstb_node *node = vol->set.nodes[i];
@@ -331,45 +330,45 @@ static int take_seats(struct party *party)
 
 /* ---- opening for good ---- */
 
-static int reopen_one(struct found *f, struct netlink_ext_ack *extack)
+static int reopen_one(struct candidate *c, struct netlink_ext_ack *extack)
 {
 	struct dstb_super *again;
 	enum dstb_disk_state state;
 	const char *why = NULL;
 	int err;
 
-	err = dstb_node_own(f->node, extack);
+	err = dstb_node_own(c->node, extack);
 	if (err)
 		return err;
 	again = kvzalloc(sizeof(*again), GFP_KERNEL);
-	err = again ? dstb_super_read(f->node, again, &state, &why) : -ENOMEM;
-	if (!err && (state != DSTB_DISK_VALID || again->sequence != f->super->sequence ||
-		     memcmp(&again->label, &f->super->label, sizeof(again->label)))) {
+	err = again ? dstb_super_read(c->node, again, &state, &why) : -ENOMEM;
+	if (!err && (state != DSTB_DISK_VALID || again->sequence != c->super->sequence ||
+		     memcmp(&again->label, &c->super->label, sizeof(again->label)))) {
 		dstb_set_error_msg(extack, "another machine wrote to node %u during assembly",
-				   f->node->index);
+				   c->node->index);
 		err = -EBUSY;
 	}
 	kvfree(again);
-	f->node->disk.super_seq = f->super->sequence;
+	c->node->disk.super_seq = c->super->sequence;
 	if (!err)
-		err = dstb_super_read_stamp(f->node, f->super);
+		err = dstb_super_read_stamp(c->node, c->super);
 	/* A damaged bitmap is reported when its bits are needed. */
 	return err == -EUCLEAN ? 0 : err;
 }
 
-static int reopen_all(struct party *party, struct netlink_ext_ack *extack)
+static int reopen_all(struct assembly *as, struct netlink_ext_ack *extack)
 {
 	int err = 0;
 	u32 i;
 
-	party->vol->set.client.vain = true;
-	for (i = 0; i < party->nr && !err; i++) {
-		struct found *f = &party->all[i];
+	as->vol->set.client.vain = true;
+	for (i = 0; i < as->nr && !err; i++) {
+		struct candidate *c = &as->all[i];
 
-		if (f->valid && !f->out)
-			err = reopen_one(f, extack);
-		else if (f->node)
-			f->node->ops->close(f->node);
+		if (c->valid && !c->excluded)
+			err = reopen_one(c, extack);
+		else if (c->node)
+			c->node->ops->close(c->node);
 	}
 	return err;
 }
@@ -399,15 +398,15 @@ static int check_layout(const struct dstb_volume *vol, struct netlink_ext_ack *e
 	return -EINVAL;
 }
 
-static int assemble(struct party *party, struct dstb_volume_config *cfg,
+static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 		    struct netlink_ext_ack *extack)
 {
-	struct dstb_volume *vol = party->vol;
+	struct dstb_volume *vol = as->vol;
 	int err;
 
-	err = read_all(party, cfg, extack) ?: check_same_volume(party, extack) ?:
-	      elect(party, cfg->degraded, extack) ?: seat(party, extack) ?:
-	      dstb_volume_take_uuid(vol, party->best->super->volume, extack) ?: take_seats(party);
+	err = read_all(as, cfg, extack) ?: check_same_volume(as, extack) ?:
+	      elect(as, cfg->degraded, extack) ?: assign_indices(as, extack) ?:
+	      dstb_volume_take_uuid(vol, as->best->super->volume, extack) ?: build_table(as);
 	if (err)
 		return err;
 	fill_config(cfg, vol->members.super);
@@ -416,15 +415,15 @@ static int assemble(struct party *party, struct dstb_volume_config *cfg,
 	/*
 	 * Elect once more with the stamps. They can be compared only when no other writer is left.
 	 */
-	err = err ?: reopen_all(party, extack) ?: elect(party, cfg->degraded, extack);
+	err = err ?: reopen_all(as, extack) ?: elect(as, cfg->degraded, extack);
 	if (err)
 		return err;
 	spin_lock_irq(&vol->set.lock);
-	dstb_core_assemble(vol->set.core, &party->election, party->labels, party->nr,
+	dstb_core_assemble(vol->set.core, &as->election, as->labels, as->nr,
 			   vol->set.client.instance);
 	dstb_nodes_publish(&vol->set);
 	spin_unlock_irq(&vol->set.lock);
-	return dstb_assemble_check_links(vol, extack);
+	return dstb_volume_check_links(vol, extack);
 }
 
 /**
@@ -439,19 +438,19 @@ static int assemble(struct party *party, struct dstb_volume_config *cfg,
 int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 			struct netlink_ext_ack *extack)
 {
-	struct party party = { .vol = vol, .nr = cfg->nr_nodes };
+	struct assembly as = { .vol = vol, .nr = cfg->nr_nodes };
 	u32 i;
 	int err;
 
-	party.all = kvcalloc(party.nr, sizeof(*party.all), GFP_KERNEL);
-	if (!party.all)
+	as.all = kvcalloc(as.nr, sizeof(*as.all), GFP_KERNEL);
+	if (!as.all)
 		return -ENOMEM;
-	party.labels = kcalloc(party.nr, sizeof(*party.labels), GFP_KERNEL);
-	err = party.labels ? assemble(&party, cfg, extack) : -ENOMEM;
-	kfree(party.labels);
-	for (i = 0; i < party.nr; i++)
-		kvfree(party.all[i].super);
-	kvfree(party.all);
+	as.labels = kcalloc(as.nr, sizeof(*as.labels), GFP_KERNEL);
+	err = as.labels ? assemble(&as, cfg, extack) : -ENOMEM;
+	kfree(as.labels);
+	for (i = 0; i < as.nr; i++)
+		kvfree(as.all[i].super);
+	kvfree(as.all);
 	return err;
 }
 

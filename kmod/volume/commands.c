@@ -89,7 +89,7 @@ int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,
 }
 
 /* The device may have another number by now. */
-static void find_again(struct dstb_node *node)
+static void refresh_dev(struct dstb_node *node)
 {
 	struct fs_struct *own;
 	dev_t dev;
@@ -130,7 +130,7 @@ int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
 				   ref.index);
 		return -ENXIO;
 	}
-	find_again(node);
+	refresh_dev(node);
 	dstb_member_resume(node);
 	return 0;
 }
@@ -161,7 +161,7 @@ int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 	was_stopped = dstb_node_needs_resume(node);
 	err = dstb_member_replace(node, cfg, overwrite, extack);
 	if (err && node->link.suspended && !was_stopped) {
-		find_again(node);
+		refresh_dev(node);
 		dstb_member_resume(node);
 	}
 	return err;
@@ -171,7 +171,7 @@ int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
  * One that has fenced the volume refuses it again, whatever is thrown away, unless its export is
  * another one by now: it is being connected.
  */
-static int still_fenced(struct dstb_node *node, struct netlink_ext_ack *extack)
+static int check_not_fenced(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
 	if (!READ_ONCE(node->refusal.fenced))
 		return 0;
@@ -219,7 +219,7 @@ int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 	}
 	WRITE_ONCE(node->refusal.discard, true);
 	dstb_member_resume(node);
-	return still_fenced(node, extack);
+	return check_not_fenced(node, extack);
 }
 
 /* ---- volumes ---- */

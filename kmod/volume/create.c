@@ -58,30 +58,30 @@ static int inspect_disks(struct dstb_node_set *set, bool overwrite, struct netli
  * Their media are free. Whoever had one is fenced only now; and what somebody else did with it
  * since the look, is seen.
  */
-static int own_media(struct dstb_node_set *set, struct netlink_ext_ack *extack)
+static int own_disks(struct dstb_node_set *set, struct netlink_ext_ack *extack)
 {
-	bool looked = false;
+	bool reopened = false;
 	int err = 0;
 	u32 i;
 
 	for (i = 0; !err && i < set->nr_nodes; i++) {
 		if (!set->nodes[i]->link.inspecting)
 			continue;
-		looked = true;
+		reopened = true;
 		err = dstb_node_own(set->nodes[i], extack);
 	}
-	return err || !looked ? err : inspect_disks(set, false, extack);
+	return err || !reopened ? err : inspect_disks(set, false, extack);
 }
 
 /**
- * dstb_assemble_check_links() - check that no node was lost before the recovery core could hear it
+ * dstb_volume_check_links() - check that no node was lost before the recovery core could hear it
  * @vol:	the volume; its recovery core has just been started
  * @extack:	gets the sentence
  *
  * Context: process, may sleep.
  * Return: 0 or -EIO.
  */
-int dstb_assemble_check_links(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+int dstb_volume_check_links(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	u32 i;
 
@@ -122,7 +122,7 @@ static void start_core(struct dstb_node_set *set)
 }
 
 /**
- * dstb_assemble_new_nodes() - open the nodes of a new volume
+ * dstb_create_nodes() - open the nodes of a new volume
  * @vol:	the volume; gets its mapping
  * @cfg:	where they are
  * @extack:	gets the sentence
@@ -130,8 +130,8 @@ static void start_core(struct dstb_node_set *set)
  * Context: process; sleeps, seconds for each node at most.
  * Return: 0 and they are up, or a negative errno.
  */
-int dstb_assemble_new_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
-			    struct netlink_ext_ack *extack)
+int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
+		      struct netlink_ext_ack *extack)
 {
 	u32 i;
 	int err;
@@ -148,11 +148,11 @@ int dstb_assemble_new_nodes(struct dstb_volume *vol, const struct dstb_volume_co
 	}
 	err = vol->set.opts.metadata ? inspect_disks(&vol->set, cfg->overwrite, extack) : 0;
 	if (!err)
-		err = dstb_volume_lay_out(vol, cfg, NULL, extack) ?: own_media(&vol->set, extack);
+		err = dstb_volume_lay_out(vol, cfg, NULL, extack) ?: own_disks(&vol->set, extack);
 	if (err)
 		return err;
 	start_core(&vol->set);
-	return dstb_assemble_check_links(vol, extack);
+	return dstb_volume_check_links(vol, extack);
 }
 
 void dstb_super_fill_node(struct dstb_super_node *entry, const struct dstb_node *node)
@@ -210,14 +210,14 @@ static int begin_tracking(struct dstb_volume *vol)
 }
 
 /**
- * dstb_assemble_new_metadata() - give the nodes of a new volume their superblocks
+ * dstb_create_metadata() - give the nodes of a new volume their superblocks
  * @vol:	the volume; its layout is known
  * @extack:	gets the sentence
  *
  * Context: process; sleeps.
- * Return: 0 or a negative errno; dstb_assemble_undo() is due then.
+ * Return: 0 or a negative errno; dstb_create_undo() is due then.
  */
-int dstb_assemble_new_metadata(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+int dstb_create_metadata(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	int err = 0;
 	u32 i;
@@ -237,12 +237,12 @@ int dstb_assemble_new_metadata(struct dstb_volume *vol, struct netlink_ext_ack *
 }
 
 /**
- * dstb_assemble_undo() - a new volume came to nothing: its nodes are nobody's again
+ * dstb_create_undo() - a new volume came to nothing: its nodes are nobody's again
  * @vol:	the volume
  *
  * Context: process; sleeps.
  */
-void dstb_assemble_undo(struct dstb_volume *vol)
+void dstb_create_undo(struct dstb_volume *vol)
 {
 	u32 i;
 

@@ -289,16 +289,16 @@ static int volume_build(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 	err = volume_prepare(vol);
 	if (!err)
 		err = vol->members.assembled ? dstb_assemble_nodes(vol, cfg, extack) :
-		      dstb_assemble_new_nodes(vol, cfg, extack);
+		      dstb_create_nodes(vol, cfg, extack);
 	if (!err)
 		err = join_workers(&vol->set) ?: dstb_io_init(&vol->path);
 	if (!err && vol->set.opts.metadata)
 		err = vol->members.assembled ? dstb_assemble_metadata(vol, cfg, extack) :
-		      dstb_assemble_new_metadata(vol, extack);
+		      dstb_create_metadata(vol, extack);
 	if (!err)
 		err = open_disk(vol, extack);
 	if (err && vol->set.opts.metadata && !vol->members.assembled)
-		dstb_assemble_undo(vol);
+		dstb_create_undo(vol);
 	return err;
 }
 
@@ -431,7 +431,7 @@ int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assem
 	kref_get(&vol->kref);
 	/* From here on it may be stopped; it is not taken apart before it is all there. */
 	percpu_ref_get(&vol->users);
-	dstb_volume_show(vol);
+	dstb_volume_publish(vol);
 	dstb_fault_add(&vol->set.faults, dstb_fault_machines ? vol->path.disk->disk_name :
 		       vol->set.client.name, release_legs);
 	dstb_member_start(&vol->members);
@@ -443,7 +443,7 @@ int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assem
 }
 
 /* All that can end without a device that does not answer. Nobody need be waited for. */
-static void let_all_go(struct dstb_volume *vol)
+static void fail_requests(struct dstb_volume *vol)
 {
 	u32 i;
 
@@ -473,12 +473,12 @@ static void volume_kill(struct dstb_volume *vol, bool gone)
 	vol->set.client.dead = true;
 	spin_unlock_irq(&vol->path.lock);
 	mutex_unlock(&vol->set.nodes_lock);
-	let_all_go(vol);
+	fail_requests(vol);
 	if (gone)
 		blk_mark_disk_dead(vol->path.disk);
 	/* This may wait for a local device. Then once more: for what was just being connected. */
 	dstb_member_quiesce(&vol->set);
-	let_all_go(vol);
+	fail_requests(vol);
 }
 
 static void volume_stop(struct dstb_volume *vol, bool force)
@@ -506,18 +506,18 @@ static void volume_stop(struct dstb_volume *vol, bool force)
  * It is being stopped, and waits: what it waits for ends now. The one who stops it goes on, but not
  * to take it apart before this is over.
  */
-static void volume_hurry(struct dstb_volume *vol)
+static void escalate_stop(struct dstb_volume *vol)
 {
 	guard(mutex)(&vol->control_lock);
 	if (!vol->drained_once && !READ_ONCE(vol->set.client.dead))
 		volume_kill(vol, false);
 }
 
-static void hurry_fn(void *arg)
+static void escalate_fn(void *arg)
 {
 	struct dstb_volume *vol = arg;
 
-	volume_hurry(vol);
+	escalate_stop(vol);
 	dstb_volume_put(vol);
 }
 
@@ -571,7 +571,7 @@ int dstb_volume_stop(struct net *net, const char *name, bool force, struct netli
 		err = dstb_run_killable(net, stop_fn, vol);
 	} else if (err == -EINPROGRESS) {
 		kref_get(&vol->kref);
-		if (dstb_run_killable(net, hurry_fn, vol))
+		if (dstb_run_killable(net, escalate_fn, vol))
 			err = -EINTR;
 	}
 	dstb_volume_put(vol);
@@ -592,7 +592,7 @@ void dstb_volume_net_exit(struct net *net)
 		if (!volume_claim_stop(vol, true, NULL)) {
 			volume_stop(vol, true);
 		} else {
-			volume_hurry(vol);
+			escalate_stop(vol);
 			msleep(20);
 		}
 		dstb_volume_put(vol);

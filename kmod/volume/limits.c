@@ -149,7 +149,7 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 }
 
 /**
- * dstb_limits_suit() - can a node do what a volume with copies does?
+ * dstb_limits_check_node() - can a node do what a volume with copies does?
  * @vol:	the volume
  * @node:	the node, open, not one of its yet
  * @extack:	gets the sentence
@@ -157,8 +157,8 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
  * Context: process.
  * Return: 0 or -EMEDIUMTYPE.
  */
-int dstb_limits_suit(const struct dstb_volume *vol, const struct dstb_node *node,
-		     struct netlink_ext_ack *extack)
+int dstb_limits_check_node(const struct dstb_volume *vol, const struct dstb_node *node,
+			   struct netlink_ext_ack *extack)
 {
 	const char *why = NULL;
 
@@ -198,7 +198,7 @@ int dstb_limits_set(struct dstb_volume *vol, const struct queue_limits *lim)
 /**
  * dstb_limits_add() - a volume's queue has one node more below it
  * @vol:	the volume; its requests are frozen
- * @node:	the node, dstb_limits_suit()
+ * @node:	the node, dstb_limits_check_node()
  * @old:	gets the limits before, for dstb_limits_set()
  *
  * How long requests are does not change. What is stacked are the others' needs: alignment of

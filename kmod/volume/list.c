@@ -270,12 +270,12 @@ int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct netlin
 }
 
 /**
- * dstb_volume_show() - a volume is all there: others may find it
+ * dstb_volume_publish() - a volume is all there: others may find it
  * @vol:	the volume
  *
  * Context: process, may sleep.
  */
-void dstb_volume_show(struct dstb_volume *vol)
+void dstb_volume_publish(struct dstb_volume *vol)
 {
 	guard(mutex)(&volumes_lock);
 	spin_lock_irq(&vol->path.lock);

@@ -6,7 +6,7 @@
 #include "volume/volume.h"
 
 /**
- * dstb_member_check_medium() - a medium is to be a node's: is it free for that?
+ * dstb_check_blank() - a medium is to be a node's: is it free for that?
  * @node:	the node, open
  * @overwrite:	it need not be
  * @extack:	gets the sentence
@@ -14,8 +14,7 @@
  * Context: process, with the node's link.
  * Return: 0 or a negative errno.
  */
-int dstb_member_check_medium(struct dstb_node *node, bool overwrite,
-			     struct netlink_ext_ack *extack)
+int dstb_check_blank(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack)
 {
 	u64 sector;
 	int err;
@@ -43,10 +42,10 @@ static void commit_fn(void *arg)
 	r->err = dstb_commit_before_change(dstb_members_of(r->node->set), r->node, r->extack);
 }
 
-static int bring_in(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack)
+static int admit_disk(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack)
 {
 	struct replacement r = { .node = node, .extack = extack };
-	int err = dstb_member_check_medium(node, overwrite, extack);
+	int err = dstb_check_blank(node, overwrite, extack);
 
 	if (err || node->link.inspecting)
 		return err;
@@ -104,7 +103,7 @@ static int check_export(struct dstb_node_set *set, const struct dstb_node *node,
 }
 
 /**
- * dstb_member_check_place() - is another node of the volume there already?
+ * dstb_check_location() - is another node of the volume there already?
  * @vol:	the volume
  * @node:	the node that is to be there; NULL: none of its yet
  * @to:		where
@@ -113,8 +112,8 @@ static int check_export(struct dstb_node_set *set, const struct dstb_node *node,
  * Context: process, with the control_lock; sleeps, seconds at most.
  * Return: 0, -EEXIST, or why it can't be asked.
  */
-int dstb_member_check_place(struct dstb_volume *vol, const struct dstb_node *node,
-			    const struct dstb_node_config *to, struct netlink_ext_ack *extack)
+int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
+			const struct dstb_node_config *to, struct netlink_ext_ack *extack)
 {
 	u32 i;
 
@@ -147,7 +146,7 @@ static void move_node(struct dstb_node *node, const struct dstb_node_config *to)
 }
 
 /* Its old medium may be found by somebody else: that must not make a quorum. */
-static int put_out(struct dstb_node *node, struct netlink_ext_ack *extack)
+static int give_up_node(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
 	int err = -EBUSY;
 
@@ -183,7 +182,7 @@ int dstb_member_replace(struct dstb_node *node, const struct dstb_node_config *c
 		dstb_set_error_msg(extack, "no other node has the data of node %u", node->index);
 		return -EINVAL;
 	}
-	err = dstb_member_check_place(vol, node, cfg, extack) ?: put_out(node, extack);
+	err = dstb_check_location(vol, node, cfg, extack) ?: give_up_node(node, extack);
 	if (err)
 		return err;
 	dstb_nodes_kick_commit(&vol->set);
@@ -195,10 +194,10 @@ int dstb_member_replace(struct dstb_node *node, const struct dstb_node_config *c
 		dstb_node_inspect_first(node);
 	err = node->ops->reopen(node, extack);
 	if (!err && node->link.inspecting)
-		err = bring_in(node, overwrite, extack) ?: dstb_node_own(node, extack);
+		err = admit_disk(node, overwrite, extack) ?: dstb_node_own(node, extack);
 	if (!err) {
 		WRITE_ONCE(node->link.suspended, false);
-		err = bring_in(node, overwrite, extack);
+		err = admit_disk(node, overwrite, extack);
 	}
 	mutex_unlock(&node->link.lock);
 	if (!err)

@@ -49,7 +49,7 @@ static bool change_state(struct dstb_volume *vol, u32 state, const char *reason)
 	return true;
 }
 
-static void tell_state(struct dstb_node_set *set, u32 old, u32 new, const char *reason)
+static void report_state(struct dstb_node_set *set, u32 old, u32 new, const char *reason)
 {
 	trace_dstb_volume_state(set->client.name, 0, old, new);
 	dstb_event_volume(&set->client, old == DST_VOLUME_STATE_ASSEMBLING ? "" : state_names[old],
@@ -92,7 +92,7 @@ static void node_reason(const struct dstb_node_set *set, char *reason)
 }
 
 /* What the flags come to. The first reason that applies is the state. */
-static u32 derived_state(const struct dstb_volume *vol, char *reason)
+static u32 derive_state(const struct dstb_volume *vol, char *reason)
 {
 	reason[0] = 0;
 	if (vol->members.fenced[0]) {
@@ -142,14 +142,14 @@ void dstb_volume_update(struct dstb_volume *vol)
 	old = vol->state;
 	ok = vol->path.added && old != DST_VOLUME_STATE_STOPPED;
 	if (ok) {
-		new = derived_state(vol, reason);
+		new = derive_state(vol, reason);
 		if (new == old && new != DST_VOLUME_STATE_POLICY_LOST)
 			strscpy(vol->reason, reason, sizeof(vol->reason));
 		ok = change_state(vol, new, reason);
 	}
 	spin_unlock_irqrestore(&vol->path.lock, flags);
 	if (ok)
-		tell_state(&vol->set, old, new, reason);
+		report_state(&vol->set, old, new, reason);
 }
 
 static struct dstb_volume *of_map(struct dstb_mapping *map)
@@ -281,5 +281,5 @@ void dstb_volume_set_stopped(struct dstb_volume *vol, const char *reason)
 	old = vol->state;
 	change_state(vol, DST_VOLUME_STATE_STOPPED, reason);
 	spin_unlock_irq(&vol->path.lock);
-	tell_state(&vol->set, old, DST_VOLUME_STATE_STOPPED, reason);
+	report_state(&vol->set, old, DST_VOLUME_STATE_STOPPED, reason);
 }

@@ -157,11 +157,11 @@ int dstb_volume_scrub(struct dstb_volume *vol, bool repair, bool end,
 
 /* create.c */
 void dstb_super_fill_node(struct dstb_super_node *entry, const struct dstb_node *node);
-int dstb_assemble_check_links(struct dstb_volume *vol, struct netlink_ext_ack *extack);
-int dstb_assemble_new_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
-			    struct netlink_ext_ack *extack);
-int dstb_assemble_new_metadata(struct dstb_volume *vol, struct netlink_ext_ack *extack);
-void dstb_assemble_undo(struct dstb_volume *vol);
+int dstb_volume_check_links(struct dstb_volume *vol, struct netlink_ext_ack *extack);
+int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
+		      struct netlink_ext_ack *extack);
+int dstb_create_metadata(struct dstb_volume *vol, struct netlink_ext_ack *extack);
+void dstb_create_undo(struct dstb_volume *vol);
 
 /* life.c */
 void dstb_volume_put(struct dstb_volume *vol);
@@ -176,8 +176,8 @@ void dstb_volume_net_exit(struct net *net);
 u32 dstb_limits_block_size(const struct dstb_volume *vol);
 int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 		      struct netlink_ext_ack *extack);
-int dstb_limits_suit(const struct dstb_volume *vol, const struct dstb_node *node,
-		     struct netlink_ext_ack *extack);
+int dstb_limits_check_node(const struct dstb_volume *vol, const struct dstb_node *node,
+			   struct netlink_ext_ack *extack);
 int dstb_limits_set(struct dstb_volume *vol, const struct queue_limits *lim);
 int dstb_limits_add(struct dstb_volume *vol, struct dstb_node *node, struct queue_limits *old);
 
@@ -191,15 +191,14 @@ void dstb_volume_for_each(struct seq_file *m,
 void dstb_volume_changed(void);
 int dstb_volume_reserve(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct netlink_ext_ack *extack);
-void dstb_volume_show(struct dstb_volume *vol);
+void dstb_volume_publish(struct dstb_volume *vol);
 void dstb_volume_unlist(struct dstb_volume *vol);
 void dstb_stacking_fill(const struct dstb_client *client, struct dst_wire_hello *hello);
 
 /* replace.c */
-int dstb_member_check_medium(struct dstb_node *node, bool overwrite,
-			     struct netlink_ext_ack *extack);
-int dstb_member_check_place(struct dstb_volume *vol, const struct dstb_node *node,
-			    const struct dstb_node_config *to, struct netlink_ext_ack *extack);
+int dstb_check_blank(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack);
+int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
+			const struct dstb_node_config *to, struct netlink_ext_ack *extack);
 int dstb_member_replace(struct dstb_node *node, const struct dstb_node_config *cfg, bool overwrite,
 			struct netlink_ext_ack *extack);
 
