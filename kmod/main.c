@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * DST: a distributed block device. Init in order, exit in exact reverse.
+ * DST, a distributed block device: loading and unloading of the module.
  */
 #include <linux/module.h>
 #include <linux/rcupdate.h>
@@ -13,10 +13,7 @@
 #include "target/target.h"
 #include "volume/volume.h"
 
-/*
- * Volumes before exports: a volume may be an initiator of this namespace's own exports, and ends in
- * an orderly way then.
- */
+/* Volumes stop first, because a volume may use exports of its own namespace. */
 static void __net_exit net_exit(struct net *net)
 {
 	dstb_volume_net_exit(net);
@@ -56,10 +53,7 @@ queues:
 	return err;
 }
 
-/*
- * Every volume, export and registered policy holds a reference on the module: nothing of theirs is
- * left here.
- */
+/* No volume, export or policy is left here, because each holds a reference on the module. */
 static void __exit dstb_exit(void)
 {
 	dstb_netlink_exit();
@@ -67,7 +61,7 @@ static void __exit dstb_exit(void)
 	unregister_pernet_subsys(&net_ops);
 	dstb_debugfs_exit();
 	dstb_workqueues_exit();
-	/* Who dropped the last reference on the module may still be on its way out of it. */
+	/* The task that dropped the last reference may still run code of the module. */
 	synchronize_rcu_tasks();
 }
 

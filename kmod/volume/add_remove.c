@@ -1,22 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A node more, or one less, while a volume runs. docs/recovery.md says why no crash finds two
- * volumes afterwards.
+ * Adds a node to a running volume, or removes one. docs/recovery.md explains why a crash in between
+ * can't cause a split brain.
  *
- * All that can fail is done before anything changes: the new node is opened and looked at, the
- * policy asked, memory taken. Then, for a moment, there are no requests (dstb_io_freeze()), no
- * resync, and nothing else on the meta_wq; nobody commands (control_lock), goes through the nodes
- * (nodes_lock) or decides who is out (the lock of the node set). In that moment the nodes, the
- * mapping and the table of the superblocks become others, and a new generation with that table is
- * recorded. If that finds no quorum the volume is held until it does, as with any other generation.
+ * The steps that can fail come first: opening and inspecting the new disk, asking the policy, and
+ * allocating memory. Then requests and resync are paused. The table of nodes and the mapping are
+ * switched on the meta_wq, under control_lock, nodes_lock and set->lock. A commit records the new
+ * table. If it finds no quorum, requests wait for one, as with any other commit.
  *
- * The new node is let in after that, like one that was replaced: not before is anything on its
- * medium lost. A node that goes is put out and closed before that, as for a suspension; its memory
- * goes a grace period after it is in no list.
+ * A new disk is erased and admitted only after the switch. A node that is removed is given up and
+ * closed before the switch, and freed an RCU grace period after it. A disk that is not a member is
+ * inspected outside the meta_wq, which must not wait if that disk hangs.
  *
- * The command waits for as long as the media take; for resync and requests under way FREEZE_MS at
- * most. To add one it does so until it is interrupted, with the lock of generic netlink that keeps
- * families from coming and going; to remove one, in a worker. It has the control_lock meanwhile.
+ * Both commands hold the control_lock for as long as the disks take. Adding can be interrupted. It
+ * runs in the netlink handler, which blocks the registration of generic netlink families. Removing
+ * runs in a worker.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -28,35 +26,23 @@
 #include "lib/event.h"
 #include "volume/volume.h"
 
-/**
- * struct change - a node that comes or goes
- * @vol:	the volume
- * @node:	the node
- * @index:	its index
- * @add:	it comes
- * @overwrite:	although its medium is not blank
- * @draft:	the mapping then; NULL: it is a witness, and the mapping stays
- * @pools:	what requests are made from then; afterwards, what they were made from
- * @old:	limits of the queue before
- * @extack:	gets the sentence
- * @err:	how it went
- */
+/* The addition or removal of one node. */
 struct change {
 	struct dstb_volume *vol;
 	struct dstb_node *node;
 	u32 index;
 	bool add;
-	bool overwrite;
-	struct dstb_mapping *draft;
-	struct dstb_io_pools pools;
-	struct queue_limits old;
+	bool overwrite;			/* accept a disk that is not blank */
+	struct dstb_mapping *draft;	/* the new mapping; NULL for a witness */
+	struct dstb_io_pools pools;	/* the new request pools; after the switch, the old ones */
+	struct queue_limits old;	/* restored if the switch fails */
 	struct netlink_ext_ack *extack;
-	int err;
+	int err;			/* result of switch_fn() */
 };
 
-/* ---- may it be? ---- */
+/* ---- preparing ---- */
 
-/* Another command may take as long as a device does. */
+/* The wait is interruptible, because another command may be waiting for a disk. */
 static int begin_change(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	if (!mutex_lock_interruptible(&vol->control_lock))
@@ -90,7 +76,7 @@ static int check_volume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	return 0;
 }
 
-/* Requests for a node that is lost wait for it: they would not end. */
+/* The volume can't be frozen while requests wait for a disconnected node. */
 static int check_no_waiting(const struct change *c)
 {
 	const struct dstb_node_set *set = &c->vol->set;
@@ -110,7 +96,7 @@ static int check_no_waiting(const struct change *c)
 	return 0;
 }
 
-/* Asks the policy about the nodes that there will be. */
+/* Asks the policy for the mapping after the change, and allocates request pools for it. */
 static int draft_mapping(struct change *c)
 {
 	struct dstb_node_set *set = &c->vol->set;
@@ -142,7 +128,7 @@ static void end_change(struct change *c)
 	dstb_io_pools_free(&c->pools);
 }
 
-/* ---- the moment ---- */
+/* ---- switching the table ---- */
 
 static void table_add(struct change *c)
 {
@@ -157,9 +143,9 @@ static void table_add(struct change *c)
 		super->nodes[i] = super->nodes[i - 1];
 	}
 	dstb_super_fill_node(entry, c->node);
-	/* The node, then the pointer, then the number: pairs with dstb_nodes_at(). */
+	/* Publish the initialized node. Pairs with dstb_nodes_at(). */
 	smp_store_release(&vol->set.nodes[c->index], c->node);
-	/* likewise */
+	/* Raise the count only when the pointer is visible. */
 	smp_store_release(&vol->set.nr_nodes, vol->set.nr_nodes + 1);
 	dstb_core_add(vol->set.core, c->index, dstb_disk_id(entry->uuid), c->node->config.witness);
 }
@@ -176,7 +162,7 @@ static void table_remove(struct change *c)
 		super->nodes[i] = super->nodes[i + 1];
 	}
 	memset(&super->nodes[i], 0, sizeof(super->nodes[i]));
-	/* Nobody looks for it any more, then it is not there. */
+	/* Lower the count before the pointer is cleared. Pairs with dstb_nodes_at(). */
 	smp_store_release(&vol->set.nr_nodes, i);
 	WRITE_ONCE(vol->set.nodes[i], NULL);
 	dstb_core_remove(vol->set.core, c->index);
@@ -215,7 +201,7 @@ static void switch_fn(void *arg)
 	if (c->err && !READ_ONCE(vol->set.client.dead))
 		return;
 	mutex_lock(&vol->set.nodes_lock);
-	/* Under the lock: who ends everything finds the node, if it does that later. */
+	/* Checked under nodes_lock, so that a later volume_kill() sees the new table. */
 	if (READ_ONCE(vol->set.client.dead)) {
 		dstb_set_error_msg(c->extack, "volume '%s' is fenced, or being stopped",
 				   vol->set.client.name);
@@ -253,7 +239,7 @@ static int switch_over(struct change *c)
 				   what);
 	if (err)
 		return err;
-	/* Memory must not be reclaimed through the volume now. */
+	/* Memory reclaim must not write to the frozen volume. */
 	noio = memalloc_noio_save();
 	if (limits)
 		err = dstb_limits_add(vol, c->node, &c->old);
@@ -278,9 +264,12 @@ static int switch_over(struct change *c)
 	return 0;
 }
 
-/* ---- a node more ---- */
+/* ---- adding ---- */
 
-/* A node that is suspended, or away, is not open here: by another name its medium may be given. */
+/*
+ * Refuses the disk of a member that is given under another name. Opening it succeeds if that member
+ * is suspended or outdated, so only the superblock reveals it.
+ */
 static int check_not_member(struct change *c)
 {
 	struct dstb_super *theirs __free(kvfree) = kvzalloc(sizeof(*theirs), GFP_NOIO);
@@ -314,7 +303,7 @@ static int inspect_disk(struct change *c)
 	return err;
 }
 
-/* It is a node, whatever happens from here on: what was on its medium is of no use any more. */
+/* Runs on the meta_wq. The node is a member now, even if this fails, so its disk may be erased. */
 static void admit_fn(void *arg)
 {
 	struct change *c = arg;
@@ -329,7 +318,7 @@ static void admit_fn(void *arg)
 		dstb_admit_added(c->node);
 }
 
-/* With the node's link: who looks at it, or is to leave it, waits. */
+/* The caller holds link.lock, so a reconnect or a target's request to leave waits. */
 static int attach_node(struct change *c)
 {
 	struct dstb_node *node = c->node;
@@ -380,7 +369,7 @@ static int add_node(struct change *c, const struct dstb_node_config *cfg)
 	node = dstb_node_alloc(&vol->set, c->index, cfg);
 	if (!node)
 		return -ENOMEM;
-	/* Whoever has it keeps it, even if the volume has taken over the others. */
+	/* Never fence a writer of the new disk, even if the volume was taken over. */
 	node->link.taken = true;
 	if (!c->overwrite)
 		dstb_node_inspect_first(node);
@@ -388,7 +377,7 @@ static int add_node(struct change *c, const struct dstb_node_config *cfg)
 	c->node = node;
 	mutex_lock(&node->link.lock);
 	err = attach_node(c);
-	/* With the link: who has waited for it to connect the node again finds that it is none. */
+	/* Set under link.lock, so that a reconnect that waits for the lock gives up. */
 	if (err)
 		WRITE_ONCE(node->link.closing, true);
 	mutex_unlock(&node->link.lock);
@@ -400,16 +389,17 @@ static int add_node(struct change *c, const struct dstb_node_config *cfg)
 }
 
 /**
- * dstb_node_add() - a node more
+ * dstb_node_add() - add a node to a running volume
  * @vol:	the volume
- * @cfg:	where it is, and whether it is a witness
- * @overwrite:	although it is not blank
- * @index:	gets its index
- * @extack:	gets the sentence
+ * @cfg:	location, weight and zone of the node, and whether it is a witness
+ * @overwrite:	accept a disk that is not blank
+ * @index:	gets the index of the node
+ * @extack:	gets the error message
  *
- * Nodes with data come before witnesses, whose indices change then.
+ * Nodes with data come before witnesses, so the index of a witness may change.
  *
- * Return: 0, and it is a node, its resync has begun; or a negative errno, and nothing is changed.
+ * Context: process, may sleep.
+ * Return: 0 if the node is a member; its resync starts. Or a negative errno, and nothing changed.
  */
 int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, bool overwrite,
 		  u32 *index, struct netlink_ext_ack *extack)
@@ -426,11 +416,11 @@ int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, b
 	return err;
 }
 
-/* ---- a node less ---- */
+/* ---- removing ---- */
 
 /*
- * It is to be of use elsewhere. Only what is ours, and has nothing that we have not; and when the
- * others know that they are without it.
+ * Frees a removed disk for other uses. The removal must be fully committed, and the disk must still
+ * be this node's and must not have diverged. While link.inspecting is set, this only checks.
  */
 static int erase_super(struct change *c)
 {
@@ -453,7 +443,7 @@ static int erase_super(struct change *c)
 	return c->node->link.inspecting ? 0 : dstb_super_wipe(c->node);
 }
 
-/* It is in no list any more. */
+/* Erases the superblock of a node that has left the table, and frees the node. */
 static void release_node(struct change *c)
 {
 	struct netlink_ext_ack ignored = {};
@@ -462,7 +452,7 @@ static void release_node(struct change *c)
 
 	dstb_member_quiesce_node(node);
 	disable_work_sync(&node->pend_work);
-	WRITE_ONCE(node->link.taken, true); /* whoever has it by now keeps it */
+	WRITE_ONCE(node->link.taken, true); /* never fence a new writer of the disk */
 	mutex_lock(&node->link.lock);
 	dstb_node_inspect_first(node);
 	err = dstb_node_has_location(node) ? node->ops->reopen(node, &ignored) : -ENODEV;
@@ -478,7 +468,7 @@ static void release_node(struct change *c)
 	dstb_event_node(&node->set->client, node->index,
 			dstb_node_state_name(READ_ONCE(node->state)), "removed",
 			err ? "its superblock could not be erased" : "");
-	synchronize_rcu(); /* who found it in the list */
+	synchronize_rcu(); /* for users of dstb_nodes_at() */
 	dstb_node_destroy(node);
 }
 
@@ -496,7 +486,7 @@ static int check_data_node(struct change *c)
 			       "only one copy would be left. To change the disk, use 'dstctl node replace'");
 		return -EOPNOTSUPP;
 	}
-	/* What readers have seen in such a region may be on this node only (R3). */
+	/* Data that was read from an unclean region may exist only on this node (R3). */
 	if (c->node->data_state == DSTB_DATA_IN_SYNC &&
 	    !bitmap_empty(wi->unclean, wi->nr_regions)) {
 		NL_SET_ERR_MSG(c->extack,
@@ -553,15 +543,16 @@ static int remove_node(struct change *c, struct dstb_node_ref ref)
 }
 
 /**
- * dstb_node_remove() - a node less
+ * dstb_node_remove() - remove a node from a running volume
  * @vol:	the volume
  * @ref:	the node
- * @extack:	gets the sentence
+ * @extack:	gets the error message
  *
- * Those after it get the index before theirs.
+ * Later nodes move down by one index. If the disk can be reached, its superblock is erased. After a
+ * failure the node stays a member: it reconnects if it was in service, or else may be suspended.
  *
- * Return: 0, and its medium is blank but for the data, if it could be reached; or a negative errno,
- * and it is a node as before; one that was in service comes back, others are suspended.
+ * Context: process, may sleep.
+ * Return: 0 or a negative errno.
  */
 int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref,
 		     struct netlink_ext_ack *extack)

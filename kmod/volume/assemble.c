@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A volume from what the superblocks of its nodes say.
+ * Assembles an existing volume from the superblocks of its nodes.
  *
- * First the nodes are only read, with remote ones opened as a reader: whoever uses them is not
- * disturbed, and a refusal changes nothing. When it is clear what they are, they are opened for
- * writing (with --takeover, that fences who had them), looked at once more, and the volume is
- * claimed. The recovery core decides which record counts: recovery/election.c.
+ * Exports are first opened as a reader, so a refused assembly does not disturb their writer.
+ * recovery/election.c chooses the record. Then the nodes are opened for writing, which with
+ * --takeover fences the previous writer. Their superblocks are read again, and the volume is
+ * claimed.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -14,52 +14,34 @@
 
 #include "volume/volume.h"
 
-/**
- * struct candidate - a node that was given, and what it holds
- * @node:	the node
- * @super:	its superblock
- * @valid:	there is one
- * @index:	its place in the volume, once that is known
- * @excluded:	it can't be used: another history, or no part of the volume any more
- * @why:	the sentence about one that can't be reached, or read
- */
+/* A node that the command names. */
 struct candidate {
 	struct dstb_node *node;
 	struct dstb_super *super;
-	bool valid;
-	u32 index;
-	bool excluded;
-	char why[DSTB_MSG_LEN];
+	bool valid;			/* super holds its superblock */
+	u32 index;			/* in the elected record; record.nr if it is not a member */
+	bool excluded;			/* it has diverged, or is no longer a member */
+	char why[DSTB_MSG_LEN];		/* why it can't be opened or read; or empty */
 };
 
-/**
- * struct assembly - all nodes that were given
- * @vol:	the volume
- * @nr:		how many
- * @all:	the nodes
- * @best:	the one whose superblock counts
- * @labels:	of the nodes, for the election
- * @election:	its result
- */
 struct assembly {
 	struct dstb_volume *vol;
-	u32 nr;
-	struct candidate *all;
-	struct candidate *best;
-	const struct dstb_label **labels;
+	u32 nr;					/* length of all and labels */
+	struct candidate *all;			/* in the order of the command */
+	struct candidate *best;			/* has the elected record */
+	const struct dstb_label **labels;	/* NULL for a node without a valid superblock */
 	struct dstb_election election;
 };
 
 /* ---- reading ---- */
 
-/* There may be enough others. If not, the refusal tells it. */
+/* The other nodes may be enough. If they are not, the error message includes @why. */
 static void note_unusable(const struct assembly *as, struct candidate *c, const char *why)
 {
 	pr_warn("volume %s: %s\n", as->vol->set.client.name, why);
 	strscpy(c->why, why, sizeof(c->why));
 }
 
-/* Of the first node that can't be used; NULL when all were what they are. */
 static const char *first_error(const struct assembly *as)
 {
 	u32 i;
@@ -83,7 +65,7 @@ static int read_one(struct assembly *as, struct candidate *c, u32 i, struct netl
 		dstb_set_error_msg(extack, "node %u can't be read (error %d)", i, -err);
 		return err;
 	}
-	/* As one that can't be reached. */
+	/* Treat an unreadable node like an unreachable one. */
 	if (err) {
 		scnprintf(text, sizeof(text), "%s can't be read (error %d)",
 			  c->node->config.path[0] ? c->node->config.path : c->node->config.export,
@@ -102,7 +84,7 @@ static int read_one(struct assembly *as, struct candidate *c, u32 i, struct netl
 				   c->super->name, name);
 		return -EMEDIUMTYPE;
 	case DSTB_DISK_BLANK:
-		return 0; /* a new medium: it is adopted when the volume is there */
+		return 0; /* a new disk is admitted once the volume runs */
 	case DSTB_DISK_CORRUPT:
 		dstb_set_error_msg(extack, "the superblock of node %u is damaged: %s", i, why);
 		return -EUCLEAN;
@@ -112,7 +94,7 @@ static int read_one(struct assembly *as, struct candidate *c, u32 i, struct netl
 	}
 }
 
-/* Nodes that can't be reached, or read, now may come later; what can be read must be ours. */
+/* An unreachable or unreadable node may join later. Others must be blank or of this volume. */
 static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 		    struct netlink_ext_ack *extack)
 {
@@ -125,7 +107,7 @@ static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 
 		c->super = kvzalloc(sizeof(*c->super), GFP_KERNEL);
 		c->node = dstb_node_alloc(&as->vol->set, i, &cfg->nodes[i]);
-		/* same_twice() looks for those before it there */
+		/* Opening a node searches this table for duplicates. */
 		as->vol->set.nodes[i] = c->node;
 		if (!c->super || !c->node)
 			return -ENOMEM;
@@ -247,7 +229,7 @@ static int elect(struct assembly *as, bool degraded, struct netlink_ext_ack *ext
 	return 0;
 }
 
-/* Each node to its place; those that did not say who they are, to the places that are left. */
+/* A node with a superblock gets its index in the record. The others get the unused indices. */
 static int assign_indices(struct assembly *as, struct netlink_ext_ack *extack)
 {
 	const struct dstb_super *super = as->best->super;
@@ -280,6 +262,9 @@ static int assign_indices(struct assembly *as, struct netlink_ext_ack *extack)
 	return 0;
 }
 
+/*
+ * Orders the nodes as in the record, drops former members, and adds placeholders for missing ones.
+ */
 static int build_table(struct assembly *as)
 {
 	const struct dstb_super *super = as->best->super;
@@ -296,14 +281,14 @@ static int build_table(struct assembly *as)
 
 		if (c->index == super->label.record.nr) {
 			c->node->ops->close(c->node);
-			synchronize_rcu(); /* who found it in the list */
+			synchronize_rcu(); /* for users of dstb_nodes_at() */
 			dstb_node_destroy(c->node);
 			c->node = NULL;
 			continue;
 		}
 		vol->set.nodes[c->index] = c->node;
 		c->node->index = c->index;
-		/* It has diverged: whoever did that keeps it, if the others are taken over. */
+		/* A takeover does not fence the writer of a diverged node. */
 		if (c->excluded)
 			c->node->link.taken = true;
 	}
@@ -328,7 +313,7 @@ static int build_table(struct assembly *as)
 	return 0;
 }
 
-/* ---- opening for good ---- */
+/* ---- opening for writing ---- */
 
 static int reopen_one(struct candidate *c, struct netlink_ext_ack *extack)
 {
@@ -412,9 +397,7 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	fill_config(cfg, vol->members.super);
 	err = dstb_volume_lay_out(vol, cfg, vol->members.super->fingerprint, extack) ?:
 	      check_layout(vol, extack);
-	/*
-	 * Elect once more with the stamps. They can be compared only when no other writer is left.
-	 */
+	/* Elect again with the stamps. They can be compared only when no other writer is left. */
 	err = err ?: reopen_all(as, extack) ?: elect(as, cfg->degraded, extack);
 	if (err)
 		return err;
@@ -426,14 +409,9 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	return dstb_volume_check_links(vol, extack);
 }
 
-/**
- * dstb_assemble_nodes() - open the nodes of a volume that was there before
- * @vol:	the volume; gets its superblock, its nodes in their order, its mapping
- * @cfg:	its nodes, in any order; gets policy and parameters
- * @extack:	gets the sentence
- *
- * Context: process; sleeps, seconds for each node at most.
- * Return: 0 or a negative errno, and nothing is changed on the media.
+/*
+ * Opens the nodes in @cfg, which may be in any order, and starts the recovery core. @vol gets its
+ * superblock and mapping, and @cfg gets the policy and its parameters. Writes nothing to the disks.
  */
 int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 			struct netlink_ext_ack *extack)
@@ -480,15 +458,7 @@ static int read_bitmaps(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	return 0;
 }
 
-/**
- * dstb_assemble_metadata() - claim a volume that was there before
- * @vol:	the volume
- * @cfg:	how it is to run
- * @extack:	gets the sentence
- *
- * Context: process; sleeps.
- * Return: 0 or a negative errno.
- */
+/* Reads the bitmaps, claims the volume, and commits the first record of the new term. */
 int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 			   struct netlink_ext_ack *extack)
 {

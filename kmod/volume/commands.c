@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What the operator can do to a volume and its nodes while it runs.
+ * Commands for a running volume and its nodes. The caller holds a reference of vol->users.
  */
 #include <linux/blkdev.h>
 #include <linux/delay.h>
@@ -9,9 +9,9 @@
 #include "volume/volume.h"
 
 #define FREEZE_MS	10000	/* limit for the resync to pause, and for requests to finish */
-#define DRAIN_MS	1000	/* then who stops the volume by force has his turn */
-#define DRAIN_MAX_MS	30000	/* others wait, too, for netlink's lock */
-#define LOCK_MS		20	/* another command may take as long as a device does */
+#define DRAIN_MS	1000	/* one attempt to drain, with the control_lock held */
+#define DRAIN_MAX_MS	30000	/* all attempts; limited because netlink's lock is held */
+#define LOCK_MS		20	/* polling interval */
 
 /* ---- nodes ---- */
 
@@ -37,15 +37,9 @@ int dstb_volume_check_metadata(const struct dstb_volume *vol, struct netlink_ext
 	return -EOPNOTSUPP;
 }
 
-/**
- * dstb_node_of() - the node that somebody means
- * @vol:	the volume
- * @ref:	the node
- * @extack:	gets the sentence
- *
- * Others may have come or gone while he waited for the lock, and have his node's index now.
- * Context: process, with the control_lock: it stays as long as that is held.
- * Return: the node, or an ERR_PTR.
+/*
+ * Returns the node that @ref names, or an ERR_PTR. Fails if indices have changed while the command
+ * waited for the control_lock. The node is valid as long as the caller holds that lock.
  */
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
 			       struct netlink_ext_ack *extack)
@@ -63,13 +57,16 @@ struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref
 }
 
 /**
- * dstb_node_suspend() - do without a node for a while
+ * dstb_node_suspend() - stop using a node until it is resumed
  * @vol:	the volume
  * @ref:	the node
- * @extack:	gets the sentence
+ * @extack:	gets the error message
  *
- * What is under way on it ends in peace, then its session or device is closed. Where nobody else
- * has its data, requests for it wait, and it is flushed before. Return: 0 or a negative errno.
+ * Waits for the I/O of the node, and closes it. The last copy is flushed first, and requests then
+ * wait for it.
+ *
+ * Context: process, may sleep.
+ * Return: 0 or a negative errno.
  */
 int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      struct netlink_ext_ack *extack)
@@ -88,7 +85,7 @@ int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,
 	return 0;
 }
 
-/* The device may have another number by now. */
+/* Looks the path up again, because the device number may have changed. */
 static void refresh_dev(struct dstb_node *node)
 {
 	struct fs_struct *own;
@@ -103,12 +100,12 @@ static void refresh_dev(struct dstb_node *node)
 }
 
 /**
- * dstb_node_resume() - go on with a node that was suspended, has failed, or was refused
+ * dstb_node_resume() - reconnect a suspended, failed or rejected node in the background
  * @vol:	the volume
  * @ref:	the node
- * @extack:	gets the sentence
+ * @extack:	gets the error message
  *
- * It is connected and looked at in the background.
+ * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
 int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
@@ -136,15 +133,18 @@ int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
 }
 
 /**
- * dstb_node_replace() - put another medium in the place of a node
+ * dstb_node_replace() - give a node another disk, and start its resync
  * @vol:	the volume
  * @ref:	the node
- * @cfg:	where the new one is
- * @overwrite:	although it is not blank
- * @extack:	gets the sentence
+ * @cfg:	location of the new disk
+ * @overwrite:	accept a disk that is not blank
+ * @extack:	gets the error message
  *
- * Return: 0, and its resync has begun; or a negative errno, and the node is where it was; one that
- * was in service comes back, others are suspended.
+ * After a failure the node keeps its old disk. It reconnects if it was in service, or else may be
+ * suspended.
+ *
+ * Context: process, may sleep.
+ * Return: 0 or a negative errno.
  */
 int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      const struct dstb_node_config *cfg, bool overwrite,
@@ -168,8 +168,8 @@ int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 }
 
 /*
- * One that has fenced the volume refuses it again, whatever is thrown away, unless its export is
- * another one by now: it is being connected.
+ * An export that has fenced this volume refuses it until the export is added anew. Discarding data
+ * does not change that. Waits for the reconnect to find out.
  */
 static int check_not_fenced(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
@@ -186,12 +186,13 @@ static int check_not_fenced(struct dstb_node *node, struct netlink_ext_ack *exta
 }
 
 /**
- * dstb_node_resolve() - throw away what a node has that has diverged
+ * dstb_node_resolve() - end a split brain: discard the writes of a diverged node, and resync it
  * @vol:	the volume
  * @ref:	the node
- * @extack:	gets the sentence
+ * @extack:	gets the error message
  *
- * Return: 0, and its resync begins; or a negative errno.
+ * Context: process, may sleep.
+ * Return: 0 or a negative errno.
  */
 int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      struct netlink_ext_ack *extack)
@@ -251,9 +252,9 @@ void dstb_volume_thaw(struct dstb_volume *vol)
 }
 
 /*
- * Waits until no request is under way. What the legs of nodes are would not do: those of resync go
- * on, and a request that waits for a bit of the bitmap has none. The control_lock is given back now
- * and then: who stops the volume by force ends what this waits for, and takes it.
+ * Waits until no request is under way. Counting the legs of the nodes would not work: the resync
+ * has legs too, and a write that waits for the bitmap has none. Drops the control_lock between
+ * attempts, because a forced stop needs it to fail the requests.
  */
 static int drain(struct dstb_volume *vol)
 {
@@ -270,7 +271,7 @@ static int drain(struct dstb_volume *vol)
 		} else if (msleep_interruptible(LOCK_MS)) {
 			return -EINTR;
 		}
-		/* Else nobody would get through who has been let go on. */
+		/* The volume was resumed. Another freeze would block its requests. */
 		if (!READ_ONCE(vol->path.suspended))
 			return -ECANCELED;
 	} while (err == -ETIMEDOUT && time_before(jiffies, end));
@@ -278,13 +279,12 @@ static int drain(struct dstb_volume *vol)
 }
 
 /**
- * dstb_volume_suspend() - hold new I/O
+ * dstb_volume_suspend() - hold new requests, and wait for those under way
  * @vol:	the volume
- * @extack:	gets the sentence
+ * @extack:	gets the error message
  *
- * Returns when what was under way has ended; or -EINTR or -ETIMEDOUT, and new I/O is held all the
- * same.
- * Return: 0 or a negative errno.
+ * Context: process, may sleep.
+ * Return: 0 or a negative errno. After -EINTR or -ETIMEDOUT the volume stays suspended.
  */
 int dstb_volume_suspend(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
@@ -314,11 +314,12 @@ int dstb_volume_suspend(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 }
 
 /**
- * dstb_volume_resume() - go on after dstb_volume_suspend()
+ * dstb_volume_resume() - release the requests of a suspended volume
  * @vol:	the volume
- * @extack:	gets the sentence
+ * @extack:	gets the error message
  *
- * Return: 0 or a negative errno.
+ * Context: process.
+ * Return: 0, or -EALREADY if the volume is not suspended.
  */
 int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
@@ -339,12 +340,13 @@ int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 }
 
 /**
- * dstb_volume_scrub() - compare the copies of a volume in the background, or end that
+ * dstb_volume_scrub() - start or stop a background comparison of all copies
  * @vol:	the volume
- * @repair:	make copies that differ the same as the first
- * @end:	end the one that runs
- * @extack:	gets the sentence
+ * @repair:	overwrite copies that differ with the first copy
+ * @end:	stop the running scrub
+ * @extack:	gets the error message
  *
+ * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
 int dstb_volume_scrub(struct dstb_volume *vol, bool repair, bool end,

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A new volume on its nodes: they are opened, looked at, and given superblocks.
+ * Creates a volume: opens and inspects its disks, and writes their first metadata.
  */
 #include <linux/slab.h>
 
 #include "volume/volume.h"
 
-/* Refuses what carries anything (R4). */
+/* Refuses a disk that is not blank (R4). @super is a scratch buffer. */
 static int check_unused(struct dstb_node *node, struct dstb_super *super,
 			struct netlink_ext_ack *extack)
 {
@@ -55,8 +55,8 @@ static int inspect_disks(struct dstb_node_set *set, bool overwrite, struct netli
 }
 
 /*
- * Their media are free. Whoever had one is fenced only now; and what somebody else did with it
- * since the look, is seen.
+ * Reopens exports for writing. This fences an earlier writer, so it comes after the inspection. A
+ * second inspection finds writes that another machine has made in between.
  */
 static int own_disks(struct dstb_node_set *set, struct netlink_ext_ack *extack)
 {
@@ -73,14 +73,7 @@ static int own_disks(struct dstb_node_set *set, struct netlink_ext_ack *extack)
 	return err || !reopened ? err : inspect_disks(set, false, extack);
 }
 
-/**
- * dstb_volume_check_links() - check that no node was lost before the recovery core could hear it
- * @vol:	the volume; its recovery core has just been started
- * @extack:	gets the sentence
- *
- * Context: process, may sleep.
- * Return: 0 or -EIO.
- */
+/* Returns -EIO if a node was lost before the recovery core was started and could be told. */
 int dstb_volume_check_links(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	u32 i;
@@ -121,15 +114,7 @@ static void start_core(struct dstb_node_set *set)
 	spin_unlock_irq(&set->lock);
 }
 
-/**
- * dstb_create_nodes() - open the nodes of a new volume
- * @vol:	the volume; gets its mapping
- * @cfg:	where they are
- * @extack:	gets the sentence
- *
- * Context: process; sleeps, seconds for each node at most.
- * Return: 0 and they are up, or a negative errno.
- */
+/* Opens the nodes of a new volume, makes its mapping, and starts the recovery core. */
 int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 		      struct netlink_ext_ack *extack)
 {
@@ -192,7 +177,7 @@ static void fill_super(struct dstb_volume *vol)
 	}
 }
 
-/* What the media have may differ: every region is unclean until it has been compared. */
+/* New disks may differ anywhere, so each region is unclean until it has been compared. */
 static int begin_tracking(struct dstb_volume *vol)
 {
 	struct dstb_write_intent *wi = &vol->wi;
@@ -209,14 +194,7 @@ static int begin_tracking(struct dstb_volume *vol)
 	return err;
 }
 
-/**
- * dstb_create_metadata() - give the nodes of a new volume their superblocks
- * @vol:	the volume; its layout is known
- * @extack:	gets the sentence
- *
- * Context: process; sleeps.
- * Return: 0 or a negative errno; dstb_create_undo() is due then.
- */
+/* Writes the bitmaps and superblocks. After a failure, the caller must call dstb_create_undo(). */
 int dstb_create_metadata(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	int err = 0;
@@ -236,12 +214,7 @@ int dstb_create_metadata(struct dstb_volume *vol, struct netlink_ext_ack *extack
 	return err;
 }
 
-/**
- * dstb_create_undo() - a new volume came to nothing: its nodes are nobody's again
- * @vol:	the volume
- *
- * Context: process; sleeps.
- */
+/* Erases the metadata after a failed creation, so that the disks can be used again. */
 void dstb_create_undo(struct dstb_volume *vol)
 {
 	u32 i;
@@ -249,5 +222,5 @@ void dstb_create_undo(struct dstb_volume *vol)
 	for (i = 0; vol->wrote && i < vol->set.nr_nodes; i++)
 		if (vol->set.nodes[i] && READ_ONCE(vol->set.nodes[i]->up))
 			dstb_super_wipe(vol->set.nodes[i]);
-	vol->set.client.dead = true; /* nothing is recorded any more */
+	vol->set.client.dead = true; /* prevents further commits */
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Volumes: made, shown, stopped.
+ * Builds and stops a volume, and provides its block device.
  *
- * Life. The list of volumes, the disk, and each user of dstb_volume_get() hold a reference on the
- * memory. What a request needs (nodes, pools, policy) is there from create until stop has drained
- * inflight; a device that is still open after a forced stop only finds inflight dead.
+ * The nodes, pools and mapping exist until a stop has drained path.inflight. The struct lasts until
+ * its last reference is dropped. So a device that is still open after a forced stop is safe: its
+ * requests get no reference of path.inflight, and fail.
  */
 #include <linux/blkdev.h>
 #include <linux/delay.h>
@@ -100,10 +100,7 @@ static const struct block_device_operations volume_fops = {
 
 /* ---- memory ---- */
 
-/*
- * The module stays for as long as the memory: the last to let go may be the block layer, after the
- * last close.
- */
+/* The module is pinned until here, because the block layer may drop the last reference late. */
 static void volume_release(struct kref *kref)
 {
 	struct dstb_volume *vol = container_of(kref, struct dstb_volume, kref);
@@ -125,15 +122,15 @@ void dstb_volume_put(struct dstb_volume *vol)
 }
 
 /**
- * dstb_volume_map() - ask the policy where sectors live
+ * dstb_volume_map() - ask the policy where sectors are stored
  * @vol:	the volume
  * @sector:	first sector
- * @nr_sectors:	how many
- * @out:	the first run
+ * @nr_sectors:	length of the range
+ * @out:	gets the placement of the first contiguous part
  *
  * Context: process, may sleep.
- * Return: 0; -ENODEV when it is being stopped; -EAGAIN while the policy is lost; -EBADE when it
- * answers wrongly; -EINVAL for sectors past the end.
+ * Return: 0; -ENODEV if the volume is being stopped; -EAGAIN while the policy is unloaded; -EBADE
+ * if its answer is invalid; -EINVAL for sectors past the end.
  */
 int dstb_volume_map(struct dstb_volume *vol, u64 sector, u32 nr_sectors, struct dstb_placement *out)
 {
@@ -151,7 +148,7 @@ int dstb_volume_map(struct dstb_volume *vol, u64 sector, u32 nr_sectors, struct 
 	return err;
 }
 
-/* ---- life ---- */
+/* ---- building and stopping ---- */
 
 static void users_release(struct percpu_ref *ref)
 {
@@ -183,7 +180,7 @@ static int open_disk(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	set_capacity(disk, vol->set.map.layout.capacity);
 	set_disk_ro(disk, vol->set.opts.read_only);
 	vol->path.disk = disk;
-	/* the disk's: volume_free_disk(), which is called for a disk that was added only */
+	/* Dropped by volume_free_disk(), which runs only if the disk was added. */
 	kref_get(&vol->kref);
 	err = dstb_device_add(&vol->device, disk, volume_groups);
 	if (err) {
@@ -206,10 +203,7 @@ static void stop_work(struct dstb_volume *vol)
 		disable_work_sync(&vol->set.nodes[i]->pend_work);
 }
 
-/*
- * Takes everything apart that create made, in reverse. The disk is gone, or was never added;
- * nothing is under way.
- */
+/* Undoes volume_build(), even a partial one. The disk is not registered, and no request runs. */
 static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason)
 {
 	u32 i;
@@ -223,7 +217,7 @@ static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason
 	if (vol->set.workers)
 		stop_work(vol);
 	dstb_volume_unlist(vol);
-	/* All are closed before the first is freed: what a target says of one may concern all. */
+	/* Close all nodes before freeing any: a message from one target may affect them all. */
 	for (i = 0; vol->set.nodes && i < vol->set.nr_nodes; i++)
 		if (vol->set.nodes[i])
 			vol->set.nodes[i]->ops->close(vol->set.nodes[i]);
@@ -236,7 +230,7 @@ static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason
 	dstb_io_exit(&vol->path);
 	if (vol->set.workers)
 		dstb_workers_put(vol->set.workers);
-	/* that of one that could not be made, too: dstb_io_frozen() */
+	/* dstb_io_frozen() must also fail the bios of a volume whose build has failed. */
 	vol->path.entry = DSTB_ENTRY_ENDED;
 	percpu_ref_exit(&vol->path.inflight);
 	percpu_ref_exit(&vol->users);
@@ -248,7 +242,6 @@ static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason
 	dstb_volume_put(vol);
 }
 
-/* What a volume needs whatever it is made from. */
 static int volume_prepare(struct dstb_volume *vol)
 {
 	int err;
@@ -348,7 +341,7 @@ static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volum
 	struct dstb_volume *vol;
 	u32 i;
 
-	/* The netlink handler holds no reference, and the module may be on its way out. */
+	/* The netlink handler holds no reference, so the module may be unloading. */
 	if (!try_module_get(THIS_MODULE))
 		return NULL;
 	vol = kzalloc(sizeof(*vol), GFP_KERNEL);
@@ -387,6 +380,7 @@ static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volum
 	return vol;
 }
 
+/* Sends the legs that a test has held back with a fault point. */
 static void release_legs(struct dstb_faults *faults)
 {
 	struct dstb_node_set *set = container_of(faults, struct dstb_node_set, faults);
@@ -400,14 +394,14 @@ static void release_legs(struct dstb_faults *faults)
 
 /**
  * dstb_volume_make() - create or assemble a volume
- * @net:	where its sockets are made
- * @cfg:	what it is made from. An assembly fills in what the superblocks say
- * @assemble:	the volume exists on its nodes
+ * @net:	network namespace of its sockets
+ * @cfg:	its configuration. An assembly fills in the policy and its parameters
+ * @assemble:	the volume already exists on its nodes
  * @volp:	gets the volume with a reference
  * @extack:	gets the error message
  *
- * Context: process; sleeps, seconds for each node at most.
- * Return: 0, or a negative errno. Nothing is left then, but a takeover may have fenced a writer.
+ * Context: process; may sleep for seconds for each node.
+ * Return: 0, or a negative errno. No volume is left then, but a takeover may have fenced a writer.
  */
 int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assemble,
 		     struct dstb_volume **volp, struct netlink_ext_ack *extack)
@@ -429,7 +423,7 @@ int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assem
 		return err;
 	}
 	kref_get(&vol->kref);
-	/* From here on it may be stopped; it is not taken apart before it is all there. */
+	/* A published volume can be stopped. This reference delays its teardown. */
 	percpu_ref_get(&vol->users);
 	dstb_volume_publish(vol);
 	dstb_fault_add(&vol->set.faults, dstb_fault_machines ? vol->path.disk->disk_name :
@@ -442,7 +436,7 @@ int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assem
 	return 0;
 }
 
-/* All that can end without a device that does not answer. Nobody need be waited for. */
+/* Fails all requests except those that a local disk has. Does not wait for them. */
 static void fail_requests(struct dstb_volume *vol)
 {
 	u32 i;
@@ -462,12 +456,12 @@ static void fail_requests(struct dstb_volume *vol)
 }
 
 /*
- * By force: what is under way ends, what waits fails. @gone: who has the disk open is told, too,
- * by who takes it apart.
+ * Fails running and waiting requests. @gone also notifies the openers of the disk. Only the task
+ * that tears the volume down may set it.
  */
 static void volume_kill(struct dstb_volume *vol, bool gone)
 {
-	/* Whoever changes the list of nodes looks for that under this lock: it stays as it is. */
+	/* switch_fn() tests dead under nodes_lock, so the table can't change after this. */
 	mutex_lock(&vol->set.nodes_lock);
 	spin_lock_irq(&vol->path.lock);
 	vol->set.client.dead = true;
@@ -476,7 +470,7 @@ static void volume_kill(struct dstb_volume *vol, bool gone)
 	fail_requests(vol);
 	if (gone)
 		blk_mark_disk_dead(vol->path.disk);
-	/* This may wait for a local device. Then once more: for what was just being connected. */
+	/* This may wait for a local disk. The second pass covers nodes that were connecting. */
 	dstb_member_quiesce(&vol->set);
 	fail_requests(vol);
 }
@@ -486,7 +480,7 @@ static void volume_stop(struct dstb_volume *vol, bool force)
 	if (force || READ_ONCE(vol->set.client.dead))
 		volume_kill(vol, true);
 	dstb_device_del(&vol->device);
-	/* First who looks at it or changes it: one of them may have it frozen. */
+	/* Wait for commands first, because one of them may have frozen the volume. */
 	percpu_ref_kill(&vol->users);
 	wait_for_completion(&vol->unused);
 	spin_lock_irq(&vol->path.lock);
@@ -503,8 +497,8 @@ static void volume_stop(struct dstb_volume *vol, bool force)
 }
 
 /*
- * It is being stopped, and waits: what it waits for ends now. The one who stops it goes on, but not
- * to take it apart before this is over.
+ * Fails the requests that another task's stop waits for. The control_lock keeps that task from
+ * tearing the volume down meanwhile.
  */
 static void escalate_stop(struct dstb_volume *vol)
 {
@@ -521,7 +515,7 @@ static void escalate_fn(void *arg)
 	dstb_volume_put(vol);
 }
 
-/* Takes the right to stop a volume: once, and only while nobody has it open, unless by force. */
+/* Succeeds for only one caller. Without @force, the device must not be open. */
 static int volume_claim_stop(struct dstb_volume *vol, bool force, struct netlink_ext_ack *extack)
 {
 	int err = dstb_device_close(&vol->device, force);
@@ -546,14 +540,13 @@ static void stop_fn(void *arg)
 
 /**
  * dstb_volume_stop() - stop a volume
- * @net:	network namespace
+ * @net:	its network namespace
  * @name:	its name
- * @force:	even if it is open: what is under way, or waits, fails
- * @extack:	gets the sentence
+ * @force:	stop it even if it is open, and fail its requests
+ * @extack:	gets the error message
  *
- * Context: process; sleeps until what is under way on local devices has ended, unless killed: then
- * the stopping goes on.
- * Return: 0, -ENOENT, -EBUSY, -EINTR.
+ * Context: process; waits for the I/O on local disks. If the caller is killed, the stop goes on.
+ * Return: 0, -ENOENT, -EBUSY, -EINTR; -EINPROGRESS if @force was applied to a stop under way.
  */
 int dstb_volume_stop(struct net *net, const char *name, bool force, struct netlink_ext_ack *extack)
 {
@@ -579,8 +572,8 @@ int dstb_volume_stop(struct net *net, const char *name, bool force, struct netli
 }
 
 /**
- * dstb_volume_net_exit() - a network namespace ends, and its volumes with it
- * @net:	the namespace
+ * dstb_volume_net_exit() - stop all volumes of a network namespace by force
+ * @net:	the namespace, which is being destroyed
  *
  * Context: process, may sleep.
  */

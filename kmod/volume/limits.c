@@ -1,23 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Queue limits of a volume: those of its nodes, stacked.
+ * Derives the queue limits of a volume from those of its nodes.
  */
 #include <linux/blkdev.h>
 
 #include "lib/compat.h"
 #include "volume/volume.h"
 
-#define MAX_IO_MIN	(16U << 20) /* bytes: a run longer than this tells a file system nothing */
+#define MAX_IO_MIN	(16U << 20) /* bytes; a larger hint is useless to a file system */
 
-/* Nothing of these passes through a volume. */
+/* Features that a volume does not inherit from its disks. */
 #define NOT_FOR_VOLUMES	(BLK_FEAT_POLL | BLK_FEAT_DAX | BLK_FEAT_ZONED | BLK_FEAT_PCI_P2PDMA)
 
-/**
- * dstb_limits_block_size() - logical block size of a volume
- * @vol:	the volume, its nodes are open
- *
- * Return: the largest of the nodes', in bytes.
- */
+/* Returns the logical block size in bytes. A new volume takes the largest of its open nodes. */
 u32 dstb_limits_block_size(const struct dstb_volume *vol)
 {
 	u32 size = SECTOR_SIZE, i;
@@ -59,7 +54,7 @@ static int limits_check(struct dstb_node_set *set, struct queue_limits *lim, u32
 	return 0;
 }
 
-/* The least common multiple of several devices' may be anything. */
+/* Stacking takes the least common multiple of the disks' hints, which can be huge. */
 static void limits_cap(struct queue_limits *lim)
 {
 	if (lim->io_opt > MAX_IO_MIN)
@@ -73,12 +68,12 @@ static void set_erase_limits(struct dstb_volume *vol, struct queue_limits *lim, 
 {
 	u32 block = lim->logical_block_size >> SECTOR_SHIFT;
 
-	/* The nodes' own need not be multiples of the largest block. */
+	/* The limits of a node need not be multiples of the volume's block size. */
 	discard = round_down(discard, block);
 	zeroes = round_down(zeroes, block);
 	vol->path.max_discard = discard;
 	vol->path.max_write_zeroes = zeroes;
-	/* With a bitmap, a discard is not cut into granules: span.c */
+	/* regions/span.c handles large discards, so they need not be split into granules. */
 	if (discard && vol->wi.bits)
 		discard = DSTB_ZONE;
 	lim->max_hw_discard_sectors = discard;
@@ -90,14 +85,9 @@ static void set_erase_limits(struct dstb_volume *vol, struct queue_limits *lim, 
 	dstb_limits_plain_zeroes(lim);
 }
 
-/**
- * dstb_limits_stack() - what a volume can do
- * @vol:	the volume; its nodes are open, its layout is known. Gets its own limits, too
- * @lim:	gets the block layer's
- * @extack:	gets the sentence
- *
- * Context: process.
- * Return: 0, or -ELOOP or -EMEDIUMTYPE for nodes that don't make a volume.
+/*
+ * Fills in @lim, and the limits that the volume itself enforces. The nodes are open, and the layout
+ * is known. Returns 0, -ELOOP or -EMEDIUMTYPE.
  */
 int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 		      struct netlink_ext_ack *extack)
@@ -114,7 +104,7 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 	for (i = 0; i < vol->set.nr_data; i++) {
 		struct dstb_node *node = vol->set.nodes[i];
 
-		/* One that is not there yet must suit those that are, when it comes. */
+		/* A missing node is checked against these limits when it connects. */
 		if (!node->disk.size)
 			continue;
 		vol->set.client.depth = max(vol->set.client.depth, dstb_node_depth(node) + 1);
@@ -126,19 +116,19 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 	}
 	lim->features &= ~NOT_FOR_VOLUMES;
 	/*
-	 * Every FUA and flush that comes goes to the nodes: those with a volatile cache know what
-	 * to do. Which have one may change: a device's is switched on, a node comes that was not
-	 * there. The block layer would drop the flushes of a volume that has none.
+	 * Always announce a write cache, or the block layer would drop flushes and FUA. A disk's
+	 * cache may be switched on later, or a node with a cache may join.
 	 */
 	lim->features |= BLK_FEAT_WRITE_CACHE | BLK_FEAT_FUA;
 	if (copies) {
 		/*
-		 * Legs must not differ: nobody changes a page on its way, and what is discarded
-		 * reads as zeroes. Who refuses these is written pages of zeroes, in one request.
+		 * The copies must stay equal. So pages must not change during a write, and a
+		 * discard is sent as write-zeroes. A node that refuses it gets zero pages in one
+		 * request.
 		 */
 		lim->features |= BLK_FEAT_STABLE_WRITES;
 		zeroes = min_t(u32, zeroes, vol->set.max_sectors);
-		/* Zeroes for real on a disk that can't discard are not what was asked for. */
+		/* Offer no discard if a disk can't discard and would have to write the zeroes. */
 		discard = discard ? zeroes : 0;
 	}
 	set_erase_limits(vol, lim, discard, zeroes);
@@ -148,15 +138,7 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 	return limits_check(&vol->set, lim, block, extack);
 }
 
-/**
- * dstb_limits_check_node() - can a node do what a volume with copies does?
- * @vol:	the volume
- * @node:	the node, open, not one of its yet
- * @extack:	gets the sentence
- *
- * Context: process.
- * Return: 0 or -EMEDIUMTYPE.
- */
+/* Checks that an open node that is to be added accepts all requests of the mirror. */
 int dstb_limits_check_node(const struct dstb_volume *vol, const struct dstb_node *node,
 			   struct netlink_ext_ack *extack)
 {
@@ -176,35 +158,22 @@ int dstb_limits_check_node(const struct dstb_volume *vol, const struct dstb_node
 	return -EMEDIUMTYPE;
 }
 
-/**
- * dstb_limits_set() - give a volume's queue other limits
- * @vol:	the volume; its requests are frozen
- * @lim:	the limits
- *
- * Context: process, may sleep.
- * Return: 0 or a negative errno.
- */
+/* Sets the queue limits of a frozen volume. May sleep. */
 int dstb_limits_set(struct dstb_volume *vol, const struct queue_limits *lim)
 {
 	struct request_queue *queue = vol->path.disk->queue;
 	struct queue_limits new = *lim, now = queue_limits_start_update(queue);
 
-	/* Written to in sysfs meanwhile. */
+	/* Keep values that were set in sysfs meanwhile. */
 	new.max_user_sectors = now.max_user_sectors;
 	new.max_user_discard_sectors = now.max_user_discard_sectors;
 	return queue_limits_commit_update_frozen(queue, &new);
 }
 
-/**
- * dstb_limits_add() - a volume's queue has one node more below it
- * @vol:	the volume; its requests are frozen
- * @node:	the node, dstb_limits_check_node()
- * @old:	gets the limits before, for dstb_limits_set()
- *
- * How long requests are does not change. What is stacked are the others' needs: alignment of
- * memory, and what is good to know of a device. When a node goes, they stay.
- * Context: process, may sleep.
- * Return: 0 or a negative errno.
+/*
+ * Stacks the alignment and I/O hints of a new node onto a frozen volume. They stay if the node is
+ * removed. The node has passed dstb_limits_check_node(), so the size of requests does not change.
+ * @old gets the previous limits, for dstb_limits_set().
  */
 int dstb_limits_add(struct dstb_volume *vol, struct dstb_node *node, struct queue_limits *old)
 {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The list of volumes: names taken, volumes found.
+ * The list of volumes. It keeps their names and UUIDs unique.
  */
 #include <linux/delay.h>
 #include <net/net_namespace.h>
@@ -12,12 +12,12 @@
 #define ENDING_WAIT	(10 * HZ)	/* for a volume whose network namespace is ending */
 
 static LIST_HEAD(volumes);
-/* Protects the list, and the nodes of all that is in it from being destroyed. */
+/* Protects the list. The teardown of a volume frees its nodes only after it has left the list. */
 static DEFINE_MUTEX(volumes_lock);
 static u64 last_serial;
-static u32 generation = 1; /* one more with each volume, or node of one, that comes or goes */
+static u32 generation = 1; /* counts additions and removals of volumes and nodes */
 
-/* Names and uuids are taken for all network namespaces, unless a test has each be a machine. */
+/* Names and UUIDs are global, unless a test treats each network namespace as a machine. */
 static bool same_machine(const struct dstb_node_set *set, struct net *net)
 {
 	return !dstb_fault_machines || net_eq(set->client.net, net);
@@ -49,8 +49,8 @@ static int check_uuid(struct net *net, const uuid_t *uuid, struct netlink_ext_ac
 }
 
 /**
- * dstb_volume_get() - a volume by its name
- * @net:	network namespace
+ * dstb_volume_get() - find a volume by its name
+ * @net:	its network namespace
  * @name:	its name
  *
  * Context: process, may sleep.
@@ -89,12 +89,12 @@ struct net *dstb_volume_get_net(struct net *net, const char *name)
 }
 
 /**
- * dstb_volume_next() - the volumes of a network namespace, one after the other
+ * dstb_volume_next() - iterate over the volumes of a network namespace
  * @net:	the namespace
- * @serial:	of the one before, whether it is still there or not; 0 to begin
+ * @serial:	serial number of the previous volume, which may be gone; 0 to begin
  *
  * Context: process, may sleep.
- * Return: the next with a reference, or NULL.
+ * Return: the next volume with a reference, or NULL.
  */
 struct dstb_volume *dstb_volume_next(struct net *net, u64 serial)
 {
@@ -111,10 +111,10 @@ struct dstb_volume *dstb_volume_next(struct net *net, u64 serial)
 }
 
 /**
- * dstb_volume_generation() - what has changed since, if a volume has come or gone
+ * dstb_volume_generation() - get the counter with which a netlink dump detects changes
  *
  * Context: any.
- * Return: not 0.
+ * Return: a number that changes when a volume or a node is added or removed; never 0.
  */
 u32 dstb_volume_generation(void)
 {
@@ -139,11 +139,7 @@ void dstb_volume_for_each(struct seq_file *m,
 			show(m, vol);
 }
 
-/**
- * dstb_volume_changed() - nodes of a volume have come or gone
- *
- * Context: process, may sleep.
- */
+/* Tells netlink dumps that a node was added or removed. */
 void dstb_volume_changed(void)
 {
 	guard(mutex)(&volumes_lock);
@@ -196,7 +192,7 @@ static bool is_partition_name(const char *name)
 	return *end && !end[strspn(end, "0123456789")];
 }
 
-/* As find(), but waits for a volume to go whose namespace is ending. Drops the lock for that. */
+/* Like find(), but waits for a volume of a dying namespace to stop. Drops the lock meanwhile. */
 static struct dstb_volume *find_lasting(struct net *net, const char *name)
 {
 	unsigned long end = jiffies + ENDING_WAIT;
@@ -211,14 +207,7 @@ static struct dstb_volume *find_lasting(struct net *net, const char *name)
 	return vol;
 }
 
-/**
- * dstb_volume_reserve() - take the name: slow work can follow without a lock
- * @vol:	the volume
- * @extack:	gets the sentence
- *
- * Context: process, may sleep.
- * Return: 0, -EINVAL, -EEXIST, or -EUSERS.
- */
+/* Reserves the name and UUID until dstb_volume_unlist(), so that the slow build needs no lock. */
 int dstb_volume_reserve(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	struct dstb_volume *other;
@@ -248,15 +237,7 @@ int dstb_volume_reserve(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	return 0;
 }
 
-/**
- * dstb_volume_take_uuid() - a volume that is being assembled learns who it is
- * @vol:	the volume
- * @uuid:	what its superblocks say
- * @extack:	gets the sentence
- *
- * Context: process, may sleep.
- * Return: 0, or -EEXIST when it is there already.
- */
+/* Gives a volume that is being assembled the UUID from its superblocks. */
 int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct netlink_ext_ack *extack)
 {
 	uuid_t id;
@@ -269,12 +250,7 @@ int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct netlin
 	return 0;
 }
 
-/**
- * dstb_volume_publish() - a volume is all there: others may find it
- * @vol:	the volume
- *
- * Context: process, may sleep.
- */
+/* Lets commands find a volume that is completely built. */
 void dstb_volume_publish(struct dstb_volume *vol)
 {
 	guard(mutex)(&volumes_lock);
@@ -284,12 +260,6 @@ void dstb_volume_publish(struct dstb_volume *vol)
 	WRITE_ONCE(generation, generation + 1);
 }
 
-/**
- * dstb_volume_unlist() - the reverse of dstb_volume_reserve()
- * @vol:	the volume
- *
- * Context: process, may sleep.
- */
 void dstb_volume_unlist(struct dstb_volume *vol)
 {
 	guard(mutex)(&volumes_lock);
@@ -297,12 +267,9 @@ void dstb_volume_unlist(struct dstb_volume *vol)
 	WRITE_ONCE(generation, generation + 1);
 }
 
-/**
- * dstb_stacking_fill() - a volume, and all that are above it
- * @client:	the volume
- * @hello:	gets the chain; the nearest DST_WIRE_MAX_CHAIN volumes if there are more
- *
- * Context: process, may sleep.
+/*
+ * Lists a volume and the volumes stacked on it in @hello, so that the target can detect a loop.
+ * Only the nearest DST_WIRE_MAX_CHAIN fit. May sleep.
  */
 void dstb_stacking_fill(const struct dstb_client *client, struct dst_wire_hello *hello)
 {

@@ -1,19 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Another medium in the place of a node, while the volume runs.
+ * Replaces the disk of a node while the volume runs.
  */
 #include "target/export.h"
 #include "volume/volume.h"
 
-/**
- * dstb_check_blank() - a medium is to be a node's: is it free for that?
- * @node:	the node, open
- * @overwrite:	it need not be
- * @extack:	gets the sentence
- *
- * Context: process, with the node's link.
- * Return: 0 or a negative errno.
- */
+/* Refuses a new disk that is not blank, unless @overwrite. The caller holds link.lock. */
 int dstb_check_blank(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack)
 {
 	u64 sector;
@@ -42,6 +34,7 @@ static void commit_fn(void *arg)
 	r->err = dstb_commit_before_change(dstb_members_of(r->node->set), r->node, r->extack);
 }
 
+/* Erases and admits the new disk. While link.inspecting is set, this only checks it. */
 static int admit_disk(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack)
 {
 	struct replacement r = { .node = node, .extack = extack };
@@ -56,7 +49,7 @@ static int admit_disk(struct dstb_node *node, bool overwrite, struct netlink_ext
 	return err;
 }
 
-/* Which life of an export is there? 0: of none, it is a device. */
+/* Gets the instance number of the export at @to, or 0 for a plain local disk. */
 static int find_instance(struct dstb_node_set *set, const struct dstb_node_config *to,
 			 u64 *instance, struct netlink_ext_ack *extack)
 {
@@ -77,8 +70,8 @@ static int find_instance(struct dstb_node_set *set, const struct dstb_node_confi
 }
 
 /*
- * The same export by another address: the target would end the session of the node that is there,
- * before anything could be seen of its medium.
+ * Refuses the export of another node under a different address. Connecting to it would end that
+ * node's session before the superblock could be read.
  */
 static int check_export(struct dstb_node_set *set, const struct dstb_node *node,
 			const struct dstb_node_config *to, struct netlink_ext_ack *extack)
@@ -92,7 +85,7 @@ static int check_export(struct dstb_node_set *set, const struct dstb_node *node,
 		const struct dstb_node *other = set->nodes[i];
 		const char *name = dstb_node_export(&other->config);
 
-		/* Numbers of targets that are not ours may be not so random: the name, too. */
+		/* Compare the name too: other implementations may not use random numbers. */
 		if (other == node || READ_ONCE(other->disk.instance) != instance || !name ||
 		    strcmp(name, dstb_node_export(to)))
 			continue;
@@ -102,15 +95,9 @@ static int check_export(struct dstb_node_set *set, const struct dstb_node *node,
 	return err;
 }
 
-/**
- * dstb_check_location() - is another node of the volume there already?
- * @vol:	the volume
- * @node:	the node that is to be there; NULL: none of its yet
- * @to:		where
- * @extack:	gets the sentence
- *
- * Context: process, with the control_lock; sleeps, seconds at most.
- * Return: 0, -EEXIST, or why it can't be asked.
+/*
+ * Returns -EEXIST if a node other than @node (may be NULL) already uses the disk at @to. Probes the
+ * target, which may take seconds or fail. The caller holds the control_lock.
  */
 int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
 			const struct dstb_node_config *to, struct netlink_ext_ack *extack)
@@ -130,7 +117,7 @@ int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
 	return check_export(&vol->set, node, to, extack);
 }
 
-/* Where the node is from now on; it is closed. Whoever shows it looks under its lock. */
+/* Changes the location of a closed node. Status queries read it under node->lock. */
 static void move_node(struct dstb_node *node, const struct dstb_node_config *to)
 {
 	spin_lock_irq(&node->lock);
@@ -141,11 +128,11 @@ static void move_node(struct dstb_node *node, const struct dstb_node_config *to)
 	WRITE_ONCE(node->refusal.fenced, 0);
 	node->local.dev = to->dev;
 	spin_unlock_irq(&node->lock);
-	/* Whoever has it keeps it, even if the volume has taken over the others. */
+	/* Never fence a writer of this disk, even if the volume was taken over. */
 	WRITE_ONCE(node->link.taken, true);
 }
 
-/* Its old medium may be found by somebody else: that must not make a quorum. */
+/* Checks the votes first: another machine must not be able to form a quorum with the old disk. */
 static int give_up_node(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
 	int err = -EBUSY;
@@ -160,15 +147,9 @@ static int give_up_node(struct dstb_node *node, struct netlink_ext_ack *extack)
 	return err;
 }
 
-/**
- * dstb_member_replace() - put another medium in the place of a node
- * @node:	the node
- * @cfg:	where the new one is
- * @overwrite:	although it is not blank
- * @extack:	gets the sentence
- *
- * Context: process; sleeps.
- * Return: 0 or a negative errno, and the node is what it was, but suspended.
+/*
+ * The caller holds the control_lock. After a failure the node has its old disk, and may be
+ * suspended.
  */
 int dstb_member_replace(struct dstb_node *node, const struct dstb_node_config *cfg, bool overwrite,
 			struct netlink_ext_ack *extack)
@@ -188,7 +169,7 @@ int dstb_member_replace(struct dstb_node *node, const struct dstb_node_config *c
 	dstb_nodes_kick_commit(&vol->set);
 	dstb_member_suspend(node);
 	move_node(node, cfg);
-	/* Until it is in: whoever looks at it, or is to leave it, waits. */
+	/* A reconnect or a target's request to leave waits until the disk is admitted. */
 	mutex_lock(&node->link.lock);
 	if (!overwrite)
 		dstb_node_inspect_first(node);

@@ -21,22 +21,13 @@
 
 #define NR_BITMAPS	3	/* bits, unclean and seen of struct dstb_write_intent */
 
-/**
- * struct resize - a resize that is under way
- * @vol:	the volume
- * @draft:	the mapping with the new size
- * @nr_regions:	regions of the new size; 0 if the volume has no bitmap
- * @bitmaps:	the larger bitmaps; after swap_bitmaps(), the old ones
- * @extack:	gets the error message
- * @err:	result of @work
- */
 struct resize {
 	struct dstb_volume *vol;
-	struct dstb_mapping *draft;
-	u32 nr_regions;
-	unsigned long *bitmaps[NR_BITMAPS];
+	struct dstb_mapping *draft;		/* the mapping with the new size */
+	u32 nr_regions;				/* at the new size; 0 without a bitmap */
+	unsigned long *bitmaps[NR_BITMAPS];	/* new ones; after swap_bitmaps(), the old ones */
 	struct netlink_ext_ack *extack;
-	int err;
+	int err;				/* result of change_size() */
 };
 
 /* ---- preparing ---- */
@@ -101,7 +92,7 @@ static int measure_remote(struct dstb_node *node, struct netlink_ext_ack *extack
 /* Updates node->disk.size. */
 static int measure(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
-	/* A reconnect needs the link, and memory reclaim may wait for that reconnect. */
+	/* A reconnect needs link.lock, and memory reclaim may wait for that reconnect. */
 	unsigned int noio = memalloc_noio_save();
 	int err = 0;
 

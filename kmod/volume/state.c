@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The state that users see of a volume, and what its policy does to that state.
+ * Derives the state that users see of a volume, and receives the news of its policy.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -30,15 +30,17 @@ static const u8 finality[ARRAY_SIZE(state_names)] = {
 };
 
 /**
- * dstb_volume_state_name() - a state for people
+ * dstb_volume_state_name() - get the name of a state
  * @state:	enum dst_volume_state
+ *
+ * Return: a constant string.
  */
 const char *dstb_volume_state_name(u32 state)
 {
 	return state < ARRAY_SIZE(state_names) ? state_names[state] : "unknown";
 }
 
-/* The only way a volume changes its state. Says whether the table allows it, and it is a change. */
+/* All changes of state go through here. Returns true if the state has changed. */
 static bool change_state(struct dstb_volume *vol, u32 state, const char *reason)
 {
 	lockdep_assert_held(&vol->path.lock);
@@ -57,10 +59,11 @@ static void report_state(struct dstb_node_set *set, u32 old, u32 new, const char
 }
 
 /**
- * dstb_volume_up_nodes() - how many nodes are in service and have everything
- * @vol:	the volume
+ * dstb_volume_up_nodes() - count the nodes that are in service and in sync
+ * @vol:	the volume; it must not be stopped
  *
- * Context: any, with a reference, while the volume is not stopped.
+ * Context: any.
+ * Return: their number.
  */
 u32 dstb_volume_up_nodes(const struct dstb_volume *vol)
 {
@@ -74,7 +77,7 @@ u32 dstb_volume_up_nodes(const struct dstb_volume *vol)
 	return nr;
 }
 
-/* What there is to say of the first node that is not as it should be. */
+/* Describes the first node that is not in sync. */
 static void node_reason(const struct dstb_node_set *set, char *reason)
 {
 	struct dstb_node *node;
@@ -91,7 +94,7 @@ static void node_reason(const struct dstb_node_set *set, char *reason)
 	rcu_read_unlock();
 }
 
-/* What the flags come to. The first reason that applies is the state. */
+/* The first condition that applies decides the state. The caller holds path.lock. */
 static u32 derive_state(const struct dstb_volume *vol, char *reason)
 {
 	reason[0] = 0;
@@ -125,12 +128,7 @@ static u32 derive_state(const struct dstb_volume *vol, char *reason)
 	return DST_VOLUME_STATE_ACTIVE;
 }
 
-/**
- * dstb_volume_update() - derive the state of a volume again, and report a change
- * @vol:	the volume. Nothing happens while it is being made, or after it was stopped
- *
- * Context: any.
- */
+/* Derives the state of a published volume again, and reports a change. Any context. */
 void dstb_volume_update(struct dstb_volume *vol)
 {
 	char reason[DSTB_REASON_LEN];
@@ -224,17 +222,9 @@ static const struct dstb_mapping_ops mapping_ops = {
 	.view = policy_view,
 };
 
-/**
- * dstb_volume_lay_out() - have the policy lay a volume out
- * @vol:	the volume, being made; its nodes have been looked at
- * @cfg:	policy and parameters
- * @fingerprint: what the mapping must be; NULL: it is a new one
- * @extack:	gets the sentence
- *
- * Before nodes are opened for good: a takeover that is refused for this is to fence nobody.
- *
- * Context: process, may sleep.
- * Return: 0 or a negative errno.
+/*
+ * Asks the policy for the mapping. It must match @fingerprint, which is NULL for a new volume. This
+ * runs before exports are opened for writing, so a takeover that fails here fences no writer.
  */
 int dstb_volume_lay_out(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 			const u32 *fingerprint, struct netlink_ext_ack *extack)
@@ -266,13 +256,6 @@ int dstb_volume_lay_out(struct dstb_volume *vol, const struct dstb_volume_config
 	return err;
 }
 
-/**
- * dstb_volume_set_stopped() - report the last state of a volume
- * @vol:	the volume
- * @reason:	a sentence, or empty
- *
- * Context: process.
- */
 void dstb_volume_set_stopped(struct dstb_volume *vol, const char *reason)
 {
 	u32 old;

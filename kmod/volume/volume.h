@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Volumes: a block device over an ordered set of nodes.
+ * A volume is a block device over an ordered set of nodes.
  */
 #ifndef _DSTB_VOLUME_H
 #define _DSTB_VOLUME_H
@@ -15,18 +15,19 @@ struct seq_file;
 #define DSTB_MAX_BLOCK	4096U	/* metadata is written in blocks of this size */
 
 /**
- * struct dstb_volume_config - what a volume is made from
- * @name:	name, 1 to 27 characters
- * @uuid:	null for a new one
+ * struct dstb_volume_config - the arguments of a creation or an assembly
+ * @name:	1 to 27 characters
+ * @uuid:	null to generate one
  * @policy:	name of a registered policy
- * @opts:	how it uses its nodes
- * @overwrite:	take media that are not blank
+ * @opts:	how the volume uses its nodes
+ * @overwrite:	accept disks that are not blank
  * @degraded:	assemble without a quorum
- * @grace_given: the grace time in @opts is not the default
- * @nr_params:	how many parameters
- * @params:	for the policy
+ * @grace_given: use the grace time in @opts instead of the default
+ * @nr_params:	length of @params
+ * @params:	parameters of the policy
  * @nr_nodes:	1..DSTB_MAX_NODES
- * @nodes:	in order
+ * @nodes:	for a creation: at least one node with data, then the witnesses. The caller checks
+ *		this, and that only a volume with metadata has witnesses
  */
 struct dstb_volume_config {
 	char name[DSTB_VOLUME_NAME_LEN];
@@ -49,20 +50,20 @@ struct dstb_volume_config {
  * @path:	its requests
  * @members:	its membership and resync
  * @list:	in the list of volumes, under its mutex
- * @serial:	one more than that of the volume made before; the list is in this order
- * @kref:	the list's, the disk's and each user's of dstb_volume_get()
+ * @serial:	increases with each new volume; the list is in this order
+ * @kref:	held by the list, the disk and each caller of dstb_volume_get()
  * @device:	its name, openers and links in sysfs
- * @users:	one reference for each who looks at it or changes it; killed by stop, first
- * @unused:	@users is zero
+ * @users:	held by each running command or query. A stop waits for them before it drains I/O
+ * @unused:	completed when @users reaches zero
  * @state:	enum dst_volume_state. Changes under the lock of @path, as @reason does
- * @reason:	a sentence for people
- * @fault:	what the policy answered wrongly. Under the lock of @path
+ * @reason:	explains @state to the user
+ * @fault:	describes an invalid answer of the policy. Under the lock of @path
  * @policy_lost: set and cleared by the mapping's callbacks only. Under the lock of @path
  * @control_lock: one change by the operator at a time
- * @table:	one more whenever nodes have got another index. Changed under @control_lock
- * @wrote:	its nodes have got superblocks
- * @stop_force:	of who stops it
- * @drained_once: stopping it has only to take it apart. Under @control_lock
+ * @table:	incremented when the indices of nodes change. Under @control_lock
+ * @wrote:	a creation has begun to write metadata, and must erase it if it fails
+ * @stop_force:	the stop under way was started with --force
+ * @drained_once: a stop has drained all requests, and starts the teardown. Under @control_lock
  */
 struct dstb_volume {
 	struct dstb_node_set set;
@@ -87,9 +88,9 @@ struct dstb_volume {
 };
 
 /**
- * struct dstb_node_ref - a node, as somebody means it who has seen the volume's
- * @index:	of the node
- * @table:	dstb_volume.table when it had that
+ * struct dstb_node_ref - the node that a command names
+ * @index:	index of the node
+ * @table:	dstb_volume.table when the command arrived; detects a stale @index
  */
 struct dstb_node_ref {
 	u32 index;
