@@ -37,7 +37,6 @@ struct run {
 
 /**
  * struct dstb_bitmap - memory for I/O on the bitmap
- * @nr_blocks:	that are in use
  * @buf:	sectors as they are on the disk
  * @buf_sectors: size of @buf; at least BATCH blocks
  * @used:	sectors of @buf that the current round has filled
@@ -50,7 +49,6 @@ struct run {
  * @bad:	likewise, for those that no copy in sync takes. Read anywhere
  */
 struct dstb_bitmap {
-	u32 nr_blocks;
 	struct dst_disk_bits *buf;
 	u32 buf_sectors;
 	u32 used;
@@ -63,9 +61,9 @@ struct dstb_bitmap {
 	DECLARE_BITMAP(bad, MAX_SECTORS);
 };
 
-static u64 sector_of(const struct dstb_node *node, u32 block)
+static u32 nr_blocks(const struct dstb_write_intent *wi)
 {
-	return DST_DISK_BITMAP_SECTOR + block * BLOCK_SECTORS;
+	return DIV_ROUND_UP(wi->nr_regions, BLOCK_BITS);
 }
 
 /* The least that is written where a block has a bad sector. */
@@ -78,11 +76,6 @@ static u32 unit_of(const struct dstb_node_set *set)
 static u32 regions_in(const struct dstb_write_intent *wi, u32 first, u32 nr)
 {
 	return min(nr * BLOCK_BITS, wi->nr_regions - first * BLOCK_BITS);
-}
-
-static unsigned long *bits_of(unsigned long *bits, u32 block)
-{
-	return bits + block * (BLOCK_BITS / BITS_PER_LONG);
 }
 
 /* Is it the medium that can't, and not that there is no way to it, or no memory? */
@@ -102,7 +95,7 @@ static int read_sectors(struct dstb_write_intent *wi, struct dstb_node *node, u3
 	u64 words[DST_DISK_BITS_WORDS];
 	struct dstb_meta_io mio = {
 		.node = node, .op = REQ_OP_READ, .joining = true,
-		.sector = sector_of(node, 0) + first, .nr_sectors = nr, .buf = map->buf,
+		.sector = DST_DISK_BITMAP_SECTOR + first, .nr_sectors = nr, .buf = map->buf,
 	};
 	u32 i;
 	int err;
@@ -200,7 +193,7 @@ static u32 write_round(struct dstb_write_intent *wi, struct dstb_node *joining)
 		for (k = 0; k < map->nr_runs; k++)
 			set->mios[nr++] = (struct dstb_meta_io) {
 				.node = node, .op = REQ_OP_WRITE, .fua = true, .joining = joining,
-				.sector = sector_of(node, 0) + map->runs[k].first,
+				.sector = DST_DISK_BITMAP_SECTOR + map->runs[k].first,
 				.nr_sectors = map->runs[k].nr, .buf = map->buf + map->runs[k].at,
 			};
 	}
@@ -511,12 +504,11 @@ static int give_each(struct dstb_write_intent *wi, struct dstb_node *node, u32 f
  */
 int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
 {
-	struct dstb_bitmap *map = wi->map;
 	u32 first, nr;
 	int err = 0;
 
-	for (first = 0; first < map->nr_blocks && !err; first += nr) {
-		nr = min(map->nr_blocks - first, BATCH);
+	for (first = 0; first < nr_blocks(wi) && !err; first += nr) {
+		nr = min(nr_blocks(wi) - first, BATCH);
 		err = give(wi, node, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
 		if (is_medium_error(err) && !dstb_node_may_give_up(node, DSTB_GIVE_UP_BROKEN))
 			err = give_each(wi, node, first, nr);
@@ -532,13 +524,13 @@ static int add_bits(struct dstb_write_intent *wi, struct dstb_node *node, bool t
 	unsigned long *ours;
 	int err;
 
-	for (first = 0; first < map->nr_blocks; first += nr) {
-		nr = min(map->nr_blocks - first, BATCH);
+	for (first = 0; first < nr_blocks(wi); first += nr) {
+		nr = min(nr_blocks(wi) - first, BATCH);
 		err = read_blocks(wi, node, first, nr);
 		if (err)
 			return err;
 		bits = regions_in(wi, first, nr);
-		ours = bits_of(wi->bits, first);
+		ours = wi->bits + first * BLOCK_SECTORS * SECTOR_LONGS;
 		if (bitmap_subset(map->bits, ours, bits))
 			continue;
 		bitmap_or(map->bits, map->bits, ours, bits);
@@ -591,8 +583,8 @@ void dstb_bitmap_fill(struct dstb_write_intent *wi)
 	struct dstb_bitmap *map = wi->map;
 	u32 first, nr;
 
-	for (first = 0; first < map->nr_blocks; first += nr) {
-		nr = min(map->nr_blocks - first, BATCH);
+	for (first = 0; first < nr_blocks(wi); first += nr) {
+		nr = min(nr_blocks(wi) - first, BATCH);
 		bitmap_zero(map->bits, nr * BLOCK_BITS);
 		bitmap_set(map->bits, 0, regions_in(wi, first, nr));
 		write_blocks(wi, map->bits, first, nr);
@@ -613,19 +605,6 @@ unsigned long *dstb_bitmap_alloc(u32 nr_regions)
 }
 
 /**
- * dstb_bitmap_set_regions() - change the number of regions
- * @wi:		the write-intent bitmap; its bitmaps in memory are large enough
- * @nr_regions:	the new number
- *
- * Context: the volume's meta_wq, without requests and resync.
- */
-void dstb_bitmap_set_regions(struct dstb_write_intent *wi, u32 nr_regions)
-{
-	WRITE_ONCE(wi->nr_regions, nr_regions);
-	wi->map->nr_blocks = DIV_ROUND_UP(nr_regions, BLOCK_BITS);
-}
-
-/**
  * dstb_bitmap_init() - make what is needed for the bitmap on the media
  * @wi:		the write-intent bitmap; nr_regions is known
  *
@@ -642,8 +621,7 @@ int dstb_bitmap_init(struct dstb_write_intent *wi)
 	wi->map = map;
 	if (!map)
 		return -ENOMEM;
-	map->nr_blocks = DIV_ROUND_UP(wi->nr_regions, BLOCK_BITS);
-	map->buf_sectors = max(map->nr_blocks, BATCH) * BLOCK_SECTORS;
+	map->buf_sectors = max(nr_blocks(wi), BATCH) * BLOCK_SECTORS;
 	map->buf = vmalloc(map->buf_sectors << SECTOR_SHIFT);
 	map->bits = kvcalloc(BATCH, BLOCK_BITS / BITS_PER_BYTE, GFP_KERNEL);
 	return map->buf && map->bits ? 0 : -ENOMEM;

@@ -172,6 +172,12 @@ static inline u32 dstb_write_intent_region(const struct dstb_write_intent *wi, u
 	return sector >> wi->shift;
 }
 
+/* Call on the meta_wq, with requests and resync paused. The bitmaps must be large enough. */
+static inline void dstb_bitmap_set_regions(struct dstb_write_intent *wi, u32 nr_regions)
+{
+	WRITE_ONCE(wi->nr_regions, nr_regions);
+}
+
 /* bitmap.c */
 void dstb_bitmap_mark(struct dstb_write_intent *wi, u32 nr);
 void dstb_bitmap_set(struct dstb_write_intent *wi, u32 first, u32 nr);
@@ -187,7 +193,6 @@ int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node);
 int dstb_bitmap_read(struct dstb_write_intent *wi, struct dstb_node *node);
 void dstb_bitmap_fill(struct dstb_write_intent *wi);
 unsigned long *dstb_bitmap_alloc(u32 nr_regions);
-void dstb_bitmap_set_regions(struct dstb_write_intent *wi, u32 nr_regions);
 int dstb_bitmap_init(struct dstb_write_intent *wi);
 void dstb_bitmap_exit(struct dstb_write_intent *wi);
 void dstb_write_intent_kick(struct dstb_write_intent *wi);
