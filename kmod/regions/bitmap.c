@@ -81,7 +81,7 @@ static u32 regions_in(const struct dstb_write_intent *wi, u32 first, u32 nr)
 /* Is it the medium that can't, and not that there is no way to it, or no memory? */
 static bool is_medium_error(int err)
 {
-	return err && err != -ENOLINK && err != -ENOMEM;
+	return err && err != -ENOLINK && err != -ENOMEM && err != -EUCLEAN;
 }
 
 /*
@@ -98,17 +98,16 @@ static int read_sectors(struct dstb_write_intent *wi, struct dstb_node *node, u3
 		.sector = DST_DISK_BITMAP_SECTOR + first, .nr_sectors = nr, .buf = map->buf,
 	};
 	u32 i;
-	int err;
 
 	dstb_meta_io_run(wi->set, &mio, 1);
-	err = blk_status_to_errno(mio.status);
-	for (i = 0; i < nr && !err; i++) {
+	if (mio.status)
+		return blk_status_to_errno(mio.status);
+	for (i = 0; i < nr; i++) {
 		if (!dstb_disk_bits_decode(&map->buf[i], first + i, words))
-			err = -EUCLEAN;
-		else
-			bitmap_from_arr64(to + i * SECTOR_LONGS, words, DST_DISK_BITS);
+			return -EUCLEAN;
+		bitmap_from_arr64(to + i * SECTOR_LONGS, words, DST_DISK_BITS);
 	}
-	return err;
+	return 0;
 }
 
 /* Reads blocks to map->bits. What can't be read is dirty: then nothing is missed. */
@@ -120,13 +119,13 @@ static int read_blocks(struct dstb_write_intent *wi, struct dstb_node *node, u32
 
 	nr *= BLOCK_SECTORS;
 	err = read_sectors(wi, node, sector, nr, bits);
-	if (!is_medium_error(err) || err == -EUCLEAN)
+	if (!is_medium_error(err))
 		return err;
 	for (i = 0; i < nr; i += unit) {
 		err = read_sectors(wi, node, sector + i, unit, bits + i * SECTOR_LONGS);
 		if (!err)
 			continue;
-		if (!is_medium_error(err) || err == -EUCLEAN)
+		if (!is_medium_error(err))
 			return err;
 		pr_warn_ratelimited("volume %s: node %u: sector %u of the bitmap can't be read: its regions are marked dirty\n",
 				    wi->set->client.name, node->index, sector + i);
