@@ -574,7 +574,7 @@ static u32 collect_idle(struct dstb_write_intent *wi, struct dstb_write_intent_b
 	spin_lock_irq(&bucket->lock);
 	hlist_for_each_entry_safe(region, next, &bucket->regions, hash) {
 		if (region->state != REGION_SET || region->count || region->locked ||
-		    region == &wi->resync || time_before(jiffies, region->stamp + idle))
+		    time_before(jiffies, region->stamp + idle))
 			continue;
 		if (may_clean(wi, region->nr)) {
 			region->state = REGION_CLEANING;
@@ -706,25 +706,10 @@ static void release_cleaned(struct dstb_write_intent *wi, struct list_head *clea
 	}
 }
 
-static bool clean_list(struct dstb_write_intent *wi, struct list_head *clean)
+/* Cleans up to a quarter of the slots, with one flush and one write of the bitmap. */
+static int clean_pass(struct dstb_write_intent *wi, unsigned long idle)
 {
 	struct dstb_region *region;
-	bool ok = flush_nodes(wi, false);
-
-	if (ok) {
-		list_for_each_entry(region, clean, queue) {
-			clear_bit(region->nr, wi->bits);
-			dstb_bitmap_mark(wi, region->nr);
-		}
-		dstb_bitmap_write(wi, false);
-	}
-	release_cleaned(wi, clean);
-	return ok;
-}
-
-/* Cleans up to a quarter of the slots, with one flush and one write of the bitmap. */
-static u32 clean_pass(struct dstb_write_intent *wi, unsigned long idle, bool *ok)
-{
 	LIST_HEAD(clean);
 	u32 i, nr = 0, batch = wi->nr_slots / 4, nr_buckets = BIT(wi->hash_bits);
 
@@ -732,16 +717,27 @@ static u32 clean_pass(struct dstb_write_intent *wi, unsigned long idle, bool *ok
 		nr += collect_idle(wi, &wi->buckets[wi->hand++ % nr_buckets], idle, &clean);
 	if (READ_ONCE(wi->sweep) && nr < batch)
 		nr += collect_bits(wi, batch - nr, &clean);
-	*ok = !nr || clean_list(wi, &clean);
+	if (!nr)
+		return 0;
+	if (!flush_nodes(wi, false)) {
+		release_cleaned(wi, &clean);
+		return -EIO;
+	}
+	list_for_each_entry(region, &clean, queue) {
+		clear_bit(region->nr, wi->bits);
+		dstb_bitmap_mark(wi, region->nr);
+	}
+	dstb_bitmap_write(wi, false);
+	release_cleaned(wi, &clean);
 	return nr;
 }
 
 static void clean_work_fn(void *arg)
 {
 	struct dstb_write_intent *wi = arg;
-	bool ok;
+	int cleaned = clean_pass(wi, is_short(wi) ? 0 : IDLE);
 
-	if (clean_pass(wi, is_short(wi) ? 0 : IDLE, &ok) >= wi->nr_slots / 4 && ok)
+	if (cleaned > 0 && cleaned >= wi->nr_slots / 4)
 		dstb_meta_now(&wi->clean_work);
 	else if (READ_ONCE(wi->nr_free) < wi->nr_slots || READ_ONCE(wi->sweep))
 		dstb_meta_later(&wi->clean_work, is_short(wi) ? HZ / 20 : HZ);
@@ -773,12 +769,13 @@ void dstb_write_intent_sweep(struct dstb_write_intent *wi)
  */
 int dstb_write_intent_clean_now(struct dstb_write_intent *wi)
 {
-	bool ok = true;
+	int ret;
 
 	WRITE_ONCE(wi->sweep, true);
-	while (clean_pass(wi, 0, &ok) && ok)
-		;
-	return ok ? 0 : -EIO;
+	do {
+		ret = clean_pass(wi, 0);
+	} while (ret > 0);
+	return ret;
 }
 
 /* ---- life ---- */
