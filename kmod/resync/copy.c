@@ -2,7 +2,6 @@
 /*
  * What resync, scrub and repair share: I/O on one copy of a locked region.
  */
-#include "node/meta_io.h"
 #include "resync/resync.h"
 
 /**

@@ -12,39 +12,12 @@
  * A digest is a reason not to copy, never one to put a node out: without it the piece is copied,
  * and what is wrong with the node shows in that.
  */
-#include <linux/slab.h>
-
 #include "lib/compat.h"
-#include "node/meta_io.h"
 #include "resync/resync.h"
 
 #define PIECES	DSTB_META_IO_DIGESTS
 /* sectors: so much is copied for one that differs */
 #define PIECE	(DSTB_META_IO_SECTORS / PIECES)
-
-/**
- * struct digest_page - digests of a run; a page, for none of them may cross one
- * @from:	of the copy that is believed
- * @to:		of another
- */
-struct digest_page {
-	u8 from[PIECES][DST_WIRE_DIGEST_BYTES];
-	u8 to[PIECES][DST_WIRE_DIGEST_BYTES];
-};
-
-/**
- * struct dstb_sync_digest - what comparing digests needs
- * @mios:	asks for those of a run, all at once
- * @page:	they go there
- * @have:	a bit for each piece: its data is in dstb_sync.from
- * @gen:	of the node of the copy that is believed, when its digests were asked for
- */
-struct dstb_sync_digest {
-	struct dstb_meta_io mios[PIECES];
-	struct digest_page *page;
-	u32 have;
-	u32 gen;
-};
 
 static u32 piece_len(u32 nr_sectors, u32 piece)
 {
@@ -128,12 +101,12 @@ static int digest_source(struct dstb_sync *sync, const struct dstb_leg_addr *leg
 	/* With this gen: source_of() has looked before. */
 	if (!READ_ONCE(node->ready) || !dstb_node_has(node, nr))
 		return -EAGAIN;
-	if (ask(sync, leg, nr_sectors, digest->page->from)) {
+	if (ask(sync, leg, nr_sectors, digest->from)) {
 		err = dstb_sync_read(sync->set, leg, 0, nr_sectors, sync->from);
 		if (err)
 			return err;
 		digest->have = ~0U;
-		make(sync->from, nr_sectors, digest->page->from);
+		make(sync->from, nr_sectors, digest->from);
 	}
 	return source_stayed(sync, leg) ? 0 : -EAGAIN;
 }
@@ -148,10 +121,10 @@ static int digest_lacking(struct dstb_sync *sync, const struct dstb_leg_addr *le
 	int err;
 
 	if (!is_local(node))
-		return ask(sync, leg, nr_sectors, sync->digest->page->to);
+		return ask(sync, leg, nr_sectors, sync->digest->to);
 	err = dstb_meta_io_one(node, REQ_OP_READ, false, leg->sector, nr_sectors, sync->to);
 	if (!err)
-		make(sync->to, nr_sectors, sync->digest->page->to);
+		make(sync->to, nr_sectors, sync->digest->to);
 	return err;
 }
 
@@ -160,11 +133,11 @@ static int digest_other(struct dstb_sync *sync, const struct dstb_leg_addr *leg,
 {
 	int err;
 
-	if (!ask(sync, leg, nr_sectors, sync->digest->page->to))
+	if (!ask(sync, leg, nr_sectors, sync->digest->to))
 		return 0;
 	err = dstb_sync_read(sync->set, leg, 0, nr_sectors, sync->to);
 	if (!err)
-		make(sync->to, nr_sectors, sync->digest->page->to);
+		make(sync->to, nr_sectors, sync->digest->to);
 	return err;
 }
 
@@ -181,7 +154,7 @@ static u32 compare(const struct dstb_sync_digest *digest, u32 nr_sectors)
 	u32 nr = DIV_ROUND_UP(nr_sectors, PIECE), differ = 0, i;
 
 	for (i = 0; i < nr; i++)
-		if (memcmp(digest->page->from[i], digest->page->to[i], DST_WIRE_DIGEST_BYTES))
+		if (memcmp(digest->from[i], digest->to[i], DST_WIRE_DIGEST_BYTES))
 			differ |= BIT(i);
 	return differ;
 }
@@ -320,40 +293,4 @@ int dstb_sync_digest_run(struct dstb_sync *sync, const struct dstb_placement *pl
 			return -EAGAIN;
 	}
 	return 0;
-}
-
-/* ---- life ---- */
-
-/**
- * dstb_sync_digest_alloc() - make what comparing digests needs
- *
- * Context: process, may sleep.
- * Return: it, for dstb_sync_digest_free(); or NULL.
- */
-struct dstb_sync_digest *dstb_sync_digest_alloc(void)
-{
-	struct dstb_sync_digest *digest = kzalloc(sizeof(*digest), GFP_KERNEL);
-
-	BUILD_BUG_ON(sizeof(struct digest_page) > PAGE_SIZE);
-	if (!digest)
-		return NULL;
-	digest->page = (void *)get_zeroed_page(GFP_KERNEL);
-	if (digest->page)
-		return digest;
-	kfree(digest);
-	return NULL;
-}
-
-/**
- * dstb_sync_digest_free() - the reverse of dstb_sync_digest_alloc()
- * @digest:	what it returned
- *
- * Context: process.
- */
-void dstb_sync_digest_free(struct dstb_sync_digest *digest)
-{
-	if (!digest)
-		return;
-	free_page((unsigned long)digest->page);
-	kfree(digest);
 }

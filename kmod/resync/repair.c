@@ -12,7 +12,6 @@
 #include <linux/blkdev.h>
 #include <linux/jiffies.h>
 
-#include "node/meta_io.h"
 #include "resync/resync.h"
 
 #define PART	((u32)PAGE_SECTORS)

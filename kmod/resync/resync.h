@@ -7,6 +7,7 @@
 
 #include <linux/types.h>
 
+#include "node/meta_io.h"
 #include "regions/regions.h"
 
 /**
@@ -25,7 +26,16 @@ struct dstb_scrub_status {
 	u64 repaired;
 };
 
-struct dstb_sync_digest;
+/* Memory for digest.c. It is allocated as a page, because no digest may cross a page boundary. */
+struct dstb_sync_digest {
+	u8 from[DSTB_META_IO_DIGESTS][DST_WIRE_DIGEST_BYTES];	/* of the source */
+	u8 to[DSTB_META_IO_DIGESTS][DST_WIRE_DIGEST_BYTES];	/* of another copy */
+	struct dstb_meta_io mios[DSTB_META_IO_DIGESTS];
+	u32 have;	/* a bit for each piece whose data is in dstb_sync.from */
+	u32 gen;	/* sync.gen of the source before its digests were made */
+};
+
+static_assert(sizeof(struct dstb_sync_digest) <= PAGE_SIZE);
 
 #define DSTB_MAX_REPAIRS	32
 
@@ -124,8 +134,6 @@ void dstb_resync_kick(struct dstb_sync *sync);
 /* digest.c */
 int dstb_sync_digest_run(struct dstb_sync *sync, const struct dstb_placement *place, u32 from,
 			 u32 nr, bool all);
-struct dstb_sync_digest *dstb_sync_digest_alloc(void);
-void dstb_sync_digest_free(struct dstb_sync_digest *digest);
 
 /* repair.c */
 int dstb_repair_read(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,

@@ -15,7 +15,6 @@
 #include <linux/vmalloc.h>
 
 #include "lib/event.h"
-#include "node/meta_io.h"
 #include "policy/policy.h"
 #include "policy/recovery.h"
 #include "resync/resync.h"
@@ -688,7 +687,7 @@ int dstb_resync_init(struct dstb_sync **syncp, struct dstb_write_intent *wi,
 	INIT_DELAYED_WORK(&sync->work, sync_work_fn);
 	sync->part = (void *)__get_free_page(GFP_KERNEL);
 	if (sync->set->opts.checksum) {
-		sync->digest = dstb_sync_digest_alloc();
+		sync->digest = (void *)get_zeroed_page(GFP_KERNEL);
 		if (!sync->digest)
 			return -ENOMEM;
 	}
@@ -710,6 +709,6 @@ void dstb_resync_exit(struct dstb_sync *sync)
 	if (sync->wq)
 		destroy_workqueue(sync->wq);
 	free_page((unsigned long)sync->part);
-	dstb_sync_digest_free(sync->digest);
+	free_page((unsigned long)sync->digest);
 	kvfree(sync);
 }
