@@ -111,30 +111,14 @@ static int digest_source(struct dstb_sync *sync, const struct dstb_leg_addr *leg
 	return source_stayed(sync, leg) ? 0 : -EAGAIN;
 }
 
-/*
- * Those of a copy that lacks the run: it is not read over the network for them. Its medium may be
- * unreadable there; perhaps it can be written.
- */
-static int digest_lacking(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors)
+/* Gets the digests of another copy. A copy that @lacks the run is not read over the network. */
+static int digest_other(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
+			bool lacks)
 {
-	struct dstb_node *node = sync->set->nodes[leg->node];
-	int err;
+	int err = ask(sync, leg, nr_sectors, sync->digest->to);
 
-	if (!is_local(node))
-		return ask(sync, leg, nr_sectors, sync->digest->to);
-	err = dstb_meta_io_one(node, REQ_OP_READ, false, leg->sector, nr_sectors, sync->to);
-	if (!err)
-		make(sync->to, nr_sectors, sync->digest->to);
-	return err;
-}
-
-/* Those of a copy that others may read. */
-static int digest_other(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors)
-{
-	int err;
-
-	if (!ask(sync, leg, nr_sectors, sync->digest->to))
-		return 0;
+	if (!err || (lacks && !is_local(sync->set->nodes[leg->node])))
+		return err;
 	err = dstb_sync_read(sync->set, leg, 0, nr_sectors, sync->to);
 	if (!err)
 		make(sync->to, nr_sectors, sync->digest->to);
@@ -142,11 +126,6 @@ static int digest_other(struct dstb_sync *sync, const struct dstb_leg_addr *leg,
 }
 
 /* ---- what differs ---- */
-
-static u32 all_pieces(u32 nr_sectors)
-{
-	return GENMASK(DIV_ROUND_UP(nr_sectors, PIECE) - 1, 0);
-}
 
 /* A bit for each piece whose digests differ. */
 static u32 compare(const struct dstb_sync_digest *digest, u32 nr_sectors)
@@ -177,14 +156,6 @@ static u32 take_extent(u32 *pieces, u32 nr_sectors, u32 *len)
 	*pieces &= ~GENMASK(last, first);
 	*len = last * PIECE + piece_len(nr_sectors, last) - first * PIECE;
 	return first * PIECE;
-}
-
-static struct dstb_leg_addr moved(const struct dstb_leg_addr *leg, u32 sectors)
-{
-	struct dstb_leg_addr to = *leg;
-
-	to.sector += sectors;
-	return to;
 }
 
 /*
@@ -218,10 +189,10 @@ static int store(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr
 	int err = 0;
 
 	while (pieces && !err) {
-		struct dstb_leg_addr to;
+		struct dstb_leg_addr to = *leg;
 
 		at = take_extent(&pieces, nr_sectors, &len);
-		to = moved(leg, at);
+		to.sector += at;
 		err = dstb_sync_write(sync->set, &to, len, sync->from + (at << SECTOR_SHIFT),
 				      false);
 	}
@@ -233,16 +204,13 @@ static int store(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr
 static int run_leg(struct dstb_sync *sync, const struct dstb_leg_addr *from,
 		   const struct dstb_leg_addr *leg, u32 nr_sectors, bool lacks)
 {
+	int err = digest_other(sync, leg, nr_sectors, lacks);
 	u32 differ;
-	int err;
 
-	if (lacks)
-		err = digest_lacking(sync, leg, nr_sectors);
-	else
-		err = digest_other(sync, leg, nr_sectors);
+	/* A copy that lacks the run may be unreadable there, and still accept a write. */
 	if (err && !lacks)
 		return err;
-	differ = err ? all_pieces(nr_sectors) : compare(sync->digest, nr_sectors);
+	differ = err ? GENMASK((nr_sectors - 1) / PIECE, 0) : compare(sync->digest, nr_sectors);
 	err = fetch(sync, from, nr_sectors, differ);
 	if (err)
 		return err;
