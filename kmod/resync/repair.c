@@ -261,19 +261,9 @@ void dstb_repair_all(struct dstb_sync *sync)
 {
 	struct dstb_repair repair;
 
-	while (!READ_ONCE(sync->stop)) {
-		spin_lock_irq(&sync->lock);
-		if (!sync->nr_repairs) {
-			spin_unlock_irq(&sync->lock);
-			return;
-		}
-		repair = sync->repairs[0];
-		sync->nr_repairs--;
-		memmove(sync->repairs, sync->repairs + 1,
-			sync->nr_repairs * sizeof(sync->repairs[0]));
-		spin_unlock_irq(&sync->lock);
+	while (!READ_ONCE(sync->stop) &&
+	       kfifo_out_spinlocked(&sync->repairs, &repair, 1, &sync->lock))
 		repair_one(sync, &repair);
-	}
 }
 
 /**
@@ -288,22 +278,12 @@ void dstb_repair_all(struct dstb_sync *sync)
  */
 bool dstb_resync_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector, u32 nr_sectors)
 {
-	unsigned long flags;
-	bool ok = false;
+	struct dstb_repair repair = { .node = node, .sector = sector, .nr_sectors = nr_sectors };
 
-	if (!sync)
+	if (!sync || !kfifo_in_spinlocked(&sync->repairs, &repair, 1, &sync->lock))
 		return false;
-	spin_lock_irqsave(&sync->lock, flags);
-	if (sync->nr_repairs < DSTB_MAX_REPAIRS) {
-		sync->repairs[sync->nr_repairs++] = (struct dstb_repair) {
-			.node = node, .sector = sector, .nr_sectors = nr_sectors,
-		};
-		ok = true;
-	}
-	spin_unlock_irqrestore(&sync->lock, flags);
-	if (ok)
-		dstb_resync_kick(sync);
-	return ok;
+	dstb_resync_kick(sync);
+	return true;
 }
 
 /**
@@ -315,14 +295,14 @@ bool dstb_resync_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sect
  */
 void dstb_resync_forget(struct dstb_sync *sync, const struct dstb_node *gone)
 {
-	u32 i, left = 0;
+	struct dstb_repair repair;
+	u32 left;
 
 	if (!sync)
 		return;
 	spin_lock_irq(&sync->lock);
-	for (i = 0; i < sync->nr_repairs; i++)
-		if (sync->repairs[i].node != gone)
-			sync->repairs[left++] = sync->repairs[i];
-	sync->nr_repairs = left;
+	for (left = kfifo_len(&sync->repairs); left; left--)
+		if (kfifo_get(&sync->repairs, &repair) && repair.node != gone)
+			kfifo_put(&sync->repairs, repair);
 	spin_unlock_irq(&sync->lock);
 }

@@ -5,6 +5,7 @@
 #ifndef _DSTB_RESYNC_H
 #define _DSTB_RESYNC_H
 
+#include <linux/kfifo.h>
 #include <linux/types.h>
 
 #include "node/meta_io.h"
@@ -84,7 +85,6 @@ struct dstb_sync_ops {
  * @digest:	for comparing digests; NULL: the volume does not
  * @lock:	protects the rest
  * @repairs:	reads to repair, oldest first
- * @nr_repairs:	how many
  * @scrub:	a scrub is to go on
  * @repair:	it makes different copies the same
  * @scrub_next:	its next region
@@ -112,8 +112,7 @@ struct dstb_sync {
 	u64 same[DSTB_MAX_NODES];
 	struct dstb_sync_digest *digest;
 	spinlock_t lock; /* protects repairs, scrub */
-	struct dstb_repair repairs[DSTB_MAX_REPAIRS];
-	u32 nr_repairs;
+	DECLARE_KFIFO(repairs, struct dstb_repair, DSTB_MAX_REPAIRS);
 	bool scrub;
 	bool repair;
 	u32 scrub_next;

@@ -446,7 +446,7 @@ static int resync(struct dstb_sync *sync)
 		dstb_write_intent_sweep(sync->wi);
 		pace(sync, before, began, pause_ms);
 		/* Whoever asked for that has queued the work once more. */
-		if (READ_ONCE(sync->nr_repairs))
+		if (!kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock))
 			return -EAGAIN;
 	}
 	if (!err)
@@ -505,8 +505,10 @@ static int scrub(struct dstb_sync *sync, bool stuck)
 		scrubbed(sync, nr);
 		pace(sync, before, began, DSTB_RESYNC_PAUSE);
 		/* A scrub takes hours; what is known to be missing does not wait for it. */
-		if (READ_ONCE(sync->nr_repairs) || ((!stuck || time_after(jiffies, end)) &&
-						    next_lacked(sync, 0) < sync->wi->nr_regions))
+		if (!kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock))
+			return -EAGAIN;
+		if ((!stuck || time_after(jiffies, end)) &&
+		    next_lacked(sync, 0) < sync->wi->nr_regions)
 			return -EAGAIN;
 	}
 	return 0;
@@ -684,6 +686,7 @@ int dstb_resync_init(struct dstb_sync **syncp, struct dstb_write_intent *wi,
 	sync->ops = ops;
 	sync->seen_from = jiffies;
 	spin_lock_init(&sync->lock);
+	INIT_KFIFO(sync->repairs);
 	INIT_DELAYED_WORK(&sync->work, sync_work_fn);
 	sync->part = (void *)__get_free_page(GFP_KERNEL);
 	if (sync->set->opts.checksum) {
