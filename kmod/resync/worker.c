@@ -308,23 +308,22 @@ static void pace(struct dstb_sync *sync, u64 before, u64 began_ns, u32 pause_ms)
 {
 	u64 took_ms = div_u64(ktime_get_ns() - began_ns, NSEC_PER_MSEC);
 
-	if (pause_ms != DSTB_RESYNC_PAUSE) {
+	if (pause_ms != DSTB_RESYNC_PAUSE)
 		rest(sync, pause_ms);
-		return;
-	}
-	if (requests(sync->set) != before)
+	else if (requests(sync->set) != before)
 		msleep(clamp_t(u64, 3 * took_ms, 1, PAUSE_MAX_MS));
 }
 
 /* Lets the policy choose a region other than @next. @busy: legs that ended since it was asked. */
-static u32 ask_next(struct dstb_sync *sync, u32 next, u32 busy, u32 *pause_ms)
+static u32 ask_next(struct dstb_sync *sync, u32 next, u32 *pause_ms)
 {
+	u64 now = requests(sync->set);
 	struct dstb_resync_ctx ctx = {
 		.next = {
 			.region_sectors = 1ULL << sync->wi->shift,
 			.nr_regions = sync->wi->nr_regions,
 			.nr_nodes = sync->set->nr_nodes,
-			.busy = busy,
+			.busy = now - sync->asked,
 			.region = next,
 			.pause_ms = DSTB_RESYNC_PAUSE,
 		},
@@ -332,7 +331,7 @@ static u32 ask_next(struct dstb_sync *sync, u32 next, u32 busy, u32 *pause_ms)
 		.lacked = next_lacked,
 	};
 
-	*pause_ms = DSTB_RESYNC_PAUSE;
+	sync->asked = now;
 	if (!dstb_ask_resync_next(&sync->set->map, &ctx.next))
 		return next;
 	if (next_lacked(sync, ctx.next.region) != ctx.next.region) {
@@ -344,25 +343,6 @@ static u32 ask_next(struct dstb_sync *sync, u32 next, u32 busy, u32 *pause_ms)
 	}
 	*pause_ms = ctx.next.pause_ms;
 	return ctx.next.region;
-}
-
-/*
- * The region to copy; @next by the default. After one that could not be copied, others have their
- * turn, whatever the policy wants: it would want the same one again.
- */
-static u32 choose_region(struct dstb_sync *sync, u32 next, bool ask, u32 *pause_ms)
-{
-	u64 before = sync->asked;
-	u32 nr = next;
-
-	*pause_ms = DSTB_RESYNC_PAUSE;
-	if (ask) {
-		sync->asked = requests(sync->set);
-		nr = ask_next(sync, next, sync->asked - before, pause_ms);
-	}
-	if (nr == next)
-		sync->cursor = nr + 1;
-	return nr;
 }
 
 /*
@@ -404,14 +384,14 @@ static void seen_copied(struct dstb_sync *sync, u32 nr, bool failed, u64 began_n
  */
 static int resync(struct dstb_sync *sync)
 {
-	u32 nr, pause_ms, skipped = 0, total = sync->wi->nr_regions, seen, cursor;
+	u32 next, nr, pause_ms, skipped = 0, total = sync->wi->nr_regions, seen;
 	u64 before, began;
 	int err = 0, failed;
 
 	while (!READ_ONCE(sync->stop)) {
 		seen = seen_region(sync);
-		nr = seen < total ? seen : next_lacked(sync, sync->cursor);
-		if (nr >= total && sync->cursor) {
+		next = seen < total ? seen : next_lacked(sync, sync->cursor);
+		if (next >= total && sync->cursor) {
 			sync->cursor = 0;
 			/* Who has all need not wait for regions that are to be compared again. */
 			finish_nodes(sync);
@@ -422,12 +402,13 @@ static int resync(struct dstb_sync *sync)
 				return err;
 			continue;
 		}
-		if (nr >= total)
+		if (next >= total)
 			break;
-		cursor = sync->cursor;
-		nr = choose_region(sync, nr, !skipped, &pause_ms);
-		if (seen < total)
-			sync->cursor = cursor;
+		pause_ms = DSTB_RESYNC_PAUSE;
+		/* After a failure, don't ask the policy: it would choose the same region again. */
+		nr = skipped ? next : ask_next(sync, next, &pause_ms);
+		if (nr == next && seen >= total)
+			sync->cursor = nr + 1;
 		before = requests(sync->set);
 		began = ktime_get_ns();
 		failed = sync_region(sync, nr);
