@@ -26,6 +26,13 @@
 #define RETRY		HZ	/* when nobody could serve a region */
 #define SCRUB_TURN	(10 * HZ)	/* of a scrub, while something can't be read */
 
+enum sync_mode {
+	SYNC_COPY,		/* write the copies that lack the region; all modes do this */
+	SYNC_EQUALIZE,		/* compare the other copies, and overwrite differences */
+	SYNC_SCRUB,		/* compare the other copies, and report differences */
+	SYNC_SCRUB_REPAIR,	/* report differences, and overwrite them */
+};
+
 /* ---- one run ---- */
 
 /*
@@ -68,14 +75,10 @@ static void differs(struct dstb_sync *sync, const struct dstb_placement *place, 
 			    sync->set->client.name, nr, sector + first, place->legs[leg].node);
 }
 
-/*
- * @all: every copy is compared, those that differ are written if @repair. Else those are written
- *		that
- * lack the region.
- */
 static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, u64 sector, u32 nr,
-		    bool all, bool repair, bool scrub)
+		    enum sync_mode mode)
 {
+	bool all = mode != SYNC_COPY, scrub = mode >= SYNC_SCRUB;
 	int from = source_of(sync->set, place, nr, all), err;
 	u32 i;
 
@@ -111,7 +114,7 @@ static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, 
 				continue;
 			if (scrub)
 				differs(sync, place, i, sector);
-			if (!repair)
+			if (mode == SYNC_SCRUB)
 				continue;
 		}
 		if (dstb_sync_write(sync->set, leg, place->nr_sectors, sync->from, scrub)) {
@@ -123,7 +126,7 @@ static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, 
 	return 0;
 }
 
-static int sync_runs(struct dstb_sync *sync, u32 nr, bool all, bool repair, bool scrub)
+static int sync_runs(struct dstb_sync *sync, u32 nr, enum sync_mode mode)
 {
 	u64 sector = (u64)nr << sync->wi->shift;
 	u64 end = min(sector + (1ULL << sync->wi->shift), sync->set->map.layout.capacity);
@@ -139,9 +142,9 @@ static int sync_runs(struct dstb_sync *sync, u32 nr, bool all, bool repair, bool
 				 &place);
 		if (err)
 			return -EAGAIN;
-		err = sync_run(sync, &place, sector, nr, all, repair, scrub);
+		err = sync_run(sync, &place, sector, nr, mode);
 		/* Nobody can read it: a scrub goes on, what is to be copied is tried again. */
-		if (err == -EIO && scrub)
+		if (err == -EIO && mode >= SYNC_SCRUB)
 			sync->scrub_missed = true;
 		else if (err)
 			return err;
@@ -202,7 +205,7 @@ static int sync_region(struct dstb_sync *sync, u32 nr)
 		dstb_nodes_kick_commit(sync->set);
 		err = -EAGAIN;
 	} else {
-		err = sync_runs(sync, nr, unclean, unclean, false);
+		err = sync_runs(sync, nr, unclean ? SYNC_EQUALIZE : SYNC_COPY);
 	}
 	if (!err) {
 		dstb_fault_wait(&sync->set->faults, &sync->set->faults.region_ms);
@@ -220,7 +223,7 @@ static int scrub_region(struct dstb_sync *sync, u32 nr)
 	sync->scrub_missed = false;
 	if (!dstb_write_intent_lock(sync->wi, nr, &sync->stop))
 		return -ESHUTDOWN;
-	err = sync_runs(sync, nr, true, READ_ONCE(sync->repair), true);
+	err = sync_runs(sync, nr, READ_ONCE(sync->repair) ? SYNC_SCRUB_REPAIR : SYNC_SCRUB);
 	dstb_write_intent_unlock(sync->wi, nr);
 	return err;
 }
