@@ -79,7 +79,7 @@ static u32 regions_in(const struct dstb_write_intent *wi, u32 first, u32 nr)
 }
 
 /* Is it the medium that can't, and not that there is no way to it, or no memory? */
-static bool is_medium_error(int err)
+static bool is_disk_error(int err)
 {
 	return err && err != -ENOLINK && err != -ENOMEM && err != -EUCLEAN;
 }
@@ -119,13 +119,13 @@ static int read_blocks(struct dstb_write_intent *wi, struct dstb_node *node, u32
 
 	nr *= BLOCK_SECTORS;
 	err = read_sectors(wi, node, sector, nr, bits);
-	if (!is_medium_error(err))
+	if (!is_disk_error(err))
 		return err;
 	for (i = 0; i < nr; i += unit) {
 		err = read_sectors(wi, node, sector + i, unit, bits + i * SECTOR_LONGS);
 		if (!err)
 			continue;
-		if (!is_medium_error(err))
+		if (!is_disk_error(err))
 			return err;
 		pr_warn_ratelimited("volume %s: node %u: sector %u of the bitmap can't be read: its regions are marked dirty\n",
 				    wi->set->client.name, node->index, sector + i);
@@ -291,7 +291,7 @@ bool dstb_bitmap_is_bad(const struct dstb_write_intent *wi, u32 nr)
 	return unlikely(test_bit(nr / DST_DISK_BITS, wi->map->bad));
 }
 
-static void note(struct dstb_write_intent *wi, u32 first, u32 nr, bool bad)
+static void set_bad(struct dstb_write_intent *wi, u32 first, u32 nr, bool bad)
 {
 	struct dstb_bitmap *map = wi->map;
 	u32 i;
@@ -350,7 +350,7 @@ static bool write_runs(struct dstb_write_intent *wi, const unsigned long *bits, 
 			if (err == -EAGAIN)
 				ok = false;
 			else if (needed)
-				note(wi, run.first, run.nr, err);
+				set_bad(wi, run.first, run.nr, err);
 		}
 	}
 	return ok;
@@ -448,11 +448,11 @@ bool dstb_bitmap_retry(struct dstb_write_intent *wi)
 /**
  * dstb_bitmap_restamp() - write a new stamp, so that a rollback shows although no bit changes
  * @wi:		the bitmap of the volume, which is being written to
- * @age:	only if the last stamp is older than so many jiffies
+ * @interval:	only if the last stamp is older than so many jiffies
  *
  * Context: the volume's meta_wq.
  */
-void dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long age)
+void dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long interval)
 {
 	u32 i;
 
@@ -461,14 +461,14 @@ void dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long age)
 		if (READ_ONCE(wi->set->nodes[i]->ready) &&
 		    time_is_before_jiffies(READ_ONCE(wi->set->nodes[i]->answered) + 2 * HZ))
 			return;
-	if (jiffies - wi->map->stamped < age || dstb_bitmap_is_bad(wi, 0))
+	if (jiffies - wi->map->stamped < interval || dstb_bitmap_is_bad(wi, 0))
 		return;
 	dstb_bitmap_mark(wi, 0);
 	dstb_bitmap_write(wi, false);
 }
 
 /* Writes sectors durably to a node that is not in service yet. */
-static int give(struct dstb_write_intent *wi, struct dstb_node *node, u32 first, u32 nr)
+static int write_joining(struct dstb_write_intent *wi, struct dstb_node *node, u32 first, u32 nr)
 {
 	begin_round(wi->map, wi->set->core->stamp);
 	add_run(wi->map, wi->bits + first * SECTOR_LONGS, first, nr);
@@ -477,17 +477,18 @@ static int give(struct dstb_write_intent *wi, struct dstb_node *node, u32 first,
 }
 
 /* Gives blocks to a node, without what it does not take. */
-static int give_each(struct dstb_write_intent *wi, struct dstb_node *node, u32 first, u32 nr)
+static int write_joining_units(struct dstb_write_intent *wi, struct dstb_node *node, u32 first,
+			       u32 nr)
 {
 	u32 i = first * BLOCK_SECTORS, end = i + nr * BLOCK_SECTORS, unit = unit_of(wi->set);
 	int err;
 
 	for (; i < end; i += unit) {
-		err = give(wi, node, i, unit);
-		if (err && !is_medium_error(err))
+		err = write_joining(wi, node, i, unit);
+		if (err && !is_disk_error(err))
 			return err;
 		if (err)
-			note(wi, i, unit, true);
+			set_bad(wi, i, unit, true);
 	}
 	return 0;
 }
@@ -508,15 +509,15 @@ int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
 
 	for (first = 0; first < nr_blocks(wi) && !err; first += nr) {
 		nr = min(nr_blocks(wi) - first, BATCH);
-		err = give(wi, node, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
-		if (is_medium_error(err) && !dstb_node_may_give_up(node, DSTB_GIVE_UP_BROKEN))
-			err = give_each(wi, node, first, nr);
+		err = write_joining(wi, node, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
+		if (is_disk_error(err) && !dstb_node_may_give_up(node, DSTB_GIVE_UP_BROKEN))
+			err = write_joining_units(wi, node, first, nr);
 	}
 	return err;
 }
 
 /* Adds what a node's bitmap says. @tell: news are written to the nodes in service before. */
-static int add_bits(struct dstb_write_intent *wi, struct dstb_node *node, bool tell)
+static int merge_bits(struct dstb_write_intent *wi, struct dstb_node *node, bool write_first)
 {
 	struct dstb_bitmap *map = wi->map;
 	u32 first, nr, bits, bit;
@@ -533,7 +534,7 @@ static int add_bits(struct dstb_write_intent *wi, struct dstb_node *node, bool t
 		if (bitmap_subset(map->bits, ours, bits))
 			continue;
 		bitmap_or(map->bits, map->bits, ours, bits);
-		if (tell)
+		if (write_first)
 			write_blocks(wi, map->bits, first, nr);
 		/* One by one: writes set others in the same word meanwhile. */
 		for_each_set_bit(bit, map->bits, bits)
@@ -554,7 +555,7 @@ static int add_bits(struct dstb_write_intent *wi, struct dstb_node *node, bool t
  */
 int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node)
 {
-	return add_bits(wi, node, true);
+	return merge_bits(wi, node, true);
 }
 
 /**
@@ -568,7 +569,7 @@ int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node)
  */
 int dstb_bitmap_read(struct dstb_write_intent *wi, struct dstb_node *node)
 {
-	return add_bits(wi, node, false);
+	return merge_bits(wi, node, false);
 }
 
 /**

@@ -187,7 +187,7 @@ bool dstb_bitmap_write(struct dstb_write_intent *wi, bool needed);
 bool dstb_bitmap_commit(struct dstb_write_intent *wi);
 bool dstb_bitmap_any_bad(const struct dstb_write_intent *wi);
 bool dstb_bitmap_retry(struct dstb_write_intent *wi);
-void dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long age);
+void dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long interval);
 int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node);
 int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node);
 int dstb_bitmap_read(struct dstb_write_intent *wi, struct dstb_node *node);

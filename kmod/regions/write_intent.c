@@ -37,7 +37,7 @@ static struct dstb_write_intent_bucket *bucket_of(struct dstb_write_intent *wi, 
 	return &wi->buckets[hash_32(nr, wi->hash_bits)];
 }
 
-static struct dstb_region *find(const struct dstb_write_intent_bucket *bucket, u32 nr)
+static struct dstb_region *find_region(const struct dstb_write_intent_bucket *bucket, u32 nr)
 {
 	struct dstb_region *region;
 
@@ -48,7 +48,7 @@ static struct dstb_region *find(const struct dstb_write_intent_bucket *bucket, u
 	return NULL;
 }
 
-static struct dstb_region *take_free(struct dstb_write_intent *wi, u32 reserve)
+static struct dstb_region *get_slot(struct dstb_write_intent *wi, u32 reserve)
 {
 	struct dstb_region *region = NULL;
 	unsigned long flags;
@@ -64,7 +64,7 @@ static struct dstb_region *take_free(struct dstb_write_intent *wi, u32 reserve)
 }
 
 /* Returns true if so few slots are free that regions are cleaned before they are idle. */
-static bool is_short(const struct dstb_write_intent *wi)
+static bool low_on_slots(const struct dstb_write_intent *wi)
 {
 	return READ_ONCE(wi->nr_free) < wi->nr_slots / 16;
 }
@@ -81,7 +81,7 @@ static void resume_all(const struct dstb_write_intent *wi, struct list_head *wai
  * The slot is free again: it goes to who has waited longest for one. That one alone goes on: all
  * others would find none.
  */
-static void give_free(struct dstb_write_intent *wi, struct dstb_region *region)
+static void put_slot(struct dstb_write_intent *wi, struct dstb_region *region)
 {
 	struct dstb_intent *intent;
 	unsigned long flags;
@@ -113,7 +113,7 @@ static void region_init(struct dstb_region *region, u32 nr, u8 state)
 /* ---- requests ---- */
 
 /* No slot is left: the request waits until a region is cleaned. */
-static bool starve(struct dstb_write_intent *wi, struct dstb_intent *intent)
+static bool queue_for_slot(struct dstb_write_intent *wi, struct dstb_intent *intent)
 {
 	unsigned long flags;
 	bool wait;
@@ -128,7 +128,7 @@ static bool starve(struct dstb_write_intent *wi, struct dstb_intent *intent)
 	return wait;
 }
 
-static void set_later(struct dstb_write_intent *wi, struct dstb_region *region)
+static void queue_pending(struct dstb_write_intent *wi, struct dstb_region *region)
 {
 	unsigned long flags;
 
@@ -186,7 +186,7 @@ enum dstb_write_intent_verdict dstb_write_intent_begin(struct dstb_write_intent 
 {
 	u32 nr = dstb_write_intent_region(wi, sector);
 	struct dstb_write_intent_bucket *bucket = bucket_of(wi, nr);
-	/* One that waited for a slot has it: give_free() */
+	/* One that waited for a slot has it: put_slot() */
 	struct dstb_region *region, *fresh = intent->region;
 	bool set, bad;
 	enum dstb_write_intent_verdict verdict;
@@ -195,13 +195,13 @@ enum dstb_write_intent_verdict dstb_write_intent_begin(struct dstb_write_intent 
 	intent->region = NULL;
 again:
 	spin_lock_irqsave(&bucket->lock, flags);
-	region = find(bucket, nr);
+	region = find_region(bucket, nr);
 	/* Whatever memory says: drop_region(). */
 	bad = !region && dstb_bitmap_is_bad(wi, nr);
 	if (fresh && (region || bad)) {
 		/* First: who waits may be ended by others, and then nothing keeps the volume. */
 		spin_unlock_irqrestore(&bucket->lock, flags);
-		give_free(wi, fresh);
+		put_slot(wi, fresh);
 		fresh = NULL;
 		goto again;
 	}
@@ -219,22 +219,22 @@ again:
 		verdict = enter(wi, fresh, intent, nowait);
 		spin_unlock_irqrestore(&bucket->lock, flags);
 		if (!set)
-			set_later(wi, fresh);
+			queue_pending(wi, fresh);
 		else
 			dstb_meta_later(&wi->clean_work, IDLE);
 		return verdict;
 	}
 	spin_unlock_irqrestore(&bucket->lock, flags);
 	if (fresh)
-		give_free(wi, fresh);
+		put_slot(wi, fresh);
 	if (nowait && !set)
 		return DSTB_INTENT_AGAIN;
-	fresh = take_free(wi, 0);
+	fresh = get_slot(wi, 0);
 	if (fresh)
 		goto again;
 	if (nowait)
 		return DSTB_INTENT_AGAIN;
-	if (!starve(wi, intent))
+	if (!queue_for_slot(wi, intent))
 		goto again;
 	return DSTB_INTENT_WAITS;
 }
@@ -354,7 +354,7 @@ static bool is_quiet(struct dstb_write_intent *wi, u32 nr)
 	bool quiet;
 
 	spin_lock_irqsave(&bucket->lock, flags);
-	region = find(bucket, nr);
+	region = find_region(bucket, nr);
 	quiet = !region->count && (region->state == REGION_SET || is_bad(wi, region));
 	spin_unlock_irqrestore(&bucket->lock, flags);
 	return dstb_spans_try_lock(&wi->spans, nr) && quiet;
@@ -376,7 +376,7 @@ bool dstb_write_intent_lock(struct dstb_write_intent *wi, u32 nr, const bool *st
 	bool quiet;
 
 	spin_lock_irq(&bucket->lock);
-	region = find(bucket, nr);
+	region = find_region(bucket, nr);
 	if (!region) {
 		region = &wi->resync;
 		region_init(region, nr, REGION_SET);
@@ -405,7 +405,7 @@ void dstb_write_intent_unlock(struct dstb_write_intent *wi, u32 nr)
 	LIST_HEAD(waiters);
 
 	spin_lock_irq(&bucket->lock);
-	region = find(bucket, nr);
+	region = find_region(bucket, nr);
 	region->locked = false;
 	list_splice_init(&region->waiters, &waiters);
 	if (region == &wi->resync)
@@ -417,7 +417,7 @@ void dstb_write_intent_unlock(struct dstb_write_intent *wi, u32 nr)
 
 /* ---- setting bits ---- */
 
-static void region_set(struct dstb_write_intent *wi, struct dstb_region *region)
+static void activate_region(struct dstb_write_intent *wi, struct dstb_region *region)
 {
 	struct dstb_write_intent_bucket *bucket = bucket_of(wi, region->nr);
 	unsigned long flags;
@@ -454,7 +454,7 @@ static bool drop_region(struct dstb_write_intent *wi, struct dstb_region *region
 	if (locked)
 		wake_up_all(&wi->wait);
 	else
-		give_free(wi, region);
+		put_slot(wi, region);
 	resume_all(wi, &waiters);
 	return !locked;
 }
@@ -477,7 +477,7 @@ static void set_bits(struct dstb_write_intent *wi, struct list_head *pending)
 	list_for_each_entry_safe(region, next, pending, queue) {
 		list_del(&region->queue);
 		if (!dstb_bitmap_is_bad(wi, region->nr)) {
-			region_set(wi, region);
+			activate_region(wi, region);
 		} else if (!drop_region(wi, region)) {
 			spin_lock_irq(&wi->lock);
 			list_add_tail(&region->queue, &wi->pending);
@@ -485,7 +485,7 @@ static void set_bits(struct dstb_write_intent *wi, struct list_head *pending)
 			dstb_meta_later(&wi->intent_work, HZ);
 		}
 	}
-	if (is_short(wi))
+	if (low_on_slots(wi))
 		dstb_meta_now(&wi->clean_work);
 	else
 		dstb_meta_later(&wi->clean_work, IDLE);
@@ -589,7 +589,7 @@ static u32 collect_idle(struct dstb_write_intent *wi, struct dstb_write_intent_b
 	spin_unlock_irq(&bucket->lock);
 	while ((region = list_first_entry_or_null(&unused, struct dstb_region, queue))) {
 		list_del(&region->queue);
-		give_free(wi, region);
+		put_slot(wi, region);
 	}
 	return nr;
 }
@@ -608,12 +608,12 @@ static u32 collect_bits(struct dstb_write_intent *wi, u32 max, struct list_head 
 			break;
 		if (!may_clean(wi, nr))
 			continue;
-		region = take_free(wi, wi->nr_slots / 4);
+		region = get_slot(wi, wi->nr_slots / 4);
 		if (!region)
 			break;
 		bucket = bucket_of(wi, nr);
 		spin_lock_irq(&bucket->lock);
-		if (!find(bucket, nr)) {
+		if (!find_region(bucket, nr)) {
 			region_init(region, nr, REGION_CLEANING);
 			hlist_add_head(&region->hash, &bucket->regions);
 			list_add_tail(&region->queue, clean);
@@ -622,7 +622,7 @@ static u32 collect_bits(struct dstb_write_intent *wi, u32 max, struct list_head 
 		}
 		spin_unlock_irq(&bucket->lock);
 		if (region)
-			give_free(wi, region);
+			put_slot(wi, region);
 	}
 	if (nr < wi->nr_regions)
 		WRITE_ONCE(wi->sweep, true);
@@ -699,9 +699,9 @@ static void release_cleaned(struct dstb_write_intent *wi, struct list_head *clea
 		}
 		spin_unlock_irq(&bucket->lock);
 		if (locked)
-			set_later(wi, region);
+			queue_pending(wi, region);
 		else
-			give_free(wi, region);
+			put_slot(wi, region);
 		resume_all(wi, &waiters);
 	}
 }
@@ -735,12 +735,12 @@ static int clean_pass(struct dstb_write_intent *wi, unsigned long idle)
 static void clean_work_fn(void *arg)
 {
 	struct dstb_write_intent *wi = arg;
-	int cleaned = clean_pass(wi, is_short(wi) ? 0 : IDLE);
+	int cleaned = clean_pass(wi, low_on_slots(wi) ? 0 : IDLE);
 
 	if (cleaned > 0 && cleaned >= wi->nr_slots / 4)
 		dstb_meta_now(&wi->clean_work);
 	else if (READ_ONCE(wi->nr_free) < wi->nr_slots || READ_ONCE(wi->sweep))
-		dstb_meta_later(&wi->clean_work, is_short(wi) ? HZ / 20 : HZ);
+		dstb_meta_later(&wi->clean_work, low_on_slots(wi) ? HZ / 20 : HZ);
 	if (READ_ONCE(wi->nr_free) < wi->nr_slots && !READ_ONCE(wi->set->paused))
 		dstb_bitmap_restamp(wi, IDLE + HZ);
 }

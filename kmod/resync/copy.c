@@ -66,7 +66,7 @@ int dstb_sync_write(struct dstb_node_set *set, const struct dstb_leg_addr *leg, 
 }
 
 /**
- * dstb_sync_begin() - a region is about to be looked at: dstb_sync_holds()
+ * dstb_sync_begin() - a region is about to be looked at: dstb_sync_is_valid()
  * @sync:	the worker
  *
  * Context: process.
@@ -75,7 +75,7 @@ void dstb_sync_begin(struct dstb_sync *sync)
 {
 	u32 i;
 
-	bitmap_zero(sync->wrong, DSTB_MAX_NODES);
+	bitmap_zero(sync->write_failed, DSTB_MAX_NODES);
 	memset(sync->same, 0, sizeof(sync->same));
 	spin_lock_irq(&sync->set->lock);
 	for (i = 0; i < sync->set->nr_data; i++)
@@ -85,14 +85,14 @@ void dstb_sync_begin(struct dstb_sync *sync)
 }
 
 /**
- * dstb_sync_holds() - is every node the one that the region was copied from, or to?
+ * dstb_sync_is_valid() - is every node the one that the region was copied from, or to?
  * @sync:	the worker; dstb_sync_begin() was called
  *
  * Else what was in its cache may be gone, whether it is synced anew or believed all the same:
  * cache_lost().
  * Context: process.
  */
-bool dstb_sync_holds(const struct dstb_sync *sync)
+bool dstb_sync_is_valid(const struct dstb_sync *sync)
 {
 	u32 i;
 

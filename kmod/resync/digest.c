@@ -43,8 +43,8 @@ static u32 node_gen(struct dstb_sync *sync, u32 node)
 }
 
 /* Has them made by the node's target. */
-static int ask(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
-	       u8 (*digests)[DST_WIRE_DIGEST_BYTES])
+static int request_digests(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
+			   u8 (*digests)[DST_WIRE_DIGEST_BYTES])
 {
 	struct dstb_node *node = sync->set->nodes[leg->node];
 	struct dstb_meta_io *mios = sync->digest->mios;
@@ -65,7 +65,7 @@ static int ask(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_s
 	return 0;
 }
 
-static void make(const void *buf, u32 nr_sectors, u8 (*digests)[DST_WIRE_DIGEST_BYTES])
+static void compute_digests(const void *buf, u32 nr_sectors, u8 (*digests)[DST_WIRE_DIGEST_BYTES])
 {
 	u32 nr = DIV_ROUND_UP(nr_sectors, PIECE), i;
 	dstb_blake2s blake;
@@ -83,7 +83,7 @@ static void make(const void *buf, u32 nr_sectors, u8 (*digests)[DST_WIRE_DIGEST_
  * Has the node of the copy that is believed been there all the time? If it was lost meanwhile it
  * may be back without what its cache had, and what came since is not to be believed.
  */
-static bool source_stayed(struct dstb_sync *sync, const struct dstb_leg_addr *leg)
+static bool source_unchanged(struct dstb_sync *sync, const struct dstb_leg_addr *leg)
 {
 	return node_gen(sync, leg->node) == sync->digest->gen;
 }
@@ -101,27 +101,27 @@ static int digest_source(struct dstb_sync *sync, const struct dstb_leg_addr *leg
 	/* With this gen: source_of() has looked before. */
 	if (!READ_ONCE(node->ready) || !dstb_node_has(node, nr))
 		return -EAGAIN;
-	if (ask(sync, leg, nr_sectors, digest->from)) {
+	if (request_digests(sync, leg, nr_sectors, digest->from)) {
 		err = dstb_sync_read(sync->set, leg, 0, nr_sectors, sync->from);
 		if (err)
 			return err;
 		digest->have = ~0U;
-		make(sync->from, nr_sectors, digest->from);
+		compute_digests(sync->from, nr_sectors, digest->from);
 	}
-	return source_stayed(sync, leg) ? 0 : -EAGAIN;
+	return source_unchanged(sync, leg) ? 0 : -EAGAIN;
 }
 
 /* Gets the digests of another copy. A copy that @lacks the run is not read over the network. */
 static int digest_other(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
 			bool lacks)
 {
-	int err = ask(sync, leg, nr_sectors, sync->digest->to);
+	int err = request_digests(sync, leg, nr_sectors, sync->digest->to);
 
 	if (!err || (lacks && !is_local(sync->set->nodes[leg->node])))
 		return err;
 	err = dstb_sync_read(sync->set, leg, 0, nr_sectors, sync->to);
 	if (!err)
-		make(sync->to, nr_sectors, sync->digest->to);
+		compute_digests(sync->to, nr_sectors, sync->digest->to);
 	return err;
 }
 
@@ -162,8 +162,8 @@ static u32 take_extent(u32 *pieces, u32 nr_sectors, u32 *len)
  * Reads what is not there yet of some pieces of the copy that is believed. Others were waited for
  * since its digests were made.
  */
-static int fetch(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
-		 u32 pieces)
+static int read_pieces(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
+		       u32 pieces)
 {
 	u32 missing = pieces & ~sync->digest->have, len, at;
 	int err;
@@ -176,14 +176,14 @@ static int fetch(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr
 		if (err)
 			return err;
 	}
-	if (!source_stayed(sync, leg))
+	if (!source_unchanged(sync, leg))
 		return -EAGAIN;
 	sync->digest->have |= pieces;
 	return 0;
 }
 
-static int store(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
-		 u32 pieces)
+static int write_pieces(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
+			u32 pieces)
 {
 	u32 len, at;
 	int err = 0;
@@ -201,8 +201,8 @@ static int store(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr
 
 /* ---- a run ---- */
 
-static int run_leg(struct dstb_sync *sync, const struct dstb_leg_addr *from,
-		   const struct dstb_leg_addr *leg, u32 nr_sectors, bool lacks)
+static int sync_leg(struct dstb_sync *sync, const struct dstb_leg_addr *from,
+		    const struct dstb_leg_addr *leg, u32 nr_sectors, bool lacks)
 {
 	int err = digest_other(sync, leg, nr_sectors, lacks);
 	u32 differ;
@@ -211,11 +211,11 @@ static int run_leg(struct dstb_sync *sync, const struct dstb_leg_addr *from,
 	if (err && !lacks)
 		return err;
 	differ = err ? GENMASK((nr_sectors - 1) / PIECE, 0) : compare(sync->digest, nr_sectors);
-	err = fetch(sync, from, nr_sectors, differ);
+	err = read_pieces(sync, from, nr_sectors, differ);
 	if (err)
 		return err;
-	if (store(sync, leg, nr_sectors, differ))
-		__set_bit(leg->node, sync->wrong);
+	if (write_pieces(sync, leg, nr_sectors, differ))
+		__set_bit(leg->node, sync->write_failed);
 	else if (lacks)
 		sync->same[leg->node] += nr_sectors - count_sectors(differ, nr_sectors);
 	return 0;
@@ -229,7 +229,7 @@ static int run_leg(struct dstb_sync *sync, const struct dstb_leg_addr *from,
  * @nr:		the region that it is in
  * @all:	on every copy; else on those that lack the region
  *
- * Nodes that could not be written are marked in sync->wrong.
+ * Nodes that could not be written are marked in sync->write_failed.
  * Context: process, may sleep; the region is locked, from the worker of resync.
  * Return: 0; -EAGAIN when it is to be tried again later; -EIO when a copy can't be read, and is to
  * be repaired: dstb_repair_read().
@@ -254,10 +254,10 @@ int dstb_sync_digest_run(struct dstb_sync *sync, const struct dstb_placement *pl
 			err = digest_source(sync, source, place->nr_sectors, nr);
 		begun = true;
 		if (!err)
-			err = run_leg(sync, source, leg, place->nr_sectors, lacks);
+			err = sync_leg(sync, source, leg, place->nr_sectors, lacks);
 		if (err)
 			return err;
-		if (all && test_bit(leg->node, sync->wrong))
+		if (all && test_bit(leg->node, sync->write_failed))
 			return -EAGAIN;
 	}
 	return 0;

@@ -15,7 +15,7 @@
 #include "resync/resync.h"
 
 #define PART	((u32)PAGE_SECTORS)
-#define LONGEST	(5 * HZ)	/* then those who wait for the region have their turn */
+#define MAX_LOCKED	(5 * HZ)	/* then those who wait for the region have their turn */
 
 /**
  * struct damage - a run that can't be read from one of its copies
@@ -65,7 +65,7 @@ static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 			continue;
 		err = read_part(d, i, at, len, buf);
 		if (!err)
-			return dstb_sync_holds(d->sync) ? 0 : -EAGAIN;
+			return dstb_sync_is_valid(d->sync) ? 0 : -EAGAIN;
 		if (err == -EAGAIN)
 			result = err;
 		/* It is back in a moment, and has been read from (R3). */
@@ -109,7 +109,7 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 static int read_parts(struct damage *d, void *buf)
 {
 	u32 nr_sectors = d->place->nr_sectors, at, len;
-	unsigned long end = jiffies + LONGEST;
+	unsigned long end = jiffies + MAX_LOCKED;
 	bool other = false;
 	int err = 0;
 
@@ -221,7 +221,7 @@ static int repair_run(struct dstb_sync *sync, const struct dstb_placement *place
 	do {
 		dstb_sync_begin(sync);
 		err = read_damaged(&damage, sync->from);
-	} while (err == -EAGAIN && !dstb_sync_holds(sync) && !READ_ONCE(sync->stop));
+	} while (err == -EAGAIN && !dstb_sync_is_valid(sync) && !READ_ONCE(sync->stop));
 	return err;
 }
 

@@ -80,7 +80,7 @@ struct dstb_sync_ops {
  * @asked:	what requests() said when the policy was asked last
  * @gens:	of the nodes, when the region at hand was begun
  * @doubts:	of the write-intent bitmap, likewise
- * @wrong:	a bit for each node that did not get all of it
+ * @write_failed:	a bit for each node that did not get all of it
  * @same:	of each node: sectors of it that needed no copy
  * @digest:	for comparing digests; NULL: the volume does not
  * @lock:	protects the rest
@@ -108,7 +108,7 @@ struct dstb_sync {
 	u64 asked;
 	u32 gens[DSTB_MAX_NODES];
 	u32 doubts;
-	DECLARE_BITMAP(wrong, DSTB_MAX_NODES);
+	DECLARE_BITMAP(write_failed, DSTB_MAX_NODES);
 	u64 same[DSTB_MAX_NODES];
 	struct dstb_sync_digest *digest;
 	spinlock_t lock; /* protects repairs, scrub */
@@ -127,7 +127,7 @@ int dstb_sync_read(struct dstb_node_set *set, const struct dstb_leg_addr *leg, u
 int dstb_sync_write(struct dstb_node_set *set, const struct dstb_leg_addr *leg, u32 nr_sectors,
 		    void *buf, bool fua);
 void dstb_sync_begin(struct dstb_sync *sync);
-bool dstb_sync_holds(const struct dstb_sync *sync);
+bool dstb_sync_is_valid(const struct dstb_sync *sync);
 void dstb_resync_kick(struct dstb_sync *sync);
 
 /* digest.c */

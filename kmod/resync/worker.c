@@ -21,7 +21,7 @@
 
 #define BUF_BYTES	(DSTB_META_IO_SECTORS << SECTOR_SHIFT)
 #define PAUSE_MAX_MS	200	/* a region at least so often, however busy the volume is */
-#define REST_MS		50U	/* then whether to go on is looked at */
+#define SLEEP_MS	50U	/* then whether to go on is looked at */
 #define STOP_MS		20	/* until it is looked whether the worker has stopped */
 #define RETRY		HZ	/* when nobody could serve a region */
 #define SCRUB_TURN	(10 * HZ)	/* of a scrub, while something can't be read */
@@ -57,7 +57,8 @@ static int source_of(const struct dstb_node_set *set, const struct dstb_placemen
 	return -1;
 }
 
-static void differs(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg, u64 sector)
+static void report_mismatch(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
+			    u64 sector)
 {
 	const u8 *a = sync->from, *b = sync->to;
 	u32 i, nr = 0, first = 0;
@@ -93,7 +94,7 @@ static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, 
 	err = dstb_repair_read(sync, place, from, sector, nr, sync->from);
 	if (err)
 		return err;
-	if (!dstb_sync_holds(sync))
+	if (!dstb_sync_is_valid(sync))
 		return -EAGAIN;
 	for (i = 0; i < place->nr_legs; i++) {
 		const struct dstb_leg_addr *leg = &place->legs[i];
@@ -113,12 +114,12 @@ static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, 
 			if (!memcmp(sync->from, sync->to, place->nr_sectors << SECTOR_SHIFT))
 				continue;
 			if (scrub)
-				differs(sync, place, i, sector);
+				report_mismatch(sync, place, i, sector);
 			if (mode == SYNC_SCRUB)
 				continue;
 		}
 		if (dstb_sync_write(sync->set, leg, place->nr_sectors, sync->from, scrub)) {
-			__set_bit(leg->node, sync->wrong);
+			__set_bit(leg->node, sync->write_failed);
 			if (all)
 				return -EAGAIN;
 		}
@@ -164,13 +165,13 @@ static void end_region(struct dstb_sync *sync, u32 nr, bool unclean)
 	u32 i;
 
 	spin_lock_irq(&sync->set->lock);
-	same = dstb_sync_holds(sync);
+	same = dstb_sync_is_valid(sync);
 	for (i = 0; same && i < sync->set->nr_data; i++) {
 		struct dstb_node *node = sync->set->nodes[i];
 
 		/* What one lacks that is just coming in is being found out. */
 		if (node->data_state != DSTB_DATA_SYNCING || !node->ready ||
-		    test_bit(i, sync->wrong) || !test_bit(nr, node->sync.lacks))
+		    test_bit(i, sync->write_failed) || !test_bit(nr, node->sync.lacks))
 			continue;
 		clear_bit(nr, node->sync.lacks);
 		node->sync.done++;
@@ -286,7 +287,7 @@ static void finish_nodes(struct dstb_sync *sync)
 	}
 }
 
-static u64 requests(const struct dstb_node_set *set)
+static u64 count_requests(const struct dstb_node_set *set)
 {
 	u64 nr = 0;
 	u32 i;
@@ -298,29 +299,29 @@ static u64 requests(const struct dstb_node_set *set)
 }
 
 /* Not past the end of resync: whoever stops it waits. */
-static void rest(const struct dstb_sync *sync, u32 ms)
+static void sleep_unless_stopped(const struct dstb_sync *sync, u32 ms)
 {
 	unsigned long end = jiffies + msecs_to_jiffies(ms);
 
 	while (!READ_ONCE(sync->stop) && time_before(jiffies, end))
-		msleep(min(jiffies_to_msecs(end - jiffies), REST_MS));
+		msleep(min(jiffies_to_msecs(end - jiffies), SLEEP_MS));
 }
 
 /* While others use the volume, three quarters of the time are theirs. */
-static void pace(struct dstb_sync *sync, u64 before, u64 began_ns, u32 pause_ms)
+static void throttle(struct dstb_sync *sync, u64 before, u64 began_ns, u32 pause_ms)
 {
 	u64 took_ms = div_u64(ktime_get_ns() - began_ns, NSEC_PER_MSEC);
 
 	if (pause_ms != DSTB_RESYNC_PAUSE)
-		rest(sync, pause_ms);
-	else if (requests(sync->set) != before)
+		sleep_unless_stopped(sync, pause_ms);
+	else if (count_requests(sync->set) != before)
 		msleep(clamp_t(u64, 3 * took_ms, 1, PAUSE_MAX_MS));
 }
 
 /* Lets the policy choose a region other than @next. @busy: legs that ended since it was asked. */
-static u32 ask_next(struct dstb_sync *sync, u32 next, u32 *pause_ms)
+static u32 ask_policy(struct dstb_sync *sync, u32 next, u32 *pause_ms)
 {
-	u64 now = requests(sync->set);
+	u64 now = count_requests(sync->set);
 	struct dstb_resync_ctx ctx = {
 		.next = {
 			.region_sectors = 1ULL << sync->wi->shift,
@@ -353,7 +354,7 @@ static u32 ask_next(struct dstb_sync *sync, u32 next, u32 *pause_ms)
  * (R3). Returns nr_regions when there is none, or when the last one could not be copied: then it is
  * the others' turn for a while.
  */
-static u32 seen_region(const struct dstb_sync *sync)
+static u32 next_seen(const struct dstb_sync *sync)
 {
 	const struct dstb_write_intent *wi = sync->wi;
 	u32 total = wi->nr_regions, nr;
@@ -369,7 +370,7 @@ static u32 seen_region(const struct dstb_sync *sync)
 }
 
 /* It was such a region, and its turn. */
-static void seen_copied(struct dstb_sync *sync, u32 nr, bool failed, u64 began_ns)
+static void end_seen(struct dstb_sync *sync, u32 nr, bool failed, u64 began_ns)
 {
 	u64 took_ms = div_u64(ktime_get_ns() - began_ns, NSEC_PER_MSEC);
 
@@ -392,7 +393,7 @@ static int resync(struct dstb_sync *sync)
 	int err = 0, failed;
 
 	while (!READ_ONCE(sync->stop)) {
-		seen = seen_region(sync);
+		seen = next_seen(sync);
 		next = seen < total ? seen : next_lacked(sync, sync->cursor);
 		if (next >= total && sync->cursor) {
 			sync->cursor = 0;
@@ -409,14 +410,14 @@ static int resync(struct dstb_sync *sync)
 			break;
 		pause_ms = DSTB_RESYNC_PAUSE;
 		/* After a failure, don't ask the policy: it would choose the same region again. */
-		nr = skipped ? next : ask_next(sync, next, &pause_ms);
+		nr = skipped ? next : ask_policy(sync, next, &pause_ms);
 		if (nr == next && seen >= total)
 			sync->cursor = nr + 1;
-		before = requests(sync->set);
+		before = count_requests(sync->set);
 		began = ktime_get_ns();
 		failed = sync_region(sync, nr);
 		if (seen < total)
-			seen_copied(sync, seen, failed, began);
+			end_seen(sync, seen, failed, began);
 		if (failed == -EIO)
 			sync->unreadable = true;
 		else if (failed)
@@ -428,7 +429,7 @@ static int resync(struct dstb_sync *sync)
 		}
 		/* At most once a second: so much is copied again when it is interrupted. */
 		dstb_write_intent_sweep(sync->wi);
-		pace(sync, before, began, pause_ms);
+		throttle(sync, before, began, pause_ms);
 		/* Whoever asked for that has queued the work once more. */
 		if (!kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock))
 			return -EAGAIN;
@@ -439,7 +440,7 @@ static int resync(struct dstb_sync *sync)
 }
 
 /* The region has been looked at, unless somebody has ended the scrub, or begun another. */
-static void scrubbed(struct dstb_sync *sync, u32 nr)
+static void advance_scrub(struct dstb_sync *sync, u32 nr)
 {
 	struct dstb_scrub_status *status = &sync->status;
 	u64 end = min((u64)(nr + 1) << sync->wi->shift, status->total);
@@ -454,7 +455,7 @@ static void scrubbed(struct dstb_sync *sync, u32 nr)
 	spin_unlock_irq(&sync->lock);
 }
 
-static void scrub_ended(struct dstb_sync *sync)
+static void finish_scrub(struct dstb_sync *sync)
 {
 	const struct dstb_scrub_status *status = &sync->status;
 	const char *result = NULL;
@@ -479,15 +480,15 @@ static int scrub(struct dstb_sync *sync, bool stuck)
 	while (READ_ONCE(sync->scrub) && !READ_ONCE(sync->stop)) {
 		nr = sync->scrub_next;
 		if (nr >= sync->wi->nr_regions) {
-			scrub_ended(sync);
+			finish_scrub(sync);
 			break;
 		}
-		before = requests(sync->set);
+		before = count_requests(sync->set);
 		began = ktime_get_ns();
 		if (scrub_region(sync, nr))
 			return -EAGAIN;
-		scrubbed(sync, nr);
-		pace(sync, before, began, DSTB_RESYNC_PAUSE);
+		advance_scrub(sync, nr);
+		throttle(sync, before, began, DSTB_RESYNC_PAUSE);
 		/* A scrub takes hours; what is known to be missing does not wait for it. */
 		if (!kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock))
 			return -EAGAIN;
@@ -596,7 +597,7 @@ void dstb_resync_stop(struct dstb_sync *sync)
 	disable_delayed_work_sync(&sync->work);
 }
 
-static void go_on(struct dstb_sync *sync)
+static void restart_worker(struct dstb_sync *sync)
 {
 	WRITE_ONCE(sync->stop, false);
 	enable_delayed_work(&sync->work);
@@ -629,7 +630,7 @@ int dstb_resync_pause(struct dstb_sync *sync, u32 ms)
 			err = -EINTR;
 	}
 	if (err)
-		go_on(sync);
+		restart_worker(sync);
 	return err;
 }
 
@@ -644,8 +645,8 @@ void dstb_resync_go_on(struct dstb_sync *sync)
 	if (!sync)
 		return;
 	/* Of the nodes that there are now. */
-	sync->asked = requests(sync->set);
-	go_on(sync);
+	sync->asked = count_requests(sync->set);
+	restart_worker(sync);
 }
 
 /**
