@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The bitmap on the media: what write_intent.c wants there, read and written in blocks of sectors
- * that each have a checksum.
+ * Reads and writes the write-intent bitmap on the disks. Each sector has its own checksum.
  *
- * All of it is the volume's meta_wq's, or whoever makes or stops the volume; one buffer is enough.
- * Requests set bits in memory meanwhile: a bit that a write of the block missed is written again,
- * for who set it has asked for that.
+ * All I/O runs on the volume's meta_wq, or in the task that starts or stops the volume, so one
+ * buffer is enough. Requests set bits in memory meanwhile. A write of the bitmap may miss such a
+ * bit, but the request that set it also queues another write.
  *
- * All writes happen in rounds, one round at a time. A round writes several runs of sectors to
- * several nodes in parallel: add_run() encodes the sectors, end_round() sees each node's result.
+ * Callers first mark the sectors to be written. These are written in rounds, one round at a time. A
+ * round writes several runs of sectors to several nodes in parallel.
+ *
+ * A sector is bad if no copy in sync could store it. Writes to its regions fail.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -20,7 +21,7 @@
 #include "node/meta_io.h"
 #include "regions/regions.h"
 
-#define BLOCK_BYTES	4096U	/* what is written at once, at least */
+#define BLOCK_BYTES	4096U	/* the smallest write, except around bad sectors */
 #define BLOCK_SECTORS	(BLOCK_BYTES >> SECTOR_SHIFT)
 #define BLOCK_BITS	(BLOCK_SECTORS * DST_DISK_BITS)
 #define BATCH		16U	/* blocks in one I/O */
@@ -35,30 +36,17 @@ struct run {
 	u16 at;	/* first sector in the buffer */
 };
 
-/**
- * struct dstb_bitmap - memory for I/O on the bitmap
- * @buf:	sectors as they are on the disk
- * @buf_sectors: size of @buf; at least BATCH blocks
- * @used:	sectors of @buf that the current round has filled
- * @runs:	of the current round
- * @nr_runs:	how many
- * @bits:	of BATCH blocks, in the CPU's order
- * @stamp:	of the round
- * @stamped:	jiffies of the last round for all nodes
- * @marked:	a bit for each sector that is to be written
- * @bad:	likewise, for those that no copy in sync takes. Read anywhere
- */
 struct dstb_bitmap {
-	struct dst_disk_bits *buf;
-	u32 buf_sectors;
-	u32 used;
-	struct run runs[DSTB_MAX_NODES];
+	struct dst_disk_bits *buf;		/* sectors in the format of the disk */
+	u32 buf_sectors;			/* size of @buf; at least BATCH blocks */
+	u32 used;				/* sectors of @buf that this round has filled */
+	struct run runs[DSTB_MAX_NODES];	/* of this round */
 	u32 nr_runs;
-	unsigned long *bits;
-	u64 stamp;
-	unsigned long stamped;
-	DECLARE_BITMAP(marked, MAX_SECTORS);
-	DECLARE_BITMAP(bad, MAX_SECTORS);
+	unsigned long *bits;			/* BATCH decoded blocks */
+	u64 stamp;				/* of this round */
+	unsigned long stamped;			/* jiffies of the last round for all nodes */
+	DECLARE_BITMAP(marked, MAX_SECTORS);	/* sectors to be written */
+	DECLARE_BITMAP(bad, MAX_SECTORS);	/* bad sectors; read in any context */
 };
 
 static u32 nr_blocks(const struct dstb_write_intent *wi)
@@ -66,28 +54,25 @@ static u32 nr_blocks(const struct dstb_write_intent *wi)
 	return DIV_ROUND_UP(wi->nr_regions, BLOCK_BITS);
 }
 
-/* The least that is written where a block has a bad sector. */
+/* Returns the sectors in a logical block: the size of an I/O around a bad sector. */
 static u32 unit_of(const struct dstb_node_set *set)
 {
 	return clamp(set->map.layout.block_size >> SECTOR_SHIFT, 1U, BLOCK_SECTORS);
 }
 
-/* How many regions the blocks have. */
+/* Returns the number of regions in @nr blocks from block @first on. */
 static u32 regions_in(const struct dstb_write_intent *wi, u32 first, u32 nr)
 {
 	return min(nr * BLOCK_BITS, wi->nr_regions - first * BLOCK_BITS);
 }
 
-/* Is it the medium that can't, and not that there is no way to it, or no memory? */
+/* A lost connection, a lack of memory and a wrong checksum are not errors of the disk. */
 static bool is_disk_error(int err)
 {
 	return err && err != -ENOLINK && err != -ENOMEM && err != -EUCLEAN;
 }
 
-/*
- * Reads sectors of the bitmap to map->bits, from @to on. Return: 0, -EUCLEAN when they are damaged,
- * or another errno.
- */
+/* Reads and decodes sectors of the bitmap. Returns -EUCLEAN if one is damaged. */
 static int read_sectors(struct dstb_write_intent *wi, struct dstb_node *node, u32 first, u32 nr,
 			unsigned long *to)
 {
@@ -110,7 +95,7 @@ static int read_sectors(struct dstb_write_intent *wi, struct dstb_node *node, u3
 	return 0;
 }
 
-/* Reads blocks to map->bits. What can't be read is dirty: then nothing is missed. */
+/* Reads blocks to map->bits. An unreadable sector counts as all ones, so no region is missed. */
 static int read_blocks(struct dstb_write_intent *wi, struct dstb_node *node, u32 first, u32 nr)
 {
 	u32 sector = first * BLOCK_SECTORS, unit = unit_of(wi->set), i;
@@ -156,7 +141,7 @@ static void add_run(struct dstb_bitmap *map, const unsigned long *bits, u32 firs
 	map->used = round_up(map->used, BLOCK_SECTORS);
 }
 
-/* Handles the results of one node's @nr writes. The admission handles a joining node's errors. */
+/* Handles the results of one node's @nr writes. The caller handles a joining node's errors. */
 static void end_round(struct dstb_node *node, const struct dstb_meta_io *mios, u32 nr)
 {
 	blk_status_t reported = BLK_STS_OK;
@@ -175,8 +160,8 @@ static void end_round(struct dstb_node *node, const struct dstb_meta_io *mios, u
 }
 
 /*
- * Writes the round to @joining, or to all nodes in service if that is NULL. Returns the number of
- * requests. They are in set->mios, sorted by node and then by run.
+ * Writes the round to @joining, or to all nodes that are not outdated if that is NULL. Returns the
+ * number of requests. They are in set->mios, sorted by node and then by run.
  */
 static u32 write_round(struct dstb_write_intent *wi, struct dstb_node *joining)
 {
@@ -222,14 +207,7 @@ static int run_result(const struct dstb_write_intent *wi, u32 k, u32 nr_mios)
 	return err;
 }
 
-/**
- * dstb_bitmap_mark() - a region's bit is to be written
- * @wi:		the bitmap of the volume
- * @nr:		the region
- *
- * With the block around it, but not with what is known to be bad there.
- * Context: as dstb_bitmap_write().
- */
+/* Marks the block with the bit of region @nr for writing, but not other bad sectors in it. */
 void dstb_bitmap_mark(struct dstb_write_intent *wi, u32 nr)
 {
 	struct dstb_bitmap *map = wi->map;
@@ -242,14 +220,7 @@ void dstb_bitmap_mark(struct dstb_write_intent *wi, u32 nr)
 		bitmap_set(map->marked, round_down(sector, unit), unit);
 }
 
-/**
- * dstb_bitmap_set() - set the bits of some regions in memory, and mark them to be written
- * @wi:		the bitmap of the volume
- * @first:	the first region
- * @nr:		how many
- *
- * Context: the volume's meta_wq.
- */
+/* Sets the bits of @nr regions in memory, and marks their sectors for writing. */
 void dstb_bitmap_set(struct dstb_write_intent *wi, u32 first, u32 nr)
 {
 	u32 i;
@@ -262,15 +233,7 @@ void dstb_bitmap_set(struct dstb_write_intent *wi, u32 first, u32 nr)
 	}
 }
 
-/**
- * dstb_bitmap_range_is_bad() - as dstb_bitmap_is_bad(), for several regions
- * @wi:		the write-intent bitmap
- * @first:	the first region
- * @nr:		how many, at least 1
- *
- * Context: any.
- * Return: true if the bit of any of them can't be written.
- */
+/* Returns true if any of @nr regions (at least 1) has its bit in a bad sector. Any context. */
 bool dstb_bitmap_range_is_bad(const struct dstb_write_intent *wi, u32 first, u32 nr)
 {
 	u32 end = DIV_ROUND_UP(first + nr, DST_DISK_BITS);
@@ -278,14 +241,7 @@ bool dstb_bitmap_range_is_bad(const struct dstb_write_intent *wi, u32 first, u32
 	return find_next_bit(wi->map->bad, end, first / DST_DISK_BITS) < end;
 }
 
-/**
- * dstb_bitmap_is_bad() - can a region's bit not be written?
- * @wi:		the write-intent bitmap
- * @nr:		the region
- *
- * Context: any.
- * Return: true when no copy in sync took it the last time.
- */
+/* Returns true if region @nr has its bit in a bad sector. Any context. */
 bool dstb_bitmap_is_bad(const struct dstb_write_intent *wi, u32 nr)
 {
 	return unlikely(test_bit(nr / DST_DISK_BITS, wi->map->bad));
@@ -365,25 +321,21 @@ static bool write_marked(struct dstb_write_intent *wi, const unsigned long *bits
 }
 
 /*
- * Writes blocks with bits that are about to be set in memory, where they are taken for durable: but
- * not those of sectors that are bad. Nobody may be there: who comes is given all of it.
+ * Writes blocks before the caller sets their bits in memory, where a bit counts as durable unless
+ * its sector is bad. No node needs to be connected: a returning node gets the whole bitmap.
  */
 static void write_blocks(struct dstb_write_intent *wi, unsigned long *bits, u32 first, u32 nr)
 {
 	bitmap_set(wi->map->marked, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
 	write_marked(wi, bits, first * BLOCK_SECTORS, true);
-	/* It is tried again, whatever becomes of who is being let in. */
+	/* Retry bad sectors even if the node then fails to join. */
 	if (dstb_bitmap_any_bad(wi))
 		dstb_write_intent_kick(wi);
 }
 
-/**
- * dstb_bitmap_write() - write what was marked, to every node in service
- * @wi:		the bitmap of the volume
- * @needed:	requests wait for it. If a sector can't be written, they are to fail
- *
- * Context: the volume's meta_wq, or while the volume is made or stopped.
- * Return: whether each of it is on a node in sync, or dstb_bitmap_is_bad().
+/*
+ * Writes the marked sectors. If requests depend on them (@needed), a sector that can't be written
+ * becomes bad. Returns false if no node in sync was connected.
  */
 bool dstb_bitmap_write(struct dstb_write_intent *wi, bool needed)
 {
@@ -391,8 +343,8 @@ bool dstb_bitmap_write(struct dstb_write_intent *wi, bool needed)
 }
 
 /*
- * Is a node in sync waited for? Where it is not, writes need no bit on a medium to fail there; who
- * comes back is given it before it gets any.
+ * Returns true if requests still wait for a node in sync. Otherwise writes fail, and need no bit on
+ * a disk. A returning node gets the bitmap before any write.
  */
 static bool any_awaited(const struct dstb_node_set *set)
 {
@@ -404,13 +356,7 @@ static bool any_awaited(const struct dstb_node_set *set)
 	return false;
 }
 
-/**
- * dstb_bitmap_commit() - write what was marked, durably, for the requests that wait for it
- * @wi:		the bitmap of the volume
- *
- * Context: the volume's meta_wq.
- * Return: true if the requests may go on; false if they must wait for a node to return.
- */
+/* Writes the marked sectors for waiting requests. Returns false if they must wait for a node. */
 bool dstb_bitmap_commit(struct dstb_write_intent *wi)
 {
 	bool written = dstb_bitmap_write(wi, true);
@@ -419,25 +365,12 @@ bool dstb_bitmap_commit(struct dstb_write_intent *wi)
 	return written || READ_ONCE(wi->set->client.dead) || !any_awaited(wi->set);
 }
 
-/**
- * dstb_bitmap_any_bad() - is there anything that no copy in sync takes?
- * @wi:		the write-intent bitmap
- *
- * Context: any.
- * Return: whether.
- */
 bool dstb_bitmap_any_bad(const struct dstb_write_intent *wi)
 {
 	return find_first_bit(wi->map->bad, MAX_SECTORS) < MAX_SECTORS;
 }
 
-/**
- * dstb_bitmap_retry() - try again to write what no copy in sync took
- * @wi:		the bitmap of the volume
- *
- * Context: the volume's meta_wq.
- * Return: whether some of it is bad still.
- */
+/* Writes the bad sectors again. Returns true if some are still bad. */
 bool dstb_bitmap_retry(struct dstb_write_intent *wi)
 {
 	bitmap_copy(wi->map->marked, wi->map->bad, MAX_SECTORS);
@@ -445,13 +378,7 @@ bool dstb_bitmap_retry(struct dstb_write_intent *wi)
 	return dstb_bitmap_any_bad(wi);
 }
 
-/**
- * dstb_bitmap_restamp() - write a new stamp, so that a rollback shows although no bit changes
- * @wi:		the bitmap of the volume, which is being written to
- * @interval:	only if the last stamp is older than so many jiffies
- *
- * Context: the volume's meta_wq.
- */
+/* Renews a stamp older than @interval jiffies, so that a rollback shows even if no bit changes. */
 void dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long interval)
 {
 	u32 i;
@@ -467,7 +394,7 @@ void dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long interval)
 	dstb_bitmap_write(wi, false);
 }
 
-/* Writes sectors durably to a node that is not in service yet. */
+/* Writes sectors durably to a joining node. */
 static int write_joining(struct dstb_write_intent *wi, struct dstb_node *node, u32 first, u32 nr)
 {
 	begin_round(wi->map, wi->set->core->stamp);
@@ -476,7 +403,7 @@ static int write_joining(struct dstb_write_intent *wi, struct dstb_node *node, u
 	return blk_status_to_errno(wi->set->mios[0].status);
 }
 
-/* Gives blocks to a node, without what it does not take. */
+/* Writes @nr blocks in the smallest units, and records the sectors that fail as bad. */
 static int write_joining_units(struct dstb_write_intent *wi, struct dstb_node *node, u32 first,
 			       u32 nr)
 {
@@ -494,11 +421,12 @@ static int write_joining_units(struct dstb_write_intent *wi, struct dstb_node *n
 }
 
 /**
- * dstb_bitmap_write_all() - give a node the whole bitmap, durably
+ * dstb_bitmap_write_all() - write the whole bitmap to one node, durably
  * @wi:		the bitmap of the volume
- * @node:	the node, not in service yet
+ * @node:	the node; it need not be ready yet
  *
- * One that nobody can do without need not take all of it: dstb_bitmap_is_bad().
+ * If the volume can't give the node up, sectors that fail become bad, and cause no error.
+ *
  * Context: the volume's meta_wq, or while the volume is made or stopped.
  * Return: 0 or a negative errno.
  */
@@ -516,7 +444,7 @@ int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
 	return err;
 }
 
-/* Adds what a node's bitmap says. @tell: news are written to the nodes in service before. */
+/* ORs a node's bitmap into wi->bits. With @write_first, new bits go to the other nodes first. */
 static int merge_bits(struct dstb_write_intent *wi, struct dstb_node *node, bool write_first)
 {
 	struct dstb_bitmap *map = wi->map;
@@ -536,7 +464,7 @@ static int merge_bits(struct dstb_write_intent *wi, struct dstb_node *node, bool
 		bitmap_or(map->bits, map->bits, ours, bits);
 		if (write_first)
 			write_blocks(wi, map->bits, first, nr);
-		/* One by one: writes set others in the same word meanwhile. */
+		/* Atomic, because writes set other bits of the same word. */
 		for_each_set_bit(bit, map->bits, bits)
 			set_bit(bit, ours);
 	}
@@ -544,14 +472,14 @@ static int merge_bits(struct dstb_write_intent *wi, struct dstb_node *node, bool
 }
 
 /**
- * dstb_bitmap_merge() - take what a returning node's bitmap says into the volume's
+ * dstb_bitmap_merge() - add the bits of a returning node to the volume's bitmap
  * @wi:		the bitmap of the volume
- * @node:	the node, not in service yet
+ * @node:	the node, not ready yet
  *
- * A write that finds a bit set takes it for durable: so it is written to the nodes in service
- * first.
+ * New bits go to the other nodes first, because a write treats a bit in memory as durable.
+ *
  * Context: the volume's meta_wq.
- * Return: 0, -EUCLEAN when it is damaged, or another negative errno.
+ * Return: 0, -EUCLEAN if the node's bitmap is damaged, or another negative errno.
  */
 int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node)
 {
@@ -559,13 +487,14 @@ int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node)
 }
 
 /**
- * dstb_bitmap_read() - take what a node's bitmap says into that of a volume that is being made
+ * dstb_bitmap_read() - add the bits of a node to the bitmap in memory, during an assembly
  * @wi:		the bitmap of the volume
  * @node:	the node
  *
- * When all have been read, each is given all of it: dstb_bitmap_write_all().
+ * After all nodes were read, each must get the result with dstb_bitmap_write_all().
+ *
  * Context: process, may sleep.
- * Return: 0, -EUCLEAN when it is damaged, or another negative errno.
+ * Return: 0, -EUCLEAN if the node's bitmap is damaged, or another negative errno.
  */
 int dstb_bitmap_read(struct dstb_write_intent *wi, struct dstb_node *node)
 {
@@ -573,7 +502,7 @@ int dstb_bitmap_read(struct dstb_write_intent *wi, struct dstb_node *node)
 }
 
 /**
- * dstb_bitmap_fill() - every region is dirty now, durably
+ * dstb_bitmap_fill() - set the bits of all regions, first on the disks and then in memory
  * @wi:		the bitmap of the volume
  *
  * Context: the volume's meta_wq.
@@ -593,24 +522,18 @@ void dstb_bitmap_fill(struct dstb_write_intent *wi)
 }
 
 /**
- * dstb_bitmap_alloc() - memory for a bitmap in memory
- * @nr_regions:	its bits
+ * dstb_bitmap_alloc() - allocate a zeroed bitmap, in whole blocks so that it can be encoded
+ * @nr_regions:	the number of bits
  *
  * Context: process, may sleep.
- * Return: no bit set, for vfree(); whole blocks, so that they can be encoded; or NULL.
+ * Return: the bitmap, to be freed with vfree(), or NULL.
  */
 unsigned long *dstb_bitmap_alloc(u32 nr_regions)
 {
 	return vzalloc(DIV_ROUND_UP(nr_regions, BLOCK_BITS) * (BLOCK_BITS / BITS_PER_BYTE));
 }
 
-/**
- * dstb_bitmap_init() - make what is needed for the bitmap on the media
- * @wi:		the write-intent bitmap; nr_regions is known
- *
- * Context: process, may sleep.
- * Return: 0 or -ENOMEM; dstb_bitmap_exit() either way.
- */
+/* Allocates the buffers for wi->nr_regions. Call dstb_bitmap_exit() after a failure, too. */
 int dstb_bitmap_init(struct dstb_write_intent *wi)
 {
 	struct dstb_bitmap *map;
@@ -627,12 +550,6 @@ int dstb_bitmap_init(struct dstb_write_intent *wi)
 	return map->buf && map->bits ? 0 : -ENOMEM;
 }
 
-/**
- * dstb_bitmap_exit() - the reverse of dstb_bitmap_init()
- * @wi:		the write-intent bitmap
- *
- * Context: process, may sleep.
- */
 void dstb_bitmap_exit(struct dstb_write_intent *wi)
 {
 	struct dstb_bitmap *map = wi->map;
@@ -645,28 +562,28 @@ void dstb_bitmap_exit(struct dstb_write_intent *wi)
 }
 
 /**
- * dstb_write_intent_kick() - a node came or went: set bits that could not be set before
+ * dstb_write_intent_kick() - retry the bits that could not be written, after a node has changed
  * @wi:		the bitmap of the volume
  *
  * Context: any.
  */
 void dstb_write_intent_kick(struct dstb_write_intent *wi)
 {
-	/* The bitmap is whoever makes the volume's until then: dstb_member_start() kicks it. */
+	/* The task that starts the volume owns the bitmap. dstb_member_start() kicks it later. */
 	if (!wi->bits || !READ_ONCE(wi->set->started))
 		return;
-	/* Another one may take what nobody took. */
+	/* Retry bad sectors soon: another node may be able to store them. */
 	WRITE_ONCE(wi->bad_pause, 1);
 	dstb_meta_now(&wi->intent_work);
 }
 
 /**
- * dstb_node_lacked() - how much a node lacks
+ * dstb_node_lacked() - compute how much data a node needs from a resync
  * @wi:		the bitmap of the volume
  * @node:	the node
  *
- * Context: any, while the volume is there.
- * Return: sectors in regions that it lacks.
+ * Context: any.
+ * Return: the size of the regions that the node lacks, in sectors.
  */
 u64 dstb_node_lacked(const struct dstb_write_intent *wi, const struct dstb_node *node)
 {

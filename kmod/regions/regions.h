@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The write-intent bitmap: which regions of a volume with several copies may differ between them. A
- * bit a region, in memory and on each node's medium, set durably before the first write to the
- * region.
+ * The write-intent bitmap records in which regions the copies of a volume may differ. It has one
+ * bit per region, in memory and on each disk. The bit is durable before a write is sent.
  */
 #ifndef _DSTB_REGIONS_H
 #define _DSTB_REGIONS_H
@@ -14,43 +13,27 @@
 
 #include "node/node.h"
 
-/**
- * struct dstb_region - a region that is written to, or was lately
- * @hash:	in its bucket
- * @queue:	in a list of the worker's, or of the free ones
- * @nr:		which
- * @state:	enum region_state
- * @count:	writes under way
- * @locked:	resync has it: writes wait
- * @stamp:	jiffies of the last write's end
- * @waiters:	requests that wait, oldest first *
- * All but @queue is protected by the bucket's lock.
- */
+/* A slot, which tracks a recently written region. The bucket's lock protects all but @queue. */
 struct dstb_region {
 	struct hlist_node hash;
-	struct list_head queue;
+	struct list_head queue;		/* in wi->free, wi->pending or a batch of the meta_wq */
 	u32 nr;
-	u8 state;
-	u32 count;
-	bool locked;
-	unsigned long stamp;
-	struct list_head waiters;
+	u8 state;			/* enum region_state */
+	u32 count;			/* running writes */
+	bool locked;			/* by the resync; new writes wait */
+	unsigned long stamp;		/* jiffies when the last write ended */
+	struct list_head waiters;	/* waiting writes, oldest first */
 };
 
-/**
- * struct dstb_write_intent_bucket - the regions of a hash value
- * @lock:	irq-safe
- * @regions:	by @hash
- */
 struct dstb_write_intent_bucket {
-	spinlock_t lock; /* protects the regions */
+	spinlock_t lock; /* protects the regions; irq-safe */
 	struct hlist_head regions;
 };
 
 /**
- * struct dstb_intent - what one write has in the bitmap
+ * struct dstb_intent - the state of one write in the write-intent bitmap
  * @list:	in the queue that it waits in, or in a list of struct dstb_spans
- * @region:	while the write counts in it; before that, a free slot that it has waited for
+ * @region:	the region that counts the write; before that, a free slot that it waited for
  * @first:	the first region of a span, which is a long discard
  * @nr:		the regions of a span; 0 until dstb_span_begin(), and for all other requests
  * @bad:	the bits of the span can't be written
@@ -63,30 +46,20 @@ struct dstb_intent {
 	bool bad;
 };
 
-/**
- * struct dstb_spans - the spans of a volume
- * @lock:	protects all of this; irq-safe
- * @unmarked:	spans that wait until their bits are on the disks
- * @marked:	spans that wait for the resync, or for their turn
- * @running:	spans that may be at the nodes
- * @nr:		number of all spans. While there are any, no bit is cleared
- * @nr_unmarked: number of spans whose bits may be set in memory, but not on the disks
- * @locked:	the region that the resync has locked, or U32_MAX
- * @work:	writes the bits, on the volume's meta_wq
- */
+/* The long discards of a volume. See span.c. */
 struct dstb_spans {
-	spinlock_t lock; /* protects all of this */
-	struct list_head unmarked;
-	struct list_head marked;
-	struct list_head running;
-	u32 nr;
-	u32 nr_unmarked;
-	u32 locked;
-	struct dstb_meta_work work;
+	spinlock_t lock; /* protects all members; irq-safe */
+	struct list_head unmarked;	/* wait until their bits are on the disks */
+	struct list_head marked;	/* wait for the resync, or for their turn */
+	struct list_head running;	/* may be at the nodes */
+	u32 nr;				/* all spans; no bit is cleared while there are any */
+	u32 nr_unmarked;		/* spans whose bits may be set only in memory */
+	u32 locked;			/* the region that the resync has locked, or U32_MAX */
+	struct dstb_meta_work work;	/* writes the bits */
 };
 
 /**
- * struct dstb_write_intent_ops - what the bitmap tells its owner, in any context
+ * struct dstb_write_intent_ops - callbacks of the bitmap, called in any context
  * @resume:	a write that waited may go on
  * @unclean:	there are new regions whose copies may differ
  */
@@ -98,34 +71,34 @@ struct dstb_write_intent_ops {
 /**
  * struct dstb_write_intent - the write-intent bitmap of a volume
  * @set:	the nodes that store it
- * @ops:	gets the news
- * @bits:	a bit a region, what is on the media or is to be; NULL: no bitmap
- * @nr_regions:	how many
+ * @ops:	callbacks to the owner
+ * @bits:	the bits that are on the disks or are being written; NULL without a bitmap
+ * @nr_regions:	number of regions
  * @shift:	log2 of a region's sectors
- * @unclean:	a bit for each region that may differ although no node lacks it
- * @seen:	a bit for each of these that was read since resync was there
- * @buckets:	regions that are written to
- * @hash_bits:	log2 of their number
+ * @unclean:	regions whose copies may differ although no node lacks them
+ * @seen:	unclean regions that were read; the resync takes them first
+ * @buckets:	hash table of the slots in use
+ * @hash_bits:	log2 of the number of buckets
  * @hand:	the bucket that is cleaned next
- * @slots:	memory of all regions
+ * @slots:	array of all slots
  * @nr_slots:	how many regions can be in use at a time
- * @resync:	for a region that is resynced and not in use
- * @lock:	protects @free, @pending, @starved; irq-safe; inside no bucket's lock
- * @free:	slots of no region
- * @nr_free:	how many
- * @pending:	regions whose bit is to be set on the media
- * @bad_stamp:	jiffies when what no copy in sync takes was tried last. The meta_wq's
- * @bad_pause:	until they are tried again, in jiffies; 0: at once
+ * @resync:	extra slot, with which the resync locks a region that has none
+ * @lock:	protects @free, @pending and @starved; irq-safe; never taken under a bucket's lock
+ * @free:	unused slots
+ * @nr_free:	length of @free
+ * @pending:	regions whose bit must be written
+ * @bad_stamp:	jiffies of the last retry of bad sectors; meta_wq only
+ * @bad_pause:	jiffies until the next retry; 0 while no sector is bad
  * @starved:	requests that wait for a slot
- * @intent_work: sets bits. As all of the write-intent bitmap's I/O, on the volume's meta_wq
- * @clean_work:	clears bits
- * @doubt:	dstb_write_intent_doubt() is to be called
- * @doubt_stamp: jiffies when it was for that. The meta_wq's
- * @doubts:	how often it was. With the lock of the node set
- * @sweep:	there may be bits without a region in use that can be cleared
- * @wait:	for a region that is being locked, or the end of that wait
+ * @intent_work: sets bits, on the volume's meta_wq
+ * @clean_work:	clears bits, on the volume's meta_wq
+ * @doubt:	a flush has failed, so a call of dstb_write_intent_doubt() is due
+ * @doubt_stamp: jiffies when @doubt was last handled; meta_wq only
+ * @doubts:	counts the calls of dstb_write_intent_doubt(); written under set->lock
+ * @sweep:	regions without a slot may have bits that can be cleared
+ * @wait:	the resync waits here for the writes in the region that it locks
  * @spans:	long discards
- * @map:	for I/O on the bitmap; the meta_wq's
+ * @map:	state of bitmap.c
  */
 struct dstb_write_intent {
 	struct dstb_node_set *set;
@@ -161,12 +134,11 @@ struct dstb_write_intent {
 
 enum dstb_write_intent_verdict {
 	DSTB_INTENT_GO,
-	DSTB_INTENT_WAITS,	/* the request is started again when it can go on */
-	DSTB_INTENT_AGAIN,	/* it would wait, and must not */
+	DSTB_INTENT_WAITS,	/* ops->resume() restarts the write later */
+	DSTB_INTENT_AGAIN,	/* the write would have to wait, but has nowait set */
 	DSTB_INTENT_FAILS,	/* the bit can't be written */
 };
 
-/* The region of a sector of the volume. */
 static inline u32 dstb_write_intent_region(const struct dstb_write_intent *wi, u64 sector)
 {
 	return sector >> wi->shift;

@@ -112,13 +112,9 @@ void dstb_span_end(struct dstb_write_intent *wi, struct dstb_intent *span)
 	wake_up_all(&wi->wait);
 }
 
-/**
- * dstb_spans_try_lock() - keep new spans out of a region, until dstb_spans_unlock()
- * @spans:	the spans of a volume
- * @region:	the region; only one at a time
- *
- * Context: any.
- * Return: true if no span runs there. Else try again when wi->wait is woken.
+/*
+ * Keeps new spans out of one region until dstb_spans_unlock(). Returns true if no span runs there.
+ * Otherwise, try again when wi->wait is woken.
  */
 bool dstb_spans_try_lock(struct dstb_spans *spans, u32 region)
 {
@@ -134,12 +130,6 @@ bool dstb_spans_try_lock(struct dstb_spans *spans, u32 region)
 	return !busy;
 }
 
-/**
- * dstb_spans_unlock() - start the spans that wait for the locked region
- * @spans:	the spans of a volume
- *
- * Context: any.
- */
 void dstb_spans_unlock(struct dstb_spans *spans)
 {
 	unsigned long flags;
@@ -150,13 +140,6 @@ void dstb_spans_unlock(struct dstb_spans *spans)
 	spin_unlock_irqrestore(&spans->lock, flags);
 }
 
-/**
- * dstb_spans_init() - prepare for spans
- * @spans:	zeroed memory, in a volume
- * @wq:		the volume's meta_wq
- *
- * Context: any.
- */
 void dstb_spans_init(struct dstb_spans *spans, struct dstb_meta_wq *wq)
 {
 	spin_lock_init(&spans->lock);

@@ -1,18 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The write-intent bitmap. docs/recovery.md says what the bits mean; here is how they stay right.
+ * Sets and clears the bits of the write-intent bitmap. docs/recovery.md explains their meaning.
  *
- * A region that is written to has a struct dstb_region in the hash table, in one of these states:
- * PENDING: its bit is being set, writes wait. SET: the bit is on every node that is in service.
- * CLEANING: the bit is being cleared, writes wait. A bit without a region is set on the media, too,
- * unless a long discard is just setting it (span.c).
+ * A recently written region has a slot (struct dstb_region) in a hash table. If a region has no
+ * slot, its bit in memory is also set on the disks. is_durable() knows the exceptions.
  *
- * All I/O (bitmap.c) is done by one ordered worker (the volume's meta_wq), from one buffer: two
- * writes of the same block of the bitmap are never under way together, so the later one is the one
- * that counts.
+ * The volume's ordered meta_wq does all I/O (bitmap.c). So two writes of one block of the bitmap
+ * never overlap, and the later one wins.
  *
- * The worker does not wait for nodes that are away. A node that comes back is given the whole
- * bitmap before it gets any write (admission.c), on the same worker.
+ * This I/O does not wait for disconnected nodes. A returning node gets the whole bitmap on the same
+ * workqueue, before it gets any write (members/join.c).
  */
 #include <linux/delay.h>
 #include <linux/hash.h>
@@ -22,14 +19,14 @@
 #include "node/meta_io.h"
 #include "regions/regions.h"
 
-#define BAD_MAX		(60UL * HZ)	/* until a bad sector is tried again, at most */
-#define IDLE		(5 * HZ)	/* without a write before a region is cleaned */
+#define BAD_MAX		(60UL * HZ)	/* longest pause between retries of a bad sector */
+#define IDLE		(5 * HZ)	/* time without a write before a region is cleaned */
 #define BUCKET_SLOTS	16		/* slots for each bucket of the hash table */
 
 enum region_state {
-	REGION_PENDING,
-	REGION_SET,
-	REGION_CLEANING,
+	REGION_PENDING,		/* the bit is being written; writes wait */
+	REGION_SET,		/* the bit is on all nodes that get writes */
+	REGION_CLEANING,	/* the bit is being cleared; writes wait */
 };
 
 static struct dstb_write_intent_bucket *bucket_of(struct dstb_write_intent *wi, u32 nr)
@@ -77,10 +74,7 @@ static void resume_all(const struct dstb_write_intent *wi, struct list_head *wai
 		wi->ops->resume(intent);
 }
 
-/*
- * The slot is free again: it goes to who has waited longest for one. That one alone goes on: all
- * others would find none.
- */
+/* Frees a slot, or hands it to the oldest waiting write. The others would find no slot. */
 static void put_slot(struct dstb_write_intent *wi, struct dstb_region *region)
 {
 	struct dstb_intent *intent;
@@ -112,7 +106,7 @@ static void region_init(struct dstb_region *region, u32 nr, u8 state)
 
 /* ---- requests ---- */
 
-/* No slot is left: the request waits until a region is cleaned. */
+/* Queues a write until a region is cleaned. Returns false if a slot has become free. */
 static bool queue_for_slot(struct dstb_write_intent *wi, struct dstb_intent *intent)
 {
 	unsigned long flags;
@@ -138,7 +132,6 @@ static void queue_pending(struct dstb_write_intent *wi, struct dstb_region *regi
 	dstb_meta_now(&wi->intent_work);
 }
 
-/* Its bit was to be set, and could not be. */
 static bool is_bad(const struct dstb_write_intent *wi, const struct dstb_region *region)
 {
 	return region->state == REGION_PENDING && dstb_bitmap_is_bad(wi, region->nr);
@@ -170,15 +163,14 @@ static enum dstb_write_intent_verdict enter(const struct dstb_write_intent *wi,
 }
 
 /**
- * dstb_write_intent_begin() - a write is about to be sent
- * @wi:		the bitmap of the volume, with a bitmap
+ * dstb_write_intent_begin() - make the bit of a region durable before a write is sent
+ * @wi:		the write-intent bitmap; wi->bits is not NULL
  * @intent:	the write; it lies in one region
  * @sector:	its first sector
- * @nowait:	it must not wait
+ * @nowait:	the write must not be queued
  *
  * Context: any.
- * Return: DSTB_INTENT_GO when the region's bit is durable, with a count that
- * dstb_write_intent_end() drops.
+ * Return: the verdict. After DSTB_INTENT_GO, the write needs dstb_write_intent_end().
  */
 enum dstb_write_intent_verdict dstb_write_intent_begin(struct dstb_write_intent *wi,
 						       struct dstb_intent *intent,
@@ -186,7 +178,7 @@ enum dstb_write_intent_verdict dstb_write_intent_begin(struct dstb_write_intent 
 {
 	u32 nr = dstb_write_intent_region(wi, sector);
 	struct dstb_write_intent_bucket *bucket = bucket_of(wi, nr);
-	/* One that waited for a slot has it: put_slot() */
+	/* A write that waited for a slot got one from put_slot(). */
 	struct dstb_region *region, *fresh = intent->region;
 	bool set, bad;
 	enum dstb_write_intent_verdict verdict;
@@ -196,10 +188,10 @@ enum dstb_write_intent_verdict dstb_write_intent_begin(struct dstb_write_intent 
 again:
 	spin_lock_irqsave(&bucket->lock, flags);
 	region = find_region(bucket, nr);
-	/* Whatever memory says: drop_region(). */
+	/* The bit may be set in memory all the same: see drop_region(). */
 	bad = !region && dstb_bitmap_is_bad(wi, nr);
 	if (fresh && (region || bad)) {
-		/* First: who waits may be ended by others, and then nothing keeps the volume. */
+		/* Free the slot first: once queued, the write may end and release the volume. */
 		spin_unlock_irqrestore(&bucket->lock, flags);
 		put_slot(wi, fresh);
 		fresh = NULL;
@@ -240,9 +232,9 @@ again:
 }
 
 /**
- * dstb_write_intent_end() - a write is over on all its legs, and who missed it is recorded
+ * dstb_write_intent_end() - release the region of a write
  * @wi:		the bitmap of the volume
- * @intent:	the write
+ * @intent:	the write; all legs have ended, and the nodes that missed it are recorded
  *
  * Context: any.
  */
@@ -263,11 +255,12 @@ void dstb_write_intent_end(struct dstb_write_intent *wi, struct dstb_intent *int
 }
 
 /**
- * dstb_write_intent_unclean() - a write failed, on some legs maybe
+ * dstb_write_intent_unclean() - mark the regions of a failed write as unclean
  * @wi:		the bitmap of the volume
  * @intent:	the write, which is still counted in its region, or as a span
  *
- * Until resync has made the copies the same, only the first is believed.
+ * The write may have reached some copies. Reads use the first copy until all are equal again.
+ *
  * Context: any.
  */
 void dstb_write_intent_unclean(struct dstb_write_intent *wi, struct dstb_intent *intent)
@@ -283,10 +276,12 @@ void dstb_write_intent_unclean(struct dstb_write_intent *wi, struct dstb_intent 
 }
 
 /**
- * dstb_write_intent_doubt() - what was written lately may be gone from the copy that is believed
+ * dstb_write_intent_doubt() - mark all regions whose bit is set as unclean
  * @wi:		the bitmap of the volume
  *
- * Others may have it: until all are the same again, the first is believed.
+ * A copy in sync may have lost recent writes that other copies have. Reads use the first copy until
+ * all are equal again.
+ *
  * Context: any.
  */
 void dstb_write_intent_doubt(struct dstb_write_intent *wi)
@@ -297,7 +292,7 @@ void dstb_write_intent_doubt(struct dstb_write_intent *wi)
 
 	if (!wi->bits)
 		return;
-	/* The region that is just being compared, too: it is compared once more. */
+	/* Make the resync repeat the region that it is comparing now. */
 	spin_lock_irqsave(&set->lock, flags);
 	WRITE_ONCE(wi->doubts, wi->doubts + 1);
 	spin_unlock_irqrestore(&set->lock, flags);
@@ -310,10 +305,12 @@ void dstb_write_intent_doubt(struct dstb_write_intent *wi)
 }
 
 /**
- * dstb_write_intent_doubt_later() - what dstb_write_intent_flush_failed() has asked for
+ * dstb_write_intent_doubt_later() - mark regions as unclean if a flush has failed
  * @wi:		the bitmap of the volume
  *
- * Once a second at most: all is compared again. Until then no bit is cleared.
+ * This happens at most once a second, because the resync then compares all of them again. No bit is
+ * cleared in the meantime.
+ *
  * Context: process; the volume's meta_wq.
  * Return: true if it must be called again in a second.
  */
@@ -330,10 +327,11 @@ bool dstb_write_intent_doubt_later(struct dstb_write_intent *wi)
 }
 
 /**
- * dstb_write_intent_flush_failed() - a node that is not put out by that could not be flushed
+ * dstb_write_intent_flush_failed() - report a failed flush of a node that stays in use
  * @wi:		the bitmap of the volume
  *
- * Whoever waited for the flush has been told, or is about to be.
+ * The commit work then calls dstb_write_intent_doubt_later(). The caller fails the request.
+ *
  * Context: any.
  */
 void dstb_write_intent_flush_failed(struct dstb_write_intent *wi)
@@ -361,13 +359,13 @@ static bool is_quiet(struct dstb_write_intent *wi, u32 nr)
 }
 
 /**
- * dstb_write_intent_lock() - keep writers out of a region, wait until none is left in it
+ * dstb_write_intent_lock() - block new writes to a region, and wait for the running ones
  * @wi:		the bitmap of the volume
- * @nr:		the region; its bit is set
- * @stop:	gives up when it is set; wi->wait is to be woken then
+ * @nr:		the region
+ * @stop:	set this flag and wake wi->wait to abort the wait
  *
  * Context: process, may sleep; one region at a time, until dstb_write_intent_unlock().
- * Return: whether it is locked.
+ * Return: true if the region is locked, false if the wait was aborted.
  */
 bool dstb_write_intent_lock(struct dstb_write_intent *wi, u32 nr, const bool *stop)
 {
@@ -384,7 +382,7 @@ bool dstb_write_intent_lock(struct dstb_write_intent *wi, u32 nr, const bool *st
 	}
 	region->locked = true;
 	spin_unlock_irq(&bucket->lock);
-	/* A writer may wait for a node that is lost, for as long as that is. */
+	/* No timeout: a write may wait for a disconnected node indefinitely. */
 	wait_event(wi->wait, (quiet = is_quiet(wi, nr)) || READ_ONCE(*stop));
 	if (!quiet)
 		dstb_write_intent_unlock(wi, nr);
@@ -392,7 +390,7 @@ bool dstb_write_intent_lock(struct dstb_write_intent *wi, u32 nr, const bool *st
 }
 
 /**
- * dstb_write_intent_unlock() - let writers into a region again
+ * dstb_write_intent_unlock() - unlock a region, and resume the writes that wait for it
  * @wi:		the bitmap of the volume
  * @nr:		the region
  *
@@ -436,8 +434,9 @@ static void activate_region(struct dstb_write_intent *wi, struct dstb_region *re
 }
 
 /*
- * Its bit can't be set: who waits fails. The bit stays in memory, so that it is written when the
- * sector is taken again; until then nobody believes it. One that resync has locked stays.
+ * Resumes the writes to a region whose bit can't be written, so that they fail. The bit stays in
+ * memory for the next retry of the sector, but does not count as durable. Returns false if the
+ * region keeps its slot, because the resync has locked it.
  */
 static bool drop_region(struct dstb_write_intent *wi, struct dstb_region *region)
 {
@@ -459,7 +458,7 @@ static bool drop_region(struct dstb_write_intent *wi, struct dstb_region *region
 	return !locked;
 }
 
-/* All of them, but for those that are bad; or none, while nobody is there who could. */
+/* Writes the bits of the @pending regions, and resumes their writes. */
 static void set_bits(struct dstb_write_intent *wi, struct list_head *pending)
 {
 	struct dstb_region *region, *next;
@@ -467,7 +466,7 @@ static void set_bits(struct dstb_write_intent *wi, struct list_head *pending)
 	list_for_each_entry(region, pending, queue)
 		dstb_bitmap_mark(wi, region->nr);
 	if (!dstb_bitmap_commit(wi)) {
-		/* Nobody took them. dstb_write_intent_kick() comes when somebody returns. */
+		/* No node in sync is connected. A returning one calls dstb_write_intent_kick(). */
 		spin_lock_irq(&wi->lock);
 		list_splice(pending, &wi->pending);
 		spin_unlock_irq(&wi->lock);
@@ -491,7 +490,7 @@ static void set_bits(struct dstb_write_intent *wi, struct list_head *pending)
 		dstb_meta_later(&wi->clean_work, IDLE);
 }
 
-/* Now and then, and not with the others: a medium may take seconds to find out that it can't. */
+/* Retries bad sectors separately and with backoff: a disk may take seconds to fail a write. */
 static void retry_bad(struct dstb_write_intent *wi)
 {
 	unsigned long pause = READ_ONCE(wi->bad_pause), due;
@@ -501,9 +500,9 @@ static void retry_bad(struct dstb_write_intent *wi)
 		return;
 	}
 	if (time_after_eq(jiffies, wi->bad_stamp + pause)) {
-		/* Before it is tried: somebody who comes meanwhile sets it anew. */
+		/* Set the pause first, so that a kick during the retry can shorten it. */
 		WRITE_ONCE(wi->bad_pause, clamp(2 * pause, (unsigned long)HZ, BAD_MAX));
-		/* The first time it has just been tried, for those who wanted it. */
+		/* If the pause is 0, the sector has only just failed. */
 		if (pause && !dstb_bitmap_retry(wi)) {
 			WRITE_ONCE(wi->bad_pause, 0);
 			return;
@@ -546,7 +545,7 @@ static void intent_work_fn(void *arg)
 
 /* ---- cleaning ---- */
 
-/* Does every node have the region, and is in service? */
+/* A bit may be cleared if all nodes are ready and have the same data in the region. */
 static bool may_clean(const struct dstb_write_intent *wi, u32 nr)
 {
 	u32 i;
@@ -562,7 +561,7 @@ static bool may_clean(const struct dstb_write_intent *wi, u32 nr)
 	return true;
 }
 
-/* Takes the regions of a bucket that nobody has written to for a while out of use. */
+/* Moves a bucket's regions that were idle for @idle jiffies to @clean. Returns their number. */
 static u32 collect_idle(struct dstb_write_intent *wi, struct dstb_write_intent_bucket *bucket,
 			unsigned long idle, struct list_head *clean)
 {
@@ -594,14 +593,14 @@ static u32 collect_idle(struct dstb_write_intent *wi, struct dstb_write_intent_b
 	return nr;
 }
 
-/* Bits without a region in use, as resync leaves them. */
+/* Adds up to @max regions to @clean that have a bit but no slot, as after a resync. */
 static u32 collect_bits(struct dstb_write_intent *wi, u32 max, struct list_head *clean)
 {
 	struct dstb_write_intent_bucket *bucket;
 	struct dstb_region *region;
 	u32 nr, found = 0;
 
-	/* Before: there may be more to look at by then. */
+	/* Clear the flag first, so that a new request for a sweep is not lost. */
 	WRITE_ONCE(wi->sweep, false);
 	for_each_set_bit(nr, wi->bits, wi->nr_regions) {
 		if (found == max)
@@ -629,7 +628,7 @@ static u32 collect_bits(struct dstb_write_intent *wi, u32 max, struct list_head 
 	return found;
 }
 
-/* What was written is durable on every node (of those in service), or false. */
+/* Flushes all nodes; with @in_service, skips outdated ones. Returns true on success. */
 static bool flush_nodes(struct dstb_write_intent *wi, bool in_service)
 {
 	struct dstb_node_set *set = wi->set;
@@ -650,30 +649,30 @@ static bool flush_nodes(struct dstb_write_intent *wi, bool in_service)
 			continue;
 		ok = false;
 		dstb_node_error(mios[i].node, mios[i].status, "a flush");
-		/* Nobody has asked for it: the next that does is told. */
+		/* No request waits for this flush, so the next flush request reports the loss. */
 		if (mios[i].status != BLK_STS_TRANSPORT &&
 		    READ_ONCE(mios[i].node->data_state) != DSTB_DATA_OUTDATED) {
 			atomic_inc(&set->losses);
 			dstb_write_intent_doubt(wi);
 		}
 	}
-	/* One that failed meanwhile: dstb_commit_work_fn() is about to look at these bits. */
+	/* If another flush has failed, dstb_write_intent_doubt_later() still needs the bits. */
 	return ok && !READ_ONCE(wi->doubt);
 }
 
 /**
- * dstb_write_intent_flush() - make durable what the nodes in service have
- * @wi:		the bitmap of the volume, stopped
+ * dstb_write_intent_flush() - flush all nodes that are not outdated
+ * @wi:		the write-intent bitmap, after dstb_write_intent_stop()
  *
  * Context: process, may sleep.
- * Return: whether that went well.
+ * Return: true if the data on these nodes is durable.
  */
 bool dstb_write_intent_flush(struct dstb_write_intent *wi)
 {
 	return flush_nodes(wi, true);
 }
 
-/* The regions are no longer in use, whether their bits were cleared or not. */
+/* Frees the slots in @clean and resumes their writes, whether the bits were cleared or not. */
 static void release_cleaned(struct dstb_write_intent *wi, struct list_head *clean)
 {
 	struct dstb_region *region;
@@ -687,10 +686,7 @@ static void release_cleaned(struct dstb_write_intent *wi, struct list_head *clea
 		spin_lock_irq(&bucket->lock);
 		locked = region->locked;
 		if (locked) {
-			/*
-			 * Resync has asked for it meanwhile, and whoever writes after that: once
-			 * more.
-			 */
+			/* The resync holds the slot now, and later writes need the bit again. */
 			region->state = REGION_PENDING;
 			set_bit(region->nr, wi->bits);
 		} else {
@@ -706,7 +702,10 @@ static void release_cleaned(struct dstb_write_intent *wi, struct list_head *clea
 	}
 }
 
-/* Cleans up to a quarter of the slots, with one flush and one write of the bitmap. */
+/*
+ * Cleans about a quarter of the slots at most, with one flush and one write of the bitmap. Returns
+ * the number of regions, or -EIO if the flush failed.
+ */
 static int clean_pass(struct dstb_write_intent *wi, unsigned long idle)
 {
 	struct dstb_region *region;
@@ -746,7 +745,7 @@ static void clean_work_fn(void *arg)
 }
 
 /**
- * dstb_write_intent_sweep() - bits may have become unnecessary: look, soon
+ * dstb_write_intent_sweep() - schedule a search for bits that are no longer needed
  * @wi:		the bitmap of the volume
  *
  * Context: any.
@@ -760,12 +759,11 @@ void dstb_write_intent_sweep(struct dstb_write_intent *wi)
 }
 
 /**
- * dstb_write_intent_clean_now() - clear every bit that can be: the volume is being stopped
- * @wi:		the bitmap of the volume; nobody writes any more, dstb_write_intent_stop() was
- *		called
+ * dstb_write_intent_clean_now() - clear all bits that are not needed, when the volume stops
+ * @wi:		the write-intent bitmap, after dstb_write_intent_stop()
  *
  * Context: process, may sleep.
- * Return: 0, or -EIO when the nodes could not be flushed: then the volume is not clean.
+ * Return: 0, or -EIO if a flush failed. The volume is not clean then.
  */
 int dstb_write_intent_clean_now(struct dstb_write_intent *wi)
 {
@@ -778,7 +776,7 @@ int dstb_write_intent_clean_now(struct dstb_write_intent *wi)
 	return ret;
 }
 
-/* ---- life ---- */
+/* ---- setup and teardown ---- */
 
 static int write_intent_alloc(struct dstb_write_intent *wi)
 {
@@ -805,13 +803,13 @@ static int write_intent_alloc(struct dstb_write_intent *wi)
 }
 
 /**
- * dstb_write_intent_init() - begin to track, with no bit set
- * @wi:		the bitmap of the volume, which is being made
- * @capacity:	of the volume in sectors
+ * dstb_write_intent_init() - set up an empty bitmap
+ * @wi:		zeroed, except for wi->set and wi->ops
+ * @capacity:	size of the volume in sectors
  * @shift:	log2 of a region's sectors
  *
  * Context: process, may sleep.
- * Return: 0 or -ENOMEM; dstb_write_intent_exit() either way.
+ * Return: 0 or -ENOMEM. Call dstb_write_intent_exit() in both cases.
  */
 int dstb_write_intent_init(struct dstb_write_intent *wi, u64 capacity, u32 shift)
 {
@@ -830,8 +828,8 @@ int dstb_write_intent_init(struct dstb_write_intent *wi, u64 capacity, u32 shift
 }
 
 /**
- * dstb_write_intent_stop() - no bit is changed by itself any more
- * @wi:		the bitmap of the volume; nothing is under way
+ * dstb_write_intent_stop() - stop the background work that sets and clears bits
+ * @wi:		the write-intent bitmap; no request is running
  *
  * Context: process, may sleep.
  */
@@ -845,8 +843,8 @@ void dstb_write_intent_stop(struct dstb_write_intent *wi)
 }
 
 /**
- * dstb_write_intent_exit() - the reverse of dstb_write_intent_init()
- * @wi:		the bitmap of the volume; dstb_write_intent_stop() was called
+ * dstb_write_intent_exit() - free the memory of the bitmap
+ * @wi:		the write-intent bitmap, after dstb_write_intent_stop()
  *
  * Context: process, may sleep.
  */
