@@ -1,31 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What resync, scrub and repair share: I/O on one copy of a locked region.
+ * Helpers for resync, scrub and repair. The worker does this I/O with the region locked. The limits
+ * of dstb_meta_io_one() apply to lengths and buffers.
  */
 #include "resync/resync.h"
 
-/**
- * dstb_sync_lacks() - is a node to get a region that it has not got yet?
- * @node:	the node
- * @nr:		the region
- *
- * Context: any.
- */
+/* Returns true if @node is syncing and still needs region @nr. */
 bool dstb_sync_lacks(const struct dstb_node *node, u32 nr)
 {
 	return READ_ONCE(node->data_state) == DSTB_DATA_SYNCING && !dstb_node_has(node, nr);
 }
 
-/**
- * dstb_sync_read() - read from a copy
- * @set:	the nodes of the volume
- * @leg:	where it begins
- * @at:		so many sectors after that
- * @nr_sectors:	how many, at most DSTB_META_IO_SECTORS
- * @buf:	where to, as for dstb_meta_io_one()
- *
- * Context: process, may sleep; the region is locked.
- * Return: 0; -EIO when it can't be read there; -EAGAIN when there is no way to its node just now.
+/*
+ * Reads a copy, @at sectors into @leg. Returns -EIO for an error of the disk, or -EAGAIN if the
+ * node can't be reached now.
  */
 int dstb_sync_read(struct dstb_node_set *set, const struct dstb_leg_addr *leg, u32 at,
 		   u32 nr_sectors, void *buf)
@@ -38,17 +26,9 @@ int dstb_sync_read(struct dstb_node_set *set, const struct dstb_leg_addr *leg, u
 	return err == -ENOLINK || err == -ENOMEM || !READ_ONCE(node->ready) ? -EAGAIN : -EIO;
 }
 
-/**
- * dstb_sync_write() - write to a copy that lacks it, or has something else
- * @set:	the nodes of the volume
- * @leg:	where
- * @nr_sectors:	how many, at most DSTB_META_IO_SECTORS
- * @buf:	what, as for dstb_meta_io_one()
- * @fua:	durable: no bit says that it may be gone with a cache
- *
- * A node that can't write has failed, or was lost.
- * Context: process, may sleep; the region is locked.
- * Return: 0 or a negative errno.
+/*
+ * Writes a copy, and reports an error to its node. Use @fua if the region's bit may be clear,
+ * because no resync would repeat the write after a loss of the cache.
  */
 int dstb_sync_write(struct dstb_node_set *set, const struct dstb_leg_addr *leg, u32 nr_sectors,
 		    void *buf, bool fua)
@@ -65,12 +45,7 @@ int dstb_sync_write(struct dstb_node_set *set, const struct dstb_leg_addr *leg, 
 	return blk_status_to_errno(mio.status);
 }
 
-/**
- * dstb_sync_begin() - a region is about to be looked at: dstb_sync_is_valid()
- * @sync:	the worker
- *
- * Context: process.
- */
+/* Resets the state for a new region, and saves the counters that dstb_sync_is_valid() checks. */
 void dstb_sync_begin(struct dstb_sync *sync)
 {
 	u32 i;
@@ -84,13 +59,9 @@ void dstb_sync_begin(struct dstb_sync *sync)
 	spin_unlock_irq(&sync->set->lock);
 }
 
-/**
- * dstb_sync_is_valid() - is every node the one that the region was copied from, or to?
- * @sync:	the worker; dstb_sync_begin() was called
- *
- * Else what was in its cache may be gone, whether it is synced anew or believed all the same:
- * cache_lost().
- * Context: process.
+/*
+ * Returns false if a node may have lost its cache since dstb_sync_begin(). Data that was read or
+ * written since then can't be trusted, whether that node is resynced or stays in sync.
  */
 bool dstb_sync_is_valid(const struct dstb_sync *sync)
 {
@@ -103,8 +74,8 @@ bool dstb_sync_is_valid(const struct dstb_sync *sync)
 }
 
 /**
- * dstb_resync_kick() - there may be something to do
- * @sync:	the resync of the volume
+ * dstb_resync_kick() - run the worker now, to look for work
+ * @sync:	the worker, or NULL
  *
  * Context: any.
  */

@@ -1,22 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Resync by digests: a run is looked at in pieces, and only those are copied whose digests differ.
- * A remote node's target digests for it; what is local, or has a target that can't, is read and
- * digested here.
+ * Resync with digests: splits a run into pieces, and copies only the pieces whose digests differ.
+ * The target computes the digests of a remote node. If the node is local, or its target can't do
+ * that, the worker reads the data and computes them.
  *
- * All of that with the region locked, as when everything is copied: nobody writes to a piece
- * between its digest and its copy. A piece that is the same is as durable as one that was copied:
- * it may be in the node's cache, which is flushed before anybody goes by it. And it counts only for
- * the resync that it was found in (end_region()): a node that lost its cache since begins another.
+ * The region is locked, so no write changes a piece between its digest and its copy. An equal piece
+ * may be only in the node's cache, just like a copied one. The same rules cover both: the node is
+ * flushed before it counts as in sync, and a lost cache starts a new resync.
  *
- * A digest is a reason not to copy, never one to put a node out: without it the piece is copied,
- * and what is wrong with the node shows in that.
+ * A failed digest never fails a node. The piece is copied instead, which shows any real fault.
  */
 #include "lib/compat.h"
 #include "resync/resync.h"
 
 #define PIECES	DSTB_META_IO_DIGESTS
-/* sectors: so much is copied for one that differs */
+/* Sectors that one digest covers. */
 #define PIECE	(DSTB_META_IO_SECTORS / PIECES)
 
 static u32 piece_len(u32 nr_sectors, u32 piece)
@@ -26,7 +24,7 @@ static u32 piece_len(u32 nr_sectors, u32 piece)
 
 /* ---- digests of a copy ---- */
 
-/* For a node that is being moved meanwhile either answer will do: it is not ready. */
+/* The address may be changing. The node is not ready then, so either result is safe. */
 static bool is_local(const struct dstb_node *node)
 {
 	return node->config.path[0];
@@ -42,7 +40,7 @@ static u32 node_gen(struct dstb_sync *sync, u32 node)
 	return gen;
 }
 
-/* Has them made by the node's target. */
+/* Asks the node's target for the digests of a run, all in parallel. */
 static int request_digests(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
 			   u8 (*digests)[DST_WIRE_DIGEST_BYTES])
 {
@@ -79,16 +77,12 @@ static void compute_digests(const void *buf, u32 nr_sectors, u8 (*digests)[DST_W
 	}
 }
 
-/*
- * Has the node of the copy that is believed been there all the time? If it was lost meanwhile it
- * may be back without what its cache had, and what came since is not to be believed.
- */
+/* Returns false if the source was lost since digest_source(). Its cache may be gone then. */
 static bool source_unchanged(struct dstb_sync *sync, const struct dstb_leg_addr *leg)
 {
 	return node_gen(sync, leg->node) == sync->digest->gen;
 }
 
-/* The digests of a run on the copy that is believed. */
 static int digest_source(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
 			 u32 nr)
 {
@@ -98,7 +92,7 @@ static int digest_source(struct dstb_sync *sync, const struct dstb_leg_addr *leg
 
 	digest->have = 0;
 	digest->gen = node_gen(sync, leg->node);
-	/* With this gen: source_of() has looked before. */
+	/* Repeat the checks of source_of(), which ran before gen was read. */
 	if (!READ_ONCE(node->ready) || !dstb_node_has(node, nr))
 		return -EAGAIN;
 	if (request_digests(sync, leg, nr_sectors, digest->from)) {
@@ -125,9 +119,9 @@ static int digest_other(struct dstb_sync *sync, const struct dstb_leg_addr *leg,
 	return err;
 }
 
-/* ---- what differs ---- */
+/* ---- pieces that differ ---- */
 
-/* A bit for each piece whose digests differ. */
+/* Returns a mask of the pieces whose digests differ. */
 static u32 compare(const struct dstb_sync_digest *digest, u32 nr_sectors)
 {
 	u32 nr = DIV_ROUND_UP(nr_sectors, PIECE), differ = 0, i;
@@ -148,7 +142,7 @@ static u32 count_sectors(u32 pieces, u32 nr_sectors)
 	return nr;
 }
 
-/* Takes the first pieces that follow each other from *@pieces; returns where they begin. */
+/* Removes the first adjacent pieces from the mask. Returns their offset and @len in sectors. */
 static u32 take_extent(u32 *pieces, u32 nr_sectors, u32 *len)
 {
 	u32 first = __ffs(*pieces), nr = ffz(*pieces >> first), last = first + nr - 1;
@@ -159,8 +153,8 @@ static u32 take_extent(u32 *pieces, u32 nr_sectors, u32 *len)
 }
 
 /*
- * Reads what is not there yet of some pieces of the copy that is believed. Others were waited for
- * since its digests were made.
+ * Reads those @pieces of the source that are not in sync->from yet. The source may have been lost
+ * while the worker waited for other nodes, so it is checked again.
  */
 static int read_pieces(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
 		       u32 pieces)
@@ -221,18 +215,10 @@ static int sync_leg(struct dstb_sync *sync, const struct dstb_leg_addr *from,
 	return 0;
 }
 
-/**
- * dstb_sync_digest_run() - make a run the same on its copies, by copying what differs
- * @sync:	the volume's, with digests; its buffers are used
- * @place:	where the run is, DSTB_META_IO_SECTORS at most
- * @from:	the leg that is believed
- * @nr:		the region that it is in
- * @all:	on every copy; else on those that lack the region
- *
- * Nodes that could not be written are marked in sync->write_failed.
- * Context: process, may sleep; the region is locked, from the worker of resync.
- * Return: 0; -EAGAIN when it is to be tried again later; -EIO when a copy can't be read, and is to
- * be repaired: dstb_repair_read().
+/*
+ * Copies the differing pieces of a run in region @nr from leg @from to the nodes that lack the
+ * region, or to @all copies. Records failed writes in sync->write_failed. Returns -EAGAIN to try
+ * again later, or -EIO if a copy is unreadable and needs dstb_repair_read().
  */
 int dstb_sync_digest_run(struct dstb_sync *sync, const struct dstb_placement *place, u32 from,
 			 u32 nr, bool all)

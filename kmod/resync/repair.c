@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Repair: what can't be read from one copy is taken from another, and written where it can't be
- * read. That is how resync and scrub read, and it is done after a request's read has failed on one
- * copy, and gone on to the next.
+ * Repairs unreadable sectors with the data of another copy. Resync and scrub repair as they read. A
+ * read request that fails on one copy queues a repair, and continues with the next copy.
  *
- * Only what can't be read is replaced, a page at a time; where copies may differ, all of a request
- * that was read from another copy.
+ * Usually only the unreadable pages are replaced. repair_run() explains the exception.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -15,28 +13,18 @@
 #include "resync/resync.h"
 
 #define PART	((u32)PAGE_SECTORS)
-#define MAX_LOCKED	(5 * HZ)	/* then those who wait for the region have their turn */
+#define MAX_LOCKED	(5 * HZ)	/* after this time, a repair yields to waiting writes */
 
-/**
- * struct damage - a run that can't be read from one of its copies
- * @sync:	the worker
- * @place:	where the run is
- * @leg:	which copy
- * @sector:	its first sector, in the volume
- * @nr:		the region that it is in
- * @repair:	what can't be read is to be written there
- * @whole:	as if none of it could be read; sync->to is not in use
- * @repaired:	sectors that were
- */
+/* A run that can't be read from one of its copies. */
 struct damage {
 	struct dstb_sync *sync;
 	const struct dstb_placement *place;
-	u32 leg;
-	u64 sector;
-	u32 nr;
-	bool repair;
-	bool whole;
-	u32 repaired;
+	u32 leg;	/* the damaged copy */
+	u64 sector;	/* start of the run in the volume */
+	u32 nr;		/* its region */
+	bool repair;	/* overwrite the unreadable pages */
+	bool whole;	/* overwrite the whole run; this uses sync->to */
+	u32 repaired;	/* sectors repaired so far */
 };
 
 static struct dstb_node *node_of(const struct damage *d, u32 leg)
@@ -54,7 +42,7 @@ static bool may_differ(const struct dstb_sync *sync, u64 sector)
 	return test_bit(dstb_write_intent_region(sync->wi, sector), sync->wi->unclean);
 }
 
-/* Returns 0; -EIO when no other copy can be read there; -EAGAIN when one that has it is lost. */
+/* Reads another copy. Returns -EIO if all are unreadable, or -EAGAIN if one is disconnected. */
 static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 {
 	int err, result = -EIO;
@@ -68,7 +56,7 @@ static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 			return dstb_sync_is_valid(d->sync) ? 0 : -EAGAIN;
 		if (err == -EAGAIN)
 			result = err;
-		/* It is back in a moment, and has been read from (R3). */
+		/* Don't skip this copy: it may have served reads, and may return soon (R3). */
 		if (result == -EAGAIN && may_differ(d->sync, d->sector))
 			break;
 	}
@@ -78,7 +66,7 @@ static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 	return result;
 }
 
-/* Returns 0; or -EAGAIN, and the node has failed if it is there, and can't. */
+/* Overwrites the damaged copy and verifies it. If its disk can't do that, the node fails. */
 static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 {
 	const struct dstb_leg_addr *leg = &d->place->legs[d->leg];
@@ -102,9 +90,9 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 }
 
 /*
- * Reads it, part by part. A disk may take its time for each that it can't read: so what is left
- * when others have waited for long is for the next time, and what is not repaired is tried once
- * only. Returns 0, -EIO or -EAGAIN, as read_other().
+ * Reads a run page by page, and takes unreadable pages from another copy. Each failed read may take
+ * long. So a repair stops after MAX_LOCKED, and without a repair the damaged copy is not read after
+ * its first error. Returns the errors of read_other().
  */
 static int read_parts(struct damage *d, void *buf)
 {
@@ -152,7 +140,7 @@ static int read_damaged(struct damage *d, void *buf)
 	return err;
 }
 
-/* Where copies may differ nobody is asked: they must not be read in turns (R3). */
+/* Asks the policy, except in an unclean region: reads must not alternate between copies (R3). */
 static bool should_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector,
 			  u32 nr_sectors)
 {
@@ -169,19 +157,10 @@ static bool should_repair(struct dstb_sync *sync, struct dstb_node *node, u64 se
 	return verdict < 0;
 }
 
-/**
- * dstb_repair_read() - read a run from a copy; what can't be read there comes from another
- * @sync:	the worker; dstb_sync_begin() was called, the region is locked
- * @place:	where the run is, DSTB_META_IO_SECTORS at most
- * @leg:	which copy
- * @sector:	its first sector, in the volume
- * @nr:		the region that it is in
- * @buf:	where to, as for dstb_meta_io_one()
- *
- * It is repaired there, unless the policy wants it otherwise. A node that can't be repaired has
- * failed, if there is another one.
- * Context: process, may sleep.
- * Return: 0; -EIO when no copy that is there can be read; -EAGAIN when it is to be tried again.
+/*
+ * Reads a run from copy @leg. The run begins at @sector of the volume, in the locked region @nr.
+ * Unreadable pages come from another copy, and are repaired unless the policy objects. Call
+ * dstb_sync_begin() first. Returns -EIO if no copy is readable, or -EAGAIN to try again later.
  */
 int dstb_repair_read(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
 		     u64 sector, u32 nr, void *buf)
@@ -199,11 +178,12 @@ int dstb_repair_read(struct dstb_sync *sync, const struct dstb_placement *place,
 	return READ_ONCE(node->ready) ? read_damaged(&damage, buf) : -EAGAIN;
 }
 
-/* ---- reads of requests ---- */
+/* ---- failed read requests ---- */
 
 /*
- * Where copies may differ, all of the request has been read from another one, and must be what is
- * read from here, too (R3); unless this one may alone have what was acknowledged.
+ * Another copy has served the whole request. In an unclean region, later reads of this copy must
+ * return the same data (R3), so the whole run is replaced. That is not allowed while this copy may
+ * be the only one with an acknowledged write.
  */
 static int repair_run(struct dstb_sync *sync, const struct dstb_placement *place,
 		      const struct dstb_node *node, u64 sector, u32 nr)
@@ -217,7 +197,7 @@ static int repair_run(struct dstb_sync *sync, const struct dstb_placement *place
 	while (node_of(&damage, damage.leg) != node)
 		if (++damage.leg == place->nr_legs)
 			return 0;
-	/* Once more when nodes have come or gone meanwhile. */
+	/* Repeat if a node was lost or has returned meanwhile. */
 	do {
 		dstb_sync_begin(sync);
 		err = read_damaged(&damage, sync->from);
@@ -228,7 +208,7 @@ static int repair_run(struct dstb_sync *sync, const struct dstb_placement *place
 static void repair_one(struct dstb_sync *sync, const struct dstb_repair *repair)
 {
 	u32 nr = dstb_write_intent_region(sync->wi, repair->sector);
-	/* Whole blocks of the medium: to write a part of one it would have to be read. */
+	/* Use whole pages: to write a part of a physical block, the disk would have to read it. */
 	u64 sector = round_down(repair->sector, PART);
 	u64 end = min_t(u64, round_up(repair->sector + repair->nr_sectors, PART),
 			sync->set->map.layout.capacity);
@@ -240,23 +220,17 @@ static void repair_one(struct dstb_sync *sync, const struct dstb_repair *repair)
 	if (!should_repair(sync, repair->node, repair->sector, repair->nr_sectors))
 		return;
 	if (!dstb_write_intent_lock(sync->wi, nr, &sync->stop)) {
-		/* Later: dstb_resync_go_on(). */
+		/* The worker is stopping. Keep the repair for dstb_resync_go_on(). */
 		dstb_resync_repair(sync, repair->node, repair->sector, repair->nr_sectors);
 		return;
 	}
-	/* What nobody has just now: whoever reads there next asks again. */
+	/* An error drops the repair. The next read that fails there queues a new one. */
 	for (; sector < end && !err; sector += place.nr_sectors)
 		err = dstb_place(&sync->set->map, sector, min_t(u64, end - sector, longest),
 				 &place) ?: repair_run(sync, &place, repair->node, sector, nr);
 	dstb_write_intent_unlock(sync->wi, nr);
 }
 
-/**
- * dstb_repair_all() - repair what dstb_resync_repair() was asked for
- * @sync:	the worker
- *
- * Context: process, may sleep.
- */
 void dstb_repair_all(struct dstb_sync *sync)
 {
 	struct dstb_repair repair;
@@ -267,14 +241,14 @@ void dstb_repair_all(struct dstb_sync *sync)
 }
 
 /**
- * dstb_resync_repair() - a read failed on a node: have it repaired from another copy
- * @sync:	the resync of the volume
+ * dstb_resync_repair() - queue the repair of sectors that a node could not read
+ * @sync:	the worker, or NULL
  * @node:	the node
  * @sector:	first sector, in the volume
- * @nr_sectors:	how many, in one region
+ * @nr_sectors:	the length; all sectors lie in one region
  *
  * Context: any.
- * Return: false when that can't be done: then the node has failed.
+ * Return: false if there is no worker or its queue is full. The caller must handle the error then.
  */
 bool dstb_resync_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector, u32 nr_sectors)
 {
@@ -287,9 +261,9 @@ bool dstb_resync_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sect
 }
 
 /**
- * dstb_resync_forget() - nothing is repaired any more on a node that has gone
- * @sync:	the resync of the volume, its resync is stopped
- * @gone:	the node; there are no requests
+ * dstb_resync_forget() - drop the queued repairs of a removed node
+ * @sync:	the paused worker, or NULL
+ * @gone:	the node; no request is running
  *
  * Context: process.
  */

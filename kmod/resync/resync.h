@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Resync: makes copies the same again, region by region; scrub: looks whether they are.
+ * The resync makes the copies of a volume equal, region by region. A scrub compares them.
+ *
+ * A run is a part of a region that is contiguous on each copy, of at most DSTB_META_IO_SECTORS. The
+ * source is the copy whose data the other copies get. A volume without a bitmap has no worker.
  */
 #ifndef _DSTB_RESYNC_H
 #define _DSTB_RESYNC_H
@@ -12,10 +15,10 @@
 #include "regions/regions.h"
 
 /**
- * struct dstb_scrub_status - how a scrub is getting on
- * @done:	sectors it is through with
- * @skipped:	of these, sectors of which not every copy was compared
- * @total:	sectors that it looks at; 0: none has run
+ * struct dstb_scrub_status - the progress of a scrub
+ * @done:	sectors processed
+ * @skipped:	sectors of @done that were not compared on all copies
+ * @total:	sectors to process; 0 if no scrub has run
  * @errors:	sectors that differed
  * @repaired:	reads that were repaired from another copy
  */
@@ -40,20 +43,15 @@ static_assert(sizeof(struct dstb_sync_digest) <= PAGE_SIZE);
 
 #define DSTB_MAX_REPAIRS	32
 
-/**
- * struct dstb_repair - a read that failed on one node
- * @node:	which
- * @sector:	in the volume
- * @nr_sectors:	how many
- */
+/* A read that failed on one node. */
 struct dstb_repair {
 	struct dstb_node *node;
-	u64 sector;
+	u64 sector;	/* in the volume */
 	u32 nr_sectors;
 };
 
 /**
- * struct dstb_sync_ops - what the worker tells its owner
+ * struct dstb_sync_ops - callbacks of the worker
  * @synced:	a syncing node has all regions, and was flushed
  * @equal:	the copies are equal again, so the first one may be given up
  */
@@ -62,61 +60,33 @@ struct dstb_sync_ops {
 	void (*equal)(struct dstb_node_set *set);
 };
 
-/**
- * struct dstb_sync - the worker of a volume
- * @set:	its nodes
- * @wi:		its bitmap
- * @ops:	gets the news
- * @wq:		for @work
- * @work:	does it all
- * @stop:	no more
- * @from:	a region's data, of the copy that is believed
- * @to:		that of another, to compare. Both exist only while @work runs
- * @part:	a page, of what was repaired
- * @cursor:	the next region to look at
- * @unreadable:	one before it can't be read from any copy
- * @seen_from:	jiffies from when on regions that were read come first
- * @seen_after:	where to look for the next one: after the last that could not be copied
- * @asked:	what requests() said when the policy was asked last
- * @gens:	of the nodes, when the region at hand was begun
- * @doubts:	of the write-intent bitmap, likewise
- * @write_failed:	a bit for each node that did not get all of it
- * @same:	of each node: sectors of it that needed no copy
- * @digest:	for comparing digests; NULL: the volume does not
- * @lock:	protects the rest
- * @repairs:	reads to repair, oldest first
- * @scrub:	a scrub is to go on
- * @repair:	it makes different copies the same
- * @scrub_next:	its next region
- * @scrub_missed: not every copy of the present one was there
- * @status:	how it is getting on
- */
+/* The worker of a volume. Only resync/ uses the members. */
 struct dstb_sync {
 	struct dstb_node_set *set;
 	struct dstb_write_intent *wi;
 	const struct dstb_sync_ops *ops;
 	struct workqueue_struct *wq;
 	struct delayed_work work;
-	bool stop;
-	void *from;
-	void *to;
-	void *part;
-	u32 cursor;
-	bool unreadable;
-	unsigned long seen_from;
-	u32 seen_after;
-	u64 asked;
-	u32 gens[DSTB_MAX_NODES];
-	u32 doubts;
-	DECLARE_BITMAP(write_failed, DSTB_MAX_NODES);
-	u64 same[DSTB_MAX_NODES];
-	struct dstb_sync_digest *digest;
-	spinlock_t lock; /* protects repairs, scrub */
+	bool stop;			/* asks @work to return */
+	void *from;			/* a run of the source; only while @work runs */
+	void *to;			/* a run of another copy; only while @work runs */
+	void *part;			/* a page to verify a repair */
+	u32 cursor;			/* the search for the next region starts here */
+	bool unreadable;		/* a region before @cursor has no readable copy */
+	unsigned long seen_from;	/* jiffies from which wi->seen has priority again */
+	u32 seen_after;			/* the search in wi->seen starts here */
+	u64 asked;			/* count_requests() when the policy was last asked */
+	u32 gens[DSTB_MAX_NODES];	/* each node's sync.gen at the start of this region */
+	u32 doubts;			/* wi->doubts at the start of this region */
+	DECLARE_BITMAP(write_failed, DSTB_MAX_NODES); /* nodes that missed part of this region */
+	u64 same[DSTB_MAX_NODES];	/* each node's sectors in it that needed no copy */
+	struct dstb_sync_digest *digest; /* NULL without the checksum option */
+	spinlock_t lock; /* protects the members below; irq-safe */
 	DECLARE_KFIFO(repairs, struct dstb_repair, DSTB_MAX_REPAIRS);
-	bool scrub;
-	bool repair;
-	u32 scrub_next;
-	bool scrub_missed;
+	bool scrub;			/* a scrub is running */
+	bool repair;			/* the scrub overwrites differences */
+	u32 scrub_next;			/* its next region */
+	bool scrub_missed;		/* this region was not fully compared; @work only */
 	struct dstb_scrub_status status;
 };
 

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Resync, scrub. One worker a volume, one region at a time: writers of the region wait, its
- * runs are read from a copy that has them, and written to those that lack them.
+ * The worker for resync and scrub. It locks one region at a time, reads its runs from the source,
+ * and writes them to the copies that need them.
  *
- * A region counts as copied only while no node is another one than when that began (sync_gen): one
- * that was lost and came back meanwhile may have lost what is in its cache.
+ * A node that reconnects meanwhile may have lost its cache. The region is then copied again.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -20,11 +19,11 @@
 #include "resync/resync.h"
 
 #define BUF_BYTES	(DSTB_META_IO_SECTORS << SECTOR_SHIFT)
-#define PAUSE_MAX_MS	200	/* a region at least so often, however busy the volume is */
-#define SLEEP_MS	50U	/* then whether to go on is looked at */
-#define STOP_MS		20	/* until it is looked whether the worker has stopped */
-#define RETRY		HZ	/* when nobody could serve a region */
-#define SCRUB_TURN	(10 * HZ)	/* of a scrub, while something can't be read */
+#define PAUSE_MAX_MS	200	/* longest default pause between two regions */
+#define SLEEP_MS	50U	/* a pause checks sync->stop this often */
+#define STOP_MS		20	/* dstb_resync_pause() polls the worker this often */
+#define RETRY		HZ	/* delay after a region could not be copied */
+#define SCRUB_TURN	(10 * HZ)	/* scrub time between retries of unreadable regions */
 
 enum sync_mode {
 	SYNC_COPY,		/* write the copies that lack the region; all modes do this */
@@ -36,8 +35,8 @@ enum sync_mode {
 /* ---- one run ---- */
 
 /*
- * The copy that is believed: the first that has the region and is there. @first: where copies may
- * differ, only the first that has it; it may be back in a moment, and has been read from (R3).
+ * Returns the first leg whose node has region @nr and is ready, or -1. With @first, a node that is
+ * not ready is not skipped: it may have served reads of differing data, and may return soon (R3).
  */
 static int source_of(const struct dstb_node_set *set, const struct dstb_placement *place, u32 nr,
 		     bool first)
@@ -85,7 +84,7 @@ static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, 
 
 	if (from < 0)
 		return -EAGAIN;
-	/* A scrub says which sectors differ: it looks at the data. */
+	/* A scrub reports the exact sectors that differ, so it needs the data. */
 	if (sync->digest && !scrub) {
 		err = dstb_sync_digest_run(sync, place, from, nr, all);
 		if (err != -EIO)
@@ -131,7 +130,7 @@ static int sync_runs(struct dstb_sync *sync, u32 nr, enum sync_mode mode)
 {
 	u64 sector = (u64)nr << sync->wi->shift;
 	u64 end = min(sector + (1ULL << sync->wi->shift), sync->set->map.layout.capacity);
-	/* No longer than what every node takes: a target may have granted less than a MiB. */
+	/* A target may have granted less than a MiB. */
 	u32 longest = min_not_zero(sync->set->max_sectors, DSTB_META_IO_SECTORS);
 	struct dstb_placement place;
 	int err;
@@ -144,7 +143,7 @@ static int sync_runs(struct dstb_sync *sync, u32 nr, enum sync_mode mode)
 		if (err)
 			return -EAGAIN;
 		err = sync_run(sync, &place, sector, nr, mode);
-		/* Nobody can read it: a scrub goes on, what is to be copied is tried again. */
+		/* No copy is readable. A scrub skips the run, and a resync retries it later. */
 		if (err == -EIO && mode >= SYNC_SCRUB)
 			sync->scrub_missed = true;
 		else if (err)
@@ -156,8 +155,8 @@ static int sync_runs(struct dstb_sync *sync, u32 nr, enum sync_mode mode)
 /* ---- one region ---- */
 
 /*
- * The region is the same everywhere, but where it could not be written; or it is copied again. It
- * is no longer @unclean if it was when that began.
+ * Records which nodes have got the region, unless a cache may have been lost meanwhile. @unclean
+ * says that the region was unclean at the start, so all copies were made equal.
  */
 static void end_region(struct dstb_sync *sync, u32 nr, bool unclean)
 {
@@ -169,7 +168,7 @@ static void end_region(struct dstb_sync *sync, u32 nr, bool unclean)
 	for (i = 0; same && i < sync->set->nr_data; i++) {
 		struct dstb_node *node = sync->set->nodes[i];
 
-		/* What one lacks that is just coming in is being found out. */
+		/* A node that is not ready may be joining, which rewrites sync.lacks. */
 		if (node->data_state != DSTB_DATA_SYNCING || !node->ready ||
 		    test_bit(i, sync->write_failed) || !test_bit(nr, node->sync.lacks))
 			continue;
@@ -200,7 +199,7 @@ static int sync_region(struct dstb_sync *sync, u32 nr)
 	dstb_sync_begin(sync);
 	if (!dstb_write_intent_lock(sync->wi, nr, &sync->stop))
 		return -ESHUTDOWN;
-	/* With the lock: the last write in it may have failed, and put its node out. */
+	/* Test with the region locked: its last write may have failed, and failed a node. */
 	unclean = test_bit(nr, sync->wi->unclean);
 	if (unclean && !may_equalize(sync->set)) {
 		dstb_nodes_kick_commit(sync->set);
@@ -247,7 +246,7 @@ static u32 next_lacked(const struct dstb_sync *sync, u32 from)
 	return next;
 }
 
-/* What it was given is durable before the superblocks say that it has it. */
+/* The copied data must be durable before a commit calls the node in sync. */
 static bool flush_node(struct dstb_node *node)
 {
 	struct dstb_meta_io mio = { .node = node, .op = REQ_OP_FLUSH };
@@ -260,16 +259,16 @@ static bool flush_node(struct dstb_node *node)
 	return !mio.status;
 }
 
-/* Nodes that have got everything are in sync. */
+/* Tells the owner when the copies are equal, and which syncing nodes have all regions. */
 static void finish_nodes(struct dstb_sync *sync)
 {
 	struct dstb_node_set *set = sync->set;
 	bool same = false;
 	u32 i;
 
-	/* Copies are the same again: the first need not be waited for any more. */
+	/* Once the copies are equal, the volume no longer depends on the first one. */
 	if (READ_ONCE(set->core->one_source)) {
-		/* Somebody may be making them differ: keep_first(). */
+		/* A failed write may be marking a region unclean: pairs with keep_first() */
 		spin_lock_irq(&set->lock);
 		same = bitmap_empty(sync->wi->unclean, sync->wi->nr_regions);
 		if (same)
@@ -298,7 +297,6 @@ static u64 count_requests(const struct dstb_node_set *set)
 	return nr;
 }
 
-/* Not past the end of resync: whoever stops it waits. */
 static void sleep_unless_stopped(const struct dstb_sync *sync, u32 ms)
 {
 	unsigned long end = jiffies + msecs_to_jiffies(ms);
@@ -307,7 +305,7 @@ static void sleep_unless_stopped(const struct dstb_sync *sync, u32 ms)
 		msleep(min(jiffies_to_msecs(end - jiffies), SLEEP_MS));
 }
 
-/* While others use the volume, three quarters of the time are theirs. */
+/* Pauses as the policy asks. By default, a busy volume gets three quarters of the time. */
 static void throttle(struct dstb_sync *sync, u64 before, u64 began_ns, u32 pause_ms)
 {
 	u64 took_ms = div_u64(ktime_get_ns() - began_ns, NSEC_PER_MSEC);
@@ -318,7 +316,7 @@ static void throttle(struct dstb_sync *sync, u64 before, u64 began_ns, u32 pause
 		msleep(clamp_t(u64, 3 * took_ms, 1, PAUSE_MAX_MS));
 }
 
-/* Lets the policy choose a region other than @next. @busy: legs that ended since it was asked. */
+/* Returns the region to copy. The policy may override the defaults @next and *@pause_ms. */
 static u32 ask_policy(struct dstb_sync *sync, u32 next, u32 *pause_ms)
 {
 	u64 now = count_requests(sync->set);
@@ -339,7 +337,7 @@ static u32 ask_policy(struct dstb_sync *sync, u32 next, u32 *pause_ms)
 	if (!dstb_ask_resync_next(&sync->set->map, &ctx.next))
 		return next;
 	if (next_lacked(sync, ctx.next.region) != ctx.next.region) {
-		/* What has come and gone meanwhile makes no difference to the default's region. */
+		/* The default may have become obsolete, which is not the policy's fault. */
 		if (ctx.next.region != next)
 			dstb_recovery_fault(&sync->set->map, "resync_next", ctx.next.region,
 					    "a region that needs no resync");
@@ -350,9 +348,8 @@ static u32 ask_policy(struct dstb_sync *sync, u32 next, u32 *pause_ms)
 }
 
 /*
- * Where copies may differ, what was read comes first: until then one copy alone has what was seen
- * (R3). Returns nr_regions when there is none, or when the last one could not be copied: then it is
- * the others' turn for a while.
+ * Returns an unclean region that was read, or nr_regions. These regions come first, because only
+ * one copy may have the data that the reader saw (R3).
  */
 static u32 next_seen(const struct dstb_sync *sync)
 {
@@ -369,7 +366,7 @@ static u32 next_seen(const struct dstb_sync *sync)
 	return total;
 }
 
-/* It was such a region, and its turn. */
+/* If a region from next_seen() has failed, the other regions come first for a while. */
 static void end_seen(struct dstb_sync *sync, u32 nr, bool failed, u64 began_ns)
 {
 	u64 took_ms = div_u64(ktime_get_ns() - began_ns, NSEC_PER_MSEC);
@@ -382,10 +379,7 @@ static void end_seen(struct dstb_sync *sync, u32 nr, bool failed, u64 began_ns)
 	sync->seen_after = nr + 1;
 }
 
-/*
- * Returns 0 when nobody lacks anything, or why it must wait: -EIO when all that is left can't be
- * read from any copy.
- */
+/* Returns 0 when done or stopped, -EIO if only unreadable regions are left, or -EAGAIN. */
 static int resync(struct dstb_sync *sync)
 {
 	u32 next, nr, pause_ms, skipped = 0, total = sync->wi->nr_regions, seen;
@@ -397,7 +391,7 @@ static int resync(struct dstb_sync *sync)
 		next = seen < total ? seen : next_lacked(sync, sync->cursor);
 		if (next >= total && sync->cursor) {
 			sync->cursor = 0;
-			/* Who has all need not wait for regions that are to be compared again. */
+			/* A complete node need not wait for regions that are compared again. */
 			finish_nodes(sync);
 			if (!err && sync->unreadable)
 				err = -EIO;
@@ -422,15 +416,15 @@ static int resync(struct dstb_sync *sync)
 			sync->unreadable = true;
 		else if (failed)
 			err = -EAGAIN;
-		/* Nobody can serve any, it seems. */
+		/* Probably no source is available for any region. */
 		if (failed && ++skipped == 16) {
 			finish_nodes(sync);
 			return -EAGAIN;
 		}
-		/* At most once a second: so much is copied again when it is interrupted. */
+		/* Clear bits once a second, so that an interrupted resync repeats little. */
 		dstb_write_intent_sweep(sync->wi);
 		throttle(sync, before, began, pause_ms);
-		/* Whoever asked for that has queued the work once more. */
+		/* Repairs come first. dstb_resync_repair() has queued the work again. */
 		if (!kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock))
 			return -EAGAIN;
 	}
@@ -439,7 +433,7 @@ static int resync(struct dstb_sync *sync)
 	return err;
 }
 
-/* The region has been looked at, unless somebody has ended the scrub, or begun another. */
+/* Counts region @nr as done, unless the scrub was cancelled or restarted meanwhile. */
 static void advance_scrub(struct dstb_sync *sync, u32 nr)
 {
 	struct dstb_scrub_status *status = &sync->status;
@@ -470,7 +464,7 @@ static void finish_scrub(struct dstb_sync *sync)
 		dstb_event_volume(&sync->set->client, "scrub", result, "");
 }
 
-/* @stuck: what somebody lacks can't be read. That is tried again now and then. */
+/* With @stuck, the resync has only unreadable regions left. It retries them after SCRUB_TURN. */
 static int scrub(struct dstb_sync *sync, bool stuck)
 {
 	unsigned long end = jiffies + SCRUB_TURN;
@@ -489,7 +483,7 @@ static int scrub(struct dstb_sync *sync, bool stuck)
 			return -EAGAIN;
 		advance_scrub(sync, nr);
 		throttle(sync, before, began, DSTB_RESYNC_PAUSE);
-		/* A scrub takes hours; what is known to be missing does not wait for it. */
+		/* A scrub takes hours, so it yields to repairs and to the resync. */
 		if (!kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock))
 			return -EAGAIN;
 		if ((!stuck || time_after(jiffies, end)) &&
@@ -499,7 +493,7 @@ static int scrub(struct dstb_sync *sync, bool stuck)
 	return 0;
 }
 
-/* ---- life ---- */
+/* ---- control ---- */
 
 static void sync_work_fn(struct work_struct *work)
 {
@@ -507,11 +501,11 @@ static void sync_work_fn(struct work_struct *work)
 	unsigned int noio;
 	int err = -ENOMEM;
 
-	/* How long a request may be is not known before. dstb_member_start() kicks it. */
+	/* set->max_sectors is not known yet. dstb_member_start() kicks the worker later. */
 	if (!READ_ONCE(sync->set->started))
 		return;
 	noio = memalloc_noio_save();
-	/* Before a region is locked: no request waits for this memory. */
+	/* Allocate before a region is locked, so that no request waits for this memory. */
 	sync->from = __vmalloc(2 * BUF_BYTES, GFP_KERNEL | __GFP_NOWARN);
 	if (sync->from) {
 		sync->to = sync->from + BUF_BYTES;
@@ -528,13 +522,14 @@ static void sync_work_fn(struct work_struct *work)
 }
 
 /**
- * dstb_resync_scrub() - begin to compare copies, or end that
- * @sync:	the resync of the volume
- * @repair:	make those that differ the same
- * @end:	end it
+ * dstb_resync_scrub() - start or cancel a scrub
+ * @sync:	the worker, or NULL
+ * @repair:	overwrite copies that differ from the source
+ * @end:	cancel the running scrub
  *
  * Context: process.
- * Return: 0; -EOPNOTSUPP when there are no copies; -EALREADY when one runs; -ENOENT when none does.
+ * Return: 0, -EOPNOTSUPP without a worker, -EALREADY if a scrub is running, or -ENOENT if there is
+ * none to cancel.
  */
 int dstb_resync_scrub(struct dstb_sync *sync, bool repair, bool end)
 {
@@ -566,9 +561,9 @@ int dstb_resync_scrub(struct dstb_sync *sync, bool repair, bool end)
 }
 
 /**
- * dstb_resync_status() - how the scrub is getting on
- * @sync:	the resync of the volume
- * @status:	where to
+ * dstb_resync_status() - get the progress of the scrub
+ * @sync:	the worker, or NULL
+ * @status:	receives the progress; all zero without a worker
  *
  * Context: process.
  */
@@ -583,10 +578,10 @@ void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status
 }
 
 /**
- * dstb_resync_stop() - nothing is resynced any more
- * @sync:	the resync of the volume
+ * dstb_resync_stop() - stop the worker permanently
+ * @sync:	the worker, or NULL
  *
- * Context: process; sleeps until what is under way has ended.
+ * Context: process; sleeps until the worker's I/O has ended.
  */
 void dstb_resync_stop(struct dstb_sync *sync)
 {
@@ -605,12 +600,12 @@ static void restart_worker(struct dstb_sync *sync)
 }
 
 /**
- * dstb_resync_pause() - nothing is resynced until dstb_resync_go_on()
- * @sync:	the resync of the volume; what calls this holds its control_lock
- * @ms:		how long to wait for what is under way: a medium may take its time
+ * dstb_resync_pause() - stop the worker until dstb_resync_go_on()
+ * @sync:	the worker, or NULL
+ * @ms:		how long to wait for the worker's I/O, in milliseconds
  *
- * Context: process, may sleep.
- * Return: 0; or -ETIMEDOUT or -EINTR, and it goes on.
+ * Context: process, may sleep. The caller holds the volume's control_lock.
+ * Return: 0, -ETIMEDOUT or -EINTR. After an error, the worker continues.
  */
 int dstb_resync_pause(struct dstb_sync *sync, u32 ms)
 {
@@ -621,7 +616,7 @@ int dstb_resync_pause(struct dstb_sync *sync, u32 ms)
 		return 0;
 	WRITE_ONCE(sync->stop, true);
 	wake_up_all(&sync->wi->wait);
-	/* It does not begin any more: so once it is not running, that is the end. */
+	/* Disabled work can't start again, so it is enough to see it idle once. */
 	disable_delayed_work(&sync->work);
 	while (!err && work_busy(&sync->work.work) & WORK_BUSY_RUNNING) {
 		if (time_after(jiffies, end))
@@ -635,8 +630,8 @@ int dstb_resync_pause(struct dstb_sync *sync, u32 ms)
 }
 
 /**
- * dstb_resync_go_on() - the reverse of dstb_resync_pause()
- * @sync:	the resync of the volume
+ * dstb_resync_go_on() - resume the worker after dstb_resync_pause()
+ * @sync:	the worker, or NULL
  *
  * Context: process.
  */
@@ -644,19 +639,19 @@ void dstb_resync_go_on(struct dstb_sync *sync)
 {
 	if (!sync)
 		return;
-	/* Of the nodes that there are now. */
+	/* Nodes may have been added or removed, which changes the sum. */
 	sync->asked = count_requests(sync->set);
 	restart_worker(sync);
 }
 
 /**
- * dstb_resync_init() - prepare for resync
+ * dstb_resync_init() - create the worker of a volume
  * @syncp:	gets the worker
  * @wi:		the bitmap of the volume
- * @ops:	gets the news
+ * @ops:	callbacks to the owner
  *
  * Context: process, may sleep.
- * Return: 0 or -ENOMEM; dstb_resync_exit() either way.
+ * Return: 0 or -ENOMEM. Call dstb_resync_exit() in both cases.
  */
 int dstb_resync_init(struct dstb_sync **syncp, struct dstb_write_intent *wi,
 		     const struct dstb_sync_ops *ops)
@@ -685,8 +680,8 @@ int dstb_resync_init(struct dstb_sync **syncp, struct dstb_write_intent *wi,
 }
 
 /**
- * dstb_resync_exit() - the reverse of dstb_resync_init()
- * @sync:	the resync of the volume; dstb_resync_stop() was called
+ * dstb_resync_exit() - free the worker
+ * @sync:	the stopped worker, or NULL
  *
  * Context: process, may sleep.
  */
