@@ -351,7 +351,6 @@ static int create(struct dstb_mapping *map, const struct dstb_mapping_config *cf
 	attached = attach(map, use);
 	if (attached)
 		list_add_tail(&map->list, &mappings);
-	map->inited = attached;
 	mutex_unlock(&dstb_policy_lock);
 	if (attached)
 		return 0;
@@ -437,8 +436,7 @@ void dstb_mapping_exit(struct dstb_mapping *map, enum dstb_exit_reason reason)
 	mutex_unlock(&dstb_policy_lock);
 
 	if (policy) {
-		if (map->inited)
-			call_exit(map, policy->ops, reason);
+		call_exit(map, policy->ops, reason);
 		dstb_policy_srcu_unlock(policy, idx);
 	}
 	if (link)
@@ -522,9 +520,7 @@ void dstb_mapping_policy_detached(struct dstb_policy *policy)
 	if (nr)
 		synchronize_rcu();
 	while ((map = next_lost(policy, &link))) {
-		if (map->inited)
-			call_exit(map, policy->ops, DSTB_EXIT_DETACHED);
-		map->inited = false;
+		call_exit(map, policy->ops, DSTB_EXIT_DETACHED);
 		map->owner_ops->lost(map);
 		unpin(map);
 		if (link)
@@ -632,7 +628,6 @@ static void reattach(struct dstb_mapping *map, struct dstb_policy_use *use)
 		take_layout(map, scratch);
 		mutex_lock(&dstb_policy_lock);
 		attached = attach(map, use);
-		map->inited = attached;
 		mutex_unlock(&dstb_policy_lock);
 		if (!attached)
 			call_exit(map, ops, DSTB_EXIT_DETACHED);

@@ -103,7 +103,6 @@ struct dstb_mapping_config {
  * @generation:	one more with each time that it got a policy
  * @pins:	who works on the mapping outside the lock; dstb_mapping_exit() waits for them
  * @retry:	a policy of that name registered since the mapping lost its own
- * @inited:	init() returned 0, exit() is due
  * @volume:	for init() and exit()
  * @uuid:	for init() and exit()
  * @nr_params:	how many parameters
@@ -127,7 +126,6 @@ struct dstb_mapping {
 	u32 generation;
 	u32 pins;
 	bool retry;
-	bool inited;
 	char volume[DSTB_VOLUME_NAME_LEN];
 	uuid_t uuid;
 	u32 nr_params;
