@@ -239,9 +239,11 @@ static void call_exit(const struct dstb_mapping *map, const struct dstb_policy_o
 /* The policy is the mapping's from now on. False when it has begun to go meanwhile. */
 static bool attach(struct dstb_mapping *map, struct dstb_policy_use *use)
 {
-	lockdep_assert_held(&dstb_policy_lock);
+	guard(mutex)(&dstb_policy_lock);
 	if (use->policy->dead)
 		return false;
+	if (list_empty(&map->list))
+		list_add_tail(&map->list, &mappings);
 	map->policy = use->policy;
 	map->policy->nr_volumes++;
 	map->generation++;
@@ -337,7 +339,6 @@ static int create(struct dstb_mapping *map, const struct dstb_mapping_config *cf
 		  struct dstb_policy_use *use, char *why)
 {
 	const struct dstb_policy_ops *ops = use->policy->ops;
-	bool attached;
 	int err;
 
 	err = dstb_mapping_prepare(map, ops, why);
@@ -347,12 +348,7 @@ static int create(struct dstb_mapping *map, const struct dstb_mapping_config *cf
 		err = call_init(map, ops, why);
 	if (err)
 		return err;
-	mutex_lock(&dstb_policy_lock);
-	attached = attach(map, use);
-	if (attached)
-		list_add_tail(&map->list, &mappings);
-	mutex_unlock(&dstb_policy_lock);
-	if (attached)
+	if (attach(map, use))
 		return 0;
 	call_exit(map, ops, DSTB_EXIT_FAILED);
 	say(why, "policy '%s' was unloaded meanwhile", map->policy_name);
@@ -478,21 +474,19 @@ static u32 unpublish(struct dstb_policy *policy)
 /* The next mapping that still has the policy, which it loses here. */
 static struct dstb_mapping *next_lost(struct dstb_policy *policy, struct bpf_link **link)
 {
-	struct dstb_mapping *map, *found = NULL;
+	struct dstb_mapping *map;
 
-	mutex_lock(&dstb_policy_lock);
+	guard(mutex)(&dstb_policy_lock);
 	list_for_each_entry(map, &mappings, list) {
 		if (map->policy != policy)
 			continue;
-		found = map;
 		*link = map->link;
 		map->policy = NULL;
 		map->link = NULL;
 		policy->nr_volumes--;
-		break;
+		return map;
 	}
-	mutex_unlock(&dstb_policy_lock);
-	return found;
+	return NULL;
 }
 
 /**
@@ -614,37 +608,31 @@ static void reattach(struct dstb_mapping *map, struct dstb_policy_use *use)
 	const struct dstb_policy_ops *ops = use->policy->ops;
 	struct dstb_mapping *scratch = dstb_mapping_scratch(map);
 	char why[DSTB_REASON_LEN] = "out of memory";
-	bool attached = false;
-	int err = -ENOMEM;
+	int err;
 
-	if (scratch) {
-		err = dstb_mapping_prepare(scratch, ops, why);
-		if (!err)
-			err = compare(map, scratch, why);
-		if (!err)
-			err = call_init(map, ops, why);
-	}
-	if (!err) {
+	err = scratch ? dstb_mapping_prepare(scratch, ops, why) : -ENOMEM;
+	if (!err)
+		err = compare(map, scratch, why);
+	if (!err)
+		err = call_init(map, ops, why);
+	if (!err)
 		take_layout(map, scratch);
-		mutex_lock(&dstb_policy_lock);
-		attached = attach(map, use);
-		mutex_unlock(&dstb_policy_lock);
-		if (!attached)
-			call_exit(map, ops, DSTB_EXIT_DETACHED);
-	}
 	dstb_mapping_scratch_free(scratch);
-	if (attached)
-		map->owner_ops->back(map);
-	else if (err)
+
+	if (err)
 		map->owner_ops->refused(map, why);
+	else if (attach(map, use))
+		map->owner_ops->back(map);
+	else
+		call_exit(map, ops, DSTB_EXIT_DETACHED);
 }
 
 /* The next lost mapping whose policy's name has registered again; pinned. */
 static struct dstb_mapping *next_retry(struct dstb_policy_use *use)
 {
-	struct dstb_mapping *map, *found = NULL;
+	struct dstb_mapping *map;
 
-	mutex_lock(&dstb_policy_lock);
+	guard(mutex)(&dstb_policy_lock);
 	list_for_each_entry(map, &mappings, list) {
 		if (!map->retry)
 			continue;
@@ -652,11 +640,9 @@ static struct dstb_mapping *next_retry(struct dstb_policy_use *use)
 		if (!dstb_policy_use(map->policy_name, use))
 			continue;
 		pin(map);
-		found = map;
-		break;
+		return map;
 	}
-	mutex_unlock(&dstb_policy_lock);
-	return found;
+	return NULL;
 }
 
 static void reattach_fn(struct work_struct *work)
@@ -687,18 +673,14 @@ static DECLARE_WORK(reattach_work, reattach_fn);
 void dstb_mapping_policy_registered(const struct dstb_policy *policy)
 {
 	struct dstb_mapping *map;
-	bool any = false;
 
-	mutex_lock(&dstb_policy_lock);
+	guard(mutex)(&dstb_policy_lock);
 	list_for_each_entry(map, &mappings, list) {
 		if (map->policy || strcmp(map->policy_name, policy->ops->name))
 			continue;
 		map->retry = true;
-		any = true;
-	}
-	mutex_unlock(&dstb_policy_lock);
-	if (any)
 		queue_work(reattach_wq, &reattach_work);
+	}
 }
 
 /**

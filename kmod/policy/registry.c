@@ -38,15 +38,11 @@ struct dstb_policy *dstb_policy_find(const char *name)
  */
 int dstb_policy_publish(struct dstb_policy *policy)
 {
-	int err = 0;
-
-	mutex_lock(&dstb_policy_lock);
+	guard(mutex)(&dstb_policy_lock);
 	if (dstb_policy_find(policy->ops->name))
-		err = -EEXIST;
-	else
-		list_add_tail(&policy->list, &dstb_policies);
-	mutex_unlock(&dstb_policy_lock);
-	return err;
+		return -EEXIST;
+	list_add_tail(&policy->list, &dstb_policies);
+	return 0;
 }
 
 /**
