@@ -150,37 +150,32 @@ static int check_params(const struct dstb_mapping *map, char *why)
 static int lay_out(struct dstb_mapping *map, const struct dstb_policy_ops *ops, char *why)
 {
 	struct dstb_layout *layout = &map->layout;
-	struct dstb_layout_ctx *ctx;
-	int err = 0;
+	struct dstb_layout_ctx ctx = {
+		.args.version = layout->version,
+		.args.nr_nodes = layout->nr_nodes,
+		.args.block_size = layout->block_size,
+		.map = map,
+		.why = why,
+	};
+	int err;
+	u32 i;
 
-	ctx = kzalloc(sizeof(*ctx), GFP_KERNEL);
-	if (!ctx) {
-		say(why, "out of memory");
-		return -ENOMEM;
-	}
-	ctx->map = map;
-	ctx->args.version = layout->version;
-	ctx->args.nr_nodes = layout->nr_nodes;
-	ctx->args.block_size = layout->block_size;
-	dstb_default_layout(&ctx->args, map->nodes);
-	if (ops->layout)
-		err = ops->layout(&ctx->args);
-	if (ctx->why[0])
-		say(why, "%s", ctx->why);
-	else if (err)
+	why[0] = 0;
+	for (i = 0; i < map->nr_params; i++)
+		map->params[i].asked = false;
+	dstb_default_layout(&ctx.args, map->nodes);
+	err = ops->layout ? ops->layout(&ctx.args) : 0;
+	if (why[0])
+		return -EINVAL;
+	if (err) {
 		say(why, "layout() of policy '%s' returned %d", map->policy_name, err);
-	if (ctx->why[0] || err > 0 || err < -MAX_ERRNO)
-		err = -EINVAL;
-	if (!err)
-		err = check_params(map, why);
-	if (!err)
-		err = check_layout(map, &ctx->args, why);
-	layout->copies = ctx->args.copies;
-	layout->capacity = ctx->args.capacity;
-	layout->run = ctx->args.run;
-	memcpy(layout->priv, ctx->args.priv, sizeof(layout->priv));
-	kfree(ctx);
-	return err;
+		return err > 0 || err < -MAX_ERRNO ? -EINVAL : err;
+	}
+	layout->copies = ctx.args.copies;
+	layout->capacity = ctx.args.capacity;
+	layout->run = ctx.args.run;
+	memcpy(layout->priv, ctx.args.priv, sizeof(layout->priv));
+	return check_params(map, why) ?: check_layout(map, &ctx.args, why);
 }
 
 /**
@@ -290,7 +285,6 @@ static int check_config(const struct dstb_mapping_config *cfg, char *why)
 static int fill(struct dstb_mapping *map, const struct dstb_mapping_config *cfg,
 		const struct dstb_mapping_ops *owner_ops, char *why)
 {
-	u32 i;
 	int err;
 
 	memset(map, 0, sizeof(*map));
@@ -309,10 +303,7 @@ static int fill(struct dstb_mapping *map, const struct dstb_mapping_config *cfg,
 	strscpy(map->volume, cfg->volume, sizeof(map->volume));
 	map->uuid = cfg->uuid;
 	map->nr_params = cfg->nr_params;
-	for (i = 0; i < cfg->nr_params; i++) {
-		map->params[i] = cfg->params[i];
-		map->params[i].asked = false;
-	}
+	memcpy(map->params, cfg->params, cfg->nr_params * sizeof(*map->params));
 	map->layout.version = 1;
 	map->layout.nr_nodes = cfg->nr_nodes;
 	map->layout.block_size = cfg->block_size;
@@ -531,7 +522,6 @@ void dstb_mapping_policy_detached(struct dstb_policy *policy)
 struct dstb_mapping *dstb_mapping_scratch(const struct dstb_mapping *map)
 {
 	struct dstb_mapping *scratch;
-	u32 i;
 
 	scratch = kzalloc(sizeof(*scratch), GFP_KERNEL);
 	if (!scratch)
@@ -546,10 +536,7 @@ struct dstb_mapping *dstb_mapping_scratch(const struct dstb_mapping *map)
 	scratch->layout.block_size = map->layout.block_size;
 	strscpy(scratch->policy_name, map->policy_name, sizeof(scratch->policy_name));
 	scratch->nr_params = map->nr_params;
-	for (i = 0; i < map->nr_params; i++) {
-		scratch->params[i] = map->params[i];
-		scratch->params[i].asked = false;
-	}
+	memcpy(scratch->params, map->params, sizeof(scratch->params));
 	return scratch;
 }
 

@@ -59,7 +59,7 @@ struct dstb_policy_use {
 struct dstb_layout_ctx {
 	struct dstb_layout_args args;
 	struct dstb_mapping *map;
-	char why[DSTB_REASON_LEN];
+	char *why;
 };
 
 /**

@@ -183,7 +183,7 @@ __bpf_kfunc int dstb_layout_refuse(struct dstb_layout_args *args, const char *wh
 {
 	struct dstb_layout_ctx *ctx = container_of(args, struct dstb_layout_ctx, args);
 
-	strscpy(ctx->why, *why__str ? why__str : "refused", sizeof(ctx->why));
+	strscpy(ctx->why, *why__str ? why__str : "refused", DSTB_REASON_LEN);
 	return -EINVAL;
 }
 
