@@ -24,8 +24,7 @@ static LIST_HEAD(mappings);			/* under dstb_policy_lock */
 static DECLARE_WAIT_QUEUE_HEAD(unpinned);	/* some mapping's pins became 0 */
 static struct workqueue_struct *reattach_wq;
 
-static void say(char *why, const char *fmt, ...) __printf(2, 3);
-static void say(char *why, const char *fmt, ...)
+static __printf(2, 3) void explain(char *why, const char *fmt, ...)
 {
 	va_list args;
 
@@ -76,7 +75,8 @@ static u32 answer_hash(const struct dstb_placement *answer)
 }
 
 /* Asks about one sector, twice: alone, and as the first of many. */
-static int sample(struct dstb_mapping *map, const struct dstb_policy_ops *ops, u32 i, char *why)
+static int hash_sample(struct dstb_mapping *map, const struct dstb_policy_ops *ops, u32 i,
+		       char *why)
 {
 	u32 block = map->layout.block_size >> SECTOR_SHIFT;
 	u64 sector = dstb_mapping_sample(&map->layout, i);
@@ -95,7 +95,7 @@ static int sample(struct dstb_mapping *map, const struct dstb_policy_ops *ops, u
 	rcu_read_unlock();
 	if (!wrong)
 		return 0;
-	say(why, "place() is wrong at sector %llu: %s", sector, wrong);
+	explain(why, "place() is wrong at sector %llu: %s", sector, wrong);
 	return -EINVAL;
 }
 
@@ -109,24 +109,26 @@ static int check_layout(const struct dstb_mapping *map, const struct dstb_layout
 	for (i = 0; i < args->nr_nodes; i++)
 		sum += map->nodes[i].size;
 	if (!args->capacity)
-		say(why, "layout() returned a capacity of 0");
+		explain(why, "layout() returned a capacity of 0");
 	else if (args->capacity & mask)
-		say(why, "layout() returned %llu sectors, not a multiple of the block size",
-		    args->capacity);
+		explain(why, "layout() returned %llu sectors, not a multiple of the block size",
+			args->capacity);
 	else if (args->capacity > sum)
-		say(why, "layout() returned %llu sectors, the nodes have %llu",
-		    args->capacity, sum);
+		explain(why, "layout() returned %llu sectors, the nodes have %llu",
+			args->capacity, sum);
 	else if (args->capacity > MAX_SECTORS)
-		say(why, "layout() returned %llu sectors, the maximum is %llu",
-		    args->capacity, (u64)MAX_SECTORS);
+		explain(why, "layout() returned %llu sectors, the maximum is %llu",
+			args->capacity, (u64)MAX_SECTORS);
 	else if (args->run & mask)
-		say(why, "layout() returned runs of %llu sectors, not a multiple of the block size",
-		    args->run);
+		explain(why,
+			"layout() returned runs of %llu sectors, not a multiple of the block size",
+			args->run);
 	else if (!args->copies || args->copies > DSTB_MAX_LEGS)
-		say(why, "layout() returned %u copies, the valid range is 1 to %d",
-		    args->copies, DSTB_MAX_LEGS);
+		explain(why, "layout() returned %u copies, the valid range is 1 to %d",
+			args->copies, DSTB_MAX_LEGS);
 	else if (args->copies > args->nr_nodes)
-		say(why, "layout() returned %u copies for %u nodes", args->copies, args->nr_nodes);
+		explain(why, "layout() returned %u copies for %u nodes",
+			args->copies, args->nr_nodes);
 	else
 		return 0;
 	return -EINVAL;
@@ -139,8 +141,8 @@ static int check_params(const struct dstb_mapping *map, char *why)
 	for (i = 0; i < map->nr_params; i++) {
 		if (map->params[i].asked)
 			continue;
-		say(why, "policy '%s' has no parameter '%s'", map->policy_name,
-		    map->params[i].name);
+		explain(why, "policy '%s' has no parameter '%s'", map->policy_name,
+			map->params[i].name);
 		return -EINVAL;
 	}
 	return 0;
@@ -168,7 +170,7 @@ static int lay_out(struct dstb_mapping *map, const struct dstb_policy_ops *ops, 
 	if (why[0])
 		return -EINVAL;
 	if (err) {
-		say(why, "layout() of policy '%s' returned %d", map->policy_name, err);
+		explain(why, "layout() of policy '%s' returned %d", map->policy_name, err);
 		return err > 0 || err < -MAX_ERRNO ? -EINVAL : err;
 	}
 	layout->copies = ctx.args.copies;
@@ -193,7 +195,7 @@ int dstb_mapping_prepare(struct dstb_mapping *map, const struct dstb_policy_ops 
 
 	err = lay_out(map, ops, why);
 	for (i = 0; !err && i < DSTB_MAPPING_SAMPLES; i++) {
-		err = sample(map, ops, i, why);
+		err = hash_sample(map, ops, i, why);
 		cond_resched();
 	}
 	return err;
@@ -215,7 +217,7 @@ static int call_init(const struct dstb_mapping *map, const struct dstb_policy_op
 	err = ops->init(&init);
 	if (!err)
 		return 0;
-	say(why, "init() of policy '%s' returned %d", map->policy_name, err);
+	explain(why, "init() of policy '%s' returned %d", map->policy_name, err);
 	return err > 0 || err < -MAX_ERRNO ? -EINVAL : err;
 }
 
@@ -268,17 +270,17 @@ static int check_config(const struct dstb_mapping_config *cfg, char *why)
 	u32 i;
 
 	if (cfg->nr_nodes < 1 || cfg->nr_nodes > DSTB_MAX_NODES)
-		say(why, "%u nodes, the valid range is 1 to %d", cfg->nr_nodes, DSTB_MAX_NODES);
+		explain(why, "%u nodes, the valid range is 1 to %d", cfg->nr_nodes, DSTB_MAX_NODES);
 	else if (cfg->nr_params > DSTB_MAX_PARAMS)
-		say(why, "%u parameters, the maximum is %d", cfg->nr_params, DSTB_MAX_PARAMS);
+		explain(why, "%u parameters, the maximum is %d", cfg->nr_params, DSTB_MAX_PARAMS);
 	else if (cfg->block_size < SECTOR_SIZE || !is_power_of_2(cfg->block_size))
-		say(why, "invalid block size of %u bytes", cfg->block_size);
+		explain(why, "invalid block size of %u bytes", cfg->block_size);
 	else
 		why[0] = 0;
 	for (i = 0; !why[0] && i < cfg->nr_nodes; i++)
 		if (cfg->nodes[i].size > MAX_SECTORS)
-			say(why, "node %u has an invalid size of %llu sectors",
-			    i, cfg->nodes[i].size);
+			explain(why, "node %u has an invalid size of %llu sectors",
+				i, cfg->nodes[i].size);
 	return why[0] ? -EINVAL : 0;
 }
 
@@ -294,7 +296,7 @@ static int fill(struct dstb_mapping *map, const struct dstb_mapping_config *cfg,
 		return err;
 	map->nodes = kvcalloc(DSTB_MAX_NODES, sizeof(*map->nodes), GFP_KERNEL);
 	if (!map->nodes) {
-		say(why, "out of memory");
+		explain(why, "out of memory");
 		return -ENOMEM;
 	}
 	memcpy(map->nodes, cfg->nodes, cfg->nr_nodes * sizeof(*map->nodes));
@@ -318,9 +320,9 @@ static int check_fingerprint(const struct dstb_mapping *map, const u32 *fingerpr
 	for (i = 0; fingerprint && i < DSTB_MAPPING_SAMPLES; i++) {
 		if (map->fingerprint[i] == fingerprint[i])
 			continue;
-		say(why,
-		    "policy '%s' does not match the volume: it places sector %llu elsewhere. Load the original policy",
-		    map->policy_name, dstb_mapping_sample(&map->layout, i));
+		explain(why,
+			"policy '%s' does not match the volume: it places sector %llu elsewhere. Load the original policy",
+			map->policy_name, dstb_mapping_sample(&map->layout, i));
 		return -EINVAL;
 	}
 	return 0;
@@ -342,7 +344,7 @@ static int create(struct dstb_mapping *map, const struct dstb_mapping_config *cf
 	if (attach(map, use))
 		return 0;
 	call_exit(map, ops, DSTB_EXIT_FAILED);
-	say(why, "policy '%s' was unloaded meanwhile", map->policy_name);
+	explain(why, "policy '%s' was unloaded meanwhile", map->policy_name);
 	return -ENOENT;
 }
 
@@ -377,17 +379,16 @@ int dstb_mapping_init(struct dstb_mapping *map, const struct dstb_mapping_config
 		err = create(map, cfg, &use, why);
 		dstb_policy_unuse(&use);
 	} else {
-		say(why, "policy '%s' is not loaded. Load it with 'dstctl policy load'",
-		    map->policy_name);
+		explain(why, "policy '%s' is not loaded. Load it with 'dstctl policy load'",
+			map->policy_name);
 		err = -ENOENT;
 	}
-	if (err) {
-		kvfree(map->nodes);
-		map->nodes = NULL;
-	}
+	if (!err)
+		return 0;
 out:
-	if (err)
-		dstb_set_error_msg(extack, "%s", why);
+	kvfree(map->nodes);
+	map->nodes = NULL;
+	dstb_set_error_msg(extack, "%s", why);
 	return err;
 }
 
@@ -463,7 +464,7 @@ static u32 unpublish(struct dstb_policy *policy)
 }
 
 /* The next mapping that still has the policy, which it loses here. */
-static struct dstb_mapping *next_lost(struct dstb_policy *policy, struct bpf_link **link)
+static struct dstb_mapping *detach_next(struct dstb_policy *policy, struct bpf_link **link)
 {
 	struct dstb_mapping *map;
 
@@ -504,7 +505,7 @@ void dstb_mapping_policy_detached(struct dstb_policy *policy)
 	 */
 	if (nr)
 		synchronize_rcu();
-	while ((map = next_lost(policy, &link))) {
+	while ((map = detach_next(policy, &link))) {
 		call_exit(map, policy->ops, DSTB_EXIT_DETACHED);
 		map->owner_ops->lost(map);
 		unpin(map);
@@ -554,23 +555,24 @@ void dstb_mapping_scratch_free(struct dstb_mapping *scratch)
 }
 
 /* Does the other place every sample where this one does? */
-static int compare(const struct dstb_mapping *map, const struct dstb_mapping *other, char *why)
+static int check_same_layout(const struct dstb_mapping *map, const struct dstb_mapping *other,
+			     char *why)
 {
 	const struct dstb_layout *a = &map->layout, *b = &other->layout;
 	u32 i;
 
 	if (a->capacity != b->capacity || a->run != b->run || a->copies != b->copies) {
-		say(why,
-		    "policy '%s' was reloaded with a different layout: %llu sectors, runs of %llu, %u copies. Load the original policy",
-		    map->policy_name, b->capacity, b->run, b->copies);
+		explain(why,
+			"policy '%s' was reloaded with a different layout: %llu sectors, runs of %llu, %u copies. Load the original policy",
+			map->policy_name, b->capacity, b->run, b->copies);
 		return -EINVAL;
 	}
 	for (i = 0; i < DSTB_MAPPING_SAMPLES; i++) {
 		if (map->fingerprint[i] == other->fingerprint[i])
 			continue;
-		say(why,
-		    "policy '%s' was reloaded but places sector %llu elsewhere. Load the original policy",
-		    map->policy_name, dstb_mapping_sample(a, i));
+		explain(why,
+			"policy '%s' was reloaded but places sector %llu elsewhere. Load the original policy",
+			map->policy_name, dstb_mapping_sample(a, i));
 		return -EINVAL;
 	}
 	return 0;
@@ -599,7 +601,7 @@ static void reattach(struct dstb_mapping *map, struct dstb_policy_use *use)
 
 	err = scratch ? dstb_mapping_prepare(scratch, ops, why) : -ENOMEM;
 	if (!err)
-		err = compare(map, scratch, why);
+		err = check_same_layout(map, scratch, why);
 	if (!err)
 		err = call_init(map, ops, why);
 	if (!err)

@@ -197,18 +197,13 @@ static inline void dstb_leg_view(const struct dstb_pick_leg *leg, struct dstb_no
 }
 
 /* binding.c */
-u64 dstb_mapping_sample(const struct dstb_layout *layout, u32 i);
-int dstb_mapping_prepare(struct dstb_mapping *map, const struct dstb_policy_ops *ops, char *why);
 int dstb_mapping_init(struct dstb_mapping *map, const struct dstb_mapping_config *cfg,
 		      const struct dstb_mapping_ops *owner_ops, struct netlink_ext_ack *extack);
 void dstb_mapping_exit(struct dstb_mapping *map, enum dstb_exit_reason reason);
 bool dstb_mapping_lost(const struct dstb_mapping *map);
-struct dstb_mapping *dstb_mapping_scratch(const struct dstb_mapping *map);
 void dstb_mapping_scratch_free(struct dstb_mapping *scratch);
 
 /* place.c */
-const char *dstb_place_ask(struct dstb_mapping *map, const struct dstb_policy_ops *ops, u64 sector,
-			   u32 nr_sectors, struct dstb_placement *out);
 int dstb_place(struct dstb_mapping *map, u64 sector, u32 nr_sectors, struct dstb_placement *out);
 u32 dstb_pick_read(struct dstb_mapping *map, u64 sector, u32 nr_sectors,
 		   const struct dstb_pick_leg *legs, u32 nr_legs);

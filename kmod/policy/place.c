@@ -6,7 +6,6 @@
 
 #include <linux/bitops.h>
 #include <linux/blkdev.h>
-#include <linux/bpf.h>
 #include <linux/log2.h>
 #include <linux/math64.h>
 #include <linux/printk.h>
@@ -42,8 +41,8 @@ static const char *check_legs(const struct dstb_mapping *map, u64 mask,
 }
 
 /* Returns NULL when the answer is right, or what is wrong. */
-static const char *check(const struct dstb_mapping *map, const struct dstb_place *where, u64 sector,
-			 u32 asked, const struct dstb_placement *out)
+static const char *check_answer(const struct dstb_mapping *map, const struct dstb_place *where,
+				u64 sector, u32 asked, const struct dstb_placement *out)
 {
 	const struct dstb_layout *layout = &map->layout;
 	u64 mask = (layout->block_size >> SECTOR_SHIFT) - 1;
@@ -99,10 +98,10 @@ const char *dstb_place_ask(struct dstb_mapping *map, const struct dstb_policy_op
 	else if (unlikely(ops->place(&map->layout, &ctx.where)))
 		return "it returned an error";
 	out->nr_sectors = ctx.where.run;
-	return check(map, &ctx.where, sector, nr_sectors, out);
+	return check_answer(map, &ctx.where, sector, nr_sectors, out);
 }
 
-static noinline void fault(struct dstb_mapping *map, u64 sector, const char *wrong)
+static noinline void place_fault(struct dstb_mapping *map, u64 sector, const char *wrong)
 {
 	char why[DSTB_REASON_LEN];
 
@@ -143,7 +142,7 @@ int dstb_place(struct dstb_mapping *map, u64 sector, u32 nr_sectors, struct dstb
 	wrong = dstb_place_ask(map, ops, sector, nr_sectors, out);
 	rcu_read_unlock();
 	if (unlikely(wrong)) {
-		fault(map, sector, wrong);
+		place_fault(map, sector, wrong);
 		return -EBADE;
 	}
 	for (i = 0; i < out->nr_legs; i++)

@@ -135,6 +135,9 @@ static inline void dstb_policy_srcu_unlock(struct dstb_policy *policy, int idx)
 }
 
 /* binding.c */
+u64 dstb_mapping_sample(const struct dstb_layout *layout, u32 i);
+int dstb_mapping_prepare(struct dstb_mapping *map, const struct dstb_policy_ops *ops, char *why);
+struct dstb_mapping *dstb_mapping_scratch(const struct dstb_mapping *map);
 void dstb_mapping_policy_detached(struct dstb_policy *policy);
 void dstb_mapping_policy_registered(const struct dstb_policy *policy);
 int dstb_mapping_module_init(void);
@@ -145,6 +148,10 @@ void dstb_default_layout(struct dstb_layout_args *args, struct dstb_layout_node 
 void dstb_default_place(const struct dstb_layout *layout, const struct dstb_layout_node *nodes,
 			struct dstb_place *where, struct dstb_placement *out);
 u32 dstb_default_pick_read(const struct dstb_pick_leg *legs, u32 nr_legs);
+
+/* place.c */
+const char *dstb_place_ask(struct dstb_mapping *map, const struct dstb_policy_ops *ops, u64 sector,
+			   u32 nr_sectors, struct dstb_placement *out);
 
 /* registry.c */
 struct dstb_policy *dstb_policy_find(const char *name);

@@ -4,7 +4,6 @@
  */
 #include <linux/bpf.h>
 
-#include "lib/compat.h"
 #include "policy/policy.h"
 
 /* policy.h says what it protects. */
