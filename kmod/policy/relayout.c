@@ -7,91 +7,48 @@
 #include <linux/blkdev.h>
 #include <linux/mutex.h>
 #include <linux/rcupdate.h>
-#include <linux/slab.h>
 #include <linux/string.h>
 
 #include "policy/policy.h"
 
-/* The index that a node had, or will have, without @node. */
-static u32 without(u32 index, u32 node)
-{
-	return index > node ? index - 1 : index;
-}
+#define NO_NODE		U32_MAX
 
-/* Is @more what @fewer is, with one leg on @node besides? In @fewer the nodes after it move up. */
-static bool one_leg_more(const struct dstb_placement *more, const struct dstb_placement *fewer,
-			 u32 node)
+/*
+ * Returns true if @a, without its leg on @node, equals @b. @b does not have @node, so the nodes
+ * after it have an index that is one lower there. With NO_NODE, all legs must be equal.
+ */
+static bool same_legs(const struct dstb_placement *a, const struct dstb_placement *b, u32 node)
 {
 	u32 i, k = 0;
 
-	if (more->nr_legs != fewer->nr_legs + 1)
-		return false;
-	for (i = 0; i < more->nr_legs; i++) {
-		const struct dstb_leg_addr *leg = &more->legs[i];
+	for (i = 0; i < a->nr_legs; i++) {
+		const struct dstb_leg_addr *leg = &a->legs[i];
+		u32 index = leg->node > node ? leg->node - 1 : leg->node;
 
 		if (leg->node == node)
 			continue;
-		if (k == fewer->nr_legs || fewer->legs[k].sector != leg->sector ||
-		    fewer->legs[k].node != without(leg->node, node))
+		if (k == b->nr_legs || b->legs[k].sector != leg->sector || b->legs[k].node != index)
 			return false;
 		k++;
 	}
-	return k == fewer->nr_legs;
+	return k == b->nr_legs;
 }
 
-/* Asks both about each sample. Returns the first sector that moves, or the capacity. */
-static u64 first_moved(struct dstb_mapping *more, struct dstb_mapping *fewer,
-		       const struct dstb_policy_ops *ops, u32 node)
-{
-	u32 block = more->layout.block_size >> SECTOR_SHIFT, i;
-	struct dstb_placement a, b;
-	bool ok = true;
-	u64 sector;
-
-	for (i = 0; i < DSTB_MAPPING_SAMPLES; i++) {
-		sector = dstb_mapping_sample(&more->layout, i);
-		rcu_read_lock();
-		ok = !dstb_place_ask(more, ops, sector, block, &a) &&
-		     !dstb_place_ask(fewer, ops, sector, block, &b) && one_leg_more(&a, &b, node);
-		rcu_read_unlock();
-		if (!ok)
-			return sector;
-	}
-	return more->layout.capacity;
-}
-
-static bool same_legs(const struct dstb_placement *a, const struct dstb_placement *b)
-{
-	u32 i;
-
-	if (a->nr_legs != b->nr_legs)
-		return false;
-	for (i = 0; i < a->nr_legs; i++)
-		if (a->legs[i].node != b->legs[i].node || a->legs[i].sector != b->legs[i].sector)
-			return false;
-	return true;
-}
-
-/* Checks that the draft is larger, and that it moves none of the sampled sectors. */
-static noinline_for_stack int compare_larger(struct dstb_mapping *map, struct dstb_mapping *draft,
-					     const struct dstb_policy_ops *ops,
-					     struct netlink_ext_ack *extack)
+/* Checks that @other places each sample of @map in the same way, apart from the copy on @node. */
+static noinline_for_stack int check_samples(struct dstb_mapping *map, struct dstb_mapping *other,
+					    const struct dstb_policy_ops *ops, u32 node,
+					    struct netlink_ext_ack *extack)
 {
 	u32 block = map->layout.block_size >> SECTOR_SHIFT, i;
 	struct dstb_placement a, b;
 	bool same = true;
 	u64 sector;
 
-	if (draft->layout.capacity <= map->layout.capacity) {
-		dstb_set_error_msg(extack, "policy '%s' does not use the additional space",
-				   map->policy_name);
-		return -ENOSPC;
-	}
 	for (i = 0; same && i < DSTB_MAPPING_SAMPLES; i++) {
 		sector = dstb_mapping_sample(&map->layout, i);
 		rcu_read_lock();
 		same = !dstb_place_ask(map, ops, sector, block, &a) &&
-		       !dstb_place_ask(draft, ops, sector, block, &b) && same_legs(&a, &b);
+		       !dstb_place_ask(other, ops, sector, block, &b) && same_legs(&a, &b, node);
 		rcu_read_unlock();
 	}
 	if (same)
@@ -100,12 +57,23 @@ static noinline_for_stack int compare_larger(struct dstb_mapping *map, struct ds
 	return -EOPNOTSUPP;
 }
 
-static int compare(struct dstb_mapping *map, struct dstb_mapping *draft,
-		   const struct dstb_policy_ops *ops, u32 node, struct netlink_ext_ack *extack)
+static int check_resize(struct dstb_mapping *map, struct dstb_mapping *draft,
+			const struct dstb_policy_ops *ops, struct netlink_ext_ack *extack)
+{
+	if (draft->layout.capacity <= map->layout.capacity) {
+		dstb_set_error_msg(extack, "policy '%s' does not use the additional space",
+				   map->policy_name);
+		return -ENOSPC;
+	}
+	return check_samples(map, draft, ops, NO_NODE, extack);
+}
+
+static int check_add_remove(struct dstb_mapping *map, struct dstb_mapping *draft,
+			    const struct dstb_policy_ops *ops, u32 node,
+			    struct netlink_ext_ack *extack)
 {
 	bool add = draft->layout.nr_nodes > map->layout.nr_nodes;
 	struct dstb_mapping *more = add ? draft : map, *fewer = add ? map : draft;
-	u64 sector;
 
 	if (more->layout.copies != fewer->layout.copies + 1) {
 		dstb_set_error_msg(extack,
@@ -125,11 +93,7 @@ static int compare(struct dstb_mapping *map, struct dstb_mapping *draft,
 				   draft->layout.capacity, map->layout.capacity);
 		return -EOPNOTSUPP;
 	}
-	sector = first_moved(more, fewer, ops, node);
-	if (sector == map->layout.capacity)
-		return 0;
-	dstb_set_error_msg(extack, "policy '%s' would move sector %llu", map->policy_name, sector);
-	return -EOPNOTSUPP;
+	return check_samples(more, fewer, ops, node, extack);
 }
 
 /**
@@ -169,9 +133,9 @@ struct dstb_mapping *dstb_mapping_draft(struct dstb_mapping *map,
 		if (err)
 			dstb_set_error_msg(extack, "%s", why);
 		else if (nr == map->layout.nr_nodes)
-			err = compare_larger(map, draft, use.policy->ops, extack);
+			err = check_resize(map, draft, use.policy->ops, extack);
 		else
-			err = compare(map, draft, use.policy->ops, node, extack);
+			err = check_add_remove(map, draft, use.policy->ops, node, extack);
 		dstb_policy_unuse(&use);
 	} else {
 		dstb_set_error_msg(extack, "policy '%s' is not loaded", map->policy_name);
