@@ -101,6 +101,20 @@ static const struct callback *callback_of(const struct bpf_prog *prog)
 }
 
 /*
+ * Copies a struct to a program that may know a shorter or a longer version of it: truncates it, or
+ * pads it with zeroes. If @src is NULL, zeroes @dst and returns -ERANGE.
+ */
+static int copy_out(void *dst, u32 dst_size, const void *src, u32 src_size)
+{
+	if (!src) {
+		memset(dst, 0, dst_size);
+		return -ERANGE;
+	}
+	memcpy_and_pad(dst, dst_size, src, src_size, 0);
+	return 0;
+}
+
+/*
  * kfuncs. Each gets a trusted pointer that the verifier has followed from the callback's own
  * argument: it has the type and offset of that argument and no other object of the type is in a
  * program's reach, so container_of() is safe.
@@ -119,15 +133,10 @@ __bpf_kfunc_start_defs();
 __bpf_kfunc int dstb_layout_node(struct dstb_layout_args *args, u32 node, void *out, u32 out__sz)
 {
 	struct dstb_layout_ctx *ctx = container_of(args, struct dstb_layout_ctx, args);
-	u32 len = min_t(u32, out__sz, sizeof(struct dstb_layout_node));
 
-	memset(out + len, 0, out__sz - len);
-	if (node >= args->nr_nodes) {
-		memset(out, 0, len);
-		return -ERANGE;
-	}
-	memcpy(out, &ctx->map->nodes[node], len);
-	return 0;
+	if (node >= args->nr_nodes)
+		return copy_out(out, out__sz, NULL, 0);
+	return copy_out(out, out__sz, &ctx->map->nodes[node], sizeof(struct dstb_layout_node));
 }
 
 /**
@@ -239,20 +248,15 @@ __bpf_kfunc int dstb_place_leg(struct dstb_place *where, u32 node, u64 sector)
 __bpf_kfunc int dstb_pick_view(struct dstb_pick *pick, u32 leg, void *view, u32 view__sz)
 {
 	struct dstb_pick_ctx *ctx = container_of(pick, struct dstb_pick_ctx, pick);
-	u32 len = min_t(u32, view__sz, sizeof(struct dstb_node_view));
 	struct dstb_node_view full = {};
 
-	memset(view + len, 0, view__sz - len);
-	if (leg >= pick->nr_legs) {
-		memset(view, 0, len);
-		return -ERANGE;
-	}
+	if (leg >= pick->nr_legs)
+		return copy_out(view, view__sz, NULL, 0);
 	dstb_leg_view(&ctx->legs[leg], &full);
 	full.size = ctx->nodes[full.node].size;
 	full.weight = ctx->nodes[full.node].weight;
 	full.zone = ctx->nodes[full.node].zone;
-	memcpy(view, &full, len);
-	return 0;
+	return copy_out(view, view__sz, &full, sizeof(full));
 }
 
 /**
@@ -267,16 +271,11 @@ __bpf_kfunc int dstb_pick_view(struct dstb_pick *pick, u32 leg, void *view, u32 
 __bpf_kfunc int dstb_member_view(struct dstb_layout *layout, u32 node, void *view, u32 view__sz)
 {
 	struct dstb_mapping *map = container_of(layout, struct dstb_mapping, layout);
-	u32 len = min_t(u32, view__sz, sizeof(struct dstb_node_view));
 	struct dstb_node_view full = {};
 
-	memset(view + len, 0, view__sz - len);
-	if (!map->owner_ops->view(map, node, &full)) {
-		memset(view, 0, len);
-		return -ERANGE;
-	}
-	memcpy(view, &full, len);
-	return 0;
+	if (!map->owner_ops->view(map, node, &full))
+		return copy_out(view, view__sz, NULL, 0);
+	return copy_out(view, view__sz, &full, sizeof(full));
 }
 
 /**
