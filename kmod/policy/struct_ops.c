@@ -398,12 +398,6 @@ static const struct bpf_func_proto *func_proto(enum bpf_func_id func, const stru
 	return bpf_base_func_proto(func, prog);
 }
 
-static bool ctx_access(int off, int size, enum bpf_access_type type, const struct bpf_prog *prog,
-		       struct bpf_insn_access_aux *info)
-{
-	return bpf_tracing_btf_ctx_access(off, size, type, prog, info);
-}
-
 static bool inside(int off, int size, size_t from, size_t end)
 {
 	return off >= (int)from && off + size <= (int)end;
@@ -448,7 +442,7 @@ static int struct_access(struct bpf_verifier_log *log, const struct bpf_reg_stat
 
 static const struct bpf_verifier_ops verifier_ops = {
 	.get_func_proto = func_proto,
-	.is_valid_access = ctx_access,
+	.is_valid_access = bpf_tracing_btf_ctx_access,
 	.btf_struct_access = struct_access,
 };
 
@@ -488,8 +482,7 @@ static int ops_init_member(const struct btf_type *type, const struct btf_member 
 	case MEMBER(abi):
 		if (user->abi != DSTB_POLICY_ABI) {
 			pr_info("policy '%.15s' was built for ABI %u, but this module has ABI %u\n",
-				user->name,
-				user->abi, DSTB_POLICY_ABI);
+				user->name, user->abi, DSTB_POLICY_ABI);
 			return -EPROTONOSUPPORT;
 		}
 		ops->abi = user->abi;
@@ -497,11 +490,6 @@ static int ops_init_member(const struct btf_type *type, const struct btf_member 
 	case MEMBER(flags):
 		return user->flags ? -EINVAL : 1;
 	}
-	return 0;
-}
-
-static int ops_validate(void *kdata)
-{
 	return 0;
 }
 
@@ -648,7 +636,6 @@ static struct bpf_struct_ops struct_ops = {
 	.init = ops_init,
 	.check_member = ops_check_member,
 	.init_member = ops_init_member,
-	.validate = ops_validate,
 	.reg = ops_reg,
 	.unreg = ops_unreg,
 	.update = ops_update,
