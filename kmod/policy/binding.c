@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Mappings: a volume's use of a policy, from layout() to exit(), through the loss of the policy and
- * its return.
+ * Binds a mapping to its policy, from layout() to exit(). Also handles a policy that is detached
+ * while volumes use it, and is loaded again later.
  */
 #include <linux/blkdev.h>
 #include <linux/bpf.h>
@@ -21,7 +21,7 @@
 #define SAMPLE_SECTORS	2048U
 
 static LIST_HEAD(mappings);			/* under dstb_policy_lock */
-static DECLARE_WAIT_QUEUE_HEAD(unpinned);	/* some mapping's pins became 0 */
+static DECLARE_WAIT_QUEUE_HEAD(unpinned);	/* woken when a mapping is unpinned */
 static struct workqueue_struct *reattach_wq;
 
 static __printf(2, 3) void explain(char *why, const char *fmt, ...)
@@ -33,13 +33,10 @@ static __printf(2, 3) void explain(char *why, const char *fmt, ...)
 	va_end(args);
 }
 
-/**
- * dstb_mapping_sample() - a sampled sector
- * @layout:	the layout
- * @i:		which, less than DSTB_MAPPING_SAMPLES
- *
- * The first, the last, and others whose distances are uneven, so that no stripe hides. Never to be
- * changed: fingerprints are to be compared with stored ones. Any context. Return: the sector.
+/*
+ * Returns the sector of sample @i, of DSTB_MAPPING_SAMPLES. The samples are the first block, the
+ * last block, and blocks at uneven distances, so that they don't fall in step with a stripe. Never
+ * change the samples or their hash: superblocks store the resulting fingerprint.
  */
 u64 dstb_mapping_sample(const struct dstb_layout *layout, u32 i)
 {
@@ -74,7 +71,7 @@ static u32 answer_hash(const struct dstb_placement *answer)
 	return hash;
 }
 
-/* Asks about one sector, twice: alone, and as the first of many. */
+/* Adds sample @i to the fingerprint. place() must agree for one block and for a long run. */
 static int hash_sample(struct dstb_mapping *map, const struct dstb_policy_ops *ops, u32 i,
 		       char *why)
 {
@@ -148,7 +145,7 @@ static int check_params(const struct dstb_mapping *map, char *why)
 	return 0;
 }
 
-/* layout() or its default: fills map->layout and the nodes' values. */
+/* Calls layout() or its default, which fills in map->layout and the values of the nodes. */
 static int lay_out(struct dstb_mapping *map, const struct dstb_policy_ops *ops, char *why)
 {
 	struct dstb_layout *layout = &map->layout;
@@ -180,13 +177,9 @@ static int lay_out(struct dstb_mapping *map, const struct dstb_policy_ops *ops, 
 	return check_params(map, why) ?: check_layout(map, &ctx.args, why);
 }
 
-/**
- * dstb_mapping_prepare() - everything but init(): layout and fingerprint
- * @map:	the mapping; its nodes and parameters are filled in
- * @ops:	whom to ask; the caller may call its sleepable callbacks
- * @why:	gets a sentence on errors, DSTB_REASON_LEN
- *
- * Process context, sleeps. Return: 0 or a negative errno.
+/*
+ * Computes the layout and the fingerprint of @map from its nodes and parameters. Sleeps. The caller
+ * protects @ops with dstb_policy_use(). On errors, @why gets a message of up to DSTB_REASON_LEN.
  */
 int dstb_mapping_prepare(struct dstb_mapping *map, const struct dstb_policy_ops *ops, char *why)
 {
@@ -233,7 +226,7 @@ static void call_exit(const struct dstb_mapping *map, const struct dstb_policy_o
 	ops->exit(&exit);
 }
 
-/* The policy is the mapping's from now on. False when it has begun to go meanwhile. */
+/* Binds @map to the policy, and moves the link reference to it. Fails if a detach has begun. */
 static bool attach(struct dstb_mapping *map, struct dstb_policy_use *use)
 {
 	guard(mutex)(&dstb_policy_lock);
@@ -256,7 +249,7 @@ static void pin(struct dstb_mapping *map)
 	WRITE_ONCE(map->pins, map->pins + 1);
 }
 
-/* The mapping may be gone when this returns. */
+/* The mapping may be freed before this returns. */
 static void unpin(struct dstb_mapping *map)
 {
 	mutex_lock(&dstb_policy_lock);
@@ -312,7 +305,7 @@ static int fill(struct dstb_mapping *map, const struct dstb_mapping_config *cfg,
 	return 0;
 }
 
-/* The data of a volume that was there before lies where it lay then. */
+/* An existing volume needs a policy that finds the data where it was written. */
 static int check_fingerprint(const struct dstb_mapping *map, const u32 *fingerprint, char *why)
 {
 	u32 i;
@@ -349,17 +342,17 @@ static int create(struct dstb_mapping *map, const struct dstb_mapping_config *cf
 }
 
 /**
- * dstb_mapping_init() - lays a volume out by a policy
- * @map:	filled
- * @cfg:	what it is made from; not kept
- * @owner_ops:	whom to tell what happens to the policy
- * @extack:	gets a sentence on errors; may be NULL
+ * dstb_mapping_init() - lay a volume out with a policy
+ * @map:	the mapping to initialize
+ * @cfg:	its configuration, which is copied
+ * @owner_ops:	the callbacks of the volume. They may run before this function returns
+ * @extack:	gets the error message; may be NULL
  *
- * Asks layout(), checks its answer and those of place() at some sectors, calls init(). Process
- * context, sleeps; takes dstb_policy_lock. @owner_ops may be called before this has returned 0.
+ * Calls layout(), checks its answer and some samples of place(), and calls init().
  *
- * Return: 0, or a negative errno, and then there is nothing to undo: -ENOENT when there is no such
- * policy, -EINVAL when an answer was wrong, -ENOMEM, or what layout() or init() returned.
+ * Context: process, may sleep. Takes dstb_policy_lock.
+ * Return: 0; -ENOENT if the policy is not loaded; -EINVAL for a wrong answer; -ENOMEM; or the error
+ * of layout() or init(). An error leaves nothing to undo.
  */
 int dstb_mapping_init(struct dstb_mapping *map, const struct dstb_mapping_config *cfg,
 		      const struct dstb_mapping_ops *owner_ops, struct netlink_ext_ack *extack)
@@ -393,12 +386,11 @@ out:
 }
 
 /**
- * dstb_mapping_exit() - the reverse of dstb_mapping_init()
- * @map:	the mapping
+ * dstb_mapping_exit() - call the policy's exit(), and release a mapping
+ * @map:	the mapping, which must no longer be in use
  * @reason:	for the policy's exit()
  *
- * Nobody asks the mapping any more. Waits until the owner is told nothing any more. Process
- * context, sleeps; takes dstb_policy_lock.
+ * Context: process. Takes dstb_policy_lock, and waits for running callbacks of the owner.
  */
 void dstb_mapping_exit(struct dstb_mapping *map, enum dstb_exit_reason reason)
 {
@@ -418,7 +410,7 @@ void dstb_mapping_exit(struct dstb_mapping *map, enum dstb_exit_reason reason)
 	link = map->link;
 	if (policy) {
 		policy->nr_volumes--;
-		/* Keeps ->unreg from going on; it does not know this mapping any more. */
+		/* ->unreg no longer finds this mapping. SRCU makes it wait for exit(). */
 		idx = dstb_policy_srcu_lock(policy);
 	}
 	mutex_unlock(&dstb_policy_lock);
@@ -434,17 +426,18 @@ void dstb_mapping_exit(struct dstb_mapping *map, enum dstb_exit_reason reason)
 }
 
 /**
- * dstb_mapping_lost() - is the policy away?
+ * dstb_mapping_lost() - test whether the policy of a mapping is detached
  * @map:	the mapping
  *
- * Any context. Return: whether dstb_place() would say -EAGAIN now.
+ * Context: any.
+ * Return: true if dstb_place() would return -EAGAIN now.
  */
 bool dstb_mapping_lost(const struct dstb_mapping *map)
 {
 	return !rcu_access_pointer(map->ops);
 }
 
-/* Takes the policy away from each of its mappings and pins them. Returns how many there are. */
+/* Stops new calls of @policy, and pins its mappings. Returns their number. */
 static u32 unpublish(struct dstb_policy *policy)
 {
 	struct dstb_mapping *map;
@@ -463,7 +456,7 @@ static u32 unpublish(struct dstb_policy *policy)
 	return nr;
 }
 
-/* The next mapping that still has the policy, which it loses here. */
+/* Unbinds one mapping from @policy and returns it, or NULL. The caller puts *@link. */
 static struct dstb_mapping *detach_next(struct dstb_policy *policy, struct bpf_link **link)
 {
 	struct dstb_mapping *map;
@@ -481,12 +474,9 @@ static struct dstb_mapping *detach_next(struct dstb_policy *policy, struct bpf_l
 	return NULL;
 }
 
-/**
- * dstb_mapping_policy_detached() - takes a policy away from its mappings
- * @policy:	the policy; afterwards nobody uses it, and nobody can begin to
- *
- * Called by ->unreg, mostly under BPF's update_mutex: waits for the policy's own callbacks, never
- * for I/O. Process context, sleeps; takes dstb_policy_lock.
+/*
+ * Unbinds all mappings from @policy. Afterwards the policy has no users, and can get no new ones.
+ * ->unreg usually holds BPF's update_mutex, so this waits only for callbacks, never for I/O.
  */
 void dstb_mapping_policy_detached(struct dstb_policy *policy)
 {
@@ -495,14 +485,11 @@ void dstb_mapping_policy_detached(struct dstb_policy *policy)
 	struct bpf_link *link;
 
 	/*
-	 * For sleepable callbacks, and for who was about to attach it: the owner hears of its
-	 * back() before its lost().
+	 * Wait for the sleepable callbacks, and for a reattach() in progress. So the owner gets
+	 * back() before lost().
 	 */
 	synchronize_srcu(&policy->srcu);
-	/*
-	 * For the hot callbacks: exit() is the last that is called, and nobody reads the layout any
-	 * more.
-	 */
+	/* Wait for the other callbacks: exit() must be last, and the layout must be unused. */
 	if (nr)
 		synchronize_rcu();
 	while ((map = detach_next(policy, &link))) {
@@ -514,12 +501,7 @@ void dstb_mapping_policy_detached(struct dstb_policy *policy)
 	}
 }
 
-/**
- * dstb_mapping_scratch() - a mapping like another, to try a policy or other nodes with
- * @map:	the other
- *
- * Process context. Return: for dstb_mapping_scratch_free(), or NULL.
- */
+/* Copies the inputs of a layout, to try another policy or other nodes. NULL: out of memory. */
 struct dstb_mapping *dstb_mapping_scratch(const struct dstb_mapping *map)
 {
 	struct dstb_mapping *scratch;
@@ -542,10 +524,10 @@ struct dstb_mapping *dstb_mapping_scratch(const struct dstb_mapping *map)
 }
 
 /**
- * dstb_mapping_scratch_free() - the reverse of dstb_mapping_scratch()
- * @scratch:	from there, or NULL
+ * dstb_mapping_scratch_free() - free a draft or a scratch mapping
+ * @scratch:	from dstb_mapping_draft() or dstb_mapping_scratch(); may be NULL
  *
- * Process context.
+ * Context: process.
  */
 void dstb_mapping_scratch_free(struct dstb_mapping *scratch)
 {
@@ -554,7 +536,6 @@ void dstb_mapping_scratch_free(struct dstb_mapping *scratch)
 	kfree(scratch);
 }
 
-/* Does the other place every sample where this one does? */
 static int check_same_layout(const struct dstb_mapping *map, const struct dstb_mapping *other,
 			     char *why)
 {
@@ -579,8 +560,8 @@ static int check_same_layout(const struct dstb_mapping *map, const struct dstb_m
 }
 
 /*
- * How layout() codes its decisions for place() may differ; what place() makes of it does not. The
- * policy was lost, so nobody reads these now.
+ * The new policy places sectors in the same way, but its layout() may store other private values.
+ * They have no readers while the policy is lost.
  */
 static void take_layout(struct dstb_mapping *map, const struct dstb_mapping *from)
 {
@@ -588,10 +569,7 @@ static void take_layout(struct dstb_mapping *map, const struct dstb_mapping *fro
 	memcpy(map->nodes, from->nodes, DSTB_MAX_NODES * sizeof(*map->nodes));
 }
 
-/*
- * Gives a lost mapping, pinned by the caller, to a policy of its policy's name if that places data
- * where it was.
- */
+/* Binds a pinned mapping to its reloaded policy, unless the policy would move data. */
 static void reattach(struct dstb_mapping *map, struct dstb_policy_use *use)
 {
 	const struct dstb_policy_ops *ops = use->policy->ops;
@@ -616,7 +594,7 @@ static void reattach(struct dstb_mapping *map, struct dstb_policy_use *use)
 		call_exit(map, ops, DSTB_EXIT_DETACHED);
 }
 
-/* The next lost mapping whose policy's name has registered again; pinned. */
+/* Returns the next mapping whose policy was reloaded, pinned and with @use filled in; or NULL. */
 static struct dstb_mapping *next_retry(struct dstb_policy_use *use)
 {
 	struct dstb_mapping *map;
@@ -638,7 +616,7 @@ static void reattach_fn(struct work_struct *work)
 {
 	struct dstb_policy_use use;
 	struct dstb_mapping *map;
-	/* Memory may be what the requests that wait for it are to free. */
+	/* Memory reclaim may depend on the requests that wait for the policy. */
 	unsigned int noio = memalloc_noio_save();
 
 	while ((map = next_retry(&use))) {
@@ -652,12 +630,9 @@ static void reattach_fn(struct work_struct *work)
 
 static DECLARE_WORK(reattach_work, reattach_fn);
 
-/**
- * dstb_mapping_policy_registered() - offers a policy to mappings that lost one of its name
- * @policy:	the policy, just registered
- *
- * Called by ->reg, under BPF's update_mutex: the work is left to a work item. Process context;
- * takes dstb_policy_lock.
+/*
+ * Offers a new policy to the mappings that lost a policy of the same name. A work item does the
+ * rest, because ->reg holds BPF's update_mutex.
  */
 void dstb_mapping_policy_registered(const struct dstb_policy *policy)
 {
@@ -672,23 +647,13 @@ void dstb_mapping_policy_registered(const struct dstb_policy *policy)
 	}
 }
 
-/**
- * dstb_mapping_module_init() - makes what mappings share
- *
- * Process context. Return: 0 or -ENOMEM.
- */
 int dstb_mapping_module_init(void)
 {
-	/* Volumes that memory is reclaimed through may wait for it. */
+	/* Memory reclaim may write to a volume that waits for this work. */
 	reattach_wq = alloc_ordered_workqueue("dstb_reattach", WQ_MEM_RECLAIM);
 	return reattach_wq ? 0 : -ENOMEM;
 }
 
-/**
- * dstb_mapping_module_exit() - the reverse of dstb_mapping_module_init()
- *
- * There are neither policies nor mappings any more. Process context.
- */
 void dstb_mapping_module_exit(void)
 {
 	destroy_workqueue(reattach_wq);

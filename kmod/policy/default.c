@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The built-in decisions: what a volume gets whose policy does not implement a callback.
+ * The defaults for callbacks that a policy does not implement. They run in any context.
  */
 #include <linux/blkdev.h>
 #include <linux/math.h>
@@ -8,12 +8,9 @@
 
 #include "policy/policy.h"
 
-/**
- * dstb_default_layout() - lays a volume out as a concatenation of its nodes
- * @args:	version, nr_nodes and block_size are read, the outputs are filled
- * @nodes:	size is read; value becomes the volume's sector where the node begins
- *
- * A node's odd sectors at its end, less than a block, stay unused. Any context.
+/*
+ * Concatenates the nodes. The value of a node is the sector of the volume at which it begins. A
+ * partial block at the end of a node stays unused.
  */
 void dstb_default_layout(struct dstb_layout_args *args, struct dstb_layout_node *nodes)
 {
@@ -30,14 +27,9 @@ void dstb_default_layout(struct dstb_layout_args *args, struct dstb_layout_node 
 	args->copies = 1;
 }
 
-/**
- * dstb_default_place() - says where sectors live in a concatenation
- * @layout:	the layout
- * @nodes:	its nodes, value in ascending order, beginning with 0
- * @where:	the question; run is shortened to what the node holds
- * @out:	one leg
- *
- * Costs a binary search over the nodes. Any context.
+/*
+ * Places a run in a concatenation, and shortens it to the end of its node. The values of the nodes
+ * must ascend from 0.
  */
 void dstb_default_place(const struct dstb_layout *layout, const struct dstb_layout_node *nodes,
 			struct dstb_place *where, struct dstb_placement *out)
@@ -46,7 +38,7 @@ void dstb_default_place(const struct dstb_layout *layout, const struct dstb_layo
 	u32 low = 0, high = layout->nr_nodes;
 	u64 offset, left;
 
-	/* The last node that begins at or before the sector. */
+	/* Find the last node that begins at or before the sector. */
 	while (high - low > 1) {
 		u32 mid = (low + high) / 2;
 
@@ -64,13 +56,7 @@ void dstb_default_place(const struct dstb_layout *layout, const struct dstb_layo
 	out->nr_legs = 1;
 }
 
-/**
- * dstb_default_pick_read() - chooses the leg whose node has the least to do
- * @legs:	the legs
- * @nr_legs:	how many, not 0
- *
- * Any context. Return: the leg.
- */
+/* Returns the leg whose node has the fewest legs in flight. @nr_legs is at least 1. */
 u32 dstb_default_pick_read(const struct dstb_pick_leg *legs, u32 nr_legs)
 {
 	u32 best = 0, least = atomic_read(&legs[0].stats->in_flight);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * A mapping: one volume's use of one policy: its layout, parameters, fingerprint, and the published
- * ops.
+ * A mapping connects one volume to its policy. It translates sectors of the volume to sectors of
+ * nodes. The policy is "lost" from its detach until a matching policy is loaded.
  */
 #ifndef _DSTB_MAPPING_H
 #define _DSTB_MAPPING_H
@@ -23,10 +23,10 @@ struct netlink_ext_ack;
 #define DSTB_MAPPING_SAMPLES	64
 
 /**
- * struct dstb_param - a parameter that the operator gave
+ * struct dstb_param - a parameter that the operator gave to the policy
  * @name:	its name
  * @value:	its value
- * @asked:	layout() asked for it; one that nobody asks for is refused
+ * @asked:	layout() has read it. An unread parameter is an error
  */
 struct dstb_param {
 	char name[DSTB_PARAM_NAME_LEN];
@@ -35,22 +35,20 @@ struct dstb_param {
 };
 
 /**
- * struct dstb_mapping_ops - what the owner of a mapping is told
- * @lost:	the policy was detached; dstb_place() says -EAGAIN from now on. Process context, may
- *		sleep; must not wait for I/O (a kernel-global mutex of BPF's is held)
- * @back:	a policy with the same name and fingerprint took over. Process context, may sleep
- * @refused:	a policy of that name registered but places data elsewhere; @why names the first
- *		sector. Process context
- * @fault:	the first wrong answer of a layout callback (place); called at most once a mapping,
- *		any context
- * @view:	looks at a node of the volume for a callback of recovery; false: there is no such
- *		node. Does not sleep; only while such a callback runs
+ * struct dstb_mapping_ops - callbacks to the volume that owns a mapping
+ * @lost:	the policy was detached, and dstb_place() returns -EAGAIN. May sleep, but must not
+ *		wait for I/O, because a global mutex of BPF is held
+ * @back:	a policy with the same name and fingerprint has taken over. May sleep
+ * @refused:	a policy with the same name was loaded, but can't be used: see @why. May sleep
+ * @fault:	place() gave a wrong answer. Called at most once for a mapping, in any context
+ * @view:	describes a node to a running recovery callback. Returns false if the node does not
+ *		exist. Must not sleep
  *
- * lost, back and refused come one at a time and in order, the first maybe before
- * dstb_mapping_init() has returned. dstb_mapping_exit() waits for them: they must not take a lock
- * that is held around it. A dstb_place() may say -EAGAIN before @lost has come, and one that began
- * earlier after @back has: who queues a request on -EAGAIN must ask dstb_mapping_lost() once more
- * when it is queued.
+ * @lost, @back and @refused run one at a time and in order, possibly before dstb_mapping_init()
+ * returns. dstb_mapping_exit() waits for them, so they must not take a lock that its caller holds.
+ *
+ * dstb_place() can return -EAGAIN shortly before @lost, and shortly after @back. So a caller that
+ * queues a request on -EAGAIN must then check dstb_mapping_lost() again.
  */
 struct dstb_mapping_ops {
 	void (*lost)(struct dstb_mapping *map);
@@ -61,16 +59,16 @@ struct dstb_mapping_ops {
 };
 
 /**
- * struct dstb_mapping_config - what a mapping is made from
+ * struct dstb_mapping_config - the input of dstb_mapping_init()
  * @policy:	name of a registered policy
  * @volume:	name of the volume, for init() and exit()
  * @uuid:	of the volume
  * @block_size:	logical block size in bytes
  * @nr_nodes:	1..DSTB_MAX_NODES
- * @nodes:	size, weight and zone of each
- * @nr_params:	how many parameters
+ * @nodes:	size, weight and zone of each node
+ * @nr_params:	0..DSTB_MAX_PARAMS
  * @params:	the operator's parameters
- * @fingerprint: what it must be, DSTB_MAPPING_SAMPLES words; NULL for a new volume
+ * @fingerprint: the expected fingerprint, DSTB_MAPPING_SAMPLES words; NULL for a new volume
  */
 struct dstb_mapping_config {
 	const char *policy;
@@ -85,29 +83,26 @@ struct dstb_mapping_config {
 };
 
 /**
- * struct dstb_mapping - one volume's use of one policy
- * @ops:	the policy's callbacks under RCU; NULL while the policy is lost
- * @layout:	what place() is a function of; changes with dstb_mapping_switch() only
- * @nodes:	the layout's nodes, DSTB_MAX_NODES of them, zero from nr_nodes on
- * @owner_ops:	whom to tell
- * @policy_name: name of the policy, stays when the policy goes
- * @faulted:	a layout callback answered wrongly; set once
- * @choice_faults: wrong answers of callbacks with a default (pick_read, acks, those of recovery) so
- *		far
- * @place_faults: wrong answers of place so far
- *
- * The rest belongs to binding.c, under dstb_policy_lock:
- * @list:	of all mappings
- * @policy:	the policy in use; NULL while it is lost
- * @link:	a reference on the policy's link: the policy stays when its pin goes
- * @generation:	one more with each time that it got a policy
- * @pins:	who works on the mapping outside the lock; dstb_mapping_exit() waits for them
- * @retry:	a policy of that name registered since the mapping lost its own
- * @volume:	for init() and exit()
- * @uuid:	for init() and exit()
- * @nr_params:	how many parameters
- * @params:	what the operator gave
- * @fingerprint: a hash of place()'s answer at each sampled sector
+ * struct dstb_mapping - the connection of one volume to its policy
+ * @ops:	the policy's callbacks, under RCU; NULL while the policy is lost
+ * @layout:	the input of place(). Only dstb_mapping_switch() changes it while it is in use
+ * @nodes:	DSTB_MAX_NODES entries; zero from layout.nr_nodes on
+ * @owner_ops:	the callbacks of the volume
+ * @policy_name: name of the policy, also while it is lost
+ * @faulted:	bit 0: place() has given a wrong answer. Never cleared
+ * @choice_faults: counts the wrong answers that were replaced by the default
+ * @place_faults: counts the wrong answers of place()
+ * @list:	entry in the list of all mappings
+ * @policy:	the policy, whose init() has succeeded; NULL while it is lost
+ * @link:	a reference to the BPF link, which keeps the policy when its bpffs file is removed
+ * @generation:	counts how often the mapping was bound to a policy
+ * @pins:	detaches and reattaches in progress; dstb_mapping_exit() waits for them
+ * @retry:	the lost policy was loaded again, and has not been tried yet
+ * @volume:	name of the volume
+ * @uuid:	of the volume
+ * @nr_params:	number of @params
+ * @params:	the operator's parameters
+ * @fingerprint: a hash of the answer of place() for each sampled sector
  */
 struct dstb_mapping {
 	struct dstb_policy_ops __rcu *ops;
@@ -119,7 +114,7 @@ struct dstb_mapping {
 	atomic64_t choice_faults;
 	atomic64_t place_faults;
 
-	/* binding.c: under its mutex */
+	/* After the setup, these change only under dstb_policy_lock. */
 	struct list_head list;
 	struct dstb_policy *policy;
 	struct bpf_link *link;
@@ -134,9 +129,9 @@ struct dstb_mapping {
 };
 
 /**
- * struct dstb_leg_addr - where one copy of a run lives
+ * struct dstb_leg_addr - the location of one copy of a run of sectors
  * @node:	index of the node
- * @sector:	first sector in the node's data area
+ * @sector:	first sector on the node. dstb_place() counts from the start of the disk
  */
 struct dstb_leg_addr {
 	u32 node;
@@ -145,9 +140,9 @@ struct dstb_leg_addr {
 
 /**
  * struct dstb_placement - a checked answer of place()
- * @nr_sectors:	how long the run is: 1..asked, a multiple of the block size
- * @nr_legs:	the layout's copies
- * @legs:	each inside its node, no two on one node, block-aligned
+ * @nr_sectors:	length of the run: a multiple of the block size, not 0, at most the requested length
+ * @nr_legs:	equals the number of copies in the layout
+ * @legs:	each is on a different node, inside its data area, and aligned to blocks
  */
 struct dstb_placement {
 	u32 nr_sectors;
@@ -161,7 +156,7 @@ struct dstb_placement {
  * @errors:	legs that failed
  * @reads:	legs that were read
  * @writes:	legs that were written
- * @latency_ns:	moving average of a read, an eighth of weight for the newest
+ * @latency_ns:	moving average of the read latency; the newest read has a weight of 1/8
  */
 struct dstb_node_stats {
 	atomic_t in_flight;
@@ -185,7 +180,7 @@ struct dstb_pick_leg {
 	u8 state;
 };
 
-/* Fills in all of a view but the size, weight and zone. */
+/* Fills in the state and the counters of @view, but not size, weight, zone and lacks. */
 static inline void dstb_leg_view(const struct dstb_pick_leg *leg, struct dstb_node_view *view)
 {
 	view->node = leg->node;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Asking a mapping, checking what it answers.
+ * Calls the callbacks on the path of a request, and checks their answers.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -34,13 +34,13 @@ static const char *check_legs(const struct dstb_mapping *map, u64 mask,
 			if (unlikely(out->legs[j].node == leg->node))
 				return "two copies on one node";
 	}
-	/* Who may be lost is counted by the layout: a sector must not have fewer copies. */
+	/* The layout's copies decide how many nodes may fail, so each sector needs all of them. */
 	if (unlikely(out->nr_legs < map->layout.copies))
 		return "fewer copies than the layout has";
 	return NULL;
 }
 
-/* Returns NULL when the answer is right, or what is wrong. */
+/* Returns NULL for a valid answer, or a description of the error. */
 static const char *check_answer(const struct dstb_mapping *map, const struct dstb_place *where,
 				u64 sector, u32 asked, const struct dstb_placement *out)
 {
@@ -70,18 +70,10 @@ static const char *check_answer(const struct dstb_mapping *map, const struct dst
 	return check_legs(map, mask, out);
 }
 
-/**
- * dstb_place_ask() - asks where sectors live, and checks the answer
- * @map:	the mapping
- * @ops:	whom to ask: the mapping's policy, or one that wants to be
- * @sector:	first sector, in the volume; a multiple of the block size
- * @nr_sectors:	how many, 1 or more, inside the volume; a multiple of the block size
- * @out:	the answer; undefined when it is wrong
- *
- * Any context but hard interrupts. The caller keeps @ops alive (rcu_read_lock(), SRCU), and the
- * layout from changing.
- *
- * Return: NULL, or what is wrong with the answer, in a few words.
+/*
+ * Like dstb_place(), but calls @ops, counts no fault, and leaves the sectors relative to the data
+ * area. The caller keeps @ops alive with RCU or SRCU, and keeps the layout stable.
+ * Returns NULL for a valid answer, or a description of the error.
  */
 const char *dstb_place_ask(struct dstb_mapping *map, const struct dstb_policy_ops *ops, u64 sector,
 			   u32 nr_sectors, struct dstb_placement *out)
@@ -114,18 +106,16 @@ static noinline void place_fault(struct dstb_mapping *map, u64 sector, const cha
 }
 
 /**
- * dstb_place() - says where sectors of a volume live
+ * dstb_place() - find the copies of a range of sectors
  * @map:	the mapping
  * @sector:	first sector, in the volume; a multiple of the block size
- * @nr_sectors:	how many, 1 or more, inside the volume; a multiple of the block size
- * @out:	a checked answer, for the front of the sectors at least; undefined on errors
+ * @nr_sectors:	length: a multiple of the block size, not 0. The range must be inside the volume
+ * @out:	the checked answer, which may cover only the start of the range; undefined on errors
  *
  * A policy counts sectors from the start of the data area. @out counts from the start of the disk.
  *
- * Hot. Does not sleep; any context but hard interrupts. The caller keeps the mapping alive.
- *
- * Return: 0; -EAGAIN while the policy is lost; -EBADE when the policy's answer was wrong: the
- * request must fail.
+ * Context: any but hard interrupts. The caller keeps the mapping alive.
+ * Return: 0; -EAGAIN while the policy is lost; -EBADE for a wrong answer: the request must fail.
  */
 int dstb_place(struct dstb_mapping *map, u64 sector, u32 nr_sectors, struct dstb_placement *out)
 {
@@ -159,17 +149,17 @@ static noinline void choice_fault(struct dstb_mapping *map, const char *callback
 }
 
 /**
- * dstb_pick_read() - chooses the leg that serves a read
+ * dstb_pick_read() - choose the leg that serves a read
  * @map:	the mapping
  * @sector:	first sector, in the volume
  * @nr_sectors:	length
  * @legs:	the legs to choose from, all in sync
- * @nr_legs:	how many, not 0
+ * @nr_legs:	number of @legs, at least 1
  *
- * Hot. Does not sleep; any context but hard interrupts. The caller keeps the mapping and the nodes
- * alive. A wrong answer is counted, and the default used.
+ * A wrong answer of the policy is counted, and replaced by the default.
  *
- * Return: the leg, less than @nr_legs.
+ * Context: any but hard interrupts. The caller keeps the mapping and the nodes alive.
+ * Return: an index into @legs.
  */
 u32 dstb_pick_read(struct dstb_mapping *map, u64 sector, u32 nr_sectors,
 		   const struct dstb_pick_leg *legs, u32 nr_legs)
@@ -199,14 +189,14 @@ u32 dstb_pick_read(struct dstb_mapping *map, u64 sector, u32 nr_sectors,
 }
 
 /**
- * dstb_acks() - says on how many legs a write must be before it is acknowledged
+ * dstb_acks() - ask how many legs a write needs before it is acknowledged
  * @map:	the mapping
  * @question:	the write
  *
- * Hot. Does not sleep; any context but hard interrupts. The caller keeps the mapping alive. A wrong
- * answer is counted, and the default used.
+ * A wrong answer of the policy is counted, and replaced by the default.
  *
- * Return: 1..nr_legs of the question, or 0 for the default: every leg in sync.
+ * Context: any but hard interrupts. The caller keeps the mapping alive.
+ * Return: 1..nr_legs of @question, or 0 for the default: all legs in sync.
  */
 u32 dstb_acks(struct dstb_mapping *map, const struct dstb_acks *question)
 {
@@ -215,7 +205,7 @@ u32 dstb_acks(struct dstb_mapping *map, const struct dstb_acks *question)
 
 	rcu_read_lock();
 	ops = rcu_dereference(map->ops);
-	/* The program can't write to it: not one member of a struct dstb_acks is writable. */
+	/* The cast is safe: the verifier allows no writes to a struct dstb_acks. */
 	if (ops && ops->acks)
 		acks = ops->acks(&map->layout, (struct dstb_acks *)question);
 	rcu_read_unlock();

@@ -16,69 +16,38 @@
 struct bpf_link;
 struct dstb_sync;
 
-/**
- * struct dstb_policy - a registered policy
- * @list:	in the registry
- * @ops:	its callbacks, in BPF's memory
- * @link:	its BPF link; NULL when it was registered without one. Valid while the policy is in
- *		the registry
- * @srcu:	held by who calls a sleepable callback (layout, init, exit); drained before the
- *		policy goes
- * @dead:	it is being detached: nobody starts to use it any more, but its name is still taken
- * @nr_volumes:	mappings that use it
- *
- * All but @srcu is protected by dstb_policy_lock.
- */
+/* A registered policy. dstb_policy_lock protects all members but srcu. */
 struct dstb_policy {
-	struct list_head list;
-	struct dstb_policy_ops *ops;
-	struct bpf_link *link;
-	struct srcu_struct srcu;
-	bool dead;
-	u32 nr_volumes;
+	struct list_head list;		/* in dstb_policies */
+	struct dstb_policy_ops *ops;	/* in BPF's memory */
+	struct bpf_link *link;		/* valid while listed; NULL if registered without a link */
+	struct srcu_struct srcu;	/* held around layout(), init() and exit() */
+	bool dead;			/* being detached: no new users, but the name is taken */
+	u32 nr_volumes;			/* mappings that are bound to it */
 };
 
-/**
- * struct dstb_policy_use - the right to call a policy's sleepable callbacks
- * @policy:	the policy
- * @link:	a reference on its link; NULL when it has none
- * @idx:	of SRCU
- */
+/* Keeps a policy alive, so that its sleepable callbacks can be called. */
 struct dstb_policy_use {
 	struct dstb_policy *policy;
-	struct bpf_link *link;
-	int idx;
+	struct bpf_link *link;		/* a reference; NULL if the policy has no link */
+	int idx;			/* from srcu_read_lock() */
 };
 
-/**
- * struct dstb_layout_ctx - the kernel's side of a question to layout()
- * @args:	what the program sees
- * @map:	the mapping in the making: nodes and parameters
- * @why:	what the program said with dstb_layout_refuse(); empty when it did not
+/*
+ * Each *_ctx struct wraps the argument of a callback. The BPF program sees only the first member.
+ * The kfuncs reach the other members with container_of().
  */
 struct dstb_layout_ctx {
 	struct dstb_layout_args args;
 	struct dstb_mapping *map;
-	char *why;
+	char *why;			/* DSTB_REASON_LEN bytes, for dstb_layout_refuse() */
 };
 
-/**
- * struct dstb_place_ctx - the kernel's side of a question to place()
- * @where:	what the program sees
- * @out:	where the legs go; its nr_legs counts them, and is DSTB_MAX_LEGS + 1 when there were
- *		more
- */
 struct dstb_place_ctx {
 	struct dstb_place where;
-	struct dstb_placement *out;
+	struct dstb_placement *out;	/* nr_legs is DSTB_MAX_LEGS + 1 after too many legs */
 };
 
-/**
- * struct dstb_pick_ctx - the kernel's side of a question to pick_read()
- * @pick:	what the program sees
- * @legs:	the legs
- * @nodes:	of the layout
- */
 struct dstb_pick_ctx {
 	struct dstb_pick pick;
 	const struct dstb_pick_leg *legs;
@@ -86,9 +55,9 @@ struct dstb_pick_ctx {
 };
 
 /**
- * struct dstb_resync_ctx - the kernel's side of a question to resync_next()
- * @next:	what the program sees
- * @sync:	for @lacked
+ * struct dstb_resync_ctx - the context of a call of resync_next()
+ * @next:	the argument that the program sees
+ * @sync:	passed to @lacked
  * @lacked:	finds the next region that a node lacks
  */
 struct dstb_resync_ctx {
@@ -103,7 +72,7 @@ struct dstb_resync_ctx {
  * @link_id:	id of its BPF link; 0 when it was registered without one
  * @callbacks:	bit n set: callback n of struct dstb_policy_ops is implemented (layout is 0, exit is
  *		5, quorum is 6)
- * @nr_volumes:	volumes that use it now
+ * @nr_volumes:	number of volumes that use it
  */
 struct dstb_policy_info {
 	char name[DSTB_POLICY_NAME_LEN];
@@ -113,13 +82,13 @@ struct dstb_policy_info {
 };
 
 /*
- * Protects the registry and the list of mappings; taken inside BPF's update_mutex. Not held around
- * callbacks.
+ * Protects the lists of policies and mappings. Nests inside BPF's update_mutex. Never held while a
+ * callback runs.
  */
 extern struct mutex dstb_policy_lock;
 extern struct list_head dstb_policies;
 
-/* SRCU across functions: sparse, which counts within one, is told that nothing is held. */
+/* The SRCU section spans functions. Hide it from sparse, which checks each function by itself. */
 static inline int dstb_policy_srcu_lock(struct dstb_policy *policy)
 {
 	int idx = srcu_read_lock(&policy->srcu);

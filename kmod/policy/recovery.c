@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The callbacks of recovery: asked under RCU like the hot ones, but only when something has
- * happened. What is no answer is counted as a fault, and the default used; so is an answer that the
- * core can't go by, which whoever asks finds out (dstb_recovery_fault()).
+ * Calls the recovery callbacks of a policy, and checks their answers. A wrong answer is counted,
+ * and replaced by the default. Callers report the results of their own checks with
+ * dstb_recovery_fault().
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -14,11 +14,11 @@
 #include "policy/recovery.h"
 
 /**
- * dstb_recovery_fault() - count an answer that is not gone by
+ * dstb_recovery_fault() - count and log a wrong answer of a policy
  * @map:	the mapping
- * @callback:	which one's
- * @answer:	what it said
- * @wrong:	what is wrong with it, in a few words
+ * @callback:	name of the callback
+ * @answer:	the wrong value
+ * @wrong:	a short description of the error
  *
  * Context: any.
  */
@@ -31,12 +31,12 @@ void dstb_recovery_fault(struct dstb_mapping *map, const char *callback, s64 ans
 }
 
 /**
- * dstb_has_callback() - does the policy have a callback?
+ * dstb_has_callback() - test whether the policy implements a callback
  * @map:	the mapping
- * @offset:	of it in struct dstb_policy_ops: dstb_has()
+ * @offset:	of the callback in struct dstb_policy_ops; see dstb_has()
  *
  * Context: any.
- * Return: whether it does; false while it is lost.
+ * Return: true if it does; false also while the policy is lost.
  */
 bool dstb_has_callback(struct dstb_mapping *map, size_t offset)
 {
@@ -51,12 +51,12 @@ bool dstb_has_callback(struct dstb_mapping *map, size_t offset)
 }
 
 /**
- * dstb_ask_quorum() - are so many nodes enough to take writes?
+ * dstb_ask_quorum() - ask whether the votes are enough to accept writes
  * @map:	the mapping
  * @question:	the votes
  *
- * Context: any but hard interrupts; the caller keeps the mapping and the nodes alive.
- * Return: 1: they are; 0: they are not; -1: the default is to decide.
+ * Context: any but hard interrupts. The caller keeps the mapping and the nodes alive.
+ * Return: 1 for yes, 0 for no, -1 for the default.
  */
 int dstb_ask_quorum(struct dstb_mapping *map, struct dstb_quorum *question)
 {
@@ -75,14 +75,14 @@ int dstb_ask_quorum(struct dstb_mapping *map, struct dstb_quorum *question)
 }
 
 /**
- * dstb_ask_resync_next() - which region is to be copied next?
+ * dstb_ask_resync_next() - ask which region the resync copies next
  * @map:	the mapping
- * @next:	the question, in a struct dstb_resync_ctx; region and pause_ms are undefined when
- *		there is no answer
+ * @next:	the question; must be part of a struct dstb_resync_ctx
  *
- * That the region is one that some node lacks is for the caller to check.
- * Context: any but hard interrupts; the caller keeps the mapping and the nodes alive.
- * Return: whether there is an answer; else the default is to decide.
+ * The caller must check that a node lacks the chosen region.
+ *
+ * Context: any but hard interrupts. The caller keeps the mapping and the nodes alive.
+ * Return: true if region and pause_ms of @next are valid; false for the default.
  */
 bool dstb_ask_resync_next(struct dstb_mapping *map, struct dstb_resync_next *next)
 {
@@ -109,12 +109,12 @@ bool dstb_ask_resync_next(struct dstb_mapping *map, struct dstb_resync_next *nex
 }
 
 /**
- * dstb_ask_node_event() - how long is a lost node waited for?
+ * dstb_ask_node_event() - ask how long to wait for a lost node
  * @map:	the mapping
- * @event:	the question; hold_ms is undefined when there is no answer
+ * @event:	the question
  *
- * Context: any but hard interrupts; the caller keeps the mapping and the nodes alive.
- * Return: whether there is an answer; else the default is to decide.
+ * Context: any but hard interrupts. The caller keeps the mapping and the nodes alive.
+ * Return: true if hold_ms of @event is valid; false for the default.
  */
 bool dstb_ask_node_event(struct dstb_mapping *map, struct dstb_node_event *event)
 {
@@ -138,12 +138,12 @@ bool dstb_ask_node_event(struct dstb_mapping *map, struct dstb_node_event *event
 }
 
 /**
- * dstb_ask_io_error() - what becomes of a node whose medium has reported an error?
+ * dstb_ask_io_error() - ask how to handle an error of a node's disk
  * @map:	the mapping
  * @error:	the question
  *
- * Context: any but hard interrupts; the caller keeps the mapping and the nodes alive.
- * Return: enum dstb_io_verdict, one that fits the question; -1: the default is to decide.
+ * Context: any but hard interrupts. The caller keeps the mapping and the nodes alive.
+ * Return: an enum dstb_io_verdict that is valid for this error, or -1 for the default.
  */
 int dstb_ask_io_error(struct dstb_mapping *map, struct dstb_io_error *error)
 {
@@ -171,12 +171,12 @@ int dstb_ask_io_error(struct dstb_mapping *map, struct dstb_io_error *error)
 }
 
 /**
- * dstb_ask_arbitrate() - a node has diverged: is what it has to be thrown away?
+ * dstb_ask_arbitrate() - ask whether to discard the data of a node after a split brain
  * @map:	the mapping
- * @question:	about which node
+ * @question:	describes the node
  *
- * Context: any but hard interrupts; the caller keeps the mapping and the nodes alive.
- * Return: whether it is; false is the default.
+ * Context: any but hard interrupts. The caller keeps the mapping and the nodes alive.
+ * Return: true to discard the data. The default is false.
  */
 bool dstb_ask_arbitrate(struct dstb_mapping *map, struct dstb_arbitrate *question)
 {
@@ -194,12 +194,12 @@ bool dstb_ask_arbitrate(struct dstb_mapping *map, struct dstb_arbitrate *questio
 }
 
 /**
- * dstb_call_tick() - a second has passed
+ * dstb_call_tick() - call the policy's tick()
  * @map:	the mapping
- * @tick:	what the policy sees of it
+ * @tick:	the argument of tick()
  *
- * Context: any but hard interrupts; the caller keeps the mapping and the nodes alive.
- * Return: whether the policy has a tick(); false while it is lost.
+ * Context: any but hard interrupts. The caller keeps the mapping and the nodes alive.
+ * Return: false if the policy has no tick(), or is lost.
  */
 bool dstb_call_tick(struct dstb_mapping *map, struct dstb_tick *tick)
 {

@@ -7,7 +7,7 @@
 
 #include "policy/mapping.h"
 
-/* Does the policy of a mapping have that callback? */
+/* True if the policy of @map implements @callback, a member of struct dstb_policy_ops. */
 #define dstb_has(map, callback)	\
 	dstb_has_callback(map, offsetof(struct dstb_policy_ops, callback))
 

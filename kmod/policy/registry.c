@@ -10,13 +10,7 @@
 DEFINE_MUTEX(dstb_policy_lock);
 LIST_HEAD(dstb_policies);	/* under dstb_policy_lock */
 
-/**
- * dstb_policy_find() - look a policy up
- * @name:	its name
- *
- * Context: process, with dstb_policy_lock.
- * Return: the policy, or NULL.
- */
+/* Also finds a policy that is being detached. Returns NULL if the name is free. */
 struct dstb_policy *dstb_policy_find(const char *name)
 {
 	struct dstb_policy *policy;
@@ -28,13 +22,6 @@ struct dstb_policy *dstb_policy_find(const char *name)
 	return NULL;
 }
 
-/**
- * dstb_policy_publish() - add a policy to the registry
- * @policy:	the policy
- *
- * Context: process, may sleep.
- * Return: 0, or a negative errno if its name is taken.
- */
 int dstb_policy_publish(struct dstb_policy *policy)
 {
 	guard(mutex)(&dstb_policy_lock);
@@ -44,15 +31,10 @@ int dstb_policy_publish(struct dstb_policy *policy)
 	return 0;
 }
 
-/**
- * dstb_policy_use() - begins to use a policy
- * @name:	its name
- * @use:	filled
- *
- * Until dstb_policy_unuse(), its sleepable callbacks may be called, and its link has one more
- * reference. The caller holds dstb_policy_lock, and may release it then.
- *
- * Return: whether there is such a policy.
+/*
+ * Takes the SRCU lock of a policy and a reference to its link, until dstb_policy_unuse(). The
+ * caller holds dstb_policy_lock, and may release it afterwards. Returns false if the policy is not
+ * loaded, or is being detached.
  */
 bool dstb_policy_use(const char *name, struct dstb_policy_use *use)
 {
@@ -63,7 +45,7 @@ bool dstb_policy_use(const char *name, struct dstb_policy_use *use)
 	use->link = NULL;
 	if (policy->link) {
 		use->link = bpf_link_inc_not_zero(policy->link);
-		/* Its last reference is gone, ->unreg is on its way. */
+		/* The last reference is gone, so ->unreg will follow. */
 		if (IS_ERR(use->link))
 			return false;
 	}
@@ -72,12 +54,7 @@ bool dstb_policy_use(const char *name, struct dstb_policy_use *use)
 	return true;
 }
 
-/**
- * dstb_policy_unuse() - the reverse of dstb_policy_use()
- * @use:	what it filled; the link is set to NULL by who keeps the reference
- *
- * Process context; dstb_policy_lock is not held.
- */
+/* Call without dstb_policy_lock. To keep the link reference, set use->link to NULL first. */
 void dstb_policy_unuse(struct dstb_policy_use *use)
 {
 	dstb_policy_srcu_unlock(use->policy, use->idx);

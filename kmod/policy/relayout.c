@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A mapping for a node more, or less: only where no data moves for that. The same size, and each
- * sector's copies where they are, but for the one on the node that comes or goes. Or a
- * mapping for larger nodes, in which all old sectors stay where they are.
+ * Changes the layout of a running volume: adds a node, removes a node, or uses larger nodes. No
+ * data may move. Adding or removing a node must also keep the size of the volume.
  */
 #include <linux/blkdev.h>
 #include <linux/mutex.h>
@@ -97,17 +96,17 @@ static int check_add_remove(struct dstb_mapping *map, struct dstb_mapping *draft
 }
 
 /**
- * dstb_mapping_draft() - lay a volume out for a node more, or less, or for larger nodes
- * @map:	its mapping
- * @nodes:	the nodes that it will have
- * @nr:		how many, one more or less than now; the same number for larger nodes
- * @node:	index of the one that comes or goes
- * @extack:	gets the sentence
+ * dstb_mapping_draft() - compute and check the layout for changed nodes
+ * @map:	the current mapping
+ * @nodes:	the nodes after the change
+ * @nr:		number of @nodes: one more or one less than now, or the same for a resize
+ * @node:	index of the node that is added or removed
+ * @extack:	gets the error message
  *
- * init() is not called again: the volume is the one that it was. Process context, sleeps; takes
- * dstb_policy_lock.
+ * Does not call init() again, because the volume stays the same.
  *
- * Return: for dstb_mapping_switch() and dstb_mapping_scratch_free(), or an ERR_PTR.
+ * Context: process, may sleep. Takes dstb_policy_lock.
+ * Return: a draft for dstb_mapping_switch(), or an ERR_PTR. dstb_mapping_scratch_free() frees it.
  */
 struct dstb_mapping *dstb_mapping_draft(struct dstb_mapping *map,
 					const struct dstb_layout_node *nodes, u32 nr, u32 node,
@@ -148,17 +147,17 @@ struct dstb_mapping *dstb_mapping_draft(struct dstb_mapping *map,
 }
 
 /**
- * dstb_mapping_switch_begin() - the mapping keeps its policy until dstb_mapping_switch_end()
- * @map:	the mapping; nobody asks it now
+ * dstb_mapping_switch_begin() - keep the policy attached until dstb_mapping_switch_end()
+ * @map:	the mapping, which must be idle
  * @draft:	from dstb_mapping_draft()
  *
- * Process context; takes dstb_policy_lock. Return: 0, and it is held; or -EAGAIN when the policy
- * that drew it has been detached since.
+ * Context: process, may sleep.
+ * Return: 0 with dstb_policy_lock held; -EAGAIN if the policy was detached since it made @draft.
  */
 int dstb_mapping_switch_begin(const struct dstb_mapping *map, const struct dstb_mapping *draft)
 {
 	mutex_lock(&dstb_policy_lock);
-	/* One that was lost may be tried with another policy just now. */
+	/* While the policy is lost, reattach() may use the layout without the lock. */
 	if (!dstb_mapping_lost(map) && map->generation == draft->generation)
 		return 0;
 	mutex_unlock(&dstb_policy_lock);
@@ -166,11 +165,11 @@ int dstb_mapping_switch_begin(const struct dstb_mapping *map, const struct dstb_
 }
 
 /**
- * dstb_mapping_switch() - place sectors by a draft from now on
- * @map:	the mapping, after dstb_mapping_switch_begin()
- * @draft:	as there
+ * dstb_mapping_switch() - make a draft the layout of a mapping
+ * @map:	the mapping
+ * @draft:	the draft that dstb_mapping_switch_begin() has accepted
  *
- * Does not sleep.
+ * Context: after dstb_mapping_switch_begin(). Does not sleep.
  */
 void dstb_mapping_switch(struct dstb_mapping *map, const struct dstb_mapping *draft)
 {
@@ -180,9 +179,9 @@ void dstb_mapping_switch(struct dstb_mapping *map, const struct dstb_mapping *dr
 }
 
 /**
- * dstb_mapping_switch_end() - the reverse of dstb_mapping_switch_begin()
+ * dstb_mapping_switch_end() - release the lock that dstb_mapping_switch_begin() took
  *
- * Process context.
+ * Context: process.
  */
 void dstb_mapping_switch_end(void)
 {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Policies: the struct_ops type, and its kfuncs.
+ * The interface to BPF: the struct_ops type, its kfuncs, and the rules for the verifier.
  *
- * Locks: BPF's update_mutex (held around ->reg, ->update, and ->unreg of a detach) ->
- * dstb_policy_lock.
+ * BPF holds its update_mutex around ->reg, ->update, and the ->unreg of a detach. dstb_policy_lock
+ * nests inside it.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -23,7 +23,7 @@
 
 #define MEMBER(name)	offsetof(struct dstb_policy_ops, name)
 
-/* Callbacks as bits: where a kfunc may be called. */
+/* One bit for each callback, for kfunc_in[] and dstb_policy_info.callbacks. */
 #define IN_LAYOUT	BIT(0)
 #define IN_PLACE	BIT(1)
 #define IN_PICK_READ	BIT(2)
@@ -44,7 +44,7 @@ static const struct callback {
 	u32 offset;
 	u32 bit;
 	bool sleepable;
-	bool pure;	/* a function of its arguments */
+	bool pure;	/* must depend only on its arguments */
 } callbacks[] = {
 	{ MEMBER(layout),	IN_LAYOUT,	.sleepable = true, .pure = true },
 	{ MEMBER(place),	IN_PLACE,	.pure = true },
@@ -60,12 +60,9 @@ static const struct callback {
 	{ MEMBER(tick),		IN_TICK },
 };
 
-/* policy.h says what it protects. */
-
 /*
- * What the module's BTF is here. The ids that the build put into lists are those of the BTF that
- * the build saw; the kernel has moved the BTF's own types behind its base's by one distance, which
- * is known once a program is checked.
+ * The BTF id lists hold the ids from build time. When the kernel loads the module, it shifts the
+ * ids of all the module's types by the same distance. ops_check_member() computes this distance.
  */
 static struct btf *own_btf;
 static u32 distance;
@@ -82,7 +79,7 @@ static u32 member_offset(const struct btf_type *type, const struct btf_member *m
 	return __btf_member_bit_offset(type, member) / BITS_PER_BYTE;
 }
 
-/* The callback that a program implements; NULL when it is not a policy's program. */
+/* Returns the callback that @prog implements, or NULL if @prog is not part of a policy. */
 static const struct callback *callback_of(const struct bpf_prog *prog)
 {
 	const struct btf_type *type;
@@ -115,20 +112,21 @@ static int copy_out(void *dst, u32 dst_size, const void *src, u32 src_size)
 }
 
 /*
- * kfuncs. Each gets a trusted pointer that the verifier has followed from the callback's own
- * argument: it has the type and offset of that argument and no other object of the type is in a
- * program's reach, so container_of() is safe.
+ * The kfuncs. kfunc_in[] lists the callbacks that may call each of them.
+ *
+ * The first argument is a trusted pointer, which the verifier has traced to the argument of the
+ * callback. A program can reach no other object of that type, so container_of() is safe.
  */
 __bpf_kfunc_start_defs();
 
 /**
- * dstb_layout_node() - copies what the layout knows of a node
+ * dstb_layout_node() - get the size, weight, zone and value of a node
  * @args:	the argument of layout()
  * @node:	index of the node
- * @out:	a struct dstb_layout_node
- * @out__sz:	its size; a shorter one gets the front, what is longer is zero
+ * @out:	gets a struct dstb_layout_node
+ * @out__sz:	size of @out. The struct is truncated, or padded with zeroes
  *
- * For layout(). Return: 0, or -ERANGE when there is no such node.
+ * Return: 0, or -ERANGE if the node does not exist.
  */
 __bpf_kfunc int dstb_layout_node(struct dstb_layout_args *args, u32 node, void *out, u32 out__sz)
 {
@@ -140,12 +138,12 @@ __bpf_kfunc int dstb_layout_node(struct dstb_layout_args *args, u32 node, void *
 }
 
 /**
- * dstb_layout_set_value() - stores a number with a node, for place()
+ * dstb_layout_set_value() - store a number with a node, for place()
  * @args:	the argument of layout()
  * @node:	index of the node
  * @value:	the number
  *
- * For layout(). Return: 0, or -ERANGE when there is no such node.
+ * Return: 0, or -ERANGE if the node does not exist.
  */
 __bpf_kfunc int dstb_layout_set_value(struct dstb_layout_args *args, u32 node, u64 value)
 {
@@ -158,13 +156,13 @@ __bpf_kfunc int dstb_layout_set_value(struct dstb_layout_args *args, u32 node, u
 }
 
 /**
- * dstb_layout_param() - asks for a parameter of the volume
+ * dstb_layout_param() - read a parameter of the volume
  * @args:	the argument of layout()
- * @name__str:	its name
- * @dflt:	its value when the operator gave none
+ * @name__str:	name of the parameter
+ * @dflt:	the result if the operator did not give the parameter
  *
- * For layout(). A parameter that was given and that layout() does not ask for makes the volume be
- * refused.
+ * The volume is refused if it has a parameter that layout() does not read.
+ *
  * Return: the value.
  */
 __bpf_kfunc u64 dstb_layout_param(struct dstb_layout_args *args, const char *name__str, u64 dflt)
@@ -182,11 +180,11 @@ __bpf_kfunc u64 dstb_layout_param(struct dstb_layout_args *args, const char *nam
 }
 
 /**
- * dstb_layout_refuse() - refuses the volume
+ * dstb_layout_refuse() - refuse the volume, regardless of the result of layout()
  * @args:	the argument of layout()
- * @why__str:	the sentence that the operator reads, up to 79 characters
+ * @why__str:	the message for the operator; truncated to fit DSTB_REASON_LEN
  *
- * For layout(), whatever it returns then. Return: -EINVAL, for layout() to return.
+ * Return: -EINVAL, for layout() to return.
  */
 __bpf_kfunc int dstb_layout_refuse(struct dstb_layout_args *args, const char *why__str)
 {
@@ -197,12 +195,11 @@ __bpf_kfunc int dstb_layout_refuse(struct dstb_layout_args *args, const char *wh
 }
 
 /**
- * dstb_layout_nodes() - the layout's nodes
+ * dstb_layout_nodes() - get the nodes of the layout
  * @layout:	the argument of a callback
  * @rdonly_buf_size: up to DSTB_MAX_NODES * sizeof(struct dstb_layout_node), a constant
  *
- * For all but layout(), init() and exit(). Return: an array of struct dstb_layout_node; NULL when
- * asked for more than there is.
+ * Return: an array of struct dstb_layout_node, or NULL if @rdonly_buf_size is too large.
  */
 __bpf_kfunc u8 *dstb_layout_nodes(struct dstb_layout *layout, const size_t rdonly_buf_size)
 {
@@ -214,12 +211,12 @@ __bpf_kfunc u8 *dstb_layout_nodes(struct dstb_layout *layout, const size_t rdonl
 }
 
 /**
- * dstb_place_leg() - answers a leg
+ * dstb_place_leg() - add a copy to the answer of place()
  * @where:	the argument of place()
  * @node:	index of the node
  * @sector:	the run's first sector in the node's data area
  *
- * For place(). Return: 0, or -E2BIG past DSTB_MAX_LEGS, which makes the answer wrong.
+ * Return: 0, or -E2BIG for more than DSTB_MAX_LEGS copies. That makes the whole answer wrong.
  */
 __bpf_kfunc int dstb_place_leg(struct dstb_place *where, u32 node, u64 sector)
 {
@@ -237,13 +234,13 @@ __bpf_kfunc int dstb_place_leg(struct dstb_place *where, u32 node, u64 sector)
 }
 
 /**
- * dstb_pick_view() - looks at a leg's node
+ * dstb_pick_view() - get the state and the counters of a leg's node
  * @pick:	the argument of pick_read()
  * @leg:	a leg, 0..nr_legs-1
- * @view:	a struct dstb_node_view
- * @view__sz:	its size; a shorter one gets the front, what is longer is zero
+ * @view:	gets a struct dstb_node_view
+ * @view__sz:	size of @view. The struct is truncated, or padded with zeroes
  *
- * For pick_read(). Return: 0, or -ERANGE when there is no such leg.
+ * Return: 0, or -ERANGE if the leg does not exist.
  */
 __bpf_kfunc int dstb_pick_view(struct dstb_pick *pick, u32 leg, void *view, u32 view__sz)
 {
@@ -260,13 +257,13 @@ __bpf_kfunc int dstb_pick_view(struct dstb_pick *pick, u32 leg, void *view, u32 
 }
 
 /**
- * dstb_member_view() - looks at a node of the volume
- * @layout:	the argument of a callback
+ * dstb_member_view() - get the state and the counters of any node
+ * @layout:	the argument of a recovery callback
  * @node:	index of the node; witnesses come last
- * @view:	a struct dstb_node_view
- * @view__sz:	its size; a shorter one gets the front, what is longer is zero
+ * @view:	gets a struct dstb_node_view
+ * @view__sz:	size of @view. The struct is truncated, or padded with zeroes
  *
- * For the callbacks of recovery. Return: 0, or -ERANGE when there is no such node.
+ * Return: 0, or -ERANGE if the node does not exist.
  */
 __bpf_kfunc int dstb_member_view(struct dstb_layout *layout, u32 node, void *view, u32 view__sz)
 {
@@ -279,11 +276,11 @@ __bpf_kfunc int dstb_member_view(struct dstb_layout *layout, u32 node, void *vie
 }
 
 /**
- * dstb_resync_lacked() - looks for a region that some node lacks
+ * dstb_resync_lacked() - find the next region that a node lacks
  * @next:	the argument of resync_next()
- * @from:	the first to look at
+ * @from:	the region at which the search starts
  *
- * For resync_next(). Return: the region, or nr_regions when there is none from there on.
+ * Return: the region, or nr_regions if there is none.
  */
 __bpf_kfunc u32 dstb_resync_lacked(struct dstb_resync_next *next, u32 from)
 {
@@ -294,10 +291,7 @@ __bpf_kfunc u32 dstb_resync_lacked(struct dstb_resync_next *next, u32 from)
 
 __bpf_kfunc_end_defs();
 
-/*
- * The table of kfuncs: what the verifier is told, and the callbacks that may call each. The second
- * list and the third go together.
- */
+/* A kfunc must be in all three lists. kfunc_ids and kfunc_in must have the same order. */
 BTF_KFUNCS_START(kfunc_set)
 BTF_ID_FLAGS(func, dstb_layout_node, KF_TRUSTED_ARGS)
 BTF_ID_FLAGS(func, dstb_layout_set_value, KF_TRUSTED_ARGS)
@@ -353,7 +347,7 @@ static const struct btf_kfunc_id_set kfuncs = {
 	.filter = kfunc_filter,
 };
 
-/* What a function of its arguments may call: no clocks, no random numbers, no CPU, no task. */
+/* The helpers for pure callbacks: no clocks, random numbers, CPU number or current task. */
 static bool pure(enum bpf_func_id func)
 {
 	switch (func) {
@@ -403,16 +397,14 @@ static bool inside(int off, int size, size_t from, size_t end)
 	return off >= (int)from && off + size <= (int)end;
 }
 
-/*
- * May a program write there? Asked for writes only, and only through pointers to a kernel's type.
- */
+/* The verifier calls this for each write through a pointer to a kernel type. */
 static int struct_access(struct bpf_verifier_log *log, const struct bpf_reg_state *reg, int off,
 			 int size)
 {
 	u32 id = reg->btf_id - READ_ONCE(distance);
 	bool writable = false;
 
-	/* Not through what a cast made a pointer: it may point anywhere. */
+	/* An untrusted pointer, such as the result of a cast, may point anywhere. */
 	if (reg->btf != own_btf || !(reg->type & PTR_TRUSTED)) {
 		bpf_log(log, "dstblk: only the callback's arguments can be written to\n");
 		return -EACCES;
@@ -452,7 +444,7 @@ static int ops_init(struct btf *btf)
 	return 0;
 }
 
-/* Called when a program is loaded, before anything else of it is checked. */
+/* Called when a program is loaded, before the other checks of the verifier. */
 static int ops_check_member(const struct btf_type *type, const struct btf_member *member,
 			    const struct bpf_prog *prog)
 {
@@ -494,8 +486,8 @@ static int ops_init_member(const struct btf_type *type, const struct btf_member 
 }
 
 /*
- * Under BPF's update_mutex, or without a link under the map's mutex. Nothing can undo it before it
- * has returned.
+ * Runs under BPF's update_mutex, or under the map's mutex if there is no link. So ->unreg can't
+ * start before this returns.
  */
 static int ops_reg(void *kdata, struct bpf_link *link)
 {
@@ -526,7 +518,7 @@ err_free:
 	return err;
 }
 
-/* The name stays taken until the end: a policy of that name can't come while this one goes. */
+/* The policy leaves the list last, so that its name can't be registered during the detach. */
 static void ops_unreg(void *kdata, struct bpf_link *link)
 {
 	struct dstb_policy_ops *ops = kdata;
@@ -557,7 +549,7 @@ static int ops_update(void *kdata, void *old_kdata, struct bpf_link *link)
 	return -EOPNOTSUPP;
 }
 
-/* Never called. The names tell BPF whose arguments they have. */
+/* CFI stubs, never called. BPF finds the arguments of each callback by these names. */
 static int dstb_policy_ops__layout(struct dstb_layout_args *args)
 {
 	return 0;
@@ -659,11 +651,12 @@ static void fill_info(const struct dstb_policy *policy, struct dstb_policy_info 
 }
 
 /**
- * dstb_policy_for_each() - looks at each registered policy
- * @fn:		called for each under dstb_policy_lock; a non-zero return ends the walk
- * @arg:	for @fn
+ * dstb_policy_for_each() - call a function for each registered policy
+ * @fn:		runs under dstb_policy_lock; a non-zero result ends the walk
+ * @arg:	passed to @fn
  *
- * Process context, may sleep. Return: what @fn returned last, or 0.
+ * Context: process, may sleep.
+ * Return: the last result of @fn, or 0.
  */
 int dstb_policy_for_each(int (*fn)(const struct dstb_policy_info *info, void *arg), void *arg)
 {
@@ -685,12 +678,13 @@ int dstb_policy_for_each(int (*fn)(const struct dstb_policy_info *info, void *ar
 }
 
 /**
- * dstb_policy_module_init() - makes the policy type known to BPF
+ * dstb_policy_module_init() - register the policy type and the kfuncs with BPF
  *
- * Policies can come only once the module's initialisation has succeeded. BPF has no way to take the
- * type back; it forgets it when the module goes, which registered policies prevent.
+ * Policies can register only after the module has initialized. The type can't be unregistered: BPF
+ * drops it when the module is unloaded.
  *
- * Process context. Return: 0, or a negative errno; -ENOEXEC when the module has no usable BTF.
+ * Context: process, may sleep.
+ * Return: 0 or a negative errno; -ENOEXEC if the module has no usable BTF.
  */
 int dstb_policy_module_init(void)
 {
@@ -702,7 +696,7 @@ int dstb_policy_module_init(void)
 	err = register_btf_kfunc_id_set(BPF_PROG_TYPE_STRUCT_OPS, &kfuncs);
 	if (!err)
 		err = register_bpf_struct_ops(&struct_ops, dstb_policy_ops);
-	/* Without BTF both say 0 and do nothing. */
+	/* Without BTF, both calls return 0 and do nothing. */
 	if (!err && !own_btf) {
 		pr_err("this module has no BTF that fits the running kernel, so no policy could be registered: build it with pahole against this kernel's headers\n");
 		err = -ENOEXEC;
@@ -713,9 +707,9 @@ int dstb_policy_module_init(void)
 }
 
 /**
- * dstb_policy_module_exit() - the reverse of dstb_policy_module_init()
+ * dstb_policy_module_exit() - undo dstb_policy_module_init()
  *
- * There are neither policies (each holds the module) nor mappings any more. Process context.
+ * Context: process. No policy or mapping is left, because policies and volumes hold the module.
  */
 void dstb_policy_module_exit(void)
 {
