@@ -16,7 +16,7 @@
 #define DST_DISK_META_SECTORS	2048U
 /* Never used for data, because md, GPT and ZFS look for their signatures at the end of a disk. */
 #define DST_DISK_TAIL_SECTORS	2048U
-/* room for a copy of the superblock; copy n begins at n times that */
+/* room for one copy of the superblock; copy n begins at n * DST_DISK_SUPER_SECTORS */
 #define DST_DISK_SUPER_SECTORS	128U
 #define DST_DISK_COPIES		2
 #define DST_DISK_BITMAP_SECTOR	512U	/* where the bitmap begins in the metadata area */
@@ -24,7 +24,7 @@
 /* The rest of the metadata area is reserved for the extent map. */
 #define DST_DISK_MAP_SECTOR	(DST_DISK_BITMAP_SECTOR + DST_DISK_BITMAP_SECTORS)
 #define DST_DISK_BITS_WORDS	62U
-#define DST_DISK_BITS		(64U * DST_DISK_BITS_WORDS)	/* regions in a sector of it */
+#define DST_DISK_BITS		(64U * DST_DISK_BITS_WORDS)	/* regions per bitmap sector */
 #define DST_DISK_MAX_REGIONS	(1U << 22)
 #define DST_DISK_MIN_REGION	11	/* log2 of sectors: 1 MiB */
 #define DST_DISK_FORKS		16
@@ -34,8 +34,8 @@
 
 /**
  * struct dst_disk_gen - a generation; ordered by term, then by index. All zero: none
- * @term:	the claim of the writer. Its low 32 bits are random
- * @index:	one more with each record
+ * @term:	the term that the writer has claimed. Its low 32 bits are random
+ * @index:	increases by one with each record
  */
 struct dst_disk_gen {
 	__le64 term;
@@ -91,12 +91,12 @@ struct dst_disk_param {
 
 /**
  * struct dst_disk_bits - a sector of the bitmap
- * @words:	a bit a region, the least significant first; beyond the last region 0
+ * @words:	one bit for each region, least significant first; 0 beyond the last region
  * @stamp:	numbers the writes of the bitmap, so that a rollback of the disk shows
- * @index:	its place in the bitmap, from 0
- * @crc:	crc32c of what comes before
+ * @index:	number of this sector in the bitmap, from 0
+ * @crc:	crc32c of the preceding bytes
  *
- * Each sector by itself: so much a disk writes wholly or not at all.
+ * Each sector has its own checksum, because a disk writes only a single sector atomically.
  */
 struct dst_disk_bits {
 	__le64 words[DST_DISK_BITS_WORDS];
@@ -105,11 +105,11 @@ struct dst_disk_bits {
 	__le32 crc;
 } __attribute__((packed, aligned(8)));
 
-/* stopped in an orderly way: no bit of the bitmap means a write in flight */
+/* The volume was stopped cleanly, so no bit of the bitmap stands for a write in flight. */
 #define DST_DISK_CLEAN		(1U << 0)
 /*
- * writes may have been acknowledged before all legs had them: after a crash, the first leg in sync
- * is needed
+ * Writes may have been acknowledged before all copies had them. After a crash, the assembly needs
+ * the first copy in sync.
  */
 #define DST_DISK_EARLY		(1U << 1)
 
@@ -117,15 +117,15 @@ struct dst_disk_bits {
  * struct dst_disk_super - a superblock
  * @magic:	DST_DISK_MAGIC
  * @version:	DST_DISK_VERSION
- * @bytes:	length of all of it: up to the end of nodes[nr_nodes - 1]
- * @crc:	crc32c of @bytes bytes, with 0 here
- * @flags:	DST_DISK_*
- * @sequence:	one more with each write to this medium; copy (sequence mod 2) has it
- * @compat:	features that one who does not know them may ignore; none yet
- * @ro_compat:	features that one who does not know them may only read; none yet
- * @incompat:	features that must be known; none yet
+ * @bytes:	total length, up to the end of nodes[nr_nodes - 1]
+ * @crc:	crc32c of @bytes bytes, computed with this member set to 0
+ * @flags:	DST_DISK_CLEAN, DST_DISK_EARLY
+ * @sequence:	counts the superblock writes to this disk. A write goes to copy (sequence mod 2)
+ * @compat:	features that older versions may ignore; none yet
+ * @ro_compat:	features that limit older versions to reading; none yet
+ * @incompat:	features that make older versions refuse the disk; none yet
  * @volume:	uuid of the volume
- * @node:	uuid of the node whose medium this is
+ * @node:	uuid of this disk
  * @name:	of the volume, with a terminating zero
  * @index:	of the node in @nodes
  * @layout_version: of the layout
@@ -136,11 +136,11 @@ struct dst_disk_bits {
  * @capacity:	of the volume in sectors
  * @region_shift: log2 of the sectors of a region
  * @data_offset: first sector of the data area. This version supports only DST_DISK_META_SECTORS
- * @policy:	its name, with a terminating zero
+ * @policy:	name of the policy, with a terminating zero
  * @gen:	the generation
- * @forks:	the latest first
+ * @forks:	the assemblies without a quorum, the latest first
  * @params:	for the policy
- * @fingerprint: hashes of what place() answers at sampled sectors
+ * @fingerprint: hashes of the answers of place() for the sampled sectors
  * @promised:	this disk accepts no generation of a lower term
  * @nr_before:	@nr_nodes before a change that may not be committed yet; else 0
  * @reserved2:	0

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: (GPL-2.0 WITH Linux-syscall-note) OR BSD-2-Clause */
 /*
- * The policy interface: what the kernel module asks a BPF struct_ops program, and what it tells it.
+ * The interface between the module and a policy, which is a BPF struct_ops program. See
+ * docs/policies.md.
  *
- * One file for the module (which defines the types in its BTF), for policies (through
- * bpf/dst_policy.bpf.h, relocated with CO-RE) and for libdstbpf. Rules: members are only ever
- * appended, no member changes type or meaning. All sizes and positions are in sectors of 512 bytes.
+ * The module, libdstbpf and the policies (through bpf/dst_policy.bpf.h, with CO-RE) share this
+ * file. New members are only appended, and no member changes its type or meaning.
+ *
+ * Sizes and positions are in sectors of 512 bytes. A "run" is a range of sectors that is contiguous
+ * on each of its nodes. A "leg" is one copy of a run, or the I/O to that copy.
  */
 #ifndef _UAPI_DST_POLICY_H
 #define _UAPI_DST_POLICY_H
@@ -12,7 +15,7 @@
 #include <linux/types.h>
 
 #define DSTB_POLICY_ABI		1	/* dstb_policy_ops.abi */
-#define DSTB_POLICY_NAME_LEN	16	/* with the terminating zero; BPF names hold 15, too */
+#define DSTB_POLICY_NAME_LEN	16	/* with the terminating zero, like BPF's names */
 #define DSTB_MAX_LEGS		16	/* legs of one run */
 #define DSTB_MAX_NODES		256	/* nodes of a volume */
 #define DSTB_LAYOUT_PRIV	8	/* words that layout() computes for place() */
@@ -20,15 +23,15 @@
 #define DSTB_VOLUME_NAME_LEN	28	/* with the terminating zero */
 
 /**
- * struct dstb_layout_node - a node as the mapping sees it
+ * struct dstb_layout_node - a node in the layout
  * @size:	data area, in sectors
- * @value:	whatever layout() stored with dstb_layout_set_value(), e.g. where the node begins in
- *		the volume
- * @weight:	relative share of data, 100 unless said otherwise
- * @zone:	failure domain, 0 unless said otherwise
+ * @value:	set by layout() with dstb_layout_set_value(), for example to the node's first sector
+ *		in the volume
+ * @weight:	relative share of data, 100 by default
+ * @zone:	failure domain, 0 by default
  *
- * place() sees an array of DSTB_MAX_NODES of these, the ones from nr_nodes on are zero:
- * dstb_layout_nodes(). An array's stride is compiled into policies: this struct alone never grows.
+ * dstb_layout_nodes() returns an array of DSTB_MAX_NODES of these, zero from nr_nodes on. Policies
+ * are compiled with the stride of the array, so this struct must never grow.
  */
 struct dstb_layout_node {
 	__u64 size;
@@ -38,21 +41,19 @@ struct dstb_layout_node {
 };
 
 /**
- * struct dstb_layout_args - what layout() is asked and answers
+ * struct dstb_layout_args - the inputs and outputs of layout()
  * @version:	in: layout version, 1 for a new volume
- * @nr_nodes:	in: how many nodes
- * @block_size:	in: logical block size of the volume, in bytes; what place() answers must be a
- *		multiple
+ * @nr_nodes:	in: number of nodes, without witnesses
+ * @block_size:	in: logical block size of the volume, in bytes. place() must align its answers to it
  * @reserved:	0
  * @capacity:	out: size of the volume in sectors; a multiple of the block size, not 0
- * @run:	out: place() never answers a run that crosses a multiple of this many sectors; 0: no
- *		such rule
- * @copies:	out: legs of each run: 1..DSTB_MAX_LEGS, on as many nodes
+ * @run:	out: no run of place() crosses a multiple of this many sectors; 0: no such rule
+ * @copies:	out: legs of each run, each on a different node: 1..DSTB_MAX_LEGS
  * @reserved2:	0
- * @priv:	out: anything place() needs
+ * @priv:	out: private data for place()
  *
- * The outputs, and the nodes' values, are preset to those of a linear concatenation: value is where
- * a node begins.
+ * The outputs are preset for a linear concatenation. The value of each node is preset to its first
+ * sector in the volume.
  */
 struct dstb_layout_args {
 	__u32 version;
@@ -67,14 +68,14 @@ struct dstb_layout_args {
 };
 
 /**
- * struct dstb_layout - the inputs that place() is a pure function of, read-only
+ * struct dstb_layout - the layout of a volume; read-only
  * @version:	layout version
- * @nr_nodes:	how many nodes
+ * @nr_nodes:	number of nodes, without witnesses
  * @block_size:	logical block size of the volume, in bytes
- * @copies:	what layout() said
- * @capacity:	what layout() said
- * @run:	what layout() said
- * @priv:	what layout() computed
+ * @copies:	legs of each run, from layout()
+ * @capacity:	size of the volume in sectors, from layout()
+ * @run:	the boundary of runs, from layout()
+ * @priv:	private data, from layout()
  */
 struct dstb_layout {
 	__u32 version;
@@ -87,12 +88,12 @@ struct dstb_layout {
 };
 
 /**
- * struct dstb_place - a question to place(): where do these sectors live?
+ * struct dstb_place - the argument of place(): a range of sectors to locate
  * @sector:	in: first sector, in the volume
- * @asked:	in: how many sectors, 1 or more
- * @run:	out: how many of them the legs of this answer hold: 1..asked. Preset to asked
+ * @asked:	in: number of sectors, at least 1
+ * @run:	out: number of sectors that the answer covers: 1..asked. Preset to @asked
  *
- * The legs are answered with dstb_place_leg().
+ * place() adds each leg with dstb_place_leg().
  */
 struct dstb_place {
 	__u64 sector;
@@ -101,12 +102,12 @@ struct dstb_place {
 };
 
 /**
- * struct dstb_pick - a question to pick_read(): which leg serves this read?
+ * struct dstb_pick - the argument of pick_read(): a read that needs a leg
  * @sector:	in: first sector, in the volume
  * @nr_sectors:	in: length
  * @nr_legs:	in: legs to choose from, all of them in sync
  *
- * Details of a leg's node: dstb_pick_view().
+ * dstb_pick_view() describes the node of a leg.
  */
 struct dstb_pick {
 	__u64 sector;
@@ -118,13 +119,12 @@ struct dstb_pick {
 #define DSTB_REQ_META	(1U << 1)
 
 /**
- * struct dstb_acks - a question to acks(): on how many legs must this write be before it is
- * acknowledged?
+ * struct dstb_acks - the argument of acks(): a write
  * @sector:	in: first sector, in the volume
  * @nr_sectors:	in: length
  * @flags:	in: DSTB_REQ_*
- * @nr_legs:	in: legs that the layout gives this run
- * @nr_in_sync:	in: those of them that are in sync now, and are written
+ * @nr_legs:	in: number of legs in the layout
+ * @nr_in_sync:	in: number of legs that are in sync and get the write
  */
 struct dstb_acks {
 	__u64 sector;
@@ -136,10 +136,10 @@ struct dstb_acks {
 
 #define DSTB_VIEW_LOCAL		(1U << 0)
 #define DSTB_VIEW_IN_SYNC	(1U << 1)
-#define DSTB_VIEW_HERE		(1U << 2)	/* in service, has the last record */
+#define DSTB_VIEW_HERE		(1U << 2)	/* connected, and its vote counts */
 #define DSTB_VIEW_WITNESS	(1U << 3)	/* votes, holds no data */
 
-/* What a node is: as in status and events. */
+/* The state of a node, as in status and events. See docs/glossary.md. */
 enum dstb_node_state {
 	DSTB_NODE_CONNECTING = 0,
 	DSTB_NODE_IN_SYNC = 1,
@@ -152,7 +152,7 @@ enum dstb_node_state {
 };
 
 /**
- * struct dstb_node_view - a node as choices see it, a copy made for one question
+ * struct dstb_node_view - a snapshot of the state and the counters of a node
  * @node:	index in the volume
  * @flags:	DSTB_VIEW_*
  * @in_flight:	legs under way on it now
@@ -163,7 +163,7 @@ enum dstb_node_state {
  * @zone:	as in the layout
  * @state:	enum dstb_node_state
  * @reserved:	0
- * @lacks:	sectors in regions that it lacks. Counting them takes a while: 0 in pick_read()
+ * @lacks:	sectors in the regions that the node lacks. 0 in pick_read(), as counting is slow
  */
 struct dstb_node_view {
 	__u32 node;
@@ -182,14 +182,13 @@ struct dstb_node_view {
 #define DSTB_QUORUM_ASSEMBLE	(1U << 0)	/* the volume is being assembled */
 
 /**
- * struct dstb_quorum - a question to quorum(): are so many nodes enough to take writes?
- * @votes:	in: nodes that are there, or that took a new record of who is in sync; 1 or more.
- *		Those with DSTB_VIEW_HERE
+ * struct dstb_quorum - the argument of quorum(): the current votes
+ * @votes:	in: number of nodes with DSTB_VIEW_HERE, at least 1
  * @nr_nodes:	in: nodes of the volume, witnesses included
- * @enough:	in: as many votes as the default wants
+ * @enough:	in: number of votes that the default requires
  * @flags:	in: DSTB_QUORUM_*
  *
- * Details of a node: dstb_member_view().
+ * dstb_member_view() describes a node.
  */
 struct dstb_quorum {
 	__u32 votes;
@@ -198,21 +197,20 @@ struct dstb_quorum {
 	__u32 flags;
 };
 
-#define DSTB_RESYNC_PAUSE	(~0U)	/* as long as the default pauses */
+#define DSTB_RESYNC_PAUSE	(~0U)	/* use the default pause */
 #define DSTB_RESYNC_PAUSE_MAX	10000	/* ms */
 
 /**
- * struct dstb_resync_next - a question to resync_next(): which region is to be copied next?
- * @region_sectors: in: sectors of a region; region n begins at n times as many
+ * struct dstb_resync_next - the argument of resync_next(): the choice of the next region
+ * @region_sectors: in: size of a region. Region n begins at sector n * @region_sectors
  * @nr_regions:	in: regions of the volume
  * @nr_nodes:	in: nodes of the volume, witnesses included
- * @busy:	in: legs of others' requests that ended since this was asked before
- * @region:	out: one that some node lacks. Preset to the next in the order of the volume
- * @pause_ms:	out: rest so long when it is copied: 0..DSTB_RESYNC_PAUSE_MAX, or
- *		DSTB_RESYNC_PAUSE, which it is preset to
+ * @busy:	in: legs of normal requests that have ended since the previous call
+ * @region:	out: a region that a node lacks. Preset to the next one in ascending order
+ * @pause_ms:	out: pause after the copy: 0..DSTB_RESYNC_PAUSE_MAX, or DSTB_RESYNC_PAUSE (preset)
  * @reserved:	0
  *
- * What is lacked: dstb_resync_lacked(). Details of a node: dstb_member_view().
+ * dstb_resync_lacked() finds the regions that nodes lack. dstb_member_view() describes a node.
  */
 struct dstb_resync_next {
 	__u64 region_sectors;
@@ -226,22 +224,22 @@ struct dstb_resync_next {
 
 #define DSTB_HOLD_MAX		3600000	/* ms */
 
-/* What has happened to a node. */
+/* The reason for a call of node_event(). */
 enum dstb_node_event_kind {
-	DSTB_EVENT_LOST = 1,		/* it is lost, its grace time begins */
-	DSTB_EVENT_OVERDUE = 2,		/* it is not back, and its time is over */
+	DSTB_EVENT_LOST = 1,		/* the node is lost, and its grace time begins */
+	DSTB_EVENT_OVERDUE = 2,		/* the time is over, and the node has not returned */
 };
 
 /**
- * struct dstb_node_event - a question to node_event(): how long is a lost node waited for?
+ * struct dstb_node_event - the argument of node_event(): a lost node
  * @node:	in: index of the node
  * @event:	in: enum dstb_node_event_kind
  * @nr_nodes:	in: nodes of the volume, witnesses included
- * @hold_ms:	out: wait so long from now on: 0..DSTB_HOLD_MAX. Preset to the default: the
- *		operator's --grace when it is lost, 0 when it is overdue
- * @lost_ms:	in: how long it has been lost
+ * @hold_ms:	out: time to wait from now on: 0..DSTB_HOLD_MAX. Preset to --grace for
+ *		DSTB_EVENT_LOST, and to 0 for DSTB_EVENT_OVERDUE
+ * @lost_ms:	in: time since the node was lost
  *
- * Details of a node: dstb_member_view().
+ * dstb_member_view() describes a node.
  */
 struct dstb_node_event {
 	__u32 node;
@@ -254,30 +252,30 @@ struct dstb_node_event {
 #define DSTB_RETRY_MIN		1000	/* ms */
 #define DSTB_RETRY_MAX		3600000	/* ms */
 
-/* What an error of a node's medium has come to. */
+/* The reason for a call of io_error(). */
 enum dstb_io_error_kind {
 	DSTB_ERROR_READ = 1,		/* a read failed that another copy can serve */
-	DSTB_ERROR_DROPPED = 2,		/* the node is out of service: failed */
+	DSTB_ERROR_DROPPED = 2,		/* the node has failed, and is no longer used */
 };
 
-/* What is to be done about it. */
+/* The result of io_error(). */
 enum dstb_io_verdict {
-	DSTB_IO_KEEP = 0,		/* after a read: nothing, the node stays in service */
-	DSTB_IO_DROP = 1,		/* it is out, till it is resumed or its target comes back */
-	DSTB_IO_RETRY = 2,		/* when it is out: connect it again in retry_ms */
+	DSTB_IO_KEEP = 0,		/* DSTB_ERROR_READ: keep the node, repair nothing */
+	DSTB_IO_DROP = 1,		/* don't use it until it is resumed or its target returns */
+	DSTB_IO_RETRY = 2,		/* DSTB_ERROR_DROPPED: connect again after retry_ms */
 };
 
 /**
- * struct dstb_io_error - a question to io_error(): a node's medium has reported an error
- * @sector:	in: first sector of the read, in the volume; 0 when the node is out
- * @nr_sectors:	in: length; 0 when the node is out
+ * struct dstb_io_error - the argument of io_error(): an error of a node's disk
+ * @sector:	in: first sector of the read, in the volume; 0 for DSTB_ERROR_DROPPED
+ * @nr_sectors:	in: length; 0 for DSTB_ERROR_DROPPED
  * @node:	in: index of the node
  * @error:	in: enum dstb_io_error_kind
  * @nr_nodes:	in: nodes of the volume, witnesses included
  * @retry_ms:	out, for DSTB_IO_RETRY: DSTB_RETRY_MIN..DSTB_RETRY_MAX. Preset to 10000
  * @reserved:	0
  *
- * Details of a node, and how many errors it has had: dstb_member_view().
+ * dstb_member_view() describes a node, including its number of errors.
  */
 struct dstb_io_error {
 	__u64 sector;
@@ -290,16 +288,15 @@ struct dstb_io_error {
 };
 
 /**
- * struct dstb_arbitrate - a question to arbitrate(): a node's medium was written apart from the
- * volume. Which side wins?
- * @ours:	in: sequence number of the volume's age
- * @theirs:	in: of that on the medium. The higher one need not be the younger one
+ * struct dstb_arbitrate - the argument of arbitrate(): a node that has diverged from the volume
+ * @ours:	in: index of the volume's generation
+ * @theirs:	in: index of the generation on the node's disk. Higher does not mean more recent
  * @node:	in: index of the node
  * @nr_nodes:	in: nodes of the volume, witnesses included
- * @votes:	in: of them have the volume's last record
+ * @votes:	in: number of nodes that have the volume's latest record
  * @reserved:	0
  *
- * Details of a node: dstb_member_view().
+ * dstb_member_view() describes a node.
  */
 struct dstb_arbitrate {
 	__u64 ours;
@@ -311,13 +308,13 @@ struct dstb_arbitrate {
 };
 
 /**
- * struct dstb_tick - a second has passed
+ * struct dstb_tick - the argument of tick()
  * @uuid:	of the volume
- * @nr_nodes:	its nodes, witnesses included
+ * @nr_nodes:	nodes of the volume, witnesses included
  * @reserved:	0
- * @nr:		which tick: from 0 on, since the volume was made or assembled
+ * @nr:		counts the ticks from 0, since the volume was created or assembled
  *
- * Details of a node: dstb_member_view().
+ * dstb_member_view() describes a node.
  */
 struct dstb_tick {
 	__u8 uuid[16];
@@ -327,13 +324,13 @@ struct dstb_tick {
 };
 
 /**
- * struct dstb_init - a volume begins to use the policy
- * @volume:	its name
- * @uuid:	its uuid
- * @nr_nodes:	its nodes
- * @copies:	what layout() said
+ * struct dstb_init - the argument of init(): a volume begins to use the policy
+ * @volume:	name of the volume
+ * @uuid:	of the volume
+ * @nr_nodes:	number of nodes, without witnesses
+ * @copies:	legs of each run, from layout()
  * @reserved:	0
- * @capacity:	what layout() said
+ * @capacity:	size of the volume in sectors, from layout()
  */
 struct dstb_init {
 	char volume[DSTB_VOLUME_NAME_LEN];
@@ -347,14 +344,14 @@ struct dstb_init {
 enum dstb_exit_reason {
 	DSTB_EXIT_STOPPED = 1,		/* the volume was stopped */
 	DSTB_EXIT_DETACHED = 2,		/* the policy was detached while the volume ran */
-	DSTB_EXIT_FAILED = 3,		/* the volume could not be made after all */
+	DSTB_EXIT_FAILED = 3,		/* the volume failed to start after init() */
 };
 
 /**
- * struct dstb_exit - a volume no longer uses the policy
- * @volume:	its name
+ * struct dstb_exit - the argument of exit(): a volume no longer uses the policy
+ * @volume:	name of the volume
  * @reason:	enum dstb_exit_reason
- * @uuid:	its uuid
+ * @uuid:	of the volume
  */
 struct dstb_exit {
 	char volume[DSTB_VOLUME_NAME_LEN];
@@ -363,41 +360,43 @@ struct dstb_exit {
 };
 
 /**
- * struct dstb_policy_ops - a policy. Everything but the name and abi is optional
+ * struct dstb_policy_ops - a policy. Only name and abi are required
  *
- * The hot callbacks (place, pick_read, acks) do not sleep, nor do those of recovery (from quorum
- * on), which are asked only when something has happened, and tick; init, exit and layout must be in
- * a sleepable section ("struct_ops.s/").
+ * layout, init and exit must be in a sleepable section ("struct_ops.s/"). The other callbacks can't
+ * sleep. place, pick_read and acks run on the path of a request. The members from quorum on are the
+ * recovery callbacks.
+ *
+ * DST uses the default for a missing callback. Except for layout, place and init, it also uses the
+ * default for a wrong answer, and counts a policy fault.
  */
 struct dstb_policy_ops {
 	/**
-	 * @layout: Lays a volume out over its nodes, once per layout version: fills the outputs of
-	 * @args, may store a value for each node. Parameters that it does not ask for are refused.
-	 * Return: 0, or a negative errno that refuses the volume. Absent: linear concatenation.
+	 * @layout: Lays a volume out over its nodes: fills in the outputs of @args, and may store a
+	 * value for each node. Called when the volume starts, when its nodes or their sizes change,
+	 * and when the policy is reloaded. It must read each parameter that the operator gave. The
+	 * default is a linear concatenation.
+	 * Return: 0, or a negative errno that refuses the volume.
 	 */
 	int (*layout)(struct dstb_layout_args *args);
 	/**
-	 * @place: Says where sectors live. A pure function of @layout and @where.sector: the same
-	 * answer today and after the next boot. There are no helpers for random numbers, clocks and
-	 * the CPU's number here; but a program that is bent on it can read the kernel's memory, and
-	 * maps, so that it is pure is its author's word.
-	 * Return: 0; anything else is a fault. Absent: linear concatenation. A wrong answer fails
-	 * the request, and the volume takes no writes any more: another mapping would be
-	 * corruption.
+	 * @place: Locates sectors. The answer must depend only on @layout and @where.sector, also
+	 * across reboots. Helpers for random numbers, clocks and the CPU number are not available.
+	 * But a program can read maps and kernel memory, so its author must ensure this rule. The
+	 * default is a linear concatenation.
+	 * Return: 0. Another result or a wrong answer fails the request, and makes the volume
+	 * read-only. Falling back to the default would corrupt the data.
 	 */
 	int (*place)(struct dstb_layout *layout, struct dstb_place *where);
 	/**
-	 * @pick_read: Chooses the leg that serves a read.
-	 * Return: a leg, 0..nr_legs-1; a negative number for the default, which is what absent
-	 * means: the leg whose node has the least in flight. A wrong answer is counted as a fault,
-	 * and the default used.
+	 * @pick_read: Chooses the leg that serves a read. The default is the leg whose node has the
+	 * fewest legs in flight.
+	 * Return: a leg, 0..nr_legs-1, or a negative number for the default.
 	 */
 	int (*pick_read)(struct dstb_layout *layout, struct dstb_pick *pick);
 	/**
-	 * @acks: Says how many legs of a write must be durable before it is acknowledged.
-	 * Return: 1..nr_legs; 0 for the default, which is what absent means: every leg in sync. A
-	 * number above nr_in_sync fails the write. A wrong answer is counted as a fault, and the
-	 * default used.
+	 * @acks: Decides how many legs must have a write before it is acknowledged. The default is
+	 * all legs in sync.
+	 * Return: 1..nr_legs, or 0 for the default. A number above nr_in_sync fails the write.
 	 */
 	int (*acks)(struct dstb_layout *layout, struct dstb_acks *acks);
 	/**
@@ -407,69 +406,62 @@ struct dstb_policy_ops {
 	int (*init)(struct dstb_init *init);
 	/** @exit: A volume for which init() returned 0 no longer uses this policy. */
 	void (*exit)(struct dstb_exit *exit);
-	/**
-	 * @name: What ``dstctl volume create --policy`` selects, [A-Za-z0-9_.-], 1 to 15
-	 * characters.
-	 */
+	/** @name: For ``dstctl volume create --policy``: 1 to 15 characters of [A-Za-z0-9_.-]. */
 	char name[DSTB_POLICY_NAME_LEN];
 	/** @abi: DSTB_POLICY_ABI. */
 	__u32 abi;
 	/** @flags: 0. */
 	__u32 flags;
 	/**
-	 * @quorum: Says whether so many nodes are enough to take writes. Asked when the superblocks
-	 * may have something new to say, once a second while they are not enough, and when the
-	 * volume is assembled; not about no votes at all. The operator's --degraded is above it.
-	 * Return: 1: they are; 0: they are not, I/O waits; a negative number for the default, which
-	 * is what absent means: half of the nodes, more than half to assemble. DST needs these
-	 * votes in any case, so a policy can only be stricter.
+	 * @quorum: Decides whether the votes are enough to accept writes. Called at assembly, when
+	 * the record may have changed, and each second while the answer is no. Not called for zero
+	 * votes. --degraded overrides it. The default is half of the nodes, and more than half to
+	 * assemble. DST needs these votes in any case, so a policy can only be stricter.
+	 * Return: 1 for yes; 0 for no, so that I/O waits; a negative number for the default.
 	 */
 	int (*quorum)(struct dstb_layout *layout, struct dstb_quorum *quorum);
 	/**
-	 * @resync_next: Says which region is copied next to the nodes that lack it, and for how
-	 * long to rest then. When a region could not be copied, those that follow are taken in
-	 * their order for a while, without a question.
-	 * Return: 0: as @next says; a negative number for the default, which is what absent means:
-	 * the order of the volume, and three quarters of the time for others as long as there are
-	 * any. A region that no node lacks, or too long a rest, is a fault, and both are the
-	 * default.
+	 * @resync_next: Chooses the region that the resync copies next, and the pause after it.
+	 * After a failed copy, DST continues in order for a while without calling it. The default
+	 * is ascending order, with pauses for three quarters of the time while the volume is busy.
+	 * A region that no node lacks is a wrong answer, and so is a pause above the maximum.
+	 * Return: 0 to use the outputs in @next, or a negative number for the default.
 	 */
 	int (*resync_next)(struct dstb_layout *layout, struct dstb_resync_next *next);
 	/**
-	 * @node_event: Says how long a lost node is waited for, when that begins, and for how much
-	 * longer, when it is over: 0 then does without it, if every sector keeps a copy that is in
-	 * sync and there. One that is lost again before it was back for as long as it may be
-	 * missing (--grace, or less by an answer) gets what was left of its time, without a
-	 * question. What was answered stands until it is over, or the node is back.
-	 * Return: 0: as @event says; a negative number for the default, which is what absent means:
-	 * the operator's --grace, and then without it. Too long a time is a fault, and the default.
+	 * @node_event: Decides how long to wait for a lost node. Called when the node is lost, and
+	 * each time the wait ends. A time of 0 then gives the node up, if each sector has another
+	 * connected copy in sync. An answer holds until its time is over or the node returns. The
+	 * default is to wait for --grace, and then give the node up.
+	 *
+	 * A node may be lost again before it has been back for its waiting time (--grace, or a
+	 * shorter answer). It then gets only the rest of its previous time, without a call.
+	 * Return: 0 to use hold_ms of @event, or a negative number for the default.
 	 */
 	int (*node_event)(struct dstb_layout *layout, struct dstb_node_event *event);
 	/**
-	 * @io_error: Says what becomes of a node whose medium has reported an error: after a read
-	 * that another copy can serve (which it does, whatever is answered), and when the node is
-	 * out of service by an error. It is out at once when a write failed, or anything that no
-	 * other copy can make good. Of a volume without metadata it is not asked.
-	 * Return: enum dstb_io_verdict: after a read, DSTB_IO_KEEP or DSTB_IO_DROP; when it is out,
-	 * DSTB_IO_DROP or DSTB_IO_RETRY; a negative number for the default, which is what absent
-	 * means: after a read, the sectors are written from another copy, and the node is out if
-	 * that fails; when it is out, it stays out. Anything else is a fault, and the default.
+	 * @io_error: Decides how to handle a disk error. Not called for volumes without metadata.
+	 *
+	 * For DSTB_ERROR_READ, answer DSTB_IO_KEEP or DSTB_IO_DROP. Another copy serves the read in
+	 * any case. The default repairs the sectors from that copy, and drops the node if the
+	 * repair fails.
+	 *
+	 * For DSTB_ERROR_DROPPED, answer DSTB_IO_DROP (the default) or DSTB_IO_RETRY. DST has
+	 * already dropped the node, for example after a failed write.
+	 * Return: enum dstb_io_verdict, or a negative number for the default.
 	 */
 	int (*io_error)(struct dstb_layout *layout, struct dstb_io_error *error);
 	/**
-	 * @arbitrate: Says whose data counts when a node comes back that was written apart (split
-	 * brain). Asked each time that its medium is looked at, while the volume runs with half of
-	 * its nodes at least, every sector has a copy in sync on other nodes that are there, and
-	 * the operator has not said it.
-	 * Return: 1: the volume's; all that is on the node is thrown away, it gets everything, as
-	 * by ``dstctl node resolve --discard``. 0: nobody's; the node stays refused. A negative
-	 * number for the default, which is what absent means: nobody's. Anything else is a fault,
-	 * and the default.
+	 * @arbitrate: Decides about a returning node after a split brain. Called each time DST
+	 * inspects its disk, unless the operator has decided. The volume must be running with at
+	 * least half of its nodes, and each sector must have another connected copy in sync.
+	 * Return: 1 to discard all data of the node and resync it, like ``dstctl node resolve
+	 * --discard``; 0 to leave it rejected; a negative number for the default, which is 0.
 	 */
 	int (*arbitrate)(struct dstb_layout *layout, struct dstb_arbitrate *arbitrate);
 	/**
-	 * @tick: Called about once a second for each volume that uses the policy, to look at its
-	 * nodes and write down what other callbacks go by, in maps. It answers nothing.
+	 * @tick: Called about once a second for each volume that uses the policy. It can watch the
+	 * nodes, and store data in maps for the other callbacks.
 	 */
 	void (*tick)(struct dstb_layout *layout, struct dstb_tick *tick);
 };

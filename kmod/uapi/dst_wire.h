@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: (GPL-2.0 WITH Linux-syscall-note) OR BSD-2-Clause */
 /*
- * The wire protocol, version 1. Little-endian; every message is a header of 48 bytes and an
- * optional payload. docs/protocol.md says in words what is here in C.
+ * The wire protocol, version 1. Little-endian. Each message is a header of 48 bytes and an optional
+ * payload. docs/protocol.md is the specification.
  */
 #ifndef _UAPI_DST_WIRE_H
 #define _UAPI_DST_WIRE_H
@@ -19,13 +19,13 @@
 #define DST_WIRE_MAX_RANGE	(1U << 22)	/* sectors of one DISCARD or WRITE_ZEROES */
 #define DST_WIRE_UNIT		4096U		/* data counts against the window in whole units */
 #define DST_WIRE_MAX_CONNS	64		/* connections of one session, at most */
-#define DST_WIRE_MAX_CHAIN	16		/* volumes above, at most: how deep trees get */
+#define DST_WIRE_MAX_CHAIN	16		/* depth of stacked volumes, at most */
 #define DST_WIRE_NAME		64		/* of an export, with the terminating zero */
 #define DST_WIRE_TEXT		200		/* of a REJECT, no terminating zero needed */
 #define DST_WIRE_DIGEST_BYTES	32		/* payload of the reply to a DIGEST: BLAKE2s-256 */
-/* from accept to HELLO, and from connect to WELCOME */
+/* timeout from accept to HELLO, and from connect to WELCOME */
 #define DST_WIRE_HANDSHAKE_MS	5000
-#define DST_WIRE_PING_MS	3000		/* silence after which the initiator asks */
+#define DST_WIRE_PING_MS	3000		/* silence after which the initiator sends PING */
 /* silence after which either side gives the session up */
 #define DST_WIRE_DEAD_MS	12000
 
@@ -38,15 +38,15 @@ enum dst_wire_op {
 	DST_WIRE_HELLO = 1, /* payload: struct dst_wire_hello; the first message, once */
 	DST_WIRE_WELCOME = 2, /* payload: struct dst_wire_welcome; or REJECT */
 	DST_WIRE_REJECT =
-		3, /* payload: text of at most DST_WIRE_TEXT bytes; status says why in a number */
-	DST_WIRE_READ = 4, /* the reply to a read that worked carries length bytes */
+		3, /* payload: text of at most DST_WIRE_TEXT bytes; status is the reason */
+	DST_WIRE_READ = 4, /* a successful reply carries length bytes */
 	DST_WIRE_WRITE = 5, /* payload: length bytes */
 	DST_WIRE_FLUSH = 6,
 	DST_WIRE_DISCARD = 7, /* length is in sectors, as in WRITE_ZEROES */
 	DST_WIRE_WRITE_ZEROES = 8,
 	DST_WIRE_PING = 9,
 	DST_WIRE_BYE = 10, /* no reply: the session ends in an orderly way; status as in REJECT */
-	/* target to initiator, no reply: do without me from now on, finish what is under way */
+	/* target to initiator, no reply: finish the running commands, and end the session */
 	DST_WIRE_LEAVING = 11,
 	/* with DST_WIRE_FEAT_DIGEST; the reply carries the digest of what a READ would carry */
 	DST_WIRE_DIGEST = 12,
@@ -54,9 +54,7 @@ enum dst_wire_op {
 	DST_WIRE_STARTTLS = 13,
 };
 
-/*
- * enum dst_wire_tls - how both ends prove who they are
- */
+/* enum dst_wire_tls - the method of authentication */
 enum dst_wire_tls {
 	DST_WIRE_TLS_PSK = 1,
 	DST_WIRE_TLS_X509 = 2,
@@ -68,47 +66,44 @@ enum dst_wire_tls {
 #define DST_WIRE_F_FUA		(1U << 1)	/* WRITE: on stable storage before the reply */
 #define DST_WIRE_F_NOUNMAP	(1U << 2)	/* WRITE_ZEROES: keep the space allocated */
 
-/*
- * enum dst_wire_status - how a command ended
- */
+/* enum dst_wire_status - the result of a command */
 enum dst_wire_status {
 	DST_WIRE_OK = 0,
-	DST_WIRE_EIO = 1,		/* the medium failed */
+	DST_WIRE_EIO = 1,		/* the disk failed */
 	DST_WIRE_ENOSPC = 2,
-	DST_WIRE_ENOTSUPP = 3,		/* the device does not do this */
+	DST_WIRE_ENOTSUPP = 3,		/* the device does not support the command */
 	DST_WIRE_EROFS = 4,
 	DST_WIRE_EINVAL = 5,
 	DST_WIRE_ETIMEDOUT = 6,
 	DST_WIRE_ENOMEM = 7,
 	/* only in REJECT and BYE */
 	DST_WIRE_ENOENT = 32,		/* no such export */
-	DST_WIRE_EBUSY = 33,		/* another writer has it */
+	DST_WIRE_EBUSY = 33,		/* another writer uses the export */
 	DST_WIRE_EVERSION = 34,		/* no version in common */
-	DST_WIRE_ELOOP = 35,		/* the tree would bite its tail */
+	DST_WIRE_ELOOP = 35,		/* a volume would be stacked on itself */
 	DST_WIRE_ELIMIT = 36,		/* too many sessions or connections */
 	DST_WIRE_ESESSION = 37,		/* no such session */
 	DST_WIRE_EPROTO = 38,		/* the peer broke the protocol */
 	DST_WIRE_EGONE = 39,		/* the export was removed */
 	DST_WIRE_EFENCED = 40,		/* another initiator has taken the export over */
 	DST_WIRE_ESUSPENDED = 41,	/* the export is suspended: try again later */
-	/* BYE of an initiator: a volume that did not come to be, and has written nothing */
+	/* BYE of an initiator: its volume failed to start, and has written nothing */
 	DST_WIRE_ECANCELED = 42,
 	DST_WIRE_EACCES = 43,		/* the peer is not allowed to do this */
 };
 
 /**
- * struct dst_wire_hdr - head of every message
+ * struct dst_wire_hdr - the header of each message
  * @magic:	DST_WIRE_MAGIC
  * @version:	DST_WIRE_VERSION
  * @op:		enum dst_wire_op
  * @flags:	DST_WIRE_F_*
- * @tag:	the initiator's number for the command, below the granted depth; the reply carries
- *		it
+ * @tag:	identifies a command and its reply. The initiator chooses it below the granted depth
  * @status:	enum dst_wire_status; 0 in commands
  * @sector:	first sector of 512 bytes
  * @length:	bytes of data of READ, WRITE and DIGEST; sectors of DISCARD and WRITE_ZEROES; else
  *		bytes of payload, also of the reply to a DIGEST
- * @payload_crc: crc32c of the payload where that was negotiated, else 0
+ * @payload_crc: 0; reserved for a checksum of the payload
  * @epoch:	of the session; 0 in HELLO
  * @reserved:	0
  * @header_crc:	crc32c of the 44 bytes before
@@ -128,40 +123,38 @@ struct dst_wire_hdr {
 	__le32 header_crc;
 } __attribute__((packed, aligned(8)));
 
-/*
- * enum dst_wire_role - what an initiator wants to do
- */
+/* enum dst_wire_role - the access that an initiator requests */
 enum dst_wire_role {
-	DST_WIRE_WRITER = 0,		/* read and write, nobody else writes */
+	DST_WIRE_WRITER = 0,		/* read and write, as the only writer */
 	DST_WIRE_READER = 1,
-	DST_WIRE_SHARED = 2,		/* read and write beside others */
+	DST_WIRE_SHARED = 2,		/* read and write, together with other shared writers */
 };
 
-/* take the export over: who writes now is fenced. Role writer only */
+/* take the export over, and fence its current writer. Only with DST_WIRE_WRITER */
 #define DST_WIRE_HELLO_TAKEOVER	(1U << 0)
-/* only to ask which export this is, and which life of it: WELCOME opens no session */
+/* only query the properties and the instance of the export: WELCOME opens no session */
 #define DST_WIRE_HELLO_PROBE	(1U << 1)
 
 /**
- * struct dst_wire_hello - what the initiator says first, on each connection
- * @version_min: lowest version it speaks
- * @version_max: highest version it speaks
+ * struct dst_wire_hello - the initiator's half of the handshake on each connection
+ * @version_min: lowest supported version
+ * @version_max: highest supported version
  * @role:	enum dst_wire_role
  * @hello_flags: DST_WIRE_HELLO_*
  * @conn:	number of this connection, 0..nr_conns-1; number 0 opens the session
- * @nr_conns:	connections wanted
- * @depth:	commands under way wanted, a connection
+ * @nr_conns:	requested number of connections
+ * @depth:	requested limit of commands in flight on each connection
  * @chain_len:	volumes in @chain
- * @max_request: bytes of data in one command wanted, at most
- * @window:	bytes of data under way wanted, a connection
- * @features:	DST_WIRE_FEAT_* wanted; those that are not known are passed over
- * @instance:	random, not 0: one life of the initiator's volume. A new session of the same client
- *		and instance takes the place of the one before, whose commands are finished first
- * @session:	0 for @conn 0, else what WELCOME said there
+ * @max_request: requested limit of data in one command, in bytes
+ * @window:	requested limit of data in flight on each connection, in bytes
+ * @features:	requested DST_WIRE_FEAT_*; the target ignores unknown bits
+ * @instance:	random, not 0; new with each start of the volume. A session with the same client and
+ *		instance replaces the previous one, after its commands have finished
+ * @session:	0 for @conn 0; else the session from the WELCOME on connection 0
  * @client:	uuid of the initiator's volume
- * @volume:	what the initiator calls it
- * @export:	the export
- * @chain:	uuids of the volumes above, @client first
+ * @volume:	name of the initiator's volume
+ * @export:	name of the export
+ * @chain:	@client, then the uuids of the volumes that are stacked on it
  */
 struct dst_wire_hello {
 	__u8 version_min;
@@ -183,23 +176,23 @@ struct dst_wire_hello {
 	__u8 chain[DST_WIRE_MAX_CHAIN][16];
 } __attribute__((packed, aligned(8)));
 
-/* volatile write cache: FLUSH and FUA mean something */
+/* the device has a volatile write cache, so it needs FLUSH and FUA */
 #define DST_WIRE_DEV_VWC	(1U << 0)
 #define DST_WIRE_DEV_READ_ONLY	(1U << 1)
 #define DST_WIRE_DEV_ROTATIONAL	(1U << 2)
 #define DST_WIRE_DEV_VOLUME	(1U << 3)	/* the export is a DST volume, @volume its uuid */
 
 /**
- * struct dst_wire_welcome - what the target answers
- * @version:	version that both speak from now on
+ * struct dst_wire_welcome - the target's answer to HELLO
+ * @version:	the version that both ends use from now on
  * @reserved:	0
- * @nr_conns:	connections granted
- * @depth:	commands under way granted, a connection
+ * @nr_conns:	granted number of connections
+ * @depth:	granted limit of commands in flight on each connection
  * @device:	DST_WIRE_DEV_*
  * @max_request: bytes of data in one command, at most
- * @window:	bytes of data under way granted, a connection, each command rounded up to
- *		DST_WIRE_UNIT
- * @features:	DST_WIRE_FEAT_* granted, of those that were wanted on connection 0
+ * @window:	granted limit of data in flight on each connection, in bytes. Each command is
+ *		rounded up to DST_WIRE_UNIT
+ * @features:	granted DST_WIRE_FEAT_*, a subset of those requested on connection 0
  * @session:	number of the session
  * @epoch:	of the session: in every later message
  * @size:	of the export in sectors
@@ -210,8 +203,8 @@ struct dst_wire_hello {
  * @discard_granularity: in bytes
  * @max_discard: in sectors; 0: no DISCARD
  * @max_write_zeroes: in sectors; 0: no WRITE_ZEROES
- * @instance:	random, not 0: one life of the export. A different one may have lost what was in the
- *		device's volatile cache
+ * @instance:	random, not 0; new with each start of the export. After a change, the device may
+ *		have lost its volatile cache
  * @volume:	uuid of the exported volume with DST_WIRE_DEV_VOLUME
  */
 struct dst_wire_welcome {
