@@ -225,7 +225,7 @@ static void hello_work_fn(struct work_struct *work)
 
 static void tconn_free(struct dstb_tconn *tc)
 {
-	dstb_export_io_exit(tc, DSTB_TARGET_DEPTH);
+	dstb_export_io_exit(tc);
 	dstb_digests_put(tc->digests);
 	dstb_tls_exit(&tc->tls);
 	dstb_conn_exit(&tc->conn);

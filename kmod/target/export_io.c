@@ -19,6 +19,8 @@
 #include "lib/trace.h"
 #include "target/target.h"
 
+#define HDRS_ORDER	get_order(DSTB_TARGET_DEPTH * sizeof(struct dst_wire_hdr))
+
 /* ---- the pool ---- */
 
 static bool pool_take(struct dstb_cmd *cmd, u32 nr)
@@ -40,13 +42,10 @@ static bool pool_take(struct dstb_cmd *cmd, u32 nr)
 
 static void pool_give(struct dstb_cmd *cmd)
 {
+	u32 nr = list_count_nodes(&cmd->pages);
 	struct dstb_tconn *tc = cmd->tc;
 	unsigned long flags;
-	struct page *page;
-	u32 nr = 0;
 
-	list_for_each_entry(page, &cmd->pages, lru)
-		nr++;
 	if (!nr)
 		return;
 	spin_lock_irqsave(&tc->pool_lock, flags);
@@ -70,19 +69,18 @@ static u32 reply_bytes(const struct dstb_cmd *cmd)
 	}
 }
 
-static void reply(struct dstb_cmd *cmd)
+static void reply(struct dstb_cmd *cmd, u32 status)
 {
 	struct dstb_tconn *tc = cmd->tc;
 	struct dstb_wire_msg msg = {
 		.op = cmd->op,
 		.flags = DST_WIRE_F_REPLY,
 		.tag = cmd->tag,
-		.status = cmd->status,
+		.status = status,
+		.length = status ? 0 : reply_bytes(cmd),
 		.epoch = tc->session->limits.epoch,
 	};
 
-	if (!cmd->status)
-		msg.length = reply_bytes(cmd);
 	dstb_wire_encode(cmd->msg.hdr, &msg);
 	cmd->msg.payload = msg.length;
 	atomic_inc(&tc->replying);
@@ -195,11 +193,10 @@ static void cmd_done(struct dstb_cmd *cmd, u32 status)
 {
 	struct dstb_tconn *tc = cmd->tc;
 
-	cmd->status = status;
 	trace_dstb_cmd_done(cmd->op, cmd->tag, cmd->sector, cmd->length, status);
 	if (!reply_bytes(cmd))
 		pool_give(cmd);
-	reply(cmd);
+	reply(cmd, status);
 	bios_put(tc); /* the last touch: the connection may be gone after it */
 }
 
@@ -371,7 +368,7 @@ enum dstb_rx_verdict dstb_export_io_header(struct dstb_tconn *tc, const struct d
 	cmd->flags = msg->flags;
 	cmd->sector = msg->sector;
 	cmd->length = msg->length;
-	cmd->state = DSTB_CMD_RECEIVING;
+	cmd->state = DSTB_CMD_BUSY;
 	if (msg->op == DST_WIRE_WRITE) {
 		cmd->fill = NULL;
 		dstb_export_io_piece(tc);
@@ -413,7 +410,6 @@ void dstb_export_io_message(struct dstb_tconn *tc, const struct dstb_wire_msg *m
 {
 	struct dstb_cmd *cmd = &tc->cmds[msg->tag];
 
-	WRITE_ONCE(cmd->state, DSTB_CMD_BUSY);
 	atomic_inc(&tc->bios);
 	llist_add(&cmd->ready, &tc->ready);
 }
@@ -454,13 +450,12 @@ void dstb_export_io_stop(struct dstb_tconn *tc)
 /**
  * dstb_export_io_init() - make room for a connection's commands
  * @tc:		the connection
- * @depth:	commands
  * @window:	bytes of data
  *
  * Context: process, may sleep.
  * Return: 0 or -ENOMEM; dstb_export_io_exit() either way.
  */
-int dstb_export_io_init(struct dstb_tconn *tc, u32 depth, u32 window)
+int dstb_export_io_init(struct dstb_tconn *tc, u32 window)
 {
 	/* Whoever asks can wait until there is more: nothing is to be killed for it. */
 	const gfp_t gfp = GFP_KERNEL | __GFP_NORETRY | __GFP_NOWARN;
@@ -473,8 +468,7 @@ int dstb_export_io_init(struct dstb_tconn *tc, u32 depth, u32 window)
 	INIT_WORK(&tc->submit_work, submit_work_fn);
 	atomic_set(&tc->bios, 1);
 	init_completion(&tc->idle);
-	tc->hdrs_order = get_order(depth * sizeof(*hdr));
-	tc->hdrs = alloc_pages(gfp | __GFP_COMP, tc->hdrs_order);
+	tc->hdrs = alloc_pages(gfp | __GFP_COMP, HDRS_ORDER);
 	if (!tc->hdrs)
 		return -ENOMEM;
 	for (i = 0; i < window / DST_WIRE_UNIT; i++) {
@@ -485,11 +479,11 @@ int dstb_export_io_init(struct dstb_tconn *tc, u32 depth, u32 window)
 		list_add(&page->lru, &tc->pool);
 		tc->nr_pool++;
 	}
-	tc->cmds = kcalloc(depth, sizeof(*tc->cmds), gfp);
+	tc->cmds = kcalloc(DSTB_TARGET_DEPTH, sizeof(*tc->cmds), gfp);
 	if (!tc->cmds)
 		return -ENOMEM;
 	hdr = page_address(tc->hdrs);
-	for (i = 0; i < depth; i++) {
+	for (i = 0; i < DSTB_TARGET_DEPTH; i++) {
 		tc->cmds[i].tc = tc;
 		tc->cmds[i].tag = i;
 		tc->cmds[i].msg.hdr = hdr++;
@@ -512,21 +506,20 @@ static void free_pages_of(struct list_head *pages)
  * dstb_export_io_exit() - the reverse of dstb_export_io_init()
  * @tc:		the connection, closed and drained, or without a session. May be called again, and
  *		so may dstb_export_io_init()
- * @depth:	as in init
  */
-void dstb_export_io_exit(struct dstb_tconn *tc, u32 depth)
+void dstb_export_io_exit(struct dstb_tconn *tc)
 {
 	u32 i;
 
 	/* A command that was still being received has pages. */
-	for (i = 0; tc->cmds && i < depth; i++)
+	for (i = 0; tc->cmds && i < DSTB_TARGET_DEPTH; i++)
 		free_pages_of(&tc->cmds[i].pages);
 	kfree(tc->cmds);
 	tc->cmds = NULL;
 	if (tc->hdrs) {
 		free_pages_of(&tc->pool);
 		tc->nr_pool = 0;
-		__free_pages(tc->hdrs, tc->hdrs_order);
+		__free_pages(tc->hdrs, HDRS_ORDER);
 		tc->hdrs = NULL;
 	}
 }

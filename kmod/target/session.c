@@ -357,7 +357,7 @@ again:
 		tc->digests = tc->digests ?: dstb_digests_get(&tc->peer, dstb_export_io_digest);
 		/* Without the lock: that may take a while. Its claim keeps its place meanwhile. */
 		mutex_unlock(&dstb_target_lock);
-		if (tc->digests && !dstb_export_io_init(tc, DSTB_TARGET_DEPTH, window))
+		if (tc->digests && !dstb_export_io_init(tc, window))
 			goto again;
 		mutex_lock(&dstb_target_lock);
 		reject(tc, DST_WIRE_ENOMEM, "the target is out of memory");
@@ -367,7 +367,7 @@ again:
 unlock:
 	/* What it was granted may be somebody else's since. */
 	if (tc->state != DSTB_TCONN_LIVE)
-		dstb_export_io_exit(tc, DSTB_TARGET_DEPTH);
+		dstb_export_io_exit(tc);
 	mutex_unlock(&dstb_target_lock);
 	mutex_unlock(&hello_lock);
 }

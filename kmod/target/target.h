@@ -238,8 +238,7 @@ struct dstb_local_session {
 
 enum dstb_cmd_state {
 	DSTB_CMD_FREE,
-	DSTB_CMD_RECEIVING,	/* its payload is coming in */
-	DSTB_CMD_BUSY,		/* waits for the worker, or is with the device */
+	DSTB_CMD_BUSY,		/* from its header until it completes */
 	DSTB_CMD_REPLYING,	/* its reply is on the way */
 };
 
@@ -257,7 +256,6 @@ struct dstb_tconn;
  * @tag:	index in the table
  * @sector:	first sector
  * @length:	as on the wire
- * @status:	enum dst_wire_status, of the reply
  * @pages:	its data; the connection's pool has them otherwise
  * @fill:	the page that is being received
  */
@@ -271,7 +269,6 @@ struct dstb_cmd {
 	u32 tag;
 	u64 sector;
 	u32 length;
-	u32 status;
 	struct list_head pages;
 	struct page *fill;
 };
@@ -324,7 +321,6 @@ struct dstb_tctl {
  * @rejecting:	@answer is a REJECT
  * @cmds:	the table, by tag
  * @hdrs:	headers of the replies, in pages of their own: lent to the socket
- * @hdrs_order:	of @hdrs
  * @pool_lock:	protects the pool; irq-safe
  * @pool:	pages for data, the one used longest ago first: see export_io.c
  * @nr_pool:	how many
@@ -364,7 +360,6 @@ struct dstb_tconn {
 
 	struct dstb_cmd *cmds;
 	struct page *hdrs;
-	unsigned int hdrs_order;
 	spinlock_t pool_lock; /* protects the pool */
 	struct list_head pool;
 	u32 nr_pool;
@@ -430,8 +425,8 @@ void dstb_export_io_piece(struct dstb_tconn *tc);
 void dstb_export_io_message(struct dstb_tconn *tc, const struct dstb_wire_msg *msg);
 void dstb_export_io_received(struct dstb_tconn *tc);
 void dstb_export_io_stop(struct dstb_tconn *tc);
-int dstb_export_io_init(struct dstb_tconn *tc, u32 depth, u32 window);
-void dstb_export_io_exit(struct dstb_tconn *tc, u32 depth);
+int dstb_export_io_init(struct dstb_tconn *tc, u32 window);
+void dstb_export_io_exit(struct dstb_tconn *tc);
 
 /* exports.c */
 u32 dstb_export_above(u8 chain[][16], u32 len, bool hearsay);
