@@ -72,13 +72,12 @@ __printf(3, 4)
 static void deny(struct dstb_tconn *tc, struct dstb_export *exp, const char *format, ...)
 {
 	va_list args;
-	int len;
 
 	va_start(args, format);
-	len = vscnprintf(tc->ctl->text, sizeof(tc->ctl->text), format, args);
+	vscnprintf(tc->ctl->text, sizeof(tc->ctl->text), format, args);
 	va_end(args);
 	record_denial(tc->listener, exp, &tc->peer, tc->ctl->text);
-	dstb_tconn_answer(tc, DST_WIRE_REJECT, DST_WIRE_EACCES, len);
+	dstb_tconn_answer(tc, DST_WIRE_EACCES);
 }
 
 static const char not_listed[] = "the address is not in the allow-list of the export (--allow)";

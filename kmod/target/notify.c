@@ -21,24 +21,24 @@ void dstb_tconn_expect(struct dstb_tconn *tc, enum dstb_tconn_state state)
 /**
  * dstb_tconn_answer() - answer a HELLO
  * @tc:		the connection; its ctl has the payload
- * @op:		DST_WIRE_WELCOME or DST_WIRE_REJECT. Where no session begins it is the peer that
- *		closes, so that the answer arrives; one that does not is closed after as long as a
- *		handshake may take
- * @status:	of a REJECT
- * @length:	of the payload
+ * @status:	of a REJECT, or DST_WIRE_OK for a WELCOME
  *
  * Context: process, may sleep.
  */
-void dstb_tconn_answer(struct dstb_tconn *tc, u8 op, u32 status, u32 length)
+void dstb_tconn_answer(struct dstb_tconn *tc, u32 status)
 {
-	struct dstb_wire_msg msg = { .op = op, .status = status, .length = length };
+	struct dstb_wire_msg msg = {
+		.op = status ? DST_WIRE_REJECT : DST_WIRE_WELCOME,
+		.status = status,
+		.length = status ? strnlen(tc->ctl->text, DST_WIRE_TEXT) : sizeof(tc->ctl->welcome),
+	};
 
-	tc->rejecting = op == DST_WIRE_REJECT;
+	tc->rejecting = status != DST_WIRE_OK;
 	WRITE_ONCE(tc->since, jiffies);
 	/* since, then answered: tick_fn() */
 	smp_store_release(&tc->answered, true);
 	dstb_wire_encode(tc->answer.hdr, &msg);
-	tc->answer.payload = length;
+	tc->answer.payload = msg.length;
 	dstb_conn_queue(&tc->conn, &tc->answer);
 	dstb_conn_send(&tc->conn);
 }

@@ -21,13 +21,6 @@ static DEFINE_MUTEX(hello_lock);
 /* Connections of sessions whose work runs on each CPU. Under dstb_target_lock. */
 static DEFINE_PER_CPU(u32, cpu_conns);
 
-/* The sentence is in the connection's text already. */
-static void reject_text(struct dstb_tconn *tc, u32 status)
-{
-	dstb_tconn_answer(tc, DST_WIRE_REJECT, status,
-			  strnlen(tc->ctl->text, sizeof(tc->ctl->text)));
-}
-
 __printf(3, 4)
 static void reject(struct dstb_tconn *tc, u32 status, const char *fmt, ...)
 {
@@ -36,7 +29,7 @@ static void reject(struct dstb_tconn *tc, u32 status, const char *fmt, ...)
 	va_start(args, fmt);
 	vscnprintf(tc->ctl->text, sizeof(tc->ctl->text), fmt, args);
 	va_end(args);
-	reject_text(tc, status);
+	dstb_tconn_answer(tc, status);
 }
 
 /* What all connections of a session are granted: fixed before the first of them is live. */
@@ -198,7 +191,7 @@ static void answer_probe(struct dstb_tconn *tc, struct dstb_export *exp)
 	struct dstb_tsession *sess;
 
 	if (status) {
-		reject_text(tc, status);
+		dstb_tconn_answer(tc, status);
 		return;
 	}
 	sess = session_new(tc, exp);
@@ -206,7 +199,7 @@ static void answer_probe(struct dstb_tconn *tc, struct dstb_export *exp)
 		return;
 	grant(tc, sess);
 	kfree(sess);
-	dstb_tconn_answer(tc, DST_WIRE_WELCOME, 0, sizeof(struct dst_wire_welcome));
+	dstb_tconn_answer(tc, DST_WIRE_OK);
 }
 
 /*
@@ -245,7 +238,7 @@ static void join(struct dstb_tconn *tc, struct dstb_tsession *sess)
 	WRITE_ONCE(tc->conn.rx_stamp, jiffies);
 	/* all of the above, then LIVE: tconn_header() uses it */
 	smp_store_release(&tc->state, DSTB_TCONN_LIVE);
-	dstb_tconn_answer(tc, DST_WIRE_WELCOME, 0, sizeof(struct dst_wire_welcome));
+	dstb_tconn_answer(tc, DST_WIRE_OK);
 }
 
 static void claim_kick(struct dstb_claim *claim)
@@ -263,7 +256,7 @@ static bool granted(struct dstb_tconn *tc, struct dstb_export *exp)
 	if (status == DSTB_CLAIM_WAIT)
 		WRITE_ONCE(tc->state, DSTB_TCONN_PARKED);
 	else
-		reject_text(tc, status);
+		dstb_tconn_answer(tc, status);
 	return false;
 }
 

@@ -441,7 +441,7 @@ void dstb_listener_put(struct dstb_listener *listener);
 
 /* notify.c */
 void dstb_tconn_expect(struct dstb_tconn *tc, enum dstb_tconn_state state);
-void dstb_tconn_answer(struct dstb_tconn *tc, u8 op, u32 status, u32 length);
+void dstb_tconn_answer(struct dstb_tconn *tc, u32 status);
 void dstb_tconn_leaving(struct dstb_tconn *tc);
 void dstb_tsession_end(struct dstb_tsession *sess, u32 status, const char *why);
 
