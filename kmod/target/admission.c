@@ -106,7 +106,7 @@ bool dstb_target_has_room(struct dstb_listener *listener, const struct dstb_peer
 		record_denial(listener, NULL, peer, not_listed);
 		return false;
 	}
-	return listener->nr_tconns < limit_for(listener, peer, MAX_WAITING) &&
+	return list_count_nodes(&listener->tconns) < limit_for(listener, peer, MAX_WAITING) &&
 	       (same < MAX_WAITING_FROM_ONE || dstb_peer_is_local(peer));
 }
 

@@ -247,7 +247,6 @@ static void count_rejected(struct dstb_tconn *tc)
 static void close_work_fn(struct work_struct *work)
 {
 	struct dstb_tconn *tc = container_of(work, struct dstb_tconn, close_work);
-	struct dstb_listener *listener;
 
 	disable_delayed_work_sync(&tc->tick);
 	disable_work_sync(&tc->hello_work);
@@ -260,12 +259,11 @@ static void close_work_fn(struct work_struct *work)
 	dstb_claim_drop(&tc->claim);
 	count_rejected(tc);
 	list_del(&tc->list);
-	listener = tc->listener;
 	if (tc->session)
 		dstb_tsession_leave(tc);
+	else
+		wake_up_all(&tc->listener->gone);
 	tconn_free(tc);
-	if (listener && !--listener->nr_tconns)
-		wake_up_all(&listener->gone);
 	mutex_unlock(&dstb_target_lock);
 }
 
@@ -328,7 +326,6 @@ int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock)
 		goto free;
 	tc->listener = listener;
 	list_add_tail(&tc->list, &listener->tconns);
-	listener->nr_tconns++;
 	dstb_tconn_expect(tc, DSTB_TCONN_HELLO);
 	dstb_conn_start(&tc->conn, sock);
 	return 0;

@@ -23,7 +23,8 @@
 /* Is there still something to wait for? */
 static bool waits(const struct dstb_export *exp)
 {
-	return READ_ONCE(exp->nr_sessions) && READ_ONCE(exp->suspended) && !READ_ONCE(exp->removed);
+	return !list_empty(&exp->sessions) && READ_ONCE(exp->suspended) &&
+	       !READ_ONCE(exp->removed);
 }
 
 static bool all_idle(const struct dstb_export *exp)

@@ -338,13 +338,9 @@ static void export_close(struct dstb_export *exp)
 	dstb_claim_kick_all(exp);
 	list_for_each_entry(sess, &exp->sessions, list)
 		dstb_tsession_end(sess, DST_WIRE_EGONE, "the export was removed");
-	while (exp->nr_sessions) {
-		mutex_unlock(&dstb_target_lock);
-		wait_event(exp->gone, !READ_ONCE(exp->nr_sessions));
-		mutex_lock(&dstb_target_lock);
-	}
-	/* What closed the last connection may not have returned yet. */
 	mutex_unlock(&dstb_target_lock);
+	wait_event(exp->gone, list_empty(&exp->sessions));
+	/* The close_work of the last connection may still be running. */
 	if (exp->close_wq)
 		destroy_workqueue(exp->close_wq);
 	mutex_lock(&dstb_target_lock);

@@ -203,7 +203,7 @@ void dstb_listener_put(struct dstb_listener *listener)
 	mutex_unlock(&dstb_target_lock);
 
 	cancel_delayed_work_sync(&listener->accept_work);
-	wait_event(listener->gone, !READ_ONCE(listener->nr_tconns));
+	wait_event(listener->gone, list_empty(&listener->tconns));
 	dstb_transport_unlisten(&listener->addr, listener->sock);
 	/*
 	 * Whoever woke us has done so with the lock held, and may still be about to let go of it.

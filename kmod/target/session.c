@@ -90,7 +90,6 @@ void dstb_tsession_opened(struct dstb_tsession *sess)
 
 	lockdep_assert_held(&dstb_target_lock);
 	list_add_tail(&sess->list, &exp->sessions);
-	exp->nr_sessions++;
 	dstb_claim_opened(sess);
 	dstb_event_session(exp->net, exp->config.name, "", "open", sess->info.volume);
 }
@@ -111,7 +110,6 @@ void dstb_tsession_closed(struct dstb_tsession *sess, const char *why)
 			   why);
 	dstb_claim_closed(sess);
 	list_del(&sess->list);
-	exp->nr_sessions--;
 	wake_up_all(&exp->gone);
 	dstb_claim_kick(exp);
 }
@@ -226,10 +224,9 @@ static void join(struct dstb_tconn *tc, struct dstb_tsession *sess)
 {
 	if (list_empty(&sess->tconns))
 		dstb_tsession_opened(sess);
-	if (!--tc->listener->nr_tconns)
-		wake_up_all(&tc->listener->gone);
-	tc->listener = NULL;
 	list_move_tail(&tc->list, &sess->tconns);
+	wake_up_all(&tc->listener->gone);
+	tc->listener = NULL;
 	tc->session = sess;
 	per_cpu(cpu_conns, tc->conn.cpu)++;
 	tc->index = le16_to_cpu(tc->hello.conn);

@@ -83,8 +83,7 @@ struct dstb_claim {
  * @sock:	the socket
  * @accept_work: takes what has connected; later once more if there was no memory for it
  * @tconns:	connections that have no session, or none yet
- * @nr_tconns:	how many
- * @gone:	woken when @nr_tconns becomes zero
+ * @gone:	woken when a connection leaves @tconns
  * @rejected:	connections closed or refused before it was known which export they were for
  * @log:	limits what peers without a session can write to the kernel's log
  * @saved_data_ready: the socket's own
@@ -97,7 +96,6 @@ struct dstb_listener {
 	struct socket *sock;
 	struct delayed_work accept_work;
 	struct list_head tconns;
-	u32 nr_tconns;
 	wait_queue_head_t gone;
 	atomic64_t rejected;
 	struct ratelimit_state log;
@@ -130,7 +128,6 @@ enum dstb_suspend_step {
  * @instance:	random, not 0: what the device's volatile cache took in this life of the export is
  *		still there
  * @sessions:	who uses it
- * @nr_sessions: how many
  * @claims:	who waits for others to leave, in the order they came
  * @fenced:	initiators that must not come back, the last DSTB_FENCED of them
  * @nr_fenced:	how many there have been
@@ -159,7 +156,6 @@ struct dstb_export {
 	struct dstb_listener *listeners[DSTB_MAX_LISTEN];
 	u64 instance;
 	struct list_head sessions;
-	u32 nr_sessions;
 	struct list_head claims;
 	struct dstb_identity fenced[DSTB_FENCED];
 	u32 nr_fenced;
