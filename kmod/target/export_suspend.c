@@ -238,7 +238,7 @@ static int resume(struct dstb_export *exp, struct netlink_ext_ack *extack)
 	exp->suspended = false;
 	/* What was in a volatile cache may be lost: it is another life of it. */
 	if (exp->unsettled)
-		dstb_export_new_life(exp);
+		exp->instance = dstb_target_random_id();
 	dstb_event_export(exp->net, name, "suspended", "added", "");
 	wake_up_all(&exp->gone);
 	return 0;

@@ -5,7 +5,6 @@
 #include <linux/blkdev.h>
 #include <linux/module.h>
 #include <linux/netlink.h>
-#include <linux/random.h>
 #include <linux/slab.h>
 #include <net/net_namespace.h>
 
@@ -148,19 +147,6 @@ u32 dstb_export_level(const char *volume)
 }
 
 /* ---- finding ---- */
-
-/**
- * dstb_export_new_life() - what an export had acknowledged may be lost from now on
- * @exp:	the export, new, or nobody has it
- *
- * Context: any.
- */
-void dstb_export_new_life(struct dstb_export *exp)
-{
-	do {
-		exp->instance = get_random_u64();
-	} while (!exp->instance);
-}
 
 /**
  * dstb_export_get() - an export by its name
@@ -440,7 +426,7 @@ int dstb_export_add(struct net *net, const struct dstb_export_config *cfg,
 	exp->net = net;
 	INIT_LIST_HEAD(&exp->sessions);
 	INIT_LIST_HEAD(&exp->claims);
-	dstb_export_new_life(exp);
+	exp->instance = dstb_target_random_id();
 	init_waitqueue_head(&exp->gone);
 
 	mutex_lock(&dstb_target_lock);

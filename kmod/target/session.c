@@ -4,7 +4,6 @@
  * last of their connections has gone.
  */
 #include <linux/blkdev.h>
-#include <linux/random.h>
 #include <linux/slab.h>
 
 #include "lib/event.h"
@@ -38,9 +37,7 @@ static void session_limits(struct dstb_tsession *sess, const struct dst_wire_hel
 	struct dstb_wire_limits *lim = &sess->limits;
 
 	*lim = sess->export->limits;
-	do {
-		lim->epoch = get_random_u64();
-	} while (!lim->epoch);
+	lim->epoch = dstb_target_random_id();
 	lim->depth = min_t(u32, le16_to_cpu(h->depth), DSTB_TARGET_DEPTH);
 	lim->features = le32_to_cpu(h->features) & DSTB_WIRE_FEATURES;
 	sess->window = min(le32_to_cpu(h->window), DSTB_TARGET_WINDOW) & ~(DST_WIRE_UNIT - 1);
@@ -70,9 +67,7 @@ void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
 	/* A reader can't be a part of a cycle, so its chain must not keep a new node out. */
 	sess->chain_len = claim->role == DST_WIRE_READER ? 0 : le16_to_cpu(hello->chain_len);
 	memcpy(sess->chain, hello->chain, sizeof(sess->chain));
-	do {
-		sess->info.id = get_random_u64();
-	} while (!sess->info.id);
+	sess->info.id = dstb_target_random_id();
 	sess->info.client = claim->who.client;
 	strscpy(sess->info.volume, claim->volume, sizeof(sess->info.volume));
 	sess->info.role = claim->role;

@@ -11,10 +11,10 @@
 
 #include <linux/bio.h>
 #include <linux/completion.h>
-#include <linux/in6.h>
 #include <linux/kref.h>
 #include <linux/list.h>
 #include <linux/mutex.h>
+#include <linux/random.h>
 #include <linux/ratelimit.h>
 #include <linux/spinlock.h>
 #include <linux/wait.h>
@@ -368,6 +368,12 @@ struct dstb_tconn {
 	struct dstb_digests *digests;
 };
 
+/* For instances, epochs and session ids, where 0 means none. */
+static inline u64 dstb_target_random_id(void)
+{
+	return get_random_u64() ?: 1;
+}
+
 static inline bool dstb_identity_equal(const struct dstb_identity *a, const struct dstb_identity *b)
 {
 	return a->instance == b->instance && uuid_equal(&a->client, &b->client);
@@ -427,7 +433,6 @@ void dstb_export_io_exit(struct dstb_tconn *tc);
 /* exports.c */
 u32 dstb_export_above(u8 chain[][16], u32 len, bool hearsay);
 u32 dstb_export_level(const char *volume);
-void dstb_export_new_life(struct dstb_export *exp);
 void dstb_export_net_exit(struct net *net);
 
 /* listener.c */
