@@ -80,7 +80,7 @@ static int attach(struct dstb_local_session *ls, struct dstb_export *exp,
 static void claim_fill(struct dstb_claim *claim, const struct dstb_client *client, u32 role,
 		       bool takeover)
 {
-	dstb_claim_init(claim, claim_kick);
+	claim->kick = claim_kick;
 	claim->who.client = client->uuid;
 	claim->who.instance = client->instance;
 	claim->right = DST_RIGHT_TAKEOVER;

@@ -40,19 +40,6 @@ static bool excludes(u32 a, u32 b)
 /* ---- the queue ---- */
 
 /**
- * dstb_claim_init() - make a claim that waits for nothing
- * @claim:	the claim, zeroed; the caller fills in who it is
- * @kick:	as in struct dstb_claim
- *
- * Context: any.
- */
-void dstb_claim_init(struct dstb_claim *claim, void (*kick)(struct dstb_claim *claim))
-{
-	INIT_LIST_HEAD(&claim->list);
-	claim->kick = kick;
-}
-
-/**
  * dstb_claim_kick() - have the first of an export's queue look again
  * @exp:	the export
  *
@@ -70,7 +57,7 @@ void dstb_claim_kick(struct dstb_export *exp)
 
 static void unqueue(struct dstb_claim *claim)
 {
-	list_del_init(&claim->list);
+	list_del(&claim->list);
 	claim->export = NULL;
 }
 
@@ -127,7 +114,7 @@ static void replace_older(struct dstb_claim *claim, struct dstb_export *exp)
 	list_for_each_entry(old, &exp->claims, list) {
 		if (!dstb_claim_is(claim, &old->who, &old->peer, old->right))
 			continue;
-		list_replace_init(&old->list, &claim->list);
+		list_replace(&old->list, &claim->list);
 		old->export = NULL;
 		claim->export = exp;
 		claim->since = jiffies;
@@ -278,8 +265,7 @@ static u32 check_export(const struct dstb_claim *claim, const struct dstb_export
 	if (claim->replaced)
 		return refuse(text, DST_WIRE_ESESSION,
 			      "volume '%s' has opened a newer session with export '%s'",
-			      claim->volume,
-			      name);
+			      claim->volume, name);
 	if (is_fenced(exp, &claim->who))
 		return refuse(text, DST_WIRE_EFENCED,
 			      "volume '%s' is fenced: another machine has taken export '%s' over",

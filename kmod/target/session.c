@@ -306,7 +306,7 @@ static void claim_fill(struct dstb_tconn *tc)
 	const struct dst_wire_hello *h = &tc->hello;
 	struct dstb_claim *claim = &tc->claim;
 
-	dstb_claim_init(claim, claim_kick);
+	claim->kick = claim_kick;
 	import_uuid(&claim->who.client, h->client);
 	claim->who.instance = le64_to_cpu(h->instance);
 	claim->peer = tc->peer;

@@ -455,7 +455,6 @@ void dstb_export_update_size(struct dstb_export *exp);
 void dstb_export_fill_welcome(const struct dstb_export *exp, struct dst_wire_welcome *w);
 
 /* reservation.c */
-void dstb_claim_init(struct dstb_claim *claim, void (*kick)(struct dstb_claim *claim));
 void dstb_claim_kick(struct dstb_export *exp);
 void dstb_claim_kick_all(struct dstb_export *exp);
 void dstb_claim_drop(struct dstb_claim *claim);
