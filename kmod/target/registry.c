@@ -2,7 +2,6 @@
 /*
  * The list of exports, and what a handshake asks about an export.
  */
-#include <linux/blkdev.h>
 #include <net/net_namespace.h>
 
 #include "target/target.h"
@@ -72,56 +71,4 @@ struct dstb_export *dstb_export_find(struct dstb_listener *listener, const char 
 	struct dstb_export *exp = dstb_export_lookup(listener->net, name);
 
 	return exp && listens_at(exp, listener) ? exp : NULL;
-}
-
-/**
- * dstb_export_update_size() - take the new size of a device that was enlarged
- * @exp:	the export
- *
- * Open sessions may use the new sectors, too. An export never becomes smaller.
- *
- * Context: process; dstb_target_lock held.
- */
-void dstb_export_update_size(struct dstb_export *exp)
-{
-	u64 size = round_down(bdev_nr_sectors(exp->bdev), exp->limits.block_size >> SECTOR_SHIFT);
-	struct dstb_tsession *sess;
-
-	if (size <= exp->limits.size)
-		return;
-	exp->limits.size = size;
-	list_for_each_entry(sess, &exp->sessions, list)
-		WRITE_ONCE(sess->limits.size, size);
-}
-
-/**
- * dstb_export_fill_welcome() - what a WELCOME says of the device
- * @exp:	the export
- * @w:		zeroed
- *
- * Context: process; dstb_target_lock held.
- */
-void dstb_export_fill_welcome(const struct dstb_export *exp, struct dst_wire_welcome *w)
-{
-	struct block_device *bdev = exp->bdev;
-	const struct dstb_client *below = dstb_client_of(bdev);
-	u16 device = 0;
-
-	if (bdev_write_cache(bdev))
-		device |= DST_WIRE_DEV_VWC;
-	if (bdev_get_queue(bdev)->limits.features & BLK_FEAT_ROTATIONAL)
-		device |= DST_WIRE_DEV_ROTATIONAL;
-	if (below) {
-		device |= DST_WIRE_DEV_VOLUME;
-		export_uuid(w->volume, &below->uuid);
-	}
-	w->device = cpu_to_le16(device);
-	w->block_size = cpu_to_le32(exp->limits.block_size);
-	w->size = cpu_to_le64(exp->limits.size);
-	w->physical_block_size = cpu_to_le32(bdev_physical_block_size(bdev));
-	w->io_min = cpu_to_le32(bdev_io_min(bdev));
-	w->io_opt = cpu_to_le32(bdev_io_opt(bdev));
-	w->discard_granularity = cpu_to_le32(bdev_discard_granularity(bdev));
-	w->max_discard = cpu_to_le32(exp->limits.max_discard);
-	w->max_write_zeroes = cpu_to_le32(exp->limits.max_write_zeroes);
 }

@@ -109,6 +109,19 @@ void dstb_tsession_closed(struct dstb_tsession *sess, const char *why)
 	dstb_claim_kick(exp);
 }
 
+/* Follows an enlarged device, also in the open sessions. An export never shrinks. */
+static void update_size(struct dstb_export *exp)
+{
+	u64 size = round_down(bdev_nr_sectors(exp->bdev), exp->limits.block_size >> SECTOR_SHIFT);
+	struct dstb_tsession *sess;
+
+	if (size <= exp->limits.size)
+		return;
+	exp->limits.size = size;
+	list_for_each_entry(sess, &exp->sessions, list)
+		WRITE_ONCE(sess->limits.size, size);
+}
+
 static struct dstb_tsession *session_new(struct dstb_tconn *tc, struct dstb_export *exp)
 {
 	const struct dst_wire_hello *h = &tc->hello;
@@ -121,7 +134,7 @@ static struct dstb_tsession *session_new(struct dstb_tconn *tc, struct dstb_expo
 	}
 	dstb_tsession_init(sess, exp, &tc->claim, h);
 	dstb_transport_peer(tc->conn.sock, sess->info.peer, sizeof(sess->info.peer));
-	dstb_export_update_size(exp);
+	update_size(exp);
 	session_limits(sess, h);
 	/*
 	 * One for each CPU, since each takes 4 MiB; two at least, so that tests on one CPU can
@@ -154,13 +167,38 @@ none:
 	return NULL;
 }
 
+static void describe_device(const struct dstb_export *exp, struct dst_wire_welcome *w)
+{
+	struct block_device *bdev = exp->bdev;
+	const struct dstb_client *below = dstb_client_of(bdev);
+	u16 device = 0;
+
+	if (bdev_write_cache(bdev))
+		device |= DST_WIRE_DEV_VWC;
+	if (bdev_get_queue(bdev)->limits.features & BLK_FEAT_ROTATIONAL)
+		device |= DST_WIRE_DEV_ROTATIONAL;
+	if (below) {
+		device |= DST_WIRE_DEV_VOLUME;
+		export_uuid(w->volume, &below->uuid);
+	}
+	w->device = cpu_to_le16(device);
+	w->block_size = cpu_to_le32(exp->limits.block_size);
+	w->size = cpu_to_le64(exp->limits.size);
+	w->physical_block_size = cpu_to_le32(bdev_physical_block_size(bdev));
+	w->io_min = cpu_to_le32(bdev_io_min(bdev));
+	w->io_opt = cpu_to_le32(bdev_io_opt(bdev));
+	w->discard_granularity = cpu_to_le32(bdev_discard_granularity(bdev));
+	w->max_discard = cpu_to_le32(exp->limits.max_discard);
+	w->max_write_zeroes = cpu_to_le32(exp->limits.max_write_zeroes);
+}
+
 static void grant(struct dstb_tconn *tc, struct dstb_tsession *sess)
 {
 	const struct dstb_wire_limits *lim = &sess->limits;
 	struct dst_wire_welcome *w = &tc->ctl->welcome;
 
 	memset(w, 0, sizeof(*w));
-	dstb_export_fill_welcome(sess->export, w);
+	describe_device(sess->export, w);
 	/* What its first connection says is what it goes by. */
 	if (!tc->hello.conn)
 		sess->told_cache = w->device & cpu_to_le16(DST_WIRE_DEV_VWC);

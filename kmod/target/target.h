@@ -451,8 +451,6 @@ struct dstb_export *dstb_export_lookup(struct net *net, const char *name);
 struct dstb_export *dstb_export_next_at(const struct dstb_listener *listener,
 					struct dstb_export *exp);
 struct dstb_export *dstb_export_find(struct dstb_listener *listener, const char *name);
-void dstb_export_update_size(struct dstb_export *exp);
-void dstb_export_fill_welcome(const struct dstb_export *exp, struct dst_wire_welcome *w);
 
 /* reservation.c */
 void dstb_claim_kick(struct dstb_export *exp);
