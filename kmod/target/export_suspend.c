@@ -157,16 +157,6 @@ static int suspend(struct dstb_export *exp, struct netlink_ext_ack *extack)
 	return err ? -EINTR : lost;
 }
 
-static struct dstb_export *find(struct net *net, const char *name, struct netlink_ext_ack *extack)
-{
-	struct dstb_export *exp = dstb_export_lookup(net, name);
-
-	if (exp && !exp->removed)
-		return exp;
-	dstb_set_error_msg(extack, "no export named '%s'", name);
-	return NULL;
-}
-
 /**
  * dstb_export_suspend() - have everybody leave an export, and let nobody in until it is resumed
  * @net:	network namespace
@@ -180,28 +170,24 @@ static struct dstb_export *find(struct net *net, const char *name, struct netlin
 int dstb_export_suspend(struct net *net, const char *name, struct netlink_ext_ack *extack)
 {
 	struct dstb_export *exp;
-	int err = -ENOENT;
+	int err;
 
-	mutex_lock(&dstb_target_lock);
-	exp = find(net, name, extack);
+	guard(mutex)(&dstb_target_lock);
+	exp = dstb_export_require(net, name, extack);
 	if (!exp)
-		goto unlock;
-	err = -EALREADY;
+		return -ENOENT;
 	if (exp->suspended) {
 		dstb_set_error_msg(extack, "export '%s' is suspended already", name);
-		goto unlock;
+		return -EALREADY;
 	}
-	/* It was resumed, and who had suspended it has yet to look. */
-	err = -EBUSY;
+	/* The export was resumed, but the previous suspend command has not noticed it yet. */
 	if (exp->step != DSTB_SUSPEND_NONE) {
 		dstb_set_error_msg(extack, "export '%s' is being resumed: try again", name);
-		goto unlock;
+		return -EBUSY;
 	}
 	kref_get(&exp->kref);
 	err = suspend(exp, extack);
 	dstb_export_put(exp);
-unlock:
-	mutex_unlock(&dstb_target_lock);
 	return err;
 }
 
@@ -256,15 +242,14 @@ static int resume(struct dstb_export *exp, struct netlink_ext_ack *extack)
 int dstb_export_resume(struct net *net, const char *name, struct netlink_ext_ack *extack)
 {
 	struct dstb_export *exp;
-	int err = -ENOENT;
+	int err;
 
-	mutex_lock(&dstb_target_lock);
-	exp = find(net, name, extack);
-	if (exp) {
-		kref_get(&exp->kref);
-		err = wait_settled(exp, extack) ?: resume(exp, extack);
-		dstb_export_put(exp);
-	}
-	mutex_unlock(&dstb_target_lock);
+	guard(mutex)(&dstb_target_lock);
+	exp = dstb_export_require(net, name, extack);
+	if (!exp)
+		return -ENOENT;
+	kref_get(&exp->kref);
+	err = wait_settled(exp, extack) ?: resume(exp, extack);
+	dstb_export_put(exp);
 	return err;
 }

@@ -489,17 +489,13 @@ int dstb_export_remove(struct net *net, const char *name, struct netlink_ext_ack
 	struct dstb_export *exp;
 
 	mutex_lock(&dstb_target_lock);
-	exp = dstb_export_lookup(net, name);
-	if (!exp || exp->removed) {
-		mutex_unlock(&dstb_target_lock);
-		dstb_set_error_msg(extack, "no export named '%s'", name);
-		return -ENOENT;
+	exp = dstb_export_require(net, name, extack);
+	if (exp) {
+		exp->removed = true; /* excludes a second removal */
+		kref_get(&exp->kref);
 	}
-	/* Ours: nobody else removes it. */
-	exp->removed = true;
-	kref_get(&exp->kref);
 	mutex_unlock(&dstb_target_lock);
-	return dstb_run_killable(net, remove_fn, exp);
+	return exp ? dstb_run_killable(net, remove_fn, exp) : -ENOENT;
 }
 
 /**

@@ -29,6 +29,18 @@ struct dstb_export *dstb_export_lookup(struct net *net, const char *name)
 	return NULL;
 }
 
+/* Finds the export that a command names. Sets the error message if it is missing or removed. */
+struct dstb_export *dstb_export_require(struct net *net, const char *name,
+					struct netlink_ext_ack *extack)
+{
+	struct dstb_export *exp = dstb_export_lookup(net, name);
+
+	if (exp && !exp->removed)
+		return exp;
+	dstb_set_error_msg(extack, "no export named '%s'", name);
+	return NULL;
+}
+
 static bool listens_at(const struct dstb_export *exp, const struct dstb_listener *listener)
 {
 	u32 i;

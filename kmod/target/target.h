@@ -448,6 +448,8 @@ void dstb_tsession_end(struct dstb_tsession *sess, u32 status, const char *why);
 
 /* registry.c */
 struct dstb_export *dstb_export_lookup(struct net *net, const char *name);
+struct dstb_export *dstb_export_require(struct net *net, const char *name,
+					struct netlink_ext_ack *extack);
 struct dstb_export *dstb_export_next_at(const struct dstb_listener *listener,
 					struct dstb_export *exp);
 struct dstb_export *dstb_export_find(struct dstb_listener *listener, const char *name);
