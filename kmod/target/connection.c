@@ -255,7 +255,7 @@ static void close_work_fn(struct work_struct *work)
 	dstb_export_io_stop(tc);
 	dstb_conn_drain(&tc->conn);
 
-	mutex_lock(&dstb_target_lock);
+	guard(mutex)(&dstb_target_lock);
 	dstb_claim_drop(&tc->claim);
 	count_rejected(tc);
 	list_del(&tc->list);
@@ -264,7 +264,6 @@ static void close_work_fn(struct work_struct *work)
 	else
 		wake_up_all(&tc->listener->gone);
 	tconn_free(tc);
-	mutex_unlock(&dstb_target_lock);
 }
 
 static void tconn_broken(struct dstb_conn *conn)
@@ -310,8 +309,12 @@ int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock)
 	if (!tc)
 		return -ENOMEM;
 	tc->ctl = (void *)get_zeroed_page(GFP_KERNEL);
-	if (!tc->ctl)
-		goto free;
+	/* The connection uses the module's workqueue until its export is known. */
+	if (!tc->ctl || dstb_conn_init(&tc->conn, &tconn_ops, dstb_wq, WORK_CPU_UNBOUND)) {
+		free_page((unsigned long)tc->ctl);
+		kfree(tc);
+		return -ENOMEM;
+	}
 	tc->answer.hdr = &tc->ctl->answer;
 	tc->pong.hdr = &tc->ctl->pong;
 	tc->bye.hdr = &tc->ctl->bye;
@@ -321,16 +324,9 @@ int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock)
 	INIT_WORK(&tc->hello_work, hello_work_fn);
 	INIT_DELAYED_WORK(&tc->tick, tick_fn);
 	INIT_WORK(&tc->close_work, close_work_fn);
-	/* Until it is known whose wq it is, the module's will do. */
-	if (dstb_conn_init(&tc->conn, &tconn_ops, dstb_wq, WORK_CPU_UNBOUND))
-		goto free;
 	tc->listener = listener;
 	list_add_tail(&tc->list, &listener->tconns);
 	dstb_tconn_expect(tc, DSTB_TCONN_HELLO);
 	dstb_conn_start(&tc->conn, sock);
 	return 0;
-free:
-	free_page((unsigned long)tc->ctl);
-	kfree(tc);
-	return -ENOMEM;
 }

@@ -215,12 +215,8 @@ struct block_device *dstb_export_bdev(const struct dstb_local_session *ls)
  */
 u64 dstb_export_instance(const struct dstb_local_session *ls)
 {
-	u64 instance;
-
-	mutex_lock(&dstb_target_lock);
-	instance = ls->sess.export->instance;
-	mutex_unlock(&dstb_target_lock);
-	return instance;
+	guard(mutex)(&dstb_target_lock);
+	return ls->sess.export->instance;
 }
 
 /**
@@ -233,14 +229,9 @@ u64 dstb_export_instance(const struct dstb_local_session *ls)
  */
 u64 dstb_export_instance_of(struct net *net, const char *name)
 {
-	struct dstb_export *exp = dstb_export_get(net, name);
-	u64 instance;
+	struct dstb_export *exp;
 
-	if (!exp)
-		return 0;
-	mutex_lock(&dstb_target_lock);
-	instance = exp->instance;
-	mutex_unlock(&dstb_target_lock);
-	dstb_export_put(exp);
-	return instance;
+	guard(mutex)(&dstb_target_lock);
+	exp = dstb_export_lookup(net, name);
+	return exp && exp->added ? exp->instance : 0;
 }

@@ -113,7 +113,7 @@ u32 dstb_export_above(u8 chain[][16], u32 len, bool hearsay)
 	const struct dstb_client *below;
 	u32 i;
 
-	mutex_lock(&dstb_target_lock);
+	guard(mutex)(&dstb_target_lock);
 	for (i = 0; i < len; i++) {
 		list_for_each_entry(exp, &dstb_exports, list) {
 			below = exp->added && exp->bdev ? dstb_client_of(exp->bdev) : NULL;
@@ -121,7 +121,6 @@ u32 dstb_export_above(u8 chain[][16], u32 len, bool hearsay)
 				len = sessions_above(exp, chain, len, hearsay);
 		}
 	}
-	mutex_unlock(&dstb_target_lock);
 	return len;
 }
 
@@ -160,13 +159,11 @@ struct dstb_export *dstb_export_get(struct net *net, const char *name)
 {
 	struct dstb_export *exp;
 
-	mutex_lock(&dstb_target_lock);
+	guard(mutex)(&dstb_target_lock);
 	exp = dstb_export_lookup(net, name);
-	if (exp && !exp->added)
-		exp = NULL;
-	if (exp)
-		kref_get(&exp->kref);
-	mutex_unlock(&dstb_target_lock);
+	if (!exp || !exp->added)
+		return NULL;
+	kref_get(&exp->kref);
 	return exp;
 }
 
@@ -180,18 +177,16 @@ struct dstb_export *dstb_export_get(struct net *net, const char *name)
  */
 struct dstb_export *dstb_export_next(struct net *net, u64 serial)
 {
-	struct dstb_export *exp, *next = NULL;
+	struct dstb_export *exp;
 
-	mutex_lock(&dstb_target_lock);
+	guard(mutex)(&dstb_target_lock);
 	list_for_each_entry(exp, &dstb_exports, list) {
 		if (exp->serial > serial && exp->added && net_eq(exp->net, net)) {
 			kref_get(&exp->kref);
-			next = exp;
-			break;
+			return exp;
 		}
 	}
-	mutex_unlock(&dstb_target_lock);
-	return next;
+	return NULL;
 }
 
 /**
@@ -246,7 +241,7 @@ void dstb_export_info(struct dstb_export *exp, struct dstb_export_info *info)
 {
 	u32 i;
 
-	mutex_lock(&dstb_target_lock);
+	guard(mutex)(&dstb_target_lock);
 	info->config = exp->config;
 	info->size = exp->limits.size;
 	info->block_size = exp->limits.block_size;
@@ -256,7 +251,6 @@ void dstb_export_info(struct dstb_export *exp, struct dstb_export_info *info)
 	for (i = 0; i < exp->config.nr_listen; i++)
 		if (exp->listeners[i])
 			info->rejected += atomic64_read(&exp->listeners[i]->rejected);
-	mutex_unlock(&dstb_target_lock);
 }
 
 /**
@@ -275,7 +269,7 @@ int dstb_export_walk(struct dstb_export *exp, int (*fn)(struct dstb_session_info
 	struct dstb_tconn *tc;
 	int ret = 0;
 
-	mutex_lock(&dstb_target_lock);
+	guard(mutex)(&dstb_target_lock);
 	list_for_each_entry(sess, &exp->sessions, list) {
 		sess->info.connections = 0;
 		sess->info.in_flight = 0;
@@ -287,7 +281,6 @@ int dstb_export_walk(struct dstb_export *exp, int (*fn)(struct dstb_session_info
 		if (ret)
 			break;
 	}
-	mutex_unlock(&dstb_target_lock);
 	return ret;
 }
 
@@ -396,6 +389,25 @@ static int check_listen(const struct dstb_addr *addr, const struct dstb_access *
 	return -EINVAL;
 }
 
+/* Lists the export, but keeps it invisible and closed to initiators until it is complete. */
+static int reserve_name(struct dstb_export *exp, struct netlink_ext_ack *extack)
+{
+	guard(mutex)(&dstb_target_lock);
+	if (dstb_export_lookup(exp->net, exp->config.name)) {
+		dstb_set_error_msg(extack, "export name '%s' is taken", exp->config.name);
+		return -EEXIST;
+	}
+	/* The netlink handler holds no reference, so the module may be unloading. */
+	if (!try_module_get(THIS_MODULE)) {
+		NL_SET_ERR_MSG(extack, "the module is being unloaded");
+		return -ENODEV;
+	}
+	exp->removed = true;
+	exp->serial = ++last_serial;
+	list_add_tail(&exp->list, &dstb_exports);
+	return 0;
+}
+
 /**
  * dstb_export_add() - offer a block device
  * @net:	where its sockets are made
@@ -429,28 +441,13 @@ int dstb_export_add(struct net *net, const struct dstb_export_config *cfg,
 	exp->instance = dstb_target_random_id();
 	init_waitqueue_head(&exp->gone);
 
-	mutex_lock(&dstb_target_lock);
-	/* The netlink handler holds no reference, and the module may be on its way out. */
-	err = 0;
-	if (dstb_export_lookup(net, cfg->name)) {
-		dstb_set_error_msg(extack, "export name '%s' is taken", cfg->name);
-		err = -EEXIST;
-	} else if (!try_module_get(THIS_MODULE)) {
-		NL_SET_ERR_MSG(extack, "the module is being unloaded");
-		err = -ENODEV;
-	}
+	err = reserve_name(exp, extack);
 	if (err) {
-		mutex_unlock(&dstb_target_lock);
 		kfree(exp);
 		return err;
 	}
-	/* Takes the name: nobody comes in, or sees it, until all is there. */
-	exp->removed = true;
-	exp->serial = ++last_serial;
-	list_add_tail(&exp->list, &dstb_exports);
-	mutex_unlock(&dstb_target_lock);
 	err = export_open(exp, extack) ?: export_listen(exp, extack);
-	mutex_lock(&dstb_target_lock);
+	guard(mutex)(&dstb_target_lock);
 	if (err) {
 		export_close(exp);
 	} else {
@@ -459,7 +456,6 @@ int dstb_export_add(struct net *net, const struct dstb_export_config *cfg,
 		WRITE_ONCE(generation, generation + 1);
 		dstb_event_export(net, cfg->name, "", "added", cfg->path);
 	}
-	mutex_unlock(&dstb_target_lock);
 	return err;
 }
 
@@ -506,15 +502,14 @@ int dstb_export_remove(struct net *net, const char *name, struct netlink_ext_ack
  */
 void dstb_export_net_exit(struct net *net)
 {
-	struct dstb_export *exp, *next;
+	struct dstb_export *exp;
 
-	mutex_lock(&dstb_target_lock);
+	guard(mutex)(&dstb_target_lock);
 again:
-	list_for_each_entry_safe(exp, next, &dstb_exports, list) {
+	list_for_each_entry(exp, &dstb_exports, list) {
 		if (net_eq(exp->net, net) && !exp->removed) {
 			export_close(exp);
 			goto again; /* the lock was dropped in there */
 		}
 	}
-	mutex_unlock(&dstb_target_lock);
 }

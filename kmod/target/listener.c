@@ -103,22 +103,20 @@ static int listener_open(struct dstb_listener *listener, struct netlink_ext_ack 
 /* With one user more, or NULL; @closing: there is one that can't be had any more. */
 static struct dstb_listener *find(struct net *net, const struct dstb_addr *addr, bool *closing)
 {
-	struct dstb_listener *listener, *found = NULL;
+	struct dstb_listener *listener;
 
 	*closing = false;
-	mutex_lock(&dstb_target_lock);
+	guard(mutex)(&dstb_target_lock);
 	list_for_each_entry(listener, &listeners, list) {
 		if (!net_eq(listener->net, net) || !dstb_addr_equal(&listener->addr, addr))
 			continue;
 		*closing = !listener->users;
-		if (!*closing) {
-			listener->users++;
-			found = listener;
-		}
-		break;
+		if (*closing)
+			return NULL;
+		listener->users++;
+		return listener;
 	}
-	mutex_unlock(&dstb_target_lock);
-	return found;
+	return NULL;
 }
 
 static struct dstb_listener *make(struct net *net, const struct dstb_addr *addr,
@@ -141,9 +139,8 @@ static struct dstb_listener *make(struct net *net, const struct dstb_addr *addr,
 		kfree(listener);
 		return ERR_PTR(err);
 	}
-	mutex_lock(&dstb_target_lock);
+	guard(mutex)(&dstb_target_lock);
 	list_add(&listener->list, &listeners);
-	mutex_unlock(&dstb_target_lock);
 	return listener;
 }
 
