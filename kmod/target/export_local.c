@@ -20,27 +20,29 @@ static void claim_kick(struct dstb_claim *claim)
 	complete(&container_of(claim, struct dstb_local_session, claim)->kicked);
 }
 
-/*
- * Waits until the claim is decided. dstb_target_lock is held, and dropped while waiting; the caller
- * has a reference on the export. Returns 0 with the sentence if it was refused. When the volume is
- * stopped by force, nobody waits on.
- */
-static int wait_decided(struct dstb_local_session *ls, struct dstb_export *exp,
-			const struct dstb_client *client, const struct dst_wire_hello *hello,
-			u32 *status, char *text)
+static int report_missing(const char *name, struct netlink_ext_ack *extack)
 {
+	dstb_set_error_msg(extack, "no export named '%s' here", name);
+	return -ENOENT;
+}
+
+/* Drops dstb_target_lock while it waits, so the caller holds a reference on the export. */
+static int wait_granted(struct dstb_local_session *ls, struct dstb_export *exp,
+			const struct dstb_client *client, const struct dst_wire_hello *hello,
+			struct netlink_ext_ack *extack)
+{
+	char text[DST_WIRE_TEXT];
 	long left;
 
-	for (;;) {
-		if (exp->removed) {
-			scnprintf(text, DST_WIRE_TEXT, "no export named '%s' here",
-				  exp->config.name);
-			*status = DST_WIRE_ENOENT;
+	while (!exp->removed) {
+		u32 status = dstb_claim_decide(&ls->claim, exp, hello, text);
+
+		if (!status)
 			return 0;
+		if (status != DSTB_CLAIM_WAIT) {
+			dstb_set_error_msg(extack, "%s", text);
+			return dstb_wire_errno(status);
 		}
-		*status = dstb_claim_decide(&ls->claim, exp, hello, text);
-		if (*status != DSTB_CLAIM_WAIT)
-			return 0;
 		mutex_unlock(&dstb_target_lock);
 		left = wait_for_completion_interruptible_timeout(&ls->kicked,
 								 msecs_to_jiffies(LOOK_MS));
@@ -49,24 +51,20 @@ static int wait_decided(struct dstb_local_session *ls, struct dstb_export *exp,
 			return -EINTR;
 		if (READ_ONCE(client->dead))
 			return -ECANCELED;
-		/* After the lock: a kick that has come since is about what is looked at now. */
+		/* No kick is lost: under the lock, the next decision covers all kicks so far. */
 		reinit_completion(&ls->kicked);
 	}
+	return report_missing(exp->config.name, extack);
 }
 
 static int attach(struct dstb_local_session *ls, struct dstb_export *exp,
 		  const struct dstb_client *client, const struct dst_wire_hello *hello,
 		  struct netlink_ext_ack *extack)
 {
-	char text[DST_WIRE_TEXT];
-	u32 status;
 	int err;
 
-	err = wait_decided(ls, exp, client, hello, &status, text);
-	if (!err && status) {
-		dstb_set_error_msg(extack, "%s", text);
-		err = dstb_wire_errno(status);
-	}
+	guard(mutex)(&dstb_target_lock);
+	err = wait_granted(ls, exp, client, hello, extack);
 	if (!err) {
 		dstb_tsession_init(&ls->sess, exp, &ls->claim, hello);
 		ls->sess.local = ls;
@@ -120,38 +118,27 @@ struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, 
 					      void (*leave)(void *arg, u32 status, const char *why),
 					      void *arg, struct netlink_ext_ack *extack)
 {
-	struct dstb_local_session *ls;
-	struct dst_wire_hello *hello;
+	struct dstb_local_session *ls __free(kfree) = kzalloc(sizeof(*ls), GFP_KERNEL);
+	struct dst_wire_hello *hello __free(kfree) = kzalloc(sizeof(*hello), GFP_KERNEL);
 	struct dstb_export *exp;
-	int err = -ENOMEM;
+	int err;
 
-	ls = kzalloc(sizeof(*ls), GFP_KERNEL);
-	hello = kzalloc(sizeof(*hello), GFP_KERNEL);
 	if (!ls || !hello)
-		goto free;
+		return ERR_PTR(-ENOMEM);
 	claim_fill(&ls->claim, client, role, takeover);
 	client->fill_stacking(client, hello);
 	init_completion(&ls->kicked);
 	ls->leave = leave;
 	ls->arg = arg;
 	exp = dstb_export_get(client->net, name);
-	if (exp) {
-		mutex_lock(&dstb_target_lock);
-		err = attach(ls, exp, client, hello, extack);
-		mutex_unlock(&dstb_target_lock);
-		/* The session keeps the reference. */
-		if (err)
-			dstb_export_put(exp);
-	} else {
-		dstb_set_error_msg(extack, "no export named '%s' here", name);
-		err = -ENOENT;
+	if (!exp)
+		return ERR_PTR(report_missing(name, extack));
+	err = attach(ls, exp, client, hello, extack);
+	if (err) {
+		dstb_export_put(exp);
+		return ERR_PTR(err);
 	}
-free:
-	kfree(hello);
-	if (!err)
-		return ls;
-	kfree(ls);
-	return ERR_PTR(err);
+	return no_free_ptr(ls); /* the session keeps the reference on the export */
 }
 
 static void no_holder(void *arg, u32 status, const char *why)
