@@ -16,7 +16,7 @@
 /* Connections of one listener that have no session: in all, from one address, from strangers. */
 #define MAX_WAITING		256
 #define MAX_WAITING_FROM_ONE	64
-#define MAX_STRANGERS		16
+#define MAX_UNLISTED		16
 /* TLS handshakes of one listener, each a process of tlshd: in all, and from one address. */
 #define MAX_TLS			32
 #define MAX_TLS_FROM_ONE	8
@@ -86,23 +86,23 @@ static const char not_listed[] = "the address is not in the allow-list of the ex
  * dstb_target_has_room() - may a peer have one more connection without a session?
  * @listener:	where it has connected
  * @peer:	the peer
- * @stranger:	gets true if no export there expects its address
+ * @unlisted:	gets true if no export there expects its address
  *
  * Context: process; dstb_target_lock held.
  * Return: false if the connection must be closed at once.
  */
 bool dstb_target_has_room(struct dstb_listener *listener, const struct dstb_peer *peer,
-			  bool *stranger)
+			  bool *unlisted)
 {
-	u32 same = 0, strangers = 0;
+	u32 same = 0, nr_unlisted = 0;
 	const struct dstb_tconn *tc;
 
-	*stranger = dstb_export_next_at(listener, NULL) && !is_expected(listener, peer, false);
+	*unlisted = dstb_export_next_at(listener, NULL) && !is_expected(listener, peer, false);
 	list_for_each_entry(tc, &listener->tconns, list) {
 		same += ipv6_addr_equal(&tc->peer.address, &peer->address);
-		strangers += tc->stranger;
+		nr_unlisted += tc->unlisted;
 	}
-	if (*stranger && strangers >= MAX_STRANGERS) {
+	if (*unlisted && nr_unlisted >= MAX_UNLISTED) {
 		record_denial(listener, NULL, peer, not_listed);
 		return false;
 	}
@@ -120,11 +120,11 @@ bool dstb_target_has_room(struct dstb_listener *listener, const struct dstb_peer
  */
 bool dstb_target_allows(struct dstb_tconn *tc, struct dstb_export *exp)
 {
-	const char *who = tc->peer.name[0] ? tc->peer.name : "the address";
+	const char *name = tc->peer.name[0] ? tc->peer.name : "the address";
 	struct dstb_claim *claim = &tc->claim;
 
 	/* A stranger does not learn which exports exist. */
-	if (tc->stranger || (exp && !dstb_access_expects(&exp->config.access, &tc->peer))) {
+	if (tc->unlisted || (exp && !dstb_access_expects(&exp->config.access, &tc->peer))) {
 		deny(tc, exp, "%s", not_listed);
 		return false;
 	}
@@ -134,11 +134,12 @@ bool dstb_target_allows(struct dstb_tconn *tc, struct dstb_export *exp)
 	if (!claim->right && !tc->peer.name[0])
 		deny(tc, exp, "the export requires TLS: connect with dst+tls://");
 	else if (!claim->right)
-		deny(tc, exp, "%s is not in the allow-list of the export (--allow)", who);
+		deny(tc, exp, "%s is not in the allow-list of the export (--allow)", name);
 	else if (claim->role != DST_WIRE_READER && claim->right < DST_RIGHT_WRITE)
-		deny(tc, exp, "the allow-list of the export lets %s read, but not write", who);
+		deny(tc, exp, "the allow-list of the export lets %s read, but not write", name);
 	else if (claim->takeover && claim->right < DST_RIGHT_TAKEOVER)
-		deny(tc, exp, "the allow-list of the export lets %s write, but not take over", who);
+		deny(tc, exp, "the allow-list of the export lets %s write, but not take over",
+		     name);
 	return !tc->answered;
 }
 
@@ -163,7 +164,7 @@ static bool tls_has_room(const struct dstb_tconn *tc)
 static bool may_begin_tls(struct dstb_tconn *tc)
 {
 	guard(mutex)(&dstb_target_lock);
-	if (tc->stranger)
+	if (tc->unlisted)
 		deny(tc, NULL, "%s", not_listed);
 	else if (tc->listener->addr.transport != DST_TRANSPORT_TCP ||
 		 !is_expected(tc->listener, &tc->peer, true))

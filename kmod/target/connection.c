@@ -109,7 +109,7 @@ static void tconn_message(struct dstb_conn *conn, const struct dstb_wire_msg *ms
 		return;
 	case DST_WIRE_BYE:
 		if (msg->status)
-			WRITE_ONCE(tc->session->vain, true);
+			WRITE_ONCE(tc->session->canceled, true);
 		WRITE_ONCE(tc->session->left, true);
 		dstb_conn_fail(conn, "the initiator closed the session");
 		return;
@@ -299,11 +299,11 @@ int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock)
 {
 	struct dstb_tconn *tc;
 	struct dstb_peer peer;
-	bool stranger;
+	bool unlisted;
 
 	lockdep_assert_held(&dstb_target_lock);
 	dstb_transport_from(sock, &peer);
-	if (!dstb_target_has_room(listener, &peer, &stranger))
+	if (!dstb_target_has_room(listener, &peer, &unlisted))
 		return -EUSERS;
 	tc = kzalloc(sizeof(*tc), GFP_KERNEL);
 	if (!tc)
@@ -320,7 +320,7 @@ int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock)
 	tc->bye.hdr = &tc->ctl->bye;
 	tc->leaving.hdr = &tc->ctl->leaving;
 	tc->peer = peer;
-	tc->stranger = stranger;
+	tc->unlisted = unlisted;
 	INIT_WORK(&tc->hello_work, hello_work_fn);
 	INIT_DELAYED_WORK(&tc->tick, tick_fn);
 	INIT_WORK(&tc->close_work, close_work_fn);

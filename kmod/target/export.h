@@ -115,7 +115,7 @@ struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, 
 					      u32 role, bool takeover,
 					      void (*leave)(void *arg, u32 status, const char *why),
 					      void *arg, struct netlink_ext_ack *extack);
-void dstb_export_leave(struct dstb_local_session *ls, bool vain);
+void dstb_export_leave(struct dstb_local_session *ls, bool canceled);
 void dstb_export_detach(struct dstb_local_session *ls);
 struct block_device *dstb_export_bdev(const struct dstb_local_session *ls);
 u64 dstb_export_instance(const struct dstb_local_session *ls);

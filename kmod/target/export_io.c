@@ -150,7 +150,7 @@ u32 dstb_export_io_vecs(struct dstb_msg *msg, u32 off, struct bio_vec *vecs, u32
 /* ---- the device ---- */
 
 /* It has just found out that its device does not do this: blk-lib.c and dm.c look at the same. */
-static bool gave_up(const struct dstb_cmd *cmd)
+static bool op_was_disabled(const struct dstb_cmd *cmd)
 {
 	struct block_device *bdev = cmd->tc->session->export->bdev;
 
@@ -163,7 +163,7 @@ static u32 wire_status(const struct dstb_cmd *cmd, blk_status_t status)
 	bool range = cmd->op == DST_WIRE_DISCARD || cmd->op == DST_WIRE_WRITE_ZEROES;
 
 	/* A SCSI disk says BLK_STS_TARGET when it rejects its first UNMAP or WRITE SAME. */
-	if (status && range && (status == BLK_STS_TARGET || gave_up(cmd)))
+	if (status && range && (status == BLK_STS_TARGET || op_was_disabled(cmd)))
 		return DST_WIRE_ENOTSUPP;
 	switch (status) {
 	case BLK_STS_OK:
@@ -254,11 +254,11 @@ static void cmd_end_io(struct bio *bio)
  * The device has got a volatile cache since the initiator was told that it has none, which then
  * does not flush it.
  */
-static bool got_cache(const struct dstb_cmd *cmd)
+static bool has_new_cache(const struct dstb_cmd *cmd)
 {
 	const struct dstb_tsession *sess = cmd->tc->session;
 
-	return !sess->told_cache && bdev_write_cache(sess->export->bdev);
+	return !sess->announced_cache && bdev_write_cache(sess->export->bdev);
 }
 
 static blk_opf_t cmd_opf(const struct dstb_cmd *cmd)
@@ -269,7 +269,7 @@ static blk_opf_t cmd_opf(const struct dstb_cmd *cmd)
 		return REQ_OP_READ;
 	case DST_WIRE_WRITE:
 		return REQ_OP_WRITE | REQ_SYNC | REQ_IDLE |
-		       (cmd->flags & DST_WIRE_F_FUA || got_cache(cmd) ? REQ_FUA : 0);
+		       (cmd->flags & DST_WIRE_F_FUA || has_new_cache(cmd) ? REQ_FUA : 0);
 	case DST_WIRE_FLUSH:
 		return REQ_OP_WRITE | REQ_SYNC | REQ_PREFLUSH;
 	case DST_WIRE_DISCARD:
@@ -289,7 +289,7 @@ static void cmd_submit(struct dstb_cmd *cmd)
 	struct bio *bio;
 
 	/* There is no FUA for it: the initiator is to write zeroes instead. */
-	if (cmd->op == DST_WIRE_WRITE_ZEROES && got_cache(cmd)) {
+	if (cmd->op == DST_WIRE_WRITE_ZEROES && has_new_cache(cmd)) {
 		cmd_done(cmd, DST_WIRE_ENOTSUPP);
 		return;
 	}

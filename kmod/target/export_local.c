@@ -13,7 +13,7 @@
 
 #include "target/target.h"
 
-#define LOOK_MS	200
+#define POLL_MS	200
 
 static void claim_kick(struct dstb_claim *claim)
 {
@@ -45,7 +45,7 @@ static int wait_granted(struct dstb_local_session *ls, struct dstb_export *exp,
 		}
 		mutex_unlock(&dstb_target_lock);
 		left = wait_for_completion_interruptible_timeout(&ls->kicked,
-								 msecs_to_jiffies(LOOK_MS));
+								 msecs_to_jiffies(POLL_MS));
 		mutex_lock(&dstb_target_lock);
 		if (left < 0)
 			return -EINTR;
@@ -79,8 +79,8 @@ static void claim_fill(struct dstb_claim *claim, const struct dstb_client *clien
 		       bool takeover)
 {
 	claim->kick = claim_kick;
-	claim->who.client = client->uuid;
-	claim->who.instance = client->instance;
+	claim->ident.client = client->uuid;
+	claim->ident.instance = client->instance;
 	claim->right = DST_RIGHT_TAKEOVER;
 	claim->volume = client->name;
 	claim->role = role;
@@ -141,23 +141,23 @@ struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, 
 	return no_free_ptr(ls); /* the session keeps the reference on the export */
 }
 
-static void no_holder(void *arg, u32 status, const char *why)
+static void ignore_leave(void *arg, u32 status, const char *why)
 {
 }
 
 /**
  * dstb_export_leave() - announce that a volume sends no more requests to an export
  * @ls:		the session; its leave() is not called any more
- * @vain:	the volume has written nothing, and never will
+ * @canceled:	the volume has written nothing, and never will
  *
  * Context: process, may sleep.
  */
-void dstb_export_leave(struct dstb_local_session *ls, bool vain)
+void dstb_export_leave(struct dstb_local_session *ls, bool canceled)
 {
 	guard(mutex)(&dstb_target_lock);
-	ls->sess.vain = vain;
+	ls->sess.canceled = canceled;
 	ls->sess.left = true;
-	ls->leave = no_holder;
+	ls->leave = ignore_leave;
 }
 
 /**

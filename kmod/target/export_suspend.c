@@ -16,12 +16,12 @@
 #include "lib/event.h"
 #include "target/target.h"
 
-#define PATIENCE_MS	30000	/* for initiators that are asked to leave */
-#define LOOK_MS		200
-#define CALM_LOOKS	5	/* so often in turn nothing of them was with the device */
+#define LEAVE_MS	30000	/* for initiators that are asked to leave */
+#define POLL_MS		200
+#define IDLE_POLLS	5	/* so often in turn nothing of them was with the device */
 
 /* Is there still something to wait for? */
-static bool waits(const struct dstb_export *exp)
+static bool must_wait(const struct dstb_export *exp)
 {
 	return !list_empty(&exp->sessions) && READ_ONCE(exp->suspended) &&
 	       !READ_ONCE(exp->removed);
@@ -43,7 +43,7 @@ static bool all_idle(const struct dstb_export *exp)
 	return true;
 }
 
-static void tell_leaving(struct dstb_export *exp)
+static void ask_to_leave(struct dstb_export *exp)
 {
 	struct dstb_tsession *sess;
 	struct dstb_tconn *tc;
@@ -58,32 +58,33 @@ static void tell_leaving(struct dstb_export *exp)
 }
 
 /* Lets the initiators leave in their own time, which is limited. Drops the lock while waiting. */
-static void wait_polite(struct dstb_export *exp)
+static void wait_for_leave(struct dstb_export *exp)
 {
-	unsigned long end = jiffies + msecs_to_jiffies(PATIENCE_MS);
-	u32 calm = 0;
+	unsigned long end = jiffies + msecs_to_jiffies(LEAVE_MS);
+	u32 idle_polls = 0;
 
-	while (waits(exp) && calm < CALM_LOOKS && time_before(jiffies, end) &&
+	while (must_wait(exp) && idle_polls < IDLE_POLLS && time_before(jiffies, end) &&
 	       !signal_pending(current)) {
 		mutex_unlock(&dstb_target_lock);
-		wait_event_interruptible_timeout(exp->gone, !waits(exp), msecs_to_jiffies(LOOK_MS));
+		wait_event_interruptible_timeout(exp->gone, !must_wait(exp),
+						 msecs_to_jiffies(POLL_MS));
 		mutex_lock(&dstb_target_lock);
-		calm = all_idle(exp) ? calm + 1 : 0;
+		idle_polls = all_idle(exp) ? idle_polls + 1 : 0;
 	}
 }
 
 /* Ends who has not left, and waits for the device. Drops the lock while waiting. */
-static int wait_end(struct dstb_export *exp)
+static int end_sessions(struct dstb_export *exp)
 {
 	struct dstb_tsession *sess;
 	int err = 0;
 
-	if (waits(exp))
+	if (must_wait(exp))
 		list_for_each_entry(sess, &exp->sessions, list)
 			dstb_tsession_end(sess, DST_WIRE_ESUSPENDED, "the export is suspended");
-	while (waits(exp) && !err) {
+	while (must_wait(exp) && !err) {
 		mutex_unlock(&dstb_target_lock);
-		err = wait_event_interruptible(exp->gone, !waits(exp));
+		err = wait_event_interruptible(exp->gone, !must_wait(exp));
 		mutex_lock(&dstb_target_lock);
 	}
 	return err;
@@ -99,7 +100,7 @@ static bool has_cache(const struct dstb_export *exp)
  * export is suspended, this is the same life of it. Drops the lock while it flushes: nobody may
  * come in meanwhile, for it is not known yet which life that would be.
  */
-static int settle(struct dstb_export *exp)
+static int flush_device(struct dstb_export *exp)
 {
 	struct file *file;
 	int err;
@@ -123,19 +124,19 @@ static int settle(struct dstb_export *exp)
 static int suspend(struct dstb_export *exp, struct netlink_ext_ack *extack)
 {
 	const char *name = exp->config.name;
-	int err, lost = 0;
+	int err, flush_err = 0;
 
 	exp->suspended = true;
 	exp->step = DSTB_SUSPEND_WAITING;
-	exp->unsettled = false;
+	exp->unflushed = false;
 	dstb_event_export(exp->net, name, "added", "suspended", "");
 	dstb_claim_kick_all(exp);
-	tell_leaving(exp);
-	wait_polite(exp);
-	err = wait_end(exp);
+	ask_to_leave(exp);
+	wait_for_leave(exp);
+	err = end_sessions(exp);
 	if (exp->suspended && !exp->removed) {
-		lost = err ? 0 : settle(exp);
-		exp->unsettled = lost || (err && has_cache(exp));
+		flush_err = err ? 0 : flush_device(exp);
+		exp->unflushed = flush_err || (err && has_cache(exp));
 	}
 	exp->step = DSTB_SUSPEND_NONE;
 	if (exp->removed) {
@@ -150,11 +151,11 @@ static int suspend(struct dstb_export *exp, struct netlink_ext_ack *extack)
 		dstb_set_error_msg(extack,
 				   "interrupted: export '%s' is suspended, but its device is still busy",
 				   name);
-	if (lost)
+	if (flush_err)
 		dstb_set_error_msg(extack,
 				   "export '%s' is suspended, but can't be flushed (error %d)",
-				   name, -lost);
-	return err ? -EINTR : lost;
+				   name, -flush_err);
+	return err ? -EINTR : flush_err;
 }
 
 /**
@@ -192,7 +193,7 @@ int dstb_export_suspend(struct net *net, const char *name, struct netlink_ext_ac
 }
 
 /* Until the device has been flushed. Drops the lock while waiting. */
-static int wait_settled(struct dstb_export *exp, struct netlink_ext_ack *extack)
+static int wait_flushed(struct dstb_export *exp, struct netlink_ext_ack *extack)
 {
 	int err = 0;
 
@@ -223,7 +224,7 @@ static int resume(struct dstb_export *exp, struct netlink_ext_ack *extack)
 	}
 	exp->suspended = false;
 	/* What was in a volatile cache may be lost: it is another life of it. */
-	if (exp->unsettled)
+	if (exp->unflushed)
 		exp->instance = dstb_target_random_id();
 	dstb_event_export(exp->net, name, "suspended", "added", "");
 	wake_up_all(&exp->gone);
@@ -249,7 +250,7 @@ int dstb_export_resume(struct net *net, const char *name, struct netlink_ext_ack
 	if (!exp)
 		return -ENOENT;
 	kref_get(&exp->kref);
-	err = wait_settled(exp, extack) ?: resume(exp, extack);
+	err = wait_flushed(exp, extack) ?: resume(exp, extack);
 	dstb_export_put(exp);
 	return err;
 }

@@ -87,13 +87,13 @@ static void read_limits(struct dstb_export *exp)
 	lim->read_only = exp->config.read_only;
 }
 
-static u32 sessions_above(const struct dstb_export *exp, u8 chain[][16], u32 len, bool hearsay)
+static u32 sessions_above(const struct dstb_export *exp, u8 chain[][16], u32 len, bool remote)
 {
 	const struct dstb_tsession *sess;
 	u32 i;
 
 	list_for_each_entry(sess, &exp->sessions, list)
-		for (i = 0; (sess->local || hearsay) && i < sess->chain_len; i++)
+		for (i = 0; (sess->local || remote) && i < sess->chain_len; i++)
 			len = dstb_stacking_add(chain, len, sess->chain[i]);
 	return len;
 }
@@ -102,12 +102,12 @@ static u32 sessions_above(const struct dstb_export *exp, u8 chain[][16], u32 len
  * dstb_export_above() - add the volumes that have one of a chain as a node by way of an export
  * @chain:	the chain
  * @len:	its length
- * @hearsay:	also those that remote writers have named
+ * @remote:	also those that remote writers have named
  *
  * Context: process, may sleep.
  * Return: its length now.
  */
-u32 dstb_export_above(u8 chain[][16], u32 len, bool hearsay)
+u32 dstb_export_above(u8 chain[][16], u32 len, bool remote)
 {
 	const struct dstb_export *exp;
 	const struct dstb_client *below;
@@ -118,7 +118,7 @@ u32 dstb_export_above(u8 chain[][16], u32 len, bool hearsay)
 		list_for_each_entry(exp, &dstb_exports, list) {
 			below = exp->added && exp->bdev ? dstb_client_of(exp->bdev) : NULL;
 			if (below && !memcmp(chain[i], &below->uuid, sizeof(below->uuid)))
-				len = sessions_above(exp, chain, len, hearsay);
+				len = sessions_above(exp, chain, len, remote);
 		}
 	}
 	return len;

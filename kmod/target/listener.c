@@ -34,7 +34,7 @@ static void listener_data_ready(struct sock *sk)
 }
 
 /* An accepted socket must not keep what it inherited. */
-static void disinherit(struct dstb_listener *listener, struct sock *sk)
+static void reset_callbacks(struct dstb_listener *listener, struct sock *sk)
 {
 	write_lock_bh(&sk->sk_callback_lock);
 	if (sk->sk_data_ready == listener_data_ready)
@@ -56,7 +56,7 @@ static void accept_work_fn(struct work_struct *work)
 		err = kernel_accept(listener->sock, &sock, O_NONBLOCK);
 		if (err)
 			break;
-		disinherit(listener, sock->sk);
+		reset_callbacks(listener, sock->sk);
 		dstb_transport_tune(sock);
 		mutex_lock(&dstb_target_lock);
 		go = listener->users;

@@ -112,7 +112,7 @@ static void replace_older(struct dstb_claim *claim, struct dstb_export *exp)
 	if (claim->export)
 		return;
 	list_for_each_entry(old, &exp->claims, list) {
-		if (!dstb_claim_is(claim, &old->who, &old->peer, old->right))
+		if (!dstb_claim_is_from(claim, &old->ident, &old->peer, old->right))
 			continue;
 		list_replace(&old->list, &claim->list);
 		old->export = NULL;
@@ -126,20 +126,20 @@ static void replace_older(struct dstb_claim *claim, struct dstb_export *exp)
 
 /* ---- fencing ---- */
 
-static bool is_fenced(const struct dstb_export *exp, const struct dstb_identity *who)
+static bool is_fenced(const struct dstb_export *exp, const struct dstb_identity *ident)
 {
 	u32 i;
 
 	for (i = 0; i < min(exp->nr_fenced, DSTB_FENCED); i++)
-		if (dstb_identity_equal(&exp->fenced[i], who))
+		if (dstb_identity_equal(&exp->fenced[i], ident))
 			return true;
 	return false;
 }
 
-static void remember_fenced(struct dstb_export *exp, const struct dstb_identity *who)
+static void remember_fenced(struct dstb_export *exp, const struct dstb_identity *ident)
 {
-	if (who->instance && !is_fenced(exp, who))
-		exp->fenced[exp->nr_fenced++ % DSTB_FENCED] = *who;
+	if (ident->instance && !is_fenced(exp, ident))
+		exp->fenced[exp->nr_fenced++ % DSTB_FENCED] = *ident;
 }
 
 /**
@@ -156,13 +156,13 @@ void dstb_claim_opened(struct dstb_tsession *sess)
 
 	lockdep_assert_held(&dstb_target_lock);
 	if (sess->info.role == DST_WIRE_READER ||
-	    dstb_identity_equal(&exp->last_writer, &sess->who))
+	    dstb_identity_equal(&exp->last_writer, &sess->ident))
 		return;
 	if (sess->info.role == DST_WIRE_WRITER && !is_fenced(exp, &exp->last_writer)) {
 		remember_fenced(exp, &exp->last_writer);
-		sess->before = exp->last_writer;
+		sess->prev_writer = exp->last_writer;
 	}
-	exp->last_writer = sess->who;
+	exp->last_writer = sess->ident;
 }
 
 /**
@@ -179,12 +179,12 @@ void dstb_claim_closed(const struct dstb_tsession *sess)
 	u32 i;
 
 	lockdep_assert_held(&dstb_target_lock);
-	if (!READ_ONCE(sess->vain) || !sess->before.instance ||
-	    !dstb_identity_equal(&exp->last_writer, &sess->who))
+	if (!READ_ONCE(sess->canceled) || !sess->prev_writer.instance ||
+	    !dstb_identity_equal(&exp->last_writer, &sess->ident))
 		return;
-	exp->last_writer = sess->before;
+	exp->last_writer = sess->prev_writer;
 	for (i = 0; i < DSTB_FENCED; i++)
-		if (dstb_identity_equal(&exp->fenced[i], &sess->before))
+		if (dstb_identity_equal(&exp->fenced[i], &sess->prev_writer))
 			exp->fenced[i] = (struct dstb_identity) {};
 	/* It may be tried again and again: others are not to be forgotten for that. */
 	if (!exp->fenced[(exp->nr_fenced - 1) % DSTB_FENCED].instance)
@@ -199,7 +199,7 @@ static void fence(struct dstb_tsession *sess, const struct dstb_claim *claim)
 	if (sess->fenced)
 		return;
 	sess->fenced = true;
-	remember_fenced(exp, &sess->who);
+	remember_fenced(exp, &sess->ident);
 	scnprintf(why, sizeof(why), "fenced: volume '%s' has taken export '%s' over from '%s'",
 		  claim->volume, exp->config.name, sess->info.volume);
 	dstb_event_session(exp->net, exp->config.name, "open", "fenced", why);
@@ -220,7 +220,7 @@ static u32 refuse(char *text, u32 status, const char *fmt, ...)
 }
 
 /* The sessions and claims that take room from a claim: all, and those of the same peer. */
-struct crowd {
+struct usage {
 	u32 all;
 	u32 own;
 };
@@ -229,23 +229,23 @@ struct crowd {
  * Readers take no room from writers. A volume reads the metadata before it connects as a writer. So
  * peers that may only read take no room from the readers of peers that may write.
  */
-static void count(struct crowd *crowd, const struct dstb_claim *claim, u32 role, u32 right,
+static void count(struct usage *usage, const struct dstb_claim *claim, u32 role, u32 right,
 		  const struct dstb_peer *peer)
 {
 	if (role != claim->role || (right == DST_RIGHT_READ && claim->right > DST_RIGHT_READ))
 		return;
-	crowd->all++;
-	crowd->own += role != DST_WIRE_WRITER && !dstb_peer_is_local(peer) &&
+	usage->all++;
+	usage->own += role != DST_WIRE_WRITER && !dstb_peer_is_local(peer) &&
 		      dstb_peer_equal(peer, &claim->peer);
 }
 
-static u32 check_room(const struct crowd *crowd, const struct dstb_export *exp, char *text)
+static u32 check_room(const struct usage *usage, const struct dstb_export *exp, char *text)
 {
-	if (crowd->all >= exp->config.max_sessions)
+	if (usage->all >= exp->config.max_sessions)
 		return refuse(text, DST_WIRE_ELIMIT,
 			      "export '%s' already has the maximum of %u sessions",
 			      exp->config.name, exp->config.max_sessions);
-	if (crowd->own >= MAX_PEER_SESSIONS)
+	if (usage->own >= MAX_PEER_SESSIONS)
 		return refuse(text, DST_WIRE_ELIMIT,
 			      "export '%s' already has the maximum of %u sessions from this peer",
 			      exp->config.name, MAX_PEER_SESSIONS);
@@ -266,7 +266,7 @@ static u32 check_export(const struct dstb_claim *claim, const struct dstb_export
 		return refuse(text, DST_WIRE_ESESSION,
 			      "volume '%s' has opened a newer session with export '%s'",
 			      claim->volume, name);
-	if (is_fenced(exp, &claim->who))
+	if (is_fenced(exp, &claim->ident))
 		return refuse(text, DST_WIRE_EFENCED,
 			      "volume '%s' is fenced: another machine has taken export '%s' over",
 			      claim->volume, name);
@@ -290,7 +290,7 @@ static u32 check_export(const struct dstb_claim *claim, const struct dstb_export
 static bool is_leaving(const struct dstb_tsession *sess, const struct dstb_claim *claim)
 {
 	return READ_ONCE(sess->left) ||
-	       (sess->dead && uuid_equal(&sess->who.client, &claim->who.client));
+	       (sess->dead && uuid_equal(&sess->ident.client, &claim->ident.client));
 }
 
 /* May it come in beside the others, or in place of them? */
@@ -298,10 +298,10 @@ static u32 check_others(struct dstb_claim *claim, struct dstb_export *exp, bool 
 {
 	struct dstb_claim *before;
 	struct dstb_tsession *sess;
-	struct crowd stay = {};
+	struct usage stay = {};
 
 	list_for_each_entry(sess, &exp->sessions, list) {
-		if (dstb_claim_is(claim, &sess->who, &sess->peer, sess->right)) {
+		if (dstb_claim_is_from(claim, &sess->ident, &sess->peer, sess->right)) {
 			*wait = true;
 			continue;
 		}
@@ -336,10 +336,10 @@ static void end_others(const struct dstb_claim *claim, struct dstb_export *exp)
 {
 	struct dstb_tsession *sess;
 
-	if (claim->takeover && !dstb_identity_equal(&exp->last_writer, &claim->who))
+	if (claim->takeover && !dstb_identity_equal(&exp->last_writer, &claim->ident))
 		remember_fenced(exp, &exp->last_writer);
 	list_for_each_entry(sess, &exp->sessions, list) {
-		if (dstb_claim_is(claim, &sess->who, &sess->peer, sess->right)) {
+		if (dstb_claim_is_from(claim, &sess->ident, &sess->peer, sess->right)) {
 			if (!sess->dead)
 				dstb_tsession_end(sess, DST_WIRE_ESESSION,
 						  "a new session of the same volume replaces it");
@@ -405,11 +405,11 @@ u32 dstb_claim_probe(const struct dstb_claim *claim, const struct dstb_export *e
 		     const struct dst_wire_hello *hello, char *text)
 {
 	const struct dstb_tsession *sess;
-	struct crowd others = {};
+	struct usage others = {};
 
 	lockdep_assert_held(&dstb_target_lock);
 	list_for_each_entry(sess, &exp->sessions, list)
-		if (!uuid_equal(&sess->who.client, &claim->who.client))
+		if (!uuid_equal(&sess->ident.client, &claim->ident.client))
 			count(&others, claim, sess->info.role, sess->right, &sess->peer);
 	return check_export(claim, exp, hello, text) ?: check_room(&others, exp, text);
 }

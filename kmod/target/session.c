@@ -32,7 +32,7 @@ static void reject(struct dstb_tconn *tc, u32 status, const char *fmt, ...)
 }
 
 /* What all connections of a session are granted: fixed before the first of them is live. */
-static void session_limits(struct dstb_tsession *sess, const struct dst_wire_hello *h)
+static void negotiate_limits(struct dstb_tsession *sess, const struct dst_wire_hello *h)
 {
 	struct dstb_wire_limits *lim = &sess->limits;
 
@@ -60,7 +60,7 @@ void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
 {
 	INIT_LIST_HEAD(&sess->tconns);
 	sess->export = exp;
-	sess->who = claim->who;
+	sess->ident = claim->ident;
 	sess->peer = claim->peer;
 	sess->right = claim->right;
 	strscpy(sess->info.name, claim->peer.name, sizeof(sess->info.name));
@@ -68,7 +68,7 @@ void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
 	sess->chain_len = claim->role == DST_WIRE_READER ? 0 : le16_to_cpu(hello->chain_len);
 	memcpy(sess->chain, hello->chain, sizeof(sess->chain));
 	sess->info.id = dstb_target_random_id();
-	sess->info.client = claim->who.client;
+	sess->info.client = claim->ident.client;
 	strscpy(sess->info.volume, claim->volume, sizeof(sess->info.volume));
 	sess->info.role = claim->role;
 }
@@ -135,7 +135,7 @@ static struct dstb_tsession *session_new(struct dstb_tconn *tc, struct dstb_expo
 	dstb_tsession_init(sess, exp, &tc->claim, h);
 	dstb_transport_peer(tc->conn.sock, sess->info.peer, sizeof(sess->info.peer));
 	update_size(exp);
-	session_limits(sess, h);
+	negotiate_limits(sess, h);
 	/*
 	 * One for each CPU, since each takes 4 MiB; two at least, so that tests on one CPU can
 	 * break one of them.
@@ -154,7 +154,7 @@ static struct dstb_tsession *session_find(struct dstb_tconn *tc, struct dstb_exp
 	list_for_each_entry(sess, &exp->sessions, list) {
 		if (sess->info.id != le64_to_cpu(tc->hello.session) || sess->dead)
 			continue;
-		if (!dstb_claim_is(&tc->claim, &sess->who, &sess->peer, sess->right) ||
+		if (!dstb_claim_is_from(&tc->claim, &sess->ident, &sess->peer, sess->right) ||
 		    sess->local || index >= sess->nr_conns || tc->hello.role != sess->info.role)
 			break;
 		list_for_each_entry(other, &sess->tconns, list)
@@ -192,7 +192,7 @@ static void describe_device(const struct dstb_export *exp, struct dst_wire_welco
 	w->max_write_zeroes = cpu_to_le32(exp->limits.max_write_zeroes);
 }
 
-static void grant(struct dstb_tconn *tc, struct dstb_tsession *sess)
+static void fill_welcome(struct dstb_tconn *tc, struct dstb_tsession *sess)
 {
 	const struct dstb_wire_limits *lim = &sess->limits;
 	struct dst_wire_welcome *w = &tc->ctl->welcome;
@@ -201,7 +201,7 @@ static void grant(struct dstb_tconn *tc, struct dstb_tsession *sess)
 	describe_device(sess->export, w);
 	/* What its first connection says is what it goes by. */
 	if (!tc->hello.conn)
-		sess->told_cache = w->device & cpu_to_le16(DST_WIRE_DEV_VWC);
+		sess->announced_cache = w->device & cpu_to_le16(DST_WIRE_DEV_VWC);
 	w->version = DST_WIRE_VERSION;
 	w->nr_conns = cpu_to_le16(sess->nr_conns);
 	w->depth = cpu_to_le16(lim->depth);
@@ -228,7 +228,7 @@ static void answer_probe(struct dstb_tconn *tc, struct dstb_export *exp)
 	sess = session_new(tc, exp);
 	if (!sess)
 		return;
-	grant(tc, sess);
+	fill_welcome(tc, sess);
 	kfree(sess);
 	dstb_tconn_answer(tc, DST_WIRE_OK);
 }
@@ -263,7 +263,7 @@ static void join(struct dstb_tconn *tc, struct dstb_tsession *sess)
 	tc->session = sess;
 	per_cpu(cpu_conns, tc->conn.cpu)++;
 	tc->index = le16_to_cpu(tc->hello.conn);
-	grant(tc, sess);
+	fill_welcome(tc, sess);
 	/* It may have waited in silence. */
 	WRITE_ONCE(tc->conn.rx_stamp, jiffies);
 	/* all of the above, then LIVE: tconn_header() uses it */
@@ -277,7 +277,7 @@ static void claim_kick(struct dstb_claim *claim)
 }
 
 /* Is the claim granted? If not, it waits, or the HELLO was rejected. */
-static bool granted(struct dstb_tconn *tc, struct dstb_export *exp)
+static bool decide_claim(struct dstb_tconn *tc, struct dstb_export *exp)
 {
 	u32 status = dstb_claim_decide(&tc->claim, exp, &tc->hello, tc->ctl->text);
 
@@ -323,7 +323,7 @@ static u32 hello_locked(struct dstb_tconn *tc)
 		       exp->config.name);
 		return 0;
 	}
-	if (!h->conn && !granted(tc, exp))
+	if (!h->conn && !decide_claim(tc, exp))
 		return 0;
 	sess = h->conn ? session_find(tc, exp) : session_new(tc, exp);
 	if (!sess)
@@ -345,8 +345,8 @@ static void claim_fill(struct dstb_tconn *tc)
 	struct dstb_claim *claim = &tc->claim;
 
 	claim->kick = claim_kick;
-	import_uuid(&claim->who.client, h->client);
-	claim->who.instance = le64_to_cpu(h->instance);
+	import_uuid(&claim->ident.client, h->client);
+	claim->ident.instance = le64_to_cpu(h->instance);
 	claim->peer = tc->peer;
 	claim->volume = h->volume;
 	claim->role = h->role;

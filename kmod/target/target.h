@@ -45,7 +45,7 @@ struct dstb_identity {
  * All under dstb_target_lock.
  * @list:	in the export's queue of those who wait, else empty
  * @export:	whose queue that is, or NULL
- * @who:	who
+ * @ident:	who
  * @peer:	where it comes from
  * @right:	enum dst_right, what the export allows that peer
  * @volume:	what it is called; outlives the claim
@@ -58,7 +58,7 @@ struct dstb_identity {
 struct dstb_claim {
 	struct list_head list;
 	struct dstb_export *export;
-	struct dstb_identity who;
+	struct dstb_identity ident;
 	struct dstb_peer peer;
 	u32 right;
 	const char *volume;
@@ -134,7 +134,7 @@ enum dstb_suspend_step {
  * @last_writer: who opened it last other than as a reader
  * @suspended:	takes nobody for now
  * @step:	of the command that suspends it
- * @unsettled:	it was not flushed when it was suspended
+ * @unflushed:	it was not flushed when it was suspended
  * @removed:	takes nobody any more, or not yet
  * @added:	it was there once; else only its name is taken
  * @gone:	woken when a session has gone, and when @suspended, @step or @removed changes
@@ -162,7 +162,7 @@ struct dstb_export {
 	struct dstb_identity last_writer;
 	bool suspended;
 	enum dstb_suspend_step step;
-	bool unsettled;
+	bool unflushed;
 	bool removed;
 	bool added;
 	wait_queue_head_t gone;
@@ -174,7 +174,7 @@ struct dstb_export {
  * struct dstb_tsession - an initiator at an export
  * @list:	in the export's
  * @export:	the export
- * @who:	who it is
+ * @ident:	who it is
  * @peer:	where it comes from
  * @right:	enum dst_right, what the export allows that peer
  * @local:	it is in this kernel and has no connections; else NULL
@@ -188,15 +188,15 @@ struct dstb_export {
  * @dead:	one of its connections broke, or it was ended: takes no more
  * @why:	it ends; stable once @dead
  * @left:	the initiator has said BYE. Set without a lock
- * @vain:	it has written nothing, and never will. Set without a lock
- * @before:	the writer whose place it has taken while that was away; instance 0: none
+ * @canceled:	it has written nothing, and never will. Set without a lock
+ * @prev_writer:	the writer whose place it has taken while that was away; instance 0: none
  * @fenced:	another one has taken its place as writer
- * @told_cache:	that the device has a volatile cache
+ * @announced_cache:	that the device has a volatile cache
  */
 struct dstb_tsession {
 	struct list_head list;
 	struct dstb_export *export;
-	struct dstb_identity who;
+	struct dstb_identity ident;
 	struct dstb_peer peer;
 	u32 right;
 	struct dstb_local_session *local;
@@ -210,10 +210,10 @@ struct dstb_tsession {
 	bool dead;
 	char why[DSTB_REASON_LEN];
 	bool left;
-	bool vain;
-	struct dstb_identity before;
+	bool canceled;
+	struct dstb_identity prev_writer;
 	bool fenced;
-	bool told_cache;
+	bool announced_cache;
 };
 
 /**
@@ -294,7 +294,7 @@ struct dstb_tctl {
  * @conn:	the connection
  * @list:	in its listener's, later in its session's
  * @peer:	its other end
- * @stranger:	no export at its listener expects that address
+ * @unlisted:	no export at its listener expects that address
  * @tls:	its TLS handshake
  * @listener:	where it came in; NULL once it has a session
  * @session:	its session; NULL before
@@ -332,7 +332,7 @@ struct dstb_tconn {
 	struct dstb_conn conn;
 	struct list_head list;
 	struct dstb_peer peer;
-	bool stranger;
+	bool unlisted;
 	struct dstb_tls tls;
 	struct dstb_listener *listener;
 	struct dstb_tsession *session;
@@ -380,14 +380,15 @@ static inline bool dstb_identity_equal(const struct dstb_identity *a, const stru
 }
 
 /*
- * Does a claim come from the initiator @who, which has connected from @peer with @right before?
+ * Does a claim come from the initiator @ident, which has connected from @peer with @right before?
  * Other targets know its identity, too. So another peer is believed only if it could take over
  * anyway, and it never has to wait for a peer that may only read.
  */
-static inline bool dstb_claim_is(const struct dstb_claim *claim, const struct dstb_identity *who,
-				 const struct dstb_peer *peer, u32 right)
+static inline bool dstb_claim_is_from(const struct dstb_claim *claim,
+				      const struct dstb_identity *ident,
+				      const struct dstb_peer *peer, u32 right)
 {
-	return dstb_identity_equal(&claim->who, who) &&
+	return dstb_identity_equal(&claim->ident, ident) &&
 	       ((claim->right == DST_RIGHT_TAKEOVER && right > DST_RIGHT_READ) ||
 		dstb_peer_equal(&claim->peer, peer));
 }
@@ -404,7 +405,7 @@ static inline u32 dstb_tconn_busy(const struct dstb_tconn *tc)
 
 /* admission.c */
 bool dstb_target_has_room(struct dstb_listener *listener, const struct dstb_peer *peer,
-			  bool *stranger);
+			  bool *unlisted);
 bool dstb_target_allows(struct dstb_tconn *tc, struct dstb_export *exp);
 void dstb_target_begin_tls(struct dstb_tconn *tc);
 void dstb_target_end_tls(struct dstb_tconn *tc);
@@ -431,7 +432,7 @@ int dstb_export_io_init(struct dstb_tconn *tc, u32 window);
 void dstb_export_io_exit(struct dstb_tconn *tc);
 
 /* exports.c */
-u32 dstb_export_above(u8 chain[][16], u32 len, bool hearsay);
+u32 dstb_export_above(u8 chain[][16], u32 len, bool remote);
 u32 dstb_export_level(const char *volume);
 void dstb_export_net_exit(struct net *net);
 
