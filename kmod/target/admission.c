@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What a peer must pass before it can claim an export: TLS, and the allow-list.
+ * The checks that a peer must pass before it can claim an export: TLS and the allow-list.
  *
- * Until then it costs one struct dstb_tconn and a socket, for a limited time. A peer whose address
- * no export expects can't use up the room of the others, and never makes tlshd work.
+ * Until then a peer costs one struct dstb_tconn and a socket, for a limited time. A peer is
+ * "unlisted" if no export at the listener allows its address. Unlisted peers have their own small
+ * limit, so they can't lock other peers out. They never reach tlshd.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -13,7 +14,7 @@
 #include "lib/work.h"
 #include "target/target.h"
 
-/* Connections of one listener that have no session: in all, from one address, from strangers. */
+/* Connections of one listener without a session: in all, from one address, from unlisted peers. */
 #define MAX_WAITING		256
 #define MAX_WAITING_FROM_ONE	64
 #define MAX_UNLISTED		16
@@ -21,7 +22,7 @@
 #define MAX_TLS			32
 #define MAX_TLS_FROM_ONE	8
 
-/* Returns true if an export at the listener may let the peer in. @tls: only those with TLS. */
+/* Returns true if an export at the listener allows the address. @tls: only exports with TLS. */
 static bool is_expected(const struct dstb_listener *listener, const struct dstb_peer *peer,
 			bool tls)
 {
@@ -45,7 +46,7 @@ static u32 limit_for(const struct dstb_listener *listener, const struct dstb_pee
 	return limit / 2;
 }
 
-/* Counts, shows and logs a denial. @only: the export; NULL: all at the listener. */
+/* Logs a denial, and records it in the export @only. NULL means all exports at the listener. */
 static void record_denial(struct dstb_listener *listener, struct dstb_export *only,
 			  const struct dstb_peer *peer, const char *why)
 {
@@ -67,7 +68,7 @@ static void record_denial(struct dstb_listener *listener, struct dstb_export *on
 		pr_warn("denied %s\n", text);
 }
 
-/* Both ends get the same sentence. */
+/* Sends a REJECT, and records a denial with the same text. */
 __printf(3, 4)
 static void deny(struct dstb_tconn *tc, struct dstb_export *exp, const char *format, ...)
 {
@@ -82,14 +83,9 @@ static void deny(struct dstb_tconn *tc, struct dstb_export *exp, const char *for
 
 static const char not_listed[] = "the address is not in the allow-list of the export (--allow)";
 
-/**
- * dstb_target_has_room() - may a peer have one more connection without a session?
- * @listener:	where it has connected
- * @peer:	the peer
- * @unlisted:	gets true if no export there expects its address
- *
- * Context: process; dstb_target_lock held.
- * Return: false if the connection must be closed at once.
+/*
+ * Returns false if a new connection exceeds a limit and must be closed at once. Also sets
+ * @unlisted. The caller holds dstb_target_lock.
  */
 bool dstb_target_has_room(struct dstb_listener *listener, const struct dstb_peer *peer,
 			  bool *unlisted)
@@ -110,20 +106,17 @@ bool dstb_target_has_room(struct dstb_listener *listener, const struct dstb_peer
 	       (same < MAX_WAITING_FROM_ONE || dstb_peer_is_local(peer));
 }
 
-/**
- * dstb_target_allows() - hold a HELLO against the allow-list, and reject it if it asks too much
- * @tc:		the connection; its claim gets the peer's right
- * @exp:	the export that the HELLO names, or NULL if there is none
- *
- * Context: process, may sleep; dstb_target_lock held.
- * Return: false if the HELLO was rejected.
+/*
+ * Checks a HELLO against the allow-list, and stores the peer's right in the claim. @exp is NULL if
+ * the named export does not exist. Returns false after it has sent a REJECT. The caller holds
+ * dstb_target_lock.
  */
 bool dstb_target_allows(struct dstb_tconn *tc, struct dstb_export *exp)
 {
 	const char *name = tc->peer.name[0] ? tc->peer.name : "the address";
 	struct dstb_claim *claim = &tc->claim;
 
-	/* A stranger does not learn which exports exist. */
+	/* An unlisted peer must not learn which exports exist. */
 	if (tc->unlisted || (exp && !dstb_access_expects(&exp->config.access, &tc->peer))) {
 		deny(tc, exp, "%s", not_listed);
 		return false;
@@ -193,12 +186,7 @@ static void reply_starttls(struct dstb_tconn *tc)
 		kernel_sock_shutdown(tc->conn.sock, SHUT_RDWR);
 }
 
-/**
- * dstb_target_begin_tls() - answer STARTTLS
- * @tc:		the connection
- *
- * Context: its hello_work, which is queued again when tlshd is done.
- */
+/* Answers STARTTLS. Runs in hello_work, which is queued again when tlshd is done. */
 void dstb_target_begin_tls(struct dstb_tconn *tc)
 {
 	int err;
@@ -210,7 +198,7 @@ void dstb_target_begin_tls(struct dstb_tconn *tc)
 		dstb_conn_violation(&tc->conn, "data after STARTTLS");
 		return;
 	}
-	/* After this, the peer can't make the connection give up its place among the handshakes. */
+	/* After this check, the peer can't evade the limits on handshakes by disconnecting. */
 	if (READ_ONCE(tc->conn.broken))
 		return;
 	tc->tls.notify = tls_done;
@@ -227,12 +215,7 @@ void dstb_target_begin_tls(struct dstb_tconn *tc)
 	}
 }
 
-/**
- * dstb_target_end_tls() - the handshake is done, or its time is over
- * @tc:		the connection
- *
- * Context: its hello_work.
- */
+/* Runs in hello_work when the TLS handshake is done or has timed out. */
 void dstb_target_end_tls(struct dstb_tconn *tc)
 {
 	int err = dstb_tls_end(&tc->tls);

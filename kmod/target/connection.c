@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A connection at the target, from accept to its end.
+ * A connection at the target, from accept to close.
  *
- * Its beginning: HELLO comes; hello_work decides, or leaves it parked until others have left the
- * export (reservation.c), and is then queued again; WELCOME or REJECT.
+ * hello_work answers a HELLO with WELCOME or REJECT. If other sessions must end first, it parks the
+ * connection and is queued again later (reservation.c).
  *
- * Its end: dstb_conn_fail() from anywhere queues close_work, which is the only one to take it
- * apart, in this order: watch and handshake stopped; socket closed (nothing comes in any more);
- * what the device has is waited for; replies thrown away; out of the queue that its claim waits in;
- * out of its session (whose other connections then end, too) or its listener; freed.
+ * Any context may call dstb_conn_fail(), which queues close_work. Only close_work tears a
+ * connection down, in this order:
+ * 1. Stop the timer and the handshake.
+ * 2. Close the socket, so that no more commands arrive.
+ * 3. Wait until the device has completed all commands, and discard their replies.
+ * 4. Remove the claim from the export's queue.
+ * 5. Leave the listener or the session. The other connections of the session then end too.
+ * 6. Free the connection.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -28,7 +32,7 @@ static struct dstb_tconn *to_tconn(struct dstb_conn *conn)
 	return container_of(conn, struct dstb_tconn, conn);
 }
 
-/* ---- what comes in ---- */
+/* ---- receiving ---- */
 
 static enum dstb_rx_verdict handshake_header(struct dstb_tconn *tc, enum dstb_tconn_state state,
 					     const struct dstb_wire_msg *msg)
@@ -70,7 +74,7 @@ static enum dstb_rx_verdict tconn_header(struct dstb_conn *conn, const struct ds
 		return dstb_export_io_header(tc, msg);
 	if (dstb_wire_check_command(msg, &tc->session->limits))
 		return dstb_conn_violation(conn, "malformed PING or BYE");
-	/* The last answer may have reached the peer, and not yet returned from our sendmsg. */
+	/* The peer may have the previous reply before our sendmsg() has returned. */
 	if (msg->op == DST_WIRE_PING && test_and_set_bit_lock(0, &tc->pong_busy))
 		return DSTB_RX_PAUSE;
 	return DSTB_RX_OK;
@@ -126,7 +130,7 @@ static void tconn_received(struct dstb_conn *conn)
 		dstb_export_io_received(tc);
 }
 
-/* ---- what goes out ---- */
+/* ---- sending ---- */
 
 static u32 tconn_vecs(struct dstb_conn *conn, struct dstb_msg *msg, u32 off, struct bio_vec *vecs,
 		      u32 max)
@@ -155,7 +159,7 @@ static void tconn_sent(struct dstb_conn *conn, struct dstb_msg *msg)
 	}
 }
 
-/* ---- watch ---- */
+/* ---- timeouts and the handshake ---- */
 
 static bool after_ms(unsigned long since, unsigned int ms)
 {
@@ -165,7 +169,7 @@ static bool after_ms(unsigned long since, unsigned int ms)
 static void tick_fn(struct work_struct *work)
 {
 	struct dstb_tconn *tc = container_of(to_delayed_work(work), struct dstb_tconn, tick);
-	/* Before state: of one that was answered and stays, join() has set LIVE before. */
+	/* Read before state: join() sets LIVE before it answers. */
 	bool answered = smp_load_acquire(&tc->answered); /* pairs with dstb_tconn_answer() */
 
 	switch (READ_ONCE(tc->state)) {
@@ -177,7 +181,7 @@ static void tick_fn(struct work_struct *work)
 		return;
 	case DSTB_TCONN_TLS:
 	case DSTB_TCONN_PARKED:
-		/* Perhaps it has waited for too long. Not here: that takes the lock. */
+		/* hello_work handles the timeout, because that needs dstb_target_lock. */
 		queue_work(dstb_wq, &tc->hello_work);
 		break;
 	case DSTB_TCONN_LIVE:
@@ -200,14 +204,14 @@ static void tick_fn(struct work_struct *work)
 
 static void hello_work_fn(struct work_struct *work)
 {
-	/* Who takes dstb_target_lock may be what memory is to be reclaimed through. */
+	/* Memory reclaim may depend on a task that waits for dstb_target_lock. */
 	unsigned int noio = memalloc_noio_save();
 	struct dstb_tconn *tc = container_of(work, struct dstb_tconn, hello_work);
 
 	switch (READ_ONCE(tc->state)) {
 	case DSTB_TCONN_HELLO:
 	case DSTB_TCONN_TLS_FAILED:
-		/* Both tlshd and the end of its time have queued this work. */
+		/* A spurious run: both tlshd and the timeout have queued this work. */
 		break;
 	case DSTB_TCONN_STARTTLS:
 		dstb_target_begin_tls(tc);
@@ -221,7 +225,7 @@ static void hello_work_fn(struct work_struct *work)
 	memalloc_noio_restore(noio);
 }
 
-/* ---- life ---- */
+/* ---- setup and teardown ---- */
 
 static void tconn_free(struct dstb_tconn *tc)
 {
@@ -270,7 +274,7 @@ static void tconn_broken(struct dstb_conn *conn)
 {
 	struct dstb_tconn *tc = to_tconn(conn);
 
-	/* One without a session has nothing with a device. Pairs with join(). */
+	/* Only a connection with a session may have to wait for a device. Pairs with join(). */
 	if (smp_load_acquire(&tc->state) == DSTB_TCONN_LIVE)
 		queue_work(tc->session->export->close_wq, &tc->close_work);
 	else
@@ -287,14 +291,7 @@ static const struct dstb_conn_ops tconn_ops = {
 	.broken = tconn_broken,
 };
 
-/**
- * dstb_tconn_create() - take an accepted socket
- * @listener:	where it came in
- * @sock:	the socket; the connection's if this succeeds
- *
- * Context: process, may sleep; dstb_target_lock held.
- * Return: 0, -ENOMEM, or -EUSERS if there is no room for this peer.
- */
+/* Makes a connection, which owns @sock on success. Returns -EUSERS if a limit is reached. */
 int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock)
 {
 	struct dstb_tconn *tc;

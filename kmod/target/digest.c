@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Digests take turns. A request of 48 bytes makes the target hash up to a MiB. So all connections
- * of a peer, at all exports, share one queue with one work item. A peer then uses at most one CPU
- * for digests, and another peer waits for at most one of them.
+ * Fair queuing of DIGEST commands. A request of 48 bytes makes the target hash up to a MiB. So all
+ * connections of a peer, at all exports, share one queue with one work item. A peer then uses at
+ * most one CPU for digests, and delays another peer by at most one digest.
  */
 #include <linux/slab.h>
 
@@ -10,24 +10,15 @@
 #include "lib/work.h"
 #include "target/target.h"
 
-/**
- * struct dstb_digests - the digests that one peer waits for
- * @list:	in the list of all queues
- * @peer:	the peer
- * @users:	its connections; under dstb_target_lock
- * @added:	commands whose data was read, newest first
- * @taken:	older commands, oldest first; only @work uses this
- * @compute:	computes one digest, and replies
- * @work:	computes one digest, then queues itself behind the other peers
- */
+/* The pending digests of one peer. */
 struct dstb_digests {
 	struct list_head list;
 	struct dstb_peer peer;
-	u32 users;
-	struct llist_head added;
-	struct llist_node *taken;
-	void (*compute)(struct dstb_cmd *cmd);
-	struct work_struct work;
+	u32 users;			/* connections; under dstb_target_lock */
+	struct llist_head added;	/* commands whose data was read, newest first */
+	struct llist_node *taken;	/* older commands, oldest first; private to @work */
+	void (*compute)(struct dstb_cmd *cmd); /* computes one digest, and replies */
+	struct work_struct work;	/* does one digest, then requeues behind other peers */
 };
 
 static LIST_HEAD(queues); /* under dstb_target_lock */
@@ -47,12 +38,9 @@ static void digest_work_fn(struct work_struct *work)
 		queue_work(dstb_digest_wq, work);
 }
 
-/**
- * dstb_digests_add() - queue a DIGEST whose data was read
- * @queue:	of its peer. The caller keeps it alive: the command may end before this returns
- * @cmd:	the command
- *
- * Context: any.
+/*
+ * Queues a DIGEST whose data was read, from any context. The caller must keep @queue alive, because
+ * the command may complete before this returns.
  */
 void dstb_digests_add(struct dstb_digests *queue, struct dstb_cmd *cmd)
 {
@@ -60,14 +48,7 @@ void dstb_digests_add(struct dstb_digests *queue, struct dstb_cmd *cmd)
 	queue_work(dstb_digest_wq, &queue->work);
 }
 
-/**
- * dstb_digests_get() - find or make the queue of a peer
- * @peer:	the peer
- * @compute:	computes one digest, and replies
- *
- * Context: process, may sleep; dstb_target_lock held.
- * Return: the queue, with one user more; NULL without memory.
- */
+/* Finds or creates the queue of a peer, and adds a user. Returns NULL if out of memory. */
 struct dstb_digests *dstb_digests_get(const struct dstb_peer *peer,
 				      void (*compute)(struct dstb_cmd *cmd))
 {
@@ -91,12 +72,7 @@ struct dstb_digests *dstb_digests_get(const struct dstb_peer *peer,
 	return queue;
 }
 
-/**
- * dstb_digests_put() - the reverse of dstb_digests_get()
- * @queue:	the queue, which has no command of this user any more; or NULL
- *
- * Context: process, may sleep; dstb_target_lock held.
- */
+/* The caller holds dstb_target_lock, and has no command in @queue. @queue may be NULL. */
 void dstb_digests_put(struct dstb_digests *queue)
 {
 	if (!queue || --queue->users)

@@ -20,15 +20,15 @@ struct dstb_export;
 #define DSTB_MAX_LISTEN	8
 
 /**
- * struct dstb_export_config - what an export is made from
+ * struct dstb_export_config - the settings of an export
  * @name:	1 to 63 characters
  * @path:	the block device
  * @read_only:	refuse writers
- * @shared:	more than one writer at a time
- * @max_sessions: 0 for the default
+ * @shared:	allow several writers at a time
+ * @max_sessions: limit for each role; 0 for the default
  * @nr_listen:	1..DSTB_MAX_LISTEN
  * @listen:	addresses; several exports may share one
- * @access:	who may use it
+ * @access:	the allow-list and the TLS setting
  */
 struct dstb_export_config {
 	char name[DSTB_EXPORT_NAME_LEN];
@@ -42,15 +42,15 @@ struct dstb_export_config {
 };
 
 /**
- * struct dstb_session_info - an initiator at an export, for status
- * @id:		number of the session
- * @client:	uuid of its volume
- * @volume:	what it calls that
+ * struct dstb_session_info - the status of a session at an export
+ * @id:		random number of the session, not 0
+ * @client:	uuid of the initiator's volume
+ * @volume:	name of that volume
  * @role:	enum dst_wire_role
- * @connections: how many now
- * @in_flight:	commands with the device
- * @peer:	address of its first connection
- * @name:	what TLS has proven of the peer; may be empty
+ * @connections: number of open connections
+ * @in_flight:	commands that were received and have not completed
+ * @peer:	address of the first connection
+ * @name:	name of the peer that TLS has authenticated; may be empty
  */
 struct dstb_session_info {
 	u64 id;
@@ -64,9 +64,9 @@ struct dstb_session_info {
 };
 
 /**
- * struct dstb_denials - connections that TLS or the allow-list did not let in
- * @nr:		how many
- * @last:	the address of the last one, and why
+ * struct dstb_denials - connections that TLS or the allow-list has refused
+ * @nr:		their number
+ * @last:	address and reason of the last denial
  */
 struct dstb_denials {
 	u64 nr;
@@ -74,13 +74,13 @@ struct dstb_denials {
 };
 
 /**
- * struct dstb_export_info - an export, for status
- * @config:	what it was made from
+ * struct dstb_export_info - the status of an export
+ * @config:	its settings
  * @size:	in sectors
  * @block_size:	in bytes
- * @rejected:	connections refused or closed for what they sent
- * @denials:	connections that were not allowed
- * @suspended:	takes nobody for now
+ * @rejected:	connections that were refused, or closed for a protocol violation
+ * @denials:	connections that TLS or the allow-list has refused
+ * @suspended:	it accepts no sessions until it is resumed
  */
 struct dstb_export_info {
 	struct dstb_export_config config;
@@ -100,7 +100,6 @@ u64 dstb_export_serial(const struct dstb_export *exp);
 u32 dstb_export_generation(void);
 void dstb_export_put(struct dstb_export *exp);
 void dstb_export_info(struct dstb_export *exp, struct dstb_export_info *info);
-/* Calls @fn for each session, under the export's mutex. */
 int dstb_export_walk(struct dstb_export *exp, int (*fn)(struct dstb_session_info *, void *),
 		     void *arg);
 

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Commands at the target: header and payload as they come, submission from the connection's worker,
- * reply.
+ * Commands at the target: receive them, submit them from the connection's worker, and reply.
  *
- * Memory. A connection has a pool of as many pages as its window has units. A command takes its
- * pages when its header is there and gives them back when its reply has been handed to the socket.
- * TCP may still hold those of a READ then (of a DIGEST: the first), to send them again. The pool is
- * a queue, and that is enough: a page comes to its front only when every other page is with a
- * command that has no reply yet, or was given back later. Would the initiator not have our reply
- * yet, all those would count against its window, with nothing left for the command that wants the
- * page. So it has the reply, and has said so to our TCP with that command.
+ * A connection has a pool with one page for each unit of its window. A command takes its pages when
+ * its header arrives. It returns them at the latest when the socket has taken its reply. TCP may
+ * then still hold the pages of a READ, or the first page of a DIGEST, for retransmission.
+ *
+ * Reuse is safe because the pool is a FIFO. A page reaches the front only when every other page
+ * belongs to an unanswered command, or was returned later. If the initiator did not have the reply
+ * with this page yet, all these pages would count against its window. It could not have sent the
+ * command that now needs the page. So it has the reply, and that command carried TCP's ACK for it.
  */
 #include <linux/blkdev.h>
 #include <linux/sched/mm.h>
@@ -56,7 +56,7 @@ static void pool_give(struct dstb_cmd *cmd)
 
 /* ---- replies ---- */
 
-/* Bytes that the reply of a command that worked carries; they are in its pages. */
+/* Returns the payload size of a successful reply. The payload is in the command's pages. */
 static u32 reply_bytes(const struct dstb_cmd *cmd)
 {
 	switch (cmd->op) {
@@ -88,42 +88,28 @@ static void reply(struct dstb_cmd *cmd, u32 status)
 	smp_store_release(&cmd->state, DSTB_CMD_REPLYING);
 	dstb_conn_queue(&tc->conn, &cmd->msg);
 	/*
-	 * In an interrupt of the submitter current is the submitter: it clears the pointer before
-	 * it looks a last time.
+	 * submit_work_fn() sends the replies that its own task queues. This includes interrupts of
+	 * that task, because it clears the pointer before it sends.
 	 */
 	if (READ_ONCE(tc->submitter) != current)
 		dstb_conn_send_later(&tc->conn);
 }
 
-/**
- * dstb_export_io_sent() - the socket has a reply, or never will
- * @msg:	the reply
- *
- * Context: process.
- */
+/* Frees a command after the socket has taken its reply, or the reply was discarded. */
 void dstb_export_io_sent(struct dstb_msg *msg)
 {
 	struct dstb_cmd *cmd = container_of(msg, struct dstb_cmd, msg);
 	struct dstb_tconn *tc = cmd->tc;
 
 	pool_give(cmd);
-	/* the pages are back, then FREE: pairs with dstb_export_io_header() */
+	/* Return the pages before FREE is visible. Pairs with dstb_export_io_header(). */
 	smp_store_release(&cmd->state, DSTB_CMD_FREE);
-	/* after the pages, as the one who looks expects it */
+	/* A full barrier: if dstb_export_io_header() reads 0, it also finds the pages. */
 	atomic_dec_return(&tc->replying);
 	dstb_conn_resume(&tc->conn);
 }
 
-/**
- * dstb_export_io_vecs() - describe the data of a reply
- * @msg:	the reply
- * @off:	from this byte on
- * @vecs:	where to
- * @max:	as many
- *
- * Context: process.
- * Return: how many.
- */
+/* Fills at most @max vectors with the payload of a reply, from byte @off. Returns their number. */
 u32 dstb_export_io_vecs(struct dstb_msg *msg, u32 off, struct bio_vec *vecs, u32 max)
 {
 	struct dstb_cmd *cmd = container_of(msg, struct dstb_cmd, msg);
@@ -149,7 +135,7 @@ u32 dstb_export_io_vecs(struct dstb_msg *msg, u32 off, struct bio_vec *vecs, u32
 
 /* ---- the device ---- */
 
-/* It has just found out that its device does not do this: blk-lib.c and dm.c look at the same. */
+/* A driver clears the limit if its device rejects the operation. blk-lib.c and dm.c test it too. */
 static bool op_was_disabled(const struct dstb_cmd *cmd)
 {
 	struct block_device *bdev = cmd->tc->session->export->bdev;
@@ -197,17 +183,12 @@ static void cmd_done(struct dstb_cmd *cmd, u32 status)
 	if (!reply_bytes(cmd))
 		pool_give(cmd);
 	reply(cmd, status);
-	bios_put(tc); /* the last touch: the connection may be gone after it */
+	bios_put(tc); /* the connection may be freed after this */
 }
 
-/**
- * dstb_export_io_digest() - compute a digest and reply
- * @cmd:	a DIGEST whose data was read
- *
- * The digest takes the place of the data in the first page. The command counts in bios until it is
- * done, so its connection is there until then.
- *
- * Context: process, may sleep.
+/*
+ * Hashes the data of a DIGEST into its first page, and replies. May sleep. The command still counts
+ * in tc->bios, which keeps the connection alive.
  */
 void dstb_export_io_digest(struct dstb_cmd *cmd)
 {
@@ -231,7 +212,7 @@ static void queue_digest(struct dstb_cmd *cmd)
 {
 	struct dstb_tconn *tc = cmd->tc;
 
-	/* The command may end at once. This keeps the connection, and so the queue. */
+	/* The command may complete at once. Keep the connection alive, and with it the queue. */
 	atomic_inc(&tc->bios);
 	dstb_digests_add(tc->digests, cmd);
 	bios_put(tc);
@@ -243,7 +224,7 @@ static void cmd_end_io(struct bio *bio)
 	u32 status = wire_status(cmd, bio->bi_status);
 
 	bio_put(bio);
-	/* Not here: it takes too long for an interrupt. */
+	/* Hashing takes too long for an interrupt. */
 	if (cmd->op == DST_WIRE_DIGEST && !status)
 		queue_digest(cmd);
 	else
@@ -251,8 +232,8 @@ static void cmd_end_io(struct bio *bio)
 }
 
 /*
- * The device has got a volatile cache since the initiator was told that it has none, which then
- * does not flush it.
+ * Returns true if the device has a volatile cache that WELCOME did not announce. The initiator does
+ * not flush such a cache.
  */
 static bool has_new_cache(const struct dstb_cmd *cmd)
 {
@@ -288,7 +269,7 @@ static void cmd_submit(struct dstb_cmd *cmd)
 	struct page *page;
 	struct bio *bio;
 
-	/* There is no FUA for it: the initiator is to write zeroes instead. */
+	/* WRITE_ZEROES has no FUA, so make the initiator fall back to ordinary writes. */
 	if (cmd->op == DST_WIRE_WRITE_ZEROES && has_new_cache(cmd)) {
 		cmd_done(cmd, DST_WIRE_ENOTSUPP);
 		return;
@@ -315,7 +296,7 @@ static void submit_work_fn(struct work_struct *work)
 	struct dstb_cmd *cmd, *next;
 	struct blk_plug plug;
 
-	/* Writeback that waits for us must not be what we are throttled for. */
+	/* Don't get throttled for dirty pages whose writeback waits for this worker. */
 	current->flags |= PF_LOCAL_THROTTLE;
 	WRITE_ONCE(tc->submitter, current);
 	blk_start_plug(&plug);
@@ -323,22 +304,17 @@ static void submit_work_fn(struct work_struct *work)
 		cmd_submit(cmd);
 	blk_finish_plug(&plug);
 	WRITE_ONCE(tc->submitter, NULL);
-	barrier(); /* cleared, then the look: see reply() */
+	barrier(); /* clear the pointer before sending: see reply() */
 	dstb_conn_send(&tc->conn);
 	current_restore_flags(throttle, PF_LOCAL_THROTTLE);
 	memalloc_noio_restore(noio);
 }
 
-/* ---- what comes in ---- */
+/* ---- receiving: runs under the socket lock, possibly in softirq ---- */
 
-/**
- * dstb_export_io_header() - a command's header came
- * @tc:		the connection
- * @msg:	the header
- *
- * Context: socket lock held, may be softirq.
- * Return: DSTB_RX_PAUSE while the reply that used the tag (or the pages) before has reached the
- * peer but not yet returned from our sendmsg.
+/*
+ * Checks the header of a command, and reserves its tag and pages. The peer may reuse both before
+ * our sendmsg() of the earlier reply has returned. Returns DSTB_RX_PAUSE in that case.
  */
 enum dstb_rx_verdict dstb_export_io_header(struct dstb_tconn *tc, const struct dstb_wire_msg *msg)
 {
@@ -360,7 +336,7 @@ enum dstb_rx_verdict dstb_export_io_header(struct dstb_tconn *tc, const struct d
 	if (data && !pool_take(cmd, DIV_ROUND_UP(msg->length, PAGE_SIZE))) {
 		if (atomic_read_acquire(&tc->replying))
 			return DSTB_RX_PAUSE;
-		/* The last reply may have gone, and its pages come back, between the two looks. */
+		/* The last reply may have returned its pages between the two checks. */
 		if (!pool_take(cmd, DIV_ROUND_UP(msg->length, PAGE_SIZE)))
 			return dstb_conn_violation(&tc->conn, "window exceeded");
 	}
@@ -376,12 +352,7 @@ enum dstb_rx_verdict dstb_export_io_header(struct dstb_tconn *tc, const struct d
 	return DSTB_RX_OK;
 }
 
-/**
- * dstb_export_io_piece() - set up the next page of a WRITE's payload
- * @tc:		the connection
- *
- * Context: socket lock held, may be softirq.
- */
+/* Sets up the next page for the payload of a WRITE. */
 void dstb_export_io_piece(struct dstb_tconn *tc)
 {
 	struct dstb_conn *conn = &tc->conn;
@@ -399,13 +370,7 @@ void dstb_export_io_piece(struct dstb_tconn *tc)
 	iov_iter_bvec(&conn->rx_iter, ITER_DEST, &conn->rx_vec, 1, conn->rx_vec.bv_len);
 }
 
-/**
- * dstb_export_io_message() - a command is all there
- * @tc:		the connection
- * @msg:	its header
- *
- * Context: socket lock held, may be softirq.
- */
+/* Queues a command that has arrived completely. */
 void dstb_export_io_message(struct dstb_tconn *tc, const struct dstb_wire_msg *msg)
 {
 	struct dstb_cmd *cmd = &tc->cmds[msg->tag];
@@ -414,26 +379,16 @@ void dstb_export_io_message(struct dstb_tconn *tc, const struct dstb_wire_msg *m
 	llist_add(&cmd->ready, &tc->ready);
 }
 
-/**
- * dstb_export_io_received() - have what came submitted
- * @tc:		the connection
- *
- * Context: socket lock may be held, may be softirq.
- */
+/* Starts the submission of the queued commands. May also run without the socket lock. */
 void dstb_export_io_received(struct dstb_tconn *tc)
 {
 	if (!llist_empty(&tc->ready))
 		queue_work_on(tc->conn.cpu, tc->conn.wq, &tc->submit_work);
 }
 
-/* ---- life ---- */
+/* ---- setup and teardown ---- */
 
-/**
- * dstb_export_io_stop() - wait until the device has none of a connection's commands
- * @tc:		the connection, closed
- *
- * Context: process; sleeps as long as the device takes.
- */
+/* Waits, without a time limit, until all commands of a closed connection have completed. */
 void dstb_export_io_stop(struct dstb_tconn *tc)
 {
 	struct dstb_cmd *cmd, *next;
@@ -447,17 +402,10 @@ void dstb_export_io_stop(struct dstb_tconn *tc)
 	wait_for_completion(&tc->idle);
 }
 
-/**
- * dstb_export_io_init() - make room for a connection's commands
- * @tc:		the connection
- * @window:	bytes of data
- *
- * Context: process, may sleep.
- * Return: 0 or -ENOMEM; dstb_export_io_exit() either way.
- */
+/* Allocates the commands, and pages for @window bytes. Call dstb_export_io_exit() even on error. */
 int dstb_export_io_init(struct dstb_tconn *tc, u32 window)
 {
-	/* Whoever asks can wait until there is more: nothing is to be killed for it. */
+	/* The initiator can try again later, so don't invoke the OOM killer. */
 	const gfp_t gfp = GFP_KERNEL | __GFP_NORETRY | __GFP_NOWARN;
 	struct dst_wire_hdr *hdr;
 	u32 i;
@@ -502,10 +450,9 @@ static void free_pages_of(struct list_head *pages)
 	}
 }
 
-/**
- * dstb_export_io_exit() - the reverse of dstb_export_io_init()
- * @tc:		the connection, closed and drained, or without a session. May be called again, and
- *		so may dstb_export_io_init()
+/*
+ * The connection is closed and drained, or has no session. Afterwards, both this function and
+ * dstb_export_io_init() may be called again.
  */
 void dstb_export_io_exit(struct dstb_tconn *tc)
 {

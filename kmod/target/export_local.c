@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Volumes of this kernel at an export, without a socket. A disk that is a node here and exported to
- * the partner has one owner in this way: what excludes whom, who is replaced and who is fenced is
- * decided by the same claims as for those who come over the network.
+ * Local sessions: a volume of this kernel uses an export without a socket. So a disk that is both a
+ * local node and exported to a peer has one owner. The same claims exclude, replace and fence local
+ * and remote sessions.
  *
- * The holder submits to the export's device itself. So it is the holder who knows when nothing of
- * it is with the device: it is asked to leave, stops, waits, and detaches; until then nobody takes
- * its place. dstb_target_lock protects the session; leave() is called with it held, so it is not
- * called any more when dstb_export_leave() has returned.
+ * The volume submits bios directly to the export's device, so only the volume knows when they have
+ * completed. The export asks it to leave. The volume then stops, waits for its bios, and detaches.
+ * No other session takes its place before that.
+ *
+ * dstb_target_lock protects the session. leave() runs under this lock, so it is never called after
+ * dstb_export_leave() has returned.
  */
 #include <linux/slab.h>
 
@@ -88,30 +90,30 @@ static void claim_fill(struct dstb_claim *claim, const struct dstb_client *clien
 }
 
 /**
- * dstb_export_attach() - use the device of an export of this kernel, as its owner
- * @client:	the volume; the export is looked for in its network namespace. Its uuid and
- *		instance are what the export goes by
- * @name:	name of the export
+ * dstb_export_attach() - open a session with an export of this kernel
+ * @client:	the volume. The export identifies it by its uuid and instance
+ * @name:	name of the export, in the network namespace of @client
  * @role:	enum dst_wire_role
- * @takeover:	fence other writers. As in HELLO: not when the volume comes back to this export
- * @leave:	asks the holder to stop its I/O, wait for what is under way, and detach. May be
- *		called several times, and even before this function has returned. @status says why,
- *		@why does in a sentence that is gone after the call: DST_WIRE_EFENCED: another one
- *		has taken the export over, do not come back. DST_WIRE_ESUSPENDED: come back when it
- *		is resumed, until then attaching fails with -EAGAIN. DST_WIRE_EGONE: the export is
- *		being removed. DST_WIRE_ESESSION: the same volume has attached once more, or has
- *		come in over the network. Called with dstb_target_lock held, in a process: it must
- *		not wait for I/O, nor call anything of this header; queue a work item and return
+ * @takeover:	fence other writers. As in HELLO, it must be false when the volume reconnects
+ * @leave:	asks the volume to stop its I/O, wait for it, and detach
  * @arg:	for @leave
- * @extack:	gets the sentence, or NULL
+ * @extack:	gets the error message, or NULL
  *
- * Waits until nothing of those whose place is taken is with the device. No lock is held meanwhile.
+ * Waits, with no lock held, until the device has completed the requests of the replaced sessions.
  *
- * Context: process; sleeps as long as the device takes, at most DSTB_CLAIM_MS. Signals end it.
- * Return: the session, or an ERR_PTR: -ENOENT no such export, -EBUSY somebody else has it,
+ * @leave may be called several times, even before this function returns. It runs in process context
+ * under dstb_target_lock. It must not wait for I/O or call a function of export.h, so it should
+ * queue a work item. Its text is valid only during the call. Its status is one of:
+ * - DST_WIRE_EFENCED: another writer has taken the export over. Don't attach again.
+ * - DST_WIRE_ESUSPENDED: attach again when the export is resumed.
+ * - DST_WIRE_EGONE: the export is being removed.
+ * - DST_WIRE_ESESSION: the same volume has opened a newer session, local or remote.
+ *
+ * Context: process; sleeps interruptibly for at most DSTB_CLAIM_MS.
+ * Return: the session, or an ERR_PTR: -ENOENT no such export, -EBUSY another volume uses it,
  * -ETIMEDOUT the device took too long, -ESTALE this instance of the volume was fenced, -EAGAIN the
- * export is suspended, -EROFS, -ELOOP, -EUSERS, -EINTR, -ENOMEM, -ECANCELED the volume is stopped
- * by force.
+ * export is suspended, -ECANCELED the volume was stopped by force, -EROFS, -ELOOP, -EUSERS, -EINTR,
+ * -ENOMEM.
  */
 struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, const char *name,
 					      u32 role, bool takeover,
@@ -192,10 +194,10 @@ struct block_device *dstb_export_bdev(const struct dstb_local_session *ls)
 }
 
 /**
- * dstb_export_instance() - which life of the export a volume is attached to
+ * dstb_export_instance() - get the instance number of the export of a session
  * @ls:		the session
  *
- * As in WELCOME: another one than the last time may have lost what was in a volatile cache.
+ * As in WELCOME, a changed number means that the device may have lost its volatile cache.
  *
  * Context: process, may sleep.
  * Return: the number, never 0.
@@ -207,12 +209,12 @@ u64 dstb_export_instance(const struct dstb_local_session *ls)
 }
 
 /**
- * dstb_export_instance_of() - which life of an export of this kernel it is
+ * dstb_export_instance_of() - get the instance number of an export by name
  * @net:	network namespace
- * @name:	its name
+ * @name:	name of the export
  *
  * Context: process, may sleep.
- * Return: as dstb_export_instance(); 0: there is no such export.
+ * Return: as dstb_export_instance(), or 0 if there is no such export.
  */
 u64 dstb_export_instance_of(struct net *net, const char *name)
 {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Exports that are suspended for a while: asked of everybody to leave, done when the device is
- * idle, undone by resume.
+ * Suspend and resume of an export. A suspend asks all initiators to leave, waits until the device
+ * is idle, and flushes it.
  *
- * The flag is what counts: set under dstb_target_lock before anybody is told, so nobody comes in
- * meanwhile. The waiting is done without the lock, holding a reference on the export; what may have
- * happened to it is looked at after each wait: removed, resumed.
+ * exp->suspended is set before the initiators are told, so no new session begins. The static
+ * functions run under dstb_target_lock, and with a reference on the export. They drop the lock to
+ * wait, so the export may have been removed or resumed after each wait.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -16,11 +16,11 @@
 #include "lib/event.h"
 #include "target/target.h"
 
-#define LEAVE_MS	30000	/* for initiators that are asked to leave */
+#define LEAVE_MS	30000	/* time that initiators get to leave by themselves */
 #define POLL_MS		200
-#define IDLE_POLLS	5	/* so often in turn nothing of them was with the device */
+#define IDLE_POLLS	5	/* their time ends early after so many idle polls in a row */
 
-/* Is there still something to wait for? */
+/* Also a wait condition, which runs without the lock. */
 static bool must_wait(const struct dstb_export *exp)
 {
 	return !list_empty(&exp->sessions) && READ_ONCE(exp->suspended) &&
@@ -33,7 +33,9 @@ static bool all_idle(const struct dstb_export *exp)
 	struct dstb_tconn *tc;
 
 	list_for_each_entry(sess, &exp->sessions, list) {
-		/* Only it knows what it has with the device: it leaves when it has nothing. */
+		/*
+		 * The target can't see the bios of a local session, which leaves when it is idle.
+		 */
 		if (sess->local)
 			return false;
 		list_for_each_entry(tc, &sess->tconns, list)
@@ -57,7 +59,7 @@ static void ask_to_leave(struct dstb_export *exp)
 	}
 }
 
-/* Lets the initiators leave in their own time, which is limited. Drops the lock while waiting. */
+/* Gives the initiators a limited time to leave by themselves. Drops the lock while waiting. */
 static void wait_for_leave(struct dstb_export *exp)
 {
 	unsigned long end = jiffies + msecs_to_jiffies(LEAVE_MS);
@@ -73,7 +75,7 @@ static void wait_for_leave(struct dstb_export *exp)
 	}
 }
 
-/* Ends who has not left, and waits for the device. Drops the lock while waiting. */
+/* Ends the remaining sessions, and waits for their commands. Drops the lock while waiting. */
 static int end_sessions(struct dstb_export *exp)
 {
 	struct dstb_tsession *sess;
@@ -96,9 +98,9 @@ static bool has_cache(const struct dstb_export *exp)
 }
 
 /*
- * Nothing that was replied to is left in a volatile cache: whatever is done to the device while the
- * export is suspended, this is the same life of it. Drops the lock while it flushes: nobody may
- * come in meanwhile, for it is not known yet which life that would be.
+ * Makes all acknowledged writes durable. The export can then keep its instance number, even if the
+ * device loses power while it is suspended. Drops the lock during the flush. A resume waits for the
+ * result, because new sessions need the right instance number.
  */
 static int flush_device(struct dstb_export *exp)
 {
@@ -159,14 +161,14 @@ static int suspend(struct dstb_export *exp, struct netlink_ext_ack *extack)
 }
 
 /**
- * dstb_export_suspend() - have everybody leave an export, and let nobody in until it is resumed
+ * dstb_export_suspend() - end all sessions of an export, and refuse new ones until it is resumed
  * @net:	network namespace
- * @name:	its name
- * @extack:	gets the sentence
+ * @name:	name of the export
+ * @extack:	gets the error message
  *
- * Context: process; sleeps until the device is idle. A signal ends the waiting, not the suspension.
- * Return: 0, -ENOENT, -EALREADY, -EBUSY if it is just being resumed, -ECANCELED if it was resumed
- * meanwhile; or -EINTR, or how its device could not be flushed, and it is suspended all the same.
+ * Context: process; sleeps until the device is idle. A signal ends the wait.
+ * Return: 0, -ENOENT, -EALREADY, -EBUSY if it is being resumed, -ECANCELED if it was resumed
+ * meanwhile. After -EINTR or an error of the flush, the export is suspended nevertheless.
  */
 int dstb_export_suspend(struct net *net, const char *name, struct netlink_ext_ack *extack)
 {
@@ -192,7 +194,7 @@ int dstb_export_suspend(struct net *net, const char *name, struct netlink_ext_ac
 	return err;
 }
 
-/* Until the device has been flushed. Drops the lock while waiting. */
+/* Waits for a running flush_device(). Drops the lock while waiting. */
 static int wait_flushed(struct dstb_export *exp, struct netlink_ext_ack *extack)
 {
 	int err = 0;
@@ -223,7 +225,7 @@ static int resume(struct dstb_export *exp, struct netlink_ext_ack *extack)
 		return -EALREADY;
 	}
 	exp->suspended = false;
-	/* What was in a volatile cache may be lost: it is another life of it. */
+	/* A new instance number tells the initiators that cached writes may be lost. */
 	if (exp->unflushed)
 		exp->instance = dstb_target_random_id();
 	dstb_event_export(exp->net, name, "suspended", "added", "");
@@ -232,12 +234,12 @@ static int resume(struct dstb_export *exp, struct netlink_ext_ack *extack)
 }
 
 /**
- * dstb_export_resume() - let initiators in again
+ * dstb_export_resume() - accept sessions again
  * @net:	network namespace
- * @name:	its name
- * @extack:	gets the sentence
+ * @name:	name of the export
+ * @extack:	gets the error message
  *
- * Context: process; sleeps as long as the device is being flushed.
+ * Context: process; sleeps while the device is being flushed.
  * Return: 0, -ENOENT, -EALREADY, or -EINTR.
  */
 int dstb_export_resume(struct net *net, const char *name, struct netlink_ext_ack *extack)

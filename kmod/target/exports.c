@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Exports: made, shown, removed.
+ * Adding, listing and removing exports.
  */
 #include <linux/blkdev.h>
 #include <linux/module.h>
@@ -13,12 +13,12 @@
 #include "target/target.h"
 
 #define MAX_SESSIONS	64
-/* sectors of one DISCARD or WRITE_ZEROES: what a slow device does well within a timeout */
+/* Sectors of one DISCARD or WRITE_ZEROES. Even a slow device does this well within a timeout. */
 #define MAX_RANGE	(64U << 11)
 
 /* under dstb_target_lock */
 static u64 last_serial;
-static u32 generation = 1; /* one more with each export that comes or goes */
+static u32 generation = 1; /* incremented when an export is added or removed */
 
 /* ---- the device ---- */
 
@@ -27,8 +27,8 @@ static int open_device(struct dstb_export *exp, struct netlink_ext_ack *extack)
 	const struct dstb_export_config *cfg = &exp->config;
 	blk_mode_t mode = BLK_OPEN_READ | (cfg->read_only ? 0 : BLK_OPEN_WRITE);
 	/*
-	 * Nobody else may use what a single writer is promised; what is shared or only read may be
-	 * in use, mounted even.
+	 * A single writer needs the device exclusively. The device of a shared or read-only export
+	 * may have other users, and may even be mounted.
 	 */
 	void *holder = cfg->read_only || cfg->shared ? NULL : exp;
 	struct file *file;
@@ -69,7 +69,7 @@ static int open_device(struct dstb_export *exp, struct netlink_ext_ack *extack)
 	return 0;
 }
 
-/* Longest range that is granted, when the device takes @max sectors at a time. */
+/* Returns the longest range that a command may have, if the device takes @max sectors at a time. */
 static u32 range_limit(const struct dstb_export *exp, u32 max)
 {
 	return round_down(min3(max, MAX_RANGE, DST_WIRE_MAX_RANGE),
@@ -99,13 +99,13 @@ static u32 sessions_above(const struct dstb_export *exp, u8 chain[][16], u32 len
 }
 
 /**
- * dstb_export_above() - add the volumes that have one of a chain as a node by way of an export
- * @chain:	the chain
- * @len:	its length
- * @remote:	also those that remote writers have named
+ * dstb_export_above() - extend a chain by the volumes that are stacked on it through exports
+ * @chain:	uuids of volumes
+ * @len:	number of entries in @chain
+ * @remote:	also add the volumes that remote writers have named, which can't be verified
  *
  * Context: process, may sleep.
- * Return: its length now.
+ * Return: the new length.
  */
 u32 dstb_export_above(u8 chain[][16], u32 len, bool remote)
 {
@@ -145,12 +145,12 @@ u32 dstb_export_level(const char *volume)
 	return level;
 }
 
-/* ---- finding ---- */
+/* ---- lookup and status ---- */
 
 /**
- * dstb_export_get() - an export by its name
+ * dstb_export_get() - find an export by name
  * @net:	network namespace
- * @name:	its name
+ * @name:	name of the export
  *
  * Context: process, may sleep.
  * Return: the export with a reference, or NULL.
@@ -168,12 +168,12 @@ struct dstb_export *dstb_export_get(struct net *net, const char *name)
 }
 
 /**
- * dstb_export_next() - the exports of a network namespace, one after the other
+ * dstb_export_next() - iterate over the exports of a network namespace
  * @net:	the namespace
- * @serial:	of the one before, whether it is still there or not; 0 to begin
+ * @serial:	serial number of the previous export, which may be gone; 0 to begin
  *
  * Context: process, may sleep.
- * Return: the next with a reference, or NULL.
+ * Return: the next export with a reference, or NULL.
  */
 struct dstb_export *dstb_export_next(struct net *net, u64 serial)
 {
@@ -190,10 +190,11 @@ struct dstb_export *dstb_export_next(struct net *net, u64 serial)
 }
 
 /**
- * dstb_export_serial() - for dstb_export_next()
+ * dstb_export_serial() - get the position of an export in the list
  * @exp:	the export
  *
  * Context: any.
+ * Return: the serial number for dstb_export_next().
  */
 u64 dstb_export_serial(const struct dstb_export *exp)
 {
@@ -201,10 +202,10 @@ u64 dstb_export_serial(const struct dstb_export *exp)
 }
 
 /**
- * dstb_export_generation() - what has changed since, if an export has come or gone
+ * dstb_export_generation() - get a number that changes when an export is added or removed
  *
  * Context: any.
- * Return: not 0.
+ * Return: the number, never 0.
  */
 u32 dstb_export_generation(void)
 {
@@ -231,9 +232,9 @@ void dstb_export_put(struct dstb_export *exp)
 }
 
 /**
- * dstb_export_info() - an export, for status
+ * dstb_export_info() - get the status of an export
  * @exp:	the export
- * @info:	where to
+ * @info:	gets the status
  *
  * Context: process, may sleep.
  */
@@ -254,7 +255,7 @@ void dstb_export_info(struct dstb_export *exp, struct dstb_export_info *info)
 }
 
 /**
- * dstb_export_walk() - look at the sessions of an export
+ * dstb_export_walk() - call a function for each session of an export
  * @exp:	the export
  * @fn:		called under dstb_target_lock; a non-zero return ends the walk
  * @arg:	for @fn
@@ -284,12 +285,12 @@ int dstb_export_walk(struct dstb_export *exp, int (*fn)(struct dstb_session_info
 	return ret;
 }
 
-/* ---- life ---- */
+/* ---- adding and removing ---- */
 
 /*
- * Without the lock: whoever reads the device's partitions just now keeps it, and may wait for a
- * volume that comes back through an export of this kernel. The kernel's locks around workqueues and
- * bio sets may be held by somebody who reclaims memory through such a volume.
+ * Drops dstb_target_lock, which a volume needs to reconnect to an export of this kernel. Two kinds
+ * of tasks may wait for such a volume: a partition scan, which blocks the close of the device; and
+ * memory reclaim under the kernel's locks for workqueues and bio sets.
  */
 static void close_device(struct dstb_export *exp)
 {
@@ -334,7 +335,7 @@ static void export_close(struct dstb_export *exp)
 	dstb_export_put(exp);
 }
 
-/* This and the next take their time. Without the lock: a device that hangs may take minutes. */
+/* This and export_listen() run without dstb_target_lock: a hung device may block for minutes. */
 static int export_open(struct dstb_export *exp, struct netlink_ext_ack *extack)
 {
 	int err;
@@ -409,10 +410,10 @@ static int reserve_name(struct dstb_export *exp, struct netlink_ext_ack *extack)
 }
 
 /**
- * dstb_export_add() - offer a block device
- * @net:	where its sockets are made
- * @cfg:	what of
- * @extack:	gets the sentence
+ * dstb_export_add() - export a block device
+ * @net:	network namespace of the export and its sockets
+ * @cfg:	the settings, which are copied
+ * @extack:	gets the error message
  *
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
@@ -472,12 +473,12 @@ static void remove_fn(void *arg)
 }
 
 /**
- * dstb_export_remove() - take an export back; its sessions end, what the device has is waited for
+ * dstb_export_remove() - end the sessions of an export, wait for their commands, and remove it
  * @net:	network namespace
- * @name:	its name
- * @extack:	gets the sentence
+ * @name:	name of the export
+ * @extack:	gets the error message
  *
- * Context: process; sleeps as long as the device takes, unless killed: then it goes on.
+ * Context: process; sleeps until the device is idle. A fatal signal ends the wait, not the removal.
  * Return: 0, -ENOENT, or -EINTR.
  */
 int dstb_export_remove(struct net *net, const char *name, struct netlink_ext_ack *extack)
@@ -495,7 +496,7 @@ int dstb_export_remove(struct net *net, const char *name, struct netlink_ext_ack
 }
 
 /**
- * dstb_export_net_exit() - a network namespace ends, and its exports with it
+ * dstb_export_net_exit() - remove the exports of a network namespace that is being destroyed
  * @net:	the namespace
  *
  * Context: process, may sleep.
@@ -509,7 +510,7 @@ again:
 	list_for_each_entry(exp, &dstb_exports, list) {
 		if (net_eq(exp->net, net) && !exp->removed) {
 			export_close(exp);
-			goto again; /* the lock was dropped in there */
+			goto again; /* export_close() has dropped the lock */
 		}
 	}
 }

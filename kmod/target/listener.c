@@ -13,13 +13,13 @@
 
 /* Peers without a session cause at most so many lines of the log in ten minutes. */
 #define LOG_LINES	10
-/* until there may be memory again for a connection */
+/* Delay after a failed accept, which usually means a lack of memory. */
 #define ACCEPT_AGAIN	(HZ / 10)
 
 static LIST_HEAD(listeners); /* under dstb_target_lock; one without users is being closed */
 static DECLARE_WAIT_QUEUE_HEAD(listener_closed);
-static atomic_t nr_closed; /* so far */
-static DEFINE_MUTEX(open_lock); /* of two who want an address, the second finds it in the list */
+static atomic_t nr_closed; /* listeners closed so far */
+static DEFINE_MUTEX(open_lock); /* keeps two exports from binding the same address at once */
 
 static void listener_data_ready(struct sock *sk)
 {
@@ -27,13 +27,13 @@ static void listener_data_ready(struct sock *sk)
 
 	read_lock_bh(&sk->sk_callback_lock);
 	listener = sk->sk_user_data;
-	/* A child has our callback, too, until it is accepted. */
+	/* A child socket inherits this callback until it is accepted. */
 	if (listener && sk->sk_state == TCP_LISTEN)
 		mod_delayed_work(dstb_wq, &listener->accept_work, 0);
 	read_unlock_bh(&sk->sk_callback_lock);
 }
 
-/* An accepted socket must not keep what it inherited. */
+/* An accepted socket must not keep the callback and the user data of the listener. */
 static void reset_callbacks(struct dstb_listener *listener, struct sock *sk)
 {
 	write_lock_bh(&sk->sk_callback_lock);
@@ -47,7 +47,7 @@ static void accept_work_fn(struct work_struct *work)
 {
 	struct dstb_listener *listener =
 		container_of(to_delayed_work(work), struct dstb_listener, accept_work);
-	unsigned int noio = memalloc_noio_save(); /* as hello_work_fn() */
+	unsigned int noio = memalloc_noio_save(); /* see hello_work_fn() */
 	struct socket *sock;
 	bool go = true;
 	int err = 0;
@@ -66,7 +66,7 @@ static void accept_work_fn(struct work_struct *work)
 		}
 		mutex_unlock(&dstb_target_lock);
 	}
-	/* With -EINVAL it does not listen any more. */
+	/* -EINVAL means that the socket no longer listens. */
 	if (err && err != -EAGAIN && err != -EINVAL)
 		queue_delayed_work(dstb_wq, &listener->accept_work, ACCEPT_AGAIN);
 	memalloc_noio_restore(noio);
@@ -100,7 +100,7 @@ static int listener_open(struct dstb_listener *listener, struct netlink_ext_ack 
 	return 0;
 }
 
-/* With one user more, or NULL; @closing: there is one that can't be had any more. */
+/* Returns the listener with one more user, or NULL. Sets @closing if it is being closed. */
 static struct dstb_listener *find(struct net *net, const struct dstb_addr *addr, bool *closing)
 {
 	struct dstb_listener *listener;
@@ -144,16 +144,9 @@ static struct dstb_listener *make(struct net *net, const struct dstb_addr *addr,
 	return listener;
 }
 
-/**
- * dstb_listener_get() - listen on an address
- * @net:	where
- * @addr:	checked
- * @extack:	gets the sentence
- *
- * Without dstb_target_lock: binding waits for the file system that a UNIX socket is in.
- *
- * Context: process, may sleep.
- * Return: the listener, with one user more, or an ERR_PTR.
+/*
+ * Finds or opens the listener of a valid address, and adds a user. Returns an ERR_PTR on error.
+ * Call it without dstb_target_lock: binding a UNIX socket waits for its file system.
  */
 struct dstb_listener *dstb_listener_get(struct net *net, const struct dstb_addr *addr,
 					struct netlink_ext_ack *extack)
@@ -162,7 +155,7 @@ struct dstb_listener *dstb_listener_get(struct net *net, const struct dstb_addr 
 	bool closing;
 
 	do {
-		int seen = atomic_read(&nr_closed); /* before the look */
+		int seen = atomic_read(&nr_closed); /* before find(), to miss no wakeup */
 
 		if (mutex_lock_killable(&open_lock))
 			return ERR_PTR(-EINTR);
@@ -177,12 +170,7 @@ struct dstb_listener *dstb_listener_get(struct net *net, const struct dstb_addr 
 	return listener;
 }
 
-/**
- * dstb_listener_put() - one user less; the last one closes the socket
- * @listener:	the listener
- *
- * Context: process, may sleep; dstb_target_lock held, dropped and taken again.
- */
+/* The last user closes the socket, and drops dstb_target_lock meanwhile. */
 void dstb_listener_put(struct dstb_listener *listener)
 {
 	struct sock *sk = listener->sock->sk;
@@ -202,9 +190,7 @@ void dstb_listener_put(struct dstb_listener *listener)
 	cancel_delayed_work_sync(&listener->accept_work);
 	wait_event(listener->gone, list_empty(&listener->tconns));
 	dstb_transport_unlisten(&listener->addr, listener->sock);
-	/*
-	 * Whoever woke us has done so with the lock held, and may still be about to let go of it.
-	 */
+	/* The last connection may still use the listener until it releases the lock. */
 	mutex_lock(&dstb_target_lock);
 	list_del(&listener->list);
 	kfree(listener);

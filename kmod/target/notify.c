@@ -1,29 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What the target sends besides replies: the answer to a handshake, LEAVING and BYE.
+ * Messages of the target other than replies: WELCOME, REJECT, LEAVING and BYE.
  */
 #include "lib/work.h"
 #include "target/target.h"
 
-/**
- * dstb_tconn_expect() - begin a step of the handshake, for which the peer has a limited time
- * @tc:		the connection
- * @state:	the step
- *
- * Context: process.
- */
+/* Begins a step of the handshake, and restarts the timeout. */
 void dstb_tconn_expect(struct dstb_tconn *tc, enum dstb_tconn_state state)
 {
 	WRITE_ONCE(tc->state, state);
 	mod_delayed_work(dstb_watch_wq, &tc->tick, msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS));
 }
 
-/**
- * dstb_tconn_answer() - answer a HELLO
- * @tc:		the connection; its ctl has the payload
- * @status:	of a REJECT, or DST_WIRE_OK for a WELCOME
- *
- * Context: process, may sleep.
+/*
+ * Sends WELCOME if @status is DST_WIRE_OK, and otherwise REJECT. The payload is in tc->ctl. May
+ * sleep. If no session begins, the peer closes the connection, so that the answer is not lost. If
+ * it does not, tick_fn() closes it after the handshake timeout.
  */
 void dstb_tconn_answer(struct dstb_tconn *tc, u32 status)
 {
@@ -35,7 +27,7 @@ void dstb_tconn_answer(struct dstb_tconn *tc, u32 status)
 
 	tc->rejecting = status != DST_WIRE_OK;
 	WRITE_ONCE(tc->since, jiffies);
-	/* since, then answered: tick_fn() */
+	/* Publishes tc->since. Pairs with tick_fn(). */
 	smp_store_release(&tc->answered, true);
 	dstb_wire_encode(tc->answer.hdr, &msg);
 	tc->answer.payload = msg.length;
@@ -57,12 +49,7 @@ static void send_bye(struct dstb_tconn *tc, u32 status)
 	dstb_conn_bye(&tc->conn, &tc->bye);
 }
 
-/**
- * dstb_tconn_leaving() - tell the initiator that it will have to do without the export
- * @tc:		the connection, of a session
- *
- * Context: process, may sleep; dstb_target_lock held.
- */
+/* Asks the initiator to end its session, because the export is being suspended. */
 void dstb_tconn_leaving(struct dstb_tconn *tc)
 {
 	struct dstb_wire_msg msg = {
@@ -77,26 +64,22 @@ void dstb_tconn_leaving(struct dstb_tconn *tc)
 	dstb_conn_send(&tc->conn);
 }
 
-/**
- * dstb_tsession_end() - have a session end
- * @sess:	the session; gone some time after this, when the device has finished its commands
- * @status:	enum dst_wire_status, what to tell the initiator
- * @why:	a sentence
- *
- * Context: process, may sleep, not for the device; dstb_target_lock held.
+/*
+ * Ends a session, and sends @status (enum dst_wire_status) to its initiator. Does not wait for the
+ * device: the session is closed later, when its commands have completed.
  */
 void dstb_tsession_end(struct dstb_tsession *sess, u32 status, const char *why)
 {
 	struct dstb_tconn *tc;
 
 	lockdep_assert_held(&dstb_target_lock);
-	/* The peer closes when it has BYE: then that is not why. */
+	/* Keep the first reason. The peer disconnects after BYE, but that is only a result. */
 	if (!sess->dead)
 		strscpy(sess->why, why, sizeof(sess->why));
 	sess->dead = true;
 	if (sess->local)
 		sess->local->leave(sess->local->arg, status, why);
-	/* On all of them, then the end: one that breaks ends them all for the peer. */
+	/* Send every BYE first: when one connection breaks, the peer closes them all. */
 	list_for_each_entry(tc, &sess->tconns, list)
 		send_bye(tc, status);
 	list_for_each_entry(tc, &sess->tconns, list)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The list of exports, and what a handshake asks about an export.
+ * The list of exports.
  */
 #include <net/net_namespace.h>
 
@@ -11,12 +11,12 @@ DEFINE_MUTEX(dstb_target_lock);
 LIST_HEAD(dstb_exports);
 
 /**
- * dstb_export_lookup() - an export by its name
+ * dstb_export_lookup() - find an export by name, even one that is being added or removed
  * @net:	network namespace
- * @name:	its name
+ * @name:	name of the export
  *
  * Context: process; dstb_target_lock held.
- * Return: the export, without a reference and perhaps removed or still being made, or NULL.
+ * Return: the export without a reference, or NULL.
  */
 struct dstb_export *dstb_export_lookup(struct net *net, const char *name)
 {
@@ -51,14 +51,7 @@ static bool listens_at(const struct dstb_export *exp, const struct dstb_listener
 	return false;
 }
 
-/**
- * dstb_export_next_at() - the exports that share a listener, one after the other
- * @listener:	the listener
- * @exp:	the export before; NULL to begin
- *
- * Context: process; dstb_target_lock held.
- * Return: the next export, or NULL.
- */
+/* Iterates over the exports that share a listener. Begins and ends with NULL. */
 struct dstb_export *dstb_export_next_at(const struct dstb_listener *listener,
 					struct dstb_export *exp)
 {
@@ -70,14 +63,7 @@ struct dstb_export *dstb_export_next_at(const struct dstb_listener *listener,
 	return NULL;
 }
 
-/**
- * dstb_export_find() - the export that a HELLO names
- * @listener:	where it came in
- * @name:	the name
- *
- * Context: process; dstb_target_lock held.
- * Return: the export, or NULL if there is none that listens there.
- */
+/* Returns the export that a HELLO names, if it uses this listener. Needs dstb_target_lock. */
 struct dstb_export *dstb_export_find(struct dstb_listener *listener, const char *name)
 {
 	struct dstb_export *exp = dstb_export_lookup(listener->net, name);

@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Claims: who may have an export, and who has to leave first.
+ * Claims: which initiator may use an export, and which sessions must end first. All functions run
+ * under dstb_target_lock.
  *
- * A session begins only when everything is over that must not land after its first command: the
- * commands of the session whose place it takes (R6), and those of the writers it fences (R5). That
- * takes as long as the device does. Meanwhile the claim waits in the export's queue, nobody waits
- * for it: it is asked to look again when a session of the export has gone, when the claim before it
- * was decided, when the export is suspended or removed, and from time to time.
+ * A session begins only after the device has completed the commands of the session that it replaces
+ * (R6 in docs/recovery.md), and of the writers that it fences (R5). Meanwhile its claim waits in
+ * the export's queue, and occupies no worker. The claim is decided again when a session closes,
+ * when the claim ahead is decided, when the export is suspended or removed, and periodically.
  *
- * Looking again is deciding from the start, under dstb_target_lock. So there is nothing to be
- * remembered of the last time, and to be asked once too often does no harm. The first of the queue
- * waits for sessions that have been ended, and for nobody else; the others wait for those before
- * them whose role excludes theirs. So somebody always gets on, and of two that take over, the one
- * that came last has the export in the end.
+ * Each decision starts from scratch, so a spurious kick is harmless. The first claim waits only for
+ * sessions that are ending. The others also wait for claims ahead whose role excludes theirs. So
+ * the queue always makes progress, and the later of two takeovers wins.
  */
 #include <linux/jiffies.h>
 
@@ -29,7 +27,7 @@ static const char *role_name(u32 role)
 	return names[role];
 }
 
-/* Can these two not be there at the same time? */
+/* Returns true if sessions with these two roles can't exist at the same time. */
 static bool excludes(u32 a, u32 b)
 {
 	if (a == DST_WIRE_READER || b == DST_WIRE_READER)
@@ -39,12 +37,7 @@ static bool excludes(u32 a, u32 b)
 
 /* ---- the queue ---- */
 
-/**
- * dstb_claim_kick() - have the first of an export's queue look again
- * @exp:	the export
- *
- * Context: process; dstb_target_lock held.
- */
+/* Schedules a new decision about the first claim in the queue. */
 void dstb_claim_kick(struct dstb_export *exp)
 {
 	struct dstb_claim *first =
@@ -61,12 +54,7 @@ static void unqueue(struct dstb_claim *claim)
 	claim->export = NULL;
 }
 
-/**
- * dstb_claim_kick_all() - nobody waits for an export any more: have all of its queue look again
- * @exp:	the export, suspended or removed
- *
- * Context: process; dstb_target_lock held.
- */
+/* Empties the queue of a suspended or removed export. The next decision refuses each claim. */
 void dstb_claim_kick_all(struct dstb_export *exp)
 {
 	struct dstb_claim *claim, *next;
@@ -78,12 +66,7 @@ void dstb_claim_kick_all(struct dstb_export *exp)
 	}
 }
 
-/**
- * dstb_claim_drop() - a claim is over: it has what it wanted, or never will
- * @claim:	the claim; not touched any more
- *
- * Context: process; dstb_target_lock held.
- */
+/* Ends a claim that was granted, refused or abandoned. It is not kicked after this. */
 void dstb_claim_drop(struct dstb_claim *claim)
 {
 	struct dstb_export *exp = claim->export;
@@ -142,13 +125,9 @@ static void remember_fenced(struct dstb_export *exp, const struct dstb_identity 
 		exp->fenced[exp->nr_fenced++ % DSTB_FENCED] = *ident;
 }
 
-/**
- * dstb_claim_opened() - a session begins
- * @sess:	the session
- *
- * Who wrote before has lost the export for good: the one who writes now has looked at its medium,
- * and goes on from there, although it may have broken off before it left a trace.
- * Context: process; dstb_target_lock held.
+/*
+ * Records the writer of a new session, and fences the previous writer. The new writer relies on the
+ * state of the disk that it has read, even if it disconnects before its first write.
  */
 void dstb_claim_opened(struct dstb_tsession *sess)
 {
@@ -165,13 +144,10 @@ void dstb_claim_opened(struct dstb_tsession *sess)
 	exp->last_writer = sess->ident;
 }
 
-/**
- * dstb_claim_closed() - a session is over
- * @sess:	the session
- *
- * A volume that could not have all that it takes, and says so, leaves things as they were: its
- * machine may have been away while another one took the volume over, and try to have it back (R9).
- * Context: process; dstb_target_lock held.
+/*
+ * Undoes dstb_claim_opened() if the volume has canceled its assembly without a write. A machine may
+ * return after a takeover, and try to assemble the volume again. Its failed attempt must not fence
+ * the machine that runs the volume now (R9).
  */
 void dstb_claim_closed(const struct dstb_tsession *sess)
 {
@@ -186,7 +162,7 @@ void dstb_claim_closed(const struct dstb_tsession *sess)
 	for (i = 0; i < DSTB_FENCED; i++)
 		if (dstb_identity_equal(&exp->fenced[i], &sess->prev_writer))
 			exp->fenced[i] = (struct dstb_identity) {};
-	/* It may be tried again and again: others are not to be forgotten for that. */
+	/* Reuse the entry, so that repeated attempts don't evict other fenced initiators. */
 	if (!exp->fenced[(exp->nr_fenced - 1) % DSTB_FENCED].instance)
 		exp->nr_fenced--;
 }
@@ -219,15 +195,15 @@ static u32 refuse(char *text, u32 status, const char *fmt, ...)
 	return status;
 }
 
-/* The sessions and claims that take room from a claim: all, and those of the same peer. */
+/* The sessions and claims that count against the limits of a claim: all, and those of its peer. */
 struct usage {
 	u32 all;
 	u32 own;
 };
 
 /*
- * Readers take no room from writers. A volume reads the metadata before it connects as a writer. So
- * peers that may only read take no room from the readers of peers that may write.
+ * Each role has its own limit. A volume reads the metadata before it connects as a writer. So peers
+ * that may only read don't count against the readers of peers that may write.
  */
 static void count(struct usage *usage, const struct dstb_claim *claim, u32 role, u32 right,
 		  const struct dstb_peer *peer)
@@ -252,7 +228,7 @@ static u32 check_room(const struct usage *usage, const struct dstb_export *exp, 
 	return DST_WIRE_OK;
 }
 
-/* What no waiting would change. */
+/* Checks the reasons for a refusal that don't depend on other sessions. */
 static u32 check_export(const struct dstb_claim *claim, const struct dstb_export *exp,
 			const struct dst_wire_hello *hello, char *text)
 {
@@ -284,8 +260,8 @@ static u32 check_export(const struct dstb_claim *claim, const struct dstb_export
 }
 
 /*
- * A session that is on its way out is waited for by one who would be let in then anyway: its
- * initiator has said good-bye, or is the same volume in an earlier life.
+ * Returns true if the claim should wait for a session instead of being refused. That is so if the
+ * initiator has sent BYE, or if it is a dead session of an earlier instance of the same volume.
  */
 static bool is_leaving(const struct dstb_tsession *sess, const struct dstb_claim *claim)
 {
@@ -293,7 +269,7 @@ static bool is_leaving(const struct dstb_tsession *sess, const struct dstb_claim
 	       (sess->dead && uuid_equal(&sess->ident.client, &claim->ident.client));
 }
 
-/* May it come in beside the others, or in place of them? */
+/* Checks a claim against the sessions and earlier claims. Sets @wait if some must end first. */
 static u32 check_others(struct dstb_claim *claim, struct dstb_export *exp, bool *wait, char *text)
 {
 	struct dstb_claim *before;
@@ -328,7 +304,7 @@ static u32 check_others(struct dstb_claim *claim, struct dstb_export *exp, bool 
 				      exp->config.name, before->volume, role_name(before->role));
 		*wait = true;
 	}
-	/* Before anybody is ended for it. */
+	/* Check the limits before any session is ended for this claim. */
 	return check_room(&stay, exp, text);
 }
 
@@ -349,18 +325,13 @@ static void end_others(const struct dstb_claim *claim, struct dstb_export *exp)
 	}
 }
 
-/**
- * dstb_claim_decide() - may this initiator have the export now?
- * @claim:	the claim; looked at for the first time, or kicked
- * @exp:	the export; not removed
- * @hello:	has the chain of volumes above, checked
- * @text:	gets the sentence of a refusal, DST_WIRE_TEXT bytes
+/*
+ * Decides a new or kicked claim, and ends the sessions that it replaces or fences. @exp is not
+ * removed. @hello is validated, and has the chain of stacked volumes.
  *
- * Ends the sessions whose place this one takes. With any other answer than DSTB_CLAIM_WAIT, the
- * caller is to call dstb_claim_drop(), after the new session is in the list.
- *
- * Context: process, may sleep; dstb_target_lock held.
- * Return: DST_WIRE_OK, DSTB_CLAIM_WAIT, or the status to refuse it with.
+ * Returns DST_WIRE_OK, DSTB_CLAIM_WAIT, or the status of a refusal with its message in @text
+ * (DST_WIRE_TEXT bytes). Unless the claim waits, the caller must call dstb_claim_drop(), after it
+ * has added the new session to the export.
  */
 u32 dstb_claim_decide(struct dstb_claim *claim, struct dstb_export *exp,
 		      const struct dst_wire_hello *hello, char *text)
@@ -382,24 +353,15 @@ u32 dstb_claim_decide(struct dstb_claim *claim, struct dstb_export *exp,
 	enqueue(claim, exp);
 	if (time_before(jiffies, claim->since + msecs_to_jiffies(DSTB_CLAIM_MS)))
 		return DSTB_CLAIM_WAIT;
-	/* Not EBUSY: nobody else has it. */
+	/* Not EBUSY, which would mean that another volume uses the export. */
 	return refuse(text, DST_WIRE_ETIMEDOUT,
 		      "export '%s' is busy: its disk has not finished the requests of an earlier session",
 		      exp->config.name);
 }
 
-/**
- * dstb_claim_probe() - what an initiator that only asks is to be told
- * @claim:	its claim; of no queue
- * @exp:	the export; not removed
- * @hello:	has the chain of volumes above, checked
- * @text:	gets the sentence of a refusal, DST_WIRE_TEXT bytes
- *
- * What its real claim would be refused for now, but for what may be about its own sessions: those
- * of its volume are not counted. Nobody is ended, nothing waits.
- *
- * Context: process, may sleep; dstb_target_lock held.
- * Return: DST_WIRE_OK, or the status to refuse it with.
+/*
+ * Like dstb_claim_decide(), but for a PROBE: it ends no session, never waits, and ignores conflicts
+ * of roles. Sessions of the same volume don't count against the limits.
  */
 u32 dstb_claim_probe(const struct dstb_claim *claim, const struct dstb_export *exp,
 		     const struct dst_wire_hello *hello, char *text)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Sessions at the target: opened when a HELLO is there and its claim was granted, closed when the
- * last of their connections has gone.
+ * Sessions at the target. A session opens when the claim of a HELLO is granted, and closes with its
+ * last connection. All functions except dstb_tsession_hello() need dstb_target_lock.
  */
 #include <linux/blkdev.h>
 #include <linux/slab.h>
@@ -12,8 +12,8 @@
 #include "target/target.h"
 
 /*
- * HELLOs are looked at one after the other, with the memory that it takes: it is had by connections
- * that have a session, and by one more. Taken before dstb_target_lock.
+ * Serializes HELLOs with their allocations, so that at most one connection without a session has a
+ * page pool. Taken before dstb_target_lock.
  */
 static DEFINE_MUTEX(hello_lock);
 
@@ -31,7 +31,7 @@ static void reject(struct dstb_tconn *tc, u32 status, const char *fmt, ...)
 	dstb_tconn_answer(tc, status);
 }
 
-/* What all connections of a session are granted: fixed before the first of them is live. */
+/* The limits apply to all connections of a session, and are set before the first one is live. */
 static void negotiate_limits(struct dstb_tsession *sess, const struct dst_wire_hello *h)
 {
 	struct dstb_wire_limits *lim = &sess->limits;
@@ -46,15 +46,7 @@ static void negotiate_limits(struct dstb_tsession *sess, const struct dst_wire_h
 	lim->read_only |= sess->info.role == DST_WIRE_READER;
 }
 
-/**
- * dstb_tsession_init() - make a session for a claim that was granted
- * @sess:	the session, zeroed
- * @exp:	the export
- * @claim:	the claim
- * @hello:	what it came with, checked
- *
- * Context: process; dstb_target_lock held.
- */
+/* Fills in a zeroed session from a granted claim and its validated HELLO. */
 void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
 			const struct dstb_claim *claim, const struct dst_wire_hello *hello)
 {
@@ -73,12 +65,7 @@ void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
 	sess->info.role = claim->role;
 }
 
-/**
- * dstb_tsession_opened() - a session begins: it is its export's from now on
- * @sess:	the session
- *
- * Context: process; dstb_target_lock held.
- */
+/* Adds a session to its export. */
 void dstb_tsession_opened(struct dstb_tsession *sess)
 {
 	struct dstb_export *exp = sess->export;
@@ -89,13 +76,7 @@ void dstb_tsession_opened(struct dstb_tsession *sess)
 	dstb_event_session(exp->net, exp->config.name, "", "open", sess->info.volume);
 }
 
-/**
- * dstb_tsession_closed() - a session is over: nothing of it is with the device
- * @sess:	the session; the caller frees it
- * @why:	for the event
- *
- * Context: process; dstb_target_lock held.
- */
+/* Removes a session whose commands have all completed. The caller frees it. */
 void dstb_tsession_closed(struct dstb_tsession *sess, const char *why)
 {
 	struct dstb_export *exp = sess->export;
@@ -137,8 +118,8 @@ static struct dstb_tsession *session_new(struct dstb_tconn *tc, struct dstb_expo
 	update_size(exp);
 	negotiate_limits(sess, h);
 	/*
-	 * One for each CPU, since each takes 4 MiB; two at least, so that tests on one CPU can
-	 * break one of them.
+	 * One connection for each CPU, since each takes 4 MiB. Allow at least two, so that tests on
+	 * one CPU can break one of them.
 	 */
 	sess->nr_conns = min3((u32)le16_to_cpu(h->nr_conns), DSTB_TARGET_CONNS,
 			      max(num_online_cpus(), 2U));
@@ -199,7 +180,7 @@ static void fill_welcome(struct dstb_tconn *tc, struct dstb_tsession *sess)
 
 	memset(w, 0, sizeof(*w));
 	describe_device(sess->export, w);
-	/* What its first connection says is what it goes by. */
+	/* The initiator uses the WELCOME of its first connection. */
 	if (!tc->hello.conn)
 		sess->announced_cache = w->device & cpu_to_le16(DST_WIRE_DEV_VWC);
 	w->version = DST_WIRE_VERSION;
@@ -215,7 +196,7 @@ static void fill_welcome(struct dstb_tconn *tc, struct dstb_tsession *sess)
 	w->epoch = cpu_to_le64(lim->epoch);
 }
 
-/* What it asks for, without the session that it would have. The peer closes. */
+/* Sends the answer that a session would get, but opens none. The peer closes the connection. */
 static void answer_probe(struct dstb_tconn *tc, struct dstb_export *exp)
 {
 	u32 status = dstb_claim_probe(&tc->claim, exp, &tc->hello, tc->ctl->text);
@@ -252,7 +233,7 @@ static int pick_cpu(const struct dstb_tsession *sess, u32 index)
 	return best;
 }
 
-/* The connection becomes one of the session. From here on its work is the export's. */
+/* Moves a connection from its listener to a session, and sends WELCOME. */
 static void join(struct dstb_tconn *tc, struct dstb_tsession *sess)
 {
 	if (list_empty(&sess->tconns))
@@ -264,9 +245,9 @@ static void join(struct dstb_tconn *tc, struct dstb_tsession *sess)
 	per_cpu(cpu_conns, tc->conn.cpu)++;
 	tc->index = le16_to_cpu(tc->hello.conn);
 	fill_welcome(tc, sess);
-	/* It may have waited in silence. */
+	/* The peer was silent while its claim waited. That must not count as a timeout. */
 	WRITE_ONCE(tc->conn.rx_stamp, jiffies);
-	/* all of the above, then LIVE: tconn_header() uses it */
+	/* Publishes the session. Pairs with tconn_header() and tconn_broken(). */
 	smp_store_release(&tc->state, DSTB_TCONN_LIVE);
 	dstb_tconn_answer(tc, DST_WIRE_OK);
 }
@@ -276,7 +257,7 @@ static void claim_kick(struct dstb_claim *claim)
 	queue_work(dstb_wq, &container_of(claim, struct dstb_tconn, claim)->hello_work);
 }
 
-/* Is the claim granted? If not, it waits, or the HELLO was rejected. */
+/* Returns true if the claim is granted. Otherwise parks the connection, or sends REJECT. */
 static bool decide_claim(struct dstb_tconn *tc, struct dstb_export *exp)
 {
 	u32 status = dstb_claim_decide(&tc->claim, exp, &tc->hello, tc->ctl->text);
@@ -291,8 +272,8 @@ static bool decide_claim(struct dstb_tconn *tc, struct dstb_export *exp)
 }
 
 /*
- * Decides, and answers or leaves the claim waiting. Returns 0; or the window that there is to be
- * memory for first: then nothing was decided, and it is to be called again with that.
+ * Answers a HELLO or parks the connection, and returns 0. If an acceptable connection has no page
+ * pool yet, returns its window in bytes instead. The caller allocates the pool, and calls again.
  */
 static u32 hello_locked(struct dstb_tconn *tc)
 {
@@ -353,14 +334,9 @@ static void claim_fill(struct dstb_tconn *tc)
 	claim->takeover = h->hello_flags & DST_WIRE_HELLO_TAKEOVER;
 }
 
-/**
- * dstb_tsession_hello() - decide about a HELLO, and answer it, or have it wait
- * @tc:		the connection
- *
- * For one that waits it is called again. One that is closing is left alone: nobody is fenced for a
- * peer that has gone.
- *
- * Context: process, may sleep.
+/*
+ * Handles a HELLO, in hello_work. Runs again for a parked connection. It skips a broken connection,
+ * so that a peer that has gone fences no writer.
  */
 void dstb_tsession_hello(struct dstb_tconn *tc)
 {
@@ -369,7 +345,7 @@ void dstb_tsession_hello(struct dstb_tconn *tc)
 	mutex_lock(&hello_lock);
 again:
 	mutex_lock(&dstb_target_lock);
-	/* Answered already: it was asked once too often. */
+	/* A spurious kick may come after the answer. */
 	if (READ_ONCE(tc->conn.broken) || tc->answered)
 		goto unlock;
 	if (!tc->claim.kick)
@@ -378,7 +354,7 @@ again:
 	window = hello_locked(tc);
 	if (window) {
 		tc->digests = tc->digests ?: dstb_digests_get(&tc->peer, dstb_export_io_digest);
-		/* Without the lock: that may take a while. Its claim keeps its place meanwhile. */
+		/* The allocation may be slow. A queued claim keeps its place meanwhile. */
 		mutex_unlock(&dstb_target_lock);
 		if (tc->digests && !dstb_export_io_init(tc, window))
 			goto again;
@@ -388,19 +364,14 @@ again:
 	if (tc->state != DSTB_TCONN_PARKED)
 		dstb_claim_drop(&tc->claim);
 unlock:
-	/* What it was granted may be somebody else's since. */
+	/* The second decision may differ from the first. Only a live connection keeps its pool. */
 	if (tc->state != DSTB_TCONN_LIVE)
 		dstb_export_io_exit(tc);
 	mutex_unlock(&dstb_target_lock);
 	mutex_unlock(&hello_lock);
 }
 
-/**
- * dstb_tsession_leave() - a connection has ended: so does its session
- * @tc:		the connection, no longer in the session's list
- *
- * Context: process, may sleep; dstb_target_lock held.
- */
+/* Ends the session of a closed connection, which the caller has removed from sess->tconns. */
 void dstb_tsession_leave(struct dstb_tconn *tc)
 {
 	struct dstb_tsession *sess = tc->session;

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The kernel target, inside: exports, listeners, claims, sessions, connections, commands.
+ * The objects of the target: exports, listeners, claims, sessions, connections and commands.
  *
- * dstb_target_lock protects every list here and what hangs on it; it is for control only, no
- * command takes it. Nobody waits for a device or for a peer while holding it: who must wait until
- * others have left an export has a claim in the export's queue.
+ * dstb_target_lock protects the lists of all these objects except commands, and their entries. The
+ * I/O path never takes it. Never wait for a device or a peer under this lock. An initiator that
+ * must wait for other sessions to end has a claim in the export's queue instead.
  */
 #ifndef _DSTB_TARGET_H
 #define _DSTB_TARGET_H
@@ -29,205 +29,116 @@ extern struct list_head dstb_exports;
 
 #define DSTB_FENCED	16U	/* fenced initiators that an export remembers */
 
-/**
- * struct dstb_identity - who an initiator is
- * @client:	uuid of its volume
- * @instance:	the volume's life; 0: nobody
- */
+/* Identifies an initiator. */
 struct dstb_identity {
-	uuid_t client;
-	u64 instance;
+	uuid_t client;			/* uuid of its volume */
+	u64 instance;			/* new for each assembly; 0: no initiator */
 };
 
-/**
- * struct dstb_claim - somebody wants an export
- *
- * All under dstb_target_lock.
- * @list:	in the export's queue of those who wait, else empty
- * @export:	whose queue that is, or NULL
- * @ident:	who
- * @peer:	where it comes from
- * @right:	enum dst_right, what the export allows that peer
- * @volume:	what it is called; outlives the claim
- * @role:	enum dst_wire_role
- * @takeover:	other writers are to be fenced
- * @replaced:	a newer claim of the same initiator has come: this one is over
- * @since:	jiffies when it began to wait
- * @kick:	asks it to look again, in a process and soon; called with dstb_target_lock held
- */
+/* An initiator's request for a session. Protected by dstb_target_lock. */
 struct dstb_claim {
-	struct list_head list;
-	struct dstb_export *export;
+	struct list_head list;		/* in export->claims, if @export is set */
+	struct dstb_export *export;	/* NULL unless the claim is queued */
 	struct dstb_identity ident;
 	struct dstb_peer peer;
-	u32 right;
-	const char *volume;
-	u32 role;
-	bool takeover;
-	bool replaced;
-	unsigned long since;
-	void (*kick)(struct dstb_claim *claim);
+	u32 right;			/* enum dst_right, from the allow-list */
+	const char *volume;		/* name of the volume; outlives the claim */
+	u32 role;			/* enum dst_wire_role */
+	bool takeover;			/* fence other writers */
+	bool replaced;			/* by a newer claim of the same initiator */
+	unsigned long since;		/* jiffies when it was queued */
+	void (*kick)(struct dstb_claim *claim); /* schedules a new decision; under the lock */
 };
 
-/* It is in the queue now: look again when kicked. No status of the wire. */
+/* The claim is queued: decide it again when it is kicked. Never sent on the wire. */
 #define DSTB_CLAIM_WAIT	(~0U)
-/* so long at most, then it is refused */
+/* A claim that has waited this long is refused. */
 #define DSTB_CLAIM_MS	60000U
 
-/**
- * struct dstb_listener - a listening socket, shared by the exports that name its address
- * @list:	in the list of listeners
- * @net:	its network namespace
- * @addr:	its address
- * @users:	exports; the last one closes it
- * @sock:	the socket
- * @accept_work: takes what has connected; later once more if there was no memory for it
- * @tconns:	connections that have no session, or none yet
- * @gone:	woken when a connection leaves @tconns
- * @rejected:	connections closed or refused before it was known which export they were for
- * @log:	limits what peers without a session can write to the kernel's log
- * @saved_data_ready: the socket's own
- */
+/* A listening socket, shared by the exports that name its address. */
 struct dstb_listener {
 	struct list_head list;
 	struct net *net;
 	struct dstb_addr addr;
-	u32 users;
+	u32 users;			/* exports; the last one closes it */
 	struct socket *sock;
 	struct delayed_work accept_work;
-	struct list_head tconns;
-	wait_queue_head_t gone;
-	atomic64_t rejected;
-	struct ratelimit_state log;
+	struct list_head tconns;	/* connections without a session */
+	wait_queue_head_t gone;		/* woken when a connection leaves @tconns */
+	atomic64_t rejected;		/* connections refused or closed in the handshake */
+	struct ratelimit_state log;	/* limits messages about peers without a session */
 	void (*saved_data_ready)(struct sock *sk);
 };
 
-/* What the command that suspends an export is doing. */
+/* The progress of a running suspend command. */
 enum dstb_suspend_step {
 	DSTB_SUSPEND_NONE,
 	DSTB_SUSPEND_WAITING,
 	DSTB_SUSPEND_FLUSHING,
 };
 
-/**
- * struct dstb_export - a block device on offer
- * @list:	in the list of exports
- * @serial:	one more than that of the export made before; the list is in this order
- * @kref:	the list's, and each user's of dstb_export_get()
- * @config:	what it was made from
- * @net:	its network namespace
- * @bdev_file:	the device, open
- * @bdev:	the device
- * @limits:	what every session is granted
- * @bios:	for commands
- * @wq:		for its connections; of its own, so that a tree in one kernel never waits for its
- *		own level's rescuer
- * @close_wq:	ends its connections, which takes as long as the device does: of its own, so that
- *		no other export waits for this one's device
- * @listeners:	one for each address
- * @instance:	random, not 0: what the device's volatile cache took in this life of the export is
- *		still there
- * @sessions:	who uses it
- * @claims:	who waits for others to leave, in the order they came
- * @fenced:	initiators that must not come back, the last DSTB_FENCED of them
- * @nr_fenced:	how many there have been
- * @last_writer: who opened it last other than as a reader
- * @suspended:	takes nobody for now
- * @step:	of the command that suspends it
- * @unflushed:	it was not flushed when it was suspended
- * @removed:	takes nobody any more, or not yet
- * @added:	it was there once; else only its name is taken
- * @gone:	woken when a session has gone, and when @suspended, @step or @removed changes
- * @rejected:	connections closed or refused for what they sent
- * @denials:	connections that were not allowed
- */
+/* A block device that initiators may use. */
 struct dstb_export {
-	struct list_head list;
+	struct list_head list;		/* in dstb_exports, sorted by @serial */
 	u64 serial;
-	struct kref kref;
+	struct kref kref;		/* held by the list, lookups and local sessions */
 	struct dstb_export_config config;
 	struct net *net;
 	struct file *bdev_file;
 	struct block_device *bdev;
-	struct dstb_wire_limits limits;
+	struct dstb_wire_limits limits;	/* of the device; each session starts from a copy */
 	struct bio_set bios;
+	/* Runs the connections. Not shared, so stacked exports never wait for the same rescuer. */
 	struct workqueue_struct *wq;
+	/* Closes connections. Not shared, so a hung device blocks no other export. */
 	struct workqueue_struct *close_wq;
-	struct dstb_listener *listeners[DSTB_MAX_LISTEN];
-	u64 instance;
+	struct dstb_listener *listeners[DSTB_MAX_LISTEN]; /* one for each address */
+	u64 instance;			/* random, not 0; changes if cached writes may be lost */
 	struct list_head sessions;
-	struct list_head claims;
-	struct dstb_identity fenced[DSTB_FENCED];
-	u32 nr_fenced;
-	struct dstb_identity last_writer;
-	bool suspended;
+	struct list_head claims;	/* waiting claims, oldest first */
+	struct dstb_identity fenced[DSTB_FENCED]; /* ring of initiators that must not return */
+	u32 nr_fenced;			/* entries ever added to @fenced */
+	struct dstb_identity last_writer; /* of the last session that was not a reader */
+	bool suspended;			/* refuses sessions until it is resumed */
 	enum dstb_suspend_step step;
-	bool unflushed;
-	bool removed;
-	bool added;
+	bool unflushed;			/* the suspend did not flush the device */
+	bool removed;			/* refuses sessions; also set while it is being added */
+	bool added;			/* was set up completely; else only its name is reserved */
+	/* Woken when a session closes, or when a resume, a removal or a flush ends a wait. */
 	wait_queue_head_t gone;
-	atomic64_t rejected;
+	atomic64_t rejected;		/* connections closed for a protocol violation */
 	struct dstb_denials denials;
 };
 
-/**
- * struct dstb_tsession - an initiator at an export
- * @list:	in the export's
- * @export:	the export
- * @ident:	who it is
- * @peer:	where it comes from
- * @right:	enum dst_right, what the export allows that peer
- * @local:	it is in this kernel and has no connections; else NULL
- * @info:	for status
- * @limits:	to hold commands against; constant, except that the size can grow
- * @window:	granted, bytes of data under way on a connection
- * @nr_conns:	granted
- * @chain_len:	of @chain
- * @chain:	the initiator's volume, and those above it, when it came
- * @tconns:	its connections
- * @dead:	one of its connections broke, or it was ended: takes no more
- * @why:	it ends; stable once @dead
- * @left:	the initiator has said BYE. Set without a lock
- * @canceled:	it has written nothing, and never will. Set without a lock
- * @prev_writer:	the writer whose place it has taken while that was away; instance 0: none
- * @fenced:	another one has taken its place as writer
- * @announced_cache:	that the device has a volatile cache
- */
+/* The target's side of a session. */
 struct dstb_tsession {
-	struct list_head list;
+	struct list_head list;		/* in export->sessions */
 	struct dstb_export *export;
 	struct dstb_identity ident;
 	struct dstb_peer peer;
-	u32 right;
-	struct dstb_local_session *local;
+	u32 right;			/* enum dst_right, from the allow-list */
+	struct dstb_local_session *local; /* NULL for a session with connections */
 	struct dstb_session_info info;
-	struct dstb_wire_limits limits;
-	u32 window;
-	u32 nr_conns;
+	struct dstb_wire_limits limits;	/* for commands; constant, except that the size can grow */
+	u32 window;			/* bytes in flight that each connection may have */
+	u32 nr_conns;			/* connections that it may have */
 	u32 chain_len;
-	u8 chain[DST_WIRE_MAX_CHAIN][16];
+	u8 chain[DST_WIRE_MAX_CHAIN][16]; /* from HELLO: its volume, and those stacked on it */
 	struct list_head tconns;
-	bool dead;
-	char why[DSTB_REASON_LEN];
-	bool left;
-	bool canceled;
-	struct dstb_identity prev_writer;
-	bool fenced;
-	bool announced_cache;
+	bool dead;			/* broken or ended; accepts no more connections */
+	char why[DSTB_REASON_LEN];	/* reason for the end; stable once @dead */
+	bool left;			/* the initiator has sent BYE; set without a lock */
+	bool canceled;			/* it leaves without any write; set without a lock */
+	struct dstb_identity prev_writer; /* the absent writer that it has fenced, if any */
+	bool fenced;			/* another writer has taken over */
+	bool announced_cache;		/* WELCOME has reported a volatile cache */
 };
 
-/**
- * struct dstb_local_session - a volume of this kernel at an export
- * @sess:	what others see of it
- * @claim:	how it came in
- * @kicked:	its claim was
- * @leave:	asks it to detach: dstb_export_attach()
- * @arg:	for @leave
- */
+/* The session of a volume of this kernel. dstb_export_attach() describes @leave and @arg. */
 struct dstb_local_session {
 	struct dstb_tsession sess;
 	struct dstb_claim claim;
-	struct completion kicked;
+	struct completion kicked;	/* completed by claim.kick */
 	void (*leave)(void *arg, u32 status, const char *why);
 	void *arg;
 };
@@ -235,137 +146,78 @@ struct dstb_local_session {
 enum dstb_cmd_state {
 	DSTB_CMD_FREE,
 	DSTB_CMD_BUSY,		/* from its header until it completes */
-	DSTB_CMD_REPLYING,	/* its reply is on the way */
+	DSTB_CMD_REPLYING,	/* its reply is queued or being sent */
 };
 
 struct dstb_digests;
 struct dstb_tconn;
 
-/**
- * struct dstb_cmd - a command, preallocated
- * @msg:	its reply
- * @ready:	in the connection's list of commands to submit, later in the peer's of digests
- * @tc:		the connection
- * @state:	enum dstb_cmd_state
- * @op:		enum dst_wire_op
- * @flags:	DST_WIRE_F_*
- * @tag:	index in the table
- * @sector:	first sector
- * @length:	as on the wire
- * @pages:	its data; the connection's pool has them otherwise
- * @fill:	the page that is being received
- */
+/* A command. Each connection preallocates one for each tag. */
 struct dstb_cmd {
-	struct dstb_msg msg;
-	struct llist_node ready;
+	struct dstb_msg msg;		/* the reply */
+	struct llist_node ready;	/* in tc->ready, later in the queue of digests */
 	struct dstb_tconn *tc;
-	u8 state;
-	u8 op;
-	u16 flags;
-	u32 tag;
+	u8 state;			/* enum dstb_cmd_state */
+	u8 op;				/* enum dst_wire_op */
+	u16 flags;			/* DST_WIRE_F_* */
+	u32 tag;			/* index in tc->cmds */
 	u64 sector;
-	u32 length;
-	struct list_head pages;
-	struct page *fill;
+	u32 length;			/* bytes; sectors for DISCARD and WRITE_ZEROES */
+	struct list_head pages;		/* the data, borrowed from tc->pool */
+	struct page *fill;		/* the page that is being received */
 };
 
-/**
- * struct dstb_tctl - what a connection sends besides replies, in a page of its own
- * @answer:	header of WELCOME or REJECT
- * @welcome:	payload of WELCOME
- * @text:	payload of REJECT
- * @pong:	header of the reply to a PING
- * @bye:	header of BYE
- * @leaving:	header of LEAVING
- */
+/* Buffers for the control messages of a connection, in a page of their own. */
 struct dstb_tctl {
-	struct dst_wire_hdr answer;
+	struct dst_wire_hdr answer;	/* header of WELCOME or REJECT */
 	union {
 		struct dst_wire_welcome welcome;
-		char text[DST_WIRE_TEXT];
+		char text[DST_WIRE_TEXT]; /* payload of REJECT */
 	};
-	struct dst_wire_hdr pong;
+	struct dst_wire_hdr pong;	/* reply to a PING */
 	struct dst_wire_hdr bye;
 	struct dst_wire_hdr leaving;
 };
 
-/**
- * struct dstb_tconn - a connection at the target
- * @conn:	the connection
- * @list:	in its listener's, later in its session's
- * @peer:	its other end
- * @unlisted:	no export at its listener expects that address
- * @tls:	its TLS handshake
- * @listener:	where it came in; NULL once it has a session
- * @session:	its session; NULL before
- * @state:	enum dstb_tconn_state
- * @index:	number of the connection in its session
- * @since:	jiffies when it was answered
- * @hello:	what it said
- * @claim:	of the first connection of a session, until it is decided
- * @hello_work:	looks at it
- * @tick:	looks for silence
- * @close_work:	ends it
- * @ctl:	messages that are not replies
- * @answer:	WELCOME or REJECT
- * @pong:	reply to a PING
- * @bye:	BYE
- * @leaving:	LEAVING
- * @pong_busy:	@pong is on its way
- * @leaving_busy: @leaving is on its way
- * @answered:	@answer is on its way; without a session it is the end
- * @rejecting:	@answer is a REJECT
- * @cmds:	the table, by tag
- * @hdrs:	headers of the replies, in pages of their own: lent to the socket
- * @pool_lock:	protects the pool; irq-safe
- * @pool:	pages for data, the one used longest ago first: see export_io.c
- * @nr_pool:	how many
- * @replying:	commands in DSTB_CMD_REPLYING
- * @ready:	commands to submit, newest first
- * @submit_work: submits them
- * @submitter:	the task that is doing so: it sends the replies that are there when it is done
- * @bios:	commands with the device, and one for the connection
- * @idle:	no more of them
- * @digests:	its peer's queue of digests
- */
+/* A connection at the target. */
 struct dstb_tconn {
 	struct dstb_conn conn;
-	struct list_head list;
+	struct list_head list;		/* in listener->tconns, later in session->tconns */
 	struct dstb_peer peer;
-	bool unlisted;
+	bool unlisted;			/* no export at the listener allows the peer's address */
 	struct dstb_tls tls;
-	struct dstb_listener *listener;
-	struct dstb_tsession *session;
-	u8 state;
-	u32 index;
-	unsigned long since;
+	struct dstb_listener *listener;	/* NULL once it has a session */
+	struct dstb_tsession *session;	/* NULL until then */
+	u8 state;			/* enum dstb_tconn_state */
+	u32 index;			/* number of the connection in its session */
+	unsigned long since;		/* jiffies when @answer was queued */
 	struct dst_wire_hello hello;
-	struct dstb_claim claim;
-	struct work_struct hello_work;
-	struct delayed_work tick;
+	struct dstb_claim claim;	/* only a session's first connection queues it */
+	struct work_struct hello_work;	/* runs the steps of the handshake */
+	struct delayed_work tick;	/* checks the timeouts */
 	struct work_struct close_work;
-	struct dstb_tctl *ctl;
+	struct dstb_tctl *ctl;		/* buffers of the next four messages */
 	struct dstb_msg answer;
 	struct dstb_msg pong;
 	struct dstb_msg bye;
 	struct dstb_msg leaving;
-	unsigned long pong_busy;
-	unsigned long leaving_busy;
-	bool answered;
-	bool rejecting;
+	unsigned long pong_busy;	/* bit 0: @pong is being sent */
+	unsigned long leaving_busy;	/* bit 0: @leaving is being sent */
+	bool answered;			/* @answer was queued; the handshake is over */
+	bool rejecting;			/* @answer is a REJECT */
 
-	struct dstb_cmd *cmds;
-	struct page *hdrs;
-	spinlock_t pool_lock; /* protects the pool */
-	struct list_head pool;
+	struct dstb_cmd *cmds;		/* indexed by tag */
+	struct page *hdrs;		/* headers of the replies; lent to the socket */
+	spinlock_t pool_lock;		/* protects @pool and @nr_pool; irq-safe */
+	struct list_head pool;		/* free data pages, a FIFO: see export_io.c */
 	u32 nr_pool;
-	atomic_t replying;
-	struct llist_head ready;
+	atomic_t replying;		/* commands in DSTB_CMD_REPLYING */
+	struct llist_head ready;	/* commands for @submit_work, newest first */
 	struct work_struct submit_work;
-	struct task_struct *submitter;
-	atomic_t bios;
-	struct completion idle;
-	struct dstb_digests *digests;
+	struct task_struct *submitter;	/* the task that runs @submit_work: see reply() */
+	atomic_t bios;			/* commands in flight, plus 1 until the connection closes */
+	struct completion idle;		/* @bios has reached 0 */
+	struct dstb_digests *digests;	/* shared by all connections of the peer */
 };
 
 /* For instances, epochs and session ids, where 0 means none. */
@@ -380,9 +232,10 @@ static inline bool dstb_identity_equal(const struct dstb_identity *a, const stru
 }
 
 /*
- * Does a claim come from the initiator @ident, which has connected from @peer with @right before?
- * Other targets know its identity, too. So another peer is believed only if it could take over
- * anyway, and it never has to wait for a peer that may only read.
+ * Returns true if a claim comes from the initiator @ident, which has connected from @peer with
+ * @right before. An identity is no secret, because other targets know it. So a different peer
+ * matches only if it could take over anyway. It never matches a peer that may only read, so that it
+ * never has to wait for one.
  */
 static inline bool dstb_claim_is_from(const struct dstb_claim *claim,
 				      const struct dstb_identity *ident,
@@ -393,15 +246,15 @@ static inline bool dstb_claim_is_from(const struct dstb_claim *claim,
 		dstb_peer_equal(&claim->peer, peer));
 }
 
-/* Commands of a connection with the device; a hint. One is its own, until it closes. */
+/* Returns the number of commands in flight. It may change at any time. */
 static inline u32 dstb_tconn_busy(const struct dstb_tconn *tc)
 {
 	return max(atomic_read(&tc->bios) - 1, 0);
 }
 
-#define DSTB_TARGET_DEPTH	128U		/* commands a connection */
-#define DSTB_TARGET_WINDOW	(4U << 20)	/* bytes of data a connection */
-#define DSTB_TARGET_CONNS	8U		/* connections a session */
+#define DSTB_TARGET_DEPTH	128U		/* commands per connection */
+#define DSTB_TARGET_WINDOW	(4U << 20)	/* bytes of data per connection */
+#define DSTB_TARGET_CONNS	8U		/* connections per session */
 
 /* admission.c */
 bool dstb_target_has_room(struct dstb_listener *listener, const struct dstb_peer *peer,
