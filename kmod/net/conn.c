@@ -18,7 +18,6 @@
  * their owners only then) and hands each message to ops->sent. What TCP has handed down already, to
  * a queueing discipline or the NIC's ring, can't be called back.
  */
-#include <linux/bio.h>
 #include <linux/net.h>
 #include <linux/sched/mm.h>
 #include <linux/skbuff.h>
@@ -65,6 +64,11 @@ enum dstb_rx_verdict dstb_conn_violation(struct dstb_conn *conn, const char *why
 	WRITE_ONCE(conn->violated, true);
 	dstb_conn_fail(conn, "protocol error: %s", why);
 	return DSTB_RX_FAIL;
+}
+
+static void receive_later(struct dstb_conn *conn)
+{
+	queue_work_on(conn->cpu, conn->wq, &conn->rx_work);
 }
 
 /* ---- sending ---- */
@@ -196,7 +200,7 @@ static void tx_locked(struct dstb_conn *conn)
 			conn->tx_state = DSTB_TX_ENDED;
 			/* First what the peer said before it closed: BYE, perhaps; rx_work_fn() */
 			smp_store_release(&conn->tx_error, -ret);
-			queue_work_on(conn->cpu, conn->wq, &conn->rx_work);
+			receive_later(conn);
 			return;
 		}
 		tx_advance(conn, ret);
@@ -254,12 +258,11 @@ static void tx_work_fn(struct work_struct *work)
  * @msg:	the message; ops->sent is called for it once
  *
  * Context: any.
- * Return: true if the queue was empty.
  */
-bool dstb_conn_queue(struct dstb_conn *conn, struct dstb_msg *msg)
+void dstb_conn_queue(struct dstb_conn *conn, struct dstb_msg *msg)
 {
 	msg->sent = 0;
-	return llist_add(&msg->node, &conn->txq);
+	llist_add(&msg->node, &conn->txq);
 }
 
 /**
@@ -300,7 +303,6 @@ static void rx_complete(struct dstb_conn *conn)
 /* The header is there. Returns false when receiving must not go on. */
 static bool rx_header(struct dstb_conn *conn)
 {
-	enum dstb_rx_verdict verdict;
 	const char *why;
 
 	if (!conn->rx_paused) {
@@ -313,8 +315,7 @@ static bool rx_header(struct dstb_conn *conn)
 	WRITE_ONCE(conn->rx_paused, true);
 	/* Pause first, ask then: a dstb_conn_resume() in between is not lost. */
 	smp_mb();
-	verdict = conn->ops->header(conn, &conn->rx_msg);
-	if (verdict != DSTB_RX_OK)
+	if (conn->ops->header(conn, &conn->rx_msg) != DSTB_RX_OK)
 		return false;
 	WRITE_ONCE(conn->rx_paused, false);
 	conn->rx_left = dstb_wire_payload(&conn->rx_msg);
@@ -351,19 +352,19 @@ static int rx_actor(read_descriptor_t *desc, struct sk_buff *skb, unsigned int o
 
 	while (done < len && go) {
 		size_t n = len - done;
+		int err;
 
 		if (rx_in_header(conn)) {
 			n = min(n, sizeof(conn->rx_hdr) - conn->rx_have);
-			if (skb_copy_bits(skb, off + done, (void *)&conn->rx_hdr + conn->rx_have,
-					  n))
-				go = false;
+			err = skb_copy_bits(skb, off + done, (void *)&conn->rx_hdr + conn->rx_have,
+					    n);
 		} else {
 			n = min(n, iov_iter_count(&conn->rx_iter));
-			if (skb_copy_datagram_iter(skb, off + done, &conn->rx_iter, n))
-				go = false;
+			err = skb_copy_datagram_iter(skb, off + done, &conn->rx_iter, n);
 		}
-		if (!go) {
+		if (err) {
 			dstb_conn_fail(conn, "receiving failed");
+			go = false;
 			break;
 		}
 		done += n;
@@ -475,7 +476,7 @@ static void rx_work_fn(struct work_struct *work)
 	}
 	memalloc_noio_restore(noio);
 	if (more)
-		queue_work_on(conn->cpu, conn->wq, &conn->rx_work);
+		receive_later(conn);
 }
 
 /**
@@ -488,7 +489,7 @@ void dstb_conn_resume(struct dstb_conn *conn)
 {
 	smp_mb(); /* the change, then the look: rx_header() does it the other way round */
 	if (READ_ONCE(conn->rx_paused))
-		queue_work_on(conn->cpu, conn->wq, &conn->rx_work);
+		receive_later(conn);
 }
 
 /* ---- the socket's callbacks ---- */
@@ -506,7 +507,7 @@ static void conn_data_ready(struct sock *sk)
 		 */
 		if (conn->rx_mode != DSTB_RX_READ_SOCK || sock_owned_by_user_nocheck(sk) ||
 		    rx_read_sock(conn))
-			queue_work_on(conn->cpu, conn->wq, &conn->rx_work);
+			receive_later(conn);
 	}
 	read_unlock_bh(&sk->sk_callback_lock);
 }
@@ -543,14 +544,14 @@ static void conn_state_change(struct sock *sk)
 	read_lock_bh(&sk->sk_callback_lock);
 	conn = sk->sk_user_data;
 	if (conn)
-		queue_work_on(conn->cpu, conn->wq, &conn->rx_work);
+		receive_later(conn);
 	read_unlock_bh(&sk->sk_callback_lock);
 }
 
 /* ---- life ---- */
 
 /* cpumask_local_spread() says nr_cpu_ids when one has just gone. */
-static int online(int cpu)
+static int work_cpu(int cpu)
 {
 	return cpu < nr_cpu_ids ? cpu : WORK_CPU_UNBOUND;
 }
@@ -573,7 +574,7 @@ int dstb_conn_init(struct dstb_conn *conn, const struct dstb_conn_ops *ops,
 		return -ENOMEM;
 	conn->ops = ops;
 	conn->wq = wq;
-	conn->cpu = online(cpu);
+	conn->cpu = work_cpu(cpu);
 	init_llist_head(&conn->txq);
 	mutex_init(&conn->tx_lock);
 	conn->tx_tail = &conn->tx_head;
@@ -598,9 +599,10 @@ void dstb_conn_start(struct dstb_conn *conn, struct socket *sock)
 	conn->may_lend = dstb_transport_may_lend(sock);
 	if (sk->sk_protocol != IPPROTO_TCP || !sock->ops->read_sock)
 		conn->rx_mode = DSTB_RX_RECVMSG;
+	else if (inet_csk_has_ulp(sk) && sock->file)
+		conn->rx_mode = DSTB_RX_TLS;
 	else
-		conn->rx_mode = inet_csk_has_ulp(sk) &&
-				sock->file ? DSTB_RX_TLS : DSTB_RX_READ_SOCK;
+		conn->rx_mode = DSTB_RX_READ_SOCK;
 	if (sk->sk_protocol == IPPROTO_MPTCP) {
 		init_waitqueue_func_entry(&conn->tx_wait, conn_woken);
 		add_wait_queue(sk_sleep(sk), &conn->tx_wait);
@@ -615,7 +617,7 @@ void dstb_conn_start(struct dstb_conn *conn, struct socket *sock)
 	sk->sk_state_change = conn_state_change;
 	write_unlock_bh(&sk->sk_callback_lock);
 	/* What came before the callbacks were there. */
-	queue_work_on(conn->cpu, conn->wq, &conn->rx_work);
+	receive_later(conn);
 }
 
 static void restore_callbacks(struct dstb_conn *conn)
@@ -665,12 +667,12 @@ void dstb_conn_move(struct dstb_conn *conn, struct workqueue_struct *wq, int cpu
 	/* No callback is left that has seen the old ones. */
 	write_lock_bh(&conn->sock->sk->sk_callback_lock);
 	conn->wq = wq;
-	conn->cpu = online(cpu);
+	conn->cpu = work_cpu(cpu);
 	write_unlock_bh(&conn->sock->sk->sk_callback_lock);
 	enable_work(&conn->tx_work);
 	enable_work(&conn->rx_work);
 	/* What the callbacks could not queue meanwhile. */
-	queue_work_on(conn->cpu, conn->wq, &conn->rx_work);
+	receive_later(conn);
 }
 
 /**
