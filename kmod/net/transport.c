@@ -9,7 +9,6 @@
 #include <linux/fs.h>
 #include <linux/in.h>
 #include <linux/in6.h>
-#include <linux/inet.h>
 #include <linux/mount.h>
 #include <linux/namei.h>
 #include <linux/net.h>
@@ -31,28 +30,28 @@
 #include "uapi/dst_netlink.h"
 
 #define LISTEN_BACKLOG	128
-#define LOOK_MS		200
-#define FROZEN_LOOKS	20
+#define POLL_MS		200
+#define FROZEN_POLLS	20
 
 /**
  * struct transport - a kind of address
+ * @scheme:	of its URIs
  * @protocol:	for socket()
  * @holds_net:	who connects has the kernel count on the namespace, even on one that is about to go
  * @init_net:	listens in the initial network namespace only: the kernel makes accepted sockets by
  *		itself, which count on the namespace, even on one that is about to go
  * @check:	why an address is no good, or NULL
  * @text:	an address as a URI
- * @tune:	socket options beyond those that all have. Optional
  * @listen:	what is to be done before bind. Optional
  * @unbind:	takes back what bind has left elsewhere. Optional
  */
 struct transport {
+	const char *scheme;
 	int protocol;
 	bool holds_net;
 	bool init_net;
 	const char *(*check)(const struct dstb_addr *addr);
 	void (*text)(const struct dstb_addr *addr, char *buf, size_t size);
-	void (*tune)(struct socket *sock);
 	int (*listen)(struct socket *sock, const struct dstb_addr *addr);
 	void (*unbind)(struct socket *sock);
 };
@@ -73,13 +72,7 @@ static const char *tcp_check(const struct dstb_addr *addr)
 
 static void tcp_text(const struct dstb_addr *addr, char *buf, size_t size)
 {
-	scnprintf(buf, size, "dst://%pISpc", &addr->ss);
-}
-
-static void tcp_tune(struct socket *sock)
-{
-	/* A small request must not wait for the reply to the one before. */
-	tcp_sock_set_nodelay(sock->sk);
+	scnprintf(buf, size, "%pISpc", &addr->ss);
 }
 
 static int tcp_listen(struct socket *sock, const struct dstb_addr *addr)
@@ -99,17 +92,7 @@ static const char *tls_check(const struct dstb_addr *addr)
 	return tcp_check(addr);
 }
 
-static void tls_text(const struct dstb_addr *addr, char *buf, size_t size)
-{
-	scnprintf(buf, size, "dst+tls://%pISpc", &addr->ss);
-}
-
 /* ---- Multipath TCP ---- */
-
-static void mptcp_text(const struct dstb_addr *addr, char *buf, size_t size)
-{
-	scnprintf(buf, size, "dst+mptcp://%pISpc", &addr->ss);
-}
 
 /* Only MPTCP's own setsockopt passes an option on to the subflows. */
 static int mptcp_enable(struct socket *sock, int level, int option)
@@ -117,11 +100,6 @@ static int mptcp_enable(struct socket *sock, int level, int option)
 	int on = 1;
 
 	return sock->ops->setsockopt(sock, level, option, KERNEL_SOCKPTR(&on), sizeof(on));
-}
-
-static void mptcp_tune(struct socket *sock)
-{
-	mptcp_enable(sock, SOL_TCP, TCP_NODELAY);
 }
 
 static int mptcp_listen(struct socket *sock, const struct dstb_addr *addr)
@@ -148,7 +126,7 @@ static void unix_text(const struct dstb_addr *addr, char *buf, size_t size)
 	const struct sockaddr_un *un = (const void *)&addr->ss;
 	int path = addr->len > offsetof(struct sockaddr_un, sun_path) ? sizeof(un->sun_path) : 0;
 
-	scnprintf(buf, size, "dst+unix:///?socket=%.*s", path, un->sun_path);
+	scnprintf(buf, size, "/?socket=%.*s", path, un->sun_path);
 }
 
 static bool is_frozen(const struct path *path)
@@ -175,7 +153,7 @@ static int unix_listen(struct socket *sock, const struct dstb_addr *addr)
 	kfree(folder);
 	if (err)
 		return err;
-	for (i = 0; is_frozen(&path) && i < FROZEN_LOOKS && !fatal_signal_pending(current); i++)
+	for (i = 0; is_frozen(&path) && i < FROZEN_POLLS && !fatal_signal_pending(current); i++)
 		msleep_interruptible(100);
 	if (is_frozen(&path))
 		err = -EAGAIN;
@@ -222,35 +200,32 @@ static void vsock_text(const struct dstb_addr *addr, char *buf, size_t size)
 	const struct sockaddr_vm *vm = (const void *)&addr->ss;
 
 	if (vm->svm_cid == VMADDR_CID_ANY)
-		scnprintf(buf, size, "dst+vsock://any:%u", vm->svm_port);
+		scnprintf(buf, size, "any:%u", vm->svm_port);
 	else
-		scnprintf(buf, size, "dst+vsock://%u:%u", vm->svm_cid, vm->svm_port);
+		scnprintf(buf, size, "%u:%u", vm->svm_cid, vm->svm_port);
 }
 
 static const struct transport transports[] = {
 	[DST_TRANSPORT_TCP] = {
-		.protocol = IPPROTO_TCP,
-		.check = tcp_check,
-		.text = tcp_text,
-		.tune = tcp_tune,
-		.listen = tcp_listen,
+		.scheme = "dst", .protocol = IPPROTO_TCP,
+		.check = tcp_check, .text = tcp_text, .listen = tcp_listen,
 	},
 	[DST_TRANSPORT_UNIX] = {
-		.holds_net = true,
-		.check = unix_check,
-		.text = unix_text,
-		.listen = unix_listen,
+		.scheme = "dst+unix", .holds_net = true,
+		.check = unix_check, .text = unix_text, .listen = unix_listen,
 		.unbind = unix_unbind,
 	},
-	[DST_TRANSPORT_VSOCK] = { .init_net = true, .check = vsock_check, .text = vsock_text },
-	[DST_TRANSPORT_TLS] = { .protocol = IPPROTO_TCP, .check = tls_check, .text = tls_text },
+	[DST_TRANSPORT_VSOCK] = {
+		.scheme = "dst+vsock", .init_net = true,
+		.check = vsock_check, .text = vsock_text,
+	},
+	[DST_TRANSPORT_TLS] = {
+		.scheme = "dst+tls", .protocol = IPPROTO_TCP,
+		.check = tls_check, .text = tcp_text,
+	},
 	[DST_TRANSPORT_MPTCP] = {
-		.protocol = IPPROTO_MPTCP,
-		.holds_net = true,
-		.check = tcp_check,
-		.text = mptcp_text,
-		.tune = mptcp_tune,
-		.listen = mptcp_listen,
+		.scheme = "dst+mptcp", .protocol = IPPROTO_MPTCP, .holds_net = true,
+		.check = tcp_check, .text = tcp_text, .listen = mptcp_listen,
 	},
 };
 
@@ -320,7 +295,9 @@ bool dstb_addr_is_local(const struct dstb_addr *addr)
  */
 const char *dstb_addr_text(const struct dstb_addr *addr, char *buf, size_t size)
 {
-	transports[addr->transport].text(addr, buf, size);
+	int len = scnprintf(buf, size, "%s://", transports[addr->transport].scheme);
+
+	transports[addr->transport].text(addr, buf + len, size - len);
 	return buf;
 }
 
@@ -336,14 +313,14 @@ const char *dstb_addr_text(const struct dstb_addr *addr, char *buf, size_t size)
  */
 void dstb_transport_tune(struct socket *sock)
 {
-	unsigned int i;
-
 	sock->sk->sk_allocation = GFP_NOIO;
 	sock->sk->sk_use_task_frag = false;
 	sock_no_linger(sock->sk);
-	for (i = 0; i < ARRAY_SIZE(transports); i++)
-		if (transports[i].protocol == sock->sk->sk_protocol && transports[i].tune)
-			transports[i].tune(sock);
+	/* A small request must not wait for the reply to the previous one. */
+	if (sock->sk->sk_protocol == IPPROTO_TCP)
+		tcp_sock_set_nodelay(sock->sk);
+	else if (sock->sk->sk_protocol == IPPROTO_MPTCP)
+		mptcp_enable(sock, SOL_TCP, TCP_NODELAY);
 }
 
 /**
@@ -380,7 +357,7 @@ void dstb_transport_release(struct socket *sock)
 	}
 }
 
-static int create(struct net *net, const struct dstb_addr *addr, struct socket **sockp)
+static int create_socket(struct net *net, const struct dstb_addr *addr, struct socket **sockp)
 {
 	int err = sock_create_kern(net, addr->ss.ss_family, SOCK_STREAM,
 				   transports[addr->transport].protocol, sockp);
@@ -413,11 +390,11 @@ int dstb_transport_connect(struct net *net, const struct dstb_addr *addr, unsign
 
 	if (holds && !maybe_get_net(net))
 		return -ECANCELED;
-	err = create(net, addr, sockp);
+	err = create_socket(net, addr, sockp);
 	if (err)
 		goto put;
-	(*sockp)->sk->sk_sndtimeo = msecs_to_jiffies(LOOK_MS);
-	(*sockp)->sk->sk_rcvtimeo = msecs_to_jiffies(LOOK_MS);
+	(*sockp)->sk->sk_sndtimeo = msecs_to_jiffies(POLL_MS);
+	(*sockp)->sk->sk_rcvtimeo = msecs_to_jiffies(POLL_MS);
 	do {
 		own = dstb_paths_begin(); /* a UNIX socket has one */
 		err = kernel_connect(*sockp, (dstb_sockaddr *)&ss, addr->len, 0);
@@ -452,7 +429,7 @@ int dstb_transport_listen(struct net *net, const struct dstb_addr *addr, struct 
 
 	if (transports[addr->transport].init_net && !net_eq(net, &init_net))
 		return -EOPNOTSUPP;
-	err = create(net, addr, sockp);
+	err = create_socket(net, addr, sockp);
 	if (err)
 		return err;
 	if (transports[addr->transport].listen)
