@@ -26,7 +26,6 @@ struct netlink_ext_ack;
 enum dstb_command_state {
 	DSTB_COMMAND_FREE,		/* in nobody's hands */
 	DSTB_COMMAND_WAITING,	/* sent, or about to be */
-	DSTB_COMMAND_RECEIVING,	/* its reply is coming in */
 	DSTB_COMMAND_REPLIED,	/* the reply is there */
 };
 

@@ -407,7 +407,6 @@ static enum dstb_rx_verdict queue_header(struct dstb_conn *conn, const struct ds
 		goto broken;
 	if (bytes)
 		receive_into(conn, cmd->leg->req->data);
-	WRITE_ONCE(cmd->state, DSTB_COMMAND_RECEIVING);
 	return DSTB_RX_OK;
 broken:
 	return dstb_conn_violation(conn, "reply without a request");
@@ -422,10 +421,8 @@ static void queue_message(struct dstb_conn *conn, const struct dstb_wire_msg *ms
 		return;
 	cmd = &queue->cmds[msg->tag];
 	if (static_branch_unlikely(&dstb_fault_used) &&
-	    dstb_fault_lose(queue->session->config.faults, msg->op)) {
-		WRITE_ONCE(cmd->state, DSTB_COMMAND_WAITING);
+	    dstb_fault_lose(queue->session->config.faults, msg->op))
 		return;
-	}
 	cmd->status = wire_errors[msg->status];
 	WRITE_ONCE(cmd->state, DSTB_COMMAND_REPLIED);
 	command_put(cmd);
@@ -570,7 +567,7 @@ void dstb_queue_fail_all(struct dstb_queue *queue)
 	for (i = 0; i < queue->session->limits.depth; i++) {
 		struct dstb_command *cmd = &queue->cmds[i];
 
-		if (cmd->state == DSTB_COMMAND_WAITING || cmd->state == DSTB_COMMAND_RECEIVING) {
+		if (cmd->state == DSTB_COMMAND_WAITING) {
 			cmd->status = BLK_STS_TRANSPORT;
 			cmd->state = DSTB_COMMAND_REPLIED;
 			command_put(cmd);
