@@ -70,7 +70,6 @@ enum dstb_ping {
  * @next_tag:	where a free one is looked for first
  * @cmds:	the table, of the session's depth
  * @hdrs:	their headers, in pages of their own: lent to the socket
- * @hdrs_order:	of @hdrs
  * @window:	bytes of data that may still be under way
  * @wait_lock:	protects @waiting; irq-safe
  * @waiting:	legs that wait for a free command, oldest first
@@ -88,7 +87,6 @@ struct dstb_queue {
 	u32 next_tag;
 	struct dstb_command *cmds;
 	struct page *hdrs;
-	unsigned int hdrs_order;
 	atomic_t window;
 	spinlock_t wait_lock; /* protects waiting */
 	struct list_head waiting;

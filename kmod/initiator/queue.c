@@ -91,34 +91,6 @@ static struct dstb_command *command_get(struct dstb_queue *queue, const struct d
 	return cmd;
 }
 
-static void queue_restart(struct dstb_queue *queue);
-
-static void command_put(struct dstb_command *cmd)
-{
-	struct dstb_queue *queue = cmd->queue;
-	struct dstb_leg *leg;
-	blk_status_t status;
-
-	if (!atomic_dec_and_test(&cmd->refs))
-		return;
-	/* Only the last one knows that the other has written them. */
-	leg = cmd->leg;
-	status = cmd->status;
-	cmd->leg = NULL;
-	WRITE_ONCE(cmd->state, DSTB_COMMAND_FREE);
-	atomic_add(cmd->window, &queue->window);
-	/* All of that before the tag: who takes it finds the command so. */
-	clear_bit_unlock(cmd->tag, queue->tags);
-	if (unlikely(status == BLK_STS_TRANSPORT))
-		queue->session->config.ops->requeue(leg);
-	else
-		dstb_leg_end(leg, status);
-	/* The tag back, then the look: who found none enters the wait list, then tries again. */
-	smp_mb();
-	if (!list_empty(&queue->waiting))
-		queue_restart(queue);
-}
-
 static u8 wire_op(const struct dstb_request *req)
 {
 	switch (req->op) {
@@ -192,6 +164,32 @@ static void queue_restart(struct dstb_queue *queue)
 		dstb_conn_send_later(&queue->conn);
 }
 
+static void command_put(struct dstb_command *cmd)
+{
+	struct dstb_queue *queue = cmd->queue;
+	struct dstb_leg *leg;
+	blk_status_t status;
+
+	if (!atomic_dec_and_test(&cmd->refs))
+		return;
+	/* Only the last one knows that the other has written them. */
+	leg = cmd->leg;
+	status = cmd->status;
+	cmd->leg = NULL;
+	WRITE_ONCE(cmd->state, DSTB_COMMAND_FREE);
+	atomic_add(cmd->window, &queue->window);
+	/* All of that before the tag: who takes it finds the command so. */
+	clear_bit_unlock(cmd->tag, queue->tags);
+	if (unlikely(status == BLK_STS_TRANSPORT))
+		queue->session->config.ops->requeue(leg);
+	else
+		dstb_leg_end(leg, status);
+	/* The tag back, then the look: who found none enters the wait list, then tries again. */
+	smp_mb();
+	if (!list_empty(&queue->waiting))
+		queue_restart(queue);
+}
+
 /* ---- starting legs ---- */
 
 /**
@@ -216,25 +214,6 @@ static void queue_unplug(struct blk_plug_cb *cb, bool from_schedule)
 		dstb_conn_send(&plug->queue->conn);
 	dstb_queue_put(plug->queue);
 	kfree(plug);
-}
-
-/*
- * Leaves the sending to the end of the submitter's plug, if it has one: a plug's worth of requests
- * is one sendmsg.
- */
-static bool queue_plugged(struct dstb_queue *queue)
-{
-	struct blk_plug_cb *cb = blk_check_plugged(queue_unplug, queue, sizeof(struct queue_plug));
-	struct queue_plug *plug;
-
-	if (!cb)
-		return false;
-	plug = container_of(cb, struct queue_plug, cb);
-	if (!plug->queue) {
-		kref_get(&queue->kref);
-		plug->queue = queue;
-	}
-	return true;
 }
 
 /**
@@ -276,8 +255,18 @@ enum dstb_queue_result dstb_queue_start(struct dstb_queue *queue, struct dstb_le
  */
 void dstb_queue_send(struct dstb_queue *queue)
 {
-	if (!queue_plugged(queue))
+	struct blk_plug_cb *cb = blk_check_plugged(queue_unplug, queue, sizeof(struct queue_plug));
+	struct queue_plug *plug;
+
+	if (!cb) {
 		dstb_conn_send(&queue->conn);
+		return;
+	}
+	plug = container_of(cb, struct queue_plug, cb);
+	if (!plug->queue) {
+		kref_get(&queue->kref);
+		plug->queue = queue;
+	}
 }
 
 /* ---- what comes back ---- */
@@ -472,8 +461,7 @@ static const struct dstb_conn_ops queue_conn_ops = {
 
 /* ---- keeping watch ---- */
 
-static struct dstb_msg *queue_fill(struct dstb_queue *queue, struct dstb_msg *msg, u8 op,
-				   u32 status)
+static struct dstb_msg *fill_msg(struct dstb_queue *queue, struct dstb_msg *msg, u8 op, u32 status)
 {
 	struct dstb_wire_msg wire = {
 		.op = op, .status = status, .epoch = queue->session->limits.epoch,
@@ -497,7 +485,7 @@ void dstb_queue_ping(struct dstb_queue *queue)
 	WRITE_ONCE(queue->ping_stamp, jiffies);
 	set_bit(DSTB_PING_DUE, &queue->ping_state);
 	set_bit(DSTB_PING_QUEUED, &queue->ping_state);
-	dstb_conn_queue(&queue->conn, queue_fill(queue, &queue->ping, DST_WIRE_PING, 0));
+	dstb_conn_queue(&queue->conn, fill_msg(queue, &queue->ping, DST_WIRE_PING, 0));
 	dstb_conn_send_later(&queue->conn);
 }
 
@@ -511,7 +499,7 @@ void dstb_queue_bye(struct dstb_queue *queue)
 {
 	u32 status = queue->session->config.client->vain ? DST_WIRE_ECANCELED : DST_WIRE_OK;
 
-	dstb_conn_bye(&queue->conn, queue_fill(queue, &queue->bye, DST_WIRE_BYE, status));
+	dstb_conn_bye(&queue->conn, fill_msg(queue, &queue->bye, DST_WIRE_BYE, status));
 }
 
 /**
@@ -582,7 +570,7 @@ static void queue_release(struct kref *kref)
 	dstb_conn_exit(&queue->conn);
 	bitmap_free(queue->tags);
 	if (queue->hdrs)
-		__free_pages(queue->hdrs, queue->hdrs_order);
+		put_page(queue->hdrs);
 	kfree(queue->cmds);
 	kfree(queue);
 	module_put(THIS_MODULE);
@@ -606,8 +594,7 @@ static int queue_alloc(struct dstb_queue *queue, u32 depth)
 
 	queue->cmds = kcalloc(depth, sizeof(*queue->cmds), GFP_KERNEL);
 	queue->tags = bitmap_zalloc(depth, GFP_KERNEL);
-	queue->hdrs_order = get_order((depth + 2) * sizeof(*hdr));
-	queue->hdrs = alloc_pages(GFP_KERNEL | __GFP_COMP, queue->hdrs_order);
+	queue->hdrs = alloc_pages(GFP_KERNEL | __GFP_COMP, get_order((depth + 2) * sizeof(*hdr)));
 	if (!queue->cmds || !queue->tags || !queue->hdrs)
 		return -ENOMEM;
 	hdr = page_address(queue->hdrs);
