@@ -172,7 +172,7 @@ struct dstb_session {
 	u32 window;
 	u32 nr_queues;
 	u32 nr_open;
-	struct dstb_queue **queues;
+	struct dstb_queue *queues[DST_WIRE_MAX_CONNS];
 	unsigned long broken;
 	u32 device;
 	u64 instance;

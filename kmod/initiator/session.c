@@ -99,7 +99,7 @@ static u32 granted_window(const struct dst_wire_welcome *w)
 	return min(le32_to_cpu(w->window), DSTB_WANTED_WINDOW);
 }
 
-static void grant(struct dstb_session *session, const struct dst_wire_welcome *w, u32 wanted)
+static void apply_grant(struct dstb_session *session, const struct dst_wire_welcome *w, u32 wanted)
 {
 	struct dstb_wire_limits *lim = &session->limits;
 	struct queue_limits *queue = &session->lim;
@@ -198,7 +198,7 @@ static int open_queues(struct dstb_session *session, struct socket *first, unsig
 }
 
 /* The target closes when it has the first of them. */
-static void say_bye(struct dstb_session *session)
+static void send_bye(struct dstb_session *session)
 {
 	u32 i;
 
@@ -223,10 +223,9 @@ static void session_free(struct dstb_session *session)
 {
 	u32 i;
 
-	for (i = 0; session->queues && i < session->nr_queues; i++)
+	for (i = 0; i < session->nr_queues; i++)
 		if (session->queues[i])
 			dstb_queue_put(session->queues[i]);
-	kfree(session->queues);
 	kfree(session);
 }
 
@@ -267,13 +266,8 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 		kfree(session);
 		return ERR_CAST(sock);
 	}
-	grant(session, &w, wanted);
+	apply_grant(session, &w, wanted);
 	err = check_grant(session, extack);
-	if (!err) {
-		session->queues = kcalloc(session->nr_queues, sizeof(*session->queues), GFP_KERNEL);
-		if (!session->queues)
-			err = -ENOMEM;
-	}
 	if (err) {
 		dstb_transport_release(sock);
 		kfree(session);
@@ -282,7 +276,7 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 	err = open_queues(session, sock, end, extack);
 	if (err) {
 		disable_delayed_work_sync(&session->tick);
-		say_bye(session);
+		send_bye(session);
 		session_end(session);
 		session_free(session);
 		return ERR_PTR(err);
@@ -320,7 +314,7 @@ void dstb_session_close(struct dstb_session *session, bool idle)
 	disable_work_sync(&session->fail_work);
 	/* After BYE what is still to be sent is: not pages that are about to be given back. */
 	if (idle)
-		say_bye(session);
+		send_bye(session);
 	session_end(session);
 	session_free(session);
 }
