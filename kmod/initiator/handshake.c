@@ -24,19 +24,19 @@ struct hello_msg {
 } __packed __aligned(8);
 
 /**
- * struct talk - a handshake under way
+ * struct handshake - a handshake under way
  * @cfg:	who connects, and to which export
  * @sock:	the connection
- * @where:	to whom, as text
- * @end:	jiffies when it must be over
+ * @target:	to whom, as text
+ * @deadline: jiffies when it must be over
  * @extack:	gets the sentence
  * @tls:	the TLS handshake, if the address asks for one
  */
-struct talk {
+struct handshake {
 	const struct dstb_session_config *cfg;
 	struct socket *sock;
-	const char *where;
-	unsigned long end;
+	char target[DSTB_ADDR_TEXT];
+	unsigned long deadline;
 	struct netlink_ext_ack *extack;
 	struct dstb_tls tls;
 };
@@ -71,9 +71,9 @@ static void hello_fill(struct hello_msg *m, const struct dstb_session_config *cf
 }
 
 /* Within the time that a handshake may take, and as long as the volume is to be. */
-static int exact(const struct talk *talk, void *buf, size_t len, bool send)
+static int transfer(const struct handshake *hs, void *buf, size_t len, bool send)
 {
-	struct socket *sock = talk->sock;
+	struct socket *sock = hs->sock;
 	size_t done = 0;
 
 	while (done < len) {
@@ -87,125 +87,126 @@ static int exact(const struct talk *talk, void *buf, size_t len, bool send)
 		if (ret < 0 && ret != -EAGAIN)
 			return ret;
 		done += max(ret, 0);
-		if (done < len && READ_ONCE(talk->cfg->client->dead))
+		if (done < len && READ_ONCE(hs->cfg->client->dead))
 			return -ECANCELED;
-		if (done < len && time_after(jiffies, talk->end))
+		if (done < len && time_after(jiffies, hs->deadline))
 			return -ETIMEDOUT;
 	}
 	return 0;
 }
 
-static int rejected(const struct talk *talk, const struct dstb_wire_msg *msg)
+static int receive_reject(const struct handshake *hs, const struct dstb_wire_msg *msg)
 {
-	struct netlink_ext_ack *extack = talk->extack;
+	struct netlink_ext_ack *extack = hs->extack;
 	char text[DST_WIRE_TEXT + 1] = "";
 	u32 i;
 
-	if (msg->length > DST_WIRE_TEXT || exact(talk, text, msg->length, false)) {
+	if (msg->length > DST_WIRE_TEXT || transfer(hs, text, msg->length, false)) {
 		dstb_set_error_msg(extack, "%s does not follow the DST protocol: malformed REJECT",
-				   talk->where);
+				   hs->target);
 		return -EPROTO;
 	}
 	/* It is the peer's text: nothing but characters that can be printed. */
 	for (i = 0; text[i]; i++)
 		if (!isascii(text[i]) || !isprint(text[i]))
 			text[i] = '?';
-	dstb_set_error_msg(extack, "%s: %s", talk->where, text);
+	dstb_set_error_msg(extack, "%s: %s", hs->target, text);
 	return dstb_wire_errno(msg->status);
 }
 
-static int tls_failed(const struct talk *talk, int err)
+static int tls_failed(const struct handshake *hs, int err)
 {
-	dstb_set_error_msg(talk->extack, "%s: %s%s", talk->where,
+	dstb_set_error_msg(hs->extack, "%s: %s%s", hs->target,
 			   err == -ESRCH || err == -ENOKEY ? "on this machine, " : "",
-			   dstb_tls_error(&talk->tls, err));
+			   dstb_tls_error(&hs->tls, err));
 	return -EACCES;
 }
 
-static int io_failed(const struct talk *talk, int err)
+static int io_failed(const struct handshake *hs, int err)
 {
 	/* In TLS 1.3 the client is done before the server has checked its certificate. */
-	if (talk->sock->file && talk->tls.method == DST_WIRE_TLS_X509 &&
+	if (hs->sock->file && hs->tls.method == DST_WIRE_TLS_X509 &&
 	    (err == -EIO || err == -EPIPE || err == -ECONNRESET || err == -EBADMSG))
-		return tls_failed(talk, -EKEYREJECTED);
+		return tls_failed(hs, -EKEYREJECTED);
 	if (err == -ETIMEDOUT)
-		dstb_set_error_msg(talk->extack, "%s: connected, but no answer for %u s",
-				   talk->where, DST_WIRE_HANDSHAKE_MS / 1000);
+		dstb_set_error_msg(hs->extack, "%s: connected, but no answer for %u s",
+				   hs->target, DST_WIRE_HANDSHAKE_MS / 1000);
 	else
-		dstb_set_error_msg(talk->extack, "%s: connection lost in the handshake (error %d)",
-				   talk->where, -err);
+		dstb_set_error_msg(hs->extack, "%s: connection lost in the handshake (error %d)",
+				   hs->target, -err);
 	return err;
 }
 
-static int violated(const struct talk *talk, const char *why)
+static int protocol_error(const struct handshake *hs, const char *why)
 {
-	dstb_set_error_msg(talk->extack, "%s does not follow the DST protocol: %s", talk->where,
-			   why);
+	dstb_set_error_msg(hs->extack, "%s does not follow the DST protocol: %s", hs->target, why);
 	return -EPROTO;
 }
 
 /* Sends a message, and receives the header of the answer. A REJECT is an error. */
-static int ask(const struct talk *talk, void *request, size_t len, struct dstb_wire_msg *answer)
+static int exchange(const struct handshake *hs, void *request, size_t len,
+		    struct dstb_wire_msg *answer)
 {
 	struct dst_wire_hdr hdr;
 	const char *why;
 	int err;
 
-	err = exact(talk, request, len, true) ?: exact(talk, &hdr, sizeof(hdr), false);
+	err = transfer(hs, request, len, true) ?: transfer(hs, &hdr, sizeof(hdr), false);
 	if (err)
-		return io_failed(talk, err);
+		return io_failed(hs, err);
 	why = dstb_wire_decode(&hdr, answer);
 	if (why)
-		return violated(talk, why);
-	return answer->op == DST_WIRE_REJECT ? rejected(talk, answer) : 0;
+		return protocol_error(hs, why);
+	return answer->op == DST_WIRE_REJECT ? receive_reject(hs, answer) : 0;
 }
 
-static int greet(const struct talk *talk, struct hello_msg *hello, struct dst_wire_welcome *welcome)
+static int exchange_hello(const struct handshake *hs, struct hello_msg *hello,
+			  struct dst_wire_welcome *welcome)
 {
 	struct dstb_wire_msg msg;
 	const char *why;
 	int err;
 
-	err = ask(talk, hello, sizeof(*hello), &msg);
+	err = exchange(hs, hello, sizeof(*hello), &msg);
 	if (err)
 		return err;
 	if (msg.op != DST_WIRE_WELCOME || msg.length != sizeof(*welcome))
-		return violated(talk, "no WELCOME");
-	err = exact(talk, welcome, sizeof(*welcome), false);
+		return protocol_error(hs, "no WELCOME");
+	err = transfer(hs, welcome, sizeof(*welcome), false);
 	if (err)
-		return io_failed(talk, err);
+		return io_failed(hs, err);
 	why = dstb_wire_check_welcome(&msg, welcome);
-	return why ? violated(talk, why) : 0;
+	return why ? protocol_error(hs, why) : 0;
 }
 
-static int run_tls(struct talk *talk)
+static int run_tls(struct handshake *hs)
 {
 	unsigned long end = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS);
-	int err = dstb_tls_begin(&talk->tls, &talk->sock, talk->cfg->addr);
+	int err = dstb_tls_begin(&hs->tls, &hs->sock, hs->cfg->addr);
 
-	while (!err && time_before(jiffies, end) && !READ_ONCE(talk->cfg->client->dead))
-		if (wait_for_completion_killable_timeout(&talk->tls.done, HZ / 5))
+	while (!err && time_before(jiffies, end) && !READ_ONCE(hs->cfg->client->dead))
+		if (wait_for_completion_killable_timeout(&hs->tls.done, HZ / 5))
 			break;
-	err = err ?: dstb_tls_end(&talk->tls);
-	dstb_tls_exit(&talk->tls);
-	talk->end = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS);
-	return err ? tls_failed(talk, err) : 0;
+	err = err ?: dstb_tls_end(&hs->tls);
+	dstb_tls_exit(&hs->tls);
+	hs->deadline = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS);
+	return err ? tls_failed(hs, err) : 0;
 }
 
-static int start_tls(struct talk *talk)
+static int start_tls(struct handshake *hs)
 {
 	struct dstb_wire_msg msg = { .op = DST_WIRE_STARTTLS };
 	struct dst_wire_hdr hdr;
 
-	talk->tls.method = talk->cfg->addr->key[0] ? DST_WIRE_TLS_PSK : DST_WIRE_TLS_X509;
-	msg.tag = talk->tls.method;
+	hs->tls.method = hs->cfg->addr->key[0] ? DST_WIRE_TLS_PSK : DST_WIRE_TLS_X509;
+	msg.tag = hs->tls.method;
 	dstb_wire_encode(&hdr, &msg);
 	/* Anybody may have sent this answer. So its status must not fence or suspend anything. */
-	if (ask(talk, &hdr, sizeof(hdr), &msg))
+	if (exchange(hs, &hdr, sizeof(hdr), &msg))
 		return -EACCES;
 	if (msg.op != DST_WIRE_STARTTLS || msg.flags != DST_WIRE_F_REPLY)
-		return violated(talk, "no reply to STARTTLS");
-	return run_tls(talk);
+		return protocol_error(hs, "no reply to STARTTLS");
+	return run_tls(hs);
 }
 
 static const char *connect_error(int err)
@@ -247,42 +248,36 @@ static const char *connect_error(int err)
  * Return: the connected socket, or an ERR_PTR; -ESTALE: the volume is fenced there.
  */
 struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u32 nr_conns,
-			      u64 session,
-			      struct dst_wire_welcome *welcome, struct netlink_ext_ack *extack)
+			      u64 session, struct dst_wire_welcome *welcome,
+			      struct netlink_ext_ack *extack)
 {
-	char where[DSTB_ADDR_TEXT];
-	struct talk talk = {
-		.cfg = cfg, .where = where, .extack = extack,
-		.end = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS),
+	struct hello_msg *hello __free(kfree) = kzalloc(sizeof(*hello), GFP_KERNEL);
+	struct handshake hs = {
+		.cfg = cfg, .extack = extack,
+		.deadline = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS),
 	};
-	struct hello_msg *hello;
 	bool hearsay;
 	int err;
 
-	dstb_addr_text(cfg->addr, where, sizeof(where));
-	hello = kzalloc(sizeof(*hello), GFP_KERNEL);
 	if (!hello)
 		return ERR_PTR(-ENOMEM);
+	dstb_addr_text(cfg->addr, hs.target, sizeof(hs.target));
 	hello_fill(hello, cfg, conn, nr_conns, session);
 	hearsay = cfg->add_hearsay && cfg->add_hearsay(&hello->hello);
 	err = dstb_transport_connect(cfg->client->net, cfg->addr, DST_WIRE_HANDSHAKE_MS,
-				     &cfg->client->dead, &talk.sock);
+				     &cfg->client->dead, &hs.sock);
 	if (err) {
-		dstb_set_error_msg(extack, "%s: %s", where, connect_error(err));
+		dstb_set_error_msg(extack, "%s: %s", hs.target, connect_error(err));
 		/* Here it is a file system's. That the volume is fenced only a REJECT says. */
-		if (err == -ESTALE)
-			err = -EIO;
-		goto free;
+		return ERR_PTR(err == -ESTALE ? -EIO : err);
 	}
 	if (cfg->addr->transport == DST_TRANSPORT_TLS)
-		err = start_tls(&talk);
+		err = start_tls(&hs);
 	if (!err)
-		err = greet(&talk, hello, welcome);
+		err = exchange_hello(&hs, hello, welcome);
 	if (err == -ELOOP && hearsay)
 		dstb_stacking_note_hearsay(extack);
 	if (err)
-		dstb_transport_release(talk.sock);
-free:
-	kfree(hello);
-	return err ? ERR_PTR(err) : talk.sock;
+		dstb_transport_release(hs.sock);
+	return err ? ERR_PTR(err) : hs.sock;
 }

@@ -197,8 +197,8 @@ struct socket;
 
 /* handshake.c */
 struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u32 nr_conns,
-			      u64 session,
-			      struct dst_wire_welcome *welcome, struct netlink_ext_ack *extack);
+			      u64 session, struct dst_wire_welcome *welcome,
+			      struct netlink_ext_ack *extack);
 
 /* queue.c */
 enum dstb_queue_result dstb_queue_start(struct dstb_queue *queue, struct dstb_leg *leg);
