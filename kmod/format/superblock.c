@@ -71,11 +71,7 @@ u64 dstb_disk_id(const u8 *uuid)
 /* What an earlier, longer name left behind its end does not reach the medium. */
 static void put_name(char *to, const char *from, size_t size)
 {
-	size_t i;
-
-	for (i = 0; i < size - 1 && from[i]; i++)
-		to[i] = from[i];
-	memset(to + i, 0, size - i);
+	memcpy(to, from, strnlen(from, size - 1));
 }
 
 /**
@@ -92,7 +88,6 @@ u32 dstb_disk_bytes(u32 nr_nodes)
 
 static void put_node(struct dst_disk_node *disk, const struct dstb_super_node *node)
 {
-	memset(disk, 0, sizeof(*disk));
 	memcpy(disk->uuid, node->uuid, sizeof(disk->uuid));
 	disk->size = cpu_to_le64(node->size);
 	disk->weight = cpu_to_le32(node->weight);
@@ -134,7 +129,7 @@ u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 	u32 bytes = dstb_disk_bytes(super->label.record.nr), i;
 	struct dst_disk_super *disk = buf;
 
-	memset(disk, 0, sizeof(*disk));
+	memset(disk, 0, bytes);
 	memcpy(disk->magic, DST_DISK_MAGIC, sizeof(disk->magic));
 	disk->version = cpu_to_le32(DST_DISK_VERSION);
 	disk->bytes = cpu_to_le32(bytes);
@@ -398,22 +393,14 @@ const char *dstb_disk_decode(const void *buf, u32 len, struct dstb_super *super)
 	const struct dst_disk_super *disk = buf;
 	const char *why;
 
-	why = check_frame(disk, len);
-	if (!why)
-		why = check_unused(disk);
+	why = check_frame(disk, len) ?: check_unused(disk);
 	if (why)
 		return why;
 	get_super(super, disk);
 	if (is_zero(super->volume, sizeof(super->volume)))
 		return "no volume uuid";
-	why = check_names(super);
-	if (!why)
-		why = check_geometry(super);
-	if (!why)
-		why = check_generations(&super->label);
-	if (!why)
-		why = check_nodes(super);
-	return why;
+	return check_names(super) ?: check_geometry(super) ?: check_generations(&super->label) ?:
+	       check_nodes(super);
 }
 
 static const struct dst_disk_super *copy_of(const void *area, u32 n)
@@ -454,7 +441,7 @@ enum dstb_disk_state dstb_disk_pick(const void *area, struct dstb_super *super, 
 	const struct dst_disk_super *copies[DST_DISK_COPIES] = {
 		copy_of(area, 0), copy_of(area, 1)
 	};
-	const char *first, *second;
+	const char *second;
 	u32 n;
 
 	*why = NULL;
@@ -465,19 +452,13 @@ enum dstb_disk_state dstb_disk_pick(const void *area, struct dstb_super *super, 
 	n = !has_magic(copies[0]) ||
 	    (has_magic(copies[1]) &&
 	     le64_to_cpu(copies[1]->sequence) > le64_to_cpu(copies[0]->sequence));
-	first = decode_copy(area, n, super);
-	if (!first)
-		return DSTB_DISK_VALID;
-	*why = first;
-	if (first == needs_newer)
-		return DSTB_DISK_CORRUPT;
-	second = decode_copy(area, !n, super);
-	if (second == needs_newer)
-		*why = second;
-	if (second)
-		return DSTB_DISK_CORRUPT;
-	*why = NULL;
-	return DSTB_DISK_VALID;
+	*why = decode_copy(area, n, super);
+	if (*why && *why != needs_newer) {
+		second = decode_copy(area, !n, super);
+		if (!second || second == needs_newer)
+			*why = second;
+	}
+	return *why ? DSTB_DISK_CORRUPT : DSTB_DISK_VALID;
 }
 
 /**

@@ -129,14 +129,12 @@ const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 	}
 	if (msg->tag >= lim->depth)
 		return "tag out of bounds";
+	if (msg->op == DST_WIRE_DIGEST && !(lim->features & DST_WIRE_FEAT_DIGEST))
+		return "opcode was not negotiated";
 
 	switch (msg->op) {
 	case DST_WIRE_READ:
-		why = check_data(msg, lim);
-		break;
 	case DST_WIRE_DIGEST:
-		if (!(lim->features & DST_WIRE_FEAT_DIGEST))
-			return "opcode was not negotiated";
 		why = check_data(msg, lim);
 		break;
 	case DST_WIRE_WRITE:
