@@ -66,36 +66,20 @@ enum dst_right dstb_access_right(const struct dstb_access *access, const struct 
 }
 
 /**
- * dstb_access_expects() - can a peer with this address get any right?
- * @access:	of the export
+ * dstb_access_expects() - check whether the address of a peer qualifies for a right
+ * @access:	the allow-list of the export
  * @peer:	the peer; it need not have proven a name yet
+ * @right:	the lowest right that counts; DST_RIGHT_NONE accepts any rule
  *
- * Return: false if no name would help it.
+ * Return: false if the peer can't get the right under any name.
  */
-bool dstb_access_expects(const struct dstb_access *access, const struct dstb_peer *peer)
+bool dstb_access_expects(const struct dstb_access *access, const struct dstb_peer *peer,
+			 enum dst_right right)
 {
 	u32 i;
 
 	for (i = 0; i < access->nr_rules; i++)
-		if (address_matches(&access->rules[i], peer))
-			return true;
-	return !access->nr_rules || dstb_peer_is_local(peer);
-}
-
-/**
- * dstb_access_expects_writer() - can a peer with this address get the right to write?
- * @access:	of the export
- * @peer:	the peer; it need not have proven a name yet
- *
- * Return: false if it can at most read.
- */
-bool dstb_access_expects_writer(const struct dstb_access *access, const struct dstb_peer *peer)
-{
-	u32 i;
-
-	for (i = 0; i < access->nr_rules; i++)
-		if (access->rules[i].right > DST_RIGHT_READ &&
-		    address_matches(&access->rules[i], peer))
+		if (access->rules[i].right >= right && address_matches(&access->rules[i], peer))
 			return true;
 	return !access->nr_rules || dstb_peer_is_local(peer);
 }

@@ -52,8 +52,8 @@ struct dstb_access {
 };
 
 enum dst_right dstb_access_right(const struct dstb_access *access, const struct dstb_peer *peer);
-bool dstb_access_expects_writer(const struct dstb_access *access, const struct dstb_peer *peer);
-bool dstb_access_expects(const struct dstb_access *access, const struct dstb_peer *peer);
+bool dstb_access_expects(const struct dstb_access *access, const struct dstb_peer *peer,
+			 enum dst_right right);
 bool dstb_peer_is_local(const struct dstb_peer *peer);
 bool dstb_peer_equal(const struct dstb_peer *a, const struct dstb_peer *b);
 

@@ -30,7 +30,7 @@ static bool is_expected(const struct dstb_listener *listener, const struct dstb_
 
 	while ((exp = dstb_export_next_at(listener, exp)))
 		if ((!tls || exp->config.access.tls) &&
-		    dstb_access_expects(&exp->config.access, peer))
+		    dstb_access_expects(&exp->config.access, peer, DST_RIGHT_NONE))
 			return true;
 	return false;
 }
@@ -41,7 +41,7 @@ static u32 limit_for(const struct dstb_listener *listener, const struct dstb_pee
 	struct dstb_export *exp = NULL;
 
 	while ((exp = dstb_export_next_at(listener, exp)))
-		if (dstb_access_expects_writer(&exp->config.access, peer))
+		if (dstb_access_expects(&exp->config.access, peer, DST_RIGHT_WRITE))
 			return limit;
 	return limit / 2;
 }
@@ -117,7 +117,8 @@ bool dstb_target_allows(struct dstb_tconn *tc, struct dstb_export *exp)
 	struct dstb_claim *claim = &tc->claim;
 
 	/* An unlisted peer must not learn which exports exist. */
-	if (tc->unlisted || (exp && !dstb_access_expects(&exp->config.access, &tc->peer))) {
+	if (tc->unlisted ||
+	    (exp && !dstb_access_expects(&exp->config.access, &tc->peer, DST_RIGHT_NONE))) {
 		deny(tc, exp, "%s", not_listed);
 		return false;
 	}
