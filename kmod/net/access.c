@@ -7,7 +7,7 @@
 #include "net/access.h"
 
 /**
- * dstb_peer_is_local() - does the peer come without a network?
+ * dstb_peer_is_local() - check whether a peer connects without a network
  * @peer:	the peer
  *
  * Return: true for a volume of this kernel, and for a UNIX socket, which its file mode protects.
@@ -18,9 +18,9 @@ bool dstb_peer_is_local(const struct dstb_peer *peer)
 }
 
 /**
- * dstb_peer_equal() - are two connections from the same peer?
- * @a:		one
- * @b:		the other
+ * dstb_peer_equal() - check whether two connections come from the same peer
+ * @a:		the peer of one connection
+ * @b:		the peer of the other connection
  *
  * Return: true if they have the same name, or no name and the same address.
  */
@@ -39,8 +39,8 @@ static bool address_matches(const struct dstb_rule *rule, const struct dstb_peer
 }
 
 /**
- * dstb_access_right() - what may a peer do?
- * @access:	of the export
+ * dstb_access_right() - look up the right of a peer
+ * @access:	the allow-list of the export
  * @peer:	the peer
  *
  * Return: its right; each one includes the lower ones.

@@ -14,10 +14,10 @@
 #define DSTB_PEER_NAME_LEN	72
 
 /**
- * struct dstb_peer - what the target knows of the other end; nothing here is the peer's own word
+ * struct dstb_peer - the identity of an initiator; no part of it comes from its HELLO
  * @family:	of the socket; AF_UNSPEC for a volume of this kernel that needs none
  * @address:	its IP address, with IPv4 mapped to IPv6; its CID for vsock; else zeroes
- * @name:	what TLS has proven: "key:NAME" or "cert:NAME"; empty without TLS
+ * @name:	proven by TLS: "key:NAME" or "cert:NAME"; empty without TLS
  */
 struct dstb_peer {
 	sa_family_t family;
@@ -40,7 +40,7 @@ struct dstb_rule {
 };
 
 /**
- * struct dstb_access - who may use an export
+ * struct dstb_access - the allow-list of an export
  * @tls:	peers must prove a name with TLS
  * @nr_rules:	0 allows everything to all peers that can connect and satisfy @tls
  * @rules:	a peer has the highest right of the rules that match it

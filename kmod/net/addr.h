@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Addresses, and the table of transports: the only code that knows which families there are.
+ * Addresses of exports. transport.c implements the functions.
  */
 #ifndef _DSTB_ADDR_H
 #define _DSTB_ADDR_H
@@ -18,7 +18,7 @@ struct netlink_ext_ack;
 #define DSTB_PATH_LEN		256
 
 /**
- * struct dstb_addr - where an export listens
+ * struct dstb_addr - the address on which an export listens
  * @transport:	enum dst_transport
  * @len:	valid bytes of @ss
  * @ss:		the family's address

@@ -1,22 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Connections: framing, batching, zero copy. drivers/nvme/host/tcp.c is where the shape comes from.
+ * Connections: framing, batching and zero copy, modelled on drivers/nvme/host/tcp.c.
  *
- * Sending. Whoever has a message puts it into a lock-free queue and tries to take tx_lock; who
- * holds it sends for all, many messages with one sendmsg. Pages are lent to the socket
- * (MSG_SPLICE_PAGES) where they allow it. A full socket ends the sender; its write_space callback
- * queues tx_work. Nobody waits.
+ * Sending. A task adds its message to a lock-free queue, and tries to take tx_lock. The holder of
+ * the lock sends all queued messages, many with one sendmsg(). It lends their pages to the socket
+ * (MSG_SPLICE_PAGES) if possible. It never waits for a full socket: the write_space callback queues
+ * tx_work, which continues.
  *
- * Receiving. TCP data is taken where it arrives, in data_ready, with a byte budget; what is left,
- * and every other family, is rx_work's. Both run under the socket lock or as the one work item,
- * never two at a time.
+ * Receiving. The data_ready callback receives plain TCP data, up to a budget. rx_work receives the
+ * rest, and all data of other transports. The socket lock keeps the two apart.
  *
- * Ending. A sendmsg that fails ends the sending, no more: what the peer said before it closed is
- * received first, then rx_work breaks the connection. dstb_conn_fail() only marks and tells, from
- * any context. dstb_conn_close() detaches the callbacks (after that no new work is queued by the
- * socket), disables the work, throws away what the socket still has to send (R10: pages go back to
- * their owners only then) and hands each message to ops->sent. What TCP has handed down already, to
- * a queueing discipline or the NIC's ring, can't be called back.
+ * Closing. A failed sendmsg() only stops the sending. rx_work receives the peer's last messages,
+ * and then breaks the connection. dstb_conn_fail() only marks the connection and tells its owner.
+ * dstb_conn_close() detaches the callbacks, disables rx_work, and discards the socket's send queue.
+ * Only then do messages and their pages go back to their owners (R10 in docs/recovery.md). Packets
+ * that are already in a qdisc or in the NIC's ring can't be recalled.
  */
 #include <linux/net.h>
 #include <linux/sched/mm.h>
@@ -33,11 +31,13 @@
 #define RX_BUDGET	(256 * 1024)		/* of one data_ready callback or work */
 
 /**
- * dstb_conn_fail() - the connection is of no more use
+ * dstb_conn_fail() - mark a connection as broken
  * @conn:	the connection
- * @fmt:	why, for people; the first reason stays
+ * @fmt:	the reason, for the operator
  *
- * Tells ops->broken once. Context: any.
+ * Only the first call stores its reason and calls ops->broken.
+ *
+ * Context: any.
  */
 void dstb_conn_fail(struct dstb_conn *conn, const char *fmt, ...)
 {
@@ -52,9 +52,9 @@ void dstb_conn_fail(struct dstb_conn *conn, const char *fmt, ...)
 }
 
 /**
- * dstb_conn_violation() - the peer broke the protocol: the connection is of no more use
+ * dstb_conn_violation() - break a connection because of a protocol error of the peer
  * @conn:	the connection
- * @why:	in what way
+ * @why:	describes the error
  *
  * Context: any.
  * Return: DSTB_RX_FAIL, for ops->header to return.
@@ -86,8 +86,8 @@ static void tx_collect(struct dstb_conn *conn)
 }
 
 /*
- * Describes as much as one sendmsg takes; says whether pages may be lent, and whether more is to
- * follow.
+ * Fills tx_vecs for one sendmsg(), and returns the number of vectors. Sets @lend if the pages may
+ * be lent to the socket, and @more if further messages did not fit.
  */
 static u32 tx_describe(struct dstb_conn *conn, size_t *bytes, bool *lend, bool *more)
 {
@@ -120,14 +120,14 @@ static u32 tx_describe(struct dstb_conn *conn, size_t *bytes, bool *lend, bool *
 			break;
 	}
 	for (i = 0; *lend && i < nr; i++)
-		/* Its length counts from the start of the first page. */
+		/* sendpages_ok() counts the length from the start of the first page. */
 		*lend = sendpages_ok(vecs[i].bv_page,
 				     vecs[i].bv_len + offset_in_page(vecs[i].bv_offset),
 				     vecs[i].bv_offset);
 	return nr;
 }
 
-/* The socket took @bytes: those messages that it has whole are done with. */
+/* Accounts for @bytes that the socket took. Complete messages go to ops->sent. */
 static void tx_advance(struct dstb_conn *conn, size_t bytes)
 {
 	while (bytes) {
@@ -161,7 +161,7 @@ static void tx_drop(struct dstb_conn *conn)
 	conn->tx_tail = &conn->tx_head;
 }
 
-/* Sends what there is to send, as far as the socket takes it. */
+/* Sends until the queue is empty or the socket is full. */
 static void tx_locked(struct dstb_conn *conn)
 {
 	bool lend, more;
@@ -198,7 +198,7 @@ static void tx_locked(struct dstb_conn *conn)
 		}
 		if (ret < 0) {
 			conn->tx_state = DSTB_TX_ENDED;
-			/* First what the peer said before it closed: BYE, perhaps; rx_work_fn() */
+			/* The peer may have sent BYE, so receive first. Pairs with rx_work_fn(). */
 			smp_store_release(&conn->tx_error, -ret);
 			receive_later(conn);
 			return;
@@ -208,7 +208,7 @@ static void tx_locked(struct dstb_conn *conn)
 }
 
 /**
- * dstb_conn_send() - send what is queued, or leave it to the one who is sending
+ * dstb_conn_send() - send the queued messages, or leave them to the current sender
  * @conn:	the connection
  *
  * Context: process; may sleep for the socket lock, never for the peer.
@@ -224,17 +224,14 @@ void dstb_conn_send(struct dstb_conn *conn)
 		tx_locked(conn);
 		memalloc_noio_restore(noio);
 		mutex_unlock(&conn->tx_lock);
-		/*
-		 * One who failed to take the lock since our last look relies on this look: unlock,
-		 * then read.
-		 */
+		/* Unlock before reading txq again: a task whose trylock failed relies on it. */
 		smp_mb();
 		if (READ_ONCE(conn->broken))
 			return;
 	}
 }
 
-/* Sends what is queued, after the one who is sending. */
+/* Like dstb_conn_send(), but waits for the current sender. */
 static void tx_flush(struct dstb_conn *conn)
 {
 	unsigned int noio = memalloc_noio_save();
@@ -253,7 +250,7 @@ static void tx_work_fn(struct work_struct *work)
 }
 
 /**
- * dstb_conn_queue() - queue a message; dstb_conn_send() or dstb_conn_send_later() is to follow
+ * dstb_conn_queue() - queue a message; dstb_conn_send() or dstb_conn_send_later() must follow
  * @conn:	the connection
  * @msg:	the message; ops->sent is called for it once
  *
@@ -266,7 +263,7 @@ void dstb_conn_queue(struct dstb_conn *conn, struct dstb_msg *msg)
 }
 
 /**
- * dstb_conn_send_later() - have what is queued sent by a worker
+ * dstb_conn_send_later() - let a worker send the queued messages
  * @conn:	the connection
  *
  * Context: any.
@@ -277,13 +274,14 @@ void dstb_conn_send_later(struct dstb_conn *conn)
 }
 
 /**
- * dstb_conn_bye() - send the last message: all that was queued before goes first, nothing after it
- * @conn:	the connection; the caller breaks or closes it then
- * @msg:	the message
+ * dstb_conn_bye() - send the queued messages, and then a last one
+ * @conn:	the connection; the caller breaks or closes it afterwards
+ * @msg:	the last message; no message is sent after it
  *
- * It is with the socket on return, unless that is full or the connection broken: dstb_conn_send()
- * could leave it to one who is sending, and who sends no more once the connection is broken.
- * Context: process; sleeps for the one who is sending and for the socket lock, never for the peer.
+ * On return the socket has the message, unless it is full or the connection is broken.
+ * dstb_conn_send() could leave it to another sender, which stops when the connection breaks.
+ *
+ * Context: process; sleeps for the current sender and the socket lock, never for the peer.
  */
 void dstb_conn_bye(struct dstb_conn *conn, struct dstb_msg *msg)
 {
@@ -300,7 +298,7 @@ static void rx_complete(struct dstb_conn *conn)
 	conn->ops->message(conn, &conn->rx_msg);
 }
 
-/* The header is there. Returns false when receiving must not go on. */
+/* Handles a complete header. Returns false if receiving must pause or stop. */
 static bool rx_header(struct dstb_conn *conn)
 {
 	const char *why;
@@ -313,7 +311,7 @@ static bool rx_header(struct dstb_conn *conn)
 		}
 	}
 	WRITE_ONCE(conn->rx_paused, true);
-	/* Pause first, ask then: a dstb_conn_resume() in between is not lost. */
+	/* Pause before calling ops->header, so a concurrent dstb_conn_resume() is not lost. */
 	smp_mb();
 	if (conn->ops->header(conn, &conn->rx_msg) != DSTB_RX_OK)
 		return false;
@@ -324,7 +322,6 @@ static bool rx_header(struct dstb_conn *conn)
 	return true;
 }
 
-/* Where the next bytes go: the rest of the header, or a piece of the payload. */
 static bool rx_in_header(const struct dstb_conn *conn)
 {
 	return conn->rx_have < sizeof(conn->rx_hdr);
@@ -384,7 +381,7 @@ static void rx_tls_done(struct dstb_conn *conn, int ret)
 		dstb_conn_fail(conn, "TLS connection lost (error %d)", -ret);
 }
 
-/* Takes what is there from the socket. Returns true when the budget ended it. Socket lock held. */
+/* Receives under the socket lock. Returns true if the budget ran out, so data may be left. */
 static bool rx_read_sock(struct dstb_conn *conn)
 {
 	read_descriptor_t desc = { .arg.data = conn, .count = RX_BUDGET };
@@ -439,8 +436,8 @@ static bool rx_recvmsg(struct dstb_conn *conn)
 }
 
 /*
- * After everything that came before it was received: is this the end? rx_recvmsg() need not ask: it
- * is told when it has drained the socket, which the peer may end before.
+ * Breaks the connection if the socket has ended. Call this after all data was received.
+ * rx_recvmsg() does not need it, because recvmsg() reports the end after the last data.
  */
 static void rx_check_end(struct dstb_conn *conn)
 {
@@ -462,7 +459,7 @@ static void rx_work_fn(struct work_struct *work)
 
 	if (conn->rx_mode != DSTB_RX_RECVMSG)
 		lock_sock(sk);
-	/* What came before sending failed is there by now: this, then what there is to receive. */
+	/* Read the error first. Then the code below receives all data that came before it. */
 	tx_error = smp_load_acquire(&conn->tx_error); /* pairs with tx_locked() */
 	if (conn->rx_paused && !READ_ONCE(conn->broken))
 		rx_header(conn);
@@ -480,14 +477,14 @@ static void rx_work_fn(struct work_struct *work)
 }
 
 /**
- * dstb_conn_resume() - what ops->header waited for may have come
+ * dstb_conn_resume() - retry a header for which ops->header returned DSTB_RX_PAUSE
  * @conn:	the connection
  *
- * Context: any; after the change that it is about.
+ * Context: any; call it after the change that ops->header waits for.
  */
 void dstb_conn_resume(struct dstb_conn *conn)
 {
-	smp_mb(); /* the change, then the look: rx_header() does it the other way round */
+	smp_mb(); /* order the caller's change before this read; pairs with rx_header() */
 	if (READ_ONCE(conn->rx_paused))
 		receive_later(conn);
 }
@@ -502,8 +499,8 @@ static void conn_data_ready(struct sock *sk)
 	conn = sk->sk_user_data;
 	if (conn) {
 		/*
-		 * Called for the backlog, too, by who owns the socket, without its spinlock: then
-		 * the work item does it.
+		 * The task that owns the socket also calls this, for the backlog and without the
+		 * socket's spinlock. Leave that case to rx_work.
 		 */
 		if (conn->rx_mode != DSTB_RX_READ_SOCK || sock_owned_by_user_nocheck(sk) ||
 		    rx_read_sock(conn))
@@ -548,20 +545,20 @@ static void conn_state_change(struct sock *sk)
 	read_unlock_bh(&sk->sk_callback_lock);
 }
 
-/* ---- life ---- */
+/* ---- setup and teardown ---- */
 
-/* cpumask_local_spread() says nr_cpu_ids when one has just gone. */
+/* cpumask_local_spread() returns nr_cpu_ids if a CPU has just gone offline. */
 static int work_cpu(int cpu)
 {
 	return cpu < nr_cpu_ids ? cpu : WORK_CPU_UNBOUND;
 }
 
 /**
- * dstb_conn_init() - make a connection that has no socket yet
+ * dstb_conn_init() - initialize a connection that has no socket yet
  * @conn:	the connection, zeroed
- * @ops:	what it is used for
- * @wq:		for its work; WQ_MEM_RECLAIM, with no work that waits for this connection
- * @cpu:	where its work runs
+ * @ops:	the callbacks of its owner
+ * @wq:		runs its work; WQ_MEM_RECLAIM, with no work that waits for this connection
+ * @cpu:	the CPU for its work, or WORK_CPU_UNBOUND
  *
  * Context: process, may sleep.
  * Return: 0 or -ENOMEM.
@@ -584,9 +581,9 @@ int dstb_conn_init(struct dstb_conn *conn, const struct dstb_conn_ops *ops,
 }
 
 /**
- * dstb_conn_start() - put a connected socket to work
+ * dstb_conn_start() - attach a connected socket, and start to receive
  * @conn:	the connection
- * @sock:	the socket; the connection's from now on
+ * @sock:	the socket; the connection owns it from now on
  *
  * Context: process, may sleep.
  */
@@ -616,7 +613,7 @@ void dstb_conn_start(struct dstb_conn *conn, struct socket *sock)
 	sk->sk_write_space = conn_write_space;
 	sk->sk_state_change = conn_state_change;
 	write_unlock_bh(&sk->sk_callback_lock);
-	/* What came before the callbacks were there. */
+	/* Data may have arrived before the callbacks were set. */
 	receive_later(conn);
 }
 
@@ -637,7 +634,7 @@ static void restore_callbacks(struct dstb_conn *conn)
 }
 
 /**
- * dstb_conn_stop() - leave the socket to somebody else, until the next dstb_conn_start()
+ * dstb_conn_stop() - detach from the socket until the next dstb_conn_start(), so tlshd can use it
  * @conn:	the connection; nothing is being sent
  *
  * Context: process, may sleep; not from the connection's own work.
@@ -651,36 +648,37 @@ bool dstb_conn_stop(struct dstb_conn *conn)
 }
 
 /**
- * dstb_conn_move() - have a connection's work done elsewhere from now on
+ * dstb_conn_move() - move the work of a connection to another workqueue and CPU
  * @conn:	the connection, started; nothing is being sent
  * @wq:		as in dstb_conn_init()
  * @cpu:	as in dstb_conn_init()
  *
- * A work item that is queued on another workqueue while it runs could run twice at a time: it is at
- * rest in between.
+ * The work is disabled during the move. A running work item that is queued on another workqueue
+ * could run twice at the same time.
+ *
  * Context: process, may sleep; not from the connection's own work.
  */
 void dstb_conn_move(struct dstb_conn *conn, struct workqueue_struct *wq, int cpu)
 {
 	disable_work_sync(&conn->rx_work);
 	disable_work_sync(&conn->tx_work);
-	/* No callback is left that has seen the old ones. */
+	/* The lock waits for callbacks that still use the old workqueue. */
 	write_lock_bh(&conn->sock->sk->sk_callback_lock);
 	conn->wq = wq;
 	conn->cpu = work_cpu(cpu);
 	write_unlock_bh(&conn->sock->sk->sk_callback_lock);
 	enable_work(&conn->tx_work);
 	enable_work(&conn->rx_work);
-	/* What the callbacks could not queue meanwhile. */
+	/* The callbacks could not queue rx_work while it was disabled. */
 	receive_later(conn);
 }
 
 /**
- * dstb_conn_close() - end a connection; its socket sends nothing any more
- * @conn:	the connection; one that was never started is fine
+ * dstb_conn_close() - release the socket of a connection, and discard unsent data
+ * @conn:	the connection; it need not have been started
  *
- * No callback of @ops but sent runs after this, and that only from dstb_conn_drain() or for
- * messages queued later.
+ * Afterwards the only callback is ops->sent, for messages that are queued later.
+ *
  * Context: process, may sleep; not from the connection's own work.
  */
 void dstb_conn_close(struct dstb_conn *conn)
@@ -690,22 +688,19 @@ void dstb_conn_close(struct dstb_conn *conn)
 
 	if (!conn->sock)
 		return;
-	/* The I/O that memory waits for may wait for this; a vsock allocates to say good-bye. */
+	/* Reclaim may wait for I/O that waits for this close, and closing a vsock allocates. */
 	noio = memalloc_noio_save();
 	sk = conn->sock->sk;
 	set_bit(0, &conn->broken);
 	restore_callbacks(conn);
-	/* This pushes what is there to send: not what is about to be thrown away. */
+	/* A shutdown pushes out queued data. Without a BYE, that data must be discarded. */
 	if (READ_ONCE(conn->last))
 		kernel_sock_shutdown(conn->sock, SHUT_RDWR);
 	disable_work_sync(&conn->rx_work);
 
 	mutex_lock(&conn->tx_lock);
 	conn->tx_state = DSTB_TX_CLOSED;
-	/*
-	 * With no linger the close is a disconnect: the send queue is thrown away, and pages go
-	 * back (R10).
-	 */
+	/* Without linger, the release discards the send queue and its lent pages (R10). */
 	sock_no_linger(sk);
 	dstb_transport_release(conn->sock);
 	conn->sock = NULL;
@@ -718,7 +713,7 @@ void dstb_conn_close(struct dstb_conn *conn)
  * dstb_conn_drain() - hand the messages that were queued after dstb_conn_close() to ops->sent
  * @conn:	the connection, closed
  *
- * Context: process, may sleep; nobody queues any more.
+ * Context: process, may sleep. No message may be queued during or after the call.
  */
 void dstb_conn_drain(struct dstb_conn *conn)
 {
@@ -729,7 +724,7 @@ void dstb_conn_drain(struct dstb_conn *conn)
 }
 
 /**
- * dstb_conn_exit() - the reverse of dstb_conn_init()
+ * dstb_conn_exit() - free the memory that dstb_conn_init() has allocated
  * @conn:	the connection, closed and drained or never started
  */
 void dstb_conn_exit(struct dstb_conn *conn)

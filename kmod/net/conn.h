@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Connections: messages over a socket, for both ends. Knows framing, batching, zero copy; not what
- * messages mean.
+ * A connection carries messages over a socket, at both ends. Its owner interprets the messages.
  */
 #ifndef _DSTB_CONN_H
 #define _DSTB_CONN_H
@@ -21,44 +20,38 @@ struct sock;
 struct socket;
 
 #define DSTB_CONN_REASON	80
-/* pieces of one sendmsg: more than a whole largest request */
+/* Vectors of one sendmsg(). This is more than the pages of the largest request. */
 #define DSTB_TX_VECS		320
 
-/**
- * struct dstb_msg - a message to send
- * @node:	in the connection's queue
- * @next:	in the connection's list of those being sent
- * @hdr:	its header; not slab memory: it may be lent to the socket
- * @payload:	bytes after the header
- * @sent:	bytes of both that the socket has
- */
+/* A message to send. */
 struct dstb_msg {
-	struct llist_node node;
-	struct dstb_msg *next;
-	struct dst_wire_hdr *hdr;
-	u32 payload;
-	u32 sent;
+	struct llist_node node;		/* in conn->txq */
+	struct dstb_msg *next;		/* in the list at conn->tx_head */
+	struct dst_wire_hdr *hdr;	/* no slab memory, because it may be lent to the socket */
+	u32 payload;			/* bytes after the header */
+	u32 sent;			/* bytes of header and payload that the socket has */
 };
 
 enum dstb_rx_verdict {
-	DSTB_RX_OK,	/* go on */
-	DSTB_RX_PAUSE,	/* ask again with the same header when dstb_conn_resume() is called */
-	DSTB_RX_FAIL,	/* the peer broke the protocol; dstb_conn_fail() was called */
+	DSTB_RX_OK,	/* continue to receive */
+	DSTB_RX_PAUSE,	/* retry the same header after dstb_conn_resume() */
+	DSTB_RX_FAIL,	/* stop; dstb_conn_fail() was called */
 };
 
 /**
- * struct dstb_conn_ops - what a connection is used for
- * @header:	a header came. With a payload to come, sets up @rx_iter for its first piece. Socket
- *		lock held, may be softirq
- * @piece:	@rx_iter is full and payload is left: sets up the next piece. As @header. Optional
- *		where @rx_iter always takes all
- * @message:	the whole message is there. Socket lock held, may be softirq
- * @received:	a batch of messages was received. Socket lock may be held, may be softirq. Optional
- * @vecs:	describes the payload of @msg from byte @off on; returns how many of @max pieces it
- *		filled. Process context
+ * struct dstb_conn_ops - callbacks from a connection to its owner
+ * @header:	a header has arrived. If a payload follows, it sets up rx_iter for the first piece.
+ *		May run in softirq, and under the socket lock
+ * @piece:	rx_iter is full, and it sets up the next piece of the payload. Context as @header.
+ *		Optional if rx_iter always takes the whole payload
+ * @message:	the whole message has arrived. Context as @header
+ * @received:	a batch of messages has ended. Context as @header. Optional
+ * @vecs:	describes the payload of @msg from byte @off in at most @max vectors, and returns
+ *		their number. Process context
  * @sent:	the socket has all of @msg, or never will. Process context, or any once the
  *		connection is closed
- * @broken:	the connection broke, once; it is to be closed from a process. Any context
+ * @broken:	the connection broke, and the owner must close it from a process. Called once, in
+ *		any context
  */
 struct dstb_conn_ops {
 	enum dstb_rx_verdict (*header)(struct dstb_conn *conn, const struct dstb_wire_msg *msg);
@@ -84,79 +77,42 @@ enum dstb_tx_state {
 	DSTB_TX_CLOSED,		/* the socket is gone */
 };
 
-/**
- * struct dstb_conn - a connection
- * @ops:	what it is used for
- * @sock:	its socket; released by dstb_conn_close(), under @tx_lock
- * @wq:		where its work runs
- * @cpu:	on which CPU
- * @rx_mode:	how it receives
- * @may_lend:	pages may be lent to the socket
- * @broken:	set once by dstb_conn_fail()
- * @violated:	it broke because the peer broke the protocol
- * @last:	BYE, once it is to be said: it should still reach the peer, and nothing is sent
- *		after it
- * @reason:	why it broke; stable once @broken is set and ops->broken was called
- * @rx_stamp:	jiffies when something came last
- * @txq:	messages to send, newest first
- * @tx_lock:	held by whoever sends; protects the members below up to @tx_work
- * @tx_head:	messages being sent, oldest first
- * @tx_tail:	where the next one goes
- * @tx_vecs:	describes what one sendmsg sends, DSTB_TX_VECS pieces
- * @tx_state:	whether it still sends
- * @tx_error:	why it does not, if that is the socket's error, positive: the connection breaks when
- *		what has come in is received (by @rx_work, which reads this without the lock)
- * @tx_work:	sends when nobody else can
- * @rx_work:	receives when data_ready can't; sees the end
- * @rx_hdr:	header being received. This and the rest is protected by the socket lock (by
- *		@rx_work where reads_sock is not set)
- * @rx_have:	bytes of it that are there
- * @rx_msg:	the header, decoded
- * @rx_left:	bytes of payload to come
- * @rx_iter:	where the next ones go
- * @rx_vec:	for @rx_iter, where ops->header needs one piece
- * @rx_hello:	the same, of memory that has no page to name
- * @rx_paused:	ops->header said so
- * @tls_bytes:	with TLS: bytes sent or received so far, whichever are more
- * @tx_wait:	with MPTCP: waits for room in the socket, which calls no write_space on Linux 6.12
- * @saved_data_ready: the socket's own
- * @saved_write_space: the socket's own
- * @saved_state_change: the socket's own
- */
+/* A connection. */
 struct dstb_conn {
 	const struct dstb_conn_ops *ops;
-	struct socket *sock;
-	struct workqueue_struct *wq;
-	int cpu;
+	struct socket *sock;		/* dstb_conn_close() releases it under tx_lock */
+	struct workqueue_struct *wq;	/* runs tx_work and rx_work */
+	int cpu;			/* on which they run */
 	enum dstb_rx_mode rx_mode;
-	bool may_lend;
-	unsigned long broken;
-	bool violated;
-	struct dstb_msg *last;
-	char reason[DSTB_CONN_REASON];
-	unsigned long rx_stamp;
+	bool may_lend;			/* pages may be lent to the socket */
+	unsigned long broken;		/* set by dstb_conn_fail() or dstb_conn_close() */
+	bool violated;			/* a protocol error of the peer broke it */
+	struct dstb_msg *last;		/* the message of dstb_conn_bye(), or NULL */
+	char reason[DSTB_CONN_REASON];	/* why it broke; stable once ops->broken is called */
+	unsigned long rx_stamp;		/* jiffies of the last reception */
 
-	struct llist_head txq ____cacheline_aligned_in_smp;
-	struct mutex tx_lock; /* held by whoever sends */
-	struct dstb_msg *tx_head;
+	struct llist_head txq ____cacheline_aligned_in_smp; /* messages to send, newest first */
+	struct mutex tx_lock;		/* held by the sender; protects tx_head to tx_error */
+	struct dstb_msg *tx_head;	/* messages being sent, oldest first */
 	struct dstb_msg **tx_tail;
-	struct bio_vec *tx_vecs;
+	struct bio_vec *tx_vecs;	/* DSTB_TX_VECS vectors for one sendmsg() */
 	enum dstb_tx_state tx_state;
-	int tx_error;
+	int tx_error;			/* positive errno of sendmsg(); rx_work reads it unlocked */
 	struct work_struct tx_work;
 
 	struct work_struct rx_work ____cacheline_aligned_in_smp;
+	/* The socket lock protects this group. With DSTB_RX_RECVMSG, only rx_work changes it. */
 	struct dst_wire_hdr rx_hdr;
-	u32 rx_have;
-	struct dstb_wire_msg rx_msg;
-	u32 rx_left;
-	struct iov_iter rx_iter;
-	struct bio_vec rx_vec;
-	struct kvec rx_hello;
-	bool rx_paused;
+	u32 rx_have;			/* bytes of rx_hdr that have arrived */
+	struct dstb_wire_msg rx_msg;	/* rx_hdr, decoded */
+	u32 rx_left;			/* bytes of payload that are still to come */
+	struct iov_iter rx_iter;	/* the destination of these bytes */
+	struct bio_vec rx_vec;		/* the owner may use it for rx_iter */
+	struct kvec rx_hello;		/* likewise, for a kernel buffer */
+	bool rx_paused;			/* ops->header has not accepted rx_msg yet */
 
-	u64 tls_bytes;
-	struct wait_queue_entry tx_wait;
+	u64 tls_bytes;			/* with TLS: bytes sent or received, whichever is more */
+	struct wait_queue_entry tx_wait; /* for MPTCP, which calls no write_space in Linux 6.12 */
 	void (*saved_data_ready)(struct sock *sk);
 	void (*saved_write_space)(struct sock *sk);
 	void (*saved_state_change)(struct sock *sk);

@@ -145,7 +145,7 @@ static int submit(struct dstb_tls *tls, struct socket *sock, const struct dstb_a
  * @tls:	the handshake, with its method
  * @sock:	a connected TCP socket with its own callbacks. If there is no memory for its file,
  *		it is released and set to NULL
- * @target:	at the initiator, whom it has connected to; NULL at the target
+ * @target:	at the initiator, the address of the target; NULL at the target
  *
  * Context: process, may sleep.
  * Return: 0, and dstb_tls_end() must follow; or a negative errno for dstb_tls_error().

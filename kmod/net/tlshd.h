@@ -57,13 +57,13 @@ static inline bool dstb_tls_key_is_gone(const struct dstb_tls *tls)
 	return tls->key && key_validate(tls->key);
 }
 
-/* Frees what a handshake holds after dstb_tls_end(). */
+/* Drops the key of a handshake, after dstb_tls_end(). */
 static inline void dstb_tls_exit(struct dstb_tls *tls)
 {
 	key_put(tls->key);
 }
 
-/* Describes an error of a handshake. tlshd does not tell the kernel what it has found wrong. */
+/* Describes an error of a handshake. tlshd does not tell the kernel the exact cause. */
 static inline const char *dstb_tls_error(const struct dstb_tls *tls, int err)
 {
 	static const struct {

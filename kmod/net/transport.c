@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Transports: one table, a row for each kind of address. Any stream family can be added here, and
- * nowhere else.
+ * Transports: a table with one row for each kind of address. Any stream family can be added.
  */
 #include <linux/dcache.h>
 #include <linux/delay.h>
@@ -33,23 +32,20 @@
 #define POLL_MS		200
 #define FROZEN_POLLS	20
 
-/**
- * struct transport - a kind of address
- * @scheme:	of its URIs
- * @protocol:	for socket()
- * @holds_net:	who connects has the kernel count on the namespace, even on one that is about to go
- * @init_net:	listens in the initial network namespace only: the kernel makes accepted sockets by
- *		itself, which count on the namespace, even on one that is about to go
- * @check:	why an address is no good, or NULL
- * @text:	an address as a URI
- * @listen:	what is to be done before bind. Optional
- * @unbind:	takes back what bind has left elsewhere. Optional
+/*
+ * A kind of address. listen() prepares a socket for bind(), and unbind() removes the file that
+ * bind() has created. Both are optional.
+ *
+ * Some families take a reference on the network namespace, even on a dying one. If connecting does
+ * this, holds_net pins the namespace first. If the kernel does it for incoming connections,
+ * init_net allows listeners only in the initial namespace.
  */
 struct transport {
-	const char *scheme;
-	int protocol;
+	const char *scheme;		/* of its URIs; text() prints the part after "://" */
+	int protocol;			/* for socket() */
 	bool holds_net;
 	bool init_net;
+	/* Returns NULL, or the reason why the address is invalid. */
 	const char *(*check)(const struct dstb_addr *addr);
 	void (*text)(const struct dstb_addr *addr, char *buf, size_t size);
 	int (*listen)(struct socket *sock, const struct dstb_addr *addr);
@@ -135,8 +131,8 @@ static bool is_frozen(const struct path *path)
 }
 
 /*
- * bind() would wait until the file system is thawed, and can't be killed. It may be frozen for a
- * snapshot, only for a moment.
+ * On a frozen file system, bind() waits and can't be killed. So wait here for a short time, which
+ * is enough for a snapshot, and then fail.
  */
 static int unix_listen(struct socket *sock, const struct dstb_addr *addr)
 {
@@ -147,7 +143,7 @@ static int unix_listen(struct socket *sock, const struct dstb_addr *addr)
 
 	if (!folder)
 		return -ENOMEM;
-	/* unix_check(): it begins with one */
+	/* unix_check() has verified that the path begins with a slash. */
 	*max(strrchr(folder, '/'), folder + 1) = '\0';
 	err = kern_path(folder, LOOKUP_FOLLOW | LOOKUP_DIRECTORY, &path);
 	kfree(folder);
@@ -162,8 +158,8 @@ static int unix_listen(struct socket *sock, const struct dstb_addr *addr)
 }
 
 /*
- * What bind has made in the file system does not go with the socket. The socket keeps its dentry:
- * as long as that can be found, it is still ours, wherever it is by now.
+ * Removes the socket's file, which would outlive the socket. It uses the socket's own dentry, so it
+ * finds a renamed file, and never removes another file with the same name.
  */
 static void unix_unbind(struct socket *sock)
 {
@@ -172,7 +168,7 @@ static void unix_unbind(struct socket *sock)
 
 	if (!path->dentry)
 		return;
-	/* Nobody waits for that until it is thawed. */
+	/* Leave the file behind instead of waiting for a thaw. */
 	if (is_frozen(path) || mnt_want_write(path->mnt))
 		return;
 	folder = dget_parent(path->dentry);
@@ -229,12 +225,12 @@ static const struct transport transports[] = {
 	},
 };
 
-/* ---- for everyone ---- */
+/* ---- all transports ---- */
 
 /**
- * dstb_addr_check() - is this an address that something can be done with?
+ * dstb_addr_check() - validate an address
  * @addr:	the address
- * @extack:	gets the sentence
+ * @extack:	gets the error message
  *
  * Context: any.
  * Return: 0, or -EINVAL, or -EAFNOSUPPORT.
@@ -256,9 +252,11 @@ int dstb_addr_check(const struct dstb_addr *addr, struct netlink_ext_ack *extack
 }
 
 /**
- * dstb_addr_equal() - are two addresses the same?
- * @a:		one
- * @b:		the other; both checked
+ * dstb_addr_equal() - compare two addresses
+ * @a:		a valid address
+ * @b:		another valid address
+ *
+ * Return: true if the transports and the socket addresses are equal.
  */
 bool dstb_addr_equal(const struct dstb_addr *a, const struct dstb_addr *b)
 {
@@ -266,8 +264,8 @@ bool dstb_addr_equal(const struct dstb_addr *a, const struct dstb_addr *b)
 }
 
 /**
- * dstb_addr_is_local() - can only this machine connect to an address?
- * @addr:	checked
+ * dstb_addr_is_local() - check whether only this machine can connect to an address
+ * @addr:	a valid address
  *
  * Context: any.
  * Return: true for loopback addresses and UNIX sockets.
@@ -285,9 +283,9 @@ bool dstb_addr_is_local(const struct dstb_addr *addr)
 }
 
 /**
- * dstb_addr_text() - an address for people
- * @addr:	checked
- * @buf:	where to
+ * dstb_addr_text() - format an address as a URI
+ * @addr:	a valid address
+ * @buf:	gets the URI
  * @size:	of @buf; DSTB_ADDR_TEXT is enough
  *
  * Context: any.
@@ -305,10 +303,10 @@ const char *dstb_addr_text(const struct dstb_addr *addr, char *buf, size_t size)
  * dstb_transport_tune() - prepare a socket for the data path
  * @sock:	the socket
  *
- * Memory for it must never come from writing to a block device, nor its page fragment from the
- * task that submits. Nor may one linger when it is closed: the kernel sends for no socket of its
- * own that nobody has any more, so what is left in it would stay for ever. Whoever has something
- * to say waits until the peer has it.
+ * The socket's allocations must not start block I/O, or use the page fragment of the submitting
+ * task. It must not linger either: a closed kernel socket sends no more, so its data would stay for
+ * ever. To deliver a last message, wait until the peer has it.
+ *
  * Context: process.
  */
 void dstb_transport_tune(struct socket *sock)
@@ -323,13 +321,10 @@ void dstb_transport_tune(struct socket *sock)
 		mptcp_enable(sock, SOL_TCP, TCP_NODELAY);
 }
 
-/**
- * dstb_transport_may_lend() - may pages be lent to a socket?
- * @sock:	the socket
- *
- * What is sent over a UNIX socket waits in the peer as the very pages that were lent, and closing
- * our end does not take them back (R10): these are copied. The same is true of TCP within one
- * machine, where it is accepted: docs/decisions.md.
+/*
+ * Returns true if pages may be lent to the socket. A UNIX socket queues the lent pages themselves
+ * at the peer, and a close does not take them back (R10). So it gets copies. TCP within one machine
+ * has the same problem, which docs/decisions.md accepts.
  */
 bool dstb_transport_may_lend(const struct socket *sock)
 {
@@ -369,15 +364,15 @@ static int create_socket(struct net *net, const struct dstb_addr *addr, struct s
 
 /**
  * dstb_transport_connect() - connect to an address
- * @net:	where
- * @addr:	checked
- * @timeout_ms:	at most
- * @give_up:	becomes true when nobody wants it any more
- * @sockp:	gets the socket, whose calls return -EAGAIN now and then while they wait: its user,
- *		too, is to look at @give_up
+ * @net:	the network namespace
+ * @addr:	a valid address
+ * @timeout_ms:	the longest time to wait
+ * @give_up:	cancels the attempt when it becomes true
+ * @sockp:	gets the socket. Its blocking calls return -EAGAIN after POLL_MS, so that the caller
+ *		can also check @give_up
  *
  * Context: process; sleeps, can be interrupted by signals.
- * Return: 0, or a negative errno, -ETIMEDOUT for nobody there, -ECANCELED for @give_up.
+ * Return: 0, -ETIMEDOUT without an answer, -ECANCELED for @give_up, or another negative errno.
  */
 int dstb_transport_connect(struct net *net, const struct dstb_addr *addr, unsigned int timeout_ms,
 			   const bool *give_up, struct socket **sockp)
@@ -396,10 +391,10 @@ int dstb_transport_connect(struct net *net, const struct dstb_addr *addr, unsign
 	(*sockp)->sk->sk_sndtimeo = msecs_to_jiffies(POLL_MS);
 	(*sockp)->sk->sk_rcvtimeo = msecs_to_jiffies(POLL_MS);
 	do {
-		own = dstb_paths_begin(); /* a UNIX socket has one */
+		own = dstb_paths_begin(); /* the address of a UNIX socket is a path */
 		err = kernel_connect(*sockp, (dstb_sockaddr *)&ss, addr->len, 0);
 		dstb_paths_end(own);
-		/* The second time it goes on with the first. */
+		/* The next call continues the same attempt. */
 		if (err != -EINPROGRESS && err != -EALREADY && err != -EAGAIN)
 			break;
 		err = READ_ONCE(*give_up) ? -ECANCELED : -ETIMEDOUT;
@@ -414,13 +409,13 @@ put:
 
 /**
  * dstb_transport_listen() - listen on an address
- * @net:	where
- * @addr:	checked
+ * @net:	the network namespace
+ * @addr:	a valid address
  * @sockp:	gets the socket
  *
  * Context: process, may sleep.
- * Return: 0 or a negative errno; -EOPNOTSUPP: not in this namespace; -EAGAIN: not while the file
- * system is frozen.
+ * Return: 0 or a negative errno. -EOPNOTSUPP if the transport can't listen in this namespace,
+ * -EAGAIN if the file system of a UNIX socket is frozen.
  */
 int dstb_transport_listen(struct net *net, const struct dstb_addr *addr, struct socket **sockp)
 {
@@ -447,11 +442,11 @@ int dstb_transport_listen(struct net *net, const struct dstb_addr *addr, struct 
 }
 
 /**
- * dstb_transport_unlisten() - the reverse of dstb_transport_listen()
- * @addr:	the same
+ * dstb_transport_unlisten() - close a listening socket, and remove its file if it has one
+ * @addr:	the address on which it listens
  * @sock:	the socket
  *
- * Context: process; sleeps, for a file system perhaps.
+ * Context: process; may sleep, also for a file system.
  */
 void dstb_transport_unlisten(const struct dstb_addr *addr, struct socket *sock)
 {
@@ -461,7 +456,7 @@ void dstb_transport_unlisten(const struct dstb_addr *addr, struct socket *sock)
 }
 
 /**
- * dstb_transport_from() - which machine is at the other end?
+ * dstb_transport_from() - get the address of a socket's peer
  * @sock:	a connected socket
  * @peer:	gets its family and address, and no name
  *
@@ -491,9 +486,9 @@ void dstb_transport_from(struct socket *sock, struct dstb_peer *peer)
 }
 
 /**
- * dstb_transport_peer() - who is at the other end, for people
+ * dstb_transport_peer() - format the address of a socket's peer as a URI
  * @sock:	a connected socket
- * @buf:	where to
+ * @buf:	gets the URI
  * @size:	of @buf
  *
  * Context: process.

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Transports: sockets of every kind of address. Nothing outside transport.c knows which kinds there
- * are.
+ * Creates and closes the sockets of all transports.
  */
 #ifndef _DSTB_TRANSPORT_H
 #define _DSTB_TRANSPORT_H
