@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The initiator's half of the handshake: connect, HELLO, WELCOME or REJECT. Runs in the process of
- * whoever makes the volume or connects a node again; all of it is bounded by
- * DST_WIRE_HANDSHAKE_MS, and ends soon when the volume is stopped by force.
+ * The initiator's side of the handshake: connect, start TLS if the address asks for it, send HELLO,
+ * and receive WELCOME or REJECT. It runs in the task that opens the node.
+ *
+ * DST_WIRE_HANDSHAKE_MS limits its time. With TLS, the limit applies separately before, during and
+ * after the TLS handshake. A forced stop of the volume cancels the handshake.
  */
 #include <linux/net.h>
 #include <linux/random.h>
@@ -13,32 +15,19 @@
 #include "net/tlshd.h"
 #include "net/transport.h"
 
-/**
- * struct hello_msg - a HELLO as it travels
- * @hdr:	its header
- * @hello:	its payload
- */
 struct hello_msg {
 	struct dst_wire_hdr hdr;
 	struct dst_wire_hello hello;
 } __packed __aligned(8);
 
-/**
- * struct handshake - a handshake under way
- * @cfg:	who connects, and to which export
- * @sock:	the connection
- * @target:	to whom, as text
- * @deadline: jiffies when it must be over
- * @extack:	gets the sentence
- * @tls:	the TLS handshake, if the address asks for one
- */
+/* A handshake in progress. */
 struct handshake {
 	const struct dstb_session_config *cfg;
 	struct socket *sock;
-	char target[DSTB_ADDR_TEXT];
-	unsigned long deadline;
+	char target[DSTB_ADDR_TEXT];	/* its address, for error messages */
+	unsigned long deadline;		/* in jiffies */
 	struct netlink_ext_ack *extack;
-	struct dstb_tls tls;
+	struct dstb_tls tls;		/* unused without TLS */
 };
 
 static void hello_fill(struct hello_msg *m, const struct dstb_session_config *cfg, u32 conn,
@@ -61,7 +50,7 @@ static void hello_fill(struct hello_msg *m, const struct dstb_session_config *cf
 		h->hello_flags = DST_WIRE_HELLO_TAKEOVER;
 	if (cfg->probe)
 		h->hello_flags = DST_WIRE_HELLO_PROBE;
-	/* A target that does not know the flag is not to take it for a node of the volume. */
+	/* A probe has a random instance, so a target can't mistake it for a node of the volume. */
 	h->instance = cpu_to_le64(cfg->probe ? get_random_u64() | 1 : cfg->client->instance);
 	h->session = cpu_to_le64(session);
 	export_uuid(h->client, &cfg->client->uuid);
@@ -70,7 +59,7 @@ static void hello_fill(struct hello_msg *m, const struct dstb_session_config *cf
 	dstb_wire_encode(&m->hdr, &msg);
 }
 
-/* Within the time that a handshake may take, and as long as the volume is to be. */
+/* Sends or receives exactly @len bytes. Fails at the deadline, or when the volume is dead. */
 static int transfer(const struct handshake *hs, void *buf, size_t len, bool send)
 {
 	struct socket *sock = hs->sock;
@@ -106,7 +95,7 @@ static int receive_reject(const struct handshake *hs, const struct dstb_wire_msg
 				   hs->target);
 		return -EPROTO;
 	}
-	/* It is the peer's text: nothing but characters that can be printed. */
+	/* The text comes from the peer, so replace unprintable characters. */
 	for (i = 0; text[i]; i++)
 		if (!isascii(text[i]) || !isprint(text[i]))
 			text[i] = '?';
@@ -201,7 +190,7 @@ static int start_tls(struct handshake *hs)
 	hs->tls.method = hs->cfg->addr->key[0] ? DST_WIRE_TLS_PSK : DST_WIRE_TLS_X509;
 	msg.tag = hs->tls.method;
 	dstb_wire_encode(&hdr, &msg);
-	/* Anybody may have sent this answer. So its status must not fence or suspend anything. */
+	/* This answer is not authenticated. So its status must not fence or suspend anything. */
 	if (exchange(hs, &hdr, sizeof(hdr), &msg))
 		return -EACCES;
 	if (msg.op != DST_WIRE_STARTTLS || msg.flags != DST_WIRE_F_REPLY)
@@ -237,15 +226,15 @@ static const char *connect_error(int err)
 
 /**
  * dstb_handshake() - open one connection of a session
- * @cfg:	who connects, and to which export
+ * @cfg:	the volume that connects, and the export
  * @conn:	number of the connection
  * @nr_conns:	connections wanted
  * @session:	number of the session; 0 for the first connection
- * @welcome:	gets what the target granted, checked
- * @extack:	gets the sentence
+ * @welcome:	gets the target's WELCOME, validated
+ * @extack:	gets the error message
  *
- * Context: process; sleeps, seconds at most.
- * Return: the connected socket, or an ERR_PTR; -ESTALE: the volume is fenced there.
+ * Context: process; sleeps for some seconds at most.
+ * Return: the connected socket, or an ERR_PTR. -ESTALE means that the target has fenced the volume.
  */
 struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u32 nr_conns,
 			      u64 session, struct dst_wire_welcome *welcome,
@@ -268,7 +257,7 @@ struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u
 				     &cfg->client->dead, &hs.sock);
 	if (err) {
 		dstb_set_error_msg(extack, "%s: %s", hs.target, connect_error(err));
-		/* Here it is a file system's. That the volume is fenced only a REJECT says. */
+		/* This -ESTALE is from a file system. Callers would take it for "fenced". */
 		return ERR_PTR(err == -ESTALE ? -EIO : err);
 	}
 	if (cfg->addr->transport == DST_TRANSPORT_TLS)

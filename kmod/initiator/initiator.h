@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Sessions: the initiator's relation with one export. A connection for each CPU (or as many as were
- * granted), each with its own table of commands.
+ * The initiator: a session with one export. A session has several queues, by default up to one for
+ * each CPU. A queue is a connection with its own table of commands.
  */
 #ifndef _DSTB_INITIATOR_H
 #define _DSTB_INITIATOR_H
@@ -24,81 +24,52 @@ struct dstb_session;
 struct netlink_ext_ack;
 
 enum dstb_command_state {
-	DSTB_COMMAND_FREE,		/* in nobody's hands */
-	DSTB_COMMAND_WAITING,	/* sent, or about to be */
-	DSTB_COMMAND_REPLIED,	/* the reply is there */
+	DSTB_COMMAND_FREE,
+	DSTB_COMMAND_WAITING,	/* queued or sent; the reply is not complete */
+	DSTB_COMMAND_REPLIED,	/* has its status, but the sender may still use it */
 };
 
-/**
- * struct dstb_command - a command under way
- * @msg:	its message
- * @queue:	the connection's
- * @leg:	what it is for
- * @refs:	one of the sender, one of the reply; the leg ends with the last
- * @state:	enum dstb_command_state
- * @tag:	index in the queue's table
- * @op:		enum dst_wire_op
- * @window:	bytes it takes of the window
- * @status:	how it ended
- * @started:	jiffies
- */
+/* A leg in flight on a connection. */
 struct dstb_command {
 	struct dstb_msg msg;
 	struct dstb_queue *queue;
 	struct dstb_leg *leg;
-	atomic_t refs;
-	u8 state;
-	u8 op;
-	u32 tag;
-	u32 window;
-	blk_status_t status;
-	unsigned long started;
+	atomic_t refs;			/* the sender's and the reply's */
+	u8 state;			/* enum dstb_command_state */
+	u8 op;				/* enum dst_wire_op */
+	u32 tag;			/* index in the queue's table */
+	u32 window;			/* bytes that it takes of the queue's window */
+	blk_status_t status;		/* BLK_STS_TRANSPORT gives the leg back to the node */
+	unsigned long started;		/* in jiffies */
 };
 
 enum dstb_ping {
 	DSTB_PING_QUEUED,	/* the socket does not have it yet */
-	DSTB_PING_DUE,		/* the answer is to come */
+	DSTB_PING_DUE,		/* the reply has not arrived yet */
 };
 
-/**
- * struct dstb_queue - a connection and its commands
- * @conn:	the connection
- * @session:	whose
- * @kref:	the session's, and one for each plug that will send
- * @index:	number of the connection
- * @tags:	commands in use
- * @next_tag:	where a free one is looked for first
- * @cmds:	the table, of the session's depth
- * @hdrs:	their headers, in pages of their own: lent to the socket
- * @window:	bytes of data that may still be under way
- * @wait_lock:	protects @waiting; irq-safe
- * @waiting:	legs that wait for a free command, oldest first
- * @ping:	asks whether the peer is alive
- * @bye:	says good-bye
- * @ping_state:	bits of enum dstb_ping
- * @ping_stamp:	jiffies when it was asked last
- */
+/* A connection and its commands. */
 struct dstb_queue {
 	struct dstb_conn conn;
 	struct dstb_session *session;
-	struct kref kref;
-	u32 index;
-	unsigned long *tags;
-	u32 next_tag;
-	struct dstb_command *cmds;
-	struct page *hdrs;
-	atomic_t window;
-	spinlock_t wait_lock; /* protects waiting */
-	struct list_head waiting;
+	struct kref kref;		/* the session's, and one for each sender or plug */
+	u32 index;			/* in the session */
+	unsigned long *tags;		/* bitmap of the commands in use */
+	u32 next_tag;			/* the search for a free tag starts here */
+	struct dstb_command *cmds;	/* indexed by tag */
+	struct page *hdrs;		/* all headers; no slab, as they are lent to the socket */
+	atomic_t window;		/* bytes of data that may still be started */
+	spinlock_t wait_lock;		/* protects waiting; irq-safe */
+	struct list_head waiting;	/* legs that lack a tag or window, oldest first */
 	struct dstb_msg ping;
 	struct dstb_msg bye;
-	unsigned long ping_state;
-	unsigned long ping_stamp;
+	unsigned long ping_state;	/* bits of enum dstb_ping */
+	unsigned long ping_stamp;	/* jiffies when the last PING was queued */
 };
 
 /**
- * struct dstb_session_ops - what a session tells its owner
- * @leaving:	the target asks it to close the session. Any context
+ * struct dstb_session_ops - callbacks from a session to its owner
+ * @leaving:	the target asks the owner to close the session. Any context
  * @lost:	the session broke; no leg was given back yet. @bye is the status of the target's
  *		BYE, or 0. May sleep
  * @requeue:	gives back a leg that got no reply. Any context
@@ -112,22 +83,22 @@ struct dstb_session_ops {
 };
 
 /**
- * struct dstb_session_config - what a session is opened with
- * @ops:	gets its news
+ * struct dstb_session_config - the parameters of a session
+ * @ops:	the callbacks of the owner
  * @owner:	for @ops; opaque here
- * @client:	who connects
+ * @client:	the volume that connects
  * @addr:	of the target
  * @export:	name of the export
  * @role:	enum dst_role
- * @connections: asked for; 0: default
- * @io_timeout_ms: asked for; 0: default
+ * @connections: the number to ask for; 0 for the default
+ * @io_timeout_ms: a command that takes longer breaks the session; 0 for the default
  * @takeover:	fence another writer
  * @metadata:	the owner reads superblocks, and can connect again
  * @lease:	while this is true, the session sends a PING every second
- * @faults:	what tests make go wrong
+ * @faults:	fault injection, for tests
  * @probe:	the HELLO only asks about the export
- * @add_hearsay: adds what remote writers claim to the HELLO, and returns true if there was any.
- *		Optional
+ * @add_hearsay: adds to the HELLO the stacked volumes that remote writers have reported, and
+ *		returns true if there are any. Optional
  */
 struct dstb_session_config {
 	const struct dstb_session_ops *ops;
@@ -146,42 +117,24 @@ struct dstb_session_config {
 	bool (*add_hearsay)(struct dst_wire_hello *hello);
 };
 
-/**
- * struct dstb_session - a session
- * @config:	what it was opened with
- * @id:		the target's number for it
- * @limits:	what was granted
- * @window:	bytes of data under way on a connection
- * @nr_queues:	connections
- * @nr_open:	those of them that are open: all, but while the session is being opened
- * @queues:	the connections
- * @broken:	set once: no leg is started any more. Read under RCU with the start of a leg
- * @device:	DST_WIRE_DEV_* of the export
- * @instance:	of the export
- * @lim:	its queue limits
- * @bye:	enum dst_wire_status that the target said good-bye with; 0 when it did not
- * @fail_work:	ends everything under way; the only one to do it while the volume lives
- * @tick:	looks for silence and for requests that take too long
- * @io_timeout:	in jiffies
- * @heard:	jiffies when the last PING was sent that the first connection has answered
- */
+/* The use of one export by one volume. */
 struct dstb_session {
 	struct dstb_session_config config;
-	u64 id;
-	struct dstb_wire_limits limits;
-	u32 window;
+	u64 id;				/* assigned by the target */
+	struct dstb_wire_limits limits;	/* granted by the target */
+	u32 window;			/* most bytes of data in flight on one connection */
 	u32 nr_queues;
-	u32 nr_open;
+	u32 nr_open;			/* connected queues; equals nr_queues after the open */
 	struct dstb_queue *queues[DST_WIRE_MAX_CONNS];
-	unsigned long broken;
-	u32 device;
-	u64 instance;
-	struct queue_limits lim;
-	u32 bye;
-	struct work_struct fail_work;
-	struct delayed_work tick;
-	unsigned long io_timeout;
-	unsigned long heard;
+	unsigned long broken;		/* set once; legs read it under RCU before they start */
+	u32 device;			/* DST_WIRE_DEV_* of the export */
+	u64 instance;			/* of the export; changes when it restarts */
+	struct queue_limits lim;	/* of the exported disk */
+	u32 bye;			/* enum dst_wire_status of the target's BYE, or 0 */
+	struct work_struct fail_work;	/* ends the session after a connection broke */
+	struct delayed_work tick;	/* sends PINGs, and checks the timeouts */
+	unsigned long io_timeout;	/* in jiffies */
+	unsigned long heard;		/* jiffies when queue 0 sent its last answered PING */
 };
 
 enum dstb_queue_result {

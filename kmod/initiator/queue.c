@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Queues: one connection of a session and the commands under way on it.
+ * A queue is one connection of a session, and the commands in flight on it.
  *
- * A command has two references while it is in use: the sender's, dropped when the socket has the
- * whole message (or never will), and the reply's. The leg ends with the last one: a reply that is
- * quicker than the return of sendmsg does not pull the message away below the sender.
+ * A command in use has two references. The sender drops one when the socket has the whole message,
+ * or is closed. The reply drops the other. The last one ends the leg, so a reply that arrives
+ * before sendmsg() returns can't free the message under the sender.
  *
- * A header's memory is used again when its tag is: the target has answered, so it has received the
- * header, so TCP will not send it again.
+ * A header is reused together with its tag. The reply proves that the target has received the
+ * header, so TCP does not need it any more.
  */
 #include <linux/bio.h>
 #include <linux/blkdev.h>
@@ -43,8 +43,8 @@ static u32 leg_bytes(const struct dstb_leg *leg)
 }
 
 /*
- * What a leg takes of the window. Discards and zeroes have no data, but the device takes its time
- * for them: few of them at a time.
+ * Returns the bytes that a leg takes of the window. Discards and write-zeroes carry no data, but
+ * can be slow. They count as the largest request, so that only a few are in flight.
  */
 static u32 leg_window(const struct dstb_queue *queue, const struct dstb_leg *leg)
 {
@@ -54,9 +54,8 @@ static u32 leg_window(const struct dstb_queue *queue, const struct dstb_leg *leg
 }
 
 /*
- * A free command's number, or -1. No sbitmap: that has percpu memory, whose mutex may be held by
- * somebody who reclaims memory through this volume, while the queue is made that would let it go
- * on.
+ * Returns a free tag, or -1. An sbitmap could deadlock a reconnect: it allocates percpu memory, and
+ * the holder of that allocator's mutex may be reclaiming memory through this volume.
  */
 static int tag_get(struct dstb_queue *queue)
 {
@@ -134,12 +133,12 @@ static void command_submit(struct dstb_command *cmd, struct dstb_leg *leg)
 	cmd->status = BLK_STS_IOERR;
 	WRITE_ONCE(cmd->started, jiffies);
 	atomic_set(&cmd->refs, 2);
-	/* all of the above, then WAITING: pairs with queue_header() */
+	/* Publish the command before its state. Pairs with queue_header(). */
 	smp_store_release(&cmd->state, DSTB_COMMAND_WAITING);
 	dstb_conn_queue(&queue->conn, &cmd->msg);
 }
 
-/* Gives commands to legs that wait, as far as there are any. */
+/* Starts waiting legs in order, while tags and window last. */
 static void queue_restart(struct dstb_queue *queue)
 {
 	struct dstb_command *cmd;
@@ -147,7 +146,7 @@ static void queue_restart(struct dstb_queue *queue)
 	unsigned long flags;
 	bool any = false;
 
-	rcu_read_lock(); /* as whoever calls dstb_queue_start() */
+	rcu_read_lock(); /* session_end() waits for this, as for dstb_queue_start() */
 	spin_lock_irqsave(&queue->wait_lock, flags);
 	while (!READ_ONCE(queue->session->broken) &&
 	       (leg = list_first_entry_or_null(&queue->waiting, struct dstb_leg, wait))) {
@@ -172,19 +171,19 @@ static void command_put(struct dstb_command *cmd)
 
 	if (!atomic_dec_and_test(&cmd->refs))
 		return;
-	/* Only the last one knows that the other has written them. */
+	/* Read these only now: the holder of the other reference may have written them. */
 	leg = cmd->leg;
 	status = cmd->status;
 	cmd->leg = NULL;
 	WRITE_ONCE(cmd->state, DSTB_COMMAND_FREE);
 	atomic_add(cmd->window, &queue->window);
-	/* All of that before the tag: who takes it finds the command so. */
+	/* Release the tag last, because its next owner uses the command at once. */
 	clear_bit_unlock(cmd->tag, queue->tags);
 	if (unlikely(status == BLK_STS_TRANSPORT))
 		queue->session->config.ops->requeue(leg);
 	else
 		dstb_leg_end(leg, status);
-	/* The tag back, then the look: who found none enters the wait list, then tries again. */
+	/* Release the tag before checking for waiters. Pairs with dstb_queue_start(). */
 	smp_mb();
 	if (!list_empty(&queue->waiting))
 		queue_restart(queue);
@@ -192,11 +191,10 @@ static void command_put(struct dstb_command *cmd)
 
 /* ---- starting legs ---- */
 
-/**
- * struct queue_plug - sends what was queued while the submitter's plug was held
- * @cb:		the block layer's
- * @queue:	holds a reference: the requests may be over, and the volume gone, before the plug
- *		is. And the queue has one on the module, which queue_unplug() is part of
+/*
+ * Defers sending to the end of the submitter's plug, so that one sendmsg() takes all its commands.
+ * A plug may outlive its requests and the volume. So it holds a reference on the queue, which pins
+ * the module and with it queue_unplug().
  */
 struct queue_plug {
 	struct blk_plug_cb cb;
@@ -207,7 +205,7 @@ static void queue_unplug(struct blk_plug_cb *cb, bool from_schedule)
 {
 	struct queue_plug *plug = container_of(cb, struct queue_plug, cb);
 
-	/* On its way to sleep the task must not sleep for the socket lock. */
+	/* Inside schedule(), the task must not sleep for the socket lock. */
 	if (from_schedule)
 		dstb_conn_send_later(&plug->queue->conn);
 	else
@@ -221,10 +219,10 @@ static void queue_unplug(struct blk_plug_cb *cb, bool from_schedule)
  * @queue:	the queue
  * @leg:	the leg
  *
- * Context: process, in the RCU section in which the queue was found: whoever sets broken waits for
- * a grace period before it collects what was started.
- * Return: DSTB_QUEUE_SEND: dstb_queue_send() is due. DSTB_QUEUE_WAITS: the leg waits for a free
- * command. DSTB_QUEUE_BROKEN: the session is broken, the leg is still the caller's.
+ * Context: process, in the RCU section in which the caller found the queue. session_end() sets
+ * broken and waits for a grace period before it collects the started legs.
+ * Return: DSTB_QUEUE_SEND if the caller must call dstb_queue_send(). DSTB_QUEUE_WAITS if the leg
+ * waits for a command. DSTB_QUEUE_BROKEN if the session is broken; the caller keeps the leg.
  */
 enum dstb_queue_result dstb_queue_start(struct dstb_queue *queue, struct dstb_leg *leg)
 {
@@ -242,13 +240,13 @@ enum dstb_queue_result dstb_queue_start(struct dstb_queue *queue, struct dstb_le
 	spin_lock_irqsave(&queue->wait_lock, flags);
 	list_add_tail(&leg->wait, &queue->waiting);
 	spin_unlock_irqrestore(&queue->wait_lock, flags);
-	smp_mb(); /* as in command_put() */
+	smp_mb(); /* join the list before trying again; pairs with command_put() */
 	queue_restart(queue);
 	return DSTB_QUEUE_WAITS;
 }
 
 /**
- * dstb_queue_send() - send what is queued, now or at the end of the submitter's plug
+ * dstb_queue_send() - send the queued commands, now or at the end of the submitter's plug
  * @queue:	the queue, with a reference
  *
  * Context: process; may sleep for the socket lock.
@@ -269,7 +267,7 @@ void dstb_queue_send(struct dstb_queue *queue)
 	}
 }
 
-/* ---- what comes back ---- */
+/* ---- callbacks of the connection ---- */
 
 static const blk_status_t wire_errors[] = {
 	[DST_WIRE_OK] = BLK_STS_OK,
@@ -305,13 +303,7 @@ static void receive_into(struct dstb_conn *conn, const struct bio *bio)
 	iov_iter_advance(&conn->rx_iter, done);
 }
 
-/**
- * dstb_queue_bye_reason() - why a target has said good-bye
- * @status:	enum dst_wire_status that it said it with
- *
- * Context: any.
- * Return: the sentence.
- */
+/* Describes the status of a target's BYE for the operator. */
 const char *dstb_queue_bye_reason(u32 status)
 {
 	switch (status) {
@@ -326,7 +318,7 @@ const char *dstb_queue_bye_reason(u32 status)
 	}
 }
 
-/* Bytes that the reply to a command that worked carries. */
+/* Returns the payload bytes of a successful reply. */
 static u32 reply_bytes(const struct dstb_command *cmd)
 {
 	switch (cmd->op) {
@@ -339,7 +331,7 @@ static u32 reply_bytes(const struct dstb_command *cmd)
 	}
 }
 
-/* What nothing asked for: only BYE and LEAVING may come. */
+/* Handles a message that is no reply. Only BYE and LEAVING are allowed. */
 static enum dstb_rx_verdict queue_notice(struct dstb_conn *conn, const struct dstb_wire_msg *msg)
 {
 	struct dstb_session *session = to_queue(conn)->session;
@@ -354,7 +346,7 @@ static enum dstb_rx_verdict queue_notice(struct dstb_conn *conn, const struct ds
 	}
 	if (conn->rx_mode == DSTB_RX_RECVMSG)
 		dstb_fault_wait(faults, &faults->bye_ms);
-	/* Without a reason is as one that was replaced. */
+	/* 0 would mean "no BYE". Treat a BYE without a status as that of a replaced session. */
 	WRITE_ONCE(session->bye, msg->status ?: DST_WIRE_ESESSION);
 	dstb_conn_fail(conn, "%s", dstb_queue_bye_reason(msg->status));
 	return DSTB_RX_FAIL;
@@ -375,7 +367,7 @@ static enum dstb_rx_verdict queue_header(struct dstb_conn *conn, const struct ds
 	if (msg->payload_crc)
 		goto broken;
 	if (msg->op == DST_WIRE_PING) {
-		/* Before the bit is cleared: the next PING changes it. */
+		/* Read this before clearing the bit, which lets the next PING overwrite it. */
 		unsigned long sent = READ_ONCE(queue->ping_stamp);
 
 		if (msg->tag || msg->length ||
@@ -459,7 +451,7 @@ static const struct dstb_conn_ops queue_conn_ops = {
 	.broken = queue_broken,
 };
 
-/* ---- keeping watch ---- */
+/* ---- PING, BYE and timeouts ---- */
 
 static struct dstb_msg *fill_msg(struct dstb_queue *queue, struct dstb_msg *msg, u8 op, u32 status)
 {
@@ -472,12 +464,7 @@ static struct dstb_msg *fill_msg(struct dstb_queue *queue, struct dstb_msg *msg,
 	return msg;
 }
 
-/**
- * dstb_queue_ping() - ask whether the peer is alive, unless it has still to answer that
- * @queue:	the queue
- *
- * Context: process; one at a time.
- */
+/* Sends a PING, unless the last one is still in flight. Calls must not overlap. */
 void dstb_queue_ping(struct dstb_queue *queue)
 {
 	if (READ_ONCE(queue->ping_state))
@@ -489,12 +476,7 @@ void dstb_queue_ping(struct dstb_queue *queue)
 	dstb_conn_send_later(&queue->conn);
 }
 
-/**
- * dstb_queue_bye() - tell the peer that this is an orderly end
- * @queue:	the queue
- *
- * Context: process; nothing else is under way.
- */
+/* Tells the target that the session ends cleanly. No command may be in flight. May sleep. */
 void dstb_queue_bye(struct dstb_queue *queue)
 {
 	u32 status = queue->session->config.client->vain ? DST_WIRE_ECANCELED : DST_WIRE_OK;
@@ -502,14 +484,7 @@ void dstb_queue_bye(struct dstb_queue *queue)
 	dstb_conn_bye(&queue->conn, fill_msg(queue, &queue->bye, DST_WIRE_BYE, status));
 }
 
-/**
- * dstb_queue_overdue() - has the peer taken too long?
- * @queue:	the queue
- * @timeout:	for one command, in jiffies
- *
- * Context: any.
- * Return: NULL, or in what way.
- */
+/* Returns a reason if the peer is silent or a command is older than @timeout jiffies, else NULL. */
 const char *dstb_queue_overdue(const struct dstb_queue *queue, unsigned long timeout)
 {
 	u32 i;
@@ -528,13 +503,11 @@ const char *dstb_queue_overdue(const struct dstb_queue *queue, unsigned long tim
 	return NULL;
 }
 
-/* ---- life ---- */
+/* ---- setup and teardown ---- */
 
-/**
- * dstb_queue_fail_all() - give everything on a queue whose connection is closed back to the node
- * @queue:	the queue; the session has been broken for a grace period
- *
- * Context: process, may sleep.
+/*
+ * Gives all legs of a queue back to the node. The connection must be closed, and the session must
+ * have been broken for an RCU grace period. May sleep.
  */
 void dstb_queue_fail_all(struct dstb_queue *queue)
 {
@@ -548,10 +521,7 @@ void dstb_queue_fail_all(struct dstb_queue *queue)
 	spin_unlock_irq(&queue->wait_lock);
 	list_for_each_entry_safe(leg, next, &waiting, wait)
 		queue->session->config.ops->requeue(leg);
-	/*
-	 * Nothing is received or sent any more: what is not replied has only the reply's reference
-	 * left.
-	 */
+	/* Sending and receiving have ended, so these commands have only the reply's reference. */
 	for (i = 0; i < queue->session->limits.depth; i++) {
 		struct dstb_command *cmd = &queue->cmds[i];
 
@@ -608,14 +578,7 @@ static int queue_alloc(struct dstb_queue *queue, u32 depth)
 	return 0;
 }
 
-/**
- * dstb_queue_create() - make a queue that is not connected yet
- * @session:	whose; its limits are known
- * @index:	number of the connection
- *
- * Context: process, may sleep.
- * Return: the queue, or an ERR_PTR.
- */
+/* Returns an unconnected queue, or an ERR_PTR. The session must have its limits. May sleep. */
 struct dstb_queue *dstb_queue_create(struct dstb_session *session, u32 index)
 {
 	struct dstb_queue *queue;
@@ -624,10 +587,10 @@ struct dstb_queue *dstb_queue_create(struct dstb_session *session, u32 index)
 	queue = kzalloc(sizeof(*queue), GFP_KERNEL);
 	if (!queue)
 		return ERR_PTR(-ENOMEM);
-	__module_get(THIS_MODULE); /* the volume has one */
+	__module_get(THIS_MODULE); /* safe, because the volume holds a reference */
 	queue->session = session;
 	queue->index = index;
-	queue->ping_stamp = jiffies - msecs_to_jiffies(DST_WIRE_PING_MS); /* with the first tick */
+	queue->ping_stamp = jiffies - msecs_to_jiffies(DST_WIRE_PING_MS); /* the first tick pings */
 	kref_init(&queue->kref);
 	atomic_set(&queue->window, session->window);
 	spin_lock_init(&queue->wait_lock);

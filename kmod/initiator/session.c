@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Sessions: open, watch, end.
+ * Opens, monitors and closes sessions.
  *
- * An error on one connection is an error of the session. It ends in one place, fail_work: mark the
- * session broken, wait a grace period (whoever was starting a leg has queued it by then), close
- * every connection, and only then give what was under way back to the node, which keeps it for the
- * next session or ends it. dstb_session_close() does the same for a volume that stops.
+ * An error on one connection ends the whole session, in fail_work. It marks the session broken, and
+ * waits for an RCU grace period, after which no task is starting a leg. Then it closes all
+ * connections. Only then does it give the legs back to the node, which ends them or keeps them for
+ * the next session. dstb_session_close() takes the same steps.
  */
 #include <linux/netlink.h>
 #include <linux/slab.h>
@@ -48,12 +48,12 @@ static void fail_work_fn(struct work_struct *work)
 			break;
 		}
 	}
-	smp_rmb(); /* reason, then bye: the other way round in queue_notice() */
+	smp_rmb(); /* read reason before bye; queue_notice() writes them in the opposite order */
 	bye = READ_ONCE(session->bye);
-	/* What the target said, on whichever connection; the others may just have been closed. */
+	/* A BYE on one connection is the real reason. The others may only have seen the close. */
 	if (bye)
 		strscpy(reason, dstb_queue_bye_reason(bye), sizeof(reason));
-	/* Before any leg ends: a write is not acknowledged before it is known who missed it. */
+	/* Report before any leg ends: a write's completion must know which node missed it. */
 	session->config.ops->lost(session->config.owner, bye, reason);
 	dstb_fault_wait(faults, &faults->lost_ms);
 	session_end(session);
@@ -80,7 +80,7 @@ static void tick_fn(struct work_struct *work)
 			dstb_conn_fail(&queue->conn, "%s", why);
 			return;
 		}
-		/* The target must hear something, too. A mirror renews its lease with each tick. */
+		/* The target also times out on silence. A mirror renews its lease each tick. */
 		if ((!i && READ_ONCE(*session->config.lease)) ||
 		    time_after(jiffies, queue->ping_stamp + msecs_to_jiffies(DST_WIRE_PING_MS)))
 			dstb_queue_ping(queue);
@@ -88,7 +88,7 @@ static void tick_fn(struct work_struct *work)
 	queue_delayed_work(dstb_watch_wq, &session->tick, TICK);
 }
 
-/* A target may grant more than was asked for: no more is used. */
+/* A target may grant more than the HELLO asked for. The excess is not used. */
 static u32 granted_depth(const struct dst_wire_welcome *w)
 {
 	return min_t(u32, le16_to_cpu(w->depth), DSTB_WANTED_DEPTH);
@@ -125,7 +125,7 @@ static void apply_grant(struct dstb_session *session, const struct dst_wire_welc
 	queue->physical_block_size = le32_to_cpu(w->physical_block_size);
 	queue->io_min = max(le32_to_cpu(w->io_min), lim->block_size);
 	queue->io_opt = le32_to_cpu(w->io_opt);
-	/* How far is read ahead follows from that: not as far as a target likes. */
+	/* io_opt determines the readahead, so a target must not make it arbitrarily large. */
 	if (queue->io_opt > MAX_IO_OPT)
 		queue->io_opt = 0;
 	queue->discard_granularity = le32_to_cpu(w->discard_granularity);
@@ -164,7 +164,7 @@ static int open_queue(struct dstb_session *session, u32 index, struct socket *so
 			return -EPROTO;
 		}
 	}
-	/* The handshake's timeouts are not for the data path, where nobody waits. */
+	/* Remove the timeouts of the handshake. The data path never waits for the peer. */
 	sock->sk->sk_rcvtimeo = MAX_SCHEDULE_TIMEOUT;
 	sock->sk->sk_sndtimeo = MAX_SCHEDULE_TIMEOUT;
 	dstb_conn_start(&queue->conn, sock);
@@ -172,8 +172,8 @@ static int open_queue(struct dstb_session *session, u32 index, struct socket *so
 }
 
 /*
- * Those that are open are watched while the rest are opened: that may take longer than either end
- * puts up with silence.
+ * Opening all queues may take longer than either end tolerates silence. So the tick already runs
+ * for the queues that are open.
  */
 static int open_queues(struct dstb_session *session, struct socket *first, unsigned long end,
 		       struct netlink_ext_ack *extack)
@@ -191,13 +191,13 @@ static int open_queues(struct dstb_session *session, struct socket *first, unsig
 		err = open_queue(session, i, i ? NULL : first, extack);
 		if (err)
 			return err;
-		/* the queue, then the number: pairs with tick_fn() */
+		/* Publish the queue before the count. Pairs with tick_fn(). */
 		smp_store_release(&session->nr_open, i + 1);
 	}
 	return 0;
 }
 
-/* The target closes when it has the first of them. */
+/* The target closes the session when it gets the first BYE. */
 static void send_bye(struct dstb_session *session)
 {
 	u32 i;
@@ -206,7 +206,7 @@ static void send_bye(struct dstb_session *session)
 		dstb_queue_bye(session->queues[i]);
 }
 
-/* Superblocks are read whole, and no request is longer than what was granted. */
+/* One request reads both superblocks, so the target must allow requests of that size. */
 static int check_grant(const struct dstb_session *session, struct netlink_ext_ack *extack)
 {
 	u32 needed = DST_DISK_COPIES * DST_DISK_SUPER_SECTORS << SECTOR_SHIFT;
@@ -230,11 +230,11 @@ static void session_free(struct dstb_session *session)
 }
 
 /**
- * dstb_session_open() - connect a node
- * @cfg:	who connects, and to which export
- * @extack:	gets the sentence
+ * dstb_session_open() - open a session with all its connections
+ * @cfg:	the volume that connects, and the export
+ * @extack:	gets the error message
  *
- * Context: process; sleeps, OPEN_MS and the time of a handshake at most.
+ * Context: process; sleeps for at most OPEN_MS and one handshake.
  * Return: the session, or an ERR_PTR.
  */
 struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
@@ -255,10 +255,7 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 	session->io_timeout = msecs_to_jiffies(cfg->io_timeout_ms ?: IO_TIMEOUT_MS);
 	INIT_WORK(&session->fail_work, fail_work_fn);
 	INIT_DELAYED_WORK(&session->tick, tick_fn);
-	/*
-	 * A connection that breaks while others are still being opened is looked at when all are
-	 * there.
-	 */
+	/* Handle a broken connection only after all connections are open. */
 	disable_work(&session->fail_work);
 
 	sock = dstb_handshake(cfg, 0, wanted, 0, &w, extack);
@@ -289,9 +286,9 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 }
 
 /**
- * dstb_session_abort() - have everything under way end with an error, within a bounded time
- * @session:	the session, which is not freed meanwhile
- * @why:	a sentence
+ * dstb_session_abort() - break a session, so that it gives its legs back within a bounded time
+ * @session:	the session; the caller keeps it from being freed
+ * @why:	the reason, for the operator
  *
  * Context: any.
  */
@@ -301,18 +298,18 @@ void dstb_session_abort(struct dstb_session *session, const char *why)
 }
 
 /**
- * dstb_session_close() - the reverse of dstb_session_open()
- * @session:	the session; nothing is under way, unless the volume is being stopped by force
- * @idle:	the session has no legs
+ * dstb_session_close() - close and free a session
+ * @session:	the session; its remaining legs go to ops->requeue
+ * @idle:	the session has no legs, so the target gets a BYE
  *
  * Context: process, may sleep.
  */
 void dstb_session_close(struct dstb_session *session, bool idle)
 {
 	disable_delayed_work_sync(&session->tick);
-	/* Once it has heard BYE the target closes: from here on that is no failure. */
+	/* The target closes its end after BYE, which must not count as a failure. */
 	disable_work_sync(&session->fail_work);
-	/* After BYE what is still to be sent is: not pages that are about to be given back. */
+	/* BYE pushes out all queued data. That must not include pages that go back now (R10). */
 	if (idle)
 		send_bye(session);
 	session_end(session);
