@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The codec of the medium's format: encode, decode, validate. Touches nothing but its arguments.
+ * Encodes, decodes and validates superblocks and bitmap sectors. All functions are pure.
  */
 #include "format/superblock.h"
 #include "lib/name.h"
@@ -15,9 +15,9 @@
 #define MAX_SECTORS	(8ULL << (60 - 9)) /* 8 EiB: no block device has more */
 #define MAX_REGION	32 /* log2 of sectors: so large that MAX_SECTORS fit the bitmap */
 #define MAX_COPIES	16
-#define MAX_WEIGHT	1000000 /* what netlink allows: policies need not guard against more */
+#define MAX_WEIGHT	1000000 /* the limit of netlink, on which policies rely */
 
-/* Compared by address: what pick() must not take for damage. */
+/* dstb_disk_pick() compares the address, to tell this result from damage. */
 static const char needs_newer[] = "needs a newer DST";
 
 static bool is_zero(const void *data, size_t len)
@@ -32,7 +32,7 @@ static bool is_pow2(u32 n)
 	return n && !(n & (n - 1));
 }
 
-/* With 0 in the place of the crc itself. */
+/* The crc field itself counts as zero. */
 static u32 crc_of(const struct dst_disk_super *disk, u32 bytes)
 {
 	static const u8 zeros[sizeof(disk->crc)];
@@ -68,7 +68,7 @@ u64 dstb_disk_id(const u8 *uuid)
 	return le64_to_cpu(id);
 }
 
-/* What an earlier, longer name left behind its end does not reach the medium. */
+/* @to is zeroed. Stale bytes behind the end of @from must not reach the disk. */
 static void put_name(char *to, const char *from, size_t size)
 {
 	memcpy(to, from, strnlen(from, size - 1));
@@ -117,9 +117,9 @@ static void put_label(struct dst_disk_super *disk, const struct dstb_label *labe
 }
 
 /**
- * dstb_disk_encode() - make a superblock
- * @super:	what of; must be what dstb_disk_decode() lets through, which is not checked here
- * @buf:	where to: room for dstb_disk_bytes() of its nodes, aligned to 8
+ * dstb_disk_encode() - encode a superblock
+ * @super:	the contents; not checked here, but dstb_disk_decode() must accept them
+ * @buf:	gets the superblock; has room for dstb_disk_bytes(), and is aligned to 8 bytes
  *
  * Context: any.
  * Return: bytes that were written to @buf.
@@ -161,7 +161,7 @@ u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 	return bytes;
 }
 
-/* Is it a whole superblock of a kind that is understood? */
+/* Checks that the superblock is intact, has a known version, and that its counts are in bounds. */
 static const char *check_frame(const struct dst_disk_super *disk, u32 len)
 {
 	u32 bytes, nr_nodes;
@@ -196,7 +196,7 @@ static const char *check_frame(const struct dst_disk_super *disk, u32 len)
 	return NULL;
 }
 
-/* What is of no use yet must be zero: a later version may give it a meaning. */
+/* Unused fields must be zero, because a later version may give them a meaning. */
 static const char *check_unused(const struct dst_disk_super *disk)
 {
 	u32 nr_nodes = le32_to_cpu(disk->nr_nodes), nr_params = le32_to_cpu(disk->nr_params), i;
@@ -283,7 +283,7 @@ static void get_super(struct dstb_super *super, const struct dst_disk_super *dis
 		get_node(&super->nodes[i], &disk->nodes[i]);
 }
 
-/* As netlink has it, and zeros from its end on. */
+/* A name follows the same rules as in netlink, and is padded with zeros. */
 static bool is_name(const char *s, size_t size)
 {
 	size_t len = dstb_name_len(s, size);
@@ -333,7 +333,7 @@ static const char *check_generations(const struct dstb_label *label)
 
 	if (!record->gen.term || !record->gen.index)
 		return "no generation";
-	/* Neither may wrap around. */
+	/* Leave room, so that neither the term nor the index can wrap around. */
 	if ((label->promised | record->gen.index) >> 63)
 		return "generation out of bounds";
 	if (label->promised < record->gen.term)
@@ -376,17 +376,16 @@ static const char *check_nodes(const struct dstb_super *super)
 }
 
 /**
- * dstb_disk_decode() - take a superblock apart and check everything that can be checked without
- * knowing the volume
- * @buf:	what is on the medium, aligned to 8
- * @len:	bytes of it; may be more than the superblock has
- * @super:	where to; undefined when refused
+ * dstb_disk_decode() - decode a superblock, and make all checks that don't need the volume
+ * @buf:	the bytes from the disk, aligned to 8 bytes
+ * @len:	bytes in @buf; may be more than the superblock has
+ * @super:	gets the contents; undefined after an error
  *
- * What is let through encodes to the same bytes again. Unknown bits of compat and ro_compat are
- * let through: the caller decides what to do with the medium.
+ * An accepted superblock encodes to the same bytes again. Unknown bits of compat and ro_compat are
+ * accepted, so the caller must check them.
  *
  * Context: any.
- * Return: NULL, or what is wrong in a few words.
+ * Return: NULL, or a short description of the error.
  */
 const char *dstb_disk_decode(const void *buf, u32 len, struct dstb_super *super)
 {
@@ -417,24 +416,23 @@ static const char *decode_copy(const void *area, u32 n, struct dstb_super *super
 {
 	const char *why = dstb_disk_decode(copy_of(area, n), COPY_BYTES, super);
 
-	/* The writer alternates: what is elsewhere was moved there by somebody else. */
+	/* DST writes the copies in turn. A copy in the wrong place was moved by another program. */
 	if (!why && super->sequence % DST_DISK_COPIES != n)
 		return "sequence number of the other copy";
 	return why;
 }
 
 /**
- * dstb_disk_pick() - look at both copies and decode the one that counts
- * @area:	the copies, DST_DISK_SUPER_SECTORS each, one after the other; aligned to 8
- * @super:	gets the valid one with the higher sequence number; undefined without one
- * @why:	gets NULL, or with DSTB_DISK_CORRUPT what is wrong with the copy that would have
- *		counted, in a few words
+ * dstb_disk_pick() - decode the latest valid copy of a disk's superblock
+ * @area:	both copies, of DST_DISK_SUPER_SECTORS each; aligned to 8 bytes
+ * @super:	gets the valid copy with the higher sequence number; undefined if there is none
+ * @why:	gets a description of the error with DSTB_DISK_CORRUPT, else NULL
  *
- * A copy that needs a newer DST is not damaged: when it is the latest, what the one before says of
- * the medium is no longer true. That counts as DSTB_DISK_CORRUPT.
+ * If the latest copy needs a newer DST, the result is DSTB_DISK_CORRUPT. That copy is not damaged,
+ * so the other copy is obsolete and must not be used.
  *
  * Context: any.
- * Return: what the medium holds.
+ * Return: the state of the disk.
  */
 enum dstb_disk_state dstb_disk_pick(const void *area, struct dstb_super *super, const char **why)
 {
@@ -448,7 +446,7 @@ enum dstb_disk_state dstb_disk_pick(const void *area, struct dstb_super *super, 
 	if (!has_magic(copies[0]) && !has_magic(copies[1]))
 		return is_zero(area, DST_DISK_COPIES * COPY_BYTES) ? DSTB_DISK_BLANK :
 								     DSTB_DISK_FOREIGN;
-	/* A torn copy may say any number: that decides only which one is tried first. */
+	/* A torn copy may have any sequence number. That only affects which copy is tried first. */
 	n = !has_magic(copies[0]) ||
 	    (has_magic(copies[1]) &&
 	     le64_to_cpu(copies[1]->sequence) > le64_to_cpu(copies[0]->sequence));
@@ -479,9 +477,9 @@ u32 dstb_disk_region_shift(u64 capacity)
 }
 
 /**
- * dstb_disk_regions() - how many regions a volume has
+ * dstb_disk_regions() - count the regions of a volume
  * @capacity:	of the volume in sectors
- * @region_shift: log2 of the sectors of a region, no less than dstb_disk_region_shift() says
+ * @region_shift: log2 of the sectors of a region; at least dstb_disk_region_shift()
  *
  * Context: any.
  * Return: regions, the last of which may be a short one.
@@ -497,11 +495,11 @@ static u32 crc_of_bits(const struct dst_disk_bits *disk)
 }
 
 /**
- * dstb_disk_bits_encode() - make a sector of the bitmap
- * @disk:	where to
- * @index:	which
+ * dstb_disk_bits_encode() - encode a sector of the bitmap
+ * @disk:	gets the sector
+ * @index:	number of the sector in the bitmap
  * @stamp:	of this write
- * @words:	DST_DISK_BITS_WORDS of bits
+ * @words:	the bits, in DST_DISK_BITS_WORDS words
  *
  * Context: any.
  */
@@ -517,13 +515,13 @@ void dstb_disk_bits_encode(struct dst_disk_bits *disk, u32 index, u64 stamp, con
 }
 
 /**
- * dstb_disk_bits_decode() - take a sector of the bitmap apart
- * @disk:	what is on the medium
- * @index:	which it is to be
- * @words:	where to, DST_DISK_BITS_WORDS of bits
+ * dstb_disk_bits_decode() - decode a sector of the bitmap
+ * @disk:	the sector from the disk
+ * @index:	the number that the sector must have
+ * @words:	gets the bits, in DST_DISK_BITS_WORDS words
  *
  * Context: any.
- * Return: false when it is damaged.
+ * Return: false if the sector is damaged, or has another number.
  */
 bool dstb_disk_bits_decode(const struct dst_disk_bits *disk, u32 index, u64 *words)
 {

@@ -1,41 +1,27 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The codec of the medium's format. Plain C that also
- * compiles in userspace, for the tests, the fuzzers and the userspace target. Does no I/O.
+ * The codec of the on-disk format. It does no I/O, and is also compiled for the tools and tests.
  */
 #ifndef _DSTB_DISK_H
 #define _DSTB_DISK_H
 
 #include "recovery/record.h"
 
-/**
- * struct dstb_super_node - a node in a superblock
- * @uuid:	of the node
- * @size:	of its data area in sectors
- * @weight:	as in the layout
- * @zone:	as in the layout
- */
+/* A node of the layout, as the superblock lists it. */
 struct dstb_super_node {
 	u8 uuid[16];
-	u64 size;
+	u64 size;			/* of its data area, in sectors */
 	u32 weight;
 	u32 zone;
 };
 
-/**
- * struct dstb_super_param - a parameter in a superblock
- * @name:	its name
- * @value:	its value
- */
+/* A parameter of the policy. */
 struct dstb_super_param {
 	char name[32];
 	u64 value;
 };
 
-/*
- * struct dstb_super - a superblock in the CPU's order; the members are those of struct
- * dst_disk_super. About 20 KiB: not for the stack.
- */
+/* A struct dst_disk_super in the CPU's byte order. With about 20 KiB, it is not for the stack. */
 struct dstb_super {
 	u64 sequence;
 	u64 compat;
@@ -58,11 +44,10 @@ struct dstb_super {
 };
 
 enum dstb_disk_state {
-	DSTB_DISK_VALID,	/* a superblock of ours */
+	DSTB_DISK_VALID,	/* the disk has a valid superblock */
 	DSTB_DISK_BLANK,	/* both copies are all zeros */
-	/* it is or was one of ours: the magic is there, but no copy that counts is valid */
-	DSTB_DISK_CORRUPT,
-	DSTB_DISK_FOREIGN,	/* something else */
+	DSTB_DISK_CORRUPT,	/* the magic is there, but no copy can be used */
+	DSTB_DISK_FOREIGN,	/* the disk holds other data */
 };
 
 u32 dstb_disk_bytes(u32 nr_nodes);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The codec of the wire protocol: encode, decode, validate. Touches nothing but its arguments.
+ * Encodes, decodes and validates the messages of the wire protocol. All functions are pure.
  */
 #include "format/wire.h"
 #include "lib/name.h"
@@ -16,9 +16,9 @@
 #define ALL_FLAGS	(DST_WIRE_F_REPLY | DST_WIRE_F_FUA | DST_WIRE_F_NOUNMAP)
 
 /**
- * dstb_wire_encode() - make a header
- * @hdr:	where to
- * @msg:	what of
+ * dstb_wire_encode() - encode a header
+ * @hdr:	gets the header, with its crc
+ * @msg:	the contents
  *
  * Context: any.
  */
@@ -39,13 +39,12 @@ void dstb_wire_encode(struct dst_wire_hdr *hdr, const struct dstb_wire_msg *msg)
 }
 
 /**
- * dstb_wire_decode() - take a header apart and check what can be checked without knowing the
- * session
- * @hdr:	what came
- * @msg:	where to; undefined when refused
+ * dstb_wire_decode() - decode a header, and make all checks that don't need the session
+ * @hdr:	the received header
+ * @msg:	gets the contents; undefined after an error
  *
  * Context: any.
- * Return: NULL, or why it is no header of ours.
+ * Return: NULL, or a description of the protocol error.
  */
 const char *dstb_wire_decode(const struct dst_wire_hdr *hdr, struct dstb_wire_msg *msg)
 {
@@ -102,13 +101,14 @@ static const char *check_range(const struct dstb_wire_msg *msg, u32 max,
 }
 
 /**
- * dstb_wire_check_command() - hold a command against what was granted
+ * dstb_wire_check_command() - check a command against the limits of its session
  * @msg:	the command, decoded
- * @lim:	what was granted
+ * @lim:	the limits that the target has granted
+ *
+ * A write in a read-only session is a protocol error too, because the WELCOME has told the peer.
  *
  * Context: any.
- * Return: NULL, or in what way the peer broke the protocol. Writing to a read-only export is such a
- * way, too: a peer that was told so does not try.
+ * Return: NULL, or a description of the protocol error.
  */
 const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 				    const struct dstb_wire_limits *lim)
@@ -165,12 +165,12 @@ const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 }
 
 /**
- * dstb_wire_check_notice() - check what a target says unasked: BYE or LEAVING
+ * dstb_wire_check_notice() - check an unsolicited message of a target: BYE or LEAVING
  * @msg:	its header, decoded
  * @epoch:	of the session
  *
  * Context: any.
- * Return: NULL, or in what way the peer broke the protocol.
+ * Return: NULL, or a description of the protocol error.
  */
 const char *dstb_wire_check_notice(const struct dstb_wire_msg *msg, u64 epoch)
 {
@@ -192,7 +192,7 @@ const char *dstb_wire_check_notice(const struct dstb_wire_msg *msg, u64 epoch)
  * @msg:	a STARTTLS, decoded
  *
  * Context: any.
- * Return: NULL, or in what way the peer broke the protocol.
+ * Return: NULL, or a description of the protocol error.
  */
 const char *dstb_wire_check_starttls(const struct dstb_wire_msg *msg)
 {
@@ -205,11 +205,11 @@ const char *dstb_wire_check_starttls(const struct dstb_wire_msg *msg)
 }
 
 /**
- * dstb_wire_errno() - the status of a REJECT or BYE as an error number
- * @status:	enum dst_wire_status, or what a peer sent instead
+ * dstb_wire_errno() - convert the status of a REJECT or BYE to an errno
+ * @status:	enum dst_wire_status; unknown values are allowed
  *
  * Context: any.
- * Return: a negative errno; -ECONNREFUSED for what has no better one.
+ * Return: a negative errno; -ECONNREFUSED if no other one fits.
  */
 int dstb_wire_errno(u32 status)
 {
@@ -244,11 +244,10 @@ int dstb_wire_errno(u32 status)
 /**
  * dstb_wire_check_hello() - check a HELLO
  * @msg:	its header, decoded
- * @hello:	its payload, msg->length bytes of which the caller has checked that they are all
- *		there
+ * @hello:	its payload; the caller has received all msg->length bytes
  *
  * Context: any.
- * Return: NULL, or in what way the peer broke the protocol.
+ * Return: NULL, or a description of the protocol error.
  */
 const char *dstb_wire_check_hello(const struct dstb_wire_msg *msg,
 				  const struct dst_wire_hello *hello)
@@ -279,7 +278,7 @@ const char *dstb_wire_check_hello(const struct dstb_wire_msg *msg,
 		return "requested limits too small";
 	if (!chain || chain > DST_WIRE_MAX_CHAIN)
 		return "chain length out of bounds";
-	/* Names reach logs and people: the peer does not choose the characters. */
+	/* Names appear in logs and on terminals, so their characters are restricted. */
 	if (!dstb_name_len(hello->export, sizeof(hello->export)) ||
 	    !dstb_name_len(hello->volume, sizeof(hello->volume)))
 		return "invalid name";
@@ -293,8 +292,8 @@ const char *dstb_wire_check_hello(const struct dstb_wire_msg *msg,
  * @msg:	the header, decoded
  *
  * Context: any.
- * Return: NULL, and the payload is empty or a struct dst_wire_hello; or in what way the peer broke
- * the protocol.
+ * Return: NULL, or a description of the protocol error. After NULL, the payload is empty or a
+ * struct dst_wire_hello.
  */
 const char *dstb_wire_check_step(enum dstb_tconn_state state, bool tls,
 				 const struct dstb_wire_msg *msg)
@@ -315,7 +314,7 @@ const char *dstb_wire_check_step(enum dstb_tconn_state state, bool tls,
  * @next:	gets the next state of the connection; undefined when refused
  *
  * Context: any.
- * Return: NULL, or in what way the peer broke the protocol.
+ * Return: NULL, or a description of the protocol error.
  */
 const char *dstb_wire_next_step(const struct dstb_wire_msg *msg, const struct dst_wire_hello *hello,
 				enum dstb_tconn_state *next)
@@ -336,11 +335,10 @@ static bool is_pow2(u32 n)
 /**
  * dstb_wire_check_welcome() - check a WELCOME
  * @msg:	its header, decoded
- * @w:		its payload, msg->length bytes of which the caller has checked that they are all
- *		there
+ * @w:		its payload; the caller has received all msg->length bytes
  *
  * Context: any.
- * Return: NULL, or in what way the peer broke the protocol.
+ * Return: NULL, or a description of the protocol error.
  */
 const char *dstb_wire_check_welcome(const struct dstb_wire_msg *msg,
 				    const struct dst_wire_welcome *w)

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The codec of the wire protocol: encode, decode, validate. Plain C that also compiles in
- * userspace, for the tests, the fuzzers and the userspace target.
+ * The codec of the wire protocol. It is also compiled in user space, for tests and fuzzers.
  */
 #ifndef _DSTB_WIRE_H
 #define _DSTB_WIRE_H
@@ -14,20 +13,10 @@
 
 #include "uapi/dst_wire.h"
 
-/* What both ends of this version can do beyond version 1 of the protocol. */
+/* The optional features that this module supports, as initiator and as target. */
 #define DSTB_WIRE_FEATURES	DST_WIRE_FEAT_DIGEST
 
-/**
- * struct dstb_wire_msg - a header, decoded: the fields of struct dst_wire_hdr in the CPU's order
- * @op:		enum dst_wire_op
- * @flags:	DST_WIRE_F_*
- * @tag:	number of the command
- * @status:	enum dst_wire_status
- * @sector:	first sector
- * @length:	as on the wire
- * @payload_crc: as on the wire
- * @epoch:	of the session
- */
+/* A decoded header, in the CPU's byte order. struct dst_wire_hdr describes the members. */
 struct dstb_wire_msg {
 	u8 op;
 	u16 flags;
@@ -39,38 +28,27 @@ struct dstb_wire_msg {
 	u64 epoch;
 };
 
-/**
- * struct dstb_wire_limits - what a target granted, to hold commands against
- * @size:	of the export in sectors
- * @depth:	tags below this
- * @features:	DST_WIRE_FEAT_*
- * @max_request: bytes of READ, WRITE and DIGEST
- * @max_discard: sectors; 0: none
- * @max_write_zeroes: sectors; 0: none
- * @block_size:	in bytes
- * @epoch:	of the session
- * @read_only:	no WRITE, DISCARD, WRITE_ZEROES
- */
+/* The limits that a target has granted to a session. Each command is checked against them. */
 struct dstb_wire_limits {
-	u64 size;
-	u32 depth;
-	u32 features;
-	u32 max_request;
-	u32 max_discard;
-	u32 max_write_zeroes;
-	u32 block_size;
-	u64 epoch;
-	bool read_only;
+	u64 size;			/* of the export, in sectors */
+	u32 depth;			/* all tags are below this */
+	u32 features;			/* DST_WIRE_FEAT_* */
+	u32 max_request;		/* bytes of a READ, WRITE or DIGEST */
+	u32 max_discard;		/* in sectors; 0 if not supported */
+	u32 max_write_zeroes;		/* in sectors; 0 if not supported */
+	u32 block_size;			/* in bytes */
+	u64 epoch;			/* of the session; each header carries it */
+	bool read_only;			/* forbids WRITE, DISCARD and WRITE_ZEROES */
 };
 
 /* The steps of a connection at the target. */
 enum dstb_tconn_state {
-	DSTB_TCONN_HELLO,	/* HELLO has not come yet */
-	DSTB_TCONN_STARTTLS,	/* STARTTLS is being looked at */
+	DSTB_TCONN_HELLO,	/* waits for HELLO */
+	DSTB_TCONN_STARTTLS,	/* a worker handles STARTTLS */
 	DSTB_TCONN_TLS,		/* tlshd has the socket; then HELLO again */
 	DSTB_TCONN_TLS_FAILED,	/* it counts as a handshake until its next tick */
-	DSTB_TCONN_DECIDING,	/* HELLO is being looked at */
-	DSTB_TCONN_PARKED,	/* its claim waits until others have left the export */
+	DSTB_TCONN_DECIDING,	/* a worker handles HELLO */
+	DSTB_TCONN_PARKED,	/* its claim waits until other sessions have ended */
 	DSTB_TCONN_LIVE,
 };
 
