@@ -170,7 +170,7 @@ not_fenced() {
 	for name in a b c d; do disk $name 16 > /dev/null; done
 	volume v --policy mirror /dev/a /dev/b /dev/c /dev/d
 	quiet v
-	window age_before_ms
+	window commit_before_ms
 	defer let_go
 	background dstctl node remove v 2
 	first=$background

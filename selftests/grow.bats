@@ -366,7 +366,7 @@ held() { [ "$(node_field v 1 in_flight)" -gt 0 ]; }
 
 @test "a forced stop works while a node is being added" {
 	mirrored 32
-	fault age_before_ms 2000
+	fault commit_before_ms 2000
 	background dstctl node add v /dev/c
 	local adder=$background
 	sleep 1

@@ -718,7 +718,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	retry 20 state_is 1 outdated
 	unexport b
 	dd if=/dev/zero of=/dev/b bs=1M oflag=direct status=none 2> /dev/null || :
-	window age_before_ms
+	window commit_before_ms
 	remote b /dev/b
 	heal
 	in_window

@@ -85,14 +85,14 @@ room_for() {
 	spoil "$b" $((20 << 20)) 4096
 	defer let_go
 	# Save the metadata before and after the superblocks are written.
-	window age_before_ms
-	window age_after_ms
+	window commit_before_ms
+	window commit_after_ms
 	background dstctl volume resize v
 	for point in before after; do
 		in_window
 		dd if="$a" of="$BATS_TEST_TMPDIR/a.$point" bs=1M count=1 iflag=direct status=none
 		dd if="$b" of="$BATS_TEST_TMPDIR/b.$point" bs=1M count=1 iflag=direct status=none
-		fault "age_${point}_ms" 0
+		fault "commit_${point}_ms" 0
 		sleep 1
 	done
 	wait "$background"

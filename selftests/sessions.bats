@@ -49,7 +49,7 @@ break_least() {
 	patterns 1
 	defer eval "echo $(cat $cpus) > $cpus"
 	echo 1 > $cpus
-	window age_before_ms
+	window commit_before_ms
 	unexport b
 	retry 20 state_is 1 outdated
 	in_window
@@ -60,7 +60,7 @@ break_least() {
 	# Break the second connection, which was established last, and has sent nothing since.
 	break_least lastsnd
 	retry 20 eval '[ "$(cat /sys/kernel/debug/dst/faults/v/waiting)" = 2 ]'
-	fault age_before_ms 0
+	fault commit_before_ms 0
 	sleep 2
 	state_is 1 outdated
 	let_go

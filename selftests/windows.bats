@@ -176,7 +176,7 @@ without_one() {
 
 # Guards against: the write is acknowledged. After the crash node 1 still counts as in sync, and serves old data.
 @test "after a crash before a new age is written, the disconnected node still has all acknowledged data" {
-	without_one age_before_ms
+	without_one commit_before_ms
 	equal "in sync, says node 0" "$(in_sync_says 0 1)" true
 	crash
 	alone 1
@@ -187,7 +187,7 @@ without_one() {
 }
 
 @test "after a crash before a new age is written, both copies have the old data, or both have the new" {
-	without_one age_before_ms
+	without_one commit_before_ms
 	crash
 	back
 	settled 5 "$old" "$new"
@@ -195,7 +195,7 @@ without_one() {
 
 # Guards against: the write is acknowledged when the new age is written or earlier, although it has no quorum yet.
 @test "after a crash between writing and using a new age, both copies have the old data, or both have the new" {
-	without_one age_after_ms
+	without_one commit_after_ms
 	equal "in sync, says node 0" "$(in_sync_says 0 1)" false
 	crash
 	back
@@ -204,7 +204,7 @@ without_one() {
 
 # Guards against: node 1 becomes the source, and the write that was acknowledged without it is lost.
 @test "a write that waits for a new age is acknowledged when the age is written, and survives a crash" {
-	without_one age_before_ms
+	without_one commit_before_ms
 	let_go
 	wait "$writer"
 	equal "in sync, says node 0" "$(in_sync_says 0 1)" false
@@ -532,7 +532,7 @@ joining() {
 # Guards against: the write is acknowledged with a copy that no superblock lists as in sync.
 # After the crash node 0 becomes the source.
 @test "after a crash while a node joins and the other is missing, both copies have the old data or both the new" {
-	joining age_before_ms
+	joining commit_before_ms
 	equal "in sync, says node 1" "$(in_sync_says 1 1)" false
 	crash
 	back
@@ -540,7 +540,7 @@ joining() {
 }
 
 @test "a write that waits for a node to join is acknowledged afterwards, and survives a crash" {
-	joining age_before_ms
+	joining commit_before_ms
 	let_go
 	wait "$writer"
 	equal "in sync, says node 1" "$(in_sync_says 1 1)" true
@@ -564,7 +564,7 @@ joining() {
 	unexport_host 0
 	retry 20 state_is 0 reconnecting
 	dd if="$BATS_TEST_TMPDIR/copy" of=/dev/d0 bs=1M oflag=direct conv=notrunc status=none
-	window age_before_ms
+	window commit_before_ms
 	export_host 0
 	in_window
 	crash
@@ -632,7 +632,7 @@ early_on_0_and_1() {
 	files
 	put "$old" /dev/dst/v 5
 	quiet v
-	window age_before_ms
+	window commit_before_ms
 	# Hold the resync, too: after it the node has all data again.
 	window region_ms
 	put "$new" /dev/dst/v 5
@@ -648,7 +648,7 @@ early_on_0_and_1() {
 	defer let_go
 	waits
 	equal "in sync, says node 1" "$(in_sync_says 1 0)" true
-	fault age_before_ms 0
+	fault commit_before_ms 0
 	wait "$writer"
 	equal "in sync, says node 1" "$(in_sync_says 1 0)" false
 	let_go
@@ -665,7 +665,7 @@ valid() { "$superdump" "/dev/d$1" | jq '[.copies[] | select(.valid)] | length'; 
 	files
 	put "$old" /dev/dst/v 5
 	fault super_sectors 1
-	window age_after_ms
+	window commit_after_ms
 	cut_host 1
 	in_window
 	writing "$new" 5
@@ -694,7 +694,7 @@ valid() { "$superdump" "/dev/d$1" | jq '[.copies[] | select(.valid)] | length'; 
 	bad=$((seq[0] < seq[1] ? 0 : 1))
 	local good=${seq[1 - bad]}
 	at=$((bad * 128))
-	fault age_before_ms 3000
+	fault commit_before_ms 3000
 	defer let_go
 	dst node suspend v 1
 	raw=1 dm_hole flaw /dev/a "$at" 128
@@ -703,7 +703,7 @@ valid() { "$superdump" "/dev/d$1" | jq '[.copies[] | select(.valid)] | length'; 
 	written() { sequences; [ "${seq[bad]}" = $((good + 1)) ]; }
 	retry 20 written
 	equal "the good one" "${seq[1 - bad]}" "$good"
-	fault age_before_ms 0
+	fault commit_before_ms 0
 	at_most 20 dd if=/dev/zero of=/dev/dst/v bs=4k count=1 oflag=direct conv=notrunc status=none
 }
 

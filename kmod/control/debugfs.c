@@ -16,7 +16,7 @@ static void show_queue(struct seq_file *m, struct dstb_queue *queue)
 {
 	u32 cmds = bitmap_weight(queue->tags, queue->session->limits.depth);
 
-	seq_printf(m, "    lane %u: slots %u window %d waiting %d broken %lu silent %u ms\n",
+	seq_printf(m, "    queue %u: commands %u window %d waiting %d broken %lu silent %u ms\n",
 		   queue->index, cmds, atomic_read(&queue->window), !list_empty(&queue->waiting),
 		   queue->conn.broken, jiffies_to_msecs(jiffies - READ_ONCE(queue->conn.rx_stamp)));
 }

@@ -234,7 +234,7 @@ static int run_job(struct genl_info *info,
 		kfree(job);
 		return err;
 	}
-	err = change ? 0 : dstb_node_find(&job->cfg, job->ref.index, info->extack);
+	err = change ? 0 : dstb_node_lookup_dev(&job->cfg, job->ref.index, info->extack);
 	if (err) {
 		dstb_netlink_put_volume(job->vol);
 		kfree(job);
@@ -365,7 +365,7 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 	    (READ_ONCE(node->recorded) && nla_put_flag(skb, DST_A_NODE_IN_SYNC)) ||
 	    (!uuid_is_null(&node->disk.uuid) &&
 	     nla_put(skb, DST_A_NODE_UUID, UUID_SIZE, &node->disk.uuid)) ||
-	    dstb_netlink_put_bytes(skb, DST_A_NODE_DIRTY, dstb_node_lacked(wi, node)) ||
+	    dstb_netlink_put_bytes(skb, DST_A_NODE_DIRTY, dstb_node_missing_sectors(wi, node)) ||
 	    dstb_netlink_put_bytes(skb, DST_A_NODE_SYNC_TOTAL, total) ||
 	    dstb_netlink_put_bytes(skb, DST_A_NODE_SYNC_RATE,
 				   ms ? div_u64(done * MSEC_PER_SEC, ms) : 0) ||

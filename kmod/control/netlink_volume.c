@@ -344,7 +344,7 @@ static int put_volume(struct sk_buff *skb, struct dstb_volume *vol)
 	    nla_put_u32(skb, DST_A_VOLUME_ROLE, vol->set.opts.role) ||
 	    nla_put_u32(skb, DST_A_VOLUME_CONNECTIONS, vol->set.opts.connections) ||
 	    nla_put_u32(skb, DST_A_VOLUME_IO_TIMEOUT_MS, vol->set.opts.io_timeout_ms) ||
-	    nla_put_u32(skb, DST_A_VOLUME_IN_SYNC_NODES, dstb_volume_up_nodes(vol)) ||
+	    nla_put_u32(skb, DST_A_VOLUME_IN_SYNC_NODES, dstb_volume_count_in_sync(vol)) ||
 	    nla_put_u32(skb, DST_A_VOLUME_NR_NODES, vol->set.nr_nodes) || put_members(skb, vol))
 		return -EMSGSIZE;
 	return 0;

@@ -245,14 +245,14 @@ struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u
 		.cfg = cfg, .extack = extack,
 		.deadline = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS),
 	};
-	bool hearsay;
+	bool unverified;
 	int err;
 
 	if (!hello)
 		return ERR_PTR(-ENOMEM);
 	dstb_addr_text(cfg->addr, hs.target, sizeof(hs.target));
 	hello_fill(hello, cfg, conn, nr_conns, session);
-	hearsay = cfg->add_hearsay && cfg->add_hearsay(&hello->hello);
+	unverified = cfg->add_unverified && cfg->add_unverified(&hello->hello);
 	err = dstb_transport_connect(cfg->client->net, cfg->addr, DST_WIRE_HANDSHAKE_MS,
 				     &cfg->client->dead, &hs.sock);
 	if (err) {
@@ -264,8 +264,8 @@ struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u
 		err = start_tls(&hs);
 	if (!err)
 		err = exchange_hello(&hs, hello, welcome);
-	if (err == -ELOOP && hearsay)
-		dstb_stacking_note_hearsay(extack);
+	if (err == -ELOOP && unverified)
+		dstb_stacking_note_unverified(extack);
 	if (err)
 		dstb_transport_release(hs.sock);
 	return err ? ERR_PTR(err) : hs.sock;

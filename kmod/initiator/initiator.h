@@ -97,7 +97,7 @@ struct dstb_session_ops {
  * @lease:	while this is true, the session sends a PING every second
  * @faults:	fault injection, for tests
  * @probe:	the HELLO only asks about the export
- * @add_hearsay: adds to the HELLO the stacked volumes that remote writers have reported, and
+ * @add_unverified: adds to the HELLO the stacked volumes that remote writers have reported, and
  *		returns true if there are any. Optional
  */
 struct dstb_session_config {
@@ -114,7 +114,7 @@ struct dstb_session_config {
 	const bool *lease;
 	struct dstb_faults *faults;
 	bool probe;
-	bool (*add_hearsay)(struct dst_wire_hello *hello);
+	bool (*add_unverified)(struct dst_wire_hello *hello);
 };
 
 /* The use of one export by one volume. */
@@ -160,7 +160,7 @@ const char *dstb_queue_bye_reason(u32 status);
 void dstb_queue_ping(struct dstb_queue *queue);
 void dstb_queue_bye(struct dstb_queue *queue);
 const char *dstb_queue_overdue(const struct dstb_queue *queue, unsigned long timeout);
-void dstb_queue_fail_all(struct dstb_queue *queue);
+void dstb_queue_requeue_all(struct dstb_queue *queue);
 void dstb_queue_put(struct dstb_queue *queue);
 struct dstb_queue *dstb_queue_create(struct dstb_session *session, u32 index);
 

@@ -479,7 +479,7 @@ void dstb_queue_ping(struct dstb_queue *queue)
 /* Tells the target that the session ends cleanly. No command may be in flight. May sleep. */
 void dstb_queue_bye(struct dstb_queue *queue)
 {
-	u32 status = queue->session->config.client->vain ? DST_WIRE_ECANCELED : DST_WIRE_OK;
+	u32 status = queue->session->config.client->tentative ? DST_WIRE_ECANCELED : DST_WIRE_OK;
 
 	dstb_conn_bye(&queue->conn, fill_msg(queue, &queue->bye, DST_WIRE_BYE, status));
 }
@@ -509,7 +509,7 @@ const char *dstb_queue_overdue(const struct dstb_queue *queue, unsigned long tim
  * Gives all legs of a queue back to the node. The connection must be closed, and the session must
  * have been broken for an RCU grace period. May sleep.
  */
-void dstb_queue_fail_all(struct dstb_queue *queue)
+void dstb_queue_requeue_all(struct dstb_queue *queue)
 {
 	struct dstb_leg *leg, *next;
 	LIST_HEAD(waiting);

@@ -32,7 +32,7 @@ static void session_end(struct dstb_session *session)
 	for (i = 0; i < session->nr_open; i++)
 		dstb_conn_close(&session->queues[i]->conn);
 	for (i = 0; i < session->nr_open; i++)
-		dstb_queue_fail_all(session->queues[i]);
+		dstb_queue_requeue_all(session->queues[i]);
 }
 
 static void fail_work_fn(struct work_struct *work)

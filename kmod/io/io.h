@@ -194,7 +194,7 @@ void dstb_io_free(struct dstb_io *io);
 void dstb_io_bio_done(struct dstb_io *io, blk_status_t status);
 void dstb_io_finish(struct dstb_io *io, blk_status_t status);
 void dstb_io_later(struct dstb_io *io, void (*fn)(struct dstb_io *io));
-void dstb_leg_start(struct dstb_leg *leg, bool patient);
+void dstb_leg_start(struct dstb_leg *leg, bool may_wait);
 bool dstb_leg_readable(const struct dstb_leg *leg);
 void dstb_leg_failed(struct dstb_leg *leg, blk_status_t status);
 bool dstb_io_missed(const struct dstb_io *io);
@@ -203,7 +203,7 @@ bool dstb_io_park(struct dstb_io *io);
 /* submit.c */
 void dstb_submit_bio(struct dstb_io_path *path, struct bio *bio);
 void dstb_io_release_held(struct dstb_io_path *path);
-int dstb_io_pools_make(struct dstb_io_pools *pools, u32 copies, u32 nodes);
+int dstb_io_pools_create(struct dstb_io_pools *pools, u32 copies, u32 nodes);
 void dstb_io_pools_free(struct dstb_io_pools *pools);
 int dstb_io_init(struct dstb_io_path *path);
 void dstb_io_exit(struct dstb_io_path *path);

@@ -44,7 +44,7 @@ static bool find_stragglers(struct dstb_range_lock_entry *entry, void *arg)
  */
 static bool wait_expired(const struct dstb_leg *leg)
 {
-	return leg->state == LEG_FAILED && leg->patient &&
+	return leg->state == LEG_FAILED && leg->may_wait &&
 	       dstb_leg_io(leg)->status == BLK_STS_TRANSPORT && dstb_leg_readable(leg);
 }
 
@@ -60,9 +60,9 @@ static bool any_wait_expired(const struct dstb_io *io)
 
 /*
  * Fills @index with the legs that may serve the read and whose nodes are ready, and returns their
- * number. If none is ready, it offers one lost node and sets @patient: the read waits for it.
+ * number. If none is ready, it offers one lost node and sets @may_wait: the read waits for it.
  */
-static u32 candidates(struct dstb_io *io, u32 behind, u32 *index, bool *patient)
+static u32 candidates(struct dstb_io *io, u32 behind, u32 *index, bool *may_wait)
 {
 	const struct dstb_write_intent *wi = io->path->wi;
 	u32 region = io->req.region;
@@ -86,7 +86,7 @@ static u32 candidates(struct dstb_io *io, u32 behind, u32 *index, bool *patient)
 		if (fixed)
 			break;
 	}
-	*patient = !nr;
+	*may_wait = !nr;
 	if (!nr && away < DSTB_MAX_LEGS)
 		index[nr++] = away;
 	return nr;
@@ -105,15 +105,15 @@ void dstb_read_go(struct dstb_io *io)
 	u32 index[DSTB_MAX_LEGS] DSTB_UNINITIALIZED;
 	u64 sector = io->req.bio->bi_iter.bi_sector;
 	u32 nr, i, pick = 0;
-	bool patient;
+	bool may_wait;
 
 	if (unlikely(READ_ONCE(io->path->early.used)) &&
 	    dstb_range_lock_for_each(&io->path->range_lock, sector, io->req.nr_sectors,
 				     find_stragglers, &s))
 		return;
 	/* Read the count before the states of the nodes: pairs with dstb_nodes_retry_reads(). */
-	io->req.comings = atomic_read_acquire(&io->path->set->comings);
-	nr = candidates(io, s.behind, index, &patient);
+	io->req.joins = atomic_read_acquire(&io->path->set->joins);
+	nr = candidates(io, s.behind, index, &may_wait);
 	/* The last usable node has just left. The next attempt waits for the write. */
 	if (!nr && s.behind && !any_wait_expired(io)) {
 		dstb_io_later(io, dstb_read_go);
@@ -129,20 +129,20 @@ void dstb_read_go(struct dstb_io *io)
 		pick = dstb_pick_read(&io->path->set->map, sector, io->req.nr_sectors, legs, nr);
 	}
 	atomic_set(&io->left, 1);
-	dstb_leg_start(&io->legs[index[pick]], patient);
+	dstb_leg_start(&io->legs[index[pick]], may_wait);
 }
 
 /* Returns true if a leg is left to try. A node that was only unreachable may be tried again. */
 static bool read_again(struct dstb_io *io)
 {
-	bool came = atomic_read(&io->path->set->comings) != io->req.comings, again = false;
+	bool came = atomic_read(&io->path->set->joins) != io->req.joins, again = false;
 	u32 i;
 
 	for (i = 0; i < io->req.nr_legs; i++) {
 		struct dstb_leg *leg = &io->legs[i];
 
 		if (leg->state == LEG_FAILED && io->status == BLK_STS_TRANSPORT &&
-		    (!leg->patient || came))
+		    (!leg->may_wait || came))
 			leg->state = LEG_UNUSED;
 		again = again || (leg->state == LEG_UNUSED && dstb_leg_readable(leg));
 	}

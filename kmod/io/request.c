@@ -80,15 +80,15 @@ void dstb_io_later(struct dstb_io *io, void (*fn)(struct dstb_io *io))
 }
 
 /*
- * Sends a leg, which the caller has counted in io->left. With @patient, the leg waits for a lost
+ * Sends a leg, which the caller has counted in io->left. With @may_wait, the leg waits for a lost
  * node. Process context; may sleep as dstb_node_ops.start() does.
  */
-void dstb_leg_start(struct dstb_leg *leg, bool patient)
+void dstb_leg_start(struct dstb_leg *leg, bool may_wait)
 {
 	struct dstb_node *node = leg->node;
 
 	leg->state = LEG_STARTED;
-	leg->patient = patient;
+	leg->may_wait = may_wait;
 	leg->started_ns = leg->req->op == REQ_OP_READ && leg->req->nr_legs > 1 ? ktime_get_ns() : 0;
 	atomic_inc(&node->stats.in_flight);
 	smp_mb__after_atomic(); /* count, then check the node: pairs with dstb_node_busy() */
@@ -106,7 +106,7 @@ bool dstb_leg_readable(const struct dstb_leg *leg)
 {
 	if (unlikely(dstb_leg_io(leg)->intent.nr))
 		return dstb_node_in_sync(leg->node);
-	return dstb_node_has(leg->node, leg->req->region);
+	return dstb_node_has_region(leg->node, leg->req->region);
 }
 
 static const char *op_name(enum req_op op)

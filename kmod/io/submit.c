@@ -434,7 +434,7 @@ static bool asks_acks(const struct dstb_node_set *set)
 }
 
 /**
- * dstb_io_pools_make() - create the mempools of requests
+ * dstb_io_pools_create() - create the mempools of requests
  * @pools:	gets the mempools
  * @copies:	legs of a request
  * @nodes:	legs of a flush
@@ -442,7 +442,7 @@ static bool asks_acks(const struct dstb_node_set *set)
  * Context: process, may sleep.
  * Return: 0 or -ENOMEM. Call dstb_io_pools_free() in both cases.
  */
-int dstb_io_pools_make(struct dstb_io_pools *pools, u32 copies, u32 nodes)
+int dstb_io_pools_create(struct dstb_io_pools *pools, u32 copies, u32 nodes)
 {
 	struct dstb_io *io;
 
@@ -452,7 +452,7 @@ int dstb_io_pools_make(struct dstb_io_pools *pools, u32 copies, u32 nodes)
 }
 
 /**
- * dstb_io_pools_free() - the reverse of dstb_io_pools_make()
+ * dstb_io_pools_free() - the reverse of dstb_io_pools_create()
  * @pools:	the mempools; no element is in use
  *
  * Context: process, may sleep.
@@ -485,7 +485,7 @@ int dstb_io_init(struct dstb_io_path *path)
 	INIT_LIST_HEAD(&path->later.waiting);
 	INIT_LIST_HEAD(&path->early.flushes);
 	INIT_LIST_HEAD(&path->parked);
-	err = dstb_io_pools_make(&path->pools, path->set->map.layout.copies, path->set->nr_data);
+	err = dstb_io_pools_create(&path->pools, path->set->map.layout.copies, path->set->nr_data);
 	if (!err && path->set->map.layout.copies > 1)
 		err = dstb_write_zeroes_init(path);
 	if (!err && asks_acks(path->set))

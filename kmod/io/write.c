@@ -124,7 +124,7 @@ static bool early_ok(const struct dstb_io *io)
 	for (i = 0; i < io->req.nr_legs; i++) {
 		const struct dstb_node *node = io->legs[i].node;
 		/* Do not use the bio here: another leg may have ended it. */
-		bool has = !io->intent.region || dstb_node_has(node, io->intent.region->nr);
+		bool has = !io->intent.region || dstb_node_has_region(node, io->intent.region->nr);
 		u8 state = READ_ONCE(io->legs[i].state);
 
 		/* This copy would not be read after a crash, so it does not count. */

@@ -28,12 +28,12 @@ u32 dstb_stacking_add(u8 chain[][16], u32 len, const u8 *uuid)
 }
 
 /**
- * dstb_stacking_note_hearsay() - add to the message about a cycle that a peer may have made it up
+ * dstb_stacking_note_unverified() - add to the message about a cycle that a peer may have lied
  * @extack:	has the message; may be NULL
  *
  * Context: any.
  */
-void dstb_stacking_note_hearsay(struct netlink_ext_ack *extack)
+void dstb_stacking_note_unverified(struct netlink_ext_ack *extack)
 {
 	if (extack)
 		dstb_set_error_msg(extack,

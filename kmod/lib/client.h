@@ -21,7 +21,7 @@
  * @depth:	height of the stack of local volumes that has this one on top
  * @level:	of its workqueues
  * @dead:	it was stopped by force, or fenced: requests and handshakes fail
- * @vain:	its assembly has written nothing yet, and may still be abandoned
+ * @tentative:	its assembly has written nothing yet, and may still be abandoned
  * @fill_stacking: lists the volume, and the volumes stacked on it, in a HELLO. May sleep
  */
 struct dstb_client {
@@ -32,7 +32,7 @@ struct dstb_client {
 	u32 depth;
 	u32 level;
 	bool dead;
-	bool vain;
+	bool tentative;
 	void (*fill_stacking)(const struct dstb_client *client, struct dst_wire_hello *hello);
 };
 
@@ -43,7 +43,7 @@ static inline const struct dstb_client *dstb_client_of(struct block_device *bdev
 }
 
 u32 dstb_stacking_add(u8 chain[][16], u32 len, const u8 *uuid);
-void dstb_stacking_note_hearsay(struct netlink_ext_ack *extack);
+void dstb_stacking_note_unverified(struct netlink_ext_ack *extack);
 bool dstb_stacking_loops(struct block_device *bdev, const struct dst_wire_hello *hello, char *name,
 			 size_t size);
 u32 dstb_stacking_level(struct block_device *bdev);

@@ -99,8 +99,8 @@ void dstb_fault_add(struct dstb_faults *faults, const char *name,
 	faults->region_ms = READ_ONCE(first_region_ms);
 	faults->dir = debugfs_create_dir(name, faults_dir);
 	debugfs_create_u32("intent_ms", 0600, faults->dir, &faults->intent_ms);
-	debugfs_create_u32("age_before_ms", 0600, faults->dir, &faults->generation_before_ms);
-	debugfs_create_u32("age_after_ms", 0600, faults->dir, &faults->generation_after_ms);
+	debugfs_create_u32("commit_before_ms", 0600, faults->dir, &faults->commit_before_ms);
+	debugfs_create_u32("commit_after_ms", 0600, faults->dir, &faults->commit_after_ms);
 	debugfs_create_u32("lost_ms", 0600, faults->dir, &faults->lost_ms);
 	debugfs_create_u32("super_sectors", 0600, faults->dir, &faults->super_sectors);
 	debugfs_create_u32("region_ms", 0600, faults->dir, &faults->region_ms);
@@ -122,8 +122,8 @@ void dstb_fault_remove(struct dstb_faults *faults)
 	faults->dir = NULL;
 	/* Without the files, a test can no longer end these waits. */
 	WRITE_ONCE(faults->intent_ms, 0);
-	WRITE_ONCE(faults->generation_before_ms, 0);
-	WRITE_ONCE(faults->generation_after_ms, 0);
+	WRITE_ONCE(faults->commit_before_ms, 0);
+	WRITE_ONCE(faults->commit_after_ms, 0);
 	WRITE_ONCE(faults->lost_ms, 0);
 	WRITE_ONCE(faults->region_ms, 0);
 	WRITE_ONCE(faults->bye_ms, 0);

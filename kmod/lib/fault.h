@@ -19,8 +19,8 @@ struct dentry;
 /**
  * struct dstb_faults - the fault points of a volume, or of all exports; 0 means off
  * @intent_ms:	delay after the bit of a region is durable, before the data is written
- * @generation_before_ms: delay before a new record is written
- * @generation_after_ms: delay after a new record is written, before it counts as committed
+ * @commit_before_ms: delay before a new record is written
+ * @commit_after_ms: delay after a new record is written, before it counts as committed
  * @super_sectors: tears each write of a superblock after this many sectors
  * @lost_ms:	delay after a node is found to be lost, before its session ends
  * @region_ms:	delay after the resync has copied a region, before it counts as copied
@@ -36,8 +36,8 @@ struct dentry;
  */
 struct dstb_faults {
 	u32 intent_ms;
-	u32 generation_before_ms;
-	u32 generation_after_ms;
+	u32 commit_before_ms;
+	u32 commit_after_ms;
 	u32 super_sectors;
 	u32 lost_ms;
 	u32 region_ms;

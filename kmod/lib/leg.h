@@ -20,7 +20,7 @@ struct dstb_node;
  * @opf:	flags of the legs
  * @nr_sectors:	length
  * @region:	of the write-intent bitmap, in which it begins
- * @comings:	the node set's count of nodes that became readable, before a read chose its node
+ * @joins:	the node set's count of nodes that became readable, before a read chose its node
  * @nr_legs:	copies of its data; 0 for a flush of all nodes
  * @internal:	it is the module's own I/O. Only then can the next three be set
  * @digest:	a read that asks for the digest of its data
@@ -35,7 +35,7 @@ struct dstb_request {
 	blk_opf_t opf;
 	u32 nr_sectors;
 	u32 region;
-	u32 comings;
+	u32 joins;
 	u16 nr_legs;
 	bool internal;
 	bool digest;
@@ -51,7 +51,7 @@ struct dstb_request {
  * @started_ns:	start time; 0 if the latency is not measured
  * @sync_gen:	for a read: sync.gen of the node when it was found to have the data
  * @state:	LEG_*
- * @patient:	the leg waits if its node is not ready, instead of failing
+ * @may_wait:	the leg waits if its node is not ready, instead of failing
  * @bio:	local nodes: the bio for the disk
  * @wait:	in a list of legs that wait for their node, or for a free command
  */
@@ -62,7 +62,7 @@ struct dstb_leg {
 	u64 started_ns;
 	u32 sync_gen;
 	u8 state;
-	bool patient;
+	bool may_wait;
 	union {
 		struct bio bio;
 		struct list_head wait;

@@ -317,7 +317,7 @@ int dstb_workqueues_init(void)
 	dstb_watch_wq = alloc_workqueue("dstb_watch", WQ_UNBOUND | WQ_MEM_RECLAIM, 0);
 	dstb_digest_wq = alloc_workqueue("dstb_digest", WQ_UNBOUND | WQ_MEM_RECLAIM,
 					 num_online_cpus());
-	dstb_queue_wq = alloc_workqueue("dstb_lane", WQ_PERCPU | WQ_MEM_RECLAIM, 0);
+	dstb_queue_wq = alloc_workqueue("dstb_queue", WQ_PERCPU | WQ_MEM_RECLAIM, 0);
 	run_wq = alloc_workqueue("dstb_run", WQ_UNBOUND, 0);
 	return dstb_wq && dstb_watch_wq && dstb_digest_wq && dstb_queue_wq && run_wq ? 0 : -ENOMEM;
 }

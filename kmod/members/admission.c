@@ -33,7 +33,7 @@ static void reject(struct dstb_node *node, bool diverged, const char *format, ..
 	/* "node resolve" and --takeover were meant for the disk that was there before. */
 	WRITE_ONCE(node->refusal.discard, false);
 	WRITE_ONCE(node->link.taken, true);
-	dstb_member_refuse(node, reason);
+	dstb_member_reject(node, reason);
 	node->ops->close(node);
 }
 
@@ -95,7 +95,7 @@ static bool is_writable(struct dstb_node *node)
 		return false;
 	}
 	/* An I/O error counts as an answer, because the last copy stays in use despite errors. */
-	err = dstb_super_try(node);
+	err = dstb_super_test_write(node);
 	if (err != -ENOLINK && err != -ENOMEM)
 		return true;
 	dstb_join_failed(node, err);
@@ -159,7 +159,7 @@ void dstb_admit_new_disk(struct dstb_node *node)
 static void admit_blank(struct dstb_node *node)
 {
 	u64 sector;
-	int err = dstb_super_blank(node, &sector);
+	int err = dstb_super_check_blank(node, &sector);
 
 	if (err == -EEXIST)
 		reject(node, false,
@@ -172,7 +172,7 @@ static void admit_blank(struct dstb_node *node)
 	else if (dstb_commit_check_votes(node->set, node, NULL))
 		reject(node, false,
 		       "the disk is blank, and too few other nodes are connected to accept a new disk");
-	else if (!dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT))
+	else if (!dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT))
 		reject(node, false,
 		       "the disk is blank, and this node was the last one with all data");
 	else if (is_writable(node))
@@ -188,7 +188,7 @@ static void arbitrate(void *arg)
 	struct dstb_node *node = a->node;
 	struct dstb_members *members = dstb_members_of(node->set);
 
-	if (!dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT) || !dstb_commit(members) ||
+	if (!dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT) || !dstb_commit(members) ||
 	    !members->path->quorum || members->set->core->forced)
 		return;
 	a->discard = node->config.witness ||

@@ -39,7 +39,7 @@ void dstb_recovery_view(struct dstb_node *node, struct dstb_node_view *view)
 	view->zone = node->config.zone;
 	view->flags |= (READ_ONCE(node->up) ? DSTB_VIEW_HERE : 0) |
 		       (node->config.witness ? DSTB_VIEW_WITNESS : 0);
-	view->lacks = dstb_node_lacked(dstb_members_of(node->set)->wi, node);
+	view->lacks = dstb_node_missing_sectors(dstb_members_of(node->set)->wi, node);
 }
 
 /**
@@ -52,9 +52,9 @@ void dstb_recovery_view(struct dstb_node *node, struct dstb_node_view *view)
  */
 void dstb_recovery_policy_back(struct dstb_members *members)
 {
-	if (dstb_has(&members->set->map, quorum))
+	if (dstb_policy_has(&members->set->map, quorum))
 		dstb_nodes_kick_commit(members->set);
-	dstb_recovery_start(members);
+	dstb_tick_start(members);
 }
 
 /*
@@ -171,38 +171,38 @@ static void tick_work_fn(struct work_struct *work)
 }
 
 /**
- * dstb_recovery_init() - prepare the work that calls the policy's tick()
+ * dstb_tick_init() - prepare the work that calls the policy's tick()
  * @members:	the membership of the volume, being made
  *
  * Context: any.
  */
-void dstb_recovery_init(struct dstb_members *members)
+void dstb_tick_init(struct dstb_members *members)
 {
 	INIT_DELAYED_WORK(&members->tick_work, tick_work_fn);
 }
 
 /**
- * dstb_recovery_start() - call the policy's tick() every second, if it has one
+ * dstb_tick_start() - call the policy's tick() every second, if it has one
  * @members:	the membership of the volume
  *
  * The ticks end when the policy is unloaded. This function does nothing before the volume has
- * started, or after dstb_recovery_stop().
+ * started, or after dstb_tick_stop().
  *
  * Context: process.
  */
-void dstb_recovery_start(struct dstb_members *members)
+void dstb_tick_start(struct dstb_members *members)
 {
-	if (READ_ONCE(members->set->started) && dstb_has(&members->set->map, tick))
+	if (READ_ONCE(members->set->started) && dstb_policy_has(&members->set->map, tick))
 		queue_delayed_work(dstb_watch_wq, &members->tick_work, HZ);
 }
 
 /**
- * dstb_recovery_stop() - end the ticks for good, before the mapping and the nodes are freed
- * @members:	the membership of the volume, after dstb_recovery_init()
+ * dstb_tick_stop() - end the ticks for good, before the mapping and the nodes are freed
+ * @members:	the membership of the volume, after dstb_tick_init()
  *
  * Context: process, may sleep.
  */
-void dstb_recovery_stop(struct dstb_members *members)
+void dstb_tick_stop(struct dstb_members *members)
 {
 	disable_delayed_work_sync(&members->tick_work);
 }

@@ -68,7 +68,7 @@ static bool write_superblocks(struct dstb_members *members)
 	struct dstb_meta_io *mio;
 
 	if (nr && is_new)
-		dstb_fault_wait(&set->faults, &set->faults.generation_before_ms);
+		dstb_fault_wait(&set->faults, &set->faults.commit_before_ms);
 	if (what == DSTB_WRITE_RECORD)
 		dstb_super_write(members, set->mios, nr);
 	for (mio = set->mios; mio < set->mios + nr; mio++) {
@@ -85,7 +85,7 @@ static bool write_superblocks(struct dstb_members *members)
 			dstb_meta_later(&members->commit_work, RETRY);
 	}
 	if (nr && is_new)
-		dstb_fault_wait(&set->faults, &set->faults.generation_after_ms);
+		dstb_fault_wait(&set->faults, &set->faults.commit_after_ms);
 	return progress;
 }
 
@@ -144,7 +144,7 @@ static bool commit_round(struct dstb_members *members)
 	release_requests(members, committed);
 	/* The survivor of a pair can be given up only after a commit. */
 	if (committed)
-		dstb_member_overdue(members->set);
+		dstb_member_check_overdue(members->set);
 	if (progress || committed)
 		return true;
 	for (i = 0; i < members->set->nr_nodes; i++)
@@ -180,7 +180,7 @@ void dstb_commit_work_fn(void *arg)
 	struct dstb_members *members = arg;
 	u32 i;
 
-	if (dstb_write_intent_doubt_later(members->wi))
+	if (dstb_write_intent_check_flush(members->wi))
 		dstb_meta_later(&members->commit_work, HZ);
 	dstb_commit(members);
 	dstb_write_intent_kick(members->wi);
@@ -286,7 +286,7 @@ int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ac
 				   set->map.policy_name, count_votes(set), set->nr_nodes);
 		return -EAGAIN;
 	}
-	set->client.vain = false;
+	set->client.tentative = false;
 	/* The promise and the record may each fail twice at a bad sector: finish() in super.c. */
 	for (tries = 0; tries < 6 && !dstb_commit(members); tries++) {
 		if (set->core->phase != DSTB_CLAIMED || !set->core->old_lease)

@@ -20,7 +20,7 @@
 void dstb_join_failed(struct dstb_node *node, int err)
 {
 	if (err == -EUCLEAN) {
-		dstb_member_refuse(node,
+		dstb_member_reject(node,
 				   "its bitmap is damaged. 'dstctl node replace --overwrite' erases the disk and copies the volume to it");
 	} else if (err == -ENOLINK || dstb_node_is_breaking(node)) {
 		dstb_member_reconnect(node);
@@ -88,7 +88,7 @@ static enum dstb_join decide(struct dstb_node *node)
 	spin_unlock_irq(&members->set->lock);
 	if (loss) {
 		atomic_inc(&members->set->losses);
-		dstb_write_intent_doubt(members->wi);
+		dstb_write_intent_all_unclean(members->wi);
 		WRITE_ONCE(node->disk.had_cache, node->disk.volatile_cache);
 	}
 	return how;
@@ -109,7 +109,7 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
 		node->grace.back = jiffies;
 	spin_lock_irq(&members->set->lock);
 	/* A region that is being copied just now does not count for this node. */
-	dstb_node_doubt(node);
+	dstb_node_invalidate_reads(node);
 	ok = dstb_core_ready(members->set->core, node->index);
 	dstb_nodes_publish(members->set);
 	if (ok)
@@ -142,16 +142,16 @@ bool dstb_join(struct dstb_node *node)
 	if (!err)
 		err = make_ready(node, how);
 	if (err) {
-		dstb_node_not_ready(node);
+		dstb_node_link_down(node);
 		/* The node was outdated before, so requests must not begin to wait for it. */
 		if (how != DSTB_JOIN_KEEP)
-			dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT);
+			dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT);
 		dstb_join_failed(node, err);
 		return true;
 	}
 	dstb_write_intent_kick(members->wi);
 	dstb_resync_kick(members->sync);
-	dstb_member_overdue(members->set);
+	dstb_member_check_overdue(members->set);
 	dstb_nodes_retry_reads(members->set);
 	return true;
 }
@@ -177,6 +177,6 @@ void dstb_member_synced(struct dstb_node *node)
 		return;
 	dstb_nodes_kick_commit(members->set);
 	dstb_write_intent_sweep(members->wi);
-	dstb_member_overdue(members->set);
+	dstb_member_check_overdue(members->set);
 	dstb_nodes_retry_reads(members->set);
 }

@@ -22,7 +22,7 @@ void dstb_member_fence(struct dstb_members *members, const char *reason)
 	spin_unlock_irqrestore(&members->path->lock, flags);
 	rcu_read_lock();
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++) {
-		dstb_node_put_out(node, DSTB_GIVE_UP_ALWAYS);
+		dstb_node_give_up(node, DSTB_GIVE_UP_ALWAYS);
 		dstb_node_set_state(node, DST_NODE_STATE_REJECTED, "the volume is fenced");
 	}
 	rcu_read_unlock();

@@ -61,7 +61,7 @@ static const struct dstb_write_intent_ops write_intent_ops = {
 
 static const struct dstb_sync_ops sync_ops = {
 	.synced = dstb_member_synced,
-	.equal = dstb_member_overdue,
+	.equal = dstb_member_check_overdue,
 };
 
 /**
@@ -105,7 +105,7 @@ void dstb_member_start(struct dstb_members *members)
 	if (members->super) {
 		dstb_nodes_kick_commit(set);
 		dstb_write_intent_kick(members->wi);
-		dstb_member_overdue(set);
+		dstb_member_check_overdue(set);
 		dstb_resync_kick(members->sync);
 		queue_delayed_work(dstb_watch_wq, &members->watch_work, 0);
 	}

@@ -53,7 +53,7 @@ static void give_up(struct dstb_node *node)
 		queue_delayed_work(dstb_watch_wq, &node->grace.work, HZ);
 		return;
 	}
-	if (!READ_ONCE(node->up) && dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT)) {
+	if (!READ_ONCE(node->up) && dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT)) {
 		scnprintf(what, sizeof(what), "not back within %u s",
 			  jiffies_to_msecs(READ_ONCE(node->grace.time)) / 1000);
 		describe_loss(node, reason, what);
@@ -119,11 +119,11 @@ void dstb_member_grace_work(struct work_struct *work)
 	 * checks that.
 	 */
 	if (state == DST_NODE_STATE_SUSPENDED) {
-		if (READ_ONCE(node->link.suspended) && dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT))
+		if (READ_ONCE(node->link.suspended) && dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT))
 			stop_waiting(node);
 		return;
 	}
-	/* dstb_member_overdue() may have run this work early. */
+	/* dstb_member_check_overdue() may have run this work early. */
 	if (state == DST_NODE_STATE_RECONNECTING && !begins && time_before(jiffies, end)) {
 		queue_delayed_work(dstb_watch_wq, &node->grace.work, end - jiffies);
 		return;
@@ -136,7 +136,7 @@ void dstb_member_grace_work(struct work_struct *work)
  * Tries again to give up the nodes that are suspended, or lost for longer than their grace time. A
  * join, a resync or a commit may have made that possible. Works in any context.
  */
-void dstb_member_overdue(struct dstb_node_set *set)
+void dstb_member_check_overdue(struct dstb_node_set *set)
 {
 	struct dstb_node *node;
 	u32 i;
@@ -153,13 +153,13 @@ void dstb_member_overdue(struct dstb_node_set *set)
 /* The target or the operator suspends a node. Requests wait only if it can't be given up. */
 static void mark_suspended(struct dstb_node *node, const char *reason)
 {
-	if (!dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT))
-		dstb_node_not_ready(node);
+	if (!dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT))
+		dstb_node_link_down(node);
 	cancel_delayed_work(&node->grace.work);
 	WRITE_ONCE(node->grace.asks, false);
 	dstb_node_set_state(node, DST_NODE_STATE_SUSPENDED, reason);
-	/* Try again: a dstb_member_overdue() since the first try did not see the new state. */
-	if (dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT))
+	/* Try again: a dstb_member_check_overdue() since the first try missed the new state. */
+	if (dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT))
 		stop_waiting(node);
 	dstb_write_intent_kick(dstb_members_of(node->set)->wi);
 }
@@ -172,7 +172,7 @@ static unsigned long begin_grace(struct dstb_node *node)
 {
 	struct dstb_node_set *set = node->set;
 	unsigned long grace = msecs_to_jiffies(set->opts.grace_ms);
-	bool asks = READ_ONCE(set->started) && dstb_has(&set->map, node_event);
+	bool asks = READ_ONCE(set->started) && dstb_policy_has(&set->map, node_event);
 
 	WRITE_ONCE(node->grace.time, grace);
 	WRITE_ONCE(node->grace.end, jiffies + grace);
@@ -196,7 +196,7 @@ static unsigned long continue_grace(struct dstb_node *node)
 }
 
 /*
- * Sets the grace time before the state, because dstb_member_overdue() runs the work at once for a
+ * Sets the grace time before the state: dstb_member_check_overdue() runs the work at once for a
  * reconnecting node.
  */
 static void mark_lost(struct dstb_node *node, const char *reason, bool restart)
@@ -234,7 +234,7 @@ void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
 	struct dstb_members *members = dstb_members_of(node->set);
 
 	if (!members->super) {
-		dstb_node_put_out(node, DSTB_GIVE_UP_ALWAYS);
+		dstb_node_give_up(node, DSTB_GIVE_UP_ALWAYS);
 		dstb_node_set_state(node, DST_NODE_STATE_FAILED, reason);
 		dstb_node_end_pending(node);
 		return;
@@ -249,10 +249,10 @@ void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
 	}
 	/* A suspended node has no grace time, and does not reconnect until it is resumed. */
 	if (READ_ONCE(node->link.suspended)) {
-		dstb_node_not_ready(node);
+		dstb_node_link_down(node);
 		return;
 	}
-	if (!dstb_node_not_ready(node)) {
+	if (!dstb_node_link_down(node)) {
 		if (READ_ONCE(node->state) == DST_NODE_STATE_CONNECTING ||
 		    READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING)
 			dstb_node_set_state(node, DST_NODE_STATE_OUTDATED, reason);
@@ -287,7 +287,7 @@ static void flush_last_copy(struct dstb_node *node)
 		node->set->client.name, node->index, -err);
 	/* This makes the next flush of the volume fail. */
 	atomic_inc(&node->set->losses);
-	dstb_write_intent_doubt(dstb_members_of(node->set)->wi);
+	dstb_write_intent_all_unclean(dstb_members_of(node->set)->wi);
 }
 
 static void leave_export(struct dstb_node *node)
@@ -362,12 +362,12 @@ static bool was_suspended(const struct dstb_node *node)
  * Rejects a node, and retries it rarely. If it is the last copy, requests wait for the right disk.
  * Needs process context.
  */
-void dstb_member_refuse(struct dstb_node *node, const char *reason)
+void dstb_member_reject(struct dstb_node *node, const char *reason)
 {
 	/* The suspension is over, so the grace time must begin. */
 	if (was_suspended(node))
 		mark_lost(node, reason, true);
-	if (dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT)) {
+	if (dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT)) {
 		dstb_node_set_state(node, DST_NODE_STATE_REJECTED, reason);
 		dstb_node_end_pending(node);
 	} else {
@@ -412,7 +412,7 @@ static void handle_connect_error(struct dstb_node *node, int err, const char *wh
 					  "another machine has taken the volume over");
 			return;
 		}
-		dstb_member_refuse(node, why);
+		dstb_member_reject(node, why);
 		return;
 	}
 	/* Another writer has the node. Don't fence that writer when it is briefly disconnected. */

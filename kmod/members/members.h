@@ -71,9 +71,9 @@ bool dstb_recovery_quorum(struct dstb_members *members, u32 votes);
 bool dstb_recovery_hold(struct dstb_node *node, enum dstb_node_event_kind event, u32 *ms);
 void dstb_recovery_dropped(struct dstb_node *node);
 bool dstb_recovery_arbitrate(struct dstb_node *node, u64 theirs);
-void dstb_recovery_init(struct dstb_members *members);
-void dstb_recovery_start(struct dstb_members *members);
-void dstb_recovery_stop(struct dstb_members *members);
+void dstb_tick_init(struct dstb_members *members);
+void dstb_tick_start(struct dstb_members *members);
+void dstb_tick_stop(struct dstb_members *members);
 
 /* commit.c */
 bool dstb_commit(struct dstb_members *members);
@@ -106,10 +106,10 @@ void dstb_member_exit(struct dstb_members *members);
 
 /* link.c */
 void dstb_member_grace_work(struct work_struct *work);
-void dstb_member_overdue(struct dstb_node_set *set);
+void dstb_member_check_overdue(struct dstb_node_set *set);
 void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason);
 void dstb_member_leaving(struct dstb_node *node);
-void dstb_member_refuse(struct dstb_node *node, const char *reason);
+void dstb_member_reject(struct dstb_node *node, const char *reason);
 bool dstb_member_connect(struct dstb_node *node);
 void dstb_member_reconnect(struct dstb_node *node);
 void dstb_member_suspend(struct dstb_node *node);
@@ -119,10 +119,10 @@ void dstb_member_resume(struct dstb_node *node);
 int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_disk_state *state,
 		    const char **why);
 int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super);
-int dstb_super_blank(struct dstb_node *node, u64 *sector);
+int dstb_super_check_blank(struct dstb_node *node, u64 *sector);
 void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr);
 blk_status_t dstb_super_promise(struct dstb_node *node);
-int dstb_super_try(struct dstb_node *node);
+int dstb_super_test_write(struct dstb_node *node);
 int dstb_super_wipe(struct dstb_node *node);
 int dstb_super_init(struct dstb_members *members);
 void dstb_super_exit(struct dstb_members *members);

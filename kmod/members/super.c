@@ -113,7 +113,7 @@ static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
 }
 
 /**
- * dstb_super_blank() - check that a disk is blank (R4)
+ * dstb_super_check_blank() - check that a disk is blank (R4)
  * @node:	the node, open
  * @sector:	gets the first sector with data, for -EEXIST
  *
@@ -121,7 +121,7 @@ static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
  * Return: 0 if its first 2 MiB and its last MiB are zero, except for a bitmap of DST; -EEXIST if
  * not; another negative errno if the disk can't be read.
  */
-int dstb_super_blank(struct dstb_node *node, u64 *sector)
+int dstb_super_check_blank(struct dstb_node *node, u64 *sector)
 {
 	return blank_range(node, 0, DST_DISK_META_SECTORS + BLANK_SECTORS, sector) ?:
 	       blank_range(node, tail_of(node), DST_DISK_TAIL_SECTORS, sector);
@@ -201,7 +201,7 @@ blk_status_t dstb_super_promise(struct dstb_node *node)
 }
 
 /**
- * dstb_super_try() - check that a disk can be written, without changing it
+ * dstb_super_test_write() - check that a disk can be written, without changing it
  * @node:	the node, open
  *
  * A link may lose only long packets, and a disk may hang only in writes. The meta_wq must not be
@@ -210,7 +210,7 @@ blk_status_t dstb_super_promise(struct dstb_node *node)
  * Context: process; sleeps as long as the node's timeouts allow.
  * Return: 0 or a negative errno.
  */
-int dstb_super_try(struct dstb_node *node)
+int dstb_super_test_write(struct dstb_node *node)
 {
 	void *block __free(kfree) = kmalloc(BLOCK, GFP_NOIO);
 

@@ -456,13 +456,13 @@ void dstb_transport_unlisten(const struct dstb_addr *addr, struct socket *sock)
 }
 
 /**
- * dstb_transport_from() - get the address of a socket's peer
+ * dstb_transport_get_peer() - get the address of a socket's peer
  * @sock:	a connected socket
  * @peer:	gets its family and address, and no name
  *
  * Context: process.
  */
-void dstb_transport_from(struct socket *sock, struct dstb_peer *peer)
+void dstb_transport_get_peer(struct socket *sock, struct dstb_peer *peer)
 {
 	struct in6_addr *from = &peer->address;
 	const struct sock *sk = sock->sk;
@@ -486,14 +486,14 @@ void dstb_transport_from(struct socket *sock, struct dstb_peer *peer)
 }
 
 /**
- * dstb_transport_peer() - format the address of a socket's peer as a URI
+ * dstb_transport_peer_text() - format the address of a socket's peer as a URI
  * @sock:	a connected socket
  * @buf:	gets the URI
  * @size:	of @buf
  *
  * Context: process.
  */
-void dstb_transport_peer(struct socket *sock, char *buf, size_t size)
+void dstb_transport_peer_text(struct socket *sock, char *buf, size_t size)
 {
 	struct dstb_addr addr = {};
 	int len;

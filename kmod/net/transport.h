@@ -19,8 +19,8 @@ int dstb_transport_listen(struct net *net, const struct dstb_addr *addr, struct 
 void dstb_transport_unlisten(const struct dstb_addr *addr, struct socket *sock);
 bool dstb_transport_may_lend(const struct socket *sock);
 void dstb_transport_tune(struct socket *sock);
-void dstb_transport_from(struct socket *sock, struct dstb_peer *peer);
+void dstb_transport_get_peer(struct socket *sock, struct dstb_peer *peer);
 void dstb_transport_release(struct socket *sock);
-void dstb_transport_peer(struct socket *sock, char *buf, size_t size);
+void dstb_transport_peer_text(struct socket *sock, char *buf, size_t size);
 
 #endif /* _DSTB_TRANSPORT_H */

@@ -35,7 +35,7 @@ static void export_close(struct dstb_node *node)
 		return;
 	dstb_node_bdev_drain(node);
 	node->local.attached = NULL;
-	dstb_export_leave(attached, node->set->client.vain);
+	dstb_export_leave(attached, node->set->client.tentative);
 	dstb_disk_writes_close(xchg(&node->local.writes, NULL), release_session, attached);
 }
 

@@ -65,7 +65,7 @@ static int open_error(const char *path, u32 index, int err, struct netlink_ext_a
 }
 
 /**
- * dstb_node_find() - look up the path of a local disk in the mounts of the calling process
+ * dstb_node_lookup_dev() - look up the path of a local disk in the mounts of the calling process
  * @cfg:	the location of a node; gets the device number if it is a local disk
  * @index:	of the node, for the error message
  * @extack:	gets the error message
@@ -74,7 +74,7 @@ static int open_error(const char *path, u32 index, int err, struct netlink_ext_a
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
-int dstb_node_find(struct dstb_node_config *cfg, u32 index, struct netlink_ext_ack *extack)
+int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 index, struct netlink_ext_ack *extack)
 {
 	int err;
 
@@ -143,12 +143,12 @@ u32 dstb_node_depth(const struct dstb_node *node)
 }
 
 /**
- * dstb_node_deepen() - raise the stacking depth of a volume for a new node
+ * dstb_node_update_depth() - raise the stacking depth of a volume for a new node
  * @node:	the node, open
  *
  * Context: process. The node must not be reopened meanwhile.
  */
-void dstb_node_deepen(const struct dstb_node *node)
+void dstb_node_update_depth(const struct dstb_node *node)
 {
 	struct dstb_node_set *set = node->set;
 	u32 depth = dstb_node_depth(node) + 1;
@@ -265,7 +265,7 @@ int dstb_node_bdev_reopen(struct dstb_node *node, struct netlink_ext_ack *extack
 	if (err)
 		node->ops->close(node);
 	else if (READ_ONCE(node->set->started))
-		dstb_node_deepen(node);
+		dstb_node_update_depth(node);
 	return err;
 }
 

@@ -33,7 +33,7 @@ struct netlink_ext_ack;
  *		used without a socket; empty for a remote node
  * @addr:	a remote node's address
  * @export:	a remote node's export
- * @dev:	the device number of @path, from dstb_node_find(); 0: not looked up
+ * @dev:	the device number of @path, from dstb_node_lookup_dev(); 0: not looked up
  * @weight:	relative share of data
  * @zone:	failure domain
  * @witness:	votes, holds no data; such nodes come last
@@ -182,7 +182,7 @@ struct dstb_node_refusal {
  * struct dstb_node_sync - the resync of a node
  * @lacks:	while the node is syncing, a bit for each region that it lacks. Allocated before the
  *		first resync, freed with the node
- * @gen:	increases when the node stops being ready, or may have lost data: dstb_node_doubt()
+ * @gen:	increases when the node stops being ready, or may have lost data
  * @total:	regions that @lacks began with
  * @done:	regions that are resynced
  * @same:	sectors in those regions that were already equal, and were not copied
@@ -278,7 +278,7 @@ static inline u32 dstb_node_role(const struct dstb_node *node)
 }
 
 /* Returns how many sectors of data fit on a disk of @size sectors. */
-static inline u64 dstb_node_room(u64 size)
+static inline u64 dstb_node_capacity(u64 size)
 {
 	return size < DSTB_MIN_SECTORS ?
 		       0 :
@@ -309,7 +309,7 @@ static inline bool dstb_node_may_cache(const struct dstb_node *node)
 }
 
 /* Returns true if the node has valid data in @region. */
-static inline bool dstb_node_has(const struct dstb_node *node, u32 region)
+static inline bool dstb_node_has_region(const struct dstb_node *node, u32 region)
 {
 	/* Read the data state before @lacks: pairs with set_data_state(). */
 	u8 data_state = smp_load_acquire(&node->data_state);
@@ -319,7 +319,7 @@ static inline bool dstb_node_has(const struct dstb_node *node, u32 region)
 }
 
 /* Invalidates the reads in flight, because the node may have lost data. Needs set->lock. */
-static inline void dstb_node_doubt(struct dstb_node *node)
+static inline void dstb_node_invalidate_reads(struct dstb_node *node)
 {
 	/* Store after @data_state and @ready: pairs with dstb_leg_may_read(). */
 	smp_store_release(&node->sync.gen, node->sync.gen + 1);
@@ -339,9 +339,9 @@ static inline bool dstb_leg_may_start(const struct dstb_leg *leg)
 /* Returns true if the node has the data of a read. The end of the leg checks @sync_gen again. */
 static inline bool dstb_leg_may_read(struct dstb_leg *leg)
 {
-	/* Load before @data_state and @ready: pairs with dstb_node_doubt(). */
+	/* Load before @data_state and @ready: pairs with dstb_node_invalidate_reads(). */
 	leg->sync_gen = smp_load_acquire(&leg->node->sync.gen);
-	return dstb_node_has(leg->node, leg->req->region);
+	return dstb_node_has_region(leg->node, leg->req->region);
 }
 
 /* The end() of each request calls this first. */
@@ -363,12 +363,12 @@ static inline struct dstb_pick_leg dstb_node_pick_leg(const struct dstb_node *no
 }
 
 /* local.c */
-int dstb_node_find(struct dstb_node_config *cfg, u32 index, struct netlink_ext_ack *extack);
+int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 index, struct netlink_ext_ack *extack);
 void dstb_node_bdev_drain(struct dstb_node *node);
 void dstb_node_bdev_track(struct dstb_node *node);
 void dstb_node_bdev_limits(struct dstb_node *node);
 u32 dstb_node_depth(const struct dstb_node *node);
-void dstb_node_deepen(const struct dstb_node *node);
+void dstb_node_update_depth(const struct dstb_node *node);
 int dstb_node_bdev_reopen(struct dstb_node *node, struct netlink_ext_ack *extack);
 void dstb_node_bdev_start(struct dstb_leg *leg);
 
@@ -377,7 +377,7 @@ const struct dstb_node_ops *dstb_node_ops_of(const struct dstb_node_config *cfg)
 struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 				  const struct dstb_node_config *cfg);
 int dstb_node_open(struct dstb_node *node, struct netlink_ext_ack *extack);
-int dstb_node_own(struct dstb_node *node, struct netlink_ext_ack *extack);
+int dstb_node_acquire(struct dstb_node *node, struct netlink_ext_ack *extack);
 void dstb_node_destroy(struct dstb_node *node);
 
 /* remote.c */
@@ -388,8 +388,8 @@ int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_con
 void dstb_nodes_publish(struct dstb_node_set *set);
 bool dstb_node_is_listed(const struct dstb_node *node);
 bool dstb_node_may_give_up(const struct dstb_node *node, enum dstb_give_up why);
-bool dstb_node_put_out(struct dstb_node *node, enum dstb_give_up why);
-bool dstb_node_not_ready(struct dstb_node *node);
+bool dstb_node_give_up(struct dstb_node *node, enum dstb_give_up why);
+bool dstb_node_link_down(struct dstb_node *node);
 void dstb_nodes_kick_commit(struct dstb_node_set *set);
 bool dstb_nodes_may_ack_early(struct dstb_node_set *set);
 void dstb_node_failed(struct dstb_node *node, const char *reason);
@@ -397,11 +397,12 @@ void dstb_node_error(struct dstb_node *node, blk_status_t status, const char *wh
 int dstb_node_ask_io_error(struct dstb_node *node, struct dstb_io_error *question);
 
 /* stacking.c */
-bool dstb_stacking_add_hearsay(struct dst_wire_hello *hello);
+bool dstb_stacking_add_unverified(struct dst_wire_hello *hello);
 int dstb_stacking_check(const struct dstb_node_set *set, struct block_device *bdev,
 			struct netlink_ext_ack *extack);
-int dstb_stacking_check_hearsay(const struct dstb_node_set *set, const struct dstb_node_config *to,
-				struct netlink_ext_ack *extack);
+int dstb_stacking_check_unverified(const struct dstb_node_set *set,
+				   const struct dstb_node_config *to,
+				   struct netlink_ext_ack *extack);
 
 /* state.c */
 const char *dstb_node_state_name(u32 state);

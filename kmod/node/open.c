@@ -25,7 +25,7 @@ static int check_size(struct dstb_node *node, struct netlink_ext_ack *extack)
 				   node->index);
 		return -EROFS;
 	}
-	node->data_sectors = dstb_node_room(node->disk.size);
+	node->data_sectors = dstb_node_capacity(node->disk.size);
 	return 0;
 }
 
@@ -96,7 +96,7 @@ int dstb_node_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 }
 
 /**
- * dstb_node_own() - reopen an inspected node in the role of its volume
+ * dstb_node_acquire() - reopen an inspected node in the role of its volume
  * @node:	the node, open as a reader
  * @extack:	gets the error message
  *
@@ -105,7 +105,7 @@ int dstb_node_open(struct dstb_node *node, struct netlink_ext_ack *extack)
  * created.
  * Return: 0, or a negative errno, and it is closed.
  */
-int dstb_node_own(struct dstb_node *node, struct netlink_ext_ack *extack)
+int dstb_node_acquire(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
 	node->link.inspecting = false;
 	/* A request to leave applied only to the reader's session. */

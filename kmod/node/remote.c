@@ -26,7 +26,7 @@ static struct dstb_session *open_session(struct dstb_node *node, struct netlink_
  * dstb_nodes_probe() - ask a target about an export, without opening or ending a session
  * @set:	the nodes of the volume
  * @to:		where the export is
- * @is_new:	the export is no member yet, so hearsay about a cycle counts: see stacking.c
+ * @is_new:	the export is no member yet, so unverified chains count: see stacking.c
  * @welcome:	gets the answer
  * @extack:	gets the error message
  *
@@ -39,7 +39,7 @@ int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_con
 	const struct dstb_session_config cfg = {
 		.client = &set->client, .addr = &to->addr, .export = to->export,
 		.role = DST_ROLE_READER, .probe = true,
-		.add_hearsay = is_new ? dstb_stacking_add_hearsay : NULL,
+		.add_unverified = is_new ? dstb_stacking_add_unverified : NULL,
 	};
 	struct socket *sock = dstb_handshake(&cfg, 0, 1, 0, welcome, extack);
 

@@ -16,7 +16,7 @@ static void set_data_state(struct dstb_node *node, enum dstb_data_state data_sta
 	unsigned long flags;
 
 	spin_lock_irqsave(&node->lock, flags);
-	/* Store after @lacks: pairs with dstb_node_has(). */
+	/* Store after @lacks: pairs with dstb_node_has_region(). */
 	smp_store_release(&node->data_state, data_state);
 	WRITE_ONCE(node->ready, ready);
 	if (ready) {
@@ -53,7 +53,7 @@ void dstb_nodes_publish(struct dstb_node_set *set)
 			continue;
 		set_data_state(node, m->data, ready);
 		if (!ready)
-			dstb_node_doubt(node);
+			dstb_node_invalidate_reads(node);
 	}
 }
 
@@ -92,7 +92,7 @@ bool dstb_node_may_give_up(const struct dstb_node *node, enum dstb_give_up why)
 }
 
 /**
- * dstb_node_put_out() - go on without a node, if the volume can
+ * dstb_node_give_up() - go on without a node, if the volume can
  * @node:	the node
  * @why:	what is wrong with it
  *
@@ -100,7 +100,7 @@ bool dstb_node_may_give_up(const struct dstb_node *node, enum dstb_give_up why)
  * Context: any.
  * Return: true if it is outdated now.
  */
-bool dstb_node_put_out(struct dstb_node *node, enum dstb_give_up why)
+bool dstb_node_give_up(struct dstb_node *node, enum dstb_give_up why)
 {
 	struct dstb_node_set *set = node->set;
 	unsigned long flags;
@@ -117,13 +117,13 @@ bool dstb_node_put_out(struct dstb_node *node, enum dstb_give_up why)
 }
 
 /**
- * dstb_node_not_ready() - report that the session with a node has ended
+ * dstb_node_link_down() - report that the session with a node has ended
  * @node:	the node
  *
  * Context: any.
  * Return: true if requests wait for it.
  */
-bool dstb_node_not_ready(struct dstb_node *node)
+bool dstb_node_link_down(struct dstb_node *node)
 {
 	struct dstb_node_set *set = node->set;
 	unsigned long flags;
@@ -196,7 +196,7 @@ void dstb_node_failed(struct dstb_node *node, const char *reason)
 	if (!READ_ONCE(set->started) && set->core->one_source &&
 	    dstb_core_source(set->core) == node->index)
 		return;
-	if (!dstb_node_put_out(node,
+	if (!dstb_node_give_up(node,
 			       set->opts.metadata ? DSTB_GIVE_UP_BROKEN : DSTB_GIVE_UP_ALWAYS))
 		return;
 	/* Set the flag before the kick: dstb_commit_work_fn() then asks the policy. */

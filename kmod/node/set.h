@@ -75,7 +75,7 @@ struct dstb_node_set_ops {
  * @paused:	requests wait, for a quorum or the operator. Under the lock of the I/O path
  * @has_bitmap:	the nodes hold a write-intent bitmap
  * @losses:	how often acknowledged data was lost, for example with the cache of the last copy
- * @comings:	how often a node has joined, or finished its resync: dstb_nodes_retry_reads()
+ * @joins:	how often a node has joined, or finished its resync: dstb_nodes_retry_reads()
  * @lock:	irq-safe. The locks of a node and of the I/O path nest inside it
  * @core:	decides which nodes are in sync. Its record changes only on @meta_wq
  * @workers:	the workqueues that it shares with other volumes; set when its nodes are open
@@ -101,7 +101,7 @@ struct dstb_node_set {
 	bool paused;
 	bool has_bitmap;
 	atomic_t losses;
-	atomic_t comings;
+	atomic_t joins;
 	spinlock_t lock; /* protects core */
 	struct dstb_core *core;
 	struct dstb_workers *workers;

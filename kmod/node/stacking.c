@@ -7,7 +7,7 @@
  * No volume is above one that is being created. At a later reconnect, the chain has all volumes of
  * this kernel that are above it, directly or indirectly.
  *
- * The chain that a remote writer has sent is hearsay: the writer may lie. It counts only when the
+ * The chain of a remote writer is unverified: the writer may lie. It counts only when the
  * operator adds or replaces a node, so it can't keep a member from connecting. docs/decisions.md
  * lists the cycles that are not found.
  */
@@ -24,10 +24,10 @@
  * Extends the chain in @hello by the volumes that remote writers claim to be above it. May sleep.
  * Returns true if the chain has grown.
  */
-bool dstb_stacking_add_hearsay(struct dst_wire_hello *hello)
+bool dstb_stacking_add_unverified(struct dst_wire_hello *hello)
 {
 	u32 known = le16_to_cpu(hello->chain_len);
-	u32 len = dstb_export_above(hello->chain, known, true);
+	u32 len = dstb_export_extend_chain(hello->chain, known, true);
 
 	hello->chain_len = cpu_to_le16(len);
 	return len > known;
@@ -99,7 +99,7 @@ static int refuse_cycle_at(struct net *net, const struct dstb_node_config *to,
 }
 
 /**
- * dstb_stacking_check_hearsay() - check a new local node against the chains of remote writers
+ * dstb_stacking_check_unverified() - check a new local node against the chains of remote writers
  * @set:	the nodes of the volume
  * @to:		a disk or an export of this kernel. For a remote node, the probe does this check
  * @extack:	gets the error message
@@ -107,8 +107,9 @@ static int refuse_cycle_at(struct net *net, const struct dstb_node_config *to,
  * Context: process, may sleep.
  * Return: 0, -ELOOP, or -ENOMEM.
  */
-int dstb_stacking_check_hearsay(const struct dstb_node_set *set, const struct dstb_node_config *to,
-				struct netlink_ext_ack *extack)
+int dstb_stacking_check_unverified(const struct dstb_node_set *set,
+				   const struct dstb_node_config *to,
+				   struct netlink_ext_ack *extack)
 {
 	struct dst_wire_hello *hello __free(kfree) = kzalloc(sizeof(*hello), GFP_NOIO);
 	int err = 0;
@@ -116,9 +117,9 @@ int dstb_stacking_check_hearsay(const struct dstb_node_set *set, const struct ds
 	if (!hello)
 		return -ENOMEM;
 	set->client.fill_stacking(&set->client, hello);
-	if (dstb_stacking_add_hearsay(hello))
+	if (dstb_stacking_add_unverified(hello))
 		err = refuse_cycle_at(set->client.net, to, hello, extack);
 	if (err)
-		dstb_stacking_note_hearsay(extack);
+		dstb_stacking_note_unverified(extack);
 	return err;
 }

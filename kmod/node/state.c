@@ -97,7 +97,7 @@ static bool must_pick_again(const struct dstb_leg *leg)
 	const struct dstb_request *req = leg->req;
 
 	return req->op == REQ_OP_READ && req->nr_legs > 1 &&
-	       atomic_read(&leg->node->set->comings) != req->comings;
+	       atomic_read(&leg->node->set->joins) != req->joins;
 }
 
 /**
@@ -112,7 +112,7 @@ void dstb_node_pend(struct dstb_leg *leg)
 {
 	struct dstb_node *node = leg->node;
 	unsigned long flags;
-	bool wait = leg->patient;
+	bool wait = leg->may_wait;
 
 	/* The partition scan of a new volume must not wait: no node is reconnected yet. */
 	if (leg->req->op == REQ_OP_READ && node->set->opts.metadata &&
@@ -123,7 +123,7 @@ void dstb_node_pend(struct dstb_leg *leg)
 		wait = node->data_state != DSTB_DATA_OUTDATED && !node->fail_fast;
 		if (must_pick_again(leg)) {
 			/* The read chooses again, and may choose this node. */
-			leg->patient = false;
+			leg->may_wait = false;
 			wait = false;
 		}
 		if (wait) {
@@ -218,13 +218,13 @@ void dstb_nodes_retry_reads(struct dstb_node_set *set)
 	 * A full barrier after the node became ready, and before the scan. A read that is queued
 	 * later has either seen the ready node, or finds that the count has changed.
 	 */
-	atomic_inc_return(&set->comings);
+	atomic_inc_return(&set->joins);
 	rcu_read_lock();
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
 		take_reads(node, &legs);
 	rcu_read_unlock();
 	list_for_each_entry_safe(leg, next, &legs, wait) {
-		leg->patient = false;
+		leg->may_wait = false;
 		dstb_leg_end(leg, BLK_STS_TRANSPORT);
 	}
 }
@@ -258,7 +258,7 @@ void dstb_node_pend_work(struct work_struct *work)
  */
 u32 dstb_node_connections(const struct dstb_node *node)
 {
-	/* dstb_member_replace() may change the operations meanwhile. */
+	/* dstb_replace_disk() may change the operations meanwhile. */
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
 
 	return ops->connections ? ops->connections(node) : 0;

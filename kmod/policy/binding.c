@@ -524,12 +524,12 @@ struct dstb_mapping *dstb_mapping_scratch(const struct dstb_mapping *map)
 }
 
 /**
- * dstb_mapping_scratch_free() - free a draft or a scratch mapping
+ * dstb_mapping_free_draft() - free a draft or a scratch mapping
  * @scratch:	from dstb_mapping_draft() or dstb_mapping_scratch(); may be NULL
  *
  * Context: process.
  */
-void dstb_mapping_scratch_free(struct dstb_mapping *scratch)
+void dstb_mapping_free_draft(struct dstb_mapping *scratch)
 {
 	if (scratch)
 		kvfree(scratch->nodes);
@@ -584,7 +584,7 @@ static void reattach(struct dstb_mapping *map, struct dstb_policy_use *use)
 		err = call_init(map, ops, why);
 	if (!err)
 		take_layout(map, scratch);
-	dstb_mapping_scratch_free(scratch);
+	dstb_mapping_free_draft(scratch);
 
 	if (err)
 		map->owner_ops->refused(map, why);

@@ -196,7 +196,7 @@ int dstb_mapping_init(struct dstb_mapping *map, const struct dstb_mapping_config
 		      const struct dstb_mapping_ops *owner_ops, struct netlink_ext_ack *extack);
 void dstb_mapping_exit(struct dstb_mapping *map, enum dstb_exit_reason reason);
 bool dstb_mapping_lost(const struct dstb_mapping *map);
-void dstb_mapping_scratch_free(struct dstb_mapping *scratch);
+void dstb_mapping_free_draft(struct dstb_mapping *scratch);
 
 /* place.c */
 int dstb_place(struct dstb_mapping *map, u64 sector, u32 nr_sectors, struct dstb_placement *out);

@@ -33,7 +33,7 @@ void dstb_recovery_fault(struct dstb_mapping *map, const char *callback, s64 ans
 /**
  * dstb_has_callback() - test whether the policy implements a callback
  * @map:	the mapping
- * @offset:	of the callback in struct dstb_policy_ops; see dstb_has()
+ * @offset:	of the callback in struct dstb_policy_ops; see dstb_policy_has()
  *
  * Context: any.
  * Return: true if it does; false also while the policy is lost.

@@ -8,7 +8,7 @@
 #include "policy/mapping.h"
 
 /* True if the policy of @map implements @callback, a member of struct dstb_policy_ops. */
-#define dstb_has(map, callback)	\
+#define dstb_policy_has(map, callback)	\
 	dstb_has_callback(map, offsetof(struct dstb_policy_ops, callback))
 
 void dstb_recovery_fault(struct dstb_mapping *map, const char *callback, s64 answer,

@@ -106,7 +106,7 @@ static int check_add_remove(struct dstb_mapping *map, struct dstb_mapping *draft
  * Does not call init() again, because the volume stays the same.
  *
  * Context: process, may sleep. Takes dstb_policy_lock.
- * Return: a draft for dstb_mapping_switch(), or an ERR_PTR. dstb_mapping_scratch_free() frees it.
+ * Return: a draft for dstb_mapping_switch(), or an ERR_PTR. dstb_mapping_free_draft() frees it.
  */
 struct dstb_mapping *dstb_mapping_draft(struct dstb_mapping *map,
 					const struct dstb_layout_node *nodes, u32 nr, u32 node,
@@ -142,7 +142,7 @@ struct dstb_mapping *dstb_mapping_draft(struct dstb_mapping *map,
 	}
 	if (!err)
 		return draft;
-	dstb_mapping_scratch_free(draft);
+	dstb_mapping_free_draft(draft);
 	return ERR_PTR(err);
 }
 

@@ -578,14 +578,14 @@ void dstb_write_intent_kick(struct dstb_write_intent *wi)
 }
 
 /**
- * dstb_node_lacked() - compute how much data a node needs from a resync
+ * dstb_node_missing_sectors() - compute how much data a node needs from a resync
  * @wi:		the bitmap of the volume
  * @node:	the node
  *
  * Context: any.
  * Return: the size of the regions that the node lacks, in sectors.
  */
-u64 dstb_node_lacked(const struct dstb_write_intent *wi, const struct dstb_node *node)
+u64 dstb_node_missing_sectors(const struct dstb_write_intent *wi, const struct dstb_node *node)
 {
 	const unsigned long *lacks;
 

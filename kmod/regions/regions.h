@@ -92,9 +92,9 @@ struct dstb_write_intent_ops {
  * @starved:	requests that wait for a slot
  * @intent_work: sets bits, on the volume's meta_wq
  * @clean_work:	clears bits, on the volume's meta_wq
- * @doubt:	a flush has failed, so a call of dstb_write_intent_doubt() is due
+ * @doubt:	a flush has failed, so a call of dstb_write_intent_all_unclean() is due
  * @doubt_stamp: jiffies when @doubt was last handled; meta_wq only
- * @doubts:	counts the calls of dstb_write_intent_doubt(); written under set->lock
+ * @doubts:	counts the calls of dstb_write_intent_all_unclean(); written under set->lock
  * @sweep:	regions without a slot may have bits that can be cleared
  * @wait:	the resync waits here for the writes in the region that it locks
  * @spans:	long discards
@@ -168,7 +168,7 @@ unsigned long *dstb_bitmap_alloc(u32 nr_regions);
 int dstb_bitmap_init(struct dstb_write_intent *wi);
 void dstb_bitmap_exit(struct dstb_write_intent *wi);
 void dstb_write_intent_kick(struct dstb_write_intent *wi);
-u64 dstb_node_lacked(const struct dstb_write_intent *wi, const struct dstb_node *node);
+u64 dstb_node_missing_sectors(const struct dstb_write_intent *wi, const struct dstb_node *node);
 
 /* span.c */
 void dstb_span_begin(struct dstb_write_intent *wi, struct dstb_intent *span, u64 sector,
@@ -184,8 +184,8 @@ enum dstb_write_intent_verdict dstb_write_intent_begin(struct dstb_write_intent 
 						       u64 sector, bool nowait);
 void dstb_write_intent_end(struct dstb_write_intent *wi, struct dstb_intent *intent);
 void dstb_write_intent_unclean(struct dstb_write_intent *wi, struct dstb_intent *intent);
-void dstb_write_intent_doubt(struct dstb_write_intent *wi);
-bool dstb_write_intent_doubt_later(struct dstb_write_intent *wi);
+void dstb_write_intent_all_unclean(struct dstb_write_intent *wi);
+bool dstb_write_intent_check_flush(struct dstb_write_intent *wi);
 void dstb_write_intent_flush_failed(struct dstb_write_intent *wi);
 bool dstb_write_intent_lock(struct dstb_write_intent *wi, u32 nr, const bool *stop);
 void dstb_write_intent_unlock(struct dstb_write_intent *wi, u32 nr);

@@ -276,7 +276,7 @@ void dstb_write_intent_unclean(struct dstb_write_intent *wi, struct dstb_intent 
 }
 
 /**
- * dstb_write_intent_doubt() - mark all regions whose bit is set as unclean
+ * dstb_write_intent_all_unclean() - mark all regions whose bit is set as unclean
  * @wi:		the bitmap of the volume
  *
  * A copy in sync may have lost recent writes that other copies have. Reads use the first copy until
@@ -284,7 +284,7 @@ void dstb_write_intent_unclean(struct dstb_write_intent *wi, struct dstb_intent 
  *
  * Context: any.
  */
-void dstb_write_intent_doubt(struct dstb_write_intent *wi)
+void dstb_write_intent_all_unclean(struct dstb_write_intent *wi)
 {
 	struct dstb_node_set *set = wi->set;
 	unsigned long flags;
@@ -305,7 +305,7 @@ void dstb_write_intent_doubt(struct dstb_write_intent *wi)
 }
 
 /**
- * dstb_write_intent_doubt_later() - mark regions as unclean if a flush has failed
+ * dstb_write_intent_check_flush() - mark regions as unclean if a flush has failed
  * @wi:		the bitmap of the volume
  *
  * This happens at most once a second, because the resync then compares all of them again. No bit is
@@ -314,7 +314,7 @@ void dstb_write_intent_doubt(struct dstb_write_intent *wi)
  * Context: process; the volume's meta_wq.
  * Return: true if it must be called again in a second.
  */
-bool dstb_write_intent_doubt_later(struct dstb_write_intent *wi)
+bool dstb_write_intent_check_flush(struct dstb_write_intent *wi)
 {
 	if (!READ_ONCE(wi->doubt))
 		return false;
@@ -322,7 +322,7 @@ bool dstb_write_intent_doubt_later(struct dstb_write_intent *wi)
 		return true;
 	WRITE_ONCE(wi->doubt, false);
 	wi->doubt_stamp = jiffies;
-	dstb_write_intent_doubt(wi);
+	dstb_write_intent_all_unclean(wi);
 	return false;
 }
 
@@ -330,7 +330,7 @@ bool dstb_write_intent_doubt_later(struct dstb_write_intent *wi)
  * dstb_write_intent_flush_failed() - report a failed flush of a node that stays in use
  * @wi:		the bitmap of the volume
  *
- * The commit work then calls dstb_write_intent_doubt_later(). The caller fails the request.
+ * The commit work then calls dstb_write_intent_check_flush(). The caller fails the request.
  *
  * Context: any.
  */
@@ -556,7 +556,8 @@ static bool may_clean(const struct dstb_write_intent *wi, u32 nr)
 	if (!dstb_core_may_clear_bits(wi->set->core))
 		return false;
 	for (i = 0; i < wi->set->nr_data; i++)
-		if (!READ_ONCE(wi->set->nodes[i]->ready) || !dstb_node_has(wi->set->nodes[i], nr))
+		if (!READ_ONCE(wi->set->nodes[i]->ready) ||
+		    !dstb_node_has_region(wi->set->nodes[i], nr))
 			return false;
 	return true;
 }
@@ -653,10 +654,10 @@ static bool flush_nodes(struct dstb_write_intent *wi, bool in_service)
 		if (mios[i].status != BLK_STS_TRANSPORT &&
 		    READ_ONCE(mios[i].node->data_state) != DSTB_DATA_OUTDATED) {
 			atomic_inc(&set->losses);
-			dstb_write_intent_doubt(wi);
+			dstb_write_intent_all_unclean(wi);
 		}
 	}
-	/* If another flush has failed, dstb_write_intent_doubt_later() still needs the bits. */
+	/* If another flush has failed, dstb_write_intent_check_flush() still needs the bits. */
 	return ok && !READ_ONCE(wi->doubt);
 }
 

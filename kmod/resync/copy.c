@@ -8,7 +8,7 @@
 /* Returns true if @node is syncing and still needs region @nr. */
 bool dstb_sync_lacks(const struct dstb_node *node, u32 nr)
 {
-	return READ_ONCE(node->data_state) == DSTB_DATA_SYNCING && !dstb_node_has(node, nr);
+	return READ_ONCE(node->data_state) == DSTB_DATA_SYNCING && !dstb_node_has_region(node, nr);
 }
 
 /*

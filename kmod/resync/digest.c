@@ -93,7 +93,7 @@ static int digest_source(struct dstb_sync *sync, const struct dstb_leg_addr *leg
 	digest->have = 0;
 	digest->gen = node_gen(sync, leg->node);
 	/* Repeat the checks of source_of(), which ran before gen was read. */
-	if (!READ_ONCE(node->ready) || !dstb_node_has(node, nr))
+	if (!READ_ONCE(node->ready) || !dstb_node_has_region(node, nr))
 		return -EAGAIN;
 	if (request_digests(sync, leg, nr_sectors, digest->from)) {
 		err = dstb_sync_read(sync->set, leg, 0, nr_sectors, sync->from);

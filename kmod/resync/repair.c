@@ -49,7 +49,7 @@ static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 	u32 i;
 
 	for (i = 0; i < d->place->nr_legs; i++) {
-		if (i == d->leg || !dstb_node_has(node_of(d, i), d->nr))
+		if (i == d->leg || !dstb_node_has_region(node_of(d, i), d->nr))
 			continue;
 		err = read_part(d, i, at, len, buf);
 		if (!err)
@@ -220,8 +220,8 @@ static void repair_one(struct dstb_sync *sync, const struct dstb_repair *repair)
 	if (!should_repair(sync, repair->node, repair->sector, repair->nr_sectors))
 		return;
 	if (!dstb_write_intent_lock(sync->wi, nr, &sync->stop)) {
-		/* The worker is stopping. Keep the repair for dstb_resync_go_on(). */
-		dstb_resync_repair(sync, repair->node, repair->sector, repair->nr_sectors);
+		/* The worker is stopping. Keep the repair for dstb_resync_resume(). */
+		dstb_resync_queue_repair(sync, repair->node, repair->sector, repair->nr_sectors);
 		return;
 	}
 	/* An error drops the repair. The next read that fails there queues a new one. */
@@ -241,7 +241,7 @@ void dstb_repair_all(struct dstb_sync *sync)
 }
 
 /**
- * dstb_resync_repair() - queue the repair of sectors that a node could not read
+ * dstb_resync_queue_repair() - queue the repair of sectors that a node could not read
  * @sync:	the worker, or NULL
  * @node:	the node
  * @sector:	first sector, in the volume
@@ -250,7 +250,8 @@ void dstb_repair_all(struct dstb_sync *sync)
  * Context: any.
  * Return: false if there is no worker or its queue is full. The caller must handle the error then.
  */
-bool dstb_resync_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector, u32 nr_sectors)
+bool dstb_resync_queue_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector,
+			      u32 nr_sectors)
 {
 	struct dstb_repair repair = { .node = node, .sector = sector, .nr_sectors = nr_sectors };
 
@@ -261,13 +262,13 @@ bool dstb_resync_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sect
 }
 
 /**
- * dstb_resync_forget() - drop the queued repairs of a removed node
+ * dstb_resync_drop_repairs() - drop the queued repairs of a removed node
  * @sync:	the paused worker, or NULL
  * @gone:	the node; no request is running
  *
  * Context: process.
  */
-void dstb_resync_forget(struct dstb_sync *sync, const struct dstb_node *gone)
+void dstb_resync_drop_repairs(struct dstb_sync *sync, const struct dstb_node *gone)
 {
 	struct dstb_repair repair;
 	u32 left;

@@ -108,15 +108,16 @@ int dstb_sync_digest_run(struct dstb_sync *sync, const struct dstb_placement *pl
 int dstb_repair_read(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
 		     u64 sector, u32 nr, void *buf);
 void dstb_repair_all(struct dstb_sync *sync);
-bool dstb_resync_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector, u32 nr_sectors);
-void dstb_resync_forget(struct dstb_sync *sync, const struct dstb_node *gone);
+bool dstb_resync_queue_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector,
+			      u32 nr_sectors);
+void dstb_resync_drop_repairs(struct dstb_sync *sync, const struct dstb_node *gone);
 
 /* worker.c */
 int dstb_resync_scrub(struct dstb_sync *sync, bool repair, bool end);
 void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status);
 void dstb_resync_stop(struct dstb_sync *sync);
 int dstb_resync_pause(struct dstb_sync *sync, u32 ms);
-void dstb_resync_go_on(struct dstb_sync *sync);
+void dstb_resync_resume(struct dstb_sync *sync);
 int dstb_resync_init(struct dstb_sync **syncp, struct dstb_write_intent *wi,
 		     const struct dstb_sync_ops *ops);
 void dstb_resync_exit(struct dstb_sync *sync);

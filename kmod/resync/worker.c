@@ -46,7 +46,7 @@ static int source_of(const struct dstb_node_set *set, const struct dstb_placemen
 	for (i = 0; i < place->nr_legs; i++) {
 		struct dstb_node *node = set->nodes[place->legs[i].node];
 
-		if (!dstb_node_has(node, nr))
+		if (!dstb_node_has_region(node, nr))
 			continue;
 		if (READ_ONCE(node->ready))
 			return i;
@@ -424,7 +424,7 @@ static int resync(struct dstb_sync *sync)
 		/* Clear bits once a second, so that an interrupted resync repeats little. */
 		dstb_write_intent_sweep(sync->wi);
 		throttle(sync, before, began, pause_ms);
-		/* Repairs come first. dstb_resync_repair() has queued the work again. */
+		/* Repairs come first. dstb_resync_queue_repair() has queued the work again. */
 		if (!kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock))
 			return -EAGAIN;
 	}
@@ -600,7 +600,7 @@ static void restart_worker(struct dstb_sync *sync)
 }
 
 /**
- * dstb_resync_pause() - stop the worker until dstb_resync_go_on()
+ * dstb_resync_pause() - stop the worker until dstb_resync_resume()
  * @sync:	the worker, or NULL
  * @ms:		how long to wait for the worker's I/O, in milliseconds
  *
@@ -630,12 +630,12 @@ int dstb_resync_pause(struct dstb_sync *sync, u32 ms)
 }
 
 /**
- * dstb_resync_go_on() - resume the worker after dstb_resync_pause()
+ * dstb_resync_resume() - resume the worker after dstb_resync_pause()
  * @sync:	the worker, or NULL
  *
  * Context: process.
  */
-void dstb_resync_go_on(struct dstb_sync *sync)
+void dstb_resync_resume(struct dstb_sync *sync)
 {
 	if (!sync)
 		return;

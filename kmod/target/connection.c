@@ -299,7 +299,7 @@ int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock)
 	bool unlisted;
 
 	lockdep_assert_held(&dstb_target_lock);
-	dstb_transport_from(sock, &peer);
+	dstb_transport_get_peer(sock, &peer);
 	if (!dstb_target_has_room(listener, &peer, &unlisted))
 		return -EUSERS;
 	tc = kzalloc(sizeof(*tc), GFP_KERNEL);

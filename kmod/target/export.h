@@ -100,8 +100,8 @@ u64 dstb_export_serial(const struct dstb_export *exp);
 u32 dstb_export_generation(void);
 void dstb_export_put(struct dstb_export *exp);
 void dstb_export_info(struct dstb_export *exp, struct dstb_export_info *info);
-int dstb_export_walk(struct dstb_export *exp, int (*fn)(struct dstb_session_info *, void *),
-		     void *arg);
+int dstb_export_for_each_session(struct dstb_export *exp,
+				 int (*fn)(struct dstb_session_info *, void *), void *arg);
 
 /* export_suspend.c */
 int dstb_export_suspend(struct net *net, const char *name, struct netlink_ext_ack *extack);

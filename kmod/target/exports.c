@@ -99,7 +99,7 @@ static u32 sessions_above(const struct dstb_export *exp, u8 chain[][16], u32 len
 }
 
 /**
- * dstb_export_above() - extend a chain by the volumes that are stacked on it through exports
+ * dstb_export_extend_chain() - extend a chain by the volumes that are stacked on it through exports
  * @chain:	uuids of volumes
  * @len:	number of entries in @chain
  * @remote:	also add the volumes that remote writers have named, which can't be verified
@@ -107,7 +107,7 @@ static u32 sessions_above(const struct dstb_export *exp, u8 chain[][16], u32 len
  * Context: process, may sleep.
  * Return: the new length.
  */
-u32 dstb_export_above(u8 chain[][16], u32 len, bool remote)
+u32 dstb_export_extend_chain(u8 chain[][16], u32 len, bool remote)
 {
 	const struct dstb_export *exp;
 	const struct dstb_client *below;
@@ -255,7 +255,7 @@ void dstb_export_info(struct dstb_export *exp, struct dstb_export_info *info)
 }
 
 /**
- * dstb_export_walk() - call a function for each session of an export
+ * dstb_export_for_each_session() - call a function for each session of an export
  * @exp:	the export
  * @fn:		called under dstb_target_lock; a non-zero return ends the walk
  * @arg:	for @fn
@@ -263,8 +263,8 @@ void dstb_export_info(struct dstb_export *exp, struct dstb_export_info *info)
  * Context: process, may sleep.
  * Return: what @fn returned last, or 0.
  */
-int dstb_export_walk(struct dstb_export *exp, int (*fn)(struct dstb_session_info *, void *),
-		     void *arg)
+int dstb_export_for_each_session(struct dstb_export *exp,
+				 int (*fn)(struct dstb_session_info *, void *), void *arg)
 {
 	struct dstb_tsession *sess;
 	struct dstb_tconn *tc;

@@ -114,7 +114,7 @@ static struct dstb_tsession *session_new(struct dstb_tconn *tc, struct dstb_expo
 		return NULL;
 	}
 	dstb_tsession_init(sess, exp, &tc->claim, h);
-	dstb_transport_peer(tc->conn.sock, sess->info.peer, sizeof(sess->info.peer));
+	dstb_transport_peer_text(tc->conn.sock, sess->info.peer, sizeof(sess->info.peer));
 	update_size(exp);
 	negotiate_limits(sess, h);
 	/*

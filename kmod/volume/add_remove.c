@@ -115,7 +115,7 @@ static int draft_mapping(struct change *c)
 	c->draft = dstb_mapping_draft(&set->map, nodes, nr, c->index, c->extack);
 	kfree(nodes);
 	if (!IS_ERR(c->draft))
-		return dstb_io_pools_make(&c->pools, c->draft->layout.copies, nr);
+		return dstb_io_pools_create(&c->pools, c->draft->layout.copies, nr);
 	err = PTR_ERR(c->draft);
 	c->draft = NULL;
 	return err;
@@ -124,7 +124,7 @@ static int draft_mapping(struct change *c)
 static void end_change(struct change *c)
 {
 	mutex_unlock(&c->vol->control_lock);
-	dstb_mapping_scratch_free(c->draft);
+	dstb_mapping_free_draft(c->draft);
 	dstb_io_pools_free(&c->pools);
 }
 
@@ -189,7 +189,7 @@ static void change_table(struct change *c)
 	memcpy(super->fingerprint, vol->set.map.fingerprint, sizeof(super->fingerprint));
 	swap(vol->path.pools, c->pools);
 	if (c->add)
-		dstb_node_deepen(c->node);
+		dstb_node_update_depth(c->node);
 }
 
 static void switch_fn(void *arg)
@@ -254,7 +254,7 @@ static int switch_over(struct change *c)
 			dstb_limits_set(vol, &c->old);
 	}
 	if (!err && !c->add)
-		dstb_resync_forget(vol->members.sync, c->node);
+		dstb_resync_drop_repairs(vol->members.sync, c->node);
 	dstb_volume_thaw(vol);
 	memalloc_noio_restore(noio);
 	if (err)
@@ -297,7 +297,7 @@ static int inspect_disk(struct change *c)
 
 	if (err || c->node->link.inspecting)
 		return err;
-	err = dstb_super_try(c->node);
+	err = dstb_super_test_write(c->node);
 	if (err)
 		dstb_set_error_msg(c->extack, "the new disk can't be written (error %d)", -err);
 	return err;
@@ -339,7 +339,7 @@ static int attach_node(struct change *c)
 		err = -EOPNOTSUPP;
 	}
 	if (!err && node->link.inspecting)
-		err = inspect_disk(c) ?: dstb_node_own(node, c->extack);
+		err = inspect_disk(c) ?: dstb_node_acquire(node, c->extack);
 	if (!err)
 		err = inspect_disk(c) ?: switch_over(c);
 	if (err)
@@ -457,7 +457,7 @@ static void release_node(struct change *c)
 	dstb_node_inspect_first(node);
 	err = dstb_node_has_location(node) ? node->ops->reopen(node, &ignored) : -ENODEV;
 	if (!err && node->link.inspecting)
-		err = erase_super(c) ?: dstb_node_own(node, &ignored);
+		err = erase_super(c) ?: dstb_node_acquire(node, &ignored);
 	if (!err)
 		err = erase_super(c);
 	node->ops->close(node);
@@ -509,7 +509,7 @@ static int retire_node(struct change *c)
 	err = check_no_waiting(c) ?: dstb_commit_check_votes(set, c->node, c->extack);
 	if (!err && !node->config.witness)
 		err = check_data_node(c);
-	if (!err && !dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT)) {
+	if (!err && !dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT)) {
 		dstb_set_error_msg(c->extack, "node %u is the last one that has all data",
 				   c->index);
 		err = -EBUSY;

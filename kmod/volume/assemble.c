@@ -322,7 +322,7 @@ static int reopen_one(struct candidate *c, struct netlink_ext_ack *extack)
 	const char *why = NULL;
 	int err;
 
-	err = dstb_node_own(c->node, extack);
+	err = dstb_node_acquire(c->node, extack);
 	if (err)
 		return err;
 	again = kvzalloc(sizeof(*again), GFP_KERNEL);
@@ -346,7 +346,7 @@ static int reopen_all(struct assembly *as, struct netlink_ext_ack *extack)
 	int err = 0;
 	u32 i;
 
-	as->vol->set.client.vain = true;
+	as->vol->set.client.tentative = true;
 	for (i = 0; i < as->nr && !err; i++) {
 		struct candidate *c = &as->all[i];
 

@@ -159,7 +159,7 @@ int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 	if (IS_ERR(node))
 		return PTR_ERR(node);
 	was_stopped = dstb_node_needs_resume(node);
-	err = dstb_member_replace(node, cfg, overwrite, extack);
+	err = dstb_replace_disk(node, cfg, overwrite, extack);
 	if (err && node->link.suspended && !was_stopped) {
 		refresh_dev(node);
 		dstb_member_resume(node);
@@ -241,14 +241,14 @@ int dstb_volume_freeze(struct dstb_volume *vol, const char **what)
 	*what = "requests to finish";
 	err = dstb_io_freeze(&vol->path, FREEZE_MS);
 	if (err)
-		dstb_resync_go_on(vol->members.sync);
+		dstb_resync_resume(vol->members.sync);
 	return err;
 }
 
 void dstb_volume_thaw(struct dstb_volume *vol)
 {
 	dstb_io_thaw(&vol->path);
-	dstb_resync_go_on(vol->members.sync);
+	dstb_resync_resume(vol->members.sync);
 }
 
 /*

@@ -23,7 +23,7 @@ static int check_unused(struct dstb_node *node, struct dstb_super *super,
 		return -EEXIST;
 	}
 	if (!err)
-		err = dstb_super_blank(node, &sector);
+		err = dstb_super_check_blank(node, &sector);
 	if (err == -EEXIST)
 		dstb_set_error_msg(extack,
 				   "node %u is not blank (sector %llu). --overwrite destroys all data on it",
@@ -68,7 +68,7 @@ static int own_disks(struct dstb_node_set *set, struct netlink_ext_ack *extack)
 		if (!set->nodes[i]->link.inspecting)
 			continue;
 		reopened = true;
-		err = dstb_node_own(set->nodes[i], extack);
+		err = dstb_node_acquire(set->nodes[i], extack);
 	}
 	return err || !reopened ? err : inspect_disks(set, false, extack);
 }

@@ -209,7 +209,7 @@ static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason
 	u32 i;
 
 	dstb_fault_remove(&vol->set.faults);
-	dstb_recovery_stop(&vol->members);
+	dstb_tick_stop(&vol->members);
 	dstb_member_quiesce(&vol->set);
 	dstb_member_stop(&vol->members, reason == DSTB_EXIT_STOPPED && !vol->set.client.dead);
 	if (vol->set.map.nodes)
@@ -317,7 +317,7 @@ static const struct dstb_node_set_ops nodes_ops = {
 
 static bool repair_read(struct dstb_node *node, u64 sector, u32 nr_sectors)
 {
-	return dstb_resync_repair(dstb_members_of(node->set)->sync, node, sector, nr_sectors);
+	return dstb_resync_queue_repair(dstb_members_of(node->set)->sync, node, sector, nr_sectors);
 }
 
 /* Each object gets the objects below it, and the callbacks for its news. */
@@ -361,7 +361,7 @@ static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volum
 	init_completion(&vol->path.drained);
 	spin_lock_init(&vol->path.lock);
 	INIT_WORK(&vol->path.held_work, held_work_fn);
-	dstb_recovery_init(&vol->members);
+	dstb_tick_init(&vol->members);
 	vol->state = DST_VOLUME_STATE_ASSEMBLING;
 	vol->set.opts = cfg->opts;
 	vol->set.opts.role = cfg->opts.read_only ? DST_ROLE_READER : cfg->opts.role;
@@ -429,7 +429,7 @@ int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assem
 	dstb_fault_add(&vol->set.faults, dstb_fault_machines ? vol->path.disk->disk_name :
 		       vol->set.client.name, release_legs);
 	dstb_member_start(&vol->members);
-	dstb_recovery_start(&vol->members);
+	dstb_tick_start(&vol->members);
 	dstb_volume_update(vol);
 	percpu_ref_put(&vol->users);
 	*volp = vol;
@@ -445,7 +445,7 @@ static void fail_requests(struct dstb_volume *vol)
 		struct dstb_node *node = vol->set.nodes[i];
 		const struct dstb_node_ops *ops = READ_ONCE(node->ops);
 
-		dstb_node_put_out(node, DSTB_GIVE_UP_ALWAYS);
+		dstb_node_give_up(node, DSTB_GIVE_UP_ALWAYS);
 		if (ops->abort)
 			ops->abort(node, "stopped by force");
 		dstb_node_end_pending(node);

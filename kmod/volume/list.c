@@ -282,7 +282,7 @@ void dstb_stacking_fill(const struct dstb_client *client, struct dst_wire_hello 
 		for (i = 0; i < len; i++)
 			len = add_above(hello->chain, len, i);
 		mutex_unlock(&volumes_lock);
-		len = dstb_export_above(hello->chain, len, false);
+		len = dstb_export_extend_chain(hello->chain, len, false);
 	}
 	hello->chain_len = cpu_to_le16(len);
 }

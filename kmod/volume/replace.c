@@ -11,7 +11,7 @@ int dstb_check_blank(struct dstb_node *node, bool overwrite, struct netlink_ext_
 	u64 sector;
 	int err;
 
-	err = overwrite ? 0 : dstb_super_blank(node, &sector);
+	err = overwrite ? 0 : dstb_super_check_blank(node, &sector);
 	if (err == -EEXIST)
 		dstb_set_error_msg(extack,
 				   "the new disk is not blank (sector %llu). --overwrite destroys all data on it",
@@ -60,7 +60,7 @@ static int find_instance(struct dstb_node_set *set, const struct dstb_node_confi
 	if (to->path[0]) {
 		if (dstb_node_export(to))
 			*instance = dstb_export_instance_of(set->client.net, dstb_node_export(to));
-		return dstb_stacking_check_hearsay(set, to, extack);
+		return dstb_stacking_check_unverified(set, to, extack);
 	}
 	err = dstb_addr_check(&to->addr, extack) ?:
 	      dstb_nodes_probe(set, to, true, &welcome, extack);
@@ -139,7 +139,7 @@ static int give_up_node(struct dstb_node *node, struct netlink_ext_ack *extack)
 
 	if (dstb_node_may_give_up(node, DSTB_GIVE_UP_ABSENT))
 		err = dstb_commit_check_votes(node->set, node, extack);
-	if (!err && !dstb_node_put_out(node, DSTB_GIVE_UP_ABSENT))
+	if (!err && !dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT))
 		err = -EBUSY;
 	if (err == -EBUSY)
 		dstb_set_error_msg(extack, "node %u is the last one that has all data",
@@ -151,8 +151,8 @@ static int give_up_node(struct dstb_node *node, struct netlink_ext_ack *extack)
  * The caller holds the control_lock. After a failure the node has its old disk, and may be
  * suspended.
  */
-int dstb_member_replace(struct dstb_node *node, const struct dstb_node_config *cfg, bool overwrite,
-			struct netlink_ext_ack *extack)
+int dstb_replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg, bool overwrite,
+		      struct netlink_ext_ack *extack)
 {
 	struct dstb_node_config old = node->config;
 	struct dstb_volume *vol = dstb_volume_of(&node->set->client);
@@ -175,7 +175,7 @@ int dstb_member_replace(struct dstb_node *node, const struct dstb_node_config *c
 		dstb_node_inspect_first(node);
 	err = node->ops->reopen(node, extack);
 	if (!err && node->link.inspecting)
-		err = admit_disk(node, overwrite, extack) ?: dstb_node_own(node, extack);
+		err = admit_disk(node, overwrite, extack) ?: dstb_node_acquire(node, extack);
 	if (!err) {
 		WRITE_ONCE(node->link.suspended, false);
 		err = admit_disk(node, overwrite, extack);

@@ -123,7 +123,7 @@ static int measure_all(struct resize *r, struct dstb_layout_node *nodes)
 		err = measure(node, r->extack);
 		if (err)
 			return err;
-		nodes[i].size = dstb_node_room(READ_ONCE(node->disk.size));
+		nodes[i].size = dstb_node_capacity(READ_ONCE(node->disk.size));
 		if (nodes[i].size > (linear ? node->data_sectors : set->map.layout.capacity))
 			continue;
 		dstb_set_error_msg(r->extack, "node %u has no unused space. %s", i,
@@ -180,7 +180,7 @@ static int alloc_bitmaps(struct resize *r)
 
 /* ---- on the meta_wq, without requests and resync ---- */
 
-/* Status queries and dstb_write_intent_doubt() can still use the bitmaps. They do so under RCU. */
+/* Status queries and dstb_write_intent_all_unclean() can still use the bitmaps, under RCU. */
 static void swap_bitmaps(struct resize *r)
 {
 	struct dstb_volume *vol = r->vol;
@@ -360,6 +360,6 @@ int dstb_volume_resize(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	mutex_unlock(&vol->control_lock);
 	for (i = 0; i < NR_BITMAPS; i++)
 		vfree(r.bitmaps[i]);
-	dstb_mapping_scratch_free(r.draft);
+	dstb_mapping_free_draft(r.draft);
 	return err;
 }

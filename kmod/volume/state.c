@@ -59,13 +59,13 @@ static void report_state(struct dstb_node_set *set, u32 old, u32 new, const char
 }
 
 /**
- * dstb_volume_up_nodes() - count the nodes that are in service and in sync
+ * dstb_volume_count_in_sync() - count the nodes that are in service and in sync
  * @vol:	the volume; it must not be stopped
  *
  * Context: any.
  * Return: their number.
  */
-u32 dstb_volume_up_nodes(const struct dstb_volume *vol)
+u32 dstb_volume_count_in_sync(const struct dstb_volume *vol)
 {
 	struct dstb_node *node;
 	u32 nr = 0, i;
@@ -121,7 +121,7 @@ static u32 derive_state(const struct dstb_volume *vol, char *reason)
 		strscpy(reason, "by an administrator", DSTB_REASON_LEN);
 		return DST_VOLUME_STATE_SUSPENDED;
 	}
-	if (dstb_volume_up_nodes(vol) < vol->set.nr_nodes) {
+	if (dstb_volume_count_in_sync(vol) < vol->set.nr_nodes) {
 		node_reason(&vol->set, reason);
 		return DST_VOLUME_STATE_DEGRADED;
 	}

@@ -200,15 +200,15 @@ void dstb_stacking_fill(const struct dstb_client *client, struct dst_wire_hello 
 int dstb_check_blank(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack);
 int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
 			const struct dstb_node_config *to, struct netlink_ext_ack *extack);
-int dstb_member_replace(struct dstb_node *node, const struct dstb_node_config *cfg, bool overwrite,
-			struct netlink_ext_ack *extack);
+int dstb_replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg, bool overwrite,
+		      struct netlink_ext_ack *extack);
 
 /* resize.c */
 int dstb_volume_resize(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 
 /* state.c */
 const char *dstb_volume_state_name(u32 state);
-u32 dstb_volume_up_nodes(const struct dstb_volume *vol);
+u32 dstb_volume_count_in_sync(const struct dstb_volume *vol);
 void dstb_volume_update(struct dstb_volume *vol);
 int dstb_volume_lay_out(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 			const u32 *fingerprint, struct netlink_ext_ack *extack);

@@ -36,7 +36,7 @@ static struct delay {
 	const char *name;
 	unsigned int ms;
 } delays[] = {
-	{ "intent_ms", 0 }, { "age_before_ms", 0 }, { "age_after_ms", 0 },
+	{ "intent_ms", 0 }, { "commit_before_ms", 0 }, { "commit_after_ms", 0 },
 	{ "lost_ms", 0 },   { "region_ms", 0 },
 };
 
