@@ -96,7 +96,6 @@ int dstb_export_add(struct net *net, const struct dstb_export_config *cfg,
 int dstb_export_remove(struct net *net, const char *name, struct netlink_ext_ack *extack);
 struct dstb_export *dstb_export_get(struct net *net, const char *name);
 struct dstb_export *dstb_export_next(struct net *net, u64 serial);
-u64 dstb_export_serial(const struct dstb_export *exp);
 u32 dstb_export_generation(void);
 void dstb_export_put(struct dstb_export *exp);
 void dstb_export_info(struct dstb_export *exp, struct dstb_export_info *info);

@@ -190,18 +190,6 @@ struct dstb_export *dstb_export_next(struct net *net, u64 serial)
 }
 
 /**
- * dstb_export_serial() - get the position of an export in the list
- * @exp:	the export
- *
- * Context: any.
- * Return: the serial number for dstb_export_next().
- */
-u64 dstb_export_serial(const struct dstb_export *exp)
-{
-	return exp->serial;
-}
-
-/**
  * dstb_export_generation() - get a number that changes when an export is added or removed
  *
  * Context: any.
