@@ -25,8 +25,7 @@ static int check_admin(struct sk_buff *request, struct netlink_ext_ack *extack)
 	/* GENL_ADMIN_PERM checks only CAP_NET_ADMIN, which is too little for block devices. */
 	if (netlink_capable(request, CAP_SYS_ADMIN))
 		return 0;
-	NL_SET_ERR_MSG(extack, "this needs CAP_SYS_ADMIN (root)");
-	return -EPERM;
+	return dstb_error(extack, -EPERM, "this needs CAP_SYS_ADMIN (root)");
 }
 
 /* Runs before each doit handler. */
@@ -71,10 +70,8 @@ int dstb_netlink_check_name(const char *name, const char *what, size_t size,
 int dstb_netlink_name(const struct nlattr *attr, const char *what, char *buf, size_t size,
 		      struct netlink_ext_ack *extack)
 {
-	if (!attr) {
-		dstb_set_error_msg(extack, "the name of the %s is missing", what);
-		return -EINVAL;
-	}
+	if (!attr)
+		return dstb_error(extack, -EINVAL, "the name of the %s is missing", what);
 	if (nla_strscpy(buf, attr, size) < 0) {
 		NL_SET_ERR_MSG_ATTR_FMT(extack, attr, "name of the %s: longer than %zu characters",
 					what, size - 1);
@@ -93,10 +90,8 @@ int dstb_netlink_addr_get(const struct nlattr *nest, struct dstb_addr *addr,
 	if (err)
 		return err;
 	if (NL_REQ_ATTR_CHECK(extack, nest, tb, DST_A_ADDR_TRANSPORT) ||
-	    NL_REQ_ATTR_CHECK(extack, nest, tb, DST_A_ADDR_SOCKADDR)) {
-		NL_SET_ERR_MSG(extack, "an address needs a transport and a sockaddr");
-		return -EINVAL;
-	}
+	    NL_REQ_ATTR_CHECK(extack, nest, tb, DST_A_ADDR_SOCKADDR))
+		return dstb_error(extack, -EINVAL, "an address needs a transport and a sockaddr");
 	memset(addr, 0, sizeof(*addr));
 	addr->transport = nla_get_u32(tb[DST_A_ADDR_TRANSPORT]);
 	addr->len = nla_len(tb[DST_A_ADDR_SOCKADDR]);

@@ -216,8 +216,7 @@ int dstb_nl_export_get_doit(struct sk_buff *skb, struct genl_info *info)
 	exp = dstb_export_get(genl_info_net(info), name);
 	if (!exp) {
 		NL_SET_BAD_ATTR(info->extack, attr);
-		dstb_set_error_msg(info->extack, "there is no export %s", name);
-		return -ENOENT;
+		return dstb_error(info->extack, -ENOENT, "there is no export %s", name);
 	}
 	reply = dstb_netlink_reply_new(info);
 	err = reply ? put_export(reply, exp) : -ENOMEM;

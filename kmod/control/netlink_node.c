@@ -56,15 +56,11 @@ static int parse_path(const struct nlattr *attr, u32 index, struct dstb_node_con
 static int parse_place(struct nlattr **tb, u32 index, struct dstb_node_config *node,
 		       struct netlink_ext_ack *extack)
 {
-	if (!tb[DST_A_NODE_PATH] == !tb[DST_A_NODE_ADDR]) {
-		dstb_set_error_msg(extack, "node %u: give either path or addr", index);
-		return -EINVAL;
-	}
-	if (!tb[DST_A_NODE_ADDR] != !tb[DST_A_NODE_EXPORT]) {
-		dstb_set_error_msg(extack, "node %u: addr and export must be given together",
-				   index);
-		return -EINVAL;
-	}
+	if (!tb[DST_A_NODE_PATH] == !tb[DST_A_NODE_ADDR])
+		return dstb_error(extack, -EINVAL, "node %u: give either path or addr", index);
+	if (!tb[DST_A_NODE_ADDR] != !tb[DST_A_NODE_EXPORT])
+		return dstb_error(extack, -EINVAL,
+				  "node %u: addr and export must be given together", index);
 	if (tb[DST_A_NODE_PATH])
 		return parse_path(tb[DST_A_NODE_PATH], index, node, extack);
 	return dstb_netlink_name(tb[DST_A_NODE_EXPORT], "export", node->export,
@@ -125,10 +121,8 @@ int dstb_netlink_nodes(struct genl_info *info, bool assemble, struct dstb_volume
 			return err;
 		cfg->nr_nodes++;
 	}
-	if (!cfg->nr_nodes) {
-		NL_SET_ERR_MSG(info->extack, "a volume needs at least one node");
-		return -EINVAL;
-	}
+	if (!cfg->nr_nodes)
+		return dstb_error(info->extack, -EINVAL, "a volume needs at least one node");
 	return 0;
 }
 
@@ -145,8 +139,8 @@ static int parse_one(struct genl_info *info, u32 allowed, struct nlattr **tb)
 		nr++;
 	if (nr == 1)
 		return parse_attrs(info->attrs[DST_A_VOLUME_NODE], 0, allowed, tb, info->extack);
-	dstb_set_error_msg(info->extack, "this command needs exactly one node, %d were given", nr);
-	return -EINVAL;
+	return dstb_error(info->extack, -EINVAL,
+			  "this command needs exactly one node, %d were given", nr);
 }
 
 /*

@@ -26,10 +26,8 @@ static int parse_param(struct genl_info *info, const struct nlattr *nest,
 					sizeof(param->name), info->extack);
 	if (err)
 		return err;
-	if (NL_REQ_ATTR_CHECK(info->extack, nest, tb, DST_A_PARAM_VALUE)) {
-		dstb_set_error_msg(info->extack, "parameter %s has no value", param->name);
-		return -EINVAL;
-	}
+	if (NL_REQ_ATTR_CHECK(info->extack, nest, tb, DST_A_PARAM_VALUE))
+		return dstb_error(info->extack, -EINVAL, "parameter %s has no value", param->name);
 	param->value = nla_get_u64(tb[DST_A_PARAM_VALUE]);
 	for (i = 0; i < cfg->nr_params; i++) {
 		if (strcmp(cfg->params[i].name, param->name))
@@ -98,10 +96,9 @@ static int check_role(struct genl_info *info, const struct dstb_volume_config *c
 				    "overwrite does not apply to a read-only or shared volume");
 		return -EINVAL;
 	}
-	if (cfg->nodes[cfg->nr_nodes - 1].witness) {
-		NL_SET_ERR_MSG(info->extack, "a read-only or shared volume has no witnesses");
-		return -EINVAL;
-	}
+	if (cfg->nodes[cfg->nr_nodes - 1].witness)
+		return dstb_error(info->extack, -EINVAL,
+				  "a read-only or shared volume has no witnesses");
 	return 0;
 }
 
@@ -199,10 +196,9 @@ int dstb_nl_volume_stop_doit(struct sk_buff *skb, struct genl_info *info)
 	if (force || net_eq(net, genl_info_net(info))) {
 		err = dstb_volume_stop(net, name, force, info->extack);
 	} else {
-		dstb_set_error_msg(info->extack,
-				   "volume '%s' belongs to another network namespace: stop it there, or use --force, which fails its requests",
-				   name);
-		err = -EXDEV;
+		err = dstb_error(info->extack, -EXDEV,
+				 "volume '%s' belongs to another network namespace: stop it there, or use --force, which fails its requests",
+				 name);
 	}
 	put_net(net);
 	return err;

@@ -90,11 +90,10 @@ static int receive_reject(const struct handshake *hs, const struct dstb_wire_msg
 	char text[DST_WIRE_TEXT + 1] = "";
 	u32 i;
 
-	if (msg->length > DST_WIRE_TEXT || transfer(hs, text, msg->length, false)) {
-		dstb_set_error_msg(extack, "%s does not follow the DST protocol: malformed REJECT",
-				   hs->target);
-		return -EPROTO;
-	}
+	if (msg->length > DST_WIRE_TEXT || transfer(hs, text, msg->length, false))
+		return dstb_error(extack, -EPROTO,
+				  "%s does not follow the DST protocol: malformed REJECT",
+				  hs->target);
 	/* The text comes from the peer, so replace unprintable characters. */
 	for (i = 0; text[i]; i++)
 		if (!isascii(text[i]) || !isprint(text[i]))
@@ -105,10 +104,9 @@ static int receive_reject(const struct handshake *hs, const struct dstb_wire_msg
 
 static int tls_failed(const struct handshake *hs, int err)
 {
-	dstb_set_error_msg(hs->extack, "%s: %s%s", hs->target,
-			   err == -ESRCH || err == -ENOKEY ? "on this machine, " : "",
-			   dstb_tls_error(&hs->tls, err));
-	return -EACCES;
+	return dstb_error(hs->extack, -EACCES, "%s: %s%s", hs->target,
+			  err == -ESRCH || err == -ENOKEY ? "on this machine, " : "",
+			  dstb_tls_error(&hs->tls, err));
 }
 
 static int io_failed(const struct handshake *hs, int err)
@@ -128,8 +126,8 @@ static int io_failed(const struct handshake *hs, int err)
 
 static int protocol_error(const struct handshake *hs, const char *why)
 {
-	dstb_set_error_msg(hs->extack, "%s does not follow the DST protocol: %s", hs->target, why);
-	return -EPROTO;
+	return dstb_error(hs->extack, -EPROTO, "%s does not follow the DST protocol: %s",
+			  hs->target, why);
 }
 
 /* Sends a message, and receives the header of the answer. A REJECT is an error. */

@@ -183,11 +183,9 @@ static int open_queues(struct dstb_session *session, struct socket *first, unsig
 
 	queue_delayed_work(dstb_watch_wq, &session->tick, TICK);
 	for (i = 0; i < session->nr_queues; i++) {
-		if (i && time_after(jiffies, end)) {
-			NL_SET_ERR_MSG(extack,
-				       "connecting to the target takes too long: try fewer --connections");
-			return -ETIMEDOUT;
-		}
+		if (i && time_after(jiffies, end))
+			return dstb_error(extack, -ETIMEDOUT,
+					  "connecting to the target takes too long: try fewer --connections");
 		err = open_queue(session, i, i ? NULL : first, extack);
 		if (err)
 			return err;
@@ -214,9 +212,9 @@ static int check_grant(const struct dstb_session *session, struct netlink_ext_ac
 
 	if (!session->config.metadata || granted >= needed)
 		return 0;
-	dstb_set_error_msg(extack, "the target limits requests to %u bytes, superblocks need %u",
-			   granted, needed);
-	return -EMEDIUMTYPE;
+	return dstb_error(extack, -EMEDIUMTYPE,
+			  "the target limits requests to %u bytes, superblocks need %u", granted,
+			  needed);
 }
 
 static void session_free(struct dstb_session *session)

@@ -15,4 +15,7 @@ struct netlink_ext_ack;
 __printf(2, 3)
 void dstb_set_error_msg(struct netlink_ext_ack *extack, const char *format, ...);
 
+/* Sets the message, and evaluates to @err: "return dstb_error(extack, -EBUSY, ...)". */
+#define dstb_error(extack, err, ...) ({ dstb_set_error_msg(extack, __VA_ARGS__); (err); })
+
 #endif /* _DSTB_MESSAGE_H */

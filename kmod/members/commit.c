@@ -209,9 +209,9 @@ int dstb_commit_check_votes(struct dstb_node_set *set, const struct dstb_node *l
 	spin_unlock_irq(&set->lock);
 	if (!missing)
 		return 0;
-	dstb_set_error_msg(extack, "no quorum: %u of the %snodes are connected, %u are needed",
-			   votes, leaving ? "other " : "", votes + missing);
-	return -EAGAIN;
+	return dstb_error(extack, -EAGAIN,
+			  "no quorum: %u of the %snodes are connected, %u are needed", votes,
+			  leaving ? "other " : "", votes + missing);
 }
 
 /**
@@ -251,19 +251,17 @@ static int check_started(struct dstb_members *members, struct netlink_ext_ack *e
 
 	for (i = 0; i < set->nr_nodes; i++)
 		stored += set->nodes[i]->up && !(set->core->members[i].marks & DSTB_MARK_MISSED);
-	if (!members->path->quorum || (!members->assembled && stored < set->nr_nodes)) {
-		dstb_set_error_msg(extack, "the superblock could be written to only %u of %u nodes",
-				   stored, set->nr_nodes);
-		return -EIO;
-	}
+	if (!members->path->quorum || (!members->assembled && stored < set->nr_nodes))
+		return dstb_error(extack, -EIO,
+				  "the superblock could be written to only %u of %u nodes", stored,
+				  set->nr_nodes);
 	for (i = 0; i < set->nr_data; i++) {
 		const struct dstb_node *node = set->nodes[i];
 
 		if (!dstb_node_in_sync(node) || READ_ONCE(node->ready))
 			continue;
-		dstb_set_error_msg(extack, "node %u failed: %s", i, node->reason[0] ? node->reason :
-				   "its metadata can't be written");
-		return -EIO;
+		return dstb_error(extack, -EIO, "node %u failed: %s", i,
+				  node->reason[0] ? node->reason : "its metadata can't be written");
 	}
 	return 0;
 }
@@ -281,11 +279,10 @@ int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ac
 	struct dstb_node_set *set = members->set;
 	int tries;
 
-	if (!policy_agrees(members)) {
-		dstb_set_error_msg(extack, "policy '%s' reports no quorum with %u of %u nodes",
-				   set->map.policy_name, count_votes(set), set->nr_nodes);
-		return -EAGAIN;
-	}
+	if (!policy_agrees(members))
+		return dstb_error(extack, -EAGAIN,
+				  "policy '%s' reports no quorum with %u of %u nodes",
+				  set->map.policy_name, count_votes(set), set->nr_nodes);
 	set->client.tentative = false;
 	/* The promise and the record may each fail twice at a bad sector: finish() in super.c. */
 	for (tries = 0; tries < 6 && !dstb_commit(members); tries++) {

@@ -239,15 +239,12 @@ int dstb_addr_check(const struct dstb_addr *addr, struct netlink_ext_ack *extack
 {
 	const char *why;
 
-	if (addr->transport >= ARRAY_SIZE(transports)) {
-		dstb_set_error_msg(extack, "address of an unknown transport (%u)", addr->transport);
-		return -EAFNOSUPPORT;
-	}
+	if (addr->transport >= ARRAY_SIZE(transports))
+		return dstb_error(extack, -EAFNOSUPPORT, "address of an unknown transport (%u)",
+				  addr->transport);
 	why = transports[addr->transport].check(addr);
-	if (why) {
-		dstb_set_error_msg(extack, "bad address: %s", why);
-		return -EINVAL;
-	}
+	if (why)
+		return dstb_error(extack, -EINVAL, "bad address: %s", why);
 	return 0;
 }
 

@@ -27,9 +27,8 @@ static int same_twice(const struct dstb_node *node, dev_t dev, struct netlink_ex
 
 		if (other == node || !bdev || bdev->bd_dev != dev)
 			continue;
-		dstb_set_error_msg(extack, "nodes %u and %u are the same device, %s",
-				   min(i, node->index), max(i, node->index), node->config.path);
-		err = -EEXIST;
+		err = dstb_error(extack, -EEXIST, "nodes %u and %u are the same device, %s",
+				 min(i, node->index), max(i, node->index), node->config.path);
 	}
 	rcu_read_unlock();
 	return err;
@@ -165,12 +164,11 @@ static int check_bdev(const struct dstb_node *node, struct netlink_ext_ack *exta
 	const struct dstb_node_set *set = node->set;
 	const char *why = NULL;
 
-	if (node->disk.size < dstb_node_min_size(node)) {
-		dstb_set_error_msg(extack, "%s is too small: %llu bytes, at least %llu are needed",
-				   node->config.path, (u64)node->disk.size << 9,
-				   dstb_node_min_size(node) << 9);
-		return -EMEDIUMTYPE;
-	}
+	if (node->disk.size < dstb_node_min_size(node))
+		return dstb_error(extack, -EMEDIUMTYPE,
+				  "%s is too small: %llu bytes, at least %llu are needed",
+				  node->config.path, (u64)node->disk.size << 9,
+				  dstb_node_min_size(node) << 9);
 	if (dstb_node_depth(node) >= DSTB_MAX_DEPTH)
 		why = "is a volume that is stacked too deeply";
 	else if (!node->config.witness && set->started &&
@@ -178,8 +176,7 @@ static int check_bdev(const struct dstb_node *node, struct netlink_ext_ack *exta
 		why = "has larger blocks than the volume";
 	if (!why)
 		return 0;
-	dstb_set_error_msg(extack, "%s %s", node->config.path, why);
-	return -EMEDIUMTYPE;
+	return dstb_error(extack, -EMEDIUMTYPE, "%s %s", node->config.path, why);
 }
 
 static int open_path(struct dstb_node *node, blk_mode_t mode, struct file **file,
@@ -252,12 +249,11 @@ int dstb_node_bdev_reopen(struct dstb_node *node, struct netlink_ext_ack *extack
 	    node->disk.instance == node->ops->instance(node))
 		WRITE_ONCE(node->disk.had_cache, true);
 	node->ops->close(node);
-	if (dstb_disk_hangs(node->local.dev)) {
-		dstb_set_error_msg(extack, "no answer for %u s: %s has not ended earlier writes",
-				   jiffies_to_msecs(jiffies - node->local.silent_since) / 1000,
-				   node->config.path);
-		return -ETIMEDOUT;
-	}
+	if (dstb_disk_hangs(node->local.dev))
+		return dstb_error(extack, -ETIMEDOUT,
+				  "no answer for %u s: %s has not ended earlier writes",
+				  jiffies_to_msecs(jiffies - node->local.silent_since) / 1000,
+				  node->config.path);
 	err = node->ops->open(node, extack);
 	if (err)
 		return err;

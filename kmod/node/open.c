@@ -8,23 +8,18 @@
 
 static int check_size(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
-	if (node->disk.size < DSTB_MIN_SECTORS) {
-		dstb_set_error_msg(extack,
-				   "node %u is too small: %llu bytes, at least %llu are needed",
-				   node->index, (u64)node->disk.size << 9,
-				   (u64)DSTB_MIN_SECTORS << 9);
-		return -ENOSPC;
-	}
-	if (node->disk.size > DSTB_MAX_SECTORS) {
-		dstb_set_error_msg(extack, "node %u has %llu sectors, the maximum is %llu",
-				   node->index, node->disk.size, DSTB_MAX_SECTORS);
-		return -EFBIG;
-	}
-	if (node->disk.read_only && !node->set->opts.read_only && !node->link.inspecting) {
-		dstb_set_error_msg(extack, "node %u is read-only: create the volume --read-only",
-				   node->index);
-		return -EROFS;
-	}
+	if (node->disk.size < DSTB_MIN_SECTORS)
+		return dstb_error(extack, -ENOSPC,
+				  "node %u is too small: %llu bytes, at least %llu are needed",
+				  node->index, (u64)node->disk.size << 9,
+				  (u64)DSTB_MIN_SECTORS << 9);
+	if (node->disk.size > DSTB_MAX_SECTORS)
+		return dstb_error(extack, -EFBIG, "node %u has %llu sectors, the maximum is %llu",
+				  node->index, node->disk.size, DSTB_MAX_SECTORS);
+	if (node->disk.read_only && !node->set->opts.read_only && !node->link.inspecting)
+		return dstb_error(extack, -EROFS,
+				  "node %u is read-only: create the volume --read-only",
+				  node->index);
 	node->data_sectors = dstb_node_capacity(node->disk.size);
 	return 0;
 }

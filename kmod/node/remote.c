@@ -72,11 +72,10 @@ static int remote_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 		const struct dstb_node_config *other = &set->nodes[i]->config;
 
 		if (!other->path[0] && dstb_addr_equal(&other->addr, &node->config.addr) &&
-		    !strcmp(other->export, node->config.export)) {
-			dstb_set_error_msg(extack, "nodes %u and %u are the same export, '%s'", i,
-					   node->index, node->config.export);
-			return -EEXIST;
-		}
+		    !strcmp(other->export, node->config.export))
+			return dstb_error(extack, -EEXIST,
+					  "nodes %u and %u are the same export, '%s'", i,
+					  node->index, node->config.export);
 	}
 	session = open_session(node, extack);
 	if (IS_ERR(session))
@@ -107,12 +106,10 @@ static int check_export(const struct dstb_node *node, const struct dstb_session 
 	const struct dstb_node_set *set = node->set;
 	const char *why = NULL;
 
-	if (lim->size < dstb_node_min_size(node)) {
-		dstb_set_error_msg(extack,
-				   "the export is too small: %llu bytes, at least %llu are needed",
-				   (u64)lim->size << 9, dstb_node_min_size(node) << 9);
-		return -EMEDIUMTYPE;
-	}
+	if (lim->size < dstb_node_min_size(node))
+		return dstb_error(extack, -EMEDIUMTYPE,
+				  "the export is too small: %llu bytes, at least %llu are needed",
+				  (u64)lim->size << 9, dstb_node_min_size(node) << 9);
 	if (lim->read_only && !node->link.inspecting)
 		why = "is read-only";
 	else if (node->config.witness || !set->started)
@@ -123,8 +120,7 @@ static int check_export(const struct dstb_node *node, const struct dstb_session 
 		why = "has a smaller maximum request size than the volume";
 	if (!why)
 		return 0;
-	dstb_set_error_msg(extack, "the export %s", why);
-	return -EMEDIUMTYPE;
+	return dstb_error(extack, -EMEDIUMTYPE, "the export %s", why);
 }
 
 static int remote_reopen(struct dstb_node *node, struct netlink_ext_ack *extack)

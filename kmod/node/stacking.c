@@ -40,10 +40,9 @@ static int refuse_cycle(struct block_device *bdev, const struct dst_wire_hello *
 
 	if (!dstb_stacking_loops(bdev, hello, name, sizeof(name)))
 		return 0;
-	dstb_set_error_msg(extack,
-			   "the disk is stacked on volume '%s', which would then contain itself (a cycle)",
-			   name);
-	return -ELOOP;
+	return dstb_error(extack, -ELOOP,
+			  "the disk is stacked on volume '%s', which would then contain itself (a cycle)",
+			  name);
 }
 
 /*

@@ -381,8 +381,7 @@ int dstb_mapping_init(struct dstb_mapping *map, const struct dstb_mapping_config
 out:
 	kvfree(map->nodes);
 	map->nodes = NULL;
-	dstb_set_error_msg(extack, "%s", why);
-	return err;
+	return dstb_error(extack, err, "%s", why);
 }
 
 /**

@@ -52,18 +52,16 @@ static noinline_for_stack int check_samples(struct dstb_mapping *map, struct dst
 	}
 	if (same)
 		return 0;
-	dstb_set_error_msg(extack, "policy '%s' would move sector %llu", map->policy_name, sector);
-	return -EOPNOTSUPP;
+	return dstb_error(extack, -EOPNOTSUPP, "policy '%s' would move sector %llu",
+			  map->policy_name, sector);
 }
 
 static int check_resize(struct dstb_mapping *map, struct dstb_mapping *draft,
 			const struct dstb_policy_ops *ops, struct netlink_ext_ack *extack)
 {
-	if (draft->layout.capacity <= map->layout.capacity) {
-		dstb_set_error_msg(extack, "policy '%s' does not use the additional space",
-				   map->policy_name);
-		return -ENOSPC;
-	}
+	if (draft->layout.capacity <= map->layout.capacity)
+		return dstb_error(extack, -ENOSPC, "policy '%s' does not use the additional space",
+				  map->policy_name);
 	return check_samples(map, draft, ops, NO_NODE, extack);
 }
 
@@ -74,24 +72,18 @@ static int check_add_remove(struct dstb_mapping *map, struct dstb_mapping *draft
 	bool add = draft->layout.nr_nodes > map->layout.nr_nodes;
 	struct dstb_mapping *more = add ? draft : map, *fewer = add ? map : draft;
 
-	if (more->layout.copies != fewer->layout.copies + 1) {
-		dstb_set_error_msg(extack,
-				   "policy '%s' does not keep a copy on each node: sectors would have to move",
-				   map->policy_name);
-		return -EOPNOTSUPP;
-	}
-	if (draft->layout.capacity < map->layout.capacity) {
-		dstb_set_error_msg(extack,
-				   "the new disk is too small: it has room for %llu sectors, the volume needs %llu",
-				   draft->layout.capacity, map->layout.capacity);
-		return -ENOSPC;
-	}
-	if (draft->layout.capacity > map->layout.capacity) {
-		dstb_set_error_msg(extack,
-				   "without this node, the size of the volume would change to %llu sectors from %llu",
-				   draft->layout.capacity, map->layout.capacity);
-		return -EOPNOTSUPP;
-	}
+	if (more->layout.copies != fewer->layout.copies + 1)
+		return dstb_error(extack, -EOPNOTSUPP,
+				  "policy '%s' does not keep a copy on each node: sectors would have to move",
+				  map->policy_name);
+	if (draft->layout.capacity < map->layout.capacity)
+		return dstb_error(extack, -ENOSPC,
+				  "the new disk is too small: it has room for %llu sectors, the volume needs %llu",
+				  draft->layout.capacity, map->layout.capacity);
+	if (draft->layout.capacity > map->layout.capacity)
+		return dstb_error(extack, -EOPNOTSUPP,
+				  "without this node, the size of the volume would change to %llu sectors from %llu",
+				  draft->layout.capacity, map->layout.capacity);
 	return check_samples(more, fewer, ops, node, extack);
 }
 
@@ -137,8 +129,7 @@ struct dstb_mapping *dstb_mapping_draft(struct dstb_mapping *map,
 			err = check_add_remove(map, draft, use.policy->ops, node, extack);
 		dstb_policy_unuse(&use);
 	} else {
-		dstb_set_error_msg(extack, "policy '%s' is not loaded", map->policy_name);
-		err = -EAGAIN;
+		err = dstb_error(extack, -EAGAIN, "policy '%s' is not loaded", map->policy_name);
 	}
 	if (!err)
 		return draft;

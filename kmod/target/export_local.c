@@ -24,8 +24,7 @@ static void claim_kick(struct dstb_claim *claim)
 
 static int report_missing(const char *name, struct netlink_ext_ack *extack)
 {
-	dstb_set_error_msg(extack, "no export named '%s' here", name);
-	return -ENOENT;
+	return dstb_error(extack, -ENOENT, "no export named '%s' here", name);
 }
 
 /* Drops dstb_target_lock while it waits, so the caller holds a reference on the export. */

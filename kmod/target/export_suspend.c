@@ -141,14 +141,10 @@ static int suspend(struct dstb_export *exp, struct netlink_ext_ack *extack)
 		exp->unflushed = flush_err || (err && has_cache(exp));
 	}
 	exp->step = DSTB_SUSPEND_NONE;
-	if (exp->removed) {
-		dstb_set_error_msg(extack, "export '%s' was removed meanwhile", name);
-		return -ENOENT;
-	}
-	if (!exp->suspended) {
-		dstb_set_error_msg(extack, "export '%s' was resumed meanwhile", name);
-		return -ECANCELED;
-	}
+	if (exp->removed)
+		return dstb_error(extack, -ENOENT, "export '%s' was removed meanwhile", name);
+	if (!exp->suspended)
+		return dstb_error(extack, -ECANCELED, "export '%s' was resumed meanwhile", name);
 	if (err)
 		dstb_set_error_msg(extack,
 				   "interrupted: export '%s' is suspended, but its device is still busy",
@@ -179,15 +175,11 @@ int dstb_export_suspend(struct net *net, const char *name, struct netlink_ext_ac
 	exp = dstb_export_require(net, name, extack);
 	if (!exp)
 		return -ENOENT;
-	if (exp->suspended) {
-		dstb_set_error_msg(extack, "export '%s' is suspended already", name);
-		return -EALREADY;
-	}
+	if (exp->suspended)
+		return dstb_error(extack, -EALREADY, "export '%s' is suspended already", name);
 	/* The export was resumed, but the previous suspend command has not noticed it yet. */
-	if (exp->step != DSTB_SUSPEND_NONE) {
-		dstb_set_error_msg(extack, "export '%s' is being resumed: try again", name);
-		return -EBUSY;
-	}
+	if (exp->step != DSTB_SUSPEND_NONE)
+		return dstb_error(extack, -EBUSY, "export '%s' is being resumed: try again", name);
 	kref_get(&exp->kref);
 	err = suspend(exp, extack);
 	dstb_export_put(exp);
@@ -207,23 +199,18 @@ static int wait_flushed(struct dstb_export *exp, struct netlink_ext_ack *extack)
 	}
 	if (!err)
 		return 0;
-	dstb_set_error_msg(extack, "interrupted: export '%s' is still being flushed",
-			   exp->config.name);
-	return -EINTR;
+	return dstb_error(extack, -EINTR, "interrupted: export '%s' is still being flushed",
+			  exp->config.name);
 }
 
 static int resume(struct dstb_export *exp, struct netlink_ext_ack *extack)
 {
 	const char *name = exp->config.name;
 
-	if (exp->removed) {
-		dstb_set_error_msg(extack, "export '%s' was removed meanwhile", name);
-		return -ENOENT;
-	}
-	if (!exp->suspended) {
-		dstb_set_error_msg(extack, "export '%s' is not suspended", name);
-		return -EALREADY;
-	}
+	if (exp->removed)
+		return dstb_error(extack, -ENOENT, "export '%s' was removed meanwhile", name);
+	if (!exp->suspended)
+		return dstb_error(extack, -EALREADY, "export '%s' is not suspended", name);
 	exp->suspended = false;
 	/* A new instance number tells the initiators that cached writes may be lost. */
 	if (exp->unflushed)

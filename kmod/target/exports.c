@@ -52,20 +52,15 @@ static int open_device(struct dstb_export *exp, struct netlink_ext_ack *extack)
 	}
 	exp->bdev_file = file;
 	exp->bdev = file_bdev(file);
-	if (bdev_is_zoned(exp->bdev)) {
-		dstb_set_error_msg(extack, "%s is a zoned device, which can't be exported",
-				   cfg->path);
-		return -EOPNOTSUPP;
-	}
-	if (bdev_logical_block_size(exp->bdev) > DST_WIRE_UNIT) {
-		dstb_set_error_msg(extack, "%s has blocks of %u bytes, at most %u can be exported",
-				   cfg->path, bdev_logical_block_size(exp->bdev), DST_WIRE_UNIT);
-		return -EOPNOTSUPP;
-	}
-	if (!bdev_nr_sectors(exp->bdev)) {
-		dstb_set_error_msg(extack, "%s has size 0", cfg->path);
-		return -ENODEV;
-	}
+	if (bdev_is_zoned(exp->bdev))
+		return dstb_error(extack, -EOPNOTSUPP,
+				  "%s is a zoned device, which can't be exported", cfg->path);
+	if (bdev_logical_block_size(exp->bdev) > DST_WIRE_UNIT)
+		return dstb_error(extack, -EOPNOTSUPP,
+				  "%s has blocks of %u bytes, at most %u can be exported",
+				  cfg->path, bdev_logical_block_size(exp->bdev), DST_WIRE_UNIT);
+	if (!bdev_nr_sectors(exp->bdev))
+		return dstb_error(extack, -ENODEV, "%s has size 0", cfg->path);
 	return 0;
 }
 
@@ -382,15 +377,11 @@ static int check_listen(const struct dstb_addr *addr, const struct dstb_access *
 static int reserve_name(struct dstb_export *exp, struct netlink_ext_ack *extack)
 {
 	guard(mutex)(&dstb_target_lock);
-	if (dstb_export_lookup(exp->net, exp->config.name)) {
-		dstb_set_error_msg(extack, "export name '%s' is taken", exp->config.name);
-		return -EEXIST;
-	}
+	if (dstb_export_lookup(exp->net, exp->config.name))
+		return dstb_error(extack, -EEXIST, "export name '%s' is taken", exp->config.name);
 	/* The netlink handler holds no reference, so the module may be unloading. */
-	if (!try_module_get(THIS_MODULE)) {
-		NL_SET_ERR_MSG(extack, "the module is being unloaded");
-		return -ENODEV;
-	}
+	if (!try_module_get(THIS_MODULE))
+		return dstb_error(extack, -ENODEV, "the module is being unloaded");
 	exp->removed = true;
 	exp->serial = ++last_serial;
 	list_add_tail(&exp->list, &dstb_exports);

@@ -47,8 +47,7 @@ static int begin_change(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	if (!mutex_lock_interruptible(&vol->control_lock))
 		return 0;
-	NL_SET_ERR_MSG(extack, "interrupted while another command was under way");
-	return -EINTR;
+	return dstb_error(extack, -EINTR, "interrupted while another command was under way");
 }
 
 static int check_volume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
@@ -57,22 +56,17 @@ static int check_volume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 
 	if (dstb_volume_check_metadata(vol, extack))
 		return -EOPNOTSUPP;
-	if (!READ_ONCE(vol->set.started) || READ_ONCE(vol->set.client.dead)) {
-		dstb_set_error_msg(extack, "volume '%s' is fenced, or not in service",
-				   vol->set.client.name);
-		return -EBUSY;
-	}
-	if (test_bit(0, &vol->set.map.faulted)) {
-		dstb_set_error_msg(extack, "volume '%s' is faulted", vol->set.client.name);
-		return -EBUSY;
-	}
+	if (!READ_ONCE(vol->set.started) || READ_ONCE(vol->set.client.dead))
+		return dstb_error(extack, -EBUSY, "volume '%s' is fenced, or not in service",
+				  vol->set.client.name);
+	if (test_bit(0, &vol->set.map.faulted))
+		return dstb_error(extack, -EBUSY, "volume '%s' is faulted", vol->set.client.name);
 	spin_lock_irq(&vol->path.lock);
 	quorum = vol->path.quorum && !vol->set.core->forced;
 	spin_unlock_irq(&vol->path.lock);
-	if (!quorum) {
-		dstb_set_error_msg(extack, "volume '%s' has no quorum", vol->set.client.name);
-		return -EAGAIN;
-	}
+	if (!quorum)
+		return dstb_error(extack, -EAGAIN, "volume '%s' has no quorum",
+				  vol->set.client.name);
 	return 0;
 }
 
@@ -88,10 +82,9 @@ static int check_no_waiting(const struct change *c)
 		if (node == c->node || READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED ||
 		    READ_ONCE(node->ready))
 			continue;
-		dstb_set_error_msg(c->extack,
-				   "node %u is %s, and requests wait for it. Try again when it is in-sync or outdated",
-				   i, dstb_node_state_name(READ_ONCE(node->state)));
-		return -EAGAIN;
+		return dstb_error(c->extack, -EAGAIN,
+				  "node %u is %s, and requests wait for it. Try again when it is in-sync or outdated",
+				  i, dstb_node_state_name(READ_ONCE(node->state)));
 	}
 	return 0;
 }
@@ -203,9 +196,8 @@ static void switch_fn(void *arg)
 	mutex_lock(&vol->set.nodes_lock);
 	/* Checked under nodes_lock, so that a later volume_kill() sees the new table. */
 	if (READ_ONCE(vol->set.client.dead)) {
-		dstb_set_error_msg(c->extack, "volume '%s' is fenced, or being stopped",
-				   vol->set.client.name);
-		c->err = -EBUSY;
+		c->err = dstb_error(c->extack, -EBUSY, "volume '%s' is fenced, or being stopped",
+				    vol->set.client.name);
 	} else if (c->draft) {
 		c->err = dstb_mapping_switch_begin(&vol->set.map, c->draft);
 		if (c->err)
@@ -285,8 +277,8 @@ static int check_not_member(struct change *c)
 	for (i = 0; !err && state == DSTB_DISK_VALID && i < c->vol->set.nr_nodes; i++) {
 		if (memcmp(theirs->node, ours->nodes[i].uuid, sizeof(theirs->node)))
 			continue;
-		dstb_set_error_msg(c->extack, "the disk is already node %u of the volume", i);
-		err = -EEXIST;
+		err = dstb_error(c->extack, -EEXIST, "the disk is already node %u of the volume",
+				 i);
 	}
 	return err;
 }
@@ -325,19 +317,15 @@ static int attach_node(struct change *c)
 	int err;
 
 	err = dstb_node_open(node, c->extack);
-	if (!err && node->config.witness && node->disk.lim.logical_block_size > DSTB_MAX_BLOCK) {
-		dstb_set_error_msg(c->extack,
-				   "the new disk has blocks of %u bytes, the maximum is %u",
-				   node->disk.lim.logical_block_size, DSTB_MAX_BLOCK);
-		err = -EMEDIUMTYPE;
-	}
+	if (!err && node->config.witness && node->disk.lim.logical_block_size > DSTB_MAX_BLOCK)
+		err = dstb_error(c->extack, -EMEDIUMTYPE,
+				 "the new disk has blocks of %u bytes, the maximum is %u",
+				 node->disk.lim.logical_block_size, DSTB_MAX_BLOCK);
 	if (!err && !node->config.witness)
 		err = draft_mapping(c) ?: dstb_limits_check_node(c->vol, node, c->extack);
-	if (!err && !node->config.witness && !c->vol->wi.bits) {
-		NL_SET_ERR_MSG(c->extack,
-			       "a volume created with one copy can't get a second one. Create a new volume with two nodes");
-		err = -EOPNOTSUPP;
-	}
+	if (!err && !node->config.witness && !c->vol->wi.bits)
+		err = dstb_error(c->extack, -EOPNOTSUPP,
+				 "a volume created with one copy can't get a second one. Create a new volume with two nodes");
 	if (!err && node->link.inspecting)
 		err = inspect_disk(c) ?: dstb_node_acquire(node, c->extack);
 	if (!err)
@@ -357,11 +345,10 @@ static int add_node(struct change *c, const struct dstb_node_config *cfg)
 	int err;
 
 	c->index = cfg->witness ? vol->set.nr_nodes : vol->set.nr_data;
-	if (vol->set.nr_nodes == DSTB_MAX_NODES) {
-		dstb_set_error_msg(c->extack, "volume '%s' already has the maximum of %u nodes",
-				   vol->set.client.name, vol->set.nr_nodes);
-		return -E2BIG;
-	}
+	if (vol->set.nr_nodes == DSTB_MAX_NODES)
+		return dstb_error(c->extack, -E2BIG,
+				  "volume '%s' already has the maximum of %u nodes",
+				  vol->set.client.name, vol->set.nr_nodes);
 	err = dstb_check_location(vol, NULL, cfg, c->extack) ?: check_no_waiting(c) ?:
 	      dstb_commit_check_votes(&vol->set, c->node, c->extack);
 	if (err)
@@ -481,18 +468,14 @@ static int check_data_node(struct change *c)
 	err = draft_mapping(c);
 	if (err)
 		return err;
-	if (c->draft->layout.copies == 1) {
-		NL_SET_ERR_MSG(c->extack,
-			       "only one copy would be left. To change the disk, use 'dstctl node replace'");
-		return -EOPNOTSUPP;
-	}
+	if (c->draft->layout.copies == 1)
+		return dstb_error(c->extack, -EOPNOTSUPP,
+				  "only one copy would be left. To change the disk, use 'dstctl node replace'");
 	/* Data that was read from an unclean region may exist only on this node (R3). */
 	if (c->node->data_state == DSTB_DATA_IN_SYNC &&
-	    !bitmap_empty(wi->unclean, wi->nr_regions)) {
-		NL_SET_ERR_MSG(c->extack,
-			       "copies are still being compared. Try again when 'dstctl volume show' reports nothing dirty");
-		return -EAGAIN;
-	}
+	    !bitmap_empty(wi->unclean, wi->nr_regions))
+		return dstb_error(c->extack, -EAGAIN,
+				  "copies are still being compared. Try again when 'dstctl volume show' reports nothing dirty");
 	return 0;
 }
 
@@ -502,18 +485,14 @@ static int retire_node(struct change *c)
 	struct dstb_node *node = c->node;
 	int err;
 
-	if (!node->config.witness && set->nr_data == 1) {
-		dstb_set_error_msg(c->extack, "node %u is the only one with data", c->index);
-		return -EBUSY;
-	}
+	if (!node->config.witness && set->nr_data == 1)
+		return dstb_error(c->extack, -EBUSY, "node %u is the only one with data", c->index);
 	err = check_no_waiting(c) ?: dstb_commit_check_votes(set, c->node, c->extack);
 	if (!err && !node->config.witness)
 		err = check_data_node(c);
-	if (!err && !dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT)) {
-		dstb_set_error_msg(c->extack, "node %u is the last one that has all data",
-				   c->index);
-		err = -EBUSY;
-	}
+	if (!err && !dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT))
+		err = dstb_error(c->extack, -EBUSY, "node %u is the last one that has all data",
+				 c->index);
 	if (err)
 		return err;
 	dstb_nodes_kick_commit(set);

@@ -61,10 +61,8 @@ static int read_one(struct assembly *as, struct candidate *c, u32 i, struct netl
 	int err;
 
 	err = dstb_super_read(c->node, c->super, &state, &why);
-	if (err == -ENOMEM) {
-		dstb_set_error_msg(extack, "node %u can't be read (error %d)", i, -err);
-		return err;
-	}
+	if (err == -ENOMEM)
+		return dstb_error(extack, err, "node %u can't be read (error %d)", i, -err);
 	/* Treat an unreadable node like an unreachable one. */
 	if (err) {
 		scnprintf(text, sizeof(text), "%s can't be read (error %d)",
@@ -80,17 +78,16 @@ static int read_one(struct assembly *as, struct candidate *c, u32 i, struct netl
 		as->labels[i] = &c->super->label;
 		if (!strcmp(c->super->name, name))
 			return 0;
-		dstb_set_error_msg(extack, "node %u belongs to volume '%s', not to '%s'", i,
-				   c->super->name, name);
-		return -EMEDIUMTYPE;
+		return dstb_error(extack, -EMEDIUMTYPE,
+				  "node %u belongs to volume '%s', not to '%s'", i, c->super->name,
+				  name);
 	case DSTB_DISK_BLANK:
 		return 0; /* a new disk is admitted once the volume runs */
 	case DSTB_DISK_CORRUPT:
-		dstb_set_error_msg(extack, "the superblock of node %u is damaged: %s", i, why);
-		return -EUCLEAN;
+		return dstb_error(extack, -EUCLEAN, "the superblock of node %u is damaged: %s", i,
+				  why);
 	default:
-		dstb_set_error_msg(extack, "node %u has no DST superblock", i);
-		return -EMEDIUMTYPE;
+		return dstb_error(extack, -EMEDIUMTYPE, "node %u has no DST superblock", i);
 	}
 }
 
@@ -113,10 +110,8 @@ static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 			return -ENOMEM;
 		dstb_node_inspect_first(c->node);
 		err = dstb_node_open(c->node, &ignored);
-		if (err == -EEXIST || (err == -EBUSY && cfg->nodes[i].path[0])) {
-			dstb_set_error_msg(extack, "%s", ignored._msg ?: "busy");
-			return err;
-		}
+		if (err == -EEXIST || (err == -EBUSY && cfg->nodes[i].path[0]))
+			return dstb_error(extack, err, "%s", ignored._msg ?: "busy");
 		if (err)
 			note_unusable(as, c, ignored._msg ?: "can't be opened");
 		err = err ? 0 : read_one(as, c, i, extack);
@@ -136,18 +131,14 @@ static int check_same_volume(const struct assembly *as, struct netlink_ext_ack *
 
 			if (!a->valid || !b->valid)
 				continue;
-			if (memcmp(a->super->volume, b->super->volume, sizeof(a->super->volume))) {
-				dstb_set_error_msg(extack,
-						   "nodes %u and %u belong to different volumes with the same name",
-						   j, i);
-				return -EMEDIUMTYPE;
-			}
-			if (a->super->label.id == b->super->label.id) {
-				dstb_set_error_msg(extack,
-						   "nodes %u and %u are the same disk, or one is a clone. Give only one of them",
-						   j, i);
-				return -EEXIST;
-			}
+			if (memcmp(a->super->volume, b->super->volume, sizeof(a->super->volume)))
+				return dstb_error(extack, -EMEDIUMTYPE,
+						  "nodes %u and %u belong to different volumes with the same name",
+						  j, i);
+			if (a->super->label.id == b->super->label.id)
+				return dstb_error(extack, -EEXIST,
+						  "nodes %u and %u are the same disk, or one is a clone. Give only one of them",
+						  j, i);
 		}
 	}
 	return 0;
@@ -163,15 +154,13 @@ static int report_no_quorum(const struct assembly *as, struct netlink_ext_ack *e
 		if (!as->labels[i] ||
 		    dstb_record_find(record, as->labels[i]->id) < record->nr)
 			continue;
-		dstb_set_error_msg(extack,
-				   "node %u is no longer part of the volume. Assemble without it",
-				   i);
-		return -EMEDIUMTYPE;
+		return dstb_error(extack, -EMEDIUMTYPE,
+				  "node %u is no longer part of the volume. Assemble without it",
+				  i);
 	}
-	dstb_set_error_msg(extack, "only %u of %u nodes are available%s%s", as->election.votes,
-			   record->nr, error ? "; " : ", and more than half are needed",
-			   error ?: "");
-	return -EAGAIN;
+	return dstb_error(extack, -EAGAIN, "only %u of %u nodes are available%s%s",
+			  as->election.votes, record->nr,
+			  error ? "; " : ", and more than half are needed", error ?: "");
 }
 
 static int report_no_copy(const struct assembly *as, struct netlink_ext_ack *extack)
@@ -179,12 +168,10 @@ static int report_no_copy(const struct assembly *as, struct netlink_ext_ack *ext
 	const char *error = first_error(as);
 	u32 index = as->election.culprit;
 
-	if (as->election.seats[index] == DSTB_SEAT_INVALID) {
-		dstb_set_error_msg(extack,
-				   "the disk of node %u is an old copy. Assemble with the current disk",
-				   index);
-		return -EMEDIUMTYPE;
-	}
+	if (as->election.seats[index] == DSTB_SEAT_INVALID)
+		return dstb_error(extack, -EMEDIUMTYPE,
+				  "the disk of node %u is an old copy. Assemble with the current disk",
+				  index);
 	if (error)
 		dstb_set_error_msg(extack, "node %u has the only copy; %s", index, error);
 	else
@@ -212,19 +199,17 @@ static int elect(struct assembly *as, bool degraded, struct netlink_ext_ack *ext
 	case DSTB_NO_QUORUM:
 		return report_no_quorum(as, extack);
 	case DSTB_SPLIT_BRAIN:
-		NL_SET_ERR_MSG(extack,
-			       "split brain: the nodes were written independently. Assemble the nodes of one side with --degraded. The volume then lacks all writes of the other side");
-		return -ENOTUNIQ;
+		return dstb_error(extack, -ENOTUNIQ,
+				  "split brain: the nodes were written independently. Assemble the nodes of one side with --degraded. The volume then lacks all writes of the other side");
 	case DSTB_NO_COPY:
 		return report_no_copy(as, extack);
 	case DSTB_NO_SOURCE:
-		dstb_set_error_msg(extack,
-				   "only node %u has all acknowledged writes. %s. With --degraded, writes that only it has are lost",
-				   as->election.culprit,
-				   as->election.seats[as->election.culprit] ?
-				   "Its disk is an old copy: assemble with the current disk" :
-				   "Assemble with that node");
-		return -ENODATA;
+		return dstb_error(extack, -ENODATA,
+				  "only node %u has all acknowledged writes. %s. With --degraded, writes that only it has are lost",
+				  as->election.culprit,
+				  as->election.seats[as->election.culprit] ?
+					  "Its disk is an old copy: assemble with the current disk" :
+					  "Assemble with that node");
 	}
 	return 0;
 }
@@ -251,11 +236,9 @@ static int assign_indices(struct assembly *as, struct netlink_ext_ack *extack)
 		if (as->all[i].valid)
 			continue;
 		index = find_first_zero_bit(taken, super->label.record.nr);
-		if (index >= super->label.record.nr) {
-			dstb_set_error_msg(extack, "%u nodes were given, the volume has %u",
-					   as->nr, super->label.record.nr);
-			return -E2BIG;
-		}
+		if (index >= super->label.record.nr)
+			return dstb_error(extack, -E2BIG, "%u nodes were given, the volume has %u",
+					  as->nr, super->label.record.nr);
 		as->all[i].index = index;
 		__set_bit(index, taken);
 	}
@@ -328,11 +311,9 @@ static int reopen_one(struct candidate *c, struct netlink_ext_ack *extack)
 	again = kvzalloc(sizeof(*again), GFP_KERNEL);
 	err = again ? dstb_super_read(c->node, again, &state, &why) : -ENOMEM;
 	if (!err && (state != DSTB_DISK_VALID || again->sequence != c->super->sequence ||
-		     memcmp(&again->label, &c->super->label, sizeof(again->label)))) {
-		dstb_set_error_msg(extack, "another machine wrote to node %u during assembly",
-				   c->node->index);
-		err = -EBUSY;
-	}
+		     memcmp(&again->label, &c->super->label, sizeof(again->label))))
+		err = dstb_error(extack, -EBUSY, "another machine wrote to node %u during assembly",
+				 c->node->index);
 	kvfree(again);
 	c->node->disk.super_seq = c->super->sequence;
 	if (!err)
@@ -377,10 +358,9 @@ static int check_layout(const struct dstb_volume *vol, struct netlink_ext_ack *e
 	if (super->capacity == vol->set.map.layout.capacity &&
 	    super->label.record.copies == vol->set.map.layout.copies)
 		return 0;
-	dstb_set_error_msg(extack,
-			   "policy '%s' does not match the volume: it gives %llu sectors, %u copies. Load the original policy",
-			   super->policy, vol->set.map.layout.capacity, vol->set.map.layout.copies);
-	return -EINVAL;
+	return dstb_error(extack, -EINVAL,
+			  "policy '%s' does not match the volume: it gives %llu sectors, %u copies. Load the original policy",
+			  super->policy, vol->set.map.layout.capacity, vol->set.map.layout.copies);
 }
 
 static int assemble(struct assembly *as, struct dstb_volume_config *cfg,

@@ -32,9 +32,9 @@ int dstb_volume_check_metadata(const struct dstb_volume *vol, struct netlink_ext
 {
 	if (vol->members.super)
 		return 0;
-	dstb_set_error_msg(extack, "volume '%s' has no metadata, so its nodes can't be changed",
-			   vol->set.client.name);
-	return -EOPNOTSUPP;
+	return dstb_error(extack, -EOPNOTSUPP,
+			  "volume '%s' has no metadata, so its nodes can't be changed",
+			  vol->set.client.name);
 }
 
 /*
@@ -77,10 +77,8 @@ int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,
 	node = dstb_node_of(vol, ref, extack);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
-	if (node->link.suspended) {
-		dstb_set_error_msg(extack, "node %u is suspended already", ref.index);
-		return -EALREADY;
-	}
+	if (node->link.suspended)
+		return dstb_error(extack, -EALREADY, "node %u is suspended already", ref.index);
 	dstb_member_suspend(node);
 	return 0;
 }
@@ -117,16 +115,12 @@ int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
 	node = dstb_node_of(vol, ref, extack);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
-	if (READ_ONCE(node->ready)) {
-		dstb_set_error_msg(extack, "node %u is in service", ref.index);
-		return -EALREADY;
-	}
-	if (!dstb_node_has_location(node)) {
-		dstb_set_error_msg(extack,
-				   "node %u was not given at assembly. Assemble the volume again with it, or use 'dstctl node replace'",
-				   ref.index);
-		return -ENXIO;
-	}
+	if (READ_ONCE(node->ready))
+		return dstb_error(extack, -EALREADY, "node %u is in service", ref.index);
+	if (!dstb_node_has_location(node))
+		return dstb_error(extack, -ENXIO,
+				  "node %u was not given at assembly. Assemble the volume again with it, or use 'dstctl node replace'",
+				  ref.index);
 	refresh_dev(node);
 	dstb_member_resume(node);
 	return 0;
@@ -179,10 +173,9 @@ static int check_not_fenced(struct dstb_node *node, struct netlink_ext_ack *exta
 	if (!READ_ONCE(node->refusal.fenced))
 		return 0;
 	WRITE_ONCE(node->refusal.discard, false);
-	dstb_set_error_msg(extack,
-			   "the export of node %u has fenced this volume. Remove the export and add it again, then repeat this command",
-			   node->index);
-	return -ESTALE;
+	return dstb_error(extack, -ESTALE,
+			  "the export of node %u has fenced this volume. Remove the export and add it again, then repeat this command",
+			  node->index);
 }
 
 /**
@@ -203,21 +196,16 @@ int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 	node = dstb_node_of(vol, ref, extack);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
-	if (READ_ONCE(node->state) != DST_NODE_STATE_REJECTED) {
-		dstb_set_error_msg(extack, "node %u is %s: there is nothing to resolve", ref.index,
-				   dstb_node_state_name(READ_ONCE(node->state)));
-		return -EINVAL;
-	}
-	if (!READ_ONCE(node->refusal.diverged) && !READ_ONCE(node->refusal.fenced)) {
-		dstb_set_error_msg(extack,
-				   "node %u has no split brain. 'dstctl status' says why it is rejected",
-				   ref.index);
-		return -EINVAL;
-	}
-	if (!vol->wi.bits && !node->config.witness) {
-		dstb_set_error_msg(extack, "no other node has the data of node %u", ref.index);
-		return -EINVAL;
-	}
+	if (READ_ONCE(node->state) != DST_NODE_STATE_REJECTED)
+		return dstb_error(extack, -EINVAL, "node %u is %s: there is nothing to resolve",
+				  ref.index, dstb_node_state_name(READ_ONCE(node->state)));
+	if (!READ_ONCE(node->refusal.diverged) && !READ_ONCE(node->refusal.fenced))
+		return dstb_error(extack, -EINVAL,
+				  "node %u has no split brain. 'dstctl status' says why it is rejected",
+				  ref.index);
+	if (!vol->wi.bits && !node->config.witness)
+		return dstb_error(extack, -EINVAL, "no other node has the data of node %u",
+				  ref.index);
 	WRITE_ONCE(node->refusal.discard, true);
 	dstb_member_resume(node);
 	return check_not_fenced(node, extack);
@@ -296,11 +284,9 @@ int dstb_volume_suspend(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	vol->path.suspended = true;
 	WRITE_ONCE(vol->set.paused, true);
 	spin_unlock_irq(&vol->path.lock);
-	if (was) {
-		dstb_set_error_msg(extack, "volume '%s' is suspended already",
-				   vol->set.client.name);
-		return -EALREADY;
-	}
+	if (was)
+		return dstb_error(extack, -EALREADY, "volume '%s' is suspended already",
+				  vol->set.client.name);
 	dstb_volume_update(vol);
 	err = drain(vol);
 	if (err == -ECANCELED)
@@ -330,10 +316,9 @@ int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	vol->path.suspended = false;
 	WRITE_ONCE(vol->set.paused, vol->members.super && !vol->path.quorum);
 	spin_unlock_irq(&vol->path.lock);
-	if (!was) {
-		dstb_set_error_msg(extack, "volume '%s' is not suspended", vol->set.client.name);
-		return -EALREADY;
-	}
+	if (!was)
+		return dstb_error(extack, -EALREADY, "volume '%s' is not suspended",
+				  vol->set.client.name);
 	dstb_volume_update(vol);
 	queue_work(vol->set.workers->submit, &vol->path.held_work);
 	return 0;

@@ -16,12 +16,10 @@ static int check_unused(struct dstb_node *node, struct dstb_super *super,
 	int err;
 
 	err = dstb_super_read(node, super, &state, &why);
-	if (!err && state == DSTB_DISK_VALID) {
-		dstb_set_error_msg(extack,
-				   "node %u belongs to volume '%s'. 'dstctl volume assemble' starts that volume. --overwrite destroys its data on this disk",
-				   node->index, super->name);
-		return -EEXIST;
-	}
+	if (!err && state == DSTB_DISK_VALID)
+		return dstb_error(extack, -EEXIST,
+				  "node %u belongs to volume '%s'. 'dstctl volume assemble' starts that volume. --overwrite destroys its data on this disk",
+				  node->index, super->name);
 	if (!err)
 		err = dstb_super_check_blank(node, &sector);
 	if (err == -EEXIST)
@@ -43,10 +41,9 @@ static int inspect_disks(struct dstb_node_set *set, bool overwrite, struct netli
 		struct dstb_node *node = set->nodes[i];
 
 		if (node->disk.lim.logical_block_size > DSTB_MAX_BLOCK) {
-			dstb_set_error_msg(extack,
-					   "node %u has blocks of %u bytes, the maximum is %u", i,
-					   node->disk.lim.logical_block_size, DSTB_MAX_BLOCK);
-			err = -EMEDIUMTYPE;
+			err = dstb_error(extack, -EMEDIUMTYPE,
+					 "node %u has blocks of %u bytes, the maximum is %u", i,
+					 node->disk.lim.logical_block_size, DSTB_MAX_BLOCK);
 		} else if (!overwrite) {
 			err = check_unused(node, super, extack);
 		}
@@ -86,9 +83,8 @@ int dstb_volume_check_links(struct dstb_volume *vol, struct netlink_ext_ack *ext
 		dstb_admit_instance(node);
 		if (READ_ONCE(node->up) && !dstb_node_is_breaking(node))
 			continue;
-		dstb_set_error_msg(extack, "node %u failed: %s", i,
-				   node->reason[0] ? node->reason : "its connection broke");
-		return -EIO;
+		return dstb_error(extack, -EIO, "node %u failed: %s", i,
+				  node->reason[0] ? node->reason : "its connection broke");
 	}
 	return 0;
 }
@@ -210,8 +206,7 @@ int dstb_create_metadata(struct dstb_volume *vol, struct netlink_ext_ack *extack
 	}
 	if (!err)
 		return dstb_member_first_commit(&vol->members, extack);
-	dstb_set_error_msg(extack, "can't write metadata (error %d)", -err);
-	return err;
+	return dstb_error(extack, err, "can't write metadata (error %d)", -err);
 }
 
 /* Erases the metadata after a failed creation, so that the disks can be used again. */

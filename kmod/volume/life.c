@@ -170,11 +170,9 @@ static int open_disk(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	if (err)
 		return err;
 	disk = blk_alloc_disk(&lim, NUMA_NO_NODE);
-	if (IS_ERR(disk)) {
-		dstb_set_error_msg(extack, "can't create the block device (error %d)",
-				   (int)-PTR_ERR(disk));
-		return PTR_ERR(disk);
-	}
+	if (IS_ERR(disk))
+		return dstb_error(extack, PTR_ERR(disk), "can't create the block device (error %d)",
+				  (int)-PTR_ERR(disk));
 	disk->fops = &volume_fops;
 	disk->private_data = &vol->set.client;
 	set_capacity(disk, vol->set.map.layout.capacity);
@@ -553,10 +551,8 @@ int dstb_volume_stop(struct net *net, const char *name, bool force, struct netli
 	struct dstb_volume *vol = dstb_volume_get(net, name);
 	int err;
 
-	if (!vol) {
-		dstb_set_error_msg(extack, "no volume named '%s'", name);
-		return -ENOENT;
-	}
+	if (!vol)
+		return dstb_error(extack, -ENOENT, "no volume named '%s'", name);
 	err = volume_claim_stop(vol, force, extack);
 	if (!err) {
 		vol->stop_force = force;

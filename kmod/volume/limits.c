@@ -36,20 +36,16 @@ static void stack_node(struct queue_limits *lim, struct dstb_node *node)
 static int limits_check(struct dstb_node_set *set, struct queue_limits *lim, u32 block,
 			struct netlink_ext_ack *extack)
 {
-	if (set->client.depth > DSTB_MAX_DEPTH) {
-		dstb_set_error_msg(extack, "more than %u volumes would be stacked",
-				   DSTB_MAX_DEPTH);
-		return -ELOOP;
-	}
+	if (set->client.depth > DSTB_MAX_DEPTH)
+		return dstb_error(extack, -ELOOP, "more than %u volumes would be stacked",
+				  DSTB_MAX_DEPTH);
 	if (!set->max_sectors)
 		return 0;
 	set->max_sectors = round_down(set->max_sectors, block);
-	if (!set->max_sectors) {
-		dstb_set_error_msg(extack,
-				   "a node does not accept requests as large as one block (%u bytes)",
-				   block << SECTOR_SHIFT);
-		return -EMEDIUMTYPE;
-	}
+	if (!set->max_sectors)
+		return dstb_error(extack, -EMEDIUMTYPE,
+				  "a node does not accept requests as large as one block (%u bytes)",
+				  block << SECTOR_SHIFT);
 	lim->max_hw_sectors = min_not_zero(lim->max_hw_sectors, set->max_sectors);
 	return 0;
 }
@@ -154,8 +150,7 @@ int dstb_limits_check_node(const struct dstb_volume *vol, const struct dstb_node
 		why = "is a volume that is stacked too deeply";
 	if (!why)
 		return 0;
-	dstb_set_error_msg(extack, "the new disk %s", why);
-	return -EMEDIUMTYPE;
+	return dstb_error(extack, -EMEDIUMTYPE, "the new disk %s", why);
 }
 
 /* Sets the queue limits of a frozen volume. May sleep. */

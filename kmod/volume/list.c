@@ -42,8 +42,8 @@ static int check_uuid(struct net *net, const uuid_t *uuid, struct netlink_ext_ac
 	list_for_each_entry(vol, &volumes, list) {
 		if (!uuid_equal(&vol->set.client.uuid, uuid) || !same_machine(&vol->set, net))
 			continue;
-		dstb_set_error_msg(extack, "a volume with uuid %pUb is already running", uuid);
-		return -EEXIST;
+		return dstb_error(extack, -EEXIST, "a volume with uuid %pUb is already running",
+				  uuid);
 	}
 	return 0;
 }
@@ -212,26 +212,23 @@ int dstb_volume_reserve(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	struct dstb_volume *other;
 
-	if (is_partition_name(vol->set.client.name)) {
-		dstb_set_error_msg(extack,
-				   "volume name '%s' ends like the name of a partition: choose another one",
-				   vol->set.client.name);
-		return -EINVAL;
-	}
+	if (is_partition_name(vol->set.client.name))
+		return dstb_error(extack, -EINVAL,
+				  "volume name '%s' ends like the name of a partition: choose another one",
+				  vol->set.client.name);
 	guard(mutex)(&volumes_lock);
 	other = find_lasting(vol->set.client.net, vol->set.client.name);
-	if (other) {
-		dstb_set_error_msg(extack, "volume name '%s' is taken%s", vol->set.client.name,
-				   net_eq(other->set.client.net, vol->set.client.net) ? "" :
-				   " in another network namespace");
-		return -EEXIST;
-	}
+	if (other)
+		return dstb_error(extack, -EEXIST, "volume name '%s' is taken%s",
+				  vol->set.client.name,
+				  net_eq(other->set.client.net, vol->set.client.net) ?
+					  "" :
+					  " in another network namespace");
 	if (check_uuid(vol->set.client.net, &vol->set.client.uuid, extack))
 		return -EEXIST;
-	if (list_count_nodes(&volumes) == MAX_VOLUMES) {
-		dstb_set_error_msg(extack, "the maximum of %u volumes is reached", MAX_VOLUMES);
-		return -EUSERS;
-	}
+	if (list_count_nodes(&volumes) == MAX_VOLUMES)
+		return dstb_error(extack, -EUSERS, "the maximum of %u volumes is reached",
+				  MAX_VOLUMES);
 	vol->serial = ++last_serial;
 	list_add_tail(&vol->list, &volumes);
 	return 0;

@@ -89,8 +89,7 @@ static int check_export(struct dstb_node_set *set, const struct dstb_node *node,
 		if (other == node || READ_ONCE(other->disk.instance) != instance || !name ||
 		    strcmp(name, dstb_node_export(to)))
 			continue;
-		dstb_set_error_msg(extack, "the export is already node %u of the volume", i);
-		err = -EEXIST;
+		err = dstb_error(extack, -EEXIST, "the export is already node %u of the volume", i);
 	}
 	return err;
 }
@@ -111,8 +110,7 @@ int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
 		    (!to->path[0] && (!dstb_addr_equal(&other->addr, &to->addr) ||
 				      strcmp(other->export, to->export))))
 			continue;
-		dstb_set_error_msg(extack, "the disk is already node %u of the volume", i);
-		return -EEXIST;
+		return dstb_error(extack, -EEXIST, "the disk is already node %u of the volume", i);
 	}
 	return check_export(&vol->set, node, to, extack);
 }
@@ -159,10 +157,9 @@ int dstb_replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg
 	int err;
 
 	old.dev = node->local.dev;
-	if (!node->config.witness && !vol->set.has_bitmap) {
-		dstb_set_error_msg(extack, "no other node has the data of node %u", node->index);
-		return -EINVAL;
-	}
+	if (!node->config.witness && !vol->set.has_bitmap)
+		return dstb_error(extack, -EINVAL, "no other node has the data of node %u",
+				  node->index);
 	err = dstb_check_location(vol, node, cfg, extack) ?: give_up_node(node, extack);
 	if (err)
 		return err;

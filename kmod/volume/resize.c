@@ -36,17 +36,15 @@ static int check_layout(const struct dstb_volume *vol, struct netlink_ext_ack *e
 {
 	const struct dstb_layout *layout = &vol->set.map.layout;
 
-	if (!vol->members.super) {
-		dstb_set_error_msg(extack, "volume '%s' has no metadata, so it can't be resized",
-				   vol->set.client.name);
-		return -EOPNOTSUPP;
-	}
+	if (!vol->members.super)
+		return dstb_error(extack, -EOPNOTSUPP,
+				  "volume '%s' has no metadata, so it can't be resized",
+				  vol->set.client.name);
 	if (layout->copies == vol->set.nr_data || (layout->copies == 1 && !layout->run))
 		return 0;
-	dstb_set_error_msg(extack,
-			   "volume '%s' has policy '%s'. Only mirrors, linear volumes and volumes on one disk can be resized",
-			   vol->set.client.name, vol->set.map.policy_name);
-	return -EOPNOTSUPP;
+	return dstb_error(extack, -EOPNOTSUPP,
+			  "volume '%s' has policy '%s'. Only mirrors, linear volumes and volumes on one disk can be resized",
+			  vol->set.client.name, vol->set.map.policy_name);
 }
 
 /* Every node with data must get the larger bitmap, so none of them may be missing. */
@@ -55,19 +53,17 @@ static int check_state(const struct dstb_volume *vol, struct netlink_ext_ack *ex
 	u32 state = READ_ONCE(vol->state), i;
 
 	if (!READ_ONCE(vol->set.started) || READ_ONCE(vol->set.client.dead) ||
-	    (state != DST_VOLUME_STATE_ACTIVE && state != DST_VOLUME_STATE_DEGRADED)) {
-		dstb_set_error_msg(extack, "volume '%s' does not serve requests: its state is %s",
-				   vol->set.client.name, dstb_volume_state_name(state));
-		return -EBUSY;
-	}
+	    (state != DST_VOLUME_STATE_ACTIVE && state != DST_VOLUME_STATE_DEGRADED))
+		return dstb_error(extack, -EBUSY,
+				  "volume '%s' does not serve requests: its state is %s",
+				  vol->set.client.name, dstb_volume_state_name(state));
 	for (i = 0; i < vol->set.nr_data; i++) {
 		const struct dstb_node *node = vol->set.nodes[i];
 
 		if (dstb_node_in_sync(node) && READ_ONCE(node->ready))
 			continue;
-		dstb_set_error_msg(extack, "node %u is %s. Try again when it is in-sync", i,
-				   dstb_node_state_name(READ_ONCE(node->state)));
-		return -EAGAIN;
+		return dstb_error(extack, -EAGAIN, "node %u is %s. Try again when it is in-sync", i,
+				  dstb_node_state_name(READ_ONCE(node->state)));
 	}
 	return 0;
 }
@@ -80,11 +76,9 @@ static int measure_remote(struct dstb_node *node, struct netlink_ext_ack *extack
 
 	if (err)
 		return err;
-	if (le64_to_cpu(welcome.instance) != node->ops->instance(node)) {
-		dstb_set_error_msg(extack, "the export of node %u has restarted. Try again",
-				   node->index);
-		return -EAGAIN;
-	}
+	if (le64_to_cpu(welcome.instance) != node->ops->instance(node))
+		return dstb_error(extack, -EAGAIN, "the export of node %u has restarted. Try again",
+				  node->index);
 	WRITE_ONCE(node->disk.size, le64_to_cpu(welcome.size));
 	return 0;
 }
@@ -126,10 +120,9 @@ static int measure_all(struct resize *r, struct dstb_layout_node *nodes)
 		nodes[i].size = dstb_node_capacity(READ_ONCE(node->disk.size));
 		if (nodes[i].size > (linear ? node->data_sectors : set->map.layout.capacity))
 			continue;
-		dstb_set_error_msg(r->extack, "node %u has no unused space. %s", i,
-				   linear ? "A linear volume grows only at its last disk" :
-					    "Enlarge its disk first");
-		return -ENOSPC;
+		return dstb_error(r->extack, -ENOSPC, "node %u has no unused space. %s", i,
+				  linear ? "A linear volume grows only at its last disk" :
+					   "Enlarge its disk first");
 	}
 	/* A replacement must be as large as the recorded size. A mirror needs only the smallest. */
 	for (i = 1; !linear && i < set->nr_data; i++)
@@ -162,13 +155,11 @@ static int alloc_bitmaps(struct resize *r)
 
 	if (!r->vol->wi.bits)
 		return 0;
-	if (dstb_disk_region_shift(capacity) > shift) {
-		dstb_set_error_msg(r->extack,
-				   "volume '%s' can't grow beyond %llu TiB, because its bitmap is full",
-				   r->vol->set.client.name,
-				   (u64)DST_DISK_MAX_REGIONS << shift >> (40 - SECTOR_SHIFT));
-		return -EFBIG;
-	}
+	if (dstb_disk_region_shift(capacity) > shift)
+		return dstb_error(r->extack, -EFBIG,
+				  "volume '%s' can't grow beyond %llu TiB, because its bitmap is full",
+				  r->vol->set.client.name,
+				  (u64)DST_DISK_MAX_REGIONS << shift >> (40 - SECTOR_SHIFT));
 	r->nr_regions = dstb_disk_regions(capacity, shift);
 	for (i = 0; i < NR_BITMAPS; i++) {
 		r->bitmaps[i] = dstb_bitmap_alloc(r->nr_regions);
@@ -280,20 +271,18 @@ static int commit_size(struct resize *r)
 	spin_unlock_irq(&vol->set.lock);
 	if (dstb_commit(&vol->members))
 		return 0;
-	dstb_set_error_msg(r->extack,
-			   "too few nodes have stored the new size of volume '%s'. Check its size when it is active again",
-			   vol->set.client.name);
-	return -EIO;
+	return dstb_error(r->extack, -EIO,
+			  "too few nodes have stored the new size of volume '%s'. Check its size when it is active again",
+			  vol->set.client.name);
 }
 
 static int change_size(struct resize *r)
 {
 	int err;
 
-	if (!dstb_commit(&r->vol->members)) {
-		dstb_set_error_msg(r->extack, "volume '%s' has no quorum", r->vol->set.client.name);
-		return -EAGAIN;
-	}
+	if (!dstb_commit(&r->vol->members))
+		return dstb_error(r->extack, -EAGAIN, "volume '%s' has no quorum",
+				  r->vol->set.client.name);
 	err = check_state(r->vol, r->extack);
 	if (err)
 		return err;
@@ -317,9 +306,8 @@ static void resize_work_fn(void *arg)
 
 static int report_busy(struct netlink_ext_ack *extack, int err, const char *what)
 {
-	dstb_set_error_msg(extack, "%s while waiting for %s. The size is unchanged",
-			   err == -EINTR ? "interrupted" : "timed out", what);
-	return err;
+	return dstb_error(extack, err, "%s while waiting for %s. The size is unchanged",
+			  err == -EINTR ? "interrupted" : "timed out", what);
 }
 
 static int freeze_and_change(struct resize *r)
