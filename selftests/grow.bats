@@ -412,3 +412,15 @@ held() { [ "$(node_field v 1 in_flight)" -gt 0 ]; }
 	stop above
 	stopped_equal /dev/a /dev/b
 }
+
+@test "node replace --overwrite refuses the disk of a suspended member under another name" {
+	policies mirror
+	for name in a b c; do disk $name 16 > /dev/null; done
+	disk w 4 > /dev/null
+	disk x 4 > /dev/null
+	volume v --policy mirror /dev/a /dev/b /dev/c --witness /dev/w --witness /dev/x
+	quiet v
+	dstctl node suspend v 1
+	dm_delay alias /dev/b 0 > /dev/null
+	refused "the disk is already node 1 of the volume" dstctl node replace v 2 /dev/mapper/alias --overwrite
+}

@@ -258,34 +258,9 @@ static int switch_over(struct change *c)
 
 /* ---- adding ---- */
 
-/*
- * Refuses the disk of a member that is given under another name. Opening it succeeds if that member
- * is suspended or outdated, so only the superblock reveals it.
- */
-static int check_not_member(struct change *c)
-{
-	struct dstb_super *theirs __free(kvfree) = kvzalloc(sizeof(*theirs), GFP_NOIO);
-	const struct dstb_super *ours = c->vol->members.super;
-	enum dstb_disk_state state;
-	const char *why;
-	int err;
-	u32 i;
-
-	err = theirs ? dstb_super_read(c->node, theirs, &state, &why) : -ENOMEM;
-	if (err)
-		dstb_set_error_msg(c->extack, "the new disk can't be read (error %d)", -err);
-	for (i = 0; !err && state == DSTB_DISK_VALID && i < c->vol->set.nr_nodes; i++) {
-		if (memcmp(theirs->node, ours->nodes[i].uuid, sizeof(theirs->node)))
-			continue;
-		err = dstb_error(c->extack, -EEXIST, "the disk is already node %u of the volume",
-				 i);
-	}
-	return err;
-}
-
 static int inspect_disk(struct change *c)
 {
-	int err = dstb_check_blank(c->node, c->overwrite, c->extack) ?: check_not_member(c);
+	int err = dstb_check_new_disk(c->node, c->overwrite, c->extack);
 
 	if (err || c->node->link.inspecting)
 		return err;
@@ -317,10 +292,6 @@ static int attach_node(struct change *c)
 	int err;
 
 	err = dstb_node_open(node, c->extack);
-	if (!err && node->config.witness && node->disk.lim.logical_block_size > DSTB_MAX_BLOCK)
-		err = dstb_error(c->extack, -EMEDIUMTYPE,
-				 "the new disk has blocks of %u bytes, the maximum is %u",
-				 node->disk.lim.logical_block_size, DSTB_MAX_BLOCK);
 	if (!err && !node->config.witness)
 		err = draft_mapping(c) ?: dstb_limits_check_node(c->vol, node, c->extack);
 	if (!err && !node->config.witness && !c->vol->wi.bits)

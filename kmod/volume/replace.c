@@ -5,20 +5,48 @@
 #include "target/export.h"
 #include "volume/volume.h"
 
-/* Refuses a new disk that is not blank, unless @overwrite. The caller holds link.lock. */
-int dstb_check_blank(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack)
+/*
+ * Refuses the disk of another member that is given under a different name. Opening it succeeds if
+ * that member is suspended or outdated, so only the superblock reveals it.
+ */
+static int check_not_member(struct dstb_node *node, struct netlink_ext_ack *extack)
+{
+	struct dstb_super *theirs __free(kvfree) = kvzalloc(sizeof(*theirs), GFP_NOIO);
+	const struct dstb_super *ours = dstb_members_of(node->set)->super;
+	enum dstb_disk_state state;
+	const char *why;
+	int err;
+	u32 i;
+
+	err = theirs ? dstb_super_read(node, theirs, &state, &why) : -ENOMEM;
+	if (err)
+		return dstb_error(extack, err, "the new disk can't be read (error %d)", -err);
+	for (i = 0; state == DSTB_DISK_VALID && i < node->set->nr_nodes; i++)
+		if (node->set->nodes[i] != node &&
+		    !memcmp(theirs->node, ours->nodes[i].uuid, sizeof(theirs->node)))
+			return dstb_error(extack, -EEXIST,
+					  "the disk is already node %u of the volume", i);
+	return 0;
+}
+
+/* Checks the open disk of 'node add' or 'node replace'. The caller holds link.lock. */
+int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack)
 {
 	u64 sector;
 	int err;
 
-	err = overwrite ? 0 : dstb_super_check_blank(node, &sector);
+	if (node->disk.lim.logical_block_size > DSTB_MAX_BLOCK)
+		return dstb_error(extack, -EMEDIUMTYPE,
+				  "the new disk has blocks of %u bytes, the maximum is %u",
+				  node->disk.lim.logical_block_size, DSTB_MAX_BLOCK);
+	if (overwrite)
+		return check_not_member(node, extack);
+	err = dstb_super_check_blank(node, &sector);
 	if (err == -EEXIST)
-		dstb_set_error_msg(extack,
-				   "the new disk is not blank (sector %llu). --overwrite destroys all data on it",
-				   sector);
-	else if (err)
-		dstb_set_error_msg(extack, "the new disk can't be read (error %d)", -err);
-	return err;
+		return dstb_error(extack, err,
+				  "the new disk is not blank (sector %llu). --overwrite destroys all data on it",
+				  sector);
+	return err ? dstb_error(extack, err, "the new disk can't be read (error %d)", -err) : 0;
 }
 
 struct replacement {
@@ -38,7 +66,7 @@ static void commit_fn(void *arg)
 static int admit_disk(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack)
 {
 	struct replacement r = { .node = node, .extack = extack };
-	int err = dstb_check_blank(node, overwrite, extack);
+	int err = dstb_check_new_disk(node, overwrite, extack);
 
 	if (err || node->link.inspecting)
 		return err;

@@ -197,7 +197,7 @@ void dstb_volume_unlist(struct dstb_volume *vol);
 void dstb_stacking_fill(const struct dstb_client *client, struct dst_wire_hello *hello);
 
 /* replace.c */
-int dstb_check_blank(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack);
+int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack);
 int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
 			const struct dstb_node_config *to, struct netlink_ext_ack *extack);
 int dstb_replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg, bool overwrite,
