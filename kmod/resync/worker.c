@@ -410,7 +410,7 @@ static int resync(struct dstb_sync *sync)
 		before = count_requests(sync->set);
 		began = ktime_get_ns();
 		failed = sync_region(sync, nr);
-		if (seen < total)
+		if (nr == seen)
 			end_seen(sync, seen, failed, began);
 		if (failed == -EIO)
 			sync->unreadable = true;
