@@ -499,7 +499,7 @@ static void retry_bad(struct dstb_write_intent *wi)
 		WRITE_ONCE(wi->bad_pause, 0);
 		return;
 	}
-	if (time_after_eq(jiffies, wi->bad_stamp + pause)) {
+	if (jiffies - wi->bad_stamp >= pause) {
 		/* Set the pause first, so that a kick during the retry can shorten it. */
 		WRITE_ONCE(wi->bad_pause, clamp(2 * pause, (unsigned long)HZ, BAD_MAX));
 		/* If the pause is 0, the sector has only just failed. */
