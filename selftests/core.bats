@@ -176,3 +176,58 @@ hung_disk() {
 	for n in "${writers[@]}" "$background"; do wait "$n"; done
 	in_sync v
 }
+
+# hung_read [DISK]: creates v on the disk "slow", DISK and b. A read waits at "slow", which has stopped answering.
+hung_read() {
+	policies mirror
+	for name in a b c; do disk $name 16 > /dev/null; done
+	dm_delay slow /dev/a 0 > /dev/null
+	# The mirror prefers a local disk for reads.
+	for name in b c; do exported $name /dev/$name --listen dst://127.0.0.1; done
+	volume v --policy mirror /dev/mapper/slow "$@" dst://127.0.0.1/b
+	patterns 1
+	put "$old" /dev/dst/v 3
+	quiet v
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	defer dmsetup resume --noudevsync slow
+	background got "$old" /dev/dst/v 3
+	reader=$background
+	sleep 15
+	because 0 outdated "no answer for [0-9]+ s"
+	kill -0 "$reader"
+	got "$old" /dev/dst/v 3
+}
+
+@test "a disk that hangs in a read can be replaced, and that read does not use its late answer" {
+	hung_read
+	dstctl node suspend v 0
+	dstctl node replace v 0 dst://127.0.0.1/c
+	in_sync v
+	put "$new" /dev/a 3
+	dmsetup resume --noudevsync slow
+	wait "$reader"
+}
+
+@test "a disk that hangs in a read can be removed, and that read fails after a forced stop" {
+	hung_read dst://127.0.0.1/c
+	dstctl node remove v 0
+	dstctl volume stop v --force
+	dmsetup resume --noudevsync slow
+	if wait "$reader"; then false; fi
+}
+
+@test "a mirror goes on when a local disk hangs in a scrub" {
+	policies mirror
+	for name in a b c; do disk $name 16 > /dev/null; done
+	dm_delay slow /dev/a 0 > /dev/null
+	volume v --policy mirror /dev/mapper/slow /dev/b
+	quiet v
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	defer dmsetup resume --noudevsync slow
+	background dstctl volume scrub v
+	sleep 1
+	write_within 15 0
+	dstctl node replace v 0 /dev/c
+	in_sync v
+	stopped_equal /dev/c /dev/b
+}

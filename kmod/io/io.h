@@ -188,6 +188,8 @@ void dstb_io_release_parked(struct dstb_io_path *path);
 /* read.c */
 void dstb_read_go(struct dstb_io *io);
 void dstb_read_done(struct dstb_io *io);
+void dstb_read_detach(struct dstb_leg *leg);
+void dstb_read_resubmit(struct dstb_io_path *path, struct bio *bio);
 
 /* request.c */
 void dstb_io_free(struct dstb_io *io);

@@ -161,3 +161,43 @@ void dstb_read_done(struct dstb_io *io)
 	else
 		dstb_io_finish(io, read_error(io));
 }
+
+/**
+ * dstb_read_detach() - free a read that waits for a hung disk, without ending its bio
+ * @leg:	its leg on that disk
+ *
+ * Context: any.
+ */
+void dstb_read_detach(struct dstb_leg *leg)
+{
+	struct dstb_io *io = dstb_leg_io(leg);
+
+	dstb_node_leg_ended(leg, BLK_STS_TRANSPORT);
+	if (io->start_time)
+		bio_end_io_acct(io->req.bio, io->start_time);
+	dstb_io_free(io);
+}
+
+/**
+ * dstb_read_resubmit() - start a detached read again, or fail it after a forced stop
+ * @path:	the I/O path of the volume, which the reader keeps open
+ * @bio:	the read
+ *
+ * Context: any.
+ */
+void dstb_read_resubmit(struct dstb_io_path *path, struct bio *bio)
+{
+	unsigned long flags;
+	bool dead;
+
+	spin_lock_irqsave(&path->lock, flags);
+	dead = path->entry == DSTB_ENTRY_ENDED || path->set->client.dead;
+	if (!dead) {
+		bio_list_add(&path->held, bio);
+		path->nr_held++;
+		queue_work(path->set->workers->submit, &path->held_work);
+	}
+	spin_unlock_irqrestore(&path->lock, flags);
+	if (dead)
+		bio_io_error(bio);
+}

@@ -49,24 +49,23 @@ void dstb_lease_wait(void)
 }
 
 /*
- * A silent local disk counts as lost, like a broken connection. Its metadata writes are abandoned
- * at once, which lets the meta_wq go on. Data follows when a commit calls the disk outdated. Before
+ * A silent local disk counts as lost, like a broken connection. Reads and metadata are abandoned
+ * at once, which lets the meta_wq go on. Writes follow when a commit calls the disk outdated. Before
  * that, an election could choose the disk with pages that were changed (R10).
  */
 static void watch_local_disk(struct dstb_node *node, unsigned long answered, const char *reason)
 {
 	/* Pairs with dstb_node_bdev_track() */
-	struct dstb_disk_writes *writes = smp_load_acquire(&node->local.writes);
+	struct dstb_tracker *tracker = smp_load_acquire(&node->local.tracker);
 
-	if (!writes || !dstb_node_may_give_up(node, DSTB_GIVE_UP_BROKEN))
+	if (!tracker || !dstb_node_may_give_up(node, DSTB_GIVE_UP_BROKEN))
 		return;
 	node->local.silent_since = answered;
 	if (READ_ONCE(node->up)) {
 		dstb_member_lost(node, 0, reason);
 		dstb_member_reconnect(node);
 	}
-	dstb_disk_writes_abandon(writes, !READ_ONCE(node->data_state) &&
-				 !READ_ONCE(node->recorded));
+	dstb_tracker_abandon(tracker, !READ_ONCE(node->data_state) && !READ_ONCE(node->recorded));
 }
 
 /* An abort takes effect later. So only one slow disk is aborted in a round, never the last copy. */

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The block layer can't cancel a bio. So a write that may be abandoned has a bio and a list of
- * pages of its own, and takes references on these pages when it is abandoned. The disk stays open
- * until it has ended all such writes, and no node may use it before (R6).
+ * The block layer can't cancel a bio. So each leg of a mirror on a local disk has a bio that can
+ * outlive it. If the disk hangs, that bio is abandoned, and its pages must stay valid:
  *
- * A read can't be abandoned: the disk could fill its pages after they were reused.
+ * - A write has its own list of pages, and takes references on them.
+ * - The module's own reads, and writes that no resync would correct, use bounce pages.
+ * - A read of an application keeps waiting, because the disk may still fill its pages. But it
+ *   leaves the volume, and is submitted again when the disk has ended it.
+ *
+ * The disk stays open until it has ended all abandoned bios, and no node may use it before (R6).
  */
-#include <linux/blkdev.h>
+#include <linux/llist.h>
 #include <linux/module.h>
 #include <linux/net.h>
 #include <linux/slab.h>
@@ -14,48 +18,37 @@
 #include "lib/work.h"
 #include "node/abandon.h"
 
-/* Writes with up to so many bio_vecs are reused, and so many of them are kept for a disk. */
-#define SPARE_VECS	32
-#define MAX_SPARE	64
+/* Bios with up to POOL_VECS vectors are reused. A disk keeps up to POOL_SIZE of them. */
+#define POOL_VECS	32
+#define POOL_SIZE	128
+#define GFP_OPTIONAL	(GFP_NOWAIT | __GFP_NOMEMALLOC | __GFP_NOWARN)
 
-/**
- * struct dstb_disk_writes - the writes to one open disk
- * @lock:	protects @active, and the owner of each write; irq-safe
- * @active:	writes that were not abandoned
- * @spare:	writes for reuse. Under @lock
- * @nr_spare:	how many
- * @queued:	bios for @submit_work. Under @lock
- * @submit_work: submits them
- * @requeue:	gives back the leg of an abandoned write
- * @refs:	one until the disk is closed, and one for each abandoned write
- * @dev:	the disk
- * @closed:	in the list of disks that were closed with abandoned writes
- * @work:	calls @release after the last of them
- * @release:	closes the disk
- * @arg:	for @release
- */
-struct dstb_disk_writes {
-	spinlock_t lock; /* protects active */
-	struct list_head active;
-	struct list_head spare;
-	u32 nr_spare;
-	struct bio_list queued;
+/* The bios of one open disk. */
+struct dstb_tracker {
+	struct llist_head idle;
+	spinlock_t idle_lock;		/* serializes taking from idle */
+	spinlock_t lock;		/* protects all, nr_pooled, queued; irq-safe */
+	struct list_head all;
+	u32 nr_pooled;
+	struct bio_list queued;		/* for submit_work */
 	struct work_struct submit_work;
-	void (*requeue)(struct dstb_leg *leg);
-	refcount_t refs;
+	const struct dstb_tracker_ops *ops;
+	refcount_t refs;		/* one until it is closed, one for each abandoned bio */
 	dev_t dev;
-	struct list_head closed;
-	struct work_struct work;
-	void (*release)(void *arg);
+	struct list_head closed;	/* in closed_disks */
+	struct work_struct release_work;
+	void (*release)(void *arg);	/* closes the disk */
 	void *arg;
 };
 
-struct disk_write {
+struct tracked {
 	struct list_head list;
-	struct dstb_leg *owner;	/* NULL once it is abandoned */
-	void *copy;
-	u32 nr_vecs;	/* that belong to the owner */
-	bool changes;
+	struct llist_node idle;
+	struct dstb_leg *leg;	/* NULL if idle or abandoned; xchg() decides who ends it */
+	struct bio *retry;	/* the read of an application, once abandoned */
+	u32 nr_vecs;
+	bool bounced;		/* the pages are bounce pages */
+	bool pooled;
 	struct bio bio;
 	struct bio_vec vecs[];
 };
@@ -66,12 +59,12 @@ static DEFINE_MUTEX(closed_lock);
 enum page_action { CHECK, GET, PUT };
 
 /* Returns false if a page has no reference count, as those of the slab allocator. */
-static bool visit_pages(const struct disk_write *write, enum page_action action)
+static bool visit_pages(const struct tracked *io, enum page_action action)
 {
 	const struct bio_vec *vec;
 	unsigned long i;
 
-	for (vec = write->vecs; vec < write->vecs + write->nr_vecs; vec++) {
+	for (vec = io->vecs; vec < io->vecs + io->nr_vecs; vec++) {
 		for (i = PFN_DOWN(vec->bv_offset); i < PFN_UP(vec->bv_offset + vec->bv_len); i++) {
 			if (action == GET)
 				get_page(vec->bv_page + i);
@@ -84,259 +77,302 @@ static bool visit_pages(const struct disk_write *write, enum page_action action)
 	return true;
 }
 
-static void write_end_io(struct bio *bio)
+/* Copies between the bounce pages and the request, in the direction of its operation. */
+static noinline void copy_bounced(struct tracked *io, const struct dstb_request *req)
 {
-	struct disk_write *write = container_of(bio, struct disk_write, bio);
-	struct dstb_disk_writes *writes = bio->bi_private;
-	blk_status_t status = bio->bi_status;
+	bio_init(&io->bio, NULL, io->vecs, io->nr_vecs, req->op);
+	io->bio.bi_iter.bi_size = req->data->bi_iter.bi_size;
+	if (req->op == REQ_OP_READ)
+		bio_copy_data(req->data, &io->bio);
+	else
+		bio_copy_data(&io->bio, req->data);
+}
+
+static noinline struct tracked *new_io(struct dstb_tracker *tracker, u32 nr_vecs)
+{
+	struct tracked *io;
+
+	io = kzalloc(struct_size(io, vecs, max_t(u32, nr_vecs, POOL_VECS)), GFP_OPTIONAL);
+	if (!io)
+		return NULL;
+	spin_lock_irq(&tracker->lock);
+	list_add(&io->list, &tracker->all);
+	io->pooled = nr_vecs <= POOL_VECS && tracker->nr_pooled < POOL_SIZE;
+	tracker->nr_pooled += io->pooled;
+	spin_unlock_irq(&tracker->lock);
+	return io;
+}
+
+static __always_inline struct tracked *get_io(struct dstb_tracker *tracker, u32 nr_vecs)
+{
+	struct llist_node *idle = NULL;
+
+	if (likely(nr_vecs <= POOL_VECS)) {
+		spin_lock(&tracker->idle_lock);
+		idle = llist_del_first(&tracker->idle);
+		spin_unlock(&tracker->idle_lock);
+	}
+	return likely(idle) ? llist_entry(idle, struct tracked, idle) : new_io(tracker, nr_vecs);
+}
+
+static __always_inline void put_io(struct dstb_tracker *tracker, struct tracked *io)
+{
 	unsigned long flags;
-	struct dstb_leg *owner;
+
+	if (unlikely(io->bounced)) {
+		visit_pages(io, PUT);
+		io->bounced = false;
+	}
+	if (likely(io->pooled)) {
+		llist_add(&io->idle, &tracker->idle);
+		return;
+	}
+	spin_lock_irqsave(&tracker->lock, flags);
+	list_del(&io->list);
+	spin_unlock_irqrestore(&tracker->lock, flags);
+	kfree(io);
+}
+
+/* Ends an abandoned bio. Returns its leg instead, if abandon_one() has put that back. */
+static noinline struct dstb_leg *end_abandoned(struct dstb_tracker *tracker, struct tracked *io)
+{
+	struct dstb_leg *leg;
+	unsigned long flags;
+
+	spin_lock_irqsave(&tracker->lock, flags);
+	leg = xchg(&io->leg, NULL);
+	spin_unlock_irqrestore(&tracker->lock, flags);
+	if (leg)
+		return leg;
+	if (io->retry)
+		tracker->ops->resubmit(io->retry);
+	visit_pages(io, PUT);
+	put_io(tracker, io);
+	if (refcount_dec_and_test(&tracker->refs))
+		queue_work(dstb_wq, &tracker->release_work);
+	return NULL;
+}
+
+static void tracked_end_io(struct bio *bio)
+{
+	struct tracked *io = container_of(bio, struct tracked, bio);
+	struct dstb_tracker *tracker = bio->bi_private;
+	blk_status_t status = bio->bi_status;
+	struct dstb_leg *leg;
 
 	bio_uninit(bio);
-	if (unlikely(write->copy))
-		kfree(write->copy);
-	spin_lock_irqsave(&writes->lock, flags);
-	owner = write->owner;
-	if (likely(owner && write->nr_vecs <= SPARE_VECS && writes->nr_spare < MAX_SPARE)) {
-		list_move(&write->list, &writes->spare);
-		writes->nr_spare++;
-		write = NULL;
-	} else if (owner) {
-		list_del(&write->list);
-	}
-	spin_unlock_irqrestore(&writes->lock, flags);
-	if (unlikely(write)) {
-		if (!owner)
-			visit_pages(write, PUT);
-		kfree(write);
-	}
-	if (likely(owner))
-		dstb_leg_end(owner, status == BLK_STS_TRANSPORT ? BLK_STS_IOERR : status);
-	else if (refcount_dec_and_test(&writes->refs))
-		queue_work(dstb_wq, &writes->work);
+	leg = xchg(&io->leg, NULL) ?: end_abandoned(tracker, io);
+	if (unlikely(!leg))
+		return;
+	if (unlikely(io->bounced) && leg->req->op == REQ_OP_READ && !status)
+		copy_bounced(io, leg->req);
+	put_io(tracker, io);
+	dstb_leg_end(leg, status == BLK_STS_TRANSPORT ? BLK_STS_IOERR : status);
 }
 
-static struct disk_write *take_spare(struct dstb_disk_writes *writes)
+static noinline struct bio *bounce(struct dstb_tracker *tracker, const struct dstb_request *req)
 {
-	struct disk_write *write;
+	u32 left = req->data->bi_iter.bi_size;
+	struct tracked *io = get_io(tracker, PFN_UP(left));
+	struct page *page;
 
-	spin_lock_irq(&writes->lock);
-	write = list_first_entry_or_null(&writes->spare, struct disk_write, list);
-	if (write) {
-		list_del(&write->list);
-		writes->nr_spare--;
+	if (!io)
+		return NULL;
+	io->bounced = true;
+	for (io->nr_vecs = 0; left; left -= io->vecs[io->nr_vecs++].bv_len) {
+		page = alloc_page(GFP_OPTIONAL);
+		if (!page) {
+			put_io(tracker, io);
+			return NULL;
+		}
+		bvec_set_page(&io->vecs[io->nr_vecs], page, min_t(u32, left, PAGE_SIZE), 0);
 	}
-	spin_unlock_irq(&writes->lock);
-	return write;
+	if (req->op == REQ_OP_WRITE)
+		copy_bounced(io, req);
+	return &io->bio;
 }
 
-/**
- * dstb_disk_write_alloc() - make a write that can be abandoned
- * @writes:	of its disk
- * @data:	the bio that it will be a clone of; NULL for a flush
- * @kind:	what happens to that data. With DSTB_PAGES_COPY, @data must not have been split
- *
- * Context: process; does not sleep.
- * Return: a bio to initialize, for dstb_disk_write_submit(); NULL if memory is short.
- */
-struct bio *dstb_disk_write_alloc(struct dstb_disk_writes *writes, struct bio *data,
-				  enum dstb_write_data kind)
+/* Returns a bio to initialize for dstb_tracker_submit(), or NULL if memory is short. */
+struct bio *dstb_tracker_alloc(struct dstb_tracker *tracker, const struct dstb_request *req)
 {
-	const gfp_t gfp = GFP_NOWAIT | __GFP_NOWARN;
-	struct disk_write *write;
-	struct bvec_iter iter;
-	struct bio_vec vec;
-	u32 nr = 0;
+	const struct bio *data = req->data;
+	const struct bio_vec *vecs = NULL;
+	struct tracked *io;
+	u32 nr = 0, bytes;
 
-	if (data && bio_has_data(data))
-		bio_for_each_bvec(vec, data, iter)
-			nr++;
-	write = nr <= SPARE_VECS ? take_spare(writes) : NULL;
-	if (!write)
-		write = kmalloc(struct_size(write, vecs, max_t(u32, nr, SPARE_VECS)), gfp);
-	if (!write)
-		return NULL;
-	write->copy = NULL;
-	write->nr_vecs = kind == DSTB_PAGES_COPY ? 0 : nr;
-	write->changes = nr && kind == DSTB_PAGES_CHANGES;
-	for (nr = 0; nr < write->nr_vecs; nr++)
-		write->vecs[nr] = data->bi_io_vec[data->bi_iter.bi_idx + nr];
-	if (kind != DSTB_PAGES_COPY)
-		return &write->bio;
-	/* kmalloc() aligns such a size to at least a sector. */
-	write->copy = kmalloc(data->bi_iter.bi_size, gfp);
-	if (!write->copy) {
-		kfree(write);
-		return NULL;
+	if (unlikely(req->internal) && data && (req->op == REQ_OP_READ || req->opf & REQ_FUA))
+		return bounce(tracker, req);
+	if (req->op == REQ_OP_WRITE) {
+		vecs = data->bi_io_vec + data->bi_iter.bi_idx;
+		bytes = mp_bvec_iter_len(data->bi_io_vec, data->bi_iter);
+		for (nr = 1; bytes < data->bi_iter.bi_size; nr++)
+			bytes += vecs[nr].bv_len;
 	}
-	bvec_set_virt(write->vecs, write->copy, data->bi_iter.bi_size);
-	bio_for_each_segment(vec, data, iter)
-		memcpy_from_bvec(write->copy + data->bi_iter.bi_size - iter.bi_size, &vec);
-	return &write->bio;
+	io = get_io(tracker, nr);
+	if (unlikely(!io))
+		return NULL;
+	io->nr_vecs = nr;
+	while (nr--)
+		io->vecs[nr] = vecs[nr];
+	return &io->bio;
 }
 
 static void submit_work_fn(struct work_struct *work)
 {
-	struct dstb_disk_writes *writes = container_of(work, struct dstb_disk_writes, submit_work);
+	struct dstb_tracker *tracker = container_of(work, struct dstb_tracker, submit_work);
 	struct bio_list bios = BIO_EMPTY_LIST;
 	struct blk_plug plug;
 	struct bio *bio;
 
-	spin_lock_irq(&writes->lock);
-	swap(bios, writes->queued);
-	spin_unlock_irq(&writes->lock);
+	spin_lock_irq(&tracker->lock);
+	swap(bios, tracker->queued);
+	spin_unlock_irq(&tracker->lock);
 	blk_start_plug(&plug);
 	while ((bio = bio_list_pop(&bios)))
 		submit_bio_noacct(bio);
 	blk_finish_plug(&plug);
 }
 
-/**
- * dstb_disk_write_submit() - send a write to its disk
- * @writes:	of that disk
- * @bio:	from dstb_disk_write_alloc(), initialized
- * @owner:	ends with it, unless the write is abandoned
- *
- * Context: process; may sleep as submit_bio() does.
- */
-void dstb_disk_write_submit(struct dstb_disk_writes *writes, struct bio *bio,
-			    struct dstb_leg *owner)
+/* Sends @bio to the disk. @leg ends with it, unless it is abandoned. May sleep as submit_bio(). */
+void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct dstb_leg *leg)
 {
-	struct disk_write *write = container_of(bio, struct disk_write, bio);
+	struct tracked *io = container_of(bio, struct tracked, bio);
+
+	if (io->nr_vecs) {
+		bio->bi_io_vec = io->vecs;
+		bio->bi_iter.bi_idx = 0;
+	}
+	bio->bi_private = tracker;
+	bio->bi_end_io = tracked_end_io;
+	smp_store_release(&io->leg, leg); /* after the vectors: pairs with abandon_one() */
 	/*
 	 * Outside of submit_bio() this is a worker of the volume, which must not wait for the full
 	 * queue of a disk that hangs. A volume has no such queue, and may itself need dstb_wq.
 	 */
-	bool defer = !current->bio_list && bio->bi_bdev->bd_disk->fops->owner != THIS_MODULE;
-
-	bio->bi_io_vec = write->nr_vecs || write->copy ? write->vecs : NULL;
-	bio->bi_iter.bi_idx = 0;
-	bio->bi_private = writes;
-	bio->bi_end_io = write_end_io;
-	write->owner = owner;
-	spin_lock_irq(&writes->lock);
-	list_add_tail(&write->list, &writes->active);
-	if (defer) {
-		bio_list_add(&writes->queued, bio);
-		queue_work(dstb_wq, &writes->submit_work);
-	}
-	spin_unlock_irq(&writes->lock);
-	if (!defer)
+	if (likely(current->bio_list) || bio->bi_bdev->bd_disk->fops->owner == THIS_MODULE) {
 		submit_bio_noacct(bio);
+		return;
+	}
+	spin_lock_irq(&tracker->lock);
+	bio_list_add(&tracker->queued, bio);
+	queue_work(dstb_wq, &tracker->submit_work);
+	spin_unlock_irq(&tracker->lock);
 }
 
-static struct dstb_leg *abandon_one(struct dstb_disk_writes *writes, bool may_change)
+/* Returns true if the owner of the pages may change them once the leg has ended. */
+static bool pages_may_change(const struct tracked *io, const struct dstb_request *req)
 {
-	struct disk_write *write;
-	struct dstb_leg *owner = NULL;
+	return io->nr_vecs && !io->bounced && req->data == req->bio;
+}
 
-	spin_lock_irq(&writes->lock);
-	list_for_each_entry(write, &writes->active, list) {
-		if ((write->changes && !may_change) || !visit_pages(write, CHECK))
-			continue;
-		visit_pages(write, GET);
-		refcount_inc(&writes->refs);
-		list_del(&write->list);
-		swap(owner, write->owner);
-		break;
+/* Takes the leg from a bio, and adds it to @legs. Needs tracker->lock. */
+static void abandon_one(struct dstb_tracker *tracker, struct tracked *io, bool outdated,
+			struct list_head *legs)
+{
+	struct dstb_leg *leg = xchg(&io->leg, NULL);
+
+	if (!leg)
+		return;
+	if ((!outdated && pages_may_change(io, leg->req)) || !visit_pages(io, CHECK)) {
+		WRITE_ONCE(io->leg, leg);
+		return;
 	}
-	spin_unlock_irq(&writes->lock);
-	return owner;
+	visit_pages(io, GET);
+	refcount_inc(&tracker->refs);
+	io->retry = leg->req->op == REQ_OP_READ && !io->bounced ? leg->req->bio : NULL;
+	if (io->retry)
+		tracker->ops->detach(leg);
+	else
+		list_add_tail(&leg->wait, legs);
 }
 
 /**
- * dstb_disk_writes_abandon() - end the writes that a disk has not answered
- * @writes:	of that disk
- * @may_change:	the disk may store other data than was written, because it will be resynced
+ * dstb_tracker_abandon() - take back the legs that a disk has not answered
+ * @tracker:	of that disk
+ * @outdated:	the disk will be resynced, so it may store other data than was written
  *
  * Context: process, under RCU.
  */
-void dstb_disk_writes_abandon(struct dstb_disk_writes *writes, bool may_change)
+void dstb_tracker_abandon(struct dstb_tracker *tracker, bool outdated)
 {
-	struct dstb_leg *owner;
+	struct dstb_leg *leg, *next;
+	struct tracked *io;
+	LIST_HEAD(legs);
 
-	while ((owner = abandon_one(writes, may_change)))
-		writes->requeue(owner);
+	spin_lock_irq(&tracker->lock);
+	list_for_each_entry(io, &tracker->all, list)
+		abandon_one(tracker, io, outdated, &legs);
+	spin_unlock_irq(&tracker->lock);
+	list_for_each_entry_safe(leg, next, &legs, wait)
+		tracker->ops->requeue(leg);
 }
 
-/**
- * dstb_disk_hangs() - check whether a disk was closed, and still has abandoned writes
- * @dev:	the disk
- *
- * Context: process, may sleep.
- * Return: true if so.
- */
+/* Returns true if a disk was closed, and still has abandoned bios. May sleep. */
 bool dstb_disk_hangs(dev_t dev)
 {
-	const struct dstb_disk_writes *writes;
+	const struct dstb_tracker *tracker;
 
 	guard(mutex)(&closed_lock);
-	list_for_each_entry(writes, &closed_disks, closed)
-		if (writes->dev == dev)
+	list_for_each_entry(tracker, &closed_disks, closed)
+		if (tracker->dev == dev)
 			return true;
 	return false;
 }
 
 static void release_work_fn(struct work_struct *work)
 {
-	struct dstb_disk_writes *writes = container_of(work, struct dstb_disk_writes, work);
+	struct dstb_tracker *tracker = container_of(work, struct dstb_tracker, release_work);
+	struct tracked *io, *next;
+	LIST_HEAD(all);
 
-	cancel_work_sync(&writes->submit_work);
-	while (writes->nr_spare)
-		kfree(take_spare(writes));
-	writes->release(writes->arg);
+	cancel_work_sync(&tracker->submit_work);
+	spin_lock_irq(&tracker->lock);
+	list_splice_init(&tracker->all, &all);
+	spin_unlock_irq(&tracker->lock);
+	list_for_each_entry_safe(io, next, &all, list)
+		kfree(io);
+	tracker->release(tracker->arg);
 	mutex_lock(&closed_lock);
-	list_del(&writes->closed);
+	list_del(&tracker->closed);
 	mutex_unlock(&closed_lock);
-	kfree_rcu_mightsleep(writes);
+	kfree_rcu_mightsleep(tracker);
 	module_put(THIS_MODULE);
 }
 
-/**
- * dstb_disk_writes_open() - begin to track the writes to a disk
- * @dev:	the disk
- * @requeue:	gives back the leg of an abandoned write
- *
- * Context: process, may sleep.
- * Return: the tracking, or NULL.
- */
-struct dstb_disk_writes *dstb_disk_writes_open(dev_t dev, void (*requeue)(struct dstb_leg *leg))
+/* Starts to track a disk. May sleep; returns NULL without memory. */
+struct dstb_tracker *dstb_tracker_open(dev_t dev, const struct dstb_tracker_ops *ops)
 {
-	struct dstb_disk_writes *writes = kzalloc(sizeof(*writes), GFP_KERNEL);
+	struct dstb_tracker *tracker = kzalloc(sizeof(*tracker), GFP_KERNEL);
 
-	if (!writes)
+	if (!tracker)
 		return NULL;
 	__module_get(THIS_MODULE);
-	spin_lock_init(&writes->lock);
-	INIT_LIST_HEAD(&writes->active);
-	INIT_LIST_HEAD(&writes->spare);
-	INIT_WORK(&writes->work, release_work_fn);
-	INIT_WORK(&writes->submit_work, submit_work_fn);
-	refcount_set(&writes->refs, 1);
-	writes->dev = dev;
-	writes->requeue = requeue;
-	return writes;
+	spin_lock_init(&tracker->idle_lock);
+	spin_lock_init(&tracker->lock);
+	INIT_LIST_HEAD(&tracker->all);
+	INIT_WORK(&tracker->release_work, release_work_fn);
+	INIT_WORK(&tracker->submit_work, submit_work_fn);
+	refcount_set(&tracker->refs, 1);
+	tracker->dev = dev;
+	tracker->ops = ops;
+	return tracker;
 }
 
-/**
- * dstb_disk_writes_close() - close a disk now, or when it has ended its abandoned writes
- * @writes:	of that disk, or NULL. All other writes have ended
- * @release:	closes it
- * @arg:	for @release
- *
- * Context: process, may sleep.
+/*
+ * Closes a disk without legs by calling @release: now, or when it has ended its abandoned bios.
+ * @tracker may be NULL. May sleep.
  */
-void dstb_disk_writes_close(struct dstb_disk_writes *writes, void (*release)(void *arg), void *arg)
+void dstb_tracker_close(struct dstb_tracker *tracker, void (*release)(void *arg), void *arg)
 {
-	if (!writes) {
+	if (!tracker) {
 		release(arg);
 		return;
 	}
-	writes->release = release;
-	writes->arg = arg;
+	tracker->release = release;
+	tracker->arg = arg;
 	mutex_lock(&closed_lock);
-	list_add(&writes->closed, &closed_disks);
+	list_add(&tracker->closed, &closed_disks);
 	mutex_unlock(&closed_lock);
-	if (refcount_dec_and_test(&writes->refs))
-		release_work_fn(&writes->work);
+	if (refcount_dec_and_test(&tracker->refs))
+		release_work_fn(&tracker->release_work);
 }

@@ -1,30 +1,31 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Writes to a local disk that a mirror can leave behind, if the disk never ends them.
+ * I/O on a local disk that a mirror can leave behind, if the disk never ends it.
  */
 #ifndef _DSTB_ABANDON_H
 #define _DSTB_ABANDON_H
 
-#include <linux/blk_types.h>
-
 #include "lib/leg.h"
 
-struct dstb_disk_writes;
+struct dstb_tracker;
 
-/* What happens to the data of a write after it has ended. */
-enum dstb_write_data {
-	DSTB_PAGES_CHANGES,	/* its owner may change it */
-	DSTB_PAGES_STAYS,	/* nothing changes it */
-	DSTB_PAGES_COPY,		/* the disk must never see a change, so it gets a copy */
+/**
+ * struct dstb_tracker_ops - takes over abandoned I/O; all are called in any context
+ * @requeue:	gets a leg back
+ * @detach:	frees the request of a read without ending its bio
+ * @resubmit:	gets that bio once the disk has ended the read. The volume may have stopped
+ */
+struct dstb_tracker_ops {
+	void (*requeue)(struct dstb_leg *leg);
+	void (*detach)(struct dstb_leg *leg);
+	void (*resubmit)(struct bio *bio);
 };
 
-struct dstb_disk_writes *dstb_disk_writes_open(dev_t dev, void (*requeue)(struct dstb_leg *leg));
-void dstb_disk_writes_close(struct dstb_disk_writes *writes, void (*release)(void *arg), void *arg);
-struct bio *dstb_disk_write_alloc(struct dstb_disk_writes *writes, struct bio *data,
-				  enum dstb_write_data kind);
-void dstb_disk_write_submit(struct dstb_disk_writes *writes, struct bio *bio,
-			    struct dstb_leg *owner);
-void dstb_disk_writes_abandon(struct dstb_disk_writes *writes, bool may_change);
+struct dstb_tracker *dstb_tracker_open(dev_t dev, const struct dstb_tracker_ops *ops);
+void dstb_tracker_close(struct dstb_tracker *tracker, void (*release)(void *arg), void *arg);
+struct bio *dstb_tracker_alloc(struct dstb_tracker *tracker, const struct dstb_request *req);
+void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct dstb_leg *leg);
+void dstb_tracker_abandon(struct dstb_tracker *tracker, bool outdated);
 bool dstb_disk_hangs(dev_t dev);
 
 #endif /* _DSTB_ABANDON_H */

@@ -36,7 +36,7 @@ static void export_close(struct dstb_node *node)
 	dstb_node_bdev_drain(node);
 	node->local.attached = NULL;
 	dstb_export_leave(attached, node->set->client.tentative);
-	dstb_disk_writes_close(xchg(&node->local.writes, NULL), release_session, attached);
+	dstb_tracker_close(xchg(&node->local.tracker, NULL), release_session, attached);
 }
 
 /* The second session of a volume would take the place of the first. */

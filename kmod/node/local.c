@@ -105,16 +105,16 @@ static void local_close(struct dstb_node *node)
 		return;
 	dstb_node_bdev_drain(node);
 	node->local.file = NULL;
-	dstb_disk_writes_close(xchg(&node->local.writes, NULL), release_file, file);
+	dstb_tracker_close(xchg(&node->local.tracker, NULL), release_file, file);
 }
 
-/* Makes it possible to abandon writes to a disk that has just been opened. May sleep. */
+/* Makes it possible to abandon I/O on a disk that has just been opened. May sleep. */
 void dstb_node_bdev_track(struct dstb_node *node)
 {
 	node->local.dev = node->local.bdev->bd_dev;
 	/* Initialize the object before publishing it: pairs with watch_local_disk(). */
-	smp_store_release(&node->local.writes,
-			  dstb_disk_writes_open(node->local.dev, dstb_node_pend));
+	smp_store_release(&node->local.tracker,
+			  dstb_tracker_open(node->local.dev, &node->set->ops->tracker));
 }
 
 /* Copies the size and the limits of the open disk to the node. */
@@ -251,7 +251,7 @@ int dstb_node_bdev_reopen(struct dstb_node *node, struct netlink_ext_ack *extack
 	node->ops->close(node);
 	if (dstb_disk_hangs(node->local.dev))
 		return dstb_error(extack, -ETIMEDOUT,
-				  "no answer for %u s: %s has not ended earlier writes",
+				  "no answer for %u s: %s has not ended earlier requests",
 				  jiffies_to_msecs(jiffies - node->local.silent_since) / 1000,
 				  node->config.path);
 	err = node->ops->open(node, extack);
@@ -275,23 +275,6 @@ static void local_end_io(struct bio *bio)
 	dstb_leg_end(leg, status == BLK_STS_TRANSPORT ? BLK_STS_IOERR : status);
 }
 
-/* Only a mirror can go on without a disk. Without memory, the write waits for the disk. */
-static struct bio *write_bio(struct dstb_leg *leg)
-{
-	struct dstb_disk_writes *writes = leg->node->local.writes;
-	enum dstb_write_data kind = DSTB_PAGES_CHANGES;
-	struct dstb_request *req = leg->req;
-
-	if (req->op == REQ_OP_FLUSH)
-		return dstb_disk_write_alloc(writes, NULL, DSTB_PAGES_STAYS) ?: &leg->bio;
-	/* Metadata and repairs get a copy: no resync would correct what the disk stores. */
-	if (req->internal && req->opf & REQ_FUA)
-		kind = DSTB_PAGES_COPY;
-	else if (!req->internal && req->data != req->bio)
-		kind = DSTB_PAGES_STAYS;
-	return dstb_disk_write_alloc(writes, req->data, kind) ?: &leg->bio;
-}
-
 /* The start() of local disks and local exports. May sleep as submit_bio() does. */
 void dstb_node_bdev_start(struct dstb_leg *leg)
 {
@@ -309,8 +292,9 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 		dstb_node_pend(leg);
 		return;
 	}
-	if (req->op != REQ_OP_READ && leg->node->set->has_bitmap && leg->node->local.writes)
-		bio = write_bio(leg);
+	/* Only a mirror can go on without a disk. Without memory, the leg waits for the disk. */
+	if (leg->node->set->has_bitmap && leg->node->local.tracker)
+		bio = dstb_tracker_alloc(leg->node->local.tracker, req) ?: bio;
 	if (req->op == REQ_OP_FLUSH) {
 		bio_init(bio, bdev, NULL, 0, REQ_OP_WRITE | REQ_PREFLUSH | REQ_SYNC);
 	} else {
@@ -323,7 +307,7 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 		bio->bi_iter.bi_sector = leg->sector;
 	}
 	if (bio != &leg->bio) {
-		dstb_disk_write_submit(leg->node->local.writes, bio, leg);
+		dstb_tracker_submit(leg->node->local.tracker, bio, leg);
 		return;
 	}
 	bio->bi_private = leg;

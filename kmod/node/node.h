@@ -12,7 +12,6 @@
 #include <linux/types.h>
 
 #include "format/superblock.h"
-#include "node/abandon.h"
 #include "node/set.h"
 
 struct dstb_local_session;
@@ -107,8 +106,8 @@ struct dstb_node_disk {
  * @file:	the open disk; NULL for a local export
  * @bdev:	the disk; NULL while the node is closed
  * @link:	shows @bdev below the volume in sysfs
- * @writes:	writes that can be abandoned, or NULL; freed after an RCU grace period
- * @silent_since: what the node's @answered was when its writes were abandoned
+ * @tracker:	the I/O that can be abandoned, or NULL; freed after an RCU grace period
+ * @silent_since: what the node's @answered was when its I/O was abandoned
  * @attached:	the session with a local export
  * @leave_status: enum dst_wire_status with which a local export asks the node to leave, or 0
  */
@@ -117,7 +116,7 @@ struct dstb_node_local {
 	struct file *file;
 	struct block_device *bdev;
 	struct dstb_device_link link;
-	struct dstb_disk_writes *writes;
+	struct dstb_tracker *tracker;
 	unsigned long silent_since;
 	struct dstb_local_session *attached;
 	u32 leave_status;

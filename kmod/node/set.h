@@ -10,6 +10,7 @@
 #include "initiator/initiator.h"
 #include "lib/device.h"
 #include "lib/work.h"
+#include "node/abandon.h"
 #include "policy/mapping.h"
 #include "recovery/core.h"
 #include "uapi/dst_netlink.h"
@@ -46,12 +47,14 @@ struct dstb_options {
 /**
  * struct dstb_node_set_ops - what a set of nodes tells its owner
  * @session:	events of a node's session. A local export calls its leaving(), too
+ * @tracker:	for local disks that hang
  * @init_node:	a node was allocated
  * @commit:	the recovery core has something to commit. Any context
  * @changed:	the state that users see may have changed. Any context
  */
 struct dstb_node_set_ops {
 	struct dstb_session_ops session;
+	struct dstb_tracker_ops tracker;
 	void (*init_node)(struct dstb_node *node);
 	void (*commit)(struct dstb_node_set *set);
 	void (*changed)(struct dstb_node_set *set);

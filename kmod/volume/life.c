@@ -73,6 +73,11 @@ static void volume_submit_bio(struct bio *bio)
 	dstb_submit_bio(&dstb_volume_of(bio->bi_bdev->bd_disk->private_data)->path, bio);
 }
 
+static void volume_resubmit_bio(struct bio *bio)
+{
+	dstb_read_resubmit(&dstb_volume_of(bio->bi_bdev->bd_disk->private_data)->path, bio);
+}
+
 static int volume_open(struct gendisk *disk, blk_mode_t mode)
 {
 	struct dstb_volume *vol = dstb_volume_of(disk->private_data);
@@ -308,6 +313,9 @@ static const struct dstb_node_set_ops nodes_ops = {
 	.session.lost = dstb_member_lost,
 	.session.requeue = dstb_node_pend,
 	.session.ended = dstb_member_reconnect,
+	.tracker.requeue = dstb_node_pend,
+	.tracker.detach = dstb_read_detach,
+	.tracker.resubmit = volume_resubmit_bio,
 	.init_node = dstb_member_init_node,
 	.commit = nodes_commit,
 	.changed = nodes_changed,
