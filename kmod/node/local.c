@@ -3,6 +3,7 @@
  * Local nodes: block devices of this machine. A leg is a clone of the request's bio, embedded in
  * the leg.
  */
+#include <linux/blk-cgroup.h>
 #include <linux/blkdev.h>
 #include <linux/delay.h>
 
@@ -299,7 +300,13 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 		bio_init(bio, bdev, NULL, 0, REQ_OP_WRITE | REQ_PREFLUSH | REQ_SYNC);
 	} else {
 		/* This allocates nothing: the bio has no integrity data or inline encryption. */
-		bio_init_clone(bdev, bio, req->data, GFP_NOIO);
+		bio_init_clone(NULL, bio, req->data, GFP_NOIO);
+		/* With @bdev, the clone would look up the cgroup twice. */
+		bio->bi_bdev = bdev;
+		if (likely(req->data->bi_bdev))
+			bio_associate_blkg_from_css(bio, bio_blkcg_css(req->data));
+		else
+			bio_associate_blkg(bio);
 		bio->bi_opf = req->op | (req->opf & ~NOT_FOR_LEGS);
 		/* A node that joined later may lack the REQ_NOWAIT that the volume offers. */
 		if (unlikely(bio->bi_opf & REQ_NOWAIT && !bdev_nowait(bdev)))
