@@ -101,13 +101,16 @@ static const struct callback *callback_of(const struct bpf_prog *prog)
  * Copies a struct to a program that may know a shorter or a longer version of it: truncates it, or
  * pads it with zeroes. If @src is NULL, zeroes @dst and returns -ERANGE.
  */
-static int copy_out(void *dst, u32 dst_size, const void *src, u32 src_size)
+static __always_inline int copy_out(void *dst, u32 dst_size, const void *src, u32 src_size)
 {
 	if (!src) {
 		memset(dst, 0, dst_size);
 		return -ERANGE;
 	}
-	memcpy_and_pad(dst, dst_size, src, src_size, 0);
+	if (likely(dst_size == src_size))
+		memcpy(dst, src, src_size); /* a constant size, so no call */
+	else
+		memcpy_and_pad(dst, dst_size, src, src_size, 0);
 	return 0;
 }
 
