@@ -69,6 +69,8 @@ static bool flush_skipped_node(const struct dstb_io *io)
 /* Ends, parks or repeats a flush whose legs have all ended. Any context. */
 void dstb_flush_done(struct dstb_io *io)
 {
+	blk_status_t status = BLK_STS_OK;
+
 	if (flush_lost_data(io) || flush_lost_cache(io)) {
 		dstb_io_finish(io, BLK_STS_IOERR);
 		return;
@@ -77,14 +79,12 @@ void dstb_flush_done(struct dstb_io *io)
 		dstb_io_later(io, dstb_flush_go);
 		return;
 	}
-	if (dstb_io_park(io))
+	if (dstb_io_park(io, &status))
 		return;
-	if (dstb_io_missed(io))
-		dstb_io_finish(io, BLK_STS_IOERR);
-	else if (bio_sectors(io->req.bio))
+	if (!status && bio_sectors(io->req.bio))
 		queue_flush_data(io);
 	else
-		dstb_io_finish(io, BLK_STS_OK);
+		dstb_io_finish(io, status);
 }
 
 /* Sends a flush to the nodes. Process context. */

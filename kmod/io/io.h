@@ -199,8 +199,7 @@ void dstb_io_later(struct dstb_io *io, void (*fn)(struct dstb_io *io));
 void dstb_leg_start(struct dstb_leg *leg, bool may_wait);
 bool dstb_leg_readable(const struct dstb_leg *leg);
 void dstb_leg_failed(struct dstb_leg *leg, blk_status_t status);
-bool dstb_io_missed(const struct dstb_io *io);
-bool dstb_io_park(struct dstb_io *io);
+bool dstb_io_park(struct dstb_io *io, blk_status_t *status);
 
 /* submit.c */
 void dstb_submit_bio(struct dstb_io_path *path, struct bio *bio);

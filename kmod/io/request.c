@@ -166,7 +166,7 @@ void dstb_leg_failed(struct dstb_leg *leg, blk_status_t status)
  * Returns true if a write or flush has missed a node that the record calls in sync. It must not be
  * acknowledged then (R1, R7). All its legs have ended. Any context.
  */
-bool dstb_io_missed(const struct dstb_io *io)
+static bool missed_a_copy(const struct dstb_io *io)
 {
 	u32 nr = io->flush ? io->path->set->nr_data : io->req.nr_legs, i;
 
@@ -213,18 +213,23 @@ static bool recordable(const struct dstb_io *io)
 /*
  * Parks a request until a commit records the nodes that missed it. All its legs have ended. Any
  * context. Returns true if it is parked; dstb_io_release_parked() then goes on with it.
+ * Sets @status to an error if no such commit can come.
  */
-bool dstb_io_park(struct dstb_io *io)
+bool dstb_io_park(struct dstb_io *io, blk_status_t *status)
 {
 	struct dstb_io_path *path = io->path;
 	unsigned long flags;
 	bool wait;
 
-	if (likely(!dstb_io_missed(io)))
+	if (likely(!missed_a_copy(io)))
 		return false;
 	spin_lock_irqsave(&path->lock, flags);
 	/* Check again: a commit is published before dstb_io_release_parked() takes the lock. */
-	wait = dstb_io_missed(io) && recordable(io) && !path->set->client.dead && !path->park_fails;
+	wait = missed_a_copy(io);
+	if (wait && (!recordable(io) || path->set->client.dead || path->park_fails)) {
+		*status = BLK_STS_IOERR;
+		wait = false;
+	}
 	if (wait)
 		list_add_tail(&io->range_lock.wait, &path->parked);
 	/*

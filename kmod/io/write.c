@@ -357,10 +357,8 @@ void dstb_write_done(struct dstb_io *io)
 	if (acked && atomic_read(&io->refused))
 		fail_refusers(io);
 	/* A failed write needs no commit. */
-	if (!status && dstb_io_park(io))
+	if (!status && dstb_io_park(io, &status))
 		return;
-	if (!status && unlikely(dstb_io_missed(io)))
-		status = BLK_STS_IOERR;
 	/* The copies in service may differ now, unless write_start() has sent no leg. */
 	if (unlikely(status) && (io->intent.region || io->intent.nr) && io->need <= io->req.nr_legs)
 		dstb_write_intent_unclean(path->wi, &io->intent);
