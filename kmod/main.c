@@ -28,7 +28,7 @@ static int __init dstb_init(void)
 {
 	int err;
 
-	err = dstb_workqueues_init();
+	err = dstb_workqueues_init() ?: dstb_io_cache_create();
 	if (err)
 		goto queues;
 	dstb_debugfs_init();
@@ -50,6 +50,7 @@ debugfs:
 	dstb_debugfs_exit();
 queues:
 	dstb_workqueues_exit();
+	kmem_cache_destroy(dstb_io_cache);
 	return err;
 }
 
@@ -61,6 +62,7 @@ static void __exit dstb_exit(void)
 	unregister_pernet_subsys(&net_ops);
 	dstb_debugfs_exit();
 	dstb_workqueues_exit();
+	kmem_cache_destroy(dstb_io_cache);
 	/* The task that dropped the last reference may still run code of the module. */
 	synchronize_rcu_tasks();
 }

@@ -51,11 +51,11 @@ grown() (
 		END { for (cache in all) if (!(cache in steady)) print cache ":" all[cache] }'
 )
 
-# nothing_of_ours: fails if a workqueue (seen by its rescuer thread), a disk or a slab cache of the module exists
+# nothing_of_ours: fails if a workqueue (seen by its rescuer thread) or a disk exists, or a slab cache outlives the module
 nothing_of_ours() {
 	! cat /proc/[0-9]*/comm 2> /dev/null | grep '^kworker/R-dstb-' &&
 		! compgen -G '/sys/block/dst[0-9]*' &&
-		! grep '^dstb' /proc/slabinfo
+		{ [ -e /sys/module/dstblk ] || ! grep '^dstb' /proc/slabinfo; }
 }
 
 # no_leak_reports: fails if kmemleak reports an object of DST without references

@@ -202,6 +202,8 @@ void dstb_leg_failed(struct dstb_leg *leg, blk_status_t status);
 bool dstb_io_park(struct dstb_io *io, blk_status_t *status);
 
 /* submit.c */
+extern struct kmem_cache *dstb_io_cache;
+int dstb_io_cache_create(void);
 void dstb_submit_bio(struct dstb_io_path *path, struct bio *bio);
 void dstb_io_release_held(struct dstb_io_path *path);
 int dstb_io_pools_create(struct dstb_io_pools *pools, u32 copies, u32 nodes);

@@ -18,6 +18,9 @@
 
 #define POOL_MIN	64	/* requests in reserve */
 #define MAX_ERASING	1024	/* discards and writes of zeroes in flight */
+#define CACHE_BYTES	struct_size_t(struct dstb_io, legs, 3)
+
+struct kmem_cache *dstb_io_cache;
 
 static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, mempool_t *pool)
 {
@@ -433,6 +436,35 @@ static bool asks_acks(const struct dstb_node_set *set)
 	return asks;
 }
 
+/* With a constructor, init_on_alloc clears a request once, not for each I/O. */
+static void clear_io(void *io)
+{
+	memset(io, 0, CACHE_BYTES);
+}
+
+/* mempool_alloc_slab() refuses a cache with a constructor. */
+static void *cache_alloc(gfp_t gfp, void *cache)
+{
+	return kmem_cache_alloc(cache, gfp);
+}
+
+static void cache_free(void *io, void *cache)
+{
+	kmem_cache_free(cache, io);
+}
+
+/**
+ * dstb_io_cache_create() - create dstb_io_cache, for requests with up to three legs
+ *
+ * Context: process, may sleep.
+ * Return: 0 or -ENOMEM.
+ */
+int dstb_io_cache_create(void)
+{
+	dstb_io_cache = kmem_cache_create("dstb_io", CACHE_BYTES, 0, SLAB_HWCACHE_ALIGN, clear_io);
+	return dstb_io_cache ? 0 : -ENOMEM;
+}
+
 /**
  * dstb_io_pools_create() - create the mempools of requests
  * @pools:	gets the mempools
@@ -446,7 +478,10 @@ int dstb_io_pools_create(struct dstb_io_pools *pools, u32 copies, u32 nodes)
 {
 	struct dstb_io *io;
 
-	pools->io = mempool_create_kmalloc_pool(POOL_MIN, struct_size(io, legs, copies));
+	if (struct_size(io, legs, copies) <= CACHE_BYTES)
+		pools->io = mempool_create(POOL_MIN, cache_alloc, cache_free, dstb_io_cache);
+	else
+		pools->io = mempool_create_kmalloc_pool(POOL_MIN, struct_size(io, legs, copies));
 	pools->flush = mempool_create_kmalloc_pool(2, struct_size(io, legs, nodes));
 	return pools->io && pools->flush ? 0 : -ENOMEM;
 }
