@@ -304,9 +304,9 @@ static void keep_first(const struct dstb_io *io)
 
 	/* The region is already marked unclean: pairs with finish_nodes(). */
 	spin_lock_irqsave(&set->lock, flags);
-	i = dstb_core_source(set->core);
-	if (i < io->req.nr_legs && io->legs[i].state == LEG_DONE)
-		WRITE_ONCE(set->core->one_source, true);
+	for (i = 0; i < io->req.nr_legs; i++)
+		if (io->legs[i].state == LEG_DONE)
+			dstb_core_early_write_failed(set->core, i);
 	spin_unlock_irqrestore(&set->lock, flags);
 }
 

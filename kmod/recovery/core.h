@@ -161,6 +161,7 @@ bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *l
 		       enum dstb_doubt doubt);
 void dstb_core_link_down(struct dstb_core *core, u32 i);
 u32 dstb_core_source(const struct dstb_core *core);
+void dstb_core_early_write_failed(struct dstb_core *core, u32 i);
 bool dstb_core_may_give_up(const struct dstb_core *core, u32 i, enum dstb_give_up why);
 bool dstb_core_give_up(struct dstb_core *core, u32 i, enum dstb_give_up why);
 u32 dstb_core_awaited(const struct dstb_core *core, u32 i);
@@ -169,6 +170,12 @@ bool dstb_core_ready(struct dstb_core *core, u32 i);
 bool dstb_core_synced(struct dstb_core *core, u32 i);
 bool dstb_core_may_equalize(const struct dstb_core *core);
 bool dstb_core_stop(struct dstb_core *core);
+
+/* No region is unclean any more. */
+static inline void dstb_core_equalized(struct dstb_core *core)
+{
+	core->one_source = false;
+}
 
 /* ---- table.c ---- */
 

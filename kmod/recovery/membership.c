@@ -112,6 +112,16 @@ u32 dstb_core_source(const struct dstb_core *core)
 	return i;
 }
 
+/**
+ * dstb_core_early_write_failed() - report a write that failed after it was acknowledged
+ * @core:	the core
+ * @i:		a member that has the write
+ */
+void dstb_core_early_write_failed(struct dstb_core *core, u32 i)
+{
+	core->one_source |= i == dstb_core_source(core);
+}
+
 static bool is_only_source(const struct dstb_core *core, u32 i)
 {
 	return core->one_source && dstb_core_source(core) == i;

@@ -272,7 +272,7 @@ static void finish_nodes(struct dstb_sync *sync)
 		spin_lock_irq(&set->lock);
 		same = bitmap_empty(sync->wi->unclean, sync->wi->nr_regions);
 		if (same)
-			WRITE_ONCE(set->core->one_source, false);
+			dstb_core_equalized(set->core);
 		spin_unlock_irq(&set->lock);
 	}
 	if (same)

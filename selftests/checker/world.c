@@ -708,7 +708,7 @@ static void settle(struct world *w, struct host *h)
 		h->todo = WRITTEN(h);
 	}
 	if (!h->unclean)
-		h->core.one_source = false;
+		dstb_core_equalized(&h->core);
 }
 
 /* Returns true if the machine keeps the volume for ever, in its current term. */
