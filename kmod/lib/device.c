@@ -205,7 +205,7 @@ void dstb_device_del(struct dstb_device *device)
 }
 
 /**
- * dstb_device_exit() - let another device have the name
+ * dstb_device_exit() - release the name dstN
  * @device:	the device; its disk is freed. Until then, a file system that is still mounted after
  *		a forced stop uses the name in /sys/fs
  *

@@ -30,7 +30,7 @@ static void reject(struct dstb_node *node, bool diverged, const char *format, ..
 	vscnprintf(reason, sizeof(reason), format, args);
 	va_end(args);
 	WRITE_ONCE(node->refusal.diverged, diverged);
-	/* "node resolve" and --takeover were meant for the disk that was there before. */
+	/* Cancel a pending "node resolve" or --takeover, so that it can't hit another disk. */
 	WRITE_ONCE(node->refusal.discard, false);
 	WRITE_ONCE(node->link.taken, true);
 	dstb_member_reject(node, reason);

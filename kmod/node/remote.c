@@ -26,7 +26,7 @@ static struct dstb_session *open_session(struct dstb_node *node, struct netlink_
  * dstb_nodes_probe() - ask a target about an export, without opening or ending a session
  * @set:	the nodes of the volume
  * @to:		where the export is
- * @is_new:	the export is no member yet, so unverified chains count: see stacking.c
+ * @is_new:	the export is no member yet, so the cycle check trusts remote writers
  * @welcome:	gets the answer
  * @extack:	gets the error message
  *

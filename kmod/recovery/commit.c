@@ -3,7 +3,7 @@
  * Claims and commits: who may write, and when a record counts.
  *
  * This is Paxos with disks as acceptors. A disk has one writer at a time, and that writer reads the
- * disk's label before it writes. So the writer can keep the disk's promise for it.
+ * disk's label before it writes. So the writer, not the disk, enforces the promised term.
  *
  * The caller works in rounds: dstb_core_propose(), a write to each member that needs one,
  * dstb_core_count(). Only between rounds may a link come up, or the table change.
@@ -55,8 +55,8 @@ static bool is_quorum_up(const struct dstb_core *core, u8 without_mark)
  * dstb_core_has_quorum() - decide whether this machine may write
  * @core:	the core
  *
- * Return: true if its term and its table are committed, and enough members could store the next
- * record.
+ * Return: true if a record of its term is committed, no change of members is pending, and enough
+ * members could store the next record.
  */
 bool dstb_core_has_quorum(const struct dstb_core *core)
 {
@@ -68,10 +68,9 @@ bool dstb_core_has_quorum(const struct dstb_core *core)
 /**
  * dstb_core_has_lease() - decide whether this machine may read
  * @core:	the core
- * @renewed:	for each member: its link is up, and has been so since some point in time
+ * @renewed:	for each member: its link has been up since a time T, which the caller chooses
  *
- * Return: true if no other writer can have claimed the volume before that time. A lease runs from
- * then.
+ * Return: true if no other writer can have claimed the volume before T. The lease starts at T.
  */
 bool dstb_core_has_lease(const struct dstb_core *core, const bool *renewed)
 {
@@ -188,7 +187,7 @@ enum dstb_write dstb_core_begin_write(struct dstb_core *core, u32 i)
 								       DSTB_WRITE_PROMISE;
 	if (core->record.gen.term != core->term || !dstb_gen_before(m->gen, core->record.gen))
 		return DSTB_WRITE_NOTHING;
-	/* The record would overwrite the evidence of a rollback. */
+	/* Its old superblock proves the rollback. Keep it until our record marks it invalid. */
 	if (data_flags(core, i) == DST_DISK_NODE_INVALID && changed_flags(core, i))
 		return DSTB_WRITE_NOTHING;
 	if (dstb_record_is_survivor(&core->record, i))
@@ -232,7 +231,7 @@ static void count_promises(struct dstb_core *core)
 			dstb_votes_add(&votes, &core->record, i);
 		if (m->marks & DSTB_MARK_PROMISED || dstb_record_is_witness(&core->record, i))
 			continue;
-		/* The assembly has read its bitmap, which the last writer could still change. */
+		/* It must promise too, or the last writer could change the bitmap that we read. */
 		if (m->data == DSTB_DATA_IN_SYNC && !(m->marks & DSTB_MARK_COMMITTED))
 			return;
 		copy_left = true;

@@ -17,7 +17,7 @@ enum dstb_link {
 };
 
 enum dstb_data_state {
-	DSTB_DATA_OUTDATED,	/* requests pass it by */
+	DSTB_DATA_OUTDATED,	/* requests skip it */
 	DSTB_DATA_SYNCING,	/* gets all writes; serves reads of the regions that it has */
 	DSTB_DATA_IN_SYNC,	/* gets all writes, and serves all reads */
 };
@@ -32,9 +32,9 @@ enum dstb_doubt {
 };
 
 enum dstb_mark {
-	/* The next election may find it in sync. No request that misses it may be acknowledged. */
+	/* In sync in a record that could win an election. A request that misses it must wait. */
 	DSTB_MARK_RECORDED = 1,
-	/* The next election will find it in sync. */
+	/* In sync in every record that could win an election. */
 	DSTB_MARK_COMMITTED = 2,
 	/* Its disk may have a record that lets it assemble the volume alone. */
 	DSTB_MARK_SURVIVOR = 4,
@@ -76,7 +76,7 @@ enum dstb_phase {
  * @term:	its term
  * @stamp:	what writes of the bitmap carry now
  * @phase:	enum dstb_phase
- * @wanted:	flags that the next record gets
+ * @wanted:	flags that the next record gets; the caller may add DST_DISK_EARLY
  * @granted:	flags of the last committed record
  * @forced:	one vote is a quorum, by --degraded, until a real quorum has stored a record
  * @old_lease:	an earlier writer may still serve reads

@@ -13,7 +13,7 @@ static u32 choose(const struct dstb_label *const *labels, u32 nr)
 		followers = 0;
 		for (k = 0; labels[i] && k < nr; k++)
 			if (labels[k] && dstb_record_relate(&labels[k]->record,
-							    &labels[i]->record) == DSTB_FOLLOWS)
+							    &labels[i]->record) == DSTB_ANCESTOR)
 				followers++;
 		if (followers > most) {
 			most = followers;
@@ -28,7 +28,7 @@ static enum dstb_seat seat_of(const struct dstb_record *record, u32 i,
 {
 	const struct dstb_entry *entry = &record->entries[i];
 
-	if (dstb_record_relate(&label->record, record) != DSTB_FOLLOWS)
+	if (dstb_record_relate(&label->record, record) != DSTB_ANCESTOR)
 		return DSTB_SEAT_DIVERGED;
 	if (dstb_record_is_witness(record, i))
 		return DSTB_SEAT_VOTER;

@@ -7,7 +7,7 @@
 
 #include "recovery/record.h"
 
-/* What the election has found for a member. All from DSTB_SEAT_INVALID on vote. */
+/* What the election has found for a member. Seats >= DSTB_SEAT_INVALID have a vote. */
 enum dstb_seat {
 	DSTB_SEAT_EMPTY,
 	DSTB_SEAT_DIVERGED,

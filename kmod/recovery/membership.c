@@ -98,7 +98,7 @@ void dstb_core_link_down(struct dstb_core *core, u32 i)
 }
 
 /**
- * dstb_core_source() - decide which copy of a mirror counts where copies differ (R3)
+ * dstb_core_source() - find the copy that must be kept while the copies may differ (R3)
  * @core:	the core
  *
  * Return: the first member that is in sync, or the number of members.
@@ -204,7 +204,7 @@ enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
 	enum dstb_relation relation = dstb_record_relate(&label->record, &core->record);
 	const struct dstb_member *m = &core->members[i];
 
-	if (relation != DSTB_FOLLOWS)
+	if (relation != DSTB_ANCESTOR)
 		return relation == DSTB_LEADS ? DSTB_VERDICT_FENCED : DSTB_VERDICT_DIVERGED;
 	if (m->doubt == DSTB_DOUBT_INVALID || dstb_label_is_invalid(label, m->gen, m->stamp))
 		return DSTB_VERDICT_INVALID;
@@ -305,7 +305,7 @@ enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool *loss)
 	*loss = false;
 	if (m->link != DSTB_LINK_UP || core->phase == DSTB_CLAIMING)
 		return DSTB_JOIN_NOTHING;
-	/* After a second claim, the commit may wait for early writes that this member must get. */
+	/* Wait for the term's first commit, unless that may wait for early writes to it. */
 	if (core->phase == DSTB_CLAIMED && !(m->marks & DSTB_MARK_COMMITTED))
 		return DSTB_JOIN_NOTHING;
 	if (dstb_record_is_witness(&core->record, i)) {
@@ -360,7 +360,7 @@ bool dstb_core_synced(struct dstb_core *core, u32 i)
  * dstb_core_may_equalize() - decide whether copies that may differ can be made equal now (R3)
  * @core:	the core
  *
- * Return: false while an election could still choose a copy that this would pass by.
+ * Return: false while an election could still choose a copy that equalizing would skip.
  */
 bool dstb_core_may_equalize(const struct dstb_core *core)
 {

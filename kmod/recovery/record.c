@@ -7,7 +7,8 @@
  * members must agree (Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm",
  * 2014, section 6).
  *
- * All functions in this folder are pure: they may be called in any context.
+ * Only the survivor of a pair and --degraded need fewer votes. Nothing in this folder sleeps or
+ * locks: the caller serializes access.
  */
 #include "recovery/record.h"
 
@@ -51,7 +52,7 @@ enum dstb_relation dstb_record_relate(const struct dstb_record *theirs,
 				      const struct dstb_record *ours)
 {
 	if (follows(theirs, ours))
-		return DSTB_FOLLOWS;
+		return DSTB_ANCESTOR;
 	return follows(ours, theirs) ? DSTB_LEADS : DSTB_DIVERGED;
 }
 
@@ -69,7 +70,7 @@ bool dstb_label_is_invalid(const struct dstb_label *label, struct dstb_gen gen, 
 
 	if (dstb_gen_before(own->gen, gen) || label->stamp < stamp)
 		return true;
-	/* Another writer has noticed it, and may have crashed before it told the other nodes. */
+	/* Another writer marked it invalid, and may have crashed before telling other nodes. */
 	return dstb_gen_before(gen, own->gen) &&
 	       own->entries[dstb_record_find(own, label->id)].flags & DST_DISK_NODE_INVALID;
 }

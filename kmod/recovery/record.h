@@ -108,7 +108,7 @@ struct dstb_votes {
 };
 
 enum dstb_relation {
-	DSTB_FOLLOWS,	/* the same record, or an earlier one */
+	DSTB_ANCESTOR,	/* the same record, or an earlier one */
 	DSTB_LEADS,	/* a later one */
 	DSTB_DIVERGED,	/* both have gone on after a fork */
 };

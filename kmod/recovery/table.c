@@ -10,7 +10,7 @@
 /**
  * dstb_core_votes_missing() - check that a change of the table could be committed
  * @core:	the core
- * @leaving:	the member to remove or replace; the number of members to add one
+ * @leaving:	the member to remove or replace; record.nr when adding a member
  *
  * Return: how many more links must be up.
  */

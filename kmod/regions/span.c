@@ -5,12 +5,12 @@
  * same three rules in another way:
  *
  * - Its bits are on the disks before it is sent. The spans that wait share one write of the bitmap.
- * - Its bits are not cleared before it has ended: no bit is, while there is a span.
+ * - Its bits are not cleared before it has ended. No bit is cleared while any span exists.
  * - It does not run while the resync copies one of its regions.
  */
 #include "regions/regions.h"
 
-/* A disk may take long to zero a range. What waits in its queue counts for the I/O timeout. */
+/* A disk may take long to zero a range. With more spans, those in its queue could time out. */
 #define MAX_RUNNING	8
 
 static bool covers(const struct dstb_intent *span, u32 region)

@@ -396,7 +396,7 @@ static int erase_super(struct change *c)
 	if (state != DSTB_DISK_VALID ||
 	    memcmp(theirs->volume, c->vol->members.super->volume, UUID_SIZE) ||
 	    memcmp(theirs->node, &c->node->disk.uuid, UUID_SIZE) ||
-	    dstb_record_relate(&theirs->label.record, record) != DSTB_FOLLOWS)
+	    dstb_record_relate(&theirs->label.record, record) != DSTB_ANCESTOR)
 		return -EMEDIUMTYPE;
 	return c->node->link.inspecting ? 0 : dstb_super_wipe(c->node);
 }
