@@ -49,8 +49,8 @@ void dstb_lease_wait(void)
 }
 
 /*
- * A silent local disk counts as lost, like a broken connection. Reads and metadata are abandoned
- * at once, which lets the meta_wq go on. Writes follow when a commit calls the disk outdated. Before
+ * A silent local disk counts as lost, like a broken connection. Its metadata I/O is abandoned at
+ * once, which lets the meta_wq go on. Data follows when a commit calls the disk outdated. Before
  * that, an election could choose the disk with pages that were changed (R10).
  */
 static void watch_local_disk(struct dstb_node *node, unsigned long answered, const char *reason)

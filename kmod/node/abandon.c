@@ -259,10 +259,13 @@ void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct d
 	spin_unlock_irq(&tracker->lock);
 }
 
-/* Returns true if the owner of the pages may change them once the leg has ended. */
-static bool pages_may_change(const struct tracked *io, const struct dstb_request *req)
+/*
+ * Returns true if a leg stays with a disk that may return in sync. The pages of a write could
+ * change once it has ended. A read would lose its error, and could go to this disk forever.
+ */
+static bool needs_outdated(const struct tracked *io, const struct dstb_request *req)
 {
-	return io->nr_vecs && !io->bounced && req->data == req->bio;
+	return !io->bounced && (req->op == REQ_OP_READ || (io->nr_vecs && req->data == req->bio));
 }
 
 /* Takes the leg from a bio, and adds it to @legs. Needs tracker->lock. */
@@ -273,7 +276,7 @@ static void abandon_one(struct dstb_tracker *tracker, struct tracked *io, bool o
 
 	if (!leg)
 		return;
-	if ((!outdated && pages_may_change(io, leg->req)) || !visit_pages(io, CHECK)) {
+	if ((!outdated && needs_outdated(io, leg->req)) || !visit_pages(io, CHECK)) {
 		WRITE_ONCE(io->leg, leg);
 		return;
 	}

@@ -113,6 +113,7 @@ static void local_close(struct dstb_node *node)
 void dstb_node_bdev_track(struct dstb_node *node)
 {
 	node->local.dev = node->local.bdev->bd_dev;
+	WRITE_ONCE(node->answered, jiffies);
 	/* Initialize the object before publishing it: pairs with watch_local_disk(). */
 	smp_store_release(&node->local.tracker,
 			  dstb_tracker_open(node->local.dev, &node->set->ops->tracker));
