@@ -19,6 +19,9 @@ static int check_not_member(struct dstb_node *node, struct netlink_ext_ack *exta
 	u32 i;
 
 	err = theirs ? dstb_super_read(node, theirs, &state, &why) : -ENOMEM;
+	/* Such a disk is useless as a member, and overwriting it may repair the bad sector. */
+	if (err == -EIO || err == -ENODATA)
+		return 0;
 	if (err)
 		return dstb_error(extack, err, "the new disk can't be read (error %d)", -err);
 	for (i = 0; state == DSTB_DISK_VALID && i < node->set->nr_nodes; i++)
