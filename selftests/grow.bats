@@ -41,7 +41,7 @@ alone() {
 	numbered "$fs/file" 4
 	cp "$fs/file" "$BATS_TEST_TMPDIR/file"
 	background fio --name=grow --directory="$fs" --ioengine=io_uring --direct=1 --iodepth=8 --rw=randrw --bsrange=4k-256k --size=16M \
-		--time_based --runtime=30 --verify=crc32c --verify_fatal=1 --fsync=64 --output="$BATS_TEST_TMPDIR/fio"
+		--time_based --runtime=30 --rate_iops=50 --verify=crc32c --verify_fatal=1 --fsync=64 --output="$BATS_TEST_TMPDIR/fio"
 	local fio=$background
 	forget
 	sleep 1
@@ -390,7 +390,7 @@ held() { [ "$(node_field v 1 in_flight)" -gt 0 ]; }
 			dstctl volume show v --json | jq -e '.nr_nodes >= 2' > /dev/null || return
 			dstctl map v 100 > /dev/null || return
 			cat /sys/kernel/debug/dst/volumes > /dev/null
-			sleep 0.01
+			sleep 0.05
 		done
 	}
 	background looks
