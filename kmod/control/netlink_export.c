@@ -180,7 +180,7 @@ static int put_export(struct sk_buff *skb, struct dstb_export *exp)
 		return -ENOMEM;
 	cfg = &info->config;
 	dstb_export_info(exp, info);
-	dstb_export_for_each_session(exp, count_session, &nr_sessions);
+	dstb_export_walk_sessions(exp, count_session, &nr_sessions);
 	for (i = 0; i < cfg->nr_listen; i++) {
 		if (dstb_netlink_addr_put(skb, DST_A_EXPORT_LISTEN, &cfg->listen[i]))
 			return -EMSGSIZE;
@@ -303,7 +303,7 @@ int dstb_nl_session_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 		dstb_netlink_dump_next(ctx, exp->serial);
 		if (!name || !nla_strcmp(name, dump.export)) {
 			ctx->found = true;
-			err = dstb_export_for_each_session(exp, dump_session, &dump);
+			err = dstb_export_walk_sessions(exp, dump_session, &dump);
 		}
 		if (!err)
 			ctx->object = exp->serial;

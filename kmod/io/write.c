@@ -26,7 +26,7 @@ static bool lost_meanwhile(const struct dstb_io *io)
 	       unlikely(atomic_read(&io->path->set->losses) != READ_ONCE(io->losses));
 }
 
-/* ---- early acknowledgement ---- */
+/* ---- early acknowledgment ---- */
 
 static bool early_enter(struct dstb_io_path *path)
 {
@@ -82,7 +82,7 @@ static void copy_free(struct dstb_io *io)
 }
 
 /*
- * Copies the data, because the submitter may reuse its pages after an early acknowledgement.
+ * Copies the data, because the submitter may reuse its pages after an early acknowledgment.
  * Without memory for the copy, the write waits for all legs.
  */
 static void copy_make(struct dstb_io *io)

@@ -99,8 +99,8 @@ struct dstb_export *dstb_export_next(struct net *net, u64 serial);
 u32 dstb_export_generation(void);
 void dstb_export_put(struct dstb_export *exp);
 void dstb_export_info(struct dstb_export *exp, struct dstb_export_info *info);
-int dstb_export_for_each_session(struct dstb_export *exp,
-				 int (*fn)(struct dstb_session_info *, void *), void *arg);
+int dstb_export_walk_sessions(struct dstb_export *exp,
+			      int (*fn)(struct dstb_session_info *, void *), void *arg);
 
 /* export_suspend.c */
 int dstb_export_suspend(struct net *net, const char *name, struct netlink_ext_ack *extack);

@@ -238,7 +238,7 @@ void dstb_export_info(struct dstb_export *exp, struct dstb_export_info *info)
 }
 
 /**
- * dstb_export_for_each_session() - call a function for each session of an export
+ * dstb_export_walk_sessions() - call a function for each session of an export
  * @exp:	the export
  * @fn:		called under dstb_target_lock; a non-zero return ends the walk
  * @arg:	for @fn
@@ -246,8 +246,8 @@ void dstb_export_info(struct dstb_export *exp, struct dstb_export_info *info)
  * Context: process, may sleep.
  * Return: what @fn returned last, or 0.
  */
-int dstb_export_for_each_session(struct dstb_export *exp,
-				 int (*fn)(struct dstb_session_info *, void *), void *arg)
+int dstb_export_walk_sessions(struct dstb_export *exp,
+			      int (*fn)(struct dstb_session_info *, void *), void *arg)
 {
 	struct dstb_tsession *sess;
 	struct dstb_tconn *tc;

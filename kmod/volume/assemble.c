@@ -208,8 +208,8 @@ static int elect(struct assembly *as, bool degraded, struct netlink_ext_ack *ext
 				  "only node %u has all acknowledged writes. %s. With --degraded, writes that only it has are lost",
 				  as->election.culprit,
 				  as->election.seats[as->election.culprit] ?
-					  "Its disk is an old copy: assemble with the current disk" :
-					  "Assemble with that node");
+				  "Its disk is an old copy: assemble with the current disk" :
+				  "Assemble with that node");
 	}
 	return 0;
 }
