@@ -115,6 +115,27 @@ static void end_round(void)
 	memset(in.flush, 0, sizeof(in.flush));
 }
 
+/*
+ * Handles an error. A disk that lost its cache reports this once, to the next write or flush.
+ * Writes that were flushed before are durable. All others may be lost, and no later flush brings
+ * them back.
+ */
+static void give_up(void)
+{
+	size_t i;
+
+	for (i = in.round_first; i < in.past->nr; i++) {
+		struct write *w = in.past->writes + i;
+
+		if (w->acked == POS_NEVER || w->fua || w->given_up)
+			continue;
+		if (w->acked < in.flushed)
+			w->durable = true;
+		else if (!w->durable)
+			w->given_up = true;
+	}
+}
+
 static u64 run_of(u32 index)
 {
 	return index < JOINED ? in.run : in.joined;
@@ -128,6 +149,8 @@ static void header(const char *line)
 	    3)
 		bad(line);
 	if (*line == 'J') {
+		/* As after a crash, the new machine can't know of a cache that was lost before. */
+		give_up();
 		in.joined = run;
 		return;
 	}
@@ -179,27 +202,6 @@ static void acked(const char *line)
 	w->acked = in.pos;
 	w->end = in.pos;
 	in.past->nr_acked++;
-}
-
-/*
- * Handles an error. A disk that lost its cache reports this once, to the next write or flush.
- * Writes that were flushed before are durable. All others may be lost, and no later flush brings
- * them back.
- */
-static void give_up(void)
-{
-	size_t i;
-
-	for (i = in.round_first; i < in.past->nr; i++) {
-		struct write *w = in.past->writes + i;
-
-		if (w->acked == POS_NEVER || w->fua || w->given_up)
-			continue;
-		if (w->acked < in.flushed)
-			w->durable = true;
-		else if (!w->durable)
-			w->given_up = true;
-	}
 }
 
 static void failed(const char *line)
