@@ -221,7 +221,7 @@ void dstb_core_end_write(struct dstb_core *core, u32 i, enum dstb_write what, bo
 static void count_promises(struct dstb_core *core)
 {
 	struct dstb_votes votes = {};
-	bool copy_left = false;
+	bool copy_left = false, on_disk = true;
 	u32 i;
 
 	for (i = 0; i < core->record.nr; i++) {
@@ -229,6 +229,9 @@ static void count_promises(struct dstb_core *core)
 
 		if (m->marks & DSTB_MARK_PROMISED)
 			dstb_votes_add(&votes, &core->record, i);
+		/* Another writer respects a survivor only if its disk says that it is one. */
+		if (dstb_record_in_sync(&core->record, i) && !(m->marks & DSTB_MARK_SURVIVOR))
+			on_disk &= !dstb_gen_before(m->gen, core->record.gen);
 		if (m->marks & DSTB_MARK_PROMISED || dstb_record_is_witness(&core->record, i))
 			continue;
 		/* It must promise too, or the last writer could change the bitmap that we read. */
@@ -236,6 +239,8 @@ static void count_promises(struct dstb_core *core)
 			return;
 		copy_left = true;
 	}
+	if (!on_disk)
+		votes.in_sync = 0;
 	if (core->forced ? votes.all : dstb_votes_elect(&votes, &core->record))
 		core->phase = DSTB_CLAIMED;
 	/* The last writer can't read from a copy that has promised our term. */
