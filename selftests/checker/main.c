@@ -36,15 +36,16 @@ static void *checked(void *memory)
 	return memory;
 }
 
+/* The inner loop of wyhash. */
 static u64 hash_of(const struct world *w)
 {
-	u64 words[(sizeof(*w) + 7) / 8] = {}, hash = 0;
+	u64 words[(sizeof(*w) + 15) / 16 * 2] = {}, hash = 0xe7037ed1a0b428dbULL;
 	size_t i;
 
 	memcpy(words, w, sizeof(*w));
-	for (i = 0; i < sizeof(words) / 8; i++) {
-		__uint128_t product = (__uint128_t)(hash ^ words[i] ^ 0xa0761d6478bd642fULL) *
-				      0xe7037ed1a0b428dbULL;
+	for (i = 0; i < sizeof(words) / 8; i += 2) {
+		__uint128_t product = (__uint128_t)(words[i] ^ 0xa0761d6478bd642fULL) *
+				      (words[i + 1] ^ hash);
 
 		hash = (u64)product ^ (u64)(product >> 64);
 	}
