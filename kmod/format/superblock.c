@@ -212,7 +212,8 @@ static const char *check_unused(const struct dst_disk_super *disk)
 		const struct dst_disk_node *node = &disk->nodes[i];
 
 		if (le32_to_cpu(node->flags) & ~(DST_DISK_NODE_IN_SYNC | DST_DISK_NODE_WITNESS |
-						 DST_DISK_NODE_INVALID | DST_DISK_NODE_NEW))
+						 DST_DISK_NODE_INVALID | DST_DISK_NODE_NEW |
+						 DST_DISK_NODE_SYNCING))
 			return "unknown flag of a node";
 		if (node->reserved)
 			return "reserved field of a node not zero";

@@ -86,6 +86,8 @@ static u8 data_flags(const struct dstb_core *core, u32 i)
 		return DST_DISK_NODE_WITNESS;
 	if (m->data == DSTB_DATA_IN_SYNC || core->record.copies == 1)
 		return DST_DISK_NODE_IN_SYNC;
+	if (m->link == DSTB_LINK_READY)
+		return DST_DISK_NODE_SYNCING;
 	return m->doubt == DSTB_DOUBT_INVALID ? DST_DISK_NODE_INVALID : 0;
 }
 
@@ -277,8 +279,8 @@ void dstb_core_count(struct dstb_core *core)
  * dstb_core_next_stamp() - number the next write of the bitmap
  * @core:	the core
  *
- * The number grows only when all copies in sync have the last one. So a copy that is more than one
- * behind another was rolled back.
+ * The number grows only when all copies in sync or in a resync have the last one. So such a copy
+ * that is more than one behind another was rolled back.
  *
  * Return: the stamp.
  */
@@ -287,7 +289,8 @@ DSTB_COUNTER dstb_core_next_stamp(struct dstb_core *core)
 	u32 i;
 
 	for (i = 0; i < core->record.nr; i++)
-		if (core->members[i].marks & DSTB_MARK_RECORDED &&
+		if ((core->members[i].marks & DSTB_MARK_RECORDED ||
+		     dstb_record_is_stamped(&core->record, i)) &&
 		    core->members[i].stamp != core->stamp)
 			return core->stamp;
 	return ++core->stamp;

@@ -57,10 +57,13 @@ static void take_seats(struct dstb_election *e, const struct dstb_label *const *
 	/* A crash leaves the stamps at most one apart: dstb_core_next_stamp(). */
 	for (k = 0; k < nr; k++) {
 		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
-		if (i < record->nr && e->seats[i] == DSTB_SEAT_IN_SYNC &&
-		    labels[k]->stamp < e->stamp)
-			e->seats[i] = labels[k]->stamp + 1 < e->stamp ? DSTB_SEAT_INVALID :
-									DSTB_SEAT_BEHIND;
+		if (i == record->nr || e->seats[i] < DSTB_SEAT_VOTER ||
+		    !dstb_record_is_stamped(record, i) || labels[k]->stamp >= e->stamp)
+			continue;
+		if (labels[k]->stamp + 1 < e->stamp)
+			e->seats[i] = DSTB_SEAT_INVALID;
+		else if (e->seats[i] == DSTB_SEAT_IN_SYNC)
+			e->seats[i] = DSTB_SEAT_BEHIND;
 	}
 }
 

@@ -38,8 +38,8 @@ static void take_seat(struct dstb_core *core, u32 i, const struct dstb_election 
 		core->stamp = m->stamp;
 	if (dstb_record_in_sync(record, i))
 		m->marks = DSTB_MARK_RECORDED;
-	/* A missing copy in sync was at most one behind the others. */
-	if (dstb_record_in_sync(record, i) && m->stamp + 1 < election->stamp)
+	/* A missing copy that got the stamps was at most one behind the others. */
+	if (dstb_record_is_stamped(record, i) && m->stamp + 1 < election->stamp)
 		m->stamp = election->stamp - 1;
 	if (seat >= DSTB_SEAT_BEHIND)
 		m->data = DSTB_DATA_IN_SYNC;
@@ -78,6 +78,8 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
 		if (i < record->nr && election->seats[i] >= DSTB_SEAT_INVALID)
 			dstb_core_link_up(core, i, labels[k], DSTB_DOUBT_NONE);
+		if (i < record->nr && labels[k]->stamp == election->stamp)
+			core->members[i].stamp = election->stamp;
 	}
 	if (!core->forced)
 		return;
@@ -250,6 +252,17 @@ bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *l
 	return true;
 }
 
+/* A flush can report a lost cache. Nothing could report a rollback, so that wait has no limit. */
+static bool is_better(const struct dstb_core *core, u32 k, u32 than)
+{
+	const struct dstb_member *m = core->members;
+
+	if (m[than].doubt == DSTB_DOUBT_BEHIND)
+		return m[k].data == DSTB_DATA_IN_SYNC && m[k].doubt != DSTB_DOUBT_BEHIND;
+	return m[than].doubt > DSTB_DOUBT_BEHIND && has_all(&m[k]) &&
+	       !(m[k].marks & DSTB_MARK_OVERDUE) && is_redundant(core, than, DSTB_LINK_DOWN);
+}
+
 /**
  * dstb_core_awaited() - find a better copy than a member that may have lost data (R1)
  * @core:	the core
@@ -262,10 +275,8 @@ u32 dstb_core_awaited(const struct dstb_core *core, u32 i)
 	const struct dstb_member *m = core->members;
 	u32 k;
 
-	if (m[i].doubt < DSTB_DOUBT_BEHIND || !is_redundant(core, i, DSTB_LINK_DOWN))
-		return core->record.nr;
 	for (k = 0; k < core->record.nr && !dstb_record_is_witness(&core->record, k); k++)
-		if (has_all(&m[k]) && !(m[k].marks & DSTB_MARK_OVERDUE) &&
+		if (is_better(core, k, i) &&
 		    (m[k].link != DSTB_LINK_READY || m[i].marks & DSTB_MARK_SURVIVOR))
 			return k;
 	return core->record.nr;

@@ -123,6 +123,12 @@ static inline bool dstb_record_in_sync(const struct dstb_record *record, u32 i)
 	return record->entries[i].flags & DST_DISK_NODE_IN_SYNC;
 }
 
+/* Returns true if the member gets each write of the bitmap. */
+static inline bool dstb_record_is_stamped(const struct dstb_record *record, u32 i)
+{
+	return record->entries[i].flags & (DST_DISK_NODE_IN_SYNC | DST_DISK_NODE_SYNCING);
+}
+
 static inline bool dstb_record_is_witness(const struct dstb_record *record, u32 i)
 {
 	return record->entries[i].flags & DST_DISK_NODE_WITNESS;

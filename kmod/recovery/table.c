@@ -43,9 +43,15 @@ bool dstb_core_may_change(const struct dstb_core *core, u32 leaving)
  * @core:	the core
  *
  * Return: false while an election could bring back a removed member, which lacks these regions.
+ * Also false while it would not notice that a member has lost them in a rollback.
  */
 bool dstb_core_may_clear_bits(const struct dstb_core *core)
 {
+	u32 i;
+
+	for (i = 0; i < core->record.nr && !dstb_record_is_witness(&core->record, i); i++)
+		if (!dstb_record_is_stamped(&core->record, i))
+			return false;
 	return !core->record.nr_before;
 }
 

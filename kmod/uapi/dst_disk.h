@@ -56,6 +56,7 @@ struct dst_disk_fork {
 #define DST_DISK_NODE_WITNESS	(1U << 1)	/* votes, holds no data */
 #define DST_DISK_NODE_INVALID	(1U << 2)	/* needs a full resync */
 #define DST_DISK_NODE_NEW	(1U << 3)	/* was not among the nr_before nodes */
+#define DST_DISK_NODE_SYNCING	(1U << 4)	/* is in a resync, and gets the bitmap */
 
 /**
  * struct dst_disk_node - a node of the layout

@@ -484,7 +484,7 @@ static bool roll_back(struct world *w, struct host *h, u32 i)
 	struct world start;
 
 	if (w->excuses || other_host(w, h)->core.term || !(MARKED(h, COMMITTED) & ~BIT(i)) ||
-	    config.early)
+	    config.early || disk_of(w, h, i)->label.promised > h->core.term)
 		return false;
 	world_init(&start);
 	*disk_of(w, h, i) = *disk_of(&start, h, i);
@@ -750,6 +750,10 @@ static void forget_labels(struct world *w, struct host *h)
 		m->marks |= DSTB_MARK_PROMISED;
 		record->entries[i].gen = (struct dstb_gen) {};
 		record->entries[i].stamp = 0;
+		/* Only an election reads this flag, so its commits can be skipped. */
+		record->entries[i].flags &= ~DST_DISK_NODE_SYNCING;
+		if (m->link == DSTB_LINK_READY && m->data == DSTB_DATA_SYNCING)
+			record->entries[i].flags |= DST_DISK_NODE_SYNCING;
 	}
 	for (u32 d = 0; d < DISKS; d++)
 		w->disks[d].label = labels[d];

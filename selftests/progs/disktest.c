@@ -301,7 +301,7 @@ static const struct damage damages[] = {
 	{ AT(nodes[0].flags), 4, 0, NULL, NULL },
 	{ AT(nodes[0].flags), 4, DST_DISK_NODE_WITNESS, NULL,
 	  "a witness before a node with data" },
-	{ AT(nodes[0].flags), 4, 1U << 4, NULL, "unknown flag of a node" },
+	{ AT(nodes[0].flags), 4, 1U << 5, NULL, "unknown flag of a node" },
 	{ AT(nodes[2].flags), 4, 1U << 31, NULL, "unknown flag of a node" },
 	{ AT(nodes[1].reserved), 4, 1, NULL, "reserved field of a node not zero" },
 	{ AT(nodes[0].gen), 16, 0, NULL, NULL },
