@@ -173,6 +173,9 @@ static bool connect_blank(struct world *w, struct host *h, u32 i)
 	if (!dstb_core_give_up(&h->core, i, DSTB_GIVE_UP_ABSENT) ||
 	    !dstb_core_may_change(&h->core, i))
 		return false;
+	/* If the other machine labels this disk first, the operator must overwrite it. */
+	if (other_host(w, h)->fresh)
+		w->excuses |= DESTROYED;
 	w->places[++w->ids] = h->disks[i];
 	dstb_core_replace(&h->core, i, w->ids);
 	h->fresh |= BIT(i);
@@ -784,6 +787,9 @@ static void renumber(struct world *w)
 				gens[nr++] = &w->hosts[n].core.members[i].gen;
 		}
 	}
+	/* A rollback brings the first record back, so no other one may get its index. */
+	if (config.kinds & BIT(ROLLBACK) && w->faults < config.faults && !config.early)
+		used[0] = 3;
 	for (i = 0; i < nr; i++)
 		used[gens[i]->term % BIT(DSTB_OWNER_BITS)] |= 1ULL << gens[i]->index;
 	for (i = 0; i < nr; i++)
