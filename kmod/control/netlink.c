@@ -45,24 +45,18 @@ int dstb_nl_dump_admin(struct netlink_callback *cb)
 int dstb_netlink_check_name(const char *name, const char *what, size_t size,
 			    const struct nlattr *attr, struct netlink_ext_ack *extack)
 {
-	if (strlen(name) >= size) {
-		NL_SET_ERR_MSG_ATTR_FMT(extack, attr, "name of the %s: longer than %zu characters",
-					what, size - 1);
-		return -ENAMETOOLONG;
-	}
-	if (!*name) {
-		NL_SET_ERR_MSG_ATTR_FMT(extack, attr, "name of the %s: empty", what);
-		return -EINVAL;
-	}
-	if (!dstb_name_len(name, size)) {
-		NL_SET_ERR_MSG_ATTR_FMT(extack, attr,
-					"name of the %s: only [A-Za-z0-9_.-] are allowed", what);
-		return -EINVAL;
-	}
-	if (!strcmp(name, ".") || !strcmp(name, "..")) {
-		NL_SET_ERR_MSG_ATTR_FMT(extack, attr, "name of the %s: can't be '.' or '..'", what);
-		return -EINVAL;
-	}
+	if (strlen(name) >= size)
+		return dstb_attr_error(extack, attr, -ENAMETOOLONG,
+				       "name of the %s: longer than %zu characters", what,
+				       size - 1);
+	if (!*name)
+		return dstb_attr_error(extack, attr, -EINVAL, "name of the %s: empty", what);
+	if (!dstb_name_len(name, size))
+		return dstb_attr_error(extack, attr, -EINVAL,
+				       "name of the %s: only [A-Za-z0-9_.-] are allowed", what);
+	if (!strcmp(name, ".") || !strcmp(name, ".."))
+		return dstb_attr_error(extack, attr, -EINVAL,
+				       "name of the %s: can't be '.' or '..'", what);
 	return 0;
 }
 
@@ -72,11 +66,10 @@ int dstb_netlink_name(const struct nlattr *attr, const char *what, char *buf, si
 {
 	if (!attr)
 		return dstb_error(extack, -EINVAL, "the name of the %s is missing", what);
-	if (nla_strscpy(buf, attr, size) < 0) {
-		NL_SET_ERR_MSG_ATTR_FMT(extack, attr, "name of the %s: longer than %zu characters",
-					what, size - 1);
-		return -ENAMETOOLONG;
-	}
+	if (nla_strscpy(buf, attr, size) < 0)
+		return dstb_attr_error(extack, attr, -ENAMETOOLONG,
+				       "name of the %s: longer than %zu characters", what,
+				       size - 1);
 	return dstb_netlink_check_name(buf, what, size, attr, extack);
 }
 
@@ -95,11 +88,9 @@ int dstb_netlink_addr_get(const struct nlattr *nest, struct dstb_addr *addr,
 	memset(addr, 0, sizeof(*addr));
 	addr->transport = nla_get_u32(tb[DST_A_ADDR_TRANSPORT]);
 	addr->len = nla_len(tb[DST_A_ADDR_SOCKADDR]);
-	if (addr->len < sizeof(sa_family_t) || addr->len > sizeof(addr->ss)) {
-		NL_SET_ERR_MSG_ATTR_FMT(extack, tb[DST_A_ADDR_SOCKADDR],
-					"bad address: a sockaddr of %u bytes", addr->len);
-		return -EINVAL;
-	}
+	if (addr->len < sizeof(sa_family_t) || addr->len > sizeof(addr->ss))
+		return dstb_attr_error(extack, tb[DST_A_ADDR_SOCKADDR], -EINVAL,
+				       "bad address: a sockaddr of %u bytes", addr->len);
 	memcpy(&addr->ss, nla_data(tb[DST_A_ADDR_SOCKADDR]), addr->len);
 	if (tb[DST_A_ADDR_KEY])
 		nla_strscpy(addr->key, tb[DST_A_ADDR_KEY], sizeof(addr->key));

@@ -9,6 +9,7 @@
 #include <net/genetlink.h>
 
 #include "control/netlink_gen.h"
+#include "lib/message.h"
 
 struct dstb_addr;
 struct dstb_volume;
@@ -29,6 +30,14 @@ static inline void dstb_netlink_dump_next(struct dstb_netlink_dump *ctx, u64 ser
 		ctx->part = 0;
 	ctx->part_of = serial;
 }
+
+/* Like dstb_error(), and tells the sender that @attr has caused the error. */
+#define dstb_attr_error(extack, attr, err, ...) ({	\
+	struct netlink_ext_ack *__ack = (extack);	\
+							\
+	NL_SET_BAD_ATTR(__ack, attr);			\
+	dstb_error(__ack, err, __VA_ARGS__);		\
+})
 
 static inline u32 dstb_netlink_u32(const struct nlattr *attr, u32 absent)
 {

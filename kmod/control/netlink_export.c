@@ -14,16 +14,12 @@ static int parse_path(struct genl_info *info, struct dstb_export_config *cfg)
 {
 	const struct nlattr *attr = info->attrs[DST_A_EXPORT_PATH];
 
-	if (GENL_REQ_ATTR_CHECK(info, DST_A_EXPORT_PATH)) {
-		GENL_SET_ERR_MSG(info, "the path of the device is missing");
-		return -EINVAL;
-	}
+	if (GENL_REQ_ATTR_CHECK(info, DST_A_EXPORT_PATH))
+		return dstb_error(info->extack, -EINVAL, "the path of the device is missing");
 	nla_strscpy(cfg->path, attr, sizeof(cfg->path));
-	if (cfg->path[0] != '/') {
-		NL_SET_ERR_MSG_ATTR(info->extack, attr,
-				    "the path of the device must start with '/'");
-		return -EINVAL;
-	}
+	if (cfg->path[0] != '/')
+		return dstb_attr_error(info->extack, attr, -EINVAL,
+				       "the path of the device must start with '/'");
 	return 0;
 }
 
@@ -35,26 +31,23 @@ static int parse_listen(struct genl_info *info, struct dstb_export_config *cfg)
 
 	nla_for_each_attr_type(attr, DST_A_EXPORT_LISTEN, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
 			       nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
-		if (cfg->nr_listen == DSTB_MAX_LISTEN) {
-			NL_SET_ERR_MSG_ATTR_FMT(info->extack, attr, "more than %u addresses",
-						DSTB_MAX_LISTEN);
-			return -E2BIG;
-		}
+		if (cfg->nr_listen == DSTB_MAX_LISTEN)
+			return dstb_attr_error(info->extack, attr, -E2BIG, "more than %u addresses",
+					       DSTB_MAX_LISTEN);
 		err = dstb_netlink_addr_get(attr, &cfg->listen[cfg->nr_listen], info->extack);
 		if (err)
 			return err;
 		for (i = 0; i < cfg->nr_listen; i++) {
 			if (!dstb_addr_equal(&cfg->listen[i], &cfg->listen[cfg->nr_listen]))
 				continue;
-			NL_SET_ERR_MSG_ATTR(info->extack, attr, "an address is given twice");
-			return -EINVAL;
+			return dstb_attr_error(info->extack, attr, -EINVAL,
+					       "an address is given twice");
 		}
 		cfg->nr_listen++;
 	}
-	if (!cfg->nr_listen) {
-		GENL_SET_ERR_MSG(info, "an export needs at least one address to listen on");
-		return -EINVAL;
-	}
+	if (!cfg->nr_listen)
+		return dstb_error(info->extack, -EINVAL,
+				  "an export needs at least one address to listen on");
 	return 0;
 }
 
@@ -67,10 +60,9 @@ static int parse_rule(const struct nlattr *nest, struct dstb_rule *rule,
 	if (err)
 		return err;
 	rule->right = dstb_netlink_u32(tb[DST_A_RULE_RIGHT], DST_RIGHT_NONE);
-	if (!rule->right || !tb[DST_A_RULE_PREFIX] != !tb[DST_A_RULE_PREFIX_LEN]) {
-		NL_SET_ERR_MSG_ATTR(extack, nest, "a rule needs a right, and a prefix its length");
-		return -EINVAL;
-	}
+	if (!rule->right || !tb[DST_A_RULE_PREFIX] != !tb[DST_A_RULE_PREFIX_LEN])
+		return dstb_attr_error(extack, nest, -EINVAL,
+				       "a rule needs a right, and a prefix its length");
 	if (tb[DST_A_RULE_PREFIX]) {
 		rule->prefix = nla_get_in6_addr(tb[DST_A_RULE_PREFIX]);
 		rule->prefix_len = nla_get_u32(tb[DST_A_RULE_PREFIX_LEN]);
@@ -88,19 +80,15 @@ static int parse_access(struct genl_info *info, struct dstb_access *access)
 	access->tls = nla_get_flag(info->attrs[DST_A_EXPORT_TLS]);
 	nla_for_each_attr_type(attr, DST_A_EXPORT_ALLOW, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
 			       nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
-		if (access->nr_rules == DSTB_MAX_RULES) {
-			NL_SET_ERR_MSG_ATTR_FMT(info->extack, attr, "more than %u rules",
-						DSTB_MAX_RULES);
-			return -E2BIG;
-		}
+		if (access->nr_rules == DSTB_MAX_RULES)
+			return dstb_attr_error(info->extack, attr, -E2BIG, "more than %u rules",
+					       DSTB_MAX_RULES);
 		err = parse_rule(attr, &access->rules[access->nr_rules], info->extack);
 		if (err)
 			return err;
-		if (access->rules[access->nr_rules++].name[0] && !access->tls) {
-			NL_SET_ERR_MSG_ATTR(info->extack, attr,
-					    "a key or a certificate in the allow-list needs --tls");
-			return -EINVAL;
-		}
+		if (access->rules[access->nr_rules++].name[0] && !access->tls)
+			return dstb_attr_error(info->extack, attr, -EINVAL,
+					       "a key or a certificate in the allow-list needs --tls");
 	}
 	return 0;
 }
@@ -214,10 +202,8 @@ int dstb_nl_export_get_doit(struct sk_buff *skb, struct genl_info *info)
 	if (err)
 		return err;
 	exp = dstb_export_get(genl_info_net(info), name);
-	if (!exp) {
-		NL_SET_BAD_ATTR(info->extack, attr);
-		return dstb_error(info->extack, -ENOENT, "there is no export %s", name);
-	}
+	if (!exp)
+		return dstb_attr_error(info->extack, attr, -ENOENT, "there is no export %s", name);
 	reply = dstb_netlink_reply_new(info);
 	err = reply ? put_export(reply, exp) : -ENOMEM;
 	dstb_export_put(exp);
@@ -311,6 +297,5 @@ int dstb_nl_session_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 	}
 	if (err || !name || ctx->found)
 		return err;
-	NL_SET_ERR_MSG_ATTR(cb->extack, name, "there is no such export");
-	return -ENOENT;
+	return dstb_attr_error(cb->extack, name, -ENOENT, "there is no such export");
 }

@@ -32,9 +32,8 @@ static int parse_attrs(const struct nlattr *nest, u32 index, u32 allowed, struct
 	for (i = 1; i <= DST_A_NODE_MAX; i++) {
 		if (!tb[i] || allowed & BIT(i))
 			continue;
-		NL_SET_ERR_MSG_ATTR_FMT(extack, tb[i], "node %u: attribute %d can't be given",
-					index, i);
-		return -EINVAL;
+		return dstb_attr_error(extack, tb[i], -EINVAL,
+				       "node %u: attribute %d can't be given", index, i);
 	}
 	return 0;
 }
@@ -48,9 +47,8 @@ static int parse_path(const struct nlattr *attr, u32 index, struct dstb_node_con
 	if (!strncmp(node->path, DSTB_PATH_EXPORT, strlen(DSTB_PATH_EXPORT)))
 		return dstb_netlink_check_name(node->path + strlen(DSTB_PATH_EXPORT), "export",
 					       DSTB_EXPORT_NAME_LEN, attr, extack);
-	NL_SET_ERR_MSG_ATTR_FMT(extack, attr,
-				"node %u: the path must start with '/', or be export:NAME", index);
-	return -EINVAL;
+	return dstb_attr_error(extack, attr, -EINVAL,
+			       "node %u: the path must start with '/', or be export:NAME", index);
 }
 
 static int parse_place(struct nlattr **tb, u32 index, struct dstb_node_config *node,
@@ -89,17 +87,12 @@ static int parse_node(const struct nlattr *nest, u32 allowed, struct dstb_volume
 	if (err)
 		return err;
 	parse_layout(tb, node);
-	if (node->witness && !index) {
-		NL_SET_ERR_MSG_ATTR(extack, tb[DST_A_NODE_WITNESS],
-				    "node 0 can't be a witness: witnesses come after the nodes");
-		return -EINVAL;
-	}
-	if (!node->witness && index && node[-1].witness) {
-		NL_SET_ERR_MSG_ATTR_FMT(extack, nest,
-					"node %u comes after a witness: witnesses come last",
-					index);
-		return -EINVAL;
-	}
+	if (node->witness && !index)
+		return dstb_attr_error(extack, tb[DST_A_NODE_WITNESS], -EINVAL,
+				       "node 0 can't be a witness: witnesses come after the nodes");
+	if (!node->witness && index && node[-1].witness)
+		return dstb_attr_error(extack, nest, -EINVAL,
+				       "node %u comes after a witness: witnesses come last", index);
 	return 0;
 }
 
@@ -111,11 +104,9 @@ int dstb_netlink_nodes(struct genl_info *info, bool assemble, struct dstb_volume
 
 	nla_for_each_attr_type(attr, DST_A_VOLUME_NODE, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
 			       nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
-		if (cfg->nr_nodes == DSTB_MAX_NODES) {
-			NL_SET_ERR_MSG_ATTR_FMT(info->extack, attr, "more than %u nodes",
-						DSTB_MAX_NODES);
-			return -E2BIG;
-		}
+		if (cfg->nr_nodes == DSTB_MAX_NODES)
+			return dstb_attr_error(info->extack, attr, -E2BIG, "more than %u nodes",
+					       DSTB_MAX_NODES);
 		err = parse_node(attr, assemble ? PLACE : PLACE | LAYOUT, cfg, info->extack);
 		if (err)
 			return err;
@@ -436,6 +427,5 @@ int dstb_nl_node_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 	}
 	if (!name || ctx->found)
 		return 0;
-	NL_SET_ERR_MSG_ATTR(cb->extack, name, "there is no such volume");
-	return -ENOENT;
+	return dstb_attr_error(cb->extack, name, -ENOENT, "there is no such volume");
 }

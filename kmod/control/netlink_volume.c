@@ -32,9 +32,8 @@ static int parse_param(struct genl_info *info, const struct nlattr *nest,
 	for (i = 0; i < cfg->nr_params; i++) {
 		if (strcmp(cfg->params[i].name, param->name))
 			continue;
-		NL_SET_ERR_MSG_ATTR_FMT(info->extack, nest, "parameter %s is given twice",
-					param->name);
-		return -EINVAL;
+		return dstb_attr_error(info->extack, nest, -EINVAL, "parameter %s is given twice",
+				       param->name);
 	}
 	cfg->nr_params++;
 	return 0;
@@ -47,11 +46,9 @@ static int parse_params(struct genl_info *info, struct dstb_volume_config *cfg)
 
 	nla_for_each_attr_type(attr, DST_A_VOLUME_PARAM, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
 			       nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
-		if (cfg->nr_params == DSTB_MAX_PARAMS) {
-			NL_SET_ERR_MSG_ATTR_FMT(info->extack, attr, "more than %u parameters",
-						DSTB_MAX_PARAMS);
-			return -E2BIG;
-		}
+		if (cfg->nr_params == DSTB_MAX_PARAMS)
+			return dstb_attr_error(info->extack, attr, -E2BIG,
+					       "more than %u parameters", DSTB_MAX_PARAMS);
 		err = parse_param(info, attr, cfg);
 		if (err)
 			return err;
@@ -84,18 +81,14 @@ static int check_role(struct genl_info *info, const struct dstb_volume_config *c
 {
 	struct nlattr **attrs = info->attrs;
 
-	if (cfg->opts.role == DST_ROLE_READER && !cfg->opts.read_only) {
-		NL_SET_ERR_MSG_ATTR(info->extack, attrs[DST_A_VOLUME_ROLE],
-				    "role reader needs a read-only volume");
-		return -EINVAL;
-	}
+	if (cfg->opts.role == DST_ROLE_READER && !cfg->opts.read_only)
+		return dstb_attr_error(info->extack, attrs[DST_A_VOLUME_ROLE], -EINVAL,
+				       "role reader needs a read-only volume");
 	if (cfg->opts.role == DST_ROLE_WRITER && !cfg->opts.read_only)
 		return 0;
-	if (cfg->overwrite) {
-		NL_SET_ERR_MSG_ATTR(info->extack, attrs[DST_A_VOLUME_OVERWRITE],
-				    "overwrite does not apply to a read-only or shared volume");
-		return -EINVAL;
-	}
+	if (cfg->overwrite)
+		return dstb_attr_error(info->extack, attrs[DST_A_VOLUME_OVERWRITE], -EINVAL,
+				       "overwrite does not apply to a read-only or shared volume");
 	if (cfg->nodes[cfg->nr_nodes - 1].witness)
 		return dstb_error(info->extack, -EINVAL,
 				  "a read-only or shared volume has no witnesses");
@@ -240,11 +233,9 @@ int dstb_nl_volume_scrub_doit(struct sk_buff *skb, struct genl_info *info)
 	struct dstb_volume *vol;
 	int err;
 
-	if (repair && end) {
-		NL_SET_ERR_MSG_ATTR(info->extack, info->attrs[DST_A_VOLUME_END],
-				    "scrub: repair and end can't be combined");
-		return -EINVAL;
-	}
+	if (repair && end)
+		return dstb_attr_error(info->extack, info->attrs[DST_A_VOLUME_END], -EINVAL,
+				       "scrub: repair and end can't be combined");
 	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
@@ -400,24 +391,18 @@ static int map_range(struct genl_info *info, const struct dstb_volume *vol, u64 
 	u64 capacity = vol->set.map.layout.capacity;
 	u32 block = vol->set.map.layout.block_size >> SECTOR_SHIFT;
 
-	if (GENL_REQ_ATTR_CHECK(info, DST_A_MAP_SECTOR)) {
-		GENL_SET_ERR_MSG(info, "the sector is missing");
-		return -EINVAL;
-	}
+	if (GENL_REQ_ATTR_CHECK(info, DST_A_MAP_SECTOR))
+		return dstb_error(info->extack, -EINVAL, "the sector is missing");
 	*sector = nla_get_u64(attrs[DST_A_MAP_SECTOR]);
 	*nr = dstb_netlink_u32(attrs[DST_A_MAP_NR_SECTORS], round_down(U32_MAX, block));
-	if (*sector >= capacity) {
-		NL_SET_ERR_MSG_ATTR_FMT(info->extack, attrs[DST_A_MAP_SECTOR],
-					"sector %llu is past the end, the volume has %llu",
-					*sector, capacity);
-		return -ERANGE;
-	}
-	if (!*nr || *nr % block || *sector & (block - 1)) {
-		GENL_SET_ERR_MSG_FMT(info,
-				     "sector and length must be multiples of %u, and length can't be 0",
-				     block);
-		return -EINVAL;
-	}
+	if (*sector >= capacity)
+		return dstb_attr_error(info->extack, attrs[DST_A_MAP_SECTOR], -ERANGE,
+				       "sector %llu is past the end, the volume has %llu", *sector,
+				       capacity);
+	if (!*nr || *nr % block || *sector & (block - 1))
+		return dstb_error(info->extack, -EINVAL,
+				  "sector and length must be multiples of %u, and length can't be 0",
+				  block);
 	*nr = min_t(u64, *nr, capacity - *sector);
 	return 0;
 }
