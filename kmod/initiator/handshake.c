@@ -98,8 +98,7 @@ static int receive_reject(const struct handshake *hs, const struct dstb_wire_msg
 	for (i = 0; text[i]; i++)
 		if (!isascii(text[i]) || !isprint(text[i]))
 			text[i] = '?';
-	dstb_set_error_msg(extack, "%s: %s", hs->target, text);
-	return dstb_wire_errno(msg->status);
+	return dstb_error(extack, dstb_wire_errno(msg->status), "%s: %s", hs->target, text);
 }
 
 static int tls_failed(const struct handshake *hs, int err)
@@ -116,12 +115,10 @@ static int io_failed(const struct handshake *hs, int err)
 	    (err == -EIO || err == -EPIPE || err == -ECONNRESET || err == -EBADMSG))
 		return tls_failed(hs, -EKEYREJECTED);
 	if (err == -ETIMEDOUT)
-		dstb_set_error_msg(hs->extack, "%s: connected, but no answer for %u s",
-				   hs->target, DST_WIRE_HANDSHAKE_MS / 1000);
-	else
-		dstb_set_error_msg(hs->extack, "%s: connection lost in the handshake (error %d)",
-				   hs->target, -err);
-	return err;
+		return dstb_error(hs->extack, err, "%s: connected, but no answer for %u s",
+				  hs->target, DST_WIRE_HANDSHAKE_MS / 1000);
+	return dstb_error(hs->extack, err, "%s: connection lost in the handshake (error %d)",
+			  hs->target, -err);
 }
 
 static int protocol_error(const struct handshake *hs, const char *why)

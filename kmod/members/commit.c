@@ -237,11 +237,9 @@ int dstb_commit_before_change(struct dstb_members *members, const struct dstb_no
 	if (dstb_commit_check_votes(set, leaving, extack))
 		return -EAGAIN;
 	if (members->path->early.hold && members->path->quorum)
-		dstb_set_error_msg(extack,
-				   "acknowledged writes have not reached all copies yet: try again");
-	else
-		dstb_set_error_msg(extack, "volume '%s' has no quorum", set->client.name);
-	return -EBUSY;
+		return dstb_error(extack, -EBUSY,
+				  "acknowledged writes have not reached all copies yet: try again");
+	return dstb_error(extack, -EBUSY, "volume '%s' has no quorum", set->client.name);
 }
 
 static int check_started(struct dstb_members *members, struct netlink_ext_ack *extack)

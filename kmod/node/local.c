@@ -41,21 +41,17 @@ static int open_error(const char *path, u32 index, int err, struct netlink_ext_a
 	case -ENOENT:
 	case -ENXIO:
 	case -ENODEV:
-		dstb_set_error_msg(extack, "node %u: %s does not exist", index, path);
-		break;
+		return dstb_error(extack, err, "node %u: %s does not exist", index, path);
 	case -ENOTBLK:
-		dstb_set_error_msg(extack, "node %u: %s is not a block device", index, path);
-		break;
+		return dstb_error(extack, err, "node %u: %s is not a block device", index, path);
 	case -EBUSY:
-		dstb_set_error_msg(extack, "node %u: %s is busy: something else uses it",
-				   index, path);
-		break;
+		return dstb_error(extack, err, "node %u: %s is busy: something else uses it", index,
+				  path);
 	case -EACCES:
 	case -EROFS:
-		dstb_set_error_msg(extack,
-				   "node %u: %s is read-only: create the volume --read-only",
-				   index, path);
-		break;
+		return dstb_error(extack, err,
+				  "node %u: %s is read-only: create the volume --read-only", index,
+				  path);
 	default:
 		dstb_set_error_msg(extack, "node %u: can't open %s (error %d)", index, path,
 				   -err);

@@ -40,10 +40,8 @@ static int wait_granted(struct dstb_local_session *ls, struct dstb_export *exp,
 
 		if (!status)
 			return 0;
-		if (status != DSTB_CLAIM_WAIT) {
-			dstb_set_error_msg(extack, "%s", text);
-			return dstb_wire_errno(status);
-		}
+		if (status != DSTB_CLAIM_WAIT)
+			return dstb_error(extack, dstb_wire_errno(status), "%s", text);
 		mutex_unlock(&dstb_target_lock);
 		left = wait_for_completion_interruptible_timeout(&ls->kicked,
 								 msecs_to_jiffies(POLL_MS));

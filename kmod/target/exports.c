@@ -361,16 +361,14 @@ static int check_listen(const struct dstb_addr *addr, const struct dstb_access *
 	dstb_addr_text(addr, text, sizeof(text));
 	if (addr->transport == DST_TRANSPORT_TLS ||
 	    (access->tls && addr->transport != DST_TRANSPORT_TCP))
-		dstb_set_error_msg(extack,
-				   "%s: TLS needs --tls, and a plain TCP address to listen on",
-				   text);
-	else if (!access->tls && !access->nr_rules && !dstb_addr_is_local(addr))
-		dstb_set_error_msg(extack,
-				   "%s: anyone who can connect could read and write the disk. Use --tls, or --allow ADDRESS. '--allow any' accepts the risk",
-				   text);
-	else
-		return 0;
-	return -EINVAL;
+		return dstb_error(extack, -EINVAL,
+				  "%s: TLS needs --tls, and a plain TCP address to listen on",
+				  text);
+	if (!access->tls && !access->nr_rules && !dstb_addr_is_local(addr))
+		return dstb_error(extack, -EINVAL,
+				  "%s: anyone who can connect could read and write the disk. Use --tls, or --allow ADDRESS. '--allow any' accepts the risk",
+				  text);
+	return 0;
 }
 
 /* Lists the export, but keeps it invisible and closed to initiators until it is complete. */

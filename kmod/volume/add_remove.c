@@ -224,13 +224,10 @@ static int switch_over(struct change *c)
 
 	err = dstb_volume_freeze(vol, &what);
 	if (err == -EINTR)
-		NL_SET_ERR_MSG(c->extack, "interrupted, nothing was changed");
-	else if (err)
-		dstb_set_error_msg(c->extack,
-				   "timed out waiting for %s, nothing was changed. Try again",
-				   what);
+		return dstb_error(c->extack, err, "interrupted, nothing was changed");
 	if (err)
-		return err;
+		return dstb_error(c->extack, err,
+				  "timed out waiting for %s, nothing was changed. Try again", what);
 	/* Memory reclaim must not write to the frozen volume. */
 	noio = memalloc_noio_save();
 	if (limits)

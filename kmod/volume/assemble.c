@@ -173,12 +173,10 @@ static int report_no_copy(const struct assembly *as, struct netlink_ext_ack *ext
 				  "the disk of node %u is an old copy. Assemble with the current disk",
 				  index);
 	if (error)
-		dstb_set_error_msg(extack, "node %u has the only copy; %s", index, error);
-	else
-		dstb_set_error_msg(extack,
-				   "node %u is missing, and no other node has its data. Assemble with that node",
-				   index);
-	return -ENODATA;
+		return dstb_error(extack, -ENODATA, "node %u has the only copy; %s", index, error);
+	return dstb_error(extack, -ENODATA,
+			  "node %u is missing, and no other node has its data. Assemble with that node",
+			  index);
 }
 
 static int elect(struct assembly *as, bool degraded, struct netlink_ext_ack *extack)
@@ -425,13 +423,11 @@ static int read_bitmaps(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 		if (READ_ONCE(vol->set.nodes[i]->data_state) == DSTB_DATA_IN_SYNC)
 			err = dstb_bitmap_read(&vol->wi, vol->set.nodes[i]);
 	if (err == -EUCLEAN)
-		dstb_set_error_msg(extack, "the bitmap of node %u is damaged: assemble without it",
-				   i - 1);
-	else if (err)
-		dstb_set_error_msg(extack, "can't read the bitmap of node %u (error %d)", i - 1,
-				   -err);
+		return dstb_error(extack, err,
+				  "the bitmap of node %u is damaged: assemble without it", i - 1);
 	if (err)
-		return err;
+		return dstb_error(extack, err, "can't read the bitmap of node %u (error %d)", i - 1,
+				  -err);
 	/* Writes were under way: their regions may differ between copies (R3). */
 	if (crashed)
 		bitmap_copy(wi->unclean, wi->bits, wi->nr_regions);

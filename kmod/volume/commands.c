@@ -341,17 +341,14 @@ int dstb_volume_scrub(struct dstb_volume *vol, bool repair, bool end,
 
 	switch (err) {
 	case -EOPNOTSUPP:
-		dstb_set_error_msg(extack, "volume '%s' has no redundant copies to compare",
-				   vol->set.client.name);
-		break;
+		return dstb_error(extack, err, "volume '%s' has no redundant copies to compare",
+				  vol->set.client.name);
 	case -EALREADY:
-		dstb_set_error_msg(extack, "a scrub of volume '%s' is under way",
-				   vol->set.client.name);
-		break;
+		return dstb_error(extack, err, "a scrub of volume '%s' is under way",
+				  vol->set.client.name);
 	case -ENOENT:
-		dstb_set_error_msg(extack, "no scrub of volume '%s' is under way",
-				   vol->set.client.name);
-		break;
+		return dstb_error(extack, err, "no scrub of volume '%s' is under way",
+				  vol->set.client.name);
 	}
 	return err;
 }
