@@ -152,6 +152,17 @@ void *dstb_netlink_dump_begin(struct sk_buff *skb, struct netlink_callback *cb, 
 	return head;
 }
 
+/* Ends a message of a dump, or removes it and returns -EMSGSIZE if the buffer was @full. */
+int dstb_netlink_dump_end(struct sk_buff *skb, void *head, bool full)
+{
+	if (full) {
+		genlmsg_cancel(skb, head);
+		return -EMSGSIZE;
+	}
+	genlmsg_end(skb, head);
+	return 0;
+}
+
 struct policy_dump {
 	struct sk_buff *skb;
 	struct netlink_callback *cb;

@@ -66,6 +66,7 @@ void dstb_netlink_put_volume(struct dstb_volume *vol);
 struct sk_buff *dstb_netlink_reply_new(const struct genl_info *info);
 int dstb_netlink_reply_end(struct sk_buff *reply, struct genl_info *info, int err);
 void *dstb_netlink_dump_begin(struct sk_buff *skb, struct netlink_callback *cb, u8 cmd);
+int dstb_netlink_dump_end(struct sk_buff *skb, void *head, bool full);
 
 /* netlink_node.c */
 int dstb_netlink_nodes(struct genl_info *info, bool assemble, struct dstb_volume_config *cfg);

@@ -135,12 +135,6 @@ int dstb_nl_export_resume_doit(struct sk_buff *skb, struct genl_info *info)
 	return change_export(info, dstb_export_resume);
 }
 
-static int count_session(struct dstb_session_info *session, void *arg)
-{
-	++*(u32 *)arg;
-	return 0;
-}
-
 static int put_access(struct sk_buff *skb, const struct dstb_access *access)
 {
 	const struct dstb_rule *rule;
@@ -160,16 +154,14 @@ static int put_access(struct sk_buff *skb, const struct dstb_access *access)
 
 static int put_export(struct sk_buff *skb, struct dstb_export *exp)
 {
-	struct dstb_export_info *info __free(kfree) = kzalloc(sizeof(*info), GFP_KERNEL);
-	const struct dstb_export_config *cfg;
-	u32 i, nr_sessions = 0;
+	const struct dstb_export_config *cfg = &exp->config;
+	u64 rejected = atomic64_read(&exp->rejected);
+	u32 i;
 
-	if (!info)
-		return -ENOMEM;
-	cfg = &info->config;
-	dstb_export_info(exp, info);
-	dstb_export_walk_sessions(exp, count_session, &nr_sessions);
+	guard(mutex)(&dstb_target_lock);
 	for (i = 0; i < cfg->nr_listen; i++) {
+		if (exp->listeners[i])
+			rejected += atomic64_read(&exp->listeners[i]->rejected);
 		if (dstb_netlink_addr_put(skb, DST_A_EXPORT_LISTEN, &cfg->listen[i]))
 			return -EMSGSIZE;
 	}
@@ -177,15 +169,15 @@ static int put_export(struct sk_buff *skb, struct dstb_export *exp)
 	    nla_put_string(skb, DST_A_EXPORT_PATH, cfg->path) ||
 	    (cfg->read_only && nla_put_flag(skb, DST_A_EXPORT_READ_ONLY)) ||
 	    (cfg->shared && nla_put_flag(skb, DST_A_EXPORT_SHARED)) ||
-	    (info->suspended && nla_put_flag(skb, DST_A_EXPORT_SUSPENDED)) ||
-	    dstb_netlink_put_bytes(skb, DST_A_EXPORT_SIZE, info->size) ||
-	    nla_put_u32(skb, DST_A_EXPORT_BLOCK_SIZE, info->block_size) ||
-	    nla_put_u64_64bit(skb, DST_A_EXPORT_REJECTED, info->rejected, 0) ||
+	    (exp->suspended && nla_put_flag(skb, DST_A_EXPORT_SUSPENDED)) ||
+	    dstb_netlink_put_bytes(skb, DST_A_EXPORT_SIZE, exp->limits.size) ||
+	    nla_put_u32(skb, DST_A_EXPORT_BLOCK_SIZE, exp->limits.block_size) ||
+	    nla_put_u64_64bit(skb, DST_A_EXPORT_REJECTED, rejected, 0) ||
 	    put_access(skb, &cfg->access) ||
-	    nla_put_u64_64bit(skb, DST_A_EXPORT_DENIED, info->denials.nr, 0) ||
-	    nla_put_string(skb, DST_A_EXPORT_LAST_DENIED, info->denials.last) ||
+	    nla_put_u64_64bit(skb, DST_A_EXPORT_DENIED, exp->denials.nr, 0) ||
+	    nla_put_string(skb, DST_A_EXPORT_LAST_DENIED, exp->denials.last) ||
 	    nla_put_u32(skb, DST_A_EXPORT_MAX_SESSIONS, cfg->max_sessions) ||
-	    nla_put_u32(skb, DST_A_EXPORT_NR_SESSIONS, nr_sessions))
+	    nla_put_u32(skb, DST_A_EXPORT_NR_SESSIONS, list_count_nodes(&exp->sessions)))
 		return -EMSGSIZE;
 	return 0;
 }
@@ -220,35 +212,31 @@ int dstb_nl_export_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 	cb->seq = dstb_export_generation();
 	while (!err && (exp = dstb_export_next(sock_net(skb->sk), ctx->object))) {
 		head = dstb_netlink_dump_begin(skb, cb, DST_CMD_EXPORT_GET);
-		err = head ? put_export(skb, exp) : -EMSGSIZE;
-		if (err) {
-			genlmsg_cancel(skb, head);
-		} else {
-			genlmsg_end(skb, head);
+		err = dstb_netlink_dump_end(skb, head, !head || put_export(skb, exp));
+		if (!err)
 			ctx->object = exp->serial;
-		}
 		dstb_export_put(exp);
 	}
 	return err;
 }
 
-struct session_dump {
-	struct sk_buff *skb;
-	struct netlink_callback *cb;
-	const char *export;
-	unsigned long index;
-};
-
-static int put_session(struct sk_buff *skb, const struct dstb_session_info *session)
+static int put_session(struct sk_buff *skb, const struct dstb_tsession *sess)
 {
 	struct nlattr *nest = nla_nest_start(skb, DST_A_EXPORT_SESSION);
+	const struct dstb_session_info *session = &sess->info;
+	u32 connections = 0, in_flight = 0;
+	const struct dstb_tconn *tc;
 
+	list_for_each_entry(tc, &sess->tconns, list) {
+		connections++;
+		in_flight += dstb_tconn_busy(tc);
+	}
 	if (!nest || nla_put_u64_64bit(skb, DST_A_SESSION_ID, session->id, 0) ||
 	    nla_put(skb, DST_A_SESSION_CLIENT, UUID_SIZE, &session->client) ||
 	    nla_put_string(skb, DST_A_SESSION_VOLUME, session->volume) ||
 	    nla_put_u32(skb, DST_A_SESSION_ROLE, session->role) ||
-	    nla_put_u32(skb, DST_A_SESSION_CONNECTIONS, session->connections) ||
-	    nla_put_u32(skb, DST_A_SESSION_IN_FLIGHT, session->in_flight) ||
+	    nla_put_u32(skb, DST_A_SESSION_CONNECTIONS, connections) ||
+	    nla_put_u32(skb, DST_A_SESSION_IN_FLIGHT, in_flight) ||
 	    nla_put_string(skb, DST_A_SESSION_PEER_NAME, session->name) ||
 	    nla_put_string(skb, DST_A_SESSION_PEER, session->peer))
 		return -EMSGSIZE;
@@ -256,22 +244,25 @@ static int put_session(struct sk_buff *skb, const struct dstb_session_info *sess
 	return 0;
 }
 
-static int dump_session(struct dstb_session_info *session, void *arg)
+static int dump_sessions(struct sk_buff *skb, struct netlink_callback *cb, struct dstb_export *exp)
 {
-	struct session_dump *dump = arg;
-	struct dstb_netlink_dump *ctx = (void *)dump->cb->ctx;
+	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
+	const struct dstb_tsession *sess;
+	unsigned long index = 0;
 	void *head;
+	bool full;
 
-	if (dump->index++ < ctx->part)
-		return 0;
-	head = dstb_netlink_dump_begin(dump->skb, dump->cb, DST_CMD_SESSION_GET);
-	if (!head || nla_put_string(dump->skb, DST_A_EXPORT_NAME, dump->export) ||
-	    put_session(dump->skb, session)) {
-		genlmsg_cancel(dump->skb, head);
-		return -EMSGSIZE;
+	guard(mutex)(&dstb_target_lock);
+	list_for_each_entry(sess, &exp->sessions, list) {
+		if (index++ < ctx->part)
+			continue;
+		head = dstb_netlink_dump_begin(skb, cb, DST_CMD_SESSION_GET);
+		full = !head || nla_put_string(skb, DST_A_EXPORT_NAME, exp->config.name) ||
+		       put_session(skb, sess);
+		if (dstb_netlink_dump_end(skb, head, full))
+			return -EMSGSIZE;
+		ctx->part = index;
 	}
-	genlmsg_end(dump->skb, head);
-	ctx->part = dump->index;
 	return 0;
 }
 
@@ -284,12 +275,10 @@ int dstb_nl_session_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 
 	cb->seq = dstb_export_generation();
 	while (!err && (exp = dstb_export_next(sock_net(skb->sk), ctx->object))) {
-		struct session_dump dump = { .skb = skb, .cb = cb, .export = exp->config.name };
-
 		dstb_netlink_dump_next(ctx, exp->serial);
-		if (!name || !nla_strcmp(name, dump.export)) {
+		if (!name || !nla_strcmp(name, exp->config.name)) {
 			ctx->found = true;
-			err = dstb_export_walk_sessions(exp, dump_session, &dump);
+			err = dump_sessions(skb, cb, exp);
 		}
 		if (!err)
 			ctx->object = exp->serial;

@@ -359,12 +359,8 @@ static int dump_volume(struct sk_buff *skb, struct netlink_callback *cb, struct 
 	if (!dstb_netlink_hold(vol))
 		return 0;
 	head = dstb_netlink_dump_begin(skb, cb, DST_CMD_VOLUME_GET);
-	err = head ? put_volume(skb, vol) : -EMSGSIZE;
+	err = dstb_netlink_dump_end(skb, head, !head || put_volume(skb, vol));
 	dstb_netlink_release(vol);
-	if (err)
-		genlmsg_cancel(skb, head);
-	else
-		genlmsg_end(skb, head);
 	return err;
 }
 

@@ -47,8 +47,6 @@ struct dstb_export_config {
  * @client:	uuid of the initiator's volume
  * @volume:	name of that volume
  * @role:	enum dst_wire_role
- * @connections: number of open connections
- * @in_flight:	commands that were received and have not completed
  * @peer:	address of the first connection
  * @name:	name of the peer that TLS has authenticated; may be empty
  */
@@ -57,8 +55,6 @@ struct dstb_session_info {
 	uuid_t client;
 	char volume[DSTB_VOLUME_NAME_LEN];
 	u32 role;
-	u32 connections;
-	u32 in_flight;
 	char peer[DSTB_ADDR_TEXT];
 	char name[DSTB_PEER_NAME_LEN];
 };
@@ -73,24 +69,6 @@ struct dstb_denials {
 	char last[DSTB_REASON_LEN];
 };
 
-/**
- * struct dstb_export_info - the status of an export
- * @config:	its settings
- * @size:	in sectors
- * @block_size:	in bytes
- * @rejected:	connections that were refused, or closed for a protocol violation
- * @denials:	connections that TLS or the allow-list has refused
- * @suspended:	it accepts no sessions until it is resumed
- */
-struct dstb_export_info {
-	struct dstb_export_config config;
-	u64 size;
-	u32 block_size;
-	u64 rejected;
-	struct dstb_denials denials;
-	bool suspended;
-};
-
 int dstb_export_add(struct net *net, const struct dstb_export_config *cfg,
 		    struct netlink_ext_ack *extack);
 int dstb_export_remove(struct net *net, const char *name, struct netlink_ext_ack *extack);
@@ -98,9 +76,6 @@ struct dstb_export *dstb_export_get(struct net *net, const char *name);
 struct dstb_export *dstb_export_next(struct net *net, u64 serial);
 u32 dstb_export_generation(void);
 void dstb_export_put(struct dstb_export *exp);
-void dstb_export_info(struct dstb_export *exp, struct dstb_export_info *info);
-int dstb_export_walk_sessions(struct dstb_export *exp,
-			      int (*fn)(struct dstb_session_info *, void *), void *arg);
 
 /* export_suspend.c */
 int dstb_export_suspend(struct net *net, const char *name, struct netlink_ext_ack *extack);

@@ -214,60 +214,6 @@ void dstb_export_put(struct dstb_export *exp)
 	kref_put(&exp->kref, export_release);
 }
 
-/**
- * dstb_export_info() - get the status of an export
- * @exp:	the export
- * @info:	gets the status
- *
- * Context: process, may sleep.
- */
-void dstb_export_info(struct dstb_export *exp, struct dstb_export_info *info)
-{
-	u32 i;
-
-	guard(mutex)(&dstb_target_lock);
-	info->config = exp->config;
-	info->size = exp->limits.size;
-	info->block_size = exp->limits.block_size;
-	info->rejected = atomic64_read(&exp->rejected);
-	info->denials = exp->denials;
-	info->suspended = exp->suspended;
-	for (i = 0; i < exp->config.nr_listen; i++)
-		if (exp->listeners[i])
-			info->rejected += atomic64_read(&exp->listeners[i]->rejected);
-}
-
-/**
- * dstb_export_walk_sessions() - call a function for each session of an export
- * @exp:	the export
- * @fn:		called under dstb_target_lock; a non-zero return ends the walk
- * @arg:	for @fn
- *
- * Context: process, may sleep.
- * Return: what @fn returned last, or 0.
- */
-int dstb_export_walk_sessions(struct dstb_export *exp,
-			      int (*fn)(struct dstb_session_info *, void *), void *arg)
-{
-	struct dstb_tsession *sess;
-	struct dstb_tconn *tc;
-	int ret = 0;
-
-	guard(mutex)(&dstb_target_lock);
-	list_for_each_entry(sess, &exp->sessions, list) {
-		sess->info.connections = 0;
-		sess->info.in_flight = 0;
-		list_for_each_entry(tc, &sess->tconns, list) {
-			sess->info.connections++;
-			sess->info.in_flight += dstb_tconn_busy(tc);
-		}
-		ret = fn(&sess->info, arg);
-		if (ret)
-			break;
-	}
-	return ret;
-}
-
 /* ---- adding and removing ---- */
 
 /*
