@@ -8,6 +8,7 @@
  * points to the bad attribute. A dump returns -EMSGSIZE when its skb is full, and netlink then
  * calls it again.
  */
+#include <linux/bpf.h>
 #include <linux/capability.h>
 #include <linux/module.h>
 #include <linux/netlink.h>
@@ -163,39 +164,31 @@ int dstb_netlink_dump_end(struct sk_buff *skb, void *head, bool full)
 	return 0;
 }
 
-struct policy_dump {
-	struct sk_buff *skb;
-	struct netlink_callback *cb;
-	unsigned long index;
-};
-
-static int put_policy(const struct dstb_policy_info *info, void *arg)
+static int put_policy(struct sk_buff *skb, const struct dstb_policy *policy)
 {
-	struct policy_dump *dump = arg;
-	struct netlink_callback *cb = dump->cb;
-	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
-	void *head;
-
-	if (dump->index++ < ctx->object)
-		return 0;
-	head = dstb_netlink_dump_begin(dump->skb, cb, DST_CMD_POLICY_GET);
-	if (!head || nla_put_string(dump->skb, DST_A_POLICY_NAME, info->name) ||
-	    nla_put_u32(dump->skb, DST_A_POLICY_LINK_ID, info->link_id) ||
-	    nla_put_u32(dump->skb, DST_A_POLICY_CALLBACKS, info->callbacks) ||
-	    nla_put_u32(dump->skb, DST_A_POLICY_VOLUMES, info->nr_volumes)) {
-		genlmsg_cancel(dump->skb, head);
-		return -EMSGSIZE;
-	}
-	genlmsg_end(dump->skb, head);
-	ctx->object = dump->index;
-	return 0;
+	return nla_put_string(skb, DST_A_POLICY_NAME, policy->ops->name) ?:
+	       nla_put_u32(skb, DST_A_POLICY_LINK_ID, policy->link ? policy->link->id : 0) ?:
+	       nla_put_u32(skb, DST_A_POLICY_CALLBACKS, dstb_policy_callbacks(policy->ops)) ?:
+	       nla_put_u32(skb, DST_A_POLICY_VOLUMES, policy->nr_volumes);
 }
 
 int dstb_nl_policy_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
-	struct policy_dump dump = { .skb = skb, .cb = cb };
+	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
+	const struct dstb_policy *policy;
+	unsigned long index = 0;
+	void *head;
 
-	return dstb_policy_for_each(put_policy, &dump);
+	guard(mutex)(&dstb_policy_lock);
+	list_for_each_entry(policy, &dstb_policies, list) {
+		if (policy->dead || index++ < ctx->object)
+			continue;
+		head = dstb_netlink_dump_begin(skb, cb, DST_CMD_POLICY_GET);
+		if (dstb_netlink_dump_end(skb, head, !head || put_policy(skb, policy)))
+			return -EMSGSIZE;
+		ctx->object = index;
+	}
+	return 0;
 }
 
 /**

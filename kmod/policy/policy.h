@@ -66,21 +66,6 @@ struct dstb_resync_ctx {
 	u32 (*lacked)(const struct dstb_sync *sync, u32 from);
 };
 
-/**
- * struct dstb_policy_info - a registered policy, for status
- * @name:	its name
- * @link_id:	id of its BPF link; 0 when it was registered without one
- * @callbacks:	bit n set: callback n of struct dstb_policy_ops is implemented (layout is 0, exit is
- *		5, quorum is 6)
- * @nr_volumes:	number of volumes that use it
- */
-struct dstb_policy_info {
-	char name[DSTB_POLICY_NAME_LEN];
-	u32 link_id;
-	u32 callbacks;
-	u32 nr_volumes;
-};
-
 /*
  * Protects the lists of policies and mappings. Nests inside BPF's update_mutex. Never held while a
  * callback runs.
@@ -138,7 +123,7 @@ int dstb_place_leg(struct dstb_place *where, u32 node, u64 sector);
 int dstb_pick_view(struct dstb_pick *pick, u32 leg, void *view, u32 view__sz);
 int dstb_member_view(struct dstb_layout *layout, u32 node, void *view, u32 view__sz);
 u32 dstb_resync_lacked(struct dstb_resync_next *next, u32 from);
-int dstb_policy_for_each(int (*fn)(const struct dstb_policy_info *info, void *arg), void *arg);
+u32 dstb_policy_callbacks(const struct dstb_policy_ops *ops);
 int dstb_policy_module_init(void);
 void dstb_policy_module_exit(void);
 

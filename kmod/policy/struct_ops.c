@@ -23,7 +23,7 @@
 
 #define MEMBER(name)	offsetof(struct dstb_policy_ops, name)
 
-/* One bit for each callback, for kfunc_in[] and dstb_policy_info.callbacks. */
+/* One bit for each callback, for kfunc_in[] and dstb_policy_callbacks(). */
 #define IN_LAYOUT	BIT(0)
 #define IN_PLACE	BIT(1)
 #define IN_PICK_READ	BIT(2)
@@ -639,45 +639,21 @@ static struct bpf_struct_ops struct_ops = {
 	.owner = THIS_MODULE,
 };
 
-static void fill_info(const struct dstb_policy *policy, struct dstb_policy_info *info)
+/**
+ * dstb_policy_callbacks() - list the callbacks that a policy implements
+ * @ops:	the policy
+ *
+ * Context: any.
+ * Return: bit n is set for callback n of @ops (layout is 0, exit is 5, quorum is 6).
+ */
+u32 dstb_policy_callbacks(const struct dstb_policy_ops *ops)
 {
-	const struct dstb_policy_ops *ops = policy->ops;
-	u32 i;
+	u32 bits = 0, i;
 
-	memset(info, 0, sizeof(*info));
-	strscpy(info->name, ops->name, sizeof(info->name));
-	info->link_id = policy->link ? policy->link->id : 0;
 	for (i = 0; i < ARRAY_SIZE(callbacks); i++)
 		if (*(void *const *)((const void *)ops + callbacks[i].offset))
-			info->callbacks |= callbacks[i].bit;
-	info->nr_volumes = policy->nr_volumes;
-}
-
-/**
- * dstb_policy_for_each() - call a function for each registered policy
- * @fn:		runs under dstb_policy_lock; a non-zero result ends the walk
- * @arg:	passed to @fn
- *
- * Context: process, may sleep.
- * Return: the last result of @fn, or 0.
- */
-int dstb_policy_for_each(int (*fn)(const struct dstb_policy_info *info, void *arg), void *arg)
-{
-	struct dstb_policy_info info;
-	struct dstb_policy *policy;
-	int ret = 0;
-
-	mutex_lock(&dstb_policy_lock);
-	list_for_each_entry(policy, &dstb_policies, list) {
-		if (policy->dead)
-			continue;
-		fill_info(policy, &info);
-		ret = fn(&info, arg);
-		if (ret)
-			break;
-	}
-	mutex_unlock(&dstb_policy_lock);
-	return ret;
+			bits |= callbacks[i].bit;
+	return bits;
 }
 
 /**
