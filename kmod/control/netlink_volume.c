@@ -439,19 +439,30 @@ static int put_map(struct sk_buff *skb, const struct dstb_volume *vol, u64 secto
 	return 0;
 }
 
-static int map_reply(struct genl_info *info, const struct dstb_volume *vol, u64 sector,
-		     const struct dstb_placement *place)
+static int map_reply(struct genl_info *info, struct dstb_volume *vol, u64 sector, u32 nr)
 {
-	struct sk_buff *reply = dstb_netlink_reply_new(info);
+	struct dstb_mapping *map = &vol->set.map;
+	struct dstb_placement place;
+	struct sk_buff *reply;
+	int err;
 
+	mutex_lock(&vol->set.nodes_lock); /* keeps the mapping from being switched */
+	err = dstb_place(map, sector, nr, &place);
+	mutex_unlock(&vol->set.nodes_lock);
+	if (err == -EAGAIN)
+		return dstb_error(info->extack, err, "policy %s is not loaded", map->policy_name);
+	if (err)
+		return dstb_error(info->extack, err,
+				  "policy %s gave a wrong answer for sector %llu",
+				  map->policy_name, sector);
+	reply = dstb_netlink_reply_new(info);
 	if (!reply)
 		return -ENOMEM;
-	return dstb_netlink_reply_end(reply, info, put_map(reply, vol, sector, place));
+	return dstb_netlink_reply_end(reply, info, put_map(reply, vol, sector, &place));
 }
 
 int dstb_nl_map_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	struct dstb_placement place;
 	struct dstb_volume *vol;
 	u64 sector;
 	u32 nr;
@@ -460,20 +471,7 @@ int dstb_nl_map_get_doit(struct sk_buff *skb, struct genl_info *info)
 	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_MAP_VOLUME]);
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
-	err = map_range(info, vol, &sector, &nr);
-	if (err)
-		goto put;
-	err = dstb_volume_map(vol, sector, nr, &place);
-	if (err == -ENODEV)
-		GENL_SET_ERR_MSG_FMT(info, "volume %s is being stopped", vol->set.client.name);
-	else if (err == -EAGAIN)
-		GENL_SET_ERR_MSG_FMT(info, "policy %s is not loaded", vol->set.map.policy_name);
-	else if (err)
-		GENL_SET_ERR_MSG_FMT(info, "policy %s gave a wrong answer for sector %llu",
-				     vol->set.map.policy_name, sector);
-	else
-		err = map_reply(info, vol, sector, &place);
-put:
+	err = map_range(info, vol, &sector, &nr) ?: map_reply(info, vol, sector, nr);
 	dstb_netlink_put_volume(vol);
 	return err;
 }

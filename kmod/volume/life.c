@@ -126,33 +126,6 @@ void dstb_volume_put(struct dstb_volume *vol)
 	kref_put(&vol->kref, volume_release);
 }
 
-/**
- * dstb_volume_map() - ask the policy where sectors are stored
- * @vol:	the volume
- * @sector:	first sector
- * @nr_sectors:	length of the range
- * @out:	gets the placement of the first contiguous part
- *
- * Context: process, may sleep.
- * Return: 0; -ENODEV if the volume is being stopped; -EAGAIN while the policy is unloaded; -EBADE
- * if its answer is invalid; -EINVAL for sectors past the end.
- */
-int dstb_volume_map(struct dstb_volume *vol, u64 sector, u32 nr_sectors, struct dstb_placement *out)
-{
-	u64 size = vol->set.map.layout.capacity;
-	int err;
-
-	if (!nr_sectors || nr_sectors > size || sector > size - nr_sectors)
-		return -EINVAL;
-	if (!percpu_ref_tryget_live(&vol->users))
-		return -ENODEV;
-	mutex_lock(&vol->set.nodes_lock); /* keeps the mapping from being switched */
-	err = dstb_place(&vol->set.map, sector, nr_sectors, out);
-	mutex_unlock(&vol->set.nodes_lock);
-	percpu_ref_put(&vol->users);
-	return err;
-}
-
 /* ---- building and stopping ---- */
 
 static void users_release(struct percpu_ref *ref)

@@ -166,8 +166,6 @@ void dstb_create_undo(struct dstb_volume *vol);
 
 /* life.c */
 void dstb_volume_put(struct dstb_volume *vol);
-int dstb_volume_map(struct dstb_volume *vol, u64 sector, u32 nr_sectors,
-		    struct dstb_placement *out);
 int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assemble,
 		     struct dstb_volume **volp, struct netlink_ext_ack *extack);
 int dstb_volume_stop(struct net *net, const char *name, bool force, struct netlink_ext_ack *extack);
