@@ -15,6 +15,7 @@
 #include "io/io.h"
 #include "lib/compat.h"
 #include "lib/trace.h"
+#include "policy/recovery.h"
 
 #define POOL_MIN	64	/* requests in reserve */
 #define MAX_ERASING	1024	/* discards and writes of zeroes in flight */
@@ -423,19 +424,6 @@ void dstb_io_release_held(struct dstb_io_path *path)
 	spin_unlock_irq(&path->lock);
 }
 
-/* Returns true if the policy may ask for early acknowledgements. */
-static bool asks_acks(const struct dstb_node_set *set)
-{
-	const struct dstb_policy_ops *ops;
-	bool asks;
-
-	rcu_read_lock();
-	ops = rcu_dereference(set->map.ops);
-	asks = set->map.layout.copies > 1 && ops && ops->acks;
-	rcu_read_unlock();
-	return asks;
-}
-
 /* With a constructor, init_on_alloc clears a request once, not for each I/O. */
 static void clear_io(void *io)
 {
@@ -523,7 +511,7 @@ int dstb_io_init(struct dstb_io_path *path)
 	err = dstb_io_pools_create(&path->pools, path->set->map.layout.copies, path->set->nr_data);
 	if (!err && path->set->map.layout.copies > 1)
 		err = dstb_write_zeroes_init(path);
-	if (!err && asks_acks(path->set))
+	if (!err && path->set->map.layout.copies > 1 && dstb_policy_has(&path->set->map, acks))
 		err = bioset_init(&path->copy_bios, 2, 0, BIOSET_NEED_BVECS);
 	return err;
 }
