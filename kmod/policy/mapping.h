@@ -208,7 +208,8 @@ u32 dstb_acks(struct dstb_mapping *map, const struct dstb_acks *question);
 struct dstb_mapping *dstb_mapping_draft(struct dstb_mapping *map,
 					const struct dstb_layout_node *nodes, u32 nr, u32 node,
 					struct netlink_ext_ack *extack);
-int dstb_mapping_switch_begin(const struct dstb_mapping *map, const struct dstb_mapping *draft);
+int dstb_mapping_switch_begin(const struct dstb_mapping *map, const struct dstb_mapping *draft,
+			      struct netlink_ext_ack *extack);
 void dstb_mapping_switch(struct dstb_mapping *map, const struct dstb_mapping *draft);
 void dstb_mapping_switch_end(void);
 

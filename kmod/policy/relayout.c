@@ -141,18 +141,20 @@ struct dstb_mapping *dstb_mapping_draft(struct dstb_mapping *map,
  * dstb_mapping_switch_begin() - keep the policy attached until dstb_mapping_switch_end()
  * @map:	the mapping, which must be idle
  * @draft:	from dstb_mapping_draft()
+ * @extack:	gets the error message
  *
  * Context: process, may sleep.
  * Return: 0 with dstb_policy_lock held; -EAGAIN if the policy was detached since it made @draft.
  */
-int dstb_mapping_switch_begin(const struct dstb_mapping *map, const struct dstb_mapping *draft)
+int dstb_mapping_switch_begin(const struct dstb_mapping *map, const struct dstb_mapping *draft,
+			      struct netlink_ext_ack *extack)
 {
 	mutex_lock(&dstb_policy_lock);
 	/* While the policy is lost, reattach() may use the layout without the lock. */
 	if (!dstb_mapping_lost(map) && map->generation == draft->generation)
 		return 0;
 	mutex_unlock(&dstb_policy_lock);
-	return -EAGAIN;
+	return dstb_error(extack, -EAGAIN, "policy '%s' was unloaded meanwhile", map->policy_name);
 }
 
 /**

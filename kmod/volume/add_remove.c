@@ -199,10 +199,7 @@ static void switch_fn(void *arg)
 		c->err = dstb_error(c->extack, -EBUSY, "volume '%s' is fenced, or being stopped",
 				    vol->set.client.name);
 	} else if (c->draft) {
-		c->err = dstb_mapping_switch_begin(&vol->set.map, c->draft);
-		if (c->err)
-			dstb_set_error_msg(c->extack, "policy '%s' was unloaded meanwhile",
-					   vol->set.map.policy_name);
+		c->err = dstb_mapping_switch_begin(&vol->set.map, c->draft, c->extack);
 	}
 	if (!c->err) {
 		change_table(c);

@@ -239,11 +239,8 @@ static int switch_mapping(struct resize *r)
 	int err;
 
 	mutex_lock(&set->nodes_lock);
-	err = dstb_mapping_switch_begin(&set->map, r->draft);
-	if (err) {
-		dstb_set_error_msg(r->extack, "policy '%s' was unloaded meanwhile",
-				   set->map.policy_name);
-	} else {
+	err = dstb_mapping_switch_begin(&set->map, r->draft, r->extack);
+	if (!err) {
 		dstb_mapping_switch(&set->map, r->draft);
 		dstb_mapping_switch_end();
 	}
