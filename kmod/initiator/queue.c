@@ -126,8 +126,6 @@ static void command_submit(struct dstb_command *cmd, struct dstb_leg *leg)
 		msg.flags |= DST_WIRE_F_FUA;
 	if (req->op == REQ_OP_WRITE_ZEROES && req->opf & REQ_NOUNMAP)
 		msg.flags |= DST_WIRE_F_NOUNMAP;
-	dstb_wire_encode(cmd->msg.hdr, &msg);
-	cmd->msg.payload = req->op == REQ_OP_WRITE ? msg.length : 0;
 	cmd->leg = leg;
 	cmd->op = msg.op;
 	cmd->status = BLK_STS_IOERR;
@@ -135,7 +133,7 @@ static void command_submit(struct dstb_command *cmd, struct dstb_leg *leg)
 	atomic_set(&cmd->refs, 2);
 	/* Publish the command before its state. Pairs with queue_header(). */
 	smp_store_release(&cmd->state, DSTB_COMMAND_WAITING);
-	dstb_conn_queue(&queue->conn, &cmd->msg);
+	dstb_conn_queue(&queue->conn, &cmd->msg, &msg);
 }
 
 /* Starts waiting legs in order, while tags and window last. */
@@ -453,35 +451,27 @@ static const struct dstb_conn_ops queue_conn_ops = {
 
 /* ---- PING, BYE and timeouts ---- */
 
-static struct dstb_msg *fill_msg(struct dstb_queue *queue, struct dstb_msg *msg, u8 op, u32 status)
-{
-	struct dstb_wire_msg wire = {
-		.op = op, .status = status, .epoch = queue->session->limits.epoch,
-	};
-
-	dstb_wire_encode(msg->hdr, &wire);
-	msg->payload = 0;
-	return msg;
-}
-
 /* Sends a PING, unless the last one is still in flight. Calls must not overlap. */
 void dstb_queue_ping(struct dstb_queue *queue)
 {
+	struct dstb_wire_msg msg = { .op = DST_WIRE_PING, .epoch = queue->session->limits.epoch };
+
 	if (READ_ONCE(queue->ping_state))
 		return;
 	WRITE_ONCE(queue->ping_stamp, jiffies);
 	set_bit(DSTB_PING_DUE, &queue->ping_state);
 	set_bit(DSTB_PING_QUEUED, &queue->ping_state);
-	dstb_conn_queue(&queue->conn, fill_msg(queue, &queue->ping, DST_WIRE_PING, 0));
+	dstb_conn_queue(&queue->conn, &queue->ping, &msg);
 	dstb_conn_send_later(&queue->conn);
 }
 
 /* Tells the target that the session ends cleanly. No command may be in flight. May sleep. */
 void dstb_queue_bye(struct dstb_queue *queue)
 {
-	u32 status = queue->session->config.client->tentative ? DST_WIRE_ECANCELED : DST_WIRE_OK;
+	struct dstb_wire_msg msg = { .op = DST_WIRE_BYE, .epoch = queue->session->limits.epoch };
 
-	dstb_conn_bye(&queue->conn, fill_msg(queue, &queue->bye, DST_WIRE_BYE, status));
+	msg.status = queue->session->config.client->tentative ? DST_WIRE_ECANCELED : DST_WIRE_OK;
+	dstb_conn_bye(&queue->conn, &queue->bye, &msg);
 }
 
 /* Returns a reason if the peer is silent or a command is older than @timeout jiffies, else NULL. */

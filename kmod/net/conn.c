@@ -253,11 +253,14 @@ static void tx_work_fn(struct work_struct *work)
  * dstb_conn_queue() - queue a message; dstb_conn_send() or dstb_conn_send_later() must follow
  * @conn:	the connection
  * @msg:	the message; ops->sent is called for it once
+ * @wire:	its header, which also gives the length of the payload
  *
  * Context: any.
  */
-void dstb_conn_queue(struct dstb_conn *conn, struct dstb_msg *msg)
+void dstb_conn_queue(struct dstb_conn *conn, struct dstb_msg *msg, const struct dstb_wire_msg *wire)
 {
+	dstb_wire_encode(msg->hdr, wire);
+	msg->payload = dstb_wire_payload(wire);
 	msg->sent = 0;
 	llist_add(&msg->node, &conn->txq);
 }
@@ -277,16 +280,17 @@ void dstb_conn_send_later(struct dstb_conn *conn)
  * dstb_conn_bye() - send the queued messages, and then a last one
  * @conn:	the connection; the caller breaks or closes it afterwards
  * @msg:	the last message; no message is sent after it
+ * @wire:	its header
  *
  * On return the socket has the message, unless it is full or the connection is broken.
  * dstb_conn_send() could leave it to another sender, which stops when the connection breaks.
  *
  * Context: process; sleeps for the current sender and the socket lock, never for the peer.
  */
-void dstb_conn_bye(struct dstb_conn *conn, struct dstb_msg *msg)
+void dstb_conn_bye(struct dstb_conn *conn, struct dstb_msg *msg, const struct dstb_wire_msg *wire)
 {
 	WRITE_ONCE(conn->last, msg);
-	dstb_conn_queue(conn, msg);
+	dstb_conn_queue(conn, msg, wire);
 	tx_flush(conn);
 }
 

@@ -129,9 +129,10 @@ void dstb_conn_exit(struct dstb_conn *conn);
 __printf(2, 3) void dstb_conn_fail(struct dstb_conn *conn, const char *fmt, ...);
 enum dstb_rx_verdict dstb_conn_violation(struct dstb_conn *conn, const char *why);
 
-void dstb_conn_queue(struct dstb_conn *conn, struct dstb_msg *msg);
+void dstb_conn_queue(struct dstb_conn *conn, struct dstb_msg *msg,
+		     const struct dstb_wire_msg *wire);
 void dstb_conn_send(struct dstb_conn *conn);
-void dstb_conn_bye(struct dstb_conn *conn, struct dstb_msg *msg);
+void dstb_conn_bye(struct dstb_conn *conn, struct dstb_msg *msg, const struct dstb_wire_msg *wire);
 void dstb_conn_send_later(struct dstb_conn *conn);
 void dstb_conn_resume(struct dstb_conn *conn);
 

@@ -94,8 +94,7 @@ static void tconn_pong(struct dstb_tconn *tc)
 		.op = DST_WIRE_PING, .flags = DST_WIRE_F_REPLY, .epoch = tc->session->limits.epoch,
 	};
 
-	dstb_wire_encode(tc->pong.hdr, &msg);
-	dstb_conn_queue(&tc->conn, &tc->pong);
+	dstb_conn_queue(&tc->conn, &tc->pong, &msg);
 	dstb_conn_send_later(&tc->conn);
 }
 

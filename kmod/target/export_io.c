@@ -81,12 +81,10 @@ static void reply(struct dstb_cmd *cmd, u32 status)
 		.epoch = tc->session->limits.epoch,
 	};
 
-	dstb_wire_encode(cmd->msg.hdr, &msg);
-	cmd->msg.payload = msg.length;
 	atomic_inc(&tc->replying);
 	/* pairs with dstb_export_io_header() */
 	smp_store_release(&cmd->state, DSTB_CMD_REPLYING);
-	dstb_conn_queue(&tc->conn, &cmd->msg);
+	dstb_conn_queue(&tc->conn, &cmd->msg, &msg);
 	/*
 	 * submit_work_fn() sends the replies that its own task queues. This includes interrupts of
 	 * that task, because it clears the pointer before it sends.

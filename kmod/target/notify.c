@@ -29,9 +29,7 @@ void dstb_tconn_answer(struct dstb_tconn *tc, u32 status)
 	WRITE_ONCE(tc->since, jiffies);
 	/* Publishes tc->since. Pairs with tick_fn(). */
 	smp_store_release(&tc->answered, true);
-	dstb_wire_encode(tc->answer.hdr, &msg);
-	tc->answer.payload = msg.length;
-	dstb_conn_queue(&tc->conn, &tc->answer);
+	dstb_conn_queue(&tc->conn, &tc->answer, &msg);
 	dstb_conn_send(&tc->conn);
 }
 
@@ -45,8 +43,7 @@ static void send_bye(struct dstb_tconn *tc, u32 status)
 	lockdep_assert_held(&dstb_target_lock);
 	if (READ_ONCE(tc->conn.broken))
 		return;
-	dstb_wire_encode(tc->bye.hdr, &msg);
-	dstb_conn_bye(&tc->conn, &tc->bye);
+	dstb_conn_bye(&tc->conn, &tc->bye, &msg);
 }
 
 /* Asks the initiator to end its session, because the export is being suspended. */
@@ -59,8 +56,7 @@ void dstb_tconn_leaving(struct dstb_tconn *tc)
 	lockdep_assert_held(&dstb_target_lock);
 	if (READ_ONCE(tc->conn.broken) || test_and_set_bit(0, &tc->leaving_busy))
 		return;
-	dstb_wire_encode(tc->leaving.hdr, &msg);
-	dstb_conn_queue(&tc->conn, &tc->leaving);
+	dstb_conn_queue(&tc->conn, &tc->leaving, &msg);
 	dstb_conn_send(&tc->conn);
 }
 
