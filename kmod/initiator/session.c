@@ -195,15 +195,6 @@ static int open_queues(struct dstb_session *session, struct socket *first, unsig
 	return 0;
 }
 
-/* The target closes the session when it gets the first BYE. */
-static void send_bye(struct dstb_session *session)
-{
-	u32 i;
-
-	for (i = 0; i < session->nr_open && !READ_ONCE(session->broken); i++)
-		dstb_queue_bye(session->queues[i]);
-}
-
 /* One request reads both superblocks, so the target must allow requests of that size. */
 static int check_grant(const struct dstb_session *session, struct netlink_ext_ack *extack)
 {
@@ -215,16 +206,6 @@ static int check_grant(const struct dstb_session *session, struct netlink_ext_ac
 	return dstb_error(extack, -EMEDIUMTYPE,
 			  "the target limits requests to %u bytes, superblocks need %u", granted,
 			  needed);
-}
-
-static void session_free(struct dstb_session *session)
-{
-	u32 i;
-
-	for (i = 0; i < session->nr_queues; i++)
-		if (session->queues[i])
-			dstb_queue_put(session->queues[i]);
-	kfree(session);
 }
 
 /**
@@ -270,10 +251,7 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 	}
 	err = open_queues(session, sock, end, extack);
 	if (err) {
-		disable_delayed_work_sync(&session->tick);
-		send_bye(session);
-		session_end(session);
-		session_free(session);
+		dstb_session_close(session, true);
 		return ERR_PTR(err);
 	}
 	enable_work(&session->fail_work);
@@ -304,12 +282,20 @@ void dstb_session_abort(struct dstb_session *session, const char *why)
  */
 void dstb_session_close(struct dstb_session *session, bool idle)
 {
+	u32 i;
+
 	disable_delayed_work_sync(&session->tick);
 	/* The target closes its end after BYE, which must not count as a failure. */
 	disable_work_sync(&session->fail_work);
-	/* BYE pushes out all queued data. That must not include pages that go back now (R10). */
-	if (idle)
-		send_bye(session);
+	/*
+	 * BYE pushes out all queued data. That must not include pages that go back now (R10).
+	 * The target closes the session when it gets the first BYE.
+	 */
+	for (i = 0; idle && i < session->nr_open && !READ_ONCE(session->broken); i++)
+		dstb_queue_bye(session->queues[i]);
 	session_end(session);
-	session_free(session);
+	for (i = 0; i < session->nr_queues; i++)
+		if (session->queues[i])
+			dstb_queue_put(session->queues[i]);
+	kfree(session);
 }
