@@ -74,7 +74,7 @@ static int export_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 	if (IS_ERR(attached))
 		return PTR_ERR(attached);
 	node->local.attached = attached;
-	node->local.bdev = dstb_export_bdev(attached);
+	node->local.bdev = attached->sess.export->bdev; /* open as long as the session lasts */
 	dstb_node_bdev_track(node);
 	dstb_device_link(node->set->device, &node->local.link, node->local.bdev);
 	dstb_node_bdev_limits(node);
@@ -88,7 +88,12 @@ static u32 export_connections(const struct dstb_node *node)
 
 static u64 export_instance(const struct dstb_node *node)
 {
-	return node->local.attached ? dstb_export_instance(node->local.attached) : 0;
+	const struct dstb_local_session *attached = node->local.attached;
+
+	if (!attached)
+		return 0;
+	guard(mutex)(&dstb_target_lock);
+	return attached->sess.export->instance;
 }
 
 const struct dstb_node_ops dstb_node_export_ops = {

@@ -82,7 +82,6 @@ int dstb_export_suspend(struct net *net, const char *name, struct netlink_ext_ac
 int dstb_export_resume(struct net *net, const char *name, struct netlink_ext_ack *extack);
 
 /* export_local.c: volumes of this kernel that use an export without a socket */
-struct block_device;
 struct dstb_local_session;
 struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, const char *name,
 					      u32 role, bool takeover,
@@ -90,8 +89,6 @@ struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, 
 					      void *arg, struct netlink_ext_ack *extack);
 void dstb_export_leave(struct dstb_local_session *ls, bool canceled);
 void dstb_export_detach(struct dstb_local_session *ls);
-struct block_device *dstb_export_bdev(const struct dstb_local_session *ls);
-u64 dstb_export_instance(const struct dstb_local_session *ls);
 u64 dstb_export_instance_of(struct net *net, const char *name);
 
 #endif /* _DSTB_EXPORT_H */

@@ -177,41 +177,12 @@ void dstb_export_detach(struct dstb_local_session *ls)
 }
 
 /**
- * dstb_export_bdev() - the device of an export that a volume is attached to
- * @ls:		the session
- *
- * It is open for as long as the session is there, for writing unless the export is read-only.
- *
- * Context: any.
- * Return: the device.
- */
-struct block_device *dstb_export_bdev(const struct dstb_local_session *ls)
-{
-	return ls->sess.export->bdev;
-}
-
-/**
- * dstb_export_instance() - get the instance number of the export of a session
- * @ls:		the session
- *
- * As in WELCOME, a changed number means that the device may have lost its volatile cache.
- *
- * Context: process, may sleep.
- * Return: the number, never 0.
- */
-u64 dstb_export_instance(const struct dstb_local_session *ls)
-{
-	guard(mutex)(&dstb_target_lock);
-	return ls->sess.export->instance;
-}
-
-/**
  * dstb_export_instance_of() - get the instance number of an export by name
  * @net:	network namespace
  * @name:	name of the export
  *
  * Context: process, may sleep.
- * Return: as dstb_export_instance(), or 0 if there is no such export.
+ * Return: the number that WELCOME would carry, or 0 if there is no such export.
  */
 u64 dstb_export_instance_of(struct net *net, const char *name)
 {
