@@ -58,7 +58,7 @@ static int begin_resync(struct dstb_node *node, bool full)
 	if (full)
 		dstb_bitmap_fill(wi);
 	else
-		err = dstb_bitmap_merge(wi, node);
+		err = dstb_bitmap_merge(wi, node, true);
 	bitmap_copy(node->sync.lacks, wi->bits, wi->nr_regions);
 	node->sync.total = bitmap_weight(node->sync.lacks, wi->nr_regions);
 	node->sync.done = 0;

@@ -444,8 +444,19 @@ int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
 	return err;
 }
 
-/* ORs a node's bitmap into wi->bits. With @write_first, new bits go to the other nodes first. */
-static int merge_bits(struct dstb_write_intent *wi, struct dstb_node *node, bool write_first)
+/**
+ * dstb_bitmap_merge() - add the bits of a node to the volume's bitmap
+ * @wi:		the bitmap of the volume
+ * @node:	the node, not ready yet
+ * @write_first: new bits go to the other nodes first
+ *
+ * A running volume needs @write_first, because a write treats a bit in memory as durable. An
+ * assembly reads all nodes without it, and must then call dstb_bitmap_write_all() for each.
+ *
+ * Context: the volume's meta_wq, or an assembly.
+ * Return: 0, -EUCLEAN if the node's bitmap is damaged, or another negative errno.
+ */
+int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node, bool write_first)
 {
 	struct dstb_bitmap *map = wi->map;
 	u32 first, nr, bits, bit;
@@ -469,36 +480,6 @@ static int merge_bits(struct dstb_write_intent *wi, struct dstb_node *node, bool
 			set_bit(bit, ours);
 	}
 	return 0;
-}
-
-/**
- * dstb_bitmap_merge() - add the bits of a returning node to the volume's bitmap
- * @wi:		the bitmap of the volume
- * @node:	the node, not ready yet
- *
- * New bits go to the other nodes first, because a write treats a bit in memory as durable.
- *
- * Context: the volume's meta_wq.
- * Return: 0, -EUCLEAN if the node's bitmap is damaged, or another negative errno.
- */
-int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node)
-{
-	return merge_bits(wi, node, true);
-}
-
-/**
- * dstb_bitmap_read() - add the bits of a node to the bitmap in memory, during an assembly
- * @wi:		the bitmap of the volume
- * @node:	the node
- *
- * After all nodes were read, each must get the result with dstb_bitmap_write_all().
- *
- * Context: process, may sleep.
- * Return: 0, -EUCLEAN if the node's bitmap is damaged, or another negative errno.
- */
-int dstb_bitmap_read(struct dstb_write_intent *wi, struct dstb_node *node)
-{
-	return merge_bits(wi, node, false);
 }
 
 /**

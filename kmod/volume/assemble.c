@@ -421,7 +421,7 @@ static int read_bitmaps(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 
 	for (i = 0; i < vol->set.nr_data && !err; i++)
 		if (READ_ONCE(vol->set.nodes[i]->data_state) == DSTB_DATA_IN_SYNC)
-			err = dstb_bitmap_read(&vol->wi, vol->set.nodes[i]);
+			err = dstb_bitmap_merge(wi, vol->set.nodes[i], false);
 	if (err == -EUCLEAN)
 		return dstb_error(extack, err,
 				  "the bitmap of node %u is damaged: assemble without it", i - 1);
