@@ -317,7 +317,8 @@ enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool *loss)
 	if (m->link != DSTB_LINK_UP || core->phase == DSTB_CLAIMING)
 		return DSTB_JOIN_NOTHING;
 	/* Wait for the term's first commit, unless that may wait for early writes to it. */
-	if (core->phase == DSTB_CLAIMED && !(m->marks & DSTB_MARK_COMMITTED))
+	if (core->phase == DSTB_CLAIMED &&
+	    !(core->granted & DST_DISK_EARLY && m->data == DSTB_DATA_IN_SYNC))
 		return DSTB_JOIN_NOTHING;
 	if (dstb_record_is_witness(&core->record, i)) {
 		m->data = DSTB_DATA_IN_SYNC;
