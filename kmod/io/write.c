@@ -302,7 +302,7 @@ static void keep_first(const struct dstb_io *io)
 	unsigned long flags;
 	u32 i;
 
-	/* The region is already marked unclean: pairs with finish_nodes(). */
+	/* The region is already marked unclean: pairs with finish_equalizing(). */
 	spin_lock_irqsave(&set->lock, flags);
 	for (i = 0; i < io->req.nr_legs; i++)
 		if (io->legs[i].state == LEG_DONE)

@@ -171,7 +171,7 @@ bool dstb_core_synced(struct dstb_core *core, u32 i);
 bool dstb_core_may_equalize(const struct dstb_core *core);
 bool dstb_core_stop(struct dstb_core *core);
 
-/* No region is unclean any more. */
+/* No region is unclean any more, and the copies were flushed since. */
 static inline void dstb_core_equalized(struct dstb_core *core)
 {
 	core->one_source = false;

@@ -259,24 +259,33 @@ static bool flush_node(struct dstb_node *node)
 	return !mio.status;
 }
 
-/* Tells the owner when the copies are equal, and which syncing nodes have all regions. */
-static void finish_nodes(struct dstb_sync *sync)
+/* The volume depends on its first copy until the others have its data on stable storage. */
+static int finish_equalizing(struct dstb_sync *sync)
 {
 	struct dstb_node_set *set = sync->set;
-	bool same = false;
+	u32 i, copies = 0;
+
+	if (!READ_ONCE(set->core->one_source))
+		return 0;
+	for (i = 0; i < set->nr_data; i++)
+		if (dstb_node_in_sync(set->nodes[i]) && copies++ && !flush_node(set->nodes[i]))
+			return -EAGAIN;
+	/* A failed write may be marking a region unclean: pairs with keep_first() */
+	spin_lock_irq(&set->lock);
+	if (bitmap_empty(sync->wi->unclean, sync->wi->nr_regions))
+		dstb_core_equalized(set->core);
+	spin_unlock_irq(&set->lock);
+	if (!READ_ONCE(set->core->one_source))
+		sync->ops->equal(set);
+	return 0;
+}
+
+/* Tells the owner which syncing nodes have all regions, and when the copies are equal. */
+static int finish_nodes(struct dstb_sync *sync)
+{
+	struct dstb_node_set *set = sync->set;
 	u32 i;
 
-	/* Once the copies are equal, the volume no longer depends on the first one. */
-	if (READ_ONCE(set->core->one_source)) {
-		/* A failed write may be marking a region unclean: pairs with keep_first() */
-		spin_lock_irq(&set->lock);
-		same = bitmap_empty(sync->wi->unclean, sync->wi->nr_regions);
-		if (same)
-			dstb_core_equalized(set->core);
-		spin_unlock_irq(&set->lock);
-	}
-	if (same)
-		sync->ops->equal(set);
 	for (i = 0; i < set->nr_data; i++) {
 		struct dstb_node *node = set->nodes[i];
 
@@ -284,6 +293,7 @@ static void finish_nodes(struct dstb_sync *sync)
 		    bitmap_empty(node->sync.lacks, sync->wi->nr_regions) && flush_node(node))
 			sync->ops->synced(node);
 	}
+	return finish_equalizing(sync);
 }
 
 static u64 count_requests(const struct dstb_node_set *set)
@@ -428,9 +438,7 @@ static int resync(struct dstb_sync *sync)
 		if (!kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock))
 			return -EAGAIN;
 	}
-	if (!err)
-		finish_nodes(sync);
-	return err;
+	return err ?: finish_nodes(sync);
 }
 
 /* Counts region @nr as done, unless the scrub was cancelled or restarted meanwhile. */

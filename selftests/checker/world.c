@@ -247,6 +247,8 @@ static bool resync(struct world *w, struct host *h, u32 unused)
 		disk_of(w, h, i)->value = disk_of(w, h, __builtin_ctz(from))->value;
 		disk_of(w, h, i)->acked = disk_of(w, h, __builtin_ctz(from))->acked;
 	}
+	if (h->core.one_source)
+		flush(w, h, to & ~from & IN_SYNC(h));
 	h->lacks &= ~to;
 	h->unclean = false;
 	return true;
