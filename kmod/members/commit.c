@@ -145,6 +145,8 @@ static bool commit_round(struct dstb_members *members)
 	/* The survivor of a pair can be given up only after a commit. */
 	if (committed)
 		dstb_member_check_overdue(members->set);
+	if (committed && members->set->started)
+		dstb_write_intent_sweep(members->wi);
 	if (progress || committed)
 		return true;
 	for (i = 0; i < members->set->nr_nodes; i++)

@@ -155,6 +155,7 @@ bool dstb_core_propose(struct dstb_core *core)
 {
 	struct dstb_record *record = &core->record;
 	bool news = record->gen.term != core->term || record->flags != core->wanted;
+	u8 ignored = DST_DISK_NODE_SYNCING;
 	u32 i;
 
 	if (core->phase == DSTB_CLAIMING || core->old_lease || !is_quorum_up(core, 0))
@@ -163,8 +164,12 @@ bool dstb_core_propose(struct dstb_core *core)
 		record->nr_before = 0;
 		news = true;
 	}
+	/* A resync without a source is no news: after --degraded it would be a split brain. */
 	for (i = 0; i < record->nr; i++)
-		news |= changed_flags(core, i);
+		if (dstb_record_in_sync(record, i) && core->members[i].link)
+			ignored = 0;
+	for (i = 0; i < record->nr; i++)
+		news |= changed_flags(core, i) & ~ignored;
 	if (news)
 		dstb_core_new_record(core);
 	return news;
