@@ -10,8 +10,7 @@
 
 #include "sim.h"
 
-#define ROUND 75 /* seconds: events for 45, then all is healed */
-#define EVENTFUL 45
+#define EVENTFUL 45 /* seconds of a round in which events happen */
 
 static const struct option options[] = {
 	{ "seed", required_argument, NULL, 's' },    { "rounds", required_argument, NULL, 'r' },
@@ -71,7 +70,7 @@ int main(int argc, char **argv)
 		events_run(begin + EVENTFUL, without);
 		check_all(round);
 	}
-	if (events_lose_source(seed, round, without))
+	if (!listed(without, round * 100) && events_lose_source(seed, round))
 		check_all(round);
 	say("good");
 	return 0;

@@ -171,11 +171,44 @@ struct event {
 	bool on;
 };
 
+/**
+ * struct event_kind - a kind of event
+ * @name:	for the reader of the table
+ * @weight:	how often it is drawn, compared with the others
+ * @flags:	FIRST, MIRROR
+ * @longest:	how long it lasts at most, in seconds
+ * @begin:	starts it; returns false if it is impossible in the current state
+ * @end:	undoes it; NULL if there is nothing to undo
+ */
+struct event_kind {
+	const char *name;
+	unsigned int weight;
+	unsigned int flags;
+	unsigned int longest;
+	bool (*begin)(struct event *e);
+	void (*end)(struct event *e);
+};
+
+enum {
+	FIRST = 1, /* destroys a copy: only while all copies are in sync, so at most one a round */
+	MIRROR = 2, /* only for mirrors */
+};
+
+extern const struct event_kind kinds[];
+extern const unsigned int nr_kinds;
+
+/* Returns true if the machine that should have the volume has power. */
+bool home_is_on(void);
+/* A last round: the source of a resync loses its cache. Returns false if the volume has none. */
+bool events_lose_source(u64 seed, unsigned int round);
+
+/* ---- schedule.c ---- */
+
+/* Returns true if @id is in a list like "101,203". */
+bool listed(const char *list, unsigned int id);
 /* Draws the events of a round, then runs them; @without lists numbers of events to leave out. */
 void events_draw(u64 seed, unsigned int round, double from, double lasts);
 void events_run(double until, const char *without);
-/* A last round: the source of a resync loses its cache. Returns false if the volume has none. */
-bool events_lose_source(u64 seed, unsigned int round, const char *without);
 
 /* ---- check.c ---- */
 
