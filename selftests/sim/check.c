@@ -166,7 +166,7 @@ static void check_copies(uint64_t bytes)
 	snprintf(first, sizeof(first), "/dev/sim%u", volume.disks[0]);
 	opt.device = first;
 	opt.other = other;
-	opt.offset = DATA_START;
+	opt.offset = data_start();
 	for (i = 1; i < volume.nr_disks; i++) {
 		snprintf(other, sizeof(other), "/dev/sim%u", volume.disks[i]);
 		opt.size = bytes >> SECTOR_SHIFT;

@@ -8,6 +8,17 @@
 #define MOVE "volume stop, volume assemble"
 #define RESTART "export remove and add"
 
+static bool is_on(unsigned int m)
+{
+	return machines[m].on;
+}
+
+/* After a restart, DST assumes that a cache is lost. A volume always announces a cache. */
+static void expect_lost_cache(void)
+{
+	volume.errors |= volume.cache || stacked;
+}
+
 /* ---- links ---- */
 
 /* Changes the link between two machines; in one of three cases only one direction of it. */
@@ -132,12 +143,16 @@ static void disk_good(struct event *e)
 	}
 }
 
-/* ---- machines ---- */
-
-static bool is_on(unsigned int m)
+static void disk_works(struct event *e)
 {
-	return machines[m].on;
+	unsigned int disk = some_disk(e);
+
+	disk_good(e);
+	if (stacked && is_on(machine_of(disk)))
+		operator_does(machine_of(disk), "node resume", stack_tend, disk, 0);
 }
+
+/* ---- machines ---- */
 
 /* The operator does not move the volume to a machine that still has its old, fenced one. */
 static bool is_free(unsigned int m)
@@ -164,7 +179,7 @@ static bool power_cut(struct event *e)
 	if (!is_on(m) || operator_runs(MOVE))
 		return false;
 	say("%u: machine %u loses power", e->id, m);
-	volume.errors |= volume.cache;
+	expect_lost_cache();
 	volume.crashed |= volume.home == (int)m;
 	machine_off(m);
 	if (volume.home == (int)m && e->c % 2 && is_free(next))
@@ -194,6 +209,9 @@ static int exports_restart(struct dst_handle *dst, unsigned int m, unsigned int 
 	for (disk = m; disk < DISKS && ms % 2; disk += MACHINES) {
 		disk_command(disk, "off 50");
 		disk_command(disk, "on");
+		/* A volume needs a disk that works, and no event can end while this one waits. */
+		if (stacked)
+			disk_command(disk, "fail 0");
 	}
 	return exports_add(dst, m);
 }
@@ -208,8 +226,7 @@ static bool target_restarts(struct event *e)
 	ms += e->c % 4 ? 1 : 0;
 	say("%u: the exports of machine %u restart, which takes %u ms%s", e->id, m, ms,
 	    ms % 2 ? "; its disks lose power" : "");
-	/* The initiator has to assume that the disks lost their caches. */
-	volume.errors |= volume.cache;
+	expect_lost_cache();
 	operator_does(m, RESTART, exports_restart, m, ms);
 	return true;
 }
@@ -223,7 +240,7 @@ static bool targets_restart(struct event *e)
 		return false;
 	say("%u: all targets restart, %u ms apart, which takes %u ms each; their disks lose power",
 	    e->id, gap, ms);
-	volume.errors |= volume.cache;
+	expect_lost_cache();
 	for (i = 0; i < MACHINES; i++) {
 		m = (e->a + i) % MACHINES;
 		if (!is_on(m) || volume.home == (int)m)
@@ -379,12 +396,12 @@ static bool spare_copies(void)
 /* Returns a disk that the volume does not use. */
 static unsigned int spare_disk(const struct event *e)
 {
-	unsigned int disk = e->b % DISKS, i;
+	unsigned int disk = e->b % SHARED, i;
 
 	for (i = 0; i < volume.nr_disks; i++) {
 		if (disk != volume.disks[i] && disk != WITNESS)
 			continue;
-		disk = (disk + 1) % DISKS;
+		disk = (disk + 1) % SHARED;
 		i = -1U;
 	}
 	return disk;
@@ -454,8 +471,15 @@ static bool node_is_removed(struct event *e)
 
 static int resize(struct dst_handle *dst, unsigned int a, unsigned int b)
 {
+	unsigned int disk;
+
 	(void)a;
 	(void)b;
+	for (disk = 0; stacked && disk < SHARED; disk++) {
+		machine_enter(machine_of(disk));
+		stack_tend(dst_handle__new(), disk, 0);
+	}
+	machine_enter((unsigned int)volume.home);
 	return dst_volume__resize(dst, VOLUME);
 }
 
@@ -506,7 +530,7 @@ static bool split_brain(struct event *e)
 	if (m == home)
 		return false;
 	say("%u: disk %u is assembled alone, and the split brain is resolved", e->id, disk);
-	volume.errors |= volume.cache;
+	expect_lost_cache();
 	operator_did(home, "node suspend", node_suspend, node, 0);
 	sleep_until(now() + 5);
 	if (operator_did(m, "volume assemble --degraded", fork_copy, m, disk))
@@ -528,7 +552,7 @@ static bool comes_back(struct event *e, const char *what, const char *verb)
 	say("%u: disk %u is %s", e->id, disk, what);
 	e->a = m;
 	/* Another disk there may lose its cache. */
-	volume.errors |= volume.cache;
+	expect_lost_cache();
 	machine_off(m);
 	disk_command(disk, "%s", verb);
 	return true;
@@ -544,6 +568,40 @@ static bool rolled_back(struct event *e)
 	return comes_back(e, "set back to an older state", "restore");
 }
 
+static int exports_end(struct dst_handle *dst, unsigned int m, unsigned int unused)
+{
+	(void)unused;
+	exports_remove(dst, m);
+	return 0;
+}
+
+/* The machines of disks @a and @b restart their exports, with these disks swapped or not. */
+static void recable(unsigned int a, unsigned int b, bool swap)
+{
+	operator_did(machine_of(a), "export remove", exports_end, machine_of(a), 0);
+	operator_did(machine_of(b), "export remove", exports_end, machine_of(b), 0);
+	disks_swap(a, swap ? b : a);
+	operator_did(machine_of(a), "export add", machine_boot, machine_of(a), 0);
+	operator_did(machine_of(b), "export add", machine_boot, machine_of(b), 0);
+}
+
+/* The volume must not use a disk in the place of another one (R4). */
+static bool disks_swapped(struct event *e)
+{
+	unsigned int a = some_disk(e), b = volume.disks[e->b % volume.nr_disks];
+
+	if (a == b && volume.witness)
+		b = WITNESS;
+	if (a == b)
+		return false;
+	say("%u: disks %u and %u are swapped for %u s", e->id, a, b, 1 + e->c % 20);
+	expect_lost_cache();
+	recable(a, b, true);
+	sleep_until(now() + 1 + e->c % 20);
+	recable(a, b, false);
+	return true;
+}
+
 /* Some sectors can't be read. A scrub repairs them from another copy. */
 static bool bad_spot(struct event *e)
 {
@@ -552,7 +610,7 @@ static bool bad_spot(struct event *e)
 	unsigned int i;
 
 	say("%u: disk %u has a bad spot", e->id, some_disk(e));
-	disk_command(some_disk(e), "bad %u %u", DATA_START + e->b % 8000, 1 + e->c % 64);
+	disk_command(some_disk(e), "bad %u %u", data_start() + e->b % 8000, 1 + e->c % 64);
 	on_home("volume scrub", scrub, 0);
 	do {
 		sleep_until(now() + 0.5);
@@ -580,6 +638,18 @@ static bool connection_breaks(struct event *e)
 	return true;
 }
 
+static bool export_shared(struct event *e)
+{
+	static const char what[] = "volume create --shared, and --read-only";
+	unsigned int m = e->a % MACHINES;
+
+	if (!is_on(m) || operator_runs(what))
+		return false;
+	say("%u: machine %u uses a shared and a read-only volume", e->id, m);
+	operator_does(m, what, shared_use, m, e->id);
+	return true;
+}
+
 const struct event_kind kinds[] = {
 	{ "replace", 2, FIRST | MIRROR, 1, node_is_replaced, NULL },
 	{ "add", 2, FIRST | MIRROR, 1, node_is_added, NULL },
@@ -594,7 +664,7 @@ const struct event_kind kinds[] = {
 	{ "slow", 2, 0, 20, link_slow, link_good },
 	{ "slow disk", 2, 0, 20, disk_slow, disk_good },
 	{ "hung disk", 2, 0, 20, disk_hangs, disk_good },
-	{ "bad disk", 1, 0, 10, disk_fails, disk_good },
+	{ "bad disk", 1, 0, 10, disk_fails, disk_works },
 	{ "power", 6, 0, 25, power_cut, power_back },
 	{ "take over", 5, 0, 45, taken_over, old_one_ends },
 	{ "target", 3, 0, 1, target_restarts, NULL },
@@ -606,6 +676,8 @@ const struct event_kind kinds[] = {
 	{ "move", 2, 0, 1, moved, NULL },
 	{ "resize", 1, 0, 1, disks_grow, NULL },
 	{ "split brain", 2, FIRST | MIRROR, 1, split_brain, NULL },
+	{ "swap", 2, FIRST, 1, disks_swapped, NULL },
+	{ "shared", 1, 0, 1, export_shared, NULL },
 };
 
 const unsigned int nr_kinds = ARRAY_SIZE(kinds);

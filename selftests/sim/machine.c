@@ -16,10 +16,12 @@
 
 #define DISK_SECTORS (6U << 11)
 #define WITNESS_SECTORS (3U << 11)
+#define RESERVED_SECTORS (2U << 11) /* what a volume of stack.c keeps for itself */
 
 struct machine machines[MACHINES];
 
 static pid_t undertakers[MACHINES];
+static unsigned int swapped[2];
 
 unsigned int machine_of(unsigned int disk)
 {
@@ -38,16 +40,29 @@ void machine_enter(unsigned int m)
 		fail("can't enter machine %u: %s", m, strerror(errno));
 }
 
+void disks_swap(unsigned int a, unsigned int b)
+{
+	swapped[0] = a;
+	swapped[1] = b;
+}
+
+/* Returns the disk that is attached in the place of @disk. */
+static unsigned int attached(unsigned int disk)
+{
+	return disk == swapped[0] ? swapped[1] : disk == swapped[1] ? swapped[0] : disk;
+}
+
 static int add_export(struct dst_handle *dst, unsigned int disk)
 {
-	char name[16], device[16], listen[32];
+	DST_OPTS(dst_export_opts, opts, .shared = disk == SHARED);
+	const char *device = stack_start(dst, attached(disk));
+	char name[16], listen[32];
 	struct dst_export_spec *spec;
 	int err;
 
 	snprintf(name, sizeof(name), "d%u", disk);
-	snprintf(device, sizeof(device), "/dev/sim%u", disk);
 	snprintf(listen, sizeof(listen), "dst://%s", address(machine_of(disk)));
-	err = dst_export_spec__new(dst, name, device, NULL, &spec);
+	err = dst_export_spec__new(dst, name, device, &opts, &spec);
 	if (err)
 		return err;
 	err = dst_export_spec__add_listen(spec, listen);
@@ -93,6 +108,7 @@ void exports_remove(struct dst_handle *dst, unsigned int m)
 	for (disk = m; disk < DISKS; disk += MACHINES) {
 		snprintf(name, sizeof(name), "d%u", disk);
 		dst_export__remove(dst, name);
+		stack_stop(dst, attached(disk));
 	}
 }
 
@@ -108,8 +124,9 @@ void machine_init(bool cache)
 	unsigned int m, disk;
 
 	for (disk = 0; disk < DISKS; disk++)
-		disk_command(disk, "add %u %d", disk == WITNESS ? WITNESS_SECTORS : DISK_SECTORS,
-			     cache);
+		disk_command(disk, "add %u %d",
+			     (disk == WITNESS ? WITNESS_SECTORS : DISK_SECTORS) +
+				     stacked * RESERVED_SECTORS, cache);
 	for (m = 0; m < MACHINES; m++) {
 		machine_enter(m);
 		machines[m].dst = dst_handle__new();
@@ -137,10 +154,15 @@ static void update_links(unsigned int m)
 static void take_apart(unsigned int m)
 {
 	struct dst_handle *dst;
+	unsigned int disk;
 
 	machine_enter(m);
 	dst = dst_handle__new();
+	/* These volumes go first, because their users wait for the requests that they hold. */
+	for (disk = m; disk < DISKS; disk += MACHINES)
+		stack_stop(dst, disk);
 	volume_kill(dst, 0, 0);
+	shared_stop(dst);
 	exports_remove(dst, m);
 	_exit(0);
 }
@@ -160,7 +182,7 @@ void machine_off(unsigned int m)
 		take_apart(m);
 }
 
-static int boot(struct dst_handle *dst, unsigned int m, unsigned int unused)
+int machine_boot(struct dst_handle *dst, unsigned int m, unsigned int unused)
 {
 	(void)unused;
 	return exports_add(dst, m);
@@ -191,7 +213,7 @@ void machine_on(unsigned int m)
 	wait_for_undertaker(m);
 	for (disk = m; disk < DISKS; disk += MACHINES)
 		disk_command(disk, "on");
-	operator_does(m, "boot", boot, m, 0);
+	operator_does(m, "boot", machine_boot, m, 0);
 	machines[m].on = true;
 	update_links(m);
 }

@@ -37,7 +37,18 @@ void operator_does(unsigned int m, const char *what, command_fn *fn, unsigned in
 	dst = dst_handle__new();
 	err = fn(dst, a, b);
 	say("    machine %u, %s: %s", m, what, err ? dst_handle__error(dst) : "done");
-	_exit(!!err);
+	_exit(err ? HISTORY_TROUBLE : 0);
+}
+
+/* Returns true if the command has ended. A finding of the command ends the simulation. */
+static bool ended(struct command *c, int *status)
+{
+	if (waitpid(c->pid, status, WNOHANG) != c->pid)
+		return false;
+	if (WIFEXITED(*status) && WEXITSTATUS(*status) == HISTORY_VIOLATED)
+		_exit(HISTORY_VIOLATED);
+	c->pid = 0;
+	return true;
 }
 
 int operator_did(unsigned int m, const char *what, command_fn *fn, unsigned int a, unsigned int b)
@@ -49,25 +60,23 @@ int operator_did(unsigned int m, const char *what, command_fn *fn, unsigned int 
 	while (c->pid)
 		c++;
 	operator_does(m, what, fn, a, b);
-	while (waitpid(c->pid, &status, WNOHANG) != c->pid) {
+	while (!ended(c, &status)) {
 		if (now() > limit)
 			finding("machine %u, %s: does not end", m, what);
 		sleep_until(now() + 0.05);
 	}
-	c->pid = 0;
 	return status;
 }
 
 unsigned int operator_busy(void)
 {
 	unsigned int busy = 0, i;
+	int status;
 
 	for (i = 0; i < COMMANDS; i++) {
 		struct command *c = commands + i;
 
-		if (c->pid && waitpid(c->pid, NULL, WNOHANG) == c->pid)
-			c->pid = 0;
-		busy += !!c->pid;
+		busy += c->pid && !ended(c, &status);
 		if (c->pid && now() > c->since + 200)
 			finding("machine %u, %s: does not end", c->m, c->what);
 	}

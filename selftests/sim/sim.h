@@ -16,8 +16,9 @@
 
 #define ARRAY_SIZE(a) (sizeof(a) / sizeof((a)[0]))
 #define MACHINES 4
-#define DISKS 6 /* disk d is in machine d % MACHINES */
+#define DISKS 7 /* disk d is in machine d % MACHINES */
 #define WITNESS 3 /* the disk of the witness */
+#define SHARED 6 /* the disk of shared.c; the volume uses only the disks before it */
 #define VOLUME "v"
 #define DATA_START 2048U /* first sector of the data on a disk */
 #define HISTORY_LOG "/tmp/history"
@@ -29,7 +30,7 @@ double now(void);
 void sleep_until(double when);
 /* Prints a line that begins with the time. */
 __printf(1, 2) void say(const char *format, ...);
-/* Reports a fault of DST with the state of all machines, and ends the simulation. */
+/* Reports a fault of DST with the state of all machines, and exits with HISTORY_VIOLATED. */
 __printf(1, 2) __noreturn void finding(const char *format, ...);
 /* Writes to a file of /sys or /proc. Returns 0 or a negative errno. */
 __printf(2, 3) int put(const char *path, const char *format, ...);
@@ -39,6 +40,33 @@ __printf(1, 2) int shell(const char *format, ...);
 /* ---- disk.c: commands for the driver simdisk ---- */
 
 __printf(2, 3) void disk_command(unsigned int disk, const char *format, ...);
+
+/* ---- status.c: any volume, by its name ---- */
+
+struct status {
+	bool there;
+	struct dst_volume_info info; /* without the strings */
+	unsigned int nr_nodes;
+	unsigned int states[DISKS];
+};
+
+struct status status_of(struct dst_handle *dst, const char *name);
+/* Returns the path of the volume's device. */
+const char *volume_device(const struct status *status);
+/* Stops the volume by force, if it is there. */
+int stop_by_force(struct dst_handle *dst, const char *name);
+
+/* ---- stack.c: linear volumes between the disks and their exports ---- */
+
+extern bool stacked; /* this scenario has them */
+
+/* Returns the sector of a disk at which the data of VOLUME begins. */
+unsigned int data_start(void);
+/* Returns the device that an export of the disk serves. Starts its volume if necessary. */
+const char *stack_start(struct dst_handle *dst, unsigned int disk);
+void stack_stop(struct dst_handle *dst, unsigned int disk);
+/* What an operator does after the disk has failed, or has grown. */
+int stack_tend(struct dst_handle *dst, unsigned int disk, unsigned int unused);
 
 /* ---- net.c: each two machines have a link ---- */
 
@@ -76,6 +104,10 @@ void machine_on(unsigned int m);
 unsigned int machine_of(unsigned int disk);
 void exports_remove(struct dst_handle *dst, unsigned int m);
 int exports_add(struct dst_handle *dst, unsigned int m);
+/* exports_add() as a command of the operator. */
+int machine_boot(struct dst_handle *dst, unsigned int m, unsigned int unused);
+/* Swaps the cables of two disks, whose exports are removed. With @a == @b, none are swapped. */
+void disks_swap(unsigned int a, unsigned int b);
 
 /* ---- operator.c: commands, each in its own process: some take long ---- */
 
@@ -123,13 +155,6 @@ struct volume {
 	bool crashed; /* the volume ended without a flush: what was not flushed may be lost */
 };
 
-struct status {
-	bool there;
-	struct dst_volume_info info; /* without the strings */
-	unsigned int nr_nodes;
-	unsigned int states[DISKS];
-};
-
 extern struct volume volume;
 
 void volume_draw(u64 seed);
@@ -141,8 +166,6 @@ void volume_create(void);
 struct status volume_status(unsigned int m);
 /* Does a resync wait at a fault point, after it has copied a region? */
 bool volume_copies_region(const struct status *status);
-/* Returns the path of the volume's device. */
-const char *volume_device(const struct status *status);
 command_fn volume_assemble;
 command_fn volume_stop;
 command_fn volume_kill;
@@ -157,6 +180,13 @@ void load_stop(void);
 bool load_runs_on(unsigned int m);
 /* Asks the load to stop, and does not wait. */
 void load_leave(void);
+
+/* ---- shared.c ---- */
+
+/* Writes block @b through a shared volume on machine @a, and reads it through a read-only one. */
+command_fn shared_use;
+/* Stops these two volumes. */
+void shared_stop(struct dst_handle *dst);
 
 /* ---- event.c ---- */
 

@@ -76,7 +76,7 @@ void finding(const char *format, ...)
 		shell("nsenter --net=/run/netns/m%u dstctl status 2>&1 | sed 's/^/machine %u: /'",
 		      m, m);
 	shell("dmesg | sed '1,/taints kernel/d; s/^/kernel: /' | tail -n 40");
-	_exit(1);
+	_exit(HISTORY_VIOLATED);
 }
 
 int put(const char *path, const char *format, ...)

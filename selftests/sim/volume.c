@@ -10,8 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/stat.h>
-#include <sys/sysmacros.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -144,6 +142,9 @@ void volume_draw(u64 seed)
 	volume.discards = !(random_next(&random) % 4) && !strcmp(volume.policy, "mirror");
 	if (volume.discards)
 		say("the load includes discards");
+	stacked = !(random_next(&random) % 6);
+	if (stacked)
+		say("each export serves a linear volume on its disk");
 }
 
 const char *where(unsigned int m, unsigned int disk)
@@ -243,55 +244,17 @@ int volume_stop(struct dst_handle *dst, unsigned int a, unsigned int b)
 
 int volume_kill(struct dst_handle *dst, unsigned int a, unsigned int b)
 {
-	DST_OPTS(dst_volume_stop_opts, opts, .force = true);
-	int err;
-
 	(void)a;
 	(void)b;
-	err = dst_volume__stop(dst, VOLUME, &opts);
-	return err == -ENOENT ? 0 : err;
-}
-
-static int see_volume(const struct dst_volume_info *info, void *arg)
-{
-	struct status *status = arg;
-
-	status->there = true;
-	status->info = *info;
-	return 0;
-}
-
-static int see_node(const struct dst_node_info *info, void *arg)
-{
-	struct status *status = arg;
-
-	if (status->nr_nodes < DISKS)
-		status->states[status->nr_nodes++] = info->state;
-	return 0;
+	return stop_by_force(dst, VOLUME);
 }
 
 struct status volume_status(unsigned int m)
 {
-	struct status status = { 0 };
-
-	dst_volume__for_each(machines[m].dst, VOLUME, see_volume, &status);
-	if (status.there)
-		dst_node__for_each(machines[m].dst, VOLUME, see_node, &status);
-	return status;
+	return status_of(machines[m].dst, VOLUME);
 }
 
 /* ---- load ---- */
-
-const char *volume_device(const struct status *status)
-{
-	static char path[32];
-
-	snprintf(path, sizeof(path), "/tmp/%u:%u", status->info.major, status->info.minor);
-	if (mknod(path, S_IFBLK | 0600, makedev(status->info.major, status->info.minor)) &&
-	    errno != EEXIST)
-		fail("%s: %s", path, strerror(errno));
-	return path;
-}
 
 /* In bytes: a range in two regions, after the one of the history. */
 #define DISCARD_LENGTH 8192

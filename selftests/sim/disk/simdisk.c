@@ -9,6 +9,7 @@
  *	remove			forget it
  *	off PERCENT		power off, and so many per cent of what was not flushed is lost
  *	on			power on: the same contents, another device (diskseq)
+ *	grow SECTORS		becomes larger by so many
  *	delay MIN MAX		how long a request takes, in microseconds
  *	hang WHICH, fail WHICH	1: reads, 2: all others, 3: both; until it is set to 0
  *	bad SECTOR COUNT	these can't be read until they are written

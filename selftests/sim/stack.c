@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: GPL-2.0
+/* sim: a tree of volumes. In some scenarios each export serves a linear volume on its disk. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "sim.h"
+
+bool stacked;
+
+static const char *name_of(unsigned int disk)
+{
+	static char name[16];
+
+	snprintf(name, sizeof(name), "lower%u", disk);
+	return name;
+}
+
+unsigned int data_start(void)
+{
+	return stacked ? 2 * DATA_START : DATA_START;
+}
+
+static int start(struct dst_handle *dst, unsigned int disk, const char *device, bool create)
+{
+	struct dst_volume_spec *spec = NULL;
+	int err;
+
+	err = dst_volume_spec__new(dst, name_of(disk), create ? "linear" : NULL, NULL, &spec) ?:
+	      dst_volume_spec__add_node(spec, device, NULL);
+	if (!err && create)
+		err = dst_volume__create(dst, spec);
+	else if (!err)
+		err = dst_volume__assemble(dst, spec, NULL);
+	dst_volume_spec__free(spec);
+	return err;
+}
+
+const char *stack_start(struct dst_handle *dst, unsigned int disk)
+{
+	double limit = now() + 100;
+	static char device[16];
+	struct status status;
+
+	snprintf(device, sizeof(device), "/dev/sim%u", disk);
+	if (!stacked)
+		return device;
+	while (!(status = status_of(dst, name_of(disk))).there) {
+		int err = start(dst, disk, device, false);
+
+		/* The disk has no superblock. The creation refuses it unless it is blank. */
+		if (err == -ENODEV)
+			err = start(dst, disk, device, true);
+		if (err && now() > limit)
+			finding("the volume on disk %u does not start: %s", disk,
+				dst_handle__error(dst));
+		if (err)
+			sleep_until(now() + 0.5);
+	}
+	/* The disk may have grown while it was off, or have been set back to a smaller volume. */
+	stack_tend(dst, disk, 0);
+	return volume_device(&status);
+}
+
+void stack_stop(struct dst_handle *dst, unsigned int disk)
+{
+	if (stacked)
+		stop_by_force(dst, name_of(disk));
+}
+
+int stack_tend(struct dst_handle *dst, unsigned int disk, unsigned int unused)
+{
+	int err = 0;
+
+	(void)unused;
+	if (status_of(dst, name_of(disk)).states[0] == DST_NODE_STATE_FAILED)
+		err = dst_node__resume(dst, name_of(disk), 0);
+	err = err ?: dst_volume__resize(dst, name_of(disk));
+	return err == -ENOSPC ? 0 : err;
+}

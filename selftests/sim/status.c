@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: GPL-2.0
+/* sim: the state and the device of any volume. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "sim.h"
+
+static int see_volume(const struct dst_volume_info *info, void *arg)
+{
+	struct status *status = arg;
+
+	status->there = true;
+	status->info = *info;
+	return 0;
+}
+
+static int see_node(const struct dst_node_info *info, void *arg)
+{
+	struct status *status = arg;
+
+	if (status->nr_nodes < DISKS)
+		status->states[status->nr_nodes++] = info->state;
+	return 0;
+}
+
+struct status status_of(struct dst_handle *dst, const char *name)
+{
+	struct status status = { 0 };
+
+	dst_volume__for_each(dst, name, see_volume, &status);
+	if (status.there)
+		dst_node__for_each(dst, name, see_node, &status);
+	return status;
+}
+
+const char *volume_device(const struct status *status)
+{
+	static char path[32];
+
+	snprintf(path, sizeof(path), "/tmp/%u:%u", status->info.major, status->info.minor);
+	if (mknod(path, S_IFBLK | 0600, makedev(status->info.major, status->info.minor)) &&
+	    errno != EEXIST)
+		fail("%s: %s", path, strerror(errno));
+	return path;
+}
+
+int stop_by_force(struct dst_handle *dst, const char *name)
+{
+	DST_OPTS(dst_volume_stop_opts, opts, .force = true);
+	int err = dst_volume__stop(dst, name, &opts);
+
+	return err == -ENOENT ? 0 : err;
+}
