@@ -135,7 +135,10 @@ denied() {
 	printf '%s\n' "address add 10.78.0.2/24 dev second" "link set second up" "mptcp endpoint add 10.78.0.2 dev second signal" |
 		ip -n far -batch -
 	ns=far exported e "$(disk a 16)" --listen dst+mptcp://0.0.0.0 --allow "$(address near far)"
-	ns=near volume v --policy linear --connections 1 "dst+mptcp://$(address far near)/e"
+	# The listener also accepts plain TCP, as from behind a firewall that removes the option for MPTCP.
+	ns=near volume v --policy linear --connections 1 "dst://$(address far near)/e"
+	ns=near stop v
+	ns=near volume v --policy linear --overwrite --connections 1 "dst+mptcp://$(address far near)/e"
 	local session
 	session=$(far_field 'sessions[0].id')
 	retry 10 eval '[ "$(connections near 7700)" = 2 ]'

@@ -439,6 +439,33 @@ int dstb_transport_listen(struct net *net, const struct dstb_addr *addr, struct 
 }
 
 /**
+ * dstb_transport_accept() - take a new connection from a listening socket, without waiting
+ * @listener:	the listening socket
+ * @sockp:	gets the new socket
+ *
+ * This sets the operations first, as accept(2) does. MPTCP replaces them if the peer speaks plain
+ * TCP. kernel_accept() would put those of MPTCP back, which crash on a TCP socket.
+ *
+ * Context: process, may sleep.
+ * Return: 0 or a negative errno; -EAGAIN if there is no new connection.
+ */
+int dstb_transport_accept(struct socket *listener, struct socket **sockp)
+{
+	struct proto_accept_arg arg = { .flags = O_NONBLOCK, .kern = true };
+	const struct sock *sk = listener->sk;
+	int err = sock_create_lite(sk->sk_family, sk->sk_type, sk->sk_protocol, sockp);
+
+	if (err)
+		return err;
+	(*sockp)->ops = listener->ops;
+	__module_get(listener->ops->owner);
+	err = listener->ops->accept(listener, *sockp, &arg);
+	if (err)
+		sock_release(*sockp);
+	return err;
+}
+
+/**
  * dstb_transport_unlisten() - close a listening socket, and remove its file if it has one
  * @addr:	the address on which it listens
  * @sock:	the socket

@@ -53,7 +53,7 @@ static void accept_work_fn(struct work_struct *work)
 	int err = 0;
 
 	while (go) {
-		err = kernel_accept(listener->sock, &sock, O_NONBLOCK);
+		err = dstb_transport_accept(listener->sock, &sock);
 		if (err)
 			break;
 		reset_callbacks(listener, sock->sk);
