@@ -51,7 +51,9 @@ denied() {
 	local node=dst+tls://$far/e session fake
 	key a
 	key ab
-	ns=far exported e "$(disk a 16)" --listen "$far" --tls --allow key:test-a
+	key r
+	ns=far exported e "$(disk a 16)" --listen "$far" --tls --allow "key:test-a@$(address init far)" --allow key:test-r=read \
+		--allow key:test-ab@192.0.2.1
 	denied "requires TLS" "dst://$far/e"
 	denied "on the target, tlshd does not run" "$node?key=test-a"
 	service far
@@ -59,6 +61,7 @@ denied() {
 	service init
 	refused "on this machine, the key is not loaded" dstctl volume create v --policy linear "$node?key=none"
 	denied "key:test-ab is not in the allow-list" "$node?key=test-ab"
+	denied "lets key:test-r read, but not write" "$node?key=test-r"
 	# Both ends share the keyring here. This changes only the initiator's copy of the key.
 	keyctl session - sh -c 'keyctl link %:.nvme @s; head -c 32 /dev/zero | keyctl padd user dst:test-a: %:.nvme' > /dev/null
 	denied "the key is not loaded on both machines, or differs" "$node?key=test-a"

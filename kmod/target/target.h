@@ -235,7 +235,7 @@ static inline bool dstb_identity_equal(const struct dstb_identity *a, const stru
  * Returns true if a claim comes from the initiator @ident, which has connected from @peer with
  * @right before. An identity is no secret, because other targets know it. So a different peer
  * matches only if it could take over anyway. It never matches a peer that may only read, so that it
- * never has to wait for one.
+ * never has to wait for one. A name from TLS can have another right at another address.
  */
 static inline bool dstb_claim_is_from(const struct dstb_claim *claim,
 				      const struct dstb_identity *ident,
@@ -243,7 +243,7 @@ static inline bool dstb_claim_is_from(const struct dstb_claim *claim,
 {
 	return dstb_identity_equal(&claim->ident, ident) &&
 	       ((claim->right == DST_RIGHT_TAKEOVER && right > DST_RIGHT_READ) ||
-		dstb_peer_equal(&claim->peer, peer));
+		(claim->right == right && dstb_peer_equal(&claim->peer, peer)));
 }
 
 /* Returns the number of commands in flight. It may change at any time. */
