@@ -193,6 +193,23 @@ no_exports() {
 	on_pieces
 }
 
+# Linux 7.3 leaves some checks of a buffer to the disk. Only the local copy can fail them.
+@test "a buffer that does not suit a local disk fails no node of a mirror" {
+	on_mirror 4 blocksize=4096 virt_boundary=1
+	python3 -S - <<-'PY'
+	import errno, mmap, os
+	fd = os.open("/dev/dst/v", os.O_RDWR | os.O_DIRECT)
+	arena = memoryview(mmap.mmap(-1, 1 << 16))
+	arena[:] = os.urandom(len(arena))
+	for pieces in [arena[n << 12:][:512] for n in range(8)], [arena[1:4097]]:
+	    try:
+	        os.pwritev(fd, pieces, 0)
+	    except OSError as error:
+	        assert error.errno == errno.EINVAL
+	PY
+	equal "nodes in sync" "$(volume_field v in_sync_nodes)" 3
+}
+
 @test "data written through the page cache is stored correctly" {
 	on_linear 9
 	numbered "$BATS_TEST_TMPDIR/data" 16

@@ -264,6 +264,9 @@ static blk_status_t write_status(struct dstb_io *io)
 	/* A discard may be left undone. The resync makes the copies equal again. */
 	if (refused && io->intent.nr)
 		return BLK_STS_NOTSUPP;
+	/* The submitter's buffer does not suit a disk. That must not cost the mirror a node. */
+	if (refused && io->status == BLK_STS_INVAL)
+		return BLK_STS_INVAL;
 	if (good && refused)
 		fail_refusers(io);
 	if (good && (!io->need || nr_readable(io) >= io->need))
@@ -275,8 +278,7 @@ static blk_status_t write_status(struct dstb_io *io)
 	 * the submitter write pages of zeroes. So it replaces the errors of other legs, and the
 	 * status of a disk that has just found that it lacks WRITE_ZEROES.
 	 */
-	if (io->req.op == REQ_OP_WRITE_ZEROES && io->status != BLK_STS_AGAIN &&
-	    io->status != BLK_STS_INVAL)
+	if (io->req.op == REQ_OP_WRITE_ZEROES && io->status != BLK_STS_AGAIN)
 		return BLK_STS_NOTSUPP;
 	return io->status;
 }
