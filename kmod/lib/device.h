@@ -6,13 +6,12 @@
 #ifndef _DSTB_DEVICE_H
 #define _DSTB_DEVICE_H
 
+#include <linux/blkdev.h>
 #include <linux/list.h>
 #include <linux/mutex.h>
 #include <linux/spinlock.h>
 
 struct attribute_group;
-struct block_device;
-struct gendisk;
 struct net;
 
 /**
@@ -48,6 +47,21 @@ struct dstb_device {
 	bool closed;
 	struct net *net;
 };
+
+/* A write or a flush has failed, and nobody waits for it any more. Any context. */
+static inline void dstb_disk_note_loss(struct block_device *bdev)
+{
+	errseq_set(&bdev->bd_mapping->wb_err, -EIO);
+}
+
+/* Returns a number that changes with @base, and after each dstb_disk_note_loss(). Any context. */
+static inline u64 dstb_disk_instance(struct block_device *bdev, u64 base)
+{
+	errseq_t losses = 0;
+
+	errseq_check_and_advance(&bdev->bd_mapping->wb_err, &losses);
+	return base + ((u64)losses << 32);
+}
 
 void dstb_device_init(struct dstb_device *device);
 void dstb_device_exit(struct dstb_device *device);

@@ -15,6 +15,7 @@
 #include <linux/net.h>
 #include <linux/slab.h>
 
+#include "lib/device.h"
 #include "lib/work.h"
 #include "node/abandon.h"
 
@@ -34,6 +35,7 @@ struct dstb_tracker {
 	struct work_struct submit_work;
 	const struct dstb_tracker_ops *ops;
 	refcount_t refs;		/* one until it is closed, one for each abandoned bio */
+	struct block_device *bdev;	/* open until release() */
 	dev_t dev;
 	struct list_head closed;	/* in closed_disks */
 	struct work_struct release_work;
@@ -146,6 +148,8 @@ static noinline struct dstb_leg *end_abandoned(struct dstb_tracker *tracker, str
 		return leg;
 	if (io->retry)
 		tracker->ops->resubmit(io->retry);
+	if (io->bio.bi_status && op_is_write(bio_op(&io->bio)))
+		dstb_disk_note_loss(tracker->bdev);
 	visit_pages(io, PUT);
 	put_io(tracker, io);
 	if (refcount_dec_and_test(&tracker->refs))
@@ -343,7 +347,8 @@ static void release_work_fn(struct work_struct *work)
 }
 
 /* Starts to track a disk. May sleep; returns NULL without memory. */
-struct dstb_tracker *dstb_tracker_open(dev_t dev, const struct dstb_tracker_ops *ops)
+struct dstb_tracker *dstb_tracker_open(struct block_device *bdev,
+				       const struct dstb_tracker_ops *ops)
 {
 	struct dstb_tracker *tracker = kzalloc(sizeof(*tracker), GFP_KERNEL);
 
@@ -356,7 +361,8 @@ struct dstb_tracker *dstb_tracker_open(dev_t dev, const struct dstb_tracker_ops 
 	INIT_WORK(&tracker->release_work, release_work_fn);
 	INIT_WORK(&tracker->submit_work, submit_work_fn);
 	refcount_set(&tracker->refs, 1);
-	tracker->dev = dev;
+	tracker->bdev = bdev;
+	tracker->dev = bdev->bd_dev;
 	tracker->ops = ops;
 	return tracker;
 }

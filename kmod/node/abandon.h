@@ -21,7 +21,8 @@ struct dstb_tracker_ops {
 	void (*resubmit)(struct bio *bio);
 };
 
-struct dstb_tracker *dstb_tracker_open(dev_t dev, const struct dstb_tracker_ops *ops);
+struct dstb_tracker *dstb_tracker_open(struct block_device *bdev,
+				       const struct dstb_tracker_ops *ops);
 void dstb_tracker_close(struct dstb_tracker *tracker, void (*release)(void *arg), void *arg);
 struct bio *dstb_tracker_alloc(struct dstb_tracker *tracker, const struct dstb_request *req);
 void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct dstb_leg *leg);

@@ -93,7 +93,7 @@ static u64 export_instance(const struct dstb_node *node)
 	if (!attached)
 		return 0;
 	guard(mutex)(&dstb_target_lock);
-	return attached->sess.export->instance;
+	return dstb_disk_instance(attached->sess.export->bdev, attached->sess.export->instance);
 }
 
 const struct dstb_node_ops dstb_node_export_ops = {

@@ -112,7 +112,7 @@ void dstb_node_bdev_track(struct dstb_node *node)
 	WRITE_ONCE(node->answered, jiffies);
 	/* Initialize the object before publishing it: pairs with watch_local_disk(). */
 	smp_store_release(&node->local.tracker,
-			  dstb_tracker_open(node->local.dev, &node->set->ops->tracker));
+			  dstb_tracker_open(node->local.bdev, &node->set->ops->tracker));
 }
 
 /* Copies the size and the limits of the open disk to the node. */
@@ -322,7 +322,9 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 /* A disk that was unplugged returns with a new diskseq, and may have lost its cache. */
 static u64 local_instance(const struct dstb_node *node)
 {
-	return node->local.bdev ? node->local.bdev->bd_disk->diskseq : 0;
+	struct block_device *bdev = node->local.bdev;
+
+	return bdev ? dstb_disk_instance(bdev, bdev->bd_disk->diskseq) : 0;
 }
 
 const struct dstb_node_ops dstb_node_local_ops = {

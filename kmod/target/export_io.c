@@ -221,6 +221,9 @@ static void cmd_end_io(struct bio *bio)
 	struct dstb_cmd *cmd = bio->bi_private;
 	u32 status = wire_status(cmd, bio->bi_status);
 
+	/* A reply on a broken connection is never sent. */
+	if (unlikely(status) && op_is_write(bio_op(bio)) && READ_ONCE(cmd->tc->conn.broken))
+		dstb_disk_note_loss(cmd->tc->session->export->bdev);
 	bio_put(bio);
 	/* Hashing takes too long for an interrupt. */
 	if (cmd->op == DST_WIRE_DIGEST && !status)

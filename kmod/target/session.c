@@ -191,7 +191,7 @@ static void fill_welcome(struct dstb_tconn *tc, struct dstb_tsession *sess)
 	w->max_request = cpu_to_le32(lim->max_request);
 	w->window = cpu_to_le32(sess->window);
 	w->features = cpu_to_le32(lim->features);
-	w->instance = cpu_to_le64(sess->export->instance);
+	w->instance = cpu_to_le64(dstb_disk_instance(sess->export->bdev, sess->export->instance));
 	w->session = cpu_to_le64(sess->info.id);
 	w->epoch = cpu_to_le64(lim->epoch);
 }

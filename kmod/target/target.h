@@ -20,6 +20,7 @@
 #include <linux/wait.h>
 #include <linux/workqueue.h>
 
+#include "lib/device.h"
 #include "net/conn.h"
 #include "net/tlshd.h"
 #include "target/export.h"
