@@ -4,7 +4,8 @@
  * outlive it. If the disk hangs, that bio is abandoned, and its pages must stay valid:
  *
  * - A write has its own list of pages, and takes references on them.
- * - The module's own reads, and writes that no resync would correct, use bounce pages.
+ * - The module's own reads, writes that no resync would correct, and writes from pages without a
+ *   reference count use bounce pages.
  * - A read of an application keeps waiting, because the disk may still fill its pages. But it
  *   leaves the volume, and is submitted again when the disk has ended it.
  *
@@ -216,8 +217,13 @@ struct bio *dstb_tracker_alloc(struct dstb_tracker *tracker, const struct dstb_r
 	if (unlikely(!io))
 		return NULL;
 	io->nr_vecs = nr;
-	while (nr--)
+	while (nr--) {
 		io->vecs[nr] = vecs[nr];
+		if (unlikely(!sendpage_ok(vecs[nr].bv_page))) {
+			put_io(tracker, io);
+			return bounce(tracker, req);
+		}
+	}
 	return &io->bio;
 }
 
@@ -246,6 +252,10 @@ void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct d
 		bio->bi_io_vec = io->vecs;
 		bio->bi_iter.bi_idx = 0;
 	}
+	if (unlikely(io->bounced))
+		bio->bi_iter = (struct bvec_iter) {
+			.bi_sector = bio->bi_iter.bi_sector, .bi_size = bio->bi_iter.bi_size,
+		};
 	bio->bi_private = tracker;
 	bio->bi_end_io = tracked_end_io;
 	smp_store_release(&io->leg, leg); /* after the vectors: pairs with abandon_one() */
