@@ -77,7 +77,7 @@ extern struct workqueue_struct *dstb_wq;
 
 /*
  * Timeouts and the handling of failures. This work ends stuck I/O, so it must never wait for I/O.
- * It can't use dstb_wq, where closing a connection waits for a disk that may be a volume.
+ * It can't use dstb_wq, where a write may wait for the queue of a disk.
  */
 extern struct workqueue_struct *dstb_watch_wq;
 

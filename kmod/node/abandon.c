@@ -163,6 +163,7 @@ static void tracked_end_io(struct bio *bio)
 	struct tracked *io = container_of(bio, struct tracked, bio);
 	struct dstb_tracker *tracker = bio->bi_private;
 	blk_status_t status = bio->bi_status;
+	bool full = status == BLK_STS_AGAIN && op_is_write(bio_op(bio)) && bio->bi_opf & REQ_NOWAIT;
 	struct dstb_leg *leg;
 
 	bio_uninit(bio);
@@ -172,7 +173,10 @@ static void tracked_end_io(struct bio *bio)
 	if (unlikely(io->bounced) && leg->req->op == REQ_OP_READ && !status)
 		copy_bounced(io, leg->req);
 	put_io(tracker, io);
-	dstb_leg_end(leg, status == BLK_STS_TRANSPORT ? BLK_STS_IOERR : status);
+	if (unlikely(full))
+		tracker->ops->requeue(leg);
+	else
+		dstb_leg_end(leg, status == BLK_STS_TRANSPORT ? BLK_STS_IOERR : status);
 }
 
 static noinline struct bio *bounce(struct dstb_tracker *tracker, const struct dstb_request *req)
@@ -243,6 +247,28 @@ static void submit_work_fn(struct work_struct *work)
 	blk_finish_plug(&plug);
 }
 
+/*
+ * Only submit_work may wait for the full queue of a disk that hangs. Another worker would stall the
+ * volume, and the submitter of a write would hold back its legs for other disks. So a write needs
+ * REQ_NOWAIT, and starts again in a worker if it would have to wait. The writeback throttle ignores
+ * that flag, and md takes it for a disk error.
+ */
+static bool may_submit_here(struct bio *bio)
+{
+	const blk_opf_t unthrottled = REQ_SYNC | REQ_IDLE;
+	struct gendisk *disk = bio->bi_bdev->bd_disk;
+
+	/* A volume has no such queue, and may itself need dstb_wq. */
+	if (disk->fops->owner == THIS_MODULE)
+		return true;
+	if (!current->bio_list || !op_is_write(bio_op(bio)))
+		return current->bio_list;
+	if ((bio->bi_opf & unthrottled) != unthrottled || !queue_is_mq(disk->queue))
+		return false;
+	bio->bi_opf |= REQ_NOWAIT;
+	return true;
+}
+
 /* Sends @bio to the disk. @leg ends with it, unless it is abandoned. May sleep as submit_bio(). */
 void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct dstb_leg *leg)
 {
@@ -259,11 +285,7 @@ void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct d
 	bio->bi_private = tracker;
 	bio->bi_end_io = tracked_end_io;
 	smp_store_release(&io->leg, leg); /* after the vectors: pairs with abandon_one() */
-	/*
-	 * Outside of submit_bio() this is a worker of the volume, which must not wait for the full
-	 * queue of a disk that hangs. A volume has no such queue, and may itself need dstb_wq.
-	 */
-	if (likely(current->bio_list) || bio->bi_bdev->bd_disk->fops->owner == THIS_MODULE) {
+	if (likely(may_submit_here(bio))) {
 		submit_bio_noacct(bio);
 		return;
 	}

@@ -294,7 +294,7 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 	if (leg->node->set->has_bitmap && leg->node->local.tracker)
 		bio = dstb_tracker_alloc(leg->node->local.tracker, req) ?: bio;
 	if (req->op == REQ_OP_FLUSH) {
-		bio_init(bio, bdev, NULL, 0, REQ_OP_WRITE | REQ_PREFLUSH | REQ_SYNC);
+		bio_init(bio, bdev, NULL, 0, REQ_OP_WRITE | REQ_PREFLUSH | REQ_SYNC | REQ_IDLE);
 	} else {
 		/* This allocates nothing: the bio has no integrity data or inline encryption. */
 		bio_init_clone(NULL, bio, req->data, GFP_NOIO);
