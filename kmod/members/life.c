@@ -141,7 +141,7 @@ void dstb_member_quiesce(struct dstb_node_set *set)
 
 /**
  * dstb_member_stop() - stop all work on the metadata of a volume
- * @members:	the membership of the volume, after dstb_member_quiesce(); no request is in flight
+ * @members:	the membership of the volume, after dstb_member_quiesce(); no request or resync runs
  * @clean:	the stop is orderly, and the superblocks may record that
  *
  * Context: process, may sleep.
@@ -150,7 +150,6 @@ void dstb_member_stop(struct dstb_members *members, bool clean)
 {
 	if (!members->super)
 		return;
-	dstb_resync_stop(members->sync);
 	dstb_meta_disable(&members->commit_work);
 	dstb_write_intent_stop(members->wi);
 	if (clean && !members->set->client.dead)

@@ -186,6 +186,8 @@ static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason
 
 	dstb_fault_remove(&vol->set.faults);
 	dstb_tick_stop(&vol->members);
+	/* A write of the resync to a disk that hangs ends only when its grace time does. */
+	dstb_resync_stop(vol->members.sync);
 	dstb_member_quiesce(&vol->set);
 	dstb_member_stop(&vol->members, reason == DSTB_EXIT_STOPPED && !vol->set.client.dead);
 	if (vol->set.map.nodes)
