@@ -518,8 +518,11 @@ void dstb_member_reconnect(struct dstb_node *node)
 void dstb_member_suspend(struct dstb_node *node)
 {
 	WRITE_ONCE(node->link.suspended, true);
-	cancel_delayed_work_sync(&node->link.reconnect);
+	/* A reconnect may wait for this give-up. It may also change the state once more. */
 	mark_suspended(node, "by an administrator");
+	cancel_delayed_work_sync(&node->link.reconnect);
+	if (READ_ONCE(node->state) != DST_NODE_STATE_SUSPENDED)
+		mark_suspended(node, "by an administrator");
 	while (dstb_node_busy(node) && !READ_ONCE(node->link.closing))
 		msleep(20);
 	cancel_delayed_work_sync(&node->link.reconnect);

@@ -93,7 +93,10 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	if (set->has_bitmap && disk_ms >= max_t(u32, limit, SHOW_MS))
 		watch_local_disk(node, answered, reason);
 	/* With --io-timeout, the session has its own limit for each request. */
-	if (!READ_ONCE(node->up) || !set->has_bitmap || !ops->abort || set->opts.io_timeout_ms)
+	if (!set->has_bitmap || !ops->abort || set->opts.io_timeout_ms)
+		return;
+	/* A node that was given up may still have requests. */
+	if (!READ_ONCE(node->up) && !dstb_node_busy(node))
 		return;
 	if (peer_ms >= limit)
 		ops->abort(node, "the peer stopped responding");
