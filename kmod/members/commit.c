@@ -110,7 +110,7 @@ static bool count(struct dstb_members *members)
 	spin_lock_irq(&members->path->lock);
 	members->path->quorum = quorum;
 	members->votes = count_votes(set);
-	members->path->park_fails = !quorum && set->opts.no_wait;
+	members->path->park_fails &= !quorum;
 	WRITE_ONCE(set->paused, !quorum || members->path->suspended);
 	spin_unlock_irq(&members->path->lock);
 	return core->phase != phase;
@@ -170,6 +170,13 @@ bool dstb_commit(struct dstb_members *members)
 		cond_resched();
 	if (READ_ONCE(set->client.dead))
 		return false;
+	/* Not before the last round: a second claim has no quorum until its first commit. */
+	if (!members->path->quorum && set->opts.no_wait) {
+		spin_lock_irq(&members->path->lock);
+		members->path->park_fails = true;
+		spin_unlock_irq(&members->path->lock);
+		release_requests(members, false);
+	}
 	set->ops->changed(set);
 	/* The policy may change its mind. */
 	if (!members->path->quorum && set->started)
