@@ -152,6 +152,48 @@ hung_disk() {
 	stopped_equal /dev/b /dev/c
 }
 
+# suspended_after SECONDS NODE OPTION...: NODE is the disk "slow" or its export. It hangs in a write, and is suspended.
+suspended_after() {
+	policies mirror
+	for name in a b; do disk $name 16 > /dev/null; done
+	dm_linear slow /dev/a > /dev/null
+	[ "$2" = /dev/mapper/slow ] || exported a /dev/mapper/slow
+	volume v --policy mirror "${@:2}" /dev/b
+	quiet v
+	write_within 2 3
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	background write_within 15 3
+	defer dmsetup resume --noudevsync slow
+	sleep "$1"
+	at_most 10 dstctl node suspend v 0
+	wait "$background"
+}
+
+@test "node suspend ends the grace time of a local disk that hangs" {
+	suspended_after 10 /dev/mapper/slow --grace 120
+}
+
+@test "node suspend does not prolong the wait for a remote disk that hangs" {
+	suspended_after 4 dst://127.0.0.1/a
+}
+
+@test "a volume stops although a local disk hangs in its resync" {
+	policies mirror
+	for name in a b; do disk $name 16 > /dev/null; done
+	volume v --policy mirror "$(dm_linear slow /dev/a)" /dev/b
+	quiet v
+	dstctl node suspend v 0
+	writes 0 1024
+	window region_ms
+	dstctl node resume v 0
+	in_window
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	defer dmsetup resume --noudevsync slow
+	let_go
+	sleep 1
+	at_most 20 dstctl volume stop v
+}
+
 @test "a mirror goes on when the queue of a local disk that hangs is full" {
 	local loop n writers=()
 	policies mirror
@@ -164,17 +206,67 @@ hung_disk() {
 	quiet v
 	for n in {0..7}; do write_within 2 "$n"; done
 	dmsetup suspend --noudevsync --noflush --nolockfs slow
-	defer dmsetup resume --noudevsync slow
 	for n in {0..7}; do
-		background write_within 60 "$n"
+		background write_within 15 "$n"
 		writers+=("$background")
 	done
-	sleep 1
-	background write_within 15 12
-	sleep 20
-	dmsetup resume --noudevsync slow
+	background dd if=/dev/zero of=/dev/dst/v bs=1M count=8 conv=fsync
+	defer dmsetup resume --noudevsync slow
+	retry 20 not kill -0 "${writers[@]}" "$background"
 	for n in "${writers[@]}" "$background"; do wait "$n"; done
+	state_is 0 outdated
+	dmsetup resume --noudevsync slow
 	in_sync v
+	stopped_equal /dev/a /dev/b
+}
+
+# ext4 copies a block that begins like a block of its journal, to memory that has no reference count.
+@test "a file system goes on when a local disk hangs in a write from the slab allocator" {
+	local file=$BATS_TEST_TMPDIR/ext4/file
+	policies mirror
+	for name in a b; do disk $name 16 > /dev/null; done
+	volume v --policy mirror "$(dm_linear slow /dev/a)" /dev/b
+	mkfs.ext4 -q -b 1024 /dev/dst/v
+	mounted /dev/dst/v "${file%/*}" -o data=journal
+	journaled() { printf '\xc0\x3b\x39\x98' | dd of="$file" conv=notrunc,fsync status=none; }
+	journaled
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	background journaled
+	defer dmsetup resume --noudevsync slow
+	retry 15 not kill -0 "$background"
+	wait "$background"
+	dstctl node suspend v 0
+}
+
+# late_error NODE: NODE is the disk "slow" or its export. It hangs in a flush, loses its cache, and returns in its grace time.
+late_error() {
+	policies mirror
+	for name in a b; do disk $name 16 cache=8 > /dev/null; done
+	dm_linear slow /dev/a > /dev/null
+	[ "$1" = /dev/mapper/slow ] || exported a /dev/mapper/slow
+	volume v --policy mirror --grace 60 "$1" /dev/b
+	quiet v
+	patterns 1
+	put "$new" /dev/dst/v 3
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	background flushed
+	defer dmsetup resume --noudevsync slow
+	because 0 reconnecting "no answer|stopped responding"
+	put "$old" /dev/a 3
+	dm_table slow "0 $(sectors /dev/a) flakey /dev/a 0 0 1"
+	dm_heal slow /dev/a
+	wait "$background"
+	in_sync v
+	quiet v
+	stopped_equal /dev/a /dev/b
+}
+
+@test "a local disk is resynced if it fails a flush that the mirror no longer waits for" {
+	late_error /dev/mapper/slow
+}
+
+@test "a remote disk is resynced if it fails a flush after its session has ended" {
+	late_error dst://127.0.0.1/a
 }
 
 # hung_read [DISK]: creates v on the disk "slow", DISK and b. A read waits at "slow", which has stopped answering.
