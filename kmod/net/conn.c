@@ -127,6 +127,24 @@ static u32 tx_describe(struct dstb_conn *conn, size_t *bytes, bool *lend, bool *
 	return nr;
 }
 
+/*
+ * TLS takes references on the pages of a bio_vec even if they are not lent. Linux 7.3.4 leaks these
+ * on memory from kmalloc(), and then reports a bad page. From a kvec, TLS only copies.
+ */
+static void tx_use_kvecs(struct dstb_conn *conn, struct iov_iter *iter, u32 nr)
+{
+	struct kvec *vecs = (void *)conn->tx_vecs;
+	u32 i;
+
+	BUILD_BUG_ON(sizeof(*vecs) > sizeof(*conn->tx_vecs));
+	for (i = 0; i < nr; i++) {
+		struct bio_vec vec = conn->tx_vecs[i];
+
+		vecs[i] = (struct kvec) { bvec_virt(&vec), vec.bv_len };
+	}
+	iov_iter_kvec(iter, ITER_SOURCE, vecs, nr, iov_iter_count(iter));
+}
+
 /* Accounts for @bytes that the socket took. Complete messages go to ops->sent. */
 static void tx_advance(struct dstb_conn *conn, size_t bytes)
 {
@@ -188,6 +206,8 @@ static void tx_locked(struct dstb_conn *conn)
 		if (more)
 			msg.msg_flags |= MSG_MORE;
 		iov_iter_bvec(&msg.msg_iter, ITER_SOURCE, conn->tx_vecs, nr, bytes);
+		if (conn->rx_mode == DSTB_RX_TLS && !lend && !IS_ENABLED(CONFIG_HIGHMEM))
+			tx_use_kvecs(conn, &msg.msg_iter, nr);
 		ret = sock_sendmsg(conn->sock, &msg);
 		if (ret == -EAGAIN || !ret)
 			return;
