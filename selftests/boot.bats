@@ -52,9 +52,9 @@ linear() {
 # udev: if udev does not run, starts one for this test. It only handles the devices that the test triggers.
 udev() {
 	udevadm control --ping 2> /dev/null && return
-	/usr/lib/systemd/systemd-udevd --daemon 3>&- 4>&- || return
-	defer udevadm control --exit
-	udevadm control --ping
+	# A signal ends it. "udevadm control --exit" does not wait for the end of the process.
+	background /usr/lib/systemd/systemd-udevd
+	retry 20 udevadm control --ping
 }
 # look DEVICE: makes udev process the device, and waits for it
 look() { udevadm trigger --settle --action=change "$1"; }
@@ -161,6 +161,7 @@ found_on_array() {
 
 @test "MD and LVM do not find the contents of a volume on its disks" {
 	requires command mdadm lvm
+	! udevadm control --ping 2> /dev/null || skip "udev would assemble the array"
 	requires module raid1
 	defer module_unload
 	module_load
