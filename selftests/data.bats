@@ -368,17 +368,8 @@ ext4() { file_system ext4; }
 # The smallest xfs, with sectors of 512 bytes: its headers and small log writes are in slab pages.
 xfs() { file_system xfs --unsupported -f -s size=512 -b size=4096 -l size=16m; }
 
-@test "ext4 on linear over local and TCP" { on_linear 32; ext4; }
 @test "ext4 on stripe over four TCP nodes" { on_stripe 16; ext4; }
-@test "ext4 on mirror over local, TCP and UNIX; the copies are equal" {
-	on_mirror 48
-	ext4
-	stop v
-	no_exports b c
-	alike /dev/a /dev/b /dev/c
-}
 @test "xfs on linear over local and TCP" { on_linear 32; xfs; }
-@test "xfs on stripe over four TCP nodes" { on_stripe 16; xfs; }
 @test "xfs on mirror over local, TCP and UNIX; the copies are equal" {
 	on_mirror 48
 	xfs

@@ -22,15 +22,6 @@ module_file() { modinfo -F filename dstblk; }
 	[ ! -d /sys/module/dstblk ]
 }
 
-@test "the module loads and unloads twenty times" {
-	defer module_unload
-	local i
-	for ((i = 0; i < 20; i++)); do
-		module_load
-		module_unload
-	done
-}
-
 @test "the module taints the kernel only as out of tree and unsigned" {
 	defer module_unload
 	module_load

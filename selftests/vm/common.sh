@@ -10,7 +10,7 @@ work=$cache/build/$(printf %s "$project" | sha256sum | cut -c1-8)
 
 # Test files that run only in virtual time, where waiting costs nothing. All other files run on each stock kernel.
 # shellcheck disable=SC2034 # likewise
-virtual_tests="access badinput caches callbacks checksum cli commands core cost discard disk fail grow history own pair recover recover-cli recover2 resize sessions volume windows wire"
+virtual_tests="access answers badinput caches callbacks checksum cli commands core cost discard disk fail grow history own pair recover recover-cli recover2 resize sessions volume windows wire"
 # Test files that run only in virtual time on a kernel with KASAN, kmemleak and others.
 # shellcheck disable=SC2034 # likewise
 debug_tests="churn"
