@@ -298,7 +298,7 @@ static int build_table(struct assembly *as)
 
 static int reopen_one(struct candidate *c, struct netlink_ext_ack *extack)
 {
-	struct dstb_super *again;
+	struct dstb_super *again __free(kvfree) = NULL;
 	enum dstb_disk_state state;
 	const char *why = NULL;
 	int err;
@@ -310,14 +310,17 @@ static int reopen_one(struct candidate *c, struct netlink_ext_ack *extack)
 	err = again ? dstb_super_read(c->node, again, &state, &why) : -ENOMEM;
 	if (!err && (state != DSTB_DISK_VALID || again->sequence != c->super->sequence ||
 		     memcmp(&again->label, &c->super->label, sizeof(again->label))))
-		err = dstb_error(extack, -EBUSY, "another machine wrote to node %u during assembly",
-				 c->node->index);
-	kvfree(again);
+		return dstb_error(extack, -EBUSY,
+				  "another machine wrote to node %u during assembly",
+				  c->node->index);
 	c->node->disk.super_seq = c->super->sequence;
 	if (!err)
 		err = dstb_super_read_stamp(c->node, c->super);
 	/* A damaged bitmap is reported when its bits are needed. */
-	return err == -EUCLEAN ? 0 : err;
+	if (!err || err == -EUCLEAN)
+		return 0;
+	return dstb_error(extack, err, "node %u can't be read any more (error %d): try again",
+			  c->node->index, -err);
 }
 
 static int reopen_all(struct assembly *as, struct netlink_ext_ack *extack)
