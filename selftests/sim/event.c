@@ -160,6 +160,18 @@ static bool is_free(unsigned int m)
 	return is_on(m) && !volume_status(m).there && !load_runs_on(m);
 }
 
+static u64 rolled_back_at; /* the volume's generation at the last rollback */
+
+/*
+ * Until the next commit, only the other copy of a pair proves a rollback. An assembly without that
+ * copy could not notice it (docs/recovery.md), so the volume must keep running.
+ */
+static bool home_must_stay(void)
+{
+	return rolled_back_at && volume.nr_disks == 2 &&
+	       volume_status((unsigned int)volume.home).info.generation == rolled_back_at;
+}
+
 static void assemble_on(unsigned int m)
 {
 	static const char what[] = "volume assemble --takeover";
@@ -176,7 +188,7 @@ static bool power_cut(struct event *e)
 {
 	unsigned int m = e->a % MACHINES, next = (m + 1 + e->b % (MACHINES - 1)) % MACHINES;
 
-	if (!is_on(m) || operator_runs(MOVE))
+	if (!is_on(m) || operator_runs(MOVE) || (volume.home == (int)m && home_must_stay()))
 		return false;
 	say("%u: machine %u loses power", e->id, m);
 	expect_lost_cache();
@@ -257,7 +269,7 @@ static bool taken_over(struct event *e)
 	unsigned int m = (unsigned int)volume.home,
 		     next = (m + 1 + e->b % (MACHINES - 1)) % MACHINES;
 
-	if (!is_on(m) || !is_free(next) || operator_runs(MOVE))
+	if (!is_on(m) || !is_free(next) || operator_runs(MOVE) || home_must_stay())
 		return false;
 	say("%u: machine %u is disconnected, machine %u takes the volume over", e->id, m, next);
 	e->a = m;
@@ -376,7 +388,7 @@ static bool moved(struct event *e)
 		     next = (m + 1 + e->b % (MACHINES - 1)) % MACHINES;
 
 	/* It may still be on its way. */
-	if (!is_on(m) || !is_free(next) || operator_busy())
+	if (!is_on(m) || !is_free(next) || operator_busy() || home_must_stay())
 		return false;
 	say("%u: the volume moves from machine %u to machine %u", e->id, m, next);
 	load_leave();
@@ -565,7 +577,12 @@ static bool blanked(struct event *e)
 
 static bool rolled_back(struct event *e)
 {
-	return comes_back(e, "set back to an older state", "restore");
+	u64 generation = volume_status((unsigned int)volume.home).info.generation;
+
+	if (!comes_back(e, "set back to an older state", "restore"))
+		return false;
+	rolled_back_at = generation;
+	return true;
 }
 
 static int exports_end(struct dst_handle *dst, unsigned int m, unsigned int unused)
