@@ -25,6 +25,7 @@ struct config config;
 static struct step *steps;
 static u32 nr_states, current;
 static u64 *hashes;
+static u64 waiting; /* the hash of the last state that was reached, or 0 */
 static size_t room; /* of hashes; steps has half of it */
 static struct world *level;
 static size_t level_size, level_room;
@@ -77,19 +78,31 @@ static void grow(void)
 	free(old);
 }
 
+/* Keeps the state that waits behind the end of the level, if it is new. */
+static void look_up_waiting(void)
+{
+	if (waiting && insert(waiting)) {
+		nr_states++;
+		level_size++;
+	}
+	waiting = 0;
+}
+
+/* A state waits until the next call, so that the CPU can fetch its place in the table meanwhile. */
 void reach(struct world *next, const char *what, unsigned int host, unsigned int which)
 {
+	world_settle(next);
+	look_up_waiting();
 	if (nr_states == room / 2)
 		grow();
-	world_settle(next);
-	if (!insert(hash_of(next)))
-		return;
-	steps[nr_states++] = (struct step) { what, current, host, which };
 	if (level_size == level_room) {
 		level_room = 2 * level_room + 1;
 		level = checked(reallocarray(level, level_room, sizeof(*level)));
 	}
-	level[level_size++] = *next;
+	waiting = hash_of(next);
+	__builtin_prefetch(&hashes[waiting & (room - 1)]);
+	steps[nr_states] = (struct step) { what, current, host, which };
+	level[level_size] = *next;
 }
 
 static void print_way(u32 state)
@@ -143,7 +156,7 @@ int main(int argc, char **argv)
 	parse(argc, argv);
 	world_init(&first);
 	reach(&first, "", 0, 0);
-	while ((nr = level_size)) {
+	for (look_up_waiting(); (nr = level_size); look_up_waiting()) {
 		spare = worlds;
 		worlds = level;
 		level = spare;

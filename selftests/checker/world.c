@@ -674,7 +674,8 @@ void world_steps(const struct world *w)
 					continue;
 				next.faults += rule->fault != FAULTS;
 				progress |= rule->fault == FAULTS && !(rule->flags & OPTIONAL);
-				reach(&next, rule->what, n, nr);
+				if (memcmp(&next, w, sizeof(next)))
+					reach(&next, rule->what, n, nr);
 			}
 		}
 	}
