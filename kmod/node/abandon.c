@@ -251,7 +251,8 @@ static void submit_work_fn(struct work_struct *work)
  * Only submit_work may wait for the full queue of a disk that hangs. Another worker would stall the
  * volume, and the submitter of a write would hold back its legs for other disks. So a write needs
  * REQ_NOWAIT, and starts again in a worker if it would have to wait. The writeback throttle ignores
- * that flag, and md takes it for a disk error.
+ * that flag, and md takes it for a disk error. So throttled writes, and writes to any disk without
+ * blk-mq, always go to submit_work.
  */
 static bool may_submit_here(struct bio *bio)
 {
