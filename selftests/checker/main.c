@@ -20,12 +20,22 @@ struct step {
 	u8 which;
 };
 
+/* A state that was reached waits here, while the CPU fetches its place in the table. */
+struct arrival {
+	struct world world;
+	struct step step;
+	u64 hash; /* 0: none waits */
+};
+
+#define ARRIVALS	8
+
 struct config config;
 
+static struct arrival arrivals[ARRIVALS];
+static u32 oldest;
 static struct step *steps;
 static u32 nr_states, current;
 static u64 *hashes;
-static u64 waiting; /* the hash of the last state that was reached, or 0 */
 static size_t room; /* of hashes; steps has half of it */
 static struct world *level;
 static size_t level_size, level_room;
@@ -37,20 +47,27 @@ static void *checked(void *memory)
 	return memory;
 }
 
-/* The inner loop of wyhash. */
+static u64 mix(const u64 *words, u64 hash)
+{
+	__uint128_t product = (__uint128_t)(words[0] ^ 0xa0761d6478bd642fULL) * (words[1] ^ hash);
+
+	return (u64)product ^ (u64)(product >> 64);
+}
+
+/* The inner loop of wyhash, with its three lanes. */
 static u64 hash_of(const struct world *w)
 {
-	u64 words[(sizeof(*w) + 15) / 16 * 2] = {}, hash = 0xe7037ed1a0b428dbULL;
+	u64 a = 0xe7037ed1a0b428dbULL, b = 0x8ebc6af09c88c6e3ULL, c = 0x589965cc75374cc3ULL;
+	u64 words[(sizeof(*w) + 47) / 48 * 6] = {};
 	size_t i;
 
 	memcpy(words, w, sizeof(*w));
-	for (i = 0; i < sizeof(words) / 8; i += 2) {
-		__uint128_t product = (__uint128_t)(words[i] ^ 0xa0761d6478bd642fULL) *
-				      (words[i + 1] ^ hash);
-
-		hash = (u64)product ^ (u64)(product >> 64);
+	for (i = 0; i < sizeof(words) / 8; i += 6) {
+		a = mix(words + i, a);
+		b = mix(words + i + 2, b);
+		c = mix(words + i + 4, c);
 	}
-	return hash ?: 1;
+	return a ^ b ^ c ?: 1;
 }
 
 static bool insert(u64 hash)
@@ -78,31 +95,43 @@ static void grow(void)
 	free(old);
 }
 
-/* Keeps the state that waits behind the end of the level, if it is new. */
-static void look_up_waiting(void)
+/* Adds the oldest arrival to the level, if it is new. Returns its place, which is free now. */
+static struct arrival *look_up_oldest(void)
 {
-	if (waiting && insert(waiting)) {
-		nr_states++;
-		level_size++;
-	}
-	waiting = 0;
-}
+	struct arrival *arrival = &arrivals[oldest++ % ARRIVALS];
 
-/* A state waits until the next call, so that the CPU can fetch its place in the table meanwhile. */
-void reach(struct world *next, const char *what, unsigned int host, unsigned int which)
-{
-	world_settle(next);
-	look_up_waiting();
 	if (nr_states == room / 2)
 		grow();
 	if (level_size == level_room) {
 		level_room = 2 * level_room + 1;
 		level = checked(reallocarray(level, level_room, sizeof(*level)));
 	}
-	waiting = hash_of(next);
-	__builtin_prefetch(&hashes[waiting & (room - 1)]);
-	steps[nr_states] = (struct step) { what, current, host, which };
-	level[level_size] = *next;
+	if (arrival->hash && insert(arrival->hash)) {
+		steps[nr_states++] = arrival->step;
+		level[level_size++] = arrival->world;
+	}
+	arrival->hash = 0;
+	return arrival;
+}
+
+/* Returns the number of states in the level. */
+static size_t end_level(void)
+{
+	for (u32 i = 0; i < ARRIVALS; i++)
+		look_up_oldest();
+	return level_size;
+}
+
+void reach(struct world *next, const char *what, unsigned int host, unsigned int which)
+{
+	struct arrival *arrival;
+
+	world_settle(next);
+	arrival = look_up_oldest();
+	arrival->world = *next;
+	arrival->step = (struct step) { what, current, host, which };
+	arrival->hash = hash_of(next);
+	__builtin_prefetch(&hashes[arrival->hash & (room - 1)]);
 }
 
 static void print_way(u32 state)
@@ -156,7 +185,7 @@ int main(int argc, char **argv)
 	parse(argc, argv);
 	world_init(&first);
 	reach(&first, "", 0, 0);
-	for (look_up_waiting(); (nr = level_size); look_up_waiting()) {
+	while ((nr = end_level())) {
 		spare = worlds;
 		worlds = level;
 		level = spare;

@@ -29,14 +29,14 @@ static u8 copies(const struct host *h, enum dstb_link link, enum dstb_data_state
 {
 	u8 set = 0;
 
-	for_each_member(h) {
+	/* No branch depends on the state: the CPU would often mispredict it. */
+	for (u32 i = 0; i < DISKS; i++) {
 		const struct dstb_member *m = &h->core.members[i];
 
-		if (!dstb_record_is_witness(&h->core.record, i) && m->link >= link &&
-		    m->data >= data && (m->marks & marks) == marks)
-			set |= BIT(i);
+		set |= ((m->link >= link) & (m->data >= data) & !(marks & ~m->marks)) << i;
 	}
-	return set;
+	/* Witnesses come last. */
+	return set & (BIT(h->core.record.copies) - 1);
 }
 
 #define ALL(h)		copies(h, DSTB_LINK_DOWN, DSTB_DATA_OUTDATED, 0)
@@ -158,7 +158,7 @@ static bool give_up(struct world *w, struct host *h, u32 i)
 	u8 marks = m->marks;
 
 	/* The state of a witness is only for the operator. */
-	if (m->link || !(WRITTEN(h) & BIT(i)))
+	if (!(WRITTEN(h) & BIT(i)))
 		return false;
 	return dstb_core_give_up(&h->core, i, DSTB_GIVE_UP_ABSENT) || m->marks != marks;
 }
@@ -187,7 +187,7 @@ static bool connect(struct world *w, struct host *h, u32 i)
 	u8 d = h->disks[i], doubt = h->restarted & BIT(d) ? DSTB_DOUBT_CACHE_LOST : DSTB_DOUBT_NONE;
 	const struct dstb_label *label = &w->disks[d].label;
 
-	if (h->core.members[i].link || member_with_session(other_host(w, h), d) != NONE)
+	if (member_with_session(other_host(w, h), d) != NONE)
 		return false;
 	h->restarted &= ~BIT(d);
 	h->leaving &= ~BIT(i);
@@ -346,13 +346,15 @@ static bool flush_volume(struct world *w, struct host *h, u32 unused)
 	return true;
 }
 
-/* Once a value was read from equal copies, no other one may come back. */
-static bool read_block(struct world *w, struct host *h, u32 unused)
+/*
+ * Once a value was read from equal copies, no other one may come back. A read only makes the checks
+ * stricter, so it is not a step: a machine reads whenever it can.
+ */
+static void read_block(struct world *w, struct host *h)
 {
-	if (!h->lease || !sources(h) || h->unclean || h->write || other_host(w, h)->write)
-		return false;
-	w->readable &= BIT(disk_of(w, h, __builtin_ctz(sources(h)))->value);
-	return true;
+	if (h->started && !is_stopping(h) && h->lease && !h->unclean && !h->write &&
+	    !other_host(w, h)->write && sources(h))
+		w->readable &= BIT(disk_of(w, h, __builtin_ctz(sources(h)))->value);
 }
 
 static bool clear_bit(struct world *w, struct host *h, u32 unused)
@@ -408,12 +410,7 @@ static bool assemble(struct world *w, struct host *h, u32 set, bool degraded)
 
 static bool restart(struct world *w, struct host *h, u32 set)
 {
-	return !other_host(w, h)->core.term && assemble(w, h, set, false);
-}
-
-static bool take_over(struct world *w, struct host *h, u32 set)
-{
-	return other_host(w, h)->core.term && assemble(w, h, set, false);
+	return assemble(w, h, set, false);
 }
 
 static bool force(struct world *w, struct host *h, u32 set)
@@ -425,8 +422,6 @@ static bool force(struct world *w, struct host *h, u32 set)
 
 static bool cut(struct world *w, struct host *h, u32 i)
 {
-	if (!h->core.members[i].link)
-		return false;
 	dstb_core_link_down(&h->core, i);
 	return true;
 }
@@ -547,7 +542,7 @@ static bool suspend(struct world *w, struct host *h, u32 i)
 
 static bool may_leave(struct host *h, u32 i)
 {
-	if (h->leaving != BIT(i) || h->core.members[i].link || WRITTEN(h) & BIT(i))
+	if (h->leaving != BIT(i) || WRITTEN(h) & BIT(i))
 		return false;
 	h->leaving = 0;
 	return is_still(h) && dstb_core_may_change(&h->core, i);
@@ -573,11 +568,15 @@ static bool replace_member(struct world *w, struct host *h, u32 i)
 /* ---- all together ---- */
 
 enum {
-	EACH = 1,	/* for each member */
-	SETS = 2,	/* for each set of disks, on a machine without the volume */
-	META = 4,	/* not while the worker for metadata is busy */
-	ANY_TIME = 8,	/* also while the volume starts or stops */
-	OPTIONAL = 16,	/* recovery must not depend on it */
+	DOWN = BIT(DSTB_LINK_DOWN),	/* for each member without a link */
+	LINKED = BIT(DSTB_LINK_UP) | BIT(DSTB_LINK_READY), /* for each member with a link */
+	EACH = DOWN | LINKED,
+	ALONE = 8,	/* for each set of disks, if no machine has the volume */
+	BESIDE = 16,	/* for each set of disks, if only the other machine has it */
+	SETS = ALONE | BESIDE,
+	META = 32,	/* not while the worker for metadata is busy */
+	ANY_TIME = 64,	/* also while the volume starts or stops */
+	OPTIONAL = 128,	/* recovery must not depend on it */
 };
 
 static const struct rule {
@@ -587,27 +586,26 @@ static const struct rule {
 	const char *what;
 } rules[] = {
 	{ begin_round, META | ANY_TIME, FAULTS, "begins to write superblocks" },
-	{ write_label, EACH | ANY_TIME, FAULTS, "member %u stores its superblock" },
+	{ write_label, LINKED | ANY_TIME, FAULTS, "member %u stores its superblock" },
 	{ wait_for_lease, META | ANY_TIME, FAULTS, "waits for a full lease" },
 	{ end_stop, META | ANY_TIME, FAULTS, "ends" },
-	{ give_up, EACH, FAULTS, "the grace time of member %u ends" },
-	{ connect, EACH | META, FAULTS, "connects to member %u" },
-	{ join, EACH | META, FAULTS, "member %u joins" },
+	{ give_up, DOWN, FAULTS, "the grace time of member %u ends" },
+	{ connect, DOWN | META, FAULTS, "connects to member %u" },
+	{ join, LINKED | META, FAULTS, "member %u joins" },
 	{ resync, 0, FAULTS, "resyncs the block" },
-	{ end_resync, EACH, FAULTS, "member %u is in sync" },
+	{ end_resync, LINKED, FAULTS, "member %u is in sync" },
 	{ begin_write, OPTIONAL, FAULTS, "begins a write" },
-	{ write_leg, EACH, FAULTS, "member %u stores the bit, or the data" },
+	{ write_leg, LINKED, FAULTS, "member %u stores the bit, or the data" },
 	{ acknowledge_early, 0, FAULTS, "acknowledges the write early" },
 	{ end_write, 0, FAULTS, "ends the write" },
 	{ flush_volume, OPTIONAL, FAULTS, "flushes" },
-	{ read_block, OPTIONAL, FAULTS, "reads" },
 	{ clear_bit, META, FAULTS, "clears the bit" },
-	{ remove_member, EACH | META | OPTIONAL, FAULTS, "removes member %u" },
-	{ replace_member, EACH | META | OPTIONAL, FAULTS, "replaces member %u" },
-	{ restart, SETS, FAULTS, "assembles from disks %#x" },
-	{ take_over, SETS, TAKEOVER, "takes over disks %#x" },
+	{ remove_member, DOWN | META | OPTIONAL, FAULTS, "removes member %u" },
+	{ replace_member, DOWN | META | OPTIONAL, FAULTS, "replaces member %u" },
+	{ restart, ALONE, FAULTS, "assembles from disks %#x" },
+	{ restart, BESIDE, TAKEOVER, "takes over disks %#x" },
 	{ force, SETS, DEGRADED, "assembles from disks %#x with --degraded" },
-	{ cut, EACH | ANY_TIME, CUT, "loses member %u" },
+	{ cut, LINKED | ANY_TIME, CUT, "loses member %u" },
 	{ cut_after_label, EACH | ANY_TIME, CUT, "loses member %u, which has stored its label" },
 	{ cut_after_data, EACH, CUT, "loses member %u, which has stored the data" },
 	{ crash, ANY_TIME, CRASH, "crashes" },
@@ -621,16 +619,28 @@ static const struct rule {
 	{ suspend, EACH, TABLE, "suspends member %u" },
 };
 
-static bool applies(const struct world *w, const struct host *h, const struct rule *rule)
+/* Returns a bit for each argument with which the rule's step is tried. */
+static u32 arguments(const struct world *w, const struct host *h, const struct rule *rule)
 {
+	u32 set = 0;
+
 	if (rule->fault != FAULTS &&
 	    (w->faults == config.faults || !(config.kinds & BIT(rule->fault))))
-		return false;
-	if (rule->flags & SETS)
-		return !h->core.term && (h == w->hosts || w->hosts[0].core.term);
-	if (rule->flags & META && (h->round || h->intent == SETTING))
-		return false;
-	return h->core.term && (rule->flags & ANY_TIME || (h->started && !is_stopping(h)));
+		return 0;
+	/* The machines are alike, so the second one runs only beside the first. */
+	if (!h->core.term && h == w->hosts)
+		return rule->flags & ALONE ? BIT(BIT(DISKS)) - 1 : 0;
+	if (!h->core.term)
+		return rule->flags & BESIDE && w->hosts[0].core.term ? BIT(BIT(DISKS)) - 1 : 0;
+	if (rule->flags & SETS || (rule->flags & META && (h->round || h->intent == SETTING)))
+		return 0;
+	if (!(rule->flags & ANY_TIME) && (!h->started || is_stopping(h)))
+		return 0;
+	if (!(rule->flags & EACH))
+		return 1;
+	for_each_member(h)
+		set |= (rule->flags >> h->core.members[i].link & 1) << i;
+	return set;
 }
 
 static void check_reads(const struct world *w, const struct host *h)
@@ -664,11 +674,11 @@ void world_steps(const struct world *w)
 		const struct host *h = &w->hosts[n];
 
 		check_reads(w, h);
+		/* Unrolled, the loop knows each rule at compile time. */
+#pragma GCC unroll 64
 		for (rule = rules; rule < end; rule++) {
-			if (!applies(w, h, rule))
-				continue;
-			nr = rule->flags & EACH ? h->core.record.nr : 1;
-			for (nr = rule->flags & SETS ? BIT(DISKS) : nr; nr--;) {
+			for (u32 set = arguments(w, h, rule); set; set &= set - 1) {
+				nr = __builtin_ctz(set);
 				next = *w;
 				if (!rule->step(&next, &next.hosts[n], nr))
 					continue;
@@ -774,7 +784,7 @@ static void forget_labels(struct world *w, struct host *h)
 static void renumber(struct world *w)
 {
 	struct dstb_gen *gens[(HOSTS + DISKS) * (1 + DSTB_MAX_FORKS + 2 * DISKS)];
-	u64 used[BIT(DSTB_OWNER_BITS)] = {};
+	u64 used[BIT(DSTB_OWNER_BITS)] = {}, gaps = 0;
 	u32 nr = 0, n, i;
 
 	for (n = 0; n < HOSTS + DISKS; n++) {
@@ -795,9 +805,36 @@ static void renumber(struct world *w)
 		used[0] = 3;
 	for (i = 0; i < nr; i++)
 		used[gens[i]->term % BIT(DSTB_OWNER_BITS)] |= 1ULL << gens[i]->index;
-	for (i = 0; i < nr; i++)
+	for (i = 0; i < ARRAY_SIZE(used); i++)
+		gaps |= used[i] & (used[i] + 1);
+	for (i = 0; gaps && i < nr; i++)
 		gens[i]->index = __builtin_popcountll(used[gens[i]->term % BIT(DSTB_OWNER_BITS)] &
 						      ((1ULL << gens[i]->index) - 1));
+}
+
+/* Clears what no later step or check depends on, so that more states are equal. */
+static void forget_history(struct world *w)
+{
+	bool more_faults = w->faults < config.faults;
+
+	if (w->excuses & FORKED) {
+		w->readable = 0;
+		w->flushed = 0;
+	}
+	/* Only the check of R8 reads these bits. */
+	if (config.early || w->excuses & ~FORKED || !(w->excuses || more_faults)) {
+		for (u32 d = 0; d < DISKS; d++) {
+			w->disks[d].acked = 0;
+			w->hosts[d % HOSTS].acked = 0;
+		}
+	}
+	/* Caches matter only if they can be lost. */
+	if (more_faults && config.kinds & BIT(POWER))
+		return;
+	for (u32 d = 0; d < DISKS; d++)
+		w->disks[d].stable = 0;
+	if (!(w->excuses & CACHE_LOST))
+		w->flushed = 0;
 }
 
 void world_settle(struct world *w)
@@ -805,6 +842,8 @@ void world_settle(struct world *w)
 	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
 		if (h->core.term)
 			settle(w, h);
+	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
+		read_block(w, h);
 	/* The machines are alike. */
 	if (!w->hosts[0].core.term) {
 		w->hosts[0] = w->hosts[1];
@@ -814,18 +853,7 @@ void world_settle(struct world *w)
 		forget_labels(w, w->hosts);
 	else
 		renumber(w);
-	/* Lineages matter only after a fork. */
-	for (u32 d = 0; d < DISKS && w->faults == config.faults && w->excuses != FORKED; d++) {
-		w->disks[d].acked = 0;
-		w->hosts[d % HOSTS].acked = 0;
-	}
-	/* Caches matter only if they can be lost. */
-	if (w->faults < config.faults && config.kinds & BIT(POWER))
-		return;
-	for (u32 d = 0; d < DISKS; d++)
-		w->disks[d].stable = 0;
-	if (!(w->excuses & CACHE_LOST))
-		w->flushed = 0;
+	forget_history(w);
 }
 
 void world_init(struct world *w)
