@@ -121,7 +121,7 @@ numbered() {
 		my ($file, $number, $first) = @ARGV;
 		open(my $out, ">:raw", $file) or die("$file: $!\n");
 		for my $mib (($first // 0) + 1 .. ($first // 0) + $number) {
-			print $out map { pack("vv", $_, $mib) x 128 } 0 .. 2047 or die("$file: $!\n");
+			syswrite($out, join("", map { pack("vv", $_, $mib) x 128 } 0 .. 2047)) == 1 << 20 or die("$file: $!\n");
 		}
 		close($out) or die("$file: $!\n");' "$@"
 }
@@ -136,6 +136,11 @@ got() {
 	local size start
 	data_start "$2"
 	size=$(stat -c %s "$1")
+	# This is faster than cmp, which reads 4 KiB at a time.
+	if ((start + ${3:-0} == 0 && size % (1 << 20) == 0)); then
+		"$BATS_TEST_DIRNAME/build/history" compare "$1" "$2"
+		return
+	fi
 	dd if="$2" bs=1M skip=$(((start >> 20) + ${3:-0})) count=$(((size + 1048575) >> 20)) iflag=direct status=none | cmp -n "$size" - "$1"
 }
 # zeroes DEVICE OFFSET LENGTH: true if that range reads as zeroes
