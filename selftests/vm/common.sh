@@ -18,6 +18,20 @@ debug_tests="churn"
 die() { echo "${0##*/}: $*" >&2; exit 2; }
 discard() { rm -rf --one-file-system "$1"; }    # keeps the contents of file systems that are mounted in there
 
+# room_for_vms: prints how many VMs can run at once: one for each CPU that this process may use, if there is enough memory
+room_for_vms() {
+	awk -v cpus="$(nproc)" '$1 == "MemAvailable:" { n = int($2 / (5 * 1024 * 1024)); print (n < 1 ? 1 : n > cpus ? cpus : n) }' /proc/meminfo
+}
+
+# use_one_cpu N: binds this shell and its future children to one of the CPUs that it may use. N + 1 selects the next one.
+use_one_cpu() {
+	local pid=$BASHPID range allowed=()
+	for range in $(sed -n 's/^Cpus_allowed_list://p' /proc/self/status | tr , ' '); do
+		mapfile -t -O ${#allowed[@]} allowed < <(seq "${range%-*}" "${range#*-}")
+	done
+	taskset -pc "${allowed[$1 % ${#allowed[@]}]}" $pid > /dev/null
+}
+
 # host_needs COMMAND:PACKAGE...: installs PACKAGE on this host if COMMAND is missing. COMMAND may also be the path of a file.
 host_needs() {
 	local pair what missing=
