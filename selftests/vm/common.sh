@@ -26,7 +26,7 @@ room_for_vms() {
 # use_one_cpu N: binds this shell and its future children to one of the CPUs that it may use. N + 1 selects the next one.
 use_one_cpu() {
 	local pid=$BASHPID range allowed=()
-	for range in $(sed -n 's/^Cpus_allowed_list://p' /proc/self/status | tr , ' '); do
+	for range in $(taskset -pc $pid | sed 's/.*: //; s/,/ /g'); do
 		mapfile -t -O ${#allowed[@]} allowed < <(seq "${range%-*}" "${range#*-}")
 	done
 	taskset -pc "${allowed[$1 % ${#allowed[@]}]}" $pid > /dev/null
