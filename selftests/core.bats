@@ -177,6 +177,31 @@ suspended_after() {
 	suspended_after 4 dst://127.0.0.1/a
 }
 
+@test "node suspend keeps a copy in sync if the other one has just died" {
+	pair 16
+	patterns 1
+	put "$old" /dev/dst/v 3
+	quiet v
+	cut_link far init
+	dstctl node suspend v 0
+	unexport b
+	blkdiscard --zeroout --force /dev/b
+	remote b /dev/b
+	heal
+	dstctl node resume v 0
+	in_sync v
+	stopped_equal /dev/a /dev/b
+	got "$old" /dev/b 3
+}
+
+@test "node replace refuses a copy if the other one has just died" {
+	pair 16
+	disk c 16 > /dev/null
+	cut_link far init
+	refused "node 0 is the last one that has all data" dstctl node replace v 0 /dev/c
+	state_is 0 in-sync
+}
+
 @test "a volume stops although a local disk hangs in its resync" {
 	policies mirror
 	for name in a b; do disk $name 16 > /dev/null; done

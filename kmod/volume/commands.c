@@ -28,6 +28,34 @@ static void wait_for_commit(struct dstb_node_set *set)
 	} while (!done && time_before(jiffies, end) && !msleep_interruptible(LOCK_MS));
 }
 
+/*
+ * A copy that has died counts as ready until its session times out. A command must not give up
+ * @node in its favor. So this waits until each other copy has answered a new PING, or is lost.
+ */
+static int wait_for_copies(const struct dstb_node *node, struct netlink_ext_ack *extack)
+{
+	unsigned long begin = jiffies, end = begin + msecs_to_jiffies(2 * DST_WIRE_DEAD_MS);
+	const struct dstb_node_set *set = node->set;
+	u32 i = 0;
+
+	if (!set->has_bitmap || node->config.witness || node->link.suspended)
+		return 0;
+	while (i < set->nr_data && dstb_node_in_sync(node)) {
+		const struct dstb_node *other = set->nodes[i];
+
+		if (other == node || !READ_ONCE(other->ready) || !dstb_node_in_sync(other) ||
+		    !other->ops->heard || time_after_eq(other->ops->heard(other), begin))
+			i++;
+		else if (time_after(jiffies, end))
+			return dstb_error(extack, -ETIMEDOUT,
+					  "node %u does not answer, so node %u may have the last copy. Try again later",
+					  i, node->index);
+		else
+			msleep(LOCK_MS);
+	}
+	return 0;
+}
+
 int dstb_volume_check_metadata(const struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	if (vol->members.super)
@@ -39,11 +67,13 @@ int dstb_volume_check_metadata(const struct dstb_volume *vol, struct netlink_ext
 
 /*
  * Returns the node that @ref names, or an ERR_PTR. Fails if indices have changed while the command
- * waited for the control_lock. The node is valid as long as the caller holds that lock.
+ * waited for the control_lock. The node is valid as long as the caller holds that lock. Sleeps.
  */
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
 			       struct netlink_ext_ack *extack)
 {
+	int err;
+
 	if (dstb_volume_check_metadata(vol, extack))
 		return ERR_PTR(-EOPNOTSUPP);
 	if (ref.table != vol->table || ref.index >= vol->set.nr_nodes) {
@@ -52,6 +82,9 @@ struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref
 				   vol->set.client.name);
 		return ERR_PTR(-EAGAIN);
 	}
+	err = wait_for_copies(vol->set.nodes[ref.index], extack);
+	if (err)
+		return ERR_PTR(err);
 	wait_for_commit(&vol->set);
 	return vol->set.nodes[ref.index];
 }
