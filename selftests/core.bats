@@ -202,6 +202,28 @@ suspended_after() {
 	state_is 0 in-sync
 }
 
+@test "a returning copy that can't be read stays in sync while the other one is away" {
+	policies mirror
+	far
+	for name in a b; do disk $name 16 > /dev/null; done
+	remote a "$(dm_linear flaky /dev/a)"
+	remote b /dev/b
+	volume v --policy mirror "dst://$far/a" "dst://$far/b"
+	patterns 1
+	put "$old" /dev/dst/v 3
+	quiet v
+	unexport b
+	dm_fail flaky
+	kill_connections init 7700
+	sleep 10
+	blkdiscard --zeroout --force /dev/b
+	dm_heal flaky /dev/a
+	remote b /dev/b
+	in_sync v
+	stopped_equal /dev/a /dev/b
+	got "$old" /dev/b 3
+}
+
 @test "a volume stops although a local disk hangs in its resync" {
 	policies mirror
 	for name in a b; do disk $name 16 > /dev/null; done

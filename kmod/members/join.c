@@ -26,6 +26,11 @@ void dstb_join_failed(struct dstb_node *node, int err)
 		dstb_member_reconnect(node);
 	} else if (err == -ENOMEM) {
 		dstb_member_retry(node, MEMORY_MS);
+	} else if (node->set->started && node->set->has_bitmap && !node->set->core->one_source &&
+		   !dstb_node_may_give_up(node, DSTB_GIVE_UP_ABSENT)) {
+		/* The other copies may be dead. Without a link, this one misses no write. */
+		atomic64_inc(&node->stats.errors);
+		dstb_member_retry(node, RETRY_MS);
 	} else {
 		dstb_node_error(node, errno_to_blk_status(err), "checking the disk");
 		/* Requests wait for the last copy. It may work later. */
