@@ -174,7 +174,7 @@ help:
 	@echo '  DESTDIR=         root of the installation, for packages'
 	@echo '  V=1              print the commands'
 	@echo '  WERROR=1         warnings are errors (the tests use this)'
-	@echo '  KERNELS="virtual 6.12 7.3"  kernels that run TESTS (default: see docs/testing.md)'
+	@echo '  KERNELS="virtual 6.12 7.3"  kernels that run TESTS (default: see docs/dev/testing.md)'
 	@echo '  TESTS="smoke data"  test files of selftests/ to run, without .bats; checker, power, pressure, reboot (default: all)'
 	@echo '  FILTER=REGEX     only tests with a matching name'
 	@echo '  JOBS=2           parallel VMs (default: one per CPU); with 1, both CPUs of the VM run in parallel'

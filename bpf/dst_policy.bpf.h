@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause */
 /*
- * Types, kfuncs and macros for policies. A policy includes this file. See docs/policies.md.
+ * Types, kfuncs and macros for policies. A policy includes this file. See docs/user/policies.md.
  */
 #ifndef _DST_POLICY_BPF_H
 #define _DST_POLICY_BPF_H

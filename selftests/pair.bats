@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# Two machines with a disk each, and a witness on a third one, as described in docs/howto-pair.md.
+# Two machines with a disk each, and a witness on a third one, as described in docs/user/howto-pair.md.
 load helpers
 load volumes
 

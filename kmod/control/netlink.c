@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The generic netlink family "dst": registration, permissions, shared helpers, and the dump of
- * policies. docs/netlink/dst.yaml describes the command of each dstb_nl_*() handler.
+ * policies. docs/dev/netlink/dst.yaml describes the command of each dstb_nl_*() handler.
  *
  * Handlers run in parallel, so the functions that they call do their own locking. Sizes are bytes
  * in netlink, and sectors in the lower layers. A handler that refuses a request sets a message, and

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Helpers for the handlers of the generic netlink family "dst" (docs/netlink/dst.yaml).
+ * Helpers for the handlers of the generic netlink family "dst" (docs/dev/netlink/dst.yaml).
  */
 #ifndef _DSTB_NETLINK_H
 #define _DSTB_NETLINK_H

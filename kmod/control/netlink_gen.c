@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ((GPL-2.0 WITH Linux-syscall-note) OR BSD-3-Clause)
 /* Do not edit directly, auto-generated from: */
-/*	docs/netlink/dst.yaml */
+/*	docs/dev/netlink/dst.yaml */
 /* YNL-GEN kernel source */
-/* To regenerate run: docs/netlink/regen */
+/* To regenerate run: docs/dev/netlink/regen */
 
 #include <net/netlink.h>
 #include <net/genetlink.h>

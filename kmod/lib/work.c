@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * A workqueue that makes progress without memory costs a thread, so volumes share workqueues.
- * docs/decisions.md, "Shared workqueues", explains which volumes may share them.
+ * docs/dev/decisions.md, "Shared workqueues", explains which volumes may share them.
  */
 #include <linux/file.h>
 #include <linux/moduleparam.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The link to a node: its loss, the grace time, suspension and reconnects. See docs/recovery.md.
+ * The link to a node: its loss, the grace time, suspension and reconnects. See docs/dev/recovery.md.
  *
  * The recovery core decides at once whether a node may be given up (node/service.c). commit.c
  * records that later. Until then, dstb_node.recorded holds back the writes that missed the node. A

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Allow-lists. All functions work in any context. docs/security.md has the threat model.
+ * Allow-lists. All functions work in any context. docs/user/security.md has the threat model.
  */
 #include <net/ipv6.h>
 

@@ -321,7 +321,7 @@ void dstb_transport_tune(struct socket *sock)
 /*
  * Returns true if pages may be lent to the socket. A UNIX socket queues the lent pages themselves
  * at the peer, and a close does not take them back (R10). So it gets copies. TCP within one machine
- * has the same problem, which docs/decisions.md accepts.
+ * has the same problem, which docs/dev/decisions.md accepts.
  */
 bool dstb_transport_may_lend(const struct socket *sock)
 {

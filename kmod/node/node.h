@@ -18,7 +18,7 @@ struct dstb_local_session;
 struct dstb_node;
 struct netlink_ext_ack;
 
-/* A disk has metadata, whole MiB of data, and an unused tail: docs/recovery.md. */
+/* A disk has metadata, whole MiB of data, and an unused tail: docs/dev/recovery.md. */
 #define DSTB_ALIGN_SECTORS	2048U
 #define DSTB_RESERVED_SECTORS	(DST_DISK_META_SECTORS + DST_DISK_TAIL_SECTORS)
 #define DSTB_MIN_SECTORS	(DSTB_RESERVED_SECTORS + DSTB_ALIGN_SECTORS)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Sets and clears the bits of the write-intent bitmap. docs/recovery.md explains their meaning.
+ * Sets and clears the bits of the write-intent bitmap. docs/dev/recovery.md explains their meaning.
  *
  * A recently written region has a slot (struct dstb_region) in a hash table. If a region has no
  * slot, its bit in memory is also set on the disks. is_durable() knows the exceptions.

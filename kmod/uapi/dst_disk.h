@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: (GPL-2.0 WITH Linux-syscall-note) OR BSD-2-Clause */
 /*
- * The metadata that DST stores at the front of each disk. Little-endian. docs/recovery.md says
+ * The metadata that DST stores at the front of each disk. Little-endian. docs/dev/recovery.md says
  * what it means.
  *
  * The metadata area is the first DST_DISK_META_SECTORS of the disk. The data area follows it, and

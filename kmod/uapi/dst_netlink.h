@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: ((GPL-2.0 WITH Linux-syscall-note) OR BSD-3-Clause) */
 /* Do not edit directly, auto-generated from: */
-/*	docs/netlink/dst.yaml */
+/*	docs/dev/netlink/dst.yaml */
 /* YNL-GEN uapi header */
-/* To regenerate run: docs/netlink/regen */
+/* To regenerate run: docs/dev/netlink/regen */
 
 #ifndef _UAPI_DST_NETLINK_H
 #define _UAPI_DST_NETLINK_H

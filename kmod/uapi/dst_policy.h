@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: (GPL-2.0 WITH Linux-syscall-note) OR BSD-2-Clause */
 /*
  * The interface between the module and a policy, which is a BPF struct_ops program. See
- * docs/policies.md.
+ * docs/user/policies.md.
  *
  * The module, libdstbpf and the policies (through bpf/dst_policy.bpf.h, with CO-RE) share this
  * file. New members are only appended, and no member changes its type or meaning.
@@ -139,7 +139,7 @@ struct dstb_acks {
 #define DSTB_VIEW_HERE		(1U << 2)	/* connected, and its vote counts */
 #define DSTB_VIEW_WITNESS	(1U << 3)	/* votes, holds no data */
 
-/* The state of a node, as in status and events. See docs/glossary.md. */
+/* The state of a node, as in status and events. See docs/user/glossary.md. */
 enum dstb_node_state {
 	DSTB_NODE_CONNECTING = 0,
 	DSTB_NODE_IN_SYNC = 1,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: (GPL-2.0 WITH Linux-syscall-note) OR BSD-2-Clause */
 /*
  * The wire protocol, version 1. Little-endian. Each message is a header of 48 bytes and an optional
- * payload. docs/protocol.md is the specification.
+ * payload. docs/dev/protocol.md is the specification.
  */
 #ifndef _UAPI_DST_WIRE_H
 #define _UAPI_DST_WIRE_H

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Adds a node to a running volume, or removes one. docs/recovery.md explains why a crash in between
+ * Adds a node to a running volume, or removes one. docs/dev/recovery.md explains why a crash in between
  * can't cause a split brain.
  *
  * The steps that can fail come first: opening and inspecting the new disk, asking the policy, and

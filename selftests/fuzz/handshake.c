@@ -89,7 +89,7 @@ static void take_target_step(struct connection *c, bool good)
 	}
 }
 
-/* Returns true if docs/protocol.md allows this message of the handshake now. */
+/* Returns true if docs/dev/protocol.md allows this message of the handshake now. */
 static bool is_in_turn(const struct connection *c, u8 op)
 {
 	if (op == DST_WIRE_STARTTLS)

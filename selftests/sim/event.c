@@ -164,7 +164,7 @@ static u64 rolled_back_at; /* the volume's generation at the last rollback */
 
 /*
  * Until the next commit, only the other copy of a pair proves a rollback. An assembly without that
- * copy could not notice it (docs/recovery.md), so the volume must keep running.
+ * copy could not notice it (docs/dev/recovery.md), so the volume must keep running.
  */
 static bool home_must_stay(void)
 {
