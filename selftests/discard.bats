@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# Discards of a mirror that cover many regions (kmod/regions/span.c).
+# Discards of a mirror that cover many regions (kmod/regions/discard.c).
 load helpers
 load volumes
 load recovery

@@ -2,7 +2,7 @@
 /*
  * The link to a node: its loss, the grace time, suspension and reconnects. See docs/dev/recovery.md.
  *
- * The recovery core decides at once whether a node may be given up (node/service.c). commit.c
+ * The recovery core decides at once whether a node may be given up (node/give_up.c). commit.c
  * records that later. Until then, dstb_node.recorded holds back the writes that missed the node. A
  * node that has reconnected returns through admission.c and join.c.
  */

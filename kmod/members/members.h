@@ -94,7 +94,7 @@ void dstb_member_synced(struct dstb_node *node);
 void dstb_member_fence(struct dstb_members *members, const char *reason);
 void dstb_member_retry(struct dstb_node *node, u32 ms);
 
-/* life.c */
+/* members.c */
 void dstb_member_init_node(struct dstb_node *node);
 int dstb_member_init(struct dstb_members *members);
 int dstb_member_init_mirror(struct dstb_members *members);

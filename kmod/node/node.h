@@ -383,7 +383,7 @@ void dstb_node_destroy(struct dstb_node *node);
 int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_config *to,
 		     bool is_new, struct dst_wire_welcome *welcome, struct netlink_ext_ack *extack);
 
-/* service.c */
+/* give_up.c */
 void dstb_nodes_publish(struct dstb_node_set *set);
 bool dstb_node_is_listed(const struct dstb_node *node);
 bool dstb_node_may_give_up(const struct dstb_node *node, enum dstb_give_up why);

@@ -10,7 +10,7 @@
 #include "initiator/initiator.h"
 #include "lib/device.h"
 #include "lib/work.h"
-#include "node/abandon.h"
+#include "node/hung_disk.h"
 #include "policy/mapping.h"
 #include "recovery/core.h"
 #include "uapi/dst_netlink.h"

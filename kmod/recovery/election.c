@@ -23,22 +23,22 @@ static u32 choose(const struct dstb_label *const *labels, u32 nr)
 	return winner;
 }
 
-static enum dstb_seat seat_of(const struct dstb_record *record, u32 i,
+static enum dstb_found classify_node(const struct dstb_record *record, u32 i,
 			      const struct dstb_label *label)
 {
 	const struct dstb_entry *entry = &record->entries[i];
 
 	if (dstb_record_relate(&label->record, record) != DSTB_ANCESTOR)
-		return DSTB_SEAT_DIVERGED;
+		return DSTB_FOUND_DIVERGED;
 	if (dstb_record_is_witness(record, i))
-		return DSTB_SEAT_VOTER;
+		return DSTB_FOUND_VOTER;
 	if (entry->flags & DST_DISK_NODE_INVALID ||
 	    dstb_label_is_invalid(label, entry->gen, entry->stamp))
-		return DSTB_SEAT_INVALID;
-	return dstb_record_in_sync(record, i) ? DSTB_SEAT_IN_SYNC : DSTB_SEAT_VOTER;
+		return DSTB_FOUND_INVALID;
+	return dstb_record_in_sync(record, i) ? DSTB_FOUND_IN_SYNC : DSTB_FOUND_VOTER;
 }
 
-static void take_seats(struct dstb_election *e, const struct dstb_label *const *labels, u32 nr)
+static void classify_nodes(struct dstb_election *e, const struct dstb_label *const *labels, u32 nr)
 {
 	const struct dstb_record *record = &labels[e->winner]->record;
 	u32 i, k;
@@ -47,23 +47,23 @@ static void take_seats(struct dstb_election *e, const struct dstb_label *const *
 		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
 		if (i == record->nr)
 			continue;
-		e->seats[i] = seat_of(record, i, labels[k]);
+		e->found[i] = classify_node(record, i, labels[k]);
 		if (labels[k]->promised > e->promised)
 			e->promised = labels[k]->promised;
-		if (e->seats[i] == DSTB_SEAT_IN_SYNC && labels[k]->stamp != DSTB_NO_STAMP &&
+		if (e->found[i] == DSTB_FOUND_IN_SYNC && labels[k]->stamp != DSTB_NO_STAMP &&
 		    labels[k]->stamp > e->stamp)
 			e->stamp = labels[k]->stamp;
 	}
 	/* A crash leaves the stamps at most one apart: dstb_core_next_stamp(). */
 	for (k = 0; k < nr; k++) {
 		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
-		if (i == record->nr || e->seats[i] < DSTB_SEAT_VOTER ||
+		if (i == record->nr || e->found[i] < DSTB_FOUND_VOTER ||
 		    !dstb_record_is_stamped(record, i) || labels[k]->stamp >= e->stamp)
 			continue;
 		if (labels[k]->stamp + 1 < e->stamp)
-			e->seats[i] = DSTB_SEAT_INVALID;
-		else if (e->seats[i] == DSTB_SEAT_IN_SYNC)
-			e->seats[i] = DSTB_SEAT_BEHIND;
+			e->found[i] = DSTB_FOUND_INVALID;
+		else if (e->found[i] == DSTB_FOUND_IN_SYNC)
+			e->found[i] = DSTB_FOUND_BEHIND;
 	}
 }
 
@@ -74,8 +74,8 @@ static enum dstb_outcome check_votes(struct dstb_election *e, const struct dstb_
 	u32 i;
 
 	for (i = 0; i < record->nr; i++) {
-		diverged |= e->seats[i] == DSTB_SEAT_DIVERGED;
-		if (e->seats[i] >= DSTB_SEAT_INVALID)
+		diverged |= e->found[i] == DSTB_FOUND_DIVERGED;
+		if (e->found[i] >= DSTB_FOUND_INVALID)
 			dstb_votes_add(&votes, record, i);
 	}
 	e->votes = votes.all;
@@ -91,7 +91,7 @@ static enum dstb_outcome check_data(struct dstb_election *e, const struct dstb_r
 	while (i--) {
 		if (dstb_record_in_sync(record, i))
 			first = i;
-		if (dstb_record_is_witness(record, i) || e->seats[i] >= DSTB_SEAT_BEHIND)
+		if (dstb_record_is_witness(record, i) || e->found[i] >= DSTB_FOUND_BEHIND)
 			continue;
 		missing++;
 		if (dstb_record_in_sync(record, i))
@@ -100,7 +100,7 @@ static enum dstb_outcome check_data(struct dstb_election *e, const struct dstb_r
 	if (missing >= record->copies)
 		return DSTB_NO_COPY;
 	/* An early acknowledgment waits for the first copy in sync, and maybe for no other. */
-	if (record->flags == DST_DISK_EARLY && e->seats[first] < DSTB_SEAT_BEHIND)
+	if (record->flags == DST_DISK_EARLY && e->found[first] < DSTB_FOUND_BEHIND)
 		return DSTB_NO_SOURCE;
 	return DSTB_ELECTED;
 }
@@ -123,7 +123,7 @@ enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_l
 	election->winner = choose(labels, nr);
 	if (election->winner == nr)
 		return DSTB_NO_LABEL;
-	take_seats(election, labels, nr);
+	classify_nodes(election, labels, nr);
 	votes = check_votes(election, &labels[election->winner]->record);
 	if (votes == DSTB_SPLIT_BRAIN || (votes && !degraded))
 		return votes;

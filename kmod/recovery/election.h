@@ -7,14 +7,14 @@
 
 #include "recovery/record.h"
 
-/* What the election has found for a member. Seats >= DSTB_SEAT_INVALID have a vote. */
-enum dstb_seat {
-	DSTB_SEAT_EMPTY,
-	DSTB_SEAT_DIVERGED,
-	DSTB_SEAT_INVALID,	/* needs a full resync */
-	DSTB_SEAT_VOTER,	/* an outdated copy, or a witness */
-	DSTB_SEAT_BEHIND,	/* in sync, but has missed the last write of the bitmap */
-	DSTB_SEAT_IN_SYNC,
+/* What the election has found for a node. From DSTB_FOUND_INVALID on, it has a vote. */
+enum dstb_found {
+	DSTB_FOUND_NOTHING,
+	DSTB_FOUND_DIVERGED,
+	DSTB_FOUND_INVALID,	/* needs a full resync */
+	DSTB_FOUND_VOTER,	/* an outdated copy, or a witness */
+	DSTB_FOUND_BEHIND,	/* in sync, but has missed the last write of the bitmap */
+	DSTB_FOUND_IN_SYNC,
 };
 
 enum dstb_outcome {
@@ -34,7 +34,7 @@ enum dstb_outcome {
  * @promised:	the highest term that one of them has promised
  * @stamp:	the highest stamp of a copy in sync
  * @forced:	the election has succeeded only because of --degraded
- * @seats:	enum dstb_seat of each member
+ * @found:	enum dstb_found of each member
  */
 struct dstb_election {
 	u32 winner;
@@ -43,7 +43,7 @@ struct dstb_election {
 	DSTB_COUNTER promised;
 	DSTB_COUNTER stamp;
 	bool forced;
-	u8 seats[DSTB_MAX_MEMBERS];
+	u8 found[DSTB_MAX_MEMBERS];
 };
 
 enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_label *const *labels,

@@ -25,9 +25,9 @@ void dstb_core_create(struct dstb_core *core, DSTB_COUNTER owner)
 	}
 }
 
-static void take_seat(struct dstb_core *core, u32 i, const struct dstb_election *election)
+static void apply_found(struct dstb_core *core, u32 i, const struct dstb_election *election)
 {
-	enum dstb_seat seat = election->seats[i];
+	enum dstb_found found = election->found[i];
 	const struct dstb_record *record = &core->record;
 	const struct dstb_entry *entry = &record->entries[i];
 	struct dstb_member *m = &core->members[i];
@@ -41,11 +41,11 @@ static void take_seat(struct dstb_core *core, u32 i, const struct dstb_election 
 	/* A missing copy that got the stamps was at most one behind the others. */
 	if (dstb_record_is_stamped(record, i) && m->stamp + 1 < election->stamp)
 		m->stamp = election->stamp - 1;
-	if (seat >= DSTB_SEAT_BEHIND)
+	if (found >= DSTB_FOUND_BEHIND)
 		m->data = DSTB_DATA_IN_SYNC;
-	if (seat == DSTB_SEAT_BEHIND)
+	if (found == DSTB_FOUND_BEHIND)
 		m->doubt = DSTB_DOUBT_BEHIND;
-	if (seat == DSTB_SEAT_INVALID || entry->flags & DST_DISK_NODE_INVALID)
+	if (found == DSTB_FOUND_INVALID || entry->flags & DST_DISK_NODE_INVALID)
 		m->doubt = DSTB_DOUBT_INVALID;
 }
 
@@ -73,10 +73,10 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 	core->wanted = record->flags & DST_DISK_EARLY;
 	core->one_source = record->flags == DST_DISK_EARLY;
 	for (i = 0; i < record->nr; i++)
-		take_seat(core, i, election);
+		apply_found(core, i, election);
 	for (k = 0; k < nr; k++) {
 		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
-		if (i < record->nr && election->seats[i] >= DSTB_SEAT_INVALID)
+		if (i < record->nr && election->found[i] >= DSTB_FOUND_INVALID)
 			dstb_core_link_up(core, i, labels[k], DSTB_DOUBT_NONE);
 		if (i < record->nr && labels[k]->stamp == election->stamp)
 			core->members[i].stamp = election->stamp;

@@ -46,7 +46,7 @@ struct dstb_intent {
 	bool bad;
 };
 
-/* The long discards of a volume. See span.c. */
+/* The long discards of a volume. See discard.c. */
 struct dstb_spans {
 	spinlock_t lock; /* protects all members; irq-safe */
 	struct list_head unmarked;	/* wait until their bits are on the disks */
@@ -169,7 +169,7 @@ void dstb_bitmap_exit(struct dstb_write_intent *wi);
 void dstb_write_intent_kick(struct dstb_write_intent *wi);
 u64 dstb_node_missing_sectors(const struct dstb_write_intent *wi, const struct dstb_node *node);
 
-/* span.c */
+/* discard.c */
 void dstb_span_begin(struct dstb_write_intent *wi, struct dstb_intent *span, u64 sector,
 		     u32 nr_sectors);
 void dstb_span_end(struct dstb_write_intent *wi, struct dstb_intent *span);

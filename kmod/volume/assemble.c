@@ -168,7 +168,7 @@ static int report_no_copy(const struct assembly *as, struct netlink_ext_ack *ext
 	const char *error = first_error(as);
 	u32 index = as->election.culprit;
 
-	if (as->election.seats[index] == DSTB_SEAT_INVALID)
+	if (as->election.found[index] == DSTB_FOUND_INVALID)
 		return dstb_error(extack, -EMEDIUMTYPE,
 				  "the disk of node %u is an old copy. Assemble with the current disk",
 				  index);
@@ -205,7 +205,7 @@ static int elect(struct assembly *as, bool degraded, struct netlink_ext_ack *ext
 		return dstb_error(extack, -ENODATA,
 				  "only node %u has all acknowledged writes. %s. With --degraded, writes that only it has are lost",
 				  as->election.culprit,
-				  as->election.seats[as->election.culprit] ?
+				  as->election.found[as->election.culprit] ?
 				  "Its disk is an old copy: assemble with the current disk" :
 				  "Assemble with that node");
 	}
@@ -226,7 +226,7 @@ static int assign_indices(struct assembly *as, struct netlink_ext_ack *extack)
 			continue;
 		c->index = dstb_record_find(&super->label.record, c->super->label.id);
 		c->excluded = c->index == super->label.record.nr ||
-			 as->election.seats[c->index] == DSTB_SEAT_DIVERGED;
+			 as->election.found[c->index] == DSTB_FOUND_DIVERGED;
 		if (c->index < super->label.record.nr)
 			__set_bit(c->index, taken);
 	}

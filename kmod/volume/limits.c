@@ -69,7 +69,7 @@ static void set_erase_limits(struct dstb_volume *vol, struct queue_limits *lim, 
 	zeroes = round_down(zeroes, block);
 	vol->path.max_discard = discard;
 	vol->path.max_write_zeroes = zeroes;
-	/* regions/span.c handles large discards, so they need not be split into granules. */
+	/* regions/discard.c handles large discards, so they need not be split into granules. */
 	if (discard && vol->wi.bits)
 		discard = DSTB_ZONE;
 	lim->max_hw_discard_sectors = discard;

@@ -164,7 +164,7 @@ int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *
 int dstb_create_metadata(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 void dstb_create_undo(struct dstb_volume *vol);
 
-/* life.c */
+/* volume.c */
 void dstb_volume_put(struct dstb_volume *vol);
 int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assemble,
 		     struct dstb_volume **volp, struct netlink_ext_ack *extack);

@@ -2,8 +2,8 @@
 /*
  * I/O on a local disk that a mirror can leave behind, if the disk never ends it.
  */
-#ifndef _DSTB_ABANDON_H
-#define _DSTB_ABANDON_H
+#ifndef _DSTB_HUNG_DISK_H
+#define _DSTB_HUNG_DISK_H
 
 #include "lib/leg.h"
 
@@ -29,4 +29,4 @@ void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct d
 void dstb_tracker_abandon(struct dstb_tracker *tracker, bool outdated);
 bool dstb_disk_hangs(dev_t dev);
 
-#endif /* _DSTB_ABANDON_H */
+#endif /* _DSTB_HUNG_DISK_H */

@@ -18,7 +18,7 @@
 
 #include "lib/device.h"
 #include "lib/work.h"
-#include "node/abandon.h"
+#include "node/hung_disk.h"
 
 /* Bios with up to POOL_VECS vectors are reused. A disk keeps up to POOL_SIZE of them. */
 #define POOL_VECS	32
