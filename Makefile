@@ -50,8 +50,7 @@ tools: lib
 
 # Builds the programs and hostile policies that only the tests use.
 tests: lib bpf
-	$(Q)$(sub) -C bpf hostile
-	$(Q)[ ! -e selftests/Makefile ] || $(sub) -C selftests all
+	$(Q)$(sub) -C selftests all
 
 install: install-modules install-user
 
@@ -98,11 +97,11 @@ check-native: tests
 # Kills VMs under load, KILLS times for each kind of power cut.
 KILLS ?= 100
 check-power:
-	$(Q)selftests/power/all $(KILLS)
+	$(Q)selftests/system/power/all $(KILLS)
 
 # A VM with 512 MiB of memory writes 2 GiB through a mirror.
 check-pressure:
-	$(Q)selftests/pressure/run
+	$(Q)selftests/system/pressure/run
 
 check-long: check-power check-pressure
 	$(Q)selftests/checker/run triples
@@ -175,7 +174,7 @@ help:
 	@echo '  V=1              print the commands'
 	@echo '  WERROR=1         warnings are errors (the tests use this)'
 	@echo '  KERNELS="virtual 6.12 7.3"  kernels that run TESTS (default: see docs/dev/testing.md)'
-	@echo '  TESTS="smoke data"  test files of selftests/ to run, without .bats; checker, power, pressure, reboot (default: all)'
+	@echo '  TESTS="smoke data"  test files (without .bats) or folders of selftests/; checker, power, pressure, reboot (default: all)'
 	@echo '  FILTER=REGEX     only tests with a matching name'
 	@echo '  JOBS=2           parallel VMs (default: one per CPU); with 1, both CPUs of the VM run in parallel'
 	@echo '  BATS_TEST_TIMEOUT=120  limit for a test in seconds'

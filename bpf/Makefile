@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0
 # Builds the policies. Needs only clang and libbpf's headers. One object works with every kernel.
-CLANG ?= $(firstword $(shell command -v clang-19 clang 2> /dev/null) clang)
 PREFIX ?= /usr
 DESTDIR ?=
 V ?= 0
@@ -13,22 +12,15 @@ else
 endif
 
 policies := $(patsubst %.bpf.c,%.bpf.o,$(wildcard *.bpf.c))
-hostile := $(patsubst %.bpf.c,%.bpf.o,$(wildcard hostile/*.bpf.c))
-triplet := $(shell gcc -print-multiarch 2> /dev/null)
-flags := -g -O2 -target bpf -mcpu=v3 -Wall -Wextra -Wno-unused-parameter -Wno-unused-function \
-	-Wno-initializer-overrides $(if $(filter 1,$(WERROR)),-Werror) \
-	-I. -Ihostile -I../kmod/uapi $(if $(triplet),-idirafter /usr/include/$(triplet)) $(BPF_CFLAGS)
+include flags.mk
 
-.PHONY: all hostile install uninstall clean
+.PHONY: all install uninstall clean
 
 all: $(policies)
 
-# Test policies that give wrong answers.
-hostile: $(hostile)
-
-%.bpf.o: %.bpf.c dst_policy.bpf.h ../kmod/uapi/dst_policy.h hostile/hostile.h Makefile
+%.bpf.o: %.bpf.c dst_policy.bpf.h ../kmod/uapi/dst_policy.h flags.mk
 	@echo "  CLANG   $@"
-	$(Q)$(CLANG) $(flags) -c $< -o $@
+	$(Q)$(CLANG) $(bpf_flags) -c $< -o $@
 
 install: $(policies)
 	$(Q)install -d "$(DESTDIR)$(PREFIX)/lib/dst/policies" "$(DESTDIR)$(PREFIX)/include/dst"
@@ -43,4 +35,4 @@ uninstall:
 		[ ! -d "$$folder" ] || rmdir --ignore-fail-on-non-empty "$$folder" || exit; done
 
 clean:
-	$(Q)rm -f $(policies) $(hostile)
+	$(Q)rm -f $(policies)

@@ -8,9 +8,9 @@ cache=${DST_CACHE:-~/.cache/dst}
 # shellcheck disable=SC2034 # for who sources this
 work=$cache/build/$(printf %s "$project" | sha256sum | cut -c1-8)
 
-# Test files that run only in virtual time, where waiting costs nothing. All other files run on each stock kernel.
+# Test files that run on each stock kernel. The other files run only in virtual time, where waiting costs nothing.
 # shellcheck disable=SC2034 # likewise
-virtual_tests="access answers badinput caches callbacks checksum cli commands core cost discard disk fail grow history own pair recover recover-cli recover2 resize sessions volume windows wire"
+stock_tests="boot data load smoke tls"
 # Test files that run only in virtual time on a kernel with KASAN, kmemleak and others.
 # shellcheck disable=SC2034 # likewise
 debug_tests="churn"

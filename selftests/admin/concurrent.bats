@@ -1,0 +1,300 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# Commands that run at the same time as another command, or while a request does not complete.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+load ../lib/peers
+
+here=dst://127.0.0.1
+# owned EXPORT: the initiator instance 5 must be able to connect as the writer; then it disconnects
+owned() { says '^welcome' 0 --instance 5 hello "$tcp" "$1" && retry 5 sessions_are "$1" 0; }
+
+# This happens after a reboot, when another machine has taken over the volume, and is disconnected from this disk for a moment.
+# Guards against: an assembly that fails anyway fences that machine for good (R9).
+not_fenced() {
+	local name
+	policies mirror
+	for name in a b; do disk $name 16 > /dev/null; exported $name /dev/$name; done
+	volume v --policy mirror "$1" $here/b
+	in_sync v
+	stop v
+	owned a
+	background "$peer" --seconds 90 --client 00000000-0000-0000-0000-000000000002 watch "$tcp" b
+	retry 5 sessions_are b 1
+	refused "export 'b' is busy" dstctl volume assemble v "$1" $here/b
+	retry 5 sessions_are a 0
+	owned a
+	kill_wait "$background"
+	retry 5 sessions_are b 0
+	# An assembly that gets all nodes fences the old writer.
+	again v "$1" $here/b
+	stop v
+	says "^reject status=40" 3 --instance 5 hello "$tcp" a
+}
+@test "a failed volume assemble does not fence the writer at the nodes that it reached" { not_fenced $here/a; }
+@test "a failed volume assemble does not fence the writer at the local export" { not_fenced export:a; }
+
+# Guards against: the active volume is fenced and stops, although the new one can't start.
+@test "a takeover that is refused because its policy is missing fences no writer" {
+	local name
+	policies mirror
+	for name in a b; do disk $name 16 > /dev/null; exported $name /dev/$name; done
+	volume v --policy mirror $here/a $here/b
+	in_sync v
+	stop v
+	dstctl policy unload mirror
+	background "$peer" --seconds 90 --client 00000000-0000-0000-0000-000000000002 watch "$tcp" a
+	retry 5 sessions_are a 1
+	refused "policy 'mirror' is not loaded" dstctl volume assemble v $here/a $here/b --takeover
+	retry 5 sessions_are a 1
+	# The other writer would exit if it was fenced.
+	kill -0 "$background"
+	kill_wait "$background"
+	policies mirror
+	again v $here/a $here/b
+	in_sync v
+}
+
+# Guards against: the command succeeds, but the node is rejected again and again.
+@test "node resolve is refused for a node that has fenced the volume, because it would not help" {
+	policies mirror
+	disk a 16 > /dev/null
+	disk b 16 > /dev/null
+	exported b /dev/b
+	volume v --policy mirror /dev/a $here/b
+	in_sync v
+	dstctl node suspend v 1
+	retry 10 sessions_are b 0
+	owned b
+	dstctl node resume v 1
+	because 1 rejected "is fenced"
+	refused "export of node 1 has fenced this volume. Remove the export and add it again" dstctl node resolve v 1 --discard
+	dstctl export remove --force b
+	exported b /dev/b
+	# The command must have an immediate effect. By itself, the volume would retry some seconds later.
+	dstctl node resolve v 1 --discard
+	in_sync v
+}
+
+# Guards against: the machine that fenced the volume is about to give up, but this volume has already stopped for good.
+@test "a volume that is fenced at its only copy retries before it gives up" {
+	policies linear
+	disk b 16 > /dev/null
+	exported b /dev/b
+	volume v --policy linear $here/b
+	dstctl node suspend v 0
+	retry 10 sessions_are b 0
+	owned b
+	dstctl node resume v 0
+	because 0 reconnecting "is fenced"
+	dstctl export remove --force b
+	exported b /dev/b
+	retry 30 works 0
+	reads 0
+}
+
+# Guards against: the other node has fenced the volume for good. Its repeated refusal counts as the second refusal of all nodes.
+@test "a volume retries its last copy, even if another node fenced it long ago" {
+	local nr names=(a b) states=(rejected reconnecting)
+	policies mirror
+	for nr in 0 1; do disk "${names[nr]}" 16 > /dev/null; exported "${names[nr]}" "/dev/${names[nr]}"; done
+	volume v --policy mirror $here/a $here/b
+	in_sync v
+	for nr in 0 1; do
+		dstctl node suspend v $nr
+		retry 10 sessions_are "${names[nr]}" 0
+		owned "${names[nr]}"
+		dstctl node resume v $nr
+		because $nr "${states[nr]}" "is fenced"
+	done
+	dstctl export remove --force b
+	refused "export of node 0 has fenced this volume" dstctl node resolve v 0 --discard
+	exported b /dev/b
+	retry 30 works 1
+	reads 0
+}
+
+# Guards against: the grace time of the node does not start, so requests hang instead of failing.
+@test "with --no-wait, requests fail when a suspended node returns with a different disk" {
+	local was=$BATS_TEST_TMPDIR/was
+	policies linear
+	# Use two nodes. With one there would be no quorum, and requests would fail for that reason.
+	disk a 16 > /dev/null
+	disk b 16 > /dev/null
+	volume v --policy linear --no-wait --grace 1 /dev/a /dev/b
+	dstctl node suspend v 0
+	cp /dev/a "$was"
+	dd if=/dev/urandom of=/dev/a bs=1M count=16 status=none
+	dstctl node resume v 0
+	because 0 reconnecting .
+	eio reads 0
+	raw=1 put "$was" /dev/a
+	retry 30 works 0
+	reads 0
+}
+
+# Guards against: the first command still blocks requests, although the volume is shown as active.
+@test "volume resume works while another command still waits to suspend the volume" {
+	local suspending writer
+	requires module dm_delay
+	modprobe dm_delay
+	policies linear
+	disk a 16 > /dev/null
+	disk b 16 > /dev/null
+	dm_delay slow /dev/a 0 > /dev/null
+	volume v --policy linear /dev/mapper/slow /dev/b
+	dm_table slow "0 $(sectors /dev/a) delay /dev/a 0 0 /dev/a 0 600000"
+	background dd if=/dev/zero of=/dev/dst/v bs=4k count=1 oflag=direct status=none
+	writer=$background
+	# Register this before anything waits for the write.
+	defer dm_heal slow /dev/a
+	retry 20 slowed
+	background eval 'dstctl volume suspend v 2> "$BATS_TEST_TMPDIR/said"'
+	suspending=$background
+	retry 10 volume_is v state suspended
+	dstctl volume resume v
+	at_most 10 dd if=/dev/dst/v of=/dev/null bs=1M skip=20 count=1 iflag=direct status=none
+	not wait "$suspending"
+	grep "volume 'v' was resumed meanwhile" "$BATS_TEST_TMPDIR/said"
+	at_most 10 dd if=/dev/dst/v of=/dev/null bs=1M skip=20 count=1 iflag=direct status=none
+	dm_heal slow /dev/a
+	wait "$writer"
+}
+
+# Guards against: the second command removes the next node, which has the old index of the first one.
+@test "if two commands remove a node by the same index, the second one is refused" {
+	local name first second
+	policies mirror
+	for name in a b c d; do disk $name 16 > /dev/null; done
+	volume v --policy mirror /dev/a /dev/b /dev/c /dev/d
+	quiet v
+	window commit_before_ms
+	defer let_go
+	background dstctl node remove v 2
+	first=$background
+	in_window
+	background dstctl node remove v 2 2> "$BATS_TEST_TMPDIR/said"
+	second=$background
+	# The second command waits for the first one.
+	sleep 1
+	kill -0 "$second"
+	let_go
+	wait "$first"
+	not wait "$second"
+	grep "the nodes of volume 'v' have changed meanwhile" "$BATS_TEST_TMPDIR/said"
+	equal places "$(dstctl node show v --json | jq -r 'map(.where) | join(" ")')" "/dev/a /dev/b /dev/d"
+	in_sync v
+}
+
+# Guards against: the same. DST spends most of the time looking for the missing disk,
+# when the other nodes already have new indexes.
+@test "while an unreachable node is being removed, its index does not select the next node" {
+	local name first
+	policies mirror
+	far
+	for name in a b c; do disk $name 16 > /dev/null; done
+	disk w 4 > /dev/null
+	remote c /dev/c
+	volume v --policy mirror --grace 1 /dev/a /dev/b "dst://$far/c" --witness /dev/w
+	quiet v
+	cut
+	retry 30 state_is 2 outdated
+	dmesg_allow 'erase the superblock of removed node 2'
+	background dstctl node remove v 2
+	first=$background
+	retry 20 node_is v 2 where /dev/w
+	refused "the nodes of volume 'v' have changed meanwhile" dstctl node remove v 2
+	wait "$first"
+	equal places "$(dstctl node show v --json | jq -r 'map(.where) | join(" ")')" "/dev/a /dev/b /dev/w"
+}
+
+# Guards against: the scrub waits for the resync, which can't complete.
+@test "a scrub completes while an unreadable sector blocks a resync" {
+	local size
+	requires module dm_snapshot
+	modprobe dm_snapshot
+	policies mirror
+	for name in a b c; do disk $name 16 > /dev/null; done
+	volume v --policy mirror /dev/a /dev/b
+	in_sync v
+	stop v
+	# 8 sectors can't be read until they are written.
+	size=$(sectors /dev/a)
+	dm_disk hole "$(holed /dev/a 4096 8)" > /dev/null
+	dm_disk flaw "0 $size snapshot /dev/mapper/hole /dev/c N 8" > /dev/null
+	again v --degraded /dev/mapper/flaw
+	dstctl node replace v 1 /dev/b --overwrite
+	retry 20 node_is v 1 dirty $((1 << 20))
+	at_most 60 dstctl volume scrub v --wait > "$BATS_TEST_TMPDIR/said" || :
+	cat "$BATS_TEST_TMPDIR/said"
+	equal "scrubbed" "$(volume_field v scrub_done)" "$(volume_field v scrub_total)"
+	state_is 1 syncing
+	writes $((2 << 20)) 256
+	in_sync v
+	stop v
+}
+
+# has_read NUMBER: true if v has completed more than NUMBER read requests
+has_read() { [ "$(awk '{ print $1 }' "$(sysfs v)/stat")" -gt "$1" ]; }
+
+# Guards against: the resync slows down other users of the disks, or pauses although there are none.
+@test "a resync pauses while the volume is in use, and runs at full speed when it is idle" {
+	local idle busy reader
+	policies mirror
+	disk a 34 > /dev/null
+	disk b 34 > /dev/null
+	volume v --policy mirror /dev/a /dev/b
+	numbered "$BATS_TEST_TMPDIR/data" 32
+	# took: sets $took to the duration of a resync of 32 regions in milliseconds. Each region takes 50 ms more than its copy.
+	took() {
+		local begin
+		quiet v
+		dstctl node suspend v 1
+		put "$BATS_TEST_TMPDIR/data" /dev/dst/v
+		fault region_ms 50
+		begin=$(date +%s%3N)
+		dstctl node resume v 1
+		in_sync v
+		took=$(($(date +%s%3N) - begin))
+		fault region_ms 0
+	}
+	took
+	idle=$took
+	background fio --name=reads --filename=/dev/dst/v --ioengine=io_uring --direct=1 --rw=randread --bs=4k --rate_iops=100 --time_based \
+		--runtime=600 --output="$BATS_TEST_TMPDIR/fio"
+	reader=$background
+	# fio takes some time to start.
+	retry 30 has_read 50
+	took
+	busy=$took
+	kill_wait "$reader"
+	echo "idle: $idle ms, busy: $busy ms"
+	# After each region the resync pauses for three times its duration, at most 200 ms.
+	[ "$busy" -gt $((idle + 2000)) ]
+}
+
+# Guards against: the requests use up the memory, as with discards.
+# Without support for write zeroes, DST writes a page of zeroes repeatedly.
+@test "writing zeroes to a whole volume has about 1024 requests in flight, not all" {
+	local eraser nr
+	requires module dm_delay
+	modprobe dm_delay
+	policies stripe
+	disk a 32 > /dev/null
+	dm_linear slow /dev/a > /dev/null
+	volume v --policy stripe --param stripe=4k /dev/mapper/slow
+	equal zeroes "$(queue v write_zeroes_max_bytes)" 0
+	dm_table slow "0 $(sectors /dev/a) delay /dev/a 0 0 /dev/a 0 600000"
+	background blkdiscard -z /dev/dst/v
+	eraser=$background
+	defer dm_heal slow /dev/a
+	retry 20 node_has v 0 in_flight 1024
+	sleep 1
+	nr=$(node_field v 0 in_flight)
+	[ "$nr" -lt 1100 ] || { echo "$nr under way"; return 1; }
+	dm_heal slow /dev/a
+	wait "$eraser"
+	stop v
+}

@@ -1,0 +1,96 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# Disks that lose power and the content of their write caches: what a mirror must have on stable storage before that.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+
+# powerless N...: disk dN loses power, and is exported again with a new instance number
+# crash: simulates a crash of the initiator. Nothing reaches a disk afterwards.
+powerless() {
+	local n
+	for n; do
+		power_cycled "d$n"
+		retry 10 unexport_host "$n"
+		export_host "$n"
+	done
+}
+crash() {
+	local n
+	for n in "${!where[@]}"; do cut_host "$n"; done
+	dstctl volume stop v --force
+	for n in "${!where[@]}"; do heal_host "$n"; done
+}
+marked() { "$superdump" --bitmap "/dev/d$1" | awk -F- -v n="$2" 'n >= $1 && n <= ($2 == "" ? $1 : $2) { ok = 1 } END { exit !ok }'; }
+
+# Guards against: the mark is only in a cache when DST sends the data. After the power loss one copy has the write, and DST does
+# not compare the region (R3).
+@test "the dirty mark of a region survives a power loss of all disks" {
+	host_disk=cache=8 mirrored 2 16
+	patterns 1
+	quiet v
+	not marked 0 9
+	put "$new" /dev/dst/v 9
+	crash
+	powerless 0 1
+	marked 0 9
+	marked 1 9
+	again v --takeover "${where[@]}"
+	in_sync v
+	quiet v
+	stop v
+	same_bytes /dev/d0 /dev/d1 "$(data_bytes /dev/d0)"
+}
+
+# Guards against: a flush or a FUA write reaches only one copy, or a flush misses writes that were acknowledged before it (R1,
+# R7).
+@test "data that was flushed under load survives a power loss of all disks" {
+	host_disk=cache=8 mirrored 2 16
+	history_start /dev/dst/v
+	history_goes_on
+	sleep 2
+	crash
+	retry 60 not kill -0 "$history_pid" 2> /dev/null
+	powerless 0 1
+	again v --takeover "${where[@]}"
+	history_check --durable flushed --settle "$BATS_TEST_TMPDIR/settled"
+	in_sync v
+	quiet v
+	mv "$BATS_TEST_TMPDIR/settled" "$history_log"
+	history_check
+	stop v
+	same_bytes /dev/d0 /dev/d1 "$(data_bytes /dev/d0)"
+}
+
+# Guards against: the record that a copy is outdated is only in a cache when DST acknowledges a write without that copy. After
+# the power loss that copy is the source (R1).
+@test "the record that a node is out of sync survives a power loss of all disks" {
+	host_disk=cache=8 mirrored 2 16 --grace 1
+	quiet v
+	cut_host 1
+	retry 20 state_is 1 outdated
+	writes $((3 << 20))
+	crash
+	powerless 0
+	equal "in sync, says node 0" "$("$superdump" /dev/d0 | jq -c '.super.nodes | map(.in_sync)')" "[true,false]"
+	again v --takeover --grace 1 "${where[@]}"
+	in_sync v
+	quiet v
+	stop v
+	same_bytes /dev/d0 /dev/d1 "$(data_bytes /dev/d0)"
+}
+
+# Guards against: DST clears the mark while the data is only in a cache.
+# The disk returns without the data, and does not get it again.
+@test "DST clears the dirty mark of a region only when its data is on stable storage" {
+	host_disk=cache=8 mirrored 2 16
+	patterns 4
+	put "$new" /dev/dst/v 3
+	quiet v
+	powerless 1
+	in_sync v
+	stop v
+	got "$new" /dev/d1 3
+	same_bytes /dev/d0 /dev/d1 "$(data_bytes /dev/d0)"
+}

@@ -1,0 +1,156 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# TLS with the real tlshd, and MPTCP. The kernel for virtual time has neither.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+
+# service HOST: starts tlshd on that host. Its certificate is the file HOST.pem, which it reads for each handshake.
+service() {
+	requires command tlshd
+	modprobe -a nvme-keyring tls
+	local folder=$BATS_TEST_TMPDIR side enter=()
+	for side in client server; do
+		printf '%s\n' "[authenticate.$side]" "x509.truststore=$folder/ca.pem" "x509.certificate=$folder/$1.pem" "x509.private_key=$folder/key"
+	done > "$folder/$1.conf"
+	[ "$1" = init ] || enter=(nsenter --net="/run/netns/$1")
+	background "${enter[@]}" tlshd -s -c "$folder/$1.conf"
+	# It is ready when it has joined a group of generic netlink.
+	retry 20 awk '$2 == 16 && $4 != "00000000" { ok = 1 } END { exit !ok }' "/proc/$background/net/netlink"
+}
+# key NAME: creates the pre-shared key test-NAME
+key() {
+	dstctl key create "test-$1" > /dev/null
+	defer dstctl key load
+	defer rm -f "/etc/dst/keys/test-$1"
+}
+# certificate FILE NAME [OPTION...]: makes FILE.pem for the host NAME. The first one is that of the CA.
+certificate() (
+	cd "$BATS_TEST_TMPDIR" || exit
+	if [ "$1" = ca ]; then
+		openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -keyout key -subj /CN=ca -out ca.pem 2> /dev/null
+	else
+		openssl req -x509 -key key -CA ca.pem -CAkey key -subj "/O=test/CN=$2" -addext "subjectAltName=DNS:$2" \
+			-addext basicConstraints=CA:FALSE -out "$1.pem" "${@:3}"
+	fi
+)
+far_field() { ns=far dst export show e --json | jq -r ".$1"; }
+# denied REGEX ADDRESS: a volume over that node must be refused, and both ends must say why
+denied() {
+	local before
+	before=$(far_field denied)
+	refused "$1" dstctl volume create v --policy linear "$2"
+	_denied() { [[ $(far_field "denied as \$n | select(\$n > $before).last_denied") =~ $1 ]]; }
+	retry 10 _denied "$1" || { far_field last_denied; return 1; }
+}
+
+@test "pre-shared keys: each mistake is named; data is encrypted; new keys and reconnects need nobody" {
+	policies linear
+	far
+	local node=dst+tls://$far/e session fake
+	key a
+	key ab
+	key r
+	ns=far exported e "$(disk a 16)" --listen "$far" --tls --allow "key:test-a@$(address init far)" --allow key:test-r=read \
+		--allow key:test-ab@192.0.2.1
+	denied "requires TLS" "dst://$far/e"
+	denied "on the target, tlshd does not run" "$node?key=test-a"
+	service far
+	refused "on this machine, tlshd does not run" dstctl volume create v --policy linear "$node?key=test-a"
+	service init
+	refused "on this machine, the key is not loaded" dstctl volume create v --policy linear "$node?key=none"
+	denied "key:test-ab is not in the allow-list" "$node?key=test-ab"
+	denied "lets key:test-r read, but not write" "$node?key=test-r"
+	# Both ends share the keyring here. This changes only the initiator's copy of the key.
+	keyctl session - sh -c 'keyctl link %:.nvme @s; head -c 32 /dev/zero | keyctl padd user dst:test-a: %:.nvme' > /dev/null
+	denied "the key is not loaded on both machines, or differs" "$node?key=test-a"
+	dstctl key load
+
+	volume v --policy linear --connections 1 "$node?key=test-a"
+	equal where "$(node_field v 0 where)" "dst+tls://$far:7700/e?key=test-a"
+	equal peer "$(far_field 'sessions[0].peer_name')" key:test-a
+	ss -tiH "dport = :7700" | grep "tcp-ulp-tls version: 1.3 .* rxconf: sw txconf: sw"
+	reconnected() { [[ $(far_field 'sessions[0].id') != @($session|null) ]]; }
+	session=$(far_field 'sessions[0].id')
+	defer eval "echo $(< /sys/kernel/debug/dst/rekey_bytes) > /sys/kernel/debug/dst/rekey_bytes"
+	echo $((3 << 20)) > /sys/kernel/debug/dst/rekey_bytes
+	verified /dev/dst/v 1 4
+	retry 20 reconnected
+	echo $((1 << 30)) > /sys/kernel/debug/dst/rekey_bytes
+	in_sync v
+	session=$(far_field 'sessions[0].id')
+	rm /etc/dst/keys/test-a
+	fake=$(python3 -S "$BATS_TEST_DIRNAME/../tools/fakering.py")
+	defer keyctl invalidate "$fake"
+	key a
+	equal "keys in a user's fake keyring" "$(keyctl rlist "$fake")" ""
+	retry 20 reconnected
+	writes 0
+}
+
+@test "certificates: both ends are verified, and the allow-list has their names" {
+	policies linear
+	far
+	local node=dst+tls://$far/e expired=(-not_before 20200101000000Z -not_after 20210101000000Z)
+	certificate ca
+	certificate far beta.example "${expired[@]}"
+	certificate init gamma.example
+	service far
+	service init
+	ns=far exported e "$(disk a 16)" --listen 0.0.0.0 --tls --allow cert:alpha.example --allow any
+	denied "a certificate has expired" "$node?name=beta.example"
+	certificate far beta.example
+	denied "or has the wrong name" "$node?name=delta.example"
+	denied "cert:gamma.example is not in the allow-list" "$node?name=beta.example"
+	in_ns far python3 "$BATS_TEST_DIRNAME/../tools/starttls.py" anonymous
+	[[ $(far_field last_denied) == "127.0.0.1: the peer must send exactly one certificate"* ]]
+	certificate init alpha.example "${expired[@]}"
+	denied "a certificate has expired" "$node?name=beta.example"
+	env -C "$BATS_TEST_TMPDIR" openssl req -x509 -key key -subj /CN=alpha.example -out init.pem
+	refused "not trusted" dstctl volume create v --policy linear "$node?name=beta.example"
+	certificate init alpha.example
+	volume v --policy linear --overwrite "$node?name=beta.example"
+	writes 0 16
+	stop v
+
+	equal "data before TLS" "$(in_ns far python3 "$BATS_TEST_DIRNAME/../tools/starttls.py" inject)" refused
+	run in_ns far python3 "$BATS_TEST_DIRNAME/../tools/starttls.py" fail 8
+	if [ "$output" = late ]; then
+		echo "# this machine is too slow to test the limit on failed handshakes" >&3
+	else
+		equal "a handshake after 8 that failed" "$output" refused
+	fi
+	background in_ns far python3 "$BATS_TEST_DIRNAME/../tools/starttls.py" stall 10 > "$BATS_TEST_TMPDIR/stalled"
+	retry 20 test -s "$BATS_TEST_TMPDIR/stalled"
+	equal "handshakes of one peer" "$(< "$BATS_TEST_TMPDIR/stalled")" 8
+	unexport e
+	wait "$background"
+}
+
+@test "MPTCP: if one of two links is cut, requests go on over the other one, without a reconnect" {
+	policies linear
+	netns near far
+	link near far
+	ip -n near link add second type veth peer name second netns far
+	printf '%s\n' "address add 10.78.0.1/24 dev second" "link set second up" "mptcp limits set subflow 2 add_addr_accepted 2" |
+		ip -n near -batch -
+	printf '%s\n' "address add 10.78.0.2/24 dev second" "link set second up" "mptcp endpoint add 10.78.0.2 dev second signal" |
+		ip -n far -batch -
+	ns=far exported e "$(disk a 16)" --listen dst+mptcp://0.0.0.0 --allow "$(address near far)"
+	# The listener also accepts plain TCP, as from behind a firewall that removes the option for MPTCP.
+	ns=near volume v --policy linear --connections 1 "dst://$(address far near)/e"
+	ns=near stop v
+	ns=near volume v --policy linear --overwrite --connections 1 "dst+mptcp://$(address far near)/e"
+	local session
+	session=$(far_field 'sessions[0].id')
+	retry 10 eval '[ "$(connections near 7700)" = 2 ]'
+	history_start /dev/dst/v --size 2M
+	cut_link near far
+	at_most 5 dd if=/dev/zero of=/dev/dst/v bs=4k seek=1024 count=1 oflag=direct status=none
+	history_goes_on 5
+	history_stop
+	history_check
+	verified /dev/dst/v 1 6
+	equal session "$(far_field 'sessions[0].id')" "$session"
+}

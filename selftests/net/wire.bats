@@ -1,0 +1,665 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# Targets and initiators against peers that violate the protocol. build/wirepeer --help lists its modes.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/peers
+
+# Peers address whole disks.
+# shellcheck disable=SC2034 # used by the helpers
+raw=1
+
+# on_offer NAME MEGABYTES [OPTION...]: exports a disk as e, on TCP and on the UNIX socket $un
+on_offer() {
+	local disk
+	disk=$(disk "$1" "$2") || return
+	shift 2
+	un=$BATS_TEST_TMPDIR/un
+	exported e "$disk" --listen "dst://$tcp" --listen "dst+unix:///?socket=$un" "$@"
+}
+
+rejected() { dstctl export show e --json | jq .rejected; }
+rejected_is() { [ "$(rejected)" = "$1" ]; }
+
+# closes MODE...: for each mode, the target must close the TCP connection, and count it as rejected
+closes() {
+	local mode before
+	before=$(rejected)
+	for mode; do
+		if ! "$peer" --role "${role:-shared}" "$mode" "$tcp" e > "$BATS_TEST_TMPDIR/out"; then
+			echo "$mode: not closed, but:"
+			cat "$BATS_TEST_TMPDIR/out"
+			return 1
+		fi
+	done
+	retry 5 rejected_is $((before + $#)) || { echo "rejected: $(rejected), before: $before, and $# since"; return 1; }
+	retry 5 sessions_are e 0
+}
+
+# ---- the target
+
+@test "a correct initiator in userspace can use an export over TCP and UNIX sockets" {
+	on_offer a 8
+	says '^welcome .*size=16384 block=512' 0 hello "$tcp" e
+	says '^right' 0 roundtrip "$tcp" e
+	says '^right' 0 --length 512 --sector 8191 roundtrip "$un" e
+	says '^right' 0 --length 1048576 --sector 8192 roundtrip "$un" e
+	says '^right' 0 --length 1048576 --sector 2047 roundtrip "$tcp" e
+	says '^closed' 0 bye "$tcp" e
+	says '^welcome' 0 slow-hello "$tcp" e
+	says '^welcome' 0 slow-hello "$un" e
+	equal rejected "$(rejected)" 0
+	retry 5 sessions_are e 0
+}
+
+@test "an invalid header ends the connection" {
+	on_offer a 8 --shared
+	closes bad-magic bad-crc wrong-version reserved unknown-opcode opcode-zero unknown-flag reply-flag read-fua \
+		wrong-epoch no-epoch has-status has-digest welcome reject leaving ping-flag bye-epoch
+	says '^right' 0 --role shared roundtrip "$tcp" e
+}
+
+@test "a command beyond the end of the export or the granted limits ends the connection" {
+	on_offer a 8 --shared
+	closes tag-out-of-range tag-huge length-zero length-huge length-over length-odd past-end over-end sector-huge \
+		write-over write-past-end flush-range zeroes-over zeroes-past-end zeroes-fua discard-over discard-huge
+	says '^right' 0 --role shared roundtrip "$tcp" e
+}
+
+@test "digests are correct, also for readers, and are only available if they were negotiated" {
+	local n
+	on_offer a 8 --shared
+	numbered "$BATS_TEST_TMPDIR/numbers" 7
+	put "$BATS_TEST_TMPDIR/numbers" /dev/a
+	# digest_is SECTOR BYTES [OPTION...]: the target's digest must be the same as the one that Python computes
+	digest_is() {
+		says "^digest $(dd if=/dev/a bs=512 skip="$1" count=$(($2 / 512)) iflag=direct status=none |
+			python3 -c 'import hashlib, sys; print(hashlib.blake2s(sys.stdin.buffer.read()).hexdigest())')\$" \
+			0 --role reader --sector "$1" --length "$2" digest "${@:3}" e
+	}
+	for n in "$tcp" "$un"; do
+		digest_is 0 512 "$n"
+		digest_is 16383 512 "$n"
+		digest_is 4711 65536 "$n"
+		digest_is 8 5120 "$n"
+		digest_is 2047 1048576 "$n"
+		says '^closed' 0 --role shared digest-unwanted "$n" e
+	done
+	says '^welcome' 0 --role reader hello "$tcp" e
+	grep -qx features=0 "$BATS_TEST_TMPDIR/out"
+	says '^welcome' 0 --role reader --features 0xffffffff hello "$tcp" e
+	grep -qx features=1 "$BATS_TEST_TMPDIR/out"
+	closes digest-unwanted digest-zero digest-odd digest-over digest-huge digest-past-end digest-over-end digest-fua \
+		digest-reply digest-tag digest-window
+	got "$BATS_TEST_TMPDIR/numbers" /dev/a
+	says '^right' 0 --role shared roundtrip "$tcp" e
+}
+
+@test "a command that is not aligned to blocks ends the connection" {
+	local a
+	a=$(disk a 8 blocksize=4096)
+	exported e "$a" --shared
+	closes unaligned short-block length-odd over-end
+	says '^right' 0 --role shared roundtrip "$tcp" e
+}
+
+@test "a reader that sends a write is disconnected, and nothing is written" {
+	on_offer a 8
+	role=reader closes write write-past-end zeroes-past-end discard-huge
+	zeroes /dev/a 0 $((8 << 20))
+	ns=init dst export remove --force e
+	exported e /dev/a --read-only
+	role=reader closes write
+	says "export 'e' is read-only" 3 --role writer hello "$tcp" e
+	zeroes /dev/a 0 $((8 << 20))
+}
+
+@test "an invalid HELLO ends the connection" {
+	on_offer a 8
+	closes hello-bad-crc hello-length hello-huge hello-epoch hello-flags command-first hello-no-version \
+		hello-version-order hello-role hello-flag hello-no-instance hello-reader-takeover hello-shared-takeover \
+		hello-late-takeover hello-late-probe hello-probe-takeover hello-conn hello-no-conns hello-many-conns hello-session \
+		hello-depth hello-request hello-window hello-no-chain hello-long-chain hello-export hello-no-export hello-volume
+	says '^welcome' 0 hello "$tcp" e
+}
+
+@test "a probe returns the instance number of an export, even while it has a writer, and creates no session" {
+	on_offer a 8 --max-sessions 1
+	background "$peer" --instance 5 --hold hello "$tcp" e > "$BATS_TEST_TMPDIR/owner"
+	local owner=$background
+	retry 5 grep -q '^welcome' "$BATS_TEST_TMPDIR/owner"
+	instance() { sed -n 's/^instance=//p' "$BATS_TEST_TMPDIR/$1"; }
+	session() { dstctl export show e --json | jq -c '.sessions | map(.id)'; }
+	session=$(session)
+	"$peer" --instance 5 --probe hello "$tcp" e > "$BATS_TEST_TMPDIR/probe"
+	grep -q '^welcome' "$BATS_TEST_TMPDIR/probe"
+	equal instance "$(instance probe)" "$(instance owner)"
+	equal session "$(session)" "$session"
+	says "^reject .*no export named 'f' here" 3 --probe hello "$tcp" f
+	# A probe can't send commands, and its connection does not stay open.
+	says 'no reply .closed.' 1 --probe read "$tcp" e
+	says '^closed' 0 --probe --seconds 20 idle "$tcp" e
+	kill_wait "$owner"
+	retry 5 sessions_are e 0
+	background "$peer" --client 00000000-0000-0000-0000-000000000002 --hold hello "$tcp" e > "$BATS_TEST_TMPDIR/other"
+	retry 5 grep -q '^welcome' "$BATS_TEST_TMPDIR/other"
+	says "^reject status=36 .*already has the maximum of 1 sessions" 3 --probe hello "$tcp" e
+	dstctl export suspend e
+	says "^reject status=41" 3 --probe hello "$tcp" e
+}
+
+@test "a valid HELLO that can't be granted is refused with the reason" {
+	on_offer a 8
+	says "^reject .*no common protocol version: the target has version 1" 3 future "$tcp" e
+	says "^reject .*no export named 'f' here" 3 hello "$tcp" f
+	says "^reject .*no such session at export 'e'" 3 --conn 1 --conns 2 --session 4711 hello "$tcp" e
+	says "^reject .*export 'e' is not shared" 3 --role shared hello "$un" e
+	says '^welcome' 0 hello "$tcp" e
+	retry 5 rejected_is 4
+}
+
+@test "a connection of another client, instance or role can't join a session" {
+	local session
+	on_offer a 8 --shared
+	background "$peer" --instance 5 --role shared --conns 2 --hold hello "$tcp" e > "$BATS_TEST_TMPDIR/held"
+	retry 5 grep -q welcome "$BATS_TEST_TMPDIR/held"
+	session=$(sed -n 's/.*session=\([0-9]*\) .*/\1/p' "$BATS_TEST_TMPDIR/held")
+	says 'no such session' 3 --instance 5 --role shared --conns 2 --conn 1 --session "$session" \
+		--client 00000000-0000-0000-0000-000000000001 hello "$tcp" e
+	says 'no such session' 3 --instance 6 --role shared --conns 2 --conn 1 --session "$session" hello "$tcp" e
+	says 'no such session' 3 --instance 5 --role reader --conns 2 --conn 1 --session "$session" hello "$tcp" e
+	says 'no such session' 3 --instance 5 --role shared --conns 9 --conn 8 --session "$session" hello "$tcp" e
+	says '^welcome' 0 --instance 5 --role shared --conns 2 --conn 1 --session "$session" hello "$tcp" e
+	# This connection ends, and with it the session.
+	retry 5 sessions_are e 0
+}
+
+@test "when one connection of a session ends, the others end, too" {
+	on_offer a 8
+	says '^closed' 0 --conns 2 sibling "$tcp" e
+	retry 5 sessions_are e 0
+	says '^closed' 0 --conns 2 sibling "$un" e
+	retry 5 sessions_are e 0
+}
+
+@test "a reused tag, an exceeded window or a second HELLO ends the connection; many PINGs are answered" {
+	on_offer a 64 --shared
+	closes tag-in-use window hello-twice
+	says '^closed' 0 --role shared tag-in-use "$un" e
+	says '^closed' 0 --role shared window "$un" e
+	says '^right' 0 --role shared ping-flood "$tcp" e
+	says '^right' 0 --role shared ping-flood "$un" e
+	says '^right' 0 --role shared roundtrip "$tcp" e
+}
+
+@test "random data ends the connection" {
+	on_offer a 8
+	closes garbage
+	role=writer closes late-garbage
+	says '^closed' 0 garbage "$un" e
+	says '^closed' 0 late-garbage "$un" e
+	# Send the text with one write. printf would write each line, and get SIGPIPE when the target closes after the first.
+	printf 'GET / HTTP/1.1\r\nHost: here\r\nUser-Agent: curl/8.14.1\r\nAccept: */*\r\n\r\n' > "$BATS_TEST_TMPDIR/get"
+	cat "$BATS_TEST_TMPDIR/get" > /dev/tcp/127.0.0.1/7700
+	retry 5 rejected_is 5
+	says '^right' 0 roundtrip "$tcp" e
+}
+
+@test "the data of an incomplete message is never written" {
+	on_offer a 8
+	says '^closed' 0 short-header "$tcp" e
+	says '^closed' 0 short-payload "$tcp" e
+	says '^closed' 0 short-header "$un" e
+	says '^closed' 0 short-payload "$un" e
+	retry 5 sessions_are e 0
+	zeroes /dev/a 0 $((8 << 20))
+	equal rejected "$(rejected)" 0
+}
+
+@test "initiators that disappear leave nothing behind" {
+	on_offer a 64
+	for _ in 1 2 3 4 5; do
+		retry 5 says '^gone' 0 vanish "$tcp" e
+		says '^gone' 0 hello-gone "$tcp" e
+		retry 5 says '^gone' 0 vanish "$un" e
+	done
+	retry 5 sessions_are e 0
+	says '^right' 0 roundtrip "$tcp" e
+}
+
+@test "a silent connection is closed after 5 seconds in the handshake, and after 12 seconds in a session" {
+	local start=$SECONDS pids=()
+	on_offer a 8
+	says() { "$peer" --seconds 30 "$@" > "$BATS_TEST_TMPDIR/out-$1-${2##*/}"; }
+	says silent "$tcp" e & pids+=($!)
+	says half-hello "$tcp" e & pids+=($!)
+	says silent "$un" e & pids+=($!)
+	says half-hello "$un" e & pids+=($!)
+	says idle "$tcp" e & pids+=($!)
+	wait "${pids[@]:0:4}"
+	[ $((SECONDS - start)) -ge 4 ]
+	[ $((SECONDS - start)) -le 10 ]
+	retry 5 rejected_is 4
+	wait "${pids[4]}"
+	[ $((SECONDS - start)) -ge 11 ]
+	[ $((SECONDS - start)) -le 20 ]
+	retry 5 sessions_are e 0
+}
+
+@test "the number of silent connections is limited, and they do not block other initiators for long" {
+	local start=$SECONDS
+	on_offer a 8
+	background python3 -c '
+import socket, sys, time
+socks = []
+for n in range(300):
+    try:
+        socks.append(socket.create_connection(("127.0.0.1", 7700)))
+    except ConnectionResetError:    # one too many
+        pass
+print("connected", flush=True)
+time.sleep(600)' > "$BATS_TEST_TMPDIR/out"
+	retry 10 grep -q connected "$BATS_TEST_TMPDIR/out"
+	retry 5 eval '[ "$(rejected)" -ge 44 ]'
+	retry 10 says '^right' 0 roundtrip "$tcp" e
+	[ $((SECONDS - start)) -le 15 ]
+}
+
+@test "a failed read or digest returns no data" {
+	dm_error bad 16384 > /dev/null
+	exported e /dev/mapper/bad
+	says 'read tag=5 status=1 length=0' 0 read "$tcp" e
+	says 'read tag=5 status=1 length=0' 0 --length 1048576 read "$tcp" e
+	says 'digest tag=5 status=1 length=0' 0 digest "$tcp" e
+	says 'digest tag=5 status=1 length=0' 0 --length 1048576 digest "$tcp" e
+	equal rejected "$(rejected)" 0
+}
+
+@test "export remove sends BYE to the initiators, and closes their connections" {
+	on_offer a 8
+	background "$peer" idle "$tcp" e > "$BATS_TEST_TMPDIR/out"
+	retry 5 sessions_are e 1
+	dstctl export remove --force e
+	retry 5 grep -q closed "$BATS_TEST_TMPDIR/out"
+	grep -q 'bye .*status=39' "$BATS_TEST_TMPDIR/out"
+}
+
+@test "export remove deletes the UNIX socket, and its path can be used again" {
+	on_offer a 8
+	[ -S "$un" ]
+	dstctl export remove --force e
+	not [ -e "$un" ]
+	exported e /dev/a --listen "dst+unix:///?socket=$un"
+	says '^right' 0 roundtrip "$un" e
+	# A file that another program has created at this path is not deleted.
+	rm "$un"
+	echo other > "$un"
+	dstctl export remove --force e
+	equal "what is there" "$(cat "$un")" other
+}
+
+@test "the target survives thousands of mutated messages" {
+	local seed
+	on_offer a 8
+	for seed in 1 2 3; do
+		says '^welcome' 0 --seed $seed --count 300 storm "$tcp" e
+	done
+	says '^welcome' 0 --seed 4 --count 300 storm "$un" e
+	[ "$(rejected)" -gt 50 ]
+	retry 5 sessions_are e 0
+	says '^right' 0 roundtrip "$tcp" e
+}
+
+@test "hostile initiators do not disturb another initiator of the same export" {
+	local fio
+	policies linear
+	on_offer a 64 --shared
+	volume v --policy linear --shared dst://"$tcp"/e
+	verified /dev/dst/v 1 16 > "$BATS_TEST_TMPDIR/verified" 2>&1 &
+	fio=$!
+	defer kill_wait $fio
+	while kill -0 $fio 2> /dev/null; do
+		says '^welcome' 0 --role reader --seed $RANDOM --count 50 storm "$tcp" e
+		"$peer" --role reader late-garbage "$un" e > "$BATS_TEST_TMPDIR/out"
+		"$peer" --role shared window "$tcp" e > "$BATS_TEST_TMPDIR/out"
+	done
+	wait $fio || { cat "$BATS_TEST_TMPDIR/verified"; return 1; }
+	equal state "$(node_field v 0 state)" in-sync
+}
+
+slab_objects() { awk '/^kmalloc-(1k|2k|4k|8k) / { n += $2 } END { print n }' /proc/slabinfo; }
+minus_free_kb() { echo $((-$(free_kb))); }
+# grown_less NUMBER BEFORE COMMAND: true if the number that COMMAND prints has grown by less than NUMBER since BEFORE
+grown_less() { [ $(($($3) - $2)) -lt "$1" ]; }
+free_kb() { sync; echo 3 > /proc/sys/vm/drop_caches; awk '/^MemFree/ { print $2 }' /proc/meminfo; }
+
+@test "hostile connections cause no memory leak" {
+	local slab free
+	on_offer a 8 --shared
+	says '^welcome' 0 --role shared --seed 1 --count 100 storm "$tcp" e
+	retry 5 sessions_are e 0
+	slab=$(slab_objects) free=$(free_kb)
+	says '^welcome' 0 --role shared --seed 2 --count 400 storm "$tcp" e
+	retry 5 sessions_are e 0
+	# At least 100 sessions with 4 MiB each were created and ended.
+	grep -q 'connections=[1-9][0-9][0-9]' "$BATS_TEST_TMPDIR/out"
+	# With kmemleak, the kernel keeps freed memory for a while.
+	if [ ! -e /sys/kernel/debug/kmemleak ]; then
+		retry 10 grown_less 80 "$slab" slab_objects
+		retry 10 grown_less 32768 $((-free)) minus_free_kb
+	fi
+	dstctl export remove --force e
+	module_unload
+	module_load
+}
+
+# ---- the initiator
+
+# target MODE [OPTION...]: starts a simulated target on the UNIX socket $sock
+target() {
+	sock=$BATS_TEST_TMPDIR/$1.sock
+	background "$peer" "$@" "$sock" > "$BATS_TEST_TMPDIR/$1"
+	retry 5 grep -q listening "$BATS_TEST_TMPDIR/$1"
+}
+# breaks EXPORT REGEX SECONDS [OPTION...]: creates a volume whose only target misbehaves when sector 2048 is read. Within that
+# time the read must fail, and the node must fail with a reason that matches REGEX. The volume is read-only, because others
+# would reconnect.
+breaks() {
+	local name=$1 regex=$2 seconds=$3 start
+	shift 3
+	volume v --policy linear --read-only "$@" "dst+unix:///$name?socket=$sock"
+	dd if=/dev/dst/v of=/dev/null bs=4k skip=1 count=1 iflag=direct status=none
+	start=$SECONDS
+	not at_most "$seconds" dd if=/dev/dst/v of=/dev/null bs=4k skip=256 count=1 iflag=direct status=none 2> /dev/null
+	if [ $((SECONDS - start)) -gt "$seconds" ]; then echo "$name: after $((SECONDS - start)) s"; return 1; fi
+	retry 5 node_is v 0 state failed
+	if ! [[ $(node_field v 0 reason) =~ $regex ]]; then
+		echo "$name: expected $regex, got $(node_field v 0 reason)"
+		return 1
+	fi
+	retry 5 volume_is v state degraded
+	not dd if=/dev/dst/v of=/dev/null bs=4k skip=1 count=1 iflag=direct status=none 2> /dev/null
+	stop v
+}
+
+@test "a volume works with another implementation of the target" {
+	policies linear
+	target good
+	volume v --policy linear "dst+unix:///e?socket=$sock"
+	verified /dev/dst/v 1 2
+	numbered "$BATS_TEST_TMPDIR/numbers" 2
+	put "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
+	blkdiscard -z -o 1048576 -l 4096 /dev/dst/v
+	zeroes /dev/dst/v 1048576 4096
+	# An idle initiator sends PINGs.
+	retry 8 grep -q ping "$BATS_TEST_TMPDIR/good"
+	stop v
+	retry 5 grep -q bye "$BATS_TEST_TMPDIR/good"
+	not grep broke "$BATS_TEST_TMPDIR/good"
+}
+
+# Guards against: the first connection times out at either end before the last one is established.
+@test "the connections of a session are kept alive while the others are opened" {
+	policies linear
+	target good --conns 2 --bad slow
+	volume v --policy linear --connections 2 "dst+unix:///e?socket=$sock"
+	equal connections "$(node_field v 0 connections)" 2
+	equal "what came first" "$(grep -m 1 -xE 'ping|welcome' "$BATS_TEST_TMPDIR/good")" ping
+}
+
+# Guards against: the initiator was told that there is no cache, and does not flush it. A power loss then loses data (R7).
+@test "if a disk gets a volatile write cache after WELCOME, the target writes with FUA" {
+	local issued=/sys/kernel/tracing/events/block/block_rq_issue/enable
+	# durable: prints how many of dd's writes of 64 KiB reach the disk with FUA
+	durable() {
+		echo > /sys/kernel/tracing/trace
+		dd if=/dev/urandom of=/dev/dst/v bs=64k count=4 oflag=direct status=none
+		grep -c ' WFS 65536 ' /sys/kernel/tracing/trace || :
+	}
+	disk a 16 cache=8 > /dev/null
+	exported e /dev/a
+	policies linear
+	echo 1 > $issued
+	defer eval "echo 0 > $issued"
+	# An initiator that knows of the cache flushes it, so FUA is not needed.
+	volume v --policy linear dst://127.0.0.1/e
+	equal "writes with FUA" "$(durable)" 0
+	stop v
+	echo write through > /sys/block/a/queue/write_cache
+	dst volume assemble v dst://127.0.0.1/e
+	equal "writes with FUA" "$(durable)" 0
+	echo write back > /sys/block/a/queue/write_cache
+	equal "writes with FUA" "$(durable)" 4 || { cat /sys/kernel/tracing/trace; return 1; }
+}
+
+# Guards against: the same. WRITE_ZEROES has no FUA, so the target must write the zeroes.
+@test "if a disk gets a volatile write cache after WELCOME, the target writes zeroes as data" {
+	local disk cache issued=/sys/kernel/tracing/events/block/block_rq_issue/enable
+	# unwritten: prints how many WRITE_ZEROES requests blkdiscard -z causes on the loop device
+	unwritten() {
+		numbered "$BATS_TEST_TMPDIR/numbers" 1
+		put "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
+		echo > /sys/kernel/tracing/trace
+		blkdiscard -z -l 1048576 /dev/dst/v
+		grep -cE ' 7,[0-9]+ (N|WZ)[A-Z]* ' /sys/kernel/tracing/trace || :
+		zeroes /dev/dst/v 0 1048576 >&2
+	}
+	disk below 64 > /dev/null
+	mkfs.ext4 -q /dev/below
+	mounted /dev/below "$BATS_TEST_TMPDIR/ext4"
+	disk=$(loop_disk ext4/a 16M)
+	cache=/sys/block/${disk#/dev/}/queue/write_cache
+	echo write through > "$cache"
+	exported e "$disk"
+	policies linear
+	volume v --policy linear dst://127.0.0.1/e
+	echo 1 > $issued
+	defer eval "echo 0 > $issued"
+	not equal "WRITE_ZEROES" "$(unwritten)" 0
+	echo write back > "$cache"
+	equal "WRITE_ZEROES" "$(unwritten)" 0 || { cat /sys/kernel/tracing/trace; return 1; }
+}
+
+@test "if the size of a disk is not a multiple of its block size, the export ends at the last whole block" {
+	local odd
+	odd=$(loop_disk odd 8389120 --sector-size 4096)
+	equal sectors "$(sectors "$odd")" 16385
+	exported e "$odd"
+	policies linear
+	volume v --policy linear dst://127.0.0.1/e
+	numbered "$BATS_TEST_TMPDIR/numbers" 2
+	put "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
+	got "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
+}
+
+@test "a reply that matches no request fails the node" {
+	local fault
+	policies linear
+	target named --sector 4096
+	for fault in unknown-tag free-tag short-reply long-reply wrong-op odd-status pong; do
+		breaks $fault 'reply without a request' 5
+	done
+}
+
+@test "a reply that is not a valid message of the session fails the node" {
+	policies linear
+	target named --sector 4096
+	breaks wrong-epoch 'wrong epoch' 5
+	breaks reply-flag 'flag not allowed' 5
+	breaks bad-reply-crc 'bad header crc' 5
+	breaks noise-reply 'bad magic' 5
+}
+
+@test "a target may only send BYE or LEAVING without a request; any other message fails the node" {
+	policies linear
+	target named --sector 4096
+	breaks no-reply 'opcode not allowed here' 5
+	breaks bye-epoch 'wrong epoch' 5
+	breaks bye-sector 'reserved field not zero' 5
+	breaks leaving-status 'status in a notice' 5
+}
+
+@test "a target that ends the session fails the node" {
+	policies linear
+	target named --sector 4096
+	breaks bye 'the target closed the session' 5
+	breaks close 'closed by the peer|connection lost' 5
+}
+
+@test "an I/O error of a target's disk is returned to the application, and the session continues" {
+	policies linear
+	target eio --sector 4096
+	volume v --policy linear --read-only "dst+unix:///e?socket=$sock"
+	not at_most 5 dd if=/dev/dst/v of=/dev/null bs=4k skip=256 count=1 iflag=direct status=none 2> /dev/null
+	dd if=/dev/dst/v of=/dev/null bs=4k skip=1 count=1 iflag=direct status=none
+	node_is v 0 state in-sync
+	equal errors "$(node_field v 0 errors)" 1
+}
+
+@test "a duplicate reply fails the node" {
+	policies linear
+	target named --sector 4096
+	volume v --policy linear --read-only "dst+unix:///twice?socket=$sock"
+	dd if=/dev/dst/v of=/dev/null bs=4k skip=256 count=1 iflag=direct status=none || :
+	retry 5 node_is v 0 state failed
+	[[ $(node_field v 0 reason) =~ 'reply without a request' ]]
+	stop v
+}
+
+@test "a request that is never answered fails the node after the I/O timeout" {
+	policies linear
+	target named --sector 4096
+	breaks stall 'a request timed out' 5 --io-timeout 1
+}
+
+@test "a reply that arrives too slowly fails the node after the I/O timeout" {
+	policies linear
+	target named --sector 4096
+	breaks trickle '.' 6 --io-timeout 1
+}
+
+@test "a target that stops in the middle of a reply fails the node within 17 seconds" {
+	policies linear
+	target named --sector 4096
+	breaks half-reply '.' 17 --io-timeout 1
+}
+
+@test "a target that becomes silent fails the node after 12 seconds" {
+	policies linear
+	target named --sector 4096
+	breaks dead 'the peer stopped responding' 17
+}
+
+@test "a mirror continues when one of its targets violates the protocol after each reconnect" {
+	local a
+	a=$(disk a 64)
+	policies mirror
+	target named --sector 4096
+	volume v --policy mirror --grace 1 "$a" "dst+unix:///unknown-tag?socket=$sock"
+	numbered "$BATS_TEST_TMPDIR/numbers" 4
+	at_most 30 dd if="$BATS_TEST_TMPDIR/numbers" of=/dev/dst/v bs=1M oflag=direct conv=notrunc status=none
+	retry 10 volume_is v state degraded
+	got "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
+	node_has v 1 errors 1
+	equal local "$(node_field v 0 state)" in-sync
+	equal errors "$(node_field v 0 errors)" 0
+	at_most 30 dstctl volume stop v
+}
+
+@test "a mirror with --checksum continues when a target sends invalid digest replies" {
+	local a fault
+	a=$(disk a 64)
+	policies mirror
+	numbered "$BATS_TEST_TMPDIR/numbers" 4
+	target named --sector 4096 --features 1
+	for fault in short-reply long-reply wrong-op odd-status no-reply; do
+		volume v --policy mirror --checksum --grace 1 --overwrite "$a" "dst+unix:///$fault?socket=$sock"
+		put "$BATS_TEST_TMPDIR/numbers" /dev/dst/v 4
+		# A new volume compares its copies, and requests digests for that.
+		retry 20 grep -q "now: $fault" "$BATS_TEST_TMPDIR/named"
+		got "$BATS_TEST_TMPDIR/numbers" /dev/dst/v 4
+		equal local "$(node_field v 0 state)" in-sync
+		at_most 30 dstctl volume stop v
+	done
+	not grep broke "$BATS_TEST_TMPDIR/named"
+}
+
+@test "a forced stop ends at once, even if the target is silent" {
+	policies linear
+	target named --sector 4096
+	volume v --policy linear "dst+unix:///dead?socket=$sock"
+	background dd if=/dev/dst/v of=/dev/null bs=4k skip=256 count=1 iflag=direct status=none
+	retry 5 grep -q 'now: dead' "$BATS_TEST_TMPDIR/named"
+	refused "volume 'v' is in use" dstctl volume stop v
+	at_most 5 dstctl volume stop v --force
+	retry 5 not kill -0 "$background"
+}
+
+# Guards against: the stop waits for a handshake that never completes, once for each connection.
+@test "a forced stop ends at once while the volume connects to a target that does not answer" {
+	modprobe dummy
+	policies mirror
+	disk b 16 > /dev/null
+	disk c 16 > /dev/null
+	# The target accepts the connection, but does not answer HELLO.
+	exported e /dev/b --listen dst://127.0.0.1:7704
+	volume v --policy mirror /dev/c dst://127.0.0.1:7704/e
+	dstctl node suspend v 1
+	dstctl export remove --force e
+	background "$peer" silent 127.0.0.1:7704 > "$BATS_TEST_TMPDIR/silent"
+	retry 5 grep -q listening "$BATS_TEST_TMPDIR/silent"
+	dstctl node resume v 1
+	retry 5 eval 'ss -Htn state established dst 127.0.0.1:7704 | grep -q .'
+	at_most 2 dstctl volume stop v --force
+	# The target does not answer the TCP SYN.
+	ip addr add 10.99.0.2/32 dev lo
+	exported e /dev/b --listen dst://10.99.0.2
+	volume v --policy mirror --overwrite /dev/c dst://10.99.0.2/e
+	dstctl node suspend v 1
+	ip addr del 10.99.0.2/32 dev lo
+	ip link add void type dummy
+	defer ip link del void
+	ip link set void arp off up
+	ip addr add 10.99.0.1/24 dev void
+	dstctl node resume v 1
+	retry 5 eval 'ss -Htn state syn-sent dst 10.99.0.2 | grep -q .'
+	at_most 2 dstctl volume stop v --force
+}
+
+# Guards against: DST takes ESTALE from the file system for the target's message that the volume is fenced, and stops for good.
+@test "an ESTALE error of the file system with the target's socket does not fence the volume" {
+	local folder=$BATS_TEST_TMPDIR/folder
+	requires module fuse
+	modprobe fuse
+	fails() { [[ $(node_field v 0 reason) = *": can't connect" ]]; }
+	mkdir "$folder"
+	disk a 16 > /dev/null
+	exported e /dev/a --listen "dst+unix:///?socket=$folder/un"
+	policies linear
+	volume v --policy linear "dst+unix:///e?socket=$folder/un"
+	# Mount a FUSE file system in which each file access returns ESTALE.
+	background python3 -c '
+import ctypes, errno, os, struct, sys
+fuse = os.open("/dev/fuse", os.O_RDWR)
+how = "fd=%d,rootmode=40000,user_id=0,group_id=0" % fuse
+if ctypes.CDLL(None).mount(b"stale", sys.argv[1].encode(), b"fuse", 0, how.encode()):
+    sys.exit("not mounted")
+print("mounted", flush=True)
+while True:
+    size, op, unique = struct.unpack_from("IIQ", os.read(fuse, 1 << 18))
+    if op == 26:                # INIT
+        os.write(fuse, struct.pack("IiQIIIIHHI40x", 80, 0, unique, 7, 31, 0, 0, 0, 0, 4096))
+    elif op not in (2, 42):     # FORGET, BATCH_FORGET
+        os.write(fuse, struct.pack("IiQ", 16, -errno.ESTALE, unique))' "$folder" > "$BATS_TEST_TMPDIR/out"
+	defer eval "umount -l $folder 2> /dev/null || :"
+	retry 5 grep -q mounted "$BATS_TEST_TMPDIR/out"
+	not stat "$folder/un" 2> "$BATS_TEST_TMPDIR/stat"
+	grep -q 'Stale file handle' "$BATS_TEST_TMPDIR/stat"
+	dstctl export suspend e
+	dstctl export resume e
+	retry 10 fails
+	# umount fails while DST tries to connect, so repeat it.
+	retry 10 umount "$folder" 2> /dev/null
+	retry 10 node_is v 0 state in-sync
+	zeroes /dev/dst/v 0 4096
+}

@@ -1,0 +1,330 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# Policies: loading, unloading and replacing, with the kernel's verifier and JIT.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/policies
+
+shipped=/usr/lib/dst/policies
+# selftests/vm/run provides the bpftool that selftests/vm/bpftool-patched has built.
+patched=${BPFTOOL_PATCHED:-/x/bpftool/bpftool}
+
+registered() { [ "$(dstctl policy list --json | jq -r '.[].name' | grep -cx "$1")" = 1 ]; }
+policy_field() { dstctl policy show "$1" --json | jq -r ".$2"; }
+
+# stock COMMAND...: runs bpftool struct_ops. It may only fail with a crash while it prints, which is a known bug (docs/bpftool).
+stock() {
+	local status=0
+	bpftool struct_ops "$@" > "$BATS_TEST_TMPDIR/bpftool" 2>&1 || status=$?
+	case $status in
+	0 | 139) ;;
+	*) cat "$BATS_TEST_TMPDIR/bpftool"; return 1 ;;
+	esac
+}
+needs_patched() { [ -x "$patched" ] || skip "needs the patched bpftool: selftests/vm/bpftool-patched"; }
+
+detach() { bpftool link detach pinned "/sys/fs/bpf/dst/$1" && rm "/sys/fs/bpf/dst/$1"; }
+held_is() { volume_is v held "$1"; }
+
+# ---- loading
+
+@test "dstctl loads, lists, shows and unloads policies" {
+	policies linear mirror
+	equal names "$(dstctl policy list --json | jq -r '[.[].name] | sort | join(" ")')" "linear mirror"
+	equal pin "$(policy_field linear pin)" /sys/fs/bpf/dst/linear
+	equal callbacks "$(policy_field linear 'callbacks | join(" ")')" "layout place"
+	equal volumes "$(policy_field linear volumes)" 0
+	refused 'policy linear is already loaded' dstctl policy load linear
+	dstctl policy unload linear
+	[ ! -e /sys/fs/bpf/dst/linear ]
+	retry 5 not registered linear
+	dstctl policy load $shipped/linear.bpf.o
+	registered linear
+}
+
+@test "every policy that DST ships loads from its single object file" {
+	local file name n=0
+	for file in "$shipped"/*.bpf.o; do
+		name=${file##*/} name=${name%.bpf.o}
+		policies "$name"
+		registered "$name"
+		n=$((n + 1))
+	done
+	[ $n -ge 4 ]
+}
+
+@test "the unpatched bpftool can register a policy, although it may crash while it prints" {
+	local a
+	a=$(disk a 8)
+	stock register $shipped/linear.bpf.o /sys/fs/bpf/dst
+	defer dstctl policy unload linear
+	[ -e /sys/fs/bpf/dst/linear ]
+	equal pin "$(policy_field linear pin)" /sys/fs/bpf/dst/linear
+	volume v --policy linear "$a"
+	writes
+	reads
+}
+
+@test "the patched bpftool registers, lists, dumps and unregisters policies without a crash" {
+	needs_patched
+	local a
+	a=$(disk a 8)
+	"$patched" struct_ops register $shipped/linear.bpf.o /sys/fs/bpf/dst
+	defer policy_gone linear
+	registered linear
+	"$patched" struct_ops list | grep -q dstb_policy_ops
+	"$patched" struct_ops dump > "$BATS_TEST_TMPDIR/dump"
+	grep -q linear "$BATS_TEST_TMPDIR/dump"
+	volume v --policy linear "$a"
+	writes
+	reads
+	"$patched" struct_ops register "$hostile/no_link.bpf.o"
+	registered no_link
+	"$patched" struct_ops unregister name no_link
+	not registered no_link
+}
+
+@test "a policy without callbacks creates a linear volume" {
+	local a b
+	a=$(disk a 8) b=$(disk b 8)
+	policies minimal
+	volume v --policy minimal "$a" "$b"
+	equal size "$(volume_field v size)" $((14 << 20))
+	numbered "$BATS_TEST_TMPDIR/numbers" 14
+	put "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
+	cmp -i 0:1M -n $((7 << 20)) "$BATS_TEST_TMPDIR/numbers" "$a"
+	cmp -i $((7 << 20)):1M -n $((7 << 20)) "$BATS_TEST_TMPDIR/numbers" "$b"
+}
+
+@test "a policy without a BPF link can be used, unregistered and registered again" {
+	local a b
+	a=$(disk a 8) b=$(disk b 8)
+	stock register "$hostile/no_link.bpf.o"
+	defer eval 'not registered no_link || stock unregister name no_link'
+	registered no_link
+	refused 'policy no_link is not pinned' dstctl policy unload no_link
+	volume v --policy no_link "$a" "$b"
+	writes
+	stock unregister name no_link
+	retry 5 volume_is v state policy-lost
+	not registered no_link
+	stock register "$hostile/no_link.bpf.o"
+	retry 5 volume_is v state active
+	reads
+	stop v
+	stock unregister name no_link
+	not registered no_link
+}
+
+@test "policy load refuses a policy if its pin exists already" {
+	policies linear
+	detach_only() { bpftool link detach pinned /sys/fs/bpf/dst/linear; }
+	detach_only
+	not registered linear
+	refused '/sys/fs/bpf/dst/linear exists, but policy linear is not loaded' dstctl policy load linear
+	rm /sys/fs/bpf/dst/linear
+	dstctl policy load linear
+}
+
+# verifier_says REGEX NAME: the log of --verbose must match. The short error message depends on the kernel, so it is not compared.
+verifier_says() {
+	not dstctl policy load --verbose "$hostile/$2.bpf.o" 2> "$BATS_TEST_TMPDIR/log" || return
+	grep -qE "$1" "$BATS_TEST_TMPDIR/log" || { cat "$BATS_TEST_TMPDIR/log"; return 1; }
+}
+
+@test "policies that break the rules are refused, and the verifier's reason is shown" {
+	local name
+	for name in wrong_kfunc random clock forged wrong_write wrong_sleep; do
+		refused "the kernel refuses '.*/$name.bpf.o'" dstctl policy load "$hostile/$name.bpf.o"
+	done
+	verifier_says bpf_get_prandom_u32 random
+	verifier_says dstb_place_leg wrong_kfunc
+	verifier_says 'dstblk: the member at offset 0 is read-only' wrong_write
+	verifier_says "dstblk: only the callback's arguments can be written to|dstb_place_leg" forged
+	for name in bad_abi bad_flags bad_name; do
+		refused "$name" dstctl policy load "$hostile/$name.bpf.o"
+	done
+	dmesg_since | grep -q "policy 'bad_abi' was built for ABI 2, but this module has ABI 1"
+	dmesg_since | grep -q "a policy name must have 1 to 15 characters"
+	equal policies "$(dstctl policy list --json | jq length)" 0
+}
+
+@test "an unprivileged user can't load a policy" {
+	local nobody=(setpriv --reuid=65534 --regid=65534 --clear-groups)
+	not "${nobody[@]}" dstctl policy load linear 2> /dev/null
+	not registered linear
+}
+
+# ---- policies and volumes
+
+@test "the module can't be unloaded while a policy, a volume or an export exists" {
+	local a b
+	a=$(disk a 8) b=$(disk b 8)
+	policies linear
+	not modprobe -r dstblk 2> "$BATS_TEST_TMPDIR/err"
+	grep -q 'in use' "$BATS_TEST_TMPDIR/err"
+	exported e "$b"
+	volume v --policy linear "$a"
+	dstctl policy unload linear
+	not modprobe -r dstblk 2> /dev/null
+	stop v
+	not modprobe -r dstblk 2> /dev/null
+	dstctl export remove --force e
+	retry 5 modprobe -r dstblk
+	module_load
+	dstctl policy load linear    # for the cleanup, which unloads it
+}
+
+@test "a volume continues when its policy is unloaded, and releases the policy when it stops" {
+	local a
+	a=$(disk a 8)
+	dstctl policy load linear
+	volume v --policy linear "$a"
+	equal volumes "$(policy_field linear volumes)" 1
+	dstctl policy unload linear
+	[ ! -e /sys/fs/bpf/dst/linear ]
+	writes
+	reads
+	equal state "$(volume_field v state)" active
+	equal pin "$(policy_field linear pin)" ""
+	refused 'policy linear is not pinned' dstctl policy unload linear
+	# The volume still uses the policy, so no other policy can have this name.
+	refused 'policy linear is already loaded' dstctl policy load linear
+	stop v
+	retry 5 not registered linear
+}
+
+@test "several volumes can use one policy" {
+	local name
+	policies linear
+	for name in a b c; do volume "v$name" --policy linear "$(disk $name 8)"; done
+	equal volumes "$(policy_field linear volumes)" 3
+	stop vb
+	equal volumes "$(policy_field linear volumes)" 2
+}
+
+@test "when a policy is detached, I/O waits until it is registered again" {
+	local a reader writer
+	a=$(disk a 8)
+	policies linear
+	volume v --policy linear "$a"
+	writes 3
+	dd if=/dev/dst/v of="$BATS_TEST_TMPDIR/before" bs=4k count=1 skip=3 iflag=direct status=none
+	head -c 4096 /dev/urandom > "$BATS_TEST_TMPDIR/new"
+	detach linear
+	retry 5 volume_is v state policy-lost
+	[[ $(volume_field v reason) =~ "the policy was unloaded; I/O waits until it is loaded again" ]]
+	dd if=/dev/dst/v of="$BATS_TEST_TMPDIR/after" bs=4k count=1 skip=3 iflag=direct status=none &
+	reader=$!
+	defer kill_wait $reader
+	dd if="$BATS_TEST_TMPDIR/new" of=/dev/dst/v bs=4k count=1 seek=9 oflag=direct status=none &
+	writer=$!
+	defer kill_wait $writer
+	retry 5 held_is 2
+	refused 'policy linear is not loaded' dstctl map v 0
+	kill -0 $reader
+	kill -0 $writer
+	dstctl policy load linear
+	wait $reader
+	wait $writer
+	equal state "$(volume_field v state)" active
+	equal held "$(volume_field v held)" 0
+	cmp "$BATS_TEST_TMPDIR/before" "$BATS_TEST_TMPDIR/after"
+	cmp -i 0:$(((1 << 20) + 36864)) -n 4096 "$BATS_TEST_TMPDIR/new" "$a"
+	equal volumes "$(policy_field linear volumes)" 1
+}
+
+@test "a new version of a policy that places data elsewhere is refused, and the message names the first sector" {
+	local a b writer
+	a=$(disk a 8) b=$(disk b 8)
+	policies mirror
+	volume v --policy mirror "$a" "$b"
+	detach mirror
+	retry 5 volume_is v state policy-lost
+	writes &
+	writer=$!
+	defer kill_wait $writer
+	retry 5 held_is 1
+	dstctl policy load "$hostile/elsewhere.bpf.o"
+	defer policy_gone elsewhere
+	retry 5 eval '[[ $(volume_field v reason) =~ "policy '\''mirror'\'' was reloaded but places sector "[0-9]+" elsewhere" ]]'
+	# The volume has 14336 sectors. The policy places only the second half elsewhere.
+	[ "$(volume_field v reason | sed 's/.*sector \([0-9]*\) .*/\1/')" -ge 7168 ]
+	equal state "$(volume_field v state)" policy-lost
+	held_is 1
+	kill -0 $writer
+	rm /sys/fs/bpf/dst/elsewhere
+	retry 5 not registered mirror
+	dstctl policy load mirror
+	wait $writer
+	volume_is v state active
+	equal reason "$(volume_field v reason)" ""
+}
+
+@test "a new version of a policy with another layout is refused" {
+	local a b
+	a=$(disk a 8) b=$(disk b 8)
+	policies mirror
+	volume v --policy mirror "$a" "$b"
+	detach mirror
+	retry 5 volume_is v state policy-lost
+	dstctl policy load "$hostile/linear_mirror.bpf.o"
+	defer policy_gone linear_mirror
+	retry 5 eval '[[ $(volume_field v reason) =~ "was reloaded with a different layout: 28672 sectors" ]]'
+	equal state "$(volume_field v state)" policy-lost
+	rm /sys/fs/bpf/dst/linear_mirror
+	retry 5 not registered mirror
+	dstctl policy load mirror
+	retry 5 volume_is v state active
+	writes
+	reads
+}
+
+@test "a policy can be detached and loaded again several times under load" {
+	local a b fio
+	a=$(disk a 64) b=$(disk b 64)
+	policies mirror
+	volume v --policy mirror "$a" "$b"
+	verified /dev/dst/v 1 16 > "$BATS_TEST_TMPDIR/verified" 2>&1 &
+	fio=$!
+	defer kill_wait $fio
+	for _ in 1 2 3 4 5 6; do
+		detach mirror
+		retry 5 volume_is v state policy-lost
+		dstctl policy load mirror
+		retry 5 volume_is v state active
+	done
+	wait $fio || { cat "$BATS_TEST_TMPDIR/verified"; return 1; }
+	cmp -i 1M -n $((16 << 20)) "$a" "$b"
+}
+
+@test "a volume can be stopped without its policy" {
+	local a
+	a=$(disk a 8)
+	policies linear
+	volume v --policy linear "$a"
+	detach linear
+	retry 5 volume_is v state policy-lost
+	at_most 10 dstctl volume stop v
+	dstctl policy load linear
+}
+
+@test "a forced stop works while I/O waits for the policy, and this I/O fails" {
+	local a writer reader
+	a=$(disk a 8)
+	policies linear
+	volume v --policy linear "$a"
+	detach linear
+	retry 5 volume_is v state policy-lost
+	writes 2> /dev/null & writer=$!
+	defer kill_wait $writer
+	reads 2> /dev/null & reader=$!
+	defer kill_wait $reader
+	retry 5 held_is 2
+	refused "volume 'v' is in use" dstctl volume stop v
+	at_most 10 dstctl volume stop v --force
+	not wait $writer
+	not wait $reader
+	not sysfs v
+	dstctl policy load linear
+}

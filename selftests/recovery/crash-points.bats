@@ -1,0 +1,902 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# A crash or a link failure in each critical race window. A fault injection point holds the window open. Afterwards all
+# acknowledged writes must be there. A write that was not acknowledged may be there or not, but all copies must be the same.
+# All nodes of v are on hosts of their own. To simulate a crash of the initiator, a test cuts all of its links, and then forces
+# the volume to stop. So nothing reaches a disk after the cut, not even a message that ends the session.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+load ../lib/peers
+
+# files: creates the test data. $blank: the first content of a region; $old: acknowledged before the window; $new:
+# in flight in the window
+files() {
+	blank=$BATS_TEST_TMPDIR/blank
+	truncate -s 1M "$blank"
+	patterns 1
+}
+# acks_early: writes $old at 5 MiB. Then the superblock says that the first copy, d0, has all acknowledged writes (flag "early").
+acks_early() {
+	files
+	put "$old" /dev/dst/v 5
+	retry 20 eval '[ "$("$superdump" /dev/d0 | jq .super.early)" = true ]'
+}
+# writing FILE MEGABYTE: writes the file in the background; $writer is the pid.
+# The end of the test can kill it, as it ends all windows.
+writing() {
+	background put "$1" /dev/dst/v "$2"
+	writer=$background
+	defer let_go
+}
+# putting FILE MEGABYTE: writes the file repeatedly, until put_no_more. Run it in the background.
+putting() {
+	until [ -e "$BATS_TEST_TMPDIR/enough" ]; do put "$1" /dev/dst/v "$2"; sleep 0.2; done
+}
+put_no_more() {
+	: > "$BATS_TEST_TMPDIR/enough"
+	retry 20 not kill -0 "$putter" 2> /dev/null
+}
+# waits: fails if the write in flight is acknowledged within a second
+waits() {
+	sleep 1
+	kill -0 "$writer" || { echo "the write was acknowledged"; return 1; }
+}
+crash() {
+	local n stopping
+	for n in "${!where[@]}"; do cut_host "$n"; done
+	dstctl volume stop v --force 3>&- 4>&- &
+	stopping=$!
+	let_go
+	wait $stopping
+	for n in "${!where[@]}"; do heal_host "$n"; done
+}
+# back [OPTION...]: assembles v from all of its nodes
+back() { again v --takeover --grace 1 "$@" "${where[@]}" ${witness:+"$witness"}; }
+# alone N: assembles v from node N only. All other exports are removed.
+alone() {
+	local n
+	for n in "${!where[@]}"; do [ "$n" = "$1" ] || unexport_host "$n"; done
+	back --degraded
+}
+# all_equal: stops v, and compares all of its copies
+all_equal() {
+	local n
+	stop v
+	for n in "${!where[@]}"; do same_bytes /dev/d0 "/dev/d$n" "$(data_bytes /dev/d0)" || return; done
+}
+# settled MEGABYTE FILE...: all reads at that place must return the same one of these files,
+# also after the resync and on all copies
+settled() {
+	local at=$1 file found
+	shift
+	for file; do ! got "$file" /dev/dst/v "$at" > /dev/null || found=$file; done
+	[ "$found" ] || { echo "neither old nor new at $at MiB"; return 1; }
+	for _ in 1 2 3; do got "$found" /dev/dst/v "$at" || return; done
+	in_sync v && quiet v && got "$found" /dev/dst/v "$at" && all_equal && got "$found" /dev/d0 "$at"
+}
+in_sync_says() { "$superdump" "/dev/d$1" | jq ".super.nodes[$2].in_sync"; }
+# marked N REGION: true if the region is dirty in the bitmap of node N
+marked() { "$superdump" --bitmap "/dev/d$1" | awk -F- -v n="$2" 'n >= $1 && n <= ($2 == "" ? $1 : $2) { ok = 1 } END { exit !ok }'; }
+
+# ---- dirty regions and data
+
+# Guards against: data reaches a copy before the region is marked as dirty on all of them.
+# After the crash DST does not compare it.
+@test "a crash after a region is marked as dirty, and before its data is written, leaves equal copies" {
+	mirrored 3 16
+	# All regions of a new volume are dirty until DST has compared them.
+	quiet v
+	files
+	put "$old" /dev/dst/v 5
+	window intent_ms
+	writing "$new" 3
+	in_window
+	waits
+	local n
+	for n in 0 1 2; do
+		marked $n 3
+		got "$blank" /dev/d$n 3
+	done
+	crash
+	back
+	got "$old" /dev/dst/v 5
+	settled 3 "$blank" "$new"
+	got "$old" /dev/d2 5
+}
+
+# Guards against: the copies stay different, or reads alternate between them before the resync of the region (R3).
+data_on_one() {
+	mirrored 2 16
+	files
+	put "$old" /dev/dst/v 5
+	fault hold_legs "$1"
+	# Another region is certainly dirty. The resync is held there, so the region at 9 MiB is still to be resynced.
+	writing "$old" 7
+	writing "$new" 9
+	retry 20 got "$new" "/dev/d$2" 9 > /dev/null
+	waits
+	got "$blank" "/dev/d$3" 9
+	crash
+	echo 60000 > /sys/kernel/debug/dst/first_region_ms
+	defer eval 'echo 0 > /sys/kernel/debug/dst/first_region_ms'
+	back
+	defer let_go
+	in_window
+	got "$new" "/dev/d$2" 9
+	got "$blank" "/dev/d$3" 9
+	local first=$BATS_TEST_TMPDIR/first
+	dd if=/dev/dst/v of="$first" bs=1M skip=9 count=1 iflag=direct status=none
+	for _ in {1..12}; do got "$first" /dev/dst/v 9; done
+	let_go
+	settled 9 "$first"
+	got "$old" /dev/d0 5
+}
+
+@test "if a crash leaves data on the first copy only, reads are consistent and both copies become equal" { data_on_one 2 0 1; }
+@test "if a crash leaves data on the second copy only, reads are consistent and both copies become equal" { data_on_one 1 1 0; }
+
+# Guards against: the copy that served a read is lost before the resync reaches the region, and the next read returns other data.
+@test "after a crash, the resync starts with regions that are read" {
+	local seen=$BATS_TEST_TMPDIR/seen
+	mirrored 2 32
+	numbered "$BATS_TEST_TMPDIR/all" 20
+	put "$BATS_TEST_TMPDIR/all" /dev/dst/v
+	crash
+	spoil /dev/d1 $((18 << 20)) 4096
+	echo 1000 > /sys/kernel/debug/dst/first_region_ms
+	defer eval 'echo 0 > /sys/kernel/debug/dst/first_region_ms'
+	back
+	defer let_go
+	dd if=/dev/dst/v of="$seen" bs=1M skip=18 count=1 iflag=direct status=none
+	# In address order the resync would reach this region after 18 s.
+	retry 6 got "$seen" /dev/d1 18
+	not quiet_now
+	let_go
+	settled 18 "$seen"
+}
+quiet_now() { volume_is v dirty 0; }
+
+# ---- age (generation of the metadata)
+
+# without_one POINT: node 1 is outdated. The new age that records this is held in window POINT. A write has reached only node 0.
+without_one() {
+	mirrored 2 16 --grace 1
+	files
+	put "$old" /dev/dst/v 5
+	window "$1"
+	cut_host 1
+	in_window
+	# The region is already dirty. DST could not mark another one now.
+	writing "$new" 5
+	retry 20 got "$new" /dev/d0 5 > /dev/null
+	waits
+}
+
+# Guards against: the write is acknowledged. After the crash node 1 still counts as in sync, and serves old data.
+@test "after a crash before a new age is written, the disconnected node still has all acknowledged data" {
+	without_one commit_before_ms
+	equal "in sync, says node 0" "$(in_sync_says 0 1)" true
+	crash
+	alone 1
+	got "$old" /dev/dst/v 5
+	# DST must discard the write that only node 0 has.
+	export_host 0
+	settled 5 "$old"
+}
+
+@test "after a crash before a new age is written, both copies have the old data, or both have the new" {
+	without_one commit_before_ms
+	crash
+	back
+	settled 5 "$old" "$new"
+}
+
+# Guards against: the write is acknowledged when the new age is written or earlier, although it has no quorum yet.
+@test "after a crash between writing and using a new age, both copies have the old data, or both have the new" {
+	without_one commit_after_ms
+	equal "in sync, says node 0" "$(in_sync_says 0 1)" false
+	crash
+	back
+	settled 5 "$old" "$new"
+}
+
+# Guards against: node 1 becomes the source, and the write that was acknowledged without it is lost.
+@test "a write that waits for a new age is acknowledged when the age is written, and survives a crash" {
+	without_one commit_before_ms
+	let_go
+	wait "$writer"
+	equal "in sync, says node 0" "$(in_sync_says 0 1)" false
+	crash
+	back
+	settled 5 "$new"
+}
+
+# Guards against: the first copy fails, and the superblocks name the second one as the copy with all acknowledged writes. But a
+# write to the second copy is still in flight, and the crash loses it.
+@test "DST records the failure of the first copy only when the other copies have all acknowledged writes" {
+	local name
+	policies mirror
+	for name in a b c d; do disk $name 16 > /dev/null; done
+	dm_linear flaw /dev/a > /dev/null
+	volume v --policy mirror --param acks=2 --grace 1 /dev/mapper/flaw /dev/b /dev/c --witness /dev/d
+	patterns 1
+	put "$old" /dev/dst/v 3
+	retry 20 eval '[ "$("$superdump" /dev/a | jq .super.early)" = true ]'
+	quiet v
+	quiet v    # a resync would wait for a held request, and writes for the resync
+	fault hold_legs 2
+	put "$new" /dev/dst/v 3
+	dm_fail flaw
+	background dd if="$new" of=/dev/dst/v bs=64k count=1 seek=128 oflag=direct conv=notrunc status=none
+	retry 20 node_is v 0 state failed
+	sleep 2
+	dstctl volume stop v --force
+	dm_heal flaw /dev/a
+	got "$old" /dev/b 3
+	refused "only node 0 has all acknowledged writes" dstctl volume assemble v /dev/b /dev/c /dev/d
+	again v /dev/mapper/flaw /dev/b /dev/c /dev/d
+	got "$new" /dev/dst/v 3
+	in_sync v
+	quiet v
+	stop v
+	got "$new" /dev/b 3
+	got "$new" /dev/c 3
+}
+
+# Guards against: with early acknowledgement (acks=1), DST uses the first node as the source after a crash.
+@test "with early acknowledgement, an old copy of the first node is not used as the source after a crash" {
+	mirrored 2 16 --param acks=1
+	acks_early
+	stop v
+	dd if=/dev/d0 of="$BATS_TEST_TMPDIR/copy" bs=1M iflag=direct status=none
+	again v "${where[@]}"
+	put "$new" /dev/dst/v 5
+	quiet v
+	crash
+	dd if="$BATS_TEST_TMPDIR/copy" of=/dev/d0 bs=1M oflag=direct conv=notrunc status=none
+	refused "Its disk is an old copy" dstctl volume assemble v --takeover "${where[@]}"
+	again v --takeover --degraded "${where[@]}"
+	settled 5 "$new"
+}
+
+age() { "$superdump" "$1" | jq .super.gen.index; }
+# only_first: creates v with three copies on hosts, and the witness w. Only the first copy has the acknowledged write of $new at
+# 5 MiB, and this copy is disconnected. x is a spare disk.
+only_first() {
+	policies mirror
+	hosts 3 16
+	disk w 16 > /dev/null
+	disk x 16 > /dev/null
+	volume v --policy mirror --param acks=1 --grace 60 "${where[@]}" --witness /dev/w
+	in_sync v
+	acks_early
+	quiet v
+	fault hold_legs 6
+	defer let_go
+	put "$new" /dev/dst/v 5
+	cut_host 0
+	retry 20 state_is 0 reconnecting
+}
+
+# Guards against: another metadata update gives all other nodes a new age. The first copy was only disconnected for a moment,
+# but now looks like an old copy of itself, and is overwritten.
+@test "the only copy with an acknowledged write stays the source, although it has missed a commit" {
+	only_first
+	dstctl node replace v 3 /dev/x
+	[ "$(age /dev/d1)" -gt "$(age /dev/d0)" ]
+	crash
+	got "$old" /dev/d1 5
+	refused "only node 0 has all acknowledged writes" dstctl volume assemble v --takeover "${where[@]:1}" /dev/x
+	again v --takeover --grace 1 "${where[@]}" /dev/x
+	settled 5 "$new"
+}
+
+# Guards against: no copy in use has the write, but the flush succeeds (R7).
+@test "if an early acknowledged write fails on the remaining copy, the next flush fails" {
+	policies mirror
+	disk a 16 > /dev/null
+	disk b 16 > /dev/null
+	dm_linear flaw /dev/b > /dev/null
+	volume v --policy mirror --param acks=1 /dev/a /dev/mapper/flaw
+	files
+	put "$old" /dev/dst/v 5
+	retry 20 eval '[ "$("$superdump" /dev/a | jq .super.early)" = true ]'
+	quiet v
+	quiet v    # a resync would wait for a held request, and writes for the resync
+	fault hold_legs 2
+	defer let_go
+	put "$new" /dev/dst/v 5
+	dst node suspend v 0
+	dm_hole flaw /dev/b $((5 << 11)) 2048
+	let_go
+	not flushed
+	dm_heal flaw /dev/b
+	flushed
+	got "$old" /dev/dst/v 5
+	dst node resume v 0
+	in_sync v
+	got "$old" /dev/dst/v 5
+	stopped_equal /dev/a /dev/b
+}
+
+# Guards against: the nodes wait for each other forever.
+@test "if three copies disconnect one after the other, writes complete when two of them are back" {
+	mirrored 3 16 --param acks=1 --grace 6
+	acks_early
+	cut_host 0
+	background put "$new" /dev/dst/v 5
+	local writers=("$background")
+	retry 20 state_is 0 reconnecting
+	sleep 2
+	cut_host 1
+	background put "$new" /dev/dst/v 7
+	writers+=("$background")
+	retry 20 state_is 1 reconnecting
+	retry 20 state_is 0 outdated
+	# DST holds new writes now, so no request would detect the broken connection.
+	cut_host 2
+	kill_connections init 7700
+	background put "$new" /dev/dst/v 9
+	writers+=("$background")
+	retry 20 state_is 2 reconnecting
+	sleep 4
+	state_is 1 reconnecting
+	heal_host 2
+	heal_host 0
+	retry 30 state_is 2 in-sync
+	wait "${writers[@]}"
+	state_is 1 outdated
+	heal_host 1
+	got "$new" /dev/dst/v 9
+	settled 5 "$new"
+}
+
+# Guards against: the witness records the new age for the copy before the copy has it.
+# After the second crash the copy looks like an old one.
+@test "the only copy in sync remains the source after several crashes before its new age is written" {
+	local name n
+	policies mirror
+	for name in a b w; do disk $name 16 > /dev/null; done
+	volume v --policy mirror /dev/a /dev/b --witness /dev/w
+	in_sync v
+	patterns 1
+	dstctl node suspend v 1
+	put "$new" /dev/dst/v 5
+	stop v
+	dd if=/dev/a of="$BATS_TEST_TMPDIR/before" bs=1M count=1 iflag=direct status=none
+	for n in 1 2 3; do
+		again v /dev/a /dev/w
+		got "$new" /dev/dst/v 5
+		dstctl volume stop v --force
+		dd if="$BATS_TEST_TMPDIR/before" of=/dev/a bs=1M oflag=direct conv=notrunc status=none
+	done
+	again v /dev/a /dev/b /dev/w
+	in_sync v
+	stop v
+	got "$new" /dev/b 5
+}
+
+# maybe_alone [OPTION...]: assembles v after a crash. Only node 0 has the acknowledged write of $new at 5 MiB.
+# Node 1 does not receive it before let_go.
+maybe_alone() {
+	mirrored 2 16 --param acks=1
+	acks_early
+	quiet v
+	fault hold_legs 2
+	# The resync is held in the first dirty region, so make a region before 5 MiB dirty.
+	put "$new" /dev/dst/v 3
+	put "$new" /dev/dst/v 5
+	crash
+	got "$old" /dev/d1 5
+	echo 60000 > /sys/kernel/debug/dst/first_region_ms
+	defer eval 'echo 0 > /sys/kernel/debug/dst/first_region_ms'
+	back "$@"
+	defer let_go
+	in_window
+}
+
+# Guards against: node 1, which lacks the write, becomes the source, although a flush was acknowledged.
+@test "after a crash, the copy that may be the only one with early acknowledged writes can't be given up" {
+	maybe_alone
+	disk c 16 > /dev/null
+	refused "node 0 is the last one that has all data" dstctl node replace v 0 /dev/c
+	# A restart of its target loses nothing either, because the disk has no write cache.
+	unexport_host 0
+	retry 20 state_is 0 reconnecting
+	export_host 0
+	retry 20 state_is 0 in-sync
+	dst node suspend v 0
+	background got "$new" /dev/dst/v 5
+	local reader=$background
+	sleep 1
+	kill -0 "$reader"
+	dst node resume v 0
+	wait "$reader"
+	let_go
+	settled 5 "$new"
+}
+
+# Guards against: reads do not wait for the missing copy, and return old data from the other one (R3).
+@test "with --no-wait, reads fail while the only copy that may have early acknowledged writes is missing" {
+	maybe_alone --no-wait
+	unexport_host 0
+	retry 20 state_is 0 reconnecting
+	retry 20 eval '[[ "$(node_field v 0 reason)" == *"requests for it fail" ]]'
+	eio reads $((5 << 20))
+	export_host 0
+	retry 20 state_is 0 in-sync
+	let_go
+	settled 5 "$new"
+}
+
+# Guards against: the node that returns first becomes the source, and overwrites the other, although there was no crash (R1).
+@test "with --no-wait, early acknowledged writes survive an outage of all copies, in any order of return" {
+	mirrored 2 16 --param acks=1 --no-wait --grace 4
+	acks_early
+	quiet v
+	fault hold_legs 2
+	defer let_go
+	put "$new" /dev/dst/v 5
+	local n
+	unexport_host 0
+	unexport_host 1
+	for n in 0 1; do retry 20 eval '[[ "$(node_field v $n reason)" == *"requests for it fail" ]]'; done
+	let_go
+	export_host 1
+	retry 20 state_is 1 in-sync
+	sleep 2
+	got "$old" /dev/d1 5
+	eio reads $((5 << 20))
+	export_host 0
+	retry 20 state_is 0 in-sync
+	settled 5 "$new"
+}
+
+# When all copies have the write, DST records the failure at once, so no request waits for long.
+@test "DST records a failed node as soon as all other copies have the early acknowledged writes" {
+	local name
+	policies mirror
+	for name in a b c d; do disk $name 16 > /dev/null; done
+	dm_linear flaw /dev/a > /dev/null
+	volume v --policy mirror --param acks=2 --grace 1 /dev/mapper/flaw /dev/b /dev/c --witness /dev/d
+	patterns 1
+	put "$old" /dev/dst/v 3
+	retry 20 eval '[ "$("$superdump" /dev/a | jq .super.early)" = true ]'
+	quiet v    # a resync would wait for a held request, and writes for the resync
+	fault hold_legs 2
+	put "$new" /dev/dst/v 3
+	dm_fail flaw
+	background dd if="$new" of=/dev/dst/v bs=64k count=1 seek=128 oflag=direct conv=notrunc status=none
+	retry 20 node_is v 0 state failed
+	fault hold_legs 0
+	retry 10 not kill -0 "$background" 2> /dev/null
+	retry 5 node_is v 0 in_sync false
+	dstctl volume stop v --force
+	again v /dev/b /dev/c /dev/d
+	got "$new" /dev/dst/v 3
+}
+
+# Guards against: a syncing node counts as the second copy, so a write is acknowledged with only one valid copy.
+@test "a syncing node does not count as a copy of regions that it still lacks" {
+	local name
+	policies mirror
+	for name in a b c d; do disk $name 16 > /dev/null; done
+	dm_linear flaw /dev/c > /dev/null
+	volume v --policy mirror --param acks=2 --grace 1 /dev/a /dev/b /dev/mapper/flaw --witness /dev/d
+	patterns 1
+	put "$old" /dev/dst/v 3
+	quiet v
+	dst node suspend v 1
+	put "$new" /dev/dst/v 1
+	put "$new" /dev/dst/v 3
+	window region_ms
+	dst node resume v 1
+	in_window
+	dm_fail flaw
+	eio dd if="$old" of=/dev/dst/v bs=64k count=1 seek=48 oflag=direct conv=notrunc status=none
+	node_is v 2 state failed
+	let_go
+}
+
+# joining POINT: node 1 has received all data, and the age that records this is held in window POINT. Node 0 is disconnected,
+# and a write has reached only node 1.
+joining() {
+	# Without a witness, node 0 would be the survivor of a pair, which DST does not give up before the commit.
+	witness=$(disk w 4)
+	mirrored 2 16 --grace 1 --witness "$witness"
+	files
+	cut_host 1
+	retry 20 state_is 1 outdated
+	put "$old" /dev/dst/v 5
+	# Repeated writes keep the region dirty until DST can't update the metadata any more.
+	# Otherwise the last write would wait for that.
+	background putting "$old" 5
+	putter=$background
+	window region_ms
+	heal_host 1
+	retry 20 state_is 1 syncing
+	window "$1"
+	fault region_ms 0
+	retry 20 works 1
+	in_window
+	put_no_more
+	cut_host 0
+	retry 20 state_is 0 outdated
+	writing "$new" 5
+	retry 20 got "$new" /dev/d1 5 > /dev/null
+	waits
+}
+
+# Guards against: the write is acknowledged with a copy that no superblock lists as in sync.
+# After the crash node 0 becomes the source.
+@test "after a crash while a node joins and the other is missing, both copies have the old data or both the new" {
+	joining commit_before_ms
+	equal "in sync, says node 1" "$(in_sync_says 1 1)" false
+	crash
+	back
+	settled 5 "$old" "$new"
+}
+
+@test "a write that waits for a node to join is acknowledged afterwards, and survives a crash" {
+	joining commit_before_ms
+	let_go
+	wait "$writer"
+	equal "in sync, says node 1" "$(in_sync_says 1 1)" true
+	equal "in sync, says node 1" "$(in_sync_says 1 0)" false
+	crash
+	back
+	settled 5 "$new"
+}
+
+# Guards against: the old copy gets a superblock that lists it as in sync, as all superblocks do until the new age is written.
+# After the crash this copy becomes the source, and overwrites the good one.
+@test "after a crash while an old copy of a node's disk joins, this copy is not used as the source" {
+	mirrored 2 16
+	files
+	put "$old" /dev/dst/v 5
+	stop v
+	dd if=/dev/d0 of="$BATS_TEST_TMPDIR/copy" bs=1M iflag=direct status=none
+	again v "${where[@]}"
+	put "$new" /dev/dst/v 5
+	quiet v
+	unexport_host 0
+	retry 20 state_is 0 reconnecting
+	dd if="$BATS_TEST_TMPDIR/copy" of=/dev/d0 bs=1M oflag=direct conv=notrunc status=none
+	window commit_before_ms
+	export_host 0
+	in_window
+	crash
+	back
+	settled 5 "$new"
+}
+
+# Node 2 lacks an acknowledged write. No superblock records this during the grace time. Then node 0 disconnects.
+early_on_0_and_1() {
+	put "$old" /dev/dst/v 5
+	retry 20 eval '[ "$("$superdump" /dev/d0 | jq .super.early)" = true ]'
+	quiet v
+	cut_host 2
+	retry 20 state_is 2 reconnecting
+	# The resync of this region waits until the write completes.
+	put "$new" /dev/dst/v
+	unexport_host 0
+	retry 20 state_is 0 reconnecting
+}
+
+# Guards against: the same with a blank disk, while DST can't record that the disk is out of sync, because an early acknowledged
+# write to node 2 is still in flight.
+@test "after a crash while a blank disk joins and DST can't record this, the disk is not used as the source" {
+	mirrored 3 16 --param acks=2 --grace 60
+	files
+	early_on_0_and_1
+	dd if=/dev/zero of=/dev/d0 bs=1M oflag=direct status=none 2> /dev/null || :
+	export_host 0
+	sleep 2
+	not equal "in sync, says node 0" "$(in_sync_says 0 0)" true
+	crash
+	refused "only node 0 has all acknowledged writes" dstctl volume assemble v --takeover "${where[@]}"
+	back --degraded
+	settled 0 "$new"
+	got "$old" /dev/d0 5
+}
+
+# Guards against: the same with a copy that the operator discards after a split brain.
+@test "a discarded copy gets no new superblock before DST can record that it is out of sync" {
+	mirrored 3 16 --param acks=2
+	files
+	stop v
+	dd if=/dev/d0 of="$BATS_TEST_TMPDIR/good" bs=1M iflag=direct status=none
+	again v --degraded "${where[0]}"
+	stop v
+	dd if=/dev/d0 of="$BATS_TEST_TMPDIR/apart" bs=1M iflag=direct status=none
+	dd if="$BATS_TEST_TMPDIR/good" of=/dev/d0 bs=1M oflag=direct conv=notrunc status=none
+	again v --grace 60 "${where[@]}"
+	early_on_0_and_1
+	dd if="$BATS_TEST_TMPDIR/apart" of=/dev/d0 bs=1M oflag=direct conv=notrunc status=none
+	export_host 0
+	because 0 rejected "split brain"
+	dstctl node resolve v 0 --discard
+	sleep 2
+	not equal age "$("$superdump" /dev/d0 | jq -c .super.gen)" "$("$superdump" /dev/d1 | jq -c .super.gen)"
+	heal_host 2
+	settled 0 "$new"
+	got "$old" /dev/d0 5
+}
+
+# Guards against: the restarted target has no write cache, so DST does not flush it. But the content of its old cache is lost.
+# While the superblocks list the node as in sync, it can become the source after a crash (R7).
+@test "a flush waits until the superblocks record that a target lost its cache" {
+	host_disk=cache=8 mirrored 2 16
+	files
+	put "$old" /dev/dst/v 5
+	quiet v
+	window commit_before_ms
+	# Hold the resync, too: after it the node has all data again.
+	window region_ms
+	put "$new" /dev/dst/v 5
+	unexport_host 0
+	retry 20 state_is 0 reconnecting
+	# Restore the old data, as if the cache content was lost.
+	put "$old" /dev/d0 5
+	echo write through > /sys/block/d0/queue/write_cache
+	export_host 0
+	in_window
+	background dd if=/dev/null of=/dev/dst/v conv=fsync,notrunc status=none
+	writer=$background
+	defer let_go
+	waits
+	equal "in sync, says node 1" "$(in_sync_says 1 0)" true
+	fault commit_before_ms 0
+	wait "$writer"
+	equal "in sync, says node 1" "$(in_sync_says 1 0)" false
+	let_go
+	settled 5 "$new"
+}
+
+# ---- superblock
+
+valid() { "$superdump" "/dev/d$1" | jq '[.copies[] | select(.valid)] | length'; }
+
+# Guards against: the new superblock overwrites the only valid one.
+@test "after a crash with a torn superblock on the only reachable node, the previous superblock is used" {
+	mirrored 2 16 --grace 1
+	files
+	put "$old" /dev/dst/v 5
+	fault super_sectors 1
+	window commit_after_ms
+	cut_host 1
+	in_window
+	writing "$new" 5
+	retry 20 got "$new" /dev/d0 5 > /dev/null
+	waits
+	equal "good copies" "$(valid 0)" 1
+	equal "in sync, says node 0" "$(in_sync_says 0 1)" true
+	crash
+	back
+	settled 5 "$old" "$new"
+	equal "good copies" "$(valid 0)" 2
+}
+
+# Guards against: the next superblock overwrites the other one, which is the only valid one.
+@test "a failed superblock write is repeated at the same place" {
+	local seq bad at
+	sequences() { mapfile -t seq < <("$superdump" /dev/a | jq '.copies[].super.sequence'); }
+	policies mirror
+	disk a 16 > /dev/null
+	disk b 16 > /dev/null
+	dm_linear flaw /dev/a > /dev/null
+	volume v --policy mirror --grace 1 /dev/mapper/flaw /dev/b
+	in_sync v
+	quiet v
+	sequences
+	bad=$((seq[0] < seq[1] ? 0 : 1))
+	local good=${seq[1 - bad]}
+	at=$((bad * 128))
+	fault commit_before_ms 3000
+	defer let_go
+	dst node suspend v 1
+	raw=1 dm_hole flaw /dev/a "$at" 128
+	retry 20 node_has v 0 errors 1
+	dm_heal flaw /dev/a
+	written() { sequences; [ "${seq[bad]}" = $((good + 1)) ]; }
+	retry 20 written
+	equal "the good one" "${seq[1 - bad]}" "$good"
+	fault commit_before_ms 0
+	at_most 20 dd if=/dev/zero of=/dev/dst/v bs=4k count=1 oflag=direct conv=notrunc status=none
+}
+
+@test "torn superblocks on all nodes at the same time lose no data" {
+	mirrored 3 16
+	files
+	put "$old" /dev/dst/v 5
+	fault super_sectors 1
+	stop v
+	local n
+	for n in 0 1 2; do
+		equal "good copies" "$(valid $n)" 1
+		equal clean "$("$superdump" /dev/d$n | jq .super.clean)" false
+	done
+	back
+	settled 5 "$old"
+	for n in 0 1 2; do equal "good copies" "$(valid $n)" 2; done
+}
+
+# ---- resync
+
+# last_region: node 1 lacks only one region. The region is copied, but still counts as dirty.
+last_region() {
+	mirrored 2 16 --grace 1
+	# A new volume compares its copies. Wait for the end, so that the window only catches the resync.
+	quiet v
+	files
+	put "$old" /dev/dst/v 5
+	cut_host 1
+	retry 20 state_is 1 outdated
+	put "$new" /dev/dst/v 5
+	window region_ms
+	defer let_go
+	heal_host 1
+	in_window
+	got "$new" /dev/d1 5
+	equal "left to copy" "$(node_field v 1 dirty)" 1048576
+}
+gone() { state_is "$1" reconnecting || state_is "$1" outdated; }
+
+@test "if the target disconnects after the copy of the last region, the resync continues with newer writes" {
+	last_region
+	# The write waits for the region, and then goes to node 0 only.
+	writing "$old" 5
+	cut_host 1
+	retry 20 gone 1
+	let_go
+	wait "$writer"
+	not state_is 1 in-sync
+	heal_host 1
+	settled 5 "$old"
+}
+
+@test "if the source disconnects after the copy of the last region, the copies still become equal" {
+	last_region
+	cut_host 0
+	retry 20 gone 0
+	let_go
+	heal_host 0
+	settled 5 "$new"
+}
+
+@test "if the initiator crashes after the copy of the last region, the copies still become equal" {
+	last_region
+	crash
+	back
+	settled 5 "$new"
+}
+
+# Guards against: the region counts as copied, but the copy was in a cache whose content is lost.
+@test "a target that restarts after the copy of its last region gets this region again" {
+	last_region
+	unexport_host 1
+	# Restore the old data, as if the cache content was lost.
+	put "$old" /dev/d1 5
+	export_host 1
+	# The node is in service again, while the resync still holds the region.
+	retry 30 state_is 1 syncing
+	let_go
+	settled 5 "$new"
+}
+
+# Guards against: the target has data from the source's cache, which the source lost. The region counts as equal on both.
+@test "if the source restarts without its cache after the copy of the last region, the copies become equal" {
+	host_disk=cache=8 last_region
+	unexport_host 0
+	retry 20 gone 0
+	put "$old" /dev/d0 5
+	export_host 0
+	retry 30 state_is 0 in-sync
+	let_go
+	settled 5 "$old" "$new"
+}
+
+# ---- takeover
+
+# under_way: creates v over one remote disk. The disk holds all writes to its first 4 MiB until release.
+under_way() {
+	requires module dm_delay
+	modprobe dm_delay
+	policies linear
+	far
+	disk b 16 > /dev/null
+	dm_linear held /dev/b > /dev/null
+	remote b /dev/mapper/held
+	volume v --policy linear --grace 60 "dst://$far/b"
+	files
+	# Do not delay writes to the metadata at the front of the disk.
+	dm_table held "0 2048 linear /dev/b 0
+2048 $(($(sectors /dev/b) - 2048)) delay /dev/b 2048 0 /dev/b 2048 600000"
+	defer release
+}
+release() { dm_heal held /dev/b; }
+# at_device: true if the write in flight has reached the disk
+at_device() { dmsetup status held | tee "$BATS_TEST_TMPDIR/status" | awk '$3 == "delay" && $5 > 0 { ok = 1 } END { exit !ok }'; }
+
+# Guards against: a write of the old initiator reaches the disk after an acknowledged write of the new one.
+@test "a target completes the writes of a crashed initiator before it accepts the next one" {
+	under_way
+	writing "$old" 1
+	defer release
+	retry 20 at_device
+	cut_link far init
+	kill_connections init 7700
+	dstctl volume stop v --force
+	heal
+	background dstctl volume assemble v --takeover "dst://$far/b"
+	local next=$background
+	defer _volume_gone v init
+	defer release
+	sleep 2
+	kill -0 "$next"
+	got "$blank" /dev/b 1
+	release
+	wait "$next"
+	got "$old" /dev/dst/v 1
+	put "$new" /dev/dst/v 1
+	got "$new" /dev/dst/v 1
+	stop v
+	got "$new" /dev/b 1
+}
+
+# Guards against: the new initiator reads or writes before the last write of the old one completes. Or the old one continues.
+@test "after a takeover the old writer is fenced, and its last write completes before the first new command" {
+	under_way
+	local said=$BATS_TEST_TMPDIR/said
+	tr '\0' '\252' < "$blank" > "$new"
+	writing "$new" 0
+	defer release
+	retry 20 at_device
+	background nsenter --net=/run/netns/far "$peer" --seconds 90 --client 00000000-0000-0000-0000-000000000002 --instance 9 \
+		--takeover --sector 2048 read "$far:7700" b > "$said"
+	retry 20 volume_is v state fenced
+	not wait "$writer"
+	not grep -E 'welcome|reject|read' "$said"
+	got "$blank" /dev/b
+	release
+	retry 10 grep -q 'read byte=aa' "$said"
+	eio writes 0
+	got "$new" /dev/b
+}
+
+# take_over NAME: another initiator takes over export NAME of host far, and disconnects again
+take_over() {
+	nsenter --net=/run/netns/far "$peer" --client 00000000-0000-0000-0000-000000000002 --instance 9 --takeover hello "$far:7700" "$1" |
+		tee "$BATS_TEST_TMPDIR/said" | grep '^welcome'
+}
+
+# Guards against: no target accepts the volume any more, and its requests wait forever.
+@test "a volume that was fenced on all nodes while its link was cut fails its requests" {
+	local reader
+	policies mirror
+	far
+	disk b 16 > /dev/null
+	disk c 16 > /dev/null
+	remote b /dev/b
+	remote c /dev/c
+	volume v --policy mirror --grace 60 "dst://$far/b" "dst://$far/c"
+	# With one of two nodes taken over, the volume continues with the other.
+	cut
+	take_over b
+	heal
+	because 0 rejected 'fenced'
+	retry 10 works 1
+	writes 0
+	cut
+	retry 20 state_is 1 reconnecting
+	background reads 0
+	reader=$background
+	take_over c
+	kill -0 "$reader"
+	heal
+	retry 40 volume_is v state fenced
+	not wait "$reader"
+	stop v
+}

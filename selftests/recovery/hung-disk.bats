@@ -1,0 +1,372 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# Terms, leases, rollback and silent peers: what selftests/checker proves about the rules, on the real module.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+
+save() { dd if="$1" of="$BATS_TEST_TMPDIR/snapshot" bs=1M iflag=direct status=none; }
+roll_back() { dd if="$BATS_TEST_TMPDIR/snapshot" of="$1" bs=1M oflag=direct conv=notrunc status=none; }
+# write_within SECONDS MIB: writes a block at this offset of v
+write_within() {
+	local begin=$SECONDS
+	dd if=/dev/zero of=/dev/dst/v bs=4k count=1 seek=$(($2 * 256)) oflag=direct status=none
+	[ $((SECONDS - begin)) -lt "$1" ] || { echo "the write took $((SECONDS - begin)) s"; return 1; }
+}
+
+@test "the survivor of a pair restarts alone, and the outdated copy can't" {
+	pair 16 --grace 1
+	patterns 1
+	unexport b
+	put "$new" /dev/dst/v 3
+	dstctl volume stop v --force
+	refused "only 1 of 2 nodes" dstctl volume assemble v /dev/b
+	again v /dev/a "dst://$far/b"
+	got "$new" /dev/dst/v 3
+	remote b /dev/b
+	in_sync v
+	stop v
+	got "$new" /dev/b 3
+	refused "only 1 of 2 nodes" dstctl volume assemble v /dev/a
+}
+
+@test "a machine that is cut off reads no old data after a takeover" {
+	policies mirror
+	echo 1 > /sys/kernel/debug/dst/machines
+	defer eval 'echo 0 > /sys/kernel/debug/dst/machines'
+	far
+	for name in a b w; do disk $name 16 > /dev/null; done
+	remote b /dev/b
+	remote w /dev/w
+	# With these timeouts the volume notices the cut much later than its lease ends.
+	volume v --policy mirror --io-timeout 60 --grace 60 /dev/a "dst://$far/b" --witness "dst://$far/w"
+	in_sync v
+	patterns 1
+	put "$old" /dev/dst0 3
+	cut_link far init
+	ns=far again v --takeover export:b export:w
+	put "$new" /dev/dst1 3
+	background dd if=/dev/dst0 of="$BATS_TEST_TMPDIR/read" bs=1M skip=3 count=1 iflag=direct
+	sleep 2
+	dstctl volume stop v --force
+	wait "$background" || :
+	[ ! -s "$BATS_TEST_TMPDIR/read" ]
+}
+
+@test "a disk that returns to a running volume as an older snapshot gets all data" {
+	pair 16
+	patterns 1
+	save /dev/b
+	put "$new" /dev/dst/v 3
+	quiet v
+	unexport b
+	roll_back /dev/b
+	remote b /dev/b
+	retry 20 got "$new" /dev/b 3
+	in_sync v
+	stopped_equal /dev/a /dev/b
+}
+
+@test "after a crash, a first copy that was rolled back is not the source, although no bit has changed" {
+	pair 16
+	patterns 1
+	put "$old" /dev/dst/v 3
+	save /dev/a
+	for _ in 1 2 3 4 5; do
+		sleep 2
+		put "$new" /dev/dst/v 3
+	done
+	dstctl volume stop v --force
+	roll_back /dev/a
+	again v --takeover /dev/a "dst://$far/b"
+	got "$new" /dev/dst/v 3
+	in_sync v
+	stopped_equal /dev/a /dev/b
+}
+
+@test "status names a dead peer, and by default writes go on within 15 s" {
+	pair 16
+	cut_link far init
+	background write_within 15 3
+	sleep 5
+	[[ $(dstctl status v) =~ "no answer for "[3-6]" s" ]]
+	wait "$background"
+	state_is 1 outdated
+}
+
+@test "a peer that can be read but not written stalls writes once" {
+	pair 16
+	in_ns far nft -f - <<< 'table inet small { chain in { type filter hook input priority -300; meta length > 1000 drop; }; }'
+	write_within 15 0
+	for n in {1..12}; do
+		sleep 4
+		write_within 2 "$n"
+	done
+	in_ns far nft delete table inet small
+	in_sync v
+}
+
+# hung_disk NODE [DISK]: creates v on these and b. NODE is the disk "slow" or its export, and stops answering during a write.
+hung_disk() {
+	policies mirror
+	for name in a b c; do disk $name 16 > /dev/null; done
+	dm_delay slow /dev/a 0 > /dev/null
+	[ "$1" != export:a ] || exported a /dev/mapper/slow --listen dst://127.0.0.1
+	volume v --policy mirror "$@" /dev/b
+	quiet v
+	patterns 1
+	put "$old" /dev/dst/v 3
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	defer dmsetup resume --noudevsync slow
+	# One write hangs with its data, the other one with its bit.
+	background write_within 15 3
+	write_within 15 5
+	wait "$background"
+	because 0 outdated "no answer for [0-9]+ s"
+	put "$new" /dev/dst/v 3
+}
+
+@test "a mirror goes on without a local disk that hangs, and resyncs it when it answers" {
+	hung_disk /dev/mapper/slow
+	sleep 10
+	state_is 0 outdated
+	dmsetup resume --noudevsync slow
+	in_sync v
+	stopped_equal /dev/a /dev/b
+	got "$new" /dev/a 3
+}
+
+@test "a local export whose disk hangs can be suspended and replaced" {
+	hung_disk export:a
+	dstctl node suspend v 0
+	dstctl node replace v 0 /dev/c
+	in_sync v
+	stopped_equal /dev/c /dev/b
+}
+
+@test "a local disk that hangs can be removed" {
+	hung_disk /dev/mapper/slow /dev/c
+	dstctl node remove v 0
+	in_sync v
+	stopped_equal /dev/b /dev/c
+}
+
+# suspended_after SECONDS NODE OPTION...: NODE is the disk "slow" or its export. It hangs in a write, and is suspended.
+suspended_after() {
+	policies mirror
+	for name in a b; do disk $name 16 > /dev/null; done
+	dm_linear slow /dev/a > /dev/null
+	[ "$2" = /dev/mapper/slow ] || exported a /dev/mapper/slow
+	volume v --policy mirror "${@:2}" /dev/b
+	quiet v
+	write_within 2 3
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	background write_within 15 3
+	defer dmsetup resume --noudevsync slow
+	sleep "$1"
+	at_most 10 dstctl node suspend v 0
+	wait "$background"
+}
+
+@test "node suspend ends the grace time of a local disk that hangs" {
+	suspended_after 10 /dev/mapper/slow --grace 120
+}
+
+@test "node suspend does not prolong the wait for a remote disk that hangs" {
+	suspended_after 4 dst://127.0.0.1/a
+}
+
+@test "node suspend keeps a copy in sync if the other one has just died" {
+	pair 16
+	patterns 1
+	put "$old" /dev/dst/v 3
+	quiet v
+	cut_link far init
+	dstctl node suspend v 0
+	unexport b
+	blkdiscard --zeroout --force /dev/b
+	remote b /dev/b
+	heal
+	dstctl node resume v 0
+	in_sync v
+	stopped_equal /dev/a /dev/b
+	got "$old" /dev/b 3
+}
+
+@test "node replace refuses a copy if the other one has just died" {
+	pair 16
+	disk c 16 > /dev/null
+	cut_link far init
+	refused "node 0 is the last one that has all data" dstctl node replace v 0 /dev/c
+	state_is 0 in-sync
+}
+
+@test "a returning copy that can't be read stays in sync while the other one is away" {
+	policies mirror
+	far
+	for name in a b; do disk $name 16 > /dev/null; done
+	remote a "$(dm_linear flaky /dev/a)"
+	remote b /dev/b
+	volume v --policy mirror "dst://$far/a" "dst://$far/b"
+	patterns 1
+	put "$old" /dev/dst/v 3
+	quiet v
+	unexport b
+	dm_fail flaky
+	kill_connections init 7700
+	sleep 10
+	blkdiscard --zeroout --force /dev/b
+	dm_heal flaky /dev/a
+	remote b /dev/b
+	in_sync v
+	stopped_equal /dev/a /dev/b
+	got "$old" /dev/b 3
+}
+
+@test "a volume stops although a local disk hangs in its resync" {
+	policies mirror
+	for name in a b; do disk $name 16 > /dev/null; done
+	volume v --policy mirror "$(dm_linear slow /dev/a)" /dev/b
+	quiet v
+	dstctl node suspend v 0
+	writes 0 1024
+	window region_ms
+	dstctl node resume v 0
+	in_window
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	defer dmsetup resume --noudevsync slow
+	let_go
+	sleep 1
+	at_most 20 dstctl volume stop v
+}
+
+@test "a mirror goes on when the queue of a local disk that hangs is full" {
+	local loop n writers=()
+	policies mirror
+	for name in a b; do disk $name 16 > /dev/null; done
+	dm_delay slow /dev/a 0 > /dev/null
+	loop=$(losetup -f --show --direct-io=on /dev/mapper/slow)
+	defer losetup -d "$loop"
+	echo 4 > "/sys/block/${loop#/dev/}/queue/nr_requests"
+	volume v --policy mirror "$loop" /dev/b
+	quiet v
+	for n in {0..7}; do write_within 2 "$n"; done
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	for n in {0..7}; do
+		background write_within 15 "$n"
+		writers+=("$background")
+	done
+	background dd if=/dev/zero of=/dev/dst/v bs=1M count=8 conv=fsync
+	defer dmsetup resume --noudevsync slow
+	retry 20 not kill -0 "${writers[@]}" "$background"
+	for n in "${writers[@]}" "$background"; do wait "$n"; done
+	state_is 0 outdated
+	dmsetup resume --noudevsync slow
+	in_sync v
+	stopped_equal /dev/a /dev/b
+}
+
+# ext4 copies a block that begins like a block of its journal, to memory that has no reference count.
+@test "a file system goes on when a local disk hangs in a write from the slab allocator" {
+	local file=$BATS_TEST_TMPDIR/ext4/file
+	policies mirror
+	for name in a b; do disk $name 16 > /dev/null; done
+	volume v --policy mirror "$(dm_linear slow /dev/a)" /dev/b
+	mkfs.ext4 -q -b 1024 /dev/dst/v
+	mounted /dev/dst/v "${file%/*}" -o data=journal
+	journaled() { printf '\xc0\x3b\x39\x98' | dd of="$file" conv=notrunc,fsync status=none; }
+	journaled
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	background journaled
+	defer dmsetup resume --noudevsync slow
+	retry 15 not kill -0 "$background"
+	wait "$background"
+	dstctl node suspend v 0
+}
+
+# late_error NODE: NODE is the disk "slow" or its export. It hangs in a flush, loses its cache, and returns in its grace time.
+late_error() {
+	policies mirror
+	for name in a b; do disk $name 16 cache=8 > /dev/null; done
+	dm_linear slow /dev/a > /dev/null
+	[ "$1" = /dev/mapper/slow ] || exported a /dev/mapper/slow
+	volume v --policy mirror --grace 60 "$1" /dev/b
+	quiet v
+	patterns 1
+	put "$new" /dev/dst/v 3
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	background flushed
+	defer dmsetup resume --noudevsync slow
+	because 0 reconnecting "no answer|stopped responding"
+	put "$old" /dev/a 3
+	dm_table slow "0 $(sectors /dev/a) flakey /dev/a 0 0 1"
+	dm_heal slow /dev/a
+	wait "$background"
+	in_sync v
+	quiet v
+	stopped_equal /dev/a /dev/b
+}
+
+@test "a local disk is resynced if it fails a flush that the mirror no longer waits for" {
+	late_error /dev/mapper/slow
+}
+
+@test "a remote disk is resynced if it fails a flush after its session has ended" {
+	late_error dst://127.0.0.1/a
+}
+
+# hung_read [DISK]: creates v on the disk "slow", DISK and b. A read waits at "slow", which has stopped answering.
+hung_read() {
+	policies mirror
+	for name in a b c; do disk $name 16 > /dev/null; done
+	dm_delay slow /dev/a 0 > /dev/null
+	# The mirror prefers a local disk for reads.
+	for name in b c; do exported $name /dev/$name --listen dst://127.0.0.1; done
+	volume v --policy mirror /dev/mapper/slow "$@" dst://127.0.0.1/b
+	patterns 1
+	put "$old" /dev/dst/v 3
+	quiet v
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	defer dmsetup resume --noudevsync slow
+	background got "$old" /dev/dst/v 3
+	reader=$background
+	sleep 15
+	because 0 outdated "no answer for [0-9]+ s"
+	kill -0 "$reader"
+	got "$old" /dev/dst/v 3
+}
+
+@test "a disk that hangs in a read can be replaced, and that read does not use its late answer" {
+	hung_read
+	dstctl node suspend v 0
+	dstctl node replace v 0 dst://127.0.0.1/c
+	in_sync v
+	put "$new" /dev/a 3
+	dmsetup resume --noudevsync slow
+	wait "$reader"
+}
+
+@test "a disk that hangs in a read can be removed, and that read fails after a forced stop" {
+	hung_read dst://127.0.0.1/c
+	dstctl node remove v 0
+	dstctl volume stop v --force
+	dmsetup resume --noudevsync slow
+	if wait "$reader"; then false; fi
+}
+
+@test "a mirror goes on when a local disk hangs in a scrub" {
+	policies mirror
+	for name in a b c; do disk $name 16 > /dev/null; done
+	dm_delay slow /dev/a 0 > /dev/null
+	volume v --policy mirror /dev/mapper/slow /dev/b
+	quiet v
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	defer dmsetup resume --noudevsync slow
+	background dstctl volume scrub v
+	sleep 1
+	write_within 15 0
+	dstctl node replace v 0 /dev/c
+	in_sync v
+	stopped_equal /dev/c /dev/b
+}
