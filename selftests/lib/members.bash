@@ -149,6 +149,42 @@ eio() {
 reads() { dd if=/dev/dst/v of=/dev/null bs=4k count="${2:-1}" skip=$(($1 / 4096)) iflag=direct status=none; }
 writes() { dd if=/dev/urandom of=/dev/dst/v bs=4k count="${2:-1}" seek=$(($1 / 4096)) oflag=direct conv=notrunc status=none; }
 
+# without_b: creates a pair, and waits until its remote node is outdated
+without_b() {
+	pair 16 --grace 1
+	unexport b
+	retry 20 state_is 1 outdated
+}
+# local_pair SIZE [OPTION...]: creates mirror v over the local disks a and b, and waits until no region is dirty
+local_pair() {
+	local size=$1
+	shift
+	policies mirror
+	disk a "$size" > /dev/null
+	disk b "$size" > /dev/null
+	volume v --policy mirror "$@" /dev/a /dev/b
+	quiet v
+}
+# write_within SECONDS MIB: writes a block at this offset of v
+write_within() {
+	local begin=$SECONDS
+	dd if=/dev/zero of=/dev/dst/v bs=4k count=1 seek=$(($2 * 256)) oflag=direct status=none
+	[ $((SECONDS - begin)) -lt "$1" ] || { echo "the write took $((SECONDS - begin)) s"; return 1; }
+}
+# filled_mirror [OPTION...]: creates mirror v over the disks a and b, and writes data to it
+filled_mirror() {
+	policies mirror
+	disk a 32 > /dev/null
+	disk b 32 > /dev/null
+	volume v --policy mirror "$@" /dev/a /dev/b
+	numbered "$BATS_TEST_TMPDIR/data" 4
+	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
+}
+# intact: v still has the data of filled_mirror
+intact() { got "$BATS_TEST_TMPDIR/data" /dev/dst/v; }
+# status_says REGEX: a line of `dstctl status v` must match
+status_says() { dstctl status v | grep -qE "$1" || { dstctl status v; return 1; }; }
+
 # ---- events
 
 # listen DEVICE: starts to record events. DEVICE must not be in use.

@@ -1,111 +1,10 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# Terms, leases, rollback and silent peers: what selftests/checker proves about the rules, on the real module.
+# Disks that stop answering.
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
-
-save() { dd if="$1" of="$BATS_TEST_TMPDIR/snapshot" bs=1M iflag=direct status=none; }
-roll_back() { dd if="$BATS_TEST_TMPDIR/snapshot" of="$1" bs=1M oflag=direct conv=notrunc status=none; }
-# write_within SECONDS MIB: writes a block at this offset of v
-write_within() {
-	local begin=$SECONDS
-	dd if=/dev/zero of=/dev/dst/v bs=4k count=1 seek=$(($2 * 256)) oflag=direct status=none
-	[ $((SECONDS - begin)) -lt "$1" ] || { echo "the write took $((SECONDS - begin)) s"; return 1; }
-}
-
-@test "the survivor of a pair restarts alone, and the outdated copy can't" {
-	pair 16 --grace 1
-	patterns 1
-	unexport b
-	put "$new" /dev/dst/v 3
-	dstctl volume stop v --force
-	refused "only 1 of 2 nodes" dstctl volume assemble v /dev/b
-	again v /dev/a "dst://$far/b"
-	got "$new" /dev/dst/v 3
-	remote b /dev/b
-	in_sync v
-	stop v
-	got "$new" /dev/b 3
-	refused "only 1 of 2 nodes" dstctl volume assemble v /dev/a
-}
-
-@test "a machine that is cut off reads no old data after a takeover" {
-	policies mirror
-	echo 1 > /sys/kernel/debug/dst/machines
-	defer eval 'echo 0 > /sys/kernel/debug/dst/machines'
-	far
-	for name in a b w; do disk $name 16 > /dev/null; done
-	remote b /dev/b
-	remote w /dev/w
-	# With these timeouts the volume notices the cut much later than its lease ends.
-	volume v --policy mirror --io-timeout 60 --grace 60 /dev/a "dst://$far/b" --witness "dst://$far/w"
-	in_sync v
-	patterns 1
-	put "$old" /dev/dst0 3
-	cut_link far init
-	ns=far again v --takeover export:b export:w
-	put "$new" /dev/dst1 3
-	background dd if=/dev/dst0 of="$BATS_TEST_TMPDIR/read" bs=1M skip=3 count=1 iflag=direct
-	sleep 2
-	dstctl volume stop v --force
-	wait "$background" || :
-	[ ! -s "$BATS_TEST_TMPDIR/read" ]
-}
-
-@test "a disk that returns to a running volume as an older snapshot gets all data" {
-	pair 16
-	patterns 1
-	save /dev/b
-	put "$new" /dev/dst/v 3
-	quiet v
-	unexport b
-	roll_back /dev/b
-	remote b /dev/b
-	retry 20 got "$new" /dev/b 3
-	in_sync v
-	stopped_equal /dev/a /dev/b
-}
-
-@test "after a crash, a first copy that was rolled back is not the source, although no bit has changed" {
-	pair 16
-	patterns 1
-	put "$old" /dev/dst/v 3
-	save /dev/a
-	for _ in 1 2 3 4 5; do
-		sleep 2
-		put "$new" /dev/dst/v 3
-	done
-	dstctl volume stop v --force
-	roll_back /dev/a
-	again v --takeover /dev/a "dst://$far/b"
-	got "$new" /dev/dst/v 3
-	in_sync v
-	stopped_equal /dev/a /dev/b
-}
-
-@test "status names a dead peer, and by default writes go on within 15 s" {
-	pair 16
-	cut_link far init
-	background write_within 15 3
-	sleep 5
-	[[ $(dstctl status v) =~ "no answer for "[3-6]" s" ]]
-	wait "$background"
-	state_is 1 outdated
-}
-
-@test "a peer that can be read but not written stalls writes once" {
-	pair 16
-	in_ns far nft -f - <<< 'table inet small { chain in { type filter hook input priority -300; meta length > 1000 drop; }; }'
-	write_within 15 0
-	for n in {1..12}; do
-		sleep 4
-		write_within 2 "$n"
-	done
-	in_ns far nft delete table inet small
-	in_sync v
-}
 
 # hung_disk NODE [DISK]: creates v on these and b. NODE is the disk "slow" or its export, and stops answering during a write.
 hung_disk() {
@@ -175,53 +74,6 @@ suspended_after() {
 
 @test "node suspend does not prolong the wait for a remote disk that hangs" {
 	suspended_after 4 dst://127.0.0.1/a
-}
-
-@test "node suspend keeps a copy in sync if the other one has just died" {
-	pair 16
-	patterns 1
-	put "$old" /dev/dst/v 3
-	quiet v
-	cut_link far init
-	dstctl node suspend v 0
-	unexport b
-	blkdiscard --zeroout --force /dev/b
-	remote b /dev/b
-	heal
-	dstctl node resume v 0
-	in_sync v
-	stopped_equal /dev/a /dev/b
-	got "$old" /dev/b 3
-}
-
-@test "node replace refuses a copy if the other one has just died" {
-	pair 16
-	disk c 16 > /dev/null
-	cut_link far init
-	refused "node 0 is the last one that has all data" dstctl node replace v 0 /dev/c
-	state_is 0 in-sync
-}
-
-@test "a returning copy that can't be read stays in sync while the other one is away" {
-	policies mirror
-	far
-	for name in a b; do disk $name 16 > /dev/null; done
-	remote a "$(dm_linear flaky /dev/a)"
-	remote b /dev/b
-	volume v --policy mirror "dst://$far/a" "dst://$far/b"
-	patterns 1
-	put "$old" /dev/dst/v 3
-	quiet v
-	unexport b
-	dm_fail flaky
-	kill_connections init 7700
-	sleep 10
-	blkdiscard --zeroout --force /dev/b
-	dm_heal flaky /dev/a
-	remote b /dev/b
-	in_sync v
-	stopped_equal /dev/a /dev/b
-	got "$old" /dev/b 3
 }
 
 @test "a volume stops although a local disk hangs in its resync" {

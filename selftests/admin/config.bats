@@ -1,0 +1,197 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# The saved configuration, and what DST does at a shutdown.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+
+@test "a disk that appears after the boot joins its volume by itself" {
+	policies mirror
+	local table="0 $((16 << 11)) linear /dev/c 2048"
+	disk a 16 > /dev/null
+	disk b 16 > /dev/null
+	disk c 18 > /dev/null
+	# This device begins 1 MiB into disk c, so disk c does not look like a node.
+	dm_disk late "$table" > /dev/null
+	volume v --policy mirror /dev/a /dev/b /dev/mapper/late
+	dstctl config save "$BATS_TEST_TMPDIR/config"
+	stop v
+	_dm_gone late
+	dstctl config restore "$BATS_TEST_TMPDIR/config"
+	node_is v 2 state outdated
+	equal place "$(node_field v 2 where)" /dev/mapper/late
+	numbered "$BATS_TEST_TMPDIR/data" 4
+	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
+	dmsetup create late --noudevsync --noudevrules --table "$table"
+	dmsetup mknodes late
+	dstctl volume wait v --until in-sync
+	stop v
+	same_bytes /dev/a /dev/mapper/late $((4 << 20))
+	# The command did not name the third node, so DST can't connect to it.
+	dstctl volume assemble v /dev/a /dev/b
+	refused "node 2 was not given" dstctl node resume v 2
+}
+
+# Guards against: config restore waits for the device and can't be killed, and the boot waits for config restore.
+@test "config restore skips a device that does not answer, and restores the other volumes" {
+	policies linear
+	disk a 32 > /dev/null
+	disk b 16 > /dev/null
+	volume mute --policy linear /dev/a
+	volume over --policy linear /dev/dst/mute
+	volume v --policy linear /dev/b
+	dstctl config save "$BATS_TEST_TMPDIR/config"
+	stop over
+	stop v
+	dstctl volume suspend mute
+	defer dstctl volume resume mute
+	local status=0
+	at_most 90 dstctl config restore "$BATS_TEST_TMPDIR/config" 2> "$BATS_TEST_TMPDIR/said" || status=$?
+	equal status $status 1
+	grep -q "/dev/dst/mute did not answer in 20 seconds: it is left out" "$BATS_TEST_TMPDIR/said"
+	grep -q "^dstctl: volume over: " "$BATS_TEST_TMPDIR/said"
+	defer _volume_gone v init
+	volume_is v state active
+}
+
+@test "config restore finds disks that were renamed, and restores the options of the volume" {
+	policies mirror
+	disk a 16 > /dev/null
+	disk b 16 > /dev/null
+	dm_linear first /dev/b > /dev/null
+	volume v --policy mirror --grace 5 --connections 3 --io-timeout 9 --checksum /dev/a /dev/mapper/first
+	numbered "$BATS_TEST_TMPDIR/data" 4
+	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
+	dstctl config save "$BATS_TEST_TMPDIR/config"
+	stop v
+	renamed_back() { _volume_gone v init && dmsetup rename --noudevsync second first && dmsetup mknodes; }
+	defer renamed_back
+	dmsetup rename --noudevsync first second
+	dmsetup mknodes
+	# Another disk has the old name now.
+	disk c 16 > /dev/null
+	mkfs.ext4 -q /dev/c
+	dm_linear first /dev/c > /dev/null
+	dstctl config restore "$BATS_TEST_TMPDIR/config"
+	intact
+	dstctl volume show v --json | jq -e '.grace_ms == 5000 and .connections == 3 and .io_timeout_ms == 9000 and .checksum and .in_sync_nodes == 2'
+	dstctl node show v --json | jq -e 'map(.where) == ["/dev/a", "/dev/mapper/second"]'
+	dstctl config restore "$BATS_TEST_TMPDIR/config"
+}
+
+# Guards against: the snapshot has the same superblock as the node, and DST refuses the volume at every boot.
+@test "a snapshot of an exported node does not prevent config restore" {
+	policies mirror
+	local name
+	for name in a b c d; do disk $name 16 > /dev/null; done
+	exported e /dev/a
+	volume v --policy mirror export:e /dev/b
+	in_sync v
+	dstctl config save "$BATS_TEST_TMPDIR/config"
+	stop v
+	for name in c d; do cat /dev/a > /dev/$name; done
+	refused "something else uses it$" dstctl volume assemble v /dev/a dst://127.0.0.1/e
+	dstctl config restore "$BATS_TEST_TMPDIR/config" 2> "$BATS_TEST_TMPDIR/said"
+	grep "/dev/c is left out: it is a copy of another node" "$BATS_TEST_TMPDIR/said"
+	in_sync v
+	equal places "$(dstctl node show v --json | jq -r 'map(.where) | join(" ")')" "export:e /dev/b"
+}
+
+# Guards against: the saved configuration has more nodes than the volume, and DST refuses the volume at every boot.
+@test "a node that was removed after config save does not prevent config restore" {
+	policies mirror
+	local name
+	for name in a b; do disk $name 16 > /dev/null; done
+	disk w 4 > /dev/null
+	exported w /dev/w
+	volume v --policy mirror /dev/a /dev/b --witness dst://127.0.0.1/w
+	in_sync v
+	dstctl config save "$BATS_TEST_TMPDIR/config"
+	dstctl node remove v 2
+	stop v
+	dstctl config restore "$BATS_TEST_TMPDIR/config"
+	in_sync v
+	stop v
+	# If config restore can't read the superblocks, its error message at least names the likely cause.
+	for name in a b; do exported $name /dev/$name; done
+	jq '(.volumes[].nodes[] | select(.where | startswith("/dev/"))).where |= sub("/dev/"; "export:")' "$BATS_TEST_TMPDIR/config" \
+		> "$BATS_TEST_TMPDIR/exports"
+	refused "Was a node removed after the last save" dstctl config restore "$BATS_TEST_TMPDIR/exports"
+}
+
+# Guards against: config save omits the policy, and DST can't assemble the volume at the next boot.
+@test "config save includes a policy that was unloaded while a volume uses it" {
+	policies linear
+	disk a 16 > /dev/null
+	volume v --policy linear /dev/a
+	dstctl policy unload linear
+	dstctl policy load --if-needed linear 2> "$BATS_TEST_TMPDIR/said"
+	grep "policy linear was unloaded, and stays only while volumes use it" "$BATS_TEST_TMPDIR/said"
+	dstctl config save "$BATS_TEST_TMPDIR/config"
+	stop v
+	# The kernel frees the policy a moment later.
+	retry 5 not dstctl policy show linear
+	dstctl config restore "$BATS_TEST_TMPDIR/config"
+	volume_is v state active
+}
+
+@test "config restore restores a volume over a local export" {
+	policies linear
+	disk a 16 > /dev/null
+	exported e /dev/a
+	volume v --policy linear export:e
+	equal where "$(node_field v 0 where)" export:e
+	equal local "$(node_field v 0 local)" true
+	dstctl config save "$BATS_TEST_TMPDIR/config"
+	stop v
+	dstctl export remove --force e
+	dstctl config restore "$BATS_TEST_TMPDIR/config"
+	equal state "$(volume_field v state)" active
+	stop v
+	refused "no export|nothing" dstctl volume create w --policy linear export:nothing
+}
+
+# leaves HOST: runs the command of dst-leave.service, which runs at shutdown
+leaves() { in_ns "$1" /usr/lib/dst/leave; }
+
+@test "a shutdown stops the machine's volumes, and other machines continue without its nodes at once" {
+	policies mirror
+	policies linear
+	far
+	local name
+	for name in a b c d; do disk $name 16 > /dev/null; done
+	remote b /dev/b
+	# A volume on host far, which is exported and becomes a node of v.
+	ns=far volume under --policy linear /dev/c
+	remote under /dev/dst/under
+	listen /dev/a
+	volume v --policy mirror /dev/a /dev/d "dst://$far/b" "dst://$far/under"
+	in_sync v
+	forget
+	leaves far
+	retry 5 state_is 2 suspended
+	retry 5 state_is 3 suspended
+	not told 2 reconnecting
+	not told 3 reconnecting
+	equal volumes "$(ns=far dst volume list --json | jq length)" 0
+	at_most 10 dd if=/dev/zero of=/dev/dst/v bs=4k count=1 oflag=direct status=none
+}
+
+@test "a shutdown keeps volumes that are in use, and their exports" {
+	policies linear
+	disk a 16 > /dev/null
+	disk b 16 > /dev/null
+	exported e /dev/a
+	exported other /dev/b
+	volume v --policy linear export:e
+	exec 5< /dev/dst/v
+	leaves init
+	equal state "$(volume_field v state)" active
+	equal exports "$(dstctl export list --json | jq -r '.[].name')" e
+	at_most 10 dd if=/dev/zero of=/dev/dst/v bs=4k count=1 oflag=direct status=none
+	exec 5<&-
+	leaves init
+	equal volumes "$(dstctl volume list --json | jq length)" 0
+	equal exports "$(dstctl export list --json | jq length)" 0
+}

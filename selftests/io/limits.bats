@@ -1,0 +1,111 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# Disks with different features, and more requests than DST can track at once.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+
+# Guards against: the new disk refuses nowait requests, which the first nodes supported, and DST marks it as failed.
+@test "a replacement disk that does not support nowait requests still serves nowait reads" {
+	requires module dm_delay
+	local_pair 16
+	disk c 16 > /dev/null
+	dm_delay slow /dev/c 0 > /dev/null
+	dstctl node replace v 0 /dev/mapper/slow
+	in_sync v
+	quiet v
+	fio --name=nowait --filename=/dev/dst/v --ioengine=io_uring --direct=1 --iodepth=4 --rw=randread --bs=4k --size=8M --io_size=2M \
+		--output="$BATS_TEST_TMPDIR/fio"
+	equal errors "$(node_field v 0 errors) $(node_field v 1 errors)" "0 0"
+	works 0
+	stop v
+}
+
+# Guards against: a volume assembled without the node uses limits that the node does not support, and never accepts it again.
+@test "a node that does not support write zeroes returns to a volume that uses them" {
+	policies mirror
+	far
+	local a
+	a=$(loop_disk a 16M)
+	disk b 16 discard=1 > /dev/null
+	remote b /dev/b
+	volume v --policy mirror "$a" "dst://$far/b"
+	in_sync v
+	equal zeroes "$(queue v write_zeroes_max_bytes)" 0
+	stop v
+	unexport b
+	again v --degraded "$a" "dst://$far/b"
+	not equal zeroes "$(queue v write_zeroes_max_bytes)" 0
+	writes 0 2048
+	remote b /dev/b
+	in_sync v
+	blkdiscard --force -z -o 1M -l 3M /dev/dst/v
+	works 1
+	# Disk b would return zeroes for discarded sectors, so the volume must not pass the discard on.
+	numbered "$BATS_TEST_TMPDIR/one" 1
+	put "$BATS_TEST_TMPDIR/one" /dev/dst/v 5
+	blkdiscard --force -o 5M -l 1M /dev/dst/v
+	got "$BATS_TEST_TMPDIR/one" /dev/dst/v 5
+	zeroes /dev/dst/v 1M 3M
+	stopped_equal "$a" /dev/b
+}
+
+# Guards against: the discard of a large volume creates all requests at once, and uses up the memory.
+@test "a discard of a whole volume has at most 1024 requests in flight" {
+	requires module dm_delay
+	modprobe dm_delay
+	policies stripe
+	local a length
+	a=$(loop_disk a 32M)
+	length=$(sectors "$a")
+	dm_linear slow "$a" > /dev/null
+	volume v --policy stripe --param stripe=4k /dev/mapper/slow
+	dm_table slow "0 $length delay $a 0 0 $a 0 600000"
+	background blkdiscard --force /dev/dst/v
+	local eraser=$background
+	# dm-delay holds the requests until its table changes. A process that waits for them can't be killed.
+	defer dm_heal slow "$a"
+	retry 20 node_has v 0 in_flight 1024
+	sleep 1
+	equal "under way" "$(node_field v 0 in_flight)" 1024
+	dm_heal slow "$a"
+	wait "$eraser"
+	stop v
+}
+
+# Guards against: a request that waits for a free entry in the table of active regions is never woken,
+# or each free entry wakes all.
+@test "concurrent writes to more regions than DST can track complete without errors" {
+	policies mirror
+	local a b
+	a=$(loop_disk a 6G)
+	b=$(loop_disk b 6G)
+	volume v --policy mirror "$a" "$b"
+	fio --name=regions --filename=/dev/dst/v --ioengine=io_uring --direct=1 --iodepth=256 --numjobs=4 --rw=write:1020k --bs=4k \
+		--size=1400M --offset_increment=1400M --output="$BATS_TEST_TMPDIR/fio"
+	equal errors "$(node_field v 0 errors) $(node_field v 1 errors)" "0 0"
+	stop v
+}
+
+# Guards against: no other node has the data, and DST rejects this one as long as the volume exists.
+@test "the only copy returns, although its disk no longer supports discard" {
+	policies linear
+	far
+	local a
+	a=$(loop_disk a 16M)
+	remote b "$a"
+	volume v --policy linear "dst://$far/b"
+	not equal discards "$(queue v discard_max_bytes)" 0
+	patterns 1
+	put "$new" /dev/dst/v 3
+	unexport b
+	echo 0 > "/sys/block/${a##*/}/queue/discard_max_bytes"
+	remote b "$a"
+	retry 30 works 0
+	# DST ignores the discard, which is not an error.
+	blkdiscard --force -o 3M -l 1M /dev/dst/v
+	works 0
+	got "$new" /dev/dst/v 3
+	stop v
+}

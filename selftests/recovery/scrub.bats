@@ -1,0 +1,171 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# Copies that differ or can't be read: the scrub, and the repair of bad sectors.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+
+@test "a scrub finds differences between nodes, and --repair copies the data of the first node" {
+	pair 16
+	patterns
+	put "$new" /dev/dst/v
+	quiet v
+	spoil /dev/b $((3 << 20)) 4096
+	spoil /dev/b $((9 << 20)) 512
+	dmesg_allow 'volume v: scrub: '
+	refused "differ" dstctl volume scrub v --wait
+	equal differed "$(volume_field v scrub_errors)" $((4096 + 512))
+	dstctl volume scrub v --wait --repair
+	dstctl volume scrub v --wait --json | jq -e '.differed == 0 and .skipped == 0'
+	equal state "$(volume_field v state)" active
+	stopped_equal /dev/a /dev/b
+	got "$new" /dev/b
+}
+
+@test "a scrub that could not compare all copies reports this" {
+	pair 16
+	quiet v
+	dstctl node suspend v 1
+	refused "volume v: 0 compared, nothing differs; 15M not compared on every copy" dstctl volume scrub v --wait
+	dstctl status v | grep -q "the last scrub did not compare 15M on every copy"
+	dstctl node resume v 1
+	in_sync v
+	dstctl volume scrub v --wait | grep -q "15M compared, nothing differs"
+	not grep -q "last scrub" <(dstctl status v)
+}
+
+# unreadable SECTOR: creates "flaw", which is disk a with 8 sectors from SECTOR on that can't be read until they are written. It
+# is a dm snapshot of a device with a hole.
+unreadable() {
+	local size
+	size=$(sectors /dev/a)
+	disk c 16 > /dev/null
+	dm_disk hole "$(holed /dev/a "$1" 8)" > /dev/null
+	dm_disk flaw "0 $size snapshot /dev/mapper/hole /dev/c N 8" > /dev/null
+}
+
+# bad_spot SECTOR: writes $new to the disks a and b, and stops v. Then "flaw" is disk a with unreadable sectors.
+bad_spot() {
+	requires module dm_snapshot
+	modprobe dm_snapshot
+	local_pair 16
+	patterns
+	put "$new" /dev/dst/v
+	stop v
+	unreadable "$1"
+}
+
+@test "a read error on one copy is repaired from the other copy, and no node fails" {
+	local bad=4096
+	bad_spot $bad
+	not dd if=/dev/mapper/flaw of=/dev/null bs=4k skip=$((256 + bad / 8)) count=1 iflag=direct status=none 2> /dev/null
+	# Reads prefer the local disk.
+	exported b /dev/b
+	again v /dev/mapper/flaw dst://127.0.0.1/b
+	retry 10 eval 'got "$new" /dev/dst/v && [ "$(volume_field v repaired)" -ge 1 ]'
+	equal repaired "$(volume_field v repaired)" 1
+	equal state "$(volume_field v state)" active
+	got "$new" /dev/mapper/flaw
+}
+
+# Guards against: the first scrub, which should find bad sectors, marks the disk as failed because of one.
+@test "a scrub repairs unreadable sectors from the other copy" {
+	bad_spot 4096
+	again v /dev/b /dev/mapper/flaw
+	dstctl volume scrub v --wait | grep -q "15M compared, nothing differs"
+	equal repaired "$(volume_field v repaired)" 1
+	equal "nodes up" "$(volume_field v in_sync_nodes)" 2
+	got "$new" /dev/mapper/flaw
+}
+
+# Guards against: a read error during the resync after a crash marks the disk as failed. Or DST copies the whole range from the
+# other node, although it could read most of it (R3).
+mended_after_a_crash() {
+	local bad=$((3 * 2048 + 64))
+	requires module dm_snapshot
+	modprobe dm_snapshot
+	local_pair 16
+	patterns 1
+	put "$new" /dev/dst/v 3
+	dstctl volume stop v --force
+	spoil /dev/b $((3 << 20)) 4096
+	unreadable $bad
+	again v "$@" /dev/mapper/flaw /dev/b
+	quiet v
+	equal "nodes up" "$(volume_field v in_sync_nodes)" 2
+	equal repaired "$(volume_field v repaired)" 1
+	stop v
+	got "$new" /dev/mapper/flaw 3
+	got "$new" /dev/b 3
+}
+
+@test "the resync after a crash copies only unreadable sectors from the other node" { mended_after_a_crash; }
+
+@test "with --checksum, the resync after a crash also copies only unreadable sectors" { mended_after_a_crash --checksum; }
+
+# Guards against: DST can't repair the sector, so it marks the only reachable node as failed, and no node is left.
+@test "a bad sector fails no node while the other copy is reconnecting, and is repaired when that copy returns" {
+	local bad=4096 reader
+	requires module dm_snapshot
+	modprobe dm_snapshot
+	pair 16
+	patterns
+	put "$new" /dev/dst/v
+	stop v
+	unreadable $bad
+	again v --grace 60 /dev/mapper/flaw "dst://$far/b"
+	in_sync v
+	cut
+	retry 20 state_is 1 reconnecting
+	reads() { dd if=/dev/dst/v bs=4k skip=$((bad / 8)) count=1 iflag=direct status=none; }
+	background eval 'reads > "$BATS_TEST_TMPDIR/read"'
+	reader=$background
+	sleep 2
+	kill -0 "$reader"
+	equal "state of the one that is there" "$(node_field v 0 state)" in-sync
+	heal
+	wait "$reader"
+	dd if="$new" bs=4k skip=$((bad / 8)) count=1 status=none | cmp - "$BATS_TEST_TMPDIR/read"
+	retry 20 works 1
+	retry 20 eval 'reads > /dev/null && [ "$(volume_field v repaired)" -ge 1 ]'
+	equal state "$(volume_field v state)" active
+	got "$new" /dev/mapper/flaw
+}
+
+# Guards against: a syncing node has the write, so its region is no longer dirty.
+# The source loses the write, and reads return either version.
+@test "data that the last copy in sync could not flush is compared when other copies are in sync" {
+	requires module dm_flakey
+	modprobe dm_flakey
+	policies mirror
+	disk a 16 cache=8 > /dev/null
+	disk b 16 > /dev/null
+	dm_linear flaw /dev/a > /dev/null
+	volume v --policy mirror /dev/mapper/flaw /dev/b
+	in_sync v
+	patterns 1
+	put "$old" /dev/dst/v 3
+	quiet v
+	dstctl node suspend v 1
+	put "$old" /dev/dst/v 9
+	window region_ms
+	defer let_go
+	dstctl node resume v 1
+	in_window
+	put "$new" /dev/dst/v 3
+	got "$new" /dev/b 3
+	# A dm error target would report a successful flush.
+	dm_table flaw "0 $(sectors /dev/a) flakey /dev/a 0 0 600 1 error_writes"
+	not sync /dev/dst/v 2> /dev/null
+	dm_heal flaw /dev/a
+	# The disk loses its cache: restore the old data.
+	put "$old" /dev/a 3
+	let_go
+	in_sync v
+	quiet v
+	sync /dev/dst/v
+	stop v
+	got "$old" /dev/a 3
+	got "$old" /dev/b 3
+}

@@ -1,0 +1,63 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# Copies that were written independently.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+
+# apart: causes a split brain between the disks a and b
+apart() {
+	pair 16 --grace 1
+	patterns
+	write_apart "$new"
+}
+
+@test "copies with a split brain are not assembled together" {
+	apart
+	local a b
+	a=$(sum /dev/a) b=$(sum /dev/b)
+	refused "split brain: the nodes were written independently" dstctl volume assemble v /dev/a "dst://$far/b"
+	refused "split brain: the nodes were written independently" dstctl volume assemble v --degraded "dst://$far/b" /dev/a
+	equal a "$(sum /dev/a)" "$a"
+	equal b "$(sum /dev/b)" "$b"
+}
+
+@test "a node with a split brain is rejected until node resolve --discard discards its data" {
+	apart
+	local b
+	b=$(sum /dev/b)
+	unexport b
+	again v --degraded --grace 1 /dev/a "dst://$far/b"
+	remote b /dev/b
+	because 1 rejected "split brain: it was written independently"
+	got "$new" /dev/dst/v
+	equal b "$(sum /dev/b)" "$b"
+	dstctl node resolve v 1 --discard
+	in_sync v
+	got "$new" /dev/dst/v
+	stopped_equal /dev/a /dev/b
+}
+
+@test "after a split brain one copy starts the volume, and node replace overwrites the other" {
+	apart
+	again v --degraded --grace 1 /dev/a
+	because 1 outdated "was not given at assembly.*dstctl node replace"
+	refused "nothing to resolve" dstctl node resolve v 1 --discard
+	dstctl node replace v 1 "dst://$far/b" --overwrite
+	in_sync v
+	got "$new" /dev/dst/v
+	stopped_equal /dev/a /dev/b
+}
+
+# This is the procedure if the machine with the volume is lost for good.
+@test "the machine with the other copy takes over the volume, from its own export" {
+	pair 16
+	patterns
+	put "$new" /dev/dst/v
+	cut
+	dstctl volume stop v --force
+	ns=far again v export:b --degraded --takeover
+	got "$new" /dev/dst/v
+	writes 0
+}
