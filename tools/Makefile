@@ -18,15 +18,13 @@ CFLAGS ?= -O2 -g
 LIB := ../libdstbpf
 warnings := -Wall -Wextra -Wformat=2 -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wno-format-nonliteral
 override CFLAGS += -std=gnu11 $(warnings)
-override CPPFLAGS += -D_GNU_SOURCE '-D__printf(string, first)=__attribute__((format(printf, string, first)))' -I$(LIB)/include -I../kmod -I../kmod/uapi
+override CPPFLAGS += -D_GNU_SOURCE '-D__printf(string, first)=__attribute__((format(printf, string, first)))' -Idstctl -I$(LIB)/include -I../kmod -I../kmod/uapi
 ifeq ($(WERROR),1)
   override CFLAGS += -Werror
 endif
 
-sources := main.c commands.c args.c guess.c help.c output.c sentence.c policy.c create.c volume.c wait.c node.c export.c \
-	   status.c tree.c events.c medium.c look.c scan.c probe.c wipe.c config.c \
-	   restore.c links.c key.c
-objects := $(sources:%.c=build/%.o) build/superblock.o
+sources := $(sort $(wildcard dstctl/*.c dstctl/*/*.c))
+objects := $(sources:dstctl/%.c=build/%.o) build/superblock.o
 man8 := build/dstctl.8
 rules := 64-0-dst.rules
 volume_rules := 60-persistent-storage-dst.rules
@@ -46,8 +44,9 @@ lib:
 build:
 	$(Q)mkdir -p $@
 
-build/%.o: %.c Makefile | build
+build/%.o: dstctl/%.c Makefile
 	$(say) CC tools/$@
+	$(Q)mkdir -p $(@D)
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
 
 # The kernel module's codec of the superblock.
@@ -60,7 +59,7 @@ build/dstctl: $(objects) | lib
 	$(Q)$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(objects) -L$(LIB)/build -ldstbpf -ljansson -lblkid -lkeyutils -lsmartcols -Wl,-rpath-link,$(LIB)/build
 
 # The commands in these come from dstctl's own table.
-build/dstctl.bash: dstctl.bash.in build/dstctl build/prefix
+build/dstctl.bash: system/dstctl.bash.in build/dstctl build/prefix
 	$(say) GEN tools/$@
 	$(Q)$(run) --dump words > build/words && sed -e '/@WORDS@/{r build/words' -e 'd}' -e 's|@PREFIX@|$(PREFIX)|g' $< > $@
 
@@ -72,31 +71,31 @@ build/dstctl.8: ../docs/man/dstctl.8.in build/dstctl
 build/prefix: always | build
 	$(Q)echo '$(PREFIX)' | cmp -s - $@ || echo '$(PREFIX)' > $@
 
-$(units:%=build/%) $(scripts:%=build/%): build/%: %.in build/prefix
+$(units:%=build/%) $(scripts:%=build/%): build/%: system/%.in build/prefix
 	$(say) GEN tools/$@
 	$(Q)sed -e 's|@PREFIX@|$(PREFIX)|g' $< > $@
 
-build/$(rules): dst-node.rules.in build/prefix
+build/$(rules): system/dst-node.rules.in build/prefix
 	$(say) GEN tools/$@
 	$(Q)sed -e 's|@PREFIX@|$(PREFIX)|g' $< > $@
 
-build/test-sentence: test/sentence.c build/sentence.o build/output.o | lib
+build/test-problems: test/problems.c $(filter build/show/% build/cli/%,$(objects)) | lib
 	$(say) CC tools/$@
-	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -I. -MMD -MF $@.d -o $@ $< build/sentence.o build/output.o -L$(LIB)/build -ldstbpf -ljansson -lsmartcols \
+	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MF $@.d -o $@ $< $(filter %.o,$^) -L$(LIB)/build -ldstbpf -ljansson -lsmartcols \
 		-Wl,-rpath-link,$(LIB)/build
 
-check: all build/test-sentence
-	$(Q)./check $(LIB)/build build
+check: all build/test-problems
+	$(Q)test/command-line $(LIB)/build build
 
 install: all
 	$(say) INSTALL $(DESTDIR)$(PREFIX)/sbin/dstctl
 	$(Q)install -D -m 755 build/dstctl $(DESTDIR)$(PREFIX)/sbin/dstctl
 	$(Q)install -D -m 644 build/dstctl.bash $(DESTDIR)$(PREFIX)/share/bash-completion/completions/dstctl
 	$(Q)install -D -m 644 build/$(rules) $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(rules)
-	$(Q)install -m 644 dst-volume.rules $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(volume_rules)
+	$(Q)install -m 644 system/dst-volume.rules $(DESTDIR)$(PREFIX)/lib/udev/rules.d/$(volume_rules)
 	$(Q)install -d $(addprefix $(DESTDIR)$(PREFIX)/,$(dir $(shutdown_link)) lib/dst share/man/man7 share/man/man8)
 	$(Q)install -m 644 $(units:%=build/%) $(DESTDIR)$(PREFIX)/lib/systemd/system/
-	$(Q)install -D -m 644 tlshd-drop-in.conf $(DESTDIR)$(PREFIX)/$(drop_in)
+	$(Q)install -D -m 644 system/tlshd-drop-in.conf $(DESTDIR)$(PREFIX)/$(drop_in)
 	$(Q)ln -sf ../dst-shutdown.service $(DESTDIR)$(PREFIX)/$(shutdown_link)
 	$(Q)install -m 755 $(scripts:%=build/%) $(DESTDIR)$(PREFIX)/lib/dst/
 	$(Q)install -m 644 $(man8) $(DESTDIR)$(PREFIX)/share/man/man8/
@@ -113,7 +112,8 @@ uninstall:
 clean:
 	$(Q)rm -rf build
 
--include $(wildcard build/*.d)
+-include $(wildcard build/*.d build/*/*.d)
 
 # An old dependency file may name a source that has moved.
 ../kmod/%.h: ;
+dstctl/%.h: ;

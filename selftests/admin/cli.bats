@@ -8,7 +8,7 @@ load ../lib/volumes
 # Unload the policies after each test, because some tests count them.
 teardown() { common_teardown && no_policies; }
 
-# tools/check tests errors in the command line, as this needs no module.
+# tools/test/command-line tests errors in the command line, as this needs no module.
 
 @test "every command and option is in --help, the man page and the completion" {
 	local words rest options option help page

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Prints errors and warnings, as text or as JSON.
+ */
+#include <jansson.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/cli.h"
+
+static bool json_errors;
+
+void print_errors_as_json(void)
+{
+	json_errors = true;
+}
+
+/* @code stays the same in later versions. The text may change. */
+static void print_error(const char *code, const char *text)
+{
+	json_t *json;
+
+	fflush(stdout);
+	if (!json_errors) {
+		fprintf(stderr, "dstctl: %s\n", text);
+		return;
+	}
+	json = json_pack("{s:s, s:s}", "error", text, "code", code);
+	json_dumpf(json, stderr, JSON_COMPACT);
+	fputc('\n', stderr);
+	json_decref(json);
+}
+
+static void say(const char *code, const char *format, va_list args)
+{
+	char *text;
+
+	if (vasprintf(&text, format, args) < 0)
+		return;
+	print_error(code, text);
+	free(text);
+}
+
+int usage_error(const struct context *ctx, const char *format, ...)
+{
+	char words[64], text[512];
+	va_list args;
+
+	va_start(args, format);
+	vsnprintf(text, sizeof(text), format, args);
+	va_end(args);
+	if (json_errors) {
+		print_error("usage", text);
+		return EXIT_USAGE;
+	}
+	fflush(stdout);
+	if (!ctx || !ctx->command) {
+		fprintf(stderr, "dstctl: %s\nTry 'dstctl help'.\n", text);
+		return EXIT_USAGE;
+	}
+	command_words(ctx->command, words, sizeof(words));
+	fprintf(stderr, "dstctl: %s: %s\nTry 'dstctl %s --help'.\n", words, text, words);
+	return EXIT_USAGE;
+}
+
+int refuse(const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	say("refused", format, args);
+	va_end(args);
+	return EXIT_REFUSED;
+}
+
+/* Prints a warning. The command goes on. */
+void warn(const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	say("warning", format, args);
+	va_end(args);
+}
+
+/* Prints the library's error message. Returns an exit status. */
+int refused(const struct context *ctx)
+{
+	const char *error = dst_handle__error(ctx->dst);
+	const char *code = strerrorname_np(dst_handle__errno(ctx->dst));
+
+	print_error(code ? code : "refused", *error ? error : "out of memory");
+	return EXIT_REFUSED;
+}

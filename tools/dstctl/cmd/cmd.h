@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The commands. Each returns an exit status.
+ */
+#ifndef DSTCTL_CMD_H
+#define DSTCTL_CMD_H
+
+#include "show/show.h"
+
+#define MAX_CONNECTIONS	8	/* limit of an export for each session */
+
+int policy_load(struct context *ctx);
+int policy_list(struct context *ctx);
+int policy_show(struct context *ctx);
+int policy_unload(struct context *ctx);
+int volume_create(struct context *ctx);
+int volume_assemble(struct context *ctx);
+int volume_suspend(struct context *ctx);
+int volume_resize(struct context *ctx);
+int volume_resume(struct context *ctx);
+int volume_wait(struct context *ctx);
+int volume_scrub(struct context *ctx);
+int volume_list(struct context *ctx);
+int volume_show(struct context *ctx);
+int volume_stop(struct context *ctx);
+int volume_links(struct context *ctx);
+int volume_map(struct context *ctx);
+int node_show(struct context *ctx);
+int node_suspend(struct context *ctx);
+int node_resume(struct context *ctx);
+int node_replace(struct context *ctx);
+int node_add(struct context *ctx);
+int node_remove(struct context *ctx);
+int node_resolve(struct context *ctx);
+int node_probe(struct context *ctx);
+int node_wipe(struct context *ctx);
+int export_add(struct context *ctx);
+int export_list(struct context *ctx);
+int export_show(struct context *ctx);
+int export_remove(struct context *ctx);
+int export_suspend(struct context *ctx);
+int export_resume(struct context *ctx);
+int key_create(struct context *ctx);
+int key_load(struct context *ctx);
+int config_save(struct context *ctx);
+int config_restore(struct context *ctx);
+int show_status(struct context *ctx);
+int show_tree(struct context *ctx);
+int show_events(struct context *ctx);
+
+/* key.c */
+int load_keys(json_t *loaded);
+
+/* status.c */
+json_t *status_json(const struct context *ctx, const char *name);
+
+#endif /* DSTCTL_CMD_H */

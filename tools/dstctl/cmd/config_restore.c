@@ -1,0 +1,576 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl config restore: starts what was saved. An export can offer a volume, and a volume can use
+ * an export of this machine, so no fixed order works. Each round tries all objects that are left,
+ * until a round starts none. Then the errors are printed.
+ */
+#include <ctype.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cmd/config.h"
+
+/**
+ * struct item - an object to restore
+ * @kind:	"policy", "export" or "volume"
+ * @name:	its name
+ * @json:	its saved settings
+ * @restore:	restores the object; returns 0, or -1 and sets @why
+ * @done:	the object was restored, or existed already
+ * @given_up:	the object can't be restored, and the error was printed
+ * @why:	the last error; to be freed
+ */
+struct item {
+	const char *kind;
+	const char *name;
+	const json_t *json;
+	int (*restore)(const struct context *ctx, struct item *item);
+	bool done;
+	bool given_up;
+	char *why;
+};
+
+struct plan {
+	const struct context *ctx;
+	size_t nr;
+	struct item *items;
+};
+
+/* Keeps the library's error message. */
+static int failed(const struct context *ctx, struct item *item)
+{
+	free(item->why);
+	item->why = strdup(dst_handle__error(ctx->dst));
+	return -1;
+}
+
+static bool flag(const json_t *json, const char *key)
+{
+	return json_is_true(json_object_get(json, key));
+}
+
+static uint32_t number(const json_t *json, const char *key)
+{
+	return (uint32_t)json_integer_value(json_object_get(json, key));
+}
+
+/* Returns "" for an element that is not a string. The library refuses this address. */
+static const char *text_at(const json_t *array, size_t i)
+{
+	const char *text = json_string_value(json_array_get(array, i));
+
+	return text ? text : "";
+}
+
+/* ---- policies, exports ---- */
+
+static int one_policy(const struct dst_policy_info *info, void *arg)
+{
+	(void)info;
+	(void)arg;
+	return 0;
+}
+
+static int restore_policy(const struct context *ctx, struct item *item)
+{
+	if (!dst_policy__for_each(ctx->dst, item->name, one_policy, NULL) ||
+	    !dst_policy__load(ctx->dst, item->name, NULL))
+		return 0;
+	return failed(ctx, item);
+}
+
+/* Returns 1 if the export has another device, or lets in other peers. */
+static int one_export(const struct dst_export_info *info, void *arg)
+{
+	const json_t *allow = json_object_get(arg, "allow");
+	const char *device = json_text(arg, "device");
+	size_t i;
+
+	if (info->tls != flag(arg, "tls") || info->nr_allow != json_array_size(allow))
+		return 1;
+	for (i = 0; i < info->nr_allow; i++)
+		if (strcmp(info->allow[i], text_at(allow, i)))
+			return 1;
+	return strcmp(info->device, device) && !same_device(info->device, device);
+}
+
+static int restore_export(const struct context *ctx, struct item *item)
+{
+	const json_t *listen = json_object_get(item->json, "listen");
+	const json_t *allow = json_object_get(item->json, "allow");
+	struct dst_export_spec *spec;
+	size_t i;
+	int err;
+
+	DST_OPTS(dst_export_opts, opts, .read_only = flag(item->json, "read_only"),
+		 .shared = flag(item->json, "shared"), .tls = flag(item->json, "tls"),
+		 .max_sessions = number(item->json, "max_sessions"));
+	err = dst_export__for_each(ctx->dst, item->name, one_export, (void *)item->json);
+	if (!err)
+		return 0;
+	if (dst_export_spec__new(ctx->dst, item->name, json_text(item->json, "device"), &opts,
+				 &spec))
+		return failed(ctx, item);
+	for (i = 0, err = 0; !err && i < json_array_size(listen); i++)
+		err = dst_export_spec__add_listen(spec, text_at(listen, i));
+	for (i = 0; !err && i < json_array_size(allow); i++)
+		err = dst_export_spec__allow(spec, text_at(allow, i));
+	if (!err)
+		err = dst_export__add(ctx->dst, spec);
+	dst_export_spec__free(spec);
+	return err ? failed(ctx, item) : 0;
+}
+
+/* ---- volumes ---- */
+
+static bool parse_uuid(const char *text, uint8_t uuid[16])
+{
+	int digits = 0, value;
+
+	for (; *text; text++) {
+		if (*text == '-')
+			continue;
+		if (!isxdigit((unsigned char)*text) || digits == 32)
+			return false;
+		value = isdigit((unsigned char)*text) ? *text - '0' :
+							tolower((unsigned char)*text) - 'a' + 10;
+		if (digits % 2)
+			uuid[digits / 2] |= (uint8_t)value;
+		else
+			uuid[digits / 2] = (uint8_t)(value << 4);
+		digits++;
+	}
+	return digits == 32;
+}
+
+static int one_volume(const struct dst_volume_info *info, void *arg)
+{
+	return memcmp(info->uuid, arg, 16) ? 1 : 0;
+}
+
+/**
+ * struct place - a saved path that the scan did not find to be a node
+ * @volume:	uuid of the volume
+ * @may_be:	the disk may be a node of the volume
+ */
+struct place {
+	uint8_t volume[16];
+	bool may_be;
+};
+
+/*
+ * A blank disk may have replaced the node. A disk with a superblock of the volume may be a node
+ * too: the scan leaves it out if it seems to be part of another node.
+ */
+static bool look_at_place(const char *where, void *arg)
+{
+	struct dstb_super *super;
+	struct place *place = arg;
+	char *holds;
+
+	if (is_busy(where))
+		return false;
+	super = malloc(sizeof(*super));
+	holds = medium_holds(where);
+	switch (super ? medium_state(where, super) : DSTB_DISK_FOREIGN) {
+	case DSTB_DISK_BLANK:
+		place->may_be = !holds;
+		break;
+	case DSTB_DISK_VALID:
+		place->may_be = !memcmp(super->volume, place->volume, sizeof(place->volume));
+		break;
+	default:
+		break;
+	}
+	free(holds);
+	free(super);
+	return true;
+}
+
+/*
+ * Returns true if the saved path may be a node. If the path does not exist, the disk may appear
+ * later. If something else has the path now, it is not a node.
+ */
+static bool may_be_node(const char *where, const char *volume)
+{
+	struct place place = { .may_be = false };
+
+	if (!is_there(where))
+		return true;
+	return is_block(where) && parse_uuid(volume, place.volume) &&
+	       look_safely(where, look_at_place, &place, sizeof(place)) && place.may_be;
+}
+
+static bool is_found(const struct scan *scan, const char *where)
+{
+	size_t i;
+
+	for (i = 0; i < scan->nr; i++)
+		if (same_device(scan->found[i].path, where))
+			return true;
+	return false;
+}
+
+static const char *saved_place(const json_t *nodes, size_t i)
+{
+	return json_text(json_array_get(nodes, i), "where");
+}
+
+static bool is_stranger(const json_t *node, const struct dstb_super *super)
+{
+	uint8_t uuid[16] = { 0 };
+
+	return parse_uuid(json_text(node, "uuid"), uuid) && !has_node(super, uuid);
+}
+
+/*
+ * Returns true if the node was removed from the volume after the save. The newest superblock lists
+ * neither removed nodes nor replaced ones. If some may have been replaced, this returns false.
+ */
+static bool was_removed(const json_t *nodes, size_t index, const struct scan *scan)
+{
+	size_t nr = json_array_size(nodes), strangers = 0, i;
+	const struct dstb_super *super;
+
+	if (!scan->nr)
+		return false;
+	super = youngest(scan);
+	for (i = 0; i < nr; i++)
+		strangers += is_stranger(json_array_get(nodes, i), super);
+	return strangers + super->label.record.nr == nr &&
+	       is_stranger(json_array_get(nodes, index), super);
+}
+
+/*
+ * Returns how many nodes have no known place: the scan did not find them, and they have no saved
+ * address.
+ */
+static size_t missing_of(const json_t *nodes, const struct scan *scan)
+{
+	size_t nr = json_array_size(nodes), have = scan->nr, i;
+
+	for (i = 0; i < json_array_size(nodes); i++)
+		have += *saved_place(nodes, i) && !is_device_path(saved_place(nodes, i)) &&
+			!was_removed(nodes, i, scan);
+	/* Some nodes may have been removed after the save. */
+	if (scan->nr && youngest(scan)->label.record.nr < nr)
+		nr = youngest(scan)->label.record.nr;
+	return nr > have ? nr - have : 0;
+}
+
+/*
+ * Adds the nodes that the scan found, whatever their paths are now. Then adds the remote nodes, and
+ * the saved paths of missing nodes, in the saved order. DST identifies nodes that can't be reached
+ * by this order, and the others by their superblocks.
+ */
+static int find_nodes(const struct item *item, const struct scan *scan,
+		      struct dst_volume_spec *spec)
+{
+	const json_t *nodes = json_object_get(item->json, "nodes");
+	size_t i, missing = missing_of(nodes, scan);
+	const char *where;
+	int err = 0;
+
+	DST_OPTS(dst_node_opts, opts, .may_be_absent = true);
+	for (i = 0; !err && i < scan->nr; i++)
+		err = dst_volume_spec__add_node(spec, scan->found[i].path, NULL);
+	for (i = 0; !err && i < json_array_size(nodes); i++) {
+		where = saved_place(nodes, i);
+		if (!*where)
+			continue;
+		if (is_device_path(where)) {
+			if (!missing || is_found(scan, where) ||
+			    !may_be_node(where, json_text(item->json, "uuid")))
+				continue;
+			missing--;
+		} else if (was_removed(nodes, i, scan)) {
+			continue;
+		}
+		err = dst_volume_spec__add_node(spec, where, &opts);
+	}
+	return err;
+}
+
+/* Returns true if the node was saved with an address or as export:NAME, not with a path. */
+static bool is_elsewhere(const json_t *nodes, const uint8_t node[16])
+{
+	const char *where;
+	char uuid[37];
+	size_t i;
+
+	uuid_text(node, uuid);
+	for (i = 0; i < json_array_size(nodes); i++) {
+		where = saved_place(nodes, i);
+		if (!strcmp(json_text(json_array_get(nodes, i), "uuid"), uuid))
+			return *where && !is_device_path(where);
+	}
+	return false;
+}
+
+/*
+ * Leaves out each disk with the superblock of a node that the volume uses through an export. Such a
+ * disk is a copy of the node, for example a snapshot.
+ */
+static void drop_copies(const json_t *nodes, struct scan *scan)
+{
+	size_t i, nr = 0;
+
+	for (i = 0; i < scan->nr; i++) {
+		if (!is_elsewhere(nodes, scan->found[i].super->node)) {
+			scan->found[nr++] = scan->found[i];
+			continue;
+		}
+		warn("warning: %s is left out: it is a copy of another node", scan->found[i].path);
+		free(scan->found[i].path);
+		free(scan->found[i].super);
+	}
+	scan->nr = nr;
+}
+
+/*
+ * Reports that more nodes were saved than the volume has. restore can't find out which one was
+ * removed if the others are in use, or remote.
+ */
+static int too_many(const struct context *ctx, struct item *item)
+{
+	free(item->why);
+	if (asprintf(&item->why, "%s. Was a node removed after the last save? %s",
+		     dst_handle__error(ctx->dst),
+		     "Assemble the volume without it, then run dstctl config save") < 0)
+		item->why = NULL;
+	return -1;
+}
+
+/* Finds the disks of this machine that belong to the volume. */
+static int find_disks(const struct item *item, struct scan *scan)
+{
+	const char *uuid = json_text(item->json, "uuid");
+	int status = scan_all(uuid, scan);
+
+	if (status)
+		return status;
+	drop_copies(json_object_get(item->json, "nodes"), scan);
+	return scan_sort(uuid, scan);
+}
+
+static int assemble(const struct context *ctx, struct item *item,
+		    const struct dst_volume_opts *opts)
+{
+	struct dst_volume_spec *spec;
+	struct scan scan;
+	int err;
+
+	if (find_disks(item, &scan)) {
+		/* find_disks() has printed the error. Another try would print it again. */
+		scan_free(&scan);
+		item->given_up = true;
+		return -1;
+	}
+	err = dst_volume_spec__new(ctx->dst, item->name, NULL, opts, &spec);
+	if (!err) {
+		err = find_nodes(item, &scan, spec);
+		if (!err)
+			err = dst_volume__assemble(ctx->dst, spec, NULL);
+		dst_volume_spec__free(spec);
+	}
+	scan_free(&scan);
+	if (err == -E2BIG)
+		return too_many(ctx, item);
+	return err ? failed(ctx, item) : 0;
+}
+
+static int fill_spec(const struct item *item, struct dst_volume_spec *spec)
+{
+	const json_t *nodes = json_object_get(item->json, "nodes"), *node;
+	const char *key;
+	json_t *value;
+	size_t i;
+	int err;
+
+	json_object_foreach(json_object_get(item->json, "params"), key, value) {
+		err = dst_volume_spec__add_param(spec, key, (uint64_t)json_integer_value(value));
+		if (err)
+			return err;
+	}
+	for (i = 0; i < json_array_size(nodes); i++) {
+		node = json_array_get(nodes, i);
+		DST_OPTS(dst_node_opts, opts, .weight = number(node, "weight"),
+			 .zone = number(node, "zone"));
+
+		err = dst_volume_spec__add_node(spec, json_text(node, "where"), &opts);
+		if (err)
+			return err;
+	}
+	return 0;
+}
+
+/* Creates a volume without superblocks again, with its saved settings. */
+static int create(const struct context *ctx, struct item *item, struct dst_volume_opts *opts,
+		  const uint8_t uuid[16])
+{
+	struct dst_volume_spec *spec;
+	int err;
+
+	opts->read_only = flag(item->json, "read_only");
+	opts->shared = flag(item->json, "shared") && !opts->read_only;
+	opts->uuid = uuid;
+	err = dst_volume_spec__new(ctx->dst, item->name, json_text(item->json, "policy"), opts,
+				   &spec);
+	if (err)
+		return failed(ctx, item);
+	err = fill_spec(item, spec);
+	if (!err)
+		err = dst_volume__create(ctx->dst, spec);
+	dst_volume_spec__free(spec);
+	return err ? failed(ctx, item) : 0;
+}
+
+/* An error is ignored here, because the volume reports it. */
+static void load_policy(const struct context *ctx, const char *name)
+{
+	struct item policy = { .name = name };
+
+	restore_policy(ctx, &policy);
+	free(policy.why);
+}
+
+static int restore_volume(const struct context *ctx, struct item *item)
+{
+	uint8_t uuid[16] = { 0 };
+	int err;
+
+	DST_OPTS(dst_volume_opts, opts, .no_wait = flag(item->json, "no_wait"),
+		 .checksum = flag(item->json, "checksum"),
+		 .connections = number(item->json, "connections"),
+		 .io_timeout_ms = number(item->json, "io_timeout_ms"));
+	if (!parse_uuid(json_text(item->json, "uuid"), uuid)) {
+		free(item->why);
+		item->why = strdup("its uuid is invalid");
+		return -1;
+	}
+	err = dst_volume__for_each(ctx->dst, item->name, one_volume, uuid);
+	if (!err)
+		return 0;
+	/* save leaves out a policy that was unloaded while the volume used it. */
+	load_policy(ctx, json_text(item->json, "policy"));
+	if (flag(item->json, "metadata")) {
+		opts.has_grace = true;
+		opts.grace_ms = number(item->json, "grace_ms");
+		err = assemble(ctx, item, &opts);
+	} else {
+		err = create(ctx, item, &opts, uuid);
+	}
+	/* An export or another volume may use this one by its link. */
+	if (!err && wait_for_link(item->name))
+		item->given_up = true;
+	return item->given_up ? -1 : err;
+}
+
+/* ---- all of it ---- */
+
+static int plan_array(struct plan *plan, const json_t *all, const char *key, const char *kind,
+		      int (*restore_one)(const struct context *ctx, struct item *item))
+{
+	const json_t *array = json_object_get(all, key), *json;
+	struct item *items;
+	size_t i;
+
+	if (!json_is_array(array))
+		return refuse("\"%s\" is not an array", key);
+	items = realloc(plan->items, (plan->nr + json_array_size(array) + 1) * sizeof(*items));
+	if (!items)
+		return refuse("out of memory");
+	plan->items = items;
+	for (i = 0; i < json_array_size(array); i++) {
+		json = json_array_get(array, i);
+		if (!*json_text(json, "name"))
+			return refuse("\"%s\": an entry has no name", key);
+		items[plan->nr++] = (struct item){ .kind = kind, .name = json_text(json, "name"),
+						   .json = json, .restore = restore_one };
+	}
+	return 0;
+}
+
+static int make_plan(struct plan *plan, const json_t *all)
+{
+	if (json_integer_value(json_object_get(all, "version")) != CONFIG_VERSION)
+		return refuse("unsupported configuration format: \"version\" is not %d",
+			      CONFIG_VERSION);
+	return plan_array(plan, all, "policies", "policy", restore_policy) ||
+	       plan_array(plan, all, "exports", "export", restore_export) ||
+	       plan_array(plan, all, "volumes", "volume", restore_volume);
+}
+
+/* Tries to restore each object that is left. Returns true if this restored any. */
+static bool go_round(struct plan *plan)
+{
+	bool progress = false;
+	size_t i;
+
+	for (i = 0; i < plan->nr; i++) {
+		struct item *item = &plan->items[i];
+
+		if (item->done || item->given_up || item->restore(plan->ctx, item))
+			continue;
+		item->done = true;
+		progress = true;
+	}
+	return progress;
+}
+
+static int tell(const struct plan *plan)
+{
+	json_t *done = json_array(), *left = json_array();
+	const struct item *item;
+	int status = 0;
+	size_t i;
+
+	for (i = 0; i < plan->nr; i++) {
+		item = &plan->items[i];
+		json_array_append_new(item->done ? done : left,
+				      json_sprintf("%s %s", item->kind, item->name));
+		if (item->given_up)
+			status = EXIT_REFUSED;
+		else if (!item->done)
+			status = refuse("%s %s: %s", item->kind, item->name,
+					item->why && *item->why ? item->why : "out of memory");
+	}
+	if (plan->ctx->json) {
+		print_json(json_pack("{s:o, s:o}", "restored", done, "failed", left));
+	} else {
+		json_decref(done);
+		json_decref(left);
+	}
+	return status;
+}
+
+int config_restore(struct context *ctx)
+{
+	const char *path = ctx->nargs ? ctx->args[0] : CONFIG_FILE;
+	struct plan plan = { .ctx = ctx };
+	json_error_t error;
+	json_t *all;
+	int status;
+	size_t i;
+
+	all = strcmp(path, "-") ? json_load_file(path, JSON_REJECT_DUPLICATES, &error) :
+				  json_loadf(stdin, JSON_REJECT_DUPLICATES, &error);
+	if (!all && error.line < 0)
+		return refuse("can't read %s: %s", path, strerror(errno));
+	if (!all)
+		return refuse("%s, line %d: %s", path, error.line, error.text);
+	status = make_plan(&plan, all);
+	if (!status) {
+		status = load_keys(NULL);
+		while (go_round(&plan))
+			;
+		status |= tell(&plan);
+	}
+	for (i = 0; i < plan.nr; i++)
+		free(plan.items[i].why);
+	free(plan.items);
+	json_decref(all);
+	return status;
+}

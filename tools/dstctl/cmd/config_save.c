@@ -1,0 +1,377 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl config save: writes policies, exports and volumes as JSON, for config_restore.c.
+ */
+#include <ctype.h>
+#include <dirent.h>
+#include <errno.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cmd/config.h"
+
+#define BY_ID	"/dev/disk/by-id"
+
+struct collection {
+	const struct context *ctx;
+	json_t *array;
+};
+
+/* Returns an error if JSON can't represent a value, for example a path that is not UTF-8. */
+static int append(json_t *array, json_t *json)
+{
+	return json_array_append_new(array, json) ? -ENOMEM : 0;
+}
+
+static int save_policy(const struct dst_policy_info *info, void *arg)
+{
+	struct collection *all = arg;
+
+	if (!*info->pin)
+		return 0;
+	return append(all->array, json_pack("{s:s}", "name", info->name));
+}
+
+static int is_name(const struct dirent *entry)
+{
+	return entry->d_name[0] != '.';
+}
+
+/*
+ * Returns true if the name identifies the disk itself. A name "lvm-pv-..." identifies the physical
+ * volume on it. Mapped devices and arrays have a name with their uuid. It is only used in the
+ * second round (@last), because a multipath device may also have the name of its disk.
+ */
+static bool says_which(const char *name, bool last)
+{
+	bool mapped = !strncmp(name, "dm-", 3) || !strncmp(name, "md-", 3);
+
+	return mapped ? last && !strncmp(name + 3, "uuid-", 5) : !last && strncmp(name, "lvm-", 4);
+}
+
+/*
+ * Returns a path of the device that stays the same after a reboot. Returns a copy of @where if udev
+ * has no such path. The caller frees it. Returns NULL if there is no memory.
+ */
+static char *lasting_place(const char *where)
+{
+	struct dirent **entries;
+	char *path = NULL;
+	int nr = 0, i;
+
+	/* The number in /dev/dst0 depends on the order in which volumes start. */
+	if (!strncmp(where, "/dev/dst", 8) && isdigit((unsigned char)where[8]))
+		path = volume_link(where);
+	/* Keep addresses, and paths in subfolders of /dev: the administrator chose these. */
+	if (!strncmp(where, "/dev/", 5) && !strchr(where + 5, '/'))
+		nr = scandir(BY_ID, &entries, is_name, alphasort);
+	for (i = 0; i < 2 * nr && !path; i++) {
+		const char *name = entries[i % nr]->d_name;
+
+		if (!says_which(name, i >= nr) || asprintf(&path, BY_ID "/%s", name) < 0)
+			path = NULL;
+		if (path && !same_device(path, where)) {
+			free(path);
+			path = NULL;
+		}
+	}
+	for (i = 0; i < nr; i++)
+		free(entries[i]);
+	if (nr > 0)
+		free(entries);
+	return path ? path : strdup(where);
+}
+
+static int save_export(const struct dst_export_info *info, void *arg)
+{
+	char *device = lasting_place(info->device);
+	struct collection *all = arg;
+	json_t *json;
+
+	json = json_pack("{s:s, s:s, s:o, s:b, s:o, s:b, s:b, s:I}", "name", info->name, "device",
+			 device, "listen", strings_json(info->listen, info->nr_listen), "tls",
+			 info->tls, "allow", strings_json(info->allow, info->nr_allow), "read_only",
+			 info->read_only, "shared", info->shared, "max_sessions",
+			 (json_int_t)info->max_sessions);
+	free(device);
+	return append(all->array, json);
+}
+
+static int save_node(const struct dst_node_info *info, void *arg)
+{
+	char *where = lasting_place(info->where), uuid[37];
+	int err;
+
+	if (!where)
+		return -ENOMEM;
+	err = append(arg, json_pack("{s:s, s:s, s:I, s:I, s:b}", "where", where, "uuid",
+				    info->has_uuid ? uuid_text(info->uuid, uuid) : "", "weight",
+				    (json_int_t)info->weight, "zone", (json_int_t)info->zone,
+				    "witness", info->witness));
+	free(where);
+	return err;
+}
+
+static int save_volume(const struct dst_volume_info *info, void *arg)
+{
+	json_t *params = json_object(), *nodes = json_array(), *json;
+	struct collection *all = arg;
+	char uuid[37];
+	uint32_t i;
+	int err;
+
+	err = dst_node__for_each(all->ctx->dst, info->name, save_node, nodes);
+	if (err) {
+		json_decref(params);
+		json_decref(nodes);
+		/* The volume was stopped after it was listed. */
+		return err == -ENOENT ? 0 : err;
+	}
+	for (i = 0; i < info->nr_params; i++)
+		json_object_set_new(params, info->params[i]->name,
+				    json_integer((json_int_t)info->params[i]->value));
+	json = json_pack("{s:s, s:s, s:s, s:o, s:o, s:b, s:b, s:b, s:b}", "name", info->name,
+			 "uuid", uuid_text(info->uuid, uuid), "policy", info->policy, "params",
+			 params, "nodes", nodes, "metadata", info->metadata, "read_only",
+			 info->read_only, "shared", info->role == DST_ROLE_SHARED, "no_wait",
+			 info->no_wait);
+	if (!json)
+		return -ENOMEM;
+	json_object_set_new(json, "grace_ms", json_integer(info->grace_ms));
+	json_object_set_new(json, "checksum", json_boolean(info->checksum));
+	json_object_set_new(json, "connections", json_integer(info->connections));
+	json_object_set_new(json, "io_timeout_ms", json_integer(info->io_timeout_ms));
+	return append(all->array, json);
+}
+
+/* Returns the configuration, or NULL after an error. */
+static json_t *collect(const struct context *ctx)
+{
+	struct collection policies = { ctx, json_array() }, exports = { ctx, json_array() },
+			  volumes = { ctx, json_array() };
+	json_t *all = json_pack("{s:i, s:o, s:o, s:o}", "version", CONFIG_VERSION, "policies",
+				policies.array, "exports", exports.array, "volumes",
+				volumes.array);
+
+	if (!dst_policy__for_each(ctx->dst, NULL, save_policy, &policies) &&
+	    !dst_export__for_each(ctx->dst, NULL, save_export, &exports) &&
+	    !dst_volume__for_each(ctx->dst, NULL, save_volume, &volumes))
+		return all;
+	json_decref(all);
+	return NULL;
+}
+
+/* Returns the entry of @volume in the former file @before, or NULL. */
+static const json_t *former_volume(const json_t *before, const json_t *volume)
+{
+	const json_t *volumes = json_object_get(before, "volumes"), *former;
+	size_t i;
+
+	for (i = 0; i < json_array_size(volumes); i++) {
+		former = json_array_get(volumes, i);
+		if (!strcmp(json_text(former, "uuid"), json_text(volume, "uuid")))
+			return former;
+	}
+	return NULL;
+}
+
+/*
+ * Returns where the node was according to the former file, or "". A node without metadata has no
+ * uuid, but its index never changes.
+ */
+static const char *former_place(const json_t *former, const char *uuid, size_t index)
+{
+	const json_t *nodes = json_object_get(former, "nodes"), *node;
+	size_t i;
+
+	for (i = 0; i < json_array_size(nodes); i++) {
+		node = json_array_get(nodes, i);
+		if (*uuid ? !strcmp(json_text(node, "uuid"), uuid) : i == index)
+			return json_text(node, "where");
+	}
+	return "";
+}
+
+/* Returns the path of the export's device in the former file @before, or "". */
+static const char *former_device(const json_t *before, const char *name)
+{
+	const json_t *exports = json_object_get(before, "exports"), *export;
+	size_t i;
+
+	for (i = 0; i < json_array_size(exports); i++) {
+		export = json_array_get(exports, i);
+		if (!strcmp(json_text(export, "name"), name))
+			return json_text(export, "device");
+	}
+	return "";
+}
+
+/*
+ * If the device is missing, keeps its path from the former file. The current path may belong to
+ * another disk after a reboot.
+ */
+static void keep_place(json_t *json, const char *key, const char *former)
+{
+	const char *where = json_text(json, key);
+
+	if (*former && (!*where || (is_device_path(where) && !is_there(where))))
+		json_object_set_new(json, key, json_string(former));
+}
+
+/*
+ * Keeps the paths of missing devices from the former file. A node that was not given to assemble is
+ * still part of its volume, but only the former file has its path. With this path the node comes
+ * back at the next boot.
+ */
+static void keep_places(const json_t *all, const json_t *before)
+{
+	const json_t *volumes = json_object_get(all, "volumes"), *nodes;
+	const json_t *exports = json_object_get(all, "exports"), *former;
+	json_t *json;
+	size_t i, j;
+
+	for (i = 0; i < json_array_size(exports); i++) {
+		json = json_array_get(exports, i);
+		keep_place(json, "device", former_device(before, json_text(json, "name")));
+	}
+	for (i = 0; i < json_array_size(volumes); i++) {
+		former = former_volume(before, json_array_get(volumes, i));
+		nodes = json_object_get(json_array_get(volumes, i), "nodes");
+		for (j = 0; j < json_array_size(nodes); j++) {
+			json = json_array_get(nodes, j);
+			keep_place(json, "where",
+				   former_place(former, json_text(json, "uuid"), j));
+		}
+	}
+}
+
+static int sync_folder(const char *folder)
+{
+	FILE *file = fopen(folder, "re");
+	int err = file ? fsync(fileno(file)) : -1;
+
+	if (file)
+		fclose(file);
+	return err;
+}
+
+static bool has(const json_t *array, const char *name)
+{
+	size_t i;
+
+	for (i = 0; i < json_array_size(array); i++)
+		if (!strcmp(json_text(json_array_get(array, i), "name"), name))
+			return true;
+	return false;
+}
+
+/* Warns about each object that the former file has and the new one lacks. Returns their number. */
+static size_t tell_dropped(const json_t *all, const json_t *before, const char *path,
+			   const char *kept)
+{
+	static const char *const kinds[][2] = {
+		{ "policies", "policy" }, { "exports", "export" }, { "volumes", "volume" }, { 0 },
+	};
+	const json_t *array;
+	size_t i, j, nr = 0;
+	const char *name;
+
+	for (i = 0; kinds[i][0]; i++) {
+		array = json_object_get(before, kinds[i][0]);
+		for (j = 0; j < json_array_size(array); j++) {
+			name = json_text(json_array_get(array, j), "name");
+			if (has(json_object_get(all, kinds[i][0]), name))
+				continue;
+			warn("warning: %s %s is not running and is left out of %s. Old file: %s",
+			     kinds[i][1], name, path, kept);
+			nr++;
+		}
+	}
+	return nr;
+}
+
+/*
+ * Keeps the former file as PATH.old if it has objects that the new one lacks, or if it can't be
+ * parsed. Otherwise a save would lose a volume that did not start. Only the last such file is kept.
+ */
+static int keep_former(const json_t *all, const json_t *before, const char *path)
+{
+	char *kept = NULL;
+	int err = 0;
+
+	if (asprintf(&kept, "%s.old", path) < 0) {
+		kept = NULL;
+		err = -1;
+	} else if (!before) {
+		warn("warning: %s could not be parsed: it is kept as %s", path, kept);
+	}
+	if (!err && (!before || tell_dropped(all, before, path, kept))) {
+		unlink(kept);
+		/* With a hard link, @path exists at any time. Some file systems have no links. */
+		err = link(path, kept) && rename(path, kept);
+	}
+	free(kept);
+	return err;
+}
+
+/* Writes the file atomically: after a crash it has either the old content or the new one. */
+static int write_file(const json_t *all, const char *path)
+{
+	char *copy = strdup(path), *folder = copy ? dirname(copy) : NULL, *new = NULL;
+	json_t *before = NULL;
+	FILE *file = NULL;
+	int fd = -1, err = -1;
+	struct stat st = { 0 };
+
+	if (!stat(path, &st) && !S_ISREG(st.st_mode)) {
+		free(copy);
+		return refuse("%s is not a regular file. Use '-' for the standard output", path);
+	}
+	if (st.st_size)
+		before = json_load_file(path, 0, NULL);
+	keep_places(all, before);
+	if (folder && !strcmp(path, CONFIG_FILE))
+		mkdir(folder, 0755);
+	if (folder && asprintf(&new, "%s.XXXXXX", path) >= 0)
+		fd = mkostemp(new, O_CLOEXEC);
+	if (fd >= 0)
+		file = fdopen(fd, "w");
+	if (file) {
+		err = json_dumpf(all, file, JSON_INDENT(2)) || fputc('\n', file) == EOF ||
+		      fflush(file) || fchmod(fd, 0644) || fsync(fd);
+		err |= fclose(file);
+		if (!err && st.st_size)
+			err = keep_former(all, before, path);
+		if (!err)
+			err = rename(new, path) || sync_folder(folder);
+	}
+	if (err)
+		refuse("can't write %s: %s", path, strerror(errno));
+	if (err && fd >= 0)
+		unlink(new);
+	json_decref(before);
+	free(new);
+	free(copy);
+	return err ? EXIT_REFUSED : 0;
+}
+
+int config_save(struct context *ctx)
+{
+	const char *path = ctx->nargs ? ctx->args[0] : CONFIG_FILE;
+	json_t *all = collect(ctx);
+	int status;
+
+	if (!all)
+		return refused(ctx);
+	if (!strcmp(path, "-"))
+		return print_json(all);
+	status = write_file(all, path);
+	json_decref(all);
+	if (!status && ctx->json)
+		return print_json(json_pack("{s:s}", "saved", path));
+	return status;
+}

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl node wipe: removes the superblock of DST from a disk that is no longer a node. Some
+ * programs that format a disk leave a copy of the superblock, and udev treats a disk with a
+ * superblock as a node. This works without the kernel module.
+ */
+#include <endian.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/fs.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "cmd/cmd.h"
+#include "disk/disk.h"
+
+#define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512UL)
+
+/* Zeroes one copy of the superblock. The space around it may have other data. */
+static bool zero_copy(int fd, off_t at, struct dstb_super *super)
+{
+	struct dst_disk_super *copy = calloc(2, COPY_BYTES);
+	const char *zeroes = (const char *)copy + COPY_BYTES;
+	bool ok = copy && pread(fd, copy, COPY_BYTES, at) == (ssize_t)COPY_BYTES;
+	uint32_t bytes;
+
+	if (ok && !memcmp(copy->magic, DST_DISK_MAGIC, sizeof(copy->magic))) {
+		bytes = le32toh(copy->bytes);
+		/* The damage may be a new partition table. Then zero only the magic. */
+		if (dstb_disk_decode(copy, COPY_BYTES, super))
+			bytes = sizeof(copy->magic);
+		ok = pwrite(fd, zeroes, bytes, at) == (ssize_t)bytes;
+	}
+	free(copy);
+	return ok;
+}
+
+static int zero_supers(const char *path, int fd, struct dstb_super *super)
+{
+	bool ok;
+	int i;
+
+	/* Drop the page cache: the kernel writes superblocks below it, so it may be old. */
+	ok = !ioctl(fd, BLKFLSBUF);
+	for (i = 0; ok && i < DST_DISK_COPIES; i++)
+		ok = zero_copy(fd, (off_t)(i * COPY_BYTES), super);
+	return ok && !fsync(fd) ? 0 : refuse("can't wipe '%s': %s", path, strerror(errno));
+}
+
+int node_wipe(struct context *ctx)
+{
+	const char *path = ctx->args[0];
+	enum dstb_disk_state state;
+	struct dstb_super *super;
+	int status, fd;
+
+	fd = open(path, O_RDWR | O_CLOEXEC | O_EXCL);
+	if (fd < 0)
+		return refuse("can't wipe '%s': %s", path,
+			      errno == EBUSY ? "it is in use" : strerror(errno));
+	super = malloc(sizeof(*super));
+	if (!super) {
+		close(fd);
+		return refuse("out of memory");
+	}
+	state = medium_state(path, super);
+	if (state == DSTB_DISK_VALID || state == DSTB_DISK_CORRUPT)
+		status = zero_supers(path, fd, super);
+	else
+		status = refuse("'%s' is not a node: it has no DST superblock", path);
+	free(super);
+	close(fd);
+	return !status && ctx->json ? print_json(json_pack("{s:s}", "wiped", path)) : status;
+}

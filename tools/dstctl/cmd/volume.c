@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl volume ...; create and assemble are in volume_create.c, wait and scrub in volume_wait.c.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cmd/cmd.h"
+#include "disk/disk.h"
+
+#define UDEV_READ_MS	3000
+
+static int list_row(const struct dst_volume_info *info, void *arg)
+{
+	char size[32];
+
+	table_cell(arg, "%s", info->name);
+	table_cell(arg, "%s", dst_volume_state__name(info->state));
+	table_cell(arg, "%s", size_text(info->size, size));
+	table_cell(arg, "%s", info->policy);
+	table_cell(arg, "%u/%u", info->in_sync_nodes, info->nr_nodes);
+	table_cell(arg, "%u", info->open);
+	return 0;
+}
+
+static int list_json(const struct dst_volume_info *info, void *arg)
+{
+	return json_array_append_new(arg, volume_json(info)) ? -12 : 0;
+}
+
+int volume_list(struct context *ctx)
+{
+	json_t *array = ctx->json ? json_array() : NULL;
+	struct table *table =
+		ctx->json ? NULL :
+			    table_new("NAME", "STATE", "SIZE", "POLICY", "NODES", "OPEN", NULL);
+	int err = dst_volume__for_each(ctx->dst, NULL, ctx->json ? list_json : list_row,
+				       ctx->json ? (void *)array : (void *)table);
+
+	return print_list(ctx, err, array, table);
+}
+
+/* Prints what a volume with superblocks has: votes, dirty regions, and so on. */
+static void show_members(const struct dst_volume_info *info)
+{
+	char size[32], buf[SENTENCE];
+
+	if (!info->metadata)
+		return;
+	print_field("votes", "%u of %u", info->votes, info->nr_votes);
+	print_field("generation", "%ju", (uintmax_t)info->generation);
+	if (info->no_wait)
+		print_field("without a node", "requests fail at once");
+	else if (info->copies < 2)
+		print_field("without a node", "requests wait until it is back");
+	else
+		print_field("without a node", "requests wait %u.%01u s", info->grace_ms / 1000,
+		     info->grace_ms / 100 % 10);
+	if (info->region_size) {
+		print_field("region size", "%s", size_text(info->region_size, size));
+		print_field("dirty", "%s", size_text(info->dirty, size));
+	}
+	if (info->checksum)
+		print_field("resync", "compares checksums first");
+	if (info->repaired)
+		print_field("reads repaired", "%ju", (uintmax_t)info->repaired);
+	if (scrub_text(info, buf))
+		print_field("scrub", "%s", buf);
+	else if (info->scrub_total)
+		print_field("scrub", "%s compared, nothing differed", size_text(info->scrub_done, size));
+}
+
+static int show_text(const struct dst_volume_info *info)
+{
+	char size[32], uuid[37];
+	uint32_t i;
+
+	print_field("volume", "%s", info->name);
+	print_field("device", "/dev/dst/%s (%u:%u)", info->name, info->major, info->minor);
+	print_field("uuid", "%s", uuid_text(info->uuid, uuid));
+	print_field("state", "%s%s%s", dst_volume_state__name(info->state), *info->reason ? ": " : "",
+	     info->reason);
+	print_field("size", "%s (%ju bytes)", size_text(info->size, size), (uintmax_t)info->size);
+	print_field("block size", "%u", info->block_size);
+	print_field("policy", "%s", info->policy);
+	for (i = 0; i < info->nr_params; i++)
+		print_field("parameter", "%s=%ju", info->params[i]->name,
+		     (uintmax_t)info->params[i]->value);
+	print_field("copies", "%u", info->copies);
+	if (info->policy_faults)
+		print_field("policy faults", "%ju", (uintmax_t)info->policy_faults);
+	print_field("mode", "%s%s", info->read_only ? "read-only" : "read-write",
+	     info->role == DST_ROLE_SHARED ? ", exports shared" : "");
+	print_field("open", "%u", info->open);
+	if (info->held)
+		print_field("held", "%u requests wait", info->held);
+	print_field("nodes", "%u of %u in sync", info->in_sync_nodes, info->nr_nodes);
+	show_members(info);
+	return 0;
+}
+
+static int show(const struct dst_volume_info *info, void *arg)
+{
+	const struct context *ctx = arg;
+	struct table *table;
+	json_t *json, *nodes;
+	int err;
+
+	if (ctx->json) {
+		json = volume_json(info);
+		nodes = json_array();
+		err = dst_node__for_each(ctx->dst, info->name, append_node_json, nodes);
+		json_object_set_new(json, "nodes", nodes);
+		if (!err)
+			return print_json(json);
+		json_decref(json);
+		return err;
+	}
+	show_text(info);
+	table = node_table();
+	err = dst_node__for_each(ctx->dst, info->name, node_row, table);
+	table_print(table);
+	return err;
+}
+
+int volume_show(struct context *ctx)
+{
+	return dst_volume__for_each(ctx->dst, ctx->args[0], show, ctx) ? refused(ctx) : 0;
+}
+
+int volume_stop(struct context *ctx)
+{
+	DST_OPTS(dst_volume_stop_opts, opts, .force = option(ctx, "force"));
+	int err = dst_volume__stop(ctx->dst, ctx->args[0], &opts);
+	int64_t end = 0;
+	char path[64];
+
+	/* udev opens the device for a moment after each write to it, but not exclusively. */
+	snprintf(path, sizeof(path), LINK_FOLDER "%s", ctx->args[0]);
+	if (err == -EBUSY && udev_runs() && !is_busy(path))
+		end = now_ms() + UDEV_READ_MS;
+	while (err == -EBUSY && now_ms() < end) {
+		usleep(50 * 1000);
+		err = dst_volume__stop(ctx->dst, ctx->args[0], &opts);
+	}
+	if (err)
+		return refused(ctx);
+	if (update_links())
+		return EXIT_REFUSED;
+	return ctx->json ? print_json(json_pack("{s:s}", "stopped", ctx->args[0])) : 0;
+}
+
+int volume_suspend(struct context *ctx)
+{
+	if (dst_volume__suspend(ctx->dst, ctx->args[0]))
+		return refused(ctx);
+	return ctx->json ? print_json(json_pack("{s:s}", "suspended", ctx->args[0])) : 0;
+}
+
+int volume_resume(struct context *ctx)
+{
+	if (dst_volume__resume(ctx->dst, ctx->args[0]))
+		return refused(ctx);
+	return ctx->json ? print_json(json_pack("{s:s}", "resumed", ctx->args[0])) : 0;
+}
+
+static int print_size(const struct dst_volume_info *info, void *arg)
+{
+	const struct context *ctx = arg;
+	char size[32];
+
+	if (ctx->json)
+		return print_json(json_pack("{s:s, s:I}", "resized", info->name, "size",
+					    (json_int_t)info->size));
+	printf("%s: %s\n", info->name, size_text(info->size, size));
+	return 0;
+}
+
+int volume_resize(struct context *ctx)
+{
+	if (dst_volume__resize(ctx->dst, ctx->args[0]) ||
+	    dst_volume__for_each(ctx->dst, ctx->args[0], print_size, ctx))
+		return refused(ctx);
+	return 0;
+}
+
+int volume_links(struct context *ctx)
+{
+	int status = update_links();
+
+	return !status && ctx->json ? print_json(json_pack("{s:s}", "updated", LINK_FOLDER)) :
+				      status;
+}

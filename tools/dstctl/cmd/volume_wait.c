@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl volume wait, volume scrub: wait for a state. Each event causes a check of the state.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cmd/cmd.h"
+
+/* Also check the state without an event, because some changes have none. */
+#define LOOK_MS	500
+
+static int nothing(const struct dst_event_info *info, void *arg)
+{
+	(void)info;
+	(void)arg;
+	return 0;
+}
+
+/*
+ * Calls @look until it returns a value other than 0: 1 if the state is reached, -1 after an error
+ * that was printed. Returns this value, or 0 if the time @end has come. @end is a time of now_ms(),
+ * or 0 for no limit.
+ */
+static int look_until(const struct context *ctx, int64_t end, int (*look)(void *arg), void *arg)
+{
+	struct dst_events *events;
+	int result = 0, err = 0;
+	int64_t left;
+
+	/* Listen for events before the first check, so that no change is missed. */
+	if (dst_events__open(ctx->dst, &events)) {
+		refused(ctx);
+		return -1;
+	}
+	while (!(result = look(arg))) {
+		left = end ? end - now_ms() : LOOK_MS;
+		if (left <= 0)
+			break;
+		err = dst_events__wait(events, left < LOOK_MS ? (int)left : LOOK_MS, nothing, NULL);
+		if (err < 0 && err != -EINTR && err != -ENOBUFS) {
+			refused(ctx);
+			result = -1;
+			break;
+		}
+	}
+	dst_events__close(events);
+	return result;
+}
+
+/* ---- wait ---- */
+
+struct wait {
+	const struct context *ctx;
+	const char *name;
+	const char *until;
+	json_t *volume;	/* its last status */
+};
+
+static bool is(const json_t *json, const char *state)
+{
+	return !strcmp(json_string_value(json_object_get(json, "state")), state);
+}
+
+/* Returns how many nodes with data are not in sync. */
+static json_int_t nr_missing(const json_t *volume)
+{
+	const json_t *nodes = json_object_get(volume, "nodes"), *node;
+	json_int_t nr = 0;
+	size_t i;
+
+	for (i = 0; i < json_array_size(nodes); i++) {
+		node = json_array_get(nodes, i);
+		nr += !is(node, "in-sync") && !json_is_true(json_object_get(node, "witness"));
+	}
+	return nr;
+}
+
+/* A degraded volume may have a quorum, but no copy of some sectors. */
+static bool serves_requests(const json_t *volume)
+{
+	return (is(volume, "active") || is(volume, "degraded")) &&
+	       nr_missing(volume) < json_integer_value(json_object_get(volume, "copies"));
+}
+
+static int look_at_volume(void *arg)
+{
+	struct wait *wait = arg;
+	json_t *volumes = status_json(wait->ctx, wait->name);
+
+	if (!volumes) {
+		refused(wait->ctx);
+		return -1;
+	}
+	json_decref(wait->volume);
+	wait->volume = json_incref(json_array_get(volumes, 0));
+	json_decref(volumes);
+	if (!wait->volume || is(wait->volume, "fenced")) {
+		refuse("volume %s is fenced, and stays so until it is stopped", wait->name);
+		return -1;
+	}
+	if (!strcmp(wait->until, "active"))
+		return is(wait->volume, "active");
+	if (!strcmp(wait->until, "up"))
+		return serves_requests(wait->volume);
+	return !nr_missing(wait->volume);
+}
+
+int volume_wait(struct context *ctx)
+{
+	struct wait wait = { .ctx = ctx, .name = ctx->args[0], .until = option(ctx, "until") };
+	uint64_t timeout = 0;
+	int result;
+
+	if (strcmp(wait.until, "in-sync") && strcmp(wait.until, "up") &&
+	    strcmp(wait.until, "active"))
+		return usage_error(ctx, "--until: '%s' is not in-sync, up or active", wait.until);
+	if (!option_number(ctx, "timeout", 1, 1000000, &timeout))
+		return EXIT_USAGE;
+	result = look_until(ctx, timeout ? now_ms() + (int64_t)timeout * 1000 : 0, look_at_volume,
+			    &wait);
+	if (!result)
+		refuse("volume %s is still %s after %ju s, not %s: dstctl status %s", wait.name,
+		       json_text(wait.volume, "state"), (uintmax_t)timeout, wait.until, wait.name);
+	if (result > 0 && ctx->json)
+		print_json(json_incref(wait.volume));
+	json_decref(wait.volume);
+	return result > 0 ? 0 : EXIT_REFUSED;
+}
+
+/* ---- scrub ---- */
+
+struct scrub {
+	const struct context *ctx;
+	uint64_t done;
+	uint64_t total;
+	uint64_t skipped;
+	uint64_t errors;
+};
+
+static int copy_scrub(const struct dst_volume_info *info, void *arg)
+{
+	struct scrub *scrub = arg;
+
+	scrub->done = info->scrub_done;
+	scrub->total = info->scrub_total;
+	scrub->skipped = info->scrub_skipped;
+	scrub->errors = info->scrub_errors;
+	return 0;
+}
+
+static int look_at_scrub(void *arg)
+{
+	struct scrub *scrub = arg;
+
+	if (dst_volume__for_each(scrub->ctx->dst, scrub->ctx->args[0], copy_scrub, scrub)) {
+		refused(scrub->ctx);
+		return -1;
+	}
+	return scrub->done >= scrub->total;
+}
+
+static int tell_scrub(const struct scrub *scrub, bool repair)
+{
+	const char *name = scrub->ctx->args[0];
+	char text[96] = "nothing differs", compared[32], other[32], skipped[64] = "";
+	uint64_t done = scrub->done - scrub->skipped;
+
+	if (scrub->ctx->json) {
+		print_json(json_pack("{s:s, s:I, s:I, s:I, s:b}", "volume", name, "compared",
+				     (json_int_t)done, "skipped", (json_int_t)scrub->skipped,
+				     "differed", (json_int_t)scrub->errors, "repaired",
+				     scrub->errors && repair));
+		return scrub->skipped || (scrub->errors && !repair) ? EXIT_REFUSED : 0;
+	}
+	if (scrub->errors)
+		snprintf(text, sizeof(text), repair ? "%s differed and were repaired" :
+			 "%s differ (--repair keeps the first copy, even if it is wrong)",
+			 size_text(scrub->errors, other));
+	if (scrub->skipped)
+		snprintf(skipped, sizeof(skipped), "; %s not compared on every copy",
+			 size_text(scrub->skipped, other));
+	size_text(done, compared);
+	if (scrub->skipped || (scrub->errors && !repair))
+		return refuse("volume %s: %s compared, %s%s", name, compared, text, skipped);
+	printf("volume %s: %s compared, %s\n", name, compared, text);
+	return 0;
+}
+
+int volume_scrub(struct context *ctx)
+{
+	bool repair = option(ctx, "repair"), end = option(ctx, "stop");
+	struct scrub scrub = { .ctx = ctx };
+
+	DST_OPTS(dst_volume_scrub_opts, opts, .repair = repair, .end = end);
+	if (end && (repair || option(ctx, "wait")))
+		return usage_error(ctx, "--stop can't be combined with other options");
+	if (dst_volume__scrub(ctx->dst, ctx->args[0], &opts))
+		return refused(ctx);
+	if (option(ctx, "wait"))
+		return look_until(ctx, 0, look_at_scrub, &scrub) > 0 ? tell_scrub(&scrub, repair) :
+								       EXIT_REFUSED;
+	if (ctx->json)
+		return print_json(json_pack("{s:s}", end ? "stopped" : "started", ctx->args[0]));
+	return 0;
+}

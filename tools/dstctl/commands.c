@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The table of commands.
+ */
+#include "cmd/cmd.h"
+#include "commands.h"
+
+static const struct option_def no_options[] = { { 0 } };
+
+static const struct option_def policy_load_options[] = {
+	{ .name = "if-needed", .help = "do nothing if a policy with this name is loaded" },
+	{ .name = "verbose", .help = "if the kernel refuses it, print all that the verifier says" },
+	{ 0 },
+};
+
+/* Help of the options that `volume create` and `volume assemble` share. */
+static const char connections_help[] =
+	"connections to each remote node, 1 to 8 (default: one for each CPU)";
+static const char io_timeout_help[] =
+	"close a connection if a request gets no answer in this time, 1 to 3600 (default 30)";
+static const char no_wait_help[] =
+	"requests fail at once if they would wait for a node or for a quorum";
+static const char grace_help[] =
+	"how long writes wait for a lost node, 0 to 3600 (default 5 for a mirror, else 30)";
+static const char checksum_help[] = "a resync compares checksums, and copies only what differs";
+
+static const struct option_def volume_create_options[] = {
+	{ .name = "policy", .arg = "NAME", .help = "policy that decides where data is stored",
+	  .needed = true },
+	{ .name = "param", .arg = "KEY=VALUE", .repeat = true,
+	  .help = "parameter of the policy: a number, with a suffix k, M, G, T or P if you like" },
+	{ .name = "read-only", .help = "the volume takes no writes" },
+	{ .name = "shared", .help = "other machines may write to the same exports" },
+	{ .name = "overwrite", .help = "use disks that are not blank. ALL DATA ON THEM IS LOST" },
+	{ .name = "witness", .arg = "NODE", .repeat = true,
+	  .help = "a node that votes and stores no data" },
+	{ .name = "connections", .arg = "NUMBER", .help = connections_help },
+	{ .name = "io-timeout", .arg = "SECONDS", .help = io_timeout_help },
+	{ .name = "no-wait", .help = no_wait_help },
+	{ .name = "grace", .arg = "SECONDS", .help = grace_help },
+	{ .name = "checksum", .help = checksum_help },
+	{ 0 },
+};
+
+static const struct option_def volume_assemble_options[] = {
+	{ .name = "scan", .help = "search the disks of this machine for nodes of the volume" },
+	{ .name = "degraded",
+	  .help = "assemble it without a quorum, or without some nodes. NEW DATA MAY BE LOST" },
+	{ .name = "takeover", .help = "end the access of the machine that has the volume now" },
+	{ .name = "connections", .arg = "NUMBER", .help = connections_help },
+	{ .name = "io-timeout", .arg = "SECONDS", .help = io_timeout_help },
+	{ .name = "no-wait", .help = no_wait_help },
+	{ .name = "grace", .arg = "SECONDS", .help = grace_help },
+	{ .name = "checksum", .help = checksum_help },
+	{ 0 },
+};
+
+static const struct option_def volume_wait_options[] = {
+	{ .name = "until", .arg = "STATE", .needed = true,
+	  .help = "up (serves requests), in-sync (all copies) or active (all nodes in sync)" },
+	{ .name = "timeout", .arg = "SECONDS", .help = "give up after this time, with status 1" },
+	{ 0 },
+};
+
+static const struct option_def volume_scrub_options[] = {
+	{ .name = "repair",
+	  .help = "overwrite copies that differ with the first copy, even if that one is wrong" },
+	{ .name = "wait", .help = "wait until it has ended; status 1 if copies still differ" },
+	{ .name = "stop", .help = "end the scrub that runs" },
+	{ 0 },
+};
+
+static const struct option_def node_replace_options[] = {
+	{ .name = "overwrite", .help = "use a disk that is not blank. ALL DATA ON IT IS LOST" },
+	{ 0 },
+};
+
+static const struct option_def node_add_options[] = {
+	{ .name = "overwrite", .help = "use a disk that is not blank. ALL DATA ON IT IS LOST" },
+	{ .name = "witness", .help = "the node votes and stores no data" },
+	{ 0 },
+};
+
+static const struct option_def node_resolve_options[] = {
+	{ .name = "discard", .needed = true, .help = "DATA THAT ONLY THIS NODE HAS IS LOST" },
+	{ 0 },
+};
+
+static const struct option_def status_options[] = {
+	{ .name = "watch", .help = "update it until interrupted" },
+	{ 0 },
+};
+
+static const struct option_def volume_stop_options[] = {
+	{ .name = "force", .help = "stop it although it is in use. Requests under way fail" },
+	{ 0 },
+};
+
+static const struct option_def export_remove_options[] = {
+	{ .name = "force", .help = "also if other machines use it. They lose the disk" },
+	{ 0 },
+};
+
+static const struct option_def export_add_options[] = {
+	{ .name = "listen", .arg = "URI", .repeat = true, .needed = true,
+	  .help = "IP address, dst://HOST[:PORT], dst+mptcp://HOST, or others: see man dstctl" },
+	{ .name = "tls", .help = "peers must use TLS, with a pre-shared key or a certificate" },
+	{ .name = "allow", .arg = "WHO", .repeat = true,
+	  .help = "ADDRESS[/LENGTH], key:NAME, cert:NAME or any. =read or =write limits it" },
+	{ .name = "read-only", .help = "other machines can't write" },
+	{ .name = "shared",
+	  .help = "several machines may write at the same time. Nothing coordinates them" },
+	{ .name = "max-sessions", .arg = "NUMBER",
+	  .help = "how many readers or shared writers can connect, 1 to 1024 (default 64)" },
+	{ 0 },
+};
+
+static const struct option_def events_options[] = {
+	{ .name = "count", .arg = "NUMBER", .help = "end after this number of events" },
+	{ .name = "timeout", .arg = "SECONDS",
+	  .help = "end after this time; status 1 if there were fewer events than --count" },
+	{ 0 },
+};
+
+const struct command all_commands[] = {
+	{ "status", NULL, "[VOL]", 0, 1, "show the state of all volumes, and their problems",
+	  status_options, show_status },
+	{ "tree", NULL, "", 0, 0, "show volumes with their nodes, and exports", no_options, show_tree },
+	{ "events", NULL, "", 0, 0, "print changes of state when they happen", events_options,
+	  show_events },
+	{ "map", NULL, "VOL SECTOR", 2, 2, "show which nodes store a sector of 512 bytes",
+	  no_options, volume_map },
+	{ "volume", "create", "VOL NODE...", 2, -1,
+	  "create a volume. A node is a block device, or the address of an export",
+	  volume_create_options, volume_create },
+	{ "volume", "assemble", "VOL [NODE...]", 1, -1, "start a volume that was stopped",
+	  volume_assemble_options, volume_assemble },
+	{ "volume", "stop", "VOL", 1, 1, "stop a volume. Its data stays on the nodes",
+	  volume_stop_options, volume_stop },
+	{ "volume", "list", "", 0, 0, "list all volumes", no_options, volume_list },
+	{ "volume", "show", "VOL", 1, 1, "show a volume and its nodes", no_options, volume_show },
+	{ "volume", "wait", "VOL", 1, 1, "wait until a volume has a state", volume_wait_options,
+	  volume_wait },
+	{ "volume", "resize", "VOL", 1, 1, "enlarge a volume after its disks were enlarged",
+	  no_options, volume_resize },
+	{ "volume", "scrub", "VOL", 1, 1, "compare all copies in the background",
+	  volume_scrub_options, volume_scrub },
+	{ "volume", "suspend", "VOL", 1, 1,
+	  "finish all requests that are under way. New ones wait", no_options, volume_suspend },
+	{ "volume", "resume", "VOL", 1, 1, "serve requests again after a suspend", no_options,
+	  volume_resume },
+	{ "volume", "links", "", 0, 0, "update the links in /dev/dst on a machine without udev",
+	  no_options, volume_links },
+	{ "node", "show", "VOL", 1, 1, "show the nodes of a volume", no_options, node_show },
+	{ "node", "suspend", "VOL INDEX", 2, 2, "stop using a node for a while", no_options,
+	  node_suspend },
+	{ "node", "resume", "VOL INDEX", 2, 2,
+	  "use a node again that was suspended or has failed, and copy what it missed", no_options,
+	  node_resume },
+	{ "node", "replace", "VOL INDEX NODE", 3, 3,
+	  "use another disk in place of a node, and copy all data to it", node_replace_options,
+	  node_replace },
+	{ "node", "add", "VOL NODE", 2, 2, "add a copy or a witness to a volume", node_add_options,
+	  node_add },
+	{ "node", "remove", "VOL INDEX", 2, 2, "remove a copy or a witness from a volume",
+	  no_options, node_remove },
+	{ "node", "resolve", "VOL INDEX", 2, 2,
+	  "after a split brain, overwrite a node. Writes that only it has are lost",
+	  node_resolve_options,
+	  node_resolve },
+	{ "node", "probe", "DEV", 1, 1, "show to which volume a disk belongs", no_options,
+	  node_probe },
+	{ "node", "wipe", "DEV", 1, 1, "remove the metadata of DST from an unused disk", no_options,
+	  node_wipe },
+	{ "export", "add", "NAME DEV", 2, 2, "offer a block device to other machines",
+	  export_add_options, export_add },
+	{ "export", "remove", "NAME", 1, 1, "remove an export", export_remove_options,
+	  export_remove },
+	{ "export", "list", "", 0, 0, "list all exports", no_options, export_list },
+	{ "export", "show", "NAME", 1, 1, "show an export, and who is connected", no_options,
+	  export_show },
+	{ "export", "suspend", "NAME", 1, 1,
+	  "ask other machines to stop using an export for a while, and wait until they have",
+	  no_options, export_suspend },
+	{ "export", "resume", "NAME", 1, 1, "offer an export again after a suspend", no_options,
+	  export_resume },
+	{ "key", "create", "NAME", 1, 1, "create a pre-shared key for TLS in /etc/dst/keys",
+	  no_options, key_create },
+	{ "key", "load", "", 0, 0, "load the keys in /etc/dst/keys, and revoke those that are gone",
+	  no_options, key_load },
+	{ "policy", "load", "FILE|NAME", 1, 1, "load a policy: an object file, or one of DST's",
+	  policy_load_options, policy_load },
+	{ "policy", "unload", "NAME", 1, 1, "unload a policy as soon as no volume uses it",
+	  no_options, policy_unload },
+	{ "policy", "list", "", 0, 0, "list the policies that are loaded", no_options,
+	  policy_list },
+	{ "policy", "show", "NAME", 1, 1, "show a policy", no_options, policy_show },
+	{ "config", "save", "[FILE]", 0, 1,
+	  "save policies, exports and volumes to /etc/dst/config.json, for the next boot",
+	  no_options, config_save },
+	{ "config", "restore", "[FILE]", 0, 1, "start everything that was saved", no_options,
+	  config_restore },
+	{ "help", NULL, "[COMMAND...]", 0, 2, "list all commands, or explain one", no_options,
+	  show_help },
+	{ 0 },
+};

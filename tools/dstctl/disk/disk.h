@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Finds out what is on block devices.
+ */
+#ifndef DSTCTL_DISK_H
+#define DSTCTL_DISK_H
+
+#include <limits.h>
+
+#include "format/superblock.h"
+#include "show/show.h"
+
+/* identify.c */
+bool is_there(const char *path);
+bool is_block(const char *path);
+bool same_device(const char *a, const char *b);
+void device_attribute(const char *device, const char *which, char *buf, size_t size);
+bool is_busy(const char *path);
+bool is_raid_half(const char *path);
+bool is_in_node(const char *path, char disk[static PATH_MAX]);
+enum dstb_disk_state medium_state(const char *path, struct dstb_super *super);
+char *medium_holds(const char *path);
+bool is_device_path(const char *where);
+int check_blank(const char *where);
+
+/**
+ * struct found - a block device with a superblock of the wanted volume
+ * @path:	path of the device
+ * @super:	its superblock
+ */
+struct found {
+	char *path;
+	struct dstb_super *super;
+};
+
+/**
+ * struct scan - the devices that a scan found
+ * @nr:		number of devices
+ * @found:	the devices; scan_sort() sorts them by the index of the node
+ */
+struct scan {
+	size_t nr;
+	struct found *found;
+};
+
+/* links.c */
+#define LINK_FOLDER "/dev/dst/"
+bool udev_runs(void);
+char *volume_link(const char *device);
+int update_links(void);
+int wait_for_link(const char *name);
+
+/* timeout.c */
+typedef bool (*look_fn)(const char *path, void *answer);
+bool look_safely(const char *path, look_fn look_at, void *answer, size_t size);
+struct dstb_super *look(const char *path);
+
+/* scan.c */
+int scan_all(const char *volume, struct scan *scan);
+int scan_sort(const char *volume, struct scan *scan);
+int scan_for(const char *volume, struct scan *scan);
+const struct dstb_super *youngest(const struct scan *scan);
+bool has_node(const struct dstb_super *super, const uint8_t node[16]);
+void scan_free(struct scan *scan);
+
+#endif /* DSTCTL_DISK_H */

@@ -1,0 +1,310 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Finds out what is on a block device: a superblock of DST, or what libblkid knows.
+ */
+#include <blkid/blkid.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <linux/fs.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include "disk/disk.h"
+
+#define SUPER_BYTES	(DST_DISK_COPIES * DST_DISK_SUPER_SECTORS * 512UL)
+
+bool is_there(const char *path)
+{
+	return !access(path, F_OK);
+}
+
+bool is_block(const char *path)
+{
+	struct stat st;
+
+	return !stat(path, &st) && S_ISBLK(st.st_mode);
+}
+
+bool same_device(const char *a, const char *b)
+{
+	struct stat x, y;
+
+	return !stat(a, &x) && !stat(b, &y) && S_ISBLK(x.st_mode) && S_ISBLK(y.st_mode) &&
+	       x.st_rdev == y.st_rdev;
+}
+
+/* Reads the first line of a block device's file in sysfs. @buf is empty if there is none. */
+void device_attribute(const char *device, const char *which, char *buf, size_t size)
+{
+	char path[PATH_MAX];
+	struct stat st;
+	FILE *file;
+
+	*buf = '\0';
+	if (stat(device, &st) || !S_ISBLK(st.st_mode))
+		return;
+	snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/%s", major(st.st_rdev),
+		 minor(st.st_rdev), which);
+	file = fopen(path, "re");
+	if (!file)
+		return;
+	if (!fgets(buf, (int)size, file))
+		*buf = '\0';
+	fclose(file);
+	buf[strcspn(buf, "\n")] = '\0';
+}
+
+/* Reads @size bytes. Returns false if it can't. */
+static bool read_at(int fd, void *into, size_t size, off_t at)
+{
+	char *buf = into;
+	ssize_t len;
+
+	while (size) {
+		len = pread(fd, buf, size, at);
+		if (len <= 0)
+			return false;
+		buf += len;
+		at += len;
+		size -= (size_t)len;
+	}
+	return true;
+}
+
+/*
+ * Opens a block device without the page cache, if possible: the kernel writes superblocks below the
+ * cache, so cached data may be old. @flags is O_EXCL or 0. Returns -1 after an error.
+ */
+static int open_medium(const char *path, int flags, uint64_t *size)
+{
+	struct stat st;
+	int fd;
+
+	flags |= O_RDONLY | O_CLOEXEC | O_NONBLOCK;
+	fd = open(path, flags | O_DIRECT);
+	if (fd < 0 && errno == EINVAL)
+		fd = open(path, flags);
+	if (fd < 0)
+		return -1;
+	if (fstat(fd, &st) || !S_ISBLK(st.st_mode) || ioctl(fd, BLKGETSIZE64, size)) {
+		close(fd);
+		return -1;
+	}
+	return fd;
+}
+
+/* Returns DSTB_DISK_FOREIGN if the device can't be read. */
+static enum dstb_disk_state read_super(int fd, uint64_t size, struct dstb_super *super)
+{
+	enum dstb_disk_state state = DSTB_DISK_FOREIGN;
+	const char *why;
+	void *area;
+
+	if (size < SUPER_BYTES || posix_memalign(&area, 4096, SUPER_BYTES))
+		return state;
+	if (read_at(fd, area, SUPER_BYTES, 0))
+		state = dstb_disk_pick(area, super, &why);
+	free(area);
+	return state;
+}
+
+/* Returns the state of the superblock on a block device. */
+enum dstb_disk_state medium_state(const char *path, struct dstb_super *super)
+{
+	enum dstb_disk_state state = DSTB_DISK_FOREIGN;
+	uint64_t size;
+	int fd = open_medium(path, 0, &size);
+
+	if (fd < 0)
+		return state;
+	state = read_super(fd, size, super);
+	close(fd);
+	return state;
+}
+
+/* Gets the path of the disk that has this partition, or "" if it is not a partition. */
+static void disk_of(const char *path, char disk[static PATH_MAX])
+{
+	char link[64], folder[PATH_MAX], *bang;
+	struct stat st;
+
+	*disk = '\0';
+	if (stat(path, &st))
+		return;
+	snprintf(link, sizeof(link), "/sys/dev/block/%u:%u", major(st.st_rdev), minor(st.st_rdev));
+	if (!realpath(link, folder) || strlen(folder) + sizeof("/partition") > sizeof(folder))
+		return;
+	strcat(folder, "/partition");
+	if (!is_there(folder))
+		return;
+	/* .../sdb/sdb1/partition */
+	snprintf(disk, PATH_MAX, "/dev/%s", basename(dirname(dirname(folder))));
+	while ((bang = strchr(disk, '!')))
+		*bang = '/';
+}
+
+/*
+ * Returns true if the path is a partition on a node. The kernel remembers the partitions of a disk
+ * that was overwritten, and they show the data of the volume. @disk gets the path of the disk.
+ */
+bool is_in_node(const char *path, char disk[static PATH_MAX])
+{
+	enum dstb_disk_state state = DSTB_DISK_FOREIGN;
+	struct dstb_super *super = NULL;
+
+	disk_of(path, disk);
+	if (*disk)
+		super = malloc(sizeof(*super));
+	if (super)
+		state = medium_state(disk, super);
+	free(super);
+	return state == DSTB_DISK_VALID || state == DSTB_DISK_CORRUPT;
+}
+
+/* Returns true if the device is in use, for example by a file system, an export or a volume. */
+bool is_busy(const char *path)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_EXCL);
+
+	if (fd >= 0)
+		close(fd);
+	return fd < 0 && errno == EBUSY;
+}
+
+static char *say_super(int fd, uint64_t size)
+{
+	struct dstb_super *super = malloc(sizeof(*super));
+	char *text = NULL, uuid[37];
+	int len = 0;
+
+	if (!super)
+		return NULL;
+	switch (read_super(fd, size, super)) {
+	case DSTB_DISK_VALID:
+		len = asprintf(&text, "node %u of the DST volume %s (%s)", super->index,
+			       super->name, uuid_text(super->volume, uuid));
+		break;
+	case DSTB_DISK_CORRUPT:
+		len = asprintf(&text, "a damaged DST superblock");
+		break;
+	default:
+		break;
+	}
+	free(super);
+	return len < 0 ? NULL : text;
+}
+
+static const char *value(blkid_probe probe, const char *name)
+{
+	const char *text;
+
+	return blkid_probe_lookup_value(probe, name, &text, NULL) ? NULL : text;
+}
+
+static char *say_known(blkid_probe probe)
+{
+	const char *type = value(probe, "TYPE"), *table = value(probe, "PTTYPE"),
+		   *label = value(probe, "LABEL");
+	char *text = NULL;
+	int len;
+
+	if (type && label)
+		len = asprintf(&text, "%s (label '%s')", type, label);
+	else if (type)
+		len = asprintf(&text, "%s", type);
+	else
+		len = asprintf(&text, "a partition table (%s)", table ? table : "unknown");
+	return len < 0 ? NULL : text;
+}
+
+/* Returns what libblkid finds on a block device, or NULL. The caller frees it. */
+static char *say_blkid(const char *path)
+{
+	blkid_probe probe = blkid_new_probe_from_filename(path);
+	char *text = NULL;
+	int found;
+
+	if (!probe)
+		return NULL;
+	blkid_probe_enable_superblocks(probe, 1);
+	blkid_probe_set_superblocks_flags(probe, BLKID_SUBLKS_TYPE | BLKID_SUBLKS_LABEL);
+	blkid_probe_enable_partitions(probe, 1);
+	found = blkid_do_safeprobe(probe);
+	if (!found)
+		text = say_known(probe);
+	else if (found == -2)
+		text = strdup("several signatures (wipefs lists them)");
+	blkid_free_probe(probe);
+	return text;
+}
+
+/*
+ * Returns true if the disk is part of an array that has its own superblock at the end. Then the
+ * first MiB of the array, with a superblock of DST, may also be that of each of its disks.
+ */
+bool is_raid_half(const char *path)
+{
+	blkid_probe probe = blkid_new_probe_from_filename(path);
+	const char *type;
+	bool half = false;
+
+	if (!probe)
+		return false;
+	blkid_probe_enable_superblocks(probe, 1);
+	blkid_probe_set_superblocks_flags(probe, BLKID_SUBLKS_TYPE);
+	if (!blkid_do_safeprobe(probe)) {
+		type = value(probe, "TYPE");
+		half = type && strstr(type, "_raid_member");
+	}
+	blkid_free_probe(probe);
+	return half;
+}
+
+/*
+ * Describes what is on an unused block device. The caller frees the text. Returns NULL if nothing
+ * known is there. The kernel checks later whether the device is blank, or busy.
+ */
+char *medium_holds(const char *path)
+{
+	char *text;
+	uint64_t size;
+	int fd = open_medium(path, O_EXCL, &size);
+
+	if (fd < 0)
+		return NULL;
+	text = say_super(fd, size);
+	close(fd);
+	return text ? text : say_blkid(path);
+}
+
+/* Returns true if the node is given as a path, not as an address or export:NAME. */
+bool is_device_path(const char *where)
+{
+	return !strstr(where, "://") && strncmp(where, "export:", 7);
+}
+
+/* Refuses a device that is not blank. Only local devices can be checked here. */
+int check_blank(const char *where)
+{
+	char *holds;
+	int status;
+
+	if (!is_device_path(where))
+		return 0;
+	holds = medium_holds(where);
+	if (!holds)
+		return 0;
+	status = refuse("%s holds %s%s. --overwrite destroys its data", where, holds,
+			strstr(holds, " of the DST volume ") ?
+				". 'dstctl volume assemble' starts that volume" :
+				"");
+	free(holds);
+	return status;
+}

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The links /dev/dst/NAME and /dev/dst/NAME-partN. udev makes them (dst-volume.rules). Where no
+ * udev runs, dstctl makes the same links from what sysfs says.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "disk/disk.h"
+
+#define UDEV_WAIT_MS	5000
+
+/* The socket file alone says nothing: it stays when udev has ended. */
+bool udev_runs(void)
+{
+	const struct sockaddr_un control = { AF_UNIX, "/run/udev/control" };
+	int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	bool runs;
+
+	if (fd < 0)
+		return false;
+	runs = !connect(fd, (const struct sockaddr *)&control, sizeof(control));
+	close(fd);
+	return runs;
+}
+
+/*
+ * Returns the link for a block device that is a volume or a partition of one, else NULL. The caller
+ * frees it.
+ */
+char *volume_link(const char *device)
+{
+	char name[64], partition[16], *path;
+
+	device_attribute(device, "partition", partition, sizeof(partition));
+	device_attribute(device, *partition ? "../dst/name" : "dst/name", name, sizeof(name));
+	if (!*name ||
+	    asprintf(&path, LINK_FOLDER "%s%s%s", name, *partition ? "-part" : "", partition) < 0)
+		return NULL;
+	return path;
+}
+
+static bool is_current(const char *path)
+{
+	char *link = volume_link(path);
+	bool current = link && !strcmp(link, path);
+
+	free(link);
+	return current;
+}
+
+/* The next volume gets the kernel name of a stopped one. An old link would lead to its data. */
+static int remove_if_old(const char *path)
+{
+	struct stat st;
+
+	if (lstat(path, &st) || !S_ISLNK(st.st_mode) || is_current(path))
+		return 0;
+	if (unlink(path) && errno != ENOENT)
+		return refuse("can't remove the link %s: %s", path, strerror(errno));
+	return 0;
+}
+
+static int add_link(const char *device)
+{
+	char *link = volume_link(device), target[64];
+	int status = 0;
+
+	snprintf(target, sizeof(target), "..%s", device + strlen("/dev"));
+	if (link && symlink(target, link) && errno != EEXIST)
+		status = refuse("can't make the link %s: %s", link, strerror(errno));
+	free(link);
+	return status;
+}
+
+static int visit_paths(const char *pattern, int (*fn)(const char *path))
+{
+	int status = 0;
+	glob_t paths;
+	size_t i;
+
+	if (glob(pattern, GLOB_PERIOD | GLOB_NOSORT, NULL, &paths))
+		return 0;
+	for (i = 0; i < paths.gl_pathc; i++)
+		status |= fn(paths.gl_pathv[i]);
+	globfree(&paths);
+	return status;
+}
+
+/* Makes the links match the volumes that run now. Returns an exit status. */
+int update_links(void)
+{
+	int status, lock = open("/sys/module/dstblk", O_RDONLY | O_CLOEXEC);
+
+	if (lock >= 0)
+		flock(lock, LOCK_EX);
+	mkdir(LINK_FOLDER, 0755);
+	status = visit_paths(LINK_FOLDER "*", remove_if_old);
+	status |= visit_paths("/dev/dst[0-9]*", add_link);
+	/* This only removes an empty folder. */
+	rmdir(LINK_FOLDER);
+	if (lock >= 0)
+		close(lock);
+	return status;
+}
+
+/* Returns when the link of a new volume exists, with an exit status. */
+int wait_for_link(const char *name)
+{
+	int64_t end = now_ms() + (udev_runs() ? UDEV_WAIT_MS : 0);
+	char path[64];
+
+	snprintf(path, sizeof(path), LINK_FOLDER "%s", name);
+	while (now_ms() < end && !is_current(path))
+		usleep(20 * 1000);
+	if (update_links())
+		return EXIT_REFUSED;
+	if (is_current(path))
+		return 0;
+	return refuse("volume %s was started, but %s does not lead to it. Is /dev a devtmpfs?",
+		      name, path);
+}
