@@ -23,7 +23,7 @@ static void check(const char *got, const char *want)
 
 static void node(struct dst_volume_info volume, struct dst_node_info info, const char *want)
 {
-	char buf[SENTENCE];
+	char buf[MESSAGE_SIZE];
 
 	if (!info.reason)
 		info.reason = "";
@@ -94,7 +94,7 @@ static void nodes(void)
 
 static void state(struct dst_volume_info info, const char *want)
 {
-	char buf[SENTENCE];
+	char buf[MESSAGE_SIZE];
 
 	if (!info.reason)
 		info.reason = "";
@@ -132,7 +132,7 @@ static void states(void)
 static void votes(uint32_t here, uint32_t all, const char *want)
 {
 	struct dst_volume_info info = { .metadata = true, .votes = here, .nr_votes = all };
-	char buf[SENTENCE];
+	char buf[MESSAGE_SIZE];
 
 	check(vote_problem(&info, buf), want);
 }
@@ -141,7 +141,7 @@ static void scrub(uint64_t done, uint64_t total, uint64_t errors, const char *wa
 {
 	struct dst_volume_info info = { .scrub_done = done, .scrub_total = total,
 					.scrub_errors = errors };
-	char buf[SENTENCE];
+	char buf[MESSAGE_SIZE];
 
 	check(scrub_text(&info, buf), want);
 }

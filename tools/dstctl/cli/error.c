@@ -33,7 +33,7 @@ static void print_error(const char *code, const char *text)
 	json_decref(json);
 }
 
-static void say(const char *code, const char *format, va_list args)
+static void vprint_error(const char *code, const char *format, va_list args)
 {
 	char *text;
 
@@ -70,7 +70,7 @@ int refuse(const char *format, ...)
 	va_list args;
 
 	va_start(args, format);
-	say("refused", format, args);
+	vprint_error("refused", format, args);
 	va_end(args);
 	return EXIT_REFUSED;
 }
@@ -81,7 +81,7 @@ void warn(const char *format, ...)
 	va_list args;
 
 	va_start(args, format);
-	say("warning", format, args);
+	vprint_error("warning", format, args);
 	va_end(args);
 }
 

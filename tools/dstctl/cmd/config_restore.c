@@ -164,17 +164,17 @@ struct place {
  * A blank disk may have replaced the node. A disk with a superblock of the volume may be a node
  * too: the scan leaves it out if it seems to be part of another node.
  */
-static bool look_at_place(const char *where, void *arg)
+static bool probe_place(const char *where, void *arg)
 {
 	struct dstb_super *super;
 	struct place *place = arg;
 	char *holds;
 
-	if (is_busy(where))
+	if (disk_is_busy(where))
 		return false;
 	super = malloc(sizeof(*super));
-	holds = medium_holds(where);
-	switch (super ? medium_state(where, super) : DSTB_DISK_FOREIGN) {
+	holds = disk_describe(where);
+	switch (super ? disk_read_super(where, super) : DSTB_DISK_FOREIGN) {
 	case DSTB_DISK_BLANK:
 		place->may_be = !holds;
 		break;
@@ -197,10 +197,10 @@ static bool may_be_node(const char *where, const char *volume)
 {
 	struct place place = { .may_be = false };
 
-	if (!is_there(where))
+	if (!path_exists(where))
 		return true;
 	return is_block(where) && parse_uuid(volume, place.volume) &&
-	       look_safely(where, look_at_place, &place, sizeof(place)) && place.may_be;
+	       probe_with_timeout(where, probe_place, &place, sizeof(place)) && place.may_be;
 }
 
 static bool is_found(const struct scan *scan, const char *where)
@@ -218,7 +218,7 @@ static const char *saved_place(const json_t *nodes, size_t i)
 	return json_text(json_array_get(nodes, i), "where");
 }
 
-static bool is_stranger(const json_t *node, const struct dstb_super *super)
+static bool is_foreign_node(const json_t *node, const struct dstb_super *super)
 {
 	uint8_t uuid[16] = { 0 };
 
@@ -231,16 +231,16 @@ static bool is_stranger(const json_t *node, const struct dstb_super *super)
  */
 static bool was_removed(const json_t *nodes, size_t index, const struct scan *scan)
 {
-	size_t nr = json_array_size(nodes), strangers = 0, i;
+	size_t nr = json_array_size(nodes), foreign = 0, i;
 	const struct dstb_super *super;
 
 	if (!scan->nr)
 		return false;
-	super = youngest(scan);
+	super = newest_super(scan);
 	for (i = 0; i < nr; i++)
-		strangers += is_stranger(json_array_get(nodes, i), super);
-	return strangers + super->label.record.nr == nr &&
-	       is_stranger(json_array_get(nodes, index), super);
+		foreign += is_foreign_node(json_array_get(nodes, i), super);
+	return foreign + super->label.record.nr == nr &&
+	       is_foreign_node(json_array_get(nodes, index), super);
 }
 
 /*
@@ -255,8 +255,8 @@ static size_t missing_of(const json_t *nodes, const struct scan *scan)
 		have += *saved_place(nodes, i) && !is_device_path(saved_place(nodes, i)) &&
 			!was_removed(nodes, i, scan);
 	/* Some nodes may have been removed after the save. */
-	if (scan->nr && youngest(scan)->label.record.nr < nr)
-		nr = youngest(scan)->label.record.nr;
+	if (scan->nr && newest_super(scan)->label.record.nr < nr)
+		nr = newest_super(scan)->label.record.nr;
 	return nr > have ? nr - have : 0;
 }
 
@@ -504,7 +504,7 @@ static int make_plan(struct plan *plan, const json_t *all)
 }
 
 /* Tries to restore each object that is left. Returns true if this restored any. */
-static bool go_round(struct plan *plan)
+static bool start_pending(struct plan *plan)
 {
 	bool progress = false;
 	size_t i;
@@ -520,7 +520,7 @@ static bool go_round(struct plan *plan)
 	return progress;
 }
 
-static int tell(const struct plan *plan)
+static int report_failures(const struct plan *plan)
 {
 	json_t *done = json_array(), *left = json_array();
 	const struct item *item;
@@ -564,9 +564,9 @@ int config_restore(struct context *ctx)
 	status = make_plan(&plan, all);
 	if (!status) {
 		status = load_keys(NULL);
-		while (go_round(&plan))
+		while (start_pending(&plan))
 			;
-		status |= tell(&plan);
+		status |= report_failures(&plan);
 	}
 	for (i = 0; i < plan.nr; i++)
 		free(plan.items[i].why);

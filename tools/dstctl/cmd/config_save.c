@@ -46,7 +46,7 @@ static int is_name(const struct dirent *entry)
  * volume on it. Mapped devices and arrays have a name with their uuid. It is only used in the
  * second round (@last), because a multipath device may also have the name of its disk.
  */
-static bool says_which(const char *name, bool last)
+static bool identifies_disk(const char *name, bool last)
 {
 	bool mapped = !strncmp(name, "dm-", 3) || !strncmp(name, "md-", 3);
 
@@ -57,7 +57,7 @@ static bool says_which(const char *name, bool last)
  * Returns a path of the device that stays the same after a reboot. Returns a copy of @where if udev
  * has no such path. The caller frees it. Returns NULL if there is no memory.
  */
-static char *lasting_place(const char *where)
+static char *stable_path(const char *where)
 {
 	struct dirent **entries;
 	char *path = NULL;
@@ -72,7 +72,7 @@ static char *lasting_place(const char *where)
 	for (i = 0; i < 2 * nr && !path; i++) {
 		const char *name = entries[i % nr]->d_name;
 
-		if (!says_which(name, i >= nr) || asprintf(&path, BY_ID "/%s", name) < 0)
+		if (!identifies_disk(name, i >= nr) || asprintf(&path, BY_ID "/%s", name) < 0)
 			path = NULL;
 		if (path && !same_device(path, where)) {
 			free(path);
@@ -88,7 +88,7 @@ static char *lasting_place(const char *where)
 
 static int save_export(const struct dst_export_info *info, void *arg)
 {
-	char *device = lasting_place(info->device);
+	char *device = stable_path(info->device);
 	struct collection *all = arg;
 	json_t *json;
 
@@ -103,7 +103,7 @@ static int save_export(const struct dst_export_info *info, void *arg)
 
 static int save_node(const struct dst_node_info *info, void *arg)
 {
-	char *where = lasting_place(info->where), uuid[37];
+	char *where = stable_path(info->where), uuid[37];
 	int err;
 
 	if (!where)
@@ -218,7 +218,7 @@ static void keep_place(json_t *json, const char *key, const char *former)
 {
 	const char *where = json_text(json, key);
 
-	if (*former && (!*where || (is_device_path(where) && !is_there(where))))
+	if (*former && (!*where || (is_device_path(where) && !path_exists(where))))
 		json_object_set_new(json, key, json_string(former));
 }
 
@@ -270,7 +270,7 @@ static bool has(const json_t *array, const char *name)
 }
 
 /* Warns about each object that the former file has and the new one lacks. Returns their number. */
-static size_t tell_dropped(const json_t *all, const json_t *before, const char *path,
+static size_t warn_dropped(const json_t *all, const json_t *before, const char *path,
 			   const char *kept)
 {
 	static const char *const kinds[][2] = {
@@ -309,7 +309,7 @@ static int keep_former(const json_t *all, const json_t *before, const char *path
 	} else if (!before) {
 		warn("warning: %s could not be parsed: it is kept as %s", path, kept);
 	}
-	if (!err && (!before || tell_dropped(all, before, path, kept))) {
+	if (!err && (!before || warn_dropped(all, before, path, kept))) {
 		unlink(kept);
 		/* With a hard link, @path exists at any time. Some file systems have no links. */
 		err = link(path, kept) && rename(path, kept);

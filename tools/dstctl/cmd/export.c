@@ -118,15 +118,16 @@ static int show_text(const struct context *ctx, const struct dst_export_info *in
 	print_field("device", "%s", info->device);
 	print_field("size", "%s (%ju bytes)", size_text(info->size, size), (uintmax_t)info->size);
 	print_field("block size", "%u", info->block_size);
-	print_field("mode", "%s%s", info->read_only ? "read-only" : "read-write",
-	     info->shared ? ", shared" : "");
+	print_field("mode", "%s%s",
+		    info->read_only ? "read-only" : "read-write",
+		    info->shared ? ", shared" : "");
 	for (i = 0; i < info->nr_listen; i++)
 		print_field("listens on", "%s", info->listen[i]);
 	print_field("TLS", "%s", info->tls ? "required" : "no");
 	for (i = 0; i < info->nr_allow; i++)
 		print_field("allows", "%s", info->allow[i]);
-	print_field("denied", "%ju%s%s", (uintmax_t)info->denied, info->denied ? ", last " : "",
-	     info->last_denied);
+	print_field("denied", "%ju%s%s", (uintmax_t)info->denied,
+		    info->denied ? ", last " : "", info->last_denied);
 	if (info->suspended)
 		print_field("suspended", "other machines can't use it until it is resumed");
 	print_field("rejected", "%ju", (uintmax_t)info->rejected);

@@ -60,7 +60,7 @@ static key_serial_t open_keyring(void)
 {
 	key_serial_t ring;
 
-	if (!is_there("/sys/module/nvme_keyring") && system("/sbin/modprobe -q nvme-keyring")) {
+	if (!path_exists("/sys/module/nvme_keyring") && system("/sbin/modprobe -q nvme-keyring")) {
 		errno = ENOKEY;
 		return -1;
 	}
@@ -114,7 +114,7 @@ static int drop_if_removed(key_serial_t ring, key_serial_t key, char *about, int
 	if (len < 0 || sscanf(about, "%*[^;];%*d;%*d;%*x;dst:%31[^:]:", name) != 1)
 		return 0;
 	snprintf(path, sizeof(path), KEY_FOLDER "/%s", name);
-	if (!is_there(path) && (keyctl_revoke(key) || keyctl_unlink(key, ring)))
+	if (!path_exists(path) && (keyctl_revoke(key) || keyctl_unlink(key, ring)))
 		*(int *)status = refuse("can't revoke the key %s: %s", name, strerror(errno));
 	return 0;
 }
@@ -144,7 +144,7 @@ int load_keys(json_t *loaded)
 	int status = 0, nr, i;
 	key_serial_t ring;
 
-	if (!is_there(KEY_FOLDER) && !is_there("/sys/module/nvme_keyring"))
+	if (!path_exists(KEY_FOLDER) && !path_exists("/sys/module/nvme_keyring"))
 		return 0;
 	ring = open_keyring();
 	if (ring < 0)

@@ -49,7 +49,7 @@ int node_probe(struct context *ctx)
 	super = malloc(sizeof(*super));
 	if (!super)
 		return refuse("out of memory");
-	switch (medium_state(path, super)) {
+	switch (disk_read_super(path, super)) {
 	case DSTB_DISK_VALID:
 		status = print_super(ctx, super);
 		break;

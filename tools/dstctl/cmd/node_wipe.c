@@ -65,7 +65,7 @@ int node_wipe(struct context *ctx)
 		close(fd);
 		return refuse("out of memory");
 	}
-	state = medium_state(path, super);
+	state = disk_read_super(path, super);
 	if (state == DSTB_DISK_VALID || state == DSTB_DISK_CORRUPT)
 		status = zero_supers(path, fd, super);
 	else

@@ -16,7 +16,7 @@
 #define BAR_WIDTH	30
 #define REDRAW_MS	1000
 
-struct checkup {
+struct report {
 	const struct context *ctx;
 	const char *name;	/* name of the wanted volume; NULL: all */
 	const struct dst_volume_info *volume;	/* the volume that is being checked */
@@ -26,13 +26,13 @@ struct checkup {
 };
 
 /* @code stays the same in later versions. @node is -1 for a problem of the whole volume. */
-static void add_problem(json_t *problems, const char *code, int node, const char *sentence)
+static void add_problem(json_t *problems, const char *code, int node, const char *text)
 {
 	json_t *problem;
 
-	if (!sentence)
+	if (!text)
 		return;
-	problem = json_pack("{s:s, s:s}", "code", code, "text", sentence);
+	problem = json_pack("{s:s, s:s}", "code", code, "text", text);
 	if (node >= 0)
 		json_object_set_new(problem, "node", json_integer(node));
 	json_array_append_new(problems, problem);
@@ -40,18 +40,18 @@ static void add_problem(json_t *problems, const char *code, int node, const char
 
 static int check_node(const struct dst_node_info *info, void *arg)
 {
-	struct checkup *checkup = arg;
-	char buf[SENTENCE], code[32];
+	struct report *report = arg;
+	char buf[MESSAGE_SIZE], code[32];
 
 	snprintf(code, sizeof(code), "node-%s", dst_node_state__name(info->state));
-	add_problem(checkup->problems, code, (int)info->index,
-		    node_problem(checkup->volume, info, buf));
-	return append_node_json(info, checkup->nodes);
+	add_problem(report->problems, code, (int)info->index,
+		    node_problem(report->volume, info, buf));
+	return append_node_json(info, report->nodes);
 }
 
 static void check_requests(const struct dst_volume_info *info, json_t *problems)
 {
-	char buf[SENTENCE];
+	char buf[MESSAGE_SIZE];
 
 	if (info->held) {
 		snprintf(buf, sizeof(buf), "%u requests wait%s%s", info->held,
@@ -73,31 +73,31 @@ static void check_requests(const struct dst_volume_info *info, json_t *problems)
 
 static int check_volume(const struct dst_volume_info *info, void *arg)
 {
-	struct checkup *checkup = arg;
-	char buf[SENTENCE];
+	struct report *report = arg;
+	char buf[MESSAGE_SIZE];
 	json_t *json;
 	int err;
 
-	checkup->volume = info;
-	checkup->problems = json_array();
-	checkup->nodes = json_array();
-	add_problem(checkup->problems, dst_volume_state__name(info->state), -1,
+	report->volume = info;
+	report->problems = json_array();
+	report->nodes = json_array();
+	add_problem(report->problems, dst_volume_state__name(info->state), -1,
 		    state_problem(info, buf));
-	add_problem(checkup->problems, "last-vote", -1, vote_problem(info, buf));
-	check_requests(info, checkup->problems);
-	err = dst_node__for_each(checkup->ctx->dst, info->name, check_node, checkup);
+	add_problem(report->problems, "last-vote", -1, vote_problem(info, buf));
+	check_requests(info, report->problems);
+	err = dst_node__for_each(report->ctx->dst, info->name, check_node, report);
 	if (err) {
-		json_decref(checkup->problems);
-		json_decref(checkup->nodes);
+		json_decref(report->problems);
+		json_decref(report->nodes);
 		/* When all volumes are listed, skip one that was stopped in the meantime. */
-		return err == -ENOENT && !checkup->name ? 0 : err;
+		return err == -ENOENT && !report->name ? 0 : err;
 	}
-	add_problem(checkup->problems, "scrub", -1, scrub_text(info, buf));
+	add_problem(report->problems, "scrub", -1, scrub_text(info, buf));
 	json = json_pack("{s:s, s:s, s:s, s:i, s:i, s:o, s:o}", "name", info->name, "state",
 			 dst_volume_state__name(info->state), "policy", info->policy,
 			 "in_sync_nodes", (int)info->in_sync_nodes, "nr_nodes",
-			 (int)info->nr_nodes, "problems", checkup->problems, "nodes",
-			 checkup->nodes);
+			 (int)info->nr_nodes, "problems", report->problems, "nodes",
+			 report->nodes);
 	if (!json)
 		return -ENOMEM;
 	json_object_set_new(json, "copies", json_integer(info->copies));
@@ -105,18 +105,18 @@ static int check_volume(const struct dst_volume_info *info, void *arg)
 	json_object_set_new(json, "nr_votes", json_integer(info->nr_votes));
 	json_object_set_new(json, "scrub_done", json_integer((json_int_t)info->scrub_done));
 	json_object_set_new(json, "scrub_total", json_integer((json_int_t)info->scrub_total));
-	json_array_append_new(checkup->volumes, json);
+	json_array_append_new(report->volumes, json);
 	return 0;
 }
 
 /* Returns an array of all volumes, or of the volume @name. Returns NULL after an error. */
 json_t *status_json(const struct context *ctx, const char *name)
 {
-	struct checkup checkup = { .ctx = ctx, .name = name, .volumes = json_array() };
+	struct report report = { .ctx = ctx, .name = name, .volumes = json_array() };
 
-	if (!dst_volume__for_each(ctx->dst, name, check_volume, &checkup))
-		return checkup.volumes;
-	json_decref(checkup.volumes);
+	if (!dst_volume__for_each(ctx->dst, name, check_volume, &report))
+		return report.volumes;
+	json_decref(report.volumes);
 	return NULL;
 }
 
@@ -234,7 +234,7 @@ static int changed(const struct dst_event_info *info, void *arg)
  * Returns the status as text, or as JSON with --json. The caller frees it. Returns NULL after an
  * error.
  */
-static char *picture(const struct context *ctx, bool bars)
+static char *render_status(const struct context *ctx, bool bars)
 {
 	json_t *volumes = status_json(ctx, ctx->nargs ? ctx->args[0] : NULL);
 	char *text = NULL;
@@ -280,7 +280,7 @@ static int watch(struct context *ctx)
 	if (dst_events__open(ctx->dst, &events))
 		return refused(ctx);
 	while (true) {
-		text = picture(ctx, terminal);
+		text = render_status(ctx, terminal);
 		if (!text) {
 			status = refused(ctx);
 			break;
@@ -304,7 +304,7 @@ static int watch(struct context *ctx)
 
 static int print_export(const struct dst_export_info *info, void *arg)
 {
-	char buf[SENTENCE];
+	char buf[MESSAGE_SIZE];
 
 	++*(size_t *)arg;
 	printf("export %s: %s, %u %s\n", info->name, info->suspended ? "suspended" : "offered",

@@ -9,14 +9,14 @@
 
 #include "cmd/cmd.h"
 
-struct forest {
+struct tree {
 	const struct context *ctx;
 	json_t *volumes;
 	json_t *exports;	/* exports of other devices than volumes */
 };
 
 /* Skips an object that was stopped or removed after it was listed. Returns other errors. */
-static int passed_over(int err, json_t *object, json_t *parts)
+static int skip_if_gone(int err, json_t *object, json_t *parts)
 {
 	json_decref(object);
 	json_decref(parts);
@@ -25,15 +25,15 @@ static int passed_over(int err, json_t *object, json_t *parts)
 
 static int tree_volume(const struct dst_volume_info *info, void *arg)
 {
-	struct forest *forest = arg;
+	struct tree *tree = arg;
 	json_t *volume = volume_json(info), *nodes = json_array();
-	int err = dst_node__for_each(forest->ctx->dst, info->name, append_node_json, nodes);
+	int err = dst_node__for_each(tree->ctx->dst, info->name, append_node_json, nodes);
 
 	if (err)
-		return passed_over(err, volume, nodes);
+		return skip_if_gone(err, volume, nodes);
 	json_object_set_new(volume, "nodes", nodes);
 	json_object_set_new(volume, "exports", json_array());
-	json_array_append_new(forest->volumes, volume);
+	json_array_append_new(tree->volumes, volume);
 	return 0;
 }
 
@@ -59,16 +59,16 @@ static json_t *volume_under(const json_t *volumes, const char *device)
 
 static int tree_export(const struct dst_export_info *info, void *arg)
 {
-	struct forest *forest = arg;
+	struct tree *tree = arg;
 	json_t *export = export_json(info), *sessions = json_array();
-	json_t *volume = volume_under(forest->volumes, info->device);
+	json_t *volume = volume_under(tree->volumes, info->device);
 	int err =
-		dst_session__for_each(forest->ctx->dst, info->name, append_session_json, sessions);
+		dst_session__for_each(tree->ctx->dst, info->name, append_session_json, sessions);
 
 	if (err)
-		return passed_over(err, export, sessions);
+		return skip_if_gone(err, export, sessions);
 	json_object_set_new(export, "sessions", sessions);
-	json_array_append_new(volume ? json_object_get(volume, "exports") : forest->exports,
+	json_array_append_new(volume ? json_object_get(volume, "exports") : tree->exports,
 			      export);
 	return 0;
 }
@@ -131,21 +131,21 @@ static void print_volume(const json_t *volume)
 
 int show_tree(struct context *ctx)
 {
-	struct forest forest = { .ctx = ctx, .volumes = json_array(), .exports = json_array() };
-	json_t *all = json_pack("{s:o, s:o}", "volumes", forest.volumes, "exports", forest.exports);
+	struct tree tree = { .ctx = ctx, .volumes = json_array(), .exports = json_array() };
+	json_t *all = json_pack("{s:o, s:o}", "volumes", tree.volumes, "exports", tree.exports);
 	size_t i;
 
-	if (dst_volume__for_each(ctx->dst, NULL, tree_volume, &forest) ||
-	    dst_export__for_each(ctx->dst, NULL, tree_export, &forest)) {
+	if (dst_volume__for_each(ctx->dst, NULL, tree_volume, &tree) ||
+	    dst_export__for_each(ctx->dst, NULL, tree_export, &tree)) {
 		json_decref(all);
 		return refused(ctx);
 	}
 	if (ctx->json)
 		return print_json(all);
-	for (i = 0; i < json_array_size(forest.volumes); i++)
-		print_volume(json_array_get(forest.volumes, i));
-	for (i = 0; i < json_array_size(forest.exports); i++)
-		print_export(json_array_get(forest.exports, i), "", "");
+	for (i = 0; i < json_array_size(tree.volumes); i++)
+		print_volume(json_array_get(tree.volumes, i));
+	for (i = 0; i < json_array_size(tree.exports); i++)
+		print_export(json_array_get(tree.exports, i), "", "");
 	json_decref(all);
 	return 0;
 }

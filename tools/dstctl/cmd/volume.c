@@ -45,7 +45,7 @@ int volume_list(struct context *ctx)
 /* Prints what a volume with superblocks has: votes, dirty regions, and so on. */
 static void show_members(const struct dst_volume_info *info)
 {
-	char size[32], buf[SENTENCE];
+	char size[32], buf[MESSAGE_SIZE];
 
 	if (!info->metadata)
 		return;
@@ -56,8 +56,8 @@ static void show_members(const struct dst_volume_info *info)
 	else if (info->copies < 2)
 		print_field("without a node", "requests wait until it is back");
 	else
-		print_field("without a node", "requests wait %u.%01u s", info->grace_ms / 1000,
-		     info->grace_ms / 100 % 10);
+		print_field("without a node", "requests wait %u.%01u s",
+			    info->grace_ms / 1000, info->grace_ms / 100 % 10);
 	if (info->region_size) {
 		print_field("region size", "%s", size_text(info->region_size, size));
 		print_field("dirty", "%s", size_text(info->dirty, size));
@@ -69,7 +69,8 @@ static void show_members(const struct dst_volume_info *info)
 	if (scrub_text(info, buf))
 		print_field("scrub", "%s", buf);
 	else if (info->scrub_total)
-		print_field("scrub", "%s compared, nothing differed", size_text(info->scrub_done, size));
+		print_field("scrub", "%s compared, nothing differed",
+			    size_text(info->scrub_done, size));
 }
 
 static int show_text(const struct dst_volume_info *info)
@@ -80,19 +81,20 @@ static int show_text(const struct dst_volume_info *info)
 	print_field("volume", "%s", info->name);
 	print_field("device", "/dev/dst/%s (%u:%u)", info->name, info->major, info->minor);
 	print_field("uuid", "%s", uuid_text(info->uuid, uuid));
-	print_field("state", "%s%s%s", dst_volume_state__name(info->state), *info->reason ? ": " : "",
-	     info->reason);
+	print_field("state", "%s%s%s", dst_volume_state__name(info->state),
+		    *info->reason ? ": " : "", info->reason);
 	print_field("size", "%s (%ju bytes)", size_text(info->size, size), (uintmax_t)info->size);
 	print_field("block size", "%u", info->block_size);
 	print_field("policy", "%s", info->policy);
 	for (i = 0; i < info->nr_params; i++)
 		print_field("parameter", "%s=%ju", info->params[i]->name,
-		     (uintmax_t)info->params[i]->value);
+			    (uintmax_t)info->params[i]->value);
 	print_field("copies", "%u", info->copies);
 	if (info->policy_faults)
 		print_field("policy faults", "%ju", (uintmax_t)info->policy_faults);
-	print_field("mode", "%s%s", info->read_only ? "read-only" : "read-write",
-	     info->role == DST_ROLE_SHARED ? ", exports shared" : "");
+	print_field("mode", "%s%s",
+		    info->read_only ? "read-only" : "read-write",
+		    info->role == DST_ROLE_SHARED ? ", exports shared" : "");
 	print_field("open", "%u", info->open);
 	if (info->held)
 		print_field("held", "%u requests wait", info->held);
@@ -139,7 +141,7 @@ int volume_stop(struct context *ctx)
 
 	/* udev opens the device for a moment after each write to it, but not exclusively. */
 	snprintf(path, sizeof(path), LINK_FOLDER "%s", ctx->args[0]);
-	if (err == -EBUSY && udev_runs() && !is_busy(path))
+	if (err == -EBUSY && udev_runs() && !disk_is_busy(path))
 		end = now_ms() + UDEV_READ_MS;
 	while (err == -EBUSY && now_ms() < end) {
 		usleep(50 * 1000);

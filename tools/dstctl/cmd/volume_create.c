@@ -76,7 +76,7 @@ static bool take_options(const struct context *ctx, struct dst_volume_opts *opts
 	return true;
 }
 
-static int print_made(const struct dst_volume_info *info, void *arg)
+static int print_started(const struct dst_volume_info *info, void *arg)
 {
 	char size[32];
 
@@ -86,7 +86,7 @@ static int print_made(const struct dst_volume_info *info, void *arg)
 	return 0;
 }
 
-static int tell_made(const struct context *ctx, const char *name)
+static int report_started(const struct context *ctx, const char *name)
 {
 	int status = wait_for_link(name);
 
@@ -95,7 +95,7 @@ static int tell_made(const struct context *ctx, const char *name)
 	if (ctx->json)
 		return print_json(json_pack("{s:s, s:o}", "volume", name, "device",
 					    json_sprintf("/dev/dst/%s", name)));
-	return dst_volume__for_each(ctx->dst, name, print_made, NULL) ? refused(ctx) : 0;
+	return dst_volume__for_each(ctx->dst, name, print_started, NULL) ? refused(ctx) : 0;
 }
 
 int volume_create(struct context *ctx)
@@ -124,7 +124,7 @@ int volume_create(struct context *ctx)
 		return status;
 	if (!strcmp(policy, "mirror") && ctx->nargs == 2 && !read_only && !shared)
 		warn("warning: %s has one copy, and can't get a second one later", name);
-	return tell_made(ctx, name);
+	return report_started(ctx, name);
 }
 
 /* ---- assemble ---- */
@@ -196,7 +196,7 @@ static int assemble(struct context *ctx, const char *name, const struct scan *sc
 	if (err)
 		status = not_assembled(ctx, err);
 	dst_volume_spec__free(spec);
-	return status ? status : tell_made(ctx, name);
+	return status ? status : report_started(ctx, name);
 }
 
 int volume_assemble(struct context *ctx)

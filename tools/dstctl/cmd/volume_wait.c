@@ -9,7 +9,7 @@
 #include "cmd/cmd.h"
 
 /* Also check the state without an event, because some changes have none. */
-#define LOOK_MS	500
+#define POLL_MS	500
 
 static int nothing(const struct dst_event_info *info, void *arg)
 {
@@ -19,11 +19,11 @@ static int nothing(const struct dst_event_info *info, void *arg)
 }
 
 /*
- * Calls @look until it returns a value other than 0: 1 if the state is reached, -1 after an error
+ * Calls @check until it returns a value other than 0: 1 if the state is reached, -1 after an error
  * that was printed. Returns this value, or 0 if the time @end has come. @end is a time of now_ms(),
  * or 0 for no limit.
  */
-static int look_until(const struct context *ctx, int64_t end, int (*look)(void *arg), void *arg)
+static int wait_until(const struct context *ctx, int64_t end, int (*check)(void *arg), void *arg)
 {
 	struct dst_events *events;
 	int result = 0, err = 0;
@@ -34,11 +34,11 @@ static int look_until(const struct context *ctx, int64_t end, int (*look)(void *
 		refused(ctx);
 		return -1;
 	}
-	while (!(result = look(arg))) {
-		left = end ? end - now_ms() : LOOK_MS;
+	while (!(result = check(arg))) {
+		left = end ? end - now_ms() : POLL_MS;
 		if (left <= 0)
 			break;
-		err = dst_events__wait(events, left < LOOK_MS ? (int)left : LOOK_MS, nothing, NULL);
+		err = dst_events__wait(events, left < POLL_MS ? (int)left : POLL_MS, nothing, NULL);
 		if (err < 0 && err != -EINTR && err != -ENOBUFS) {
 			refused(ctx);
 			result = -1;
@@ -84,7 +84,7 @@ static bool serves_requests(const json_t *volume)
 	       nr_missing(volume) < json_integer_value(json_object_get(volume, "copies"));
 }
 
-static int look_at_volume(void *arg)
+static int check_volume(void *arg)
 {
 	struct wait *wait = arg;
 	json_t *volumes = status_json(wait->ctx, wait->name);
@@ -118,7 +118,7 @@ int volume_wait(struct context *ctx)
 		return usage_error(ctx, "--until: '%s' is not in-sync, up or active", wait.until);
 	if (!option_number(ctx, "timeout", 1, 1000000, &timeout))
 		return EXIT_USAGE;
-	result = look_until(ctx, timeout ? now_ms() + (int64_t)timeout * 1000 : 0, look_at_volume,
+	result = wait_until(ctx, timeout ? now_ms() + (int64_t)timeout * 1000 : 0, check_volume,
 			    &wait);
 	if (!result)
 		refuse("volume %s is still %s after %ju s, not %s: dstctl status %s", wait.name,
@@ -150,7 +150,7 @@ static int copy_scrub(const struct dst_volume_info *info, void *arg)
 	return 0;
 }
 
-static int look_at_scrub(void *arg)
+static int check_scrub(void *arg)
 {
 	struct scrub *scrub = arg;
 
@@ -161,7 +161,7 @@ static int look_at_scrub(void *arg)
 	return scrub->done >= scrub->total;
 }
 
-static int tell_scrub(const struct scrub *scrub, bool repair)
+static int report_scrub(const struct scrub *scrub, bool repair)
 {
 	const char *name = scrub->ctx->args[0];
 	char text[96] = "nothing differs", compared[32], other[32], skipped[64] = "";
@@ -199,7 +199,7 @@ int volume_scrub(struct context *ctx)
 	if (dst_volume__scrub(ctx->dst, ctx->args[0], &opts))
 		return refused(ctx);
 	if (option(ctx, "wait"))
-		return look_until(ctx, 0, look_at_scrub, &scrub) > 0 ? tell_scrub(&scrub, repair) :
+		return wait_until(ctx, 0, check_scrub, &scrub) > 0 ? report_scrub(&scrub, repair) :
 								       EXIT_REFUSED;
 	if (ctx->json)
 		return print_json(json_pack("{s:s}", end ? "stopped" : "started", ctx->args[0]));

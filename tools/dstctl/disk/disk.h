@@ -11,15 +11,15 @@
 #include "show/show.h"
 
 /* identify.c */
-bool is_there(const char *path);
+bool path_exists(const char *path);
 bool is_block(const char *path);
 bool same_device(const char *a, const char *b);
 void device_attribute(const char *device, const char *which, char *buf, size_t size);
-bool is_busy(const char *path);
-bool is_raid_half(const char *path);
-bool is_in_node(const char *path, char disk[static PATH_MAX]);
-enum dstb_disk_state medium_state(const char *path, struct dstb_super *super);
-char *medium_holds(const char *path);
+bool disk_is_busy(const char *path);
+bool disk_is_md_member(const char *path);
+bool disk_is_inside_node(const char *path, char disk[static PATH_MAX]);
+enum dstb_disk_state disk_read_super(const char *path, struct dstb_super *super);
+char *disk_describe(const char *path);
 bool is_device_path(const char *where);
 int check_blank(const char *where);
 
@@ -51,15 +51,15 @@ int update_links(void);
 int wait_for_link(const char *name);
 
 /* timeout.c */
-typedef bool (*look_fn)(const char *path, void *answer);
-bool look_safely(const char *path, look_fn look_at, void *answer, size_t size);
-struct dstb_super *look(const char *path);
+typedef bool (*probe_fn)(const char *path, void *reply);
+bool probe_with_timeout(const char *path, probe_fn probe, void *reply, size_t size);
+struct dstb_super *probe_unused_node(const char *path);
 
 /* scan.c */
 int scan_all(const char *volume, struct scan *scan);
 int scan_sort(const char *volume, struct scan *scan);
 int scan_for(const char *volume, struct scan *scan);
-const struct dstb_super *youngest(const struct scan *scan);
+const struct dstb_super *newest_super(const struct scan *scan);
 bool has_node(const struct dstb_super *super, const uint8_t node[16]);
 void scan_free(struct scan *scan);
 

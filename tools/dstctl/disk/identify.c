@@ -20,7 +20,7 @@
 
 #define SUPER_BYTES	(DST_DISK_COPIES * DST_DISK_SUPER_SECTORS * 512UL)
 
-bool is_there(const char *path)
+bool path_exists(const char *path)
 {
 	return !access(path, F_OK);
 }
@@ -82,7 +82,7 @@ static bool read_at(int fd, void *into, size_t size, off_t at)
  * Opens a block device without the page cache, if possible: the kernel writes superblocks below the
  * cache, so cached data may be old. @flags is O_EXCL or 0. Returns -1 after an error.
  */
-static int open_medium(const char *path, int flags, uint64_t *size)
+static int open_disk(const char *path, int flags, uint64_t *size)
 {
 	struct stat st;
 	int fd;
@@ -116,11 +116,11 @@ static enum dstb_disk_state read_super(int fd, uint64_t size, struct dstb_super 
 }
 
 /* Returns the state of the superblock on a block device. */
-enum dstb_disk_state medium_state(const char *path, struct dstb_super *super)
+enum dstb_disk_state disk_read_super(const char *path, struct dstb_super *super)
 {
 	enum dstb_disk_state state = DSTB_DISK_FOREIGN;
 	uint64_t size;
-	int fd = open_medium(path, 0, &size);
+	int fd = open_disk(path, 0, &size);
 
 	if (fd < 0)
 		return state;
@@ -142,7 +142,7 @@ static void disk_of(const char *path, char disk[static PATH_MAX])
 	if (!realpath(link, folder) || strlen(folder) + sizeof("/partition") > sizeof(folder))
 		return;
 	strcat(folder, "/partition");
-	if (!is_there(folder))
+	if (!path_exists(folder))
 		return;
 	/* .../sdb/sdb1/partition */
 	snprintf(disk, PATH_MAX, "/dev/%s", basename(dirname(dirname(folder))));
@@ -154,7 +154,7 @@ static void disk_of(const char *path, char disk[static PATH_MAX])
  * Returns true if the path is a partition on a node. The kernel remembers the partitions of a disk
  * that was overwritten, and they show the data of the volume. @disk gets the path of the disk.
  */
-bool is_in_node(const char *path, char disk[static PATH_MAX])
+bool disk_is_inside_node(const char *path, char disk[static PATH_MAX])
 {
 	enum dstb_disk_state state = DSTB_DISK_FOREIGN;
 	struct dstb_super *super = NULL;
@@ -163,13 +163,13 @@ bool is_in_node(const char *path, char disk[static PATH_MAX])
 	if (*disk)
 		super = malloc(sizeof(*super));
 	if (super)
-		state = medium_state(disk, super);
+		state = disk_read_super(disk, super);
 	free(super);
 	return state == DSTB_DISK_VALID || state == DSTB_DISK_CORRUPT;
 }
 
 /* Returns true if the device is in use, for example by a file system, an export or a volume. */
-bool is_busy(const char *path)
+bool disk_is_busy(const char *path)
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_EXCL);
 
@@ -178,7 +178,7 @@ bool is_busy(const char *path)
 	return fd < 0 && errno == EBUSY;
 }
 
-static char *say_super(int fd, uint64_t size)
+static char *describe_super(int fd, uint64_t size)
 {
 	struct dstb_super *super = malloc(sizeof(*super));
 	char *text = NULL, uuid[37];
@@ -208,7 +208,7 @@ static const char *value(blkid_probe probe, const char *name)
 	return blkid_probe_lookup_value(probe, name, &text, NULL) ? NULL : text;
 }
 
-static char *say_known(blkid_probe probe)
+static char *describe_signature(blkid_probe probe)
 {
 	const char *type = value(probe, "TYPE"), *table = value(probe, "PTTYPE"),
 		   *label = value(probe, "LABEL");
@@ -225,7 +225,7 @@ static char *say_known(blkid_probe probe)
 }
 
 /* Returns what libblkid finds on a block device, or NULL. The caller frees it. */
-static char *say_blkid(const char *path)
+static char *describe_with_blkid(const char *path)
 {
 	blkid_probe probe = blkid_new_probe_from_filename(path);
 	char *text = NULL;
@@ -238,7 +238,7 @@ static char *say_blkid(const char *path)
 	blkid_probe_enable_partitions(probe, 1);
 	found = blkid_do_safeprobe(probe);
 	if (!found)
-		text = say_known(probe);
+		text = describe_signature(probe);
 	else if (found == -2)
 		text = strdup("several signatures (wipefs lists them)");
 	blkid_free_probe(probe);
@@ -249,7 +249,7 @@ static char *say_blkid(const char *path)
  * Returns true if the disk is part of an array that has its own superblock at the end. Then the
  * first MiB of the array, with a superblock of DST, may also be that of each of its disks.
  */
-bool is_raid_half(const char *path)
+bool disk_is_md_member(const char *path)
 {
 	blkid_probe probe = blkid_new_probe_from_filename(path);
 	const char *type;
@@ -271,17 +271,17 @@ bool is_raid_half(const char *path)
  * Describes what is on an unused block device. The caller frees the text. Returns NULL if nothing
  * known is there. The kernel checks later whether the device is blank, or busy.
  */
-char *medium_holds(const char *path)
+char *disk_describe(const char *path)
 {
 	char *text;
 	uint64_t size;
-	int fd = open_medium(path, O_EXCL, &size);
+	int fd = open_disk(path, O_EXCL, &size);
 
 	if (fd < 0)
 		return NULL;
-	text = say_super(fd, size);
+	text = describe_super(fd, size);
 	close(fd);
-	return text ? text : say_blkid(path);
+	return text ? text : describe_with_blkid(path);
 }
 
 /* Returns true if the node is given as a path, not as an address or export:NAME. */
@@ -298,7 +298,7 @@ int check_blank(const char *where)
 
 	if (!is_device_path(where))
 		return 0;
-	holds = medium_holds(where);
+	holds = disk_describe(where);
 	if (!holds)
 		return 0;
 	status = refuse("%s holds %s%s. --overwrite destroys its data", where, holds,

@@ -70,7 +70,7 @@ static bool matches(const struct dstb_super *super, const char *volume)
 
 static bool in_node(const char *path, void *disk)
 {
-	return is_in_node(path, disk);
+	return disk_is_inside_node(path, disk);
 }
 
 /*
@@ -81,20 +81,20 @@ static bool is_inside(const char *path)
 {
 	char disk[PATH_MAX];
 
-	if (!look_safely(path, in_node, disk, sizeof(disk)))
+	if (!probe_with_timeout(path, in_node, disk, sizeof(disk)))
 		return false;
 	warn("warning: %s is left out: it is on %s, which has a DST superblock too", path, disk);
 	return true;
 }
 
-static int look_at(const char *name, const char *volume, struct scan *scan)
+static int scan_device(const char *name, const char *volume, struct scan *scan)
 {
 	struct dstb_super *super = NULL;
 	struct found *found;
 	char *path = device_path(name);
 
 	if (path && !is_slow(path) && !is_held(name))
-		super = look(path);
+		super = probe_unused_node(path);
 	if (!super || !matches(super, volume) || is_inside(path)) {
 		free(super);
 		free(path);
@@ -120,7 +120,7 @@ static int by_index(const void *a, const void *b)
 }
 
 /* Returns the newest superblock. Its list of nodes is up to date. */
-const struct dstb_super *youngest(const struct scan *scan)
+const struct dstb_super *newest_super(const struct scan *scan)
 {
 	const struct dstb_super *best = scan->found[0].super;
 	size_t i;
@@ -143,9 +143,9 @@ bool has_node(const struct dstb_super *super, const uint8_t node[16])
 }
 
 /* Removes disks that were replaced: the newest superblock does not list them. */
-static void drop_strangers(struct scan *scan)
+static void drop_foreign_nodes(struct scan *scan)
 {
-	const struct dstb_super *best = youngest(scan);
+	const struct dstb_super *best = newest_super(scan);
 	size_t i, nr = 0;
 
 	for (i = 0; i < scan->nr; i++) {
@@ -200,7 +200,7 @@ int scan_all(const char *volume, struct scan *scan)
 		return refuse("can't look for block devices: %s: %s", BLOCK, strerror(errno));
 	while (!status && (entry = readdir(dir)))
 		if (entry->d_name[0] != '.')
-			status = look_at(entry->d_name, volume, scan);
+			status = scan_device(entry->d_name, volume, scan);
 	closedir(dir);
 	return status;
 }
@@ -218,7 +218,7 @@ int scan_sort(const char *volume, struct scan *scan)
 	qsort(scan->found, scan->nr, sizeof(*scan->found), by_index);
 	status = check_scan(volume, scan);
 	if (!status)
-		drop_strangers(scan);
+		drop_foreign_nodes(scan);
 	return status;
 }
 

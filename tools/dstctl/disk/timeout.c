@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Reads devices that may not answer, such as a volume without a quorum, or a suspended volume. A
+ * Reads devices that may not reply, such as a volume without a quorum, or a suspended volume. A
  * process that reads such a device can't be killed. So a child process reads it, and dstctl goes on
  * without the child after a timeout.
  */
@@ -19,22 +19,22 @@
  * A disk that sleeps needs up to half of this time. Each device without an answer halves the time
  * for the next ones.
  */
-#define PATIENCE_MS	20000
-#define PATIENCE_MIN_MS	1000
+#define PROBE_TIMEOUT_MS	20000
+#define PROBE_MIN_MS	1000
 
 /*
  * Runs in the child. Closes all inherited files, because another process may wait for the end of a
  * pipe.
  */
-static int answer_to(int out, const char *path, look_fn look_at, void *answer, size_t size)
+static int write_reply(int out, const char *path, probe_fn probe, void *reply, size_t size)
 {
-	const char *at = answer;
+	const char *at = reply;
 	size_t left;
 	ssize_t len;
 
 	if (close_range(0, (unsigned int)out - 1, 0) || close_range((unsigned int)out + 1, ~0U, 0))
 		return EXIT_FAILURE;
-	left = look_at(path, answer) ? size : 0;
+	left = probe(path, reply) ? size : 0;
 	for (; left; left -= (size_t)len, at += len) {
 		len = write(out, at, left);
 		if (len <= 0)
@@ -44,10 +44,10 @@ static int answer_to(int out, const char *path, look_fn look_at, void *answer, s
 }
 
 /* Reads the answer of the child. Returns its length, or -ETIME after a timeout. */
-static ssize_t take_it(int in, char *answer, size_t size, int patience_ms)
+static ssize_t read_reply(int in, char *reply, size_t size, int timeout_ms)
 {
 	struct pollfd wait = { .fd = in, .events = POLLIN };
-	int64_t end = now_ms() + patience_ms, left;
+	int64_t end = now_ms() + timeout_ms, left;
 	size_t have = 0;
 	ssize_t len;
 
@@ -57,7 +57,7 @@ static ssize_t take_it(int in, char *answer, size_t size, int patience_ms)
 			return -ETIME;
 		if (poll(&wait, 1, (int)left) <= 0)
 			continue;
-		len = read(in, answer + have, size - have);
+		len = read(in, reply + have, size - have);
 		if (len <= 0)
 			break;
 		have += (size_t)len;
@@ -66,13 +66,13 @@ static ssize_t take_it(int in, char *answer, size_t size, int patience_ms)
 }
 
 /*
- * Calls @look_at for a block device in a child process. @look_at fills in @answer, and returns true
- * if there is one. Returns the result of @look_at. If the device does not answer in time, prints a
+ * Calls @probe for a block device in a child process. @probe fills in @reply, and returns true
+ * if there is one. Returns the result of @probe. If the device does not answer in time, prints a
  * warning and returns false.
  */
-bool look_safely(const char *path, look_fn look_at, void *answer, size_t size)
+bool probe_with_timeout(const char *path, probe_fn probe, void *reply, size_t size)
 {
-	static int patience_ms = PATIENCE_MS;
+	static int timeout_ms = PROBE_TIMEOUT_MS;
 	ssize_t have = 0;
 	pid_t child = -1;
 	int ends[2];
@@ -80,18 +80,18 @@ bool look_safely(const char *path, look_fn look_at, void *answer, size_t size)
 	if (!pipe(ends)) {
 		child = fork();
 		if (!child)
-			_exit(answer_to(ends[1], path, look_at, answer, size));
+			_exit(write_reply(ends[1], path, probe, reply, size));
 		close(ends[1]);
 		if (child > 0)
-			have = take_it(ends[0], answer, size, patience_ms);
+			have = read_reply(ends[0], reply, size, timeout_ms);
 		close(ends[0]);
 	}
 	if (child < 0)
 		warn("warning: can't read %s: %s: it is left out", path, strerror(errno));
 	if (have == -ETIME) {
 		warn("warning: %s did not answer in %d seconds: it is left out", path,
-		     patience_ms / 1000);
-		patience_ms = patience_ms / 2 > PATIENCE_MIN_MS ? patience_ms / 2 : PATIENCE_MIN_MS;
+		     timeout_ms / 1000);
+		timeout_ms = timeout_ms / 2 > PROBE_MIN_MS ? timeout_ms / 2 : PROBE_MIN_MS;
 		kill(child, SIGKILL);
 	} else if (child > 0) {
 		waitpid(child, NULL, 0);
@@ -105,19 +105,19 @@ bool look_safely(const char *path, look_fn look_at, void *answer, size_t size)
  */
 static bool is_node(const char *path, void *super)
 {
-	return medium_state(path, super) == DSTB_DISK_VALID && !is_busy(path) &&
-	       !is_raid_half(path);
+	return disk_read_super(path, super) == DSTB_DISK_VALID && !disk_is_busy(path) &&
+	       !disk_is_md_member(path);
 }
 
 /*
  * Returns the superblock of an unused block device, or NULL. The caller frees it. Prints a warning
  * if the device does not answer.
  */
-struct dstb_super *look(const char *path)
+struct dstb_super *probe_unused_node(const char *path)
 {
 	struct dstb_super *super = malloc(sizeof(*super));
 
-	if (super && look_safely(path, is_node, super, sizeof(*super)))
+	if (super && probe_with_timeout(path, is_node, super, sizeof(*super)))
 		return super;
 	free(super);
 	return NULL;

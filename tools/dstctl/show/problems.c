@@ -70,7 +70,7 @@ static const char *node_advice(const struct dst_volume_info *volume,
 
 /* Describes the problem of a node. Returns NULL if there is none. */
 const char *node_problem(const struct dst_volume_info *volume, const struct dst_node_info *node,
-			 char buf[static SENTENCE])
+			 char buf[static MESSAGE_SIZE])
 {
 	char text[64], size[32], same[64] = "";
 
@@ -78,28 +78,29 @@ const char *node_problem(const struct dst_volume_info *volume, const struct dst_
 	case DST_NODE_STATE_IN_SYNC:
 		if (!*node->reason)
 			return NULL;
-		snprintf(buf, SENTENCE, "node %u (%s): %s", node->index, node->where, node->reason);
+		snprintf(buf, MESSAGE_SIZE, "node %u (%s): %s", node->index,
+			 node->where, node->reason);
 		break;
 	case DST_NODE_STATE_RECONNECTING:
-		reconnecting_text(volume, node, buf, SENTENCE);
+		reconnecting_text(volume, node, buf, MESSAGE_SIZE);
 		break;
 	case DST_NODE_STATE_OUTDATED:
-		absent_text(node, "outdated", "it can be reached", buf, SENTENCE);
+		absent_text(node, "outdated", "it can be reached", buf, MESSAGE_SIZE);
 		break;
 	case DST_NODE_STATE_SUSPENDED:
-		absent_text(node, "suspended", "it is resumed", buf, SENTENCE);
+		absent_text(node, "suspended", "it is resumed", buf, MESSAGE_SIZE);
 		break;
 	case DST_NODE_STATE_SYNCING:
 		if (node->sync_same)
 			snprintf(same, sizeof(same), ", %.20s were the same already",
 				 size_text(node->sync_same, size));
-		snprintf(buf, SENTENCE, "node %u: syncing, %s%s", node->index,
+		snprintf(buf, MESSAGE_SIZE, "node %u: syncing, %s%s", node->index,
 			 progress_text(node_synced(node), node->sync_total, node->sync_rate,
 				       text),
 			 same);
 		break;
 	default:
-		snprintf(buf, SENTENCE, "node %u (%s): %s%s%s%s", node->index,
+		snprintf(buf, MESSAGE_SIZE, "node %u (%s): %s%s%s%s", node->index,
 			 *node->where ? node->where : "not given",
 			 dst_node_state__name(node->state), *node->reason ? ": " : "",
 			 node->reason, node_advice(volume, node));
@@ -113,7 +114,7 @@ static bool has_quorum(uint32_t votes, uint32_t nr_votes)
 }
 
 /* Describes the state of a volume. Returns NULL if there is nothing to say. */
-const char *state_problem(const struct dst_volume_info *volume, char buf[static SENTENCE])
+const char *state_problem(const struct dst_volume_info *volume, char buf[static MESSAGE_SIZE])
 {
 	const char *what = volume->no_wait ? "fail" : "wait";
 
@@ -124,48 +125,48 @@ const char *state_problem(const struct dst_volume_info *volume, char buf[static 
 		return NULL;
 	case DST_VOLUME_STATE_NO_QUORUM:
 		if (!has_quorum(volume->votes, volume->nr_votes))
-			snprintf(buf, SENTENCE,
+			snprintf(buf, MESSAGE_SIZE,
 				 "%u of %u votes. Requests %s until more nodes are back",
 				 volume->votes, volume->nr_votes, what);
 		else
-			snprintf(buf, SENTENCE, "%s. Requests %s until it is back",
+			snprintf(buf, MESSAGE_SIZE, "%s. Requests %s until it is back",
 				 *volume->reason ? volume->reason :
 						   "no copy with all data can be reached",
 				 what);
 		return buf;
 	case DST_VOLUME_STATE_FENCED:
-		snprintf(buf, SENTENCE,
+		snprintf(buf, MESSAGE_SIZE,
 			 "%s. Requests fail. Stop it here: dstctl volume stop %s",
 			 *volume->reason ? volume->reason :
 					   "taken over elsewhere",
 			 volume->name);
 		return buf;
 	case DST_VOLUME_STATE_SUSPENDED:
-		snprintf(buf, SENTENCE, "requests wait for 'dstctl volume resume %s'",
+		snprintf(buf, MESSAGE_SIZE, "requests wait for 'dstctl volume resume %s'",
 			 volume->name);
 		return buf;
 	default:
 		if (!*volume->reason)
 			return NULL;
-		snprintf(buf, SENTENCE, "%s", volume->reason);
+		snprintf(buf, MESSAGE_SIZE, "%s", volume->reason);
 		return buf;
 	}
 }
 
 /* Warns if the volume would lose its quorum with one more node. Otherwise returns NULL. */
-const char *vote_problem(const struct dst_volume_info *volume, char buf[static SENTENCE])
+const char *vote_problem(const struct dst_volume_info *volume, char buf[static MESSAGE_SIZE])
 {
 	if (!volume->metadata || !volume->votes || volume->votes >= volume->nr_votes ||
 	    !has_quorum(volume->votes, volume->nr_votes) ||
 	    has_quorum(volume->votes - 1, volume->nr_votes))
 		return NULL;
-	snprintf(buf, SENTENCE, "%u of %u votes. If one more node is lost, requests %s",
+	snprintf(buf, MESSAGE_SIZE, "%u of %u votes. If one more node is lost, requests %s",
 		 volume->votes, volume->nr_votes, volume->no_wait ? "fail" : "wait");
 	return buf;
 }
 
 /* Describes the current or last scrub. Returns NULL if there is nothing to say. */
-const char *scrub_text(const struct dst_volume_info *volume, char buf[static SENTENCE])
+const char *scrub_text(const struct dst_volume_info *volume, char buf[static MESSAGE_SIZE])
 {
 	char size[32];
 
@@ -174,17 +175,17 @@ const char *scrub_text(const struct dst_volume_info *volume, char buf[static SEN
 	     !volume->scrub_skipped))
 		return NULL;
 	if (volume->scrub_done >= volume->scrub_total && !volume->scrub_errors)
-		snprintf(buf, SENTENCE, "the last scrub did not compare %s on every copy",
+		snprintf(buf, MESSAGE_SIZE, "the last scrub did not compare %s on every copy",
 			 size_text(volume->scrub_skipped, size));
 	else if (volume->scrub_done >= volume->scrub_total)
-		snprintf(buf, SENTENCE, "%s differed in the last scrub",
+		snprintf(buf, MESSAGE_SIZE, "%s differed in the last scrub",
 			 size_text(volume->scrub_errors, size));
 	else if (volume->scrub_errors)
-		snprintf(buf, SENTENCE, "scrubbing %u %%, %s differed so far",
+		snprintf(buf, MESSAGE_SIZE, "scrubbing %u %%, %s differed so far",
 			 percent(volume->scrub_done, volume->scrub_total),
 			 size_text(volume->scrub_errors, size));
 	else
-		snprintf(buf, SENTENCE, "scrubbing %u %%, nothing differed so far",
+		snprintf(buf, MESSAGE_SIZE, "scrubbing %u %%, nothing differed so far",
 			 percent(volume->scrub_done, volume->scrub_total));
 	return buf;
 }

@@ -25,13 +25,13 @@ int append_node_json(const struct dst_node_info *info, void *arg);
 int append_session_json(const struct dst_session_info *info, void *arg);
 
 /* problems.c */
-#define SENTENCE 640	/* size of a buffer for a message */
+#define MESSAGE_SIZE 640	/* size of a buffer for a message */
 uint64_t node_synced(const struct dst_node_info *node);
 const char *node_problem(const struct dst_volume_info *volume, const struct dst_node_info *node,
-			 char buf[static SENTENCE]);
-const char *state_problem(const struct dst_volume_info *volume, char buf[static SENTENCE]);
-const char *vote_problem(const struct dst_volume_info *volume, char buf[static SENTENCE]);
-const char *scrub_text(const struct dst_volume_info *volume, char buf[static SENTENCE]);
+			 char buf[static MESSAGE_SIZE]);
+const char *state_problem(const struct dst_volume_info *volume, char buf[static MESSAGE_SIZE]);
+const char *vote_problem(const struct dst_volume_info *volume, char buf[static MESSAGE_SIZE]);
+const char *scrub_text(const struct dst_volume_info *volume, char buf[static MESSAGE_SIZE]);
 
 /* table.c */
 struct table *table_new(const char *first, ...);
