@@ -173,6 +173,7 @@ help:
 	@echo '  DESTDIR=         root of the installation, for packages'
 	@echo '  V=1              print the commands'
 	@echo '  WERROR=1         warnings are errors (the tests use this)'
+	@echo '  FAULT_POINTS=1   a module in which root can inject faults; only for tests'
 	@echo '  KERNELS="virtual 6.12 7.3"  kernels that run TESTS (default: see docs/dev/testing.md)'
 	@echo '  TESTS="smoke data"  test files (without .bats) or folders of selftests/; checker, power, pressure, reboot (default: all)'
 	@echo '  FILTER=REGEX     only tests with a matching name'

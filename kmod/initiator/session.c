@@ -38,7 +38,6 @@ static void session_end(struct dstb_session *session)
 static void fail_work_fn(struct work_struct *work)
 {
 	struct dstb_session *session = container_of(work, struct dstb_session, fail_work);
-	struct dstb_faults *faults = session->config.faults;
 	char reason[DSTB_CONN_REASON] = "stopped";
 	u32 bye, i;
 
@@ -55,7 +54,7 @@ static void fail_work_fn(struct work_struct *work)
 		strscpy(reason, dstb_queue_bye_reason(bye), sizeof(reason));
 	/* Report before any leg ends: a write's completion must know which node missed it. */
 	session->config.ops->lost(session->config.owner, bye, reason);
-	dstb_fault_wait(faults, &faults->lost_ms);
+	dstb_fault_wait(session->config.faults, &session->config.faults->lost_ms);
 	session_end(session);
 	session->config.ops->ended(session->config.owner);
 }
@@ -74,7 +73,7 @@ static void tick_fn(struct work_struct *work)
 
 		/* A volume without metadata could not connect again. */
 		if (!why && session->config.metadata &&
-		    READ_ONCE(queue->conn.tls_bytes) > READ_ONCE(dstb_rekey_bytes))
+		    READ_ONCE(queue->conn.tls_bytes) > dstb_rekey_bytes)
 			why = "TLS needs new session keys";
 		if (why) {
 			dstb_conn_fail(&queue->conn, "%s", why);

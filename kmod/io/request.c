@@ -92,8 +92,7 @@ void dstb_leg_start(struct dstb_leg *leg, bool may_wait)
 	leg->started_ns = leg->req->op == REQ_OP_READ && leg->req->nr_legs > 1 ? ktime_get_ns() : 0;
 	atomic_inc(&node->stats.in_flight);
 	smp_mb__after_atomic(); /* count, then check the node: pairs with dstb_node_busy() */
-	if (static_branch_unlikely(&dstb_fault_used) &&
-	    dstb_fault_hold(&node->set->faults, node->index))
+	if (dstb_fault_hold(&node->set->faults, node->index))
 		dstb_node_pend(leg);
 	else if (likely(READ_ONCE(node->ready)))
 		node->ops->start(leg);

@@ -14,8 +14,7 @@ DEFINE_STATIC_KEY_FALSE(dstb_fault_used);
 struct dstb_faults dstb_target_faults;
 
 bool dstb_fault_machines;
-/* RFC 8446, 5.5: a key of AES-GCM is good for 2^24.5 records of 16 KiB, which is 362 GiB. */
-u64 dstb_rekey_bytes = 256ULL << 30;
+u64 dstb_rekey_bytes = DSTB_REKEY_BYTES;
 
 static struct dentry *faults_dir;
 static u32 first_region_ms; /* region_ms of volumes that are made from now on */

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Fault points let tests inject errors, and hold race windows open. They are off until a test sets
- * them. A delay ends early when it is set to 0.
+ * Fault points let tests inject errors, and hold race windows open. They exist only in a module that
+ * was built with FAULT_POINTS=1, and are off until a test sets them. A delay ends early when it is
+ * set to 0.
  *
  * Each volume has its own in /sys/kernel/debug/dst/faults/VOLUME. All exports share
  * /sys/kernel/debug/dst/target_*.
@@ -12,6 +13,7 @@
 #include <linux/atomic.h>
 #include <linux/bits.h>
 #include <linux/jump_label.h>
+#include <linux/minmax.h>
 #include <linux/types.h>
 
 struct dentry;
@@ -51,6 +53,11 @@ struct dstb_faults {
 	struct dentry *dir;
 };
 
+/* RFC 8446, 5.5: a key of AES-GCM is good for 2^24.5 records of 16 KiB, which is 362 GiB. */
+#define DSTB_REKEY_BYTES	(256ULL << 30)
+
+#ifdef DSTB_FAULT_POINTS
+
 extern struct dstb_faults dstb_target_faults;
 
 /*
@@ -76,18 +83,63 @@ static inline void dstb_fault_wait(struct dstb_faults *faults, const u32 *ms)
 /* Returns true if the legs for the node with this index must be held back. */
 static inline bool dstb_fault_hold(const struct dstb_faults *faults, u32 node)
 {
-	return node < 32 && READ_ONCE(faults->hold_legs) & BIT(node);
+	return static_branch_unlikely(&dstb_fault_used) && node < 32 &&
+	       READ_ONCE(faults->hold_legs) & BIT(node);
 }
 
 /* Returns true, once, if a reply to @op (enum dst_wire_op) must be dropped. */
 static inline bool dstb_fault_lose(struct dstb_faults *faults, u8 op)
 {
-	return cmpxchg(&faults->lose_reply, op, 0) == op;
+	return static_branch_unlikely(&dstb_fault_used) &&
+	       cmpxchg(&faults->lose_reply, op, 0) == op;
+}
+
+/* Returns how many of the @nr sectors of a superblock are written. */
+static inline u32 dstb_fault_tear(const struct dstb_faults *faults, u32 nr)
+{
+	return min_not_zero(nr, faults->super_sectors);
 }
 
 void dstb_fault_module_init(struct dentry *root);
 void dstb_fault_add(struct dstb_faults *faults, const char *name,
 		    void (*release)(struct dstb_faults *faults));
 void dstb_fault_remove(struct dstb_faults *faults);
+
+#else /* DSTB_FAULT_POINTS */
+
+#define dstb_fault_machines	false
+#define dstb_rekey_bytes	DSTB_REKEY_BYTES
+/* A macro, because an argument may be dstb_target_faults, which does not exist. */
+#define dstb_fault_wait(...)	do {} while (0)
+
+static inline bool dstb_fault_hold(const struct dstb_faults *faults, u32 node)
+{
+	return false;
+}
+
+static inline bool dstb_fault_lose(struct dstb_faults *faults, u8 op)
+{
+	return false;
+}
+
+static inline u32 dstb_fault_tear(const struct dstb_faults *faults, u32 nr)
+{
+	return nr;
+}
+
+static inline void dstb_fault_module_init(struct dentry *root)
+{
+}
+
+static inline void dstb_fault_add(struct dstb_faults *faults, const char *name,
+				  void (*release)(struct dstb_faults *faults))
+{
+}
+
+static inline void dstb_fault_remove(struct dstb_faults *faults)
+{
+}
+
+#endif /* DSTB_FAULT_POINTS */
 
 #endif /* _DSTB_FAULT_H */

@@ -141,7 +141,7 @@ static void prepare(struct dstb_node *node, struct dstb_super *super, struct dst
 	*mio = (struct dstb_meta_io) {
 		.node = node, .op = REQ_OP_WRITE, .fua = true, .joining = true,
 		.sector = (node->disk.super_seq & 1) * DST_DISK_SUPER_SECTORS,
-		.nr_sectors = min_not_zero(bytes >> SECTOR_SHIFT, set->faults.super_sectors),
+		.nr_sectors = dstb_fault_tear(&set->faults, bytes >> SECTOR_SHIFT),
 		.buf = buf,
 	};
 }
