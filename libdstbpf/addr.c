@@ -408,8 +408,8 @@ bool dsti_put_addr(struct nlmsghdr *nlh, size_t size, uint16_t type, const struc
 }
 
 /* Reads an address from an answer. */
-int dsti_get_addr(struct dst_handle *handle, const struct nlattr *nest, const char *export_name,
-		  struct dst_addr **addr)
+static int get_addr(struct dst_handle *handle, const struct nlattr *nest, const char *export_name,
+		    struct dst_addr **addr)
 {
 	const struct nlattr *tb[DST_A_ADDR_MAX + 1], *sa;
 	struct sockaddr_storage ss = { 0 };
@@ -435,6 +435,25 @@ int dsti_get_addr(struct dst_handle *handle, const struct nlattr *nest, const ch
 	snprintf((*addr)->host, sizeof((*addr)->host), "%s", dsti_str(tb[DST_A_ADDR_HOST]));
 	make_text(*addr);
 	return 0;
+}
+
+/* Returns an address of an answer as text, with @export_name if that is not NULL. */
+const char *dsti_export_text(struct dsti_pool *pool, const struct nlattr *nest,
+			     const char *export_name)
+{
+	struct dst_addr *addr = NULL;
+	int err = get_addr(pool->handle, nest, export_name, &addr);
+	const char *text = addr ? dsti_pool_strdup(pool, addr->text) : "";
+
+	if (err)
+		pool->err = err;
+	dst_addr__free(addr);
+	return text;
+}
+
+const char *dsti_addr_text(struct dsti_pool *pool, const struct nlattr *nest)
+{
+	return dsti_export_text(pool, nest, NULL);
 }
 
 int dst_size__parse(const char *text, uint64_t *bytes)

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "internal.h"
+#include "netlink_gen.h"
 
 #define RECEIVE_SIZE	(64 * 1024)
 
@@ -86,22 +86,10 @@ int dst_events__fd(const struct dst_events *events)
 static int show(const struct nlmsghdr *nlh, int (*fn)(const struct dst_event_info *info, void *arg),
 		void *arg)
 {
-	const struct nlattr *tb[DST_A_EVENT_MAX + 1];
 	struct dst_event_info info;
 
-	dsti_parse(tb, DST_A_EVENT_MAX, nlh);
-	info = (struct dst_event_info){
-		.sz = sizeof(info),
-		.kind = dsti_u32(tb[DST_A_EVENT_KIND]),
-		.name = dsti_str(tb[DST_A_EVENT_NAME]),
-		.node = tb[DST_A_EVENT_NODE] ? (int64_t)dsti_u32(tb[DST_A_EVENT_NODE]) : -1,
-		.old_state = dsti_str(tb[DST_A_EVENT_OLD]),
-		.new_state = dsti_str(tb[DST_A_EVENT_NEW]),
-		.reason = dsti_str(tb[DST_A_EVENT_REASON]),
-		.time_ns = dsti_u64(tb[DST_A_EVENT_TIME_NS]),
-		.has_uuid = tb[DST_A_EVENT_UUID],
-	};
-	dsti_uuid(tb[DST_A_EVENT_UUID], info.uuid);
+	/* An event has no lists, so it needs no pool. */
+	dsti_decode_event(NULL, dsti_message_attrs(nlh), &info);
 	return fn(&info, arg);
 }
 

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "internal.h"
+#include "netlink_gen.h"
 
 #define MAX_LISTEN	8
 #define MAX_RULES	16
@@ -165,150 +165,63 @@ int dst_export__resume(struct dst_handle *handle, const char *name)
 	return dsti_simple(handle, DST_CMD_EXPORT_RESUME, DST_A_EXPORT_NAME, name, 0);
 }
 
-static int get_listen(struct dst_handle *handle, const struct nlmsghdr *nlh,
-		      struct dst_addr **addrs, const char **texts, uint32_t *nr)
+struct export_call {
+	int (*fn)(const struct dst_export_info *info, void *arg);
+	void *arg;
+};
+
+static int visit_export(struct dsti_pool *pool, const struct nlmsghdr *nlh, void *arg)
 {
-	const struct nlattr *attr;
-	int err;
-
-	mnl_attr_for_each(attr, nlh, sizeof(struct genlmsghdr)) {
-		if (mnl_attr_get_type(attr) != DST_A_EXPORT_LISTEN || *nr == MAX_LISTEN)
-			continue;
-		err = dsti_get_addr(handle, attr, NULL, &addrs[*nr]);
-		if (err)
-			return err;
-		texts[*nr] = addrs[*nr]->text;
-		++*nr;
-	}
-	return 0;
-}
-
-/* Returns the number of rules. @texts point into @room. */
-static uint32_t get_rules(const struct nlmsghdr *nlh, char room[][DSTI_RULE_TEXT],
-			  const char **texts)
-{
-	const struct nlattr *attr;
-	uint32_t nr = 0;
-
-	mnl_attr_for_each(attr, nlh, sizeof(struct genlmsghdr)) {
-		if (mnl_attr_get_type(attr) != DST_A_EXPORT_ALLOW || nr == MAX_RULES)
-			continue;
-		dsti_rule_text(attr, room[nr]);
-		texts[nr] = room[nr];
-		nr++;
-	}
-	return nr;
-}
-
-static int show_export(struct dst_handle *handle, const struct nlmsghdr *nlh,
-		       int (*fn)(const struct dst_export_info *info, void *arg), void *arg)
-{
-	const struct nlattr *tb[DST_A_EXPORT_MAX + 1];
-	struct dst_addr *addrs[MAX_LISTEN];
-	const char *texts[MAX_LISTEN], *allow[MAX_RULES];
-	char rules[MAX_RULES][DSTI_RULE_TEXT];
+	const struct export_call *call = arg;
 	struct dst_export_info info;
-	uint32_t i, nr = 0;
-	int err;
 
-	dsti_parse(tb, DST_A_EXPORT_MAX, nlh);
-	err = get_listen(handle, nlh, addrs, texts, &nr);
-	if (!err) {
-		info = (struct dst_export_info){
-			.sz = sizeof(info),
-			.name = dsti_str(tb[DST_A_EXPORT_NAME]),
-			.device = dsti_str(tb[DST_A_EXPORT_PATH]),
-			.listen = texts,
-			.nr_listen = nr,
-			.read_only = tb[DST_A_EXPORT_READ_ONLY],
-			.shared = tb[DST_A_EXPORT_SHARED],
-			.size = dsti_u64(tb[DST_A_EXPORT_SIZE]),
-			.block_size = dsti_u32(tb[DST_A_EXPORT_BLOCK_SIZE]),
-			.rejected = dsti_u64(tb[DST_A_EXPORT_REJECTED]),
-			.max_sessions = dsti_u32(tb[DST_A_EXPORT_MAX_SESSIONS]),
-			.nr_sessions = dsti_u32(tb[DST_A_EXPORT_NR_SESSIONS]),
-			.suspended = tb[DST_A_EXPORT_SUSPENDED],
-			.tls = tb[DST_A_EXPORT_TLS],
-			.nr_allow = get_rules(nlh, rules, allow),
-			.allow = allow,
-			.denied = dsti_u64(tb[DST_A_EXPORT_DENIED]),
-			.last_denied = dsti_str(tb[DST_A_EXPORT_LAST_DENIED]),
-		};
-		err = fn(&info, arg);
-	}
-	for (i = 0; i < nr; i++)
-		dst_addr__free(addrs[i]);
-	return err;
+	dsti_decode_export(pool, dsti_message_attrs(nlh), &info);
+	return pool->err ? pool->err : call->fn(&info, call->arg);
 }
 
 int dst_export__for_each(struct dst_handle *handle, const char *name,
 			 int (*fn)(const struct dst_export_info *info, void *arg), void *arg)
 {
-	struct dsti_answer answer;
-	const struct nlmsghdr *nlh = NULL;
-	int err = 0;
+	int err = name ? dsti_check_name(handle, "export", name, DST_EXPORT_NAME_MAX) : 0;
+	struct export_call call = { fn, arg };
 
-	if (name)
-		err = dsti_check_name(handle, "export", name, DST_EXPORT_NAME_MAX);
 	if (err)
 		return err;
-	err = dsti_get(handle, DST_CMD_EXPORT_GET, !name, DST_A_EXPORT_NAME, name, &answer);
-	if (!err) {
-		while ((nlh = dsti_next(&answer, nlh))) {
-			err = show_export(handle, nlh, fn, arg);
-			if (err)
-				break;
-		}
-	}
-	free(answer.buf);
-	return err;
+	return dsti_get(handle, DST_CMD_EXPORT_GET, !name, DST_A_EXPORT_NAME, name, visit_export,
+			&call);
 }
 
-static int show_session(const struct nlmsghdr *nlh,
-			int (*fn)(const struct dst_session_info *info, void *arg), void *arg)
+struct session_call {
+	int (*fn)(const struct dst_session_info *info, void *arg);
+	void *arg;
+};
+
+static int visit_session(struct dsti_pool *pool, const struct nlmsghdr *nlh, void *arg)
 {
-	const struct nlattr *tb[DST_A_EXPORT_MAX + 1], *st[DST_A_SESSION_MAX + 1];
+	const struct nlattr *tb[DST_A_EXPORT_MAX + 1];
+	const struct session_call *call = arg;
 	struct dst_session_info info;
 
 	dsti_parse(tb, DST_A_EXPORT_MAX, nlh);
 	if (!tb[DST_A_EXPORT_SESSION])
 		return 0;
-	dsti_parse_nest(st, DST_A_SESSION_MAX, tb[DST_A_EXPORT_SESSION]);
-	info = (struct dst_session_info){
-		.sz = sizeof(info),
-		.export_name = dsti_str(tb[DST_A_EXPORT_NAME]),
-		.id = dsti_u64(st[DST_A_SESSION_ID]),
-		.volume = dsti_str(st[DST_A_SESSION_VOLUME]),
-		.role = dsti_u32(st[DST_A_SESSION_ROLE]),
-		.connections = dsti_u32(st[DST_A_SESSION_CONNECTIONS]),
-		.in_flight = dsti_u32(st[DST_A_SESSION_IN_FLIGHT]),
-		.peer = dsti_str(st[DST_A_SESSION_PEER]),
-		.peer_name = dsti_str(st[DST_A_SESSION_PEER_NAME]),
-	};
-	dsti_uuid(st[DST_A_SESSION_CLIENT], info.client);
-	return fn(&info, arg);
+	dsti_decode_session(pool, dsti_nest_attrs(tb[DST_A_EXPORT_SESSION]), &info);
+	info.export_name = dsti_str(tb[DST_A_EXPORT_NAME]);
+	return pool->err ? pool->err : call->fn(&info, call->arg);
 }
 
 int dst_session__for_each(struct dst_handle *handle, const char *export_name,
 			  int (*fn)(const struct dst_session_info *info, void *arg), void *arg)
 {
-	struct dsti_answer answer;
-	const struct nlmsghdr *nlh = NULL;
+	struct session_call call = { fn, arg };
 	int err = 0;
 
 	if (export_name)
 		err = dsti_check_name(handle, "export", export_name, DST_EXPORT_NAME_MAX);
 	if (err)
 		return err;
-	err = dsti_get(handle, DST_CMD_SESSION_GET, true, DST_A_EXPORT_NAME, export_name, &answer);
-	if (!err) {
-		while ((nlh = dsti_next(&answer, nlh))) {
-			err = show_session(nlh, fn, arg);
-			if (err)
-				break;
-		}
-	}
-	free(answer.buf);
+	err = dsti_get(handle, DST_CMD_SESSION_GET, true, DST_A_EXPORT_NAME, export_name,
+		       visit_session, &call);
 	if (err == -ENOENT && export_name)
 		dsti_error(handle, err, "there is no export %s", export_name);
 	return err;

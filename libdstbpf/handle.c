@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: LGPL-2.1 OR BSD-2-Clause
 /*
- * Handles, errors, options, names.
+ * Handles, errors, options, and the check of names.
  */
 #include <errno.h>
 #include <stdarg.h>
@@ -99,66 +99,4 @@ int dsti_check_name(struct dst_handle *handle, const char *what, const char *nam
 	if (!strcmp(name, ".") || !strcmp(name, ".."))
 		return dsti_error(handle, -EINVAL, "the name of the %s can't be '%s'", what, name);
 	return 0;
-}
-
-static const char *pick(const char *const *names, size_t nr, uint32_t index)
-{
-	return index < nr && names[index] ? names[index] : "unknown";
-}
-
-const char *dst_volume_state__name(uint32_t state)
-{
-	static const char *const names[] = {
-		[DST_VOLUME_STATE_ASSEMBLING] = "assembling",
-		[DST_VOLUME_STATE_ACTIVE] = "active",
-		[DST_VOLUME_STATE_DEGRADED] = "degraded",
-		[DST_VOLUME_STATE_POLICY_LOST] = "policy-lost",
-		[DST_VOLUME_STATE_FAULTED] = "faulted",
-		[DST_VOLUME_STATE_STOPPED] = "stopped",
-		[DST_VOLUME_STATE_NO_QUORUM] = "no-quorum",
-		[DST_VOLUME_STATE_FENCED] = "fenced",
-		[DST_VOLUME_STATE_SUSPENDED] = "suspended",
-	};
-
-	return pick(names, ARRAY_SIZE(names), state);
-}
-
-const char *dst_node_state__name(uint32_t state)
-{
-	static const char *const names[] = {
-		[DST_NODE_STATE_CONNECTING] = "connecting",
-		[DST_NODE_STATE_IN_SYNC] = "in-sync",
-		[DST_NODE_STATE_FAILED] = "failed",
-		[DST_NODE_STATE_RECONNECTING] = "reconnecting",
-		[DST_NODE_STATE_OUTDATED] = "outdated",
-		[DST_NODE_STATE_SUSPENDED] = "suspended",
-		[DST_NODE_STATE_SYNCING] = "syncing",
-		[DST_NODE_STATE_REJECTED] = "rejected",
-	};
-
-	return pick(names, ARRAY_SIZE(names), state);
-}
-
-const char *dst_role__name(uint32_t role)
-{
-	static const char *const names[] = {
-		[DST_ROLE_WRITER] = "writer",
-		[DST_ROLE_READER] = "reader",
-		[DST_ROLE_SHARED] = "shared",
-	};
-
-	return pick(names, ARRAY_SIZE(names), role);
-}
-
-const char *dst_event_kind__name(uint32_t kind)
-{
-	static const char *const names[] = {
-		[DST_EVENT_KIND_VOLUME] = "volume",
-		[DST_EVENT_KIND_NODE] = "node",
-		[DST_EVENT_KIND_POLICY] = "policy",
-		[DST_EVENT_KIND_EXPORT] = "export",
-		[DST_EVENT_KIND_SESSION] = "session",
-	};
-
-	return pick(names, ARRAY_SIZE(names), kind);
 }

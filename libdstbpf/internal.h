@@ -68,6 +68,41 @@ struct dsti_answer {
 	bool disturbed;
 };
 
+/**
+ * struct dsti_pool - the memory of one decoded message
+ * @handle:	gets the error message
+ * @blocks:	the allocations
+ * @err:	0, or a negative errno if the message could not be decoded
+ */
+struct dsti_pool {
+	struct dst_handle *handle;
+	struct dsti_block *blocks;
+	int err;
+};
+
+/* Appends @item to @array, which has @nr items. Both are members of a struct of information. */
+#define DSTI_APPEND(pool, array, nr, item) ({					\
+	__auto_type _to = &(array);						\
+	__auto_type _item = (item);						\
+										\
+	*_to = dsti_pool_append(pool, *_to, &(nr), &_item, sizeof(_item));	\
+})
+
+/* The attributes of a message or of a nest: @len bytes from @first on. */
+struct dsti_attrs {
+	void *first;
+	int len;
+};
+
+/* The name of an attribute, for error messages. A NULL @name ends a list. */
+struct dsti_attr_name {
+	uint16_t type;
+	const char *name;
+	const struct dsti_attr_name *nested;
+};
+
+typedef int (*dsti_visit_fn)(struct dsti_pool *pool, const struct nlmsghdr *nlh, void *arg);
+
 /* netlink.c */
 int dsti_connect(struct dst_handle *handle);
 int dsti_find_family(struct dst_handle *handle);
@@ -75,15 +110,25 @@ struct nlmsghdr *dsti_request(struct dst_handle *handle, uint8_t cmd, uint16_t f
 int dsti_talk(struct dst_handle *handle, struct nlmsghdr *request, struct dsti_answer *answer);
 int dsti_simple(struct dst_handle *handle, uint8_t cmd, uint16_t attr, const char *name,
 		uint16_t flag);
+int dsti_talk_each(struct dst_handle *handle, struct nlmsghdr *request, dsti_visit_fn visit,
+		   void *arg);
 int dsti_get(struct dst_handle *handle, uint8_t cmd, bool dump, uint16_t attr, const char *name,
-	     struct dsti_answer *answer);
+	     dsti_visit_fn visit, void *arg);
+
+/* decode.c */
+void *dsti_pool_alloc(struct dsti_pool *pool, size_t size);
+const char *dsti_pool_strdup(struct dsti_pool *pool, const char *text);
+const void *dsti_pool_append(struct dsti_pool *pool, const void *array, uint32_t *nr,
+			     const void *item, size_t size);
+void dsti_pool_free(struct dsti_pool *pool);
+struct dsti_attrs dsti_message_attrs(const struct nlmsghdr *nlh);
+struct dsti_attrs dsti_nest_attrs(const struct nlattr *nest);
 void dsti_parse(const struct nlattr **tb, unsigned int max, const struct nlmsghdr *nlh);
 void dsti_parse_nest(const struct nlattr **tb, unsigned int max, const struct nlattr *nest);
 uint32_t dsti_u32(const struct nlattr *attr);
 uint64_t dsti_u64(const struct nlattr *attr);
 const char *dsti_str(const struct nlattr *attr);
 void dsti_uuid(const struct nlattr *attr, uint8_t uuid[16]);
-const struct nlmsghdr *dsti_next(const struct dsti_answer *answer, const struct nlmsghdr *prev);
 
 #define DSTI_PATH_LEN	256
 
@@ -105,8 +150,9 @@ bool dsti_put_place(struct nlmsghdr *nlh, size_t size, const struct dsti_place *
 
 /* addr.c */
 bool dsti_put_addr(struct nlmsghdr *nlh, size_t size, uint16_t type, const struct dst_addr *addr);
-int dsti_get_addr(struct dst_handle *handle, const struct nlattr *nest, const char *export_name,
-		  struct dst_addr **addr);
+const char *dsti_export_text(struct dsti_pool *pool, const struct nlattr *nest,
+			     const char *export_name);
+const char *dsti_addr_text(struct dsti_pool *pool, const struct nlattr *nest);
 
 /**
  * struct dsti_rule - an entry of an allow-list
@@ -127,6 +173,6 @@ struct dsti_rule {
 /* rule.c */
 int dsti_parse_rule(struct dst_handle *handle, const char *text, struct dsti_rule *rule);
 void dsti_put_rule(struct nlmsghdr *nlh, const struct dsti_rule *rule);
-void dsti_rule_text(const struct nlattr *nest, char text[static DSTI_RULE_TEXT]);
+const char *dsti_rule_text(struct dsti_pool *pool, const struct nlattr *nest);
 
 #endif /* DST_INTERNAL_H */

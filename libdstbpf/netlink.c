@@ -10,109 +10,23 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "internal.h"
+#include "netlink_gen.h"
 
 #define REQUEST_SIZE	(192 * 1024)	/* 256 nodes with long paths need half of it */
 #define RECEIVE_SIZE	(64 * 1024)
 #define DUMP_TRIES	8
 
-/*
- * Names of attributes, for error messages. The kernel's generic checks report only the position of
- * an attribute.
- */
-struct attr_name {
-	uint16_t type;
-	const char *name;
-	const struct attr_name *nested;
-};
-
-static const struct attr_name addr_names[] = {
-	{ DST_A_ADDR_TRANSPORT, "transport", NULL },
-	{ DST_A_ADDR_SOCKADDR, "address", NULL },
-	{ 0 },
-};
-
-static const struct attr_name param_names[] = {
-	{ DST_A_PARAM_NAME, "parameter name", NULL },
-	{ DST_A_PARAM_VALUE, "parameter value", NULL },
-	{ 0 },
-};
-
-static const struct attr_name node_names[] = {
-	{ DST_A_NODE_INDEX, "index of a node", NULL },
-	{ DST_A_NODE_PATH, "path of a node", NULL },
-	{ DST_A_NODE_ADDR, "address of a node", addr_names },
-	{ DST_A_NODE_EXPORT, "export of a node", NULL },
-	{ DST_A_NODE_WEIGHT, "weight of a node", NULL },
-	{ DST_A_NODE_ZONE, "zone of a node", NULL },
-	{ DST_A_NODE_WITNESS, "witness", NULL },
-	{ 0 },
-};
-
-static const struct attr_name volume_names[] = {
-	{ DST_A_VOLUME_NAME, "volume name", NULL },
-	{ DST_A_VOLUME_UUID, "uuid", NULL },
-	{ DST_A_VOLUME_POLICY, "policy name", NULL },
-	{ DST_A_VOLUME_PARAM, "parameter", param_names },
-	{ DST_A_VOLUME_NODE, "node", node_names },
-	{ DST_A_VOLUME_FORCE, "force", NULL },
-	{ DST_A_VOLUME_READ_ONLY, "read-only", NULL },
-	{ DST_A_VOLUME_ROLE, "role", NULL },
-	{ DST_A_VOLUME_CONNECTIONS, "connections", NULL },
-	{ DST_A_VOLUME_IO_TIMEOUT_MS, "I/O timeout", NULL },
-	{ DST_A_VOLUME_OVERWRITE, "overwrite", NULL },
-	{ DST_A_VOLUME_NO_WAIT, "no-wait", NULL },
-	{ DST_A_VOLUME_GRACE_MS, "grace time", NULL },
-	{ DST_A_VOLUME_DEGRADED, "degraded", NULL },
-	{ DST_A_VOLUME_TAKEOVER, "takeover", NULL },
-	{ DST_A_VOLUME_REPAIR, "repair", NULL },
-	{ DST_A_VOLUME_END, "end", NULL },
-	{ DST_A_VOLUME_CHECKSUM, "checksum", NULL },
-	{ 0 },
-};
-
-static const struct attr_name export_names[] = {
-	{ DST_A_EXPORT_NAME, "export name", NULL },
-	{ DST_A_EXPORT_PATH, "device", NULL },
-	{ DST_A_EXPORT_LISTEN, "address to listen on", addr_names },
-	{ DST_A_EXPORT_READ_ONLY, "read-only", NULL },
-	{ DST_A_EXPORT_SHARED, "shared", NULL },
-	{ DST_A_EXPORT_MAX_SESSIONS, "number of sessions", NULL },
-	{ 0 },
-};
-
-static const struct attr_name map_names[] = {
-	{ DST_A_MAP_VOLUME, "volume name", NULL }, { DST_A_MAP_SECTOR, "sector", NULL },
-	{ DST_A_MAP_NR_SECTORS, "length", NULL }, { 0 },
-};
-
-static const struct attr_name *names_of(uint8_t cmd)
-{
-	switch (cmd) {
-	case DST_CMD_EXPORT_ADD:
-	case DST_CMD_EXPORT_REMOVE:
-	case DST_CMD_EXPORT_SUSPEND:
-	case DST_CMD_EXPORT_RESUME:
-	case DST_CMD_EXPORT_GET:
-	case DST_CMD_SESSION_GET:
-		return export_names;
-	case DST_CMD_MAP_GET:
-		return map_names;
-	default:
-		return volume_names;
-	}
-}
-
-/* Name of the innermost known attribute that holds byte @at of @request, or NULL. */
-static const char *attr_at(const struct nlmsghdr *request, uint32_t at)
+/* Sets @path to the names of the attributes that hold byte @at of @request, as in "node.weight". */
+static void attr_path(const struct nlmsghdr *request, uint32_t at, char *path, size_t size)
 {
 	const struct genlmsghdr *genl = mnl_nlmsg_get_payload(request);
-	const struct attr_name *known = names_of(genl->cmd);
-	const char *place = (const char *)request + at, *found = NULL;
+	const struct dsti_attr_name *known = dsti_attr_names(genl->cmd);
 	const struct nlattr *attr = mnl_nlmsg_get_payload_offset(request, sizeof(*genl));
-	const char *end = mnl_nlmsg_get_payload_tail(request);
+	const char *place = (const char *)request + at, *end = mnl_nlmsg_get_payload_tail(request);
+	size_t len = 0;
 
-	while (known && mnl_attr_ok(attr, (int)(end - (const char *)attr))) {
+	*path = '\0';
+	while (known && len < size && mnl_attr_ok(attr, (int)(end - (const char *)attr))) {
 		const char *next = (const char *)mnl_attr_next(attr);
 
 		if (place >= next) {
@@ -123,50 +37,33 @@ static const char *attr_at(const struct nlmsghdr *request, uint32_t at)
 			known++;
 		if (!known->name)
 			break;
-		found = known->name;
+		len += (size_t)snprintf(path + len, size - len, "%s%s", len ? "." : "",
+					known->name);
 		known = known->nested;
 		if (place == (const char *)attr)
 			break;
 		end = next;
 		attr = mnl_attr_get_payload(attr);
 	}
-	return found;
 }
 
-/* Returns true for a message of the kernel's generic checks. These do not name the attribute. */
-static bool is_generic(const char *message)
-{
-	static const char *const generic[] = {
-		"Attribute failed policy validation",
-		"integer out of range",
-		"invalid attribute length",
-		"Unknown attribute type",
-		"unsupported attribute",
-		"Unsupported attribute",
-		"reserved bit set",
-	};
-	size_t i;
-
-	for (i = 0; i < ARRAY_SIZE(generic); i++)
-		if (!strcmp(message, generic[i]))
-			return true;
-	return false;
-}
-
+/*
+ * @tb has the details of the error. The kernel's generic checks of a value add its policy. Their
+ * message does not name the attribute, unlike the messages of the module.
+ */
 static int refusal(struct dst_handle *handle, int err, const struct nlmsghdr *request,
-		   const char *message, const struct nlattr *offs)
+		   const struct nlattr **tb)
 {
-	const char *name;
+	const char *message = dsti_str(tb[NLMSGERR_ATTR_MSG]);
+	char path[64] = "";
 
-	if (message && !is_generic(message))
+	if (tb[NLMSGERR_ATTR_POLICY] && tb[NLMSGERR_ATTR_OFFS])
+		attr_path(request, dsti_u32(tb[NLMSGERR_ATTR_OFFS]), path, sizeof(path));
+	if (*path)
+		return dsti_error(handle, err, "%s: the kernel refuses its value (%s)", path,
+				  message);
+	if (*message)
 		return dsti_error(handle, err, "%s", message);
-	if (message) {
-		name = offs ? attr_at(request, dsti_u32(offs)) : NULL;
-		if (name)
-			return dsti_error(handle, err, "%s: the kernel refuses its value (%s)",
-					  name, message);
-		return dsti_error(handle, err, "%s", message);
-	}
 	if (err == -EPERM)
 		return dsti_error(handle, err, "this needs root privileges (%s)",
 				  "CAP_NET_ADMIN and CAP_SYS_ADMIN");
@@ -178,8 +75,7 @@ static int end_of_answer(struct dst_handle *handle, const struct nlmsghdr *reque
 			 const struct nlmsghdr *nlh)
 {
 	size_t head = nlh->nlmsg_type == NLMSG_ERROR ? sizeof(struct nlmsgerr) : sizeof(int);
-	const struct nlattr *attr, *offs = NULL;
-	const char *message = NULL;
+	const struct nlattr *attr, *tb[NLMSGERR_ATTR_MAX + 1] = { 0 };
 	int err = 0;
 
 	if (mnl_nlmsg_get_payload_len(nlh) < sizeof(int))
@@ -188,14 +84,11 @@ static int end_of_answer(struct dst_handle *handle, const struct nlmsghdr *reque
 	if (err >= 0)
 		return 0;
 	if (nlh->nlmsg_flags & NLM_F_ACK_TLVS && mnl_nlmsg_get_payload_len(nlh) >= head) {
-		mnl_attr_for_each(attr, nlh, head) {
-			if (mnl_attr_get_type(attr) == NLMSGERR_ATTR_MSG && *dsti_str(attr))
-				message = dsti_str(attr);
-			else if (mnl_attr_get_type(attr) == NLMSGERR_ATTR_OFFS)
-				offs = attr;
-		}
+		mnl_attr_for_each(attr, nlh, head)
+			if (mnl_attr_get_type(attr) <= NLMSGERR_ATTR_MAX)
+				tb[mnl_attr_get_type(attr)] = attr;
 	}
-	return refusal(handle, err, request, message, offs);
+	return refusal(handle, err, request, tb);
 }
 
 static int keep(struct dst_handle *handle, struct dsti_answer *answer, const struct nlmsghdr *nlh)
@@ -424,80 +317,43 @@ int dsti_simple(struct dst_handle *handle, uint8_t cmd, uint16_t attr, const cha
 	return dsti_talk(handle, nlh, NULL);
 }
 
-/*
- * Requests information about all objects (@dump) or about one. The caller frees the buffer of the
- * answer, also after an error.
+/**
+ * dsti_talk_each() - send a request, and call a function for each message of the answer
+ * @handle:	the handle
+ * @request:	the request, which this frees
+ * @visit:	decodes the message into the pool, and calls the program's callback
+ * @arg:	for @visit
+ *
+ * The whole answer is read first, so the callback may use the handle.
+ *
+ * Return: 0, what @visit returned, or a negative errno.
  */
-int dsti_get(struct dst_handle *handle, uint8_t cmd, bool dump, uint16_t attr, const char *name,
-	     struct dsti_answer *answer)
+int dsti_talk_each(struct dst_handle *handle, struct nlmsghdr *request, dsti_visit_fn visit,
+		   void *arg)
 {
-	int err = dsti_connect(handle);
-	struct nlmsghdr *nlh;
+	struct dsti_answer answer = { 0 };
+	int err = dsti_talk(handle, request, &answer), len = (int)answer.len;
+	const struct nlmsghdr *nlh = (void *)answer.buf;
 
-	memset(answer, 0, sizeof(*answer));
-	if (err)
-		return err;
-	nlh = dsti_request(handle, cmd, dump ? NLM_F_DUMP : 0, NULL);
+	for (; !err && mnl_nlmsg_ok(nlh, len); nlh = mnl_nlmsg_next(nlh, &len)) {
+		struct dsti_pool pool = { .handle = handle };
+
+		err = visit(&pool, nlh, arg);
+		dsti_pool_free(&pool);
+	}
+	free(answer.buf);
+	return err;
+}
+
+/* Like dsti_talk_each(), for a request about all objects (@dump) or one. @name may be NULL. */
+int dsti_get(struct dst_handle *handle, uint8_t cmd, bool dump, uint16_t attr, const char *name,
+	     dsti_visit_fn visit, void *arg)
+{
+	struct nlmsghdr *nlh = dsti_request(handle, cmd, dump ? NLM_F_DUMP : 0, NULL);
+
 	if (!nlh)
-		return -ENOMEM;
+		return -handle->err;
 	if (name)
 		mnl_attr_put_strz(nlh, attr, name);
-	return dsti_talk(handle, nlh, answer);
-}
-
-/* Returns the message after @prev, or the first one if @prev is NULL. Returns NULL at the end. */
-const struct nlmsghdr *dsti_next(const struct dsti_answer *answer, const struct nlmsghdr *prev)
-{
-	const char *next = answer->buf, *end = answer->buf + answer->len;
-
-	if (prev)
-		next = (const char *)prev + MNL_ALIGN(prev->nlmsg_len);
-	if (!next || !mnl_nlmsg_ok((const void *)next, (int)(end - next)))
-		return NULL;
-	return (const void *)next;
-}
-
-void dsti_parse(const struct nlattr **tb, unsigned int max, const struct nlmsghdr *nlh)
-{
-	const struct nlattr *attr;
-
-	memset(tb, 0, (max + 1) * sizeof(*tb));
-	mnl_attr_for_each(attr, nlh, sizeof(struct genlmsghdr))
-		if (mnl_attr_get_type(attr) <= max)
-			tb[mnl_attr_get_type(attr)] = attr;
-}
-
-void dsti_parse_nest(const struct nlattr **tb, unsigned int max, const struct nlattr *nest)
-{
-	const struct nlattr *attr;
-
-	memset(tb, 0, (max + 1) * sizeof(*tb));
-	mnl_attr_for_each_nested(attr, nest)
-		if (mnl_attr_get_type(attr) <= max)
-			tb[mnl_attr_get_type(attr)] = attr;
-}
-
-uint32_t dsti_u32(const struct nlattr *attr)
-{
-	return attr && mnl_attr_get_payload_len(attr) >= sizeof(uint32_t) ? mnl_attr_get_u32(attr) :
-									    0;
-}
-
-uint64_t dsti_u64(const struct nlattr *attr)
-{
-	return attr && mnl_attr_get_payload_len(attr) >= sizeof(uint64_t) ? mnl_attr_get_u64(attr) :
-									    0;
-}
-
-const char *dsti_str(const struct nlattr *attr)
-{
-	return attr && mnl_attr_validate(attr, MNL_TYPE_NUL_STRING) >= 0 ? mnl_attr_get_str(attr) :
-									   "";
-}
-
-void dsti_uuid(const struct nlattr *attr, uint8_t uuid[16])
-{
-	memset(uuid, 0, 16);
-	if (attr && mnl_attr_get_payload_len(attr) == 16)
-		memcpy(uuid, mnl_attr_get_payload(attr), 16);
+	return dsti_talk_each(handle, nlh, visit, arg);
 }

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "internal.h"
+#include "netlink_gen.h"
 
 #define EXPORT_PREFIX	"export:"
 
@@ -201,83 +201,41 @@ int dst_node__remove(struct dst_handle *handle, const char *volume, uint32_t ind
 	return change_node(handle, DST_CMD_NODE_REMOVE, volume, index);
 }
 
-static void get_member(const struct nlattr **tb, struct dst_node_info *info)
-{
-	info->witness = tb[DST_A_NODE_WITNESS];
-	info->in_sync = tb[DST_A_NODE_IN_SYNC];
-	info->has_uuid = tb[DST_A_NODE_UUID];
-	dsti_uuid(tb[DST_A_NODE_UUID], info->uuid);
-	info->dirty = dsti_u64(tb[DST_A_NODE_DIRTY]);
-	info->sync_total = dsti_u64(tb[DST_A_NODE_SYNC_TOTAL]);
-	info->sync_rate = dsti_u64(tb[DST_A_NODE_SYNC_RATE]);
-	info->sync_same = dsti_u64(tb[DST_A_NODE_SYNC_SAME]);
-	info->disk_size = dsti_u64(tb[DST_A_NODE_DISK_SIZE]);
-	info->since_ms = dsti_u64(tb[DST_A_NODE_SINCE_MS]);
-	info->left_ms = dsti_u64(tb[DST_A_NODE_LEFT_MS]);
-}
+struct node_call {
+	int (*fn)(const struct dst_node_info *info, void *arg);
+	void *arg;
+};
 
-static int show_node(struct dst_handle *handle, const struct nlattr *nest,
-		     int (*fn)(const struct dst_node_info *info, void *arg), void *arg)
+static int visit_node(struct dsti_pool *pool, const struct nlmsghdr *nlh, void *arg)
 {
-	const struct nlattr *tb[DST_A_NODE_MAX + 1];
-	struct dst_addr *addr = NULL;
+	const struct nlattr *volume[DST_A_VOLUME_MAX + 1], *tb[DST_A_NODE_MAX + 1];
+	const struct node_call *call = arg;
 	struct dst_node_info info;
-	int err;
 
-	dsti_parse_nest(tb, DST_A_NODE_MAX, nest);
-	if (tb[DST_A_NODE_ADDR]) {
-		err = dsti_get_addr(handle, tb[DST_A_NODE_ADDR], dsti_str(tb[DST_A_NODE_EXPORT]),
-				    &addr);
-		if (err)
-			return err;
-	}
-	info = (struct dst_node_info){
-		.sz = sizeof(info),
-		.volume = dsti_str(tb[DST_A_NODE_VOLUME]),
-		.index = dsti_u32(tb[DST_A_NODE_INDEX]),
-		.where = addr ? addr->text : dsti_str(tb[DST_A_NODE_PATH]),
-		.local = tb[DST_A_NODE_PATH],
-		.state = dsti_u32(tb[DST_A_NODE_STATE]),
-		.reason = dsti_str(tb[DST_A_NODE_REASON]),
-		.weight = dsti_u32(tb[DST_A_NODE_WEIGHT]),
-		.zone = dsti_u32(tb[DST_A_NODE_ZONE]),
-		.size = dsti_u64(tb[DST_A_NODE_SIZE]),
-		.in_flight = dsti_u32(tb[DST_A_NODE_IN_FLIGHT]),
-		.errors = dsti_u64(tb[DST_A_NODE_ERRORS]),
-		.reads = dsti_u64(tb[DST_A_NODE_READS]),
-		.writes = dsti_u64(tb[DST_A_NODE_WRITES]),
-		.latency_ns = dsti_u64(tb[DST_A_NODE_LATENCY_NS]),
-		.connections = dsti_u32(tb[DST_A_NODE_CONNECTIONS]),
-	};
-	get_member(tb, &info);
-	err = fn(&info, arg);
-	dst_addr__free(addr);
-	return err;
+	dsti_parse(volume, DST_A_VOLUME_MAX, nlh);
+	if (!volume[DST_A_VOLUME_NODE])
+		return 0;
+	dsti_decode_node(pool, dsti_nest_attrs(volume[DST_A_VOLUME_NODE]), &info);
+	dsti_parse_nest(tb, DST_A_NODE_MAX, volume[DST_A_VOLUME_NODE]);
+	info.local = tb[DST_A_NODE_PATH];
+	if (tb[DST_A_NODE_ADDR])
+		info.where = dsti_export_text(pool, tb[DST_A_NODE_ADDR],
+					      dsti_str(tb[DST_A_NODE_EXPORT]));
+	else
+		info.where = dsti_str(tb[DST_A_NODE_PATH]);
+	return pool->err ? pool->err : call->fn(&info, call->arg);
 }
 
 int dst_node__for_each(struct dst_handle *handle, const char *volume,
 		       int (*fn)(const struct dst_node_info *info, void *arg), void *arg)
 {
-	const struct nlattr *tb[DST_A_VOLUME_MAX + 1];
-	struct dsti_answer answer;
-	const struct nlmsghdr *nlh = NULL;
-	int err = 0;
+	int err = volume ? dsti_check_name(handle, "volume", volume, DST_VOLUME_NAME_MAX) : 0;
+	struct node_call call = { fn, arg };
 
-	if (volume)
-		err = dsti_check_name(handle, "volume", volume, DST_VOLUME_NAME_MAX);
 	if (err)
 		return err;
-	err = dsti_get(handle, DST_CMD_NODE_GET, true, DST_A_VOLUME_NAME, volume, &answer);
-	if (!err) {
-		while ((nlh = dsti_next(&answer, nlh))) {
-			dsti_parse(tb, DST_A_VOLUME_MAX, nlh);
-			if (tb[DST_A_VOLUME_NODE])
-				err = show_node(handle, tb[DST_A_VOLUME_NODE], fn, arg);
-			if (err)
-				break;
-		}
-	}
-	free(answer.buf);
+	err = dsti_get(handle, DST_CMD_NODE_GET, true, DST_A_VOLUME_NAME, volume, visit_node,
+		       &call);
 	if (err == -ENOENT && volume)
 		dsti_error(handle, err, "there is no volume %s", volume);
 	return err;

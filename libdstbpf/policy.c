@@ -16,7 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "internal.h"
+#include "netlink_gen.h"
 
 #define LOG_SIZE	(1024 * 1024)
 #define OPS_TYPE	"dstb_policy_ops"
@@ -368,40 +368,38 @@ static const char *find_pin(const struct pins *pins, uint32_t link_id)
 	return "";
 }
 
+struct policy_call {
+	const char *name;	/* of the wanted policy; NULL: all */
+	int (*fn)(const struct dst_policy_info *info, void *arg);
+	void *arg;
+	struct pins pins;
+	bool found;
+};
+
+static int visit_policy(struct dsti_pool *pool, const struct nlmsghdr *nlh, void *arg)
+{
+	struct policy_call *call = arg;
+	struct dst_policy_info info;
+
+	dsti_decode_policy(pool, dsti_message_attrs(nlh), &info);
+	if (call->name && strcmp(call->name, info.name))
+		return 0;
+	call->found = true;
+	info.pin = find_pin(&call->pins, info.link_id);
+	return call->fn(&info, call->arg);
+}
+
 static int show_policies(struct dst_handle *handle, const char *dir, const char *name,
 			 int (*fn)(const struct dst_policy_info *info, void *arg), void *arg)
 {
-	const struct nlattr *tb[DST_A_POLICY_MAX + 1];
-	struct dsti_answer answer;
-	const struct nlmsghdr *nlh = NULL;
-	struct pins pins;
-	bool found = false;
+	struct policy_call call = { .name = name, .fn = fn, .arg = arg };
 	int err;
 
-	err = dsti_get(handle, DST_CMD_POLICY_GET, true, 0, NULL, &answer);
-	read_pins(&pins, dir);
-	if (!err) {
-		while ((nlh = dsti_next(&answer, nlh))) {
-			struct dst_policy_info info = { .sz = sizeof(info) };
-
-			dsti_parse(tb, DST_A_POLICY_MAX, nlh);
-			info.name = dsti_str(tb[DST_A_POLICY_NAME]);
-			info.link_id = dsti_u32(tb[DST_A_POLICY_LINK_ID]);
-			info.callbacks = dsti_u32(tb[DST_A_POLICY_CALLBACKS]);
-			info.volumes = dsti_u32(tb[DST_A_POLICY_VOLUMES]);
-			info.pin = find_pin(&pins, info.link_id);
-			if (name && strcmp(name, info.name))
-				continue;
-			found = true;
-			err = fn(&info, arg);
-			if (err)
-				break;
-		}
-		if (!err && name && !found)
-			err = dsti_error(handle, -ENOENT, "policy %s is not loaded", name);
-	}
-	free(pins.pins);
-	free(answer.buf);
+	read_pins(&call.pins, dir);
+	err = dsti_get(handle, DST_CMD_POLICY_GET, true, 0, NULL, visit_policy, &call);
+	free(call.pins.pins);
+	if (!err && name && !call.found)
+		return dsti_error(handle, -ENOENT, "policy %s is not loaded", name);
 	return err;
 }
 

@@ -78,10 +78,10 @@ void dsti_put_rule(struct nlmsghdr *nlh, const struct dsti_rule *rule)
 	mnl_attr_nest_end(nlh, nest);
 }
 
-/* Prints a rule of an answer as text for dsti_parse_rule(). */
-void dsti_rule_text(const struct nlattr *nest, char text[static DSTI_RULE_TEXT])
+/* Returns a rule of an answer as text for dsti_parse_rule(). */
+const char *dsti_rule_text(struct dsti_pool *pool, const struct nlattr *nest)
 {
-	char address[INET6_ADDRSTRLEN] = "any", length[16] = "";
+	char address[INET6_ADDRSTRLEN] = "any", length[16] = "", text[DSTI_RULE_TEXT];
 	const struct nlattr *tb[DST_A_RULE_MAX + 1];
 	struct in6_addr prefix;
 	uint32_t bits, right;
@@ -103,4 +103,5 @@ void dsti_rule_text(const struct nlattr *nest, char text[static DSTI_RULE_TEXT])
 	snprintf(text, DSTI_RULE_TEXT, "%.71s%s%s%s=%.8s", name, *name && bits ? "@" : "",
 		 *name && !bits ? "" : address, length,
 		 rights[right < ARRAY_SIZE(rights) ? right : DST_RIGHT_NONE]);
+	return dsti_pool_strdup(pool, text);
 }

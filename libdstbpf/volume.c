@@ -8,11 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "internal.h"
+#include "netlink_gen.h"
 
 #define MAX_NODES	256
 #define MAX_PARAMS	16
-#define MAX_LEGS	16
 
 struct node_spec {
 	struct dsti_place place;
@@ -320,156 +319,59 @@ int dst_volume__stop(struct dst_handle *handle, const char *name,
 	return simple(handle, DST_CMD_VOLUME_STOP, name, known.force ? DST_A_VOLUME_FORCE : 0);
 }
 
-static uint32_t get_params(const struct nlmsghdr *nlh, struct dst_param_info *params,
-			   const struct dst_param_info **listed)
-{
-	const struct nlattr *attr, *tb[DST_A_PARAM_MAX + 1];
-	uint32_t nr = 0;
+struct volume_call {
+	int (*fn)(const struct dst_volume_info *info, void *arg);
+	void *arg;
+};
 
-	mnl_attr_for_each(attr, nlh, sizeof(struct genlmsghdr)) {
-		if (mnl_attr_get_type(attr) != DST_A_VOLUME_PARAM || nr == MAX_PARAMS)
-			continue;
-		dsti_parse_nest(tb, DST_A_PARAM_MAX, attr);
-		params[nr] = (struct dst_param_info){
-			.sz = sizeof(*params),
-			.name = dsti_str(tb[DST_A_PARAM_NAME]),
-			.value = dsti_u64(tb[DST_A_PARAM_VALUE]),
-		};
-		listed[nr] = &params[nr];
-		nr++;
-	}
-	return nr;
-}
-
-static void get_members(const struct nlattr **tb, struct dst_volume_info *info)
+static int visit_volume(struct dsti_pool *pool, const struct nlmsghdr *nlh, void *arg)
 {
-	info->no_wait = tb[DST_A_VOLUME_NO_WAIT];
-	info->grace_ms = dsti_u32(tb[DST_A_VOLUME_GRACE_MS]);
-	info->metadata = tb[DST_A_VOLUME_METADATA];
-	info->generation = dsti_u64(tb[DST_A_VOLUME_GENERATION]);
-	info->votes = dsti_u32(tb[DST_A_VOLUME_VOTES]);
-	info->nr_votes = dsti_u32(tb[DST_A_VOLUME_NR_VOTES]);
-	info->region_size = dsti_u64(tb[DST_A_VOLUME_REGION_SIZE]);
-	info->dirty = dsti_u64(tb[DST_A_VOLUME_DIRTY]);
-	info->scrub_done = dsti_u64(tb[DST_A_VOLUME_SCRUB_DONE]);
-	info->scrub_total = dsti_u64(tb[DST_A_VOLUME_SCRUB_TOTAL]);
-	info->scrub_errors = dsti_u64(tb[DST_A_VOLUME_SCRUB_ERRORS]);
-	info->repaired = dsti_u64(tb[DST_A_VOLUME_REPAIRED]);
-	info->checksum = tb[DST_A_VOLUME_CHECKSUM];
-	info->scrub_skipped = dsti_u64(tb[DST_A_VOLUME_SCRUB_SKIPPED]);
-}
-
-static int show_volume(const struct nlmsghdr *nlh,
-		       int (*fn)(const struct dst_volume_info *info, void *arg), void *arg)
-{
-	const struct nlattr *tb[DST_A_VOLUME_MAX + 1];
-	const struct dst_param_info *listed[MAX_PARAMS];
-	struct dst_param_info params[MAX_PARAMS];
+	const struct volume_call *call = arg;
 	struct dst_volume_info info;
 
-	dsti_parse(tb, DST_A_VOLUME_MAX, nlh);
-	info = (struct dst_volume_info){
-		.sz = sizeof(info),
-		.name = dsti_str(tb[DST_A_VOLUME_NAME]),
-		.policy = dsti_str(tb[DST_A_VOLUME_POLICY]),
-		.params = listed,
-		.nr_params = get_params(nlh, params, listed),
-		.state = dsti_u32(tb[DST_A_VOLUME_STATE]),
-		.reason = dsti_str(tb[DST_A_VOLUME_REASON]),
-		.size = dsti_u64(tb[DST_A_VOLUME_SIZE]),
-		.block_size = dsti_u32(tb[DST_A_VOLUME_BLOCK_SIZE]),
-		.copies = dsti_u32(tb[DST_A_VOLUME_COPIES]),
-		.policy_faults = dsti_u64(tb[DST_A_VOLUME_POLICY_FAULTS]),
-		.open = dsti_u32(tb[DST_A_VOLUME_OPEN]),
-		.held = dsti_u32(tb[DST_A_VOLUME_HELD]),
-		.major = dsti_u32(tb[DST_A_VOLUME_MAJOR]),
-		.minor = dsti_u32(tb[DST_A_VOLUME_MINOR]),
-		.read_only = tb[DST_A_VOLUME_READ_ONLY],
-		.role = dsti_u32(tb[DST_A_VOLUME_ROLE]),
-		.connections = dsti_u32(tb[DST_A_VOLUME_CONNECTIONS]),
-		.io_timeout_ms = dsti_u32(tb[DST_A_VOLUME_IO_TIMEOUT_MS]),
-		.in_sync_nodes = dsti_u32(tb[DST_A_VOLUME_IN_SYNC_NODES]),
-		.nr_nodes = dsti_u32(tb[DST_A_VOLUME_NR_NODES]),
-	};
-	dsti_uuid(tb[DST_A_VOLUME_UUID], info.uuid);
-	get_members(tb, &info);
-	return fn(&info, arg);
+	dsti_decode_volume(pool, dsti_message_attrs(nlh), &info);
+	return pool->err ? pool->err : call->fn(&info, call->arg);
 }
 
 int dst_volume__for_each(struct dst_handle *handle, const char *name,
 			 int (*fn)(const struct dst_volume_info *info, void *arg), void *arg)
 {
-	struct dsti_answer answer;
-	const struct nlmsghdr *nlh = NULL;
-	int err = 0;
+	int err = name ? dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX) : 0;
+	struct volume_call call = { fn, arg };
 
-	if (name)
-		err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
 	if (err)
 		return err;
-	err = dsti_get(handle, DST_CMD_VOLUME_GET, !name, DST_A_VOLUME_NAME, name, &answer);
-	if (!err) {
-		while ((nlh = dsti_next(&answer, nlh))) {
-			err = show_volume(nlh, fn, arg);
-			if (err)
-				break;
-		}
-	}
-	free(answer.buf);
-	return err;
+	return dsti_get(handle, DST_CMD_VOLUME_GET, !name, DST_A_VOLUME_NAME, name, visit_volume,
+			&call);
 }
 
-static int show_map(const struct nlmsghdr *nlh,
-		    int (*fn)(const struct dst_map_info *info, void *arg), void *arg)
+struct map_call {
+	int (*fn)(const struct dst_map_info *info, void *arg);
+	void *arg;
+};
+
+static int visit_map(struct dsti_pool *pool, const struct nlmsghdr *nlh, void *arg)
 {
-	const struct nlattr *tb[DST_A_MAP_MAX + 1], *leg[DST_A_LEG_MAX + 1], *attr;
-	const struct dst_leg_info *listed[MAX_LEGS];
-	struct dst_leg_info legs[MAX_LEGS];
+	const struct map_call *call = arg;
 	struct dst_map_info info;
 
-	dsti_parse(tb, DST_A_MAP_MAX, nlh);
-	info = (struct dst_map_info){
-		.sz = sizeof(info),
-		.volume = dsti_str(tb[DST_A_MAP_VOLUME]),
-		.sector = dsti_u64(tb[DST_A_MAP_SECTOR]),
-		.nr_sectors = dsti_u32(tb[DST_A_MAP_NR_SECTORS]),
-		.legs = listed,
-	};
-	mnl_attr_for_each(attr, nlh, sizeof(struct genlmsghdr)) {
-		if (mnl_attr_get_type(attr) != DST_A_MAP_LEG || info.nr_legs == MAX_LEGS)
-			continue;
-		dsti_parse_nest(leg, DST_A_LEG_MAX, attr);
-		listed[info.nr_legs] = &legs[info.nr_legs];
-		legs[info.nr_legs++] = (struct dst_leg_info){
-			.sz = sizeof(*legs),
-			.node = dsti_u32(leg[DST_A_LEG_NODE]),
-			.in_sync = leg[DST_A_LEG_IN_SYNC],
-			.sector = dsti_u64(leg[DST_A_LEG_SECTOR]),
-		};
-	}
-	return fn(&info, arg);
+	dsti_decode_map(pool, dsti_message_attrs(nlh), &info);
+	return pool->err ? pool->err : call->fn(&info, call->arg);
 }
 
 int dst_volume__map(struct dst_handle *handle, const char *name, uint64_t sector,
 		    int (*fn)(const struct dst_map_info *info, void *arg), void *arg)
 {
-	struct dsti_answer answer = { 0 };
+	int err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
+	struct map_call call = { fn, arg };
 	struct nlmsghdr *nlh;
-	int err;
 
-	err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
-	if (!err)
-		err = dsti_connect(handle);
 	if (err)
 		return err;
 	nlh = dsti_request(handle, DST_CMD_MAP_GET, 0, NULL);
 	if (!nlh)
-		return -ENOMEM;
+		return -handle->err;
 	mnl_attr_put_strz(nlh, DST_A_MAP_VOLUME, name);
 	mnl_attr_put_u64(nlh, DST_A_MAP_SECTOR, sector);
-	err = dsti_talk(handle, nlh, &answer);
-	if (!err && answer.len)
-		err = show_map((void *)answer.buf, fn, arg);
-	free(answer.buf);
-	return err;
+	return dsti_talk_each(handle, nlh, visit_map, &call);
 }

@@ -94,10 +94,10 @@ attribute-sets:
       - { name: value, type: u64 }
   -
     name: node
-    doc: A node of a volume. Either path or addr gives its location.
+    doc: A node of a volume.
     attributes:
       - { name: index, type: u32 }
-      - { name: path, type: string, checks: { max-len: 255 }, doc: "a local block device, or export:NAME for an export of this machine, used without a socket" }
+      - { name: path, type: string, checks: { max-len: 255 }, doc: "in place of addr: a local block device, or export:NAME for an export of this machine, used without a socket" }
       - { name: addr, type: nest, nested-attributes: addr, doc: "address of a remote node" }
       - { name: export, type: string, checks: { max-len: 63 }, doc: "name of the export, with addr" }
       - { name: weight, type: u32, checks: { min: 1, max: 1000000 } }
@@ -109,7 +109,7 @@ attribute-sets:
       - { name: errors, type: u64 }
       - { name: reads, type: u64, doc: "completed reads" }
       - { name: writes, type: u64, doc: "completed writes" }
-      - { name: latency-ns, type: u64, doc: "moving average of the read latency" }
+      - { name: latency-ns, type: u64, doc: "moving average of the read latency; 0 with one copy" }
       - { name: connections, type: u32, doc: "number of connections to a remote node" }
       - { name: volume, type: string, doc: "name of the volume, in a dump of nodes" }
       - { name: witness, type: flag, doc: "votes, holds no data" }
@@ -124,6 +124,7 @@ attribute-sets:
       - { name: disk-size, type: u64, doc: "bytes that its disk had when DST opened it; 0 if it never did" }
   -
     name: volume
+    doc: A volume.
     attributes:
       - { name: name, type: string, checks: { max-len: 27 } }
       - { name: uuid, type: binary, checks: { exact-len: 16 } }
@@ -133,7 +134,7 @@ attribute-sets:
       - { name: state, type: u32, enum: volume-state }
       - { name: reason, type: string }
       - { name: size, type: u64, doc: "bytes" }
-      - { name: block-size, type: u32 }
+      - { name: block-size, type: u32, doc: "bytes" }
       - { name: copies, type: u32 }
       - { name: policy-faults, type: u64, doc: "wrong answers of the policy so far" }
       - { name: open, type: u32, doc: "open count of the block device" }
@@ -168,6 +169,7 @@ attribute-sets:
       - { name: scrub-skipped, type: u64, doc: "bytes of scrub-done that were skipped because a copy was missing or the scrub was stopped" }
   -
     name: export
+    doc: A block device that is offered to other machines.
     attributes:
       - { name: name, type: string, checks: { max-len: 63 } }
       - { name: path, type: string, checks: { max-len: 255 }, doc: "the block device" }
@@ -175,7 +177,7 @@ attribute-sets:
       - { name: read-only, type: flag }
       - { name: shared, type: flag, doc: "more than one writer at a time" }
       - { name: size, type: u64, doc: "bytes" }
-      - { name: block-size, type: u32 }
+      - { name: block-size, type: u32, doc: "bytes" }
       - { name: session, type: nest, nested-attributes: session, multi-attr: true }
       - { name: rejected, type: u64, doc: "connections that were refused, or closed after a protocol error" }
       - { name: max-sessions, type: u32, checks: { min: 1, max: 1024 } }
@@ -199,16 +201,18 @@ attribute-sets:
       - { name: peer-name, type: string, doc: "what TLS has proven: key:NAME or cert:NAME" }
   -
     name: policy
+    doc: A policy.
     attributes:
       - { name: name, type: string, checks: { max-len: 15 } }
       - { name: link-id, type: u32, doc: "id of the BPF link; 0 if the policy has none" }
-      - { name: callbacks, type: u32, doc: "bit n: callback n of struct dstb_policy_ops" }
+      - { name: callbacks, type: u32, doc: "bit n: dst_policy__callback_name(n)" }
       - { name: volumes, type: u32, doc: "number of volumes that use the policy" }
   -
     name: leg
+    doc: One copy of some sectors.
     attributes:
       - { name: node, type: u32 }
-      - { name: sector, type: u64 }
+      - { name: sector, type: u64, doc: "in the data area of the node" }
       - { name: in-sync, type: flag }
   -
     name: map
@@ -220,6 +224,7 @@ attribute-sets:
       - { name: leg, type: nest, nested-attributes: leg, multi-attr: true }
   -
     name: event
+    doc: A change of state.
     attributes:
       - { name: kind, type: u32, enum: event-kind }
       - { name: name, type: string, doc: "name of the volume, policy or export" }

@@ -19,6 +19,7 @@
 #include <stdint.h>
 #include <sys/socket.h>
 
+#include "dst_info.h"
 #include "dst_netlink.h"
 
 #ifdef __cplusplus
@@ -229,16 +230,6 @@ struct dst_policy_unload_opts {
 int dst_policy__unload(struct dst_handle *handle, const char *name,
 		       const struct dst_policy_unload_opts *opts);
 
-/** struct dst_policy_info - a policy that is loaded */
-struct dst_policy_info {
-	size_t sz;
-	const char *name;
-	uint32_t link_id;	/* 0: none */
-	uint32_t callbacks;	/* bit n: dst_policy__callback_name(n) */
-	uint32_t volumes;	/* number of volumes that use it */
-	const char *pin;	/* path, or empty */
-};
-
 /**
  * dst_policy__for_each() - call a function for each policy
  * @handle:	the handle
@@ -427,53 +418,6 @@ struct dst_volume_stop_opts {
 int dst_volume__stop(struct dst_handle *handle, const char *name,
 		     const struct dst_volume_stop_opts *opts);
 
-/** struct dst_param_info - a parameter of a volume */
-struct dst_param_info {
-	size_t sz;
-	const char *name;
-	uint64_t value;
-};
-
-/** struct dst_volume_info - a volume */
-struct dst_volume_info {
-	size_t sz;
-	const char *name;
-	uint8_t uuid[16];
-	const char *policy;
-	const struct dst_param_info *const *params;
-	uint32_t nr_params;
-	uint32_t state;		/* enum dst_volume_state */
-	const char *reason;	/* of the state; may be empty */
-	uint64_t size;		/* bytes */
-	uint32_t block_size;	/* bytes */
-	uint32_t copies;
-	uint64_t policy_faults;	/* wrong answers of the policy so far */
-	uint32_t open;		/* how often it is open */
-	uint32_t held;		/* requests that wait for the policy, a quorum or a resume */
-	uint32_t major;
-	uint32_t minor;
-	bool read_only;
-	uint32_t role;		/* enum dst_role */
-	uint32_t connections;
-	uint32_t io_timeout_ms;
-	uint32_t in_sync_nodes;
-	uint32_t nr_nodes;
-	bool no_wait;
-	uint32_t grace_ms;	/* how long writes wait for a lost node */
-	bool metadata;		/* its nodes have superblocks */
-	uint64_t generation;	/* changes when a node leaves or joins those in sync */
-	uint32_t votes;		/* nodes with a superblock that can be reached */
-	uint32_t nr_votes;	/* nodes with a superblock */
-	uint64_t region_size;	/* bytes; 0 if the volume has no bitmap */
-	uint64_t dirty;		/* bytes in regions that are marked in the bitmap */
-	uint64_t scrub_done;	/* bytes that the current or last scrub has compared */
-	uint64_t scrub_total;	/* bytes that it compares in all; 0 if there was none */
-	uint64_t scrub_errors;	/* bytes that differed */
-	uint64_t repaired;	/* reads that failed on one copy and were repaired from another */
-	bool checksum;		/* a resync compares checksums first */
-	uint64_t scrub_skipped;	/* bytes of scrub_done that were not compared on all copies */
-};
-
 /**
  * dst_volume__for_each() - call a function for each volume
  * @handle:	the handle
@@ -485,24 +429,6 @@ struct dst_volume_info {
  */
 int dst_volume__for_each(struct dst_handle *handle, const char *name,
 			 int (*fn)(const struct dst_volume_info *info, void *arg), void *arg);
-
-/** struct dst_leg_info - one copy of some sectors */
-struct dst_leg_info {
-	size_t sz;
-	uint32_t node;
-	bool in_sync;
-	uint64_t sector;	/* in the node's data area */
-};
-
-/** struct dst_map_info - where sectors are stored */
-struct dst_map_info {
-	size_t sz;
-	const char *volume;
-	uint64_t sector;
-	uint32_t nr_sectors;	/* that follow each other in the same place */
-	uint32_t nr_legs;
-	const struct dst_leg_info *const *legs;
-};
 
 /**
  * dst_volume__map() - find out where a sector of a volume is stored
@@ -516,37 +442,6 @@ struct dst_map_info {
  */
 int dst_volume__map(struct dst_handle *handle, const char *name, uint64_t sector,
 		    int (*fn)(const struct dst_map_info *info, void *arg), void *arg);
-
-/** struct dst_node_info - a node of a volume */
-struct dst_node_info {
-	size_t sz;
-	const char *volume;
-	uint32_t index;
-	const char *where;	/* as for dst_volume_spec__add_node(); empty: not known */
-	bool local;
-	uint32_t state;		/* enum dst_node_state */
-	const char *reason;	/* of the state; may be empty */
-	uint32_t weight;
-	uint32_t zone;
-	uint64_t size;		/* of its data, in bytes */
-	uint32_t in_flight;
-	uint64_t errors;
-	uint64_t reads;
-	uint64_t writes;
-	uint64_t latency_ns;	/* moving average of a read */
-	uint32_t connections;	/* of a remote node */
-	bool witness;		/* votes, stores no data */
-	bool in_sync;		/* has all data, according to the superblocks */
-	bool has_uuid;
-	uint8_t uuid[16];	/* of its disk */
-	uint64_t dirty;		/* bytes that it misses; an upper limit while it is away */
-	uint64_t sync_total;	/* bytes that its resync has to copy in all */
-	uint64_t sync_rate;	/* bytes per second, in the last seconds */
-	uint64_t since_ms;	/* how long it has been in its state */
-	uint64_t left_ms;	/* if it is lost: how long writes still wait for it */
-	uint64_t sync_same;	/* bytes that its last resync did not copy: they were the same */
-	uint64_t disk_size;	/* bytes that its disk had when DST opened it, or 0 */
-};
 
 /**
  * dst_node__for_each() - call a function for each node of a volume, in order
@@ -746,28 +641,6 @@ int dst_export__suspend(struct dst_handle *handle, const char *name);
  */
 int dst_export__resume(struct dst_handle *handle, const char *name);
 
-/** struct dst_export_info - an export */
-struct dst_export_info {
-	size_t sz;
-	const char *name;
-	const char *device;
-	const char *const *listen;	/* addresses */
-	uint32_t nr_listen;
-	bool read_only;
-	bool shared;
-	uint64_t size;		/* bytes */
-	uint32_t block_size;	/* bytes */
-	uint64_t rejected;	/* connections that were refused, or closed after an error */
-	uint32_t max_sessions;
-	uint32_t nr_sessions;
-	bool suspended;
-	bool tls;
-	uint32_t nr_allow;
-	const char *const *allow;	/* as for dst_export_spec__allow() */
-	uint64_t denied;	/* connections that TLS or the allow-list did not let in */
-	const char *last_denied;	/* the address of the last one, and why; may be empty */
-};
-
 /**
  * dst_export__for_each() - call a function for each export
  * @handle:	the handle
@@ -779,20 +652,6 @@ struct dst_export_info {
  */
 int dst_export__for_each(struct dst_handle *handle, const char *name,
 			 int (*fn)(const struct dst_export_info *info, void *arg), void *arg);
-
-/** struct dst_session_info - a volume that uses an export */
-struct dst_session_info {
-	size_t sz;
-	const char *export_name;
-	uint64_t id;
-	uint8_t client[16];	/* uuid of the volume */
-	const char *volume;	/* name of the volume on its machine */
-	uint32_t role;		/* enum dst_role */
-	uint32_t connections;
-	uint32_t in_flight;
-	const char *peer;	/* address of its first connection */
-	const char *peer_name;	/* what TLS has proven: key:NAME or cert:NAME; may be empty */
-};
 
 /**
  * dst_session__for_each() - call a function for each session of an export
@@ -807,20 +666,6 @@ int dst_session__for_each(struct dst_handle *handle, const char *export_name,
 			  int (*fn)(const struct dst_session_info *info, void *arg), void *arg);
 
 /* Events */
-
-/** struct dst_event_info - a change of state */
-struct dst_event_info {
-	size_t sz;
-	uint32_t kind;		/* enum dst_event_kind */
-	const char *name;	/* of the volume, policy or export */
-	int64_t node;		/* index of the node; -1 if the event is not about a node */
-	const char *old_state;	/* empty for a new object */
-	const char *new_state;
-	const char *reason;
-	uint64_t time_ns;	/* CLOCK_REALTIME */
-	bool has_uuid;
-	uint8_t uuid[16];	/* of the volume */
-};
 
 /**
  * dst_events__open() - begin to listen to events
@@ -873,7 +718,7 @@ const char *dst_volume_state__name(uint32_t state);
  * dst_node_state__name() - get the name of an enum dst_node_state
  * @state:	the state
  *
- * Return: for example "up".
+ * Return: for example "in-sync".
  */
 const char *dst_node_state__name(uint32_t state);
 

@@ -5,7 +5,7 @@
 #ifndef DSTCTL_CMD_H
 #define DSTCTL_CMD_H
 
-#include "show/show.h"
+#include "show/json_gen.h"
 
 #define MAX_CONNECTIONS	8	/* limit of an export for each session */
 

@@ -46,11 +46,6 @@ static int failed(const struct context *ctx, struct item *item)
 	return -1;
 }
 
-static bool flag(const json_t *json, const char *key)
-{
-	return json_is_true(json_object_get(json, key));
-}
-
 static uint32_t number(const json_t *json, const char *key)
 {
 	return (uint32_t)json_integer_value(json_object_get(json, key));
@@ -88,7 +83,7 @@ static int one_export(const struct dst_export_info *info, void *arg)
 	const char *device = json_text(arg, "device");
 	size_t i;
 
-	if (info->tls != flag(arg, "tls") || info->nr_allow != json_array_size(allow))
+	if (info->tls != json_flag(arg, "tls") || info->nr_allow != json_array_size(allow))
 		return 1;
 	for (i = 0; i < info->nr_allow; i++)
 		if (strcmp(info->allow[i], text_at(allow, i)))
@@ -104,8 +99,8 @@ static int restore_export(const struct context *ctx, struct item *item)
 	size_t i;
 	int err;
 
-	DST_OPTS(dst_export_opts, opts, .read_only = flag(item->json, "read_only"),
-		 .shared = flag(item->json, "shared"), .tls = flag(item->json, "tls"),
+	DST_OPTS(dst_export_opts, opts, .read_only = json_flag(item->json, "read_only"),
+		 .shared = json_flag(item->json, "shared"), .tls = json_flag(item->json, "tls"),
 		 .max_sessions = number(item->json, "max_sessions"));
 	err = dst_export__for_each(ctx->dst, item->name, one_export, (void *)item->json);
 	if (!err)
@@ -413,8 +408,8 @@ static int create(const struct context *ctx, struct item *item, struct dst_volum
 	struct dst_volume_spec *spec;
 	int err;
 
-	opts->read_only = flag(item->json, "read_only");
-	opts->shared = flag(item->json, "shared") && !opts->read_only;
+	opts->read_only = json_flag(item->json, "read_only");
+	opts->shared = json_flag(item->json, "shared") && !opts->read_only;
 	opts->uuid = uuid;
 	err = dst_volume_spec__new(ctx->dst, item->name, json_text(item->json, "policy"), opts,
 				   &spec);
@@ -441,8 +436,8 @@ static int restore_volume(const struct context *ctx, struct item *item)
 	uint8_t uuid[16] = { 0 };
 	int err;
 
-	DST_OPTS(dst_volume_opts, opts, .no_wait = flag(item->json, "no_wait"),
-		 .checksum = flag(item->json, "checksum"),
+	DST_OPTS(dst_volume_opts, opts, .no_wait = json_flag(item->json, "no_wait"),
+		 .checksum = json_flag(item->json, "checksum"),
 		 .connections = number(item->json, "connections"),
 		 .io_timeout_ms = number(item->json, "io_timeout_ms"));
 	if (!parse_uuid(json_text(item->json, "uuid"), uuid)) {
@@ -455,7 +450,7 @@ static int restore_volume(const struct context *ctx, struct item *item)
 		return 0;
 	/* save leaves out a policy that was unloaded while the volume used it. */
 	load_policy(ctx, json_text(item->json, "policy"));
-	if (flag(item->json, "metadata")) {
+	if (json_flag(item->json, "metadata")) {
 		opts.has_grace = true;
 		opts.grace_ms = number(item->json, "grace_ms");
 		err = assemble(ctx, item, &opts);

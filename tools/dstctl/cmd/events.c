@@ -22,8 +22,8 @@ static void print_text(const struct dst_event_info *info)
 
 	localtime_r(&seconds, &tm);
 	strftime(stamp, sizeof(stamp), "%F %T", &tm);
-	if (info->node >= 0)
-		snprintf(node, sizeof(node), "/%u", (unsigned int)info->node);
+	if (info->has_node)
+		snprintf(node, sizeof(node), "/%u", info->node);
 	printf("%s.%03u %s %s%s %s%s%s%s%s\n", stamp,
 	       (unsigned int)(info->time_ns / 1000000 % 1000), dst_event_kind__name(info->kind),
 	       info->name, node, info->old_state, *info->old_state ? " -> " : "", info->new_state,
@@ -36,7 +36,7 @@ static int print_event(const struct dst_event_info *info, void *arg)
 	json_t *json;
 
 	if (watch->ctx->json) {
-		json = event_json(info);
+		json = event_fields(info);
 		json_dumpf(json, stdout, JSON_COMPACT);
 		putchar('\n');
 		json_decref(json);

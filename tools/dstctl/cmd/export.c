@@ -3,6 +3,7 @@
  * dstctl export ...
  */
 #include <arpa/inet.h>
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -77,7 +78,7 @@ static int list_row(const struct dst_export_info *info, void *arg)
 
 static int list_json(const struct dst_export_info *info, void *arg)
 {
-	return json_array_append_new(arg, export_json(info)) ? -12 : 0;
+	return json_array_append_new(arg, export_fields(info)) ? -ENOMEM : 0;
 }
 
 int export_list(struct context *ctx)
@@ -149,7 +150,7 @@ static int show(const struct dst_export_info *info, void *arg)
 
 	if (!ctx->json)
 		return show_text(ctx, info);
-	json = export_json(info);
+	json = export_fields(info);
 	sessions = json_array();
 	err = dst_session__for_each(ctx->dst, info->name, append_session_json, sessions);
 	json_object_set_new(json, "sessions", sessions);

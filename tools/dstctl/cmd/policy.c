@@ -58,7 +58,7 @@ static int list_row(const struct dst_policy_info *info, void *arg)
 
 static int list_json(const struct dst_policy_info *info, void *arg)
 {
-	return json_array_append_new(arg, policy_json(info)) ? -12 : 0;
+	return json_array_append_new(arg, policy_json(info)) ? -ENOMEM : 0;
 }
 
 int policy_list(struct context *ctx)

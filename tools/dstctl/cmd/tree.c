@@ -60,7 +60,7 @@ static json_t *volume_under(const json_t *volumes, const char *device)
 static int tree_export(const struct dst_export_info *info, void *arg)
 {
 	struct tree *tree = arg;
-	json_t *export = export_json(info), *sessions = json_array();
+	json_t *export = export_fields(info), *sessions = json_array();
 	json_t *volume = volume_under(tree->volumes, info->device);
 	int err =
 		dst_session__for_each(tree->ctx->dst, info->name, append_session_json, sessions);

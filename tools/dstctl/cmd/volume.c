@@ -27,7 +27,7 @@ static int list_row(const struct dst_volume_info *info, void *arg)
 
 static int list_json(const struct dst_volume_info *info, void *arg)
 {
-	return json_array_append_new(arg, volume_json(info)) ? -12 : 0;
+	return json_array_append_new(arg, volume_json(info)) ? -ENOMEM : 0;
 }
 
 int volume_list(struct context *ctx)

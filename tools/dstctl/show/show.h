@@ -12,17 +12,21 @@
 struct table;
 
 /* json.c */
-int print_json(json_t *json);
-const char *json_text(const json_t *json, const char *key);
-json_t *strings_json(const char *const *strings, uint32_t nr);
 json_t *policy_json(const struct dst_policy_info *info);
 json_t *volume_json(const struct dst_volume_info *info);
-json_t *node_json(const struct dst_node_info *info);
-json_t *export_json(const struct dst_export_info *info);
-json_t *session_json(const struct dst_session_info *info);
-json_t *event_json(const struct dst_event_info *info);
 int append_node_json(const struct dst_node_info *info, void *arg);
 int append_session_json(const struct dst_session_info *info, void *arg);
+
+/* json_value.c */
+int print_json(json_t *json);
+const char *json_text(const json_t *json, const char *key);
+uint64_t json_number(const json_t *json, const char *key);
+bool json_flag(const json_t *json, const char *key);
+bool json_is(const json_t *json, const char *key, const char *value);
+json_t *number_json(uint64_t value);
+json_t *strings_json(const char *const *strings, uint32_t nr);
+json_t *text_json(const char *text);
+json_t *uuid_json(const uint8_t uuid[16]);
 
 /* problems.c */
 #define MESSAGE_SIZE 640	/* size of a buffer for a message */

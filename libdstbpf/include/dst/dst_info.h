@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: LGPL-2.1 OR BSD-2-Clause */
+/* Generated from docs/dev/netlink/dst.yaml by docs/dev/netlink/regen. Do not edit. */
+#ifndef DST_INFO_H
+#define DST_INFO_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* A parameter of a volume, for its policy. */
+struct dst_param_info {
+	size_t sz;
+	const char *name;
+	uint64_t value;
+};
+
+/* A volume. */
+struct dst_volume_info {
+	size_t sz;
+	const char *name;
+	uint8_t uuid[16];
+	const char *policy;
+	const struct dst_param_info *const *params;
+	uint32_t nr_params;
+	uint32_t state; /* enum dst_volume_state */
+	const char *reason;
+	uint64_t size; /* bytes */
+	uint32_t block_size; /* bytes */
+	uint32_t copies;
+	uint64_t policy_faults; /* wrong answers of the policy so far */
+	uint32_t open; /* open count of the block device */
+	/*
+	 * requests that wait: for the policy, a quorum, or the end of a suspension
+	 */
+	uint32_t held;
+	uint32_t major;
+	uint32_t minor;
+	bool read_only;
+	uint32_t role; /* enum dst_role; how remote nodes are opened */
+	uint32_t connections; /* maximum number of connections to each remote node */
+	/*
+	 * DST closes a connection if a request gets no answer in this time
+	 */
+	uint32_t io_timeout_ms;
+	uint32_t in_sync_nodes;
+	uint32_t nr_nodes;
+	bool no_wait; /* requests that would wait for a node or a quorum fail at once */
+	uint32_t grace_ms; /* how long writes wait for a reconnecting node */
+	bool metadata; /* its nodes hold superblocks */
+	uint64_t generation; /* increases when a node leaves or joins the nodes that are in sync */
+	uint32_t votes; /* nodes with a superblock that can be reached */
+	uint32_t nr_votes; /* nodes with a superblock */
+	uint64_t region_size; /* bytes; 0 without dirty tracking */
+	uint64_t dirty; /* bytes in regions that are marked in the bitmap */
+	uint64_t scrub_done; /* bytes that the current or last scrub has processed */
+	uint64_t scrub_total; /* total bytes of that scrub; 0 if no scrub has run */
+	uint64_t scrub_errors; /* bytes that differed */
+	uint64_t repaired; /* reads that failed on one copy and were repaired from another */
+	bool checksum; /* a resync compares checksums first, and copies only what differs */
+	/*
+	 * bytes of scrub-done that were skipped because a copy was missing or the scrub was
+	 * stopped
+	 */
+	uint64_t scrub_skipped;
+};
+
+/* A node of a volume. */
+struct dst_node_info {
+	size_t sz;
+	const char *where; /* as for dst_volume_spec__add_node(); empty if it is not known */
+	bool local; /* a disk or an export of this machine */
+	uint32_t index;
+	uint32_t weight;
+	uint32_t zone;
+	uint32_t state; /* enum dst_node_state */
+	const char *reason; /* why it is in that state; may be empty */
+	uint64_t size; /* data area in bytes */
+	uint32_t in_flight;
+	uint64_t errors;
+	uint64_t reads; /* completed reads */
+	uint64_t writes; /* completed writes */
+	uint64_t latency_ns; /* moving average of the read latency; 0 with one copy */
+	uint32_t connections; /* number of connections to a remote node */
+	const char *volume; /* name of the volume, in a dump of nodes */
+	bool witness; /* votes, holds no data */
+	bool has_uuid;
+	uint8_t uuid[16]; /* uuid of the disk */
+	bool in_sync; /* the superblocks record the node as in sync */
+	uint64_t dirty; /* bytes to resync; an upper bound for an outdated node */
+	uint64_t sync_total; /* bytes to copy when this resync began */
+	uint64_t sync_rate; /* recent resync rate in bytes per second */
+	uint64_t since_ms; /* how long it has been in its state */
+	uint64_t left_ms; /* remaining grace time of a reconnecting node */
+	uint64_t sync_same; /* bytes that the last resync skipped because their checksums matched */
+	uint64_t disk_size; /* bytes that its disk had when DST opened it; 0 if it never did */
+};
+
+/* One copy of some sectors. */
+struct dst_leg_info {
+	size_t sz;
+	uint32_t node;
+	uint64_t sector; /* in the data area of the node */
+	bool in_sync;
+};
+
+/* Where sectors of a volume are stored. */
+struct dst_map_info {
+	size_t sz;
+	const char *volume;
+	uint64_t sector;
+	uint32_t nr_sectors; /* request: sectors to look up; reply: length of the contiguous run */
+	const struct dst_leg_info *const *legs;
+	uint32_t nr_legs;
+};
+
+/* A block device that is offered to other machines. */
+struct dst_export_info {
+	size_t sz;
+	const char *name;
+	const char *device; /* the block device */
+	const char *const *listen; /* 1 to 8 addresses */
+	uint32_t nr_listen;
+	bool read_only;
+	bool shared; /* more than one writer at a time */
+	uint64_t size; /* bytes */
+	uint32_t block_size; /* bytes */
+	uint64_t rejected; /* connections that were refused, or closed after a protocol error */
+	uint32_t max_sessions;
+	uint32_t nr_sessions;
+	bool suspended; /* initiators were asked to disconnect, and new sessions are refused */
+	bool tls; /* peers must use TLS */
+	const char *const *allow; /* the allow-list, up to 16 rules */
+	uint32_t nr_allow;
+	uint64_t denied; /* connections that TLS or the allow-list did not let in */
+	const char *last_denied; /* the address of the last one, and why */
+};
+
+/* The connections of one initiator to an export. */
+struct dst_session_info {
+	size_t sz;
+	const char *export_name; /* name of the export */
+	uint64_t id;
+	uint8_t client[16]; /* uuid of the initiator's volume */
+	const char *volume; /* name of the initiator's volume */
+	uint32_t role; /* enum dst_role */
+	uint32_t connections;
+	uint32_t in_flight;
+	const char *peer; /* address of its first connection */
+	const char *peer_name; /* what TLS has proven: key:NAME or cert:NAME */
+};
+
+/* A policy. */
+struct dst_policy_info {
+	size_t sz;
+	const char *pin; /* path of its pin; may be empty */
+	const char *name;
+	uint32_t link_id; /* id of the BPF link; 0 if the policy has none */
+	uint32_t callbacks; /* bit n: dst_policy__callback_name(n) */
+	uint32_t volumes; /* number of volumes that use the policy */
+};
+
+/* A change of state. */
+struct dst_event_info {
+	size_t sz;
+	uint32_t kind; /* enum dst_event_kind */
+	const char *name; /* name of the volume, policy or export */
+	bool has_node;
+	uint32_t node; /* index of the node, in a node event */
+	const char *old_state; /* previous state; empty for a new object */
+	const char *new_state; /* state now */
+	const char *reason;
+	uint64_t time_ns; /* CLOCK_REALTIME */
+	bool has_uuid;
+	uint8_t uuid[16]; /* uuid of the volume */
+};
+
+#endif /* DST_INFO_H */

@@ -1,0 +1,739 @@
+// SPDX-License-Identifier: LGPL-2.1 OR BSD-2-Clause
+/* Generated from docs/dev/netlink/dst.yaml by docs/dev/netlink/regen. Do not edit. */
+#include "netlink_gen.h"
+
+static const struct dsti_attr_name param_names[] = {
+	{ DST_A_PARAM_NAME, "name", NULL },
+	{ DST_A_PARAM_VALUE, "value", NULL },
+	{ 0 },
+};
+
+static const struct dsti_attr_name addr_names[] = {
+	{ DST_A_ADDR_TRANSPORT, "transport", NULL },
+	{ DST_A_ADDR_SOCKADDR, "sockaddr", NULL },
+	{ DST_A_ADDR_KEY, "key", NULL },
+	{ DST_A_ADDR_HOST, "host", NULL },
+	{ 0 },
+};
+
+static const struct dsti_attr_name node_names[] = {
+	{ DST_A_NODE_INDEX, "index", NULL },
+	{ DST_A_NODE_PATH, "path", NULL },
+	{ DST_A_NODE_ADDR, "addr", addr_names },
+	{ DST_A_NODE_EXPORT, "export", NULL },
+	{ DST_A_NODE_WEIGHT, "weight", NULL },
+	{ DST_A_NODE_ZONE, "zone", NULL },
+	{ DST_A_NODE_STATE, "state", NULL },
+	{ DST_A_NODE_REASON, "reason", NULL },
+	{ DST_A_NODE_SIZE, "size", NULL },
+	{ DST_A_NODE_IN_FLIGHT, "in-flight", NULL },
+	{ DST_A_NODE_ERRORS, "errors", NULL },
+	{ DST_A_NODE_READS, "reads", NULL },
+	{ DST_A_NODE_WRITES, "writes", NULL },
+	{ DST_A_NODE_LATENCY_NS, "latency-ns", NULL },
+	{ DST_A_NODE_CONNECTIONS, "connections", NULL },
+	{ DST_A_NODE_VOLUME, "volume", NULL },
+	{ DST_A_NODE_WITNESS, "witness", NULL },
+	{ DST_A_NODE_UUID, "uuid", NULL },
+	{ DST_A_NODE_IN_SYNC, "in-sync", NULL },
+	{ DST_A_NODE_DIRTY, "dirty", NULL },
+	{ DST_A_NODE_SYNC_TOTAL, "sync-total", NULL },
+	{ DST_A_NODE_SYNC_RATE, "sync-rate", NULL },
+	{ DST_A_NODE_SINCE_MS, "since-ms", NULL },
+	{ DST_A_NODE_LEFT_MS, "left-ms", NULL },
+	{ DST_A_NODE_SYNC_SAME, "sync-same", NULL },
+	{ DST_A_NODE_DISK_SIZE, "disk-size", NULL },
+	{ 0 },
+};
+
+static const struct dsti_attr_name volume_names[] = {
+	{ DST_A_VOLUME_NAME, "name", NULL },
+	{ DST_A_VOLUME_UUID, "uuid", NULL },
+	{ DST_A_VOLUME_POLICY, "policy", NULL },
+	{ DST_A_VOLUME_PARAM, "param", param_names },
+	{ DST_A_VOLUME_NODE, "node", node_names },
+	{ DST_A_VOLUME_STATE, "state", NULL },
+	{ DST_A_VOLUME_REASON, "reason", NULL },
+	{ DST_A_VOLUME_SIZE, "size", NULL },
+	{ DST_A_VOLUME_BLOCK_SIZE, "block-size", NULL },
+	{ DST_A_VOLUME_COPIES, "copies", NULL },
+	{ DST_A_VOLUME_POLICY_FAULTS, "policy-faults", NULL },
+	{ DST_A_VOLUME_OPEN, "open", NULL },
+	{ DST_A_VOLUME_HELD, "held", NULL },
+	{ DST_A_VOLUME_MAJOR, "major", NULL },
+	{ DST_A_VOLUME_MINOR, "minor", NULL },
+	{ DST_A_VOLUME_FORCE, "force", NULL },
+	{ DST_A_VOLUME_READ_ONLY, "read-only", NULL },
+	{ DST_A_VOLUME_ROLE, "role", NULL },
+	{ DST_A_VOLUME_CONNECTIONS, "connections", NULL },
+	{ DST_A_VOLUME_IO_TIMEOUT_MS, "io-timeout-ms", NULL },
+	{ DST_A_VOLUME_IN_SYNC_NODES, "in-sync-nodes", NULL },
+	{ DST_A_VOLUME_NR_NODES, "nr-nodes", NULL },
+	{ DST_A_VOLUME_OVERWRITE, "overwrite", NULL },
+	{ DST_A_VOLUME_NO_WAIT, "no-wait", NULL },
+	{ DST_A_VOLUME_GRACE_MS, "grace-ms", NULL },
+	{ DST_A_VOLUME_DEGRADED, "degraded", NULL },
+	{ DST_A_VOLUME_TAKEOVER, "takeover", NULL },
+	{ DST_A_VOLUME_METADATA, "metadata", NULL },
+	{ DST_A_VOLUME_GENERATION, "generation", NULL },
+	{ DST_A_VOLUME_VOTES, "votes", NULL },
+	{ DST_A_VOLUME_NR_VOTES, "nr-votes", NULL },
+	{ DST_A_VOLUME_REGION_SIZE, "region-size", NULL },
+	{ DST_A_VOLUME_DIRTY, "dirty", NULL },
+	{ DST_A_VOLUME_REPAIR, "repair", NULL },
+	{ DST_A_VOLUME_SCRUB_DONE, "scrub-done", NULL },
+	{ DST_A_VOLUME_SCRUB_TOTAL, "scrub-total", NULL },
+	{ DST_A_VOLUME_SCRUB_ERRORS, "scrub-errors", NULL },
+	{ DST_A_VOLUME_REPAIRED, "repaired", NULL },
+	{ DST_A_VOLUME_END, "end", NULL },
+	{ DST_A_VOLUME_CHECKSUM, "checksum", NULL },
+	{ DST_A_VOLUME_SCRUB_SKIPPED, "scrub-skipped", NULL },
+	{ 0 },
+};
+
+static const struct dsti_attr_name session_names[] = {
+	{ DST_A_SESSION_ID, "id", NULL },
+	{ DST_A_SESSION_CLIENT, "client", NULL },
+	{ DST_A_SESSION_VOLUME, "volume", NULL },
+	{ DST_A_SESSION_ROLE, "role", NULL },
+	{ DST_A_SESSION_CONNECTIONS, "connections", NULL },
+	{ DST_A_SESSION_IN_FLIGHT, "in-flight", NULL },
+	{ DST_A_SESSION_PEER, "peer", NULL },
+	{ DST_A_SESSION_PEER_NAME, "peer-name", NULL },
+	{ 0 },
+};
+
+static const struct dsti_attr_name rule_names[] = {
+	{ DST_A_RULE_RIGHT, "right", NULL },
+	{ DST_A_RULE_PREFIX, "prefix", NULL },
+	{ DST_A_RULE_PREFIX_LEN, "prefix-len", NULL },
+	{ DST_A_RULE_NAME, "name", NULL },
+	{ 0 },
+};
+
+static const struct dsti_attr_name export_names[] = {
+	{ DST_A_EXPORT_NAME, "name", NULL },
+	{ DST_A_EXPORT_PATH, "path", NULL },
+	{ DST_A_EXPORT_LISTEN, "listen", addr_names },
+	{ DST_A_EXPORT_READ_ONLY, "read-only", NULL },
+	{ DST_A_EXPORT_SHARED, "shared", NULL },
+	{ DST_A_EXPORT_SIZE, "size", NULL },
+	{ DST_A_EXPORT_BLOCK_SIZE, "block-size", NULL },
+	{ DST_A_EXPORT_SESSION, "session", session_names },
+	{ DST_A_EXPORT_REJECTED, "rejected", NULL },
+	{ DST_A_EXPORT_MAX_SESSIONS, "max-sessions", NULL },
+	{ DST_A_EXPORT_NR_SESSIONS, "nr-sessions", NULL },
+	{ DST_A_EXPORT_SUSPENDED, "suspended", NULL },
+	{ DST_A_EXPORT_TLS, "tls", NULL },
+	{ DST_A_EXPORT_ALLOW, "allow", rule_names },
+	{ DST_A_EXPORT_DENIED, "denied", NULL },
+	{ DST_A_EXPORT_LAST_DENIED, "last-denied", NULL },
+	{ 0 },
+};
+
+static const struct dsti_attr_name policy_names[] = {
+	{ DST_A_POLICY_NAME, "name", NULL },
+	{ DST_A_POLICY_LINK_ID, "link-id", NULL },
+	{ DST_A_POLICY_CALLBACKS, "callbacks", NULL },
+	{ DST_A_POLICY_VOLUMES, "volumes", NULL },
+	{ 0 },
+};
+
+static const struct dsti_attr_name leg_names[] = {
+	{ DST_A_LEG_NODE, "node", NULL },
+	{ DST_A_LEG_SECTOR, "sector", NULL },
+	{ DST_A_LEG_IN_SYNC, "in-sync", NULL },
+	{ 0 },
+};
+
+static const struct dsti_attr_name map_names[] = {
+	{ DST_A_MAP_VOLUME, "volume", NULL },
+	{ DST_A_MAP_SECTOR, "sector", NULL },
+	{ DST_A_MAP_NR_SECTORS, "nr-sectors", NULL },
+	{ DST_A_MAP_LEG, "leg", leg_names },
+	{ 0 },
+};
+
+const struct dsti_attr_name *dsti_attr_names(uint8_t cmd)
+{
+	switch (cmd) {
+	case DST_CMD_VOLUME_CREATE:
+		return volume_names;
+	case DST_CMD_VOLUME_ASSEMBLE:
+		return volume_names;
+	case DST_CMD_VOLUME_SUSPEND:
+		return volume_names;
+	case DST_CMD_VOLUME_RESUME:
+		return volume_names;
+	case DST_CMD_VOLUME_SCRUB:
+		return volume_names;
+	case DST_CMD_NODE_SUSPEND:
+		return volume_names;
+	case DST_CMD_NODE_RESUME:
+		return volume_names;
+	case DST_CMD_NODE_REPLACE:
+		return volume_names;
+	case DST_CMD_NODE_RESOLVE:
+		return volume_names;
+	case DST_CMD_VOLUME_STOP:
+		return volume_names;
+	case DST_CMD_VOLUME_GET:
+		return volume_names;
+	case DST_CMD_NODE_GET:
+		return volume_names;
+	case DST_CMD_EXPORT_ADD:
+		return export_names;
+	case DST_CMD_EXPORT_REMOVE:
+		return export_names;
+	case DST_CMD_EXPORT_SUSPEND:
+		return export_names;
+	case DST_CMD_EXPORT_RESUME:
+		return export_names;
+	case DST_CMD_EXPORT_GET:
+		return export_names;
+	case DST_CMD_SESSION_GET:
+		return export_names;
+	case DST_CMD_POLICY_GET:
+		return policy_names;
+	case DST_CMD_MAP_GET:
+		return map_names;
+	case DST_CMD_NODE_ADD:
+		return volume_names;
+	case DST_CMD_NODE_REMOVE:
+		return volume_names;
+	case DST_CMD_VOLUME_RESIZE:
+		return volume_names;
+	}
+	return NULL;
+}
+
+const char *dst_volume_state__name(uint32_t value)
+{
+	switch (value) {
+	case DST_VOLUME_STATE_ASSEMBLING:
+		return "assembling";
+	case DST_VOLUME_STATE_ACTIVE:
+		return "active";
+	case DST_VOLUME_STATE_DEGRADED:
+		return "degraded";
+	case DST_VOLUME_STATE_POLICY_LOST:
+		return "policy-lost";
+	case DST_VOLUME_STATE_FAULTED:
+		return "faulted";
+	case DST_VOLUME_STATE_STOPPED:
+		return "stopped";
+	case DST_VOLUME_STATE_NO_QUORUM:
+		return "no-quorum";
+	case DST_VOLUME_STATE_FENCED:
+		return "fenced";
+	case DST_VOLUME_STATE_SUSPENDED:
+		return "suspended";
+	}
+	return "unknown";
+}
+
+const char *dst_node_state__name(uint32_t value)
+{
+	switch (value) {
+	case DST_NODE_STATE_CONNECTING:
+		return "connecting";
+	case DST_NODE_STATE_IN_SYNC:
+		return "in-sync";
+	case DST_NODE_STATE_FAILED:
+		return "failed";
+	case DST_NODE_STATE_RECONNECTING:
+		return "reconnecting";
+	case DST_NODE_STATE_OUTDATED:
+		return "outdated";
+	case DST_NODE_STATE_SUSPENDED:
+		return "suspended";
+	case DST_NODE_STATE_SYNCING:
+		return "syncing";
+	case DST_NODE_STATE_REJECTED:
+		return "rejected";
+	}
+	return "unknown";
+}
+
+const char *dst_role__name(uint32_t value)
+{
+	switch (value) {
+	case DST_ROLE_WRITER:
+		return "writer";
+	case DST_ROLE_READER:
+		return "reader";
+	case DST_ROLE_SHARED:
+		return "shared";
+	}
+	return "unknown";
+}
+
+const char *dst_event_kind__name(uint32_t value)
+{
+	switch (value) {
+	case DST_EVENT_KIND_VOLUME:
+		return "volume";
+	case DST_EVENT_KIND_NODE:
+		return "node";
+	case DST_EVENT_KIND_POLICY:
+		return "policy";
+	case DST_EVENT_KIND_EXPORT:
+		return "export";
+	case DST_EVENT_KIND_SESSION:
+		return "session";
+	}
+	return "unknown";
+}
+
+void dsti_decode_param(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_param_info *info)
+{
+	const struct nlattr *attr;
+
+	(void)pool;
+	*info = (struct dst_param_info){ .sz = sizeof(*info) };
+	info->name = "";
+	mnl_attr_for_each_payload(attrs.first, attrs.len) {
+		switch (mnl_attr_get_type(attr)) {
+		case DST_A_PARAM_NAME:
+			info->name = dsti_str(attr);
+			break;
+		case DST_A_PARAM_VALUE:
+			info->value = dsti_u64(attr);
+			break;
+		}
+	}
+}
+
+static const struct dst_param_info *decode_nested_param(struct dsti_pool *pool, const struct nlattr *nest)
+{
+	struct dst_param_info *info = dsti_pool_alloc(pool, sizeof(*info));
+
+	if (info)
+		dsti_decode_param(pool, dsti_nest_attrs(nest), info);
+	return info;
+}
+
+void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_volume_info *info)
+{
+	const struct nlattr *attr;
+
+	(void)pool;
+	*info = (struct dst_volume_info){ .sz = sizeof(*info) };
+	info->name = "";
+	info->policy = "";
+	info->reason = "";
+	mnl_attr_for_each_payload(attrs.first, attrs.len) {
+		switch (mnl_attr_get_type(attr)) {
+		case DST_A_VOLUME_NAME:
+			info->name = dsti_str(attr);
+			break;
+		case DST_A_VOLUME_UUID:
+			dsti_uuid(attr, info->uuid);
+			break;
+		case DST_A_VOLUME_POLICY:
+			info->policy = dsti_str(attr);
+			break;
+		case DST_A_VOLUME_PARAM:
+			DSTI_APPEND(pool, info->params, info->nr_params, decode_nested_param(pool, attr));
+			break;
+		case DST_A_VOLUME_STATE:
+			info->state = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_REASON:
+			info->reason = dsti_str(attr);
+			break;
+		case DST_A_VOLUME_SIZE:
+			info->size = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_BLOCK_SIZE:
+			info->block_size = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_COPIES:
+			info->copies = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_POLICY_FAULTS:
+			info->policy_faults = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_OPEN:
+			info->open = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_HELD:
+			info->held = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_MAJOR:
+			info->major = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_MINOR:
+			info->minor = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_READ_ONLY:
+			info->read_only = true;
+			break;
+		case DST_A_VOLUME_ROLE:
+			info->role = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_CONNECTIONS:
+			info->connections = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_IO_TIMEOUT_MS:
+			info->io_timeout_ms = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_IN_SYNC_NODES:
+			info->in_sync_nodes = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_NR_NODES:
+			info->nr_nodes = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_NO_WAIT:
+			info->no_wait = true;
+			break;
+		case DST_A_VOLUME_GRACE_MS:
+			info->grace_ms = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_METADATA:
+			info->metadata = true;
+			break;
+		case DST_A_VOLUME_GENERATION:
+			info->generation = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_VOTES:
+			info->votes = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_NR_VOTES:
+			info->nr_votes = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_REGION_SIZE:
+			info->region_size = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_DIRTY:
+			info->dirty = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_SCRUB_DONE:
+			info->scrub_done = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_SCRUB_TOTAL:
+			info->scrub_total = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_SCRUB_ERRORS:
+			info->scrub_errors = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_REPAIRED:
+			info->repaired = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_CHECKSUM:
+			info->checksum = true;
+			break;
+		case DST_A_VOLUME_SCRUB_SKIPPED:
+			info->scrub_skipped = dsti_u64(attr);
+			break;
+		}
+	}
+}
+
+void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_node_info *info)
+{
+	const struct nlattr *attr;
+
+	(void)pool;
+	*info = (struct dst_node_info){ .sz = sizeof(*info) };
+	info->where = "";
+	info->reason = "";
+	info->volume = "";
+	mnl_attr_for_each_payload(attrs.first, attrs.len) {
+		switch (mnl_attr_get_type(attr)) {
+		case DST_A_NODE_INDEX:
+			info->index = dsti_u32(attr);
+			break;
+		case DST_A_NODE_WEIGHT:
+			info->weight = dsti_u32(attr);
+			break;
+		case DST_A_NODE_ZONE:
+			info->zone = dsti_u32(attr);
+			break;
+		case DST_A_NODE_STATE:
+			info->state = dsti_u32(attr);
+			break;
+		case DST_A_NODE_REASON:
+			info->reason = dsti_str(attr);
+			break;
+		case DST_A_NODE_SIZE:
+			info->size = dsti_u64(attr);
+			break;
+		case DST_A_NODE_IN_FLIGHT:
+			info->in_flight = dsti_u32(attr);
+			break;
+		case DST_A_NODE_ERRORS:
+			info->errors = dsti_u64(attr);
+			break;
+		case DST_A_NODE_READS:
+			info->reads = dsti_u64(attr);
+			break;
+		case DST_A_NODE_WRITES:
+			info->writes = dsti_u64(attr);
+			break;
+		case DST_A_NODE_LATENCY_NS:
+			info->latency_ns = dsti_u64(attr);
+			break;
+		case DST_A_NODE_CONNECTIONS:
+			info->connections = dsti_u32(attr);
+			break;
+		case DST_A_NODE_VOLUME:
+			info->volume = dsti_str(attr);
+			break;
+		case DST_A_NODE_WITNESS:
+			info->witness = true;
+			break;
+		case DST_A_NODE_UUID:
+			info->has_uuid = true;
+			dsti_uuid(attr, info->uuid);
+			break;
+		case DST_A_NODE_IN_SYNC:
+			info->in_sync = true;
+			break;
+		case DST_A_NODE_DIRTY:
+			info->dirty = dsti_u64(attr);
+			break;
+		case DST_A_NODE_SYNC_TOTAL:
+			info->sync_total = dsti_u64(attr);
+			break;
+		case DST_A_NODE_SYNC_RATE:
+			info->sync_rate = dsti_u64(attr);
+			break;
+		case DST_A_NODE_SINCE_MS:
+			info->since_ms = dsti_u64(attr);
+			break;
+		case DST_A_NODE_LEFT_MS:
+			info->left_ms = dsti_u64(attr);
+			break;
+		case DST_A_NODE_SYNC_SAME:
+			info->sync_same = dsti_u64(attr);
+			break;
+		case DST_A_NODE_DISK_SIZE:
+			info->disk_size = dsti_u64(attr);
+			break;
+		}
+	}
+}
+
+void dsti_decode_leg(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_leg_info *info)
+{
+	const struct nlattr *attr;
+
+	(void)pool;
+	*info = (struct dst_leg_info){ .sz = sizeof(*info) };
+	mnl_attr_for_each_payload(attrs.first, attrs.len) {
+		switch (mnl_attr_get_type(attr)) {
+		case DST_A_LEG_NODE:
+			info->node = dsti_u32(attr);
+			break;
+		case DST_A_LEG_SECTOR:
+			info->sector = dsti_u64(attr);
+			break;
+		case DST_A_LEG_IN_SYNC:
+			info->in_sync = true;
+			break;
+		}
+	}
+}
+
+static const struct dst_leg_info *decode_nested_leg(struct dsti_pool *pool, const struct nlattr *nest)
+{
+	struct dst_leg_info *info = dsti_pool_alloc(pool, sizeof(*info));
+
+	if (info)
+		dsti_decode_leg(pool, dsti_nest_attrs(nest), info);
+	return info;
+}
+
+void dsti_decode_map(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_map_info *info)
+{
+	const struct nlattr *attr;
+
+	(void)pool;
+	*info = (struct dst_map_info){ .sz = sizeof(*info) };
+	info->volume = "";
+	mnl_attr_for_each_payload(attrs.first, attrs.len) {
+		switch (mnl_attr_get_type(attr)) {
+		case DST_A_MAP_VOLUME:
+			info->volume = dsti_str(attr);
+			break;
+		case DST_A_MAP_SECTOR:
+			info->sector = dsti_u64(attr);
+			break;
+		case DST_A_MAP_NR_SECTORS:
+			info->nr_sectors = dsti_u32(attr);
+			break;
+		case DST_A_MAP_LEG:
+			DSTI_APPEND(pool, info->legs, info->nr_legs, decode_nested_leg(pool, attr));
+			break;
+		}
+	}
+}
+
+void dsti_decode_export(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_export_info *info)
+{
+	const struct nlattr *attr;
+
+	(void)pool;
+	*info = (struct dst_export_info){ .sz = sizeof(*info) };
+	info->name = "";
+	info->device = "";
+	info->last_denied = "";
+	mnl_attr_for_each_payload(attrs.first, attrs.len) {
+		switch (mnl_attr_get_type(attr)) {
+		case DST_A_EXPORT_NAME:
+			info->name = dsti_str(attr);
+			break;
+		case DST_A_EXPORT_PATH:
+			info->device = dsti_str(attr);
+			break;
+		case DST_A_EXPORT_LISTEN:
+			DSTI_APPEND(pool, info->listen, info->nr_listen, dsti_addr_text(pool, attr));
+			break;
+		case DST_A_EXPORT_READ_ONLY:
+			info->read_only = true;
+			break;
+		case DST_A_EXPORT_SHARED:
+			info->shared = true;
+			break;
+		case DST_A_EXPORT_SIZE:
+			info->size = dsti_u64(attr);
+			break;
+		case DST_A_EXPORT_BLOCK_SIZE:
+			info->block_size = dsti_u32(attr);
+			break;
+		case DST_A_EXPORT_REJECTED:
+			info->rejected = dsti_u64(attr);
+			break;
+		case DST_A_EXPORT_MAX_SESSIONS:
+			info->max_sessions = dsti_u32(attr);
+			break;
+		case DST_A_EXPORT_NR_SESSIONS:
+			info->nr_sessions = dsti_u32(attr);
+			break;
+		case DST_A_EXPORT_SUSPENDED:
+			info->suspended = true;
+			break;
+		case DST_A_EXPORT_TLS:
+			info->tls = true;
+			break;
+		case DST_A_EXPORT_ALLOW:
+			DSTI_APPEND(pool, info->allow, info->nr_allow, dsti_rule_text(pool, attr));
+			break;
+		case DST_A_EXPORT_DENIED:
+			info->denied = dsti_u64(attr);
+			break;
+		case DST_A_EXPORT_LAST_DENIED:
+			info->last_denied = dsti_str(attr);
+			break;
+		}
+	}
+}
+
+void dsti_decode_session(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_session_info *info)
+{
+	const struct nlattr *attr;
+
+	(void)pool;
+	*info = (struct dst_session_info){ .sz = sizeof(*info) };
+	info->export_name = "";
+	info->volume = "";
+	info->peer = "";
+	info->peer_name = "";
+	mnl_attr_for_each_payload(attrs.first, attrs.len) {
+		switch (mnl_attr_get_type(attr)) {
+		case DST_A_SESSION_ID:
+			info->id = dsti_u64(attr);
+			break;
+		case DST_A_SESSION_CLIENT:
+			dsti_uuid(attr, info->client);
+			break;
+		case DST_A_SESSION_VOLUME:
+			info->volume = dsti_str(attr);
+			break;
+		case DST_A_SESSION_ROLE:
+			info->role = dsti_u32(attr);
+			break;
+		case DST_A_SESSION_CONNECTIONS:
+			info->connections = dsti_u32(attr);
+			break;
+		case DST_A_SESSION_IN_FLIGHT:
+			info->in_flight = dsti_u32(attr);
+			break;
+		case DST_A_SESSION_PEER:
+			info->peer = dsti_str(attr);
+			break;
+		case DST_A_SESSION_PEER_NAME:
+			info->peer_name = dsti_str(attr);
+			break;
+		}
+	}
+}
+
+void dsti_decode_policy(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_policy_info *info)
+{
+	const struct nlattr *attr;
+
+	(void)pool;
+	*info = (struct dst_policy_info){ .sz = sizeof(*info) };
+	info->pin = "";
+	info->name = "";
+	mnl_attr_for_each_payload(attrs.first, attrs.len) {
+		switch (mnl_attr_get_type(attr)) {
+		case DST_A_POLICY_NAME:
+			info->name = dsti_str(attr);
+			break;
+		case DST_A_POLICY_LINK_ID:
+			info->link_id = dsti_u32(attr);
+			break;
+		case DST_A_POLICY_CALLBACKS:
+			info->callbacks = dsti_u32(attr);
+			break;
+		case DST_A_POLICY_VOLUMES:
+			info->volumes = dsti_u32(attr);
+			break;
+		}
+	}
+}
+
+void dsti_decode_event(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_event_info *info)
+{
+	const struct nlattr *attr;
+
+	(void)pool;
+	*info = (struct dst_event_info){ .sz = sizeof(*info) };
+	info->name = "";
+	info->old_state = "";
+	info->new_state = "";
+	info->reason = "";
+	mnl_attr_for_each_payload(attrs.first, attrs.len) {
+		switch (mnl_attr_get_type(attr)) {
+		case DST_A_EVENT_KIND:
+			info->kind = dsti_u32(attr);
+			break;
+		case DST_A_EVENT_NAME:
+			info->name = dsti_str(attr);
+			break;
+		case DST_A_EVENT_NODE:
+			info->has_node = true;
+			info->node = dsti_u32(attr);
+			break;
+		case DST_A_EVENT_OLD:
+			info->old_state = dsti_str(attr);
+			break;
+		case DST_A_EVENT_NEW:
+			info->new_state = dsti_str(attr);
+			break;
+		case DST_A_EVENT_REASON:
+			info->reason = dsti_str(attr);
+			break;
+		case DST_A_EVENT_TIME_NS:
+			info->time_ns = dsti_u64(attr);
+			break;
+		case DST_A_EVENT_UUID:
+			info->has_uuid = true;
+			dsti_uuid(attr, info->uuid);
+			break;
+		}
+	}
+}

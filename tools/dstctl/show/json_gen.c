@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Generated from docs/dev/netlink/dst.yaml by docs/dev/netlink/regen. Do not edit. */
+#include "show/json_gen.h"
+
+json_t *param_fields(const struct dst_param_info *info)
+{
+	json_t *json = json_object();
+
+	json_object_set_new(json, "name", text_json(info->name));
+	json_object_set_new(json, "value", number_json(info->value));
+	return json;
+}
+
+json_t *volume_fields(const struct dst_volume_info *info)
+{
+	json_t *json = json_object();
+
+	json_object_set_new(json, "name", text_json(info->name));
+	json_object_set_new(json, "uuid", uuid_json(info->uuid));
+	json_object_set_new(json, "policy", text_json(info->policy));
+	json_object_set_new(json, "params", json_array());
+	for (uint32_t i = 0; i < info->nr_params; i++)
+		json_array_append_new(json_object_get(json, "params"), param_fields(info->params[i]));
+	json_object_set_new(json, "state", json_string(dst_volume_state__name(info->state)));
+	json_object_set_new(json, "reason", text_json(info->reason));
+	json_object_set_new(json, "size", number_json(info->size));
+	json_object_set_new(json, "block_size", number_json(info->block_size));
+	json_object_set_new(json, "copies", number_json(info->copies));
+	json_object_set_new(json, "policy_faults", number_json(info->policy_faults));
+	json_object_set_new(json, "open", number_json(info->open));
+	json_object_set_new(json, "held", number_json(info->held));
+	json_object_set_new(json, "major", number_json(info->major));
+	json_object_set_new(json, "minor", number_json(info->minor));
+	json_object_set_new(json, "read_only", json_boolean(info->read_only));
+	json_object_set_new(json, "role", json_string(dst_role__name(info->role)));
+	json_object_set_new(json, "connections", number_json(info->connections));
+	json_object_set_new(json, "io_timeout_ms", number_json(info->io_timeout_ms));
+	json_object_set_new(json, "in_sync_nodes", number_json(info->in_sync_nodes));
+	json_object_set_new(json, "nr_nodes", number_json(info->nr_nodes));
+	json_object_set_new(json, "no_wait", json_boolean(info->no_wait));
+	json_object_set_new(json, "grace_ms", number_json(info->grace_ms));
+	json_object_set_new(json, "metadata", json_boolean(info->metadata));
+	json_object_set_new(json, "generation", number_json(info->generation));
+	json_object_set_new(json, "votes", number_json(info->votes));
+	json_object_set_new(json, "nr_votes", number_json(info->nr_votes));
+	json_object_set_new(json, "region_size", number_json(info->region_size));
+	json_object_set_new(json, "dirty", number_json(info->dirty));
+	json_object_set_new(json, "scrub_done", number_json(info->scrub_done));
+	json_object_set_new(json, "scrub_total", number_json(info->scrub_total));
+	json_object_set_new(json, "scrub_errors", number_json(info->scrub_errors));
+	json_object_set_new(json, "repaired", number_json(info->repaired));
+	json_object_set_new(json, "checksum", json_boolean(info->checksum));
+	json_object_set_new(json, "scrub_skipped", number_json(info->scrub_skipped));
+	return json;
+}
+
+json_t *node_fields(const struct dst_node_info *info)
+{
+	json_t *json = json_object();
+
+	json_object_set_new(json, "where", text_json(info->where));
+	json_object_set_new(json, "local", json_boolean(info->local));
+	json_object_set_new(json, "index", number_json(info->index));
+	json_object_set_new(json, "weight", number_json(info->weight));
+	json_object_set_new(json, "zone", number_json(info->zone));
+	json_object_set_new(json, "state", json_string(dst_node_state__name(info->state)));
+	json_object_set_new(json, "reason", text_json(info->reason));
+	json_object_set_new(json, "size", number_json(info->size));
+	json_object_set_new(json, "in_flight", number_json(info->in_flight));
+	json_object_set_new(json, "errors", number_json(info->errors));
+	json_object_set_new(json, "reads", number_json(info->reads));
+	json_object_set_new(json, "writes", number_json(info->writes));
+	json_object_set_new(json, "latency_ns", number_json(info->latency_ns));
+	json_object_set_new(json, "connections", number_json(info->connections));
+	json_object_set_new(json, "volume", text_json(info->volume));
+	json_object_set_new(json, "witness", json_boolean(info->witness));
+	json_object_set_new(json, "uuid", info->has_uuid ? uuid_json(info->uuid) : json_null());
+	json_object_set_new(json, "in_sync", json_boolean(info->in_sync));
+	json_object_set_new(json, "dirty", number_json(info->dirty));
+	json_object_set_new(json, "sync_total", number_json(info->sync_total));
+	json_object_set_new(json, "sync_rate", number_json(info->sync_rate));
+	json_object_set_new(json, "since_ms", number_json(info->since_ms));
+	json_object_set_new(json, "left_ms", number_json(info->left_ms));
+	json_object_set_new(json, "sync_same", number_json(info->sync_same));
+	json_object_set_new(json, "disk_size", number_json(info->disk_size));
+	return json;
+}
+
+json_t *leg_fields(const struct dst_leg_info *info)
+{
+	json_t *json = json_object();
+
+	json_object_set_new(json, "node", number_json(info->node));
+	json_object_set_new(json, "sector", number_json(info->sector));
+	json_object_set_new(json, "in_sync", json_boolean(info->in_sync));
+	return json;
+}
+
+json_t *map_fields(const struct dst_map_info *info)
+{
+	json_t *json = json_object();
+
+	json_object_set_new(json, "volume", text_json(info->volume));
+	json_object_set_new(json, "sector", number_json(info->sector));
+	json_object_set_new(json, "nr_sectors", number_json(info->nr_sectors));
+	json_object_set_new(json, "legs", json_array());
+	for (uint32_t i = 0; i < info->nr_legs; i++)
+		json_array_append_new(json_object_get(json, "legs"), leg_fields(info->legs[i]));
+	return json;
+}
+
+json_t *export_fields(const struct dst_export_info *info)
+{
+	json_t *json = json_object();
+
+	json_object_set_new(json, "name", text_json(info->name));
+	json_object_set_new(json, "device", text_json(info->device));
+	json_object_set_new(json, "listen", json_array());
+	for (uint32_t i = 0; i < info->nr_listen; i++)
+		json_array_append_new(json_object_get(json, "listen"), text_json(info->listen[i]));
+	json_object_set_new(json, "read_only", json_boolean(info->read_only));
+	json_object_set_new(json, "shared", json_boolean(info->shared));
+	json_object_set_new(json, "size", number_json(info->size));
+	json_object_set_new(json, "block_size", number_json(info->block_size));
+	json_object_set_new(json, "rejected", number_json(info->rejected));
+	json_object_set_new(json, "max_sessions", number_json(info->max_sessions));
+	json_object_set_new(json, "nr_sessions", number_json(info->nr_sessions));
+	json_object_set_new(json, "suspended", json_boolean(info->suspended));
+	json_object_set_new(json, "tls", json_boolean(info->tls));
+	json_object_set_new(json, "allow", json_array());
+	for (uint32_t i = 0; i < info->nr_allow; i++)
+		json_array_append_new(json_object_get(json, "allow"), text_json(info->allow[i]));
+	json_object_set_new(json, "denied", number_json(info->denied));
+	json_object_set_new(json, "last_denied", text_json(info->last_denied));
+	return json;
+}
+
+json_t *session_fields(const struct dst_session_info *info)
+{
+	json_t *json = json_object();
+
+	json_object_set_new(json, "export", text_json(info->export_name));
+	json_object_set_new(json, "id", number_json(info->id));
+	json_object_set_new(json, "client", uuid_json(info->client));
+	json_object_set_new(json, "volume", text_json(info->volume));
+	json_object_set_new(json, "role", json_string(dst_role__name(info->role)));
+	json_object_set_new(json, "connections", number_json(info->connections));
+	json_object_set_new(json, "in_flight", number_json(info->in_flight));
+	json_object_set_new(json, "peer", text_json(info->peer));
+	json_object_set_new(json, "peer_name", text_json(info->peer_name));
+	return json;
+}
+
+json_t *policy_fields(const struct dst_policy_info *info)
+{
+	json_t *json = json_object();
+
+	json_object_set_new(json, "pin", text_json(info->pin));
+	json_object_set_new(json, "name", text_json(info->name));
+	json_object_set_new(json, "link_id", number_json(info->link_id));
+	json_object_set_new(json, "callbacks", number_json(info->callbacks));
+	json_object_set_new(json, "volumes", number_json(info->volumes));
+	return json;
+}
+
+json_t *event_fields(const struct dst_event_info *info)
+{
+	json_t *json = json_object();
+
+	json_object_set_new(json, "kind", json_string(dst_event_kind__name(info->kind)));
+	json_object_set_new(json, "name", text_json(info->name));
+	json_object_set_new(json, "node", info->has_node ? number_json(info->node) : json_null());
+	json_object_set_new(json, "old", text_json(info->old_state));
+	json_object_set_new(json, "new", text_json(info->new_state));
+	json_object_set_new(json, "reason", text_json(info->reason));
+	json_object_set_new(json, "time_ns", number_json(info->time_ns));
+	json_object_set_new(json, "uuid", info->has_uuid ? uuid_json(info->uuid) : json_null());
+	return json;
+}
