@@ -43,6 +43,7 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_LEFT_MS, "left-ms", NULL },
 	{ DST_A_NODE_SYNC_SAME, "sync-same", NULL },
 	{ DST_A_NODE_DISK_SIZE, "disk-size", NULL },
+	{ DST_A_NODE_REJECTION, "rejection", NULL },
 	{ 0 },
 };
 
@@ -251,6 +252,23 @@ const char *dst_node_state__name(uint32_t value)
 		return "syncing";
 	case DST_NODE_STATE_REJECTED:
 		return "rejected";
+	}
+	return "unknown";
+}
+
+const char *dst_rejection__name(uint32_t value)
+{
+	switch (value) {
+	case DST_REJECTION_NONE:
+		return "none";
+	case DST_REJECTION_WRONG_DISK:
+		return "wrong-disk";
+	case DST_REJECTION_NOT_BLANK:
+		return "not-blank";
+	case DST_REJECTION_SPLIT_BRAIN:
+		return "split-brain";
+	case DST_REJECTION_FENCED:
+		return "fenced";
 	}
 	return "unknown";
 }
@@ -510,6 +528,9 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_DISK_SIZE:
 			info->disk_size = dsti_u64(attr);
+			break;
+		case DST_A_NODE_REJECTION:
+			info->rejection = dsti_u32(attr);
 			break;
 		}
 	}

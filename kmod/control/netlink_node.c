@@ -17,7 +17,7 @@
 #define PLACE (BIT(DST_A_NODE_PATH) | BIT(DST_A_NODE_ADDR) | BIT(DST_A_NODE_EXPORT))
 #define LAYOUT (BIT(DST_A_NODE_WEIGHT) | BIT(DST_A_NODE_ZONE) | BIT(DST_A_NODE_WITNESS))
 #define INDEX BIT(DST_A_NODE_INDEX)
-static_assert(DST_A_NODE_MAX < 32);
+static_assert(DST_A_NODE_MAX < 64);
 
 /* Parses a node, and refuses attributes outside @allowed. @index is for the error message. */
 static int parse_attrs(const struct nlattr *nest, u32 index, u32 allowed, struct nlattr **tb,
@@ -30,7 +30,7 @@ static int parse_attrs(const struct nlattr *nest, u32 index, u32 allowed, struct
 		return err;
 	index = dstb_netlink_u32(tb[DST_A_NODE_INDEX], index);
 	for (i = 1; i <= DST_A_NODE_MAX; i++) {
-		if (!tb[i] || allowed & BIT(i))
+		if (!tb[i] || allowed & BIT_ULL(i))
 			continue;
 		return dstb_attr_error(extack, tb[i], -EINVAL,
 				       "node %u: attribute %d can't be given", index, i);
@@ -318,6 +318,15 @@ static int put_place(struct sk_buff *skb, const struct dstb_node_config *cfg)
 	       nla_put_string(skb, DST_A_NODE_EXPORT, cfg->export);
 }
 
+static enum dst_rejection rejection_of(const struct dstb_node *node)
+{
+	if (node->state != DST_NODE_STATE_REJECTED)
+		return DST_REJECTION_NONE;
+	if (READ_ONCE(node->refusal.fenced) || READ_ONCE(node->set->client.dead))
+		return DST_REJECTION_FENCED;
+	return READ_ONCE(node->refusal.cause) ?: DST_REJECTION_WRONG_DISK;
+}
+
 /* The lock also covers the location, which "node replace" changes. */
 static int put_state(struct sk_buff *skb, struct dstb_node *node)
 {
@@ -327,6 +336,7 @@ static int put_state(struct sk_buff *skb, struct dstb_node *node)
 	spin_lock_irqsave(&node->lock, flags);
 	err = put_place(skb, &node->config) ?:
 	      nla_put_u32(skb, DST_A_NODE_STATE, node->state) ?:
+	      nla_put_u32(skb, DST_A_NODE_REJECTION, rejection_of(node)) ?:
 	      nla_put_string(skb, DST_A_NODE_REASON, node->reason);
 	spin_unlock_irqrestore(&node->lock, flags);
 	return err;

@@ -21,7 +21,7 @@ struct admission {
 };
 
 __printf(3, 4)
-static void reject(struct dstb_node *node, bool diverged, const char *format, ...)
+static void reject(struct dstb_node *node, enum dst_rejection cause, const char *format, ...)
 {
 	char reason[DSTB_REASON_LEN];
 	va_list args;
@@ -29,7 +29,7 @@ static void reject(struct dstb_node *node, bool diverged, const char *format, ..
 	va_start(args, format);
 	vscnprintf(reason, sizeof(reason), format, args);
 	va_end(args);
-	WRITE_ONCE(node->refusal.diverged, diverged);
+	WRITE_ONCE(node->refusal.cause, cause);
 	/* Cancel a pending "node resolve" or --takeover, so that it can't hit another disk. */
 	WRITE_ONCE(node->refusal.discard, false);
 	WRITE_ONCE(node->link.taken, true);
@@ -162,18 +162,18 @@ static void admit_blank(struct dstb_node *node)
 	int err = dstb_super_check_blank(node, &sector);
 
 	if (err == -EEXIST)
-		reject(node, false,
-		       "no superblock, and not blank (sector %llu). 'dstctl node replace --overwrite' destroys all data on it",
+		reject(node, DST_REJECTION_NOT_BLANK, "no superblock, and not blank (sector %llu)",
 		       sector);
 	else if (err)
 		dstb_join_failed(node, err);
 	else if (!node->config.witness && !node->set->has_bitmap)
-		reject(node, false, "the disk is blank, and no other node has its data");
+		reject(node, DST_REJECTION_WRONG_DISK,
+		       "the disk is blank, and no other node has its data");
 	else if (dstb_commit_check_votes(node->set, node, NULL))
-		reject(node, false,
+		reject(node, DST_REJECTION_WRONG_DISK,
 		       "the disk is blank, and too few other nodes are connected to accept a new disk");
 	else if (!dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT))
-		reject(node, false,
+		reject(node, DST_REJECTION_WRONG_DISK,
 		       "the disk is blank, and this node was the last one with all data");
 	else if (is_writable(node))
 		dstb_admit_new_disk(node);
@@ -232,10 +232,10 @@ static void admit_member(struct dstb_node *node, struct dstb_super *theirs)
 	if (verdict == DSTB_VERDICT_FENCED) {
 		fence(node, a.label->record.gen.index);
 	} else if (verdict == DSTB_VERDICT_DIVERGED && !is_discarded(&a)) {
-		reject(node, true,
-		       "split brain: it was written independently of this volume. 'dstctl node resolve' overwrites it, and writes that only this node has are lost");
+		reject(node, DST_REJECTION_SPLIT_BRAIN,
+		       "split brain: it was written independently of this volume");
 	} else if (verdict == DSTB_VERDICT_INVALID && !dispensable) {
-		reject(node, false,
+		reject(node, DST_REJECTION_WRONG_DISK,
 		       "the disk is an old copy, and no other node has its data. Attach the current disk");
 	} else if (err == -EUCLEAN && verdict == DSTB_VERDICT_VALID && dispensable) {
 		dstb_join_failed(node, err);
@@ -260,12 +260,12 @@ static void admit_valid(struct dstb_node *node, struct dstb_super *theirs)
 	is_this = i == node->index;
 	spin_unlock_irq(&set->lock);
 	if (memcmp(theirs->volume, &set->client.uuid, sizeof(theirs->volume)))
-		reject(node, false, "belongs to volume %s, not to this one", theirs->name);
+		reject(node, DST_REJECTION_WRONG_DISK, "belongs to volume %s, not to this one",
+		       theirs->name);
 	else if (!is_member)
-		reject(node, false,
-		       "the disk is no longer part of this volume. 'dstctl node replace --overwrite' erases it and copies the volume to it");
+		reject(node, DST_REJECTION_NOT_BLANK, "the disk is no longer part of this volume");
 	else if (!is_this)
-		reject(node, false, "the disk is node %u of this volume", i);
+		reject(node, DST_REJECTION_WRONG_DISK, "the disk is node %u of this volume", i);
 	else
 		admit_member(node, theirs);
 }
@@ -284,9 +284,7 @@ void dstb_admit(struct dstb_node *node)
 	else if (state == DSTB_DISK_VALID)
 		admit_valid(node, theirs);
 	else if (state == DSTB_DISK_CORRUPT)
-		reject(node, false,
-		       "its superblock is damaged (%s). 'dstctl node replace --overwrite' erases the disk and copies the volume to it",
-		       why);
+		reject(node, DST_REJECTION_NOT_BLANK, "its superblock is damaged (%s)", why);
 	else
 		admit_blank(node);
 }

@@ -20,8 +20,8 @@
 void dstb_join_failed(struct dstb_node *node, int err)
 {
 	if (err == -EUCLEAN) {
-		dstb_member_reject(node,
-				   "its bitmap is damaged. 'dstctl node replace --overwrite' erases the disk and copies the volume to it");
+		WRITE_ONCE(node->refusal.cause, DST_REJECTION_NOT_BLANK);
+		dstb_member_reject(node, "its bitmap is damaged");
 	} else if (err == -ENOLINK || dstb_node_is_breaking(node)) {
 		dstb_member_reconnect(node);
 	} else if (err == -ENOMEM) {

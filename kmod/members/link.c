@@ -422,6 +422,7 @@ static void handle_connect_error(struct dstb_node *node, int err, const char *wh
 		mark_suspended(node, "its export is suspended");
 	} else if (err == -EMEDIUMTYPE && READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED) {
 		dstb_node_inspect_first(node);
+		WRITE_ONCE(node->refusal.cause, DST_REJECTION_WRONG_DISK);
 		dstb_node_set_state(node, DST_NODE_STATE_REJECTED, why);
 	} else if (READ_ONCE(node->state) == DST_NODE_STATE_OUTDATED ||
 		   READ_ONCE(node->state) == DST_NODE_STATE_CONNECTING ||

@@ -165,13 +165,13 @@ struct dstb_node_grace {
 
 /**
  * struct dstb_node_refusal - why a node is kept out of service
- * @diverged:	it was rejected for a split brain; the operator may discard its data
+ * @cause:	enum dst_rejection: why its disk was last rejected
  * @discard:	the operator has asked to discard its diverged data
  * @dropped:	it has failed, and the policy has not been asked about that yet
  * @fenced:	how often in a row its target has refused this volume as fenced; stops at 2
  */
 struct dstb_node_refusal {
-	bool diverged;
+	u8 cause;
 	bool discard;
 	bool dropped;
 	u8 fenced;

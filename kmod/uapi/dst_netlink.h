@@ -64,6 +64,24 @@ enum dst_node_state {
 	DST_NODE_STATE_REJECTED,
 };
 
+/**
+ * enum dst_rejection - Why a node is rejected.
+ * @DST_REJECTION_NONE: the node is not rejected
+ * @DST_REJECTION_WRONG_DISK: the disk belongs to another volume or node, or
+ *   does not suit the volume
+ * @DST_REJECTION_NOT_BLANK: the disk has data or metadata that DST can't use,
+ *   and overwrites only on request
+ * @DST_REJECTION_SPLIT_BRAIN: the disk was written independently of the volume
+ * @DST_REJECTION_FENCED: another machine has claimed the node
+ */
+enum dst_rejection {
+	DST_REJECTION_NONE,
+	DST_REJECTION_WRONG_DISK,
+	DST_REJECTION_NOT_BLANK,
+	DST_REJECTION_SPLIT_BRAIN,
+	DST_REJECTION_FENCED,
+};
+
 /*
  * What an initiator may do with an export.
  */
@@ -160,6 +178,7 @@ enum {
 	DST_A_NODE_LEFT_MS,
 	DST_A_NODE_SYNC_SAME,
 	DST_A_NODE_DISK_SIZE,
+	DST_A_NODE_REJECTION,
 
 	__DST_A_NODE_MAX,
 	DST_A_NODE_MAX = (__DST_A_NODE_MAX - 1)

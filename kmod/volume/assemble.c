@@ -110,8 +110,10 @@ static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 			return -ENOMEM;
 		dstb_node_inspect_first(c->node);
 		err = dstb_node_open(c->node, &ignored);
+		/* -EBUSY would mean that another machine has the volume, so a takeover helps. */
 		if (err == -EEXIST || (err == -EBUSY && cfg->nodes[i].path[0]))
-			return dstb_error(extack, err, "%s", ignored._msg ?: "busy");
+			return dstb_error(extack, err == -EBUSY ? -ETXTBSY : err, "%s",
+					  ignored._msg ?: "busy");
 		if (err)
 			note_unusable(as, c, ignored._msg ?: "can't be opened");
 		err = err ? 0 : read_one(as, c, i, extack);
@@ -451,7 +453,7 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 			dstb_node_set_state(node, DST_NODE_STATE_OUTDATED,
 					    dstb_node_has_location(node) ?
 						    "was missing when the volume was assembled" :
-						    "was not given at assembly. Assemble the volume again with it, or use 'dstctl node replace'");
+						    "was not given at assembly");
 	}
 	if (vol->set.map.layout.copies > 1)
 		err = dstb_member_init_mirror(&vol->members) ?: read_bitmaps(vol, extack);

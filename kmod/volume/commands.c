@@ -232,7 +232,8 @@ int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 	if (READ_ONCE(node->state) != DST_NODE_STATE_REJECTED)
 		return dstb_error(extack, -EINVAL, "node %u is %s: there is nothing to resolve",
 				  ref.index, dstb_node_state_name(READ_ONCE(node->state)));
-	if (!READ_ONCE(node->refusal.diverged) && !READ_ONCE(node->refusal.fenced))
+	if (READ_ONCE(node->refusal.cause) != DST_REJECTION_SPLIT_BRAIN &&
+	    !READ_ONCE(node->refusal.fenced))
 		return dstb_error(extack, -EINVAL,
 				  "node %u has no split brain. 'dstctl status' says why it is rejected",
 				  ref.index);

@@ -84,7 +84,8 @@ stays_out() {
 @test "a disk with a damaged bitmap is rejected and not modified; node replace --overwrite resyncs all of it" {
 	without_b
 	damage_marks /dev/b
-	stays_out /dev/b "its bitmap is damaged. 'dstctl node replace --overwrite' erases"
+	stays_out /dev/b "its bitmap is damaged"
+	node_is v 1 rejection not-blank
 	remote b /dev/b
 	dstctl node replace v 1 "dst://$far/b" --overwrite
 	in_sync v

@@ -42,7 +42,7 @@ apart() {
 @test "after a split brain one copy starts the volume, and node replace overwrites the other" {
 	apart
 	again v --degraded --grace 1 /dev/a
-	because 1 outdated "was not given at assembly.*dstctl node replace"
+	because 1 outdated "was not given at assembly"
 	refused "nothing to resolve" dstctl node resolve v 1 --discard
 	dstctl node replace v 1 "dst://$far/b" --overwrite
 	in_sync v

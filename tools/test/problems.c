@@ -82,10 +82,12 @@ static void nodes(void)
 	node(bare, out,
 	     "node 0 (/dev/sdb): failed: write error. Create the volume again without it");
 	out.state = DST_NODE_STATE_REJECTED;
-	out.reason = "apart: dstctl node resolve";
+	out.reason = "apart";
+	out.rejection = DST_REJECTION_SPLIT_BRAIN;
 	node(mirror, out,
-	     "node 0 (/dev/sdb): rejected: apart: dstctl node resolve");
+	     "node 0 (/dev/sdb): rejected: apart. 'dstctl node resolve' overwrites it");
 	out.reason = "it is too small";
+	out.rejection = DST_REJECTION_WRONG_DISK;
 	node(mirror, out,
 	     "node 0 (/dev/sdb): rejected: it is too small. Correct that, or replace it");
 	node(mirror, (struct dst_node_info){ .state = DST_NODE_STATE_CONNECTING },

@@ -49,6 +49,21 @@ definitions:
       - name: rejected
         doc: the node can't be used; the reason says why
   -
+    name: rejection
+    type: enum
+    doc: Why a node is rejected.
+    entries:
+      - name: none
+        doc: the node is not rejected
+      - name: wrong-disk
+        doc: the disk belongs to another volume or node, or does not suit the volume
+      - name: not-blank
+        doc: the disk has data or metadata that DST can't use, and overwrites only on request
+      - name: split-brain
+        doc: the disk was written independently of the volume
+      - name: fenced
+        doc: another machine has claimed the node
+  -
     name: role
     type: enum
     doc: What an initiator may do with an export.
@@ -122,6 +137,7 @@ attribute-sets:
       - { name: left-ms, type: u64, doc: "remaining grace time of a reconnecting node" }
       - { name: sync-same, type: u64, doc: "bytes that the last resync skipped because their checksums matched" }
       - { name: disk-size, type: u64, doc: "bytes that its disk had when DST opened it; 0 if it never did" }
+      - { name: rejection, type: u32, enum: rejection }
   -
     name: volume
     doc: A volume.
@@ -251,7 +267,9 @@ operations:
           attributes: [name, uuid, major, minor, size]
     -
       name: volume-assemble
-      doc: Start an existing volume from the superblocks of its nodes.
+      doc: |
+        Start an existing volume from the superblocks of its nodes. EBUSY means that another machine uses it, ETXTBSY that a local
+        disk is in use.
       attribute-set: volume
       flags: [admin-perm]
       do:

@@ -347,7 +347,8 @@ struct dst_volume_assemble_opts {
  *		witnesses, so @spec must not have these
  * @opts:	options, or NULL
  *
- * Return: 0 or a negative errno.
+ * Return: 0 or a negative errno: -EAGAIN without a quorum, -EBUSY if another machine has the
+ * volume, -ETXTBSY if a local disk is in use.
  */
 int dst_volume__assemble(struct dst_handle *handle, const struct dst_volume_spec *spec,
 			 const struct dst_volume_assemble_opts *opts);
@@ -721,6 +722,14 @@ const char *dst_volume_state__name(uint32_t state);
  * Return: for example "in-sync".
  */
 const char *dst_node_state__name(uint32_t state);
+
+/**
+ * dst_rejection__name() - get the name of an enum dst_rejection
+ * @rejection:	why a node is rejected
+ *
+ * Return: for example "split-brain".
+ */
+const char *dst_rejection__name(uint32_t rejection);
 
 /**
  * dst_role__name() - get the name of an enum dst_role

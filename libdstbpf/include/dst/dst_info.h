@@ -93,6 +93,7 @@ struct dst_node_info {
 	uint64_t left_ms; /* remaining grace time of a reconnecting node */
 	uint64_t sync_same; /* bytes that the last resync skipped because their checksums matched */
 	uint64_t disk_size; /* bytes that its disk had when DST opened it; 0 if it never did */
+	uint32_t rejection; /* enum dst_rejection */
 };
 
 /* One copy of some sectors. */

@@ -163,12 +163,13 @@ static bool probe_place(const char *where, void *arg)
 {
 	struct dstb_super *super;
 	struct place *place = arg;
+	bool is_node;
 	char *holds;
 
 	if (disk_is_busy(where))
 		return false;
 	super = malloc(sizeof(*super));
-	holds = disk_describe(where);
+	holds = disk_describe(where, &is_node);
 	switch (super ? disk_read_super(where, super) : DSTB_DISK_FOREIGN) {
 	case DSTB_DISK_BLANK:
 		place->may_be = !holds;

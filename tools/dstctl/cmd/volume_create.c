@@ -162,17 +162,11 @@ static int add_nodes(const struct context *ctx, struct dst_volume_spec *spec,
  */
 static int not_assembled(const struct context *ctx, int err)
 {
-	int i;
-
 	if (err == -EAGAIN && !option(ctx, "degraded"))
 		return refuse("%s. If no other machine uses the missing nodes, %s",
 			      dst_handle__error(ctx->dst),
 			      "--degraded starts without them. Writes that only they have are lost");
-	for (i = 1; i < ctx->nargs && is_device_path(ctx->args[i]); i++)
-		;
-	/* --takeover ends the access of another machine. It does not help with local devices. */
-	if (err != -EBUSY || option(ctx, "takeover") || i == ctx->nargs ||
-	    strstr(dst_handle__error(ctx->dst), "something else uses it"))
+	if (err != -EBUSY || option(ctx, "takeover"))
 		return refused(ctx);
 	return refuse("%s. --takeover fences the other machine: all its requests then fail",
 		      dst_handle__error(ctx->dst));

@@ -178,7 +178,7 @@ bool disk_is_busy(const char *path)
 	return fd < 0 && errno == EBUSY;
 }
 
-static char *describe_super(int fd, uint64_t size)
+static char *describe_super(int fd, uint64_t size, bool *is_node)
 {
 	struct dstb_super *super = malloc(sizeof(*super));
 	char *text = NULL, uuid[37];
@@ -188,6 +188,7 @@ static char *describe_super(int fd, uint64_t size)
 		return NULL;
 	switch (read_super(fd, size, super)) {
 	case DSTB_DISK_VALID:
+		*is_node = true;
 		len = asprintf(&text, "node %u of the DST volume %s (%s)", super->index,
 			       super->name, uuid_text(super->volume, uuid));
 		break;
@@ -269,17 +270,19 @@ bool disk_is_md_member(const char *path)
 
 /*
  * Describes what is on an unused block device. The caller frees the text. Returns NULL if nothing
- * known is there. The kernel checks later whether the device is blank, or busy.
+ * known is there. The kernel checks later whether the device is blank, or busy. @is_node says
+ * if it has a valid superblock of DST.
  */
-char *disk_describe(const char *path)
+char *disk_describe(const char *path, bool *is_node)
 {
 	char *text;
 	uint64_t size;
 	int fd = open_disk(path, O_EXCL, &size);
 
+	*is_node = false;
 	if (fd < 0)
 		return NULL;
-	text = describe_super(fd, size);
+	text = describe_super(fd, size, is_node);
 	close(fd);
 	return text ? text : describe_with_blkid(path);
 }
@@ -293,18 +296,17 @@ bool is_device_path(const char *where)
 /* Refuses a device that is not blank. Only local devices can be checked here. */
 int check_blank(const char *where)
 {
+	bool is_node;
 	char *holds;
 	int status;
 
 	if (!is_device_path(where))
 		return 0;
-	holds = disk_describe(where);
+	holds = disk_describe(where, &is_node);
 	if (!holds)
 		return 0;
 	status = refuse("%s holds %s%s. --overwrite destroys its data", where, holds,
-			strstr(holds, " of the DST volume ") ?
-				". 'dstctl volume assemble' starts that volume" :
-				"");
+			is_node ? ". 'dstctl volume assemble' starts that volume" : "");
 	free(holds);
 	return status;
 }

@@ -83,6 +83,7 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "left_ms", number_json(info->left_ms));
 	json_object_set_new(json, "sync_same", number_json(info->sync_same));
 	json_object_set_new(json, "disk_size", number_json(info->disk_size));
+	json_object_set_new(json, "rejection", json_string(dst_rejection__name(info->rejection)));
 	return json;
 }
 

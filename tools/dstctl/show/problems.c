@@ -62,9 +62,10 @@ static const char *node_advice(const struct dst_volume_info *volume,
 		return ". Create the volume again without it";
 	if (node->state == DST_NODE_STATE_FAILED)
 		return ". Replace it, or resume it if it works again";
-	/* The reason may name a command. */
-	if (strstr(node->reason, "dstctl"))
-		return "";
+	if (node->rejection == DST_REJECTION_SPLIT_BRAIN)
+		return ". 'dstctl node resolve' overwrites it";
+	if (node->rejection == DST_REJECTION_NOT_BLANK)
+		return ". 'dstctl node replace --overwrite' erases the disk";
 	return ". Correct that, or replace it";
 }
 
