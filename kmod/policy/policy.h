@@ -97,6 +97,12 @@ void dstb_mapping_policy_registered(const struct dstb_policy *policy);
 int dstb_mapping_module_init(void);
 void dstb_mapping_module_exit(void);
 
+/* bpftool.c */
+struct btf;
+struct btf_type;
+void dstb_bpftool_workaround(const struct dstb_policy_ops *ops, const struct btf *btf,
+			     const struct btf_type *type);
+
 /* default.c */
 void dstb_default_layout(struct dstb_layout_args *args, struct dstb_layout_node *nodes);
 void dstb_default_place(const struct dstb_layout *layout, const struct dstb_layout_node *nodes,

@@ -65,6 +65,7 @@ static const struct callback {
  * ids of all the module's types by the same distance. ops_check_member() computes this distance.
  */
 static struct btf *own_btf;
+static const struct btf_type *ops_type;	/* struct dstb_policy_ops in own_btf */
 static u32 distance;
 
 BTF_ID_LIST_SINGLE(ops_id, struct, dstb_policy_ops)
@@ -465,6 +466,7 @@ static int ops_init_member(const struct btf_type *type, const struct btf_member 
 	const struct dstb_policy_ops *user = udata;
 	struct dstb_policy_ops *ops = kdata;
 
+	WRITE_ONCE(ops_type, type);
 	switch (member_offset(type, member)) {
 	case MEMBER(name):
 		if (!dstb_name_len(user->name, DSTB_POLICY_NAME_LEN)) {
@@ -510,6 +512,7 @@ static int ops_reg(void *kdata, struct bpf_link *link)
 	err = dstb_policy_publish(policy);
 	if (err)
 		goto err_srcu;
+	dstb_bpftool_workaround(policy->ops, own_btf, READ_ONCE(ops_type));
 	dstb_event_policy(policy->ops->name, NULL, "registered", NULL);
 	dstb_mapping_policy_registered(policy);
 	return 0;

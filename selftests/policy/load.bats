@@ -6,22 +6,9 @@ load ../lib/volumes
 load ../lib/policies
 
 shipped=/usr/lib/dst/policies
-# selftests/vm/run provides the bpftool that selftests/vm/bpftool-patched has built.
-patched=${BPFTOOL_PATCHED:-/x/bpftool/bpftool}
 
 registered() { [ "$(dstctl policy list --json | jq -r '.[].name' | grep -cx "$1")" = 1 ]; }
 policy_field() { dstctl policy show "$1" --json | jq -r ".$2"; }
-
-# stock COMMAND...: runs bpftool struct_ops. It may only fail with a crash while it prints, which is a known bug (docs/bpftool).
-stock() {
-	local status=0
-	bpftool struct_ops "$@" > "$BATS_TEST_TMPDIR/bpftool" 2>&1 || status=$?
-	case $status in
-	0 | 139) ;;
-	*) cat "$BATS_TEST_TMPDIR/bpftool"; return 1 ;;
-	esac
-}
-needs_patched() { [ -x "$patched" ] || skip "needs the patched bpftool: selftests/vm/bpftool-patched"; }
 
 detach() { bpftool link detach pinned "/sys/fs/bpf/dst/$1" && rm "/sys/fs/bpf/dst/$1"; }
 held_is() { volume_is v held "$1"; }
@@ -53,35 +40,33 @@ held_is() { volume_is v held "$1"; }
 	[ $n -ge 4 ]
 }
 
-@test "the unpatched bpftool can register a policy, although it may crash while it prints" {
-	local a
-	a=$(disk a 8)
-	stock register $shipped/linear.bpf.o /sys/fs/bpf/dst
-	defer dstctl policy unload linear
-	[ -e /sys/fs/bpf/dst/linear ]
-	equal pin "$(policy_field linear pin)" /sys/fs/bpf/dst/linear
-	volume v --policy linear "$a"
-	writes
-	reads
+@test "Debian's bpftool registers, lists and dumps policies, and a volume on one is mounted" {
+	local name
+	disk a 16 > /dev/null
+	disk b 16 > /dev/null
+	# minimal has no programs, so BPF calls less of the module for it.
+	for name in minimal mirror; do
+		bpftool struct_ops register $shipped/$name.bpf.o /sys/fs/bpf/dst
+		defer dstctl policy unload $name
+		equal pin "$(policy_field $name pin)" /sys/fs/bpf/dst/$name
+		bpftool struct_ops list > "$BATS_TEST_TMPDIR/list"
+		grep -w $name "$BATS_TEST_TMPDIR/list"
+	done
+	bpftool struct_ops dump > "$BATS_TEST_TMPDIR/dump"
+	grep '"name": "mirror"' "$BATS_TEST_TMPDIR/dump"
+	volume v --policy mirror /dev/a /dev/b
+	mkfs.ext4 -q /dev/dst/v
+	mounted /dev/dst/v "$BATS_TEST_TMPDIR/mnt"
 }
 
-@test "the patched bpftool registers, lists, dumps and unregisters policies without a crash" {
-	needs_patched
-	local a
-	a=$(disk a 8)
-	"$patched" struct_ops register $shipped/linear.bpf.o /sys/fs/bpf/dst
-	defer policy_gone linear
-	registered linear
-	"$patched" struct_ops list | grep -q dstb_policy_ops
-	"$patched" struct_ops dump > "$BATS_TEST_TMPDIR/dump"
-	grep -q linear "$BATS_TEST_TMPDIR/dump"
-	volume v --policy linear "$a"
-	writes
-	reads
-	"$patched" struct_ops register "$hostile/no_link.bpf.o"
-	registered no_link
-	"$patched" struct_ops unregister name no_link
-	not registered no_link
+@test "with bpftool_workaround=0 the map of a policy reports its real type, which is not one of vmlinux" {
+	local switch=/sys/module/dstblk/parameters/bpftool_workaround
+	defer eval "echo 1 > $switch"
+	echo 0 > $switch
+	policies linear
+	# bpftool up to 7.8 crashes. A later one may find the type.
+	run bpftool struct_ops list
+	[[ $status = 139 || $output == *dstb_policy_ops* ]]
 }
 
 @test "a policy without callbacks creates a linear volume" {
@@ -99,20 +84,20 @@ held_is() { volume_is v held "$1"; }
 @test "a policy without a BPF link can be used, unregistered and registered again" {
 	local a b
 	a=$(disk a 8) b=$(disk b 8)
-	stock register "$hostile/no_link.bpf.o"
-	defer eval 'not registered no_link || stock unregister name no_link'
+	bpftool struct_ops register "$hostile/no_link.bpf.o"
+	defer eval 'not registered no_link || bpftool struct_ops unregister name no_link'
 	registered no_link
 	refused 'policy no_link is not pinned' dstctl policy unload no_link
 	volume v --policy no_link "$a" "$b"
 	writes
-	stock unregister name no_link
+	bpftool struct_ops unregister name no_link
 	retry 5 volume_is v state policy-lost
 	not registered no_link
-	stock register "$hostile/no_link.bpf.o"
+	bpftool struct_ops register "$hostile/no_link.bpf.o"
 	retry 5 volume_is v state active
 	reads
 	stop v
-	stock unregister name no_link
+	bpftool struct_ops unregister name no_link
 	not registered no_link
 }
 
