@@ -55,5 +55,6 @@ int DSTB_PROG(place, linear_place, struct dstb_layout *layout, struct dstb_place
 }
 
 DSTB_POLICY(linear,
+	    .description = "the nodes one after the other; no redundancy",
 	    .layout = (void *)linear_layout,
 	    .place = (void *)linear_place);

@@ -84,6 +84,8 @@ int DSTB_PROG(acks, mirror_acks, struct dstb_layout *layout, struct dstb_acks *a
 }
 
 DSTB_POLICY(mirror,
+	    .description = "each node has a copy of all data (RAID1)",
+	    .parameters = "acks: copies that a write waits for (default: all in sync)",
 	    .layout = (void *)mirror_layout,
 	    .place = (void *)mirror_place,
 	    .pick_read = (void *)mirror_pick_read,

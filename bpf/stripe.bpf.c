@@ -64,5 +64,7 @@ int DSTB_PROG(place, stripe_place, struct dstb_layout *layout, struct dstb_place
 }
 
 DSTB_POLICY(stripe,
+	    .description = "chunks go to the nodes in turn (RAID0); no redundancy",
+	    .parameters = "stripe: bytes of a chunk, a power of two (default 64k)",
 	    .layout = (void *)stripe_layout,
 	    .place = (void *)stripe_place);

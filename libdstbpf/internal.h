@@ -148,6 +148,9 @@ int dsti_place(struct dst_handle *handle, const char *where, bool may_be_absent,
 	       struct dsti_place *place);
 bool dsti_put_place(struct nlmsghdr *nlh, size_t size, const struct dsti_place *place);
 
+/* policy.c */
+int dsti_require_policy(struct dst_handle *handle, const char *name);
+
 /* addr.c */
 bool dsti_put_addr(struct nlmsghdr *nlh, size_t size, uint16_t type, const struct dst_addr *addr);
 const char *dsti_export_text(struct dsti_pool *pool, const struct nlattr *nest,

@@ -137,6 +137,8 @@ static const struct dsti_attr_name policy_names[] = {
 	{ DST_A_POLICY_LINK_ID, "link-id", NULL },
 	{ DST_A_POLICY_CALLBACKS, "callbacks", NULL },
 	{ DST_A_POLICY_VOLUMES, "volumes", NULL },
+	{ DST_A_POLICY_DESCRIPTION, "description", NULL },
+	{ DST_A_POLICY_PARAMETERS, "parameters", NULL },
 	{ 0 },
 };
 
@@ -699,6 +701,8 @@ void dsti_decode_policy(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 	*info = (struct dst_policy_info){ .sz = sizeof(*info) };
 	info->pin = "";
 	info->name = "";
+	info->description = "";
+	info->parameters = "";
 	mnl_attr_for_each_payload(attrs.first, attrs.len) {
 		switch (mnl_attr_get_type(attr)) {
 		case DST_A_POLICY_NAME:
@@ -712,6 +716,12 @@ void dsti_decode_policy(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_POLICY_VOLUMES:
 			info->volumes = dsti_u32(attr);
+			break;
+		case DST_A_POLICY_DESCRIPTION:
+			info->description = dsti_str(attr);
+			break;
+		case DST_A_POLICY_PARAMETERS:
+			info->parameters = dsti_str(attr);
 			break;
 		}
 	}

@@ -52,6 +52,10 @@ int dsti_place(struct dst_handle *handle, const char *where, bool may_be_absent,
 	path = realpath(where, NULL);
 	if (!path && errno == ENOENT && may_be_absent && *where == '/')
 		path = strdup(where);
+	if (!path && errno == ENOENT && *where != '/' && strchr(where, ':'))
+		return dsti_error(handle, -ENOENT,
+				  "node '%s' is no path. A disk of another machine must be exported there, and is given as dst://HOST/EXPORT",
+				  where);
 	if (!path)
 		return dsti_error(handle, -errno, "node '%s': %m", where);
 	if (strlen(path) >= DSTI_PATH_LEN) {

@@ -7,6 +7,7 @@
 #include <bpf/libbpf.h>
 #include <dirent.h>
 #include <errno.h>
+#include <glob.h>
 #include <limits.h>
 #include <pthread.h>
 #include <stdarg.h>
@@ -19,6 +20,7 @@
 #include "netlink_gen.h"
 
 #define LOG_SIZE	(1024 * 1024)
+#define TEXT_LEN	256	/* DSTB_POLICY_TEXT_LEN */
 #define OPS_TYPE	"dstb_policy_ops"
 
 /* ---- messages of libbpf ---- */
@@ -99,22 +101,25 @@ struct loading {
 	char name[DST_POLICY_NAME_MAX + 1];
 };
 
+static const char *shipped_dir(const char *given)
+{
+	const char *dir = given ? given : getenv("DST_POLICY_DIR");
+
+	return dir ? dir : DST_POLICY_DIR;
+}
+
 static int find_file(struct loading *load, const char *what, const char *policy_dir)
 {
 	size_t len = strlen(what);
 	int err, is_file = strchr(what, '/') || (len > 2 && !strcmp(what + len - 2, ".o"));
 
-	if (!policy_dir)
-		policy_dir = getenv("DST_POLICY_DIR");
-	if (!policy_dir)
-		policy_dir = DST_POLICY_DIR;
 	if (is_file) {
 		err = snprintf(load->path, PATH_MAX, "%s", what);
 	} else {
 		err = dsti_check_name(load->handle, "policy", what, DST_POLICY_NAME_MAX);
 		if (err)
 			return err;
-		err = snprintf(load->path, PATH_MAX, "%s/%s.bpf.o", policy_dir, what);
+		err = snprintf(load->path, PATH_MAX, "%s/%s.bpf.o", shipped_dir(policy_dir), what);
 	}
 	if (err >= PATH_MAX)
 		return dsti_error(load->handle, -ENAMETOOLONG, "policy '%s': the path is too long",
@@ -122,7 +127,7 @@ static int find_file(struct loading *load, const char *what, const char *policy_
 	if (!access(load->path, R_OK))
 		return 0;
 	if (errno == ENOENT && !is_file)
-		return dsti_error(load->handle, -ENOENT,
+		return dsti_error(load->handle, -ENOPKG,
 				  "no policy '%s' ships with DST: there is no %s", what,
 				  load->path);
 	return dsti_error(load->handle, -errno, "policy '%s': %m", load->path);
@@ -161,11 +166,8 @@ static int find_map(struct loading *load)
 	return 0;
 }
 
-/*
- * Reads the name of the policy. It stays empty if it is not found. Then the kernel reports an
- * error.
- */
-static void find_name(struct loading *load)
+/* Reads a text of the policy into @text. It stays empty if the policy has no such member. */
+static void read_member(const struct loading *load, const char *name, char *text, size_t len)
 {
 	const struct btf *btf = bpf_object__btf(load->obj);
 	const struct btf_type *type = btf__type_by_id(btf, bpf_map__btf_value_type_id(load->map));
@@ -178,11 +180,10 @@ static void find_name(struct loading *load)
 		const struct btf_member *member = &btf_members(type)[i];
 		size_t offset = btf_member_bit_offset(type, i) / 8;
 
-		if (strcmp(btf__name_by_offset(btf, member->name_off), "name") ||
-		    offset + sizeof(load->name) > size)
+		if (strcmp(btf__name_by_offset(btf, member->name_off), name) || offset + len > size)
 			continue;
-		memcpy(load->name, value + offset, sizeof(load->name));
-		load->name[DST_POLICY_NAME_MAX] = '\0';
+		memcpy(text, value + offset, len);
+		text[len - 1] = '\0';
 	}
 }
 
@@ -197,7 +198,7 @@ static int open_policy(struct loading *load)
 				  load->path);
 	err = find_map(load);
 	if (!err)
-		find_name(load);
+		read_member(load, "name", load->name, sizeof(load->name));
 	return err;
 }
 
@@ -385,6 +386,7 @@ static int visit_policy(struct dsti_pool *pool, const struct nlmsghdr *nlh, void
 	if (call->name && strcmp(call->name, info.name))
 		return 0;
 	call->found = true;
+	info.loaded = true;
 	info.pin = find_pin(&call->pins, info.link_id);
 	return call->fn(&info, call->arg);
 }
@@ -409,6 +411,72 @@ int dst_policy__for_each(struct dst_handle *handle, const char *name,
 	int err = name ? dsti_check_name(handle, "policy", name, DST_POLICY_NAME_MAX) : 0;
 
 	return err ? err : show_policies(handle, DST_PIN_DIR, name, fn, arg);
+}
+
+/* Skips a file that is no policy. */
+static int show_shipped(struct dst_handle *handle, const char *path,
+			int (*fn)(const struct dst_policy_info *info, void *arg), void *arg)
+{
+	char description[TEXT_LEN] = "", parameters[TEXT_LEN] = "";
+	struct loading load = { .handle = handle };
+	const struct dst_policy_info info = {
+		.sz = sizeof(info), .pin = "", .name = load.name, .description = description,
+		.parameters = parameters,
+	};
+	int err = capture_begin(handle);
+
+	if (err)
+		return err;
+	snprintf(load.path, sizeof(load.path), "%s", path);
+	if (!open_policy(&load)) {
+		read_member(&load, "description", description, sizeof(description));
+		read_member(&load, "parameters", parameters, sizeof(parameters));
+	}
+	bpf_object__close(load.obj);
+	capture_end();
+	return *load.name ? fn(&info, arg) : 0;
+}
+
+int dst_policy__for_each_shipped(struct dst_handle *handle,
+				 int (*fn)(const struct dst_policy_info *info, void *arg),
+				 void *arg)
+{
+	char pattern[PATH_MAX];
+	glob_t files;
+	int err = 0;
+	size_t i;
+
+	snprintf(pattern, sizeof(pattern), "%s/*.bpf.o", shipped_dir(NULL));
+	if (glob(pattern, 0, NULL, &files))
+		return 0;
+	for (i = 0; !err && i < files.gl_pathc; i++)
+		err = show_shipped(handle, files.gl_pathv[i], fn, arg);
+	globfree(&files);
+	return err;
+}
+
+static bool is_loaded(struct dst_handle *handle, const char *name)
+{
+	return dst_policy__for_each(handle, NULL, name_taken, (void *)name) == 1;
+}
+
+/* Loads a shipped policy unless one with its name is loaded. Returns -ENOPKG if there is none. */
+int dsti_require_policy(struct dst_handle *handle, const char *name)
+{
+	char error[sizeof(handle->error)];
+	int err = is_loaded(handle, name) ? 0 : dst_policy__load(handle, name, NULL);
+
+	if (!err)
+		return 0;
+	/* Another process may have loaded it at the same time. */
+	strcpy(error, handle->error);
+	if (is_loaded(handle, name))
+		return 0;
+	if (err == -ENOPKG)
+		return dsti_error(handle, err,
+				  "policy '%s' is not loaded, and DST ships none with this name",
+				  name);
+	return dsti_error(handle, err, "%s", error);
 }
 
 static int copy_pin(const struct dst_policy_info *info, void *arg)

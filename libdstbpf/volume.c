@@ -204,7 +204,7 @@ static bool put_spec(struct nlmsghdr *nlh, size_t size, const struct dst_volume_
 }
 
 static int make(struct dst_handle *handle, uint8_t cmd, const struct dst_volume_spec *spec,
-		const struct dst_volume_assemble_opts *opts)
+		const struct dst_volume_assemble_opts *opts, struct dsti_answer *answer)
 {
 	struct nlmsghdr *nlh;
 	size_t size;
@@ -224,16 +224,20 @@ static int make(struct dst_handle *handle, uint8_t cmd, const struct dst_volume_
 		free(nlh);
 		return dsti_error(handle, -E2BIG, "the description of the volume is too long");
 	}
-	return dsti_talk(handle, nlh, NULL);
+	return dsti_talk(handle, nlh, answer);
 }
 
 int dst_volume__create(struct dst_handle *handle, const struct dst_volume_spec *spec)
 {
 	static const struct dst_volume_assemble_opts none;
+	int err;
 
 	if (!*spec->policy)
 		return dsti_error(handle, -EINVAL, "a new volume needs a policy");
-	return make(handle, DST_CMD_VOLUME_CREATE, spec, &none);
+	err = dsti_connect(handle);
+	if (!err)
+		err = dsti_require_policy(handle, spec->policy);
+	return err ? err : make(handle, DST_CMD_VOLUME_CREATE, spec, &none, NULL);
 }
 
 /*
@@ -256,6 +260,24 @@ static const char *too_much(const struct dst_volume_spec *spec)
 	return NULL;
 }
 
+/* If the policy is not loaded, the kernel names it, and has changed nothing yet. */
+static int assemble(struct dst_handle *handle, const struct dst_volume_spec *spec,
+		    const struct dst_volume_assemble_opts *opts)
+{
+	const struct nlattr *tb[DST_A_VOLUME_MAX + 1];
+	struct dsti_answer answer = { 0 };
+	int err = make(handle, DST_CMD_VOLUME_ASSEMBLE, spec, opts, &answer);
+
+	if (err == -ENOPKG && answer.len) {
+		dsti_parse(tb, DST_A_VOLUME_MAX, (void *)answer.buf);
+		err = dsti_require_policy(handle, dsti_str(tb[DST_A_VOLUME_POLICY]));
+		if (!err)
+			err = make(handle, DST_CMD_VOLUME_ASSEMBLE, spec, opts, NULL);
+	}
+	free(answer.buf);
+	return err;
+}
+
 int dst_volume__assemble(struct dst_handle *handle, const struct dst_volume_spec *spec,
 			 const struct dst_volume_assemble_opts *opts)
 {
@@ -269,7 +291,7 @@ int dst_volume__assemble(struct dst_handle *handle, const struct dst_volume_spec
 		return dsti_error(handle, -EINVAL,
 				  "can't assemble volume %s with these options: %s", spec->name,
 				  why);
-	return make(handle, DST_CMD_VOLUME_ASSEMBLE, spec, &known);
+	return assemble(handle, spec, &known);
 }
 
 static int simple(struct dst_handle *handle, uint8_t cmd, const char *name, uint16_t flag)

@@ -169,6 +169,8 @@ static int put_policy(struct sk_buff *skb, const struct dstb_policy *policy)
 	return nla_put_string(skb, DST_A_POLICY_NAME, policy->ops->name) ?:
 	       nla_put_u32(skb, DST_A_POLICY_LINK_ID, policy->link ? policy->link->id : 0) ?:
 	       nla_put_u32(skb, DST_A_POLICY_CALLBACKS, dstb_policy_callbacks(policy->ops)) ?:
+	       nla_put_string(skb, DST_A_POLICY_DESCRIPTION, policy->ops->description) ?:
+	       nla_put_string(skb, DST_A_POLICY_PARAMETERS, policy->ops->parameters) ?:
 	       nla_put_u32(skb, DST_A_POLICY_VOLUMES, policy->nr_volumes);
 }
 

@@ -157,7 +157,12 @@ static int make_volume(struct genl_info *info, bool assemble)
 		err = (assemble ? parse_assemble : parse_create)(info, cfg);
 	if (!err)
 		err = dstb_volume_make(genl_info_net(info), cfg, assemble, &vol, info->extack);
-	dstb_netlink_reply_end(reply, info, err ?: put_made(reply, vol));
+	/* Only the superblocks know the policy, and the sender needs its name to load it. */
+	if (err == -ENOPKG && assemble)
+		dstb_netlink_reply_end(reply, info,
+				       nla_put_string(reply, DST_A_VOLUME_POLICY, cfg->policy));
+	else
+		dstb_netlink_reply_end(reply, info, err ?: put_made(reply, vol));
 	if (!err)
 		dstb_volume_put(vol);
 	kvfree(cfg->nodes);

@@ -374,7 +374,7 @@ int dstb_mapping_init(struct dstb_mapping *map, const struct dstb_mapping_config
 	} else {
 		explain(why, "policy '%s' is not loaded. Load it with 'dstctl policy load'",
 			map->policy_name);
-		err = -ENOENT;
+		err = -ENOPKG;
 	}
 	if (!err)
 		return 0;

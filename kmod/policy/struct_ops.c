@@ -460,6 +460,23 @@ static int ops_check_member(const struct btf_type *type, const struct btf_member
 	return prog->sleepable == callback->sleepable ? 0 : -EINVAL;
 }
 
+/* The text is shown on terminals, so it may have no control characters but @separator. */
+static int copy_text(char *to, const char *from, char separator)
+{
+	u32 i;
+
+	for (i = 0; i < DSTB_POLICY_TEXT_LEN - 1; i++)
+		if (from[i] != separator && (from[i] < ' ' || from[i] > '~'))
+			break;
+	if (from[i]) {
+		pr_info("the description and the parameters of a policy must each have less than %d printable ASCII characters\n",
+			DSTB_POLICY_TEXT_LEN);
+		return -EINVAL;
+	}
+	memcpy(to, from, i + 1);
+	return 1;
+}
+
 static int ops_init_member(const struct btf_type *type, const struct btf_member *member,
 			   void *kdata, const void *udata)
 {
@@ -484,6 +501,10 @@ static int ops_init_member(const struct btf_type *type, const struct btf_member 
 		}
 		ops->abi = user->abi;
 		return 1;
+	case MEMBER(description):
+		return copy_text(ops->description, user->description, ' ');
+	case MEMBER(parameters):
+		return copy_text(ops->parameters, user->parameters, '\n');
 	case MEMBER(flags):
 		return user->flags ? -EINVAL : 1;
 	}

@@ -16,6 +16,7 @@
 
 #define DSTB_POLICY_ABI		1	/* dstb_policy_ops.abi */
 #define DSTB_POLICY_NAME_LEN	16	/* with the terminating zero, like BPF's names */
+#define DSTB_POLICY_TEXT_LEN	256
 #define DSTB_MAX_LEGS		16	/* legs of one run */
 #define DSTB_MAX_NODES		256	/* nodes of a volume */
 #define DSTB_LAYOUT_PRIV	8	/* words that layout() computes for place() */
@@ -464,6 +465,10 @@ struct dstb_policy_ops {
 	 * nodes, and store data in maps for the other callbacks.
 	 */
 	void (*tick)(struct dstb_layout *layout, struct dstb_tick *tick);
+	/** @description: One line for ``dstctl policy list``, in ASCII. Optional. */
+	char description[DSTB_POLICY_TEXT_LEN];
+	/** @parameters: One line "NAME: meaning" for each parameter, in ASCII. Optional. */
+	char parameters[DSTB_POLICY_TEXT_LEN];
 };
 
 #endif /* _UAPI_DST_POLICY_H */

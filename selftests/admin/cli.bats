@@ -92,7 +92,7 @@ teardown() { common_teardown && no_policies; }
 	dstctl export add e /dev/dst/v --listen dst://127.0.0.1 --json | jq -e '.added == "e"'
 	defer _export_gone e init
 	dstctl policy show linear --json | jq -e '.name == "linear" and .volumes == 1 and .pin == "/sys/fs/bpf/dst/linear"'
-	dstctl policy list --json | jq -e 'length == 1'
+	dstctl policy list --json | jq -e 'map(select(.loaded)) | length == 1'
 	dstctl volume show v --json | jq -e '.nodes | length == 1'
 	dstctl volume list --json | jq -e 'length == 1'
 	dstctl node show v --json | jq -e '.[0].volume == "v" and .[0].local'
@@ -237,7 +237,7 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	defer dstctl policy unload mirror
 	defer dstctl policy unload stripe
 	/usr/lib/dst/load-policies "$BATS_TEST_TMPDIR/list"
-	equal policies "$(dstctl policy list --json | jq -c 'map(.name) | sort')" '["linear","mirror","stripe"]'
+	equal policies "$(dstctl policy list --json | jq -c 'map(select(.loaded).name) | sort')" '["linear","mirror","stripe"]'
 	echo "linear too" > "$BATS_TEST_TMPDIR/list"
 	not /usr/lib/dst/load-policies "$BATS_TEST_TMPDIR/list" 2> /dev/null
 }

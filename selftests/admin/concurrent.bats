@@ -47,7 +47,7 @@ not_fenced() {
 	dstctl policy unload mirror
 	background "$peer" --seconds 90 --client 00000000-0000-0000-0000-000000000002 watch "$tcp" a
 	retry 5 sessions_are a 1
-	refused "policy 'mirror' is not loaded" dstctl volume assemble v $here/a $here/b --takeover
+	refused "policy 'mirror' is not loaded" env DST_POLICY_DIR=/nonexistent dstctl volume assemble v $here/a $here/b --takeover
 	retry 5 sessions_are a 1
 	# The other writer would exit if it was fenced.
 	kill -0 "$background"

@@ -127,7 +127,8 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 @test "an unknown policy is refused, and the message says to load it" {
 	local a
 	a=$(disk a 8)
-	refused "policy 'nosuch' is not loaded. Load it with" dstctl volume create v --policy nosuch "$a"
+	refused "there is no policy 'nosuch'. The choices are: .*mirror" dstctl volume create v --policy nosuch "$a"
+	refused "there is no policy 'raid1'. Did you mean 'mirror'" dstctl volume create v --policy raid1 "$a"
 	refused "name of the policy, 'x{16}', is longer than 15" dstctl volume create v --policy "$(printf 'x%.0s' {1..16})" "$a"
 	refused "name of the policy, 'a/b', may" dstctl volume create v --policy a/b "$a"
 	usage "missing option --policy" dstctl volume create v "$a"
@@ -144,7 +145,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	refused "is not a BPF object file|BPF" dstctl policy load "$BATS_TEST_TMPDIR/cut.bpf.o"
 	refused "'/nonexistent/x.o': No such file" dstctl policy load /nonexistent/x.o
 	refused "no policy 'nosuch' ships with DST" dstctl policy load nosuch
-	equal policies "$(dstctl policy list --json | jq length)" 0
+	equal policies "$(dstctl policy list --json | jq 'map(select(.loaded)) | length')" 0
 }
 
 @test "unknown parameters and invalid values are refused" {

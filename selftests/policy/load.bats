@@ -7,7 +7,7 @@ load ../lib/policies
 
 shipped=/usr/lib/dst/policies
 
-registered() { [ "$(dstctl policy list --json | jq -r '.[].name' | grep -cx "$1")" = 1 ]; }
+registered() { [ "$(dstctl policy list --json | jq -r '.[] | select(.loaded).name' | grep -cx "$1")" = 1 ]; }
 policy_field() { dstctl policy show "$1" --json | jq -r ".$2"; }
 
 detach() { bpftool link detach pinned "/sys/fs/bpf/dst/$1" && rm "/sys/fs/bpf/dst/$1"; }
@@ -17,7 +17,7 @@ held_is() { volume_is v held "$1"; }
 
 @test "dstctl loads, lists, shows and unloads policies" {
 	policies linear mirror
-	equal names "$(dstctl policy list --json | jq -r '[.[].name] | sort | join(" ")')" "linear mirror"
+	equal names "$(dstctl policy list --json | jq -r '[.[] | select(.loaded).name] | sort | join(" ")')" "linear mirror"
 	equal pin "$(policy_field linear pin)" /sys/fs/bpf/dst/linear
 	equal callbacks "$(policy_field linear 'callbacks | join(" ")')" "layout place"
 	equal volumes "$(policy_field linear volumes)" 0
@@ -131,7 +131,7 @@ verifier_says() {
 	done
 	dmesg_since | grep -q "policy 'bad_abi' was built for ABI 2, but this module has ABI 1"
 	dmesg_since | grep -q "a policy name must have 1 to 15 characters"
-	equal policies "$(dstctl policy list --json | jq length)" 0
+	equal policies "$(dstctl policy list --json | jq 'map(select(.loaded)) | length')" 0
 }
 
 @test "an unprivileged user can't load a policy" {

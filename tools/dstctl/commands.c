@@ -25,8 +25,8 @@ static const char grace_help[] =
 static const char checksum_help[] = "a resync compares checksums, and copies only what differs";
 
 static const struct option_def volume_create_options[] = {
-	{ .name = "policy", .arg = "NAME", .help = "policy that decides where data is stored",
-	  .needed = true },
+	{ .name = "policy", .arg = "NAME", .needed = true, .own_check = true,
+	  .help = "where data is stored: mirror, stripe, linear, or another of 'policy list'" },
 	{ .name = "param", .arg = "KEY=VALUE", .repeat = true,
 	  .help = "parameter of the policy: a number, with a suffix k, M, G, T or P if you like" },
 	{ .name = "read-only", .help = "the volume takes no writes" },

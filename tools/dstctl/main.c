@@ -78,7 +78,19 @@ static bool is_help(const char *word)
 
 static bool is_version(const char *word)
 {
-	return !strcmp(word, "--version") || !strcmp(word, "-V");
+	return !strcmp(word, "version") || !strcmp(word, "--version") || !strcmp(word, "-V");
+}
+
+/* Many tools take --json before the command. Moves it behind the words of the command. */
+static void move_json_option(int argc, char **argv)
+{
+	int words = argc > 3 && is_object(all_commands, argv[2]) ? 2 : 1;
+	char *json = argv[1];
+
+	if (argc < 3 || strcmp(json, "--json"))
+		return;
+	memmove(argv + 1, argv + 2, (size_t)words * sizeof(*argv));
+	argv[1 + words] = json;
 }
 
 int main(int argc, char **argv)
@@ -90,6 +102,7 @@ int main(int argc, char **argv)
 		print_usage(all_commands, NULL);
 		return EXIT_USAGE;
 	}
+	move_json_option(argc, argv);
 	if (!strcmp(argv[1], "--dump") && argc == 3)
 		return dump_table(all_commands, argv[2]);
 	if ((is_help(argv[1]) || is_version(argv[1])) && argc > 2)

@@ -223,6 +223,8 @@ attribute-sets:
       - { name: link-id, type: u32, doc: "id of the BPF link; 0 if the policy has none" }
       - { name: callbacks, type: u32, doc: "bit n: dst_policy__callback_name(n)" }
       - { name: volumes, type: u32, doc: "number of volumes that use the policy" }
+      - { name: description, type: string, doc: "one line; may be empty" }
+      - { name: parameters, type: string, doc: "a line NAME: MEANING for each parameter" }
   -
     name: leg
     doc: One copy of some sectors.
@@ -269,7 +271,7 @@ operations:
       name: volume-assemble
       doc: |
         Start an existing volume from the superblocks of its nodes. EBUSY means that another machine uses it, ETXTBSY that a local
-        disk is in use.
+        disk is in use. If the policy is not loaded, a reply with its name comes before the error ENOPKG.
       attribute-set: volume
       flags: [admin-perm]
       do:
@@ -277,7 +279,7 @@ operations:
         request:
           attributes: [name, node, connections, io-timeout-ms, no-wait, grace-ms, degraded, takeover, checksum]
         reply:
-          attributes: [name, uuid, major, minor, size]
+          attributes: [name, uuid, major, minor, size, policy]
     -
       name: volume-suspend
       doc: Finish the requests in flight. New requests wait until volume-resume.
@@ -444,7 +446,7 @@ operations:
       dump:
         pre: dst-nl-dump-admin
         reply:
-          attributes: [name, link-id, callbacks, volumes]
+          attributes: [name, link-id, callbacks, volumes, description, parameters]
     -
       name: map-get
       doc: Show where sectors are stored, and which copies are in sync.

@@ -206,7 +206,8 @@ struct dst_policy_load_opts {
  *
  * The policy stays loaded after the program has ended, because it is pinned in @opts->pin_dir.
  *
- * Return: 0 or a negative errno: -EEXIST if the name is in use, -EBUSY if the pin exists already.
+ * Return: 0 or a negative errno: -EEXIST if the name is in use, -EBUSY if the pin exists already,
+ * -ENOPKG if DST has no policy with this name.
  */
 int dst_policy__load(struct dst_handle *handle, const char *what,
 		     const struct dst_policy_load_opts *opts);
@@ -231,7 +232,7 @@ int dst_policy__unload(struct dst_handle *handle, const char *name,
 		       const struct dst_policy_unload_opts *opts);
 
 /**
- * dst_policy__for_each() - call a function for each policy
+ * dst_policy__for_each() - call a function for each policy that is loaded
  * @handle:	the handle
  * @name:	only this one; NULL: all
  * @fn:		is called for each
@@ -241,6 +242,21 @@ int dst_policy__unload(struct dst_handle *handle, const char *name,
  */
 int dst_policy__for_each(struct dst_handle *handle, const char *name,
 			 int (*fn)(const struct dst_policy_info *info, void *arg), void *arg);
+
+/**
+ * dst_policy__for_each_shipped() - call a function for each policy that can be loaded by its name
+ * @handle:	the handle
+ * @fn:		is called for each, in the order of their names. Only the name, the description and
+ *		the parameters are set
+ * @arg:	for @fn
+ *
+ * This reads the files in $DST_POLICY_DIR or as installed. It needs neither root nor the module.
+ *
+ * Return: 0, what @fn returned, or a negative errno.
+ */
+int dst_policy__for_each_shipped(struct dst_handle *handle,
+				 int (*fn)(const struct dst_policy_info *info, void *arg),
+				 void *arg);
 
 /**
  * dst_policy__callback_name() - name of a callback
@@ -326,9 +342,10 @@ void dst_volume_spec__free(struct dst_volume_spec *spec);
  * @handle:	the handle
  * @spec:	the description
  *
- * The block device exists when this returns. Its links in /dev may appear a moment later.
+ * Loads the policy if it is one of DST's. The block device exists when this returns. Its links in
+ * /dev may appear a moment later.
  *
- * Return: 0 or a negative errno.
+ * Return: 0 or a negative errno: -ENOPKG if there is no such policy.
  */
 int dst_volume__create(struct dst_handle *handle, const struct dst_volume_spec *spec);
 
@@ -347,8 +364,10 @@ struct dst_volume_assemble_opts {
  *		witnesses, so @spec must not have these
  * @opts:	options, or NULL
  *
+ * Loads the policy if it is one of DST's.
+ *
  * Return: 0 or a negative errno: -EAGAIN without a quorum, -EBUSY if another machine has the
- * volume, -ETXTBSY if a local disk is in use.
+ * volume, -ETXTBSY if a local disk is in use, -ENOPKG if there is no such policy.
  */
 int dst_volume__assemble(struct dst_handle *handle, const struct dst_volume_spec *spec,
 			 const struct dst_volume_assemble_opts *opts);

@@ -154,10 +154,13 @@ struct dst_session_info {
 struct dst_policy_info {
 	size_t sz;
 	const char *pin; /* path of its pin; may be empty */
+	bool loaded; /* false for a policy that DST ships, and that could be loaded */
 	const char *name;
 	uint32_t link_id; /* id of the BPF link; 0 if the policy has none */
 	uint32_t callbacks; /* bit n: dst_policy__callback_name(n) */
 	uint32_t volumes; /* number of volumes that use the policy */
+	const char *description; /* one line; may be empty */
+	const char *parameters; /* a line NAME: MEANING for each parameter */
 };
 
 /* A change of state. */

@@ -156,7 +156,7 @@ int parse_args(struct context *ctx, int argc, char **argv)
 	if (ctx->command->max >= 0 && ctx->nargs > ctx->command->max)
 		return usage_error(ctx, "unexpected argument '%s'", ctx->args[ctx->command->max]);
 	for (def = ctx->command->options; def->name; def++)
-		if (def->needed && !option(ctx, def->name))
+		if (def->needed && !def->own_check && !option(ctx, def->name))
 			return usage_error(ctx, "missing option --%s%s%s: %s", def->name,
 					   def->arg ? " " : "", def->arg ? def->arg : "",
 					   def->help);

@@ -23,6 +23,7 @@
  * @help:	short description
  * @repeat:	may be given more than once
  * @needed:	must be given
+ * @own_check:	if a needed option is missing, the command itself reports that
  */
 struct option_def {
 	const char *name;
@@ -30,6 +31,7 @@ struct option_def {
 	const char *help;
 	bool repeat;
 	bool needed;
+	bool own_check;
 };
 
 struct context;
@@ -95,6 +97,7 @@ int64_t now_ms(void);
 void print_errors_as_json(void);
 __printf(2, 3) int usage_error(const struct context *ctx, const char *format, ...);
 __printf(1, 2) int refuse(const char *format, ...);
+__printf(2, 3) int refuse_with(int err, const char *format, ...);
 __printf(1, 2) void warn(const char *format, ...);
 int refused(const struct context *ctx);
 

@@ -75,6 +75,17 @@ int refuse(const char *format, ...)
 	return EXIT_REFUSED;
 }
 
+/* Like refuse(), with the name of the positive errno @err as the code. */
+int refuse_with(int err, const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	vprint_error(strerrorname_np(err), format, args);
+	va_end(args);
+	return EXIT_REFUSED;
+}
+
 /* Prints a warning. The command goes on. */
 void warn(const char *format, ...)
 {

@@ -51,6 +51,9 @@ int show_events(struct context *ctx);
 /* key.c */
 int load_keys(json_t *loaded);
 
+/* policy.c */
+const char *policy_choices(const struct context *ctx, char buf[static MESSAGE_SIZE]);
+
 /* status.c */
 json_t *status_json(const struct context *ctx, const char *name);
 

@@ -423,15 +423,6 @@ static int create(const struct context *ctx, struct item *item, struct dst_volum
 	return err ? failed(ctx, item) : 0;
 }
 
-/* An error is ignored here, because the volume reports it. */
-static void load_policy(const struct context *ctx, const char *name)
-{
-	struct item policy = { .name = name };
-
-	restore_policy(ctx, &policy);
-	free(policy.why);
-}
-
 static int restore_volume(const struct context *ctx, struct item *item)
 {
 	uint8_t uuid[16] = { 0 };
@@ -449,8 +440,6 @@ static int restore_volume(const struct context *ctx, struct item *item)
 	err = dst_volume__for_each(ctx->dst, item->name, one_volume, uuid);
 	if (!err)
 		return 0;
-	/* save leaves out a policy that was unloaded while the volume used it. */
-	load_policy(ctx, json_text(item->json, "policy"));
 	if (json_flag(item->json, "metadata")) {
 		opts.has_grace = true;
 		opts.grace_ms = number(item->json, "grace_ms");

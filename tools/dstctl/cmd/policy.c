@@ -16,8 +16,14 @@ static int is_unloaded(const struct dst_policy_info *info, void *arg)
 
 int policy_load(struct context *ctx)
 {
-	int err = dst_policy__load(ctx->dst, ctx->args[0], NULL);
+	const char *suffix = strrchr(ctx->args[0], '.');
+	int err;
 
+	if (suffix && !strcmp(suffix, ".c"))
+		return refuse("%s is source code. Compile it first: %s %s -o POLICY.bpf.o",
+			      ctx->args[0], "clang -O2 -g -target bpf -I/usr/include/dst -c",
+			      ctx->args[0]);
+	err = dst_policy__load(ctx->dst, ctx->args[0], NULL);
 	if (err == -EEXIST && option(ctx, "if-needed") &&
 	    dst_policy__for_each(ctx->dst, ctx->args[0], is_unloaded, NULL) > 0) {
 		warn("warning: policy %s was unloaded, and stays only while volumes use it",
@@ -45,41 +51,107 @@ static const char *callback_names(uint32_t callbacks, char *buf, size_t size)
 	return buf;
 }
 
-static int list_row(const struct dst_policy_info *info, void *arg)
+/* Adds a policy to the array, unless it has one with this name. */
+static int add_policy(const struct dst_policy_info *info, void *policies)
 {
-	char names[128];
+	size_t i;
 
-	table_cell(arg, "%s", info->name);
-	table_cell(arg, "%u", info->volumes);
-	table_cell(arg, "%s", callback_names(info->callbacks, names, sizeof(names)));
-	table_cell(arg, "%s", *info->pin ? info->pin : "-");
-	return 0;
+	for (i = 0; i < json_array_size(policies); i++)
+		if (json_is(json_array_get(policies, i), "name", info->name))
+			return 0;
+	return json_array_append_new(policies, policy_json(info)) ? -ENOMEM : 0;
 }
 
-static int list_json(const struct dst_policy_info *info, void *arg)
+/* Returns the loaded policies, then the shipped ones that are not loaded; NULL after an error. */
+static json_t *all_policies(const struct context *ctx)
 {
-	return json_array_append_new(arg, policy_json(info)) ? -ENOMEM : 0;
+	json_t *policies = json_array();
+
+	if (!dst_policy__for_each(ctx->dst, NULL, add_policy, policies) &&
+	    !dst_policy__for_each_shipped(ctx->dst, add_policy, policies))
+		return policies;
+	json_decref(policies);
+	return NULL;
+}
+
+/* Returns the names of the policies that a new volume can have, for an error message. */
+const char *policy_choices(const struct context *ctx, char buf[static MESSAGE_SIZE])
+{
+	json_t *policies = all_policies(ctx), *policy;
+	size_t i, len = 0;
+
+	if (!policies) {
+		policies = json_array();
+		dst_policy__for_each_shipped(ctx->dst, add_policy, policies);
+	}
+	snprintf(buf, MESSAGE_SIZE, "none");
+	for (i = 0; (policy = json_array_get(policies, i)) && len < MESSAGE_SIZE; i++)
+		len += (size_t)snprintf(buf + len, MESSAGE_SIZE - len, "%s%s", i ? ", " : "",
+					json_text(policy, "name"));
+	json_decref(policies);
+	return buf;
+}
+
+/* Sets *@len to the length of the first line of *@text, and moves *@text to the next line. */
+static const char *next_line(const char **text, int *len)
+{
+	const char *first = *text;
+
+	*len = (int)strcspn(first, "\n");
+	*text += *len + !!first[*len];
+	return *first ? first : NULL;
+}
+
+static void add_rows(struct table *table, const json_t *policy)
+{
+	const char *rest = json_text(policy, "parameters"), *parameter;
+	bool loaded = json_flag(policy, "loaded");
+	int len;
+
+	table_cell(table, "%s", json_text(policy, "name"));
+	table_cell(table, "%s", loaded ? "loaded" : "available");
+	table_cell(table, loaded ? "%ju" : "-", (uintmax_t)json_number(policy, "volumes"));
+	table_cell(table, "%s", json_text(policy, "description"));
+	while ((parameter = next_line(&rest, &len))) {
+		table_cell(table, "%s", "");
+		table_cell(table, "%s", "");
+		table_cell(table, "%s", "");
+		table_cell(table, "  --param %.*s", len, parameter);
+	}
 }
 
 int policy_list(struct context *ctx)
 {
-	json_t *array = ctx->json ? json_array() : NULL;
-	struct table *table = ctx->json ? NULL :
-					  table_new("NAME", "VOLUMES", "CALLBACKS", "PIN", NULL);
-	int err = dst_policy__for_each(ctx->dst, NULL, ctx->json ? list_json : list_row,
-				       ctx->json ? (void *)array : (void *)table);
+	json_t *policies = all_policies(ctx);
+	struct table *table;
+	size_t i;
 
-	return print_list(ctx, err, array, table);
+	if (!policies)
+		return refused(ctx);
+	if (ctx->json)
+		return print_json(policies);
+	table = table_new("NAME", "STATE", "VOLUMES", "DESCRIPTION", NULL);
+	for (i = 0; i < json_array_size(policies); i++)
+		add_rows(table, json_array_get(policies, i));
+	table_print(table);
+	json_decref(policies);
+	return 0;
 }
 
 static int show(const struct dst_policy_info *info, void *arg)
 {
+	const char *rest = info->parameters, *parameter;
 	const struct context *ctx = arg;
 	char names[128];
+	int len;
 
 	if (ctx->json)
 		return print_json(policy_json(info));
 	print_field("policy", "%s", info->name);
+	if (*info->description)
+		print_field("description", "%s", info->description);
+	while ((parameter = next_line(&rest, &len)))
+		print_field("parameter", "%.*s", len, parameter);
 	print_field("callbacks", "%s", callback_names(info->callbacks, names, sizeof(names)));
 	print_field("volumes", "%u", info->volumes);
 	if (info->link_id)

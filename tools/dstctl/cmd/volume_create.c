@@ -98,17 +98,35 @@ static int report_started(const struct context *ctx, const char *name)
 	return dst_volume__for_each(ctx->dst, name, print_started, NULL) ? refused(ctx) : 0;
 }
 
+static int no_such_policy(const struct context *ctx, const char *policy)
+{
+	const char *meant = !strcmp(policy, "raid1") ? "mirror" :
+			    !strcmp(policy, "raid0") ? "stripe" : NULL;
+	char choices[MESSAGE_SIZE];
+
+	if (meant)
+		return refuse_with(ENOPKG, "there is no policy '%s'. Did you mean '%s'?", policy,
+				   meant);
+	return refuse_with(ENOPKG, "there is no policy '%s'. The choices are: %s. %s", policy,
+			   policy_choices(ctx, choices),
+			   "'dstctl policy load FILE' loads your own");
+}
+
 int volume_create(struct context *ctx)
 {
 	const char *policy = option(ctx, "policy"), *name = ctx->args[0];
 	bool read_only = option(ctx, "read-only"), shared = option(ctx, "shared");
 	struct dst_volume_spec *spec;
+	char choices[MESSAGE_SIZE];
 	int status;
 
 	DST_OPTS(dst_volume_opts, opts, .read_only = read_only, .shared = shared,
 		 .overwrite = option(ctx, "overwrite"));
 	if (!take_options(ctx, &opts))
 		return EXIT_USAGE;
+	if (!policy)
+		return usage_error(ctx, "missing option --policy NAME. The choices are: %s",
+				   policy_choices(ctx, choices));
 	if (read_only && shared)
 		return usage_error(ctx, "--read-only and --shared can't be combined");
 	if ((read_only || shared) && (opts.overwrite || option(ctx, "witness")))
@@ -118,7 +136,8 @@ int volume_create(struct context *ctx)
 		return refused(ctx);
 	status = fill_spec(ctx, spec);
 	if (!status && dst_volume__create(ctx->dst, spec))
-		status = refused(ctx);
+		status = dst_handle__errno(ctx->dst) == ENOPKG ? no_such_policy(ctx, policy) :
+								 refused(ctx);
 	dst_volume_spec__free(spec);
 	if (status)
 		return status;
@@ -166,6 +185,9 @@ static int not_assembled(const struct context *ctx, int err)
 		return refuse("%s. If no other machine uses the missing nodes, %s",
 			      dst_handle__error(ctx->dst),
 			      "--degraded starts without them. Writes that only they have are lost");
+	if (err == -ENOPKG)
+		return refuse_with(ENOPKG, "%s. Load it with 'dstctl policy load FILE'",
+				   dst_handle__error(ctx->dst));
 	if (err != -EBUSY || option(ctx, "takeover"))
 		return refused(ctx);
 	return refuse("%s. --takeover fences the other machine: all its requests then fail",

@@ -157,10 +157,13 @@ json_t *policy_fields(const struct dst_policy_info *info)
 	json_t *json = json_object();
 
 	json_object_set_new(json, "pin", text_json(info->pin));
+	json_object_set_new(json, "loaded", json_boolean(info->loaded));
 	json_object_set_new(json, "name", text_json(info->name));
 	json_object_set_new(json, "link_id", number_json(info->link_id));
 	json_object_set_new(json, "callbacks", number_json(info->callbacks));
 	json_object_set_new(json, "volumes", number_json(info->volumes));
+	json_object_set_new(json, "description", text_json(info->description));
+	json_object_set_new(json, "parameters", text_json(info->parameters));
 	return json;
 }
 
