@@ -44,6 +44,7 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_SYNC_SAME, "sync-same", NULL },
 	{ DST_A_NODE_DISK_SIZE, "disk-size", NULL },
 	{ DST_A_NODE_REJECTION, "rejection", NULL },
+	{ DST_A_NODE_NEEDED, "needed", NULL },
 	{ 0 },
 };
 
@@ -89,6 +90,11 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_END, "end", NULL },
 	{ DST_A_VOLUME_CHECKSUM, "checksum", NULL },
 	{ DST_A_VOLUME_SCRUB_SKIPPED, "scrub-skipped", NULL },
+	{ DST_A_VOLUME_LAST_SCRUB_TIME, "last-scrub-time", NULL },
+	{ DST_A_VOLUME_LAST_SCRUB_REPAIRED, "last-scrub-repaired", NULL },
+	{ DST_A_VOLUME_LAST_SCRUB_SKIPPED, "last-scrub-skipped", NULL },
+	{ DST_A_VOLUME_DIFFERING, "differing", NULL },
+	{ DST_A_VOLUME_UNVERIFIED, "unverified", NULL },
 	{ 0 },
 };
 
@@ -446,6 +452,21 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_SCRUB_SKIPPED:
 			info->scrub_skipped = dsti_u64(attr);
 			break;
+		case DST_A_VOLUME_LAST_SCRUB_TIME:
+			info->last_scrub_time = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_LAST_SCRUB_REPAIRED:
+			info->last_scrub_repaired = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_LAST_SCRUB_SKIPPED:
+			info->last_scrub_skipped = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_DIFFERING:
+			info->differing = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_UNVERIFIED:
+			info->unverified = dsti_u64(attr);
+			break;
 		}
 	}
 }
@@ -533,6 +554,9 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_REJECTION:
 			info->rejection = dsti_u32(attr);
+			break;
+		case DST_A_NODE_NEEDED:
+			info->needed = true;
 			break;
 		}
 	}

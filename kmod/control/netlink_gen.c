@@ -35,7 +35,7 @@ const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_HOST + 1] = {
 	[DST_A_ADDR_HOST] = { .type = NLA_NUL_STRING, .len = 64, },
 };
 
-const struct nla_policy dstb_node_nl_policy[DST_A_NODE_REJECTION + 1] = {
+const struct nla_policy dstb_node_nl_policy[DST_A_NODE_NEEDED + 1] = {
 	[DST_A_NODE_INDEX] = { .type = NLA_U32, },
 	[DST_A_NODE_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_NODE_ADDR] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
@@ -63,6 +63,7 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_REJECTION + 1] = {
 	[DST_A_NODE_SYNC_SAME] = { .type = NLA_U64, },
 	[DST_A_NODE_DISK_SIZE] = { .type = NLA_U64, },
 	[DST_A_NODE_REJECTION] = NLA_POLICY_MAX(NLA_U32, 4),
+	[DST_A_NODE_NEEDED] = { .type = NLA_FLAG, },
 };
 
 const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1] = {

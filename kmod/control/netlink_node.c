@@ -342,6 +342,11 @@ static int put_state(struct sk_buff *skb, struct dstb_node *node)
 	return err;
 }
 
+static bool is_needed(const struct dstb_node *node)
+{
+	return node->set->opts.metadata && !dstb_node_may_give_up(node, DSTB_GIVE_UP_ABSENT);
+}
+
 static int put_member(struct sk_buff *skb, struct dstb_node *node)
 {
 	const struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
@@ -357,6 +362,7 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 		done = (u64)node->sync.done << wi->shift;
 	}
 	if ((node->config.witness && nla_put_flag(skb, DST_A_NODE_WITNESS)) ||
+	    (is_needed(node) && nla_put_flag(skb, DST_A_NODE_NEEDED)) ||
 	    (READ_ONCE(node->recorded) && nla_put_flag(skb, DST_A_NODE_IN_SYNC)) ||
 	    (!uuid_is_null(&node->disk.uuid) &&
 	     nla_put(skb, DST_A_NODE_UUID, UUID_SIZE, &node->disk.uuid)) ||

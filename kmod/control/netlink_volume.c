@@ -282,21 +282,36 @@ static int put_volume_state(struct sk_buff *skb, struct dstb_volume *vol)
 	return 0;
 }
 
+static int put_scrub(struct sk_buff *skb, struct dstb_sync *sync)
+{
+	struct dstb_scrub_status scrub;
+
+	dstb_resync_status(sync, &scrub);
+	return dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_DONE, scrub.done) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_TOTAL, scrub.total) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_SKIPPED, scrub.skipped) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_ERRORS, scrub.errors) ?:
+	       nla_put_u64_64bit(skb, DST_A_VOLUME_REPAIRED, scrub.repaired, 0) ?:
+	       nla_put_u64_64bit(skb, DST_A_VOLUME_LAST_SCRUB_TIME, scrub.last.time, 0) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_LAST_SCRUB_REPAIRED, scrub.last.repaired) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_LAST_SCRUB_SKIPPED, scrub.last.skipped) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_DIFFERING, scrub.last.differing);
+}
+
 static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 {
 	const struct dstb_write_intent *wi = &vol->wi;
 	bool metadata = vol->set.opts.metadata;
-	struct dstb_scrub_status scrub;
 	struct dstb_node *node;
 	u32 votes = 0, i;
-	u64 marked;
+	u64 marked, unclean;
 
 	rcu_read_lock(); /* volume/resize.c replaces the bitmaps */
 	for (i = 0; metadata && (node = dstb_nodes_at(&vol->set, i)); i++)
 		votes += READ_ONCE(node->up);
 	marked = wi->bits ? bitmap_weight(wi->bits, wi->nr_regions) : 0;
+	unclean = wi->bits ? bitmap_weight(wi->unclean, wi->nr_regions) : 0;
 	rcu_read_unlock();
-	dstb_resync_status(vol->members.sync, &scrub);
 	if ((vol->set.opts.no_wait && nla_put_flag(skb, DST_A_VOLUME_NO_WAIT)) ||
 	    (vol->set.opts.checksum && nla_put_flag(skb, DST_A_VOLUME_CHECKSUM)) ||
 	    nla_put_u32(skb, DST_A_VOLUME_GRACE_MS, vol->set.opts.grace_ms) ||
@@ -307,11 +322,9 @@ static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_REGION_SIZE,
 				   wi->bits ? 1ULL << wi->shift : 0) ||
 	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_DIRTY, marked << wi->shift) ||
-	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_DONE, scrub.done) ||
-	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_TOTAL, scrub.total) ||
-	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_SKIPPED, scrub.skipped) ||
-	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_ERRORS, scrub.errors) ||
-	    nla_put_u64_64bit(skb, DST_A_VOLUME_REPAIRED, scrub.repaired, 0))
+	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_UNVERIFIED,
+				   min(unclean << wi->shift, vol->set.map.layout.capacity)) ||
+	    put_scrub(skb, vol->members.sync))
 		return -EMSGSIZE;
 	return 0;
 }

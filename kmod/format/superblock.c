@@ -147,6 +147,10 @@ u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 	disk->capacity = cpu_to_le64(super->capacity);
 	disk->region_shift = cpu_to_le32(super->region_shift);
 	disk->data_offset = cpu_to_le32(DST_DISK_META_SECTORS);
+	disk->scrub.time = cpu_to_le64(super->scrub.time);
+	disk->scrub.differing = cpu_to_le64(super->scrub.differing);
+	disk->scrub.repaired = cpu_to_le64(super->scrub.repaired);
+	disk->scrub.skipped = cpu_to_le64(super->scrub.skipped);
 	put_name(disk->policy, super->policy, sizeof(disk->policy));
 	for (i = 0; i < super->nr_params; i++) {
 		put_name(disk->params[i].name, super->params[i].name, sizeof(disk->params[i].name));
@@ -273,6 +277,10 @@ static void get_super(struct dstb_super *super, const struct dst_disk_super *dis
 	super->capacity = le64_to_cpu(disk->capacity);
 	super->region_shift = le32_to_cpu(disk->region_shift);
 	memcpy(super->policy, disk->policy, sizeof(super->policy));
+	super->scrub.time = le64_to_cpu(disk->scrub.time);
+	super->scrub.differing = le64_to_cpu(disk->scrub.differing);
+	super->scrub.repaired = le64_to_cpu(disk->scrub.repaired);
+	super->scrub.skipped = le64_to_cpu(disk->scrub.skipped);
 	get_label(&super->label, disk);
 	for (i = 0; i < super->nr_params; i++) {
 		memcpy(super->params[i].name, disk->params[i].name, sizeof(super->params[i].name));

@@ -21,6 +21,14 @@ struct dstb_super_param {
 	u64 value;
 };
 
+/* A struct dst_disk_scrub in the CPU's byte order. */
+struct dstb_scrub_result {
+	u64 time;
+	u64 differing;
+	u64 repaired;
+	u64 skipped;
+};
+
 /* A struct dst_disk_super in the CPU's byte order. With about 20 KiB, it is not for the stack. */
 struct dstb_super {
 	u64 sequence;
@@ -37,6 +45,7 @@ struct dstb_super {
 	u64 capacity;
 	u32 region_shift;
 	char policy[16];
+	struct dstb_scrub_result scrub;
 	struct dstb_label label;
 	struct dstb_super_param params[DST_DISK_MAX_PARAMS];
 	u32 fingerprint[DST_DISK_SAMPLES];

@@ -24,17 +24,42 @@ static bool policy_agrees(struct dstb_members *members)
 	return true;
 }
 
+/* Puts the result of a scrub into the superblock. */
+static void note_scrub(struct dstb_members *members)
+{
+	struct dstb_scrub_status status;
+
+	if (!members->sync)
+		return;
+	dstb_resync_status(members->sync, &status);
+	members->amended |= !!memcmp(&members->super->scrub, &status.last, sizeof(status.last));
+	members->super->scrub = status.last;
+}
+
+static void make_record(struct dstb_members *members)
+{
+	struct dstb_core *core = members->set->core;
+
+	if (!dstb_core_propose(core)) {
+		if (!members->amended || !dstb_core_may_amend(core))
+			return;
+		dstb_core_new_record(core);
+	}
+	members->amended = false;
+}
+
 /* A new first copy must wait until it has all writes that were acknowledged early. */
 static void propose(struct dstb_members *members)
 {
 	struct dstb_node_set *set = members->set;
 
+	note_scrub(members);
 	spin_lock_irq(&set->lock);
 	spin_lock(&members->path->lock);
 	members->path->early.hold = dstb_core_sync_changed(set->core);
 	/* A dead volume gives up its nodes one by one. They missed nothing, so don't record it. */
 	if (!set->client.dead && !(members->path->early.hold && members->path->early.nr_sending))
-		dstb_core_propose(set->core);
+		make_record(members);
 	spin_unlock(&members->path->lock);
 	dstb_nodes_publish(set);
 	spin_unlock_irq(&set->lock);

@@ -76,7 +76,7 @@ int dstb_member_init_mirror(struct dstb_members *members)
 	members->wi->ops = &write_intent_ops;
 	return dstb_write_intent_init(members->wi, members->super->capacity,
 				      members->super->region_shift) ?:
-	       dstb_resync_init(&members->sync, members->wi, &sync_ops);
+	       dstb_resync_init(&members->sync, members->wi, &sync_ops, &members->super->scrub);
 }
 
 /**

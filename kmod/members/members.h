@@ -28,6 +28,7 @@ struct netlink_ext_ack;
  * @commit_work: runs dstb_commit() on the meta_wq
  * @generation:	index of the last committed record
  * @votes:	nodes that vote now
+ * @amended:	@super has a change outside of the record, and no record was made since
  * @assembled:	the volume was assembled, not created
  * @degraded_ok: --degraded overrules the policy's quorum() until that agrees
  * @fenced:	why the volume is fenced, or empty. Under the lock of @path
@@ -45,6 +46,7 @@ struct dstb_members {
 	struct dstb_meta_work commit_work;
 	u64 generation;
 	u32 votes;
+	bool amended;
 	bool assembled;
 	bool degraded_ok;
 	char fenced[DSTB_REASON_LEN];

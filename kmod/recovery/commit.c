@@ -145,6 +145,16 @@ void dstb_core_new_record(struct dstb_core *core)
 		core->phase = DSTB_COMMITTING;
 }
 
+static bool has_source(const struct dstb_core *core)
+{
+	u32 i;
+
+	for (i = 0; i < core->record.nr; i++)
+		if (dstb_record_in_sync(&core->record, i) && core->members[i].link)
+			return true;
+	return false;
+}
+
 /**
  * dstb_core_propose() - make a new record, if there is news and a quorum could store it
  * @core:	the core
@@ -165,14 +175,28 @@ bool dstb_core_propose(struct dstb_core *core)
 		news = true;
 	}
 	/* A resync without a source is no news: after --degraded it would be a split brain. */
-	for (i = 0; i < record->nr; i++)
-		if (dstb_record_in_sync(record, i) && core->members[i].link)
-			ignored = 0;
+	if (has_source(core))
+		ignored = 0;
 	for (i = 0; i < record->nr; i++)
 		news |= changed_flags(core, i) & ~ignored;
 	if (news)
 		dstb_core_new_record(core);
 	return news;
+}
+
+/**
+ * dstb_core_may_amend() - decide whether a record without news may be made
+ * @core:	the core
+ *
+ * The superblock also has data that the core does not know, such as the name of the volume. To
+ * store a change of it, the caller makes a record with dstb_core_new_record().
+ *
+ * Return: true if all news is committed, and a quorum with a copy in sync could store the record.
+ */
+bool dstb_core_may_amend(const struct dstb_core *core)
+{
+	return core->phase == DSTB_COMMITTED && !core->record.nr_before &&
+	       !dstb_core_sync_changed(core) && is_quorum_up(core, 0) && has_source(core);
 }
 
 /**

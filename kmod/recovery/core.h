@@ -111,6 +111,7 @@ bool dstb_core_has_lease(const struct dstb_core *core, const bool *renewed);
 bool dstb_core_sync_changed(const struct dstb_core *core);
 void dstb_core_new_record(struct dstb_core *core);
 bool dstb_core_propose(struct dstb_core *core);
+bool dstb_core_may_amend(const struct dstb_core *core);
 enum dstb_write dstb_core_begin_write(struct dstb_core *core, u32 i);
 void dstb_core_end_write(struct dstb_core *core, u32 i, enum dstb_write what, bool ok);
 void dstb_core_count(struct dstb_core *core);

@@ -21,6 +21,7 @@
  * @total:	sectors to process; 0 if no scrub has run
  * @errors:	sectors that differed
  * @repaired:	reads that were repaired from another copy
+ * @last:	what the scrubs before the running one have found
  */
 struct dstb_scrub_status {
 	u64 done;
@@ -28,6 +29,7 @@ struct dstb_scrub_status {
 	u64 total;
 	u64 errors;
 	u64 repaired;
+	struct dstb_scrub_result last;
 };
 
 /* Memory for digest.c. It is allocated as a page, because no digest may cross a page boundary. */
@@ -119,7 +121,7 @@ void dstb_resync_stop(struct dstb_sync *sync);
 int dstb_resync_pause(struct dstb_sync *sync, u32 ms);
 void dstb_resync_resume(struct dstb_sync *sync);
 int dstb_resync_init(struct dstb_sync **syncp, struct dstb_write_intent *wi,
-		     const struct dstb_sync_ops *ops);
+		     const struct dstb_sync_ops *ops, const struct dstb_scrub_result *last_scrub);
 void dstb_resync_exit(struct dstb_sync *sync);
 
 #endif /* _DSTB_RESYNC_H */

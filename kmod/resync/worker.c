@@ -457,19 +457,36 @@ static void advance_scrub(struct dstb_sync *sync, u32 nr)
 	spin_unlock_irq(&sync->lock);
 }
 
+/* A scrub that has skipped sectors can't prove that known differences are gone. */
+static void note_differences(struct dstb_sync *sync)
+{
+	struct dstb_scrub_status *status = &sync->status;
+
+	lockdep_assert_held(&sync->lock);
+	status->last.differing = max(sync->repair ? 0 : status->errors,
+				     status->skipped ? status->last.differing : 0);
+}
+
 static void finish_scrub(struct dstb_sync *sync)
 {
-	const struct dstb_scrub_status *status = &sync->status;
+	struct dstb_scrub_status *status = &sync->status;
 	const char *result = NULL;
 
 	spin_lock_irq(&sync->lock);
 	if (sync->scrub && sync->scrub_next >= sync->wi->nr_regions) {
 		WRITE_ONCE(sync->scrub, false);
+		note_differences(sync);
+		status->last.time = ktime_get_real_seconds();
+		status->last.repaired = sync->repair ? status->errors : 0;
+		status->last.skipped = status->skipped;
 		result = status->errors ? "differs" : status->skipped ? "incomplete" : "same";
 	}
 	spin_unlock_irq(&sync->lock);
-	if (result)
-		dstb_event_volume(&sync->set->client, "scrub", result, "");
+	if (!result)
+		return;
+	pr_info("volume %s: the scrub has ended: %s\n", sync->set->client.name, result);
+	dstb_event_volume(&sync->set->client, "scrub", result, "");
+	dstb_nodes_kick_commit(sync->set);
 }
 
 /* With @stuck, the resync has only unreadable regions left. It retries them after SCRUB_TURN. */
@@ -490,6 +507,8 @@ static int scrub(struct dstb_sync *sync, bool stuck)
 		if (scrub_region(sync, nr))
 			return -EAGAIN;
 		advance_scrub(sync, nr);
+		/* Not after the pause: whoever sees that all is done expects the result. */
+		finish_scrub(sync);
 		throttle(sync, before, began, DSTB_RESYNC_PAUSE);
 		/* A scrub takes hours, so it yields to repairs and to the resync. */
 		if (!kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock))
@@ -551,6 +570,8 @@ int dstb_resync_scrub(struct dstb_sync *sync, bool repair, bool end)
 		sync->scrub = false;
 		sync->status.skipped += sync->status.total - sync->status.done;
 		sync->status.done = sync->status.total;
+		if (!err)
+			note_differences(sync);
 	} else if (sync->scrub) {
 		err = -EALREADY;
 	} else {
@@ -563,6 +584,8 @@ int dstb_resync_scrub(struct dstb_sync *sync, bool repair, bool end)
 		sync->scrub = true;
 	}
 	spin_unlock_irq(&sync->lock);
+	if (!err && end)
+		dstb_nodes_kick_commit(sync->set);
 	if (!err)
 		dstb_resync_kick(sync);
 	return err;
@@ -657,12 +680,13 @@ void dstb_resync_resume(struct dstb_sync *sync)
  * @syncp:	gets the worker
  * @wi:		the bitmap of the volume
  * @ops:	callbacks to the owner
+ * @last_scrub:	what the superblock says about earlier scrubs
  *
  * Context: process, may sleep.
  * Return: 0 or -ENOMEM. Call dstb_resync_exit() in both cases.
  */
 int dstb_resync_init(struct dstb_sync **syncp, struct dstb_write_intent *wi,
-		     const struct dstb_sync_ops *ops)
+		     const struct dstb_sync_ops *ops, const struct dstb_scrub_result *last_scrub)
 {
 	struct dstb_sync *sync = kvzalloc(sizeof(*sync), GFP_KERNEL);
 
@@ -672,6 +696,7 @@ int dstb_resync_init(struct dstb_sync **syncp, struct dstb_write_intent *wi,
 	sync->set = wi->set;
 	sync->wi = wi;
 	sync->ops = ops;
+	sync->status.last = *last_scrub;
 	sync->seen_from = jiffies;
 	spin_lock_init(&sync->lock);
 	INIT_KFIFO(sync->repairs);

@@ -106,6 +106,20 @@ struct dst_disk_bits {
 	__le32 crc;
 } __attribute__((packed, aligned(8)));
 
+/**
+ * struct dst_disk_scrub - the result of the scrubs so far. All zero: there was none
+ * @time:	when the last one came to its end, in seconds since 1970 (UTC)
+ * @differing:	sectors in which the copies are known to differ
+ * @repaired:	sectors that the last one has overwritten, because they differed
+ * @skipped:	sectors that the last one has not compared on all copies
+ */
+struct dst_disk_scrub {
+	__le64 time;
+	__le64 differing;
+	__le64 repaired;
+	__le64 skipped;
+} __attribute__((packed));
+
 /* The volume was stopped cleanly, so no bit of the bitmap stands for a write in flight. */
 #define DST_DISK_CLEAN		(1U << 0)
 /*
@@ -145,6 +159,7 @@ struct dst_disk_bits {
  * @promised:	this disk accepts no generation of a lower term
  * @nr_before:	@nr_nodes before a change that may not be committed yet; else 0
  * @reserved2:	0
+ * @scrub:	only for the operator; no rule of recovery uses it
  * @nodes:	the nodes of the layout, then the witnesses
  */
 struct dst_disk_super {
@@ -176,7 +191,8 @@ struct dst_disk_super {
 	__le32 fingerprint[DST_DISK_SAMPLES];
 	__le64 promised;
 	__le32 nr_before;
-	__u8 reserved2[52];
+	__u8 reserved2[20];
+	struct dst_disk_scrub scrub;
 	struct dst_disk_node nodes[];
 } __attribute__((packed, aligned(8)));
 

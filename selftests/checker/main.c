@@ -155,7 +155,7 @@ static void parse(int argc, char **argv)
 {
 	static const char *const names[FAULTS + 1] = {
 		"cut", "crash", "stop", "takeover", "power", "error", "swap", "rollback", "table",
-		"degraded", "early",
+		"degraded", "amend", "early",
 	};
 	int i, kind;
 

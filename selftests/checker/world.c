@@ -141,6 +141,14 @@ static bool begin_round(struct world *w, struct host *h, u32 unused)
 	return h->round || phase != h->core.phase;
 }
 
+static bool amend(struct world *w, struct host *h, u32 unused)
+{
+	if (!dstb_core_may_amend(&h->core))
+		return false;
+	dstb_core_new_record(&h->core);
+	return true;
+}
+
 static bool wait_for_lease(struct world *w, struct host *h, u32 unused)
 {
 	if (h->core.phase != DSTB_CLAIMED || !h->core.old_lease)
@@ -617,6 +625,7 @@ static const struct rule {
 	{ add_copy, META, TABLE, "adds a copy" },
 	{ add_witness, META, TABLE, "adds a witness" },
 	{ suspend, EACH, TABLE, "suspends member %u" },
+	{ amend, META, AMEND, "makes a record without news" },
 };
 
 /* Returns a bit for each argument with which the rule's step is tried. */

@@ -138,6 +138,7 @@ attribute-sets:
       - { name: sync-same, type: u64, doc: "bytes that the last resync skipped because their checksums matched" }
       - { name: disk-size, type: u64, doc: "bytes that its disk had when DST opened it; 0 if it never did" }
       - { name: rejection, type: u32, enum: rejection }
+      - { name: needed, type: flag, doc: "no other node is known to have its data, so the volume can't go on without it" }
   -
     name: volume
     doc: A volume.
@@ -170,19 +171,24 @@ attribute-sets:
       - { name: degraded, type: flag, doc: "assemble without a quorum or without some nodes; writes that only they have are lost" }
       - { name: takeover, type: flag, doc: "assemble even if another machine uses the nodes, and fence that machine" }
       - { name: metadata, type: flag, doc: "its nodes hold superblocks" }
-      - { name: generation, type: u64, doc: "increases when a node leaves or joins the nodes that are in sync" }
+      - { name: generation, type: u64, doc: "increases with each change of the superblocks" }
       - { name: votes, type: u32, doc: "nodes with a superblock that can be reached" }
       - { name: nr-votes, type: u32, doc: "nodes with a superblock" }
       - { name: region-size, type: u64, doc: "bytes; 0 without dirty tracking" }
       - { name: dirty, type: u64, doc: "bytes in regions that are marked in the bitmap" }
       - { name: repair, type: flag, doc: "scrub: overwrite copies that differ with the first copy" }
       - { name: scrub-done, type: u64, doc: "bytes that the current or last scrub has processed" }
-      - { name: scrub-total, type: u64, doc: "total bytes of that scrub; 0 if no scrub has run" }
+      - { name: scrub-total, type: u64, doc: "total bytes of that scrub; 0 if none has run since the volume was started" }
       - { name: scrub-errors, type: u64, doc: "bytes that differed" }
       - { name: repaired, type: u64, doc: "reads that failed on one copy and were repaired from another" }
       - { name: end, type: flag, doc: "scrub: stop the running scrub" }
       - { name: checksum, type: flag, doc: "a resync compares checksums first, and copies only what differs" }
       - { name: scrub-skipped, type: u64, doc: "bytes of scrub-done that were skipped because a copy was missing or the scrub was stopped" }
+      - { name: last-scrub-time, type: u64, doc: "when the last scrub came to its end, in seconds since 1970; 0 if none has" }
+      - { name: last-scrub-repaired, type: u64, doc: "bytes that it has overwritten, because they differed" }
+      - { name: last-scrub-skipped, type: u64, doc: "bytes that it has not compared on all copies" }
+      - { name: differing, type: u64, doc: "bytes in which scrubs have found the copies to differ, and that were not repaired" }
+      - { name: unverified, type: u64, doc: "bytes that DST still has to compare, as after a creation or a crash" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -362,7 +368,8 @@ operations:
         reply: &volume-reply
           attributes: [name, uuid, policy, param, state, reason, size, block-size, copies, policy-faults, open, held, major,
                        minor, read-only, role, connections, io-timeout-ms, in-sync-nodes, nr-nodes, no-wait, grace-ms, metadata, generation, votes,
-                       nr-votes, region-size, dirty, scrub-done, scrub-total, scrub-errors, repaired, checksum, scrub-skipped]
+                       nr-votes, region-size, dirty, scrub-done, scrub-total, scrub-errors, repaired, checksum, scrub-skipped,
+                       last-scrub-time, last-scrub-repaired, last-scrub-skipped, differing, unverified]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply

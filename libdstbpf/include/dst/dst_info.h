@@ -47,13 +47,16 @@ struct dst_volume_info {
 	bool no_wait; /* requests that would wait for a node or a quorum fail at once */
 	uint32_t grace_ms; /* how long writes wait for a reconnecting node */
 	bool metadata; /* its nodes hold superblocks */
-	uint64_t generation; /* increases when a node leaves or joins the nodes that are in sync */
+	uint64_t generation; /* increases with each change of the superblocks */
 	uint32_t votes; /* nodes with a superblock that can be reached */
 	uint32_t nr_votes; /* nodes with a superblock */
 	uint64_t region_size; /* bytes; 0 without dirty tracking */
 	uint64_t dirty; /* bytes in regions that are marked in the bitmap */
 	uint64_t scrub_done; /* bytes that the current or last scrub has processed */
-	uint64_t scrub_total; /* total bytes of that scrub; 0 if no scrub has run */
+	/*
+	 * total bytes of that scrub; 0 if none has run since the volume was started
+	 */
+	uint64_t scrub_total;
 	uint64_t scrub_errors; /* bytes that differed */
 	uint64_t repaired; /* reads that failed on one copy and were repaired from another */
 	bool checksum; /* a resync compares checksums first, and copies only what differs */
@@ -62,6 +65,20 @@ struct dst_volume_info {
 	 * stopped
 	 */
 	uint64_t scrub_skipped;
+	/*
+	 * when the last scrub came to its end, in seconds since 1970; 0 if none has
+	 */
+	uint64_t last_scrub_time;
+	uint64_t last_scrub_repaired; /* bytes that it has overwritten, because they differed */
+	uint64_t last_scrub_skipped; /* bytes that it has not compared on all copies */
+	/*
+	 * bytes in which scrubs have found the copies to differ, and that were not repaired
+	 */
+	uint64_t differing;
+	/*
+	 * bytes that DST still has to compare, as after a creation or a crash
+	 */
+	uint64_t unverified;
 };
 
 /* A node of a volume. */
@@ -94,6 +111,10 @@ struct dst_node_info {
 	uint64_t sync_same; /* bytes that the last resync skipped because their checksums matched */
 	uint64_t disk_size; /* bytes that its disk had when DST opened it; 0 if it never did */
 	uint32_t rejection; /* enum dst_rejection */
+	/*
+	 * no other node is known to have its data, so the volume can't go on without it
+	 */
+	bool needed;
 };
 
 /* One copy of some sectors. */

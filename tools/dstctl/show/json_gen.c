@@ -51,6 +51,11 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "repaired", number_json(info->repaired));
 	json_object_set_new(json, "checksum", json_boolean(info->checksum));
 	json_object_set_new(json, "scrub_skipped", number_json(info->scrub_skipped));
+	json_object_set_new(json, "last_scrub_time", number_json(info->last_scrub_time));
+	json_object_set_new(json, "last_scrub_repaired", number_json(info->last_scrub_repaired));
+	json_object_set_new(json, "last_scrub_skipped", number_json(info->last_scrub_skipped));
+	json_object_set_new(json, "differing", number_json(info->differing));
+	json_object_set_new(json, "unverified", number_json(info->unverified));
 	return json;
 }
 
@@ -84,6 +89,7 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "sync_same", number_json(info->sync_same));
 	json_object_set_new(json, "disk_size", number_json(info->disk_size));
 	json_object_set_new(json, "rejection", json_string(dst_rejection__name(info->rejection)));
+	json_object_set_new(json, "needed", json_boolean(info->needed));
 	return json;
 }
 
