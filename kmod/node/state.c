@@ -85,6 +85,9 @@ bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
 	    state == DST_NODE_STATE_OUTDATED || state == DST_NODE_STATE_REJECTED)
 		pr_warn("volume %s: node %u %s: %s\n", node->set->client.name, node->index,
 			state_names[state], reason);
+	else if (READ_ONCE(node->set->started) && state != DST_NODE_STATE_CONNECTING)
+		pr_info("volume %s: node %u %s%s%s\n", node->set->client.name, node->index,
+			state_names[state], *reason ? ": " : "", reason);
 	dstb_event_node(&node->set->client, node->index, state_names[old], state_names[state],
 			reason);
 	node->set->ops->changed(node->set);

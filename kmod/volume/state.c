@@ -54,6 +54,11 @@ static bool change_state(struct dstb_volume *vol, u32 state, const char *reason)
 static void report_state(struct dstb_node_set *set, u32 old, u32 new, const char *reason)
 {
 	trace_dstb_volume_state(set->client.name, 0, old, new);
+	if (new == DST_VOLUME_STATE_ACTIVE || new == DST_VOLUME_STATE_SUSPENDED ||
+	    new == DST_VOLUME_STATE_STOPPED)
+		pr_info("volume %s is %s\n", set->client.name, state_names[new]);
+	else
+		pr_warn("volume %s is %s: %s\n", set->client.name, state_names[new], reason);
 	dstb_event_volume(&set->client, old == DST_VOLUME_STATE_ASSEMBLING ? "" : state_names[old],
 			  state_names[new], reason);
 }
