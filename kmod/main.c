@@ -58,6 +58,7 @@ queues:
 static void __exit dstb_exit(void)
 {
 	dstb_netlink_exit();
+	dstb_meters_exit();
 	dstb_policy_module_exit();
 	unregister_pernet_subsys(&net_ops);
 	dstb_debugfs_exit();

@@ -163,6 +163,24 @@ static const struct dsti_attr_name map_names[] = {
 	{ 0 },
 };
 
+static const struct dsti_attr_name op_stats_names[] = {
+	{ DST_A_OP_STATS_OP, "op", NULL },
+	{ DST_A_OP_STATS_REQUESTS, "requests", NULL },
+	{ DST_A_OP_STATS_BYTES, "bytes", NULL },
+	{ DST_A_OP_STATS_BUSY_NS, "busy-ns", NULL },
+	{ DST_A_OP_STATS_HISTOGRAM, "histogram", NULL },
+	{ 0 },
+};
+
+static const struct dsti_attr_name stats_names[] = {
+	{ DST_A_STATS_VOLUME, "volume", NULL },
+	{ DST_A_STATS_NODE, "node", NULL },
+	{ DST_A_STATS_TIME_NS, "time-ns", NULL },
+	{ DST_A_STATS_OP, "op", op_stats_names },
+	{ DST_A_STATS_COUNT_MS, "count-ms", NULL },
+	{ 0 },
+};
+
 const struct dsti_attr_name *dsti_attr_names(uint8_t cmd)
 {
 	switch (cmd) {
@@ -212,6 +230,8 @@ const struct dsti_attr_name *dsti_attr_names(uint8_t cmd)
 		return volume_names;
 	case DST_CMD_VOLUME_RESIZE:
 		return volume_names;
+	case DST_CMD_STATS_GET:
+		return stats_names;
 	}
 	return NULL;
 }
@@ -290,6 +310,21 @@ const char *dst_role__name(uint32_t value)
 		return "reader";
 	case DST_ROLE_SHARED:
 		return "shared";
+	}
+	return "unknown";
+}
+
+const char *dst_io_op__name(uint32_t value)
+{
+	switch (value) {
+	case DST_IO_OP_READ:
+		return "read";
+	case DST_IO_OP_WRITE:
+		return "write";
+	case DST_IO_OP_FLUSH:
+		return "flush";
+	case DST_IO_OP_ERASE:
+		return "erase";
 	}
 	return "unknown";
 }
@@ -788,6 +823,68 @@ void dsti_decode_event(struct dsti_pool *pool, struct dsti_attrs attrs, struct d
 		case DST_A_EVENT_UUID:
 			info->has_uuid = true;
 			dsti_uuid(attr, info->uuid);
+			break;
+		}
+	}
+}
+
+void dsti_decode_op_stats(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_op_stats_info *info)
+{
+	const struct nlattr *attr;
+
+	(void)pool;
+	*info = (struct dst_op_stats_info){ .sz = sizeof(*info) };
+	mnl_attr_for_each_payload(attrs.first, attrs.len) {
+		switch (mnl_attr_get_type(attr)) {
+		case DST_A_OP_STATS_OP:
+			info->op = dsti_u32(attr);
+			break;
+		case DST_A_OP_STATS_REQUESTS:
+			info->requests = dsti_u64(attr);
+			break;
+		case DST_A_OP_STATS_BYTES:
+			info->bytes = dsti_u64(attr);
+			break;
+		case DST_A_OP_STATS_BUSY_NS:
+			info->busy_ns = dsti_u64(attr);
+			break;
+		case DST_A_OP_STATS_HISTOGRAM:
+			DSTI_APPEND(pool, info->histogram, info->nr_histogram, dsti_u64(attr));
+			break;
+		}
+	}
+}
+
+static const struct dst_op_stats_info *decode_nested_op_stats(struct dsti_pool *pool, const struct nlattr *nest)
+{
+	struct dst_op_stats_info *info = dsti_pool_alloc(pool, sizeof(*info));
+
+	if (info)
+		dsti_decode_op_stats(pool, dsti_nest_attrs(nest), info);
+	return info;
+}
+
+void dsti_decode_stats(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_stats_info *info)
+{
+	const struct nlattr *attr;
+
+	(void)pool;
+	*info = (struct dst_stats_info){ .sz = sizeof(*info) };
+	info->volume = "";
+	mnl_attr_for_each_payload(attrs.first, attrs.len) {
+		switch (mnl_attr_get_type(attr)) {
+		case DST_A_STATS_VOLUME:
+			info->volume = dsti_str(attr);
+			break;
+		case DST_A_STATS_NODE:
+			info->has_node = true;
+			info->node = dsti_u32(attr);
+			break;
+		case DST_A_STATS_TIME_NS:
+			info->time_ns = dsti_u64(attr);
+			break;
+		case DST_A_STATS_OP:
+			DSTI_APPEND(pool, info->ops, info->nr_ops, decode_nested_op_stats(pool, attr));
 			break;
 		}
 	}

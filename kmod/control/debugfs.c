@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * /sys/kernel/debug/dst/volumes shows the requests and commands in flight. The fault points are in
- * lib/fault.c.
+ * /sys/kernel/debug/dst/volumes shows the requests and commands in flight, and "meters" whether
+ * requests are being counted. The fault points are in lib/fault.c.
  */
 #include <linux/debugfs.h>
 #include <linux/seq_file.h>
@@ -49,6 +49,13 @@ static int volumes_show(struct seq_file *m, void *unused)
 }
 DEFINE_SHOW_ATTRIBUTE(volumes);
 
+static int meters_show(struct seq_file *m, void *unused)
+{
+	seq_puts(m, static_key_enabled(&dstb_metering) ? "on\n" : "off\n");
+	return 0;
+}
+DEFINE_SHOW_ATTRIBUTE(meters);
+
 /**
  * dstb_debugfs_init() - create /sys/kernel/debug/dst
  *
@@ -58,6 +65,7 @@ void dstb_debugfs_init(void)
 {
 	root = debugfs_create_dir("dst", NULL);
 	debugfs_create_file("volumes", 0400, root, NULL, &volumes_fops);
+	debugfs_create_file("meters", 0400, root, NULL, &meters_fops);
 	dstb_fault_module_init(root);
 }
 

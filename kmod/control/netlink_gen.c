@@ -27,6 +27,11 @@ static const struct netlink_range_validation dstb_a_volume_grace_ms_range = {
 	.max	= 3600000ULL,
 };
 
+static const struct netlink_range_validation dstb_a_stats_count_ms_range = {
+	.min	= 1ULL,
+	.max	= 10000000ULL,
+};
+
 /* Common nested types */
 const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_HOST + 1] = {
 	[DST_A_ADDR_TRANSPORT] = NLA_POLICY_MAX(NLA_U32, 4),
@@ -228,6 +233,12 @@ static const struct nla_policy dstb_volume_resize_nl_policy[DST_A_VOLUME_NAME + 
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 };
 
+/* DST_CMD_STATS_GET - dump */
+static const struct nla_policy dstb_stats_get_nl_policy[DST_A_STATS_COUNT_MS + 1] = {
+	[DST_A_STATS_VOLUME] = { .type = NLA_NUL_STRING, .len = 27, },
+	[DST_A_STATS_COUNT_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_stats_count_ms_range),
+};
+
 /* Ops table for dst */
 static const struct genl_split_ops dstb_nl_ops[] = {
 	{
@@ -423,6 +434,14 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.policy		= dstb_volume_resize_nl_policy,
 		.maxattr	= DST_A_VOLUME_NAME,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
+	},
+	{
+		.cmd		= DST_CMD_STATS_GET,
+		.start		= dstb_nl_dump_admin,
+		.dumpit		= dstb_nl_stats_get_dumpit,
+		.policy		= dstb_stats_get_nl_policy,
+		.maxattr	= DST_A_STATS_COUNT_MS,
+		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DUMP,
 	},
 };
 

@@ -81,10 +81,12 @@ void dstb_flush_done(struct dstb_io *io)
 	}
 	if (dstb_io_park(io, &status))
 		return;
-	if (!status && bio_sectors(io->req.bio))
+	if (!status && bio_sectors(io->req.bio)) {
+		dstb_io_meter(io);
 		queue_flush_data(io);
-	else
+	} else {
 		dstb_io_finish(io, status);
+	}
 }
 
 /* Sends a flush to the nodes. Process context. */

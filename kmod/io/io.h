@@ -80,6 +80,7 @@ enum dstb_entry_state {
  * @flushed:	bios whose flush is done, and whose data is to be written. Under @lock
  * @flushed_work: starts @flushed
  * @losses_reported: the value of set->losses that a failed flush has reported
+ * @meter:	counts the requests while somebody looks
  * @lock:	irq-safe. Also protects the state of the volume, which follows from the fields below
  * @entry:	what happens to a new bio. Under @lock
  * @added:	the block device exists, and lookups find the volume
@@ -113,6 +114,7 @@ struct dstb_io_path {
 	struct bio_list flushed;
 	struct work_struct flushed_work;
 	u32 losses_reported;
+	struct dstb_meter meter;
 	spinlock_t lock; /* protects the lists, and the fields that admit bios */
 	enum dstb_entry_state entry;
 	bool added;
@@ -143,6 +145,7 @@ struct dstb_io {
 	struct dstb_request req;	/* the part that nodes see */
 	struct dstb_io_path *path;
 	unsigned long start_time;	/* for I/O accounting; 0 if that is off */
+	u64 started_ns;			/* for the meter; 0 if that is off */
 	struct dstb_intent intent;	/* of a write to a volume with a bitmap */
 	struct dstb_range_lock_entry range_lock; /* its .wait links the request in any wait list */
 	bool range_locked;		/* the write holds @range_lock */
@@ -164,6 +167,19 @@ struct dstb_io {
 static inline struct dstb_io *dstb_leg_io(const struct dstb_leg *leg)
 {
 	return container_of(leg->req, struct dstb_io, req);
+}
+
+/* Returns true for a read that could have used another copy. Policies need its latency. */
+static inline bool dstb_leg_is_choice(const struct dstb_leg *leg)
+{
+	return leg->req->op == REQ_OP_READ && leg->req->nr_legs > 1;
+}
+
+/* Counts a request that has ended. Any context. */
+static inline void dstb_io_meter(struct dstb_io *io)
+{
+	if (static_branch_unlikely(&dstb_metering))
+		dstb_meter_count(&io->path->meter, &io->req, io->started_ns);
 }
 
 /* Without a lease, another machine may have taken the volume over, and written newer data. */

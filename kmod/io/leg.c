@@ -14,8 +14,7 @@
  */
 static bool is_stale(const struct dstb_leg *leg)
 {
-	return leg->req->op == REQ_OP_READ && leg->req->nr_legs > 1 &&
-	       READ_ONCE(leg->node->sync.gen) != leg->sync_gen;
+	return dstb_leg_is_choice(leg) && READ_ONCE(leg->node->sync.gen) != leg->sync_gen;
 }
 
 /* A disk clears its limit when it finds that it lacks @op. blk-lib.c and dm.c check this too. */
@@ -58,7 +57,7 @@ static void account_leg(struct dstb_leg *leg)
 		return;
 	}
 	atomic64_inc(&node->stats.reads);
-	if (leg->started_ns) {
+	if (leg->req->nr_legs > 1) {
 		old = READ_ONCE(node->stats.latency_ns);
 		took = ktime_get_ns() - leg->started_ns;
 		WRITE_ONCE(node->stats.latency_ns, old ? old - (old >> 3) + (took >> 3) : took);

@@ -21,6 +21,7 @@ void dstb_io_bio_done(struct dstb_io *io, blk_status_t status)
 {
 	struct bio *bio = io->req.bio;
 
+	dstb_io_meter(io);
 	if (io->start_time)
 		bio_end_io_acct(bio, io->start_time);
 	trace_dstb_io_end(io->path->set->client.name, (__force u32)io->req.op,
@@ -89,7 +90,7 @@ void dstb_leg_start(struct dstb_leg *leg, bool may_wait)
 
 	leg->state = LEG_STARTED;
 	leg->may_wait = may_wait;
-	leg->started_ns = leg->req->op == REQ_OP_READ && leg->req->nr_legs > 1 ? ktime_get_ns() : 0;
+	leg->started_ns = dstb_leg_is_choice(leg) ? ktime_get_ns() : dstb_meter_start();
 	atomic_inc(&node->stats.in_flight);
 	smp_mb__after_atomic(); /* count, then check the node: pairs with dstb_node_busy() */
 	if (dstb_fault_hold(&node->set->faults, node->index))

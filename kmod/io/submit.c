@@ -37,6 +37,7 @@ static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, memp
 	io->req.opf = bio->bi_opf & ~REQ_OP_MASK;
 	io->req.nr_sectors = bio_sectors(bio);
 	io->start_time = 0;
+	io->started_ns = dstb_meter_start();
 	io->req.end = dstb_io_leg_end;
 	io->req.internal = false;
 	io->req.digest = false;
@@ -527,4 +528,5 @@ void dstb_io_exit(struct dstb_io_path *path)
 	kfree(path->zeroes);
 	bioset_exit(&path->copy_bios);
 	dstb_io_pools_free(&path->pools);
+	dstb_meter_free(&path->meter);
 }

@@ -89,6 +89,7 @@ static void meta_start(struct dstb_node_set *set, struct dstb_meta_io *mio,
 	leg->req = &mr->req;
 	leg->node = mio->node;
 	leg->sector = mio->sector;
+	leg->started_ns = dstb_meter_start();
 	atomic_inc(&mio->node->stats.in_flight);
 	smp_mb__after_atomic(); /* as in dstb_leg_start() */
 	if (dstb_leg_may_start(leg))

@@ -12,6 +12,7 @@
 #include <linux/types.h>
 
 #include "format/superblock.h"
+#include "lib/meter.h"
 #include "node/set.h"
 
 struct dstb_local_session;
@@ -221,6 +222,7 @@ struct dstb_node_sync {
  * @data_sectors: size of the data area that the layout may use; a replacement disk does not change
  *		it
  * @stats:	its counters
+ * @meter:	counts its legs, also those of the resync, while somebody looks
  * @answered:	jiffies when it last ended a leg, or had none
  * @link:	how and when the node is connected
  * @grace:	how long requests wait for a lost node
@@ -251,6 +253,7 @@ struct dstb_node {
 	struct work_struct pend_work;
 	u64 data_sectors;
 	struct dstb_node_stats stats;
+	struct dstb_meter meter;
 	unsigned long answered;
 	struct dstb_node_link link;
 	struct dstb_node_grace grace;
@@ -346,6 +349,8 @@ static inline bool dstb_leg_may_read(struct dstb_leg *leg)
 /* The end() of each request calls this first. */
 static inline void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status)
 {
+	if (static_branch_unlikely(&dstb_metering) && !status)
+		dstb_meter_count(&leg->node->meter, leg->req, leg->started_ns);
 	atomic_dec(&leg->node->stats.in_flight);
 	if (likely(status != BLK_STS_TRANSPORT))
 		WRITE_ONCE(leg->node->answered, jiffies);

@@ -118,5 +118,6 @@ void dstb_node_destroy(struct dstb_node *node)
 {
 	node->ops->close(node);
 	kvfree(node->sync.lacks);
+	dstb_meter_free(&node->meter);
 	kfree(node);
 }

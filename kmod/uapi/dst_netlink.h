@@ -113,6 +113,16 @@ enum dst_right {
 };
 
 /*
+ * A kind of request. An erase is a discard, or a write of zeroes.
+ */
+enum dst_io_op {
+	DST_IO_OP_READ,
+	DST_IO_OP_WRITE,
+	DST_IO_OP_FLUSH,
+	DST_IO_OP_ERASE,
+};
+
+/*
  * What an event is about.
  */
 enum dst_event_kind {
@@ -319,6 +329,28 @@ enum {
 };
 
 enum {
+	DST_A_OP_STATS_OP = 1,
+	DST_A_OP_STATS_REQUESTS,
+	DST_A_OP_STATS_BYTES,
+	DST_A_OP_STATS_BUSY_NS,
+	DST_A_OP_STATS_HISTOGRAM,
+
+	__DST_A_OP_STATS_MAX,
+	DST_A_OP_STATS_MAX = (__DST_A_OP_STATS_MAX - 1)
+};
+
+enum {
+	DST_A_STATS_VOLUME = 1,
+	DST_A_STATS_NODE,
+	DST_A_STATS_TIME_NS,
+	DST_A_STATS_OP,
+	DST_A_STATS_COUNT_MS,
+
+	__DST_A_STATS_MAX,
+	DST_A_STATS_MAX = (__DST_A_STATS_MAX - 1)
+};
+
+enum {
 	DST_CMD_VOLUME_CREATE = 1,
 	DST_CMD_VOLUME_ASSEMBLE,
 	DST_CMD_VOLUME_SUSPEND,
@@ -343,6 +375,7 @@ enum {
 	DST_CMD_NODE_ADD,
 	DST_CMD_NODE_REMOVE,
 	DST_CMD_VOLUME_RESIZE,
+	DST_CMD_STATS_GET,
 
 	__DST_CMD_MAX,
 	DST_CMD_MAX = (__DST_CMD_MAX - 1)

@@ -79,6 +79,11 @@ definitions:
     doc: What an allow-list lets a peer do. Each right includes those before it.
     entries: [none, read, write, takeover]
   -
+    name: io-op
+    type: enum
+    doc: A kind of request. An erase is a discard, or a write of zeroes.
+    entries: [read, write, flush, erase]
+  -
     name: event-kind
     type: enum
     doc: What an event is about.
@@ -258,6 +263,24 @@ attribute-sets:
       - { name: reason, type: string }
       - { name: time-ns, type: u64, doc: "CLOCK_REALTIME" }
       - { name: uuid, type: binary, checks: { exact-len: 16 }, doc: "uuid of the volume" }
+  -
+    name: op-stats
+    doc: The requests of one kind that have ended while they were counted.
+    attributes:
+      - { name: op, type: u32, enum: io-op }
+      - { name: requests, type: u64 }
+      - { name: bytes, type: u64 }
+      - { name: busy-ns, type: u64, doc: "sum of their latencies" }
+      - { name: histogram, type: u64, multi-attr: true, doc: "requests by latency. Bucket n ends before 2^n microseconds; the last one has no end" }
+  -
+    name: stats
+    doc: The counters of a volume or a node. Only the difference between two replies has a meaning.
+    attributes:
+      - { name: volume, type: string, checks: { max-len: 27 } }
+      - { name: node, type: u32, doc: "index of the node; absent for the volume itself" }
+      - { name: time-ns, type: u64, doc: "CLOCK_MONOTONIC" }
+      - { name: op, type: nest, nested-attributes: op-stats, multi-attr: true, doc: "one for each enum dst_io_op, in order" }
+      - { name: count-ms, type: u32, checks: { min: 1, max: 10000000 }, doc: "how long DST goes on counting" }
 
 operations:
   enum-model: unified
@@ -500,6 +523,17 @@ operations:
         pre: dst-nl-do-admin
         request:
           attributes: [name]
+    -
+      name: stats-get
+      doc: Show the counters of each volume, followed by those of its nodes, and go on counting for some time.
+      attribute-set: stats
+      flags: [admin-perm]
+      dump:
+        pre: dst-nl-dump-admin
+        request:
+          attributes: [volume, count-ms]
+        reply:
+          attributes: [volume, node, time-ns, op]
 
 mcast-groups:
   list:

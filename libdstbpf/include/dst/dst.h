@@ -568,6 +568,22 @@ int dst_node__remove(struct dst_handle *handle, const char *volume, uint32_t ind
  */
 int dst_node__resolve(struct dst_handle *handle, const char *volume, uint32_t index);
 
+/**
+ * dst_stats__for_each() - call a function with the counters of each volume and each node
+ * @handle:	the handle
+ * @volume:	only this volume and its nodes; NULL: all
+ * @count_ms:	how long DST goes on counting, in milliseconds; at most 10000000
+ * @fn:		is called for each volume, and then for each of its nodes
+ * @arg:	for @fn
+ *
+ * DST counts only on request, because that takes time. So call this twice within @count_ms, and
+ * subtract. The counters of a node include the I/O of the resync and of the metadata.
+ *
+ * Return: 0, what @fn returned, or a negative errno; -ENOENT if @volume does not exist.
+ */
+int dst_stats__for_each(struct dst_handle *handle, const char *volume, uint32_t count_ms,
+			int (*fn)(const struct dst_stats_info *info, void *arg), void *arg);
+
 /* Exports */
 
 /** struct dst_export_opts - options of dst_export_spec__new() */
@@ -749,6 +765,14 @@ const char *dst_node_state__name(uint32_t state);
  * Return: for example "split-brain".
  */
 const char *dst_rejection__name(uint32_t rejection);
+
+/**
+ * dst_io_op__name() - get the name of an enum dst_io_op
+ * @op:		the kind of request
+ *
+ * Return: for example "read".
+ */
+const char *dst_io_op__name(uint32_t op);
 
 /**
  * dst_role__name() - get the name of an enum dst_role

@@ -199,4 +199,29 @@ struct dst_event_info {
 	uint8_t uuid[16]; /* uuid of the volume */
 };
 
+/* The requests of one kind that have ended while they were counted. */
+struct dst_op_stats_info {
+	size_t sz;
+	uint32_t op; /* enum dst_io_op */
+	uint64_t requests;
+	uint64_t bytes;
+	uint64_t busy_ns; /* sum of their latencies */
+	/*
+	 * requests by latency. Bucket n ends before 2^n microseconds; the last one has no end
+	 */
+	const uint64_t *histogram;
+	uint32_t nr_histogram;
+};
+
+/* The counters of a volume or a node. Only the difference between two replies has a meaning. */
+struct dst_stats_info {
+	size_t sz;
+	const char *volume;
+	bool has_node;
+	uint32_t node; /* index of the node; absent for the volume itself */
+	uint64_t time_ns; /* CLOCK_MONOTONIC */
+	const struct dst_op_stats_info *const *ops; /* one for each enum dst_io_op, in order */
+	uint32_t nr_ops;
+};
+
 #endif /* DST_INFO_H */

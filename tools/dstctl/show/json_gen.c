@@ -187,3 +187,30 @@ json_t *event_fields(const struct dst_event_info *info)
 	json_object_set_new(json, "uuid", info->has_uuid ? uuid_json(info->uuid) : json_null());
 	return json;
 }
+
+json_t *op_stats_fields(const struct dst_op_stats_info *info)
+{
+	json_t *json = json_object();
+
+	json_object_set_new(json, "op", json_string(dst_io_op__name(info->op)));
+	json_object_set_new(json, "requests", number_json(info->requests));
+	json_object_set_new(json, "bytes", number_json(info->bytes));
+	json_object_set_new(json, "busy_ns", number_json(info->busy_ns));
+	json_object_set_new(json, "histogram", json_array());
+	for (uint32_t i = 0; i < info->nr_histogram; i++)
+		json_array_append_new(json_object_get(json, "histogram"), number_json(info->histogram[i]));
+	return json;
+}
+
+json_t *stats_fields(const struct dst_stats_info *info)
+{
+	json_t *json = json_object();
+
+	json_object_set_new(json, "volume", text_json(info->volume));
+	json_object_set_new(json, "node", info->has_node ? number_json(info->node) : json_null());
+	json_object_set_new(json, "time_ns", number_json(info->time_ns));
+	json_object_set_new(json, "ops", json_array());
+	for (uint32_t i = 0; i < info->nr_ops; i++)
+		json_array_append_new(json_object_get(json, "ops"), op_stats_fields(info->ops[i]));
+	return json;
+}

@@ -14,5 +14,7 @@ json_t *export_fields(const struct dst_export_info *info);
 json_t *session_fields(const struct dst_session_info *info);
 json_t *policy_fields(const struct dst_policy_info *info);
 json_t *event_fields(const struct dst_event_info *info);
+json_t *op_stats_fields(const struct dst_op_stats_info *info);
+json_t *stats_fields(const struct dst_stats_info *info);
 
 #endif /* DSTCTL_JSON_GEN_H */

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The netlink dump of the meters of volumes and nodes.
+ */
+#include <linux/slab.h>
+#include <net/genetlink.h>
+#include <net/sock.h>
+
+#include "control/netlink.h"
+#include "volume/volume.h"
+
+struct reading {
+	struct dstb_meter spare;
+	struct dstb_counts counts;
+};
+
+static int put_op(struct sk_buff *skb, enum dst_io_op op, const struct dstb_op_counts *counts)
+{
+	struct nlattr *nest = nla_nest_start(skb, DST_A_STATS_OP);
+	u64 requests = 0;
+	u32 i;
+
+	if (!nest)
+		return -EMSGSIZE;
+	for (i = 0; i < DSTB_METER_BUCKETS; i++) {
+		requests += counts->histogram[i];
+		if (nla_put_u64_64bit(skb, DST_A_OP_STATS_HISTOGRAM, counts->histogram[i], 0))
+			return -EMSGSIZE;
+	}
+	if (nla_put_u32(skb, DST_A_OP_STATS_OP, op) ||
+	    nla_put_u64_64bit(skb, DST_A_OP_STATS_REQUESTS, requests, 0) ||
+	    dstb_netlink_put_bytes(skb, DST_A_OP_STATS_BYTES, counts->sectors) ||
+	    nla_put_u64_64bit(skb, DST_A_OP_STATS_BUSY_NS, counts->busy_ns, 0))
+		return -EMSGSIZE;
+	nla_nest_end(skb, nest);
+	return 0;
+}
+
+/* Part 0 is the volume, and part n is node n - 1. Returns false after the last node. */
+static bool read_part(struct dstb_volume *vol, u32 part, struct reading *reading)
+{
+	struct dstb_node *node;
+
+	guard(rcu)();
+	node = part ? dstb_nodes_at(&vol->set, part - 1) : NULL;
+	if (part && !node)
+		return false;
+	dstb_meter_read(node ? &node->meter : &vol->path.meter, &reading->spare, &reading->counts);
+	return true;
+}
+
+static int put_part(struct sk_buff *skb, const struct dstb_volume *vol, u32 part,
+		    const struct dstb_counts *counts)
+{
+	int err = nla_put_string(skb, DST_A_STATS_VOLUME, vol->set.client.name) ?:
+		  nla_put_u64_64bit(skb, DST_A_STATS_TIME_NS, ktime_get_ns(), 0);
+	u32 op;
+
+	if (!err && part)
+		err = nla_put_u32(skb, DST_A_STATS_NODE, part - 1);
+	for (op = 0; !err && op < DSTB_METER_OPS; op++)
+		err = put_op(skb, op, &counts->ops[op]);
+	return err;
+}
+
+static int put_parts(struct sk_buff *skb, struct netlink_callback *cb, struct dstb_volume *vol,
+		     struct reading *reading)
+{
+	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
+	void *head;
+	bool full;
+
+	for (;; ctx->part++) {
+		if (dstb_meter_alloc(&reading->spare))
+			return -ENOMEM;
+		if (!read_part(vol, ctx->part, reading))
+			return 0;
+		head = dstb_netlink_dump_begin(skb, cb, DST_CMD_STATS_GET);
+		full = !head || put_part(skb, vol, ctx->part, &reading->counts);
+		if (dstb_netlink_dump_end(skb, head, full))
+			return -EMSGSIZE;
+	}
+}
+
+int dstb_nl_stats_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
+{
+	struct reading *reading __free(kfree) = kzalloc(sizeof(*reading), GFP_KERNEL);
+	struct nlattr **attrs = genl_info_dump(cb)->attrs;
+	const struct nlattr *name = attrs[DST_A_STATS_VOLUME];
+	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
+	struct dstb_volume *vol;
+	int err = 0;
+
+	if (!reading)
+		return -ENOMEM;
+	if (attrs[DST_A_STATS_COUNT_MS])
+		dstb_meters_run(nla_get_u32(attrs[DST_A_STATS_COUNT_MS]));
+	cb->seq = dstb_volume_generation();
+	while (!err && (vol = dstb_volume_next(sock_net(skb->sk), ctx->object))) {
+		dstb_netlink_dump_next(ctx, vol->serial);
+		if ((!name || !nla_strcmp(name, vol->set.client.name)) && dstb_netlink_hold(vol)) {
+			ctx->found = true;
+			err = put_parts(skb, cb, vol, reading);
+			dstb_netlink_release(vol);
+		}
+		if (!err)
+			ctx->object = vol->serial;
+		dstb_volume_put(vol);
+	}
+	dstb_meter_free(&reading->spare);
+	if (err || !name || ctx->found)
+		return err;
+	return dstb_attr_error(cb->extack, name, -ENOENT, "there is no such volume");
+}
