@@ -138,6 +138,32 @@ int dst_export__add(struct dst_handle *handle, const struct dst_export_spec *spe
 	return dsti_talk(handle, nlh, NULL);
 }
 
+int dst_export__set(struct dst_handle *handle, const char *name,
+		    const struct dst_export_settings *settings)
+{
+	struct dst_export_spec spec = { .handle = handle };
+	struct dst_export_settings known;
+	int err = dsti_opts(handle, settings, &known, DSTI_KNOWN(dst_export_settings));
+	struct nlmsghdr *nlh;
+	uint32_t i;
+
+	if (!err)
+		err = dsti_check_name(handle, "export", name, DST_EXPORT_NAME_MAX);
+	for (i = 0; !err && i < known.nr_allow; i++)
+		err = dst_export_spec__allow(&spec, known.allow[i]);
+	if (err)
+		return err;
+	nlh = dsti_request(handle, DST_CMD_EXPORT_SET, 0, NULL);
+	if (!nlh)
+		return -handle->err;
+	mnl_attr_put_strz(nlh, DST_A_EXPORT_NAME, name);
+	for (i = 0; i < spec.nr_rules; i++)
+		dsti_put_rule(nlh, &spec.rules[i]);
+	if (known.force)
+		mnl_attr_put(nlh, DST_A_EXPORT_FORCE, 0, NULL);
+	return dsti_talk(handle, nlh, NULL);
+}
+
 int dst_export__remove(struct dst_handle *handle, const char *name)
 {
 	int err = dsti_check_name(handle, "export", name, DST_EXPORT_NAME_MAX);

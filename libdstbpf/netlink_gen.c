@@ -95,6 +95,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_LAST_SCRUB_SKIPPED, "last-scrub-skipped", NULL },
 	{ DST_A_VOLUME_DIFFERING, "differing", NULL },
 	{ DST_A_VOLUME_UNVERIFIED, "unverified", NULL },
+	{ DST_A_VOLUME_NEW_NAME, "new-name", NULL },
 	{ 0 },
 };
 
@@ -135,6 +136,7 @@ static const struct dsti_attr_name export_names[] = {
 	{ DST_A_EXPORT_ALLOW, "allow", rule_names },
 	{ DST_A_EXPORT_DENIED, "denied", NULL },
 	{ DST_A_EXPORT_LAST_DENIED, "last-denied", NULL },
+	{ DST_A_EXPORT_FORCE, "force", NULL },
 	{ 0 },
 };
 
@@ -232,6 +234,10 @@ const struct dsti_attr_name *dsti_attr_names(uint8_t cmd)
 		return volume_names;
 	case DST_CMD_STATS_GET:
 		return stats_names;
+	case DST_CMD_VOLUME_SET:
+		return volume_names;
+	case DST_CMD_EXPORT_SET:
+		return export_names;
 	}
 	return NULL;
 }

@@ -316,6 +316,64 @@ int dst_volume__resize(struct dst_handle *handle, const char *name)
 	return simple(handle, DST_CMD_VOLUME_RESIZE, name, 0);
 }
 
+/* Adds "NAME=VALUE" or "NAME" to a request. */
+static int put_param_text(struct dst_handle *handle, struct nlmsghdr *nlh, const char *text)
+{
+	const char *value = strchr(text, '=');
+	char name[DST_PARAM_NAME_MAX + 2];
+	struct nlattr *nest;
+	uint64_t number = 0;
+	int err;
+
+	snprintf(name, sizeof(name), "%.*s", (int)strcspn(text, "="), text);
+	err = dsti_check_name(handle, "parameter", name, DST_PARAM_NAME_MAX);
+	if (err)
+		return err;
+	if (value && dst_size__parse(value + 1, &number))
+		return dsti_error(handle, -EINVAL, "parameter %s: '%s' is not a number", name,
+				  value + 1);
+	nest = mnl_attr_nest_start(nlh, DST_A_VOLUME_PARAM);
+	mnl_attr_put_strz(nlh, DST_A_PARAM_NAME, name);
+	if (value)
+		mnl_attr_put_u64(nlh, DST_A_PARAM_VALUE, number);
+	mnl_attr_nest_end(nlh, nest);
+	return 0;
+}
+
+int dst_volume__set(struct dst_handle *handle, const char *name,
+		    const struct dst_volume_settings *settings)
+{
+	struct dst_volume_settings known;
+	int err = dsti_opts(handle, settings, &known, DSTI_KNOWN(dst_volume_settings));
+	struct nlmsghdr *nlh;
+	uint32_t i;
+
+	if (!err)
+		err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
+	if (!err && known.name)
+		err = dsti_check_name(handle, "volume", known.name, DST_VOLUME_NAME_MAX);
+	if (err)
+		return err;
+	if (known.nr_params > MAX_PARAMS)
+		return dsti_error(handle, -E2BIG, "a volume has at most %u parameters", MAX_PARAMS);
+	nlh = dsti_request(handle, DST_CMD_VOLUME_SET, 0, NULL);
+	if (!nlh)
+		return -handle->err;
+	mnl_attr_put_strz(nlh, DST_A_VOLUME_NAME, name);
+	if (known.name)
+		mnl_attr_put_strz(nlh, DST_A_VOLUME_NEW_NAME, known.name);
+	if (known.has_io_timeout)
+		mnl_attr_put_u32(nlh, DST_A_VOLUME_IO_TIMEOUT_MS, known.io_timeout_ms);
+	if (known.has_grace)
+		mnl_attr_put_u32(nlh, DST_A_VOLUME_GRACE_MS, known.grace_ms);
+	for (i = 0; !err && i < known.nr_params; i++)
+		err = put_param_text(handle, nlh, known.params[i]);
+	if (!err)
+		return dsti_talk(handle, nlh, NULL);
+	free(nlh);
+	return err;
+}
+
 int dst_volume__scrub(struct dst_handle *handle, const char *name,
 		      const struct dst_volume_scrub_opts *opts)
 {

@@ -77,7 +77,6 @@ static int parse_access(struct genl_info *info, struct dstb_access *access)
 	struct nlattr *attr;
 	int rem, err;
 
-	access->tls = nla_get_flag(info->attrs[DST_A_EXPORT_TLS]);
 	nla_for_each_attr_type(attr, DST_A_EXPORT_ALLOW, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
 			       nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
 		if (access->nr_rules == DSTB_MAX_RULES)
@@ -100,6 +99,7 @@ int dstb_nl_export_add_doit(struct sk_buff *skb, struct genl_info *info)
 	if (!cfg)
 		return -ENOMEM;
 	cfg->read_only = nla_get_flag(info->attrs[DST_A_EXPORT_READ_ONLY]);
+	cfg->access.tls = nla_get_flag(info->attrs[DST_A_EXPORT_TLS]);
 	cfg->shared = nla_get_flag(info->attrs[DST_A_EXPORT_SHARED]);
 	cfg->max_sessions = dstb_netlink_u32(info->attrs[DST_A_EXPORT_MAX_SESSIONS], 0);
 	return dstb_netlink_name(info->attrs[DST_A_EXPORT_NAME], "export", cfg->name,
@@ -108,6 +108,24 @@ int dstb_nl_export_add_doit(struct sk_buff *skb, struct genl_info *info)
 	       parse_listen(info, cfg) ?:
 	       parse_access(info, &cfg->access) ?:
 	       dstb_export_add(genl_info_net(info), cfg, info->extack);
+}
+
+int dstb_nl_export_set_doit(struct sk_buff *skb, struct genl_info *info)
+{
+	struct dstb_access *access __free(kfree) = kzalloc(sizeof(*access), GFP_KERNEL);
+	char name[DSTB_EXPORT_NAME_LEN];
+
+	if (!access)
+		return -ENOMEM;
+	/* An empty list would allow everybody. */
+	if (GENL_REQ_ATTR_CHECK(info, DST_A_EXPORT_ALLOW))
+		return dstb_error(info->extack, -EINVAL, "the allow-list needs at least one rule");
+	access->tls = true; /* only the export knows whether the rules may have names */
+	return dstb_netlink_name(info->attrs[DST_A_EXPORT_NAME], "export", name, sizeof(name),
+				 info->extack) ?:
+	       parse_access(info, access) ?:
+	       dstb_export_set_access(genl_info_net(info), name, access,
+				      nla_get_flag(info->attrs[DST_A_EXPORT_FORCE]), info->extack);
 }
 
 static int change_export(struct genl_info *info,

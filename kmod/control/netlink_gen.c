@@ -19,7 +19,6 @@ static const struct netlink_range_validation dstb_a_node_weight_range = {
 };
 
 static const struct netlink_range_validation dstb_a_volume_io_timeout_ms_range = {
-	.min	= 1000ULL,
 	.max	= 3600000ULL,
 };
 
@@ -239,6 +238,22 @@ static const struct nla_policy dstb_stats_get_nl_policy[DST_A_STATS_COUNT_MS + 1
 	[DST_A_STATS_COUNT_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_stats_count_ms_range),
 };
 
+/* DST_CMD_VOLUME_SET - do */
+static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_NEW_NAME + 1] = {
+	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
+	[DST_A_VOLUME_NEW_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
+	[DST_A_VOLUME_PARAM] = NLA_POLICY_NESTED(dstb_param_nl_policy),
+	[DST_A_VOLUME_IO_TIMEOUT_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_io_timeout_ms_range),
+	[DST_A_VOLUME_GRACE_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_grace_ms_range),
+};
+
+/* DST_CMD_EXPORT_SET - do */
+static const struct nla_policy dstb_export_set_nl_policy[DST_A_EXPORT_FORCE + 1] = {
+	[DST_A_EXPORT_NAME] = { .type = NLA_NUL_STRING, .len = 63, },
+	[DST_A_EXPORT_ALLOW] = NLA_POLICY_NESTED(dstb_rule_nl_policy),
+	[DST_A_EXPORT_FORCE] = { .type = NLA_FLAG, },
+};
+
 /* Ops table for dst */
 static const struct genl_split_ops dstb_nl_ops[] = {
 	{
@@ -442,6 +457,22 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.policy		= dstb_stats_get_nl_policy,
 		.maxattr	= DST_A_STATS_COUNT_MS,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DUMP,
+	},
+	{
+		.cmd		= DST_CMD_VOLUME_SET,
+		.pre_doit	= dstb_nl_do_admin,
+		.doit		= dstb_nl_volume_set_doit,
+		.policy		= dstb_volume_set_nl_policy,
+		.maxattr	= DST_A_VOLUME_NEW_NAME,
+		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
+	},
+	{
+		.cmd		= DST_CMD_EXPORT_SET,
+		.pre_doit	= dstb_nl_do_admin,
+		.doit		= dstb_nl_export_set_doit,
+		.policy		= dstb_export_set_nl_policy,
+		.maxattr	= DST_A_EXPORT_FORCE,
+		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 };
 

@@ -10,13 +10,15 @@
 #include <net/sock.h>
 
 #include "control/netlink.h"
+#include "policy/policy.h"
 #include "volume/volume.h"
 
-static int parse_param(struct genl_info *info, const struct nlattr *nest,
-		       struct dstb_volume_config *cfg)
+/* Parses @params[@nr]. With @removed, a parameter without a value sets its bit there. */
+static int parse_param(struct genl_info *info, const struct nlattr *nest, struct dstb_param *params,
+		       u32 nr, u32 *removed)
 {
-	struct dstb_param *param = &cfg->params[cfg->nr_params];
 	struct nlattr *tb[DST_A_PARAM_MAX + 1];
+	struct dstb_param *param = &params[nr];
 	u32 i;
 	int err;
 
@@ -26,34 +28,44 @@ static int parse_param(struct genl_info *info, const struct nlattr *nest,
 					sizeof(param->name), info->extack);
 	if (err)
 		return err;
-	if (NL_REQ_ATTR_CHECK(info->extack, nest, tb, DST_A_PARAM_VALUE))
+	if (!removed && NL_REQ_ATTR_CHECK(info->extack, nest, tb, DST_A_PARAM_VALUE))
 		return dstb_error(info->extack, -EINVAL, "parameter %s has no value", param->name);
-	param->value = nla_get_u64(tb[DST_A_PARAM_VALUE]);
-	for (i = 0; i < cfg->nr_params; i++) {
-		if (strcmp(cfg->params[i].name, param->name))
-			continue;
-		return dstb_attr_error(info->extack, nest, -EINVAL, "parameter %s is given twice",
-				       param->name);
-	}
-	cfg->nr_params++;
+	if (tb[DST_A_PARAM_VALUE])
+		param->value = nla_get_u64(tb[DST_A_PARAM_VALUE]);
+	else
+		*removed |= BIT(nr);
+	for (i = 0; i < nr; i++)
+		if (!strcmp(params[i].name, param->name))
+			return dstb_attr_error(info->extack, nest, -EINVAL,
+					       "parameter %s is given twice", param->name);
 	return 0;
 }
 
-static int parse_params(struct genl_info *info, struct dstb_volume_config *cfg)
+static int parse_params(struct genl_info *info, struct dstb_param *params, u32 *nr, u32 *removed)
 {
 	struct nlattr *attr;
 	int rem, err;
 
 	nla_for_each_attr_type(attr, DST_A_VOLUME_PARAM, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
 			       nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
-		if (cfg->nr_params == DSTB_MAX_PARAMS)
+		if (*nr == DSTB_MAX_PARAMS)
 			return dstb_attr_error(info->extack, attr, -E2BIG,
 					       "more than %u parameters", DSTB_MAX_PARAMS);
-		err = parse_param(info, attr, cfg);
+		err = parse_param(info, attr, params, (*nr)++, removed);
 		if (err)
 			return err;
 	}
 	return 0;
+}
+
+static int check_io_timeout(struct genl_info *info)
+{
+	const struct nlattr *attr = info->attrs[DST_A_VOLUME_IO_TIMEOUT_MS];
+	u32 ms = dstb_netlink_u32(attr, 0);
+
+	if (!ms || ms >= MSEC_PER_SEC)
+		return 0;
+	return dstb_attr_error(info->extack, attr, -ERANGE, "the I/O timeout must be at least 1 s");
 }
 
 /* Parses the attributes that "create" and "assemble" share. */
@@ -65,7 +77,7 @@ static int parse_common(struct genl_info *info, bool assemble, struct dstb_volum
 	err = dstb_netlink_name(attrs[DST_A_VOLUME_NAME], "volume", cfg->name, sizeof(cfg->name),
 				info->extack);
 	if (!err)
-		err = dstb_netlink_nodes(info, assemble, cfg);
+		err = dstb_netlink_nodes(info, assemble, cfg) ?: check_io_timeout(info);
 	if (err)
 		return err;
 	cfg->opts.connections = dstb_netlink_u32(attrs[DST_A_VOLUME_CONNECTIONS], 0);
@@ -105,7 +117,7 @@ static int parse_create(struct genl_info *info, struct dstb_volume_config *cfg)
 		err = dstb_netlink_name(attrs[DST_A_VOLUME_POLICY], "policy", cfg->policy,
 					sizeof(cfg->policy), info->extack);
 	if (!err)
-		err = parse_params(info, cfg);
+		err = parse_params(info, cfg->params, &cfg->nr_params, NULL);
 	if (err)
 		return err;
 	if (attrs[DST_A_VOLUME_UUID])
@@ -231,6 +243,32 @@ int dstb_nl_volume_resize_doit(struct sk_buff *skb, struct genl_info *info)
 	return change_volume(info, dstb_volume_resize);
 }
 
+int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
+{
+	struct dstb_settings *new __free(kfree) = kzalloc(sizeof(*new), GFP_KERNEL);
+	struct nlattr **attrs = info->attrs;
+	struct dstb_volume *vol;
+	int err;
+
+	if (!new)
+		return -ENOMEM;
+	err = check_io_timeout(info) ?:
+	      parse_params(info, new->params, &new->nr_params, &new->removed);
+	if (!err && attrs[DST_A_VOLUME_NEW_NAME])
+		err = dstb_netlink_name(attrs[DST_A_VOLUME_NEW_NAME], "volume", new->name,
+					sizeof(new->name), info->extack);
+	if (err)
+		return err;
+	new->io_timeout_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_IO_TIMEOUT_MS], DSTB_KEEP);
+	new->grace_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_GRACE_MS], DSTB_KEEP);
+	vol = dstb_netlink_get_volume(info, attrs[DST_A_VOLUME_NAME]);
+	if (IS_ERR(vol))
+		return PTR_ERR(vol);
+	err = dstb_volume_set(vol, new, info->extack);
+	dstb_netlink_put_volume(vol);
+	return err;
+}
+
 int dstb_nl_volume_scrub_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	bool repair = nla_get_flag(info->attrs[DST_A_VOLUME_REPAIR]);
@@ -253,6 +291,7 @@ static int put_params(struct sk_buff *skb, const struct dstb_mapping *map)
 {
 	u32 i;
 
+	guard(mutex)(&dstb_policy_lock); /* dstb_mapping_switch() changes them */
 	for (i = 0; i < map->nr_params; i++) {
 		struct nlattr *nest = nla_nest_start(skb, DST_A_VOLUME_PARAM);
 

@@ -64,12 +64,13 @@ static void tick_fn(struct work_struct *work)
 	struct dstb_session *session =
 		container_of(to_delayed_work(work), struct dstb_session, tick);
 	u32 nr = smp_load_acquire(&session->nr_open), i; /* pairs with open_queues() */
+	u32 timeout_ms = READ_ONCE(*session->config.io_timeout_ms) ?: IO_TIMEOUT_MS;
 
 	if (READ_ONCE(session->broken))
 		return;
 	for (i = 0; i < nr; i++) {
 		struct dstb_queue *queue = session->queues[i];
-		const char *why = dstb_queue_overdue(queue, session->io_timeout);
+		const char *why = dstb_queue_overdue(queue, msecs_to_jiffies(timeout_ms));
 
 		/* A volume without metadata could not connect again. */
 		if (!why && session->config.metadata &&
@@ -230,7 +231,6 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 		return ERR_PTR(-ENOMEM);
 	session->config = *cfg;
 	session->heard = jiffies;
-	session->io_timeout = msecs_to_jiffies(cfg->io_timeout_ms ?: IO_TIMEOUT_MS);
 	INIT_WORK(&session->fail_work, fail_work_fn);
 	INIT_DELAYED_WORK(&session->tick, tick_fn);
 	/* Handle a broken connection only after all connections are open. */

@@ -14,7 +14,8 @@
 
 /**
  * struct dstb_client - the identity of a volume; the private_data of its disk
- * @name:	its name
+ * @name:	its name: one of @names. Read it without a lock
+ * @names:	a rename fills the other one, so that no reader sees half of a name
  * @uuid:	its identity
  * @net:	its network namespace; the volume stops when the namespace ends
  * @instance:	random, not 0: tells targets that the volume was started again
@@ -25,7 +26,8 @@
  * @fill_stacking: lists the volume, and the volumes stacked on it, in a HELLO. May sleep
  */
 struct dstb_client {
-	char name[DSTB_VOLUME_NAME_LEN];
+	const char *name;
+	char names[2][DSTB_VOLUME_NAME_LEN];
 	uuid_t uuid;
 	struct net *net;
 	u64 instance;
@@ -35,6 +37,15 @@ struct dstb_client {
 	bool tentative;
 	void (*fill_stacking)(const struct dstb_client *client, struct dst_wire_hello *hello);
 };
+
+/* Callers for one volume must exclude each other. */
+static inline void dstb_client_set_name(struct dstb_client *client, const char *name)
+{
+	char *unused = client->names[client->name == client->names[0]];
+
+	strscpy(unused, name, DSTB_VOLUME_NAME_LEN);
+	smp_store_release(&client->name, unused); /* readers depend on the address */
+}
 
 /* Returns the volume behind an open block device, or NULL if it is no volume. */
 static inline const struct dstb_client *dstb_client_of(struct block_device *bdev)

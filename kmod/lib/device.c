@@ -186,6 +186,19 @@ int dstb_device_add(struct dstb_device *device, struct gendisk *disk,
 }
 
 /**
+ * dstb_device_changed() - make udev look at the device and its partitions again
+ * @device:	the device; it may have been deleted
+ *
+ * Context: process, may sleep.
+ */
+void dstb_device_changed(struct dstb_device *device)
+{
+	guard(mutex)(&device->links_lock);
+	if (device->disk)
+		disk_uevent(device->disk, KOBJ_CHANGE);
+}
+
+/**
  * dstb_device_del() - the reverse of dstb_device_add()
  * @device:	the device
  *

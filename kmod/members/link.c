@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The link to a node: its loss, the grace time, suspension and reconnects. See docs/dev/recovery.md.
+ * The link to a node: its loss, the grace time, suspension and reconnects (docs/dev/recovery.md).
  *
  * The recovery core decides at once whether a node may be given up (node/give_up.c). commit.c
  * records that later. Until then, dstb_node.recorded holds back the writes that missed the node. A
@@ -84,7 +84,7 @@ static void give_up(struct dstb_node *node)
  */
 static bool extend_grace(struct dstb_node *node, bool begins)
 {
-	u32 ms = begins ? node->set->opts.grace_ms : 0;
+	u32 ms = begins ? READ_ONCE(node->set->opts.grace_ms) : 0;
 	unsigned long time;
 
 	if (!dstb_recovery_hold(node, begins ? DSTB_EVENT_LOST : DSTB_EVENT_OVERDUE, &ms) &&
@@ -171,7 +171,7 @@ static void mark_suspended(struct dstb_node *node, const char *reason)
 static unsigned long begin_grace(struct dstb_node *node)
 {
 	struct dstb_node_set *set = node->set;
-	unsigned long grace = msecs_to_jiffies(set->opts.grace_ms);
+	unsigned long grace = msecs_to_jiffies(READ_ONCE(set->opts.grace_ms));
 	bool asks = READ_ONCE(set->started) && dstb_policy_has(&set->map, node_event);
 
 	WRITE_ONCE(node->grace.time, grace);
@@ -186,7 +186,7 @@ static unsigned long begin_grace(struct dstb_node *node)
  */
 static unsigned long continue_grace(struct dstb_node *node)
 {
-	unsigned long grace = msecs_to_jiffies(node->set->opts.grace_ms), now = jiffies;
+	unsigned long grace = msecs_to_jiffies(READ_ONCE(node->set->opts.grace_ms)), now = jiffies;
 	unsigned long end = READ_ONCE(node->grace.end);
 
 	if (READ_ONCE(node->state) != DST_NODE_STATE_RECONNECTING &&

@@ -73,7 +73,8 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 {
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
 	struct dstb_node_set *set = node->set;
-	u32 limit = set->opts.io_timeout_ms ?: SILENT_MS, disk_ms, peer_ms = 0;
+	u32 timeout_ms = READ_ONCE(set->opts.io_timeout_ms);
+	u32 limit = timeout_ms ?: SILENT_MS, disk_ms, peer_ms = 0;
 	unsigned long answered;
 	char reason[48] = "";
 
@@ -93,7 +94,7 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	if (set->has_bitmap && disk_ms >= max_t(u32, limit, SHOW_MS))
 		watch_local_disk(node, answered, reason);
 	/* With --io-timeout, the session has its own limit for each request. */
-	if (!set->has_bitmap || !ops->abort || set->opts.io_timeout_ms)
+	if (!set->has_bitmap || !ops->abort || timeout_ms)
 		return;
 	/* A node that was given up may still have requests. */
 	if (!READ_ONCE(node->up) && !dstb_node_busy(node))

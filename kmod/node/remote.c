@@ -14,7 +14,7 @@ static struct dstb_session *open_session(struct dstb_node *node, struct netlink_
 		.ops = &set->ops->session, .owner = node, .client = &set->client,
 		.addr = &node->config.addr, .export = node->config.export,
 		.role = dstb_node_role(node), .connections = set->opts.connections,
-		.io_timeout_ms = set->opts.io_timeout_ms, .metadata = set->opts.metadata,
+		.io_timeout_ms = &set->opts.io_timeout_ms, .metadata = set->opts.metadata,
 		.takeover = set->opts.takeover && !READ_ONCE(node->link.taken),
 		.lease = &set->has_bitmap, .faults = &set->faults,
 	};

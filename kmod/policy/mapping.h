@@ -98,7 +98,7 @@ struct dstb_mapping_config {
  * @generation:	counts how often the mapping was bound to a policy
  * @pins:	detaches and reattaches in progress; dstb_mapping_exit() waits for them
  * @retry:	the lost policy was loaded again, and has not been tried yet
- * @volume:	name of the volume
+ * @volume:	name of the volume when it was started
  * @uuid:	of the volume
  * @nr_params:	number of @params
  * @params:	the operator's parameters
@@ -208,6 +208,9 @@ u32 dstb_acks(struct dstb_mapping *map, const struct dstb_acks *question);
 struct dstb_mapping *dstb_mapping_draft(struct dstb_mapping *map,
 					const struct dstb_layout_node *nodes, u32 nr, u32 node,
 					struct netlink_ext_ack *extack);
+struct dstb_mapping *dstb_mapping_draft_params(struct dstb_mapping *map,
+					       const struct dstb_param *params, u32 nr,
+					       struct netlink_ext_ack *extack);
 int dstb_mapping_switch_begin(const struct dstb_mapping *map, const struct dstb_mapping *draft,
 			      struct netlink_ext_ack *extack);
 void dstb_mapping_switch(struct dstb_mapping *map, const struct dstb_mapping *draft);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Changes the layout of a running volume: adds a node, removes a node, or uses larger nodes. No
- * data may move. Adding or removing a node must also keep the size of the volume.
+ * Changes the layout of a running volume: adds a node, removes a node, uses larger nodes, or uses
+ * other parameters. No data may move. Only larger nodes may change the size of the volume.
  */
 #include <linux/blkdev.h>
 #include <linux/mutex.h>
@@ -11,6 +11,8 @@
 #include "policy/policy.h"
 
 #define NO_NODE		U32_MAX
+
+enum change { ADD_REMOVE, RESIZE, PARAMS };
 
 /*
  * Returns true if @a, without its leg on @node, equals @b. @b does not have @node, so the nodes
@@ -87,6 +89,51 @@ static int check_add_remove(struct dstb_mapping *map, struct dstb_mapping *draft
 	return check_samples(more, fewer, ops, node, extack);
 }
 
+static int check_params(struct dstb_mapping *map, struct dstb_mapping *draft,
+			const struct dstb_policy_ops *ops, struct netlink_ext_ack *extack)
+{
+	if (draft->layout.capacity != map->layout.capacity ||
+	    draft->layout.copies != map->layout.copies || draft->layout.run != map->layout.run)
+		return dstb_error(extack, -EOPNOTSUPP,
+				  "with these parameters, policy '%s' would move data. Only a new volume can have them",
+				  map->policy_name);
+	return check_samples(map, draft, ops, NO_NODE, extack);
+}
+
+/* Asks the policy for the layout of @draft, and checks it. Returns @draft, or frees it. */
+static struct dstb_mapping *complete_draft(struct dstb_mapping *map, struct dstb_mapping *draft,
+					   enum change change, u32 node,
+					   struct netlink_ext_ack *extack)
+{
+	struct dstb_policy_use use;
+	char why[DSTB_REASON_LEN];
+	bool found;
+	int err;
+
+	mutex_lock(&dstb_policy_lock);
+	found = !dstb_mapping_lost(map) && dstb_policy_use(map->policy_name, &use);
+	draft->generation = map->generation;
+	mutex_unlock(&dstb_policy_lock);
+	if (found) {
+		err = dstb_mapping_prepare(draft, use.policy->ops, why);
+		if (err)
+			dstb_set_error_msg(extack, "%s", why);
+		else if (change == PARAMS)
+			err = check_params(map, draft, use.policy->ops, extack);
+		else if (change == RESIZE)
+			err = check_resize(map, draft, use.policy->ops, extack);
+		else
+			err = check_add_remove(map, draft, use.policy->ops, node, extack);
+		dstb_policy_unuse(&use);
+	} else {
+		err = dstb_error(extack, -EAGAIN, "policy '%s' is not loaded", map->policy_name);
+	}
+	if (!err)
+		return draft;
+	dstb_mapping_free_draft(draft);
+	return ERR_PTR(err);
+}
+
 /**
  * dstb_mapping_draft() - compute and check the layout for changed nodes
  * @map:	the current mapping
@@ -105,36 +152,41 @@ struct dstb_mapping *dstb_mapping_draft(struct dstb_mapping *map,
 					struct netlink_ext_ack *extack)
 {
 	struct dstb_mapping *draft = dstb_mapping_scratch(map);
-	struct dstb_policy_use use;
-	char why[DSTB_REASON_LEN];
-	bool found;
-	int err;
 
 	if (!draft)
 		return ERR_PTR(-ENOMEM);
 	memset(draft->nodes, 0, DSTB_MAX_NODES * sizeof(*draft->nodes));
 	memcpy(draft->nodes, nodes, nr * sizeof(*nodes));
 	draft->layout.nr_nodes = nr;
-	mutex_lock(&dstb_policy_lock);
-	found = !dstb_mapping_lost(map) && dstb_policy_use(map->policy_name, &use);
-	draft->generation = map->generation;
-	mutex_unlock(&dstb_policy_lock);
-	if (found) {
-		err = dstb_mapping_prepare(draft, use.policy->ops, why);
-		if (err)
-			dstb_set_error_msg(extack, "%s", why);
-		else if (nr == map->layout.nr_nodes)
-			err = check_resize(map, draft, use.policy->ops, extack);
-		else
-			err = check_add_remove(map, draft, use.policy->ops, node, extack);
-		dstb_policy_unuse(&use);
-	} else {
-		err = dstb_error(extack, -EAGAIN, "policy '%s' is not loaded", map->policy_name);
-	}
-	if (!err)
-		return draft;
-	dstb_mapping_free_draft(draft);
-	return ERR_PTR(err);
+	return complete_draft(map, draft, nr == map->layout.nr_nodes ? RESIZE : ADD_REMOVE, node,
+			      extack);
+}
+
+/**
+ * dstb_mapping_draft_params() - compute and check the layout for other parameters
+ * @map:	the current mapping
+ * @params:	all parameters after the change
+ * @nr:		their number, up to DSTB_MAX_PARAMS
+ * @extack:	gets the error message
+ *
+ * Context: process, may sleep. Takes dstb_policy_lock.
+ * Return: as dstb_mapping_draft().
+ */
+struct dstb_mapping *dstb_mapping_draft_params(struct dstb_mapping *map,
+					       const struct dstb_param *params, u32 nr,
+					       struct netlink_ext_ack *extack)
+{
+	struct dstb_mapping *draft = dstb_mapping_scratch(map);
+	u32 i;
+
+	if (!draft)
+		return ERR_PTR(-ENOMEM);
+	/* layout() must see what it would see at the next assembly. */
+	for (i = 0; i < map->layout.nr_nodes; i++)
+		draft->nodes[i].value = 0;
+	draft->nr_params = nr;
+	memcpy(draft->params, params, nr * sizeof(*params));
+	return complete_draft(map, draft, PARAMS, NO_NODE, extack);
 }
 
 /**
@@ -167,6 +219,8 @@ int dstb_mapping_switch_begin(const struct dstb_mapping *map, const struct dstb_
 void dstb_mapping_switch(struct dstb_mapping *map, const struct dstb_mapping *draft)
 {
 	map->layout = draft->layout;
+	map->nr_params = draft->nr_params;
+	memcpy(map->params, draft->params, sizeof(map->params));
 	memcpy(map->nodes, draft->nodes, DSTB_MAX_NODES * sizeof(*map->nodes));
 	memcpy(map->fingerprint, draft->fingerprint, sizeof(map->fingerprint));
 }

@@ -77,6 +77,10 @@ struct dstb_export *dstb_export_next(struct net *net, u64 serial);
 u32 dstb_export_generation(void);
 void dstb_export_put(struct dstb_export *exp);
 
+/* export_access.c */
+int dstb_export_set_access(struct net *net, const char *name, struct dstb_access *access,
+			   bool force, struct netlink_ext_ack *extack);
+
 /* export_suspend.c */
 int dstb_export_suspend(struct net *net, const char *name, struct netlink_ext_ack *extack);
 int dstb_export_resume(struct net *net, const char *name, struct netlink_ext_ack *extack);

@@ -54,7 +54,6 @@ static const char *first_error(const struct assembly *as)
 
 static int read_one(struct assembly *as, struct candidate *c, u32 i, struct netlink_ext_ack *extack)
 {
-	const char *name = as->vol->set.client.name;
 	char text[DSTB_MSG_LEN];
 	enum dstb_disk_state state;
 	const char *why = NULL;
@@ -76,11 +75,7 @@ static int read_one(struct assembly *as, struct candidate *c, u32 i, struct netl
 	case DSTB_DISK_VALID:
 		c->valid = true;
 		as->labels[i] = &c->super->label;
-		if (!strcmp(c->super->name, name))
-			return 0;
-		return dstb_error(extack, -EMEDIUMTYPE,
-				  "node %u belongs to volume '%s', not to '%s'", i, c->super->name,
-				  name);
+		return 0;
 	case DSTB_DISK_BLANK:
 		return 0; /* a new disk is admitted once the volume runs */
 	case DSTB_DISK_CORRUPT:
@@ -122,6 +117,31 @@ static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 }
 
 /* ---- deciding ---- */
+
+/* Returns true if @c has the wanted name, or a node of the same volume has it. */
+static bool has_name(const struct assembly *as, const struct candidate *c)
+{
+	const struct candidate *other;
+
+	for (other = as->all; other < as->all + as->nr; other++)
+		if (other->valid && !strcmp(other->super->name, as->vol->set.client.name) &&
+		    !memcmp(other->super->volume, c->super->volume, sizeof(c->super->volume)))
+			return true;
+	return false;
+}
+
+/* A node that has missed a rename has the old name. Either name starts the volume, and stays. */
+static int check_names(const struct assembly *as, struct netlink_ext_ack *extack)
+{
+	u32 i;
+
+	for (i = 0; i < as->nr; i++)
+		if (as->all[i].valid && !has_name(as, &as->all[i]))
+			return dstb_error(extack, -EMEDIUMTYPE,
+					  "node %u belongs to volume '%s', not to '%s'", i,
+					  as->all[i].super->name, as->vol->set.client.name);
+	return 0;
+}
 
 static int check_same_volume(const struct assembly *as, struct netlink_ext_ack *extack)
 {
@@ -293,6 +313,7 @@ static int build_table(struct assembly *as)
 		vol->set.nr_data += !node->config.witness;
 	}
 	*vol->members.super = *super;
+	strscpy(vol->members.super->name, vol->set.client.name);
 	return 0;
 }
 
@@ -372,7 +393,8 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	struct dstb_volume *vol = as->vol;
 	int err;
 
-	err = read_all(as, cfg, extack) ?: check_same_volume(as, extack) ?:
+	err = read_all(as, cfg, extack) ?: check_names(as, extack) ?:
+	      check_same_volume(as, extack) ?:
 	      elect(as, cfg->degraded, extack) ?: assign_indices(as, extack) ?:
 	      dstb_volume_take_uuid(vol, as->best->super->volume, extack) ?: build_table(as);
 	if (err)

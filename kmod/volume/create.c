@@ -144,6 +144,17 @@ void dstb_super_fill_node(struct dstb_super_node *entry, const struct dstb_node 
 	entry->zone = node->config.zone;
 }
 
+void dstb_super_fill_params(struct dstb_super *super, const struct dstb_mapping *map)
+{
+	u32 i;
+
+	super->nr_params = map->nr_params;
+	for (i = 0; i < map->nr_params; i++) {
+		strscpy_pad(super->params[i].name, map->params[i].name);
+		super->params[i].value = map->params[i].value;
+	}
+}
+
 static void fill_super(struct dstb_volume *vol)
 {
 	const struct dstb_mapping *map = &vol->set.map;
@@ -153,15 +164,11 @@ static void fill_super(struct dstb_volume *vol)
 	export_uuid(super->volume, &vol->set.client.uuid);
 	strscpy(super->name, vol->set.client.name, sizeof(super->name));
 	super->layout_version = map->layout.version;
-	super->nr_params = map->nr_params;
 	super->block_size = map->layout.block_size;
 	super->capacity = map->layout.capacity;
 	super->region_shift = dstb_disk_region_shift(map->layout.capacity);
 	strscpy(super->policy, map->policy_name, sizeof(super->policy));
-	for (i = 0; i < map->nr_params; i++) {
-		strscpy(super->params[i].name, map->params[i].name, sizeof(super->params[i].name));
-		super->params[i].value = map->params[i].value;
-	}
+	dstb_super_fill_params(super, map);
 	BUILD_BUG_ON(sizeof(super->fingerprint) != sizeof(map->fingerprint));
 	memcpy(super->fingerprint, map->fingerprint, sizeof(super->fingerprint));
 	for (i = 0; i < vol->set.nr_nodes; i++) {

@@ -207,30 +207,51 @@ static struct dstb_volume *find_lasting(struct net *net, const char *name)
 	return vol;
 }
 
+/* Checks that @name is valid, and that @other, which has that name, is NULL. */
+static int check_name(const struct dstb_volume *vol, const char *name,
+		      const struct dstb_volume *other, struct netlink_ext_ack *extack)
+{
+	if (is_partition_name(name))
+		return dstb_error(extack, -EINVAL,
+				  "volume name '%s' ends like the name of a partition: choose another one",
+				  name);
+	if (!other)
+		return 0;
+	return dstb_error(extack, -EEXIST, "volume name '%s' is taken%s", name,
+			  net_eq(other->set.client.net, vol->set.client.net) ?
+				  "" : " in another network namespace");
+}
+
 /* Reserves the name and UUID until dstb_volume_unlist(), so that the slow build needs no lock. */
 int dstb_volume_reserve(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
-	struct dstb_volume *other;
+	const struct dstb_client *client = &vol->set.client;
+	int err;
 
-	if (is_partition_name(vol->set.client.name))
-		return dstb_error(extack, -EINVAL,
-				  "volume name '%s' ends like the name of a partition: choose another one",
-				  vol->set.client.name);
 	guard(mutex)(&volumes_lock);
-	other = find_lasting(vol->set.client.net, vol->set.client.name);
-	if (other)
-		return dstb_error(extack, -EEXIST, "volume name '%s' is taken%s",
-				  vol->set.client.name,
-				  net_eq(other->set.client.net, vol->set.client.net) ?
-					  "" :
-					  " in another network namespace");
-	if (check_uuid(vol->set.client.net, &vol->set.client.uuid, extack))
-		return -EEXIST;
+	err = check_name(vol, client->name, find_lasting(client->net, client->name), extack) ?:
+	      check_uuid(client->net, &client->uuid, extack);
+	if (err)
+		return err;
 	if (list_count_nodes(&volumes) == MAX_VOLUMES)
 		return dstb_error(extack, -EUSERS, "the maximum of %u volumes is reached",
 				  MAX_VOLUMES);
 	vol->serial = ++last_serial;
 	list_add_tail(&vol->list, &volumes);
+	return 0;
+}
+
+/* Gives a volume another name, if that is free. Does not change its superblocks. */
+int dstb_volume_take_name(struct dstb_volume *vol, const char *name, struct netlink_ext_ack *extack)
+{
+	int err;
+
+	guard(mutex)(&volumes_lock);
+	err = check_name(vol, name, find(vol->set.client.net, name), extack);
+	if (err)
+		return err;
+	dstb_client_set_name(&vol->set.client, name);
+	WRITE_ONCE(generation, generation + 1);
 	return 0;
 }
 
@@ -282,4 +303,24 @@ void dstb_stacking_fill(const struct dstb_client *client, struct dst_wire_hello 
 		len = dstb_export_extend_chain(hello->chain, len, false);
 	}
 	hello->chain_len = cpu_to_le16(len);
+}
+
+/* Sends the legs that a test has held back with a fault point. */
+static void release_legs(struct dstb_faults *faults)
+{
+	struct dstb_node_set *set = container_of(faults, struct dstb_node_set, faults);
+	struct dstb_node *node;
+	u32 i;
+
+	guard(rcu)();
+	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
+		queue_work(set->workers->io, &node->pend_work);
+}
+
+/* Creates the folder with the fault points, under the name that identifies the volume. Sleeps. */
+void dstb_volume_add_faults(struct dstb_volume *vol)
+{
+	dstb_fault_add(&vol->set.faults,
+		       dstb_fault_machines ? vol->path.disk->disk_name : vol->set.client.name,
+		       release_legs);
 }

@@ -50,13 +50,10 @@ static int check_layout(const struct dstb_volume *vol, struct netlink_ext_ack *e
 /* Every node with data must get the larger bitmap, so none of them may be missing. */
 static int check_state(const struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
-	u32 state = READ_ONCE(vol->state), i;
+	u32 i;
 
-	if (!READ_ONCE(vol->set.started) || READ_ONCE(vol->set.client.dead) ||
-	    (state != DST_VOLUME_STATE_ACTIVE && state != DST_VOLUME_STATE_DEGRADED))
-		return dstb_error(extack, -EBUSY,
-				  "volume '%s' does not serve requests: its state is %s",
-				  vol->set.client.name, dstb_volume_state_name(state));
+	if (dstb_volume_check_serving(vol, extack))
+		return -EBUSY;
 	for (i = 0; i < vol->set.nr_data; i++) {
 		const struct dstb_node *node = vol->set.nodes[i];
 

@@ -332,7 +332,7 @@ static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volum
 	}
 	kref_init(&vol->kref);
 	connect_layers(vol);
-	strscpy(vol->set.client.name, cfg->name, sizeof(vol->set.client.name));
+	dstb_client_set_name(&vol->set.client, cfg->name);
 	vol->set.client.uuid = cfg->uuid;
 	if (uuid_is_null(&vol->set.client.uuid))
 		uuid_gen(&vol->set.client.uuid);
@@ -359,18 +359,6 @@ static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volum
 	mutex_init(&vol->set.nodes_lock);
 	vol->set.opts.metadata = !vol->set.opts.read_only && vol->set.opts.role == DST_ROLE_WRITER;
 	return vol;
-}
-
-/* Sends the legs that a test has held back with a fault point. */
-static void release_legs(struct dstb_faults *faults)
-{
-	struct dstb_node_set *set = container_of(faults, struct dstb_node_set, faults);
-	struct dstb_node *node;
-	u32 i;
-
-	guard(rcu)();
-	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
-		queue_work(set->workers->io, &node->pend_work);
 }
 
 /**
@@ -407,8 +395,7 @@ int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assem
 	/* A published volume can be stopped. This reference delays its teardown. */
 	percpu_ref_get(&vol->users);
 	dstb_volume_publish(vol);
-	dstb_fault_add(&vol->set.faults, dstb_fault_machines ? vol->path.disk->disk_name :
-		       vol->set.client.name, release_legs);
+	dstb_volume_add_faults(vol);
 	dstb_member_start(&vol->members);
 	dstb_tick_start(&vol->members);
 	dstb_volume_update(vol);

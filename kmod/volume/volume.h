@@ -88,6 +88,26 @@ struct dstb_volume {
 };
 
 /**
+ * struct dstb_settings - a change of the settings of a running volume
+ * @name:	the new name; empty to keep it
+ * @io_timeout_ms: as in struct dstb_options; DSTB_KEEP to keep it
+ * @grace_ms:	likewise
+ * @nr_params:	length of @params
+ * @params:	parameters of the policy to set or to remove. The others stay
+ * @removed:	bit n: remove the parameter that @params[n] names
+ */
+struct dstb_settings {
+	char name[DSTB_VOLUME_NAME_LEN];
+	u32 io_timeout_ms;
+	u32 grace_ms;
+	u32 nr_params;
+	struct dstb_param params[DSTB_MAX_PARAMS];
+	u32 removed;
+};
+
+#define DSTB_KEEP	U32_MAX
+
+/**
  * struct dstb_node_ref - the node that a command names
  * @index:	index of the node
  * @table:	dstb_volume.table when the command arrived; detects a stale @index
@@ -149,6 +169,7 @@ int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      struct netlink_ext_ack *extack);
 int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      struct netlink_ext_ack *extack);
+int dstb_volume_check_serving(const struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_volume_freeze(struct dstb_volume *vol, const char **what);
 void dstb_volume_thaw(struct dstb_volume *vol);
 int dstb_volume_suspend(struct dstb_volume *vol, struct netlink_ext_ack *extack);
@@ -158,6 +179,7 @@ int dstb_volume_scrub(struct dstb_volume *vol, bool repair, bool end,
 
 /* create.c */
 void dstb_super_fill_node(struct dstb_super_node *entry, const struct dstb_node *node);
+void dstb_super_fill_params(struct dstb_super *super, const struct dstb_mapping *map);
 int dstb_volume_check_links(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 		      struct netlink_ext_ack *extack);
@@ -189,10 +211,13 @@ void dstb_volume_for_each(struct seq_file *m,
 			  void (*show)(struct seq_file *m, struct dstb_volume *vol));
 void dstb_volume_changed(void);
 int dstb_volume_reserve(struct dstb_volume *vol, struct netlink_ext_ack *extack);
+int dstb_volume_take_name(struct dstb_volume *vol, const char *name,
+			  struct netlink_ext_ack *extack);
 int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct netlink_ext_ack *extack);
 void dstb_volume_publish(struct dstb_volume *vol);
 void dstb_volume_unlist(struct dstb_volume *vol);
 void dstb_stacking_fill(const struct dstb_client *client, struct dst_wire_hello *hello);
+void dstb_volume_add_faults(struct dstb_volume *vol);
 
 /* replace.c */
 int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack);
@@ -203,6 +228,10 @@ int dstb_replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg
 
 /* resize.c */
 int dstb_volume_resize(struct dstb_volume *vol, struct netlink_ext_ack *extack);
+
+/* settings.c */
+int dstb_volume_set(struct dstb_volume *vol, const struct dstb_settings *settings,
+		    struct netlink_ext_ack *extack);
 
 /* state.c */
 const char *dstb_volume_state_name(u32 state);

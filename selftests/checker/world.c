@@ -4,7 +4,8 @@
  *
  * All decisions about members come from the real core. Requests, the bitmap and the resync are a
  * model of what the module does around it. A disk has one session at a time, and an old session's
- * commands end before the next one begins. The target guarantees that (R5, R6): selftests/net/ownership.bats.
+ * commands end before the next one begins. The target guarantees that (R5, R6), as
+ * selftests/net/ownership.bats tests.
  *
  * A step changes a copy of the world. It returns false if it is impossible in that state.
  */

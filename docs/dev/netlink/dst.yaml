@@ -167,7 +167,7 @@ attribute-sets:
       - { name: read-only, type: flag }
       - { name: role, type: u32, enum: role, doc: "how remote nodes are opened" }
       - { name: connections, type: u32, checks: { min: 1, max: 64 }, doc: "maximum number of connections to each remote node" }
-      - { name: io-timeout-ms, type: u32, checks: { min: 1000, max: 3600000 }, doc: "DST closes a connection if a request gets no answer in this time" }
+      - { name: io-timeout-ms, type: u32, checks: { max: 3600000 }, doc: "DST closes a connection if a request gets no answer in this time; at least 1000, or 0 for the default" }
       - { name: in-sync-nodes, type: u32 }
       - { name: nr-nodes, type: u32 }
       - { name: overwrite, type: flag, doc: "accept disks that are not blank; all data on them is lost" }
@@ -194,6 +194,7 @@ attribute-sets:
       - { name: last-scrub-skipped, type: u64, doc: "bytes that it has not compared on all copies" }
       - { name: differing, type: u64, doc: "bytes in which scrubs have found the copies to differ, and that were not repaired" }
       - { name: unverified, type: u64, doc: "bytes that DST still has to compare, as after a creation or a crash" }
+      - { name: new-name, type: string, checks: { max-len: 27 } }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -214,6 +215,7 @@ attribute-sets:
       - { name: allow, type: nest, nested-attributes: rule, multi-attr: true, doc: "the allow-list, up to 16 rules" }
       - { name: denied, type: u64, doc: "connections that TLS or the allow-list did not let in" }
       - { name: last-denied, type: string, doc: "the address of the last one, and why" }
+      - { name: force, type: flag, doc: "end the sessions that the new allow-list does not allow" }
   -
     name: session
     doc: The connections of one initiator to an export.
@@ -534,6 +536,26 @@ operations:
           attributes: [volume, count-ms]
         reply:
           attributes: [volume, node, time-ns, op]
+    -
+      name: volume-set
+      doc: |
+        Change settings of a running volume. What is not given stays. A parameter without a value is removed. After a refusal
+        nothing has changed, except for EIO: too few nodes have stored the change yet.
+      attribute-set: volume
+      flags: [admin-perm]
+      do:
+        pre: dst-nl-do-admin
+        request:
+          attributes: [name, new-name, param, io-timeout-ms, grace-ms]
+    -
+      name: export-set
+      doc: Replace the allow-list of an export. Without force, this fails with EBUSY if a session would have to end.
+      attribute-set: export
+      flags: [admin-perm]
+      do:
+        pre: dst-nl-do-admin
+        request:
+          attributes: [name, allow, force]
 
 mcast-groups:
   list:

@@ -399,6 +399,34 @@ int dst_volume__resume(struct dst_handle *handle, const char *name);
  */
 int dst_volume__resize(struct dst_handle *handle, const char *name);
 
+/** struct dst_volume_settings - what dst_volume__set() changes. Members that are zero stay */
+struct dst_volume_settings {
+	size_t sz;
+	const char *name;
+	const char *const *params;	/* "NAME=VALUE" sets a parameter, "NAME" removes it */
+	uint32_t nr_params;
+	uint32_t io_timeout_ms;		/* 0: the default */
+	uint32_t grace_ms;
+	bool has_io_timeout;		/* use io_timeout_ms */
+	bool has_grace;			/* use grace_ms */
+	bool reserved[2];
+};
+
+/**
+ * dst_volume__set() - change settings of a running volume
+ * @handle:	the handle
+ * @name:	the volume
+ * @settings:	the changes. A value is a number, as for dst_size__parse()
+ *
+ * The name and the parameters are stored on the nodes. Parameters must not move data. The time-outs
+ * last until the volume is stopped.
+ *
+ * Return: 0; -EIO if the volume has changed, but too few nodes have stored that yet; or another
+ * negative errno if nothing has changed.
+ */
+int dst_volume__set(struct dst_handle *handle, const char *name,
+		    const struct dst_volume_settings *settings);
+
 /** struct dst_volume_scrub_opts - options of dst_volume__scrub() */
 struct dst_volume_scrub_opts {
 	size_t sz;
@@ -645,6 +673,26 @@ void dst_export_spec__free(struct dst_export_spec *spec);
  * Return: 0 or a negative errno.
  */
 int dst_export__add(struct dst_handle *handle, const struct dst_export_spec *spec);
+
+/** struct dst_export_settings - what dst_export__set() changes */
+struct dst_export_settings {
+	size_t sz;
+	const char *const *allow;	/* the new allow-list, as for dst_export_spec__allow() */
+	uint32_t nr_allow;		/* 1 to 16 */
+	bool force;			/* end the sessions that the new list does not allow */
+	bool reserved[3];
+};
+
+/**
+ * dst_export__set() - replace the allow-list of an export
+ * @handle:	the handle
+ * @name:	the export
+ * @settings:	the changes
+ *
+ * Return: 0, or a negative errno if nothing has changed: -EBUSY if a session would have to end.
+ */
+int dst_export__set(struct dst_handle *handle, const char *name,
+		    const struct dst_export_settings *settings);
 
 /**
  * dst_export__remove() - remove an export

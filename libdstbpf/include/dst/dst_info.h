@@ -39,7 +39,8 @@ struct dst_volume_info {
 	uint32_t role; /* enum dst_role; how remote nodes are opened */
 	uint32_t connections; /* maximum number of connections to each remote node */
 	/*
-	 * DST closes a connection if a request gets no answer in this time
+	 * DST closes a connection if a request gets no answer in this time; at least 1000, or 0
+	 * for the default
 	 */
 	uint32_t io_timeout_ms;
 	uint32_t in_sync_nodes;
