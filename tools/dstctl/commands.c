@@ -210,7 +210,7 @@ const struct command all_commands[] = {
 	{ "policy", "unload", "NAME", 1, 1,
 	  "unload a policy as soon as no volume uses it", no_options,
 	  policy_unload },
-	{ "policy", "list", "", 0, 0, "list the policies that are loaded",
+	{ "policy", "list", "", 0, 0, "list the policies that are loaded, or can be loaded",
 	  no_options, policy_list },
 	{ "policy", "show", "NAME", 1, 1, "show a policy", no_options,
 	  policy_show },

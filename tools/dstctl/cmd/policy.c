@@ -20,8 +20,9 @@ int policy_load(struct context *ctx)
 	int err;
 
 	if (suffix && !strcmp(suffix, ".c"))
-		return refuse("%s is source code. Compile it first: %s %s -o POLICY.bpf.o",
-			      ctx->args[0], "clang -O2 -g -target bpf -I/usr/include/dst -c",
+		return refuse("%s is source code. Compile it first: clang %s -c %s -o NAME.bpf.o",
+			      ctx->args[0],
+			      "-g -O2 -target bpf -mcpu=v3 -I/usr/include/$(gcc -print-multiarch)",
 			      ctx->args[0]);
 	err = dst_policy__load(ctx->dst, ctx->args[0], NULL);
 	if (err == -EEXIST && option(ctx, "if-needed") &&
