@@ -56,8 +56,10 @@ static const struct option_def volume_assemble_options[] = {
 };
 
 static const struct option_def volume_wait_options[] = {
-	{ .name = "until", .arg = "STATE", .needed = true,
-	  .help = "up (serves requests), in-sync (all copies) or active (all nodes in sync)" },
+	{ .name = "until",
+	  .arg = "STATE",
+	  .needed = true,
+	  .help = "up (serves requests), active (all nodes in sync) or in-sync (copies are equal)" },
 	{ .name = "timeout", .arg = "SECONDS", .help = "give up after this time, with status 1" },
 	{ 0 },
 };
@@ -124,7 +126,7 @@ static const struct option_def events_options[] = {
 
 const struct command all_commands[] = {
 	{ "status", NULL, "[VOL]", 0, 1,
-	  "show the state of all volumes, and their problems", status_options,
+	  "show the health of all volumes, and their problems", status_options,
 	  show_status },
 	{ "tree", NULL, "", 0, 0, "show volumes with their nodes, and exports",
 	  no_options, show_tree },

@@ -1,151 +1,207 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Tests the messages of dstctl status for volumes and nodes in all states. Needs no kernel module.
+ * Tests what dstctl status says about volumes and nodes in all states. Needs no kernel module.
  */
-#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "show/show.h"
+#include "show/json_gen.h"
 
 #define MB	1048576ULL
 #define GOES_ON	"then the volume goes on without it"
+#define SDB	"node 1 (/dev/sdb): "
+#define REPLACE	"; dstctl node replace v 1 NEW-DISK"
+#define RESUME	"; dstctl node resume v 1"
 
 static int failed, checks;
 
 static void check(const char *got, const char *want)
 {
 	checks++;
-	if (got == want || (got && want && !strcmp(got, want)))
+	if (!strcmp(got, want))
 		return;
-	printf("problems: '%s', not '%s'\n", got ? got : "nothing", want ? want : "nothing");
+	printf("problems: '%s', not '%s'\n", got, want);
 	failed = 1;
+}
+
+/* @want is the text of the first problem, and its commands after semicolons. Frees @problems. */
+static void check_first(json_t *problems, const char *want)
+{
+	const json_t *problem = json_array_get(problems, 0), *command;
+	char got[2 * MESSAGE_SIZE];
+	int len = sprintf(got, "%s", json_text(problem, "text"));
+	size_t i;
+
+	for (i = 0; (command = json_array_get(json_object_get(problem, "commands"), i)); i++)
+		len += sprintf(got + len, "; %s", json_string_value(command));
+	check(got, want);
+	json_decref(problems);
 }
 
 static void node(struct dst_volume_info volume, struct dst_node_info info, const char *want)
 {
-	char buf[MESSAGE_SIZE];
+	json_t *problems = json_array();
 
-	if (!info.reason)
-		info.reason = "";
-	info.where = "/dev/sdb";
-	check(node_problem(&volume, &info, buf), want);
+	info.reason = info.reason ? info.reason : "";
+	info.where = info.where ? info.where : "/dev/sdb";
+	info.volume = "v";
+	info.index = 1;
+	add_node_problem(problems, &volume, &info);
+	check_first(problems, want);
 }
 
-static void nodes(void)
-{
-	const struct dst_volume_info mirror = { .copies = 2, .metadata = true };
-	const struct dst_volume_info hasty = { .copies = 2, .metadata = true, .no_wait = true };
-	const struct dst_volume_info single = { .copies = 1, .metadata = true };
-	const struct dst_volume_info bare = { .copies = 2 };
-	struct dst_node_info lost = { .index = 2, .state = DST_NODE_STATE_RECONNECTING,
-				      .since_ms = 14000, .left_ms = 16000 };
-	struct dst_node_info sync = { .index = 1, .state = DST_NODE_STATE_SYNCING,
-				      .sync_total = 7600 * MB, .dirty = 4800 * MB,
-				      .sync_rate = 120 * MB };
-	struct dst_node_info away = { .index = 1, .state = DST_NODE_STATE_OUTDATED,
-				      .since_ms = 200000, .reason = "no answer for 12 s" };
-	struct dst_node_info out = { .state = DST_NODE_STATE_FAILED, .reason = "write error" };
+static const struct dst_volume_info mirror = { .copies = 2, .metadata = true };
+static const struct dst_volume_info single = { .copies = 1, .metadata = true };
 
-	node(mirror, (struct dst_node_info){ .state = DST_NODE_STATE_IN_SYNC }, NULL);
-	node(mirror, lost, "node 2: reconnecting for 14 s. Writes wait for 16 s, " GOES_ON);
-	node(hasty, lost,
-	     "node 2: reconnecting for 14 s. Requests for it fail for 16 s, " GOES_ON);
-	node(single, lost, "node 2: reconnecting for 14 s. Requests for it wait until it is back");
-	lost.left_ms = 0;
-	lost.reason = "connection reset";
+static void lost_nodes(void)
+{
+	const struct dst_volume_info hasty = { .copies = 2, .metadata = true, .no_wait = true };
+	struct dst_node_info lost = { .state = DST_NODE_STATE_RECONNECTING, .since_ms = 14000,
+				      .left_ms = 16000 };
+	struct dst_node_info away = { .state = DST_NODE_STATE_OUTDATED, .since_ms = 200000,
+				      .reason = "no answer" };
+
+	node(mirror, (struct dst_node_info){ .state = DST_NODE_STATE_IN_SYNC }, "");
+	node(mirror, lost, SDB "reconnecting for 14 s. Writes wait for 16 s, " GOES_ON);
+	node(hasty, lost, SDB "reconnecting for 14 s. Requests for it fail for 16 s, " GOES_ON);
+	node(single, lost, SDB "reconnecting for 14 s. Requests for it wait until it is back");
+	lost.needed = true;
+	lost.reason = "reset";
 	node(mirror, lost,
-	     "node 2: reconnecting for 14 s (connection reset). Requests for it wait until it is back");
+	     SDB "reconnecting for 14 s (reset). Requests for it wait until it is back");
 	lost.witness = true;
 	lost.reason = NULL;
-	node(mirror, lost, "node 2: reconnecting for 14 s. Its vote is missing until it is back");
-	node(mirror, sync, "node 1: syncing, 36 %, 120 MiB/s, 40 s left");
-	sync.sync_same = 2048 * MB;
-	node(mirror, sync,
-	     "node 1: syncing, 36 %, 120 MiB/s, 40 s left, 2G were the same already");
-	sync.sync_same = 0;
-	sync.sync_rate = 0;
-	node(mirror, sync, "node 1: syncing, 36 %, 4.69G left");
-	sync.dirty = 0;
-	node(mirror, sync, "node 1: syncing, 100 %");
+	node(mirror, lost, SDB "reconnecting for 14 s. Its vote is missing until it is back");
 	node(mirror, away,
-	     "node 1: outdated for 3 min (no answer for 12 s), until it can be reached");
+	     SDB
+	     "outdated for 3 min (no answer), until it can be reached. If it is lost for good, replace it" REPLACE);
 	away.dirty = 64 * MB;
 	away.reason = "";
-	node(mirror, away,
-	     "node 1: outdated for 3 min, until it can be reached. Then 64M are copied to it");
 	away.state = DST_NODE_STATE_SUSPENDED;
 	away.since_ms = 2 * 86400 * 1000;
 	node(mirror, away,
-	     "node 1: suspended for 2 d, until it is resumed. Then 64M are copied to it");
-	node(mirror, out,
-	     "node 0 (/dev/sdb): failed: write error. Replace it, or resume it if it works again");
-	node(bare, out,
-	     "node 0 (/dev/sdb): failed: write error. Create the volume again without it");
-	out.state = DST_NODE_STATE_REJECTED;
-	out.reason = "apart";
-	out.rejection = DST_REJECTION_SPLIT_BRAIN;
-	node(mirror, out,
-	     "node 0 (/dev/sdb): rejected: apart. 'dstctl node resolve' overwrites it");
-	out.reason = "it is too small";
-	out.rejection = DST_REJECTION_WRONG_DISK;
-	node(mirror, out,
-	     "node 0 (/dev/sdb): rejected: it is too small. Correct that, or replace it");
-	node(mirror, (struct dst_node_info){ .state = DST_NODE_STATE_CONNECTING },
-	     "node 0 (/dev/sdb): connecting");
+	     SDB "suspended for 2 d, until it is resumed. Then 64M are copied to it" RESUME);
 }
 
-static void state(struct dst_volume_info info, const char *want)
+static void syncing_nodes(void)
 {
-	char buf[MESSAGE_SIZE];
+	struct dst_node_info sync = { .state = DST_NODE_STATE_SYNCING, .sync_total = 7600 * MB,
+				      .dirty = 4800 * MB, .sync_rate = 120 * MB };
 
-	if (!info.reason)
-		info.reason = "";
+	node(mirror, sync, SDB "syncing, 36 %, 120 MiB/s, 40 s left");
+	sync.sync_same = 2048 * MB;
+	node(mirror, sync, SDB "syncing, 36 %, 120 MiB/s, 40 s left, 2G were the same already");
+	sync.sync_same = 0;
+	sync.sync_rate = 0;
+	node(mirror, sync, SDB "syncing, 36 %, 4.69G left");
+	sync.dirty = 0;
+	node(mirror, sync, SDB "syncing, 100 %");
+}
+
+static void unusable_nodes(void)
+{
+	struct dst_node_info out = { .state = DST_NODE_STATE_FAILED, .reason = "why" };
+	struct dst_volume_info fenced = mirror;
+
+	node(mirror, out,
+	     SDB "failed: why. Replace it, or resume it if its disk works again" REPLACE RESUME);
+	node(single, out,
+	     SDB "failed: why. No other node has its data. Resume it when its disk works" RESUME);
+	node((struct dst_volume_info){ .copies = 2 }, out,
+	     SDB "failed: why. Create the volume again without it");
+	out.state = DST_NODE_STATE_REJECTED;
+	out.rejection = DST_REJECTION_SPLIT_BRAIN;
+	node(mirror, out,
+	     SDB
+	     "rejected: why. You can overwrite it. WRITES THAT ONLY THIS NODE HAS ARE LOST; dstctl node resolve v 1 --discard");
+	out.rejection = DST_REJECTION_WRONG_DISK;
+	node(mirror, out, SDB "rejected: why. Attach the right disk, or replace the node" REPLACE);
+	out.rejection = DST_REJECTION_NOT_BLANK;
+	out.where = "dst://[::1]/e";
+	node(mirror, out,
+	     "node 1 (dst://[::1]/e): rejected: why. If it is the right disk, you can copy the volume to it. ALL DATA ON IT IS LOST; dstctl node replace v 1 'dst://[::1]/e' --overwrite");
+	fenced.state = DST_VOLUME_STATE_FENCED;
+	node(fenced, out, "");
+}
+
+static void state(struct dst_volume_info info, uint32_t which, const char *want)
+{
+	json_t *problems = json_array();
+
+	info.reason = info.reason ? info.reason : "";
 	info.name = "v";
-	check(state_problem(&info, buf), want);
+	info.state = which;
+	add_volume_problems(problems, &info);
+	check_first(problems, want);
 }
 
 static void states(void)
 {
-	struct dst_volume_info held = { .state = DST_VOLUME_STATE_NO_QUORUM, .votes = 1,
-					.nr_votes = 3 };
-	struct dst_volume_info info = { .state = DST_VOLUME_STATE_ACTIVE };
+	struct dst_volume_info info = { .votes = 1, .nr_votes = 3 };
 
-	state(info, NULL);
-	state(held, "1 of 3 votes. Requests wait until more nodes are back");
-	held.no_wait = true;
-	state(held, "1 of 3 votes. Requests fail until more nodes are back");
-	held.no_wait = false;
-	held.votes = 2;
-	state(held, "no copy with all data can be reached. Requests wait until it is back");
-	held.reason = "node 1 is needed";
-	state(held, "node 1 is needed. Requests wait until it is back");
-	info.state = DST_VOLUME_STATE_FENCED;
-	state(info, "taken over elsewhere. Requests fail. Stop it here: dstctl volume stop v");
-	info.state = DST_VOLUME_STATE_SUSPENDED;
-	state(info, "requests wait for 'dstctl volume resume v'");
-	info.state = DST_VOLUME_STATE_FAULTED;
-	state(info, NULL);
+	state(info, DST_VOLUME_STATE_ACTIVE, "");
+	state(info, DST_VOLUME_STATE_DEGRADED, "");
+	state(info, DST_VOLUME_STATE_NO_QUORUM,
+	      "1 of 3 votes. Requests wait until more nodes are back");
+	info.no_wait = true;
+	state(info, DST_VOLUME_STATE_NO_QUORUM,
+	      "1 of 3 votes. Requests fail until more nodes are back");
+	state(info, DST_VOLUME_STATE_FENCED,
+	      "taken over elsewhere. Requests fail. Unmount it, and stop it; dstctl volume stop v");
+	state(info, DST_VOLUME_STATE_SUSPENDED,
+	      "requests wait until it is resumed; dstctl volume resume v");
 	info.reason = "wrong";
-	state(info, "wrong");
-	info.state = DST_VOLUME_STATE_DEGRADED;
-	state(info, NULL);
+	state(info, DST_VOLUME_STATE_FAULTED, "wrong");
 }
 
-static void votes(uint32_t here, uint32_t all, const char *want)
+/*
+ * @nodes has a letter for each node: c a copy in sync, n the same and needed, s a syncing copy, w a
+ * witness. In upper case the node is lost.
+ */
+static void health(int copies, const char *nodes, const char *want)
 {
-	struct dst_volume_info info = { .metadata = true, .votes = here, .nr_votes = all };
-	char buf[MESSAGE_SIZE];
+	json_t *array = json_array(), *volume;
+	int votes = 0, nr = (int)strlen(nodes);
+	char got[MESSAGE_SIZE];
+	const char *c;
 
-	check(vote_problem(&info, buf), want);
+	for (c = nodes; *c; c++) {
+		votes += *c >= 'a';
+		json_array_append_new(array, json_pack("{s:s, s:b, s:b}", "state",
+						       *c == 's' ? "syncing" :
+						       *c >= 'a' ? "in-sync" : "outdated",
+						       "witness", (*c | 32) == 'w', "needed",
+						       (*c | 32) == 'n'));
+	}
+	volume = json_pack("{s:s, s:b, s:i, s:i, s:i, s:i, s:o}", "state",
+			   2 * votes < nr ? "no-quorum" :
+			   strpbrk(nodes, "sCNW") ? "degraded" : "active",
+			   "metadata", 1, "copies", copies, "votes", votes, "nr_votes", nr,
+			   "nr_nodes", nr, "nodes", array);
+	judge_volume(volume);
+	snprintf(got, sizeof(got), "%s, %s: %s", json_text(volume, "layout"),
+		 json_text(volume, "health"), json_text(volume, "summary"));
+	check(got, want);
+	json_decref(volume);
 }
 
-static void scrub(uint64_t done, uint64_t total, uint64_t errors, const char *want)
+static void healths(void)
 {
-	struct dst_volume_info info = { .scrub_done = done, .scrub_total = total,
-					.scrub_errors = errors };
-	char buf[MESSAGE_SIZE];
-
-	check(scrub_text(&info, buf), want);
+	health(1, "nn", "1 copy on 2 nodes, healthy: no redundancy");
+	health(1, "nN", "1 copy on 2 nodes, down: some data has no copy that can be reached");
+	health(2, "cc", "2 copies, healthy: survives 1 failure");
+	health(2, "nc", "2 copies, healthy: one failure can stop it");
+	health(2, "nC", "2 copies, degraded: one more failure can stop it");
+	health(2, "Nc", "2 copies, down: some data has no copy that can be reached");
+	health(2, "ccw", "2 copies and a witness, healthy: survives 1 failure");
+	health(2, "ccW", "2 copies and a witness, degraded: one more failure can stop it");
+	health(2, "nsw", "2 copies and a witness, degraded: one more failure can stop it");
+	health(2, "nCW", "2 copies and a witness, down: no quorum");
+	/* The last of three copies has no quorum. */
+	health(3, "ccc", "3 copies, healthy: survives 1 failure");
+	health(3, "cccww", "3 copies and 2 witnesses, healthy: survives 2 failures");
+	health(4, "cccC", "4 copies, degraded: survives 1 more failure");
+	health(2, "cccc", "2 copies on 4 nodes, healthy: survives 1 failure");
 }
 
 static void texts(void)
@@ -159,26 +215,17 @@ static void texts(void)
 	check(rate_text(0, buf), "0 B/s");
 	check(rate_text(1536, buf), "1.5 KiB/s");
 	check(rate_text(120 * MB, buf), "120 MiB/s");
-	votes(3, 3, NULL);
-	votes(2, 3, "2 of 3 votes. If one more node is lost, requests wait");
-	votes(2, 2, NULL);
-	votes(1, 2, "1 of 2 votes. If one more node is lost, requests wait");
-	votes(3, 5, "3 of 5 votes. If one more node is lost, requests wait");
-	votes(4, 5, NULL);
-	votes(1, 3, NULL);
-	scrub(0, 0, 0, NULL);
-	scrub(0, 100, 0, "scrubbing 0 %, nothing differed so far");
-	scrub(37, 100, 4096, "scrubbing 37 %, 4k differed so far");
-	scrub(100, 100, 0, NULL);
-	scrub(100, 100, 512, "512 differed in the last scrub");
 }
 
 int main(void)
 {
-	nodes();
+	lost_nodes();
+	syncing_nodes();
+	unusable_nodes();
 	states();
+	healths();
 	texts();
 	if (!failed)
-		printf("dstctl: %d sentences are as they were meant\n", checks);
+		printf("dstctl: %d messages are right\n", checks);
 	return failed;
 }

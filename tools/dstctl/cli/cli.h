@@ -15,6 +15,8 @@
 
 #define EXIT_REFUSED	1
 #define EXIT_USAGE	2
+#define EXIT_DEGRADED	3	/* only "dstctl status" has these two */
+#define EXIT_DOWN	4
 
 /**
  * struct option_def - an option of a command

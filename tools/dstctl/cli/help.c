@@ -25,7 +25,7 @@ void print_usage(const struct command *commands, const char *object)
 		printf("  %-26s %s\n", words, command->summary);
 	}
 	puts("\nEach command has the options --json and --help.");
-	puts("Exit status: 0 success, 1 failure, 2 wrong usage.");
+	puts("Exit status: 0 success, 1 failure, 2 wrong usage. status: 3 degraded, 4 down.");
 	puts("See also dstctl(8) and dst(7).");
 }
 

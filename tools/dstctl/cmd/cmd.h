@@ -54,7 +54,10 @@ int load_keys(json_t *loaded);
 /* policy.c */
 const char *policy_choices(const struct context *ctx, char buf[static MESSAGE_SIZE]);
 
-/* status.c */
-json_t *status_json(const struct context *ctx, const char *name);
+/* report.c */
+json_t *running_status(const struct context *ctx, const char *name);
+json_t *full_status(const struct context *ctx, const char *name);
+bool module_is_loaded(void);
+int await_change(struct dst_events *events, int ms);
 
 #endif /* DSTCTL_CMD_H */

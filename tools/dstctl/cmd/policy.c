@@ -55,11 +55,8 @@ static const char *callback_names(uint32_t callbacks, char *buf, size_t size)
 /* Adds a policy to the array, unless it has one with this name. */
 static int add_policy(const struct dst_policy_info *info, void *policies)
 {
-	size_t i;
-
-	for (i = 0; i < json_array_size(policies); i++)
-		if (json_is(json_array_get(policies, i), "name", info->name))
-			return 0;
+	if (json_find(policies, "name", info->name))
+		return 0;
 	return json_array_append_new(policies, policy_json(info)) ? -ENOMEM : 0;
 }
 

@@ -73,11 +73,6 @@ static int tree_export(const struct dst_export_info *info, void *arg)
 	return 0;
 }
 
-static long long number(const json_t *json, const char *key)
-{
-	return json_integer_value(json_object_get(json, key));
-}
-
 static const char *branch_of(bool last)
 {
 	return last ? "└─" : "├─";
@@ -96,10 +91,10 @@ static void print_export(const json_t *export, const char *branch, const char *b
 	putchar('\n');
 	for (i = 0; i < nr; i++) {
 		session = json_array_get(sessions, i);
-		printf("%s%s session %s: volume %s, %s, %lld connections, %s\n", below,
+		printf("%s%s session %s: volume %s, %s, %ju connections, %s\n", below,
 		       branch_of(i + 1 == nr), json_text(session, "id"),
 		       json_text(session, "volume"), json_text(session, "role"),
-		       number(session, "connections"), json_text(session, "peer"));
+		       (uintmax_t)json_number(session, "connections"), json_text(session, "peer"));
 	}
 }
 
@@ -113,13 +108,13 @@ static void print_volume(const json_t *volume)
 	bool last;
 
 	printf("volume %s, %s, %s, policy %s\n", json_text(volume, "name"),
-	       json_text(volume, "state"), size_text((uint64_t)number(volume, "size"), size),
+	       json_text(volume, "state"), size_text(json_number(volume, "size"), size),
 	       json_text(volume, "policy"));
 	for (i = 0; i < nr_nodes; i++) {
 		node = json_array_get(nodes, i);
 		where = *json_text(node, "where") ? json_text(node, "where") : "not given";
-		printf("%s node %lld %s, %s%s%s\n", branch_of(i + 1 == nr_nodes && !nr_exports),
-		       number(node, "index"), where, json_text(node, "state"),
+		printf("%s node %ju %s, %s%s%s\n", branch_of(i + 1 == nr_nodes && !nr_exports),
+		       (uintmax_t)json_number(node, "index"), where, json_text(node, "state"),
 		       *json_text(node, "reason") ? ": " : "", json_text(node, "reason"));
 	}
 	for (i = 0; i < nr_exports; i++) {

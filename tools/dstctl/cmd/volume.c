@@ -46,6 +46,7 @@ int volume_list(struct context *ctx)
 static void show_members(const struct dst_volume_info *info)
 {
 	char size[32], buf[MESSAGE_SIZE];
+	json_t *json;
 
 	if (!info->metadata)
 		return;
@@ -66,11 +67,16 @@ static void show_members(const struct dst_volume_info *info)
 		print_field("resync", "compares checksums first");
 	if (info->repaired)
 		print_field("reads repaired", "%ju", (uintmax_t)info->repaired);
-	if (scrub_text(info, buf))
-		print_field("scrub", "%s", buf);
-	else if (info->scrub_total)
-		print_field("scrub", "%s compared, nothing differed",
-			    size_text(info->scrub_done, size));
+	if (!info->region_size)
+		return;
+	print_field("not compared", "%s", size_text(info->unverified, size));
+	if (info->scrub_done < info->scrub_total)
+		print_field("scrub", "%u %%, %s differed so far",
+			    percent(info->scrub_done, info->scrub_total),
+			    size_text(info->scrub_errors, size));
+	json = volume_json(info);
+	print_field("last scrub", "%s", last_scrub_text(json, buf));
+	json_decref(json);
 }
 
 static int show_text(const struct dst_volume_info *info)
@@ -98,6 +104,8 @@ static int show_text(const struct dst_volume_info *info)
 	print_field("open", "%u", info->open);
 	if (info->held)
 		print_field("held", "%u requests wait", info->held);
+	if (info->io_timeout_ms)
+		print_field("I/O timeout", "%u s", info->io_timeout_ms / 1000);
 	print_field("nodes", "%u of %u in sync", info->in_sync_nodes, info->nr_nodes);
 	show_members(info);
 	return 0;

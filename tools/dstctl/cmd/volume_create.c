@@ -76,13 +76,17 @@ static bool take_options(const struct context *ctx, struct dst_volume_opts *opts
 	return true;
 }
 
-static int print_started(const struct dst_volume_info *info, void *arg)
+static int print_started(const struct context *ctx, const char *name)
 {
+	json_t *volumes = running_status(ctx, name), *volume = json_array_get(volumes, 0);
 	char size[32];
 
-	(void)arg;
-	printf("/dev/dst/%s: %s, policy %s, %u of %u nodes in sync\n", info->name,
-	       size_text(info->size, size), info->policy, info->in_sync_nodes, info->nr_nodes);
+	if (!volumes)
+		return refused(ctx);
+	printf("/dev/dst/%s: %s, %s: %s, %s\n", name, size_text(json_number(volume, "size"), size),
+	       json_text(volume, "policy"), json_text(volume, "layout"),
+	       json_text(volume, "health"));
+	json_decref(volumes);
 	return 0;
 }
 
@@ -95,7 +99,7 @@ static int report_started(const struct context *ctx, const char *name)
 	if (ctx->json)
 		return print_json(json_pack("{s:s, s:o}", "volume", name, "device",
 					    json_sprintf("/dev/dst/%s", name)));
-	return dst_volume__for_each(ctx->dst, name, print_started, NULL) ? refused(ctx) : 0;
+	return print_started(ctx, name);
 }
 
 static int no_such_policy(const struct context *ctx, const char *policy)

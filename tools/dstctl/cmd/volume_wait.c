@@ -2,7 +2,6 @@
 /*
  * dstctl volume wait, volume scrub: wait for a state. Each event causes a check of the state.
  */
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -10,13 +9,6 @@
 
 /* Also check the state without an event, because some changes have none. */
 #define POLL_MS	500
-
-static int nothing(const struct dst_event_info *info, void *arg)
-{
-	(void)info;
-	(void)arg;
-	return 0;
-}
 
 /*
  * Calls @check until it returns a value other than 0: 1 if the state is reached, -1 after an error
@@ -26,7 +18,7 @@ static int nothing(const struct dst_event_info *info, void *arg)
 static int wait_until(const struct context *ctx, int64_t end, int (*check)(void *arg), void *arg)
 {
 	struct dst_events *events;
-	int result = 0, err = 0;
+	int result;
 	int64_t left;
 
 	/* Listen for events before the first check, so that no change is missed. */
@@ -38,8 +30,7 @@ static int wait_until(const struct context *ctx, int64_t end, int (*check)(void 
 		left = end ? end - now_ms() : POLL_MS;
 		if (left <= 0)
 			break;
-		err = dst_events__wait(events, left < POLL_MS ? (int)left : POLL_MS, nothing, NULL);
-		if (err < 0 && err != -EINTR && err != -ENOBUFS) {
+		if (await_change(events, left < POLL_MS ? (int)left : POLL_MS)) {
 			refused(ctx);
 			result = -1;
 			break;
@@ -58,36 +49,10 @@ struct wait {
 	json_t *volume;	/* its last status */
 };
 
-static bool is(const json_t *json, const char *state)
-{
-	return !strcmp(json_string_value(json_object_get(json, "state")), state);
-}
-
-/* Returns how many nodes with data are not in sync. */
-static json_int_t nr_missing(const json_t *volume)
-{
-	const json_t *nodes = json_object_get(volume, "nodes"), *node;
-	json_int_t nr = 0;
-	size_t i;
-
-	for (i = 0; i < json_array_size(nodes); i++) {
-		node = json_array_get(nodes, i);
-		nr += !is(node, "in-sync") && !json_is_true(json_object_get(node, "witness"));
-	}
-	return nr;
-}
-
-/* A degraded volume may have a quorum, but no copy of some sectors. */
-static bool serves_requests(const json_t *volume)
-{
-	return (is(volume, "active") || is(volume, "degraded")) &&
-	       nr_missing(volume) < json_integer_value(json_object_get(volume, "copies"));
-}
-
 static int check_volume(void *arg)
 {
 	struct wait *wait = arg;
-	json_t *volumes = status_json(wait->ctx, wait->name);
+	json_t *volumes = running_status(wait->ctx, wait->name);
 
 	if (!volumes) {
 		refused(wait->ctx);
@@ -96,15 +61,22 @@ static int check_volume(void *arg)
 	json_decref(wait->volume);
 	wait->volume = json_incref(json_array_get(volumes, 0));
 	json_decref(volumes);
-	if (!wait->volume || is(wait->volume, "fenced")) {
+	if (!wait->volume || json_is(wait->volume, "state", "fenced")) {
 		refuse("volume %s is fenced, and stays so until it is stopped", wait->name);
 		return -1;
 	}
 	if (!strcmp(wait->until, "active"))
-		return is(wait->volume, "active");
+		return json_is(wait->volume, "state", "active");
 	if (!strcmp(wait->until, "up"))
-		return serves_requests(wait->volume);
-	return !nr_missing(wait->volume);
+		return health_of(wait->volume) != DOWN;
+	return !missing_copies(wait->volume) && !json_number(wait->volume, "unverified");
+}
+
+static const char *current_state(const json_t *volume)
+{
+	if (json_is(volume, "state", "active") && json_number(volume, "unverified"))
+		return "comparing its copies";
+	return json_text(volume, "state");
 }
 
 int volume_wait(struct context *ctx)
@@ -122,7 +94,7 @@ int volume_wait(struct context *ctx)
 			    &wait);
 	if (!result)
 		refuse("volume %s is still %s after %ju s, not %s: dstctl status %s", wait.name,
-		       json_text(wait.volume, "state"), (uintmax_t)timeout, wait.until, wait.name);
+		       current_state(wait.volume), (uintmax_t)timeout, wait.until, wait.name);
 	if (result > 0 && ctx->json)
 		print_json(json_incref(wait.volume));
 	json_decref(wait.volume);

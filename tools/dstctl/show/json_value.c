@@ -59,6 +59,17 @@ bool json_is(const json_t *json, const char *key, const char *value)
 	return !strcmp(json_text(json, key), value);
 }
 
+/* Returns the first object of an array that has the string @value at @key, or NULL. */
+json_t *json_find(const json_t *array, const char *key, const char *value)
+{
+	json_t *object;
+	size_t i;
+
+	for (i = 0; (object = json_array_get(array, i)) && !json_is(object, key, value); i++)
+		;
+	return object;
+}
+
 json_t *number_json(uint64_t value)
 {
 	return json_integer((json_int_t)value);

@@ -1,192 +1,270 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Describes each problem of a volume or a node in a few words, and what happens next.
+ * Describes each problem of a volume or a node: what is wrong, what happens next, and the commands
+ * that help. A problem is a JSON object with "code", "text", "commands", and perhaps "node". The
+ * code stays the same in later versions.
  */
+#include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "show/show.h"
 
-uint64_t node_synced(const struct dst_node_info *node)
+/* Appends a problem to an array, and returns it. */
+json_t *add_problem(json_t *problems, const char *code, const char *format, ...)
 {
-	return node->dirty < node->sync_total ? node->sync_total - node->dirty : 0;
+	char text[MESSAGE_SIZE];
+	json_t *problem;
+	va_list args;
+
+	va_start(args, format);
+	vsnprintf(text, sizeof(text), format, args);
+	va_end(args);
+	problem = json_pack("{s:s, s:o, s:[]}", "code", code, "text", text_json(text), "commands");
+	return json_array_append_new(problems, problem) ? NULL : problem;
 }
 
-/* " (reason)", or nothing. */
-static const char *in_brackets(const char *reason, char buf[static 264])
+/* Adds a sentence to a problem. */
+static void add_advice(json_t *problem, const char *advice)
 {
-	snprintf(buf, 264, *reason ? " (%.255s)" : "%.255s", reason);
-	return buf;
+	json_object_set_new(problem, "text",
+			    json_sprintf("%s. %s", json_text(problem, "text"), advice));
 }
 
-static void reconnecting_text(const struct dst_volume_info *volume,
-			      const struct dst_node_info *node, char *buf, size_t size)
+void add_command(json_t *problem, const char *format, ...)
 {
-	const char *what = volume->no_wait ? "fail" : "wait";
-	char since[32], left[32], reason[264], next[128];
+	va_list args;
+
+	va_start(args, format);
+	json_array_append_new(json_object_get(problem, "commands"), json_vsprintf(format, args));
+	va_end(args);
+}
+
+static const char *wait_or_fail(const struct dst_volume_info *volume)
+{
+	return volume->no_wait ? "fail" : "wait";
+}
+
+/* ---- nodes ---- */
+
+static void describe_reconnecting(const struct dst_volume_info *volume,
+				  const struct dst_node_info *node, FILE *out)
+{
+	char left[32];
 
 	if (node->witness)
-		snprintf(next, sizeof(next), "Its vote is missing until it is back");
-	else if (node->left_ms && volume->copies > 1)
-		snprintf(next, sizeof(next),
-			 "%s %s for %s, then the volume goes on without it",
-			 volume->no_wait ? "Requests for it" : "Writes", what,
-			 duration_text(node->left_ms, left));
+		fputs(". Its vote is missing until it is back", out);
+	else if (node->left_ms && volume->copies > 1 && !node->needed)
+		fprintf(out, ". %s %s for %s, then the volume goes on without it",
+			volume->no_wait ? "Requests for it" : "Writes", wait_or_fail(volume),
+			duration_text(node->left_ms, left));
 	else
-		snprintf(next, sizeof(next), "Requests for it %s until it is back", what);
-	snprintf(buf, size, "node %u: reconnecting for %s%s. %s", node->index,
-		 duration_text(node->since_ms, since), in_brackets(node->reason, reason), next);
+		fprintf(out, ". Requests for it %s until it is back", wait_or_fail(volume));
 }
 
 /* Describes a node that gets no writes: until when, and what DST copies to it then. */
-static void absent_text(const struct dst_node_info *node, const char *how, const char *until,
-			char *buf, size_t size)
+static void describe_absent(const struct dst_node_info *node, const char *until, FILE *out)
 {
-	char since[32], reason[264], bytes[32], copy[64] = "";
+	char bytes[32];
 
+	if (!*node->where)
+		return;
+	fprintf(out, ", until %s", until);
 	if (node->dirty)
-		snprintf(copy, sizeof(copy), ". Then %.20s are copied to it",
-			 size_text(node->dirty, bytes));
-	snprintf(buf, size, "node %u: %s for %s%s, until %s%s", node->index, how,
-		 duration_text(node->since_ms, since), in_brackets(node->reason, reason), until,
-		 copy);
+		fprintf(out, ". Then %s are copied to it", size_text(node->dirty, bytes));
 }
 
-/* Returns what an administrator can do about a node that DST does not use. */
-static const char *node_advice(const struct dst_volume_info *volume,
-			       const struct dst_node_info *node)
+static void describe_node(const struct dst_volume_info *volume, const struct dst_node_info *node,
+			  FILE *out)
 {
-	if (node->state != DST_NODE_STATE_FAILED && node->state != DST_NODE_STATE_REJECTED)
-		return "";
-	if (!volume->metadata)
-		return ". Create the volume again without it";
-	if (node->state == DST_NODE_STATE_FAILED)
-		return ". Replace it, or resume it if it works again";
-	if (node->rejection == DST_REJECTION_SPLIT_BRAIN)
-		return ". 'dstctl node resolve' overwrites it";
-	if (node->rejection == DST_REJECTION_NOT_BLANK)
-		return ". 'dstctl node replace --overwrite' erases the disk";
-	return ". Correct that, or replace it";
-}
+	const char *state = dst_node_state__name(node->state);
+	char text[64], since[32], same[32];
 
-/* Describes the problem of a node. Returns NULL if there is none. */
-const char *node_problem(const struct dst_volume_info *volume, const struct dst_node_info *node,
-			 char buf[static MESSAGE_SIZE])
-{
-	char text[64], size[32], same[64] = "";
-
+	fprintf(out, "node %u (%s): ", node->index, *node->where ? node->where : "not given");
 	switch (node->state) {
 	case DST_NODE_STATE_IN_SYNC:
-		if (!*node->reason)
-			return NULL;
-		snprintf(buf, MESSAGE_SIZE, "node %u (%s): %s", node->index,
-			 node->where, node->reason);
-		break;
-	case DST_NODE_STATE_RECONNECTING:
-		reconnecting_text(volume, node, buf, MESSAGE_SIZE);
-		break;
-	case DST_NODE_STATE_OUTDATED:
-		absent_text(node, "outdated", "it can be reached", buf, MESSAGE_SIZE);
-		break;
-	case DST_NODE_STATE_SUSPENDED:
-		absent_text(node, "suspended", "it is resumed", buf, MESSAGE_SIZE);
+		fputs(node->reason, out);
 		break;
 	case DST_NODE_STATE_SYNCING:
+		fprintf(out, "syncing, %s",
+			progress_text(done_of(node->sync_total, node->dirty), node->sync_total,
+				      node->sync_rate, text));
 		if (node->sync_same)
-			snprintf(same, sizeof(same), ", %.20s were the same already",
-				 size_text(node->sync_same, size));
-		snprintf(buf, MESSAGE_SIZE, "node %u: syncing, %s%s", node->index,
-			 progress_text(node_synced(node), node->sync_total, node->sync_rate,
-				       text),
-			 same);
+			fprintf(out, ", %s were the same already",
+				size_text(node->sync_same, same));
+		break;
+	case DST_NODE_STATE_RECONNECTING:
+	case DST_NODE_STATE_OUTDATED:
+	case DST_NODE_STATE_SUSPENDED:
+		fprintf(out, "%s for %s", state, duration_text(node->since_ms, since));
+		if (*node->reason)
+			fprintf(out, " (%s)", node->reason);
+		if (node->state == DST_NODE_STATE_RECONNECTING)
+			describe_reconnecting(volume, node, out);
+		else
+			describe_absent(node, node->state == DST_NODE_STATE_OUTDATED ?
+					"it can be reached" : "it is resumed", out);
 		break;
 	default:
-		snprintf(buf, MESSAGE_SIZE, "node %u (%s): %s%s%s%s", node->index,
-			 *node->where ? node->where : "not given",
-			 dst_node_state__name(node->state), *node->reason ? ": " : "",
-			 node->reason, node_advice(volume, node));
+		fprintf(out, "%s%s%s", state, *node->reason ? ": " : "", node->reason);
 	}
-	return buf;
 }
 
-static bool has_quorum(uint32_t votes, uint32_t nr_votes)
+static void advise_replace(json_t *problem, const struct dst_node_info *node, const char *advice)
 {
-	return 2 * (uint64_t)votes >= nr_votes;
+	add_advice(problem, advice);
+	add_command(problem, "dstctl node replace %s %u NEW-DISK", node->volume, node->index);
 }
 
-/* Describes the state of a volume. Returns NULL if there is nothing to say. */
-const char *state_problem(const struct dst_volume_info *volume, char buf[static MESSAGE_SIZE])
+static void advise_resume(json_t *problem, const struct dst_node_info *node)
 {
-	const char *what = volume->no_wait ? "fail" : "wait";
+	add_command(problem, "dstctl node resume %s %u", node->volume, node->index);
+}
+
+static void advise_failed(json_t *problem, const struct dst_node_info *node, bool replaceable)
+{
+	if (!replaceable)
+		add_advice(problem, "No other node has its data. Resume it when its disk works");
+	else if (*node->where == '/')
+		advise_replace(problem, node, "Replace it, or resume it if its disk works again");
+	else
+		advise_replace(problem, node,
+			       "Replace it, or resume it when its export has a working or blank disk");
+	advise_resume(problem, node);
+}
+
+static void advise_rejected(json_t *problem, const struct dst_node_info *node, bool replaceable)
+{
+	if (node->rejection == DST_REJECTION_FENCED) {
+		add_advice(problem, "Find out whether another machine uses the volume");
+	} else if (!replaceable) {
+		add_advice(problem, "No other node has its data. Attach the right disk");
+	} else if (node->rejection == DST_REJECTION_SPLIT_BRAIN) {
+		add_advice(problem,
+			   "You can overwrite it. WRITES THAT ONLY THIS NODE HAS ARE LOST");
+		add_command(problem, "dstctl node resolve %s %u --discard", node->volume,
+			    node->index);
+	} else if (node->rejection == DST_REJECTION_NOT_BLANK) {
+		add_advice(problem,
+			   "If it is the right disk, you can copy the volume to it. ALL DATA ON IT IS LOST");
+		add_command(problem, "dstctl node replace %s %u %s%s%s --overwrite", node->volume,
+			    node->index, shell_quote(node->where), node->where,
+			    shell_quote(node->where));
+	} else {
+		advise_replace(problem, node, "Attach the right disk, or replace the node");
+	}
+}
+
+static void advise_node(json_t *problem, const struct dst_volume_info *volume,
+			const struct dst_node_info *node)
+{
+	bool replaceable = node->witness || (volume->copies > 1 && !node->needed);
+
+	if (!volume->metadata) {
+		if (node->state == DST_NODE_STATE_FAILED)
+			add_advice(problem, "Create the volume again without it");
+		return;
+	}
+	switch (node->state) {
+	case DST_NODE_STATE_FAILED:
+		advise_failed(problem, node, replaceable);
+		break;
+	case DST_NODE_STATE_REJECTED:
+		advise_rejected(problem, node, replaceable);
+		break;
+	case DST_NODE_STATE_OUTDATED:
+		advise_replace(problem, node, *node->where ? "If it is lost for good, replace it" :
+			       "Assemble the volume again with it, or replace it");
+		break;
+	case DST_NODE_STATE_SUSPENDED:
+		if (*node->where != '/')
+			add_advice(problem, "If its export is suspended, resume that. Otherwise");
+		advise_resume(problem, node);
+		break;
+	}
+}
+
+/* Appends the problem of a node to an array, if it has one. */
+void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
+		      const struct dst_node_info *node)
+{
+	char code[32], *text = NULL;
+	json_t *problem;
+	size_t len;
+	FILE *out;
+
+	/* The nodes of a fenced volume are healthy. Another machine uses them. */
+	if ((node->state == DST_NODE_STATE_IN_SYNC && !*node->reason) ||
+	    volume->state == DST_VOLUME_STATE_FENCED)
+		return;
+	out = open_memstream(&text, &len);
+	if (!out)
+		return;
+	describe_node(volume, node, out);
+	fclose(out);
+	snprintf(code, sizeof(code), "node-%s", dst_node_state__name(node->state));
+	problem = add_problem(problems, code, "%s", text);
+	free(text);
+	json_object_set_new(problem, "node", json_integer(node->index));
+	advise_node(problem, volume, node);
+}
+
+/* ---- volumes ---- */
+
+static void add_state_problem(json_t *problems, const struct dst_volume_info *volume)
+{
+	const char *code = dst_volume_state__name(volume->state);
 
 	switch (volume->state) {
 	case DST_VOLUME_STATE_ACTIVE:
 	case DST_VOLUME_STATE_DEGRADED:
-		/* The messages about the nodes explain this. */
-		return NULL;
+		/* The problems of the nodes explain this. */
+		break;
 	case DST_VOLUME_STATE_NO_QUORUM:
-		if (!has_quorum(volume->votes, volume->nr_votes))
-			snprintf(buf, MESSAGE_SIZE,
-				 "%u of %u votes. Requests %s until more nodes are back",
-				 volume->votes, volume->nr_votes, what);
-		else
-			snprintf(buf, MESSAGE_SIZE, "%s. Requests %s until it is back",
-				 *volume->reason ? volume->reason :
-						   "no copy with all data can be reached",
-				 what);
-		return buf;
+		add_problem(problems, code, "%u of %u votes. Requests %s until more nodes are back",
+			    volume->votes, volume->nr_votes, wait_or_fail(volume));
+		break;
 	case DST_VOLUME_STATE_FENCED:
-		snprintf(buf, MESSAGE_SIZE,
-			 "%s. Requests fail. Stop it here: dstctl volume stop %s",
-			 *volume->reason ? volume->reason :
-					   "taken over elsewhere",
-			 volume->name);
-		return buf;
+		add_command(add_problem(problems, code,
+					"%s. Requests fail. Unmount it, and stop it",
+					*volume->reason ? volume->reason : "taken over elsewhere"),
+			    "dstctl volume stop %s", volume->name);
+		break;
 	case DST_VOLUME_STATE_SUSPENDED:
-		snprintf(buf, MESSAGE_SIZE, "requests wait for 'dstctl volume resume %s'",
-			 volume->name);
-		return buf;
+		add_command(add_problem(problems, code, "requests wait until it is resumed"),
+			    "dstctl volume resume %s", volume->name);
+		break;
+	case DST_VOLUME_STATE_POLICY_LOST:
+		add_command(add_problem(problems, code, "%s", volume->reason),
+			    "dstctl policy load %s", volume->policy);
+		break;
 	default:
-		if (!*volume->reason)
-			return NULL;
-		snprintf(buf, MESSAGE_SIZE, "%s", volume->reason);
-		return buf;
+		add_problem(problems, code, "%s", *volume->reason ? volume->reason : code);
 	}
 }
 
-/* Warns if the volume would lose its quorum with one more node. Otherwise returns NULL. */
-const char *vote_problem(const struct dst_volume_info *volume, char buf[static MESSAGE_SIZE])
+/* Appends the problems of a volume to an array, except those of its nodes. */
+void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 {
-	if (!volume->metadata || !volume->votes || volume->votes >= volume->nr_votes ||
-	    !has_quorum(volume->votes, volume->nr_votes) ||
-	    has_quorum(volume->votes - 1, volume->nr_votes))
-		return NULL;
-	snprintf(buf, MESSAGE_SIZE, "%u of %u votes. If one more node is lost, requests %s",
-		 volume->votes, volume->nr_votes, volume->no_wait ? "fail" : "wait");
-	return buf;
-}
-
-/* Describes the current or last scrub. Returns NULL if there is nothing to say. */
-const char *scrub_text(const struct dst_volume_info *volume, char buf[static MESSAGE_SIZE])
-{
+	json_t *problem;
 	char size[32];
 
-	if (!volume->scrub_total ||
-	    (volume->scrub_done >= volume->scrub_total && !volume->scrub_errors &&
-	     !volume->scrub_skipped))
-		return NULL;
-	if (volume->scrub_done >= volume->scrub_total && !volume->scrub_errors)
-		snprintf(buf, MESSAGE_SIZE, "the last scrub did not compare %s on every copy",
-			 size_text(volume->scrub_skipped, size));
-	else if (volume->scrub_done >= volume->scrub_total)
-		snprintf(buf, MESSAGE_SIZE, "%s differed in the last scrub",
-			 size_text(volume->scrub_errors, size));
-	else if (volume->scrub_errors)
-		snprintf(buf, MESSAGE_SIZE, "scrubbing %u %%, %s differed so far",
-			 percent(volume->scrub_done, volume->scrub_total),
-			 size_text(volume->scrub_errors, size));
-	else
-		snprintf(buf, MESSAGE_SIZE, "scrubbing %u %%, nothing differed so far",
-			 percent(volume->scrub_done, volume->scrub_total));
-	return buf;
+	add_state_problem(problems, volume);
+	if (volume->held)
+		add_problem(problems, "requests-wait", "%u requests wait", volume->held);
+	if (volume->policy_faults)
+		add_problem(problems, "policy-faults", "policy %s gave %ju wrong answers",
+			    volume->policy, (uintmax_t)volume->policy_faults);
+	if (volume->repaired)
+		add_problem(problems, "reads-repaired",
+			    "%ju reads failed and were repaired from another copy",
+			    (uintmax_t)volume->repaired);
+	if (!volume->differing)
+		return;
+	problem = add_problem(problems, "copies-differ", "a scrub has found that %s differ",
+			      size_text(volume->differing, size));
+	add_advice(problem, "If you know the bad disk, replace it, and scrub again");
+	add_advice(problem, "Or overwrite all copies with the first one, EVEN IF THAT IS WRONG");
+	add_command(problem, "dstctl volume scrub %s --repair", volume->name);
 }

@@ -9,7 +9,23 @@
 
 #include "cli/cli.h"
 
+#define MESSAGE_SIZE	768	/* of a buffer for a message */
+
+enum health { HEALTHY, DEGRADED, DOWN };
+
 struct table;
+
+/* Where text goes. All zero: a pipe or a file. */
+struct terminal {
+	int columns;
+	int lines;
+	bool colour;
+};
+
+/* health.c */
+enum health health_of(const json_t *volume);
+uint64_t missing_copies(const json_t *volume);
+void judge_volume(json_t *volume);
 
 /* json.c */
 json_t *policy_json(const struct dst_policy_info *info);
@@ -23,19 +39,22 @@ const char *json_text(const json_t *json, const char *key);
 uint64_t json_number(const json_t *json, const char *key);
 bool json_flag(const json_t *json, const char *key);
 bool json_is(const json_t *json, const char *key, const char *value);
+json_t *json_find(const json_t *array, const char *key, const char *value);
 json_t *number_json(uint64_t value);
 json_t *strings_json(const char *const *strings, uint32_t nr);
 json_t *text_json(const char *text);
 json_t *uuid_json(const uint8_t uuid[16]);
 
 /* problems.c */
-#define MESSAGE_SIZE 640	/* size of a buffer for a message */
-uint64_t node_synced(const struct dst_node_info *node);
-const char *node_problem(const struct dst_volume_info *volume, const struct dst_node_info *node,
-			 char buf[static MESSAGE_SIZE]);
-const char *state_problem(const struct dst_volume_info *volume, char buf[static MESSAGE_SIZE]);
-const char *vote_problem(const struct dst_volume_info *volume, char buf[static MESSAGE_SIZE]);
-const char *scrub_text(const struct dst_volume_info *volume, char buf[static MESSAGE_SIZE]);
+__printf(3, 4) json_t *add_problem(json_t *problems, const char *code, const char *format, ...);
+__printf(2, 3) void add_command(json_t *problem, const char *format, ...);
+void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
+		      const struct dst_node_info *node);
+void add_volume_problems(json_t *problems, const struct dst_volume_info *volume);
+
+/* status_text.c */
+const char *last_scrub_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
+void print_status(FILE *out, const json_t *volume, const struct terminal *terminal);
 
 /* table.c */
 struct table *table_new(const char *first, ...);
@@ -46,7 +65,14 @@ int print_list(const struct context *ctx, int err, json_t *array, struct table *
 struct table *node_table(void);
 int node_row(const struct dst_node_info *info, void *arg);
 
+/* terminal.c */
+struct terminal standard_terminal(void);
+void print_wrapped(FILE *out, const char *text, int columns);
+void draw_screen(const struct terminal *terminal, const char *text);
+
 /* units.c */
+uint64_t done_of(uint64_t total, uint64_t left);
+const char *shell_quote(const char *word);
 const char *size_text(uint64_t bytes, char buf[static 32]);
 const char *uuid_text(const uint8_t uuid[16], char buf[static 37]);
 const char *duration_text(uint64_t ms, char buf[static 32]);

@@ -62,10 +62,6 @@ void table_cell(struct table *table, const char *format, ...)
 	    scols_line_refer_data(table->line, table->nr, text))
 		no_memory();
 	va_end(args);
-	/* On a narrow terminal, long cells go on in the next line. A cut address could mislead. */
-	if (strlen(text) > 16)
-		scols_column_set_flags(scols_table_get_column(table->scols, table->nr),
-				       SCOLS_FL_WRAP);
 	table->nr = (table->nr + 1) % table->columns;
 }
 
@@ -79,6 +75,8 @@ static void table_free(struct table *table)
 /* Prints the table and frees it. */
 void table_print(struct table *table)
 {
+	/* libsmartcols would cut or break an address to make a line fit into the terminal. */
+	scols_table_set_termforce(table->scols, SCOLS_TERMFORCE_NEVER);
 	scols_print_table(table->scols);
 	table_free(table);
 }

@@ -3,6 +3,7 @@
  * Formats sizes, times, rates and uuids.
  */
 #include <stdio.h>
+#include <string.h>
 
 #include "show/show.h"
 
@@ -90,4 +91,16 @@ const char *progress_text(uint64_t done, uint64_t total, uint64_t rate, char buf
 	else
 		snprintf(buf, 64, "%u %%", percent(done, total));
 	return buf;
+}
+
+/* Returns how much of @total is done if @left is left. @left may be an estimate that is too high. */
+uint64_t done_of(uint64_t total, uint64_t left)
+{
+	return left < total ? total - left : 0;
+}
+
+/* Returns "'" if a word has characters that are special for the shell, else "". */
+const char *shell_quote(const char *word)
+{
+	return strpbrk(word, " ?&*[];$") ? "'" : "";
 }

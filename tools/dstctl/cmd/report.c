@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Collects the status of volumes as JSON, for status, wait, metrics, monitor and top.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "cmd/config.h"
+
+struct report {
+	const struct context *ctx;
+	const char *name;	/* of the wanted volume; NULL: all */
+	const struct dst_volume_info *volume;	/* the volume that is being checked */
+	json_t *json;		/* its status */
+	json_t *volumes;	/* the result */
+};
+
+static int check_node(const struct dst_node_info *info, void *arg)
+{
+	struct report *report = arg;
+
+	add_node_problem(json_object_get(report->json, "problems"), report->volume, info);
+	return append_node_json(info, json_object_get(report->json, "nodes"));
+}
+
+static int check_volume(const struct dst_volume_info *info, void *arg)
+{
+	struct report *report = arg;
+	int err;
+
+	report->volume = info;
+	report->json = volume_json(info);
+	json_object_set_new(report->json, "nodes", json_array());
+	json_object_set_new(report->json, "problems", json_array());
+	add_volume_problems(json_object_get(report->json, "problems"), info);
+	err = dst_node__for_each(report->ctx->dst, info->name, check_node, report);
+	if (err) {
+		json_decref(report->json);
+		/* When all volumes are listed, skip one that was stopped in the meantime. */
+		return err == -ENOENT && !report->name ? 0 : err;
+	}
+	judge_volume(report->json);
+	return json_array_append_new(report->volumes, report->json) ? -ENOMEM : 0;
+}
+
+/* Returns an array of all running volumes, or of the volume @name. Returns NULL after an error. */
+json_t *running_status(const struct context *ctx, const char *name)
+{
+	struct report report = { .ctx = ctx, .name = name, .volumes = json_array() };
+
+	if (!dst_volume__for_each(ctx->dst, name, check_volume, &report))
+		return report.volumes;
+	json_decref(report.volumes);
+	return NULL;
+}
+
+/* A request would load the module. Who only watches must not undo an rmmod. */
+bool module_is_loaded(void)
+{
+	return path_exists("/sys/module/dstblk");
+}
+
+static json_t *missing_volume(const json_t *saved)
+{
+	json_t *problems = json_array(), *problem;
+
+	problem = add_problem(problems, "not-running",
+			      "it is in %s, but does not run%s. %s", CONFIG_FILE,
+			      module_is_loaded() ? "" : ", and the module dstblk is not loaded",
+			      "If you stopped it on purpose, run 'dstctl config save'. Otherwise");
+	add_command(problem, "dstctl config restore");
+	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:i, s:[], s:o}", "name",
+			 json_text(saved, "name"), "uuid", json_text(saved, "uuid"), "policy",
+			 json_text(saved, "policy"), "state", "stopped", "health", "down",
+			 "summary", "not running", "tolerated_failures", 0, "nodes", "problems",
+			 problems);
+}
+
+/* Appends the saved volumes that are not in @volumes: all of them, or the one with @name. */
+static void add_missing(json_t *volumes, const char *name)
+{
+	json_t *config = json_load_file(CONFIG_FILE, 0, NULL);
+	const json_t *all = json_object_get(config, "volumes"), *saved;
+	size_t i;
+
+	for (i = 0; (saved = json_array_get(all, i)); i++)
+		if ((!name || json_is(saved, "name", name)) &&
+		    !json_find(volumes, "uuid", json_text(saved, "uuid")) &&
+		    !json_find(volumes, "name", json_text(saved, "name")))
+			json_array_append_new(volumes, missing_volume(saved));
+	json_decref(config);
+}
+
+/* Like running_status(). A volume that was saved for the next boot, but does not run, is down. */
+json_t *full_status(const struct context *ctx, const char *name)
+{
+	json_t *volumes = name || module_is_loaded() ? running_status(ctx, name) : json_array();
+	int err = volumes ? 0 : dst_handle__errno(ctx->dst);
+
+	if (err && (!name || (err != ENOENT && err != ENODEV)))
+		return NULL;
+	if (err)
+		volumes = json_array();
+	add_missing(volumes, name);
+	if (!err || json_array_size(volumes))
+		return volumes;
+	json_decref(volumes);
+	return NULL;
+}
+
+static int ignore_event(const struct dst_event_info *info, void *arg)
+{
+	(void)info;
+	(void)arg;
+	return 0;
+}
+
+/* Waits for an event, but at most @ms. Returns 0, or a negative errno if no more events can come. */
+int await_change(struct dst_events *events, int ms)
+{
+	int err = dst_events__wait(events, ms, ignore_event, NULL);
+
+	return err >= 0 || err == -EINTR || err == -ENOBUFS ? 0 : err;
+}

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Judges a volume: is it healthy, degraded or down, and how many more failures can it take?
+ */
+#include <stdio.h>
+
+#include "show/show.h"
+
+static const char *const health_names[] = { "healthy", "degraded", "down" };
+
+/* Returns the health of a volume that judge_volume() has judged. */
+enum health health_of(const json_t *volume)
+{
+	enum health health = HEALTHY;
+
+	while (health < DOWN && !json_is(volume, "health", health_names[health]))
+		health++;
+	return health;
+}
+
+/* What the nodes of a volume add up to. */
+struct tally {
+	int64_t missing;	/* nodes with data that are not in sync */
+	int64_t witnesses;
+	bool needs_one;		/* the volume can't go on without a certain node */
+	bool lacks_one;		/* such a node is not there */
+};
+
+static struct tally count_nodes(const json_t *volume)
+{
+	const json_t *nodes = json_object_get(volume, "nodes"), *node;
+	struct tally tally = { 0 };
+	bool here;
+	size_t i;
+
+	for (i = 0; (node = json_array_get(nodes, i)); i++) {
+		here = json_is(node, "state", "in-sync");
+		tally.witnesses += json_flag(node, "witness");
+		tally.missing += !here && !json_flag(node, "witness");
+		tally.needs_one |= json_flag(node, "needed");
+		tally.lacks_one |= json_flag(node, "needed") && !here;
+	}
+	return tally;
+}
+
+/* Returns how many nodes with data are not in sync. */
+uint64_t missing_copies(const json_t *volume)
+{
+	return (uint64_t)count_nodes(volume).missing;
+}
+
+/*
+ * Returns how many nodes may fail, whichever they are. A running volume needs one copy of all data,
+ * and half of the votes. A policy that demands more votes or more copies lowers the true number.
+ */
+static int64_t tolerated_failures(const json_t *volume, const struct tally *tally)
+{
+	int64_t copies = (int64_t)json_number(volume, "copies") - 1 - tally->missing;
+	int64_t votes = (int64_t)json_number(volume, "votes") -
+			((int64_t)json_number(volume, "nr_votes") + 1) / 2;
+
+	if (json_flag(volume, "metadata") && votes < copies)
+		copies = votes;
+	return tally->needs_one || copies < 0 ? 0 : copies;
+}
+
+static enum health judge(const json_t *volume, const struct tally *tally)
+{
+	bool degraded = json_is(volume, "state", "degraded");
+
+	/* A degraded volume may have a quorum, but no copy of some sectors. */
+	if ((!degraded && !json_is(volume, "state", "active")) || tally->lacks_one ||
+	    tally->missing >= (int64_t)json_number(volume, "copies"))
+		return DOWN;
+	return degraded || json_number(volume, "differing") ? DEGRADED : HEALTHY;
+}
+
+static json_t *summarize(const json_t *volume, enum health health, int64_t tolerated)
+{
+	const char *more = health == DEGRADED ? " more" : "";
+
+	if (health == DOWN && json_is(volume, "state", "no-quorum"))
+		return json_string("no quorum");
+	if (health == DOWN && json_is(volume, "state", "policy-lost"))
+		return json_string("its policy is not loaded");
+	if (health == DOWN && json_is(volume, "state", "degraded"))
+		return json_string("some data has no copy that can be reached");
+	if (health == DOWN)
+		return json_string(json_text(volume, "state"));
+	if (health == DEGRADED && json_is(volume, "state", "active"))
+		return json_string("the copies differ");
+	if (tolerated)
+		return json_sprintf("survives %d%s failure%s", (int)tolerated, more,
+				    tolerated > 1 ? "s" : "");
+	if (json_number(volume, "copies") == 1)
+		return json_string("no redundancy");
+	return json_sprintf("one%s failure can stop it", more);
+}
+
+static json_t *describe_layout(const json_t *volume, const struct tally *tally)
+{
+	int copies = (int)json_number(volume, "copies"), witnesses = (int)tally->witnesses;
+	int nodes = (int)json_number(volume, "nr_nodes") - witnesses;
+	char spread[32] = "", votes[32] = "";
+
+	if (nodes != copies)
+		snprintf(spread, sizeof(spread), " on %d nodes", nodes);
+	if (witnesses)
+		snprintf(votes, sizeof(votes),
+			 witnesses > 1 ? " and %d witnesses" : " and a witness", witnesses);
+	return json_sprintf("%d %s%s%s", copies, copies > 1 ? "copies" : "copy", spread, votes);
+}
+
+/*
+ * Adds "health", "tolerated_failures", "summary" and "layout" to a volume. @volume is from
+ * volume_json(), with its "nodes".
+ */
+void judge_volume(json_t *volume)
+{
+	struct tally tally = count_nodes(volume);
+	enum health health = judge(volume, &tally);
+	int64_t tolerated = health == DOWN ? 0 : tolerated_failures(volume, &tally);
+
+	json_object_set_new(volume, "health", json_string(health_names[health]));
+	json_object_set_new(volume, "tolerated_failures", json_integer(tolerated));
+	json_object_set_new(volume, "summary", summarize(volume, health, tolerated));
+	json_object_set_new(volume, "layout", describe_layout(volume, &tally));
+}

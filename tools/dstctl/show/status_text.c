@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Prints the status of a volume as text: the verdict, a line for each node, then the problems.
+ */
+#include <ctype.h>
+#include <string.h>
+#include <time.h>
+
+#include "show/show.h"
+
+#define BAR_WIDTH	12
+
+static void print_headline(FILE *out, const json_t *volume, const struct terminal *terminal)
+{
+	static const char *const colours[] = { "\033[32m", "\033[33m", "\033[31m" };
+	const char *health = json_text(volume, "health"), *summary = json_text(volume, "summary");
+	int column = fprintf(out, "%s", json_text(volume, "name"));
+	char size[32];
+
+	if (json_number(volume, "size"))
+		column += fprintf(out, "  %s  %s: %s", size_text(json_number(volume, "size"), size),
+				  json_text(volume, "policy"), json_text(volume, "layout"));
+	column += (int)(strlen("  : ") + strlen(health) + strlen(summary));
+	fputs(terminal->columns && column > terminal->columns ? "\n  " : "  ", out);
+	fputs(terminal->colour ? colours[health_of(volume)] : "", out);
+	while (*health)
+		fputc(toupper((unsigned char)*health++), out);
+	fprintf(out, "%s: %s\n", terminal->colour ? "\033[0m" : "", summary);
+}
+
+/* "[=====>      ] 37 %, 120 MiB/s, 40 s left" */
+static const char *bar_text(uint64_t done, uint64_t total, uint64_t rate, char buf[static 96])
+{
+	unsigned int i, full = percent(done, total) * BAR_WIDTH / 100;
+	char bar[BAR_WIDTH + 1] = "", text[64];
+
+	for (i = 0; i < BAR_WIDTH; i++)
+		bar[i] = i < full ? '=' : i == full ? '>' : ' ';
+	snprintf(buf, 96, "[%s] %s", bar, progress_text(done, total, rate, text));
+	return buf;
+}
+
+static const char *node_detail(const json_t *node, char buf[static 96])
+{
+	uint64_t total = json_number(node, "sync_total"), ns = json_number(node, "latency_ns");
+
+	*buf = '\0';
+	if (json_is(node, "state", "syncing"))
+		bar_text(done_of(total, json_number(node, "dirty")), total,
+			 json_number(node, "sync_rate"), buf);
+	else if (json_is(node, "state", "in-sync") && ns)
+		snprintf(buf, 96, "reads take %.2f ms", (double)ns / 1e6);
+	return buf;
+}
+
+static const char *node_place(const json_t *node)
+{
+	return *json_text(node, "where") ? json_text(node, "where") : "(not given)";
+}
+
+/* What does not fit goes to the next line. */
+static void print_node(FILE *out, const json_t *node, int width, int columns)
+{
+	bool witness = json_flag(node, "witness"), here = json_is(node, "state", "in-sync");
+	char state[32], detail[96];
+	const char *parts[] = { state, node_detail(node, detail) };
+	int column, i;
+
+	snprintf(state, sizeof(state), "%s%s", witness ? here ? "witness" : "witness, " : "",
+		 witness && here ? "" : json_text(node, "state"));
+	column = fprintf(out, "  %ju  %-*s", (uintmax_t)json_number(node, "index"), width,
+			 node_place(node));
+	for (i = 0; i < 2 && *parts[i]; i++) {
+		if (columns && column + 2 + (int)strlen(parts[i]) > columns)
+			column = fprintf(out, "\n   ") - 1;
+		column += fprintf(out, "  %s", parts[i]);
+	}
+	fputc('\n', out);
+}
+
+static void print_nodes(FILE *out, const json_t *nodes, int columns)
+{
+	const json_t *node;
+	size_t width = 0, i;
+
+	for (i = 0; (node = json_array_get(nodes, i)); i++)
+		if (strlen(node_place(node)) > width)
+			width = strlen(node_place(node));
+	if (columns && (int)width > columns - 20)
+		width = 0;
+	for (i = 0; (node = json_array_get(nodes, i)); i++)
+		print_node(out, node, (int)width, columns);
+}
+
+/* Describes the last scrub of a volume from volume_json(). */
+const char *last_scrub_text(const json_t *volume, char buf[static MESSAGE_SIZE])
+{
+	uint64_t end = json_number(volume, "last_scrub_time"), now = (uint64_t)time(NULL);
+	uint64_t differing = json_number(volume, "differing");
+	uint64_t repaired = json_number(volume, "last_scrub_repaired");
+	uint64_t skipped = json_number(volume, "last_scrub_skipped");
+	char text[32];
+	int len;
+
+	if (!end)
+		return strcpy(buf, "never");
+	len = sprintf(buf, "%s ago", duration_text(done_of(now, end) * 1000, text));
+	if (repaired)
+		len += sprintf(buf + len, ", %s were repaired", size_text(repaired, text));
+	if (differing)
+		len += sprintf(buf + len, ", %s differ", size_text(differing, text));
+	if (!repaired && !differing)
+		len += sprintf(buf + len, ", no differences");
+	if (skipped)
+		sprintf(buf + len, ", %s not compared on every copy", size_text(skipped, text));
+	return buf;
+}
+
+static void print_comparisons(FILE *out, const json_t *volume, int columns)
+{
+	uint64_t size = json_number(volume, "size"), left = json_number(volume, "unverified");
+	uint64_t done = json_number(volume, "scrub_done"),
+		 total = json_number(volume, "scrub_total");
+	char bar[96], text[MESSAGE_SIZE + 16], last[MESSAGE_SIZE];
+
+	if (!json_number(volume, "region_size"))
+		return;
+	if (left)
+		fprintf(out, "  comparing the copies  %s\n",
+			bar_text(done_of(size, left), size, 0, bar));
+	if (done < total)
+		fprintf(out, "  scrubbing  %s\n", bar_text(done, total, 0, bar));
+	snprintf(text, sizeof(text), "last scrub: %s", last_scrub_text(volume, last));
+	print_wrapped(out, text, columns);
+}
+
+static void print_problem(FILE *out, const json_t *problem, int columns)
+{
+	const json_t *commands = json_object_get(problem, "commands");
+	char text[2 * MESSAGE_SIZE];
+	size_t i;
+
+	/* The line of the node has its progress. */
+	if (json_is(problem, "code", "node-syncing"))
+		return;
+	snprintf(text, sizeof(text), "%s%s", json_text(problem, "text"),
+		 json_array_size(commands) ? ":" : "");
+	print_wrapped(out, text, columns);
+	for (i = 0; i < json_array_size(commands); i++)
+		fprintf(out, "      %s\n", json_string_value(json_array_get(commands, i)));
+}
+
+/* Prints a volume that judge_volume() has judged, with its "problems". */
+void print_status(FILE *out, const json_t *volume, const struct terminal *terminal)
+{
+	const json_t *problems = json_object_get(volume, "problems");
+	size_t i;
+
+	print_headline(out, volume, terminal);
+	print_nodes(out, json_object_get(volume, "nodes"), terminal->columns);
+	print_comparisons(out, volume, terminal->columns);
+	for (i = 0; i < json_array_size(problems); i++)
+		print_problem(out, json_array_get(problems, i), terminal->columns);
+}
