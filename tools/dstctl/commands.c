@@ -55,6 +55,27 @@ static const struct option_def volume_assemble_options[] = {
 	{ 0 },
 };
 
+static const struct option_def volume_set_options[] = {
+	{ .name = "name",
+	  .arg = "NAME",
+	  .help = "the new name. Change /dev/dst/VOL in /etc/fstab yourself" },
+	{ .name = "io-timeout",
+	  .arg = "SECONDS",
+	  .help = "how long a request may get no answer, 1 to 3600 or 'default'" },
+	{ .name = "grace",
+	  .arg = "SECONDS",
+	  .help = "how long writes wait for a lost node, 0 to 3600" },
+	{ .name = "param",
+	  .arg = "KEY=VALUE",
+	  .repeat = true,
+	  .help = "parameter of the policy. It must not move data" },
+	{ .name = "unset-param",
+	  .arg = "KEY",
+	  .repeat = true,
+	  .help = "use the default of this parameter again" },
+	{ 0 },
+};
+
 static const struct option_def volume_wait_options[] = {
 	{ .name = "until",
 	  .arg = "STATE",
@@ -117,6 +138,13 @@ static const struct option_def export_add_options[] = {
 	{ 0 },
 };
 
+static const struct option_def export_set_options[] = {
+	{ .name = "allow", .arg = "WHO", .repeat = true, .needed = true,
+	  .help = "as for 'export add'. These entries replace all old ones" },
+	{ .name = "force", .help = "also if a machine that uses the export loses its access" },
+	{ 0 },
+};
+
 static const struct option_def events_options[] = {
 	{ .name = "count", .arg = "NUMBER", .help = "end after this number of events" },
 	{ .name = "timeout", .arg = "SECONDS",
@@ -148,6 +176,8 @@ const struct command all_commands[] = {
 	  volume_list },
 	{ "volume", "show", "VOL", 1, 1, "show a volume and its nodes",
 	  no_options, volume_show },
+	{ "volume", "set", "VOL", 1, 1, "change the name, time-outs or parameters of a volume",
+	  volume_set_options, volume_set },
 	{ "volume", "wait", "VOL", 1, 1, "wait until a volume has a state",
 	  volume_wait_options, volume_wait },
 	{ "volume", "resize", "VOL", 1, 1,
@@ -189,6 +219,8 @@ const struct command all_commands[] = {
 	{ "export", "add", "NAME DEV", 2, 2,
 	  "offer a block device to other machines", export_add_options,
 	  export_add },
+	{ "export", "set", "NAME", 1, 1, "change who may use an export", export_set_options,
+	  export_set },
 	{ "export", "remove", "NAME", 1, 1, "remove an export",
 	  export_remove_options, export_remove },
 	{ "export", "list", "", 0, 0, "list all exports", no_options,

@@ -11,7 +11,11 @@
 #include "cmd/cmd.h"
 #include "disk/disk.h"
 
-#define CONFIG_FILE	"/etc/dst/config.json"
+#define CONFIG_FOLDER	"/etc/dst"
+#define CONFIG_FILE	CONFIG_FOLDER "/config.json"
 #define CONFIG_VERSION	1
+
+/* config_save.c */
+int write_config(const json_t *all, const char *path);
 
 #endif /* DSTCTL_CONFIG_H */

@@ -168,15 +168,7 @@ static json_t *collect(const struct context *ctx)
 /* Returns the entry of @volume in the former file @before, or NULL. */
 static const json_t *former_volume(const json_t *before, const json_t *volume)
 {
-	const json_t *volumes = json_object_get(before, "volumes"), *former;
-	size_t i;
-
-	for (i = 0; i < json_array_size(volumes); i++) {
-		former = json_array_get(volumes, i);
-		if (!strcmp(json_text(former, "uuid"), json_text(volume, "uuid")))
-			return former;
-	}
-	return NULL;
+	return json_find(json_object_get(before, "volumes"), "uuid", json_text(volume, "uuid"));
 }
 
 /*
@@ -199,15 +191,7 @@ static const char *former_place(const json_t *former, const char *uuid, size_t i
 /* Returns the path of the export's device in the former file @before, or "". */
 static const char *former_device(const json_t *before, const char *name)
 {
-	const json_t *exports = json_object_get(before, "exports"), *export;
-	size_t i;
-
-	for (i = 0; i < json_array_size(exports); i++) {
-		export = json_array_get(exports, i);
-		if (!strcmp(json_text(export, "name"), name))
-			return json_text(export, "device");
-	}
-	return "";
+	return json_text(json_find(json_object_get(before, "exports"), "name", name), "device");
 }
 
 /*
@@ -259,14 +243,13 @@ static int sync_folder(const char *folder)
 	return err;
 }
 
-static bool has(const json_t *array, const char *name)
+/* A volume may have another name now. */
+static bool has(const json_t *array, const json_t *former)
 {
-	size_t i;
+	const char *uuid = json_text(former, "uuid");
 
-	for (i = 0; i < json_array_size(array); i++)
-		if (!strcmp(json_text(json_array_get(array, i), "name"), name))
-			return true;
-	return false;
+	return json_find(array, "name", json_text(former, "name")) ||
+	       (*uuid && json_find(array, "uuid", uuid));
 }
 
 /* Warns about each object that the former file has and the new one lacks. Returns their number. */
@@ -284,7 +267,7 @@ static size_t warn_dropped(const json_t *all, const json_t *before, const char *
 		array = json_object_get(before, kinds[i][0]);
 		for (j = 0; j < json_array_size(array); j++) {
 			name = json_text(json_array_get(array, j), "name");
-			if (has(json_object_get(all, kinds[i][0]), name))
+			if (has(json_object_get(all, kinds[i][0]), json_array_get(array, j)))
 				continue;
 			warn("warning: %s %s is not running and is left out of %s. Old file: %s",
 			     kinds[i][1], name, path, kept);
@@ -319,7 +302,7 @@ static int keep_former(const json_t *all, const json_t *before, const char *path
 }
 
 /* Writes the file atomically: after a crash it has either the old content or the new one. */
-static int write_file(const json_t *all, const char *path)
+int write_config(const json_t *all, const char *path)
 {
 	char *copy = strdup(path), *folder = copy ? dirname(copy) : NULL, *new = NULL;
 	json_t *before = NULL;
@@ -369,7 +352,7 @@ int config_save(struct context *ctx)
 		return refused(ctx);
 	if (!strcmp(path, "-"))
 		return print_json(all);
-	status = write_file(all, path);
+	status = write_config(all, path);
 	json_decref(all);
 	if (!status && ctx->json)
 		return print_json(json_pack("{s:s}", "saved", path));

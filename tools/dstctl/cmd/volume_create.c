@@ -232,8 +232,10 @@ int volume_assemble(struct context *ctx)
 	if (!status && option(ctx, "scan") && !scan.nr && ctx->nargs < 2)
 		status = refuse("no unused disk of this machine is a node of volume %s", name);
 	/* The scan accepts a uuid, but the library needs the name. */
+	if (!status && scan.nr && strlen(name) > DST_VOLUME_NAME_MAX)
+		name = newest_super(&scan)->name;
 	if (!status)
-		status = assemble(ctx, scan.nr ? scan.found[0].super->name : name, &scan);
+		status = assemble(ctx, name, &scan);
 	scan_free(&scan);
 	return status;
 }

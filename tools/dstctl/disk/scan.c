@@ -87,7 +87,7 @@ static bool is_inside(const char *path)
 	return true;
 }
 
-static int scan_device(const char *name, const char *volume, struct scan *scan)
+static int scan_device(const char *name, struct scan *scan)
 {
 	struct dstb_super *super = NULL;
 	struct found *found;
@@ -95,7 +95,7 @@ static int scan_device(const char *name, const char *volume, struct scan *scan)
 
 	if (path && !is_slow(path) && !is_held(name))
 		super = probe_unused_node(path);
-	if (!super || !matches(super, volume) || is_inside(path)) {
+	if (!super) {
 		free(super);
 		free(path);
 		return 0;
@@ -110,6 +110,33 @@ static int scan_device(const char *name, const char *volume, struct scan *scan)
 	found[scan->nr].path = path;
 	found[scan->nr++].super = super;
 	return 0;
+}
+
+/* A disk that has missed a rename has the old name, so another disk may identify its volume. */
+static bool is_wanted(const struct scan *scan, const struct dstb_super *super, const char *volume)
+{
+	size_t i;
+
+	for (i = 0; i < scan->nr; i++)
+		if (matches(scan->found[i].super, volume) &&
+		    !memcmp(scan->found[i].super->volume, super->volume, sizeof(super->volume)))
+			return true;
+	return false;
+}
+
+/* Removes the disks of other volumes, and partitions on a node. */
+static void keep_volume(struct scan *scan, const char *volume)
+{
+	struct found *found = scan->found;
+	size_t i = scan->nr;
+
+	while (i--) {
+		if (is_wanted(scan, found[i].super, volume) && !is_inside(found[i].path))
+			continue;
+		free(found[i].path);
+		free(found[i].super);
+		memmove(found + i, found + i + 1, (--scan->nr - i) * sizeof(*found));
+	}
 }
 
 static int by_index(const void *a, const void *b)
@@ -200,8 +227,9 @@ int scan_all(const char *volume, struct scan *scan)
 		return refuse("can't look for block devices: %s: %s", BLOCK, strerror(errno));
 	while (!status && (entry = readdir(dir)))
 		if (entry->d_name[0] != '.')
-			status = scan_device(entry->d_name, volume, scan);
+			status = scan_device(entry->d_name, scan);
 	closedir(dir);
+	keep_volume(scan, volume);
 	return status;
 }
 

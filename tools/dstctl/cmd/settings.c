@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl volume set, export set. If the object is in the saved configuration, that is changed too:
+ * after a reboot, a volume would not start under its old name, and a removed peer would be back.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "cmd/config.h"
+
+/* Returns the values of a repeated option, and sets @nr. The caller frees the array. */
+static const char **option_values(const struct context *ctx, const char *name, uint32_t *nr)
+{
+	const char **values = calloc((size_t)ctx->nopts + 1, sizeof(*values));
+	int i;
+
+	for (i = 0, *nr = 0; values && i < ctx->nopts; i++)
+		if (!strcmp(ctx->opts[i].def->name, name))
+			values[(*nr)++] = ctx->opts[i].value;
+	return values;
+}
+
+/*
+ * Finds the entry of the saved configuration in the array @kind that has the same @id as @now, and
+ * gives it the @keys of @now. Returns an exit status.
+ */
+static int update_saved(const char *kind, const char *id, const json_t *now,
+			const char *const *keys)
+{
+	int status = 0, lock = open(CONFIG_FOLDER, O_RDONLY | O_CLOEXEC);
+	json_t *config, *saved;
+
+	if (lock < 0)
+		return 0;
+	flock(lock, LOCK_EX);
+	config = json_load_file(CONFIG_FILE, 0, NULL);
+	saved = json_find(json_object_get(config, kind), id, json_text(now, id));
+	for (; saved && *keys; keys++)
+		json_object_set(saved, *keys, json_object_get(now, *keys));
+	if (saved && write_config(config, CONFIG_FILE))
+		status = refuse("the change is made, but not saved. Run 'dstctl config save'");
+	json_decref(config);
+	close(lock);
+	return status;
+}
+
+/* ---- volumes ---- */
+
+/* Returns true if @path is the link of the volume, or of one of its partitions. */
+static bool is_link_of(const char *path, const char *volume)
+{
+	char link[64];
+	size_t len = (size_t)snprintf(link, sizeof(link), LINK_FOLDER "%s", volume);
+	const char *rest = path + len;
+
+	if (strncmp(path, link, len))
+		return false;
+	return !*rest || (!strncmp(rest, "-part", 5) && !rest[5 + strspn(rest + 5, "0123456789")]);
+}
+
+static int check_export(const struct dst_export_info *info, void *name)
+{
+	if (!is_link_of(info->device, name))
+		return 0;
+	return refuse("export %s uses the path %s, which a new name would break. Remove it first",
+		      info->name, info->device);
+}
+
+static int check_node(const struct dst_node_info *info, void *name)
+{
+	if (!is_link_of(info->where, name))
+		return 0;
+	return refuse("volume %s uses the path %s, which a new name would break. Stop it first",
+		      info->volume, info->where);
+}
+
+/* Returns an exit status. */
+static int check_rename(const struct context *ctx, const char *name)
+{
+	json_t *config = json_load_file(CONFIG_FILE, 0, NULL);
+	bool saved = json_find(json_object_get(config, "volumes"), "name", name);
+	int err;
+
+	json_decref(config);
+	if (!strcmp(name, ctx->args[0]))
+		return 0;
+	if (saved)
+		return refuse("volume name '%s' is taken in " CONFIG_FILE, name);
+	err = dst_export__for_each(ctx->dst, NULL, check_export, ctx->args[0]);
+	if (!err)
+		err = dst_node__for_each(ctx->dst, NULL, check_node, ctx->args[0]);
+	return err < 0 ? refused(ctx) : err;
+}
+
+static int save_volume(const struct dst_volume_info *info, void *arg)
+{
+	static const char *const keys[] = { "name", "params", "grace_ms", "io_timeout_ms", NULL };
+	json_t *now = volume_json(info);
+	int status = update_saved("volumes", "uuid", now, keys);
+
+	(void)arg;
+	json_decref(now);
+	return status;
+}
+
+static bool take_timeouts(const struct context *ctx, struct dst_volume_settings *settings)
+{
+	const char *timeout = option(ctx, "io-timeout");
+	uint64_t seconds = 0, grace = 0;
+
+	if (!option_number(ctx, "grace", 0, 3600, &grace) ||
+	    (timeout && strcmp(timeout, "default") &&
+	     !option_number(ctx, "io-timeout", 1, 3600, &seconds)))
+		return false;
+	settings->has_grace = option(ctx, "grace");
+	settings->grace_ms = (uint32_t)grace * 1000;
+	settings->has_io_timeout = timeout;
+	settings->io_timeout_ms = (uint32_t)seconds * 1000;
+	return true;
+}
+
+/* Sets the parameters: --param as "NAME=VALUE", then --unset-param as "NAME". */
+static int set_with_params(const struct context *ctx, struct dst_volume_settings *settings)
+{
+	const char **params = option_values(ctx, "param", &settings->nr_params);
+	const struct given *opt;
+	int status = 0;
+
+	if (!params)
+		return refuse("out of memory");
+	for (opt = ctx->opts; !status && opt < ctx->opts + ctx->nopts; opt++) {
+		if (!strcmp(opt->def->name, "param") && !strchr(opt->value, '='))
+			status = usage_error(ctx, "--param: '%s' is not KEY=VALUE", opt->value);
+		if (strcmp(opt->def->name, "unset-param"))
+			continue;
+		if (strchr(opt->value, '='))
+			status = usage_error(ctx, "--unset-param: '%s' has a value", opt->value);
+		params[settings->nr_params++] = opt->value;
+	}
+	settings->params = params;
+	if (!status && dst_volume__set(ctx->dst, ctx->args[0], settings))
+		status = refused(ctx);
+	free(params);
+	return status;
+}
+
+int volume_set(struct context *ctx)
+{
+	DST_OPTS(dst_volume_settings, settings, .name = option(ctx, "name"));
+	const char *name = settings.name ? settings.name : ctx->args[0];
+	int status, err;
+
+	if (ctx->nopts == ctx->json)
+		return usage_error(ctx, "give at least one setting");
+	if (!take_timeouts(ctx, &settings))
+		return EXIT_USAGE;
+	status = settings.name ? check_rename(ctx, name) : 0;
+	if (status)
+		return status;
+	status = set_with_params(ctx, &settings);
+	/* After EIO the volume has changed, although too few nodes have stored that. */
+	if (status && dst_handle__errno(ctx->dst) != EIO)
+		return status;
+	err = dst_volume__for_each(ctx->dst, name, save_volume, NULL);
+	status |= err < 0 ? refused(ctx) : err;
+	if (settings.name)
+		status |= wait_for_link(name);
+	return !status && ctx->json ? print_json(json_pack("{s:s}", "changed", name)) : status;
+}
+
+/* ---- exports ---- */
+
+static int save_export(const struct dst_export_info *info, void *arg)
+{
+	static const char *const keys[] = { "allow", NULL };
+	json_t *now = export_fields(info);
+	int status = update_saved("exports", "name", now, keys);
+
+	(void)arg;
+	json_decref(now);
+	return status;
+}
+
+int export_set(struct context *ctx)
+{
+	DST_OPTS(dst_export_settings, settings, .force = option(ctx, "force"));
+	const char **allow = option_values(ctx, "allow", &settings.nr_allow), *name = ctx->args[0];
+	int err;
+
+	if (!allow)
+		return refuse("out of memory");
+	settings.allow = allow;
+	err = dst_export__set(ctx->dst, name, &settings);
+	free(allow);
+	if (!err)
+		err = dst_export__for_each(ctx->dst, name, save_export, NULL);
+	if (err)
+		return err < 0 ? refused(ctx) : err;
+	return ctx->json ? print_json(json_pack("{s:s}", "changed", name)) : 0;
+}
