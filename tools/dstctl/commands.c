@@ -114,6 +114,14 @@ static const struct option_def status_options[] = {
 	{ 0 },
 };
 
+static const struct option_def top_options[] = {
+	{ .name = "interval", .arg = "SECONDS", .help = "time between updates (default 1)" },
+	{ .name = "count", .arg = "NUMBER", .help = "end after this number of updates" },
+	{ .name = "histogram",
+	  .help = "also show how the latencies are spread; with VOL, by node" },
+	{ 0 },
+};
+
 static const struct option_def volume_stop_options[] = {
 	{ .name = "force", .help = "stop it although it is in use. Requests under way fail" },
 	{ 0 },
@@ -156,6 +164,8 @@ const struct command all_commands[] = {
 	{ "status", NULL, "[VOL]", 0, 1,
 	  "show the health of all volumes, and their problems", status_options,
 	  show_status },
+	{ "top", NULL, "[VOL]", 0, 1, "show rates, latencies and queues of volumes and nodes",
+	  top_options, show_top },
 	{ "tree", NULL, "", 0, 0, "show volumes with their nodes, and exports",
 	  no_options, show_tree },
 	{ "events", NULL, "", 0, 0, "print changes of state when they happen",

@@ -109,6 +109,10 @@ void print_help(const struct command *command);
 int dump_table(const struct command *commands, const char *what);
 int show_help(struct context *ctx);
 
+/* keyboard.c */
+int keyboard_wait(int ms);
+void keyboard_release(void);
+
 /* lookup.c */
 extern const struct option_def common_options[];
 void command_words(const struct command *command, char *buf, size_t size);

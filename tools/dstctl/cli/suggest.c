@@ -88,7 +88,7 @@ static const char *const guesses[][2] = {
 	{ "monitor", "events" },
 	{ "--monitor", "events" },
 	{ "watch", "status" },
-	{ "top", "status" },
+	{ "iostat", "top" },
 	{ "adjust", "config restore" },
 	{ "save", "config save" },
 	{ "restore", "config restore" },

@@ -47,6 +47,7 @@ int key_load(struct context *ctx);
 int config_save(struct context *ctx);
 int config_restore(struct context *ctx);
 int show_status(struct context *ctx);
+int show_top(struct context *ctx);
 int show_tree(struct context *ctx);
 int show_events(struct context *ctx);
 

@@ -70,6 +70,11 @@ struct terminal standard_terminal(void);
 void print_wrapped(FILE *out, const char *text, int columns);
 void draw_screen(const struct terminal *terminal, const char *text);
 
+/* top_text.c */
+void print_top_table(FILE *out, const json_t *rows, int columns);
+void print_top_lines(FILE *out, const json_t *rows, const char *time, bool head);
+void print_top_histograms(FILE *out, const json_t *rows, bool nodes);
+
 /* units.c */
 uint64_t done_of(uint64_t total, uint64_t left);
 const char *shell_quote(const char *word);
