@@ -28,10 +28,11 @@ objects := $(sources:dstctl/%.c=build/%.o) build/superblock.o
 man8 := build/dstctl.8
 rules := 64-0-dst.rules
 volume_rules := 60-persistent-storage-dst.rules
-units := dst.service dst-leave.service dst-shutdown.service
+units := dst.service dst-leave.service dst-shutdown.service dst-monitor.service dst-metrics.service dst-metrics.timer \
+	 dst-scrub.service dst-scrub.timer
 shutdown_link := lib/systemd/system/shutdown.target.wants/dst-shutdown.service
 drop_in := lib/systemd/system/tlshd.service.d/dst.conf
-scripts := load-policies leave watch-shutdown
+scripts := load-policies leave watch-shutdown notify-mail
 man7 := $(wildcard ../docs/man/*.7)
 run := LD_LIBRARY_PATH=$(LIB)/build build/dstctl
 
@@ -86,6 +87,7 @@ build/test-problems: test/problems.c $(filter build/show/% build/cli/%,$(objects
 
 check: all build/test-problems
 	$(Q)test/command-line $(LIB)/build build
+	$(Q)promtool test rules test/alerts.yml
 
 install: all
 	$(say) INSTALL $(DESTDIR)$(PREFIX)/sbin/dstctl
@@ -96,6 +98,7 @@ install: all
 	$(Q)install -d $(addprefix $(DESTDIR)$(PREFIX)/,$(dir $(shutdown_link)) lib/dst share/man/man7 share/man/man8)
 	$(Q)install -m 644 $(units:%=build/%) $(DESTDIR)$(PREFIX)/lib/systemd/system/
 	$(Q)install -D -m 644 system/tlshd-drop-in.conf $(DESTDIR)$(PREFIX)/$(drop_in)
+	$(Q)install -D -m 644 system/alerts.yml $(DESTDIR)$(PREFIX)/share/dst/alerts.yml
 	$(Q)ln -sf ../dst-shutdown.service $(DESTDIR)$(PREFIX)/$(shutdown_link)
 	$(Q)install -m 755 $(scripts:%=build/%) $(DESTDIR)$(PREFIX)/lib/dst/
 	$(Q)install -m 644 $(man8) $(DESTDIR)$(PREFIX)/share/man/man8/
@@ -104,10 +107,11 @@ install: all
 uninstall:
 	$(say) REMOVE $(DESTDIR)$(PREFIX)/sbin/dstctl
 	$(Q)rm -f $(addprefix $(DESTDIR)$(PREFIX)/,sbin/dstctl share/bash-completion/completions/dstctl lib/udev/rules.d/$(rules) \
-		lib/udev/rules.d/$(volume_rules) $(shutdown_link) $(drop_in) $(units:%=lib/systemd/system/%) $(scripts:%=lib/dst/%)) \
+		lib/udev/rules.d/$(volume_rules) $(shutdown_link) $(drop_in) share/dst/alerts.yml $(units:%=lib/systemd/system/%) $(scripts:%=lib/dst/%)) \
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man8/,$(notdir $(man8))) \
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man7/,$(notdir $(man7)))
-	$(Q)[ ! -d $(DESTDIR)$(PREFIX)/lib/dst ] || rmdir --ignore-fail-on-non-empty $(DESTDIR)$(PREFIX)/lib/dst
+	$(Q)for folder in $(DESTDIR)$(PREFIX)/lib/dst $(DESTDIR)$(PREFIX)/share/dst; do \
+		[ ! -d $$folder ] || rmdir --ignore-fail-on-non-empty $$folder || exit; done
 
 clean:
 	$(Q)rm -rf build

@@ -89,6 +89,7 @@ static const struct option_def volume_scrub_options[] = {
 	{ .name = "repair",
 	  .help = "overwrite copies that differ with the first copy, even if that one is wrong" },
 	{ .name = "wait", .help = "wait until it has ended; status 1 if copies still differ" },
+	{ .name = "all", .help = "in place of VOL: each volume that has copies to compare" },
 	{ .name = "stop", .help = "end the scrub that runs" },
 	{ 0 },
 };
@@ -119,6 +120,20 @@ static const struct option_def top_options[] = {
 	{ .name = "count", .arg = "NUMBER", .help = "end after this number of updates" },
 	{ .name = "histogram",
 	  .help = "also show how the latencies are spread; with VOL, by node" },
+	{ 0 },
+};
+
+static const struct option_def metrics_options[] = {
+	{ .name = "output", .arg = "FILE", .help = "replace this file, for the node exporter" },
+	{ 0 },
+};
+
+static const struct option_def monitor_options[] = {
+	{ .name = "run", .arg = "COMMAND",
+	  .help = "shell command for each alert. It reads the status of the volume" },
+	{ .name = "delay", .arg = "SECONDS",
+	  .help = "wait for a problem that may end by itself, 0 to 86400 (default 60)" },
+	{ .name = "test", .help = "send one alert as a test, and end" },
 	{ 0 },
 };
 
@@ -170,6 +185,10 @@ const struct command all_commands[] = {
 	  no_options, show_tree },
 	{ "events", NULL, "", 0, 0, "print changes of state when they happen",
 	  events_options, show_events },
+	{ "monitor", NULL, "", 0, 0, "run a command when a volume needs a person",
+	  monitor_options, run_monitor },
+	{ "metrics", NULL, "", 0, 0, "print the state in the format of Prometheus",
+	  metrics_options, show_metrics },
 	{ "map", NULL, "VOL SECTOR", 2, 2,
 	  "show which nodes store a sector of 512 bytes", no_options,
 	  volume_map },
@@ -193,7 +212,7 @@ const struct command all_commands[] = {
 	{ "volume", "resize", "VOL", 1, 1,
 	  "enlarge a volume after its disks were enlarged", no_options,
 	  volume_resize },
-	{ "volume", "scrub", "VOL", 1, 1,
+	{ "volume", "scrub", "[VOL]", 0, 1,
 	  "compare all copies in the background", volume_scrub_options,
 	  volume_scrub },
 	{ "volume", "suspend", "VOL", 1, 1,

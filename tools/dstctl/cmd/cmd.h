@@ -47,6 +47,8 @@ int key_load(struct context *ctx);
 int config_save(struct context *ctx);
 int config_restore(struct context *ctx);
 int show_status(struct context *ctx);
+int show_metrics(struct context *ctx);
+int run_monitor(struct context *ctx);
 int show_top(struct context *ctx);
 int show_tree(struct context *ctx);
 int show_events(struct context *ctx);

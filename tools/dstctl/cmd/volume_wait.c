@@ -160,12 +160,49 @@ static int report_scrub(const struct scrub *scrub, bool repair)
 	return 0;
 }
 
+/* Starts a scrub of each volume that has at least two copies in sync, and no scrub under way. */
+static int scrub_all(const struct context *ctx)
+{
+	json_t *volumes = module_is_loaded() ? running_status(ctx, NULL) : json_array();
+	json_t *started = json_array();
+	int status = volumes ? 0 : refused(ctx);
+	const json_t *volume;
+	const char *name;
+	size_t i;
+
+	for (i = 0; (volume = json_array_get(volumes, i)); i++) {
+		name = json_text(volume, "name");
+		if (!json_number(volume, "region_size") ||
+		    json_number(volume, "scrub_done") < json_number(volume, "scrub_total"))
+			continue;
+		if (health_of(volume) == DOWN ||
+		    missing_copies(volume) + 2 > json_number(volume, "copies"))
+			warn("warning: volume %s is left out: it is %s", name,
+			     json_text(volume, "health"));
+		else if (dst_volume__scrub(ctx->dst, name, NULL))
+			status = refused(ctx);
+		else
+			json_array_append_new(started, json_string(name));
+	}
+	json_decref(volumes);
+	if (ctx->json)
+		return print_json(json_pack("{s:o}", "started", started)) | status;
+	json_decref(started);
+	return status;
+}
+
 int volume_scrub(struct context *ctx)
 {
 	bool repair = option(ctx, "repair"), end = option(ctx, "stop");
 	struct scrub scrub = { .ctx = ctx };
 
 	DST_OPTS(dst_volume_scrub_opts, opts, .repair = repair, .end = end);
+	if (!ctx->nargs == !option(ctx, "all"))
+		return usage_error(ctx, "give either VOL or --all");
+	if (!ctx->nargs && (end || repair || option(ctx, "wait")))
+		return usage_error(ctx, "--all can't be combined with other options");
+	if (!ctx->nargs)
+		return scrub_all(ctx);
 	if (end && (repair || option(ctx, "wait")))
 		return usage_error(ctx, "--stop can't be combined with other options");
 	if (dst_volume__scrub(ctx->dst, ctx->args[0], &opts))

@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl metrics: the status in the text format of Prometheus. tools/system/alerts.yml has rules
+ * for it. The node exporter itself reports the requests of a volume, as those of a disk.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cmd/cmd.h"
+
+/**
+ * struct metric - a family of metrics
+ * @name:	after "dst_KIND_". It is a counter if this ends with _total
+ * @help:	its meaning
+ * @key:	the JSON member with its value. An object without it has no such metric
+ * @divisor:	converts the value to the unit in the name; 0: no conversion
+ * @is:		the value is 1 if the member is this text, else 0
+ * @states:	names the values of an enum: there is one metric for each, with the label "state"
+ */
+struct metric {
+	const char *name;
+	const char *help;
+	const char *key;
+	double divisor;
+	const char *is;
+	const char *(*states)(uint32_t state);
+};
+
+#define METRIC(n, k, h, ...) { .name = (n), .key = (k), .help = (h), __VA_ARGS__ }
+
+static const struct metric volume_metrics[] = {
+	METRIC("down", "health", "1 if requests wait or fail, or if it is saved but does not run",
+	       .is = "down"),
+	METRIC("degraded", "health",
+	       "1 if it serves requests, but lacks a node or its copies differ", .is = "degraded"),
+	METRIC("state", "state", "1 for the state that it is in", .states = dst_volume_state__name),
+	METRIC("tolerated_failures", "tolerated_failures", "Nodes that may fail before it stops"),
+	METRIC("size_bytes", "size", "Its size"),
+	METRIC("copies", "copies", "Copies of each sector, if all nodes are in sync"),
+	METRIC("nodes", "nr_nodes", "Its nodes, with the witnesses"),
+	METRIC("votes", "votes", "Nodes that vote now"),
+	METRIC("held_requests", "held", "Requests that wait for a quorum, the policy or a resume"),
+	METRIC("unverified_bytes", "unverified", "Data that is not compared yet, as after a crash"),
+	METRIC("differing_bytes", "differing",
+	       "Data in which a scrub has found the copies to differ"),
+	METRIC("last_scrub_timestamp_seconds", "last_scrub_time",
+	       "When the last scrub ended; 0 if there was none"),
+	METRIC("repaired_reads_total", "repaired", "Reads that were repaired from another copy"),
+	METRIC("policy_faults_total", "policy_faults", "Wrong answers of its policy"),
+	{ 0 },
+};
+
+static const struct metric node_metrics[] = {
+	METRIC("state", "state", "1 for the state that it is in", .states = dst_node_state__name),
+	METRIC("witness", "witness", "1 if it votes, but stores no data"),
+	METRIC("missing_bytes", "dirty", "Data that a resync has to copy to it"),
+	METRIC("in_flight_requests", "in_flight", "Requests that are under way"),
+	METRIC("read_latency_seconds", "latency_ns", "Moving average; 0 unless it is in a mirror",
+	       .divisor = 1e9),
+	METRIC("reads_total", "reads", "Reads that it has completed"),
+	METRIC("writes_total", "writes", "Writes and flushes that it has completed"),
+	METRIC("errors_total", "errors", "Requests that have failed"),
+	{ 0 },
+};
+
+static const struct metric export_metrics[] = {
+	METRIC("suspended", "suspended", "1 if it is suspended"),
+	METRIC("size_bytes", "size", "Its size"),
+	METRIC("sessions", "nr_sessions", "Volumes that use it"),
+	METRIC("denied_connections_total", "denied",
+	       "Connections that TLS or the allow-list denied"),
+	METRIC("rejected_connections_total", "rejected",
+	       "Connections that were refused, or broke the protocol"),
+	{ 0 },
+};
+
+static void print_label(FILE *out, const char *before, const char *name, const char *value)
+{
+	fprintf(out, "%s%s=\"", before, name);
+	for (; *value; value++) {
+		if (strchr("\\\"\n", *value))
+			fputc('\\', out);
+		fputc(*value == '\n' ? 'n' : *value, out);
+	}
+	fputc('"', out);
+}
+
+/* Prints the name and the labels that identify the object, without the closing brace. */
+static void print_series(FILE *out, const char *kind, const char *name, const json_t *object)
+{
+	fprintf(out, "dst_%s_%s", kind, name);
+	if (strcmp(kind, "node")) {
+		print_label(out, "{", kind, json_text(object, "name"));
+		return;
+	}
+	print_label(out, "{", "volume", json_text(object, "volume"));
+	fprintf(out, ",node=\"%ju\"", (uintmax_t)json_number(object, "index"));
+	print_label(out, ",", "address", json_text(object, "where"));
+}
+
+static void print_metric(FILE *out, const char *kind, const struct metric *metric,
+			 const json_t *object)
+{
+	uint64_t value = json_number(object, metric->key) + json_flag(object, metric->key);
+	uint32_t i;
+
+	if (metric->states) {
+		for (i = 0; strcmp(metric->states(i), "unknown"); i++) {
+			print_series(out, kind, metric->name, object);
+			print_label(out, ",", "state", metric->states(i));
+			fprintf(out, "} %d\n", json_is(object, metric->key, metric->states(i)));
+		}
+		return;
+	}
+	print_series(out, kind, metric->name, object);
+	if (metric->is)
+		value = json_is(object, metric->key, metric->is);
+	if (metric->divisor)
+		fprintf(out, "} %g\n", (double)value / metric->divisor);
+	else
+		fprintf(out, "} %ju\n", (uintmax_t)value);
+}
+
+static void print_head(FILE *out, const char *kind, const char *name, const char *help)
+{
+	const char *suffix = strrchr(name, '_');
+
+	fprintf(out, "# HELP dst_%s_%s %s.\n# TYPE dst_%s_%s %s\n", kind, name, help, kind, name,
+		suffix && !strcmp(suffix, "_total") ? "counter" : "gauge");
+}
+
+static void print_families(FILE *out, const char *kind, const struct metric *metric,
+			   const json_t *objects)
+{
+	const json_t *object;
+	size_t i;
+
+	for (; metric->name && json_array_size(objects); metric++) {
+		print_head(out, kind, metric->name, metric->help);
+		for (i = 0; (object = json_array_get(objects, i)); i++)
+			if (json_object_get(object, metric->key))
+				print_metric(out, kind, metric, object);
+	}
+}
+
+static void print_volume_info(FILE *out, const json_t *volumes)
+{
+	const json_t *volume;
+	char path[PATH_MAX];
+	size_t i;
+
+	print_head(out, "volume", "info", "Always 1. The label device is that of node_disk_*");
+	for (i = 0; (volume = json_array_get(volumes, i)); i++) {
+		print_series(out, "volume", "info", volume);
+		print_label(out, ",", "uuid", json_text(volume, "uuid"));
+		print_label(out, ",", "policy", json_text(volume, "policy"));
+		print_label(out, ",", "device",
+			    realpath(json_text(volume, "device"), path) ? basename(path) : "");
+		fputs("} 1\n", out);
+	}
+}
+
+static int append_export(const struct dst_export_info *info, void *arg)
+{
+	return json_array_append_new(arg, export_fields(info)) ? -ENOMEM : 0;
+}
+
+/* After an error it prints only that it has failed, so that no old value counts as current. */
+static int print_metrics(const struct context *ctx, FILE *out)
+{
+	json_t *volumes = full_status(ctx, NULL), *nodes = json_array(), *exports = json_array();
+	int status = 0;
+	size_t i;
+
+	if (!volumes ||
+	    (module_is_loaded() && dst_export__for_each(ctx->dst, NULL, append_export, exports)))
+		status = refused(ctx);
+	print_head(out, "metrics", "success", "1 if dstctl could read the state of DST");
+	fprintf(out, "dst_metrics_success %d\n", !status);
+	print_head(out, "metrics", "timestamp_seconds", "When these metrics were read");
+	fprintf(out, "dst_metrics_timestamp_seconds %jd\n", (intmax_t)time(NULL));
+	for (i = 0; i < json_array_size(volumes); i++)
+		json_array_extend(nodes, json_object_get(json_array_get(volumes, i), "nodes"));
+	if (!status) {
+		print_volume_info(out, volumes);
+		print_families(out, "volume", volume_metrics, volumes);
+		print_families(out, "node", node_metrics, nodes);
+		print_families(out, "export", export_metrics, exports);
+	}
+	json_decref(volumes);
+	json_decref(nodes);
+	json_decref(exports);
+	return status;
+}
+
+/* The node exporter may read at any time, so the file is replaced at once. */
+static int write_metrics(const struct context *ctx, const char *path)
+{
+	char new[PATH_MAX + 8];
+	int status = 0, fd;
+	struct stat st;
+	bool written;
+	FILE *out;
+
+	if (!lstat(path, &st) && !S_ISREG(st.st_mode))
+		return refuse("%s is not a regular file", path);
+	snprintf(new, sizeof(new), "%s.XXXXXX", path);
+	fd = mkostemp(new, O_CLOEXEC);
+	out = fd < 0 ? NULL : fdopen(fd, "w");
+	if (out)
+		status = print_metrics(ctx, out);
+	written = out && !fchmod(fd, 0644) && !fflush(out) && !ferror(out) && !rename(new, path);
+	if (!written)
+		status = refuse("can't write %s: %s", path, strerror(errno));
+	if (!written && fd >= 0)
+		unlink(new);
+	if (out)
+		fclose(out);
+	else if (fd >= 0)
+		close(fd);
+	return status;
+}
+
+int show_metrics(struct context *ctx)
+{
+	const char *path = option(ctx, "output");
+
+	if (ctx->json)
+		return usage_error(ctx, "metrics are not JSON. Use 'dstctl status --json'");
+	return path ? write_metrics(ctx, path) : print_metrics(ctx, stdout);
+}

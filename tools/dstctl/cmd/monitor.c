@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl monitor: runs a command when a volume needs a person.
+ *
+ * It looks at states, not at events: an event only makes it look sooner. So it also reports what
+ * happened before it started, and a lost event loses no alert. An alert is one cause to call a
+ * person, such as a failed node. A report tells all alerts that the volume has at that time.
+ */
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "cmd/cmd.h"
+
+#define POLL_MS		10000
+#define SETTLE_MS	200			/* one failure causes several events */
+#define RETRY_MS	(300 * 1000)		/* after the command has failed */
+#define REMIND_MS	(24 * 3600 * 1000)
+#define RUN_COMMAND	"exec timeout -k 5 60 /bin/sh -c \"$DST_MONITOR_COMMAND\""
+
+/**
+ * struct monitor - the state of the monitor
+ * @ctx:	the command line
+ * @delay_ms:	how long a problem must last that may end by itself
+ * @volumes:	by uuid: an object with "alerts", "remind_at" and "retry_at". The alerts are by
+ *		name, each with "event", "due_at" and "told". "remind_at" is 0 until a report
+ */
+struct monitor {
+	const struct context *ctx;
+	int64_t delay_ms;
+	json_t *volumes;
+};
+
+/* Unlike SIG_IGN, a handler is not inherited by the command. */
+static void survive(int number)
+{
+	(void)number;
+}
+
+/* Returns true if the command has succeeded. It gets @text on its standard input. */
+static bool run_command(const char *command, const char *text)
+{
+	FILE *input;
+	int status;
+
+	setenv("DST_MONITOR_COMMAND", command, 1);
+	input = popen(RUN_COMMAND, "w");
+	if (input)
+		fputs(text, input);
+	status = input ? pclose(input) : -1;
+	if (status)
+		warn("warning: '%s' has failed with status %d", command,
+		     WIFEXITED(status) ? WEXITSTATUS(status) : -1);
+	return !status;
+}
+
+/* Prints a line, and runs the command. Returns false if that has failed. */
+static bool report(const struct context *ctx, const char *event, const char *volume,
+		   const char *summary, const char *text)
+{
+	json_t *json = json_pack("{s:s, s:s, s:s}", "event", event, "volume", volume, "summary",
+				 summary);
+
+	if (ctx->json)
+		json_dumpf(json, stdout, JSON_COMPACT);
+	else
+		printf("%s: %s", event, summary);
+	json_decref(json);
+	putchar('\n');
+	fflush(stdout);
+	setenv("DST_EVENT", event, 1);
+	setenv("DST_VOLUME", volume, 1);
+	setenv("DST_SUMMARY", summary, 1);
+	return !option(ctx, "run") || run_command(option(ctx, "run"), text);
+}
+
+static bool report_volume(const struct context *ctx, const char *event, const json_t *volume)
+{
+	char summary[MESSAGE_SIZE], *text = NULL;
+	size_t len;
+	FILE *out = open_memstream(&text, &len);
+	bool told;
+
+	if (!out)
+		return false;
+	print_status(out, volume, &(struct terminal){ .columns = 78 });
+	fclose(out);
+	snprintf(summary, sizeof(summary), "volume %s is %s: %s", json_text(volume, "name"),
+		 json_text(volume, "health"), json_text(volume, "summary"));
+	told = report(ctx, event, json_text(volume, "name"), summary, text);
+	free(text);
+	return told;
+}
+
+/* Adds an alert to @alerts. One that is in @before goes on. */
+static void add_alert(json_t *alerts, const json_t *before, const char *event, const char *detail,
+		      int64_t delay_ms)
+{
+	char name[MESSAGE_SIZE];
+	json_t *alert;
+
+	snprintf(name, sizeof(name), "%s %s", event, detail);
+	alert = json_incref(json_object_get(before, name));
+	if (!alert)
+		alert = json_pack("{s:s, s:I, s:b}", "event", event, "due_at",
+				  (json_int_t)(now_ms() + delay_ms), "told", false);
+	json_object_set_new(alerts, name, alert);
+}
+
+/* Returns the alerts of a volume, the worst first. A node that is syncing needs nobody. */
+static json_t *find_alerts(const struct monitor *monitor, const json_t *volume,
+			   const json_t *before)
+{
+	const json_t *nodes = json_object_get(volume, "nodes"), *node;
+	json_t *alerts = json_object();
+	size_t i;
+
+	if (health_of(volume) == DOWN)
+		add_alert(alerts, before, "down", "", monitor->delay_ms);
+	/* The nodes of a fenced volume are healthy. */
+	if (json_is(volume, "state", "fenced"))
+		return alerts;
+	for (i = 0; (node = json_array_get(nodes, i)); i++)
+		if (json_is(node, "state", "failed"))
+			add_alert(alerts, before, "node-failed", json_text(node, "where"), 0);
+	if (json_number(volume, "differing"))
+		add_alert(alerts, before, "copies-differ", "", 0);
+	for (i = 0; (node = json_array_get(nodes, i)); i++)
+		if (!json_is(node, "state", "in-sync") && !json_is(node, "state", "syncing") &&
+		    !json_is(node, "state", "failed"))
+			add_alert(alerts, before, "node-missing", json_text(node, "where"),
+				  monitor->delay_ms);
+	return alerts;
+}
+
+/* Returns the event to report now, or NULL. */
+static const char *due_event(const json_t *state, const json_t *volume)
+{
+	uint64_t now = (uint64_t)now_ms(), remind_at = json_number(state, "remind_at");
+	const char *name;
+	json_t *alert;
+
+	if (now < json_number(state, "retry_at"))
+		return NULL;
+	json_object_foreach(
+		json_object_get(state, "alerts"), name,
+		alert) if (json_flag(alert, "told") ?
+				   now >= remind_at :
+				   now >= json_number(alert, "due_at")) return json_text(alert,
+											 "event");
+	return remind_at && health_of(volume) == HEALTHY ? "healthy" : NULL;
+}
+
+static void check_volume(const struct monitor *monitor, const json_t *volume, json_t *state)
+{
+	json_t *alerts = find_alerts(monitor, volume, json_object_get(state, "alerts")), *alert;
+	const char *event, *name;
+
+	json_object_set_new(state, "alerts", alerts);
+	event = due_event(state, volume);
+	if (!event)
+		return;
+	if (!report_volume(monitor->ctx, event, volume)) {
+		json_object_set_new(state, "retry_at", json_integer(now_ms() + RETRY_MS));
+		return;
+	}
+	json_object_foreach(alerts, name, alert)
+		json_object_set_new(alert, "told", json_true());
+	json_object_set_new(state, "remind_at",
+			    json_integer(health_of(volume) == HEALTHY ? 0 : now_ms() + REMIND_MS));
+}
+
+/* Forgets the volumes that are gone. Returns an exit status. */
+static int check_volumes(struct monitor *monitor)
+{
+	json_t *volumes = full_status(monitor->ctx, NULL), *states, *state;
+	const json_t *volume;
+	size_t i;
+
+	if (!volumes)
+		return module_is_loaded() ? refused(monitor->ctx) : 0;
+	states = json_object();
+	for (i = 0; (volume = json_array_get(volumes, i)); i++) {
+		state = json_incref(json_object_get(monitor->volumes, json_text(volume, "uuid")));
+		state = state ? state : json_object();
+		check_volume(monitor, volume, state);
+		json_object_set_new(states, json_text(volume, "uuid"), state);
+	}
+	json_decref(monitor->volumes);
+	monitor->volumes = states;
+	json_decref(volumes);
+	return 0;
+}
+
+/* The module may come and go. */
+static void wait_for_news(const struct context *ctx, struct dst_events **events)
+{
+	struct pollfd more = { .events = POLLIN };
+	int64_t end;
+
+	if (!*events && (!module_is_loaded() || dst_events__open(ctx->dst, events))) {
+		poll(NULL, 0, POLL_MS);
+		return;
+	}
+	more.fd = dst_events__fd(*events);
+	if (poll(&more, 1, POLL_MS) <= 0)
+		return;
+	for (end = now_ms() + SETTLE_MS; now_ms() < end;) {
+		if (!await_change(*events, SETTLE_MS))
+			continue;
+		dst_events__close(*events);
+		*events = NULL;
+		return;
+	}
+}
+
+int run_monitor(struct context *ctx)
+{
+	struct monitor monitor = { .ctx = ctx };
+	struct dst_events *events = NULL;
+	uint64_t delay = 60;
+	int status;
+
+	if (!option_number(ctx, "delay", 0, 86400, &delay))
+		return EXIT_USAGE;
+	monitor.delay_ms = (int64_t)delay * 1000;
+	signal(SIGPIPE, survive);
+	if (option(ctx, "test"))
+		return !report(ctx, "test", "", "this is a test", "Alerts of DST come this way.\n");
+	while (!(status = check_volumes(&monitor)))
+		wait_for_news(ctx, &events);
+	dst_events__close(events);
+	json_decref(monitor.volumes);
+	return status;
+}

@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: GPL-2.0
+# Alert rules for Prometheus, for the metrics of "dstctl metrics". Add this file to rule_files.
+groups:
+  - name: dst
+    rules:
+      - alert: DstVolumeDown
+        expr: dst_volume_down == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} does not serve requests"
+          description: "Run 'dstctl status {{ $labels.volume }}' there. It says why, and what to do."
+
+      - alert: DstNodeFailed
+        expr: dst_node_state{state="failed"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "Disk {{ $labels.address }} of volume {{ $labels.volume }} on {{ $labels.instance }} has failed"
+          description: "Run 'dstctl status {{ $labels.volume }}' there. It shows the commands for the repair."
+
+      # A node that is syncing needs nobody, and a failed one has its own alert.
+      - alert: DstNodeMissing
+        expr: sum without (state) (dst_node_state{state!~"in-sync|syncing|failed"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} lacks node {{ $labels.node }} ({{ $labels.address }})"
+          description: "Run 'dstctl status {{ $labels.volume }}' there. It says why, and what to do."
+
+      - alert: DstResyncStalled
+        expr: dst_node_missing_bytes >= dst_node_missing_bytes offset 15m and ignoring (state) dst_node_state{state="syncing"} == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The resync of {{ $labels.address }} in volume {{ $labels.volume }} on {{ $labels.instance }} makes no progress"
+          description: "The source may have sectors that can't be read. Look at the kernel's log there."
+
+      - alert: DstCopiesDiffer
+        expr: dst_volume_differing_bytes > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The copies of volume {{ $labels.volume }} on {{ $labels.instance }} differ"
+          description: "A scrub has found this. Run 'dstctl status {{ $labels.volume }}' there."
+
+      - alert: DstReadsRepaired
+        expr: increase(dst_volume_repaired_reads_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A disk of volume {{ $labels.volume }} on {{ $labels.instance }} had bad sectors"
+          description: "DST has repaired them. 'dstctl node show {{ $labels.volume }}' counts the errors of each disk."
+
+      - alert: DstScrubOverdue
+        expr: time() - (dst_volume_last_scrub_timestamp_seconds > 0) > 72 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} has missed two monthly scrubs"
+          description: "Check dst-scrub.timer there, or run 'dstctl volume scrub {{ $labels.volume }}'."
+
+      - alert: DstMetricsStale
+        expr: dst_metrics_success == 0 or time() - dst_metrics_timestamp_seconds > 300
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The metrics of DST on {{ $labels.instance }} are not current"
+          description: "No other alert of DST works there. Check dst-metrics.timer and dst-metrics.service."

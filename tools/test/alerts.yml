@@ -1,0 +1,110 @@
+# SPDX-License-Identifier: GPL-2.0
+# Tests of ../system/alerts.yml, for "promtool test rules". Each check lists all alerts that fire at its time.
+rule_files: [../system/alerts.yml]
+tests:
+  - name: a volume that is down for a moment needs nobody
+    interval: 1m
+    input_series:
+      - {series: 'dst_volume_down{volume="v"}', values: 0 1 0 1 1 1 0}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{labels: '{alertname="DstVolumeDown"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+  - name: a failed disk is named at once
+    input_series:
+      - {series: 'dst_node_state{instance="alpha",volume="v",node="1",address="/dev/b",state="failed"}', values: 0 1}
+    alert_rule_test:
+      - {alertname: DstNodeFailed, eval_time: 0m}
+      - alertname: DstNodeFailed
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: alpha, volume: v, node: "1", address: /dev/b, state: failed}
+            exp_annotations:
+              summary: Disk /dev/b of volume v on alpha has failed
+              description: Run 'dstctl status v' there. It shows the commands for the repair.
+  - name: a missing node counts through all its states, until it is syncing
+    interval: 1m
+    input_series:
+      - {series: 'dst_node_state{volume="v",node="1",address="/dev/b",state="reconnecting"}', values: 1 1 1 0x9}
+      - {series: 'dst_node_state{volume="v",node="1",address="/dev/b",state="outdated"}', values: 0 0 0 1 1 1 1 0x5}
+      - {series: 'dst_node_state{volume="v",node="1",address="/dev/b",state="syncing"}', values: 0x6 1x5}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{alertname="DstNodeMissing"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+  - name: a long resync is fine while it makes progress
+    interval: 1m
+    input_series:
+      - {series: 'dst_node_state{volume="v",node="1",address="/dev/b",state="syncing"}', values: 1x120}
+      - {series: 'dst_node_missing_bytes{volume="v",node="1",address="/dev/b"}', values: 1000-10x60 400x60}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 100m
+        exp_samples: [{labels: '{alertname="DstResyncStalled"}', value: 1}]
+  - name: copies that differ
+    interval: 1m
+    input_series:
+      - {series: 'dst_volume_differing_bytes{volume="v"}', values: 0 4096 0}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 0m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{alertname="DstCopiesDiffer"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+  - name: repaired reads are reported for an hour
+    interval: 1m
+    input_series:
+      - {series: 'dst_volume_repaired_reads_total{volume="v"}', values: 0x5 3x90}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{alertname="DstReadsRepaired"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 80m
+  - name: an old scrub is overdue, and a new volume is not
+    interval: 1d
+    input_series:
+      - {series: 'dst_volume_last_scrub_timestamp_seconds{volume="v"}', values: 1x80}
+      - {series: 'dst_volume_last_scrub_timestamp_seconds{volume="new"}', values: 0x80}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 70d
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 73d
+        exp_samples: [{labels: '{alertname="DstScrubOverdue"}', value: 1}]
+  - name: metrics that are no longer written
+    interval: 1m
+    input_series:
+      - {series: 'dst_metrics_timestamp_seconds', values: 0+60x10 600x10}
+      - {series: 'dst_metrics_success', values: 1x21}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 19m
+        exp_samples: [{labels: '{alertname="DstMetricsStale"}', value: 1}]
+  - name: metrics that could not be read
+    interval: 1m
+    input_series:
+      - {series: 'dst_metrics_timestamp_seconds', values: 0+60x10}
+      - {series: 'dst_metrics_success', values: 1 0x9}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{labels: '{alertname="DstMetricsStale"}', value: 1}]
