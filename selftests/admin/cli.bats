@@ -147,7 +147,7 @@ teardown() { common_teardown && no_policies; }
 	background=$!
 	for ((i = 0; i < 15; i++)); do
 		dstctl volume list --json | jq -e 'any(.name == "stays")' > /dev/null
-		dstctl status | grep -q '^stays: active, 1 of 1 nodes in sync$'
+		dstctl status | grep -q '^stays .* HEALTHY: '
 		dstctl tree --json | jq -e 'any(.volumes[]; .name == "stays") and all(.volumes[]; .nodes | length == 1)' > /dev/null
 		dstctl config save - | jq -e 'any(.volumes[]; .name == "stays") and all(.volumes[]; .nodes | length == 1)' > /dev/null
 	done
@@ -366,18 +366,18 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	dstctl status --watch > "$BATS_TEST_TMPDIR/watch" &
 	background=$!
 	defer kill_wait $background
-	retry 10 grep -qx "v: active, 1 of 1 nodes in sync" "$BATS_TEST_TMPDIR/watch"
+	retry 10 grep -q "^v .* HEALTHY" "$BATS_TEST_TMPDIR/watch"
 	volume w --policy linear "$b"
-	retry 10 grep -qx "w: active, 1 of 1 nodes in sync" "$BATS_TEST_TMPDIR/watch"
+	retry 10 grep -q "^w .* HEALTHY" "$BATS_TEST_TMPDIR/watch"
 	sleep 2
 	# The output may also contain w in the state attaching. But no line is repeated, although the command checks every second.
-	equal "last line" "$(tail -n 1 "$BATS_TEST_TMPDIR/watch")" "w: active, 1 of 1 nodes in sync"
-	equal "of w, twice" "$(grep "^w: " "$BATS_TEST_TMPDIR/watch" | uniq -d)" ""
-	equal "of v" "$(grep -c "^v: active" "$BATS_TEST_TMPDIR/watch")" $((1 + $(grep -c "^w: " "$BATS_TEST_TMPDIR/watch")))
+	equal "last line" "$(tail -n 1 "$BATS_TEST_TMPDIR/watch")" "  0  $b  in-sync"
+	equal "of w, twice" "$(grep "^w " "$BATS_TEST_TMPDIR/watch" | uniq -d)" ""
+	equal "of v" "$(grep -c "^v .* HEALTHY" "$BATS_TEST_TMPDIR/watch")" $((1 + $(grep -c "^w " "$BATS_TEST_TMPDIR/watch")))
 	timeout 3 dstctl status --watch --json | head -n 1 | jq -e 'map(.name) == ["v", "w"]'
 	timeout -s INT 5 script -qec "timeout -s INT 3 dstctl status v --watch" /dev/null < /dev/null \
 		> "$BATS_TEST_TMPDIR/drawn" || :
-	grep -q "$(printf '\033')\[H$(printf '\033')\[Jv: .*active.*, 1 of 1 nodes in sync" "$BATS_TEST_TMPDIR/drawn"
+	grep -q "$(printf '\033')\[H$(printf '\033')\[Kv .*HEALTHY.*: no redundancy" "$BATS_TEST_TMPDIR/drawn"
 	refused "there is no volume x" dstctl status x --watch
 }
 

@@ -13,7 +13,7 @@ load ../lib/members
 	dstctl node show v --json | jq -e 'all(.in_sync and (.uuid | length == 36) and .dirty == 0 and .state == "in-sync")'
 	dstctl volume show v | grep -q '^votes  *2 of 2$'
 	dstctl node show v | head -n 1 | grep -q LACKS
-	equal status "$(dstctl status)" "v: active, 2 of 2 nodes in sync"
+	status_says "^v  31M  mirror: 2 copies  HEALTHY"
 }
 
 @test "a read-only or shared volume has no metadata" {
@@ -94,8 +94,8 @@ load ../lib/members
 	again v --degraded /dev/a
 	intact
 	dstctl node show v --json | jq -e '.[1].where == ""'
-	status_says "node 1"
-	status_says "1 of 2 votes"
+	status_says "^  node 1 .not given.: outdated.*Assemble the volume again with it"
+	status_says "DEGRADED: one more failure can stop it"
 	dstctl tree | grep -q "node 1 not given"
 	# Guards against: the saved configuration lacks the missing node, so the next boot ignores it too.
 	dstctl config save "$file"

@@ -16,15 +16,19 @@ load ../lib/members
 	cut_link init far
 	kill_connections init 7700
 	retry 30 node_is v 1 state reconnecting
-	status_says "node 1: reconnecting for [0-9]+ s.*[.] Writes wait for [0-9]+ s, then the volume goes on without it"
+	status_says "node 1 .dst://$far:7700/b.: reconnecting for [0-9]+ s.*[.] Writes wait for [0-9]+ s, then the volume goes on without it"
 	retry 30 node_is v 1 state outdated
 	dd if=/dev/zero of=/dev/dst/v bs=1M count=2 oflag=direct status=none
-	status_says "^v: degraded, 1 of 2 nodes in sync"
-	status_says "^  1 of 2 votes. If one more node is lost, requests wait"
-	status_says "^  node 1: outdated for .*, until it can be reached"
+	run -3 dstctl status
+	equal headline "${lines[0]}" "v  31M  mirror: 2 copies  DEGRADED: one more failure can stop it"
+	status_says "^  1  dst://$far:7700/b +outdated$"
+	status_says "^  node 1 .*: outdated for .*, until it can be reached"
 	restore_link init far
 	in_sync v
-	equal status "$(dstctl status v)" "v: active, 2 of 2 nodes in sync"
+	run -0 dstctl status v
+	retry 5 status_says "HEALTHY: survives 1 failure$"
+	dmesg_since | grep "volume v: node 1 in-sync"
+	dmesg_since | tail -n 3 | grep "volume v is active"
 }
 
 @test "without a quorum requests wait, and status says for what" {
@@ -39,6 +43,8 @@ load ../lib/members
 	cut_link init far
 	kill_connections init 7700
 	retry 60 volume_is v state no-quorum
+	run -4 dstctl status --json
+	status_says "DOWN: no quorum"
 	status_says "1 of 3 votes. Requests wait until more nodes are back"
 	refused "volume v is still no-quorum after 1 s, not up" dstctl volume wait v --until up --timeout 1
 	dstctl volume wait v --until active --timeout 60 &
@@ -52,13 +58,107 @@ load ../lib/members
 	refused "under way" dstctl volume scrub v --stop
 	at_most 60 dstctl volume scrub v --wait > "$BATS_TEST_TMPDIR/said"
 	grep -qx "volume v: .* compared, nothing differs" "$BATS_TEST_TMPDIR/said"
-	dstctl volume show v | grep -q "^scrub .*nothing differed"
+	dstctl volume show v | grep -q "^last scrub .* ago, no differences"
 	dd if=/dev/urandom of=/dev/b bs=4k count=1 seek=356 oflag=direct conv=notrunc status=none
 	dmesg_allow 'volume v: scrub: '
 	refused "compared, 4k differ \\(--repair keeps the first copy" timeout 60 dstctl volume scrub v --wait
-	status_says "4k differed in the last scrub"
+	status_says "a scrub has found that 4k differ"
 	dstctl volume scrub v --wait --repair | grep -q "4k differed and were repaired"
 	dstctl volume scrub v --wait --json | jq -e '.differed == 0 and .compared > 0'
 	stop v
 	same_bytes /dev/a /dev/b "$(data_bytes /dev/a)"
+}
+
+@test "status does not call a stripe redundant, nor a witness a copy" {
+	local name
+	equal "without volumes" "$(dstctl status)" "no volumes or exports here"
+	policies stripe mirror
+	for name in a b c d e; do disk $name 8 > /dev/null; done
+	volume s --policy stripe /dev/a /dev/b
+	equal stripe "$(dstctl status s)" $'s  14M  stripe: 1 copy on 2 nodes  HEALTHY: no redundancy\n  0  /dev/a  in-sync\n  1  /dev/b  in-sync'
+	volume v --policy mirror /dev/c /dev/d --witness /dev/e
+	in_sync v
+	status_says "^v  7M  mirror: 2 copies and a witness  HEALTHY: survives 1 failure$"
+	status_says "^  2  /dev/e  witness$"
+	# The worst volume decides the exit status.
+	dstctl node suspend v 2
+	run -3 dstctl status
+	dstctl node suspend s 0
+	run -4 dstctl status
+	run -3 dstctl status v
+}
+
+@test "a volume survives as many failures as status says, and no more" {
+	local n tolerated
+	mirrored 5 8 --grace 1 --no-wait
+	quiet v
+	for n in 0 1 2; do
+		tolerated=$(dstctl status v --json | jq '.[0].tolerated_failures')
+		equal "after $n failures" "$tolerated" $((2 - n))
+		unexport_host $n
+		sleep 10
+		if [ "$tolerated" -gt 0 ]; then writes 0; else eio writes 0; fi
+	done
+}
+
+@test "status shows the comparison of a new mirror, and wait --until in-sync waits for it" {
+	policies mirror
+	disk a 16 > /dev/null
+	disk b 16 > /dev/null
+	defer eval 'echo 0 > /sys/kernel/debug/dst/first_region_ms'
+	echo 1000 > /sys/kernel/debug/dst/first_region_ms
+	volume v --policy mirror /dev/a /dev/b
+	refused "is still comparing its copies after 3 s, not in-sync" dstctl volume wait v --until in-sync --timeout 3
+	status_says '^  comparing the copies  \[=+> +\] [0-9]+ %, [0-9]+M left$'
+	in_sync v
+	not status_says comparing
+}
+
+@test "the result of a scrub outlasts a crash, and only a complete scrub clears differences" {
+	local_pair 8
+	status_says "last scrub: never"
+	spoil /dev/b 4096 4096
+	not dstctl volume scrub v --wait
+	sleep 300
+	dstctl volume stop v --force
+	again v /dev/a /dev/b
+	run -3 dstctl status v
+	status_says "DEGRADED: the copies differ"
+	status_says "last scrub: 5 min ago, 4k differ$"
+	dstctl node suspend v 1
+	not dstctl volume scrub v --wait --repair
+	dstctl node resume v 1
+	in_sync v
+	volume_is v differing 4096
+	dstctl volume scrub v --wait --repair
+	stop v
+	again v /dev/a /dev/b
+	run -0 dstctl status v
+	status_says "last scrub: .* ago, 4k were repaired$"
+}
+
+@test "status tells a fenced machine to stop the volume, and blames no disk" {
+	echo 1 > /sys/kernel/debug/dst/machines
+	defer eval 'echo 0 > /sys/kernel/debug/dst/machines'
+	pair 8
+	dstctl node suspend v 0
+	ns=far dst volume assemble v export:b --takeover --degraded
+	defer in_ns far dstctl volume stop v
+	retry 60 volume_is v state fenced
+	run -4 dstctl status v
+	equal commands "$(dstctl status v --json | jq -c '[.[0].problems[].commands[]]')" '["dstctl volume stop v"]'
+}
+
+@test "on a narrow terminal no command breaks an address" {
+	local command name=an-export-with-a-name-that-is-long-enough-to-fill-a-line
+	policies mirror
+	disk a 8 > /dev/null
+	disk b 8 > /dev/null
+	exported $name /dev/b
+	volume v --policy mirror /dev/a dst://127.0.0.1/$name
+	dstctl node suspend v 1
+	for command in status "node show v" "volume show v" tree; do
+		script -qc "stty cols 80 rows 24; dstctl $command" /dev/null < /dev/null > "$BATS_TEST_TMPDIR/shown"
+		grep -F dst://127.0.0.1:7700/$name "$BATS_TEST_TMPDIR/shown"
+	done
 }

@@ -10,8 +10,8 @@ load ../lib/members
 	filled_mirror
 	dstctl volume suspend v
 	equal state "$(volume_field v state)" suspended
-	status_says "^v: suspended, 2 of 2 nodes in sync"
-	status_says "^  requests wait for 'dstctl volume resume v'$"
+	status_says "^v .* DOWN: suspended"
+	status_says "^ +dstctl volume resume v$"
 	dd if=/dev/dst/v of=/dev/null bs=4k count=1 iflag=direct status=none &
 	background=$!
 	sleep 1
@@ -132,7 +132,7 @@ hung() {
 	dstctl node suspend v 1 --json | jq -e '.volume == "v" and .suspended == 1'
 	equal state "$(node_field v 1 state)" suspended
 	refused "suspended already" dstctl node suspend v 1
-	status_says "node 1: suspended for [0-9]+ s.*, until it is resumed"
+	status_says "node 1 .*: suspended for [0-9]+ s.*, until it is resumed"
 	numbered "$BATS_TEST_TMPDIR/data" 4 7
 	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
 	status_says "Then .* are copied to it"

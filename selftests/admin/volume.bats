@@ -202,16 +202,6 @@ load ../lib/volumes
 	dstctl map v 77 --json | jq -e '[.legs[].node] == [0, 1] and ([.legs[].sector] == [77, 77])'
 }
 
-@test "status describes a healthy volume in one line" {
-	policies linear
-	local a
-	a=$(disk a 16)
-	equal "without volumes" "$(dstctl status)" "no volumes or exports here"
-	volume v --policy linear "$a"
-	equal "status" "$(dstctl status v)" "v: active, 1 of 1 nodes in sync"
-	dstctl status --json | jq -e '.[0].state == "active" and .[0].problems == []'
-}
-
 @test "events report when a volume is created, degraded and stopped" {
 	policies mirror
 	local a b events=$BATS_TEST_TMPDIR/events

@@ -183,7 +183,7 @@ filled_mirror() {
 # intact: v still has the data of filled_mirror
 intact() { got "$BATS_TEST_TMPDIR/data" /dev/dst/v; }
 # status_says REGEX: a line of `dstctl status v` must match
-status_says() { dstctl status v | grep -qE "$1" || { dstctl status v; return 1; }; }
+status_says() { dstctl status v | grep -E "$1" > /dev/null || { dstctl status v; return 1; }; }
 
 # ---- events
 

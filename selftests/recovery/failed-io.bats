@@ -49,7 +49,7 @@ failed() {
 	local reason
 	reason=$(node_field v "$1" reason)
 	[[ $reason =~ $2 ]] || { echo "node $1 failed with '$reason', not '$2'"; return 1; }
-	dstctl status v | grep -qF "v: degraded"
+	dstctl status v | grep -qE "^v .* (DEGRADED|DOWN): "
 	dstctl status v | grep -qE "^  node $1( [(].*[)]|): "
 }
 # lost INDEX REGEX [SECONDS]: waits until that node disconnects for such a reason, and is outdated after the grace time
@@ -58,7 +58,7 @@ lost() {
 	retry 10 node_is v "$1" state outdated
 	told "$1" outdated "not back within 1 s"
 	retry 5 volume_is v state degraded
-	dstctl status v | grep -qF "v: degraded"
+	dstctl status v | grep -qE "^v .* (DEGRADED|DOWN): "
 	dstctl status v | grep -qE "^  node $1( [(].*[)]|): "
 }
 # missed INDEX REGEX [SECONDS]: waits until that node disconnects for such a reason. No other node has its data, so requests fail.

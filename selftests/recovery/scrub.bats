@@ -28,11 +28,11 @@ load ../lib/members
 	quiet v
 	dstctl node suspend v 1
 	refused "volume v: 0 compared, nothing differs; 15M not compared on every copy" dstctl volume scrub v --wait
-	dstctl status v | grep -q "the last scrub did not compare 15M on every copy"
+	dstctl status v | grep -q "last scrub: .* 15M not compared on every copy"
 	dstctl node resume v 1
 	in_sync v
 	dstctl volume scrub v --wait | grep -q "15M compared, nothing differs"
-	not grep -q "last scrub" <(dstctl status v)
+	status_says "last scrub: .* ago, no differences$"
 }
 
 # unreadable SECTOR: creates "flaw", which is disk a with 8 sectors from SECTOR on that can't be read until they are written. It

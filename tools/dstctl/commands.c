@@ -80,7 +80,7 @@ static const struct option_def volume_wait_options[] = {
 	{ .name = "until",
 	  .arg = "STATE",
 	  .needed = true,
-	  .help = "up (serves requests), active (all nodes in sync) or in-sync (copies are equal)" },
+	  .help = "up (serves requests), active (all nodes in sync) or in-sync (equal copies)" },
 	{ .name = "timeout", .arg = "SECONDS", .help = "give up after this time, with status 1" },
 	{ 0 },
 };

@@ -9,6 +9,7 @@
 
 #define MB	1048576ULL
 #define GOES_ON	"then the volume goes on without it"
+#define IF_LOST	". If it is lost for good, replace it"
 #define SDB	"node 1 (/dev/sdb): "
 #define REPLACE	"; dstctl node replace v 1 NEW-DISK"
 #define RESUME	"; dstctl node resume v 1"
@@ -73,8 +74,7 @@ static void lost_nodes(void)
 	lost.reason = NULL;
 	node(mirror, lost, SDB "reconnecting for 14 s. Its vote is missing until it is back");
 	node(mirror, away,
-	     SDB
-	     "outdated for 3 min (no answer), until it can be reached. If it is lost for good, replace it" REPLACE);
+	     SDB "outdated for 3 min (no answer), until it can be reached" IF_LOST REPLACE);
 	away.dirty = 64 * MB;
 	away.reason = "";
 	away.state = DST_NODE_STATE_SUSPENDED;

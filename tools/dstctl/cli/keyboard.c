@@ -4,13 +4,14 @@
  */
 #include <poll.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <termios.h>
 #include <unistd.h>
 
 #include "cli/cli.h"
 
 static struct termios before;
-static _Atomic bool changed;
+static atomic_bool changed;
 
 /* Makes the terminal echo keys and collect lines again. */
 void keyboard_release(void)

@@ -139,18 +139,17 @@ static json_t *find_alerts(const struct monitor *monitor, const json_t *volume,
 /* Returns the event to report now, or NULL. */
 static const char *due_event(const json_t *state, const json_t *volume)
 {
-	uint64_t now = (uint64_t)now_ms(), remind_at = json_number(state, "remind_at");
+	uint64_t now = (uint64_t)now_ms(), remind_at = json_number(state, "remind_at"), due_at;
+	json_t *alerts = json_object_get(state, "alerts"), *alert;
 	const char *name;
-	json_t *alert;
 
 	if (now < json_number(state, "retry_at"))
 		return NULL;
-	json_object_foreach(
-		json_object_get(state, "alerts"), name,
-		alert) if (json_flag(alert, "told") ?
-				   now >= remind_at :
-				   now >= json_number(alert, "due_at")) return json_text(alert,
-											 "event");
+	json_object_foreach(alerts, name, alert) {
+		due_at = json_flag(alert, "told") ? remind_at : json_number(alert, "due_at");
+		if (now >= due_at)
+			return json_text(alert, "event");
+	}
 	return remind_at && health_of(volume) == HEALTHY ? "healthy" : NULL;
 }
 

@@ -54,7 +54,7 @@ json_t *running_status(const struct context *ctx, const char *name)
 	return NULL;
 }
 
-/* A request would load the module. Who only watches must not undo an rmmod. */
+/* A request would load the module. A command that only watches must not undo an rmmod. */
 bool module_is_loaded(void)
 {
 	return path_exists("/sys/module/dstblk");
@@ -115,7 +115,7 @@ static int ignore_event(const struct dst_event_info *info, void *arg)
 	return 0;
 }
 
-/* Waits for an event, but at most @ms. Returns 0, or a negative errno if no more events can come. */
+/* Waits up to @ms for an event. Returns 0, or a negative errno if no more events can come. */
 int await_change(struct dst_events *events, int ms)
 {
 	int err = dst_events__wait(events, ms, ignore_event, NULL);

@@ -63,7 +63,7 @@ static void print_node(FILE *out, const json_t *node, int width, int columns)
 {
 	bool witness = json_flag(node, "witness"), here = json_is(node, "state", "in-sync");
 	char state[32], detail[96];
-	const char *parts[] = { state, node_detail(node, detail) };
+	const char *const parts[2] = { state, node_detail(node, detail) };
 	int column, i;
 
 	snprintf(state, sizeof(state), "%s%s", witness ? here ? "witness" : "witness, " : "",

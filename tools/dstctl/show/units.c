@@ -93,7 +93,7 @@ const char *progress_text(uint64_t done, uint64_t total, uint64_t rate, char buf
 	return buf;
 }
 
-/* Returns how much of @total is done if @left is left. @left may be an estimate that is too high. */
+/* Returns @total - @left, or 0 if @left is larger. */
 uint64_t done_of(uint64_t total, uint64_t left)
 {
 	return left < total ? total - left : 0;
