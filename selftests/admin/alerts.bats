@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# Somebody is told: dstctl monitor, its mail, the metrics, and the scrub of all volumes. system/boot.bats tests their units.
+# Somebody is told: dstctl monitor, its mail, the metrics, and the scrub of all volumes. system/packages tests their units.
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
