@@ -241,7 +241,7 @@ unacknowledged() { awk -v from="$1" '/^H/ { run++ } !(/^A/ && run >= from)' log 
 }
 
 @test "the functions for other tests work: start, stop, start again, check, and find an error" {
-	load recovery
+	load ../lib/recovery
 	truncate -s 0 disk
 	truncate -s 16M disk
 	# This is a file, so use no readers.
