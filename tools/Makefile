@@ -87,7 +87,7 @@ build/test-problems: test/problems.c $(filter build/show/% build/cli/%,$(objects
 
 check: all build/test-problems
 	$(Q)test/command-line $(LIB)/build build
-	$(Q)promtool test rules test/alerts.yml
+	$(Q)promtool test rules test/alerts*.yml
 
 install: all
 	$(say) INSTALL $(DESTDIR)$(PREFIX)/sbin/dstctl

@@ -35,34 +35,34 @@ metric() { dstctl metrics | awk -v series="$1" '$1 == series { print $2 }'; }
 
 @test "a short outage needs nobody; a long one is told once" {
 	pair 8 --grace 1
-	monitored
+	monitored --delay 20
 	cut
-	sleep 30
+	sleep 10
 	heal
 	in_sync v
-	sleep 100
+	sleep 30
 	told_so_far ""
 	cut
-	told_within 80 v:node-missing
+	told_within 40 v:node-missing
 	grep "node 1 (dst://$far:7700/b): outdated" "$text"
 	sleep 20
 	told_so_far v:node-missing
 }
 
-@test "an alert is repeated until the command succeeds, and again after a day" {
+@test "an alert is repeated until the command succeeds, and again after --repeat" {
 	local_pair 8
 	defer rm -rf /etc/dst
 	dstctl config save
 	stop v
-	monitored --delay 1
-	touch "$broken"
-	sleep 30
+	touch "$BATS_TEST_TMPDIR/broken"
+	monitored --delay 0 --repeat 20
+	sleep 5
 	rm "$broken"
 	told_so_far ""
-	told_within 320 v:down
-	sleep 86000
+	told_within 70 v:down
+	sleep 15
 	told_so_far v:down
-	told_within 500 "v:down v:down"
+	told_within 20 "v:down v:down"
 }
 
 @test "a problem from before the monitor's start is told, and a worse one after it" {
@@ -111,7 +111,12 @@ metric() { dstctl metrics | awk -v series="$1" '$1 == series { print $2 }'; }
 }
 
 @test "the example command sends mail" {
-	defer rm -f /var/mail/nobody
+	local folder
+	# The mailer is set-group-ID, which the root file system of virtual time does not support.
+	for folder in /var/mail /var/spool/dma; do
+		mount -t tmpfs -o gid=mail,mode=2775 mail $folder
+		defer umount -l $folder
+	done
 	DST_MAIL_TO=nobody dstctl monitor --test --run /usr/lib/dst/notify-mail
 	retry 20 grep -s "^Subject: DST on .*: this is a test" /var/mail/nobody
 	retry 20 grep "Alerts of DST come this way" /var/mail/nobody

@@ -119,12 +119,12 @@ load ../lib/members
 	status_says "last scrub: never"
 	spoil /dev/b 4096 4096
 	not dstctl volume scrub v --wait
-	sleep 300
+	sleep 70
 	dstctl volume stop v --force
 	again v /dev/a /dev/b
 	run -3 dstctl status v
 	status_says "DEGRADED: the copies differ"
-	status_says "last scrub: 5 min ago, 4k differ$"
+	status_says "last scrub: (7. s|1 min) ago, 4k differ$"
 	dstctl node suspend v 1
 	not dstctl volume scrub v --wait --repair
 	dstctl node resume v 1

@@ -133,6 +133,8 @@ static const struct option_def monitor_options[] = {
 	  .help = "shell command for each alert. It reads the status of the volume" },
 	{ .name = "delay", .arg = "SECONDS",
 	  .help = "wait for a problem that may end by itself, 0 to 86400 (default 60)" },
+	{ .name = "repeat", .arg = "SECONDS",
+	  .help = "tell an alert again after this time, at least 10 (default 86400, a day)" },
 	{ .name = "test", .help = "send one alert as a test, and end" },
 	{ 0 },
 };

@@ -75,17 +75,6 @@ tests:
         exp_samples: [{labels: '{alertname="DstReadsRepaired"}', value: 1}]
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 80m
-  - name: an old scrub is overdue, and a new volume is not
-    interval: 1d
-    input_series:
-      - {series: 'dst_volume_last_scrub_timestamp_seconds{volume="v"}', values: 1x80}
-      - {series: 'dst_volume_last_scrub_timestamp_seconds{volume="new"}', values: 0x80}
-    promql_expr_test:
-      - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 70d
-      - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 73d
-        exp_samples: [{labels: '{alertname="DstScrubOverdue"}', value: 1}]
   - name: metrics that are no longer written
     interval: 1m
     input_series:

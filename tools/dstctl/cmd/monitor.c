@@ -17,20 +17,21 @@
 
 #define POLL_MS		10000
 #define SETTLE_MS	200			/* one failure causes several events */
-#define RETRY_MS	(300 * 1000)		/* after the command has failed */
-#define REMIND_MS	(24 * 3600 * 1000)
+#define RETRY_MS	60000			/* after the command has failed */
 #define RUN_COMMAND	"exec timeout -k 5 60 /bin/sh -c \"$DST_MONITOR_COMMAND\""
 
 /**
  * struct monitor - the state of the monitor
  * @ctx:	the command line
  * @delay_ms:	how long a problem must last that may end by itself
+ * @repeat_ms:	after which an alert is told again
  * @volumes:	by uuid: an object with "alerts", "remind_at" and "retry_at". The alerts are by
  *		name, each with "event", "due_at" and "told". "remind_at" is 0 until a report
  */
 struct monitor {
 	const struct context *ctx;
 	int64_t delay_ms;
+	int64_t repeat_ms;
 	json_t *volumes;
 };
 
@@ -157,6 +158,7 @@ static void check_volume(const struct monitor *monitor, const json_t *volume, js
 {
 	json_t *alerts = find_alerts(monitor, volume, json_object_get(state, "alerts")), *alert;
 	const char *event, *name;
+	int64_t remind_at;
 
 	json_object_set_new(state, "alerts", alerts);
 	event = due_event(state, volume);
@@ -168,8 +170,8 @@ static void check_volume(const struct monitor *monitor, const json_t *volume, js
 	}
 	json_object_foreach(alerts, name, alert)
 		json_object_set_new(alert, "told", json_true());
-	json_object_set_new(state, "remind_at",
-			    json_integer(health_of(volume) == HEALTHY ? 0 : now_ms() + REMIND_MS));
+	remind_at = health_of(volume) == HEALTHY ? 0 : now_ms() + monitor->repeat_ms;
+	json_object_set_new(state, "remind_at", json_integer(remind_at));
 }
 
 /* Forgets the volumes that are gone. Returns an exit status. */
@@ -180,7 +182,7 @@ static int check_volumes(struct monitor *monitor)
 	size_t i;
 
 	if (!volumes)
-		return module_is_loaded() ? refused(monitor->ctx) : 0;
+		return refused(monitor->ctx);
 	states = json_object();
 	for (i = 0; (volume = json_array_get(volumes, i)); i++) {
 		state = json_incref(json_object_get(monitor->volumes, json_text(volume, "uuid")));
@@ -220,12 +222,14 @@ int run_monitor(struct context *ctx)
 {
 	struct monitor monitor = { .ctx = ctx };
 	struct dst_events *events = NULL;
-	uint64_t delay = 60;
+	uint64_t delay = 60, repeat = 86400;
 	int status;
 
-	if (!option_number(ctx, "delay", 0, 86400, &delay))
+	if (!option_number(ctx, "delay", 0, 86400, &delay) ||
+	    !option_number(ctx, "repeat", 10, 31 * 86400, &repeat))
 		return EXIT_USAGE;
 	monitor.delay_ms = (int64_t)delay * 1000;
+	monitor.repeat_ms = (int64_t)repeat * 1000;
 	signal(SIGPIPE, survive);
 	if (option(ctx, "test"))
 		return !report(ctx, "test", "", "this is a test", "Alerts of DST come this way.\n");

@@ -97,12 +97,13 @@ json_t *full_status(const struct context *ctx, const char *name)
 	json_t *volumes = name || module_is_loaded() ? running_status(ctx, name) : json_array();
 	int err = volumes ? 0 : dst_handle__errno(ctx->dst);
 
-	if (err && (!name || (err != ENOENT && err != ENODEV)))
+	/* ENODEV: the module is not loaded, or is being unloaded. Then no volume runs. */
+	if (err && err != ENODEV && !(name && err == ENOENT))
 		return NULL;
 	if (err)
 		volumes = json_array();
 	add_missing(volumes, name);
-	if (!err || json_array_size(volumes))
+	if (!err || !name || json_array_size(volumes))
 		return volumes;
 	json_decref(volumes);
 	return NULL;
