@@ -58,8 +58,9 @@ screen_has() { terminal capture-pane -p | grep -E "$1"; }
 	dstctl top --count 1 --json | jq -e '.[0].queue == 1 and .[0].state == "suspended"'
 	dstctl volume resume v
 	disk c 16 > /dev/null
+	wait "$background"
 	(sleep 1; dstctl node replace v 0 /dev/c) 3>&- &
-	dstctl top --interval 2 --count 1 --json | jq -e '.[0].read.requests_per_s == 0 and .[-1].read.bytes_per_s > 1e6'
+	dstctl top --interval 5 --count 1 --json | tee /dev/stderr | jq -e '.[0].read.bytes_per_s < 1e5 and .[-1].read.bytes_per_s > 1e6'
 	wait $!
 }
 

@@ -386,7 +386,8 @@ breaks() {
 	policies linear
 	target good
 	volume v --policy linear "dst+unix:///e?socket=$sock"
-	verified /dev/dst/v 1 2
+	# This target answers in no time. If fio ends before a worker of io_uring has, the kernel spins, and virtual time stands still.
+	verified /dev/dst/v 1 2 --exec_postrun='sleep 0.01 #'
 	numbered "$BATS_TEST_TMPDIR/numbers" 2
 	put "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
 	blkdiscard -z -o 1048576 -l 4096 /dev/dst/v
