@@ -45,6 +45,9 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_DISK_SIZE, "disk-size", NULL },
 	{ DST_A_NODE_REJECTION, "rejection", NULL },
 	{ DST_A_NODE_NEEDED, "needed", NULL },
+	{ DST_A_NODE_SILENT_MS, "silent-ms", NULL },
+	{ DST_A_NODE_FAILING, "failing", NULL },
+	{ DST_A_NODE_OUTAGES, "outages", NULL },
 	{ 0 },
 };
 
@@ -96,6 +99,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_DIFFERING, "differing", NULL },
 	{ DST_A_VOLUME_UNVERIFIED, "unverified", NULL },
 	{ DST_A_VOLUME_NEW_NAME, "new-name", NULL },
+	{ DST_A_VOLUME_UNREADABLE, "unreadable", NULL },
 	{ 0 },
 };
 
@@ -508,6 +512,9 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_UNVERIFIED:
 			info->unverified = dsti_u64(attr);
 			break;
+		case DST_A_VOLUME_UNREADABLE:
+			info->unreadable = dsti_u64(attr);
+			break;
 		}
 	}
 }
@@ -598,6 +605,15 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_NEEDED:
 			info->needed = true;
+			break;
+		case DST_A_NODE_SILENT_MS:
+			info->silent_ms = dsti_u32(attr);
+			break;
+		case DST_A_NODE_FAILING:
+			info->failing = true;
+			break;
+		case DST_A_NODE_OUTAGES:
+			info->outages = dsti_u32(attr);
 			break;
 		}
 	}

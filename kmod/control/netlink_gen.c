@@ -39,7 +39,7 @@ const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_HOST + 1] = {
 	[DST_A_ADDR_HOST] = { .type = NLA_NUL_STRING, .len = 64, },
 };
 
-const struct nla_policy dstb_node_nl_policy[DST_A_NODE_NEEDED + 1] = {
+const struct nla_policy dstb_node_nl_policy[DST_A_NODE_OUTAGES + 1] = {
 	[DST_A_NODE_INDEX] = { .type = NLA_U32, },
 	[DST_A_NODE_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_NODE_ADDR] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
@@ -68,6 +68,9 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_NEEDED + 1] = {
 	[DST_A_NODE_DISK_SIZE] = { .type = NLA_U64, },
 	[DST_A_NODE_REJECTION] = NLA_POLICY_MAX(NLA_U32, 4),
 	[DST_A_NODE_NEEDED] = { .type = NLA_FLAG, },
+	[DST_A_NODE_SILENT_MS] = { .type = NLA_U32, },
+	[DST_A_NODE_FAILING] = { .type = NLA_FLAG, },
+	[DST_A_NODE_OUTAGES] = { .type = NLA_U32, },
 };
 
 const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1] = {
@@ -102,6 +105,7 @@ static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_CHECKSU
 /* DST_CMD_VOLUME_ASSEMBLE - do */
 static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_CHECKSUM + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
+	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
 	[DST_A_VOLUME_CONNECTIONS] = NLA_POLICY_RANGE(NLA_U32, 1, 64),
 	[DST_A_VOLUME_IO_TIMEOUT_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_io_timeout_ms_range),

@@ -347,6 +347,19 @@ static bool is_needed(const struct dstb_node *node)
 	return node->set->opts.metadata && !dstb_node_may_give_up(node, DSTB_GIVE_UP_ABSENT);
 }
 
+/* What the state of a node does not show. */
+static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
+{
+	unsigned long answered = READ_ONCE(node->answered);
+	/* Only the watch of a volume with metadata notes that a node is idle. */
+	bool waits = node->set->opts.metadata && dstb_node_busy(node);
+
+	return nla_put_u32(skb, DST_A_NODE_SILENT_MS,
+			   waits ? jiffies_to_msecs(jiffies - answered) : 0) ?:
+	       nla_put_u32(skb, DST_A_NODE_OUTAGES, READ_ONCE(node->outages)) ?:
+	       READ_ONCE(node->failing) ? nla_put_flag(skb, DST_A_NODE_FAILING) : 0;
+}
+
 static int put_member(struct sk_buff *skb, struct dstb_node *node)
 {
 	const struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
@@ -393,7 +406,7 @@ static int put_node(struct sk_buff *skb, struct dstb_node *node)
 	    nla_put_u64_64bit(skb, DST_A_NODE_WRITES, atomic64_read(&node->stats.writes), 0) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_LATENCY_NS, READ_ONCE(node->stats.latency_ns), 0) ||
 	    nla_put_u32(skb, DST_A_NODE_CONNECTIONS, dstb_node_connections(node)) ||
-	    put_member(skb, node))
+	    put_member(skb, node) || put_trouble(skb, node))
 		return -EMSGSIZE;
 	nla_nest_end(skb, nest);
 	return 0;

@@ -334,7 +334,9 @@ static int put_scrub(struct sk_buff *skb, struct dstb_sync *sync)
 	       nla_put_u64_64bit(skb, DST_A_VOLUME_LAST_SCRUB_TIME, scrub.last.time, 0) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_LAST_SCRUB_REPAIRED, scrub.last.repaired) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_LAST_SCRUB_SKIPPED, scrub.last.skipped) ?:
-	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_DIFFERING, scrub.last.differing);
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_DIFFERING, scrub.last.differing) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_UNREADABLE,
+				      max(scrub.last.unreadable, scrub.stuck));
 }
 
 static int put_members(struct sk_buff *skb, struct dstb_volume *vol)

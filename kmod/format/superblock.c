@@ -151,6 +151,7 @@ u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 	disk->scrub.differing = cpu_to_le64(super->scrub.differing);
 	disk->scrub.repaired = cpu_to_le64(super->scrub.repaired);
 	disk->scrub.skipped = cpu_to_le64(super->scrub.skipped);
+	disk->scrub.unreadable = cpu_to_le64(super->scrub.unreadable);
 	put_name(disk->policy, super->policy, sizeof(disk->policy));
 	for (i = 0; i < super->nr_params; i++) {
 		put_name(disk->params[i].name, super->params[i].name, sizeof(disk->params[i].name));
@@ -281,6 +282,7 @@ static void get_super(struct dstb_super *super, const struct dst_disk_super *dis
 	super->scrub.differing = le64_to_cpu(disk->scrub.differing);
 	super->scrub.repaired = le64_to_cpu(disk->scrub.repaired);
 	super->scrub.skipped = le64_to_cpu(disk->scrub.skipped);
+	super->scrub.unreadable = le64_to_cpu(disk->scrub.unreadable);
 	get_label(&super->label, disk);
 	for (i = 0; i < super->nr_params; i++) {
 		memcpy(super->params[i].name, disk->params[i].name, sizeof(super->params[i].name));

@@ -27,6 +27,7 @@ struct dstb_scrub_result {
 	u64 differing;
 	u64 repaired;
 	u64 skipped;
+	u64 unreadable;
 };
 
 /* A struct dst_disk_super in the CPU's byte order. With about 20 KiB, it is not for the stack. */

@@ -224,6 +224,8 @@ struct dstb_node_sync {
  * @stats:	its counters
  * @meter:	counts its legs, also those of the resync, while somebody looks
  * @answered:	jiffies when it last ended a leg, or had none
+ * @failing:	bit READ or WRITE: its disk has failed the last leg of that direction
+ * @outages:	how often it was lost while in service. Under @lock
  * @link:	how and when the node is connected
  * @grace:	how long requests wait for a lost node
  * @refusal:	why the node is kept out of service
@@ -255,6 +257,8 @@ struct dstb_node {
 	struct dstb_node_stats stats;
 	struct dstb_meter meter;
 	unsigned long answered;
+	unsigned long failing;
+	u32 outages;
 	struct dstb_node_link link;
 	struct dstb_node_grace grace;
 	struct dstb_node_refusal refusal;
@@ -346,11 +350,15 @@ static inline bool dstb_leg_may_read(struct dstb_leg *leg)
 	return dstb_node_has_region(leg->node, leg->req->region);
 }
 
+void dstb_node_note_result(const struct dstb_leg *leg, blk_status_t status);
+
 /* The end() of each request calls this first. */
 static inline void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status)
 {
 	if (static_branch_unlikely(&dstb_metering) && !status)
 		dstb_meter_count(&leg->node->meter, leg->req, leg->started_ns);
+	if (unlikely(status || READ_ONCE(leg->node->failing)))
+		dstb_node_note_result(leg, status);
 	atomic_dec(&leg->node->stats.in_flight);
 	if (likely(status != BLK_STS_TRANSPORT))
 		WRITE_ONCE(leg->node->answered, jiffies);

@@ -71,8 +71,10 @@ bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
 	ok = transitions[old] & BIT(state);
 	if (ok || (old == state && state != DST_NODE_STATE_FAILED))
 		strscpy(node->reason, reason, sizeof(node->reason));
-	if (ok && state == DST_NODE_STATE_RECONNECTING)
+	if (ok && state == DST_NODE_STATE_RECONNECTING) {
 		strscpy(node->loss, reason, sizeof(node->loss));
+		node->outages += old == DST_NODE_STATE_IN_SYNC || old == DST_NODE_STATE_SYNCING;
+	}
 	if (ok) {
 		WRITE_ONCE(node->state, state);
 		node->since = jiffies;
@@ -92,6 +94,27 @@ bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
 			reason);
 	node->set->ops->changed(node->set);
 	return true;
+}
+
+/**
+ * dstb_node_note_result() - remember whether the disk of a node works, for the operator
+ * @leg:	a leg that has ended
+ * @status:	its result
+ *
+ * The last copy stays in sync although its disk fails, so its state does not show that.
+ * Context: any.
+ */
+void dstb_node_note_result(const struct dstb_leg *leg, blk_status_t status)
+{
+	enum req_op op = leg->req->op;
+	int direction = op == REQ_OP_READ ? READ : WRITE;
+
+	/* A healthy disk may refuse a request, and may lack other operations. */
+	if (status == BLK_STS_TRANSPORT || status == BLK_STS_AGAIN || status == BLK_STS_INVAL ||
+	    status == BLK_STS_NOTSUPP ||
+	    (op != REQ_OP_READ && op != REQ_OP_WRITE && op != REQ_OP_FLUSH))
+		return;
+	assign_bit(direction, &leg->node->failing, status);
 }
 
 /* Returns true if a node has joined since the read chose to wait for this one. */

@@ -20,14 +20,18 @@
  * @skipped:	sectors of @done that were not compared on all copies
  * @total:	sectors to process; 0 if no scrub has run
  * @errors:	sectors that differed
+ * @unreadable:	sectors of the regions in which it has found data that no copy can read
+ * @stuck:	the same for the last pass of the resync
  * @repaired:	reads that were repaired from another copy
- * @last:	what the scrubs before the running one have found
+ * @last:	what all scrubs have found; only the end of a scrub takes a finding back
  */
 struct dstb_scrub_status {
 	u64 done;
 	u64 skipped;
 	u64 total;
 	u64 errors;
+	u64 unreadable;
+	u64 stuck;
 	u64 repaired;
 	struct dstb_scrub_result last;
 };
@@ -74,7 +78,7 @@ struct dstb_sync {
 	void *to;			/* a run of another copy; only while @work runs */
 	void *part;			/* a page to verify a repair */
 	u32 cursor;			/* the search for the next region starts here */
-	bool unreadable;		/* a region before @cursor has no readable copy */
+	u32 unreadable;			/* regions before @cursor that have no readable copy */
 	unsigned long seen_from;	/* jiffies from which wi->seen has priority again */
 	u32 seen_after;			/* the search in wi->seen starts here */
 	u64 asked;			/* count_requests() when the policy was last asked */
@@ -89,6 +93,7 @@ struct dstb_sync {
 	bool repair;			/* the scrub overwrites differences */
 	u32 scrub_next;			/* its next region */
 	bool scrub_missed;		/* this region was not fully compared; @work only */
+	bool scrub_unreadable;		/* it has data that no copy can read; @work only */
 	struct dstb_scrub_status status;
 };
 

@@ -145,7 +145,7 @@ static int sync_runs(struct dstb_sync *sync, u32 nr, enum sync_mode mode)
 		err = sync_run(sync, &place, sector, nr, mode);
 		/* No copy is readable. A scrub skips the run, and a resync retries it later. */
 		if (err == -EIO && mode >= SYNC_SCRUB)
-			sync->scrub_missed = true;
+			sync->scrub_unreadable = true;
 		else if (err)
 			return err;
 	}
@@ -221,6 +221,7 @@ static int scrub_region(struct dstb_sync *sync, u32 nr)
 
 	dstb_sync_begin(sync);
 	sync->scrub_missed = false;
+	sync->scrub_unreadable = false;
 	if (!dstb_write_intent_lock(sync->wi, nr, &sync->stop))
 		return -ESHUTDOWN;
 	err = sync_runs(sync, nr, READ_ONCE(sync->repair) ? SYNC_SCRUB_REPAIR : SYNC_SCRUB);
@@ -389,6 +390,18 @@ static void end_seen(struct dstb_sync *sync, u32 nr, bool failed, u64 began_ns)
 	sync->seen_after = nr + 1;
 }
 
+/* The search has passed all regions. Returns @err, or -EIO if some can't be read. */
+static int end_pass(struct dstb_sync *sync, int err)
+{
+	u64 stuck = (u64)min(sync->unreadable, sync->wi->nr_regions) << sync->wi->shift;
+
+	spin_lock_irq(&sync->lock);
+	sync->status.stuck = stuck;
+	spin_unlock_irq(&sync->lock);
+	sync->unreadable = 0;
+	return err ?: stuck ? -EIO : 0;
+}
+
 /* Returns 0 when done or stopped, -EIO if only unreadable regions are left, or -EAGAIN. */
 static int resync(struct dstb_sync *sync)
 {
@@ -403,15 +416,15 @@ static int resync(struct dstb_sync *sync)
 			sync->cursor = 0;
 			/* A complete node need not wait for regions that are compared again. */
 			finish_nodes(sync);
-			if (!err && sync->unreadable)
-				err = -EIO;
-			sync->unreadable = false;
+			err = end_pass(sync, err);
 			if (err)
 				return err;
 			continue;
 		}
-		if (next >= total)
+		if (next >= total) {
+			end_pass(sync, 0);
 			break;
+		}
 		pause_ms = DSTB_RESYNC_PAUSE;
 		/* After a failure, don't ask the policy: it would choose the same region again. */
 		nr = skipped ? next : ask_policy(sync, next, &pause_ms);
@@ -423,7 +436,7 @@ static int resync(struct dstb_sync *sync)
 		if (nr == seen)
 			end_seen(sync, seen, failed, began);
 		if (failed == -EIO)
-			sync->unreadable = true;
+			sync->unreadable++;
 		else if (failed)
 			err = -EAGAIN;
 		/* Probably no source is available for any region. */
@@ -441,30 +454,40 @@ static int resync(struct dstb_sync *sync)
 	return err ?: finish_nodes(sync);
 }
 
+/* A scrub takes hours. Its first finding is stored at once, so that a crash does not hide it. */
+static bool note_findings(struct dstb_sync *sync)
+{
+	struct dstb_scrub_status *status = &sync->status;
+	u64 differing = sync->repair ? 0 : status->errors;
+	bool first = (differing && !status->last.differing) ||
+		     (status->unreadable && !status->last.unreadable);
+
+	lockdep_assert_held(&sync->lock);
+	status->last.differing = max(status->last.differing, differing);
+	status->last.unreadable = max(status->last.unreadable, status->unreadable);
+	return first;
+}
+
 /* Counts region @nr as done, unless the scrub was cancelled or restarted meanwhile. */
 static void advance_scrub(struct dstb_sync *sync, u32 nr)
 {
 	struct dstb_scrub_status *status = &sync->status;
 	u64 end = min((u64)(nr + 1) << sync->wi->shift, status->total);
+	bool news = false;
 
 	spin_lock_irq(&sync->lock);
 	if (sync->scrub && sync->scrub_next == nr) {
 		sync->scrub_next = nr + 1;
-		if (sync->scrub_missed)
+		if (sync->scrub_missed || sync->scrub_unreadable)
 			status->skipped += end - status->done;
+		if (sync->scrub_unreadable)
+			status->unreadable += end - status->done;
 		status->done = end;
+		news = note_findings(sync);
 	}
 	spin_unlock_irq(&sync->lock);
-}
-
-/* A scrub that has skipped sectors can't prove that known differences are gone. */
-static void note_differences(struct dstb_sync *sync)
-{
-	struct dstb_scrub_status *status = &sync->status;
-
-	lockdep_assert_held(&sync->lock);
-	status->last.differing = max(sync->repair ? 0 : status->errors,
-				     status->skipped ? status->last.differing : 0);
+	if (news)
+		dstb_nodes_kick_commit(sync->set);
 }
 
 static void finish_scrub(struct dstb_sync *sync)
@@ -475,7 +498,10 @@ static void finish_scrub(struct dstb_sync *sync)
 	spin_lock_irq(&sync->lock);
 	if (sync->scrub && sync->scrub_next >= sync->wi->nr_regions) {
 		WRITE_ONCE(sync->scrub, false);
-		note_differences(sync);
+		/* With skipped sectors, it can't prove that known differences are gone. */
+		if (!status->skipped)
+			status->last.differing = sync->repair ? 0 : status->errors;
+		status->last.unreadable = status->unreadable;
 		status->last.time = ktime_get_real_seconds();
 		status->last.repaired = sync->repair ? status->errors : 0;
 		status->last.skipped = status->skipped;
@@ -570,8 +596,6 @@ int dstb_resync_scrub(struct dstb_sync *sync, bool repair, bool end)
 		sync->scrub = false;
 		sync->status.skipped += sync->status.total - sync->status.done;
 		sync->status.done = sync->status.total;
-		if (!err)
-			note_differences(sync);
 	} else if (sync->scrub) {
 		err = -EALREADY;
 	} else {
@@ -580,6 +604,7 @@ int dstb_resync_scrub(struct dstb_sync *sync, bool repair, bool end)
 		sync->status.done = 0;
 		sync->status.skipped = 0;
 		sync->status.errors = 0;
+		sync->status.unreadable = 0;
 		sync->status.total = sync->set->map.layout.capacity;
 		sync->scrub = true;
 	}

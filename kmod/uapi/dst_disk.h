@@ -112,12 +112,14 @@ struct dst_disk_bits {
  * @differing:	sectors in which the copies are known to differ
  * @repaired:	sectors that the last one has overwritten, because they differed
  * @skipped:	sectors that the last one has not compared on all copies
+ * @unreadable:	sectors of the regions in which it has found data that no copy can read
  */
 struct dst_disk_scrub {
 	__le64 time;
 	__le64 differing;
 	__le64 repaired;
 	__le64 skipped;
+	__le64 unreadable;
 } __attribute__((packed));
 
 /* The volume was stopped cleanly, so no bit of the bitmap stands for a write in flight. */
@@ -191,7 +193,7 @@ struct dst_disk_super {
 	__le32 fingerprint[DST_DISK_SAMPLES];
 	__le64 promised;
 	__le32 nr_before;
-	__u8 reserved2[20];
+	__u8 reserved2[12];
 	struct dst_disk_scrub scrub;
 	struct dst_disk_node nodes[];
 } __attribute__((packed, aligned(8)));

@@ -49,6 +49,21 @@ metric() { dstctl metrics | awk -v series="$1" '$1 == series { print $2 }'; }
 	told_so_far v:node-missing
 }
 
+@test "a node that is lost again and again is told" {
+	local n
+	pair 8
+	monitored
+	sleep 1
+	for n in 1 2 3 4 5; do
+		told_so_far ""
+		kill_connections init 7700
+		sleep 5
+	done
+	told_within 20 v:node-flapping
+	status_says "was lost 5 times"
+	equal metric "$(dstctl metrics | awk '/^dst_node_outages_total.*node="1"/ { print $2 }')" 5
+}
+
 @test "an alert is repeated until the command succeeds, and again after --repeat" {
 	local_pair 8
 	defer rm -rf /etc/dst

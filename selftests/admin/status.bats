@@ -162,3 +162,86 @@ load ../lib/members
 		grep -F dst://127.0.0.1:7700/$name "$BATS_TEST_TMPDIR/shown"
 	done
 }
+
+@test "a last copy that fails or hangs is down, although it stays in sync" {
+	policies mirror
+	disk a 8 > /dev/null
+	disk b 8 > /dev/null
+	dm_linear flaw /dev/a > /dev/null
+	volume v --policy mirror /dev/mapper/flaw /dev/b
+	in_sync v
+	dstctl node suspend v 1
+	dm_fail flaw
+	eio reads 0
+	run -4 dstctl status v
+	status_says "node 0 .*: its disk reports errors"
+	dm_heal flaw /dev/a
+	reads 0
+	writes 0
+	run -3 dstctl status v
+	dmsetup suspend --noflush --nolockfs --noudevsync flaw
+	background reads 0
+	sleep 12
+	run dstctl status v
+	dmsetup resume --noudevsync flaw
+	equal status $status 4
+	wait "$background"
+	run -3 dstctl status v
+}
+
+@test "sectors that no copy can read show after a scrub and in a resync, until they are written" {
+	policies mirror
+	disk a 8 > /dev/null
+	disk b 8 > /dev/null
+	dm_linear flaw /dev/a > /dev/null
+	volume v --policy mirror /dev/mapper/flaw /dev/b
+	in_sync v
+	dstctl node suspend v 1
+	writes 0
+	dm_hole flaw /dev/a 64 8
+	dstctl node resume v 1
+	retry 20 volume_is v unreadable 1048576
+	status_says "DEGRADED: some data can't be read"
+	dm_heal flaw /dev/a
+	in_sync v
+	retry 5 volume_is v unreadable 0
+	dstctl node suspend v 1
+	dm_hole flaw /dev/a 64 8
+	not dstctl volume scrub v --wait
+	dm_heal flaw /dev/a
+	stop v
+	again v /dev/mapper/flaw /dev/b
+	in_sync v
+	run -3 dstctl status v
+	dstctl volume scrub v --wait
+	run -0 dstctl status v
+}
+
+@test "a difference shows while the scrub runs, and outlasts a crash" {
+	policies mirror
+	disk a 64 > /dev/null
+	disk b 64 > /dev/null
+	dm_delay slow /dev/b 100 > /dev/null
+	volume v --policy mirror /dev/a /dev/mapper/slow
+	in_sync v
+	spoil /dev/b 4096 4096
+	dstctl volume scrub v
+	sleep 2
+	status_says "scrubbing"
+	run -3 dstctl status v
+	dstctl volume stop v --force
+	again v /dev/a /dev/mapper/slow
+	volume_is v differing 4096
+}
+
+@test "without a quorum, the commands that status shows lead to a volume that runs" {
+	local command
+	mirrored 3 8 --grace 1
+	unexport_host 1
+	unexport_host 2
+	retry 20 volume_is v state no-quorum
+	sleep 5
+	dstctl status v --json | jq -r '.[0].problems[].commands[]' | tee "$BATS_TEST_TMPDIR/commands"
+	bash -e "$BATS_TEST_TMPDIR/commands"
+	writes 0
+}

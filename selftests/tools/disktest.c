@@ -263,7 +263,7 @@ static const struct damage damages[] = {
 	{ AT(data_offset), 4, 2047, NULL, "the data area overlaps the metadata" },
 	{ AT(data_offset), 4, 4096, NULL, "needs a newer DST" },
 	{ AT(reserved2[0]), 1, 1, NULL, "reserved field not zero" },
-	{ AT(reserved2[19]), 1, 0x80, NULL, "reserved field not zero" },
+	{ AT(reserved2[11]), 1, 0x80, NULL, "reserved field not zero" },
 	{ AT(scrub.differing), 8, 4, NULL, NULL },
 	{ AT(policy), 16, 0, NULL, "invalid policy name" },
 	{ AT(policy), 16, 'x', NULL, "invalid policy name" },

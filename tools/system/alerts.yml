@@ -27,6 +27,20 @@ groups:
           summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} lacks node {{ $labels.node }} ({{ $labels.address }})"
           description: "Run 'dstctl status {{ $labels.volume }}' there. It says why, and what to do."
 
+      - alert: DstNodeFlapping
+        expr: increase(dst_node_outages_total[30m]) >= 5
+        labels: {severity: warning}
+        annotations:
+          summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} loses node {{ $labels.node }} ({{ $labels.address }}) again and again"
+          description: "Writes wait at each outage. Check its link and its disk."
+
+      - alert: DstDataUnreadable
+        expr: dst_volume_unreadable_bytes > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} has sectors that no copy can read"
+          description: "Run 'dstctl status {{ $labels.volume }}' there."
+
       - alert: DstResyncStalled
         expr: dst_node_missing_bytes >= dst_node_missing_bytes offset 15m and ignoring (state) dst_node_state{state="syncing"} == 1
         for: 15m

@@ -75,6 +75,20 @@ tests:
         exp_samples: [{labels: '{alertname="DstReadsRepaired"}', value: 1}]
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 80m
+  - name: one outage needs nobody, but many do; so does data that can't be read
+    interval: 1m
+    input_series:
+      - {series: 'dst_node_outages_total{volume="v"}', values: 0 1 1 1 1 1 2 3 4 5 6 6}
+      - {series: 'dst_volume_unreadable_bytes{volume="v"}', values: 0 0 1048576 0x9}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{alertname="DstDataUnreadable"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples: [{labels: '{alertname="DstNodeFlapping"}', value: 1}]
   - name: metrics that are no longer written
     interval: 1m
     input_series:

@@ -188,11 +188,11 @@ static void health(int copies, const char *nodes, const char *want)
 static void healths(void)
 {
 	health(1, "nn", "1 copy on 2 nodes, healthy: no redundancy");
-	health(1, "nN", "1 copy on 2 nodes, down: some data has no copy that can be reached");
+	health(1, "nN", "1 copy on 2 nodes, down: some data has no copy that works");
 	health(2, "cc", "2 copies, healthy: survives 1 failure");
 	health(2, "nc", "2 copies, healthy: one failure can stop it");
 	health(2, "nC", "2 copies, degraded: one more failure can stop it");
-	health(2, "Nc", "2 copies, down: some data has no copy that can be reached");
+	health(2, "Nc", "2 copies, down: some data has no copy that works");
 	health(2, "ccw", "2 copies and a witness, healthy: survives 1 failure");
 	health(2, "ccW", "2 copies and a witness, degraded: one more failure can stop it");
 	health(2, "nsw", "2 copies and a witness, degraded: one more failure can stop it");

@@ -144,6 +144,9 @@ attribute-sets:
       - { name: disk-size, type: u64, doc: "bytes that its disk had when DST opened it; 0 if it never did" }
       - { name: rejection, type: u32, enum: rejection }
       - { name: needed, type: flag, doc: "no other node is known to have its data, so the volume can't go on without it" }
+      - { name: silent-ms, type: u32, doc: "how long it has had requests, and has answered none; 0 without metadata" }
+      - { name: failing, type: flag, doc: "its disk has failed the last read, or the last write or flush" }
+      - { name: outages, type: u32, doc: "how often it was lost while it was in service" }
   -
     name: volume
     doc: A volume.
@@ -195,6 +198,7 @@ attribute-sets:
       - { name: differing, type: u64, doc: "bytes in which scrubs have found the copies to differ, and that were not repaired" }
       - { name: unverified, type: u64, doc: "bytes that DST still has to compare, as after a creation or a crash" }
       - { name: new-name, type: string, checks: { max-len: 27 } }
+      - { name: unreadable, type: u64, doc: "bytes of the regions in which a scrub or a resync has found sectors that no copy can read" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -302,13 +306,14 @@ operations:
       name: volume-assemble
       doc: |
         Start an existing volume from the superblocks of its nodes. EBUSY means that another machine uses it, ETXTBSY that a local
-        disk is in use. If the policy is not loaded, a reply with its name comes before the error ENOPKG.
+        disk is in use. If the policy is not loaded, a reply with its name comes before the error ENOPKG. With uuid,
+        the nodes must belong to that volume, and it gets the name whatever its name was.
       attribute-set: volume
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, node, connections, io-timeout-ms, no-wait, grace-ms, degraded, takeover, checksum]
+          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, degraded, takeover, checksum]
         reply:
           attributes: [name, uuid, major, minor, size, policy]
     -
@@ -394,7 +399,7 @@ operations:
           attributes: [name, uuid, policy, param, state, reason, size, block-size, copies, policy-faults, open, held, major,
                        minor, read-only, role, connections, io-timeout-ms, in-sync-nodes, nr-nodes, no-wait, grace-ms, metadata, generation, votes,
                        nr-votes, region-size, dirty, scrub-done, scrub-total, scrub-errors, repaired, checksum, scrub-skipped,
-                       last-scrub-time, last-scrub-repaired, last-scrub-skipped, differing, unverified]
+                       last-scrub-time, last-scrub-repaired, last-scrub-skipped, differing, unverified, unreadable]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply

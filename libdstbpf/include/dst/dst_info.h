@@ -80,6 +80,11 @@ struct dst_volume_info {
 	 * bytes that DST still has to compare, as after a creation or a crash
 	 */
 	uint64_t unverified;
+	/*
+	 * bytes of the regions in which a scrub or a resync has found sectors that no copy can
+	 * read
+	 */
+	uint64_t unreadable;
 };
 
 /* A node of a volume. */
@@ -116,6 +121,12 @@ struct dst_node_info {
 	 * no other node is known to have its data, so the volume can't go on without it
 	 */
 	bool needed;
+	/*
+	 * how long it has had requests, and has answered none; 0 without metadata
+	 */
+	uint32_t silent_ms;
+	bool failing; /* its disk has failed the last read, or the last write or flush */
+	uint32_t outages; /* how often it was lost while it was in service */
 };
 
 /* One copy of some sectors. */

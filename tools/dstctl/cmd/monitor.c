@@ -18,6 +18,8 @@
 #define POLL_MS		10000
 #define SETTLE_MS	200			/* one failure causes several events */
 #define RETRY_MS	60000			/* after the command has failed */
+#define STEADY_MS	(600 * 1000)		/* after so long without one, outages are forgotten */
+#define FLAPS		5			/* so many outages are an alert */
 #define RUN_COMMAND	"exec timeout -k 5 60 /bin/sh -c \"$DST_MONITOR_COMMAND\""
 
 /**
@@ -25,8 +27,9 @@
  * @ctx:	the command line
  * @delay_ms:	how long a problem must last that may end by itself
  * @repeat_ms:	after which an alert is told again
- * @volumes:	by uuid: an object with "alerts", "remind_at" and "retry_at". The alerts are by
- *		name, each with "event", "due_at" and "told". "remind_at" is 0 until a report
+ * @volumes:	by uuid: an object with "alerts", "links", "remind_at" and "retry_at". The
+ *		alerts are by name, each with "event", "due_at" and "told". "remind_at" is 0 until a
+ *		report. The links are by address: is_flapping()
  */
 struct monitor {
 	const struct context *ctx;
@@ -91,6 +94,9 @@ static bool report_volume(const struct context *ctx, const char *event, const js
 	fclose(out);
 	snprintf(summary, sizeof(summary), "volume %s is %s: %s", json_text(volume, "name"),
 		 json_text(volume, "health"), json_text(volume, "summary"));
+	if (!strcmp(event, "node-flapping"))
+		snprintf(summary, sizeof(summary), "volume %s loses a node again and again",
+			 json_text(volume, "name"));
 	told = report(ctx, event, json_text(volume, "name"), summary, text);
 	free(text);
 	return told;
@@ -111,10 +117,27 @@ static void add_alert(json_t *alerts, const json_t *before, const char *event, c
 	json_object_set_new(alerts, name, alert);
 }
 
-/* Returns the alerts of a volume, the worst first. A node that is syncing needs nobody. */
-static json_t *find_alerts(const struct monitor *monitor, const json_t *volume,
-			   const json_t *before)
+/* Returns true if the node has had FLAPS outages, and no steady time between them or since. */
+static bool is_flapping(json_t *links, const json_t *node)
 {
+	const json_t *before = json_object_get(links, json_text(node, "where"));
+	uint64_t outages = json_number(node, "outages"), now = (uint64_t)now_ms();
+	uint64_t first = json_number(before, "first"), last_at = json_number(before, "last_at");
+
+	if (outages != json_number(before, "outages"))
+		last_at = now;
+	if (!before || outages < first || now - last_at > STEADY_MS)
+		first = outages;
+	json_object_set_new(links, json_text(node, "where"),
+			    json_pack("{s:I, s:I, s:I}", "outages", (json_int_t)outages, "first",
+				      (json_int_t)first, "last_at", (json_int_t)last_at));
+	return outages - first >= FLAPS;
+}
+
+/* Returns the alerts of a volume, the worst first. A node that is syncing needs nobody. */
+static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, json_t *state)
+{
+	const json_t *before = json_object_get(state, "alerts");
 	const json_t *nodes = json_object_get(volume, "nodes"), *node;
 	json_t *alerts = json_object();
 	size_t i;
@@ -127,6 +150,8 @@ static json_t *find_alerts(const struct monitor *monitor, const json_t *volume,
 	for (i = 0; (node = json_array_get(nodes, i)); i++)
 		if (json_is(node, "state", "failed"))
 			add_alert(alerts, before, "node-failed", json_text(node, "where"), 0);
+	if (json_number(volume, "unreadable"))
+		add_alert(alerts, before, "data-unreadable", "", 0);
 	if (json_number(volume, "differing"))
 		add_alert(alerts, before, "copies-differ", "", 0);
 	for (i = 0; (node = json_array_get(nodes, i)); i++)
@@ -134,6 +159,9 @@ static json_t *find_alerts(const struct monitor *monitor, const json_t *volume,
 		    !json_is(node, "state", "failed"))
 			add_alert(alerts, before, "node-missing", json_text(node, "where"),
 				  monitor->delay_ms);
+	for (i = 0; (node = json_array_get(nodes, i)); i++)
+		if (is_flapping(json_object_get(state, "links"), node))
+			add_alert(alerts, before, "node-flapping", json_text(node, "where"), 0);
 	return alerts;
 }
 
@@ -151,12 +179,14 @@ static const char *due_event(const json_t *state, const json_t *volume)
 		if (now >= due_at)
 			return json_text(alert, "event");
 	}
-	return remind_at && health_of(volume) == HEALTHY ? "healthy" : NULL;
+	if (!remind_at || json_object_size(alerts) || health_of(volume) != HEALTHY)
+		return NULL;
+	return "healthy";
 }
 
 static void check_volume(const struct monitor *monitor, const json_t *volume, json_t *state)
 {
-	json_t *alerts = find_alerts(monitor, volume, json_object_get(state, "alerts")), *alert;
+	json_t *alerts = find_alerts(monitor, volume, state), *alert;
 	const char *event, *name;
 	int64_t remind_at;
 
@@ -170,7 +200,7 @@ static void check_volume(const struct monitor *monitor, const json_t *volume, js
 	}
 	json_object_foreach(alerts, name, alert)
 		json_object_set_new(alert, "told", json_true());
-	remind_at = health_of(volume) == HEALTHY ? 0 : now_ms() + monitor->repeat_ms;
+	remind_at = json_object_size(alerts) ? now_ms() + monitor->repeat_ms : 0;
 	json_object_set_new(state, "remind_at", json_integer(remind_at));
 }
 
@@ -186,7 +216,7 @@ static int check_volumes(struct monitor *monitor)
 	states = json_object();
 	for (i = 0; (volume = json_array_get(volumes, i)); i++) {
 		state = json_incref(json_object_get(monitor->volumes, json_text(volume, "uuid")));
-		state = state ? state : json_object();
+		state = state ? state : json_pack("{s:{}}", "links");
 		check_volume(monitor, volume, state);
 		json_object_set_new(states, json_text(volume, "uuid"), state);
 	}

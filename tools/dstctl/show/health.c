@@ -18,9 +18,16 @@ enum health health_of(const json_t *volume)
 	return health;
 }
 
+/* Returns true if a node is in sync, and its disk works. The last copy stays in sync without. */
+bool node_works(const json_t *node)
+{
+	return json_is(node, "state", "in-sync") && json_number(node, "silent_ms") < SILENT_MS &&
+	       !(json_flag(node, "needed") && json_flag(node, "failing"));
+}
+
 /* What the nodes of a volume add up to. */
 struct tally {
-	int64_t missing;	/* nodes with data that are not in sync */
+	int64_t missing;	/* nodes with data that do not work */
 	int64_t witnesses;
 	bool needs_one;		/* the volume can't go on without a certain node */
 	bool lacks_one;		/* such a node is not there */
@@ -34,7 +41,7 @@ static struct tally count_nodes(const json_t *volume)
 	size_t i;
 
 	for (i = 0; (node = json_array_get(nodes, i)); i++) {
-		here = json_is(node, "state", "in-sync");
+		here = node_works(node);
 		tally.witnesses += json_flag(node, "witness");
 		tally.missing += !here && !json_flag(node, "witness");
 		tally.needs_one |= json_flag(node, "needed");
@@ -72,7 +79,9 @@ static enum health judge(const json_t *volume, const struct tally *tally)
 	if ((!degraded && !json_is(volume, "state", "active")) || tally->lacks_one ||
 	    tally->missing >= (int64_t)json_number(volume, "copies"))
 		return DOWN;
-	return degraded || json_number(volume, "differing") ? DEGRADED : HEALTHY;
+	if (json_number(volume, "differing") || json_number(volume, "unreadable"))
+		return DEGRADED;
+	return degraded || tally->missing ? DEGRADED : HEALTHY;
 }
 
 static json_t *summarize(const json_t *volume, enum health health, int64_t tolerated)
@@ -83,11 +92,14 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 		return json_string("no quorum");
 	if (health == DOWN && json_is(volume, "state", "policy-lost"))
 		return json_string("its policy is not loaded");
-	if (health == DOWN && json_is(volume, "state", "degraded"))
-		return json_string("some data has no copy that can be reached");
+	if (health == DOWN &&
+	    (json_is(volume, "state", "degraded") || json_is(volume, "state", "active")))
+		return json_string("some data has no copy that works");
 	if (health == DOWN)
 		return json_string(json_text(volume, "state"));
-	if (health == DEGRADED && json_is(volume, "state", "active"))
+	if (json_number(volume, "unreadable"))
+		return json_string("some data can't be read");
+	if (json_number(volume, "differing") && json_is(volume, "state", "active"))
 		return json_string("the copies differ");
 	if (tolerated)
 		return json_sprintf("survives %d%s failure%s", (int)tolerated, more,

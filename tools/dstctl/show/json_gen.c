@@ -56,6 +56,7 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "last_scrub_skipped", number_json(info->last_scrub_skipped));
 	json_object_set_new(json, "differing", number_json(info->differing));
 	json_object_set_new(json, "unverified", number_json(info->unverified));
+	json_object_set_new(json, "unreadable", number_json(info->unreadable));
 	return json;
 }
 
@@ -90,6 +91,9 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "disk_size", number_json(info->disk_size));
 	json_object_set_new(json, "rejection", json_string(dst_rejection__name(info->rejection)));
 	json_object_set_new(json, "needed", json_boolean(info->needed));
+	json_object_set_new(json, "silent_ms", number_json(info->silent_ms));
+	json_object_set_new(json, "failing", json_boolean(info->failing));
+	json_object_set_new(json, "outages", number_json(info->outages));
 	return json;
 }
 

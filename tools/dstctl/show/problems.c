@@ -84,7 +84,9 @@ static void describe_node(const struct dst_volume_info *volume, const struct dst
 	fprintf(out, "node %u (%s): ", node->index, *node->where ? node->where : "not given");
 	switch (node->state) {
 	case DST_NODE_STATE_IN_SYNC:
-		fputs(node->reason, out);
+		fputs(*node->reason ? node->reason : "its disk reports errors", out);
+		if (node->needed)
+			fputs(". No other node has its data, so DST goes on using it", out);
 		break;
 	case DST_NODE_STATE_SYNCING:
 		fprintf(out, "syncing, %s",
@@ -166,6 +168,15 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 			add_advice(problem, "Create the volume again without it");
 		return;
 	}
+	/* A change of the members needs a quorum: advise_no_quorum(). */
+	if (volume->state == DST_VOLUME_STATE_NO_QUORUM &&
+	    node->state != DST_NODE_STATE_SUSPENDED) {
+		if (node->state == DST_NODE_STATE_FAILED) {
+			add_advice(problem, "Resume it if its disk works again");
+			advise_resume(problem, node);
+		}
+		return;
+	}
 	switch (node->state) {
 	case DST_NODE_STATE_FAILED:
 		advise_failed(problem, node, replaceable);
@@ -195,7 +206,8 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 	FILE *out;
 
 	/* The nodes of a fenced volume are healthy. Another machine uses them. */
-	if ((node->state == DST_NODE_STATE_IN_SYNC && !*node->reason) ||
+	if ((node->state == DST_NODE_STATE_IN_SYNC && !*node->reason &&
+	     !(node->needed && node->failing)) ||
 	    volume->state == DST_VOLUME_STATE_FENCED)
 		return;
 	out = open_memstream(&text, &len);
@@ -244,6 +256,29 @@ static void add_state_problem(json_t *problems, const struct dst_volume_info *vo
 	}
 }
 
+/* Adds the way out to the problem "no-quorum" of a volume, if one of its "nodes" has all data. */
+void advise_no_quorum(json_t *volume)
+{
+	json_t *problem = json_find(json_object_get(volume, "problems"), "code", "no-quorum");
+	const json_t *nodes = json_object_get(volume, "nodes"), *node;
+	const char *name = json_text(volume, "name"), *where;
+	char places[MESSAGE_SIZE] = "";
+	size_t len = 0, i;
+
+	for (i = 0; problem && len < sizeof(places) && (node = json_array_get(nodes, i)); i++) {
+		where = json_text(node, "where");
+		if (node_works(node) && !json_flag(node, "witness"))
+			len += (size_t)snprintf(places + len, sizeof(places) - len, " %s%s%s",
+						shell_quote(where), where, shell_quote(where));
+	}
+	if (!len || len >= sizeof(places))
+		return;
+	add_advice(problem, "If they are lost for good, start the volume without them");
+	add_advice(problem, "NO OTHER MACHINE MAY USE IT. Its users get errors, so mount it again");
+	add_command(problem, "dstctl volume stop %s --force", name);
+	add_command(problem, "dstctl volume assemble %s%s --degraded", name, places);
+}
+
 /* Appends the problems of a volume to an array, except those of its nodes. */
 void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 {
@@ -260,6 +295,13 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 		add_problem(problems, "reads-repaired",
 			    "%ju reads failed and were repaired from another copy",
 			    (uintmax_t)volume->repaired);
+	if (volume->unreadable) {
+		problem = add_problem(problems, "data-unreadable",
+				      "%s have sectors that no copy can read. The kernel's log names them",
+				      size_text(volume->unreadable, size));
+		add_advice(problem, "Write them again, for example from a backup. Then check");
+		add_command(problem, "dstctl volume scrub %s", volume->name);
+	}
 	if (!volume->differing)
 		return;
 	problem = add_problem(problems, "copies-differ", "a scrub has found that %s differ",

@@ -23,6 +23,10 @@ struct terminal {
 };
 
 /* health.c */
+/* A node that has answered nothing for so long does not work. */
+#define SILENT_MS	10000
+
+bool node_works(const json_t *node);
 enum health health_of(const json_t *volume);
 uint64_t missing_copies(const json_t *volume);
 void judge_volume(json_t *volume);
@@ -50,6 +54,7 @@ __printf(3, 4) json_t *add_problem(json_t *problems, const char *code, const cha
 __printf(2, 3) void add_command(json_t *problem, const char *format, ...);
 void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 		      const struct dst_node_info *node);
+void advise_no_quorum(json_t *volume);
 void add_volume_problems(json_t *problems, const struct dst_volume_info *volume);
 
 /* status_text.c */

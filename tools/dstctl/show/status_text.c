@@ -48,8 +48,11 @@ static const char *node_detail(const json_t *node, char buf[static 96])
 	if (json_is(node, "state", "syncing"))
 		bar_text(done_of(total, json_number(node, "dirty")), total,
 			 json_number(node, "sync_rate"), buf);
-	else if (json_is(node, "state", "in-sync") && ns)
+	else if (node_works(node) && ns)
 		snprintf(buf, 96, "reads take %.2f ms", (double)ns / 1e6);
+	if (node_works(node) && json_number(node, "outages") > 1)
+		sprintf(buf + strlen(buf), "%swas lost %ju times", *buf ? ", " : "",
+			(uintmax_t)json_number(node, "outages"));
 	return buf;
 }
 
