@@ -252,8 +252,8 @@ static const char *too_much(const struct dst_volume_spec *spec)
 		return "its policy and parameters are in the superblocks";
 	if (spec->read_only || spec->shared)
 		return "a read-only or shared volume has no superblocks";
-	if (spec->has_uuid || spec->overwrite)
-		return "uuid and overwrite are for a new volume";
+	if (spec->overwrite)
+		return "overwrite is for a new volume";
 	for (i = 0; i < spec->nr_nodes; i++)
 		if (spec->nodes[i].weight || spec->nodes[i].zone || spec->nodes[i].witness)
 			return "weights, zones and witnesses are in the superblocks";

@@ -84,6 +84,8 @@ static int parse_common(struct genl_info *info, bool assemble, struct dstb_volum
 	cfg->opts.io_timeout_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_IO_TIMEOUT_MS], 0);
 	cfg->opts.no_wait = nla_get_flag(attrs[DST_A_VOLUME_NO_WAIT]);
 	cfg->opts.checksum = nla_get_flag(attrs[DST_A_VOLUME_CHECKSUM]);
+	if (attrs[DST_A_VOLUME_UUID])
+		import_uuid(&cfg->uuid, nla_data(attrs[DST_A_VOLUME_UUID]));
 	cfg->grace_given = attrs[DST_A_VOLUME_GRACE_MS];
 	cfg->opts.grace_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_GRACE_MS], 0);
 	return 0;
@@ -120,8 +122,6 @@ static int parse_create(struct genl_info *info, struct dstb_volume_config *cfg)
 		err = parse_params(info, cfg->params, &cfg->nr_params, NULL);
 	if (err)
 		return err;
-	if (attrs[DST_A_VOLUME_UUID])
-		import_uuid(&cfg->uuid, nla_data(attrs[DST_A_VOLUME_UUID]));
 	cfg->overwrite = nla_get_flag(attrs[DST_A_VOLUME_OVERWRITE]);
 	cfg->opts.read_only = nla_get_flag(attrs[DST_A_VOLUME_READ_ONLY]);
 	cfg->opts.role = dstb_netlink_u32(attrs[DST_A_VOLUME_ROLE],

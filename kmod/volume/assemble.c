@@ -131,15 +131,25 @@ static bool has_name(const struct assembly *as, const struct candidate *c)
 }
 
 /* A node that has missed a rename has the old name. Either name starts the volume, and stays. */
-static int check_names(const struct assembly *as, struct netlink_ext_ack *extack)
+static int check_names(const struct assembly *as, const uuid_t *uuid,
+		       struct netlink_ext_ack *extack)
 {
+	const char *name = as->vol->set.client.name;
 	u32 i;
 
-	for (i = 0; i < as->nr; i++)
-		if (as->all[i].valid && !has_name(as, &as->all[i]))
+	for (i = 0; i < as->nr; i++) {
+		const struct candidate *c = &as->all[i];
+
+		if (!c->valid || (uuid_is_null(uuid) ? has_name(as, c) :
+						       !memcmp(c->super->volume, uuid, UUID_SIZE)))
+			continue;
+		if (strcmp(c->super->name, name))
 			return dstb_error(extack, -EMEDIUMTYPE,
 					  "node %u belongs to volume '%s', not to '%s'", i,
-					  as->all[i].super->name, as->vol->set.client.name);
+					  c->super->name, name);
+		return dstb_error(extack, -EMEDIUMTYPE,
+				  "node %u belongs to another volume with the name '%s'", i, name);
+	}
 	return 0;
 }
 
@@ -393,7 +403,7 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	struct dstb_volume *vol = as->vol;
 	int err;
 
-	err = read_all(as, cfg, extack) ?: check_names(as, extack) ?:
+	err = read_all(as, cfg, extack) ?: check_names(as, &cfg->uuid, extack) ?:
 	      check_same_volume(as, extack) ?:
 	      elect(as, cfg->degraded, extack) ?: assign_indices(as, extack) ?:
 	      dstb_volume_take_uuid(vol, as->best->super->volume, extack) ?: build_table(as);

@@ -262,7 +262,7 @@ int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct netlin
 
 	import_uuid(&id, uuid);
 	guard(mutex)(&volumes_lock);
-	if (check_uuid(vol->set.client.net, &id, extack))
+	if (!uuid_equal(&id, &vol->set.client.uuid) && check_uuid(vol->set.client.net, &id, extack))
 		return -EEXIST;
 	vol->set.client.uuid = id;
 	return 0;

@@ -17,7 +17,7 @@ struct seq_file;
 /**
  * struct dstb_volume_config - the arguments of a creation or an assembly
  * @name:	1 to 27 characters
- * @uuid:	null to generate one
+ * @uuid:	null to generate one, or to assemble the volume that has @name
  * @policy:	name of a registered policy
  * @opts:	how the volume uses its nodes
  * @overwrite:	accept disks that are not blank

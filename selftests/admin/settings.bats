@@ -153,3 +153,26 @@ renamed() { defer _volume_gone "$2" init && dstctl volume set "$1" --name "${@:2
 	volume_is w grace_ms 9000
 	equal exports "$(dstctl export list --json | jq -c 'map(.name, .allow[])')" '["e","192.0.2.2=takeover"]'
 }
+
+@test "a volume starts at boot although its new name was not saved" {
+	local_pair 8
+	defer rm -rf /etc/dst
+	dstctl config save
+	cp /etc/dst/config.json "$BATS_TEST_TMPDIR/before"
+	dstctl volume set v --name w
+	stop w
+	dstctl config restore "$BATS_TEST_TMPDIR/before"
+	writes 0
+}
+
+@test "a new name must not break a saved path, and a broken configuration is no secret" {
+	local_pair 8
+	defer rm -rf /etc/dst
+	exported e "$(readlink -f /dev/dst/v)"
+	dstctl config save
+	refused "e uses the path /dev/dst/v" dstctl volume set v --name w
+	echo , >> /etc/dst/config.json
+	run -4 dstctl status
+	[[ $output == *"/etc/dst/config.json  DOWN: nothing starts at boot"* ]]
+	refused "the change is made, but not saved" dstctl volume set v --grace 9
+}

@@ -275,7 +275,7 @@ struct dst_volume_opts {
 	bool shared;		/* share the exports with other writers */
 	uint32_t connections;	/* to each remote node, at most; 0: the default */
 	uint32_t io_timeout_ms;	/* 0: the default */
-	const uint8_t *uuid;	/* 16 bytes; NULL: a new one */
+	const uint8_t *uuid;	/* 16 bytes; NULL: a new one, or assemble by the name */
 	bool overwrite;		/* use disks that are not blank: all data on them is lost */
 	bool no_wait;		/* requests fail if they would wait for a node or a quorum */
 	bool has_grace;		/* use grace_ms instead of the default */

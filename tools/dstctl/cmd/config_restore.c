@@ -403,15 +403,13 @@ static int fill_spec(const struct item *item, struct dst_volume_spec *spec)
 }
 
 /* Creates a volume without superblocks again, with its saved settings. */
-static int create(const struct context *ctx, struct item *item, struct dst_volume_opts *opts,
-		  const uint8_t uuid[16])
+static int create(const struct context *ctx, struct item *item, struct dst_volume_opts *opts)
 {
 	struct dst_volume_spec *spec;
 	int err;
 
 	opts->read_only = json_flag(item->json, "read_only");
 	opts->shared = json_flag(item->json, "shared") && !opts->read_only;
-	opts->uuid = uuid;
 	err = dst_volume_spec__new(ctx->dst, item->name, json_text(item->json, "policy"), opts,
 				   &spec);
 	if (err)
@@ -428,7 +426,7 @@ static int restore_volume(const struct context *ctx, struct item *item)
 	uint8_t uuid[16] = { 0 };
 	int err;
 
-	DST_OPTS(dst_volume_opts, opts, .no_wait = json_flag(item->json, "no_wait"),
+	DST_OPTS(dst_volume_opts, opts, .uuid = uuid, .no_wait = json_flag(item->json, "no_wait"),
 		 .checksum = json_flag(item->json, "checksum"),
 		 .connections = number(item->json, "connections"),
 		 .io_timeout_ms = number(item->json, "io_timeout_ms"));
@@ -445,7 +443,7 @@ static int restore_volume(const struct context *ctx, struct item *item)
 		opts.grace_ms = number(item->json, "grace_ms");
 		err = assemble(ctx, item, &opts);
 	} else {
-		err = create(ctx, item, &opts, uuid);
+		err = create(ctx, item, &opts);
 	}
 	/* An export or another volume may use this one by its link. */
 	if (!err && wait_for_link(item->name))

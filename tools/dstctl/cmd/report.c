@@ -61,29 +61,48 @@ bool module_is_loaded(void)
 	return path_exists("/sys/module/dstblk");
 }
 
+/* Returns the status of something that should run, and does not. */
+static json_t *down(const char *name, const json_t *saved, const char *summary)
+{
+	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:i, s:[], s:[]}", "name", name, "uuid",
+			 json_text(saved, "uuid"), "policy", json_text(saved, "policy"), "state",
+			 "stopped", "health", "down", "summary", summary, "tolerated_failures", 0,
+			 "nodes", "problems");
+}
+
 static json_t *missing_volume(const json_t *saved)
 {
-	json_t *problems = json_array(), *problem;
+	json_t *volume = down(json_text(saved, "name"), saved, "not running"), *problem;
 
-	problem = add_problem(problems, "not-running",
+	problem = add_problem(json_object_get(volume, "problems"), "not-running",
 			      "it is in %s, but does not run%s. %s", CONFIG_FILE,
 			      module_is_loaded() ? "" : ", and the module dstblk is not loaded",
 			      "If you stopped it on purpose, run 'dstctl config save'. Otherwise");
 	add_command(problem, "dstctl config restore");
-	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:i, s:[], s:o}", "name",
-			 json_text(saved, "name"), "uuid", json_text(saved, "uuid"), "policy",
-			 json_text(saved, "policy"), "state", "stopped", "health", "down",
-			 "summary", "not running", "tolerated_failures", 0, "nodes", "problems",
-			 problems);
+	return volume;
+}
+
+/* Its volumes are not known, so the file takes their place in the status and in alerts. */
+static json_t *broken_config(const json_error_t *error)
+{
+	json_t *volume = down(CONFIG_FILE, NULL, "nothing starts at boot");
+
+	add_problem(json_object_get(volume, "problems"), "config-broken",
+		    "it can't be read: %s. Repair it, or start all volumes and exports, and %s",
+		    error->text, "run 'dstctl config save'");
+	return volume;
 }
 
 /* Appends the saved volumes that are not in @volumes: all of them, or the one with @name. */
 static void add_missing(json_t *volumes, const char *name)
 {
-	json_t *config = json_load_file(CONFIG_FILE, 0, NULL);
+	json_error_t error;
+	json_t *config = json_load_file(CONFIG_FILE, JSON_REJECT_DUPLICATES, &error);
 	const json_t *all = json_object_get(config, "volumes"), *saved;
 	size_t i;
 
+	if (!config && !name && path_exists(CONFIG_FILE))
+		json_array_append_new(volumes, broken_config(&error));
 	for (i = 0; (saved = json_array_get(all, i)); i++)
 		if ((!name || json_is(saved, "name", name)) &&
 		    !json_find(volumes, "uuid", json_text(saved, "uuid")) &&

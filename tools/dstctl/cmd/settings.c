@@ -4,6 +4,7 @@
  * after a reboot, a volume would not start under its old name, and a removed peer would be back.
  */
 #include <errno.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -40,11 +41,23 @@ static int update_saved(const char *kind, const char *id, const json_t *now,
 	saved = json_find(json_object_get(config, kind), id, json_text(now, id));
 	for (; saved && *keys; keys++)
 		json_object_set(saved, *keys, json_object_get(now, *keys));
-	if (saved && write_config(config, CONFIG_FILE))
+	if (config ? saved && write_config(config, CONFIG_FILE) : path_exists(CONFIG_FILE))
 		status = refuse("the change is made, but not saved. Run 'dstctl config save'");
 	json_decref(config);
 	close(lock);
 	return status;
+}
+
+/* A signal must not end dstctl between a change and its saving. Both have time limits. */
+static void finish_first(void)
+{
+	sigset_t signals;
+
+	sigemptyset(&signals);
+	sigaddset(&signals, SIGINT);
+	sigaddset(&signals, SIGTERM);
+	sigaddset(&signals, SIGHUP);
+	sigprocmask(SIG_BLOCK, &signals, NULL);
 }
 
 /* ---- volumes ---- */
@@ -77,19 +90,37 @@ static int check_node(const struct dst_node_info *info, void *name)
 		      info->volume, info->where);
 }
 
+/* An object that was started with another path, such as /dev/dst0, is saved with the link. */
+static int check_saved(const json_t *config, const char *old, const char *new)
+{
+	const json_t *volumes = json_object_get(config, "volumes"), *object, *node;
+	const char *user = NULL;
+	size_t i, k;
+
+	if (json_find(volumes, "name", new))
+		return refuse("volume name '%s' is taken in " CONFIG_FILE, new);
+	for (i = 0; (object = json_array_get(json_object_get(config, "exports"), i)); i++)
+		if (is_link_of(json_text(object, "device"), old))
+			user = json_text(object, "name");
+	for (i = 0; (object = json_array_get(volumes, i)); i++)
+		for (k = 0; (node = json_array_get(json_object_get(object, "nodes"), k)); k++)
+			if (is_link_of(json_text(node, "where"), old))
+				user = json_text(object, "name");
+	if (!user)
+		return 0;
+	return refuse("in %s, %s uses the path %s%s, which a new name would break. %s", CONFIG_FILE,
+		      user, LINK_FOLDER, old, "Remove it, and run 'dstctl config save' first");
+}
+
 /* Returns an exit status. */
 static int check_rename(const struct context *ctx, const char *name)
 {
 	json_t *config = json_load_file(CONFIG_FILE, 0, NULL);
-	bool saved = json_find(json_object_get(config, "volumes"), "name", name);
-	int err;
+	int err = check_saved(config, ctx->args[0], name);
 
 	json_decref(config);
-	if (!strcmp(name, ctx->args[0]))
-		return 0;
-	if (saved)
-		return refuse("volume name '%s' is taken in " CONFIG_FILE, name);
-	err = dst_export__for_each(ctx->dst, NULL, check_export, ctx->args[0]);
+	if (!err)
+		err = dst_export__for_each(ctx->dst, NULL, check_export, ctx->args[0]);
 	if (!err)
 		err = dst_node__for_each(ctx->dst, NULL, check_node, ctx->args[0]);
 	return err < 0 ? refused(ctx) : err;
@@ -157,9 +188,10 @@ int volume_set(struct context *ctx)
 		return usage_error(ctx, "give at least one setting");
 	if (!take_timeouts(ctx, &settings))
 		return EXIT_USAGE;
-	status = settings.name ? check_rename(ctx, name) : 0;
+	status = strcmp(name, ctx->args[0]) ? check_rename(ctx, name) : 0;
 	if (status)
 		return status;
+	finish_first();
 	status = set_with_params(ctx, &settings);
 	/* After EIO the volume has changed, although too few nodes have stored that. */
 	if (status && dst_handle__errno(ctx->dst) != EIO)
@@ -193,6 +225,7 @@ int export_set(struct context *ctx)
 	if (!allow)
 		return refuse("out of memory");
 	settings.allow = allow;
+	finish_first();
 	err = dst_export__set(ctx->dst, name, &settings);
 	free(allow);
 	if (!err)
