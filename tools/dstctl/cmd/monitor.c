@@ -18,7 +18,7 @@
 #define POLL_MS		10000
 #define SETTLE_MS	200			/* one failure causes several events */
 #define RETRY_MS	60000			/* after the command has failed */
-#define STEADY_MS	(600 * 1000)		/* after so long without one, outages are forgotten */
+#define STEADY_MS	(600 * 1000)		/* outages are forgotten after that long */
 #define FLAPS		5			/* so many outages are an alert */
 #define RUN_COMMAND	"exec timeout -k 5 60 /bin/sh -c \"$DST_MONITOR_COMMAND\""
 
