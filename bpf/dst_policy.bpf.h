@@ -33,7 +33,7 @@ extern int dstb_layout_set_value(struct dstb_layout_args *args, __u32 node, __u6
 extern __u64 dstb_layout_param(struct dstb_layout_args *args, const char *name__str,
 			       __u64 dflt) __ksym;
 extern int dstb_layout_refuse(struct dstb_layout_args *args, const char *why__str) __ksym;
-/* For place(), pick_read(), acks(), and the callbacks for failures. */
+/* For place(), pick_read(), and the callbacks for failures. */
 extern __u8 *dstb_layout_nodes(struct dstb_layout *layout, const __u64 rdonly_buf_size) __ksym;
 /* For place(). */
 extern int dstb_place_leg(struct dstb_place *where, __u32 node, __u64 sector) __ksym;
@@ -79,7 +79,6 @@ static __always_inline typeof(name(0)) _dstb_##name(args)
 #define _DSTB_SEC_layout	"struct_ops.s/layout"
 #define _DSTB_SEC_place		"struct_ops/place"
 #define _DSTB_SEC_pick_read	"struct_ops/pick_read"
-#define _DSTB_SEC_acks		"struct_ops/acks"
 #define _DSTB_SEC_init		"struct_ops.s/init"
 #define _DSTB_SEC_exit		"struct_ops.s/exit"
 #define _DSTB_SEC_quorum	"struct_ops/quorum"

@@ -2,32 +2,29 @@
 /*
  * mirror: each node has a copy of all data (RAID1 with up to 16 nodes).
  *
- * Parameter acks: how many copies must be durable before a write is acknowledged. Default: all
- * copies that are in sync. DST writes the other copies too, but does not wait for them. If fewer
- * copies than acks are in sync, writes fail, because acks is a promise.
+ * A write waits for all copies in sync. With fewer of them than the parameter min_copies, writes
+ * wait until more copies are back. The default is 1.
  *
  * Use it for data that must survive the loss of all nodes but one. The smallest node decides the
- * size of the volume. A write takes as long as the slowest node that must acknowledge it. Reads use
- * a local node if there is one. Otherwise they use the node that is expected to answer first,
- * according to its latency and its requests in flight.
+ * size of the volume. A write takes as long as the slowest node. Reads use a local node if there is
+ * one. Otherwise they use the node that is expected to answer first, according to its latency and
+ * its requests in flight.
  *
- * As an example, it shows a place() with several legs, a pick_read() that compares nodes, and
- * acks().
+ * As an example, it shows a place() with several legs, and a pick_read() that compares nodes.
  */
 #include "dst_policy.bpf.h"
 
-#define PRIV_ACKS	0
-
 int DSTB_PROG(layout, mirror_layout, struct dstb_layout_args *args)
 {
-	__u64 acks = dstb_layout_param(args, "acks", 0), smallest = ~0ULL;
+	__u64 min_copies = dstb_layout_param(args, "min_copies", 1), smallest = ~0ULL;
 	__u32 block = args->block_size >> DSTB_SECTOR_SHIFT;
 	__u32 i;
 
 	if (args->nr_nodes > DSTB_MAX_LEGS)
 		return dstb_layout_refuse(args, "a mirror has at most 16 nodes");
-	if (acks > args->nr_nodes)
-		return dstb_layout_refuse(args, "acks is more than the number of nodes");
+	if (!min_copies || min_copies > args->nr_nodes)
+		return dstb_layout_refuse(args,
+					  "min_copies must be from 1 to the number of copies");
 
 	bpf_for(i, 0, args->nr_nodes) {
 		struct dstb_layout_node node = {};
@@ -39,7 +36,7 @@ int DSTB_PROG(layout, mirror_layout, struct dstb_layout_args *args)
 	args->capacity = smallest & ~(__u64)(block - 1);
 	args->run = 0;
 	args->copies = args->nr_nodes;
-	args->priv[PRIV_ACKS] = acks;
+	args->min_copies = min_copies;
 	return 0;
 }
 
@@ -78,15 +75,9 @@ int DSTB_PROG(pick_read, mirror_pick_read, struct dstb_layout *layout, struct ds
 	return best;
 }
 
-int DSTB_PROG(acks, mirror_acks, struct dstb_layout *layout, struct dstb_acks *acks)
-{
-	return layout->priv[PRIV_ACKS];
-}
-
 DSTB_POLICY(mirror,
 	    .description = "each node has a copy of all data (RAID1)",
-	    .parameters = "acks: copies that a write waits for (default: all in sync)",
+	    .parameters = "min_copies: writes wait while fewer copies are in sync (default 1)",
 	    .layout = (void *)mirror_layout,
 	    .place = (void *)mirror_place,
-	    .pick_read = (void *)mirror_pick_read,
-	    .acks = (void *)mirror_acks);
+	    .pick_read = (void *)mirror_pick_read);

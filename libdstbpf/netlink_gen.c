@@ -100,6 +100,8 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_UNVERIFIED, "unverified", NULL },
 	{ DST_A_VOLUME_NEW_NAME, "new-name", NULL },
 	{ DST_A_VOLUME_UNREADABLE, "unreadable", NULL },
+	{ DST_A_VOLUME_MIN_COPIES, "min-copies", NULL },
+	{ DST_A_VOLUME_TOO_FEW_COPIES, "too-few-copies", NULL },
 	{ 0 },
 };
 
@@ -514,6 +516,12 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_VOLUME_UNREADABLE:
 			info->unreadable = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_MIN_COPIES:
+			info->min_copies = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_TOO_FEW_COPIES:
+			info->too_few_copies = true;
 			break;
 		}
 	}

@@ -382,6 +382,8 @@ static int put_volume(struct sk_buff *skb, struct dstb_volume *vol)
 	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, map->layout.capacity) ||
 	    nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE, map->layout.block_size) ||
 	    nla_put_u32(skb, DST_A_VOLUME_COPIES, map->layout.copies) ||
+	    nla_put_u32(skb, DST_A_VOLUME_MIN_COPIES, map->layout.min_copies) ||
+	    (dstb_io_lacks_copies(&vol->path) && nla_put_flag(skb, DST_A_VOLUME_TOO_FEW_COPIES)) ||
 	    nla_put_u64_64bit(skb, DST_A_VOLUME_POLICY_FAULTS, faults, 0) ||
 	    nla_put_u32(skb, DST_A_VOLUME_OPEN, READ_ONCE(vol->device.openers)) ||
 	    nla_put_u32(skb, DST_A_VOLUME_MAJOR, vol->path.disk->major) ||

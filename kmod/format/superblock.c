@@ -206,7 +206,7 @@ static const char *check_unused(const struct dst_disk_super *disk)
 {
 	u32 nr_nodes = le32_to_cpu(disk->nr_nodes), nr_params = le32_to_cpu(disk->nr_params), i;
 
-	if (le32_to_cpu(disk->flags) & ~(DST_DISK_CLEAN | DST_DISK_EARLY))
+	if (le32_to_cpu(disk->flags) & ~DST_DISK_CLEAN)
 		return "unknown flag";
 	if (!is_zero(disk->reserved2, sizeof(disk->reserved2)))
 		return "reserved field not zero";

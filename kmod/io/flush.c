@@ -81,7 +81,9 @@ void dstb_flush_done(struct dstb_io *io)
 	}
 	if (dstb_io_park(io, &status))
 		return;
-	if (!status && bio_sectors(io->req.bio)) {
+	if (!status && dstb_io_lacks_copies(io->path)) {
+		dstb_io_again(io);
+	} else if (!status && bio_sectors(io->req.bio)) {
 		dstb_io_meter(io);
 		queue_flush_data(io);
 	} else {

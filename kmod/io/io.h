@@ -32,22 +32,6 @@ struct dstb_io_queue {
 	struct list_head waiting; /* the other requests, linked by range_lock.wait */
 };
 
-/**
- * struct dstb_early - writes that are acknowledged before all legs are done
- * @used:	the policy has asked for such a write; never cleared. path->lock protects the rest
- * @hold:	acknowledge no write early for now, because the copies in sync are about to change
- * @nr:		acknowledged writes that have not ended
- * @nr_sending:	those of @nr that have legs in flight
- * @flushes:	flushes that wait until @nr is zero
- */
-struct dstb_early {
-	bool used;
-	bool hold;
-	u32 nr;
-	u32 nr_sending;
-	struct list_head flushes;
-};
-
 /* What happens to a new bio. The path's inflight is live only while this is open. */
 enum dstb_entry_state {
 	DSTB_ENTRY_OPEN,
@@ -72,9 +56,7 @@ enum dstb_entry_state {
  * @erasing:	limits the erases (discards and writes of zeroes) in flight
  * @erases:	erases that were held and may go on. Under @lock
  * @erase_work:	submits @erases
- * @copy_bios:	for the copied data of writes that are acknowledged early
  * @zeroes:	DSTB_GRANULE sectors of the zero page; NULL with one copy
- * @early:	early acknowledgements
  * @range_lock:	orders overlapping writes with several copies
  * @later:	requests that go on in a worker
  * @flushed:	bios whose flush is done, and whose data is to be written. Under @lock
@@ -86,7 +68,7 @@ enum dstb_entry_state {
  * @added:	the block device exists, and lookups find the volume
  * @quorum:	the volume has a quorum. Under @lock
  * @suspended:	the operator has suspended the volume. Under @lock
- * @held:	bios that wait for the policy, the lease, or the end of a pause or freeze
+ * @held:	bios that wait for the policy, the lease, more copies, or a pause or freeze to end
  * @nr_held:	bios in @held, plus those that are being resubmitted
  * @held_work:	resubmits @held
  * @parked:	writes and flushes that wait for a commit. Under @lock
@@ -106,9 +88,7 @@ struct dstb_io_path {
 	struct semaphore erasing;
 	struct bio_list erases;
 	struct work_struct erase_work;
-	struct bio_set copy_bios;
 	struct bio_vec *zeroes;
-	struct dstb_early early;
 	struct dstb_range_lock range_lock;
 	struct dstb_io_queue later;
 	struct bio_list flushed;
@@ -134,12 +114,6 @@ enum dstb_leg_state {
 	LEG_FAILED,	/* its node failed, refused it, or was not reachable */
 };
 
-/* Bits of dstb_io.acked */
-enum {
-	IO_ACKED,	/* the bio was ended early */
-	IO_LEGS_ENDED,	/* the write no longer counts in dstb_early.nr_sending */
-};
-
 /* A request of the block device. It holds one reference of path->inflight. */
 struct dstb_io {
 	struct dstb_request req;	/* the part that nodes see */
@@ -149,12 +123,9 @@ struct dstb_io {
 	struct dstb_intent intent;	/* of a write to a volume with a bitmap */
 	struct dstb_range_lock_entry range_lock; /* its .wait links the request in any wait list */
 	bool range_locked;		/* the write holds @range_lock */
-	unsigned long acked;		/* IO_ACKED, IO_LEGS_ENDED */
 	u32 losses;			/* set->losses: see flush_lost_cache(), count_good_leg() */
-	bool zero_pages;		/* legs that refused WRITE_ZEROES get pages of zeroes */
 	bool erases;			/* holds a count of path->erasing */
 	bool flush;			/* a flush, from pools.flush */
-	u16 need;			/* legs that must succeed; 0: all that are in sync */
 	atomic_t left;			/* legs in flight, plus one while they are being started */
 	atomic_t good;			/* legs that succeeded */
 	atomic_t refused;		/* legs that a healthy node rejected: is_refusal() */
@@ -188,6 +159,12 @@ static inline bool dstb_io_may_read(const struct dstb_io_path *path)
 	return !path->wi->bits || time_before(jiffies, READ_ONCE(path->lease_end));
 }
 
+/* Returns true if no write or flush may be acknowledged, because too few copies are in sync. */
+static inline bool dstb_io_lacks_copies(const struct dstb_io_path *path)
+{
+	return unlikely(path->set->map.layout.min_copies > 1) && dstb_nodes_lack_copies(path->set);
+}
+
 /* flush.c */
 void dstb_flush_done(struct dstb_io *io);
 void dstb_flush_go(struct dstb_io *io);
@@ -205,11 +182,11 @@ void dstb_io_release_parked(struct dstb_io_path *path);
 void dstb_read_go(struct dstb_io *io);
 void dstb_read_done(struct dstb_io *io);
 void dstb_read_detach(struct dstb_leg *leg);
-void dstb_read_resubmit(struct dstb_io_path *path, struct bio *bio);
 
 /* request.c */
 void dstb_io_free(struct dstb_io *io);
-void dstb_io_bio_done(struct dstb_io *io, blk_status_t status);
+void dstb_io_resubmit(struct dstb_io_path *path, struct bio *bio);
+void dstb_io_again(struct dstb_io *io);
 void dstb_io_finish(struct dstb_io *io, blk_status_t status);
 void dstb_io_later(struct dstb_io *io, void (*fn)(struct dstb_io *io));
 void dstb_leg_start(struct dstb_leg *leg, bool may_wait);
@@ -228,7 +205,6 @@ int dstb_io_init(struct dstb_io_path *path);
 void dstb_io_exit(struct dstb_io_path *path);
 
 /* write.c */
-void dstb_write_early_ack(struct dstb_io *io);
 int dstb_write_zeroes_init(struct dstb_io_path *path);
 void dstb_write_done(struct dstb_io *io);
 void dstb_write_go(struct dstb_io *io);

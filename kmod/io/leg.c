@@ -98,17 +98,16 @@ static void handle_leg_error(struct dstb_leg *leg, blk_status_t status)
 }
 
 /*
- * Returns the number of good legs. The first good leg of a write samples set->losses for
- * lost_meanwhile(). An earlier loss is harmless, because the legs were only waiting then.
+ * The first good leg of a write samples set->losses for lost_meanwhile(). An earlier loss is
+ * harmless, because the legs were only waiting then.
  */
-static u32 count_good_leg(struct dstb_io *io)
+static void count_good_leg(struct dstb_io *io)
 {
 	/* Sample before the leg counts, so that each later loss is noticed. */
-	u32 losses = atomic_read(&io->path->set->losses), good = atomic_inc_return(&io->good);
+	u32 losses = atomic_read(&io->path->set->losses);
 
-	if (good == 1 && !io->flush)
+	if (atomic_inc_return(&io->good) == 1 && !io->flush)
 		WRITE_ONCE(io->losses, losses);
-	return good;
 }
 
 /* All legs of a request have ended. */
@@ -140,12 +139,7 @@ void dstb_io_leg_end(struct dstb_leg *leg, blk_status_t status)
 	} else if (likely(!status)) {
 		account_leg(leg);
 		WRITE_ONCE(leg->state, LEG_DONE);
-		/*
-		 * Count the leg after its state is set: another leg may act on the count at once.
-		 */
-		if (count_good_leg(io) >= io->need && io->need && io->req.data != io->req.bio &&
-		    !io->zero_pages)
-			dstb_write_early_ack(io);
+		count_good_leg(io);
 	} else {
 		handle_leg_error(leg, status);
 	}

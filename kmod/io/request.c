@@ -16,8 +16,8 @@ void dstb_io_free(struct dstb_io *io)
 	percpu_ref_put(&path->inflight);
 }
 
-/* Ends the bio of a request, but keeps the request. Any context. */
-void dstb_io_bio_done(struct dstb_io *io, blk_status_t status)
+/* Ends the bio of a request, and frees the request. Any context. */
+void dstb_io_finish(struct dstb_io *io, blk_status_t status)
 {
 	struct bio *bio = io->req.bio;
 
@@ -30,12 +30,42 @@ void dstb_io_bio_done(struct dstb_io *io, blk_status_t status)
 	if (unlikely(status))
 		bio->bi_status = status;
 	bio_endio(bio);
+	dstb_io_free(io);
 }
 
-/* Ends the bio of a request, and frees the request. Any context. */
-void dstb_io_finish(struct dstb_io *io, blk_status_t status)
+/**
+ * dstb_io_resubmit() - start a bio again from its beginning, or fail it after a forced stop
+ * @path:	the I/O path of the volume, which the submitter keeps open
+ * @bio:	a bio that no request uses any more
+ *
+ * Context: any.
+ */
+void dstb_io_resubmit(struct dstb_io_path *path, struct bio *bio)
 {
-	dstb_io_bio_done(io, status);
+	unsigned long flags;
+	bool dead;
+
+	spin_lock_irqsave(&path->lock, flags);
+	dead = path->entry == DSTB_ENTRY_ENDED || path->set->client.dead;
+	if (!dead) {
+		bio_list_add(&path->held, bio);
+		path->nr_held++;
+		queue_work(path->set->workers->submit, &path->held_work);
+	}
+	spin_unlock_irqrestore(&path->lock, flags);
+	if (dead)
+		bio_io_error(bio);
+}
+
+/*
+ * Frees a request that has reached too few copies. Its bio starts again, and so waits for them. The
+ * request itself must not wait: it would keep the resync from its region. Any context.
+ */
+void dstb_io_again(struct dstb_io *io)
+{
+	if (io->start_time)
+		bio_end_io_acct(io->req.bio, io->start_time);
+	dstb_io_resubmit(io->path, io->req.bio);
 	dstb_io_free(io);
 }
 

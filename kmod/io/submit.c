@@ -46,30 +46,13 @@ static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, memp
 	io->intent.region = NULL;
 	io->intent.nr = 0;
 	io->range_locked = false;
-	io->acked = 0;
-	io->zero_pages = false;
 	io->erases = false;
 	io->flush = false;
 	io->req.nr_legs = 0;
-	io->need = 0;
 	atomic_set(&io->good, 0);
 	atomic_set(&io->refused, 0);
 	io->status = BLK_STS_OK;
 	return io;
-}
-
-/* Returns true if the flush waits for writes that were acknowledged early: see write.c. */
-static bool wait_for_early_writes(struct dstb_io_path *path, struct dstb_io *flush)
-{
-	unsigned long flags;
-	bool wait;
-
-	spin_lock_irqsave(&path->lock, flags);
-	wait = path->early.nr;
-	if (wait)
-		list_add_tail(&flush->range_lock.wait, &path->early.flushes);
-	spin_unlock_irqrestore(&path->lock, flags);
-	return wait;
 }
 
 static void flush_start(struct dstb_io_path *path, struct bio *bio)
@@ -86,8 +69,6 @@ static void flush_start(struct dstb_io_path *path, struct bio *bio)
 	io->req.opf = 0;
 	io->req.nr_sectors = 0;
 	io->losses = READ_ONCE(path->losses_reported);
-	if (unlikely(READ_ONCE(path->early.used)) && wait_for_early_writes(path, io))
-		return; /* early_exit() starts it */
 	dstb_flush_go(io);
 }
 
@@ -156,13 +137,27 @@ static void bio_fail(struct dstb_io_path *path, struct bio *bio, blk_status_t st
 
 static bool must_hold(const struct dstb_io_path *path, const struct bio *bio)
 {
-	return READ_ONCE(path->set->paused) ||
-	       (bio_op(bio) == REQ_OP_READ && !dstb_io_may_read(path));
+	if (READ_ONCE(path->set->paused))
+		return true;
+	return bio_op(bio) == REQ_OP_READ ? !dstb_io_may_read(path) : dstb_io_lacks_copies(path);
+}
+
+/* Returns true if @bio fails instead of waiting. Needs path->lock. */
+static bool must_not_wait(const struct dstb_io_path *path, const struct bio *bio)
+{
+	const struct dstb_options *opts = &path->set->opts;
+
+	/* Nothing could end the wait while the volume is being created. */
+	if (path->set->client.dead || !path->added || path->park_fails)
+		return true;
+	/* Without metadata, no copy returns. */
+	return (opts->no_wait || !opts->metadata) && bio_op(bio) != REQ_OP_READ &&
+	       !path->suspended && dstb_io_lacks_copies(path);
 }
 
 /*
- * Holds a bio until the policy or the lease is back, or the pause ends. Fails it if it may not
- * wait. Drops its inflight reference.
+ * Holds a bio until the policy, the lease or enough copies are back, or the pause ends. Fails it if
+ * it may not wait. Drops its inflight reference.
  */
 static void hold(struct dstb_io_path *path, struct bio *bio)
 {
@@ -174,8 +169,7 @@ static void hold(struct dstb_io_path *path, struct bio *bio)
 		return;
 	}
 	spin_lock_irqsave(&path->lock, flags);
-	/* Nothing could end the wait while the volume is being created. */
-	if (path->set->client.dead || !path->added || path->park_fails) {
+	if (must_not_wait(path, bio)) {
 		spin_unlock_irqrestore(&path->lock, flags);
 		bio_fail(path, bio, BLK_STS_IOERR);
 		return;
@@ -507,13 +501,10 @@ int dstb_io_init(struct dstb_io_path *path)
 	INIT_WORK(&path->flushed_work, flushed_work_fn);
 	spin_lock_init(&path->later.lock);
 	INIT_LIST_HEAD(&path->later.waiting);
-	INIT_LIST_HEAD(&path->early.flushes);
 	INIT_LIST_HEAD(&path->parked);
 	err = dstb_io_pools_create(&path->pools, path->set->map.layout.copies, path->set->nr_data);
 	if (!err && path->set->map.layout.copies > 1)
 		err = dstb_write_zeroes_init(path);
-	if (!err && path->set->map.layout.copies > 1 && dstb_policy_has(&path->set->map, acks))
-		err = bioset_init(&path->copy_bios, 2, 0, BIOSET_NEED_BVECS);
 	return err;
 }
 
@@ -526,7 +517,6 @@ int dstb_io_init(struct dstb_io_path *path)
 void dstb_io_exit(struct dstb_io_path *path)
 {
 	kfree(path->zeroes);
-	bioset_exit(&path->copy_bios);
 	dstb_io_pools_free(&path->pools);
 	dstb_meter_free(&path->meter);
 }

@@ -87,31 +87,3 @@ void dstb_range_lock_end(struct dstb_range_lock *table, struct dstb_range_lock_e
 	list_for_each_entry_safe(waiter, next, &waiters, wait)
 		resume(waiter);
 }
-
-/**
- * dstb_range_lock_for_each() - call a function for each locked range that overlaps a range
- * @table:	the table
- * @sector:	first sector
- * @nr_sectors:	length; the range lies in one zone
- * @fn:		called under the bucket's lock; true ends the walk
- * @arg:	for @fn
- *
- * Context: any.
- * Return: true if @fn ended the walk.
- */
-bool dstb_range_lock_for_each(struct dstb_range_lock *table, u64 sector, u32 nr_sectors,
-			      bool (*fn)(struct dstb_range_lock_entry *entry, void *arg), void *arg)
-{
-	struct dstb_range_lock_bucket *bucket = bucket_of(table, sector);
-	u64 last = sector + nr_sectors - 1;
-	struct dstb_range_lock_entry *entry;
-	unsigned long flags;
-	bool ended = false;
-
-	spin_lock_irqsave(&bucket->lock, flags);
-	for (entry = tree_iter_first(&bucket->tree, sector, last); entry && !ended;
-	     entry = tree_iter_next(entry, sector, last))
-		ended = fn(entry, arg);
-	spin_unlock_irqrestore(&bucket->lock, flags);
-	return ended;
-}

@@ -52,8 +52,5 @@ bool dstb_range_lock_begin(struct dstb_range_lock *table, struct dstb_range_lock
 			   u64 sector, u32 nr_sectors);
 void dstb_range_lock_end(struct dstb_range_lock *table, struct dstb_range_lock_entry *entry,
 			 void (*resume)(struct dstb_range_lock_entry *waiter));
-bool dstb_range_lock_for_each(struct dstb_range_lock *table, u64 sector, u32 nr_sectors,
-			      bool (*fn)(struct dstb_range_lock_entry *entry, void *arg),
-			      void *arg);
 
 #endif /* _DSTB_RANGE_LOCK_H */

@@ -48,19 +48,15 @@ static void make_record(struct dstb_members *members)
 	members->amended = false;
 }
 
-/* A new first copy must wait until it has all writes that were acknowledged early. */
 static void propose(struct dstb_members *members)
 {
 	struct dstb_node_set *set = members->set;
 
 	note_scrub(members);
 	spin_lock_irq(&set->lock);
-	spin_lock(&members->path->lock);
-	members->path->early.hold = dstb_core_sync_changed(set->core);
 	/* A dead volume gives up its nodes one by one. They missed nothing, so don't record it. */
-	if (!set->client.dead && !(members->path->early.hold && members->path->early.nr_sending))
+	if (!set->client.dead)
 		make_record(members);
-	spin_unlock(&members->path->lock);
 	dstb_nodes_publish(set);
 	spin_unlock_irq(&set->lock);
 }
@@ -270,9 +266,6 @@ int dstb_commit_before_change(struct dstb_members *members, const struct dstb_no
 		return 0;
 	if (dstb_commit_check_votes(set, leaving, extack))
 		return -EAGAIN;
-	if (members->path->early.hold && members->path->quorum)
-		return dstb_error(extack, -EBUSY,
-				  "acknowledged writes have not reached all copies yet: try again");
 	return dstb_error(extack, -EBUSY, "volume '%s' has no quorum", set->client.name);
 }
 

@@ -26,7 +26,7 @@ void dstb_join_failed(struct dstb_node *node, int err)
 		dstb_member_reconnect(node);
 	} else if (err == -ENOMEM) {
 		dstb_member_retry(node, MEMORY_MS);
-	} else if (node->set->started && node->set->has_bitmap && !node->set->core->one_source &&
+	} else if (node->set->started && node->set->has_bitmap &&
 		   !dstb_node_may_give_up(node, DSTB_GIVE_UP_ABSENT)) {
 		/* The other copies may be dead. Without a link, this one misses no write. */
 		atomic64_inc(&node->stats.errors);

@@ -61,7 +61,6 @@ static const struct dstb_write_intent_ops write_intent_ops = {
 
 static const struct dstb_sync_ops sync_ops = {
 	.synced = dstb_member_synced,
-	.equal = dstb_member_check_overdue,
 };
 
 /**

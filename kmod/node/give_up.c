@@ -58,6 +58,26 @@ void dstb_nodes_publish(struct dstb_node_set *set)
 }
 
 /**
+ * dstb_nodes_lack_copies() - check whether some sector has fewer copies than the layout demands
+ * @set:	the nodes of the volume
+ *
+ * A copy counts only if each later election would use it (R1).
+ * Context: any.
+ * Return: true if more than copies - min_copies nodes are not in sync.
+ */
+bool dstb_nodes_lack_copies(const struct dstb_node_set *set)
+{
+	const struct dstb_node *node;
+	u32 missing = 0, i;
+
+	guard(rcu)();
+	for (i = 0; (node = dstb_nodes_at(set, i)) && !node->config.witness; i++)
+		missing += !dstb_node_in_sync(node) ||
+			   (set->opts.metadata && !READ_ONCE(node->committed));
+	return missing + set->map.layout.min_copies > set->map.layout.copies;
+}
+
+/**
  * dstb_node_is_listed() - check that the recovery core knows a node
  * @node:	the node
  *
@@ -152,35 +172,6 @@ void dstb_nodes_kick_commit(struct dstb_node_set *set)
 }
 
 /**
- * dstb_nodes_may_ack_early() - check that writes may be acknowledged before all legs are done
- * @set:	the nodes of the volume
- *
- * An assembly after a crash then needs the first copy in sync. The record must say so beforehand,
- * so the first call schedules a commit.
- * Context: any.
- * Return: true if early acknowledgements are allowed now.
- */
-bool dstb_nodes_may_ack_early(struct dstb_node_set *set)
-{
-	unsigned long flags;
-
-	if (!set->opts.metadata)
-		return true;
-	/* The first copy would differ between sectors, but recovery uses one for all. */
-	if (set->map.layout.copies < set->nr_data)
-		return false;
-	if (likely(READ_ONCE(set->core->granted) & DST_DISK_EARLY))
-		return true;
-	if (!(READ_ONCE(set->core->wanted) & DST_DISK_EARLY)) {
-		spin_lock_irqsave(&set->lock, flags);
-		set->core->wanted |= DST_DISK_EARLY;
-		spin_unlock_irqrestore(&set->lock, flags);
-		dstb_nodes_kick_commit(set);
-	}
-	return false;
-}
-
-/**
  * dstb_node_failed() - take a node out of service after a disk error
  * @node:	the node
  * @reason:	the message for the user
@@ -192,10 +183,6 @@ void dstb_node_failed(struct dstb_node *node, const char *reason)
 {
 	struct dstb_node_set *set = node->set;
 
-	/* An assembly fails rather than lose writes that were acknowledged early. */
-	if (!READ_ONCE(set->started) && set->core->one_source &&
-	    dstb_core_source(set->core) == node->index)
-		return;
 	if (!dstb_node_give_up(node,
 			       set->opts.metadata ? DSTB_GIVE_UP_BROKEN : DSTB_GIVE_UP_ALWAYS))
 		return;

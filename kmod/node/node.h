@@ -398,12 +398,12 @@ int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_con
 
 /* give_up.c */
 void dstb_nodes_publish(struct dstb_node_set *set);
+bool dstb_nodes_lack_copies(const struct dstb_node_set *set);
 bool dstb_node_is_listed(const struct dstb_node *node);
 bool dstb_node_may_give_up(const struct dstb_node *node, enum dstb_give_up why);
 bool dstb_node_give_up(struct dstb_node *node, enum dstb_give_up why);
 bool dstb_node_link_down(struct dstb_node *node);
 void dstb_nodes_kick_commit(struct dstb_node_set *set);
-bool dstb_nodes_may_ack_early(struct dstb_node_set *set);
 void dstb_node_failed(struct dstb_node *node, const char *reason);
 void dstb_node_error(struct dstb_node *node, blk_status_t status, const char *what);
 int dstb_node_ask_io_error(struct dstb_node *node, struct dstb_io_error *question);

@@ -126,6 +126,9 @@ static int check_layout(const struct dstb_mapping *map, const struct dstb_layout
 	else if (args->copies > args->nr_nodes)
 		explain(why, "layout() returned %u copies for %u nodes",
 			args->copies, args->nr_nodes);
+	else if (!args->min_copies || args->min_copies > args->copies)
+		explain(why, "layout() returned a min_copies of %u, the valid range is 1 to %u",
+			args->min_copies, args->copies);
 	else
 		return 0;
 	return -EINVAL;
@@ -171,6 +174,7 @@ static int lay_out(struct dstb_mapping *map, const struct dstb_policy_ops *ops, 
 		return err > 0 || err < -MAX_ERRNO ? -EINVAL : err;
 	}
 	layout->copies = ctx.args.copies;
+	layout->min_copies = ctx.args.min_copies;
 	layout->capacity = ctx.args.capacity;
 	layout->run = ctx.args.run;
 	memcpy(layout->priv, ctx.args.priv, sizeof(layout->priv));
@@ -564,6 +568,7 @@ static int check_same_layout(const struct dstb_mapping *map, const struct dstb_m
  */
 static void take_layout(struct dstb_mapping *map, const struct dstb_mapping *from)
 {
+	WRITE_ONCE(map->layout.min_copies, from->layout.min_copies);
 	memcpy(map->layout.priv, from->layout.priv, sizeof(map->layout.priv));
 	memcpy(map->nodes, from->nodes, DSTB_MAX_NODES * sizeof(*map->nodes));
 }

@@ -25,6 +25,7 @@ void dstb_default_layout(struct dstb_layout_args *args, struct dstb_layout_node 
 	args->capacity = start;
 	args->run = 0;
 	args->copies = 1;
+	args->min_copies = 1;
 }
 
 /*

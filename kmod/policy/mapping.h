@@ -202,7 +202,6 @@ void dstb_mapping_free_draft(struct dstb_mapping *scratch);
 int dstb_place(struct dstb_mapping *map, u64 sector, u32 nr_sectors, struct dstb_placement *out);
 u32 dstb_pick_read(struct dstb_mapping *map, u64 sector, u32 nr_sectors,
 		   const struct dstb_pick_leg *legs, u32 nr_legs);
-u32 dstb_acks(struct dstb_mapping *map, const struct dstb_acks *question);
 
 /* relayout.c */
 struct dstb_mapping *dstb_mapping_draft(struct dstb_mapping *map,

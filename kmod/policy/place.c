@@ -187,30 +187,3 @@ u32 dstb_pick_read(struct dstb_mapping *map, u64 sector, u32 nr_sectors,
 		choice_fault(map, "pick_read", leg, nr_legs);
 	return dstb_default_pick_read(legs, nr_legs);
 }
-
-/**
- * dstb_acks() - ask how many legs a write needs before it is acknowledged
- * @map:	the mapping
- * @question:	the write
- *
- * A wrong answer of the policy is counted, and replaced by the default.
- *
- * Context: any but hard interrupts. The caller keeps the mapping alive.
- * Return: 1..nr_legs of @question, or 0 for the default: all legs in sync.
- */
-u32 dstb_acks(struct dstb_mapping *map, const struct dstb_acks *question)
-{
-	const struct dstb_policy_ops *ops;
-	int acks = 0;
-
-	rcu_read_lock();
-	ops = rcu_dereference(map->ops);
-	/* The cast is safe: the verifier allows no writes to a struct dstb_acks. */
-	if (ops && ops->acks)
-		acks = ops->acks(&map->layout, (struct dstb_acks *)question);
-	rcu_read_unlock();
-	if (likely(acks >= 0 && acks <= question->nr_legs))
-		return acks;
-	choice_fault(map, "acks", acks, question->nr_legs);
-	return 0;
-}

@@ -27,15 +27,14 @@
 #define IN_LAYOUT	BIT(0)
 #define IN_PLACE	BIT(1)
 #define IN_PICK_READ	BIT(2)
-#define IN_ACKS		BIT(3)
-#define IN_INIT		BIT(4)
-#define IN_EXIT		BIT(5)
-#define IN_QUORUM	BIT(6)
-#define IN_RESYNC_NEXT	BIT(7)
-#define IN_NODE_EVENT	BIT(8)
-#define IN_IO_ERROR	BIT(9)
-#define IN_ARBITRATE	BIT(10)
-#define IN_TICK		BIT(11)
+#define IN_INIT		BIT(3)
+#define IN_EXIT		BIT(4)
+#define IN_QUORUM	BIT(5)
+#define IN_RESYNC_NEXT	BIT(6)
+#define IN_NODE_EVENT	BIT(7)
+#define IN_IO_ERROR	BIT(8)
+#define IN_ARBITRATE	BIT(9)
+#define IN_TICK		BIT(10)
 
 #define IN_RECOVERY	(IN_QUORUM | IN_RESYNC_NEXT | IN_NODE_EVENT | IN_IO_ERROR | \
 			 IN_ARBITRATE | IN_TICK)
@@ -49,7 +48,6 @@ static const struct callback {
 	{ MEMBER(layout),	IN_LAYOUT,	.sleepable = true, .pure = true },
 	{ MEMBER(place),	IN_PLACE,	.pure = true },
 	{ MEMBER(pick_read),	IN_PICK_READ },
-	{ MEMBER(acks),		IN_ACKS },
 	{ MEMBER(init),		IN_INIT,	.sleepable = true },
 	{ MEMBER(exit),		IN_EXIT,	.sleepable = true },
 	{ MEMBER(quorum),	IN_QUORUM },
@@ -324,7 +322,7 @@ static const u32 kfunc_in[] = {
 	IN_LAYOUT,					/* dstb_layout_set_value */
 	IN_LAYOUT,					/* dstb_layout_param */
 	IN_LAYOUT,					/* dstb_layout_refuse */
-	IN_PLACE | IN_PICK_READ | IN_ACKS | IN_RECOVERY, /* dstb_layout_nodes */
+	IN_PLACE | IN_PICK_READ | IN_RECOVERY,		/* dstb_layout_nodes */
 	IN_PLACE,					/* dstb_place_leg */
 	IN_PICK_READ,					/* dstb_pick_view */
 	IN_RECOVERY,					/* dstb_member_view */
@@ -415,8 +413,6 @@ static int struct_access(struct bpf_verifier_log *log, const struct bpf_reg_stat
 	}
 	if (id == layout_args_id[0])
 		writable = inside(off, size, offsetof(struct dstb_layout_args, capacity),
-				  offsetofend(struct dstb_layout_args, copies)) ||
-			   inside(off, size, offsetof(struct dstb_layout_args, priv),
 				  offsetofend(struct dstb_layout_args, priv));
 	else if (id == place_id[0])
 		writable = inside(off, size, offsetof(struct dstb_place, run),
@@ -592,11 +588,6 @@ static int dstb_policy_ops__pick_read(struct dstb_layout *layout, struct dstb_pi
 	return 0;
 }
 
-static int dstb_policy_ops__acks(struct dstb_layout *layout, struct dstb_acks *acks)
-{
-	return 0;
-}
-
 static int dstb_policy_ops__init(struct dstb_init *init)
 {
 	return 0;
@@ -639,7 +630,6 @@ static struct dstb_policy_ops stubs = {
 	.layout = dstb_policy_ops__layout,
 	.place = dstb_policy_ops__place,
 	.pick_read = dstb_policy_ops__pick_read,
-	.acks = dstb_policy_ops__acks,
 	.init = dstb_policy_ops__init,
 	.exit = dstb_policy_ops__exit,
 	.quorum = dstb_policy_ops__quorum,

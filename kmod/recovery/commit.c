@@ -100,9 +100,6 @@ static u8 changed_flags(const struct dstb_core *core, u32 i)
  * dstb_core_sync_changed() - compare the members in sync with the latest record
  * @core:	the core
  *
- * The next record may then name another first copy. So the caller must not propose it while a write
- * that was acknowledged early has not reached all copies.
- *
  * Return: true if they differ.
  */
 bool dstb_core_sync_changed(const struct dstb_core *core)
@@ -294,7 +291,6 @@ void dstb_core_count(struct dstb_core *core)
 	if (core->record.gen.term != core->term || !is_quorum(core, stored, core->forced))
 		return;
 	core->phase = DSTB_COMMITTED;
-	core->granted = core->record.flags;
 	core->forced = !is_quorum(core, stored, false);
 	for (i = 0; i < core->record.nr; i++) {
 		if (dstb_record_in_sync(&core->record, i))

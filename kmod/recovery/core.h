@@ -76,11 +76,9 @@ enum dstb_phase {
  * @term:	its term
  * @stamp:	what writes of the bitmap carry now
  * @phase:	enum dstb_phase
- * @wanted:	flags that the next record gets; the caller may add DST_DISK_EARLY
- * @granted:	flags of the last committed record
+ * @wanted:	flags that the next record gets
  * @forced:	one vote is a quorum, by --degraded, until a real quorum has stored a record
  * @old_lease:	an earlier writer may still serve reads
- * @one_source:	only the first copy in sync is known to have all acknowledged writes
  * @record:	the latest record
  * @members:	in the order of the record
  */
@@ -89,10 +87,8 @@ struct dstb_core {
 	DSTB_COUNTER stamp;
 	u8 phase;
 	u8 wanted;
-	u8 granted;
 	bool forced;
 	bool old_lease;
-	bool one_source;
 	struct dstb_record record;
 	struct dstb_member members[DSTB_MAX_MEMBERS];
 };
@@ -161,8 +157,6 @@ enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
 bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *label,
 		       enum dstb_doubt doubt);
 void dstb_core_link_down(struct dstb_core *core, u32 i);
-u32 dstb_core_source(const struct dstb_core *core);
-void dstb_core_early_write_failed(struct dstb_core *core, u32 i);
 bool dstb_core_may_give_up(const struct dstb_core *core, u32 i, enum dstb_give_up why);
 bool dstb_core_give_up(struct dstb_core *core, u32 i, enum dstb_give_up why);
 u32 dstb_core_awaited(const struct dstb_core *core, u32 i);
@@ -171,12 +165,6 @@ bool dstb_core_ready(struct dstb_core *core, u32 i);
 bool dstb_core_synced(struct dstb_core *core, u32 i);
 bool dstb_core_may_equalize(const struct dstb_core *core);
 bool dstb_core_stop(struct dstb_core *core);
-
-/* No region is unclean any more, and the copies were flushed since. */
-static inline void dstb_core_equalized(struct dstb_core *core)
-{
-	core->one_source = false;
-}
 
 /* ---- table.c ---- */
 

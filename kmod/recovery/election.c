@@ -24,7 +24,7 @@ static u32 choose(const struct dstb_label *const *labels, u32 nr)
 }
 
 static enum dstb_found classify_node(const struct dstb_record *record, u32 i,
-			      const struct dstb_label *label)
+				     const struct dstb_label *label)
 {
 	const struct dstb_entry *entry = &record->entries[i];
 
@@ -86,23 +86,16 @@ static enum dstb_outcome check_votes(struct dstb_election *e, const struct dstb_
 
 static enum dstb_outcome check_data(struct dstb_election *e, const struct dstb_record *record)
 {
-	u32 missing = 0, first = 0, i = record->nr;
+	u32 missing = 0, i = record->nr;
 
 	while (i--) {
-		if (dstb_record_in_sync(record, i))
-			first = i;
 		if (dstb_record_is_witness(record, i) || e->found[i] >= DSTB_FOUND_BEHIND)
 			continue;
 		missing++;
 		if (dstb_record_in_sync(record, i))
 			e->culprit = i;
 	}
-	if (missing >= record->copies)
-		return DSTB_NO_COPY;
-	/* An early acknowledgment waits for the first copy in sync, and maybe for no other. */
-	if (record->flags == DST_DISK_EARLY && e->found[first] < DSTB_FOUND_BEHIND)
-		return DSTB_NO_SOURCE;
-	return DSTB_ELECTED;
+	return missing < record->copies ? DSTB_ELECTED : DSTB_NO_COPY;
 }
 
 /**
@@ -117,7 +110,7 @@ static enum dstb_outcome check_data(struct dstb_election *e, const struct dstb_r
 enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_label *const *labels,
 			     u32 nr, bool degraded)
 {
-	enum dstb_outcome votes, data;
+	enum dstb_outcome votes;
 
 	memset(election, 0, sizeof(*election));
 	election->winner = choose(labels, nr);
@@ -127,9 +120,6 @@ enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_l
 	votes = check_votes(election, &labels[election->winner]->record);
 	if (votes == DSTB_SPLIT_BRAIN || (votes && !degraded))
 		return votes;
-	data = check_data(election, &labels[election->winner]->record);
-	if (data == DSTB_NO_COPY || (data && !degraded))
-		return data;
-	election->forced = votes || data;
-	return DSTB_ELECTED;
+	election->forced = votes;
+	return check_data(election, &labels[election->winner]->record);
 }

@@ -23,7 +23,6 @@ enum dstb_outcome {
 	DSTB_NO_QUORUM,
 	DSTB_SPLIT_BRAIN,
 	DSTB_NO_COPY,	/* no copy of some data is there; member @culprit had one */
-	DSTB_NO_SOURCE,	/* only member @culprit is known to have all acknowledged writes */
 };
 
 /**

@@ -70,8 +70,6 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 	core->stamp = election->stamp;
 	core->forced = election->forced;
 	core->old_lease = !core->forced && !(record->flags & DST_DISK_CLEAN);
-	core->wanted = record->flags & DST_DISK_EARLY;
-	core->one_source = record->flags == DST_DISK_EARLY;
 	for (i = 0; i < record->nr; i++)
 		apply_found(core, i, election);
 	for (k = 0; k < nr; k++) {
@@ -97,36 +95,6 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 void dstb_core_link_down(struct dstb_core *core, u32 i)
 {
 	core->members[i].link = DSTB_LINK_DOWN;
-}
-
-/**
- * dstb_core_source() - find the copy that must be kept while the copies may differ (R3)
- * @core:	the core
- *
- * Return: the first member that is in sync, or the number of members.
- */
-u32 dstb_core_source(const struct dstb_core *core)
-{
-	u32 i = 0;
-
-	while (i < core->record.nr && core->members[i].data != DSTB_DATA_IN_SYNC)
-		i++;
-	return i;
-}
-
-/**
- * dstb_core_early_write_failed() - report a write that failed after it was acknowledged
- * @core:	the core
- * @i:		a member that has the write
- */
-void dstb_core_early_write_failed(struct dstb_core *core, u32 i)
-{
-	core->one_source |= i == dstb_core_source(core);
-}
-
-static bool is_only_source(const struct dstb_core *core, u32 i)
-{
-	return core->one_source && dstb_core_source(core) == i;
 }
 
 static bool has_all(const struct dstb_member *m)
@@ -165,7 +133,7 @@ bool dstb_core_may_give_up(const struct dstb_core *core, u32 i, enum dstb_give_u
 		return true;
 	if (why == DSTB_GIVE_UP_BROKEN)
 		return core->record.copies == 1 || is_spare(core, i, DSTB_LINK_DOWN);
-	return !is_only_source(core, i) && is_spare(core, i, DSTB_LINK_READY);
+	return is_spare(core, i, DSTB_LINK_READY);
 }
 
 /**
@@ -286,7 +254,7 @@ static enum dstb_join join_in_sync(struct dstb_core *core, u32 i, bool *loss)
 {
 	struct dstb_member *m = &core->members[i];
 
-	if (m->doubt && !is_only_source(core, i)) {
+	if (m->doubt) {
 		if (is_spare(core, i, DSTB_LINK_READY)) {
 			m->data = DSTB_DATA_OUTDATED;
 			return DSTB_JOIN_OUTDATED;
@@ -314,11 +282,7 @@ enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool *loss)
 	struct dstb_member *m = &core->members[i];
 
 	*loss = false;
-	if (m->link != DSTB_LINK_UP || core->phase == DSTB_CLAIMING)
-		return DSTB_JOIN_NOTHING;
-	/* Wait for the term's first commit, unless that may wait for early writes to it. */
-	if (core->phase == DSTB_CLAIMED &&
-	    !(core->granted & DST_DISK_EARLY && m->data == DSTB_DATA_IN_SYNC))
+	if (m->link != DSTB_LINK_UP || core->phase < DSTB_COMMITTING)
 		return DSTB_JOIN_NOTHING;
 	if (dstb_record_is_witness(&core->record, i)) {
 		m->data = DSTB_DATA_IN_SYNC;

@@ -67,7 +67,7 @@ struct dstb_fork {
  * @nr:		number of members
  * @nr_before:	their number before a change that is not committed yet; else 0
  * @copies:	copies of each sector
- * @flags:	DST_DISK_CLEAN, DST_DISK_EARLY
+ * @flags:	DST_DISK_CLEAN
  * @forks:	the latest first
  * @entries:	the members with data, then the witnesses
  */

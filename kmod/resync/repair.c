@@ -182,15 +182,14 @@ int dstb_repair_read(struct dstb_sync *sync, const struct dstb_placement *place,
 
 /*
  * Another copy has served the whole request. In an unclean region, later reads of this copy must
- * return the same data (R3), so the whole run is replaced. That is not allowed while this copy may
- * be the only one with an acknowledged write.
+ * return the same data (R3), so the whole run is replaced.
  */
 static int repair_run(struct dstb_sync *sync, const struct dstb_placement *place,
 		      const struct dstb_node *node, u64 sector, u32 nr)
 {
 	struct damage damage = {
 		.sync = sync, .place = place, .sector = sector, .nr = nr, .repair = true,
-		.whole = may_differ(sync, sector) && !READ_ONCE(sync->set->core->one_source),
+		.whole = may_differ(sync, sector),
 	};
 	int err;
 

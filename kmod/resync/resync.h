@@ -59,11 +59,9 @@ struct dstb_repair {
 /**
  * struct dstb_sync_ops - callbacks of the worker
  * @synced:	a syncing node has all regions, and was flushed
- * @equal:	the copies are equal again, so the first one may be given up
  */
 struct dstb_sync_ops {
 	void (*synced)(struct dstb_node *node);
-	void (*equal)(struct dstb_node_set *set);
 };
 
 /* The worker of a volume. Only resync/ uses the members. */

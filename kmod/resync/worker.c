@@ -260,29 +260,8 @@ static bool flush_node(struct dstb_node *node)
 	return !mio.status;
 }
 
-/* The volume depends on its first copy until the others have its data on stable storage. */
-static int finish_equalizing(struct dstb_sync *sync)
-{
-	struct dstb_node_set *set = sync->set;
-	u32 i, copies = 0;
-
-	if (!READ_ONCE(set->core->one_source))
-		return 0;
-	for (i = 0; i < set->nr_data; i++)
-		if (dstb_node_in_sync(set->nodes[i]) && copies++ && !flush_node(set->nodes[i]))
-			return -EAGAIN;
-	/* A failed write may be marking a region unclean: pairs with keep_first() */
-	spin_lock_irq(&set->lock);
-	if (bitmap_empty(sync->wi->unclean, sync->wi->nr_regions))
-		dstb_core_equalized(set->core);
-	spin_unlock_irq(&set->lock);
-	if (!READ_ONCE(set->core->one_source))
-		sync->ops->equal(set);
-	return 0;
-}
-
-/* Tells the owner which syncing nodes have all regions, and when the copies are equal. */
-static int finish_nodes(struct dstb_sync *sync)
+/* Tells the owner which syncing nodes have all regions. */
+static void finish_nodes(struct dstb_sync *sync)
 {
 	struct dstb_node_set *set = sync->set;
 	u32 i;
@@ -294,7 +273,6 @@ static int finish_nodes(struct dstb_sync *sync)
 		    bitmap_empty(node->sync.lacks, sync->wi->nr_regions) && flush_node(node))
 			sync->ops->synced(node);
 	}
-	return finish_equalizing(sync);
 }
 
 static u64 count_requests(const struct dstb_node_set *set)
@@ -451,7 +429,9 @@ static int resync(struct dstb_sync *sync)
 		if (!kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock))
 			return -EAGAIN;
 	}
-	return err ?: finish_nodes(sync);
+	if (!err)
+		finish_nodes(sync);
+	return err;
 }
 
 /* A scrub takes hours. Its first finding is stored at once, so that a crash does not hide it. */

@@ -124,11 +124,6 @@ struct dst_disk_scrub {
 
 /* The volume was stopped cleanly, so no bit of the bitmap stands for a write in flight. */
 #define DST_DISK_CLEAN		(1U << 0)
-/*
- * Writes may have been acknowledged before all copies had them. After a crash, the assembly needs
- * the first copy in sync.
- */
-#define DST_DISK_EARLY		(1U << 1)
 
 /**
  * struct dst_disk_super - a superblock
@@ -136,7 +131,7 @@ struct dst_disk_scrub {
  * @version:	DST_DISK_VERSION
  * @bytes:	total length, up to the end of nodes[nr_nodes - 1]
  * @crc:	crc32c of @bytes bytes, computed with this member set to 0
- * @flags:	DST_DISK_CLEAN, DST_DISK_EARLY
+ * @flags:	DST_DISK_CLEAN
  * @sequence:	counts the superblock writes to this disk. A write goes to copy (sequence mod 2)
  * @compat:	features that older versions may ignore; none yet
  * @ro_compat:	features that limit older versions to reading; none yet

@@ -50,7 +50,7 @@ struct dstb_layout_node {
  * @capacity:	out: size of the volume in sectors; a multiple of the block size, not 0
  * @run:	out: no run of place() crosses a multiple of this many sectors; 0: no such rule
  * @copies:	out: legs of each run, each on a different node: 1..DSTB_MAX_LEGS
- * @reserved2:	0
+ * @min_copies:	out: writes and flushes wait while fewer copies are in sync: 1..copies
  * @priv:	out: private data for place()
  *
  * The outputs are preset for a linear concatenation. The value of each node is preset to its first
@@ -64,7 +64,7 @@ struct dstb_layout_args {
 	__u64 capacity;
 	__u64 run;
 	__u32 copies;
-	__u32 reserved2;
+	__u32 min_copies;
 	__u64 priv[DSTB_LAYOUT_PRIV];
 };
 
@@ -77,6 +77,8 @@ struct dstb_layout_args {
  * @capacity:	size of the volume in sectors, from layout()
  * @run:	the boundary of runs, from layout()
  * @priv:	private data, from layout()
+ * @min_copies:	copies that each acknowledged write has at least, from layout()
+ * @reserved:	0
  */
 struct dstb_layout {
 	__u32 version;
@@ -86,6 +88,8 @@ struct dstb_layout {
 	__u64 capacity;
 	__u64 run;
 	__u64 priv[DSTB_LAYOUT_PRIV];
+	__u32 min_copies;
+	__u32 reserved;
 };
 
 /**
@@ -114,25 +118,6 @@ struct dstb_pick {
 	__u64 sector;
 	__u32 nr_sectors;
 	__u32 nr_legs;
-};
-
-#define DSTB_REQ_FUA	(1U << 0)
-#define DSTB_REQ_META	(1U << 1)
-
-/**
- * struct dstb_acks - the argument of acks(): a write
- * @sector:	in: first sector, in the volume
- * @nr_sectors:	in: length
- * @flags:	in: DSTB_REQ_*
- * @nr_legs:	in: number of legs in the layout
- * @nr_in_sync:	in: number of legs that are in sync and get the write
- */
-struct dstb_acks {
-	__u64 sector;
-	__u32 nr_sectors;
-	__u32 flags;
-	__u32 nr_legs;
-	__u32 nr_in_sync;
 };
 
 #define DSTB_VIEW_LOCAL		(1U << 0)
@@ -364,7 +349,7 @@ struct dstb_exit {
  * struct dstb_policy_ops - a policy. Only name and abi are required
  *
  * layout, init and exit must be in a sleepable section ("struct_ops.s/"). The other callbacks can't
- * sleep. place, pick_read and acks run on the path of a request. The members from quorum on are the
+ * sleep. place and pick_read run on the path of a request. The members from quorum on are the
  * recovery callbacks.
  *
  * DST uses the default for a missing callback. Except for layout, place and init, it also uses the
@@ -394,12 +379,6 @@ struct dstb_policy_ops {
 	 * Return: a leg, 0..nr_legs-1, or a negative number for the default.
 	 */
 	int (*pick_read)(struct dstb_layout *layout, struct dstb_pick *pick);
-	/**
-	 * @acks: Decides how many legs must have a write before it is acknowledged. The default is
-	 * all legs in sync.
-	 * Return: 1..nr_legs, or 0 for the default. A number above nr_in_sync fails the write.
-	 */
-	int (*acks)(struct dstb_layout *layout, struct dstb_acks *acks);
 	/**
 	 * @init: A volume begins to use this policy, after layout().
 	 * Return: 0, or a negative errno that refuses the volume.

@@ -233,13 +233,6 @@ static int elect(struct assembly *as, bool degraded, struct netlink_ext_ack *ext
 				  "split brain: the nodes were written independently. Assemble the nodes of one side with --degraded. The volume then lacks all writes of the other side");
 	case DSTB_NO_COPY:
 		return report_no_copy(as, extack);
-	case DSTB_NO_SOURCE:
-		return dstb_error(extack, -ENODATA,
-				  "only node %u has all acknowledged writes. %s. With --degraded, writes that only it has are lost",
-				  as->election.culprit,
-				  as->election.found[as->election.culprit] ?
-				  "Its disk is an old copy: assemble with the current disk" :
-				  "Assemble with that node");
 	}
 	return 0;
 }

@@ -39,7 +39,7 @@ static ssize_t blocked_show(struct device *dev, struct device_attribute *attr, c
 {
 	const struct dstb_volume *vol = dstb_volume_of(dev_to_disk(dev)->private_data);
 	bool blocked = READ_ONCE(vol->set.paused) || READ_ONCE(vol->policy_lost) ||
-		       !dstb_io_may_read(&vol->path);
+		       !dstb_io_may_read(&vol->path) || dstb_io_lacks_copies(&vol->path);
 	const struct dstb_node *node;
 	u32 i;
 
@@ -75,7 +75,7 @@ static void volume_submit_bio(struct bio *bio)
 
 static void volume_resubmit_bio(struct bio *bio)
 {
-	dstb_read_resubmit(&dstb_volume_of(bio->bi_bdev->bd_disk->private_data)->path, bio);
+	dstb_io_resubmit(&dstb_volume_of(bio->bi_bdev->bd_disk->private_data)->path, bio);
 }
 
 static int volume_open(struct gendisk *disk, blk_mode_t mode)

@@ -58,14 +58,14 @@ renamed() { defer _volume_gone "$2" init && dstctl volume set "$1" --name "${@:2
 	disk d 8 > /dev/null
 	volume s --policy stripe /dev/c /dev/d
 	before=$(settings v; settings s)
-	refused "volume name 's' is taken" dstctl volume set v --grace 9 --param acks=1 --name s
+	refused "volume name 's' is taken" dstctl volume set v --grace 9 --param min_copies=1 --name s
 	refused "ends like the name of a partition" dstctl volume set v --grace 9 --name x-part1
 	refused "may consist of" dstctl volume set v --name a/b
-	refused "acks is more than the number of nodes" dstctl volume set v --name w --grace 9 --param acks=3
+	refused "min_copies must be from 1 to the number of copies" dstctl volume set v --name w --grace 9 --param min_copies=3
 	refused "has no parameter 'ack'" dstctl volume set v --io-timeout 9 --param ack=1
-	refused "'x' is not a number" dstctl volume set v --param acks=x
-	refused "parameter 'acks' is not set" dstctl volume set v --unset-param acks
-	refused "given twice" dstctl volume set v --param acks=1 --unset-param acks
+	refused "'x' is not a number" dstctl volume set v --param min_copies=x
+	refused "parameter 'min_copies' is not set" dstctl volume set v --unset-param min_copies
+	refused "given twice" dstctl volume set v --param min_copies=1 --unset-param min_copies
 	refused "policy 'stripe' would move data" dstctl volume set s --name t --param stripe=128k
 	exported e /dev/dst/s
 	refused "export e uses the path /dev/dst/s" dstctl volume set s --name t
@@ -86,15 +86,15 @@ renamed() { defer _volume_gone "$2" init && dstctl volume set "$1" --name "${@:2
 }
 
 @test "a parameter takes effect at once, and is stored" {
-	local_pair 8
+	local_pair 8 --no-wait
 	dstctl node suspend v 1
 	writes 0
-	dstctl volume set v --param acks=2
+	dstctl volume set v --param min_copies=2
 	eio writes 0
 	stop v
-	again v /dev/a
+	again v /dev/a --no-wait
 	eio writes 0
-	dstctl volume set v --unset-param acks
+	dstctl volume set v --unset-param min_copies
 	writes 0
 	equal parameters "$(dstctl volume show v --json | jq -c .params)" "{}"
 }

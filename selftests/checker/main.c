@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * checker COPIES WITNESSES WRITES FAULTS [early] KIND...
+ * checker COPIES WITNESSES WRITES FAULTS KIND...
  *
  * Searches breadth first, so the way to a broken promise is a shortest one. Of a visited state it
  * keeps a hash of 64 bits, as TLC does. With 10^7 states, the chance to miss one is below 10^-5.
@@ -153,14 +153,14 @@ void broken(const char *promise)
 
 static void parse(int argc, char **argv)
 {
-	static const char *const names[FAULTS + 1] = {
+	static const char *const names[FAULTS] = {
 		"cut", "crash", "stop", "takeover", "power", "error", "swap", "rollback", "table",
-		"degraded", "amend", "early",
+		"degraded", "amend",
 	};
 	int i, kind;
 
 	if (argc < 6)
-		errx(2, "usage: checker COPIES WITNESSES WRITES FAULTS [early] KIND...");
+		errx(2, "usage: checker COPIES WITNESSES WRITES FAULTS KIND...");
 	config.copies = atoi(argv[1]);
 	config.witnesses = atoi(argv[2]);
 	config.writes = atoi(argv[3]);
@@ -170,11 +170,10 @@ static void parse(int argc, char **argv)
 		errx(2, "the limits are 2 or 3 nodes, %d writes and 4 faults", GARBAGE - 1);
 	for (i = 5; i < argc; i++) {
 		for (kind = 0; strcmp(names[kind], argv[i]); kind++)
-			if (kind == FAULTS)
+			if (kind == FAULTS - 1)
 				errx(2, "unknown kind of fault: %s", argv[i]);
 		config.kinds |= BIT(kind);
 	}
-	config.early = config.kinds & BIT(FAULTS);
 }
 
 int main(int argc, char **argv)

@@ -56,8 +56,6 @@ static u8 sources(const struct host *h)
 {
 	u8 have = WRITTEN(h) & ~h->lacks;
 
-	if (h->early)
-		have &= h->done;
 	return (h->unclean ? first_of(have) : have) & READY(h);
 }
 
@@ -134,8 +132,7 @@ static bool begin_round(struct world *w, struct host *h, u32 unused)
 {
 	u8 phase = h->core.phase;
 
-	if (!(h->early && h->todo && dstb_core_sync_changed(&h->core)))
-		dstb_core_propose(&h->core);
+	dstb_core_propose(&h->core);
 	for_each_member(h)
 		if (dstb_core_begin_write(&h->core, i))
 			h->round |= BIT(i);
@@ -236,8 +233,7 @@ static bool join(struct world *w, struct host *h, u32 i)
 	}
 	if (how != DSTB_JOIN_KEEP && h->intent)
 		h->lacks |= BIT(i);
-	if (how != DSTB_JOIN_KEEP && disk_of(w, h, i)->acked & ~h->acked && w->excuses == FORKED &&
-	    !config.early)
+	if (how != DSTB_JOIN_KEEP && disk_of(w, h, i)->acked & ~h->acked && w->excuses == FORKED)
 		broken("R8: a resync overwrites a write that another lineage has acknowledged");
 	store_bit(w, h, ALL(h) & BIT(i));
 	return dstb_core_ready(&h->core, i);
@@ -256,8 +252,6 @@ static bool resync(struct world *w, struct host *h, u32 unused)
 		disk_of(w, h, i)->value = disk_of(w, h, __builtin_ctz(from))->value;
 		disk_of(w, h, i)->acked = disk_of(w, h, __builtin_ctz(from))->acked;
 	}
-	if (h->core.one_source)
-		flush(w, h, to & ~from & IN_SYNC(h));
 	h->lacks &= ~to;
 	h->unclean = false;
 	return true;
@@ -310,7 +304,7 @@ static void acknowledge(struct world *w, struct host *h)
 
 	w->readable &= -BIT(h->write);
 	/* The order of two writes that overlap in time is open. */
-	if (other->write && !other->early)
+	if (other->write)
 		w->readable |= BIT(other->write);
 	h->acked |= BIT(h->write);
 	for_each_member(h)
@@ -318,29 +312,15 @@ static void acknowledge(struct world *w, struct host *h)
 			disk_of(w, h, i)->acked |= BIT(h->write);
 }
 
-static bool acknowledge_early(struct world *w, struct host *h, u32 unused)
-{
-	u8 recorded = MARKED(h, RECORDED);
-
-	if (!(h->core.granted & DST_DISK_EARLY) || h->early || h->failed || !h->todo ||
-	    recorded != MARKED(h, COMMITTED) || recorded & ~(h->todo | h->done) ||
-	    !(h->done & first_of(recorded) & IN_SYNC(h)))
-		return false;
-	h->early = true;
-	acknowledge(w, h);
-	return true;
-}
-
 static bool end_write(struct world *w, struct host *h, u32 unused)
 {
 	if (!h->write || h->todo || (!h->failed && MARKED(h, RECORDED) & ~(h->done & IN_SYNC(h))))
 		return false;
-	if (!h->early && !h->failed)
+	if (!h->failed)
 		acknowledge(w, h);
 	h->unclean |= h->failed;
 	h->write = 0;
 	h->done = 0;
-	h->early = false;
 	h->failed = false;
 	return true;
 }
@@ -472,11 +452,9 @@ static bool lose_power(struct world *w, struct host *h, u32 i)
 	return ALL(h) & BIT(i);
 }
 
-/* With early acknowledgment, R1 accepts that writes are lost with the only disk that has them. */
 static bool fail(struct world *w, struct host *h, u32 i)
 {
-	return READY(h) & BIT(i) && !h->core.one_source &&
-	       dstb_core_give_up(&h->core, i, DSTB_GIVE_UP_BROKEN);
+	return READY(h) & BIT(i) && dstb_core_give_up(&h->core, i, DSTB_GIVE_UP_BROKEN);
 }
 
 static bool swap(struct world *w, struct host *h, u32 i)
@@ -493,7 +471,7 @@ static bool roll_back(struct world *w, struct host *h, u32 i)
 	struct world start;
 
 	if (w->excuses || other_host(w, h)->core.term || !(MARKED(h, COMMITTED) & ~BIT(i)) ||
-	    config.early || disk_of(w, h, i)->label.promised > h->core.term)
+	    disk_of(w, h, i)->label.promised > h->core.term)
 		return false;
 	world_init(&start);
 	*disk_of(w, h, i) = *disk_of(&start, h, i);
@@ -605,7 +583,6 @@ static const struct rule {
 	{ end_resync, LINKED, FAULTS, "member %u is in sync" },
 	{ begin_write, OPTIONAL, FAULTS, "begins a write" },
 	{ write_leg, LINKED, FAULTS, "member %u stores the bit, or the data" },
-	{ acknowledge_early, 0, FAULTS, "acknowledges the write early" },
 	{ end_write, 0, FAULTS, "ends the write" },
 	{ flush_volume, OPTIONAL, FAULTS, "flushes" },
 	{ clear_bit, META, FAULTS, "clears the bit" },
@@ -733,8 +710,6 @@ static void settle(struct world *w, struct host *h)
 		h->intent = SET;
 		h->todo = WRITTEN(h);
 	}
-	if (!h->unclean)
-		dstb_core_equalized(&h->core);
 }
 
 /* Returns true if the machine keeps the volume for ever, in its current term. */
@@ -811,7 +786,7 @@ static void renumber(struct world *w)
 		}
 	}
 	/* A rollback brings the first record back, so no other one may get its index. */
-	if (config.kinds & BIT(ROLLBACK) && w->faults < config.faults && !config.early)
+	if (config.kinds & BIT(ROLLBACK) && w->faults < config.faults)
 		used[0] = 3;
 	for (i = 0; i < nr; i++)
 		used[gens[i]->term % BIT(DSTB_OWNER_BITS)] |= 1ULL << gens[i]->index;
@@ -832,7 +807,7 @@ static void forget_history(struct world *w)
 		w->flushed = 0;
 	}
 	/* Only the check of R8 reads these bits. */
-	if (config.early || w->excuses & ~FORKED || !(w->excuses || more_faults)) {
+	if (w->excuses & ~FORKED || !(w->excuses || more_faults)) {
 		for (u32 d = 0; d < DISKS; d++) {
 			w->disks[d].acked = 0;
 			w->hosts[d % HOSTS].acked = 0;
@@ -883,7 +858,6 @@ void world_init(struct world *w)
 	}
 	find_disks(w, h);
 	dstb_core_create(&h->core, 0);
-	h->core.wanted = config.early ? DST_DISK_EARLY : 0;
 	begin_round(w, h, 0);
 	for_each_member(h)
 		write_label(w, h, i);

@@ -33,7 +33,6 @@ struct config {
 	unsigned int writes;
 	unsigned int faults;	/* so many in one run */
 	unsigned int kinds;	/* a bit for each enum fault */
-	bool early;		/* writes are acknowledged when the first copy has them */
 };
 
 struct disk {
@@ -61,7 +60,6 @@ struct host {
 	u8 write;	/* the write under way, or 0 */
 	u8 todo;	/* members that are yet to get its bit or, after that, its data */
 	u8 done;	/* members that have its data */
-	u8 early;	/* it was acknowledged already */
 	u8 failed;	/* it will fail */
 	u8 lease;	/* it may serve reads */
 	u8 acked;	/* a bit for each write that its data includes */

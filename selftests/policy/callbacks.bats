@@ -35,7 +35,7 @@ reason_is() { [[ $(volume_field v reason) =~ $1 ]] || { volume_field v reason; r
 	a=$(disk a 8)
 	policies minimal
 	loaded old_object
-	equal callbacks "$(dstctl policy show old_object --json | jq -r '.callbacks | join(" ")')" acks
+	equal callbacks "$(dstctl policy show old_object --json | jq -r '.callbacks | join(" ")')" pick_read
 	volume v --policy old_object "$a"
 	volume w --policy minimal "$(disk b 8)"
 	writes 0

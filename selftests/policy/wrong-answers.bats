@@ -125,20 +125,6 @@ wrong_at_run_time() {
 	[ "$(volume_field v policy_faults)" -ge 1 ]
 }
 
-@test "an invalid answer of acks() is counted, and the default is used" {
-	local a b
-	a=$(disk a 8) b=$(disk b 8)
-	loaded wrong_acks
-	volume v --policy wrong_acks "$a" "$b"
-	# For odd MiB the policy returns a negative number, for even ones a number that is too large.
-	numbered "$BATS_TEST_TMPDIR/numbers" 4
-	put "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
-	[ "$(volume_field v policy_faults)" -ge 4 ]
-	equal state "$(volume_field v state)" active
-	cmp -i 0:1M -n $((4 << 20)) "$BATS_TEST_TMPDIR/numbers" "$a"
-	cmp -i 0:1M -n $((4 << 20)) "$BATS_TEST_TMPDIR/numbers" "$b"
-}
-
 @test "a slow place() only makes I/O slower" {
 	local a b
 	a=$(disk a 8) b=$(disk b 8)

@@ -17,12 +17,6 @@ files() {
 	truncate -s 1M "$blank"
 	patterns 1
 }
-# acks_early: writes $old at 5 MiB. Then the superblock says that the first copy, d0, has all acknowledged writes (flag "early").
-acks_early() {
-	files
-	put "$old" /dev/dst/v 5
-	retry 20 eval '[ "$("$superdump" /dev/d0 | jq .super.early)" = true ]'
-}
 # writing FILE MEGABYTE: writes the file in the background; $writer is the pid.
 # The end of the test can kill it, as it ends all windows.
 writing() {
@@ -213,118 +207,11 @@ without_one() {
 	settled 5 "$new"
 }
 
-# Guards against: the first copy fails, and the superblocks name the second one as the copy with all acknowledged writes. But a
-# write to the second copy is still in flight, and the crash loses it.
-@test "DST records the failure of the first copy only when the other copies have all acknowledged writes" {
-	local name
-	policies mirror
-	for name in a b c d; do disk $name 16 > /dev/null; done
-	dm_linear flaw /dev/a > /dev/null
-	volume v --policy mirror --param acks=2 --grace 1 /dev/mapper/flaw /dev/b /dev/c --witness /dev/d
-	patterns 1
-	put "$old" /dev/dst/v 3
-	retry 20 eval '[ "$("$superdump" /dev/a | jq .super.early)" = true ]'
-	quiet v
-	quiet v    # a resync would wait for a held request, and writes for the resync
-	fault hold_legs 2
-	put "$new" /dev/dst/v 3
-	dm_fail flaw
-	background dd if="$new" of=/dev/dst/v bs=64k count=1 seek=128 oflag=direct conv=notrunc status=none
-	retry 20 node_is v 0 state failed
-	sleep 2
-	dstctl volume stop v --force
-	dm_heal flaw /dev/a
-	got "$old" /dev/b 3
-	refused "only node 0 has all acknowledged writes" dstctl volume assemble v /dev/b /dev/c /dev/d
-	again v /dev/mapper/flaw /dev/b /dev/c /dev/d
-	got "$new" /dev/dst/v 3
-	in_sync v
-	quiet v
-	stop v
-	got "$new" /dev/b 3
-	got "$new" /dev/c 3
-}
-
-# Guards against: with early acknowledgement (acks=1), DST uses the first node as the source after a crash.
-@test "with early acknowledgement, an old copy of the first node is not used as the source after a crash" {
-	mirrored 2 16 --param acks=1
-	acks_early
-	stop v
-	dd if=/dev/d0 of="$BATS_TEST_TMPDIR/copy" bs=1M iflag=direct status=none
-	again v "${where[@]}"
-	put "$new" /dev/dst/v 5
-	quiet v
-	crash
-	dd if="$BATS_TEST_TMPDIR/copy" of=/dev/d0 bs=1M oflag=direct conv=notrunc status=none
-	refused "Its disk is an old copy" dstctl volume assemble v --takeover "${where[@]}"
-	again v --takeover --degraded "${where[@]}"
-	settled 5 "$new"
-}
-
-age() { "$superdump" "$1" | jq .super.gen.index; }
-# only_first: creates v with three copies on hosts, and the witness w. Only the first copy has the acknowledged write of $new at
-# 5 MiB, and this copy is disconnected. x is a spare disk.
-only_first() {
-	policies mirror
-	hosts 3 16
-	disk w 16 > /dev/null
-	disk x 16 > /dev/null
-	volume v --policy mirror --param acks=1 --grace 60 "${where[@]}" --witness /dev/w
-	in_sync v
-	acks_early
-	quiet v
-	fault hold_legs 6
-	defer let_go
-	put "$new" /dev/dst/v 5
-	cut_host 0
-	retry 20 state_is 0 reconnecting
-}
-
-# Guards against: another metadata update gives all other nodes a new age. The first copy was only disconnected for a moment,
-# but now looks like an old copy of itself, and is overwritten.
-@test "the only copy with an acknowledged write stays the source, although it has missed a commit" {
-	only_first
-	dstctl node replace v 3 /dev/x
-	[ "$(age /dev/d1)" -gt "$(age /dev/d0)" ]
-	crash
-	got "$old" /dev/d1 5
-	refused "only node 0 has all acknowledged writes" dstctl volume assemble v --takeover "${where[@]:1}" /dev/x
-	again v --takeover --grace 1 "${where[@]}" /dev/x
-	settled 5 "$new"
-}
-
-# Guards against: no copy in use has the write, but the flush succeeds (R7).
-@test "if an early acknowledged write fails on the remaining copy, the next flush fails" {
-	policies mirror
-	disk a 16 > /dev/null
-	disk b 16 > /dev/null
-	dm_linear flaw /dev/b > /dev/null
-	volume v --policy mirror --param acks=1 /dev/a /dev/mapper/flaw
-	files
-	put "$old" /dev/dst/v 5
-	retry 20 eval '[ "$("$superdump" /dev/a | jq .super.early)" = true ]'
-	quiet v
-	quiet v    # a resync would wait for a held request, and writes for the resync
-	fault hold_legs 2
-	defer let_go
-	put "$new" /dev/dst/v 5
-	dst node suspend v 0
-	dm_hole flaw /dev/b $((5 << 11)) 2048
-	let_go
-	not flushed
-	dm_heal flaw /dev/b
-	flushed
-	got "$old" /dev/dst/v 5
-	dst node resume v 0
-	in_sync v
-	got "$old" /dev/dst/v 5
-	stopped_equal /dev/a /dev/b
-}
-
 # Guards against: the nodes wait for each other forever.
 @test "if three copies disconnect one after the other, writes complete when two of them are back" {
-	mirrored 3 16 --param acks=1 --grace 6
-	acks_early
+	mirrored 3 16 --grace 6
+	files
+	put "$old" /dev/dst/v 5
 	cut_host 0
 	background put "$new" /dev/dst/v 5
 	local writers=("$background")
@@ -378,113 +265,13 @@ only_first() {
 	got "$new" /dev/b 5
 }
 
-# maybe_alone [OPTION...]: assembles v after a crash. Only node 0 has the acknowledged write of $new at 5 MiB.
-# Node 1 does not receive it before let_go.
-maybe_alone() {
-	mirrored 2 16 --param acks=1
-	acks_early
-	quiet v
-	fault hold_legs 2
-	# The resync is held in the first dirty region, so make a region before 5 MiB dirty.
-	put "$new" /dev/dst/v 3
-	put "$new" /dev/dst/v 5
-	crash
-	got "$old" /dev/d1 5
-	echo 60000 > /sys/kernel/debug/dst/first_region_ms
-	defer eval 'echo 0 > /sys/kernel/debug/dst/first_region_ms'
-	back "$@"
-	defer let_go
-	in_window
-}
-
-# Guards against: node 1, which lacks the write, becomes the source, although a flush was acknowledged.
-@test "after a crash, the copy that may be the only one with early acknowledged writes can't be given up" {
-	maybe_alone
-	disk c 16 > /dev/null
-	refused "node 0 is the last one that has all data" dstctl node replace v 0 /dev/c
-	# A restart of its target loses nothing either, because the disk has no write cache.
-	unexport_host 0
-	retry 20 state_is 0 reconnecting
-	export_host 0
-	retry 20 state_is 0 in-sync
-	dst node suspend v 0
-	background got "$new" /dev/dst/v 5
-	local reader=$background
-	sleep 1
-	kill -0 "$reader"
-	dst node resume v 0
-	wait "$reader"
-	let_go
-	settled 5 "$new"
-}
-
-# Guards against: reads do not wait for the missing copy, and return old data from the other one (R3).
-@test "with --no-wait, reads fail while the only copy that may have early acknowledged writes is missing" {
-	maybe_alone --no-wait
-	unexport_host 0
-	retry 20 state_is 0 reconnecting
-	retry 20 eval '[[ "$(node_field v 0 reason)" == *"requests for it fail" ]]'
-	eio reads $((5 << 20))
-	export_host 0
-	retry 20 state_is 0 in-sync
-	let_go
-	settled 5 "$new"
-}
-
-# Guards against: the node that returns first becomes the source, and overwrites the other, although there was no crash (R1).
-@test "with --no-wait, early acknowledged writes survive an outage of all copies, in any order of return" {
-	mirrored 2 16 --param acks=1 --no-wait --grace 4
-	acks_early
-	quiet v
-	fault hold_legs 2
-	defer let_go
-	put "$new" /dev/dst/v 5
-	local n
-	unexport_host 0
-	unexport_host 1
-	for n in 0 1; do retry 20 eval '[[ "$(node_field v $n reason)" == *"requests for it fail" ]]'; done
-	let_go
-	export_host 1
-	retry 20 state_is 1 in-sync
-	sleep 2
-	got "$old" /dev/d1 5
-	eio reads $((5 << 20))
-	export_host 0
-	retry 20 state_is 0 in-sync
-	settled 5 "$new"
-}
-
-# When all copies have the write, DST records the failure at once, so no request waits for long.
-@test "DST records a failed node as soon as all other copies have the early acknowledged writes" {
-	local name
-	policies mirror
-	for name in a b c d; do disk $name 16 > /dev/null; done
-	dm_linear flaw /dev/a > /dev/null
-	volume v --policy mirror --param acks=2 --grace 1 /dev/mapper/flaw /dev/b /dev/c --witness /dev/d
-	patterns 1
-	put "$old" /dev/dst/v 3
-	retry 20 eval '[ "$("$superdump" /dev/a | jq .super.early)" = true ]'
-	quiet v    # a resync would wait for a held request, and writes for the resync
-	fault hold_legs 2
-	put "$new" /dev/dst/v 3
-	dm_fail flaw
-	background dd if="$new" of=/dev/dst/v bs=64k count=1 seek=128 oflag=direct conv=notrunc status=none
-	retry 20 node_is v 0 state failed
-	fault hold_legs 0
-	retry 10 not kill -0 "$background" 2> /dev/null
-	retry 5 node_is v 0 in_sync false
-	dstctl volume stop v --force
-	again v /dev/b /dev/c /dev/d
-	got "$new" /dev/dst/v 3
-}
-
 # Guards against: a syncing node counts as the second copy, so a write is acknowledged with only one valid copy.
-@test "a syncing node does not count as a copy of regions that it still lacks" {
+@test "a syncing node does not count for min_copies" {
 	local name
 	policies mirror
 	for name in a b c d; do disk $name 16 > /dev/null; done
 	dm_linear flaw /dev/c > /dev/null
-	volume v --policy mirror --param acks=2 --grace 1 /dev/a /dev/b /dev/mapper/flaw --witness /dev/d
+	volume v --policy mirror --param min_copies=2 --no-wait --grace 1 /dev/a /dev/b /dev/mapper/flaw --witness /dev/d
 	patterns 1
 	put "$old" /dev/dst/v 3
 	quiet v
@@ -570,59 +357,6 @@ joining() {
 	crash
 	back
 	settled 5 "$new"
-}
-
-# Node 2 lacks an acknowledged write. No superblock records this during the grace time. Then node 0 disconnects.
-early_on_0_and_1() {
-	put "$old" /dev/dst/v 5
-	retry 20 eval '[ "$("$superdump" /dev/d0 | jq .super.early)" = true ]'
-	quiet v
-	cut_host 2
-	retry 20 state_is 2 reconnecting
-	# The resync of this region waits until the write completes.
-	put "$new" /dev/dst/v
-	unexport_host 0
-	retry 20 state_is 0 reconnecting
-}
-
-# Guards against: the same with a blank disk, while DST can't record that the disk is out of sync, because an early acknowledged
-# write to node 2 is still in flight.
-@test "after a crash while a blank disk joins and DST can't record this, the disk is not used as the source" {
-	mirrored 3 16 --param acks=2 --grace 60
-	files
-	early_on_0_and_1
-	dd if=/dev/zero of=/dev/d0 bs=1M oflag=direct status=none 2> /dev/null || :
-	export_host 0
-	sleep 2
-	not equal "in sync, says node 0" "$(in_sync_says 0 0)" true
-	crash
-	refused "only node 0 has all acknowledged writes" dstctl volume assemble v --takeover "${where[@]}"
-	back --degraded
-	settled 0 "$new"
-	got "$old" /dev/d0 5
-}
-
-# Guards against: the same with a copy that the operator discards after a split brain.
-@test "a discarded copy gets no new superblock before DST can record that it is out of sync" {
-	mirrored 3 16 --param acks=2
-	files
-	stop v
-	dd if=/dev/d0 of="$BATS_TEST_TMPDIR/good" bs=1M iflag=direct status=none
-	again v --degraded "${where[0]}"
-	stop v
-	dd if=/dev/d0 of="$BATS_TEST_TMPDIR/apart" bs=1M iflag=direct status=none
-	dd if="$BATS_TEST_TMPDIR/good" of=/dev/d0 bs=1M oflag=direct conv=notrunc status=none
-	again v --grace 60 "${where[@]}"
-	early_on_0_and_1
-	dd if="$BATS_TEST_TMPDIR/apart" of=/dev/d0 bs=1M oflag=direct conv=notrunc status=none
-	export_host 0
-	because 0 rejected "split brain"
-	dstctl node resolve v 0 --discard
-	sleep 2
-	not equal age "$("$superdump" /dev/d0 | jq -c .super.gen)" "$("$superdump" /dev/d1 | jq -c .super.gen)"
-	heal_host 2
-	settled 0 "$new"
-	got "$old" /dev/d0 5
 }
 
 # Guards against: the restarted target has no write cache, so DST does not flush it. But the content of its old cache is lost.

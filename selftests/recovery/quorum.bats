@@ -116,15 +116,15 @@ majority() {
 	stop v
 }
 
-# Guards against: DST assumes a crash, and refuses to assemble the volume without its first copy.
+# Guards against: DST assumes a crash, and compares the copies at the next assembly.
 @test "a normal stop counts as clean, even if the witness is missing" {
-	majority --param acks=1
+	majority
 	writes 0
 	unexport w
 	retry 20 state_is 2 outdated
 	writes 0
 	stop v
-	"$superdump" /dev/a | jq -e .super.early
+	"$superdump" /dev/a | jq -e .super.clean
 	remote w /dev/w
 	again v --grace 1 "dst://$far/w" "dst://$far/b"
 	retry 20 volume_is v state degraded

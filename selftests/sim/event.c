@@ -402,7 +402,7 @@ static bool moved(struct event *e)
 /* Can the volume lose one copy and then survive a crash? */
 static bool spare_copies(void)
 {
-	return volume.nr_disks + volume.witness > 2 && !volume.acks;
+	return volume.nr_disks + volume.witness > 2;
 }
 
 /* Returns a disk that the volume does not use. */

@@ -141,7 +141,7 @@ struct volume {
 	unsigned int nr_disks;
 	unsigned int disks[DISKS]; /* of node 0, 1, ... */
 	bool witness;
-	unsigned int acks; /* 0: all */
+	unsigned int min_copies;
 	bool checksum;
 	unsigned int grace_ms;
 	unsigned int io_timeout_ms;

@@ -107,7 +107,7 @@ void volume_draw(u64 seed)
 	for (i = 0; i < volume.nr_disks; i++)
 		volume.disks[i] = i;
 	volume.witness = volume.nr_disks == 2 && random_next(&random) % 4;
-	volume.acks = random_next(&random) % 4 ? 0 : 1;
+	volume.min_copies = random_next(&random) % 4 ? 1 : 2;
 	volume.checksum = !(random_next(&random) % 4);
 	volume.connections = 1 + random_next(&random) % 3;
 	volume.cache = random_next(&random) % 2;
@@ -130,13 +130,14 @@ void volume_draw(u64 seed)
 	}
 	if (strcmp(volume.policy, "mirror")) {
 		volume.witness = false;
-		volume.acks = 0;
+		volume.min_copies = 1;
 		volume.nr_disks -= seed % 2;
 	}
-	say("%s of %u disks%s%s%s, acks %u, %u connections, grace %u ms, timeout %u ms, machine %d",
+	say("%s of %u disks%s%s%s, min_copies %u, %u connections, grace %u ms, timeout %u ms, on %d",
 	    volume.policy, volume.nr_disks, volume.witness ? " and a witness" : "",
-	    volume.cache ? " with caches" : "", volume.checksum ? ", by digests" : "", volume.acks,
-	    volume.connections, volume.grace_ms, volume.io_timeout_ms, volume.home);
+	    volume.cache ? " with caches" : "", volume.checksum ? ", by digests" : "",
+	    volume.min_copies, volume.connections, volume.grace_ms, volume.io_timeout_ms,
+	    volume.home);
 	draw_delays(random);
 	random = random_start(seed, 1001);
 	volume.discards = !(random_next(&random) % 4) && !strcmp(volume.policy, "mirror");
@@ -173,8 +174,8 @@ static int spec_new(struct dst_handle *dst, unsigned int m, bool create,
 		err = dst_volume_spec__add_node(*spec, where(m, volume.disks[i]), NULL);
 	if (!err && volume.witness)
 		err = dst_volume_spec__add_node(*spec, where(m, WITNESS), &witness);
-	if (!err && create && volume.acks)
-		err = dst_volume_spec__add_param(*spec, "acks", volume.acks);
+	if (!err && create && volume.min_copies > 1)
+		err = dst_volume_spec__add_param(*spec, "min_copies", volume.min_copies);
 	return err;
 }
 

@@ -44,7 +44,7 @@ static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequ
 	u32 i;
 
 	memset(super, 0, sizeof(*super));
-	super->label.record.flags = DST_DISK_CLEAN | DST_DISK_EARLY;
+	super->label.record.flags = DST_DISK_CLEAN;
 	super->sequence = sequence;
 	super->compat = 1ULL << 63;
 	super->ro_compat = 1;

@@ -133,9 +133,9 @@ static json_t *super_json(const struct dstb_super *super)
 	u32 flags = super->label.record.flags;
 	json_t *json;
 
-	json = json_pack("{s:o, s:b, s:b, s:o, s:o, s:o, s:o, s:o}", "sequence",
+	json = json_pack("{s:o, s:b, s:o, s:o, s:o, s:o, s:o}", "sequence",
 			 number(super->sequence), "clean", !!(flags & DST_DISK_CLEAN),
-			 "early", !!(flags & DST_DISK_EARLY), "compat",
+			 "compat",
 			 hex_number(super->compat), "ro_compat", hex_number(super->ro_compat),
 			 "incompat", hex_number(super->incompat), "volume", uuid(super->volume),
 			 "node", uuid(super->node));

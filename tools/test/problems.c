@@ -173,11 +173,12 @@ static void health(int copies, const char *nodes, const char *want)
 						       "witness", (*c | 32) == 'w', "needed",
 						       (*c | 32) == 'n'));
 	}
-	volume = json_pack("{s:s, s:b, s:i, s:i, s:i, s:i, s:o}", "state",
-			   2 * votes < nr ? "no-quorum" :
-			   strpbrk(nodes, "sCNW") ? "degraded" : "active",
-			   "metadata", 1, "copies", copies, "votes", votes, "nr_votes", nr,
-			   "nr_nodes", nr, "nodes", array);
+	volume = json_pack("{s:s, s:b, s:i, s:i, s:i, s:i, s:i, s:o}", "state",
+			   2 * votes < nr	  ? "no-quorum" :
+			   strpbrk(nodes, "sCNW") ? "degraded" :
+						    "active",
+			   "metadata", 1, "min_copies", 1, "copies", copies, "votes", votes,
+			   "nr_votes", nr, "nr_nodes", nr, "nodes", array);
 	judge_volume(volume);
 	snprintf(got, sizeof(got), "%s, %s: %s", json_text(volume, "layout"),
 		 json_text(volume, "health"), json_text(volume, "summary"));

@@ -199,6 +199,8 @@ attribute-sets:
       - { name: unverified, type: u64, doc: "bytes that DST still has to compare, as after a creation or a crash" }
       - { name: new-name, type: string, checks: { max-len: 27 } }
       - { name: unreadable, type: u64, doc: "bytes of the regions in which a scrub or a resync has found sectors that no copy can read" }
+      - { name: min-copies, type: u32, doc: "writes and flushes wait while fewer copies are in sync" }
+      - { name: too-few-copies, type: flag, doc: "min-copies is above 1, and fewer copies are in sync" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -399,7 +401,8 @@ operations:
           attributes: [name, uuid, policy, param, state, reason, size, block-size, copies, policy-faults, open, held, major,
                        minor, read-only, role, connections, io-timeout-ms, in-sync-nodes, nr-nodes, no-wait, grace-ms, metadata, generation, votes,
                        nr-votes, region-size, dirty, scrub-done, scrub-total, scrub-errors, repaired, checksum, scrub-skipped,
-                       last-scrub-time, last-scrub-repaired, last-scrub-skipped, differing, unverified, unreadable]
+                       last-scrub-time, last-scrub-repaired, last-scrub-skipped, differing, unverified, unreadable, min-copies,
+                       too-few-copies]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply

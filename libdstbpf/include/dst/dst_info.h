@@ -85,6 +85,8 @@ struct dst_volume_info {
 	 * read
 	 */
 	uint64_t unreadable;
+	uint32_t min_copies; /* writes and flushes wait while fewer copies are in sync */
+	bool too_few_copies; /* min-copies is above 1, and fewer copies are in sync */
 };
 
 /* A node of a volume. */

@@ -11,7 +11,6 @@ struct dstb_policy_ops {
 	int (*layout)(void *args);
 	int (*place)(void *layout, void *where);
 	int (*pick_read)(void *layout, void *pick);
-	int (*acks)(void *layout, void *acks);
 	int (*init)(void *init);
 	void (*exit)(void *exit);
 	char name[16];
@@ -19,8 +18,8 @@ struct dstb_policy_ops {
 	__u32 flags;
 };
 
-SEC("struct_ops/acks")
-int old_acks(unsigned long long *args)
+SEC("struct_ops/pick_read")
+int old_pick_read(unsigned long long *args)
 {
 	return 0;
 }
@@ -28,7 +27,7 @@ int old_acks(unsigned long long *args)
 char _license[] SEC("license") = "Dual BSD/GPL";
 SEC(".struct_ops.link")
 struct dstb_policy_ops old_object = {
-	.acks = (void *)old_acks,
+	.pick_read = (void *)old_pick_read,
 	.name = "old_object",
 	.abi = 1,
 };

@@ -43,6 +43,7 @@ static const struct metric volume_metrics[] = {
 	METRIC("tolerated_failures", "tolerated_failures", "Nodes that may fail before it stops"),
 	METRIC("size_bytes", "size", "Its size"),
 	METRIC("copies", "copies", "Copies of each sector, if all nodes are in sync"),
+	METRIC("min_copies", "min_copies", "Writes wait while fewer copies are in sync"),
 	METRIC("nodes", "nr_nodes", "Its nodes, with the witnesses"),
 	METRIC("votes", "votes", "Nodes that vote now"),
 	METRIC("held_requests", "held", "Requests that wait for a quorum, the policy or a resume"),

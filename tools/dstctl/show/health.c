@@ -56,13 +56,20 @@ uint64_t missing_copies(const json_t *volume)
 	return (uint64_t)count_nodes(volume).missing;
 }
 
+/* Returns how many more copies work than writes need. */
+static int64_t spare_copies(const json_t *volume, const struct tally *tally)
+{
+	return (int64_t)json_number(volume, "copies") - tally->missing -
+	       (int64_t)json_number(volume, "min_copies");
+}
+
 /*
- * Returns how many nodes may fail, whichever they are. A running volume needs one copy of all data,
- * and half of the votes. A policy that demands more votes or more copies lowers the true number.
+ * Returns how many nodes may fail, whichever they are. A running volume needs min_copies of all
+ * data, and half of the votes. A policy that demands more votes lowers the true number.
  */
 static int64_t tolerated_failures(const json_t *volume, const struct tally *tally)
 {
-	int64_t copies = (int64_t)json_number(volume, "copies") - 1 - tally->missing;
+	int64_t copies = spare_copies(volume, tally);
 	int64_t votes = (int64_t)json_number(volume, "votes") -
 			((int64_t)json_number(volume, "nr_votes") + 1) / 2;
 
@@ -77,7 +84,7 @@ static enum health judge(const json_t *volume, const struct tally *tally)
 
 	/* A degraded volume may have a quorum, but no copy of some sectors. */
 	if ((!degraded && !json_is(volume, "state", "active")) || tally->lacks_one ||
-	    tally->missing >= (int64_t)json_number(volume, "copies"))
+	    spare_copies(volume, tally) < 0)
 		return DOWN;
 	if (json_number(volume, "differing") || json_number(volume, "unreadable"))
 		return DEGRADED;
@@ -92,6 +99,8 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 		return json_string("no quorum");
 	if (health == DOWN && json_is(volume, "state", "policy-lost"))
 		return json_string("its policy is not loaded");
+	if (json_find(json_object_get(volume, "problems"), "code", "too-few-copies"))
+		return json_string("too few copies for writes");
 	if (health == DOWN &&
 	    (json_is(volume, "state", "degraded") || json_is(volume, "state", "active")))
 		return json_string("some data has no copy that works");

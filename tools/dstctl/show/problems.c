@@ -224,6 +224,19 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 
 /* ---- volumes ---- */
 
+static void add_too_few_copies(json_t *problems, const struct dst_volume_info *volume)
+{
+	json_t *problem;
+
+	if (!volume->too_few_copies)
+		return;
+	problem = add_problem(problems, "too-few-copies", "writes %s until %u copies are in sync",
+			      wait_or_fail(volume), volume->min_copies);
+	add_advice(problem, "Or accept that new data has less redundancy");
+	add_command(problem, "dstctl volume set %s --param min_copies=%u", volume->name,
+		    volume->min_copies - 1);
+}
+
 static void add_state_problem(json_t *problems, const struct dst_volume_info *volume)
 {
 	const char *code = dst_volume_state__name(volume->state);
@@ -231,7 +244,8 @@ static void add_state_problem(json_t *problems, const struct dst_volume_info *vo
 	switch (volume->state) {
 	case DST_VOLUME_STATE_ACTIVE:
 	case DST_VOLUME_STATE_DEGRADED:
-		/* The problems of the nodes explain this. */
+		/* The problems of the nodes explain the rest. */
+		add_too_few_copies(problems, volume);
 		break;
 	case DST_VOLUME_STATE_NO_QUORUM:
 		add_problem(problems, code, "%u of %u votes. Requests %s until more nodes are back",
