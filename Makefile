@@ -6,6 +6,7 @@ DESTDIR ?=
 V ?= 0
 WERROR ?= 0
 FUZZ_SECONDS ?= 60
+version := $(shell sed -n 's/^.define DST_VERSION "\(.*\)"/\1/p' kmod/version.h)
 
 # Pass these variables to the test scripts: `make check TESTS=mirror` and `TESTS=mirror make check` do the same.
 export KERNEL KERNELS TESTS FILTER JOBS SEED DST_CACHE DST_MIRROR BATS_TEST_TIMEOUT DST_QEMU \
@@ -27,7 +28,7 @@ dir-lib := libdstbpf
 dir-tools := tools
 
 .PHONY: all $(users) modules tests install install-modules install-user install-dkms uninstall check check-debug check-native \
-	check-power check-pressure check-long sim shell demo demo-native bench lint fuzz clean help
+	check-power check-pressure check-long sim shell demo demo-native bench lint fuzz clean version help
 
 all: modules $(users)
 
@@ -66,12 +67,13 @@ install-modules: modules
 install-user: $(users)
 	$(Q)for folder in $(foreach user,$(users),$(dir-$(user))); do $(sub) -C $$folder install || exit; done
 
-# Takes the version from dkms.conf. DKMS builds only the module, so only the sources of the module are installed.
+# DKMS builds only the module, so only the sources of the module are installed.
 install-dkms:
-	$(Q)folder="$(DESTDIR)/usr/src/dst-$$(sed -n 's/^PACKAGE_VERSION="\(.*\)"/\1/p' dkms.conf)" && \
+	$(Q)folder="$(DESTDIR)/usr/src/dst-$(version)" && \
 	echo "  INSTALL $$folder" && \
 	install -d "$$folder" && \
-	install -m 644 Makefile dkms.conf COPYING "$$folder/" && \
+	install -m 644 Makefile "$$folder/" && \
+	sed 's/@VERSION@/$(version)/' dkms.conf.in > "$$folder/dkms.conf" && \
 	find kmod \( -name Kbuild -o -name '*.[ch]' ! -name '*.mod.c' \) -exec install -D -m 644 {} "$$folder/{}" \;
 
 # Removes the module of every kernel. Keeps modules that DKMS installed, and the configuration in /etc/dst.
@@ -136,6 +138,9 @@ clean:
 	$(Q)for folder in $(foreach user,$(users),$(dir-$(user))) selftests; do \
 		[ ! -e $$folder/Makefile ] || $(sub) -C $$folder clean || exit; done
 
+version:
+	@echo $(version)
+
 help:
 	@echo 'Build (needs the headers of the kernel, clang, pahole, libbpf, libmnl, jansson, libblkid):'
 	@echo '  all (default)    modules bpf lib tools'
@@ -150,6 +155,7 @@ help:
 	@echo '  install-dkms     installs the sources of the module in /usr/src, for DKMS'
 	@echo '  uninstall        removes all installed files, for every kernel; keeps /etc/dst and DKMS builds'
 	@echo '  clean            removes what was built (not DST_CACHE)'
+	@echo '  version          prints the version, from kmod/version.h'
 	@echo
 	@echo 'Test, in throw-away VMs (needs root on Debian; installs QEMU and mmdebstrap, makes a Debian tree; no KVM needed):'
 	@echo '  check            all tests and some power cuts; prints "N passed, N failed, N skipped"'

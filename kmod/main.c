@@ -11,6 +11,7 @@
 #include "lib/compat.h"
 #include "policy/policy.h"
 #include "target/target.h"
+#include "version.h"
 #include "volume/volume.h"
 
 /* Volumes stop first, because a volume may use exports of its own namespace. */
@@ -73,3 +74,4 @@ module_exit(dstb_exit);
 MODULE_LICENSE("GPL");
 MODULE_DESCRIPTION("DST: distributed block device with BPF policies");
 MODULE_AUTHOR("The DST developers");
+MODULE_VERSION(DST_VERSION);

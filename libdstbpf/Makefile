@@ -12,7 +12,7 @@ else
   say = @printf '  %-7s %s\n'
 endif
 
-VERSION := 0.1.0
+VERSION := $(shell sed -n 's/^.define DST_VERSION "\(.*\)"/\1/p' ../kmod/version.h)
 SONAME := libdstbpf.so.0
 ifeq ($(origin CC),default)
   CC := gcc
@@ -48,6 +48,7 @@ build/prefix: always | build
 	$(Q)echo '$(PREFIX)' | cmp -s - $@ || echo '$(PREFIX)' > $@
 
 build/policy.o build/policy.pic.o: build/prefix
+build/handle.o build/handle.pic.o build/libdstbpf.pc: ../kmod/version.h
 
 build/%.pic.o: %.c Makefile | build
 	$(say) CC $@

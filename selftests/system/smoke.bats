@@ -30,6 +30,12 @@ module_file() { modinfo -F filename dstblk; }
 	equal license "$(modinfo -F license dstblk)" GPL
 }
 
+@test "the module and dstctl have the same version" {
+	defer module_unload
+	module_load
+	equal version "dstctl $(cat /sys/module/dstblk/version)" "$(dstctl --version)"
+}
+
 @test "an unknown module parameter is reported in the kernel log" {
 	defer module_unload
 	module_load no_such_parameter=1

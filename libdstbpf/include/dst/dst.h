@@ -54,7 +54,7 @@ struct dst_volume_spec;
 /**
  * dst_version() - get the version of the library
  *
- * Return: for example "0.1.0".
+ * Return: three numbers with dots between them.
  */
 const char *dst_version(void);
 
