@@ -32,15 +32,28 @@ dir-tools := tools
 
 all: modules $(users)
 
+# The kernel's Makefile gives a module BTF only if the headers have a vmlinux. Without one, this replaces its command for that step
+# (scripts/Makefile.modfinal) by the same command with another file. Newer kernels have a script for it.
+btf_command = $$(if $$(wildcard $$(srctree)/scripts/gen-btf.sh), \
+	$$(CONFIG_SHELL) $$(srctree)/scripts/gen-btf.sh --btf_base $$(DST_BTF) $$@, \
+	LLVM_OBJCOPY="$$(OBJCOPY)" $$(PAHOLE) -J $$(PAHOLE_FLAGS) $$(MODULE_PAHOLE_FLAGS) --btf_base $$(DST_BTF) $$@; \
+	$$(RESOLVE_BTFIDS) -b $$(DST_BTF) $$@)
+resolve_btfids := $(or $(RESOLVE_BTFIDS),$(KDIR)/tools/bpf/resolve_btfids/resolve_btfids)
+
 modules:
 	$(Q)[ -e "$(KDIR)/Makefile" ] || { \
 		echo "make: no kernel build folder $(KDIR); give one with KDIR= (its package is linux-headers-...)" >&2; exit 1; }
-	$(Q)$(kbuild) modules
+	$(Q)[ -x "$(resolve_btfids)" ] || { \
+		echo "make: $(resolve_btfids) is missing; build tools/bpf/resolve_btfids in the source of this kernel," \
+			"and give the program's full path with RESOLVE_BTFIDS=" >&2; exit 1; }
+	$(Q)btf=$$(kmod/find-btf "$(KDIR)" "$(CURDIR)/kmod/.tmp_btf") && \
+	if [ "$$btf" != "$(KDIR)/vmlinux" ]; then set -- DST_BTF="$$btf" 'cmd_btf_ko=$(btf_command)'; fi && \
+	$(kbuild) "$$@" modules
 	$(Q)for section in .BTF .BTF.base .BTF_ids; do \
 		readelf -SW kmod/dstblk.ko | grep -qF " $$section " && continue; \
 		rm -f kmod/dstblk.ko; \
-		echo "make: dstblk.ko got no $$section section, so no policy could ever register: $(KDIR) needs a vmlinux" \
-			"with BTF, and this machine pahole and (for .BTF_ids) the kernel's resolve_btfids" >&2; \
+		echo "make: dstblk.ko got no $$section section, so no policy could ever register: the kernel needs" \
+			"CONFIG_DEBUG_INFO_BTF_MODULES, and this machine needs pahole 1.26 or newer" >&2; \
 		exit 1; \
 	done
 
@@ -73,6 +86,7 @@ install-dkms:
 	echo "  INSTALL $$folder" && \
 	install -d "$$folder" && \
 	install -m 644 Makefile "$$folder/" && \
+	install -D -m 755 kmod/find-btf "$$folder/kmod/find-btf" && \
 	sed 's/@VERSION@/$(version)/' dkms.conf.in > "$$folder/dkms.conf" && \
 	find kmod \( -name Kbuild -o -name '*.[ch]' ! -name '*.mod.c' \) -exec install -D -m 644 {} "$$folder/{}" \;
 
@@ -134,7 +148,7 @@ fuzz:
 clean:
 	$(Q)if [ -e "$(KDIR)/Makefile" ]; then $(kbuild) clean; else \
 		find kmod \( -name '*.o' -o -name '*.ko' -o -name '*.mod' -o -name '*.mod.c' -o -name '.*.cmd' -o -name '.*.d' \
-			-o -name Module.symvers -o -name modules.order \) -delete; fi
+			-o -name Module.symvers -o -name modules.order -o -name .tmp_btf \) -delete; fi
 	$(Q)for folder in $(foreach user,$(users),$(dir-$(user))) selftests; do \
 		[ ! -e $$folder/Makefile ] || $(sub) -C $$folder clean || exit; done
 
@@ -175,6 +189,7 @@ help:
 	@echo 'Variables:'
 	@echo '  KDIR=$(KDIR)'
 	@echo '                   build folder of the kernel to build the module for'
+	@echo '  RESOLVE_BTFIDS=  full path of this program of the kernel, if KDIR lacks it'
 	@echo '  PREFIX=/usr      where to install'
 	@echo '  DESTDIR=         root of the installation, for packages'
 	@echo '  V=1              print the commands'
