@@ -27,7 +27,7 @@ dir-bpf := bpf
 dir-lib := libdstbpf
 dir-tools := tools
 
-.PHONY: all $(users) modules tests install install-modules install-user install-dkms uninstall check check-debug check-native \
+.PHONY: all $(users) modules tests install install-modules install-user install-dkms uninstall deb check check-debug check-native \
 	check-power check-pressure check-long sim shell demo demo-native bench lint fuzz clean version help
 
 all: modules $(users)
@@ -101,6 +101,9 @@ uninstall:
 		if [ -z "$(DESTDIR)" ]; then depmod "$$release"; fi || exit; \
 	done
 
+deb:
+	$(Q)selftests/vm/deb build
+
 check:
 	$(Q)selftests/check
 
@@ -168,6 +171,7 @@ help:
 	@echo '  install-user     installs everything except the module'
 	@echo '  install-dkms     installs the sources of the module in /usr/src, for DKMS'
 	@echo '  uninstall        removes all installed files, for every kernel; keeps /etc/dst and DKMS builds'
+	@echo '  deb              packages for Debian 13, in build/; needs only root on Debian 12 or 13, and installs the rest'
 	@echo '  clean            removes what was built (not DST_CACHE)'
 	@echo '  version          prints the version, from kmod/version.h'
 	@echo
