@@ -122,9 +122,8 @@ check-power:
 check-pressure:
 	$(Q)selftests/system/pressure/run
 
-check-long: check-power check-pressure
-	$(Q)selftests/checker/run triples
-	$(Q)MINUTES=60 selftests/sim/run
+check-long:
+	$(Q)KILLS=$(KILLS) selftests/check --long
 
 # Random faults in virtual time.
 sim:
@@ -176,12 +175,12 @@ help:
 	@echo '  version          prints the version, from kmod/version.h'
 	@echo
 	@echo 'Test, in throw-away VMs (needs root on Debian; installs QEMU and mmdebstrap, makes a Debian tree; no KVM needed):'
-	@echo '  check            all tests and some power cuts; prints "N passed, N failed, N skipped"'
+	@echo '  check            all tests that CI runs, and lint; prints "N passed, N failed, N skipped"'
 	@echo '  check-debug      the tests that run in virtual time, with KASAN, lockdep, kmemleak (first run: 10 minutes more)'
 	@echo '  check-native     all tests on this machine; needs an installed, unused DST, root, bats, jq, fio'
 	@echo '  check-power      kills VMs under load, KILLS=100 times in each of three scenarios; takes hours'
 	@echo '  check-pressure   a VM writes four times its memory through a mirror in the same kernel; 2 minutes'
-	@echo '  check-long       all tests that take hours'
+	@echo '  check-long       the tests that are too slow for CI, such as power cuts and the full checker; takes hours'
 	@echo '  sim              machines, disks and links fail at random, in virtual time, for MINUTES=5; SEED=N repeats a run'
 	@echo '  shell            a prompt in a VM with everything installed; KERNEL=7.3 for another kernel'
 	@echo '  demo             shows DST at work in a VM'
@@ -200,7 +199,7 @@ help:
 	@echo '  WERROR=1         warnings are errors (the tests use this)'
 	@echo '  FAULT_POINTS=1   a module in which root can inject faults; only for tests'
 	@echo '  KERNELS="virtual 6.12 7.3"  kernels that run TESTS (default: see docs/dev/testing.md)'
-	@echo '  TESTS="smoke data"  test files (without .bats) or folders of selftests/; checker, power, pressure, reboot (default: all)'
+	@echo '  TESTS="smoke data"  test files (without .bats) or folders of selftests/, or parts (selftests/check --list)'
 	@echo '  FILTER=REGEX     only tests with a matching name'
 	@echo '  JOBS=2           parallel VMs (default: one per CPU); with 1, both CPUs of the VM run in parallel'
 	@echo '  BATS_TEST_TIMEOUT=120  limit for a test in seconds'
