@@ -102,6 +102,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_UNREADABLE, "unreadable", NULL },
 	{ DST_A_VOLUME_MIN_COPIES, "min-copies", NULL },
 	{ DST_A_VOLUME_TOO_FEW_COPIES, "too-few-copies", NULL },
+	{ DST_A_VOLUME_WRITES_LOST, "writes-lost", NULL },
 	{ 0 },
 };
 
@@ -244,6 +245,8 @@ const struct dsti_attr_name *dsti_attr_names(uint8_t cmd)
 		return volume_names;
 	case DST_CMD_EXPORT_SET:
 		return export_names;
+	case DST_CMD_VOLUME_CLEAR:
+		return volume_names;
 	}
 	return NULL;
 }
@@ -522,6 +525,9 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_VOLUME_TOO_FEW_COPIES:
 			info->too_few_copies = true;
+			break;
+		case DST_A_VOLUME_WRITES_LOST:
+			info->writes_lost = true;
 			break;
 		}
 	}

@@ -311,6 +311,11 @@ int dst_volume__resume(struct dst_handle *handle, const char *name)
 	return simple(handle, DST_CMD_VOLUME_RESUME, name, 0);
 }
 
+int dst_volume__clear(struct dst_handle *handle, const char *name)
+{
+	return simple(handle, DST_CMD_VOLUME_CLEAR, name, 0);
+}
+
 int dst_volume__resize(struct dst_handle *handle, const char *name)
 {
 	return simple(handle, DST_CMD_VOLUME_RESIZE, name, 0);

@@ -258,6 +258,11 @@ static const struct nla_policy dstb_export_set_nl_policy[DST_A_EXPORT_FORCE + 1]
 	[DST_A_EXPORT_FORCE] = { .type = NLA_FLAG, },
 };
 
+/* DST_CMD_VOLUME_CLEAR - do */
+static const struct nla_policy dstb_volume_clear_nl_policy[DST_A_VOLUME_NAME + 1] = {
+	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
+};
+
 /* Ops table for dst */
 static const struct genl_split_ops dstb_nl_ops[] = {
 	{
@@ -476,6 +481,14 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_export_set_doit,
 		.policy		= dstb_export_set_nl_policy,
 		.maxattr	= DST_A_EXPORT_FORCE,
+		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
+	},
+	{
+		.cmd		= DST_CMD_VOLUME_CLEAR,
+		.pre_doit	= dstb_nl_do_admin,
+		.doit		= dstb_nl_volume_clear_doit,
+		.policy		= dstb_volume_clear_nl_policy,
+		.maxattr	= DST_A_VOLUME_NAME,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 };

@@ -238,6 +238,11 @@ int dstb_nl_volume_resume_doit(struct sk_buff *skb, struct genl_info *info)
 	return change_volume(info, dstb_volume_resume);
 }
 
+int dstb_nl_volume_clear_doit(struct sk_buff *skb, struct genl_info *info)
+{
+	return change_volume(info, dstb_volume_clear);
+}
+
 int dstb_nl_volume_resize_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return change_volume(info, dstb_volume_resize);
@@ -354,6 +359,7 @@ static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 	unclean = wi->bits ? bitmap_weight(wi->unclean, wi->nr_regions) : 0;
 	rcu_read_unlock();
 	if ((vol->set.opts.no_wait && nla_put_flag(skb, DST_A_VOLUME_NO_WAIT)) ||
+	    (dstb_nodes_lost_writes(&vol->set) && nla_put_flag(skb, DST_A_VOLUME_WRITES_LOST)) ||
 	    (vol->set.opts.checksum && nla_put_flag(skb, DST_A_VOLUME_CHECKSUM)) ||
 	    nla_put_u32(skb, DST_A_VOLUME_GRACE_MS, vol->set.opts.grace_ms) ||
 	    (metadata && nla_put_flag(skb, DST_A_VOLUME_METADATA)) ||

@@ -31,20 +31,12 @@ static void queue_flush_data(struct dstb_io *io)
 }
 
 /*
- * Returns true if the flush must report that the last copy of acknowledged data was lost. That
- * applies to each flush that was in flight at the loss, or starts before the first report. For
- * example, the target may have restarted while the flush waited for it.
+ * Returns true if acknowledged writes may be gone with a cache. A device has many users, so each
+ * flush reports that, unless it began after the operator had confirmed the loss.
  */
 static bool flush_lost_cache(const struct dstb_io *io)
 {
-	u32 losses = atomic_read(&io->path->set->losses);
-
-	if (likely(losses == io->losses))
-		return false;
-	/* Held flushes were submitted before this one fails, so they must fail too. */
-	if (!READ_ONCE(io->path->nr_held))
-		WRITE_ONCE(io->path->losses_reported, losses);
-	return true;
+	return unlikely(atomic_read(&io->path->set->losses) != io->losses);
 }
 
 /*

@@ -61,7 +61,6 @@ enum dstb_entry_state {
  * @later:	requests that go on in a worker
  * @flushed:	bios whose flush is done, and whose data is to be written. Under @lock
  * @flushed_work: starts @flushed
- * @losses_reported: the value of set->losses that a failed flush has reported
  * @meter:	counts the requests while somebody looks
  * @lock:	irq-safe. Also protects the state of the volume, which follows from the fields below
  * @entry:	what happens to a new bio. Under @lock
@@ -93,7 +92,6 @@ struct dstb_io_path {
 	struct dstb_io_queue later;
 	struct bio_list flushed;
 	struct work_struct flushed_work;
-	u32 losses_reported;
 	struct dstb_meter meter;
 	spinlock_t lock; /* protects the lists, and the fields that admit bios */
 	enum dstb_entry_state entry;

@@ -86,8 +86,9 @@ static void handle_leg_error(struct dstb_leg *leg, blk_status_t status)
 	} else {
 		dstb_leg_failed(leg, status);
 		/* The last copy stays in service, but may have lost the data in its cache. */
-		if (io->flush && READ_ONCE(leg->node->data_state) != DSTB_DATA_OUTDATED) {
-			atomic_inc(&io->path->set->losses);
+		if (io->flush && READ_ONCE(leg->node->data_state) != DSTB_DATA_OUTDATED &&
+		    dstb_node_is_unflushed(leg->node)) {
+			dstb_node_report_loss(leg->node);
 			dstb_write_intent_flush_failed(io->path->wi);
 		}
 	}

@@ -121,8 +121,7 @@ void dstb_leg_start(struct dstb_leg *leg, bool may_wait)
 	leg->state = LEG_STARTED;
 	leg->may_wait = may_wait;
 	leg->started_ns = dstb_leg_is_choice(leg) ? ktime_get_ns() : dstb_meter_start();
-	atomic_inc(&node->stats.in_flight);
-	smp_mb__after_atomic(); /* count, then check the node: pairs with dstb_node_busy() */
+	dstb_node_leg_begins(leg);
 	if (dstb_fault_hold(&node->set->faults, node->index))
 		dstb_node_pend(leg);
 	else if (likely(READ_ONCE(node->ready)))

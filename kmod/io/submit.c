@@ -68,7 +68,7 @@ static void flush_start(struct dstb_io_path *path, struct bio *bio)
 	io->req.op = REQ_OP_FLUSH;
 	io->req.opf = 0;
 	io->req.nr_sectors = 0;
-	io->losses = READ_ONCE(path->losses_reported);
+	io->losses = READ_ONCE(path->set->losses_seen);
 	dstb_flush_go(io);
 }
 
@@ -409,7 +409,6 @@ void dstb_io_release_held(struct dstb_io_path *path)
 			dstb_submit_bio(path, bio);
 		nr++;
 	}
-	/* Held flushes count until they have begun: flush_lost_cache(). Some are held again. */
 	spin_lock_irq(&path->lock);
 	path->nr_held -= nr;
 	if (!bio_list_empty(&erases)) {

@@ -14,7 +14,7 @@
 
 /*
  * Returns true if a node that stays in sync may have lost this write with its cache. The write must
- * fail then: a concurrent flush may have reported the loss, and no later flush would.
+ * fail then: the operator may confirm the loss before it ends, and no later flush would fail.
  */
 static bool lost_meanwhile(const struct dstb_io *io)
 {

@@ -50,6 +50,7 @@ struct dstb_request {
  * @sector:	first sector on the disk of the node
  * @started_ns:	start time; 0 if the latency is not measured
  * @sync_gen:	for a read: sync.gen of the node when it was found to have the data
+ * @cached:	for a flush: disk.cached of the node when it began
  * @state:	LEG_*
  * @may_wait:	the leg waits if its node is not ready, instead of failing
  * @bio:	local nodes: the bio for the disk
@@ -60,7 +61,10 @@ struct dstb_leg {
 	struct dstb_node *node;
 	u64 sector;
 	u64 started_ns;
-	u32 sync_gen;
+	union {
+		u32 sync_gen;
+		u32 cached;
+	};
 	u8 state;
 	bool may_wait;
 	union {

@@ -47,14 +47,12 @@ static void reject(struct dstb_node *node, enum dst_rejection cause, const char 
 enum dstb_doubt dstb_admit_instance(struct dstb_node *node)
 {
 	u64 before = node->disk.instance;
-	bool had_cache = node->disk.had_cache;
 
 	node->disk.instance = node->ops->instance(node);
-	WRITE_ONCE(node->disk.had_cache, had_cache || node->disk.volatile_cache);
 	WRITE_ONCE(node->link.taken, true);
 	if (!before || before == node->disk.instance)
 		return DSTB_DOUBT_NONE;
-	return had_cache ? DSTB_DOUBT_CACHE_LOST : DSTB_DOUBT_RESTARTED;
+	return dstb_node_is_unflushed(node) ? DSTB_DOUBT_CACHE_LOST : DSTB_DOUBT_RESTARTED;
 }
 
 static void link_up(void *arg)

@@ -319,14 +319,14 @@ int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ac
 	return check_started(members, extack);
 }
 
-/* Records a clean stop, if the copies of the stopped volume are equal. Sleeps. */
+/* Records a clean stop, if the copies of the stopped volume are equal and flushed. Sleeps. */
 void dstb_commit_clean(struct dstb_members *members)
 {
+	struct dstb_write_intent *wi = members->wi;
 	bool clean;
 
-	if (members->wi->bits &&
-	    (dstb_write_intent_clean_now(members->wi) || !dstb_write_intent_flush(members->wi) ||
-	     !bitmap_empty(members->wi->unclean, members->wi->nr_regions)))
+	if ((wi->bits && dstb_write_intent_clean_now(wi)) || !dstb_write_intent_flush(wi) ||
+	    (wi->bits && !bitmap_empty(wi->unclean, wi->nr_regions)))
 		return;
 	spin_lock_irq(&members->set->lock);
 	clean = dstb_core_stop(members->set->core);

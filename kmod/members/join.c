@@ -92,9 +92,9 @@ static enum dstb_join decide(struct dstb_node *node)
 	}
 	spin_unlock_irq(&members->set->lock);
 	if (loss) {
-		atomic_inc(&members->set->losses);
+		dstb_node_report_loss(node);
 		dstb_write_intent_all_unclean(members->wi);
-		WRITE_ONCE(node->disk.had_cache, node->disk.volatile_cache);
+		WRITE_ONCE(node->disk.flushed, atomic_read(&node->disk.cached));
 	}
 	return how;
 }
@@ -172,8 +172,6 @@ void dstb_member_synced(struct dstb_node *node)
 	ok = bitmap_empty(node->sync.lacks, members->wi->nr_regions) &&
 	     dstb_core_synced(members->set->core, node->index);
 	if (ok) {
-		/* The resync has rewritten and flushed all data that an earlier cache held. */
-		WRITE_ONCE(node->disk.had_cache, node->disk.volatile_cache);
 		dstb_nodes_publish(members->set);
 		dstb_node_set_state(node, DST_NODE_STATE_IN_SYNC, "");
 	}

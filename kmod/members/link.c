@@ -270,23 +270,21 @@ static void flush_last_copy(struct dstb_node *node)
 {
 	/* A node that has restarted, and was not admitted since, may have lost its cache. */
 	bool same = node->disk.instance == node->ops->instance(node);
+	u32 flushed = READ_ONCE(node->disk.flushed);
 	int err;
 
 	lockdep_assert_held(&node->link.lock);
 	if (READ_ONCE(node->data_state) != DSTB_DATA_IN_SYNC || node->config.witness ||
-	    !dstb_node_may_cache(node) || READ_ONCE(node->link.closing))
+	    !dstb_node_is_unflushed(node) || READ_ONCE(node->link.closing))
 		return;
 	err = dstb_meta_io_one(node, REQ_OP_FLUSH, true, 0, 0, NULL);
-	/* The node gets no more writes, so a restart can't lose data. */
-	if (!err && same)
-		WRITE_ONCE(node->disk.had_cache, false);
+	/* The flush has not reached a cache that was lost before. */
+	if (!same)
+		WRITE_ONCE(node->disk.flushed, flushed);
 	/* Another copy may have returned meanwhile, so that this node was given up. */
 	if (!err || err == -ENOLINK || READ_ONCE(node->data_state) != DSTB_DATA_IN_SYNC)
 		return;
-	pr_warn("volume %s: node %u can't be flushed (error %d): data in its write cache may be lost\n",
-		node->set->client.name, node->index, -err);
-	/* This makes the next flush of the volume fail. */
-	atomic_inc(&node->set->losses);
+	dstb_node_report_loss(node);
 	dstb_write_intent_all_unclean(dstb_members_of(node->set)->wi);
 }
 

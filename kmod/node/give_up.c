@@ -3,6 +3,8 @@
  * Reports to the recovery core that nodes leave, and publishes its decisions to the requests. A
  * node leaves at once, from any context. The commit follows: members/commit.c.
  */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
 #include <linux/blkdev.h>
 
 #include "node/node.h"
@@ -169,6 +171,22 @@ void dstb_nodes_kick_commit(struct dstb_node_set *set)
 	/* Creation and assembly make their own commits. */
 	if (set->opts.metadata && READ_ONCE(set->started))
 		set->ops->commit(set);
+}
+
+/**
+ * dstb_node_report_loss() - make all flushes fail, because a cache with acknowledged writes is lost
+ * @node:	the node, which stays in sync
+ *
+ * Context: any.
+ */
+void dstb_node_report_loss(struct dstb_node *node)
+{
+	struct dstb_node_set *set = node->set;
+
+	if (!dstb_nodes_lost_writes(set))
+		pr_err("volume %s: node %u may have lost writes with its cache. All flushes fail until 'dstctl volume clear'\n",
+		       set->client.name, node->index);
+	atomic_inc(&set->losses);
 }
 
 /**

@@ -242,10 +242,6 @@ int dstb_node_bdev_reopen(struct dstb_node *node, struct netlink_ext_ack *extack
 {
 	int err;
 
-	/* The write cache may have been switched on since the disk was admitted. */
-	if (node->local.bdev && bdev_write_cache(node->local.bdev) &&
-	    node->disk.instance == node->ops->instance(node))
-		WRITE_ONCE(node->disk.had_cache, true);
 	node->ops->close(node);
 	if (dstb_disk_hangs(node->local.dev))
 		return dstb_error(extack, -ETIMEDOUT,

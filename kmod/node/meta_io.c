@@ -90,8 +90,7 @@ static void meta_start(struct dstb_node_set *set, struct dstb_meta_io *mio,
 	leg->node = mio->node;
 	leg->sector = mio->sector;
 	leg->started_ns = dstb_meter_start();
-	atomic_inc(&mio->node->stats.in_flight);
-	smp_mb__after_atomic(); /* as in dstb_leg_start() */
+	dstb_node_leg_begins(leg);
 	if (dstb_leg_may_start(leg))
 		mio->node->ops->start(leg);
 	else

@@ -82,7 +82,8 @@ struct dstb_node_ops {
  * @max_sectors: longest leg it takes, in sectors; 0: any
  * @volatile_cache: it had a volatile write cache when it was last opened
  * @read_only:	takes no writes
- * @had_cache:	acknowledged writes may depend on a volatile cache, even if the disk has none now
+ * @cached:	counts the writes that have ended in a volatile cache
+ * @flushed:	what @cached was when the last successful flush was sent
  * @instance:	of the export or the disk, when it was last in service
  * @uuid:	identifies the disk in the record
  * @super_seq:	sequence number of the superblock written last
@@ -94,7 +95,8 @@ struct dstb_node_disk {
 	u32 max_sectors;
 	bool volatile_cache;
 	bool read_only;
-	bool had_cache;
+	atomic_t cached;
+	u32 flushed;
 	u64 instance;
 	uuid_t uuid;
 	u64 super_seq;
@@ -304,6 +306,12 @@ static inline bool dstb_node_in_sync(const struct dstb_node *node)
 	return READ_ONCE(node->data_state) == DSTB_DATA_IN_SYNC;
 }
 
+/* Returns true if the node would lose data with its cache, even if its disk has none by now. */
+static inline bool dstb_node_is_unflushed(const struct dstb_node *node)
+{
+	return (u32)atomic_read(&node->disk.cached) != READ_ONCE(node->disk.flushed);
+}
+
 /*
  * Returns true if the node needs flushes. A local disk always gets them, because its cache can be
  * switched on at any time. A target may return without its cache, and a flush must still account
@@ -311,7 +319,7 @@ static inline bool dstb_node_in_sync(const struct dstb_node *node)
  */
 static inline bool dstb_node_may_cache(const struct dstb_node *node)
 {
-	return node->disk.volatile_cache || READ_ONCE(node->disk.had_cache) || node->config.path[0];
+	return node->disk.volatile_cache || dstb_node_is_unflushed(node) || node->config.path[0];
 }
 
 /* Returns true if the node has valid data in @region. */
@@ -350,13 +358,25 @@ static inline bool dstb_leg_may_read(struct dstb_leg *leg)
 	return dstb_node_has_region(leg->node, leg->req->region);
 }
 
+void dstb_node_note_write(const struct dstb_leg *leg);
 void dstb_node_note_result(const struct dstb_leg *leg, blk_status_t status);
+
+/* Counts a leg that is about to be sent. */
+static inline void dstb_node_leg_begins(struct dstb_leg *leg)
+{
+	if (leg->req->op == REQ_OP_FLUSH)
+		leg->cached = atomic_read(&leg->node->disk.cached);
+	atomic_inc(&leg->node->stats.in_flight);
+	smp_mb__after_atomic(); /* count, then check the node: pairs with dstb_node_busy() */
+}
 
 /* The end() of each request calls this first. */
 static inline void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status)
 {
 	if (static_branch_unlikely(&dstb_metering) && !status)
 		dstb_meter_count(&leg->node->meter, leg->req, leg->started_ns);
+	if (leg->req->op != REQ_OP_READ && !status)
+		dstb_node_note_write(leg);
 	if (unlikely(status || READ_ONCE(leg->node->failing)))
 		dstb_node_note_result(leg, status);
 	atomic_dec(&leg->node->stats.in_flight);
@@ -404,6 +424,7 @@ bool dstb_node_may_give_up(const struct dstb_node *node, enum dstb_give_up why);
 bool dstb_node_give_up(struct dstb_node *node, enum dstb_give_up why);
 bool dstb_node_link_down(struct dstb_node *node);
 void dstb_nodes_kick_commit(struct dstb_node_set *set);
+void dstb_node_report_loss(struct dstb_node *node);
 void dstb_node_failed(struct dstb_node *node, const char *reason);
 void dstb_node_error(struct dstb_node *node, blk_status_t status, const char *what);
 int dstb_node_ask_io_error(struct dstb_node *node, struct dstb_io_error *question);

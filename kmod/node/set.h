@@ -78,6 +78,7 @@ struct dstb_node_set_ops {
  * @paused:	requests wait, for a quorum or the operator. Under the lock of the I/O path
  * @has_bitmap:	the nodes hold a write-intent bitmap
  * @losses:	how often acknowledged data was lost, for example with the cache of the last copy
+ * @losses_seen: what @losses was at the last dstb_volume_clear(). Flushes fail while they differ
  * @joins:	how often a node has joined, or finished its resync: dstb_nodes_retry_reads()
  * @lock:	irq-safe. The locks of a node and of the I/O path nest inside it
  * @core:	decides which nodes are in sync. Its record changes only on @meta_wq
@@ -104,6 +105,7 @@ struct dstb_node_set {
 	bool paused;
 	bool has_bitmap;
 	atomic_t losses;
+	u32 losses_seen;
 	atomic_t joins;
 	spinlock_t lock; /* protects core */
 	struct dstb_core *core;
@@ -123,6 +125,12 @@ static inline struct dstb_node *dstb_nodes_at(const struct dstb_node_set *set, u
 {
 	/* Load the count before the node: pairs with volume/add_remove.c. */
 	return i < smp_load_acquire(&set->nr_nodes) ? READ_ONCE(set->nodes[i]) : NULL;
+}
+
+/* Returns true if writes may be lost, and the operator has not confirmed that yet (R7). */
+static inline bool dstb_nodes_lost_writes(const struct dstb_node_set *set)
+{
+	return (u32)atomic_read(&set->losses) != READ_ONCE(set->losses_seen);
 }
 
 #endif /* _DSTB_SET_H */

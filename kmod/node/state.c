@@ -97,6 +97,26 @@ bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
 }
 
 /**
+ * dstb_node_note_write() - keep track of what the cache of a node holds
+ * @leg:	a write or a flush that has succeeded; it still counts as in flight
+ *
+ * If flushes end out of order, the node looks less flushed than it is. That is safe.
+ * Context: any.
+ */
+void dstb_node_note_write(const struct dstb_leg *leg)
+{
+	struct dstb_node *node = leg->node;
+	/* The cache of a local disk can be switched on at any time. */
+	struct block_device *bdev = READ_ONCE(node->local.bdev);
+
+	if (leg->req->op == REQ_OP_FLUSH)
+		WRITE_ONCE(node->disk.flushed, leg->cached);
+	else if (!(leg->req->op == REQ_OP_WRITE && leg->req->opf & REQ_FUA) &&
+		 (node->disk.volatile_cache || (bdev && bdev_write_cache(bdev))))
+		atomic_inc(&node->disk.cached);
+}
+
+/**
  * dstb_node_note_result() - remember whether the disk of a node works, for the operator
  * @leg:	a leg that has ended
  * @status:	its result
@@ -177,7 +197,7 @@ u32 dstb_node_busy(struct dstb_node *node)
 	unsigned long flags;
 	u32 nr;
 
-	smp_mb(); /* stop new legs, then read the count: pairs with dstb_leg_start() */
+	smp_mb(); /* stop new legs, then read the count: pairs with dstb_node_leg_begins() */
 	spin_lock_irqsave(&node->lock, flags);
 	/* Read both under the lock, because a leg leaves the two counts one after the other. */
 	nr = atomic_read(&node->stats.in_flight) - node->nr_pending;

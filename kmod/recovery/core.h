@@ -27,7 +27,7 @@ enum dstb_doubt {
 	DSTB_DOUBT_NONE,
 	DSTB_DOUBT_RESTARTED,	/* its export or disk has restarted */
 	DSTB_DOUBT_BEHIND,	/* DSTB_FOUND_BEHIND */
-	DSTB_DOUBT_CACHE_LOST,	/* it has restarted, and had a volatile cache */
+	DSTB_DOUBT_CACHE_LOST,	/* it has restarted with writes in a volatile cache */
 	DSTB_DOUBT_INVALID,	/* it is new, was rolled back, or its data was discarded */
 };
 

@@ -272,7 +272,7 @@ static enum dstb_join join_in_sync(struct dstb_core *core, u32 i, bool *loss)
  * dstb_core_join() - ask how to bring a member whose link is up into service
  * @core:	the core, between two rounds of writes
  * @i:		the member
- * @loss:	gets true if the volume goes on with a copy that has lost its cache. The next flush
+ * @loss:	gets true if the volume goes on with a copy that has lost its cache. Flushes
  *		must fail then, and all regions in the bitmap may differ
  *
  * Return: what to do.

@@ -650,10 +650,9 @@ static bool flush_nodes(struct dstb_write_intent *wi, bool in_service)
 			continue;
 		ok = false;
 		dstb_node_error(mios[i].node, mios[i].status, "a flush");
-		/* No request waits for this flush, so the next flush request reports the loss. */
-		if (mios[i].status != BLK_STS_TRANSPORT &&
+		if (mios[i].status != BLK_STS_TRANSPORT && dstb_node_is_unflushed(mios[i].node) &&
 		    READ_ONCE(mios[i].node->data_state) != DSTB_DATA_OUTDATED) {
-			atomic_inc(&set->losses);
+			dstb_node_report_loss(mios[i].node);
 			dstb_write_intent_all_unclean(wi);
 		}
 	}

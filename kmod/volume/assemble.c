@@ -474,6 +474,9 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		struct dstb_node *node = vol->set.nodes[i];
 
+		/* After a crash, a cache may hold writes of the last writer. */
+		if (!(vol->set.core->record.flags & DST_DISK_CLEAN) && node->disk.volatile_cache)
+			atomic_inc(&node->disk.cached);
 		if (!node->disk.super_seq)
 			dstb_node_set_state(node, DST_NODE_STATE_OUTDATED,
 					    dstb_node_has_location(node) ?

@@ -370,6 +370,25 @@ int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 }
 
 /**
+ * dstb_volume_clear() - confirm that writes were lost with a cache, so that flushes succeed again
+ * @vol:	the volume
+ * @extack:	gets the error message
+ *
+ * Context: process.
+ * Return: 0, or -EALREADY if there is no such loss.
+ */
+int dstb_volume_clear(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+{
+	u32 losses = atomic_read(&vol->set.losses);
+
+	if (xchg(&vol->set.losses_seen, losses) == losses)
+		return dstb_error(extack, -EALREADY, "volume '%s' has lost no writes",
+				  vol->set.client.name);
+	pr_info("volume %s: the loss of writes was confirmed\n", vol->set.client.name);
+	return 0;
+}
+
+/**
  * dstb_volume_scrub() - start or stop a background comparison of all copies
  * @vol:	the volume
  * @repair:	overwrite copies that differ with the first copy

@@ -174,6 +174,7 @@ int dstb_volume_freeze(struct dstb_volume *vol, const char **what);
 void dstb_volume_thaw(struct dstb_volume *vol);
 int dstb_volume_suspend(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack);
+int dstb_volume_clear(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_volume_scrub(struct dstb_volume *vol, bool repair, bool end,
 		      struct netlink_ext_ack *extack);
 

@@ -74,11 +74,20 @@ static void end_sessions(struct world *w, u32 disk)
 			dstb_core_link_down(&h->core, member_with_session(h, disk));
 }
 
-static void flush(struct world *w, const struct host *h, u8 set)
+static void flush(struct world *w, struct host *h, u8 set)
 {
-	for_each_member(h)
-		if (set & BIT(i))
-			disk_of(w, h, i)->stable = disk_of(w, h, i)->value;
+	for_each_member(h) {
+		if (!(set & BIT(i)))
+			continue;
+		disk_of(w, h, i)->stable = disk_of(w, h, i)->value;
+		h->unflushed &= ~BIT(h->disks[i]);
+	}
+}
+
+static void store_value(struct world *w, struct host *h, u32 i, u8 value)
+{
+	disk_of(w, h, i)->value = value;
+	h->unflushed |= BIT(h->disks[i]);
 }
 
 static void store_bit(struct world *w, struct host *h, u8 set)
@@ -190,11 +199,13 @@ static bool connect_blank(struct world *w, struct host *h, u32 i)
 
 static bool connect(struct world *w, struct host *h, u32 i)
 {
-	u8 d = h->disks[i], doubt = h->restarted & BIT(d) ? DSTB_DOUBT_CACHE_LOST : DSTB_DOUBT_NONE;
+	u8 d = h->disks[i], doubt = DSTB_DOUBT_NONE;
 	const struct dstb_label *label = &w->disks[d].label;
 
 	if (member_with_session(other_host(w, h), d) != NONE)
 		return false;
+	if (h->restarted & BIT(d))
+		doubt = h->unflushed & BIT(d) ? DSTB_DOUBT_CACHE_LOST : DSTB_DOUBT_RESTARTED;
 	h->restarted &= ~BIT(d);
 	h->leaving &= ~BIT(i);
 	if (!label->id)
@@ -221,7 +232,8 @@ static bool join(struct world *w, struct host *h, u32 i)
 	if (how < DSTB_JOIN_KEEP)
 		return how;
 	if (loss) {
-		/* The next flush fails, and so does the write under way. */
+		/* Flushes fail until the operator knows, and so does the write under way. */
+		h->unflushed &= ~BIT(h->disks[i]);
 		w->readable |= w->flushed;
 		h->unclean = h->intent != CLEAR;
 		h->failed = h->done != 0;
@@ -249,7 +261,8 @@ static bool resync(struct world *w, struct host *h, u32 unused)
 	for_each_member(h) {
 		if (!(to & BIT(i)))
 			continue;
-		disk_of(w, h, i)->value = disk_of(w, h, __builtin_ctz(from))->value;
+		if (!(first_of(from) & BIT(i)))
+			store_value(w, h, i, disk_of(w, h, __builtin_ctz(from))->value);
 		disk_of(w, h, i)->acked = disk_of(w, h, __builtin_ctz(from))->acked;
 	}
 	h->lacks &= ~to;
@@ -292,7 +305,7 @@ static bool write_leg(struct world *w, struct host *h, u32 i)
 	if (h->intent == SETTING) {
 		store_bit(w, h, BIT(i));
 	} else {
-		disk_of(w, h, i)->value = h->write;
+		store_value(w, h, i, h->write);
 		h->done |= BIT(i);
 	}
 	return true;
@@ -393,6 +406,7 @@ static bool assemble(struct world *w, struct host *h, u32 set, bool degraded)
 		h->acked |= disk_of(w, h, i)->acked | (BIT(disk_of(w, h, i)->value) & ~1);
 	}
 	h->unclean = h->intent && !(h->core.record.flags & DST_DISK_CLEAN);
+	h->unflushed = h->core.record.flags & DST_DISK_CLEAN ? 0 : BIT(DISKS) - 1;
 	w->excuses |= degraded ? FORKED : 0;
 	return true;
 }
@@ -818,6 +832,8 @@ static void forget_history(struct world *w)
 		return;
 	for (u32 d = 0; d < DISKS; d++)
 		w->disks[d].stable = 0;
+	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
+		h->unflushed &= h->restarted;
 	if (!(w->excuses & CACHE_LOST))
 		w->flushed = 0;
 }

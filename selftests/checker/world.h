@@ -50,6 +50,7 @@ struct host {
 	struct dstb_core core;	/* term 0: the volume does not run here */
 	u8 disks[DISKS];	/* of each member */
 	u8 restarted;	/* a bit for each disk that has lost power since its link was up */
+	u8 unflushed;	/* a bit for each disk that has answered a write since its last flush */
 	u8 started;	/* its assembly has ended */
 	u8 round;	/* members whose superblock is being written */
 	u8 fresh;	/* the member that has just got a new id */

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# Disks that lose the contents of their write cache: DST reads no lost data, and a flush reports the loss.
+# Disks that lose the contents of their write cache: DST reads no lost data, and each flush reports the loss.
 load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
@@ -22,6 +22,15 @@ load ../lib/members
 	node_is v 0 in_flight 0
 }
 
+# loss_confirmed: each flush fails, until the command that status shows has run
+loss_confirmed() {
+	eio flushed
+	eio flushed
+	run -4 dstctl status v
+	dstctl status v --json | jq -r '.[0].problems[] | select(.code == "writes-lost").commands[]' | bash -ex
+	flushed
+}
+
 # cached_and_gone: creates v with one copy. Its target disappears with acknowledged writes that were never flushed.
 cached_and_gone() {
 	policies linear
@@ -36,7 +45,7 @@ cached_and_gone() {
 
 # Guards against: a flush waits for the target. The restarted target executes it with success,
 # although the cache content is lost (R7).
-@test "flushes that wait while the target loses its cache fail, and the next flush succeeds" {
+@test "flushes that wait while the target loses its cache fail, and so do later ones" {
 	cached_and_gone
 	background dd if=/dev/null of=/dev/dst/v conv=fsync,notrunc status=none
 	local flush=$background
@@ -46,7 +55,7 @@ cached_and_gone() {
 	not wait "$flush"
 	not wait "$background"
 	works 0
-	flushed
+	loss_confirmed
 }
 
 # both_lost [OPTION...]: writes $new at 3 MiB without a flush. Then both nodes disconnect, and the export of node 0 is removed.
@@ -137,13 +146,12 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	got "$new" /dev/b 3
 }
 
-@test "a node that lost its cache is used when the other does not return in time, and the next flush fails" {
+@test "a node that lost its cache is used when the other does not return in time, and flushes fail" {
 	host_disk=cache=8 both_lost --grace 4
 	back_without
 	retry 30 works 0
 	got "$old" /dev/dst/v 3
-	not flushed
-	flushed
+	loss_confirmed
 	heal_host 1
 	in_sync v
 	stop v
@@ -169,7 +177,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	back_without
 	not wait "$flush"
 	not wait "$write"
-	flushed
+	loss_confirmed
 	heal_host 1
 	in_sync v
 	stop v
@@ -212,7 +220,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 }
 
 # Guards against: the next flush succeeds, although acknowledged writes are lost (R7).
-@test "the next flush fails after a disk was pulled out and lost its cache" {
+@test "flushes fail after a disk was pulled out and lost its cache" {
 	policies linear
 	disk a 16 cache=8 > /dev/null
 	# The write cache is off at first, and switched on while the disk is in use.
@@ -228,8 +236,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	retry 10 state_is 0 failed
 	dst node resume v 0
 	retry 20 works 0
-	not flushed 2> /dev/null
-	flushed
+	loss_confirmed
 }
 
 # Guards against: DST only checks whether the disk has a write cache now, not whether it had one before. The flush succeeds (R7).
@@ -238,8 +245,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	echo write through > /sys/block/b/queue/write_cache
 	remote b /dev/b
 	retry 20 works 0
-	not flushed
-	flushed
+	loss_confirmed
 }
 
 # Guards against: the same, while DST still reads the metadata of the node, and does not know yet that data is lost.
@@ -256,7 +262,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	not works 0
 	not flushed
 	works 0
-	flushed
+	loss_confirmed
 }
 
 # Guards against: the node counts as one that missed the flush.
@@ -299,4 +305,28 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	kill -0 "$flush"
 	heal
 	wait "$flush"
+}
+
+@test "a restart is no loss if the node was flushed, by the user or by a clean stop; after a crash it is" {
+	restarted() { unexport b && retry 20 state_is 0 reconnecting && remote b /dev/b && retry 20 works 0; }
+	policies linear
+	far
+	disk b 16 cache=8 > /dev/null
+	remote b /dev/b
+	volume v --policy linear "dst://$far/b"
+	writes 0
+	flushed
+	restarted
+	flushed
+	refused "has lost no writes" dstctl volume clear v
+	writes 0
+	stop v
+	again v "dst://$far/b"
+	restarted
+	flushed
+	writes 0
+	dstctl volume stop v --force
+	again v "dst://$far/b"
+	restarted
+	loss_confirmed
 }

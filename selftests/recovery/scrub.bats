@@ -164,6 +164,7 @@ mended_after_a_crash() {
 	let_go
 	in_sync v
 	quiet v
+	dstctl volume clear v
 	sync /dev/dst/v
 	stop v
 	got "$old" /dev/a 3

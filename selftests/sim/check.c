@@ -117,30 +117,25 @@ static bool log_has(char entry)
 	return has;
 }
 
-/* The first flush after a lost cache reports that, also if the load has ended before. */
-static void flush(const char *device)
+/* Each flush after a lost cache must report that, and none after the operator has confirmed it. */
+static void check_sync(const char *device)
 {
-	int fd = open(device, O_RDWR | O_CLOEXEC), err = fdatasync(fd) ? errno : 0;
-	FILE *log;
+	bool lost = volume_status((unsigned int)volume.home).info.writes_lost;
+	int fd = open(device, O_RDWR | O_CLOEXEC);
 
+	if (lost && (!fdatasync(fd) || !fdatasync(fd)))
+		finding("a flush succeeds, although writes are lost");
+	volume_confirm_loss();
+	if (fdatasync(fd))
+		finding("a flush fails: %s", strerror(errno));
 	close(fd);
-	if (!err)
-		return;
-	say("the volume reports lost data: %s", strerror(err));
-	if (!volume.errors)
-		finding("an error that nothing explains");
-	log = fopen(HISTORY_LOG, "a");
-	if (!log)
-		fail("%s: %s", HISTORY_LOG, strerror(errno));
-	fprintf(log, "\nE 0 0 %d\n", err);
-	fclose(log);
 }
 
 static void check_history(const char *device)
 {
 	static const char *log = HISTORY_LOG;
 
-	flush(device);
+	check_sync(device);
 	/* Writes that were not flushed may be lost only after a crash or a reported error. */
 	opt.flushed = volume.cache && (volume.crashed || log_has('E'));
 	if (!log_has('A') || (opt.flushed && !log_has('G'))) {

@@ -173,6 +173,8 @@ command_fn volume_resume;
 command_fn node_resume;
 /* What an operator does for nodes that do not come back by themselves. */
 void nodes_resume(void);
+/* What an operator does if the volume reports lost writes. */
+void volume_confirm_loss(void);
 /* Starts the load when the volume is there, and checks how it ended. Call this often. */
 void load_watch(void);
 /* Stops the load. A request that hangs is a finding. */

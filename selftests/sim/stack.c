@@ -74,6 +74,8 @@ int stack_tend(struct dst_handle *dst, unsigned int disk, unsigned int unused)
 	(void)unused;
 	if (status_of(dst, name_of(disk)).states[0] == DST_NODE_STATE_FAILED)
 		err = dst_node__resume(dst, name_of(disk), 0);
+	if (!err && status_of(dst, name_of(disk)).info.writes_lost)
+		err = dst_volume__clear(dst, name_of(disk));
 	err = err ?: dst_volume__resize(dst, name_of(disk));
 	return err == -ENOSPC ? 0 : err;
 }

@@ -133,7 +133,7 @@ void volume_draw(u64 seed)
 		volume.min_copies = 1;
 		volume.nr_disks -= seed % 2;
 	}
-	say("%s of %u disks%s%s%s, min_copies %u, %u connections, grace %u ms, timeout %u ms, on %d",
+	say("%s of %u disks%s%s%s, min_copies %u, %u connections, grace %u ms, timeout %u ms on %d",
 	    volume.policy, volume.nr_disks, volume.witness ? " and a witness" : "",
 	    volume.cache ? " with caches" : "", volume.checksum ? ", by digests" : "",
 	    volume.min_copies, volume.connections, volume.grace_ms, volume.io_timeout_ms,
@@ -330,6 +330,23 @@ static bool ended(struct load *l)
 	return true;
 }
 
+/* No load runs. The history learns of the loss here, because it may have had no flush since. */
+void volume_confirm_loss(void)
+{
+	FILE *log;
+
+	if (dst_volume__clear(machines[volume.home].dst, VOLUME))
+		return;
+	say("the volume reports lost writes");
+	if (!volume.errors)
+		finding("a loss that nothing explains");
+	log = fopen(HISTORY_LOG, "a");
+	if (!log)
+		fail("%s: %s", HISTORY_LOG, strerror(errno));
+	fprintf(log, "\nE 0 0 %d\n", EIO);
+	fclose(log);
+}
+
 void load_watch(void)
 {
 	struct status status;
@@ -340,6 +357,8 @@ void load_watch(void)
 	if (joined.pid || (load.pid && load.m == volume.home) || !machines[volume.home].on)
 		return;
 	status = volume_status((unsigned int)volume.home);
+	if (status.there && status.info.writes_lost && !load.pid)
+		volume_confirm_loss();
 	if (status.there && status.info.state != DST_VOLUME_STATE_FENCED)
 		load_start(load.pid ? &joined : &load, volume.home, &status, load.pid);
 }

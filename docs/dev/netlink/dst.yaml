@@ -201,6 +201,7 @@ attribute-sets:
       - { name: unreadable, type: u64, doc: "bytes of the regions in which a scrub or a resync has found sectors that no copy can read" }
       - { name: min-copies, type: u32, doc: "writes and flushes wait while fewer copies are in sync" }
       - { name: too-few-copies, type: flag, doc: "min-copies is above 1, and fewer copies are in sync" }
+      - { name: writes-lost, type: flag, doc: "acknowledged writes may be gone with a cache; flushes fail until volume-clear" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -402,7 +403,7 @@ operations:
                        minor, read-only, role, connections, io-timeout-ms, in-sync-nodes, nr-nodes, no-wait, grace-ms, metadata, generation, votes,
                        nr-votes, region-size, dirty, scrub-done, scrub-total, scrub-errors, repaired, checksum, scrub-skipped,
                        last-scrub-time, last-scrub-repaired, last-scrub-skipped, differing, unverified, unreadable, min-copies,
-                       too-few-copies]
+                       too-few-copies, writes-lost]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply
@@ -564,6 +565,15 @@ operations:
         pre: dst-nl-do-admin
         request:
           attributes: [name, allow, force]
+    -
+      name: volume-clear
+      doc: Confirm that writes were lost with a cache, so that flushes succeed again.
+      attribute-set: volume
+      flags: [admin-perm]
+      do:
+        pre: dst-nl-do-admin
+        request:
+          attributes: [name]
 
 mcast-groups:
   list:

@@ -391,6 +391,18 @@ int dst_volume__suspend(struct dst_handle *handle, const char *name);
 int dst_volume__resume(struct dst_handle *handle, const char *name);
 
 /**
+ * dst_volume__clear() - confirm that a volume has lost writes, so that flushes succeed again
+ * @handle:	the handle
+ * @name:	the volume
+ *
+ * While dst_volume_info.writes_lost is set, all flushes fail. Stop the users of the volume first:
+ * after this call, nothing tells them that their writes are gone.
+ *
+ * Return: 0, -EALREADY if the volume has lost no writes, or another negative errno.
+ */
+int dst_volume__clear(struct dst_handle *handle, const char *name);
+
+/**
  * dst_volume__resize() - enlarge a running volume to the size that its disks have now
  * @handle:	the handle
  * @name:	the volume: a mirror, a linear volume, or a volume on one disk

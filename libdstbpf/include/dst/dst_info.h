@@ -87,6 +87,10 @@ struct dst_volume_info {
 	uint64_t unreadable;
 	uint32_t min_copies; /* writes and flushes wait while fewer copies are in sync */
 	bool too_few_copies; /* min-copies is above 1, and fewer copies are in sync */
+	/*
+	 * acknowledged writes may be gone with a cache; flushes fail until volume-clear
+	 */
+	bool writes_lost;
 };
 
 /* A node of a volume. */

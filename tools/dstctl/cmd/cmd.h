@@ -19,6 +19,7 @@ int volume_set(struct context *ctx);
 int volume_suspend(struct context *ctx);
 int volume_resize(struct context *ctx);
 int volume_resume(struct context *ctx);
+int volume_clear(struct context *ctx);
 int volume_wait(struct context *ctx);
 int volume_scrub(struct context *ctx);
 int volume_list(struct context *ctx);

@@ -50,6 +50,7 @@ static const struct metric volume_metrics[] = {
 	METRIC("unverified_bytes", "unverified", "Data that is not compared yet, as after a crash"),
 	METRIC("differing_bytes", "differing",
 	       "Data in which a scrub has found the copies to differ"),
+	METRIC("writes_lost", "writes_lost", "1 if flushes fail, because a cache was lost"),
 	METRIC("unreadable_bytes", "unreadable", "Regions with sectors that no copy can read"),
 	METRIC("last_scrub_timestamp_seconds", "last_scrub_time",
 	       "When the last scrub ended; 0 if there was none"),

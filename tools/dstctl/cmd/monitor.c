@@ -142,6 +142,8 @@ static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, 
 	json_t *alerts = json_object();
 	size_t i;
 
+	if (json_flag(volume, "writes_lost"))
+		add_alert(alerts, before, "writes-lost", "", 0);
 	if (health_of(volume) == DOWN)
 		add_alert(alerts, before, "down", "", monitor->delay_ms);
 	/* The nodes of a fenced volume are healthy. */

@@ -162,6 +162,13 @@ int volume_stop(struct context *ctx)
 	return ctx->json ? print_json(json_pack("{s:s}", "stopped", ctx->args[0])) : 0;
 }
 
+int volume_clear(struct context *ctx)
+{
+	if (dst_volume__clear(ctx->dst, ctx->args[0]))
+		return refused(ctx);
+	return ctx->json ? print_json(json_pack("{s:s}", "cleared", ctx->args[0])) : 0;
+}
+
 int volume_suspend(struct context *ctx)
 {
 	if (dst_volume__suspend(ctx->dst, ctx->args[0]))

@@ -84,7 +84,7 @@ static enum health judge(const json_t *volume, const struct tally *tally)
 
 	/* A degraded volume may have a quorum, but no copy of some sectors. */
 	if ((!degraded && !json_is(volume, "state", "active")) || tally->lacks_one ||
-	    spare_copies(volume, tally) < 0)
+	    spare_copies(volume, tally) < 0 || json_flag(volume, "writes_lost"))
 		return DOWN;
 	if (json_number(volume, "differing") || json_number(volume, "unreadable"))
 		return DEGRADED;
@@ -99,6 +99,8 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 		return json_string("no quorum");
 	if (health == DOWN && json_is(volume, "state", "policy-lost"))
 		return json_string("its policy is not loaded");
+	if (json_flag(volume, "writes_lost"))
+		return json_string("writes may be lost");
 	if (json_find(json_object_get(volume, "problems"), "code", "too-few-copies"))
 		return json_string("too few copies for writes");
 	if (health == DOWN &&

@@ -59,6 +59,7 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "unreadable", number_json(info->unreadable));
 	json_object_set_new(json, "min_copies", number_json(info->min_copies));
 	json_object_set_new(json, "too_few_copies", json_boolean(info->too_few_copies));
+	json_object_set_new(json, "writes_lost", json_boolean(info->writes_lost));
 	return json;
 }
 

@@ -300,6 +300,13 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 	char size[32];
 
 	add_state_problem(problems, volume);
+	if (volume->writes_lost) {
+		problem = add_problem(problems, "writes-lost",
+				      "writes that were not flushed may be gone with a cache");
+		add_advice(problem, "All flushes fail. Stop its users, and confirm the loss");
+		add_advice(problem, "Then check the file system or the database on it");
+		add_command(problem, "dstctl volume clear %s", volume->name);
+	}
 	if (volume->held)
 		add_problem(problems, "requests-wait", "%u requests wait", volume->held);
 	if (volume->policy_faults)
