@@ -143,6 +143,7 @@ static void write_release(struct dstb_io *io)
 	if (io->intent.region)
 		dstb_write_intent_end(io->path->wi, &io->intent);
 	if (unlikely(io->intent.nr)) {
+		WRITE_ONCE(io->path->wi->unstamped, true);
 		dstb_span_end(io->path->wi, &io->intent);
 		dstb_write_intent_sweep(io->path->wi);
 	}

@@ -266,11 +266,15 @@ static u32 fill_round(struct dstb_write_intent *wi, const unsigned long *bits, u
 		      u32 longest)
 {
 	struct dstb_bitmap *map = wi->map;
+	u64 before;
 	u32 nr;
 
 	spin_lock_irq(&wi->set->lock);
+	before = wi->set->core->stamp;
 	begin_round(map, dstb_core_next_stamp(wi->set->core));
 	spin_unlock_irq(&wi->set->lock);
+	if (map->stamp != before)
+		WRITE_ONCE(wi->unstamped, false);
 	map->stamped = jiffies;
 	while (next < MAX_SECTORS && map->nr_runs < DSTB_MAX_NODES / wi->set->nr_data) {
 		nr = find_next_zero_bit(map->marked, min(next + longest, MAX_SECTORS), next) - next;
@@ -378,20 +382,26 @@ bool dstb_bitmap_retry(struct dstb_write_intent *wi)
 	return dstb_bitmap_any_bad(wi);
 }
 
-/* Renews a stamp older than @interval jiffies, so that a rollback shows even if no bit changes. */
-void dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long interval)
+/*
+ * Writes a new stamp after data was written, so that a rollback shows even if no bit changes. Does
+ * so at most once in @interval jiffies. Returns true if it must be called again.
+ */
+bool dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long interval)
 {
 	u32 i;
 
+	if (!READ_ONCE(wi->unstamped) || dstb_bitmap_is_bad(wi, 0))
+		return false;
 	/* The answer to this write would hide a disk that hangs only in its data area. */
 	for (i = 0; i < wi->set->nr_data; i++)
 		if (READ_ONCE(wi->set->nodes[i]->ready) &&
 		    time_is_before_jiffies(READ_ONCE(wi->set->nodes[i]->answered) + 2 * HZ))
-			return;
-	if (jiffies - wi->map->stamped < interval || dstb_bitmap_is_bad(wi, 0))
-		return;
+			return true;
+	if (jiffies - wi->map->stamped < interval || READ_ONCE(wi->set->paused))
+		return true;
 	dstb_bitmap_mark(wi, 0);
 	dstb_bitmap_write(wi, false);
+	return READ_ONCE(wi->unstamped);
 }
 
 /* Writes sectors durably to a joining node. */

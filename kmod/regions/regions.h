@@ -95,6 +95,7 @@ struct dstb_write_intent_ops {
  * @doubt:	a flush has failed, so a call of dstb_write_intent_all_unclean() is due
  * @doubt_stamp: jiffies when @doubt was last handled; meta_wq only
  * @doubts:	counts the calls of dstb_write_intent_all_unclean(); written under set->lock
+ * @unstamped:	a write has ended since the stamp last grew
  * @sweep:	regions without a slot may have bits that can be cleared
  * @wait:	the resync waits here for the writes in the region that it locks
  * @spans:	long discards
@@ -126,6 +127,7 @@ struct dstb_write_intent {
 	bool doubt;
 	unsigned long doubt_stamp;
 	u32 doubts;
+	bool unstamped;
 	bool sweep;
 	wait_queue_head_t wait;
 	struct dstb_spans spans;
@@ -159,7 +161,7 @@ bool dstb_bitmap_write(struct dstb_write_intent *wi, bool needed);
 bool dstb_bitmap_commit(struct dstb_write_intent *wi);
 bool dstb_bitmap_any_bad(const struct dstb_write_intent *wi);
 bool dstb_bitmap_retry(struct dstb_write_intent *wi);
-void dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long interval);
+bool dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long interval);
 int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node);
 int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node, bool write_first);
 void dstb_bitmap_fill(struct dstb_write_intent *wi);

@@ -245,6 +245,8 @@ void dstb_write_intent_end(struct dstb_write_intent *wi, struct dstb_intent *int
 	unsigned long flags;
 	bool wake;
 
+	if (!READ_ONCE(wi->unstamped))
+		WRITE_ONCE(wi->unstamped, true);
 	spin_lock_irqsave(&bucket->lock, flags);
 	region->stamp = jiffies;
 	wake = !--region->count && region->locked;
@@ -740,8 +742,8 @@ static void clean_work_fn(void *arg)
 		dstb_meta_now(&wi->clean_work);
 	else if (READ_ONCE(wi->nr_free) < wi->nr_slots || READ_ONCE(wi->sweep))
 		dstb_meta_later(&wi->clean_work, low_on_slots(wi) ? HZ / 20 : HZ);
-	if (READ_ONCE(wi->nr_free) < wi->nr_slots && !READ_ONCE(wi->set->paused))
-		dstb_bitmap_restamp(wi, IDLE + HZ);
+	if (dstb_bitmap_restamp(wi, IDLE + HZ))
+		dstb_meta_later(&wi->clean_work, HZ);
 }
 
 /**

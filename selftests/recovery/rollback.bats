@@ -40,3 +40,18 @@ roll_back() { dd if="$BATS_TEST_TMPDIR/snapshot" of="$1" bs=1M oflag=direct conv
 	in_sync v
 	stopped_equal /dev/a /dev/b
 }
+
+# Guards against: a write to a region that is dirty already changes no bit, and so no stamp.
+@test "a rollback of the last copy is noticed if it loses a single write to a dirty region" {
+	mirrored 2 8 --grace 1
+	dstctl node suspend v 1
+	writes 0
+	sleep 20
+	dd if=/dev/d0 of="$BATS_TEST_TMPDIR/snapshot" bs=1M iflag=direct status=none
+	writes 0
+	sleep 8
+	unexport_host 0
+	dd if="$BATS_TEST_TMPDIR/snapshot" of=/dev/d0 bs=1M oflag=direct status=none
+	export_host 0
+	retry 20 eval '[[ $(node_field v 0 reason) == *"old copy"* ]]'
+}
