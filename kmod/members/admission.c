@@ -235,10 +235,7 @@ static void admit_member(struct dstb_node *node, struct dstb_super *theirs)
 	} else if (verdict == DSTB_VERDICT_INVALID && !dispensable) {
 		reject(node, DST_REJECTION_WRONG_DISK,
 		       "the disk is an old copy, and no other node has its data. Attach the current disk");
-	} else if (err == -EUCLEAN && verdict == DSTB_VERDICT_VALID && dispensable) {
-		dstb_join_failed(node, err);
-		node->ops->close(node);
-	} else if (err && err != -EUCLEAN) {
+	} else if (err) {
 		dstb_join_failed(node, err);
 	} else if (is_writable(node)) {
 		a.sequence = theirs->sequence;

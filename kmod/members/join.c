@@ -19,10 +19,7 @@
  */
 void dstb_join_failed(struct dstb_node *node, int err)
 {
-	if (err == -EUCLEAN) {
-		WRITE_ONCE(node->refusal.cause, DST_REJECTION_NOT_BLANK);
-		dstb_member_reject(node, "its bitmap is damaged");
-	} else if (err == -ENOLINK || dstb_node_is_breaking(node)) {
+	if (err == -ENOLINK || dstb_node_is_breaking(node)) {
 		dstb_member_reconnect(node);
 	} else if (err == -ENOMEM) {
 		dstb_member_retry(node, MEMORY_MS);

@@ -41,10 +41,10 @@ int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_
 /**
  * dstb_super_read_stamp() - find the highest stamp in the bitmap of a node
  * @node:	the node, open
- * @super:	its superblock. Gets the stamp, if the node has a bitmap and all of it can be read
+ * @super:	its superblock. Gets the stamp, if the node has a bitmap and all of it is intact
  *
  * Context: process, may sleep.
- * Return: 0, -EUCLEAN if the bitmap is damaged, -ENOLINK or -ENOMEM.
+ * Return: 0, -ENOLINK or -ENOMEM.
  */
 int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super)
 {
@@ -64,7 +64,7 @@ int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super)
 		if (err)
 			return err == -ENOLINK || err == -ENOMEM ? err : 0;
 		if (!dstb_disk_bits_decode(&area[i % AREA_SECTORS], i, words))
-			return -EUCLEAN;
+			return 0;
 		stamp = max(stamp, le64_to_cpu(area[i % AREA_SECTORS].stamp));
 	}
 	if (!err)

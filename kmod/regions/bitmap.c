@@ -66,13 +66,13 @@ static u32 regions_in(const struct dstb_write_intent *wi, u32 first, u32 nr)
 	return min(nr * BLOCK_BITS, wi->nr_regions - first * BLOCK_BITS);
 }
 
-/* A lost connection, a lack of memory and a wrong checksum are not errors of the disk. */
+/* A lost connection and a lack of memory are not errors of the disk. */
 static bool is_disk_error(int err)
 {
-	return err && err != -ENOLINK && err != -ENOMEM && err != -EUCLEAN;
+	return err && err != -ENOLINK && err != -ENOMEM;
 }
 
-/* Reads and decodes sectors of the bitmap. Returns -EUCLEAN if one is damaged. */
+/* Reads and decodes sectors of the bitmap. A damaged one counts as all ones. */
 static int read_sectors(struct dstb_write_intent *wi, struct dstb_node *node, u32 first, u32 nr,
 			unsigned long *to)
 {
@@ -88,8 +88,11 @@ static int read_sectors(struct dstb_write_intent *wi, struct dstb_node *node, u3
 	if (mio.status)
 		return blk_status_to_errno(mio.status);
 	for (i = 0; i < nr; i++) {
-		if (!dstb_disk_bits_decode(&map->buf[i], first + i, words))
-			return -EUCLEAN;
+		if (!dstb_disk_bits_decode(&map->buf[i], first + i, words)) {
+			pr_warn_ratelimited("volume %s: node %u: sector %u of the bitmap is damaged: its regions are marked dirty\n",
+					    wi->set->client.name, node->index, first + i);
+			memset(words, 0xff, sizeof(words));
+		}
 		bitmap_from_arr64(to + i * SECTOR_LONGS, words, DST_DISK_BITS);
 	}
 	return 0;
@@ -464,7 +467,7 @@ int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
  * assembly reads all nodes without it, and must then call dstb_bitmap_write_all() for each.
  *
  * Context: the volume's meta_wq, or an assembly.
- * Return: 0, -EUCLEAN if the node's bitmap is damaged, or another negative errno.
+ * Return: 0 or a negative errno.
  */
 int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node, bool write_first)
 {

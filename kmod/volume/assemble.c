@@ -342,8 +342,7 @@ static int reopen_one(struct candidate *c, struct netlink_ext_ack *extack)
 	c->node->disk.super_seq = c->super->sequence;
 	if (!err)
 		err = dstb_super_read_stamp(c->node, c->super);
-	/* A damaged bitmap is reported when its bits are needed. */
-	if (!err || err == -EUCLEAN)
+	if (!err)
 		return 0;
 	return dstb_error(extack, err, "node %u can't be read any more (error %d): try again",
 			  c->node->index, -err);
@@ -452,9 +451,6 @@ static int read_bitmaps(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	for (i = 0; i < vol->set.nr_data && !err; i++)
 		if (READ_ONCE(vol->set.nodes[i]->data_state) == DSTB_DATA_IN_SYNC)
 			err = dstb_bitmap_merge(wi, vol->set.nodes[i], false);
-	if (err == -EUCLEAN)
-		return dstb_error(extack, err,
-				  "the bitmap of node %u is damaged: assemble without it", i - 1);
 	if (err)
 		return dstb_error(extack, err, "can't read the bitmap of node %u (error %d)", i - 1,
 				  -err);

@@ -30,21 +30,18 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	disk c 16 > /dev/null
 	disk d 16 > /dev/null
 	local name
-	disk g 16 > /dev/null
-	for name in c d g; do dd if=/dev/b of=/dev/$name bs=1M iflag=direct oflag=direct status=none; done
+	for name in c d; do dd if=/dev/b of=/dev/$name bs=1M iflag=direct oflag=direct status=none; done
 	damage /dev/c
-	damage_marks /dev/g
 	mkfs.ext4 -q "$(disk e 16)"
 	volume w --policy mirror "$(disk f 16)"
 	stop w
-	for name in a b c d e f g; do sum /dev/$name; done > "$BATS_TEST_TMPDIR/before"
+	for name in a b c d e f; do sum /dev/$name; done > "$BATS_TEST_TMPDIR/before"
 	refused "superblock of node '?1'?.* is damaged|node '/dev/c'.*damaged" dstctl volume assemble v /dev/a /dev/c
 	refused "nodes .* are the same disk, or one is a clone" dstctl volume assemble v /dev/a /dev/b /dev/d
 	refused "has no DST superblock|only 1 of 2 nodes" dstctl volume assemble v /dev/a /dev/e
 	refused "belongs to volume 'w', not to 'v'" dstctl volume assemble v /dev/a /dev/f
 	refused "only 1 of 2 nodes are available, and more than half are needed.*--degraded" dstctl volume assemble v /dev/b
-	refused "the bitmap of node 1 is damaged: assemble without it" dstctl volume assemble v /dev/a /dev/g
-	for name in a b c d e f g; do sum /dev/$name; done > "$BATS_TEST_TMPDIR/after"
+	for name in a b c d e f; do sum /dev/$name; done > "$BATS_TEST_TMPDIR/after"
 	same_bytes "$BATS_TEST_TMPDIR/before" "$BATS_TEST_TMPDIR/after"
 	again v /dev/b /dev/a
 }

@@ -81,15 +81,16 @@ stays_out() {
 	stays_out /dev/c "the export is too small"
 }
 
-@test "a disk with a damaged bitmap is rejected and not modified; node replace --overwrite resyncs all of it" {
+@test "the regions in a damaged sector of the bitmap count as dirty, in a returning disk and in the last copy" {
 	without_b
 	damage_marks /dev/b
-	stays_out /dev/b "its bitmap is damaged"
-	node_is v 1 rejection not-blank
+	spoil /dev/b $((5 << 20)) 4096
 	remote b /dev/b
-	dstctl node replace v 1 "dst://$far/b" --overwrite
 	in_sync v
 	stopped_equal /dev/a /dev/b
+	damage_marks /dev/a
+	again v /dev/a --degraded
+	equal dirty "$(volume_field v dirty)" "$(volume_field v size)"
 }
 
 @test "a disk with two damaged superblocks is rejected and not modified; with one intact superblock it returns" {
