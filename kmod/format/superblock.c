@@ -166,6 +166,21 @@ u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 	return bytes;
 }
 
+/**
+ * dstb_disk_set_sequence() - change the sequence number of an encoded superblock
+ * @buf:	from dstb_disk_encode()
+ * @sequence:	the new number
+ *
+ * Context: any.
+ */
+void dstb_disk_set_sequence(void *buf, u64 sequence)
+{
+	struct dst_disk_super *disk = buf;
+
+	disk->sequence = cpu_to_le64(sequence);
+	disk->crc = cpu_to_le32(crc_of(disk, le32_to_cpu(disk->bytes)));
+}
+
 /* Checks that the superblock is intact, has a known version, and that its counts are in bounds. */
 static const char *check_frame(const struct dst_disk_super *disk, u32 len)
 {
@@ -337,7 +352,16 @@ static const char *check_geometry(const struct dstb_super *super)
 	return NULL;
 }
 
-static const char *check_generations(const struct dstb_label *label)
+/**
+ * dstb_disk_check_label() - check the terms and generations of a superblock
+ * @label:	its label
+ *
+ * These numbers can come from another disk. So a writer checks them, too, before it stores them.
+ *
+ * Context: any.
+ * Return: NULL, or why dstb_disk_decode() would refuse them.
+ */
+const char *dstb_disk_check_label(const struct dstb_label *label)
 {
 	const struct dstb_record *record = &label->record;
 	u32 i;
@@ -409,8 +433,10 @@ const char *dstb_disk_decode(const void *buf, u32 len, struct dstb_super *super)
 	get_super(super, disk);
 	if (is_zero(super->volume, sizeof(super->volume)))
 		return "no volume uuid";
-	return check_names(super) ?: check_geometry(super) ?: check_generations(&super->label) ?:
-	       check_nodes(super);
+	return check_names(super)			    ?:
+		       check_geometry(super)		    ?:
+		       dstb_disk_check_label(&super->label) ?:
+							      check_nodes(super);
 }
 
 static const struct dst_disk_super *copy_of(const void *area, u32 n)

@@ -62,6 +62,8 @@ enum dstb_disk_state {
 
 u32 dstb_disk_bytes(u32 nr_nodes);
 u32 dstb_disk_encode(const struct dstb_super *super, void *buf);
+void dstb_disk_set_sequence(void *buf, u64 sequence);
+const char *dstb_disk_check_label(const struct dstb_label *label);
 const char *dstb_disk_decode(const void *buf, u32 len, struct dstb_super *super);
 enum dstb_disk_state dstb_disk_pick(const void *area, struct dstb_super *super, const char **why);
 u64 dstb_disk_id(const u8 *uuid);

@@ -72,7 +72,6 @@ static void link_up(void *arg)
 	spin_unlock_irq(&set->lock);
 	if (up) {
 		node->disk.super_seq = a->sequence;
-		node->disk.super_failed = false;
 		WRITE_ONCE(node->refusal.discard, false);
 		dstb_nodes_kick_commit(set);
 	} else {
@@ -81,8 +80,11 @@ static void link_up(void *arg)
 	}
 }
 
-/* Returns true if the node is open as a writer and answers a write. Otherwise plans a retry. */
-static bool is_writable(struct dstb_node *node)
+/*
+ * Returns true if the node is open as a writer and answers a write. Otherwise plans a retry.
+ * @theirs is its superblock, or NULL.
+ */
+static bool is_writable(struct dstb_node *node, struct dstb_super *theirs)
 {
 	int err;
 
@@ -93,7 +95,7 @@ static bool is_writable(struct dstb_node *node)
 		return false;
 	}
 	/* An I/O error counts as an answer, because the last copy stays in use despite errors. */
-	err = dstb_super_test_write(node);
+	err = theirs ? dstb_super_rewrite(node, theirs) : dstb_super_test_write(node);
 	if (err != -ENOLINK && err != -ENOMEM)
 		return true;
 	dstb_join_failed(node, err);
@@ -173,7 +175,7 @@ static void admit_blank(struct dstb_node *node)
 	else if (!dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT))
 		reject(node, DST_REJECTION_WRONG_DISK,
 		       "the disk is blank, and this node was the last one with all data");
-	else if (is_writable(node))
+	else if (is_writable(node, NULL))
 		dstb_admit_new_disk(node);
 }
 
@@ -237,7 +239,7 @@ static void admit_member(struct dstb_node *node, struct dstb_super *theirs)
 		       "the disk is an old copy, and no other node has its data. Attach the current disk");
 	} else if (err) {
 		dstb_join_failed(node, err);
-	} else if (is_writable(node)) {
+	} else if (is_writable(node, theirs)) {
 		a.sequence = theirs->sequence;
 		dstb_meta_call(&set->meta_wq, link_up, &a);
 	}

@@ -309,8 +309,8 @@ int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ac
 				  "policy '%s' reports no quorum with %u of %u nodes",
 				  set->map.policy_name, count_votes(set), set->nr_nodes);
 	set->client.tentative = false;
-	/* The promise and the record may each fail twice at a bad sector: finish() in super.c. */
-	for (tries = 0; tries < 6 && !dstb_commit(members); tries++) {
+	/* The promise and the record may each fail once, and the lease may have to end. */
+	for (tries = 0; tries < 4 && !dstb_commit(members); tries++) {
 		if (set->core->phase != DSTB_CLAIMED || !set->core->old_lease)
 			continue;
 		dstb_lease_wait();

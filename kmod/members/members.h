@@ -66,6 +66,12 @@ void dstb_admit_added(struct dstb_node *node);
 void dstb_admit_new_disk(struct dstb_node *node);
 void dstb_admit(struct dstb_node *node);
 
+/* area.c */
+int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super);
+int dstb_super_check_blank(struct dstb_node *node, u64 *sector);
+int dstb_super_test_write(struct dstb_node *node);
+int dstb_super_wipe(struct dstb_node *node);
+
 /* callbacks.c */
 void dstb_recovery_view(struct dstb_node *node, struct dstb_node_view *view);
 void dstb_recovery_policy_back(struct dstb_members *members);
@@ -120,12 +126,9 @@ void dstb_member_resume(struct dstb_node *node);
 /* super.c */
 int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_disk_state *state,
 		    const char **why);
-int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super);
-int dstb_super_check_blank(struct dstb_node *node, u64 *sector);
 void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr);
 blk_status_t dstb_super_promise(struct dstb_node *node);
-int dstb_super_test_write(struct dstb_node *node);
-int dstb_super_wipe(struct dstb_node *node);
+int dstb_super_rewrite(struct dstb_node *node, struct dstb_super *super);
 int dstb_super_init(struct dstb_members *members);
 void dstb_super_exit(struct dstb_members *members);
 

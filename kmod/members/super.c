@@ -2,20 +2,73 @@
 /*
  * Reads and writes superblocks. format/superblock.c encodes them, and recovery/ interprets them.
  *
+ * A disk has two superblocks. They get the same contents, one after the other. So a torn write
+ * leaves one intact, and a sector that goes bad later does not take a vote back.
+ *
  * dstb_super_write() and dstb_super_promise() run in the context of dstb_commit(). The other I/O
  * needs node->link.lock once the volume has started.
  */
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "members/area.h"
 #include "members/members.h"
 
-#define AREA_SECTORS	(DST_DISK_COPIES * DST_DISK_SUPER_SECTORS)
-#define AREA_BYTES	(AREA_SECTORS << SECTOR_SHIFT)
-#define BLANK_SECTORS	2048U	/* of the data area are zero on a blank disk */
-#define BLOCK		4096U
-#define BLOCK_SECTORS	(BLOCK >> SECTOR_SHIFT)
-#define BUF_BYTES	(8 * BLOCK)	/* for the superblocks that are written at a time */
+#define BATCH		8U		/* disks that are written at a time, at most */
+#define BUF_BYTES	(BATCH * BLOCK)	/* for their superblocks */
+
+/* ---- reading ---- */
+
+/* Reads up to the first bad block of one superblock. The rest stays zero. */
+static blk_status_t read_blocks(struct dstb_meta_io mio, u32 copy)
+{
+	u32 at = copy * DST_DISK_SUPER_SECTORS, nr = dstb_disk_bytes(DST_DISK_MAX_NODES), i;
+
+	mio.sector = at;
+	mio.nr_sectors = BLOCK_SECTORS;
+	mio.buf += at << SECTOR_SHIFT;
+	for (i = 0; i < DIV_ROUND_UP(nr, BLOCK); i++) {
+		dstb_meta_io_run(mio.node->set, &mio, 1);
+		if (mio.status) {
+			memset(mio.buf, 0, BLOCK);
+			break;
+		}
+		mio.sector += BLOCK_SECTORS;
+		mio.buf += BLOCK;
+	}
+	return mio.status;
+}
+
+/* @mio names the node, and in which states to read it. Fails if a bad sector may hide the state. */
+static int read_super(struct dstb_meta_io mio, struct dstb_super *super,
+		      enum dstb_disk_state *state, const char **why)
+{
+	void *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
+	u32 copy;
+
+	if (!area)
+		return -ENOMEM;
+	mio.op = REQ_OP_READ;
+	mio.nr_sectors = AREA_SECTORS;
+	mio.buf = area;
+	dstb_meta_io_run(mio.node->set, &mio, 1);
+	if (mio.status == BLK_STS_TRANSPORT)
+		return -ENOLINK;
+	if (mio.status)
+		memset(area, 0, AREA_BYTES);
+	for (copy = 0; mio.status && copy < DST_DISK_COPIES; copy++)
+		if (read_blocks(mio, copy) == BLK_STS_TRANSPORT)
+			return -ENOLINK;
+	*state = dstb_disk_pick(area, super, why);
+	if (*state != DSTB_DISK_VALID)
+		return blk_status_to_errno(mio.status);
+	/* A volume with metadata writes to its disks. */
+	if (super->ro_compat) {
+		*state = DSTB_DISK_CORRUPT;
+		*why = "needs a newer DST";
+	}
+	return 0;
+}
 
 /**
  * dstb_super_read() - read the superblock of a node
@@ -30,221 +83,181 @@
 int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_disk_state *state,
 		    const char **why)
 {
-	void *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
-	int err = area ? dstb_meta_io_one(node, REQ_OP_READ, true, 0, AREA_SECTORS, area) : -ENOMEM;
-
-	if (!err)
-		*state = dstb_disk_pick(area, super, why);
-	return err;
+	return read_super((struct dstb_meta_io) { .node = node, .always = true }, super, state,
+			  why);
 }
+
+/* ---- writing ---- */
 
 /**
- * dstb_super_read_stamp() - find the highest stamp in the bitmap of a node
- * @node:	the node, open
- * @super:	its superblock. Gets the stamp, if the node has a bitmap and all of it is intact
- *
- * Context: process, may sleep.
- * Return: 0, -ENOLINK or -ENOMEM.
+ * struct store - a superblock on its way to both places of a disk
+ * @mio:	the write, except for its sector; gets the result
+ * @sequence:	of the superblock that was written last. The next one goes to the other place
+ * @stored:	places that have it
+ * @skipped:	the first place has failed
  */
-int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super)
+struct store {
+	struct dstb_meta_io *mio;
+	u64 sequence;
+	u8 stored;
+	bool skipped;
+};
+
+static bool takes_writes(struct dstb_meta_io mio)
 {
-	struct dst_disk_bits *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
-	u32 regions = dstb_disk_regions(super->capacity, super->region_shift);
-	u32 nr = round_up(DIV_ROUND_UP(regions, DST_DISK_BITS), BLOCK_SECTORS);
-	u64 words[DST_DISK_BITS_WORDS], stamp = 0;
-	int err = area ? 0 : -ENOMEM;
-	u32 i;
-
-	if (super->label.record.copies == 1 || node->config.witness)
-		return 0;
-	for (i = 0; i < nr && !err; i++) {
-		if (!(i % AREA_SECTORS))
-			err = dstb_meta_io_one(node, REQ_OP_READ, true, DST_DISK_BITMAP_SECTOR + i,
-					       min(nr - i, AREA_SECTORS), area);
-		if (err)
-			return err == -ENOLINK || err == -ENOMEM ? err : 0;
-		if (!dstb_disk_bits_decode(&area[i % AREA_SECTORS], i, words))
-			return 0;
-		stamp = max(stamp, le64_to_cpu(area[i % AREA_SECTORS].stamp));
-	}
-	if (!err)
-		super->label.stamp = stamp;
-	return err;
-}
-
-/* A disk whose superblocks were wiped may still have its bitmap. */
-static bool is_bitmap(u64 sector, const void *data)
-{
-	u64 first = DST_DISK_BITMAP_SECTOR, words[DST_DISK_BITS_WORDS];
-
-	return sector >= first && sector < first + DST_DISK_BITMAP_SECTORS &&
-	       dstb_disk_bits_decode(data, sector - first, words);
-}
-
-/* Returns the first sector of the last MiB. */
-static u64 tail_of(const struct dstb_node *node)
-{
-	return round_down(node->disk.size, node->disk.lim.logical_block_size >> SECTOR_SHIFT) -
-	       DST_DISK_TAIL_SECTORS;
-}
-
-static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
-{
-	void *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
-	u32 done, len, i;
-	int err;
-
-	if (!area)
-		return -ENOMEM;
-	for (done = 0; done < nr; done += len) {
-		len = min(nr - done, AREA_SECTORS);
-		err = dstb_meta_io_one(node, REQ_OP_READ, true, first + done, len, area);
-		if (err)
-			return err;
-		for (i = 0; i < len; i++) {
-			const void *data = area + (i << SECTOR_SHIFT);
-
-			*sector = first + done + i;
-			if (memchr_inv(data, 0, SECTOR_SIZE) && !is_bitmap(*sector, data))
-				return -EEXIST;
-		}
-	}
-	return 0;
-}
-
-/**
- * dstb_super_check_blank() - check that a disk is blank (R4)
- * @node:	the node, open
- * @sector:	gets the first sector with data, for -EEXIST
- *
- * Context: process, may sleep.
- * Return: 0 if its first 2 MiB and its last MiB are zero, except for a bitmap of DST; -EEXIST if
- * not; another negative errno if the disk can't be read.
- */
-int dstb_super_check_blank(struct dstb_node *node, u64 *sector)
-{
-	return blank_range(node, 0, DST_DISK_META_SECTORS + BLANK_SECTORS, sector) ?:
-	       blank_range(node, tail_of(node), DST_DISK_TAIL_SECTORS, sector);
-}
-
-/* Prepares a write of @super over the older of the node's two superblocks. */
-static void prepare(struct dstb_node *node, struct dstb_super *super, struct dstb_meta_io *mio,
-		    void *buf)
-{
-	u32 bytes = round_up(dstb_disk_bytes(super->label.record.nr), BLOCK);
-	struct dstb_node_set *set = node->set;
-
-	super->label.promised = set->core->term;
-	super->sequence = ++node->disk.super_seq;
-	memset(buf, 0, bytes);
-	dstb_disk_encode(super, buf);
-	*mio = (struct dstb_meta_io) {
-		.node = node, .op = REQ_OP_WRITE, .fua = true, .joining = true,
-		.sector = (node->disk.super_seq & 1) * DST_DISK_SUPER_SECTORS,
-		.nr_sectors = dstb_fault_tear(&set->faults, bytes >> SECTOR_SHIFT),
-		.buf = buf,
-	};
+	mio.sector = AREA_SECTORS;
+	mio.nr_sectors = BLOCK_SECTORS;
+	mio.buf = page_address(ZERO_PAGE(0));
+	dstb_meta_io_run(mio.node->set, &mio, 1);
+	return !mio.status;
 }
 
 /*
- * A failed write may have torn its superblock. So the next write goes there again, which keeps the
- * good one intact. If that fails too, those sectors are bad, and the next write uses the other one.
+ * Returns true if another write must follow. A place that can't be written is left out. But if the
+ * first one fails, the other is the only good one. A disk that fails all writes must not tear it.
  */
-static void finish(const struct dstb_meta_io *mio)
+static bool end_write(struct store *store, const struct dstb_meta_io *write)
 {
-	struct dstb_node *node = mio->node;
+	if (!write->status) {
+		store->sequence++;
+		/* A torn write stands for a crash. */
+		store->stored += write->nr_sectors < store->mio->nr_sectors ? DST_DISK_COPIES : 1;
+		return store->stored < DST_DISK_COPIES;
+	}
+	if (write->status != BLK_STS_TRANSPORT && store->stored)
+		return false;
+	if (write->status != BLK_STS_TRANSPORT && !store->skipped && takes_writes(*store->mio)) {
+		store->skipped = true;
+		store->sequence++;
+		return true;
+	}
+	store->sequence -= store->skipped && !store->stored;
+	store->mio->status = write->status;
+	return false;
+}
 
-	node->disk.super_failed = mio->status && !node->disk.super_failed;
-	node->disk.super_seq -= node->disk.super_failed;
+/* Writes to at most BATCH disks in parallel. Skips those whose write has a status already. */
+static void store_all(struct dstb_node_set *set, struct store *stores, u32 nr)
+{
+	struct dstb_meta_io writes[BATCH];
+	u32 left = 0, i;
+
+	for (i = 0; i < nr; i++) {
+		writes[i] = *stores[i].mio;
+		writes[i].nr_sectors = dstb_fault_tear(&set->faults, writes[i].nr_sectors);
+		if (writes[i].status)
+			writes[i].node = NULL;
+		left += !!writes[i].node;
+	}
+	while (left) {
+		for (i = 0; i < nr; i++) {
+			dstb_disk_set_sequence(writes[i].buf, stores[i].sequence + 1);
+			writes[i].sector = (~stores[i].sequence & 1) * DST_DISK_SUPER_SECTORS;
+		}
+		dstb_meta_io_run(set, writes, nr);
+		for (i = 0; i < nr; i++) {
+			if (!writes[i].node || end_write(&stores[i], &writes[i]))
+				continue;
+			WRITE_ONCE(writes[i].node->disk.one_super, stores[i].stored == 1);
+			writes[i].node = NULL;
+			left--;
+		}
+	}
+}
+
+static u32 bytes_of(const struct dstb_super *super)
+{
+	return round_up(dstb_disk_bytes(super->label.record.nr), BLOCK);
+}
+
+/* Prepares a write of @super. It fails if no disk could be read with that superblock. */
+static struct dstb_meta_io encode(struct dstb_node *node, const struct dstb_super *super, void *buf)
+{
+	memset(buf, 0, bytes_of(super));
+	dstb_disk_encode(super, buf);
+	return (struct dstb_meta_io) {
+		.node = node, .op = REQ_OP_WRITE, .fua = true, .joining = true,
+		.nr_sectors = bytes_of(super) >> SECTOR_SHIFT, .buf = buf,
+		.status = dstb_disk_check_label(&super->label) ? BLK_STS_INVAL : BLK_STS_OK,
+	};
 }
 
 /* Writes the latest record to the nodes in @mios, which are up. Each entry gets its status. */
 void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr)
 {
-	u32 bytes = round_up(dstb_disk_bytes(members->set->nr_nodes), BLOCK), batch, i;
 	struct dstb_super *super = members->super;
+	struct store stores[BATCH];
+	u32 bytes, batch, i;
 
 	super->label.record = members->set->core->record;
+	super->label.promised = members->set->core->term;
+	bytes = bytes_of(super);
 	for (; nr; mios += batch, nr -= batch) {
 		batch = min(nr, BUF_BYTES / bytes);
 		for (i = 0; i < batch; i++) {
-			super->index = mios[i].node->index;
+			struct dstb_node *node = mios[i].node;
+
+			super->index = node->index;
 			memcpy(super->node, super->nodes[super->index].uuid, sizeof(super->node));
-			prepare(mios[i].node, super, &mios[i], members->super_bufs + i * bytes);
+			mios[i] = encode(node, super, members->super_bufs + i * bytes);
+			stores[i] = (struct store) { &mios[i], node->disk.super_seq };
 		}
-		dstb_meta_io_run(members->set, mios, batch);
+		store_all(members->set, stores, batch);
 		for (i = 0; i < batch; i++)
-			finish(&mios[i]);
+			mios[i].node->disk.super_seq = stores[i].sequence;
 	}
+}
+
+/* Stores @super, and updates its sequence number. */
+static blk_status_t store_one(struct dstb_node *node, struct dstb_super *super, bool always)
+{
+	void *buf __free(kvfree) = kvmalloc(bytes_of(super), GFP_KERNEL);
+	struct dstb_meta_io mio;
+	struct store store = { &mio, super->sequence };
+
+	if (!buf)
+		return BLK_STS_TRANSPORT; /* not the fault of the disk */
+	mio = encode(node, super, buf);
+	mio.always = always;
+	store_all(node->set, &store, 1);
+	super->sequence = store.sequence;
+	return mio.status;
 }
 
 /* Stores the volume's term on a node that is up, and keeps the node's own record. */
 blk_status_t dstb_super_promise(struct dstb_node *node)
 {
 	struct dstb_super *theirs __free(kvfree) = kvmalloc(sizeof(*theirs), GFP_KERNEL);
-	void *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
-	struct dstb_meta_io mio = {
-		.node = node, .op = REQ_OP_READ, .joining = true, .nr_sectors = AREA_SECTORS,
-		.buf = area,
-	};
+	struct dstb_meta_io mio = { .node = node, .joining = true };
+	enum dstb_disk_state state;
+	blk_status_t status;
 	const char *why;
+	int err = theirs ? read_super(mio, theirs, &state, &why) : -ENOMEM;
 
-	if (!theirs || !area)
-		return BLK_STS_TRANSPORT; /* not the fault of the disk */
-	dstb_meta_io_run(node->set, &mio, 1);
-	if (mio.status || dstb_disk_pick(area, theirs, &why) != DSTB_DISK_VALID)
-		return mio.status ?: BLK_STS_IOERR;
-	prepare(node, theirs, &mio, area);
-	dstb_meta_io_run(node->set, &mio, 1);
-	finish(&mio);
-	return mio.status;
+	if (err == -ENOMEM || err == -ENOLINK)
+		return BLK_STS_TRANSPORT;
+	if (err || state != DSTB_DISK_VALID)
+		return BLK_STS_IOERR;
+	theirs->label.promised = node->set->core->term;
+	status = store_one(node, theirs, false);
+	node->disk.super_seq = theirs->sequence;
+	return status;
 }
 
 /**
- * dstb_super_test_write() - check that a disk can be written, without changing it
- * @node:	the node, open
+ * dstb_super_rewrite() - write the superblock of a returning node again, without a change
+ * @node:	the node, open as a writer; its link is down
+ * @super:	what was read from it. Gets the new sequence number
  *
- * A link may lose only long packets, and a disk may hang only in writes. The meta_wq must not be
- * the first to find that out, because requests wait for it.
+ * Its last session may have ended between the two writes of a record. That record counts from now
+ * on, so both places must have it. This also tests the disk, as dstb_super_test_write() does.
  *
  * Context: process; sleeps as long as the node's timeouts allow.
  * Return: 0 or a negative errno.
  */
-int dstb_super_test_write(struct dstb_node *node)
+int dstb_super_rewrite(struct dstb_node *node, struct dstb_super *super)
 {
-	void *block __free(kfree) = kmalloc(BLOCK, GFP_NOIO);
-
-	if (!block)
-		return -ENOMEM;
-	/* The block after the superblocks is unused. */
-	return dstb_meta_io_one(node, REQ_OP_READ, true, AREA_SECTORS, BLOCK_SECTORS, block) ?:
-	       dstb_meta_io_one(node, REQ_OP_WRITE, true, AREA_SECTORS, BLOCK_SECTORS, block);
-}
-
-static int zero_range(struct dstb_node *node, u64 first, u32 nr)
-{
-	void *zeros __free(kvfree) = kvzalloc(AREA_BYTES, GFP_KERNEL);
-	int err = zeros ? 0 : -ENOMEM;
-	u32 done;
-
-	for (done = 0; done < nr && !err; done += AREA_SECTORS)
-		err = dstb_meta_io_one(node, REQ_OP_WRITE, true, first + done,
-				       min(nr - done, AREA_SECTORS), zeros);
-	return err;
-}
-
-/**
- * dstb_super_wipe() - zero the first and the last MiB of a disk
- * @node:	the node, open
- *
- * That erases the superblocks of DST, and the signatures of what was on the disk before.
- * Context: process, may sleep.
- * Return: 0 or a negative errno.
- */
-int dstb_super_wipe(struct dstb_node *node)
-{
-	return zero_range(node, 0, DST_DISK_META_SECTORS) ?:
-	       zero_range(node, tail_of(node), DST_DISK_TAIL_SECTORS);
+	return blk_status_to_errno(store_one(node, super, true));
 }
 
 /* Call dstb_super_exit() also after a failure. */

@@ -87,6 +87,8 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	if (disk_ms >= SHOW_MS || (set->has_bitmap && peer_ms >= SHOW_MS))
 		scnprintf(reason, sizeof(reason), "no answer for %u s",
 			  max(disk_ms, peer_ms) / 1000);
+	else if (READ_ONCE(node->disk.one_super))
+		strscpy(reason, "one of its two superblocks can't be written");
 	spin_lock_irq(&set->lock);
 	if (node->ready && dstb_node_in_sync(node))
 		dstb_node_set_state(node, DST_NODE_STATE_IN_SYNC, reason);

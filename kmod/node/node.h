@@ -87,7 +87,7 @@ struct dstb_node_ops {
  * @instance:	of the export or the disk, when it was last in service
  * @uuid:	identifies the disk in the record
  * @super_seq:	sequence number of the superblock written last
- * @super_failed: the write of the next superblock failed; the retry uses the same slot
+ * @one_super:	only one of its two superblocks could be written
  */
 struct dstb_node_disk {
 	u64 size;
@@ -100,7 +100,7 @@ struct dstb_node_disk {
 	u64 instance;
 	uuid_t uuid;
 	u64 super_seq;
-	bool super_failed;
+	bool one_super;
 };
 
 /**

@@ -334,14 +334,15 @@ static int reopen_one(struct candidate *c, struct netlink_ext_ack *extack)
 		return err;
 	again = kvzalloc(sizeof(*again), GFP_KERNEL);
 	err = again ? dstb_super_read(c->node, again, &state, &why) : -ENOMEM;
-	if (!err && (state != DSTB_DISK_VALID || again->sequence != c->super->sequence ||
+	if (!err && (state != DSTB_DISK_VALID ||
 		     memcmp(&again->label, &c->super->label, sizeof(again->label))))
 		return dstb_error(extack, -EBUSY,
 				  "another machine wrote to node %u during assembly",
 				  c->node->index);
-	c->node->disk.super_seq = c->super->sequence;
-	if (!err)
+	if (!err) {
+		c->node->disk.super_seq = again->sequence;
 		err = dstb_super_read_stamp(c->node, c->super);
+	}
 	if (!err)
 		return 0;
 	return dstb_error(extack, err, "node %u can't be read any more (error %d): try again",

@@ -142,6 +142,7 @@ load ../lib/members
 	defer eval 'echo 0 > /sys/kernel/debug/dst/machines'
 	pair 8
 	dstctl node suspend v 0
+	retry 5 node_is v 0 in_sync false
 	ns=far dst volume assemble v export:b --takeover --degraded
 	defer in_ns far dstctl volume stop v
 	retry 60 volume_is v state fenced

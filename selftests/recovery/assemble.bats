@@ -77,8 +77,7 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 }
 
 # A read error in one superblock must not prevent the assembly.
-# DST must not use an older superblock copy if it can't read the newer one.
-@test "a node whose superblock can't be read counts as missing when the volume is assembled" {
+@test "a node whose superblocks can't be read counts as missing when the volume is assembled" {
 	policies mirror
 	local name
 	for name in a b c; do disk $name 16 > /dev/null; done
@@ -86,7 +85,7 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	volume v --policy mirror /dev/a /dev/b /dev/mapper/flaw
 	in_sync v
 	stop v
-	raw=1 dm_hole flaw /dev/c 0 8
+	raw=1 dm_hole flaw /dev/c 0 136
 	refused "1 of 3 nodes are available; /dev/mapper/flaw can't be read [(]error 5[)]" dstctl volume assemble v /dev/a /dev/mapper/flaw
 	again v /dev/a /dev/b /dev/mapper/flaw
 	retry 10 state_is 2 failed

@@ -413,32 +413,41 @@ valid() { "$superdump" "/dev/d$1" | jq '[.copies[] | select(.valid)] | length'; 
 	equal "good copies" "$(valid 0)" 2
 }
 
-# Guards against: the next superblock overwrites the other one, which is the only valid one.
-@test "a failed superblock write is repeated at the same place" {
-	local seq bad at
-	sequences() { mapfile -t seq < <("$superdump" /dev/a | jq '.copies[].super.sequence'); }
+@test "a superblock that can't be read or written is left out, whichever it is, and status says so" {
+	local copy
 	policies mirror
 	disk a 16 > /dev/null
 	disk b 16 > /dev/null
 	dm_linear flaw /dev/a > /dev/null
 	volume v --policy mirror --grace 1 /dev/mapper/flaw /dev/b
-	in_sync v
-	quiet v
-	sequences
-	bad=$((seq[0] < seq[1] ? 0 : 1))
-	local good=${seq[1 - bad]}
-	at=$((bad * 128))
-	fault commit_before_ms 3000
-	defer let_go
-	dst node suspend v 1
-	raw=1 dm_hole flaw /dev/a "$at" 128
-	retry 20 node_has v 0 errors 1
-	dm_heal flaw /dev/a
-	written() { sequences; [ "${seq[bad]}" = $((good + 1)) ]; }
-	retry 20 written
-	equal "the good one" "${seq[1 - bad]}" "$good"
-	fault commit_before_ms 0
-	at_most 20 dd if=/dev/zero of=/dev/dst/v bs=4k count=1 oflag=direct conv=notrunc status=none
+	for copy in 0 1; do
+		in_sync v
+		raw=1 dm_hole flaw /dev/a $((copy * 128)) 1
+		dst node suspend v 1
+		writes 0
+		retry 5 status_says "node 0 .*: one of its two superblocks can't be written"
+		stop v
+		again v /dev/mapper/flaw /dev/b
+		in_sync v
+		works 0
+		dm_heal flaw /dev/a
+	done
+}
+
+# Guards against: a damaged newer superblock looks like a torn write. The takeover succeeds with the outdated copy.
+@test "a witness forgets no vote if one of its superblocks goes bad" {
+	local copy
+	witness=$(disk w 4)
+	mirrored 2 16 --grace 1 --witness "$witness"
+	cut_host 1
+	writes 0
+	crash
+	dd if="$witness" of="$BATS_TEST_TMPDIR/good" bs=1M count=1 iflag=direct status=none
+	for copy in 0 65536; do
+		dd if="$BATS_TEST_TMPDIR/good" of="$witness" bs=1M oflag=direct status=none
+		printf x | dd of="$witness" bs=1 seek=$((copy + 100)) conv=notrunc,fsync status=none
+		refused "node 0 is missing" dstctl volume assemble v --takeover "${where[1]}" "$witness"
+	done
 }
 
 @test "torn superblocks on all nodes at the same time lose no data" {

@@ -19,7 +19,7 @@ load ../lib/members
 	kill -0 "$flush"
 	fault hold_legs 0
 	wait "$flush"
-	node_is v 0 in_flight 0
+	retry 1 node_is v 0 in_flight 0
 }
 
 # loss_confirmed: each flush fails, until the command that status shows has run

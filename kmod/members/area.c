@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Inspects and erases the metadata area of a disk. This needs node->link.lock once the volume has
+ * started.
+ */
+#include <linux/slab.h>
+#include <linux/string.h>
+
+#include "members/area.h"
+#include "members/members.h"
+
+#define BLANK_SECTORS	2048U	/* of the data area are zero on a blank disk */
+
+/**
+ * dstb_super_read_stamp() - find the highest stamp in the bitmap of a node
+ * @node:	the node, open
+ * @super:	its superblock. Gets the stamp, if the node has a bitmap and all of it is intact
+ *
+ * Context: process, may sleep.
+ * Return: 0, -ENOLINK or -ENOMEM.
+ */
+int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super)
+{
+	struct dst_disk_bits *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
+	u32 regions = dstb_disk_regions(super->capacity, super->region_shift);
+	u32 nr = round_up(DIV_ROUND_UP(regions, DST_DISK_BITS), BLOCK_SECTORS);
+	u64 words[DST_DISK_BITS_WORDS], stamp = 0;
+	int err = area ? 0 : -ENOMEM;
+	u32 i;
+
+	if (super->label.record.copies == 1 || node->config.witness)
+		return 0;
+	for (i = 0; i < nr && !err; i++) {
+		if (!(i % AREA_SECTORS))
+			err = dstb_meta_io_one(node, REQ_OP_READ, true, DST_DISK_BITMAP_SECTOR + i,
+					       min(nr - i, AREA_SECTORS), area);
+		if (err)
+			return err == -ENOLINK || err == -ENOMEM ? err : 0;
+		if (!dstb_disk_bits_decode(&area[i % AREA_SECTORS], i, words))
+			return 0;
+		stamp = max(stamp, le64_to_cpu(area[i % AREA_SECTORS].stamp));
+	}
+	if (!err)
+		super->label.stamp = stamp;
+	return err;
+}
+
+/* A disk whose superblocks were wiped may still have its bitmap. */
+static bool is_bitmap(u64 sector, const void *data)
+{
+	u64 first = DST_DISK_BITMAP_SECTOR, words[DST_DISK_BITS_WORDS];
+
+	return sector >= first && sector < first + DST_DISK_BITMAP_SECTORS &&
+	       dstb_disk_bits_decode(data, sector - first, words);
+}
+
+/* Returns the first sector of the last MiB. */
+static u64 tail_of(const struct dstb_node *node)
+{
+	return round_down(node->disk.size, node->disk.lim.logical_block_size >> SECTOR_SHIFT) -
+	       DST_DISK_TAIL_SECTORS;
+}
+
+static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
+{
+	void *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
+	u32 done, len, i;
+	int err;
+
+	if (!area)
+		return -ENOMEM;
+	for (done = 0; done < nr; done += len) {
+		len = min(nr - done, AREA_SECTORS);
+		err = dstb_meta_io_one(node, REQ_OP_READ, true, first + done, len, area);
+		if (err)
+			return err;
+		for (i = 0; i < len; i++) {
+			const void *data = area + (i << SECTOR_SHIFT);
+
+			*sector = first + done + i;
+			if (memchr_inv(data, 0, SECTOR_SIZE) && !is_bitmap(*sector, data))
+				return -EEXIST;
+		}
+	}
+	return 0;
+}
+
+/**
+ * dstb_super_check_blank() - check that a disk is blank (R4)
+ * @node:	the node, open
+ * @sector:	gets the first sector with data, for -EEXIST
+ *
+ * Context: process, may sleep.
+ * Return: 0 if its first 2 MiB and its last MiB are zero, except for a bitmap of DST; -EEXIST if
+ * not; another negative errno if the disk can't be read.
+ */
+int dstb_super_check_blank(struct dstb_node *node, u64 *sector)
+{
+	return blank_range(node, 0, DST_DISK_META_SECTORS + BLANK_SECTORS, sector) ?:
+	       blank_range(node, tail_of(node), DST_DISK_TAIL_SECTORS, sector);
+}
+
+/**
+ * dstb_super_test_write() - check that a disk can be written, without changing it
+ * @node:	the node, open
+ *
+ * A link may lose only long packets, and a disk may hang only in writes. The meta_wq must not be
+ * the first to find that out, because requests wait for it.
+ *
+ * Context: process; sleeps as long as the node's timeouts allow.
+ * Return: 0 or a negative errno.
+ */
+int dstb_super_test_write(struct dstb_node *node)
+{
+	void *block __free(kfree) = kmalloc(BLOCK, GFP_NOIO);
+
+	if (!block)
+		return -ENOMEM;
+	/* The block after the superblocks is unused. */
+	return dstb_meta_io_one(node, REQ_OP_READ, true, AREA_SECTORS, BLOCK_SECTORS, block) ?:
+	       dstb_meta_io_one(node, REQ_OP_WRITE, true, AREA_SECTORS, BLOCK_SECTORS, block);
+}
+
+static int zero_range(struct dstb_node *node, u64 first, u32 nr)
+{
+	void *zeros __free(kvfree) = kvzalloc(AREA_BYTES, GFP_KERNEL);
+	int err = zeros ? 0 : -ENOMEM;
+	u32 done;
+
+	for (done = 0; done < nr && !err; done += AREA_SECTORS)
+		err = dstb_meta_io_one(node, REQ_OP_WRITE, true, first + done,
+				       min(nr - done, AREA_SECTORS), zeros);
+	return err;
+}
+
+/**
+ * dstb_super_wipe() - zero the first and the last MiB of a disk
+ * @node:	the node, open
+ *
+ * That erases the superblocks of DST, and the signatures of what was on the disk before.
+ * Context: process, may sleep.
+ * Return: 0 or a negative errno.
+ */
+int dstb_super_wipe(struct dstb_node *node)
+{
+	return zero_range(node, 0, DST_DISK_META_SECTORS) ?:
+	       zero_range(node, tail_of(node), DST_DISK_TAIL_SECTORS);
+}
