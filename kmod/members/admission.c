@@ -231,6 +231,8 @@ static void admit_member(struct dstb_node *node, struct dstb_super *theirs)
 		      dstb_node_may_give_up(node, DSTB_GIVE_UP_ABSENT);
 	if (verdict == DSTB_VERDICT_FENCED) {
 		fence(node, a.label->record.gen.index);
+	} else if (verdict == DSTB_VERDICT_DAMAGED) {
+		reject(node, DST_REJECTION_NOT_BLANK, "its superblock is damaged (term too high)");
 	} else if (verdict == DSTB_VERDICT_DIVERGED && !is_discarded(&a)) {
 		reject(node, DST_REJECTION_SPLIT_BRAIN,
 		       "split brain: it was written independently of this volume");

@@ -131,6 +131,7 @@ enum dstb_verdict {
 	DSTB_VERDICT_VALID,	/* it lacks at most what the bitmaps say */
 	DSTB_VERDICT_INVALID,	/* it needs a full resync */
 	DSTB_VERDICT_DIVERGED,	/* it may have acknowledged writes that this volume lacks */
+	DSTB_VERDICT_DAMAGED,	/* its promise is impossible */
 	DSTB_VERDICT_FENCED,	/* another writer has taken the volume over */
 };
 

@@ -21,6 +21,7 @@
 #define DSTB_MAX_MEMBERS	DST_DISK_MAX_NODES
 #define DSTB_MAX_FORKS		DST_DISK_FORKS
 #define DSTB_OWNER_BITS		32
+#define DSTB_MAX_LEAD		(1ULL << (16 + DSTB_OWNER_BITS)) /* 2^16 claims */
 #endif
 
 /* The stamp of a disk that has no bitmap, or whose bitmap can't be read completely. */
@@ -116,6 +117,12 @@ enum dstb_relation {
 static inline bool dstb_gen_before(struct dstb_gen a, struct dstb_gen b)
 {
 	return a.term != b.term ? a.term < b.term : a.index < b.index;
+}
+
+/* Returns true if no series of claims leads so far from @term. To outbid it would use up terms. */
+static inline bool dstb_label_is_far_ahead(const struct dstb_label *label, DSTB_COUNTER term)
+{
+	return label->promised > term && label->promised - term > DSTB_MAX_LEAD;
 }
 
 static inline bool dstb_record_in_sync(const struct dstb_record *record, u32 i)

@@ -21,7 +21,7 @@ struct candidate {
 	bool valid;			/* super holds its superblock */
 	u32 index;			/* in the elected record; record.nr if it is not a member */
 	bool excluded;			/* it has diverged, or is no longer a member */
-	char why[DSTB_MSG_LEN];		/* why it can't be opened or read; or empty */
+	char why[DSTB_MSG_LEN];		/* why it is left out; or empty */
 };
 
 struct assembly {
@@ -35,11 +35,22 @@ struct assembly {
 
 /* ---- reading ---- */
 
-/* The other nodes may be enough. If they are not, the error message includes @why. */
-static void note_unusable(const struct assembly *as, struct candidate *c, const char *why)
+/*
+ * Goes on without a node. The others may be enough. If they are not, the error message says why
+ * this one is missing. If they are, admission judges the node when the volume runs.
+ */
+__printf(3, 4)
+static void leave_out(struct assembly *as, struct candidate *c, const char *format, ...)
 {
-	pr_warn("volume %s: %s\n", as->vol->set.client.name, why);
-	strscpy(c->why, why, sizeof(c->why));
+	va_list args;
+
+	va_start(args, format);
+	vscnprintf(c->why, sizeof(c->why), format, args);
+	va_end(args);
+	pr_warn("volume %s: %s\n", as->vol->set.client.name, c->why);
+	c->valid = false;
+	as->labels[c - as->all] = NULL;
+	c->node->ops->close(c->node);
 }
 
 static const char *first_error(const struct assembly *as)
@@ -54,7 +65,7 @@ static const char *first_error(const struct assembly *as)
 
 static int read_one(struct assembly *as, struct candidate *c, u32 i, struct netlink_ext_ack *extack)
 {
-	char text[DSTB_MSG_LEN];
+	const struct dstb_node_config *cfg = &c->node->config;
 	enum dstb_disk_state state;
 	const char *why = NULL;
 	int err;
@@ -62,31 +73,20 @@ static int read_one(struct assembly *as, struct candidate *c, u32 i, struct netl
 	err = dstb_super_read(c->node, c->super, &state, &why);
 	if (err == -ENOMEM)
 		return dstb_error(extack, err, "node %u can't be read (error %d)", i, -err);
-	/* Treat an unreadable node like an unreachable one. */
 	if (err) {
-		scnprintf(text, sizeof(text), "%s can't be read (error %d)",
-			  c->node->config.path[0] ? c->node->config.path : c->node->config.export,
-			  -err);
-		note_unusable(as, c, text);
-		c->node->ops->close(c->node);
-		return 0;
-	}
-	switch (state) {
-	case DSTB_DISK_VALID:
+		leave_out(as, c, "%s can't be read (error %d)",
+			  cfg->path[0] ? cfg->path : cfg->export, -err);
+	} else if (state == DSTB_DISK_VALID) {
 		c->valid = true;
 		as->labels[i] = &c->super->label;
-		return 0;
-	case DSTB_DISK_BLANK:
-		return 0; /* a new disk is admitted once the volume runs */
-	case DSTB_DISK_CORRUPT:
-		return dstb_error(extack, -EUCLEAN, "the superblock of node %u is damaged: %s", i,
-				  why);
-	default:
-		return dstb_error(extack, -EMEDIUMTYPE, "node %u has no DST superblock", i);
+	} else if (state == DSTB_DISK_CORRUPT) {
+		leave_out(as, c, "the superblock of node %u is damaged: %s", i, why);
+	} else if (state == DSTB_DISK_FOREIGN) {
+		leave_out(as, c, "node %u has no DST superblock", i);
 	}
+	return 0;
 }
 
-/* An unreachable or unreadable node may join later. Others must be blank or of this volume. */
 static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 		    struct netlink_ext_ack *extack)
 {
@@ -110,7 +110,7 @@ static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 			return dstb_error(extack, err == -EBUSY ? -ETXTBSY : err, "%s",
 					  ignored._msg ?: "busy");
 		if (err)
-			note_unusable(as, c, ignored._msg ?: "can't be opened");
+			leave_out(as, c, "%s", ignored._msg ?: "can't be opened");
 		err = err ? 0 : read_one(as, c, i, extack);
 	}
 	return err;
@@ -131,26 +131,40 @@ static bool has_name(const struct assembly *as, const struct candidate *c)
 }
 
 /* A node that has missed a rename has the old name. Either name starts the volume, and stays. */
-static int check_names(const struct assembly *as, const uuid_t *uuid,
-		       struct netlink_ext_ack *extack)
+static void leave_out_others(struct assembly *as, const uuid_t *uuid)
 {
 	const char *name = as->vol->set.client.name;
+	struct candidate *c;
 	u32 i;
 
-	for (i = 0; i < as->nr; i++) {
-		const struct candidate *c = &as->all[i];
-
+	for (i = 0, c = as->all; i < as->nr; i++, c++) {
 		if (!c->valid || (uuid_is_null(uuid) ? has_name(as, c) :
 						       !memcmp(c->super->volume, uuid, UUID_SIZE)))
 			continue;
 		if (strcmp(c->super->name, name))
-			return dstb_error(extack, -EMEDIUMTYPE,
-					  "node %u belongs to volume '%s', not to '%s'", i,
-					  c->super->name, name);
-		return dstb_error(extack, -EMEDIUMTYPE,
-				  "node %u belongs to another volume with the name '%s'", i, name);
+			leave_out(as, c, "node %u belongs to volume '%s', not to '%s'", i,
+				  c->super->name, name);
+		else
+			leave_out(as, c, "node %u belongs to another volume with this name", i);
 	}
-	return 0;
+}
+
+/* Leaves out the node with the highest promise, if that is far ahead of all others. */
+static void leave_out_far_ahead(struct assembly *as)
+{
+	u32 top = as->nr, i;
+	u64 others = 0;
+
+	for (i = 0; i < as->nr; i++)
+		if (as->labels[i] &&
+		    (top == as->nr || as->labels[i]->promised > as->labels[top]->promised))
+			top = i;
+	for (i = 0; i < as->nr; i++)
+		if (as->labels[i] && i != top)
+			others = max(others, as->labels[i]->promised);
+	if (others && dstb_label_is_far_ahead(as->labels[top], others))
+		leave_out(as, &as->all[top], "the superblock of node %u is damaged: term too high",
+			  top);
 }
 
 static int check_same_volume(const struct assembly *as, struct netlink_ext_ack *extack)
@@ -396,8 +410,12 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	struct dstb_volume *vol = as->vol;
 	int err;
 
-	err = read_all(as, cfg, extack) ?: check_names(as, &cfg->uuid, extack) ?:
-	      check_same_volume(as, extack) ?:
+	err = read_all(as, cfg, extack);
+	if (err)
+		return err;
+	leave_out_others(as, &cfg->uuid);
+	leave_out_far_ahead(as);
+	err = check_same_volume(as, extack) ?:
 	      elect(as, cfg->degraded, extack) ?: assign_indices(as, extack) ?:
 	      dstb_volume_take_uuid(vol, as->best->super->volume, extack) ?: build_table(as);
 	if (err)

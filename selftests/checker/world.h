@@ -10,6 +10,7 @@
 #define DSTB_MAX_MEMBERS	4
 #define DSTB_MAX_FORKS		3
 #define DSTB_OWNER_BITS		3
+#define DSTB_MAX_LEAD		255
 
 #include "recovery/core.h"
 

@@ -229,3 +229,45 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	got "$new" /dev/b 3
 	refused "only 1 of 2 nodes" dstctl volume assemble v /dev/a
 }
+
+# promise_most DISK: gives both superblocks the highest promise that is valid
+promise_most() {
+	perl -e 'open F, "+<", $ARGV[0]; binmode F;
+		for $at (0, 65536) {
+			sysseek F, $at, 0; sysread F, $s, 65536; $n = unpack "V", substr $s, 12, 4;
+			substr($s, 1472, 8) = pack "VV", 0xffffffff, 0x7fffffff; substr($s, 16, 4) = "\0" x 4;
+			$c = 0xffffffff;
+			for (unpack "C*", substr $s, 0, $n) { $c ^= $_; $c = $c >> 1 ^ ($c & 1 ? 0x82f63b78 : 0) for 1 .. 8 }
+			substr($s, 16, 4) = pack "V", $c ^ 0xffffffff; sysseek F, $at, 0; syswrite F, $s;
+		}' "$1"
+	sync "$1"
+}
+
+@test "one wrong disk of three does not keep the volume from starting, and is not modified" {
+	local before
+	starts_without() {
+		before=$(sum /dev/d2)
+		again v "${where[@]}"
+		because 2 rejected "$1"
+		writes 0
+		stop v
+		equal "the disk" "$(sum /dev/d2)" "$before"
+	}
+	mirrored 3 8
+	stop v
+	unexport_host 2
+	promise_most /dev/d2
+	export_host 2
+	starts_without "term too high"
+	unexport_host 2
+	damage /dev/d2
+	export_host 2
+	starts_without "its superblock is damaged"
+	volume w --policy mirror "${where[2]}" --overwrite
+	stop w
+	starts_without "belongs to volume w"
+	unexport_host 2
+	mkfs.ext4 -qF /dev/d2
+	export_host 2
+	starts_without "not blank|damaged"
+}
