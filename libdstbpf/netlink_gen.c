@@ -48,6 +48,7 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_SILENT_MS, "silent-ms", NULL },
 	{ DST_A_NODE_FAILING, "failing", NULL },
 	{ DST_A_NODE_OUTAGES, "outages", NULL },
+	{ DST_A_NODE_WRONG, "wrong", NULL },
 	{ 0 },
 };
 
@@ -103,6 +104,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_MIN_COPIES, "min-copies", NULL },
 	{ DST_A_VOLUME_TOO_FEW_COPIES, "too-few-copies", NULL },
 	{ DST_A_VOLUME_WRITES_LOST, "writes-lost", NULL },
+	{ DST_A_VOLUME_SOURCE, "source", NULL },
 	{ 0 },
 };
 
@@ -628,6 +630,9 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_OUTAGES:
 			info->outages = dsti_u32(attr);
+			break;
+		case DST_A_NODE_WRONG:
+			info->wrong = dsti_u64(attr);
 			break;
 		}
 	}

@@ -384,13 +384,28 @@ int dst_volume__scrub(struct dst_handle *handle, const char *name,
 {
 	struct dst_volume_scrub_opts known;
 	int err = dsti_opts(handle, opts, &known, DSTI_KNOWN(dst_volume_scrub_opts));
+	struct nlmsghdr *nlh;
 
 	if (err)
 		return err;
 	if (known.repair && known.end)
 		return dsti_error(handle, -EINVAL, "scrub: repair and end can't be combined");
-	return simple(handle, DST_CMD_VOLUME_SCRUB, name,
-		      known.repair ? DST_A_VOLUME_REPAIR : known.end ? DST_A_VOLUME_END : 0);
+	if (known.has_source && !known.repair)
+		return dsti_error(handle, -EINVAL, "scrub: a source is only for a repair");
+	err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
+	if (!err)
+		err = dsti_connect(handle);
+	if (err)
+		return err;
+	nlh = dsti_request(handle, DST_CMD_VOLUME_SCRUB, 0, NULL);
+	if (!nlh)
+		return -ENOMEM;
+	mnl_attr_put_strz(nlh, DST_A_VOLUME_NAME, name);
+	put_flag(nlh, DST_A_VOLUME_REPAIR, known.repair);
+	put_flag(nlh, DST_A_VOLUME_END, known.end);
+	if (known.has_source)
+		mnl_attr_put_u32(nlh, DST_A_VOLUME_SOURCE, known.source);
+	return dsti_talk(handle, nlh, NULL);
 }
 
 int dst_volume__stop(struct dst_handle *handle, const char *name,

@@ -39,7 +39,7 @@ const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_HOST + 1] = {
 	[DST_A_ADDR_HOST] = { .type = NLA_NUL_STRING, .len = 64, },
 };
 
-const struct nla_policy dstb_node_nl_policy[DST_A_NODE_OUTAGES + 1] = {
+const struct nla_policy dstb_node_nl_policy[DST_A_NODE_WRONG + 1] = {
 	[DST_A_NODE_INDEX] = { .type = NLA_U32, },
 	[DST_A_NODE_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_NODE_ADDR] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
@@ -71,6 +71,7 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_OUTAGES + 1] = {
 	[DST_A_NODE_SILENT_MS] = { .type = NLA_U32, },
 	[DST_A_NODE_FAILING] = { .type = NLA_FLAG, },
 	[DST_A_NODE_OUTAGES] = { .type = NLA_U32, },
+	[DST_A_NODE_WRONG] = { .type = NLA_U64, },
 };
 
 const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1] = {
@@ -127,10 +128,11 @@ static const struct nla_policy dstb_volume_resume_nl_policy[DST_A_VOLUME_NAME + 
 };
 
 /* DST_CMD_VOLUME_SCRUB - do */
-static const struct nla_policy dstb_volume_scrub_nl_policy[DST_A_VOLUME_END + 1] = {
+static const struct nla_policy dstb_volume_scrub_nl_policy[DST_A_VOLUME_SOURCE + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_REPAIR] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_END] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_SOURCE] = NLA_POLICY_MAX(NLA_U32, 255),
 };
 
 /* DST_CMD_NODE_SUSPEND - do */
@@ -302,7 +304,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_scrub_doit,
 		.policy		= dstb_volume_scrub_nl_policy,
-		.maxattr	= DST_A_VOLUME_END,
+		.maxattr	= DST_A_VOLUME_SOURCE,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{

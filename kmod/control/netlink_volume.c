@@ -277,6 +277,7 @@ int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
 int dstb_nl_volume_scrub_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	bool repair = nla_get_flag(info->attrs[DST_A_VOLUME_REPAIR]);
+	u32 source = dstb_netlink_u32(info->attrs[DST_A_VOLUME_SOURCE], DSTB_MAJORITY);
 	bool end = nla_get_flag(info->attrs[DST_A_VOLUME_END]);
 	struct dstb_volume *vol;
 	int err;
@@ -287,7 +288,7 @@ int dstb_nl_volume_scrub_doit(struct sk_buff *skb, struct genl_info *info)
 	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
-	err = dstb_volume_scrub(vol, repair, end, info->extack);
+	err = dstb_volume_scrub(vol, repair, source, end, info->extack);
 	dstb_netlink_put_volume(vol);
 	return err;
 }

@@ -57,10 +57,12 @@ static int begin_resync(struct dstb_node *node, bool full)
 
 	/* A write that skips the node has set its bit before: pairs with write_legs(). */
 	smp_mb();
-	if (full)
+	if (full) {
+		WRITE_ONCE(node->sync.wrong, 0);
 		dstb_bitmap_fill(wi);
-	else
+	} else {
 		err = dstb_bitmap_merge(wi, node, true);
+	}
 	bitmap_copy(node->sync.lacks, wi->bits, wi->nr_regions);
 	node->sync.total = bitmap_weight(node->sync.lacks, wi->nr_regions);
 	node->sync.done = 0;

@@ -188,6 +188,7 @@ struct dstb_node_refusal {
  * @total:	regions that @lacks began with
  * @done:	regions that are resynced
  * @same:	sectors in those regions that were already equal, and were not copied
+ * @wrong:	sectors in which the last scrub has found this copy to be the wrong one
  * @stamp:	jiffies when its resync began
  */
 struct dstb_node_sync {
@@ -196,6 +197,7 @@ struct dstb_node_sync {
 	u32 total;
 	u32 done;
 	u64 same;
+	u64 wrong;
 	unsigned long stamp;
 };
 

@@ -20,6 +20,7 @@
  * @skipped:	sectors of @done that were not compared on all copies
  * @total:	sectors to process; 0 if no scrub has run
  * @errors:	sectors that differed
+ * @mended:	those of @errors that were overwritten with the right data
  * @unreadable:	sectors of the regions in which it has found data that no copy can read
  * @stuck:	the same for the last pass of the resync
  * @repaired:	reads that were repaired from another copy
@@ -30,6 +31,7 @@ struct dstb_scrub_status {
 	u64 skipped;
 	u64 total;
 	u64 errors;
+	u64 mended;
 	u64 unreadable;
 	u64 stuck;
 	u64 repaired;
@@ -85,10 +87,12 @@ struct dstb_sync {
 	DECLARE_BITMAP(write_failed, DSTB_MAX_NODES); /* nodes that missed part of this region */
 	u64 same[DSTB_MAX_NODES];	/* each node's sectors in it that needed no copy */
 	struct dstb_sync_digest *digest; /* NULL without the checksum option */
+	u8 votes[DSTB_META_IO_SECTORS];	/* for each sector of a run that a scrub finds to differ */
 	spinlock_t lock; /* protects the members below; irq-safe */
 	DECLARE_KFIFO(repairs, struct dstb_repair, DSTB_MAX_REPAIRS);
 	bool scrub;			/* a scrub is running */
 	bool repair;			/* the scrub overwrites differences */
+	uuid_t source;			/* the disk that is right; null: the majority */
 	u32 scrub_next;			/* its next region */
 	bool scrub_missed;		/* this region was not fully compared; @work only */
 	bool scrub_unreadable;		/* it has data that no copy can read; @work only */
@@ -117,8 +121,11 @@ bool dstb_resync_queue_repair(struct dstb_sync *sync, struct dstb_node *node, u6
 			      u32 nr_sectors);
 void dstb_resync_drop_repairs(struct dstb_sync *sync, const struct dstb_node *gone);
 
+/* scrub.c */
+int dstb_scrub_run(struct dstb_sync *sync, const struct dstb_placement *place, u64 sector, u32 nr);
+
 /* worker.c */
-int dstb_resync_scrub(struct dstb_sync *sync, bool repair, bool end);
+int dstb_resync_scrub(struct dstb_sync *sync, bool repair, const uuid_t *source, bool end);
 void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status);
 void dstb_resync_stop(struct dstb_sync *sync);
 int dstb_resync_pause(struct dstb_sync *sync, u32 ms);

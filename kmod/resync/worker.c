@@ -26,10 +26,9 @@
 #define SCRUB_TURN	(10 * HZ)	/* scrub time between retries of unreadable regions */
 
 enum sync_mode {
-	SYNC_COPY,		/* write the copies that lack the region; all modes do this */
-	SYNC_EQUALIZE,		/* compare the other copies, and overwrite differences */
-	SYNC_SCRUB,		/* compare the other copies, and report differences */
-	SYNC_SCRUB_REPAIR,	/* report differences, and overwrite them */
+	SYNC_COPY,	/* write the copies that lack the region */
+	SYNC_EQUALIZE,	/* also compare the other copies, and overwrite differences */
+	SYNC_SCRUB,	/* scrub.c */
 };
 
 /* ---- one run ---- */
@@ -56,36 +55,15 @@ static int source_of(const struct dstb_node_set *set, const struct dstb_placemen
 	return -1;
 }
 
-static void report_mismatch(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
-			    u64 sector)
-{
-	const u8 *a = sync->from, *b = sync->to;
-	u32 i, nr = 0, first = 0;
-
-	for (i = 0; i < place->nr_sectors; i++) {
-		if (!memcmp(a + (i << SECTOR_SHIFT), b + (i << SECTOR_SHIFT), SECTOR_SIZE))
-			continue;
-		if (!nr++)
-			first = i;
-	}
-	spin_lock_irq(&sync->lock);
-	sync->status.errors += nr;
-	spin_unlock_irq(&sync->lock);
-	pr_warn_ratelimited("volume %s: scrub: %u sectors from %llu differ on node %u\n",
-			    sync->set->client.name, nr, sector + first, place->legs[leg].node);
-}
-
 static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, u64 sector, u32 nr,
-		    enum sync_mode mode)
+		    bool all)
 {
-	bool all = mode != SYNC_COPY, scrub = mode >= SYNC_SCRUB;
 	int from = source_of(sync->set, place, nr, all), err;
 	u32 i;
 
 	if (from < 0)
 		return -EAGAIN;
-	/* A scrub reports the exact sectors that differ, so it needs the data. */
-	if (sync->digest && !scrub) {
+	if (sync->digest) {
 		err = dstb_sync_digest_run(sync, place, from, nr, all);
 		if (err != -EIO)
 			return err;
@@ -100,24 +78,17 @@ static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, 
 		struct dstb_node *node = sync->set->nodes[leg->node];
 		bool lacks = dstb_sync_lacks(node, nr);
 
-		if (i == from || (!all && !lacks))
+		if (i == from || (!all && !lacks) ||
+		    READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED)
 			continue;
-		if (READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED) {
-			sync->scrub_missed = true;
-			continue;
-		}
 		if (!lacks) {
 			err = dstb_repair_read(sync, place, i, sector, nr, sync->to);
 			if (err)
 				return err;
 			if (!memcmp(sync->from, sync->to, place->nr_sectors << SECTOR_SHIFT))
 				continue;
-			if (scrub)
-				report_mismatch(sync, place, i, sector);
-			if (mode == SYNC_SCRUB)
-				continue;
 		}
-		if (dstb_sync_write(sync->set, leg, place->nr_sectors, sync->from, scrub)) {
+		if (dstb_sync_write(sync->set, leg, place->nr_sectors, sync->from, false)) {
 			__set_bit(leg->node, sync->write_failed);
 			if (all)
 				return -EAGAIN;
@@ -142,11 +113,9 @@ static int sync_runs(struct dstb_sync *sync, u32 nr, enum sync_mode mode)
 				 &place);
 		if (err)
 			return -EAGAIN;
-		err = sync_run(sync, &place, sector, nr, mode);
-		/* No copy is readable. A scrub skips the run, and a resync retries it later. */
-		if (err == -EIO && mode >= SYNC_SCRUB)
-			sync->scrub_unreadable = true;
-		else if (err)
+		err = mode == SYNC_SCRUB ? dstb_scrub_run(sync, &place, sector, nr) :
+		      sync_run(sync, &place, sector, nr, mode == SYNC_EQUALIZE);
+		if (err)
 			return err;
 	}
 	return 0;
@@ -224,7 +193,7 @@ static int scrub_region(struct dstb_sync *sync, u32 nr)
 	sync->scrub_unreadable = false;
 	if (!dstb_write_intent_lock(sync->wi, nr, &sync->stop))
 		return -ESHUTDOWN;
-	err = sync_runs(sync, nr, READ_ONCE(sync->repair) ? SYNC_SCRUB_REPAIR : SYNC_SCRUB);
+	err = sync_runs(sync, nr, SYNC_SCRUB);
 	dstb_write_intent_unlock(sync->wi, nr);
 	return err;
 }
@@ -438,7 +407,7 @@ static int resync(struct dstb_sync *sync)
 static bool note_findings(struct dstb_sync *sync)
 {
 	struct dstb_scrub_status *status = &sync->status;
-	u64 differing = sync->repair ? 0 : status->errors;
+	u64 differing = status->errors - status->mended;
 	bool first = (differing && !status->last.differing) ||
 		     (status->unreadable && !status->last.unreadable);
 
@@ -480,10 +449,10 @@ static void finish_scrub(struct dstb_sync *sync)
 		WRITE_ONCE(sync->scrub, false);
 		/* With skipped sectors, it can't prove that known differences are gone. */
 		if (!status->skipped)
-			status->last.differing = sync->repair ? 0 : status->errors;
+			status->last.differing = status->errors - status->mended;
 		status->last.unreadable = status->unreadable;
 		status->last.time = ktime_get_real_seconds();
-		status->last.repaired = sync->repair ? status->errors : 0;
+		status->last.repaired = status->mended;
 		status->last.skipped = status->skipped;
 		result = status->errors ? "differs" : status->skipped ? "incomplete" : "same";
 	}
@@ -554,17 +523,28 @@ static void sync_work_fn(struct work_struct *work)
 	memalloc_noio_restore(noio);
 }
 
+static void forget_wrong_copies(const struct dstb_node_set *set)
+{
+	struct dstb_node *node;
+	u32 i;
+
+	guard(rcu)();
+	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
+		WRITE_ONCE(node->sync.wrong, 0);
+}
+
 /**
  * dstb_resync_scrub() - start or cancel a scrub
  * @sync:	the worker, or NULL
- * @repair:	overwrite copies that differ from the source
+ * @repair:	overwrite wrong sectors
+ * @source:	the disk that is right; null to let the majority decide
  * @end:	cancel the running scrub
  *
  * Context: process.
  * Return: 0, -EOPNOTSUPP without a worker, -EALREADY if a scrub is running, or -ENOENT if there is
  * none to cancel.
  */
-int dstb_resync_scrub(struct dstb_sync *sync, bool repair, bool end)
+int dstb_resync_scrub(struct dstb_sync *sync, bool repair, const uuid_t *source, bool end)
 {
 	int err = 0;
 
@@ -580,6 +560,9 @@ int dstb_resync_scrub(struct dstb_sync *sync, bool repair, bool end)
 		err = -EALREADY;
 	} else {
 		sync->repair = repair;
+		sync->source = *source;
+		sync->status.mended = 0;
+		forget_wrong_copies(sync->set);
 		sync->scrub_next = 0;
 		sync->status.done = 0;
 		sync->status.skipped = 0;

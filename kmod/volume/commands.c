@@ -388,21 +388,45 @@ int dstb_volume_clear(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	return 0;
 }
 
+/* Gets the uuid of the disk from which a scrub repairs, unless the majority decides. */
+static int find_source(struct dstb_volume *vol, u32 source, uuid_t *disk,
+		       struct netlink_ext_ack *extack)
+{
+	const struct dstb_node *node;
+
+	if (source == DSTB_MAJORITY && vol->set.map.layout.copies > 2)
+		return 0;
+	if (source == DSTB_MAJORITY)
+		return dstb_error(extack, -EINVAL,
+				  "two copies have no majority. Name the node that is right with --source");
+	guard(rcu)();
+	node = dstb_nodes_at(&vol->set, source);
+	if (!node || node->config.witness || !dstb_node_in_sync(node))
+		return dstb_error(extack, -EINVAL, "node %u is no copy that is in sync", source);
+	*disk = node->disk.uuid;
+	return 0;
+}
+
 /**
  * dstb_volume_scrub() - start or stop a background comparison of all copies
  * @vol:	the volume
- * @repair:	overwrite copies that differ with the first copy
+ * @repair:	overwrite wrong sectors
+ * @source:	index of the node that is right; DSTB_MAJORITY to let the copies vote
  * @end:	stop the running scrub
  * @extack:	gets the error message
  *
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
-int dstb_volume_scrub(struct dstb_volume *vol, bool repair, bool end,
+int dstb_volume_scrub(struct dstb_volume *vol, bool repair, u32 source, bool end,
 		      struct netlink_ext_ack *extack)
 {
-	int err = dstb_resync_scrub(vol->members.sync, repair, end);
+	uuid_t disk = uuid_null;
+	int err = repair && vol->members.sync ? find_source(vol, source, &disk, extack) : 0;
 
+	if (err)
+		return err;
+	err = dstb_resync_scrub(vol->members.sync, repair, &disk, end);
 	switch (err) {
 	case -EOPNOTSUPP:
 		return dstb_error(extack, err, "volume '%s' has no redundant copies to compare",

@@ -106,6 +106,7 @@ struct dstb_settings {
 };
 
 #define DSTB_KEEP	U32_MAX
+#define DSTB_MAJORITY	U32_MAX		/* for dstb_volume_scrub() */
 
 /**
  * struct dstb_node_ref - the node that a command names
@@ -175,7 +176,7 @@ void dstb_volume_thaw(struct dstb_volume *vol);
 int dstb_volume_suspend(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_volume_clear(struct dstb_volume *vol, struct netlink_ext_ack *extack);
-int dstb_volume_scrub(struct dstb_volume *vol, bool repair, bool end,
+int dstb_volume_scrub(struct dstb_volume *vol, bool repair, u32 source, bool end,
 		      struct netlink_ext_ack *extack);
 
 /* create.c */

@@ -61,9 +61,9 @@ load ../lib/members
 	dstctl volume show v | grep -q "^last scrub .* ago, no differences"
 	dd if=/dev/urandom of=/dev/b bs=4k count=1 seek=356 oflag=direct conv=notrunc status=none
 	dmesg_allow 'volume v: scrub: '
-	refused "compared, 4k differ \\(--repair keeps the first copy" timeout 60 dstctl volume scrub v --wait
+	refused "compared, 4k differ" timeout 60 dstctl volume scrub v --wait
 	status_says "a scrub has found that 4k differ"
-	dstctl volume scrub v --wait --repair | grep -q "4k differed and were repaired"
+	dstctl volume scrub v --wait --repair --source 0 | grep -q "4k differed and were repaired"
 	dstctl volume scrub v --wait --json | jq -e '.differed == 0 and .compared > 0'
 	stop v
 	same_bytes /dev/a /dev/b "$(data_bytes /dev/a)"
@@ -126,11 +126,11 @@ load ../lib/members
 	status_says "DEGRADED: the copies differ"
 	status_says "last scrub: (7. s|1 min) ago, 4k differ$"
 	dstctl node suspend v 1
-	not dstctl volume scrub v --wait --repair
+	not dstctl volume scrub v --wait --repair --source 0
 	dstctl node resume v 1
 	in_sync v
 	volume_is v differing 4096
-	dstctl volume scrub v --wait --repair
+	dstctl volume scrub v --wait --repair --source 0
 	stop v
 	again v /dev/a /dev/b
 	run -0 dstctl status v

@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-@test "a scrub finds differences between nodes, and --repair copies the data of the first node" {
+@test "a scrub finds differences between nodes, and two copies are repaired only from a node that the operator names" {
 	pair 16
 	patterns
 	put "$new" /dev/dst/v
@@ -16,11 +16,33 @@ load ../lib/members
 	dmesg_allow 'volume v: scrub: '
 	refused "differ" dstctl volume scrub v --wait
 	equal differed "$(volume_field v scrub_errors)" $((4096 + 512))
-	dstctl volume scrub v --wait --repair
+	refused "two copies have no majority" dstctl volume scrub v --repair
+	refused "node 2 is no copy" dstctl volume scrub v --repair --source 2
+	dstctl volume scrub v --wait --repair --source 0
 	dstctl volume scrub v --wait --json | jq -e '.differed == 0 and .skipped == 0'
 	equal state "$(volume_field v state)" active
 	stopped_equal /dev/a /dev/b
 	got "$new" /dev/b
+}
+
+@test "with three copies a scrub names the wrong one, and repairs each sector from its majority" {
+	mirrored 3 16
+	patterns
+	put "$new" /dev/dst/v
+	quiet v
+	spoil /dev/d0 4096 4096
+	spoil /dev/d1 8192 512
+	spoil /dev/d0 $((3 << 20)) 512
+	spoil /dev/d1 $((3 << 20)) 512
+	refused "5k differ" dstctl volume scrub v --wait
+	equal wrong "$(dstctl node show v --json | jq -c 'map(.wrong)')" "[4096,512,0]"
+	status_says "node 0 .*: the last scrub has found 4k of wrong data on it"
+	refused "differ" dstctl volume scrub v --wait --repair
+	volume_is v differing 512
+	dstctl volume scrub v --wait --repair --source 2
+	dstctl status v
+	got "$new" /dev/d0
+	got "$new" /dev/d1
 }
 
 @test "a scrub that could not compare all copies reports this" {

@@ -87,7 +87,10 @@ static const struct option_def volume_wait_options[] = {
 
 static const struct option_def volume_scrub_options[] = {
 	{ .name = "repair",
-	  .help = "overwrite copies that differ with the first copy, even if that one is wrong" },
+	  .help = "overwrite sectors that differ from the majority of the copies" },
+	{ .name = "source",
+	  .arg = "INDEX",
+	  .help = "with --repair: this node is right, whatever the others have. Needed for two copies" },
 	{ .name = "wait", .help = "wait until it has ended; status 1 if copies still differ" },
 	{ .name = "all", .help = "in place of VOL: each volume that has copies to compare" },
 	{ .name = "stop", .help = "end the scrub that runs" },

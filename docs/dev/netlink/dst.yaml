@@ -147,6 +147,7 @@ attribute-sets:
       - { name: silent-ms, type: u32, doc: "how long it has had requests, and has answered none; 0 without metadata" }
       - { name: failing, type: flag, doc: "its disk has failed the last read, or the last write or flush" }
       - { name: outages, type: u32, doc: "how often it was lost while it was in service" }
+      - { name: wrong, type: u64, doc: "bytes in which the last scrub of this assembly has found this copy to be the wrong one" }
   -
     name: volume
     doc: A volume.
@@ -184,7 +185,7 @@ attribute-sets:
       - { name: nr-votes, type: u32, doc: "nodes with a superblock" }
       - { name: region-size, type: u64, doc: "bytes; 0 without dirty tracking" }
       - { name: dirty, type: u64, doc: "bytes in regions that are marked in the bitmap" }
-      - { name: repair, type: flag, doc: "scrub: overwrite copies that differ with the first copy" }
+      - { name: repair, type: flag, doc: "scrub: overwrite sectors that differ from the source, or from the majority" }
       - { name: scrub-done, type: u64, doc: "bytes that the current or last scrub has processed" }
       - { name: scrub-total, type: u64, doc: "total bytes of that scrub; 0 if none has run since the volume was started" }
       - { name: scrub-errors, type: u64, doc: "bytes that differed" }
@@ -202,6 +203,7 @@ attribute-sets:
       - { name: min-copies, type: u32, doc: "writes and flushes wait while fewer copies are in sync" }
       - { name: too-few-copies, type: flag, doc: "min-copies is above 1, and fewer copies are in sync" }
       - { name: writes-lost, type: flag, doc: "acknowledged writes may be gone with a cache; flushes fail until volume-clear" }
+      - { name: source, type: u32, checks: { max: 255 }, doc: "scrub: with repair, the index of the node that is right" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -345,7 +347,7 @@ operations:
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, repair, end]
+          attributes: [name, repair, end, source]
     -
       name: node-suspend
       doc: Stop using a node. After node-resume, DST copies the writes that it missed.

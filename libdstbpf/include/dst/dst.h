@@ -442,9 +442,11 @@ int dst_volume__set(struct dst_handle *handle, const char *name,
 /** struct dst_volume_scrub_opts - options of dst_volume__scrub() */
 struct dst_volume_scrub_opts {
 	size_t sz;
-	bool repair;	/* overwrite copies that differ with the first copy */
+	bool repair;	/* overwrite sectors that differ from the majority of the copies */
 	bool end;	/* end the scrub that runs */
-	bool reserved[sizeof(size_t) - 2];
+	bool has_source; /* with repair: one node is right, whatever the others have */
+	uint8_t source;	/* its index */
+	bool reserved[4];
 };
 
 /**

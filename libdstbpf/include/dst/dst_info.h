@@ -133,6 +133,10 @@ struct dst_node_info {
 	uint32_t silent_ms;
 	bool failing; /* its disk has failed the last read, or the last write or flush */
 	uint32_t outages; /* how often it was lost while it was in service */
+	/*
+	 * bytes in which the last scrub of this assembly has found this copy to be the wrong one
+	 */
+	uint64_t wrong;
 };
 
 /* One copy of some sectors. */

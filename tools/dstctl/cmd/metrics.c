@@ -68,6 +68,7 @@ static const struct metric node_metrics[] = {
 	       .divisor = 1e9),
 	METRIC("reads_total", "reads", "Reads that it has completed"),
 	METRIC("writes_total", "writes", "Writes and flushes that it has completed"),
+	METRIC("wrong_bytes", "wrong", "Data that the last scrub has found to be wrong on it"),
 	METRIC("outages_total", "outages", "How often it was lost while it was in service"),
 	METRIC("errors_total", "errors", "Requests that have failed"),
 	{ 0 },

@@ -109,6 +109,7 @@ struct scrub {
 	uint64_t total;
 	uint64_t skipped;
 	uint64_t errors;
+	uint64_t repaired;
 };
 
 static int copy_scrub(const struct dst_volume_info *info, void *arg)
@@ -119,6 +120,7 @@ static int copy_scrub(const struct dst_volume_info *info, void *arg)
 	scrub->total = info->scrub_total;
 	scrub->skipped = info->scrub_skipped;
 	scrub->errors = info->scrub_errors;
+	scrub->repaired = info->last_scrub_repaired;
 	return 0;
 }
 
@@ -138,23 +140,24 @@ static int report_scrub(const struct scrub *scrub, bool repair)
 	const char *name = scrub->ctx->args[0];
 	char text[96] = "nothing differs", compared[32], other[32], skipped[64] = "";
 	uint64_t done = scrub->done - scrub->skipped;
+	bool repaired = repair && scrub->repaired == scrub->errors;
 
 	if (scrub->ctx->json) {
 		print_json(json_pack("{s:s, s:I, s:I, s:I, s:b}", "volume", name, "compared",
 				     (json_int_t)done, "skipped", (json_int_t)scrub->skipped,
 				     "differed", (json_int_t)scrub->errors, "repaired",
-				     scrub->errors && repair));
-		return scrub->skipped || (scrub->errors && !repair) ? EXIT_REFUSED : 0;
+				     scrub->errors && repaired));
+		return scrub->skipped || (scrub->errors && !repaired) ? EXIT_REFUSED : 0;
 	}
 	if (scrub->errors)
-		snprintf(text, sizeof(text), repair ? "%s differed and were repaired" :
-			 "%s differ (--repair keeps the first copy, even if it is wrong)",
+		snprintf(text, sizeof(text), repaired ? "%s differed and were repaired" :
+			 "%s differ ('dstctl status' shows what to do)",
 			 size_text(scrub->errors, other));
 	if (scrub->skipped)
 		snprintf(skipped, sizeof(skipped), "; %s not compared on every copy",
 			 size_text(scrub->skipped, other));
 	size_text(done, compared);
-	if (scrub->skipped || (scrub->errors && !repair))
+	if (scrub->skipped || (scrub->errors && !repaired))
 		return refuse("volume %s: %s compared, %s%s", name, compared, text, skipped);
 	printf("volume %s: %s compared, %s\n", name, compared, text);
 	return 0;
@@ -195,8 +198,13 @@ int volume_scrub(struct context *ctx)
 {
 	bool repair = option(ctx, "repair"), end = option(ctx, "stop");
 	struct scrub scrub = { .ctx = ctx };
+	uint64_t source = 0;
 
 	DST_OPTS(dst_volume_scrub_opts, opts, .repair = repair, .end = end);
+	if (!option_number(ctx, "source", 0, 255, &source))
+		return EXIT_USAGE;
+	if (option(ctx, "source") && !repair)
+		return usage_error(ctx, "--source needs --repair");
 	if (!ctx->nargs == !option(ctx, "all"))
 		return usage_error(ctx, "give either VOL or --all");
 	if (!ctx->nargs && (end || repair || option(ctx, "wait")))
@@ -205,6 +213,8 @@ int volume_scrub(struct context *ctx)
 		return scrub_all(ctx);
 	if (end && (repair || option(ctx, "wait")))
 		return usage_error(ctx, "--stop can't be combined with other options");
+	opts.has_source = option(ctx, "source");
+	opts.source = (uint8_t)source;
 	if (dst_volume__scrub(ctx->dst, ctx->args[0], &opts))
 		return refused(ctx);
 	if (option(ctx, "wait"))

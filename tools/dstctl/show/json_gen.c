@@ -97,6 +97,7 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "silent_ms", number_json(info->silent_ms));
 	json_object_set_new(json, "failing", json_boolean(info->failing));
 	json_object_set_new(json, "outages", number_json(info->outages));
+	json_object_set_new(json, "wrong", number_json(info->wrong));
 	return json;
 }
 

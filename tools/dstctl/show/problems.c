@@ -200,11 +200,17 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 		      const struct dst_node_info *node)
 {
-	char code[32], *text = NULL;
+	char code[32], size[32], *text = NULL;
 	json_t *problem;
 	size_t len;
 	FILE *out;
 
+	if (node->wrong) {
+		problem = add_problem(problems, "node-wrong-data",
+				      "node %u (%s): the last scrub has found %s of wrong data on it",
+				      node->index, node->where, size_text(node->wrong, size));
+		json_object_set_new(problem, "node", json_integer(node->index));
+	}
 	/* The nodes of a fenced volume are healthy. Another machine uses them. */
 	if ((node->state == DST_NODE_STATE_IN_SYNC && !*node->reason &&
 	     !(node->needed && node->failing)) ||
@@ -327,7 +333,10 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 		return;
 	problem = add_problem(problems, "copies-differ", "a scrub has found that %s differ",
 			      size_text(volume->differing, size));
-	add_advice(problem, "If you know the bad disk, replace it, and scrub again");
-	add_advice(problem, "Or overwrite all copies with the first one, EVEN IF THAT IS WRONG");
-	add_command(problem, "dstctl volume scrub %s --repair", volume->name);
+	if (volume->copies > 2) {
+		add_advice(problem, "Repair them from the majority");
+		add_command(problem, "dstctl volume scrub %s --repair", volume->name);
+	}
+	add_advice(problem, "If there is no majority, find out which node is right, and name it");
+	add_command(problem, "dstctl volume scrub %s --repair --source INDEX", volume->name);
 }

@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Compares the copies of one run for a scrub. If they differ, it decides for each sector which data
+ * is right: that of the copy that the operator has named, or else that of more than half of the
+ * copies. Without such a majority the sector is only reported.
+ *
+ * The vote needs two buffers, however many copies there are (Boyer and Moore, "MJRTY", 1991).
+ */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
+#include <linux/bitmap.h>
+
+#include "resync/resync.h"
+
+struct run {
+	struct dstb_sync *sync;
+	const struct dstb_placement *place;
+	u64 sector;		/* in the volume */
+	u32 nr;			/* its region */
+	unsigned long legs;	/* a bit for each copy that has the region */
+};
+
+#define for_each_copy(leg, run)	for_each_set_bit(leg, &(run)->legs, DSTB_MAX_LEGS)
+
+static struct dstb_node *node_of(const struct run *run, u32 leg)
+{
+	return run->sync->set->nodes[run->place->legs[leg].node];
+}
+
+static int read_copy(const struct run *run, u32 leg, void *buf)
+{
+	return dstb_repair_read(run->sync, run->place, leg, run->sector, run->nr, buf);
+}
+
+static bool same_sector(const struct dstb_sync *sync, u32 i)
+{
+	return !memcmp(sync->from + (i << SECTOR_SHIFT), sync->to + (i << SECTOR_SHIFT),
+		       SECTOR_SIZE);
+}
+
+static void copy_sector(void *to, const void *from, u32 i)
+{
+	memcpy(to + (i << SECTOR_SHIFT), from + (i << SECTOR_SHIFT), SECTOR_SIZE);
+}
+
+/* Returns 0 if all copies are equal, 1 if not, or a negative errno. */
+static int compare(const struct run *run)
+{
+	struct dstb_sync *sync = run->sync;
+	u32 first = __ffs(run->legs), leg;
+	int err;
+
+	for_each_copy(leg, run) {
+		err = read_copy(run, leg, leg == first ? sync->from : sync->to);
+		if (err)
+			return err;
+		if (leg != first &&
+		    memcmp(sync->from, sync->to, run->place->nr_sectors << SECTOR_SHIFT))
+			return 1;
+	}
+	return 0;
+}
+
+/* Puts the only data that can have a majority into sync->from, for each sector. */
+static int find_candidates(const struct run *run)
+{
+	struct dstb_sync *sync = run->sync;
+	u32 leg, i;
+	int err;
+
+	memset(sync->votes, 0, sizeof(sync->votes));
+	for_each_copy(leg, run) {
+		err = read_copy(run, leg, sync->to);
+		if (err)
+			return err;
+		for (i = 0; i < run->place->nr_sectors; i++) {
+			if (!sync->votes[i])
+				copy_sector(sync->from, sync->to, i);
+			sync->votes[i] += same_sector(sync, i) ? 1 : -1;
+		}
+	}
+	return 0;
+}
+
+/* Counts the copies that agree with sync->from, for each sector. */
+static int count_votes(const struct run *run)
+{
+	struct dstb_sync *sync = run->sync;
+	u32 leg, i;
+	int err;
+
+	memset(sync->votes, 0, sizeof(sync->votes));
+	for_each_copy(leg, run) {
+		err = read_copy(run, leg, sync->to);
+		if (err)
+			return err;
+		for (i = 0; i < run->place->nr_sectors; i++)
+			sync->votes[i] += same_sector(sync, i);
+	}
+	return 0;
+}
+
+/* Returns the leg that the operator has named, or -1. */
+static int named_source(const struct run *run)
+{
+	u32 leg;
+
+	for_each_copy(leg, run)
+		if (uuid_equal(&node_of(run, leg)->disk.uuid, &run->sync->source))
+			return leg;
+	return -1;
+}
+
+/* Blames a copy for its sectors that lost against @quorum votes, and repairs them if asked to. */
+static int judge_copy(const struct run *run, u32 leg, u32 quorum, bool repair)
+{
+	struct dstb_node *node = node_of(run, leg);
+	struct dstb_sync *sync = run->sync;
+	u32 nr = 0, first = 0, i;
+	int err = read_copy(run, leg, sync->to);
+
+	for (i = 0; !err && i < run->place->nr_sectors; i++) {
+		if (sync->votes[i] < quorum || same_sector(sync, i))
+			continue;
+		if (!nr++)
+			first = i;
+		copy_sector(sync->to, sync->from, i);
+	}
+	if (err || !nr)
+		return err;
+	if (!dstb_sync_is_valid(sync) ||
+	    (repair && dstb_sync_write(sync->set, &run->place->legs[leg], run->place->nr_sectors,
+				       sync->to, true)))
+		return -EAGAIN;
+	WRITE_ONCE(node->sync.wrong, node->sync.wrong + nr);
+	pr_warn_ratelimited("volume %s: scrub: %u sectors from %llu %s wrong on node %u\n",
+			    sync->set->client.name, nr, run->sector + first,
+			    repair ? "were" : "are", node->index);
+	return 0;
+}
+
+static void count_differences(const struct run *run, u32 quorum, bool repair)
+{
+	u32 copies = hweight_long(run->legs), differing = 0, open = 0, first = 0, i;
+	struct dstb_sync *sync = run->sync;
+
+	for (i = 0; i < run->place->nr_sectors; i++) {
+		differing += sync->votes[i] < copies;
+		if (sync->votes[i] < quorum && !open++)
+			first = i;
+	}
+	if (open)
+		pr_warn_ratelimited("volume %s: scrub: %u sectors from %llu differ, and no data has a majority\n",
+				    sync->set->client.name, open, run->sector + first);
+	guard(spinlock_irq)(&sync->lock);
+	sync->status.errors += differing;
+	sync->status.mended += repair ? differing - open : 0;
+}
+
+static int resolve(const struct run *run)
+{
+	struct dstb_sync *sync = run->sync;
+	int source = named_source(run), err;
+	u32 quorum = source < 0 ? hweight_long(run->legs) / 2 + 1 : 1, leg;
+	/* If the named copy is missing, the others must not decide in its place. */
+	bool repair = READ_ONCE(sync->repair) && (source >= 0 || uuid_is_null(&sync->source));
+
+	err = source < 0 ? find_candidates(run) : read_copy(run, source, sync->from);
+	err = err ?: count_votes(run);
+	for_each_copy(leg, run)
+		err = err ?: judge_copy(run, leg, quorum, repair);
+	if (!err)
+		count_differences(run, quorum, repair);
+	return err;
+}
+
+/*
+ * Scrubs a run that begins at @sector of the volume, in the locked region @nr. Call
+ * dstb_sync_begin() first. Returns -EAGAIN to try again later.
+ */
+int dstb_scrub_run(struct dstb_sync *sync, const struct dstb_placement *place, u64 sector, u32 nr)
+{
+	struct run run = { .sync = sync, .place = place, .sector = sector, .nr = nr };
+	u32 leg;
+	int err;
+
+	for (leg = 0; leg < place->nr_legs; leg++) {
+		if (dstb_node_has_region(node_of(&run, leg), nr))
+			run.legs |= BIT(leg);
+		else
+			sync->scrub_missed = true;
+	}
+	err = run.legs ? compare(&run) : -EAGAIN;
+	if (err > 0)
+		err = resolve(&run);
+	sync->scrub_unreadable |= err == -EIO;
+	return err == -EIO ? 0 : err;
+}
