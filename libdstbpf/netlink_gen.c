@@ -105,6 +105,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_TOO_FEW_COPIES, "too-few-copies", NULL },
 	{ DST_A_VOLUME_WRITES_LOST, "writes-lost", NULL },
 	{ DST_A_VOLUME_SOURCE, "source", NULL },
+	{ DST_A_VOLUME_RESCUE, "rescue", NULL },
 	{ 0 },
 };
 

@@ -219,6 +219,7 @@ static int make(struct dst_handle *handle, uint8_t cmd, const struct dst_volume_
 	if (!nlh)
 		return -ENOMEM;
 	put_flag(nlh, DST_A_VOLUME_DEGRADED, opts->degraded);
+	put_flag(nlh, DST_A_VOLUME_RESCUE, opts->rescue);
 	put_flag(nlh, DST_A_VOLUME_TAKEOVER, opts->takeover);
 	if (!put_spec(nlh, size, spec)) {
 		free(nlh);

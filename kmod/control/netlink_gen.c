@@ -104,7 +104,7 @@ static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_CHECKSU
 };
 
 /* DST_CMD_VOLUME_ASSEMBLE - do */
-static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_CHECKSUM + 1] = {
+static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_RESCUE + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
@@ -115,6 +115,7 @@ static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_CHECK
 	[DST_A_VOLUME_DEGRADED] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_TAKEOVER] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_CHECKSUM] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_RESCUE] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_VOLUME_SUSPEND - do */
@@ -280,7 +281,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_assemble_doit,
 		.policy		= dstb_volume_assemble_nl_policy,
-		.maxattr	= DST_A_VOLUME_CHECKSUM,
+		.maxattr	= DST_A_VOLUME_RESCUE,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{

@@ -132,7 +132,10 @@ static int parse_create(struct genl_info *info, struct dstb_volume_config *cfg)
 static int parse_assemble(struct genl_info *info, struct dstb_volume_config *cfg)
 {
 	cfg->opts.role = DST_ROLE_WRITER;
-	cfg->degraded = nla_get_flag(info->attrs[DST_A_VOLUME_DEGRADED]);
+	if (info->attrs[DST_A_VOLUME_RESCUE])
+		cfg->risk = DSTB_RISK_RESCUE;
+	else if (info->attrs[DST_A_VOLUME_DEGRADED])
+		cfg->risk = DSTB_RISK_DEGRADED;
 	cfg->opts.takeover = nla_get_flag(info->attrs[DST_A_VOLUME_TAKEOVER]);
 	return parse_common(info, true, cfg);
 }

@@ -98,17 +98,39 @@ static enum dstb_outcome check_data(struct dstb_election *e, const struct dstb_r
 	return missing < record->copies ? DSTB_ELECTED : DSTB_NO_COPY;
 }
 
+/* With several disks, nothing says which one is best. So the operator must give only one. */
+static enum dstb_outcome rescue(struct dstb_election *e, const struct dstb_label *const *labels,
+				u32 nr)
+{
+	const struct dstb_label *label = labels[e->winner];
+	const struct dstb_record *record = &label->record;
+	u32 self = dstb_record_find(record, label->id), i;
+
+	for (i = 0; i < nr; i++)
+		if (labels[i] && i != e->winner)
+			return DSTB_NO_COPY;
+	/* It must be a copy of all data. */
+	if (self >= record->copies ||
+	    (record->copies < record->nr && !dstb_record_is_witness(record, record->copies)))
+		return DSTB_NO_COPY;
+	e->found[self] = DSTB_FOUND_IN_SYNC;
+	e->stamp = label->stamp == DSTB_NO_STAMP ? 0 : label->stamp;
+	e->forced = true;
+	e->rescued = true;
+	return DSTB_ELECTED;
+}
+
 /**
  * dstb_elect() - decide whether a volume can be assembled from some disks
  * @election:	gets the details
  * @labels:	what the disks say, in any order; NULL for a disk without one. No id occurs twice
  * @nr:		length of @labels
- * @degraded:	the operator accepts that acknowledged writes may be lost
+ * @risk:	what the operator accepts
  *
  * Return: DSTB_ELECTED, or why not.
  */
 enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_label *const *labels,
-			     u32 nr, bool degraded)
+			     u32 nr, enum dstb_risk risk)
 {
 	enum dstb_outcome votes;
 
@@ -118,8 +140,10 @@ enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_l
 		return DSTB_NO_LABEL;
 	classify_nodes(election, labels, nr);
 	votes = check_votes(election, &labels[election->winner]->record);
-	if (votes == DSTB_SPLIT_BRAIN || (votes && !degraded))
+	if (votes == DSTB_SPLIT_BRAIN || (votes && !risk))
 		return votes;
 	election->forced = votes;
-	return check_data(election, &labels[election->winner]->record);
+	if (!check_data(election, &labels[election->winner]->record))
+		return DSTB_ELECTED;
+	return risk == DSTB_RISK_RESCUE ? rescue(election, labels, nr) : DSTB_NO_COPY;
 }

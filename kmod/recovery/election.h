@@ -25,6 +25,13 @@ enum dstb_outcome {
 	DSTB_NO_COPY,	/* no copy of some data is there; member @culprit had one */
 };
 
+/* What the operator accepts. Each level includes the one before. */
+enum dstb_risk {
+	DSTB_RISK_NONE,
+	DSTB_RISK_DEGRADED,	/* no quorum: writes that only missing nodes have are lost */
+	DSTB_RISK_RESCUE,	/* no copy in sync: one other copy counts, whatever it holds */
+};
+
 /**
  * struct dstb_election - the result of an election
  * @winner:	the label whose record counts
@@ -33,6 +40,7 @@ enum dstb_outcome {
  * @promised:	the highest term that one of them has promised
  * @stamp:	the highest stamp of a copy in sync
  * @forced:	the election has succeeded only because of --degraded
+ * @rescued:	the only label is that of a copy that is not in sync; implies @forced
  * @found:	enum dstb_found of each member
  */
 struct dstb_election {
@@ -42,10 +50,11 @@ struct dstb_election {
 	DSTB_COUNTER promised;
 	DSTB_COUNTER stamp;
 	bool forced;
+	bool rescued;
 	u8 found[DSTB_MAX_MEMBERS];
 };
 
 enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_label *const *labels,
-			     u32 nr, bool degraded);
+			     u32 nr, enum dstb_risk risk);
 
 #endif /* _DSTB_ELECTION_H */

@@ -49,6 +49,21 @@ static void apply_found(struct dstb_core *core, u32 i, const struct dstb_electio
 		m->doubt = DSTB_DOUBT_INVALID;
 }
 
+/* Makes the copy with @label the only one in sync. The bitmap does not say what the others lack. */
+static void make_only_copy(struct dstb_record *record, const struct dstb_label *label)
+{
+	u32 self = dstb_record_find(record, label->id), i;
+
+	record->flags = 0;
+	for (i = 0; i < record->copies; i++) {
+		record->entries[i].flags &= DST_DISK_NODE_NEW;
+		record->entries[i].flags |= i == self ? DST_DISK_NODE_IN_SYNC :
+							DST_DISK_NODE_INVALID;
+	}
+	record->entries[self].gen = record->gen;
+	record->entries[self].stamp = 0;
+}
+
 /**
  * dstb_core_assemble() - start a volume after an election
  * @core:	gets the state; the links of all voters are up
@@ -65,6 +80,8 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 
 	memset(core, 0, sizeof(*core));
 	*record = labels[election->winner]->record;
+	if (election->rescued)
+		make_only_copy(record, labels[election->winner]);
 	core->term = owner;
 	dstb_core_claim(core, election->promised);
 	core->stamp = election->stamp;
@@ -83,6 +100,9 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 		return;
 	memmove(record->forks + 1, record->forks, sizeof(record->forks) - sizeof(record->forks[0]));
 	record->forks[0] = (struct dstb_fork) { .lineage = core->term, .from = record->gen };
+	/* An outdated copy stores records, too. A node with the same one may have more data. */
+	if (election->rescued)
+		record->forks[0].from = (struct dstb_gen) {};
 }
 
 /* ---- leaving ---- */

@@ -215,7 +215,7 @@ static int report_no_copy(const struct assembly *as, struct netlink_ext_ack *ext
 	u32 index = as->election.culprit;
 
 	if (as->election.found[index] == DSTB_FOUND_INVALID)
-		return dstb_error(extack, -EMEDIUMTYPE,
+		return dstb_error(extack, -ENODATA,
 				  "the disk of node %u is an old copy. Assemble with the current disk",
 				  index);
 	if (error)
@@ -225,9 +225,9 @@ static int report_no_copy(const struct assembly *as, struct netlink_ext_ack *ext
 			  index);
 }
 
-static int elect(struct assembly *as, bool degraded, struct netlink_ext_ack *extack)
+static int elect(struct assembly *as, enum dstb_risk risk, struct netlink_ext_ack *extack)
 {
-	enum dstb_outcome outcome = dstb_elect(&as->election, as->labels, as->nr, degraded);
+	enum dstb_outcome outcome = dstb_elect(&as->election, as->labels, as->nr, risk);
 	const char *error = first_error(as);
 
 	as->best = &as->all[as->election.winner];
@@ -416,7 +416,7 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	leave_out_others(as, &cfg->uuid);
 	leave_out_far_ahead(as);
 	err = check_same_volume(as, extack) ?:
-	      elect(as, cfg->degraded, extack) ?: assign_indices(as, extack) ?:
+	      elect(as, cfg->risk, extack) ?: assign_indices(as, extack) ?:
 	      dstb_volume_take_uuid(vol, as->best->super->volume, extack) ?: build_table(as);
 	if (err)
 		return err;
@@ -424,9 +424,12 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	err = dstb_volume_lay_out(vol, cfg, vol->members.super->fingerprint, extack) ?:
 	      check_layout(vol, extack);
 	/* Elect again with the stamps. They can be compared only when no other writer is left. */
-	err = err ?: reopen_all(as, extack) ?: elect(as, cfg->degraded, extack);
+	err = err ?: reopen_all(as, extack) ?: elect(as, cfg->risk, extack);
 	if (err)
 		return err;
+	if (as->election.rescued)
+		pr_warn("volume %s: rescued from a copy that was not in sync: check its contents\n",
+			vol->set.client.name);
 	spin_lock_irq(&vol->set.lock);
 	dstb_core_assemble(vol->set.core, &as->election, as->labels, as->nr,
 			   vol->set.client.instance);
@@ -500,6 +503,6 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 	}
 	if (vol->set.map.layout.copies > 1)
 		err = dstb_member_init_mirror(&vol->members) ?: read_bitmaps(vol, extack);
-	vol->members.degraded_ok = cfg->degraded;
+	vol->members.degraded_ok = cfg->risk;
 	return err ?: dstb_member_first_commit(&vol->members, extack);
 }

@@ -21,7 +21,7 @@ struct seq_file;
  * @policy:	name of a registered policy
  * @opts:	how the volume uses its nodes
  * @overwrite:	accept disks that are not blank
- * @degraded:	assemble without a quorum
+ * @risk:	what an assembly may lose
  * @grace_given: use the grace time in @opts instead of the default
  * @nr_params:	length of @params
  * @params:	parameters of the policy
@@ -35,7 +35,7 @@ struct dstb_volume_config {
 	char policy[DSTB_POLICY_NAME_LEN];
 	struct dstb_options opts;
 	bool overwrite;
-	bool degraded;
+	enum dstb_risk risk;
 	bool grace_given;
 	u32 nr_params;
 	struct dstb_param params[DSTB_MAX_PARAMS];

@@ -379,7 +379,7 @@ static void find_disks(struct world *w, struct host *h)
 		h->disks[i] = w->places[h->core.record.entries[i].id];
 }
 
-static bool assemble(struct world *w, struct host *h, u32 set, bool degraded)
+static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk risk)
 {
 	const struct dstb_label *labels[DISKS] = {};
 	struct dstb_election election;
@@ -392,8 +392,13 @@ static bool assemble(struct world *w, struct host *h, u32 set, bool degraded)
 			return false;
 		labels[d] = set & BIT(d) ? &w->disks[d].label : NULL;
 	}
-	if (dstb_elect(&election, labels, DISKS, degraded) || election.forced != degraded)
+	if (dstb_elect(&election, labels, DISKS, risk) ||
+	    election.forced + election.rescued != risk)
 		return false;
+	/* The operator accepts what a new disk holds. */
+	for (u32 d = 0; election.rescued && d < DISKS; d++)
+		if (labels[d] && w->disks[d].value == GARBAGE)
+			w->disks[d].value = 0;
 	for (u32 d = 0; d < DISKS; d++)
 		if (labels[d])
 			end_sessions(w, d);
@@ -407,18 +412,23 @@ static bool assemble(struct world *w, struct host *h, u32 set, bool degraded)
 	}
 	h->unclean = h->intent && !(h->core.record.flags & DST_DISK_CLEAN);
 	h->unflushed = h->core.record.flags & DST_DISK_CLEAN ? 0 : BIT(DISKS) - 1;
-	w->excuses |= degraded ? FORKED : 0;
+	w->excuses |= risk ? FORKED : 0;
 	return true;
 }
 
 static bool restart(struct world *w, struct host *h, u32 set)
 {
-	return assemble(w, h, set, false);
+	return assemble(w, h, set, DSTB_RISK_NONE);
 }
 
 static bool force(struct world *w, struct host *h, u32 set)
 {
-	return assemble(w, h, set, true);
+	return assemble(w, h, set, DSTB_RISK_DEGRADED);
+}
+
+static bool rescue(struct world *w, struct host *h, u32 set)
+{
+	return assemble(w, h, set, DSTB_RISK_RESCUE);
 }
 
 /* ---- faults ---- */
@@ -605,6 +615,7 @@ static const struct rule {
 	{ restart, ALONE, FAULTS, "assembles from disks %#x" },
 	{ restart, BESIDE, TAKEOVER, "takes over disks %#x" },
 	{ force, SETS, DEGRADED, "assembles from disks %#x with --degraded" },
+	{ rescue, SETS, DEGRADED, "assembles from disks %#x with --rescue" },
 	{ cut, LINKED | ANY_TIME, CUT, "loses member %u" },
 	{ cut_after_label, EACH | ANY_TIME, CUT, "loses member %u, which has stored its label" },
 	{ cut_after_data, EACH, CUT, "loses member %u, which has stored the data" },

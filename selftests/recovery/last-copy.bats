@@ -52,3 +52,35 @@ load ../lib/members
 	stopped_equal /dev/a /dev/b
 	got "$old" /dev/b 3
 }
+
+@test "if the source dies in a resync, --rescue starts the other copy, and overwrites no disk by itself" {
+	local before
+	mirrored 2 16 --grace 1
+	patterns
+	put "$old" /dev/dst/v
+	quiet v
+	dstctl node suspend v 1
+	writes $((9 << 20))
+	writes $((11 << 20))
+	window region_ms
+	dstctl node resume v 1
+	in_window
+	cut_host 0
+	cut_host 1
+	let_go
+	dstctl volume stop v --force
+	heal_host 0
+	heal_host 1
+	refused "node 0 is missing.*--rescue" dstctl volume assemble v "${where[1]}" --degraded --takeover
+	before=$(sum /dev/d0)
+	again v "${where[1]}" --rescue --takeover
+	got "$old" /dev/dst/v
+	writes 0
+	stop v
+	refused "split brain" dstctl volume assemble v "${where[@]}" --takeover
+	equal "the old source" "$(sum /dev/d0)" "$before"
+	again v "${where[1]}"
+	dstctl node replace v 0 "$(disk c 16)"
+	in_sync v
+	stopped_equal /dev/c /dev/d1
+}

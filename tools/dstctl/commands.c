@@ -44,6 +44,8 @@ static const struct option_def volume_create_options[] = {
 
 static const struct option_def volume_assemble_options[] = {
 	{ .name = "scan", .help = "search the disks of this machine for nodes of the volume" },
+	{ .name = "rescue",
+	  .help = "start a mirror from one disk that is not in sync. ITS DATA IS OLD OR MIXED" },
 	{ .name = "degraded",
 	  .help = "assemble it without a quorum, or without some nodes. NEW DATA MAY BE LOST" },
 	{ .name = "takeover", .help = "end the access of the machine that has the volume now" },
@@ -87,10 +89,10 @@ static const struct option_def volume_wait_options[] = {
 
 static const struct option_def volume_scrub_options[] = {
 	{ .name = "repair",
-	  .help = "overwrite sectors that differ from the majority of the copies" },
+	  .help = "overwrite sectors that differ from the majority" },
 	{ .name = "source",
 	  .arg = "INDEX",
-	  .help = "with --repair: this node is right, whatever the others have. Needed for two copies" },
+	  .help = "with --repair: this node is right. Needed if there are only two copies" },
 	{ .name = "wait", .help = "wait until it has ended; status 1 if copies still differ" },
 	{ .name = "all", .help = "in place of VOL: each volume that has copies to compare" },
 	{ .name = "stop", .help = "end the scrub that runs" },

@@ -204,6 +204,7 @@ attribute-sets:
       - { name: too-few-copies, type: flag, doc: "min-copies is above 1, and fewer copies are in sync" }
       - { name: writes-lost, type: flag, doc: "acknowledged writes may be gone with a cache; flushes fail until volume-clear" }
       - { name: source, type: u32, checks: { max: 255 }, doc: "scrub: with repair, the index of the node that is right" }
+      - { name: rescue, type: flag, doc: "assemble from one copy that is outdated, or in the middle of a resync; implies degraded" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -311,14 +312,15 @@ operations:
       name: volume-assemble
       doc: |
         Start an existing volume from the superblocks of its nodes. EBUSY means that another machine uses it, ETXTBSY that a local
-        disk is in use. If the policy is not loaded, a reply with its name comes before the error ENOPKG. With uuid,
+        disk is in use, ENODATA that no copy in sync is there.
+        If the policy is not loaded, a reply with its name comes before the error ENOPKG. With uuid,
         the nodes must belong to that volume, and it gets the name whatever its name was.
       attribute-set: volume
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, degraded, takeover, checksum]
+          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, degraded, takeover, checksum, rescue]
         reply:
           attributes: [name, uuid, major, minor, size, policy]
     -

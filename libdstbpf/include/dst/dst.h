@@ -354,7 +354,8 @@ struct dst_volume_assemble_opts {
 	size_t sz;
 	bool degraded;	/* without a quorum or some nodes: new data may be lost */
 	bool takeover;	/* end the access of the machine that has the volume now */
-	bool reserved[sizeof(size_t) - 2];
+	bool rescue;	/* from one copy that is not in sync: its data is old, or mixed */
+	bool reserved[sizeof(size_t) - 3];
 };
 
 /**

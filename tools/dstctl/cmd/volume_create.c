@@ -189,6 +189,13 @@ static int not_assembled(const struct context *ctx, int err)
 		return refuse("%s. If no other machine uses the missing nodes, %s",
 			      dst_handle__error(ctx->dst),
 			      "--degraded starts without them. Writes that only they have are lost");
+	if (err == -ENODATA && option(ctx, "rescue"))
+		return refuse("%s. --rescue takes one disk of a mirror, and no other node",
+			      dst_handle__error(ctx->dst));
+	if (err == -ENODATA)
+		return refuse("%s. If that is lost for good, %s. Its data is old or mixed",
+			      dst_handle__error(ctx->dst),
+			      "--rescue starts a mirror from one other disk");
 	if (err == -ENOPKG)
 		return refuse_with(ENOPKG, "%s. Load it with 'dstctl policy load FILE'",
 				   dst_handle__error(ctx->dst));
@@ -201,7 +208,7 @@ static int not_assembled(const struct context *ctx, int err)
 static int assemble(struct context *ctx, const char *name, const struct scan *scan)
 {
 	DST_OPTS(dst_volume_assemble_opts, how, .degraded = option(ctx, "degraded"),
-		 .takeover = option(ctx, "takeover"));
+		 .takeover = option(ctx, "takeover"), .rescue = option(ctx, "rescue"));
 	DST_OPTS(dst_volume_opts, opts);
 	struct dst_volume_spec *spec;
 	int status, err = 0;
