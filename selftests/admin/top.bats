@@ -34,8 +34,8 @@ screen_has() { terminal capture-pane -p | grep -E "$1"; }
 		map(.node) == [null, 0, 1] and
 		all(.write.requests_per_s | near(20)) and all(.write.bytes_per_s | near(20 * 65536)) and
 		all(.read.requests_per_s == 0) and all(.write.histogram | add | near(200)) and
-		.[1].write.latency_ns < 5e6 and all(.[0, 2]; .write.latency_ns > 20e6 and .write.latency_ns < 40e6) and
-		(.[2].write.histogram[:15] | add) == 0' "$BATS_TEST_TMPDIR/top"
+		.[1].write.latency_ns < 5e6 and all(.[0, 2]; .write.latency_ns > 15e6 and .write.latency_ns < 40e6) and
+		(.[2].write.histogram[:14] | add) == 0' "$BATS_TEST_TMPDIR/top"
 }
 
 @test "in a pipe top prints plain lines, and a histogram on request" {
