@@ -438,7 +438,8 @@ static int show_shipped(struct dst_handle *handle, const char *path,
 }
 
 int dst_policy__for_each_shipped(struct dst_handle *handle,
-				 int (*fn)(const struct dst_policy_info *, void *), void *arg)
+				 int (*fn)(const struct dst_policy_info *info, void *arg),
+				 void *arg)
 {
 	char pattern[PATH_MAX];
 	glob_t files;

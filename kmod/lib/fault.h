@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Fault points let tests inject errors, and hold race windows open. They exist only in a module that
- * was built with FAULT_POINTS=1, and are off until a test sets them. A delay ends early when it is
- * set to 0.
+ * Fault points let tests inject errors, and hold race windows open. They exist only in a module
+ * that was built with FAULT_POINTS=1, and are off until a test sets them. A delay ends early when
+ * it is set to 0.
  *
  * Each volume has its own in /sys/kernel/debug/dst/faults/VOLUME. All exports share
  * /sys/kernel/debug/dst/target_*.

@@ -13,8 +13,8 @@
  * Closing. A failed sendmsg() only stops the sending. rx_work receives the peer's last messages,
  * and then breaks the connection. dstb_conn_fail() only marks the connection and tells its owner.
  * dstb_conn_close() detaches the callbacks, disables rx_work, and discards the socket's send queue.
- * Only then do messages and their pages go back to their owners (R10 in docs/dev/recovery.md). Packets
- * that are already in a qdisc or in the NIC's ring can't be recalled.
+ * Only then do messages and their pages go back to their owners (R10 in docs/dev/recovery.md).
+ * Packets that are already in a qdisc or in the NIC's ring can't be recalled.
  */
 #include <linux/net.h>
 #include <linux/sched/mm.h>

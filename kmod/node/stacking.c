@@ -7,9 +7,9 @@
  * No volume is above one that is being created. At a later reconnect, the chain has all volumes of
  * this kernel that are above it, directly or indirectly.
  *
- * The chain of a remote writer is unverified: the writer may lie. It counts only when the
- * operator adds or replaces a node, so it can't keep a member from connecting. docs/dev/decisions.md
- * lists the cycles that are not found.
+ * The chain of a remote writer is unverified: the writer may lie. It counts only when the operator
+ * adds or replaces a node, so it can't keep a member from connecting. docs/dev/decisions.md lists
+ * the cycles that are not found.
  */
 #include <linux/blkdev.h>
 #include <linux/file.h>

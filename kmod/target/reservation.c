@@ -4,8 +4,8 @@
  * under dstb_target_lock.
  *
  * A session begins only after the device has completed the commands of the session that it replaces
- * (R6 in docs/dev/recovery.md), and of the writers that it fences (R5). Meanwhile its claim waits in
- * the export's queue, and occupies no worker. The claim is decided again when a session closes,
+ * (R6 in docs/dev/recovery.md), and of the writers that it fences (R5). Meanwhile its claim waits
+ * in the export's queue, and occupies no worker. The claim is decided again when a session closes,
  * when the claim ahead is decided, when the export is suspended or removed, and periodically.
  *
  * Each decision starts from scratch, so a spurious kick is harmless. The first claim waits only for

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Adds a node to a running volume, or removes one. docs/dev/recovery.md explains why a crash in between
- * can't cause a split brain.
+ * Adds a node to a running volume, or removes one. docs/dev/recovery.md explains why a crash in
+ * between can't cause a split brain.
  *
  * The steps that can fail come first: opening and inspecting the new disk, asking the policy, and
  * allocating memory. Then requests and resync are paused. The table of nodes and the mapping are

@@ -72,7 +72,7 @@ screen_has() { terminal capture-pane -p | grep -E "$1"; }
 	background dstctl top > /dev/null
 	sleep 30
 	meters_are on
-	kill -KILL $background
+	kill -KILL "$background"
 	sleep 5
 	meters_are off
 }
@@ -90,7 +90,7 @@ screen_has() { terminal capture-pane -p | grep -E "$1"; }
 	stop v
 	again v /dev/b /dev/c
 	sleep 3
-	kill -0 $background
+	kill -0 "$background"
 	tail -n 1 "$BATS_TEST_TMPDIR/top" | jq -e 'map(.where) == ["", "/dev/b", "/dev/c"]'
 }
 
