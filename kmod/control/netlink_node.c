@@ -358,7 +358,7 @@ static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 			   waits ? jiffies_to_msecs(jiffies - answered) : 0) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_NODE_WRONG, READ_ONCE(node->sync.wrong)) ?:
 	       nla_put_u32(skb, DST_A_NODE_OUTAGES, READ_ONCE(node->outages)) ?:
-	       READ_ONCE(node->failing) ? nla_put_flag(skb, DST_A_NODE_FAILING) : 0;
+	       READ_ONCE(node->disk.failing) ? nla_put_flag(skb, DST_A_NODE_FAILING) : 0;
 }
 
 static int put_member(struct sk_buff *skb, struct dstb_node *node)

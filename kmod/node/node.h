@@ -84,6 +84,7 @@ struct dstb_node_ops {
  * @read_only:	takes no writes
  * @cached:	counts the writes that have ended in a volatile cache
  * @flushed:	what @cached was when the last successful flush was sent
+ * @failing:	bit READ or WRITE: it has failed the last leg of that direction
  * @instance:	of the export or the disk, when it was last in service
  * @uuid:	identifies the disk in the record
  * @super_seq:	sequence number of the superblock written last
@@ -97,6 +98,7 @@ struct dstb_node_disk {
 	bool read_only;
 	atomic_t cached;
 	u32 flushed;
+	unsigned long failing;
 	u64 instance;
 	uuid_t uuid;
 	u64 super_seq;
@@ -228,7 +230,6 @@ struct dstb_node_sync {
  * @stats:	its counters
  * @meter:	counts its legs, also those of the resync, while somebody looks
  * @answered:	jiffies when it last ended a leg, or had none
- * @failing:	bit READ or WRITE: its disk has failed the last leg of that direction
  * @outages:	how often it was lost while in service. Under @lock
  * @link:	how and when the node is connected
  * @grace:	how long requests wait for a lost node
@@ -261,7 +262,6 @@ struct dstb_node {
 	struct dstb_node_stats stats;
 	struct dstb_meter meter;
 	unsigned long answered;
-	unsigned long failing;
 	u32 outages;
 	struct dstb_node_link link;
 	struct dstb_node_grace grace;
@@ -360,9 +360,6 @@ static inline bool dstb_leg_may_read(struct dstb_leg *leg)
 	return dstb_node_has_region(leg->node, leg->req->region);
 }
 
-void dstb_node_note_write(const struct dstb_leg *leg);
-void dstb_node_note_result(const struct dstb_leg *leg, blk_status_t status);
-
 /* Counts a leg that is about to be sent. */
 static inline void dstb_node_leg_begins(struct dstb_leg *leg)
 {
@@ -370,20 +367,6 @@ static inline void dstb_node_leg_begins(struct dstb_leg *leg)
 		leg->cached = atomic_read(&leg->node->disk.cached);
 	atomic_inc(&leg->node->stats.in_flight);
 	smp_mb__after_atomic(); /* count, then check the node: pairs with dstb_node_busy() */
-}
-
-/* The end() of each request calls this first. */
-static inline void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status)
-{
-	if (static_branch_unlikely(&dstb_metering) && !status)
-		dstb_meter_count(&leg->node->meter, leg->req, leg->started_ns);
-	if (leg->req->op != REQ_OP_READ && !status)
-		dstb_node_note_write(leg);
-	if (unlikely(status || READ_ONCE(leg->node->failing)))
-		dstb_node_note_result(leg, status);
-	atomic_dec(&leg->node->stats.in_flight);
-	if (likely(status != BLK_STS_TRANSPORT))
-		WRITE_ONCE(leg->node->answered, jiffies);
 }
 
 /* Describes a node for a policy. */
@@ -395,6 +378,9 @@ static inline struct dstb_pick_leg dstb_node_pick_leg(const struct dstb_node *no
 			 (dstb_node_in_sync(node) ? DSTB_VIEW_IN_SYNC : 0),
 	};
 }
+
+/* account.c */
+void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status);
 
 /* local.c */
 int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 index, struct netlink_ext_ack *extack);

@@ -96,47 +96,6 @@ bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
 	return true;
 }
 
-/**
- * dstb_node_note_write() - keep track of what the cache of a node holds
- * @leg:	a write or a flush that has succeeded; it still counts as in flight
- *
- * If flushes end out of order, the node looks less flushed than it is. That is safe.
- * Context: any.
- */
-void dstb_node_note_write(const struct dstb_leg *leg)
-{
-	struct dstb_node *node = leg->node;
-	/* The cache of a local disk can be switched on at any time. */
-	struct block_device *bdev = READ_ONCE(node->local.bdev);
-
-	if (leg->req->op == REQ_OP_FLUSH)
-		WRITE_ONCE(node->disk.flushed, leg->cached);
-	else if (!(leg->req->op == REQ_OP_WRITE && leg->req->opf & REQ_FUA) &&
-		 (node->disk.volatile_cache || (bdev && bdev_write_cache(bdev))))
-		atomic_inc(&node->disk.cached);
-}
-
-/**
- * dstb_node_note_result() - remember whether the disk of a node works, for the operator
- * @leg:	a leg that has ended
- * @status:	its result
- *
- * The last copy stays in sync although its disk fails, so its state does not show that.
- * Context: any.
- */
-void dstb_node_note_result(const struct dstb_leg *leg, blk_status_t status)
-{
-	enum req_op op = leg->req->op;
-	int direction = op == REQ_OP_READ ? READ : WRITE;
-
-	/* A healthy disk may refuse a request, and may lack other operations. */
-	if (status == BLK_STS_TRANSPORT || status == BLK_STS_AGAIN || status == BLK_STS_INVAL ||
-	    status == BLK_STS_NOTSUPP ||
-	    (op != REQ_OP_READ && op != REQ_OP_WRITE && op != REQ_OP_FLUSH))
-		return;
-	assign_bit(direction, &leg->node->failing, status);
-}
-
 /* Returns true if a node has joined since the read chose to wait for this one. */
 static bool must_pick_again(const struct dstb_leg *leg)
 {
