@@ -428,7 +428,7 @@ static int get_addr(struct dst_handle *handle, const struct nlattr *nest, const 
 	if (sa)
 		memcpy(&ss, mnl_attr_get_payload(sa), len);
 	err = dst_addr__from_sockaddr(handle, (struct sockaddr *)&ss, len, export_name, addr);
-	if (err)
+	if (err || !*addr)
 		return err;
 	(*addr)->transport = transport;
 	snprintf((*addr)->key, sizeof((*addr)->key), "%s", dsti_str(tb[DST_A_ADDR_KEY]));

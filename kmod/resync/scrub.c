@@ -152,9 +152,10 @@ static void count_differences(const struct run *run, u32 quorum, bool repair)
 	if (open)
 		pr_warn_ratelimited("volume %s: scrub: %u sectors from %llu differ, and no data has a majority\n",
 				    sync->set->client.name, open, run->sector + first);
-	guard(spinlock_irq)(&sync->lock);
+	spin_lock_irq(&sync->lock);
 	sync->status.errors += differing;
 	sync->status.mended += repair ? differing - open : 0;
+	spin_unlock_irq(&sync->lock);
 }
 
 static int resolve(const struct run *run)

@@ -89,10 +89,12 @@ static int apply(struct change *c)
 
 static bool may_amend(struct dstb_members *members)
 {
-	if (!dstb_commit(members) || !members->path->quorum)
-		return false;
-	guard(spinlock_irq)(&members->set->lock);
-	return dstb_core_may_amend(members->set->core);
+	bool may = dstb_commit(members) && members->path->quorum;
+
+	spin_lock_irq(&members->set->lock);
+	may = may && dstb_core_may_amend(members->set->core);
+	spin_unlock_irq(&members->set->lock);
+	return may;
 }
 
 static int apply_and_commit(struct change *c)

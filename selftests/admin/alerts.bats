@@ -50,11 +50,10 @@ metric() { dstctl metrics | awk -v series="$1" '$1 == series { print $2 }'; }
 }
 
 @test "a node that is lost again and again is told" {
-	local n
 	pair 8
 	monitored
 	sleep 1
-	for n in 1 2 3 4 5; do
+	for _ in 1 2 3 4 5; do
 		told_so_far ""
 		kill_connections init 7700
 		sleep 5
