@@ -150,7 +150,8 @@ static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, 
 	if (json_is(volume, "state", "fenced"))
 		return alerts;
 	for (i = 0; (node = json_array_get(nodes, i)); i++)
-		if (json_is(node, "state", "failed"))
+		if (json_is(node, "state", "failed") ||
+		    (json_flag(node, "needed") && json_flag(node, "failing")))
 			add_alert(alerts, before, "node-failed", json_text(node, "where"), 0);
 	if (json_number(volume, "unreadable"))
 		add_alert(alerts, before, "data-unreadable", "", 0);
@@ -263,6 +264,8 @@ int run_monitor(struct context *ctx)
 	monitor.delay_ms = (int64_t)delay * 1000;
 	monitor.repeat_ms = (int64_t)repeat * 1000;
 	signal(SIGPIPE, survive);
+	if (option(ctx, "test") && !option(ctx, "run"))
+		return usage_error(ctx, "--test needs --run, with the command to test");
 	if (option(ctx, "test"))
 		return !report(ctx, "test", "", "this is a test", "Alerts of DST come this way.\n");
 	while (!(status = check_volumes(&monitor)))

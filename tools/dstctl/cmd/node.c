@@ -57,6 +57,18 @@ static int done(const struct context *ctx, const char *what, uint32_t index)
 				    (json_int_t)index));
 }
 
+/* The operator may want that, as for the only disk. But it must not come as a surprise. */
+static void warn_if_down(const struct context *ctx)
+{
+	json_t *volumes = running_status(ctx, ctx->args[0]);
+	const json_t *volume = json_array_get(volumes, 0);
+
+	if (volume && health_of(volume) == DOWN)
+		warn("warning: volume %s is down until the node is resumed: %s", ctx->args[0],
+		     json_text(volume, "summary"));
+	json_decref(volumes);
+}
+
 int node_suspend(struct context *ctx)
 {
 	uint32_t index;
@@ -65,6 +77,7 @@ int node_suspend(struct context *ctx)
 		return EXIT_USAGE;
 	if (dst_node__suspend(ctx->dst, ctx->args[0], index))
 		return refused(ctx);
+	warn_if_down(ctx);
 	return done(ctx, "suspended", index);
 }
 

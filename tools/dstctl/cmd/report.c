@@ -40,6 +40,7 @@ static int check_volume(const struct dst_volume_info *info, void *arg)
 		return err == -ENOENT && !report->name ? 0 : err;
 	}
 	advise_no_quorum(report->json);
+	advise_rescue(report->json);
 	judge_volume(report->json);
 	return json_array_append_new(report->volumes, report->json) ? -ENOMEM : 0;
 }

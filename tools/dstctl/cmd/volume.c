@@ -96,6 +96,8 @@ static int show_text(const struct dst_volume_info *info)
 		print_field("parameter", "%s=%ju", info->params[i]->name,
 			    (uintmax_t)info->params[i]->value);
 	print_field("copies", "%u", info->copies);
+	if (info->writes_lost)
+		print_field("writes", "may be lost, so all flushes fail: see dstctl status");
 	if (info->policy_faults)
 		print_field("policy faults", "%ju", (uintmax_t)info->policy_faults);
 	print_field("mode", "%s%s",

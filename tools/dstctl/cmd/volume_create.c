@@ -189,10 +189,7 @@ static int not_assembled(const struct context *ctx, int err)
 		return refuse("%s. If no other machine uses the missing nodes, %s",
 			      dst_handle__error(ctx->dst),
 			      "--degraded starts without them. Writes that only they have are lost");
-	if (err == -ENODATA && option(ctx, "rescue"))
-		return refuse("%s. --rescue takes one disk of a mirror, and no other node",
-			      dst_handle__error(ctx->dst));
-	if (err == -ENODATA)
+	if (err == -ENODATA && !option(ctx, "rescue"))
 		return refuse("%s. If that is lost for good, %s. Its data is old or mixed",
 			      dst_handle__error(ctx->dst),
 			      "--rescue starts a mirror from one other disk");
@@ -223,6 +220,9 @@ static int assemble(struct context *ctx, const char *name, const struct scan *sc
 	if (err)
 		status = not_assembled(ctx, err);
 	dst_volume_spec__free(spec);
+	if (!status && how.rescue)
+		warn("warning: the data of volume %s may be old or mixed. Check it before use",
+		     name);
 	return status ? status : report_started(ctx, name);
 }
 
@@ -234,6 +234,8 @@ int volume_assemble(struct context *ctx)
 
 	if (!option(ctx, "scan") && ctx->nargs < 2)
 		return usage_error(ctx, "give the nodes, or --scan");
+	if (option(ctx, "rescue") && (option(ctx, "scan") || ctx->nargs != 2))
+		return usage_error(ctx, "--rescue takes one disk of a mirror, and no other node");
 	if (option(ctx, "scan"))
 		status = scan_for(name, &scan);
 	if (!status && option(ctx, "scan") && !scan.nr && ctx->nargs < 2)

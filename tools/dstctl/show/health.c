@@ -95,6 +95,8 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 {
 	const char *more = health == DEGRADED ? " more" : "";
 
+	if (json_find(json_object_get(volume, "problems"), "code", "no-copy-left"))
+		return json_string("its last copy does not work");
 	if (health == DOWN && json_is(volume, "state", "no-quorum"))
 		return json_string("no quorum");
 	if (health == DOWN && json_is(volume, "state", "policy-lost"))

@@ -126,13 +126,16 @@ static void advise_resume(json_t *problem, const struct dst_node_info *node)
 
 static void advise_failed(json_t *problem, const struct dst_node_info *node, bool replaceable)
 {
-	if (!replaceable)
+	if (!replaceable) {
 		add_advice(problem, "No other node has its data. Resume it when its disk works");
-	else if (*node->where == '/')
+	} else if (*node->where == '/') {
 		advise_replace(problem, node, "Replace it, or resume it if its disk works again");
-	else
+	} else {
+		add_advice(problem, "On its machine, run 'dstctl export remove --force'");
+		add_advice(problem, "Add the export again with a blank disk, and DST resyncs it");
 		advise_replace(problem, node,
-			       "Replace it, or resume it when its export has a working or blank disk");
+			       "Or replace it with another export, or resume it if its disk works");
+	}
 	advise_resume(problem, node);
 }
 
@@ -209,6 +212,8 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 		problem = add_problem(problems, "node-wrong-data",
 				      "node %u (%s): the last scrub has found %s of wrong data on it",
 				      node->index, node->where, size_text(node->wrong, size));
+		if (!volume->differing)
+			add_advice(problem, "That was repaired, but its disk may be bad");
 		json_object_set_new(problem, "node", json_integer(node->index));
 	}
 	/* The nodes of a fenced volume are healthy. Another machine uses them. */
@@ -254,6 +259,12 @@ static void add_state_problem(json_t *problems, const struct dst_volume_info *vo
 		add_too_few_copies(problems, volume);
 		break;
 	case DST_VOLUME_STATE_NO_QUORUM:
+		if (2 * volume->votes >= volume->nr_votes) {
+			add_problem(problems, "no-commit",
+				    "a disk can't store the metadata, or the policy demands more votes. Requests %s",
+				    wait_or_fail(volume));
+			break;
+		}
 		add_problem(problems, code, "%u of %u votes. Requests %s until more nodes are back",
 			    volume->votes, volume->nr_votes, wait_or_fail(volume));
 		break;
@@ -299,6 +310,39 @@ void advise_no_quorum(json_t *volume)
 	add_command(problem, "dstctl volume assemble %s%s --degraded", name, places);
 }
 
+/* Adds the last resort to a mirror whose only copy in sync has a disk that fails or hangs. */
+void advise_rescue(json_t *volume)
+{
+	const json_t *nodes = json_object_get(volume, "nodes"), *node;
+	const char *name = json_text(volume, "name"), *other = NULL;
+	uint64_t copies = 0, broken = 0;
+	json_t *problem;
+	size_t i;
+
+	for (i = 0; (node = json_array_get(nodes, i)) && !json_flag(node, "witness"); i++) {
+		copies++;
+		if (node_works(node))
+			return;
+		if (json_is(node, "state", "in-sync"))
+			broken++;
+		else if (*json_text(node, "where") && !json_is(node, "state", "failed"))
+			other = json_text(node, "where");
+	}
+	if (broken != 1 || !other || copies != json_number(volume, "copies") ||
+	    !json_flag(volume, "metadata"))
+		return;
+	/* A node that is replaced now could not be rescued any more. */
+	for (i = 0; (problem = json_array_get(json_object_get(volume, "problems"), i)); i++)
+		if (json_is(problem, "code", "node-outdated"))
+			json_array_clear(json_object_get(problem, "commands"));
+	problem = add_problem(json_object_get(volume, "problems"), "no-copy-left",
+			      "the only copy in sync does not work. Repair its disk if you can");
+	add_advice(problem, "The last resort is another copy. ITS DATA IS OLD OR MIXED");
+	add_command(problem, "dstctl volume stop %s --force", name);
+	add_command(problem, "dstctl volume assemble %s %s%s%s --rescue", name, shell_quote(other),
+		    other, shell_quote(other));
+}
+
 /* Appends the problems of a volume to an array, except those of its nodes. */
 void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 {
@@ -314,7 +358,8 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 		add_command(problem, "dstctl volume clear %s", volume->name);
 	}
 	if (volume->held)
-		add_problem(problems, "requests-wait", "%u requests wait", volume->held);
+		add_problem(problems, "requests-wait", "%u %s", volume->held,
+			    volume->held > 1 ? "requests wait" : "request waits");
 	if (volume->policy_faults)
 		add_problem(problems, "policy-faults", "policy %s gave %ju wrong answers",
 			    volume->policy, (uintmax_t)volume->policy_faults);
@@ -337,6 +382,7 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 		add_advice(problem, "Repair them from the majority");
 		add_command(problem, "dstctl volume scrub %s --repair", volume->name);
 	}
-	add_advice(problem, "If there is no majority, find out which node is right, and name it");
+	add_advice(problem, "Without a majority, read the sectors that the kernel's log names");
+	add_advice(problem, "Then name the right node. ITS DATA OVERWRITES THE OTHER COPIES");
 	add_command(problem, "dstctl volume scrub %s --repair --source INDEX", volume->name);
 }

@@ -55,6 +55,7 @@ __printf(2, 3) void add_command(json_t *problem, const char *format, ...);
 void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 		      const struct dst_node_info *node);
 void advise_no_quorum(json_t *volume);
+void advise_rescue(json_t *volume);
 void add_volume_problems(json_t *problems, const struct dst_volume_info *volume);
 
 /* status_text.c */

@@ -24,7 +24,7 @@ const char *size_text(uint64_t bytes, char buf[static 32])
 			snprintf(buf, 32, "%.2f%c", (double)bytes / (double)unit, suffixes[i]);
 		return buf;
 	}
-	snprintf(buf, 32, "%ju", (uintmax_t)bytes);
+	snprintf(buf, 32, "%ju%s", (uintmax_t)bytes, bytes ? "B" : "");
 	return buf;
 }
 
