@@ -467,17 +467,16 @@ static int retire_node(struct change *c)
 
 static int remove_node(struct change *c, struct dstb_node_ref ref)
 {
-	bool was_stopped;
+	struct dstb_node_memo memo;
 	int err;
 
 	c->node = dstb_node_of(c->vol, ref, c->extack);
 	if (IS_ERR(c->node))
 		return PTR_ERR(c->node);
-	was_stopped = dstb_node_needs_resume(c->node);
+	dstb_node_remember(c->node, &memo);
 	err = retire_node(c) ?: switch_over(c);
 	if (err) {
-		if (c->node->link.suspended && !was_stopped)
-			dstb_member_resume(c->node);
+		dstb_node_restore(c->node, &memo);
 		return err;
 	}
 	release_node(c);
@@ -493,7 +492,7 @@ static int remove_node(struct change *c, struct dstb_node_ref ref)
  * @extack:	gets the error message
  *
  * Later nodes move down by one index. If the disk can be reached, its superblock is erased. After a
- * failure the node stays a member: it reconnects if it was in service, or else may be suspended.
+ * failure the node stays a member.
  *
  * Context: process, may sleep.
  * Return: 0 or a negative errno.

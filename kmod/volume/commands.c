@@ -159,6 +159,29 @@ int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
 	return 0;
 }
 
+void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo)
+{
+	spin_lock_irq(&node->lock);
+	memo->suspended = node->link.suspended;
+	memo->failed = node->state == DST_NODE_STATE_FAILED && !node->ops->connections;
+	strscpy(memo->reason, node->reason);
+	spin_unlock_irq(&node->lock);
+}
+
+/* Takes back the suspension by a command that was refused. An export is judged anew. */
+void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo)
+{
+	if (memo->suspended || !node->link.suspended)
+		return;
+	if (memo->failed) {
+		WRITE_ONCE(node->link.suspended, false);
+		dstb_node_set_state(node, DST_NODE_STATE_FAILED, memo->reason);
+	} else {
+		refresh_dev(node);
+		dstb_member_resume(node);
+	}
+}
+
 /**
  * dstb_node_replace() - give a node another disk, and start its resync
  * @vol:	the volume
@@ -167,8 +190,7 @@ int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
  * @overwrite:	accept a disk that is not blank
  * @extack:	gets the error message
  *
- * After a failure the node keeps its old disk. It reconnects if it was in service, or else may be
- * suspended.
+ * After a failure the node keeps its old disk.
  *
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
@@ -177,20 +199,18 @@ int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      const struct dstb_node_config *cfg, bool overwrite,
 		      struct netlink_ext_ack *extack)
 {
+	struct dstb_node_memo memo;
 	struct dstb_node *node;
-	bool was_stopped;
 	int err;
 
 	guard(mutex)(&vol->control_lock);
 	node = dstb_node_of(vol, ref, extack);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
-	was_stopped = dstb_node_needs_resume(node);
+	dstb_node_remember(node, &memo);
 	err = dstb_replace_disk(node, cfg, overwrite, extack);
-	if (err && node->link.suspended && !was_stopped) {
-		refresh_dev(node);
-		dstb_member_resume(node);
-	}
+	if (err)
+		dstb_node_restore(node, &memo);
 	return err;
 }
 

@@ -118,6 +118,18 @@ struct dstb_node_ref {
 	u32 table;
 };
 
+/**
+ * struct dstb_node_memo - how a node was before a command suspended it
+ * @suspended:	the operator had suspended it
+ * @failed:	it was a local disk that had failed
+ * @reason:	why
+ */
+struct dstb_node_memo {
+	bool suspended;
+	bool failed;
+	char reason[DSTB_REASON_LEN];
+};
+
 static inline struct dstb_volume *dstb_volume_of(const struct dstb_client *client)
 {
 	return container_of(client, struct dstb_volume, set.client);
@@ -127,13 +139,6 @@ static inline struct dstb_volume *dstb_volume_of(const struct dstb_client *clien
 static inline bool dstb_node_has_location(const struct dstb_node *node)
 {
 	return node->config.path[0] || node->config.addr.len;
-}
-
-/* Returns true if the node stays out of service until a command resumes it. */
-static inline bool dstb_node_needs_resume(const struct dstb_node *node)
-{
-	return node->link.suspended || READ_ONCE(node->state) == DST_NODE_STATE_FAILED ||
-	       READ_ONCE(node->state) == DST_NODE_STATE_REJECTED;
 }
 
 static inline struct dstb_layout_node dstb_node_layout(const struct dstb_node *node)
@@ -161,6 +166,8 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 int dstb_volume_check_metadata(const struct dstb_volume *vol, struct netlink_ext_ack *extack);
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
 			       struct netlink_ext_ack *extack);
+void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo);
+void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo);
 int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      struct netlink_ext_ack *extack);
 int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,

@@ -247,3 +247,14 @@ load ../lib/members
 	bash -e "$BATS_TEST_TMPDIR/commands"
 	writes 0
 }
+
+@test "a node that has failed is still failed after a replacement was refused" {
+	local_pair 8
+	mkfs.ext4 -q "$(disk c 8)"
+	disk_gone b
+	writes 0
+	because 1 failed "failed .error"
+	refused "not blank|ext4" dstctl node replace v 1 /dev/c
+	sleep 5
+	because 1 failed "failed .error"
+}
