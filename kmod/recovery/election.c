@@ -38,9 +38,22 @@ static enum dstb_found classify_node(const struct dstb_record *record, u32 i,
 	return dstb_record_in_sync(record, i) ? DSTB_FOUND_IN_SYNC : DSTB_FOUND_VOTER;
 }
 
+static void compare_stamp(struct dstb_election *e, const struct dstb_record *record, u32 i,
+			  DSTB_COUNTER stamp)
+{
+	if (e->found[i] < DSTB_FOUND_VOTER || !dstb_record_is_stamped(record, i))
+		return;
+	/* A crash leaves stamps at most one apart. A damaged bitmap may hide a rollback. */
+	if (stamp == DSTB_NO_STAMP || stamp + 1 < e->stamp)
+		e->found[i] = DSTB_FOUND_INVALID;
+	else if (stamp < e->stamp && e->found[i] == DSTB_FOUND_IN_SYNC)
+		e->found[i] = DSTB_FOUND_BEHIND;
+}
+
 static void classify_nodes(struct dstb_election *e, const struct dstb_label *const *labels, u32 nr)
 {
 	const struct dstb_record *record = &labels[e->winner]->record;
+	bool has_stamp = false;
 	u32 i, k;
 
 	for (k = 0; k < nr; k++) {
@@ -50,20 +63,16 @@ static void classify_nodes(struct dstb_election *e, const struct dstb_label *con
 		e->found[i] = classify_node(record, i, labels[k]);
 		if (labels[k]->promised > e->promised)
 			e->promised = labels[k]->promised;
-		if (e->found[i] == DSTB_FOUND_IN_SYNC && labels[k]->stamp != DSTB_NO_STAMP &&
-		    labels[k]->stamp > e->stamp)
+		if (e->found[i] != DSTB_FOUND_IN_SYNC || labels[k]->stamp == DSTB_NO_STAMP)
+			continue;
+		has_stamp = true;
+		if (labels[k]->stamp > e->stamp)
 			e->stamp = labels[k]->stamp;
 	}
-	/* A crash leaves the stamps at most one apart: dstb_core_next_stamp(). */
-	for (k = 0; k < nr; k++) {
+	for (k = 0; has_stamp && k < nr; k++) {
 		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
-		if (i == record->nr || e->found[i] < DSTB_FOUND_VOTER ||
-		    !dstb_record_is_stamped(record, i) || labels[k]->stamp >= e->stamp)
-			continue;
-		if (labels[k]->stamp + 1 < e->stamp)
-			e->found[i] = DSTB_FOUND_INVALID;
-		else if (e->found[i] == DSTB_FOUND_IN_SYNC)
-			e->found[i] = DSTB_FOUND_BEHIND;
+		if (i < record->nr)
+			compare_stamp(e, record, i, labels[k]->stamp);
 	}
 }
 

@@ -200,6 +200,11 @@ enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
 		return relation == DSTB_LEADS ? DSTB_VERDICT_FENCED : DSTB_VERDICT_DIVERGED;
 	if (m->doubt == DSTB_DOUBT_INVALID || dstb_label_is_invalid(label, m->gen, m->stamp))
 		return DSTB_VERDICT_INVALID;
+	/* A damaged bitmap may hide a rollback. So such a copy is trusted only if it is needed. */
+	if (label->stamp == DSTB_NO_STAMP && core->record.copies > 1 &&
+	    !dstb_record_is_witness(&core->record, i) &&
+	    dstb_core_may_give_up(core, i, DSTB_GIVE_UP_ABSENT))
+		return DSTB_VERDICT_INVALID;
 	return DSTB_VERDICT_VALID;
 }
 

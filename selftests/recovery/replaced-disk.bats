@@ -81,7 +81,7 @@ stays_out() {
 	stays_out /dev/c "the export is too small"
 }
 
-@test "the regions in a damaged sector of the bitmap count as dirty, in a returning disk and in the last copy" {
+@test "a returning disk with a damaged bitmap gets all data; in the last copy, its regions count as dirty" {
 	without_b
 	damage_marks /dev/b
 	spoil /dev/b $((5 << 20)) 4096
@@ -91,6 +91,19 @@ stays_out() {
 	damage_marks /dev/a
 	again v /dev/a --degraded
 	equal dirty "$(volume_field v dirty)" "$(volume_field v size)"
+}
+
+@test "after a crash, a first copy with a damaged bitmap is not the source" {
+	filled_mirror
+	in_sync v
+	quiet v
+	dstctl volume stop v --force
+	damage_marks /dev/a
+	spoil /dev/a 0 4096
+	again v /dev/a /dev/b
+	in_sync v
+	intact
+	stopped_equal /dev/a /dev/b
 }
 
 @test "a disk with two damaged superblocks is rejected and not modified; with one intact superblock it returns" {
