@@ -98,11 +98,14 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 	}
 	if (!core->forced)
 		return;
+	/* An outdated copy stores records without their data. So it continues no lineage. */
+	if (election->rescued) {
+		memset(record->forks, 0, sizeof(record->forks));
+		record->forks[0].lineage = core->term;
+		return;
+	}
 	memmove(record->forks + 1, record->forks, sizeof(record->forks) - sizeof(record->forks[0]));
 	record->forks[0] = (struct dstb_fork) { .lineage = core->term, .from = record->gen };
-	/* An outdated copy stores records, too. A node with the same one may have more data. */
-	if (election->rescued)
-		record->forks[0].from = (struct dstb_gen) {};
 }
 
 /* ---- leaving ---- */
