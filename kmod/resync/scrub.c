@@ -17,7 +17,8 @@ struct run {
 	const struct dstb_placement *place;
 	u64 sector;		/* in the volume */
 	u32 nr;			/* its region */
-	unsigned long legs;	/* a bit for each copy that has the region */
+	unsigned long legs;	/* a bit for each copy that votes */
+	u32 copies;		/* that have the region; those that can't be read abstain */
 };
 
 #define for_each_copy(leg, run)	for_each_set_bit(leg, &(run)->legs, DSTB_MAX_LEGS)
@@ -43,22 +44,31 @@ static void copy_sector(void *to, const void *from, u32 i)
 	memcpy(to + (i << SECTOR_SHIFT), from + (i << SECTOR_SHIFT), SECTOR_SIZE);
 }
 
-/* Returns 0 if all copies are equal, 1 if not, or a negative errno. */
-static int compare(const struct run *run)
+/*
+ * Returns 0 if all copies are equal, 1 if not, or a negative errno. With @mend, pages that can't be
+ * read are repaired from another copy. Otherwise such a copy leaves the vote.
+ */
+static int compare(struct run *run, bool mend)
 {
+	u32 nr = run->place->nr_sectors, leg;
 	struct dstb_sync *sync = run->sync;
-	u32 first = __ffs(run->legs), leg;
+	void *buf = sync->from;
+	bool differ = false;
 	int err;
 
 	for_each_copy(leg, run) {
-		err = read_copy(run, leg, leg == first ? sync->from : sync->to);
+		err = mend ? read_copy(run, leg, buf) :
+		      dstb_sync_read(sync->set, &run->place->legs[leg], 0, nr, buf);
+		if (err == -EIO && !mend) {
+			run->legs &= ~BIT(leg);
+			continue;
+		}
 		if (err)
 			return err;
-		if (leg != first &&
-		    memcmp(sync->from, sync->to, run->place->nr_sectors << SECTOR_SHIFT))
-			return 1;
+		differ = differ || (buf == sync->to && memcmp(sync->from, buf, nr << SECTOR_SHIFT));
+		buf = sync->to;
 	}
-	return 0;
+	return differ;
 }
 
 /* Puts the only data that can have a majority into sync->from, for each sector. */
@@ -162,7 +172,7 @@ static int resolve(const struct run *run)
 {
 	struct dstb_sync *sync = run->sync;
 	int source = named_source(run), err;
-	u32 quorum = source < 0 ? hweight_long(run->legs) / 2 + 1 : 1, leg;
+	u32 quorum = source < 0 ? run->copies / 2 + 1 : 1, leg;
 	/* If the named copy is missing, the others must not decide in its place. */
 	bool repair = READ_ONCE(sync->repair) && (source >= 0 || uuid_is_null(&sync->source));
 
@@ -182,16 +192,25 @@ static int resolve(const struct run *run)
 int dstb_scrub_run(struct dstb_sync *sync, const struct dstb_placement *place, u64 sector, u32 nr)
 {
 	struct run run = { .sync = sync, .place = place, .sector = sector, .nr = nr };
+	unsigned long all = 0;
 	u32 leg;
 	int err;
 
 	for (leg = 0; leg < place->nr_legs; leg++) {
 		if (dstb_node_has_region(node_of(&run, leg), nr))
-			run.legs |= BIT(leg);
+			all |= BIT(leg);
 		else
 			sync->scrub_missed = true;
 	}
-	err = run.legs ? compare(&run) : -EAGAIN;
+	run.legs = all;
+	run.copies = hweight_long(all);
+	err = all ? compare(&run, false) : -EAGAIN;
+	/* Repair only from copies that agree. Otherwise wrong data could get a second vote. */
+	if (!err && run.legs != all) {
+		run.legs = all;
+		err = compare(&run, true);
+	}
+	sync->scrub_missed |= run.legs != all;
 	if (err > 0)
 		err = resolve(&run);
 	sync->scrub_unreadable |= err == -EIO;

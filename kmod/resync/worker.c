@@ -36,10 +36,12 @@ enum sync_mode {
 /*
  * Returns the first leg whose node has region @nr and is ready, or -1. With @first, a node that is
  * not ready is not skipped: it may have served reads of differing data, and may return soon (R3).
+ * Without it, a node that a scrub has blamed comes last.
  */
 static int source_of(const struct dstb_node_set *set, const struct dstb_placement *place, u32 nr,
 		     bool first)
 {
+	int blamed = -1;
 	u32 i;
 
 	for (i = 0; i < place->nr_legs; i++) {
@@ -47,12 +49,15 @@ static int source_of(const struct dstb_node_set *set, const struct dstb_placemen
 
 		if (!dstb_node_has_region(node, nr))
 			continue;
-		if (READ_ONCE(node->ready))
-			return i;
-		if (first)
+		if (!READ_ONCE(node->ready) && first)
 			break;
+		if (!READ_ONCE(node->ready))
+			continue;
+		if (first || !READ_ONCE(node->sync.wrong))
+			return i;
+		blamed = i;
 	}
-	return -1;
+	return blamed;
 }
 
 static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, u64 sector, u32 nr,

@@ -45,6 +45,28 @@ load ../lib/members
 	got "$new" /dev/d1
 }
 
+@test "wrong data gets no second vote, from a copy that can't be read or from a resync" {
+	local name
+	policies mirror
+	for name in a b c d; do disk $name 16 > /dev/null; done
+	dm_linear flaw /dev/b > /dev/null
+	volume v --policy mirror /dev/a /dev/mapper/flaw /dev/c
+	patterns 1
+	put "$new" /dev/dst/v
+	in_sync v
+	spoil /dev/a 4096 4096
+	dm_hole flaw /dev/b 8 8
+	refused "4k differ" dstctl volume scrub v --wait --repair
+	works 1
+	got "$new" /dev/c
+	dm_heal flaw /dev/b
+	refused "4k differ" dstctl volume scrub v --wait
+	dstctl node replace v 1 /dev/d
+	in_sync v
+	dstctl volume scrub v --wait --repair
+	got "$new" /dev/a
+}
+
 @test "a scrub that could not compare all copies reports this" {
 	pair 16
 	quiet v
