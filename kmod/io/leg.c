@@ -85,12 +85,8 @@ static void handle_leg_error(struct dstb_leg *leg, blk_status_t status)
 		atomic_inc(&io->refused);
 	} else {
 		dstb_leg_failed(leg, status);
-		/* The last copy stays in service, but may have lost the data in its cache. */
-		if (io->flush && READ_ONCE(leg->node->data_state) != DSTB_DATA_OUTDATED &&
-		    dstb_node_is_unflushed(leg->node)) {
-			dstb_node_report_loss(leg->node);
+		if (io->flush && dstb_node_flush_failed(leg->node))
 			dstb_write_intent_flush_failed(io->path->wi);
-		}
 	}
 	WRITE_ONCE(io->status, status);
 	/* The flush may not have reached the node. It is sent again if the node returns. */

@@ -52,6 +52,7 @@ struct dstb_request {
  * @sync_gen:	for a read: sync.gen of the node when it was found to have the data
  * @cached:	for a flush: disk.cached of the node when it began
  * @state:	LEG_*
+ * @unflushed:	for a flush: the node was not flushed when it began
  * @may_wait:	the leg waits if its node is not ready, instead of failing
  * @bio:	local nodes: the bio for the disk
  * @wait:	in a list of legs that wait for their node, or for a free command
@@ -66,6 +67,7 @@ struct dstb_leg {
 		u32 cached;
 	};
 	u8 state;
+	bool unflushed;
 	bool may_wait;
 	union {
 		struct bio bio;

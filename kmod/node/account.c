@@ -29,6 +29,9 @@ static void note_result(const struct dstb_leg *leg, blk_status_t status)
 	    status == BLK_STS_NOTSUPP ||
 	    (op != REQ_OP_READ && op != REQ_OP_WRITE && op != REQ_OP_FLUSH))
 		return;
+	/* Another flush may have succeeded meanwhile, only because this one dropped the cache. */
+	if (status && op == REQ_OP_FLUSH && leg->unflushed)
+		atomic_inc(&leg->node->disk.cached);
 	assign_bit(op == REQ_OP_READ ? READ : WRITE, &leg->node->disk.failing, status);
 }
 

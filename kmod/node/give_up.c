@@ -175,7 +175,7 @@ void dstb_nodes_kick_commit(struct dstb_node_set *set)
 
 /**
  * dstb_node_report_loss() - make all flushes fail, because a cache with acknowledged writes is lost
- * @node:	the node, which stays in sync
+ * @node:	the node, whose data stays in use
  *
  * Context: any.
  */
@@ -187,6 +187,24 @@ void dstb_node_report_loss(struct dstb_node *node)
 		pr_err("volume %s: node %u may have lost writes with its cache. All flushes fail until 'dstctl volume clear'\n",
 		       set->client.name, node->index);
 	atomic_inc(&set->losses);
+}
+
+/**
+ * dstb_node_flush_failed() - report a loss, if a failed flush may have caused one
+ * @node:	the node, after its error was handled
+ *
+ * Context: any.
+ * Return: true if its cache held writes, and no resync from another copy will bring them back.
+ */
+bool dstb_node_flush_failed(struct dstb_node *node)
+{
+	bool lost = dstb_node_is_unflushed(node) &&
+		    (READ_ONCE(node->data_state) != DSTB_DATA_OUTDATED ||
+		     node->set->map.layout.copies == 1);
+
+	if (lost)
+		dstb_node_report_loss(node);
+	return lost;
 }
 
 /**

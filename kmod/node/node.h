@@ -363,8 +363,10 @@ static inline bool dstb_leg_may_read(struct dstb_leg *leg)
 /* Counts a leg that is about to be sent. */
 static inline void dstb_node_leg_begins(struct dstb_leg *leg)
 {
-	if (leg->req->op == REQ_OP_FLUSH)
+	if (leg->req->op == REQ_OP_FLUSH) {
 		leg->cached = atomic_read(&leg->node->disk.cached);
+		leg->unflushed = dstb_node_is_unflushed(leg->node);
+	}
 	atomic_inc(&leg->node->stats.in_flight);
 	smp_mb__after_atomic(); /* count, then check the node: pairs with dstb_node_busy() */
 }
@@ -413,6 +415,7 @@ bool dstb_node_give_up(struct dstb_node *node, enum dstb_give_up why);
 bool dstb_node_link_down(struct dstb_node *node);
 void dstb_nodes_kick_commit(struct dstb_node_set *set);
 void dstb_node_report_loss(struct dstb_node *node);
+bool dstb_node_flush_failed(struct dstb_node *node);
 void dstb_node_failed(struct dstb_node *node, const char *reason);
 void dstb_node_error(struct dstb_node *node, blk_status_t status, const char *what);
 int dstb_node_ask_io_error(struct dstb_node *node, struct dstb_io_error *question);

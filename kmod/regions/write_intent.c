@@ -652,11 +652,8 @@ static bool flush_nodes(struct dstb_write_intent *wi, bool in_service)
 			continue;
 		ok = false;
 		dstb_node_error(mios[i].node, mios[i].status, "a flush");
-		if (mios[i].status != BLK_STS_TRANSPORT && dstb_node_is_unflushed(mios[i].node) &&
-		    READ_ONCE(mios[i].node->data_state) != DSTB_DATA_OUTDATED) {
-			dstb_node_report_loss(mios[i].node);
+		if (mios[i].status != BLK_STS_TRANSPORT && dstb_node_flush_failed(mios[i].node))
 			dstb_write_intent_all_unclean(wi);
-		}
 	}
 	/* If another flush has failed, dstb_write_intent_check_flush() still needs the bits. */
 	return ok && !READ_ONCE(wi->doubt);

@@ -330,3 +330,19 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	restarted
 	loss_confirmed
 }
+
+@test "with one copy, a flush that the disk has failed is remembered when the node returns" {
+	requires module dm_flakey
+	modprobe dm_flakey
+	policies linear
+	disk a 16 cache=8 > /dev/null
+	dm_linear flaw /dev/a > /dev/null
+	volume v --policy linear /dev/mapper/flaw
+	writes 0
+	dm_table flaw "0 $(sectors /dev/a) flakey /dev/a 0 0 600 1 error_writes"
+	eio flushed
+	dm_heal flaw /dev/a
+	dst node resume v 0
+	retry 20 works 0
+	loss_confirmed
+}
