@@ -413,10 +413,9 @@ int dst_policy__for_each(struct dst_handle *handle, const char *name,
 	return err ? err : show_policies(handle, DST_PIN_DIR, name, fn, arg);
 }
 
-typedef int (*policy_fn)(const struct dst_policy_info *info, void *arg);
-
 /* Skips a file that is no policy. */
-static int show_shipped(struct dst_handle *handle, const char *path, policy_fn fn, void *arg)
+static int show_shipped(struct dst_handle *handle, const char *path,
+			int (*fn)(const struct dst_policy_info *info, void *arg), void *arg)
 {
 	char description[TEXT_LEN] = "", parameters[TEXT_LEN] = "";
 	struct loading load = { .handle = handle };
@@ -438,7 +437,9 @@ static int show_shipped(struct dst_handle *handle, const char *path, policy_fn f
 	return *load.name ? fn(&info, arg) : 0;
 }
 
-int dst_policy__for_each_shipped(struct dst_handle *handle, policy_fn fn, void *arg)
+int dst_shipped_policy__for_each(struct dst_handle *handle,
+				 int (*fn)(const struct dst_policy_info *info, void *arg),
+				 void *arg)
 {
 	char pattern[PATH_MAX];
 	glob_t files;

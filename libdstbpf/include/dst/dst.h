@@ -244,7 +244,7 @@ int dst_policy__for_each(struct dst_handle *handle, const char *name,
 			 int (*fn)(const struct dst_policy_info *info, void *arg), void *arg);
 
 /**
- * dst_policy__for_each_shipped() - call a function for each policy that can be loaded by its name
+ * dst_shipped_policy__for_each() - call a function for each policy that can be loaded by its name
  * @handle:	the handle
  * @fn:		is called for each, in the order of their names. Only the name, the description and
  *		the parameters are set
@@ -254,7 +254,7 @@ int dst_policy__for_each(struct dst_handle *handle, const char *name,
  *
  * Return: 0, what @fn returned, or a negative errno.
  */
-int dst_policy__for_each_shipped(struct dst_handle *handle,
+int dst_shipped_policy__for_each(struct dst_handle *handle,
 				 int (*fn)(const struct dst_policy_info *info, void *arg),
 				 void *arg);
 

@@ -66,7 +66,7 @@ static json_t *all_policies(const struct context *ctx)
 	json_t *policies = json_array();
 
 	if (!dst_policy__for_each(ctx->dst, NULL, add_policy, policies) &&
-	    !dst_policy__for_each_shipped(ctx->dst, add_policy, policies))
+	    !dst_shipped_policy__for_each(ctx->dst, add_policy, policies))
 		return policies;
 	json_decref(policies);
 	return NULL;
@@ -80,7 +80,7 @@ const char *policy_choices(const struct context *ctx, char buf[static MESSAGE_SI
 
 	if (!policies) {
 		policies = json_array();
-		dst_policy__for_each_shipped(ctx->dst, add_policy, policies);
+		dst_shipped_policy__for_each(ctx->dst, add_policy, policies);
 	}
 	snprintf(buf, MESSAGE_SIZE, "none");
 	for (i = 0; (policy = json_array_get(policies, i)) && len < MESSAGE_SIZE; i++)
