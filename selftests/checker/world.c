@@ -396,9 +396,12 @@ static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk ri
 	    election.forced + election.rescued != risk)
 		return false;
 	/* The operator accepts what a new disk holds. */
-	for (u32 d = 0; election.rescued && d < DISKS; d++)
+	for (u32 d = 0; election.rescued && d < DISKS; d++) {
 		if (labels[d] && w->disks[d].value == GARBAGE)
 			w->disks[d].value = 0;
+		if (labels[d] && w->disks[d].stable == GARBAGE)
+			w->disks[d].stable = 0;
+	}
 	for (u32 d = 0; d < DISKS; d++)
 		if (labels[d])
 			end_sessions(w, d);
