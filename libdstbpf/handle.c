@@ -35,6 +35,11 @@ const char *dst_handle__error(const struct dst_handle *handle)
 	return handle->error;
 }
 
+const char *dst_handle__warning(const struct dst_handle *handle)
+{
+	return handle->warning;
+}
+
 int dst_handle__errno(const struct dst_handle *handle)
 {
 	return handle->err;

@@ -26,6 +26,7 @@
  */
 struct dst_handle {
 	char error[512];
+	char warning[256];
 	int err;
 	char *log;
 	struct mnl_socket *nl;

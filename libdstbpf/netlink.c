@@ -81,14 +81,15 @@ static int end_of_answer(struct dst_handle *handle, const struct nlmsghdr *reque
 	if (mnl_nlmsg_get_payload_len(nlh) < sizeof(int))
 		return 0;
 	memcpy(&err, mnl_nlmsg_get_payload(nlh), sizeof(err));
-	if (err >= 0)
-		return 0;
 	if (nlh->nlmsg_flags & NLM_F_ACK_TLVS && mnl_nlmsg_get_payload_len(nlh) >= head) {
 		mnl_attr_for_each(attr, nlh, head)
 			if (mnl_attr_get_type(attr) <= NLMSGERR_ATTR_MAX)
 				tb[mnl_attr_get_type(attr)] = attr;
 	}
-	return refusal(handle, err, request, tb);
+	if (err < 0)
+		return refusal(handle, err, request, tb);
+	snprintf(handle->warning, sizeof(handle->warning), "%s", dsti_str(tb[NLMSGERR_ATTR_MSG]));
+	return 0;
 }
 
 static int keep(struct dst_handle *handle, struct dsti_answer *answer, const struct nlmsghdr *nlh)

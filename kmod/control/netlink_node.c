@@ -322,9 +322,9 @@ static enum dst_rejection rejection_of(const struct dstb_node *node)
 {
 	if (node->state != DST_NODE_STATE_REJECTED)
 		return DST_REJECTION_NONE;
-	if (READ_ONCE(node->refusal.fenced) || READ_ONCE(node->set->client.dead))
+	if (READ_ONCE(node->set->client.dead))
 		return DST_REJECTION_FENCED;
-	return READ_ONCE(node->refusal.cause) ?: DST_REJECTION_WRONG_DISK;
+	return READ_ONCE(node->life->rejection);
 }
 
 /* The lock also covers the location, which "node replace" changes. */
@@ -344,27 +344,22 @@ static int put_state(struct sk_buff *skb, struct dstb_node *node)
 
 static bool is_needed(const struct dstb_node *node)
 {
-	return node->set->opts.metadata && !dstb_node_may_give_up(node, DSTB_GIVE_UP_ABSENT);
+	return node->set->opts.metadata && !dstb_node_is_spare(node, DSTB_OTHERS_READY);
 }
 
 /* What the state of a node does not show. */
 static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 {
-	unsigned long answered = READ_ONCE(node->answered);
-	/* Only the watch of a volume with metadata notes that a node is idle. */
-	bool waits = node->set->opts.metadata && dstb_node_busy(node);
-
-	return nla_put_u32(skb, DST_A_NODE_SILENT_MS,
-			   waits ? jiffies_to_msecs(jiffies - answered) : 0) ?:
+	return nla_put_u32(skb, DST_A_NODE_SILENT_MS, READ_ONCE(node->health.silent_ms)) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_NODE_WRONG, READ_ONCE(node->sync.wrong)) ?:
-	       nla_put_u32(skb, DST_A_NODE_OUTAGES, READ_ONCE(node->outages)) ?:
+	       nla_put_u32(skb, DST_A_NODE_OUTAGES, READ_ONCE(node->health.outages)) ?:
 	       READ_ONCE(node->disk.failing) ? nla_put_flag(skb, DST_A_NODE_FAILING) : 0;
 }
 
 static int put_member(struct sk_buff *skb, struct dstb_node *node)
 {
 	const struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
-	unsigned long since = READ_ONCE(node->since), end = READ_ONCE(node->grace.end);
+	unsigned long since = READ_ONCE(node->since), end = READ_ONCE(node->life->grace_end);
 	u32 ms = jiffies_to_msecs(jiffies - READ_ONCE(node->sync.stamp));
 	u64 left_ms = 0, total = 0, done = 0;
 	unsigned long now = jiffies;

@@ -92,6 +92,7 @@ static void put_node(struct dst_disk_node *disk, const struct dstb_super_node *n
 	disk->size = cpu_to_le64(node->size);
 	disk->weight = cpu_to_le32(node->weight);
 	disk->zone = cpu_to_le32(node->zone);
+	disk->outdated = cpu_to_le32(node->outdated);
 }
 
 static void put_label(struct dst_disk_super *disk, const struct dstb_label *label)
@@ -233,10 +234,9 @@ static const char *check_unused(const struct dst_disk_super *disk)
 
 		if (le32_to_cpu(node->flags) & ~(DST_DISK_NODE_IN_SYNC | DST_DISK_NODE_WITNESS |
 						 DST_DISK_NODE_INVALID | DST_DISK_NODE_NEW |
-						 DST_DISK_NODE_SYNCING))
+						 DST_DISK_NODE_SYNCING |
+						 DST_DISK_NODE_INCONSISTENT))
 			return "unknown flag of a node";
-		if (node->reserved)
-			return "reserved field of a node not zero";
 	}
 	return NULL;
 }
@@ -247,6 +247,7 @@ static void get_node(struct dstb_super_node *node, const struct dst_disk_node *d
 	node->size = le64_to_cpu(disk->size);
 	node->weight = le32_to_cpu(disk->weight);
 	node->zone = le32_to_cpu(disk->zone);
+	node->outdated = le32_to_cpu(disk->outdated);
 }
 
 static void get_label(struct dstb_label *label, const struct dst_disk_super *disk)

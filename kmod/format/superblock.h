@@ -13,6 +13,7 @@ struct dstb_super_node {
 	u64 size;			/* of its data area, in sectors */
 	u32 weight;
 	u32 zone;
+	u32 outdated;			/* see struct dst_disk_node */
 };
 
 /* A parameter of the policy. */

@@ -118,7 +118,7 @@ const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 
 	if (msg->epoch != lim->epoch)
 		return "wrong epoch";
-	if (msg->status && (msg->op != DST_WIRE_BYE || msg->status != DST_WIRE_ECANCELED))
+	if (msg->status)
 		return "status in a command";
 	if (msg->payload_crc)
 		return "digest was not negotiated";
@@ -232,8 +232,6 @@ int dstb_wire_errno(u32 status)
 		return -ELOOP;
 	case DST_WIRE_ELIMIT:
 		return -EUSERS;
-	case DST_WIRE_EFENCED:
-		return -ESTALE;
 	case DST_WIRE_ESUSPENDED:
 		return -EAGAIN;
 	default:
@@ -261,11 +259,12 @@ const char *dstb_wire_check_hello(const struct dstb_wire_msg *msg,
 		return "no version";
 	if (hello->role > DST_WIRE_SHARED)
 		return "unknown role";
-	if (hello->hello_flags > DST_WIRE_HELLO_PROBE)
+	if (hello->hello_flags > DST_WIRE_HELLO_IF_OLDER ||
+	    hello->hello_flags & (hello->hello_flags - 1))
 		return "unknown flag, or takeover by a probe";
 	if (hello->hello_flags && conn)
 		return "takeover or probe not on the first connection";
-	if (hello->hello_flags & DST_WIRE_HELLO_TAKEOVER && hello->role != DST_WIRE_WRITER)
+	if (hello->hello_flags & ~DST_WIRE_HELLO_PROBE && hello->role != DST_WIRE_WRITER)
 		return "takeover without the writer role";
 	if (!hello->instance)
 		return "no instance";

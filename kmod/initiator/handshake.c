@@ -46,8 +46,8 @@ static void hello_fill(struct hello_msg *m, const struct dstb_session_config *cf
 	h->max_request = cpu_to_le32(DST_WIRE_MAX_REQUEST);
 	h->window = cpu_to_le32(DSTB_WANTED_WINDOW);
 	h->features = cpu_to_le32(DSTB_WIRE_FEATURES);
-	if (cfg->takeover && h->role == DST_WIRE_WRITER && !conn)
-		h->hello_flags = DST_WIRE_HELLO_TAKEOVER;
+	h->hello_flags = conn ? 0 : cfg->flags;
+	h->term = cpu_to_le64(READ_ONCE(cfg->client->term));
 	if (cfg->probe)
 		h->hello_flags = DST_WIRE_HELLO_PROBE;
 	/* A probe has a random instance, so a target can't mistake it for a node of the volume. */
@@ -185,7 +185,7 @@ static int start_tls(struct handshake *hs)
 	hs->tls.method = hs->cfg->addr->key[0] ? DST_WIRE_TLS_PSK : DST_WIRE_TLS_X509;
 	msg.tag = hs->tls.method;
 	dstb_wire_encode(&hdr, &msg);
-	/* This answer is not authenticated. So its status must not fence or suspend anything. */
+	/* This answer is not authenticated. So its status must not suspend anything. */
 	if (exchange(hs, &hdr, sizeof(hdr), &msg))
 		return -EACCES;
 	if (msg.op != DST_WIRE_STARTTLS || msg.flags != DST_WIRE_F_REPLY)
@@ -229,7 +229,7 @@ static const char *connect_error(int err)
  * @extack:	gets the error message
  *
  * Context: process; sleeps for some seconds at most.
- * Return: the connected socket, or an ERR_PTR. -ESTALE means that the target has fenced the volume.
+ * Return: the connected socket, or an ERR_PTR.
  */
 struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u32 nr_conns,
 			      u64 session, struct dst_wire_welcome *welcome,
@@ -252,8 +252,7 @@ struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u
 				     &cfg->client->dead, &hs.sock);
 	if (err) {
 		dstb_set_error_msg(extack, "%s: %s", hs.target, connect_error(err));
-		/* This -ESTALE is from a file system. Callers would take it for "fenced". */
-		return ERR_PTR(err == -ESTALE ? -EIO : err);
+		return ERR_PTR(err);
 	}
 	if (cfg->addr->transport == DST_TRANSPORT_TLS)
 		err = start_tls(&hs);

@@ -56,7 +56,6 @@ static void fail_work_fn(struct work_struct *work)
 	session->config.ops->lost(session->config.owner, bye, reason);
 	dstb_fault_wait(session->config.faults, &session->config.faults->lost_ms);
 	session_end(session);
-	session->config.ops->ended(session->config.owner);
 }
 
 static void tick_fn(struct work_struct *work)

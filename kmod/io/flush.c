@@ -39,22 +39,14 @@ static bool flush_lost_cache(const struct dstb_io *io)
 	return unlikely(atomic_read(&io->path->set->losses) != io->losses);
 }
 
-/*
- * Returns true if the flush has skipped a node that is in sync now, so it must be repeated. If that
- * node is lost again, the flush waits for it as usual, unless it is set to fail fast.
- */
+/* Returns true if the flush has not reached a node that is in sync, so it must be repeated. */
 static bool flush_skipped_node(const struct dstb_io *io)
 {
 	u32 i;
 
-	for (i = 0; i < io->path->set->nr_data && !READ_ONCE(io->path->set->client.dead); i++) {
-		const struct dstb_node *node = io->legs[i].node;
-
-		if (io->legs[i].state == LEG_UNUSED && dstb_node_may_cache(node) &&
-		    dstb_node_in_sync(node) &&
-		    (READ_ONCE(node->ready) || !READ_ONCE(node->fail_fast)))
+	for (i = 0; i < io->path->set->nr_data; i++)
+		if (dstb_leg_is_due(&io->legs[i]) && dstb_node_may_cache(io->legs[i].node))
 			return true;
-	}
 	return false;
 }
 
@@ -73,7 +65,9 @@ void dstb_flush_done(struct dstb_io *io)
 	}
 	if (dstb_io_park(io, &status))
 		return;
-	if (!status && dstb_io_lacks_copies(io->path)) {
+	if (!status && !dstb_io_skip_nodes(io)) {
+		dstb_io_later(io, dstb_flush_go);
+	} else if (!status && dstb_io_lacks_copies(io->path)) {
 		dstb_io_again(io);
 	} else if (!status && bio_sectors(io->req.bio)) {
 		dstb_io_meter(io);

@@ -109,7 +109,7 @@ enum dstb_leg_state {
 	LEG_UNUSED,	/* not sent, or to be sent again */
 	LEG_STARTED,
 	LEG_DONE,	/* succeeded */
-	LEG_FAILED,	/* its node failed, refused it, or was not reachable */
+	LEG_FAILED,	/* its node has failed or refused it; a read also if it was not reachable */
 };
 
 /* A request of the block device. It holds one reference of path->inflight. */
@@ -151,6 +151,12 @@ static inline void dstb_io_meter(struct dstb_io *io)
 		dstb_meter_count(&io->path->meter, &io->req, io->started_ns);
 }
 
+/* Returns true if reads wait for a quorum or the operator. Those of a mirror need only a lease. */
+static inline bool dstb_io_reads_paused(const struct dstb_io_path *path)
+{
+	return READ_ONCE(path->set->paused) && (!path->wi->bits || READ_ONCE(path->suspended));
+}
+
 /* Without a lease, another machine may have taken the volume over, and written newer data. */
 static inline bool dstb_io_may_read(const struct dstb_io_path *path)
 {
@@ -189,7 +195,9 @@ void dstb_io_finish(struct dstb_io *io, blk_status_t status);
 void dstb_io_later(struct dstb_io *io, void (*fn)(struct dstb_io *io));
 void dstb_leg_start(struct dstb_leg *leg, bool may_wait);
 bool dstb_leg_readable(const struct dstb_leg *leg);
-void dstb_leg_failed(struct dstb_leg *leg, blk_status_t status);
+bool dstb_leg_failed(struct dstb_leg *leg, blk_status_t status);
+bool dstb_leg_is_due(const struct dstb_leg *leg);
+bool dstb_io_skip_nodes(struct dstb_io *io);
 bool dstb_io_park(struct dstb_io *io, blk_status_t *status);
 
 /* submit.c */

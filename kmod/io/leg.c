@@ -64,34 +64,26 @@ static void account_leg(struct dstb_leg *leg)
 	}
 }
 
-/*
- * A leg for a node that is being suspended was never sent, so it is no error of the node. These
- * flags are set before the data state changes and dstb_node_pend() ends the leg.
- */
-static bool is_suspending(const struct dstb_node *node)
-{
-	return READ_ONCE(node->link.suspended) || READ_ONCE(node->link.leaving) ||
-	       READ_ONCE(node->state) == DST_NODE_STATE_SUSPENDED;
-}
-
 static void handle_leg_error(struct dstb_leg *leg, blk_status_t status)
 {
 	struct dstb_io *io = dstb_leg_io(leg);
+	bool away = status == BLK_STS_TRANSPORT;
 
-	if (status == BLK_STS_TRANSPORT) {
-		if (!is_suspending(leg->node))
+	if (away) {
+		/* A leg for a suspended node was never sent, so it is no error of the node. */
+		if (READ_ONCE(leg->node->state) != DST_NODE_STATE_SUSPENDED)
 			atomic64_inc(&leg->node->stats.errors);
 	} else if (is_refusal(leg, status)) {
 		atomic_inc(&io->refused);
 	} else {
-		dstb_leg_failed(leg, status);
+		atomic64_inc(&leg->node->stats.errors);
+		away = dstb_leg_failed(leg, status);
 		if (io->flush && dstb_node_flush_failed(leg->node))
 			dstb_write_intent_flush_failed(io->path->wi);
 	}
 	WRITE_ONCE(io->status, status);
-	/* The flush may not have reached the node. It is sent again if the node returns. */
-	WRITE_ONCE(leg->state,
-		   io->flush && status == BLK_STS_TRANSPORT ? LEG_UNUSED : LEG_FAILED);
+	/* The node is out of service. If it returns in sync, it gets a write or a flush again. */
+	WRITE_ONCE(leg->state, away && io->req.op != REQ_OP_READ ? LEG_UNUSED : LEG_FAILED);
 }
 
 /*

@@ -164,31 +164,54 @@ static bool may_repair(const struct dstb_leg *leg)
 }
 
 /*
- * Returns true if the node stays in service, because no other copy is reachable and the error harms
- * no other data. A failed read changes nothing. A full disk may have room later. The data of a
- * failed discard is not needed.
+ * Handles a disk error: starts a repair, or fails the node. Returns true if the node is out of
+ * service now. Any context.
  */
-static bool fails_request_only(const struct dstb_leg *leg, blk_status_t status)
+bool dstb_leg_failed(struct dstb_leg *leg, blk_status_t status)
 {
-	const struct dstb_io *io = dstb_leg_io(leg);
-
-	return (io->req.op == REQ_OP_READ ||
-		(io->req.nr_legs == 1 &&
-		 (status == BLK_STS_NOSPC || io->req.op == REQ_OP_DISCARD))) &&
-	       !dstb_node_may_give_up(leg->node, DSTB_GIVE_UP_ABSENT);
-}
-
-/* Handles a disk error: starts a repair, or fails the node if necessary. Any context. */
-void dstb_leg_failed(struct dstb_leg *leg, blk_status_t status)
-{
+	const struct dstb_request *req = leg->req;
 	char reason[80];
 
-	atomic64_inc(&leg->node->stats.errors);
-	if (may_repair(leg) || fails_request_only(leg, status))
-		return;
-	scnprintf(reason, sizeof(reason), "%s at sector %llu failed (error %d)",
-		  op_name(leg->req->op), leg->sector, -blk_status_to_errno(status));
-	dstb_node_failed(leg->node, reason);
+	/* A failed read changes nothing, so its node stays unless another copy is in service. */
+	if (may_repair(leg) ||
+	    (req->op == REQ_OP_READ && !dstb_node_is_spare(leg->node, DSTB_OTHERS_READY)))
+		return false;
+	/* A full disk may have room later, and the data of a failed discard is not needed. */
+	if (req->nr_legs == 1 && (status == BLK_STS_NOSPC || req->op == REQ_OP_DISCARD))
+		return false;
+	scnprintf(reason, sizeof(reason), "%s at sector %llu failed (error %d)", op_name(req->op),
+		  leg->sector, -blk_status_to_errno(status));
+	return dstb_node_failed(leg->node, reason);
+}
+
+/* Returns true if a write or flush must still be sent to a node, or wait for it. Any context. */
+bool dstb_leg_is_due(const struct dstb_leg *leg)
+{
+	const struct dstb_node *node = leg->node;
+
+	return leg->state == LEG_UNUSED && dstb_node_in_sync(node) &&
+	       (READ_ONCE(node->ready) || !READ_ONCE(node->fail_fast)) &&
+	       !READ_ONCE(node->set->client.dead);
+}
+
+/*
+ * Reports the nodes without which a write or flush is about to be acknowledged. Returns false if
+ * one of them has just returned in sync. Any context.
+ */
+bool dstb_io_skip_nodes(struct dstb_io *io)
+{
+	u32 nr = io->flush ? io->path->set->nr_data : io->req.nr_legs, i;
+
+	for (i = 0; i < nr; i++) {
+		struct dstb_node *node = io->legs[i].node;
+
+		if (likely(io->legs[i].state == LEG_DONE) ||
+		    (io->flush && !dstb_node_is_unflushed(node)))
+			continue;
+		if (!dstb_node_skip(node))
+			return false;
+	}
+	return true;
 }
 
 /*
@@ -204,6 +227,9 @@ static bool missed_a_copy(const struct dstb_io *io)
 
 		if (io->flush && leg->state == LEG_UNUSED && !dstb_node_may_cache(leg->node))
 			continue;
+		/* The node has just returned. dstb_io_skip_nodes() notices that. */
+		if (dstb_leg_is_due(leg))
+			continue;
 		/* A node that is not in sync any more may have lost its cache. */
 		if (READ_ONCE(leg->state) == LEG_DONE && dstb_node_in_sync(leg->node))
 			continue;
@@ -212,8 +238,7 @@ static bool missed_a_copy(const struct dstb_io *io)
 		if (READ_ONCE(leg->node->recorded))
 			return true;
 		/* The node serves reads, though not yet recorded, and could not be given up. */
-		if (!io->flush && READ_ONCE(leg->state) == LEG_FAILED &&
-		    READ_ONCE(leg->node->data_state) == DSTB_DATA_IN_SYNC)
+		if (READ_ONCE(leg->state) != LEG_DONE && dstb_node_in_sync(leg->node))
 			return true;
 	}
 	return false;
@@ -232,8 +257,8 @@ static bool recordable(const struct dstb_io *io)
 
 		if (io->flush && leg->state == LEG_UNUSED && !dstb_node_may_cache(leg->node))
 			continue;
-		if (READ_ONCE(leg->state) != LEG_DONE &&
-		    READ_ONCE(leg->node->data_state) == DSTB_DATA_IN_SYNC)
+		if (READ_ONCE(leg->state) != LEG_DONE && dstb_node_in_sync(leg->node) &&
+		    !dstb_leg_is_due(leg))
 			return false;
 	}
 	return true;

@@ -137,9 +137,9 @@ static void bio_fail(struct dstb_io_path *path, struct bio *bio, blk_status_t st
 
 static bool must_hold(const struct dstb_io_path *path, const struct bio *bio)
 {
-	if (READ_ONCE(path->set->paused))
-		return true;
-	return bio_op(bio) == REQ_OP_READ ? !dstb_io_may_read(path) : dstb_io_lacks_copies(path);
+	if (bio_op(bio) == REQ_OP_READ)
+		return dstb_io_reads_paused(path) || !dstb_io_may_read(path);
+	return READ_ONCE(path->set->paused) || dstb_io_lacks_copies(path);
 }
 
 /* Returns true if @bio fails instead of waiting. Needs path->lock. */

@@ -52,6 +52,22 @@ static struct bio *zeroes_bio(struct dstb_io *io)
 	return bio;
 }
 
+/* Sends the legs that have not reached their nodes, except to outdated ones. */
+static void send_again(struct dstb_io *io)
+{
+	u32 i;
+
+	atomic_set(&io->left, 1);
+	for (i = 0; i < io->req.nr_legs; i++) {
+		if (io->legs[i].state != LEG_UNUSED || !dstb_node_is_awaited(io->legs[i].node))
+			continue;
+		atomic_inc(&io->left);
+		dstb_leg_start(&io->legs[i], true);
+	}
+	if (atomic_dec_and_test(&io->left))
+		dstb_write_done(io);
+}
+
 static void write_zero_pages(struct dstb_io *io)
 {
 	u32 i;
@@ -60,16 +76,10 @@ static void write_zero_pages(struct dstb_io *io)
 	io->req.op = REQ_OP_WRITE;
 	io->req.opf &= ~REQ_NOUNMAP;
 	atomic_set(&io->refused, 0);
-	atomic_set(&io->left, 1);
-	for (i = 0; i < io->req.nr_legs; i++) {
-		if (io->legs[i].state != LEG_FAILED ||
-		    READ_ONCE(io->legs[i].node->data_state) == DSTB_DATA_OUTDATED)
-			continue;
-		atomic_inc(&io->left);
-		dstb_leg_start(&io->legs[i], true);
-	}
-	if (atomic_dec_and_test(&io->left))
-		dstb_write_done(io);
+	for (i = 0; i < io->req.nr_legs; i++)
+		if (io->legs[i].state == LEG_FAILED)
+			io->legs[i].state = LEG_UNUSED;
+	send_again(io);
 }
 
 /*
@@ -95,15 +105,36 @@ static bool zeroes_refused(struct dstb_io *io)
 
 /* ---- completion ---- */
 
-/* A node that refused a write which other nodes did has old data now, so it fails. */
-static void fail_refusers(struct dstb_io *io)
+/*
+ * Other nodes have done the write, so a node that has refused it has old data now. A node that has
+ * failed it as the last copy may not be the last one any more.
+ */
+static void fail_others(struct dstb_io *io)
 {
+	blk_status_t status = io->status == BLK_STS_TRANSPORT ? BLK_STS_IOERR : io->status;
 	u32 i;
 
 	for (i = 0; i < io->req.nr_legs; i++)
-		if (io->legs[i].state == LEG_FAILED &&
-		    READ_ONCE(io->legs[i].node->data_state) != DSTB_DATA_OUTDATED)
-			dstb_leg_failed(&io->legs[i], io->status);
+		if (io->legs[i].state == LEG_FAILED && dstb_node_is_awaited(io->legs[i].node) &&
+		    dstb_leg_failed(&io->legs[i], status))
+			io->legs[i].state = LEG_UNUSED;
+}
+
+/*
+ * Returns true if a copy in sync lacks the write, and nothing else keeps the write from succeeding.
+ * The write then waits until that copy has it, or is given up.
+ */
+static bool must_send_again(const struct dstb_io *io)
+{
+	bool due = false;
+	u32 i;
+
+	for (i = 0; i < io->req.nr_legs; i++) {
+		if (io->legs[i].state == LEG_FAILED && dstb_node_in_sync(io->legs[i].node))
+			return false;
+		due |= dstb_leg_is_due(&io->legs[i]);
+	}
+	return due;
 }
 
 static blk_status_t write_status(struct dstb_io *io)
@@ -116,8 +147,8 @@ static blk_status_t write_status(struct dstb_io *io)
 	/* The submitter's buffer does not suit a disk. That must not cost the mirror a node. */
 	if (refused && io->status == BLK_STS_INVAL)
 		return BLK_STS_INVAL;
-	if (good && refused)
-		fail_refusers(io);
+	if (good && unlikely(io->status))
+		fail_others(io);
 	if (good)
 		return BLK_STS_OK;
 	if (!refused)
@@ -165,11 +196,19 @@ void dstb_write_done(struct dstb_io *io)
 	if (unlikely(zeroes_refused(io)))
 		return;
 	status = write_status(io);
+	if (unlikely(must_send_again(io))) {
+		dstb_io_later(io, send_again);
+		return;
+	}
 	if (!status && lost_meanwhile(io))
 		status = BLK_STS_IOERR;
 	/* A failed write needs no commit. */
 	if (!status && dstb_io_park(io, &status))
 		return;
+	if (!status && unlikely(!dstb_io_skip_nodes(io))) {
+		dstb_io_later(io, send_again);
+		return;
+	}
 	/* The copies in service may differ now. */
 	if (unlikely(status) && (io->intent.region || io->intent.nr))
 		dstb_write_intent_unclean(io->path->wi, &io->intent);

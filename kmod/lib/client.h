@@ -19,10 +19,10 @@
  * @uuid:	its identity
  * @net:	its network namespace; the volume stops when the namespace ends
  * @instance:	random, not 0: tells targets that the volume was started again
+ * @term:	for its sessions: see struct dstb_reservation
  * @depth:	height of the stack of local volumes that has this one on top
  * @level:	of its workqueues
  * @dead:	it was stopped by force, or fenced: requests and handshakes fail
- * @tentative:	its assembly has written nothing yet, and may still be abandoned
  * @fill_stacking: lists the volume, and the volumes stacked on it, in a HELLO. May sleep
  */
 struct dstb_client {
@@ -31,10 +31,10 @@ struct dstb_client {
 	uuid_t uuid;
 	struct net *net;
 	u64 instance;
+	u64 term;
 	u32 depth;
 	u32 level;
 	bool dead;
-	bool tentative;
 	void (*fill_stacking)(const struct dstb_client *client, struct dst_wire_hello *hello);
 };
 

@@ -75,6 +75,24 @@ struct dstb_leg {
 	};
 };
 
+/**
+ * struct dstb_oldest - the oldest requests of a node. If this changes, the node makes progress
+ * @sent:	jiffies at which they were sent
+ * @nr:		how many were sent then; 0 if the node has none
+ */
+struct dstb_oldest {
+	unsigned long sent;
+	u32 nr;
+};
+
+/* Counts a request that was sent at @sent jiffies. */
+static inline void dstb_oldest_add(struct dstb_oldest *oldest, unsigned long sent)
+{
+	if (!oldest->nr || time_before(sent, oldest->sent))
+		*oldest = (struct dstb_oldest) { .sent = sent };
+	oldest->nr += sent == oldest->sent;
+}
+
 static inline void dstb_leg_end(struct dstb_leg *leg, blk_status_t status)
 {
 	leg->req->end(leg, status);

@@ -1,23 +1,25 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Admission inspects the disk of a node that has reconnected. Then it brings the link of the node
- * up, or rejects the node.
+ * Admission opens a node and inspects its disk. Then it brings the link of the node up, or tells
+ * the node's worker why not.
  *
- * This runs in the node's reconnect work, with node->link.lock. Only the last step runs on the
+ * This runs in the node's connect work, with life->lock. Only the last step runs on the
  * meta_wq, so a disk that hangs here does not delay requests.
  */
+#include <linux/netlink.h>
 #include <linux/slab.h>
 
 #include "members/members.h"
 
-#define BUSY_MS	500	/* until a node that had to wait for a commit tries again */
+#define EVIDENCE_MS	(2 * DST_WIRE_DEAD_MS) /* longest wait until a node is given up */
 
-/* Arguments for the steps that run on the meta_wq. */
+/* One inspection of a disk. */
 struct admission {
 	struct dstb_node *node;
 	const struct dstb_label *label; /* from its superblock; NULL if its data does not count */
 	u64 sequence; /* of its superblock */
 	bool discard; /* result of arbitrate() */
+	enum dstb_open_mode next; /* how to open it for a second inspection, if that must follow */
 };
 
 __printf(3, 4)
@@ -29,12 +31,9 @@ static void reject(struct dstb_node *node, enum dst_rejection cause, const char 
 	va_start(args, format);
 	vscnprintf(reason, sizeof(reason), format, args);
 	va_end(args);
-	WRITE_ONCE(node->refusal.cause, cause);
-	/* Cancel a pending "node resolve" or --takeover, so that it can't hit another disk. */
-	WRITE_ONCE(node->refusal.discard, false);
-	WRITE_ONCE(node->link.taken, true);
-	dstb_member_reject(node, reason);
 	node->ops->close(node);
+	WRITE_ONCE(node->life->rejection, cause);
+	dstb_events_post(&node->events, DSTB_ON_REJECTED, reason);
 }
 
 /**
@@ -49,7 +48,6 @@ enum dstb_doubt dstb_admit_instance(struct dstb_node *node)
 	u64 before = node->disk.instance;
 
 	node->disk.instance = node->ops->instance(node);
-	WRITE_ONCE(node->link.taken, true);
 	if (!before || before == node->disk.instance)
 		return DSTB_DOUBT_NONE;
 	return dstb_node_is_unflushed(node) ? DSTB_DOUBT_CACHE_LOST : DSTB_DOUBT_RESTARTED;
@@ -65,33 +63,30 @@ static void link_up(void *arg)
 	bool up;
 
 	spin_lock_irq(&set->lock);
-	up = !READ_ONCE(node->link.suspended) && !READ_ONCE(set->client.dead) &&
-	     !dstb_node_is_breaking(node) &&
+	up = dstb_life_is_returning(node) && !dstb_node_is_breaking(node) &&
 	     dstb_core_link_up(set->core, node->index, a->label, doubt);
 	dstb_nodes_publish(set);
 	spin_unlock_irq(&set->lock);
 	if (up) {
 		node->disk.super_seq = a->sequence;
-		WRITE_ONCE(node->refusal.discard, false);
 		dstb_nodes_kick_commit(set);
 	} else {
 		node->disk.instance = instance;
-		dstb_member_retry(node, BUSY_MS);
+		dstb_events_post(&node->events, DSTB_ON_BUSY, "");
 	}
 }
 
 /*
- * Returns true if the node is open as a writer and answers a write. Otherwise plans a retry.
- * @theirs is its superblock, or NULL.
+ * Returns true if the node is open as a writer and answers a write. @theirs is its superblock, or
+ * NULL. A reader has now seen no later record, so it may take the node from an earlier writer.
  */
-static bool is_writable(struct dstb_node *node, struct dstb_super *theirs)
+static bool is_writable(struct admission *a, struct dstb_super *theirs)
 {
+	struct dstb_node *node = a->node;
 	int err;
 
-	if (node->link.inspecting) {
-		node->link.inspecting = false;
-		node->ops->close(node);
-		dstb_member_reconnect(node);
+	if (dstb_node_is_inspected(node)) {
+		a->next = a->discard ? DSTB_OPEN_IF_FREE : DSTB_OPEN_IF_OLDER;
 		return false;
 	}
 	/* An I/O error counts as an answer, because the last copy stays in use despite errors. */
@@ -102,13 +97,20 @@ static bool is_writable(struct dstb_node *node, struct dstb_super *theirs)
 	return false;
 }
 
+/* The disk lacks the data of its node. Returns false if the volume needs that data. Sleeps. */
+static bool is_given_up(struct dstb_node *node)
+{
+	dstb_node_give_up(node, false);
+	return dstb_node_wait_given_up(node, msecs_to_jiffies(EVIDENCE_MS));
+}
+
 /* ---- a disk without a superblock ---- */
 
 /**
  * dstb_admit_added() - bring up a node that has just got a new id
  * @node:	the node, open; its disk has no superblock
  *
- * Context: the volume's meta_wq, on behalf of a task that holds node->link.lock.
+ * Context: the volume's meta_wq, on behalf of a task that holds life->lock.
  */
 void dstb_admit_added(struct dstb_node *node)
 {
@@ -116,7 +118,7 @@ void dstb_admit_added(struct dstb_node *node)
 
 	/* It may vote only when the old members have agreed. Until then it stays blank. */
 	if (node->set->core->record.nr_before) {
-		dstb_member_retry(node, BUSY_MS);
+		dstb_events_post(&node->events, DSTB_ON_BUSY, "");
 		return;
 	}
 	link_up(&a);
@@ -141,14 +143,14 @@ static void replace_disk(void *arg)
 	if (may && dstb_commit(members))
 		dstb_admit_added(node);
 	else
-		dstb_member_retry(node, BUSY_MS);
+		dstb_events_post(&node->events, DSTB_ON_BUSY, "");
 }
 
 /**
  * dstb_admit_new_disk() - accept a disk without a superblock in the place of a node's old disk
  * @node:	the node, given up and open
  *
- * Context: process, with node->link.lock; sleeps.
+ * Context: process, with life->lock; sleeps.
  */
 void dstb_admit_new_disk(struct dstb_node *node)
 {
@@ -156,8 +158,9 @@ void dstb_admit_new_disk(struct dstb_node *node)
 }
 
 /* A blank disk is accepted without the operator, and gets all data (R4, R9). */
-static void admit_blank(struct dstb_node *node)
+static void admit_blank(struct admission *a)
 {
+	struct dstb_node *node = a->node;
 	u64 sector;
 	int err = dstb_super_check_blank(node, &sector);
 
@@ -172,10 +175,10 @@ static void admit_blank(struct dstb_node *node)
 	else if (dstb_commit_check_votes(node->set, node, NULL))
 		reject(node, DST_REJECTION_WRONG_DISK,
 		       "the disk is blank, and too few other nodes are connected to accept a new disk");
-	else if (!dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT))
+	else if (!is_given_up(node))
 		reject(node, DST_REJECTION_WRONG_DISK,
 		       "the disk is blank, and this node was the last one with all data");
-	else if (is_writable(node, NULL))
+	else if (is_writable(a, NULL))
 		dstb_admit_new_disk(node);
 }
 
@@ -188,8 +191,7 @@ static void arbitrate(void *arg)
 	struct dstb_node *node = a->node;
 	struct dstb_members *members = dstb_members_of(node->set);
 
-	if (!dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT) || !dstb_commit(members) ||
-	    !members->path->quorum || members->set->core->forced)
+	if (!dstb_commit(members) || !members->path->quorum || members->set->core->forced)
 		return;
 	a->discard = node->config.witness ||
 		     (members->set->has_bitmap &&
@@ -198,7 +200,9 @@ static void arbitrate(void *arg)
 
 static bool is_discarded(struct admission *a)
 {
-	a->discard = READ_ONCE(a->node->refusal.discard);
+	if (!is_given_up(a->node))
+		return false;
+	a->discard = dstb_life_state(a->node) == DSTB_LIFE_DISCARDING;
 	if (!a->discard)
 		dstb_meta_call(&a->node->set->meta_wq, arbitrate, a);
 	a->label = NULL;
@@ -213,42 +217,40 @@ static void fence(struct dstb_node *node, u64 theirs)
 		  "another machine has written to node %u (generation %llu, expected %llu)",
 		  node->index, theirs, READ_ONCE(dstb_members_of(node->set)->generation));
 	dstb_member_fence(dstb_members_of(node->set), reason);
-	node->ops->close(node);
 }
 
-static void admit_member(struct dstb_node *node, struct dstb_super *theirs)
+static void admit_member(struct admission *a, struct dstb_super *theirs)
 {
-	struct admission a = { .node = node, .label = &theirs->label };
+	struct dstb_node *node = a->node;
 	int err = dstb_super_read_stamp(node, theirs);
 	struct dstb_node_set *set = node->set;
 	enum dstb_verdict verdict;
-	bool dispensable;
 
+	a->label = &theirs->label;
 	spin_lock_irq(&set->lock);
-	verdict = dstb_core_inspect(set->core, node->index, a.label);
+	verdict = dstb_core_inspect(set->core, node->index, a->label);
 	spin_unlock_irq(&set->lock);
-	dispensable = (set->has_bitmap || node->config.witness) &&
-		      dstb_node_may_give_up(node, DSTB_GIVE_UP_ABSENT);
 	if (verdict == DSTB_VERDICT_FENCED) {
-		fence(node, a.label->record.gen.index);
+		fence(node, a->label->record.gen.index);
 	} else if (verdict == DSTB_VERDICT_DAMAGED) {
 		reject(node, DST_REJECTION_NOT_BLANK, "its superblock is damaged (term too high)");
-	} else if (verdict == DSTB_VERDICT_DIVERGED && !is_discarded(&a)) {
+	} else if (verdict == DSTB_VERDICT_DIVERGED && !is_discarded(a)) {
 		reject(node, DST_REJECTION_SPLIT_BRAIN,
 		       "split brain: it was written independently of this volume");
-	} else if (verdict == DSTB_VERDICT_INVALID && !dispensable) {
-		reject(node, DST_REJECTION_WRONG_DISK,
-		       "the disk is an old copy, and no other node has its data. Attach the current disk");
 	} else if (err) {
 		dstb_join_failed(node, err);
-	} else if (is_writable(node, theirs)) {
-		a.sequence = theirs->sequence;
-		dstb_meta_call(&set->meta_wq, link_up, &a);
+	} else if (verdict == DSTB_VERDICT_INVALID && !is_given_up(node)) {
+		reject(node, DST_REJECTION_WRONG_DISK,
+		       "the disk is an old copy, and no other node has its data. Attach the current disk");
+	} else if (is_writable(a, theirs)) {
+		a->sequence = theirs->sequence;
+		dstb_meta_call(&set->meta_wq, link_up, a);
 	}
 }
 
-static void admit_valid(struct dstb_node *node, struct dstb_super *theirs)
+static void admit_valid(struct admission *a, struct dstb_super *theirs)
 {
+	struct dstb_node *node = a->node;
 	struct dstb_node_set *set = node->set;
 	bool is_member, is_this;
 	u32 i;
@@ -266,12 +268,13 @@ static void admit_valid(struct dstb_node *node, struct dstb_super *theirs)
 	else if (!is_this)
 		reject(node, DST_REJECTION_WRONG_DISK, "the disk is node %u of this volume", i);
 	else
-		admit_member(node, theirs);
+		admit_member(a, theirs);
 }
 
-/* Inspects the disk of an open node whose link is down, and accepts or rejects it. Sleeps. */
-void dstb_admit(struct dstb_node *node)
+/* Returns how to open the node for a second inspection, or DSTB_OPEN_INSPECT if none follows. */
+static enum dstb_open_mode inspect(struct dstb_node *node)
 {
+	struct admission a = { .node = node, .next = DSTB_OPEN_INSPECT };
 	struct dstb_super *theirs __free(kvfree) = kvzalloc(sizeof(*theirs), GFP_KERNEL);
 	enum dstb_disk_state state;
 	const char *why = NULL;
@@ -281,9 +284,51 @@ void dstb_admit(struct dstb_node *node)
 	if (err)
 		dstb_join_failed(node, err);
 	else if (state == DSTB_DISK_VALID)
-		admit_valid(node, theirs);
+		admit_valid(&a, theirs);
 	else if (state == DSTB_DISK_CORRUPT)
 		reject(node, DST_REJECTION_NOT_BLANK, "its superblock is damaged (%s)", why);
 	else
-		admit_blank(node);
+		admit_blank(&a);
+	return a.next;
+}
+
+static void report_closed(struct dstb_node *node, int err, const char *why)
+{
+	/* While requests wait, and after a rejection, the first reason says more. */
+	bool keep = dstb_life_state(node) == DSTB_LIFE_REJECTED ||
+		    (dstb_life_state(node) == DSTB_LIFE_AWAY && dstb_node_is_awaited(node));
+
+	if (err == -EAGAIN)
+		dstb_member_leaving(node);
+	else if (err == -EMEDIUMTYPE)
+		reject(node, DST_REJECTION_WRONG_DISK, "%s", why);
+	else if (err == -EBUSY)
+		dstb_events_post(&node->events, DSTB_ON_BUSY, why);
+	else
+		dstb_events_post(&node->events, DSTB_ON_UNREACHABLE,
+				 keep && err != -EACCES ? "" : why);
+}
+
+/**
+ * dstb_admit() - open a node, inspect its disk, and accept or reject it
+ * @node:	the node, whose link is down
+ *
+ * Context: process, with life->lock; sleeps.
+ */
+void dstb_admit(struct dstb_node *node)
+{
+	/* A rejected export may belong to another volume. To open it would disturb its writer. */
+	enum dstb_open_mode mode = dstb_life_state(node) == DSTB_LIFE_REJECTED ? DSTB_OPEN_INSPECT :
+										DSTB_OPEN_IF_FREE;
+	struct netlink_ext_ack extack = {};
+	int err = dstb_node_reopen(node, mode, &extack);
+
+	/* Another writer has the export. Only the superblock tells which of the two must go. */
+	if (err == -EBUSY && node->ops->connections)
+		err = dstb_node_reopen(node, DSTB_OPEN_INSPECT, &extack);
+	/* A forced stop may have aborted the sessions before this one existed. */
+	while (!err && dstb_life_is_returning(node) && (mode = inspect(node)))
+		err = dstb_node_reopen(node, mode, &extack);
+	if (err)
+		report_closed(node, err, extack._msg ?: "can't connect");
 }

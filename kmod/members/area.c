@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Inspects and erases the metadata area of a disk. This needs node->link.lock once the volume has
+ * Inspects and erases the metadata area of a disk. This needs life->lock once the volume has
  * started.
  */
 #include <linux/slab.h>

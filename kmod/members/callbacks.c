@@ -86,7 +86,7 @@ static bool is_listed(const struct dstb_node *node)
 
 /*
  * Asks the policy how long to wait for a lost node. Returns true if its answer has replaced the
- * default in @ms. Runs in the node's grace work, so it may sleep, but must not wait for I/O.
+ * default in @ms. Runs in the node's worker, so it may sleep, but must not wait for I/O.
  */
 bool dstb_recovery_hold(struct dstb_node *node, enum dstb_node_event_kind event, u32 *ms)
 {
@@ -112,18 +112,18 @@ bool dstb_recovery_hold(struct dstb_node *node, enum dstb_node_event_kind event,
 }
 
 /*
- * Asks the policy whether to retry a failed node, unless the operator has suspended it. A retry is
- * safe: a write that misses the node waits for a commit, so the node returns as an outdated one.
- * Runs on the meta_wq.
+ * Returns true if the policy wants to retry a failed node after @ms. A retry is safe: the node
+ * returns as an outdated one. Runs in the node's worker.
  */
-void dstb_recovery_dropped(struct dstb_node *node)
+bool dstb_recovery_retries(struct dstb_node *node, u32 *ms)
 {
 	struct dstb_io_error question = { .error = DSTB_ERROR_DROPPED };
 
-	if (READ_ONCE(node->state) != DST_NODE_STATE_FAILED || READ_ONCE(node->link.suspended))
-		return;
-	if (dstb_node_ask_io_error(node, &question) == DSTB_IO_RETRY)
-		dstb_member_retry(node, question.retry_ms);
+	guard(mutex)(&node->set->nodes_lock);
+	if (!is_listed(node) || dstb_node_ask_io_error(node, &question) != DSTB_IO_RETRY)
+		return false;
+	*ms = question.retry_ms;
+	return true;
 }
 
 /*

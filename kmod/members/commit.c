@@ -3,6 +3,8 @@
  * Carries out the commits that the recovery core asks for, and lets nodes join between them. All of
  * it runs on the volume's meta_wq, or while the volume is made or stopped.
  */
+#include <linux/timekeeping.h>
+
 #include "members/members.h"
 
 #define RETRY	HZ	/* delay after a failed write, or without a quorum */
@@ -36,6 +38,21 @@ static void note_scrub(struct dstb_members *members)
 	members->super->scrub = status.last;
 }
 
+/* Notes since when each copy is outdated. An operator who must assemble it wants to know. */
+static void note_outdated(struct dstb_members *members)
+{
+	u32 i;
+
+	for (i = 0; i < members->set->nr_data; i++) {
+		u32 *since = &members->super->nodes[i].outdated;
+
+		if (dstb_record_in_sync(&members->set->core->record, i))
+			*since = 0;
+		else if (!*since)
+			*since = ktime_get_real_seconds();
+	}
+}
+
 static void make_record(struct dstb_members *members)
 {
 	struct dstb_core *core = members->set->core;
@@ -57,6 +74,7 @@ static void propose(struct dstb_members *members)
 	/* A dead volume gives up its nodes one by one. They missed nothing, so don't record it. */
 	if (!set->client.dead)
 		make_record(members);
+	note_outdated(members);
 	dstb_nodes_publish(set);
 	spin_unlock_irq(&set->lock);
 }
@@ -119,8 +137,10 @@ static bool count(struct dstb_members *members)
 	u8 phase = core->phase;
 
 	spin_lock_irq(&set->lock);
+	members->vetoed = !quorum;
 	if (quorum)
 		dstb_core_count(core);
+	WRITE_ONCE(set->client.term, core->committed);
 	dstb_nodes_publish(set);
 	quorum = quorum && dstb_core_has_quorum(core);
 	spin_unlock_irq(&set->lock);
@@ -148,7 +168,7 @@ static void release_requests(struct dstb_members *members, bool committed)
 			dstb_node_end_pending(set->nodes[i]);
 	if (committed || fail)
 		dstb_io_release_parked(members->path);
-	if (members->path->quorum || fail)
+	if (members->path->quorum || fail || dstb_io_may_read(members->path))
 		queue_work(set->workers->submit, &members->path->held_work);
 }
 
@@ -163,9 +183,6 @@ static bool commit_round(struct dstb_members *members)
 	progress = write_superblocks(members);
 	committed = count(members);
 	release_requests(members, committed);
-	/* The survivor of a pair can be given up only after a commit. */
-	if (committed)
-		dstb_member_check_overdue(members->set);
 	if (committed && members->set->started)
 		dstb_write_intent_sweep(members->wi);
 	if (progress || committed)
@@ -215,8 +232,8 @@ void dstb_commit_work_fn(void *arg)
 	dstb_commit(members);
 	dstb_write_intent_kick(members->wi);
 	for (i = 0; i < members->set->nr_nodes; i++)
-		if (xchg(&members->set->nodes[i]->refusal.dropped, false))
-			dstb_recovery_dropped(members->set->nodes[i]);
+		if (!READ_ONCE(members->set->nodes[i]->ready))
+			dstb_join_explain(members->set->nodes[i]);
 }
 
 /**
@@ -269,9 +286,20 @@ int dstb_commit_before_change(struct dstb_members *members, const struct dstb_no
 	return dstb_error(extack, -EBUSY, "volume '%s' has no quorum", set->client.name);
 }
 
+/* Returns true if a copy of all data is in service. The other nodes may follow later. */
+static bool has_data(struct dstb_node_set *set)
+{
+	u32 missing = 0, i;
+
+	for (i = 0; i < set->nr_data; i++)
+		missing += !dstb_node_in_sync(set->nodes[i]) || !READ_ONCE(set->nodes[i]->ready);
+	return missing < set->map.layout.copies;
+}
+
 static int check_started(struct dstb_members *members, struct netlink_ext_ack *extack)
 {
 	struct dstb_node_set *set = members->set;
+	char reason[DSTB_REASON_LEN];
 	u32 stored = 0, i;
 
 	for (i = 0; i < set->nr_nodes; i++)
@@ -280,13 +308,11 @@ static int check_started(struct dstb_members *members, struct netlink_ext_ack *e
 		return dstb_error(extack, -EIO,
 				  "the superblock could be written to only %u of %u nodes", stored,
 				  set->nr_nodes);
-	for (i = 0; i < set->nr_data; i++) {
-		const struct dstb_node *node = set->nodes[i];
-
-		if (!dstb_node_in_sync(node) || READ_ONCE(node->ready))
+	for (i = 0; i < set->nr_data && !(members->assembled && has_data(set)); i++) {
+		if (!dstb_node_in_sync(set->nodes[i]) || READ_ONCE(set->nodes[i]->ready))
 			continue;
-		return dstb_error(extack, -EIO, "node %u failed: %s", i,
-				  node->reason[0] ? node->reason : "its metadata can't be written");
+		dstb_events_last_trouble(&set->nodes[i]->events, reason);
+		return dstb_error(extack, -EIO, "node %u failed: %s", i, reason);
 	}
 	return 0;
 }
@@ -308,7 +334,6 @@ int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ac
 		return dstb_error(extack, -EAGAIN,
 				  "policy '%s' reports no quorum with %u of %u nodes",
 				  set->map.policy_name, count_votes(set), set->nr_nodes);
-	set->client.tentative = false;
 	/* The promise and the record may each fail once, and the lease may have to end. */
 	for (tries = 0; tries < 4 && !dstb_commit(members); tries++) {
 		if (set->core->phase != DSTB_CLAIMED || !set->core->old_lease)

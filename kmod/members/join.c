@@ -7,33 +7,27 @@
 
 #include "members/members.h"
 
-#define RETRY_MS	10000	/* if the last copy can't be read */
-#define MEMORY_MS	1000	/* if memory is short */
-
 /**
  * dstb_join_failed() - handle an error in the metadata of a returning node
- * @node:	the node; its link is down
+ * @node:	the node
  * @err:	the error
  *
  * Context: process, may sleep.
  */
 void dstb_join_failed(struct dstb_node *node, int err)
 {
-	if (err == -ENOLINK || dstb_node_is_breaking(node)) {
-		dstb_member_reconnect(node);
-	} else if (err == -ENOMEM) {
-		dstb_member_retry(node, MEMORY_MS);
-	} else if (node->set->started && node->set->has_bitmap &&
-		   !dstb_node_may_give_up(node, DSTB_GIVE_UP_ABSENT)) {
-		/* The other copies may be dead. Without a link, this one misses no write. */
-		atomic64_inc(&node->stats.errors);
-		dstb_member_retry(node, RETRY_MS);
-	} else {
-		dstb_node_error(node, errno_to_blk_status(err), "checking the disk");
-		/* Requests wait for the last copy. It may work later. */
-		if (READ_ONCE(node->data_state) != DSTB_DATA_OUTDATED)
-			dstb_member_retry(node, RETRY_MS);
+	char reason[80];
+
+	scnprintf(reason, sizeof(reason), "checking the disk failed (error %d)", -err);
+	if (err == -ENOLINK || err == -ENOMEM || dstb_node_is_breaking(node)) {
+		dstb_node_link_down(node, DSTB_ON_LOST, "");
+		return;
 	}
+	atomic64_inc(&node->stats.errors);
+	/* The other copies may be dead. Without a link, this one misses no write. */
+	if ((node->set->started && !dstb_node_is_spare(node, DSTB_OTHERS_READY)) ||
+	    !dstb_node_failed(node, reason))
+		dstb_node_link_down(node, DSTB_ON_UNREACHABLE, reason);
 }
 
 /* A node that begins to sync lacks all regions, until begin_resync() has the exact set. */
@@ -71,24 +65,22 @@ static int begin_resync(struct dstb_node *node, bool full)
 	return err;
 }
 
+/* A node that keeps failing must first be steady for a while, unless writes wait for it anyway. */
+static unsigned long probation(const struct dstb_node *node)
+{
+	return dstb_io_lacks_copies(dstb_members_of(node->set)->path) ? 0 :
+									dstb_watch_probation(node);
+}
+
 static enum dstb_join decide(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
 	enum dstb_join how;
-	char reason[80];
-	u32 awaited;
 	bool loss;
 
 	spin_lock_irq(&members->set->lock);
-	how = dstb_core_join(members->set->core, node->index, &loss);
+	how = dstb_core_join(members->set->core, node->index, !probation(node), &loss);
 	dstb_nodes_publish(members->set);
-	awaited = dstb_core_awaited(members->set->core, node->index);
-	if (node->up && dstb_node_in_sync(node) && awaited < members->set->nr_nodes) {
-		scnprintf(reason, sizeof(reason),
-			  "lost its write cache; waiting for node %u, which has that data",
-			  awaited);
-		dstb_node_set_state(node, DST_NODE_STATE_RECONNECTING, reason);
-	}
 	spin_unlock_irq(&members->set->lock);
 	if (loss) {
 		dstb_node_report_loss(node);
@@ -98,7 +90,6 @@ static enum dstb_join decide(struct dstb_node *node)
 	return how;
 }
 
-/* The state changes under set->lock, so it can't overwrite the state of a later give-up. */
 static int make_ready(struct dstb_node *node, enum dstb_join how)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
@@ -109,16 +100,13 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
 		scnprintf(reason, sizeof(reason), "%s: %llu MiB to be copied",
 			  how == DSTB_JOIN_FULL_RESYNC ? "full resync" : "may have missed writes",
 			  (u64)node->sync.total << (members->wi->shift - DST_DISK_MIN_REGION));
-	if (READ_ONCE(members->set->started))
-		node->grace.back = jiffies;
 	spin_lock_irq(&members->set->lock);
 	/* A region that is being copied just now does not count for this node. */
 	dstb_node_invalidate_reads(node);
 	ok = dstb_core_ready(members->set->core, node->index);
 	dstb_nodes_publish(members->set);
 	if (ok)
-		dstb_node_set_state(node, resync ? DST_NODE_STATE_SYNCING : DST_NODE_STATE_IN_SYNC,
-				    reason);
+		dstb_events_post(&node->events, resync ? DSTB_ON_SYNCING : DSTB_ON_IN_SYNC, reason);
 	spin_unlock_irq(&members->set->lock);
 	return ok ? 0 : -ENOLINK;
 }
@@ -128,6 +116,7 @@ bool dstb_join(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
 	bool has_bitmap = members->wi->bits && !node->config.witness;
+	bool awaited = dstb_node_is_awaited(node);
 	enum dstb_join how = DSTB_JOIN_NOTHING;
 	int err = 0;
 
@@ -146,18 +135,40 @@ bool dstb_join(struct dstb_node *node)
 	if (!err)
 		err = make_ready(node, how);
 	if (err) {
-		dstb_node_link_down(node);
-		/* The node was outdated before, so requests must not begin to wait for it. */
-		if (how != DSTB_JOIN_KEEP)
-			dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT);
 		dstb_join_failed(node, err);
+		/* The node was outdated before, so requests must not begin to wait for it. */
+		if (!awaited)
+			dstb_node_give_up(node, true);
 		return true;
 	}
 	dstb_write_intent_kick(members->wi);
 	dstb_resync_kick(members->sync);
-	dstb_member_check_overdue(members->set);
 	dstb_nodes_retry_reads(members->set);
 	return true;
+}
+
+/* Tells the operator why a node whose link is up has not joined, if that can last. */
+void dstb_join_explain(struct dstb_node *node)
+{
+	struct dstb_node_set *set = node->set;
+	char reason[128] = "";
+	u32 better;
+
+	spin_lock_irq(&set->lock);
+	better = dstb_core_awaited(set->core, node->index);
+	if (dstb_node_in_sync(node) && better < set->nr_nodes)
+		scnprintf(reason, sizeof(reason),
+			  "lost its write cache; waiting for node %u, which has that data", better);
+	else if (set->core->phase != DSTB_COMMITTED)
+		strscpy(reason, "connected; waiting for a quorum");
+	else if (!dstb_node_in_sync(node) && !dstb_core_has_source(set->core))
+		strscpy(reason, "connected; waiting for a copy that is in sync");
+	else if (!dstb_node_in_sync(node) && probation(node))
+		strscpy(reason,
+			"connected; it has stalled writes repeatedly, so its resync waits until it is steady");
+	if (*reason && node->up && !node->ready)
+		dstb_events_post(&node->events, DSTB_ON_WAITS, reason);
+	spin_unlock_irq(&set->lock);
 }
 
 /* Marks a syncing node as in sync. The resync worker calls this after the last region. */
@@ -172,13 +183,12 @@ void dstb_member_synced(struct dstb_node *node)
 	     dstb_core_synced(members->set->core, node->index);
 	if (ok) {
 		dstb_nodes_publish(members->set);
-		dstb_node_set_state(node, DST_NODE_STATE_IN_SYNC, "");
+		dstb_events_post(&node->events, DSTB_ON_IN_SYNC, "");
 	}
 	spin_unlock_irq(&members->set->lock);
 	if (!ok)
 		return;
 	dstb_nodes_kick_commit(members->set);
 	dstb_write_intent_sweep(members->wi);
-	dstb_member_check_overdue(members->set);
 	dstb_nodes_retry_reads(members->set);
 }

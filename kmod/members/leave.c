@@ -1,10 +1,46 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Fences a volume, and plans the next connection of a node. Both work in any context.
+ * How nodes leave because of other machines. All of this works in any context.
  */
 #include "members/members.h"
 
-/* Gives up all nodes for good, because another machine has taken the volume over. */
+static const char suspended[] = "its export is suspended";
+
+/**
+ * dstb_member_lost() - handle the broken session of a node
+ * @node:	the node
+ * @bye:	enum dst_wire_status from the target's BYE; 0 without a BYE
+ * @reason:	text for the operator
+ *
+ * Call this before the legs in flight are given back to the node. Even if another writer has taken
+ * the export, only the link is lost: that writer may fail before it commits a record.
+ *
+ * Context: any.
+ */
+void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
+{
+	if (!node->set->opts.metadata)
+		dstb_node_failed(node, reason);
+	else if (bye == DST_WIRE_ESUSPENDED)
+		dstb_node_link_down(node, DSTB_ON_LEAVE, suspended);
+	else
+		dstb_node_link_down(node, DSTB_ON_LOST, reason);
+}
+
+/**
+ * dstb_member_leaving() - handle the request of a target to stop using its export
+ * @node:	the node
+ *
+ * Context: any.
+ */
+void dstb_member_leaving(struct dstb_node *node)
+{
+	/* Without metadata a node can't return, so it stays until its target ends the session. */
+	if (node->set->opts.metadata)
+		dstb_events_post(&node->events, DSTB_ON_LEAVE, suspended);
+}
+
+/* Lets go of all nodes for good, because another machine has taken the volume over. */
 void dstb_member_fence(struct dstb_members *members, const char *reason)
 {
 	struct dstb_node_set *set = members->set;
@@ -22,22 +58,10 @@ void dstb_member_fence(struct dstb_members *members, const char *reason)
 	spin_unlock_irqrestore(&members->path->lock, flags);
 	rcu_read_lock();
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++) {
-		dstb_node_give_up(node, DSTB_GIVE_UP_ALWAYS);
-		dstb_node_set_state(node, DST_NODE_STATE_REJECTED, "the volume is fenced");
+		dstb_node_drop(node);
+		dstb_events_post(&node->events, DSTB_ON_FENCED, "the volume is fenced");
 	}
 	rcu_read_unlock();
 	set->ops->changed(set);
 	dstb_nodes_kick_commit(set); /* fails the waiting requests */
-}
-
-/*
- * Reconnects a node after @ms, even if it has failed. An attempt that is already planned keeps its
- * time. The attempt does nothing if the node is up by then, or the operator has suspended it.
- */
-void dstb_member_retry(struct dstb_node *node, u32 ms)
-{
-	/* Only the task that makes a volume may use its nodes, until dstb_member_start(). */
-	if (READ_ONCE(node->set->started) && !READ_ONCE(node->link.closing))
-		queue_delayed_work(node->set->workers->connect, &node->link.reconnect,
-				   msecs_to_jiffies(ms));
 }

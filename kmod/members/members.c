@@ -2,37 +2,7 @@
 /*
  * Starts and stops the membership of a volume, and sets the callbacks of the lower layers.
  */
-#include <linux/sched/mm.h>
-
 #include "members/members.h"
-
-static void reconnect_fn(struct work_struct *work)
-{
-	struct dstb_node *node =
-		container_of(to_delayed_work(work), struct dstb_node, link.reconnect);
-	/* Memory reclaim may write to this volume, and wait for this node. */
-	unsigned int noio = memalloc_noio_save();
-
-	mutex_lock(&node->link.lock);
-	if (dstb_member_connect(node))
-		dstb_admit(node);
-	mutex_unlock(&node->link.lock);
-	memalloc_noio_restore(noio);
-}
-
-/**
- * dstb_member_init_node() - prepare the reconnect work and the grace time of a node
- * @node:	the node
- */
-void dstb_member_init_node(struct dstb_node *node)
-{
-	INIT_DELAYED_WORK(&node->link.reconnect, reconnect_fn);
-	INIT_DELAYED_WORK(&node->grace.work, dstb_member_grace_work);
-	node->grace.time = msecs_to_jiffies(node->set->opts.grace_ms);
-	node->grace.end = jiffies;
-	node->link.not_before = jiffies;
-	node->grace.back = jiffies - node->grace.time;
-}
 
 /**
  * dstb_member_init() - prepare a volume with metadata
@@ -82,7 +52,7 @@ int dstb_member_init_mirror(struct dstb_members *members)
  * dstb_member_start() - start reconnects, commits, the resync and the watch
  * @members:	the membership of a volume that was just created or assembled
  *
- * Context: process.
+ * Context: process, may sleep. No command may change the table of nodes meanwhile.
  */
 void dstb_member_start(struct dstb_members *members)
 {
@@ -90,41 +60,18 @@ void dstb_member_start(struct dstb_members *members)
 	u32 i;
 
 	WRITE_ONCE(set->started, true);
-	smp_mb(); /* set started, then read ready and leaving: dstb_member_leaving() */
-	mutex_lock(&set->nodes_lock);
-	for (i = 0; i < set->nr_nodes; i++) {
-		struct dstb_node *node = set->nodes[i];
-
-		if (READ_ONCE(node->link.leaving))
-			dstb_member_leaving(node);
-		else if (!READ_ONCE(node->ready))
-			dstb_member_reconnect(node);
-	}
-	mutex_unlock(&set->nodes_lock);
+	for (i = 0; i < set->nr_nodes; i++)
+		dstb_life_start(set->nodes[i]);
 	if (members->super) {
 		dstb_nodes_kick_commit(set);
 		dstb_write_intent_kick(members->wi);
-		dstb_member_check_overdue(set);
 		dstb_resync_kick(members->sync);
 		queue_delayed_work(dstb_watch_wq, &members->watch_work, 0);
 	}
 }
 
 /**
- * dstb_member_quiesce_node() - stop the reconnect work and the grace work of a node for good
- * @node:	the node
- *
- * Context: process, may sleep. The caller must not hold node->link.lock.
- */
-void dstb_member_quiesce_node(struct dstb_node *node)
-{
-	WRITE_ONCE(node->link.closing, true);
-	disable_delayed_work_sync(&node->link.reconnect);
-	disable_delayed_work_sync(&node->grace.work);
-}
-
-/**
- * dstb_member_quiesce() - quiesce all nodes, because the volume is being stopped
+ * dstb_member_quiesce() - stop the workers of all nodes, because the volume is being stopped
  * @set:	the nodes of the volume
  *
  * Context: process, may sleep.
@@ -135,7 +82,7 @@ void dstb_member_quiesce(struct dstb_node_set *set)
 
 	for (i = 0; set->nodes && i < set->nr_nodes; i++)
 		if (set->nodes[i])
-			dstb_member_quiesce_node(set->nodes[i]);
+			dstb_life_stop(set->nodes[i]);
 }
 
 /**

@@ -11,6 +11,7 @@
 #include <linux/uuid.h>
 
 #include "io/io.h"
+#include "members/life.h"
 #include "node/meta_io.h"
 #include "resync/resync.h"
 
@@ -28,11 +29,12 @@ struct netlink_ext_ack;
  * @commit_work: runs dstb_commit() on the meta_wq
  * @generation:	index of the last committed record
  * @votes:	nodes that vote now
+ * @vetoed:	the policy finds them too few. Under the lock of @set
  * @amended:	@super has a change outside of the record, and no record was made since
  * @assembled:	the volume was assembled, not created
  * @degraded_ok: --degraded overrules the policy's quorum() until that agrees
  * @fenced:	why the volume is fenced, or empty. Under the lock of @path
- * @watch_work:	renews the lease, and looks for silent disks
+ * @watch_work:	renews the lease, looks for silent disks, and sends heartbeats
  * @tick_work:	calls the policy's tick()
  * @ticks:	number of ticks so far; only @tick_work uses it
  */
@@ -46,6 +48,7 @@ struct dstb_members {
 	struct dstb_meta_work commit_work;
 	u64 generation;
 	u32 votes;
+	bool vetoed;
 	bool amended;
 	bool assembled;
 	bool degraded_ok;
@@ -77,7 +80,7 @@ void dstb_recovery_view(struct dstb_node *node, struct dstb_node_view *view);
 void dstb_recovery_policy_back(struct dstb_members *members);
 bool dstb_recovery_quorum(struct dstb_members *members, u32 votes);
 bool dstb_recovery_hold(struct dstb_node *node, enum dstb_node_event_kind event, u32 *ms);
-void dstb_recovery_dropped(struct dstb_node *node);
+bool dstb_recovery_retries(struct dstb_node *node, u32 *ms);
 bool dstb_recovery_arbitrate(struct dstb_node *node, u64 theirs);
 void dstb_tick_init(struct dstb_members *members);
 void dstb_tick_start(struct dstb_members *members);
@@ -96,32 +99,21 @@ void dstb_commit_clean(struct dstb_members *members);
 /* join.c */
 void dstb_join_failed(struct dstb_node *node, int err);
 bool dstb_join(struct dstb_node *node);
+void dstb_join_explain(struct dstb_node *node);
 void dstb_member_synced(struct dstb_node *node);
 
 /* leave.c */
+void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason);
+void dstb_member_leaving(struct dstb_node *node);
 void dstb_member_fence(struct dstb_members *members, const char *reason);
-void dstb_member_retry(struct dstb_node *node, u32 ms);
 
 /* members.c */
-void dstb_member_init_node(struct dstb_node *node);
 int dstb_member_init(struct dstb_members *members);
 int dstb_member_init_mirror(struct dstb_members *members);
 void dstb_member_start(struct dstb_members *members);
-void dstb_member_quiesce_node(struct dstb_node *node);
 void dstb_member_quiesce(struct dstb_node_set *set);
 void dstb_member_stop(struct dstb_members *members, bool clean);
 void dstb_member_exit(struct dstb_members *members);
-
-/* link.c */
-void dstb_member_grace_work(struct work_struct *work);
-void dstb_member_check_overdue(struct dstb_node_set *set);
-void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason);
-void dstb_member_leaving(struct dstb_node *node);
-void dstb_member_reject(struct dstb_node *node, const char *reason);
-bool dstb_member_connect(struct dstb_node *node);
-void dstb_member_reconnect(struct dstb_node *node);
-void dstb_member_suspend(struct dstb_node *node);
-void dstb_member_resume(struct dstb_node *node);
 
 /* super.c */
 int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_disk_state *state,
@@ -135,6 +127,9 @@ void dstb_super_exit(struct dstb_members *members);
 /* watch.c */
 void dstb_lease_renew(struct dstb_members *members);
 void dstb_lease_wait(void);
+bool dstb_watch_is_flapping(const struct dstb_node *node);
+unsigned long dstb_watch_probation(const struct dstb_node *node);
+void dstb_watch_forgive(struct dstb_node *node);
 void dstb_watch_work_fn(struct work_struct *work);
 
 #endif /* _DSTB_MEMBERS_H */

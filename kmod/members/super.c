@@ -6,7 +6,7 @@
  * leaves one intact, and a sector that goes bad later does not take a vote back.
  *
  * dstb_super_write() and dstb_super_promise() run in the context of dstb_commit(). The other I/O
- * needs node->link.lock once the volume has started.
+ * needs life->lock once the volume has started.
  */
 #include <linux/slab.h>
 #include <linux/string.h>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The watch runs once a second. It renews the lease for reads, and looks for silent nodes.
+ * The watch runs once a second. It renews the lease for reads, looks for silent nodes and for those
+ * that keep failing, and sends the regular heartbeats.
  *
  * A target answers a PING only while the session is valid. So an answer proves that no other writer
  * had claimed that node when the PING was sent (Gray and Cheriton, "Leases", 1989).
@@ -13,6 +14,11 @@
 #define DRIFT_MS	500	/* the clocks of two machines may differ by so much in a lease */
 #define SHOW_MS		3000	/* status names a node that is silent for so long */
 #define SILENT_MS	7000	/* a node of a mirror is lost then, unless --io-timeout is given */
+#define STALL		(2 * HZ)	/* a node that is lost for so long has stalled writes */
+#define FLAPPING	3		/* stalls after which writes no longer wait for a node */
+#define PROBATION	(15UL * HZ)	/* it must then be steady for so long; each stall doubles that */
+#define DOUBLINGS	5U
+#define FORGIVEN	(120 * HZ)	/* stalls are forgotten after so long in steady service */
 
 /* Returns the jiffies since the target last confirmed the session; 0 for a local disk. */
 static unsigned long unheard(const struct dstb_node *node, unsigned long now)
@@ -32,7 +38,7 @@ void dstb_lease_renew(struct dstb_members *members)
 	u32 i;
 
 	spin_lock_irq(&set->lock);
-	for (age = 0; age < lease; age += HZ / 4) {
+	for (age = members->vetoed ? lease : 0; age < lease; age += HZ / 4) {
 		for (i = 0; i < set->nr_nodes; i++)
 			renewed[i] = set->nodes[i]->up && unheard(set->nodes[i], now) <= age;
 		if (dstb_core_has_lease(set->core, renewed))
@@ -48,64 +54,150 @@ void dstb_lease_wait(void)
 	msleep(LEASE_MS + DRIFT_MS);
 }
 
+/* ---- nodes that keep failing ---- */
+
+/* Returns true if the node has stalled writes so often that they no longer wait for it. */
+bool dstb_watch_is_flapping(const struct dstb_node *node)
+{
+	return READ_ONCE(node->health.stalls) >= FLAPPING;
+}
+
+static unsigned long probation_time(const struct dstb_node *node)
+{
+	u32 stalls = READ_ONCE(node->health.stalls);
+
+	return stalls < FLAPPING ? 0 : PROBATION << min(stalls - FLAPPING, DOUBLINGS);
+}
+
+/* Returns the jiffies for which the node must still be steady, before it gets writes again. */
+unsigned long dstb_watch_probation(const struct dstb_node *node)
+{
+	unsigned long time = probation_time(node);
+
+	return time - min(time, jiffies - READ_ONCE(node->health.steady_since));
+}
+
+/* Forgets the stalls of a node, because the operator wants it back. Process context. */
+void dstb_watch_forgive(struct dstb_node *node)
+{
+	spin_lock_irq(&node->set->lock);
+	WRITE_ONCE(node->health.stalls, 0);
+	spin_unlock_irq(&node->set->lock);
+}
+
+/* Counts each time that writes wait for seconds, only because of this node. */
+static void count_stalls(struct dstb_node *node, u32 silent_ms, u32 limit_ms)
+{
+	struct dstb_node_health *health = &node->health;
+	bool lost = READ_ONCE(node->state) == DST_NODE_STATE_RECONNECTING;
+	bool ready = READ_ONCE(node->ready), stalls;
+
+	stalls = ready ? silent_ms >= max_t(u32, limit_ms / 2, SHOW_MS) :
+			 lost && (health->stalling || jiffies - READ_ONCE(node->since) >= STALL);
+	stalls = stalls && !node->config.witness && dstb_node_is_spare(node, DSTB_OTHERS_READY);
+	if (!READ_ONCE(node->up) || stalls || (!ready && silent_ms >= SHOW_MS))
+		WRITE_ONCE(health->steady_since, jiffies);
+	spin_lock_irq(&node->set->lock);
+	if (stalls && !health->stalling)
+		WRITE_ONCE(health->stalls, health->stalls + 1);
+	else if (ready && jiffies - health->steady_since > probation_time(node) + FORGIVEN)
+		WRITE_ONCE(health->stalls, 0);
+	spin_unlock_irq(&node->set->lock);
+	health->stalling = stalls;
+	if (!ready && dstb_watch_is_flapping(node) && !dstb_watch_probation(node))
+		dstb_nodes_kick_commit(node->set);
+}
+
+/* ---- silent nodes ---- */
+
+/*
+ * Returns for how many milliseconds a disk has made no progress. It may answer other requests, and
+ * still never end its oldest one. The age of that request alone would also blame a long queue.
+ */
+static u32 measure_silence(struct dstb_node *node)
+{
+	struct dstb_node_health *health = &node->health;
+	struct dstb_oldest oldest = {};
+	unsigned long now = jiffies, answered;
+
+	if (!dstb_node_busy(node))
+		WRITE_ONCE(health->answered, now);
+	READ_ONCE(node->ops)->oldest(node, &oldest);
+	if (!oldest.nr || oldest.sent != health->oldest.sent || oldest.nr < health->oldest.nr)
+		health->oldest_since = now;
+	health->oldest = oldest;
+	answered = READ_ONCE(health->answered);
+	WRITE_ONCE(health->silent_ms,
+		   jiffies_to_msecs(max(jiffies - answered, now - health->oldest_since)));
+	return health->silent_ms;
+}
+
 /*
  * A silent local disk counts as lost, like a broken connection. Its metadata I/O is abandoned at
  * once, which lets the meta_wq go on. Data follows when a commit calls the disk outdated. Before
  * that, an election could choose the disk with pages that were changed (R10).
  */
-static void watch_local_disk(struct dstb_node *node, unsigned long answered, const char *reason)
+static void lose_local_disk(struct dstb_node *node, const char *reason)
 {
-	/* Pairs with dstb_node_bdev_track() */
-	struct dstb_tracker *tracker = smp_load_acquire(&node->local.tracker);
-
-	if (!tracker || !dstb_node_may_give_up(node, DSTB_GIVE_UP_BROKEN))
+	if (!dstb_node_is_spare(node, DSTB_OTHERS_ANY))
 		return;
-	node->local.silent_since = answered;
-	if (READ_ONCE(node->up)) {
+	if (READ_ONCE(node->up))
 		dstb_member_lost(node, 0, reason);
-		dstb_member_reconnect(node);
-	}
-	dstb_tracker_abandon(tracker, !READ_ONCE(node->data_state) && !READ_ONCE(node->recorded));
+	dstb_node_bdev_abandon(node, !dstb_node_is_awaited(node) && !READ_ONCE(node->recorded));
 }
 
 /* An abort takes effect later. So only one slow disk is aborted in a round, never the last copy. */
+static void lose_remote_disk(struct dstb_node *node, const struct dstb_node_ops *ops, u32 *aborted)
+{
+	if (dstb_node_is_spare(node, DSTB_OTHERS_READY) && !(*aborted)++)
+		ops->abort(node, "its disk stopped responding");
+}
+
+static void note_trouble(struct dstb_node *node, const char *reason)
+{
+	bool news;
+
+	spin_lock_irq(&node->lock);
+	news = node->state == DST_NODE_STATE_IN_SYNC && strcmp(node->reason, reason);
+	spin_unlock_irq(&node->lock);
+	if (news)
+		dstb_events_post(&node->events, DSTB_ON_NOTE, reason);
+}
+
 static void watch_node(struct dstb_node *node, u32 *aborted)
 {
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
-	struct dstb_node_set *set = node->set;
-	u32 timeout_ms = READ_ONCE(set->opts.io_timeout_ms);
-	u32 limit = timeout_ms ?: SILENT_MS, disk_ms, peer_ms = 0;
-	unsigned long answered;
+	u32 timeout_ms = READ_ONCE(node->set->opts.io_timeout_ms);
+	u32 limit = max_t(u32, timeout_ms ?: SILENT_MS, SHOW_MS);
+	u32 disk_ms = measure_silence(node), peer_ms = 0;
 	char reason[48] = "";
+	bool flaps;
 
-	if (!dstb_node_busy(node))
-		WRITE_ONCE(node->answered, jiffies);
-	answered = READ_ONCE(node->answered);
-	disk_ms = jiffies_to_msecs(jiffies - answered);
-	if (ops->silence)
+	/* Only a mirror sends a PING every second. */
+	if (ops->silence && node->set->has_bitmap)
 		peer_ms = jiffies_to_msecs(ops->silence(node));
-	if (disk_ms >= SHOW_MS || (set->has_bitmap && peer_ms >= SHOW_MS))
+	if (max(disk_ms, peer_ms) >= SHOW_MS)
 		scnprintf(reason, sizeof(reason), "no answer for %u s",
 			  max(disk_ms, peer_ms) / 1000);
 	else if (READ_ONCE(node->disk.one_super))
 		strscpy(reason, "one of its two superblocks can't be written");
-	spin_lock_irq(&set->lock);
-	if (node->ready && dstb_node_in_sync(node))
-		dstb_node_set_state(node, DST_NODE_STATE_IN_SYNC, reason);
-	spin_unlock_irq(&set->lock);
-	if (set->has_bitmap && disk_ms >= max_t(u32, limit, SHOW_MS))
-		watch_local_disk(node, answered, reason);
-	/* With --io-timeout, the session has its own limit for each request. */
-	if (!set->has_bitmap || !ops->abort || timeout_ms)
+	note_trouble(node, reason);
+	count_stalls(node, max(disk_ms, peer_ms), limit);
+	dstb_heartbeat_tick(node, msecs_to_jiffies(limit));
+	flaps = node->health.stalling && READ_ONCE(node->ready) && dstb_watch_is_flapping(node);
+	if (!ops->abort) {
+		if (disk_ms >= limit || flaps)
+			lose_local_disk(node, reason);
 		return;
+	}
 	/* A node that was given up may still have requests. */
 	if (!READ_ONCE(node->up) && !dstb_node_busy(node))
 		return;
-	if (peer_ms >= limit)
+	/* With --io-timeout, the session has its own limit for each request. */
+	if (!timeout_ms && peer_ms >= limit)
 		ops->abort(node, "the peer stopped responding");
-	else if (disk_ms >= limit && dstb_node_may_give_up(node, DSTB_GIVE_UP_ABSENT) &&
-		 !(*aborted)++)
-		ops->abort(node, "its disk stopped responding");
+	else if ((!timeout_ms && disk_ms >= limit) || flaps)
+		lose_remote_disk(node, ops, aborted);
 }
 
 void dstb_watch_work_fn(struct work_struct *work)
@@ -116,7 +208,7 @@ void dstb_watch_work_fn(struct work_struct *work)
 	u32 aborted = 0, i;
 
 	dstb_lease_renew(members);
-	if (READ_ONCE(members->path->nr_held) && !READ_ONCE(members->set->paused) &&
+	if (READ_ONCE(members->path->nr_held) && !dstb_io_reads_paused(members->path) &&
 	    !dstb_mapping_lost(&members->set->map))
 		queue_work(members->set->workers->submit, &members->path->held_work);
 	rcu_read_lock();

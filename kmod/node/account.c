@@ -3,6 +3,8 @@
  * What the end of a leg says about its node: that it answers, whether its disk works, and what its
  * cache holds.
  */
+#include <linux/wait_bit.h>
+
 #include "node/node.h"
 
 /* If flushes end out of order, the node looks less flushed than it is. That is safe. */
@@ -53,7 +55,10 @@ void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status)
 		note_write(leg);
 	if (unlikely(status || READ_ONCE(node->disk.failing)))
 		note_result(leg, status);
-	atomic_dec(&node->stats.in_flight);
 	if (likely(status != BLK_STS_TRANSPORT))
-		WRITE_ONCE(node->answered, jiffies);
+		WRITE_ONCE(node->health.answered, jiffies);
+	atomic_dec(&node->stats.in_flight);
+	smp_mb__after_atomic(); /* count, then check the node: pairs with dstb_node_busy() */
+	if (unlikely(!READ_ONCE(node->ready)))
+		wake_up_var(node);
 }

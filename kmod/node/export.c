@@ -13,13 +13,17 @@ static const char *export_name(const struct dstb_node *node)
 	return dstb_node_export(&node->config);
 }
 
-/* Runs under dstb_target_lock, so it only notes the request to leave. */
+/* Runs under dstb_target_lock. The export waits until the worker of the node has closed it. */
 static void leave(void *arg, u32 status, const char *why)
 {
 	struct dstb_node *node = arg;
 
-	WRITE_ONCE(node->local.leave_status, status);
-	node->set->ops->session.leaving(node);
+	if (status == DST_WIRE_ESUSPENDED && node->set->opts.metadata) {
+		node->set->ops->session.leaving(node);
+		return;
+	}
+	WRITE_ONCE(node->local.ended, true);
+	node->set->ops->session.lost(node, status, dstb_queue_bye_reason(status));
 }
 
 static void release_session(void *attached)
@@ -35,7 +39,7 @@ static void export_close(struct dstb_node *node)
 		return;
 	dstb_node_bdev_drain(node);
 	node->local.attached = NULL;
-	dstb_export_leave(attached, node->set->client.tentative);
+	dstb_export_leave(attached);
 	dstb_tracker_close(xchg(&node->local.tracker, NULL), release_session, attached);
 }
 
@@ -63,14 +67,12 @@ static int export_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
 	const struct dstb_node_set *set = node->set;
 	struct dstb_local_session *attached;
-	bool takeover;
 
 	if (same_twice(node, extack))
 		return -EEXIST;
-	WRITE_ONCE(node->local.leave_status, 0);
-	takeover = set->opts.takeover && !READ_ONCE(node->link.taken);
+	WRITE_ONCE(node->local.ended, false);
 	attached = dstb_export_attach(&set->client, export_name(node), dstb_node_role(node),
-				      takeover, leave, node, extack);
+				      dstb_node_hello_flags(node), leave, node, extack);
 	if (IS_ERR(attached))
 		return PTR_ERR(attached);
 	node->local.attached = attached;
@@ -83,7 +85,7 @@ static int export_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 
 static u32 export_connections(const struct dstb_node *node)
 {
-	return READ_ONCE(node->local.attached) ? 1 : 0;
+	return READ_ONCE(node->local.attached) && !READ_ONCE(node->local.ended);
 }
 
 static u64 export_instance(const struct dstb_node *node)
@@ -100,6 +102,7 @@ const struct dstb_node_ops dstb_node_export_ops = {
 	.open = export_open,
 	.reopen = dstb_node_bdev_reopen,
 	.start = dstb_node_bdev_start,
+	.oldest = dstb_node_bdev_oldest,
 	.close = export_close,
 	.connections = export_connections,
 	.instance = export_instance,

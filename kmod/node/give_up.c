@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Reports to the recovery core that nodes leave, and publishes its decisions to the requests. A
- * node leaves at once, from any context. The commit follows: members/commit.c.
+ * node goes out of service at once, from any context. The evidence follows (heartbeat.c), and then
+ * the commit (members/commit.c).
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
 #include <linux/blkdev.h>
+#include <linux/wait_bit.h>
 
 #include "node/node.h"
 #include "policy/recovery.h"
@@ -30,33 +32,59 @@ static void set_data_state(struct dstb_node *node, enum dstb_data_state data_sta
 }
 
 /**
+ * dstb_nodes_kick_commit() - schedule a commit
+ * @set:	the nodes of the volume
+ *
+ * Context: any.
+ */
+void dstb_nodes_kick_commit(struct dstb_node_set *set)
+{
+	/* Creation and assembly make their own commits. */
+	if (set->opts.metadata && READ_ONCE(set->started))
+		set->ops->commit(set);
+}
+
+static void publish_member(struct dstb_node *node, const struct dstb_member *m, bool needed)
+{
+	bool ready = m->link == DSTB_LINK_READY, given_up = node->data_state && !m->data;
+
+	WRITE_ONCE(node->recorded, m->marks & DSTB_MARK_RECORDED);
+	WRITE_ONCE(node->committed, m->marks & DSTB_MARK_COMMITTED);
+	WRITE_ONCE(node->is_current, m->data == DSTB_DATA_IN_SYNC || m->marks & DSTB_MARK_CURRENT);
+	WRITE_ONCE(node->up, m->link);
+	if (node->data_state != m->data || node->ready != ready) {
+		set_data_state(node, m->data, ready);
+		if (!ready)
+			dstb_node_invalidate_reads(node);
+	}
+	if (given_up || (needed && !node->needed)) {
+		dstb_events_post(&node->events, given_up ? DSTB_ON_GIVEN_UP : DSTB_ON_NEEDED, "");
+		dstb_nodes_kick_commit(node->set);
+	}
+	WRITE_ONCE(node->needed, needed);
+}
+
+/**
  * dstb_nodes_publish() - copy the state of the recovery core to where requests read it
  * @set:	the nodes of the volume
  *
+ * This also tells the workers of the nodes, and sends the heartbeats that the core needs.
  * Context: any, with the lock of the node set.
  */
 void dstb_nodes_publish(struct dstb_node_set *set)
 {
 	const struct dstb_core *core = set->core;
+	bool urgent = READ_ONCE(set->started) && dstb_core_needs_evidence(core);
 	u32 i;
 
 	lockdep_assert_held(&set->lock);
 	for (i = 0; i < core->record.nr; i++) {
-		const struct dstb_member *m = &core->members[i];
-		struct dstb_node *node = set->nodes[i];
-		bool ready = m->link == DSTB_LINK_READY;
-
-		/* With one copy, no commit follows a failure. So no request may wait for one. */
-		WRITE_ONCE(node->recorded,
-			   m->marks & DSTB_MARK_RECORDED && (core->record.copies > 1 || m->data));
-		WRITE_ONCE(node->committed, m->marks & DSTB_MARK_COMMITTED);
-		WRITE_ONCE(node->up, m->link);
-		if (node->data_state == m->data && node->ready == ready)
-			continue;
-		set_data_state(node, m->data, ready);
-		if (!ready)
-			dstb_node_invalidate_reads(node);
+		publish_member(set->nodes[i], &core->members[i], dstb_core_is_needed(core, i));
+		if (urgent && dstb_core_counts(core, i, DSTB_OTHERS_READY))
+			queue_work(set->workers->io, &set->nodes[i]->heartbeat.work);
 	}
+	smp_mb(); /* publish, then wake */
+	wake_up_var(set);
 }
 
 /**
@@ -94,83 +122,121 @@ bool dstb_node_is_listed(const struct dstb_node *node)
 }
 
 /**
- * dstb_node_may_give_up() - ask whether the volume could go on without a node
+ * dstb_node_is_spare() - ask whether the volume could go on without a node
  * @node:	the node
- * @why:	what is wrong with it
+ * @others:	which other nodes count
  *
  * Context: any.
  * Return: true if it could.
  */
-bool dstb_node_may_give_up(const struct dstb_node *node, enum dstb_give_up why)
+bool dstb_node_is_spare(const struct dstb_node *node, enum dstb_others others)
 {
 	struct dstb_node_set *set = node->set;
 	unsigned long flags;
 	bool ok;
 
 	spin_lock_irqsave(&set->lock, flags);
-	ok = !dstb_node_is_listed(node) || dstb_core_may_give_up(set->core, node->index, why);
+	ok = !dstb_node_is_listed(node) || dstb_core_is_spare(set->core, node->index, others);
 	spin_unlock_irqrestore(&set->lock, flags);
 	return ok;
 }
 
 /**
- * dstb_node_give_up() - go on without a node, if the volume can
+ * dstb_node_link_down() - take a node out of service; requests wait for it
  * @node:	the node
- * @why:	what is wrong with it
+ * @event:	for its worker
+ * @reason:	the text of @event
  *
- * The caller must end the requests that wait for it.
  * Context: any.
- * Return: true if it is outdated now.
  */
-bool dstb_node_give_up(struct dstb_node *node, enum dstb_give_up why)
+void dstb_node_link_down(struct dstb_node *node, enum dstb_life_event event, const char *reason)
 {
 	struct dstb_node_set *set = node->set;
 	unsigned long flags;
-	bool ok;
-
-	spin_lock_irqsave(&set->lock, flags);
-	ok = !dstb_node_is_listed(node) || dstb_core_give_up(set->core, node->index, why);
-	dstb_nodes_publish(set);
-	spin_unlock_irqrestore(&set->lock, flags);
-	/* If it stays, another node may stop waiting for it: dstb_core_awaited(). */
-	if (why == DSTB_GIVE_UP_ABSENT)
-		dstb_nodes_kick_commit(set);
-	return ok;
-}
-
-/**
- * dstb_node_link_down() - report that the session with a node has ended
- * @node:	the node
- *
- * Context: any.
- * Return: true if requests wait for it.
- */
-bool dstb_node_link_down(struct dstb_node *node)
-{
-	struct dstb_node_set *set = node->set;
-	unsigned long flags;
-	bool awaited;
 
 	spin_lock_irqsave(&set->lock, flags);
 	if (dstb_node_is_listed(node))
 		dstb_core_link_down(set->core, node->index);
 	dstb_nodes_publish(set);
-	awaited = node->data_state != DSTB_DATA_OUTDATED;
+	dstb_events_post(&node->events, event, reason);
 	spin_unlock_irqrestore(&set->lock, flags);
-	return awaited;
 }
 
 /**
- * dstb_nodes_kick_commit() - schedule a commit
- * @set:	the nodes of the volume
+ * dstb_node_give_up() - go on without a node, as soon as other copies have shown that they work
+ * @node:	the node
+ * @even_if_up:	take it out of service first. Otherwise a node that has returned is left alone
+ *
+ * Context: process.
+ */
+void dstb_node_give_up(struct dstb_node *node, bool even_if_up)
+{
+	struct dstb_node_set *set = node->set;
+
+	spin_lock_irq(&set->lock);
+	if (dstb_node_is_listed(node) && (even_if_up || !node->up)) {
+		dstb_core_link_down(set->core, node->index);
+		dstb_core_give_up(set->core, node->index);
+		dstb_nodes_publish(set);
+	}
+	spin_unlock_irq(&set->lock);
+	/* Even if it stays, another node may stop waiting for it: dstb_core_awaited(). */
+	dstb_nodes_kick_commit(set);
+}
+
+/**
+ * dstb_node_wait_given_up() - wait for the outcome of dstb_node_give_up()
+ * @node:	the node
+ * @timeout:	in jiffies
+ *
+ * Context: process, sleeps.
+ * Return: true if the node is outdated.
+ */
+bool dstb_node_wait_given_up(struct dstb_node *node, unsigned long timeout)
+{
+	wait_var_event_timeout(node->set, !dstb_node_is_awaited(node) || READ_ONCE(node->needed),
+			       timeout);
+	return !dstb_node_is_awaited(node);
+}
+
+/**
+ * dstb_node_drop() - give a node up at once, because its volume is dead or has no metadata
+ * @node:	the node
  *
  * Context: any.
  */
-void dstb_nodes_kick_commit(struct dstb_node_set *set)
+void dstb_node_drop(struct dstb_node *node)
 {
-	/* Creation and assembly make their own commits. */
-	if (set->opts.metadata && READ_ONCE(set->started))
-		set->ops->commit(set);
+	struct dstb_node_set *set = node->set;
+	unsigned long flags;
+
+	spin_lock_irqsave(&set->lock, flags);
+	if (dstb_node_is_listed(node))
+		dstb_core_drop(set->core, node->index);
+	dstb_nodes_publish(set);
+	spin_unlock_irqrestore(&set->lock, flags);
+}
+
+/**
+ * dstb_node_skip() - report that a request is about to be acknowledged without a node
+ * @node:	the node
+ *
+ * Context: any.
+ * Return: false if the node is in sync again, so the request must reach it first.
+ */
+bool dstb_node_skip(struct dstb_node *node)
+{
+	struct dstb_node_set *set = node->set;
+	unsigned long flags;
+	bool ok;
+
+	if (!READ_ONCE(node->is_current))
+		return true;
+	spin_lock_irqsave(&set->lock, flags);
+	ok = dstb_core_skip(set->core, node->index);
+	dstb_nodes_publish(set);
+	spin_unlock_irqrestore(&set->lock, flags);
+	return ok;
 }
 
 /**
@@ -198,10 +264,19 @@ void dstb_node_report_loss(struct dstb_node *node)
  */
 bool dstb_node_flush_failed(struct dstb_node *node)
 {
-	bool lost = dstb_node_is_unflushed(node) &&
-		    (READ_ONCE(node->data_state) != DSTB_DATA_OUTDATED ||
-		     node->set->map.layout.copies == 1);
+	struct dstb_node_set *set = node->set;
+	unsigned long flags;
+	bool lost;
 
+	if (!dstb_node_is_unflushed(node))
+		return false;
+	spin_lock_irqsave(&set->lock, flags);
+	lost = node->ready || set->map.layout.copies == 1;
+	/* If the node returns as the last copy, its join reports the loss. */
+	if (!lost && dstb_node_is_listed(node))
+		dstb_core_doubt(set->core, node->index, DSTB_DOUBT_CACHE_LOST);
+	dstb_nodes_publish(set);
+	spin_unlock_irqrestore(&set->lock, flags);
 	if (lost)
 		dstb_node_report_loss(node);
 	return lost;
@@ -212,20 +287,32 @@ bool dstb_node_flush_failed(struct dstb_node *node)
  * @node:	the node
  * @reason:	the message for the user
  *
- * The last copy of a mirror stays in service, and only the request fails.
  * Context: any.
+ * Return: false if the node has the last copy. It stays in service, and only the request fails.
  */
-void dstb_node_failed(struct dstb_node *node, const char *reason)
+bool dstb_node_failed(struct dstb_node *node, const char *reason)
 {
 	struct dstb_node_set *set = node->set;
+	unsigned long flags;
+	bool out;
 
-	if (!dstb_node_give_up(node,
-			       set->opts.metadata ? DSTB_GIVE_UP_BROKEN : DSTB_GIVE_UP_ALWAYS))
-		return;
-	/* Set the flag before the kick: dstb_commit_work_fn() then asks the policy. */
-	if (dstb_node_set_state(node, DST_NODE_STATE_FAILED, reason))
-		WRITE_ONCE(node->refusal.dropped, true);
-	dstb_nodes_kick_commit(set);
+	if (!set->opts.metadata) {
+		dstb_node_drop(node);
+		dstb_events_post(&node->events, DSTB_ON_DROPPED, reason);
+		return true;
+	}
+	spin_lock_irqsave(&set->lock, flags);
+	out = !dstb_node_is_listed(node) || dstb_core_fail(set->core, node->index);
+	if (out) {
+		dstb_events_post(&node->events, DSTB_ON_FAILED, reason);
+		/* An outdated node that fails loses only its vote. */
+		if (!dstb_node_is_awaited(node))
+			dstb_events_post(&node->events, DSTB_ON_GIVEN_UP, "");
+		dstb_nodes_publish(set);
+		dstb_nodes_kick_commit(set);
+	}
+	spin_unlock_irqrestore(&set->lock, flags);
+	return out;
 }
 
 /**

@@ -49,6 +49,7 @@ struct tracked {
 	struct llist_node idle;
 	struct dstb_leg *leg;	/* NULL if idle or abandoned; xchg() decides who ends it */
 	struct bio *retry;	/* the read of an application, once abandoned */
+	unsigned long sent;	/* jiffies */
 	u32 nr_vecs;
 	bool bounced;		/* the pages are bounce pages */
 	bool pooled;
@@ -285,6 +286,7 @@ void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct d
 		};
 	bio->bi_private = tracker;
 	bio->bi_end_io = tracked_end_io;
+	WRITE_ONCE(io->sent, jiffies);
 	smp_store_release(&io->leg, leg); /* after the vectors: pairs with abandon_one() */
 	if (likely(may_submit_here(bio))) {
 		submit_bio_noacct(bio);
@@ -293,6 +295,19 @@ void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct d
 	spin_lock_irq(&tracker->lock);
 	bio_list_add(&tracker->queued, bio);
 	queue_work(dstb_wq, &tracker->submit_work);
+	spin_unlock_irq(&tracker->lock);
+}
+
+/* Adds the bios that are in flight, and not abandoned, to @oldest. Process context. */
+void dstb_tracker_oldest(struct dstb_tracker *tracker, struct dstb_oldest *oldest)
+{
+	const struct tracked *io;
+
+	spin_lock_irq(&tracker->lock);
+	list_for_each_entry(io, &tracker->all, list) {
+		if (smp_load_acquire(&io->leg)) /* pairs with dstb_tracker_submit() */
+			dstb_oldest_add(oldest, READ_ONCE(io->sent));
+	}
 	spin_unlock_irq(&tracker->lock);
 }
 

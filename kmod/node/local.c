@@ -5,10 +5,11 @@
  */
 #include <linux/blk-cgroup.h>
 #include <linux/blkdev.h>
-#include <linux/delay.h>
 
 #include "lib/compat.h"
 #include "node/node.h"
+
+#define DRAIN	(3 * HZ)
 
 /* Legs do not inherit the block layer's own flags, or flags that make them fail early. */
 #define NOT_FOR_LEGS \
@@ -53,11 +54,9 @@ static int open_error(const char *path, u32 index, int err, struct netlink_ext_a
 				  "node %u: %s is read-only: create the volume --read-only", index,
 				  path);
 	default:
-		dstb_set_error_msg(extack, "node %u: can't open %s (error %d)", index, path,
-				   -err);
+		return dstb_error(extack, err, "node %u: can't open %s (error %d)", index, path,
+				  -err);
 	}
-	/* For the callers, -ESTALE means that the volume is fenced. A disk never fences. */
-	return err == -ESTALE ? -EIO : err;
 }
 
 /**
@@ -80,12 +79,43 @@ int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 index, struct netlink
 	return err ? open_error(cfg->path, index, err, extack) : 0;
 }
 
-/* Stops new legs, and sleeps until the disk has none. Only its own timeouts limit the wait. */
+static struct dstb_tracker *tracker_of(const struct dstb_node *node)
+{
+	return smp_load_acquire(&node->local.tracker); /* pairs with dstb_node_bdev_track() */
+}
+
+/* The oldest() of local disks and local exports. */
+void dstb_node_bdev_oldest(const struct dstb_node *node, struct dstb_oldest *oldest)
+{
+	struct dstb_tracker *tracker = tracker_of(node);
+
+	if (tracker)
+		dstb_tracker_oldest(tracker, oldest);
+}
+
+/* Takes the legs back from a silent local disk, as dstb_tracker_abandon(). Process context. */
+void dstb_node_bdev_abandon(struct dstb_node *node, bool outdated)
+{
+	struct dstb_tracker *tracker;
+
+	guard(rcu)();
+	tracker = tracker_of(node);
+	if (!tracker)
+		return;
+	WRITE_ONCE(node->local.silent_since,
+		   jiffies - msecs_to_jiffies(READ_ONCE(node->health.silent_ms)));
+	dstb_tracker_abandon(tracker, outdated);
+}
+
+/*
+ * Stops new legs, and sleeps until the disk has none. The module's own I/O is abandoned after a
+ * while. For the rest, only the timeouts of the disk limit the wait.
+ */
 void dstb_node_bdev_drain(struct dstb_node *node)
 {
 	WRITE_ONCE(node->local.bdev, NULL);
-	while (dstb_node_busy(node))
-		msleep(20);
+	while (!dstb_node_wait_idle(node, DRAIN))
+		dstb_node_bdev_abandon(node, false);
 	dstb_device_unlink(node->set->device, &node->local.link);
 }
 
@@ -109,8 +139,8 @@ static void local_close(struct dstb_node *node)
 void dstb_node_bdev_track(struct dstb_node *node)
 {
 	node->local.dev = node->local.bdev->bd_dev;
-	WRITE_ONCE(node->answered, jiffies);
-	/* Initialize the object before publishing it: pairs with watch_local_disk(). */
+	WRITE_ONCE(node->health.answered, jiffies);
+	/* Initialize the object before publishing it: pairs with tracker_of(). */
 	smp_store_release(&node->local.tracker,
 			  dstb_tracker_open(node->local.bdev, &node->set->ops->tracker));
 }
@@ -177,6 +207,16 @@ static int check_bdev(const struct dstb_node *node, struct netlink_ext_ack *exta
 	return dstb_error(extack, -EMEDIUMTYPE, "%s %s", node->config.path, why);
 }
 
+/* A disk that an earlier node has left with abandoned I/O is faulty, not in use. */
+static int check_hangs(const struct dstb_node *node, dev_t dev, struct netlink_ext_ack *extack)
+{
+	if (!dstb_disk_hangs(dev))
+		return 0;
+	return dstb_error(extack, -ETIMEDOUT,
+			  "node %u: %s is busy: it has not ended earlier requests", node->index,
+			  node->config.path);
+}
+
 static int open_path(struct dstb_node *node, blk_mode_t mode, struct file **file,
 		     struct netlink_ext_ack *extack)
 {
@@ -186,7 +226,7 @@ static int open_path(struct dstb_node *node, blk_mode_t mode, struct file **file
 
 	/* If the lookup fails, the open reports the error. */
 	if (!lookup_bdev(node->config.path, &dev))
-		err = same_twice(node, dev, extack);
+		err = same_twice(node, dev, extack) ?: check_hangs(node, dev, extack);
 	if (!err)
 		*file = bdev_file_open_by_path(node->config.path, mode, node, NULL);
 	dstb_paths_end(own);
@@ -201,7 +241,8 @@ static int local_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 
 	/* The node is the exclusive holder, so other nodes of the volume are kept out too. */
 	if (node->local.dev) {
-		err = same_twice(node, node->local.dev, extack);
+		err = same_twice(node, node->local.dev, extack) ?:
+		      check_hangs(node, node->local.dev, extack);
 		if (err)
 			return err;
 		file = bdev_file_open_by_dev(node->local.dev, mode, node, NULL);
@@ -243,7 +284,7 @@ int dstb_node_bdev_reopen(struct dstb_node *node, struct netlink_ext_ack *extack
 	int err;
 
 	node->ops->close(node);
-	if (dstb_disk_hangs(node->local.dev))
+	if (node->local.silent_since && dstb_disk_hangs(node->local.dev))
 		return dstb_error(extack, -ETIMEDOUT,
 				  "no answer for %u s: %s has not ended earlier requests",
 				  jiffies_to_msecs(jiffies - node->local.silent_since) / 1000,
@@ -286,8 +327,8 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 		dstb_node_pend(leg);
 		return;
 	}
-	/* Only a mirror can go on without a disk. Without memory, the leg waits for the disk. */
-	if (leg->node->set->has_bitmap && leg->node->local.tracker)
+	/* Only a mirror can serve a request without a disk. Without memory, the leg waits for it. */
+	if ((leg->node->set->has_bitmap || req->internal) && leg->node->local.tracker)
 		bio = dstb_tracker_alloc(leg->node->local.tracker, req) ?: bio;
 	if (req->op == REQ_OP_FLUSH) {
 		bio_init(bio, bdev, NULL, 0, REQ_OP_WRITE | REQ_PREFLUSH | REQ_SYNC | REQ_IDLE);
@@ -327,6 +368,7 @@ const struct dstb_node_ops dstb_node_local_ops = {
 	.open = local_open,
 	.reopen = dstb_node_bdev_reopen,
 	.start = dstb_node_bdev_start,
+	.oldest = dstb_node_bdev_oldest,
 	.close = local_close,
 	.instance = local_instance,
 };

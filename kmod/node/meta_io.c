@@ -10,6 +10,7 @@
 
 #include "node/meta_io.h"
 
+#define PATIENCE_MS	10000 /* of a volume that is being made, unless --io-timeout is given */
 #define POOL_MIN	4 /* I/Os in reserve */
 
 /* The I/Os of one dstb_meta_io_run(). */
@@ -39,7 +40,7 @@ static void end_request(struct dstb_leg *leg, blk_status_t status)
 	struct dstb_meta_io *mio = mr->mio;
 
 	dstb_node_leg_ended(leg, status);
-	mio->status = status;
+	WRITE_ONCE(mio->status, status);
 	if (mio->op == REQ_OP_READ && !mio->digest && is_vmalloc_addr(mio->buf))
 		invalidate_kernel_vmap_range(mio->buf, mio->nr_sectors << SECTOR_SHIFT);
 	if (mr->req.data)
@@ -77,6 +78,7 @@ static void meta_start(struct dstb_node_set *set, struct dstb_meta_io *mio,
 	struct bio *bio = mio->op == REQ_OP_FLUSH ? NULL : meta_bio(set, mio);
 	struct dstb_leg *leg = &mr->leg;
 
+	mio->status = BLK_STS_TIMEOUT; /* until it has ended */
 	mr->mio = mio;
 	mr->batch = batch;
 	mr->req = (struct dstb_request) {
@@ -95,6 +97,26 @@ static void meta_start(struct dstb_node_set *set, struct dstb_meta_io *mio,
 		mio->node->ops->start(leg);
 	else
 		dstb_leg_end(leg, BLK_STS_TRANSPORT);
+}
+
+/* No watch runs before the volume has started. A disk that hangs must not hang the command. */
+static void abandon_silent(struct dstb_meta_io *mios, u32 nr)
+{
+	static const char why[] = "its disk stopped responding";
+	u32 i;
+
+	for (i = 0; i < nr; i++) {
+		struct dstb_node *node = mios[i].node;
+
+		if (!node || READ_ONCE(mios[i].status) != BLK_STS_TIMEOUT)
+			continue;
+		if (node->ops->abort) {
+			node->ops->abort(node, why);
+		} else {
+			dstb_node_link_down(node, DSTB_ON_LOST, why);
+			dstb_node_bdev_abandon(node, false);
+		}
+	}
 }
 
 /**
@@ -120,7 +142,13 @@ void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 
 		meta_start(set, &mios[i], &batch);
 	}
 	batch_put(&batch);
-	wait_for_completion(&batch.done);
+	if (READ_ONCE(set->started)) {
+		wait_for_completion(&batch.done);
+		return;
+	}
+	while (!wait_for_completion_timeout(&batch.done, msecs_to_jiffies(set->opts.io_timeout_ms ?:
+										  PATIENCE_MS)))
+		abandon_silent(mios, nr);
 }
 
 /**

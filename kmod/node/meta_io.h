@@ -15,7 +15,7 @@
  * @node:	the node; NULL: skip this entry
  * @op:		REQ_OP_READ, REQ_OP_WRITE or REQ_OP_FLUSH
  * @fua:	a write is durable when it ends
- * @always:	send it in any state of the node. Only for the holder of node->link.lock
+ * @always:	send it in any state of the node. Only for the holder of life->lock
  * @joining:	send it also to a node that is up, but not ready
  * @digest:	read the digest of the data, DST_WIRE_DIGEST_BYTES long. Ends with BLK_STS_NOTSUPP
  *		if the node is local, or its target has no digests

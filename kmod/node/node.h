@@ -13,8 +13,10 @@
 
 #include "format/superblock.h"
 #include "lib/meter.h"
+#include "node/events.h"
 #include "node/set.h"
 
+struct dstb_life;
 struct dstb_local_session;
 struct dstb_node;
 struct netlink_ext_ack;
@@ -48,6 +50,14 @@ struct dstb_node_config {
 	bool witness;
 };
 
+/* How an export is opened. A local disk is always opened exclusively. */
+enum dstb_open_mode {
+	DSTB_OPEN_INSPECT,	/* as a reader, which disturbs no writer */
+	DSTB_OPEN_IF_FREE,	/* in the role of the volume */
+	DSTB_OPEN_IF_OLDER,	/* likewise, and end the session of an earlier writer of the volume */
+	DSTB_OPEN_TAKEOVER,	/* likewise, and end the session of any writer */
+};
+
 /**
  * struct dstb_node_ops - a kind of node
  * @open:	opens or connects, and fills in node->disk. May sleep, for seconds at most
@@ -57,6 +67,7 @@ struct dstb_node_config {
  *		in any context. Process context; may sleep only on preallocated pools
  * @abort:	hands all legs in flight to dstb_node_pend() within a bounded time. Any context.
  *		Remote nodes only
+ * @oldest:	finds the oldest requests that the disk has. Process context, under RCU
  * @close:	the reverse of @open; does nothing if the node is closed. May sleep
  * @connections: returns the number of working connections. NULL for a local disk
  * @heard:	returns the last jiffies at which the target had this session. Any context. Optional
@@ -68,6 +79,7 @@ struct dstb_node_ops {
 	int (*reopen)(struct dstb_node *node, struct netlink_ext_ack *extack);
 	void (*start)(struct dstb_leg *leg);
 	void (*abort)(struct dstb_node *node, const char *why);
+	void (*oldest)(const struct dstb_node *node, struct dstb_oldest *oldest);
 	void (*close)(struct dstb_node *node);
 	u32 (*connections)(const struct dstb_node *node);
 	unsigned long (*heard)(const struct dstb_node *node);
@@ -112,9 +124,9 @@ struct dstb_node_disk {
  * @bdev:	the disk; NULL while the node is closed
  * @link:	shows @bdev below the volume in sysfs
  * @tracker:	the I/O that can be abandoned, or NULL; freed after an RCU grace period
- * @silent_since: what the node's @answered was when its I/O was abandoned
+ * @silent_since: jiffies since which it had been silent when its I/O was abandoned
  * @attached:	the session with a local export
- * @leave_status: enum dst_wire_status with which a local export asks the node to leave, or 0
+ * @ended:	the local export has ended that session
  */
 struct dstb_node_local {
 	dev_t dev;
@@ -124,62 +136,55 @@ struct dstb_node_local {
 	struct dstb_tracker *tracker;
 	unsigned long silent_since;
 	struct dstb_local_session *attached;
-	u32 leave_status;
+	bool ended;
 };
 
 /**
- * struct dstb_node_link - how and when a node is connected
- * @lock:	serializes connecting, inspecting and closing the node
- * @inspecting:	the node is opened as a reader, only to read its metadata. Under @lock, or while the
- *		volume is being created
- * @taken:	--takeover no longer applies to the node, usually because it has been in service
- * @suspended:	the operator has suspended the node, so it is not reconnected
- * @leaving:	its target has asked the volume to go on without it
- * @closing:	no further reconnect may start
- * @reconnect:	connects it again
- * @tries:	attempts to connect since it was lost, and sessions that broke at once
- * @not_before:	jiffies of the earliest next attempt
+ * struct dstb_heartbeat - a small durable write, which shows that a disk works
+ * @work:	sends it, and handles its result
+ * @due:	jiffies at which the next one is sent, unless the recovery core needs it earlier
+ * @sent:	jiffies at which the last one was sent
+ * @in_flight:	it is on its way, or @work has yet to handle its result. Under set->lock
+ * @result:	its blk_status_t, or -1 until it has ended
+ * @errors:	how many in a row have failed. Each goes to another sector
+ * @req:	its request
+ * @leg:	the leg of that
+ * @bio:	its data
+ * @vec:	the zero page
  */
-struct dstb_node_link {
-	struct mutex lock; /* serializes connecting, inspecting and closing */
-	bool inspecting;
-	bool taken;
-	bool suspended;
-	bool leaving;
-	bool closing;
-	struct delayed_work reconnect;
-	u32 tries;
-	unsigned long not_before;
+struct dstb_heartbeat {
+	struct work_struct work;
+	unsigned long due;
+	unsigned long sent;
+	bool in_flight;
+	int result;
+	u32 errors;
+	struct dstb_request req;
+	struct dstb_leg leg;
+	struct bio bio;
+	struct bio_vec vec;
 };
 
 /**
- * struct dstb_node_grace - how long requests wait for a lost node
- * @work:	runs when the grace time ends
- * @end:	jiffies at which it ends
- * @time:	its length in jiffies: the volume's setting, or the policy's last answer
- * @asks:	@work must first ask the policy for @time
- * @back:	jiffies at which the node last joined
+ * struct dstb_node_health - how well a node answers. Only the watch changes this, except as noted
+ * @answered:	jiffies when it last ended a leg, or had none. Also set by the end of a leg
+ * @oldest:	its oldest requests at the last look
+ * @oldest_since: jiffies since which these have been the oldest
+ * @silent_ms:	how long it has made no progress
+ * @steady_since: jiffies since which it has been connected, and has not been silent
+ * @stalls:	how often it has lately made writes wait for seconds. Under set->lock
+ * @stalling:	it does so now
+ * @outages:	how often it was lost while in service. Counted by its worker
  */
-struct dstb_node_grace {
-	struct delayed_work work;
-	unsigned long end;
-	unsigned long time;
-	bool asks;
-	unsigned long back;
-};
-
-/**
- * struct dstb_node_refusal - why a node is kept out of service
- * @cause:	enum dst_rejection: why its disk was last rejected
- * @discard:	the operator has asked to discard its diverged data
- * @dropped:	it has failed, and the policy has not been asked about that yet
- * @fenced:	how often in a row its target has refused this volume as fenced; stops at 2
- */
-struct dstb_node_refusal {
-	u8 cause;
-	bool discard;
-	bool dropped;
-	u8 fenced;
+struct dstb_node_health {
+	unsigned long answered;
+	struct dstb_oldest oldest;
+	unsigned long oldest_since;
+	u32 silent_ms;
+	unsigned long steady_since;
+	u32 stalls;
+	bool stalling;
+	u32 outages;
 };
 
 /**
@@ -210,17 +215,19 @@ struct dstb_node_sync {
  * @ops:	its kind
  * @session:	the session of a remote node; RCU-protected
  * @config:	its location and settings
- * @state:	enum dst_node_state; changed by dstb_node_set_state() only, read anywhere
- * @lock:	protects changes of @state, @reason, @loss, @data_state, @ready, @fail_fast,
- *		@pending; irq-safe
+ * @mode:	how it was last opened
+ * @state:	enum dst_node_state; what members/life.c has published. Read anywhere
+ * @lock:	protects changes of @state, @reason, @data_state, @ready, @fail_fast, @pending;
+ *		irq-safe
  * @reason:	explains @state to the user
- * @loss:	the @reason with which it last lost its connection
  * @since:	jiffies of the last change of @state
  * @data_state:	enum dstb_data_state; read anywhere
  * @up:		it votes, and metadata may be written to it. Read anywhere
  * @ready:	legs may be started; else they wait in @pending. Read anywhere
  * @recorded:	a superblock may call it in sync. Read when a write ends
  * @committed:	a quorum of superblocks calls it in sync
+ * @is_current:	it has missed no change of the data: it is in sync, or has DSTB_MARK_CURRENT
+ * @needed:	dstb_core_is_needed()
  * @fail_fast:	legs fail instead of waiting in @pending
  * @pending:	legs that wait until it is ready
  * @nr_pending:	length of @pending
@@ -229,11 +236,10 @@ struct dstb_node_sync {
  *		it
  * @stats:	its counters
  * @meter:	counts its legs, also those of the resync, while somebody looks
- * @answered:	jiffies when it last ended a leg, or had none
- * @outages:	how often it was lost while in service. Under @lock
- * @link:	how and when the node is connected
- * @grace:	how long requests wait for a lost node
- * @refusal:	why the node is kept out of service
+ * @health:	how well it answers
+ * @heartbeat:	tests its disk
+ * @events:	what has happened to it
+ * @life:	its state, for members/life.c; freed with the node
  * @sync:	the resync of the node
  * @local:	a disk or an export of this kernel
  * @disk:	the disk of the node
@@ -244,16 +250,18 @@ struct dstb_node {
 	const struct dstb_node_ops *ops;
 	struct dstb_session __rcu *session;
 	struct dstb_node_config config;
+	enum dstb_open_mode mode;
 	u32 state;
-	spinlock_t lock; /* protects state, reason, loss, data_state, ready, pending */
+	spinlock_t lock; /* protects state, reason, data_state, ready, pending */
 	char reason[DSTB_REASON_LEN];
-	char loss[DSTB_REASON_LEN];
 	unsigned long since;
 	u8 data_state;
 	bool up;
 	bool ready;
 	bool recorded;
 	bool committed;
+	bool is_current;
+	bool needed;
 	bool fail_fast;
 	struct list_head pending;
 	u32 nr_pending;
@@ -261,30 +269,52 @@ struct dstb_node {
 	u64 data_sectors;
 	struct dstb_node_stats stats;
 	struct dstb_meter meter;
-	unsigned long answered;
-	u32 outages;
-	struct dstb_node_link link;
-	struct dstb_node_grace grace;
-	struct dstb_node_refusal refusal;
+	struct dstb_node_health health;
+	struct dstb_heartbeat heartbeat;
+	struct dstb_events events;
+	struct dstb_life *life;
 	struct dstb_node_sync sync;
 	struct dstb_node_local local;
 	struct dstb_node_disk disk;
 };
 
-/*
- * Makes an export open as a reader until its metadata is checked. A writer would fence the previous
- * writer, which may only be disconnected (R5). A local disk is opened exclusively, so it has no
- * other writer.
- */
-static inline void dstb_node_inspect_first(struct dstb_node *node)
+/* Returns true if the node is open only to read its metadata. */
+static inline bool dstb_node_is_inspected(const struct dstb_node *node)
 {
-	node->link.inspecting = node->ops->connections;
+	return node->mode == DSTB_OPEN_INSPECT;
 }
 
 /* Returns the enum dst_role with which the node is opened. */
 static inline u32 dstb_node_role(const struct dstb_node *node)
 {
-	return node->link.inspecting ? DST_ROLE_READER : node->set->opts.role;
+	return dstb_node_is_inspected(node) ? DST_ROLE_READER : node->set->opts.role;
+}
+
+/* Returns the flags of the HELLO with which the node is opened. */
+static inline u8 dstb_node_hello_flags(const struct dstb_node *node)
+{
+	if (dstb_node_role(node) != DST_ROLE_WRITER || node->mode == DSTB_OPEN_IF_FREE)
+		return 0;
+	return node->mode == DSTB_OPEN_IF_OLDER ? DST_WIRE_HELLO_IF_OLDER :
+						      DST_WIRE_HELLO_TAKEOVER;
+}
+
+/* Returns how the command that makes a volume opens its nodes for writing. */
+static inline enum dstb_open_mode dstb_nodes_open_mode(const struct dstb_node_set *set)
+{
+	return set->opts.takeover ? DSTB_OPEN_TAKEOVER : DSTB_OPEN_IF_FREE;
+}
+
+/* Returns false for a node that was not given at assembly. */
+static inline bool dstb_node_has_location(const struct dstb_node *node)
+{
+	return node->config.path[0] || node->config.addr.len;
+}
+
+/* Returns true if requests go to the node, or wait for it. */
+static inline bool dstb_node_is_awaited(const struct dstb_node *node)
+{
+	return READ_ONCE(node->data_state) != DSTB_DATA_OUTDATED;
 }
 
 /* Returns how many sectors of data fit on a disk of @size sectors. */
@@ -386,6 +416,8 @@ void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status);
 
 /* local.c */
 int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 index, struct netlink_ext_ack *extack);
+void dstb_node_bdev_oldest(const struct dstb_node *node, struct dstb_oldest *oldest);
+void dstb_node_bdev_abandon(struct dstb_node *node, bool outdated);
 void dstb_node_bdev_drain(struct dstb_node *node);
 void dstb_node_bdev_track(struct dstb_node *node);
 void dstb_node_bdev_limits(struct dstb_node *node);
@@ -398,8 +430,11 @@ void dstb_node_bdev_start(struct dstb_leg *leg);
 const struct dstb_node_ops *dstb_node_ops_of(const struct dstb_node_config *cfg);
 struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 				  const struct dstb_node_config *cfg);
-int dstb_node_open(struct dstb_node *node, struct netlink_ext_ack *extack);
-int dstb_node_acquire(struct dstb_node *node, struct netlink_ext_ack *extack);
+int dstb_node_open(struct dstb_node *node, enum dstb_open_mode mode,
+		   struct netlink_ext_ack *extack);
+int dstb_node_reopen(struct dstb_node *node, enum dstb_open_mode mode,
+		     struct netlink_ext_ack *extack);
+void dstb_node_close_for_good(struct dstb_node *node);
 void dstb_node_destroy(struct dstb_node *node);
 
 /* remote.c */
@@ -410,15 +445,22 @@ int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_con
 void dstb_nodes_publish(struct dstb_node_set *set);
 bool dstb_nodes_lack_copies(const struct dstb_node_set *set);
 bool dstb_node_is_listed(const struct dstb_node *node);
-bool dstb_node_may_give_up(const struct dstb_node *node, enum dstb_give_up why);
-bool dstb_node_give_up(struct dstb_node *node, enum dstb_give_up why);
-bool dstb_node_link_down(struct dstb_node *node);
+bool dstb_node_is_spare(const struct dstb_node *node, enum dstb_others others);
+void dstb_node_link_down(struct dstb_node *node, enum dstb_life_event event, const char *reason);
+void dstb_node_give_up(struct dstb_node *node, bool even_if_up);
+bool dstb_node_wait_given_up(struct dstb_node *node, unsigned long timeout);
+void dstb_node_drop(struct dstb_node *node);
+bool dstb_node_skip(struct dstb_node *node);
 void dstb_nodes_kick_commit(struct dstb_node_set *set);
 void dstb_node_report_loss(struct dstb_node *node);
 bool dstb_node_flush_failed(struct dstb_node *node);
-void dstb_node_failed(struct dstb_node *node, const char *reason);
+bool dstb_node_failed(struct dstb_node *node, const char *reason);
 void dstb_node_error(struct dstb_node *node, blk_status_t status, const char *what);
 int dstb_node_ask_io_error(struct dstb_node *node, struct dstb_io_error *question);
+
+/* heartbeat.c */
+void dstb_heartbeat_init(struct dstb_node *node);
+void dstb_heartbeat_tick(struct dstb_node *node, unsigned long limit);
 
 /* stacking.c */
 bool dstb_stacking_add_unverified(struct dst_wire_hello *hello);
@@ -430,9 +472,10 @@ int dstb_stacking_check_unverified(const struct dstb_node_set *set,
 
 /* state.c */
 const char *dstb_node_state_name(u32 state);
-bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason);
+void dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason);
 void dstb_node_pend(struct dstb_leg *leg);
 u32 dstb_node_busy(struct dstb_node *node);
+bool dstb_node_wait_idle(struct dstb_node *node, unsigned long timeout);
 void dstb_node_end_pending(struct dstb_node *node);
 void dstb_nodes_retry_reads(struct dstb_node_set *set);
 void dstb_node_pend_work(struct work_struct *work);

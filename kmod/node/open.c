@@ -16,7 +16,7 @@ static int check_size(struct dstb_node *node, struct netlink_ext_ack *extack)
 	if (node->disk.size > DSTB_MAX_SECTORS)
 		return dstb_error(extack, -EFBIG, "node %u has %llu sectors, the maximum is %llu",
 				  node->index, node->disk.size, DSTB_MAX_SECTORS);
-	if (node->disk.read_only && !node->set->opts.read_only && !node->link.inspecting)
+	if (node->disk.read_only && !node->set->opts.read_only && !dstb_node_is_inspected(node))
 		return dstb_error(extack, -EROFS,
 				  "node %u is read-only: create the volume --read-only",
 				  node->index);
@@ -61,27 +61,39 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 	node->state = DST_NODE_STATE_CONNECTING;
 	node->since = jiffies;
 	spin_lock_init(&node->lock);
-	node->answered = jiffies;
-	mutex_init(&node->link.lock);
+	spin_lock_init(&node->events.lock);
+	node->health.answered = jiffies;
+	node->health.steady_since = jiffies;
+	dstb_heartbeat_init(node);
 	INIT_LIST_HEAD(&node->pending);
 	INIT_WORK(&node->pend_work, dstb_node_pend_work);
-	set->ops->init_node(node);
 	node->ops = dstb_node_ops_of(cfg);
-	return node;
+	if (!set->ops->init_node(node))
+		return node;
+	kfree(node);
+	return NULL;
+}
+
+static void set_mode(struct dstb_node *node, enum dstb_open_mode mode)
+{
+	node->mode = node->ops->connections ? mode : DSTB_OPEN_IF_FREE;
 }
 
 /**
  * dstb_node_open() - open or connect a node for the first time
  * @node:	the node
+ * @mode:	how to open it
  * @extack:	gets the error message
  *
  * Context: process; sleeps, seconds at most.
  * Return: 0, and its size and limits are known; or a negative errno, and it is not open.
  */
-int dstb_node_open(struct dstb_node *node, struct netlink_ext_ack *extack)
+int dstb_node_open(struct dstb_node *node, enum dstb_open_mode mode, struct netlink_ext_ack *extack)
 {
-	int err = node->ops->open(node, extack);
+	int err;
 
+	set_mode(node, mode);
+	err = node->ops->open(node, extack);
 	if (err)
 		return err;
 	err = check_size(node, extack);
@@ -91,21 +103,32 @@ int dstb_node_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 }
 
 /**
- * dstb_node_acquire() - reopen an inspected node in the role of its volume
- * @node:	the node, open as a reader
+ * dstb_node_reopen() - close a node if it is open, and open it again
+ * @node:	the node, whose link is down
+ * @mode:	how to open it
  * @extack:	gets the error message
  *
  * Another writer may have used the node meanwhile, so the caller must inspect it again.
- * Context: process; sleeps, seconds at most. Needs node->link.lock, unless the volume is being
- * created.
+ * Context: process; sleeps, seconds at most. Needs life->lock, unless the volume is being made.
  * Return: 0, or a negative errno, and it is closed.
  */
-int dstb_node_acquire(struct dstb_node *node, struct netlink_ext_ack *extack)
+int dstb_node_reopen(struct dstb_node *node, enum dstb_open_mode mode,
+		     struct netlink_ext_ack *extack)
 {
-	node->link.inspecting = false;
-	/* A request to leave applied only to the reader's session. */
-	WRITE_ONCE(node->link.leaving, false);
+	set_mode(node, mode);
 	return node->ops->reopen(node, extack);
+}
+
+/**
+ * dstb_node_close_for_good() - close a node, and end its heartbeats
+ * @node:	the node; its worker is stopped
+ *
+ * Context: process, may sleep.
+ */
+void dstb_node_close_for_good(struct dstb_node *node)
+{
+	node->ops->close(node);
+	disable_work_sync(&node->heartbeat.work);
 }
 
 /**
@@ -116,7 +139,8 @@ int dstb_node_acquire(struct dstb_node *node, struct netlink_ext_ack *extack)
  */
 void dstb_node_destroy(struct dstb_node *node)
 {
-	node->ops->close(node);
+	dstb_node_close_for_good(node);
+	kfree(node->life);
 	kvfree(node->sync.lacks);
 	dstb_meter_free(&node->meter);
 	kfree(node);

@@ -15,7 +15,7 @@ static struct dstb_session *open_session(struct dstb_node *node, struct netlink_
 		.addr = &node->config.addr, .export = node->config.export,
 		.role = dstb_node_role(node), .connections = set->opts.connections,
 		.io_timeout_ms = &set->opts.io_timeout_ms, .metadata = set->opts.metadata,
-		.takeover = set->opts.takeover && !READ_ONCE(node->link.taken),
+		.flags = dstb_node_hello_flags(node),
 		.lease = &set->has_bitmap, .faults = &set->faults,
 	};
 
@@ -110,7 +110,7 @@ static int check_export(const struct dstb_node *node, const struct dstb_session 
 		return dstb_error(extack, -EMEDIUMTYPE,
 				  "the export is too small: %llu bytes, at least %llu are needed",
 				  (u64)lim->size << 9, dstb_node_min_size(node) << 9);
-	if (lim->read_only && !node->link.inspecting)
+	if (lim->read_only && !dstb_node_is_inspected(node))
 		why = "is read-only";
 	else if (node->config.witness || !set->started)
 		return 0;
@@ -202,6 +202,15 @@ static void remote_abort(struct dstb_node *node, const char *why)
 	rcu_read_unlock();
 }
 
+static void remote_oldest(const struct dstb_node *node, struct dstb_oldest *oldest)
+{
+	const struct dstb_session *session = rcu_dereference(node->session);
+	u32 i;
+
+	for (i = 0; session && !READ_ONCE(session->broken) && i < session->nr_queues; i++)
+		dstb_queue_oldest(session->queues[i], oldest);
+}
+
 /*
  * Returns 0 as soon as one connection is broken. The session's fail_work is about to close the
  * others, so the node must not join with this session.
@@ -261,6 +270,7 @@ const struct dstb_node_ops dstb_node_remote_ops = {
 	.reopen = remote_reopen,
 	.start = remote_start,
 	.abort = remote_abort,
+	.oldest = remote_oldest,
 	.close = remote_close,
 	.connections = remote_connections,
 	.heard = remote_heard,

@@ -28,7 +28,7 @@ struct dstb_meta_io;
  * @grace_ms:	how long a lost node is waited for
  * @read_only:	no writes
  * @metadata:	the nodes hold superblocks; follows from @role and @read_only
- * @takeover:	take each node over from its writer, until it has been in service
+ * @takeover:	the creation or assembly takes each node over from its writer
  * @no_wait:	requests that would wait for a node or a quorum fail
  * @checksum:	resync compares digests first
  */
@@ -46,16 +46,16 @@ struct dstb_options {
 
 /**
  * struct dstb_node_set_ops - what a set of nodes tells its owner
- * @session:	events of a node's session. A local export calls its leaving(), too
+ * @session:	events of a node's session. A local export calls them, too
  * @tracker:	for local disks that hang
- * @init_node:	a node was allocated
+ * @init_node:	a node was allocated. Returns 0 or -ENOMEM
  * @commit:	the recovery core has something to commit. Any context
  * @changed:	the state that users see may have changed. Any context
  */
 struct dstb_node_set_ops {
 	struct dstb_session_ops session;
 	struct dstb_tracker_ops tracker;
-	void (*init_node)(struct dstb_node *node);
+	int (*init_node)(struct dstb_node *node);
 	void (*commit)(struct dstb_node_set *set);
 	void (*changed)(struct dstb_node_set *set);
 };
@@ -75,7 +75,7 @@ struct dstb_node_set_ops {
  * @nodes_lock:	keeps @nodes stable for code that sleeps
  * @max_sectors: longest request that every node takes, in sectors
  * @started:	the volume runs, so nodes may come and go
- * @paused:	requests wait, for a quorum or the operator. Under the lock of the I/O path
+ * @paused:	writes wait, for a quorum or the operator. Under the lock of the I/O path
  * @has_bitmap:	the nodes hold a write-intent bitmap
  * @losses:	how often acknowledged data was lost, for example with the cache of the last copy
  * @losses_seen: what @losses was at the last dstb_volume_clear(). Flushes fail while they differ

@@ -4,6 +4,8 @@
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
+#include <linux/wait_bit.h>
+
 #include "lib/event.h"
 #include "lib/trace.h"
 #include "node/node.h"
@@ -19,26 +21,6 @@ static const char * const state_names[] = {
 	[DST_NODE_STATE_REJECTED] = "rejected",
 };
 
-#define TO(name)	BIT(DST_NODE_STATE_ ## name)
-/* The next states of a node that is out of service. */
-#define FROM_OUT	(TO(CONNECTING) | TO(IN_SYNC) | TO(SYNCING) | TO(SUSPENDED) | \
-			 TO(REJECTED) | TO(FAILED))
-/* The next states of a node in service. */
-#define FROM_IN		(TO(RECONNECTING) | TO(OUTDATED) | TO(SUSPENDED) | TO(REJECTED) | \
-			 TO(FAILED))
-
-/* For each state, a bit for each state that may follow. */
-static const u8 transitions[] = {
-	[DST_NODE_STATE_CONNECTING] = TO(IN_SYNC) | TO(SYNCING) | (FROM_IN & ~TO(RECONNECTING)),
-	[DST_NODE_STATE_IN_SYNC] = FROM_IN | TO(SYNCING),
-	[DST_NODE_STATE_SYNCING] = FROM_IN | TO(IN_SYNC),
-	[DST_NODE_STATE_RECONNECTING] = (FROM_OUT & ~TO(CONNECTING)) | TO(OUTDATED),
-	[DST_NODE_STATE_OUTDATED] = FROM_OUT,
-	[DST_NODE_STATE_SUSPENDED] = FROM_OUT | TO(RECONNECTING) | TO(OUTDATED),
-	[DST_NODE_STATE_REJECTED] = FROM_OUT,
-	[DST_NODE_STATE_FAILED] = FROM_OUT,
-};
-
 /**
  * dstb_node_state_name() - name a state of a node
  * @state:	enum dst_node_state
@@ -51,37 +33,25 @@ const char *dstb_node_state_name(u32 state)
 }
 
 /**
- * dstb_node_set_state() - change the state that users see, and report the change
+ * dstb_node_set_state() - publish the state that users see, and report a change
  * @node:	the node
  * @state:	enum dst_node_state
  * @reason:	the message for the user
  *
- * If the node is already in @state, only its reason changes. A failed node keeps its first reason.
- * Context: any.
- * Return: true if the state changed; false if it is the same, or transitions[] forbids the change.
+ * Context: the worker of the node.
  */
-bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
+void dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
 {
-	unsigned long flags;
-	u32 old;
-	bool ok;
+	u32 old = node->state;
 
-	spin_lock_irqsave(&node->lock, flags);
-	old = node->state;
-	ok = transitions[old] & BIT(state);
-	if (ok || (old == state && state != DST_NODE_STATE_FAILED))
-		strscpy(node->reason, reason, sizeof(node->reason));
-	if (ok && state == DST_NODE_STATE_RECONNECTING) {
-		strscpy(node->loss, reason, sizeof(node->loss));
-		node->outages += old == DST_NODE_STATE_IN_SYNC || old == DST_NODE_STATE_SYNCING;
-	}
-	if (ok) {
-		WRITE_ONCE(node->state, state);
-		node->since = jiffies;
-	}
-	spin_unlock_irqrestore(&node->lock, flags);
-	if (!ok)
-		return false;
+	spin_lock_irq(&node->lock);
+	strscpy(node->reason, reason, sizeof(node->reason));
+	WRITE_ONCE(node->state, state);
+	if (state != old)
+		WRITE_ONCE(node->since, jiffies);
+	spin_unlock_irq(&node->lock);
+	if (state == old)
+		return;
 	trace_dstb_node_state(node->set->client.name, node->index, old, state);
 	if (state == DST_NODE_STATE_FAILED || state == DST_NODE_STATE_RECONNECTING ||
 	    state == DST_NODE_STATE_OUTDATED || state == DST_NODE_STATE_REJECTED)
@@ -93,7 +63,6 @@ bool dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
 	dstb_event_node(&node->set->client, node->index, state_names[old], state_names[state],
 			reason);
 	node->set->ops->changed(node->set);
-	return true;
 }
 
 /* Returns true if a node has joined since the read chose to wait for this one. */
@@ -140,8 +109,12 @@ void dstb_node_pend(struct dstb_leg *leg)
 		}
 		spin_unlock_irqrestore(&node->lock, flags);
 	}
-	if (!wait)
+	if (wait) {
+		smp_mb(); /* count, then wake: pairs with dstb_node_wait_idle() */
+		wake_up_var(node);
+	} else {
 		dstb_leg_end(leg, BLK_STS_TRANSPORT);
+	}
 }
 
 /**
@@ -162,6 +135,19 @@ u32 dstb_node_busy(struct dstb_node *node)
 	nr = atomic_read(&node->stats.in_flight) - node->nr_pending;
 	spin_unlock_irqrestore(&node->lock, flags);
 	return nr;
+}
+
+/**
+ * dstb_node_wait_idle() - wait until a node has ended the legs that it is working on
+ * @node:	the node, not ready
+ * @timeout:	in jiffies
+ *
+ * Context: process, sleeps.
+ * Return: true if it has.
+ */
+bool dstb_node_wait_idle(struct dstb_node *node, unsigned long timeout)
+{
+	return wait_var_event_timeout(node, !dstb_node_busy(node), timeout);
 }
 
 static void take_pending(struct dstb_node *node, struct list_head *legs)

@@ -17,10 +17,9 @@
  */
 void dstb_core_claim(struct dstb_core *core, DSTB_COUNTER above)
 {
-	const DSTB_COUNTER owner = ((DSTB_COUNTER)1 << DSTB_OWNER_BITS) - 1;
 	u32 i;
 
-	core->term = (above | owner) + 1 + (core->term & owner);
+	core->term = dstb_term_above(above, core->term);
 	core->phase = DSTB_CLAIMING;
 	for (i = 0; i < core->record.nr; i++)
 		core->members[i].marks &= ~DSTB_MARK_PROMISED;
@@ -41,7 +40,7 @@ static bool is_quorum(const struct dstb_core *core, const bool *set, bool forced
 	return forced ? votes.all : dstb_votes_commit(&votes, &core->record);
 }
 
-static bool is_quorum_up(const struct dstb_core *core, u8 without_mark)
+static bool is_quorum_up(const struct dstb_core *core, u16 without_mark)
 {
 	bool up[DSTB_MAX_MEMBERS] = {};
 	u32 i;
@@ -77,18 +76,18 @@ bool dstb_core_has_lease(const struct dstb_core *core, const bool *renewed)
 	return core->phase >= DSTB_COMMITTING && is_quorum(core, renewed, core->forced);
 }
 
-/* With one copy, no other node has the member's data. Even a failed member stays in sync. */
 static u8 data_flags(const struct dstb_core *core, u32 i)
 {
 	const struct dstb_member *m = &core->members[i];
+	u8 flags = m->marks & DSTB_MARK_INCONSISTENT ? DST_DISK_NODE_INCONSISTENT : 0;
 
 	if (dstb_record_is_witness(&core->record, i))
 		return DST_DISK_NODE_WITNESS;
-	if (m->data == DSTB_DATA_IN_SYNC || core->record.copies == 1)
+	if (m->data == DSTB_DATA_IN_SYNC)
 		return DST_DISK_NODE_IN_SYNC;
 	if (m->link == DSTB_LINK_READY)
-		return DST_DISK_NODE_SYNCING;
-	return m->doubt == DSTB_DOUBT_INVALID ? DST_DISK_NODE_INVALID : 0;
+		return flags | DST_DISK_NODE_SYNCING;
+	return flags | (m->doubt == DSTB_DOUBT_INVALID ? DST_DISK_NODE_INVALID : 0);
 }
 
 static u8 changed_flags(const struct dstb_core *core, u32 i)
@@ -215,8 +214,9 @@ enum dstb_write dstb_core_begin_write(struct dstb_core *core, u32 i)
 								       DSTB_WRITE_PROMISE;
 	if (core->record.gen.term != core->term || !dstb_gen_before(m->gen, core->record.gen))
 		return DSTB_WRITE_NOTHING;
-	/* Its old superblock proves the rollback. Keep it until our record marks it invalid. */
-	if (data_flags(core, i) == DST_DISK_NODE_INVALID && changed_flags(core, i))
+	/* Only its old superblock may show that its data is bad. Keep it until our record does. */
+	if (data_flags(core, i) & changed_flags(core, i) &
+	    (DST_DISK_NODE_INVALID | DST_DISK_NODE_INCONSISTENT))
 		return DSTB_WRITE_NOTHING;
 	if (dstb_record_is_survivor(&core->record, i))
 		m->marks |= DSTB_MARK_SURVIVOR;
@@ -291,6 +291,7 @@ void dstb_core_count(struct dstb_core *core)
 	if (core->record.gen.term != core->term || !is_quorum(core, stored, core->forced))
 		return;
 	core->phase = DSTB_COMMITTED;
+	core->committed = core->term;
 	core->forced = !is_quorum(core, stored, false);
 	for (i = 0; i < core->record.nr; i++) {
 		if (dstb_record_in_sync(&core->record, i))

@@ -9,6 +9,7 @@
 #define _DSTB_CORE_H
 
 #include "recovery/election.h"
+#include "recovery/reservation.h"
 
 enum dstb_link {
 	DSTB_LINK_DOWN,
@@ -42,8 +43,18 @@ enum dstb_mark {
 	DSTB_MARK_PROMISED = 8,
 	/* The last write of its superblock has failed. */
 	DSTB_MARK_MISSED = 16,
-	/* It is down, and not expected back soon. */
-	DSTB_MARK_OVERDUE = 32,
+	/* It is in sync but out of service, and is given up as soon as there is evidence. */
+	DSTB_MARK_LEAVING = 32,
+	/* A heartbeat is on its way to it, and was sent after the last member began to leave. */
+	DSTB_MARK_PROBING = 64,
+	/* It has stored such a heartbeat. */
+	DSTB_MARK_PROVEN = 128,
+	/* Its last heartbeat has failed, or is overdue. */
+	DSTB_MARK_FAILING = 256,
+	/* It is outdated, but the data of the volume has not changed since. */
+	DSTB_MARK_CURRENT = 512,
+	/* A resync has written to it, or is about to. */
+	DSTB_MARK_INCONSISTENT = 1024,
 };
 
 /**
@@ -61,7 +72,7 @@ struct dstb_member {
 	u8 link;
 	u8 data;
 	u8 doubt;
-	u8 marks;
+	u16 marks;
 };
 
 enum dstb_phase {
@@ -74,6 +85,7 @@ enum dstb_phase {
 /**
  * struct dstb_core - the state of a volume's writer
  * @term:	its term
+ * @committed:	the term of its last commit; before that, @term. Its sessions carry this term
  * @stamp:	what writes of the bitmap carry now
  * @phase:	enum dstb_phase
  * @wanted:	flags that the next record gets
@@ -84,6 +96,7 @@ enum dstb_phase {
  */
 struct dstb_core {
 	DSTB_COUNTER term;
+	DSTB_COUNTER committed;
 	DSTB_COUNTER stamp;
 	u8 phase;
 	u8 wanted;
@@ -100,6 +113,14 @@ enum dstb_write {
 	DSTB_WRITE_PROMISE,	/* its own record again, with our term as its promise */
 	DSTB_WRITE_RECORD,	/* our record, with our term as its promise */
 };
+
+/* Returns the lowest term of the writer @owner in a later claim than @above. */
+static inline DSTB_COUNTER dstb_term_above(DSTB_COUNTER above, DSTB_COUNTER owner)
+{
+	const DSTB_COUNTER mask = ((DSTB_COUNTER)1 << DSTB_OWNER_BITS) - 1;
+
+	return (above | mask) + 1 + (owner & mask);
+}
 
 void dstb_core_claim(struct dstb_core *core, DSTB_COUNTER above);
 bool dstb_core_has_quorum(const struct dstb_core *core);
@@ -125,6 +146,47 @@ static inline void dstb_core_lease_expired(struct dstb_core *core)
 	core->old_lease = false;
 }
 
+/* ---- leaving.c ---- */
+
+/* Which other copies in sync count, if a member is to be spared. Each level is stricter. */
+enum dstb_others {
+	DSTB_OTHERS_ANY,
+	DSTB_OTHERS_EXPECTED,	/* those that are neither leaving nor failing */
+	DSTB_OTHERS_READY,	/* of these, the ones in service */
+	DSTB_OTHERS_PROVEN,	/* of these, the ones that have stored a new heartbeat */
+};
+
+bool dstb_core_counts(const struct dstb_core *core, u32 k, enum dstb_others others);
+bool dstb_core_is_redundant(const struct dstb_core *core, u32 i, enum dstb_others others);
+bool dstb_core_is_spare(const struct dstb_core *core, u32 i, enum dstb_others others);
+void dstb_core_link_down(struct dstb_core *core, u32 i);
+void dstb_core_give_up(struct dstb_core *core, u32 i);
+bool dstb_core_fail(struct dstb_core *core, u32 i);
+void dstb_core_drop(struct dstb_core *core, u32 i);
+bool dstb_core_is_needed(const struct dstb_core *core, u32 i);
+bool dstb_core_needs_evidence(const struct dstb_core *core);
+void dstb_core_end_heartbeat(struct dstb_core *core, u32 i, bool ok);
+bool dstb_core_skip(struct dstb_core *core, u32 i);
+
+/* A durable write is about to be sent to member @i, which is ready. */
+static inline void dstb_core_begin_heartbeat(struct dstb_core *core, u32 i)
+{
+	core->members[i].marks |= DSTB_MARK_PROBING;
+}
+
+/* That write is overdue. It still counts if it ends well. */
+static inline void dstb_core_late_heartbeat(struct dstb_core *core, u32 i)
+{
+	core->members[i].marks |= DSTB_MARK_FAILING;
+}
+
+/* Member @i, which is not ready, may have lost data. */
+static inline void dstb_core_doubt(struct dstb_core *core, u32 i, enum dstb_doubt doubt)
+{
+	if (doubt > core->members[i].doubt)
+		core->members[i].doubt = doubt;
+}
+
 /* ---- membership.c ---- */
 
 enum dstb_verdict {
@@ -135,16 +197,9 @@ enum dstb_verdict {
 	DSTB_VERDICT_FENCED,	/* another writer has taken the volume over */
 };
 
-/* Why a member is given up. */
-enum dstb_give_up {
-	DSTB_GIVE_UP_ABSENT,	/* only if the other copies can serve requests now */
-	DSTB_GIVE_UP_BROKEN,	/* even if the other copies are reconnecting */
-	DSTB_GIVE_UP_ALWAYS,	/* the volume ends */
-};
-
 enum dstb_join {
 	DSTB_JOIN_NOTHING,
-	DSTB_JOIN_OUTDATED,	/* it is outdated now; ask again after the commit */
+	DSTB_JOIN_AGAIN,	/* there is news: ask again after the commit */
 	DSTB_JOIN_KEEP,		/* write the bitmap to it, then call dstb_core_ready() */
 	DSTB_JOIN_RESYNC,	/* the same, but first add its bitmap to ours */
 	DSTB_JOIN_FULL_RESYNC,	/* the same, but first set all bits */
@@ -157,11 +212,9 @@ enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
 				    const struct dstb_label *label);
 bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *label,
 		       enum dstb_doubt doubt);
-void dstb_core_link_down(struct dstb_core *core, u32 i);
-bool dstb_core_may_give_up(const struct dstb_core *core, u32 i, enum dstb_give_up why);
-bool dstb_core_give_up(struct dstb_core *core, u32 i, enum dstb_give_up why);
+bool dstb_core_has_source(const struct dstb_core *core);
 u32 dstb_core_awaited(const struct dstb_core *core, u32 i);
-enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool *loss);
+enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool steady, bool *loss);
 bool dstb_core_ready(struct dstb_core *core, u32 i);
 bool dstb_core_synced(struct dstb_core *core, u32 i);
 bool dstb_core_may_equalize(const struct dstb_core *core);

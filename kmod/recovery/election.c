@@ -4,23 +4,43 @@
  */
 #include "recovery/election.h"
 
+static u32 count_followers(const struct dstb_label *const *labels, u32 nr, u32 i)
+{
+	u32 followers = 0, k;
+
+	for (k = 0; labels[i] && k < nr; k++)
+		if (labels[k] &&
+		    dstb_record_relate(&labels[k]->record, &labels[i]->record) == DSTB_ANCESTOR)
+			followers++;
+	return followers;
+}
+
 /* Within one lineage, the latest record has the most followers. Returns @nr without any label. */
 static u32 choose(const struct dstb_label *const *labels, u32 nr)
 {
-	u32 winner = nr, most = 0, followers, i, k;
+	u32 winner = nr, most = 0, followers, i;
 
 	for (i = 0; i < nr; i++) {
-		followers = 0;
-		for (k = 0; labels[i] && k < nr; k++)
-			if (labels[k] && dstb_record_relate(&labels[k]->record,
-							    &labels[i]->record) == DSTB_ANCESTOR)
-				followers++;
+		followers = count_followers(labels, nr, i);
 		if (followers > most) {
 			most = followers;
 			winner = i;
 		}
 	}
 	return winner;
+}
+
+/* Returns true if another lineage has as many followers as the record of @winner. */
+static bool has_rival(const struct dstb_label *const *labels, u32 nr, u32 winner)
+{
+	u32 most = count_followers(labels, nr, winner), i;
+
+	for (i = 0; i < nr; i++)
+		if (count_followers(labels, nr, i) == most &&
+		    dstb_record_relate(&labels[i]->record, &labels[winner]->record) ==
+			    DSTB_DIVERGED)
+			return true;
+	return false;
 }
 
 static enum dstb_found classify_node(const struct dstb_record *record, u32 i,
@@ -107,6 +127,34 @@ static enum dstb_outcome check_data(struct dstb_election *e, const struct dstb_r
 	return missing < record->copies ? DSTB_ELECTED : DSTB_NO_COPY;
 }
 
+/* A volume with one copy needs all its disks. They may be from different times. */
+static enum dstb_outcome rescue_all(struct dstb_election *e, const struct dstb_record *record)
+{
+	u32 i;
+
+	for (i = 0; i < record->nr && !dstb_record_is_witness(record, i); i++) {
+		if (e->found[i] < DSTB_FOUND_INVALID) {
+			e->culprit = i;
+			return DSTB_NO_COPY;
+		}
+		e->found[i] = DSTB_FOUND_IN_SYNC;
+	}
+	e->forced = true;
+	return DSTB_ELECTED;
+}
+
+/**
+ * dstb_label_is_whole() - check that a disk holds the data of one point in time
+ * @label:	what the disk says
+ *
+ * Return: true if it is in sync or outdated; false if it is inconsistent, or has not got its data.
+ */
+bool dstb_label_is_whole(const struct dstb_label *label)
+{
+	return !(dstb_label_own_flags(label) &
+		 (DST_DISK_NODE_WITNESS | DST_DISK_NODE_INVALID | DST_DISK_NODE_INCONSISTENT));
+}
+
 /* With several disks, nothing says which one is best. So the operator must give only one. */
 static enum dstb_outcome rescue(struct dstb_election *e, const struct dstb_label *const *labels,
 				u32 nr)
@@ -148,11 +196,17 @@ enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_l
 	if (election->winner == nr)
 		return DSTB_NO_LABEL;
 	classify_nodes(election, labels, nr);
+	if (has_rival(labels, nr, election->winner))
+		return DSTB_SPLIT_BRAIN;
 	votes = check_votes(election, &labels[election->winner]->record);
 	if (votes == DSTB_SPLIT_BRAIN || (votes && !risk))
 		return votes;
 	election->forced = votes;
 	if (!check_data(election, &labels[election->winner]->record))
 		return DSTB_ELECTED;
-	return risk == DSTB_RISK_RESCUE ? rescue(election, labels, nr) : DSTB_NO_COPY;
+	if (risk == DSTB_RISK_RESCUE && labels[election->winner]->record.copies == 1)
+		return rescue_all(election, &labels[election->winner]->record);
+	if (risk == DSTB_RISK_RESCUE || (risk && dstb_label_is_whole(labels[election->winner])))
+		return rescue(election, labels, nr);
+	return DSTB_NO_COPY;
 }

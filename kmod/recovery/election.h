@@ -28,8 +28,8 @@ enum dstb_outcome {
 /* What the operator accepts. Each level includes the one before. */
 enum dstb_risk {
 	DSTB_RISK_NONE,
-	DSTB_RISK_DEGRADED,	/* no quorum: writes that only missing nodes have are lost */
-	DSTB_RISK_RESCUE,	/* no copy in sync: one other copy counts, whatever it holds */
+	DSTB_RISK_DEGRADED,	/* writes that only missing nodes have are lost */
+	DSTB_RISK_RESCUE,	/* the data need not be from one point in time */
 };
 
 /**
@@ -54,6 +54,7 @@ struct dstb_election {
 	u8 found[DSTB_MAX_MEMBERS];
 };
 
+bool dstb_label_is_whole(const struct dstb_label *label);
 enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_label *const *labels,
 			     u32 nr, enum dstb_risk risk);
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Membership: how a member leaves the copies in sync, and how it returns.
+ * Membership: how a volume starts, and how a member returns to the copies in sync.
  *
- * It leaves at once, and a commit follows. It returns in steps: its label is inspected, its link
- * comes up, it joins, it is ready, and its resync ends.
+ * It returns in steps: its label is inspected, its link comes up, it joins, it is ready, and its
+ * resync ends.
  */
 #include "recovery/core.h"
 
@@ -18,6 +18,7 @@ void dstb_core_create(struct dstb_core *core, DSTB_COUNTER owner)
 
 	core->term = owner;
 	dstb_core_claim(core, 0);
+	core->committed = core->term;
 	core->phase = DSTB_CLAIMED;
 	for (i = 0; i < core->record.nr; i++) {
 		core->members[i].link = DSTB_LINK_UP;
@@ -84,6 +85,7 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 		make_only_copy(record, labels[election->winner]);
 	core->term = owner;
 	dstb_core_claim(core, election->promised);
+	core->committed = core->term;
 	core->stamp = election->stamp;
 	core->forced = election->forced;
 	core->old_lease = !core->forced && !(record->flags & DST_DISK_CLEAN);
@@ -91,6 +93,9 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 		apply_found(core, i, election);
 	for (k = 0; k < nr; k++) {
 		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
+		/* The election has judged this disk. After --rescue it may be older than its entry. */
+		if (i < record->nr && election->found[i] == DSTB_FOUND_IN_SYNC)
+			core->members[i].gen = labels[k]->record.gen;
 		if (i < record->nr && election->found[i] >= DSTB_FOUND_INVALID)
 			dstb_core_link_up(core, i, labels[k], DSTB_DOUBT_NONE);
 		if (i < record->nr && labels[k]->stamp == election->stamp)
@@ -106,79 +111,6 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 	}
 	memmove(record->forks + 1, record->forks, sizeof(record->forks) - sizeof(record->forks[0]));
 	record->forks[0] = (struct dstb_fork) { .lineage = core->term, .from = record->gen };
-}
-
-/* ---- leaving ---- */
-
-/**
- * dstb_core_link_down() - report that the session with a member has ended
- * @core:	the core
- * @i:		the member. Requests wait for it, unless it is outdated
- */
-void dstb_core_link_down(struct dstb_core *core, u32 i)
-{
-	core->members[i].link = DSTB_LINK_DOWN;
-}
-
-static bool has_all(const struct dstb_member *m)
-{
-	return m->data == DSTB_DATA_IN_SYNC && m->doubt < DSTB_DOUBT_BEHIND;
-}
-
-/* Returns true if each sector has a copy on another member, whose link is at least @link. */
-static bool is_redundant(const struct dstb_core *core, u32 i, enum dstb_link link)
-{
-	u32 missing = 0, k;
-
-	for (k = 0; k < core->record.nr && !dstb_record_is_witness(&core->record, k); k++)
-		missing += k == i || !has_all(&core->members[k]) || core->members[k].link < link;
-	return missing < core->record.copies;
-}
-
-/* If the survivor were given up, both disks of a pair could say that they may go on alone. */
-static bool is_spare(const struct dstb_core *core, u32 i, enum dstb_link link)
-{
-	return !(core->members[i].marks & DSTB_MARK_SURVIVOR) && is_redundant(core, i, link);
-}
-
-/**
- * dstb_core_may_give_up() - decide whether the volume can go on without a member
- * @core:	the core
- * @i:		the member
- * @why:	what is wrong with it
- *
- * Return: true if it can.
- */
-bool dstb_core_may_give_up(const struct dstb_core *core, u32 i, enum dstb_give_up why)
-{
-	if (why == DSTB_GIVE_UP_ALWAYS || core->members[i].data != DSTB_DATA_IN_SYNC ||
-	    dstb_record_is_witness(&core->record, i))
-		return true;
-	if (why == DSTB_GIVE_UP_BROKEN)
-		return core->record.copies == 1 || is_spare(core, i, DSTB_LINK_DOWN);
-	return is_spare(core, i, DSTB_LINK_READY);
-}
-
-/**
- * dstb_core_give_up() - go on without a member, if the volume can
- * @core:	the core
- * @i:		the member
- * @why:	what is wrong with it
- *
- * Return: true if it is outdated now, and its link is down.
- */
-bool dstb_core_give_up(struct dstb_core *core, u32 i, enum dstb_give_up why)
-{
-	struct dstb_member *m = &core->members[i];
-
-	if (!dstb_core_may_give_up(core, i, why)) {
-		if (!m->link)
-			m->marks |= DSTB_MARK_OVERDUE;
-		return false;
-	}
-	m->link = DSTB_LINK_DOWN;
-	m->data = DSTB_DATA_OUTDATED;
-	return true;
 }
 
 /* ---- returning ---- */
@@ -206,7 +138,7 @@ enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
 	/* A damaged bitmap may hide a rollback. So such a copy is trusted only if it is needed. */
 	if (label->stamp == DSTB_NO_STAMP && core->record.copies > 1 &&
 	    !dstb_record_is_witness(&core->record, i) &&
-	    dstb_core_may_give_up(core, i, DSTB_GIVE_UP_ABSENT))
+	    dstb_core_is_spare(core, i, DSTB_OTHERS_READY))
 		return DSTB_VERDICT_INVALID;
 	return DSTB_VERDICT_VALID;
 }
@@ -219,7 +151,7 @@ enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
  *		a diverged one that the operator has discarded
  * @doubt:	whether it has restarted since its link was up
  *
- * Return: false if the disk is invalid, and the volume needs the data that it should have.
+ * Return: false if the disk is invalid, and the member must be given up first.
  */
 bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *label,
 		       enum dstb_doubt doubt)
@@ -227,23 +159,26 @@ bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *l
 	struct dstb_member *m = &core->members[i];
 
 	if (!label || dstb_core_inspect(core, i, label) == DSTB_VERDICT_INVALID) {
-		if (core->record.copies == 1 && !dstb_record_is_witness(&core->record, i))
-			return false;
-		if (!dstb_core_give_up(core, i, DSTB_GIVE_UP_ABSENT))
+		dstb_core_give_up(core, i);
+		if (m->data == DSTB_DATA_IN_SYNC)
 			return false;
 		doubt = DSTB_DOUBT_INVALID;
 	}
 	m->link = DSTB_LINK_UP;
-	m->marks &= DSTB_MARK_RECORDED | DSTB_MARK_COMMITTED;
+	m->marks &= ~(DSTB_MARK_SURVIVOR | DSTB_MARK_PROMISED | DSTB_MARK_MISSED |
+		      DSTB_MARK_LEAVING);
 	if (m->data == DSTB_DATA_SYNCING)
 		m->data = DSTB_DATA_OUTDATED;
-	if (doubt > m->doubt)
-		m->doubt = doubt;
+	dstb_core_doubt(core, i, doubt);
 	m->gen = label ? label->record.gen : (struct dstb_gen) {};
 	if (!label)
 		return true;
 	if (dstb_record_is_survivor(&label->record, dstb_record_find(&label->record, label->id)))
 		m->marks |= DSTB_MARK_SURVIVOR;
+	/* Its disk may have stored this with a record that was never committed. */
+	if (m->data != DSTB_DATA_IN_SYNC &&
+	    dstb_label_own_flags(label) & DST_DISK_NODE_INCONSISTENT)
+		m->marks |= DSTB_MARK_INCONSISTENT;
 	/* A promise alone fences no writer: the other one may have given up. */
 	if (label->promised > core->term)
 		dstb_core_claim(core, label->promised);
@@ -257,8 +192,9 @@ static bool is_better(const struct dstb_core *core, u32 k, u32 than)
 
 	if (m[than].doubt == DSTB_DOUBT_BEHIND)
 		return m[k].data == DSTB_DATA_IN_SYNC && m[k].doubt != DSTB_DOUBT_BEHIND;
-	return m[than].doubt > DSTB_DOUBT_BEHIND && has_all(&m[k]) &&
-	       !(m[k].marks & DSTB_MARK_OVERDUE) && is_redundant(core, than, DSTB_LINK_DOWN);
+	return m[than].doubt > DSTB_DOUBT_BEHIND &&
+	       dstb_core_counts(core, k, DSTB_OTHERS_EXPECTED) &&
+	       dstb_core_is_redundant(core, than, DSTB_OTHERS_ANY);
 }
 
 /**
@@ -274,8 +210,8 @@ u32 dstb_core_awaited(const struct dstb_core *core, u32 i)
 	u32 k;
 
 	for (k = 0; k < core->record.nr && !dstb_record_is_witness(&core->record, k); k++)
-		if (is_better(core, k, i) &&
-		    (m[k].link != DSTB_LINK_READY || m[i].marks & DSTB_MARK_SURVIVOR))
+		if (is_better(core, k, i) && (!dstb_core_counts(core, k, DSTB_OTHERS_READY) ||
+					      m[i].marks & DSTB_MARK_SURVIVOR))
 			return k;
 	return core->record.nr;
 }
@@ -285,9 +221,9 @@ static enum dstb_join join_in_sync(struct dstb_core *core, u32 i, bool *loss)
 	struct dstb_member *m = &core->members[i];
 
 	if (m->doubt) {
-		if (is_spare(core, i, DSTB_LINK_READY)) {
-			m->data = DSTB_DATA_OUTDATED;
-			return DSTB_JOIN_OUTDATED;
+		if (dstb_core_is_spare(core, i, DSTB_OTHERS_READY)) {
+			dstb_core_give_up(core, i);
+			return DSTB_JOIN_NOTHING;
 		}
 		if (dstb_core_awaited(core, i) < core->record.nr)
 			return DSTB_JOIN_NOTHING;
@@ -295,19 +231,57 @@ static enum dstb_join join_in_sync(struct dstb_core *core, u32 i, bool *loss)
 	*loss = m->doubt == DSTB_DOUBT_CACHE_LOST;
 	m->doubt = DSTB_DOUBT_NONE;
 	m->data = DSTB_DATA_IN_SYNC;
+	m->marks &= ~(DSTB_MARK_LEAVING | DSTB_MARK_CURRENT | DSTB_MARK_INCONSISTENT);
 	return DSTB_JOIN_KEEP;
+}
+
+/**
+ * dstb_core_has_source() - check that a resync could begin
+ * @core:	the core
+ *
+ * Return: true if a copy in sync is ready.
+ */
+bool dstb_core_has_source(const struct dstb_core *core)
+{
+	u32 k;
+
+	for (k = 0; k < core->record.nr; k++)
+		if (dstb_core_counts(core, k, DSTB_OTHERS_ANY) &&
+		    core->members[k].link == DSTB_LINK_READY)
+			return true;
+	return false;
+}
+
+/* A resync makes a copy inconsistent. No election may choose it then, and its disk must say so. */
+static enum dstb_join join_outdated(struct dstb_core *core, u32 i)
+{
+	struct dstb_member *m = &core->members[i];
+
+	if (!dstb_core_has_source(core))
+		return DSTB_JOIN_NOTHING;
+	if (!(m->marks & DSTB_MARK_INCONSISTENT) && !(m->marks & DSTB_MARK_RECORDED)) {
+		m->marks |= DSTB_MARK_INCONSISTENT;
+		return DSTB_JOIN_AGAIN;
+	}
+	if (m->marks & DSTB_MARK_RECORDED || dstb_gen_before(m->gen, core->record.gen) ||
+	    !(core->record.entries[i].flags & DST_DISK_NODE_INCONSISTENT))
+		return DSTB_JOIN_NOTHING;
+	m->data = DSTB_DATA_SYNCING;
+	m->marks &= ~DSTB_MARK_CURRENT;
+	return m->doubt == DSTB_DOUBT_INVALID ? DSTB_JOIN_FULL_RESYNC : DSTB_JOIN_RESYNC;
 }
 
 /**
  * dstb_core_join() - ask how to bring a member whose link is up into service
  * @core:	the core, between two rounds of writes
  * @i:		the member
+ * @steady:	false keeps an outdated member from its resync, because it fails too often
  * @loss:	gets true if the volume goes on with a copy that has lost its cache. Flushes
  *		must fail then, and all regions in the bitmap may differ
  *
  * Return: what to do.
  */
-enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool *loss)
+enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool steady, bool *loss)
 {
 	struct dstb_member *m = &core->members[i];
 
@@ -318,13 +292,15 @@ enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool *loss)
 		m->data = DSTB_DATA_IN_SYNC;
 		return DSTB_JOIN_KEEP;
 	}
-	if (m->data == DSTB_DATA_IN_SYNC || core->record.copies == 1)
+	if (m->data == DSTB_DATA_IN_SYNC)
 		return join_in_sync(core, i, loss);
-	/* A resync makes a copy inconsistent for a while. No election may choose it then. */
-	if (m->marks & DSTB_MARK_RECORDED || dstb_gen_before(m->gen, core->record.gen))
-		return DSTB_JOIN_NOTHING;
-	m->data = DSTB_DATA_SYNCING;
-	return m->doubt == DSTB_DOUBT_INVALID ? DSTB_JOIN_FULL_RESYNC : DSTB_JOIN_RESYNC;
+	/* The copies for which it was given up are gone, and it has missed nothing. */
+	if (m->marks & DSTB_MARK_CURRENT && m->doubt < DSTB_DOUBT_BEHIND &&
+	    !dstb_core_is_redundant(core, i, DSTB_OTHERS_EXPECTED)) {
+		m->doubt = DSTB_DOUBT_NONE;
+		return join_in_sync(core, i, loss);
+	}
+	return steady ? join_outdated(core, i) : DSTB_JOIN_NOTHING;
 }
 
 /**
@@ -359,6 +335,7 @@ bool dstb_core_synced(struct dstb_core *core, u32 i)
 	if (m->link != DSTB_LINK_READY || m->data != DSTB_DATA_SYNCING)
 		return false;
 	m->data = DSTB_DATA_IN_SYNC;
+	m->marks &= ~DSTB_MARK_INCONSISTENT;
 	return true;
 }
 

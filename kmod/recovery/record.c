@@ -28,6 +28,17 @@ u32 dstb_record_find(const struct dstb_record *record, DSTB_COUNTER id)
 	return i;
 }
 
+/**
+ * dstb_label_own_flags() - get what a disk says about its own data
+ * @label:	the label of the disk
+ *
+ * Return: DST_DISK_NODE_*.
+ */
+u8 dstb_label_own_flags(const struct dstb_label *label)
+{
+	return label->record.entries[dstb_record_find(&label->record, label->id)].flags;
+}
+
 static bool follows(const struct dstb_record *theirs, const struct dstb_record *ours)
 {
 	struct dstb_gen last = ours->gen;
@@ -72,7 +83,7 @@ bool dstb_label_is_invalid(const struct dstb_label *label, struct dstb_gen gen, 
 		return true;
 	/* Another writer marked it invalid, and may have crashed before telling other nodes. */
 	return dstb_gen_before(gen, own->gen) &&
-	       own->entries[dstb_record_find(own, label->id)].flags & DST_DISK_NODE_INVALID;
+	       dstb_label_own_flags(label) & DST_DISK_NODE_INVALID;
 }
 
 /**

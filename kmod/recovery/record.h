@@ -141,6 +141,7 @@ static inline bool dstb_record_is_witness(const struct dstb_record *record, u32 
 	return record->entries[i].flags & DST_DISK_NODE_WITNESS;
 }
 
+u8 dstb_label_own_flags(const struct dstb_label *label);
 u32 dstb_record_find(const struct dstb_record *record, DSTB_COUNTER id);
 enum dstb_relation dstb_record_relate(const struct dstb_record *theirs,
 				      const struct dstb_record *ours);

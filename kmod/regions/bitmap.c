@@ -204,7 +204,8 @@ static int run_result(const struct dstb_write_intent *wi, u32 k, u32 nr_mios)
 
 		if (!status && data_state == DSTB_DATA_IN_SYNC)
 			return 0;
-		if (status && status != BLK_STS_TRANSPORT && data_state != DSTB_DATA_OUTDATED)
+		if (status && status != BLK_STS_TRANSPORT &&
+		    READ_ONCE(wi->set->mios[k].node->ready))
 			err = -EIO;
 	}
 	return err;
@@ -391,15 +392,8 @@ bool dstb_bitmap_retry(struct dstb_write_intent *wi)
  */
 bool dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long interval)
 {
-	u32 i;
-
 	if (!READ_ONCE(wi->unstamped) || dstb_bitmap_is_bad(wi, 0))
 		return false;
-	/* The answer to this write would hide a disk that hangs only in its data area. */
-	for (i = 0; i < wi->set->nr_data; i++)
-		if (READ_ONCE(wi->set->nodes[i]->ready) &&
-		    time_is_before_jiffies(READ_ONCE(wi->set->nodes[i]->answered) + 2 * HZ))
-			return true;
 	if (jiffies - wi->map->stamped < interval || READ_ONCE(wi->set->paused))
 		return true;
 	dstb_bitmap_mark(wi, 0);
@@ -451,7 +445,7 @@ int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
 	for (first = 0; first < nr_blocks(wi) && !err; first += nr) {
 		nr = min(nr_blocks(wi) - first, BATCH);
 		err = write_joining(wi, node, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
-		if (is_disk_error(err) && !dstb_node_may_give_up(node, DSTB_GIVE_UP_BROKEN))
+		if (is_disk_error(err) && !dstb_node_is_spare(node, DSTB_OTHERS_EXPECTED))
 			err = write_joining_units(wi, node, first, nr);
 	}
 	return err;

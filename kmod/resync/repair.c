@@ -152,7 +152,7 @@ static bool should_repair(struct dstb_sync *sync, struct dstb_node *node, u64 se
 	if (may_differ(sync, sector) || !READ_ONCE(node->ready))
 		return true;
 	verdict = dstb_node_ask_io_error(node, &question);
-	if (verdict == DSTB_IO_DROP && dstb_node_may_give_up(node, DSTB_GIVE_UP_ABSENT))
+	if (verdict == DSTB_IO_DROP && dstb_node_is_spare(node, DSTB_OTHERS_READY))
 		dstb_node_failed(node, "a read failed");
 	return verdict < 0;
 }

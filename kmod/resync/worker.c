@@ -150,8 +150,12 @@ static void end_region(struct dstb_sync *sync, u32 nr, bool unclean)
 		node->sync.done++;
 		WRITE_ONCE(node->sync.same, node->sync.same + sync->same[i]);
 	}
-	if (same && unclean)
+	if (same && unclean) {
+		/* From now on reads must not change, and the outdated copies may differ. */
+		for (i = 0; i < sync->set->nr_data; i++)
+			dstb_core_skip(sync->set->core, i);
 		clear_bit(nr, sync->wi->unclean);
+	}
 	spin_unlock_irq(&sync->set->lock);
 }
 

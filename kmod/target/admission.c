@@ -129,11 +129,14 @@ bool dstb_target_allows(struct dstb_tconn *tc, struct dstb_export *exp)
 		deny(tc, exp, "the export requires TLS: connect with dst+tls://");
 	else if (!claim->right)
 		deny(tc, exp, "%s is not in the allow-list of the export (--allow)", name);
-	else if (claim->role != DST_WIRE_READER && claim->right < DST_RIGHT_WRITE)
+	else if (claim->wanted.role != DST_WIRE_READER && claim->right < DST_RIGHT_WRITE)
 		deny(tc, exp, "the allow-list of the export lets %s read, but not write", name);
-	else if (claim->takeover && claim->right < DST_RIGHT_TAKEOVER)
+	else if (claim->wanted.flags & DST_WIRE_HELLO_TAKEOVER && claim->right < DST_RIGHT_TAKEOVER)
 		deny(tc, exp, "the allow-list of the export lets %s write, but not take over",
 		     name);
+	/* Such a peer still gets an export that is free. */
+	if (claim->right < DST_RIGHT_TAKEOVER)
+		claim->wanted.flags = 0;
 	return !tc->answered;
 }
 

@@ -3,7 +3,7 @@
  * A connection at the target, from accept to close.
  *
  * hello_work answers a HELLO with WELCOME or REJECT. If other sessions must end first, it parks the
- * connection and is queued again later (reservation.c).
+ * connection and is queued again later (claims.c).
  *
  * Any context may call dstb_conn_fail(), which queues close_work. Only close_work tears a
  * connection down, in this order:
@@ -111,8 +111,6 @@ static void tconn_message(struct dstb_conn *conn, const struct dstb_wire_msg *ms
 		tconn_pong(tc);
 		return;
 	case DST_WIRE_BYE:
-		if (msg->status)
-			WRITE_ONCE(tc->session->canceled, true);
 		WRITE_ONCE(tc->session->left, true);
 		dstb_conn_fail(conn, "the initiator closed the session");
 		return;

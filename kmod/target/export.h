@@ -88,10 +88,10 @@ int dstb_export_resume(struct net *net, const char *name, struct netlink_ext_ack
 /* export_local.c: volumes of this kernel that use an export without a socket */
 struct dstb_local_session;
 struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, const char *name,
-					      u32 role, bool takeover,
+					      u32 role, u8 flags,
 					      void (*leave)(void *arg, u32 status, const char *why),
 					      void *arg, struct netlink_ext_ack *extack);
-void dstb_export_leave(struct dstb_local_session *ls, bool canceled);
+void dstb_export_leave(struct dstb_local_session *ls);
 void dstb_export_detach(struct dstb_local_session *ls);
 u64 dstb_export_instance_of(struct net *net, const char *name);
 

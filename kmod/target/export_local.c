@@ -32,6 +32,7 @@ static int wait_granted(struct dstb_local_session *ls, struct dstb_export *exp,
 			const struct dstb_client *client, const struct dst_wire_hello *hello,
 			struct netlink_ext_ack *extack)
 {
+	unsigned long end = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS);
 	char text[DST_WIRE_TEXT];
 	long left;
 
@@ -42,6 +43,11 @@ static int wait_granted(struct dstb_local_session *ls, struct dstb_export *exp,
 			return 0;
 		if (status != DSTB_CLAIM_WAIT)
 			return dstb_error(extack, dstb_wire_errno(status), "%s", text);
+		/* A remote initiator waits just as long. The other nodes may be enough. */
+		if (time_after(jiffies, end))
+			return dstb_error(extack, -ETIMEDOUT,
+					  "export '%s' is busy: its disk has not finished the requests of an earlier session",
+					  exp->config.name);
 		mutex_unlock(&dstb_target_lock);
 		left = wait_for_completion_interruptible_timeout(&ls->kicked,
 								 msecs_to_jiffies(POLL_MS));
@@ -75,15 +81,16 @@ static int attach(struct dstb_local_session *ls, struct dstb_export *exp,
 }
 
 static void claim_fill(struct dstb_claim *claim, const struct dstb_client *client, u32 role,
-		       bool takeover)
+		       u8 flags)
 {
 	claim->kick = claim_kick;
 	claim->ident.client = client->uuid;
 	claim->ident.instance = client->instance;
 	claim->right = DST_RIGHT_TAKEOVER;
 	claim->volume = client->name;
-	claim->role = role;
-	claim->takeover = takeover && role == DST_WIRE_WRITER;
+	claim->wanted.role = role;
+	claim->wanted.flags = flags;
+	claim->wanted.term = READ_ONCE(client->term);
 }
 
 /**
@@ -91,7 +98,7 @@ static void claim_fill(struct dstb_claim *claim, const struct dstb_client *clien
  * @client:	the volume. The export identifies it by its uuid and instance
  * @name:	name of the export, in the network namespace of @client
  * @role:	enum dst_wire_role
- * @takeover:	fence other writers. As in HELLO, it must be false when the volume reconnects
+ * @flags:	DST_WIRE_HELLO_TAKEOVER, DST_WIRE_HELLO_IF_OLDER or 0
  * @leave:	asks the volume to stop its I/O, wait for it, and detach
  * @arg:	for @leave
  * @extack:	gets the error message, or NULL
@@ -101,19 +108,18 @@ static void claim_fill(struct dstb_claim *claim, const struct dstb_client *clien
  * @leave may be called several times, even before this function returns. It runs in process context
  * under dstb_target_lock. It must not wait for I/O or call a function of export.h, so it should
  * queue a work item. Its text is valid only during the call. Its status is one of:
- * - DST_WIRE_EFENCED: another writer has taken the export over. Don't attach again.
+ * - DST_WIRE_EFENCED: another writer has taken the export over.
  * - DST_WIRE_ESUSPENDED: attach again when the export is resumed.
  * - DST_WIRE_EGONE: the export is being removed.
  * - DST_WIRE_ESESSION: the same volume has opened a newer session, local or remote.
  *
- * Context: process; sleeps interruptibly for at most DSTB_CLAIM_MS.
+ * Context: process; sleeps interruptibly for at most DST_WIRE_HANDSHAKE_MS.
  * Return: the session, or an ERR_PTR: -ENOENT no such export, -EBUSY another volume uses it,
- * -ETIMEDOUT the device took too long, -ESTALE this instance of the volume was fenced, -EAGAIN the
- * export is suspended, -ECANCELED the volume was stopped by force, -EROFS, -ELOOP, -EUSERS, -EINTR,
- * -ENOMEM.
+ * -ETIMEDOUT the device took too long, -EAGAIN the export is suspended, -ECANCELED the volume was
+ * stopped by force, -EROFS, -ELOOP, -EUSERS, -EINTR, -ENOMEM.
  */
 struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, const char *name,
-					      u32 role, bool takeover,
+					      u32 role, u8 flags,
 					      void (*leave)(void *arg, u32 status, const char *why),
 					      void *arg, struct netlink_ext_ack *extack)
 {
@@ -124,7 +130,7 @@ struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, 
 
 	if (!ls || !hello)
 		return ERR_PTR(-ENOMEM);
-	claim_fill(&ls->claim, client, role, takeover);
+	claim_fill(&ls->claim, client, role, flags);
 	client->fill_stacking(client, hello);
 	init_completion(&ls->kicked);
 	ls->leave = leave;
@@ -147,14 +153,12 @@ static void ignore_leave(void *arg, u32 status, const char *why)
 /**
  * dstb_export_leave() - announce that a volume sends no more requests to an export
  * @ls:		the session; its leave() is not called any more
- * @canceled:	the volume has written nothing, and never will
  *
  * Context: process, may sleep.
  */
-void dstb_export_leave(struct dstb_local_session *ls, bool canceled)
+void dstb_export_leave(struct dstb_local_session *ls)
 {
 	guard(mutex)(&dstb_target_lock);
-	ls->sess.canceled = canceled;
 	ls->sess.left = true;
 	ls->leave = ignore_leave;
 }

@@ -55,14 +55,15 @@ void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
 	sess->ident = claim->ident;
 	sess->peer = claim->peer;
 	sess->right = claim->right;
+	sess->held = claim->wanted;
 	strscpy(sess->info.name, claim->peer.name, sizeof(sess->info.name));
 	/* A reader can't be a part of a cycle, so its chain must not keep a new node out. */
-	sess->chain_len = claim->role == DST_WIRE_READER ? 0 : le16_to_cpu(hello->chain_len);
+	sess->chain_len = claim->wanted.role == DST_WIRE_READER ? 0 : le16_to_cpu(hello->chain_len);
 	memcpy(sess->chain, hello->chain, sizeof(sess->chain));
 	sess->info.id = dstb_target_random_id();
 	sess->info.client = claim->ident.client;
 	strscpy(sess->info.volume, claim->volume, sizeof(sess->info.volume));
-	sess->info.role = claim->role;
+	sess->info.role = claim->wanted.role;
 }
 
 /* Adds a session to its export. */
@@ -72,7 +73,6 @@ void dstb_tsession_opened(struct dstb_tsession *sess)
 
 	lockdep_assert_held(&dstb_target_lock);
 	list_add_tail(&sess->list, &exp->sessions);
-	dstb_claim_opened(sess);
 	dstb_event_session(exp->net, exp->config.name, "", "open", sess->info.volume);
 }
 
@@ -84,7 +84,6 @@ void dstb_tsession_closed(struct dstb_tsession *sess, const char *why)
 	lockdep_assert_held(&dstb_target_lock);
 	dstb_event_session(exp->net, exp->config.name, sess->fenced ? "fenced" : "open", "closed",
 			   why);
-	dstb_claim_closed(sess);
 	list_del(&sess->list);
 	wake_up_all(&exp->gone);
 	dstb_claim_kick(exp);
@@ -330,8 +329,9 @@ static void claim_fill(struct dstb_tconn *tc)
 	claim->ident.instance = le64_to_cpu(h->instance);
 	claim->peer = tc->peer;
 	claim->volume = h->volume;
-	claim->role = h->role;
-	claim->takeover = h->hello_flags & DST_WIRE_HELLO_TAKEOVER;
+	claim->wanted.role = h->role;
+	claim->wanted.flags = h->hello_flags;
+	claim->wanted.term = le64_to_cpu(h->term);
 }
 
 /*

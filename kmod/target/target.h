@@ -23,12 +23,11 @@
 #include "lib/device.h"
 #include "net/conn.h"
 #include "net/tlshd.h"
+#include "recovery/reservation.h"
 #include "target/export.h"
 
 extern struct mutex dstb_target_lock;
 extern struct list_head dstb_exports;
-
-#define DSTB_FENCED	16U	/* fenced initiators that an export remembers */
 
 /* Identifies an initiator. */
 struct dstb_identity {
@@ -44,8 +43,7 @@ struct dstb_claim {
 	struct dstb_peer peer;
 	u32 right;			/* enum dst_right, from the allow-list */
 	const char *volume;		/* name of the volume; outlives the claim */
-	u32 role;			/* enum dst_wire_role */
-	bool takeover;			/* fence other writers */
+	struct dstb_reservation wanted;
 	bool replaced;			/* by a newer claim of the same initiator */
 	unsigned long since;		/* jiffies when it was queued */
 	void (*kick)(struct dstb_claim *claim); /* schedules a new decision; under the lock */
@@ -97,9 +95,6 @@ struct dstb_export {
 	u64 instance;			/* random, not 0; changes if cached writes may be lost */
 	struct list_head sessions;
 	struct list_head claims;	/* waiting claims, oldest first */
-	struct dstb_identity fenced[DSTB_FENCED]; /* ring of initiators that must not return */
-	u32 nr_fenced;			/* entries ever added to @fenced */
-	struct dstb_identity last_writer; /* of the last session that was not a reader */
 	bool suspended;			/* refuses sessions until it is resumed */
 	enum dstb_suspend_step step;
 	bool unflushed;			/* the suspend did not flush the device */
@@ -118,6 +113,7 @@ struct dstb_tsession {
 	struct dstb_identity ident;
 	struct dstb_peer peer;
 	u32 right;			/* enum dst_right, from the allow-list */
+	struct dstb_reservation held;
 	struct dstb_local_session *local; /* NULL for a session with connections */
 	struct dstb_session_info info;
 	struct dstb_wire_limits limits;	/* for commands; constant, except that the size can grow */
@@ -129,8 +125,6 @@ struct dstb_tsession {
 	bool dead;			/* broken or ended; accepts no more connections */
 	char why[DSTB_REASON_LEN];	/* reason for the end; stable once @dead */
 	bool left;			/* the initiator has sent BYE; set without a lock */
-	bool canceled;			/* it leaves without any write; set without a lock */
-	struct dstb_identity prev_writer; /* the absent writer that it has fenced, if any */
 	bool fenced;			/* another writer has taken over */
 	bool announced_cache;		/* WELCOME has reported a volatile cache */
 };
@@ -309,12 +303,10 @@ struct dstb_export *dstb_export_next_at(const struct dstb_listener *listener,
 					struct dstb_export *exp);
 struct dstb_export *dstb_export_find(struct dstb_listener *listener, const char *name);
 
-/* reservation.c */
+/* claims.c */
 void dstb_claim_kick(struct dstb_export *exp);
 void dstb_claim_kick_all(struct dstb_export *exp);
 void dstb_claim_drop(struct dstb_claim *claim);
-void dstb_claim_opened(struct dstb_tsession *sess);
-void dstb_claim_closed(const struct dstb_tsession *sess);
 u32 dstb_claim_decide(struct dstb_claim *claim, struct dstb_export *exp,
 		      const struct dst_wire_hello *hello, char *text);
 u32 dstb_claim_probe(const struct dstb_claim *claim, const struct dstb_export *exp,

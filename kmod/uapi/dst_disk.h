@@ -19,6 +19,9 @@
 /* room for one copy of the superblock; copy n begins at n * DST_DISK_SUPER_SECTORS */
 #define DST_DISK_SUPER_SECTORS	128U
 #define DST_DISK_COPIES		2
+/* These sectors hold no data. DST writes zeroes to them, to test the disk. */
+#define DST_DISK_UNUSED_SECTOR	(DST_DISK_COPIES * DST_DISK_SUPER_SECTORS)
+#define DST_DISK_UNUSED_SECTORS	256U
 #define DST_DISK_BITMAP_SECTOR	512U	/* where the bitmap begins in the metadata area */
 #define DST_DISK_BITMAP_SECTORS	1064U	/* room for DST_DISK_MAX_REGIONS */
 /* The rest of the metadata area is reserved for the extent map. */
@@ -57,6 +60,8 @@ struct dst_disk_fork {
 #define DST_DISK_NODE_INVALID	(1U << 2)	/* needs a full resync */
 #define DST_DISK_NODE_NEW	(1U << 3)	/* was not among the nr_before nodes */
 #define DST_DISK_NODE_SYNCING	(1U << 4)	/* is in a resync, and gets the bitmap */
+/* A resync may have written to it, so its data is not from one point in time. */
+#define DST_DISK_NODE_INCONSISTENT (1U << 5)
 
 /**
  * struct dst_disk_node - a node of the layout
@@ -65,7 +70,7 @@ struct dst_disk_fork {
  * @weight:	as in the layout
  * @zone:	as in the layout
  * @flags:	DST_DISK_NODE_*
- * @reserved:	0
+ * @outdated:	when it stopped being in sync, in seconds since 1970 (UTC); 0 while it is in sync
  * @gen:	the last generation that its disk is known to have stored
  * @stamp:	the last stamp that its disk is known to have stored
  */
@@ -75,7 +80,7 @@ struct dst_disk_node {
 	__le32 weight;
 	__le32 zone;
 	__le32 flags;
-	__le32 reserved;
+	__le32 outdated;
 	struct dst_disk_gen gen;
 	__le64 stamp;
 } __attribute__((packed));

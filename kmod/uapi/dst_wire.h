@@ -85,10 +85,8 @@ enum dst_wire_status {
 	DST_WIRE_ESESSION = 37,		/* no such session */
 	DST_WIRE_EPROTO = 38,		/* the peer broke the protocol */
 	DST_WIRE_EGONE = 39,		/* the export was removed */
-	DST_WIRE_EFENCED = 40,		/* another initiator has taken the export over */
+	DST_WIRE_EFENCED = 40,		/* only in BYE: another writer has taken the export */
 	DST_WIRE_ESUSPENDED = 41,	/* the export is suspended: try again later */
-	/* BYE of an initiator: its volume failed to start, and has written nothing */
-	DST_WIRE_ECANCELED = 42,
 	DST_WIRE_EACCES = 43,		/* the peer is not allowed to do this */
 };
 
@@ -130,10 +128,12 @@ enum dst_wire_role {
 	DST_WIRE_SHARED = 2,		/* read and write, together with other shared writers */
 };
 
-/* take the export over, and fence its current writer. Only with DST_WIRE_WRITER */
+/* take the export over, and end the session of its writer. Only with DST_WIRE_WRITER */
 #define DST_WIRE_HELLO_TAKEOVER	(1U << 0)
 /* only query the properties and the instance of the export: WELCOME opens no session */
 #define DST_WIRE_HELLO_PROBE	(1U << 1)
+/* as TAKEOVER, but only from a writer of the same volume whose session has a lower term */
+#define DST_WIRE_HELLO_IF_OLDER	(1U << 2)
 
 /**
  * struct dst_wire_hello - the initiator's half of the handshake on each connection
@@ -155,6 +155,7 @@ enum dst_wire_role {
  * @volume:	name of the initiator's volume
  * @export:	name of the export
  * @chain:	@client, then the uuids of the volumes that are stacked on it
+ * @term:	orders the writers of one volume; 0 if the initiator has none
  */
 struct dst_wire_hello {
 	__u8 version_min;
@@ -174,6 +175,7 @@ struct dst_wire_hello {
 	char volume[32];
 	char export[DST_WIRE_NAME];
 	__u8 chain[DST_WIRE_MAX_CHAIN][16];
+	__le64 term;
 } __attribute__((packed, aligned(8)));
 
 /* the device has a volatile write cache, so it needs FLUSH and FUA */

@@ -256,7 +256,7 @@ static int inspect_disk(struct change *c)
 {
 	int err = dstb_check_new_disk(c->node, c->overwrite, c->extack);
 
-	if (err || c->node->link.inspecting)
+	if (err || dstb_node_is_inspected(c->node))
 		return err;
 	err = dstb_super_test_write(c->node);
 	if (err)
@@ -279,20 +279,21 @@ static void admit_fn(void *arg)
 		dstb_admit_added(c->node);
 }
 
-/* The caller holds link.lock, so a reconnect or a target's request to leave waits. */
+/* Never ends the session of another writer, even if the volume was taken over. */
 static int attach_node(struct change *c)
 {
 	struct dstb_node *node = c->node;
 	int err;
 
-	err = dstb_node_open(node, c->extack);
+	err = dstb_node_open(node, c->overwrite ? DSTB_OPEN_IF_FREE : DSTB_OPEN_INSPECT,
+			     c->extack);
 	if (!err && !node->config.witness)
 		err = draft_mapping(c) ?: dstb_limits_check_node(c->vol, node, c->extack);
 	if (!err && !node->config.witness && !c->vol->wi.bits)
 		err = dstb_error(c->extack, -EOPNOTSUPP,
 				 "a volume created with one copy can't get a second one. Create a new volume with two nodes");
-	if (!err && node->link.inspecting)
-		err = inspect_disk(c) ?: dstb_node_acquire(node, c->extack);
+	if (!err && dstb_node_is_inspected(node))
+		err = inspect_disk(c) ?: dstb_node_reopen(node, DSTB_OPEN_IF_FREE, c->extack);
 	if (!err)
 		err = inspect_disk(c) ?: switch_over(c);
 	if (err)
@@ -321,22 +322,13 @@ static int add_node(struct change *c, const struct dstb_node_config *cfg)
 	node = dstb_node_alloc(&vol->set, c->index, cfg);
 	if (!node)
 		return -ENOMEM;
-	/* Never fence a writer of the new disk, even if the volume was taken over. */
-	node->link.taken = true;
-	if (!c->overwrite)
-		dstb_node_inspect_first(node);
 	uuid_gen(&node->disk.uuid);
 	c->node = node;
-	mutex_lock(&node->link.lock);
 	err = attach_node(c);
-	/* Set under link.lock, so that a reconnect that waits for the lock gives up. */
 	if (err)
-		WRITE_ONCE(node->link.closing, true);
-	mutex_unlock(&node->link.lock);
-	if (err) {
-		dstb_member_quiesce_node(node);
 		dstb_node_destroy(node);
-	}
+	else
+		dstb_life_start(node);
 	return err;
 }
 
@@ -372,7 +364,7 @@ int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, b
 
 /*
  * Frees a removed disk for other uses. The removal must be fully committed, and the disk must still
- * be this node's and must not have diverged. While link.inspecting is set, this only checks.
+ * be this node's and must not have diverged. With a reader's session, this only checks.
  */
 static int erase_super(struct change *c)
 {
@@ -392,7 +384,7 @@ static int erase_super(struct change *c)
 	    memcmp(theirs->node, &c->node->disk.uuid, UUID_SIZE) ||
 	    dstb_record_relate(&theirs->label.record, record) != DSTB_ANCESTOR)
 		return -EMEDIUMTYPE;
-	return c->node->link.inspecting ? 0 : dstb_super_wipe(c->node);
+	return dstb_node_is_inspected(c->node) ? 0 : dstb_super_wipe(c->node);
 }
 
 /* Erases the superblock of a node that has left the table, and frees the node. */
@@ -402,18 +394,15 @@ static void release_node(struct change *c)
 	struct dstb_node *node = c->node;
 	int err;
 
-	dstb_member_quiesce_node(node);
+	dstb_life_stop(node);
 	disable_work_sync(&node->pend_work);
-	WRITE_ONCE(node->link.taken, true); /* never fence a new writer of the disk */
-	mutex_lock(&node->link.lock);
-	dstb_node_inspect_first(node);
-	err = dstb_node_has_location(node) ? node->ops->reopen(node, &ignored) : -ENODEV;
-	if (!err && node->link.inspecting)
-		err = erase_super(c) ?: dstb_node_acquire(node, &ignored);
+	err = dstb_node_has_location(node) ? dstb_node_reopen(node, DSTB_OPEN_INSPECT, &ignored) :
+					     -ENODEV;
+	if (!err && dstb_node_is_inspected(node))
+		err = erase_super(c) ?: dstb_node_reopen(node, DSTB_OPEN_IF_FREE, &ignored);
 	if (!err)
 		err = erase_super(c);
 	node->ops->close(node);
-	mutex_unlock(&node->link.lock);
 	if (err)
 		pr_warn("volume %s: can't erase the superblock of removed node %u (error %d)\n",
 			c->vol->set.client.name, c->index, -err);
@@ -455,14 +444,7 @@ static int retire_node(struct change *c)
 	err = check_no_waiting(c) ?: dstb_commit_check_votes(set, c->node, c->extack);
 	if (!err && !node->config.witness)
 		err = check_data_node(c);
-	if (!err && !dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT))
-		err = dstb_error(c->extack, -EBUSY, "node %u is the last one that has all data",
-				 c->index);
-	if (err)
-		return err;
-	dstb_nodes_kick_commit(set);
-	dstb_member_suspend(node);
-	return 0;
+	return err ?: dstb_node_retire(node, c->extack);
 }
 
 static int remove_node(struct change *c, struct dstb_node_ref ref)

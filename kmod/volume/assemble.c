@@ -4,31 +4,27 @@
  *
  * Exports are first opened as a reader, so a refused assembly does not disturb their writer.
  * recovery/election.c chooses the record. Then the nodes are opened for writing, which with
- * --takeover fences the previous writer. Their superblocks are read again, and the volume is
- * claimed.
+ * --takeover ends the sessions of the previous writer. Their superblocks are read again, and the
+ * volume is claimed.
+ *
+ * If a node fails one of these later steps, the attempt ends with -ERESTART. The next attempt
+ * leaves that node out.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
 #include <linux/netlink.h>
+#include <linux/sched/signal.h>
 #include <linux/slab.h>
 
-#include "volume/volume.h"
+#include "volume/inspect.h"
 
-/* A node that the command names. */
-struct candidate {
-	struct dstb_node *node;
-	struct dstb_super *super;
-	bool valid;			/* super holds its superblock */
-	u32 index;			/* in the elected record; record.nr if it is not a member */
-	bool excluded;			/* it has diverged, or is no longer a member */
-	char why[DSTB_MSG_LEN];		/* why it is left out; or empty */
-};
+#define MAX_CHANGES	3 /* so often a takeover begins again if the old writer commits meanwhile */
 
 struct assembly {
 	struct dstb_volume *vol;
 	u32 nr;					/* length of all and labels */
-	struct candidate *all;			/* in the order of the command */
-	struct candidate *best;			/* has the elected record */
+	struct dstb_candidate *all;			/* in the order of the command */
+	struct dstb_candidate *best;			/* has the elected record */
 	const struct dstb_label **labels;	/* NULL for a node without a valid superblock */
 	struct dstb_election election;
 };
@@ -40,12 +36,12 @@ struct assembly {
  * this one is missing. If they are, admission judges the node when the volume runs.
  */
 __printf(3, 4)
-static void leave_out(struct assembly *as, struct candidate *c, const char *format, ...)
+static void leave_out(struct assembly *as, struct dstb_candidate *c, const char *format, ...)
 {
 	va_list args;
 
 	va_start(args, format);
-	vscnprintf(c->why, sizeof(c->why), format, args);
+	vscnprintf(c->why, DSTB_MSG_LEN, format, args);
 	va_end(args);
 	pr_warn("volume %s: %s\n", as->vol->set.client.name, c->why);
 	c->valid = false;
@@ -63,65 +59,41 @@ static const char *first_error(const struct assembly *as)
 	return NULL;
 }
 
-static int read_one(struct assembly *as, struct candidate *c, u32 i, struct netlink_ext_ack *extack)
-{
-	const struct dstb_node_config *cfg = &c->node->config;
-	enum dstb_disk_state state;
-	const char *why = NULL;
-	int err;
-
-	err = dstb_super_read(c->node, c->super, &state, &why);
-	if (err == -ENOMEM)
-		return dstb_error(extack, err, "node %u can't be read (error %d)", i, -err);
-	if (err) {
-		leave_out(as, c, "%s can't be read (error %d)",
-			  cfg->path[0] ? cfg->path : cfg->export, -err);
-	} else if (state == DSTB_DISK_VALID) {
-		c->valid = true;
-		as->labels[i] = &c->super->label;
-	} else if (state == DSTB_DISK_CORRUPT) {
-		leave_out(as, c, "the superblock of node %u is damaged: %s", i, why);
-	} else if (state == DSTB_DISK_FOREIGN) {
-		leave_out(as, c, "node %u has no DST superblock", i);
-	}
-	return 0;
-}
-
 static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 		    struct netlink_ext_ack *extack)
 {
-	int err = 0;
+	struct dstb_candidate *c;
 	u32 i;
 
-	for (i = 0; i < as->nr && !err; i++) {
-		struct netlink_ext_ack ignored = {};
-		struct candidate *c = &as->all[i];
-
+	for (i = 0, c = as->all; i < as->nr; i++, c++) {
+		c->why = cfg->left_out[i];
 		c->super = kvzalloc(sizeof(*c->super), GFP_KERNEL);
 		c->node = dstb_node_alloc(&as->vol->set, i, &cfg->nodes[i]);
 		/* Opening a node searches this table for duplicates. */
 		as->vol->set.nodes[i] = c->node;
 		if (!c->super || !c->node)
 			return -ENOMEM;
-		dstb_node_inspect_first(c->node);
-		err = dstb_node_open(c->node, &ignored);
-		/* -EBUSY would mean that another machine has the volume, so a takeover helps. */
-		if (err == -EEXIST || (err == -EBUSY && cfg->nodes[i].path[0]))
-			return dstb_error(extack, err == -EBUSY ? -ETXTBSY : err, "%s",
-					  ignored._msg ?: "busy");
-		if (err)
-			leave_out(as, c, "%s", ignored._msg ?: "can't be opened");
-		err = err ? 0 : read_one(as, c, i, extack);
 	}
-	return err;
+	dstb_inspect_all(as->all, as->nr);
+	for (i = 0, c = as->all; i < as->nr; i++, c++) {
+		/* -EBUSY would mean that another machine has the volume, so a takeover helps. */
+		if (c->err == -EBUSY && cfg->nodes[i].path[0])
+			return dstb_error(extack, -ETXTBSY, "%s", c->message);
+		if (c->err == -EEXIST || c->err == -ENOMEM)
+			return dstb_error(extack, c->err, "%s", c->message);
+		if (c->err)
+			leave_out(as, c, "%s", c->message);
+		as->labels[i] = c->valid ? &c->super->label : NULL;
+	}
+	return fatal_signal_pending(current) ? -EINTR : 0;
 }
 
 /* ---- deciding ---- */
 
 /* Returns true if @c has the wanted name, or a node of the same volume has it. */
-static bool has_name(const struct assembly *as, const struct candidate *c)
+static bool has_name(const struct assembly *as, const struct dstb_candidate *c)
 {
-	const struct candidate *other;
+	const struct dstb_candidate *other;
 
 	for (other = as->all; other < as->all + as->nr; other++)
 		if (other->valid && !strcmp(other->super->name, as->vol->set.client.name) &&
@@ -134,7 +106,7 @@ static bool has_name(const struct assembly *as, const struct candidate *c)
 static void leave_out_others(struct assembly *as, const uuid_t *uuid)
 {
 	const char *name = as->vol->set.client.name;
-	struct candidate *c;
+	struct dstb_candidate *c;
 	u32 i;
 
 	for (i = 0, c = as->all; i < as->nr; i++, c++) {
@@ -173,7 +145,7 @@ static int check_same_volume(const struct assembly *as, struct netlink_ext_ack *
 
 	for (i = 0; i < as->nr; i++) {
 		for (j = 0; j < i; j++) {
-			const struct candidate *a = &as->all[i], *b = &as->all[j];
+			const struct dstb_candidate *a = &as->all[i], *b = &as->all[j];
 
 			if (!a->valid || !b->valid)
 				continue;
@@ -209,20 +181,46 @@ static int report_no_quorum(const struct assembly *as, struct netlink_ext_ack *e
 			  error ? "; " : ", and more than half are needed", error ?: "");
 }
 
+/* Returns the index of the copy that is there, is whole, and was outdated last; or record.nr. */
+static u32 find_whole_copy(const struct assembly *as)
+{
+	const struct dstb_super *super = as->best->super;
+	u32 nr = super->label.record.nr, found = nr, i, index;
+
+	for (i = 0; i < as->nr && super->label.record.copies > 1; i++) {
+		index = as->labels[i] ? dstb_record_find(&super->label.record, as->labels[i]->id) :
+					nr;
+		if (index < nr && as->election.found[index] != DSTB_FOUND_INVALID &&
+		    dstb_label_is_whole(as->labels[i]) &&
+		    (found == nr || super->nodes[index].outdated > super->nodes[found].outdated))
+			found = index;
+	}
+	return found;
+}
+
+/* Returns -ESTALE if --degraded is a way out, and -ENODATA if only --rescue may be one. */
 static int report_no_copy(const struct assembly *as, struct netlink_ext_ack *extack)
 {
+	u32 index = as->election.culprit, whole = find_whole_copy(as);
 	const char *error = first_error(as);
-	u32 index = as->election.culprit;
+	char missing[DSTB_MSG_LEN];
+	time64_t since;
 
 	if (as->election.found[index] == DSTB_FOUND_INVALID)
-		return dstb_error(extack, -ENODATA,
-				  "the disk of node %u is an old copy. Assemble with the current disk",
-				  index);
-	if (error)
-		return dstb_error(extack, -ENODATA, "node %u has the only copy; %s", index, error);
-	return dstb_error(extack, -ENODATA,
+		scnprintf(missing, sizeof(missing),
+			  "the disk of node %u is an old copy. Assemble with the current disk",
+			  index);
+	else if (error)
+		scnprintf(missing, sizeof(missing), "node %u has the only copy; %s", index, error);
+	else
+		scnprintf(missing, sizeof(missing),
 			  "node %u is missing, and no other node has its data. Assemble with that node",
 			  index);
+	if (whole == as->best->super->label.record.nr)
+		return dstb_error(extack, -ENODATA, "%s", missing);
+	since = as->best->super->nodes[whole].outdated;
+	return dstb_error(extack, -ESTALE, "%.190s. Node %u is outdated since %ptTs UTC", missing,
+			  whole, &since);
 }
 
 static int elect(struct assembly *as, enum dstb_risk risk, struct netlink_ext_ack *extack)
@@ -233,6 +231,9 @@ static int elect(struct assembly *as, enum dstb_risk risk, struct netlink_ext_ac
 	as->best = &as->all[as->election.winner];
 	switch (outcome) {
 	case DSTB_ELECTED:
+		/* Another node that was given may have newer data, and be only unreachable. */
+		if (as->election.rescued && as->nr > 1)
+			return report_no_copy(as, extack);
 		break;
 	case DSTB_NO_LABEL:
 		if (error)
@@ -259,7 +260,7 @@ static int assign_indices(struct assembly *as, struct netlink_ext_ack *extack)
 	u32 i, index;
 
 	for (i = 0; i < as->nr; i++) {
-		struct candidate *c = &as->all[i];
+		struct dstb_candidate *c = &as->all[i];
 
 		if (!c->valid)
 			continue;
@@ -297,7 +298,7 @@ static int build_table(struct assembly *as)
 	vol->set.nr_nodes = super->label.record.nr;
 	vol->set.nr_data = 0;
 	for (i = 0; i < as->nr; i++) {
-		struct candidate *c = &as->all[i];
+		struct dstb_candidate *c = &as->all[i];
 
 		if (c->index == super->label.record.nr) {
 			c->node->ops->close(c->node);
@@ -308,9 +309,6 @@ static int build_table(struct assembly *as)
 		}
 		vol->set.nodes[c->index] = c->node;
 		c->node->index = c->index;
-		/* A takeover does not fence the writer of a diverged node. */
-		if (c->excluded)
-			c->node->link.taken = true;
 	}
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		struct dstb_node *node = vol->set.nodes[i];
@@ -336,48 +334,86 @@ static int build_table(struct assembly *as)
 
 /* ---- opening for writing ---- */
 
-static int reopen_one(struct candidate *c, struct netlink_ext_ack *extack)
+/* Returns true if the last writer of a disk has lost the volume to the elected record's writer. */
+static bool has_old_writer(const struct assembly *as, const struct dstb_candidate *c)
 {
-	struct dstb_super *again __free(kvfree) = NULL;
-	enum dstb_disk_state state;
-	const char *why = NULL;
-	int err;
-
-	err = dstb_node_acquire(c->node, extack);
-	if (err)
-		return err;
-	again = kvzalloc(sizeof(*again), GFP_KERNEL);
-	err = again ? dstb_super_read(c->node, again, &state, &why) : -ENOMEM;
-	if (!err && (state != DSTB_DISK_VALID ||
-		     memcmp(&again->label, &c->super->label, sizeof(again->label))))
-		return dstb_error(extack, -EBUSY,
-				  "another machine wrote to node %u during assembly",
-				  c->node->index);
-	if (!err) {
-		c->node->disk.super_seq = again->sequence;
-		err = dstb_super_read_stamp(c->node, c->super);
-	}
-	if (!err)
-		return 0;
-	return dstb_error(extack, err, "node %u can't be read any more (error %d): try again",
-			  c->node->index, -err);
+	return dstb_term_above(0, c->super->label.record.gen.term) !=
+	       dstb_term_above(0, as->best->super->label.record.gen.term);
 }
 
-static int reopen_all(struct assembly *as, struct netlink_ext_ack *extack)
+static int acquire_all(struct assembly *as, struct dstb_volume_config *cfg,
+		       struct netlink_ext_ack *extack)
 {
-	int err = 0;
-	u32 i;
+	struct dstb_client *client = &as->vol->set.client;
+	struct dstb_candidate *c;
+	int result = 0;
 
-	as->vol->set.client.tentative = true;
-	for (i = 0; i < as->nr && !err; i++) {
-		struct candidate *c = &as->all[i];
-
-		if (c->valid && !c->excluded)
-			err = reopen_one(c, extack);
-		else if (c->node)
+	client->term = dstb_term_above(as->election.promised, client->instance);
+	for (c = as->all; c < as->all + as->nr; c++)
+		if (c->node && (!c->valid || c->excluded))
 			c->node->ops->close(c->node);
+	dstb_acquire_all(as->all, as->nr);
+	for (c = as->all; c < as->all + as->nr; c++) {
+		if (!c->err)
+			continue;
+		if (c->err == -ESTALE && cfg->opts.takeover && cfg->changes++ < MAX_CHANGES)
+			return -ERESTART;
+		/* Without --takeover, an assembly does not compete with a writer that it can see. */
+		if (c->err == -ESTALE || (c->err == -EBUSY && !has_old_writer(as, c)))
+			return dstb_error(extack, -EBUSY, "%s", c->message);
+		if (c->err == -ENOMEM || c->err == -ELOOP)
+			return dstb_error(extack, c->err, "%s", c->message);
+		leave_out(as, c, "%s", c->message);
+		result = -ERESTART;
+	}
+	return fatal_signal_pending(current) ? -EINTR : result;
+}
+
+static bool is_at(const struct dstb_node *node, const struct dstb_node_config *place)
+{
+	return !strcmp(node->config.path, place->path) &&
+	       !strcmp(node->config.export, place->export) &&
+	       (place->path[0] || dstb_addr_equal(&node->config.addr, &place->addr));
+}
+
+/* Returns -ERESTART if the attempt may have failed with @err because of some nodes. */
+static int leave_out_failed(struct dstb_volume *vol, const struct dstb_volume_config *cfg, int err)
+{
+	char reason[DSTB_REASON_LEN];
+	u32 i, k;
+
+	for (i = 0; i < vol->set.nr_nodes && err != -ENOMEM; i++) {
+		struct dstb_node *node = vol->set.nodes[i];
+
+		if (!node->disk.super_seq ||
+		    (READ_ONCE(node->up) && !(vol->set.core->members[i].marks & DSTB_MARK_MISSED)))
+			continue;
+		dstb_events_last_trouble(&node->events, reason);
+		for (k = 0; k < cfg->nr_nodes; k++) {
+			if (*cfg->left_out[k] || !is_at(node, &cfg->nodes[k]))
+				continue;
+			scnprintf(cfg->left_out[k], DSTB_MSG_LEN, "node %u failed: %s", i, reason);
+			pr_warn("volume %s: %s\n", vol->set.client.name, cfg->left_out[k]);
+			err = -ERESTART;
+		}
 	}
 	return err;
+}
+
+/* The command succeeds, so its message is a warning. */
+static void report_rescue(const struct assembly *as, struct netlink_ext_ack *extack)
+{
+	const struct dstb_super *super = as->best->super;
+	time64_t since = super->nodes[super->index].outdated;
+
+	if (dstb_label_is_whole(&super->label))
+		dstb_set_error_msg(extack,
+				   "this copy has been outdated since %ptTs UTC. The volume lacks all later writes",
+				   &since);
+	else
+		dstb_set_error_msg(extack,
+				   "this copy was in a resync, so it mixes old and new data. Check its contents");
+	pr_warn("volume %s: %s\n", as->vol->set.client.name, extack->_msg);
 }
 
 static void fill_config(struct dstb_volume_config *cfg, const struct dstb_super *super)
@@ -424,18 +460,18 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	err = dstb_volume_lay_out(vol, cfg, vol->members.super->fingerprint, extack) ?:
 	      check_layout(vol, extack);
 	/* Elect again with the stamps. They can be compared only when no other writer is left. */
-	err = err ?: reopen_all(as, extack) ?: elect(as, cfg->risk, extack);
+	err = err ?: acquire_all(as, cfg, extack) ?: elect(as, cfg->risk, extack);
 	if (err)
 		return err;
 	if (as->election.rescued)
-		pr_warn("volume %s: rescued from a copy that was not in sync: check its contents\n",
-			vol->set.client.name);
+		report_rescue(as, extack);
 	spin_lock_irq(&vol->set.lock);
 	dstb_core_assemble(vol->set.core, &as->election, as->labels, as->nr,
 			   vol->set.client.instance);
 	dstb_nodes_publish(&vol->set);
 	spin_unlock_irq(&vol->set.lock);
-	return dstb_volume_check_links(vol, extack);
+	err = dstb_volume_check_links(vol, extack);
+	return err ? leave_out_failed(vol, cfg, err) : 0;
 }
 
 /*
@@ -496,13 +532,14 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 		if (!(vol->set.core->record.flags & DST_DISK_CLEAN) && node->disk.volatile_cache)
 			atomic_inc(&node->disk.cached);
 		if (!node->disk.super_seq)
-			dstb_node_set_state(node, DST_NODE_STATE_OUTDATED,
-					    dstb_node_has_location(node) ?
-						    "was missing when the volume was assembled" :
-						    "was not given at assembly");
+			dstb_events_post(&node->events, DSTB_ON_LOST,
+					 dstb_node_has_location(node) ?
+						 "was missing when the volume was assembled" :
+						 "was not given at assembly");
 	}
 	if (vol->set.map.layout.copies > 1)
 		err = dstb_member_init_mirror(&vol->members) ?: read_bitmaps(vol, extack);
 	vol->members.degraded_ok = cfg->risk;
-	return err ?: dstb_member_first_commit(&vol->members, extack);
+	err = err ?: dstb_member_first_commit(&vol->members, extack);
+	return err ? leave_out_failed(vol, cfg, err) : 0;
 }

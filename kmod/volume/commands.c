@@ -4,6 +4,7 @@
  */
 #include <linux/blkdev.h>
 #include <linux/delay.h>
+#include <linux/wait_bit.h>
 
 #include "lib/compat.h"
 #include "volume/volume.h"
@@ -15,45 +16,14 @@
 
 /* ---- nodes ---- */
 
-/* A node is shown as in sync a moment before the commit that lets it replace another one. */
-static void wait_for_commit(struct dstb_node_set *set)
+static bool is_settled(struct dstb_node_set *set)
 {
-	unsigned long end = jiffies + 2 * HZ;
-	bool done;
+	bool settled;
 
-	do {
-		spin_lock_irq(&set->lock);
-		done = dstb_core_may_equalize(set->core);
-		spin_unlock_irq(&set->lock);
-	} while (!done && time_before(jiffies, end) && !msleep_interruptible(LOCK_MS));
-}
-
-/*
- * A copy that has died counts as ready until its session times out. A command must not give up
- * @node in its favor. So this waits until each other copy has answered a new PING, or is lost.
- */
-static int wait_for_copies(const struct dstb_node *node, struct netlink_ext_ack *extack)
-{
-	unsigned long begin = jiffies, end = begin + msecs_to_jiffies(2 * DST_WIRE_DEAD_MS);
-	const struct dstb_node_set *set = node->set;
-	u32 i = 0;
-
-	if (!set->has_bitmap || node->config.witness || node->link.suspended)
-		return 0;
-	while (i < set->nr_data && dstb_node_in_sync(node)) {
-		const struct dstb_node *other = set->nodes[i];
-
-		if (other == node || !READ_ONCE(other->ready) || !dstb_node_in_sync(other) ||
-		    !other->ops->heard || time_after_eq(other->ops->heard(other), begin))
-			i++;
-		else if (time_after(jiffies, end))
-			return dstb_error(extack, -ETIMEDOUT,
-					  "node %u does not answer, so node %u may have the last copy. Try again later",
-					  i, node->index);
-		else
-			msleep(LOCK_MS);
-	}
-	return 0;
+	spin_lock_irq(&set->lock);
+	settled = dstb_core_may_equalize(set->core);
+	spin_unlock_irq(&set->lock);
+	return settled;
 }
 
 int dstb_volume_check_metadata(const struct dstb_volume *vol, struct netlink_ext_ack *extack)
@@ -72,8 +42,6 @@ int dstb_volume_check_metadata(const struct dstb_volume *vol, struct netlink_ext
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
 			       struct netlink_ext_ack *extack)
 {
-	int err;
-
 	if (dstb_volume_check_metadata(vol, extack))
 		return ERR_PTR(-EOPNOTSUPP);
 	if (ref.table != vol->table || ref.index >= vol->set.nr_nodes) {
@@ -82,10 +50,8 @@ struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref
 				   vol->set.client.name);
 		return ERR_PTR(-EAGAIN);
 	}
-	err = wait_for_copies(vol->set.nodes[ref.index], extack);
-	if (err)
-		return ERR_PTR(err);
-	wait_for_commit(&vol->set);
+	/* A node is shown as in sync a moment before the commit that lets it replace another one. */
+	wait_var_event_timeout(&vol->set, is_settled(&vol->set), 2 * HZ);
 	return vol->set.nodes[ref.index];
 }
 
@@ -110,9 +76,9 @@ int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,
 	node = dstb_node_of(vol, ref, extack);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
-	if (node->link.suspended)
+	if (dstb_life_state(node) == DSTB_LIFE_SUSPENDED)
 		return dstb_error(extack, -EALREADY, "node %u is suspended already", ref.index);
-	dstb_member_suspend(node);
+	dstb_life_suspend(node);
 	return 0;
 }
 
@@ -148,6 +114,9 @@ int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
 	node = dstb_node_of(vol, ref, extack);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
+	/* The last copy stays in service although its disk fails. It may need a new open. */
+	if (READ_ONCE(node->ready) && READ_ONCE(node->disk.failing))
+		dstb_life_suspend(node);
 	if (READ_ONCE(node->ready))
 		return dstb_error(extack, -EALREADY, "node %u is in service", ref.index);
 	if (!dstb_node_has_location(node))
@@ -155,15 +124,29 @@ int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
 				  "node %u was not given at assembly. Assemble the volume again with it, or use 'dstctl node replace'",
 				  ref.index);
 	refresh_dev(node);
-	dstb_member_resume(node);
+	dstb_life_command(node, DSTB_ON_RESUME, "");
 	return 0;
+}
+
+/*
+ * Suspends a node that is to be removed or replaced, and waits until it is given up. If the other
+ * copies can't show that they work, this fails, and the caller must call dstb_node_restore().
+ */
+int dstb_node_retire(struct dstb_node *node, struct netlink_ext_ack *extack)
+{
+	if (dstb_node_is_spare(node, DSTB_OTHERS_READY)) {
+		dstb_life_suspend(node);
+		if (dstb_node_wait_given_up(node, msecs_to_jiffies(2 * DST_WIRE_DEAD_MS)))
+			return 0;
+	}
+	return dstb_error(extack, -EBUSY, "node %u is the last one that has all data", node->index);
 }
 
 void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo)
 {
 	spin_lock_irq(&node->lock);
-	memo->suspended = node->link.suspended;
-	memo->failed = node->state == DST_NODE_STATE_FAILED && !node->ops->connections;
+	memo->suspended = dstb_life_state(node) == DSTB_LIFE_SUSPENDED;
+	memo->failed = dstb_life_state(node) == DSTB_LIFE_FAILED && !node->ops->connections;
 	strscpy(memo->reason, node->reason);
 	spin_unlock_irq(&node->lock);
 }
@@ -171,14 +154,13 @@ void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo)
 /* Takes back the suspension by a command that was refused. An export is judged anew. */
 void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo)
 {
-	if (memo->suspended || !node->link.suspended)
+	if (memo->suspended || dstb_life_state(node) != DSTB_LIFE_SUSPENDED)
 		return;
 	if (memo->failed) {
-		WRITE_ONCE(node->link.suspended, false);
-		dstb_node_set_state(node, DST_NODE_STATE_FAILED, memo->reason);
+		dstb_life_command(node, DSTB_ON_RESTORE, memo->reason);
 	} else {
 		refresh_dev(node);
-		dstb_member_resume(node);
+		dstb_life_command(node, DSTB_ON_RESUME, "");
 	}
 }
 
@@ -214,23 +196,6 @@ int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 	return err;
 }
 
-/*
- * An export that has fenced this volume refuses it until the export is added anew. Discarding data
- * does not change that. Waits for the reconnect to find out.
- */
-static int check_not_fenced(struct dstb_node *node, struct netlink_ext_ack *extack)
-{
-	if (!READ_ONCE(node->refusal.fenced))
-		return 0;
-	flush_delayed_work(&node->link.reconnect);
-	if (!READ_ONCE(node->refusal.fenced))
-		return 0;
-	WRITE_ONCE(node->refusal.discard, false);
-	return dstb_error(extack, -ESTALE,
-			  "the export of node %u has fenced this volume. Remove the export and add it again, then repeat this command",
-			  node->index);
-}
-
 /**
  * dstb_node_resolve() - end a split brain: discard the writes of a diverged node, and resync it
  * @vol:	the volume
@@ -252,17 +217,16 @@ int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 	if (READ_ONCE(node->state) != DST_NODE_STATE_REJECTED)
 		return dstb_error(extack, -EINVAL, "node %u is %s: there is nothing to resolve",
 				  ref.index, dstb_node_state_name(READ_ONCE(node->state)));
-	if (READ_ONCE(node->refusal.cause) != DST_REJECTION_SPLIT_BRAIN &&
-	    !READ_ONCE(node->refusal.fenced))
+	if (dstb_life_state(node) != DSTB_LIFE_REJECTED ||
+	    READ_ONCE(node->life->rejection) != DST_REJECTION_SPLIT_BRAIN)
 		return dstb_error(extack, -EINVAL,
 				  "node %u has no split brain. 'dstctl status' says why it is rejected",
 				  ref.index);
 	if (!vol->wi.bits && !node->config.witness)
 		return dstb_error(extack, -EINVAL, "no other node has the data of node %u",
 				  ref.index);
-	WRITE_ONCE(node->refusal.discard, true);
-	dstb_member_resume(node);
-	return check_not_fenced(node, extack);
+	dstb_life_command(node, DSTB_ON_RESOLVE, "");
+	return 0;
 }
 
 /* ---- volumes ---- */

@@ -52,7 +52,7 @@ static int inspect_disks(struct dstb_node_set *set, bool overwrite, struct netli
 }
 
 /*
- * Reopens exports for writing. This fences an earlier writer, so it comes after the inspection. A
+ * Reopens exports for writing. This may end the session of a writer, so it comes after the inspection. A
  * second inspection finds writes that another machine has made in between.
  */
 static int own_disks(struct dstb_node_set *set, struct netlink_ext_ack *extack)
@@ -62,10 +62,10 @@ static int own_disks(struct dstb_node_set *set, struct netlink_ext_ack *extack)
 	u32 i;
 
 	for (i = 0; !err && i < set->nr_nodes; i++) {
-		if (!set->nodes[i]->link.inspecting)
+		if (!dstb_node_is_inspected(set->nodes[i]))
 			continue;
 		reopened = true;
-		err = dstb_node_acquire(set->nodes[i], extack);
+		err = dstb_node_reopen(set->nodes[i], dstb_nodes_open_mode(set), extack);
 	}
 	return err || !reopened ? err : inspect_disks(set, false, extack);
 }
@@ -83,8 +83,8 @@ int dstb_volume_check_links(struct dstb_volume *vol, struct netlink_ext_ack *ext
 		dstb_admit_instance(node);
 		if (READ_ONCE(node->up) && !dstb_node_is_breaking(node))
 			continue;
-		return dstb_error(extack, -EIO, "node %u failed: %s", i,
-				  node->reason[0] ? node->reason : "its connection broke");
+		dstb_node_link_down(node, DSTB_ON_LOST, "its connection broke");
+		return dstb_error(extack, -EIO, "node %u failed: its connection broke", i);
 	}
 	return 0;
 }
@@ -103,8 +103,7 @@ static void start_core(struct dstb_node_set *set)
 	/* Without metadata there is nothing to commit. */
 	for (i = 0; !set->opts.metadata && i < set->nr_nodes; i++) {
 		dstb_core_ready(set->core, i);
-		if (set->nodes[i]->state == DST_NODE_STATE_CONNECTING)
-			dstb_node_set_state(set->nodes[i], DST_NODE_STATE_IN_SYNC, "");
+		dstb_events_post(&set->nodes[i]->events, DSTB_ON_IN_SYNC, "");
 	}
 	dstb_nodes_publish(set);
 	spin_unlock_irq(&set->lock);
@@ -114,16 +113,17 @@ static void start_core(struct dstb_node_set *set)
 int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 		      struct netlink_ext_ack *extack)
 {
+	enum dstb_open_mode mode = dstb_nodes_open_mode(&vol->set);
 	u32 i;
 	int err;
 
+	if (vol->set.opts.metadata && !cfg->overwrite)
+		mode = DSTB_OPEN_INSPECT;
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		vol->set.nodes[i] = dstb_node_alloc(&vol->set, i, &cfg->nodes[i]);
 		if (!vol->set.nodes[i])
 			return -ENOMEM;
-		if (vol->set.opts.metadata && !cfg->overwrite)
-			dstb_node_inspect_first(vol->set.nodes[i]);
-		err = dstb_node_open(vol->set.nodes[i], extack);
+		err = dstb_node_open(vol->set.nodes[i], mode, extack);
 		if (err)
 			return err;
 	}

@@ -32,7 +32,7 @@ static int check_not_member(struct dstb_node *node, struct netlink_ext_ack *exta
 	return 0;
 }
 
-/* Checks the open disk of 'node add' or 'node replace'. The caller holds link.lock. */
+/* Checks the open disk of 'node add' or 'node replace'. No worker may use it meanwhile. */
 int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack)
 {
 	u64 sector;
@@ -65,19 +65,22 @@ static void commit_fn(void *arg)
 	r->err = dstb_commit_before_change(dstb_members_of(r->node->set), r->node, r->extack);
 }
 
-/* Erases and admits the new disk. While link.inspecting is set, this only checks it. */
+/* Erases and admits the new disk. With a reader's session, this only checks it. */
 static int admit_disk(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack)
 {
 	struct replacement r = { .node = node, .extack = extack };
 	int err = dstb_check_new_disk(node, overwrite, extack);
 
-	if (err || node->link.inspecting)
+	if (err || dstb_node_is_inspected(node))
 		return err;
 	dstb_meta_call(&node->set->meta_wq, commit_fn, &r);
 	err = r.err ?: dstb_super_wipe(node);
-	if (!err)
-		dstb_admit_new_disk(node);
-	return err;
+	if (err)
+		return err;
+	/* The connect work waits for life->lock, and finds the node admitted. */
+	dstb_life_command(node, DSTB_ON_RESUME, "");
+	dstb_admit_new_disk(node);
+	return 0;
 }
 
 /* Gets the instance number of the export at @to, or 0 for a plain local disk. */
@@ -154,26 +157,17 @@ static void move_node(struct dstb_node *node, const struct dstb_node_config *to)
 	node->config.addr = to->addr;
 	strscpy(node->config.export, to->export, sizeof(node->config.export));
 	WRITE_ONCE(node->ops, dstb_node_ops_of(to));
-	WRITE_ONCE(node->refusal.fenced, 0);
 	node->local.dev = to->dev;
 	spin_unlock_irq(&node->lock);
-	/* Never fence a writer of this disk, even if the volume was taken over. */
-	WRITE_ONCE(node->link.taken, true);
 }
 
 /* Checks the votes first: another machine must not be able to form a quorum with the old disk. */
 static int give_up_node(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
-	int err = -EBUSY;
-
-	if (dstb_node_may_give_up(node, DSTB_GIVE_UP_ABSENT))
-		err = dstb_commit_check_votes(node->set, node, extack);
-	if (!err && !dstb_node_give_up(node, DSTB_GIVE_UP_ABSENT))
-		err = -EBUSY;
-	if (err == -EBUSY)
-		dstb_set_error_msg(extack, "node %u is the last one that has all data",
-				   node->index);
-	return err;
+	if (dstb_node_is_spare(node, DSTB_OTHERS_READY) &&
+	    dstb_commit_check_votes(node->set, node, extack))
+		return -EAGAIN;
+	return dstb_node_retire(node, extack);
 }
 
 /*
@@ -194,28 +188,18 @@ int dstb_replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg
 	err = dstb_check_location(vol, node, cfg, extack) ?: give_up_node(node, extack);
 	if (err)
 		return err;
-	dstb_nodes_kick_commit(&vol->set);
-	dstb_member_suspend(node);
+	guard(mutex)(&node->life->lock);
 	move_node(node, cfg);
-	/* A reconnect or a target's request to leave waits until the disk is admitted. */
-	mutex_lock(&node->link.lock);
-	if (!overwrite)
-		dstb_node_inspect_first(node);
-	err = node->ops->reopen(node, extack);
-	if (!err && node->link.inspecting)
-		err = admit_disk(node, overwrite, extack) ?: dstb_node_acquire(node, extack);
-	if (!err) {
-		WRITE_ONCE(node->link.suspended, false);
-		err = admit_disk(node, overwrite, extack);
-	}
-	mutex_unlock(&node->link.lock);
+	/* Never end the session of another writer, even if the volume was taken over. */
+	err = dstb_node_reopen(node, overwrite ? DSTB_OPEN_IF_FREE : DSTB_OPEN_INSPECT, extack);
+	if (!err && dstb_node_is_inspected(node))
+		err = admit_disk(node, overwrite, extack) ?:
+		      dstb_node_reopen(node, DSTB_OPEN_IF_FREE, extack);
 	if (!err)
-		return 0;
-	WRITE_ONCE(node->link.suspended, true);
-	cancel_delayed_work_sync(&node->link.reconnect);
-	mutex_lock(&node->link.lock);
-	node->ops->close(node);
-	mutex_unlock(&node->link.lock);
-	move_node(node, &old);
+		err = admit_disk(node, overwrite, extack);
+	if (err) {
+		node->ops->close(node);
+		move_node(node, &old);
+	}
 	return err;
 }

@@ -87,12 +87,12 @@ static int measure(struct dstb_node *node, struct netlink_ext_ack *extack)
 	unsigned int noio = memalloc_noio_save();
 	int err = 0;
 
-	mutex_lock(&node->link.lock);
+	mutex_lock(&node->life->lock);
 	if (!node->config.path[0])
 		err = measure_remote(node, extack);
 	else if (node->local.bdev)
 		WRITE_ONCE(node->disk.size, bdev_nr_sectors(node->local.bdev));
-	mutex_unlock(&node->link.lock);
+	mutex_unlock(&node->life->lock);
 	memalloc_noio_restore(noio);
 	return err;
 }

@@ -10,6 +10,7 @@
 #include <linux/delay.h>
 #include <linux/module.h>
 #include <linux/random.h>
+#include <linux/sched/signal.h>
 #include <linux/slab.h>
 #include <net/net_namespace.h>
 
@@ -198,7 +199,7 @@ static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason
 	/* Close all nodes before freeing any: a message from one target may affect them all. */
 	for (i = 0; vol->set.nodes && i < vol->set.nr_nodes; i++)
 		if (vol->set.nodes[i])
-			vol->set.nodes[i]->ops->close(vol->set.nodes[i]);
+			dstb_node_close_for_good(vol->set.nodes[i]);
 	for (i = 0; vol->set.nodes && i < vol->set.nr_nodes; i++)
 		if (vol->set.nodes[i])
 			dstb_node_destroy(vol->set.nodes[i]);
@@ -287,11 +288,10 @@ static const struct dstb_node_set_ops nodes_ops = {
 	.session.leaving = dstb_member_leaving,
 	.session.lost = dstb_member_lost,
 	.session.requeue = dstb_node_pend,
-	.session.ended = dstb_member_reconnect,
 	.tracker.requeue = dstb_node_pend,
 	.tracker.detach = dstb_read_detach,
 	.tracker.resubmit = volume_resubmit_bio,
-	.init_node = dstb_member_init_node,
+	.init_node = dstb_life_init,
 	.commit = nodes_commit,
 	.changed = nodes_changed,
 };
@@ -361,18 +361,7 @@ static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volum
 	return vol;
 }
 
-/**
- * dstb_volume_make() - create or assemble a volume
- * @net:	network namespace of its sockets
- * @cfg:	its configuration. An assembly fills in the policy and its parameters
- * @assemble:	the volume already exists on its nodes
- * @volp:	gets the volume with a reference
- * @extack:	gets the error message
- *
- * Context: process; may sleep for seconds for each node.
- * Return: 0, or a negative errno. No volume is left then, but a takeover may have fenced a writer.
- */
-int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assemble,
+static int make_once(struct net *net, struct dstb_volume_config *cfg, bool assemble,
 		     struct dstb_volume **volp, struct netlink_ext_ack *extack)
 {
 	struct dstb_volume *vol = volume_alloc(net, cfg);
@@ -394,14 +383,43 @@ int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assem
 	kref_get(&vol->kref);
 	/* A published volume can be stopped. This reference delays its teardown. */
 	percpu_ref_get(&vol->users);
+	mutex_lock(&vol->control_lock);
 	dstb_volume_publish(vol);
 	dstb_volume_add_faults(vol);
 	dstb_member_start(&vol->members);
+	mutex_unlock(&vol->control_lock);
 	dstb_tick_start(&vol->members);
 	dstb_volume_update(vol);
 	percpu_ref_put(&vol->users);
 	*volp = vol;
 	return 0;
+}
+
+/**
+ * dstb_volume_make() - create or assemble a volume
+ * @net:	network namespace of its sockets
+ * @cfg:	its configuration. An assembly fills in the policy and its parameters
+ * @assemble:	the volume already exists on its nodes
+ * @volp:	gets the volume with a reference
+ * @extack:	gets the error message
+ *
+ * Context: process; may sleep for seconds.
+ * Return: 0, or a negative errno. No volume is left then.
+ */
+int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assemble,
+		     struct dstb_volume **volp, struct netlink_ext_ack *extack)
+{
+	int err;
+
+	cfg->left_out = kvcalloc(cfg->nr_nodes, sizeof(*cfg->left_out), GFP_KERNEL);
+	if (!cfg->left_out)
+		return -ENOMEM;
+	/* A node that fails a step of an assembly counts as missing, and the election runs again. */
+	do {
+		err = make_once(net, cfg, assemble, volp, extack);
+	} while (err == -ERESTART && !fatal_signal_pending(current));
+	kvfree(cfg->left_out);
+	return err == -ERESTART ? -EINTR : err;
 }
 
 /* Fails all requests except those that a local disk has. Does not wait for them. */
@@ -413,7 +431,7 @@ static void fail_requests(struct dstb_volume *vol)
 		struct dstb_node *node = vol->set.nodes[i];
 		const struct dstb_node_ops *ops = READ_ONCE(node->ops);
 
-		dstb_node_give_up(node, DSTB_GIVE_UP_ALWAYS);
+		dstb_node_drop(node);
 		if (ops->abort)
 			ops->abort(node, "stopped by force");
 		dstb_node_end_pending(node);

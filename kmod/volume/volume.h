@@ -28,6 +28,8 @@ struct seq_file;
  * @nr_nodes:	1..DSTB_MAX_NODES
  * @nodes:	for a creation: at least one node with data, then the witnesses. The caller checks
  *		this, and that only a volume with metadata has witnesses
+ * @left_out:	for each of @nodes, why the assembly goes on without it; or empty
+ * @changes:	how often the assembly has begun again, because a superblock had changed
  */
 struct dstb_volume_config {
 	char name[DSTB_VOLUME_NAME_LEN];
@@ -41,6 +43,8 @@ struct dstb_volume_config {
 	struct dstb_param params[DSTB_MAX_PARAMS];
 	u32 nr_nodes;
 	struct dstb_node_config *nodes;
+	char (*left_out)[DSTB_MSG_LEN];
+	u32 changes;
 };
 
 /**
@@ -135,12 +139,6 @@ static inline struct dstb_volume *dstb_volume_of(const struct dstb_client *clien
 	return container_of(client, struct dstb_volume, set.client);
 }
 
-/* Returns false for a node that was not given at assembly. */
-static inline bool dstb_node_has_location(const struct dstb_node *node)
-{
-	return node->config.path[0] || node->config.addr.len;
-}
-
 static inline struct dstb_layout_node dstb_node_layout(const struct dstb_node *node)
 {
 	return (struct dstb_layout_node) {
@@ -166,6 +164,7 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 int dstb_volume_check_metadata(const struct dstb_volume *vol, struct netlink_ext_ack *extack);
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
 			       struct netlink_ext_ack *extack);
+int dstb_node_retire(struct dstb_node *node, struct netlink_ext_ack *extack);
 void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo);
 void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo);
 int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,

@@ -8,33 +8,6 @@ load ../lib/members
 load ../lib/peers
 
 here=dst://127.0.0.1
-# owned EXPORT: the initiator instance 5 must be able to connect as the writer; then it disconnects
-owned() { says '^welcome' 0 --instance 5 hello "$tcp" "$1" && retry 5 sessions_are "$1" 0; }
-
-# This happens after a reboot, when another machine has taken over the volume, and is disconnected from this disk for a moment.
-# Guards against: an assembly that fails anyway fences that machine for good (R9).
-not_fenced() {
-	local name
-	policies mirror
-	for name in a b; do disk $name 16 > /dev/null; exported $name /dev/$name; done
-	volume v --policy mirror "$1" $here/b
-	in_sync v
-	stop v
-	owned a
-	background "$peer" --seconds 90 --client 00000000-0000-0000-0000-000000000002 watch "$tcp" b
-	retry 5 sessions_are b 1
-	refused "export 'b' is busy" dstctl volume assemble v "$1" $here/b
-	retry 5 sessions_are a 0
-	owned a
-	kill_wait "$background"
-	retry 5 sessions_are b 0
-	# An assembly that gets all nodes fences the old writer.
-	again v "$1" $here/b
-	stop v
-	says "^reject status=40" 3 --instance 5 hello "$tcp" a
-}
-@test "a failed volume assemble does not fence the writer at the nodes that it reached" { not_fenced $here/a; }
-@test "a failed volume assemble does not fence the writer at the local export" { not_fenced export:a; }
 
 # Guards against: the active volume is fenced and stops, although the new one can't start.
 @test "a takeover that is refused because its policy is missing fences no writer" {
@@ -55,65 +28,6 @@ not_fenced() {
 	policies mirror
 	again v $here/a $here/b
 	in_sync v
-}
-
-# Guards against: the command succeeds, but the node is rejected again and again.
-@test "node resolve is refused for a node that has fenced the volume, because it would not help" {
-	policies mirror
-	disk a 16 > /dev/null
-	disk b 16 > /dev/null
-	exported b /dev/b
-	volume v --policy mirror /dev/a $here/b
-	in_sync v
-	dstctl node suspend v 1
-	retry 10 sessions_are b 0
-	owned b
-	dstctl node resume v 1
-	because 1 rejected "is fenced"
-	refused "export of node 1 has fenced this volume. Remove the export and add it again" dstctl node resolve v 1 --discard
-	dstctl export remove --force b
-	exported b /dev/b
-	# The command must have an immediate effect. By itself, the volume would retry some seconds later.
-	dstctl node resolve v 1 --discard
-	in_sync v
-}
-
-# Guards against: the machine that fenced the volume is about to give up, but this volume has already stopped for good.
-@test "a volume that is fenced at its only copy retries before it gives up" {
-	policies linear
-	disk b 16 > /dev/null
-	exported b /dev/b
-	volume v --policy linear $here/b
-	dstctl node suspend v 0
-	retry 10 sessions_are b 0
-	owned b
-	dstctl node resume v 0
-	because 0 reconnecting "is fenced"
-	dstctl export remove --force b
-	exported b /dev/b
-	retry 30 works 0
-	reads 0
-}
-
-# Guards against: the other node has fenced the volume for good. Its repeated refusal counts as the second refusal of all nodes.
-@test "a volume retries its last copy, even if another node fenced it long ago" {
-	local nr names=(a b) states=(rejected reconnecting)
-	policies mirror
-	for nr in 0 1; do disk "${names[nr]}" 16 > /dev/null; exported "${names[nr]}" "/dev/${names[nr]}"; done
-	volume v --policy mirror $here/a $here/b
-	in_sync v
-	for nr in 0 1; do
-		dstctl node suspend v $nr
-		retry 10 sessions_are "${names[nr]}" 0
-		owned "${names[nr]}"
-		dstctl node resume v $nr
-		because $nr "${states[nr]}" "is fenced"
-	done
-	dstctl export remove --force b
-	refused "export of node 0 has fenced this volume" dstctl node resolve v 0 --discard
-	exported b /dev/b
-	retry 30 works 1
-	reads 0
 }
 
 # Guards against: the grace time of the node does not start, so requests hang instead of failing.

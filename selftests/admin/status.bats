@@ -176,7 +176,7 @@ load ../lib/members
 	eio reads 0
 	run -4 dstctl status v
 	status_says "node 0 .*: its disk reports errors"
-	status_says "^ *dstctl volume assemble v /dev/b --rescue$"
+	status_says "^ *dstctl volume assemble v /dev/b --degraded$"
 	dm_heal flaw /dev/a
 	reads 0
 	writes 0

@@ -26,7 +26,7 @@ static struct host *other_host(struct world *w, const struct host *h)
 }
 
 /* Returns the members with data that have at least these states, and these marks. */
-static u8 copies(const struct host *h, enum dstb_link link, enum dstb_data_state data, u8 marks)
+static u8 copies(const struct host *h, enum dstb_link link, enum dstb_data_state data, u16 marks)
 {
 	u8 set = 0;
 
@@ -45,6 +45,16 @@ static u8 copies(const struct host *h, enum dstb_link link, enum dstb_data_state
 #define IN_SYNC(h)	copies(h, DSTB_LINK_DOWN, DSTB_DATA_IN_SYNC, 0)
 #define READY(h)	copies(h, DSTB_LINK_READY, DSTB_DATA_SYNCING, 0)
 #define MARKED(h, mark)	copies(h, DSTB_LINK_DOWN, DSTB_DATA_OUTDATED, DSTB_MARK_ ## mark)
+
+/* Returns the members whose disks are dead. The machine does not know that. */
+static u8 dead_members(const struct world *w, const struct host *h)
+{
+	u8 set = 0;
+
+	for (u32 i = 0; w->dead && i < h->core.record.nr; i++)
+		set |= (w->dead >> h->disks[i] & 1) << i;
+	return set;
+}
 
 static u8 first_of(u8 set)
 {
@@ -130,7 +140,7 @@ static enum dstb_write store_label(struct world *w, struct host *h, u32 i)
 
 static bool write_label(struct world *w, struct host *h, u32 i)
 {
-	if (!(h->round & BIT(i)))
+	if (!(h->round & ~dead_members(w, h) & BIT(i)))
 		return false;
 	h->round &= ~BIT(i);
 	dstb_core_end_write(&h->core, i, store_label(w, h, i), true);
@@ -170,12 +180,62 @@ static bool wait_for_lease(struct world *w, struct host *h, u32 unused)
 static bool give_up(struct world *w, struct host *h, u32 i)
 {
 	struct dstb_member *m = &h->core.members[i];
-	u8 marks = m->marks;
+	u16 marks = m->marks;
 
 	/* The state of a witness is only for the operator. */
 	if (!(WRITTEN(h) & BIT(i)))
 		return false;
-	return dstb_core_give_up(&h->core, i, DSTB_GIVE_UP_ABSENT) || m->marks != marks;
+	dstb_core_give_up(&h->core, i);
+	return m->data == DSTB_DATA_OUTDATED || m->marks != marks;
+}
+
+static bool notice_death(struct world *w, struct host *h, u32 i)
+{
+	dstb_core_link_down(&h->core, i);
+	return dead_members(w, h) & BIT(i);
+}
+
+static bool is_heartbeat_urgent(const struct host *h, u32 i)
+{
+	return dstb_core_needs_evidence(&h->core) &&
+	       dstb_core_counts(&h->core, i, DSTB_OTHERS_READY) &&
+	       !dstb_core_counts(&h->core, i, DSTB_OTHERS_PROVEN);
+}
+
+static bool end_heartbeat(struct world *w, struct host *h, u32 i)
+{
+	if (!(h->beating & BIT(h->disks[i])))
+		return false;
+	h->beating &= ~BIT(h->disks[i]);
+	dstb_core_end_heartbeat(&h->core, i, true);
+	return true;
+}
+
+static bool store_heartbeat(struct world *w, struct host *h, u32 i)
+{
+	if (!(READY(h) & BIT(i)) || (h->beating | w->dead) & BIT(h->disks[i]))
+		return false;
+	dstb_core_begin_heartbeat(&h->core, i);
+	h->beating |= BIT(h->disks[i]);
+	return true;
+}
+
+/* Only a death could show that the answer takes time: die_after_heartbeat(). */
+static bool send_heartbeat(struct world *w, struct host *h, u32 i)
+{
+	return store_heartbeat(w, h, i) && end_heartbeat(w, h, i);
+}
+
+static bool works_again(struct world *w, struct host *h, u32 i)
+{
+	return h->core.members[i].marks & DSTB_MARK_FAILING && send_heartbeat(w, h, i);
+}
+
+/* Gives up a member whose link is down, as far as that is possible at once. */
+static bool is_given_up(struct host *h, u32 i)
+{
+	dstb_core_give_up(&h->core, i);
+	return h->core.members[i].data == DSTB_DATA_OUTDATED;
 }
 
 static bool connect_blank(struct world *w, struct host *h, u32 i)
@@ -185,8 +245,7 @@ static bool connect_blank(struct world *w, struct host *h, u32 i)
 		return !h->core.record.nr_before &&
 		       dstb_core_link_up(&h->core, i, NULL, DSTB_DOUBT_NONE);
 	}
-	if (!dstb_core_give_up(&h->core, i, DSTB_GIVE_UP_ABSENT) ||
-	    !dstb_core_may_change(&h->core, i))
+	if (!is_given_up(h, i) || !dstb_core_may_change(&h->core, i))
 		return false;
 	/* If the other machine labels this disk first, the operator must overwrite it. */
 	if (other_host(w, h)->fresh)
@@ -197,13 +256,34 @@ static bool connect_blank(struct world *w, struct host *h, u32 i)
 	return true;
 }
 
+/* Asks the target's rule whether a running writer gets an export from the other machine. */
+static bool takes_export(struct world *w, struct host *h, u32 disk)
+{
+	struct dstb_reservation held = { other_host(w, h)->terms[disk], DST_WIRE_WRITER };
+	struct dstb_reservation wanted = {
+		h->core.committed, DST_WIRE_WRITER, DST_WIRE_HELLO_IF_OLDER,
+	};
+
+	return dstb_reservation_decide(&wanted, &held, true) == DSTB_CONFLICT_WON;
+}
+
 static bool connect(struct world *w, struct host *h, u32 i)
 {
 	u8 d = h->disks[i], doubt = DSTB_DOUBT_NONE;
 	const struct dstb_label *label = &w->disks[d].label;
 
-	if (member_with_session(other_host(w, h), d) != NONE)
+	if (w->dead & BIT(d))
 		return false;
+	if (member_with_session(other_host(w, h), d) != NONE) {
+		/* The export is busy, so the machine inspects it as a reader. */
+		if (label->id == h->core.record.entries[i].id &&
+		    dstb_core_inspect(&h->core, i, label) == DSTB_VERDICT_FENCED)
+			return crash(w, h, 0);
+		if (!takes_export(w, h, d))
+			return false;
+		end_sessions(w, d);
+	}
+	h->terms[d] = h->core.committed;
 	if (h->restarted & BIT(d))
 		doubt = h->unflushed & BIT(d) ? DSTB_DOUBT_CACHE_LOST : DSTB_DOUBT_RESTARTED;
 	h->restarted &= ~BIT(d);
@@ -226,11 +306,18 @@ static bool connect(struct world *w, struct host *h, u32 i)
 
 static bool join(struct world *w, struct host *h, u32 i)
 {
+	u16 marks = h->core.members[i].marks;
+	enum dstb_join how;
 	bool loss;
-	enum dstb_join how = dstb_core_join(&h->core, i, &loss);
 
+	if (dead_members(w, h) & BIT(i))
+		return false;
+	how = dstb_core_join(&h->core, i, true, &loss);
 	if (how < DSTB_JOIN_KEEP)
-		return how;
+		return h->core.members[i].marks != marks;
+	disk_of(w, h, i)->mixed |= how != DSTB_JOIN_KEEP;
+	if (how != DSTB_JOIN_KEEP && w->excuses & FRAGILE)
+		w->excuses |= LAST_DIED;
 	if (loss) {
 		/* Flushes fail until the operator knows, and so does the write under way. */
 		h->unflushed &= ~BIT(h->disks[i]);
@@ -241,7 +328,7 @@ static bool join(struct world *w, struct host *h, u32 i)
 	}
 	if (how == DSTB_JOIN_FULL_RESYNC || (how == DSTB_JOIN_RESYNC && disk_of(w, h, i)->bit)) {
 		h->intent = SET;
-		store_bit(w, h, READY(h));
+		store_bit(w, h, READY(h) & ~dead_members(w, h));
 	}
 	if (how != DSTB_JOIN_KEEP && h->intent)
 		h->lacks |= BIT(i);
@@ -256,6 +343,7 @@ static bool resync(struct world *w, struct host *h, u32 unused)
 	u8 from = sources(h), to = h->unclean ? WRITTEN(h) : h->lacks & READY(h);
 
 	if (h->write || !from || !to || to & ~READY(h) ||
+	    (first_of(from) | to) & dead_members(w, h) ||
 	    (h->unclean && !dstb_core_may_equalize(&h->core)))
 		return false;
 	for_each_member(h) {
@@ -265,6 +353,8 @@ static bool resync(struct world *w, struct host *h, u32 unused)
 			store_value(w, h, i, disk_of(w, h, __builtin_ctz(from))->value);
 		disk_of(w, h, i)->acked = disk_of(w, h, __builtin_ctz(from))->acked;
 	}
+	for (u32 i = 0; h->unclean && i < h->core.record.copies; i++)
+		dstb_core_skip(&h->core, i);
 	h->lacks &= ~to;
 	h->unclean = false;
 	return true;
@@ -272,8 +362,9 @@ static bool resync(struct world *w, struct host *h, u32 unused)
 
 static bool end_resync(struct world *w, struct host *h, u32 i)
 {
-	if (h->lacks & BIT(i) || !dstb_core_synced(&h->core, i))
+	if ((h->lacks | dead_members(w, h)) & BIT(i) || !dstb_core_synced(&h->core, i))
 		return false;
+	disk_of(w, h, i)->mixed = false;
 	flush(w, h, BIT(i));
 	return true;
 }
@@ -299,7 +390,7 @@ static bool begin_write(struct world *w, struct host *h, u32 unused)
 
 static bool write_leg(struct world *w, struct host *h, u32 i)
 {
-	if (!(h->todo & READY(h) & BIT(i)))
+	if (!(h->todo & READY(h) & ~dead_members(w, h) & BIT(i)))
 		return false;
 	h->todo &= ~BIT(i);
 	if (h->intent == SETTING) {
@@ -320,9 +411,12 @@ static void acknowledge(struct world *w, struct host *h)
 	if (other->write)
 		w->readable |= BIT(other->write);
 	h->acked |= BIT(h->write);
-	for_each_member(h)
+	for_each_member(h) {
 		if (h->done & READY(h) & BIT(i))
 			disk_of(w, h, i)->acked |= BIT(h->write);
+		if (ALL(h) & ~h->done & BIT(i))
+			dstb_core_skip(&h->core, i);
+	}
 }
 
 static bool end_write(struct world *w, struct host *h, u32 unused)
@@ -341,8 +435,12 @@ static bool end_write(struct world *w, struct host *h, u32 unused)
 static bool flush_volume(struct world *w, struct host *h, u32 unused)
 {
 	if (!(config.kinds & BIT(POWER)) || h->write || !dstb_core_has_quorum(&h->core) ||
-	    (WRITTEN(h) | MARKED(h, RECORDED)) & ~READY(h) || other_host(w, h)->core.term)
+	    (WRITTEN(h) | MARKED(h, RECORDED)) & ~READY(h) || other_host(w, h)->core.term ||
+	    READY(h) & dead_members(w, h))
 		return false;
+	for_each_member(h)
+		if (ALL(h) & ~READY(h) & BIT(i) && h->unflushed & BIT(h->disks[i]))
+			dstb_core_skip(&h->core, i);
 	flush(w, h, READY(h));
 	w->flushed = w->readable;
 	return true;
@@ -362,7 +460,7 @@ static void read_block(struct world *w, struct host *h)
 static bool clear_bit(struct world *w, struct host *h, u32 unused)
 {
 	if (!h->intent || h->write || h->unclean || h->lacks || READY(h) != ALL(h) ||
-	    !dstb_core_may_clear_bits(&h->core))
+	    !dstb_core_may_clear_bits(&h->core) || ALL(h) & dead_members(w, h))
 		return false;
 	flush(w, h, ALL(h));
 	h->intent = CLEAR;
@@ -385,18 +483,20 @@ static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk ri
 	struct dstb_election election;
 
 	for (u32 d = 0; d < DISKS; d++) {
-		if (!w->disks[d].label.id && set & BIT(d))
+		if ((!w->disks[d].label.id || w->dead & BIT(d)) && set & BIT(d))
 			return false;
 		/* A rollback shows only beside a copy that has seen later writes. */
 		if (w->disks[d].label.id && !(set & BIT(d)) && w->excuses & ROLLED_BACK)
 			return false;
 		labels[d] = set & BIT(d) ? &w->disks[d].label : NULL;
 	}
-	if (dstb_elect(&election, labels, DISKS, risk) ||
-	    election.forced + election.rescued != risk)
+	/* The operator takes no more risk than is needed. */
+	if ((risk && !dstb_elect(&election, labels, DISKS, risk - 1)) ||
+	    dstb_elect(&election, labels, DISKS, risk))
 		return false;
 	/* The operator accepts what a new disk holds. */
-	for (u32 d = 0; election.rescued && d < DISKS; d++) {
+	for (u32 d = 0; risk == DSTB_RISK_RESCUE && d < DISKS; d++) {
+		w->disks[d].mixed &= !labels[d];
 		if (labels[d] && w->disks[d].value == GARBAGE)
 			w->disks[d].value = 0;
 		if (labels[d] && w->disks[d].stable == GARBAGE)
@@ -407,9 +507,12 @@ static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk ri
 			end_sessions(w, d);
 	dstb_core_assemble(&h->core, &election, labels, DISKS, ++w->assemblies);
 	find_disks(w, h);
+	memset(h->terms, h->core.committed, sizeof(h->terms));
 	for_each_member(h) {
 		if (!(IN_SYNC(h) & BIT(i)))
 			continue;
+		if (disk_of(w, h, i)->mixed)
+			broken("R4: an inconsistent copy is assembled without --rescue");
 		h->intent |= disk_of(w, h, i)->bit ? SET : CLEAR;
 		h->acked |= disk_of(w, h, i)->acked | (BIT(disk_of(w, h, i)->value) & ~1);
 	}
@@ -444,7 +547,7 @@ static bool cut(struct world *w, struct host *h, u32 i)
 
 static bool cut_after_label(struct world *w, struct host *h, u32 i)
 {
-	return h->round & BIT(i) && store_label(w, h, i) && cut(w, h, i);
+	return h->round & ~dead_members(w, h) & BIT(i) && store_label(w, h, i) && cut(w, h, i);
 }
 
 static bool cut_after_data(struct world *w, struct host *h, u32 i)
@@ -481,7 +584,74 @@ static bool lose_power(struct world *w, struct host *h, u32 i)
 
 static bool fail(struct world *w, struct host *h, u32 i)
 {
-	return READY(h) & BIT(i) && dstb_core_give_up(&h->core, i, DSTB_GIVE_UP_BROKEN);
+	return READY(h) & BIT(i) && dstb_core_fail(&h->core, i);
+}
+
+static bool fail_heartbeat(struct world *w, struct host *h, u32 i)
+{
+	if (!(READY(h) & BIT(i)))
+		return false;
+	dstb_core_fail(&h->core, i);
+	dstb_core_end_heartbeat(&h->core, i, false);
+	return true;
+}
+
+static bool fail_label(struct world *w, struct host *h, u32 i)
+{
+	if (!(h->round & BIT(i)))
+		return false;
+	h->round &= ~BIT(i);
+	dstb_core_end_write(&h->core, i, dstb_core_begin_write(&h->core, i), false);
+	dstb_core_fail(&h->core, i);
+	return true;
+}
+
+/* The disk reports an error, but has stored the label. */
+static bool fail_after_label(struct world *w, struct host *h, u32 i)
+{
+	return h->round & ~dead_members(w, h) & BIT(i) && store_label(w, h, i) &&
+	       fail_label(w, h, i);
+}
+
+/* A sector of the bitmap goes bad. It counts as marked, and hides the stamp. */
+static bool rot(struct world *w, struct host *h, u32 i)
+{
+	disk_of(w, h, i)->label.stamp = DSTB_NO_STAMP;
+	disk_of(w, h, i)->bit = true;
+	w->excuses |= ROTTEN;
+	return ALL(h) & BIT(i) && disk_of(w, h, i)->label.id && !(w->excuses & ROLLED_BACK);
+}
+
+/* The machine still counts on the disk, until it notices the death. */
+static bool die(struct world *w, struct host *h, u32 i)
+{
+	u8 living, sure;
+
+	if (w->dead & BIT(h->disks[i]))
+		return false;
+	w->dead |= BIT(h->disks[i]);
+	living = ALL(h) & ~dead_members(w, h);
+	sure = living & IN_SYNC(h) & MARKED(h, COMMITTED);
+	/* A heartbeat that the disk has stored in time is evidence, although it is dead now. */
+	if (h->core.members[i].marks & DSTB_MARK_PROBING)
+		sure &= ~MARKED(h, LEAVING);
+	for (u32 k = 0; k < h->core.record.nr; k++)
+		if (h->core.members[k].doubt >= DSTB_DOUBT_BEHIND)
+			living &= ~BIT(k);
+	sure &= living;
+	if (other_host(w, h)->core.term || h->core.members[i].marks & DSTB_MARK_SURVIVOR)
+		w->excuses |= LAST_DIED;
+	else if (!sure && h->core.record.nr > 2 && living & MARKED(h, CURRENT) && !h->write &&
+		 !(h->restarted & h->unflushed))
+		w->excuses |= FRAGILE;
+	else if (!sure)
+		w->excuses |= LAST_DIED;
+	return true;
+}
+
+static bool die_after_heartbeat(struct world *w, struct host *h, u32 i)
+{
+	return store_heartbeat(w, h, i) && die(w, h, i);
 }
 
 static bool swap(struct world *w, struct host *h, u32 i)
@@ -551,7 +721,9 @@ static bool suspend(struct world *w, struct host *h, u32 i)
 	if (h->leaving)
 		return false;
 	h->leaving = BIT(i);
-	return dstb_core_give_up(&h->core, i, DSTB_GIVE_UP_ABSENT);
+	dstb_core_link_down(&h->core, i);
+	dstb_core_give_up(&h->core, i);
+	return dstb_core_is_spare(&h->core, i, DSTB_OTHERS_READY);
 }
 
 static bool may_leave(struct host *h, u32 i)
@@ -604,6 +776,9 @@ static const struct rule {
 	{ wait_for_lease, META | ANY_TIME, FAULTS, "waits for a full lease" },
 	{ end_stop, META | ANY_TIME, FAULTS, "ends" },
 	{ give_up, DOWN, FAULTS, "the grace time of member %u ends" },
+	{ notice_death, LINKED | ANY_TIME, FAULTS, "notices that member %u is dead" },
+	{ works_again, LINKED, FAULTS, "member %u stores heartbeats again" },
+	{ end_heartbeat, LINKED, FAULTS, "gets the last answer of member %u" },
 	{ connect, DOWN | META, FAULTS, "connects to member %u" },
 	{ join, LINKED | META, FAULTS, "member %u joins" },
 	{ resync, 0, FAULTS, "resyncs the block" },
@@ -626,6 +801,12 @@ static const struct rule {
 	{ stop, META, STOP, "stops the volume" },
 	{ lose_power, EACH | ANY_TIME, POWER, "member %u loses power" },
 	{ fail, EACH, ERROR, "member %u reports an error" },
+	{ fail_heartbeat, LINKED, ERROR, "member %u fails a heartbeat" },
+	{ fail_label, LINKED | ANY_TIME, ERROR, "member %u fails to store its label" },
+	{ fail_after_label, LINKED | ANY_TIME, ERROR, "member %u stores its label, and fails" },
+	{ rot, EACH, ROT, "the bitmap of member %u is damaged" },
+	{ die, EACH, DEATH, "the disk of member %u dies" },
+	{ die_after_heartbeat, LINKED, DEATH, "member %u stores a heartbeat, and dies" },
 	{ swap, EACH, SWAP, "member %u gets a blank disk" },
 	{ roll_back, EACH, ROLLBACK, "member %u is rolled back" },
 	{ add_copy, META, TABLE, "adds a copy" },
@@ -678,6 +859,59 @@ static bool is_healthy(const struct host *h)
 	return h->core.phase == DSTB_COMMITTED && MARKED(h, COMMITTED) == ALL(h) && !h->intent;
 }
 
+static bool serves(const struct host *h)
+{
+	return dstb_core_has_quorum(&h->core) && h->core.phase == DSTB_COMMITTED && !h->write &&
+	       sources(h) && !(WRITTEN(h) & ~READY(h));
+}
+
+/* Returns true if the living disks have enough votes, by each list of members that exists. */
+static bool has_living_quorum(const struct world *w)
+{
+	const struct host *h = w->hosts;
+	bool runs = h->core.phase >= DSTB_COMMITTING;
+
+	for (u32 d = 0; d <= DISKS; d++) {
+		const struct dstb_record *record = d < DISKS ? &w->disks[d].label.record :
+							       &h->core.record;
+		u32 living = 0;
+
+		for (u32 i = 0; i < record->nr; i++)
+			living += !(w->dead & BIT(w->places[record->entries[i].id])) &&
+				  w->disks[w->places[record->entries[i].id]].label.id;
+		if (record->nr && (record->nr_before || 2 * living + runs <= record->nr))
+			return false;
+	}
+	return true;
+}
+
+/* Nothing but a fault or a request can change this state any more. */
+static void check_end(const struct world *w)
+{
+	if (w->excuses & (FORKED | DESTROYED | LAST_DIED))
+		return;
+	if (w->dead && has_living_quorum(w) && !serves(w->hosts) && !serves(w->hosts + 1))
+		broken("R9: a quorum with a copy in sync is healthy, and does not serve");
+	if (!w->dead && w->hosts[1].core.term)
+		broken("R9: after a takeover, both machines keep the volume");
+	if (!w->dead && !is_healthy(w->hosts))
+		broken("R9: all nodes are there, and the volume does not recover");
+}
+
+/* Whatever has happened, some command starts the volume from each disk that has a copy. */
+static void check_way_out(const struct world *w)
+{
+	struct dstb_election election;
+
+	for (u32 d = 0; d < DISKS; d++) {
+		const struct dstb_label *label = &w->disks[d].label;
+
+		if (label->id && !(dstb_label_own_flags(label) & DST_DISK_NODE_WITNESS) &&
+		    dstb_elect(&election, &label, 1, DSTB_RISK_RESCUE))
+			broken("a disk with data can't be brought back into a volume");
+	}
+}
+
 void world_steps(const struct world *w)
 {
 	const struct rule *rule, *end = rules + ARRAY_SIZE(rules);
@@ -698,16 +932,18 @@ void world_steps(const struct world *w)
 				if (!rule->step(&next, &next.hosts[n], nr))
 					continue;
 				next.faults += rule->fault != FAULTS;
+				if (rule->fault != FAULTS && w->excuses & FRAGILE)
+					next.excuses |= LAST_DIED;
 				progress |= rule->fault == FAULTS && !(rule->flags & OPTIONAL);
 				if (memcmp(&next, w, sizeof(next)))
 					reach(&next, rule->what, n, nr);
 			}
 		}
 	}
-	/* After a takeover the operator must stop the old volume, which may hold some disks. */
-	if (!progress && !w->hosts[1].core.term && !is_healthy(w->hosts) &&
-	    !(w->excuses & (FORKED | DESTROYED)))
-		broken("R9: all nodes are there, and the volume does not recover");
+	if (!w->hosts[0].core.term)
+		check_way_out(w);
+	if (!progress)
+		check_end(w);
 }
 
 /* What a machine does at once after each step. */
@@ -717,14 +953,21 @@ static void settle(struct world *w, struct host *h)
 
 	for_each_member(h) {
 		up[i] = h->core.members[i].link;
-		if (!up[i])
+		if (!up[i]) {
 			h->round &= ~BIT(i);
+			h->beating &= ~BIT(h->disks[i]);
+			h->terms[h->disks[i]] = 0;
+		}
 		/* Only a fault could show in which order the disks store metadata. */
 		if (w->faults == config.faults && !write_label(w, h, i) && h->intent == SETTING)
 			write_leg(w, h, i);
 	}
 	if (!h->round)
 		dstb_core_count(&h->core);
+	/* A late heartbeat has the same effect as a grace time that ends later. */
+	for (u32 i = 0; MARKED(h, LEAVING) && h->started && i < h->core.record.copies; i++)
+		if (is_heartbeat_urgent(h, i))
+			send_heartbeat(w, h, i);
 	/* A new writer need not find what was never flushed. */
 	if (!h->started && w->excuses & CACHE_LOST) {
 		w->readable |= w->flushed;
@@ -738,13 +981,16 @@ static void settle(struct world *w, struct host *h)
 		h->intent = SET;
 		h->todo = WRITTEN(h);
 	}
+	/* A copy that has returned in sync gets the write, too. */
+	if (h->write && h->intent == SET)
+		h->todo |= IN_SYNC(h) & ~h->done;
 }
 
 /* Returns true if the machine keeps the volume for ever, in its current term. */
 static bool is_last_writer(struct world *w, struct host *h)
 {
 	if (w->faults < config.faults || other_host(w, h)->core.term || is_stopping(h) ||
-	    h->core.phase < DSTB_COMMITTING)
+	    h->core.phase < DSTB_COMMITTING || w->dead)
 		return false;
 	for (u32 d = 0; d < DISKS; d++)
 		if (w->disks[d].label.promised > h->core.term)
@@ -772,7 +1018,11 @@ static void forget_labels(struct world *w, struct host *h)
 			new->record.forks[0].lineage = verdict == DSTB_VERDICT_DIVERGED;
 			new->record.nr = dstb_record_is_survivor(&old->record, own) ? 1 : 3;
 			new->record.entries[0].id = new->id;
-			new->stamp = verdict != DSTB_VERDICT_INVALID;
+			new->record.entries[0].flags =
+				dstb_label_own_flags(old) & DST_DISK_NODE_INCONSISTENT;
+			new->stamp = old->stamp == DSTB_NO_STAMP &&verdict != DSTB_VERDICT_INVALID ?
+					     DSTB_NO_STAMP :
+					     verdict != DSTB_VERDICT_INVALID;
 		}
 		m->gen = (struct dstb_gen) { 2, !dstb_gen_before(m->gen, record->gen) };
 		m->stamp = 1;
@@ -784,11 +1034,15 @@ static void forget_labels(struct world *w, struct host *h)
 		if (m->link == DSTB_LINK_READY && m->data == DSTB_DATA_SYNCING)
 			record->entries[i].flags |= DST_DISK_NODE_SYNCING;
 	}
-	for (u32 d = 0; d < DISKS; d++)
+	for (u32 d = 0; d < DISKS; d++) {
 		w->disks[d].label = labels[d];
+		w->disks[d].mixed = false;
+	}
+	memset(h->terms, 0, sizeof(h->terms));
 	memset(record->forks, 0, sizeof(record->forks));
 	record->gen = (struct dstb_gen) { 2, 1 };
 	h->core.term = 2;
+	h->core.committed = 2;
 	h->core.stamp = 1;
 	w->assemblies = 0;
 }
@@ -841,6 +1095,11 @@ static void forget_history(struct world *w)
 			w->hosts[d % HOSTS].acked = 0;
 		}
 	}
+	/* Terms of sessions matter only beside another machine. */
+	if (!more_faults && !w->hosts[1].core.term) {
+		memset(w->hosts[0].terms, 0, sizeof(w->hosts[0].terms));
+		w->hosts[0].core.committed = 0;
+	}
 	/* Caches matter only if they can be lost. */
 	if (more_faults && config.kinds & BIT(POWER))
 		return;
@@ -852,6 +1111,21 @@ static void forget_history(struct world *w)
 		w->flushed = 0;
 }
 
+/* Returns true if a deposed machine has no session, and can only learn that it is fenced. */
+static bool is_doomed(struct world *w, struct host *h)
+{
+	if (w->faults < config.faults || !h->started || (h->write && !h->todo) || w->dead)
+		return false;
+	for_each_member(h) {
+		const struct dstb_label *label = &disk_of(w, h, i)->label;
+
+		if (h->core.members[i].link || label->id != h->core.record.entries[i].id ||
+		    dstb_core_inspect(&h->core, i, label) != DSTB_VERDICT_FENCED)
+			return false;
+	}
+	return true;
+}
+
 void world_settle(struct world *w)
 {
 	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
@@ -859,6 +1133,8 @@ void world_settle(struct world *w)
 			settle(w, h);
 	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
 		read_block(w, h);
+	if (w->hosts[1].core.term && is_doomed(w, w->hosts))
+		crash(w, w->hosts, 0);
 	/* The machines are alike. */
 	if (!w->hosts[0].core.term) {
 		w->hosts[0] = w->hosts[1];

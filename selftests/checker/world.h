@@ -25,7 +25,8 @@
 #define GARBAGE	7
 
 enum fault {
-	CUT, CRASH, STOP, TAKEOVER, POWER, ERROR, SWAP, ROLLBACK, TABLE, DEGRADED, AMEND, FAULTS
+	CUT, CRASH, STOP, TAKEOVER, POWER, ERROR, SWAP, ROLLBACK, TABLE, DEGRADED, AMEND, DEATH,
+	ROT, FAULTS
 };
 
 struct config {
@@ -42,6 +43,7 @@ struct disk {
 	u8 value;	/* what a read returns */
 	u8 stable;	/* what is left after a power loss */
 	u8 acked;	/* a bit for each acknowledged write that the value includes */
+	u8 mixed;	/* a resync has begun to write to it, so a real disk would be inconsistent */
 };
 
 enum intent { CLEAR, SETTING, SET };
@@ -50,6 +52,8 @@ enum intent { CLEAR, SETTING, SET };
 struct host {
 	struct dstb_core core;	/* term 0: the volume does not run here */
 	u8 disks[DISKS];	/* of each member */
+	u8 terms[DISKS];	/* of the session with each disk */
+	u8 beating;	/* a bit for each disk that has stored a heartbeat, and not answered yet */
 	u8 restarted;	/* a bit for each disk that has lost power since its link was up */
 	u8 unflushed;	/* a bit for each disk that has answered a write since its last flush */
 	u8 started;	/* its assembly has ended */
@@ -71,6 +75,7 @@ struct world {
 	struct host hosts[HOSTS];
 	struct disk disks[DISKS];
 	u8 places[16];	/* the disk of each id */
+	u8 dead;	/* a bit for each disk that will never answer again */
 	u8 readable;	/* a bit for each value that a read may return */
 	u8 flushed;	/* likewise, after caches were lost */
 	u8 writes;
@@ -86,6 +91,9 @@ enum excuse {
 	DESTROYED = 2,	/* a disk has lost its contents: the volume may need the operator */
 	ROLLED_BACK = 4,
 	CACHE_LOST = 8,
+	LAST_DIED = 16,	/* a disk has died while no other copy had the data for sure */
+	FRAGILE = 32,	/* likewise, but the writer remembers a copy that has missed nothing */
+	ROTTEN = 64,	/* a bitmap is damaged, which can hide a rollback */
 };
 
 extern struct config config;

@@ -165,6 +165,12 @@ local_pair() {
 	volume v --policy mirror "$@" /dev/a /dev/b
 	quiet v
 }
+# within SECONDS COMMAND...: the command, which may be a function, must succeed in that time
+within() {
+	local begin=$SECONDS
+	"${@:2}" || return
+	[ $((SECONDS - begin)) -le "$1" ] || { echo "${*:2} took $((SECONDS - begin)) s"; return 1; }
+}
 # write_within SECONDS MIB: writes a block at this offset of v
 write_within() {
 	local begin=$SECONDS

@@ -128,12 +128,9 @@ rejected() { dstctl export show e --json | jq .rejected; }
 	not said new welcome
 	release
 	retry 10 said new 'read byte=aa'
-	# The fenced instance can't return, with or without --takeover.
+	# The target remembers nothing. Only the superblock can tell the old writer that it has lost.
 	retry 5 sessions_are e 0
-	says "^reject status=40 .*volume 'wirepeer' is fenced: another machine has taken export 'e' over" 3 --instance 5 hello "$tcp" e
-	says "^reject status=40" 3 --instance 5 --takeover hello "$tcp" e
-	# A new instance of the same volume can connect.
-	says '^welcome' 0 --instance 6 hello "$tcp" e
+	says '^welcome' 0 --instance 5 hello "$tcp" e
 }
 
 @test "if two initiators take over at the same time, the last one gets the export" {
@@ -147,18 +144,17 @@ rejected() { dstctl export show e --json | jq .rejected; }
 	said first welcome 'bye .*status=40' closed
 	equal sessions "$(sessions e)" 1
 	not said second bye
-	says "^reject status=40" 3 --client $other --instance 6 hello "$tcp" e
+	says "^reject status=33" 3 --client $other --instance 6 hello "$tcp" e
 }
 
-@test "during a pending takeover, other initiators and the fenced one are refused" {
+@test "during a pending takeover, other initiators are refused" {
 	held
 	wait=submitted start old --instance 5 submit "$tcp" e
 	parked again --instance 5 watch "$tcp" e
 	parked new --client $other --takeover watch "$tcp" e
 	says "^reject status=33 .*busy" 3 --client $third hello "$tcp" e
-	says "^reject status=40" 3 --instance 5 hello "$tcp" e
 	release
-	retry 10 said again "reject status=40"
+	retry 10 said again 'bye .*status=40'
 	retry 10 said new welcome
 }
 
@@ -172,17 +168,21 @@ rejected() { dstctl export show e --json | jq .rejected; }
 	retry 5 said b 'bye .*status=40' closed
 	not said c bye
 	equal sessions "$(sessions e)" 2
-	says "^reject status=40" 3 --role shared --instance 5 hello "$tcp" e
+	says "^reject status=33" 3 --role shared --instance 5 hello "$tcp" e
 }
 
-@test "a takeover of an unused export fences its last writer" {
+@test "IF_OLDER ends only the session of a writer of the same volume with a lower term" {
 	on_offer
-	says '^welcome' 0 --instance 5 hello "$tcp" e
+	start old --instance 5 --term 7 watch "$tcp" e
+	says "^reject status=33" 3 --instance 6 --term 8 hello "$tcp" e
+	says "^reject status=33" 3 --instance 6 --term 7 --if-older hello "$tcp" e
+	says "^reject status=33" 3 --client $other --term 8 --if-older hello "$tcp" e
+	not said old bye
+	says '^welcome' 0 --instance 6 --term 8 --if-older hello "$tcp" e
+	retry 5 said old 'bye .*status=40' closed
+	# A claimant that has gone locks nobody out.
 	retry 5 sessions_are e 0
-	says '^welcome' 0 --client $other --takeover hello "$tcp" e
-	retry 5 sessions_are e 0
-	says "^reject status=40" 3 --instance 5 hello "$tcp" e
-	says '^welcome' 0 --instance 6 hello "$tcp" e
+	says '^welcome' 0 --instance 5 --term 7 hello "$tcp" e
 }
 
 @test "a takeover that is refused for an invalid role or version fences no writer" {
@@ -534,22 +534,4 @@ suspending() {
 	node_is r 0 state failed
 	sessions_are e 0
 	at_most 20 dstctl volume stop r
-}
-
-# Guards against: the stopped volume keeps its other export open, and a takeover of that export waits for it forever.
-@test "a fenced volume releases the other local exports that it uses" {
-	local name
-	policies mirror
-	for name in a b; do
-		disk $name 16 > /dev/null
-		exported $name /dev/$name
-	done
-	volume v --policy mirror export:a export:b
-	retry 60 node_is v 1 state in-sync
-	for name in b a; do
-		says '^welcome' 0 --volume won --client $other --takeover hello "$tcp" $name
-		retry 5 sessions_are $name 0
-	done
-	[[ $(volume_field v reason) =~ fenced|taken ]]
-	at_most 20 dstctl volume stop v --force
 }

@@ -140,7 +140,7 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 }
 
 # Guards against: the superblocks say that no node has the data of the failed node, and the volume can't be assembled any more.
-@test "a volume without redundancy can be assembled after one of its nodes failed" {
+@test "an error of a volume without redundancy fails only that request" {
 	policies linear
 	disk a 16 > /dev/null
 	disk b 16 > /dev/null
@@ -151,9 +151,10 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	put "$old" /dev/dst/v
 	dm_fail flaw
 	not dd if="$new" of=/dev/dst/v bs=64k count=1 oflag=direct 2> /dev/null
-	retry 10 node_is v 0 state failed
+	node_is v 0 failing true
 	put "$new" /dev/dst/v 20
 	dm_heal flaw /dev/a
+	got "$old" /dev/dst/v
 	stop v
 	again v /dev/mapper/flaw /dev/b
 	got "$old" /dev/dst/v

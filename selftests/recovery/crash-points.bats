@@ -590,7 +590,7 @@ at_device() { dmsetup status held | tee "$BATS_TEST_TMPDIR/status" | awk '$3 == 
 }
 
 # Guards against: the new initiator reads or writes before the last write of the old one completes. Or the old one continues.
-@test "after a takeover the old writer is fenced, and its last write completes before the first new command" {
+@test "after a takeover the last write of the old writer completes before the first new command" {
 	under_way
 	local said=$BATS_TEST_TMPDIR/said
 	tr '\0' '\252' < "$blank" > "$new"
@@ -599,47 +599,13 @@ at_device() { dmsetup status held | tee "$BATS_TEST_TMPDIR/status" | awk '$3 == 
 	retry 20 at_device
 	background nsenter --net=/run/netns/far "$peer" --seconds 90 --client 00000000-0000-0000-0000-000000000002 --instance 9 \
 		--takeover --sector 2048 read "$far:7700" b > "$said"
-	retry 20 volume_is v state fenced
-	not wait "$writer"
+	retry 20 state_is 0 reconnecting
 	not grep -E 'welcome|reject|read' "$said"
 	got "$blank" /dev/b
 	release
 	retry 10 grep -q 'read byte=aa' "$said"
-	eio writes 0
 	got "$new" /dev/b
+	# The other initiator has written nothing, and has gone.
+	wait "$writer"
 }
 
-# take_over NAME: another initiator takes over export NAME of host far, and disconnects again
-take_over() {
-	nsenter --net=/run/netns/far "$peer" --client 00000000-0000-0000-0000-000000000002 --instance 9 --takeover hello "$far:7700" "$1" |
-		tee "$BATS_TEST_TMPDIR/said" | grep '^welcome'
-}
-
-# Guards against: no target accepts the volume any more, and its requests wait forever.
-@test "a volume that was fenced on all nodes while its link was cut fails its requests" {
-	local reader
-	policies mirror
-	far
-	disk b 16 > /dev/null
-	disk c 16 > /dev/null
-	remote b /dev/b
-	remote c /dev/c
-	volume v --policy mirror --grace 60 "dst://$far/b" "dst://$far/c"
-	# With one of two nodes taken over, the volume continues with the other.
-	cut
-	take_over b
-	heal
-	because 0 rejected 'fenced'
-	retry 10 works 1
-	writes 0
-	cut
-	retry 20 state_is 1 reconnecting
-	background reads 0
-	reader=$background
-	take_over c
-	kill -0 "$reader"
-	heal
-	retry 40 volume_is v state fenced
-	not wait "$reader"
-	stop v
-}

@@ -18,6 +18,7 @@ load ../lib/members
 	remote b /dev/b
 	heal
 	dstctl node resume v 0
+	retry 20 told 1 syncing
 	in_sync v
 	stopped_equal /dev/a /dev/b
 	got "$old" /dev/b 3
@@ -28,7 +29,7 @@ load ../lib/members
 	disk c 16 > /dev/null
 	cut_link far init
 	refused "node 0 is the last one that has all data" dstctl node replace v 0 /dev/c
-	state_is 0 in-sync
+	retry 5 works 0
 }
 
 @test "a returning copy that can't be read stays in sync while the other one is away" {
@@ -83,4 +84,110 @@ load ../lib/members
 	dstctl node replace v 0 "$(disk c 16)"
 	in_sync v
 	stopped_equal /dev/c /dev/d1
+}
+
+# witnessed: creates mirror v over the hosts h0 and h1, with a witness on h2, and writes $old to it
+witnessed() {
+	policies mirror
+	hosts 3 16
+	volume v --policy mirror "${where[@]:0:2}" --witness "${where[2]}"
+	patterns 1
+	put "$old" /dev/dst/v 3
+	quiet v
+}
+
+@test "a suspended export is not given up for a copy that has just died" {
+	witnessed
+	cut_link h1 init
+	ns=h0 dst export suspend d0
+	sleep 30
+	node_is v 0 in_sync true
+	ns=h0 dst export resume d0
+	within 20 got "$old" /dev/dst/v 3
+	write_within 10 5
+}
+
+@test "a copy that fails a write is not given up for one that is reconnecting" {
+	policies mirror
+	far
+	for name in a b; do disk $name 16 > /dev/null; done
+	remote b /dev/b
+	volume v --policy mirror "$(dm_linear flaw /dev/a)" "dst://$far/b"
+	patterns 1
+	put "$old" /dev/dst/v 3
+	quiet v
+	cut
+	dm_hole flaw /dev/a 0 8
+	within 30 eio writes 0
+	because 1 outdated .
+	within 10 got "$old" /dev/dst/v 3
+	write_within 10 5
+}
+
+@test "a copy that has missed no write returns in sync when the other one has died" {
+	witnessed
+	cut_link h0 init
+	because 0 outdated .
+	cut_link h1 init
+	unexport_host 0
+	export_host 0
+	restore_link h0 init
+	# This write has skipped node 0, and waits for the dead node.
+	write_within 60 5
+	got "$old" /dev/dst/v 3
+	works 0
+}
+
+@test "a copy that has missed a write needs --degraded, which says how old it is" {
+	witnessed
+	cut_host 0
+	write_within 20 5
+	cut_link h1 init
+	because 1 reconnecting .
+	heal_host 0
+	retry 30 eval '[[ $(node_field v 0 reason) == *"waiting for a copy that is in sync"* ]]'
+	sleep 10
+	state_is 0 outdated
+	dstctl volume stop v --force
+	refused "Node 0 is outdated since 2.*alone with --degraded" dstctl volume assemble v "${where[@]}" --degraded --takeover
+	run -0 again v "${where[0]}" --degraded --takeover
+	[[ $output == *"warning: this copy has been outdated since 2"* ]]
+	got "$old" /dev/dst/v 3
+}
+
+@test "if the survivor of a pair takes no more writes, reads go on, and status names the way out" {
+	policies mirror
+	far
+	for name in a b; do disk $name 16 > /dev/null; done
+	remote b /dev/b
+	volume v --policy mirror --grace 1 "$(dm_linear flaw /dev/a)" "dst://$far/b"
+	patterns 1
+	quiet v
+	cut
+	put "$old" /dev/dst/v 3
+	modprobe dm_flakey
+	dm_table flaw "0 $(sectors /dev/a) flakey /dev/a 0 0 1 1 error_writes"
+	heal
+	retry 30 works 1
+	within 10 got "$old" /dev/dst/v 3
+	retry 40 status_says "dstctl volume assemble v dst://$far.*/b --degraded$"
+	dstctl volume stop v --force
+	again v "dst://$far/b" --degraded
+	got "$old" /dev/dst/v 3
+	writes 0
+}
+
+@test "--rescue starts a stripe whose disks are from different times" {
+	policies stripe
+	for name in a b; do disk $name 16 > /dev/null; done
+	volume v --policy stripe /dev/a /dev/b
+	stop v
+	cp /dev/a "$BATS_TEST_TMPDIR/was"
+	for _ in 1 2; do again v /dev/a /dev/b && stop v; done
+	raw=1 put "$BATS_TEST_TMPDIR/was" /dev/a
+	refused "old copy.*--rescue" dstctl volume assemble v /dev/a /dev/b --degraded
+	again v /dev/a /dev/b --rescue
+	writes 0
+	stop v
+	again v /dev/a /dev/b
 }

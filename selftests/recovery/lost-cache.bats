@@ -233,7 +233,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	put "$new" /dev/dst/v 3
 	power_cycled a
 	not writes 0 2> /dev/null
-	retry 10 state_is 0 failed
+	node_is v 0 failing true
 	dst node resume v 0
 	retry 20 works 0
 	loss_confirmed

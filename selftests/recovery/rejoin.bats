@@ -58,7 +58,7 @@ load ../lib/members
 	equal "to copy" "$(node_field v 1 sync_total)" 1048576
 	in_sync v
 	kill_wait "$background"
-	changes_are 1 "in-sync>reconnecting reconnecting>syncing syncing>in-sync"
+	changes_are 1 "in-sync>reconnecting reconnecting>outdated outdated>syncing syncing>in-sync"
 	[ $(($(sectors_written /dev/b) - before)) -le 16384 ]
 	stopped_equal /dev/a /dev/b
 }

@@ -61,3 +61,14 @@ apart() {
 	got "$new" /dev/dst/v
 	writes 0
 }
+
+@test "the order of the nodes does not decide between two lineages with equal votes" {
+	policies mirror
+	for name in a b w; do disk $name 16 > /dev/null; done
+	volume v --policy mirror /dev/a /dev/b --witness /dev/w
+	quiet v
+	stop v
+	for name in a b; do again v --degraded /dev/$name && writes 0 && stop v; done
+	refused "split brain" dstctl volume assemble v /dev/a /dev/b /dev/w
+	refused "split brain" dstctl volume assemble v /dev/b /dev/w /dev/a
+}

@@ -28,32 +28,6 @@ other=00000000-0000-0000-0000-000000000002
 	retry 5 grep -q "^bye .*status=40" "$BATS_TEST_TMPDIR/peer"
 }
 
-@test "a volume that was taken over fails its I/O, and does not recover by itself" {
-	pair 16 --grace 60
-	patterns
-	put "$old" /dev/dst/v
-	background nsenter --net=/run/netns/far "$peer" --seconds 100 --client $other --instance 9 --takeover watch "$far:7700" b > "$BATS_TEST_TMPDIR/peer"
-	local winner=$background
-	retry 10 volume_is v state fenced
-	[[ $(volume_field v reason) =~ "taken" ]]
-	eio reads 0
-	eio writes 0
-	local before
-	before=$(sum /dev/b)
-	refused "fenced" dstctl volume wait v --until up --timeout 5
-	# The volume stays fenced after the other writer has gone.
-	kill_wait "$winner"
-	sleep 3
-	volume_is v state fenced
-	eio writes 0
-	equal "what is on it" "$(sum /dev/b)" "$before"
-	dstctl status v | grep -q "fenced"
-	stop v
-	# An administrator can assemble it again, as a new instance.
-	again v /dev/a "dst://$far/b"
-	got "$old" /dev/dst/v
-}
-
 @test "a machine that is cut off reads no old data after a takeover" {
 	policies mirror
 	echo 1 > /sys/kernel/debug/dst/machines
@@ -75,4 +49,113 @@ other=00000000-0000-0000-0000-000000000002
 	dstctl volume stop v --force
 	wait "$background" || :
 	[ ! -s "$BATS_TEST_TMPDIR/read" ]
+}
+
+# two_machines: v runs here on the local export a, with the copy b and the witness w on far. $a is the address of a for far.
+two_machines() {
+	policies mirror
+	echo 1 > /sys/kernel/debug/dst/machines
+	defer eval 'echo 0 > /sys/kernel/debug/dst/machines'
+	far
+	for name in a b w; do disk $name 16 > /dev/null; done
+	exported a /dev/a --listen "dst://$(address init far)"
+	a=dst://$(address init far)/a
+	remote b /dev/b
+	remote w /dev/w
+	volume v --policy mirror export:a "dst://$far/b" --witness "dst://$far/w"
+	quiet v
+}
+
+@test "a volume that was taken over fails its I/O, lets go of its disks, and does not recover by itself" {
+	two_machines
+	ns=far again v --takeover "$a" export:b export:w
+	retry 10 volume_is v state fenced
+	eio dd if=/dev/dst0 of=/dev/null count=1 iflag=direct
+	refused "fenced" dstctl volume wait v --until up --timeout 5
+	ns=far stop v
+	sleep 10
+	volume_is v state fenced
+	sessions_are a 0
+}
+
+@test "an old primary that returns ends, and the new one gets its disk" {
+	two_machines
+	cut_link far init
+	sleep 15
+	background dd if=/dev/zero of=/dev/dst0 count=1 oflag=direct
+	ns=far again v "$a" export:b export:w
+	heal
+	ns=far in_sync v 30
+	retry 10 volume_is v state fenced
+	not wait "$background"
+}
+
+@test "an old writer that holds a node does not keep an assembly out" {
+	two_machines
+	cut_link far init
+	sleep 15
+	ns=far again v export:b export:w
+	ns=far stop v
+	# The old primary still can't reach the others, so it learns nothing.
+	in_ns far nft 'table inet half { chain i { type filter hook input priority 0; iifname "to-init" tcp dport 7700 drop; }; }'
+	heal
+	ns=far again v "$a" export:b export:w
+	ns=far in_sync v 30
+}
+
+@test "a takeover that ends before its first record leaves the primary running" {
+	two_machines
+	for name in b w; do
+		in_ns far "$peer" --client $other --instance 9 --takeover hello "$far:7700" $name | grep '^welcome'
+	done
+	at_most 5 dd if=/dev/zero of=/dev/dst0 count=1 oflag=direct
+	# This one has ended both sessions and stored its promise. It dies while it waits for the lease.
+	background eval 'ns=far dst volume assemble v --takeover export:b export:w'
+	sleep 2
+	in_ns far dstctl export remove --force w
+	wait "$background" && return 1
+	remote w /dev/w
+	in_sync v 40
+	at_most 5 dd if=/dev/zero of=/dev/dst0 count=1 oflag=direct
+}
+
+# faulty_minority COMMAND...: a takeover of three copies must succeed, although the command has spoiled the third, "flaw"
+faulty_minority() {
+	local begin
+	policies mirror
+	for name in a b c; do disk $name 16 > /dev/null; done
+	dm_linear flaw /dev/c > /dev/null
+	exported a /dev/a
+	exported b /dev/b
+	[[ $third == /* ]] || exported c /dev/mapper/flaw
+	volume v --policy mirror dst://127.0.0.1/a dst://127.0.0.1/b "$third"
+	patterns 1
+	put "$old" /dev/dst/v 3
+	quiet v
+	dstctl volume stop v --force
+	"$@"
+	begin=$SECONDS
+	again v --takeover dst://127.0.0.1/a dst://127.0.0.1/b "$third"
+	[ $((SECONDS - begin)) -lt 20 ]
+	got "$old" /dev/dst/v 3
+	write_within 15 5
+}
+third=dst://127.0.0.1/c
+fails_writes() { modprobe dm_flakey && dm_table flaw "0 $(sectors /dev/c) flakey /dev/c 0 0 1 1 error_writes"; }
+delays_writes() { modprobe dm_delay && dm_table flaw "0 $(sectors /dev/c) delay /dev/c 0 0 /dev/c 0 25000"; }
+hangs() { dmsetup suspend --noudevsync --noflush --nolockfs flaw && defer dmsetup resume --noudevsync flaw; }
+is_read_only() { dstctl export remove c && exported c /dev/mapper/flaw --read-only; }
+@test "a node that fails writes blocks no takeover" { faulty_minority fails_writes; }
+@test "a node whose writes hang blocks no takeover" { faulty_minority delays_writes; }
+@test "a read-only export blocks no takeover" { faulty_minority is_read_only; }
+@test "a local disk that hangs blocks no takeover" { third=/dev/mapper/flaw faulty_minority hangs; }
+
+@test "the time of an assembly does not grow with the number of dead nodes" {
+	local begin
+	mirrored 7 4
+	stop v
+	for n in 0 1 2; do cut_link h$n init; done
+	begin=$SECONDS
+	again v "${where[@]}"
+	[ $((SECONDS - begin)) -le 7 ]
 }

@@ -27,6 +27,8 @@ struct options {
 	int seconds;
 	int hold;
 	int takeover;
+	int if_older;
+	u64 term;
 	int probe;
 	uint64_t session;
 	uint64_t instance;

@@ -30,7 +30,9 @@ void hello_fill(struct hello_packet *p)
 	h->max_request = cpu_to_le32(DST_WIRE_MAX_REQUEST);
 	h->window = cpu_to_le32(4 << 20);
 	h->hello_flags = (opt.takeover ? DST_WIRE_HELLO_TAKEOVER : 0) |
+			 (opt.if_older ? DST_WIRE_HELLO_IF_OLDER : 0) |
 			 (opt.probe ? DST_WIRE_HELLO_PROBE : 0);
+	h->term = cpu_to_le64(opt.term);
 	h->features = cpu_to_le32(opt.features);
 	if ((!strncmp(opt.mode, "digest", 6) && strcmp(opt.mode, "digest-unwanted")) ||
 	    !strcmp(opt.mode, "storm"))
@@ -569,7 +571,7 @@ static void twist_hello(struct dst_wire_hello *h)
 	if (is("hello-role"))
 		h->role = 3;
 	if (is("hello-flag"))
-		h->hello_flags = 4;
+		h->hello_flags = 8;
 	if (is("hello-no-instance"))
 		h->instance = 0;
 	if (is("hello-reader-takeover"))

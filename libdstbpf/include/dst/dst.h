@@ -85,6 +85,16 @@ void dst_handle__free(struct dst_handle *handle);
 const char *dst_handle__error(const struct dst_handle *handle);
 
 /**
+ * dst_handle__warning() - get what the kernel has said about a call that succeeded
+ * @handle:	the handle
+ *
+ * dst_volume__assemble() has a warning if it has started the volume from a copy that is not in sync.
+ *
+ * Return: a sentence without a full stop, or an empty string. It is valid until the next call.
+ */
+const char *dst_handle__warning(const struct dst_handle *handle);
+
+/**
  * dst_handle__errno() - get the errno of the last error
  * @handle:	the handle
  *

@@ -189,10 +189,14 @@ static int not_assembled(const struct context *ctx, int err)
 		return refuse("%s. If no other machine uses the missing nodes, %s",
 			      dst_handle__error(ctx->dst),
 			      "--degraded starts without them. Writes that only they have are lost");
+	if (err == -ESTALE)
+		return refuse("%s. If the newer copies are lost for good, %s",
+			      dst_handle__error(ctx->dst),
+			      "assemble that node alone with --degraded. All later writes are lost then");
 	if (err == -ENODATA && !option(ctx, "rescue"))
 		return refuse("%s. If that is lost for good, %s. Its data is old or mixed",
 			      dst_handle__error(ctx->dst),
-			      "--rescue starts a mirror from one other disk");
+			      "--rescue starts a mirror from one other disk, or another volume from all its disks");
 	if (err == -ENOPKG)
 		return refuse_with(ENOPKG, "%s. Load it with 'dstctl policy load FILE'",
 				   dst_handle__error(ctx->dst));
@@ -220,7 +224,9 @@ static int assemble(struct context *ctx, const char *name, const struct scan *sc
 	if (err)
 		status = not_assembled(ctx, err);
 	dst_volume_spec__free(spec);
-	if (!status && how.rescue)
+	if (!status && *dst_handle__warning(ctx->dst))
+		warn("warning: %s", dst_handle__warning(ctx->dst));
+	else if (!status && how.rescue)
 		warn("warning: the data of volume %s may be old or mixed. Check it before use",
 		     name);
 	return status ? status : report_started(ctx, name);
@@ -234,8 +240,8 @@ int volume_assemble(struct context *ctx)
 
 	if (!option(ctx, "scan") && ctx->nargs < 2)
 		return usage_error(ctx, "give the nodes, or --scan");
-	if (option(ctx, "rescue") && (option(ctx, "scan") || ctx->nargs != 2))
-		return usage_error(ctx, "--rescue takes one disk of a mirror, and no other node");
+	if (option(ctx, "rescue") && option(ctx, "scan"))
+		return usage_error(ctx, "--rescue does not scan. Name the disks");
 	if (option(ctx, "scan"))
 		status = scan_for(name, &scan);
 	if (!status && option(ctx, "scan") && !scan.nr && ctx->nargs < 2)

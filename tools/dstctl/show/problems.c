@@ -290,12 +290,17 @@ static void add_state_problem(json_t *problems, const struct dst_volume_info *vo
 /* Adds the way out to the problem "no-quorum" of a volume, if one of its "nodes" has all data. */
 void advise_no_quorum(json_t *volume)
 {
-	json_t *problem = json_find(json_object_get(volume, "problems"), "code", "no-quorum");
+	json_t *problems = json_object_get(volume, "problems");
+	json_t *problem = json_find(problems, "code", "no-quorum");
 	const json_t *nodes = json_object_get(volume, "nodes"), *node;
 	const char *name = json_text(volume, "name"), *where;
 	char places[MESSAGE_SIZE] = "";
 	size_t len = 0, i;
 
+	/* The survivor of a pair must store each record. If it can't, only the operator can go on. */
+	for (i = 0; !problem && (node = json_array_get(nodes, i)); i++)
+		if (json_flag(node, "failing"))
+			problem = json_find(problems, "code", "no-commit");
 	for (i = 0; problem && len < sizeof(places) && (node = json_array_get(nodes, i)); i++) {
 		where = json_text(node, "where");
 		if (node_works(node) && !json_flag(node, "witness"))
@@ -304,7 +309,7 @@ void advise_no_quorum(json_t *volume)
 	}
 	if (!len || len >= sizeof(places))
 		return;
-	add_advice(problem, "If they are lost for good, start the volume without them");
+	add_advice(problem, "If the other nodes are lost for good, start the volume without them");
 	add_advice(problem, "NO OTHER MACHINE MAY USE IT. Its users get errors, so mount it again");
 	add_command(problem, "dstctl volume stop %s --force", name);
 	add_command(problem, "dstctl volume assemble %s%s --degraded", name, places);
@@ -337,10 +342,11 @@ void advise_rescue(json_t *volume)
 			json_array_clear(json_object_get(problem, "commands"));
 	problem = add_problem(json_object_get(volume, "problems"), "no-copy-left",
 			      "the only copy in sync does not work. Repair its disk if you can");
-	add_advice(problem, "The last resort is another copy. ITS DATA IS OLD OR MIXED");
+	add_advice(problem, "The last resort is another copy. ITS DATA IS OLD");
+	add_advice(problem, "If a resync has begun to change it, DST refuses, and names --rescue");
 	add_command(problem, "dstctl volume stop %s --force", name);
-	add_command(problem, "dstctl volume assemble %s %s%s%s --rescue", name, shell_quote(other),
-		    other, shell_quote(other));
+	add_command(problem, "dstctl volume assemble %s %s%s%s --degraded", name,
+		    shell_quote(other), other, shell_quote(other));
 }
 
 /* Appends the problems of a volume to an array, except those of its nodes. */

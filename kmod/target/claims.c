@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Claims: which initiator may use an export, and which sessions must end first. All functions run
- * under dstb_target_lock.
+ * Claims: which initiator may use an export, and which sessions must end first. The rule for two
+ * initiators is in recovery/reservation.c. All functions run under dstb_target_lock.
  *
  * A session begins only after the device has completed the commands of the session that it replaces
  * (R6 in docs/dev/recovery.md), and of the writers that it fences (R5). Meanwhile its claim waits
@@ -27,12 +27,12 @@ static const char *role_name(u32 role)
 	return names[role];
 }
 
-/* Returns true if sessions with these two roles can't exist at the same time. */
-static bool excludes(u32 a, u32 b)
+static enum dstb_conflict conflict(const struct dstb_claim *claim,
+				   const struct dstb_identity *holder,
+				   const struct dstb_reservation *held)
 {
-	if (a == DST_WIRE_READER || b == DST_WIRE_READER)
-		return false;
-	return a != DST_WIRE_SHARED || b != DST_WIRE_SHARED;
+	return dstb_reservation_decide(&claim->wanted, held,
+				       uuid_equal(&claim->ident.client, &holder->client));
 }
 
 /* ---- the queue ---- */
@@ -109,64 +109,6 @@ static void replace_older(struct dstb_claim *claim, struct dstb_export *exp)
 
 /* ---- fencing ---- */
 
-static bool is_fenced(const struct dstb_export *exp, const struct dstb_identity *ident)
-{
-	u32 i;
-
-	for (i = 0; i < min(exp->nr_fenced, DSTB_FENCED); i++)
-		if (dstb_identity_equal(&exp->fenced[i], ident))
-			return true;
-	return false;
-}
-
-static void remember_fenced(struct dstb_export *exp, const struct dstb_identity *ident)
-{
-	if (ident->instance && !is_fenced(exp, ident))
-		exp->fenced[exp->nr_fenced++ % DSTB_FENCED] = *ident;
-}
-
-/*
- * Records the writer of a new session, and fences the previous writer. The new writer relies on the
- * state of the disk that it has read, even if it disconnects before its first write.
- */
-void dstb_claim_opened(struct dstb_tsession *sess)
-{
-	struct dstb_export *exp = sess->export;
-
-	lockdep_assert_held(&dstb_target_lock);
-	if (sess->info.role == DST_WIRE_READER ||
-	    dstb_identity_equal(&exp->last_writer, &sess->ident))
-		return;
-	if (sess->info.role == DST_WIRE_WRITER && !is_fenced(exp, &exp->last_writer)) {
-		remember_fenced(exp, &exp->last_writer);
-		sess->prev_writer = exp->last_writer;
-	}
-	exp->last_writer = sess->ident;
-}
-
-/*
- * Undoes dstb_claim_opened() if the volume has canceled its assembly without a write. A machine may
- * return after a takeover, and try to assemble the volume again. Its failed attempt must not fence
- * the machine that runs the volume now (R9).
- */
-void dstb_claim_closed(const struct dstb_tsession *sess)
-{
-	struct dstb_export *exp = sess->export;
-	u32 i;
-
-	lockdep_assert_held(&dstb_target_lock);
-	if (!READ_ONCE(sess->canceled) || !sess->prev_writer.instance ||
-	    !dstb_identity_equal(&exp->last_writer, &sess->ident))
-		return;
-	exp->last_writer = sess->prev_writer;
-	for (i = 0; i < DSTB_FENCED; i++)
-		if (dstb_identity_equal(&exp->fenced[i], &sess->prev_writer))
-			exp->fenced[i] = (struct dstb_identity) {};
-	/* Reuse the entry, so that repeated attempts don't evict other fenced initiators. */
-	if (!exp->fenced[(exp->nr_fenced - 1) % DSTB_FENCED].instance)
-		exp->nr_fenced--;
-}
-
 static void fence(struct dstb_tsession *sess, const struct dstb_claim *claim)
 {
 	struct dstb_export *exp = sess->export;
@@ -175,7 +117,6 @@ static void fence(struct dstb_tsession *sess, const struct dstb_claim *claim)
 	if (sess->fenced)
 		return;
 	sess->fenced = true;
-	remember_fenced(exp, &sess->ident);
 	scnprintf(why, sizeof(why), "fenced: volume '%s' has taken export '%s' over from '%s'",
 		  claim->volume, exp->config.name, sess->info.volume);
 	dstb_event_session(exp->net, exp->config.name, "open", "fenced", why);
@@ -208,7 +149,8 @@ struct usage {
 static void count(struct usage *usage, const struct dstb_claim *claim, u32 role, u32 right,
 		  const struct dstb_peer *peer)
 {
-	if (role != claim->role || (right == DST_RIGHT_READ && claim->right > DST_RIGHT_READ))
+	if (role != claim->wanted.role ||
+	    (right == DST_RIGHT_READ && claim->right > DST_RIGHT_READ))
 		return;
 	usage->all++;
 	usage->own += role != DST_WIRE_WRITER && !dstb_peer_is_local(peer) &&
@@ -242,14 +184,10 @@ static u32 check_export(const struct dstb_claim *claim, const struct dstb_export
 		return refuse(text, DST_WIRE_ESESSION,
 			      "volume '%s' has opened a newer session with export '%s'",
 			      claim->volume, name);
-	if (is_fenced(exp, &claim->ident))
-		return refuse(text, DST_WIRE_EFENCED,
-			      "volume '%s' is fenced: another machine has taken export '%s' over",
-			      claim->volume, name);
-	if (exp->config.read_only && claim->role != DST_WIRE_READER)
+	if (exp->config.read_only && claim->wanted.role != DST_WIRE_READER)
 		return refuse(text, DST_WIRE_EROFS,
 			      "export '%s' is read-only: create the volume --read-only", name);
-	if (claim->role == DST_WIRE_SHARED && !exp->config.shared)
+	if (claim->wanted.role == DST_WIRE_SHARED && !exp->config.shared)
 		return refuse(text, DST_WIRE_EBUSY,
 			      "export '%s' is not shared: it allows only one writer", name);
 	if (dstb_stacking_loops(exp->bdev, hello, above, sizeof(above)))
@@ -274,6 +212,7 @@ static u32 check_others(struct dstb_claim *claim, struct dstb_export *exp, bool 
 {
 	struct dstb_claim *before;
 	struct dstb_tsession *sess;
+	enum dstb_conflict verdict;
 	struct usage stay = {};
 
 	list_for_each_entry(sess, &exp->sessions, list) {
@@ -281,11 +220,12 @@ static u32 check_others(struct dstb_claim *claim, struct dstb_export *exp, bool 
 			*wait = true;
 			continue;
 		}
-		if (!excludes(claim->role, sess->info.role)) {
+		verdict = conflict(claim, &sess->ident, &sess->held);
+		if (verdict == DSTB_CONFLICT_NONE) {
 			count(&stay, claim, sess->info.role, sess->right, &sess->peer);
 			continue;
 		}
-		if (!claim->takeover && !is_leaving(sess, claim))
+		if (verdict == DSTB_CONFLICT_REFUSED && !is_leaving(sess, claim))
 			return refuse(text, DST_WIRE_EBUSY,
 				      "export '%s' is busy: volume '%s' uses it as %s",
 				      exp->config.name, sess->info.volume,
@@ -295,13 +235,15 @@ static u32 check_others(struct dstb_claim *claim, struct dstb_export *exp, bool 
 	list_for_each_entry(before, &exp->claims, list) {
 		if (before == claim)
 			break;
-		count(&stay, claim, before->role, before->right, &before->peer);
-		if (!excludes(claim->role, before->role))
+		count(&stay, claim, before->wanted.role, before->right, &before->peer);
+		verdict = conflict(claim, &before->ident, &before->wanted);
+		if (verdict == DSTB_CONFLICT_NONE)
 			continue;
-		if (!claim->takeover)
+		if (verdict == DSTB_CONFLICT_REFUSED)
 			return refuse(text, DST_WIRE_EBUSY,
 				      "export '%s' is busy: volume '%s' is connecting to it as %s",
-				      exp->config.name, before->volume, role_name(before->role));
+				      exp->config.name, before->volume,
+				      role_name(before->wanted.role));
 		*wait = true;
 	}
 	/* Check the limits before any session is ended for this claim. */
@@ -312,14 +254,12 @@ static void end_others(const struct dstb_claim *claim, struct dstb_export *exp)
 {
 	struct dstb_tsession *sess;
 
-	if (claim->takeover && !dstb_identity_equal(&exp->last_writer, &claim->ident))
-		remember_fenced(exp, &exp->last_writer);
 	list_for_each_entry(sess, &exp->sessions, list) {
 		if (dstb_claim_is_from(claim, &sess->ident, &sess->peer, sess->right)) {
 			if (!sess->dead)
 				dstb_tsession_end(sess, DST_WIRE_ESESSION,
 						  "a new session of the same volume replaces it");
-		} else if (claim->takeover && excludes(claim->role, sess->info.role)) {
+		} else if (conflict(claim, &sess->ident, &sess->held) == DSTB_CONFLICT_WON) {
 			fence(sess, claim);
 		}
 	}

@@ -1,0 +1,461 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The life of a node is the table at the end of this file. One worker for each node takes the
+ * events in their order, looks them up there, and publishes the state that users see.
+ *
+ * The worker never waits for I/O, because it ends the waits of requests. It leaves opening and
+ * closing to the works of link.c, which answer with events. Only one step comes before the worker:
+ * whoever notices that a node is lost or has failed takes it out of service at once.
+ */
+#include <linux/random.h>
+#include <linux/slab.h>
+
+#include "members/members.h"
+#include "policy/recovery.h"
+
+#define RETRY_FIRST_MS	50
+#define RETRY_MAX_MS	5000U
+#define RETRY_BUSY_MS	500
+#define RETRY_PAUSED_MS	1000
+#define RETRY_RARE_MS	10000	/* for problems that the operator has to repair */
+#define STEADY		HZ	/* a session that lasts longer resets the backoff */
+
+/* ---- what users see ---- */
+
+#define SHOWN(awaited, outdated) { DST_NODE_STATE_ ## outdated, DST_NODE_STATE_ ## awaited }
+
+/* For each state: what it is called while requests wait for the node, and when they do not. */
+static const u8 shown[][2] = {
+	[DSTB_LIFE_CONNECTING]	= SHOWN(RECONNECTING, CONNECTING),
+	[DSTB_LIFE_DISCARDING]	= SHOWN(RECONNECTING, CONNECTING),
+	[DSTB_LIFE_AWAY]	= SHOWN(RECONNECTING, OUTDATED),
+	[DSTB_LIFE_REJECTED]	= SHOWN(RECONNECTING, REJECTED),
+	[DSTB_LIFE_PAUSED]	= SHOWN(SUSPENDED, SUSPENDED),
+	[DSTB_LIFE_SYNCING]	= SHOWN(SYNCING, SYNCING),
+	[DSTB_LIFE_IN_SYNC]	= SHOWN(IN_SYNC, IN_SYNC),
+	[DSTB_LIFE_FAILING]	= SHOWN(FAILED, FAILED),
+	[DSTB_LIFE_FAILED]	= SHOWN(FAILED, FAILED),
+	[DSTB_LIFE_LEAVING]	= SHOWN(SUSPENDED, SUSPENDED),
+	[DSTB_LIFE_SUSPENDED]	= SHOWN(SUSPENDED, SUSPENDED),
+	[DSTB_LIFE_FENCED]	= SHOWN(REJECTED, REJECTED),
+	[DSTB_LIFE_DROPPED]	= SHOWN(FAILED, FAILED),
+};
+
+static void publish(struct dstb_life *life)
+{
+	u8 state = shown[life->state][life->awaited];
+	const char *cause = life->cause;
+	char reason[DSTB_REASON_LEN];
+
+	if (!*cause && state == DST_NODE_STATE_RECONNECTING)
+		cause = "not connected yet";
+	scnprintf(reason, sizeof(reason), "%.*s%s%s", *life->outlook ? 180 : DSTB_REASON_LEN, cause,
+		  *cause && *life->outlook ? "; " : "", life->outlook);
+	dstb_node_set_state(life->node, state, reason);
+}
+
+/* ---- the grace time ---- */
+
+static void set_grace(struct dstb_life *life, unsigned long time)
+{
+	WRITE_ONCE(life->grace_end, jiffies + time);
+	life->grace_time = max(life->grace_time, time);
+}
+
+/* Makes sure that the wait of the requests has an end. */
+static void wait_for_node(struct dstb_life *life)
+{
+	struct dstb_node *node = life->node;
+	u32 ms = READ_ONCE(node->set->opts.grace_ms);
+
+	if (!life->awaited)
+		return;
+	if (dstb_watch_is_flapping(node)) {
+		ms = 0;
+		life->grace_time = 0;
+	}
+	if (!life->grace_time) {
+		dstb_recovery_hold(node, DSTB_EVENT_LOST, &ms);
+		set_grace(life, msecs_to_jiffies(ms));
+	}
+	mod_timer(&life->grace, life->grace_end);
+}
+
+static bool is_overdue(const struct dstb_life *life)
+{
+	return life->awaited && !timer_pending(&life->grace);
+}
+
+/* The node can't be given up, and has not returned in time. */
+static void report_needed(struct dstb_life *life)
+{
+	struct dstb_node *node = life->node;
+	bool fail = node->set->opts.no_wait;
+
+	if (!is_overdue(life))
+		return;
+	scnprintf(life->outlook, sizeof(life->outlook),
+		  "no other node has its data; requests for it %s", fail ? "fail" : "wait");
+	if (!fail)
+		return;
+	spin_lock_irq(&node->lock);
+	node->fail_fast = !node->ready;
+	spin_unlock_irq(&node->lock);
+	dstb_node_end_pending(node);
+}
+
+static void end_grace(struct dstb_life *life)
+{
+	struct dstb_node *node = life->node;
+	u32 ms = 0;
+
+	if (!is_overdue(life))
+		return;
+	/* A node that is up is about to join, unless the volume has no quorum. */
+	if (READ_ONCE(node->up)) {
+		if (!READ_ONCE(dstb_members_of(node->set)->path->quorum))
+			report_needed(life);
+		mod_timer(&life->grace, jiffies + HZ);
+		return;
+	}
+	if (dstb_recovery_hold(node, DSTB_EVENT_OVERDUE, &ms) && ms) {
+		set_grace(life, msecs_to_jiffies(ms));
+		mod_timer(&life->grace, life->grace_end);
+		return;
+	}
+	dstb_node_give_up(node, false);
+	if (READ_ONCE(node->needed))
+		report_needed(life);
+	else
+		scnprintf(life->outlook, sizeof(life->outlook), "not back within %u s",
+			  jiffies_to_msecs(life->grace_time) / 1000);
+}
+
+/* ---- reconnecting ---- */
+
+static void retry_in(struct dstb_life *life, u32 ms)
+{
+	mod_timer(&life->retry, jiffies + msecs_to_jiffies(ms));
+}
+
+static void retry_with_backoff(struct dstb_life *life, u32 doublings)
+{
+	u32 ms = min_t(u32, RETRY_FIRST_MS << min(doublings, 8U), RETRY_MAX_MS);
+
+	/* Jitter keeps the nodes from reconnecting all at once after a network outage. */
+	retry_in(life, ms * 3 / 4 + get_random_u32_below(ms / 2 + 1));
+}
+
+static void close_node(struct dstb_life *life)
+{
+	queue_work(life->node->set->workers->connect, &life->close_work);
+}
+
+/* ---- the actions of the table ---- */
+
+static void connect_node(struct dstb_life *life)
+{
+	queue_work(life->node->set->workers->connect, &life->connect_work);
+}
+
+static void stop_timers(struct dstb_life *life)
+{
+	timer_delete(&life->grace);
+	timer_delete(&life->retry);
+}
+
+static void joined(struct dstb_life *life)
+{
+	stop_timers(life);
+	life->joined = jiffies;
+}
+
+static void reconnect(struct dstb_life *life)
+{
+	life->tries = time_before(jiffies, life->retry_due + STEADY) ? life->tries + 1 : 0;
+	wait_for_node(life);
+	close_node(life);
+	retry_with_backoff(life, life->tries + !!life->tries);
+	life->retry_due = life->retry.expires;
+}
+
+static void lost(struct dstb_life *life)
+{
+	WRITE_ONCE(life->node->health.outages, life->node->health.outages + 1);
+	reconnect(life);
+}
+
+static void retry_later(struct dstb_life *life)
+{
+	wait_for_node(life);
+	retry_with_backoff(life, ++life->tries + 2);
+}
+
+static void retry_soon(struct dstb_life *life)
+{
+	wait_for_node(life);
+	retry_in(life, RETRY_BUSY_MS);
+}
+
+static void retry_paused(struct dstb_life *life)
+{
+	retry_in(life, RETRY_PAUSED_MS);
+}
+
+/* If it is the last copy, requests wait for the right disk. */
+static void reject(struct dstb_life *life)
+{
+	dstb_node_give_up(life->node, false);
+	wait_for_node(life);
+	retry_in(life, RETRY_RARE_MS);
+}
+
+/* Lets the requests and the bitmap go on without the node. */
+static void stop_waiting(struct dstb_life *life)
+{
+	if (!dstb_node_is_awaited(life->node))
+		dstb_node_end_pending(life->node);
+	dstb_write_intent_kick(dstb_members_of(life->node->set)->wi);
+}
+
+/* The node may have been refused only because it still counted as in sync. */
+static void given_up(struct dstb_life *life)
+{
+	stop_waiting(life);
+	retry_in(life, RETRY_FIRST_MS);
+}
+
+static void failed(struct dstb_life *life)
+{
+	u32 ms;
+
+	stop_waiting(life);
+	if (dstb_recovery_retries(life->node, &ms))
+		retry_in(life, ms);
+}
+
+/* The other copies may be dead. So the failed one must return, and stay in use. */
+static void bring_back(struct dstb_life *life)
+{
+	wait_for_node(life);
+	retry_in(life, RETRY_PAUSED_MS);
+}
+
+/* A suspended node has no grace time. If it is the last copy, requests wait for it. */
+static void suspend(struct dstb_life *life)
+{
+	stop_timers(life);
+	life->grace_time = 0;
+	dstb_node_give_up(life->node, true);
+	close_node(life);
+}
+
+static void resume(struct dstb_life *life)
+{
+	life->tries = 0;
+	dstb_watch_forgive(life->node);
+	wait_for_node(life);
+	connect_node(life);
+	dstb_nodes_kick_commit(life->node->set);
+}
+
+static void end_life(struct dstb_life *life)
+{
+	stop_timers(life);
+	stop_waiting(life);
+	close_node(life);
+}
+
+/* ---- the table ---- */
+
+#define IN(state)	BIT(DSTB_LIFE_ ## state)
+#define SEEKING		(IN(CONNECTING) | IN(DISCARDING) | IN(AWAY) | IN(REJECTED))
+#define RETURNING	(SEEKING | IN(PAUSED))
+#define SERVING		(IN(SYNCING) | IN(IN_SYNC))
+#define BROKEN		(IN(FAILING) | IN(FAILED))
+#define MANAGED		(RETURNING | SERVING | BROKEN)
+#define ALIVE		(MANAGED | IN(LEAVING) | IN(SUSPENDED))
+#define SAME		U8_MAX
+
+/* The first row that fits applies. An event without a row has come too late, and is ignored. */
+static const struct transition {
+	u8 event;
+	u16 from;
+	u8 to;
+	void (*action)(struct dstb_life *life);
+} table[] = {
+	{ DSTB_ON_IN_SYNC,	MANAGED,		DSTB_LIFE_IN_SYNC,	joined },
+	{ DSTB_ON_SYNCING,	MANAGED,		DSTB_LIFE_SYNCING,	joined },
+	{ DSTB_ON_WAITS,	RETURNING,		DSTB_LIFE_AWAY,		wait_for_node },
+	{ DSTB_ON_NOTE,		IN(IN_SYNC),		SAME,			NULL },
+	{ DSTB_ON_LOST,		SERVING,		DSTB_LIFE_AWAY,		lost },
+	{ DSTB_ON_LOST,		RETURNING | BROKEN,	DSTB_LIFE_AWAY,		reconnect },
+	{ DSTB_ON_GRACE_OVER,	SEEKING,		SAME,			end_grace },
+	{ DSTB_ON_RETRY,	RETURNING,		SAME,			connect_node },
+	{ DSTB_ON_RETRY,	IN(FAILED),		DSTB_LIFE_CONNECTING,	connect_node },
+	{ DSTB_ON_UNREACHABLE,	SEEKING,		SAME,			retry_later },
+	{ DSTB_ON_UNREACHABLE,	IN(PAUSED),		DSTB_LIFE_AWAY,		retry_later },
+	{ DSTB_ON_BUSY,		IN(DISCARDING),		SAME,			retry_soon },
+	{ DSTB_ON_BUSY,		RETURNING,		DSTB_LIFE_AWAY,		retry_soon },
+	{ DSTB_ON_REJECTED,	RETURNING,		DSTB_LIFE_REJECTED,	reject },
+	{ DSTB_ON_FAILED,	RETURNING | SERVING,	DSTB_LIFE_FAILING,	stop_timers },
+	{ DSTB_ON_GIVEN_UP,	IN(FAILING),		DSTB_LIFE_FAILED,	failed },
+	{ DSTB_ON_GIVEN_UP,	IN(AWAY),		SAME,			given_up },
+	{ DSTB_ON_GIVEN_UP,	ALIVE,			SAME,			stop_waiting },
+	{ DSTB_ON_NEEDED,	IN(FAILING),		DSTB_LIFE_AWAY,		bring_back },
+	{ DSTB_ON_NEEDED,	SEEKING,		SAME,			report_needed },
+	{ DSTB_ON_LEAVE,	MANAGED,		DSTB_LIFE_LEAVING,	suspend },
+	{ DSTB_ON_CLOSED,	IN(LEAVING),		DSTB_LIFE_PAUSED,	retry_paused },
+	{ DSTB_ON_SUSPEND,	ALIVE,			DSTB_LIFE_SUSPENDED,	suspend },
+	{ DSTB_ON_RESUME,	RETURNING | BROKEN,	DSTB_LIFE_CONNECTING,	resume },
+	{ DSTB_ON_RESUME,	IN(SUSPENDED),		DSTB_LIFE_CONNECTING,	resume },
+	{ DSTB_ON_RESOLVE,	IN(REJECTED),		DSTB_LIFE_DISCARDING,	resume },
+	{ DSTB_ON_RESTORE,	IN(SUSPENDED),		DSTB_LIFE_FAILED,	NULL },
+	{ DSTB_ON_FENCED,	ALIVE,			DSTB_LIFE_FENCED,	end_life },
+	{ DSTB_ON_DROPPED,	ALIVE,			DSTB_LIFE_DROPPED,	end_life },
+};
+
+static void enter(struct dstb_life *life, enum dstb_life_state state)
+{
+	unsigned long grace = msecs_to_jiffies(READ_ONCE(life->node->set->opts.grace_ms));
+
+	/*
+	 * A node gets a new grace time only if it was in service for a whole one. Otherwise a node
+	 * that breaks at each request would hold that request forever.
+	 */
+	if (BIT(life->state) & SERVING && jiffies - life->joined >= min(life->grace_time, grace))
+		life->grace_time = 0;
+	WRITE_ONCE(life->state, state);
+	life->awaited |= !!(BIT(state) & SERVING);
+	life->outlook[0] = 0;
+}
+
+static void handle(struct dstb_life *life, enum dstb_life_event event, const char *reason)
+{
+	const struct transition *row = table;
+	bool moves;
+
+	while (row->event != event || !(row->from & BIT(life->state)))
+		if (++row == table + ARRAY_SIZE(table))
+			return;
+	life->awaited &= event != DSTB_ON_GIVEN_UP;
+	moves = row->to != SAME && row->to != life->state;
+	if (moves)
+		enter(life, row->to);
+	/* Events of the timers and of the recovery core have no text, and keep the old one. */
+	if (*reason || event == DSTB_ON_NOTE ||
+	    (moves && BIT(life->state) & (SERVING | IN(CONNECTING))))
+		strscpy(life->cause, reason);
+	if (*reason && !life->awaited)
+		life->outlook[0] = 0;
+	/* Publish first: the action may end requests, whose submitters then look at the state. */
+	publish(life);
+	if (row->action) {
+		row->action(life);
+		publish(life);
+	}
+}
+
+static void life_work_fn(struct work_struct *work)
+{
+	struct dstb_node *node = container_of(work, struct dstb_node, events.work);
+	char reason[DSTB_REASON_LEN];
+	enum dstb_life_event event;
+
+	while ((event = dstb_events_take(&node->events, reason)) != DSTB_NR_EVENTS)
+		handle(node->life, event, reason);
+}
+
+static void grace_timer_fn(struct timer_list *timer)
+{
+	dstb_events_post(&container_of(timer, struct dstb_life, grace)->node->events,
+			 DSTB_ON_GRACE_OVER, "");
+}
+
+static void retry_timer_fn(struct timer_list *timer)
+{
+	dstb_events_post(&container_of(timer, struct dstb_life, retry)->node->events, DSTB_ON_RETRY,
+			 "");
+}
+
+/**
+ * dstb_life_init() - begin the life of a new node. Its events wait for dstb_life_start()
+ * @node:	the node
+ *
+ * Context: process, may sleep.
+ * Return: 0 or -ENOMEM.
+ */
+int dstb_life_init(struct dstb_node *node)
+{
+	struct dstb_life *life = kzalloc(sizeof(*life), GFP_KERNEL);
+
+	if (!life)
+		return -ENOMEM;
+	node->life = life;
+	life->node = node;
+	life->grace_end = jiffies;
+	life->retry_due = jiffies - STEADY;
+	mutex_init(&life->lock);
+	timer_setup(&life->grace, grace_timer_fn, 0);
+	timer_setup(&life->retry, retry_timer_fn, 0);
+	INIT_WORK(&life->connect_work, dstb_link_connect_fn);
+	INIT_WORK(&life->close_work, dstb_link_close_fn);
+	INIT_WORK(&node->events.work, life_work_fn);
+	disable_work(&node->events.work);
+	return 0;
+}
+
+/**
+ * dstb_life_start() - handle the events that a node has had so far, and all later ones
+ * @node:	the node, a member of a volume that has started
+ *
+ * Context: process, may sleep.
+ */
+void dstb_life_start(struct dstb_node *node)
+{
+	enable_and_queue_work(dstb_watch_wq, &node->events.work);
+	flush_work(&node->events.work);
+}
+
+/**
+ * dstb_life_stop() - stop the worker of a node and its works for good
+ * @node:	the node
+ *
+ * Context: process, may sleep. The caller must not hold life->lock.
+ */
+void dstb_life_stop(struct dstb_node *node)
+{
+	struct dstb_life *life = node->life;
+
+	disable_work_sync(&node->events.work);
+	timer_shutdown_sync(&life->grace);
+	timer_shutdown_sync(&life->retry);
+	disable_work_sync(&life->connect_work);
+	disable_work_sync(&life->close_work);
+}
+
+/**
+ * dstb_life_command() - post an event for the operator, and wait until it is handled
+ * @node:	the node
+ * @event:	the event
+ * @reason:	its text
+ *
+ * Context: process, may sleep. The caller must not hold set->nodes_lock.
+ */
+void dstb_life_command(struct dstb_node *node, enum dstb_life_event event, const char *reason)
+{
+	dstb_events_post(&node->events, event, reason);
+	flush_work(&node->events.work);
+}
+
+/**
+ * dstb_life_suspend() - stop using a node until it is resumed
+ * @node:	the node
+ *
+ * Context: process. Sleeps until the node is closed; a last copy is flushed before that.
+ */
+void dstb_life_suspend(struct dstb_node *node)
+{
+	dstb_life_command(node, DSTB_ON_SUSPEND, "by an administrator");
+	flush_work(&node->life->close_work);
+}

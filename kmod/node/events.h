@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * What can happen to a node. Any context posts events, and members/life.c handles them in order.
+ */
+#ifndef _DSTB_EVENTS_H
+#define _DSTB_EVENTS_H
+
+#include <linux/spinlock.h>
+#include <linux/workqueue.h>
+
+#include "lib/message.h"
+
+enum dstb_life_event {
+	/* From the recovery core. These and the next two are posted with its change, under its lock. */
+	DSTB_ON_IN_SYNC,	/* it has joined, or its resync has ended */
+	DSTB_ON_SYNCING,	/* it has joined, and its resync begins */
+	DSTB_ON_WAITS,		/* it is admitted, but can't join yet */
+	DSTB_ON_GIVEN_UP,	/* it is outdated now */
+	DSTB_ON_NEEDED,		/* it was to be given up, but the volume can't go on without it */
+	/* From its disk or its target. */
+	DSTB_ON_LOST,		/* its session broke, or its disk is silent */
+	DSTB_ON_FAILED,		/* its disk has reported an error */
+	DSTB_ON_LEAVE,		/* its export is suspended */
+	DSTB_ON_NOTE,		/* the watch has a remark for the operator, or none any more */
+	/* From the works that open and close it. */
+	DSTB_ON_UNREACHABLE,
+	DSTB_ON_BUSY,		/* it can't be admitted just now */
+	DSTB_ON_REJECTED,	/* it has the wrong contents */
+	DSTB_ON_CLOSED,		/* after DSTB_ON_LEAVE */
+	/* From its timers. */
+	DSTB_ON_GRACE_OVER,
+	DSTB_ON_RETRY,
+	/* From the operator. */
+	DSTB_ON_SUSPEND,
+	DSTB_ON_RESUME,
+	DSTB_ON_RESOLVE,	/* resume it, and discard its data if that has diverged */
+	DSTB_ON_RESTORE,	/* it had failed before a command that was refused */
+	/* For good. */
+	DSTB_ON_FENCED,		/* another machine has taken the volume over */
+	DSTB_ON_DROPPED,	/* a volume without metadata has lost it */
+	DSTB_NR_EVENTS,
+};
+
+/**
+ * struct dstb_events - the events of one node that wait for its worker
+ * @lock:	protects the rest; irq-safe, nests inside all locks of the volume
+ * @nr:		length of @order
+ * @order:	enum dstb_life_event, oldest first. An event that is posted again moves to the end
+ * @reasons:	for each kind of event, its text for the operator
+ * @work:	handles them. It is disabled until the node is a member of a running volume
+ */
+struct dstb_events {
+	spinlock_t lock; /* protects nr, order, reasons */
+	u32 nr;
+	u8 order[DSTB_NR_EVENTS];
+	char reasons[DSTB_NR_EVENTS][DSTB_REASON_LEN];
+	struct work_struct work;
+};
+
+void dstb_events_post(struct dstb_events *events, enum dstb_life_event event, const char *reason);
+enum dstb_life_event dstb_events_take(struct dstb_events *events, char *reason);
+void dstb_events_last_trouble(struct dstb_events *events, char *reason);
+
+#endif /* _DSTB_EVENTS_H */

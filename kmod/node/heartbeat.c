@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A heartbeat writes zeroes to an unused block of the metadata area, durably. Each disk gets one
+ * regularly, so that a dead disk of an idle volume is noticed. The recovery core also takes it as
+ * the evidence on which it gives another copy up.
+ *
+ * It needs neither memory nor the meta_wq, which may be waiting for the disk that is leaving.
+ */
+#include <linux/wait_bit.h>
+
+#include "node/node.h"
+
+#define INTERVAL	(30 * HZ)
+#define RETRY		HZ	/* the interval for a disk that fails its heartbeats */
+#define PLACES		2	/* one bad sector must not fail the disk */
+#define BYTES		4096U
+#define PENDING		(-1)
+
+static void end_leg(struct dstb_leg *leg, blk_status_t status)
+{
+	struct dstb_heartbeat *beat = container_of(leg, struct dstb_heartbeat, leg);
+	struct dstb_node_set *set = leg->node->set;
+	unsigned long flags;
+
+	/* The work may run at once, and the node be freed then. It waits for this lock. */
+	spin_lock_irqsave(&leg->node->lock, flags);
+	beat->result = (__force int)status;
+	queue_work(set->workers->io, &beat->work);
+	spin_unlock_irqrestore(&leg->node->lock, flags);
+}
+
+static void send_heartbeat(struct dstb_node *node)
+{
+	struct dstb_heartbeat *beat = &node->heartbeat;
+	u32 place = 1 + 2 * (beat->errors % PLACES);
+
+	bvec_set_page(&beat->vec, ZERO_PAGE(0), BYTES, 0);
+	bio_init(&beat->bio, NULL, &beat->vec, 1, REQ_OP_WRITE);
+	beat->bio.bi_vcnt = 1;
+	beat->bio.bi_iter.bi_size = BYTES;
+	beat->req = (struct dstb_request) {
+		.end = end_leg, .bio = &beat->bio, .data = &beat->bio, .op = REQ_OP_WRITE,
+		.opf = REQ_SYNC | REQ_META | REQ_FUA, .nr_sectors = BYTES >> SECTOR_SHIFT,
+		.nr_legs = 1, .internal = true, .joining = true,
+	};
+	memset(&beat->leg, 0, sizeof(beat->leg));
+	beat->leg.req = &beat->req;
+	beat->leg.node = node;
+	beat->leg.sector = DST_DISK_UNUSED_SECTOR + place * DST_DISK_UNUSED_SECTORS / (2 * PLACES);
+	beat->leg.started_ns = dstb_meter_start();
+	dstb_node_leg_begins(&beat->leg);
+	if (dstb_leg_may_start(&beat->leg))
+		node->ops->start(&beat->leg);
+	else
+		dstb_leg_end(&beat->leg, BLK_STS_TRANSPORT);
+}
+
+static void end_heartbeat(struct dstb_node *node, blk_status_t status)
+{
+	struct dstb_heartbeat *beat = &node->heartbeat;
+	struct dstb_node_set *set = node->set;
+	bool failed = status && status != BLK_STS_TRANSPORT;
+	bool other_place = failed && ++beat->errors % PLACES;
+
+	if (failed && !other_place)
+		dstb_node_error(node, status, "a test write");
+	spin_lock_irq(&set->lock);
+	beat->in_flight = false;
+	beat->due = jiffies + (other_place ? 0 : status ? RETRY : INTERVAL);
+	if (status != BLK_STS_TRANSPORT && !other_place && dstb_node_is_listed(node)) {
+		bool was_failing = set->core->members[node->index].marks & DSTB_MARK_FAILING;
+
+		dstb_core_end_heartbeat(set->core, node->index, !status);
+		dstb_nodes_publish(set);
+		/* A node that is up may have waited for this one. */
+		if (was_failing != failed)
+			dstb_nodes_kick_commit(set);
+	}
+	spin_unlock_irq(&set->lock);
+	if (!status)
+		beat->errors = 0;
+	dstb_node_leg_ended(&beat->leg, other_place ? BLK_STS_TRANSPORT : status);
+	wake_up_var(node);
+}
+
+/* Returns true if a heartbeat must be sent now, and tells the recovery core. */
+static bool begin_heartbeat(struct dstb_node *node)
+{
+	struct dstb_heartbeat *beat = &node->heartbeat;
+	struct dstb_core *core = node->set->core;
+
+	lockdep_assert_held(&node->set->lock);
+	if (beat->in_flight || !node->up || !dstb_node_is_listed(node))
+		return false;
+	if (time_before(jiffies, beat->due) &&
+	    !(dstb_core_needs_evidence(core) &&
+	      dstb_core_counts(core, node->index, DSTB_OTHERS_READY) &&
+	      !dstb_core_counts(core, node->index, DSTB_OTHERS_PROVEN)))
+		return false;
+	if (node->ready)
+		dstb_core_begin_heartbeat(core, node->index);
+	beat->in_flight = true;
+	beat->sent = jiffies;
+	return true;
+}
+
+static void heartbeat_work_fn(struct work_struct *work)
+{
+	struct dstb_node *node = container_of(work, struct dstb_node, heartbeat.work);
+	int result = PENDING;
+	bool send;
+
+	spin_lock_irq(&node->lock);
+	swap(result, node->heartbeat.result);
+	spin_unlock_irq(&node->lock);
+	if (result != PENDING)
+		end_heartbeat(node, (__force blk_status_t)result);
+	spin_lock_irq(&node->set->lock);
+	send = result != (__force int)BLK_STS_TRANSPORT && begin_heartbeat(node);
+	spin_unlock_irq(&node->set->lock);
+	if (send)
+		send_heartbeat(node);
+}
+
+/* Prepares the heartbeats of a new node. dstb_node_close_for_good() ends them. */
+void dstb_heartbeat_init(struct dstb_node *node)
+{
+	INIT_WORK(&node->heartbeat.work, heartbeat_work_fn);
+	node->heartbeat.result = PENDING;
+	node->heartbeat.due = jiffies + INTERVAL;
+}
+
+/**
+ * dstb_heartbeat_tick() - send the regular heartbeat of a node if it is due
+ * @node:	the node
+ * @limit:	jiffies after which a heartbeat is overdue
+ *
+ * Context: process; does not sleep.
+ */
+void dstb_heartbeat_tick(struct dstb_node *node, unsigned long limit)
+{
+	struct dstb_heartbeat *beat = &node->heartbeat;
+	struct dstb_node_set *set = node->set;
+
+	spin_lock_irq(&set->lock);
+	if (!beat->in_flight && node->up && time_after_eq(jiffies, beat->due)) {
+		queue_work(set->workers->io, &beat->work);
+	} else if (beat->in_flight && node->ready && time_after(jiffies, beat->sent + limit) &&
+		   dstb_node_is_listed(node)) {
+		dstb_core_late_heartbeat(set->core, node->index);
+		dstb_nodes_publish(set);
+		dstb_nodes_kick_commit(set);
+	}
+	spin_unlock_irq(&set->lock);
+}

@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * How a member leaves the copies in sync.
+ *
+ * A copy that looks connected may be dead. So a copy is given up only on evidence: the other copies
+ * must store a heartbeat, a small durable write, that was sent after it began to leave. Until then
+ * it is out of service, and requests wait for it. A commit follows.
+ */
+#include "recovery/core.h"
+
+#define EVIDENCE	(DSTB_MARK_PROBING | DSTB_MARK_PROVEN)
+
+static bool is_copy_in_sync(const struct dstb_core *core, u32 i)
+{
+	return core->members[i].data == DSTB_DATA_IN_SYNC &&
+	       !dstb_record_is_witness(&core->record, i);
+}
+
+/**
+ * dstb_core_counts() - decide whether a member can stand in for another one
+ * @core:	the core
+ * @k:		the member
+ * @others:	how sure that must be
+ *
+ * Return: true if it has all its data, and meets the conditions of @others.
+ */
+bool dstb_core_counts(const struct dstb_core *core, u32 k, enum dstb_others others)
+{
+	const struct dstb_member *m = &core->members[k];
+
+	if (!is_copy_in_sync(core, k) || m->doubt >= DSTB_DOUBT_BEHIND)
+		return false;
+	if (others >= DSTB_OTHERS_EXPECTED && m->marks & (DSTB_MARK_LEAVING | DSTB_MARK_FAILING))
+		return false;
+	if (others >= DSTB_OTHERS_READY && m->link != DSTB_LINK_READY)
+		return false;
+	return others < DSTB_OTHERS_PROVEN || m->marks & DSTB_MARK_PROVEN;
+}
+
+/**
+ * dstb_core_is_redundant() - check that other members have the data of a member
+ * @core:	the core
+ * @i:		the member; the number of members to ask about all data
+ * @others:	which other members count
+ *
+ * Return: true if each sector has a copy on one of them.
+ */
+bool dstb_core_is_redundant(const struct dstb_core *core, u32 i, enum dstb_others others)
+{
+	u32 missing = 0, k;
+
+	for (k = 0; k < core->record.nr && !dstb_record_is_witness(&core->record, k); k++)
+		missing += k == i || !dstb_core_counts(core, k, others);
+	return missing < core->record.copies;
+}
+
+/**
+ * dstb_core_is_spare() - decide whether the volume could go on without a member
+ * @core:	the core
+ * @i:		the member
+ * @others:	which other members count
+ *
+ * The survivor of a pair is never spare. Otherwise both disks could say that they may go on alone.
+ *
+ * Return: true if it could.
+ */
+bool dstb_core_is_spare(const struct dstb_core *core, u32 i, enum dstb_others others)
+{
+	return !is_copy_in_sync(core, i) || (!(core->members[i].marks & DSTB_MARK_SURVIVOR) &&
+					     dstb_core_is_redundant(core, i, others));
+}
+
+/**
+ * dstb_core_link_down() - report that a member is out of service
+ * @core:	the core
+ * @i:		the member. Requests wait for it, unless it is outdated
+ */
+void dstb_core_link_down(struct dstb_core *core, u32 i)
+{
+	core->members[i].link = DSTB_LINK_DOWN;
+	core->members[i].marks &= ~EVIDENCE;
+}
+
+static void forget_evidence(struct dstb_core *core, u16 marks)
+{
+	u32 k;
+
+	for (k = 0; k < core->record.nr; k++)
+		core->members[k].marks &= ~marks;
+}
+
+/**
+ * dstb_core_give_up() - go on without a member, as soon as that is safe
+ * @core:	the core
+ * @i:		the member, not ready. A copy in sync is leaving now; any other is outdated
+ */
+void dstb_core_give_up(struct dstb_core *core, u32 i)
+{
+	struct dstb_member *m = &core->members[i];
+
+	if (!is_copy_in_sync(core, i)) {
+		m->data = DSTB_DATA_OUTDATED;
+	} else if (!(m->marks & DSTB_MARK_LEAVING)) {
+		m->marks |= DSTB_MARK_LEAVING;
+		forget_evidence(core, EVIDENCE);
+	}
+}
+
+/**
+ * dstb_core_fail() - report an error of a member's disk
+ * @core:	the core
+ * @i:		the member
+ *
+ * Return: true if it is out of service now. False for the last copy: only the request fails.
+ */
+bool dstb_core_fail(struct dstb_core *core, u32 i)
+{
+	if (!dstb_core_is_spare(core, i, DSTB_OTHERS_EXPECTED))
+		return false;
+	dstb_core_link_down(core, i);
+	dstb_core_give_up(core, i);
+	return true;
+}
+
+/**
+ * dstb_core_drop() - give a member up at once, in a volume that makes no more records
+ * @core:	the core
+ * @i:		the member
+ */
+void dstb_core_drop(struct dstb_core *core, u32 i)
+{
+	dstb_core_link_down(core, i);
+	core->members[i].data = DSTB_DATA_OUTDATED;
+	core->members[i].marks &= ~DSTB_MARK_LEAVING;
+}
+
+static bool may_leave(const struct dstb_core *core, u32 i, enum dstb_others others)
+{
+	return core->members[i].marks & DSTB_MARK_LEAVING && dstb_core_is_spare(core, i, others);
+}
+
+/**
+ * dstb_core_is_needed() - find out whether a leaving member has to stay
+ * @core:	the core
+ * @i:		the member
+ *
+ * Return: true if it is leaving, and the members in service can't give the evidence.
+ */
+bool dstb_core_is_needed(const struct dstb_core *core, u32 i)
+{
+	return core->members[i].marks & DSTB_MARK_LEAVING && !may_leave(core, i, DSTB_OTHERS_READY);
+}
+
+/**
+ * dstb_core_needs_evidence() - ask whether heartbeats are urgent
+ * @core:	the core
+ *
+ * Return: true if the members that are ready, and not yet proven, must get one now.
+ */
+bool dstb_core_needs_evidence(const struct dstb_core *core)
+{
+	u32 i;
+
+	for (i = 0; i < core->record.nr; i++)
+		if (may_leave(core, i, DSTB_OTHERS_READY))
+			return true;
+	return false;
+}
+
+/**
+ * dstb_core_end_heartbeat() - report the result of a heartbeat, and give up what it allows
+ * @core:	the core
+ * @i:		the member that got it
+ * @ok:		its disk has stored it. Else the disk has reported an error
+ */
+void dstb_core_end_heartbeat(struct dstb_core *core, u32 i, bool ok)
+{
+	struct dstb_member *m = core->members;
+	u32 k;
+
+	if (!ok)
+		m[i].marks |= DSTB_MARK_FAILING;
+	else if (m[i].marks & DSTB_MARK_PROBING)
+		m[i].marks |= DSTB_MARK_PROVEN;
+	m[i].marks &= ~(DSTB_MARK_PROBING | (ok ? DSTB_MARK_FAILING : 0));
+	for (k = 0; k < core->record.nr; k++) {
+		if (!may_leave(core, k, DSTB_OTHERS_PROVEN))
+			continue;
+		m[k].data = DSTB_DATA_OUTDATED;
+		m[k].marks &= ~(DSTB_MARK_LEAVING | DSTB_MARK_FAILING);
+		m[k].marks |= DSTB_MARK_CURRENT;
+	}
+	/* Evidence that is not used now would be old when it is used. */
+	if (!dstb_core_needs_evidence(core))
+		forget_evidence(core, DSTB_MARK_PROVEN);
+}
+
+/**
+ * dstb_core_skip() - report that the data of the volume changes without a member
+ * @core:	the core
+ * @i:		the member. A write is about to be acknowledged without it, or copies were made equal
+ *
+ * Return: false if the member is in sync, so the change must reach it first (R1).
+ */
+bool dstb_core_skip(struct dstb_core *core, u32 i)
+{
+	core->members[i].marks &= ~DSTB_MARK_CURRENT;
+	return core->members[i].data != DSTB_DATA_IN_SYNC;
+}
