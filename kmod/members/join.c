@@ -43,7 +43,7 @@ static int prepare_lacks(struct dstb_node *node)
 	return 0;
 }
 
-/* The node lacks the regions in the volume's bitmap, and those in its own bitmap. */
+/* The node's own bitmap may have regions that it has not seen cleared, or that others never set. */
 static int begin_resync(struct dstb_node *node, bool full)
 {
 	struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
@@ -57,12 +57,15 @@ static int begin_resync(struct dstb_node *node, bool full)
 	} else {
 		err = dstb_bitmap_merge(wi, node, true);
 	}
-	bitmap_copy(node->sync.lacks, wi->bits, wi->nr_regions);
+	err = err ?: dstb_missed_track(wi, node, full);
+	if (err)
+		return err;
+	bitmap_and(node->sync.lacks, wi->bits, node->sync.missed, wi->nr_regions);
 	node->sync.total = bitmap_weight(node->sync.lacks, wi->nr_regions);
 	node->sync.done = 0;
 	WRITE_ONCE(node->sync.same, 0);
 	node->sync.stamp = jiffies;
-	return err;
+	return 0;
 }
 
 /* A node that keeps failing must first be steady for a while, unless writes wait for it anyway. */
@@ -130,6 +133,8 @@ bool dstb_join(struct dstb_node *node)
 		return how;
 	if (how > DSTB_JOIN_KEEP)
 		err = begin_resync(node, how == DSTB_JOIN_FULL_RESYNC);
+	else if (!err && has_bitmap)
+		err = dstb_missed_track(members->wi, node, false);
 	if (!err && has_bitmap)
 		err = dstb_bitmap_write_all(members->wi, node);
 	if (!err)
@@ -142,6 +147,8 @@ bool dstb_join(struct dstb_node *node)
 		return true;
 	}
 	dstb_write_intent_kick(members->wi);
+	if (members->set->started)
+		dstb_write_intent_sweep(members->wi);
 	dstb_resync_kick(members->sync);
 	dstb_nodes_retry_reads(members->set);
 	return true;

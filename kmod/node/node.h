@@ -191,6 +191,8 @@ struct dstb_node_health {
  * struct dstb_node_sync - the resync of a node
  * @lacks:	while the node is syncing, a bit for each region that it lacks. Allocated before the
  *		first resync, freed with the node
+ * @missed:	a bit for each region that it may lack if it is lost now, or has been lost. Only bits
+ *		that the volume's bitmap has too count. NULL until it first joins
  * @gen:	increases when the node stops being ready, or may have lost data
  * @total:	regions that @lacks began with
  * @done:	regions that are resynced
@@ -200,6 +202,7 @@ struct dstb_node_health {
  */
 struct dstb_node_sync {
 	unsigned long *lacks;
+	unsigned long *missed;
 	u32 gen;
 	u32 total;
 	u32 done;

@@ -232,6 +232,7 @@ void dstb_bitmap_set(struct dstb_write_intent *wi, u32 first, u32 nr)
 	for (i = first; i < first + nr; i++) {
 		/* Atomic, because writes set other bits of the same word. */
 		set_bit(i, wi->bits);
+		dstb_missed_set(wi, i);
 		if (i == first || !(i % DST_DISK_BITS))
 			dstb_bitmap_mark(wi, i);
 	}
@@ -563,23 +564,4 @@ void dstb_write_intent_kick(struct dstb_write_intent *wi)
 	/* Retry bad sectors soon: another node may be able to store them. */
 	WRITE_ONCE(wi->bad_pause, 1);
 	dstb_meta_now(&wi->intent_work);
-}
-
-/**
- * dstb_node_missing_sectors() - compute how much data a node needs from a resync
- * @wi:		the bitmap of the volume
- * @node:	the node
- *
- * Context: any.
- * Return: the size of the regions that the node lacks, in sectors.
- */
-u64 dstb_node_missing_sectors(const struct dstb_write_intent *wi, const struct dstb_node *node)
-{
-	const unsigned long *lacks;
-
-	if (!wi->bits || node->config.witness || READ_ONCE(node->data_state) == DSTB_DATA_IN_SYNC)
-		return 0;
-	guard(rcu)(); /* resize.c replaces the bitmaps */
-	lacks = READ_ONCE(node->data_state) == DSTB_DATA_SYNCING ? node->sync.lacks : wi->bits;
-	return (u64)bitmap_weight(lacks, wi->nr_regions) << wi->shift;
 }

@@ -169,7 +169,6 @@ unsigned long *dstb_bitmap_alloc(u32 nr_regions);
 int dstb_bitmap_init(struct dstb_write_intent *wi);
 void dstb_bitmap_exit(struct dstb_write_intent *wi);
 void dstb_write_intent_kick(struct dstb_write_intent *wi);
-u64 dstb_node_missing_sectors(const struct dstb_write_intent *wi, const struct dstb_node *node);
 
 /* discard.c */
 void dstb_span_begin(struct dstb_write_intent *wi, struct dstb_intent *span, u64 sector,
@@ -178,6 +177,13 @@ void dstb_span_end(struct dstb_write_intent *wi, struct dstb_intent *span);
 bool dstb_spans_try_lock(struct dstb_spans *spans, u32 region);
 void dstb_spans_unlock(struct dstb_spans *spans);
 void dstb_spans_init(struct dstb_spans *spans, struct dstb_meta_wq *wq);
+
+/* missed.c */
+void dstb_missed_set(struct dstb_write_intent *wi, u32 nr);
+int dstb_missed_track(struct dstb_write_intent *wi, struct dstb_node *node, bool all);
+bool dstb_missed_may_forget(const struct dstb_write_intent *wi, u32 nr);
+void dstb_missed_forget(struct dstb_write_intent *wi, u32 nr, u64 stamp);
+u64 dstb_node_missing_sectors(const struct dstb_write_intent *wi, const struct dstb_node *node);
 
 /* write_intent.c */
 enum dstb_write_intent_verdict dstb_write_intent_begin(struct dstb_write_intent *wi,

@@ -208,6 +208,7 @@ again:
 		hlist_add_head(&fresh->hash, &bucket->regions);
 		if (!set)
 			set_bit(nr, wi->bits);
+		dstb_missed_set(wi, nr);
 		verdict = enter(wi, fresh, intent, nowait);
 		spin_unlock_irqrestore(&bucket->lock, flags);
 		if (!set)
@@ -578,7 +579,7 @@ static u32 collect_idle(struct dstb_write_intent *wi, struct dstb_write_intent_b
 		if (region->state != REGION_SET || region->count || region->locked ||
 		    time_before(jiffies, region->stamp + idle))
 			continue;
-		if (may_clean(wi, region->nr)) {
+		if (may_clean(wi, region->nr) || dstb_missed_may_forget(wi, region->nr)) {
 			region->state = REGION_CLEANING;
 			list_add_tail(&region->queue, clean);
 			nr++;
@@ -608,7 +609,7 @@ static u32 collect_bits(struct dstb_write_intent *wi, u32 max, struct list_head 
 	for_each_set_bit(nr, wi->bits, wi->nr_regions) {
 		if (found == max)
 			break;
-		if (!may_clean(wi, nr))
+		if (!may_clean(wi, nr) && !dstb_missed_may_forget(wi, nr))
 			continue;
 		region = get_slot(wi, wi->nr_slots / 4);
 		if (!region)
@@ -631,8 +632,14 @@ static u32 collect_bits(struct dstb_write_intent *wi, u32 max, struct list_head 
 	return found;
 }
 
-/* Flushes all nodes; with @in_service, skips outdated ones. Returns true on success. */
-static bool flush_nodes(struct dstb_write_intent *wi, bool in_service)
+/**
+ * dstb_write_intent_flush() - flush all nodes that are not outdated
+ * @wi:		the write-intent bitmap
+ *
+ * Context: the volume's meta_wq, or after dstb_write_intent_stop().
+ * Return: true if the data on these nodes is durable.
+ */
+bool dstb_write_intent_flush(struct dstb_write_intent *wi)
 {
 	struct dstb_node_set *set = wi->set;
 	struct dstb_meta_io *mios = set->mios;
@@ -641,8 +648,7 @@ static bool flush_nodes(struct dstb_write_intent *wi, bool in_service)
 
 	for (i = 0; i < set->nr_data; i++) {
 		struct dstb_node *node = set->nodes[i];
-		bool pass = !dstb_node_may_cache(node) ||
-			    (in_service && READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED);
+		bool pass = !dstb_node_may_cache(node) || !dstb_node_is_awaited(node);
 
 		mios[i] = (struct dstb_meta_io) { .node = pass ? NULL : node, .op = REQ_OP_FLUSH };
 	}
@@ -657,18 +663,6 @@ static bool flush_nodes(struct dstb_write_intent *wi, bool in_service)
 	}
 	/* If another flush has failed, dstb_write_intent_check_flush() still needs the bits. */
 	return ok && !READ_ONCE(wi->doubt);
-}
-
-/**
- * dstb_write_intent_flush() - flush all nodes that are not outdated
- * @wi:		the write-intent bitmap, after dstb_write_intent_stop()
- *
- * Context: process, may sleep.
- * Return: true if the data on these nodes is durable.
- */
-bool dstb_write_intent_flush(struct dstb_write_intent *wi)
-{
-	return flush_nodes(wi, true);
 }
 
 /* Frees the slots in @clean and resumes their writes, whether the bits were cleared or not. */
@@ -688,6 +682,7 @@ static void release_cleaned(struct dstb_write_intent *wi, struct list_head *clea
 			/* The resync holds the slot now, and later writes need the bit again. */
 			region->state = REGION_PENDING;
 			set_bit(region->nr, wi->bits);
+			dstb_missed_set(wi, region->nr);
 		} else {
 			hlist_del(&region->hash);
 			list_splice_init(&region->waiters, &waiters);
@@ -703,13 +698,14 @@ static void release_cleaned(struct dstb_write_intent *wi, struct list_head *clea
 
 /*
  * Cleans about a quarter of the slots at most, with one flush and one write of the bitmap. Returns
- * the number of regions, or -EIO if the flush failed.
+ * the number of regions that need no further pass, or -EIO if the flush failed.
  */
 static int clean_pass(struct dstb_write_intent *wi, unsigned long idle)
 {
 	struct dstb_region *region;
 	LIST_HEAD(clean);
 	u32 i, nr = 0, batch = wi->nr_slots / 4, nr_buckets = BIT(wi->hash_bits);
+	u64 stamp;
 
 	for (i = 0; i < nr_buckets && nr < batch; i++)
 		nr += collect_idle(wi, &wi->buckets[wi->hand++ % nr_buckets], idle, &clean);
@@ -717,15 +713,22 @@ static int clean_pass(struct dstb_write_intent *wi, unsigned long idle)
 		nr += collect_bits(wi, batch - nr, &clean);
 	if (!nr)
 		return 0;
-	if (!flush_nodes(wi, false)) {
+	if (!dstb_write_intent_flush(wi)) {
 		release_cleaned(wi, &clean);
 		return -EIO;
 	}
+	stamp = wi->set->core->stamp;
 	list_for_each_entry(region, &clean, queue) {
-		clear_bit(region->nr, wi->bits);
+		/* Ask again: a node that was given up meanwhile was not flushed. */
+		if (may_clean(wi, region->nr))
+			clear_bit(region->nr, wi->bits);
 		dstb_bitmap_mark(wi, region->nr);
 	}
 	dstb_bitmap_write(wi, false);
+	list_for_each_entry(region, &clean, queue) {
+		dstb_missed_forget(wi, region->nr, stamp);
+		nr -= test_bit(region->nr, wi->bits) && dstb_missed_may_forget(wi, region->nr);
+	}
 	release_cleaned(wi, &clean);
 	return nr;
 }

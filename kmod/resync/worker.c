@@ -183,6 +183,8 @@ static int sync_region(struct dstb_sync *sync, u32 nr)
 		dstb_nodes_kick_commit(sync->set);
 		err = -EAGAIN;
 	} else {
+		if (unclean)
+			dstb_missed_set(sync->wi, nr);
 		err = sync_runs(sync, nr, unclean ? SYNC_EQUALIZE : SYNC_COPY);
 	}
 	if (!err) {

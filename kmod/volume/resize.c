@@ -185,8 +185,13 @@ static void swap_bitmaps(struct resize *r)
 	for_each_set_bit(i, old_unclean, wi->nr_regions)
 		set_bit(i, wi->unclean);
 	/* No node is syncing. The next resync allocates this with the new size. */
-	for (i = 0; i < vol->set.nr_data; i++)
+	for (i = 0; i < vol->set.nr_data; i++) {
+		unsigned long *missed = xchg(&vol->set.nodes[i]->sync.missed, NULL);
+
 		kvfree(xchg(&vol->set.nodes[i]->sync.lacks, NULL));
+		if (missed)
+			kvfree_rcu_mightsleep(missed);
+	}
 }
 
 static int mark_new_regions(struct resize *r)
@@ -206,6 +211,8 @@ static int mark_new_regions(struct resize *r)
 	}
 	/* Go on after an error: a bit that is set in memory must be on each node in service. */
 	for (i = 0; i < vol->set.nr_data; i++) {
+		/* Without memory, the node lacks the whole bitmap at its next join. */
+		dstb_missed_track(wi, vol->set.nodes[i], true);
 		err = dstb_bitmap_write_all(&vol->wi, vol->set.nodes[i]);
 		if (!err)
 			continue;

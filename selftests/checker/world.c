@@ -330,7 +330,9 @@ static bool join(struct world *w, struct host *h, u32 i)
 		h->intent = SET;
 		store_bit(w, h, READY(h) & ~dead_members(w, h));
 	}
-	if (how != DSTB_JOIN_KEEP && h->intent)
+	if (how == DSTB_JOIN_FULL_RESYNC || h->unclean)
+		h->has &= ~BIT(h->disks[i]);
+	if (how != DSTB_JOIN_KEEP && h->intent && !(h->has & BIT(h->disks[i])))
 		h->lacks |= BIT(i);
 	if (how != DSTB_JOIN_KEEP && disk_of(w, h, i)->acked & ~h->acked && w->excuses == FORKED)
 		broken("R8: a resync overwrites a write that another lineage has acknowledged");
@@ -355,6 +357,7 @@ static bool resync(struct world *w, struct host *h, u32 unused)
 	}
 	for (u32 i = 0; h->unclean && i < h->core.record.copies; i++)
 		dstb_core_skip(&h->core, i);
+	h->has = h->unclean ? 0 : h->has;
 	h->lacks &= ~to;
 	h->unclean = false;
 	return true;
@@ -377,6 +380,7 @@ static bool begin_write(struct world *w, struct host *h, u32 unused)
 	    !(READY(h) & IN_SYNC(h)) || (!h->intent && h->round))
 		return false;
 	h->write = ++w->writes;
+	h->has = 0;
 	w->readable |= BIT(h->write);
 	w->flushed |= BIT(h->write);
 	h->todo = WRITTEN(h);
@@ -464,9 +468,28 @@ static bool clear_bit(struct world *w, struct host *h, u32 unused)
 		return false;
 	flush(w, h, ALL(h));
 	h->intent = CLEAR;
+	h->has = 0;
 	dstb_core_next_stamp(&h->core);
 	store_bit(w, h, ALL(h));
 	return true;
+}
+
+/* The bit stays for a node that is away. The others stop counting the block as missed. */
+static bool forget(struct world *w, struct host *h, u32 unused)
+{
+	DSTB_COUNTER stamp = h->core.stamp;
+	u8 has = h->has;
+
+	if (h->core.record.copies < 3 || !h->intent || h->write || h->unclean ||
+	    READY(h) != WRITTEN(h) || READY(h) == ALL(h) || READY(h) & dead_members(w, h))
+		return false;
+	flush(w, h, READY(h));
+	dstb_core_next_stamp(&h->core);
+	store_bit(w, h, READY(h));
+	for_each_member(h)
+		if (READY(h) & ~h->lacks & BIT(i) && h->core.members[i].stamp > stamp)
+			h->has |= BIT(h->disks[i]);
+	return h->has != has;
 }
 
 /* ---- assembly ---- */
@@ -788,6 +811,7 @@ static const struct rule {
 	{ end_write, 0, FAULTS, "ends the write" },
 	{ flush_volume, OPTIONAL, FAULTS, "flushes" },
 	{ clear_bit, META, FAULTS, "clears the bit" },
+	{ forget, META | OPTIONAL, FAULTS, "forgets the block for the nodes that have it" },
 	{ remove_member, DOWN | META | OPTIONAL, FAULTS, "removes member %u" },
 	{ replace_member, DOWN | META | OPTIONAL, FAULTS, "replaces member %u" },
 	{ restart, ALONE, FAULTS, "assembles from disks %#x" },

@@ -63,6 +63,7 @@ struct host {
 	u8 intent;	/* enum intent */
 	u8 unclean;	/* the copies may differ */
 	u8 lacks;	/* syncing members that need the block */
+	u8 has;		/* a bit for each disk that has forgotten the block: regions/missed.c */
 	u8 write;	/* the write under way, or 0 */
 	u8 todo;	/* members that are yet to get its bit or, after that, its data */
 	u8 done;	/* members that have its data */

@@ -409,3 +409,24 @@ load ../lib/members
 	in_ns far nft delete table inet small
 	in_sync v
 }
+
+@test "a copy that reboots gets only what it has missed, although a third one lacks everything" {
+	local before
+	mirrored 3 32 --grace 1
+	quiet v
+	cut_host 2
+	patterns 30
+	put "$old" /dev/dst/v
+	sleep 15
+	before=$(sectors_written /dev/d1)
+	unexport_host 1
+	writes $((5 << 20))
+	retry 5 node_is v 1 dirty 1048576
+	export_host 1
+	retry 20 works 1
+	[ $(($(sectors_written /dev/d1) - before)) -lt 4096 ]
+	heal_host 2
+	in_sync v
+	stopped_equal /dev/d0 /dev/d1
+	same_bytes /dev/d0 /dev/d2 "$(data_bytes /dev/d0)"
+}

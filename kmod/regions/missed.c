@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What each node has missed. The bitmap on the disks is shared, so it keeps every region that any
+ * node lacks. A node that was away for a moment must not get all of these. So while the volume
+ * runs, each node also has a bitmap in memory.
+ *
+ * A write sets its region for all nodes. A node forgets the region when it has it, was flushed
+ * after that, and has then stored a new stamp. Neither a lost cache nor an unnoticed rollback can
+ * take the region from it then.
+ */
+#include <linux/slab.h>
+
+#include "regions/regions.h"
+
+/**
+ * dstb_missed_set() - note that a region is about to change
+ * @wi:		the bitmap of the volume
+ * @nr:		the region, whose bit in wi->bits is set. It is not being cleaned
+ *
+ * Context: any, while the table of nodes can't change.
+ */
+void dstb_missed_set(struct dstb_write_intent *wi, u32 nr)
+{
+	unsigned long *missed;
+	u32 i;
+
+	smp_mb(); /* set the bit, then read the pointers: pairs with dstb_missed_track() */
+	for (i = 0; i < wi->set->nr_data; i++) {
+		missed = READ_ONCE(wi->set->nodes[i]->sync.missed);
+		if (missed && !test_bit(nr, missed))
+			set_bit(nr, missed);
+	}
+}
+
+/**
+ * dstb_missed_track() - begin to track what a joining node misses, unless that has begun
+ * @wi:		the bitmap of the volume; it includes the node's own bitmap, if that counts
+ * @node:	the node
+ * @all:	it lacks all regions of the volume's bitmap. That is assumed at its first join
+ *
+ * Context: the volume's meta_wq.
+ * Return: 0 or -ENOMEM.
+ */
+int dstb_missed_track(struct dstb_write_intent *wi, struct dstb_node *node, bool all)
+{
+	unsigned long *missed = node->sync.missed;
+	u32 nr;
+
+	if (!missed) {
+		missed = kvzalloc(BITS_TO_LONGS(wi->nr_regions) * sizeof(long), GFP_KERNEL);
+		if (!missed)
+			return -ENOMEM;
+		xchg(&node->sync.missed, missed); /* a full barrier, for dstb_missed_set() */
+		all = true;
+	}
+	/* Atomic, because writes set other bits of the same word. */
+	for_each_set_bit(nr, all ? wi->bits : wi->unclean, wi->nr_regions)
+		set_bit(nr, missed);
+	return 0;
+}
+
+static bool could_forget(const struct dstb_node *node, u32 nr)
+{
+	return READ_ONCE(node->ready) && node->sync.missed && test_bit(nr, node->sync.missed) &&
+	       dstb_node_has_region(node, nr);
+}
+
+/* Returns true if a flush and a new stamp would let some node forget region @nr. */
+bool dstb_missed_may_forget(const struct dstb_write_intent *wi, u32 nr)
+{
+	bool any = false;
+	u32 i;
+
+	/* Pairs with dstb_span_end() */
+	if (smp_load_acquire(&wi->spans.nr) || test_bit(nr, wi->unclean))
+		return false;
+	for (i = 0; i < wi->set->nr_data; i++) {
+		const struct dstb_node *node = wi->set->nodes[i];
+
+		if (dstb_node_is_awaited(node) && !READ_ONCE(node->ready))
+			return false;
+		any |= could_forget(node, nr);
+	}
+	return any;
+}
+
+/**
+ * dstb_missed_forget() - clear a region for the nodes that have it for good
+ * @wi:		the bitmap of the volume
+ * @nr:		the region; no write to it has run since before the last flush of all nodes
+ * @stamp:	the volume's stamp when that flush had ended
+ *
+ * Context: the volume's meta_wq.
+ */
+void dstb_missed_forget(struct dstb_write_intent *wi, u32 nr, u64 stamp)
+{
+	u32 i;
+
+	for (i = 0; i < wi->set->nr_data && !test_bit(nr, wi->unclean); i++)
+		if (could_forget(wi->set->nodes[i], nr) && wi->set->core->members[i].stamp > stamp)
+			clear_bit(nr, wi->set->nodes[i]->sync.missed);
+}
+
+/**
+ * dstb_node_missing_sectors() - compute how much data a node needs from a resync
+ * @wi:		the bitmap of the volume
+ * @node:	the node
+ *
+ * Context: any.
+ * Return: the size of the regions that the node lacks, in sectors.
+ */
+u64 dstb_node_missing_sectors(const struct dstb_write_intent *wi, const struct dstb_node *node)
+{
+	const unsigned long *lacks;
+
+	if (!wi->bits || node->config.witness || READ_ONCE(node->data_state) == DSTB_DATA_IN_SYNC)
+		return 0;
+	guard(rcu)(); /* resize.c replaces the bitmaps */
+	if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING)
+		return (u64)bitmap_weight(node->sync.lacks, wi->nr_regions) << wi->shift;
+	lacks = READ_ONCE(node->sync.missed) ?: wi->bits;
+	return (u64)bitmap_weight_and(lacks, wi->bits, wi->nr_regions) << wi->shift;
+}
