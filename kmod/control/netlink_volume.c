@@ -330,11 +330,12 @@ static int put_volume_state(struct sk_buff *skb, struct dstb_volume *vol)
 	return 0;
 }
 
-static int put_scrub(struct sk_buff *skb, struct dstb_sync *sync)
+static int put_scrub(struct sk_buff *skb, struct dstb_volume *vol)
 {
+	struct dstb_lost_summary lost = dstb_lost_summarize(&vol->wi.lost);
 	struct dstb_scrub_status scrub;
 
-	dstb_resync_status(sync, &scrub);
+	dstb_resync_status(vol->members.sync, &scrub);
 	return dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_DONE, scrub.done) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_TOTAL, scrub.total) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_SKIPPED, scrub.skipped) ?:
@@ -345,7 +346,10 @@ static int put_scrub(struct sk_buff *skb, struct dstb_sync *sync)
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_LAST_SCRUB_SKIPPED, scrub.last.skipped) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_DIFFERING, scrub.last.differing) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_UNREADABLE,
-				      max(scrub.last.unreadable, scrub.stuck));
+				      max3(scrub.last.unreadable, scrub.stuck, lost.total)) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_LOST, lost.total) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_LOST_OFFSET, lost.first) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_LOST_LENGTH, lost.length);
 }
 
 static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
@@ -375,7 +379,7 @@ static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_DIRTY, marked << wi->shift) ||
 	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_UNVERIFIED,
 				   min(unclean << wi->shift, vol->set.map.layout.capacity)) ||
-	    put_scrub(skb, vol->members.sync))
+	    put_scrub(skb, vol))
 		return -EMSGSIZE;
 	return 0;
 }

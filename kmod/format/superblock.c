@@ -77,13 +77,15 @@ static void put_name(char *to, const char *from, size_t size)
 /**
  * dstb_disk_bytes() - length of an encoded superblock
  * @nr_nodes:	nodes of the layout
+ * @nr_lost:	its entries for lost sectors
  *
  * Context: any.
  * Return: bytes, not rounded.
  */
-u32 dstb_disk_bytes(u32 nr_nodes)
+u32 dstb_disk_bytes(u32 nr_nodes, u32 nr_lost)
 {
-	return sizeof(struct dst_disk_super) + nr_nodes * sizeof(struct dst_disk_node);
+	return sizeof(struct dst_disk_super) + nr_nodes * sizeof(struct dst_disk_node) +
+	       nr_lost * sizeof(struct dst_disk_lost);
 }
 
 static void put_node(struct dst_disk_node *disk, const struct dstb_super_node *node)
@@ -117,6 +119,18 @@ static void put_label(struct dst_disk_super *disk, const struct dstb_label *labe
 	}
 }
 
+static void put_lost(struct dst_disk_super *disk, const struct dstb_super *super)
+{
+	struct dst_disk_lost *lost = (void *)&disk->nodes[super->label.record.nr];
+	u32 i;
+
+	disk->nr_lost = cpu_to_le32(super->nr_lost);
+	for (i = 0; i < super->nr_lost; i++) {
+		lost[i].first = cpu_to_le64(super->lost[i].first);
+		lost[i].sectors = cpu_to_le64(super->lost[i].sectors);
+	}
+}
+
 /**
  * dstb_disk_encode() - encode a superblock
  * @super:	the contents; not checked here, but dstb_disk_decode() must accept them
@@ -127,7 +141,7 @@ static void put_label(struct dst_disk_super *disk, const struct dstb_label *labe
  */
 u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 {
-	u32 bytes = dstb_disk_bytes(super->label.record.nr), i;
+	u32 bytes = dstb_disk_bytes(super->label.record.nr, super->nr_lost), i;
 	struct dst_disk_super *disk = buf;
 
 	memset(disk, 0, bytes);
@@ -163,6 +177,7 @@ u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 	for (i = 0; i < super->label.record.nr; i++)
 		put_node(&disk->nodes[i], &super->nodes[i]);
 	put_label(disk, &super->label);
+	put_lost(disk, super);
 	disk->crc = cpu_to_le32(crc_of(disk, bytes));
 	return bytes;
 }
@@ -208,7 +223,9 @@ static const char *check_frame(const struct dst_disk_super *disk, u32 len)
 	if (!nr_nodes || nr_nodes > DST_DISK_MAX_NODES ||
 	    le32_to_cpu(disk->nr_before) > DST_DISK_MAX_NODES)
 		return "number of nodes out of bounds";
-	if (bytes != dstb_disk_bytes(nr_nodes))
+	if (le32_to_cpu(disk->nr_lost) > DST_DISK_MAX_LOST)
+		return "number of lost sectors out of bounds";
+	if (bytes != dstb_disk_bytes(nr_nodes, le32_to_cpu(disk->nr_lost)))
 		return "length does not fit the number of nodes";
 	if (le32_to_cpu(disk->copies) > MAX_COPIES)
 		return "number of copies out of bounds";
@@ -275,6 +292,18 @@ static void get_label(struct dstb_label *label, const struct dst_disk_super *dis
 	}
 }
 
+static void get_lost(struct dstb_super *super, const struct dst_disk_super *disk)
+{
+	const struct dst_disk_lost *lost = (const void *)&disk->nodes[super->label.record.nr];
+	u32 i;
+
+	super->nr_lost = le32_to_cpu(disk->nr_lost);
+	for (i = 0; i < super->nr_lost; i++) {
+		super->lost[i].first = le64_to_cpu(lost[i].first);
+		super->lost[i].sectors = le64_to_cpu(lost[i].sectors);
+	}
+}
+
 static void get_super(struct dstb_super *super, const struct dst_disk_super *disk)
 {
 	u32 i;
@@ -300,6 +329,7 @@ static void get_super(struct dstb_super *super, const struct dst_disk_super *dis
 	super->scrub.skipped = le64_to_cpu(disk->scrub.skipped);
 	super->scrub.unreadable = le64_to_cpu(disk->scrub.unreadable);
 	get_label(&super->label, disk);
+	get_lost(super, disk);
 	for (i = 0; i < super->nr_params; i++) {
 		memcpy(super->params[i].name, disk->params[i].name, sizeof(super->params[i].name));
 		super->params[i].value = le64_to_cpu(disk->params[i].value);
@@ -333,6 +363,17 @@ static const char *check_names(const struct dstb_super *super)
 			if (!strcmp(super->params[i].name, super->params[k].name))
 				return "duplicate parameter name";
 	}
+	return NULL;
+}
+
+static const char *check_lost(const struct dstb_super *super)
+{
+	const struct dstb_super_lost *lost;
+
+	for (lost = super->lost; lost < super->lost + super->nr_lost; lost++)
+		if (lost->first % DST_DISK_LOST_SECTORS || lost->first >= super->capacity ||
+		    !lost->sectors)
+			return "lost sectors out of bounds";
 	return NULL;
 }
 
@@ -434,10 +475,8 @@ const char *dstb_disk_decode(const void *buf, u32 len, struct dstb_super *super)
 	get_super(super, disk);
 	if (is_zero(super->volume, sizeof(super->volume)))
 		return "no volume uuid";
-	return check_names(super)			    ?:
-		       check_geometry(super)		    ?:
-		       dstb_disk_check_label(&super->label) ?:
-							      check_nodes(super);
+	why = check_names(super) ?: check_geometry(super) ?: check_lost(super);
+	return why ?: dstb_disk_check_label(&super->label) ?: check_nodes(super);
 }
 
 static const struct dst_disk_super *copy_of(const void *area, u32 n)

@@ -31,6 +31,12 @@ struct dstb_scrub_result {
 	u64 unreadable;
 };
 
+/* A struct dst_disk_lost in the CPU's byte order. */
+struct dstb_super_lost {
+	u64 first;
+	u64 sectors;
+};
+
 /* A struct dst_disk_super in the CPU's byte order. With about 20 KiB, it is not for the stack. */
 struct dstb_super {
 	u64 sequence;
@@ -52,6 +58,8 @@ struct dstb_super {
 	struct dstb_super_param params[DST_DISK_MAX_PARAMS];
 	u32 fingerprint[DST_DISK_SAMPLES];
 	struct dstb_super_node nodes[DST_DISK_MAX_NODES];
+	u32 nr_lost;
+	struct dstb_super_lost lost[DST_DISK_MAX_LOST];
 };
 
 enum dstb_disk_state {
@@ -61,7 +69,7 @@ enum dstb_disk_state {
 	DSTB_DISK_FOREIGN,	/* the disk holds other data */
 };
 
-u32 dstb_disk_bytes(u32 nr_nodes);
+u32 dstb_disk_bytes(u32 nr_nodes, u32 nr_lost);
 u32 dstb_disk_encode(const struct dstb_super *super, void *buf);
 void dstb_disk_set_sequence(void *buf, u64 sequence);
 const char *dstb_disk_check_label(const struct dstb_label *label);

@@ -64,6 +64,10 @@ void dstb_read_go(struct dstb_io *io)
 	u32 nr, i, pick = 0;
 	bool may_wait;
 
+	if (dstb_lost_has(&io->path->wi->lost, sector, io->req.nr_sectors)) {
+		dstb_io_finish(io, BLK_STS_MEDIUM);
+		return;
+	}
 	/* Read the count before the states of the nodes: pairs with dstb_nodes_retry_reads(). */
 	io->req.joins = atomic_read_acquire(&io->path->set->joins);
 	nr = candidates(io, index, &may_wait);
@@ -100,7 +104,10 @@ static bool read_again(struct dstb_io *io)
 /* Ends or repeats a read whose leg has ended. Any context. */
 void dstb_read_done(struct dstb_io *io)
 {
-	if (likely(atomic_read(&io->good)))
+	/* The resync may have passed a lost sector while this read was on its way. */
+	if (dstb_lost_has(&io->path->wi->lost, io->req.bio->bi_iter.bi_sector, io->req.nr_sectors))
+		dstb_io_finish(io, BLK_STS_MEDIUM);
+	else if (likely(atomic_read(&io->good)))
 		dstb_io_finish(io, BLK_STS_OK);
 	else if (atomic_read(&io->refused))
 		dstb_io_finish(io, io->status);

@@ -264,9 +264,17 @@ static bool recordable(const struct dstb_io *io)
 	return true;
 }
 
+/* Returns true if the request can be acknowledged only after a commit. Any context. */
+static bool needs_commit(const struct dstb_io *io)
+{
+	return missed_a_copy(io) ||
+	       (!io->flush && dstb_lost_written(&io->path->wi->lost,
+						io->req.bio->bi_iter.bi_sector, io->req.nr_sectors));
+}
+
 /*
- * Parks a request until a commit records the nodes that missed it. All its legs have ended. Any
- * context. Returns true if it is parked; dstb_io_release_parked() then goes on with it.
+ * Parks a request until a commit records the nodes that missed it, or that its sectors are no
+ * longer lost. All its legs have ended. Any context. Returns true if it is parked; dstb_io_release_parked() then goes on with it.
  * Sets @status to an error if no such commit can come.
  */
 bool dstb_io_park(struct dstb_io *io, blk_status_t *status)
@@ -275,11 +283,11 @@ bool dstb_io_park(struct dstb_io *io, blk_status_t *status)
 	unsigned long flags;
 	bool wait;
 
-	if (likely(!missed_a_copy(io)))
+	if (likely(!needs_commit(io)))
 		return false;
 	spin_lock_irqsave(&path->lock, flags);
 	/* Check again: a commit is published before dstb_io_release_parked() takes the lock. */
-	wait = missed_a_copy(io);
+	wait = needs_commit(io);
 	if (wait && (!recordable(io) || path->set->client.dead || path->park_fails)) {
 		*status = BLK_STS_IOERR;
 		wait = false;

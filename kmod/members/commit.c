@@ -70,6 +70,7 @@ static void propose(struct dstb_members *members)
 	struct dstb_node_set *set = members->set;
 
 	note_scrub(members);
+	members->amended |= dstb_lost_store(&members->wi->lost, members->super);
 	spin_lock_irq(&set->lock);
 	/* A dead volume gives up its nodes one by one. They missed nothing, so don't record it. */
 	if (!set->client.dead)
@@ -146,6 +147,8 @@ static bool count(struct dstb_members *members)
 	spin_unlock_irq(&set->lock);
 	if (core->phase == DSTB_COMMITTED)
 		WRITE_ONCE(members->generation, core->record.gen.index);
+	if (core->phase == DSTB_COMMITTED && !members->amended)
+		dstb_lost_committed(&members->wi->lost, members->super);
 	dstb_lease_renew(members);
 
 	spin_lock_irq(&members->path->lock);
@@ -229,6 +232,12 @@ void dstb_commit_work_fn(void *arg)
 
 	if (dstb_write_intent_check_flush(members->wi))
 		dstb_meta_later(&members->commit_work, HZ);
+	if (dstb_lost_begin_flush(&members->wi->lost)) {
+		if (dstb_write_intent_flush(members->wi))
+			dstb_lost_flushed(&members->wi->lost);
+		else
+			dstb_meta_later(&members->commit_work, HZ);
+	}
 	dstb_commit(members);
 	dstb_write_intent_kick(members->wi);
 	for (i = 0; i < members->set->nr_nodes; i++)

@@ -29,7 +29,29 @@ static const struct dstb_write_intent_ops write_intent_ops = {
 	.unclean = kick_resync,
 };
 
+struct lost_commit {
+	struct dstb_members *members;
+	bool done;
+};
+
+static void commit_lost_fn(void *arg)
+{
+	struct lost_commit *commit = arg;
+	struct dstb_members *members = commit->members;
+
+	commit->done = dstb_commit(members) && !members->amended && members->path->quorum;
+}
+
+static bool commit_lost(struct dstb_node_set *set)
+{
+	struct lost_commit commit = { dstb_members_of(set) };
+
+	dstb_meta_call(&set->meta_wq, commit_lost_fn, &commit);
+	return commit.done;
+}
+
 static const struct dstb_sync_ops sync_ops = {
+	.commit_lost = commit_lost,
 	.synced = dstb_member_synced,
 };
 
@@ -45,6 +67,7 @@ int dstb_member_init_mirror(struct dstb_members *members)
 	members->wi->ops = &write_intent_ops;
 	return dstb_write_intent_init(members->wi, members->super->capacity,
 				      members->super->region_shift) ?:
+	       dstb_lost_init(&members->wi->lost, members->super) ?:
 	       dstb_resync_init(&members->sync, members->wi, &sync_ops, &members->super->scrub);
 }
 

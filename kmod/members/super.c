@@ -22,7 +22,8 @@
 /* Reads up to the first bad block of one superblock. The rest stays zero. */
 static blk_status_t read_blocks(struct dstb_meta_io mio, u32 copy)
 {
-	u32 at = copy * DST_DISK_SUPER_SECTORS, nr = dstb_disk_bytes(DST_DISK_MAX_NODES), i;
+	u32 at = copy * DST_DISK_SUPER_SECTORS, i;
+	u32 nr = dstb_disk_bytes(DST_DISK_MAX_NODES, DST_DISK_MAX_LOST);
 
 	mio.sector = at;
 	mio.nr_sectors = BLOCK_SECTORS;
@@ -167,7 +168,7 @@ static void store_all(struct dstb_node_set *set, struct store *stores, u32 nr)
 
 static u32 bytes_of(const struct dstb_super *super)
 {
-	return round_up(dstb_disk_bytes(super->label.record.nr), BLOCK);
+	return round_up(dstb_disk_bytes(super->label.record.nr, super->nr_lost), BLOCK);
 }
 
 /* Prepares a write of @super. It fails if no disk could be read with that superblock. */

@@ -12,6 +12,7 @@
 #include <linux/wait.h>
 
 #include "node/node.h"
+#include "regions/lost.h"
 
 /* A slot, which tracks a recently written region. The bucket's lock protects all but @queue. */
 struct dstb_region {
@@ -99,6 +100,7 @@ struct dstb_write_intent_ops {
  * @sweep:	regions without a slot may have bits that can be cleared
  * @wait:	the resync waits here for the writes in the region that it locks
  * @spans:	long discards
+ * @lost:	sectors that no copy can read
  * @map:	state of bitmap.c
  */
 struct dstb_write_intent {
@@ -131,6 +133,7 @@ struct dstb_write_intent {
 	bool sweep;
 	wait_queue_head_t wait;
 	struct dstb_spans spans;
+	struct dstb_lost lost;
 	struct dstb_bitmap *map;
 };
 

@@ -853,6 +853,7 @@ void dstb_write_intent_stop(struct dstb_write_intent *wi)
 void dstb_write_intent_exit(struct dstb_write_intent *wi)
 {
 	dstb_bitmap_exit(wi);
+	kfree(wi->lost.entries);
 	kvfree(wi->slots);
 	kvfree(wi->buckets);
 	vfree(wi->seen);

@@ -60,7 +60,7 @@ static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 		if (result == -EAGAIN && may_differ(d->sync, d->sector))
 			break;
 	}
-	if (result == -EIO)
+	if (result == -EIO && !dstb_lost_has(&d->sync->wi->lost, d->sector + at, len))
 		pr_warn_ratelimited("volume %s: sector %llu can't be read from any copy\n",
 				    d->sync->set->client.name, d->sector + at);
 	return result;
@@ -89,6 +89,35 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	return 0;
 }
 
+static u32 block_sectors(const struct damage *d)
+{
+	return d->sync->set->map.layout.block_size >> SECTOR_SHIFT;
+}
+
+/* Reads a logical block from any copy. A block that is known to be lost reads as zeroes. */
+static int read_block(const struct damage *d, u32 at, void *buf)
+{
+	u32 len = block_sectors(d);
+	int err;
+
+	if (dstb_lost_has(&d->sync->wi->lost, d->sector + at, len)) {
+		memset(buf, 0, len << SECTOR_SHIFT);
+		return 0;
+	}
+	err = read_part(d, d->leg, at, len, buf);
+	return err == -EIO ? read_other(d, at, len, buf) : err;
+}
+
+static int read_blocks(const struct damage *d, u32 at, u32 len, void *buf)
+{
+	int err = 0;
+	u32 i;
+
+	for (i = 0; i < len && !err; i += block_sectors(d))
+		err = read_block(d, at + i, buf + (i << SECTOR_SHIFT));
+	return err;
+}
+
 /*
  * Reads a run page by page, and takes unreadable pages from another copy. Each failed read may take
  * long. So a repair stops after MAX_LOCKED, and without a repair the damaged copy is not read after
@@ -111,7 +140,9 @@ static int read_parts(struct damage *d, void *buf)
 		if (err != -EIO)
 			continue;
 		err = read_other(d, at, len, part);
-		if (!err && d->repair)
+		if (err == -EIO && dstb_lost_has(&d->sync->wi->lost, d->sector + at, len))
+			err = read_blocks(d, at, len, part);
+		else if (!err && d->repair)
 			err = write_back(d, at, len, part);
 		other = !d->repair;
 	}
@@ -176,6 +207,64 @@ int dstb_repair_read(struct dstb_sync *sync, const struct dstb_placement *place,
 	atomic64_inc(&node->stats.errors);
 	damage.repair = should_repair(sync, node, sector, place->nr_sectors);
 	return READ_ONCE(node->ready) ? read_damaged(&damage, buf) : -EAGAIN;
+}
+
+/* Reads a run page by page, and marks the blocks that no copy can read in @bad. */
+static int find_bad_blocks(const struct damage *d, void *buf, unsigned long *bad)
+{
+	u32 nr_sectors = d->place->nr_sectors, at, len, i;
+	int err = 0;
+
+	for (at = 0; at < nr_sectors && err != -EAGAIN; at += len) {
+		len = min(nr_sectors - at, PART);
+		err = READ_ONCE(d->sync->stop) ? -EAGAIN :
+		      read_part(d, d->leg, at, len, buf + (at << SECTOR_SHIFT));
+		if (err != -EIO)
+			continue;
+		for (i = at; i < at + len && err != -EAGAIN; i += block_sectors(d)) {
+			err = read_block(d, i, buf + (i << SECTOR_SHIFT));
+			__assign_bit(i, bad, err == -EIO);
+		}
+	}
+	return err == -EAGAIN ? err : 0;
+}
+
+/**
+ * dstb_repair_salvage() - read what can be read of a run, and count the rest as lost
+ * @sync:	the worker
+ * @place:	the run, for which dstb_repair_read() has returned -EIO
+ * @leg:	the source
+ * @sector:	start of the run in the volume
+ * @nr:		its region, locked
+ * @buf:	gets the data, with zeroes for lost sectors
+ *
+ * A disk that can read nothing there may have failed as a whole, and may return. So nothing counts
+ * as lost then. Each bad block is tried a second time, after the others were read.
+ *
+ * Context: the worker, sleeps.
+ * Return: 0; -EIO if the whole run is unreadable, or the list is full; -EAGAIN to try again later.
+ */
+int dstb_repair_salvage(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
+			u64 sector, u32 nr, void *buf)
+{
+	struct damage d = { .sync = sync, .place = place, .leg = leg, .sector = sector, .nr = nr };
+	DECLARE_BITMAP(bad, DSTB_META_IO_SECTORS) = {};
+	u32 len = block_sectors(&d), at;
+	int err = find_bad_blocks(&d, buf, bad);
+
+	if (err || bitmap_weight(bad, place->nr_sectors) * len == place->nr_sectors)
+		return err ?: -EIO;
+	for_each_set_bit(at, bad, place->nr_sectors) {
+		err = read_block(&d, at, buf + (at << SECTOR_SHIFT));
+		if (!err)
+			continue;
+		if (err != -EIO || !dstb_lost_add(&sync->wi->lost, sector + at, len))
+			return err;
+		memset(buf + (at << SECTOR_SHIFT), 0, len << SECTOR_SHIFT);
+		pr_err_ratelimited("volume %s: sector %llu is lost: reads of it fail until it is written\n",
+				   sync->set->client.name, sector + at);
+	}
+	return 0;
 }
 
 /* ---- failed read requests ---- */

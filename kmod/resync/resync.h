@@ -61,9 +61,11 @@ struct dstb_repair {
 /**
  * struct dstb_sync_ops - callbacks of the worker
  * @synced:	a syncing node has all regions, and was flushed
+ * @commit_lost: commits the list of lost sectors; returns false if that is not possible now
  */
 struct dstb_sync_ops {
 	void (*synced)(struct dstb_node *node);
+	bool (*commit_lost)(struct dstb_node_set *set);
 };
 
 /* The worker of a volume. Only resync/ uses the members. */
@@ -79,6 +81,7 @@ struct dstb_sync {
 	void *part;			/* a page to verify a repair */
 	u32 cursor;			/* the search for the next region starts here */
 	u32 unreadable;			/* regions before @cursor that have no readable copy */
+	unsigned long stuck_since;	/* jiffies of the first pass that left such regions, or 0 */
 	unsigned long seen_from;	/* jiffies from which wi->seen has priority again */
 	u32 seen_after;			/* the search in wi->seen starts here */
 	u64 asked;			/* count_requests() when the policy was last asked */
@@ -116,6 +119,8 @@ int dstb_sync_digest_run(struct dstb_sync *sync, const struct dstb_placement *pl
 /* repair.c */
 int dstb_repair_read(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
 		     u64 sector, u32 nr, void *buf);
+int dstb_repair_salvage(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
+			u64 sector, u32 nr, void *buf);
 void dstb_repair_all(struct dstb_sync *sync);
 bool dstb_resync_queue_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector,
 			      u32 nr_sectors);

@@ -23,6 +23,7 @@
 #define SLEEP_MS	50U	/* a pause checks sync->stop this often */
 #define STOP_MS		20	/* dstb_resync_pause() polls the worker this often */
 #define RETRY		HZ	/* delay after a region could not be copied */
+#define PATIENCE	(60 * HZ)	/* until a resync passes sectors that no copy can read */
 #define SCRUB_TURN	(10 * HZ)	/* scrub time between retries of unreadable regions */
 
 enum sync_mode {
@@ -60,6 +61,12 @@ static int source_of(const struct dstb_node_set *set, const struct dstb_placemen
 	return blamed;
 }
 
+/* A disk may fail for a moment. Sectors count as lost only if that has lasted. */
+static bool is_stuck_for_long(const struct dstb_sync *sync)
+{
+	return sync->stuck_since && time_after(jiffies, sync->stuck_since + PATIENCE);
+}
+
 static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, u64 sector, u32 nr,
 		    bool all)
 {
@@ -74,6 +81,12 @@ static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, 
 			return err;
 	}
 	err = dstb_repair_read(sync, place, from, sector, nr, sync->from);
+	if (err == -EIO && is_stuck_for_long(sync))
+		err = dstb_repair_salvage(sync, place, from, sector, nr, sync->from);
+	/* The copies get zeroes for lost sectors. No election may forget that these are no data. */
+	if (!err && dstb_lost_has(&sync->wi->lost, sector, place->nr_sectors) &&
+	    !sync->ops->commit_lost(sync->set))
+		err = -EAGAIN;
 	if (err)
 		return err;
 	if (!dstb_sync_is_valid(sync))
@@ -357,6 +370,7 @@ static int end_pass(struct dstb_sync *sync, int err)
 	sync->status.stuck = stuck;
 	spin_unlock_irq(&sync->lock);
 	sync->unreadable = 0;
+	sync->stuck_since = stuck ? sync->stuck_since ?: jiffies | 1 : 0;
 	return err ?: stuck ? -EIO : 0;
 }
 

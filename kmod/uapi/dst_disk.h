@@ -34,6 +34,8 @@
 #define DST_DISK_MAX_NODES	256
 #define DST_DISK_MAX_PARAMS	16
 #define DST_DISK_SAMPLES	64
+#define DST_DISK_MAX_LOST	128
+#define DST_DISK_LOST_SECTORS	64U	/* that one struct dst_disk_lost covers */
 
 /**
  * struct dst_disk_gen - a generation; ordered by term, then by index. All zero: none
@@ -127,6 +129,16 @@ struct dst_disk_scrub {
 	__le64 unreadable;
 } __attribute__((packed));
 
+/**
+ * struct dst_disk_lost - sectors that no copy could read. Reads of them fail until they are written
+ * @first:	a sector of the volume; a multiple of DST_DISK_LOST_SECTORS
+ * @sectors:	bit n stands for sector @first + n; not 0
+ */
+struct dst_disk_lost {
+	__le64 first;
+	__le64 sectors;
+} __attribute__((packed));
+
 /* The volume was stopped cleanly, so no bit of the bitmap stands for a write in flight. */
 #define DST_DISK_CLEAN		(1U << 0)
 
@@ -134,7 +146,7 @@ struct dst_disk_scrub {
  * struct dst_disk_super - a superblock
  * @magic:	DST_DISK_MAGIC
  * @version:	DST_DISK_VERSION
- * @bytes:	total length, up to the end of nodes[nr_nodes - 1]
+ * @bytes:	total length, up to the end of the lost sectors
  * @crc:	crc32c of @bytes bytes, computed with this member set to 0
  * @flags:	DST_DISK_CLEAN
  * @sequence:	counts the superblock writes to this disk. A write goes to copy (sequence mod 2)
@@ -160,6 +172,7 @@ struct dst_disk_scrub {
  * @fingerprint: hashes of the answers of place() for the sampled sectors
  * @promised:	this disk accepts no generation of a lower term
  * @nr_before:	@nr_nodes before a change that may not be committed yet; else 0
+ * @nr_lost:	0..DST_DISK_MAX_LOST: so many struct dst_disk_lost follow @nodes
  * @reserved2:	0
  * @scrub:	only for the operator; no rule of recovery uses it
  * @nodes:	the nodes of the layout, then the witnesses
@@ -193,7 +206,8 @@ struct dst_disk_super {
 	__le32 fingerprint[DST_DISK_SAMPLES];
 	__le64 promised;
 	__le32 nr_before;
-	__u8 reserved2[12];
+	__le32 nr_lost;
+	__u8 reserved2[8];
 	struct dst_disk_scrub scrub;
 	struct dst_disk_node nodes[];
 } __attribute__((packed, aligned(8)));

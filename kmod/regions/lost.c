@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The list of lost sectors. Each record carries it.
+ *
+ * A sector counts as lost at once, and a commit follows before the resync passes it. It stops being
+ * lost in three steps: all copies get a write, they are flushed, and a record without the sector is
+ * committed. Only then is the write acknowledged.
+ */
+#include <linux/bitops.h>
+#include <linux/slab.h>
+
+#include "regions/lost.h"
+
+#define SPAN	DST_DISK_LOST_SECTORS
+
+/* Returns the bits of @entry that stand for @nr sectors from @sector on. */
+static u64 mask_of(const struct dstb_lost_entry *entry, u64 sector, u32 nr)
+{
+	u64 from = max(sector, entry->first), to = min(sector + nr, entry->first + SPAN);
+
+	return from < to ? ~0ULL >> (SPAN - (to - from)) << (from - entry->first) : 0;
+}
+
+/* Loads the list of a superblock. Returns 0 or -ENOMEM. The caller frees lost->entries. */
+int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super)
+{
+	u32 i;
+
+	spin_lock_init(&lost->lock);
+	lost->entries = kcalloc(DST_DISK_MAX_LOST, sizeof(*lost->entries), GFP_KERNEL);
+	if (!lost->entries)
+		return -ENOMEM;
+	for (i = 0; i < super->nr_lost; i++) {
+		lost->entries[i].first = super->lost[i].first;
+		lost->entries[i].sectors = super->lost[i].sectors;
+	}
+	lost->nr = super->nr_lost;
+	return 0;
+}
+
+/* The slow path of dstb_lost_has() and, with @written, of dstb_lost_written(). */
+bool dstb_lost_search(struct dstb_lost *lost, u64 sector, u32 nr, bool written)
+{
+	struct dstb_lost_entry *entry;
+	unsigned long flags;
+	u64 hit, any = 0;
+
+	spin_lock_irqsave(&lost->lock, flags);
+	for (entry = lost->entries; entry < lost->entries + lost->nr; entry++) {
+		hit = entry->sectors & mask_of(entry, sector, nr);
+		entry->written |= written ? hit : 0;
+		any |= hit;
+	}
+	spin_unlock_irqrestore(&lost->lock, flags);
+	return any;
+}
+
+/**
+ * dstb_lost_add() - count a logical block as lost
+ * @lost:	the list
+ * @sector:	its first sector. Its region is locked
+ * @nr:		its length in sectors
+ *
+ * Context: process.
+ * Return: false if the list is full.
+ */
+bool dstb_lost_add(struct dstb_lost *lost, u64 sector, u32 nr)
+{
+	struct dstb_lost_entry *entry = lost->entries;
+	bool fits;
+
+	spin_lock_irq(&lost->lock);
+	while (entry < lost->entries + lost->nr && !mask_of(entry, sector, nr))
+		entry++;
+	fits = entry < lost->entries + DST_DISK_MAX_LOST;
+	if (fits && entry == lost->entries + lost->nr) {
+		*entry = (struct dstb_lost_entry) { .first = round_down(sector, SPAN) };
+		WRITE_ONCE(lost->nr, lost->nr + 1);
+	}
+	if (fits)
+		entry->sectors |= mask_of(entry, sector, nr);
+	spin_unlock_irq(&lost->lock);
+	return fits;
+}
+
+/* Returns true if the nodes must be flushed, and dstb_lost_flushed() called. On the meta_wq. */
+bool dstb_lost_begin_flush(struct dstb_lost *lost)
+{
+	u64 any = 0;
+	u32 i;
+
+	if (!READ_ONCE(lost->nr))
+		return false;
+	spin_lock_irq(&lost->lock);
+	for (i = 0; i < lost->nr; i++) {
+		lost->entries[i].flushing = lost->entries[i].written & ~lost->entries[i].durable;
+		any |= lost->entries[i].flushing;
+	}
+	spin_unlock_irq(&lost->lock);
+	return any;
+}
+
+void dstb_lost_flushed(struct dstb_lost *lost)
+{
+	u32 i;
+
+	spin_lock_irq(&lost->lock);
+	for (i = 0; i < lost->nr; i++)
+		lost->entries[i].durable |= lost->entries[i].flushing;
+	spin_unlock_irq(&lost->lock);
+}
+
+/* Puts the list for the next record into @super. Returns true if that changes it. On the meta_wq. */
+bool dstb_lost_store(struct dstb_lost *lost, struct dstb_super *super)
+{
+	bool changed = false;
+	u32 nr = 0, i;
+
+	if (!READ_ONCE(lost->nr))
+		return false;
+	spin_lock_irq(&lost->lock);
+	for (i = 0; i < lost->nr; i++) {
+		const struct dstb_lost_entry *entry = &lost->entries[i];
+		struct dstb_super_lost now = { entry->first, entry->sectors & ~entry->durable };
+
+		if (!now.sectors)
+			continue;
+		changed |= !!memcmp(&super->lost[nr], &now, sizeof(now));
+		super->lost[nr++] = now;
+	}
+	spin_unlock_irq(&lost->lock);
+	changed |= super->nr_lost != nr;
+	super->nr_lost = nr;
+	return changed;
+}
+
+static u64 stored_sectors(const struct dstb_super *super, u64 first)
+{
+	u32 i;
+
+	for (i = 0; i < super->nr_lost; i++)
+		if (super->lost[i].first == first)
+			return super->lost[i].sectors;
+	return 0;
+}
+
+/* Forgets the written sectors that the committed @super no longer has. On the meta_wq. */
+void dstb_lost_committed(struct dstb_lost *lost, const struct dstb_super *super)
+{
+	u32 nr = 0, i;
+
+	if (!READ_ONCE(lost->nr))
+		return;
+	spin_lock_irq(&lost->lock);
+	for (i = 0; i < lost->nr; i++) {
+		struct dstb_lost_entry entry = lost->entries[i];
+		u64 gone = entry.durable ? entry.durable & ~stored_sectors(super, entry.first) : 0;
+
+		entry.sectors &= ~gone;
+		entry.written &= ~gone;
+		entry.durable &= ~gone;
+		if (entry.sectors)
+			lost->entries[nr++] = entry;
+	}
+	WRITE_ONCE(lost->nr, nr);
+	spin_unlock_irq(&lost->lock);
+}
+
+/* Describes the lost sectors for the operator. Process context. */
+struct dstb_lost_summary dstb_lost_summarize(struct dstb_lost *lost)
+{
+	struct dstb_lost_summary summary = {};
+	u64 first;
+	u32 i;
+
+	if (!READ_ONCE(lost->nr))
+		return summary;
+	spin_lock_irq(&lost->lock);
+	for (i = 0; i < lost->nr; i++) {
+		first = lost->entries[i].first + __ffs64(lost->entries[i].sectors);
+		summary.first = i ? min(summary.first, first) : first;
+		summary.total += hweight64(lost->entries[i].sectors);
+	}
+	spin_unlock_irq(&lost->lock);
+	while (summary.length < summary.total && dstb_lost_has(lost, summary.first + summary.length, 1))
+		summary.length++;
+	return summary;
+}
