@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <sys/types.h>
 
 #include "dst/dst.h"
 
@@ -91,6 +92,25 @@ bool option_number(const struct context *ctx, const char *name, uint64_t min, ui
 		   uint64_t *value);
 bool parse_number(const char *text, uint64_t *value);
 int parse_args(struct context *ctx, int argc, char **argv);
+
+/**
+ * struct child - a function that runs in a child process
+ * @pid:	the process; 0 when it has ended
+ * @status:	its exit status when it has ended; -1 if it has none
+ * @output:	what it wrote to stdout and stderr
+ * @len:	length of @output
+ */
+struct child {
+	pid_t pid;
+	int status;
+	char *output;
+	size_t len;
+};
+
+/* child.c */
+int child_start(struct child *child, int (*fn)(void *arg), void *arg);
+void children_wait(int timeout_ms);
+void child_free(struct child *child);
 
 /* clock.c */
 int64_t now_ms(void);

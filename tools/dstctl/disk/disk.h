@@ -50,10 +50,45 @@ char *volume_link(const char *device);
 int update_links(void);
 int wait_for_link(const char *name);
 
+/**
+ * struct probe - a read of a block device, with a timeout
+ * @child:	reads the device
+ * @size:	size of its reply
+ * @end_ms:	when the timeout ends
+ * @timed_out:	the device did not answer
+ */
+struct probe {
+	struct child child;
+	size_t size;
+	int64_t end_ms;
+	bool timed_out;
+};
+
 /* timeout.c */
 typedef bool (*probe_fn)(const char *path, void *reply);
-bool probe_with_timeout(const char *path, probe_fn probe, void *reply, size_t size);
-struct dstb_super *probe_unused_node(const char *path);
+void probe_start(struct probe *probe, const char *path, probe_fn fn, void *reply, size_t size);
+int probe_check(struct probe *probe, const char *path);
+const void *probe_reply(const struct probe *probe);
+bool probe_with_timeout(const char *path, probe_fn fn, void *reply, size_t size);
+
+/**
+ * struct survey - the block devices of this machine, which are all read at once
+ * @nr:		number of devices
+ * @devices:	the devices
+ */
+struct survey {
+	size_t nr;
+	struct surveyed **devices;
+};
+
+/* survey.c */
+int survey_update(struct survey *survey);
+int survey_check(struct survey *survey);
+bool survey_timed_out(const struct survey *survey, const char *path);
+bool survey_has_node(const struct survey *survey, const uint8_t node[16], const char *path);
+int survey_pick(const struct survey *survey, const char *volume, struct scan *scan);
+void survey_forget_answers(struct survey *survey);
+void survey_free(struct survey *survey);
 
 /* scan.c */
 int scan_all(const char *volume, struct scan *scan);

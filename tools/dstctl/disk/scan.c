@@ -2,142 +2,10 @@
 /*
  * Finds the nodes of a volume among the unused block devices of this machine.
  */
-#include <dirent.h>
-#include <errno.h>
-#include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "disk/disk.h"
-
-#define BLOCK	"/sys/class/block"
-
-/* Returns the path of a device. Mapped devices and volumes have one that survives a reboot. */
-static char *device_path(const char *name)
-{
-	char *path, *lasting, *bang, mapped[256];
-
-	if (asprintf(&path, "/dev/%s", name) < 0)
-		return NULL;
-	while ((bang = strchr(path, '!')))
-		*bang = '/';
-	device_attribute(path, "dm/name", mapped, sizeof(mapped));
-	if (!*mapped || asprintf(&lasting, "/dev/mapper/%s", mapped) < 0)
-		lasting = volume_link(path);
-	if (lasting && same_device(lasting, path)) {
-		free(path);
-		return lasting;
-	}
-	free(lasting);
-	return path;
-}
-
-/* Returns true if another device, such as a multipath device or an array, is built on this one. */
-static bool is_held(const char *name)
-{
-	char folder[PATH_MAX];
-	struct dirent *entry;
-	bool held = false;
-	DIR *dir;
-
-	snprintf(folder, sizeof(folder), BLOCK "/%s/holders", name);
-	dir = opendir(folder);
-	while (dir && !held && (entry = readdir(dir)))
-		held = entry->d_name[0] != '.';
-	if (dir)
-		closedir(dir);
-	return held;
-}
-
-/* It takes seconds to read floppy disks and CDs. */
-static bool is_slow(const char *path)
-{
-	char number[32];
-
-	device_attribute(path, "dev", number, sizeof(number));
-	return !strncmp(number, "2:", 2) || !strncmp(number, "11:", 3);
-}
-
-static bool matches(const struct dstb_super *super, const char *volume)
-{
-	char uuid[37];
-
-	return !strcmp(super->name, volume) || !strcmp(uuid_text(super->volume, uuid), volume);
-}
-
-static bool in_node(const char *path, void *disk)
-{
-	return disk_is_inside_node(path, disk);
-}
-
-/*
- * Returns true if the device is a partition on a node. A write to this partition would bypass the
- * volume that uses the disk.
- */
-static bool is_inside(const char *path)
-{
-	char disk[PATH_MAX];
-
-	if (!probe_with_timeout(path, in_node, disk, sizeof(disk)))
-		return false;
-	warn("warning: %s is left out: it is on %s, which has a DST superblock too", path, disk);
-	return true;
-}
-
-static int scan_device(const char *name, struct scan *scan)
-{
-	struct dstb_super *super = NULL;
-	struct found *found;
-	char *path = device_path(name);
-
-	if (path && !is_slow(path) && !is_held(name))
-		super = probe_unused_node(path);
-	if (!super) {
-		free(super);
-		free(path);
-		return 0;
-	}
-	found = realloc(scan->found, (scan->nr + 1) * sizeof(*found));
-	if (!found) {
-		free(super);
-		free(path);
-		return refuse("out of memory");
-	}
-	scan->found = found;
-	found[scan->nr].path = path;
-	found[scan->nr++].super = super;
-	return 0;
-}
-
-/* A disk that has missed a rename has the old name, so another disk may identify its volume. */
-static bool is_wanted(const struct scan *scan, const struct dstb_super *super, const char *volume)
-{
-	size_t i;
-
-	for (i = 0; i < scan->nr; i++)
-		if (matches(scan->found[i].super, volume) &&
-		    !memcmp(scan->found[i].super->volume, super->volume, sizeof(super->volume)))
-			return true;
-	return false;
-}
-
-/* Removes the disks of other volumes, and partitions on a node. */
-static void keep_volume(struct scan *scan, const char *volume)
-{
-	struct found *found = scan->found;
-	size_t i = scan->nr;
-
-	while (i--) {
-		if (is_wanted(scan, found[i].super, volume) && !is_inside(found[i].path))
-			continue;
-		free(found[i].path);
-		free(found[i].super);
-		memmove(found + i, found + i + 1, (--scan->nr - i) * sizeof(*found));
-	}
-}
 
 static int by_index(const void *a, const void *b)
 {
@@ -211,25 +79,18 @@ static int check_scan(const char *volume, const struct scan *scan)
 	return status;
 }
 
-/*
- * Finds the disks with a superblock of a volume. @volume is its name or uuid. scan_sort() removes
- * disks that are no longer nodes. Returns an exit status. The caller calls scan_free() in any case.
- */
+/* Like survey_pick(), with a new and complete survey. */
 int scan_all(const char *volume, struct scan *scan)
 {
-	struct dirent *entry;
-	int status = 0;
-	DIR *dir;
+	struct survey survey = { 0 };
+	int status = survey_update(&survey), left;
 
 	memset(scan, 0, sizeof(*scan));
-	dir = opendir(BLOCK);
-	if (!dir)
-		return refuse("can't look for block devices: %s: %s", BLOCK, strerror(errno));
-	while (!status && (entry = readdir(dir)))
-		if (entry->d_name[0] != '.')
-			status = scan_device(entry->d_name, scan);
-	closedir(dir);
-	keep_volume(scan, volume);
+	while (!status && (left = survey_check(&survey)) >= 0)
+		children_wait(left);
+	if (!status)
+		status = survey_pick(&survey, volume, scan);
+	survey_free(&survey);
 	return status;
 }
 

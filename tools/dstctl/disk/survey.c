@@ -1,0 +1,305 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Reads the superblocks of all unused block devices of this machine. All devices are read at once,
+ * so devices that do not answer share one timeout. One survey serves any number of volumes.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "disk/disk.h"
+
+#define BLOCK	"/sys/class/block"
+/* A device that works, and does not sleep, answers in this time. */
+#define PROMPT_MS	2000
+
+/**
+ * struct surveyed - a block device
+ * @name:	its name in sysfs
+ * @path:	its path
+ * @probe:	replies with a struct unused_node if the device is one
+ */
+struct surveyed {
+	char *name;
+	char *path;
+	struct probe probe;
+};
+
+/**
+ * struct unused_node - a block device with a superblock
+ * @super:	the superblock
+ * @is_inside:	the device is a partition on a node. A write to this partition would bypass the
+ *		volume that uses the disk
+ * @disk:	the disk of this partition
+ */
+struct unused_node {
+	struct dstb_super super;
+	bool is_inside;
+	char disk[PATH_MAX];
+};
+
+/* Returns the path of a device. Mapped devices and volumes have one that survives a reboot. */
+static char *device_path(const char *name)
+{
+	char *path, *lasting, *bang, mapped[256];
+
+	if (asprintf(&path, "/dev/%s", name) < 0)
+		return NULL;
+	while ((bang = strchr(path, '!')))
+		*bang = '/';
+	device_attribute(path, "dm/name", mapped, sizeof(mapped));
+	if (!*mapped || asprintf(&lasting, "/dev/mapper/%s", mapped) < 0)
+		lasting = volume_link(path);
+	if (lasting && same_device(lasting, path)) {
+		free(path);
+		return lasting;
+	}
+	free(lasting);
+	return path;
+}
+
+/* Returns true if another device, such as a multipath device or an array, is built on this one. */
+static bool is_held(const char *name)
+{
+	char folder[PATH_MAX];
+	struct dirent *entry;
+	bool held = false;
+	DIR *dir;
+
+	snprintf(folder, sizeof(folder), BLOCK "/%s/holders", name);
+	dir = opendir(folder);
+	while (dir && !held && (entry = readdir(dir)))
+		held = entry->d_name[0] != '.';
+	if (dir)
+		closedir(dir);
+	return held;
+}
+
+/* It takes seconds to read floppy disks and CDs. */
+static bool is_slow(const char *path)
+{
+	char number[32];
+
+	device_attribute(path, "dev", number, sizeof(number));
+	return !strncmp(number, "2:", 2) || !strncmp(number, "11:", 3);
+}
+
+static bool matches(const struct dstb_super *super, const char *volume)
+{
+	char uuid[37];
+
+	return !strcmp(super->name, volume) || !strcmp(uuid_text(super->volume, uuid), volume);
+}
+
+/*
+ * Returns true if the device is an unused node. If an export uses the device, the node is
+ * export:NAME instead.
+ */
+static bool read_node(const char *path, void *reply)
+{
+	struct unused_node *node = reply;
+
+	if (disk_read_super(path, &node->super) != DSTB_DISK_VALID || disk_is_busy(path) ||
+	    disk_is_md_member(path))
+		return false;
+	node->is_inside = disk_is_inside_node(path, node->disk);
+	return true;
+}
+
+static void free_device(struct surveyed *device)
+{
+	child_free(&device->probe.child);
+	free(device->name);
+	free(device->path);
+	free(device);
+}
+
+/* Starts to read a device, unless the survey has it already. Returns an exit status. */
+static int add_device(struct survey *survey, const char *name)
+{
+	static struct unused_node reply;
+	struct surveyed *device, **all;
+	size_t i;
+
+	for (i = 0; i < survey->nr; i++)
+		if (!strcmp(survey->devices[i]->name, name))
+			return 0;
+	all = reallocarray(survey->devices, survey->nr + 1, sizeof(*all));
+	if (all)
+		survey->devices = all;
+	device = all ? calloc(1, sizeof(*device)) : NULL;
+	if (!device)
+		return refuse("out of memory");
+	device->name = strdup(name);
+	device->path = device_path(name);
+	if (!device->name || !device->path) {
+		free_device(device);
+		return refuse("out of memory");
+	}
+	all[survey->nr++] = device;
+	if (!is_slow(device->path) && !is_held(name))
+		probe_start(&device->probe, device->path, read_node, &reply, sizeof(reply));
+	/* Collect the replies so far, so that few processes and pipes exist at once. */
+	children_wait(0);
+	return 0;
+}
+
+/*
+ * Reads the devices that the survey does not have yet. Returns when they have answered, or after
+ * PROMPT_MS. Slower devices are still read then: see survey_check(). Returns an exit status.
+ */
+int survey_update(struct survey *survey)
+{
+	size_t next = survey->nr;
+	struct dirent **entries;
+	int nr, i, status = 0;
+	int64_t end, left;
+
+	nr = scandir(BLOCK, &entries, NULL, alphasort);
+	if (nr < 0)
+		return refuse("can't look for block devices: %s: %s", BLOCK, strerror(errno));
+	for (i = 0; i < nr; i++) {
+		if (!status && entries[i]->d_name[0] != '.')
+			status = add_device(survey, entries[i]->d_name);
+		free(entries[i]);
+	}
+	free(entries);
+	end = now_ms() + PROMPT_MS;
+	while (next < survey->nr && (left = end - now_ms()) > 0) {
+		if (survey->devices[next]->probe.child.pid)
+			children_wait((int)left);
+		else
+			next++;
+	}
+	return status;
+}
+
+/*
+ * Gives up devices whose time is up. Returns the milliseconds until the next timeout, for
+ * children_wait(). Returns -1 if the survey is complete.
+ */
+int survey_check(struct survey *survey)
+{
+	int left = -1;
+	size_t i;
+
+	/* The oldest probe comes first. */
+	for (i = 0; left < 0 && i < survey->nr; i++)
+		left = probe_check(&survey->devices[i]->probe, survey->devices[i]->path);
+	return left;
+}
+
+/* Returns true if the device did not answer. */
+bool survey_timed_out(const struct survey *survey, const char *path)
+{
+	size_t i;
+
+	for (i = 0; i < survey->nr; i++)
+		if (survey->devices[i]->probe.timed_out &&
+		    same_device(survey->devices[i]->path, path))
+			return true;
+	return false;
+}
+
+static const struct unused_node *node_at(const struct survey *survey, size_t i)
+{
+	return probe_reply(&survey->devices[i]->probe);
+}
+
+/* Returns true if the device at @path has answered with a superblock of the node. */
+bool survey_has_node(const struct survey *survey, const uint8_t node[16], const char *path)
+{
+	size_t i;
+
+	for (i = 0; i < survey->nr; i++)
+		if (node_at(survey, i) && !memcmp(node_at(survey, i)->super.node, node, 16) &&
+		    same_device(survey->devices[i]->path, path))
+			return true;
+	return false;
+}
+
+static int add_found(struct scan *scan, const char *path, const struct unused_node *node)
+{
+	struct found *found;
+
+	if (node->is_inside) {
+		warn("warning: %s is left out: it is on %s, which has a DST superblock too", path,
+		     node->disk);
+		return 0;
+	}
+	found = reallocarray(scan->found, scan->nr + 1, sizeof(*found));
+	if (!found)
+		return refuse("out of memory");
+	scan->found = found;
+	found += scan->nr++;
+	found->path = strdup(path);
+	found->super = malloc(sizeof(*found->super));
+	if (!found->path || !found->super)
+		return refuse("out of memory");
+	*found->super = node->super;
+	return 0;
+}
+
+/* A disk that has missed a rename has the old name, so another disk may identify its volume. */
+static bool is_wanted(const struct survey *survey, const struct dstb_super *super,
+		      const char *volume)
+{
+	const struct unused_node *other;
+	size_t i;
+
+	if (matches(super, volume))
+		return true;
+	/* @volume is too long for a name, so it is a uuid. */
+	if (strlen(volume) >= sizeof(super->name))
+		return false;
+	for (i = 0; i < survey->nr; i++) {
+		other = node_at(survey, i);
+		if (other && !memcmp(other->super.volume, super->volume, sizeof(super->volume)) &&
+		    matches(&other->super, volume))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Finds the disks with a superblock of a volume. @volume is its name or uuid. scan_sort() removes
+ * disks that are no longer nodes. Returns an exit status. The caller calls scan_free() in any case.
+ */
+int survey_pick(const struct survey *survey, const char *volume, struct scan *scan)
+{
+	int status = 0;
+	size_t i;
+
+	memset(scan, 0, sizeof(*scan));
+	for (i = 0; !status && i < survey->nr; i++)
+		if (node_at(survey, i) && is_wanted(survey, &node_at(survey, i)->super, volume))
+			status = add_found(scan, survey->devices[i]->path, node_at(survey, i));
+	return status;
+}
+
+/* Makes survey_update() read the devices again, except for those that have not answered. */
+void survey_forget_answers(struct survey *survey)
+{
+	size_t i, nr = 0;
+
+	for (i = 0; i < survey->nr; i++) {
+		struct surveyed *device = survey->devices[i];
+
+		if (device->probe.child.pid || device->probe.timed_out)
+			survey->devices[nr++] = device;
+		else
+			free_device(device);
+	}
+	survey->nr = nr;
+}
+
+void survey_free(struct survey *survey)
+{
+	while (survey->nr)
+		free_device(survey->devices[--survey->nr]);
+	free(survey->devices);
+	survey->devices = NULL;
+}
