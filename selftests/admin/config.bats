@@ -152,6 +152,91 @@ load ../lib/members
 	refused "no export|nothing" dstctl volume create w --policy linear export:nothing
 }
 
+# Guards against: each volume waits for the same dead machine in turn.
+@test "many volumes share the wait for a dead machine, and the errors are in the saved order" {
+	policies mirror
+	far
+	local i status=0 file=$BATS_TEST_TMPDIR/config
+	for i in {1..12}; do
+		disk "a$i" 4 > /dev/null
+		disk "b$i" 4 > /dev/null
+		remote "b$i" "/dev/b$i"
+		# The even volumes have a quorum without host far.
+		if ((i % 2)); then
+			volume "v$i" --policy mirror "/dev/a$i" "dst://$far/b$i"
+		else
+			volume "v$i" --policy mirror "/dev/a$i" "$(disk "c$i" 4)" "dst://$far/b$i"
+		fi
+		in_sync "v$i"
+	done
+	dstctl config save "$file"
+	for i in {1..12}; do stop "v$i"; done
+	cut_link far init
+	at_most 25 dstctl config restore "$file" 2> "$BATS_TEST_TMPDIR/said" || status=$?
+	equal status $status 1
+	equal errors "$(sed 's/^dstctl: volume \([^:]*\): only 1 of 2 .*/\1/' "$BATS_TEST_TMPDIR/said" | xargs)" "v1 v3 v5 v7 v9 v11"
+	equal running "$(dstctl volume list --json | jq length)" 6
+	# No volume starts now, so there is no second round.
+	status=0
+	at_most 9 dstctl config restore "$file" 2> "$BATS_TEST_TMPDIR/again" || status=$?
+	equal status $status 1
+	same_bytes "$BATS_TEST_TMPDIR/said" "$BATS_TEST_TMPDIR/again"
+	restore_link far init
+	dstctl config restore "$file"
+	equal running "$(dstctl volume list --json | jq length)" 12
+}
+
+# Guards against: a mirror starts before the volumes below it, and so without these nodes. Or it waits for an unrelated volume.
+@test "stacked volumes start after the volumes below them, and do not wait for other volumes" {
+	policies mirror linear
+	far
+	local name file=$BATS_TEST_TMPDIR/config
+	for name in a b c d e f g h; do disk $name 16 > /dev/null; done
+	remote a /dev/a
+	volume slow --policy linear "dst://$far/a"
+	volume low --policy linear /dev/b
+	volume offered --policy linear /dev/c
+	volume served --policy linear /dev/d
+	exported local /dev/dst/offered
+	exported tcp /dev/dst/served
+	volume top --policy mirror /dev/{e,f,g,h} /dev/dst/low export:local dst://127.0.0.1/tcp
+	in_sync top
+	dstctl config save - | jq '.volumes |= [.[0]] + (.[1:] | reverse)' > "$file"
+	stop top
+	for name in local tcp; do dstctl export remove --force $name; done
+	for name in slow low offered served; do stop $name; done
+	cut_link far init
+	background dstctl config restore "$file"
+	retry 3 sysfs top
+	retry 3 volume_is top state active
+	equal "nodes that were left out" "$(dmesg_since | grep -c 'volume top: .*\(does not exist\|no export\|refused\)')" 0
+	volume_is top in_sync_nodes 7
+	restore_link far init
+	wait "$background"
+}
+
+# Guards against: each disk without an answer delays each volume.
+@test "devices that do not answer share one timeout, and do not delay volumes that have their disks" {
+	policies linear
+	local i status=0 file=$BATS_TEST_TMPDIR/config
+	for i in 1 2 3; do
+		volume "mute$i" --policy linear "$(disk "a$i" 16)"
+		volume "over$i" --policy linear "/dev/dst/mute$i"
+	done
+	volume v --policy linear "$(disk b 16)"
+	dstctl config save "$file"
+	stop v
+	for i in 1 2 3; do
+		stop "over$i"
+		dstctl volume suspend "mute$i"
+		defer dstctl volume resume "mute$i"
+	done
+	background at_most 25 dstctl config restore "$file"
+	retry 4 sysfs v
+	wait "$background" || status=$?
+	equal status $status 1
+}
+
 # leaves HOST: runs the command of dst-leave.service, which runs at shutdown
 leaves() { in_ns "$1" /usr/lib/dst/leave; }
 

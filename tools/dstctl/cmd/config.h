@@ -15,6 +15,25 @@
 #define CONFIG_FILE	CONFIG_FOLDER "/config.json"
 #define CONFIG_VERSION	1
 
+/**
+ * struct saved - a policy, export or volume of the configuration
+ * @name:	its name
+ * @json:	its settings
+ * @why:	why it could not be started; to be freed
+ */
+struct saved {
+	const char *name;
+	const json_t *json;
+	char *why;
+};
+
+/* config_start.c. Each start_*() returns 0, or -1 after an error. */
+int start_policy(const struct context *ctx, struct saved *item);
+int start_export(const struct context *ctx, struct saved *item);
+int start_volume(const struct context *ctx, struct saved *item, const struct survey *survey);
+bool volume_runs(const struct context *ctx, const struct saved *item);
+bool disks_are_in_place(const struct saved *item, const struct survey *survey);
+
 /* config_save.c */
 int write_config(const json_t *all, const char *path);
 

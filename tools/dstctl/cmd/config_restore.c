@@ -1,10 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl config restore: starts what was saved. An export can offer a volume, and a volume can use
- * an export of this machine, so no fixed order works. Each round tries all objects that are left,
- * until a round starts none. Then the errors are printed.
+ * dstctl config restore: starts what was saved.
+ *
+ * Each volume starts in its own process, so all volumes wait for a dead machine at the same time.
+ * An export can offer a volume, and a volume can use other volumes and exports of this machine. So
+ * an object waits until the saved objects below it have started or failed.
+ *
+ * A round tries each object once. The configuration does not show all stacking, for example through
+ * the device mapper. So if a round has started a volume, another round tries the failed objects.
+ * At the end, the messages are printed in the order of the configuration.
  */
-#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,449 +17,283 @@
 
 #include "cmd/config.h"
 
-/**
- * struct item - an object to restore
- * @kind:	"policy", "export" or "volume"
- * @name:	its name
- * @json:	its saved settings
- * @restore:	restores the object; returns 0, or -1 and sets @why
- * @done:	the object was restored, or existed already
- * @given_up:	the object can't be restored, and the error was printed
- * @why:	the last error; to be freed
- */
-struct item {
-	const char *kind;
-	const char *name;
-	const json_t *json;
-	int (*restore)(const struct context *ctx, struct item *item);
-	bool done;
-	bool given_up;
-	char *why;
+enum kind { POLICY, EXPORT, VOLUME };
+
+static const char *const kind_names[] = { "policy", "export", "volume" };
+
+enum state {
+	WAITING,	/* for the objects below it */
+	SCANNING,	/* a volume waits for the survey of the disks */
+	STARTING,	/* the process of a volume runs */
+	FAILED,		/* in this round */
+	GIVEN_UP,	/* another round would not help, and the error was printed */
+	DONE,		/* the object was started, or ran already */
 };
 
+/**
+ * struct item - an object to restore
+ * @saved:	its settings, and the last error of a policy or export
+ * @kind:	what it is
+ * @state:	how far it is
+ * @child:	starts a volume, and has the messages of the last attempt
+ */
+struct item {
+	struct saved saved;
+	enum kind kind;
+	enum state state;
+	struct child child;
+};
+
+/**
+ * struct plan - all objects to restore
+ * @ctx:	the command line
+ * @nr:		number of objects
+ * @items:	the policies, then the exports, then the volumes
+ * @survey:	the disks of this machine
+ * @stale:	a volume needs an update of @survey
+ * @progress:	this round has started a volume
+ * @status:	exit status for errors that belong to no object
+ */
 struct plan {
 	const struct context *ctx;
 	size_t nr;
 	struct item *items;
+	struct survey survey;
+	bool stale;
+	bool progress;
+	int status;
 };
 
-/* Keeps the library's error message. */
-static int failed(const struct context *ctx, struct item *item)
+/* ---- stacking ---- */
+
+/* Returns the rest of @text after @prefix. Returns NULL if @text is NULL or begins otherwise. */
+static const char *after(const char *text, const char *prefix)
 {
-	free(item->why);
-	item->why = strdup(dst_handle__error(ctx->dst));
-	return -1;
+	return text && prefix && !strncmp(text, prefix, strlen(prefix)) ? text + strlen(prefix) :
+									  NULL;
 }
 
-static uint32_t number(const json_t *json, const char *key)
+/* Returns true if @where is the link of the volume, or of a partition on it. */
+static bool names_volume(const char *where, const struct saved *volume)
 {
-	return (uint32_t)json_integer_value(json_object_get(json, key));
+	const char *rest = after(after(where, LINK_FOLDER), volume->name);
+	const char *number = after(rest, "-part");
+
+	return rest && (!*rest || (number && *number && !number[strspn(number, "0123456789")]));
 }
 
-/* Returns "" for an element that is not a string. The library refuses this address. */
-static const char *text_at(const json_t *array, size_t i)
+/* Returns true if @where is export:NAME, or has the name and a listen address of the export. */
+static bool names_export(const char *where, const struct saved *export)
 {
-	const char *text = json_string_value(json_array_get(array, i));
-
-	return text ? text : "";
-}
-
-/* ---- policies, exports ---- */
-
-static int one_policy(const struct dst_policy_info *info, void *arg)
-{
-	(void)info;
-	(void)arg;
-	return 0;
-}
-
-static int restore_policy(const struct context *ctx, struct item *item)
-{
-	if (!dst_policy__for_each(ctx->dst, item->name, one_policy, NULL) ||
-	    !dst_policy__load(ctx->dst, item->name, NULL))
-		return 0;
-	return failed(ctx, item);
-}
-
-/* Returns 1 if the export has another device, or lets in other peers. */
-static int one_export(const struct dst_export_info *info, void *arg)
-{
-	const json_t *allow = json_object_get(arg, "allow");
-	const char *device = json_text(arg, "device");
+	const json_t *listen = json_object_get(export->json, "listen");
+	const char *rest = after(after(where, "export:"), export->name);
 	size_t i;
 
-	if (info->tls != json_flag(arg, "tls") || info->nr_allow != json_array_size(allow))
-		return 1;
-	for (i = 0; i < info->nr_allow; i++)
-		if (strcmp(info->allow[i], text_at(allow, i)))
-			return 1;
-	return strcmp(info->device, device) && !same_device(info->device, device);
+	for (i = 0; !rest && i < json_array_size(listen); i++) {
+		rest = after(where, json_string_value(json_array_get(listen, i)));
+		rest = after(after(rest, "/"), export->name);
+	}
+	return rest && (!*rest || *rest == '?');
 }
 
-static int restore_export(const struct context *ctx, struct item *item)
+static bool is_pending(const struct item *item)
 {
-	const json_t *listen = json_object_get(item->json, "listen");
-	const json_t *allow = json_object_get(item->json, "allow");
-	struct dst_export_spec *spec;
-	size_t i;
-	int err;
-
-	DST_OPTS(dst_export_opts, opts, .read_only = json_flag(item->json, "read_only"),
-		 .shared = json_flag(item->json, "shared"), .tls = json_flag(item->json, "tls"),
-		 .max_sessions = number(item->json, "max_sessions"));
-	err = dst_export__for_each(ctx->dst, item->name, one_export, (void *)item->json);
-	if (!err)
-		return 0;
-	if (dst_export_spec__new(ctx->dst, item->name, json_text(item->json, "device"), &opts,
-				 &spec))
-		return failed(ctx, item);
-	for (i = 0, err = 0; !err && i < json_array_size(listen); i++)
-		err = dst_export_spec__add_listen(spec, text_at(listen, i));
-	for (i = 0; !err && i < json_array_size(allow); i++)
-		err = dst_export_spec__allow(spec, text_at(allow, i));
-	if (!err)
-		err = dst_export__add(ctx->dst, spec);
-	dst_export_spec__free(spec);
-	return err ? failed(ctx, item) : 0;
+	return item->state == WAITING || item->state == SCANNING || item->state == STARTING;
 }
 
-/* ---- volumes ---- */
-
-static bool parse_uuid(const char *text, uint8_t uuid[16])
+/* Returns true if @where names a saved object that this round may still start. */
+static bool is_to_come(const struct plan *plan, const char *where)
 {
-	int digits = 0, value;
+	const struct item *item;
 
-	for (; *text; text++) {
-		if (*text == '-')
+	for (item = plan->items; item < plan->items + plan->nr; item++) {
+		if (!is_pending(item))
 			continue;
-		if (!isxdigit((unsigned char)*text) || digits == 32)
-			return false;
-		value = isdigit((unsigned char)*text) ? *text - '0' :
-							tolower((unsigned char)*text) - 'a' + 10;
-		if (digits % 2)
-			uuid[digits / 2] |= (uint8_t)value;
-		else
-			uuid[digits / 2] = (uint8_t)(value << 4);
-		digits++;
+		if (item->kind == VOLUME && names_volume(where, &item->saved))
+			return true;
+		if (item->kind == EXPORT && names_export(where, &item->saved))
+			return true;
 	}
-	return digits == 32;
+	return false;
 }
 
-static int one_volume(const struct dst_volume_info *info, void *arg)
+static bool must_wait(const struct plan *plan, const struct item *item)
 {
-	return memcmp(info->uuid, arg, 16) ? 1 : 0;
-}
-
-/**
- * struct place - a saved path that the scan did not find to be a node
- * @volume:	uuid of the volume
- * @may_be:	the disk may be a node of the volume
- */
-struct place {
-	uint8_t volume[16];
-	bool may_be;
-};
-
-/*
- * A blank disk may have replaced the node. A disk with a superblock of the volume may be a node
- * too: the scan leaves it out if it seems to be part of another node.
- */
-static bool probe_place(const char *where, void *arg)
-{
-	struct dstb_super *super;
-	struct place *place = arg;
-	bool is_node;
-	char *holds;
-
-	if (disk_is_busy(where))
-		return false;
-	super = malloc(sizeof(*super));
-	holds = disk_describe(where, &is_node);
-	switch (super ? disk_read_super(where, super) : DSTB_DISK_FOREIGN) {
-	case DSTB_DISK_BLANK:
-		place->may_be = !holds;
-		break;
-	case DSTB_DISK_VALID:
-		place->may_be = !memcmp(super->volume, place->volume, sizeof(place->volume));
-		break;
-	default:
-		break;
-	}
-	free(holds);
-	free(super);
-	return true;
-}
-
-/*
- * Returns true if the saved path may be a node. If the path does not exist, the disk may appear
- * later. If something else has the path now, it is not a node.
- */
-static bool may_be_node(const char *where, const char *volume)
-{
-	struct place place = { .may_be = false };
-
-	if (!path_exists(where))
-		return true;
-	return is_block(where) && parse_uuid(volume, place.volume) &&
-	       probe_with_timeout(where, probe_place, &place, sizeof(place)) && place.may_be;
-}
-
-static bool is_found(const struct scan *scan, const char *where)
-{
+	const json_t *nodes = json_object_get(item->saved.json, "nodes");
 	size_t i;
 
-	for (i = 0; i < scan->nr; i++)
-		if (same_device(scan->found[i].path, where))
+	if (item->kind == EXPORT)
+		return is_to_come(plan, json_text(item->saved.json, "device"));
+	for (i = 0; i < json_array_size(nodes); i++)
+		if (is_to_come(plan, json_text(json_array_get(nodes, i), "where")))
 			return true;
 	return false;
 }
 
-static const char *saved_place(const json_t *nodes, size_t i)
+/* ---- a round ---- */
+
+static bool needs_survey(const struct item *item)
 {
-	return json_text(json_array_get(nodes, i), "where");
+	return json_flag(item->saved.json, "metadata");
 }
 
-static bool is_foreign_node(const json_t *node, const struct dstb_super *super)
+/* Policies and exports wait for no disk and no machine, so this process starts them. */
+static void begin(struct plan *plan, struct item *item)
 {
-	uint8_t uuid[16] = { 0 };
-
-	return parse_uuid(json_text(node, "uuid"), uuid) && !has_node(super, uuid);
+	switch (item->kind) {
+	case POLICY:
+		item->state = start_policy(plan->ctx, &item->saved) ? FAILED : DONE;
+		break;
+	case EXPORT:
+		item->state = start_export(plan->ctx, &item->saved) ? FAILED : DONE;
+		break;
+	case VOLUME:
+		item->state = volume_runs(plan->ctx, &item->saved) ? DONE : SCANNING;
+		child_free(&item->child);
+		plan->stale |= item->state == SCANNING && needs_survey(item);
+		break;
+	}
 }
 
-/*
- * Returns true if the node was removed from the volume after the save. The newest superblock lists
- * neither removed nodes nor replaced ones. If some may have been replaced, this returns false.
- */
-static bool was_removed(const json_t *nodes, size_t index, const struct scan *scan)
+/* Begins each object that has nothing to wait for. Returns true if there was one. */
+static bool begin_ready(struct plan *plan)
 {
-	size_t nr = json_array_size(nodes), foreign = 0, i;
-	const struct dstb_super *super;
+	struct item *item;
+	bool any = false;
 
-	if (!scan->nr)
-		return false;
-	super = newest_super(scan);
-	for (i = 0; i < nr; i++)
-		foreign += is_foreign_node(json_array_get(nodes, i), super);
-	return foreign + super->label.record.nr == nr &&
-	       is_foreign_node(json_array_get(nodes, index), super);
-}
-
-/*
- * Returns how many nodes have no known place: the scan did not find them, and they have no saved
- * address.
- */
-static size_t missing_of(const json_t *nodes, const struct scan *scan)
-{
-	size_t nr = json_array_size(nodes), have = scan->nr, i;
-
-	for (i = 0; i < json_array_size(nodes); i++)
-		have += *saved_place(nodes, i) && !is_device_path(saved_place(nodes, i)) &&
-			!was_removed(nodes, i, scan);
-	/* Some nodes may have been removed after the save. */
-	if (scan->nr && newest_super(scan)->label.record.nr < nr)
-		nr = newest_super(scan)->label.record.nr;
-	return nr > have ? nr - have : 0;
-}
-
-/*
- * Adds the nodes that the scan found, whatever their paths are now. Then adds the remote nodes, and
- * the saved paths of missing nodes, in the saved order. DST identifies nodes that can't be reached
- * by this order, and the others by their superblocks.
- */
-static int find_nodes(const struct item *item, const struct scan *scan,
-		      struct dst_volume_spec *spec)
-{
-	const json_t *nodes = json_object_get(item->json, "nodes");
-	size_t i, missing = missing_of(nodes, scan);
-	const char *where;
-	int err = 0;
-
-	DST_OPTS(dst_node_opts, opts, .may_be_absent = true);
-	for (i = 0; !err && i < scan->nr; i++)
-		err = dst_volume_spec__add_node(spec, scan->found[i].path, NULL);
-	for (i = 0; !err && i < json_array_size(nodes); i++) {
-		where = saved_place(nodes, i);
-		if (!*where)
+	for (item = plan->items; item < plan->items + plan->nr; item++) {
+		if (item->state != WAITING || must_wait(plan, item))
 			continue;
-		if (is_device_path(where)) {
-			if (!missing || is_found(scan, where) ||
-			    !may_be_node(where, json_text(item->json, "uuid")))
-				continue;
-			missing--;
-		} else if (was_removed(nodes, i, scan)) {
-			continue;
-		}
-		err = dst_volume_spec__add_node(spec, where, &opts);
+		begin(plan, item);
+		any = true;
 	}
-	return err;
+	return any;
 }
 
-/* Returns true if the node was saved with an address or as export:NAME, not with a path. */
-static bool is_elsewhere(const json_t *nodes, const uint8_t node[16])
+struct job {
+	const struct plan *plan;
+	struct saved *volume;
+};
+
+/* Runs in the child. It needs its own netlink socket. */
+static int run_job(void *arg)
 {
-	const char *where;
-	char uuid[37];
-	size_t i;
+	const struct job *job = arg;
+	struct context ctx = *job->plan->ctx;
+	struct saved volume = { .name = job->volume->name, .json = job->volume->json };
 
-	uuid_text(node, uuid);
-	for (i = 0; i < json_array_size(nodes); i++) {
-		where = saved_place(nodes, i);
-		if (!strcmp(json_text(json_array_get(nodes, i), "uuid"), uuid))
-			return *where && !is_device_path(where);
-	}
-	return false;
-}
-
-/*
- * Leaves out each disk with the superblock of a node that the volume uses through an export. Such a
- * disk is a copy of the node, for example a snapshot.
- */
-static void drop_copies(const json_t *nodes, struct scan *scan)
-{
-	size_t i, nr = 0;
-
-	for (i = 0; i < scan->nr; i++) {
-		if (!is_elsewhere(nodes, scan->found[i].super->node)) {
-			scan->found[nr++] = scan->found[i];
-			continue;
-		}
-		warn("warning: %s is left out: it is a copy of another node", scan->found[i].path);
-		free(scan->found[i].path);
-		free(scan->found[i].super);
-	}
-	scan->nr = nr;
-}
-
-/*
- * Reports that more nodes were saved than the volume has. restore can't find out which one was
- * removed if the others are in use, or remote.
- */
-static int too_many(const struct context *ctx, struct item *item)
-{
-	free(item->why);
-	if (asprintf(&item->why, "%s. Was a node removed after the last save? %s",
-		     dst_handle__error(ctx->dst),
-		     "Assemble the volume without it, then run dstctl config save") < 0)
-		item->why = NULL;
-	return -1;
-}
-
-/* Finds the disks of this machine that belong to the volume. */
-static int find_disks(const struct item *item, struct scan *scan)
-{
-	const char *uuid = json_text(item->json, "uuid");
-	int status = scan_all(uuid, scan);
-
-	if (status)
-		return status;
-	drop_copies(json_object_get(item->json, "nodes"), scan);
-	return scan_sort(uuid, scan);
-}
-
-static int assemble(const struct context *ctx, struct item *item,
-		    const struct dst_volume_opts *opts)
-{
-	struct dst_volume_spec *spec;
-	struct scan scan;
-	int err;
-
-	if (find_disks(item, &scan)) {
-		/* find_disks() has printed the error. Another try would print it again. */
-		scan_free(&scan);
-		item->given_up = true;
-		return -1;
-	}
-	err = dst_volume_spec__new(ctx->dst, item->name, NULL, opts, &spec);
-	if (!err) {
-		err = find_nodes(item, &scan, spec);
-		if (!err)
-			err = dst_volume__assemble(ctx->dst, spec, NULL);
-		dst_volume_spec__free(spec);
-	}
-	scan_free(&scan);
-	if (err == -E2BIG)
-		return too_many(ctx, item);
-	return err ? failed(ctx, item) : 0;
-}
-
-static int fill_spec(const struct item *item, struct dst_volume_spec *spec)
-{
-	const json_t *nodes = json_object_get(item->json, "nodes"), *node;
-	const char *key;
-	json_t *value;
-	size_t i;
-	int err;
-
-	json_object_foreach(json_object_get(item->json, "params"), key, value) {
-		err = dst_volume_spec__add_param(spec, key, (uint64_t)json_integer_value(value));
-		if (err)
-			return err;
-	}
-	for (i = 0; i < json_array_size(nodes); i++) {
-		node = json_array_get(nodes, i);
-		DST_OPTS(dst_node_opts, opts, .weight = number(node, "weight"),
-			 .zone = number(node, "zone"));
-
-		err = dst_volume_spec__add_node(spec, json_text(node, "where"), &opts);
-		if (err)
-			return err;
-	}
-	return 0;
-}
-
-/* Creates a volume without superblocks again, with its saved settings. */
-static int create(const struct context *ctx, struct item *item, struct dst_volume_opts *opts)
-{
-	struct dst_volume_spec *spec;
-	int err;
-
-	opts->read_only = json_flag(item->json, "read_only");
-	opts->shared = json_flag(item->json, "shared") && !opts->read_only;
-	err = dst_volume_spec__new(ctx->dst, item->name, json_text(item->json, "policy"), opts,
-				   &spec);
-	if (err)
-		return failed(ctx, item);
-	err = fill_spec(item, spec);
-	if (!err)
-		err = dst_volume__create(ctx->dst, spec);
-	dst_volume_spec__free(spec);
-	return err ? failed(ctx, item) : 0;
-}
-
-static int restore_volume(const struct context *ctx, struct item *item)
-{
-	uint8_t uuid[16] = { 0 };
-	int err;
-
-	DST_OPTS(dst_volume_opts, opts, .uuid = uuid, .no_wait = json_flag(item->json, "no_wait"),
-		 .checksum = json_flag(item->json, "checksum"),
-		 .connections = number(item->json, "connections"),
-		 .io_timeout_ms = number(item->json, "io_timeout_ms"));
-	if (!parse_uuid(json_text(item->json, "uuid"), uuid)) {
-		free(item->why);
-		item->why = strdup("its uuid is invalid");
-		return -1;
-	}
-	err = dst_volume__for_each(ctx->dst, item->name, one_volume, uuid);
-	if (!err)
+	ctx.dst = dst_handle__new();
+	if (!ctx.dst)
+		return EXIT_REFUSED;
+	if (!start_volume(&ctx, &volume, &job->plan->survey)) {
+		wait_for_udev(volume.name);
 		return 0;
-	if (json_flag(item->json, "metadata")) {
-		opts.has_grace = true;
-		opts.grace_ms = number(item->json, "grace_ms");
-		err = assemble(ctx, item, &opts);
-	} else {
-		err = create(ctx, item, &opts);
 	}
-	/* An export or another volume may use this one by its link. */
-	if (!err && wait_for_link(item->name))
-		item->given_up = true;
-	return item->given_up ? -1 : err;
+	return volume.why ? refuse("volume %s: %s", volume.name, volume.why) : EXIT_REFUSED;
+}
+
+/* Starts a process for each volume whose disks are known. @complete: the survey is complete. */
+static void start_jobs(struct plan *plan, bool complete)
+{
+	struct item *item;
+	int err;
+
+	for (item = plan->items; item < plan->items + plan->nr; item++) {
+		struct job job = { plan, &item->saved };
+
+		if (item->state != SCANNING)
+			continue;
+		if (!complete && needs_survey(item) &&
+		    !disks_are_in_place(&item->saved, &plan->survey))
+			continue;
+		err = child_start(&item->child, run_job, &job);
+		item->state = err ? FAILED : STARTING;
+		free(item->saved.why);
+		if (!err || asprintf(&item->saved.why, "can't start a process: %s",
+				     strerror(-err)) < 0)
+			item->saved.why = NULL;
+	}
+}
+
+/* Takes the results of the processes that have ended. Returns true if there was one. */
+static bool finish_jobs(struct plan *plan)
+{
+	bool any = false, updated = false;
+	struct item *item;
+
+	for (item = plan->items; item < plan->items + plan->nr; item++) {
+		if (item->state != STARTING || item->child.pid)
+			continue;
+		any = true;
+		item->state = FAILED;
+		if (item->child.status)
+			continue;
+		/* Other objects may use the link. One update serves all these volumes. */
+		if (!updated)
+			plan->status |= update_links();
+		updated = true;
+		item->state = check_link(item->saved.name) ? GIVEN_UP : DONE;
+		plan->progress = true;
+	}
+	return any;
+}
+
+static struct item *find_state(const struct plan *plan, enum state state)
+{
+	struct item *item;
+
+	for (item = plan->items; item < plan->items + plan->nr; item++)
+		if (item->state == state)
+			return item;
+	return NULL;
+}
+
+/* Starts what can start now, then waits for news. Returns false at the end of the round. */
+static bool advance(struct plan *plan)
+{
+	struct item *item;
+	int timeout_ms;
+
+	/* Exports come first: the survey must not take their disks for unused nodes. */
+	while (begin_ready(plan))
+		;
+	/* The survey opens disks exclusively, so it comes before the assemblies that need them. */
+	if (plan->stale)
+		plan->status |= survey_update(&plan->survey);
+	plan->stale = false;
+	timeout_ms = survey_check(&plan->survey);
+	start_jobs(plan, timeout_ms < 0);
+	if (finish_jobs(plan))
+		return true;
+	if (find_state(plan, SCANNING) || find_state(plan, STARTING)) {
+		children_wait(timeout_ms);
+		return true;
+	}
+	/* If objects are left, they wait for each other. Try the first one all the same. */
+	item = find_state(plan, WAITING);
+	if (item)
+		begin(plan, item);
+	return item;
+}
+
+/* Tries each object that is left once. Returns true if another round may start more. */
+static bool run_round(struct plan *plan)
+{
+	struct item *item;
+
+	for (item = plan->items; item < plan->items + plan->nr; item++)
+		if (item->state == FAILED)
+			item->state = WAITING;
+	survey_forget_answers(&plan->survey);
+	plan->progress = false;
+	while (advance(plan))
+		;
+	return plan->progress && find_state(plan, FAILED);
 }
 
 /* ---- all of it ---- */
 
-static int plan_array(struct plan *plan, const json_t *all, const char *key, const char *kind,
-		      int (*restore_one)(const struct context *ctx, struct item *item))
+static int plan_array(struct plan *plan, const json_t *all, const char *key, enum kind kind)
 {
 	const json_t *array = json_object_get(all, key), *json;
 	struct item *items;
@@ -470,8 +309,9 @@ static int plan_array(struct plan *plan, const json_t *all, const char *key, con
 		json = json_array_get(array, i);
 		if (!*json_text(json, "name"))
 			return refuse("\"%s\": an entry has no name", key);
-		items[plan->nr++] = (struct item){ .kind = kind, .name = json_text(json, "name"),
-						   .json = json, .restore = restore_one };
+		items[plan->nr++] = (struct item){
+			.saved = { .name = json_text(json, "name"), .json = json }, .kind = kind,
+		};
 	}
 	return 0;
 }
@@ -481,26 +321,24 @@ static int make_plan(struct plan *plan, const json_t *all)
 	if (json_integer_value(json_object_get(all, "version")) != CONFIG_VERSION)
 		return refuse("unsupported configuration format: \"version\" is not %d",
 			      CONFIG_VERSION);
-	return plan_array(plan, all, "policies", "policy", restore_policy) ||
-	       plan_array(plan, all, "exports", "export", restore_export) ||
-	       plan_array(plan, all, "volumes", "volume", restore_volume);
+	return plan_array(plan, all, "policies", POLICY) ||
+	       plan_array(plan, all, "exports", EXPORT) ||
+	       plan_array(plan, all, "volumes", VOLUME);
 }
 
-/* Tries to restore each object that is left. Returns true if this restored any. */
-static bool start_pending(struct plan *plan)
+/* Prints the messages of the last attempt. */
+static void print_messages(const struct item *item)
 {
-	bool progress = false;
-	size_t i;
+	const char *why = item->saved.why;
 
-	for (i = 0; i < plan->nr; i++) {
-		struct item *item = &plan->items[i];
-
-		if (item->done || item->given_up || item->restore(plan->ctx, item))
-			continue;
-		item->done = true;
-		progress = true;
-	}
-	return progress;
+	if (item->child.len)
+		fwrite(item->child.output, item->child.len, 1, stderr);
+	if (item->state != FAILED || (item->child.len && item->child.status > 0))
+		return;
+	if (!why && item->kind == VOLUME && item->child.status < 0)
+		why = "the process that starts it was killed";
+	refuse("%s %s: %s", kind_names[item->kind], item->saved.name,
+	       why && *why ? why : "out of memory");
 }
 
 static int report_failures(const struct plan *plan)
@@ -508,17 +346,14 @@ static int report_failures(const struct plan *plan)
 	json_t *done = json_array(), *left = json_array();
 	const struct item *item;
 	int status = 0;
-	size_t i;
 
-	for (i = 0; i < plan->nr; i++) {
-		item = &plan->items[i];
-		json_array_append_new(item->done ? done : left,
-				      json_sprintf("%s %s", item->kind, item->name));
-		if (item->given_up)
+	for (item = plan->items; item < plan->items + plan->nr; item++) {
+		print_messages(item);
+		json_array_append_new(item->state == DONE ? done : left,
+				      json_sprintf("%s %s", kind_names[item->kind],
+						   item->saved.name));
+		if (item->state != DONE)
 			status = EXIT_REFUSED;
-		else if (!item->done)
-			status = refuse("%s %s: %s", item->kind, item->name,
-					item->why && *item->why ? item->why : "out of memory");
 	}
 	if (plan->ctx->json) {
 		print_json(json_pack("{s:o, s:o}", "restored", done, "failed", left));
@@ -547,12 +382,16 @@ int config_restore(struct context *ctx)
 	status = make_plan(&plan, all);
 	if (!status) {
 		status = load_keys(NULL);
-		while (start_pending(&plan))
+		while (run_round(&plan))
 			;
+		status |= plan.status;
 		status |= report_failures(&plan);
 	}
-	for (i = 0; i < plan.nr; i++)
-		free(plan.items[i].why);
+	for (i = 0; i < plan.nr; i++) {
+		free(plan.items[i].saved.why);
+		child_free(&plan.items[i].child);
+	}
+	survey_free(&plan.survey);
 	free(plan.items);
 	json_decref(all);
 	return status;

@@ -48,6 +48,8 @@ struct scan {
 bool udev_runs(void);
 char *volume_link(const char *device);
 int update_links(void);
+void wait_for_udev(const char *name);
+int check_link(const char *name);
 int wait_for_link(const char *name);
 
 /**
@@ -91,7 +93,6 @@ void survey_forget_answers(struct survey *survey);
 void survey_free(struct survey *survey);
 
 /* scan.c */
-int scan_all(const char *volume, struct scan *scan);
 int scan_sort(const char *volume, struct scan *scan);
 int scan_for(const char *volume, struct scan *scan);
 const struct dstb_super *newest_super(const struct scan *scan);

@@ -112,8 +112,8 @@ int update_links(void)
 	return status;
 }
 
-/* Returns when the link of a new volume exists, with an exit status. */
-int wait_for_link(const char *name)
+/* Gives udev some time to make the link of a new volume. */
+void wait_for_udev(const char *name)
 {
 	int64_t end = now_ms() + (udev_runs() ? UDEV_WAIT_MS : 0);
 	char path[64];
@@ -121,10 +121,23 @@ int wait_for_link(const char *name)
 	snprintf(path, sizeof(path), LINK_FOLDER "%s", name);
 	while (now_ms() < end && !is_current(path))
 		usleep(20 * 1000);
-	if (update_links())
-		return EXIT_REFUSED;
+}
+
+/* Prints an error if the link of a new volume is wrong or missing. Returns an exit status. */
+int check_link(const char *name)
+{
+	char path[64];
+
+	snprintf(path, sizeof(path), LINK_FOLDER "%s", name);
 	if (is_current(path))
 		return 0;
 	return refuse("volume %s was started, but %s does not lead to it. Is /dev a devtmpfs?",
 		      name, path);
+}
+
+/* Returns when the link of a new volume exists, with an exit status. */
+int wait_for_link(const char *name)
+{
+	wait_for_udev(name);
+	return update_links() ? EXIT_REFUSED : check_link(name);
 }

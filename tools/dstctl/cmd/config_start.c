@@ -1,0 +1,442 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Starts one saved policy, export or volume. config_restore.c decides when.
+ */
+#include <ctype.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cmd/config.h"
+
+/* Keeps the library's error message. */
+static int failed(const struct context *ctx, struct saved *item)
+{
+	free(item->why);
+	item->why = strdup(dst_handle__error(ctx->dst));
+	return -1;
+}
+
+static uint32_t number(const json_t *json, const char *key)
+{
+	return (uint32_t)json_integer_value(json_object_get(json, key));
+}
+
+/* Returns "" for an element that is not a string. The library refuses this address. */
+static const char *text_at(const json_t *array, size_t i)
+{
+	const char *text = json_string_value(json_array_get(array, i));
+
+	return text ? text : "";
+}
+
+/* ---- policies, exports ---- */
+
+static int one_policy(const struct dst_policy_info *info, void *arg)
+{
+	(void)info;
+	(void)arg;
+	return 0;
+}
+
+int start_policy(const struct context *ctx, struct saved *item)
+{
+	if (!dst_policy__for_each(ctx->dst, item->name, one_policy, NULL) ||
+	    !dst_policy__load(ctx->dst, item->name, NULL))
+		return 0;
+	return failed(ctx, item);
+}
+
+/* Returns 1 if the export has another device, or lets in other peers. */
+static int one_export(const struct dst_export_info *info, void *arg)
+{
+	const json_t *allow = json_object_get(arg, "allow");
+	const char *device = json_text(arg, "device");
+	size_t i;
+
+	if (info->tls != json_flag(arg, "tls") || info->nr_allow != json_array_size(allow))
+		return 1;
+	for (i = 0; i < info->nr_allow; i++)
+		if (strcmp(info->allow[i], text_at(allow, i)))
+			return 1;
+	return strcmp(info->device, device) && !same_device(info->device, device);
+}
+
+int start_export(const struct context *ctx, struct saved *item)
+{
+	const json_t *listen = json_object_get(item->json, "listen");
+	const json_t *allow = json_object_get(item->json, "allow");
+	struct dst_export_spec *spec;
+	size_t i;
+	int err;
+
+	DST_OPTS(dst_export_opts, opts, .read_only = json_flag(item->json, "read_only"),
+		 .shared = json_flag(item->json, "shared"), .tls = json_flag(item->json, "tls"),
+		 .max_sessions = number(item->json, "max_sessions"));
+	err = dst_export__for_each(ctx->dst, item->name, one_export, (void *)item->json);
+	if (!err)
+		return 0;
+	if (dst_export_spec__new(ctx->dst, item->name, json_text(item->json, "device"), &opts,
+				 &spec))
+		return failed(ctx, item);
+	for (i = 0, err = 0; !err && i < json_array_size(listen); i++)
+		err = dst_export_spec__add_listen(spec, text_at(listen, i));
+	for (i = 0; !err && i < json_array_size(allow); i++)
+		err = dst_export_spec__allow(spec, text_at(allow, i));
+	if (!err)
+		err = dst_export__add(ctx->dst, spec);
+	dst_export_spec__free(spec);
+	return err ? failed(ctx, item) : 0;
+}
+
+/* ---- volumes ---- */
+
+static bool parse_uuid(const char *text, uint8_t uuid[16])
+{
+	int digits = 0, value;
+
+	for (; *text; text++) {
+		if (*text == '-')
+			continue;
+		if (!isxdigit((unsigned char)*text) || digits == 32)
+			return false;
+		value = isdigit((unsigned char)*text) ? *text - '0' :
+							tolower((unsigned char)*text) - 'a' + 10;
+		if (digits % 2)
+			uuid[digits / 2] |= (uint8_t)value;
+		else
+			uuid[digits / 2] = (uint8_t)(value << 4);
+		digits++;
+	}
+	return digits == 32;
+}
+
+static int one_volume(const struct dst_volume_info *info, void *arg)
+{
+	return memcmp(info->uuid, arg, 16) ? 1 : 0;
+}
+
+/**
+ * struct place - a saved path that the scan did not find to be a node
+ * @volume:	uuid of the volume
+ * @may_be:	the disk may be a node of the volume
+ */
+struct place {
+	uint8_t volume[16];
+	bool may_be;
+};
+
+/*
+ * A blank disk may have replaced the node. A disk with a superblock of the volume may be a node
+ * too: the scan leaves it out if it seems to be part of another node.
+ *
+ * Other disks are not opened exclusively, because the assembly of their volume could fail then.
+ */
+static bool probe_place(const char *where, void *arg)
+{
+	struct dstb_super *super = malloc(sizeof(*super));
+	struct place *place = arg;
+	char *holds = NULL;
+	bool is_node;
+
+	switch (super ? disk_read_super(where, super) : DSTB_DISK_FOREIGN) {
+	case DSTB_DISK_BLANK:
+		holds = disk_describe(where, &is_node);
+		place->may_be = !holds;
+		break;
+	case DSTB_DISK_VALID:
+		place->may_be = !memcmp(super->volume, place->volume, sizeof(place->volume));
+		break;
+	default:
+		break;
+	}
+	free(holds);
+	free(super);
+	return place->may_be && !disk_is_busy(where);
+}
+
+/*
+ * Returns true if the saved path may be a node. If the path does not exist, the disk may appear
+ * later. If something else has the path now, it is not a node.
+ */
+static bool may_be_node(const char *where, const char *volume)
+{
+	struct place place = { .may_be = false };
+
+	if (!path_exists(where))
+		return true;
+	return is_block(where) && parse_uuid(volume, place.volume) &&
+	       probe_with_timeout(where, probe_place, &place, sizeof(place)) && place.may_be;
+}
+
+static bool is_found(const struct scan *scan, const char *where)
+{
+	size_t i;
+
+	for (i = 0; i < scan->nr; i++)
+		if (same_device(scan->found[i].path, where))
+			return true;
+	return false;
+}
+
+static const char *saved_place(const json_t *nodes, size_t i)
+{
+	return json_text(json_array_get(nodes, i), "where");
+}
+
+static bool is_foreign_node(const json_t *node, const struct dstb_super *super)
+{
+	uint8_t uuid[16] = { 0 };
+
+	return parse_uuid(json_text(node, "uuid"), uuid) && !has_node(super, uuid);
+}
+
+/*
+ * Returns true if the node was removed from the volume after the save. The newest superblock lists
+ * neither removed nodes nor replaced ones. If some may have been replaced, this returns false.
+ */
+static bool was_removed(const json_t *nodes, size_t index, const struct scan *scan)
+{
+	size_t nr = json_array_size(nodes), foreign = 0, i;
+	const struct dstb_super *super;
+
+	if (!scan->nr)
+		return false;
+	super = newest_super(scan);
+	for (i = 0; i < nr; i++)
+		foreign += is_foreign_node(json_array_get(nodes, i), super);
+	return foreign + super->label.record.nr == nr &&
+	       is_foreign_node(json_array_get(nodes, index), super);
+}
+
+/*
+ * Returns how many nodes have no known place: the scan did not find them, and they have no saved
+ * address.
+ */
+static size_t missing_of(const json_t *nodes, const struct scan *scan)
+{
+	size_t nr = json_array_size(nodes), have = scan->nr, i;
+
+	for (i = 0; i < json_array_size(nodes); i++)
+		have += *saved_place(nodes, i) && !is_device_path(saved_place(nodes, i)) &&
+			!was_removed(nodes, i, scan);
+	/* Some nodes may have been removed after the save. */
+	if (scan->nr && newest_super(scan)->label.record.nr < nr)
+		nr = newest_super(scan)->label.record.nr;
+	return nr > have ? nr - have : 0;
+}
+
+/*
+ * Adds the nodes that the scan found, whatever their paths are now. Then adds the remote nodes, and
+ * the saved paths of missing nodes, in the saved order. DST identifies nodes that can't be reached
+ * by this order, and the others by their superblocks.
+ */
+static int find_nodes(const struct saved *item, const struct survey *survey,
+		      const struct scan *scan, struct dst_volume_spec *spec)
+{
+	const json_t *nodes = json_object_get(item->json, "nodes");
+	size_t i, missing = missing_of(nodes, scan);
+	const char *where;
+	int err = 0;
+
+	DST_OPTS(dst_node_opts, opts, .may_be_absent = true);
+	for (i = 0; !err && i < scan->nr; i++)
+		err = dst_volume_spec__add_node(spec, scan->found[i].path, NULL);
+	for (i = 0; !err && i < json_array_size(nodes); i++) {
+		where = saved_place(nodes, i);
+		if (!*where)
+			continue;
+		if (is_device_path(where)) {
+			if (!missing || is_found(scan, where) || survey_timed_out(survey, where) ||
+			    !may_be_node(where, json_text(item->json, "uuid")))
+				continue;
+			missing--;
+		} else if (was_removed(nodes, i, scan)) {
+			continue;
+		}
+		err = dst_volume_spec__add_node(spec, where, &opts);
+	}
+	return err;
+}
+
+/* Returns true if the node was saved with an address or as export:NAME, not with a path. */
+static bool is_elsewhere(const json_t *nodes, const uint8_t node[16])
+{
+	const char *where;
+	char uuid[37];
+	size_t i;
+
+	uuid_text(node, uuid);
+	for (i = 0; i < json_array_size(nodes); i++) {
+		where = saved_place(nodes, i);
+		if (!strcmp(json_text(json_array_get(nodes, i), "uuid"), uuid))
+			return *where && !is_device_path(where);
+	}
+	return false;
+}
+
+/*
+ * Leaves out each disk with the superblock of a node that the volume uses through an export. Such a
+ * disk is a copy of the node, for example a snapshot.
+ */
+static void drop_copies(const json_t *nodes, struct scan *scan)
+{
+	size_t i, nr = 0;
+
+	for (i = 0; i < scan->nr; i++) {
+		if (!is_elsewhere(nodes, scan->found[i].super->node)) {
+			scan->found[nr++] = scan->found[i];
+			continue;
+		}
+		/* The export itself may have taken the disk after the survey. */
+		if (!disk_is_busy(scan->found[i].path))
+			warn("warning: %s is left out: it is a copy of another node",
+			     scan->found[i].path);
+		free(scan->found[i].path);
+		free(scan->found[i].super);
+	}
+	scan->nr = nr;
+}
+
+/*
+ * Reports that more nodes were saved than the volume has. restore can't find out which one was
+ * removed if the others are in use, or remote.
+ */
+static int too_many(const struct context *ctx, struct saved *item)
+{
+	free(item->why);
+	if (asprintf(&item->why, "%s. Was a node removed after the last save? %s",
+		     dst_handle__error(ctx->dst),
+		     "Assemble the volume without it, then run dstctl config save") < 0)
+		item->why = NULL;
+	return -1;
+}
+
+/* Finds the disks of this machine that belong to the volume. */
+static int find_disks(const struct saved *item, const struct survey *survey, struct scan *scan)
+{
+	const char *uuid = json_text(item->json, "uuid");
+	int status = survey_pick(survey, uuid, scan);
+
+	if (status)
+		return status;
+	drop_copies(json_object_get(item->json, "nodes"), scan);
+	return scan_sort(uuid, scan);
+}
+
+static int assemble(const struct context *ctx, struct saved *item, const struct survey *survey,
+		    const struct dst_volume_opts *opts)
+{
+	struct dst_volume_spec *spec;
+	struct scan scan;
+	int err;
+
+	if (find_disks(item, survey, &scan)) {
+		/* find_disks() has printed the error. */
+		scan_free(&scan);
+		return -1;
+	}
+	err = dst_volume_spec__new(ctx->dst, item->name, NULL, opts, &spec);
+	if (!err) {
+		err = find_nodes(item, survey, &scan, spec);
+		if (!err)
+			err = dst_volume__assemble(ctx->dst, spec, NULL);
+		dst_volume_spec__free(spec);
+	}
+	scan_free(&scan);
+	if (err == -E2BIG)
+		return too_many(ctx, item);
+	return err ? failed(ctx, item) : 0;
+}
+
+static int fill_spec(const struct saved *item, struct dst_volume_spec *spec)
+{
+	const json_t *nodes = json_object_get(item->json, "nodes"), *node;
+	const char *key;
+	json_t *value;
+	size_t i;
+	int err;
+
+	json_object_foreach(json_object_get(item->json, "params"), key, value) {
+		err = dst_volume_spec__add_param(spec, key, (uint64_t)json_integer_value(value));
+		if (err)
+			return err;
+	}
+	for (i = 0; i < json_array_size(nodes); i++) {
+		node = json_array_get(nodes, i);
+		DST_OPTS(dst_node_opts, opts, .weight = number(node, "weight"),
+			 .zone = number(node, "zone"));
+
+		err = dst_volume_spec__add_node(spec, json_text(node, "where"), &opts);
+		if (err)
+			return err;
+	}
+	return 0;
+}
+
+/* Creates a volume without superblocks again, with its saved settings. */
+static int create(const struct context *ctx, struct saved *item, struct dst_volume_opts *opts)
+{
+	struct dst_volume_spec *spec;
+	int err;
+
+	opts->read_only = json_flag(item->json, "read_only");
+	opts->shared = json_flag(item->json, "shared") && !opts->read_only;
+	err = dst_volume_spec__new(ctx->dst, item->name, json_text(item->json, "policy"), opts,
+				   &spec);
+	if (err)
+		return failed(ctx, item);
+	err = fill_spec(item, spec);
+	if (!err)
+		err = dst_volume__create(ctx->dst, spec);
+	dst_volume_spec__free(spec);
+	return err ? failed(ctx, item) : 0;
+}
+
+bool volume_runs(const struct context *ctx, const struct saved *item)
+{
+	uint8_t uuid[16] = { 0 };
+
+	return parse_uuid(json_text(item->json, "uuid"), uuid) &&
+	       !dst_volume__for_each(ctx->dst, item->name, one_volume, uuid);
+}
+
+/*
+ * Returns true if the volume need not wait for the rest of the survey: each local node has answered
+ * at its saved path. A disk at another path may be a copy of a node that is slow to answer.
+ */
+bool disks_are_in_place(const struct saved *item, const struct survey *survey)
+{
+	const json_t *nodes = json_object_get(item->json, "nodes");
+	uint8_t uuid[16] = { 0 };
+	size_t i;
+
+	for (i = 0; i < json_array_size(nodes); i++)
+		if (is_device_path(saved_place(nodes, i)) &&
+		    (!parse_uuid(json_text(json_array_get(nodes, i), "uuid"), uuid) ||
+		     !survey_has_node(survey, uuid, saved_place(nodes, i))))
+			return false;
+	return true;
+}
+
+/* Some errors are printed, and then @item has no reason. */
+int start_volume(const struct context *ctx, struct saved *item, const struct survey *survey)
+{
+	uint8_t uuid[16] = { 0 };
+
+	DST_OPTS(dst_volume_opts, opts, .uuid = uuid, .no_wait = json_flag(item->json, "no_wait"),
+		 .checksum = json_flag(item->json, "checksum"),
+		 .connections = number(item->json, "connections"),
+		 .io_timeout_ms = number(item->json, "io_timeout_ms"));
+	if (!parse_uuid(json_text(item->json, "uuid"), uuid)) {
+		free(item->why);
+		item->why = strdup("its uuid is invalid");
+		return -1;
+	}
+	if (!json_flag(item->json, "metadata"))
+		return create(ctx, item, &opts);
+	opts.has_grace = true;
+	opts.grace_ms = number(item->json, "grace_ms");
+	return assemble(ctx, item, survey, &opts);
+}
