@@ -6,14 +6,22 @@
  * DST_WIRE_HANDSHAKE_MS limits its time. With TLS, the limit applies separately before, during and
  * after the TLS handshake. A forced stop of the volume cancels the handshake.
  */
+#include <linux/delay.h>
 #include <linux/net.h>
 #include <linux/random.h>
+#include <linux/sched/signal.h>
 #include <linux/slab.h>
 #include <net/sock.h>
 
 #include "initiator/initiator.h"
 #include "net/tlshd.h"
 #include "net/transport.h"
+
+/* For how long a handshake is repeated if the target has no room for it, and the longest pause. */
+#define CROWDED_MS	10000
+#define CROWDED_PAUSE_MS 400
+
+static atomic_t nr_handshakes = ATOMIC_INIT(0); /* in progress on this machine */
 
 struct hello_msg {
 	struct dst_wire_hdr hdr;
@@ -28,6 +36,8 @@ struct handshake {
 	unsigned long deadline;		/* in jiffies */
 	struct netlink_ext_ack *extack;
 	struct dstb_tls tls;		/* unused without TLS */
+	bool answered;			/* the target has sent a header */
+	bool crowded;			/* the target may have too many handshakes in progress */
 };
 
 static void hello_fill(struct hello_msg *m, const struct dstb_session_config *cfg, u32 conn,
@@ -128,7 +138,7 @@ static int protocol_error(const struct handshake *hs, const char *why)
 }
 
 /* Sends a message, and receives the header of the answer. A REJECT is an error. */
-static int exchange(const struct handshake *hs, void *request, size_t len,
+static int exchange(struct handshake *hs, void *request, size_t len,
 		    struct dstb_wire_msg *answer)
 {
 	struct dst_wire_hdr hdr;
@@ -136,15 +146,18 @@ static int exchange(const struct handshake *hs, void *request, size_t len,
 	int err;
 
 	err = transfer(hs, request, len, true) ?: transfer(hs, &hdr, sizeof(hdr), false);
+	/* A target without room closes a new connection at once. */
+	hs->crowded = !hs->answered && (err == -ECONNRESET || err == -EPIPE);
 	if (err)
 		return io_failed(hs, err);
+	hs->answered = true;
 	why = dstb_wire_decode(&hdr, answer);
 	if (why)
 		return protocol_error(hs, why);
 	return answer->op == DST_WIRE_REJECT ? receive_reject(hs, answer) : 0;
 }
 
-static int exchange_hello(const struct handshake *hs, struct hello_msg *hello,
+static int exchange_hello(struct handshake *hs, struct hello_msg *hello,
 			  struct dst_wire_welcome *welcome)
 {
 	struct dstb_wire_msg msg;
@@ -186,8 +199,10 @@ static int start_tls(struct handshake *hs)
 	msg.tag = hs->tls.method;
 	dstb_wire_encode(&hdr, &msg);
 	/* This answer is not authenticated. So its status must not suspend anything. */
-	if (exchange(hs, &hdr, sizeof(hdr), &msg))
+	if (exchange(hs, &hdr, sizeof(hdr), &msg)) {
+		hs->crowded |= msg.op == DST_WIRE_REJECT && msg.status == DST_WIRE_ELIMIT;
 		return -EACCES;
+	}
 	if (msg.op != DST_WIRE_STARTTLS || msg.flags != DST_WIRE_F_REPLY)
 		return protocol_error(hs, "no reply to STARTTLS");
 	return run_tls(hs);
@@ -219,6 +234,61 @@ static const char *connect_error(int err)
 	}
 }
 
+/* Connects, and runs the handshake. After an error no socket is left. */
+static int attempt(struct handshake *hs, struct hello_msg *hello, struct dst_wire_welcome *welcome)
+{
+	const struct dstb_session_config *cfg = hs->cfg;
+	int err;
+
+	*hs = (struct handshake){
+		.cfg = cfg, .extack = hs->extack,
+		.deadline = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS),
+	};
+	dstb_addr_text(cfg->addr, hs->target, sizeof(hs->target));
+	err = dstb_transport_connect(cfg->client->net, cfg->addr, DST_WIRE_HANDSHAKE_MS,
+				     &cfg->client->dead, &hs->sock);
+	if (err) {
+		dstb_set_error_msg(hs->extack, "%s: %s", hs->target, connect_error(err));
+		return err;
+	}
+	if (cfg->addr->transport == DST_TRANSPORT_TLS)
+		err = start_tls(hs);
+	if (!err)
+		err = exchange_hello(hs, hello, welcome);
+	if (err)
+		dstb_transport_release(hs->sock);
+	return err;
+}
+
+/*
+ * A target limits the handshakes of one peer, and many volumes that start at once exceed the limit.
+ * An assembly would then leave out a healthy node. So try again, but only if other handshakes of
+ * this machine can be the cause.
+ */
+static int attempt_until_room(struct handshake *hs, struct hello_msg *hello,
+			      struct dst_wire_welcome *welcome)
+{
+	unsigned long end = jiffies + msecs_to_jiffies(CROWDED_MS);
+	bool others;
+	int err;
+
+	atomic_inc(&nr_handshakes);
+	for (;;) {
+		others = atomic_read(&nr_handshakes) > 1;
+		err = attempt(hs, hello, welcome);
+		others |= atomic_read(&nr_handshakes) > 1;
+		if (!hs->crowded || !others || time_after(jiffies, end))
+			break;
+		msleep(get_random_u32_inclusive(20, CROWDED_PAUSE_MS));
+		if (READ_ONCE(hs->cfg->client->dead) || fatal_signal_pending(current))
+			break;
+		if (hs->extack)
+			hs->extack->_msg = NULL;
+	}
+	atomic_dec(&nr_handshakes);
+	return err;
+}
+
 /**
  * dstb_handshake() - open one connection of a session
  * @cfg:	the volume that connects, and the export
@@ -236,31 +306,16 @@ struct socket *dstb_handshake(const struct dstb_session_config *cfg, u32 conn, u
 			      struct netlink_ext_ack *extack)
 {
 	struct hello_msg *hello __free(kfree) = kzalloc(sizeof(*hello), GFP_KERNEL);
-	struct handshake hs = {
-		.cfg = cfg, .extack = extack,
-		.deadline = jiffies + msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS),
-	};
+	struct handshake hs = { .cfg = cfg, .extack = extack };
 	bool unverified;
 	int err;
 
 	if (!hello)
 		return ERR_PTR(-ENOMEM);
-	dstb_addr_text(cfg->addr, hs.target, sizeof(hs.target));
 	hello_fill(hello, cfg, conn, nr_conns, session);
 	unverified = cfg->add_unverified && cfg->add_unverified(&hello->hello);
-	err = dstb_transport_connect(cfg->client->net, cfg->addr, DST_WIRE_HANDSHAKE_MS,
-				     &cfg->client->dead, &hs.sock);
-	if (err) {
-		dstb_set_error_msg(extack, "%s: %s", hs.target, connect_error(err));
-		return ERR_PTR(err);
-	}
-	if (cfg->addr->transport == DST_TRANSPORT_TLS)
-		err = start_tls(&hs);
-	if (!err)
-		err = exchange_hello(&hs, hello, welcome);
+	err = attempt_until_room(&hs, hello, welcome);
 	if (err == -ELOOP && unverified)
 		dstb_stacking_note_unverified(extack);
-	if (err)
-		dstb_transport_release(hs.sock);
 	return err ? ERR_PTR(err) : hs.sock;
 }

@@ -158,6 +158,14 @@ static bool tls_has_room(const struct dstb_tconn *tc)
 	return all < limit_for(tc->listener, &tc->peer, MAX_TLS) && same < MAX_TLS_FROM_ONE;
 }
 
+/* Unlike deny(), this tells the peer that another attempt may succeed. */
+static void defer_tls(struct dstb_tconn *tc)
+{
+	strscpy(tc->ctl->text, "the target has too many TLS handshakes under way: try again");
+	record_denial(tc->listener, NULL, &tc->peer, tc->ctl->text);
+	dstb_tconn_answer(tc, DST_WIRE_ELIMIT);
+}
+
 static bool may_begin_tls(struct dstb_tconn *tc)
 {
 	guard(mutex)(&dstb_target_lock);
@@ -167,7 +175,7 @@ static bool may_begin_tls(struct dstb_tconn *tc)
 		 !is_expected(tc->listener, &tc->peer, true))
 		deny(tc, NULL, "the target offers no export with TLS to this address (--tls)");
 	else if (!tls_has_room(tc))
-		deny(tc, NULL, "the target has too many TLS handshakes under way: try again");
+		defer_tls(tc);
 	else
 		dstb_tconn_expect(tc, DSTB_TCONN_TLS);
 	return !tc->answered;

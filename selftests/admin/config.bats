@@ -237,6 +237,22 @@ load ../lib/members
 	equal status $status 1
 }
 
+# Guards against: the target closes connections above its limit for one address, and healthy nodes are left out.
+@test "more volumes than a target admits at once can start together" {
+	policies linear
+	far
+	# An export allows 4 readers from one peer.
+	local i
+	disk a 4 > /dev/null
+	for i in {0..17}; do ns=far exported "e$i" /dev/a --listen "dst://$far" --read-only; done
+	# Connections are accepted, but their HELLO is held back.
+	in_ns far nft 'table inet hold { chain in { type filter hook input priority 0; tcp flags & psh == psh drop; }; }'
+	release() { sleep 2; in_ns far nft delete table inet hold; }
+	background release
+	start() { volume "v$1" --policy linear --read-only --connections 1 "dst://$far/e$(($1 / 4))" > /dev/null; }
+	together 70 start
+}
+
 # leaves HOST: runs the command of dst-leave.service, which runs at shutdown
 leaves() { in_ns "$1" /usr/lib/dst/leave; }
 
