@@ -296,3 +296,20 @@ leaves() { in_ns "$1" /usr/lib/dst/leave; }
 	equal volumes "$(dstctl volume list --json | jq length)" 0
 	equal exports "$(dstctl export list --json | jq length)" 0
 }
+
+# Guards against: after each export, the shutdown tries to stop each volume in turn.
+@test "the work of a shutdown does not grow with exports times volumes" {
+	policies linear
+	local i
+	for i in {1..8}; do
+		volume "v$i" --policy linear "$(disk "a$i" 4)"
+		exported "e$i" "/dev/dst/v$i"
+	done
+	# The script runs each command through timeout.
+	printf '%s\n' '#!/bin/sh' "echo \"\$*\" >> $BATS_TEST_TMPDIR/trace" "exec $(command -v timeout) \"\$@\"" > "$BATS_TEST_TMPDIR/timeout"
+	chmod +x "$BATS_TEST_TMPDIR/timeout"
+	PATH=$BATS_TEST_TMPDIR:$PATH leaves init
+	equal volumes "$(dstctl volume list --json | jq length)" 0
+	# Each volume is tried once before its export ends, and once after.
+	equal stops "$(grep -c 'volume stop' "$BATS_TEST_TMPDIR/trace")" 16
+}
