@@ -318,6 +318,7 @@ int dstb_workqueues_init(void)
 	dstb_digest_wq = alloc_workqueue("dstb_digest", WQ_UNBOUND | WQ_MEM_RECLAIM,
 					 num_online_cpus());
 	dstb_queue_wq = alloc_workqueue("dstb_queue", WQ_PERCPU | WQ_MEM_RECLAIM, 0);
-	run_wq = alloc_workqueue("dstb_run", WQ_UNBOUND, 0);
+	/* At shutdown all volumes stop at once, and each may wait for a dead machine. */
+	run_wq = alloc_workqueue("dstb_run", WQ_UNBOUND, WQ_MAX_ACTIVE);
 	return dstb_wq && dstb_watch_wq && dstb_digest_wq && dstb_queue_wq && run_wq ? 0 : -ENOMEM;
 }
