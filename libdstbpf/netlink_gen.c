@@ -49,6 +49,7 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_FAILING, "failing", NULL },
 	{ DST_A_NODE_OUTAGES, "outages", NULL },
 	{ DST_A_NODE_WRONG, "wrong", NULL },
+	{ DST_A_NODE_DIGEST_ERRORS, "digest-errors", NULL },
 	{ 0 },
 };
 
@@ -106,6 +107,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_WRITES_LOST, "writes-lost", NULL },
 	{ DST_A_VOLUME_SOURCE, "source", NULL },
 	{ DST_A_VOLUME_RESCUE, "rescue", NULL },
+	{ DST_A_VOLUME_DATA_DIGEST, "data-digest", NULL },
 	{ 0 },
 };
 
@@ -532,6 +534,9 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_WRITES_LOST:
 			info->writes_lost = true;
 			break;
+		case DST_A_VOLUME_DATA_DIGEST:
+			info->data_digest = true;
+			break;
 		}
 	}
 }
@@ -634,6 +639,9 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_WRONG:
 			info->wrong = dsti_u64(attr);
+			break;
+		case DST_A_NODE_DIGEST_ERRORS:
+			info->digest_errors = dsti_u64(attr);
 			break;
 		}
 	}

@@ -40,6 +40,7 @@ struct dst_volume_spec {
 	bool has_grace;
 	uint32_t grace_ms;
 	bool checksum;
+	bool data_digest;
 	uint32_t nr_params;
 	struct param_spec params[MAX_PARAMS];
 	uint32_t nr_nodes;
@@ -75,6 +76,7 @@ int dst_volume_spec__new(struct dst_handle *handle, const char *name, const char
 	spec->has_grace = known.has_grace;
 	spec->grace_ms = known.grace_ms;
 	spec->checksum = known.checksum;
+	spec->data_digest = known.data_digest;
 	if (known.uuid) {
 		spec->has_uuid = true;
 		memcpy(spec->uuid, known.uuid, sizeof(spec->uuid));
@@ -192,6 +194,7 @@ static bool put_spec(struct nlmsghdr *nlh, size_t size, const struct dst_volume_
 	put_flag(nlh, DST_A_VOLUME_OVERWRITE, spec->overwrite);
 	put_flag(nlh, DST_A_VOLUME_NO_WAIT, spec->no_wait);
 	put_flag(nlh, DST_A_VOLUME_CHECKSUM, spec->checksum);
+	put_flag(nlh, DST_A_VOLUME_DATA_DIGEST, spec->data_digest);
 	if (spec->has_grace)
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_GRACE_MS, spec->grace_ms);
 	for (i = 0; i < spec->nr_params; i++)

@@ -39,7 +39,7 @@ const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_HOST + 1] = {
 	[DST_A_ADDR_HOST] = { .type = NLA_NUL_STRING, .len = 64, },
 };
 
-const struct nla_policy dstb_node_nl_policy[DST_A_NODE_WRONG + 1] = {
+const struct nla_policy dstb_node_nl_policy[DST_A_NODE_DIGEST_ERRORS + 1] = {
 	[DST_A_NODE_INDEX] = { .type = NLA_U32, },
 	[DST_A_NODE_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_NODE_ADDR] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
@@ -72,6 +72,7 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_WRONG + 1] = {
 	[DST_A_NODE_FAILING] = { .type = NLA_FLAG, },
 	[DST_A_NODE_OUTAGES] = { .type = NLA_U32, },
 	[DST_A_NODE_WRONG] = { .type = NLA_U64, },
+	[DST_A_NODE_DIGEST_ERRORS] = { .type = NLA_U64, },
 };
 
 const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1] = {
@@ -87,7 +88,7 @@ const struct nla_policy dstb_rule_nl_policy[DST_A_RULE_NAME + 1] = {
 };
 
 /* DST_CMD_VOLUME_CREATE - do */
-static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_CHECKSUM + 1] = {
+static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_DATA_DIGEST + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_POLICY] = { .type = NLA_NUL_STRING, .len = 15, },
@@ -101,10 +102,11 @@ static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_CHECKSU
 	[DST_A_VOLUME_NO_WAIT] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_GRACE_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_grace_ms_range),
 	[DST_A_VOLUME_CHECKSUM] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_DATA_DIGEST] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_VOLUME_ASSEMBLE - do */
-static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_RESCUE + 1] = {
+static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_DATA_DIGEST + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
@@ -116,6 +118,7 @@ static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_RESCU
 	[DST_A_VOLUME_TAKEOVER] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_CHECKSUM] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_RESCUE] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_DATA_DIGEST] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_VOLUME_SUSPEND - do */
@@ -273,7 +276,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_create_doit,
 		.policy		= dstb_volume_create_nl_policy,
-		.maxattr	= DST_A_VOLUME_CHECKSUM,
+		.maxattr	= DST_A_VOLUME_DATA_DIGEST,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -281,7 +284,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_assemble_doit,
 		.policy		= dstb_volume_assemble_nl_policy,
-		.maxattr	= DST_A_VOLUME_RESCUE,
+		.maxattr	= DST_A_VOLUME_DATA_DIGEST,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{

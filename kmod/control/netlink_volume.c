@@ -84,6 +84,7 @@ static int parse_common(struct genl_info *info, bool assemble, struct dstb_volum
 	cfg->opts.io_timeout_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_IO_TIMEOUT_MS], 0);
 	cfg->opts.no_wait = nla_get_flag(attrs[DST_A_VOLUME_NO_WAIT]);
 	cfg->opts.checksum = nla_get_flag(attrs[DST_A_VOLUME_CHECKSUM]);
+	cfg->opts.data_digest = nla_get_flag(attrs[DST_A_VOLUME_DATA_DIGEST]);
 	if (attrs[DST_A_VOLUME_UUID])
 		import_uuid(&cfg->uuid, nla_data(attrs[DST_A_VOLUME_UUID]));
 	cfg->grace_given = attrs[DST_A_VOLUME_GRACE_MS];
@@ -369,6 +370,7 @@ static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 	if ((vol->set.opts.no_wait && nla_put_flag(skb, DST_A_VOLUME_NO_WAIT)) ||
 	    (dstb_nodes_lost_writes(&vol->set) && nla_put_flag(skb, DST_A_VOLUME_WRITES_LOST)) ||
 	    (vol->set.opts.checksum && nla_put_flag(skb, DST_A_VOLUME_CHECKSUM)) ||
+	    (vol->set.opts.data_digest && nla_put_flag(skb, DST_A_VOLUME_DATA_DIGEST)) ||
 	    nla_put_u32(skb, DST_A_VOLUME_GRACE_MS, vol->set.opts.grace_ms) ||
 	    (metadata && nla_put_flag(skb, DST_A_VOLUME_METADATA)) ||
 	    nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, READ_ONCE(vol->members.generation),

@@ -16,6 +16,20 @@
 #define ALL_FLAGS	(DST_WIRE_F_REPLY | DST_WIRE_F_FUA | DST_WIRE_F_NOUNMAP)
 
 /**
+ * dstb_wire_crc() - compute the checksum of a payload, piece by piece
+ * @crc:	the result for the pieces before; 0 for the first piece
+ * @data:	the piece
+ * @len:	its length in bytes
+ *
+ * Context: any.
+ * Return: the CRC-32C of all pieces so far.
+ */
+u32 dstb_wire_crc(u32 crc, const void *data, u32 len)
+{
+	return ~crc32c(~crc, data, len);
+}
+
+/**
  * dstb_wire_encode() - encode a header
  * @hdr:	gets the header, with its crc
  * @msg:	the contents
@@ -35,6 +49,19 @@ void dstb_wire_encode(struct dst_wire_hdr *hdr, const struct dstb_wire_msg *msg)
 	hdr->payload_crc = cpu_to_le32(msg->payload_crc);
 	hdr->epoch = cpu_to_le64(msg->epoch);
 	hdr->reserved = 0;
+	hdr->header_crc = cpu_to_le32(~crc32c(~0U, hdr, HEADER_CRC_LEN));
+}
+
+/**
+ * dstb_wire_set_payload_crc() - put the checksum of the payload into an encoded header
+ * @hdr:	the header; it gets a new crc of its own
+ * @crc:	from dstb_wire_crc()
+ *
+ * Context: any.
+ */
+void dstb_wire_set_payload_crc(struct dst_wire_hdr *hdr, u32 crc)
+{
+	hdr->payload_crc = cpu_to_le32(crc);
 	hdr->header_crc = cpu_to_le32(~crc32c(~0U, hdr, HEADER_CRC_LEN));
 }
 
@@ -120,8 +147,10 @@ const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 		return "wrong epoch";
 	if (msg->status)
 		return "status in a command";
-	if (msg->payload_crc)
+	if (msg->payload_crc && !dstb_wire_has_data_digest(lim))
 		return "digest was not negotiated";
+	if (msg->payload_crc && msg->op != DST_WIRE_WRITE)
+		return "digest without a payload";
 	if (msg->op == DST_WIRE_BYE || msg->op == DST_WIRE_PING) {
 		if (msg->tag || msg->sector || msg->length)
 			return "reserved field not zero";

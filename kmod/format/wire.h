@@ -14,7 +14,7 @@
 #include "uapi/dst_wire.h"
 
 /* The optional features that this module supports, as initiator and as target. */
-#define DSTB_WIRE_FEATURES	DST_WIRE_FEAT_DIGEST
+#define DSTB_WIRE_FEATURES	(DST_WIRE_FEAT_DIGEST | DST_WIRE_FEAT_DATA_DIGEST)
 
 /* A decoded header, in the CPU's byte order. struct dst_wire_hdr describes the members. */
 struct dstb_wire_msg {
@@ -52,7 +52,9 @@ enum dstb_tconn_state {
 	DSTB_TCONN_LIVE,
 };
 
+u32 dstb_wire_crc(u32 crc, const void *data, u32 len);
 void dstb_wire_encode(struct dst_wire_hdr *hdr, const struct dstb_wire_msg *msg);
+void dstb_wire_set_payload_crc(struct dst_wire_hdr *hdr, u32 crc);
 const char *dstb_wire_decode(const struct dst_wire_hdr *hdr, struct dstb_wire_msg *msg);
 const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 				    const struct dstb_wire_limits *lim);
@@ -84,6 +86,12 @@ static inline u32 dstb_wire_payload(const struct dstb_wire_msg *msg)
 	default:
 		return 0;
 	}
+}
+
+/* Returns true if a session has data digests. */
+static inline bool dstb_wire_has_data_digest(const struct dstb_wire_limits *lim)
+{
+	return lim->features & DST_WIRE_FEAT_DATA_DIGEST;
 }
 
 /* Bytes that a command of @length bytes of data takes of the window. */

@@ -40,6 +40,11 @@ struct handshake {
 	bool crowded;			/* the target may have too many handshakes in progress */
 };
 
+static u32 wanted_features(const struct dstb_session_config *cfg)
+{
+	return DST_WIRE_FEAT_DIGEST | (cfg->data_digest ? DST_WIRE_FEAT_DATA_DIGEST : 0);
+}
+
 static void hello_fill(struct hello_msg *m, const struct dstb_session_config *cfg, u32 conn,
 		       u32 nr_conns, u64 session)
 {
@@ -55,7 +60,7 @@ static void hello_fill(struct hello_msg *m, const struct dstb_session_config *cf
 	cfg->client->fill_stacking(cfg->client, h);
 	h->max_request = cpu_to_le32(DST_WIRE_MAX_REQUEST);
 	h->window = cpu_to_le32(DSTB_WANTED_WINDOW);
-	h->features = cpu_to_le32(DSTB_WIRE_FEATURES);
+	h->features = cpu_to_le32(wanted_features(cfg));
 	h->hello_flags = conn ? 0 : cfg->flags;
 	h->term = cpu_to_le64(READ_ONCE(cfg->client->term));
 	if (cfg->probe)
@@ -157,6 +162,17 @@ static int exchange(struct handshake *hs, void *request, size_t len,
 	return answer->op == DST_WIRE_REJECT ? receive_reject(hs, answer) : 0;
 }
 
+static int check_features(const struct handshake *hs, u32 granted)
+{
+	if (granted & ~wanted_features(hs->cfg))
+		return protocol_error(hs, "grants a feature that was not requested");
+	if (hs->cfg->data_digest && !(granted & DST_WIRE_FEAT_DATA_DIGEST))
+		return dstb_error(hs->extack, -EPROTONOSUPPORT,
+				  "%s has no data digests: update it, or omit --data-digest",
+				  hs->target);
+	return 0;
+}
+
 static int exchange_hello(struct handshake *hs, struct hello_msg *hello,
 			  struct dst_wire_welcome *welcome)
 {
@@ -173,7 +189,7 @@ static int exchange_hello(struct handshake *hs, struct hello_msg *hello,
 	if (err)
 		return io_failed(hs, err);
 	why = dstb_wire_check_welcome(&msg, welcome);
-	return why ? protocol_error(hs, why) : 0;
+	return why ? protocol_error(hs, why) : check_features(hs, le32_to_cpu(welcome->features));
 }
 
 static int run_tls(struct handshake *hs)

@@ -85,6 +85,12 @@ static void tx_collect(struct dstb_conn *conn)
 	}
 }
 
+static bool tx_seal(struct dstb_conn *conn, struct dstb_msg *msg)
+{
+	msg->unsealed = !conn->ops->seal(conn, msg);
+	return !msg->unsealed;
+}
+
 /*
  * Fills tx_vecs for one sendmsg(), and returns the number of vectors. Sets @lend if the pages may
  * be lent to the socket, and @more if further messages did not fit.
@@ -101,7 +107,8 @@ static u32 tx_describe(struct dstb_conn *conn, size_t *bytes, bool *lend, bool *
 	for (msg = conn->tx_head; msg; msg = msg->next) {
 		u32 off = msg->sent, head = sizeof(*msg->hdr), first = nr;
 
-		if (nr + 2 > DSTB_TX_VECS || *bytes >= TX_BYTES) {
+		if (nr + 2 > DSTB_TX_VECS || *bytes >= TX_BYTES ||
+		    (unlikely(msg->unsealed) && !tx_seal(conn, msg))) {
 			*more = true;
 			break;
 		}
@@ -617,7 +624,7 @@ void dstb_conn_start(struct dstb_conn *conn, struct socket *sock)
 
 	conn->sock = sock;
 	conn->rx_stamp = jiffies;
-	conn->may_lend = dstb_transport_may_lend(sock);
+	conn->may_lend = !conn->ops->never_lend && dstb_transport_may_lend(sock);
 	if (sk->sk_protocol != IPPROTO_TCP || !sock->ops->read_sock)
 		conn->rx_mode = DSTB_RX_RECVMSG;
 	else if (inet_csk_has_ulp(sk) && sock->file)

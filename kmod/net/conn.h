@@ -30,6 +30,7 @@ struct dstb_msg {
 	struct dst_wire_hdr *hdr;	/* no slab memory, because it may be lent to the socket */
 	u32 payload;			/* bytes after the header */
 	u32 sent;			/* bytes of header and payload that the socket has */
+	bool unsealed;			/* set by the owner: the header lacks its payload_crc */
 };
 
 enum dstb_rx_verdict {
@@ -46,22 +47,27 @@ enum dstb_rx_verdict {
  *		Optional if rx_iter always takes the whole payload
  * @message:	the whole message has arrived. Context as @header
  * @received:	a batch of messages has ended. Context as @header. Optional
+ * @seal:	puts the checksum into the header of an unsealed @msg, before any of it is sent.
+ *		Returns false if the earlier messages must be sent first. Process context
  * @vecs:	describes the payload of @msg from byte @off in at most @max vectors, and returns
  *		their number. Process context
  * @sent:	the socket has all of @msg, or never will. Process context, or any once the
  *		connection is closed
  * @broken:	the connection broke, and the owner must close it from a process. Called once, in
  *		any context
+ * @never_lend:	the socket must copy all payload, because the owner reuses the pages after @sent
  */
 struct dstb_conn_ops {
 	enum dstb_rx_verdict (*header)(struct dstb_conn *conn, const struct dstb_wire_msg *msg);
 	void (*piece)(struct dstb_conn *conn);
 	void (*message)(struct dstb_conn *conn, const struct dstb_wire_msg *msg);
 	void (*received)(struct dstb_conn *conn);
+	bool (*seal)(struct dstb_conn *conn, struct dstb_msg *msg);
 	u32 (*vecs)(struct dstb_conn *conn, struct dstb_msg *msg, u32 off, struct bio_vec *vecs,
 		    u32 max);
 	void (*sent)(struct dstb_conn *conn, struct dstb_msg *msg);
 	void (*broken)(struct dstb_conn *conn);
+	bool never_lend;
 };
 
 /* How a connection receives. */

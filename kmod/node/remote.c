@@ -17,6 +17,7 @@ static struct dstb_session *open_session(struct dstb_node *node, struct netlink_
 		.io_timeout_ms = &set->opts.io_timeout_ms, .metadata = set->opts.metadata,
 		.flags = dstb_node_hello_flags(node),
 		.lease = &set->has_bitmap, .faults = &set->faults,
+		.data_digest = set->opts.data_digest, .digest_errors = &node->stats.digest_errors,
 	};
 
 	return dstb_session_open(&cfg, extack);

@@ -31,6 +31,7 @@ struct dstb_meta_io;
  * @takeover:	the creation or assembly takes each node over from its writer
  * @no_wait:	requests that would wait for a node or a quorum fail
  * @checksum:	resync compares digests first
+ * @data_digest: the payload to and from remote nodes has a checksum
  */
 struct dstb_options {
 	u32 role;
@@ -42,6 +43,7 @@ struct dstb_options {
 	bool takeover;
 	bool no_wait;
 	bool checksum;
+	bool data_digest;
 };
 
 /**

@@ -157,6 +157,7 @@ struct dstb_placement {
  * @reads:	legs that were read
  * @writes:	legs that were written
  * @latency_ns:	moving average of the read latency; the newest read has a weight of 1/8
+ * @digest_errors: connections that a wrong data digest has broken
  */
 struct dstb_node_stats {
 	atomic_t in_flight;
@@ -164,6 +165,7 @@ struct dstb_node_stats {
 	atomic64_t reads;
 	atomic64_t writes;
 	u64 latency_ns;
+	atomic64_t digest_errors;
 };
 
 /**

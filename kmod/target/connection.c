@@ -129,6 +129,12 @@ static void tconn_received(struct dstb_conn *conn)
 
 /* ---- sending ---- */
 
+static bool tconn_seal(struct dstb_conn *conn, struct dstb_msg *msg)
+{
+	dstb_export_io_seal(msg);
+	return true;
+}
+
 static u32 tconn_vecs(struct dstb_conn *conn, struct dstb_msg *msg, u32 off, struct bio_vec *vecs,
 		      u32 max)
 {
@@ -283,6 +289,7 @@ static const struct dstb_conn_ops tconn_ops = {
 	.piece = tconn_piece,
 	.message = tconn_message,
 	.received = tconn_received,
+	.seal = tconn_seal,
 	.vecs = tconn_vecs,
 	.sent = tconn_sent,
 	.broken = tconn_broken,

@@ -11,6 +11,8 @@
  * with this page yet, all these pages would count against its window. It could not have sent the
  * command that now needs the page. So it has the reply, and that command carried TCP's ACK for it.
  */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
 #include <linux/blkdev.h>
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
@@ -81,6 +83,9 @@ static void reply(struct dstb_cmd *cmd, u32 status)
 		.epoch = tc->session->limits.epoch,
 	};
 
+	/* This may be an interrupt, so the sender computes the checksum. */
+	if (unlikely(dstb_wire_has_data_digest(&tc->session->limits)))
+		cmd->msg.unsealed = msg.length;
 	atomic_inc(&tc->replying);
 	/* pairs with dstb_export_io_header() */
 	smp_store_release(&cmd->state, DSTB_CMD_REPLYING);
@@ -105,6 +110,21 @@ void dstb_export_io_sent(struct dstb_msg *msg)
 	/* A full barrier: if dstb_export_io_header() reads 0, it also finds the pages. */
 	atomic_dec_return(&tc->replying);
 	dstb_conn_resume(&tc->conn);
+}
+
+/* Puts the checksum of its payload into the header of a reply. */
+void dstb_export_io_seal(struct dstb_msg *msg)
+{
+	struct dstb_cmd *cmd = container_of(msg, struct dstb_cmd, msg);
+	u32 left = msg->payload, crc = 0, len;
+	struct page *page;
+
+	list_for_each_entry(page, &cmd->pages, lru) {
+		len = min_t(u32, left, PAGE_SIZE);
+		crc = dstb_wire_crc(crc, page_address(page), len);
+		left -= len;
+	}
+	dstb_wire_set_payload_crc(msg->hdr, crc);
 }
 
 /* Fills at most @max vectors with the payload of a reply, from byte @off. Returns their number. */
@@ -348,9 +368,16 @@ enum dstb_rx_verdict dstb_export_io_header(struct dstb_tconn *tc, const struct d
 	cmd->state = DSTB_CMD_BUSY;
 	if (msg->op == DST_WIRE_WRITE) {
 		cmd->fill = NULL;
+		cmd->crc = 0;
 		dstb_export_io_piece(tc);
 	}
 	return DSTB_RX_OK;
+}
+
+/* Adds the page that has just been received to the checksum of a WRITE. */
+static void add_to_crc(struct dstb_cmd *cmd)
+{
+	cmd->crc = dstb_wire_crc(cmd->crc, page_address(cmd->fill), cmd->tc->conn.rx_vec.bv_len);
 }
 
 /* Sets up the next page for the payload of a WRITE. */
@@ -364,11 +391,30 @@ void dstb_export_io_piece(struct dstb_tconn *tc)
 		cmd->fill = list_first_entry(&cmd->pages, struct page, lru);
 		left = cmd->length;
 	} else {
+		if (unlikely(dstb_wire_has_data_digest(&tc->session->limits)))
+			add_to_crc(cmd);
 		cmd->fill = list_next_entry(cmd->fill, lru);
 		left = conn->rx_left;
 	}
 	bvec_set_page(&conn->rx_vec, cmd->fill, min_t(u32, left, PAGE_SIZE), 0);
 	iov_iter_bvec(&conn->rx_iter, ITER_DEST, &conn->rx_vec, 1, conn->rx_vec.bv_len);
+}
+
+/*
+ * Refuses a WRITE whose data is damaged, and returns false. The initiator then breaks the
+ * connection. If the target broke it, the initiator would not learn the reason.
+ */
+static noinline bool verify_write(struct dstb_cmd *cmd, u32 crc)
+{
+	const struct dstb_tsession *sess = cmd->tc->session;
+
+	add_to_crc(cmd);
+	if (cmd->crc == crc)
+		return true;
+	pr_warn_ratelimited("export %s: refused a write from %s: wrong data digest\n",
+			    sess->export->config.name, sess->info.peer);
+	cmd_done(cmd, DST_WIRE_EBADCRC);
+	return false;
 }
 
 /* Queues a command that has arrived completely. */
@@ -377,6 +423,9 @@ void dstb_export_io_message(struct dstb_tconn *tc, const struct dstb_wire_msg *m
 	struct dstb_cmd *cmd = &tc->cmds[msg->tag];
 
 	atomic_inc(&tc->bios);
+	if (unlikely(dstb_wire_has_data_digest(&tc->session->limits)) &&
+	    cmd->op == DST_WIRE_WRITE && !verify_write(cmd, msg->payload_crc))
+		return;
 	llist_add(&cmd->ready, &tc->ready);
 }
 

@@ -158,6 +158,7 @@ struct dstb_cmd {
 	u32 tag;			/* index in tc->cmds */
 	u64 sector;
 	u32 length;			/* bytes; sectors for DISCARD and WRITE_ZEROES */
+	u32 crc;			/* with data digests: of the pages received before @fill */
 	struct list_head pages;		/* the data, borrowed from tc->pool */
 	struct page *fill;		/* the page that is being received */
 };
@@ -269,6 +270,7 @@ void dstb_digests_put(struct dstb_digests *queue);
 
 /* export_io.c */
 void dstb_export_io_sent(struct dstb_msg *msg);
+void dstb_export_io_seal(struct dstb_msg *msg);
 u32 dstb_export_io_vecs(struct dstb_msg *msg, u32 off, struct bio_vec *vecs, u32 max);
 void dstb_export_io_digest(struct dstb_cmd *cmd);
 enum dstb_rx_verdict dstb_export_io_header(struct dstb_tconn *tc, const struct dstb_wire_msg *msg);

@@ -61,6 +61,8 @@ enum dst_wire_tls {
 };
 
 #define DST_WIRE_FEAT_DIGEST	(1U << 0)	/* the target answers DIGEST */
+/* the payloads of WRITE, and of the replies to READ and DIGEST, have a payload_crc */
+#define DST_WIRE_FEAT_DATA_DIGEST (1U << 1)
 
 #define DST_WIRE_F_REPLY	(1U << 0)
 #define DST_WIRE_F_FUA		(1U << 1)	/* WRITE: on stable storage before the reply */
@@ -76,6 +78,7 @@ enum dst_wire_status {
 	DST_WIRE_EINVAL = 5,
 	DST_WIRE_ETIMEDOUT = 6,
 	DST_WIRE_ENOMEM = 7,
+	DST_WIRE_EBADCRC = 8,		/* WRITE: wrong payload_crc, so nothing was written */
 	/* only in REJECT and BYE */
 	DST_WIRE_ENOENT = 32,		/* no such export */
 	DST_WIRE_EBUSY = 33,		/* another writer uses the export */
@@ -101,7 +104,7 @@ enum dst_wire_status {
  * @sector:	first sector of 512 bytes
  * @length:	bytes of data of READ, WRITE and DIGEST; sectors of DISCARD and WRITE_ZEROES; else
  *		bytes of payload, also of the reply to a DIGEST
- * @payload_crc: 0; reserved for a checksum of the payload
+ * @payload_crc: crc32c of the payload with DST_WIRE_FEAT_DATA_DIGEST; else 0
  * @epoch:	of the session; 0 in HELLO
  * @reserved:	0
  * @header_crc:	crc32c of the 44 bytes before

@@ -77,6 +77,7 @@ static void check_command(const struct dstb_wire_msg *msg, const struct dstb_wir
 	MUST(msg->epoch == lim->epoch && !(msg->flags & DST_WIRE_F_REPLY));
 	MUST(dstb_wire_payload(msg) <= lim->max_request);
 	MUST(msg->op != DST_WIRE_DIGEST || lim->features & DST_WIRE_FEAT_DIGEST);
+	MUST(!msg->payload_crc || (msg->op == DST_WIRE_WRITE && dstb_wire_has_data_digest(lim)));
 	switch (msg->op) {
 	case DST_WIRE_READ:
 	case DST_WIRE_WRITE:
@@ -171,6 +172,18 @@ static void check_payload(const struct dstb_wire_msg *msg, const u8 *data, size_
 	free(payload);
 }
 
+/* A checksum does not depend on the pieces, and a header stays valid when it gets one. */
+static void check_crc(struct dst_wire_hdr *hdr, const u8 *data, u32 len)
+{
+	u32 crc = dstb_wire_crc(dstb_wire_crc(0, data, len / 2), data + len / 2, len - len / 2);
+	struct dstb_wire_msg msg;
+
+	MUST(dstb_wire_crc(0, "123456789", 9) == 0xe3069283);
+	MUST(crc == dstb_wire_crc(0, data, len));
+	dstb_wire_set_payload_crc(hdr, crc);
+	MUST(!dstb_wire_decode(hdr, &msg) && msg.payload_crc == crc);
+}
+
 int fuzz_one(const uint8_t *data, size_t len)
 {
 	size_t head = 1 + sizeof(struct limits) + sizeof(struct dst_wire_hdr);
@@ -194,6 +207,7 @@ int fuzz_one(const uint8_t *data, size_t len)
 		if (msg.op == DST_WIRE_STARTTLS && !fuzz_refused(dstb_wire_check_starttls(&msg)))
 			MUST(msg.tag && msg.tag <= DST_WIRE_TLS_X509 && !dstb_wire_payload(&msg));
 		check_payload(&msg, data + head, len - head, data[0]);
+		check_crc(&again, data + head, len - head);
 	}
 	free(hdr);
 	return 0;

@@ -89,6 +89,19 @@ denied() {
 	writes 0
 }
 
+# Guards against: TLS still reads a bounce buffer that the next write already uses.
+@test "data digests work over TLS" {
+	policies linear
+	far
+	key a
+	service far
+	service init
+	ns=far exported e "$(disk a 16)" --listen "$far" --tls --allow key:test-a
+	volume v --policy linear --data-digest --connections 1 "dst+tls://$far/e?key=test-a"
+	verified /dev/dst/v 1 4
+	equal "digest errors" "$(node_field v 0 digest_errors)" 0
+}
+
 @test "certificates: both ends are verified, and the allow-list has their names" {
 	policies linear
 	far

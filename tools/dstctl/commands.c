@@ -23,6 +23,8 @@ static const char no_wait_help[] =
 static const char grace_help[] =
 	"how long writes wait for a lost node, 0 to 3600 (default 5 for a mirror, else 30)";
 static const char checksum_help[] = "a resync compares checksums, and copies only what differs";
+static const char data_digest_help[] =
+	"checksum the data to and from remote nodes, and send damaged data again";
 
 static const struct option_def volume_create_options[] = {
 	{ .name = "policy", .arg = "NAME", .needed = true, .own_check = true,
@@ -39,6 +41,7 @@ static const struct option_def volume_create_options[] = {
 	{ .name = "no-wait", .help = no_wait_help },
 	{ .name = "grace", .arg = "SECONDS", .help = grace_help },
 	{ .name = "checksum", .help = checksum_help },
+	{ .name = "data-digest", .help = data_digest_help },
 	{ 0 },
 };
 
@@ -54,6 +57,7 @@ static const struct option_def volume_assemble_options[] = {
 	{ .name = "no-wait", .help = no_wait_help },
 	{ .name = "grace", .arg = "SECONDS", .help = grace_help },
 	{ .name = "checksum", .help = checksum_help },
+	{ .name = "data-digest", .help = data_digest_help },
 	{ 0 },
 };
 

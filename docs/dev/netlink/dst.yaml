@@ -148,6 +148,7 @@ attribute-sets:
       - { name: failing, type: flag, doc: "its disk has failed the last read, or the last write or flush" }
       - { name: outages, type: u32, doc: "how often it was lost while it was in service" }
       - { name: wrong, type: u64, doc: "bytes in which the last scrub of this assembly has found this copy to be the wrong one" }
+      - { name: digest-errors, type: u64, doc: "how often a wrong data digest has broken a connection to it" }
   -
     name: volume
     doc: A volume.
@@ -205,6 +206,7 @@ attribute-sets:
       - { name: writes-lost, type: flag, doc: "acknowledged writes may be gone with a cache; flushes fail until volume-clear" }
       - { name: source, type: u32, checks: { max: 255 }, doc: "scrub: with repair, the index of the node that is right" }
       - { name: rescue, type: flag, doc: "assemble from one copy that is outdated, or in the middle of a resync; implies degraded" }
+      - { name: data-digest, type: flag, doc: "the data to and from remote nodes has a checksum" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -305,7 +307,8 @@ operations:
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, uuid, policy, param, node, read-only, role, connections, io-timeout-ms, overwrite, no-wait, grace-ms, checksum]
+          attributes: [name, uuid, policy, param, node, read-only, role, connections, io-timeout-ms, overwrite, no-wait, grace-ms, checksum,
+                       data-digest]
         reply:
           attributes: [name, uuid, major, minor, size]
     -
@@ -320,7 +323,7 @@ operations:
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, degraded, takeover, checksum, rescue]
+          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, degraded, takeover, checksum, rescue, data-digest]
         reply:
           attributes: [name, uuid, major, minor, size, policy]
     -
@@ -407,7 +410,7 @@ operations:
                        minor, read-only, role, connections, io-timeout-ms, in-sync-nodes, nr-nodes, no-wait, grace-ms, metadata, generation, votes,
                        nr-votes, region-size, dirty, scrub-done, scrub-total, scrub-errors, repaired, checksum, scrub-skipped,
                        last-scrub-time, last-scrub-repaired, last-scrub-skipped, differing, unverified, unreadable, min-copies,
-                       too-few-copies, writes-lost]
+                       too-few-copies, writes-lost, data-digest]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply

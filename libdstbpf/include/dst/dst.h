@@ -291,7 +291,8 @@ struct dst_volume_opts {
 	bool has_grace;		/* use grace_ms instead of the default */
 	uint32_t grace_ms;	/* how long writes wait for a lost node */
 	bool checksum;		/* a resync compares checksums first */
-	bool reserved[sizeof(size_t) - 1];
+	bool data_digest;	/* the data to and from remote nodes has a checksum */
+	bool reserved[sizeof(size_t) - 2];
 };
 
 /**

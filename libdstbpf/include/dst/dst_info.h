@@ -91,6 +91,7 @@ struct dst_volume_info {
 	 * acknowledged writes may be gone with a cache; flushes fail until volume-clear
 	 */
 	bool writes_lost;
+	bool data_digest; /* the data to and from remote nodes has a checksum */
 };
 
 /* A node of a volume. */
@@ -137,6 +138,7 @@ struct dst_node_info {
 	 * bytes in which the last scrub of this assembly has found this copy to be the wrong one
 	 */
 	uint64_t wrong;
+	uint64_t digest_errors; /* how often a wrong data digest has broken a connection to it */
 };
 
 /* One copy of some sectors. */

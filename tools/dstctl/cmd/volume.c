@@ -108,6 +108,8 @@ static int show_text(const struct dst_volume_info *info)
 		print_field("held", "%u requests wait", info->held);
 	if (info->io_timeout_ms)
 		print_field("I/O timeout", "%u s", info->io_timeout_ms / 1000);
+	if (info->data_digest)
+		print_field("data digest", "CRC-32C, for remote nodes");
 	print_field("nodes", "%u of %u in sync", info->in_sync_nodes, info->nr_nodes);
 	show_members(info);
 	return 0;

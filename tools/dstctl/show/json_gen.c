@@ -60,6 +60,7 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "min_copies", number_json(info->min_copies));
 	json_object_set_new(json, "too_few_copies", json_boolean(info->too_few_copies));
 	json_object_set_new(json, "writes_lost", json_boolean(info->writes_lost));
+	json_object_set_new(json, "data_digest", json_boolean(info->data_digest));
 	return json;
 }
 
@@ -98,6 +99,7 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "failing", json_boolean(info->failing));
 	json_object_set_new(json, "outages", number_json(info->outages));
 	json_object_set_new(json, "wrong", number_json(info->wrong));
+	json_object_set_new(json, "digest_errors", number_json(info->digest_errors));
 	return json;
 }
 

@@ -40,7 +40,7 @@ static const char *bar_text(uint64_t done, uint64_t total, uint64_t rate, char b
 	return buf;
 }
 
-static const char *node_detail(const json_t *node, char buf[static 96])
+static const char *node_detail(const json_t *node, char buf[static 192])
 {
 	uint64_t total = json_number(node, "sync_total"), ns = json_number(node, "latency_ns");
 
@@ -53,6 +53,9 @@ static const char *node_detail(const json_t *node, char buf[static 96])
 	if (node_works(node) && json_number(node, "outages") > 1)
 		sprintf(buf + strlen(buf), "%swas lost %ju times", *buf ? ", " : "",
 			(uintmax_t)json_number(node, "outages"));
+	if (json_number(node, "digest_errors"))
+		sprintf(buf + strlen(buf), "%swrong data digests: %ju", *buf ? ", " : "",
+			(uintmax_t)json_number(node, "digest_errors"));
 	return buf;
 }
 
@@ -65,7 +68,7 @@ static const char *node_place(const json_t *node)
 static void print_node(FILE *out, const json_t *node, int width, int columns)
 {
 	bool witness = json_flag(node, "witness"), here = json_is(node, "state", "in-sync");
-	char state[32], detail[96];
+	char state[32], detail[192];
 	const char *const parts[2] = { state, node_detail(node, detail) };
 	int column, i;
 
