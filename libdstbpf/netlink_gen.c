@@ -108,6 +108,9 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_SOURCE, "source", NULL },
 	{ DST_A_VOLUME_RESCUE, "rescue", NULL },
 	{ DST_A_VOLUME_DATA_DIGEST, "data-digest", NULL },
+	{ DST_A_VOLUME_LOST, "lost", NULL },
+	{ DST_A_VOLUME_LOST_OFFSET, "lost-offset", NULL },
+	{ DST_A_VOLUME_LOST_LENGTH, "lost-length", NULL },
 	{ 0 },
 };
 
@@ -533,6 +536,15 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_VOLUME_WRITES_LOST:
 			info->writes_lost = true;
+			break;
+		case DST_A_VOLUME_LOST:
+			info->lost = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_LOST_OFFSET:
+			info->lost_offset = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_LOST_LENGTH:
+			info->lost_length = dsti_u64(attr);
 			break;
 		case DST_A_VOLUME_DATA_DIGEST:
 			info->data_digest = true;

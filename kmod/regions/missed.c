@@ -47,7 +47,7 @@ int dstb_missed_track(struct dstb_write_intent *wi, struct dstb_node *node, bool
 	u32 nr;
 
 	if (!missed) {
-		missed = kvzalloc(BITS_TO_LONGS(wi->nr_regions) * sizeof(long), GFP_KERNEL);
+		missed = kvcalloc(BITS_TO_LONGS(wi->nr_regions), sizeof(*missed), GFP_KERNEL);
 		if (!missed)
 			return -ENOMEM;
 		xchg(&node->sync.missed, missed); /* a full barrier, for dstb_missed_set() */

@@ -112,7 +112,7 @@ static void format(void)
 	CHECK(offsetof(struct dst_disk_super, gen) == 176, "gen");
 	CHECK(offsetof(struct dst_disk_super, params) == 576, "params");
 	CHECK(offsetof(struct dst_disk_super, fingerprint) == 1216, "fingerprint");
-	CHECK(dstb_disk_bytes(DST_DISK_MAX_NODES) <= COPY_BYTES, "no room");
+	CHECK(dstb_disk_bytes(DST_DISK_MAX_NODES, DST_DISK_MAX_LOST) <= COPY_BYTES, "no room");
 
 	fill(&good, 2, 1, 7);
 	bytes = dstb_disk_encode(&good, image.bytes);
@@ -132,7 +132,7 @@ static void round_trip(u32 nr_nodes, u32 nr_params)
 	fill(&good, nr_nodes, nr_params, 1);
 	memset(area.bytes, 0xee, sizeof(area.bytes));
 	bytes = dstb_disk_encode(&good, area.bytes);
-	CHECK(bytes == dstb_disk_bytes(nr_nodes), "%u bytes", bytes);
+	CHECK(bytes == dstb_disk_bytes(nr_nodes, 0), "%u bytes", bytes);
 	CHECK(area.bytes[bytes] == 0xee, "%u nodes: wrote more than it said", nr_nodes);
 	memset(&seen, 0xdd, sizeof(seen));
 	why = dstb_disk_decode(area.bytes, sizeof(area.bytes), &seen);
@@ -263,7 +263,9 @@ static const struct damage damages[] = {
 	{ AT(data_offset), 4, 2047, NULL, "the data area overlaps the metadata" },
 	{ AT(data_offset), 4, 4096, NULL, "needs a newer DST" },
 	{ AT(reserved2[0]), 1, 1, NULL, "reserved field not zero" },
-	{ AT(reserved2[11]), 1, 0x80, NULL, "reserved field not zero" },
+	{ AT(nr_lost), 4, 1, NULL, "length does not fit the number of nodes" },
+	{ AT(nr_lost), 4, DST_DISK_MAX_LOST + 1, NULL, "number of lost sectors out of bounds" },
+	{ AT(reserved2[7]), 1, 0x80, NULL, "reserved field not zero" },
 	{ AT(scrub.differing), 8, 4, NULL, NULL },
 	{ AT(policy), 16, 0, NULL, "invalid policy name" },
 	{ AT(policy), 16, 'x', NULL, "invalid policy name" },
@@ -438,7 +440,7 @@ static void torn(u64 sequence, u32 before, u32 between, u32 after)
 		put(&good, area.bytes + slot * COPY_BYTES, before, sequence - 2);
 	put(&latest, area.bytes + !slot * COPY_BYTES, between, sequence - 1);
 	put(&next, whole, after, sequence);
-	sectors = (dstb_disk_bytes(after) + 511) / 512;
+	sectors = (dstb_disk_bytes(after, 0) + 511) / 512;
 	for (way = 0; way < 3; way++)
 		for (n = 0; n <= sectors - (way == 2); n++) {
 			from = way == 0 ? 0 : n;
@@ -446,7 +448,7 @@ static void torn(u64 sequence, u32 before, u32 between, u32 after)
 			memcpy(image.bytes, area.bytes, sizeof(image.bytes));
 			memcpy(at + from * 512, whole + from * 512, (to - from) * 512);
 			/* The write is complete if the missing sectors had the same content. */
-			done = !memcmp(at, whole, dstb_disk_bytes(after));
+			done = !memcmp(at, whole, dstb_disk_bytes(after, 0));
 			CHECK(done || from > 0 || to < sectors, "not written");
 			state = dstb_disk_pick(image.bytes, &seen, &why);
 			CHECK(state == DSTB_DISK_VALID && !why, "copy %u, sectors %u..%u: %d, %s",

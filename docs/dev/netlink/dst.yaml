@@ -207,6 +207,9 @@ attribute-sets:
       - { name: source, type: u32, checks: { max: 255 }, doc: "scrub: with repair, the index of the node that is right" }
       - { name: rescue, type: flag, doc: "assemble from one copy that is outdated, or in the middle of a resync; implies degraded" }
       - { name: data-digest, type: flag, doc: "the data to and from remote nodes has a checksum" }
+      - { name: lost, type: u64, doc: "bytes that no copy could read in a resync. Reads of them fail until they are written" }
+      - { name: lost-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
+      - { name: lost-length, type: u64, doc: "bytes that are lost in a row from there" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -410,7 +413,7 @@ operations:
                        minor, read-only, role, connections, io-timeout-ms, in-sync-nodes, nr-nodes, no-wait, grace-ms, metadata, generation, votes,
                        nr-votes, region-size, dirty, scrub-done, scrub-total, scrub-errors, repaired, checksum, scrub-skipped,
                        last-scrub-time, last-scrub-repaired, last-scrub-skipped, differing, unverified, unreadable, min-copies,
-                       too-few-copies, writes-lost, data-digest]
+                       too-few-copies, writes-lost, lost, lost-offset, lost-length, data-digest]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply

@@ -91,6 +91,12 @@ struct dst_volume_info {
 	 * acknowledged writes may be gone with a cache; flushes fail until volume-clear
 	 */
 	bool writes_lost;
+	/*
+	 * bytes that no copy could read in a resync. Reads of them fail until they are written
+	 */
+	uint64_t lost;
+	uint64_t lost_offset; /* where the first of them is in the volume, in bytes */
+	uint64_t lost_length; /* bytes that are lost in a row from there */
 	bool data_digest; /* the data to and from remote nodes has a checksum */
 };
 

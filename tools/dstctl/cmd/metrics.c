@@ -52,6 +52,7 @@ static const struct metric volume_metrics[] = {
 	       "Data in which a scrub has found the copies to differ"),
 	METRIC("writes_lost", "writes_lost", "1 if flushes fail, because a cache was lost"),
 	METRIC("unreadable_bytes", "unreadable", "Regions with sectors that no copy can read"),
+	METRIC("lost_bytes", "lost", "Sectors that fail reads until they are written"),
 	METRIC("last_scrub_timestamp_seconds", "last_scrub_time",
 	       "When the last scrub ended; 0 if there was none"),
 	METRIC("repaired_reads_total", "repaired", "Reads that were repaired from another copy"),

@@ -60,6 +60,9 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "min_copies", number_json(info->min_copies));
 	json_object_set_new(json, "too_few_copies", json_boolean(info->too_few_copies));
 	json_object_set_new(json, "writes_lost", json_boolean(info->writes_lost));
+	json_object_set_new(json, "lost", number_json(info->lost));
+	json_object_set_new(json, "lost_offset", number_json(info->lost_offset));
+	json_object_set_new(json, "lost_length", number_json(info->lost_length));
 	json_object_set_new(json, "data_digest", json_boolean(info->data_digest));
 	return json;
 }

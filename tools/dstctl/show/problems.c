@@ -349,6 +349,22 @@ void advise_rescue(json_t *volume)
 		    shell_quote(other), other, shell_quote(other));
 }
 
+static void add_lost_sectors(json_t *problems, const struct dst_volume_info *volume)
+{
+	json_t *problem;
+	char size[32];
+
+	if (!volume->lost)
+		return;
+	problem = add_problem(problems, "sectors-lost",
+			      "%s are lost, because no copy could read them. The first are sectors %ju to %ju",
+			      size_text(volume->lost, size), (uintmax_t)volume->lost_offset / 512,
+			      (uintmax_t)(volume->lost_offset + volume->lost_length) / 512 - 1);
+	add_advice(problem, "Reads of them fail. Restore the files that use them, or write zeroes");
+	add_command(problem, "blkdiscard --zeroout --force --offset %ju --length %ju /dev/dst/%s",
+		    (uintmax_t)volume->lost_offset, (uintmax_t)volume->lost_length, volume->name);
+}
+
 /* Appends the problems of a volume to an array, except those of its nodes. */
 void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 {
@@ -373,7 +389,8 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 		add_problem(problems, "reads-repaired",
 			    "%ju reads failed and were repaired from another copy",
 			    (uintmax_t)volume->repaired);
-	if (volume->unreadable) {
+	add_lost_sectors(problems, volume);
+	if (volume->unreadable > volume->lost) {
 		problem = add_problem(problems, "data-unreadable",
 				      "%s have sectors that no copy can read. The kernel's log names them",
 				      size_text(volume->unreadable, size));
