@@ -16,7 +16,7 @@
 #define SILENT_MS	7000	/* a node of a mirror is lost then, unless --io-timeout is given */
 #define STALL		(2 * HZ)	/* a node that is lost for so long has stalled writes */
 #define FLAPPING	3		/* stalls after which writes no longer wait for a node */
-#define PROBATION	(15UL * HZ)	/* it must then be steady for so long; each stall doubles that */
+#define PROBATION	(15UL * HZ)	/* it must then be steady so long; a stall doubles it */
 #define DOUBLINGS	5U
 #define FORGIVEN	(120 * HZ)	/* stalls are forgotten after so long in steady service */
 

@@ -11,7 +11,7 @@
 #include "lib/message.h"
 
 enum dstb_life_event {
-	/* From the recovery core. These and the next two are posted with its change, under its lock. */
+	/* From the recovery core. These and the next two are posted under its lock. */
 	DSTB_ON_IN_SYNC,	/* it has joined, or its resync has ended */
 	DSTB_ON_SYNCING,	/* it has joined, and its resync begins */
 	DSTB_ON_WAITS,		/* it is admitted, but can't join yet */

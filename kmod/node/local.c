@@ -327,7 +327,7 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 		dstb_node_pend(leg);
 		return;
 	}
-	/* Only a mirror can serve a request without a disk. Without memory, the leg waits for it. */
+	/* Only a mirror can end a request without a disk. Without memory, the leg waits. */
 	if ((leg->node->set->has_bitmap || req->internal) && leg->node->local.tracker)
 		bio = dstb_tracker_alloc(leg->node->local.tracker, req) ?: bio;
 	if (req->op == REQ_OP_FLUSH) {

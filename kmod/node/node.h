@@ -54,8 +54,8 @@ struct dstb_node_config {
 enum dstb_open_mode {
 	DSTB_OPEN_INSPECT,	/* as a reader, which disturbs no writer */
 	DSTB_OPEN_IF_FREE,	/* in the role of the volume */
-	DSTB_OPEN_IF_OLDER,	/* likewise, and end the session of an earlier writer of the volume */
-	DSTB_OPEN_TAKEOVER,	/* likewise, and end the session of any writer */
+	DSTB_OPEN_IF_OLDER,	/* likewise; end the session of an earlier writer of it */
+	DSTB_OPEN_TAKEOVER,	/* likewise; end the session of any writer */
 };
 
 /**
@@ -191,8 +191,8 @@ struct dstb_node_health {
  * struct dstb_node_sync - the resync of a node
  * @lacks:	while the node is syncing, a bit for each region that it lacks. Allocated before the
  *		first resync, freed with the node
- * @missed:	a bit for each region that it may lack if it is lost now, or has been lost. Only bits
- *		that the volume's bitmap has too count. NULL until it first joins
+ * @missed:	a bit for each region that it may lack if it is lost now, or has been lost. Only
+ *		bits that the volume's bitmap has too count. NULL until it first joins
  * @gen:	increases when the node stops being ready, or may have lost data
  * @total:	regions that @lacks began with
  * @done:	regions that are resynced

@@ -198,7 +198,7 @@ void dstb_core_end_heartbeat(struct dstb_core *core, u32 i, bool ok)
 /**
  * dstb_core_skip() - report that the data of the volume changes without a member
  * @core:	the core
- * @i:		the member. A write is about to be acknowledged without it, or copies were made equal
+ * @i:		the member. A write is about to be acknowledged, or copies were made equal
  *
  * Return: false if the member is in sync, so the change must reach it first (R1).
  */

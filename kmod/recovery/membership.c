@@ -93,7 +93,7 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 		apply_found(core, i, election);
 	for (k = 0; k < nr; k++) {
 		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
-		/* The election has judged this disk. After --rescue it may be older than its entry. */
+		/* After --rescue, such a disk may be older than its entry says. */
 		if (i < record->nr && election->found[i] == DSTB_FOUND_IN_SYNC)
 			core->members[i].gen = labels[k]->record.gen;
 		if (i < record->nr && election->found[i] >= DSTB_FOUND_INVALID)

@@ -358,7 +358,7 @@ static int acquire_all(struct assembly *as, struct dstb_volume_config *cfg,
 			continue;
 		if (c->err == -ESTALE && cfg->opts.takeover && cfg->changes++ < MAX_CHANGES)
 			return -ERESTART;
-		/* Without --takeover, an assembly does not compete with a writer that it can see. */
+		/* Without --takeover, an assembly yields to a writer that it can see. */
 		if (c->err == -ESTALE || (c->err == -EBUSY && !has_old_writer(as, c)))
 			return dstb_error(extack, -EBUSY, "%s", c->message);
 		if (c->err == -ENOMEM || c->err == -ELOOP)

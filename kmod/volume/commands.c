@@ -50,7 +50,7 @@ struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref
 				   vol->set.client.name);
 		return ERR_PTR(-EAGAIN);
 	}
-	/* A node is shown as in sync a moment before the commit that lets it replace another one. */
+	/* A node shows as in sync a moment before the commit that lets it replace another. */
 	wait_var_event_timeout(&vol->set, is_settled(&vol->set), 2 * HZ);
 	return vol->set.nodes[ref.index];
 }

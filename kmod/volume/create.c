@@ -52,8 +52,8 @@ static int inspect_disks(struct dstb_node_set *set, bool overwrite, struct netli
 }
 
 /*
- * Reopens exports for writing. This may end the session of a writer, so it comes after the inspection. A
- * second inspection finds writes that another machine has made in between.
+ * Reopens exports for writing. This may end the session of a writer, so it comes after the
+ * inspection. A second inspection finds writes that another machine has made in between.
  */
 static int own_disks(struct dstb_node_set *set, struct netlink_ext_ack *extack)
 {

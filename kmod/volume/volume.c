@@ -414,7 +414,7 @@ int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assem
 	cfg->left_out = kvcalloc(cfg->nr_nodes, sizeof(*cfg->left_out), GFP_KERNEL);
 	if (!cfg->left_out)
 		return -ENOMEM;
-	/* A node that fails a step of an assembly counts as missing, and the election runs again. */
+	/* A node that fails a step counts as missing, and the election runs again. */
 	do {
 		err = make_once(net, cfg, assemble, volp, extack);
 	} while (err == -ERESTART && !fatal_signal_pending(current));

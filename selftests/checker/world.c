@@ -989,7 +989,7 @@ static void settle(struct world *w, struct host *h)
 	if (!h->round)
 		dstb_core_count(&h->core);
 	/* A late heartbeat has the same effect as a grace time that ends later. */
-	for (u32 i = 0; MARKED(h, LEAVING) && h->started && i < h->core.record.copies; i++)
+	for (u32 i = 0; h->started && i < h->core.record.copies && MARKED(h, LEAVING); i++)
 		if (is_heartbeat_urgent(h, i))
 			send_heartbeat(w, h, i);
 	/* A new writer need not find what was never flushed. */

@@ -43,7 +43,7 @@ struct disk {
 	u8 value;	/* what a read returns */
 	u8 stable;	/* what is left after a power loss */
 	u8 acked;	/* a bit for each acknowledged write that the value includes */
-	u8 mixed;	/* a resync has begun to write to it, so a real disk would be inconsistent */
+	u8 mixed;	/* a resync has begun to write to it: a real disk is inconsistent then */
 };
 
 enum intent { CLEAR, SETTING, SET };

@@ -47,7 +47,7 @@ load ../lib/members
 
 @test "a disk with a long queue is not given up while it makes progress" {
 	policies mirror
-	disk a 16 mbps=1 > /dev/null
+	disk a 16 irqmode=2 completion_nsec=30000000 hw_queue_depth=1 > /dev/null
 	disk b 16 > /dev/null
 	volume v --policy mirror /dev/a /dev/b
 	quiet v

@@ -68,7 +68,7 @@ two_machines() {
 
 @test "a volume that was taken over fails its I/O, lets go of its disks, and does not recover by itself" {
 	two_machines
-	ns=far again v --takeover "$a" export:b export:w
+	ns=far dst volume assemble v --takeover "$a" export:b export:w
 	retry 10 volume_is v state fenced
 	eio dd if=/dev/dst0 of=/dev/null count=1 iflag=direct
 	refused "fenced" dstctl volume wait v --until up --timeout 5
@@ -94,7 +94,7 @@ two_machines() {
 	two_machines
 	cut_link far init
 	sleep 15
-	ns=far again v export:b export:w
+	ns=far dst volume assemble v export:b export:w
 	ns=far stop v
 	# The old primary still can't reach the others, so it learns nothing.
 	in_ns far nft 'table inet half { chain i { type filter hook input priority 0; iifname "to-init" tcp dport 7700 drop; }; }'

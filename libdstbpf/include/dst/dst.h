@@ -88,7 +88,7 @@ const char *dst_handle__error(const struct dst_handle *handle);
  * dst_handle__warning() - get what the kernel has said about a call that succeeded
  * @handle:	the handle
  *
- * dst_volume__assemble() has a warning if it has started the volume from a copy that is not in sync.
+ * dst_volume__assemble() has a warning if it has used a copy that is not in sync.
  *
  * Return: a sentence without a full stop, or an empty string. It is valid until the next call.
  */

@@ -104,6 +104,8 @@ static void describe_node(const struct dst_volume_info *volume, const struct dst
 			fprintf(out, " (%s)", node->reason);
 		if (node->state == DST_NODE_STATE_RECONNECTING)
 			describe_reconnecting(volume, node, out);
+		else if (node->connections && node->state == DST_NODE_STATE_OUTDATED)
+			describe_absent(node, "its resync can begin", out);
 		else
 			describe_absent(node, node->state == DST_NODE_STATE_OUTDATED ?
 					"it can be reached" : "it is resumed", out);
@@ -297,7 +299,7 @@ void advise_no_quorum(json_t *volume)
 	char places[MESSAGE_SIZE] = "";
 	size_t len = 0, i;
 
-	/* The survivor of a pair must store each record. If it can't, only the operator can go on. */
+	/* If the survivor of a pair can't store a record, only the operator can go on. */
 	for (i = 0; !problem && (node = json_array_get(nodes, i)); i++)
 		if (json_flag(node, "failing"))
 			problem = json_find(problems, "code", "no-commit");
