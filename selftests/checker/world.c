@@ -185,6 +185,9 @@ static bool give_up(struct world *w, struct host *h, u32 i)
 	/* The state of a witness is only for the operator. */
 	if (!(WRITTEN(h) & BIT(i)))
 		return false;
+	/* Without any copy to go on with, the same step later has the same effect. */
+	if (!copies(h, DSTB_LINK_UP, DSTB_DATA_OUTDATED, 0))
+		return false;
 	dstb_core_give_up(&h->core, i);
 	return m->data == DSTB_DATA_OUTDATED || m->marks != marks;
 }
