@@ -48,9 +48,9 @@ static const struct option_def volume_create_options[] = {
 static const struct option_def volume_assemble_options[] = {
 	{ .name = "scan", .help = "search the disks of this machine for nodes of the volume" },
 	{ .name = "rescue",
-	  .help = "start a mirror from one disk that is not in sync. ITS DATA IS OLD OR MIXED" },
+	  .help = "start it from disks that mix old and new data. CHECK ITS CONTENTS THEN" },
 	{ .name = "degraded",
-	  .help = "assemble it without a quorum, or without some nodes. NEW DATA MAY BE LOST" },
+	  .help = "assemble it without a quorum, or from one outdated copy. NEW DATA MAY BE LOST" },
 	{ .name = "takeover", .help = "end the access of the machine that has the volume now" },
 	{ .name = "connections", .arg = "NUMBER", .help = connections_help },
 	{ .name = "io-timeout", .arg = "SECONDS", .help = io_timeout_help },

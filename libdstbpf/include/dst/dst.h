@@ -363,9 +363,9 @@ int dst_volume__create(struct dst_handle *handle, const struct dst_volume_spec *
 /** struct dst_volume_assemble_opts - options of dst_volume__assemble() */
 struct dst_volume_assemble_opts {
 	size_t sz;
-	bool degraded;	/* without a quorum or some nodes: new data may be lost */
+	bool degraded;	/* without a quorum, or from one outdated copy: new data may be lost */
 	bool takeover;	/* end the access of the machine that has the volume now */
-	bool rescue;	/* from one copy that is not in sync: its data is old, or mixed */
+	bool rescue;	/* from disks that mix old and new data */
 	bool reserved[sizeof(size_t) - 3];
 };
 
