@@ -257,13 +257,13 @@ static enum dstb_join join_outdated(struct dstb_core *core, u32 i)
 {
 	struct dstb_member *m = &core->members[i];
 
-	if (!dstb_core_has_source(core))
+	if (m->marks & DSTB_MARK_RECORDED || !dstb_core_has_source(core))
 		return DSTB_JOIN_NOTHING;
-	if (!(m->marks & DSTB_MARK_INCONSISTENT) && !(m->marks & DSTB_MARK_RECORDED)) {
+	if (!(m->marks & DSTB_MARK_INCONSISTENT)) {
 		m->marks |= DSTB_MARK_INCONSISTENT;
 		return DSTB_JOIN_AGAIN;
 	}
-	if (m->marks & DSTB_MARK_RECORDED || dstb_gen_before(m->gen, core->record.gen) ||
+	if (dstb_gen_before(m->gen, core->record.gen) ||
 	    !(core->record.entries[i].flags & DST_DISK_NODE_INCONSISTENT))
 		return DSTB_JOIN_NOTHING;
 	m->data = DSTB_DATA_SYNCING;

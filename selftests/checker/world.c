@@ -9,73 +9,7 @@
  *
  * A step changes a copy of the world. It returns false if it is impossible in that state.
  */
-#include "world.h"
-
-#define ARRAY_SIZE(a)		(sizeof(a) / sizeof((a)[0]))
-/* Loops over i. */
-#define for_each_member(h)	for (u32 i = 0; i < (h)->core.record.nr; i++)
-
-static struct disk *disk_of(struct world *w, const struct host *h, u32 i)
-{
-	return &w->disks[h->disks[i]];
-}
-
-static struct host *other_host(struct world *w, const struct host *h)
-{
-	return &w->hosts[h == w->hosts];
-}
-
-/* Returns the members with data that have at least these states, and these marks. */
-static u8 copies(const struct host *h, enum dstb_link link, enum dstb_data_state data, u16 marks)
-{
-	u8 set = 0;
-
-	/* No branch depends on the state: the CPU would often mispredict it. */
-	for (u32 i = 0; i < DISKS; i++) {
-		const struct dstb_member *m = &h->core.members[i];
-
-		set |= ((m->link >= link) & (m->data >= data) & !(marks & ~m->marks)) << i;
-	}
-	/* Witnesses come last. */
-	return set & (BIT(h->core.record.copies) - 1);
-}
-
-#define ALL(h)		copies(h, DSTB_LINK_DOWN, DSTB_DATA_OUTDATED, 0)
-#define WRITTEN(h)	copies(h, DSTB_LINK_DOWN, DSTB_DATA_SYNCING, 0)
-#define IN_SYNC(h)	copies(h, DSTB_LINK_DOWN, DSTB_DATA_IN_SYNC, 0)
-#define READY(h)	copies(h, DSTB_LINK_READY, DSTB_DATA_SYNCING, 0)
-#define MARKED(h, mark)	copies(h, DSTB_LINK_DOWN, DSTB_DATA_OUTDATED, DSTB_MARK_ ## mark)
-
-/* Returns the members whose disks are dead. The machine does not know that. */
-static u8 dead_members(const struct world *w, const struct host *h)
-{
-	u8 set = 0;
-
-	for (u32 i = 0; w->dead && i < h->core.record.nr; i++)
-		set |= (w->dead >> h->disks[i] & 1) << i;
-	return set;
-}
-
-static u8 first_of(u8 set)
-{
-	return set & -set;
-}
-
-/* Returns the members that may serve a read or a resync. */
-static u8 sources(const struct host *h)
-{
-	u8 have = WRITTEN(h) & ~h->lacks;
-
-	return (h->unclean ? first_of(have) : have) & READY(h);
-}
-
-static u32 member_with_session(const struct host *h, u32 disk)
-{
-	for_each_member(h)
-		if (h->disks[i] == disk && h->core.members[i].link)
-			return i;
-	return NONE;
-}
+#include "model.h"
 
 static void end_sessions(struct world *w, u32 disk)
 {
@@ -109,11 +43,6 @@ static void store_bit(struct world *w, struct host *h, u8 set)
 		disk_of(w, h, i)->label.stamp = h->core.stamp;
 		dstb_core_stamped(&h->core, i);
 	}
-}
-
-static bool is_stopping(const struct host *h)
-{
-	return h->core.wanted & DST_DISK_CLEAN;
 }
 
 static bool crash(struct world *w, struct host *h, u32 unused)
@@ -196,13 +125,6 @@ static bool notice_death(struct world *w, struct host *h, u32 i)
 {
 	dstb_core_link_down(&h->core, i);
 	return dead_members(w, h) & BIT(i);
-}
-
-static bool is_heartbeat_urgent(const struct host *h, u32 i)
-{
-	return dstb_core_needs_evidence(&h->core) &&
-	       dstb_core_counts(&h->core, i, DSTB_OTHERS_READY) &&
-	       !dstb_core_counts(&h->core, i, DSTB_OTHERS_PROVEN);
 }
 
 static bool end_heartbeat(struct world *w, struct host *h, u32 i)
@@ -866,79 +788,6 @@ static u32 arguments(const struct world *w, const struct host *h, const struct r
 	return set;
 }
 
-static void check_reads(const struct world *w, const struct host *h)
-{
-	u8 from = h->lease && !is_stopping(h) ? sources(h) : 0, values = 0;
-
-	for_each_member(h)
-		if (from & BIT(i))
-			values |= BIT(w->disks[h->disks[i]].value);
-	if (values & BIT(GARBAGE))
-		broken("R4: a read returns what was never written");
-	if (values & ~w->readable && !(w->excuses & FORKED))
-		broken("R1, R2, R5 or R7: a read returns an old value");
-	if (!h->write && values != first_of(values))
-		broken("R3: two copies that serve reads differ");
-}
-
-static bool is_healthy(const struct host *h)
-{
-	return h->core.phase == DSTB_COMMITTED && MARKED(h, COMMITTED) == ALL(h) && !h->intent;
-}
-
-static bool serves(const struct host *h)
-{
-	return dstb_core_has_quorum(&h->core) && h->core.phase == DSTB_COMMITTED && !h->write &&
-	       sources(h) && !(WRITTEN(h) & ~READY(h));
-}
-
-/* Returns true if the living disks have enough votes, by each list of members that exists. */
-static bool has_living_quorum(const struct world *w)
-{
-	const struct host *h = w->hosts;
-	bool runs = h->core.phase >= DSTB_COMMITTING;
-
-	for (u32 d = 0; d <= DISKS; d++) {
-		const struct dstb_record *record = d < DISKS ? &w->disks[d].label.record :
-							       &h->core.record;
-		u32 living = 0;
-
-		for (u32 i = 0; i < record->nr; i++)
-			living += !(w->dead & BIT(w->places[record->entries[i].id])) &&
-				  w->disks[w->places[record->entries[i].id]].label.id;
-		if (record->nr && (record->nr_before || 2 * living + runs <= record->nr))
-			return false;
-	}
-	return true;
-}
-
-/* Nothing but a fault or a request can change this state any more. */
-static void check_end(const struct world *w)
-{
-	if (w->excuses & (FORKED | DESTROYED | LAST_DIED))
-		return;
-	if (w->dead && has_living_quorum(w) && !serves(w->hosts) && !serves(w->hosts + 1))
-		broken("R9: a quorum with a copy in sync is healthy, and does not serve");
-	if (!w->dead && w->hosts[1].core.term)
-		broken("R9: after a takeover, both machines keep the volume");
-	if (!w->dead && !is_healthy(w->hosts))
-		broken("R9: all nodes are there, and the volume does not recover");
-}
-
-/* Whatever has happened, some command starts the volume from each disk that has a copy. */
-static void check_way_out(const struct world *w)
-{
-	struct dstb_election election;
-
-	for (u32 d = 0; d < DISKS; d++) {
-		const struct dstb_label *label = &w->disks[d].label;
-
-		if (label->id && !(dstb_label_own_flags(label) & DST_DISK_NODE_WITNESS) &&
-		    dstb_elect(&election, &label, 1, DSTB_RISK_RESCUE))
-			broken("a disk with data can't be brought back into a volume");
-	}
-}
-
 void world_steps(const struct world *w)
 {
 	const struct rule *rule, *end = rules + ARRAY_SIZE(rules);
@@ -1013,146 +862,6 @@ static void settle(struct world *w, struct host *h)
 		h->todo |= IN_SYNC(h) & ~h->done;
 }
 
-/* Returns true if the machine keeps the volume for ever, in its current term. */
-static bool is_last_writer(struct world *w, struct host *h)
-{
-	if (w->faults < config.faults || other_host(w, h)->core.term || is_stopping(h) ||
-	    h->core.phase < DSTB_COMMITTING || w->dead)
-		return false;
-	for (u32 d = 0; d < DISKS; d++)
-		if (w->disks[d].label.promised > h->core.term)
-			return false;
-	return true;
-}
-
-/* No election follows. Replaces each label by the simplest one that gets the same verdict. */
-static void forget_labels(struct world *w, struct host *h)
-{
-	struct dstb_record *record = &h->core.record;
-	struct dstb_label labels[DISKS] = {};
-
-	for_each_member(h) {
-		struct dstb_label *old = &disk_of(w, h, i)->label, *new = &labels[h->disks[i]];
-		struct dstb_member *m = &h->core.members[i];
-
-		new->id = m->link ? 0 : old->id;
-		if (new->id == record->entries[i].id) {
-			enum dstb_verdict verdict = dstb_core_inspect(&h->core, i, old);
-			u32 own = dstb_record_find(&old->record, old->id);
-
-			new->record.gen.term = verdict == DSTB_VERDICT_FENCED ? 3 : 2;
-			new->record.gen.index = !dstb_gen_before(old->record.gen, record->gen);
-			new->record.forks[0].lineage = verdict == DSTB_VERDICT_DIVERGED;
-			new->record.nr = dstb_record_is_survivor(&old->record, own) ? 1 : 3;
-			new->record.entries[0].id = new->id;
-			new->record.entries[0].flags =
-				dstb_label_own_flags(old) & DST_DISK_NODE_INCONSISTENT;
-			new->stamp = old->stamp == DSTB_NO_STAMP &&verdict != DSTB_VERDICT_INVALID ?
-					     DSTB_NO_STAMP :
-					     verdict != DSTB_VERDICT_INVALID;
-		}
-		m->gen = (struct dstb_gen) { 2, !dstb_gen_before(m->gen, record->gen) };
-		m->stamp = 1;
-		m->marks |= DSTB_MARK_PROMISED;
-		record->entries[i].gen = (struct dstb_gen) {};
-		record->entries[i].stamp = 0;
-		/* Only an election reads this flag, so its commits can be skipped. */
-		record->entries[i].flags &= ~DST_DISK_NODE_SYNCING;
-		if (m->link == DSTB_LINK_READY && m->data == DSTB_DATA_SYNCING)
-			record->entries[i].flags |= DST_DISK_NODE_SYNCING;
-	}
-	for (u32 d = 0; d < DISKS; d++) {
-		w->disks[d].label = labels[d];
-		w->disks[d].mixed = false;
-	}
-	memset(h->terms, 0, sizeof(h->terms));
-	memset(record->forks, 0, sizeof(record->forks));
-	record->gen = (struct dstb_gen) { 2, 1 };
-	h->core.term = 2;
-	h->core.committed = 2;
-	h->core.stamp = 1;
-	w->assemblies = 0;
-}
-
-/* Only the order of indexes matters, not their distance. So number them without gaps. */
-static void renumber(struct world *w)
-{
-	struct dstb_gen *gens[(HOSTS + DISKS) * (1 + DSTB_MAX_FORKS + 2 * DISKS)];
-	u64 used[BIT(DSTB_OWNER_BITS)] = {}, gaps = 0;
-	u32 nr = 0, n, i;
-
-	for (n = 0; n < HOSTS + DISKS; n++) {
-		struct dstb_record *record = n < HOSTS ? &w->hosts[n].core.record :
-							 &w->disks[n - HOSTS].label.record;
-
-		gens[nr++] = &record->gen;
-		for (i = 0; i < DSTB_MAX_FORKS && record->forks[i].lineage; i++)
-			gens[nr++] = &record->forks[i].from;
-		for (i = 0; i < record->nr; i++) {
-			gens[nr++] = &record->entries[i].gen;
-			if (n < HOSTS)
-				gens[nr++] = &w->hosts[n].core.members[i].gen;
-		}
-	}
-	/* A rollback brings the first record back, so no other one may get its index. */
-	if (config.kinds & BIT(ROLLBACK) && w->faults < config.faults)
-		used[0] = 3;
-	for (i = 0; i < nr; i++)
-		used[gens[i]->term % BIT(DSTB_OWNER_BITS)] |= 1ULL << gens[i]->index;
-	for (i = 0; i < ARRAY_SIZE(used); i++)
-		gaps |= used[i] & (used[i] + 1);
-	for (i = 0; gaps && i < nr; i++)
-		gens[i]->index = __builtin_popcountll(used[gens[i]->term % BIT(DSTB_OWNER_BITS)] &
-						      ((1ULL << gens[i]->index) - 1));
-}
-
-/* Clears what no later step or check depends on, so that more states are equal. */
-static void forget_history(struct world *w)
-{
-	bool more_faults = w->faults < config.faults;
-
-	if (w->excuses & FORKED) {
-		w->readable = 0;
-		w->flushed = 0;
-	}
-	/* Only the check of R8 reads these bits. */
-	if (w->excuses & ~FORKED || !(w->excuses || more_faults)) {
-		for (u32 d = 0; d < DISKS; d++) {
-			w->disks[d].acked = 0;
-			w->hosts[d % HOSTS].acked = 0;
-		}
-	}
-	/* Terms of sessions matter only beside another machine. */
-	if (!more_faults && !w->hosts[1].core.term) {
-		memset(w->hosts[0].terms, 0, sizeof(w->hosts[0].terms));
-		w->hosts[0].core.committed = 0;
-	}
-	/* Caches matter only if they can be lost. */
-	if (more_faults && config.kinds & BIT(POWER))
-		return;
-	for (u32 d = 0; d < DISKS; d++)
-		w->disks[d].stable = 0;
-	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
-		h->unflushed &= h->restarted;
-	if (!(w->excuses & CACHE_LOST))
-		w->flushed = 0;
-}
-
-/* Returns true if a deposed machine has no session, and can only learn that it is fenced. */
-static bool is_doomed(struct world *w, struct host *h)
-{
-	if (w->faults < config.faults || !h->started || (h->write && !h->todo) || w->dead)
-		return false;
-	for_each_member(h) {
-		const struct dstb_label *label = &disk_of(w, h, i)->label;
-
-		if (h->core.members[i].link || label->id != h->core.record.entries[i].id ||
-		    dstb_core_inspect(&h->core, i, label) != DSTB_VERDICT_FENCED)
-			return false;
-	}
-	return true;
-}
-
 void world_settle(struct world *w)
 {
 	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
@@ -1160,18 +869,7 @@ void world_settle(struct world *w)
 			settle(w, h);
 	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
 		read_block(w, h);
-	if (w->hosts[1].core.term && is_doomed(w, w->hosts))
-		crash(w, w->hosts, 0);
-	/* The machines are alike. */
-	if (!w->hosts[0].core.term) {
-		w->hosts[0] = w->hosts[1];
-		crash(w, &w->hosts[1], 0);
-	}
-	if (is_last_writer(w, w->hosts))
-		forget_labels(w, w->hosts);
-	else
-		renumber(w);
-	forget_history(w);
+	reduce(w);
 }
 
 void world_init(struct world *w)

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: GPL-2.0
+/* Many states differ only in what no later step can see. They are made equal, and visited once. */
+#include "model.h"
+
+/* Returns true if the machine keeps the volume for ever, in its current term. */
+static bool is_last_writer(struct world *w, struct host *h)
+{
+	if (w->faults < config.faults || other_host(w, h)->core.term || is_stopping(h) ||
+	    h->core.phase < DSTB_COMMITTING || w->dead)
+		return false;
+	for (u32 d = 0; d < DISKS; d++)
+		if (w->disks[d].label.promised > h->core.term)
+			return false;
+	return true;
+}
+
+/* No election follows. Replaces each label by the simplest one that gets the same verdict. */
+static void forget_labels(struct world *w, struct host *h)
+{
+	struct dstb_record *record = &h->core.record;
+	struct dstb_label labels[DISKS] = {};
+
+	for_each_member(h) {
+		struct dstb_label *old = &disk_of(w, h, i)->label, *new = &labels[h->disks[i]];
+		struct dstb_member *m = &h->core.members[i];
+
+		new->id = m->link ? 0 : old->id;
+		if (new->id == record->entries[i].id) {
+			enum dstb_verdict verdict = dstb_core_inspect(&h->core, i, old);
+			u32 own = dstb_record_find(&old->record, old->id);
+
+			new->record.gen.term = verdict == DSTB_VERDICT_FENCED ? 3 : 2;
+			new->record.gen.index = !dstb_gen_before(old->record.gen, record->gen);
+			new->record.forks[0].lineage = verdict == DSTB_VERDICT_DIVERGED;
+			new->record.nr = dstb_record_is_survivor(&old->record, own) ? 1 : 3;
+			new->record.entries[0].id = new->id;
+			new->record.entries[0].flags =
+				dstb_label_own_flags(old) & DST_DISK_NODE_INCONSISTENT;
+			new->stamp = verdict != DSTB_VERDICT_INVALID;
+			if (new->stamp && old->stamp == DSTB_NO_STAMP)
+				new->stamp = DSTB_NO_STAMP;
+		}
+		m->gen = (struct dstb_gen) { 2, !dstb_gen_before(m->gen, record->gen) };
+		m->stamp = 1;
+		m->marks |= DSTB_MARK_PROMISED;
+		record->entries[i].gen = (struct dstb_gen) {};
+		record->entries[i].stamp = 0;
+		/* Only an election reads this flag, so its commits can be skipped. */
+		record->entries[i].flags &= ~DST_DISK_NODE_SYNCING;
+		if (m->link == DSTB_LINK_READY && m->data == DSTB_DATA_SYNCING)
+			record->entries[i].flags |= DST_DISK_NODE_SYNCING;
+	}
+	for (u32 d = 0; d < DISKS; d++) {
+		w->disks[d].label = labels[d];
+		w->disks[d].mixed = false;
+	}
+	memset(h->terms, 0, sizeof(h->terms));
+	memset(record->forks, 0, sizeof(record->forks));
+	record->gen = (struct dstb_gen) { 2, 1 };
+	h->core.term = 2;
+	h->core.committed = 2;
+	h->core.stamp = 1;
+	w->assemblies = 0;
+}
+
+/* Only the order of indexes matters, not their distance. So number them without gaps. */
+static void renumber(struct world *w)
+{
+	struct dstb_gen *gens[(HOSTS + DISKS) * (1 + DSTB_MAX_FORKS + 2 * DISKS)];
+	u64 used[BIT(DSTB_OWNER_BITS)] = {}, gaps = 0;
+	u32 nr = 0, n, i;
+
+	for (n = 0; n < HOSTS + DISKS; n++) {
+		struct dstb_record *record = n < HOSTS ? &w->hosts[n].core.record :
+							 &w->disks[n - HOSTS].label.record;
+
+		gens[nr++] = &record->gen;
+		for (i = 0; i < DSTB_MAX_FORKS && record->forks[i].lineage; i++)
+			gens[nr++] = &record->forks[i].from;
+		for (i = 0; i < record->nr; i++) {
+			gens[nr++] = &record->entries[i].gen;
+			if (n < HOSTS)
+				gens[nr++] = &w->hosts[n].core.members[i].gen;
+		}
+	}
+	/* A rollback brings the first record back, so no other one may get its index. */
+	if (config.kinds & BIT(ROLLBACK) && w->faults < config.faults)
+		used[0] = 3;
+	for (i = 0; i < nr; i++)
+		used[gens[i]->term % BIT(DSTB_OWNER_BITS)] |= 1ULL << gens[i]->index;
+	for (i = 0; i < ARRAY_SIZE(used); i++)
+		gaps |= used[i] & (used[i] + 1);
+	for (i = 0; gaps && i < nr; i++)
+		gens[i]->index = __builtin_popcountll(used[gens[i]->term % BIT(DSTB_OWNER_BITS)] &
+						      ((1ULL << gens[i]->index) - 1));
+}
+
+/* Clears what no later step or check depends on, so that more states are equal. */
+static void forget_history(struct world *w)
+{
+	bool more_faults = w->faults < config.faults;
+
+	if (w->excuses & FORKED) {
+		w->readable = 0;
+		w->flushed = 0;
+	}
+	/* Only the check of R8 reads these bits. */
+	if (w->excuses & ~FORKED || !(w->excuses || more_faults)) {
+		for (u32 d = 0; d < DISKS; d++) {
+			w->disks[d].acked = 0;
+			w->hosts[d % HOSTS].acked = 0;
+		}
+	}
+	/* Terms of sessions matter only beside another machine. */
+	if (!more_faults && !w->hosts[1].core.term) {
+		memset(w->hosts[0].terms, 0, sizeof(w->hosts[0].terms));
+		w->hosts[0].core.committed = 0;
+	}
+	/* Caches matter only if they can be lost. */
+	if (more_faults && config.kinds & BIT(POWER))
+		return;
+	for (u32 d = 0; d < DISKS; d++)
+		w->disks[d].stable = 0;
+	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
+		h->unflushed &= h->restarted;
+	if (!(w->excuses & CACHE_LOST))
+		w->flushed = 0;
+}
+
+/* Returns true if a deposed machine has no session, and can only learn that it is fenced. */
+static bool is_doomed(struct world *w, struct host *h)
+{
+	if (w->faults < config.faults || !h->started || (h->write && !h->todo) || w->dead)
+		return false;
+	for_each_member(h) {
+		const struct dstb_label *label = &disk_of(w, h, i)->label;
+
+		if (h->core.members[i].link || label->id != h->core.record.entries[i].id ||
+		    dstb_core_inspect(&h->core, i, label) != DSTB_VERDICT_FENCED)
+			return false;
+	}
+	return true;
+}
+
+void reduce(struct world *w)
+{
+	if (w->hosts[1].core.term && is_doomed(w, w->hosts))
+		memset(&w->hosts[0], 0, sizeof(w->hosts[0]));
+	/* The machines are alike. */
+	if (!w->hosts[0].core.term) {
+		w->hosts[0] = w->hosts[1];
+		memset(&w->hosts[1], 0, sizeof(w->hosts[1]));
+	}
+	if (is_last_writer(w, w->hosts))
+		forget_labels(w, w->hosts);
+	else
+		renumber(w);
+	forget_history(w);
+}
