@@ -17,6 +17,7 @@
 /**
  * struct dst_handle - a handle of the library
  * @error:	message of the last error
+ * @warning:	what the last successful request has warned of, or empty
  * @err:	errno of the last error
  * @log:	messages of libbpf about the last policy, or NULL
  * @nl:		netlink socket, NULL until needed

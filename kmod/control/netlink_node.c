@@ -374,7 +374,8 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 	}
 	if ((node->config.witness && nla_put_flag(skb, DST_A_NODE_WITNESS)) ||
 	    (is_needed(node) && nla_put_flag(skb, DST_A_NODE_NEEDED)) ||
-	    (READ_ONCE(node->recorded) && nla_put_flag(skb, DST_A_NODE_IN_SYNC)) ||
+	    (dstb_node_has_mark(node, DSTB_MARK_RECORDED) &&
+	     nla_put_flag(skb, DST_A_NODE_IN_SYNC)) ||
 	    (!uuid_is_null(&node->disk.uuid) &&
 	     nla_put(skb, DST_A_NODE_UUID, UUID_SIZE, &node->disk.uuid)) ||
 	    dstb_netlink_put_bytes(skb, DST_A_NODE_DIRTY, dstb_node_missing_sectors(wi, node)) ||

@@ -80,6 +80,7 @@ static int parse_common(struct genl_info *info, bool assemble, struct dstb_volum
 		err = dstb_netlink_nodes(info, assemble, cfg) ?: check_io_timeout(info);
 	if (err)
 		return err;
+	cfg->opts.open_mode = attrs[DST_A_VOLUME_TAKEOVER] ? DSTB_OPEN_TAKEOVER : DSTB_OPEN_IF_FREE;
 	cfg->opts.connections = dstb_netlink_u32(attrs[DST_A_VOLUME_CONNECTIONS], 0);
 	cfg->opts.io_timeout_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_IO_TIMEOUT_MS], 0);
 	cfg->opts.no_wait = nla_get_flag(attrs[DST_A_VOLUME_NO_WAIT]);
@@ -137,7 +138,6 @@ static int parse_assemble(struct genl_info *info, struct dstb_volume_config *cfg
 		cfg->risk = DSTB_RISK_RESCUE;
 	else if (info->attrs[DST_A_VOLUME_DEGRADED])
 		cfg->risk = DSTB_RISK_DEGRADED;
-	cfg->opts.takeover = nla_get_flag(info->attrs[DST_A_VOLUME_TAKEOVER]);
 	return parse_common(info, true, cfg);
 }
 

@@ -233,9 +233,9 @@ static bool missed_a_copy(const struct dstb_io *io)
 		/* A node that is not in sync any more may have lost its cache. */
 		if (READ_ONCE(leg->state) == LEG_DONE && dstb_node_in_sync(leg->node))
 			continue;
-		/* Read the data state before @recorded: pairs with set_data_state(). */
+		/* Read the data state before the marks: pairs with set_data_state(). */
 		smp_rmb();
-		if (READ_ONCE(leg->node->recorded))
+		if (dstb_node_has_mark(leg->node, DSTB_MARK_RECORDED))
 			return true;
 		/* The node serves reads, though not yet recorded, and could not be given up. */
 		if (READ_ONCE(leg->state) != LEG_DONE && dstb_node_in_sync(leg->node))
@@ -268,14 +268,15 @@ static bool recordable(const struct dstb_io *io)
 static bool needs_commit(const struct dstb_io *io)
 {
 	return missed_a_copy(io) ||
-	       (!io->flush && dstb_lost_written(&io->path->wi->lost,
-						io->req.bio->bi_iter.bi_sector, io->req.nr_sectors));
+	       (!io->flush && dstb_lost_written(&io->path->wi->lost, io->req.bio->bi_iter.bi_sector,
+						io->req.nr_sectors));
 }
 
 /*
  * Parks a request until a commit records the nodes that missed it, or that its sectors are no
- * longer lost. All its legs have ended. Any context. Returns true if it is parked; dstb_io_release_parked() then goes on with it.
- * Sets @status to an error if no such commit can come.
+ * longer lost. All its legs have ended. Any context. Returns true if it is parked;
+ * dstb_io_release_parked() then goes on with it. Sets @status to an error if no such commit can
+ * come.
  */
 bool dstb_io_park(struct dstb_io *io, blk_status_t *status)
 {

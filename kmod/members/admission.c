@@ -244,7 +244,9 @@ static void admit_member(struct admission *a, struct dstb_super *theirs)
 		       "the disk is an old copy, and no other node has its data. Attach the current disk");
 	} else if (is_writable(a, theirs)) {
 		a->sequence = theirs->sequence;
+		WRITE_ONCE(node->life->entering, true);
 		dstb_meta_call(&set->meta_wq, link_up, a);
+		WRITE_ONCE(node->life->entering, false);
 	}
 }
 

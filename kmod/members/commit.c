@@ -167,8 +167,7 @@ static void release_requests(struct dstb_members *members, bool committed)
 	u32 i;
 
 	for (i = 0; i < set->nr_nodes; i++)
-		if (READ_ONCE(set->nodes[i]->data_state) == DSTB_DATA_OUTDATED)
-			dstb_node_end_pending(set->nodes[i]);
+		dstb_node_end_pending(set->nodes[i]);
 	if (committed || fail)
 		dstb_io_release_parked(members->path);
 	if (members->path->quorum || fail || dstb_io_may_read(members->path))

@@ -10,6 +10,7 @@
 #include <linux/random.h>
 #include <linux/slab.h>
 
+#include "lib/message.h"
 #include "members/members.h"
 #include "policy/recovery.h"
 
@@ -99,7 +100,7 @@ static void report_needed(struct dstb_life *life)
 	if (!fail)
 		return;
 	spin_lock_irq(&node->lock);
-	node->fail_fast = !node->ready;
+	node->fail_fast = !node->ready && dstb_node_in_sync(node);
 	spin_unlock_irq(&node->lock);
 	dstb_node_end_pending(node);
 }
@@ -213,8 +214,7 @@ static void reject(struct dstb_life *life)
 /* Lets the requests and the bitmap go on without the node. */
 static void stop_waiting(struct dstb_life *life)
 {
-	if (!dstb_node_is_awaited(life->node))
-		dstb_node_end_pending(life->node);
+	dstb_node_end_pending(life->node);
 	dstb_write_intent_kick(dstb_members_of(life->node->set)->wi);
 }
 
@@ -338,7 +338,7 @@ static void handle(struct dstb_life *life, enum dstb_life_event event, const cha
 	while (row->event != event || !(row->from & BIT(life->state)))
 		if (++row == table + ARRAY_SIZE(table))
 			return;
-	life->awaited &= event != DSTB_ON_GIVEN_UP;
+	life->awaited = event == DSTB_ON_NEEDED || (life->awaited && event != DSTB_ON_GIVEN_UP);
 	moves = row->to != SAME && row->to != life->state;
 	if (moves)
 		enter(life, row->to);
@@ -458,4 +458,22 @@ void dstb_life_suspend(struct dstb_node *node)
 {
 	dstb_life_command(node, DSTB_ON_SUSPEND, "by an administrator");
 	flush_work(&node->life->close_work);
+}
+
+/**
+ * dstb_life_retire() - suspend a node that is to be removed or replaced, and give it up
+ * @node:	the node
+ * @extack:	gets the error message
+ *
+ * Context: process. Sleeps until the other copies have shown that they work.
+ * Return: 0, or -EBUSY if they can't. The node may then be suspended.
+ */
+int dstb_life_retire(struct dstb_node *node, struct netlink_ext_ack *extack)
+{
+	if (dstb_node_is_spare(node, DSTB_OTHERS_READY)) {
+		dstb_life_suspend(node);
+		if (dstb_node_wait_given_up(node, msecs_to_jiffies(2 * DST_WIRE_DEAD_MS)))
+			return 0;
+	}
+	return dstb_error(extack, -EBUSY, "node %u is the last one that has all data", node->index);
 }

@@ -18,6 +18,7 @@
 #define FLAPPING	3		/* stalls after which writes no longer wait for a node */
 #define PROBATION	(15UL * HZ)	/* it must then be steady so long; a stall doubles it */
 #define DOUBLINGS	5U
+#define RETRY_FAILED	(10 * HZ)
 #define FORGIVEN	(120 * HZ)	/* stalls are forgotten after so long in steady service */
 
 /* Returns the jiffies since the target last confirmed the session; 0 for a local disk. */
@@ -132,6 +133,27 @@ static u32 measure_silence(struct dstb_node *node)
 	return health->silent_ms;
 }
 
+static bool is_about_to_join(const struct dstb_node *node)
+{
+	return dstb_node_has_mark(node, DSTB_MARK_CURRENT) && !READ_ONCE(node->ready) &&
+	       (READ_ONCE(node->up) || READ_ONCE(node->life->entering));
+}
+
+/*
+ * Returns true if a silent disk may lose its link. Even the last copy in service does, if another
+ * copy with all data is about to join: that needs the meta_wq, which may wait for the silent disk.
+ */
+static bool may_lose(const struct dstb_node *node, enum dstb_others others)
+{
+	const struct dstb_node *other;
+	u32 i;
+
+	for (i = 0; (other = dstb_nodes_at(node->set, i)) && !other->config.witness; i++)
+		if (other != node && is_about_to_join(other))
+			return true;
+	return dstb_node_is_spare(node, others);
+}
+
 /*
  * A silent local disk counts as lost, like a broken connection. Its metadata I/O is abandoned at
  * once, which lets the meta_wq go on. Data follows when a commit calls the disk outdated. Before
@@ -139,17 +161,20 @@ static u32 measure_silence(struct dstb_node *node)
  */
 static void lose_local_disk(struct dstb_node *node, const char *reason)
 {
-	if (!dstb_node_is_spare(node, DSTB_OTHERS_ANY))
+	bool outdated = !dstb_node_is_awaited(node) &&
+			!dstb_node_has_mark(node, DSTB_MARK_RECORDED);
+
+	if (!may_lose(node, DSTB_OTHERS_ANY))
 		return;
 	if (READ_ONCE(node->up))
 		dstb_member_lost(node, 0, reason);
-	dstb_node_bdev_abandon(node, !dstb_node_is_awaited(node) && !READ_ONCE(node->recorded));
+	dstb_node_bdev_abandon(node, outdated);
 }
 
-/* An abort takes effect later. So only one slow disk is aborted in a round, never the last copy. */
+/* An abort takes effect later. So only one slow disk is aborted in a round. */
 static void lose_remote_disk(struct dstb_node *node, const struct dstb_node_ops *ops, u32 *aborted)
 {
-	if (dstb_node_is_spare(node, DSTB_OTHERS_READY) && !(*aborted)++)
+	if (may_lose(node, DSTB_OTHERS_READY) && !(*aborted)++)
 		ops->abort(node, "its disk stopped responding");
 }
 
@@ -162,6 +187,24 @@ static void note_trouble(struct dstb_node *node, const char *reason)
 	spin_unlock_irq(&node->lock);
 	if (news)
 		dstb_events_post(&node->events, DSTB_ON_NOTE, reason);
+}
+
+/* A node that has failed waits for the operator, unless the volume can't serve without it. */
+static void retry_if_missed(struct dstb_node *node)
+{
+	struct dstb_node_set *set = node->set;
+	bool missed;
+
+	if (dstb_life_state(node) != DSTB_LIFE_FAILED ||
+	    jiffies - READ_ONCE(node->since) < RETRY_FAILED)
+		return;
+	spin_lock_irq(&set->lock);
+	missed = !dstb_core_has_quorum(set->core) ||
+		 (dstb_node_has_mark(node, DSTB_MARK_CURRENT) &&
+		  !dstb_core_is_redundant(set->core, set->nr_nodes, DSTB_OTHERS_EXPECTED));
+	spin_unlock_irq(&set->lock);
+	if (missed)
+		dstb_events_post(&node->events, DSTB_ON_RETRY, "");
 }
 
 static void watch_node(struct dstb_node *node, u32 *aborted)
@@ -183,7 +226,8 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 		strscpy(reason, "one of its two superblocks can't be written");
 	note_trouble(node, reason);
 	count_stalls(node, max(disk_ms, peer_ms), limit);
-	dstb_heartbeat_tick(node, msecs_to_jiffies(limit));
+	dstb_heartbeat_tick(node, disk_ms >= limit);
+	retry_if_missed(node);
 	flaps = node->health.stalling && READ_ONCE(node->ready) && dstb_watch_is_flapping(node);
 	if (!ops->abort) {
 		if (disk_ms >= limit || flaps)

@@ -23,11 +23,10 @@ static void set_data_state(struct dstb_node *node, enum dstb_data_state data_sta
 	/* Store after @lacks: pairs with dstb_node_has_region(). */
 	smp_store_release(&node->data_state, data_state);
 	WRITE_ONCE(node->ready, ready);
-	if (ready) {
-		node->fail_fast = false;
-		if (!list_empty(&node->pending))
-			queue_work(node->set->workers->io, &node->pend_work);
-	}
+	/* A write fails if it skips a node in sync. One that skips a joining node would succeed. */
+	node->fail_fast &= !ready && data_state == DSTB_DATA_IN_SYNC;
+	if (ready && !list_empty(&node->pending))
+		queue_work(node->set->workers->io, &node->pend_work);
 	spin_unlock_irqrestore(&node->lock, flags);
 }
 
@@ -48,9 +47,7 @@ static void publish_member(struct dstb_node *node, const struct dstb_member *m, 
 {
 	bool ready = m->link == DSTB_LINK_READY, given_up = node->data_state && !m->data;
 
-	WRITE_ONCE(node->recorded, m->marks & DSTB_MARK_RECORDED);
-	WRITE_ONCE(node->committed, m->marks & DSTB_MARK_COMMITTED);
-	WRITE_ONCE(node->is_current, m->data == DSTB_DATA_IN_SYNC || m->marks & DSTB_MARK_CURRENT);
+	WRITE_ONCE(node->marks, m->marks | (m->data == DSTB_DATA_IN_SYNC ? DSTB_MARK_CURRENT : 0));
 	WRITE_ONCE(node->up, m->link);
 	if (node->data_state != m->data || node->ready != ready) {
 		set_data_state(node, m->data, ready);
@@ -103,7 +100,7 @@ bool dstb_nodes_lack_copies(const struct dstb_node_set *set)
 	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(set, i)) && !node->config.witness; i++)
 		missing += !dstb_node_in_sync(node) ||
-			   (set->opts.metadata && !READ_ONCE(node->committed));
+			   (set->opts.metadata && !dstb_node_has_mark(node, DSTB_MARK_COMMITTED));
 	return missing + set->map.layout.min_copies > set->map.layout.copies;
 }
 
@@ -230,7 +227,7 @@ bool dstb_node_skip(struct dstb_node *node)
 	unsigned long flags;
 	bool ok;
 
-	if (!READ_ONCE(node->is_current))
+	if (!dstb_node_has_mark(node, DSTB_MARK_CURRENT))
 		return true;
 	spin_lock_irqsave(&set->lock, flags);
 	ok = dstb_core_skip(set->core, node->index);
@@ -305,6 +302,8 @@ bool dstb_node_failed(struct dstb_node *node, const char *reason)
 	out = !dstb_node_is_listed(node) || dstb_core_fail(set->core, node->index);
 	if (out) {
 		dstb_events_post(&node->events, DSTB_ON_FAILED, reason);
+		/* Its worker waits for the outcome, even if that has not changed. */
+		WRITE_ONCE(node->needed, false);
 		/* An outdated node that fails loses only its vote. */
 		if (!dstb_node_is_awaited(node))
 			dstb_events_post(&node->events, DSTB_ON_GIVEN_UP, "");

@@ -100,7 +100,6 @@ static bool begin_heartbeat(struct dstb_node *node)
 	if (node->ready)
 		dstb_core_begin_heartbeat(core, node->index);
 	beat->in_flight = true;
-	beat->sent = jiffies;
 	return true;
 }
 
@@ -133,11 +132,11 @@ void dstb_heartbeat_init(struct dstb_node *node)
 /**
  * dstb_heartbeat_tick() - send the regular heartbeat of a node if it is due
  * @node:	the node
- * @limit:	jiffies after which a heartbeat is overdue
+ * @silent:	its disk makes no progress. A heartbeat that only waits in a long queue is not late
  *
  * Context: process; does not sleep.
  */
-void dstb_heartbeat_tick(struct dstb_node *node, unsigned long limit)
+void dstb_heartbeat_tick(struct dstb_node *node, bool silent)
 {
 	struct dstb_heartbeat *beat = &node->heartbeat;
 	struct dstb_node_set *set = node->set;
@@ -145,8 +144,7 @@ void dstb_heartbeat_tick(struct dstb_node *node, unsigned long limit)
 	spin_lock_irq(&set->lock);
 	if (!beat->in_flight && node->up && time_after_eq(jiffies, beat->due)) {
 		queue_work(set->workers->io, &beat->work);
-	} else if (beat->in_flight && node->ready && time_after(jiffies, beat->sent + limit) &&
-		   dstb_node_is_listed(node)) {
+	} else if (beat->in_flight && node->ready && silent && dstb_node_is_listed(node)) {
 		dstb_core_late_heartbeat(set->core, node->index);
 		dstb_nodes_publish(set);
 		dstb_nodes_kick_commit(set);

@@ -50,14 +50,6 @@ struct dstb_node_config {
 	bool witness;
 };
 
-/* How an export is opened. A local disk is always opened exclusively. */
-enum dstb_open_mode {
-	DSTB_OPEN_INSPECT,	/* as a reader, which disturbs no writer */
-	DSTB_OPEN_IF_FREE,	/* in the role of the volume */
-	DSTB_OPEN_IF_OLDER,	/* likewise; end the session of an earlier writer of it */
-	DSTB_OPEN_TAKEOVER,	/* likewise; end the session of any writer */
-};
-
 /**
  * struct dstb_node_ops - a kind of node
  * @open:	opens or connects, and fills in node->disk. May sleep, for seconds at most
@@ -143,7 +135,6 @@ struct dstb_node_local {
  * struct dstb_heartbeat - a small durable write, which shows that a disk works
  * @work:	sends it, and handles its result
  * @due:	jiffies at which the next one is sent, unless the recovery core needs it earlier
- * @sent:	jiffies at which the last one was sent
  * @in_flight:	it is on its way, or @work has yet to handle its result. Under set->lock
  * @result:	its blk_status_t, or -1 until it has ended
  * @errors:	how many in a row have failed. Each goes to another sector
@@ -155,7 +146,6 @@ struct dstb_node_local {
 struct dstb_heartbeat {
 	struct work_struct work;
 	unsigned long due;
-	unsigned long sent;
 	bool in_flight;
 	int result;
 	u32 errors;
@@ -227,9 +217,7 @@ struct dstb_node_sync {
  * @data_state:	enum dstb_data_state; read anywhere
  * @up:		it votes, and metadata may be written to it. Read anywhere
  * @ready:	legs may be started; else they wait in @pending. Read anywhere
- * @recorded:	a superblock may call it in sync. Read when a write ends
- * @committed:	a quorum of superblocks calls it in sync
- * @is_current:	it has missed no change of the data: it is in sync, or has DSTB_MARK_CURRENT
+ * @marks:	its marks in the recovery core. Here a node in sync has DSTB_MARK_CURRENT, too
  * @needed:	dstb_core_is_needed()
  * @fail_fast:	legs fail instead of waiting in @pending
  * @pending:	legs that wait until it is ready
@@ -261,9 +249,7 @@ struct dstb_node {
 	u8 data_state;
 	bool up;
 	bool ready;
-	bool recorded;
-	bool committed;
-	bool is_current;
+	u16 marks;
 	bool needed;
 	bool fail_fast;
 	struct list_head pending;
@@ -302,16 +288,16 @@ static inline u8 dstb_node_hello_flags(const struct dstb_node *node)
 						      DST_WIRE_HELLO_TAKEOVER;
 }
 
-/* Returns how the command that makes a volume opens its nodes for writing. */
-static inline enum dstb_open_mode dstb_nodes_open_mode(const struct dstb_node_set *set)
-{
-	return set->opts.takeover ? DSTB_OPEN_TAKEOVER : DSTB_OPEN_IF_FREE;
-}
-
 /* Returns false for a node that was not given at assembly. */
 static inline bool dstb_node_has_location(const struct dstb_node *node)
 {
 	return node->config.path[0] || node->config.addr.len;
+}
+
+/* Returns true if the recovery core has published this mark. Any context. */
+static inline bool dstb_node_has_mark(const struct dstb_node *node, u16 mark)
+{
+	return READ_ONCE(node->marks) & mark;
 }
 
 /* Returns true if requests go to the node, or wait for it. */
@@ -463,7 +449,7 @@ int dstb_node_ask_io_error(struct dstb_node *node, struct dstb_io_error *questio
 
 /* heartbeat.c */
 void dstb_heartbeat_init(struct dstb_node *node);
-void dstb_heartbeat_tick(struct dstb_node *node, unsigned long limit);
+void dstb_heartbeat_tick(struct dstb_node *node, bool silent);
 
 /* stacking.c */
 bool dstb_stacking_add_unverified(struct dst_wire_hello *hello);

@@ -20,27 +20,35 @@
 struct dstb_node_set;
 struct dstb_meta_io;
 
+/* How an export is opened. A local disk is always opened exclusively. */
+enum dstb_open_mode {
+	DSTB_OPEN_INSPECT,	/* as a reader, which disturbs no writer */
+	DSTB_OPEN_IF_FREE,	/* in the role of the volume */
+	DSTB_OPEN_IF_OLDER,	/* likewise; end the session of an earlier writer of it */
+	DSTB_OPEN_TAKEOVER,	/* likewise; end the session of any writer */
+};
+
 /**
  * struct dstb_options - how a volume uses its nodes
  * @role:	enum dst_role, how remote nodes are opened
+ * @open_mode:	how the creation or assembly opens them for writing
  * @connections: most connections for each remote node; 0 for the default
  * @io_timeout_ms: a remote request that takes longer fails its node; 0 for the default
  * @grace_ms:	how long a lost node is waited for
  * @read_only:	no writes
  * @metadata:	the nodes hold superblocks; follows from @role and @read_only
- * @takeover:	the creation or assembly takes each node over from its writer
  * @no_wait:	requests that would wait for a node or a quorum fail
  * @checksum:	resync compares digests first
  * @data_digest: the payload to and from remote nodes has a checksum
  */
 struct dstb_options {
 	u32 role;
+	enum dstb_open_mode open_mode;
 	u32 connections;
 	u32 io_timeout_ms;
 	u32 grace_ms;
 	bool read_only;
 	bool metadata;
-	bool takeover;
 	bool no_wait;
 	bool checksum;
 	bool data_digest;

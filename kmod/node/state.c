@@ -65,6 +65,12 @@ void dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
 	node->set->ops->changed(node->set);
 }
 
+/* Returns true if legs wait for the node while it is not ready. Needs node->lock. */
+static bool keeps_legs(const struct dstb_node *node)
+{
+	return node->data_state != DSTB_DATA_OUTDATED && !node->fail_fast;
+}
+
 /* Returns true if a node has joined since the read chose to wait for this one. */
 static bool must_pick_again(const struct dstb_leg *leg)
 {
@@ -94,7 +100,7 @@ void dstb_node_pend(struct dstb_leg *leg)
 		wait = false;
 	if (wait) {
 		spin_lock_irqsave(&node->lock, flags);
-		wait = node->data_state != DSTB_DATA_OUTDATED && !node->fail_fast;
+		wait = keeps_legs(node);
 		if (must_pick_again(leg)) {
 			/* The read chooses again, and may choose this node. */
 			leg->may_wait = false;
@@ -152,17 +158,14 @@ bool dstb_node_wait_idle(struct dstb_node *node, unsigned long timeout)
 
 static void take_pending(struct dstb_node *node, struct list_head *legs)
 {
-	unsigned long flags;
-
-	spin_lock_irqsave(&node->lock, flags);
+	lockdep_assert_held(&node->lock);
 	list_splice_init(&node->pending, legs);
 	WRITE_ONCE(node->nr_pending, 0);
-	spin_unlock_irqrestore(&node->lock, flags);
 }
 
 /**
  * dstb_node_end_pending() - end the legs that wait for a node with BLK_STS_TRANSPORT
- * @node:	the node, outdated or set to fail fast
+ * @node:	the node. Nothing happens unless it is outdated or set to fail fast
  *
  * Context: process, may sleep.
  */
@@ -171,7 +174,10 @@ void dstb_node_end_pending(struct dstb_node *node)
 	struct dstb_leg *leg, *next;
 	LIST_HEAD(legs);
 
-	take_pending(node, &legs);
+	spin_lock_irq(&node->lock);
+	if (!keeps_legs(node))
+		take_pending(node, &legs);
+	spin_unlock_irq(&node->lock);
 	list_for_each_entry_safe(leg, next, &legs, wait)
 		dstb_leg_end(leg, BLK_STS_TRANSPORT);
 }
@@ -227,8 +233,11 @@ void dstb_node_pend_work(struct work_struct *work)
 	struct dstb_leg *leg, *next;
 	LIST_HEAD(legs);
 
-	if (READ_ONCE(node->ready) && !dstb_fault_hold(&node->set->faults, node->index))
+	if (READ_ONCE(node->ready) && !dstb_fault_hold(&node->set->faults, node->index)) {
+		spin_lock_irq(&node->lock);
 		take_pending(node, &legs);
+		spin_unlock_irq(&node->lock);
+	}
 	list_for_each_entry_safe(leg, next, &legs, wait) {
 		/* The node may have returned without the data of this read. */
 		if (leg->req->op == REQ_OP_READ && !dstb_leg_may_read(leg))

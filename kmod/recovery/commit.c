@@ -275,6 +275,24 @@ static void count_promises(struct dstb_core *core)
 	core->old_lease &= copy_left;
 }
 
+/*
+ * The evidence on which a copy was given up may be old when a quorum returns. While that copy has
+ * missed nothing, a copy in sync must store the record, which shows that it still works.
+ */
+static bool lacks_evidence(const struct dstb_core *core, const bool *stored)
+{
+	const u16 marks = DSTB_MARK_CURRENT | DSTB_MARK_RECORDED;
+	bool drops = false;
+	u32 i;
+
+	for (i = 0; i < core->record.nr; i++) {
+		if (stored[i] && dstb_record_in_sync(&core->record, i))
+			return false;
+		drops |= (core->members[i].marks & marks) == marks;
+	}
+	return drops && core->phase == DSTB_COMMITTING;
+}
+
 /**
  * dstb_core_count() - count the promises, or the members that have stored the record
  * @core:	the core
@@ -288,7 +306,8 @@ void dstb_core_count(struct dstb_core *core)
 		count_promises(core);
 	for (i = 0; i < core->record.nr; i++)
 		stored[i] = !dstb_gen_before(core->members[i].gen, core->record.gen);
-	if (core->record.gen.term != core->term || !is_quorum(core, stored, core->forced))
+	if (core->record.gen.term != core->term || !is_quorum(core, stored, core->forced) ||
+	    lacks_evidence(core, stored))
 		return;
 	core->phase = DSTB_COMMITTED;
 	core->committed = core->term;

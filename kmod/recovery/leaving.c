@@ -32,6 +32,8 @@ bool dstb_core_counts(const struct dstb_core *core, u32 k, enum dstb_others othe
 		return false;
 	if (others >= DSTB_OTHERS_EXPECTED && m->marks & (DSTB_MARK_LEAVING | DSTB_MARK_FAILING))
 		return false;
+	if (others >= DSTB_OTHERS_EXPECTED && m->link && m->marks & DSTB_MARK_MISSED)
+		return false;
 	if (others >= DSTB_OTHERS_READY && m->link != DSTB_LINK_READY)
 		return false;
 	return others < DSTB_OTHERS_PROVEN || m->marks & DSTB_MARK_PROVEN;

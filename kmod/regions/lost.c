@@ -182,7 +182,8 @@ struct dstb_lost_summary dstb_lost_summarize(struct dstb_lost *lost)
 		summary.total += hweight64(lost->entries[i].sectors);
 	}
 	spin_unlock_irq(&lost->lock);
-	while (summary.length < summary.total && dstb_lost_has(lost, summary.first + summary.length, 1))
+	while (summary.length < summary.total &&
+	       dstb_lost_has(lost, summary.first + summary.length, 1))
 		summary.length++;
 	return summary;
 }

@@ -444,7 +444,7 @@ static int retire_node(struct change *c)
 	err = check_no_waiting(c) ?: dstb_commit_check_votes(set, c->node, c->extack);
 	if (!err && !node->config.witness)
 		err = check_data_node(c);
-	return err ?: dstb_node_retire(node, c->extack);
+	return err ?: dstb_life_retire(node, c->extack);
 }
 
 static int remove_node(struct change *c, struct dstb_node_ref ref)

@@ -356,7 +356,8 @@ static int acquire_all(struct assembly *as, struct dstb_volume_config *cfg,
 	for (c = as->all; c < as->all + as->nr; c++) {
 		if (!c->err)
 			continue;
-		if (c->err == -ESTALE && cfg->opts.takeover && cfg->changes++ < MAX_CHANGES)
+		if (c->err == -ESTALE && cfg->opts.open_mode == DSTB_OPEN_TAKEOVER &&
+		    cfg->changes++ < MAX_CHANGES)
 			return -ERESTART;
 		/* Without --takeover, an assembly yields to a writer that it can see. */
 		if (c->err == -ESTALE || (c->err == -EBUSY && !has_old_writer(as, c)))

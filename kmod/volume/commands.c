@@ -128,20 +128,6 @@ int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
 	return 0;
 }
 
-/*
- * Suspends a node that is to be removed or replaced, and waits until it is given up. If the other
- * copies can't show that they work, this fails, and the caller must call dstb_node_restore().
- */
-int dstb_node_retire(struct dstb_node *node, struct netlink_ext_ack *extack)
-{
-	if (dstb_node_is_spare(node, DSTB_OTHERS_READY)) {
-		dstb_life_suspend(node);
-		if (dstb_node_wait_given_up(node, msecs_to_jiffies(2 * DST_WIRE_DEAD_MS)))
-			return 0;
-	}
-	return dstb_error(extack, -EBUSY, "node %u is the last one that has all data", node->index);
-}
-
 void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo)
 {
 	spin_lock_irq(&node->lock);

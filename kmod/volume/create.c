@@ -65,7 +65,7 @@ static int own_disks(struct dstb_node_set *set, struct netlink_ext_ack *extack)
 		if (!dstb_node_is_inspected(set->nodes[i]))
 			continue;
 		reopened = true;
-		err = dstb_node_reopen(set->nodes[i], dstb_nodes_open_mode(set), extack);
+		err = dstb_node_reopen(set->nodes[i], set->opts.open_mode, extack);
 	}
 	return err || !reopened ? err : inspect_disks(set, false, extack);
 }
@@ -113,7 +113,7 @@ static void start_core(struct dstb_node_set *set)
 int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 		      struct netlink_ext_ack *extack)
 {
-	enum dstb_open_mode mode = dstb_nodes_open_mode(&vol->set);
+	enum dstb_open_mode mode = vol->set.opts.open_mode;
 	u32 i;
 	int err;
 

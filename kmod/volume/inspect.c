@@ -110,7 +110,7 @@ static int open_as_writer(struct dstb_candidate *c, struct netlink_ext_ack *exta
 {
 	if (!dstb_node_is_inspected(c->node))
 		return 0;
-	return dstb_node_reopen(c->node, dstb_nodes_open_mode(c->node->set), extack);
+	return dstb_node_reopen(c->node, c->node->set->opts.open_mode, extack);
 }
 
 static int acquire(struct dstb_candidate *c, struct netlink_ext_ack *extack)

@@ -167,7 +167,7 @@ static int give_up_node(struct dstb_node *node, struct netlink_ext_ack *extack)
 	if (dstb_node_is_spare(node, DSTB_OTHERS_READY) &&
 	    dstb_commit_check_votes(node->set, node, extack))
 		return -EAGAIN;
-	return dstb_node_retire(node, extack);
+	return dstb_life_retire(node, extack);
 }
 
 /*

@@ -164,7 +164,6 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 int dstb_volume_check_metadata(const struct dstb_volume *vol, struct netlink_ext_ack *extack);
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
 			       struct netlink_ext_ack *extack);
-int dstb_node_retire(struct dstb_node *node, struct netlink_ext_ack *extack);
 void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo);
 void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo);
 int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,

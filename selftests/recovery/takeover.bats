@@ -113,7 +113,7 @@ two_machines() {
 	background eval 'ns=far dst volume assemble v --takeover export:b export:w'
 	sleep 2
 	in_ns far dstctl export remove --force w
-	wait "$background" && return 1
+	if wait "$background"; then return 1; fi
 	remote w /dev/w
 	in_sync v 40
 	at_most 5 dd if=/dev/zero of=/dev/dst0 count=1 oflag=direct

@@ -47,13 +47,11 @@ static bool make_room(void)
  */
 static int run_child(int out, int (*fn)(void *arg), void *arg)
 {
-	int fd;
-
 	nr_children = 0;
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	for (fd = 0; fd <= STDERR_FILENO; fd++)
-		if (dup2(out, fd) < 0)
-			return EXIT_FAILURE;
+	dup2(out, STDIN_FILENO);
+	dup2(out, STDOUT_FILENO);
+	dup2(out, STDERR_FILENO);
 	return close_range(STDERR_FILENO + 1, ~0U, 0) ? EXIT_FAILURE : fn(arg);
 }
 
