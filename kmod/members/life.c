@@ -136,7 +136,8 @@ static void end_grace(struct dstb_life *life)
 
 static void retry_in(struct dstb_life *life, u32 ms)
 {
-	mod_timer(&life->retry, jiffies + msecs_to_jiffies(ms));
+	life->retry_due = jiffies + msecs_to_jiffies(ms);
+	mod_timer(&life->retry, life->retry_due);
 }
 
 static void retry_with_backoff(struct dstb_life *life, u32 doublings)
@@ -177,7 +178,6 @@ static void reconnect(struct dstb_life *life)
 	wait_for_node(life);
 	close_node(life);
 	retry_with_backoff(life, life->tries + !!life->tries);
-	life->retry_due = life->retry.expires;
 }
 
 static void lost(struct dstb_life *life)
@@ -222,7 +222,8 @@ static void stop_waiting(struct dstb_life *life)
 static void given_up(struct dstb_life *life)
 {
 	stop_waiting(life);
-	retry_in(life, RETRY_FIRST_MS);
+	if (jiffies - life->joined > STEADY)
+		retry_in(life, RETRY_FIRST_MS);
 }
 
 static void failed(struct dstb_life *life)

@@ -46,8 +46,8 @@ enum dstb_life_state {
  * @grace_time:	length of that wait in jiffies; 0 if the next loss begins a new one
  * @joined:	jiffies at which it last joined
  * @retry:	posts DSTB_ON_RETRY
- * @retry_due:	jiffies at which the first attempt after its last loss was due
- * @tries:	attempts to connect since then, and sessions that broke at once
+ * @retry_due:	jiffies at which the last attempt is or was due
+ * @tries:	attempts to connect since its last loss, and sessions that broke at once
  * @entering:	its admission waits for the meta_wq. Set by @connect_work
  * @lock:	held by whoever opens, inspects or closes the node, once the volume has started
  * @connect_work: opens and admits it
