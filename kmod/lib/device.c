@@ -161,7 +161,9 @@ void dstb_device_init(struct dstb_device *device)
  * @disk:	its disk, ready for requests
  * @groups:	its files in sysfs; they exist when udev hears of the disk
  *
- * Context: process; sleeps while the partition table is read.
+ * This reads nothing from the disk: dstb_device_scan() must follow.
+ *
+ * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
 int dstb_device_add(struct dstb_device *device, struct gendisk *disk,
@@ -174,6 +176,7 @@ int dstb_device_add(struct dstb_device *device, struct gendisk *disk,
 	if (device->number < 0)
 		return device->number;
 	snprintf(disk->disk_name, DISK_NAME_LEN, "dst%d", device->number);
+	set_bit(GD_SUPPRESS_PART_SCAN, &disk->state);
 	err = device_add_disk(NULL, disk, groups);
 	if (err)
 		return err;
@@ -183,6 +186,24 @@ int dstb_device_add(struct dstb_device *device, struct gendisk *disk,
 		show_link(device, link);
 	mutex_unlock(&device->links_lock);
 	return 0;
+}
+
+/**
+ * dstb_device_scan() - read the partition table of a disk that was added
+ * @disk:	the disk; it may have been deleted since
+ *
+ * Context: process; sleeps until the reads have ended.
+ */
+void dstb_device_scan(struct gendisk *disk)
+{
+	struct file *file;
+
+	/* The next open scans. This is what device_add_disk() would have done. */
+	clear_bit(GD_SUPPRESS_PART_SCAN, &disk->state);
+	set_bit(GD_NEED_PART_SCAN, &disk->state);
+	file = bdev_file_open_by_dev(disk_devt(disk), BLK_OPEN_READ, NULL, NULL);
+	if (!IS_ERR(file))
+		bdev_fput(file);
 }
 
 /**

@@ -67,6 +67,7 @@ void dstb_device_init(struct dstb_device *device);
 void dstb_device_exit(struct dstb_device *device);
 int dstb_device_add(struct dstb_device *device, struct gendisk *disk,
 		    const struct attribute_group **groups);
+void dstb_device_scan(struct gendisk *disk);
 void dstb_device_changed(struct dstb_device *device);
 void dstb_device_del(struct dstb_device *device);
 void dstb_device_link(struct dstb_device *device, struct dstb_device_link *link,

@@ -5,7 +5,7 @@
  *
  * - A write has its own list of pages, and takes references on them.
  * - The module's own reads, writes that no resync would correct, and writes from pages without a
- *   reference count use bounce pages.
+ *   reference count use bounce pages. So do all reads until the partition table has been read.
  * - A read of an application keeps waiting, because the disk may still fill its pages. But it
  *   leaves the volume, and is submitted again when the disk has ended it.
  *
@@ -202,8 +202,12 @@ static noinline struct bio *bounce(struct dstb_tracker *tracker, const struct ds
 	return &io->bio;
 }
 
-/* Returns a bio to initialize for dstb_tracker_submit(), or NULL if memory is short. */
-struct bio *dstb_tracker_alloc(struct dstb_tracker *tracker, const struct dstb_request *req)
+/*
+ * Returns a bio to initialize for dstb_tracker_submit(), or NULL if memory is short. With @own, a
+ * read counts as the module's own.
+ */
+struct bio *dstb_tracker_alloc(struct dstb_tracker *tracker, const struct dstb_request *req,
+			       bool own)
 {
 	const struct bio *data = req->data;
 	const struct bio_vec *vecs = NULL;
@@ -211,6 +215,8 @@ struct bio *dstb_tracker_alloc(struct dstb_tracker *tracker, const struct dstb_r
 	u32 nr = 0, bytes;
 
 	if (unlikely(req->internal) && data && (req->op == REQ_OP_READ || req->opf & REQ_FUA))
+		return bounce(tracker, req);
+	if (unlikely(own) && req->op == REQ_OP_READ)
 		return bounce(tracker, req);
 	if (req->op == REQ_OP_WRITE) {
 		vecs = data->bi_io_vec + data->bi_iter.bi_idx;

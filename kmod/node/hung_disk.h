@@ -24,7 +24,8 @@ struct dstb_tracker_ops {
 struct dstb_tracker *dstb_tracker_open(struct block_device *bdev,
 				       const struct dstb_tracker_ops *ops);
 void dstb_tracker_close(struct dstb_tracker *tracker, void (*release)(void *arg), void *arg);
-struct bio *dstb_tracker_alloc(struct dstb_tracker *tracker, const struct dstb_request *req);
+struct bio *dstb_tracker_alloc(struct dstb_tracker *tracker, const struct dstb_request *req,
+			       bool own);
 void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct dstb_leg *leg);
 void dstb_tracker_oldest(struct dstb_tracker *tracker, struct dstb_oldest *oldest);
 void dstb_tracker_abandon(struct dstb_tracker *tracker, bool outdated);

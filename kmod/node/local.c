@@ -329,7 +329,8 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 	}
 	/* Only a mirror can end a request without a disk. Without memory, the leg waits. */
 	if ((leg->node->set->has_bitmap || req->internal) && leg->node->local.tracker)
-		bio = dstb_tracker_alloc(leg->node->local.tracker, req) ?: bio;
+		bio = dstb_tracker_alloc(leg->node->local.tracker, req,
+					 !READ_ONCE(leg->node->set->scanned)) ?: bio;
 	if (req->op == REQ_OP_FLUSH) {
 		bio_init(bio, bdev, NULL, 0, REQ_OP_WRITE | REQ_PREFLUSH | REQ_SYNC | REQ_IDLE);
 	} else {

@@ -85,6 +85,7 @@ struct dstb_node_set_ops {
  * @nodes_lock:	keeps @nodes stable for code that sleeps
  * @max_sectors: longest request that every node takes, in sectors
  * @started:	the volume runs, so nodes may come and go
+ * @scanned:	the partition table has been read
  * @paused:	writes wait, for a quorum or the operator. Under the lock of the I/O path
  * @has_bitmap:	the nodes hold a write-intent bitmap
  * @losses:	how often acknowledged data was lost, for example with the cache of the last copy
@@ -112,6 +113,7 @@ struct dstb_node_set {
 	struct mutex nodes_lock; /* protects nodes, nr_nodes */
 	u32 max_sectors;
 	bool started;
+	bool scanned;
 	bool paused;
 	bool has_bitmap;
 	atomic_t losses;

@@ -390,6 +390,9 @@ static int make_once(struct net *net, struct dstb_volume_config *cfg, bool assem
 	mutex_unlock(&vol->control_lock);
 	dstb_tick_start(&vol->members);
 	dstb_volume_update(vol);
+	/* A disk may hang in these reads. Only now the watch and a forced stop can end them. */
+	dstb_device_scan(vol->path.disk);
+	WRITE_ONCE(vol->set.scanned, true);
 	percpu_ref_put(&vol->users);
 	*volp = vol;
 	return 0;

@@ -222,3 +222,24 @@ hung_read() {
 	in_sync v
 	stopped_equal /dev/c /dev/b
 }
+
+# Guards against: the partition table is read before DST watches for disks that hang.
+@test "a local disk whose data hangs blocks no assembly" {
+	local size
+	policies mirror
+	for name in a b c; do disk $name 16 > /dev/null; done
+	size=$(sectors /dev/a)
+	dm_linear slow /dev/a > /dev/null
+	dm_disk flaw "0 2048 linear /dev/a 0
+2048 $((size - 2304)) linear /dev/mapper/slow 2048
+$((size - 256)) 256 linear /dev/a $((size - 256))" > /dev/null
+	volume v --policy mirror /dev/mapper/flaw /dev/b /dev/c
+	quiet v
+	stop v
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	defer dmsetup resume --noudevsync slow
+	background eval 'sleep 60; dmsetup resume --noudevsync slow'
+	within 30 again v /dev/mapper/flaw /dev/b /dev/c
+	dmsetup resume --noudevsync slow
+	in_sync v
+}
