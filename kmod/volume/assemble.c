@@ -332,6 +332,31 @@ static int build_table(struct assembly *as)
 	return 0;
 }
 
+/* Returns -ERESTART if a disk can't hold its part of the elected volume. */
+static int leave_out_unfit(struct assembly *as)
+{
+	u32 block_size = as->best->super->block_size;
+	struct dstb_candidate *c;
+	int result = 0;
+
+	for (c = as->all; c < as->all + as->nr; c++) {
+		const struct dstb_node *node = c->node;
+
+		if (!node || !c->valid)
+			continue;
+		if (node->disk.size < dstb_node_min_size(node))
+			leave_out(as, c,
+				  "node %u is too small: %llu bytes, at least %llu are needed",
+				  c->index, (u64)node->disk.size << 9,
+				  dstb_node_min_size(node) << 9);
+		else if (!node->config.witness && node->disk.lim.logical_block_size > block_size)
+			leave_out(as, c, "node %u has larger blocks than the volume", c->index);
+		if (!c->valid)
+			result = -ERESTART;
+	}
+	return result;
+}
+
 /* ---- opening for writing ---- */
 
 /* Returns true if the last writer of a disk has lost the volume to the elected record's writer. */
@@ -454,7 +479,8 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	leave_out_far_ahead(as);
 	err = check_same_volume(as, extack) ?:
 	      elect(as, cfg->risk, extack) ?: assign_indices(as, extack) ?:
-	      dstb_volume_take_uuid(vol, as->best->super->volume, extack) ?: build_table(as);
+	      dstb_volume_take_uuid(vol, as->best->super->volume, extack) ?: build_table(as) ?:
+	      leave_out_unfit(as);
 	if (err)
 		return err;
 	fill_config(cfg, vol->members.super);

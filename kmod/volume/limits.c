@@ -100,8 +100,8 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 	for (i = 0; i < vol->set.nr_data; i++) {
 		struct dstb_node *node = vol->set.nodes[i];
 
-		/* A missing node is checked against these limits when it connects. */
-		if (!node->disk.size)
+		/* A missing or wrong disk is checked against these limits when it connects. */
+		if (!node->disk.size || node->disk.lim.logical_block_size > lim->logical_block_size)
 			continue;
 		vol->set.client.depth = max(vol->set.client.depth, dstb_node_depth(node) + 1);
 		stack_node(lim, node);

@@ -272,3 +272,25 @@ promise_most() {
 	export_host 2
 	starts_without "not blank|damaged"
 }
+
+@test "a disk that is too small, or has larger blocks, is left out of an assembly" {
+	local loop
+	starts_without() {
+		again v "$1" /dev/b /dev/c
+		because 0 rejected "$2"
+		equal "block size" "$(blockdev --getss /dev/dst/v)" 512
+		stop v
+	}
+	policies mirror
+	for name in a b c; do disk $name 16 > /dev/null; done
+	volume v --policy mirror /dev/a /dev/b /dev/c
+	stop v
+	loop=$(losetup -f --show --sizelimit 8M /dev/a)
+	defer losetup -d "$loop"
+	refused "1 of 3 nodes are available; node 0 is too small" dstctl volume assemble v "$loop" /dev/b
+	starts_without "$loop" "too small"
+	loop=$(losetup -f --show --sector-size 4096 /dev/a)
+	defer losetup -d "$loop"
+	starts_without "$loop" "larger blocks"
+	starts_without "$(disk d 16 blocksize=4096)" "larger blocks"
+}
