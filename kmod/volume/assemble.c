@@ -26,6 +26,7 @@ struct assembly {
 	struct dstb_candidate *all;			/* in the order of the command */
 	struct dstb_candidate *best;			/* has the elected record */
 	const struct dstb_label **labels;	/* NULL for a node without a valid superblock */
+	struct dstb_left_out *left_out;		/* in the order of the command */
 	struct dstb_election election;
 };
 
@@ -59,6 +60,23 @@ static const char *first_error(const struct assembly *as)
 	return NULL;
 }
 
+/* The operator can often repair a node that has answered. So its error goes before the others. */
+static const char *most_useful_error(const struct assembly *as)
+{
+	u32 i;
+
+	for (i = 0; i < as->nr; i++)
+		if (as->left_out[i].why[0] && !as->left_out[i].unreachable)
+			return as->left_out[i].why;
+	return first_error(as);
+}
+
+static bool is_unreachable(int err)
+{
+	return err == -ETIMEDOUT || err == -ENOLINK || err == -ECONNREFUSED ||
+	       err == -EHOSTUNREACH || err == -ENETUNREACH;
+}
+
 static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 		    struct netlink_ext_ack *extack)
 {
@@ -66,7 +84,7 @@ static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 	u32 i;
 
 	for (i = 0, c = as->all; i < as->nr; i++, c++) {
-		c->why = cfg->left_out[i];
+		c->why = cfg->left_out[i].why;
 		c->super = kvzalloc(sizeof(*c->super), GFP_KERNEL);
 		c->node = dstb_node_alloc(&as->vol->set, i, &cfg->nodes[i]);
 		/* Opening a node searches this table for duplicates. */
@@ -83,6 +101,7 @@ static int read_all(struct assembly *as, const struct dstb_volume_config *cfg,
 			return dstb_error(extack, c->err, "%s", c->message);
 		if (c->err)
 			leave_out(as, c, "%s", c->message);
+		as->left_out[i].unreachable |= is_unreachable(c->err);
 		as->labels[i] = c->valid ? &c->super->label : NULL;
 	}
 	return fatal_signal_pending(current) ? -EINTR : 0;
@@ -165,7 +184,7 @@ static int check_same_volume(const struct assembly *as, struct netlink_ext_ack *
 static int report_no_quorum(const struct assembly *as, struct netlink_ext_ack *extack)
 {
 	const struct dstb_record *record = &as->best->super->label.record;
-	const char *error = first_error(as);
+	const char *error = most_useful_error(as);
 	u32 i;
 
 	for (i = 0; i < as->nr; i++) {
@@ -226,7 +245,7 @@ static int report_no_copy(const struct assembly *as, struct netlink_ext_ack *ext
 static int elect(struct assembly *as, enum dstb_risk risk, struct netlink_ext_ack *extack)
 {
 	enum dstb_outcome outcome = dstb_elect(&as->election, as->labels, as->nr, risk);
-	const char *error = first_error(as);
+	const char *error = most_useful_error(as);
 
 	as->best = &as->all[as->election.winner];
 	switch (outcome) {
@@ -416,10 +435,11 @@ static int leave_out_failed(struct dstb_volume *vol, const struct dstb_volume_co
 			continue;
 		dstb_events_last_trouble(&node->events, reason);
 		for (k = 0; k < cfg->nr_nodes; k++) {
-			if (*cfg->left_out[k] || !is_at(node, &cfg->nodes[k]))
+			if (*cfg->left_out[k].why || !is_at(node, &cfg->nodes[k]))
 				continue;
-			scnprintf(cfg->left_out[k], DSTB_MSG_LEN, "node %u failed: %s", i, reason);
-			pr_warn("volume %s: %s\n", vol->set.client.name, cfg->left_out[k]);
+			scnprintf(cfg->left_out[k].why, DSTB_MSG_LEN, "node %u failed: %s", i,
+				  reason);
+			pr_warn("volume %s: %s\n", vol->set.client.name, cfg->left_out[k].why);
 			err = -ERESTART;
 		}
 	}
@@ -508,7 +528,7 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 			struct netlink_ext_ack *extack)
 {
-	struct assembly as = { .vol = vol, .nr = cfg->nr_nodes };
+	struct assembly as = { .vol = vol, .nr = cfg->nr_nodes, .left_out = cfg->left_out };
 	u32 i;
 	int err;
 

@@ -15,6 +15,16 @@ struct seq_file;
 #define DSTB_MAX_BLOCK	4096U	/* metadata is written in blocks of this size */
 
 /**
+ * struct dstb_left_out - why an assembly goes on without a node. It outlasts each attempt
+ * @why:	the reason; empty if the node is not left out
+ * @unreachable: no export has answered at its address
+ */
+struct dstb_left_out {
+	char why[DSTB_MSG_LEN];
+	bool unreachable;
+};
+
+/**
  * struct dstb_volume_config - the arguments of a creation or an assembly
  * @name:	1 to 27 characters
  * @uuid:	null to generate one, or to assemble the volume that has @name
@@ -28,7 +38,7 @@ struct seq_file;
  * @nr_nodes:	1..DSTB_MAX_NODES
  * @nodes:	for a creation: at least one node with data, then the witnesses. The caller checks
  *		this, and that only a volume with metadata has witnesses
- * @left_out:	for each of @nodes, why the assembly goes on without it; or empty
+ * @left_out:	for each of @nodes, why the assembly goes on without it
  * @changes:	how often the assembly has begun again, because a superblock had changed
  */
 struct dstb_volume_config {
@@ -43,7 +53,7 @@ struct dstb_volume_config {
 	struct dstb_param params[DSTB_MAX_PARAMS];
 	u32 nr_nodes;
 	struct dstb_node_config *nodes;
-	char (*left_out)[DSTB_MSG_LEN];
+	struct dstb_left_out *left_out;
 	u32 changes;
 };
 

@@ -159,3 +159,11 @@ is_read_only() { dstctl export remove c && exported c /dev/mapper/flaw --read-on
 	again v "${where[@]}"
 	[ $((SECONDS - begin)) -le 7 ]
 }
+
+@test "a takeover that fails names the node that has refused it, not the one that is dead" {
+	mirrored 3 8
+	stop v
+	ns=h2 dst export set d2 --allow any=write
+	cut_link h0 init
+	refused "only 1 of 3 nodes .*write, but not take over" dstctl volume assemble v "${where[@]}" --takeover
+}
