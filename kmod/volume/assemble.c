@@ -458,7 +458,7 @@ static void report_rescue(const struct assembly *as, struct netlink_ext_ack *ext
 				   &since);
 	else
 		dstb_set_error_msg(extack,
-				   "this copy was in a resync, so it mixes old and new data. Check its contents");
+				   "the resync of this copy did not end. The rest of its data is old, or was never copied if the disk was new. Check its contents");
 	pr_warn("volume %s: %s\n", as->vol->set.client.name, extack->_msg);
 }
 

@@ -197,7 +197,10 @@ static int not_assembled(const struct context *ctx, int err)
 	if (err == -ENODATA && !option(ctx, "rescue"))
 		return refuse("%s. If that is lost for good, %s. Its data is old or mixed",
 			      dst_handle__error(ctx->dst),
-			      "--rescue starts a mirror from one other disk, or another volume from all its disks");
+			      "--rescue starts a mirror from one other copy without any witness, or another volume from all its disks");
+	if (err == -ENODATA && ctx->nargs > 2)
+		return refuse("%s. To rescue a mirror, give only one copy, and no witness",
+			      dst_handle__error(ctx->dst));
 	if (err == -ENOPKG)
 		return refuse_with(ENOPKG, "%s. Load it with 'dstctl policy load FILE'",
 				   dst_handle__error(ctx->dst));

@@ -163,6 +163,18 @@ static void advise_rejected(json_t *problem, const struct dst_node_info *node, b
 	}
 }
 
+static void advise_outdated(json_t *problem, const struct dst_node_info *node)
+{
+	if (!*node->where) {
+		/* After such a start, all other nodes count as a split brain. */
+		add_advice(problem,
+			   "Assemble the volume again with it, unless you have started from an old copy");
+		advise_replace(problem, node, "Otherwise replace it");
+	} else {
+		advise_replace(problem, node, "If it is lost for good, replace it");
+	}
+}
+
 static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 			const struct dst_node_info *node)
 {
@@ -190,8 +202,7 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 		advise_rejected(problem, node, replaceable);
 		break;
 	case DST_NODE_STATE_OUTDATED:
-		advise_replace(problem, node, *node->where ? "If it is lost for good, replace it" :
-			       "Assemble the volume again with it, or replace it");
+		advise_outdated(problem, node);
 		break;
 	case DST_NODE_STATE_SUSPENDED:
 		if (*node->where != '/')
