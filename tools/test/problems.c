@@ -109,6 +109,14 @@ static void unusable_nodes(void)
 	     SDB "failed: why. No other node has its data. Resume it when its disk works" RESUME);
 	node((struct dst_volume_info){ .copies = 2 }, out,
 	     SDB "failed: why. Create the volume again without it");
+	out.where = "dst+unix:///e?socket=/s";
+	node(mirror, out,
+	     "node 1 (dst+unix:///e?socket=/s): failed: why. On its machine, run 'dstctl export remove e --force'. Add the export again with a blank disk, and DST resyncs it. Or replace it with another export, or resume it if its disk works"
+	     REPLACE RESUME);
+	out.where = NULL;
+	node(mirror, (struct dst_node_info){ .state = DST_NODE_STATE_CONNECTING, .where = "" },
+	     "node 1 (not given): connecting. Assemble the volume again with it, unless you have started from an old copy. Otherwise replace it"
+	     REPLACE);
 	out.state = DST_NODE_STATE_REJECTED;
 	out.rejection = DST_REJECTION_SPLIT_BRAIN;
 	node(mirror, out,

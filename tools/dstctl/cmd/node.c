@@ -2,6 +2,7 @@
 /*
  * dstctl node ..., map
  */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -95,13 +96,18 @@ int node_resume(struct context *ctx)
 int node_replace(struct context *ctx)
 {
 	uint32_t index;
+	int err;
 
 	DST_OPTS(dst_node_replace_opts, opts, .overwrite = option(ctx, "overwrite"));
 	if (!take_index(ctx, &index))
 		return EXIT_USAGE;
 	if (!opts.overwrite && check_blank(ctx->args[2]))
 		return EXIT_REFUSED;
-	if (dst_node__replace(ctx->dst, ctx->args[0], index, ctx->args[2], &opts))
+	err = dst_node__replace(ctx->dst, ctx->args[0], index, ctx->args[2], &opts);
+	if (err == -EBUSY && strstr(dst_handle__error(ctx->dst), "uses it as"))
+		return refuse_with(EBUSY, "%s. If its machine has died, try again in 15 seconds",
+				   dst_handle__error(ctx->dst));
+	if (err)
 		return refused(ctx);
 	return done(ctx, "replaced", index);
 }

@@ -126,6 +126,19 @@ static void advise_resume(json_t *problem, const struct dst_node_info *node)
 	add_command(problem, "dstctl node resume %s %u", node->volume, node->index);
 }
 
+/* An address is "export:NAME", or a URL that ends with "/NAME" or "/NAME?OPTIONS". */
+static void advise_remove_export(json_t *problem, const char *where)
+{
+	const char *end = where + strcspn(where, "?"), *name = end;
+	char advice[MESSAGE_SIZE];
+
+	while (name > where && !strchr("/:", name[-1]))
+		name--;
+	snprintf(advice, sizeof(advice), "On its machine, run 'dstctl export remove %.*s --force'",
+		 (int)(end - name), name);
+	add_advice(problem, advice);
+}
+
 static void advise_failed(json_t *problem, const struct dst_node_info *node, bool replaceable)
 {
 	if (!replaceable) {
@@ -133,7 +146,7 @@ static void advise_failed(json_t *problem, const struct dst_node_info *node, boo
 	} else if (*node->where == '/') {
 		advise_replace(problem, node, "Replace it, or resume it if its disk works again");
 	} else {
-		add_advice(problem, "On its machine, run 'dstctl export remove --force'");
+		advise_remove_export(problem, node->where);
 		add_advice(problem, "Add the export again with a blank disk, and DST resyncs it");
 		advise_replace(problem, node,
 			       "Or replace it with another export, or resume it if its disk works");
@@ -203,6 +216,11 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 		break;
 	case DST_NODE_STATE_OUTDATED:
 		advise_outdated(problem, node);
+		break;
+	case DST_NODE_STATE_CONNECTING:
+		/* A failed replacement leaves this state, also without an address. */
+		if (!*node->where)
+			advise_outdated(problem, node);
 		break;
 	case DST_NODE_STATE_SUSPENDED:
 		if (*node->where != '/')
