@@ -127,6 +127,8 @@ static void end_grace(struct dstb_life *life)
 	dstb_node_give_up(node, false);
 	if (READ_ONCE(node->needed))
 		report_needed(life);
+	else if (dstb_watch_is_flapping(node))
+		strscpy(life->outlook, "writes no longer wait for it");
 	else
 		scnprintf(life->outlook, sizeof(life->outlook), "not back within %u s",
 			  jiffies_to_msecs(life->grace_time) / 1000);
@@ -184,6 +186,15 @@ static void lost(struct dstb_life *life)
 {
 	WRITE_ONCE(life->node->health.outages, life->node->health.outages + 1);
 	reconnect(life);
+}
+
+/* A node that keeps failing stays out of service. Its outages must still raise an alert. */
+static void lost_again(struct dstb_life *life)
+{
+	if (dstb_watch_is_flapping(life->node))
+		lost(life);
+	else
+		reconnect(life);
 }
 
 static void retry_later(struct dstb_life *life)
@@ -290,7 +301,7 @@ static const struct transition {
 	{ DSTB_ON_WAITS,	RETURNING,		DSTB_LIFE_AWAY,		wait_for_node },
 	{ DSTB_ON_NOTE,		IN(IN_SYNC),		SAME,			NULL },
 	{ DSTB_ON_LOST,		SERVING,		DSTB_LIFE_AWAY,		lost },
-	{ DSTB_ON_LOST,		RETURNING | BROKEN,	DSTB_LIFE_AWAY,		reconnect },
+	{ DSTB_ON_LOST,		RETURNING | BROKEN,	DSTB_LIFE_AWAY,		lost_again },
 	{ DSTB_ON_GRACE_OVER,	SEEKING,		SAME,			end_grace },
 	{ DSTB_ON_RETRY,	RETURNING,		SAME,			connect_node },
 	{ DSTB_ON_RETRY,	IN(FAILED),		DSTB_LIFE_CONNECTING,	connect_node },

@@ -175,7 +175,8 @@ static void lose_local_disk(struct dstb_node *node, const char *reason)
 static void lose_remote_disk(struct dstb_node *node, const struct dstb_node_ops *ops, u32 *aborted)
 {
 	if (may_lose(node, DSTB_OTHERS_READY) && !(*aborted)++)
-		ops->abort(node, "its disk stopped responding");
+		ops->abort(node, dstb_watch_is_flapping(node) ? "its link or disk stalls again" :
+								"its disk stopped responding");
 }
 
 static void note_trouble(struct dstb_node *node, const char *reason)

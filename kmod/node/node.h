@@ -164,7 +164,7 @@ struct dstb_heartbeat {
  * @steady_since: jiffies since which it has been connected, and has not been silent
  * @stalls:	how often it has lately made writes wait for seconds. Under set->lock
  * @stalling:	it does so now
- * @outages:	how often it was lost while in service. Counted by its worker
+ * @outages:	how often it was lost while in service or flapping. Counted by its worker
  */
 struct dstb_node_health {
 	unsigned long answered;

@@ -70,5 +70,10 @@ load ../lib/members
 	[ $slow -le 30 ]
 	heal || :
 	retry 20 eval '[[ $(node_field v 1 reason) == *"has stalled writes repeatedly"* ]]'
+	status_says "dstctl node resume v 1"
+	# Outages count while it waits, too.
+	begin=$(node_field v 1 outages)
+	kill_connections init 7700
+	retry 10 node_is v 1 outages $((begin + 1))
 	in_sync v 30
 }

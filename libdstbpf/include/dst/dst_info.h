@@ -139,7 +139,7 @@ struct dst_node_info {
 	 */
 	uint32_t silent_ms;
 	bool failing; /* its disk has failed the last read, or the last write or flush */
-	uint32_t outages; /* how often it was lost while it was in service */
+	uint32_t outages; /* how often it was lost while in service or flapping */
 	/*
 	 * bytes in which the last scrub of this assembly has found this copy to be the wrong one
 	 */

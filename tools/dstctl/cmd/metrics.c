@@ -70,7 +70,7 @@ static const struct metric node_metrics[] = {
 	METRIC("reads_total", "reads", "Reads that it has completed"),
 	METRIC("writes_total", "writes", "Writes and flushes that it has completed"),
 	METRIC("wrong_bytes", "wrong", "Data that the last scrub has found to be wrong on it"),
-	METRIC("outages_total", "outages", "How often it was lost while it was in service"),
+	METRIC("outages_total", "outages", "How often it was lost while in service or flapping"),
 	METRIC("errors_total", "errors", "Requests that have failed"),
 	METRIC("digest_errors_total", "digest_errors",
 	       "How often a wrong data digest has broken a connection to it"),

@@ -183,6 +183,9 @@ static void advise_outdated(json_t *problem, const struct dst_node_info *node)
 		add_advice(problem,
 			   "Assemble the volume again with it, unless you have started from an old copy");
 		advise_replace(problem, node, "Otherwise replace it");
+	} else if (strstr(node->reason, "stalled writes")) {
+		add_advice(problem, "Check its link and its disk. After a repair, end the wait");
+		advise_resume(problem, node);
 	} else {
 		advise_replace(problem, node, "If it is lost for good, replace it");
 	}
