@@ -75,6 +75,11 @@ static void lost_nodes(void)
 	node(mirror, lost, SDB "reconnecting for 14 s. Its vote is missing until it is back");
 	node(mirror, away,
 	     SDB "outdated for 3 min (no answer), until it can be reached" IF_LOST REPLACE);
+	away.reason = "wrong data digest";
+	away.digest_errors = 9;
+	node(mirror, away,
+	     SDB
+	     "outdated for 3 min (wrong data digest), until its data arrives undamaged. Check the network cards, cables and switches on the way");
 	away.dirty = 64 * MB;
 	away.reason = "";
 	away.state = DST_NODE_STATE_SUSPENDED;
