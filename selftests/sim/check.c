@@ -10,66 +10,141 @@
 
 #include "sim.h"
 
+#define STEP 0.5 /* seconds between two looks at the volume */
+#define BLOCK 4096
+#define NOTICE 60 /* seconds in which a dead disk must be noticed */
+#define PROBATION 480 /* the longest time for which DST keeps an unsteady node out */
+
+/* Waits for the commands that no fault can hold up. operator.c limits their time. */
 static void wait_for_commands(void)
 {
-	while (operator_busy())
-		sleep_until(now() + 0.1);
+	double limit = now() + 30;
+
+	while (operator_busy() > home_is_claimed() && (now() < limit || !events_staying())) {
+		repair_nodes(false);
+		if (now() > limit && oracle_may_refuse())
+			return;
+		pass_time(STEP);
+	}
 }
 
-static int force(struct dst_handle *dst, unsigned int m, unsigned int unused)
-{
-	int err = volume_kill(dst, 0, 0);
+/* ---- service ---- */
 
-	(void)unused;
-	return err ? err : volume_assemble(dst, m, true);
+/* Writes a block and reads it, in a process of its own. */
+static pid_t probe_start(void)
+{
+	const char *device = volume_device(&volume.status);
+	pid_t pid = fork();
+	void *buf;
+	int fd;
+
+	if (pid)
+		return pid;
+	buf = memset(device_buffer(BLOCK), 0, BLOCK);
+	fd = open(device, O_RDWR | O_DIRECT);
+	_exit(pwrite(fd, buf, BLOCK, volume_free_block()) != BLOCK ||
+	      pread(fd, buf, BLOCK, volume_free_block()) != BLOCK);
 }
 
-/* Assembles the volume if it is not there, or fenced. */
-static void have_volume(void)
+/* Returns true if the volume serves, and all requests of the load have ended. */
+static bool probe(pid_t *pid)
 {
-	struct status status;
+	int status;
+
+	if (!volume.status.there || home_is_claimed() || load_runs_on((unsigned int)volume.home))
+		return false;
+	if (!*pid)
+		*pid = probe_start();
+	if (waitpid(*pid, &status, WNOHANG) != *pid)
+		return false;
+	*pid = 0;
+	return !status;
+}
+
+/*
+ * Returns true when the volume serves. Returns false if it has not done so for @seconds, and need
+ * not. With @repair, the operator replaces the disks that are destroyed.
+ */
+static bool wait_for_service(double seconds, bool repair)
+{
+	double limit = now() + seconds, owed_since = now();
+	const char *why;
+	pid_t pid = 0;
+
+	while (!probe(&pid)) {
+		why = oracle_may_refuse();
+		if (why)
+			owed_since = now();
+		if (why && now() > limit) {
+			say("the volume does not serve, and need not: %s", why);
+			return false;
+		}
+		if (now() > owed_since + volume_patience() + NOTICE * oracle_has_spots())
+			finding("the volume does not serve, although disks %#x are healthy",
+				oracle_healthy());
+		repair_nodes(repair);
+		pass_time(STEP);
+	}
+	return true;
+}
+
+/* No load runs, so only a heartbeat can find a dead disk. */
+static void wait_for_dead_disks(void)
+{
+	/* With a long timeout, DST waits so long for the heartbeat. */
+	double limit = now() + NOTICE + (volume.io_timeout_ms > 7000 ? 10 : 0);
+	unsigned int dead = 0, disk;
+
+	for (disk = 0; disk < SHARED && volume_is_mirror(); disk++)
+		if (disk_is_dead(disk) || !machines[machine_of(disk)].on)
+			dead |= BIT(disk);
+	while ((dead &= volume.status.in_sync) && !oracle_may_refuse()) {
+		if (now() > limit)
+			finding("disks %#x are dead, and still in sync after a minute", dead);
+		pass_time(STEP);
+	}
+}
+
+/* An old primary must end by itself when it can read the later record. */
+static void stop_old_primaries(void)
+{
+	double limit = now() + volume_patience();
 	unsigned int m;
 
-	wait_for_commands();
-	/* A takeover leaves the old one behind. */
-	for (m = 0; m < MACHINES; m++)
-		if ((int)m != volume.home && volume_status(m).there)
-			operator_did(m, "volume stop --force", volume_kill, 0, 0);
-	status = volume_status((unsigned int)volume.home);
-	if (status.there && status.info.state != DST_VOLUME_STATE_FENCED)
-		return;
-	volume.crashed = true;
-	operator_does((unsigned int)volume.home, "volume assemble", force,
-		      (unsigned int)volume.home, 0);
-	wait_for_commands();
-	if (!volume_status((unsigned int)volume.home).there)
-		finding("the volume can't be assembled, though all nodes are there");
+	for (m = 0; m < MACHINES; m++) {
+		struct status status;
+
+		while ((int)m != volume.home && claims[m].has_volume) {
+			status = volume_status(m);
+			if (is_fenced(&status) || oracle_may_refuse() ||
+			    !(status.located & volume.status.in_sync))
+				operator_did(m, KILL, volume_kill, 0, 0);
+			else if (now() > limit)
+				finding("the old primary on machine %u is not fenced", m);
+			repair_nodes(false);
+			pass_time(STEP);
+		}
+	}
 }
 
-static bool in_sync(const struct status *status)
+static bool is_in_sync(const struct status *status)
 {
-	unsigned int i;
-
-	for (i = 0; i < status->nr_nodes; i++)
-		if (status->states[i] != DST_NODE_STATE_IN_SYNC)
-			return false;
-	return status->there && status->info.state == DST_VOLUME_STATE_ACTIVE &&
-	       !status->info.dirty && status->info.scrub_done >= status->info.scrub_total;
+	return status->there && status->in_sync == volume_members() &&
+	       status->info.state == DST_VOLUME_STATE_ACTIVE && !status->info.dirty &&
+	       status->info.scrub_done >= status->info.scrub_total && !operator_busy();
 }
 
 void wait_until_in_sync(void)
 {
-	unsigned int m = (unsigned int)volume.home, n;
-	struct status status;
+	double begin = now();
 
-	for (n = 0; n < 600; n++) {
-		status = volume_status(m);
-		if (in_sync(&status))
-			return;
-		nodes_resume();
-		sleep_until(now() + 0.5);
+	volume.idle++;
+	for (pass_time(0); !is_in_sync(&volume.status); pass_time(now() > begin + 60 ? 2 : STEP)) {
+		if (now() > begin + 300 + PROBATION)
+			finding("the volume does not get in sync, although all faults have ended");
+		repair_nodes(true);
 	}
-	finding("the volume is not in sync 300 s after the last event");
+	volume.idle--;
 }
 
 /* ---- what is on it ---- */
@@ -77,8 +152,9 @@ void wait_until_in_sync(void)
 /* Runs a command of history in its own process: it uses static variables and may call exit(). */
 static int history(int (*command)(void))
 {
-	int status;
+	double limit = now() + 300;
 	pid_t pid = fork();
+	int status;
 
 	if (!pid) {
 		dup2(STDOUT_FILENO, STDERR_FILENO);
@@ -86,7 +162,11 @@ static int history(int (*command)(void))
 		fflush(stdout);
 		_exit(status);
 	}
-	waitpid(pid, &status, 0);
+	while (waitpid(pid, &status, WNOHANG) != pid) {
+		if (now() > limit)
+			finding("a request of the check hangs");
+		pass_time(0.1);
+	}
 	return status;
 }
 
@@ -131,18 +211,58 @@ static void check_sync(const char *device)
 	close(fd);
 }
 
-static void check_history(const char *device)
+static int read_all(void)
+{
+	size_t bytes = volume.status.info.size;
+
+	return pread(device_open(opt.device, O_RDONLY), device_buffer(bytes), bytes, 0) !=
+	       (ssize_t)bytes;
+}
+
+static int erase_all(void)
+{
+	size_t bytes = volume.status.info.size;
+	int fd = device_open(opt.device, O_RDWR);
+
+	return pwrite(fd, memset(device_buffer(bytes), 0, bytes), bytes, 0) != (ssize_t)bytes ||
+	       fdatasync(fd);
+}
+
+/* Returns true if data is lost for a reason. The history then begins again. */
+static bool accept_loss(void)
+{
+	const char *why = oracle_excuse();
+
+	if (!why && oracle_may_lose_sectors() && history(read_all))
+		why = "a sector had no readable copy";
+	if (!why)
+		return false;
+	say("the data is not checked: %s", why);
+	if (history(erase_all))
+		finding("the volume can't be overwritten");
+	unlink(HISTORY_LOG);
+	return true;
+}
+
+static void check_history(void)
 {
 	static const char *log = HISTORY_LOG;
+	static char device[32];
+	unsigned int m;
 
+	for (m = 0; m < MACHINES; m++)
+		load_abandon(m);
+	snprintf(device, sizeof(device), "%s", volume_device(&volume.status));
+	opt.device = device;
 	check_sync(device);
+	if (accept_loss())
+		return;
 	/* Writes that were not flushed may be lost only after a crash or a reported error. */
 	opt.flushed = volume.cache && (volume.crashed || log_has('E'));
 	if (!log_has('A') || (opt.flushed && !log_has('G'))) {
 		say("nothing was written");
 		return;
 	}
-	opt.device = device;
 	opt.logs = &log;
 	opt.nr_logs = 1;
 	opt.settle = HISTORY_LOG ".settled";
@@ -202,24 +322,58 @@ static void check_kernel(void)
 	}
 }
 
-void check_all(unsigned int round)
+/* A faulty minority must block nothing. Returns false if the volume need not serve. */
+static bool check_with_faults(void)
 {
-	struct status status;
-	unsigned int disk;
-	u64 hash;
+	wait_for_commands();
+	wait_for_dead_disks();
+	if (!wait_for_service(10, false) || oracle_may_refuse())
+		return false;
+	say("the volume serves with the healthy disks %#x", oracle_healthy());
+	/* A sector may be readable only on a faulty disk. */
+	if (!oracle_may_lose_sectors())
+		check_history();
+	return true;
+}
 
-	say("round %u: all events have ended", round);
-	have_volume();
-	load_stop();
+static void check_without_faults(unsigned int round)
+{
+	unsigned int disk;
+
+	events_end_all();
+	wait_for_commands();
+	if (!wait_for_service(volume_patience() + NOTICE * oracle_has_spots(), true)) {
+		repair_volume();
+		if (!wait_for_service(300, true))
+			finding("the volume does not serve after the operator has forced it");
+	}
+	stop_old_primaries();
 	wait_until_in_sync();
-	status = volume_status((unsigned int)volume.home);
-	hash = log_hash();
-	check_history(volume_device(&status));
-	if (!strcmp(volume.policy, "mirror"))
-		check_copies(status.info.size);
-	check_kernel();
+	check_history();
+	if (oracle_has_spots()) {
+		operator_did((unsigned int)volume.home, "volume scrub", volume_scrub, 0, 0);
+		wait_until_in_sync();
+		if (volume.status.info.scrub_errors)
+			finding("a scrub says that copies differ");
+	}
+	if (volume_is_mirror())
+		check_copies(volume.status.info.size);
+	oracle_repaired();
 	/* Not after each round: a rollback is to lose a round of writes, too. */
 	for (disk = 0; round % 2 && disk < DISKS; disk++)
 		disk_command(disk, "save");
+}
+
+void check_all(unsigned int round, bool repair)
+{
+	u64 hash = log_hash();
+
+	say("round %u: the events have ended; %u stay", round, events_staying());
+	volume.idle++;
+	load_leave();
+	if (!events_staying() || !check_with_faults() || repair)
+		check_without_faults(round);
+	volume.idle--;
+	check_kernel();
 	say("round %u: good; hash of all I/O: %016llx", round, hash);
 }

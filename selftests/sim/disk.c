@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
-/* sim: simdisk's commands. */
+/* sim: simdisk's commands, and the faults that each disk has. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "sim.h"
+
+static int faults[DISKS][NR_FAULTS];
 
 void disk_command(unsigned int disk, const char *format, ...)
 {
@@ -18,4 +20,38 @@ void disk_command(unsigned int disk, const char *format, ...)
 	err = put("/sys/module/simdisk/parameters/command", "%u %s", disk, text);
 	if (err)
 		fail("disk %u: %s: %s", disk, text, strerror(-err));
+}
+
+bool disk_has(unsigned int disk, enum fault fault)
+{
+	return faults[disk][fault];
+}
+
+void disk_fault(unsigned int disk, enum fault fault, int change)
+{
+	faults[disk][fault] += change;
+	disk_command(disk, "hang %d", disk_has(disk, HANG_READS) + 2 * disk_has(disk, HANG_WRITES));
+	disk_command(disk, "fail %d", disk_has(disk, FAIL_READS) + 2 * disk_has(disk, FAIL_WRITES));
+	if (!disk_has(disk, SLOW))
+		disk_command(disk, "delay 1000 20000");
+}
+
+bool disk_hangs(unsigned int disk)
+{
+	return disk_has(disk, HANG_READS) || disk_has(disk, HANG_WRITES);
+}
+
+bool disk_is_dead(unsigned int disk)
+{
+	return disk_has(disk, HANG_WRITES) || disk_has(disk, FAIL_WRITES);
+}
+
+bool disk_is_good(unsigned int disk)
+{
+	unsigned int fault;
+
+	for (fault = 0; fault < NR_FAULTS; fault++)
+		if (disk_has(disk, fault))
+			return false;
+	return true;
 }

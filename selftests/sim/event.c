@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0
 /* sim: the events that a scenario is made of. */
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "dst_disk.h"
 #include "sim.h"
-
-#define MOVE "volume stop, volume assemble"
-#define RESTART "export remove and add"
 
 static bool is_on(unsigned int m)
 {
@@ -19,12 +19,18 @@ static void expect_lost_cache(void)
 	volume.errors |= volume.cache || stacked;
 }
 
+/* Returns a machine other than @m. */
+static unsigned int other_machine(unsigned int m, unsigned int random)
+{
+	return (m + 1 + random % (MACHINES - 1)) % MACHINES;
+}
+
 /* ---- links ---- */
 
 /* Changes the link between two machines; in one of three cases only one direction of it. */
 static void change_link(struct event *e, int cut, unsigned int loss, unsigned int delay_ms)
 {
-	unsigned int i = e->a % MACHINES, j = (i + 1 + e->b % (MACHINES - 1)) % MACHINES, way;
+	unsigned int i = e->a % MACHINES, j = other_machine(i, e->b), way;
 
 	for (way = 0; way < (e->c % 3 ? 2 : 1); way++) {
 		struct link *link = way ? &links[j][i] : &links[i][j];
@@ -71,6 +77,35 @@ static void link_healed(struct event *e)
 	change_link(e, -1, 0, 0);
 }
 
+/* All links of a machine flap. */
+static void change_flapping(struct event *e, unsigned int change)
+{
+	unsigned int i = e->a % MACHINES, j;
+
+	for (j = 0; j < 2 * MACHINES; j++) {
+		struct link *link = j % 2 ? &links[i][j / 2] : &links[j / 2][i];
+
+		if (j / 2 == i)
+			continue;
+		link->flaps += change;
+		link->up_ms = 1000 + e->b % 9000;
+		link->down_ms = 500 + e->c % 9000;
+	}
+}
+
+static bool links_flap(struct event *e)
+{
+	say("%u: the links of machine %u flap: %u ms up, %u ms down", e->id, e->a % MACHINES,
+	    1000 + e->b % 9000, 500 + e->c % 9000);
+	change_flapping(e, 1);
+	return true;
+}
+
+static void links_steady(struct event *e)
+{
+	change_flapping(e, -1U);
+}
+
 static void change_machine(struct event *e, unsigned int cut)
 {
 	unsigned int i = e->a % MACHINES, j;
@@ -99,166 +134,230 @@ static void machine_healed(struct event *e)
 
 /* ---- disks ---- */
 
-static unsigned int some_disk(const struct event *e)
+static unsigned int some_copy(const struct event *e)
 {
 	return volume.disks[e->a % volume.nr_disks];
+}
+
+static unsigned int some_member(const struct event *e)
+{
+	unsigned int i = e->a % (volume.nr_disks + volume.witness);
+
+	return i < volume.nr_disks ? volume.disks[i] : WITNESS;
+}
+
+/*
+ * Begins or ends a fault. From its begin on, e->a is the disk, because the members may change, and
+ * e->b has a bit for each enum fault.
+ */
+static void change_disk(const struct event *e, int change)
+{
+	unsigned int fault;
+
+	for (fault = 0; fault < NR_FAULTS; fault++)
+		if (e->b & BIT(fault))
+			disk_fault(e->a, fault, change);
+}
+
+static bool begin_fault(struct event *e, unsigned int faults)
+{
+	e->a = some_member(e);
+	e->b = faults;
+	change_disk(e, 1);
+	return true;
+}
+
+static void disk_works(struct event *e)
+{
+	change_disk(e, -1);
+	machines[machine_of(e->a)].wants_boot |= stacked;
 }
 
 static bool disk_slow(struct event *e)
 {
 	unsigned int ms = 100 + e->b % 2000;
 
-	say("%u: disk %u takes up to %u ms", e->id, some_disk(e), ms);
-	disk_command(some_disk(e), "delay %u %u", ms * 100, ms * 1000);
-	return true;
+	say("%u: disk %u takes up to %u ms", e->id, some_member(e), ms);
+	disk_command(some_member(e), "delay %u %u", ms * 100, ms * 1000);
+	return begin_fault(e, BIT(SLOW));
 }
 
 static const char *const which[] = { "", "reads", "writes", "requests" };
 
-static bool disk_hangs(struct event *e)
+static bool requests_hang(struct event *e)
 {
-	say("%u: disk %u: %s hang", e->id, some_disk(e), which[1 + e->b % 3]);
-	disk_command(some_disk(e), "hang %u", 1 + e->b % 3);
-	return true;
+	say("%u: disk %u: %s hang", e->id, some_member(e), which[1 + e->b % 3]);
+	return begin_fault(e, (1 + e->b % 3) << HANG_READS);
 }
 
-static bool disk_fails(struct event *e)
+static bool requests_fail(struct event *e)
 {
-	say("%u: disk %u: %s fail", e->id, some_disk(e), which[1 + e->b % 3]);
-	volume.errors = true;
-	disk_command(some_disk(e), "fail %u", 1 + e->b % 3);
-	return true;
+	say("%u: disk %u: %s fail", e->id, some_member(e), which[1 + e->b % 3]);
+	return begin_fault(e, (1 + e->b % 3) << FAIL_READS);
 }
 
-static void disk_good(struct event *e)
+static bool disk_dies(struct event *e)
+{
+	say("%u: disk %u dies: all requests %s", e->id, some_member(e), e->b % 2 ? "hang" : "fail");
+	return begin_fault(e, 3U << (e->b % 2 ? HANG_READS : FAIL_READS));
+}
+
+/* Removes the power of a machine. Returns false if it has none. */
+static bool switch_off(unsigned int m)
 {
 	unsigned int disk;
 
-	(void)e;
-	/* All of them: the volume may use other disks by now. */
-	for (disk = 0; disk < DISKS; disk++) {
-		disk_command(disk, "delay 1000 20000");
-		disk_command(disk, "hang 0");
-		disk_command(disk, "fail 0");
-	}
+	if (!is_on(m))
+		return false;
+	expect_lost_cache();
+	volume.crashed |= claims[m].has_volume || claims[m].runs;
+	for (disk = m; disk < DISKS; disk += MACHINES)
+		oracle_power_cut(disk);
+	machine_off(m);
+	pass_time(0);
+	return true;
 }
 
-static void disk_works(struct event *e)
+static void dead_disk_replaced(struct event *e)
 {
-	unsigned int disk = some_disk(e);
+	bool was_on = switch_off(machine_of(e->a));
 
-	disk_good(e);
-	if (stacked && is_on(machine_of(disk)))
-		operator_does(machine_of(disk), "node resume", stack_tend, disk, 0);
+	oracle_ruin(e->a);
+	disk_command(e->a, "blank");
+	disk_works(e);
+	if (was_on)
+		machine_on(machine_of(e->a));
+}
+
+/* Some sectors can't be read, until they are written. */
+static bool bad_spot(struct event *e)
+{
+	unsigned int sector = e->b % 8000, sectors = 1 + e->c % 64;
+
+	say("%u: disk %u has a bad spot: %u+%u", e->id, some_copy(e), sector, sectors);
+	disk_command(some_copy(e), "bad %u %u", data_start() + sector, sectors);
+	oracle_spot(some_copy(e));
+	return true;
+}
+
+static bool metadata_rots(struct event *e)
+{
+	static const char *const names[] = { "superblock 0", "superblock 1", "the bitmap" };
+	static const unsigned int sectors[] = { 0, DST_DISK_SUPER_SECTORS, DST_DISK_BITMAP_SECTOR };
+	unsigned int disk = some_member(e), part = e->b % 3;
+
+	say("%u: disk %u: %s is %s", e->id, disk, names[part], e->c % 2 ? "garbled" : "unreadable");
+	disk_command(disk, "%s %u 1", e->c % 2 ? "garble" : "bad",
+		     data_start() - DATA_START + sectors[part]);
+	oracle_rot(disk, BIT(part));
+	return true;
 }
 
 /* ---- machines ---- */
 
-/* The operator does not move the volume to a machine that still has its old, fenced one. */
-static bool is_free(unsigned int m)
-{
-	return is_on(m) && !volume_status(m).there && !load_runs_on(m);
-}
-
-static u64 rolled_back_at; /* the volume's generation at the last rollback */
-
-/*
- * Until the next commit, only the other copy of a pair proves a rollback. An assembly without that
- * copy could not notice it (docs/dev/recovery.md), so the volume must keep running.
- */
-static bool home_must_stay(void)
-{
-	return rolled_back_at && volume.nr_disks == 2 &&
-	       volume_status((unsigned int)volume.home).info.generation == rolled_back_at;
-}
-
-static void assemble_on(unsigned int m)
-{
-	static const char what[] = "volume assemble --takeover";
-
-	/* An older attempt on another machine would take the volume away again. */
-	operator_gives_up(what);
-	volume.home = (int)m;
-	volume.crashed = true;
-	operator_does(m, what, volume_assemble, m, true);
-}
-
 /* If the machine had the volume, another machine takes over, or it assembles it again later. */
 static bool power_cut(struct event *e)
 {
-	unsigned int m = e->a % MACHINES, next = (m + 1 + e->b % (MACHINES - 1)) % MACHINES;
+	unsigned int m = e->a % MACHINES, next = other_machine(m, e->b);
 
-	if (!is_on(m) || operator_runs(MOVE) || (volume.home == (int)m && home_must_stay()))
+	if (!is_on(m))
 		return false;
 	say("%u: machine %u loses power", e->id, m);
-	expect_lost_cache();
-	volume.crashed |= volume.home == (int)m;
-	machine_off(m);
-	if (volume.home == (int)m && e->c % 2 && is_free(next))
-		assemble_on(next);
+	switch_off(m);
+	if (volume.home == (int)m && (e->c % 2 || e->stays) && home_is_possible(next))
+		home_move(next, false);
 	return true;
 }
 
 static void power_back(struct event *e)
 {
-	unsigned int m = e->a % MACHINES;
-
-	machine_on(m);
-	if (volume.home == (int)m)
-		assemble_on(m);
+	machine_on(e->a % MACHINES);
 }
 
-/* Like a restart of the service. If @ms is odd, the disks lose power and their caches. */
-static int exports_restart(struct dst_handle *dst, unsigned int m, unsigned int ms)
+/* The machine is off while its disk gets other contents. */
+static bool comes_back(struct event *e, const char *what, const char *verb,
+		       void (*report)(unsigned int disk))
 {
-	unsigned int disk;
+	unsigned int disk = some_member(e);
+	bool was_on;
 
-	/* The export ends when the disk has answered. */
+	say("%u: disk %u is %s", e->id, disk, what);
+	e->a = machine_of(disk);
+	was_on = switch_off(e->a);
+	disk_command(disk, "%s", verb);
+	report(disk);
+	return was_on;
+}
+
+static bool blanked(struct event *e)
+{
+	return comes_back(e, "replaced by a blank one", "blank", oracle_ruin);
+}
+
+static bool rolled_back(struct event *e)
+{
+	return comes_back(e, "set back to an older state", "restore", oracle_roll_back);
+}
+
+/*
+ * Like a restart of the service. It begins after @after_ms. If @ms is odd, the disks lose power and
+ * their caches.
+ */
+static int exports_restart(struct dst_handle *dst, unsigned int after_ms, unsigned int ms)
+{
+	unsigned int m = machine_here(), disk;
+
+	sleep_until(now() + after_ms / 1000.0);
+	/* An export ends when its disk has answered. */
 	for (disk = m; disk < DISKS && ms % 2; disk += MACHINES)
-		disk_command(disk, "hang 0");
+		if (disk_hangs(disk))
+			disk_command(disk, "off 50");
 	exports_remove(dst, m);
 	sleep_until(now() + ms / 1000.0);
 	for (disk = m; disk < DISKS && ms % 2; disk += MACHINES) {
 		disk_command(disk, "off 50");
 		disk_command(disk, "on");
-		/* A volume needs a disk that works, and no event can end while this one waits. */
-		if (stacked)
-			disk_command(disk, "fail 0");
 	}
 	return exports_add(dst, m);
 }
 
+static void restart(unsigned int m, unsigned int after_ms, unsigned int ms)
+{
+	unsigned int disk;
+
+	expect_lost_cache();
+	for (disk = m; disk < DISKS && ms % 2; disk += MACHINES) {
+		oracle_power_cut(disk);
+		volume.errors |= disk_hangs(disk);
+	}
+	operator_does(m, RESTART, exports_restart, after_ms, ms);
+}
+
 static bool target_restarts(struct event *e)
 {
-	unsigned int m = e->a % MACHINES, ms = 2U << e->b % 13;
+	unsigned int m = e->a % MACHINES, ms = (2U << e->b % 13) + (e->c % 4 ? 1 : 0);
 
-	/* A volume that is being stopped could tell nobody that a disk lost its cache. */
-	if (!is_on(m) || volume.home == (int)m || operator_runs(RESTART) || operator_runs(MOVE))
+	if (!machine_exports(m))
 		return false;
-	ms += e->c % 4 ? 1 : 0;
 	say("%u: the exports of machine %u restart, which takes %u ms%s", e->id, m, ms,
 	    ms % 2 ? "; its disks lose power" : "");
-	expect_lost_cache();
-	operator_does(m, RESTART, exports_restart, m, ms);
+	restart(m, 0, ms);
 	return true;
 }
 
 /* As an administrator does it who does not wait until the volume is in sync again. */
 static bool targets_restart(struct event *e)
 {
-	unsigned int gap = 1U << e->b % 13, ms = (4U << e->c % 9) + 1, i, m;
+	unsigned int gap = 1U << e->b % 13, ms = (4U << e->c % 9) + 1, after = 0, i, m;
 
-	if (operator_runs(RESTART) || operator_runs(MOVE))
-		return false;
 	say("%u: all targets restart, %u ms apart, which takes %u ms each; their disks lose power",
 	    e->id, gap, ms);
-	expect_lost_cache();
 	for (i = 0; i < MACHINES; i++) {
 		m = (e->a + i) % MACHINES;
-		if (!is_on(m) || volume.home == (int)m)
+		if (!machine_exports(m) || volume.home == (int)m)
 			continue;
-		operator_did(m, RESTART, exports_restart, m, ms);
-		sleep_until(now() + gap / 1000.0);
+		restart(m, after, ms);
+		after += ms + gap;
 	}
 	return true;
 }
@@ -266,23 +365,56 @@ static bool targets_restart(struct event *e)
 /* Another machine takes the volume over while the old one is disconnected, but still runs. */
 static bool taken_over(struct event *e)
 {
-	unsigned int m = (unsigned int)volume.home,
-		     next = (m + 1 + e->b % (MACHINES - 1)) % MACHINES;
+	unsigned int m = (unsigned int)volume.home, next = other_machine(m, e->b);
 
-	if (!is_on(m) || !is_free(next) || operator_runs(MOVE) || home_must_stay())
+	if (!is_on(m) || !home_is_possible(next))
 		return false;
 	say("%u: machine %u is disconnected, machine %u takes the volume over", e->id, m, next);
 	e->a = m;
 	change_machine(e, 1);
-	assemble_on(next);
+	home_move(next, false);
 	return true;
 }
 
-static void old_one_ends(struct event *e)
+/* Half of the old primaries are not stopped. */
+static void old_one_returns(struct event *e)
 {
 	change_machine(e, -1U);
-	if (is_on(e->a) && volume.home != (int)e->a)
-		operator_does(e->a, "volume stop --force", volume_kill, 0, 0);
+	if (e->c % 2 && volume.home != (int)e->a && home_is_possible(e->a))
+		operator_does(e->a, KILL, volume_kill, 0, 0);
+}
+
+/* One or two machines try a takeover while the primary is connected. Most of them are killed. */
+static bool challenged(struct event *e)
+{
+	u64 random = random_start(e->c, 0);
+	unsigned int i, m, ms;
+
+	for (i = 0; i < 1 + e->a % 2; i++) {
+		m = other_machine((unsigned int)volume.home, e->b + i);
+		ms = 4U << random_next(&random) % 7;
+		ms = random_next(&random) % 3 ? ms + (unsigned int)(random_next(&random) % ms) : 0;
+		if (!home_is_possible(m))
+			continue;
+		say(ms ? "%u: machine %u tries a takeover, and is killed after %u ms" :
+			 "%u: machine %u tries a takeover", e->id, m, ms);
+		home_challenge(m, ms);
+	}
+	return true;
+}
+
+static bool load_pauses(struct event *e)
+{
+	say("%u: the volume is idle", e->id);
+	volume.idle++;
+	load_leave();
+	return true;
+}
+
+static void load_goes_on(struct event *e)
+{
+	(void)e;
+	volume.idle--;
 }
 
 /* ---- commands ---- */
@@ -298,18 +430,6 @@ static int suspend(struct dst_handle *dst, unsigned int a, unsigned int b)
 	(void)a;
 	(void)b;
 	return dst_volume__suspend(dst, VOLUME);
-}
-
-static int scrub(struct dst_handle *dst, unsigned int a, unsigned int b)
-{
-	(void)a;
-	(void)b;
-	return dst_volume__scrub(dst, VOLUME, NULL);
-}
-
-bool home_is_on(void)
-{
-	return volume.home >= 0 && is_on((unsigned int)volume.home);
 }
 
 static bool on_home(const char *what, command_fn *fn, unsigned int a)
@@ -345,7 +465,7 @@ static void volume_resumed(struct event *e)
 static bool scrubbed(struct event *e)
 {
 	say("%u: scrub", e->id);
-	return on_home("volume scrub", scrub, 0);
+	return on_home("volume scrub", volume_scrub, 0);
 }
 
 static int export_suspend(struct dst_handle *dst, unsigned int disk, unsigned int ms)
@@ -361,82 +481,68 @@ static int export_suspend(struct dst_handle *dst, unsigned int disk, unsigned in
 
 static bool export_suspended(struct event *e)
 {
-	unsigned int disk = some_disk(e), ms = e->b % 20000;
+	unsigned int disk = some_member(e), ms = e->b % 20000;
 
 	if (!is_on(machine_of(disk)))
 		return false;
 	say("%u: export d%u is suspended for %u ms", e->id, disk, ms);
-	operator_does(machine_of(disk), "export suspend and resume", export_suspend, disk, ms);
+	operator_does(machine_of(disk), PAUSE, export_suspend, disk, ms);
 	return true;
 }
 
 /* A clean stop, then the volume is assembled on another machine. */
-static int move(struct dst_handle *dst, unsigned int m, unsigned int next)
-{
-	int err = volume_stop(dst, 0, 0);
-
-	(void)m;
-	if (err)
-		return err;
-	machine_enter(next);
-	return volume_assemble(dst_handle__new(), next, false);
-}
-
 static bool moved(struct event *e)
 {
-	unsigned int m = (unsigned int)volume.home,
-		     next = (m + 1 + e->b % (MACHINES - 1)) % MACHINES;
+	unsigned int m = (unsigned int)volume.home, next = other_machine(m, e->b);
 
-	/* It may still be on its way. */
-	if (!is_on(m) || !is_free(next) || operator_busy() || home_must_stay())
+	if (!volume.status.there || !home_is_possible(next))
 		return false;
 	say("%u: the volume moves from machine %u to machine %u", e->id, m, next);
-	load_leave();
-	operator_does(m, MOVE, move, m, next);
-	volume.home = (int)next;
+	home_move(next, true);
 	return true;
 }
 
-/* ---- events that destroy, add or remove a copy ---- */
-
-/* Can the volume lose one copy and then survive a crash? */
-static bool spare_copies(void)
-{
-	return volume.nr_disks + volume.witness > 2;
-}
+/* ---- events that change the members ---- */
 
 /* Returns a disk that the volume does not use. */
 static unsigned int spare_disk(const struct event *e)
 {
-	unsigned int disk = e->b % SHARED, i;
+	unsigned int disk = e->b % SHARED;
 
-	for (i = 0; i < volume.nr_disks; i++) {
-		if (disk != volume.disks[i] && disk != WITNESS)
-			continue;
+	while ((volume_copies() | BIT(WITNESS)) & BIT(disk))
 		disk = (disk + 1) % SHARED;
-		i = -1U;
-	}
 	return disk;
 }
 
-static int node_replace(struct dst_handle *dst, unsigned int node, unsigned int disk)
+static bool may_change(void)
 {
-	DST_OPTS(dst_node_replace_opts, opts, .overwrite = true);
+	return volume.status.there && !operator_runs(CHANGE);
+}
 
-	return dst_node__replace(dst, VOLUME, node, where((unsigned int)volume.home, disk), &opts);
+/* With faults, DST may refuse the command. Without any, it must not. */
+static bool change(command_fn *fn, unsigned int a, unsigned int b)
+{
+	unsigned int m = (unsigned int)volume.home;
+	bool owed = machines_are_good() && !operator_busy() && !oracle_may_refuse() &&
+		    oracle_is_perfect();
+
+	oracle_change();
+	if (!owed)
+		operator_does(m, CHANGE, fn, a, b);
+	else if (operator_did(m, CHANGE, fn, a, b))
+		finding("the members of a healthy volume can't be changed");
+	return true;
 }
 
 static bool node_is_replaced(struct event *e)
 {
 	unsigned int node = e->a % volume.nr_disks, disk = spare_disk(e);
 
-	if (!spare_copies())
+	if (!may_change())
 		return false;
 	say("%u: node %u is replaced by disk %u", e->id, node, disk);
-	if (operator_did((unsigned int)volume.home, "node replace", node_replace, node, disk))
-		finding("a node can't be replaced");
-	volume.disks[node] = disk;
-	return true;
+	oracle_ruin(disk);
+	return change(node_replace, node, disk);
 }
 
 static int node_add(struct dst_handle *dst, unsigned int disk, unsigned int unused)
@@ -451,13 +557,11 @@ static bool node_is_added(struct event *e)
 {
 	unsigned int disk = spare_disk(e);
 
-	if (volume.nr_disks > 2)
+	if (!may_change() || volume.nr_disks > 2)
 		return false;
 	say("%u: disk %u is added", e->id, disk);
-	if (operator_did((unsigned int)volume.home, "node add", node_add, disk, 0))
-		finding("a node can't be added");
-	volume.disks[volume.nr_disks++] = disk;
-	return true;
+	oracle_ruin(disk);
+	return change(node_add, disk, 0);
 }
 
 static int node_remove(struct dst_handle *dst, unsigned int node, unsigned int unused)
@@ -468,17 +572,12 @@ static int node_remove(struct dst_handle *dst, unsigned int node, unsigned int u
 
 static bool node_is_removed(struct event *e)
 {
-	unsigned int node = e->a % volume.nr_disks, i;
+	unsigned int node = e->a % volume.nr_disks;
 
-	if (volume.nr_disks < 3)
+	if (!may_change() || volume.nr_disks < 3)
 		return false;
 	say("%u: node %u is removed", e->id, node);
-	if (operator_did((unsigned int)volume.home, "node remove", node_remove, node, 0))
-		finding("a node can't be removed");
-	volume.nr_disks--;
-	for (i = node; i < volume.nr_disks; i++)
-		volume.disks[i] = volume.disks[i + 1];
-	return true;
+	return change(node_remove, node, 0);
 }
 
 static int resize(struct dst_handle *dst, unsigned int a, unsigned int b)
@@ -505,84 +604,33 @@ static bool disks_grow(struct event *e)
 	return on_home("volume resize", resize, 0);
 }
 
+/* Writes to the copy, so that the check notices if DST merges it silently. */
 static int fork_copy(struct dst_handle *dst, unsigned int m, unsigned int disk)
 {
 	DST_OPTS(dst_volume_assemble_opts, opts, .degraded = true);
-	struct dst_volume_spec *spec;
+	int err = assemble_disks(dst, m, BIT(disk), &opts), fd;
+	struct status status = status_of(dst, VOLUME);
 
-	/* The new exports forget that they have fenced the real volume. */
-	return dst_volume_spec__new(dst, VOLUME, NULL, NULL, &spec) ?:
-	       dst_volume_spec__add_node(spec, where(m, disk), NULL) ?:
-	       dst_volume__assemble(dst, spec, &opts) ?: volume_stop(dst, 0, 0) ?:
-	       exports_restart(dst, m, 0);
+	if (err)
+		return err;
+	fd = open(volume_device(&status), O_RDWR | O_DIRECT);
+	if (volume.min_copies == 1 &&
+	    pwrite(fd, memset(device_buffer(4096), 0xf0, 4096), 4096, 1 << 20) < 0)
+		say("    machine %u can't write to its copy", m);
+	close(fd);
+	return volume_stop(dst, 0, 0) ? volume_kill(dst, 0, 0) : 0;
 }
 
-static int node_resolve(struct dst_handle *dst, unsigned int node, unsigned int unused)
+/* The node stays suspended until the check, which resolves the split brain. */
+static void split_brain(struct event *e)
 {
-	(void)unused;
-	return dst_node__resolve(dst, VOLUME, node);
-}
+	unsigned int disk = some_copy(e), m = machine_of(disk);
 
-static void wait_for_state(unsigned int node, unsigned int state, const char *otherwise)
-{
-	double limit = now() + 100;
-
-	while (volume_status((unsigned int)volume.home).states[node] != state) {
-		if (now() > limit)
-			finding("node %u %s", node, otherwise);
-		sleep_until(now() + 0.2);
-	}
-}
-
-static bool split_brain(struct event *e)
-{
-	unsigned int node = e->a % volume.nr_disks, disk = some_disk(e), m = machine_of(disk);
-	unsigned int home = (unsigned int)volume.home;
-
-	if (m == home)
-		return false;
-	say("%u: disk %u is assembled alone, and the split brain is resolved", e->id, disk);
-	expect_lost_cache();
-	operator_did(home, "node suspend", node_suspend, node, 0);
-	sleep_until(now() + 5);
-	if (operator_did(m, "volume assemble --degraded", fork_copy, m, disk))
-		finding("a copy can't be assembled alone");
-	operator_did(home, "node resume", node_resume, node, 0);
-	wait_for_state(node, DST_NODE_STATE_REJECTED, "has diverged, but is not rejected");
-	operator_did(home, "node resolve", node_resolve, node, 0);
-	wait_for_state(node, DST_NODE_STATE_IN_SYNC, "does not return after a split brain");
-	return true;
-}
-
-/* The machine is off while its disk gets other contents. */
-static bool comes_back(struct event *e, const char *what, const char *verb)
-{
-	unsigned int disk = some_disk(e), m = machine_of(disk);
-
-	if (!spare_copies() || volume.home == (int)m)
-		return false;
-	say("%u: disk %u is %s", e->id, disk, what);
-	e->a = m;
-	/* Another disk there may lose its cache. */
-	expect_lost_cache();
-	machine_off(m);
-	disk_command(disk, "%s", verb);
-	return true;
-}
-
-static bool blanked(struct event *e)
-{
-	return comes_back(e, "replaced by a blank one", "blank");
-}
-
-static bool rolled_back(struct event *e)
-{
-	u64 generation = volume_status((unsigned int)volume.home).info.generation;
-
-	if (!comes_back(e, "set back to an older state", "restore"))
-		return false;
-	rolled_back_at = generation;
-	return true;
+	if (volume.home == (int)m || claims[m].has_volume || !home_is_possible(m))
+		return;
+	say("%u: disk %u is assembled alone", e->id, disk);
+	oracle_fork(disk);
+	operator_does(m, FORK, fork_copy, m, disk);
 }
 
 static int exports_end(struct dst_handle *dst, unsigned int m, unsigned int unused)
@@ -602,44 +650,28 @@ static void recable(unsigned int a, unsigned int b, bool swap)
 	operator_did(machine_of(b), "export add", machine_boot, machine_of(b), 0);
 }
 
+static bool can_recable(unsigned int disk)
+{
+	return machine_exports(machine_of(disk)) && !machine_has_hung_disk(machine_of(disk));
+}
+
 /* The volume must not use a disk in the place of another one (R4). */
 static bool disks_swapped(struct event *e)
 {
-	unsigned int a = some_disk(e), b = volume.disks[e->b % volume.nr_disks];
+	unsigned int a = some_copy(e), b = volume.disks[e->b % volume.nr_disks];
 
 	if (a == b && volume.witness)
 		b = WITNESS;
-	if (a == b)
+	/* The cables can be pulled only when the exports have ended. */
+	if (machine_of(a) == machine_of(b) || !can_recable(a) || !can_recable(b))
 		return false;
 	say("%u: disks %u and %u are swapped for %u s", e->id, a, b, 1 + e->c % 20);
 	expect_lost_cache();
+	oracle_disturb();
 	recable(a, b, true);
 	sleep_until(now() + 1 + e->c % 20);
 	recable(a, b, false);
-	return true;
-}
-
-/* Some sectors can't be read. A scrub repairs them from another copy. */
-static bool bad_spot(struct event *e)
-{
-	double limit = now() + 100;
-	struct status status;
-	unsigned int i;
-
-	say("%u: disk %u has a bad spot", e->id, some_disk(e));
-	disk_command(some_disk(e), "bad %u %u", data_start() + e->b % 8000, 1 + e->c % 64);
-	on_home("volume scrub", scrub, 0);
-	do {
-		sleep_until(now() + 0.5);
-		status = volume_status((unsigned int)volume.home);
-		if (now() > limit)
-			finding("a scrub does not end");
-	} while (operator_busy() || status.info.scrub_done < status.info.scrub_total);
-	if (status.info.scrub_errors)
-		finding("a scrub says that copies differ");
-	for (i = 0; i < status.nr_nodes; i++)
-		if (status.states[i] != DST_NODE_STATE_IN_SYNC)
-			finding("node %u is not in sync after a scrub", i);
+	oracle_disturb();
 	return true;
 }
 
@@ -650,6 +682,7 @@ static bool connection_breaks(struct event *e)
 	if (!home_is_on())
 		return false;
 	say("%u: a connection of the volume breaks, %u times in a row", e->id, times);
+	oracle_disturb();
 	operator_does((unsigned int)volume.home, "connection reset", connections_break, e->c,
 		      times);
 	return true;
@@ -668,22 +701,27 @@ static bool export_shared(struct event *e)
 }
 
 const struct event_kind kinds[] = {
-	{ "replace", 2, FIRST | MIRROR, 1, node_is_replaced, NULL },
-	{ "add", 2, FIRST | MIRROR, 1, node_is_added, NULL },
-	{ "remove", 2, FIRST | MIRROR, 1, node_is_removed, NULL },
-	{ "blank", 3, FIRST | MIRROR, 20, blanked, power_back },
-	{ "bad spot", 2, FIRST | MIRROR, 1, bad_spot, NULL },
-	{ "roll back", 3, FIRST | MIRROR, 20, rolled_back, power_back },
-	{ "cut", 6, 0, 25, link_cut, link_healed },
-	{ "alone", 4, 0, 25, machine_cut, machine_healed },
+	{ "replace", 1, MIRROR, 1, node_is_replaced, NULL },
+	{ "add", 1, MIRROR, 1, node_is_added, NULL },
+	{ "remove", 1, MIRROR, 1, node_is_removed, NULL },
+	{ "blank", 1, MIRROR, 20, blanked, power_back },
+	{ "roll back", 1, MIRROR, 20, rolled_back, power_back },
+	{ "death", 2, MIRROR | FOR_GOOD, 1, disk_dies, dead_disk_replaced },
+	{ "bad spot", 1, MIRROR, 1, bad_spot, NULL },
+	{ "rot", 2, 0, 1, metadata_rots, NULL },
+	{ "cut", 6, STAYS, 25, link_cut, link_healed },
+	{ "alone", 4, STAYS, 25, machine_cut, machine_healed },
+	{ "flap", 2, STAYS, 45, links_flap, links_steady },
 	{ "connection", 4, 0, 1, connection_breaks, NULL },
-	{ "lossy", 2, 0, 20, link_lossy, link_good },
-	{ "slow", 2, 0, 20, link_slow, link_good },
-	{ "slow disk", 2, 0, 20, disk_slow, disk_good },
-	{ "hung disk", 2, 0, 20, disk_hangs, disk_good },
-	{ "bad disk", 1, 0, 10, disk_fails, disk_works },
-	{ "power", 6, 0, 25, power_cut, power_back },
-	{ "take over", 5, 0, 45, taken_over, old_one_ends },
+	{ "lossy", 2, STAYS, 20, link_lossy, link_good },
+	{ "slow", 2, STAYS, 20, link_slow, link_good },
+	{ "slow disk", 2, STAYS, 20, disk_slow, disk_works },
+	{ "hung disk", 2, STAYS, 20, requests_hang, disk_works },
+	{ "bad disk", 2, STAYS, 10, requests_fail, disk_works },
+	{ "power", 6, STAYS, 25, power_cut, power_back },
+	{ "take over", 5, STAYS, 45, taken_over, old_one_returns },
+	{ "rivals", 3, 0, 1, challenged, NULL },
+	{ "idle", 2, 0, 45, load_pauses, load_goes_on },
 	{ "target", 3, 0, 1, target_restarts, NULL },
 	{ "targets", 3, 0, 1, targets_restart, NULL },
 	{ "suspend node", 2, MIRROR, 15, node_suspended, node_resumed },
@@ -692,8 +730,8 @@ const struct event_kind kinds[] = {
 	{ "suspend export", 2, 0, 1, export_suspended, NULL },
 	{ "move", 2, 0, 1, moved, NULL },
 	{ "resize", 1, 0, 1, disks_grow, NULL },
-	{ "split brain", 2, FIRST | MIRROR, 1, split_brain, NULL },
-	{ "swap", 2, FIRST, 1, disks_swapped, NULL },
+	{ "split brain", 1, MIRROR, 30, node_suspended, split_brain },
+	{ "swap", 1, 0, 1, disks_swapped, NULL },
 	{ "shared", 1, 0, 1, export_shared, NULL },
 };
 
@@ -718,18 +756,19 @@ bool events_lose_source(u64 seed, unsigned int round)
 	unsigned int node = (unsigned int)(random_next(&random) % volume.nr_disks);
 	unsigned int m = machine_of(volume.disks[node]), ms = 320U << random_next(&random) % 4;
 
-	if (strcmp(volume.policy, "mirror") || !volume.cache || volume.home == (int)m)
+	if (!volume_is_mirror() || !volume.cache || volume.home == (int)m)
 		return false;
 	say("%u: node %u loses its cache while it is the source of a resync", round * 100, node);
 	volume.errors = true;
 	volume.flush_every = 0;
 	volume_slow_resync(ms);
-	load_watch();
+	pass_time(0);
+	oracle_disturb();
 	on_other_nodes(node, "node suspend", node_suspend);
 	sleep_until(now() + 2);
 	on_other_nodes(node, "node resume", node_resume);
 	sleep_until(now() + (double)(random_next(&random) % (4 * ms)) / 1000);
 	load_leave();
-	operator_did(m, RESTART, exports_restart, m, 1);
+	operator_did(m, RESTART, exports_restart, 0, 1);
 	return true;
 }

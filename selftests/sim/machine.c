@@ -14,24 +14,30 @@
 
 #include "sim.h"
 
-#define DISK_SECTORS (6U << 11)
 #define WITNESS_SECTORS (3U << 11)
-#define RESERVED_SECTORS (2U << 11) /* what a volume of stack.c keeps for itself */
+#define RESERVED_SECTORS (2U << 11) /* what a volume keeps for itself */
 
 struct machine machines[MACHINES];
 
 static pid_t undertakers[MACHINES];
 static unsigned int swapped[2];
+static unsigned int here;
 
 unsigned int machine_of(unsigned int disk)
 {
 	return disk % MACHINES;
 }
 
+unsigned int machine_here(void)
+{
+	return here;
+}
+
 void machine_enter(unsigned int m)
 {
 	char path[32];
 
+	here = m;
 	if (!machines[m].net) {
 		snprintf(path, sizeof(path), "/run/netns/m%u", m);
 		machines[m].net = open(path, O_RDONLY | O_CLOEXEC);
@@ -60,6 +66,8 @@ static int add_export(struct dst_handle *dst, unsigned int disk)
 	struct dst_export_spec *spec;
 	int err;
 
+	if (!device)
+		return 0;
 	snprintf(name, sizeof(name), "d%u", disk);
 	snprintf(listen, sizeof(listen), "dst://%s", address(machine_of(disk)));
 	err = dst_export_spec__new(dst, name, device, &opts, &spec);
@@ -121,11 +129,11 @@ static int nothing(const struct dst_volume_info *info, void *arg)
 
 void machine_init(bool cache)
 {
-	unsigned int m, disk;
+	unsigned int sectors = (volume.mebibytes << 11) + RESERVED_SECTORS, m, disk;
 
 	for (disk = 0; disk < DISKS; disk++)
 		disk_command(disk, "add %u %d",
-			     (disk == WITNESS ? WITNESS_SECTORS : DISK_SECTORS) +
+			     (disk == WITNESS ? WITNESS_SECTORS : sectors) +
 				     stacked * RESERVED_SECTORS, cache);
 	for (m = 0; m < MACHINES; m++) {
 		machine_enter(m);
@@ -213,7 +221,46 @@ void machine_on(unsigned int m)
 	wait_for_undertaker(m);
 	for (disk = m; disk < DISKS; disk += MACHINES)
 		disk_command(disk, "on");
-	operator_does(m, "boot", machine_boot, m, 0);
+	machines[m].wants_boot = true;
 	machines[m].on = true;
 	update_links(m);
+}
+
+static bool has_command(unsigned int m)
+{
+	return operator_runs_on(m, BOOT) || operator_runs_on(m, RESTART);
+}
+
+bool machine_exports(unsigned int m)
+{
+	return machines[m].on && !machines[m].wants_boot && !has_command(m) &&
+	       !operator_runs_on(m, PAUSE);
+}
+
+bool machine_has_hung_disk(unsigned int m)
+{
+	return disk_hangs(m) || (m + MACHINES < DISKS && disk_hangs(m + MACHINES));
+}
+
+bool machines_are_good(void)
+{
+	unsigned int i;
+
+	for (i = 0; i < MACHINES * MACHINES; i++)
+		if (!link_is_good(i / MACHINES, i % MACHINES) || !machine_exports(i % MACHINES) ||
+		    !disk_is_good(i % DISKS))
+			return false;
+	return true;
+}
+
+void machines_watch(void)
+{
+	unsigned int m;
+
+	for (m = 0; m < MACHINES; m++) {
+		if (!machines[m].on || !machines[m].wants_boot || has_command(m))
+			continue;
+		machines[m].wants_boot = false;
+		operator_does(m, BOOT, machine_boot, m, 0);
+	}
 }

@@ -64,14 +64,15 @@ int main(int argc, char **argv)
 	volume_create();
 	wait_until_in_sync();
 	for (round = 1; round <= rounds; round++) {
+		u64 random = random_start(seed, 3000 + round);
 		double begin = now();
 
 		events_draw(seed, round, begin, EVENTFUL);
 		events_run(begin + EVENTFUL, without);
-		check_all(round);
+		check_all(round, round == rounds || random_next(&random) % 2);
 	}
 	if (!listed(without, round * 100) && events_lose_source(seed, round))
-		check_all(round);
+		check_all(round, true);
 	say("good");
 	return 0;
 }

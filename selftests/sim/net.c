@@ -77,7 +77,7 @@ void net_init(void)
 void link_update(unsigned int from, unsigned int to)
 {
 	const struct link *link = &links[from][to];
-	bool dead = link->cut || !machines[from].on || !machines[to].on;
+	bool dead = link->cut || link->down || !machines[from].on || !machines[to].on;
 	struct tc_netem_qopt qopt = {
 		.limit = 1000,
 		.loss = dead ? UINT32_MAX : (uint32_t)(link->loss * (uint64_t)UINT32_MAX / 100),
@@ -109,4 +109,26 @@ void link_update(unsigned int from, unsigned int to)
 	len = mnl_socket_recvfrom(sockets[from], buf, sizeof(buf));
 	if (len < 0 || mnl_cb_run(buf, (size_t)len, 0, 0, NULL, NULL) < 0)
 		fail("netem from %u to %u: %s", from, to, strerror(errno));
+}
+
+bool link_is_good(unsigned int from, unsigned int to)
+{
+	const struct link *link = &links[from][to];
+
+	return !link->cut && !link->loss && !link->delay_ms && !link->flaps;
+}
+
+void net_watch(void)
+{
+	unsigned int ms = (unsigned int)(now() * 1000), i;
+
+	for (i = 0; i < MACHINES * MACHINES; i++) {
+		struct link *link = &links[i / MACHINES][i % MACHINES];
+		bool down = link->flaps && ms % (link->up_ms + link->down_ms) >= link->up_ms;
+
+		if (down == link->down)
+			continue;
+		link->down = down;
+		link_update(i / MACHINES, i % MACHINES);
+	}
 }

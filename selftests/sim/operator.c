@@ -8,7 +8,7 @@
 
 #include "sim.h"
 
-#define COMMANDS 32
+#define COMMANDS 64
 
 static struct command {
 	pid_t pid;
@@ -92,11 +92,29 @@ void operator_dies(unsigned int m)
 			kill(commands[i].pid, SIGKILL);
 }
 
+void operator_is_patient(unsigned int m)
+{
+	unsigned int i;
+
+	for (i = 0; i < COMMANDS; i++)
+		if (commands[i].pid && commands[i].m == m)
+			commands[i].since = now();
+}
+
+bool operator_runs_on(unsigned int m, const char *what)
+{
+	unsigned int i;
+
+	for (i = 0; i < COMMANDS; i++)
+		if (commands[i].pid && commands[i].m == m && !strcmp(commands[i].what, what))
+			return true;
+	return false;
+}
+
 bool operator_runs(const char *what)
 {
 	unsigned int i;
 
-	operator_busy();
 	for (i = 0; i < COMMANDS; i++)
 		if (commands[i].pid && !strcmp(commands[i].what, what))
 			return true;

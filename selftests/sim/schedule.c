@@ -9,25 +9,24 @@
 #include "sim.h"
 
 #define EVENTS 12 /* at most, in a round */
+#define STAYING 32 /* at most, from earlier rounds */
 
-static struct event events[EVENTS];
-static unsigned int nr_events;
+static struct event events[EVENTS], staying[STAYING];
+static unsigned int nr_events, nr_staying;
 
 /*
  * A scenario has half of all kinds, so that those are seen together that others would come between:
  * Groce et al., "Swarm Testing", 2012.
  */
-static u32 kinds_drawn;
+static u64 kinds_drawn;
 
-static const struct event_kind *choose(u64 *random, bool first)
+static const struct event_kind *choose(u64 *random)
 {
 	unsigned int all = 0, i, n;
 
 	for (n = 0, i = 0;; i = (i + 1) % nr_kinds) {
 		const struct event_kind *kind = kinds + i;
-		bool fits = !(kind->flags & FIRST) == !first &&
-			    (!(kind->flags & MIRROR) || !strcmp(volume.policy, "mirror")) &&
-			    (first || kinds_drawn >> i & 1);
+		bool fits = (!(kind->flags & MIRROR) || volume_is_mirror()) && kinds_drawn >> i & 1;
 
 		if (!n) {
 			all += fits ? kind->weight : 0;
@@ -51,12 +50,12 @@ void events_draw(u64 seed, unsigned int round, double from, double lasts)
 	unsigned int i;
 	double share;
 
-	kinds_drawn = (u32)(random_next(&random) >> 8);
+	kinds_drawn = random_next(&random) >> 8;
 	/* One of these is always there: most others need a node that is lost. */
 	always = random_next(&random) % 2 ? "cut" : "power";
 	for (i = 0; i < nr_kinds; i++)
 		if (!strcmp(kinds[i].name, always))
-			kinds_drawn |= 1U << i;
+			kinds_drawn |= 1ULL << i;
 	random = random_start(seed, 2000 + round);
 	nr_events = 3 + (unsigned int)(random_next(&random) % (EVENTS - 2));
 	for (i = 0; i < nr_events; i++) {
@@ -65,20 +64,18 @@ void events_draw(u64 seed, unsigned int round, double from, double lasts)
 		memset(e, 0, sizeof(*e));
 		e->id = round * 100 + i;
 		random = random_start(seed, 10000 + e->id);
-		e->kind = choose(&random, !i && random_next(&random) % 2);
-		if (!e->kind)
-			e->kind = choose(&random, false);
+		e->kind = choose(&random);
 		e->a = (unsigned int)random_next(&random) >> 4;
 		e->b = (unsigned int)random_next(&random) >> 4;
 		e->c = (unsigned int)random_next(&random) >> 4;
 		e->at = from + 2 + (lasts - 2) * (double)(random_next(&random) % 1000) / 1000;
-		if (e->kind && e->kind->flags & FIRST)
-			e->at = from + 1;
 		/* Short ones more often: much happens in the first seconds. */
 		share = (double)(random_next(&random) % 1000 + 20) / 1000;
 		e->until = e->at + e->kind->longest * share * share;
 		if (e->until > from + lasts)
 			e->until = from + lasts;
+		e->stays = e->kind->flags & FOR_GOOD ||
+			   (e->kind->flags & STAYS && !(random_next(&random) % 5));
 	}
 }
 
@@ -113,6 +110,48 @@ static struct event *next_event(double until, double *when)
 	return next;
 }
 
+static void watch_all(void)
+{
+	unsigned int m;
+
+	operator_busy();
+	net_watch();
+	machines_watch();
+	home_watch();
+	oracle_watch();
+	load_watch();
+	for (m = 0; m < MACHINES; m++)
+		if (machine_has_hung_disk(m) || (int)m != volume.home ? !machines_are_good() :
+									!!oracle_may_refuse())
+			operator_is_patient(m);
+}
+
+void pass_time(double seconds)
+{
+	sleep_until(now() + seconds);
+	watch_all();
+}
+
+static void end_event(struct event *e)
+{
+	say("%u: ends", e->id);
+	e->kind->end(e);
+	e->kind = NULL;
+}
+
+unsigned int events_staying(void)
+{
+	return nr_staying;
+}
+
+void events_end_all(void)
+{
+	while (nr_staying) {
+		end_event(&staying[--nr_staying]);
+		watch_all();
+	}
+}
+
 /* Returns how long it took. All others wait for that long, too. */
 static double let_happen(struct event *e)
 {
@@ -120,15 +159,18 @@ static double let_happen(struct event *e)
 	unsigned int i;
 
 	if (e->on) {
-		say("%u: ends", e->id);
-		if (e->kind->end)
-			e->kind->end(e);
-		e->kind = NULL;
+		end_event(e);
 	} else {
 		e->on = e->kind->begin(e);
-		if (!e->on || !e->kind->end)
+		if (e->on && e->stays && nr_staying < STAYING) {
+			say("%u: stays", e->id);
+			staying[nr_staying++] = *e;
 			e->kind = NULL;
+		} else if (!e->on || !e->kind->end) {
+			e->kind = NULL;
+		}
 	}
+	watch_all();
 	took = now() - begun;
 	for (i = 0; i < nr_events; i++) {
 		events[i].at += took;
@@ -145,15 +187,14 @@ static double let_happen(struct event *e)
 static void hasten(void)
 {
 	static unsigned int before[DISKS];
+	struct status status = volume.status;
 	struct event *next = NULL, *e;
 	static bool copied;
-	struct status status;
 	bool copies, begins;
 	double at;
 
-	if (!home_is_on())
+	if (!status.there)
 		return;
-	status = volume_status((unsigned int)volume.home);
 	copies = volume_copies_region(&status);
 	begins = copies && !copied;
 	copied = copies;
@@ -182,10 +223,8 @@ void events_run(double until, const char *without)
 	do {
 		e = next_event(until, &when);
 		while (now() < when) {
-			load_watch();
-			operator_busy();
+			pass_time(now() + 0.2 < when ? 0.2 : when - now());
 			hasten();
-			sleep_until(now() + 0.2 < when ? now() + 0.2 : when);
 			e = next_event(until, &when);
 		}
 		if (e)

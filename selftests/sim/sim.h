@@ -15,19 +15,39 @@
 #include "history.h"
 
 #define ARRAY_SIZE(a) (sizeof(a) / sizeof((a)[0]))
+#define BIT(n) (1U << (n))
 #define MACHINES 4
 #define DISKS 7 /* disk d is in machine d % MACHINES */
 #define WITNESS 3 /* the disk of the witness */
 #define SHARED 6 /* the disk of shared.c; the volume uses only the disks before it */
+#define NO_DISK DISKS
 #define VOLUME "v"
 #define DATA_START 2048U /* first sector of the data on a disk */
 #define HISTORY_LOG "/tmp/history"
+
+/* Commands of the operator that other code asks for. */
+#define ASSEMBLE "volume assemble"
+#define STOP "volume stop"
+#define KILL "volume stop --force"
+#define FORK "volume assemble --degraded, alone"
+#define CHANGE "node add, remove or replace"
+#define BOOT "export add"
+#define RESTART "export remove and add"
+#define PAUSE "export suspend and resume"
+
+/* Returns the size of a set of disks. Such a set has BIT(disk) for each of them. */
+static inline unsigned int count(unsigned int disks)
+{
+	return (unsigned int)__builtin_popcount(disks);
+}
 
 /* ---- util.c: time, text, processes ---- */
 
 /* Virtual seconds since the simulation began. */
 double now(void);
 void sleep_until(double when);
+/* Kills the calling process after @ms. */
+void die_after(unsigned int ms);
 /* Prints a line that begins with the time. */
 __printf(1, 2) void say(const char *format, ...);
 /* Reports a fault of DST with the state of all machines, and exits with HISTORY_VIOLATED. */
@@ -41,6 +61,16 @@ __printf(1, 2) int shell(const char *format, ...);
 
 __printf(2, 3) void disk_command(unsigned int disk, const char *format, ...);
 
+enum fault { HANG_READS, HANG_WRITES, FAIL_READS, FAIL_WRITES, SLOW, NR_FAULTS };
+
+/* Faults overlap, so they are counted: @change is 1 or -1. */
+void disk_fault(unsigned int disk, enum fault fault, int change);
+bool disk_has(unsigned int disk, enum fault fault);
+bool disk_hangs(unsigned int disk);
+bool disk_is_good(unsigned int disk);
+/* Returns true if the disk stores nothing. */
+bool disk_is_dead(unsigned int disk);
+
 /* ---- status.c: any volume, by its name ---- */
 
 struct status {
@@ -48,8 +78,16 @@ struct status {
 	struct dst_volume_info info; /* without the strings */
 	unsigned int nr_nodes;
 	unsigned int states[DISKS];
+	unsigned int rejections[DISKS];
+	unsigned int disks[DISKS]; /* of each node, or NO_DISK */
+	/* Sets of disks: */
+	unsigned int located; /* those in @disks */
+	unsigned int recorded; /* a superblock may call them copies in sync */
+	unsigned int in_sync; /* their state is in-sync */
+	unsigned int steady; /* and DST reports no trouble */
 };
 
+bool is_fenced(const struct status *status);
 struct status status_of(struct dst_handle *dst, const char *name);
 /* Returns the path of the volume's device. */
 const char *volume_device(const struct status *status);
@@ -62,7 +100,7 @@ extern bool stacked; /* this scenario has them */
 
 /* Returns the sector of a disk at which the data of VOLUME begins. */
 unsigned int data_start(void);
-/* Returns the device that an export of the disk serves. Starts its volume if necessary. */
+/* Returns the device that an export of the disk serves. Starts its volume, or returns NULL. */
 const char *stack_start(struct dst_handle *dst, unsigned int disk);
 void stack_stop(struct dst_handle *dst, unsigned int disk);
 /* What an operator does after the disk has failed, or has grown. */
@@ -74,6 +112,10 @@ struct link {
 	unsigned int cut; /* number of events that block it now */
 	unsigned int loss; /* packets lost, per cent */
 	unsigned int delay_ms; /* plus or minus half of that */
+	unsigned int flaps; /* number of events that block it again and again */
+	unsigned int up_ms; /* a link that flaps works for so long, */
+	unsigned int down_ms; /* and is then blocked for so long */
+	bool down;
 };
 
 /* links[a][b] is the direction from machine a to machine b. */
@@ -82,6 +124,10 @@ extern struct link links[MACHINES][MACHINES];
 void net_init(void);
 /* Applies links[from][to]. */
 void link_update(unsigned int from, unsigned int to);
+/* Returns true if the link has no fault. */
+bool link_is_good(unsigned int from, unsigned int to);
+/* Lets links flap. */
+void net_watch(void);
 const char *address(unsigned int machine);
 
 /* ---- machine.c: machines with their disks and exports ---- */
@@ -90,6 +136,7 @@ struct machine {
 	int net; /* its network namespace */
 	bool on;
 	unsigned int lives; /* how often it lost power */
+	bool wants_boot; /* an export may be missing */
 	struct dst_handle *dst; /* only for requests that return at once */
 };
 
@@ -97,11 +144,19 @@ extern struct machine machines[MACHINES];
 
 /* Moves the calling process to the machine. */
 void machine_enter(unsigned int m);
+unsigned int machine_here(void);
 void machine_init(bool cache);
 /* The machine loses power: its disks lose their caches. Then it boots, with the same disks. */
 void machine_off(unsigned int m);
 void machine_on(unsigned int m);
 unsigned int machine_of(unsigned int disk);
+/* Returns true if no command works on the exports of the machine, and none is due. */
+bool machine_exports(unsigned int m);
+bool machine_has_hung_disk(unsigned int m);
+/* Returns true if no machine, link or disk has a fault. */
+bool machines_are_good(void);
+/* Adds the exports that are missing. */
+void machines_watch(void);
 void exports_remove(struct dst_handle *dst, unsigned int m);
 int exports_add(struct dst_handle *dst, unsigned int m);
 /* exports_add() as a command of the operator. */
@@ -118,7 +173,7 @@ void operator_does(unsigned int m, const char *what, command_fn *fn, unsigned in
 		   unsigned int b);
 /* Runs a command and waits for it. Returns 0 if it succeeded. */
 int operator_did(unsigned int m, const char *what, command_fn *fn, unsigned int a, unsigned int b);
-/* Returns how many commands still run. */
+/* Notices which commands have ended. Returns how many still run. */
 unsigned int operator_busy(void);
 /* Kills the commands of a machine that lost power. */
 void operator_dies(unsigned int m);
@@ -126,6 +181,9 @@ void operator_dies(unsigned int m);
 bool operator_is_dead(unsigned int m);
 /* Does a command with that text run? */
 bool operator_runs(const char *what);
+bool operator_runs_on(unsigned int m, const char *what);
+/* A fault explains that the commands of a machine have not ended so far. */
+void operator_is_patient(unsigned int m);
 /* Kills all commands with that text. */
 void operator_gives_up(const char *what);
 
@@ -143,6 +201,8 @@ struct volume {
 	bool witness;
 	unsigned int min_copies;
 	bool checksum;
+	bool data_digest;
+	unsigned int mebibytes; /* of data on a disk, at first */
 	unsigned int grace_ms;
 	unsigned int io_timeout_ms;
 	unsigned int connections;
@@ -153,6 +213,12 @@ struct volume {
 	int home; /* the machine where it should run */
 	bool errors; /* requests may fail in this round: a disk failed or lost its cache */
 	bool crashed; /* the volume ended without a flush: what was not flushed may be lost */
+	bool wanted; /* it has to be assembled on its home */
+	bool by_hand; /* home_watch() must not assemble it */
+	unsigned int idle; /* no load starts while this is not 0 */
+	unsigned int unplaced; /* members whose location the volume does not know */
+	struct status status; /* on its home, at the last home_watch() */
+	double changed; /* when its nodes or its generation last changed there */
 };
 
 extern struct volume volume;
@@ -162,26 +228,101 @@ void volume_draw(u64 seed);
 void volume_slow_resync(unsigned int ms);
 /* Returns how machine @m addresses a disk. */
 const char *where(unsigned int m, unsigned int disk);
+bool volume_is_mirror(void);
+/* Return sets of disks: those with data, and these with the witness. */
+unsigned int volume_copies(void);
+unsigned int volume_members(void);
+int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, bool create,
+		    struct dst_volume_spec **spec);
 void volume_create(void);
+/* Returns the seconds in which the volume must get over any fault of a minority. */
+double volume_patience(void);
+/* Returns the offset of a block that the load does not use. */
+off_t volume_free_block(void);
 struct status volume_status(unsigned int m);
 /* Does a resync wait at a fault point, after it has copied a region? */
 bool volume_copies_region(const struct status *status);
-command_fn volume_assemble;
 command_fn volume_stop;
 command_fn volume_kill;
 command_fn volume_resume;
+command_fn volume_scrub;
 command_fn node_resume;
-/* What an operator does for nodes that do not come back by themselves. */
-void nodes_resume(void);
 /* What an operator does if the volume reports lost writes. */
 void volume_confirm_loss(void);
 /* Starts the load when the volume is there, and checks how it ended. Call this often. */
 void load_watch(void);
-/* Stops the load. A request that hangs is a finding. */
-void load_stop(void);
 bool load_runs_on(unsigned int m);
+/* Kills the load of a machine, and does not wait for its requests. */
+void load_abandon(unsigned int m);
 /* Asks the load to stop, and does not wait. */
 void load_leave(void);
+
+/* ---- home.c: assemblies and takeovers ---- */
+
+/* The last assembly of a machine. */
+struct claim {
+	bool runs;
+	bool has_volume;
+	bool had_votes; /* at some time it could reach a quorum */
+	bool had_trouble; /* a fault or a rival could make it fail after its first record */
+	double since;
+	double wrote_until; /* the end of the last one that may have written a record */
+};
+
+extern struct claim claims[MACHINES];
+
+int assemble_disks(struct dst_handle *dst, unsigned int m, unsigned int disks,
+		   const struct dst_volume_assemble_opts *opts);
+/* Returns true if the machine that should have the volume has power. */
+bool home_is_on(void);
+/* Returns how many machines try to assemble the volume. */
+unsigned int home_is_claimed(void);
+/* Returns true if an assembly can begin on the machine. */
+bool home_is_possible(unsigned int m);
+/* Makes @m the home. With @clean, the volume is stopped on its old home first. */
+void home_move(unsigned int m, bool clean);
+/* Machine @m tries one takeover. If @kill_ms is not 0, the command is killed after that time. */
+void home_challenge(unsigned int m, unsigned int kill_ms);
+/* Reads volume.status and the members, and assembles the volume if necessary. */
+void home_watch(void);
+
+/* ---- oracle.c: what DST owes, given the faults so far ---- */
+
+enum { ROT_SUPER_0 = 1, ROT_SUPER_1 = 2, ROT_BITMAP = 4 };
+
+/* Events report what the state of links, machines and disks does not show. */
+void oracle_disturb(void); /* any node may be lost for a moment */
+void oracle_ruin(unsigned int disk);
+void oracle_roll_back(unsigned int disk);
+void oracle_fork(unsigned int disk);
+void oracle_rot(unsigned int disk, unsigned int parts);
+void oracle_power_cut(unsigned int disk);
+void oracle_spot(unsigned int disk);
+void oracle_change(void); /* of the members */
+void oracle_forced(unsigned int disks); /* --degraded or --rescue has assembled these */
+void oracle_repaired(void); /* all members are in sync, and their data is checked */
+void oracle_watch(void);
+
+/* Returns why the volume may refuse requests, or NULL if it must serve them. */
+const char *oracle_may_refuse(void);
+/* Returns the documented limit that allows wrong data, or NULL. */
+const char *oracle_excuse(void);
+/* Returns true if all members are healthy, and surely in sync. */
+bool oracle_is_perfect(void);
+bool oracle_may_be_fenced(void);
+bool oracle_may_lose_sectors(void);
+bool oracle_has_spots(void);
+/* Return sets of disks. */
+unsigned int oracle_healthy(void);
+unsigned int oracle_ruined(void);
+
+/* ---- repair.c ---- */
+
+command_fn node_replace;
+/* Resumes nodes. With @all, also replaces those that are destroyed. Call this often. */
+void repair_nodes(bool all);
+/* Assembles the volume with --degraded or --rescue. Ends the scenario if no copy is left. */
+void repair_volume(void);
 
 /* ---- shared.c ---- */
 
@@ -201,13 +342,14 @@ struct event {
 	unsigned int b;
 	unsigned int c;
 	bool on;
+	bool stays; /* does not end with its round */
 };
 
 /**
  * struct event_kind - a kind of event
  * @name:	for the reader of the table
  * @weight:	how often it is drawn, compared with the others
- * @flags:	FIRST, MIRROR
+ * @flags:	STAYS, FOR_GOOD, MIRROR
  * @longest:	how long it lasts at most, in seconds
  * @begin:	starts it; returns false if it is impossible in the current state
  * @end:	undoes it; NULL if there is nothing to undo
@@ -222,15 +364,14 @@ struct event_kind {
 };
 
 enum {
-	FIRST = 1, /* destroys a copy: only while all copies are in sync, so at most one a round */
+	STAYS = 1, /* may stay during the check, and for more rounds */
 	MIRROR = 2, /* only for mirrors */
+	FOR_GOOD = 4, /* always stays */
 };
 
 extern const struct event_kind kinds[];
 extern const unsigned int nr_kinds;
 
-/* Returns true if the machine that should have the volume has power. */
-bool home_is_on(void);
 /* A last round: the source of a resync loses its cache. Returns false if the volume has none. */
 bool events_lose_source(u64 seed, unsigned int round);
 
@@ -241,14 +382,19 @@ bool listed(const char *list, unsigned int id);
 /* Draws the events of a round, then runs them; @without lists numbers of events to leave out. */
 void events_draw(u64 seed, unsigned int round, double from, double lasts);
 void events_run(double until, const char *without);
+/* Returns how many events have stayed. */
+unsigned int events_staying(void);
+void events_end_all(void);
+/* Lets time pass, and calls all watches. */
+void pass_time(double seconds);
 
 /* ---- check.c ---- */
 
 /* Waits until all nodes are in sync and no region is dirty. Taking too long is a finding. */
 void wait_until_in_sync(void);
 
-/* All events have ended: checks data, copies, and the kernel's log. */
-void check_all(unsigned int round);
+/* Checks the service and the data while faults stay. With @repair, ends them and checks again. */
+void check_all(unsigned int round, bool repair);
 /* A line of the kernel's log that matches is a finding from now on. */
 void kernel_listen(const char *regex);
 

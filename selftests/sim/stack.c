@@ -50,6 +50,9 @@ const char *stack_start(struct dst_handle *dst, unsigned int disk)
 		/* The disk has no superblock. The creation refuses it unless it is blank. */
 		if (err == -ENODEV)
 			err = start(dst, disk, device, true);
+		/* The machine boots again when the fault ends. */
+		if (err && !disk_is_good(disk))
+			return NULL;
 		if (err && now() > limit)
 			finding("the volume on disk %u does not start: %s", disk,
 				dst_handle__error(dst));

@@ -19,10 +19,25 @@ static int see_volume(const struct dst_volume_info *info, void *arg)
 
 static int see_node(const struct dst_node_info *info, void *arg)
 {
+	size_t len = strlen(info->where);
+	/* The names of all disks end in their number. */
+	unsigned int disk = len ? (unsigned int)(info->where[len - 1] - '0') : NO_DISK;
 	struct status *status = arg;
 
-	if (status->nr_nodes < DISKS)
-		status->states[status->nr_nodes++] = info->state;
+	if (status->nr_nodes == DISKS)
+		return 0;
+	status->disks[status->nr_nodes] = disk;
+	status->rejections[status->nr_nodes] = info->rejection;
+	status->states[status->nr_nodes++] = info->state;
+	if (disk >= DISKS)
+		return 0;
+	status->located |= BIT(disk);
+	if (info->in_sync && !info->witness)
+		status->recorded |= BIT(disk);
+	if (info->state == DST_NODE_STATE_IN_SYNC)
+		status->in_sync |= BIT(disk);
+	if (info->state == DST_NODE_STATE_IN_SYNC && !*info->reason)
+		status->steady |= BIT(disk);
 	return 0;
 }
 
@@ -34,6 +49,11 @@ struct status status_of(struct dst_handle *dst, const char *name)
 	if (status.there)
 		dst_node__for_each(dst, name, see_node, &status);
 	return status;
+}
+
+bool is_fenced(const struct status *status)
+{
+	return status->there && status->info.state == DST_VOLUME_STATE_FENCED;
 }
 
 const char *volume_device(const struct status *status)

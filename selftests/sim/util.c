@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -40,6 +41,13 @@ void sleep_until(double when)
 	t.tv_nsec = (long)((left - (double)t.tv_sec) * 1e9) / 1000 * 1000 + 999;
 	while (nanosleep(&t, &t) && errno == EINTR)
 		;
+}
+
+void die_after(unsigned int ms)
+{
+	struct itimerval timer = { .it_value = { ms / 1000, ms % 1000 * 1000 } };
+
+	setitimer(ITIMER_REAL, &timer, NULL);
 }
 
 static void say_args(const char *before, const char *format, va_list args)

@@ -23,6 +23,8 @@ static struct load {
 	unsigned int life; /* of the machine */
 } load, joined;
 
+static uint64_t first_size; /* the range of the history stays when the volume grows */
+
 #define FAULTS "/sys/kernel/debug/dst/faults"
 
 /* In this list: */
@@ -146,6 +148,38 @@ void volume_draw(u64 seed)
 	stacked = !(random_next(&random) % 6);
 	if (stacked)
 		say("each export serves a linear volume on its disk");
+	volume.data_digest = !(random_next(&random) % 4);
+	volume.mebibytes = random_next(&random) % 6 ? 4 : 16;
+	say("%u MiB on a disk%s", volume.mebibytes, volume.data_digest ? ", data digests" : "");
+}
+
+bool volume_is_mirror(void)
+{
+	return !strcmp(volume.policy, "mirror");
+}
+
+unsigned int volume_copies(void)
+{
+	unsigned int disks = 0, i;
+
+	for (i = 0; i < volume.nr_disks; i++)
+		disks |= BIT(volume.disks[i]);
+	return disks;
+}
+
+unsigned int volume_members(void)
+{
+	return volume_copies() | (volume.witness ? BIT(WITNESS) : 0);
+}
+
+double volume_patience(void)
+{
+	unsigned int ms = 2 * ((volume.io_timeout_ms ?: 7000) + volume.grace_ms), i;
+
+	/* With min_copies, requests wait for a resync. */
+	for (i = 0; i < ARRAY_SIZE(delays); i++)
+		ms += delays[i].ms * (i == REGION ? 2 * volume.mebibytes : 10);
+	return 40 + ms / 1000.0;
 }
 
 const char *where(unsigned int m, unsigned int disk)
@@ -159,20 +193,22 @@ const char *where(unsigned int m, unsigned int disk)
 	return text;
 }
 
-static int spec_new(struct dst_handle *dst, unsigned int m, bool create,
+int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, bool create,
 		    struct dst_volume_spec **spec)
 {
 	DST_OPTS(dst_volume_opts, opts, .connections = volume.connections,
 		 .io_timeout_ms = volume.io_timeout_ms, .has_grace = true,
-		 .grace_ms = volume.grace_ms, .checksum = volume.checksum);
+		 .grace_ms = volume.grace_ms, .checksum = volume.checksum,
+		 .data_digest = volume.data_digest);
 	DST_OPTS(dst_node_opts, witness, .witness = create);
 	unsigned int i;
 	int err;
 
 	err = dst_volume_spec__new(dst, VOLUME, create ? volume.policy : NULL, &opts, spec);
 	for (i = 0; i < volume.nr_disks && !err; i++)
-		err = dst_volume_spec__add_node(*spec, where(m, volume.disks[i]), NULL);
-	if (!err && volume.witness)
+		if (disks & BIT(volume.disks[i]))
+			err = dst_volume_spec__add_node(*spec, where(m, volume.disks[i]), NULL);
+	if (!err && disks & BIT(WITNESS))
 		err = dst_volume_spec__add_node(*spec, where(m, WITNESS), &witness);
 	if (!err && create && volume.min_copies > 1)
 		err = dst_volume_spec__add_param(*spec, "min_copies", volume.min_copies);
@@ -182,7 +218,7 @@ static int spec_new(struct dst_handle *dst, unsigned int m, bool create,
 static int create(struct dst_handle *dst, unsigned int m, unsigned int unused)
 {
 	struct dst_volume_spec *spec = NULL;
-	int err = spec_new(dst, m, true, &spec);
+	int err = volume_spec_new(dst, m, volume_members(), true, &spec);
 
 	(void)unused;
 	if (!err)
@@ -194,37 +230,15 @@ void volume_create(void)
 {
 	unsigned int m = (unsigned int)volume.home;
 
-	operator_does(m, "volume create", create, m, 0);
-	while (operator_busy())
-		sleep_until(now() + 0.05);
-	if (!volume_status(m).there)
+	if (operator_did(m, "volume create", create, m, 0))
 		finding("there is no volume");
+	claims[m].has_volume = true;
+	first_size = volume_status(m).info.size;
 }
 
-/* Retries like dst.service: nodes may not be reachable yet. */
-int volume_assemble(struct dst_handle *dst, unsigned int m, unsigned int takeover)
+off_t volume_free_block(void)
 {
-	DST_OPTS(dst_volume_assemble_opts, opts, .takeover = takeover);
-	char said[512] = "";
-	unsigned int n;
-	int err = 0;
-
-	for (n = 0; n < 80; n++) {
-		struct dst_volume_spec *spec = NULL;
-
-		err = spec_new(dst, m, false, &spec);
-		if (!err)
-			err = dst_volume__assemble(dst, spec, &opts);
-		if (!err)
-			return 0;
-		if (strcmp(said, dst_handle__error(dst))) {
-			snprintf(said, sizeof(said), "%s", dst_handle__error(dst));
-			say("    machine %u, volume assemble: %s", m, said);
-		}
-		dst_volume_spec__free(spec);
-		sleep_until(now() + 2);
-	}
-	return err;
+	return (off_t)first_size - 4096;
 }
 
 int volume_stop(struct dst_handle *dst, unsigned int a, unsigned int b)
@@ -283,15 +297,13 @@ static void *write_and_discard(void *unused)
 static void load_start(struct load *l, int m, const struct status *status, bool join)
 {
 	const char *device = volume_device(status), *log = HISTORY_LOG;
-	static uint64_t runs, first_size;
+	static uint64_t runs;
 	pthread_t thread;
 
 	set_delays();
 	l->m = m;
 	l->life = machines[m].lives;
-	/* The range of the history stays when the volume grows. */
-	if (!runs++)
-		first_size = status->info.size;
+	runs++;
 	l->pid = fork();
 	if (l->pid)
 		return;
@@ -308,7 +320,7 @@ static void load_start(struct load *l, int m, const struct status *status, bool 
 	opt.join = join;
 	/* What it writes after an error must be there, too. One that nothing explains ends it. */
 	opt.errors = volume.errors ? 3 : 0;
-	opt.size = first_size >> SECTOR_SHIFT;
+	opt.size = (u64)volume_free_block() >> SECTOR_SHIFT;
 	if (volume.discards) {
 		opt.size = DISCARD_START >> SECTOR_SHIFT;
 		if (pthread_create(&thread, NULL, write_and_discard, NULL))
@@ -320,12 +332,15 @@ static void load_start(struct load *l, int m, const struct status *status, bool 
 /* Returns whether it has ended. An error that nothing explains is a finding. */
 static bool ended(struct load *l)
 {
+	struct status status_now;
 	int status;
 
 	if (!l->pid || waitpid(l->pid, &status, WNOHANG) != l->pid)
 		return false;
 	l->pid = 0;
-	if (status && !volume.errors && l->life == machines[l->m].lives && l->m == volume.home)
+	status_now = volume_status((unsigned int)l->m);
+	if (status && !volume.errors && l->life == machines[l->m].lives && l->m == volume.home &&
+	    !(is_fenced(&status_now) && oracle_may_be_fenced()))
 		finding("a request failed on machine %d", l->m);
 	return true;
 }
@@ -347,20 +362,36 @@ void volume_confirm_loss(void)
 	fclose(log);
 }
 
+void load_abandon(unsigned int m)
+{
+	struct load *both[] = { &load, &joined };
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(both); i++) {
+		if (!both[i]->pid || both[i]->m != (int)m)
+			continue;
+		kill(both[i]->pid, SIGKILL);
+		both[i]->pid = 0;
+	}
+}
+
 void load_watch(void)
 {
-	struct status status;
+	const struct status *status = &volume.status;
 
 	ended(&load);
 	ended(&joined);
-	/* After a takeover from a machine that still runs, both machines have a load. */
-	if (joined.pid || (load.pid && load.m == volume.home) || !machines[volume.home].on)
+	if (volume.idle || !status->there || is_fenced(status) ||
+	    load_runs_on((unsigned int)volume.home))
 		return;
-	status = volume_status((unsigned int)volume.home);
-	if (status.there && status.info.writes_lost && !load.pid)
+	/* After a takeover from a machine that still runs, both have a load. The log knows two. */
+	if (joined.pid) {
+		load_abandon((unsigned int)joined.m);
+		load_abandon((unsigned int)load.m);
+	}
+	if (status->info.writes_lost && !load.pid)
 		volume_confirm_loss();
-	if (status.there && status.info.state != DST_VOLUME_STATE_FENCED)
-		load_start(load.pid ? &joined : &load, volume.home, &status, load.pid);
+	load_start(load.pid ? &joined : &load, volume.home, status, load.pid);
 }
 
 int node_resume(struct dst_handle *dst, unsigned int node, unsigned int unused)
@@ -376,37 +407,11 @@ int volume_resume(struct dst_handle *dst, unsigned int a, unsigned int b)
 	return dst_volume__resume(dst, VOLUME);
 }
 
-void nodes_resume(void)
+int volume_scrub(struct dst_handle *dst, unsigned int a, unsigned int b)
 {
-	static double last;
-	struct status status;
-	unsigned int m = (unsigned int)volume.home, i;
-
-	if (operator_busy() || now() < last + 5)
-		return;
-	last = now();
-	status = volume_status(m);
-	if (status.there && status.info.state == DST_VOLUME_STATE_SUSPENDED)
-		operator_does(m, "volume resume", volume_resume, 0, 0);
-	for (i = 0; i < status.nr_nodes; i++) {
-		if (status.states[i] == DST_NODE_STATE_FAILED ||
-		    status.states[i] == DST_NODE_STATE_SUSPENDED)
-			operator_does(m, "node resume", node_resume, i, 0);
-	}
-}
-
-static void stop_one(struct load *l)
-{
-	double limit = now() + 100;
-
-	if (l->pid)
-		kill(l->pid, SIGTERM);
-	while (l->pid && !ended(l)) {
-		if (now() > limit)
-			finding("a request hangs on machine %d", l->m);
-		nodes_resume();
-		sleep_until(now() + 0.1);
-	}
+	(void)a;
+	(void)b;
+	return dst_volume__scrub(dst, VOLUME, NULL);
 }
 
 bool load_runs_on(unsigned int m)
@@ -420,10 +425,4 @@ void load_leave(void)
 		kill(load.pid, SIGTERM);
 	if (joined.pid)
 		kill(joined.pid, SIGTERM);
-}
-
-void load_stop(void)
-{
-	stop_one(&load);
-	stop_one(&joined);
 }

@@ -13,6 +13,7 @@
  *	delay MIN MAX		how long a request takes, in microseconds
  *	hang WHICH, fail WHICH	1: reads, 2: all others, 3: both; until it is set to 0
  *	bad SECTOR COUNT	these can't be read until they are written
+ *	garble SECTOR		a byte of it changes
  *	save, restore		remember the contents; put the disk back to what was remembered
  *	blank			as a new disk
  */
@@ -396,6 +397,11 @@ static int set(struct sim_disk *d, const char *verb, u64 a, u64 b)
 		for (i = a, err = 0; i < a + b && !err; i++)
 			err = spoil(d, i);
 		return err;
+	} else if (!strcmp(verb, "garble")) {
+		u8 *sector = xa_load(&d->data, a);
+
+		if (sector)
+			sector[below(d, SECTOR_SIZE)]++;
 	} else if (!strcmp(verb, "save")) {
 		return copy_all(&d->saved, &d->data);
 	} else if (!strcmp(verb, "restore")) {

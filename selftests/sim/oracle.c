@@ -1,0 +1,363 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * sim: the oracle knows the faults, and derives from them what DST owes.
+ *
+ * Its main question is which copy has all data. A copy may be given up only for one that can store
+ * a write. So the last copy in sync is always among the "holders": the copies that were surely in
+ * sync, and all that could store something since.
+ *
+ * The oracle believes DST in two things. A copy that DST has called in sync for some seconds without
+ * a fault is sure. And a copy that DST does not call in sync is not sure, but remains a holder.
+ */
+#include <string.h>
+
+#include "sim.h"
+
+#define SETTLE 4 /* seconds after which DST has noticed a silent node, and has ended a commit */
+#define BOTH_SUPERBLOCKS (ROT_SUPER_0 | ROT_SUPER_1)
+
+/* Sets of disks. */
+static struct {
+	unsigned int sure; /* each of these is in sync */
+	unsigned int holders; /* one of these is in sync */
+	unsigned int survivor; /* may assemble a pair alone */
+	unsigned int ruined; /* have other contents than DST left there, so they may have no vote */
+	unsigned int rolled_back;
+	unsigned int forked; /* were assembled alone */
+	unsigned int failed; /* have failed requests since they were last sure */
+	unsigned int spotted; /* have sectors that can't be read */
+} set;
+
+static struct {
+	unsigned int parts; /* ROT_* */
+	u64 generation; /* of the volume at that time */
+} rot[DISKS];
+
+static double calm_since;
+static bool doubtful; /* the last copy in sync may have been ruined */
+static bool contested; /* a node may have promised a term to another machine */
+static bool changing; /* the disks may disagree about the members */
+static bool bare_spot; /* a sector may have had no readable copy */
+static const char *excuse;
+
+/* ---- what works now ---- */
+
+static bool is_cut(unsigned int a, unsigned int b)
+{
+	return !machines[a].on || !machines[b].on || links[a][b].cut || links[b][a].cut;
+}
+
+/* Returns the disks on which machine @m may be able to store something. */
+static unsigned int storing(unsigned int m)
+{
+	unsigned int found = 0, disk;
+
+	for (disk = 0; disk < SHARED; disk++)
+		if (!is_cut(m, machine_of(disk)) && !disk_is_dead(disk))
+			found |= BIT(disk);
+	return found & volume_members();
+}
+
+/* Returns the members that work for machine @m without any fault. */
+static unsigned int healthy(unsigned int m)
+{
+	unsigned int found = 0, disk;
+
+	for (disk = 0; disk < SHARED; disk++) {
+		unsigned int at = machine_of(disk);
+
+		if (!is_cut(m, at) && link_is_good(m, at) && link_is_good(at, m) &&
+		    disk_is_good(disk) && machine_exports(at))
+			found |= BIT(disk);
+	}
+	return found & volume_members() & ~volume.unplaced;
+}
+
+static unsigned int without_superblock(void)
+{
+	unsigned int found = 0, disk;
+
+	for (disk = 0; disk < DISKS; disk++)
+		if ((rot[disk].parts & BOTH_SUPERBLOCKS) == BOTH_SUPERBLOCKS)
+			found |= BIT(disk);
+	return found;
+}
+
+static bool has_half(unsigned int disks)
+{
+	return 2 * count(disks) >= count(volume_members());
+}
+
+static bool has_majority(unsigned int disks)
+{
+	return 2 * count(disks) > count(volume_members());
+}
+
+/* ---- what the events report ---- */
+
+static void accept_loss(const char *why)
+{
+	if (!excuse)
+		say("the oracle excuses wrong data: %s", why);
+	excuse = why;
+	volume.errors = true;
+}
+
+void oracle_disturb(void)
+{
+	set.sure = 0;
+	calm_since = now();
+}
+
+void oracle_ruin(unsigned int disk)
+{
+	set.sure &= ~BIT(disk);
+	doubtful |= !set.sure && set.holders & BIT(disk);
+	set.ruined |= BIT(disk);
+	calm_since = now();
+}
+
+void oracle_roll_back(unsigned int disk)
+{
+	oracle_ruin(disk);
+	set.rolled_back |= BIT(disk);
+}
+
+void oracle_fork(unsigned int disk)
+{
+	oracle_ruin(disk);
+	set.forked |= BIT(disk);
+	if (!set.sure || now() - volume.changed < SETTLE || volume.status.recorded & BIT(disk))
+		accept_loss("--degraded with a copy that may have the latest record");
+}
+
+void oracle_rot(unsigned int disk, unsigned int parts)
+{
+	rot[disk].parts |= parts;
+	rot[disk].generation = volume.status.there ? volume.status.info.generation : -1ULL;
+}
+
+void oracle_power_cut(unsigned int disk)
+{
+	/* The power may have gone while the other superblock was written. */
+	if (rot[disk].parts & BOTH_SUPERBLOCKS)
+		oracle_rot(disk, BOTH_SUPERBLOCKS);
+}
+
+void oracle_spot(unsigned int disk)
+{
+	bare_spot |= set.spotted & ~BIT(disk);
+	set.spotted |= BIT(disk);
+}
+
+void oracle_change(void)
+{
+	changing = true;
+	oracle_disturb();
+}
+
+void oracle_forced(unsigned int disks)
+{
+	if (doubtful || changing || set.holders & ~disks || set.ruined & disks)
+		accept_loss("an assembly without the last copy in sync");
+	set.ruined |= volume_members() & ~disks;
+	set.holders |= disks;
+	oracle_change();
+}
+
+/* ---- the watch ---- */
+
+static void settle(const struct status *status)
+{
+	unsigned int steady = status->steady & healthy((unsigned int)volume.home), disk;
+
+	for (disk = 0; disk < DISKS; disk++) {
+		if (rot[disk].generation == -1ULL)
+			rot[disk].generation = status->info.generation;
+		/* Each record is written to both superblocks. A disk that returns gets a bitmap. */
+		if (steady & BIT(disk) && status->info.generation > rot[disk].generation + 1)
+			rot[disk].parts &= ~BOTH_SUPERBLOCKS;
+		if (steady & BIT(disk) && !set.rolled_back)
+			rot[disk].parts &= ~ROT_BITMAP;
+	}
+	set.sure = status->recorded & ~without_superblock();
+	set.holders = status->recorded;
+	set.survivor = count(volume_members()) == 2 && count(set.holders) == 1 ? set.sure : 0;
+	set.ruined &= ~steady;
+	set.rolled_back &= ~steady & volume_members();
+	set.forked &= ~steady & volume_members();
+	set.failed &= ~steady;
+	doubtful &= !set.sure;
+	contested &= steady != volume_members();
+	changing &= !has_majority(steady) || operator_runs(CHANGE);
+}
+
+void oracle_repaired(void)
+{
+	settle(&volume.status);
+	set.spotted &= ~volume_members();
+	bare_spot = false;
+	excuse = NULL;
+}
+
+/* Returns true if DST's list of copies in sync is its final word on the faults so far. */
+static bool is_calm(const struct status *status, unsigned int works)
+{
+	unsigned int state = status->info.state;
+
+	return status->there && !home_is_claimed() && status->recorded &&
+	       (state == DST_VOLUME_STATE_ACTIVE || state == DST_VOLUME_STATE_DEGRADED) &&
+	       !(status->recorded & ~(status->steady & works)) && has_half(status->steady & works);
+}
+
+/* The limits under "Rollback" in docs/dev/recovery.md, and those of --degraded. */
+static void watch_limits(unsigned int m)
+{
+	unsigned int misleading = (set.rolled_back | set.forked) & volume_members(), disk;
+	bool assembles = claims[m].runs;
+
+	if (!misleading)
+		return;
+	if (assembles && (doubtful || volume_members() & ~misleading & ~healthy(m) ||
+			  set.ruined & volume_members() & ~misleading || count(misleading) > 1))
+		accept_loss("an assembly finds a rolled back or forked disk, and misses others");
+	if (!assembles && (int)m != volume.home)
+		accept_loss("a rollback, while a machine does not know of a takeover");
+	for (disk = 0; disk < DISKS; disk++)
+		if (rot[disk].parts & ROT_BITMAP && set.rolled_back)
+			accept_loss("a rollback together with a damaged bitmap");
+}
+
+/* Machine @m has a volume, or assembles one. Returns the disks that it may favour. */
+static unsigned int watch_writer(unsigned int m)
+{
+	struct claim *claim = &claims[m];
+	unsigned int stores = storing(m);
+
+	watch_limits(m);
+	if (claim->runs) {
+		claim->had_votes |= has_majority(stores) ||
+				    (count(volume_members()) == 2 && stores) || changing;
+		claim->had_trouble |= healthy(m) != volume_members() || home_is_claimed() > 1 ||
+				      set.ruined & volume_members() || changing;
+	}
+	contested |= claim->runs;
+	if ((int)m != volume.home && !has_half(stores) && !changing)
+		return 0;
+	set.sure &= healthy(m);
+	return stores;
+}
+
+static void watch_errors(void)
+{
+	unsigned int disk;
+
+	for (disk = 0; disk < SHARED; disk++)
+		if (disk_has(disk, FAIL_READS) || disk_has(disk, FAIL_WRITES))
+			set.failed |= BIT(disk);
+	bare_spot |= set.spotted & volume_copies() && !(set.sure & ~set.spotted);
+	/* An error of one disk must not reach the user while another one has all data. */
+	if (set.failed & volume_copies() && (!volume_is_mirror() || !(set.sure & ~set.failed)))
+		volume.errors = true;
+	volume.errors |= bare_spot || excuse;
+}
+
+void oracle_watch(void)
+{
+	const struct status *status = &volume.status;
+	unsigned int works = healthy((unsigned int)volume.home), stores = 0, m;
+
+	if (!is_calm(status, works))
+		calm_since = now();
+	else if (now() - calm_since > SETTLE && now() - volume.changed > SETTLE)
+		settle(status);
+	set.sure &= works & ~without_superblock() & (status->there ? status->in_sync : ~0U);
+	for (m = 0; m < MACHINES; m++)
+		if (claims[m].runs || claims[m].has_volume)
+			stores |= watch_writer(m) & volume_copies();
+	set.holders = (set.sure ?: set.holders) | stores;
+	/* An assembly may find that a copy is behind another one. */
+	if (home_is_claimed())
+		set.sure = 0;
+	if (stores & ~set.survivor)
+		set.survivor = 0;
+	doubtful |= !set.sure && set.holders & without_superblock();
+	watch_errors();
+	if (operator_runs(FORK))
+		calm_since = now();
+	if (status->there && !home_is_claimed() && !(status->recorded & set.holders) && !doubtful &&
+	    !changing && !excuse && !volume.unplaced)
+		finding("DST has given up disks %#x for %#x, which could store nothing", set.holders,
+			status->recorded);
+}
+
+/* ---- the answers ---- */
+
+unsigned int oracle_healthy(void)
+{
+	return healthy((unsigned int)volume.home) & ~oracle_ruined();
+}
+
+unsigned int oracle_ruined(void)
+{
+	return set.ruined | without_superblock();
+}
+
+const char *oracle_may_refuse(void)
+{
+	unsigned int works = healthy((unsigned int)volume.home), votes = oracle_healthy();
+	bool runs = volume.status.there && !home_is_claimed();
+
+	if (!volume_is_mirror())
+		return works == volume_members() && !doubtful ? NULL : "a disk is faulty";
+	if (doubtful)
+		return "the last copy in sync may be destroyed";
+	if (changing || excuse)
+		return "the disks may disagree about the members";
+	if (!runs && set.forked & volume_members())
+		return "there is a split brain";
+	if (!has_majority(votes) && !(runs && !contested && has_half(votes)) &&
+	    !(votes & set.survivor))
+		return "too few nodes are healthy";
+	if (!set.sure && set.holders & ~works)
+		return "the last copy in sync may be faulty";
+	if (count(votes & volume_copies()) < volume.min_copies)
+		return "fewer than min_copies are healthy";
+	return NULL;
+}
+
+bool oracle_is_perfect(void)
+{
+	return set.sure == volume_copies() && !set.spotted && !contested &&
+	       (oracle_healthy() & volume.status.steady) == volume_members();
+}
+
+const char *oracle_excuse(void)
+{
+	return excuse;
+}
+
+bool oracle_may_lose_sectors(void)
+{
+	return bare_spot;
+}
+
+bool oracle_has_spots(void)
+{
+	return set.spotted & volume_copies();
+}
+
+bool oracle_may_be_fenced(void)
+{
+	unsigned int m;
+
+	for (m = 0; m < MACHINES; m++) {
+		const struct claim *claim = &claims[m];
+
+		/* A takeover that could not write a record must leave the primary running. */
+		if ((int)m != volume.home &&
+		    (claim->runs || claim->wrote_until > claims[volume.home].since))
+			return true;
+	}
+	return excuse;
+}

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: GPL-2.0
+/* sim: what an operator does for nodes and volumes that do not come back by themselves. */
+#include <stdlib.h>
+
+#include "sim.h"
+
+enum risk { NO_RISK, DEGRADED, RESCUE, NR_RISKS };
+
+int node_replace(struct dst_handle *dst, unsigned int node, unsigned int disk)
+{
+	DST_OPTS(dst_node_replace_opts, opts, .overwrite = true);
+
+	return dst_node__replace(dst, VOLUME, node, where((unsigned int)volume.home, disk), &opts);
+}
+
+static int node_resolve(struct dst_handle *dst, unsigned int node, unsigned int unused)
+{
+	(void)unused;
+	return dst_node__resolve(dst, VOLUME, node);
+}
+
+/* Commands that destroy data are only for disks whose contents an event has destroyed. */
+static void repair_node(unsigned int i, bool all)
+{
+	unsigned int disk = i < volume.nr_disks ? volume.disks[i] : WITNESS;
+	unsigned int m = (unsigned int)volume.home, state = volume.status.states[i];
+	bool ruined = oracle_ruined() & BIT(disk) || oracle_excuse();
+	bool rejected = state == DST_NODE_STATE_REJECTED && ruined;
+
+	if (all && rejected && volume.status.rejections[i] == DST_REJECTION_SPLIT_BRAIN) {
+		operator_does(m, "node resolve", node_resolve, i, 0);
+	} else if (all && (rejected || volume.unplaced & BIT(disk))) {
+		if (operator_runs(CHANGE))
+			return;
+		say("node %u is replaced by disk %u", i, disk);
+		oracle_ruin(disk);
+		oracle_change();
+		operator_does(m, CHANGE, node_replace, i, disk);
+	} else if (state == DST_NODE_STATE_SUSPENDED ||
+		   (state == DST_NODE_STATE_FAILED && disk_is_good(disk))) {
+		operator_does(m, "node resume", node_resume, i, 0);
+	}
+}
+
+void repair_nodes(bool all)
+{
+	static double last;
+	unsigned int i;
+
+	if (!volume.status.there || now() < last + 5 || operator_runs("node resume") ||
+	    operator_runs("node resolve") || operator_runs("volume resume") || operator_runs(FORK))
+		return;
+	last = now();
+	if (volume.status.info.state == DST_VOLUME_STATE_SUSPENDED)
+		operator_does((unsigned int)volume.home, "volume resume", volume_resume, 0, 0);
+	for (i = 0; i < volume.status.nr_nodes; i++)
+		repair_node(i, all);
+}
+
+/* ---- the way out ---- */
+
+static int assemble_with(struct dst_handle *dst, unsigned int disks, unsigned int risk)
+{
+	DST_OPTS(dst_volume_assemble_opts, opts, .takeover = true, .degraded = risk == DEGRADED,
+		 .rescue = risk == RESCUE);
+
+	return assemble_disks(dst, (unsigned int)volume.home, disks, &opts);
+}
+
+static bool try_disks(unsigned int disks, enum risk risk)
+{
+	static const char *const what[] = { "volume assemble --takeover",
+					    "volume assemble --degraded",
+					    "volume assemble --rescue" };
+
+	say("the operator tries disks %#x", disks);
+	if (operator_did((unsigned int)volume.home, what[risk], assemble_with, disks, risk))
+		return false;
+	oracle_forced(disks);
+	claims[volume.home] = (struct claim){ .has_volume = true, .since = now() };
+	volume.wanted = false;
+	return true;
+}
+
+static void stop_everywhere(void)
+{
+	unsigned int m;
+
+	volume.by_hand = true;
+	volume.crashed = true;
+	operator_gives_up(ASSEMBLE);
+	while (home_is_claimed())
+		pass_time(0.5);
+	for (m = 0; m < MACHINES; m++) {
+		load_abandon(m);
+		if (volume_status(m).there)
+			operator_did(m, KILL, volume_kill, 0, 0);
+		claims[m].has_volume = false;
+	}
+	pass_time(0.5);
+}
+
+void repair_volume(void)
+{
+	unsigned int all = volume_members(), disks, risk;
+	bool found = false;
+
+	stop_everywhere();
+	/* A plain assembly has failed already, or has given a volume that does not serve. */
+	for (risk = DEGRADED; risk < NR_RISKS && !found; risk++)
+		for (disks = all; disks && !found; disks = (disks - 1) & all)
+			if (disks & volume_copies() && (disks == all || count(disks) == 1))
+				found = try_disks(disks, risk);
+	volume.by_hand = false;
+	if (found)
+		return;
+	if (volume_is_mirror() ? volume_copies() & ~oracle_ruined() : !(all & oracle_ruined()))
+		finding("no command brings the volume back, although a disk has data");
+	say("good: the events have destroyed all copies");
+	exit(0);
+}
