@@ -13,6 +13,7 @@
 #define STEP 0.5 /* seconds between two looks at the volume */
 #define BLOCK 4096
 #define NOTICE 60 /* seconds in which a dead disk must be noticed */
+#define STALLS 6 /* so often a link that flaps may stall writes */
 #define PROBATION 480 /* the longest time for which DST keeps an unsteady node out */
 
 /* Waits for the commands that no fault can hold up. operator.c limits their time. */
@@ -102,6 +103,20 @@ static void wait_for_dead_disks(void)
 		if (now() > limit)
 			finding("disks %#x are dead, and still in sync after a minute", dead);
 		pass_time(STEP);
+	}
+}
+
+/* R9 holds while a minority is faulty, too. */
+static void wait_for_healthy_nodes(void)
+{
+	double begin = now();
+	unsigned int late;
+
+	while ((late = oracle_healthy() & ~volume.status.in_sync) && !oracle_may_refuse()) {
+		if (now() > begin + 300 + PROBATION)
+			finding("disks %#x are healthy, and do not get in sync", late);
+		repair_nodes(false);
+		pass_time(now() > begin + 60 ? 2 : STEP);
 	}
 }
 
@@ -273,6 +288,25 @@ static void check_history(void)
 	volume.crashed = false;
 }
 
+/* Writes for some minutes. Returns 1 if a link that flaps has stalled that too often. */
+static int count_stalls(void)
+{
+	/* DST does not count a shorter silence. */
+	double stall = 2 + (volume.io_timeout_ms > 7000 ? volume.io_timeout_ms : 7000) / 2000.0;
+	int fd = device_open(volume_device(&volume.status), O_RDWR), stalls = 0;
+	void *buf = memset(device_buffer(BLOCK), 0, BLOCK);
+	double end = now() + 150, begin;
+
+	while ((begin = now()) < end) {
+		if (pwrite(fd, buf, BLOCK, volume_free_block()) != BLOCK)
+			return 0;
+		stalls += now() - begin > stall;
+		sleep_until(now() + 1);
+	}
+	say("%d writes have stalled", stalls);
+	return stalls > STALLS;
+}
+
 static void check_copies(uint64_t bytes)
 {
 	char first[32], other[32];
@@ -327,9 +361,15 @@ static bool check_with_faults(void)
 {
 	wait_for_commands();
 	wait_for_dead_disks();
+	volume.probed = true;
 	if (!wait_for_service(10, false) || oracle_may_refuse())
 		return false;
 	say("the volume serves with the healthy disks %#x", oracle_healthy());
+	if (events_staying() == 1 && net_flaps() && !volume_has_delays() && history(count_stalls))
+		finding("a link that flaps stalls writes again and again");
+	wait_for_healthy_nodes();
+	if (oracle_may_refuse())
+		return false;
 	/* A sector may be readable only on a faulty disk. */
 	if (!oracle_may_lose_sectors())
 		check_history();
@@ -340,6 +380,7 @@ static void check_without_faults(unsigned int round)
 {
 	unsigned int disk;
 
+	volume.probed = true;
 	events_end_all();
 	wait_for_commands();
 	if (!wait_for_service(volume_patience() + NOTICE * oracle_has_spots(), true)) {
@@ -374,6 +415,7 @@ void check_all(unsigned int round, bool repair)
 	if (!events_staying() || !check_with_faults() || repair)
 		check_without_faults(round);
 	volume.idle--;
+	volume.probed = false;
 	check_kernel();
 	say("round %u: good; hash of all I/O: %016llx", round, hash);
 }

@@ -658,7 +658,7 @@ static bool can_recable(unsigned int disk)
 /* The volume must not use a disk in the place of another one (R4). */
 static bool disks_swapped(struct event *e)
 {
-	unsigned int a = some_copy(e), b = volume.disks[e->b % volume.nr_disks];
+	unsigned int a = some_copy(e), b = volume.disks[e->b % volume.nr_disks], m;
 
 	if (a == b && volume.witness)
 		b = WITNESS;
@@ -671,6 +671,8 @@ static bool disks_swapped(struct event *e)
 	recable(a, b, true);
 	sleep_until(now() + 1 + e->c % 20);
 	recable(a, b, false);
+	for (m = 0; m < MACHINES; m++)
+		claims[m].miscabled |= claims[m].runs;
 	oracle_disturb();
 	return true;
 }
@@ -721,7 +723,7 @@ const struct event_kind kinds[] = {
 	{ "power", 6, STAYS, 25, power_cut, power_back },
 	{ "take over", 5, STAYS, 45, taken_over, old_one_returns },
 	{ "rivals", 3, 0, 1, challenged, NULL },
-	{ "idle", 2, 0, 45, load_pauses, load_goes_on },
+	{ "idle", 3, STAYS, 45, load_pauses, load_goes_on },
 	{ "target", 3, 0, 1, target_restarts, NULL },
 	{ "targets", 3, 0, 1, targets_restart, NULL },
 	{ "suspend node", 2, MIRROR, 15, node_suspended, node_resumed },

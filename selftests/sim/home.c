@@ -123,7 +123,8 @@ static void end_claim(unsigned int m)
 		say("machine %u has taken the volume over", m);
 		home_move(m, false);
 	}
-	volume.wanted = false;
+	/* A volume looks for each disk where it has found it. So the operator assembles it again. */
+	volume.wanted = claim->miscabled;
 }
 
 /* Members change. A node that was not given at an assembly keeps its disk, or gets a free one. */
@@ -179,6 +180,14 @@ static void assemble_home(void)
 	claim(m, assemble, volume.crashed);
 }
 
+static void watch_old_primary(unsigned int m)
+{
+	struct status status = volume_status(m);
+
+	claims[m].has_volume = machines[m].on && status.there;
+	claims[m].fenced = is_fenced(&status);
+}
+
 void home_watch(void)
 {
 	unsigned int m;
@@ -187,7 +196,7 @@ void home_watch(void)
 		if (claims[m].runs && !operator_runs_on(m, ASSEMBLE))
 			end_claim(m);
 		if (claims[m].has_volume && ((int)m != volume.home || !machines[m].on))
-			claims[m].has_volume = machines[m].on && volume_status(m).there;
+			watch_old_primary(m);
 	}
 	/* A stop flushes only the disks that work. */
 	if (operator_runs(STOP) && !machines_are_good())

@@ -20,6 +20,7 @@
 static struct {
 	unsigned int sure; /* each of these is in sync */
 	unsigned int holders; /* one of these is in sync */
+	unsigned int intact; /* may be outdated, but have missed no write */
 	unsigned int survivor; /* may assemble a pair alone */
 	unsigned int ruined; /* have other contents than DST left there, so they may have no vote */
 	unsigned int rolled_back;
@@ -106,12 +107,14 @@ static void accept_loss(const char *why)
 void oracle_disturb(void)
 {
 	set.sure = 0;
+	set.intact = 0;
 	calm_since = now();
 }
 
 void oracle_ruin(unsigned int disk)
 {
 	set.sure &= ~BIT(disk);
+	set.intact &= ~BIT(disk);
 	doubtful |= !set.sure && set.holders & BIT(disk);
 	set.ruined |= BIT(disk);
 	calm_since = now();
@@ -139,6 +142,7 @@ void oracle_rot(unsigned int disk, unsigned int parts)
 
 void oracle_power_cut(unsigned int disk)
 {
+	set.intact &= ~BIT(disk);
 	/* The power may have gone while the other superblock was written. */
 	if (rot[disk].parts & BOTH_SUPERBLOCKS)
 		oracle_rot(disk, BOTH_SUPERBLOCKS);
@@ -182,6 +186,7 @@ static void settle(const struct status *status)
 	}
 	set.sure = status->recorded & ~without_superblock();
 	set.holders = status->recorded;
+	set.intact = status->info.dirty ? 0 : set.sure;
 	set.survivor = count(volume_members()) == 2 && count(set.holders) == 1 ? set.sure : 0;
 	set.ruined &= ~steady;
 	set.rolled_back &= ~steady & volume_members();
@@ -221,7 +226,7 @@ static void watch_limits(unsigned int m)
 	if (assembles && (doubtful || volume_members() & ~misleading & ~healthy(m) ||
 			  set.ruined & volume_members() & ~misleading || count(misleading) > 1))
 		accept_loss("an assembly finds a rolled back or forked disk, and misses others");
-	if (!assembles && (int)m != volume.home)
+	if (!assembles && (int)m != volume.home && set.rolled_back & storing(m))
 		accept_loss("a rollback, while a machine does not know of a takeover");
 	for (disk = 0; disk < DISKS; disk++)
 		if (rot[disk].parts & ROT_BITMAP && set.rolled_back)
@@ -262,6 +267,23 @@ static void watch_errors(void)
 	volume.errors |= bare_spot || excuse;
 }
 
+/* A copy misses nothing while nobody writes, or while no other copy can store a write. */
+static void watch_intact(unsigned int stores)
+{
+	unsigned int i, disk;
+
+	for (i = 0; i < volume.nr_disks; i++) {
+		disk = volume.disks[i];
+		if ((stores & ~BIT(disk) && (volume.probed || load_runs_on(volume.home))) ||
+		    volume.status.states[i] == DST_NODE_STATE_SYNCING)
+			set.intact &= ~BIT(disk);
+	}
+	set.intact &= ~(set.failed | set.spotted | without_superblock());
+	/* Only the running volume knows it. And the survivor of a pair can't be outvoted. */
+	if (!volume.status.there || contested || count(volume_members()) == 2)
+		set.intact = 0;
+}
+
 void oracle_watch(void)
 {
 	const struct status *status = &volume.status;
@@ -273,7 +295,7 @@ void oracle_watch(void)
 		settle(status);
 	set.sure &= works & ~without_superblock() & (status->there ? status->in_sync : ~0U);
 	for (m = 0; m < MACHINES; m++)
-		if (claims[m].runs || claims[m].has_volume)
+		if (claims[m].runs || (claims[m].has_volume && !claims[m].fenced))
 			stores |= watch_writer(m) & volume_copies();
 	set.holders = (set.sure ?: set.holders) | stores;
 	/* An assembly may find that a copy is behind another one. */
@@ -283,6 +305,7 @@ void oracle_watch(void)
 		set.survivor = 0;
 	doubtful |= !set.sure && set.holders & without_superblock();
 	watch_errors();
+	watch_intact(stores);
 	if (operator_runs(FORK))
 		calm_since = now();
 	if (status->there && !home_is_claimed() && !(status->recorded & set.holders) && !doubtful &&
@@ -319,7 +342,7 @@ const char *oracle_may_refuse(void)
 	if (!has_majority(votes) && !(runs && !contested && has_half(votes)) &&
 	    !(votes & set.survivor))
 		return "too few nodes are healthy";
-	if (!set.sure && set.holders & ~works)
+	if (!set.sure && !(set.intact & works) && set.holders & ~works)
 		return "the last copy in sync may be faulty";
 	if (count(votes & volume_copies()) < volume.min_copies)
 		return "fewer than min_copies are healthy";

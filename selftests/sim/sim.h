@@ -126,6 +126,7 @@ void net_init(void);
 void link_update(unsigned int from, unsigned int to);
 /* Returns true if the link has no fault. */
 bool link_is_good(unsigned int from, unsigned int to);
+bool net_flaps(void);
 /* Lets links flap. */
 void net_watch(void);
 const char *address(unsigned int machine);
@@ -215,6 +216,7 @@ struct volume {
 	bool crashed; /* the volume ended without a flush: what was not flushed may be lost */
 	bool wanted; /* it has to be assembled on its home */
 	bool by_hand; /* home_watch() must not assemble it */
+	bool probed; /* the check may write to it */
 	unsigned int idle; /* no load starts while this is not 0 */
 	unsigned int unplaced; /* members whose location the volume does not know */
 	struct status status; /* on its home, at the last home_watch() */
@@ -228,6 +230,8 @@ void volume_draw(u64 seed);
 void volume_slow_resync(unsigned int ms);
 /* Returns how machine @m addresses a disk. */
 const char *where(unsigned int m, unsigned int disk);
+/* Returns true if a fault point delays the module. */
+bool volume_has_delays(void);
 bool volume_is_mirror(void);
 /* Return sets of disks: those with data, and these with the witness. */
 unsigned int volume_copies(void);
@@ -263,8 +267,10 @@ void load_leave(void);
 struct claim {
 	bool runs;
 	bool has_volume;
+	bool fenced; /* that volume knows that it has lost. Not kept for the home */
 	bool had_votes; /* at some time it could reach a quorum */
 	bool had_trouble; /* a fault or a rival could make it fail after its first record */
+	bool miscabled; /* it may have found a disk in the place of another one */
 	double since;
 	double wrote_until; /* the end of the last one that may have written a record */
 };

@@ -65,6 +65,16 @@ static void set_delays(void)
 			      delays[i].ms);
 }
 
+bool volume_has_delays(void)
+{
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(delays); i++)
+		if (delays[i].ms > 200)
+			return true;
+	return false;
+}
+
 void volume_slow_resync(unsigned int ms)
 {
 	unsigned int i;
@@ -338,6 +348,9 @@ static bool ended(struct load *l)
 	if (!l->pid || waitpid(l->pid, &status, WNOHANG) != l->pid)
 		return false;
 	l->pid = 0;
+	/* It was asked to stop before it had begun. */
+	if (WIFSIGNALED(status) && WTERMSIG(status) == SIGTERM)
+		return true;
 	status_now = volume_status((unsigned int)l->m);
 	if (status && !volume.errors && l->life == machines[l->m].lives && l->m == volume.home &&
 	    !(is_fenced(&status_now) && oracle_may_be_fenced()))
