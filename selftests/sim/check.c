@@ -69,6 +69,7 @@ static bool probe(pid_t *pid)
 static bool wait_for_service(double seconds, bool repair)
 {
 	double limit = now() + seconds, owed_since = now();
+	bool again = false;
 	const char *why;
 	pid_t pid = 0;
 
@@ -83,6 +84,13 @@ static bool wait_for_service(double seconds, bool repair)
 		if (now() > owed_since + volume_patience() + NOTICE * oracle_has_spots())
 			finding("the volume does not serve, although disks %#x are healthy",
 				oracle_healthy());
+		if (now() > owed_since + volume_patience() / 2 && oracle_holding_reads() &&
+		    !again) {
+			say("a read may wait for a local disk that hangs; new requests must not");
+			load_abandon((unsigned int)volume.home);
+			again = true;
+			pid = 0;
+		}
 		repair_nodes(repair);
 		pass_time(STEP);
 	}
@@ -288,6 +296,25 @@ static void check_history(void)
 	volume.crashed = false;
 }
 
+/* Returns true if the links of one member flap, and no other fault makes writes slow. */
+static bool only_flaps_stall(void)
+{
+	unsigned int flapping = 0, disk;
+
+	for (disk = 0; disk < SHARED; disk++) {
+		const struct link *to = &links[volume.home][machine_of(disk)];
+		const struct link *from = &links[machine_of(disk)][volume.home];
+
+		if (!(volume_members() & BIT(disk)))
+			continue;
+		if (to->loss || from->loss || to->delay_ms || from->delay_ms ||
+		    disk_has(disk, SLOW))
+			return false;
+		flapping += !!to->flaps;
+	}
+	return flapping == 1 && !volume_has_delays();
+}
+
 /* Writes for some minutes. Returns 1 if a link that flaps has stalled that too often. */
 static int count_stalls(void)
 {
@@ -365,7 +392,7 @@ static bool check_with_faults(void)
 	if (!wait_for_service(10, false) || oracle_may_refuse())
 		return false;
 	say("the volume serves with the healthy disks %#x", oracle_healthy());
-	if (events_staying() == 1 && net_flaps() && !volume_has_delays() && history(count_stalls))
+	if (only_flaps_stall() && history(count_stalls))
 		finding("a link that flaps stalls writes again and again");
 	wait_for_healthy_nodes();
 	if (oracle_may_refuse())

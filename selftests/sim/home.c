@@ -123,7 +123,7 @@ static void end_claim(unsigned int m)
 		say("machine %u has taken the volume over", m);
 		home_move(m, false);
 	}
-	/* A volume looks for each disk where it has found it. So the operator assembles it again. */
+	/* A volume looks for each disk where it has found it. So it must be assembled again. */
 	volume.wanted = claim->miscabled;
 }
 

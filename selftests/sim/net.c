@@ -118,16 +118,6 @@ bool link_is_good(unsigned int from, unsigned int to)
 	return !link->cut && !link->loss && !link->delay_ms && !link->flaps;
 }
 
-bool net_flaps(void)
-{
-	unsigned int m;
-
-	for (m = 1; m < MACHINES; m++)
-		if (links[0][m].flaps)
-			return true;
-	return false;
-}
-
 void net_watch(void)
 {
 	unsigned int ms = (unsigned int)(now() * 1000), i;

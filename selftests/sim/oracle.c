@@ -6,8 +6,8 @@
  * a write. So the last copy in sync is always among the "holders": the copies that were surely in
  * sync, and all that could store something since.
  *
- * The oracle believes DST in two things. A copy that DST has called in sync for some seconds without
- * a fault is sure. And a copy that DST does not call in sync is not sure, but remains a holder.
+ * The oracle believes DST in two things. A copy is sure if DST has called it in sync for some
+ * seconds without a fault. A copy that DST does not call in sync is not sure, but remains a holder.
  */
 #include <string.h>
 
@@ -284,6 +284,16 @@ static void watch_intact(unsigned int stores)
 		set.intact = 0;
 }
 
+static void check_holders(const struct status *status)
+{
+	if (!status->there || home_is_claimed() || doubtful || changing || excuse ||
+	    volume.unplaced || !volume_is_mirror())
+		return;
+	if (!(set.holders & status->recorded & ~status->outdated))
+		finding("DST has given up disks %#x, although no other copy could store a write",
+			set.holders);
+}
+
 void oracle_watch(void)
 {
 	const struct status *status = &volume.status;
@@ -308,10 +318,7 @@ void oracle_watch(void)
 	watch_intact(stores);
 	if (operator_runs(FORK))
 		calm_since = now();
-	if (status->there && !home_is_claimed() && !(status->recorded & set.holders) && !doubtful &&
-	    !changing && !excuse && !volume.unplaced)
-		finding("DST has given up disks %#x for %#x, which could store nothing", set.holders,
-			status->recorded);
+	check_holders(status);
 }
 
 /* ---- the answers ---- */
@@ -324,6 +331,16 @@ unsigned int oracle_healthy(void)
 unsigned int oracle_ruined(void)
 {
 	return set.ruined | without_superblock();
+}
+
+unsigned int oracle_holding_reads(void)
+{
+	unsigned int found = 0, disk;
+
+	for (disk = (unsigned int)volume.home; disk < SHARED; disk += MACHINES)
+		if (disk_has(disk, HANG_READS))
+			found |= BIT(disk);
+	return found;
 }
 
 const char *oracle_may_refuse(void)
@@ -344,6 +361,8 @@ const char *oracle_may_refuse(void)
 		return "too few nodes are healthy";
 	if (!set.sure && !(set.intact & works) && set.holders & ~works)
 		return "the last copy in sync may be faulty";
+	if (oracle_holding_reads() & volume.status.in_sync & volume_copies())
+		return "a read may wait for a local disk that hangs (docs/user/limits.md)";
 	if (count(votes & volume_copies()) < volume.min_copies)
 		return "fewer than min_copies are healthy";
 	return NULL;

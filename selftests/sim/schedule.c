@@ -43,6 +43,11 @@ static const struct event_kind *choose(u64 *random)
 	}
 }
 
+static bool draw_stay(unsigned int flags, u64 random)
+{
+	return flags & FOR_GOOD || (flags & STAYS && !(random % (flags & OFTEN ? 2 : 5)));
+}
+
 void events_draw(u64 seed, unsigned int round, double from, double lasts)
 {
 	u64 random = random_start(seed, 2000);
@@ -74,8 +79,7 @@ void events_draw(u64 seed, unsigned int round, double from, double lasts)
 		e->until = e->at + e->kind->longest * share * share;
 		if (e->until > from + lasts)
 			e->until = from + lasts;
-		e->stays = e->kind->flags & FOR_GOOD ||
-			   (e->kind->flags & STAYS && !(random_next(&random) % 5));
+		e->stays = draw_stay(e->kind->flags, random_next(&random));
 	}
 }
 

@@ -83,6 +83,7 @@ struct status {
 	/* Sets of disks: */
 	unsigned int located; /* those in @disks */
 	unsigned int recorded; /* a superblock may call them copies in sync */
+	unsigned int outdated; /* their state is outdated or syncing */
 	unsigned int in_sync; /* their state is in-sync */
 	unsigned int steady; /* and DST reports no trouble */
 };
@@ -126,7 +127,6 @@ void net_init(void);
 void link_update(unsigned int from, unsigned int to);
 /* Returns true if the link has no fault. */
 bool link_is_good(unsigned int from, unsigned int to);
-bool net_flaps(void);
 /* Lets links flap. */
 void net_watch(void);
 const char *address(unsigned int machine);
@@ -321,6 +321,7 @@ bool oracle_has_spots(void);
 /* Return sets of disks. */
 unsigned int oracle_healthy(void);
 unsigned int oracle_ruined(void);
+unsigned int oracle_holding_reads(void); /* local disks that hang: DST can't take a read back */
 
 /* ---- repair.c ---- */
 
@@ -355,7 +356,7 @@ struct event {
  * struct event_kind - a kind of event
  * @name:	for the reader of the table
  * @weight:	how often it is drawn, compared with the others
- * @flags:	STAYS, FOR_GOOD, MIRROR
+ * @flags:	STAYS, MIRROR, OFTEN, FOR_GOOD
  * @longest:	how long it lasts at most, in seconds
  * @begin:	starts it; returns false if it is impossible in the current state
  * @end:	undoes it; NULL if there is nothing to undo
@@ -372,7 +373,8 @@ struct event_kind {
 enum {
 	STAYS = 1, /* may stay during the check, and for more rounds */
 	MIRROR = 2, /* only for mirrors */
-	FOR_GOOD = 4, /* always stays */
+	OFTEN = 4, /* stays in half of the cases, not in a fifth */
+	FOR_GOOD = 8, /* always stays */
 };
 
 extern const struct event_kind kinds[];

@@ -34,6 +34,8 @@ static int see_node(const struct dst_node_info *info, void *arg)
 	status->located |= BIT(disk);
 	if (info->in_sync && !info->witness)
 		status->recorded |= BIT(disk);
+	if (info->state == DST_NODE_STATE_OUTDATED || info->state == DST_NODE_STATE_SYNCING)
+		status->outdated |= BIT(disk);
 	if (info->state == DST_NODE_STATE_IN_SYNC)
 		status->in_sync |= BIT(disk);
 	if (info->state == DST_NODE_STATE_IN_SYNC && !*info->reason)
