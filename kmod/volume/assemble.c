@@ -271,7 +271,10 @@ static int elect(struct assembly *as, enum dstb_risk risk, struct netlink_ext_ac
 	return 0;
 }
 
-/* A node with a superblock gets its index in the record. The others get the unused indices. */
+/*
+ * A node with a superblock gets its index in the record. The others get the unused indices. If the
+ * command names all nodes, their order is the best guess.
+ */
 static int assign_indices(struct assembly *as, struct netlink_ext_ack *extack)
 {
 	const struct dstb_super *super = as->best->super;
@@ -292,7 +295,9 @@ static int assign_indices(struct assembly *as, struct netlink_ext_ack *extack)
 	for (i = 0; i < as->nr; i++) {
 		if (as->all[i].valid)
 			continue;
-		index = find_first_zero_bit(taken, super->label.record.nr);
+		index = i;
+		if (as->nr != super->label.record.nr || test_bit(i, taken))
+			index = find_first_zero_bit(taken, super->label.record.nr);
 		if (index >= super->label.record.nr)
 			return dstb_error(extack, -E2BIG, "%u nodes were given, the volume has %u",
 					  as->nr, super->label.record.nr);
