@@ -386,7 +386,7 @@ bool dstb_write_intent_lock(struct dstb_write_intent *wi, u32 nr, const bool *st
 	region->locked = true;
 	spin_unlock_irq(&bucket->lock);
 	/* No timeout: a write may wait for a disconnected node indefinitely. */
-	wait_event(wi->wait, (quiet = is_quiet(wi, nr)) || READ_ONCE(*stop));
+	wait_event_idle(wi->wait, (quiet = is_quiet(wi, nr)) || READ_ONCE(*stop));
 	if (!quiet)
 		dstb_write_intent_unlock(wi, nr);
 	return quiet;
