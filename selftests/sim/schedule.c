@@ -14,19 +14,13 @@
 static struct event events[EVENTS], staying[STAYING];
 static unsigned int nr_events, nr_staying;
 
-/*
- * A scenario has half of all kinds, so that those are seen together that others would come between:
- * Groce et al., "Swarm Testing", 2012.
- */
-static u64 kinds_drawn;
-
-static const struct event_kind *choose(u64 *random)
+static const struct event_kind *choose(u64 *random, u64 among)
 {
 	unsigned int all = 0, i, n;
 
 	for (n = 0, i = 0;; i = (i + 1) % nr_kinds) {
 		const struct event_kind *kind = kinds + i;
-		bool fits = (!(kind->flags & MIRROR) || volume_is_mirror()) && kinds_drawn >> i & 1;
+		bool fits = (!(kind->flags & MIRROR) || volume_is_mirror()) && among >> i & 1;
 
 		if (!n) {
 			all += fits ? kind->weight : 0;
@@ -48,39 +42,70 @@ static bool draw_stay(unsigned int flags, u64 random)
 	return flags & FOR_GOOD || (flags & STAYS && !(random % (flags & OFTEN ? 2 : 5)));
 }
 
+/* Returns a bit for the kind with that name, and for each one with these flags. */
+static u64 find_kinds(const char *name, unsigned int flags)
+{
+	unsigned int i;
+	u64 found = 0;
+
+	for (i = 0; i < nr_kinds; i++)
+		if (!strcmp(kinds[i].name, name) || kinds[i].flags & flags)
+			found |= 1ULL << i;
+	return found;
+}
+
+static struct event *draw_event(u64 seed, unsigned int round, u64 among, double from, double lasts)
+{
+	struct event *e = events + nr_events;
+	double share;
+	u64 random;
+
+	*e = (struct event){ .id = round * 100 + nr_events++ };
+	random = random_start(seed, 10000 + e->id);
+	e->kind = choose(&random, among);
+	e->a = (unsigned int)random_next(&random) >> 4;
+	e->b = (unsigned int)random_next(&random) >> 4;
+	e->c = (unsigned int)random_next(&random) >> 4;
+	e->at = from + 2 + (lasts - 2) * (double)(random_next(&random) % 1000) / 1000;
+	/* Short ones more often: much happens in the first seconds. */
+	share = (double)(random_next(&random) % 1000 + 20) / 1000;
+	e->until = e->at + e->kind->longest * share * share;
+	if (e->until > from + lasts)
+		e->until = from + lasts;
+	e->stays = draw_stay(e->kind->flags, random_next(&random));
+	return e;
+}
+
+/*
+ * Requests and commits soon reveal a dead disk, and many faults soon leave no quorum. So each third
+ * round is quiet: it has one fault that stays, few others, and often no load.
+ */
 void events_draw(u64 seed, unsigned int round, double from, double lasts)
 {
-	u64 random = random_start(seed, 2000);
-	const char *always;
-	unsigned int i;
-	double share;
+	u64 random = random_start(seed, 2000), kinds_drawn = random_next(&random) >> 8;
+	unsigned int nr;
 
-	kinds_drawn = random_next(&random) >> 8;
-	/* One of these is always there: most others need a node that is lost. */
-	always = random_next(&random) % 2 ? "cut" : "power";
-	for (i = 0; i < nr_kinds; i++)
-		if (!strcmp(kinds[i].name, always))
-			kinds_drawn |= 1ULL << i;
+	/*
+	 * A scenario has half of all kinds, so that those are seen together that others would come
+	 * between: Groce et al., "Swarm Testing", 2012. Most of them need a node that is lost.
+	 */
+	kinds_drawn |= find_kinds(random_next(&random) % 2 ? "cut" : "power", 0);
 	random = random_start(seed, 2000 + round);
-	nr_events = 3 + (unsigned int)(random_next(&random) % (EVENTS - 2));
-	for (i = 0; i < nr_events; i++) {
-		struct event *e = events + i;
+	nr = 3 + (unsigned int)(random_next(&random) % (EVENTS - 2));
+	nr_events = 0;
+	if (round % 3 == 1) {
+		draw_event(seed, round, find_kinds("", CREEPS), from, lasts)->stays = true;
+		if (random_next(&random) % 3) {
+			struct event *e =
+				draw_event(seed, round, find_kinds("idle", 0), from, lasts);
 
-		memset(e, 0, sizeof(*e));
-		e->id = round * 100 + i;
-		random = random_start(seed, 10000 + e->id);
-		e->kind = choose(&random);
-		e->a = (unsigned int)random_next(&random) >> 4;
-		e->b = (unsigned int)random_next(&random) >> 4;
-		e->c = (unsigned int)random_next(&random) >> 4;
-		e->at = from + 2 + (lasts - 2) * (double)(random_next(&random) % 1000) / 1000;
-		/* Short ones more often: much happens in the first seconds. */
-		share = (double)(random_next(&random) % 1000 + 20) / 1000;
-		e->until = e->at + e->kind->longest * share * share;
-		if (e->until > from + lasts)
+			e->at = from;
 			e->until = from + lasts;
-		e->stays = draw_stay(e->kind->flags, random_next(&random));
+		}
+		nr = nr_events + (unsigned int)(random_next(&random) % 5);
 	}
+	while (nr_events < nr)
+		draw_event(seed, round, kinds_drawn, from, lasts);
 }
 
 bool listed(const char *list, unsigned int id)

@@ -356,7 +356,7 @@ struct event {
  * struct event_kind - a kind of event
  * @name:	for the reader of the table
  * @weight:	how often it is drawn, compared with the others
- * @flags:	STAYS, MIRROR, OFTEN, FOR_GOOD
+ * @flags:	STAYS, MIRROR, OFTEN, FOR_GOOD, CREEPS
  * @longest:	how long it lasts at most, in seconds
  * @begin:	starts it; returns false if it is impossible in the current state
  * @end:	undoes it; NULL if there is nothing to undo
@@ -375,6 +375,7 @@ enum {
 	MIRROR = 2, /* only for mirrors */
 	OFTEN = 4, /* stays in half of the cases, not in a fifth */
 	FOR_GOOD = 8, /* always stays */
+	CREEPS = 16, /* DST has to find it: the fault of a quiet round */
 };
 
 extern const struct event_kind kinds[];
