@@ -318,8 +318,9 @@ static bool only_flaps_stall(void)
 /* Writes for some minutes. Returns 1 if a link that flaps has stalled that too often. */
 static int count_stalls(void)
 {
-	/* DST does not count a shorter silence. */
-	double stall = 2 + (volume.io_timeout_ms > 7000 ? volume.io_timeout_ms : 7000) / 2000.0;
+	double timeout = (volume.io_timeout_ms ?: 7000) / 1000.0;
+	/* DST counts a silence from half of the timeout on, and looks once a second. */
+	double stall = timeout < 4 ? timeout : timeout / 2 + 2;
 	int fd = device_open(volume_device(&volume.status), O_RDWR), stalls = 0;
 	void *buf = memset(device_buffer(BLOCK), 0, BLOCK);
 	double end = now() + 150, begin;
