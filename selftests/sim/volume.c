@@ -339,6 +339,17 @@ static void load_start(struct load *l, int m, const struct status *status, bool 
 	_exit(command_write());
 }
 
+/* Tells the history of a lost cache, because the load may have had no flush since. */
+static void log_loss(void)
+{
+	FILE *log = fopen(HISTORY_LOG, "a");
+
+	if (!log)
+		fail("%s: %s", HISTORY_LOG, strerror(errno));
+	fprintf(log, "\nE 0 0 %d\n", EIO);
+	fclose(log);
+}
+
 /* Returns whether it has ended. An error that nothing explains is a finding. */
 static bool ended(struct load *l)
 {
@@ -352,27 +363,25 @@ static bool ended(struct load *l)
 	if (WIFSIGNALED(status) && WTERMSIG(status) == SIGTERM)
 		return true;
 	status_now = volume_status((unsigned int)l->m);
+	/* A stop makes the volume forget the loss. */
+	if (operator_runs_on((unsigned int)l->m, STOP) &&
+	    (status_now.there ? status_now.info.writes_lost : volume.errors))
+		log_loss();
 	if (status && !volume.errors && l->life == machines[l->m].lives && l->m == volume.home &&
 	    !(is_fenced(&status_now) && oracle_may_be_fenced()))
 		finding("a request failed on machine %d", l->m);
 	return true;
 }
 
-/* No load runs. The history learns of the loss here, because it may have had no flush since. */
+/* No load runs. */
 void volume_confirm_loss(void)
 {
-	FILE *log;
-
 	if (dst_volume__clear(machines[volume.home].dst, VOLUME))
 		return;
 	say("the volume reports lost writes");
 	if (!volume.errors)
 		finding("a loss that nothing explains");
-	log = fopen(HISTORY_LOG, "a");
-	if (!log)
-		fail("%s: %s", HISTORY_LOG, strerror(errno));
-	fprintf(log, "\nE 0 0 %d\n", EIO);
-	fclose(log);
+	log_loss();
 }
 
 void load_abandon(unsigned int m)
