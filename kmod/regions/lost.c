@@ -55,32 +55,53 @@ bool dstb_lost_search(struct dstb_lost *lost, u64 sector, u32 nr, bool written)
 	return any;
 }
 
-/**
- * dstb_lost_add() - count a logical block as lost
- * @lost:	the list
- * @sector:	its first sector. Its region is locked
- * @nr:		its length in sectors
- *
- * Context: process.
- * Return: false if the list is full.
- */
-bool dstb_lost_add(struct dstb_lost *lost, u64 sector, u32 nr)
+/* Returns the entry for @sector, or else the first unused one. */
+static struct dstb_lost_entry *entry_of(const struct dstb_lost *lost, u64 sector)
 {
 	struct dstb_lost_entry *entry = lost->entries;
-	bool fits;
 
-	spin_lock_irq(&lost->lock);
-	while (entry < lost->entries + lost->nr && !mask_of(entry, sector, nr))
+	while (entry < lost->entries + lost->nr && !mask_of(entry, sector, 1))
 		entry++;
-	fits = entry < lost->entries + DST_DISK_MAX_LOST;
-	if (fits && entry == lost->entries + lost->nr) {
-		*entry = (struct dstb_lost_entry) { .first = round_down(sector, SPAN) };
-		WRITE_ONCE(lost->nr, lost->nr + 1);
+	return entry;
+}
+
+static bool has_room(const struct dstb_lost *lost, u64 sector, const unsigned long *bad, u32 nr)
+{
+	u32 needed = lost->nr, i;
+
+	for (i = find_first_bit(bad, nr); i < nr;
+	     i = find_next_bit(bad, nr, round_up(sector + i + 1, SPAN) - sector))
+		needed += entry_of(lost, sector + i) == lost->entries + lost->nr;
+	return needed <= DST_DISK_MAX_LOST;
+}
+
+/**
+ * dstb_lost_add() - count sectors as lost, either all of them or none
+ * @lost:	the list
+ * @sector:	the sector that bit 0 of @bad stands for. Its region is locked
+ * @bad:	a bit for each sector to add
+ * @nr:		the length of @bad
+ *
+ * Context: process.
+ * Return: false if the list has no room for them.
+ */
+bool dstb_lost_add(struct dstb_lost *lost, u64 sector, const unsigned long *bad, u32 nr)
+{
+	struct dstb_lost_entry *entry;
+	u32 i;
+
+	guard(spinlock_irq)(&lost->lock);
+	if (!has_room(lost, sector, bad, nr))
+		return false;
+	for_each_set_bit(i, bad, nr) {
+		entry = entry_of(lost, sector + i);
+		if (entry == lost->entries + lost->nr) {
+			*entry = (struct dstb_lost_entry) { .first = round_down(sector + i, SPAN) };
+			WRITE_ONCE(lost->nr, lost->nr + 1);
+		}
+		entry->sectors |= mask_of(entry, sector + i, 1);
 	}
-	if (fits)
-		entry->sectors |= mask_of(entry, sector, nr);
-	spin_unlock_irq(&lost->lock);
-	return fits;
+	return true;
 }
 
 /* Returns true if the nodes must be flushed, and dstb_lost_flushed() called. On the meta_wq. */

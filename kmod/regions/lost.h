@@ -52,7 +52,7 @@ struct dstb_lost_summary {
 
 int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super);
 bool dstb_lost_search(struct dstb_lost *lost, u64 sector, u32 nr, bool written);
-bool dstb_lost_add(struct dstb_lost *lost, u64 sector, u32 nr);
+bool dstb_lost_add(struct dstb_lost *lost, u64 sector, const unsigned long *bad, u32 nr);
 bool dstb_lost_begin_flush(struct dstb_lost *lost);
 void dstb_lost_flushed(struct dstb_lost *lost);
 bool dstb_lost_store(struct dstb_lost *lost, struct dstb_super *super);

@@ -14,6 +14,7 @@
 
 #define PART	((u32)PAGE_SECTORS)
 #define MAX_LOCKED	(5 * HZ)	/* after this time, a repair yields to waiting writes */
+#define STRIDE	3209	/* a prime that is larger than the number of blocks in a run */
 
 /* A run that can't be read from one of its copies. */
 struct damage {
@@ -42,6 +43,11 @@ static bool may_differ(const struct dstb_sync *sync, u64 sector)
 	return test_bit(dstb_write_intent_region(sync->wi, sector), sync->wi->unclean);
 }
 
+static bool has_lost(const struct damage *d, u32 at, u32 len)
+{
+	return dstb_lost_has(&d->sync->wi->lost, d->sector + at, len);
+}
+
 /* Reads another copy. Returns -EIO if all are unreadable, or -EAGAIN if one is disconnected. */
 static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 {
@@ -60,7 +66,7 @@ static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 		if (result == -EAGAIN && may_differ(d->sync, d->sector))
 			break;
 	}
-	if (result == -EIO && !dstb_lost_has(&d->sync->wi->lost, d->sector + at, len))
+	if (result == -EIO)
 		pr_warn_ratelimited("volume %s: sector %llu can't be read from any copy\n",
 				    d->sync->set->client.name, d->sector + at);
 	return result;
@@ -100,7 +106,7 @@ static int read_block(const struct damage *d, u32 at, void *buf)
 	u32 len = block_sectors(d);
 	int err;
 
-	if (dstb_lost_has(&d->sync->wi->lost, d->sector + at, len)) {
+	if (has_lost(d, at, len)) {
 		memset(buf, 0, len << SECTOR_SHIFT);
 		return 0;
 	}
@@ -136,13 +142,16 @@ static int read_parts(struct damage *d, void *buf)
 		if (READ_ONCE(d->sync->stop) || (d->repaired && time_after(jiffies, end)))
 			return -EAGAIN;
 		len = min(nr_sectors - at, PART);
+		/* Another copy can read a lost sector, but has no data there to repair it with. */
+		if (has_lost(d, at, len)) {
+			err = read_blocks(d, at, len, part);
+			continue;
+		}
 		err = other ? -EIO : read_part(d, d->leg, at, len, part);
 		if (err != -EIO)
 			continue;
 		err = read_other(d, at, len, part);
-		if (err == -EIO && dstb_lost_has(&d->sync->wi->lost, d->sector + at, len))
-			err = read_blocks(d, at, len, part);
-		else if (!err && d->repair)
+		if (!err && d->repair)
 			err = write_back(d, at, len, part);
 		other = !d->repair;
 	}
@@ -209,62 +218,107 @@ int dstb_repair_read(struct dstb_sync *sync, const struct dstb_placement *place,
 	return READ_ONCE(node->ready) ? read_damaged(&damage, buf) : -EAGAIN;
 }
 
-/* Reads a run page by page, and marks the blocks that no copy can read in @bad. */
-static int find_bad_blocks(const struct damage *d, void *buf, unsigned long *bad)
+/* ---- sectors that no copy can read ---- */
+
+/* The search for the bad blocks of a run. */
+struct search {
+	struct damage d;
+	unsigned long end;	/* jiffies after which it yields to waiting writes */
+	u32 control;		/* a block that the source can read */
+	DECLARE_BITMAP(bad, DSTB_META_IO_SECTORS);
+};
+
+static int read_control(const struct search *s)
 {
+	return read_part(&s->d, s->d.leg, s->control, block_sectors(&s->d), s->d.sync->part);
+}
+
+static bool must_yield(const struct search *s)
+{
+	return time_after(jiffies, s->end) || READ_ONCE(s->d.sync->stop);
+}
+
+/* Finds a block that the source can read. Bad blocks are often neighbours, so it jumps around. */
+static int find_control(struct search *s)
+{
+	u32 len = block_sectors(&s->d), blocks = s->d.place->nr_sectors / len, i;
+	int err = -EIO;
+
+	for (i = 0; i < blocks && err == -EIO && !(i > 1 && must_yield(s)); i++) {
+		s->control = i * STRIDE % blocks * len;
+		err = read_control(s);
+	}
+	return err;
+}
+
+/*
+ * Marks a block as bad if it fails twice, and the source reads the control block after each try.
+ * Returns an error if that shows nothing about the block.
+ */
+static int try_block(struct search *s, u32 at)
+{
+	int tries, err;
+
+	for (tries = 0; tries < 2; tries++) {
+		err = read_block(&s->d, at, s->d.sync->part);
+		if (err != -EIO)
+			return err;
+		err = read_control(s);
+		if (err)
+			return err;
+	}
+	bitmap_set(s->bad, at, block_sectors(&s->d));
+	return 0;
+}
+
+/* Yields only after it has found a bad block, so that each search gets further than the last. */
+static int find_bad_blocks(struct search *s)
+{
+	const struct damage *d = &s->d;
 	u32 nr_sectors = d->place->nr_sectors, at, len, i;
 	int err = 0;
 
-	for (at = 0; at < nr_sectors && err != -EAGAIN; at += len) {
+	for (at = 0; at < nr_sectors && !err && !READ_ONCE(d->sync->stop); at += len) {
 		len = min(nr_sectors - at, PART);
-		err = READ_ONCE(d->sync->stop) ? -EAGAIN :
-		      read_part(d, d->leg, at, len, buf + (at << SECTOR_SHIFT));
-		if (err != -EIO)
+		if (!has_lost(d, at, len) && !read_part(d, d->leg, at, len, d->sync->part))
 			continue;
-		for (i = at; i < at + len && err != -EAGAIN; i += block_sectors(d)) {
-			err = read_block(d, i, buf + (i << SECTOR_SHIFT));
-			__assign_bit(i, bad, err == -EIO);
+		for (i = at; i < at + len && !err; i += block_sectors(d)) {
+			err = try_block(s, i);
+			if (test_bit(i, s->bad) && must_yield(s))
+				return 0;
 		}
 	}
-	return err == -EAGAIN ? err : 0;
+	return err;
 }
 
 /**
- * dstb_repair_salvage() - read what can be read of a run, and count the rest as lost
+ * dstb_repair_salvage() - count the blocks of a run that no copy can read as lost
  * @sync:	the worker
  * @place:	the run, for which dstb_repair_read() has returned -EIO
  * @leg:	the source
  * @sector:	start of the run in the volume
  * @nr:		its region, locked
- * @buf:	gets the data, with zeroes for lost sectors
  *
- * A disk that can read nothing there may have failed as a whole, and may return. So nothing counts
- * as lost then. Each bad block is tried a second time, after the others were read.
+ * A disk that can't read the blocks nearby either may have failed as a whole, and may return. So
+ * nothing counts as lost then. After MAX_LOCKED, the remaining blocks are left to the next call.
  *
  * Context: the worker, sleeps.
- * Return: 0; -EIO if the whole run is unreadable, or the list is full; -EAGAIN to try again later.
  */
-int dstb_repair_salvage(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
-			u64 sector, u32 nr, void *buf)
+void dstb_repair_salvage(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
+			 u64 sector, u32 nr)
 {
-	struct damage d = { .sync = sync, .place = place, .leg = leg, .sector = sector, .nr = nr };
-	DECLARE_BITMAP(bad, DSTB_META_IO_SECTORS) = {};
-	u32 len = block_sectors(&d), at;
-	int err = find_bad_blocks(&d, buf, bad);
+	struct search s = {
+		.d = { .sync = sync, .place = place, .leg = leg, .sector = sector, .nr = nr },
+		.end = jiffies + MAX_LOCKED,
+	};
+	u32 first, end;
 
-	if (err || bitmap_weight(bad, place->nr_sectors) * len == place->nr_sectors)
-		return err ?: -EIO;
-	for_each_set_bit(at, bad, place->nr_sectors) {
-		err = read_block(&d, at, buf + (at << SECTOR_SHIFT));
-		if (!err)
-			continue;
-		if (err != -EIO || !dstb_lost_add(&sync->wi->lost, sector + at, len))
-			return err;
-		memset(buf + (at << SECTOR_SHIFT), 0, len << SECTOR_SHIFT);
-		pr_err_ratelimited("volume %s: sector %llu is lost: reads of it fail until it is written\n",
-				   sync->set->client.name, sector + at);
-	}
-	return 0;
+	if (find_control(&s) || find_bad_blocks(&s) || !dstb_sync_is_valid(sync) ||
+	    !dstb_lost_add(&sync->wi->lost, sector, s.bad, place->nr_sectors))
+		return;
+	for_each_set_bitrange(first, end, s.bad, place->nr_sectors)
+		pr_err("volume %s: sectors %llu to %llu are lost: reads of them fail until they are written\n",
+		       sync->set->client.name, sector + first, sector + end - 1);
 }
 
 /* ---- failed read requests ---- */

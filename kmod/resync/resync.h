@@ -119,8 +119,8 @@ int dstb_sync_digest_run(struct dstb_sync *sync, const struct dstb_placement *pl
 /* repair.c */
 int dstb_repair_read(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
 		     u64 sector, u32 nr, void *buf);
-int dstb_repair_salvage(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
-			u64 sector, u32 nr, void *buf);
+void dstb_repair_salvage(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
+			 u64 sector, u32 nr);
 void dstb_repair_all(struct dstb_sync *sync);
 bool dstb_resync_queue_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector,
 			      u32 nr_sectors);

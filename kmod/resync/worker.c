@@ -81,12 +81,13 @@ static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, 
 			return err;
 	}
 	err = dstb_repair_read(sync, place, from, sector, nr, sync->from);
+	/* The next pass copies the rest of the run. */
 	if (err == -EIO && is_stuck_for_long(sync))
-		err = dstb_repair_salvage(sync, place, from, sector, nr, sync->from);
-	/* The copies get zeroes for lost sectors. No election may forget that these are no data. */
-	if (!err && dstb_lost_has(&sync->wi->lost, sector, place->nr_sectors) &&
+		dstb_repair_salvage(sync, place, from, sector, nr);
+	/* The copies get no data for lost sectors. No election may forget that. */
+	if (dstb_lost_has(&sync->wi->lost, sector, place->nr_sectors) &&
 	    !sync->ops->commit_lost(sync->set))
-		err = -EAGAIN;
+		err = err ?: -EAGAIN;
 	if (err)
 		return err;
 	if (!dstb_sync_is_valid(sync))

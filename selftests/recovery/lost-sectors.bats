@@ -19,6 +19,30 @@ rebuild() {
 }
 sector() { dd if=/dev/dst/v bs=512 skip="$1" count=1 iflag=direct status=none; }
 
+# These disks exist only in virtual time. Their bad sectors can be written. sim N VERB...: see selftests/sim/disk/simdisk.c
+sim() { echo "$*" > /sys/module/simdisk/parameters/command; }
+# spoil N SECTOR NUMBER: disk N can't read these sectors of the volume
+spoil() { sim "$1" bad $((2048 + $2)) "$3"; }
+# behind [CACHE]: v is a mirror of the disks 0 and 1, and has $old. Node 1 is suspended
+behind() {
+	requires module simdisk
+	modprobe simdisk
+	policies mirror
+	for nr in 0 1; do
+		sim $nr add $((12 * 2048)) "${1:-0}"
+		defer sim $nr remove
+		sim $nr delay 100 100
+	done
+	volume v --policy mirror /dev/sim0 /dev/sim1
+	patterns 8
+	put "$old" /dev/dst/v
+	in_sync v
+	quiet v
+	dstctl node suspend v 1
+}
+# zero SECTOR: writes this sector of v
+zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag=direct status=none; }
+
 @test "a resync passes a bad sector, which fails reads on each copy until it is written" {
 	rebuild 2051 2
 	in_sync v 90
@@ -56,4 +80,48 @@ sector() { dd if=/dev/dst/v bs=512 skip="$1" count=1 iflag=direct status=none; }
 	dm_heal flaw /dev/a
 	in_sync v
 	got "$old" /dev/dst/v
+}
+
+@test "a disk that fails all reads but for a moment loses no sector" {
+	behind
+	put "$new" /dev/dst/v
+	sim 0 delay 1000 1000
+	dstctl node resume v 1
+	sim 0 fail 1
+	sleep 70
+	sim 0 fail 0
+	sleep 0.02
+	sim 0 fail 1
+	sleep 30
+	volume_is v lost 0
+	sim 0 fail 0
+	in_sync v
+	got "$new" /dev/dst/v
+}
+
+@test "the search for bad sectors on a slow disk lets writes through, and ends" {
+	behind
+	zero 0
+	spoil 0 8 512
+	sim 0 delay 50000 50000
+	dstctl node resume v 1
+	sleep 70
+	within 10 zero 0
+	not volume_is v lost 0
+	sim 0 delay 100 100
+	in_sync v
+	volume_is v lost $((512 * 512))
+}
+
+@test "sectors that don't fit into the list are not lost, and can be written" {
+	behind
+	put "$new" /dev/dst/v
+	for nr in {1..129}; do spoil 0 $((nr * 64)) 1; done
+	dstctl node resume v 1
+	sleep 90
+	# The fifth MiB has two of them, and only one would fit.
+	volume_is v lost $((127 * 512))
+	zero $((128 * 64))
+	in_sync v
+	volume_is v lost $((128 * 512))
 }
