@@ -147,8 +147,6 @@ static bool count(struct dstb_members *members)
 	spin_unlock_irq(&set->lock);
 	if (core->phase == DSTB_COMMITTED)
 		WRITE_ONCE(members->generation, core->record.gen.index);
-	if (core->phase == DSTB_COMMITTED && !members->amended)
-		dstb_lost_committed(&members->wi->lost, members->super);
 	dstb_lease_renew(members);
 
 	spin_lock_irq(&members->path->lock);
@@ -184,6 +182,9 @@ static bool commit_round(struct dstb_members *members)
 		propose(members);
 	progress = write_superblocks(members);
 	committed = count(members);
+	/* An entry that no record ever had goes without a new record. */
+	if (members->set->core->phase == DSTB_COMMITTED && !members->amended)
+		committed |= dstb_lost_committed(&members->wi->lost, members->super);
 	release_requests(members, committed);
 	if (committed && members->set->started)
 		dstb_write_intent_sweep(members->wi);
@@ -224,6 +225,29 @@ bool dstb_commit(struct dstb_members *members)
 	return set->core->phase == DSTB_COMMITTED;
 }
 
+static bool is_unflushed(const struct dstb_node_set *set)
+{
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++)
+		if (dstb_node_is_awaited(set->nodes[i]) && dstb_node_is_unflushed(set->nodes[i]))
+			return true;
+	return false;
+}
+
+/* Makes the writes to lost sectors durable. They fail if the last copy may have dropped them. */
+static void flush_lost(struct dstb_members *members)
+{
+	bool flushed = dstb_write_intent_flush(members->wi) || !is_unflushed(members->set);
+
+	if (dstb_lost_doubt_writes(&members->wi->lost, atomic_read(&members->set->losses)))
+		dstb_io_release_parked(members->path);
+	else if (flushed)
+		dstb_lost_flushed(&members->wi->lost);
+	else
+		dstb_meta_later(&members->commit_work, HZ);
+}
+
 void dstb_commit_work_fn(void *arg)
 {
 	struct dstb_members *members = arg;
@@ -231,12 +255,8 @@ void dstb_commit_work_fn(void *arg)
 
 	if (dstb_write_intent_check_flush(members->wi))
 		dstb_meta_later(&members->commit_work, HZ);
-	if (dstb_lost_begin_flush(&members->wi->lost)) {
-		if (dstb_write_intent_flush(members->wi))
-			dstb_lost_flushed(&members->wi->lost);
-		else
-			dstb_meta_later(&members->commit_work, HZ);
-	}
+	if (dstb_lost_begin_flush(&members->wi->lost))
+		flush_lost(members);
 	dstb_commit(members);
 	dstb_write_intent_kick(members->wi);
 	for (i = 0; i < members->set->nr_nodes; i++)

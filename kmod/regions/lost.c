@@ -121,6 +121,28 @@ bool dstb_lost_begin_flush(struct dstb_lost *lost)
 	return any;
 }
 
+/*
+ * Takes back the writes that were not flushed, if the volume's count of @losses has changed: a
+ * cache may have dropped them. Returns true if there were any. On the meta_wq.
+ */
+bool dstb_lost_doubt_writes(struct dstb_lost *lost, u32 losses)
+{
+	u64 any = 0;
+	u32 i;
+
+	if (lost->losses == losses)
+		return false;
+	lost->losses = losses;
+	spin_lock_irq(&lost->lock);
+	for (i = 0; i < lost->nr; i++) {
+		any |= lost->entries[i].written & ~lost->entries[i].durable;
+		lost->entries[i].written = lost->entries[i].durable;
+		lost->entries[i].flushing = 0;
+	}
+	spin_unlock_irq(&lost->lock);
+	return any;
+}
+
 void dstb_lost_flushed(struct dstb_lost *lost)
 {
 	u32 i;
@@ -131,7 +153,7 @@ void dstb_lost_flushed(struct dstb_lost *lost)
 	spin_unlock_irq(&lost->lock);
 }
 
-/* Puts the list for the next record into @super. Returns true if that changes it. On the meta_wq. */
+/* Puts the list for the next record into @super. Returns true for a change. On the meta_wq. */
 bool dstb_lost_store(struct dstb_lost *lost, struct dstb_super *super)
 {
 	bool changed = false;
@@ -165,18 +187,23 @@ static u64 stored_sectors(const struct dstb_super *super, u64 first)
 	return 0;
 }
 
-/* Forgets the written sectors that the committed @super no longer has. On the meta_wq. */
-void dstb_lost_committed(struct dstb_lost *lost, const struct dstb_super *super)
+/*
+ * Forgets the written sectors that the committed @super does not have. Returns true if there were
+ * any: their writes may be acknowledged now. On the meta_wq.
+ */
+bool dstb_lost_committed(struct dstb_lost *lost, const struct dstb_super *super)
 {
 	u32 nr = 0, i;
+	u64 any = 0;
 
 	if (!READ_ONCE(lost->nr))
-		return;
+		return false;
 	spin_lock_irq(&lost->lock);
 	for (i = 0; i < lost->nr; i++) {
 		struct dstb_lost_entry entry = lost->entries[i];
 		u64 gone = entry.durable ? entry.durable & ~stored_sectors(super, entry.first) : 0;
 
+		any |= gone;
 		entry.sectors &= ~gone;
 		entry.written &= ~gone;
 		entry.durable &= ~gone;
@@ -185,6 +212,7 @@ void dstb_lost_committed(struct dstb_lost *lost, const struct dstb_super *super)
 	}
 	WRITE_ONCE(lost->nr, nr);
 	spin_unlock_irq(&lost->lock);
+	return any;
 }
 
 /* Describes the lost sectors for the operator. Process context. */

@@ -31,11 +31,13 @@ struct dstb_lost_entry {
  * @lock:	protects the rest; irq-safe, nests inside the lock of the I/O path
  * @nr:		length of @entries. Read anywhere
  * @entries:	DST_DISK_MAX_LOST at most, in no order; NULL without a bitmap
+ * @losses:	what dstb_lost_doubt_writes() has seen last; meta_wq only
  */
 struct dstb_lost {
 	spinlock_t lock; /* protects nr, entries */
 	u32 nr;
 	struct dstb_lost_entry *entries;
+	u32 losses;
 };
 
 /**
@@ -54,9 +56,10 @@ int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super);
 bool dstb_lost_search(struct dstb_lost *lost, u64 sector, u32 nr, bool written);
 bool dstb_lost_add(struct dstb_lost *lost, u64 sector, const unsigned long *bad, u32 nr);
 bool dstb_lost_begin_flush(struct dstb_lost *lost);
+bool dstb_lost_doubt_writes(struct dstb_lost *lost, u32 losses);
 void dstb_lost_flushed(struct dstb_lost *lost);
 bool dstb_lost_store(struct dstb_lost *lost, struct dstb_super *super);
-void dstb_lost_committed(struct dstb_lost *lost, const struct dstb_super *super);
+bool dstb_lost_committed(struct dstb_lost *lost, const struct dstb_super *super);
 struct dstb_lost_summary dstb_lost_summarize(struct dstb_lost *lost);
 
 /* Returns true if any of @nr sectors is lost. Any context. */

@@ -40,6 +40,15 @@ behind() {
 	quiet v
 	dstctl node suspend v 1
 }
+# lose [CACHE]: like behind, but then both nodes are in sync, and the sectors 800 to 807 are lost
+lose() {
+	behind "$@"
+	zero 0
+	spoil 0 800 8
+	dstctl node resume v 1
+	in_sync v 90
+	volume_is v lost 4096
+}
 # zero SECTOR: writes this sector of v
 zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag=direct status=none; }
 
@@ -124,4 +133,16 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 	zero $((128 * 64))
 	in_sync v
 	volume_is v lost $((128 * 512))
+}
+
+@test "a write to a lost sector fails if the last copy can't flush it, and the sector stays lost" {
+	lose 1
+	dstctl node suspend v 1
+	sim 0 fail 4
+	within 10 not zero 800
+	sim 0 fail 0
+	sleep 10
+	not sector 800
+	zero 800
+	volume_is v lost 3584
 }

@@ -11,7 +11,7 @@
  *	on			power on: the same contents, another device (diskseq)
  *	grow SECTORS		becomes larger by so many
  *	delay MIN MAX		how long a request takes, in microseconds
- *	hang WHICH, fail WHICH	1: reads, 2: all others, 3: both; until it is set to 0
+ *	hang WHICH, fail WHICH	1: reads, 2: all others, 3: both, 4: flushes; until it is set to 0
  *	bad SECTOR COUNT	these can't be read until they are written
  *	garble SECTOR		a byte of it changes
  *	save, restore		remember the contents; put the disk back to what was remembered
@@ -32,6 +32,7 @@
 enum which {
 	READS = 1,
 	OTHERS = 2,
+	FLUSHES = 4,
 };
 
 /**
@@ -225,6 +226,8 @@ static enum hrtimer_restart end_request(struct hrtimer *timer)
 	blk_status_t err = BLK_STS_IOERR;
 	unsigned long flags;
 
+	if (req_op(rq) == REQ_OP_FLUSH)
+		which |= FLUSHES;
 	spin_lock_irqsave(&d->lock, flags);
 	if (!d->off && d->hang & which) {
 		spin_unlock_irqrestore(&d->lock, flags);
