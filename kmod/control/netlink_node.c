@@ -347,6 +347,17 @@ static bool is_needed(const struct dstb_node *node)
 	return node->set->opts.metadata && !dstb_node_is_spare(node, DSTB_OTHERS_READY);
 }
 
+/*
+ * A failed read may be one bad sector. It counts only for a disk that gets no heartbeats, which are
+ * writes. A heartbeat that is overdue shows as silence instead.
+ */
+static bool is_failing(const struct dstb_node *node)
+{
+	unsigned long failing = READ_ONCE(node->disk.failing);
+
+	return node->set->opts.metadata ? failing & BIT(WRITE) : failing;
+}
+
 /* What the state of a node does not show. */
 static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 {
@@ -355,7 +366,7 @@ static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 	       nla_put_u32(skb, DST_A_NODE_OUTAGES, READ_ONCE(node->health.outages)) ?:
 	       nla_put_u64_64bit(skb, DST_A_NODE_DIGEST_ERRORS,
 				 atomic64_read(&node->stats.digest_errors), 0) ?:
-	       READ_ONCE(node->disk.failing) ? nla_put_flag(skb, DST_A_NODE_FAILING) : 0;
+	       is_failing(node) ? nla_put_flag(skb, DST_A_NODE_FAILING) : 0;
 }
 
 static int put_member(struct sk_buff *skb, struct dstb_node *node)

@@ -146,3 +146,16 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 	zero 800
 	volume_is v lost 3584
 }
+
+@test "a last copy with a bad sector is not down, but one that fails its heartbeats is" {
+	behind
+	zero 0
+	spoil 0 800 8
+	dstctl node resume v 1
+	sleep 20
+	node_is v 0 failing false
+	not status_says 'DOWN|--degraded'
+	sim 0 fail 3
+	retry 60 status_says 'DOWN: its last copy does not work'
+	sim 0 fail 0
+}

@@ -145,7 +145,7 @@ attribute-sets:
       - { name: rejection, type: u32, enum: rejection }
       - { name: needed, type: flag, doc: "no other node is known to have its data, so the volume can't go on without it" }
       - { name: silent-ms, type: u32, doc: "how long it has had requests, and has answered none; 0 without metadata" }
-      - { name: failing, type: flag, doc: "its disk has failed the last read, or the last write or flush" }
+      - { name: failing, type: flag, doc: "its disk has failed the last heartbeat, write or flush" }
       - { name: outages, type: u32, doc: "how often it was lost while in service or flapping" }
       - { name: wrong, type: u64, doc: "bytes in which the last scrub of this assembly has found this copy to be the wrong one" }
       - { name: digest-errors, type: u64, doc: "how often a wrong data digest has broken a connection to it" }

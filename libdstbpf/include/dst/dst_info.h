@@ -138,7 +138,7 @@ struct dst_node_info {
 	 * how long it has had requests, and has answered none; 0 without metadata
 	 */
 	uint32_t silent_ms;
-	bool failing; /* its disk has failed the last read, or the last write or flush */
+	bool failing; /* its disk has failed the last heartbeat, write or flush */
 	uint32_t outages; /* how often it was lost while in service or flapping */
 	/*
 	 * bytes in which the last scrub of this assembly has found this copy to be the wrong one
