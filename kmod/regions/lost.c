@@ -33,6 +33,7 @@ int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super)
 	for (i = 0; i < super->nr_lost; i++) {
 		lost->entries[i].first = super->lost[i].first;
 		lost->entries[i].sectors = super->lost[i].sectors;
+		lost->entries[i].stale = U32_MAX;
 	}
 	lost->nr = super->nr_lost;
 	return 0;
@@ -101,6 +102,69 @@ bool dstb_lost_add(struct dstb_lost *lost, u64 sector, const unsigned long *bad,
 		}
 		entry->sectors |= mask_of(entry, sector + i, 1);
 	}
+	return true;
+}
+
+/* Returns the first of the sectors from @sector on that are lost and not written, or U64_MAX. */
+static u64 next_unwritten(const struct dstb_lost *lost, u64 sector)
+{
+	const struct dstb_lost_entry *entry;
+	u64 next = U64_MAX, bits;
+
+	for (entry = lost->entries; entry < lost->entries + lost->nr; entry++) {
+		bits = entry->sectors & ~entry->written;
+		if (entry->first < sector)
+			bits &= mask_of(entry, sector, SPAN);
+		if (bits)
+			next = min(next, entry->first + __ffs64(bits));
+	}
+	return next;
+}
+
+/**
+ * dstb_lost_extent() - measure sectors in a row that are all lost, or all have data
+ * @lost:	the list
+ * @sector:	the first one. Its region is locked
+ * @nr:		the most to look at
+ * @is_lost:	gets which kind they are. A written sector has data: its entry may go at any time
+ *
+ * Context: process.
+ * Return: their number.
+ */
+u32 dstb_lost_extent(struct dstb_lost *lost, u64 sector, u32 nr, bool *is_lost)
+{
+	const struct dstb_lost_entry *entry;
+	u64 next, others;
+
+	guard(spinlock_irq)(&lost->lock);
+	next = next_unwritten(lost, sector);
+	*is_lost = next == sector;
+	if (!*is_lost)
+		return min_t(u64, nr, next - sector);
+	entry = entry_of(lost, sector);
+	others = (~entry->sectors | entry->written) & mask_of(entry, sector, SPAN);
+	return min_t(u64, nr, entry->first + (others ? __ffs64(others) : SPAN) - sector);
+}
+
+/* Notes that @legs may lack the data of the lost ones among @nr sectors. Process context. */
+void dstb_lost_mark_stale(struct dstb_lost *lost, u64 sector, u64 nr, u32 legs)
+{
+	struct dstb_lost_entry *entry;
+
+	guard(spinlock_irq)(&lost->lock);
+	for (entry = lost->entries; entry < lost->entries + lost->nr; entry++)
+		if (entry->first < sector + nr && entry->first + SPAN > sector)
+			entry->stale |= legs;
+}
+
+/* Advances @sector to a lost one, and gets its @stale legs. Returns false if none is left. */
+bool dstb_lost_next(struct dstb_lost *lost, u64 *sector, u32 *stale)
+{
+	guard(spinlock_irq)(&lost->lock);
+	*sector = next_unwritten(lost, *sector);
+	if (*sector == U64_MAX)
+		return false;
+	*stale = entry_of(lost, *sector)->stale;
 	return true;
 }
 

@@ -17,6 +17,9 @@
  * @written:	those of them that all copies have got new data for
  * @flushing:	those that were written before the flush that is under way
  * @durable:	those that were written and flushed. The next record leaves them out
+ * @stale:	a bit for each leg that may lack their data, because a resync has passed them there.
+ *		Any other leg that has the region has their data. Not stored, so all bits are set
+ *		after an assembly
  */
 struct dstb_lost_entry {
 	u64 first;
@@ -24,6 +27,7 @@ struct dstb_lost_entry {
 	u64 written;
 	u64 flushing;
 	u64 durable;
+	u32 stale;
 };
 
 /**
@@ -55,6 +59,9 @@ struct dstb_lost_summary {
 int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super);
 bool dstb_lost_search(struct dstb_lost *lost, u64 sector, u32 nr, bool written);
 bool dstb_lost_add(struct dstb_lost *lost, u64 sector, const unsigned long *bad, u32 nr);
+u32 dstb_lost_extent(struct dstb_lost *lost, u64 sector, u32 nr, bool *is_lost);
+void dstb_lost_mark_stale(struct dstb_lost *lost, u64 sector, u64 nr, u32 legs);
+bool dstb_lost_next(struct dstb_lost *lost, u64 *sector, u32 *stale);
 bool dstb_lost_begin_flush(struct dstb_lost *lost);
 bool dstb_lost_doubt_writes(struct dstb_lost *lost, u32 losses);
 void dstb_lost_flushed(struct dstb_lost *lost);

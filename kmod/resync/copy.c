@@ -45,6 +45,41 @@ int dstb_sync_write(struct dstb_node_set *set, const struct dstb_leg_addr *leg, 
 	return blk_status_to_errno(mio.status);
 }
 
+/*
+ * Writes a run that begins at @sector of the volume to copy @leg, like dstb_sync_write(). It leaves
+ * the lost sectors out, because that copy may be the only one that can still read them.
+ */
+int dstb_sync_write_run(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
+			u64 sector, void *buf, bool fua)
+{
+	struct dstb_leg_addr to = place->legs[leg];
+	bool is_lost;
+	u32 at, len;
+	int err = 0;
+
+	dstb_lost_mark_stale(&sync->wi->lost, sector, place->nr_sectors, BIT(leg));
+	for (at = 0; at < place->nr_sectors && !err; at += len, to.sector += len) {
+		len = dstb_lost_extent(&sync->wi->lost, sector + at, place->nr_sectors - at,
+				       &is_lost);
+		if (!is_lost)
+			err = dstb_sync_write(sync->set, &to, len, buf + (at << SECTOR_SHIFT), fua);
+	}
+	return err;
+}
+
+/* The copies differ in lost sectors. Zeroes them in @buf, so that no comparison counts them. */
+void dstb_sync_blank_lost(struct dstb_sync *sync, u64 sector, u32 nr_sectors, void *buf)
+{
+	bool is_lost;
+	u32 at, len;
+
+	for (at = 0; at < nr_sectors; at += len) {
+		len = dstb_lost_extent(&sync->wi->lost, sector + at, nr_sectors - at, &is_lost);
+		if (is_lost)
+			memset(buf + (at << SECTOR_SHIFT), 0, len << SECTOR_SHIFT);
+	}
+}
+
 /* Resets the state for a new region, and saves the counters that dstb_sync_is_valid() checks. */
 void dstb_sync_begin(struct dstb_sync *sync)
 {

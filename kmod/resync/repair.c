@@ -45,7 +45,9 @@ static bool may_differ(const struct dstb_sync *sync, u64 sector)
 
 static bool has_lost(const struct damage *d, u32 at, u32 len)
 {
-	return dstb_lost_has(&d->sync->wi->lost, d->sector + at, len);
+	bool is_lost;
+
+	return dstb_lost_extent(&d->sync->wi->lost, d->sector + at, len, &is_lost) < len || is_lost;
 }
 
 /* Reads another copy. Returns -EIO if all are unreadable, or -EAGAIN if one is disconnected. */
@@ -211,6 +213,8 @@ int dstb_repair_read(struct dstb_sync *sync, const struct dstb_placement *place,
 	struct dstb_node *node = node_of(&damage, leg);
 	int err = read_part(&damage, leg, 0, place->nr_sectors, buf);
 
+	if (!err)
+		dstb_sync_blank_lost(sync, sector, place->nr_sectors, buf);
 	if (err != -EIO)
 		return err;
 	atomic64_inc(&node->stats.errors);
@@ -357,7 +361,9 @@ static void repair_one(struct dstb_sync *sync, const struct dstb_repair *repair)
 	/* A target may have granted less than a MiB. */
 	u32 longest = min_not_zero(sync->set->max_sectors, DSTB_META_IO_SECTORS);
 	struct dstb_placement place;
+	bool is_lost;
 	int err = 0;
+	u32 len;
 
 	if (!should_repair(sync, repair->node, repair->sector, repair->nr_sectors))
 		return;
@@ -367,9 +373,16 @@ static void repair_one(struct dstb_sync *sync, const struct dstb_repair *repair)
 		return;
 	}
 	/* An error drops the repair. The next read that fails there queues a new one. */
-	for (; sector < end && !err; sector += place.nr_sectors)
-		err = dstb_place(&sync->set->map, sector, min_t(u64, end - sector, longest),
-				 &place) ?: repair_run(sync, &place, repair->node, sector, nr);
+	for (; sector < end && !err; sector += len) {
+		len = dstb_lost_extent(&sync->wi->lost, sector, min_t(u64, end - sector, longest),
+				       &is_lost);
+		if (is_lost)
+			continue;
+		if (dstb_place(&sync->set->map, sector, len, &place))
+			break;
+		len = place.nr_sectors;
+		err = repair_run(sync, &place, repair->node, sector, nr);
+	}
 	dstb_write_intent_unlock(sync->wi, nr);
 }
 

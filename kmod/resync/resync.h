@@ -108,6 +108,9 @@ int dstb_sync_read(struct dstb_node_set *set, const struct dstb_leg_addr *leg, u
 		   u32 nr_sectors, void *buf);
 int dstb_sync_write(struct dstb_node_set *set, const struct dstb_leg_addr *leg, u32 nr_sectors,
 		    void *buf, bool fua);
+int dstb_sync_write_run(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
+			u64 sector, void *buf, bool fua);
+void dstb_sync_blank_lost(struct dstb_sync *sync, u64 sector, u32 nr_sectors, void *buf);
 void dstb_sync_begin(struct dstb_sync *sync);
 bool dstb_sync_is_valid(const struct dstb_sync *sync);
 void dstb_resync_kick(struct dstb_sync *sync);
@@ -115,6 +118,9 @@ void dstb_resync_kick(struct dstb_sync *sync);
 /* digest.c */
 int dstb_sync_digest_run(struct dstb_sync *sync, const struct dstb_placement *place, u32 from,
 			 u32 nr, bool all);
+
+/* heal.c */
+void dstb_heal_all(struct dstb_sync *sync);
 
 /* repair.c */
 int dstb_repair_read(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,

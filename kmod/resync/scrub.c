@@ -65,6 +65,7 @@ static int compare(struct run *run, bool mend)
 		}
 		if (err)
 			return err;
+		dstb_sync_blank_lost(sync, run->sector, nr, buf);
 		differ = differ || (buf == sync->to && memcmp(sync->from, buf, nr << SECTOR_SHIFT));
 		buf = sync->to;
 	}
@@ -139,8 +140,7 @@ static int judge_copy(const struct run *run, u32 leg, u32 quorum, bool repair)
 	if (err || !nr)
 		return err;
 	if (!dstb_sync_is_valid(sync) ||
-	    (repair && dstb_sync_write(sync->set, &run->place->legs[leg], run->place->nr_sectors,
-				       sync->to, true)))
+	    (repair && dstb_sync_write_run(sync, run->place, leg, run->sector, sync->to, true)))
 		return -EAGAIN;
 	WRITE_ONCE(node->sync.wrong, node->sync.wrong + nr);
 	pr_warn_ratelimited("volume %s: scrub: %u sectors from %llu %s wrong on node %u\n",

@@ -75,7 +75,7 @@ static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, 
 
 	if (from < 0)
 		return -EAGAIN;
-	if (sync->digest) {
+	if (sync->digest && !dstb_lost_has(&sync->wi->lost, sector, place->nr_sectors)) {
 		err = dstb_sync_digest_run(sync, place, from, nr, all);
 		if (err != -EIO)
 			return err;
@@ -107,7 +107,7 @@ static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, 
 			if (!memcmp(sync->from, sync->to, place->nr_sectors << SECTOR_SHIFT))
 				continue;
 		}
-		if (dstb_sync_write(sync->set, leg, place->nr_sectors, sync->from, false)) {
+		if (dstb_sync_write_run(sync, place, i, sector, sync->from, false)) {
 			__set_bit(leg->node, sync->write_failed);
 			if (all)
 				return -EAGAIN;
@@ -539,6 +539,8 @@ static void sync_work_fn(struct work_struct *work)
 		sync->to = sync->from + BUF_BYTES;
 		dstb_repair_all(sync);
 		err = resync(sync);
+		if (!err)
+			dstb_heal_all(sync);
 		if (!err || err == -EIO)
 			err = scrub(sync, err) ?: err;
 		vfree(sync->from);
@@ -686,6 +688,8 @@ void dstb_resync_resume(struct dstb_sync *sync)
 		return;
 	/* Nodes may have been added or removed, which changes the sum. */
 	sync->asked = count_requests(sync->set);
+	/* That also renumbers the legs. */
+	dstb_lost_mark_stale(&sync->wi->lost, 0, U64_MAX, U32_MAX);
 	restart_worker(sync);
 }
 

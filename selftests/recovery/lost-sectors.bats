@@ -159,3 +159,46 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 	retry 60 status_says 'DOWN: its last copy does not work'
 	sim 0 fail 0
 }
+
+@test "a resync and a scrub leave a lost sector of the other copy alone, and never serve it" {
+	lose
+	dstctl volume scrub v --repair --source 0 --wait || true
+	volume_is v scrub_errors 0
+	volume_is v repaired 0
+	cmp <(dd if=/dev/sim1 bs=4k skip=356 count=1 iflag=direct status=none) <(dd if="$old" bs=4k skip=100 count=1 status=none)
+	not sector 800
+}
+
+@test "lost sectors come back when the source can read them again" {
+	rebuild 2051 2
+	in_sync v 90
+	volume_is v lost 1024
+	dm_heal flaw /dev/a
+	dstctl volume scrub v
+	retry 10 volume_is v lost 0
+	got "$old" /dev/dst/v
+	legs_equal v /dev/a /dev/c
+}
+
+@test "lost sectors come back with a copy that has missed nothing" {
+	behind
+	for nr in 2 3; do
+		sim $nr add $((12 * 2048)) 0
+		defer sim $nr remove
+	done
+	defer _volume_gone v init
+	dstctl node resume v 1
+	dstctl node add v /dev/sim2
+	in_sync v
+	quiet v
+	spoil 0 14400 8
+	sim 3 delay 200000 200000
+	dstctl node replace v 2 /dev/sim3
+	dstctl node suspend v 1
+	retry 120 node_is v 2 state in-sync
+	volume_is v lost 4096
+	dstctl node resume v 1
+	retry 30 volume_is v lost 0
+	got "$old" /dev/dst/v
+	legs_equal v /dev/sim0 /dev/sim1 /dev/sim3
+}
