@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * /sys/kernel/debug/dst/volumes shows the requests and commands in flight, and "meters" whether
- * requests are being counted. The fault points are in lib/fault.c.
+ * /sys/kernel/debug/dst/volumes shows the requests and commands in flight, and the lost sectors.
+ * "meters" shows whether requests are being counted. The fault points are in lib/fault.c.
  */
 #include <linux/debugfs.h>
 #include <linux/seq_file.h>
@@ -19,6 +19,19 @@ static void show_queue(struct seq_file *m, struct dstb_queue *queue)
 	seq_printf(m, "    queue %u: commands %u window %d waiting %d broken %lu silent %u ms\n",
 		   queue->index, cmds, atomic_read(&queue->window), !list_empty(&queue->waiting),
 		   queue->conn.broken, jiffies_to_msecs(jiffies - READ_ONCE(queue->conn.rx_stamp)));
+}
+
+static void show_lost(struct seq_file *m, struct dstb_lost *lost)
+{
+	u64 first, end = 0;
+	u32 stale;
+
+	while (READ_ONCE(lost->nr) && dstb_lost_next(lost, &end, &stale)) {
+		first = end++;
+		while (dstb_lost_has(lost, end, 1))
+			end++;
+		seq_printf(m, "  lost: sectors %llu to %llu\n", first, end - 1);
+	}
 }
 
 static void show_volume(struct seq_file *m, struct dstb_volume *vol)
@@ -40,6 +53,7 @@ static void show_volume(struct seq_file *m, struct dstb_volume *vol)
 			show_queue(m, session->queues[j]);
 	}
 	rcu_read_unlock();
+	show_lost(m, &vol->wi.lost);
 }
 
 static int volumes_show(struct seq_file *m, void *unused)

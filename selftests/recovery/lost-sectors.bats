@@ -56,7 +56,7 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 	rebuild 2051 2
 	in_sync v 90
 	volume_is v lost 1024
-	status_says "The first are sectors 2051 to 2052"
+	status_says "The first 1024 bytes of them begin at sector 2051"
 	dm_fail flaw
 	dstctl volume stop v --force
 	again v /dev/c --degraded
@@ -201,4 +201,18 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 	retry 30 volume_is v lost 0
 	got "$old" /dev/dst/v
 	legs_equal v /dev/sim0 /dev/sim1 /dev/sim3
+}
+
+@test "all lost sectors are listed, and a scrub does not hide them" {
+	behind
+	zero 0
+	spoil 0 60 10
+	spoil 0 1001 1
+	dstctl node resume v 1
+	in_sync v 90
+	status_says "/sys/kernel/debug/dst/volumes lists all"
+	equal list "$(grep -o 'lost: .*' /sys/kernel/debug/dst/volumes | xargs)" "lost: sectors 60 to 69 lost: sectors 1001 to 1001"
+	run dstctl volume scrub v --wait
+	[ "$status" != 0 ]
+	[[ $output = *"are still lost"* ]]
 }

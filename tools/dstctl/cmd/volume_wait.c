@@ -110,6 +110,7 @@ struct scrub {
 	uint64_t skipped;
 	uint64_t errors;
 	uint64_t repaired;
+	uint64_t lost;
 };
 
 static int copy_scrub(const struct dst_volume_info *info, void *arg)
@@ -121,6 +122,7 @@ static int copy_scrub(const struct dst_volume_info *info, void *arg)
 	scrub->skipped = info->scrub_skipped;
 	scrub->errors = info->scrub_errors;
 	scrub->repaired = info->last_scrub_repaired;
+	scrub->lost = info->lost;
 	return 0;
 }
 
@@ -138,16 +140,17 @@ static int check_scrub(void *arg)
 static int report_scrub(const struct scrub *scrub, bool repair)
 {
 	const char *name = scrub->ctx->args[0];
-	char text[96] = "nothing differs", compared[32], other[32], skipped[64] = "";
+	char text[96] = "nothing differs", compared[32], other[32], skipped[128] = "";
 	uint64_t done = scrub->done - scrub->skipped;
 	bool repaired = repair && scrub->repaired == scrub->errors;
+	bool good = !scrub->skipped && !scrub->lost && (!scrub->errors || repaired);
 
 	if (scrub->ctx->json) {
-		print_json(json_pack("{s:s, s:I, s:I, s:I, s:b}", "volume", name, "compared",
+		print_json(json_pack("{s:s, s:I, s:I, s:I, s:b, s:I}", "volume", name, "compared",
 				     (json_int_t)done, "skipped", (json_int_t)scrub->skipped,
 				     "differed", (json_int_t)scrub->errors, "repaired",
-				     scrub->errors && repaired));
-		return scrub->skipped || (scrub->errors && !repaired) ? EXIT_REFUSED : 0;
+				     scrub->errors && repaired, "lost", (json_int_t)scrub->lost));
+		return good ? 0 : EXIT_REFUSED;
 	}
 	if (scrub->errors)
 		snprintf(text, sizeof(text), repaired ? "%s differed and were repaired" :
@@ -156,8 +159,11 @@ static int report_scrub(const struct scrub *scrub, bool repair)
 	if (scrub->skipped)
 		snprintf(skipped, sizeof(skipped), "; %s not compared on every copy",
 			 size_text(scrub->skipped, other));
+	if (scrub->lost)
+		snprintf(skipped + strlen(skipped), sizeof(skipped) - strlen(skipped),
+			 "; %s are still lost", size_text(scrub->lost, other));
 	size_text(done, compared);
-	if (scrub->skipped || (scrub->errors && !repaired))
+	if (!good)
 		return refuse("volume %s: %s compared, %s%s", name, compared, text, skipped);
 	printf("volume %s: %s compared, %s\n", name, compared, text);
 	return 0;

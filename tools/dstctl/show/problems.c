@@ -400,9 +400,11 @@ static void add_lost_sectors(json_t *problems, const struct dst_volume_info *vol
 	if (!volume->lost)
 		return;
 	problem = add_problem(problems, "sectors-lost",
-			      "%s are lost, because no copy could read them. The first are sectors %ju to %ju",
-			      size_text(volume->lost, size), (uintmax_t)volume->lost_offset / 512,
-			      (uintmax_t)(volume->lost_offset + volume->lost_length) / 512 - 1);
+			      "%s are lost, because no copy could read them. The first %ju bytes of them begin at sector %ju",
+			      size_text(volume->lost, size), (uintmax_t)volume->lost_length,
+			      (uintmax_t)volume->lost_offset / 512);
+	if (volume->lost > volume->lost_length)
+		add_advice(problem, "/sys/kernel/debug/dst/volumes lists all of them");
 	add_advice(problem, "Reads of them fail. Restore the files that use them, or write zeroes");
 	add_command(problem, "blkdiscard --zeroout --force --offset %ju --length %ju /dev/dst/%s",
 		    (uintmax_t)volume->lost_offset, (uintmax_t)volume->lost_length, volume->name);
