@@ -188,6 +188,8 @@ load ../lib/members
 	dmsetup resume --noudevsync flaw
 	equal status $status 4
 	wait "$background"
+	# DST measures the silence once a second.
+	sleep 1.5
 	run -3 dstctl status v
 }
 

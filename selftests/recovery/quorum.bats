@@ -60,6 +60,8 @@ majority() {
 	unexport b
 	retry 20 volume_is v state no-quorum
 	local before
+	# When the grace time of node 1 ends, node 0 gets a heartbeat.
+	sleep 2
 	before=$(sectors_written /dev/a)
 	sleep 5
 	# Metadata on a single node has no quorum, so DST must not write it.
