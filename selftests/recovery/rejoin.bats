@@ -412,7 +412,7 @@ load ../lib/members
 
 @test "a copy that reboots gets only what it has missed, although a third one lacks everything" {
 	local before
-	mirrored 3 32 --grace 1
+	mirrored 4 32 --grace 1
 	quiet v
 	cut_host 2
 	patterns 30
