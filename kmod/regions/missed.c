@@ -72,7 +72,8 @@ bool dstb_missed_may_forget(const struct dstb_write_intent *wi, u32 nr)
 	u32 i;
 
 	/* Pairs with dstb_span_end() */
-	if (smp_load_acquire(&wi->spans.nr) || test_bit(nr, wi->unclean))
+	if (smp_load_acquire(&wi->spans.nr) || test_bit(nr, wi->unclean) ||
+	    READ_ONCE(wi->set->paused))
 		return false;
 	for (i = 0; i < wi->set->nr_data; i++) {
 		const struct dstb_node *node = wi->set->nodes[i];
