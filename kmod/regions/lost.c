@@ -89,12 +89,12 @@ static bool has_room(const struct dstb_lost *lost, u64 sector, const unsigned lo
 bool dstb_lost_add(struct dstb_lost *lost, u64 sector, const unsigned long *bad, u32 nr)
 {
 	struct dstb_lost_entry *entry;
+	bool room;
 	u32 i;
 
-	guard(spinlock_irq)(&lost->lock);
-	if (!has_room(lost, sector, bad, nr))
-		return false;
-	for_each_set_bit(i, bad, nr) {
+	spin_lock_irq(&lost->lock);
+	room = has_room(lost, sector, bad, nr);
+	for_each_set_bit(i, bad, room ? nr : 0) {
 		entry = entry_of(lost, sector + i);
 		if (entry == lost->entries + lost->nr) {
 			*entry = (struct dstb_lost_entry) { .first = round_down(sector + i, SPAN) };
@@ -102,7 +102,8 @@ bool dstb_lost_add(struct dstb_lost *lost, u64 sector, const unsigned long *bad,
 		}
 		entry->sectors |= mask_of(entry, sector + i, 1);
 	}
-	return true;
+	spin_unlock_irq(&lost->lock);
+	return room;
 }
 
 /* Returns the first of the sectors from @sector on that are lost and not written, or U64_MAX. */
@@ -136,14 +137,16 @@ u32 dstb_lost_extent(struct dstb_lost *lost, u64 sector, u32 nr, bool *is_lost)
 	const struct dstb_lost_entry *entry;
 	u64 next, others;
 
-	guard(spinlock_irq)(&lost->lock);
+	spin_lock_irq(&lost->lock);
 	next = next_unwritten(lost, sector);
 	*is_lost = next == sector;
-	if (!*is_lost)
-		return min_t(u64, nr, next - sector);
-	entry = entry_of(lost, sector);
-	others = (~entry->sectors | entry->written) & mask_of(entry, sector, SPAN);
-	return min_t(u64, nr, entry->first + (others ? __ffs64(others) : SPAN) - sector);
+	if (*is_lost) {
+		entry = entry_of(lost, sector);
+		others = (~entry->sectors | entry->written) & mask_of(entry, sector, SPAN);
+		next = entry->first + (others ? __ffs64(others) : SPAN);
+	}
+	spin_unlock_irq(&lost->lock);
+	return min_t(u64, nr, next - sector);
 }
 
 /* Notes that @legs may lack the data of the lost ones among @nr sectors. Process context. */
@@ -151,21 +154,22 @@ void dstb_lost_mark_stale(struct dstb_lost *lost, u64 sector, u64 nr, u32 legs)
 {
 	struct dstb_lost_entry *entry;
 
-	guard(spinlock_irq)(&lost->lock);
+	spin_lock_irq(&lost->lock);
 	for (entry = lost->entries; entry < lost->entries + lost->nr; entry++)
 		if (entry->first < sector + nr && entry->first + SPAN > sector)
 			entry->stale |= legs;
+	spin_unlock_irq(&lost->lock);
 }
 
 /* Advances @sector to a lost one, and gets its @stale legs. Returns false if none is left. */
 bool dstb_lost_next(struct dstb_lost *lost, u64 *sector, u32 *stale)
 {
-	guard(spinlock_irq)(&lost->lock);
+	spin_lock_irq(&lost->lock);
 	*sector = next_unwritten(lost, *sector);
-	if (*sector == U64_MAX)
-		return false;
-	*stale = entry_of(lost, *sector)->stale;
-	return true;
+	if (*sector != U64_MAX)
+		*stale = entry_of(lost, *sector)->stale;
+	spin_unlock_irq(&lost->lock);
+	return *sector != U64_MAX;
 }
 
 /* Returns true if the nodes must be flushed, and dstb_lost_flushed() called. On the meta_wq. */

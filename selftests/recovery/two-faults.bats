@@ -6,13 +6,13 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-# flawed [OPTION...]: creates mirror v over the local disk "flaw" and host h0, with a witness on h1, and writes $old to it
+# flawed: creates mirror v over the local disk "flaw" and host h0, with a witness on h1, and writes $old to it
 flawed() {
 	policies mirror
 	hosts 2 16
 	disk a 16 ${cache:+cache=$cache} > /dev/null
 	modprobe -a dm_flakey dm_delay
-	volume v --policy mirror "$@" "$(dm_linear flaw /dev/a)" "${where[0]}" --witness "${where[1]}"
+	volume v --policy mirror "$(dm_linear flaw /dev/a)" "${where[0]}" --witness "${where[1]}"
 	patterns 1
 	put "$old" /dev/dst/v 3
 	quiet v
