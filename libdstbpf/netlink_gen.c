@@ -50,6 +50,7 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_OUTAGES, "outages", NULL },
 	{ DST_A_NODE_WRONG, "wrong", NULL },
 	{ DST_A_NODE_DIGEST_ERRORS, "digest-errors", NULL },
+	{ DST_A_NODE_FLAPPING, "flapping", NULL },
 	{ 0 },
 };
 
@@ -654,6 +655,9 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_DIGEST_ERRORS:
 			info->digest_errors = dsti_u64(attr);
+			break;
+		case DST_A_NODE_FLAPPING:
+			info->flapping = true;
 			break;
 		}
 	}

@@ -39,7 +39,7 @@ const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_HOST + 1] = {
 	[DST_A_ADDR_HOST] = { .type = NLA_NUL_STRING, .len = 64, },
 };
 
-const struct nla_policy dstb_node_nl_policy[DST_A_NODE_DIGEST_ERRORS + 1] = {
+const struct nla_policy dstb_node_nl_policy[DST_A_NODE_FLAPPING + 1] = {
 	[DST_A_NODE_INDEX] = { .type = NLA_U32, },
 	[DST_A_NODE_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_NODE_ADDR] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
@@ -73,6 +73,7 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_DIGEST_ERRORS + 1] = {
 	[DST_A_NODE_OUTAGES] = { .type = NLA_U32, },
 	[DST_A_NODE_WRONG] = { .type = NLA_U64, },
 	[DST_A_NODE_DIGEST_ERRORS] = { .type = NLA_U64, },
+	[DST_A_NODE_FLAPPING] = { .type = NLA_FLAG, },
 };
 
 const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1] = {

@@ -9,6 +9,7 @@
 
 #define MB	1048576ULL
 #define GOES_ON	"then the volume goes on without it"
+#define NETWORK ". Check the network cards, cables and switches on the way"
 #define IF_LOST	". If it is lost for good, replace it"
 #define SDB	"node 1 (/dev/sdb): "
 #define REPLACE	"; dstctl node replace v 1 NEW-DISK"
@@ -78,8 +79,8 @@ static void lost_nodes(void)
 	away.reason = "wrong data digest";
 	away.digest_errors = 9;
 	node(mirror, away,
-	     SDB
-	     "outdated for 3 min (wrong data digest), until its data arrives undamaged. Check the network cards, cables and switches on the way");
+	     SDB "outdated for 3 min (wrong data digest), until it can be reached" NETWORK IF_LOST
+		     REPLACE);
 	away.dirty = 64 * MB;
 	away.reason = "";
 	away.state = DST_NODE_STATE_SUSPENDED;

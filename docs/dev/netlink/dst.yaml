@@ -149,6 +149,7 @@ attribute-sets:
       - { name: outages, type: u32, doc: "how often it was lost while in service or flapping" }
       - { name: wrong, type: u64, doc: "bytes in which the last scrub of this assembly has found this copy to be the wrong one" }
       - { name: digest-errors, type: u64, doc: "how often a wrong data digest has broken a connection to it" }
+      - { name: flapping, type: flag, doc: "it has stalled writes so often that they no longer wait for it" }
   -
     name: volume
     doc: A volume.

@@ -145,6 +145,7 @@ struct dst_node_info {
 	 */
 	uint64_t wrong;
 	uint64_t digest_errors; /* how often a wrong data digest has broken a connection to it */
+	bool flapping; /* it has stalled writes so often that they no longer wait for it */
 };
 
 /* One copy of some sectors. */

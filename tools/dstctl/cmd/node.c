@@ -104,9 +104,6 @@ int node_replace(struct context *ctx)
 	if (!opts.overwrite && check_blank(ctx->args[2]))
 		return EXIT_REFUSED;
 	err = dst_node__replace(ctx->dst, ctx->args[0], index, ctx->args[2], &opts);
-	if (err == -EBUSY && strstr(dst_handle__error(ctx->dst), "uses it as"))
-		return refuse_with(EBUSY, "%s. If its machine has died, try again in 15 seconds",
-				   dst_handle__error(ctx->dst));
 	if (err)
 		return refused(ctx);
 	return done(ctx, "replaced", index);

@@ -63,11 +63,6 @@ static void describe_reconnecting(const struct dst_volume_info *volume,
 		fprintf(out, ". Requests for it %s until it is back", wait_or_fail(volume));
 }
 
-static bool has_digest_errors(const struct dst_node_info *node)
-{
-	return node->digest_errors && strstr(node->reason, "data digest");
-}
-
 /* Describes a node that gets no writes: until when, and what DST copies to it then. */
 static void describe_absent(const struct dst_node_info *node, const char *until, FILE *out)
 {
@@ -109,8 +104,6 @@ static void describe_node(const struct dst_volume_info *volume, const struct dst
 			fprintf(out, " (%s)", node->reason);
 		if (node->state == DST_NODE_STATE_RECONNECTING)
 			describe_reconnecting(volume, node, out);
-		else if (has_digest_errors(node))
-			describe_absent(node, "its data arrives undamaged", out);
 		else if (node->connections && node->state == DST_NODE_STATE_OUTDATED)
 			describe_absent(node, "its resync can begin", out);
 		else
@@ -190,9 +183,10 @@ static void advise_outdated(json_t *problem, const struct dst_node_info *node)
 		add_advice(problem,
 			   "Assemble the volume again with it, unless you have started from an old copy");
 		advise_replace(problem, node, "Otherwise replace it");
-	} else if (has_digest_errors(node)) {
+	} else if (node->digest_errors) {
 		add_advice(problem, "Check the network cards, cables and switches on the way");
-	} else if (strstr(node->reason, "stalled writes")) {
+		advise_replace(problem, node, "If it is lost for good, replace it");
+	} else if (node->flapping && node->connections) {
 		add_advice(problem, "Check its link and its disk. After a repair, end the wait");
 		advise_resume(problem, node);
 	} else {
