@@ -449,7 +449,8 @@ void dstb_export_io_stop(struct dstb_tconn *tc)
 	llist_for_each_entry_safe(cmd, next, llist_del_all(&tc->ready), ready)
 		cmd_done(cmd, DST_WIRE_EIO);
 	bios_put(tc);
-	wait_for_completion(&tc->idle);
+	/* A disk that hangs sets no limit, and that is no hung task of ours. */
+	wait_for_completion_state(&tc->idle, TASK_IDLE);
 }
 
 /* Allocates the commands, and pages for @window bytes. Call dstb_export_io_exit() even on error. */
