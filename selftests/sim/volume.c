@@ -342,8 +342,12 @@ static void load_start(struct load *l, int m, const struct status *status, bool 
 /* Tells the history of a lost cache, because the load may have had no flush since. */
 static void log_loss(void)
 {
-	FILE *log = fopen(HISTORY_LOG, "a");
+	FILE *log;
 
+	/* Nothing was written since the volume was erased, and a log must begin with a header. */
+	if (access(HISTORY_LOG, F_OK))
+		return;
+	log = fopen(HISTORY_LOG, "a");
 	if (!log)
 		fail("%s: %s", HISTORY_LOG, strerror(errno));
 	fprintf(log, "\nE 0 0 %d\n", EIO);
