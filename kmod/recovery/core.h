@@ -151,7 +151,7 @@ static inline void dstb_core_lease_expired(struct dstb_core *core)
 /* Which other copies in sync count, if a member is to be spared. Each level is stricter. */
 enum dstb_others {
 	DSTB_OTHERS_ANY,
-	DSTB_OTHERS_EXPECTED,	/* those that are neither leaving nor failing */
+	DSTB_OTHERS_EXPECTED,	/* those not leaving, and not failing heartbeats or records */
 	DSTB_OTHERS_READY,	/* of these, the ones in service */
 	DSTB_OTHERS_PROVEN,	/* of these, the ones that have stored a new heartbeat */
 };

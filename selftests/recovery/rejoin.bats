@@ -412,6 +412,7 @@ load ../lib/members
 
 @test "a copy that reboots gets only what it has missed, although a third one lacks everything" {
 	local before
+	# The fourth copy keeps the quorum while two are away.
 	mirrored 4 32 --grace 1
 	quiet v
 	cut_host 2
