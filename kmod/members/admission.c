@@ -167,8 +167,11 @@ static void admit_blank(struct admission *a)
 	if (err == -EEXIST)
 		reject(node, DST_REJECTION_NOT_BLANK, "no superblock, and not blank (sector %llu)",
 		       sector);
-	else if (err)
+	else if (err == -ENOLINK || err == -ENOMEM)
 		dstb_join_failed(node, err);
+	else if (err)
+		reject(node, DST_REJECTION_NOT_BLANK,
+		       "no superblock, and a sector that can't be read may have data");
 	else if (!node->config.witness && !node->set->has_bitmap)
 		reject(node, DST_REJECTION_WRONG_DISK,
 		       "the disk is blank, and no other node has its data");

@@ -40,7 +40,16 @@ static blk_status_t read_blocks(struct dstb_meta_io mio, u32 copy)
 	return mio.status;
 }
 
-/* @mio names the node, and in which states to read it. Fails if a bad sector may hide the state. */
+/* Tells a bad sector from a disk that fails all reads. The block after the superblocks is unused. */
+static bool takes_reads(struct dstb_meta_io mio)
+{
+	mio.sector = AREA_SECTORS;
+	mio.nr_sectors = BLOCK_SECTORS;
+	dstb_meta_io_run(mio.node->set, &mio, 1);
+	return !mio.status;
+}
+
+/* @mio names the node, and in which states to read it. */
 static int read_super(struct dstb_meta_io mio, struct dstb_super *super,
 		      enum dstb_disk_state *state, const char **why)
 {
@@ -61,10 +70,14 @@ static int read_super(struct dstb_meta_io mio, struct dstb_super *super,
 		if (read_blocks(mio, copy) == BLK_STS_TRANSPORT)
 			return -ENOLINK;
 	*state = dstb_disk_pick(area, super, why);
-	if (*state != DSTB_DISK_VALID)
-		return blk_status_to_errno(mio.status);
-	/* A volume with metadata writes to its disks. */
-	if (super->ro_compat) {
+	if (*state != DSTB_DISK_VALID && mio.status) {
+		if (!takes_reads(mio))
+			return blk_status_to_errno(mio.status);
+		/* The bad sector may hide a superblock, so the disk does not count as blank. */
+		*state = DSTB_DISK_CORRUPT;
+		*why = "unreadable sector";
+	} else if (*state == DSTB_DISK_VALID && super->ro_compat) {
+		/* A volume with metadata writes to its disks. */
 		*state = DSTB_DISK_CORRUPT;
 		*why = "needs a newer DST";
 	}

@@ -49,7 +49,11 @@ int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct netlink_e
 		return dstb_error(extack, err,
 				  "the new disk is not blank (sector %llu). --overwrite destroys all data on it",
 				  sector);
-	return err ? dstb_error(extack, err, "the new disk can't be read (error %d)", -err) : 0;
+	if (err)
+		dstb_set_error_msg(extack,
+				   "the new disk can't be read (error %d). --overwrite destroys all data on it",
+				   -err);
+	return err;
 }
 
 struct replacement {

@@ -86,11 +86,12 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	in_sync v
 	stop v
 	raw=1 dm_hole flaw /dev/c 0 136
-	refused "1 of 3 nodes are available; /dev/mapper/flaw can't be read [(]error 5[)]" dstctl volume assemble v /dev/a /dev/mapper/flaw
+	refused "1 of 3 nodes are available; the superblock of node 1 is damaged: unreadable sector" \
+		dstctl volume assemble v /dev/a /dev/mapper/flaw
 	again v /dev/a /dev/b /dev/mapper/flaw
-	retry 10 state_is 2 failed
+	because 2 rejected "unreadable sector"
 	dm_heal flaw /dev/c
-	dstctl node resume v 2
+	retry 20 works 2
 	in_sync v
 }
 

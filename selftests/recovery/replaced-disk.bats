@@ -173,3 +173,25 @@ stays_out() {
 	stop v
 	got "$new" /dev/b
 }
+
+# Guards against: the node fails again after each "node resume", and no message names a command that works.
+@test "a blank disk with an unreadable sector is rejected, and status names the way out" {
+	local sector
+	policies mirror
+	disk a 16 > /dev/null
+	disk b 16 > /dev/null
+	dm_linear flaw /dev/b > /dev/null
+	volume v --policy mirror /dev/a /dev/mapper/flaw
+	for sector in 0 128 3000; do
+		in_sync v
+		dst node suspend v 1
+		dd if=/dev/zero of=/dev/b bs=1M count=17 oflag=direct status=none
+		raw=1 dm_hole flaw /dev/b $sector 1
+		dst node resume v 1 || :
+		because 1 rejected "unreadable sector|can't be read"
+		status_says "dstctl node replace v 1 .* --overwrite"
+		dm_heal flaw /dev/b
+		dst node replace v 1 /dev/mapper/flaw --overwrite
+	done
+	in_sync v
+}
