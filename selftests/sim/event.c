@@ -685,7 +685,7 @@ static bool connection_breaks(struct event *e)
 		return false;
 	say("%u: a connection of the volume breaks, %u times in a row", e->id, times);
 	oracle_disturb();
-	operator_does((unsigned int)volume.home, "connection reset", connections_break, e->c,
+	operator_does((unsigned int)volume.home, RESET, connections_break, e->c,
 		      times);
 	return true;
 }

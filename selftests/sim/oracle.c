@@ -244,7 +244,8 @@ static unsigned int watch_writer(unsigned int m)
 		claim->had_votes |= has_majority(stores) ||
 				    (count(volume_members()) == 2 && stores) || changing;
 		claim->had_trouble |= healthy(m) != volume_members() || home_is_claimed() > 1 ||
-				      set.ruined & volume_members() || changing;
+				      set.ruined & volume_members() || changing ||
+				      operator_runs(RESET);
 	}
 	contested |= claim->runs;
 	if ((int)m != volume.home && !has_half(stores) && !changing)
@@ -289,7 +290,8 @@ static void check_holders(const struct status *status)
 	if (!status->there || home_is_claimed() || doubtful || changing || excuse ||
 	    volume.unplaced || !volume_is_mirror())
 		return;
-	if (!(set.holders & status->recorded & ~status->outdated))
+	/* A copy that has missed nothing is in sync again before a quorum can record that. */
+	if (!(set.holders & (status->recorded | status->in_sync) & ~status->outdated))
 		finding("DST has given up disks %#x, although no other copy could store a write",
 			set.holders);
 }

@@ -31,6 +31,7 @@
 #define KILL "volume stop --force"
 #define FORK "volume assemble --degraded, alone"
 #define CHANGE "node add, remove or replace"
+#define RESET "connection reset"
 #define BOOT "export add"
 #define RESTART "export remove and add"
 #define PAUSE "export suspend and resume"
