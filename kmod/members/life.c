@@ -19,6 +19,7 @@
 #define RETRY_BUSY_MS	500
 #define RETRY_PAUSED_MS	1000
 #define RETRY_RARE_MS	10000	/* for problems that the operator has to repair */
+#define NEEDED		"no other node has its data"
 #define STEADY		HZ	/* a session that lasts longer resets the backoff */
 
 /* ---- what users see ---- */
@@ -95,8 +96,8 @@ static void report_needed(struct dstb_life *life)
 
 	if (!is_overdue(life))
 		return;
-	scnprintf(life->outlook, sizeof(life->outlook),
-		  "no other node has its data; requests for it %s", fail ? "fail" : "wait");
+	scnprintf(life->outlook, sizeof(life->outlook), NEEDED "; requests for it %s",
+		  fail ? "fail" : "wait");
 	if (!fail)
 		return;
 	spin_lock_irq(&node->lock);
@@ -225,6 +226,8 @@ static void reject(struct dstb_life *life)
 /* Lets the requests and the bitmap go on without the node. */
 static void stop_waiting(struct dstb_life *life)
 {
+	if (str_has_prefix(life->outlook, NEEDED))
+		life->outlook[0] = 0;
 	dstb_node_end_pending(life->node);
 	dstb_write_intent_kick(dstb_members_of(life->node->set)->wi);
 }
