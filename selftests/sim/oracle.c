@@ -291,7 +291,8 @@ static void check_holders(const struct status *status)
 	    volume.unplaced || !volume_is_mirror())
 		return;
 	/* A copy that has missed nothing is in sync again before a quorum can record that. */
-	if (!(set.holders & (status->recorded | status->in_sync) & ~status->outdated))
+	if (!(set.holders & (status->recorded | status->in_sync | status->needed) &
+	      ~status->outdated))
 		finding("DST has given up disks %#x, although no other copy could store a write",
 			set.holders);
 }

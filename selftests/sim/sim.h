@@ -85,6 +85,7 @@ struct status {
 	unsigned int located; /* those in @disks */
 	unsigned int recorded; /* a superblock may call them copies in sync */
 	unsigned int outdated; /* their state is outdated or syncing */
+	unsigned int needed; /* have data that no other node has */
 	unsigned int in_sync; /* their state is in-sync */
 	unsigned int steady; /* and DST reports no trouble */
 };

@@ -36,6 +36,8 @@ static int see_node(const struct dst_node_info *info, void *arg)
 		status->recorded |= BIT(disk);
 	if (info->state == DST_NODE_STATE_OUTDATED || info->state == DST_NODE_STATE_SYNCING)
 		status->outdated |= BIT(disk);
+	if (info->needed)
+		status->needed |= BIT(disk);
 	if (info->state == DST_NODE_STATE_IN_SYNC)
 		status->in_sync |= BIT(disk);
 	if (info->state == DST_NODE_STATE_IN_SYNC && !*info->reason)
