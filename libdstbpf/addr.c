@@ -94,6 +94,19 @@ static int parse_port(struct dst_handle *handle, const struct parts *parts, unsi
 	return 0;
 }
 
+/* Keeps the name of a host, so that it can be looked up again. TLS may have set another one. */
+static void keep_name(const char *host, struct dst_addr *addr)
+{
+	struct addrinfo hints = { .ai_flags = AI_NUMERICHOST }, *found;
+
+	if (!getaddrinfo(host, NULL, &hints, &found)) {
+		freeaddrinfo(found);
+	} else if (strlen(host) < sizeof(addr->host) && (!*addr->host || !strcmp(addr->host, host))) {
+		strcpy(addr->host, host);
+		addr->resolve = true;
+	}
+}
+
 static int parse_tcp(struct dst_handle *handle, const struct parts *parts, bool listening,
 		     struct dst_addr *addr)
 {
@@ -120,6 +133,8 @@ static int parse_tcp(struct dst_handle *handle, const struct parts *parts, bool 
 	addr->len = found->ai_addrlen;
 	memcpy(&addr->ss, found->ai_addr, found->ai_addrlen);
 	freeaddrinfo(found);
+	if (!listening)
+		keep_name(parts->host, addr);
 	return 0;
 }
 
@@ -227,7 +242,7 @@ static void add_scope(const struct sockaddr_in6 *in6, char *host, size_t size)
 		snprintf(host + len, size - len, "%%%u", in6->sin6_scope_id);
 }
 
-/* @host is the numeric address in the text so far. */
+/* @host is the one in the text so far. */
 static void add_tls_query(struct dst_addr *addr, const char *host)
 {
 	size_t len = strlen(addr->text);
@@ -247,9 +262,15 @@ static void make_text(struct dst_addr *addr)
 	const struct sockaddr_in6 *in6 = (const void *)&addr->ss;
 	const struct sockaddr_vm *vm = (const void *)&addr->ss;
 	const struct sockaddr_un *un = (const void *)&addr->ss;
-	char host[INET6_ADDRSTRLEN + IF_NAMESIZE] = "";
+	char host[sizeof(addr->host)] = "";
 
-	switch (addr->ss.ss_family) {
+	switch (addr->resolve ? AF_UNSPEC : addr->ss.ss_family) {
+	case AF_UNSPEC:
+		strcpy(host, addr->host);
+		/* The port is at the same place in both families. */
+		snprintf(addr->text, sizeof(addr->text), "%s://%s:%u%s%s", scheme, host,
+			 ntohs(in->sin_port), slash, addr->export_name);
+		break;
 	case AF_INET:
 		inet_ntop(AF_INET, &in->sin_addr, host, sizeof(host));
 		snprintf(addr->text, sizeof(addr->text), "%s://%s:%u%s%s", scheme, host,
@@ -401,6 +422,7 @@ bool dsti_put_addr(struct nlmsghdr *nlh, size_t size, uint16_t type, const struc
 	if (!nest || !mnl_attr_put_u32_check(nlh, size, DST_A_ADDR_TRANSPORT, addr->transport) ||
 	    !mnl_attr_put_strz_check(nlh, size, DST_A_ADDR_KEY, addr->key) ||
 	    !mnl_attr_put_strz_check(nlh, size, DST_A_ADDR_HOST, addr->host) ||
+	    (addr->resolve && !mnl_attr_put_check(nlh, size, DST_A_ADDR_RESOLVE, 0, NULL)) ||
 	    !mnl_attr_put_check(nlh, size, DST_A_ADDR_SOCKADDR, addr->len, &addr->ss))
 		return false;
 	mnl_attr_nest_end(nlh, nest);
@@ -433,6 +455,7 @@ static int get_addr(struct dst_handle *handle, const struct nlattr *nest, const 
 	(*addr)->transport = transport;
 	snprintf((*addr)->key, sizeof((*addr)->key), "%s", dsti_str(tb[DST_A_ADDR_KEY]));
 	snprintf((*addr)->host, sizeof((*addr)->host), "%s", dsti_str(tb[DST_A_ADDR_HOST]));
+	(*addr)->resolve = tb[DST_A_ADDR_RESOLVE];
 	make_text(*addr);
 	return 0;
 }

@@ -43,7 +43,8 @@ struct dst_addr {
 	char export_name[DST_EXPORT_NAME_MAX + 1];
 	char key[DST_KEY_NAME_MAX + 1];	/* with TLS: the pre-shared key, or empty */
 	char host[65];			/* with TLS: the name in the certificate of the target */
-	char text[256];
+	bool resolve;			/* @ss was looked up by @host */
+	char text[320];
 };
 
 /* handle.c: dsti_error() sets the error and returns @err */

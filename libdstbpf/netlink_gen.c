@@ -13,6 +13,7 @@ static const struct dsti_attr_name addr_names[] = {
 	{ DST_A_ADDR_SOCKADDR, "sockaddr", NULL },
 	{ DST_A_ADDR_KEY, "key", NULL },
 	{ DST_A_ADDR_HOST, "host", NULL },
+	{ DST_A_ADDR_RESOLVE, "resolve", NULL },
 	{ 0 },
 };
 
@@ -112,6 +113,8 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_LOST, "lost", NULL },
 	{ DST_A_VOLUME_LOST_OFFSET, "lost-offset", NULL },
 	{ DST_A_VOLUME_LOST_LENGTH, "lost-length", NULL },
+	{ DST_A_VOLUME_UNATTENDED, "unattended", NULL },
+	{ DST_A_VOLUME_KEY, "key", NULL },
 	{ 0 },
 };
 

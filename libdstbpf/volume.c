@@ -39,6 +39,7 @@ struct dst_volume_spec {
 	bool no_wait;
 	bool has_grace;
 	uint32_t grace_ms;
+	char key[DST_KEY_NAME_MAX + 1];
 	bool checksum;
 	bool data_digest;
 	uint32_t nr_params;
@@ -59,6 +60,8 @@ int dst_volume_spec__new(struct dst_handle *handle, const char *name, const char
 		err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
 	if (!err && policy)
 		err = dsti_check_name(handle, "policy", policy, DST_POLICY_NAME_MAX);
+	if (!err && known.key)
+		err = dsti_check_name(handle, "key", known.key, DST_KEY_NAME_MAX);
 	if (err)
 		return err;
 	spec = calloc(1, sizeof(*spec));
@@ -67,6 +70,7 @@ int dst_volume_spec__new(struct dst_handle *handle, const char *name, const char
 	spec->handle = handle;
 	strcpy(spec->name, name);
 	strcpy(spec->policy, policy ? policy : "");
+	strcpy(spec->key, known.key ? known.key : "");
 	spec->read_only = known.read_only;
 	spec->shared = known.shared;
 	spec->connections = known.connections;
@@ -182,6 +186,8 @@ static bool put_spec(struct nlmsghdr *nlh, size_t size, const struct dst_volume_
 	mnl_attr_put_strz(nlh, DST_A_VOLUME_NAME, spec->name);
 	if (*spec->policy)
 		mnl_attr_put_strz(nlh, DST_A_VOLUME_POLICY, spec->policy);
+	if (*spec->key)
+		mnl_attr_put_strz(nlh, DST_A_VOLUME_KEY, spec->key);
 	if (spec->has_uuid)
 		mnl_attr_put(nlh, DST_A_VOLUME_UUID, sizeof(spec->uuid), spec->uuid);
 	put_flag(nlh, DST_A_VOLUME_READ_ONLY, spec->read_only);
@@ -224,6 +230,7 @@ static int make(struct dst_handle *handle, uint8_t cmd, const struct dst_volume_
 	put_flag(nlh, DST_A_VOLUME_DEGRADED, opts->degraded);
 	put_flag(nlh, DST_A_VOLUME_RESCUE, opts->rescue);
 	put_flag(nlh, DST_A_VOLUME_TAKEOVER, opts->takeover);
+	put_flag(nlh, DST_A_VOLUME_UNATTENDED, opts->unattended);
 	if (!put_spec(nlh, size, spec)) {
 		free(nlh);
 		return dsti_error(handle, -E2BIG, "the description of the volume is too long");

@@ -97,6 +97,8 @@ int dstb_netlink_addr_get(const struct nlattr *nest, struct dstb_addr *addr,
 		nla_strscpy(addr->key, tb[DST_A_ADDR_KEY], sizeof(addr->key));
 	if (tb[DST_A_ADDR_HOST])
 		nla_strscpy(addr->host, tb[DST_A_ADDR_HOST], sizeof(addr->host));
+	addr->resolve = nla_get_flag(tb[DST_A_ADDR_RESOLVE]) &&
+			dstb_name_len(addr->host, sizeof(addr->host));
 	err = dstb_addr_check(addr, extack);
 	if (err)
 		NL_SET_BAD_ATTR(extack, tb[DST_A_ADDR_SOCKADDR]);
@@ -112,6 +114,7 @@ int dstb_netlink_addr_put(struct sk_buff *skb, int type, const struct dstb_addr 
 	if (nla_put_u32(skb, DST_A_ADDR_TRANSPORT, addr->transport) ||
 	    (addr->key[0] && nla_put_string(skb, DST_A_ADDR_KEY, addr->key)) ||
 	    (addr->host[0] && nla_put_string(skb, DST_A_ADDR_HOST, addr->host)) ||
+	    (addr->resolve && nla_put_flag(skb, DST_A_ADDR_RESOLVE)) ||
 	    nla_put(skb, DST_A_ADDR_SOCKADDR, addr->len, &addr->ss)) {
 		nla_nest_cancel(skb, nest);
 		return -EMSGSIZE;

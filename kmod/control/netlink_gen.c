@@ -32,11 +32,12 @@ static const struct netlink_range_validation dstb_a_stats_count_ms_range = {
 };
 
 /* Common nested types */
-const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_HOST + 1] = {
+const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_RESOLVE + 1] = {
 	[DST_A_ADDR_TRANSPORT] = NLA_POLICY_MAX(NLA_U32, 4),
 	[DST_A_ADDR_SOCKADDR] = NLA_POLICY_MAX_LEN(128),
 	[DST_A_ADDR_KEY] = { .type = NLA_NUL_STRING, .len = 31, },
 	[DST_A_ADDR_HOST] = { .type = NLA_NUL_STRING, .len = 64, },
+	[DST_A_ADDR_RESOLVE] = { .type = NLA_FLAG, },
 };
 
 const struct nla_policy dstb_node_nl_policy[DST_A_NODE_FLAPPING + 1] = {
@@ -107,7 +108,7 @@ static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_DATA_DI
 };
 
 /* DST_CMD_VOLUME_ASSEMBLE - do */
-static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_DATA_DIGEST + 1] = {
+static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_KEY + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
@@ -120,6 +121,8 @@ static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_DATA_
 	[DST_A_VOLUME_CHECKSUM] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_RESCUE] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_DATA_DIGEST] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_UNATTENDED] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_KEY] = { .type = NLA_NUL_STRING, .len = 31, },
 };
 
 /* DST_CMD_VOLUME_SUSPEND - do */
@@ -285,7 +288,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_assemble_doit,
 		.policy		= dstb_volume_assemble_nl_policy,
-		.maxattr	= DST_A_VOLUME_DATA_DIGEST,
+		.maxattr	= DST_A_VOLUME_KEY,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{

@@ -13,7 +13,7 @@
 #include "uapi/dst_netlink.h"
 
 /* Common nested types */
-extern const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_HOST + 1];
+extern const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_RESOLVE + 1];
 extern const struct nla_policy dstb_node_nl_policy[DST_A_NODE_FLAPPING + 1];
 extern const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1];
 extern const struct nla_policy dstb_rule_nl_policy[DST_A_RULE_NAME + 1];

@@ -6,10 +6,12 @@
 #include <linux/netlink.h>
 #include <linux/slab.h>
 #include <linux/spinlock.h>
+#include <linux/utsname.h>
 #include <net/genetlink.h>
 #include <net/sock.h>
 
 #include "control/netlink.h"
+#include "lib/name.h"
 #include "policy/policy.h"
 #include "volume/volume.h"
 
@@ -68,6 +70,27 @@ static int check_io_timeout(struct genl_info *info)
 	return dstb_attr_error(info->extack, attr, -ERANGE, "the I/O timeout must be at least 1 s");
 }
 
+/* The superblocks can store only some names. Others stay empty. */
+static void get_host(char host[DSTB_HOST_LEN])
+{
+	strscpy(host, utsname()->nodename, DSTB_HOST_LEN);
+	if (!dstb_name_len(host, DSTB_HOST_LEN) || host[0] == '.')
+		host[0] = 0;
+}
+
+/* Without the attribute, the key of a given node is the best guess. */
+static int parse_key(const struct nlattr *attr, struct dstb_volume_config *cfg,
+		     struct netlink_ext_ack *extack)
+{
+	u32 i;
+
+	if (attr)
+		return dstb_netlink_name(attr, "key", cfg->key, sizeof(cfg->key), extack);
+	for (i = 0; i < cfg->nr_nodes && !cfg->key[0]; i++)
+		strscpy(cfg->key, cfg->nodes[i].addr.key);
+	return 0;
+}
+
 /* Parses the attributes that "create" and "assemble" share. */
 static int parse_common(struct genl_info *info, bool assemble, struct dstb_volume_config *cfg)
 {
@@ -80,6 +103,7 @@ static int parse_common(struct genl_info *info, bool assemble, struct dstb_volum
 		err = dstb_netlink_nodes(info, assemble, cfg) ?: check_io_timeout(info);
 	if (err)
 		return err;
+	get_host(cfg->host);
 	cfg->opts.open_mode = attrs[DST_A_VOLUME_TAKEOVER] ? DSTB_OPEN_TAKEOVER : DSTB_OPEN_IF_FREE;
 	cfg->opts.connections = dstb_netlink_u32(attrs[DST_A_VOLUME_CONNECTIONS], 0);
 	cfg->opts.io_timeout_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_IO_TIMEOUT_MS], 0);
@@ -138,7 +162,9 @@ static int parse_assemble(struct genl_info *info, struct dstb_volume_config *cfg
 		cfg->risk = DSTB_RISK_RESCUE;
 	else if (info->attrs[DST_A_VOLUME_DEGRADED])
 		cfg->risk = DSTB_RISK_DEGRADED;
-	return parse_common(info, true, cfg);
+	cfg->unattended = nla_get_flag(info->attrs[DST_A_VOLUME_UNATTENDED]);
+	return parse_common(info, true, cfg) ?:
+	       parse_key(info->attrs[DST_A_VOLUME_KEY], cfg, info->extack);
 }
 
 /* A volume that was stopped meanwhile has no disk. The command then succeeds without a reply. */

@@ -95,6 +95,15 @@ static void put_node(struct dst_disk_node *disk, const struct dstb_super_node *n
 	disk->weight = cpu_to_le32(node->weight);
 	disk->zone = cpu_to_le32(node->zone);
 	disk->outdated = cpu_to_le32(node->outdated);
+	disk->location = node->location;
+}
+
+static void put_roles(struct dst_disk_super *disk, const struct dstb_super *super)
+{
+	disk->failover_ms = cpu_to_le32(super->failover_ms);
+	disk->mode = cpu_to_le32(super->shared ? DST_DISK_SHARED : 0);
+	disk->primary.node = cpu_to_le64(super->primary_node);
+	put_name(disk->primary.host, super->primary_host, sizeof(disk->primary.host));
 }
 
 static void put_label(struct dst_disk_super *disk, const struct dstb_label *label)
@@ -177,6 +186,7 @@ u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 	for (i = 0; i < super->label.record.nr; i++)
 		put_node(&disk->nodes[i], &super->nodes[i]);
 	put_label(disk, &super->label);
+	put_roles(disk, super);
 	put_lost(disk, super);
 	disk->crc = cpu_to_le32(crc_of(disk, bytes));
 	return bytes;
@@ -239,9 +249,10 @@ static const char *check_unused(const struct dst_disk_super *disk)
 {
 	u32 nr_nodes = le32_to_cpu(disk->nr_nodes), nr_params = le32_to_cpu(disk->nr_params), i;
 
-	if (le32_to_cpu(disk->flags) & ~DST_DISK_CLEAN)
+	if (le32_to_cpu(disk->flags) & ~DST_DISK_CLEAN ||
+	    le32_to_cpu(disk->mode) & ~DST_DISK_SHARED)
 		return "unknown flag";
-	if (!is_zero(disk->reserved2, sizeof(disk->reserved2)))
+	if (disk->primary.reserved)
 		return "reserved field not zero";
 	if (!is_zero(&disk->params[nr_params],
 		     (DST_DISK_MAX_PARAMS - nr_params) * sizeof(disk->params[0])))
@@ -265,6 +276,15 @@ static void get_node(struct dstb_super_node *node, const struct dst_disk_node *d
 	node->weight = le32_to_cpu(disk->weight);
 	node->zone = le32_to_cpu(disk->zone);
 	node->outdated = le32_to_cpu(disk->outdated);
+	node->location = disk->location;
+}
+
+static void get_roles(struct dstb_super *super, const struct dst_disk_super *disk)
+{
+	super->failover_ms = le32_to_cpu(disk->failover_ms);
+	super->shared = le32_to_cpu(disk->mode) & DST_DISK_SHARED;
+	super->primary_node = le64_to_cpu(disk->primary.node);
+	memcpy(super->primary_host, disk->primary.host, sizeof(super->primary_host));
 }
 
 static void get_label(struct dstb_label *label, const struct dst_disk_super *disk)
@@ -329,6 +349,7 @@ static void get_super(struct dstb_super *super, const struct dst_disk_super *dis
 	super->scrub.skipped = le64_to_cpu(disk->scrub.skipped);
 	super->scrub.unreadable = le64_to_cpu(disk->scrub.unreadable);
 	get_label(&super->label, disk);
+	get_roles(super, disk);
 	get_lost(super, disk);
 	for (i = 0; i < super->nr_params; i++) {
 		memcpy(super->params[i].name, disk->params[i].name, sizeof(super->params[i].name));
@@ -346,6 +367,32 @@ static bool is_name(const char *s, size_t size)
 	size_t len = dstb_name_len(s, size);
 
 	return len && is_zero(s + len, size - len) && strcmp(s, ".") && strcmp(s, "..");
+}
+
+static bool is_host(const char *s)
+{
+	/* A host has at most 64 characters. */
+	return is_zero(s, DST_DISK_HOST) || (is_name(s, DST_DISK_HOST) && !s[64]);
+}
+
+static bool is_location(const struct dst_disk_location *at)
+{
+	if (at->transport == DST_DISK_NOWHERE)
+		return is_zero(at, sizeof(*at));
+	return at->transport <= DST_DISK_MPTCP && at->port && is_host(at->host) &&
+	       !(at->flags & ~(at->host[0] ? DST_DISK_RESOLVE : 0)) &&
+	       is_name(at->export, sizeof(at->export));
+}
+
+static const char *check_roles(const struct dstb_super *super)
+{
+	if (!is_host(super->primary_host))
+		return "invalid name of the primary";
+	if (!super->failover_ms)
+		return super->shared ? "shared without failover" : NULL;
+	if (super->failover_ms < DST_DISK_MIN_FAILOVER || super->failover_ms > DST_DISK_MAX_FAILOVER)
+		return "failover time out of bounds";
+	return NULL;
 }
 
 static const char *check_names(const struct dstb_super *super)
@@ -436,6 +483,8 @@ static const char *check_nodes(const struct dstb_super *super)
 				return "duplicate node uuid";
 		if (!node->weight || node->weight > MAX_WEIGHT)
 			return "weight of a node out of bounds";
+		if (!is_location(&node->location))
+			return "invalid location of a node";
 		witness = dstb_record_is_witness(&super->label.record, i);
 		if (!witness && data != i)
 			return "a witness before a node with data";
@@ -475,7 +524,7 @@ const char *dstb_disk_decode(const void *buf, u32 len, struct dstb_super *super)
 	get_super(super, disk);
 	if (is_zero(super->volume, sizeof(super->volume)))
 		return "no volume uuid";
-	why = check_names(super) ?: check_geometry(super) ?: check_lost(super);
+	why = check_names(super) ?: check_geometry(super) ?: check_lost(super) ?: check_roles(super);
 	return why ?: dstb_disk_check_label(&super->label) ?: check_nodes(super);
 }
 

@@ -14,6 +14,7 @@ struct dstb_super_node {
 	u32 weight;
 	u32 zone;
 	u32 outdated;			/* see struct dst_disk_node */
+	struct dst_disk_location location;
 };
 
 /* A parameter of the policy. */
@@ -37,7 +38,7 @@ struct dstb_super_lost {
 	u64 sectors;
 };
 
-/* A struct dst_disk_super in the CPU's byte order. With about 20 KiB, it is not for the stack. */
+/* A struct dst_disk_super in the CPU's byte order. With about 70 KiB, it is not for the stack. */
 struct dstb_super {
 	u64 sequence;
 	u64 compat;
@@ -53,6 +54,10 @@ struct dstb_super {
 	u64 capacity;
 	u32 region_shift;
 	char policy[16];
+	u32 failover_ms;
+	bool shared;
+	u64 primary_node;
+	char primary_host[DST_DISK_HOST];
 	struct dstb_scrub_result scrub;
 	struct dstb_label label;
 	struct dstb_super_param params[DST_DISK_MAX_PARAMS];

@@ -241,6 +241,7 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 		return ERR_CAST(sock);
 	}
 	apply_grant(session, &w, wanted);
+	dstb_transport_get_own(sock, &session->own);
 	err = check_grant(session, extack);
 	if (err) {
 		dstb_transport_release(sock);

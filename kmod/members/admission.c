@@ -69,6 +69,7 @@ static void link_up(void *arg)
 	spin_unlock_irq(&set->lock);
 	if (up) {
 		node->disk.super_seq = a->sequence;
+		dstb_locations_update(dstb_members_of(set));
 		dstb_nodes_kick_commit(set);
 	} else {
 		node->disk.instance = instance;
@@ -137,6 +138,7 @@ static void replace_disk(void *arg)
 	if (may) {
 		uuid_gen(&node->disk.uuid);
 		export_uuid(uuid, &node->disk.uuid);
+		members->super->nodes[node->index].location = (struct dst_disk_location) {};
 		dstb_core_replace(members->set->core, node->index, dstb_disk_id(uuid));
 	}
 	spin_unlock_irq(&members->set->lock);

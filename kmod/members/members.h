@@ -186,6 +186,10 @@ int dstb_life_retire(struct dstb_node *node, struct netlink_ext_ack *extack);
 void dstb_link_connect_fn(struct work_struct *work);
 void dstb_link_close_fn(struct work_struct *work);
 
+/* locations.c */
+void dstb_locations_update(struct dstb_members *members);
+void dstb_locations_set_primary(struct dstb_members *members, const char *host);
+
 /* members.c */
 int dstb_member_init(struct dstb_members *members);
 int dstb_member_init_mirror(struct dstb_members *members);

@@ -15,7 +15,7 @@
 #include "members/members.h"
 
 #define BATCH		8U		/* disks that are written at a time, at most */
-#define BUF_BYTES	(BATCH * BLOCK)	/* for their superblocks */
+#define BUF_BYTES	(DST_DISK_SUPER_SECTORS << SECTOR_SHIFT) /* for their superblocks */
 
 /* ---- reading ---- */
 
@@ -207,7 +207,7 @@ void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u
 	super->label.promised = members->set->core->term;
 	bytes = bytes_of(super);
 	for (; nr; mios += batch, nr -= batch) {
-		batch = min(nr, BUF_BYTES / bytes);
+		batch = min3(nr, BUF_BYTES / bytes, BATCH);
 		for (i = 0; i < batch; i++) {
 			struct dstb_node *node = mios[i].node;
 

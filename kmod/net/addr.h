@@ -23,7 +23,9 @@ struct netlink_ext_ack;
  * @len:	valid bytes of @ss
  * @ss:		the family's address
  * @key:	with TLS: the name of the pre-shared key; empty for certificates
- * @host:	with TLS: the name or address that the target's certificate must have
+ * @host:	with TLS: the name or address that the target's certificate must have. Also the
+ *		name by which @ss was looked up
+ * @resolve:	@ss was looked up by @host, and may have changed since
  */
 struct dstb_addr {
 	u32 transport;
@@ -31,6 +33,7 @@ struct dstb_addr {
 	struct sockaddr_storage ss;
 	char key[DSTB_KEY_LEN];
 	char host[DSTB_HOST_LEN];
+	bool resolve;
 };
 
 int dstb_addr_check(const struct dstb_addr *addr, struct netlink_ext_ack *extack);

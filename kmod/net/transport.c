@@ -479,6 +479,18 @@ void dstb_transport_unlisten(const struct dstb_addr *addr, struct socket *sock)
 	sock_release(sock);
 }
 
+/* Gets this machine's IP address of a connection. IPv4 is mapped to IPv6. Others give zeroes. */
+void dstb_transport_get_own(const struct socket *sock, struct in6_addr *own)
+{
+	*own = (struct in6_addr) {};
+	if (sock->sk->sk_family == AF_INET)
+		ipv6_addr_set_v4mapped(sock->sk->sk_rcv_saddr, own);
+#if IS_ENABLED(CONFIG_IPV6)
+	if (sock->sk->sk_family == AF_INET6)
+		*own = sock->sk->sk_v6_rcv_saddr;
+#endif
+}
+
 /**
  * dstb_transport_get_peer() - get the address of a socket's peer
  * @sock:	a connected socket

@@ -10,6 +10,7 @@
 #include "net/addr.h"
 
 struct dstb_peer;
+struct in6_addr;
 struct net;
 struct socket;
 
@@ -21,6 +22,7 @@ void dstb_transport_unlisten(const struct dstb_addr *addr, struct socket *sock);
 bool dstb_transport_may_lend(const struct socket *sock);
 void dstb_transport_tune(struct socket *sock);
 void dstb_transport_get_peer(struct socket *sock, struct dstb_peer *peer);
+void dstb_transport_get_own(const struct socket *sock, struct in6_addr *own);
 void dstb_transport_release(struct socket *sock);
 void dstb_transport_peer_text(struct socket *sock, char *buf, size_t size);
 

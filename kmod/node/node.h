@@ -36,6 +36,8 @@ struct netlink_ext_ack;
  * @addr:	a remote node's address
  * @export:	a remote node's export
  * @dev:	the device number of @path, from dstb_node_lookup_dev(); 0: not looked up
+ * @id:		the member that is expected here; 0 if that is not known
+ * @learned:	the superblocks have named this location, not the operator
  * @weight:	relative share of data
  * @zone:	failure domain
  * @witness:	votes, holds no data; such nodes come last
@@ -45,6 +47,8 @@ struct dstb_node_config {
 	struct dstb_addr addr;
 	char export[DSTB_EXPORT_NAME_LEN];
 	dev_t dev;
+	u64 id;
+	bool learned;
 	u32 weight;
 	u32 zone;
 	bool witness;

@@ -11,7 +11,7 @@
 
 #include "lib/client.h"
 #include "net/access.h"
-#include "net/addr.h"
+#include "net/location.h"
 
 struct net;
 struct netlink_ext_ack;
@@ -80,6 +80,11 @@ void dstb_export_put(struct dstb_export *exp);
 /* export_access.c */
 int dstb_export_set_access(struct net *net, const char *name, struct dstb_access *access,
 			   bool force, struct netlink_ext_ack *extack);
+
+/* export_location.c */
+bool dstb_export_is_at(struct net *net, const struct dst_disk_location *at);
+void dstb_export_locate(struct net *net, const char *name, const struct in6_addr *own,
+			struct dst_disk_location *at);
 
 /* export_suspend.c */
 int dstb_export_suspend(struct net *net, const char *name, struct netlink_ext_ack *extack);

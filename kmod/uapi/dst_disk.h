@@ -12,7 +12,7 @@
 #include <linux/types.h>
 
 #define DST_DISK_MAGIC		"DSTSUPER"	/* 8 bytes, no terminating zero */
-#define DST_DISK_VERSION	4
+#define DST_DISK_VERSION	5
 #define DST_DISK_META_SECTORS	2048U
 /* Never used for data, because md, GPT and ZFS look for their signatures at the end of a disk. */
 #define DST_DISK_TAIL_SECTORS	2048U
@@ -35,6 +35,9 @@
 #define DST_DISK_MAX_PARAMS	16
 #define DST_DISK_SAMPLES	64
 #define DST_DISK_MAX_LOST	128
+#define DST_DISK_HOST		68	/* room for the name of a host, with a terminating zero */
+#define DST_DISK_MIN_FAILOVER	10000U	/* milliseconds */
+#define DST_DISK_MAX_FAILOVER	3600000U
 #define DST_DISK_LOST_SECTORS	64U	/* that one struct dst_disk_lost covers */
 
 /**
@@ -65,6 +68,34 @@ struct dst_disk_fork {
 /* A resync may have written to it, so its data is not from one point in time. */
 #define DST_DISK_NODE_INCONSISTENT (1U << 5)
 
+/* enum dst_disk_transport - how other machines connect to a node */
+enum dst_disk_transport {
+	DST_DISK_NOWHERE = 0,	/* they can't: it is a local disk, or has a local address */
+	DST_DISK_TCP = 1,
+	DST_DISK_TLS = 2,
+	DST_DISK_MPTCP = 3,
+};
+
+#define DST_DISK_RESOLVE	(1U << 0)	/* the address was looked up by the name of the host */
+
+/**
+ * struct dst_disk_location - where other machines reach a node. All zero: nowhere
+ * @transport:	enum dst_disk_transport
+ * @flags:	DST_DISK_RESOLVE
+ * @port:	not 0
+ * @address:	IPv6, in network byte order. IPv4 is mapped to IPv6
+ * @host:	the name of the host; with TLS, the name in its certificate. May be empty
+ * @export:	the name of the export
+ */
+struct dst_disk_location {
+	__u8 transport;
+	__u8 flags;
+	__le16 port;
+	__u8 address[16];
+	char host[DST_DISK_HOST];
+	char export[64];
+} __attribute__((packed));
+
 /**
  * struct dst_disk_node - a node of the layout
  * @uuid:	of the disk, random. Its first 8 bytes are the permanent id of the node
@@ -75,6 +106,7 @@ struct dst_disk_fork {
  * @outdated:	when it stopped being in sync, in seconds since 1970 (UTC); 0 while it is in sync
  * @gen:	the last generation that its disk is known to have stored
  * @stamp:	the last stamp that its disk is known to have stored
+ * @location:	where the primary has last found it
  */
 struct dst_disk_node {
 	__u8 uuid[16];
@@ -85,6 +117,7 @@ struct dst_disk_node {
 	__le32 outdated;
 	struct dst_disk_gen gen;
 	__le64 stamp;
+	struct dst_disk_location location;
 } __attribute__((packed));
 
 /**
@@ -139,6 +172,21 @@ struct dst_disk_lost {
 	__le64 sectors;
 } __attribute__((packed));
 
+/**
+ * struct dst_disk_primary - the machine that has made a record
+ * @node:	the id of a node that is a disk or an export of that machine; 0 if it has none
+ * @host:	its name, for the operator; may be empty
+ * @reserved:	0
+ */
+struct dst_disk_primary {
+	__le64 node;
+	char host[DST_DISK_HOST];
+	__le32 reserved;
+} __attribute__((packed));
+
+/* Each attached machine has the block device. Needs failover. */
+#define DST_DISK_SHARED		(1U << 0)
+
 /* The volume was stopped cleanly, so no bit of the bitmap stands for a write in flight. */
 #define DST_DISK_CLEAN		(1U << 0)
 
@@ -173,7 +221,9 @@ struct dst_disk_lost {
  * @promised:	this disk accepts no generation of a lower term
  * @nr_before:	@nr_nodes before a change that may not be committed yet; else 0
  * @nr_lost:	0..DST_DISK_MAX_LOST: so many struct dst_disk_lost follow @nodes
- * @reserved2:	0
+ * @failover_ms: a standby takes over when the primary has been silent for so long; 0: never
+ * @mode:	DST_DISK_SHARED
+ * @primary:	who has made this record
  * @scrub:	only for the operator; no rule of recovery uses it
  * @nodes:	the nodes of the layout, then the witnesses
  */
@@ -207,7 +257,9 @@ struct dst_disk_super {
 	__le64 promised;
 	__le32 nr_before;
 	__le32 nr_lost;
-	__u8 reserved2[8];
+	__le32 failover_ms;
+	__le32 mode;
+	struct dst_disk_primary primary;
 	struct dst_disk_scrub scrub;
 	struct dst_disk_node nodes[];
 } __attribute__((packed, aligned(8)));

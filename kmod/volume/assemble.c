@@ -8,7 +8,7 @@
  * volume is claimed.
  *
  * If a node fails one of these later steps, the attempt ends with -ERESTART. The next attempt
- * leaves that node out.
+ * leaves that node out. An attempt also ends so if the superblocks name nodes that were not given.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -158,6 +158,23 @@ static void leave_out_far_ahead(struct assembly *as)
 			  top);
 }
 
+/* Returns -ERESTART if there are more nodes to ask. Who accepts a risk must name each node. */
+static int discover(struct assembly *as, struct dstb_volume_config *cfg)
+{
+	const struct dstb_super **supers __free(kfree) =
+		kcalloc(as->nr, sizeof(*supers), GFP_KERNEL);
+	u32 i;
+
+	if (!supers)
+		return -ENOMEM;
+	if (cfg->risk || dstb_elect(&as->election, as->labels, as->nr, 0) == DSTB_NO_LABEL)
+		return 0;
+	for (i = 0; i < as->nr; i++)
+		supers[i] = as->all[i].valid ? as->all[i].super : NULL;
+	return dstb_discover(as->vol->set.client.net, cfg, supers, supers[as->election.winner]) ?
+		       -ERESTART : 0;
+}
+
 static int check_same_volume(const struct assembly *as, struct netlink_ext_ack *extack)
 {
 	u32 i, j;
@@ -271,39 +288,61 @@ static int elect(struct assembly *as, enum dstb_risk risk, struct netlink_ext_ac
 	return 0;
 }
 
-/*
- * A node with a superblock gets its index in the record. The others get the unused indices. If the
- * command names all nodes, their order is the best guess.
- */
-static int assign_indices(struct assembly *as, struct netlink_ext_ack *extack)
+/* Returns the index of the member that is expected at a node without a superblock, if it is free. */
+static u32 expected_index(const struct dstb_record *record, const unsigned long *taken, u64 id)
 {
-	const struct dstb_super *super = as->best->super;
-	DECLARE_BITMAP(taken, DST_DISK_MAX_NODES) = {};
-	u32 i, index;
+	u32 index = id ? dstb_record_find(record, id) : record->nr;
 
-	for (i = 0; i < as->nr; i++) {
-		struct dstb_candidate *c = &as->all[i];
+	return index < record->nr && !test_bit(index, taken) ? index : record->nr;
+}
 
-		if (!c->valid)
-			continue;
-		c->index = dstb_record_find(&super->label.record, c->super->label.id);
-		c->excluded = c->index == super->label.record.nr ||
-			 as->election.found[c->index] == DSTB_FOUND_DIVERGED;
-		if (c->index < super->label.record.nr)
+/* If the command names all nodes, their order is the best guess. With more, one is no member. */
+static u32 guessed_index(const struct dstb_record *record, const unsigned long *taken, u32 i,
+			 u32 given)
+{
+	if (given > record->nr)
+		return record->nr;
+	return given == record->nr && !test_bit(i, taken) ? i :
+							    find_first_zero_bit(taken, record->nr);
+}
+
+/*
+ * A node with a superblock gets its index in the record. The others get the unused indices: first
+ * those that the operator has given where the superblocks expect them, then the other given ones,
+ * then the learned ones. A saved configuration may be older than the superblocks, so there the
+ * learned ones come first. A node that is left over gets the number of members.
+ */
+static int assign_indices(struct assembly *as, const struct dstb_volume_config *cfg,
+			  struct netlink_ext_ack *extack)
+{
+	const struct dstb_record *record = &as->best->super->label.record;
+	DECLARE_BITMAP(taken, DST_DISK_MAX_NODES + 1) = {};
+	const struct dstb_node_config *node;
+	u32 given = 0, round, i;
+	struct dstb_candidate *c;
+
+	for (i = 0, c = as->all; i < as->nr; i++, c++) {
+		given += !cfg->nodes[i].learned;
+		c->index = c->valid ? dstb_record_find(record, c->super->label.id) : record->nr;
+		c->excluded = c->valid && (c->index == record->nr ||
+					   as->election.found[c->index] == DSTB_FOUND_DIVERGED);
+		__set_bit(c->index, taken);
+	}
+	for (round = 0; round < 3; round++) {
+		for (c = as->all, node = cfg->nodes; c < as->all + as->nr; c++, node++) {
+			if (c->valid || c->index < record->nr)
+				continue;
+			if (round == 1 && !node->learned)
+				c->index = guessed_index(record, taken, c - as->all, given);
+			else if (round == 2 || !node->learned || cfg->unattended)
+				c->index = expected_index(record, taken, node->id);
 			__set_bit(c->index, taken);
+		}
 	}
-	for (i = 0; i < as->nr; i++) {
-		if (as->all[i].valid)
-			continue;
-		index = i;
-		if (as->nr != super->label.record.nr || test_bit(i, taken))
-			index = find_first_zero_bit(taken, super->label.record.nr);
-		if (index >= super->label.record.nr)
+	for (c = as->all; given > record->nr && !cfg->unattended && c < as->all + given; c++)
+		if (!c->valid && c->index == record->nr)
 			return dstb_error(extack, -E2BIG, "%u nodes were given, the volume has %u",
-					  as->nr, super->label.record.nr);
-		as->all[i].index = index;
-		__set_bit(index, taken);
-	}
+					  given, record->nr);
 	return 0;
 }
 
@@ -383,11 +422,16 @@ static int leave_out_unfit(struct assembly *as)
 
 /* ---- opening for writing ---- */
 
+static bool is_other_writer(u64 term, u64 other)
+{
+	return dstb_term_above(0, term) != dstb_term_above(0, other);
+}
+
 /* Returns true if the last writer of a disk has lost the volume to the elected record's writer. */
 static bool has_old_writer(const struct assembly *as, const struct dstb_candidate *c)
 {
-	return dstb_term_above(0, c->super->label.record.gen.term) !=
-	       dstb_term_above(0, as->best->super->label.record.gen.term);
+	return is_other_writer(c->super->label.record.gen.term,
+			       as->best->super->label.record.gen.term);
 }
 
 static int acquire_all(struct assembly *as, struct dstb_volume_config *cfg,
@@ -451,6 +495,52 @@ static int leave_out_failed(struct dstb_volume *vol, const struct dstb_volume_co
 	return err;
 }
 
+/* Returns true if a disk of this machine shows that the volume has gone on without it. */
+static bool was_passed(const struct assembly *as, const struct dstb_candidate *c)
+{
+	const struct dstb_record *record = &as->best->super->label.record;
+	const struct dstb_label *label = &c->super->label;
+
+	if (label->promised < record->gen.term && is_other_writer(label->promised, record->gen.term))
+		return true;
+	/* It was rolled back, or it is the clone of a disk that has been used since. */
+	return as->election.found[c->index] == DSTB_FOUND_INVALID &&
+	       label->stamp != DSTB_NO_STAMP &&
+	       !(record->entries[c->index].flags & DST_DISK_NODE_INVALID);
+}
+
+static bool was_last_primary(const struct assembly *as, const char *host)
+{
+	const struct dstb_super *super = as->best->super;
+	u32 own = dstb_record_find(&super->label.record, super->primary_node);
+	const struct dstb_candidate *c, *home = NULL;
+	bool remote = false;
+
+	for (c = as->all; c < as->all + as->nr; c++) {
+		remote |= c->node && !c->node->config.path[0];
+		if (c->node && c->index == own)
+			home = c;
+	}
+	if (!remote)
+		return true;
+	if (home && !home->node->config.path[0])
+		return false;
+	return home && home->valid ? !was_passed(as, home) : !strcmp(super->primary_host, host);
+}
+
+/* A former primary and a clone have a saved configuration, too. Only a person can tell them apart. */
+static int check_last_primary(const struct assembly *as, const struct dstb_volume_config *cfg,
+			      struct netlink_ext_ack *extack)
+{
+	const char *host = as->best->super->primary_host;
+
+	if (!cfg->unattended || was_last_primary(as, cfg->host))
+		return 0;
+	return dstb_error(extack, -EREMCHG,
+			  "another machine%s%s%s has used the volume since this one, or this machine is a clone or was rolled back",
+			  *host ? " (" : "", host, *host ? ")" : "");
+}
+
 /* The command succeeds, so its message is a warning. */
 static void report_rescue(const struct assembly *as, struct netlink_ext_ack *extack)
 {
@@ -502,8 +592,8 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 		return err;
 	leave_out_others(as, &cfg->uuid);
 	leave_out_far_ahead(as);
-	err = check_same_volume(as, extack) ?:
-	      elect(as, cfg->risk, extack) ?: assign_indices(as, extack) ?:
+	err = check_same_volume(as, extack) ?: discover(as, cfg) ?:
+	      elect(as, cfg->risk, extack) ?: assign_indices(as, cfg, extack) ?:
 	      dstb_volume_take_uuid(vol, as->best->super->volume, extack) ?: build_table(as) ?:
 	      leave_out_unfit(as);
 	if (err)
@@ -512,7 +602,8 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	err = dstb_volume_lay_out(vol, cfg, vol->members.super->fingerprint, extack) ?:
 	      check_layout(vol, extack);
 	/* Elect again with the stamps. They can be compared only when no other writer is left. */
-	err = err ?: acquire_all(as, cfg, extack) ?: elect(as, cfg->risk, extack);
+	err = err ?: acquire_all(as, cfg, extack) ?: elect(as, cfg->risk, extack) ?:
+	      check_last_primary(as, cfg, extack);
 	if (err)
 		return err;
 	if (as->election.rescued)
@@ -592,6 +683,7 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 	if (vol->set.map.layout.copies > 1)
 		err = dstb_member_init_mirror(&vol->members) ?: read_bitmaps(vol, extack);
 	vol->members.degraded_ok = cfg->risk;
+	dstb_locations_set_primary(&vol->members, cfg->host);
 	err = err ?: dstb_member_first_commit(&vol->members, extack);
 	return err ? leave_out_failed(vol, cfg, err) : 0;
 }

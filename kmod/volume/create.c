@@ -138,6 +138,7 @@ int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *
 
 void dstb_super_fill_node(struct dstb_super_node *entry, const struct dstb_node *node)
 {
+	memset(entry, 0, sizeof(*entry));
 	export_uuid(entry->uuid, &node->disk.uuid);
 	entry->size = node->data_sectors;
 	entry->weight = node->config.weight;
@@ -198,7 +199,8 @@ static int begin_tracking(struct dstb_volume *vol)
 }
 
 /* Writes the bitmaps and superblocks. After a failure, the caller must call dstb_create_undo(). */
-int dstb_create_metadata(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+int dstb_create_metadata(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
+			 struct netlink_ext_ack *extack)
 {
 	int err = 0;
 	u32 i;
@@ -207,6 +209,7 @@ int dstb_create_metadata(struct dstb_volume *vol, struct netlink_ext_ack *extack
 		err = dstb_super_wipe(vol->set.nodes[i]);
 	if (!err) {
 		fill_super(vol);
+		dstb_locations_set_primary(&vol->members, cfg->host);
 		vol->wrote = true;
 		if (vol->set.map.layout.copies > 1)
 			err = begin_tracking(vol);

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Replaces the disk of a node while the volume runs.
+ * Replaces the disk of a node while the volume runs. If the new location has the node's own disk,
+ * the node only moves there, and gets what it missed.
  */
+#include <linux/netlink.h>
+
 #include "target/export.h"
 #include "volume/volume.h"
 
@@ -165,6 +168,38 @@ static void move_node(struct dstb_node *node, const struct dstb_node_config *to)
 	spin_unlock_irq(&node->lock);
 }
 
+static bool has_own_disk(struct dstb_node *node)
+{
+	struct dstb_super *theirs __free(kvfree) = kvzalloc(sizeof(*theirs), GFP_NOIO);
+	struct netlink_ext_ack ignored = {};
+	enum dstb_disk_state state;
+	const char *why;
+
+	return theirs && !dstb_node_reopen(node, DSTB_OPEN_INSPECT, &ignored) &&
+	       !dstb_super_read(node, theirs, &state, &why) && state == DSTB_DISK_VALID &&
+	       !memcmp(theirs->node, &node->disk.uuid, UUID_SIZE);
+}
+
+/* Returns true if the node is away, and its own disk is at @to. It then has that location. */
+static bool follow_disk(struct dstb_node *node, const struct dstb_node_config *to,
+			const struct dstb_node_config *old)
+{
+	bool same;
+
+	guard(mutex)(&node->life->lock);
+	if (READ_ONCE(node->up) || READ_ONCE(node->set->client.dead))
+		return false;
+	node->ops->close(node);
+	move_node(node, to);
+	same = has_own_disk(node);
+	node->ops->close(node);
+	if (same)
+		dstb_life_command(node, DSTB_ON_RESUME, "");
+	else
+		move_node(node, old);
+	return same;
+}
+
 /* Checks the votes first: another machine must not be able to form a quorum with the old disk. */
 static int give_up_node(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
@@ -186,10 +221,13 @@ int dstb_replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg
 	int err;
 
 	old.dev = node->local.dev;
+	err = dstb_check_location(vol, node, cfg, extack);
+	if (err || (!overwrite && follow_disk(node, cfg, &old)))
+		return err;
 	if (!node->config.witness && !vol->set.has_bitmap)
 		return dstb_error(extack, -EINVAL, "no other node has the data of node %u",
 				  node->index);
-	err = dstb_check_location(vol, node, cfg, extack) ?: give_up_node(node, extack);
+	err = give_up_node(node, extack);
 	if (err)
 		return err;
 	guard(mutex)(&node->life->lock);

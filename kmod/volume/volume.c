@@ -266,7 +266,7 @@ static int volume_build(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 		err = join_workers(&vol->set) ?: dstb_io_init(&vol->path);
 	if (!err && vol->set.opts.metadata)
 		err = vol->members.assembled ? dstb_assemble_metadata(vol, cfg, extack) :
-		      dstb_create_metadata(vol, extack);
+		      dstb_create_metadata(vol, cfg, extack);
 	if (!err)
 		err = open_disk(vol, extack);
 	if (err && vol->set.opts.metadata && !vol->members.assembled)
@@ -414,7 +414,7 @@ int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assem
 {
 	int err;
 
-	cfg->left_out = kvcalloc(cfg->nr_nodes, sizeof(*cfg->left_out), GFP_KERNEL);
+	cfg->left_out = kvcalloc(DSTB_MAX_NODES, sizeof(*cfg->left_out), GFP_KERNEL);
 	if (!cfg->left_out)
 		return -ENOMEM;
 	/* A node that fails a step counts as missing, and the election runs again. */

@@ -32,12 +32,15 @@ struct dstb_left_out {
  * @opts:	how the volume uses its nodes
  * @overwrite:	accept disks that are not blank
  * @risk:	what an assembly may lose
+ * @unattended:	no person has asked for the assembly, so this machine must have been the last primary
+ * @host:	the name of this machine; valid or empty
+ * @key:	for nodes with TLS that the superblocks name: the pre-shared key, or empty
  * @grace_given: use the grace time in @opts instead of the default
  * @nr_params:	length of @params
  * @params:	parameters of the policy
  * @nr_nodes:	1..DSTB_MAX_NODES
  * @nodes:	for a creation: at least one node with data, then the witnesses. The caller checks
- *		this, and that only a volume with metadata has witnesses
+ *		this. Has room for DSTB_MAX_NODES: an assembly adds those that the superblocks name
  * @left_out:	for each of @nodes, why the assembly goes on without it
  * @changes:	how often the assembly has begun again, because a superblock had changed
  */
@@ -48,6 +51,9 @@ struct dstb_volume_config {
 	struct dstb_options opts;
 	bool overwrite;
 	enum dstb_risk risk;
+	bool unattended;
+	char host[DSTB_HOST_LEN];
+	char key[DSTB_KEY_LEN];
 	bool grace_given;
 	u32 nr_params;
 	struct dstb_param params[DSTB_MAX_PARAMS];
@@ -200,8 +206,13 @@ void dstb_super_fill_params(struct dstb_super *super, const struct dstb_mapping 
 int dstb_volume_check_links(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 		      struct netlink_ext_ack *extack);
-int dstb_create_metadata(struct dstb_volume *vol, struct netlink_ext_ack *extack);
+int dstb_create_metadata(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
+			 struct netlink_ext_ack *extack);
 void dstb_create_undo(struct dstb_volume *vol);
+
+/* discover.c */
+bool dstb_discover(struct net *net, struct dstb_volume_config *cfg,
+		   const struct dstb_super *const *supers, const struct dstb_super *latest);
 
 /* volume.c */
 void dstb_volume_put(struct dstb_volume *vol);

@@ -113,11 +113,13 @@ load ../lib/members
 	dstctl config restore "$BATS_TEST_TMPDIR/config"
 	in_sync v
 	stop v
-	# If config restore can't read the superblocks, its error message at least names the likely cause.
+	# The same, if only the kernel can read the superblocks.
 	for name in a b; do exported $name /dev/$name; done
 	jq '(.volumes[].nodes[] | select(.where | startswith("/dev/"))).where |= sub("/dev/"; "export:")' "$BATS_TEST_TMPDIR/config" \
 		> "$BATS_TEST_TMPDIR/exports"
-	refused "Was a node removed after the last save" dstctl config restore "$BATS_TEST_TMPDIR/exports"
+	dstctl config restore "$BATS_TEST_TMPDIR/exports"
+	in_sync v
+	stop v
 }
 
 # Guards against: config save omits the policy, and DST can't assemble the volume at the next boot.

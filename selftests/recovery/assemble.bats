@@ -71,6 +71,7 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	stop v
 	same_bytes /dev/a /dev/b "$(data_bytes /dev/a)"
 	same_bytes /dev/a /dev/c "$(data_bytes /dev/a)"
+	unexport c
 	refused "only 1 of 3 nodes" dstctl volume assemble v /dev/b
 	again v --degraded /dev/b
 	got "$new" /dev/dst/v
@@ -229,6 +230,7 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	in_sync v
 	stop v
 	got "$new" /dev/b 3
+	unexport b
 	refused "only 1 of 2 nodes" dstctl volume assemble v /dev/a
 }
 

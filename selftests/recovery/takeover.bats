@@ -110,6 +110,7 @@ two_machines() {
 	done
 	at_most 5 dd if=/dev/zero of=/dev/dst0 count=1 oflag=direct
 	# This one has ended both sessions and stored its promise. It dies while it waits for the lease.
+	dst export set a --allow 127.0.0.1
 	background eval 'ns=far dst volume assemble v --takeover export:b export:w'
 	sleep 2
 	in_ns far dstctl export remove --force w

@@ -13,7 +13,8 @@
 
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512)
 #define AREA_BYTES	(DST_DISK_COPIES * COPY_BYTES)
-#define HEAD_BYTES	1536
+#define HEAD_BYTES	1616
+#define NODE_BYTES	216
 #define MIB		2048ULL /* in sectors */
 #define ARRAY_SIZE(a)	(sizeof(a) / sizeof((a)[0]))
 
@@ -59,6 +60,10 @@ static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequ
 	super->capacity = 1000 * MIB;
 	super->region_shift = 12;
 	strcpy(super->policy, "mirror");
+	super->failover_ms = 15000;
+	super->shared = true;
+	super->primary_node = 0xa0a0a0a0a0a0a000;
+	strcpy(super->primary_host, "alpha");
 	super->label.promised = 8;
 	super->label.stamp = DSTB_NO_STAMP;
 	super->label.record.gen = (struct dstb_gen) { 7, 5 };
@@ -78,6 +83,9 @@ static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequ
 		node->size = 1000 * MIB + i;
 		node->weight = 100 + i;
 		node->zone = i;
+		node->location = (struct dst_disk_location) {
+			DST_DISK_TLS, DST_DISK_RESOLVE, cpu_to_le16(7700), { 0x20, i }, "beta", "disk",
+		};
 		entry->id = dstb_disk_id(node->uuid);
 		entry->flags = i && i == nr_nodes - 1 ? DST_DISK_NODE_WITNESS :
 							DST_DISK_NODE_IN_SYNC;
@@ -106,7 +114,7 @@ static void format(void)
 
 	CHECK(~crc32c(~0U, "123456789", 9) == 0xe3069283, "not crc32c");
 	CHECK(sizeof(*disk) == HEAD_BYTES, "%zu", sizeof(*disk));
-	CHECK(sizeof(struct dst_disk_node) == 64, "%zu", sizeof(struct dst_disk_node));
+	CHECK(sizeof(struct dst_disk_node) == NODE_BYTES, "%zu", sizeof(struct dst_disk_node));
 	CHECK(offsetof(struct dst_disk_super, volume) == 56, "volume");
 	CHECK(offsetof(struct dst_disk_super, capacity) == 144, "capacity");
 	CHECK(offsetof(struct dst_disk_super, gen) == 176, "gen");
@@ -116,8 +124,8 @@ static void format(void)
 
 	fill(&good, 2, 1, 7);
 	bytes = dstb_disk_encode(&good, image.bytes);
-	CHECK(bytes == HEAD_BYTES + 2 * 64, "%u bytes", bytes);
-	CHECK(!memcmp(image.bytes, "DSTSUPER\4\0\0\0\200\6\0\0", 16), "head");
+	CHECK(bytes == HEAD_BYTES + 2 * NODE_BYTES, "%u bytes", bytes);
+	CHECK(!memcmp(image.bytes, "DSTSUPER\5\0\0\0\0\10\0\0", 16), "head");
 	CHECK(image.bytes[24] == 7, "sequence");
 	bytes = disk->crc;
 	mend(image.bytes);
@@ -192,8 +200,8 @@ static const struct damage damages[] = {
 	{ AT(bytes), 4, 0, NULL, "length out of bounds" },
 	{ AT(bytes), 4, HEAD_BYTES - 1, NULL, "length out of bounds" },
 	{ AT(bytes), 4, HEAD_BYTES, NULL, "length does not fit the number of nodes" },
-	{ AT(bytes), 4, HEAD_BYTES + 3 * 64 - 1, NULL, "length does not fit the number of nodes" },
-	{ AT(bytes), 4, HEAD_BYTES + 3 * 64 + 1, NULL, "length does not fit the number of nodes" },
+	{ AT(bytes), 4, HEAD_BYTES + 3 * NODE_BYTES - 1, NULL, "length does not fit the number of nodes" },
+	{ AT(bytes), 4, HEAD_BYTES + 3 * NODE_BYTES + 1, NULL, "length does not fit the number of nodes" },
 	{ AT(bytes), 4, COPY_BYTES, NULL, "length does not fit the number of nodes" },
 	{ AT(bytes), 4, COPY_BYTES + 1, NULL, "length out of bounds" },
 	{ AT(bytes), 4, ~0U, NULL, "length out of bounds" },
@@ -262,10 +270,20 @@ static const struct damage damages[] = {
 	{ AT(region_shift), 4, ~0U, NULL, "region size out of bounds" },
 	{ AT(data_offset), 4, 2047, NULL, "the data area overlaps the metadata" },
 	{ AT(data_offset), 4, 4096, NULL, "needs a newer DST" },
-	{ AT(reserved2[0]), 1, 1, NULL, "reserved field not zero" },
+	{ AT(failover_ms), 4, 9999, NULL, "failover time out of bounds" },
+	{ AT(failover_ms), 4, 3600001, NULL, "failover time out of bounds" },
+	{ AT(failover_ms), 4, 0, NULL, "shared without failover" },
+	{ AT(mode), 4, 3, NULL, "unknown flag" },
+	{ AT(primary.host), 8, 0, "a b", "invalid name of the primary" },
+	{ AT(nodes[1].location.transport), 1, 0, NULL, "invalid location of a node" },
+	{ AT(nodes[1].location.transport), 1, 4, NULL, "invalid location of a node" },
+	{ AT(nodes[1].location.flags), 1, 2, NULL, "invalid location of a node" },
+	{ AT(nodes[1].location.port), 2, 0, NULL, "invalid location of a node" },
+	{ AT(nodes[1].location.host), 8, 0, NULL, "invalid location of a node" },
+	{ AT(nodes[1].location.export), 8, 0, "a/b", "invalid location of a node" },
 	{ AT(nr_lost), 4, 1, NULL, "length does not fit the number of nodes" },
 	{ AT(nr_lost), 4, DST_DISK_MAX_LOST + 1, NULL, "number of lost sectors out of bounds" },
-	{ AT(reserved2[7]), 1, 0x80, NULL, "reserved field not zero" },
+	{ AT(primary.reserved), 4, 0x80, NULL, "reserved field not zero" },
 	{ AT(scrub.differing), 8, 4, NULL, NULL },
 	{ AT(policy), 16, 0, NULL, "invalid policy name" },
 	{ AT(policy), 16, 'x', NULL, "invalid policy name" },

@@ -22,6 +22,8 @@ static const char no_wait_help[] =
 	"requests fail at once if they would wait for a node or for a quorum";
 static const char grace_help[] =
 	"how long writes wait for a lost node, 0 to 3600 (default 5 for a mirror, else 30)";
+static const char key_help[] =
+	"the pre-shared key for nodes with TLS that are not given (default: certificates)";
 static const char checksum_help[] = "a resync compares checksums, and copies only what differs";
 static const char data_digest_help[] =
 	"checksum the data to and from remote nodes, and send damaged data again";
@@ -51,6 +53,7 @@ static const struct option_def volume_assemble_options[] = {
 	  .help = "start it from disks that mix old and new data. CHECK ITS CONTENTS THEN" },
 	{ .name = "degraded",
 	  .help = "assemble it without a quorum, or from one outdated copy. NEW DATA MAY BE LOST" },
+	{ .name = "key", .arg = "NAME", .help = key_help },
 	{ .name = "takeover", .help = "end the access of the machine that has the volume now" },
 	{ .name = "connections", .arg = "NUMBER", .help = connections_help },
 	{ .name = "io-timeout", .arg = "SECONDS", .help = io_timeout_help },
@@ -207,7 +210,7 @@ const struct command all_commands[] = {
 	  "create a volume. A node is a block device, or the address of an export",
 	  volume_create_options, volume_create },
 	{ "volume", "assemble", "VOL [NODE...]", 1, -1,
-	  "start a volume that was stopped", volume_assemble_options,
+	  "start a volume that was stopped. One node is enough, or none if it is here", volume_assemble_options,
 	  volume_assemble },
 	{ "volume", "stop", "VOL", 1, 1,
 	  "stop a volume. Its data stays on the nodes", volume_stop_options,

@@ -97,7 +97,8 @@ attribute-sets:
       - { name: transport, type: u32, enum: transport }
       - { name: sockaddr, type: binary, checks: { max-len: 128 }, doc: "struct sockaddr of the family" }
       - { name: key, type: string, checks: { max-len: 31 }, doc: "with TLS: the pre-shared key; without it, certificates are used" }
-      - { name: host, type: string, checks: { max-len: 64 }, doc: "with TLS: the name or address in the target's certificate" }
+      - { name: host, type: string, checks: { max-len: 64 }, doc: "with TLS: the name or address in the target's certificate. See also resolve" }
+      - { name: resolve, type: flag, doc: "sockaddr was looked up by host, and may have changed since" }
   -
     name: rule
     doc: An entry of an allow-list. Without a prefix and a name it matches any peer.
@@ -211,6 +212,8 @@ attribute-sets:
       - { name: lost, type: u64, doc: "bytes that no copy could read in a resync. Reads of them fail until they are written" }
       - { name: lost-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
       - { name: lost-length, type: u64, doc: "bytes that are lost in a row from there" }
+      - { name: unattended, type: flag, doc: "assemble only if this machine was the last primary" }
+      - { name: key, type: string, checks: { max-len: 31 }, doc: "the pre-shared key for nodes with TLS that the superblocks name; without it, certificates are used" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -319,7 +322,8 @@ operations:
       name: volume-assemble
       doc: |
         Start an existing volume from the superblocks of its nodes. EBUSY means that another machine uses it, ETXTBSY that a local
-        disk is in use, ENODATA that no copy in sync is there.
+        disk is in use, ENODATA that no copy in sync is there, EREMCHG that unattended was refused.
+        Without degraded and rescue, the nodes that the superblocks name are used, too.
         If the policy is not loaded, a reply with its name comes before the error ENOPKG. With uuid,
         the nodes must belong to that volume, and it gets the name whatever its name was.
       attribute-set: volume
@@ -327,7 +331,8 @@ operations:
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, degraded, takeover, checksum, rescue, data-digest]
+          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, degraded, takeover, checksum, rescue, data-digest,
+                       unattended, key]
         reply:
           attributes: [name, uuid, major, minor, size, policy]
     -

@@ -184,8 +184,8 @@ const struct sockaddr *dst_addr__sockaddr(const struct dst_addr *addr, size_t *l
  * dst_addr__text() - get an address as text
  * @addr:	the address
  *
- * Return: text for dst_addr__parse(), with numeric addresses instead of host names. A link-local
- * IPv6 address has the name of its interface. The text is valid as long as @addr.
+ * Return: text for dst_addr__parse(). An address to listen on is numeric. A link-local IPv6
+ * address has the name of its interface. The text is valid as long as @addr.
  */
 const char *dst_addr__text(const struct dst_addr *addr);
 
@@ -290,6 +290,9 @@ struct dst_volume_opts {
 	bool no_wait;		/* requests fail if they would wait for a node or a quorum */
 	bool has_grace;		/* use grace_ms instead of the default */
 	uint32_t grace_ms;	/* how long writes wait for a lost node */
+	const char *key;	/* for nodes with TLS that the superblocks name; NULL: that of a given
+				 * node, or certificates
+				 */
 	bool checksum;		/* a resync compares checksums first */
 	bool data_digest;	/* the data to and from remote nodes has a checksum */
 	bool reserved[sizeof(size_t) - 2];
@@ -366,7 +369,8 @@ struct dst_volume_assemble_opts {
 	bool degraded;	/* without a quorum, or from one outdated copy: new data may be lost */
 	bool takeover;	/* end the access of the machine that has the volume now */
 	bool rescue;	/* from disks that mix old and new data */
-	bool reserved[sizeof(size_t) - 3];
+	bool unattended; /* only if this machine was the last primary, as at boot */
+	bool reserved[sizeof(size_t) - 4];
 };
 
 /**
@@ -376,10 +380,12 @@ struct dst_volume_assemble_opts {
  *		witnesses, so @spec must not have these
  * @opts:	options, or NULL
  *
- * Loads the policy if it is one of DST's.
+ * Loads the policy if it is one of DST's. One node is enough: the superblocks say where the other
+ * exports are. But with @opts->degraded or @opts->rescue, only the given nodes are used.
  *
  * Return: 0 or a negative errno: -EAGAIN without a quorum, -EBUSY if another machine has the
- * volume, -ETXTBSY if a local disk is in use, -ENOPKG if there is no such policy.
+ * volume, -ETXTBSY if a local disk is in use, -ENOPKG if there is no such policy, -EREMCHG if
+ * @opts->unattended is refused.
  */
 int dst_volume__assemble(struct dst_handle *handle, const struct dst_volume_spec *spec,
 			 const struct dst_volume_assemble_opts *opts);
@@ -566,7 +572,8 @@ struct dst_node_replace_opts {
  * @where:	the new disk, as for dst_volume_spec__add_node()
  * @opts:	options, or NULL
  *
- * DST copies all data to the new disk.
+ * DST copies all data to the new disk. But if the node is away, and @where is its own disk under
+ * another name or address, it gets only what it missed.
  *
  * Return: 0 or a negative errno. After an error the volume has its old node: DST uses it again if
  * it was in use, otherwise it is suspended.

@@ -57,6 +57,10 @@ int show_events(struct context *ctx);
 /* key.c */
 int load_keys(json_t *loaded);
 
+/* own_nodes.c */
+int add_own_exports(const struct context *ctx, const char *volume, struct dst_volume_spec *spec,
+		    size_t *found);
+
 /* policy.c */
 const char *policy_choices(const struct context *ctx, char buf[static MESSAGE_SIZE]);
 

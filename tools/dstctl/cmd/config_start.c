@@ -256,6 +256,9 @@ static int find_nodes(const struct saved *item, const struct survey *survey,
 			continue;
 		}
 		err = dst_volume_spec__add_node(spec, where, &opts);
+		/* The name of the host can't be looked up. The superblocks have its last address. */
+		if ((err == -ENOENT || err == -EHOSTUNREACH) && !is_device_path(where))
+			err = 0;
 	}
 	return err;
 }
@@ -299,16 +302,12 @@ static void drop_copies(const json_t *nodes, struct scan *scan)
 	scan->nr = nr;
 }
 
-/*
- * Reports that more nodes were saved than the volume has. restore can't find out which one was
- * removed if the others are in use, or remote.
- */
-static int too_many(const struct context *ctx, struct saved *item)
+static int not_last_primary(const struct context *ctx, struct saved *item)
 {
 	free(item->why);
-	if (asprintf(&item->why, "%s. Was a node removed after the last save? %s",
-		     dst_handle__error(ctx->dst),
-		     "Assemble the volume without it, then run dstctl config save") < 0)
+	if (asprintf(&item->why, "%s. To use it here, run 'dstctl volume assemble %s'. %s",
+		     dst_handle__error(ctx->dst), item->name,
+		     "Otherwise run 'dstctl config save'") < 0)
 		item->why = NULL;
 	return -1;
 }
@@ -329,6 +328,7 @@ static int assemble(const struct context *ctx, struct saved *item, const struct 
 		    const struct dst_volume_opts *opts)
 {
 	struct dst_volume_spec *spec;
+	DST_OPTS(dst_volume_assemble_opts, how, .unattended = true);
 	struct scan scan;
 	int err;
 
@@ -341,12 +341,12 @@ static int assemble(const struct context *ctx, struct saved *item, const struct 
 	if (!err) {
 		err = find_nodes(item, survey, &scan, spec);
 		if (!err)
-			err = dst_volume__assemble(ctx->dst, spec, NULL);
+			err = dst_volume__assemble(ctx->dst, spec, &how);
 		dst_volume_spec__free(spec);
 	}
 	scan_free(&scan);
-	if (err == -E2BIG)
-		return too_many(ctx, item);
+	if (err == -EREMCHG)
+		return not_last_primary(ctx, item);
 	return err ? failed(ctx, item) : 0;
 }
 

@@ -163,16 +163,21 @@ static bool is_given(const struct context *ctx, const char *path)
 	return false;
 }
 
-/* Adds the nodes of the command line, then the nodes that the scan found. */
-static int add_nodes(const struct context *ctx, struct dst_volume_spec *spec,
+/* Adds the nodes of the command line or else the own exports, then those that the scan found. */
+static int add_nodes(const struct context *ctx, const char *name, struct dst_volume_spec *spec,
 		     const struct scan *scan)
 {
-	size_t n;
+	size_t n, own = 0;
 	int i;
 
 	for (i = 1; i < ctx->nargs; i++)
 		if (dst_volume_spec__add_node(spec, ctx->args[i], NULL))
 			return refused(ctx);
+	if (ctx->nargs < 2 && add_own_exports(ctx, name, spec, &own))
+		return EXIT_REFUSED;
+	if (ctx->nargs < 2 && !own && !scan->nr)
+		return refuse("no export and no unused disk of this machine is a node of volume %s. %s",
+			      name, "Give the address of one of its nodes");
 	for (n = 0; n < scan->nr; n++)
 		if (!is_given(ctx, scan->found[n].path) &&
 		    dst_volume_spec__add_node(spec, scan->found[n].path, NULL))
@@ -189,7 +194,7 @@ static int not_assembled(const struct context *ctx, int err)
 	if (err == -EAGAIN && !option(ctx, "degraded"))
 		return refuse("%s. If no other machine uses the missing nodes, %s",
 			      dst_handle__error(ctx->dst),
-			      "--degraded starts without them. Writes that only they have are lost");
+			      "--degraded starts from the nodes that you name. Writes that only the others have are lost");
 	if (err == -ESTALE)
 		return refuse("%s. If the newer copies are lost for good, %s",
 			      dst_handle__error(ctx->dst),
@@ -214,7 +219,7 @@ static int assemble(struct context *ctx, const char *name, const struct scan *sc
 {
 	DST_OPTS(dst_volume_assemble_opts, how, .degraded = option(ctx, "degraded"),
 		 .takeover = option(ctx, "takeover"), .rescue = option(ctx, "rescue"));
-	DST_OPTS(dst_volume_opts, opts);
+	DST_OPTS(dst_volume_opts, opts, .key = option(ctx, "key"));
 	struct dst_volume_spec *spec;
 	int status, err = 0;
 
@@ -222,7 +227,7 @@ static int assemble(struct context *ctx, const char *name, const struct scan *sc
 		return EXIT_USAGE;
 	if (dst_volume_spec__new(ctx->dst, name, NULL, &opts, &spec))
 		return refused(ctx);
-	status = add_nodes(ctx, spec, scan);
+	status = add_nodes(ctx, name, spec, scan);
 	if (!status)
 		err = dst_volume__assemble(ctx->dst, spec, &how);
 	if (err)
@@ -239,16 +244,17 @@ static int assemble(struct context *ctx, const char *name, const struct scan *sc
 int volume_assemble(struct context *ctx)
 {
 	const char *name = ctx->args[0];
+	bool scans = option(ctx, "scan") || ctx->nargs < 2;
 	struct scan scan = { 0 };
 	int status = 0;
 
-	if (!option(ctx, "scan") && ctx->nargs < 2)
-		return usage_error(ctx, "give the nodes, or --scan");
-	if (option(ctx, "rescue") && option(ctx, "scan"))
+	if (option(ctx, "rescue") && scans)
 		return usage_error(ctx, "--rescue does not scan. Name the disks");
-	if (option(ctx, "scan"))
+	if (option(ctx, "degraded") && ctx->nargs < 2 && !option(ctx, "scan"))
+		return usage_error(ctx, "--degraded uses only the nodes that you name. Name them");
+	if (scans)
 		status = scan_for(name, &scan);
-	if (!status && option(ctx, "scan") && !scan.nr && ctx->nargs < 2)
+	if (!status && !scan.nr && strlen(name) > DST_VOLUME_NAME_MAX && ctx->nargs < 2)
 		status = refuse("no unused disk of this machine is a node of volume %s", name);
 	/* The scan accepts a uuid, but the library needs the name. */
 	if (!status && scan.nr && strlen(name) > DST_VOLUME_NAME_MAX)

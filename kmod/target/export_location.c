@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Where other machines reach the exports of this one.
+ */
+#include "net/location.h"
+#include "target/target.h"
+
+static bool is_reached(const struct dstb_export *exp, const struct dst_disk_location *at)
+{
+	u32 i;
+
+	for (i = 0; !strcmp(at->export, exp->config.name) && i < exp->config.nr_listen; i++)
+		if (dstb_location_reaches(at, exp->net, &exp->config.listen[i]))
+			return true;
+	return false;
+}
+
+/**
+ * dstb_export_is_at() - check whether a location is an export of this machine
+ * @net:	network namespace
+ * @at:		the location
+ *
+ * Context: process, may sleep.
+ * Return: true if it is.
+ */
+bool dstb_export_is_at(struct net *net, const struct dst_disk_location *at)
+{
+	const struct dstb_export *exp;
+
+	guard(mutex)(&dstb_target_lock);
+	exp = dstb_export_lookup(net, at->export);
+	return exp && exp->added && is_reached(exp, at);
+}
+
+/**
+ * dstb_export_locate() - update the location of an export of this machine
+ * @net:	network namespace
+ * @name:	name of the export
+ * @own:	an address of this machine, in place of a wildcard; all zero if none is known
+ * @at:		its location so far. That stays if it still leads there: it may have a host name
+ *
+ * Context: process, may sleep.
+ */
+void dstb_export_locate(struct net *net, const char *name, const struct in6_addr *own,
+			struct dst_disk_location *at)
+{
+	const struct dstb_export *exp;
+	u32 i;
+
+	guard(mutex)(&dstb_target_lock);
+	exp = dstb_export_lookup(net, name);
+	if (!exp || !exp->added)
+		return;
+	if (!is_reached(exp, at))
+		memset(at, 0, sizeof(*at));
+	for (i = 0; !at->transport && i < exp->config.nr_listen; i++)
+		dstb_location_of_listener(at, &exp->config.listen[i], own, name);
+	if (at->transport && at->transport != DST_DISK_MPTCP)
+		at->transport = exp->config.access.tls ? DST_DISK_TLS : DST_DISK_TCP;
+}

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Completes a list of nodes from the locations in their superblocks.
+ *
+ * A location counts only if at least half of the known nodes name it. Otherwise a hostile witness
+ * could name its own host as a copy.
+ */
+#include "target/export.h"
+#include "volume/volume.h"
+
+static bool is_agreed(const struct dstb_super *const *supers, u32 nr, u64 id,
+		      const struct dst_disk_location *at)
+{
+	u32 votes = 0, i, k;
+
+	for (k = 0; k < nr; k++) {
+		if (!supers[k])
+			continue;
+		i = dstb_record_find(&supers[k]->label.record, id);
+		votes += i < supers[k]->label.record.nr &&
+			 !memcmp(&supers[k]->nodes[i].location, at, sizeof(*at));
+	}
+	return 2 * votes >= nr;
+}
+
+static bool is_found(const struct dstb_super *const *supers, u32 nr, u64 id)
+{
+	while (nr--)
+		if (supers[nr] && supers[nr]->label.id == id)
+			return true;
+	return false;
+}
+
+/* Returns the node of @cfg that leads to @at, or NULL. */
+static struct dstb_node_config *find_at(struct net *net, const struct dstb_volume_config *cfg,
+					const struct dst_disk_location *at)
+{
+	struct dstb_node_config *node;
+
+	for (node = cfg->nodes; node < cfg->nodes + cfg->nr_nodes; node++) {
+		if (!dstb_node_export(node) || strcmp(dstb_node_export(node), at->export))
+			continue;
+		if (node->path[0] ? dstb_export_is_at(net, at) :
+				    dstb_location_is_at(at, &node->addr, node->export))
+			return node;
+	}
+	return NULL;
+}
+
+static void add(struct net *net, struct dstb_volume_config *cfg, u64 id,
+		const struct dst_disk_location *at)
+{
+	struct dstb_node_config *node = &cfg->nodes[cfg->nr_nodes++];
+
+	memset(node, 0, sizeof(*node));
+	node->id = id;
+	node->learned = true;
+	if (dstb_export_is_at(net, at)) {
+		scnprintf(node->path, sizeof(node->path), DSTB_PATH_EXPORT "%s", at->export);
+	} else {
+		dstb_location_to_addr(at, cfg->key, &node->addr);
+		strscpy(node->export, at->export);
+	}
+}
+
+/**
+ * dstb_discover() - add the members that were not found, at the locations that superblocks name
+ * @net:	the network namespace; its own exports are used without a socket
+ * @cfg:	the known nodes. Each gets the id of the member that is there, or is expected there
+ * @supers:	for each known node, its superblock of this volume, or NULL
+ * @latest:	the one with the latest record
+ *
+ * Context: process, may sleep.
+ * Return: true if @cfg has more nodes now.
+ */
+bool dstb_discover(struct net *net, struct dstb_volume_config *cfg,
+		   const struct dstb_super *const *supers, const struct dstb_super *latest)
+{
+	u32 known = cfg->nr_nodes, i;
+	struct dstb_node_config *node;
+
+	for (i = 0; i < latest->label.record.nr; i++) {
+		const struct dst_disk_location *at = &latest->nodes[i].location;
+		u64 id = latest->label.record.entries[i].id;
+
+		if (!at->transport || is_found(supers, known, id))
+			continue;
+		node = find_at(net, cfg, at);
+		if (node)
+			node->id = id;
+		else if (cfg->nr_nodes < DSTB_MAX_NODES && is_agreed(supers, known, id, at))
+			add(net, cfg, id, at);
+	}
+	for (i = 0; i < known; i++)
+		if (supers[i])
+			cfg->nodes[i].id = supers[i]->label.id;
+	return cfg->nr_nodes > known;
+}
