@@ -6,6 +6,7 @@
 #include <linux/rcupdate.h>
 #include <net/net_namespace.h>
 
+#include "attach/attach.h"
 #include "control/debugfs.h"
 #include "control/netlink.h"
 #include "lib/compat.h"
@@ -17,6 +18,7 @@
 /* Volumes stop first, because a volume may use exports of its own namespace. */
 static void __net_exit net_exit(struct net *net)
 {
+	dstb_attach_net_exit(net);
 	dstb_volume_net_exit(net);
 	dstb_export_net_exit(net);
 }

@@ -115,6 +115,15 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_LOST_LENGTH, "lost-length", NULL },
 	{ DST_A_VOLUME_UNATTENDED, "unattended", NULL },
 	{ DST_A_VOLUME_KEY, "key", NULL },
+	{ DST_A_VOLUME_FAILOVER_MS, "failover-ms", NULL },
+	{ DST_A_VOLUME_SHARED, "shared", NULL },
+	{ DST_A_VOLUME_RAW, "raw", NULL },
+	{ DST_A_VOLUME_PREFER, "prefer", NULL },
+	{ DST_A_VOLUME_ATTACHED, "attached", NULL },
+	{ DST_A_VOLUME_STANDBYS, "standbys", NULL },
+	{ DST_A_VOLUME_HAS_PRIMARY, "has-primary", NULL },
+	{ DST_A_VOLUME_PRIMARY, "primary", NULL },
+	{ DST_A_VOLUME_FAILED, "failed", NULL },
 	{ 0 },
 };
 
@@ -259,6 +268,12 @@ const struct dsti_attr_name *dsti_attr_names(uint8_t cmd)
 		return export_names;
 	case DST_CMD_VOLUME_CLEAR:
 		return volume_names;
+	case DST_CMD_VOLUME_ATTACH:
+		return volume_names;
+	case DST_CMD_VOLUME_PROMOTE:
+		return volume_names;
+	case DST_CMD_VOLUME_DEMOTE:
+		return volume_names;
 	}
 	return NULL;
 }
@@ -284,6 +299,8 @@ const char *dst_volume_state__name(uint32_t value)
 		return "fenced";
 	case DST_VOLUME_STATE_SUSPENDED:
 		return "suspended";
+	case DST_VOLUME_STATE_STANDBY:
+		return "standby";
 	}
 	return "unknown";
 }
@@ -337,6 +354,8 @@ const char *dst_role__name(uint32_t value)
 		return "reader";
 	case DST_ROLE_SHARED:
 		return "shared";
+	case DST_ROLE_FORWARD:
+		return "forward";
 	}
 	return "unknown";
 }
@@ -410,6 +429,8 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 	info->name = "";
 	info->policy = "";
 	info->reason = "";
+	info->key = "";
+	info->primary = "";
 	mnl_attr_for_each_payload(attrs.first, attrs.len) {
 		switch (mnl_attr_get_type(attr)) {
 		case DST_A_VOLUME_NAME:
@@ -552,6 +573,33 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_VOLUME_DATA_DIGEST:
 			info->data_digest = true;
+			break;
+		case DST_A_VOLUME_FAILOVER_MS:
+			info->failover_ms = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_SHARED:
+			info->shared = true;
+			break;
+		case DST_A_VOLUME_RAW:
+			info->raw = true;
+			break;
+		case DST_A_VOLUME_PREFER:
+			info->prefer = true;
+			break;
+		case DST_A_VOLUME_KEY:
+			info->key = dsti_str(attr);
+			break;
+		case DST_A_VOLUME_ATTACHED:
+			info->attached = true;
+			break;
+		case DST_A_VOLUME_STANDBYS:
+			info->standbys = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_HAS_PRIMARY:
+			info->has_primary = true;
+			break;
+		case DST_A_VOLUME_PRIMARY:
+			info->primary = dsti_str(attr);
 			break;
 		}
 	}

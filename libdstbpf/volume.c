@@ -29,19 +29,9 @@ struct dst_volume_spec {
 	struct dst_handle *handle;
 	char name[DST_VOLUME_NAME_MAX + 1];
 	char policy[DST_POLICY_NAME_MAX + 1];	/* empty for dst_volume__assemble() */
-	bool read_only;
-	bool shared;
-	bool has_uuid;
+	struct dst_volume_opts opts;	/* its pointers lead to the next two */
 	uint8_t uuid[16];
-	uint32_t connections;
-	uint32_t io_timeout_ms;
-	bool overwrite;
-	bool no_wait;
-	bool has_grace;
-	uint32_t grace_ms;
 	char key[DST_KEY_NAME_MAX + 1];
-	bool checksum;
-	bool data_digest;
 	uint32_t nr_params;
 	struct param_spec params[MAX_PARAMS];
 	uint32_t nr_nodes;
@@ -70,21 +60,11 @@ int dst_volume_spec__new(struct dst_handle *handle, const char *name, const char
 	spec->handle = handle;
 	strcpy(spec->name, name);
 	strcpy(spec->policy, policy ? policy : "");
-	strcpy(spec->key, known.key ? known.key : "");
-	spec->read_only = known.read_only;
-	spec->shared = known.shared;
-	spec->connections = known.connections;
-	spec->io_timeout_ms = known.io_timeout_ms;
-	spec->overwrite = known.overwrite;
-	spec->no_wait = known.no_wait;
-	spec->has_grace = known.has_grace;
-	spec->grace_ms = known.grace_ms;
-	spec->checksum = known.checksum;
-	spec->data_digest = known.data_digest;
-	if (known.uuid) {
-		spec->has_uuid = true;
-		memcpy(spec->uuid, known.uuid, sizeof(spec->uuid));
-	}
+	spec->opts = known;
+	if (known.key)
+		spec->opts.key = strcpy(spec->key, known.key);
+	if (known.uuid)
+		spec->opts.uuid = memcpy(spec->uuid, known.uuid, sizeof(spec->uuid));
 	*specp = spec;
 	return 0;
 }
@@ -178,6 +158,32 @@ static void put_flag(struct nlmsghdr *nlh, uint16_t type, bool value)
 		mnl_attr_put(nlh, type, 0, NULL);
 }
 
+static void put_opts(struct nlmsghdr *nlh, const struct dst_volume_opts *opts)
+{
+	if (opts->key)
+		mnl_attr_put_strz(nlh, DST_A_VOLUME_KEY, opts->key);
+	if (opts->uuid)
+		mnl_attr_put(nlh, DST_A_VOLUME_UUID, 16, opts->uuid);
+	put_flag(nlh, DST_A_VOLUME_RAW, opts->raw);
+	put_flag(nlh, DST_A_VOLUME_READ_ONLY, opts->read_only);
+	put_flag(nlh, DST_A_VOLUME_SHARED, opts->shared && !opts->raw);
+	if (opts->shared && opts->raw)
+		mnl_attr_put_u32(nlh, DST_A_VOLUME_ROLE, DST_ROLE_SHARED);
+	if (opts->connections)
+		mnl_attr_put_u32(nlh, DST_A_VOLUME_CONNECTIONS, opts->connections);
+	if (opts->io_timeout_ms)
+		mnl_attr_put_u32(nlh, DST_A_VOLUME_IO_TIMEOUT_MS, opts->io_timeout_ms);
+	if (opts->failover_ms)
+		mnl_attr_put_u32(nlh, DST_A_VOLUME_FAILOVER_MS, opts->failover_ms);
+	put_flag(nlh, DST_A_VOLUME_PREFER, opts->prefer);
+	put_flag(nlh, DST_A_VOLUME_OVERWRITE, opts->overwrite);
+	put_flag(nlh, DST_A_VOLUME_NO_WAIT, opts->no_wait);
+	put_flag(nlh, DST_A_VOLUME_CHECKSUM, opts->checksum);
+	put_flag(nlh, DST_A_VOLUME_DATA_DIGEST, opts->data_digest);
+	if (opts->has_grace)
+		mnl_attr_put_u32(nlh, DST_A_VOLUME_GRACE_MS, opts->grace_ms);
+}
+
 /* Only nodes and parameters need a check: the buffer always has room for the other attributes. */
 static bool put_spec(struct nlmsghdr *nlh, size_t size, const struct dst_volume_spec *spec)
 {
@@ -186,23 +192,7 @@ static bool put_spec(struct nlmsghdr *nlh, size_t size, const struct dst_volume_
 	mnl_attr_put_strz(nlh, DST_A_VOLUME_NAME, spec->name);
 	if (*spec->policy)
 		mnl_attr_put_strz(nlh, DST_A_VOLUME_POLICY, spec->policy);
-	if (*spec->key)
-		mnl_attr_put_strz(nlh, DST_A_VOLUME_KEY, spec->key);
-	if (spec->has_uuid)
-		mnl_attr_put(nlh, DST_A_VOLUME_UUID, sizeof(spec->uuid), spec->uuid);
-	put_flag(nlh, DST_A_VOLUME_READ_ONLY, spec->read_only);
-	if (spec->shared && !spec->read_only)
-		mnl_attr_put_u32(nlh, DST_A_VOLUME_ROLE, DST_ROLE_SHARED);
-	if (spec->connections)
-		mnl_attr_put_u32(nlh, DST_A_VOLUME_CONNECTIONS, spec->connections);
-	if (spec->io_timeout_ms)
-		mnl_attr_put_u32(nlh, DST_A_VOLUME_IO_TIMEOUT_MS, spec->io_timeout_ms);
-	put_flag(nlh, DST_A_VOLUME_OVERWRITE, spec->overwrite);
-	put_flag(nlh, DST_A_VOLUME_NO_WAIT, spec->no_wait);
-	put_flag(nlh, DST_A_VOLUME_CHECKSUM, spec->checksum);
-	put_flag(nlh, DST_A_VOLUME_DATA_DIGEST, spec->data_digest);
-	if (spec->has_grace)
-		mnl_attr_put_u32(nlh, DST_A_VOLUME_GRACE_MS, spec->grace_ms);
+	put_opts(nlh, &spec->opts);
 	for (i = 0; i < spec->nr_params; i++)
 		if (!put_param(nlh, size, &spec->params[i]))
 			return false;
@@ -219,7 +209,7 @@ static int make(struct dst_handle *handle, uint8_t cmd, const struct dst_volume_
 	size_t size;
 	int err;
 
-	if (!spec->nr_nodes)
+	if (!spec->nr_nodes && cmd != DST_CMD_VOLUME_ATTACH)
 		return dsti_error(handle, -EINVAL, "a volume needs at least one node");
 	err = dsti_connect(handle);
 	if (err)
@@ -243,10 +233,10 @@ int dst_volume__create(struct dst_handle *handle, const struct dst_volume_spec *
 	static const struct dst_volume_assemble_opts none;
 	int err;
 
-	if (!*spec->policy)
+	if (!*spec->policy && !spec->opts.raw)
 		return dsti_error(handle, -EINVAL, "a new volume needs a policy");
 	err = dsti_connect(handle);
-	if (!err)
+	if (!err && !spec->opts.raw)
 		err = dsti_require_policy(handle, spec->policy);
 	return err ? err : make(handle, DST_CMD_VOLUME_CREATE, spec, &none, NULL);
 }
@@ -261,9 +251,11 @@ static const char *too_much(const struct dst_volume_spec *spec)
 
 	if (*spec->policy || spec->nr_params)
 		return "its policy and parameters are in the superblocks";
-	if (spec->read_only || spec->shared)
-		return "a read-only or shared volume has no superblocks";
-	if (spec->overwrite)
+	if (spec->opts.raw || spec->opts.read_only)
+		return "a raw volume has no superblocks";
+	if (spec->opts.shared || spec->opts.failover_ms)
+		return "the superblocks say whether it is shared, and have its failover time";
+	if (spec->opts.overwrite)
 		return "overwrite is for a new volume";
 	for (i = 0; i < spec->nr_nodes; i++)
 		if (spec->nodes[i].weight || spec->nodes[i].zone || spec->nodes[i].witness)
@@ -305,11 +297,61 @@ int dst_volume__assemble(struct dst_handle *handle, const struct dst_volume_spec
 	return assemble(handle, spec, &known);
 }
 
+int dst_volume__attach(struct dst_handle *handle, const struct dst_volume_spec *spec,
+		       const struct dst_volume_attach_opts *opts)
+{
+	const struct nlattr *tb[DST_A_VOLUME_MAX + 1];
+	struct dst_volume_attach_opts known;
+	struct dsti_answer answer = { 0 };
+	const char *why = too_much(spec);
+	int err = dsti_opts(handle, opts, &known, DSTI_KNOWN(dst_volume_attach_opts));
+
+	if (err)
+		return err;
+	if (why)
+		return dsti_error(handle, -EINVAL, "can't attach volume %s with these options: %s",
+				  spec->name, why);
+	err = make(handle, DST_CMD_VOLUME_ATTACH, spec,
+		   &(struct dst_volume_assemble_opts){ .unattended = known.unattended }, &answer);
+	if (!err && answer.len) {
+		dsti_parse(tb, DST_A_VOLUME_MAX, (void *)answer.buf);
+		if (*dsti_str(tb[DST_A_VOLUME_POLICY]))
+			err = dsti_require_policy(handle, dsti_str(tb[DST_A_VOLUME_POLICY]));
+	}
+	free(answer.buf);
+	return err;
+}
+
 static int simple(struct dst_handle *handle, uint8_t cmd, const char *name, uint16_t flag)
 {
 	int err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
 
 	return err ? err : dsti_simple(handle, cmd, DST_A_VOLUME_NAME, name, flag);
+}
+
+int dst_volume__promote(struct dst_handle *handle, const char *name)
+{
+	return simple(handle, DST_CMD_VOLUME_PROMOTE, name, 0);
+}
+
+int dst_volume__demote(struct dst_handle *handle, const char *name,
+		       const struct dst_volume_demote_opts *opts)
+{
+	struct dst_volume_demote_opts known;
+	int err = dsti_opts(handle, opts, &known, DSTI_KNOWN(dst_volume_demote_opts));
+	struct nlmsghdr *nlh;
+
+	if (!err)
+		err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
+	if (err)
+		return err;
+	nlh = dsti_request(handle, DST_CMD_VOLUME_DEMOTE, 0, NULL);
+	if (!nlh)
+		return -handle->err;
+	mnl_attr_put_strz(nlh, DST_A_VOLUME_NAME, name);
+	put_flag(nlh, DST_A_VOLUME_FORCE, known.force);
+	put_flag(nlh, DST_A_VOLUME_FAILED, known.failed);
+	return dsti_talk(handle, nlh, NULL);
 }
 
 int dst_volume__suspend(struct dst_handle *handle, const char *name)
@@ -382,6 +424,8 @@ int dst_volume__set(struct dst_handle *handle, const char *name,
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_IO_TIMEOUT_MS, known.io_timeout_ms);
 	if (known.has_grace)
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_GRACE_MS, known.grace_ms);
+	if (known.has_failover)
+		mnl_attr_put_u32(nlh, DST_A_VOLUME_FAILOVER_MS, known.failover_ms);
 	for (i = 0; !err && i < known.nr_params; i++)
 		err = put_param_text(handle, nlh, known.params[i]);
 	if (!err)

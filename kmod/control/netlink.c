@@ -15,6 +15,7 @@
 #include <linux/string.h>
 #include <net/genetlink.h>
 
+#include "attach/attach.h"
 #include "control/netlink.h"
 #include "lib/event.h"
 #include "lib/name.h"
@@ -121,6 +122,17 @@ int dstb_netlink_addr_put(struct sk_buff *skb, int type, const struct dstb_addr 
 	}
 	nla_nest_end(skb, nest);
 	return 0;
+}
+
+/* A node that was not given to the assembly has neither a path nor an address. */
+int dstb_netlink_put_place(struct sk_buff *skb, const struct dstb_node_config *cfg)
+{
+	if (cfg->path[0])
+		return nla_put_string(skb, DST_A_NODE_PATH, cfg->path);
+	if (!cfg->export[0])
+		return 0;
+	return dstb_netlink_addr_put(skb, DST_A_NODE_ADDR, &cfg->addr) ?:
+	       nla_put_string(skb, DST_A_NODE_EXPORT, cfg->export);
 }
 
 /* Allocates the reply to a request, with its header. Returns NULL without memory. */
@@ -241,6 +253,21 @@ void dstb_netlink_release(struct dstb_volume *vol)
 	percpu_ref_put(&vol->users);
 }
 
+static int report_no_volume(struct genl_info *info, const struct nlattr *attr, const char *name)
+{
+	struct dstb_attachment *att = dstb_attach_get(genl_info_net(info), name);
+	bool raw = att && !att->super;
+
+	dstb_attach_put(att);
+	if (!att)
+		return dstb_attr_error(info->extack, attr, -ENOENT, "there is no volume %s", name);
+	if (raw)
+		return dstb_error(info->extack, -EOPNOTSUPP,
+				  "volume %s is raw, so this command does not apply to it", name);
+	return dstb_error(info->extack, -EREMOTE,
+			  "this machine is a standby of volume %s. Run this on the primary", name);
+}
+
 /* Returns the volume that @attr names, referenced and held, or an ERR_PTR. */
 struct dstb_volume *dstb_netlink_get_volume(struct genl_info *info, const struct nlattr *attr)
 {
@@ -252,10 +279,8 @@ struct dstb_volume *dstb_netlink_get_volume(struct genl_info *info, const struct
 	if (err)
 		return ERR_PTR(err);
 	vol = dstb_volume_get(genl_info_net(info), name);
-	if (!vol) {
-		NL_SET_ERR_MSG_ATTR_FMT(info->extack, attr, "there is no volume %s", name);
-		return ERR_PTR(-ENOENT);
-	}
+	if (!vol)
+		return ERR_PTR(report_no_volume(info, attr, name));
 	if (!dstb_netlink_hold(vol)) {
 		dstb_volume_put(vol);
 		NL_SET_ERR_MSG_ATTR_FMT(info->extack, attr, "volume %s is being stopped", name);

@@ -12,6 +12,9 @@
 #include "lib/message.h"
 
 struct dstb_addr;
+struct dstb_attachment;
+struct dstb_node_config;
+struct dstb_options;
 struct dstb_volume;
 struct dstb_volume_config;
 
@@ -57,6 +60,7 @@ int dstb_netlink_name(const struct nlattr *attr, const char *what, char *buf, si
 int dstb_netlink_addr_get(const struct nlattr *nest, struct dstb_addr *addr,
 			  struct netlink_ext_ack *extack);
 int dstb_netlink_addr_put(struct sk_buff *skb, int type, const struct dstb_addr *addr);
+int dstb_netlink_put_place(struct sk_buff *skb, const struct dstb_node_config *cfg);
 int dstb_netlink_init(void);
 void dstb_netlink_exit(void);
 bool dstb_netlink_hold(struct dstb_volume *vol);
@@ -70,5 +74,16 @@ int dstb_netlink_dump_end(struct sk_buff *skb, void *head, bool full);
 
 /* netlink_node.c */
 int dstb_netlink_nodes(struct genl_info *info, bool assemble, struct dstb_volume_config *cfg);
+
+/* netlink_attach.c */
+int dstb_netlink_put_options(struct sk_buff *skb, const struct dstb_options *opts);
+int dstb_netlink_put_role(struct sk_buff *skb, struct dstb_volume *vol);
+int dstb_netlink_attachment_get(struct genl_info *info, int err);
+int dstb_netlink_dump_attachments(struct sk_buff *skb, struct netlink_callback *cb);
+int dstb_netlink_dump_attached_nodes(struct sk_buff *skb, struct netlink_callback *cb,
+				     const struct nlattr *name);
+bool dstb_netlink_raw(struct genl_info *info,
+		      int (*fn)(struct dstb_attachment *att, struct netlink_ext_ack *extack),
+		      int *err);
 
 #endif /* _DSTB_NETLINK_H */

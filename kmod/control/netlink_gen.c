@@ -26,6 +26,10 @@ static const struct netlink_range_validation dstb_a_volume_grace_ms_range = {
 	.max	= 3600000ULL,
 };
 
+static const struct netlink_range_validation dstb_a_volume_failover_ms_range = {
+	.max	= 3600000ULL,
+};
+
 static const struct netlink_range_validation dstb_a_stats_count_ms_range = {
 	.min	= 1ULL,
 	.max	= 10000000ULL,
@@ -90,14 +94,14 @@ const struct nla_policy dstb_rule_nl_policy[DST_A_RULE_NAME + 1] = {
 };
 
 /* DST_CMD_VOLUME_CREATE - do */
-static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_DATA_DIGEST + 1] = {
+static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_PREFER + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_POLICY] = { .type = NLA_NUL_STRING, .len = 15, },
 	[DST_A_VOLUME_PARAM] = NLA_POLICY_NESTED(dstb_param_nl_policy),
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
 	[DST_A_VOLUME_READ_ONLY] = { .type = NLA_FLAG, },
-	[DST_A_VOLUME_ROLE] = NLA_POLICY_MAX(NLA_U32, 2),
+	[DST_A_VOLUME_ROLE] = NLA_POLICY_MAX(NLA_U32, 3),
 	[DST_A_VOLUME_CONNECTIONS] = NLA_POLICY_RANGE(NLA_U32, 1, 64),
 	[DST_A_VOLUME_IO_TIMEOUT_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_io_timeout_ms_range),
 	[DST_A_VOLUME_OVERWRITE] = { .type = NLA_FLAG, },
@@ -105,10 +109,15 @@ static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_DATA_DI
 	[DST_A_VOLUME_GRACE_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_grace_ms_range),
 	[DST_A_VOLUME_CHECKSUM] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_DATA_DIGEST] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_FAILOVER_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_failover_ms_range),
+	[DST_A_VOLUME_SHARED] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_RAW] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_PREFER] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_KEY] = { .type = NLA_NUL_STRING, .len = 31, },
 };
 
 /* DST_CMD_VOLUME_ASSEMBLE - do */
-static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_KEY + 1] = {
+static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_PREFER + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
@@ -123,6 +132,7 @@ static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_KEY +
 	[DST_A_VOLUME_DATA_DIGEST] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_UNATTENDED] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_KEY] = { .type = NLA_NUL_STRING, .len = 31, },
+	[DST_A_VOLUME_PREFER] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_VOLUME_SUSPEND - do */
@@ -253,12 +263,13 @@ static const struct nla_policy dstb_stats_get_nl_policy[DST_A_STATS_COUNT_MS + 1
 };
 
 /* DST_CMD_VOLUME_SET - do */
-static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_NEW_NAME + 1] = {
+static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_FAILOVER_MS + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NEW_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_PARAM] = NLA_POLICY_NESTED(dstb_param_nl_policy),
 	[DST_A_VOLUME_IO_TIMEOUT_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_io_timeout_ms_range),
 	[DST_A_VOLUME_GRACE_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_grace_ms_range),
+	[DST_A_VOLUME_FAILOVER_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_failover_ms_range),
 };
 
 /* DST_CMD_EXPORT_SET - do */
@@ -273,6 +284,34 @@ static const struct nla_policy dstb_volume_clear_nl_policy[DST_A_VOLUME_NAME + 1
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 };
 
+/* DST_CMD_VOLUME_ATTACH - do */
+static const struct nla_policy dstb_volume_attach_nl_policy[DST_A_VOLUME_PREFER + 1] = {
+	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
+	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
+	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
+	[DST_A_VOLUME_CONNECTIONS] = NLA_POLICY_RANGE(NLA_U32, 1, 64),
+	[DST_A_VOLUME_IO_TIMEOUT_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_io_timeout_ms_range),
+	[DST_A_VOLUME_NO_WAIT] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_GRACE_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_grace_ms_range),
+	[DST_A_VOLUME_CHECKSUM] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_DATA_DIGEST] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_UNATTENDED] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_KEY] = { .type = NLA_NUL_STRING, .len = 31, },
+	[DST_A_VOLUME_PREFER] = { .type = NLA_FLAG, },
+};
+
+/* DST_CMD_VOLUME_PROMOTE - do */
+static const struct nla_policy dstb_volume_promote_nl_policy[DST_A_VOLUME_NAME + 1] = {
+	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
+};
+
+/* DST_CMD_VOLUME_DEMOTE - do */
+static const struct nla_policy dstb_volume_demote_nl_policy[DST_A_VOLUME_FAILED + 1] = {
+	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
+	[DST_A_VOLUME_FORCE] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_FAILED] = { .type = NLA_FLAG, },
+};
+
 /* Ops table for dst */
 static const struct genl_split_ops dstb_nl_ops[] = {
 	{
@@ -280,7 +319,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_create_doit,
 		.policy		= dstb_volume_create_nl_policy,
-		.maxattr	= DST_A_VOLUME_DATA_DIGEST,
+		.maxattr	= DST_A_VOLUME_PREFER,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -288,7 +327,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_assemble_doit,
 		.policy		= dstb_volume_assemble_nl_policy,
-		.maxattr	= DST_A_VOLUME_KEY,
+		.maxattr	= DST_A_VOLUME_PREFER,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -482,7 +521,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_set_doit,
 		.policy		= dstb_volume_set_nl_policy,
-		.maxattr	= DST_A_VOLUME_NEW_NAME,
+		.maxattr	= DST_A_VOLUME_FAILOVER_MS,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -499,6 +538,30 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_volume_clear_doit,
 		.policy		= dstb_volume_clear_nl_policy,
 		.maxattr	= DST_A_VOLUME_NAME,
+		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
+	},
+	{
+		.cmd		= DST_CMD_VOLUME_ATTACH,
+		.pre_doit	= dstb_nl_do_admin,
+		.doit		= dstb_nl_volume_attach_doit,
+		.policy		= dstb_volume_attach_nl_policy,
+		.maxattr	= DST_A_VOLUME_PREFER,
+		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
+	},
+	{
+		.cmd		= DST_CMD_VOLUME_PROMOTE,
+		.pre_doit	= dstb_nl_do_admin,
+		.doit		= dstb_nl_volume_promote_doit,
+		.policy		= dstb_volume_promote_nl_policy,
+		.maxattr	= DST_A_VOLUME_NAME,
+		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
+	},
+	{
+		.cmd		= DST_CMD_VOLUME_DEMOTE,
+		.pre_doit	= dstb_nl_do_admin,
+		.doit		= dstb_nl_volume_demote_doit,
+		.policy		= dstb_volume_demote_nl_policy,
+		.maxattr	= DST_A_VOLUME_FAILED,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 };

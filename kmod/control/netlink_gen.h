@@ -51,6 +51,9 @@ int dstb_nl_stats_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb);
 int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_export_set_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_volume_clear_doit(struct sk_buff *skb, struct genl_info *info);
+int dstb_nl_volume_attach_doit(struct sk_buff *skb, struct genl_info *info);
+int dstb_nl_volume_promote_doit(struct sk_buff *skb, struct genl_info *info);
+int dstb_nl_volume_demote_doit(struct sk_buff *skb, struct genl_info *info);
 
 enum {
 	DST_NLGRP_EVENTS,

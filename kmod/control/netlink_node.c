@@ -112,8 +112,6 @@ int dstb_netlink_nodes(struct genl_info *info, bool assemble, struct dstb_volume
 			return err;
 		cfg->nr_nodes++;
 	}
-	if (!cfg->nr_nodes)
-		return dstb_error(info->extack, -EINVAL, "a volume needs at least one node");
 	return 0;
 }
 
@@ -307,17 +305,6 @@ int dstb_nl_node_add_doit(struct sk_buff *skb, struct genl_info *info)
 
 /* ---- the dump of nodes ---- */
 
-/* A node that was not given to the assembly has neither a path nor an address. */
-static int put_place(struct sk_buff *skb, const struct dstb_node_config *cfg)
-{
-	if (cfg->path[0])
-		return nla_put_string(skb, DST_A_NODE_PATH, cfg->path);
-	if (!cfg->export[0])
-		return 0;
-	return dstb_netlink_addr_put(skb, DST_A_NODE_ADDR, &cfg->addr) ?:
-	       nla_put_string(skb, DST_A_NODE_EXPORT, cfg->export);
-}
-
 static enum dst_rejection rejection_of(const struct dstb_node *node)
 {
 	if (node->state != DST_NODE_STATE_REJECTED)
@@ -334,7 +321,7 @@ static int put_state(struct sk_buff *skb, struct dstb_node *node)
 	int err;
 
 	spin_lock_irqsave(&node->lock, flags);
-	err = put_place(skb, &node->config) ?:
+	err = dstb_netlink_put_place(skb, &node->config) ?:
 	      nla_put_u32(skb, DST_A_NODE_STATE, node->state) ?:
 	      nla_put_u32(skb, DST_A_NODE_REJECTION, rejection_of(node)) ?:
 	      nla_put_string(skb, DST_A_NODE_REASON, node->reason);
@@ -344,18 +331,13 @@ static int put_state(struct sk_buff *skb, struct dstb_node *node)
 
 static bool is_needed(const struct dstb_node *node)
 {
-	return node->set->opts.metadata && !dstb_node_is_spare(node, DSTB_OTHERS_READY);
+	return !dstb_node_is_spare(node, DSTB_OTHERS_READY);
 }
 
-/*
- * A failed read may be one bad sector. It counts only for a disk that gets no heartbeats, which are
- * writes. A heartbeat that is overdue shows as silence instead.
- */
+/* A failed read may be one bad sector. A heartbeat that is overdue shows as silence instead. */
 static bool is_failing(const struct dstb_node *node)
 {
-	unsigned long failing = READ_ONCE(node->disk.failing);
-
-	return node->set->opts.metadata ? failing & BIT(WRITE) : failing;
+	return READ_ONCE(node->disk.failing) & BIT(WRITE);
 }
 
 /* What the state of a node does not show. */
@@ -465,6 +447,8 @@ int dstb_nl_node_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 		ctx->object = vol->serial;
 		dstb_volume_put(vol);
 	}
+	if (dstb_netlink_dump_attached_nodes(skb, cb, name))
+		return -EMSGSIZE;
 	if (!name || ctx->found)
 		return 0;
 	return dstb_attr_error(cb->extack, name, -ENOENT, "there is no such volume");

@@ -10,6 +10,7 @@
 #include <net/genetlink.h>
 #include <net/sock.h>
 
+#include "attach/attach.h"
 #include "control/netlink.h"
 #include "lib/name.h"
 #include "policy/policy.h"
@@ -91,8 +92,8 @@ static int parse_key(const struct nlattr *attr, struct dstb_volume_config *cfg,
 	return 0;
 }
 
-/* Parses the attributes that "create" and "assemble" share. */
-static int parse_common(struct genl_info *info, bool assemble, struct dstb_volume_config *cfg)
+/* Parses the attributes that "create", "assemble" and "attach" share. @exists: not "create". */
+static int parse_common(struct genl_info *info, bool exists, struct dstb_volume_config *cfg)
 {
 	struct nlattr **attrs = info->attrs;
 	int err;
@@ -100,10 +101,15 @@ static int parse_common(struct genl_info *info, bool assemble, struct dstb_volum
 	err = dstb_netlink_name(attrs[DST_A_VOLUME_NAME], "volume", cfg->name, sizeof(cfg->name),
 				info->extack);
 	if (!err)
-		err = dstb_netlink_nodes(info, assemble, cfg) ?: check_io_timeout(info);
+		err = dstb_netlink_nodes(info, exists, cfg) ?: check_io_timeout(info) ?:
+		      parse_key(attrs[DST_A_VOLUME_KEY], cfg, info->extack);
 	if (err)
 		return err;
+	if (!cfg->nr_nodes && info->genlhdr->cmd != DST_CMD_VOLUME_ATTACH)
+		return dstb_error(info->extack, -EINVAL, "a volume needs at least one node");
 	get_host(cfg->host);
+	cfg->prefer = nla_get_flag(attrs[DST_A_VOLUME_PREFER]);
+	cfg->unattended = nla_get_flag(attrs[DST_A_VOLUME_UNATTENDED]);
 	cfg->opts.open_mode = attrs[DST_A_VOLUME_TAKEOVER] ? DSTB_OPEN_TAKEOVER : DSTB_OPEN_IF_FREE;
 	cfg->opts.connections = dstb_netlink_u32(attrs[DST_A_VOLUME_CONNECTIONS], 0);
 	cfg->opts.io_timeout_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_IO_TIMEOUT_MS], 0);
@@ -117,54 +123,55 @@ static int parse_common(struct genl_info *info, bool assemble, struct dstb_volum
 	return 0;
 }
 
-static int check_role(struct genl_info *info, const struct dstb_volume_config *cfg)
+static int check_raw(struct genl_info *info, const struct dstb_volume_config *cfg)
 {
 	struct nlattr **attrs = info->attrs;
 
-	if (cfg->opts.role == DST_ROLE_READER && !cfg->opts.read_only)
-		return dstb_attr_error(info->extack, attrs[DST_A_VOLUME_ROLE], -EINVAL,
-				       "role reader needs a read-only volume");
-	if (cfg->opts.role == DST_ROLE_WRITER && !cfg->opts.read_only)
-		return 0;
-	if (cfg->overwrite)
-		return dstb_attr_error(info->extack, attrs[DST_A_VOLUME_OVERWRITE], -EINVAL,
-				       "overwrite does not apply to a read-only or shared volume");
-	if (cfg->nodes[cfg->nr_nodes - 1].witness)
+	if (cfg->nr_nodes != 1 || cfg->nodes[0].path[0])
 		return dstb_error(info->extack, -EINVAL,
-				  "a read-only or shared volume has no witnesses");
+				  "a raw volume has one node, which is the address of an export");
+	if (attrs[DST_A_VOLUME_POLICY] || attrs[DST_A_VOLUME_PARAM] || cfg->overwrite ||
+	    cfg->failover_ms || cfg->shared || cfg->opts.checksum || cfg->grace_given)
+		return dstb_error(info->extack, -EINVAL,
+				  "a raw volume has no policy, no failover, no grace time and no resync");
+	if (cfg->opts.role == DST_ROLE_FORWARD)
+		return dstb_attr_error(info->extack, attrs[DST_A_VOLUME_ROLE], -EINVAL,
+				       "only a standby has the role forward");
 	return 0;
 }
 
 static int parse_create(struct genl_info *info, struct dstb_volume_config *cfg)
 {
 	struct nlattr **attrs = info->attrs;
-	int err;
+	int err = parse_common(info, false, cfg);
 
-	err = parse_common(info, false, cfg);
-	if (!err)
-		err = dstb_netlink_name(attrs[DST_A_VOLUME_POLICY], "policy", cfg->policy,
-					sizeof(cfg->policy), info->extack);
-	if (!err)
-		err = parse_params(info, cfg->params, &cfg->nr_params, NULL);
 	if (err)
 		return err;
 	cfg->overwrite = nla_get_flag(attrs[DST_A_VOLUME_OVERWRITE]);
-	cfg->opts.read_only = nla_get_flag(attrs[DST_A_VOLUME_READ_ONLY]);
-	cfg->opts.role = dstb_netlink_u32(attrs[DST_A_VOLUME_ROLE],
-					  cfg->opts.read_only ? DST_ROLE_READER : DST_ROLE_WRITER);
-	return check_role(info, cfg);
+	cfg->failover_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_FAILOVER_MS], 0);
+	cfg->shared = nla_get_flag(attrs[DST_A_VOLUME_SHARED]);
+	cfg->opts.role = attrs[DST_A_VOLUME_READ_ONLY] ? DST_ROLE_READER :
+			 dstb_netlink_u32(attrs[DST_A_VOLUME_ROLE], DST_ROLE_WRITER);
+	if (attrs[DST_A_VOLUME_RAW])
+		return check_raw(info, cfg);
+	if (cfg->opts.role != DST_ROLE_WRITER)
+		return dstb_error(info->extack, -EINVAL,
+				  "only a raw volume can be read-only, or share its export");
+	if (cfg->shared && cfg->opts.no_wait)
+		return dstb_error(info->extack, -EINVAL,
+				  "the requests of a shared volume always wait for a primary");
+	return dstb_netlink_name(attrs[DST_A_VOLUME_POLICY], "policy", cfg->policy,
+				 sizeof(cfg->policy), info->extack) ?:
+	       parse_params(info, cfg->params, &cfg->nr_params, NULL);
 }
 
 static int parse_assemble(struct genl_info *info, struct dstb_volume_config *cfg)
 {
-	cfg->opts.role = DST_ROLE_WRITER;
 	if (info->attrs[DST_A_VOLUME_RESCUE])
 		cfg->risk = DSTB_RISK_RESCUE;
 	else if (info->attrs[DST_A_VOLUME_DEGRADED])
 		cfg->risk = DSTB_RISK_DEGRADED;
-	cfg->unattended = nla_get_flag(info->attrs[DST_A_VOLUME_UNATTENDED]);
-	return parse_common(info, true, cfg) ?:
-	       parse_key(info->attrs[DST_A_VOLUME_KEY], cfg, info->extack);
+	return parse_common(info, true, cfg);
 }
 
 /* A volume that was stopped meanwhile has no disk. The command then succeeds without a reply. */
@@ -176,8 +183,7 @@ static int put_made(struct sk_buff *skb, struct dstb_volume *vol)
 		return -ENODEV;
 	err = nla_put_string(skb, DST_A_VOLUME_NAME, vol->set.client.name) ?:
 	      nla_put(skb, DST_A_VOLUME_UUID, UUID_SIZE, &vol->set.client.uuid) ?:
-	      nla_put_u32(skb, DST_A_VOLUME_MAJOR, vol->path.disk->major) ?:
-	      nla_put_u32(skb, DST_A_VOLUME_MINOR, vol->path.disk->first_minor) ?:
+	      dstb_netlink_put_role(skb, vol) ?:
 	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, vol->set.map.layout.capacity);
 	dstb_netlink_release(vol);
 	return err;
@@ -186,7 +192,7 @@ static int put_made(struct sk_buff *skb, struct dstb_volume *vol)
 static int make_volume(struct genl_info *info, bool assemble)
 {
 	struct dstb_volume_config *cfg __free(kvfree) = kvzalloc(sizeof(*cfg), GFP_KERNEL);
-	struct dstb_volume *vol;
+	struct dstb_volume *vol = NULL;
 	struct sk_buff *reply;
 	int err = -ENOMEM;
 
@@ -197,15 +203,17 @@ static int make_volume(struct genl_info *info, bool assemble)
 	cfg->nodes = kvcalloc(DSTB_MAX_NODES, sizeof(*cfg->nodes), GFP_KERNEL);
 	if (reply && cfg->nodes)
 		err = (assemble ? parse_assemble : parse_create)(info, cfg);
-	if (!err)
-		err = dstb_volume_make(genl_info_net(info), cfg, assemble, &vol, info->extack);
+	if (!err && !assemble && info->attrs[DST_A_VOLUME_RAW])
+		err = dstb_attach_raw(genl_info_net(info), cfg, info->extack);
+	else if (!err)
+		err = dstb_attach_make(genl_info_net(info), cfg, assemble, &vol, info->extack);
 	/* Only the superblocks know the policy, and the sender needs its name to load it. */
 	if (err == -ENOPKG && assemble)
 		dstb_netlink_reply_end(reply, info,
 				       nla_put_string(reply, DST_A_VOLUME_POLICY, cfg->policy));
 	else
-		dstb_netlink_reply_end(reply, info, err ?: put_made(reply, vol));
-	if (!err)
+		dstb_netlink_reply_end(reply, info, err ?: vol ? put_made(reply, vol) : 0);
+	if (!err && vol)
 		dstb_volume_put(vol);
 	kvfree(cfg->nodes);
 	return err;
@@ -221,10 +229,28 @@ int dstb_nl_volume_assemble_doit(struct sk_buff *skb, struct genl_info *info)
 	return make_volume(info, true);
 }
 
+int dstb_nl_volume_attach_doit(struct sk_buff *skb, struct genl_info *info)
+{
+	struct dstb_volume_config *cfg __free(kvfree) = kvzalloc(sizeof(*cfg), GFP_KERNEL);
+	struct sk_buff *reply = dstb_netlink_reply_new(info);
+	int err = -ENOMEM;
+
+	if (cfg)
+		cfg->nodes = kvcalloc(DSTB_MAX_NODES, sizeof(*cfg->nodes), GFP_KERNEL);
+	if (cfg && cfg->nodes && reply)
+		err = parse_common(info, true, cfg) ?:
+		      dstb_attach_standby(genl_info_net(info), cfg, info->extack) ?:
+		      nla_put_string(reply, DST_A_VOLUME_POLICY, cfg->policy);
+	if (cfg)
+		kvfree(cfg->nodes);
+	return dstb_netlink_reply_end(reply, info, err);
+}
+
 int dstb_nl_volume_stop_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	bool force = nla_get_flag(info->attrs[DST_A_VOLUME_FORCE]);
 	char name[DSTB_VOLUME_NAME_LEN];
+	struct dstb_attachment *att;
 	struct net *net;
 	int err;
 
@@ -233,13 +259,16 @@ int dstb_nl_volume_stop_doit(struct sk_buff *skb, struct genl_info *info)
 	if (err)
 		return err;
 	net = dstb_volume_get_net(genl_info_net(info), name);
+	att = dstb_attach_get(net, name);
 	if (force || net_eq(net, genl_info_net(info))) {
-		err = dstb_volume_stop(net, name, force, info->extack);
+		err = att ? dstb_attach_stop(att, force, info->extack) :
+			    dstb_volume_stop(net, name, force, info->extack);
 	} else {
 		err = dstb_error(info->extack, -EXDEV,
 				 "volume '%s' belongs to another network namespace: stop it there, or use --force, which fails its requests",
 				 name);
 	}
+	dstb_attach_put(att);
 	put_net(net);
 	return err;
 }
@@ -270,12 +299,36 @@ int dstb_nl_volume_resume_doit(struct sk_buff *skb, struct genl_info *info)
 
 int dstb_nl_volume_clear_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	return change_volume(info, dstb_volume_clear);
+	int err;
+
+	return dstb_netlink_raw(info, dstb_attach_clear, &err) ? err :
+								 change_volume(info, dstb_volume_clear);
 }
 
 int dstb_nl_volume_resize_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	return change_volume(info, dstb_volume_resize);
+	int err;
+
+	return dstb_netlink_raw(info, dstb_attach_resize, &err) ? err :
+								  change_volume(info, dstb_volume_resize);
+}
+
+/* Attaches a volume that has got a failover time. */
+static int become_primary(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+{
+	struct dstb_attachment *att = dstb_attach_get(vol->set.client.net, vol->set.client.name);
+	struct dstb_volume_config *cfg __free(kvfree) = NULL;
+
+	if (att) {
+		dstb_attach_put(att);
+		return 0;
+	}
+	cfg = kvzalloc(sizeof(*cfg), GFP_KERNEL);
+	if (!cfg)
+		return -ENOMEM;
+	strscpy(cfg->name, vol->set.client.name);
+	get_host(cfg->host);
+	return dstb_attach_volume(vol, cfg, extack);
 }
 
 int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
@@ -296,11 +349,15 @@ int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
 		return err;
 	new->io_timeout_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_IO_TIMEOUT_MS], DSTB_KEEP);
 	new->grace_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_GRACE_MS], DSTB_KEEP);
+	new->failover_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_FAILOVER_MS], DSTB_KEEP);
 	vol = dstb_netlink_get_volume(info, attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
 	err = dstb_volume_set(vol, new, info->extack);
-	dstb_netlink_put_volume(vol);
+	dstb_netlink_release(vol);
+	if (READ_ONCE(vol->set.client.failover_ms))
+		err = become_primary(vol, info->extack) ?: err;
+	dstb_volume_put(vol);
 	return err;
 }
 
@@ -382,26 +439,22 @@ static int put_scrub(struct sk_buff *skb, struct dstb_volume *vol)
 static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 {
 	const struct dstb_write_intent *wi = &vol->wi;
-	bool metadata = vol->set.opts.metadata;
 	struct dstb_node *node;
 	u32 votes = 0, i;
 	u64 marked, unclean;
 
 	rcu_read_lock(); /* volume/resize.c replaces the bitmaps */
-	for (i = 0; metadata && (node = dstb_nodes_at(&vol->set, i)); i++)
+	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++)
 		votes += READ_ONCE(node->up);
 	marked = wi->bits ? bitmap_weight(wi->bits, wi->nr_regions) : 0;
 	unclean = wi->bits ? bitmap_weight(wi->unclean, wi->nr_regions) : 0;
 	rcu_read_unlock();
-	if ((vol->set.opts.no_wait && nla_put_flag(skb, DST_A_VOLUME_NO_WAIT)) ||
-	    (dstb_nodes_lost_writes(&vol->set) && nla_put_flag(skb, DST_A_VOLUME_WRITES_LOST)) ||
-	    (vol->set.opts.checksum && nla_put_flag(skb, DST_A_VOLUME_CHECKSUM)) ||
-	    (vol->set.opts.data_digest && nla_put_flag(skb, DST_A_VOLUME_DATA_DIGEST)) ||
+	if ((dstb_nodes_lost_writes(&vol->set) && nla_put_flag(skb, DST_A_VOLUME_WRITES_LOST)) ||
 	    nla_put_u32(skb, DST_A_VOLUME_GRACE_MS, vol->set.opts.grace_ms) ||
-	    (metadata && nla_put_flag(skb, DST_A_VOLUME_METADATA)) ||
+	    nla_put_flag(skb, DST_A_VOLUME_METADATA) ||
 	    nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, READ_ONCE(vol->members.generation),
 			      0) || nla_put_u32(skb, DST_A_VOLUME_VOTES, votes) ||
-	    nla_put_u32(skb, DST_A_VOLUME_NR_VOTES, metadata ? vol->set.nr_nodes : 0) ||
+	    nla_put_u32(skb, DST_A_VOLUME_NR_VOTES, vol->set.nr_nodes) ||
 	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_REGION_SIZE,
 				   wi->bits ? 1ULL << wi->shift : 0) ||
 	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_DIRTY, marked << wi->shift) ||
@@ -427,13 +480,7 @@ static int put_volume(struct sk_buff *skb, struct dstb_volume *vol)
 	    nla_put_u32(skb, DST_A_VOLUME_MIN_COPIES, map->layout.min_copies) ||
 	    (dstb_io_lacks_copies(&vol->path) && nla_put_flag(skb, DST_A_VOLUME_TOO_FEW_COPIES)) ||
 	    nla_put_u64_64bit(skb, DST_A_VOLUME_POLICY_FAULTS, faults, 0) ||
-	    nla_put_u32(skb, DST_A_VOLUME_OPEN, READ_ONCE(vol->device.openers)) ||
-	    nla_put_u32(skb, DST_A_VOLUME_MAJOR, vol->path.disk->major) ||
-	    nla_put_u32(skb, DST_A_VOLUME_MINOR, vol->path.disk->first_minor) ||
-	    (vol->set.opts.read_only && nla_put_flag(skb, DST_A_VOLUME_READ_ONLY)) ||
-	    nla_put_u32(skb, DST_A_VOLUME_ROLE, vol->set.opts.role) ||
-	    nla_put_u32(skb, DST_A_VOLUME_CONNECTIONS, vol->set.opts.connections) ||
-	    nla_put_u32(skb, DST_A_VOLUME_IO_TIMEOUT_MS, vol->set.opts.io_timeout_ms) ||
+	    dstb_netlink_put_role(skb, vol) || dstb_netlink_put_options(skb, &vol->set.opts) ||
 	    nla_put_u32(skb, DST_A_VOLUME_IN_SYNC_NODES, dstb_volume_count_in_sync(vol)) ||
 	    nla_put_u32(skb, DST_A_VOLUME_NR_NODES, vol->set.nr_nodes) || put_members(skb, vol))
 		return -EMSGSIZE;
@@ -447,7 +494,7 @@ int dstb_nl_volume_get_doit(struct sk_buff *skb, struct genl_info *info)
 	int err;
 
 	if (IS_ERR(vol))
-		return PTR_ERR(vol);
+		return dstb_netlink_attachment_get(info, PTR_ERR(vol));
 	reply = dstb_netlink_reply_new(info);
 	err = reply ? put_volume(reply, vol) : -ENOMEM;
 	dstb_netlink_put_volume(vol);
@@ -480,7 +527,7 @@ int dstb_nl_volume_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 			ctx->object = vol->serial;
 		dstb_volume_put(vol);
 	}
-	return err;
+	return err ?: dstb_netlink_dump_attachments(skb, cb);
 }
 
 /* Parses and checks the range to look up. Without a length, it is as long as possible. */

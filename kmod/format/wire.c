@@ -13,7 +13,8 @@
 #endif
 
 #define HEADER_CRC_LEN	offsetof(struct dst_wire_hdr, header_crc)
-#define ALL_FLAGS	(DST_WIRE_F_REPLY | DST_WIRE_F_FUA | DST_WIRE_F_NOUNMAP)
+#define BYE_FLAGS	(DST_WIRE_F_RELEASE | DST_WIRE_F_HAND_OVER)
+#define ALL_FLAGS	(DST_WIRE_F_REPLY | DST_WIRE_F_FUA | DST_WIRE_F_NOUNMAP | BYE_FLAGS)
 
 /**
  * dstb_wire_crc() - compute the checksum of a payload, piece by piece
@@ -154,7 +155,8 @@ const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 	if (msg->op == DST_WIRE_BYE || msg->op == DST_WIRE_PING) {
 		if (msg->tag || msg->sector || msg->length)
 			return "reserved field not zero";
-		return msg->flags ? "flag not allowed" : NULL;
+		return msg->flags & ~(msg->op == DST_WIRE_BYE ? BYE_FLAGS : 0) ? "flag not allowed" :
+										 NULL;
 	}
 	if (msg->tag >= lim->depth)
 		return "tag out of bounds";
@@ -263,9 +265,30 @@ int dstb_wire_errno(u32 status)
 		return -EUSERS;
 	case DST_WIRE_ESUSPENDED:
 		return -EAGAIN;
+	case DST_WIRE_ENOTPRIMARY:
+		return -EREMOTE;
 	default:
 		return -ECONNREFUSED;
 	}
+}
+
+static const char *check_role(const struct dst_wire_hello *hello)
+{
+	u8 flags = hello->hello_flags;
+
+	if (hello->role > DST_WIRE_FORWARD)
+		return "unknown role";
+	if (flags > DST_WIRE_HELLO_STANDBY || flags & (flags - 1))
+		return "unknown flag, or takeover by a probe";
+	if (flags && hello->conn)
+		return "takeover or probe not on the first connection";
+	if (flags == DST_WIRE_HELLO_STANDBY)
+		return hello->role == DST_WIRE_READER ? NULL : "standby without the reader role";
+	if (flags & ~DST_WIRE_HELLO_PROBE && hello->role != DST_WIRE_WRITER)
+		return "takeover without the writer role";
+	if (flags == DST_WIRE_HELLO_IF_SILENT && le32_to_cpu(hello->failover_ms) < DST_WIRE_LEASE_MS)
+		return "failover time shorter than a lease";
+	return NULL;
 }
 
 /**
@@ -281,20 +304,16 @@ const char *dstb_wire_check_hello(const struct dstb_wire_msg *msg,
 {
 	u32 conn = le16_to_cpu(hello->conn), nr_conns = le16_to_cpu(hello->nr_conns);
 	u32 chain = le16_to_cpu(hello->chain_len);
+	const char *why = check_role(hello);
 
 	if (msg->flags || msg->status || msg->epoch || msg->length != sizeof(*hello))
 		return "malformed HELLO";
+	if (hello->reserved)
+		return "reserved field not zero";
 	if (!hello->version_min || hello->version_min > hello->version_max)
 		return "no version";
-	if (hello->role > DST_WIRE_SHARED)
-		return "unknown role";
-	if (hello->hello_flags > DST_WIRE_HELLO_IF_OLDER ||
-	    hello->hello_flags & (hello->hello_flags - 1))
-		return "unknown flag, or takeover by a probe";
-	if (hello->hello_flags && conn)
-		return "takeover or probe not on the first connection";
-	if (hello->hello_flags & ~DST_WIRE_HELLO_PROBE && hello->role != DST_WIRE_WRITER)
-		return "takeover without the writer role";
+	if (why)
+		return why;
 	if (!hello->instance)
 		return "no instance";
 	if (!nr_conns || nr_conns > DST_WIRE_MAX_CONNS || conn >= nr_conns)

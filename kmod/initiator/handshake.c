@@ -59,10 +59,11 @@ static void hello_fill(struct hello_msg *m, const struct dstb_session_config *cf
 	h->depth = cpu_to_le16(DSTB_WANTED_DEPTH);
 	cfg->client->fill_stacking(cfg->client, h);
 	h->max_request = cpu_to_le32(DST_WIRE_MAX_REQUEST);
-	h->window = cpu_to_le32(DSTB_WANTED_WINDOW);
+	h->window = cpu_to_le32(cfg->window ?: DSTB_WANTED_WINDOW);
 	h->features = cpu_to_le32(wanted_features(cfg));
 	h->hello_flags = conn ? 0 : cfg->flags;
 	h->term = cpu_to_le64(READ_ONCE(cfg->client->term));
+	h->failover_ms = cpu_to_le32(READ_ONCE(cfg->client->failover_ms));
 	if (cfg->probe)
 		h->hello_flags = DST_WIRE_HELLO_PROBE;
 	/* A probe has a random instance, so a target can't mistake it for a node of the volume. */

@@ -64,6 +64,8 @@ static void tick_fn(struct work_struct *work)
 		container_of(to_delayed_work(work), struct dstb_session, tick);
 	u32 nr = smp_load_acquire(&session->nr_open), i; /* pairs with open_queues() */
 	u32 timeout_ms = READ_ONCE(*session->config.io_timeout_ms) ?: IO_TIMEOUT_MS;
+	bool pings = READ_ONCE(*session->config.lease) ||
+		     READ_ONCE(session->config.client->failover_ms);
 
 	if (READ_ONCE(session->broken))
 		return;
@@ -71,16 +73,14 @@ static void tick_fn(struct work_struct *work)
 		struct dstb_queue *queue = session->queues[i];
 		const char *why = dstb_queue_overdue(queue, msecs_to_jiffies(timeout_ms));
 
-		/* A volume without metadata could not connect again. */
-		if (!why && session->config.metadata &&
-		    READ_ONCE(queue->conn.tls_bytes) > dstb_rekey_bytes)
+		if (!why && READ_ONCE(queue->conn.tls_bytes) > dstb_rekey_bytes)
 			why = "TLS needs new session keys";
 		if (why) {
 			dstb_conn_fail(&queue->conn, "%s", why);
 			return;
 		}
 		/* The target also times out on silence. A mirror renews its lease each tick. */
-		if ((!i && READ_ONCE(*session->config.lease)) ||
+		if ((!i && pings) ||
 		    time_after(jiffies, queue->ping_stamp + msecs_to_jiffies(DST_WIRE_PING_MS)))
 			dstb_queue_ping(queue);
 	}
@@ -258,6 +258,17 @@ struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 		if (READ_ONCE(session->queues[i]->conn.broken))
 			queue_work(dstb_watch_wq, &session->fail_work);
 	return session;
+}
+
+/**
+ * dstb_session_ask() - get a new report soon, instead of within a second
+ * @session:	the session of a volume with failover; the caller keeps it from being freed
+ *
+ * Context: any.
+ */
+void dstb_session_ask(struct dstb_session *session)
+{
+	mod_delayed_work(dstb_watch_wq, &session->tick, 0);
 }
 
 /**

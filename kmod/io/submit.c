@@ -145,14 +145,11 @@ static bool must_hold(const struct dstb_io_path *path, const struct bio *bio)
 /* Returns true if @bio fails instead of waiting. Needs path->lock. */
 static bool must_not_wait(const struct dstb_io_path *path, const struct bio *bio)
 {
-	const struct dstb_options *opts = &path->set->opts;
-
 	/* Nothing could end the wait while the volume is being created. */
 	if (path->set->client.dead || !path->added || path->park_fails)
 		return true;
-	/* Without metadata, no copy returns. */
-	return (opts->no_wait || !opts->metadata) && bio_op(bio) != REQ_OP_READ &&
-	       !path->suspended && dstb_io_lacks_copies(path);
+	return path->set->opts.no_wait && bio_op(bio) != REQ_OP_READ && !path->suspended &&
+	       dstb_io_lacks_copies(path);
 }
 
 /*
@@ -310,8 +307,7 @@ static blk_status_t check_bio(const struct dstb_io_path *path, const struct bio 
 	bool writes = op_is_write(bio_op(bio)) && bio_sectors(bio);
 
 	if (unlikely(READ_ONCE(path->set->client.dead) ||
-		     (writes &&
-		      (path->set->opts.read_only || test_bit(0, &path->set->map.faulted)))))
+		     (writes && test_bit(0, &path->set->map.faulted))))
 		return BLK_STS_IOERR;
 	switch (bio_op(bio)) {
 	case REQ_OP_READ:

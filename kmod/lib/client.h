@@ -20,10 +20,13 @@
  * @net:	its network namespace; the volume stops when the namespace ends
  * @instance:	random, not 0: tells targets that the volume was started again
  * @term:	for its sessions: see struct dstb_reservation
+ * @failover_ms: the silence after which a standby takes over; 0: never
+ * @bye_flags:	DST_WIRE_F_* for the sessions that it closes
  * @depth:	height of the stack of local volumes that has this one on top
  * @level:	of its workqueues
  * @dead:	it was stopped by force, or fenced: requests and handshakes fail
  * @fill_stacking: lists the volume, and the volumes stacked on it, in a HELLO. May sleep
+ * @is_blocked:	returns true if a request to its block device may have to wait. Any context
  */
 struct dstb_client {
 	const char *name;
@@ -32,10 +35,13 @@ struct dstb_client {
 	struct net *net;
 	u64 instance;
 	u64 term;
+	u32 failover_ms;
+	u16 bye_flags;
 	u32 depth;
 	u32 level;
 	bool dead;
 	void (*fill_stacking)(const struct dstb_client *client, struct dst_wire_hello *hello);
+	bool (*is_blocked)(const struct dstb_client *client);
 };
 
 /* Callers for one volume must exclude each other. */

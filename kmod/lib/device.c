@@ -7,9 +7,44 @@
 #include <linux/idr.h>
 #include <net/net_namespace.h>
 
+#include "lib/client.h"
 #include "lib/device.h"
 
 static DEFINE_IDA(numbers);
+
+/* ---- files in sysfs, for udev ---- */
+
+static const struct dstb_client *client_of(struct device *dev)
+{
+	return dev_to_disk(dev)->private_data;
+}
+
+static ssize_t name_show(struct device *dev, struct device_attribute *attr, char *buf)
+{
+	return sysfs_emit(buf, "%s\n", client_of(dev)->name);
+}
+static DEVICE_ATTR_RO(name);
+
+/* 1 if requests may have to wait. */
+static ssize_t blocked_show(struct device *dev, struct device_attribute *attr, char *buf)
+{
+	return sysfs_emit(buf, "%d\n", client_of(dev)->is_blocked(client_of(dev)));
+}
+static DEVICE_ATTR_RO(blocked);
+
+/* NVMe uses the same format for a namespace that has a UUID. */
+static ssize_t wwid_show(struct device *dev, struct device_attribute *attr, char *buf)
+{
+	return sysfs_emit(buf, "uuid.%pUb\n", &client_of(dev)->uuid);
+}
+static DEVICE_ATTR_RO(wwid);
+
+static struct attribute *attrs[] = {
+	&dev_attr_name.attr, &dev_attr_blocked.attr, &dev_attr_wwid.attr, NULL,
+};
+
+static const struct attribute_group group = { .name = "dst", .attrs = attrs };
+static const struct attribute_group *groups[] = { &group, NULL };
 
 /* ---- links to the underlying disks ---- */
 
@@ -158,16 +193,14 @@ void dstb_device_init(struct dstb_device *device)
 /**
  * dstb_device_add() - name a disk, and add it to the system
  * @device:	the device
- * @disk:	its disk, ready for requests
- * @groups:	its files in sysfs; they exist when udev hears of the disk
+ * @disk:	its disk, ready for requests. Its private_data is a struct dstb_client
  *
  * This reads nothing from the disk: dstb_device_scan() must follow.
  *
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
-int dstb_device_add(struct dstb_device *device, struct gendisk *disk,
-		    const struct attribute_group **groups)
+int dstb_device_add(struct dstb_device *device, struct gendisk *disk)
 {
 	struct dstb_device_link *link;
 	int err;
@@ -177,7 +210,7 @@ int dstb_device_add(struct dstb_device *device, struct gendisk *disk,
 		return device->number;
 	snprintf(disk->disk_name, DISK_NAME_LEN, "dst%d", device->number);
 	set_bit(GD_SUPPRESS_PART_SCAN, &disk->state);
-	err = device_add_disk(NULL, disk, groups);
+	err = device_add_disk(NULL, disk, disk->flags & GENHD_FL_HIDDEN ? NULL : groups);
 	if (err)
 		return err;
 	mutex_lock(&device->links_lock);
@@ -198,6 +231,8 @@ void dstb_device_scan(struct gendisk *disk)
 {
 	struct file *file;
 
+	if (disk->flags & GENHD_FL_HIDDEN)
+		return;
 	/* The next open scans. This is what device_add_disk() would have done. */
 	clear_bit(GD_SUPPRESS_PART_SCAN, &disk->state);
 	set_bit(GD_NEED_PART_SCAN, &disk->state);

@@ -11,7 +11,6 @@
 #include <linux/mutex.h>
 #include <linux/spinlock.h>
 
-struct attribute_group;
 struct net;
 
 /**
@@ -65,8 +64,7 @@ static inline u64 dstb_disk_instance(struct block_device *bdev, u64 base)
 
 void dstb_device_init(struct dstb_device *device);
 void dstb_device_exit(struct dstb_device *device);
-int dstb_device_add(struct dstb_device *device, struct gendisk *disk,
-		    const struct attribute_group **groups);
+int dstb_device_add(struct dstb_device *device, struct gendisk *disk);
 void dstb_device_scan(struct gendisk *disk);
 void dstb_device_changed(struct dstb_device *device);
 void dstb_device_del(struct dstb_device *device);

@@ -315,12 +315,14 @@ int dstb_commit_before_change(struct dstb_members *members, const struct dstb_no
 }
 
 /* Returns true if a copy of all data is in service. The other nodes may follow later. */
-static bool has_data(struct dstb_node_set *set)
+bool dstb_member_has_data(const struct dstb_node_set *set)
 {
+	const struct dstb_node *node;
 	u32 missing = 0, i;
 
-	for (i = 0; i < set->nr_data; i++)
-		missing += !dstb_node_in_sync(set->nodes[i]) || !READ_ONCE(set->nodes[i]->ready);
+	guard(rcu)();
+	for (i = 0; (node = dstb_nodes_at(set, i)) && !node->config.witness; i++)
+		missing += !dstb_node_in_sync(node) || !READ_ONCE(node->ready);
 	return missing < set->map.layout.copies;
 }
 
@@ -336,7 +338,7 @@ static int check_started(struct dstb_members *members, struct netlink_ext_ack *e
 		return dstb_error(extack, -EIO,
 				  "the superblock could be written to only %u of %u nodes", stored,
 				  set->nr_nodes);
-	for (i = 0; i < set->nr_data && !(members->assembled && has_data(set)); i++) {
+	for (i = 0; i < set->nr_data && !(members->assembled && dstb_member_has_data(set)); i++) {
 		if (!dstb_node_in_sync(set->nodes[i]) || READ_ONCE(set->nodes[i]->ready))
 			continue;
 		dstb_events_last_trouble(&set->nodes[i]->events, reason);

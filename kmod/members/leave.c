@@ -19,9 +19,7 @@ static const char suspended[] = "its export is suspended";
  */
 void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
 {
-	if (!node->set->opts.metadata)
-		dstb_node_failed(node, reason);
-	else if (bye == DST_WIRE_ESUSPENDED)
+	if (bye == DST_WIRE_ESUSPENDED)
 		dstb_node_link_down(node, DSTB_ON_LEAVE, suspended);
 	else
 		dstb_node_link_down(node, DSTB_ON_LOST, reason);
@@ -35,9 +33,7 @@ void dstb_member_lost(struct dstb_node *node, u32 bye, const char *reason)
  */
 void dstb_member_leaving(struct dstb_node *node)
 {
-	/* Without metadata a node can't return, so it stays until its target ends the session. */
-	if (node->set->opts.metadata)
-		dstb_events_post(&node->events, DSTB_ON_LEAVE, suspended);
+	dstb_events_post(&node->events, DSTB_ON_LEAVE, suspended);
 }
 
 /* Lets go of all nodes for good, because another machine has taken the volume over. */

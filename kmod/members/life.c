@@ -40,7 +40,6 @@ static const u8 shown[][2] = {
 	[DSTB_LIFE_LEAVING]	= SHOWN(SUSPENDED, SUSPENDED),
 	[DSTB_LIFE_SUSPENDED]	= SHOWN(SUSPENDED, SUSPENDED),
 	[DSTB_LIFE_FENCED]	= SHOWN(REJECTED, REJECTED),
-	[DSTB_LIFE_DROPPED]	= SHOWN(FAILED, FAILED),
 };
 
 static void publish(struct dstb_life *life)
@@ -327,7 +326,6 @@ static const struct transition {
 	{ DSTB_ON_RESOLVE,	IN(REJECTED),		DSTB_LIFE_DISCARDING,	resume },
 	{ DSTB_ON_RESTORE,	IN(SUSPENDED),		DSTB_LIFE_FAILED,	NULL },
 	{ DSTB_ON_FENCED,	ALIVE,			DSTB_LIFE_FENCED,	end_life },
-	{ DSTB_ON_DROPPED,	ALIVE,			DSTB_LIFE_DROPPED,	end_life },
 };
 
 static void enter(struct dstb_life *life, enum dstb_life_state state)

@@ -5,7 +5,7 @@
 #include "members/members.h"
 
 /**
- * dstb_member_init() - prepare a volume with metadata
+ * dstb_member_init() - prepare the membership of a volume
  * @members:	the membership of the volume, being made
  *
  * Context: process, may sleep.
@@ -85,12 +85,10 @@ void dstb_member_start(struct dstb_members *members)
 	WRITE_ONCE(set->started, true);
 	for (i = 0; i < set->nr_nodes; i++)
 		dstb_life_start(set->nodes[i]);
-	if (members->super) {
-		dstb_nodes_kick_commit(set);
-		dstb_write_intent_kick(members->wi);
-		dstb_resync_kick(members->sync);
-		queue_delayed_work(dstb_watch_wq, &members->watch_work, 0);
-	}
+	dstb_nodes_kick_commit(set);
+	dstb_write_intent_kick(members->wi);
+	dstb_resync_kick(members->sync);
+	queue_delayed_work(dstb_watch_wq, &members->watch_work, 0);
 }
 
 /**

@@ -30,7 +30,6 @@ enum dstb_life_state {
 	DSTB_LIFE_LEAVING,	/* its export is being suspended, and waits until it is closed */
 	DSTB_LIFE_SUSPENDED,	/* by the operator */
 	DSTB_LIFE_FENCED,
-	DSTB_LIFE_DROPPED,
 };
 
 /**
@@ -90,8 +89,7 @@ static inline bool dstb_life_is_returning(const struct dstb_node *node)
  * @wi:		its bitmap
  * @path:	its requests
  * @sync:	its resync; NULL without a bitmap
- * @super:	the content of the superblocks; NULL without metadata. After the start, only the
- *		meta_wq uses it
+ * @super:	the content of the superblocks. After the start, only the meta_wq changes it
  * @super_bufs:	buffer for one batch of superblock writes
  * @commit_work: runs dstb_commit() on the meta_wq
  * @generation:	index of the last committed record
@@ -160,6 +158,7 @@ int dstb_commit_check_votes(struct dstb_node_set *set, const struct dstb_node *l
 			    struct netlink_ext_ack *extack);
 int dstb_commit_before_change(struct dstb_members *members, const struct dstb_node *leaving,
 			      struct netlink_ext_ack *extack);
+bool dstb_member_has_data(const struct dstb_node_set *set);
 int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ack *extack);
 void dstb_commit_clean(struct dstb_members *members);
 
@@ -210,6 +209,8 @@ void dstb_super_exit(struct dstb_members *members);
 /* watch.c */
 void dstb_lease_renew(struct dstb_members *members);
 void dstb_lease_wait(void);
+bool dstb_watch_last_contact(struct dstb_members *members, unsigned long *time);
+u32 dstb_watch_standbys(const struct dstb_node_set *set);
 bool dstb_watch_is_flapping(const struct dstb_node *node);
 unsigned long dstb_watch_probation(const struct dstb_node *node);
 void dstb_watch_forgive(struct dstb_node *node);

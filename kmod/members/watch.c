@@ -10,8 +10,7 @@
 
 #include "members/members.h"
 
-#define LEASE_MS	5000
-#define DRIFT_MS	500	/* the clocks of two machines may differ by so much in a lease */
+#define LEASE_MS	5000	/* below DST_WIRE_LEASE_MS, because clocks differ */
 #define SHOW_MS		3000	/* status names a node that is silent for so long */
 #define SILENT_MS	7000	/* a node of a mirror is lost then, unless --io-timeout is given */
 #define STALL		(2 * HZ)	/* a node that is lost for so long has stalled writes */
@@ -52,7 +51,65 @@ void dstb_lease_renew(struct dstb_members *members)
 /* Sleeps until the lease of an earlier writer has ended. */
 void dstb_lease_wait(void)
 {
-	msleep(LEASE_MS + DRIFT_MS);
+	msleep(DST_WIRE_LEASE_MS);
+}
+
+/* ---- failover ---- */
+
+static unsigned long quiet_time(const struct dstb_node *node)
+{
+	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
+
+	return ops->silence ? ops->silence(node) : 0;
+}
+
+/**
+ * dstb_watch_last_contact() - find out when a quorum has last answered
+ * @members:	the membership of the volume
+ * @time:	gets the jiffies
+ *
+ * Unlike for the lease, any answer counts: on a full link, a PING waits behind the data.
+ *
+ * Context: process.
+ * Return: false if that was more than a lease ago, or if these nodes are no longer up.
+ */
+bool dstb_watch_last_contact(struct dstb_members *members, unsigned long *time)
+{
+	unsigned long limit = msecs_to_jiffies(LEASE_MS), age;
+	struct dstb_node_set *set = members->set;
+	bool answered[DSTB_MAX_MEMBERS] = {};
+	u32 i;
+
+	guard(rcu)();
+	spin_lock_irq(&set->lock);
+	for (age = members->vetoed ? limit : 0; age < limit; age += HZ / 4) {
+		for (i = 0; i < set->nr_nodes; i++)
+			answered[i] = set->nodes[i]->up && quiet_time(set->nodes[i]) <= age;
+		if (dstb_core_has_lease(set->core, answered))
+			break;
+	}
+	spin_unlock_irq(&set->lock);
+	*time = jiffies - age;
+	return age < limit;
+}
+
+/* Returns how many standbys watch the volume, as far as its targets have said. Any context. */
+u32 dstb_watch_standbys(const struct dstb_node_set *set)
+{
+	const struct dstb_node_ops *ops;
+	const struct dstb_node *node;
+	u32 most = 0, i;
+
+	guard(rcu)();
+	for (i = 0; (node = dstb_nodes_at(set, i)); i++) {
+		struct dstb_report report = {};
+
+		ops = READ_ONCE(node->ops);
+		if (ops->report && READ_ONCE(node->up))
+			ops->report(node, false, &report);
+		most = max(most, report.standbys);
+	}
+	return most;
 }
 
 /* ---- nodes that keep failing ---- */

@@ -37,7 +37,6 @@ enum dstb_life_event {
 	DSTB_ON_RESTORE,	/* it had failed before a command that was refused */
 	/* For good. */
 	DSTB_ON_FENCED,		/* another machine has taken the volume over */
-	DSTB_ON_DROPPED,	/* a volume without metadata has lost it */
 	DSTB_NR_EVENTS,
 };
 

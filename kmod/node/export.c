@@ -18,7 +18,7 @@ static void leave(void *arg, u32 status, const char *why)
 {
 	struct dstb_node *node = arg;
 
-	if (status == DST_WIRE_ESUSPENDED && node->set->opts.metadata) {
+	if (status == DST_WIRE_ESUSPENDED) {
 		node->set->ops->session.leaving(node);
 		return;
 	}
@@ -38,8 +38,8 @@ static void export_close(struct dstb_node *node)
 	if (!attached)
 		return;
 	dstb_node_bdev_drain(node);
-	node->local.attached = NULL;
-	dstb_export_leave(attached);
+	WRITE_ONCE(node->local.attached, NULL);
+	dstb_export_leave(attached, READ_ONCE(node->set->client.bye_flags));
 	dstb_tracker_close(xchg(&node->local.tracker, NULL), release_session, attached);
 }
 
@@ -75,7 +75,7 @@ static int export_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 				      dstb_node_hello_flags(node), leave, node, extack);
 	if (IS_ERR(attached))
 		return PTR_ERR(attached);
-	node->local.attached = attached;
+	smp_store_release(&node->local.attached, attached); /* pairs with export_report() */
 	node->local.bdev = attached->sess.export->bdev; /* open as long as the session lasts */
 	dstb_node_bdev_track(node);
 	dstb_device_link(node->set->device, &node->local.link, node->local.bdev);
@@ -86,6 +86,18 @@ static int export_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 static u32 export_connections(const struct dstb_node *node)
 {
 	return READ_ONCE(node->local.attached) && !READ_ONCE(node->local.ended);
+}
+
+static void export_report(const struct dstb_node *node, bool ask, struct dstb_report *report)
+{
+	/* Pairs with export_open() */
+	const struct dstb_local_session *attached = smp_load_acquire(&node->local.attached);
+
+	if (!attached || READ_ONCE(node->local.ended))
+		return;
+	report->time = jiffies ?: 1;
+	report->silence_ms = dstb_export_silence(attached->sess.export);
+	report->standbys = READ_ONCE(attached->sess.export->standbys);
 }
 
 static u64 export_instance(const struct dstb_node *node)
@@ -105,5 +117,6 @@ const struct dstb_node_ops dstb_node_export_ops = {
 	.oldest = dstb_node_bdev_oldest,
 	.close = export_close,
 	.connections = export_connections,
+	.report = export_report,
 	.instance = export_instance,
 };

@@ -39,7 +39,7 @@ static void set_data_state(struct dstb_node *node, enum dstb_data_state data_sta
 void dstb_nodes_kick_commit(struct dstb_node_set *set)
 {
 	/* Creation and assembly make their own commits. */
-	if (set->opts.metadata && READ_ONCE(set->started))
+	if (READ_ONCE(set->started))
 		set->ops->commit(set);
 }
 
@@ -100,7 +100,7 @@ bool dstb_nodes_lack_copies(const struct dstb_node_set *set)
 	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(set, i)) && !node->config.witness; i++)
 		missing += !dstb_node_in_sync(node) ||
-			   (set->opts.metadata && !dstb_node_has_mark(node, DSTB_MARK_COMMITTED));
+			   !dstb_node_has_mark(node, DSTB_MARK_COMMITTED);
 	return missing + set->map.layout.min_copies > set->map.layout.copies;
 }
 
@@ -197,7 +197,7 @@ bool dstb_node_wait_given_up(struct dstb_node *node, unsigned long timeout)
 }
 
 /**
- * dstb_node_drop() - give a node up at once, because its volume is dead or has no metadata
+ * dstb_node_drop() - give a node up at once, because its volume is dead
  * @node:	the node
  *
  * Context: any.
@@ -293,11 +293,6 @@ bool dstb_node_failed(struct dstb_node *node, const char *reason)
 	unsigned long flags;
 	bool out;
 
-	if (!set->opts.metadata) {
-		dstb_node_drop(node);
-		dstb_events_post(&node->events, DSTB_ON_DROPPED, reason);
-		return true;
-	}
 	spin_lock_irqsave(&set->lock, flags);
 	out = !dstb_node_is_listed(node) || dstb_core_fail(set->core, node->index);
 	if (out) {

@@ -50,9 +50,7 @@ static int open_error(const char *path, u32 index, int err, struct netlink_ext_a
 				  path);
 	case -EACCES:
 	case -EROFS:
-		return dstb_error(extack, err,
-				  "node %u: %s is read-only: create the volume --read-only", index,
-				  path);
+		return dstb_error(extack, err, "node %u: %s is read-only", index, path);
 	default:
 		return dstb_error(extack, err, "node %u: can't open %s (error %d)", index, path,
 				  -err);
@@ -235,7 +233,7 @@ static int open_path(struct dstb_node *node, blk_mode_t mode, struct file **file
 
 static int local_open(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
-	blk_mode_t mode = BLK_OPEN_READ | (node->set->opts.read_only ? 0 : BLK_OPEN_WRITE);
+	blk_mode_t mode = BLK_OPEN_READ | BLK_OPEN_WRITE;
 	struct file *file;
 	int err = 0;
 

@@ -68,6 +68,8 @@ struct dstb_node_config {
  * @connections: returns the number of working connections. NULL for a local disk
  * @heard:	returns the last jiffies at which the target had this session. Any context. Optional
  * @silence:	returns the jiffies since the target last sent anything. Under RCU. Optional
+ * @report:	gets the target's latest report. @ask makes it send a new one soon. Under RCU.
+ *		Optional
  * @instance:	returns a number that changes when the export or the disk restarts. May sleep
  */
 struct dstb_node_ops {
@@ -80,6 +82,7 @@ struct dstb_node_ops {
 	u32 (*connections)(const struct dstb_node *node);
 	unsigned long (*heard)(const struct dstb_node *node);
 	unsigned long (*silence)(const struct dstb_node *node);
+	void (*report)(const struct dstb_node *node, bool ask, struct dstb_report *report);
 	u64 (*instance)(const struct dstb_node *node);
 };
 
@@ -286,10 +289,18 @@ static inline u32 dstb_node_role(const struct dstb_node *node)
 /* Returns the flags of the HELLO with which the node is opened. */
 static inline u8 dstb_node_hello_flags(const struct dstb_node *node)
 {
-	if (dstb_node_role(node) != DST_ROLE_WRITER || node->mode == DSTB_OPEN_IF_FREE)
+	switch (node->mode) {
+	case DSTB_OPEN_INSPECT:
+		return node->set->opts.use == DSTB_USE_STANDBY ? DST_WIRE_HELLO_STANDBY : 0;
+	case DSTB_OPEN_IF_OLDER:
+		return DST_WIRE_HELLO_IF_OLDER;
+	case DSTB_OPEN_TAKEOVER:
+		return DST_WIRE_HELLO_TAKEOVER;
+	case DSTB_OPEN_IF_SILENT:
+		return DST_WIRE_HELLO_IF_SILENT;
+	default:
 		return 0;
-	return node->mode == DSTB_OPEN_IF_OLDER ? DST_WIRE_HELLO_IF_OLDER :
-						      DST_WIRE_HELLO_TAKEOVER;
+	}
 }
 
 /* Returns false for a node that was not given at assembly. */

@@ -16,10 +16,8 @@ static int check_size(struct dstb_node *node, struct netlink_ext_ack *extack)
 	if (node->disk.size > DSTB_MAX_SECTORS)
 		return dstb_error(extack, -EFBIG, "node %u has %llu sectors, the maximum is %llu",
 				  node->index, node->disk.size, DSTB_MAX_SECTORS);
-	if (node->disk.read_only && !node->set->opts.read_only && !dstb_node_is_inspected(node))
-		return dstb_error(extack, -EROFS,
-				  "node %u is read-only: create the volume --read-only",
-				  node->index);
+	if (node->disk.read_only && !dstb_node_is_inspected(node))
+		return dstb_error(extack, -EROFS, "node %u is read-only", node->index);
 	node->data_sectors = dstb_node_capacity(node->disk.size);
 	return 0;
 }

@@ -7,6 +7,9 @@
 #include "net/transport.h"
 #include "node/node.h"
 
+/* A standby reads only the superblocks. The target allocates pages for the whole window. */
+#define STANDBY_WINDOW	(DST_DISK_COPIES * DST_DISK_SUPER_SECTORS << SECTOR_SHIFT)
+
 static struct dstb_session *open_session(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
 	struct dstb_node_set *set = node->set;
@@ -14,7 +17,8 @@ static struct dstb_session *open_session(struct dstb_node *node, struct netlink_
 		.ops = &set->ops->session, .owner = node, .client = &set->client,
 		.addr = &node->config.addr, .export = node->config.export,
 		.role = dstb_node_role(node), .connections = set->opts.connections,
-		.io_timeout_ms = &set->opts.io_timeout_ms, .metadata = set->opts.metadata,
+		.io_timeout_ms = &set->opts.io_timeout_ms, .metadata = set->opts.use != DSTB_USE_RAW,
+		.window = set->opts.use == DSTB_USE_STANDBY ? STANDBY_WINDOW : 0,
 		.flags = dstb_node_hello_flags(node),
 		.lease = &set->has_bitmap, .faults = &set->faults,
 		.data_digest = set->opts.data_digest, .digest_errors = &node->stats.digest_errors,
@@ -107,6 +111,8 @@ static int check_export(const struct dstb_node *node, const struct dstb_session 
 	const struct dstb_node_set *set = node->set;
 	const char *why = NULL;
 
+	if (set->opts.use == DSTB_USE_RAW)
+		return 0;
 	if (lim->size < dstb_node_min_size(node))
 		return dstb_error(extack, -EMEDIUMTYPE,
 				  "the export is too small: %llu bytes, at least %llu are needed",
@@ -253,6 +259,17 @@ static unsigned long remote_silence(const struct dstb_node *node)
 	return jiffies - last;
 }
 
+static void remote_report(const struct dstb_node *node, bool ask, struct dstb_report *report)
+{
+	struct dstb_session *session = rcu_dereference(node->session);
+
+	if (!session || READ_ONCE(session->broken))
+		return;
+	*report = data_race(session->report);
+	if (ask)
+		dstb_session_ask(session);
+}
+
 static u64 remote_instance(const struct dstb_node *node)
 {
 	struct dstb_session *session;
@@ -276,5 +293,6 @@ const struct dstb_node_ops dstb_node_remote_ops = {
 	.connections = remote_connections,
 	.heard = remote_heard,
 	.silence = remote_silence,
+	.report = remote_report,
 	.instance = remote_instance,
 };

@@ -26,29 +26,35 @@ enum dstb_open_mode {
 	DSTB_OPEN_IF_FREE,	/* in the role of the volume */
 	DSTB_OPEN_IF_OLDER,	/* likewise; end the session of an earlier writer of it */
 	DSTB_OPEN_TAKEOVER,	/* likewise; end the session of any writer */
+	DSTB_OPEN_IF_SILENT,	/* likewise; only if all writers have been silent for long enough */
+};
+
+/* What the nodes of a set are for. */
+enum dstb_use {
+	DSTB_USE_VOLUME,
+	DSTB_USE_STANDBY,	/* they are watched, and only their superblocks are read */
+	DSTB_USE_RAW,		/* the only one gets all requests as they are */
 };
 
 /**
  * struct dstb_options - how a volume uses its nodes
+ * @use:	what they are for
  * @role:	enum dst_role, how remote nodes are opened
  * @open_mode:	how the creation or assembly opens them for writing
  * @connections: most connections for each remote node; 0 for the default
  * @io_timeout_ms: a remote request that takes longer fails its node; 0 for the default
  * @grace_ms:	how long a lost node is waited for
- * @read_only:	no writes
- * @metadata:	the nodes hold superblocks; follows from @role and @read_only
  * @no_wait:	requests that would wait for a node or a quorum fail
  * @checksum:	resync compares digests first
  * @data_digest: the payload to and from remote nodes has a checksum
  */
 struct dstb_options {
+	enum dstb_use use;
 	u32 role;
 	enum dstb_open_mode open_mode;
 	u32 connections;
 	u32 io_timeout_ms;
 	u32 grace_ms;
-	bool read_only;
-	bool metadata;
 	bool no_wait;
 	bool checksum;
 	bool data_digest;

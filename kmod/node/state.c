@@ -95,8 +95,7 @@ void dstb_node_pend(struct dstb_leg *leg)
 	bool wait = leg->may_wait;
 
 	/* The partition scan of a new volume must not wait: no node is reconnected yet. */
-	if (leg->req->op == REQ_OP_READ && node->set->opts.metadata &&
-	    !READ_ONCE(node->set->started))
+	if (leg->req->op == REQ_OP_READ && !READ_ONCE(node->set->started))
 		wait = false;
 	if (wait) {
 		spin_lock_irqsave(&node->lock, flags);

@@ -16,7 +16,7 @@
  * struct dstb_reservation - what a HELLO asks for, and what its session then has
  * @term:	of the writer's last commit; before that, the term that it is about to claim
  * @role:	enum dst_wire_role
- * @flags:	DST_WIRE_HELLO_IF_OLDER, DST_WIRE_HELLO_TAKEOVER or 0
+ * @flags:	one of DST_WIRE_HELLO_*, or 0
  */
 struct dstb_reservation {
 	DSTB_COUNTER term;
@@ -29,6 +29,12 @@ enum dstb_conflict {
 	DSTB_CONFLICT_REFUSED,	/* the holder stays */
 	DSTB_CONFLICT_WON,	/* the session of the holder ends */
 };
+
+/* Returns true if a session with this enum dst_wire_role can change the disk of its export. */
+static inline bool dstb_role_writes(u8 role)
+{
+	return role == DST_WIRE_WRITER || role == DST_WIRE_SHARED;
+}
 
 enum dstb_conflict dstb_reservation_decide(const struct dstb_reservation *wanted,
 					   const struct dstb_reservation *held, bool same_volume);

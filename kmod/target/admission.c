@@ -22,6 +22,8 @@
 #define MAX_TLS			32
 #define MAX_TLS_FROM_ONE	8
 
+#define TAKES_OVER	(DST_WIRE_HELLO_TAKEOVER | DST_WIRE_HELLO_IF_SILENT | DST_WIRE_HELLO_STANDBY)
+
 /* Returns true if an export at the listener allows the address. @tls: only exports with TLS. */
 static bool is_expected(const struct dstb_listener *listener, const struct dstb_peer *peer,
 			bool tls)
@@ -131,7 +133,7 @@ bool dstb_target_allows(struct dstb_tconn *tc, struct dstb_export *exp)
 		deny(tc, exp, "%s is not in the allow-list of the export (--allow)", name);
 	else if (claim->wanted.role != DST_WIRE_READER && claim->right < DST_RIGHT_WRITE)
 		deny(tc, exp, "the allow-list of the export lets %s read, but not write", name);
-	else if (claim->wanted.flags & DST_WIRE_HELLO_TAKEOVER && claim->right < DST_RIGHT_TAKEOVER)
+	else if (claim->wanted.flags & TAKES_OVER && claim->right < DST_RIGHT_TAKEOVER)
 		deny(tc, exp, "the allow-list of the export lets %s write, but not take over",
 		     name);
 	/* Such a peer still gets an export that is free. */

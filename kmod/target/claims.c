@@ -22,7 +22,7 @@
 
 static const char *role_name(u32 role)
 {
-	static const char * const names[] = { "writer", "reader", "shared" };
+	static const char * const names[] = { "writer", "reader", "shared", "forward" };
 
 	return names[role];
 }
@@ -186,7 +186,14 @@ static u32 check_export(const struct dstb_claim *claim, const struct dstb_export
 			      claim->volume, name);
 	if (exp->config.read_only && claim->wanted.role != DST_WIRE_READER)
 		return refuse(text, DST_WIRE_EROFS,
-			      "export '%s' is read-only: create the volume --read-only", name);
+			      "export '%s' is read-only: use it with --raw --read-only", name);
+	if (claim->wanted.role == DST_WIRE_FORWARD && !dstb_forward_find(exp, &claim->ident.client))
+		return refuse(text, DST_WIRE_ENOTPRIMARY, "the primary is not at export '%s'", name);
+	/* This is checked again when the fenced session has ended. It may have sent a last PING. */
+	if (claim->wanted.flags & DST_WIRE_HELLO_IF_SILENT &&
+	    dstb_export_silence(exp) < le32_to_cpu(hello->failover_ms))
+		return refuse(text, DST_WIRE_EBUSY, "export '%s' has heard another writer lately",
+			      name);
 	if (claim->wanted.role == DST_WIRE_SHARED && !exp->config.shared)
 		return refuse(text, DST_WIRE_EBUSY,
 			      "export '%s' is not shared: it allows only one writer", name);

@@ -88,12 +88,24 @@ static void tconn_piece(struct dstb_conn *conn)
 		dstb_export_io_piece(tc);
 }
 
+/* The connections of a session share the line of the cache, so this writes it once a tick. */
+static void note_heard(const struct dstb_tsession *sess)
+{
+	unsigned long *heard = &sess->export->silence.heard, now = jiffies;
+
+	if (READ_ONCE(*heard) != now && dstb_role_writes(sess->info.role))
+		WRITE_ONCE(*heard, now);
+}
+
 static void tconn_pong(struct dstb_tconn *tc)
 {
+	const struct dstb_export *exp = tc->session->export;
 	struct dstb_wire_msg msg = {
 		.op = DST_WIRE_PING, .flags = DST_WIRE_F_REPLY, .epoch = tc->session->limits.epoch,
 	};
 
+	note_heard(tc->session);
+	msg.sector = (u64)READ_ONCE(exp->standbys) << 32 | dstb_export_silence(exp);
 	dstb_conn_queue(&tc->conn, &tc->pong, &msg);
 	dstb_conn_send_later(&tc->conn);
 }
@@ -111,6 +123,7 @@ static void tconn_message(struct dstb_conn *conn, const struct dstb_wire_msg *ms
 		tconn_pong(tc);
 		return;
 	case DST_WIRE_BYE:
+		WRITE_ONCE(tc->session->bye_flags, msg->flags);
 		WRITE_ONCE(tc->session->left, true);
 		dstb_conn_fail(conn, "the initiator closed the session");
 		return;
@@ -123,8 +136,12 @@ static void tconn_received(struct dstb_conn *conn)
 {
 	struct dstb_tconn *tc = to_tconn(conn);
 
-	if (tc->state == DSTB_TCONN_LIVE)
-		dstb_export_io_received(tc);
+	if (tc->state != DSTB_TCONN_LIVE)
+		return;
+	/* On a full link, a PING waits behind the data. */
+	if (!llist_empty(&tc->ready))
+		note_heard(tc->session);
+	dstb_export_io_received(tc);
 }
 
 /* ---- sending ---- */

@@ -81,6 +81,29 @@ void dstb_export_put(struct dstb_export *exp);
 int dstb_export_set_access(struct net *net, const char *name, struct dstb_access *access,
 			   bool force, struct netlink_ext_ack *extack);
 
+/**
+ * struct dstb_forward - a shared volume that takes the requests of its standbys through an export
+ * @list:	in the list of all, or empty
+ * @client:	the volume
+ * @bdev:	its block device
+ * @export:	name of the export, which has a copy of it
+ * @sessions:	with the role FORWARD, until their commands have ended
+ * @hand_over:	a standby asks for the volume. Must not sleep
+ */
+struct dstb_forward {
+	struct list_head list;
+	const struct dstb_client *client;
+	struct block_device *bdev;
+	char export[DSTB_EXPORT_NAME_LEN];
+	u32 sessions;
+	void (*hand_over)(struct dstb_forward *forward);
+};
+
+/* forward.c */
+void dstb_forward_start(struct dstb_forward *forward);
+void dstb_forward_stop(struct dstb_forward *forward);
+bool dstb_forward_wait(struct dstb_forward *forward, unsigned long timeout);
+
 /* export_location.c */
 bool dstb_export_is_at(struct net *net, const struct dst_disk_location *at);
 void dstb_export_locate(struct net *net, const char *name, const struct in6_addr *own,
@@ -96,7 +119,7 @@ struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, 
 					      u32 role, u8 flags,
 					      void (*leave)(void *arg, u32 status, const char *why),
 					      void *arg, struct netlink_ext_ack *extack);
-void dstb_export_leave(struct dstb_local_session *ls);
+void dstb_export_leave(struct dstb_local_session *ls, u16 flags);
 void dstb_export_detach(struct dstb_local_session *ls);
 u64 dstb_export_instance_of(struct net *net, const char *name);
 

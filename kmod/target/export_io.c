@@ -156,7 +156,7 @@ u32 dstb_export_io_vecs(struct dstb_msg *msg, u32 off, struct bio_vec *vecs, u32
 /* A driver clears the limit if its device rejects the operation. blk-lib.c and dm.c test it too. */
 static bool op_was_disabled(const struct dstb_cmd *cmd)
 {
-	struct block_device *bdev = cmd->tc->session->export->bdev;
+	struct block_device *bdev = cmd->tc->session->bdev;
 
 	return cmd->op == DST_WIRE_DISCARD ? !bdev_max_discard_sectors(bdev) :
 					     !bdev_write_zeroes_sectors(bdev);
@@ -236,14 +236,24 @@ static void queue_digest(struct dstb_cmd *cmd)
 	bios_put(tc);
 }
 
+static void note_error(struct dstb_tconn *tc, const struct bio *bio)
+{
+	const struct dstb_forward *forward = tc->session->forward;
+
+	/* A reply on a broken connection is never sent. So the standby repeats its command. */
+	if (forward && READ_ONCE(forward->client->dead))
+		dstb_conn_fail(&tc->conn, "this machine is no longer the primary");
+	else if (!forward && op_is_write(bio_op(bio)) && READ_ONCE(tc->conn.broken))
+		dstb_disk_note_loss(tc->session->bdev);
+}
+
 static void cmd_end_io(struct bio *bio)
 {
 	struct dstb_cmd *cmd = bio->bi_private;
 	u32 status = wire_status(cmd, bio->bi_status);
 
-	/* A reply on a broken connection is never sent. */
-	if (unlikely(status) && op_is_write(bio_op(bio)) && READ_ONCE(cmd->tc->conn.broken))
-		dstb_disk_note_loss(cmd->tc->session->export->bdev);
+	if (unlikely(status))
+		note_error(cmd->tc, bio);
 	bio_put(bio);
 	/* Hashing takes too long for an interrupt. */
 	if (cmd->op == DST_WIRE_DIGEST && !status)
@@ -260,7 +270,7 @@ static bool has_new_cache(const struct dstb_cmd *cmd)
 {
 	const struct dstb_tsession *sess = cmd->tc->session;
 
-	return !sess->announced_cache && bdev_write_cache(sess->export->bdev);
+	return !sess->announced_cache && bdev_write_cache(sess->bdev);
 }
 
 static blk_opf_t cmd_opf(const struct dstb_cmd *cmd)
@@ -284,7 +294,7 @@ static blk_opf_t cmd_opf(const struct dstb_cmd *cmd)
 
 static void cmd_submit(struct dstb_cmd *cmd)
 {
-	struct dstb_export *exp = cmd->tc->session->export;
+	const struct dstb_tsession *sess = cmd->tc->session;
 	bool data = !list_empty(&cmd->pages);
 	u32 left = cmd->length;
 	struct page *page;
@@ -295,8 +305,8 @@ static void cmd_submit(struct dstb_cmd *cmd)
 		cmd_done(cmd, DST_WIRE_ENOTSUPP);
 		return;
 	}
-	bio = bio_alloc_bioset(exp->bdev, data ? DIV_ROUND_UP(left, PAGE_SIZE) : 0, cmd_opf(cmd),
-			       GFP_NOIO, &exp->bios);
+	bio = bio_alloc_bioset(sess->bdev, data ? DIV_ROUND_UP(left, PAGE_SIZE) : 0, cmd_opf(cmd),
+			       GFP_NOIO, &sess->export->bios);
 	bio->bi_iter.bi_sector = cmd->sector;
 	bio->bi_private = cmd;
 	bio->bi_end_io = cmd_end_io;

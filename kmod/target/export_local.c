@@ -98,7 +98,7 @@ static void claim_fill(struct dstb_claim *claim, const struct dstb_client *clien
  * @client:	the volume. The export identifies it by its uuid and instance
  * @name:	name of the export, in the network namespace of @client
  * @role:	enum dst_wire_role
- * @flags:	DST_WIRE_HELLO_TAKEOVER, DST_WIRE_HELLO_IF_OLDER or 0
+ * @flags:	one of DST_WIRE_HELLO_*, or 0
  * @leave:	asks the volume to stop its I/O, wait for it, and detach
  * @arg:	for @leave
  * @extack:	gets the error message, or NULL
@@ -132,6 +132,7 @@ struct dstb_local_session *dstb_export_attach(const struct dstb_client *client, 
 		return ERR_PTR(-ENOMEM);
 	claim_fill(&ls->claim, client, role, flags);
 	client->fill_stacking(client, hello);
+	hello->failover_ms = cpu_to_le32(READ_ONCE(client->failover_ms));
 	init_completion(&ls->kicked);
 	ls->leave = leave;
 	ls->arg = arg;
@@ -153,13 +154,15 @@ static void ignore_leave(void *arg, u32 status, const char *why)
 /**
  * dstb_export_leave() - announce that a volume sends no more requests to an export
  * @ls:		the session; its leave() is not called any more
+ * @flags:	as those of a BYE
  *
  * Context: process, may sleep.
  */
-void dstb_export_leave(struct dstb_local_session *ls)
+void dstb_export_leave(struct dstb_local_session *ls, u16 flags)
 {
 	guard(mutex)(&dstb_target_lock);
 	ls->sess.left = true;
+	ls->sess.bye_flags = flags;
 	ls->leave = ignore_leave;
 }
 
@@ -177,7 +180,7 @@ void dstb_export_detach(struct dstb_local_session *ls)
 	dstb_tsession_closed(&ls->sess, "detached");
 	mutex_unlock(&dstb_target_lock);
 	dstb_export_put(exp);
-	kfree(ls);
+	kfree_rcu(ls, rcu); /* the node's report() may still use both */
 }
 
 /**

@@ -199,7 +199,7 @@ static void export_release(struct kref *kref)
 {
 	struct dstb_export *exp = container_of(kref, struct dstb_export, kref);
 
-	kfree(exp);
+	kfree_rcu(exp, rcu);
 	module_put(THIS_MODULE);
 }
 
@@ -273,6 +273,8 @@ static int export_open(struct dstb_export *exp, struct netlink_ext_ack *extack)
 	if (err)
 		return err;
 	read_limits(exp);
+	/* Only now is the disk safe from an earlier export of it, which may have heard a writer. */
+	dstb_silence_begin(&exp->silence, jiffies, false);
 	err = bioset_init(&exp->bios, DSTB_TARGET_DEPTH, 0, BIOSET_NEED_BVECS);
 	if (err)
 		return err;

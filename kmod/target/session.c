@@ -5,6 +5,7 @@
  */
 #include <linux/blkdev.h>
 #include <linux/slab.h>
+#include <linux/wait_bit.h>
 
 #include "lib/event.h"
 #include "lib/work.h"
@@ -37,6 +38,12 @@ static void negotiate_limits(struct dstb_tsession *sess, const struct dst_wire_h
 	struct dstb_wire_limits *lim = &sess->limits;
 
 	*lim = sess->export->limits;
+	/* Each write of a shared volume must be durable, which a discard or zeroes can't be. */
+	if (sess->forward)
+		*lim = (struct dstb_wire_limits) {
+			.size = bdev_nr_sectors(sess->bdev),
+			.block_size = bdev_logical_block_size(sess->bdev),
+		};
 	lim->epoch = dstb_target_random_id();
 	lim->depth = min_t(u32, le16_to_cpu(h->depth), DSTB_TARGET_DEPTH);
 	lim->features = le32_to_cpu(h->features) & DSTB_WIRE_FEATURES;
@@ -52,13 +59,16 @@ void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
 {
 	INIT_LIST_HEAD(&sess->tconns);
 	sess->export = exp;
+	if (claim->wanted.role == DST_WIRE_FORWARD)
+		sess->forward = dstb_forward_find(exp, &claim->ident.client);
+	sess->bdev = sess->forward ? sess->forward->bdev : exp->bdev;
 	sess->ident = claim->ident;
 	sess->peer = claim->peer;
 	sess->right = claim->right;
 	sess->held = claim->wanted;
 	strscpy(sess->info.name, claim->peer.name, sizeof(sess->info.name));
 	/* A reader can't be a part of a cycle, so its chain must not keep a new node out. */
-	sess->chain_len = claim->wanted.role == DST_WIRE_READER ? 0 : le16_to_cpu(hello->chain_len);
+	sess->chain_len = dstb_role_writes(claim->wanted.role) ? le16_to_cpu(hello->chain_len) : 0;
 	memcpy(sess->chain, hello->chain, sizeof(sess->chain));
 	sess->info.id = dstb_target_random_id();
 	sess->info.client = claim->ident.client;
@@ -73,7 +83,24 @@ void dstb_tsession_opened(struct dstb_tsession *sess)
 
 	lockdep_assert_held(&dstb_target_lock);
 	list_add_tail(&sess->list, &exp->sessions);
+	if (dstb_role_writes(sess->info.role))
+		dstb_silence_begin(&exp->silence, jiffies, sess->local);
+	if (sess->held.flags & DST_WIRE_HELLO_STANDBY)
+		WRITE_ONCE(exp->standbys, exp->standbys + 1);
+	if (sess->forward)
+		sess->forward->sessions++;
 	dstb_event_session(exp->net, exp->config.name, "", "open", sess->info.volume);
+}
+
+static void leave_forward(struct dstb_tsession *sess)
+{
+	struct dstb_forward *forward = sess->forward;
+
+	if (sess->bye_flags & DST_WIRE_F_HAND_OVER && sess->right == DST_RIGHT_TAKEOVER)
+		forward->hand_over(forward);
+	WRITE_ONCE(forward->sessions, forward->sessions - 1);
+	smp_mb(); /* count, then wake */
+	wake_up_var(forward);
 }
 
 /* Removes a session whose commands have all completed. The caller frees it. */
@@ -85,6 +112,14 @@ void dstb_tsession_closed(struct dstb_tsession *sess, const char *why)
 	dstb_event_session(exp->net, exp->config.name, sess->fenced ? "fenced" : "open", "closed",
 			   why);
 	list_del(&sess->list);
+	if (dstb_role_writes(sess->info.role))
+		dstb_silence_end(&exp->silence, jiffies,
+				 sess->info.role == DST_WIRE_WRITER &&
+				 sess->bye_flags & DST_WIRE_F_RELEASE);
+	if (sess->held.flags & DST_WIRE_HELLO_STANDBY)
+		WRITE_ONCE(exp->standbys, exp->standbys - 1);
+	if (sess->forward)
+		leave_forward(sess);
 	wake_up_all(&exp->gone);
 	dstb_claim_kick(exp);
 }
@@ -99,7 +134,8 @@ static void update_size(struct dstb_export *exp)
 		return;
 	exp->limits.size = size;
 	list_for_each_entry(sess, &exp->sessions, list)
-		WRITE_ONCE(sess->limits.size, size);
+		if (!sess->forward)
+			WRITE_ONCE(sess->limits.size, size);
 }
 
 static struct dstb_tsession *session_new(struct dstb_tconn *tc, struct dstb_export *exp)
@@ -147,13 +183,15 @@ none:
 	return NULL;
 }
 
-static void describe_device(const struct dstb_export *exp, struct dst_wire_welcome *w)
+static void describe_device(const struct dstb_tsession *sess, struct dst_wire_welcome *w)
 {
-	struct block_device *bdev = exp->bdev;
+	const struct dstb_wire_limits *lim = &sess->limits;
+	struct block_device *bdev = sess->bdev;
 	const struct dstb_client *below = dstb_client_of(bdev);
 	u16 device = 0;
 
-	if (bdev_write_cache(bdev))
+	/* A standby can't know what its primary has flushed. So all its writes get FUA. */
+	if (bdev_write_cache(bdev) && !sess->forward)
 		device |= DST_WIRE_DEV_VWC;
 	if (bdev_get_queue(bdev)->limits.features & BLK_FEAT_ROTATIONAL)
 		device |= DST_WIRE_DEV_ROTATIONAL;
@@ -162,14 +200,14 @@ static void describe_device(const struct dstb_export *exp, struct dst_wire_welco
 		export_uuid(w->volume, &below->uuid);
 	}
 	w->device = cpu_to_le16(device);
-	w->block_size = cpu_to_le32(exp->limits.block_size);
-	w->size = cpu_to_le64(exp->limits.size);
+	w->block_size = cpu_to_le32(lim->block_size);
+	w->size = cpu_to_le64(lim->size);
 	w->physical_block_size = cpu_to_le32(bdev_physical_block_size(bdev));
 	w->io_min = cpu_to_le32(bdev_io_min(bdev));
 	w->io_opt = cpu_to_le32(bdev_io_opt(bdev));
 	w->discard_granularity = cpu_to_le32(bdev_discard_granularity(bdev));
-	w->max_discard = cpu_to_le32(exp->limits.max_discard);
-	w->max_write_zeroes = cpu_to_le32(exp->limits.max_write_zeroes);
+	w->max_discard = cpu_to_le32(lim->max_discard);
+	w->max_write_zeroes = cpu_to_le32(lim->max_write_zeroes);
 }
 
 static void fill_welcome(struct dstb_tconn *tc, struct dstb_tsession *sess)
@@ -178,7 +216,7 @@ static void fill_welcome(struct dstb_tconn *tc, struct dstb_tsession *sess)
 	struct dst_wire_welcome *w = &tc->ctl->welcome;
 
 	memset(w, 0, sizeof(*w));
-	describe_device(sess->export, w);
+	describe_device(sess, w);
 	/* The initiator uses the WELCOME of its first connection. */
 	if (!tc->hello.conn)
 		sess->announced_cache = w->device & cpu_to_le16(DST_WIRE_DEV_VWC);

@@ -24,6 +24,7 @@
 #include "net/conn.h"
 #include "net/tlshd.h"
 #include "recovery/reservation.h"
+#include "recovery/silence.h"
 #include "target/export.h"
 
 extern struct mutex dstb_target_lock;
@@ -80,6 +81,7 @@ enum dstb_suspend_step {
 struct dstb_export {
 	struct list_head list;		/* in dstb_exports, sorted by @serial */
 	u64 serial;
+	struct rcu_head rcu;
 	struct kref kref;		/* held by the list, lookups and local sessions */
 	struct dstb_export_config config;
 	struct net *net;
@@ -104,12 +106,16 @@ struct dstb_export {
 	wait_queue_head_t gone;
 	atomic64_t rejected;		/* connections closed for a protocol violation */
 	struct dstb_denials denials;
+	struct dstb_silence silence;	/* in jiffies. Read without the lock for a PING */
+	u32 standbys;			/* sessions with DST_WIRE_HELLO_STANDBY */
 };
 
 /* The target's side of a session. */
 struct dstb_tsession {
 	struct list_head list;		/* in export->sessions */
 	struct dstb_export *export;
+	struct dstb_forward *forward;	/* with the role FORWARD */
+	struct block_device *bdev;	/* gets its commands: that of @forward, or of @export */
 	struct dstb_identity ident;
 	struct dstb_peer peer;
 	u32 right;			/* enum dst_right, from the allow-list */
@@ -125,6 +131,7 @@ struct dstb_tsession {
 	bool dead;			/* broken or ended; accepts no more connections */
 	char why[DSTB_REASON_LEN];	/* reason for the end; stable once @dead */
 	bool left;			/* the initiator has sent BYE; set without a lock */
+	u16 bye_flags;			/* DST_WIRE_F_* of that BYE */
 	bool fenced;			/* another writer has taken over */
 	bool announced_cache;		/* WELCOME has reported a volatile cache */
 };
@@ -136,6 +143,7 @@ struct dstb_local_session {
 	struct completion kicked;	/* completed by claim.kick */
 	void (*leave)(void *arg, u32 status, const char *why);
 	void *arg;
+	struct rcu_head rcu;
 };
 
 enum dstb_cmd_state {
@@ -248,6 +256,19 @@ static inline u32 dstb_tconn_busy(const struct dstb_tconn *tc)
 	return max(atomic_read(&tc->bios) - 1, 0);
 }
 
+/* Returns the milliseconds since a writer was heard, or DST_WIRE_RELEASED. Any context. */
+static inline u32 dstb_export_silence(const struct dstb_export *exp)
+{
+	struct dstb_silence now = data_race(exp->silence);
+	unsigned long silence;
+
+	smp_rmb(); /* read the state before the clock, so that the silence is not negative */
+	silence = dstb_silence_of(&now, jiffies);
+	if (silence == DSTB_RELEASED)
+		return DST_WIRE_RELEASED;
+	return jiffies_to_msecs(min_t(unsigned long, silence, 24 * 3600 * HZ));
+}
+
 #define DSTB_TARGET_DEPTH	128U		/* commands per connection */
 #define DSTB_TARGET_WINDOW	(4U << 20)	/* bytes of data per connection */
 #define DSTB_TARGET_CONNS	8U		/* connections per session */
@@ -285,6 +306,9 @@ void dstb_export_io_exit(struct dstb_tconn *tc);
 u32 dstb_export_extend_chain(u8 chain[][16], u32 len, bool remote);
 u32 dstb_export_level(const char *volume);
 void dstb_export_net_exit(struct net *net);
+
+/* forward.c */
+struct dstb_forward *dstb_forward_find(const struct dstb_export *exp, const uuid_t *volume);
 
 /* listener.c */
 struct dstb_listener *dstb_listener_get(struct net *net, const struct dstb_addr *addr,

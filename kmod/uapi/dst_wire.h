@@ -28,6 +28,9 @@
 #define DST_WIRE_PING_MS	3000		/* silence after which the initiator sends PING */
 /* silence after which either side gives the session up */
 #define DST_WIRE_DEAD_MS	12000
+/* a writer serves no reads this long after a node has last heard it, whatever their clocks do */
+#define DST_WIRE_LEASE_MS	5500
+#define DST_WIRE_RELEASED	0xffffffffU	/* as a silence: no writer counts on the export */
 
 /*
  * enum dst_wire_op - opcodes
@@ -44,6 +47,10 @@ enum dst_wire_op {
 	DST_WIRE_FLUSH = 6,
 	DST_WIRE_DISCARD = 7, /* length is in sectors, as in WRITE_ZEROES */
 	DST_WIRE_WRITE_ZEROES = 8,
+	/*
+	 * The low half of the reply's sector is the silence of the export's writers in milliseconds.
+	 * The high half counts the sessions with DST_WIRE_HELLO_STANDBY
+	 */
 	DST_WIRE_PING = 9,
 	DST_WIRE_BYE = 10, /* no reply: the session ends in an orderly way; status as in REJECT */
 	/* target to initiator, no reply: finish the running commands, and end the session */
@@ -67,6 +74,8 @@ enum dst_wire_tls {
 #define DST_WIRE_F_REPLY	(1U << 0)
 #define DST_WIRE_F_FUA		(1U << 1)	/* WRITE: on stable storage before the reply */
 #define DST_WIRE_F_NOUNMAP	(1U << 2)	/* WRITE_ZEROES: keep the space allocated */
+#define DST_WIRE_F_RELEASE	(1U << 3)	/* BYE: this writer will never serve a read again */
+#define DST_WIRE_F_HAND_OVER	(1U << 4)	/* BYE: this standby asks the primary to release */
 
 /* enum dst_wire_status - the result of a command */
 enum dst_wire_status {
@@ -91,6 +100,7 @@ enum dst_wire_status {
 	DST_WIRE_EFENCED = 40,		/* only in BYE: another writer has taken the export */
 	DST_WIRE_ESUSPENDED = 41,	/* the export is suspended: try again later */
 	DST_WIRE_EACCES = 43,		/* the peer is not allowed to do this */
+	DST_WIRE_ENOTPRIMARY = 44,	/* FORWARD: the volume is not served through this export */
 };
 
 /**
@@ -129,6 +139,7 @@ enum dst_wire_role {
 	DST_WIRE_WRITER = 0,		/* read and write, as the only writer */
 	DST_WIRE_READER = 1,
 	DST_WIRE_SHARED = 2,		/* read and write, together with other shared writers */
+	DST_WIRE_FORWARD = 3,		/* read and write the volume, whose primary is the target */
 };
 
 /* take the export over, and end the session of its writer. Only with DST_WIRE_WRITER */
@@ -137,6 +148,10 @@ enum dst_wire_role {
 #define DST_WIRE_HELLO_PROBE	(1U << 1)
 /* as TAKEOVER, but only from a writer of the same volume whose session has a lower term */
 #define DST_WIRE_HELLO_IF_OLDER	(1U << 2)
+/* as TAKEOVER, but only if all writers have been silent for failover_ms, or have released it */
+#define DST_WIRE_HELLO_IF_SILENT (1U << 3)
+/* this reader may come back with IF_SILENT. Only with DST_WIRE_READER */
+#define DST_WIRE_HELLO_STANDBY	(1U << 4)
 
 /**
  * struct dst_wire_hello - the initiator's half of the handshake on each connection
@@ -159,6 +174,8 @@ enum dst_wire_role {
  * @export:	name of the export
  * @chain:	@client, then the uuids of the volumes that are stacked on it
  * @term:	orders the writers of one volume; 0 if the initiator has none
+ * @failover_ms: with DST_WIRE_HELLO_IF_SILENT, at least DST_WIRE_LEASE_MS; else ignored
+ * @reserved:	0
  */
 struct dst_wire_hello {
 	__u8 version_min;
@@ -179,6 +196,8 @@ struct dst_wire_hello {
 	char export[DST_WIRE_NAME];
 	__u8 chain[DST_WIRE_MAX_CHAIN][16];
 	__le64 term;
+	__le32 failover_ms;
+	__le32 reserved;
 } __attribute__((packed, aligned(8)));
 
 /* the device has a volatile write cache, so it needs FLUSH and FUA */

@@ -54,8 +54,6 @@ static int check_volume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	bool quorum;
 
-	if (dstb_volume_check_metadata(vol, extack))
-		return -EOPNOTSUPP;
 	if (!READ_ONCE(vol->set.started) || READ_ONCE(vol->set.client.dead))
 		return dstb_error(extack, -EBUSY, "volume '%s' is fenced, or not in service",
 				  vol->set.client.name);
@@ -315,7 +313,8 @@ static int add_node(struct change *c, const struct dstb_node_config *cfg)
 		return dstb_error(c->extack, -E2BIG,
 				  "volume '%s' already has the maximum of %u nodes",
 				  vol->set.client.name, vol->set.nr_nodes);
-	err = dstb_check_location(vol, NULL, cfg, c->extack) ?: check_no_waiting(c) ?:
+	err = dstb_failover_check_node(vol, cfg, c->extack) ?:
+	      dstb_check_location(vol, NULL, cfg, c->extack) ?: check_no_waiting(c) ?:
 	      dstb_commit_check_votes(&vol->set, c->node, c->extack);
 	if (err)
 		return err;
@@ -441,7 +440,8 @@ static int retire_node(struct change *c)
 
 	if (!node->config.witness && set->nr_data == 1)
 		return dstb_error(c->extack, -EBUSY, "node %u is the only one with data", c->index);
-	err = check_no_waiting(c) ?: dstb_commit_check_votes(set, c->node, c->extack);
+	err = dstb_failover_check_removal(c->vol, c->extack) ?: check_no_waiting(c) ?:
+	      dstb_commit_check_votes(set, c->node, c->extack);
 	if (!err && !node->config.witness)
 		err = check_data_node(c);
 	return err ?: dstb_life_retire(node, c->extack);

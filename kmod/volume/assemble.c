@@ -167,6 +167,9 @@ static int discover(struct assembly *as, struct dstb_volume_config *cfg)
 
 	if (!supers)
 		return -ENOMEM;
+	/* A standby has done this already, and has no time for nodes that may be dead. */
+	if (cfg->opts.open_mode == DSTB_OPEN_IF_SILENT)
+		return 0;
 	if (cfg->risk || dstb_elect(&as->election, as->labels, as->nr, 0) == DSTB_NO_LABEL)
 		return 0;
 	for (i = 0; i < as->nr; i++)
@@ -392,6 +395,7 @@ static int build_table(struct assembly *as)
 	}
 	*vol->members.super = *super;
 	strscpy(vol->members.super->name, vol->set.client.name);
+	vol->set.client.failover_ms = super->failover_ms;
 	return 0;
 }
 
@@ -441,6 +445,8 @@ static int acquire_all(struct assembly *as, struct dstb_volume_config *cfg,
 	struct dstb_candidate *c;
 	int result = 0;
 
+	if (cfg->opts.open_mode == DSTB_OPEN_IF_SILENT && !client->failover_ms)
+		return dstb_error(extack, -EPERM, "failover was turned off");
 	client->term = dstb_term_above(as->election.promised, client->instance);
 	for (c = as->all; c < as->all + as->nr; c++)
 		if (c->node && (!c->valid || c->excluded))
@@ -611,6 +617,9 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	spin_lock_irq(&vol->set.lock);
 	dstb_core_assemble(vol->set.core, &as->election, as->labels, as->nr,
 			   vol->set.client.instance);
+	/* Each voter has confirmed that it has heard no writer for longer than a lease. */
+	if (cfg->opts.open_mode == DSTB_OPEN_IF_SILENT)
+		dstb_core_lease_expired(vol->set.core);
 	dstb_nodes_publish(&vol->set);
 	spin_unlock_irq(&vol->set.lock);
 	err = dstb_volume_check_links(vol, extack);

@@ -26,15 +26,6 @@ static bool is_settled(struct dstb_node_set *set)
 	return settled;
 }
 
-int dstb_volume_check_metadata(const struct dstb_volume *vol, struct netlink_ext_ack *extack)
-{
-	if (vol->members.super)
-		return 0;
-	return dstb_error(extack, -EOPNOTSUPP,
-			  "volume '%s' has no metadata, so its nodes can't be changed",
-			  vol->set.client.name);
-}
-
 /*
  * Returns the node that @ref names, or an ERR_PTR. Fails if indices have changed while the command
  * waited for the control_lock. The node is valid as long as the caller holds that lock. Sleeps.
@@ -42,8 +33,6 @@ int dstb_volume_check_metadata(const struct dstb_volume *vol, struct netlink_ext
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
 			       struct netlink_ext_ack *extack)
 {
-	if (dstb_volume_check_metadata(vol, extack))
-		return ERR_PTR(-EOPNOTSUPP);
 	if (ref.table != vol->table || ref.index >= vol->set.nr_nodes) {
 		dstb_set_error_msg(extack,
 				   "the nodes of volume '%s' have changed meanwhile. Check the index and try again",
@@ -176,7 +165,8 @@ int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 	if (IS_ERR(node))
 		return PTR_ERR(node);
 	dstb_node_remember(node, &memo);
-	err = dstb_replace_disk(node, cfg, overwrite, extack);
+	err = dstb_failover_check_node(vol, cfg, extack) ?:
+	      dstb_replace_disk(node, cfg, overwrite, extack);
 	if (err)
 		dstb_node_restore(node, &memo);
 	return err;
@@ -329,7 +319,7 @@ int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	spin_lock_irq(&vol->path.lock);
 	was = vol->path.suspended;
 	vol->path.suspended = false;
-	WRITE_ONCE(vol->set.paused, vol->members.super && !vol->path.quorum);
+	WRITE_ONCE(vol->set.paused, !vol->path.quorum);
 	spin_unlock_irq(&vol->path.lock);
 	if (!was)
 		return dstb_error(extack, -EALREADY, "volume '%s' is not suspended",

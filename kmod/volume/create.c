@@ -100,11 +100,6 @@ static void start_core(struct dstb_node_set *set)
 	for (i = set->nr_data; i < set->nr_nodes; i++)
 		record->entries[i].flags = DST_DISK_NODE_WITNESS;
 	dstb_core_create(set->core, set->client.instance);
-	/* Without metadata there is nothing to commit. */
-	for (i = 0; !set->opts.metadata && i < set->nr_nodes; i++) {
-		dstb_core_ready(set->core, i);
-		dstb_events_post(&set->nodes[i]->events, DSTB_ON_IN_SYNC, "");
-	}
 	dstb_nodes_publish(set);
 	spin_unlock_irq(&set->lock);
 }
@@ -113,12 +108,10 @@ static void start_core(struct dstb_node_set *set)
 int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 		      struct netlink_ext_ack *extack)
 {
-	enum dstb_open_mode mode = vol->set.opts.open_mode;
+	enum dstb_open_mode mode = cfg->overwrite ? vol->set.opts.open_mode : DSTB_OPEN_INSPECT;
 	u32 i;
 	int err;
 
-	if (vol->set.opts.metadata && !cfg->overwrite)
-		mode = DSTB_OPEN_INSPECT;
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		vol->set.nodes[i] = dstb_node_alloc(&vol->set, i, &cfg->nodes[i]);
 		if (!vol->set.nodes[i])
@@ -127,9 +120,9 @@ int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *
 		if (err)
 			return err;
 	}
-	err = vol->set.opts.metadata ? inspect_disks(&vol->set, cfg->overwrite, extack) : 0;
-	if (!err)
-		err = dstb_volume_lay_out(vol, cfg, NULL, extack) ?: own_disks(&vol->set, extack);
+	err = dstb_failover_check(vol, cfg->failover_ms, cfg->shared, extack) ?:
+	      inspect_disks(&vol->set, cfg->overwrite, extack) ?:
+	      dstb_volume_lay_out(vol, cfg, NULL, extack) ?: own_disks(&vol->set, extack);
 	if (err)
 		return err;
 	start_core(&vol->set);
@@ -156,7 +149,7 @@ void dstb_super_fill_params(struct dstb_super *super, const struct dstb_mapping 
 	}
 }
 
-static void fill_super(struct dstb_volume *vol)
+static void fill_super(struct dstb_volume *vol, const struct dstb_volume_config *cfg)
 {
 	const struct dstb_mapping *map = &vol->set.map;
 	struct dstb_super *super = vol->members.super;
@@ -164,6 +157,9 @@ static void fill_super(struct dstb_volume *vol)
 
 	export_uuid(super->volume, &vol->set.client.uuid);
 	strscpy(super->name, vol->set.client.name, sizeof(super->name));
+	super->failover_ms = cfg->failover_ms;
+	super->shared = cfg->shared;
+	vol->set.client.failover_ms = cfg->failover_ms;
 	super->layout_version = map->layout.version;
 	super->block_size = map->layout.block_size;
 	super->capacity = map->layout.capacity;
@@ -208,7 +204,7 @@ int dstb_create_metadata(struct dstb_volume *vol, const struct dstb_volume_confi
 	for (i = 0; i < vol->set.nr_nodes && !err; i++)
 		err = dstb_super_wipe(vol->set.nodes[i]);
 	if (!err) {
-		fill_super(vol);
+		fill_super(vol, cfg);
 		dstb_locations_set_primary(&vol->members, cfg->host);
 		vol->wrote = true;
 		if (vol->set.map.layout.copies > 1)

@@ -12,7 +12,8 @@
 #define ENDING_WAIT	(10 * HZ)	/* for a volume whose network namespace is ending */
 
 static LIST_HEAD(volumes);
-/* Protects the list. The teardown of a volume frees its nodes only after it has left the list. */
+static LIST_HEAD(holders);
+/* Protects both lists. The teardown of a volume frees its nodes only after it has left the list. */
 static DEFINE_MUTEX(volumes_lock);
 static u64 last_serial;
 static u32 generation = 1; /* counts additions and removals of volumes and nodes */
@@ -32,6 +33,32 @@ static struct dstb_volume *find(struct net *net, const char *name)
 		if (!strcmp(vol->set.client.name, name) && same_machine(&vol->set, net))
 			return vol;
 	return NULL;
+}
+
+/* Returns a holder other than @own that has @name, or the uuid of @client. */
+static const struct dstb_holder *find_holder(const struct dstb_client *client, const char *name,
+					     const struct dstb_holder *own)
+{
+	const struct dstb_holder *holder;
+
+	lockdep_assert_held(&volumes_lock);
+	list_for_each_entry(holder, &holders, list)
+		if (holder != own && (!dstb_fault_machines || net_eq(holder->client->net, client->net)) &&
+		    (!strcmp(holder->client->name, name) ||
+		     uuid_equal(&holder->client->uuid, &client->uuid)))
+			return holder;
+	return NULL;
+}
+
+static int check_holders(const struct dstb_client *client, const char *name,
+			 const struct dstb_holder *own, struct netlink_ext_ack *extack)
+{
+	const struct dstb_holder *holder = find_holder(client, name, own);
+
+	if (!holder)
+		return 0;
+	return dstb_error(extack, -EEXIST, "volume '%s' is attached to this machine already",
+			  holder->client->name);
 }
 
 static int check_uuid(struct net *net, const uuid_t *uuid, struct netlink_ext_ack *extack)
@@ -163,22 +190,27 @@ static bool has_disk(const struct dstb_node_set *set, const struct gendisk *disk
 	return found;
 }
 
-/* Adds the volumes that have volume @i of the chain as a local node. Returns the new length. */
-static u32 add_above(u8 chain[][16], u32 len, u32 i)
+/* Adds the volumes that have @below as a local node. Returns the new length of the chain. */
+static u32 add_above(u8 chain[][16], u32 len, const struct gendisk *below)
 {
-	const struct dstb_volume *vol, *below = NULL;
+	const struct dstb_volume *vol;
 
 	lockdep_assert_held(&volumes_lock);
 	list_for_each_entry(vol, &volumes, list)
-		if (vol->path.added &&
-		    !memcmp(chain[i], &vol->set.client.uuid, sizeof(vol->set.client.uuid)))
-			below = vol;
-	if (!below)
-		return len;
-	list_for_each_entry(vol, &volumes, list)
-		if (vol->path.added && has_disk(&vol->set, below->path.disk))
+		if (below && vol->path.added && has_disk(&vol->set, below))
 			len = dstb_stacking_add(chain, len, (const u8 *)&vol->set.client.uuid);
 	return len;
+}
+
+static const struct gendisk *disk_of(const u8 *uuid)
+{
+	const struct dstb_volume *vol;
+
+	lockdep_assert_held(&volumes_lock);
+	list_for_each_entry(vol, &volumes, list)
+		if (vol->path.added && !memcmp(uuid, &vol->set.client.uuid, UUID_SIZE))
+			return vol->path.disk;
+	return NULL;
 }
 
 /* Returns true if the name ends like the link of a partition, /dev/dst/NAME-part1. */
@@ -208,7 +240,7 @@ static struct dstb_volume *find_lasting(struct net *net, const char *name)
 }
 
 /* Checks that @name is valid, and that @other, which has that name, is NULL. */
-static int check_name(const struct dstb_volume *vol, const char *name,
+static int check_name(const struct dstb_client *client, const char *name,
 		      const struct dstb_volume *other, struct netlink_ext_ack *extack)
 {
 	if (is_partition_name(name))
@@ -218,18 +250,20 @@ static int check_name(const struct dstb_volume *vol, const char *name,
 	if (!other)
 		return 0;
 	return dstb_error(extack, -EEXIST, "volume name '%s' is taken%s", name,
-			  net_eq(other->set.client.net, vol->set.client.net) ?
-				  "" : " in another network namespace");
+			  net_eq(other->set.client.net, client->net) ? "" :
+			  " in another network namespace");
 }
 
 /* Reserves the name and UUID until dstb_volume_unlist(), so that the slow build needs no lock. */
-int dstb_volume_reserve(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+int dstb_volume_reserve(struct dstb_volume *vol, const struct dstb_holder *holder,
+			struct netlink_ext_ack *extack)
 {
 	const struct dstb_client *client = &vol->set.client;
 	int err;
 
 	guard(mutex)(&volumes_lock);
-	err = check_name(vol, client->name, find_lasting(client->net, client->name), extack) ?:
+	err = check_name(client, client->name, find_lasting(client->net, client->name), extack) ?:
+	      check_holders(client, client->name, holder, extack) ?:
 	      check_uuid(client->net, &client->uuid, extack);
 	if (err)
 		return err;
@@ -241,13 +275,41 @@ int dstb_volume_reserve(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	return 0;
 }
 
+/* Reserves a name until dstb_holder_remove(). @vol is NULL, or the volume that has it now. */
+int dstb_holder_add(struct dstb_holder *holder, const struct dstb_volume *vol,
+		    struct netlink_ext_ack *extack)
+{
+	const struct dstb_client *client = holder->client;
+	int err;
+
+	guard(mutex)(&volumes_lock);
+	err = vol ? 0 :
+		    check_name(client, client->name, find_lasting(client->net, client->name), extack) ?:
+		    check_uuid(client->net, &client->uuid, extack);
+	err = err ?: check_holders(client, client->name, NULL, extack);
+	if (!err)
+		list_add(&holder->list, &holders);
+	return err;
+}
+
+void dstb_holder_remove(struct dstb_holder *holder)
+{
+	guard(mutex)(&volumes_lock);
+	list_del_init(&holder->list);
+	WRITE_ONCE(generation, generation + 1);
+}
+
 /* Gives a volume another name, if that is free. Does not change its superblocks. */
 int dstb_volume_take_name(struct dstb_volume *vol, const char *name, struct netlink_ext_ack *extack)
 {
 	int err;
 
 	guard(mutex)(&volumes_lock);
-	err = check_name(vol, name, find(vol->set.client.net, name), extack);
+	if (find_holder(&vol->set.client, vol->set.client.name, NULL))
+		return dstb_error(extack, -EBUSY,
+				  "standbys and services know the volume by its name. Set --failover 0, stop it on all machines, and assemble it first");
+	err = check_name(&vol->set.client, name, find(vol->set.client.net, name), extack) ?:
+	      check_holders(&vol->set.client, name, NULL, extack);
 	if (err)
 		return err;
 	dstb_client_set_name(&vol->set.client, name);
@@ -286,23 +348,29 @@ void dstb_volume_unlist(struct dstb_volume *vol)
 }
 
 /*
- * Lists a volume and the volumes stacked on it in @hello, so that the target can detect a loop.
- * Only the nearest DST_WIRE_MAX_CHAIN fit. May sleep.
+ * Lists @client and the volumes stacked on its @disk in @hello, so that the target can detect a
+ * loop. Only the nearest DST_WIRE_MAX_CHAIN fit. @disk is NULL until there is one. May sleep.
  */
-void dstb_stacking_fill(const struct dstb_client *client, struct dst_wire_hello *hello)
+void dstb_stacking_fill_disk(const struct dstb_client *client, const struct gendisk *disk,
+			     struct dst_wire_hello *hello)
 {
-	const struct dstb_volume *vol = dstb_volume_of(client);
 	u32 len = 1, i;
 
-	export_uuid(hello->chain[0], &vol->set.client.uuid);
-	if (vol->path.disk) {
+	export_uuid(hello->chain[0], &client->uuid);
+	if (disk) {
 		mutex_lock(&volumes_lock);
 		for (i = 0; i < len; i++)
-			len = add_above(hello->chain, len, i);
+			len = add_above(hello->chain, len, i ? disk_of(hello->chain[i]) : disk);
 		mutex_unlock(&volumes_lock);
 		len = dstb_export_extend_chain(hello->chain, len, false);
 	}
 	hello->chain_len = cpu_to_le16(len);
+}
+
+/* The fill_stacking() of a volume. */
+void dstb_stacking_fill(const struct dstb_client *client, struct dst_wire_hello *hello)
+{
+	dstb_stacking_fill_disk(client, dstb_volume_of(client)->path.disk, hello);
 }
 
 /* Sends the legs that a test has held back with a fault point. */

@@ -36,10 +36,6 @@ static int check_layout(const struct dstb_volume *vol, struct netlink_ext_ack *e
 {
 	const struct dstb_layout *layout = &vol->set.map.layout;
 
-	if (!vol->members.super)
-		return dstb_error(extack, -EOPNOTSUPP,
-				  "volume '%s' has no metadata, so it can't be resized",
-				  vol->set.client.name);
 	if (layout->copies == vol->set.nr_data || (layout->copies == 1 && !layout->run))
 		return 0;
 	return dstb_error(extack, -EOPNOTSUPP,

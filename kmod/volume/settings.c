@@ -2,8 +2,8 @@
 /*
  * Changes the settings of a running volume. All checks come before the first change.
  *
- * The name and the parameters of the policy are in the superblocks, so they need a commit. The
- * time-outs belong to this machine, and can change in any state.
+ * The name, the failover time and the parameters of the policy are in the superblocks, so they need
+ * a commit. The other time-outs belong to this machine, and can change in any state.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -16,6 +16,7 @@ struct change {
 	struct dstb_volume *vol;
 	const char *name;		/* the new one, or NULL */
 	struct dstb_mapping *draft;	/* with the new parameters, or NULL */
+	u32 failover_ms;		/* the new one */
 	struct netlink_ext_ack *extack;
 	int err;			/* result of change_fn() */
 };
@@ -74,7 +75,7 @@ static int apply(struct change *c)
 	int err;
 
 	if (!c->draft)
-		return dstb_volume_take_name(c->vol, c->name, c->extack);
+		return c->name ? dstb_volume_take_name(c->vol, c->name, c->extack) : 0;
 	guard(mutex)(&set->nodes_lock);
 	err = dstb_mapping_switch_begin(&set->map, c->draft, c->extack);
 	if (err)
@@ -112,6 +113,8 @@ static int apply_and_commit(struct change *c)
 		return err;
 	strscpy(members->super->name, client->name);
 	dstb_super_fill_params(members->super, &c->vol->set.map);
+	members->super->failover_ms = c->failover_ms;
+	WRITE_ONCE(c->vol->set.client.failover_ms, c->failover_ms);
 	members->amended = true;
 	if (dstb_commit(members) && !members->amended)
 		return 0;
@@ -125,7 +128,7 @@ static void change_fn(void *arg)
 {
 	struct change *c = arg;
 
-	c->err = c->vol->members.super ? apply_and_commit(c) : apply(c);
+	c->err = apply_and_commit(c);
 }
 
 /* Requests and the resync read the mapping without a lock, so they pause while it changes. */
@@ -161,15 +164,21 @@ static int set_locked(struct dstb_volume *vol, const struct dstb_settings *setti
 {
 	struct change c = { .vol = vol, .extack = extack };
 	const char *old_name = vol->set.client.name;
+	u32 old_failover = vol->set.client.failover_ms;
+	bool stored;
 	int err = 0;
 
 	if (settings->name[0] && strcmp(settings->name, old_name))
 		c.name = settings->name;
-	if (c.name || settings->nr_params)
+	c.failover_ms = settings->failover_ms == DSTB_KEEP ? old_failover : settings->failover_ms;
+	stored = c.name || settings->nr_params || c.failover_ms != old_failover;
+	if (stored)
 		err = dstb_volume_check_serving(vol, extack);
+	if (!err && c.failover_ms != old_failover)
+		err = dstb_failover_check(vol, c.failover_ms, vol->members.super->shared, extack);
 	if (!err && settings->nr_params)
 		err = draft_params(&c, settings);
-	if (!err && (c.name || c.draft))
+	if (!err && stored)
 		err = change_stored(&c);
 	dstb_mapping_free_draft(c.draft);
 	if (vol->set.client.name != old_name)

@@ -8,8 +8,6 @@
 #include "lib/trace.h"
 #include "volume/volume.h"
 
-#define MIRROR_GRACE_MS	5000	/* short, because another copy can take over */
-
 static const char * const state_names[] = {
 	[DST_VOLUME_STATE_ASSEMBLING] = "assembling",
 	[DST_VOLUME_STATE_ACTIVE] = "active",
@@ -20,6 +18,7 @@ static const char * const state_names[] = {
 	[DST_VOLUME_STATE_NO_QUORUM] = "no-quorum",
 	[DST_VOLUME_STATE_FENCED] = "fenced",
 	[DST_VOLUME_STATE_SUSPENDED] = "suspended",
+	[DST_VOLUME_STATE_STANDBY] = "standby",
 };
 
 /* A volume never returns to a state with a lower number. The other states have 0. */
@@ -116,7 +115,7 @@ static u32 derive_state(const struct dstb_volume *vol, char *reason)
 			DSTB_REASON_LEN);
 		return DST_VOLUME_STATE_POLICY_LOST;
 	}
-	if (vol->members.super && !vol->path.quorum) {
+	if (!vol->path.quorum) {
 		scnprintf(reason, DSTB_REASON_LEN, "%u of %u votes; %s", vol->members.votes,
 			  vol->set.nr_nodes,
 			  vol->set.opts.no_wait ? "I/O fails" : "I/O waits for nodes to come back");
@@ -255,8 +254,8 @@ int dstb_volume_lay_out(struct dstb_volume *vol, const struct dstb_volume_config
 		nodes[i] = dstb_node_layout(vol->set.nodes[i]);
 	mc.nodes = nodes;
 	err = dstb_mapping_init(&vol->set.map, &mc, &mapping_ops, extack);
-	if (!err && !cfg->grace_given && vol->set.map.layout.copies > 1)
-		vol->set.opts.grace_ms = MIRROR_GRACE_MS;
+	if (!err && !cfg->grace_given)
+		vol->set.opts.grace_ms = dstb_default_grace_ms(vol->set.map.layout.copies);
 	kfree(nodes);
 	return err;
 }

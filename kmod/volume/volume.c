@@ -18,8 +18,6 @@
 #include "target/target.h"
 #include "volume/volume.h"
 
-#define GRACE_MS	30000
-
 static void held_work_fn(struct work_struct *work)
 {
 	dstb_io_release_held(container_of(work, struct dstb_io_path, held_work));
@@ -27,47 +25,21 @@ static void held_work_fn(struct work_struct *work)
 
 /* ---- the block device ---- */
 
-static ssize_t name_show(struct device *dev, struct device_attribute *attr, char *buf)
+/* Requests may have to wait for a node, a quorum, the policy, or the end of a suspension. */
+static bool volume_is_blocked(const struct dstb_client *client)
 {
-	const struct dstb_volume *vol = dstb_volume_of(dev_to_disk(dev)->private_data);
-
-	return sysfs_emit(buf, "%s\n", vol->set.client.name);
-}
-static DEVICE_ATTR_RO(name);
-
-/* 1 if requests may have to wait: for a node, a quorum, the policy, or the end of a suspension. */
-static ssize_t blocked_show(struct device *dev, struct device_attribute *attr, char *buf)
-{
-	const struct dstb_volume *vol = dstb_volume_of(dev_to_disk(dev)->private_data);
+	const struct dstb_volume *vol = dstb_volume_of(client);
 	bool blocked = READ_ONCE(vol->set.paused) || READ_ONCE(vol->policy_lost) ||
 		       !dstb_io_may_read(&vol->path) || dstb_io_lacks_copies(&vol->path);
 	const struct dstb_node *node;
 	u32 i;
 
-	rcu_read_lock();
+	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++)
 		blocked |= !node->config.witness && READ_ONCE(node->data_state) !=
 			   DSTB_DATA_OUTDATED && !READ_ONCE(node->ready);
-	rcu_read_unlock();
-	return sysfs_emit(buf, "%d\n", blocked);
+	return blocked;
 }
-static DEVICE_ATTR_RO(blocked);
-
-/* NVMe uses the same format for a namespace that has a UUID. */
-static ssize_t wwid_show(struct device *dev, struct device_attribute *attr, char *buf)
-{
-	const struct dstb_volume *vol = dstb_volume_of(dev_to_disk(dev)->private_data);
-
-	return sysfs_emit(buf, "uuid.%pUb\n", &vol->set.client.uuid);
-}
-static DEVICE_ATTR_RO(wwid);
-
-static struct attribute *volume_attrs[] = {
-	&dev_attr_name.attr, &dev_attr_blocked.attr, &dev_attr_wwid.attr, NULL,
-};
-
-static const struct attribute_group volume_group = { .name = "dst", .attrs = volume_attrs };
-static const struct attribute_group *volume_groups[] = { &volume_group, NULL };
 
 static void volume_submit_bio(struct bio *bio)
 {
@@ -155,11 +127,13 @@ static int open_disk(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	disk->fops = &volume_fops;
 	disk->private_data = &vol->set.client;
 	set_capacity(disk, vol->set.map.layout.capacity);
-	set_disk_ro(disk, vol->set.opts.read_only);
+	/* The device of a shared volume outlives this primary: attach/proxy.c. */
+	if (vol->members.super->shared)
+		disk->flags |= GENHD_FL_HIDDEN;
 	vol->path.disk = disk;
 	/* Dropped by volume_free_disk(), which runs only if the disk was added. */
 	kref_get(&vol->kref);
-	err = dstb_device_add(&vol->device, disk, volume_groups);
+	err = dstb_device_add(&vol->device, disk);
 	if (err) {
 		dstb_set_error_msg(extack, "can't add the block device (error %d)", -err);
 		dstb_volume_put(vol);
@@ -180,8 +154,25 @@ static void stop_work(struct dstb_volume *vol)
 		disable_work_sync(&vol->set.nodes[i]->pend_work);
 }
 
+/* Lets a standby take over at once: recovery/silence.c. No request is left. */
+static void prepare_release(struct dstb_node_set *set)
+{
+	unsigned long end = jiffies + HZ / 5;
+	u32 i;
+
+	for (i = 0; set->started && i < set->nr_nodes; i++) {
+		/* A later writer may count on a node that has not joined. */
+		if (!READ_ONCE(set->nodes[i]->up))
+			dstb_node_close_for_good(set->nodes[i]);
+		/* Only an idle session ends with a BYE, and a heartbeat may be under way. */
+		while (dstb_node_busy(set->nodes[i]) && time_before(jiffies, end))
+			msleep(20);
+	}
+	WRITE_ONCE(set->client.bye_flags, DST_WIRE_F_RELEASE);
+}
+
 /* Undoes volume_build(), even a partial one. The disk is not registered, and no request runs. */
-static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason)
+static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason, bool release)
 {
 	u32 i;
 
@@ -196,6 +187,8 @@ static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason
 	if (vol->set.workers)
 		stop_work(vol);
 	dstb_volume_unlist(vol);
+	if (release)
+		prepare_release(&vol->set);
 	/* Close all nodes before freeing any: a message from one target may affect them all. */
 	for (i = 0; vol->set.nodes && i < vol->set.nr_nodes; i++)
 		if (vol->set.nodes[i])
@@ -234,10 +227,7 @@ static int volume_prepare(struct dstb_volume *vol)
 	vol->set.core = kvzalloc(sizeof(*vol->set.core), GFP_KERNEL);
 	if (!vol->set.nodes || !vol->set.core)
 		return -ENOMEM;
-	err = dstb_meta_io_init(&vol->set);
-	if (!err && vol->set.opts.metadata)
-		err = dstb_member_init(&vol->members);
-	return err;
+	return dstb_meta_io_init(&vol->set) ?: dstb_member_init(&vol->members);
 }
 
 /* Gives a volume workqueues that no volume below it uses. Its nodes are open. */
@@ -264,12 +254,12 @@ static int volume_build(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 		      dstb_create_nodes(vol, cfg, extack);
 	if (!err)
 		err = join_workers(&vol->set) ?: dstb_io_init(&vol->path);
-	if (!err && vol->set.opts.metadata)
+	if (!err)
 		err = vol->members.assembled ? dstb_assemble_metadata(vol, cfg, extack) :
 		      dstb_create_metadata(vol, cfg, extack);
 	if (!err)
 		err = open_disk(vol, extack);
-	if (err && vol->set.opts.metadata && !vol->members.assembled)
+	if (err && !vol->members.assembled)
 		dstb_create_undo(vol);
 	return err;
 }
@@ -305,6 +295,7 @@ static bool repair_read(struct dstb_node *node, u64 sector, u32 nr_sectors)
 static void connect_layers(struct dstb_volume *vol)
 {
 	vol->set.client.fill_stacking = dstb_stacking_fill;
+	vol->set.client.is_blocked = volume_is_blocked;
 	vol->set.ops = &nodes_ops;
 	vol->set.owner = &vol->members;
 	vol->set.device = &vol->device;
@@ -345,11 +336,9 @@ static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volum
 	dstb_tick_init(&vol->members);
 	vol->state = DST_VOLUME_STATE_ASSEMBLING;
 	vol->set.opts = cfg->opts;
-	vol->set.opts.role = cfg->opts.read_only ? DST_ROLE_READER : cfg->opts.role;
 	vol->set.nr_nodes = cfg->nr_nodes;
 	for (i = 0; i < cfg->nr_nodes; i++)
 		vol->set.nr_data += !cfg->nodes[i].witness;
-	vol->set.opts.grace_ms = cfg->grace_given ? cfg->opts.grace_ms : GRACE_MS;
 	do {
 		vol->set.client.instance = get_random_u64();
 	} while (!vol->set.client.instance);
@@ -357,7 +346,6 @@ static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volum
 	dstb_meta_wq_init(&vol->set.meta_wq);
 	mutex_init(&vol->control_lock);
 	mutex_init(&vol->set.nodes_lock);
-	vol->set.opts.metadata = !vol->set.opts.read_only && vol->set.opts.role == DST_ROLE_WRITER;
 	return vol;
 }
 
@@ -370,14 +358,15 @@ static int make_once(struct net *net, struct dstb_volume_config *cfg, bool assem
 	if (!vol)
 		return -ENOMEM;
 	vol->members.assembled = assemble;
-	err = dstb_volume_reserve(vol, extack);
+	err = dstb_volume_reserve(vol, cfg->holder, extack);
 	if (err) {
 		dstb_volume_put(vol);
 		return err;
 	}
 	err = volume_build(vol, cfg, extack);
 	if (err) {
-		volume_destroy(vol, DSTB_EXIT_FAILED);
+		/* The next standby need not wait for the failover time again. */
+		volume_destroy(vol, DSTB_EXIT_FAILED, cfg->opts.open_mode == DSTB_OPEN_IF_SILENT);
 		return err;
 	}
 	kref_get(&vol->kref);
@@ -413,10 +402,13 @@ int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assem
 		     struct dstb_volume **volp, struct netlink_ext_ack *extack)
 {
 	int err;
+	u32 i;
 
 	cfg->left_out = kvcalloc(DSTB_MAX_NODES, sizeof(*cfg->left_out), GFP_KERNEL);
 	if (!cfg->left_out)
 		return -ENOMEM;
+	for_each_set_bit(i, cfg->absent, cfg->nr_nodes)
+		scnprintf(cfg->left_out[i].why, DSTB_MSG_LEN, "node %u was not asked", i);
 	/* A node that fails a step counts as missing, and the election runs again. */
 	do {
 		err = make_once(net, cfg, assemble, volp, extack);
@@ -464,8 +456,10 @@ static void volume_kill(struct dstb_volume *vol, bool gone)
 	fail_requests(vol);
 }
 
-static void volume_stop(struct dstb_volume *vol, bool force)
+static void volume_stop(struct dstb_volume *vol)
 {
+	bool force = vol->stop == DSTB_STOP_FORCE, release;
+
 	if (force || READ_ONCE(vol->set.client.dead))
 		volume_kill(vol, true);
 	dstb_device_del(&vol->device);
@@ -481,8 +475,11 @@ static void volume_stop(struct dstb_volume *vol, bool force)
 	mutex_lock(&vol->control_lock);
 	vol->drained_once = true;
 	mutex_unlock(&vol->control_lock);
+	release = !READ_ONCE(vol->set.client.dead) && vol->set.client.failover_ms;
+	if (vol->stop == DSTB_STOP_QUICK)
+		WRITE_ONCE(vol->set.client.dead, true);
 	dstb_volume_set_stopped(vol, force ? "stopped by force" : "");
-	volume_destroy(vol, DSTB_EXIT_STOPPED);
+	volume_destroy(vol, DSTB_EXIT_STOPPED, release);
 }
 
 /*
@@ -523,7 +520,7 @@ static void stop_fn(void *arg)
 {
 	struct dstb_volume *vol = arg;
 
-	volume_stop(vol, vol->stop_force);
+	volume_stop(vol);
 	dstb_volume_put(vol);
 }
 
@@ -546,7 +543,7 @@ int dstb_volume_stop(struct net *net, const char *name, bool force, struct netli
 		return dstb_error(extack, -ENOENT, "no volume named '%s'", name);
 	err = volume_claim_stop(vol, force, extack);
 	if (!err) {
-		vol->stop_force = force;
+		vol->stop = force ? DSTB_STOP_FORCE : DSTB_STOP_CLEAN;
 		kref_get(&vol->kref);
 		err = dstb_run_killable(net, stop_fn, vol);
 	} else if (err == -EINPROGRESS) {
@@ -556,6 +553,27 @@ int dstb_volume_stop(struct net *net, const char *name, bool force, struct netli
 	}
 	dstb_volume_put(vol);
 	return err;
+}
+
+/**
+ * dstb_volume_end() - stop a volume in this task
+ * @vol:	the volume
+ * @how:	the kind of stop. DSTB_STOP_FORCE also applies to the stop of another task
+ *
+ * Context: process; waits for the I/O on local disks, and can't be killed.
+ * Return: false if the volume is open, or if another task stops it or has stopped it.
+ */
+bool dstb_volume_end(struct dstb_volume *vol, enum dstb_stop how)
+{
+	int err = volume_claim_stop(vol, how == DSTB_STOP_FORCE, NULL);
+
+	if (err == -EINPROGRESS)
+		escalate_stop(vol);
+	if (err)
+		return false;
+	vol->stop = how;
+	volume_stop(vol);
+	return true;
 }
 
 /**
@@ -569,12 +587,8 @@ void dstb_volume_net_exit(struct net *net)
 	struct dstb_volume *vol;
 
 	while ((vol = dstb_volume_next(net, 0))) {
-		if (!volume_claim_stop(vol, true, NULL)) {
-			volume_stop(vol, true);
-		} else {
-			escalate_stop(vol);
+		if (!dstb_volume_end(vol, DSTB_STOP_FORCE))
 			msleep(20);
-		}
 		dstb_volume_put(vol);
 	}
 }

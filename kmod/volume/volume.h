@@ -25,6 +25,22 @@ struct dstb_left_out {
 };
 
 /**
+ * struct dstb_holder - keeps a name from all volumes but its own
+ * @list:	in the list of all holders
+ * @client:	has the name, the uuid and the network namespace
+ */
+struct dstb_holder {
+	struct list_head list;
+	const struct dstb_client *client;
+};
+
+enum dstb_stop {
+	DSTB_STOP_CLEAN,	/* after its requests, and with a record of that */
+	DSTB_STOP_QUICK,	/* after its requests, without waiting for any node */
+	DSTB_STOP_FORCE,	/* also if it is open. Its requests fail */
+};
+
+/**
  * struct dstb_volume_config - the arguments of a creation or an assembly
  * @name:	1 to 27 characters
  * @uuid:	null to generate one, or to assemble the volume that has @name
@@ -35,6 +51,11 @@ struct dstb_left_out {
  * @unattended:	no person has asked for the assembly, so this machine must have been the last primary
  * @host:	the name of this machine; valid or empty
  * @key:	for nodes with TLS that the superblocks name: the pre-shared key, or empty
+ * @failover_ms: for a creation: see struct dst_disk_super
+ * @shared:	for a creation: each attached machine has the block device
+ * @prefer:	as a standby, this machine claims the volume before the others
+ * @holder:	has reserved @name for this volume, or NULL
+ * @absent:	a bit for each of @nodes that the assembly does not ask
  * @grace_given: use the grace time in @opts instead of the default
  * @nr_params:	length of @params
  * @params:	parameters of the policy
@@ -54,6 +75,11 @@ struct dstb_volume_config {
 	bool unattended;
 	char host[DSTB_HOST_LEN];
 	char key[DSTB_KEY_LEN];
+	u32 failover_ms;
+	bool shared;
+	bool prefer;
+	const struct dstb_holder *holder;
+	DECLARE_BITMAP(absent, DSTB_MAX_NODES);
 	bool grace_given;
 	u32 nr_params;
 	struct dstb_param params[DSTB_MAX_PARAMS];
@@ -82,7 +108,7 @@ struct dstb_volume_config {
  * @control_lock: one change by the operator at a time
  * @table:	incremented when the indices of nodes change. Under @control_lock
  * @wrote:	a creation has begun to write metadata, and must erase it if it fails
- * @stop_force:	the stop under way was started with --force
+ * @stop:	the kind of the stop under way
  * @drained_once: a stop has drained all requests, and starts the teardown. Under @control_lock
  */
 struct dstb_volume {
@@ -103,7 +129,7 @@ struct dstb_volume {
 	struct mutex control_lock; /* changes by the operator */
 	u32 table;
 	bool wrote;
-	bool stop_force;
+	enum dstb_stop stop;
 	bool drained_once;
 };
 
@@ -112,6 +138,7 @@ struct dstb_volume {
  * @name:	the new name; empty to keep it
  * @io_timeout_ms: as in struct dstb_options; DSTB_KEEP to keep it
  * @grace_ms:	likewise
+ * @failover_ms: as in struct dst_disk_super; DSTB_KEEP to keep it
  * @nr_params:	length of @params
  * @params:	parameters of the policy to set or to remove. The others stay
  * @removed:	bit n: remove the parameter that @params[n] names
@@ -120,10 +147,17 @@ struct dstb_settings {
 	char name[DSTB_VOLUME_NAME_LEN];
 	u32 io_timeout_ms;
 	u32 grace_ms;
+	u32 failover_ms;
 	u32 nr_params;
 	struct dstb_param params[DSTB_MAX_PARAMS];
 	u32 removed;
 };
+
+/* Returns the default grace time. That of a mirror is short, because another copy can take over. */
+static inline u32 dstb_default_grace_ms(u32 copies)
+{
+	return copies > 1 ? 5000 : 30000;
+}
 
 #define DSTB_KEEP	U32_MAX
 #define DSTB_MAJORITY	U32_MAX		/* for dstb_volume_scrub() */
@@ -177,7 +211,6 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 			   struct netlink_ext_ack *extack);
 
 /* commands.c */
-int dstb_volume_check_metadata(const struct dstb_volume *vol, struct netlink_ext_ack *extack);
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
 			       struct netlink_ext_ack *extack);
 void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo);
@@ -214,11 +247,20 @@ void dstb_create_undo(struct dstb_volume *vol);
 bool dstb_discover(struct net *net, struct dstb_volume_config *cfg,
 		   const struct dstb_super *const *supers, const struct dstb_super *latest);
 
+/* failover.c */
+bool dstb_failover_home(const struct dstb_node_set *set, char *name);
+int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
+			struct netlink_ext_ack *extack);
+int dstb_failover_check_node(const struct dstb_volume *vol, const struct dstb_node_config *node,
+			     struct netlink_ext_ack *extack);
+int dstb_failover_check_removal(const struct dstb_volume *vol, struct netlink_ext_ack *extack);
+
 /* volume.c */
 void dstb_volume_put(struct dstb_volume *vol);
 int dstb_volume_make(struct net *net, struct dstb_volume_config *cfg, bool assemble,
 		     struct dstb_volume **volp, struct netlink_ext_ack *extack);
 int dstb_volume_stop(struct net *net, const char *name, bool force, struct netlink_ext_ack *extack);
+bool dstb_volume_end(struct dstb_volume *vol, enum dstb_stop how);
 void dstb_volume_net_exit(struct net *net);
 
 /* limits.c */
@@ -238,12 +280,18 @@ u32 dstb_volume_generation(void);
 void dstb_volume_for_each(struct seq_file *m,
 			  void (*show)(struct seq_file *m, struct dstb_volume *vol));
 void dstb_volume_changed(void);
-int dstb_volume_reserve(struct dstb_volume *vol, struct netlink_ext_ack *extack);
+int dstb_volume_reserve(struct dstb_volume *vol, const struct dstb_holder *holder,
+			struct netlink_ext_ack *extack);
+int dstb_holder_add(struct dstb_holder *holder, const struct dstb_volume *vol,
+		    struct netlink_ext_ack *extack);
+void dstb_holder_remove(struct dstb_holder *holder);
 int dstb_volume_take_name(struct dstb_volume *vol, const char *name,
 			  struct netlink_ext_ack *extack);
 int dstb_volume_take_uuid(struct dstb_volume *vol, const u8 *uuid, struct netlink_ext_ack *extack);
 void dstb_volume_publish(struct dstb_volume *vol);
 void dstb_volume_unlist(struct dstb_volume *vol);
+void dstb_stacking_fill_disk(const struct dstb_client *client, const struct gendisk *disk,
+			     struct dst_wire_hello *hello);
 void dstb_stacking_fill(const struct dstb_client *client, struct dst_wire_hello *hello);
 void dstb_volume_add_faults(struct dstb_volume *vol);
 

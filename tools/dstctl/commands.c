@@ -22,6 +22,7 @@ static const char no_wait_help[] =
 	"requests fail at once if they would wait for a node or for a quorum";
 static const char grace_help[] =
 	"how long writes wait for a lost node, 0 to 3600 (default 5 for a mirror, else 30)";
+static const char prefer_help[] = "as a standby, this machine takes over before the others";
 static const char key_help[] =
 	"the pre-shared key for nodes with TLS that are not given (default: certificates)";
 static const char checksum_help[] = "a resync compares checksums, and copies only what differs";
@@ -33,8 +34,13 @@ static const struct option_def volume_create_options[] = {
 	  .help = "where data is stored: mirror, stripe, linear, or another of 'policy list'" },
 	{ .name = "param", .arg = "KEY=VALUE", .repeat = true,
 	  .help = "parameter of the policy: a number, with a suffix k, M, G, T or P if you like" },
-	{ .name = "read-only", .help = "the volume takes no writes" },
-	{ .name = "shared", .help = "other machines may write to the same exports" },
+	{ .name = "failover", .arg = "SECONDS",
+	  .help = "a standby takes over when the primary is silent for so long, 10 to 3600" },
+	{ .name = "shared",
+	  .help = "all attached machines have the device. With --raw: share the export" },
+	{ .name = "prefer", .help = prefer_help },
+	{ .name = "raw", .help = "show one export as it is, without a policy or metadata" },
+	{ .name = "read-only", .help = "with --raw: the volume takes no writes" },
 	{ .name = "overwrite", .help = "use disks that are not blank. ALL DATA ON THEM IS LOST" },
 	{ .name = "witness", .arg = "NODE", .repeat = true,
 	  .help = "a node that votes and stores no data" },
@@ -64,7 +70,27 @@ static const struct option_def volume_assemble_options[] = {
 	{ 0 },
 };
 
+static const struct option_def volume_attach_options[] = {
+	{ .name = "prefer", .help = prefer_help },
+	{ .name = "key", .arg = "NAME", .help = key_help },
+	{ .name = "connections", .arg = "NUMBER", .help = connections_help },
+	{ .name = "io-timeout", .arg = "SECONDS", .help = io_timeout_help },
+	{ .name = "grace", .arg = "SECONDS", .help = grace_help },
+	{ .name = "checksum", .help = checksum_help },
+	{ .name = "data-digest", .help = data_digest_help },
+	{ 0 },
+};
+
+static const struct option_def volume_demote_options[] = {
+	{ .name = "force", .help = "also without a standby, and while it is in use: requests fail" },
+	{ .name = "failed", .help = "a service has failed here. Take over again only after a pause" },
+	{ 0 },
+};
+
 static const struct option_def volume_set_options[] = {
+	{ .name = "failover",
+	  .arg = "SECONDS",
+	  .help = "a standby takes over after this silence, 10 to 3600, or 0 for never" },
 	{ .name = "name",
 	  .arg = "NAME",
 	  .help = "the new name. Change /dev/dst/VOL in /etc/fstab yourself" },
@@ -89,7 +115,7 @@ static const struct option_def volume_wait_options[] = {
 	{ .name = "until",
 	  .arg = "STATE",
 	  .needed = true,
-	  .help = "up (serves requests), active (all nodes in sync) or in-sync (equal copies)" },
+	  .help = "up (serves requests), active (all nodes there), in-sync, primary or standby" },
 	{ .name = "timeout", .arg = "SECONDS", .help = "give up after this time, with status 1" },
 	{ 0 },
 };
@@ -212,8 +238,15 @@ const struct command all_commands[] = {
 	{ "volume", "assemble", "VOL [NODE...]", 1, -1,
 	  "start a volume that was stopped. One node is enough, or none if it is here", volume_assemble_options,
 	  volume_assemble },
+	{ "volume", "attach", "VOL [NODE...]", 1, -1,
+	  "make this machine a standby, which takes over when the primary fails",
+	  volume_attach_options, volume_attach },
+	{ "volume", "promote", "VOL", 1, 1, "make this standby the primary", no_options,
+	  volume_promote },
+	{ "volume", "demote", "VOL", 1, 1, "let a standby take over from this primary",
+	  volume_demote_options, volume_demote },
 	{ "volume", "stop", "VOL", 1, 1,
-	  "stop a volume. Its data stays on the nodes", volume_stop_options,
+	  "stop a volume, or stop being its standby. Its data stays on the nodes", volume_stop_options,
 	  volume_stop },
 	{ "volume", "list", "", 0, 0, "list all volumes", no_options,
 	  volume_list },

@@ -27,6 +27,8 @@ definitions:
         doc: another machine took the volume over; all I/O fails
       - name: suspended
         doc: an administrator suspended the volume; I/O waits
+      - name: standby
+        doc: another machine is the primary, or none; this one takes over if it must
   -
     name: node-state
     type: enum
@@ -67,7 +69,7 @@ definitions:
     name: role
     type: enum
     doc: What an initiator may do with an export.
-    entries: [writer, reader, shared]
+    entries: [writer, reader, shared, forward]
   -
     name: transport
     type: enum
@@ -145,7 +147,7 @@ attribute-sets:
       - { name: disk-size, type: u64, doc: "bytes that its disk had when DST opened it; 0 if it never did" }
       - { name: rejection, type: u32, enum: rejection }
       - { name: needed, type: flag, doc: "no other node is known to have its data, so the volume can't go on without it" }
-      - { name: silent-ms, type: u32, doc: "how long it has had requests, and has answered none; 0 without metadata" }
+      - { name: silent-ms, type: u32, doc: "how long it has had requests, and has answered none" }
       - { name: failing, type: flag, doc: "its disk has failed the last heartbeat, write or flush" }
       - { name: outages, type: u32, doc: "how often it was lost while in service or flapping" }
       - { name: wrong, type: u64, doc: "bytes in which the last scrub of this assembly has found this copy to be the wrong one" }
@@ -172,7 +174,7 @@ attribute-sets:
       - { name: minor, type: u32 }
       - { name: force, type: flag, doc: "stop the volume even if it is open; requests in flight fail" }
       - { name: read-only, type: flag }
-      - { name: role, type: u32, enum: role, doc: "how remote nodes are opened" }
+      - { name: role, type: u32, enum: role, doc: "how a raw volume opens its export" }
       - { name: connections, type: u32, checks: { min: 1, max: 64 }, doc: "maximum number of connections to each remote node" }
       - { name: io-timeout-ms, type: u32, checks: { max: 3600000 }, doc: "DST closes a connection if a request gets no answer in this time; at least 1000, or 0 for the default" }
       - { name: in-sync-nodes, type: u32 }
@@ -182,7 +184,7 @@ attribute-sets:
       - { name: grace-ms, type: u32, checks: { max: 3600000 }, doc: "how long writes wait for a reconnecting node" }
       - { name: degraded, type: flag, doc: "assemble without a quorum or without some nodes; writes that only they have are lost" }
       - { name: takeover, type: flag, doc: "assemble even if another machine uses the nodes, and fence that machine" }
-      - { name: metadata, type: flag, doc: "its nodes hold superblocks" }
+      - { name: metadata, type: flag, doc: "its nodes hold superblocks: it is not raw" }
       - { name: generation, type: u64, doc: "increases with each change of the superblocks" }
       - { name: votes, type: u32, doc: "nodes with a superblock that can be reached" }
       - { name: nr-votes, type: u32, doc: "nodes with a superblock" }
@@ -214,6 +216,15 @@ attribute-sets:
       - { name: lost-length, type: u64, doc: "bytes that are lost in a row from there" }
       - { name: unattended, type: flag, doc: "assemble only if this machine was the last primary" }
       - { name: key, type: string, checks: { max-len: 31 }, doc: "the pre-shared key for nodes with TLS that the superblocks name; without it, certificates are used" }
+      - { name: failover-ms, type: u32, checks: { max: 3600000 }, doc: "a standby takes over when the primary has been silent for so long; 0: never" }
+      - { name: shared, type: flag, doc: "each attached machine has the block device" }
+      - { name: raw, type: flag, doc: "it shows one export from its first sector, without a policy" }
+      - { name: prefer, type: flag, doc: "as a standby, this machine takes over before the others" }
+      - { name: attached, type: flag, doc: "this machine is the primary or a standby, and changes its role by itself" }
+      - { name: standbys, type: u32, doc: "on the primary: how many machines stand by" }
+      - { name: has-primary, type: flag, doc: "some machine is the primary now" }
+      - { name: primary, type: string, doc: "host name of the current or last primary; may be empty" }
+      - { name: failed, type: flag, doc: "demote: a service has failed, so this machine abstains for a minute or more" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -315,7 +326,7 @@ operations:
         pre: dst-nl-do-admin
         request:
           attributes: [name, uuid, policy, param, node, read-only, role, connections, io-timeout-ms, overwrite, no-wait, grace-ms, checksum,
-                       data-digest]
+                       data-digest, failover-ms, shared, raw, prefer, key]
         reply:
           attributes: [name, uuid, major, minor, size]
     -
@@ -332,7 +343,7 @@ operations:
         pre: dst-nl-do-admin
         request:
           attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, degraded, takeover, checksum, rescue, data-digest,
-                       unattended, key]
+                       unattended, key, prefer]
         reply:
           attributes: [name, uuid, major, minor, size, policy]
     -
@@ -398,7 +409,7 @@ operations:
         request: *node-request
     -
       name: volume-stop
-      doc: Stop a volume.
+      doc: Stop a volume. This machine is no standby of it afterwards.
       attribute-set: volume
       flags: [admin-perm]
       do:
@@ -407,7 +418,7 @@ operations:
           attributes: [name, force]
     -
       name: volume-get
-      doc: Show volumes.
+      doc: Show volumes, also those for which this machine is a standby.
       attribute-set: volume
       flags: [admin-perm]
       do:
@@ -419,7 +430,8 @@ operations:
                        minor, read-only, role, connections, io-timeout-ms, in-sync-nodes, nr-nodes, no-wait, grace-ms, metadata, generation, votes,
                        nr-votes, region-size, dirty, scrub-done, scrub-total, scrub-errors, repaired, checksum, scrub-skipped,
                        last-scrub-time, last-scrub-repaired, last-scrub-skipped, differing, unverified, unreadable, min-copies,
-                       too-few-copies, writes-lost, lost, lost-offset, lost-length, data-digest]
+                       too-few-copies, writes-lost, lost, lost-offset, lost-length, data-digest, failover-ms, shared, raw, prefer, key,
+                       attached, standbys, has-primary, primary]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply
@@ -571,7 +583,7 @@ operations:
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, new-name, param, io-timeout-ms, grace-ms]
+          attributes: [name, new-name, param, io-timeout-ms, grace-ms, failover-ms]
     -
       name: export-set
       doc: Replace the allow-list of an export. Without force, this fails with EBUSY if a session would have to end.
@@ -590,6 +602,37 @@ operations:
         pre: dst-nl-do-admin
         request:
           attributes: [name]
+    -
+      name: volume-attach
+      doc: |
+        Make this machine a standby of a volume with failover. If it is attached already, only prefer and key change.
+        The reply names the policy, which must be loaded for a takeover. With unattended, a clone gets EREMCHG.
+      attribute-set: volume
+      flags: [admin-perm]
+      do:
+        pre: dst-nl-do-admin
+        request:
+          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, checksum, data-digest, unattended, key, prefer]
+        reply:
+          attributes: [policy]
+    -
+      name: volume-promote
+      doc: Make a standby the primary. The primary of a shared volume hands it over; another volume must have none.
+      attribute-set: volume
+      flags: [admin-perm]
+      do:
+        pre: dst-nl-do-admin
+        request:
+          attributes: [name]
+    -
+      name: volume-demote
+      doc: Make the primary a standby, which abstains until another machine has taken over. ENOLINK means that there is no standby.
+      attribute-set: volume
+      flags: [admin-perm]
+      do:
+        pre: dst-nl-do-admin
+        request:
+          attributes: [name, force, failed]
 
 mcast-groups:
   list:

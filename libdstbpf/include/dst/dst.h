@@ -281,8 +281,10 @@ const char *dst_policy__callback_name(unsigned int n);
 /** struct dst_volume_opts - options of dst_volume_spec__new() */
 struct dst_volume_opts {
 	size_t sz;
-	bool read_only;
-	bool shared;		/* share the exports with other writers */
+	bool read_only;		/* with raw */
+	bool shared;		/* each attached machine has the device. With raw: share the export with
+				 * other writers
+				 */
 	uint32_t connections;	/* to each remote node, at most; 0: the default */
 	uint32_t io_timeout_ms;	/* 0: the default */
 	const uint8_t *uuid;	/* 16 bytes; NULL: a new one, or assemble by the name */
@@ -293,16 +295,19 @@ struct dst_volume_opts {
 	const char *key;	/* for nodes with TLS that the superblocks name; NULL: that of a given
 				 * node, or certificates
 				 */
+	uint32_t failover_ms;	/* of a new volume: a standby takes over after this silence; 0: never */
 	bool checksum;		/* a resync compares checksums first */
 	bool data_digest;	/* the data to and from remote nodes has a checksum */
-	bool reserved[sizeof(size_t) - 2];
+	bool raw;		/* show one export from its first sector, without a policy */
+	bool prefer;		/* as a standby, this machine takes over before the others */
+	bool reserved[8];
 };
 
 /**
  * dst_volume_spec__new() - begin the description of a volume
  * @handle:	the handle
  * @name:	name of the volume, 1 to 27 characters of [A-Za-z0-9_.-]
- * @policy:	name of a policy; NULL for dst_volume__assemble()
+ * @policy:	name of a policy; NULL for a raw volume, and for one that exists already
  * @opts:	options, or NULL
  * @spec:	the description, for dst_volume_spec__free()
  *
@@ -390,6 +395,64 @@ struct dst_volume_assemble_opts {
 int dst_volume__assemble(struct dst_handle *handle, const struct dst_volume_spec *spec,
 			 const struct dst_volume_assemble_opts *opts);
 
+/** struct dst_volume_attach_opts - options of dst_volume__attach() */
+struct dst_volume_attach_opts {
+	size_t sz;
+	bool unattended; /* refuse if this machine looks like a clone, as at boot */
+	bool reserved[sizeof(size_t) - 1];
+};
+
+/**
+ * dst_volume__attach() - make this machine a standby of a volume that has failover
+ * @handle:	the handle
+ * @spec:	the name, the options of this machine, and at least one node. All nodes are exports
+ * @opts:	options, or NULL
+ *
+ * The machine becomes the primary by itself when there is none. Loads the policy if it is one of
+ * DST's. If the machine is attached already, only "prefer" and "key" change, and @spec needs no
+ * node. dst_volume__stop() ends the role.
+ *
+ * Return: 0 or a negative errno: -ENODEV if no node answers, -ENXIO if @spec has none, -EREMCHG if
+ * @opts->unattended is refused. After -ENOPKG the machine is attached, but can't take over.
+ */
+int dst_volume__attach(struct dst_handle *handle, const struct dst_volume_spec *spec,
+		       const struct dst_volume_attach_opts *opts);
+
+/**
+ * dst_volume__promote() - make a standby the primary
+ * @handle:	the handle
+ * @name:	the volume
+ *
+ * The primary of a shared volume hands it over, while the devices stay open. Another volume must
+ * have no primary. This waits for up to 10 seconds.
+ *
+ * Return: 0 if this machine is the primary; -EBUSY if another one must be demoted first; or another
+ * negative errno.
+ */
+int dst_volume__promote(struct dst_handle *handle, const char *name);
+
+/** struct dst_volume_demote_opts - options of dst_volume__demote() */
+struct dst_volume_demote_opts {
+	size_t sz;
+	bool force;	/* also without a standby, and if the device is open: its requests fail */
+	bool failed;	/* a service has failed here: abstain for a minute, doubling each time */
+	bool reserved[sizeof(size_t) - 2];
+};
+
+/**
+ * dst_volume__demote() - make the primary a standby, so that another one takes over
+ * @handle:	the handle
+ * @name:	the volume
+ * @opts:	options, or NULL
+ *
+ * The machine then abstains until another one has been the primary, or dst_volume__promote().
+ *
+ * Return: 0 or a negative errno: -EBUSY if the device is open and the volume is not shared,
+ * -ENOLINK without a standby, -EALREADY if this machine is not the primary.
+ */
+int dst_volume__demote(struct dst_handle *handle, const char *name,
+		       const struct dst_volume_demote_opts *opts);
+
 /**
  * dst_volume__suspend() - finish the requests under way; new ones wait
  * @handle:	the handle
@@ -437,9 +500,11 @@ struct dst_volume_settings {
 	uint32_t nr_params;
 	uint32_t io_timeout_ms;		/* 0: the default */
 	uint32_t grace_ms;
+	uint32_t failover_ms;		/* 0: no failover */
 	bool has_io_timeout;		/* use io_timeout_ms */
 	bool has_grace;			/* use grace_ms */
-	bool reserved[2];
+	bool has_failover;		/* use failover_ms */
+	bool reserved[5];
 };
 
 /**
@@ -448,8 +513,8 @@ struct dst_volume_settings {
  * @name:	the volume
  * @settings:	the changes. A value is a number, as for dst_size__parse()
  *
- * The name and the parameters are stored on the nodes. Parameters must not move data. The time-outs
- * last until the volume is stopped.
+ * The name, the parameters and the failover time are stored on the nodes. Parameters must not move
+ * data. The other time-outs last until the volume is stopped.
  *
  * Return: 0; -EIO if the volume has changed, but too few nodes have stored that yet; or another
  * negative errno if nothing has changed.

@@ -36,7 +36,7 @@ struct dst_volume_info {
 	uint32_t major;
 	uint32_t minor;
 	bool read_only;
-	uint32_t role; /* enum dst_role; how remote nodes are opened */
+	uint32_t role; /* enum dst_role; how a raw volume opens its export */
 	uint32_t connections; /* maximum number of connections to each remote node */
 	/*
 	 * DST closes a connection if a request gets no answer in this time; at least 1000, or 0
@@ -47,7 +47,7 @@ struct dst_volume_info {
 	uint32_t nr_nodes;
 	bool no_wait; /* requests that would wait for a node or a quorum fail at once */
 	uint32_t grace_ms; /* how long writes wait for a reconnecting node */
-	bool metadata; /* its nodes hold superblocks */
+	bool metadata; /* its nodes hold superblocks: it is not raw */
 	uint64_t generation; /* increases with each change of the superblocks */
 	uint32_t votes; /* nodes with a superblock that can be reached */
 	uint32_t nr_votes; /* nodes with a superblock */
@@ -98,6 +98,25 @@ struct dst_volume_info {
 	uint64_t lost_offset; /* where the first of them is in the volume, in bytes */
 	uint64_t lost_length; /* bytes that are lost in a row from there */
 	bool data_digest; /* the data to and from remote nodes has a checksum */
+	/*
+	 * a standby takes over when the primary has been silent for so long; 0: never
+	 */
+	uint32_t failover_ms;
+	bool shared; /* each attached machine has the block device */
+	bool raw; /* it shows one export from its first sector, without a policy */
+	bool prefer; /* as a standby, this machine takes over before the others */
+	/*
+	 * the pre-shared key for nodes with TLS that the superblocks name; without it,
+	 * certificates are used
+	 */
+	const char *key;
+	/*
+	 * this machine is the primary or a standby, and changes its role by itself
+	 */
+	bool attached;
+	uint32_t standbys; /* on the primary: how many machines stand by */
+	bool has_primary; /* some machine is the primary now */
+	const char *primary; /* host name of the current or last primary; may be empty */
 };
 
 /* A node of a volume. */
@@ -134,10 +153,7 @@ struct dst_node_info {
 	 * no other node is known to have its data, so the volume can't go on without it
 	 */
 	bool needed;
-	/*
-	 * how long it has had requests, and has answered none; 0 without metadata
-	 */
-	uint32_t silent_ms;
+	uint32_t silent_ms; /* how long it has had requests, and has answered none */
 	bool failing; /* its disk has failed the last heartbeat, write or flush */
 	uint32_t outages; /* how often it was lost while in service or flapping */
 	/*

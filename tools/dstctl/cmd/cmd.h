@@ -15,6 +15,9 @@ int policy_show(struct context *ctx);
 int policy_unload(struct context *ctx);
 int volume_create(struct context *ctx);
 int volume_assemble(struct context *ctx);
+int volume_attach(struct context *ctx);
+int volume_promote(struct context *ctx);
+int volume_demote(struct context *ctx);
 int volume_set(struct context *ctx);
 int volume_suspend(struct context *ctx);
 int volume_resize(struct context *ctx);
@@ -63,6 +66,12 @@ int add_own_exports(const struct context *ctx, const char *volume, struct dst_vo
 
 /* policy.c */
 const char *policy_choices(const struct context *ctx, char buf[static MESSAGE_SIZE]);
+
+/* volume_create.c */
+bool volume_options(const struct context *ctx, struct dst_volume_opts *opts);
+
+/* volume_wait.c */
+int wait_until(const struct context *ctx, int64_t end, int (*check)(void *arg), void *arg);
 
 /* report.c */
 json_t *running_status(const struct context *ctx, const char *name);

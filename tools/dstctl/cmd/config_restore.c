@@ -134,7 +134,13 @@ static bool must_wait(const struct plan *plan, const struct item *item)
 
 static bool needs_survey(const struct item *item)
 {
-	return json_flag(item->saved.json, "metadata");
+	return !json_flag(item->saved.json, "raw") && !json_flag(item->saved.json, "attached");
+}
+
+/* A standby gets its device later. */
+static bool has_device(const struct saved *volume)
+{
+	return !json_flag(volume->json, "attached");
 }
 
 /* Policies and exports wait for no disk and no machine, so this process starts them. */
@@ -186,7 +192,8 @@ static int run_job(void *arg)
 	if (!ctx.dst)
 		return EXIT_REFUSED;
 	if (!start_volume(&ctx, &volume, &job->plan->survey)) {
-		wait_for_udev(volume.name);
+		if (has_device(&volume))
+			wait_for_udev(volume.name);
 		return 0;
 	}
 	return volume.why ? refuse("volume %s: %s", volume.name, volume.why) : EXIT_REFUSED;
@@ -232,7 +239,8 @@ static bool finish_jobs(struct plan *plan)
 		if (!updated)
 			plan->status |= update_links();
 		updated = true;
-		item->state = check_link(item->saved.name) ? GIVEN_UP : DONE;
+		item->state = has_device(&item->saved) && check_link(item->saved.name) ? GIVEN_UP :
+											 DONE;
 		plan->progress = true;
 	}
 	return any;

@@ -136,11 +136,15 @@ static int save_volume(const struct dst_volume_info *info, void *arg)
 				    json_integer((json_int_t)info->params[i]->value));
 	json = json_pack("{s:s, s:s, s:s, s:o, s:o, s:b, s:b, s:b, s:b}", "name", info->name,
 			 "uuid", uuid_text(info->uuid, uuid), "policy", info->policy, "params",
-			 params, "nodes", nodes, "metadata", info->metadata, "read_only",
+			 params, "nodes", nodes, "raw", info->raw, "read_only",
 			 info->read_only, "shared", info->role == DST_ROLE_SHARED, "no_wait",
 			 info->no_wait);
 	if (!json)
 		return -ENOMEM;
+	/* The machines find out at boot which of them is the primary. */
+	json_object_set_new(json, "attached", json_boolean(info->failover_ms));
+	json_object_set_new(json, "prefer", json_boolean(info->prefer));
+	json_object_set_new(json, "key", json_string(info->key));
 	json_object_set_new(json, "grace_ms", json_integer(info->grace_ms));
 	json_object_set_new(json, "checksum", json_boolean(info->checksum));
 	json_object_set_new(json, "data_digest", json_boolean(info->data_digest));

@@ -302,11 +302,11 @@ static void drop_copies(const json_t *nodes, struct scan *scan)
 	scan->nr = nr;
 }
 
-static int not_last_primary(const struct context *ctx, struct saved *item)
+static int needs_person(const struct context *ctx, struct saved *item, const char *verb)
 {
 	free(item->why);
-	if (asprintf(&item->why, "%s. To use it here, run 'dstctl volume assemble %s'. %s",
-		     dst_handle__error(ctx->dst), item->name,
+	if (asprintf(&item->why, "%s. To use it here, run 'dstctl volume %s %s'. %s",
+		     dst_handle__error(ctx->dst), verb, item->name,
 		     "Otherwise run 'dstctl config save'") < 0)
 		item->why = NULL;
 	return -1;
@@ -346,51 +346,46 @@ static int assemble(const struct context *ctx, struct saved *item, const struct 
 	}
 	scan_free(&scan);
 	if (err == -EREMCHG)
-		return not_last_primary(ctx, item);
+		return needs_person(ctx, item, "assemble");
 	return err ? failed(ctx, item) : 0;
 }
 
-static int fill_spec(const struct saved *item, struct dst_volume_spec *spec)
-{
-	const json_t *nodes = json_object_get(item->json, "nodes"), *node;
-	const char *key;
-	json_t *value;
-	size_t i;
-	int err;
-
-	json_object_foreach(json_object_get(item->json, "params"), key, value) {
-		err = dst_volume_spec__add_param(spec, key, (uint64_t)json_integer_value(value));
-		if (err)
-			return err;
-	}
-	for (i = 0; i < json_array_size(nodes); i++) {
-		node = json_array_get(nodes, i);
-		DST_OPTS(dst_node_opts, opts, .weight = number(node, "weight"),
-			 .zone = number(node, "zone"));
-
-		err = dst_volume_spec__add_node(spec, json_text(node, "where"), &opts);
-		if (err)
-			return err;
-	}
-	return 0;
-}
-
-/* Creates a volume without superblocks again, with its saved settings. */
-static int create(const struct context *ctx, struct saved *item, struct dst_volume_opts *opts)
+static int create_raw(const struct context *ctx, struct saved *item, struct dst_volume_opts *opts)
 {
 	struct dst_volume_spec *spec;
 	int err;
 
+	opts->raw = true;
 	opts->read_only = json_flag(item->json, "read_only");
 	opts->shared = json_flag(item->json, "shared") && !opts->read_only;
-	err = dst_volume_spec__new(ctx->dst, item->name, json_text(item->json, "policy"), opts,
-				   &spec);
-	if (err)
+	if (dst_volume_spec__new(ctx->dst, item->name, NULL, opts, &spec))
 		return failed(ctx, item);
-	err = fill_spec(item, spec);
+	err = dst_volume_spec__add_node(spec, saved_place(json_object_get(item->json, "nodes"), 0),
+					NULL);
 	if (!err)
 		err = dst_volume__create(ctx->dst, spec);
 	dst_volume_spec__free(spec);
+	return err ? failed(ctx, item) : 0;
+}
+
+/* One node is enough, so a host that can't be looked up is left out. */
+static int attach(const struct context *ctx, struct saved *item, const struct dst_volume_opts *opts)
+{
+	const json_t *nodes = json_object_get(item->json, "nodes");
+	DST_OPTS(dst_volume_attach_opts, how, .unattended = true);
+	struct dst_volume_spec *spec;
+	size_t i;
+	int err;
+
+	if (dst_volume_spec__new(ctx->dst, item->name, NULL, opts, &spec))
+		return failed(ctx, item);
+	for (i = 0; i < json_array_size(nodes); i++)
+		if (*saved_place(nodes, i) && !is_device_path(saved_place(nodes, i)))
+			dst_volume_spec__add_node(spec, saved_place(nodes, i), NULL);
+	err = dst_volume__attach(ctx->dst, spec, &how);
+	dst_volume_spec__free(spec);
+	if (err == -EREMCHG)
+		return needs_person(ctx, item, "attach");
 	return err ? failed(ctx, item) : 0;
 }
 
@@ -435,9 +430,12 @@ int start_volume(const struct context *ctx, struct saved *item, const struct sur
 		item->why = strdup("its uuid is invalid");
 		return -1;
 	}
-	if (!json_flag(item->json, "metadata"))
-		return create(ctx, item, &opts);
+	if (json_flag(item->json, "raw"))
+		return create_raw(ctx, item, &opts);
+	opts.prefer = json_flag(item->json, "prefer");
+	opts.key = *json_text(item->json, "key") ? json_text(item->json, "key") : NULL;
 	opts.has_grace = true;
 	opts.grace_ms = number(item->json, "grace_ms");
-	return assemble(ctx, item, survey, &opts);
+	return json_flag(item->json, "attached") ? attach(ctx, item, &opts) :
+						   assemble(ctx, item, survey, &opts);
 }

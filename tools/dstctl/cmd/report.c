@@ -19,12 +19,14 @@ static int check_node(const struct dst_node_info *info, void *arg)
 {
 	struct report *report = arg;
 
-	add_node_problem(json_object_get(report->json, "problems"), report->volume, info);
+	if (report->volume->state != DST_VOLUME_STATE_STANDBY)
+		add_node_problem(json_object_get(report->json, "problems"), report->volume, info);
 	return append_node_json(info, json_object_get(report->json, "nodes"));
 }
 
 static int check_volume(const struct dst_volume_info *info, void *arg)
 {
+	bool standby = info->state == DST_VOLUME_STATE_STANDBY;
 	struct report *report = arg;
 	int err;
 
@@ -32,15 +34,21 @@ static int check_volume(const struct dst_volume_info *info, void *arg)
 	report->json = volume_json(info);
 	json_object_set_new(report->json, "nodes", json_array());
 	json_object_set_new(report->json, "problems", json_array());
-	add_volume_problems(json_object_get(report->json, "problems"), info);
+	if (!standby)
+		add_volume_problems(json_object_get(report->json, "problems"), info);
 	err = dst_node__for_each(report->ctx->dst, info->name, check_node, report);
 	if (err) {
 		json_decref(report->json);
 		/* When all volumes are listed, skip one that was stopped in the meantime. */
 		return err == -ENOENT && !report->name ? 0 : err;
 	}
-	advise_no_quorum(report->json);
-	advise_rescue(report->json);
+	if (standby) {
+		add_standby_problems(report->json);
+	} else {
+		advise_no_quorum(report->json);
+		advise_rescue(report->json);
+		add_primary_problems(report->json);
+	}
 	judge_volume(report->json);
 	return json_array_append_new(report->volumes, report->json) ? -ENOMEM : 0;
 }

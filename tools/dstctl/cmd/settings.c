@@ -128,11 +128,15 @@ static int check_rename(const struct context *ctx, const char *name)
 
 static int save_volume(const struct dst_volume_info *info, void *arg)
 {
-	static const char *const keys[] = { "name", "params", "grace_ms", "io_timeout_ms", NULL };
+	static const char *const keys[] = {
+		"name", "params", "grace_ms", "io_timeout_ms", "attached", NULL,
+	};
 	json_t *now = volume_json(info);
-	int status = update_saved("volumes", "uuid", now, keys);
+	int status;
 
 	(void)arg;
+	json_object_set_new(now, "attached", json_boolean(info->failover_ms));
+	status = update_saved("volumes", "uuid", now, keys);
 	json_decref(now);
 	return status;
 }
@@ -140,14 +144,17 @@ static int save_volume(const struct dst_volume_info *info, void *arg)
 static bool take_timeouts(const struct context *ctx, struct dst_volume_settings *settings)
 {
 	const char *timeout = option(ctx, "io-timeout");
-	uint64_t seconds = 0, grace = 0;
+	uint64_t seconds = 0, grace = 0, failover = 0;
 
 	if (!option_number(ctx, "grace", 0, 3600, &grace) ||
+	    !option_number(ctx, "failover", 0, 3600, &failover) ||
 	    (timeout && strcmp(timeout, "default") &&
 	     !option_number(ctx, "io-timeout", 1, 3600, &seconds)))
 		return false;
 	settings->has_grace = option(ctx, "grace");
 	settings->grace_ms = (uint32_t)grace * 1000;
+	settings->has_failover = option(ctx, "failover");
+	settings->failover_ms = (uint32_t)failover * 1000;
 	settings->has_io_timeout = timeout;
 	settings->io_timeout_ms = (uint32_t)seconds * 1000;
 	return true;

@@ -19,8 +19,11 @@ static int list_row(const struct dst_volume_info *info, void *arg)
 	table_cell(arg, "%s", info->name);
 	table_cell(arg, "%s", dst_volume_state__name(info->state));
 	table_cell(arg, "%s", size_text(info->size, size));
-	table_cell(arg, "%s", info->policy);
-	table_cell(arg, "%u/%u", info->in_sync_nodes, info->nr_nodes);
+	table_cell(arg, "%s", info->raw ? "raw" : info->policy);
+	if (info->state == DST_VOLUME_STATE_STANDBY)
+		table_cell(arg, "%u", info->nr_nodes);
+	else
+		table_cell(arg, "%u/%u", info->in_sync_nodes, info->nr_nodes);
 	table_cell(arg, "%u", info->open);
 	return 0;
 }
@@ -48,7 +51,7 @@ static void show_members(const struct dst_volume_info *info)
 	char size[32], buf[MESSAGE_SIZE];
 	json_t *json;
 
-	if (!info->metadata)
+	if (!info->metadata || info->state == DST_VOLUME_STATE_STANDBY)
 		return;
 	print_field("votes", "%u of %u", info->votes, info->nr_votes);
 	print_field("generation", "%ju", (uintmax_t)info->generation);
@@ -79,19 +82,34 @@ static void show_members(const struct dst_volume_info *info)
 	json_decref(json);
 }
 
+static void show_role(const struct dst_volume_info *info)
+{
+	char buf[MESSAGE_SIZE];
+	json_t *json;
+
+	if (!info->failover_ms)
+		return;
+	json = volume_json(info);
+	print_field("failover", "after %u s%s", info->failover_ms / 1000,
+		    info->prefer ? ", to this machine first" : "");
+	print_field("role", "%s", role_text(json, buf));
+	json_decref(json);
+}
+
 static int show_text(const struct dst_volume_info *info)
 {
 	char size[32], uuid[37];
 	uint32_t i;
 
 	print_field("volume", "%s", info->name);
-	print_field("device", "/dev/dst/%s (%u:%u)", info->name, info->major, info->minor);
+	if (info->major)
+		print_field("device", "/dev/dst/%s (%u:%u)", info->name, info->major, info->minor);
 	print_field("uuid", "%s", uuid_text(info->uuid, uuid));
 	print_field("state", "%s%s%s", dst_volume_state__name(info->state),
 		    *info->reason ? ": " : "", info->reason);
 	print_field("size", "%s (%ju bytes)", size_text(info->size, size), (uintmax_t)info->size);
 	print_field("block size", "%u", info->block_size);
-	print_field("policy", "%s", info->policy);
+	print_field("policy", "%s", info->raw ? "none: it is raw" : info->policy);
 	for (i = 0; i < info->nr_params; i++)
 		print_field("parameter", "%s=%ju", info->params[i]->name,
 			    (uintmax_t)info->params[i]->value);
@@ -102,7 +120,7 @@ static int show_text(const struct dst_volume_info *info)
 		print_field("policy faults", "%ju", (uintmax_t)info->policy_faults);
 	print_field("mode", "%s%s",
 		    info->read_only ? "read-only" : "read-write",
-		    info->role == DST_ROLE_SHARED ? ", exports shared" : "");
+		    info->role == DST_ROLE_SHARED ? ", export shared" : info->shared ? ", shared" : "");
 	print_field("open", "%u", info->open);
 	if (info->held)
 		print_field("held", "%u requests wait", info->held);
@@ -110,7 +128,9 @@ static int show_text(const struct dst_volume_info *info)
 		print_field("I/O timeout", "%u s", info->io_timeout_ms / 1000);
 	if (info->data_digest)
 		print_field("data digest", "CRC-32C, for remote nodes");
-	print_field("nodes", "%u of %u in sync", info->in_sync_nodes, info->nr_nodes);
+	if (info->state != DST_VOLUME_STATE_STANDBY)
+		print_field("nodes", "%u of %u in sync", info->in_sync_nodes, info->nr_nodes);
+	show_role(info);
 	show_members(info);
 	return 0;
 }

@@ -35,10 +35,8 @@ static int add_param(const struct context *ctx, struct dst_volume_spec *spec, co
 static int add_node(const struct context *ctx, struct dst_volume_spec *spec, const char *where,
 		    bool witness)
 {
-	bool metadata = !option(ctx, "read-only") && !option(ctx, "shared");
-
 	DST_OPTS(dst_node_opts, opts, .witness = witness);
-	if (metadata && !option(ctx, "overwrite") && check_blank(where))
+	if (!option(ctx, "raw") && !option(ctx, "overwrite") && check_blank(where))
 		return EXIT_REFUSED;
 	return dst_volume_spec__add_node(spec, where, &opts) ? refused(ctx) : 0;
 }
@@ -58,8 +56,8 @@ static int fill_spec(const struct context *ctx, struct dst_volume_spec *spec)
 	return status;
 }
 
-/* Reads the options that create and assemble share. Returns false after an error. */
-static bool take_options(const struct context *ctx, struct dst_volume_opts *opts)
+/* Reads the options that create, assemble and attach share. Returns false after an error. */
+bool volume_options(const struct context *ctx, struct dst_volume_opts *opts)
 {
 	uint64_t connections = 0, timeout = 0, grace = 0;
 
@@ -72,6 +70,8 @@ static bool take_options(const struct context *ctx, struct dst_volume_opts *opts
 	opts->no_wait = option(ctx, "no-wait");
 	opts->checksum = option(ctx, "checksum");
 	opts->data_digest = option(ctx, "data-digest");
+	opts->prefer = option(ctx, "prefer");
+	opts->key = option(ctx, "key");
 	opts->has_grace = option(ctx, "grace");
 	opts->grace_ms = (uint32_t)grace * 1000;
 	return true;
@@ -85,8 +85,11 @@ static int print_started(const struct context *ctx, const char *name)
 	if (!volumes)
 		return refused(ctx);
 	printf("/dev/dst/%s: %s, %s: %s, %s\n", name, size_text(json_number(volume, "size"), size),
-	       json_text(volume, "policy"), json_text(volume, "layout"),
-	       json_text(volume, "health"));
+	       kind_of(volume), json_text(volume, "layout"),
+	       json_is(volume, "health", "degraded") && json_is(volume, "state", "active") &&
+	       json_flag(volume, "attached") ? "primary" : json_text(volume, "health"));
+	if (json_flag(volume, "attached") && !json_number(volume, "standbys") && option(ctx, "failover"))
+		printf("For failover, run 'dstctl volume attach %s' on another machine.\n", name);
 	json_decref(volumes);
 	return 0;
 }
@@ -117,26 +120,56 @@ static int no_such_policy(const struct context *ctx, const char *policy)
 			   "'dstctl policy load FILE' loads your own");
 }
 
+static int check_raw(const struct context *ctx)
+{
+	static const char *const others[] = {
+		"policy", "param", "witness", "overwrite", "failover", "prefer", "grace", "checksum",
+		NULL,
+	};
+	const char *const *name;
+
+	for (name = others; *name; name++)
+		if (option(ctx, *name))
+			return usage_error(ctx, "--%s does not apply to a --raw volume", *name);
+	if (option(ctx, "read-only") && option(ctx, "shared"))
+		return usage_error(ctx, "--read-only and --shared can't be combined");
+	if (ctx->nargs != 2 || !strstr(ctx->args[1], "://"))
+		return usage_error(ctx, "--raw takes one node, the address of an export");
+	return 0;
+}
+
+static int check_kind(const struct context *ctx)
+{
+	char choices[MESSAGE_SIZE];
+
+	if (option(ctx, "raw"))
+		return check_raw(ctx);
+	if (option(ctx, "read-only"))
+		return usage_error(ctx, "--read-only needs --raw");
+	if (option(ctx, "shared") && !option(ctx, "failover"))
+		return usage_error(ctx, "--shared needs --failover SECONDS, or --raw");
+	if (option(ctx, "prefer") && !option(ctx, "failover"))
+		return usage_error(ctx, "--prefer needs --failover SECONDS");
+	if (!option(ctx, "policy"))
+		return usage_error(ctx, "missing option --policy NAME. The choices are: %s",
+				   policy_choices(ctx, choices));
+	return 0;
+}
+
 int volume_create(struct context *ctx)
 {
 	const char *policy = option(ctx, "policy"), *name = ctx->args[0];
-	bool read_only = option(ctx, "read-only"), shared = option(ctx, "shared");
 	struct dst_volume_spec *spec;
-	char choices[MESSAGE_SIZE];
+	uint64_t failover = 0;
 	int status;
 
-	DST_OPTS(dst_volume_opts, opts, .read_only = read_only, .shared = shared,
+	DST_OPTS(dst_volume_opts, opts, .read_only = option(ctx, "read-only"),
+		 .shared = option(ctx, "shared"), .raw = option(ctx, "raw"),
 		 .overwrite = option(ctx, "overwrite"));
-	if (!take_options(ctx, &opts))
+	if (!volume_options(ctx, &opts) || !option_number(ctx, "failover", 10, 3600, &failover) ||
+	    check_kind(ctx))
 		return EXIT_USAGE;
-	if (!policy)
-		return usage_error(ctx, "missing option --policy NAME. The choices are: %s",
-				   policy_choices(ctx, choices));
-	if (read_only && shared)
-		return usage_error(ctx, "--read-only and --shared can't be combined");
-	if ((read_only || shared) && (opts.overwrite || option(ctx, "witness")))
-		return usage_error(ctx, "--%s does not apply to a --read-only or --shared volume",
-				   opts.overwrite ? "overwrite" : "witness");
+	opts.failover_ms = (uint32_t)failover * 1000;
 	if (dst_volume_spec__new(ctx->dst, name, policy, &opts, &spec))
 		return refused(ctx);
 	status = fill_spec(ctx, spec);
@@ -146,7 +179,7 @@ int volume_create(struct context *ctx)
 	dst_volume_spec__free(spec);
 	if (status)
 		return status;
-	if (!strcmp(policy, "mirror") && ctx->nargs == 2 && !read_only && !shared)
+	if (policy && !strcmp(policy, "mirror") && ctx->nargs == 2)
 		warn("warning: %s has one copy, and can't get a second one later", name);
 	return report_started(ctx, name);
 }
@@ -219,11 +252,11 @@ static int assemble(struct context *ctx, const char *name, const struct scan *sc
 {
 	DST_OPTS(dst_volume_assemble_opts, how, .degraded = option(ctx, "degraded"),
 		 .takeover = option(ctx, "takeover"), .rescue = option(ctx, "rescue"));
-	DST_OPTS(dst_volume_opts, opts, .key = option(ctx, "key"));
+	DST_OPTS(dst_volume_opts, opts);
 	struct dst_volume_spec *spec;
 	int status, err = 0;
 
-	if (!take_options(ctx, &opts))
+	if (!volume_options(ctx, &opts))
 		return EXIT_USAGE;
 	if (dst_volume_spec__new(ctx->dst, name, NULL, &opts, &spec))
 		return refused(ctx);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cmd/cmd.h"
+#include "disk/disk.h"
 
 /* Also check the state without an event, because some changes have none. */
 #define POLL_MS	500
@@ -15,7 +16,7 @@
  * that was printed. Returns this value, or 0 if the time @end has come. @end is a time of now_ms(),
  * or 0 for no limit.
  */
-static int wait_until(const struct context *ctx, int64_t end, int (*check)(void *arg), void *arg)
+int wait_until(const struct context *ctx, int64_t end, int (*check)(void *arg), void *arg)
 {
 	struct dst_events *events;
 	int result;
@@ -61,10 +62,17 @@ static int check_volume(void *arg)
 	json_decref(wait->volume);
 	wait->volume = json_incref(json_array_get(volumes, 0));
 	json_decref(volumes);
-	if (!wait->volume || json_is(wait->volume, "state", "fenced")) {
+	if (!wait->volume ||
+	    (json_is(wait->volume, "state", "fenced") && !json_flag(wait->volume, "attached"))) {
 		refuse("volume %s is fenced, and stays so until it is stopped", wait->name);
 		return -1;
 	}
+	if (!strcmp(wait->until, "primary") || !strcmp(wait->until, "standby"))
+		return json_is(wait->volume, "state", "standby") == !strcmp(wait->until, "standby");
+	/* Only a standby of a shared volume serves requests. */
+	if (json_is(wait->volume, "state", "standby") && !strcmp(wait->until, "up") &&
+	    !json_flag(wait->volume, "shared"))
+		return 0;
 	if (!strcmp(wait->until, "active"))
 		return json_is(wait->volume, "state", "active");
 	if (!strcmp(wait->until, "up"))
@@ -86,8 +94,10 @@ int volume_wait(struct context *ctx)
 	int result;
 
 	if (strcmp(wait.until, "in-sync") && strcmp(wait.until, "up") &&
-	    strcmp(wait.until, "active"))
-		return usage_error(ctx, "--until: '%s' is not in-sync, up or active", wait.until);
+	    strcmp(wait.until, "active") && strcmp(wait.until, "primary") &&
+	    strcmp(wait.until, "standby"))
+		return usage_error(ctx, "--until: '%s' is not in-sync, up, active, primary or standby",
+				   wait.until);
 	if (!option_number(ctx, "timeout", 1, 1000000, &timeout))
 		return EXIT_USAGE;
 	result = wait_until(ctx, timeout ? now_ms() + (int64_t)timeout * 1000 : 0, check_volume,
@@ -95,6 +105,10 @@ int volume_wait(struct context *ctx)
 	if (!result)
 		refuse("volume %s is still %s after %ju s, not %s: dstctl status %s", wait.name,
 		       current_state(wait.volume), (uintmax_t)timeout, wait.until, wait.name);
+	/* Without udev, nothing else makes the link after a failover. */
+	if (result > 0 && json_flag(wait.volume, "attached") &&
+	    (json_number(wait.volume, "major") ? wait_for_link(wait.name) : update_links()))
+		result = -1;
 	if (result > 0 && ctx->json)
 		print_json(json_incref(wait.volume));
 	json_decref(wait.volume);

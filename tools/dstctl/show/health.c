@@ -75,18 +75,30 @@ static int64_t tolerated_failures(const json_t *volume, const struct tally *tall
 
 	if (json_flag(volume, "metadata") && votes < copies)
 		copies = votes;
+	/* A standby knows only whether the primary may fail. */
+	if (json_is(volume, "state", "standby"))
+		return !*json_text(volume, "reason");
 	return tally->needs_one || copies < 0 ? 0 : copies;
+}
+
+static bool has_problem(const json_t *volume, const char *code)
+{
+	return json_find(json_object_get(volume, "problems"), "code", code);
 }
 
 static enum health judge(const json_t *volume, const struct tally *tally)
 {
 	bool degraded = json_is(volume, "state", "degraded");
 
+	if (json_is(volume, "state", "standby"))
+		return !json_flag(volume, "has_primary") ? DOWN :
+		       has_problem(volume, "no-failover") || tally->missing ? DEGRADED : HEALTHY;
 	/* A degraded volume may have a quorum, but no copy of some sectors. */
 	if ((!degraded && !json_is(volume, "state", "active")) || tally->lacks_one ||
 	    spare_copies(volume, tally) < 0 || json_flag(volume, "writes_lost"))
 		return DOWN;
-	if (json_number(volume, "differing") || json_number(volume, "unreadable"))
+	if (json_number(volume, "differing") || json_number(volume, "unreadable") ||
+	    has_problem(volume, "no-failover"))
 		return DEGRADED;
 	return degraded || tally->missing ? DEGRADED : HEALTHY;
 }
@@ -95,7 +107,11 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 {
 	const char *more = health == DEGRADED ? " more" : "";
 
-	if (json_find(json_object_get(volume, "problems"), "code", "no-copy-left"))
+	if (json_is(volume, "state", "standby"))
+		return json_string(health == DOWN ? "no primary" :
+				   has_problem(volume, "no-failover") ? "can't take over" :
+									"ready to take over");
+	if (has_problem(volume, "no-copy-left"))
 		return json_string("its last copy does not work");
 	if (health == DOWN && json_is(volume, "state", "no-quorum"))
 		return json_string("no quorum");
@@ -103,7 +119,7 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 		return json_string("its policy is not loaded");
 	if (json_flag(volume, "writes_lost"))
 		return json_string("writes may be lost");
-	if (json_find(json_object_get(volume, "problems"), "code", "too-few-copies"))
+	if (has_problem(volume, "too-few-copies"))
 		return json_string("too few copies for writes");
 	if (health == DOWN &&
 	    (json_is(volume, "state", "degraded") || json_is(volume, "state", "active")))
@@ -114,6 +130,8 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 		return json_string("some data can't be read");
 	if (json_number(volume, "differing") && json_is(volume, "state", "active"))
 		return json_string("the copies differ");
+	if (has_problem(volume, "no-failover") && json_is(volume, "state", "active"))
+		return json_string("no failover is possible");
 	if (tolerated)
 		return json_sprintf("survives %d%s failure%s", (int)tolerated, more,
 				    tolerated > 1 ? "s" : "");
@@ -134,6 +152,12 @@ static json_t *describe_layout(const json_t *volume, const struct tally *tally)
 		snprintf(votes, sizeof(votes),
 			 witnesses > 1 ? " and %d witnesses" : " and a witness", witnesses);
 	return json_sprintf("%d %s%s%s", copies, copies > 1 ? "copies" : "copy", spread, votes);
+}
+
+/* Returns the policy of a volume, or "raw". */
+const char *kind_of(const json_t *volume)
+{
+	return json_flag(volume, "raw") ? "raw" : json_text(volume, "policy");
 }
 
 /*

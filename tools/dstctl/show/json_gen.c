@@ -64,6 +64,15 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "lost_offset", number_json(info->lost_offset));
 	json_object_set_new(json, "lost_length", number_json(info->lost_length));
 	json_object_set_new(json, "data_digest", json_boolean(info->data_digest));
+	json_object_set_new(json, "failover_ms", number_json(info->failover_ms));
+	json_object_set_new(json, "shared", json_boolean(info->shared));
+	json_object_set_new(json, "raw", json_boolean(info->raw));
+	json_object_set_new(json, "prefer", json_boolean(info->prefer));
+	json_object_set_new(json, "key", text_json(info->key));
+	json_object_set_new(json, "attached", json_boolean(info->attached));
+	json_object_set_new(json, "standbys", number_json(info->standbys));
+	json_object_set_new(json, "has_primary", json_boolean(info->has_primary));
+	json_object_set_new(json, "primary", text_json(info->primary));
 	return json;
 }
 

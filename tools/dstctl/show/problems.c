@@ -199,11 +199,8 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 {
 	bool replaceable = node->witness || (volume->copies > 1 && !node->needed);
 
-	if (!volume->metadata) {
-		if (node->state == DST_NODE_STATE_FAILED)
-			add_advice(problem, "Create the volume again without it");
+	if (volume->raw)
 		return;
-	}
 	/* A change of the members needs a quorum: advise_no_quorum(). */
 	if (volume->state == DST_VOLUME_STATE_NO_QUORUM &&
 	    node->state != DST_NODE_STATE_SUSPENDED) {
@@ -370,8 +367,7 @@ void advise_rescue(json_t *volume)
 		else if (*json_text(node, "where") && !json_is(node, "state", "failed"))
 			other = json_text(node, "where");
 	}
-	if (broken != 1 || !other || copies != json_number(volume, "copies") ||
-	    !json_flag(volume, "metadata"))
+	if (broken != 1 || !other || copies != json_number(volume, "copies"))
 		return;
 	/* A node that is replaced now could not be rescued any more. */
 	for (i = 0; (problem = json_array_get(json_object_get(volume, "problems"), i)); i++)

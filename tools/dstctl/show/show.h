@@ -29,6 +29,7 @@ struct terminal {
 bool node_works(const json_t *node);
 enum health health_of(const json_t *volume);
 uint64_t missing_copies(const json_t *volume);
+const char *kind_of(const json_t *volume);
 void judge_volume(json_t *volume);
 
 /* json.c */
@@ -57,6 +58,11 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 void advise_no_quorum(json_t *volume);
 void advise_rescue(json_t *volume);
 void add_volume_problems(json_t *problems, const struct dst_volume_info *volume);
+
+/* roles.c */
+const char *role_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
+void add_primary_problems(json_t *volume);
+void add_standby_problems(json_t *volume);
 
 /* status_text.c */
 const char *last_scrub_text(const json_t *volume, char buf[static MESSAGE_SIZE]);

@@ -19,7 +19,7 @@ static void print_headline(FILE *out, const json_t *volume, const struct termina
 
 	if (json_number(volume, "size"))
 		column += fprintf(out, "  %s  %s: %s", size_text(json_number(volume, "size"), size),
-				  json_text(volume, "policy"), json_text(volume, "layout"));
+				  kind_of(volume), json_text(volume, "layout"));
 	column += (int)(strlen("  : ") + strlen(health) + strlen(summary));
 	fputs(terminal->columns && column > terminal->columns ? "\n  " : "  ", out);
 	fputs(terminal->colour ? colours[health_of(volume)] : "", out);
@@ -140,6 +140,18 @@ static void print_comparisons(FILE *out, const json_t *volume, int columns)
 	print_wrapped(out, text, columns);
 }
 
+static void print_role(FILE *out, const json_t *volume, int columns)
+{
+	char role[MESSAGE_SIZE], text[MESSAGE_SIZE + 64];
+
+	if (!json_number(volume, "failover_ms"))
+		return;
+	snprintf(text, sizeof(text), "%s%s; failover after %ju s",
+		 json_flag(volume, "shared") ? "shared; " : "", role_text(volume, role),
+		 (uintmax_t)json_number(volume, "failover_ms") / 1000);
+	print_wrapped(out, text, columns);
+}
+
 static void print_problem(FILE *out, const json_t *problem, int columns)
 {
 	const json_t *commands = json_object_get(problem, "commands");
@@ -163,6 +175,7 @@ void print_status(FILE *out, const json_t *volume, const struct terminal *termin
 	size_t i;
 
 	print_headline(out, volume, terminal);
+	print_role(out, volume, terminal->columns);
 	print_nodes(out, json_object_get(volume, "nodes"), terminal->columns);
 	print_comparisons(out, volume, terminal->columns);
 	for (i = 0; i < json_array_size(problems); i++)

@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * An attachment ties a machine to a volume for longer than a struct dstb_volume lasts. With
+ * failover, it makes the machine the primary or a standby. A raw volume is an attachment, too.
+ *
+ * Each has a thread, which takes one step at a time. Commands only ask it for something.
+ */
+#ifndef _DSTB_ATTACH_H
+#define _DSTB_ATTACH_H
+
+#include "attach/lookout.h"
+#include "attach/proxy.h"
+#include "target/export.h"
+
+/* Bits of dstb_attachment.requests. */
+enum dstb_request_bit {
+	DSTB_ASK_END,
+	DSTB_ASK_STAY,		/* a command is about to ask for the end: don't claim the volume */
+	DSTB_ASK_HAND_OVER,	/* the primary of a shared volume is to release it */
+	DSTB_ASK_PROMOTE,	/* the standby is to become the primary now */
+	DSTB_ASK_RECONNECT,	/* the export of a raw volume may have grown */
+};
+
+/**
+ * struct dstb_primary - an attachment while it has the volume
+ * @forward:	takes the requests of the standbys of a shared volume
+ * @disk:	of the volume, with a reference
+ * @contact:	jiffies at which it last had a quorum and a copy in sync
+ * @generation:	of the volume, when the attachment last copied its nodes
+ */
+struct dstb_primary {
+	struct dstb_forward forward;
+	struct gendisk *disk;
+	unsigned long contact;
+	u64 generation;
+};
+
+/**
+ * struct dstb_standby - an attachment while another machine may have the volume
+ * @next_claim:	jiffies before which it makes no claim
+ * @ready_since: jiffies since which it could claim; 0 if it can't
+ * @tries:	claims that have failed in a row
+ * @error:	why the last one has failed
+ * @yields_to:	after a demote: it makes no claim while the latest record has this writer's term
+ * @failures:	demotes in a row because a service had failed
+ * @failed:	jiffies of the last one
+ * @asked:	jiffies at which it asked the primary to hand over; 0 if it does not wait for that
+ * @has_primary: half of the nodes hear a writer
+ */
+struct dstb_standby {
+	unsigned long next_claim;
+	unsigned long ready_since;
+	u32 tries;
+	char error[DSTB_MSG_LEN];
+	u64 yields_to;
+	u32 failures;
+	unsigned long failed;
+	unsigned long asked;
+	bool has_primary;
+};
+
+/**
+ * struct dstb_attachment - this machine's part in a volume
+ * @holder:	keeps its name
+ * @list:	in the list of attachments, or empty
+ * @serial:	increases with each new one, and is above that of each volume
+ * @kref:	held by its thread, and by each caller of dstb_attach_get()
+ * @client:	the name, uuid and namespace of the volume
+ * @requests:	enum dstb_request_bit
+ * @news:	wakes the thread
+ * @ended:	completes when the thread has removed everything
+ * @step_lock:	held for each step, and by a command that takes one itself
+ * @lock:	inside @step_lock. Changes of all that follows need both, so readers need one
+ * @cfg:	the known nodes, and the options of this machine
+ * @super:	the latest superblock that it has seen; NULL for a raw volume
+ * @vol:	the volume with a reference, while this machine is the primary
+ * @lookout:	while it is a standby
+ * @proxy:	the block device of a shared or raw volume
+ * @reason:	why a standby could not take over, or empty
+ * @since:	jiffies of the last change of its role, or of its connection if it is raw
+ * @primary:	needs only @step_lock
+ * @standby:	likewise, except for @standby.has_primary
+ */
+struct dstb_attachment {
+	struct dstb_holder holder;
+	struct list_head list;
+	u64 serial;
+	struct kref kref;
+	struct dstb_client client;
+	unsigned long requests;
+	struct completion news;
+	struct completion ended;
+	struct mutex step_lock; /* one step at a time */
+	struct mutex lock; /* protects what status shows */
+	struct dstb_volume_config *cfg;
+	struct dstb_super *super;
+	struct dstb_volume *vol;
+	struct dstb_lookout *lookout;
+	struct dstb_proxy *proxy;
+	char reason[DSTB_REASON_LEN];
+	unsigned long since;
+	struct dstb_primary primary;
+	struct dstb_standby standby;
+};
+
+/* So long may requests take to end before a hand-over. If they take longer, it is tried again. */
+#define DSTB_HAND_OVER_WAIT	(HZ / 2)
+
+static inline void dstb_attach_ask(struct dstb_attachment *att, enum dstb_request_bit request)
+{
+	set_bit(request, &att->requests);
+	complete(&att->news);
+}
+
+/* attachment.c */
+struct dstb_attachment *dstb_attach_new(struct net *net, const struct dstb_volume_config *cfg,
+					bool raw);
+int dstb_attach_run(struct dstb_attachment *att, struct netlink_ext_ack *extack);
+void dstb_attach_discard(struct dstb_attachment *att);
+struct dstb_attachment *dstb_attach_get(struct net *net, const char *name);
+struct dstb_attachment *dstb_attach_next(struct net *net, u64 serial);
+void dstb_attach_put(struct dstb_attachment *att);
+void dstb_attach_net_exit(struct net *net);
+
+/* commands.c */
+int dstb_attach_make(struct net *net, struct dstb_volume_config *cfg, bool assemble,
+		     struct dstb_volume **volp, struct netlink_ext_ack *extack);
+int dstb_attach_volume(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
+		       struct netlink_ext_ack *extack);
+int dstb_attach_standby(struct net *net, struct dstb_volume_config *cfg,
+			struct netlink_ext_ack *extack);
+int dstb_attach_raw(struct net *net, const struct dstb_volume_config *cfg,
+		    struct netlink_ext_ack *extack);
+int dstb_attach_stop(struct dstb_attachment *att, bool force, struct netlink_ext_ack *extack);
+int dstb_attach_demote(struct dstb_attachment *att, bool force, bool failed,
+		       struct netlink_ext_ack *extack);
+int dstb_attach_promote(struct dstb_attachment *att, struct netlink_ext_ack *extack);
+int dstb_attach_clear(struct dstb_attachment *att, struct netlink_ext_ack *extack);
+int dstb_attach_resize(struct dstb_attachment *att, struct netlink_ext_ack *extack);
+
+/* primary.c */
+int dstb_primary_begin(struct dstb_attachment *att, struct dstb_volume *vol,
+		       struct netlink_ext_ack *extack);
+unsigned long dstb_primary_step(struct dstb_attachment *att);
+void dstb_primary_end(struct dstb_attachment *att, enum dstb_stop how, const char *why);
+
+/* raw.c */
+int dstb_raw_begin(struct dstb_attachment *att, struct netlink_ext_ack *extack);
+unsigned long dstb_raw_step(struct dstb_attachment *att);
+
+/* shared.c */
+int dstb_shared_prepare(struct dstb_attachment *att);
+int dstb_shared_show(struct dstb_attachment *att, struct netlink_ext_ack *extack);
+void dstb_shared_step(struct dstb_attachment *att);
+
+/* sight.c */
+int dstb_sight_first(struct dstb_attachment *att, struct netlink_ext_ack *extack);
+bool dstb_sight_update(struct dstb_attachment *att);
+void dstb_sight_close(struct dstb_attachment *att);
+const struct dstb_super *dstb_sight_super(const struct dstb_attachment *att, u32 i);
+
+/* standby.c */
+unsigned long dstb_standby_step(struct dstb_attachment *att);
+
+#endif /* _DSTB_ATTACH_H */

@@ -1,0 +1,433 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The commands that begin and end an attachment, or change its role.
+ */
+#include <linux/delay.h>
+#include <linux/netlink.h>
+#include <linux/sched/signal.h>
+#include <linux/slab.h>
+
+#include "attach/attach.h"
+#include "lib/event.h"
+
+#define ROLE_WAIT	(10 * HZ)	/* for a change of the role */
+#define PENALTY		(60UL * HZ)	/* without a claim, after a service has failed */
+#define FORGIVEN	(3600UL * HZ)
+
+DEFINE_FREE(attachment, struct dstb_attachment *, dstb_attach_put(_T))
+
+static int interrupted(struct netlink_ext_ack *extack)
+{
+	return dstb_error(extack, -EINTR, "interrupted. 'dstctl status' shows the result");
+}
+
+/* ---- beginning ---- */
+
+static int run_or_discard(struct dstb_attachment *att, int err, struct netlink_ext_ack *extack)
+{
+	err = err ?: dstb_attach_run(att, extack);
+	if (err)
+		dstb_attach_discard(att);
+	return err;
+}
+
+/**
+ * dstb_attach_volume() - make this machine the primary of a running volume that has failover
+ * @vol:	the volume, which has no attachment
+ * @cfg:	the options of this machine
+ * @extack:	gets the error message
+ *
+ * Context: process, may sleep.
+ * Return: 0, or a negative errno. The volume may be stopped then.
+ */
+int dstb_attach_volume(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
+		       struct netlink_ext_ack *extack)
+{
+	struct dstb_attachment *att __free(attachment) =
+		dstb_attach_new(vol->set.client.net, cfg, false);
+	int err;
+
+	if (!att)
+		return -ENOMEM;
+	att->client.uuid = vol->set.client.uuid;
+	att->cfg->uuid = vol->set.client.uuid;
+	mutex_lock(&att->step_lock);
+	err = dstb_holder_add(&att->holder, vol, extack) ?: dstb_primary_begin(att, vol, extack);
+	mutex_unlock(&att->step_lock);
+	return run_or_discard(att, err, extack);
+}
+
+/* The operator assembles the volume of a standby, as with --takeover or --degraded. */
+static int assemble_attached(struct dstb_attachment *att, struct dstb_volume_config *cfg,
+			     struct dstb_volume **volp, struct netlink_ext_ack *extack)
+{
+	enum dstb_open_mode mode = cfg->opts.open_mode;
+	int err;
+
+	if (att->vol || test_bit(DSTB_ASK_END, &att->requests))
+		return dstb_error(extack, -EEXIST, "volume name '%s' is taken", cfg->name);
+	cfg->holder = &att->holder;
+	cfg->uuid = att->client.uuid;
+	cfg->opts = att->cfg->opts;
+	cfg->opts.open_mode = mode;
+	cfg->grace_given = att->cfg->grace_given;
+	if (!cfg->key[0])
+		strscpy(cfg->key, att->cfg->key);
+	err = dstb_volume_make(att->client.net, cfg, true, volp, extack);
+	if (err)
+		return err;
+	err = dstb_primary_begin(att, *volp, extack);
+	if (err && att->vol)
+		dstb_primary_end(att, DSTB_STOP_FORCE, "its block device can't be added");
+	if (err)
+		dstb_volume_put(*volp);
+	complete(&att->news);
+	return err;
+}
+
+/**
+ * dstb_attach_make() - dstb_volume_make(), and an attachment if the volume has failover
+ * @net:	network namespace of its sockets
+ * @cfg:	its configuration
+ * @assemble:	the volume already exists on its nodes
+ * @volp:	gets the volume with a reference
+ * @extack:	gets the error message
+ *
+ * Context: process; may sleep for seconds.
+ * Return: 0, or a negative errno. No volume is left then.
+ */
+int dstb_attach_make(struct net *net, struct dstb_volume_config *cfg, bool assemble,
+		     struct dstb_volume **volp, struct netlink_ext_ack *extack)
+{
+	struct dstb_attachment *att __free(attachment) = dstb_attach_get(net, cfg->name);
+	int err;
+
+	if (att && att->super && assemble) {
+		if (mutex_lock_killable(&att->step_lock))
+			return interrupted(extack);
+		err = assemble_attached(att, cfg, volp, extack);
+		mutex_unlock(&att->step_lock);
+		return err;
+	}
+	err = dstb_volume_make(net, cfg, assemble, volp, extack);
+	if (err || !(*volp)->set.client.failover_ms)
+		return err;
+	err = dstb_attach_volume(*volp, cfg, extack);
+	if (err) {
+		dstb_volume_end(*volp, DSTB_STOP_FORCE);
+		dstb_volume_put(*volp);
+	}
+	return err;
+}
+
+static int attach_again(struct dstb_attachment *att, const struct dstb_volume_config *cfg,
+			struct netlink_ext_ack *extack)
+{
+	if (!att->super || (!uuid_is_null(&cfg->uuid) && !uuid_equal(&cfg->uuid, &att->client.uuid)))
+		return dstb_error(extack, -EEXIST, "volume name '%s' is taken", cfg->name);
+	if (mutex_lock_killable(&att->step_lock))
+		return interrupted(extack);
+	mutex_lock(&att->lock);
+	att->cfg->prefer = cfg->prefer;
+	if (cfg->key[0])
+		strscpy(att->cfg->key, cfg->key);
+	mutex_unlock(&att->lock);
+	mutex_unlock(&att->step_lock);
+	return 0;
+}
+
+/**
+ * dstb_attach_standby() - make this machine a standby, unless it is attached already
+ * @net:	network namespace of its sockets
+ * @cfg:	some nodes of the volume, and the options of this machine. Gets the policy
+ * @extack:	gets the error message
+ *
+ * Context: process; sleeps until a node has answered.
+ * Return: 0 or a negative errno.
+ */
+int dstb_attach_standby(struct net *net, struct dstb_volume_config *cfg,
+			struct netlink_ext_ack *extack)
+{
+	struct dstb_attachment *att __free(attachment) = dstb_attach_get(net, cfg->name);
+	int err;
+	u32 i;
+
+	if (att)
+		return attach_again(att, cfg, extack);
+	if (!cfg->nr_nodes)
+		return dstb_error(extack, -ENXIO, "no node of volume '%s' is known here", cfg->name);
+	for (i = 0; i < cfg->nr_nodes; i++)
+		if (!dstb_node_export(&cfg->nodes[i]))
+			return dstb_error(extack, -EINVAL,
+					  "a standby uses only exports. Export %s, and attach again",
+					  cfg->nodes[i].path);
+	att = dstb_attach_new(net, cfg, false);
+	if (!att)
+		return -ENOMEM;
+	strscpy(att->reason, "it has not heard from the nodes yet");
+	err = dstb_sight_first(att, extack) ?: dstb_holder_add(&att->holder, NULL, extack);
+	strscpy(cfg->policy, att->super->policy);
+	if (!err)
+		dstb_event_volume(&att->client, "", "standby", "");
+	return run_or_discard(att, err, extack);
+}
+
+/**
+ * dstb_attach_raw() - create a raw volume
+ * @net:	network namespace of its sockets
+ * @cfg:	its name and options, and one remote node
+ * @extack:	gets the error message
+ *
+ * Context: process; sleeps until the partition table has been read, unless the caller is killed.
+ * Return: 0 or a negative errno.
+ */
+int dstb_attach_raw(struct net *net, const struct dstb_volume_config *cfg,
+		    struct netlink_ext_ack *extack)
+{
+	struct dstb_attachment *att __free(attachment) = dstb_attach_new(net, cfg, true);
+	bool scans = true;
+	int err;
+
+	if (!att)
+		return -ENOMEM;
+	err = dstb_holder_add(&att->holder, NULL, extack) ?: dstb_raw_begin(att, extack);
+	err = run_or_discard(att, err, extack);
+	while (!err && scans && !fatal_signal_pending(current)) {
+		mutex_lock(&att->lock);
+		scans = att->proxy && work_busy(&att->proxy->scan_work) &&
+			dstb_proxy_is_open(att->proxy);
+		mutex_unlock(&att->lock);
+		if (scans)
+			msleep(20);
+	}
+	return err;
+}
+
+/* ---- ending ---- */
+
+static int close_proxy(struct dstb_attachment *att, bool force, struct netlink_ext_ack *extack)
+{
+	guard(mutex)(&att->lock);
+	if (!att->proxy)
+		return 0;
+	if (dstb_device_close(&att->proxy->device, force) == -EBUSY)
+		return dstb_error(extack, -EBUSY, "volume '%s' is in use (mounted, exported, open)",
+				  att->client.name);
+	/* A handshake need not end by itself. */
+	WRITE_ONCE(att->proxy->set.client.dead, true);
+	return 0;
+}
+
+static bool has_proxy(struct dstb_attachment *att)
+{
+	guard(mutex)(&att->lock);
+	return att->proxy;
+}
+
+/* A claim may be under way, so the volume is looked up when no other one can follow. */
+static int stop_volume(struct dstb_attachment *att, bool force, struct netlink_ext_ack *extack)
+{
+	int err = dstb_volume_stop(att->client.net, att->client.name, force, NULL);
+
+	if (err == -ENOENT && !mutex_lock_killable(&att->step_lock))
+		mutex_unlock(&att->step_lock);
+	if (err == -ENOENT || err == -EBUSY)
+		err = dstb_volume_stop(att->client.net, att->client.name, force, extack);
+	if (err == -ENOENT)
+		extack->_msg = NULL;
+	return err == -ENOENT || err == -EINPROGRESS ? 0 : err;
+}
+
+/**
+ * dstb_attach_stop() - end an attachment, and stop its volume
+ * @att:	the attachment
+ * @force:	also if the block device is open; its requests fail
+ * @extack:	gets the error message
+ *
+ * Context: process, sleeps. If the caller is killed, the stop goes on.
+ * Return: 0, -EBUSY or -EINTR.
+ */
+int dstb_attach_stop(struct dstb_attachment *att, bool force, struct netlink_ext_ack *extack)
+{
+	int err;
+
+	set_bit(DSTB_ASK_STAY, &att->requests);
+	err = has_proxy(att) ? close_proxy(att, force, extack) : stop_volume(att, force, extack);
+	if (err == -EBUSY) {
+		clear_bit(DSTB_ASK_STAY, &att->requests);
+		return err;
+	}
+	dstb_attach_ask(att, DSTB_ASK_END);
+	return wait_for_completion_killable(&att->ended) ? interrupted(extack) : 0;
+}
+
+/* ---- roles ---- */
+
+static bool is_primary(struct dstb_attachment *att)
+{
+	guard(mutex)(&att->lock);
+	return att->vol;
+}
+
+/* Returns true if the machine has that role within ROLE_WAIT. Repeats @request meanwhile. */
+static bool wait_for_role(struct dstb_attachment *att, bool primary, int request)
+{
+	unsigned long end = jiffies + ROLE_WAIT, next = jiffies;
+
+	while (is_primary(att) != primary) {
+		if (time_after(jiffies, end) || completion_done(&att->ended) ||
+		    signal_pending(current))
+			return false;
+		if (request >= 0 && time_after_eq(jiffies, next)) {
+			dstb_attach_ask(att, request);
+			next = jiffies + 2 * HZ;
+		}
+		msleep(20);
+	}
+	return true;
+}
+
+/* Needs the step_lock. */
+static int begin_demote(struct dstb_attachment *att, bool force, bool failed,
+			struct netlink_ext_ack *extack)
+{
+	struct dstb_standby *standby = &att->standby;
+	struct dstb_volume *vol = att->vol;
+	bool alone;
+
+	if (!vol || !percpu_ref_tryget_live(&vol->users))
+		return dstb_error(extack, -EALREADY, "this machine is not the primary of '%s'",
+				  att->client.name);
+	alone = !dstb_watch_standbys(&vol->set) || !vol->set.client.failover_ms;
+	percpu_ref_put(&vol->users);
+	if (alone && !force && !failed)
+		return dstb_error(extack, -ENOLINK,
+				  "no standby would take over. Run 'dstctl volume attach %s' on another machine, or use --force",
+				  att->client.name);
+	if (!failed) {
+		standby->yields_to = READ_ONCE(vol->set.client.term);
+		return 0;
+	}
+	if (jiffies - standby->failed > FORGIVEN)
+		standby->failures = 0;
+	standby->failed = jiffies;
+	standby->next_claim = jiffies + (PENALTY << min(standby->failures++, 5U));
+	return 0;
+}
+
+/**
+ * dstb_attach_demote() - release the volume, and make this machine a standby
+ * @att:	the attachment, not raw
+ * @force:	also without a standby, and if the block device is open
+ * @failed:	a service has failed. The machine then abstains for a time, instead of until another
+ *		one has been the primary
+ * @extack:	gets the error message
+ *
+ * Context: process, sleeps.
+ * Return: 0 or a negative errno.
+ */
+int dstb_attach_demote(struct dstb_attachment *att, bool force, bool failed,
+		       struct netlink_ext_ack *extack)
+{
+	bool shared = has_proxy(att);
+	int err;
+
+	if (mutex_lock_killable(&att->step_lock))
+		return interrupted(extack);
+	err = begin_demote(att, force, failed, extack);
+	mutex_unlock(&att->step_lock);
+	if (err)
+		return err;
+	if (!shared)
+		err = dstb_volume_stop(att->client.net, att->client.name, force, extack);
+	complete(&att->news);
+	if (!err && !wait_for_role(att, false, shared ? DSTB_ASK_HAND_OVER : -1))
+		err = dstb_error(extack, -ETIMEDOUT, "requests of volume '%s' do not end in time",
+				 att->client.name);
+	if (err && err != -EINTR && !mutex_lock_killable(&att->step_lock)) {
+		if (att->vol)
+			att->standby = (struct dstb_standby) { .next_claim = jiffies };
+		mutex_unlock(&att->step_lock);
+	}
+	return err;
+}
+
+static int report_not_promoted(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+{
+	const char *host = att->super->primary_host;
+
+	guard(mutex)(&att->lock);
+	if (att->vol)
+		return 0;
+	if (att->standby.has_primary && !att->super->shared)
+		return dstb_error(extack, -EBUSY,
+				  "%s is the primary. Run 'dstctl volume demote %s' there",
+				  *host ? host : "another machine", att->client.name);
+	if (*att->reason)
+		return dstb_error(extack, -EAGAIN, "this machine can't take over: %s", att->reason);
+	return dstb_error(extack, -ETIMEDOUT,
+			  "the primary has not released the volume, and has not been silent for the failover time. Try again");
+}
+
+/**
+ * dstb_attach_promote() - make this machine the primary, without force
+ * @att:	the attachment, not raw
+ * @extack:	gets the error message
+ *
+ * The primary of a shared volume is asked to hand it over. Another volume must have no primary.
+ *
+ * Context: process; sleeps for seconds at most.
+ * Return: 0 if the machine is the primary, or a negative errno.
+ */
+int dstb_attach_promote(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+{
+	bool refused;
+
+	if (mutex_lock_killable(&att->step_lock))
+		return interrupted(extack);
+	att->standby.yields_to = 0;
+	att->standby.next_claim = jiffies;
+	if (att->lookout)
+		dstb_lookout_ask(att->lookout);
+	refused = att->standby.has_primary && !att->super->shared;
+	mutex_unlock(&att->step_lock);
+	/* The primary may have released the volume a moment ago. */
+	if (refused)
+		msleep(600);
+	refused = refused && READ_ONCE(att->standby.has_primary);
+	if (!refused)
+		wait_for_role(att, true, DSTB_ASK_PROMOTE);
+	clear_bit(DSTB_ASK_PROMOTE, &att->requests);
+	return report_not_promoted(att, extack);
+}
+
+/* ---- raw volumes ---- */
+
+/* Like dstb_volume_clear(), for a raw volume. */
+int dstb_attach_clear(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+{
+	struct dstb_node_set *set;
+
+	guard(mutex)(&att->lock);
+	set = att->proxy ? &att->proxy->set : NULL;
+	if (!set || !dstb_nodes_lost_writes(set))
+		return dstb_error(extack, -EALREADY, "volume '%s' has lost no writes",
+				  att->client.name);
+	WRITE_ONCE(set->losses_seen, atomic_read(&set->losses));
+	return 0;
+}
+
+/* Gives a raw volume the size that its export has now. Sleeps for a handshake. */
+int dstb_attach_resize(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+{
+	dstb_attach_ask(att, DSTB_ASK_RECONNECT);
+	while (test_bit(DSTB_ASK_RECONNECT, &att->requests) && !completion_done(&att->ended))
+		if (msleep_interruptible(20))
+			return interrupted(extack);
+	guard(mutex)(&att->lock);
+	if (att->proxy && dstb_proxy_is_open(att->proxy))
+		return 0;
+	return dstb_error(extack, -ENOLINK,
+			  "volume '%s' can't reach its export. It gets the new size when it can",
+			  att->client.name);
+}

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * A lookout watches the nodes of a volume for a standby. It has a reader's session with each.
+ */
+#ifndef _DSTB_LOOKOUT_H
+#define _DSTB_LOOKOUT_H
+
+#include "attach/bare.h"
+
+/**
+ * struct dstb_watched - a node under watch
+ * @node:	the node. Only @work opens and closes it
+ * @work:	connects, and reads the superblock
+ * @lost:	its session has ended, or must end
+ * @read_time:	jiffies at which the superblock was read
+ * @was_silent:	its writers were silent then
+ * @super:	its superblock; NULL if it has no valid one, or is not connected
+ * @why:	why @super is NULL; empty before the first attempt has ended
+ */
+struct dstb_watched {
+	struct dstb_node *node;
+	struct delayed_work work;
+	bool lost;
+	unsigned long read_time;
+	bool was_silent;
+	struct dstb_super *super;
+	char why[DSTB_MSG_LEN];
+};
+
+/**
+ * struct dstb_lookout - the nodes under watch
+ * @set:	a bare set
+ * @device:	for @set; never added
+ * @news:	completed after each change
+ * @lock:	protects @super and @why of the nodes
+ * @nr:		length of @nodes
+ * @nodes:	in the order of the configuration
+ */
+struct dstb_lookout {
+	struct dstb_node_set set;
+	struct dstb_device device;
+	struct completion *news;
+	struct mutex lock; /* protects super, why */
+	u32 nr;
+	struct dstb_watched nodes[] __counted_by(nr);
+};
+
+/* A primary sends a PING every second. One that is silent for so long is in trouble. */
+#define DSTB_QUIET_MS	2500U
+#define DSTB_NO_ANSWER	(-1LL)	/* in place of a silence */
+
+struct dstb_lookout *dstb_lookout_start(const struct dstb_client *like,
+					const struct dstb_volume_config *cfg,
+					struct completion *news);
+void dstb_lookout_stop(struct dstb_lookout *lookout);
+s64 dstb_lookout_silence(struct dstb_lookout *lookout, u32 i);
+void dstb_lookout_ask(struct dstb_lookout *lookout);
+
+#endif /* _DSTB_LOOKOUT_H */

@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * An attachment that has the volume. It steps down before a standby can take over, so that the
+ * users of the volume have time to end. The safety of the data does not depend on that.
+ */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
+#include <linux/delay.h>
+
+#include "attach/attach.h"
+#include "lib/event.h"
+
+#define POLL		(HZ / 4)
+#define HEAD_START_MS	5000	/* it steps down so long before the failover time */
+#define YIELD		(2 * HZ) /* for the standby that has asked for the volume */
+
+/* Copies what a standby needs to know. The volume is held. */
+static void remember(struct dstb_attachment *att)
+{
+	struct dstb_volume_config *cfg = att->cfg;
+	struct dstb_volume *vol = att->vol;
+	struct dstb_node_config *to;
+	struct dstb_node *node;
+	u32 i;
+
+	guard(mutex)(&att->lock);
+	cfg->opts = vol->set.opts;
+	cfg->grace_given = true;
+	if (att->primary.generation == READ_ONCE(vol->members.generation))
+		return;
+	att->primary.generation = READ_ONCE(vol->members.generation);
+	/* The meta_wq may hang, so this can't wait for it. A torn copy is read again later. */
+	data_race(memcpy(att->super, vol->members.super, sizeof(*att->super)));
+	cfg->nr_nodes = 0;
+	guard(rcu)();
+	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++) {
+		to = &cfg->nodes[cfg->nr_nodes];
+		spin_lock_irq(&node->lock);
+		*to = node->config;
+		spin_unlock_irq(&node->lock);
+		to->id = dstb_disk_id(node->disk.uuid.b);
+		to->learned = true;
+		cfg->nr_nodes += dstb_node_export(to) && *dstb_node_export(to);
+	}
+}
+
+static void hand_over_fn(struct dstb_forward *forward)
+{
+	dstb_attach_ask(container_of(forward, struct dstb_attachment, primary.forward),
+			DSTB_ASK_HAND_OVER);
+}
+
+static void start_forward(struct dstb_attachment *att)
+{
+	if (dstb_failover_home(&att->vol->set, att->primary.forward.export))
+		dstb_forward_start(&att->primary.forward);
+}
+
+static int share(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+{
+	struct dstb_forward *forward = &att->primary.forward;
+	int err = dstb_shared_prepare(att);
+
+	if (err || !att->proxy)
+		return err;
+	dstb_proxy_shut(att->proxy, DSTB_GATE_HOLDS);
+	dstb_proxy_disconnect(att->proxy, 0);
+	forward->client = &att->vol->set.client;
+	forward->bdev = att->primary.disk->part0;
+	forward->hand_over = hand_over_fn;
+	start_forward(att);
+	dstb_proxy_open(att->proxy, forward->bdev);
+	return dstb_shared_show(att, extack);
+}
+
+/**
+ * dstb_primary_begin() - make a machine the primary
+ * @att:	the attachment, which has no volume
+ * @vol:	the volume that this machine has just made. The attachment takes its own reference
+ * @extack:	gets the error message
+ *
+ * Context: process, with the step_lock. May sleep.
+ * Return: 0, or a negative errno. Unless that is -ENODEV, dstb_primary_end() must follow.
+ */
+int dstb_primary_begin(struct dstb_attachment *att, struct dstb_volume *vol,
+		       struct netlink_ext_ack *extack)
+{
+	struct dstb_lookout *lookout = att->lookout;
+	int err;
+
+	if (!percpu_ref_tryget_live(&vol->users))
+		return dstb_error(extack, -ENODEV, "the volume was stopped meanwhile");
+	kref_get(&vol->kref);
+	att->primary = (struct dstb_primary) { .disk = vol->path.disk, .contact = jiffies };
+	INIT_LIST_HEAD(&att->primary.forward.list);
+	get_device(disk_to_dev(vol->path.disk));
+	mutex_lock(&att->lock);
+	att->vol = vol;
+	att->lookout = NULL;
+	att->since = jiffies;
+	att->standby = (struct dstb_standby) {
+		.next_claim = jiffies, .failures = att->standby.failures,
+		.failed = att->standby.failed,
+	};
+	mutex_unlock(&att->lock);
+	remember(att);
+	err = share(att, extack);
+	percpu_ref_put(&vol->users);
+	clear_bit(DSTB_ASK_HAND_OVER, &att->requests);
+	clear_bit(DSTB_ASK_PROMOTE, &att->requests);
+	dstb_lookout_stop(lookout);
+	return err;
+}
+
+/* Another task may be stopping the volume. */
+static void wait_unlisted(struct dstb_volume *vol)
+{
+	struct dstb_volume *listed;
+	bool same;
+
+	for (;; msleep(20)) {
+		listed = dstb_volume_get(vol->set.client.net, vol->set.client.name);
+		same = listed == vol;
+		if (listed)
+			dstb_volume_put(listed);
+		if (!same)
+			return;
+	}
+}
+
+/**
+ * dstb_primary_end() - stop the volume. The requests of a shared volume wait for the next primary
+ * @att:	the attachment; the gate of its proxy is shut, or the stop is by force
+ * @how:	the kind of stop
+ * @why:	why the machine is a standby now, for its operator. NULL if the attachment ends
+ *
+ * Context: process, with the step_lock. Waits for the I/O on local disks.
+ */
+void dstb_primary_end(struct dstb_attachment *att, enum dstb_stop how, const char *why)
+{
+	struct dstb_volume *vol = att->vol;
+
+	dstb_forward_stop(&att->primary.forward);
+	if (att->proxy && dstb_proxy_is_open(att->proxy))
+		dstb_proxy_shut(att->proxy, DSTB_GATE_HOLDS);
+	/* Requests that wait for a node or a quorum would keep any other stop waiting. */
+	if (att->proxy && how != DSTB_STOP_FORCE &&
+	    !(dstb_forward_wait(&att->primary.forward, HZ) && dstb_proxy_drain(att->proxy, HZ)))
+		how = DSTB_STOP_FORCE;
+	dstb_volume_end(vol, how);
+	wait_unlisted(vol);
+	dstb_forward_wait(&att->primary.forward, MAX_SCHEDULE_TIMEOUT);
+	if (att->proxy)
+		dstb_proxy_drain(att->proxy, MAX_SCHEDULE_TIMEOUT);
+	mutex_lock(&att->lock);
+	att->vol = NULL;
+	att->since = jiffies;
+	att->standby.has_primary = false;
+	strscpy(att->reason, "it has not heard from the nodes yet");
+	mutex_unlock(&att->lock);
+	put_device(disk_to_dev(att->primary.disk));
+	dstb_volume_put(vol);
+	dstb_volume_changed();
+	clear_bit(DSTB_ASK_HAND_OVER, &att->requests);
+	if (!why || test_bit(DSTB_ASK_STAY, &att->requests))
+		return;
+	pr_info("volume %s: this machine is a standby now: %s\n", att->client.name, why);
+	dstb_event_volume(&att->client, "stopped", "standby", why);
+}
+
+/* Returns true if the requests have ended in time. Otherwise they go on. */
+static bool pause_requests(struct dstb_attachment *att)
+{
+	unsigned long end = jiffies + DSTB_HAND_OVER_WAIT;
+
+	dstb_proxy_shut(att->proxy, DSTB_GATE_HOLDS);
+	dstb_forward_stop(&att->primary.forward);
+	if (dstb_proxy_drain(att->proxy, DSTB_HAND_OVER_WAIT) &&
+	    dstb_forward_wait(&att->primary.forward, max_t(long, end - jiffies, 1)))
+		return true;
+	start_forward(att);
+	dstb_proxy_open(att->proxy, att->primary.forward.bdev);
+	return false;
+}
+
+/* Returns true if no standby can send its requests to this machine. */
+static bool is_cut_off(struct dstb_attachment *att)
+{
+	struct dstb_forward *forward = &att->primary.forward;
+	char home[DSTB_EXPORT_NAME_LEN] = "";
+
+	/* The operator has replaced or removed that node. */
+	dstb_failover_home(&att->vol->set, home);
+	if (strcmp(home, forward->export)) {
+		dstb_forward_stop(forward);
+		if (!dstb_forward_wait(forward, HZ))
+			return false;
+		forward->export[0] = 0;
+		start_forward(att);
+	}
+	return dstb_watch_standbys(&att->vol->set) && jiffies - att->since > 10 * HZ &&
+	       !dstb_export_instance_of(att->client.net, home);
+}
+
+/* Returns why the primary must step down, or NULL. The volume is held. */
+static const char *check(struct dstb_attachment *att)
+{
+	struct dstb_volume *vol = att->vol;
+	u32 ms = READ_ONCE(vol->set.client.failover_ms);
+	bool has_data = dstb_member_has_data(&vol->set);
+	unsigned long contact;
+
+	if (READ_ONCE(vol->state) == DST_VOLUME_STATE_FENCED)
+		return "another machine has taken the volume over";
+	if (!ms)
+		att->primary.contact = jiffies;
+	else if (has_data && dstb_watch_last_contact(&vol->members, &contact) &&
+		 time_after(contact, att->primary.contact))
+		att->primary.contact = contact;
+	if (!ms || jiffies - att->primary.contact < msecs_to_jiffies(ms - HEAD_START_MS))
+		return NULL;
+	return has_data ? "it has lost its quorum" : "it has reached no copy in sync";
+}
+
+/* Returns the jiffies until the next step. */
+unsigned long dstb_primary_step(struct dstb_attachment *att)
+{
+	struct dstb_volume *vol = att->vol;
+	bool hand_over = false;
+	const char *why;
+
+	/* A command stops the volume. That may wait for requests, which only this can end. */
+	if (!percpu_ref_tryget_live(&vol->users)) {
+		if (READ_ONCE(vol->state) != DST_VOLUME_STATE_STOPPED &&
+		    jiffies - att->primary.contact < msecs_to_jiffies(vol->set.client.failover_ms))
+			return HZ / 50;
+		dstb_primary_end(att, DSTB_STOP_FORCE, "it was demoted");
+		return 0;
+	}
+	remember(att);
+	why = check(att);
+	if (att->proxy && !why) {
+		dstb_shared_show(att, NULL);
+		hand_over = (test_bit(DSTB_ASK_HAND_OVER, &att->requests) || is_cut_off(att)) &&
+			    pause_requests(att);
+	}
+	percpu_ref_put(&vol->users);
+	if (why) {
+		pr_warn("volume %s: the primary steps down: %s\n", att->client.name, why);
+		dstb_primary_end(att, DSTB_STOP_FORCE, why);
+	} else if (hand_over) {
+		dstb_primary_end(att, DSTB_STOP_QUICK, "it has handed the volume over");
+		if (time_before(att->standby.next_claim, jiffies + YIELD))
+			att->standby.next_claim = jiffies + YIELD;
+	} else {
+		clear_bit(DSTB_ASK_HAND_OVER, &att->requests);
+	}
+	return att->vol ? POLL : 0;
+}

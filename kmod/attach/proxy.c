@@ -1,0 +1,502 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The requests and the block device of a proxy.
+ *
+ * A request is repeated only on a route that began after the old one had given it back. The other
+ * end sees to it that the first attempt can't land later (R6).
+ */
+#include <linux/module.h>
+#include <linux/slab.h>
+
+#include "attach/proxy.h"
+
+#define POOL_MIN	64
+
+struct proxy_io {
+	struct dstb_proxy *proxy;
+	unsigned long start_time;
+	struct dstb_request req;
+	struct dstb_leg leg;
+};
+
+static struct dstb_proxy *proxy_of(const struct dstb_client *client)
+{
+	return container_of(client, struct dstb_proxy, set.client);
+}
+
+/* ---- requests ---- */
+
+/* Holds or fails a bio. Returns false if the gate is open, and @at_any_time is not set. */
+static bool hold(struct dstb_proxy *proxy, struct bio *bio, bool at_any_time)
+{
+	unsigned long flags;
+	enum dstb_gate gate;
+
+	spin_lock_irqsave(&proxy->lock, flags);
+	gate = proxy->gate == DSTB_GATE_OPEN && at_any_time ? DSTB_GATE_HOLDS : proxy->gate;
+	if (gate == DSTB_GATE_HOLDS) {
+		bio_list_add(&proxy->held, bio);
+		proxy->nr_held++;
+	}
+	spin_unlock_irqrestore(&proxy->lock, flags);
+	if (gate == DSTB_GATE_FAILS)
+		bio_io_error(bio);
+	return gate != DSTB_GATE_OPEN;
+}
+
+static void report_broken(struct dstb_proxy *proxy)
+{
+	WRITE_ONCE(proxy->broken, true);
+	complete(proxy->news);
+}
+
+/* BLK_STS_TRANSPORT means that the route has ended. */
+static void end_io(struct proxy_io *io, blk_status_t status)
+{
+	struct dstb_proxy *proxy = io->proxy;
+	bool flush = io->req.op == REQ_OP_FLUSH;
+	struct bio *bio = io->req.bio;
+
+	if (!flush && io->start_time)
+		bio_end_io_acct(bio, io->start_time);
+	mempool_free(io, &proxy->pool);
+	if (flush && !status && dstb_nodes_lost_writes(&proxy->set))
+		status = BLK_STS_IOERR;
+	if (status == BLK_STS_TRANSPORT) {
+		hold(proxy, bio, true);
+		report_broken(proxy);
+	} else if (flush && !status && bio_sectors(bio)) {
+		bio->bi_opf &= ~REQ_PREFLUSH;
+		hold(proxy, bio, true);
+		queue_work(proxy->set.workers->submit, &proxy->held_work);
+	} else {
+		bio->bi_status = status;
+		bio_endio(bio);
+	}
+	percpu_ref_put(&proxy->inflight);
+}
+
+static void end_leg(struct dstb_leg *leg, blk_status_t status)
+{
+	struct proxy_io *io = container_of(leg, struct proxy_io, leg);
+
+	dstb_node_leg_ended(leg, status);
+	if (!status && io->req.op != REQ_OP_FLUSH)
+		atomic64_inc(io->req.op == REQ_OP_READ ? &leg->node->stats.reads :
+							 &leg->node->stats.writes);
+	else if (status && status != BLK_STS_TRANSPORT)
+		atomic64_inc(&leg->node->stats.errors);
+	end_io(io, status);
+}
+
+static void end_clone(struct bio *clone)
+{
+	struct proxy_io *io = clone->bi_private;
+	blk_status_t status = clone->bi_status;
+
+	bio_uninit(clone);
+	if (status && READ_ONCE(dstb_client_of(io->proxy->bdev)->dead))
+		status = BLK_STS_TRANSPORT;
+	else if (status == BLK_STS_TRANSPORT)
+		status = BLK_STS_IOERR;
+	end_io(io, status);
+}
+
+/* A new primary can't know what its predecessor has flushed. So each write is durable. */
+static void start_clone(struct proxy_io *io)
+{
+	struct bio *clone = &io->leg.bio;
+
+	/* This allocates nothing: the bio has no integrity data or inline encryption. */
+	bio_init_clone(io->proxy->bdev, clone, io->req.bio, GFP_NOIO);
+	if (bio_op(clone) == REQ_OP_WRITE)
+		clone->bi_opf |= REQ_FUA;
+	clone->bi_private = io;
+	clone->bi_end_io = end_clone;
+	submit_bio_noacct(clone);
+}
+
+static void start(struct dstb_proxy *proxy, struct bio *bio)
+{
+	bool flush = bio->bi_opf & REQ_PREFLUSH;
+	struct proxy_io *io;
+
+	while (!percpu_ref_tryget_live(&proxy->inflight))
+		if (hold(proxy, bio, false))
+			return;
+	io = mempool_alloc(&proxy->pool, GFP_NOIO);
+	io->proxy = proxy;
+	io->start_time = !flush && blk_queue_io_stat(proxy->disk->queue) ? bio_start_io_acct(bio) : 0;
+	io->req = (struct dstb_request) {
+		.end = end_leg, .bio = bio, .data = bio, .nr_legs = 1, .always = true,
+		.op = flush ? REQ_OP_FLUSH : bio_op(bio),
+		.opf = flush ? 0 : bio->bi_opf & ~REQ_OP_MASK,
+		.nr_sectors = flush ? 0 : bio_sectors(bio),
+	};
+	if (proxy->bdev) {
+		start_clone(io);
+		return;
+	}
+	io->leg = (struct dstb_leg) {
+		.req = &io->req, .node = proxy->node, .sector = bio->bi_iter.bi_sector,
+	};
+	dstb_node_leg_begins(&io->leg);
+	proxy->node->ops->start(&io->leg);
+}
+
+static void held_work_fn(struct work_struct *work)
+{
+	struct dstb_proxy *proxy = container_of(work, struct dstb_proxy, held_work);
+	struct bio_list bios = BIO_EMPTY_LIST;
+	struct bio *bio;
+
+	spin_lock_irq(&proxy->lock);
+	bio_list_merge_init(&bios, &proxy->held);
+	proxy->nr_held = 0;
+	spin_unlock_irq(&proxy->lock);
+	while ((bio = bio_list_pop(&bios)))
+		start(proxy, bio);
+}
+
+/* A target ends the session of a command that it can't take. */
+static blk_status_t check_bio(const struct dstb_proxy *proxy, struct bio *bio)
+{
+	u32 mask = (bdev_logical_block_size(bio->bi_bdev) >> SECTOR_SHIFT) - 1;
+
+	if (op_is_write(bio_op(bio)) && proxy->set.opts.role == DST_ROLE_READER)
+		return bio_sectors(bio) ? BLK_STS_IOERR : BLK_STS_NOTSUPP;
+	if (bio_op(bio) != REQ_OP_READ && bio_op(bio) != REQ_OP_WRITE &&
+	    bio_op(bio) != REQ_OP_DISCARD && bio_op(bio) != REQ_OP_WRITE_ZEROES)
+		return BLK_STS_NOTSUPP;
+	if ((bio->bi_iter.bi_sector | bio_sectors(bio)) & mask ||
+	    (!bio_sectors(bio) && !(bio->bi_opf & REQ_PREFLUSH)))
+		return BLK_STS_INVAL;
+	return BLK_STS_OK;
+}
+
+static void proxy_submit_bio(struct bio *bio)
+{
+	struct dstb_proxy *proxy = proxy_of(bio->bi_bdev->bd_disk->private_data);
+
+	bio->bi_status = check_bio(proxy, bio);
+	if (bio->bi_status) {
+		bio_endio(bio);
+		return;
+	}
+	bio = bio_split_to_limits(bio);
+	if (bio)
+		start(proxy, bio);
+}
+
+/* ---- the route ---- */
+
+/* Sets the text that says why requests wait. Any context. */
+void dstb_proxy_set_why(struct dstb_proxy *proxy, const char *why)
+{
+	unsigned long flags;
+
+	spin_lock_irqsave(&proxy->lock, flags);
+	strscpy(proxy->why, why);
+	spin_unlock_irqrestore(&proxy->lock, flags);
+}
+
+static void node_lost(struct dstb_node *node, u32 bye, const char *reason)
+{
+	dstb_proxy_set_why(proxy_of(&node->set->client), reason);
+	report_broken(proxy_of(&node->set->client));
+}
+
+static void node_leaving(struct dstb_node *node)
+{
+	node_lost(node, 0, "its export is suspended");
+}
+
+static const struct dstb_node_set_ops proxy_ops = {
+	.session.leaving = node_leaving,
+	.session.lost = node_lost,
+	.session.requeue = dstb_node_pend,
+	.init_node = dstb_bare_init_node,
+};
+
+static const char *misfit(const struct dstb_proxy *proxy)
+{
+	const struct dstb_node_disk *disk = &proxy->node->disk;
+	const struct request_queue *queue = proxy->disk->queue;
+
+	if (disk->size < get_capacity(proxy->disk))
+		return "is smaller than before";
+	if (disk->lim.logical_block_size > queue_logical_block_size(queue))
+		return "has larger blocks than before";
+	if (disk->max_sectors < queue_max_hw_sectors(queue))
+		return "has a smaller maximum request size than before";
+	return NULL;
+}
+
+/**
+ * dstb_proxy_connect() - open a session, for dstb_proxy_open()
+ * @proxy:	the proxy, without a route
+ * @to:		an export of another machine
+ * @extack:	gets the error message
+ *
+ * Context: process; sleeps, seconds at most.
+ * Return: 0 or a negative errno.
+ */
+int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_node_config *to,
+		       struct netlink_ext_ack *extack)
+{
+	struct dstb_node *node = proxy->node;
+	const char *why;
+	int err;
+
+	spin_lock_irq(&node->lock);
+	node->config.addr = to->addr;
+	strscpy(node->config.export, to->export);
+	spin_unlock_irq(&node->lock);
+	WRITE_ONCE(proxy->broken, false);
+	err = dstb_node_reopen(node, DSTB_OPEN_IF_FREE, extack);
+	if (err)
+		return err;
+	why = proxy->disk ? misfit(proxy) : NULL;
+	if (!why && node->disk.read_only && proxy->set.opts.role != DST_ROLE_READER)
+		why = "is read-only";
+	if (!why)
+		return 0;
+	node->ops->close(node);
+	return dstb_error(extack, -EMEDIUMTYPE, "export '%s' %s", to->export, why);
+}
+
+/**
+ * dstb_proxy_open() - send the requests to a route
+ * @proxy:	the proxy; shut. Requests may be left only if the route is the same as before
+ * @bdev:	a volume of this machine, until the proxy has drained; NULL: the connected export
+ *
+ * Context: process, may sleep.
+ */
+void dstb_proxy_open(struct dstb_proxy *proxy, struct block_device *bdev)
+{
+	proxy->bdev = bdev;
+	if (bdev)
+		WRITE_ONCE(proxy->broken, false);
+	percpu_ref_resurrect(&proxy->inflight);
+	/* The last put may not have completed @drained yet. That must not end the next wait. */
+	synchronize_rcu_expedited();
+	spin_lock_irq(&proxy->lock);
+	WRITE_ONCE(proxy->gate, DSTB_GATE_OPEN);
+	proxy->why[0] = 0;
+	spin_unlock_irq(&proxy->lock);
+	queue_work(proxy->set.workers->submit, &proxy->held_work);
+}
+
+/**
+ * dstb_proxy_shut() - send no more requests to the route
+ * @proxy:	the proxy
+ * @gate:	what happens to them, and to those that come back
+ *
+ * Context: process.
+ */
+void dstb_proxy_shut(struct dstb_proxy *proxy, enum dstb_gate gate)
+{
+	bool was_open = dstb_proxy_is_open(proxy);
+
+	spin_lock_irq(&proxy->lock);
+	WRITE_ONCE(proxy->gate, gate);
+	spin_unlock_irq(&proxy->lock);
+	if (was_open) {
+		reinit_completion(&proxy->drained);
+		percpu_ref_kill(&proxy->inflight);
+	}
+	if (gate == DSTB_GATE_FAILS)
+		queue_work(proxy->set.workers->submit, &proxy->held_work);
+}
+
+/* Returns true if the route of a shut proxy has no request left within @timeout jiffies. */
+bool dstb_proxy_drain(struct dstb_proxy *proxy, unsigned long timeout)
+{
+	return wait_for_completion_timeout(&proxy->drained, timeout);
+}
+
+/**
+ * dstb_proxy_disconnect() - end the session of a shut proxy, and take its requests back
+ * @proxy:	the proxy
+ * @bye_flags:	DST_WIRE_F_*; the target gets them only if no request is under way
+ *
+ * Context: process, may sleep.
+ */
+void dstb_proxy_disconnect(struct dstb_proxy *proxy, u16 bye_flags)
+{
+	WRITE_ONCE(proxy->set.client.bye_flags, bye_flags);
+	proxy->node->ops->close(proxy->node);
+	WRITE_ONCE(proxy->set.client.bye_flags, 0);
+	dstb_proxy_drain(proxy, MAX_SCHEDULE_TIMEOUT);
+}
+
+/* Enlarges the block device, if it exists and is smaller. Its route has that size. */
+void dstb_proxy_grow(struct dstb_proxy *proxy, u64 sectors)
+{
+	if (!proxy->disk)
+		return;
+	sectors = round_down(sectors, queue_logical_block_size(proxy->disk->queue) >> SECTOR_SHIFT);
+	if (sectors > get_capacity(proxy->disk))
+		set_capacity_and_notify(proxy->disk, sectors);
+}
+
+/* ---- the block device ---- */
+
+static void proxy_release(struct kref *kref)
+{
+	struct dstb_proxy *proxy = container_of(kref, struct dstb_proxy, kref);
+
+	percpu_ref_exit(&proxy->inflight);
+	dstb_device_exit(&proxy->device);
+	kfree(proxy);
+	module_put(THIS_MODULE);
+}
+
+static int proxy_open(struct gendisk *disk, blk_mode_t mode)
+{
+	struct dstb_proxy *proxy = proxy_of(disk->private_data);
+
+	return dstb_device_open(&proxy->device, proxy->set.client.net);
+}
+
+static void proxy_close(struct gendisk *disk)
+{
+	dstb_device_release(&proxy_of(disk->private_data)->device);
+}
+
+static void proxy_free_disk(struct gendisk *disk)
+{
+	kref_put(&proxy_of(disk->private_data)->kref, proxy_release);
+}
+
+static const struct block_device_operations proxy_fops = {
+	.owner = THIS_MODULE,
+	.submit_bio = proxy_submit_bio,
+	.open = proxy_open,
+	.release = proxy_close,
+	.free_disk = proxy_free_disk,
+};
+
+static bool proxy_is_blocked(const struct dstb_client *client)
+{
+	return READ_ONCE(proxy_of(client)->gate) == DSTB_GATE_HOLDS;
+}
+
+static void scan_work_fn(struct work_struct *work)
+{
+	dstb_device_scan(container_of(work, struct dstb_proxy, scan_work)->disk);
+}
+
+/**
+ * dstb_proxy_add() - add the block device. Its partitions follow in @proxy->scan_work
+ * @proxy:	the proxy, open
+ * @lim:	the limits of all its routes
+ * @sectors:	its size
+ * @extack:	gets the error message
+ *
+ * Context: process, may sleep. Does not wait for the route.
+ * Return: 0 or a negative errno.
+ */
+int dstb_proxy_add(struct dstb_proxy *proxy, struct queue_limits *lim, u64 sectors,
+		   struct netlink_ext_ack *extack)
+{
+	struct gendisk *disk;
+	int err;
+
+	lim->features = (lim->features & ~BLK_FEAT_NOWAIT) | BLK_FEAT_IO_STAT;
+	disk = blk_alloc_disk(lim, NUMA_NO_NODE);
+	if (IS_ERR(disk))
+		return dstb_error(extack, PTR_ERR(disk), "can't create the block device (error %d)",
+				  (int)-PTR_ERR(disk));
+	disk->fops = &proxy_fops;
+	disk->private_data = &proxy->set.client;
+	set_capacity(disk, sectors);
+	set_disk_ro(disk, proxy->set.opts.role == DST_ROLE_READER);
+	/* Dropped by proxy_free_disk(), which runs only if the disk was added. */
+	kref_get(&proxy->kref);
+	WRITE_ONCE(proxy->disk, disk);
+	err = dstb_device_add(&proxy->device, disk);
+	if (!err) {
+		queue_work(system_long_wq, &proxy->scan_work);
+		return 0;
+	}
+	WRITE_ONCE(proxy->disk, NULL);
+	put_disk(disk);
+	dstb_device_exit(&proxy->device);
+	dstb_device_init(&proxy->device);
+	kref_put(&proxy->kref, proxy_release);
+	return dstb_error(extack, err, "can't add the block device (error %d)", -err);
+}
+
+static void inflight_release(struct percpu_ref *ref)
+{
+	complete_all(&container_of(ref, struct dstb_proxy, inflight)->drained);
+}
+
+/**
+ * dstb_proxy_destroy() - fail the requests of a proxy, and remove it
+ * @proxy:	the proxy, or NULL. It has drained, or its route is an export
+ *
+ * Context: process, may sleep.
+ */
+void dstb_proxy_destroy(struct dstb_proxy *proxy)
+{
+	if (!proxy)
+		return;
+	if (proxy->node) {
+		dstb_proxy_shut(proxy, DSTB_GATE_FAILS);
+		dstb_proxy_disconnect(proxy, 0);
+		flush_work(&proxy->held_work);
+	}
+	if (proxy->disk) {
+		if (READ_ONCE(proxy->device.openers))
+			blk_mark_disk_dead(proxy->disk);
+		flush_work(&proxy->scan_work);
+		dstb_device_del(&proxy->device);
+		put_disk(proxy->disk);
+	}
+	if (proxy->node)
+		dstb_node_destroy(proxy->node);
+	mempool_exit(&proxy->pool);
+	dstb_bare_exit(&proxy->set);
+	kref_put(&proxy->kref, proxy_release);
+}
+
+/**
+ * dstb_proxy_create() - make a proxy without a route and without a block device
+ * @like:	has the name, the uuid, the namespace and the failover time
+ * @opts:	how it uses an export
+ * @news:	is completed when the route breaks
+ *
+ * Context: process, may sleep. The caller holds a reference on the module.
+ * Return: the proxy, or NULL without memory.
+ */
+struct dstb_proxy *dstb_proxy_create(const struct dstb_client *like,
+				     const struct dstb_options *opts, struct completion *news)
+{
+	static const struct dstb_node_config nowhere = {};
+	struct dstb_proxy *proxy = kzalloc(sizeof(*proxy), GFP_KERNEL);
+
+	if (!proxy)
+		return NULL;
+	__module_get(THIS_MODULE);
+	kref_init(&proxy->kref);
+	proxy->news = news;
+	proxy->set.device = &proxy->device;
+	proxy->set.client.is_blocked = proxy_is_blocked;
+	dstb_device_init(&proxy->device);
+	init_completion(&proxy->drained);
+	complete_all(&proxy->drained);
+	spin_lock_init(&proxy->lock);
+	INIT_WORK(&proxy->held_work, held_work_fn);
+	INIT_WORK(&proxy->scan_work, scan_work_fn);
+	if (!dstb_bare_init(&proxy->set, like, opts, &proxy_ops) &&
+	    !mempool_init_kmalloc_pool(&proxy->pool, POOL_MIN, sizeof(struct proxy_io)) &&
+	    !percpu_ref_init(&proxy->inflight, inflight_release, PERCPU_REF_INIT_DEAD, GFP_KERNEL))
+		proxy->node = dstb_node_alloc(&proxy->set, 0, &nowhere);
+	proxy->set.opts.use = DSTB_USE_RAW;
+	if (proxy->node)
+		return proxy;
+	dstb_proxy_destroy(proxy);
+	return NULL;
+}

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * A proxy is a block device that passes its requests on, and outlives what is behind it: an export
+ * of another machine, or a volume of this one. A request whose route breaks waits for the next.
+ *
+ * One task at a time changes the route.
+ */
+#ifndef _DSTB_PROXY_H
+#define _DSTB_PROXY_H
+
+#include "attach/bare.h"
+
+enum dstb_gate {
+	DSTB_GATE_HOLDS,	/* requests wait */
+	DSTB_GATE_OPEN,
+	DSTB_GATE_FAILS,	/* requests fail */
+};
+
+/**
+ * struct dstb_proxy - a proxy
+ * @set:	a bare set. Its client is the private_data of @disk
+ * @kref:	held by its owner, and by @disk
+ * @device:	its name and openers
+ * @disk:	the block device; NULL before dstb_proxy_add()
+ * @node:	the route to an export; closed while that is not the route
+ * @bdev:	the route to a volume, or NULL
+ * @news:	completed when the route breaks
+ * @pool:	of requests
+ * @inflight:	a reference for each request on the route; live only while @gate is open
+ * @drained:	completes when @inflight reaches zero
+ * @lock:	protects @gate, @held, @nr_held and @why; irq-safe
+ * @gate:	what happens to a new request
+ * @broken:	the route has ended
+ * @why:	why it has, or why there is none
+ * @held:	bios that wait for a route
+ * @nr_held:	their number
+ * @held_work:	submits them again
+ * @scan_work:	reads the partition table
+ */
+struct dstb_proxy {
+	struct dstb_node_set set;
+	struct kref kref;
+	struct dstb_device device;
+	struct gendisk *disk;
+	struct dstb_node *node;
+	struct block_device *bdev;
+	struct completion *news;
+	mempool_t pool;
+	struct percpu_ref inflight;
+	struct completion drained;
+	spinlock_t lock; /* protects gate, held, nr_held, why */
+	enum dstb_gate gate;
+	bool broken;
+	char why[DSTB_REASON_LEN];
+	struct bio_list held;
+	u32 nr_held;
+	struct work_struct held_work;
+	struct work_struct scan_work;
+};
+
+struct dstb_proxy *dstb_proxy_create(const struct dstb_client *like,
+				     const struct dstb_options *opts, struct completion *news);
+int dstb_proxy_add(struct dstb_proxy *proxy, struct queue_limits *lim, u64 sectors,
+		   struct netlink_ext_ack *extack);
+void dstb_proxy_destroy(struct dstb_proxy *proxy);
+int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_node_config *to,
+		       struct netlink_ext_ack *extack);
+void dstb_proxy_open(struct dstb_proxy *proxy, struct block_device *bdev);
+void dstb_proxy_shut(struct dstb_proxy *proxy, enum dstb_gate gate);
+bool dstb_proxy_drain(struct dstb_proxy *proxy, unsigned long timeout);
+void dstb_proxy_disconnect(struct dstb_proxy *proxy, u16 bye_flags);
+void dstb_proxy_grow(struct dstb_proxy *proxy, u64 sectors);
+void dstb_proxy_set_why(struct dstb_proxy *proxy, const char *why);
+
+/* Returns true if requests go to a route, which may have broken. */
+static inline bool dstb_proxy_is_open(const struct dstb_proxy *proxy)
+{
+	return READ_ONCE(proxy->gate) == DSTB_GATE_OPEN;
+}
+
+#endif /* _DSTB_PROXY_H */

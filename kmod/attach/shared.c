@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The block device of a shared volume. On a standby, its route is the export of the primary.
+ */
+#include <linux/netlink.h>
+#include <linux/slab.h>
+
+#include "attach/attach.h"
+
+#define DEAD	(4 * HZ) /* a primary that says nothing for so long is not waited for */
+
+/* Makes the proxy, if the volume is shared and has none yet. Returns 0 or -ENOMEM. */
+int dstb_shared_prepare(struct dstb_attachment *att)
+{
+	struct dstb_options opts = att->cfg->opts;
+	struct dstb_proxy *proxy;
+
+	if (!att->super->shared || att->proxy)
+		return 0;
+	opts.role = DST_ROLE_FORWARD;
+	proxy = dstb_proxy_create(&att->client, &opts, &att->news);
+	guard(mutex)(&att->lock);
+	att->proxy = proxy;
+	return proxy ? 0 : -ENOMEM;
+}
+
+/*
+ * Adds the block device when it has its first route, because udev reads it at once. Its limits
+ * must suit any primary. It has no write cache.
+ */
+int dstb_shared_show(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+{
+	struct queue_limits lim = {
+		.logical_block_size = att->super->block_size,
+		.max_hw_sectors = DST_WIRE_MAX_REQUEST >> SECTOR_SHIFT,
+		.max_segments = USHRT_MAX,
+		.max_segment_size = UINT_MAX,
+		.features = BLK_FEAT_STABLE_WRITES,
+	};
+	const struct dstb_proxy *proxy = att->proxy;
+	u64 sectors = proxy->bdev ? bdev_nr_sectors(proxy->bdev) : proxy->node->disk.size;
+
+	if (!proxy->disk)
+		return dstb_proxy_add(att->proxy, &lim, sectors, extack);
+	dstb_proxy_grow(att->proxy, sectors);
+	return 0;
+}
+
+static bool has_ended(const struct dstb_attachment *att)
+{
+	const struct dstb_node *node = att->proxy->node;
+
+	/* Only a new session has the new size. */
+	if (READ_ONCE(att->proxy->broken) || node->disk.size < att->super->capacity)
+		return true;
+	guard(rcu)();
+	return node->ops->silence(node) > DEAD;
+}
+
+/* Returns true if node @i is a copy on another machine, which answers and has a writer. */
+static bool may_be_primary(struct dstb_attachment *att, u32 i)
+{
+	const struct dstb_record *record = &att->super->label.record;
+	const struct dstb_node_config *node = &att->cfg->nodes[i];
+	u32 index = dstb_record_find(record, node->id);
+
+	return !node->path[0] && dstb_lookout_silence(att->lookout, i) != DSTB_NO_ANSWER &&
+	       (index == record->nr || !dstb_record_is_witness(record, index));
+}
+
+/* Keeps the requests of a standby going to the primary. Sleeps for a handshake at times. */
+void dstb_shared_step(struct dstb_attachment *att)
+{
+	struct dstb_proxy *proxy = att->proxy;
+	struct netlink_ext_ack extack = {};
+	int err = -EREMOTE;
+	u32 i;
+
+	if (dstb_proxy_is_open(proxy) && has_ended(att)) {
+		dstb_proxy_shut(proxy, DSTB_GATE_HOLDS);
+		dstb_proxy_disconnect(proxy, 0);
+	}
+	for (i = 0; i < att->cfg->nr_nodes && !dstb_proxy_is_open(proxy); i++) {
+		if (!may_be_primary(att, i))
+			continue;
+		err = dstb_proxy_connect(proxy, &att->cfg->nodes[i], &extack);
+		if (!err)
+			dstb_proxy_open(proxy, NULL);
+		else if (err != -EREMOTE)
+			dstb_proxy_set_why(proxy, extack._msg ?: "can't connect");
+	}
+	if (dstb_proxy_is_open(proxy))
+		dstb_shared_show(att, &extack);
+}

@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What a standby knows about its volume: the latest superblock, and where the nodes are. Nodes
+ * come and go while it stands by, so it follows the superblocks that its lookout reads.
+ */
+#include <linux/slab.h>
+
+#include "attach/attach.h"
+
+#define FIRST_LOOK	msecs_to_jiffies(3 * DST_WIRE_HANDSHAKE_MS)
+
+/* Returns the superblock of node @i, if that belongs to the volume. Needs the lookout's lock. */
+const struct dstb_super *dstb_sight_super(const struct dstb_attachment *att, u32 i)
+{
+	const struct dstb_super *super = att->lookout->nodes[i].super;
+
+	if (!super)
+		return NULL;
+	if (uuid_is_null(&att->cfg->uuid))
+		return strcmp(super->name, att->client.name) ? NULL : super;
+	return memcmp(super->volume, &att->cfg->uuid, UUID_SIZE) ? NULL : super;
+}
+
+/* Returns how many nodes have a record that is not older than @gen. */
+static u32 count_current(const struct dstb_super *const *supers, u32 nr, struct dstb_gen gen)
+{
+	u32 count = 0;
+
+	while (nr--)
+		count += supers[nr] && !dstb_gen_before(supers[nr]->label.record.gen, gen);
+	return count;
+}
+
+/* One hostile node must not change what a standby knows. So half of the nodes must be that far. */
+static const struct dstb_super *find_latest(const struct dstb_super *const *supers, u32 nr,
+					    u32 needed)
+{
+	const struct dstb_super *latest = NULL;
+	struct dstb_gen gen;
+	u32 i;
+
+	for (i = 0; i < nr; i++) {
+		if (!supers[i])
+			continue;
+		gen = supers[i]->label.record.gen;
+		if (count_current(supers, nr, gen) >= needed &&
+		    (!latest || dstb_gen_before(latest->label.record.gen, gen)))
+			latest = supers[i];
+	}
+	return latest;
+}
+
+/* Returns true if no member is at known node @i any more, or all have other locations. */
+static bool is_obsolete(const struct dstb_attachment *att, const struct dstb_super *const *supers,
+			u32 i)
+{
+	const struct dstb_record *record = &att->super->label.record;
+	const struct dstb_volume_config *cfg = att->cfg;
+	u64 id = cfg->nodes[i].id;
+	u32 others = 0, k;
+
+	if (supers[i] && !dstb_gen_before(supers[i]->label.record.gen, record->gen))
+		return false;
+	for (k = 0; k < att->lookout->nr; k++) {
+		if (k != i && id && !supers[i] && supers[k] && supers[k]->label.id == id)
+			return true;
+		others += k != i && dstb_record_find(record, cfg->nodes[k].id) < record->nr;
+	}
+	return dstb_record_find(record, id) == record->nr && others >= record->nr;
+}
+
+/* Returns true if the known nodes have changed. Needs both locks. */
+static bool follow(struct dstb_attachment *att, const struct dstb_super *const *supers)
+{
+	struct dstb_volume_config *cfg = att->cfg;
+	const struct dstb_super *latest = find_latest(supers, cfg->nr_nodes, (cfg->nr_nodes + 1) / 2);
+	u32 i;
+
+	if (!latest)
+		return false;
+	if (memcmp(&latest->label.record.gen, &att->super->label.record.gen, sizeof(struct dstb_gen)))
+		*att->super = *latest;
+	if (dstb_discover(att->client.net, cfg, supers, latest))
+		return true;
+	for (i = 0; i < cfg->nr_nodes; i++) {
+		if (!is_obsolete(att, supers, i))
+			continue;
+		memmove(&cfg->nodes[i], &cfg->nodes[i + 1],
+			(--cfg->nr_nodes - i) * sizeof(*cfg->nodes));
+		return true;
+	}
+	return false;
+}
+
+static const struct dstb_super **list_supers(const struct dstb_attachment *att)
+{
+	const struct dstb_super **supers = kcalloc(att->lookout->nr, sizeof(*supers), GFP_KERNEL);
+	u32 i;
+
+	for (i = 0; supers && i < att->lookout->nr; i++)
+		supers[i] = dstb_sight_super(att, i);
+	return supers;
+}
+
+/* Stops the lookout, if there is one. Sleeps. */
+void dstb_sight_close(struct dstb_attachment *att)
+{
+	struct dstb_lookout *lookout = att->lookout;
+
+	mutex_lock(&att->lock);
+	att->lookout = NULL;
+	mutex_unlock(&att->lock);
+	dstb_lookout_stop(lookout);
+}
+
+static bool open_lookout(struct dstb_attachment *att)
+{
+	struct dstb_lookout *lookout = dstb_lookout_start(&att->client, att->cfg, &att->news);
+
+	guard(mutex)(&att->lock);
+	att->lookout = lookout;
+	return lookout;
+}
+
+/* Follows the superblocks. Returns true if the attachment has a lookout for its known nodes. */
+bool dstb_sight_update(struct dstb_attachment *att)
+{
+	struct dstb_lookout *old = att->lookout;
+	const struct dstb_super **supers;
+	bool changed;
+
+	if (!old)
+		return open_lookout(att);
+	mutex_lock(&att->lock);
+	mutex_lock(&old->lock);
+	supers = list_supers(att);
+	changed = supers && follow(att, supers);
+	mutex_unlock(&old->lock);
+	if (changed)
+		att->lookout = NULL;
+	mutex_unlock(&att->lock);
+	kfree(supers);
+	if (!changed)
+		return true;
+	dstb_lookout_stop(old);
+	return open_lookout(att);
+}
+
+/* A clone has the disk and the configuration of its original, but another address. */
+static int check_not_clone(struct dstb_attachment *att, const struct dstb_super *super, u32 i,
+			   struct netlink_ext_ack *extack)
+{
+	const struct dst_disk_location *at = &super->nodes[super->index].location;
+
+	if (!att->cfg->unattended || !att->cfg->nodes[i].path[0] || !at->transport ||
+	    dstb_export_is_at(att->client.net, at))
+		return 0;
+	return dstb_error(extack, -EREMCHG,
+			  "the volume has node %u at another address than %s. This machine may be a clone",
+			  super->index, att->cfg->nodes[i].path);
+}
+
+/* Returns -EAGAIN while the nodes that have answered do not tell. Needs the lookout's lock. */
+static int identify(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+{
+	const struct dstb_super *super, *found = NULL;
+	const char *why = "";
+	bool waits = false;
+	u32 i;
+
+	for (i = 0; i < att->lookout->nr; i++) {
+		const struct dstb_watched *w = &att->lookout->nodes[i];
+
+		if (!w->super && !w->why[0] && att->cfg->nodes[i].path[0])
+			return -EAGAIN;
+		waits |= !w->super && !w->why[0];
+		super = dstb_sight_super(att, i);
+		if (super && check_not_clone(att, super, i, extack))
+			return -EREMCHG;
+		if (!super)
+			why = w->super ? "a node belongs to another volume" : w->why;
+		else if (!found || dstb_gen_before(found->label.record.gen, super->label.record.gen))
+			found = super;
+	}
+	if (waits && (!found || !found->failover_ms))
+		return -EAGAIN;
+	if (!found)
+		return dstb_error(extack, -ENODEV, "no node is available; %s", why);
+	if (!found->failover_ms)
+		return dstb_error(extack, -EINVAL,
+				  "the volume has no failover. On its primary, run 'dstctl volume set %s --failover 15'",
+				  att->client.name);
+	*att->super = *found;
+	import_uuid(&att->cfg->uuid, found->volume);
+	att->client.uuid = att->cfg->uuid;
+	return 0;
+}
+
+/* Reads the first superblock of a new standby. Sleeps until a node has answered, or none can. */
+int dstb_sight_first(struct dstb_attachment *att, struct netlink_ext_ack *extack)
+{
+	unsigned long end = jiffies + FIRST_LOOK;
+	int err;
+
+	if (!open_lookout(att))
+		return -ENOMEM;
+	do {
+		if (wait_for_completion_killable_timeout(&att->news, HZ / 10) < 0)
+			return -EINTR;
+		mutex_lock(&att->lookout->lock);
+		err = identify(att, extack);
+		mutex_unlock(&att->lookout->lock);
+	} while (err == -EAGAIN && time_before(jiffies, end));
+	return err == -EAGAIN ? dstb_error(extack, -ENODEV, "no node is available") : err;
+}

@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A standby claims the volume when more than half of the nodes have heard no writer for the
+ * failover time, or were released, and these nodes would win an election. The claim is an assembly
+ * from only these nodes. So it waits neither for a dead machine, nor for a lease.
+ */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
+#include <linux/netlink.h>
+#include <linux/random.h>
+#include <linux/slab.h>
+
+#include "attach/attach.h"
+#include "policy/policy.h"
+
+#define POLL		(HZ / 4)
+#define POLL_FAST	(HZ / 25)
+/* A better standby gets this much of a head start. */
+#define RANK_DELAY	msecs_to_jiffies(300)
+/* Equal standbys would each get some of the nodes. So each has its own turn. */
+#define TURN		(RANK_DELAY / 4)
+#define HAND_OVER_LIMIT	(DSTB_HAND_OVER_WAIT + HZ / 4) /* then the primary has not released */
+
+/**
+ * struct survey - what the lookout has found
+ * @labels:	of the nodes that count, else NULL
+ * @election:	among them
+ * @outcome:	its result
+ * @own_index:	of a node of this machine in the record, or 0
+ * @own_copy:	an export of this machine has a copy
+ * @own_in_sync: that copy is in sync
+ */
+struct survey {
+	const struct dstb_label *labels[DSTB_MAX_NODES];
+	struct dstb_election election;
+	enum dstb_outcome outcome;
+	u32 own_index;
+	bool own_copy;
+	bool own_in_sync;
+};
+
+/* Elects among the nodes whose silence is at least @ms, without the member @without. */
+static void elect(struct dstb_attachment *att, struct survey *s, s64 ms, u64 without)
+{
+	const struct dstb_super *super;
+	u32 nr = att->lookout->nr, i, k;
+
+	guard(mutex)(&att->lookout->lock);
+	for (i = 0; i < nr; i++) {
+		super = dstb_sight_super(att, i);
+		s->labels[i] = super && super->label.id != without &&
+			       dstb_lookout_silence(att->lookout, i) >= ms ? &super->label : NULL;
+		for (k = 0; k < i && s->labels[i]; k++)
+			if (s->labels[k] && s->labels[k]->id == super->label.id)
+				s->labels[i] = NULL;
+		if (!super || !att->cfg->nodes[i].path[0] ||
+		    dstb_label_own_flags(&super->label) & DST_DISK_NODE_WITNESS)
+			continue;
+		s->own_index = super->index;
+		s->own_copy = true;
+		s->own_in_sync |= dstb_label_own_flags(&super->label) & DST_DISK_NODE_IN_SYNC;
+	}
+	s->outcome = dstb_elect(&s->election, s->labels, nr, DSTB_RISK_NONE);
+}
+
+static bool hears_primary(struct dstb_attachment *att)
+{
+	u32 hear = 0, i;
+	s64 silence;
+
+	for (i = 0; i < att->lookout->nr; i++) {
+		silence = dstb_lookout_silence(att->lookout, i);
+		hear += silence != DSTB_NO_ANSWER && silence < DSTB_QUIET_MS;
+	}
+	return 2 * hear >= att->super->label.record.nr;
+}
+
+/* Returns true if the primary may have left just now. The other nodes would tell only later. */
+static bool has_hint(struct dstb_attachment *att)
+{
+	u32 i;
+
+	for (i = 0; i < att->lookout->nr; i++)
+		if (dstb_lookout_silence(att->lookout, i) == DST_WIRE_RELEASED)
+			return true;
+	return att->proxy && !dstb_proxy_is_open(att->proxy);
+}
+
+static bool has_policy(const struct dstb_attachment *att)
+{
+	guard(mutex)(&dstb_policy_lock);
+	return dstb_policy_find(att->super->policy);
+}
+
+/* Returns why this machine makes no claim, whatever the nodes say; or NULL. */
+static const char *abstains(struct dstb_attachment *att, const struct survey *s)
+{
+	struct dstb_standby *standby = &att->standby;
+
+	if (standby->yields_to && dstb_term_above(0, standby->yields_to) !=
+				  dstb_term_above(0, att->super->label.record.gen.term))
+		standby->yields_to = 0;
+	if (!att->super->failover_ms)
+		return "failover is turned off";
+	if (test_bit(DSTB_ASK_STAY, &att->requests))
+		return "it is being stopped";
+	if (standby->yields_to)
+		return "it was demoted, and no other machine has taken over yet";
+	if (standby->failures && time_before(jiffies + 10 * HZ, standby->next_claim))
+		return "a service has failed here lately";
+	if (!has_policy(att))
+		return "the policy of the volume is not loaded";
+	if (att->super->shared && !s->own_copy)
+		return "no export of this machine has a copy";
+	return NULL;
+}
+
+static const char *outcome_text(const struct survey *s, bool has_primary)
+{
+	switch (s->outcome) {
+	case DSTB_ELECTED:
+		return NULL;
+	case DSTB_SPLIT_BRAIN:
+		return "the nodes have a split brain";
+	case DSTB_NO_COPY:
+		return has_primary ? "only the primary has a copy in sync" :
+				     "it reaches no copy in sync";
+	default:
+		return has_primary ? "it reaches too few nodes beside the primary's" :
+				     "it reaches too few nodes";
+	}
+}
+
+/* Tells the operator whether this machine could take over. Returns true if it would try. */
+static bool judge(struct dstb_attachment *att, struct survey *s)
+{
+	bool has_primary = hears_primary(att);
+	const char *why;
+
+	elect(att, s, 0, has_primary ? att->super->primary_node : 0);
+	why = abstains(att, s);
+	if (has_primary) {
+		att->standby.error[0] = 0;
+		att->standby.tries = 0;
+	}
+	guard(mutex)(&att->lock);
+	att->standby.has_primary = has_primary;
+	strscpy(att->reason, why ?: outcome_text(s, has_primary) ?: att->standby.error);
+	return !why;
+}
+
+/* Two standbys may each have got some nodes. Both wait for a random time. */
+static void back_off(struct dstb_attachment *att, const char *why)
+{
+	struct dstb_standby *standby = &att->standby;
+	u32 ms = 200U << min(standby->tries++, 5U);
+
+	if (strcmp(standby->error, why))
+		pr_warn("volume %s: can't take over: %s\n", att->client.name, why);
+	strscpy(standby->error, why);
+	standby->next_claim = jiffies + msecs_to_jiffies(get_random_u32_inclusive(ms / 4, ms));
+}
+
+static void claim(struct dstb_attachment *att, const struct survey *s)
+{
+	struct dstb_volume_config *cfg = att->cfg;
+	struct netlink_ext_ack extack = {};
+	struct dstb_volume *vol;
+	int err;
+	u32 i;
+
+	for (i = 0; i < cfg->nr_nodes; i++)
+		__assign_bit(i, cfg->absent, !s->labels[i]);
+	cfg->opts.open_mode = DSTB_OPEN_IF_SILENT;
+	cfg->opts.role = DST_ROLE_WRITER;
+	cfg->risk = DSTB_RISK_NONE;
+	cfg->unattended = false;
+	err = dstb_volume_make(att->client.net, cfg, true, &vol, &extack);
+	if (!err) {
+		pr_info("volume %s: this machine has taken over\n", att->client.name);
+		err = dstb_primary_begin(att, vol, &extack);
+		dstb_volume_put(vol);
+	}
+	if (err && att->vol)
+		dstb_primary_end(att, DSTB_STOP_FORCE, "its block device can't be added");
+	if (err)
+		back_off(att, extack._msg ?: "out of memory");
+}
+
+/* Claims the volume if it is time. A machine with --prefer goes first, then a copy in sync. */
+static void consider(struct dstb_attachment *att, struct survey *s)
+{
+	unsigned long delay = RANK_DELAY * (!s->own_in_sync ? 2 : !att->cfg->prefer) +
+			      TURN * (s->own_index % 4);
+	struct dstb_standby *standby = &att->standby;
+	bool hurry = test_bit(DSTB_ASK_PROMOTE, &att->requests);
+
+	elect(att, s, att->super->failover_ms, 0);
+	if (s->outcome != DSTB_ELECTED) {
+		standby->ready_since = 0;
+		return;
+	}
+	standby->ready_since = standby->ready_since ?: jiffies ?: 1;
+	if (time_before(jiffies, standby->next_claim) ||
+	    (!hurry && time_before(jiffies, standby->ready_since + delay)))
+		return;
+	standby->ready_since = 0;
+	claim(att, s);
+}
+
+/* Asks the primary of a shared volume to release it. Returns true while that may still happen. */
+static bool ask_primary(struct dstb_attachment *att)
+{
+	struct dstb_standby *standby = &att->standby;
+	struct dstb_proxy *proxy = att->proxy;
+
+	if (standby->asked && time_before(jiffies, standby->asked + HAND_OVER_LIMIT))
+		return true;
+	if (standby->asked) {
+		/* The requests have waited long enough. They get a turn before the next attempt. */
+		standby->asked = 0;
+		standby->next_claim = jiffies + HZ;
+	}
+	if (!test_bit(DSTB_ASK_PROMOTE, &att->requests) || *att->reason ||
+	    !dstb_proxy_is_open(proxy) || time_before(jiffies, standby->next_claim))
+		return false;
+	dstb_proxy_shut(proxy, DSTB_GATE_HOLDS);
+	if (!dstb_proxy_drain(proxy, DSTB_HAND_OVER_WAIT / 2)) {
+		dstb_proxy_open(proxy, NULL);
+		standby->next_claim = jiffies + HZ / 2;
+		return false;
+	}
+	dstb_proxy_disconnect(proxy, DST_WIRE_F_HAND_OVER);
+	standby->asked = jiffies ?: 1;
+	return true;
+}
+
+/* Returns the jiffies until the next step. */
+unsigned long dstb_standby_step(struct dstb_attachment *att)
+{
+	struct survey *s __free(kfree) = kzalloc(sizeof(*s), GFP_KERNEL);
+	bool hurry = test_bit(DSTB_ASK_PROMOTE, &att->requests);
+
+	if (!s || !dstb_sight_update(att) || dstb_shared_prepare(att))
+		return HZ;
+	/* A time in the past must not wrap around into the future. */
+	if (time_after(jiffies, att->standby.next_claim))
+		att->standby.next_claim = jiffies;
+	if (judge(att, s))
+		consider(att, s);
+	if (att->vol || !att->lookout)
+		return 0;
+	if (att->proxy && !ask_primary(att))
+		dstb_shared_step(att);
+	if (hurry || has_hint(att))
+		dstb_lookout_ask(att->lookout);
+	/* An outage that lasts is not worth a quick answer. */
+	if (hurry || att->standby.ready_since || (!att->standby.has_primary && !*att->reason))
+		return POLL_FAST;
+	return has_hint(att) ? POLL / 3 : POLL;
+}

@@ -1,0 +1,369 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Netlink handlers for roles. Also shows standbys and raw volumes in the form of other volumes.
+ */
+#include <net/sock.h>
+
+#include "attach/attach.h"
+#include "control/netlink.h"
+
+static int put_flag(struct sk_buff *skb, int type, bool value)
+{
+	return value ? nla_put_flag(skb, type) : 0;
+}
+
+/* Returns the attachment that a request names, or NULL. */
+static struct dstb_attachment *named(struct genl_info *info)
+{
+	char name[DSTB_VOLUME_NAME_LEN];
+
+	if (dstb_netlink_name(info->attrs[DST_A_VOLUME_NAME], "volume", name, sizeof(name), NULL))
+		return NULL;
+	return dstb_attach_get(genl_info_net(info), name);
+}
+
+/* ---- commands ---- */
+
+/* If the request names a raw volume, calls @fn, stores its result in @err, and returns true. */
+bool dstb_netlink_raw(struct genl_info *info,
+		      int (*fn)(struct dstb_attachment *att, struct netlink_ext_ack *extack),
+		      int *err)
+{
+	struct dstb_attachment *att = named(info);
+	bool raw = att && !att->super;
+
+	if (raw)
+		*err = fn(att, info->extack);
+	dstb_attach_put(att);
+	return raw;
+}
+
+static struct dstb_attachment *with_failover(struct genl_info *info)
+{
+	struct dstb_attachment *att = named(info);
+	struct dstb_volume *vol;
+
+	if (att && att->super)
+		return att;
+	dstb_attach_put(att);
+	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
+	if (IS_ERR(vol))
+		return ERR_CAST(vol);
+	dstb_set_error_msg(info->extack,
+			   "volume %s has no failover. 'dstctl volume set' with --failover turns it on",
+			   vol->set.client.name);
+	dstb_netlink_put_volume(vol);
+	return ERR_PTR(-EINVAL);
+}
+
+int dstb_nl_volume_promote_doit(struct sk_buff *skb, struct genl_info *info)
+{
+	struct dstb_attachment *att = with_failover(info);
+	int err;
+
+	if (IS_ERR(att))
+		return PTR_ERR(att);
+	err = dstb_attach_promote(att, info->extack);
+	dstb_attach_put(att);
+	return err;
+}
+
+int dstb_nl_volume_demote_doit(struct sk_buff *skb, struct genl_info *info)
+{
+	struct dstb_attachment *att = with_failover(info);
+	int err;
+
+	if (IS_ERR(att))
+		return PTR_ERR(att);
+	err = dstb_attach_demote(att, nla_get_flag(info->attrs[DST_A_VOLUME_FORCE]),
+				 nla_get_flag(info->attrs[DST_A_VOLUME_FAILED]), info->extack);
+	dstb_attach_put(att);
+	return err;
+}
+
+/* ---- volumes ---- */
+
+int dstb_netlink_put_options(struct sk_buff *skb, const struct dstb_options *opts)
+{
+	return nla_put_u32(skb, DST_A_VOLUME_ROLE, opts->role) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_CONNECTIONS, opts->connections) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_IO_TIMEOUT_MS, opts->io_timeout_ms) ?:
+	       put_flag(skb, DST_A_VOLUME_READ_ONLY, opts->role == DST_ROLE_READER) ?:
+	       put_flag(skb, DST_A_VOLUME_NO_WAIT, opts->no_wait) ?:
+	       put_flag(skb, DST_A_VOLUME_CHECKSUM, opts->checksum) ?:
+	       put_flag(skb, DST_A_VOLUME_DATA_DIGEST, opts->data_digest);
+}
+
+static int put_device_of(struct sk_buff *skb, const struct dstb_device *device,
+			 const struct gendisk *disk)
+{
+	if (!disk)
+		return 0;
+	return nla_put_u32(skb, DST_A_VOLUME_OPEN, READ_ONCE(device->openers)) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_MAJOR, disk->major) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_MINOR, disk->first_minor);
+}
+
+/* Needs the lock of the attachment. */
+static int put_attached(struct sk_buff *skb, const struct dstb_attachment *att)
+{
+	const struct dstb_proxy *proxy = att->proxy;
+
+	return (proxy ? put_device_of(skb, &proxy->device, READ_ONCE(proxy->device.disk)) : 0) ?:
+	       put_flag(skb, DST_A_VOLUME_ATTACHED, att->super) ?:
+	       put_flag(skb, DST_A_VOLUME_PREFER, att->cfg->prefer) ?:
+	       nla_put_string(skb, DST_A_VOLUME_KEY, att->cfg->key);
+}
+
+/* Puts the block device that users see, and all about failover. The volume is held. */
+int dstb_netlink_put_role(struct sk_buff *skb, struct dstb_volume *vol)
+{
+	struct dstb_attachment *att = dstb_attach_get(vol->set.client.net, vol->set.client.name);
+	const struct dstb_super *super = vol->members.super;
+	int err = super->shared ? 0 : put_device_of(skb, &vol->device, vol->path.disk);
+
+	if (att && !err) {
+		mutex_lock(&att->lock);
+		err = put_attached(skb, att);
+		mutex_unlock(&att->lock);
+	}
+	dstb_attach_put(att);
+	return err ?: put_flag(skb, DST_A_VOLUME_SHARED, super->shared) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_FAILOVER_MS, READ_ONCE(vol->set.client.failover_ms)) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_STANDBYS, dstb_watch_standbys(&vol->set)) ?:
+	       put_flag(skb, DST_A_VOLUME_HAS_PRIMARY, !READ_ONCE(vol->set.client.dead)) ?:
+	       nla_put_string(skb, DST_A_VOLUME_PRIMARY, super->primary_host);
+}
+
+static int put_raw(struct sk_buff *skb, const struct dstb_attachment *att)
+{
+	const struct dstb_proxy *proxy = att->proxy;
+	bool open = dstb_proxy_is_open(proxy);
+
+	return nla_put_flag(skb, DST_A_VOLUME_RAW) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_STATE,
+			   open ? DST_VOLUME_STATE_ACTIVE : DST_VOLUME_STATE_DEGRADED) ?:
+	       nla_put_string(skb, DST_A_VOLUME_REASON, open ? "" : "node 0 is reconnecting") ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, get_capacity(proxy->disk)) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE,
+			   queue_logical_block_size(proxy->disk->queue)) ?:
+	       put_flag(skb, DST_A_VOLUME_WRITES_LOST, dstb_nodes_lost_writes(&proxy->set)) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_COPIES, 1) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_MIN_COPIES, 1) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_IN_SYNC_NODES, open) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_NR_NODES, 1);
+}
+
+static int put_standby(struct sk_buff *skb, const struct dstb_attachment *att)
+{
+	const struct dstb_super *super = att->super;
+	const struct dstb_volume_config *cfg = att->cfg;
+	bool served = !super->shared || (att->proxy && dstb_proxy_is_open(att->proxy));
+	u32 grace_ms = cfg->grace_given ? cfg->opts.grace_ms :
+					  dstb_default_grace_ms(super->label.record.copies);
+
+	return nla_put_u32(skb, DST_A_VOLUME_STATE, DST_VOLUME_STATE_STANDBY) ?:
+	       nla_put_string(skb, DST_A_VOLUME_REASON, att->reason) ?:
+	       nla_put_string(skb, DST_A_VOLUME_POLICY, super->policy) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_GRACE_MS, grace_ms) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, super->capacity) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE, super->block_size) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_COPIES, super->label.record.copies) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_NR_NODES, super->label.record.nr) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_NR_VOTES, super->label.record.nr) ?:
+	       nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, super->label.record.gen.index, 0) ?:
+	       nla_put_flag(skb, DST_A_VOLUME_METADATA) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_FAILOVER_MS, super->failover_ms) ?:
+	       put_flag(skb, DST_A_VOLUME_SHARED, super->shared) ?:
+	       put_flag(skb, DST_A_VOLUME_HAS_PRIMARY, att->standby.has_primary && served) ?:
+	       nla_put_string(skb, DST_A_VOLUME_PRIMARY, super->primary_host);
+}
+
+static int put_attachment(struct sk_buff *skb, struct dstb_attachment *att)
+{
+	guard(mutex)(&att->lock);
+	if (!att->super && !att->proxy)
+		return -ENODEV;
+	return nla_put_string(skb, DST_A_VOLUME_NAME, att->client.name) ?:
+	       nla_put(skb, DST_A_VOLUME_UUID, UUID_SIZE, &att->client.uuid) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_HELD, att->proxy ? READ_ONCE(att->proxy->nr_held) : 0) ?:
+	       dstb_netlink_put_options(skb, &att->cfg->opts) ?: put_attached(skb, att) ?:
+	       (att->super ? put_standby : put_raw)(skb, att);
+}
+
+/* Answers "volume-get" for a name that no running volume has. Returns @err without an answer. */
+int dstb_netlink_attachment_get(struct genl_info *info, int err)
+{
+	struct dstb_attachment *att = named(info);
+	struct sk_buff *reply;
+
+	if (!att)
+		return err;
+	info->extack->_msg = NULL;
+	NL_SET_BAD_ATTR(info->extack, NULL);
+	reply = dstb_netlink_reply_new(info);
+	err = reply ? put_attachment(reply, att) : -ENOMEM;
+	dstb_attach_put(att);
+	return dstb_netlink_reply_end(reply, info, err == -ENODEV ? -ENOENT : err);
+}
+
+/* Returns true if the dump has shown the volume of a primary. */
+static bool has_volume(const struct dstb_attachment *att)
+{
+	struct dstb_volume *vol = dstb_volume_get(att->client.net, att->client.name);
+	bool runs = vol && !percpu_ref_is_dying(&vol->users);
+
+	if (vol)
+		dstb_volume_put(vol);
+	return runs;
+}
+
+/* Continues a dump of volumes. */
+int dstb_netlink_dump_attachments(struct sk_buff *skb, struct netlink_callback *cb)
+{
+	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
+	struct dstb_attachment *att;
+	void *head;
+	int err = 0;
+
+	while (err != -EMSGSIZE && (att = dstb_attach_next(sock_net(skb->sk), ctx->object))) {
+		if (!has_volume(att)) {
+			head = dstb_netlink_dump_begin(skb, cb, DST_CMD_VOLUME_GET);
+			err = head ? put_attachment(skb, att) : -EMSGSIZE;
+			dstb_netlink_dump_end(skb, head, err);
+		}
+		if (err != -EMSGSIZE)
+			ctx->object = att->serial;
+		dstb_attach_put(att);
+	}
+	return err == -EMSGSIZE ? err : 0;
+}
+
+/* ---- nodes ---- */
+
+static int put_raw_node(struct sk_buff *skb, const struct dstb_attachment *att)
+{
+	struct dstb_proxy *proxy = att->proxy;
+	const struct dstb_node *node = proxy->node;
+	int err;
+
+	spin_lock_irq(&proxy->lock);
+	err = nla_put_string(skb, DST_A_NODE_REASON, proxy->why);
+	spin_unlock_irq(&proxy->lock);
+	return err ?: dstb_netlink_put_place(skb, &att->cfg->nodes[0]) ?:
+	       nla_put_u32(skb, DST_A_NODE_STATE,
+			   dstb_proxy_is_open(proxy) ? DST_NODE_STATE_IN_SYNC :
+						       DST_NODE_STATE_RECONNECTING) ?:
+	       nla_put_flag(skb, DST_A_NODE_NEEDED) ?: nla_put_flag(skb, DST_A_NODE_IN_SYNC) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_NODE_SIZE, get_capacity(proxy->disk)) ?:
+	       nla_put_u32(skb, DST_A_NODE_IN_FLIGHT, atomic_read(&node->stats.in_flight)) ?:
+	       nla_put_u64_64bit(skb, DST_A_NODE_ERRORS, atomic64_read(&node->stats.errors), 0) ?:
+	       nla_put_u64_64bit(skb, DST_A_NODE_READS, atomic64_read(&node->stats.reads), 0) ?:
+	       nla_put_u64_64bit(skb, DST_A_NODE_WRITES, atomic64_read(&node->stats.writes), 0) ?:
+	       nla_put_u64_64bit(skb, DST_A_NODE_DIGEST_ERRORS,
+				 atomic64_read(&node->stats.digest_errors), 0) ?:
+	       nla_put_u32(skb, DST_A_NODE_CONNECTIONS, dstb_node_connections(node)) ?:
+	       nla_put_u32(skb, DST_A_NODE_OUTAGES, READ_ONCE(node->health.outages)) ?:
+	       nla_put_u64_64bit(skb, DST_A_NODE_SINCE_MS, jiffies64_to_msecs(jiffies - att->since),
+				 0);
+}
+
+static enum dst_node_state recorded_state(const struct dstb_record *record, u32 i)
+{
+	if (dstb_record_in_sync(record, i) || dstb_record_is_witness(record, i))
+		return DST_NODE_STATE_IN_SYNC;
+	return dstb_record_is_stamped(record, i) ? DST_NODE_STATE_SYNCING : DST_NODE_STATE_OUTDATED;
+}
+
+/* Puts where member @i is, and its state. A member that this machine can't reach is reconnecting. */
+static int put_sight(struct sk_buff *skb, const struct dstb_attachment *att, u32 i)
+{
+	const struct dstb_record *record = &att->super->label.record;
+	const struct dstb_volume_config *cfg = att->cfg;
+	u32 found = cfg->nr_nodes, k;
+	const char *why = "its address is not known";
+
+	for (k = 0; k < cfg->nr_nodes && why; k++) {
+		if (cfg->nodes[k].id != record->entries[i].id)
+			continue;
+		found = k;
+		why = att->lookout ? att->lookout->nodes[k].why : "";
+		if (att->lookout && dstb_sight_super(att, k))
+			why = dstb_lookout_silence(att->lookout, k) == DSTB_NO_ANSWER ? "no answer" :
+											NULL;
+	}
+	return (found < cfg->nr_nodes ? dstb_netlink_put_place(skb, &cfg->nodes[found]) : 0) ?:
+	       nla_put_u32(skb, DST_A_NODE_STATE,
+			   why ? DST_NODE_STATE_RECONNECTING : recorded_state(record, i)) ?:
+	       nla_put_string(skb, DST_A_NODE_REASON, why ?: "");
+}
+
+static int put_member(struct sk_buff *skb, const struct dstb_attachment *att, u32 i)
+{
+	const struct dstb_record *record = &att->super->label.record;
+	const struct dstb_super_node *node = &att->super->nodes[i];
+	int err;
+
+	if (att->lookout)
+		mutex_lock(&att->lookout->lock);
+	err = put_sight(skb, att, i);
+	if (att->lookout)
+		mutex_unlock(&att->lookout->lock);
+	return err ?: nla_put(skb, DST_A_NODE_UUID, UUID_SIZE, node->uuid) ?:
+	       nla_put_u32(skb, DST_A_NODE_WEIGHT, node->weight) ?:
+	       nla_put_u32(skb, DST_A_NODE_ZONE, node->zone) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_NODE_SIZE, node->size) ?:
+	       put_flag(skb, DST_A_NODE_WITNESS, dstb_record_is_witness(record, i)) ?:
+	       put_flag(skb, DST_A_NODE_IN_SYNC, dstb_record_in_sync(record, i));
+}
+
+static int put_node(struct sk_buff *skb, const struct dstb_attachment *att, u32 i)
+{
+	struct nlattr *nest;
+
+	if (nla_put_string(skb, DST_A_VOLUME_NAME, att->client.name))
+		return -EMSGSIZE;
+	nest = nla_nest_start(skb, DST_A_VOLUME_NODE);
+	if (!nest || nla_put_u32(skb, DST_A_NODE_INDEX, i) ||
+	    nla_put_string(skb, DST_A_NODE_VOLUME, att->client.name) ||
+	    (att->super ? put_member(skb, att, i) : put_raw_node(skb, att)))
+		return -EMSGSIZE;
+	nla_nest_end(skb, nest);
+	return 0;
+}
+
+static int put_nodes(struct sk_buff *skb, struct netlink_callback *cb, struct dstb_attachment *att)
+{
+	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
+	void *head;
+	u32 nr;
+
+	guard(mutex)(&att->lock);
+	nr = att->super ? att->super->label.record.nr : !!att->proxy;
+	ctx->found = true;
+	for (; ctx->part < nr; ctx->part++) {
+		head = dstb_netlink_dump_begin(skb, cb, DST_CMD_NODE_GET);
+		if (dstb_netlink_dump_end(skb, head, !head || put_node(skb, att, ctx->part)))
+			return -EMSGSIZE;
+	}
+	return 0;
+}
+
+/* Continues a dump of nodes: of the volume @name, or of all. */
+int dstb_netlink_dump_attached_nodes(struct sk_buff *skb, struct netlink_callback *cb,
+				     const struct nlattr *name)
+{
+	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
+	struct dstb_attachment *att;
+	int err = 0;
+
+	while (!err && (att = dstb_attach_next(sock_net(skb->sk), ctx->object))) {
+		dstb_netlink_dump_next(ctx, att->serial);
+		if ((!name || !nla_strcmp(name, att->client.name)) && !has_volume(att))
+			err = put_nodes(skb, cb, att);
+		if (!err)
+			ctx->object = att->serial;
+		dstb_attach_put(att);
+	}
+	return err;
+}

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * What a volume needs for failover. The standbys themselves are in attach/.
+ */
+#include "volume/volume.h"
+
+#define MIN_VOTES	3
+
+static int check_export(const struct dstb_node_config *node, struct netlink_ext_ack *extack)
+{
+	if (dstb_node_export(node))
+		return 0;
+	return dstb_error(extack, -EINVAL,
+			  "with failover, other machines must reach each node. Export %s, and give it as export:NAME",
+			  node->path);
+}
+
+/**
+ * dstb_failover_home() - find the export through which a primary takes the requests of standbys
+ * @set:	the nodes of a volume
+ * @name:	gets its name, DSTB_EXPORT_NAME_LEN bytes; may be NULL
+ *
+ * Context: process.
+ * Return: true if an export of this machine has a copy.
+ */
+bool dstb_failover_home(const struct dstb_node_set *set, char *name)
+{
+	struct dstb_node *node;
+	bool found = false;
+	u32 i;
+
+	guard(rcu)();
+	for (i = 0; !found && (node = dstb_nodes_at(set, i)) && !node->config.witness; i++) {
+		spin_lock_irq(&node->lock);
+		found = node->config.path[0] && dstb_node_export(&node->config);
+		if (found && name)
+			strscpy(name, dstb_node_export(&node->config), DSTB_EXPORT_NAME_LEN);
+		spin_unlock_irq(&node->lock);
+	}
+	return found;
+}
+
+/**
+ * dstb_failover_check() - check that a volume can have a failover time
+ * @vol:	the volume; its table of nodes can't change
+ * @ms:		the failover time, or 0
+ * @shared:	each attached machine has its block device
+ * @extack:	gets the error message
+ *
+ * Context: process.
+ * Return: 0 or a negative errno.
+ */
+int dstb_failover_check(const struct dstb_volume *vol, u32 ms, bool shared,
+			struct netlink_ext_ack *extack)
+{
+	const struct dstb_node_set *set = &vol->set;
+	int err = 0;
+	u32 i;
+
+	if (!ms)
+		return shared ? dstb_error(extack, -EINVAL, "a shared volume needs --failover") : 0;
+	if (ms < DST_DISK_MIN_FAILOVER || ms > DST_DISK_MAX_FAILOVER)
+		return dstb_error(extack, -ERANGE, "the failover time must be %u to %u s",
+				  DST_DISK_MIN_FAILOVER / 1000, DST_DISK_MAX_FAILOVER / 1000);
+	if (set->nr_nodes < MIN_VOTES)
+		return dstb_error(extack, -EINVAL,
+				  "failover needs three votes, and the volume has %u. Add a witness",
+				  set->nr_nodes);
+	for (i = 0; i < set->nr_nodes && !err; i++)
+		err = check_export(&set->nodes[i]->config, extack);
+	if (!err && shared && !dstb_failover_home(set, NULL))
+		err = dstb_error(extack, -EINVAL,
+				 "the primary of a shared volume must have a copy. Give one node as export:NAME");
+	return err;
+}
+
+/* Checks the location of a new disk for a running volume. */
+int dstb_failover_check_node(const struct dstb_volume *vol, const struct dstb_node_config *node,
+			     struct netlink_ext_ack *extack)
+{
+	return vol->set.client.failover_ms ? check_export(node, extack) : 0;
+}
+
+/* Checks that a running volume can do without one of its nodes. */
+int dstb_failover_check_removal(const struct dstb_volume *vol, struct netlink_ext_ack *extack)
+{
+	if (!vol->set.client.failover_ms || vol->set.nr_nodes > MIN_VOTES)
+		return 0;
+	return dstb_error(extack, -EBUSY,
+			  "failover needs three votes. Add a node first, or use 'dstctl node replace'");
+}

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl volume attach, volume promote, volume demote
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "cmd/cmd.h"
+#include "disk/disk.h"
+
+#define SETTLE_MS	3000	/* for a new standby to hear from all nodes */
+#define SUCCESSOR_MS	8000	/* for another machine to take over */
+#define UDEV_READ_MS	3000
+#define SCAN_MS		500
+
+struct role {
+	const struct context *ctx;
+	json_t *volume;	/* its last status */
+};
+
+static bool read_role(struct role *role)
+{
+	json_t *volumes = running_status(role->ctx, role->ctx->args[0]);
+
+	json_decref(role->volume);
+	role->volume = json_incref(json_array_get(volumes, 0));
+	json_decref(volumes);
+	return role->volume;
+}
+
+static int is_settled(void *arg)
+{
+	struct role *role = arg;
+
+	if (!read_role(role))
+		return -refused(role->ctx);
+	return !json_is(role->volume, "state", "standby") || health_of(role->volume) == HEALTHY;
+}
+
+static int has_primary(void *arg)
+{
+	struct role *role = arg;
+
+	return read_role(role) ? json_flag(role->volume, "has_primary") : -refused(role->ctx);
+}
+
+/* Waits up to @ms for @check, and prints the role of this machine. Returns an exit status. */
+static int report_role(const struct context *ctx, int ms, int (*check)(void *arg), bool *reached)
+{
+	struct role role = { .ctx = ctx };
+	int result = wait_until(ctx, now_ms() + ms, check, &role);
+	char text[MESSAGE_SIZE];
+
+	*reached = result > 0;
+	if (result >= 0 && json_number(role.volume, "major"))
+		result = wait_for_link(ctx->args[0]) ? -1 : result;
+	else if (result >= 0)
+		result = update_links() ? -1 : result;
+	if (result >= 0 && ctx->json)
+		print_json(json_incref(role.volume));
+	else if (result >= 0)
+		printf("%s: %s\n", ctx->args[0], role_text(role.volume, text));
+	if (result >= 0 && json_is(role.volume, "state", "standby") &&
+	    *json_text(role.volume, "reason") && check == is_settled)
+		warn("warning: this machine can't take over now: %s",
+		     json_text(role.volume, "reason"));
+	json_decref(role.volume);
+	return result < 0 ? EXIT_REFUSED : 0;
+}
+
+int volume_attach(struct context *ctx)
+{
+	DST_OPTS(dst_volume_opts, opts);
+	const char *name = ctx->args[0];
+	struct dst_volume_spec *spec;
+	int i, status = 0, err;
+	bool settled;
+	size_t own;
+
+	if (!volume_options(ctx, &opts))
+		return EXIT_USAGE;
+	if (dst_volume_spec__new(ctx->dst, name, NULL, &opts, &spec))
+		return refused(ctx);
+	for (i = 1; i < ctx->nargs && !status; i++)
+		status = dst_volume_spec__add_node(spec, ctx->args[i], NULL) ? refused(ctx) : 0;
+	if (ctx->nargs < 2)
+		status = add_own_exports(ctx, name, spec, &own);
+	err = status ? 0 : dst_volume__attach(ctx->dst, spec, NULL);
+	dst_volume_spec__free(spec);
+	if (err == -ENXIO)
+		return refuse("no export of this machine is a node of volume %s. %s", name,
+			      "Give the address of one of its nodes");
+	if (err == -ENOPKG)
+		return refuse_with(ENOPKG, "%s. This machine can take over after '%s'",
+				   dst_handle__error(ctx->dst), "dstctl policy load FILE");
+	if (err || status)
+		return err ? refused(ctx) : status;
+	return report_role(ctx, SETTLE_MS, is_settled, &settled);
+}
+
+int volume_promote(struct context *ctx)
+{
+	bool reached;
+
+	if (dst_volume__promote(ctx->dst, ctx->args[0]))
+		return refused(ctx);
+	return report_role(ctx, 0, has_primary, &reached);
+}
+
+int volume_demote(struct context *ctx)
+{
+	DST_OPTS(dst_volume_demote_opts, opts, .force = option(ctx, "force"),
+		 .failed = option(ctx, "failed"));
+	int64_t end = now_ms() + (udev_runs() ? UDEV_READ_MS : SCAN_MS);
+	const char *name = ctx->args[0];
+	bool taken;
+	int err;
+
+	/* udev opens the device for a moment after each write, and the kernel after a takeover. */
+	while ((err = dst_volume__demote(ctx->dst, name, &opts)) == -EBUSY && now_ms() < end)
+		usleep(50 * 1000);
+	if (err)
+		return refused(ctx);
+	if (opts.force || opts.failed)
+		return report_role(ctx, 0, has_primary, &taken);
+	if (report_role(ctx, SUCCESSOR_MS, has_primary, &taken))
+		return EXIT_REFUSED;
+	return taken ? 0 :
+		       refuse("no standby has taken over yet. 'dstctl status' there says why. %s %s",
+			      "To take the volume back, run: dstctl volume promote", name);
+}

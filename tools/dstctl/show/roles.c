@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Describes the role of this machine in a volume with failover, and whether a failover is possible.
+ * All functions take a volume from volume_json(), with its "nodes" and "problems".
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "show/show.h"
+
+const char *role_text(const json_t *volume, char buf[static MESSAGE_SIZE])
+{
+	const char *primary = json_text(volume, "primary");
+	uintmax_t standbys = json_number(volume, "standbys");
+
+	if (!json_is(volume, "state", "standby"))
+		sprintf(buf, "primary, with %ju standby%s", standbys, standbys == 1 ? "" : "s");
+	else if (!json_flag(volume, "has_primary"))
+		strcpy(buf, "standby, and there is no primary");
+	else
+		sprintf(buf, "standby, the primary is %.64s", *primary ? primary : "another machine");
+	return buf;
+}
+
+/* Returns why no standby could take over if this primary failed now, or NULL. */
+static const char *why_no_failover(const json_t *volume)
+{
+	const json_t *nodes = json_object_get(volume, "nodes"), *node;
+	uint64_t votes = 0, copies = 0, missing = 0;
+	size_t i;
+
+	for (i = 0; (node = json_array_get(nodes, i)); i++) {
+		bool stays = !json_flag(node, "local") && node_works(node);
+
+		votes += stays || (!json_flag(node, "local") && json_is(node, "state", "syncing"));
+		copies += !json_flag(node, "witness");
+		missing += !json_flag(node, "witness") && !stays;
+	}
+	if (2 * votes <= json_array_size(nodes))
+		return "too few nodes of other machines work";
+	if (copies && missing >= json_number(volume, "copies"))
+		return "no other machine has a copy in sync";
+	return json_number(volume, "standbys") ? NULL : "no machine stands by";
+}
+
+/* Adds the problem "no-failover" to the volume of a primary. */
+void add_primary_problems(json_t *volume)
+{
+	const char *why = json_number(volume, "failover_ms") ? why_no_failover(volume) : NULL;
+	json_t *problem;
+
+	if (!why)
+		return;
+	problem = add_problem(json_object_get(volume, "problems"), "no-failover",
+			      "no failover is possible: %s%s", why,
+			      json_number(volume, "standbys") ? "" : ". On another machine, run");
+	if (!json_number(volume, "standbys"))
+		add_command(problem, "dstctl volume attach %s", json_text(volume, "name"));
+}
+
+/* Adds all problems to the volume of a standby. Only its primary can do something for a node. */
+void add_standby_problems(json_t *volume)
+{
+	const json_t *nodes = json_object_get(volume, "nodes"), *node;
+	json_t *problems = json_object_get(volume, "problems"), *problem;
+	const char *why = json_text(volume, "reason");
+	size_t i;
+
+	if (!json_flag(volume, "has_primary"))
+		add_problem(problems, "no-primary", "no primary is known here%s",
+			    *why ? "" : ". A standby takes over when the failover time has passed");
+	if (*why)
+		add_problem(problems, "no-failover", "this machine can't take over: %s", why);
+	if (json_number(volume, "held"))
+		add_problem(problems, "requests-wait", "requests that wait: %ju",
+			    (uintmax_t)json_number(volume, "held"));
+	for (i = 0; (node = json_array_get(nodes, i)); i++) {
+		if (!json_is(node, "state", "reconnecting"))
+			continue;
+		problem = add_problem(problems, "node-reconnecting",
+				      "node %zu (%s) can't be used from here%s%s", i,
+				      json_text(node, "where"), *json_text(node, "reason") ? ": " : "",
+				      json_text(node, "reason"));
+		json_object_set_new(problem, "node", json_integer((json_int_t)i));
+	}
+}
