@@ -1,0 +1,145 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# Each attached machine has the device of a shared volume, and its requests outlast the primary.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/machines
+
+# both_write: writers on a and b share one history. $on_a and $on_b are their processes.
+both_write() {
+	history_start "$(device a)" --size 8M --pause 20
+	on_a=$history_pid
+	background "$history" write "$(device b)" --log "$history_log" --join --size 8M --readers 1 --seed 99 --pause 20
+	on_b=$background
+	sleep 1
+}
+# ends PID: these writers have had no error
+ends() { history_pid=$1 history_stop; }
+
+# slowest MACHINE: writes there every 10 ms, and keeps the longest wait in $BATS_TEST_TMPDIR/slowest.MACHINE
+slowest() {
+	local dev begin took worst=0
+	dev=$(device "$1")
+	while begin=${EPOCHREALTIME/./} && dd if=/dev/zero of="$dev" bs=4k count=1 seek=3001 oflag=direct status=none; do
+		took=$(((${EPOCHREALTIME/./} - begin) / 1000))
+		[ $took -le $worst ] || { worst=$took; echo $worst > "$BATS_TEST_TMPDIR/slowest.$1"; }
+		sleep 0.02
+	done
+	echo 999999 > "$BATS_TEST_TMPDIR/slowest.$1"
+}
+
+@test "two machines write at once, and the copies are equal" {
+	cluster --shared
+	equal "write cache" "$(< "/sys/block/$(basename "$(device b)")/queue/write_cache")" "write through"
+	both_write
+	ends "$on_a"
+	ends "$on_b"
+	history_check "$(device a)"
+	history_check "$(device b)"
+	copies_equal
+}
+
+@test "the standby goes on without an error when the primary dies" {
+	cluster --shared
+	both_write
+	power_off a
+	becomes b primary 12
+	history_goes_on 1
+	boot a
+	ns=b in_sync v
+	retry 10 writes_on a
+	ends "$on_b"
+	history_check "$(device a)"
+	copies_equal
+}
+
+@test "the primary goes on when the standby or the witness dies" {
+	cluster --shared
+	both_write
+	power_off w
+	sleep 12
+	writes_on b
+	boot w
+	all_well a b
+	power_off b
+	writes_on a
+	ends "$on_a"
+	history_check "$(device a)"
+}
+
+@test "a primary that is cut off keeps its device, and its requests end at the next primary" {
+	cluster --shared
+	both_write
+	isolate a
+	becomes b primary 12
+	tells a "requests that wait"
+	sleep 2
+	reconnect a
+	writes_on a
+	ns=b in_sync v
+	ends "$on_a"
+	ends "$on_b"
+	history_check "$(device a)"
+	copies_equal
+}
+
+@test "a reset of its connections does not harm a standby" {
+	local n
+	cluster --shared
+	both_write
+	for n in 1 2 3 4 5; do kill_connections b 7700; sleep 0.$((2 * n - 1)); done
+	writes_on b
+	ends "$on_a"
+	ends "$on_b"
+	has_role a primary
+	history_check "$(device b)"
+}
+
+@test "promote and demote move the role while the device is open, and requests wait less than a second" {
+	local m
+	cluster --shared
+	both_write
+	background slowest a
+	background slowest b
+	for m in b a b; do
+		on $m volume promote v
+		has_role $m primary
+		sleep 1
+	done
+	on b volume demote v
+	has_role a primary
+	sleep 1
+	echo "# longest waits: $(< "$BATS_TEST_TMPDIR/slowest.a") and $(< "$BATS_TEST_TMPDIR/slowest.b") ms" >&3
+	for m in a b; do [ "$(< "$BATS_TEST_TMPDIR/slowest.$m")" -lt 1000 ]; done
+	ends "$on_a"
+	ends "$on_b"
+	history_check "$(device b)"
+}
+
+@test "a machine without a copy uses a shared volume, and never becomes its primary" {
+	machines a b c w
+	refused "must have a copy" on c volume create v --policy mirror "$(at a)" "$(at b)" --witness "$(at w)" --failover 10 --shared
+	on a volume create v --policy mirror export:a "$(at b)" --witness "$(at w)" --failover 10 --shared
+	on b volume attach v
+	on c volume attach v "$(at w)"
+	ns=a in_sync v
+	history_start "$(device c)" --size 8M --pause 20
+	refused "no export of this machine has a copy" on c volume promote v
+	refused "in use" on c volume stop v
+	power_off a
+	becomes b primary 12
+	history_goes_on 2
+	history_stop
+	history_check "$(device b)"
+}
+
+@test "a stop by force ends the requests that wait for a primary" {
+	cluster --shared
+	both_write
+	power_off a w
+	sleep 15
+	kill -0 "$on_b"
+	on b volume stop v --force
+	retry 5 not kill -0 "$on_b" 2> /dev/null
+}
