@@ -150,6 +150,27 @@ static void stop_old_primaries(void)
 	}
 }
 
+static bool is_ready(unsigned int m)
+{
+	struct status status = volume_status(m);
+
+	return status.there ||
+	       (status.info.attached && status.info.has_primary && !load_runs_on(m));
+}
+
+/* Each other machine must stand by again, and its requests must have ended. */
+static void wait_for_standbys(void)
+{
+	double limit = now() + volume_patience();
+	unsigned int m;
+
+	for (m = 0; m < MACHINES && volume.failover_ms; m++)
+		for (; !is_ready(m); pass_time(STEP))
+			if (now() > limit)
+				finding("machine %u does not stand by, although all faults have ended",
+					m);
+}
+
 static bool is_in_sync(const struct status *status)
 {
 	return status->there && status->in_sync == volume_members() &&
@@ -281,7 +302,7 @@ static void check_history(void)
 	if (accept_loss())
 		return;
 	/* Writes that were not flushed may be lost only after a crash or a reported error. */
-	opt.flushed = volume.cache && (volume.crashed || log_has('E'));
+	opt.flushed = volume.cache && !volume.shared && (volume.crashed || log_has('E'));
 	if (!log_has('A') || (opt.flushed && !log_has('G'))) {
 		say("nothing was written");
 		return;
@@ -399,7 +420,8 @@ static bool check_with_faults(void)
 	if (oracle_may_refuse())
 		return false;
 	/* A sector may be readable only on a faulty disk. */
-	if (!oracle_may_lose_sectors())
+	/* The writes of a shared volume wait for as long as their machine is cut off. */
+	if (!oracle_may_lose_sectors() && !(volume.shared && load_runs()))
 		check_history();
 	return true;
 }
@@ -418,6 +440,7 @@ static void check_without_faults(unsigned int round)
 	}
 	stop_old_primaries();
 	wait_until_in_sync();
+	wait_for_standbys();
 	check_history();
 	if (oracle_has_spots()) {
 		operator_did((unsigned int)volume.home, "volume scrub", volume_scrub, 0, 0);

@@ -264,7 +264,8 @@ static bool power_cut(struct event *e)
 		return false;
 	say("%u: machine %u loses power", e->id, m);
 	switch_off(m);
-	if (volume.home == (int)m && (e->c % 2 || e->stays) && home_is_possible(next))
+	if (volume.home == (int)m && (e->c % 2 || e->stays) && home_is_possible(next) &&
+	    !volume.failover_ms)
 		home_move(next, false);
 	return true;
 }
@@ -372,7 +373,8 @@ static bool taken_over(struct event *e)
 	say("%u: machine %u is disconnected, machine %u takes the volume over", e->id, m, next);
 	e->a = m;
 	change_machine(e, 1);
-	home_move(next, false);
+	if (!volume.failover_ms)
+		home_move(next, false);
 	return true;
 }
 
@@ -380,7 +382,7 @@ static bool taken_over(struct event *e)
 static void old_one_returns(struct event *e)
 {
 	change_machine(e, -1U);
-	if (e->c % 2 && volume.home != (int)e->a && home_is_possible(e->a))
+	if (e->c % 2 && volume.home != (int)e->a && home_is_possible(e->a) && !volume.failover_ms)
 		operator_does(e->a, KILL, volume_kill, 0, 0);
 }
 
@@ -392,9 +394,13 @@ static bool challenged(struct event *e)
 
 	for (i = 0; i < 1 + e->a % 2; i++) {
 		m = other_machine((unsigned int)volume.home, e->b + i);
+		if (volume.failover_ms && is_on(m)) {
+			say("%u: machine %u is promoted", e->id, m);
+			operator_does(m, ROLE, standby_promote, 0, 0);
+		}
 		ms = 4U << random_next(&random) % 7;
 		ms = random_next(&random) % 3 ? ms + (unsigned int)(random_next(&random) % ms) : 0;
-		if (!home_is_possible(m))
+		if (!home_is_possible(m) || volume.failover_ms)
 			continue;
 		say(ms ? "%u: machine %u tries a takeover, and is killed after %u ms" :
 			 "%u: machine %u tries a takeover", e->id, m, ms);
@@ -497,6 +503,12 @@ static bool moved(struct event *e)
 
 	if (!volume.status.there || !home_is_possible(next))
 		return false;
+	if (volume.failover_ms) {
+		say("%u: machine %u is demoted", e->id, m);
+		if (!volume.shared)
+			load_leave();
+		return on_home(ROLE, standby_demote, 0);
+	}
 	say("%u: the volume moves from machine %u to machine %u", e->id, m, next);
 	home_move(next, true);
 	return true;
@@ -574,7 +586,8 @@ static bool node_is_removed(struct event *e)
 {
 	unsigned int node = e->a % volume.nr_disks;
 
-	if (!may_change() || volume.nr_disks < 3)
+	/* Failover needs three votes. */
+	if (!may_change() || volume.nr_disks < 3 || (volume.failover_ms && !volume.witness))
 		return false;
 	say("%u: node %u is removed", e->id, node);
 	return change(node_remove, node, 0);
@@ -626,7 +639,8 @@ static void split_brain(struct event *e)
 {
 	unsigned int disk = some_copy(e), m = machine_of(disk);
 
-	if (volume.home == (int)m || claims[m].has_volume || !home_is_possible(m))
+	if (volume.home == (int)m || claims[m].has_volume || !home_is_possible(m) ||
+	    (volume.shared && load_runs_on(m)))
 		return;
 	say("%u: disk %u is assembled alone", e->id, disk);
 	oracle_fork(disk);

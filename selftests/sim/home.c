@@ -192,6 +192,11 @@ void home_watch(void)
 {
 	unsigned int m;
 
+	if (volume.failover_ms) {
+		standby_watch();
+		read_status();
+		return;
+	}
 	for (m = 0; m < MACHINES; m++) {
 		if (claims[m].runs && !operator_runs_on(m, ASSEMBLE))
 			end_claim(m);

@@ -154,6 +154,12 @@ void oracle_spot(unsigned int disk)
 	set.spotted |= BIT(disk);
 }
 
+void oracle_takeover(void)
+{
+	contested = true;
+	oracle_disturb();
+}
+
 void oracle_change(void)
 {
 	changing = true;
@@ -219,7 +225,7 @@ static bool is_calm(const struct status *status, unsigned int works)
 static void watch_limits(unsigned int m)
 {
 	unsigned int misleading = (set.rolled_back | set.forked) & volume_members(), disk;
-	bool assembles = claims[m].runs;
+	bool assembles = claims[m].runs || claims[m].stands_by;
 
 	if (!misleading)
 		return;
@@ -275,7 +281,7 @@ static void watch_intact(unsigned int stores)
 
 	for (i = 0; i < volume.nr_disks; i++) {
 		disk = volume.disks[i];
-		if ((stores & ~BIT(disk) && (volume.probed || load_runs_on(volume.home))) ||
+		if ((stores & ~BIT(disk) && (volume.probed || load_runs())) ||
 		    volume.status.states[i] == DST_NODE_STATE_SYNCING)
 			set.intact &= ~BIT(disk);
 	}
@@ -310,6 +316,15 @@ void oracle_watch(void)
 	for (m = 0; m < MACHINES; m++)
 		if (claims[m].runs || (claims[m].has_volume && !claims[m].fenced))
 			stores |= watch_writer(m) & volume_copies();
+	/* A standby claims the volume unseen. */
+	for (m = 0; m < MACHINES && !(status->there && has_half(status->steady & works)); m++) {
+		if (!claims[m].stands_by || (!has_majority(storing(m)) && !changing))
+			continue;
+		watch_limits(m);
+		stores |= storing(m) & volume_copies();
+		contested = true;
+		set.sure = 0;
+	}
 	set.holders = (set.sure ?: set.holders) | stores;
 	/* An assembly may find that a copy is behind another one. */
 	if (home_is_claimed())
@@ -353,6 +368,8 @@ const char *oracle_may_refuse(void)
 
 	if (!volume_is_mirror())
 		return works == volume_members() && !doubtful ? NULL : "a disk is faulty";
+	if (volume.failover_ms && !runs && !standby_may_be_primary((unsigned int)volume.home))
+		return "this machine can't be the primary";
 	if (doubtful)
 		return "the last copy in sync may be destroyed";
 	if (changing || excuse)

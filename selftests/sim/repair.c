@@ -88,12 +88,13 @@ static void stop_everywhere(void)
 
 	volume.by_hand = true;
 	volume.crashed = true;
+	operator_gives_up(ATTACH);
 	operator_gives_up(ASSEMBLE);
 	while (home_is_claimed())
 		pass_time(0.5);
 	for (m = 0; m < MACHINES; m++) {
 		load_abandon(m);
-		if (volume_status(m).there)
+		if (volume_status(m).info.sz)
 			operator_did(m, KILL, volume_kill, 0, 0);
 		claims[m].has_volume = false;
 	}

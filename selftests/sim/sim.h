@@ -34,6 +34,8 @@
 #define RESET "connection reset"
 #define BOOT "export add"
 #define RESTART "export remove and add"
+#define ATTACH "volume attach"
+#define ROLE "volume promote or demote"
 #define PAUSE "export suspend and resume"
 
 /* Returns the size of a set of disks. Such a set has BIT(disk) for each of them. */
@@ -75,7 +77,7 @@ bool disk_is_dead(unsigned int disk);
 /* ---- status.c: any volume, by its name ---- */
 
 struct status {
-	bool there;
+	bool there; /* not on a standby */
 	struct dst_volume_info info; /* without the strings */
 	unsigned int nr_nodes;
 	unsigned int states[DISKS];
@@ -209,6 +211,8 @@ struct volume {
 	unsigned int grace_ms;
 	unsigned int io_timeout_ms;
 	unsigned int connections;
+	unsigned int failover_ms;
+	bool shared;
 	bool cache; /* disks have volatile caches */
 	bool discards; /* the load includes discards */
 	unsigned int writers;
@@ -258,6 +262,7 @@ void volume_confirm_loss(void);
 /* Starts the load when the volume is there, and checks how it ended. Call this often. */
 void load_watch(void);
 bool load_runs_on(unsigned int m);
+bool load_runs(void);
 /* Kills the load of a machine, and does not wait for its requests. */
 void load_abandon(unsigned int m);
 /* Asks the load to stop, and does not wait. */
@@ -269,6 +274,7 @@ void load_leave(void);
 struct claim {
 	bool runs;
 	bool has_volume;
+	bool stands_by;
 	bool fenced; /* that volume knows that it has lost. Not kept for the home */
 	bool had_votes; /* at some time it could reach a quorum */
 	bool had_trouble; /* a fault or a rival could make it fail after its first record */
@@ -294,6 +300,16 @@ void home_challenge(unsigned int m, unsigned int kill_ms);
 /* Reads volume.status and the members, and assembles the volume if necessary. */
 void home_watch(void);
 
+/* ---- standby.c: a volume with failover ---- */
+
+command_fn standby_promote;
+command_fn standby_demote;
+/* Returns true if faults or commands may have made the primary step down lately. */
+bool standby_may_have_stepped_down(void);
+bool standby_may_be_primary(unsigned int m);
+/* Attaches the machines, and finds the home. */
+void standby_watch(void);
+
 /* ---- oracle.c: what DST owes, given the faults so far ---- */
 
 enum { ROT_SUPER_0 = 1, ROT_SUPER_1 = 2, ROT_BITMAP = 4 };
@@ -306,6 +322,7 @@ void oracle_fork(unsigned int disk);
 void oracle_rot(unsigned int disk, unsigned int parts);
 void oracle_power_cut(unsigned int disk);
 void oracle_spot(unsigned int disk);
+void oracle_takeover(void); /* by a standby */
 void oracle_change(void); /* of the members */
 void oracle_forced(unsigned int disks); /* --degraded or --rescue has assembled these */
 void oracle_repaired(void); /* all members are in sync, and their data is checked */

@@ -12,7 +12,7 @@ static int see_volume(const struct dst_volume_info *info, void *arg)
 {
 	struct status *status = arg;
 
-	status->there = true;
+	status->there = info->state != DST_VOLUME_STATE_STANDBY;
 	status->info = *info;
 	return 0;
 }

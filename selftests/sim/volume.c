@@ -107,6 +107,22 @@ bool volume_copies_region(const struct status *status)
 	return waiting > 0;
 }
 
+/* Half of the volumes with three votes have failover, and half of those are shared. */
+static void draw_failover(u64 seed)
+{
+	u64 random = random_start(seed, 1002);
+
+	if (!volume_is_mirror() || count(volume_members()) < 3 || random_next(&random) % 2)
+		return;
+	volume.failover_ms = random_next(&random) % 2 ? 10000 : 15000;
+	volume.shared = random_next(&random) % 2;
+	if (volume.shared) {
+		volume.home %= (int)volume.nr_disks;
+		volume.discards = false;
+	}
+	say("failover after %u ms%s", volume.failover_ms, volume.shared ? ", shared" : "");
+}
+
 void volume_draw(u64 seed)
 {
 	u64 random = random_start(seed, 1000);
@@ -160,6 +176,7 @@ void volume_draw(u64 seed)
 		say("each export serves a linear volume on its disk");
 	volume.data_digest = !(random_next(&random) % 4);
 	volume.mebibytes = random_next(&random) % 6 ? 4 : 16;
+	draw_failover(seed);
 	say("%u MiB on a disk%s", volume.mebibytes, volume.data_digest ? ", data digests" : "");
 }
 
@@ -189,7 +206,8 @@ double volume_patience(void)
 	/* With min_copies, requests wait for a resync. */
 	for (i = 0; i < ARRAY_SIZE(delays); i++)
 		ms += delays[i].ms * (i == REGION ? 2 * volume.mebibytes : 10);
-	return 40 + ms / 1000.0;
+	/* A claim that fails is repeated after some seconds. */
+	return 40 + (ms + 3 * volume.failover_ms) / 1000.0;
 }
 
 const char *where(unsigned int m, unsigned int disk)
@@ -209,7 +227,8 @@ int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, 
 	DST_OPTS(dst_volume_opts, opts, .connections = volume.connections,
 		 .io_timeout_ms = volume.io_timeout_ms, .has_grace = true,
 		 .grace_ms = volume.grace_ms, .checksum = volume.checksum,
-		 .data_digest = volume.data_digest);
+		 .data_digest = volume.data_digest, .shared = create && volume.shared,
+		 .failover_ms = create ? volume.failover_ms : 0);
 	DST_OPTS(dst_node_opts, witness, .witness = create);
 	unsigned int i;
 	int err;
@@ -354,6 +373,16 @@ static void log_loss(void)
 	fclose(log);
 }
 
+/* Returns true if the machine may have lost its device. That of a shared volume stays. */
+static bool may_fail(int m, const struct status *status)
+{
+	if (volume.shared)
+		return false;
+	if (volume.failover_ms)
+		return m != volume.home || standby_may_have_stepped_down();
+	return m != volume.home || (is_fenced(status) && oracle_may_be_fenced());
+}
+
 /* Returns whether it has ended. An error that nothing explains is a finding. */
 static bool ended(struct load *l)
 {
@@ -371,8 +400,8 @@ static bool ended(struct load *l)
 	if (operator_runs_on((unsigned int)l->m, STOP) &&
 	    (status_now.there ? status_now.info.writes_lost : volume.errors))
 		log_loss();
-	if (status && !volume.errors && l->life == machines[l->m].lives && l->m == volume.home &&
-	    !(is_fenced(&status_now) && oracle_may_be_fenced()))
+	if (status && !volume.errors && l->life == machines[l->m].lives &&
+	    !may_fail(l->m, &status_now))
 		finding("a request failed on machine %d", l->m);
 	return true;
 }
@@ -401,12 +430,40 @@ void load_abandon(unsigned int m)
 	}
 }
 
+/*
+ * Two machines write to a shared volume. A run of the history may begin only when no write of an
+ * earlier one can land, and it has room for one run that joins it.
+ */
+static void watch_both(void)
+{
+	static unsigned int turn;
+	static bool alone;
+	unsigned int m = ++turn % MACHINES;
+	struct status status;
+
+	if (volume.idle || joined.pid || (load.pid && (!alone || load.m == (int)m)) ||
+	    !machines[m].on || operator_runs_on(m, FORK))
+		return;
+	status = volume_status(m);
+	if (!status.info.major || !status.info.has_primary ||
+	    (!load.pid && (!volume.status.there || oracle_may_refuse())))
+		return;
+	if (volume.status.info.writes_lost && !load.pid)
+		volume_confirm_loss();
+	alone = !load.pid;
+	load_start(alone ? &load : &joined, (int)m, &status, !alone);
+}
+
 void load_watch(void)
 {
 	const struct status *status = &volume.status;
 
 	ended(&load);
 	ended(&joined);
+	if (volume.shared) {
+		watch_both();
+		return;
+	}
 	if (volume.idle || !status->there || is_fenced(status) ||
 	    load_runs_on((unsigned int)volume.home))
 		return;
@@ -443,6 +500,11 @@ int volume_scrub(struct dst_handle *dst, unsigned int a, unsigned int b)
 bool load_runs_on(unsigned int m)
 {
 	return (load.pid && load.m == (int)m) || (joined.pid && joined.m == (int)m);
+}
+
+bool load_runs(void)
+{
+	return load.pid || joined.pid;
 }
 
 void load_leave(void)

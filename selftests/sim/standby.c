@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * sim: a volume with failover. The operator only attaches each machine, and never types a takeover.
+ * The home is the machine that became the primary last. Without a primary, it is one that owes it.
+ */
+#include <errno.h>
+
+#include "sim.h"
+
+#define SECURE 3 /* seconds after which a healthy majority must keep a primary in its role */
+#define AFTERMATH 20 /* so long after that has ended, the primary may still step down */
+
+static double secure_since, insecure_at = -AFTERMATH;
+
+static int attach(struct dst_handle *dst, unsigned int m, unsigned int unused)
+{
+	struct dst_volume_spec *spec = NULL;
+	int err = volume_spec_new(dst, m, volume_members(), false, &spec) ?:
+		  dst_volume__attach(dst, spec, NULL);
+
+	(void)unused;
+	dst_volume_spec__free(spec);
+	if (err)
+		sleep_until(now() + 2);
+	return err;
+}
+
+int standby_promote(struct dst_handle *dst, unsigned int a, unsigned int b)
+{
+	(void)a;
+	(void)b;
+	return dst_volume__promote(dst, VOLUME);
+}
+
+/* If no standby takes over, the operator takes the volume back, as dstctl advises. */
+int standby_demote(struct dst_handle *dst, unsigned int a, unsigned int b)
+{
+	double limit = now() + 10;
+	int err;
+
+	while ((err = dst_volume__demote(dst, VOLUME, NULL)) == -EBUSY && now() < limit)
+		sleep_until(now() + 0.1);
+	if (err)
+		return err;
+	for (limit = now() + 8; now() < limit; sleep_until(now() + 0.5))
+		if (status_of(dst, VOLUME).info.has_primary)
+			return 0;
+	return standby_promote(dst, a, b);
+}
+
+bool standby_may_have_stepped_down(void)
+{
+	return volume.failover_ms && now() < insecure_at + AFTERMATH;
+}
+
+static bool has_own_copy(unsigned int m)
+{
+	return volume_copies() & (BIT(m) | BIT(m + MACHINES));
+}
+
+bool standby_may_be_primary(unsigned int m)
+{
+	return machines[m].on && (!volume.shared || has_own_copy(m));
+}
+
+/* Returns true if more than half of the nodes, with a copy, work for the primary. */
+static bool is_secure(void)
+{
+	unsigned int works = volume.status.steady & oracle_healthy();
+
+	return volume.status.there && !is_fenced(&volume.status) && works & volume_copies() &&
+	       2 * count(works) > count(volume_members()) && !operator_runs(ROLE) &&
+	       !operator_runs(CHANGE) && !operator_runs(FORK) && !oracle_excuse() &&
+	       standby_may_be_primary((unsigned int)volume.home) &&
+	       machine_exports((unsigned int)volume.home);
+}
+
+static void watch_machine(unsigned int m, bool secure)
+{
+	struct status status = machines[m].on ? volume_status(m) : (struct status){ 0 };
+	bool has = status.there && !operator_runs_on(m, FORK);
+	struct claim *claim = &claims[m];
+
+	if (claim->has_volume && (!has || (is_fenced(&status) && !claim->fenced))) {
+		say("machine %u is no longer the primary", m);
+		if ((int)m == volume.home && secure && now() > secure_since + SECURE)
+			finding("a primary that kept its majority was displaced");
+		volume.crashed = true;
+	}
+	if (has && !claim->has_volume) {
+		say("machine %u is the primary", m);
+		if (secure && now() > secure_since + SECURE)
+			finding("machine %u has displaced a primary that kept its majority", m);
+		if (!volume.shared)
+			load_abandon(m);
+		claim->since = now();
+		volume.home = (int)m;
+		volume.crashed = true;
+		oracle_takeover();
+	}
+	claim->has_volume = has;
+	claim->fenced = is_fenced(&status);
+	claim->runs = false;
+	claim->stands_by = status.info.attached && !status.there;
+	if (machines[m].on && !status.info.attached && !status.there && !volume.by_hand &&
+	    machine_exports(m) && !operator_runs_on(m, ATTACH) && home_is_possible(m))
+		operator_does(m, ATTACH, attach, m, 0);
+}
+
+/* Prefers a machine that has the volume. Otherwise looks for a standby that must take over. */
+static void choose_home(void)
+{
+	int old = volume.home;
+	unsigned int m;
+
+	if (claims[old].has_volume && !claims[old].fenced)
+		return;
+	for (m = 0; m < MACHINES; m++) {
+		volume.home = (int)m;
+		if (claims[m].has_volume && !claims[m].fenced)
+			return;
+	}
+	volume.status = (struct status){ 0 };
+	for (m = 0; m < MACHINES; m++) {
+		volume.home = (old + (int)m) % MACHINES;
+		if (!oracle_may_refuse())
+			return;
+	}
+	volume.home = old;
+}
+
+void standby_watch(void)
+{
+	bool secure = is_secure();
+	unsigned int m;
+
+	if (!secure)
+		secure_since = insecure_at = now();
+	for (m = 0; m < MACHINES; m++)
+		watch_machine(m, secure);
+	choose_home();
+}
