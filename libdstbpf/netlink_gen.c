@@ -113,6 +113,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_LOST, "lost", NULL },
 	{ DST_A_VOLUME_LOST_OFFSET, "lost-offset", NULL },
 	{ DST_A_VOLUME_LOST_LENGTH, "lost-length", NULL },
+	{ DST_A_VOLUME_SAME_DISK, "same-disk", NULL },
 	{ DST_A_VOLUME_UNATTENDED, "unattended", NULL },
 	{ DST_A_VOLUME_KEY, "key", NULL },
 	{ DST_A_VOLUME_FAILOVER_MS, "failover-ms", NULL },

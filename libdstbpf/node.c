@@ -129,10 +129,16 @@ int dst_node__resolve(struct dst_handle *handle, const char *volume, uint32_t in
 	return change_node(handle, DST_CMD_NODE_RESOLVE, volume, index);
 }
 
+struct place_flags {
+	bool witness;
+	bool overwrite;
+	bool same_disk;
+};
+
 /* Sends a request with the place of a node. @index is NULL for a new node. */
 static int change_place(struct dst_handle *handle, uint8_t cmd, const char *volume,
 			const uint32_t *index, const char *where,
-			const struct dst_node_add_opts *opts, struct dsti_answer *answer)
+			const struct place_flags *opts, struct dsti_answer *answer)
 {
 	struct dsti_place place;
 	struct nlattr *nest;
@@ -155,6 +161,8 @@ static int change_place(struct dst_handle *handle, uint8_t cmd, const char *volu
 		mnl_attr_nest_end(nlh, nest);
 		if (opts->overwrite)
 			mnl_attr_put(nlh, DST_A_VOLUME_OVERWRITE, 0, NULL);
+		if (opts->same_disk)
+			mnl_attr_put(nlh, DST_A_VOLUME_SAME_DISK, 0, NULL);
 		err = dsti_talk(handle, nlh, answer);
 	}
 	dst_addr__free(place.addr);
@@ -170,7 +178,8 @@ int dst_node__replace(struct dst_handle *handle, const char *volume, uint32_t in
 	if (err)
 		return err;
 	return change_place(handle, DST_CMD_NODE_REPLACE, volume, &index, where,
-			    &(struct dst_node_add_opts){ .overwrite = known.overwrite }, NULL);
+			    &(struct place_flags){ .overwrite = known.overwrite,
+						   .same_disk = known.same_disk }, NULL);
 }
 
 static uint32_t added_index(const struct dsti_answer *answer)
@@ -193,7 +202,9 @@ int dst_node__add(struct dst_handle *handle, const char *volume, const char *whe
 
 	err = dsti_opts(handle, opts, &known, DSTI_KNOWN(dst_node_add_opts));
 	if (!err)
-		err = change_place(handle, DST_CMD_NODE_ADD, volume, NULL, where, &known, &answer);
+		err = change_place(handle, DST_CMD_NODE_ADD, volume, NULL, where,
+				   &(struct place_flags){ .witness = known.witness,
+							  .overwrite = known.overwrite }, &answer);
 	if (!err && index)
 		*index = answer.len ? added_index(&answer) : 0;
 	free(answer.buf);

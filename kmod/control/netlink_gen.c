@@ -166,10 +166,11 @@ static const struct nla_policy dstb_node_resume_nl_policy[DST_A_VOLUME_NODE + 1]
 };
 
 /* DST_CMD_NODE_REPLACE - do */
-static const struct nla_policy dstb_node_replace_nl_policy[DST_A_VOLUME_OVERWRITE + 1] = {
+static const struct nla_policy dstb_node_replace_nl_policy[DST_A_VOLUME_SAME_DISK + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
 	[DST_A_VOLUME_OVERWRITE] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_SAME_DISK] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_NODE_RESOLVE - do */
@@ -375,7 +376,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_node_replace_doit,
 		.policy		= dstb_node_replace_nl_policy,
-		.maxattr	= DST_A_VOLUME_OVERWRITE,
+		.maxattr	= DST_A_VOLUME_SAME_DISK,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{

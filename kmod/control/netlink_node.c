@@ -177,7 +177,7 @@ struct node_job {
 	int (*change)(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      struct netlink_ext_ack *extack);
 	struct dstb_node_config cfg; /* for a replace: the new disk */
-	bool overwrite; /* for a replace: accept a disk that is not blank */
+	enum dstb_accept accept; /* for a replace */
 	struct netlink_ext_ack extack;
 	int err;
 };
@@ -195,10 +195,17 @@ static void job_fn(void *arg)
 	if (job->change)
 		job->err = job->change(job->vol, job->ref, &job->extack);
 	else
-		job->err = dstb_node_replace(job->vol, job->ref, &job->cfg, job->overwrite,
+		job->err = dstb_node_replace(job->vol, job->ref, &job->cfg, job->accept,
 					     &job->extack);
 	dstb_netlink_put_volume(job->vol);
 	job_put(job);
+}
+
+static enum dstb_accept parse_accept(struct nlattr **attrs)
+{
+	if (attrs[DST_A_VOLUME_SAME_DISK])
+		return DSTB_ACCEPT_OWN;
+	return attrs[DST_A_VOLUME_OVERWRITE] ? DSTB_ACCEPT_ANY : DSTB_ACCEPT_BLANK;
 }
 
 /* A NULL @change replaces the node. The job holds the volume, and outlives a killed caller. */
@@ -227,7 +234,7 @@ static int run_job(struct genl_info *info,
 	job->change = change;
 	/* For the other commands, info->attrs is too short for this index. */
 	if (!change)
-		job->overwrite = nla_get_flag(info->attrs[DST_A_VOLUME_OVERWRITE]);
+		job->accept = parse_accept(info->attrs);
 	err = dstb_run_killable(genl_info_net(info), job_fn, job);
 	if (!err) {
 		err = job->err;

@@ -227,6 +227,7 @@ struct workqueue_struct *dstb_wq;
 struct workqueue_struct *dstb_watch_wq;
 struct workqueue_struct *dstb_digest_wq;
 struct workqueue_struct *dstb_queue_wq;
+struct workqueue_struct *dstb_lookup_wq;
 /* For dstb_run_killable(). Its work may wait for anything, so reclaim must not depend on it. */
 static struct workqueue_struct *run_wq;
 
@@ -297,7 +298,7 @@ int dstb_run_killable(struct net *net, void (*fn)(void *arg), void *arg)
 void dstb_workqueues_exit(void)
 {
 	struct workqueue_struct *all[] = {
-		run_wq, dstb_queue_wq, dstb_digest_wq, dstb_watch_wq, dstb_wq,
+		dstb_lookup_wq, run_wq, dstb_queue_wq, dstb_digest_wq, dstb_watch_wq, dstb_wq,
 	};
 	u32 i;
 
@@ -320,5 +321,7 @@ int dstb_workqueues_init(void)
 	dstb_queue_wq = alloc_workqueue("dstb_queue", WQ_PERCPU | WQ_MEM_RECLAIM, 0);
 	/* At shutdown all volumes stop at once, and each may wait for a dead machine. */
 	run_wq = alloc_workqueue("dstb_run", WQ_UNBOUND, WQ_MAX_ACTIVE);
-	return dstb_wq && dstb_watch_wq && dstb_digest_wq && dstb_queue_wq && run_wq ? 0 : -ENOMEM;
+	dstb_lookup_wq = alloc_workqueue("dstb_lookup", WQ_UNBOUND, 8);
+	return dstb_wq && dstb_watch_wq && dstb_digest_wq && dstb_queue_wq && run_wq &&
+	       dstb_lookup_wq ? 0 : -ENOMEM;
 }

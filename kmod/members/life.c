@@ -12,6 +12,7 @@
 
 #include "lib/message.h"
 #include "members/members.h"
+#include "net/lookup.h"
 #include "policy/recovery.h"
 
 #define RETRY_FIRST_MS	50
@@ -408,6 +409,7 @@ int dstb_life_init(struct dstb_node *node)
 	life->node = node;
 	life->grace_end = jiffies;
 	life->retry_due = jiffies - STEADY;
+	life->looked_up = jiffies;
 	mutex_init(&life->lock);
 	timer_setup(&life->grace, grace_timer_fn, 0);
 	timer_setup(&life->retry, retry_timer_fn, 0);
@@ -445,6 +447,8 @@ void dstb_life_stop(struct dstb_node *node)
 	timer_shutdown_sync(&life->retry);
 	disable_work_sync(&life->connect_work);
 	disable_work_sync(&life->close_work);
+	dstb_lookup_put(life->lookup);
+	life->lookup = NULL;
 }
 
 /**

@@ -14,6 +14,7 @@
 #include "node/meta_io.h"
 #include "resync/resync.h"
 
+struct dstb_lookup;
 struct netlink_ext_ack;
 
 /* Where a node stands between service, reconnects, suspension and failure: see life.c. */
@@ -49,6 +50,8 @@ enum dstb_life_state {
  * @tries:	attempts to connect since its last loss, and sessions that broke at once
  * @entering:	its admission waits for the meta_wq. Set by @connect_work
  * @lock:	held by whoever opens, inspects or closes the node, once the volume has started
+ * @lookup:	looks up the name of its host; or NULL. Only @connect_work uses it
+ * @looked_up:	jiffies at which the last lookup ended. Likewise
  * @connect_work: opens and admits it
  * @close_work:	closes it
  */
@@ -68,6 +71,8 @@ struct dstb_life {
 	u32 tries;
 	bool entering;
 	struct mutex lock; /* serializes opening, inspecting and closing */
+	struct dstb_lookup *lookup;
+	unsigned long looked_up;
 	struct work_struct connect_work;
 	struct work_struct close_work;
 };
@@ -196,6 +201,11 @@ void dstb_member_start(struct dstb_members *members);
 void dstb_member_quiesce(struct dstb_node_set *set);
 void dstb_member_stop(struct dstb_members *members, bool clean);
 void dstb_member_exit(struct dstb_members *members);
+
+/* move.c */
+void dstb_move_to(struct dstb_node *node, const struct dstb_node_config *to);
+bool dstb_move_if_own(struct dstb_node *node, const struct dstb_node_config *to);
+bool dstb_move_with_host(struct dstb_node *node);
 
 /* super.c */
 int dstb_super_read(struct dstb_node *node, struct dstb_super *super, enum dstb_disk_state *state,

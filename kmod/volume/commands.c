@@ -144,7 +144,7 @@ void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo
  * @vol:	the volume
  * @ref:	the node
  * @cfg:	location of the new disk
- * @overwrite:	accept a disk that is not blank
+ * @accept:	which disks may be there
  * @extack:	gets the error message
  *
  * After a failure the node keeps its old disk.
@@ -153,7 +153,7 @@ void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo
  * Return: 0 or a negative errno.
  */
 int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
-		      const struct dstb_node_config *cfg, bool overwrite,
+		      const struct dstb_node_config *cfg, enum dstb_accept accept,
 		      struct netlink_ext_ack *extack)
 {
 	struct dstb_node_memo memo;
@@ -164,9 +164,14 @@ int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 	node = dstb_node_of(vol, ref, extack);
 	if (IS_ERR(node))
 		return PTR_ERR(node);
+	err = dstb_failover_check_node(vol, cfg, extack);
+	if (err)
+		return err;
 	dstb_node_remember(node, &memo);
-	err = dstb_failover_check_node(vol, cfg, extack) ?:
-	      dstb_replace_disk(node, cfg, overwrite, extack);
+	if (accept == DSTB_ACCEPT_OWN)
+		err = dstb_replace_location(node, cfg, extack);
+	else
+		err = dstb_replace_disk(node, cfg, accept == DSTB_ACCEPT_ANY, extack);
 	if (err)
 		dstb_node_restore(node, &memo);
 	return err;

@@ -156,48 +156,48 @@ int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
 	return check_export(&vol->set, node, to, extack);
 }
 
-/* Changes the location of a closed node. Status queries read it under node->lock. */
-static void move_node(struct dstb_node *node, const struct dstb_node_config *to)
-{
-	spin_lock_irq(&node->lock);
-	strscpy(node->config.path, to->path, sizeof(node->config.path));
-	node->config.addr = to->addr;
-	strscpy(node->config.export, to->export, sizeof(node->config.export));
-	WRITE_ONCE(node->ops, dstb_node_ops_of(to));
-	node->local.dev = to->dev;
-	spin_unlock_irq(&node->lock);
-}
-
-static bool has_own_disk(struct dstb_node *node)
-{
-	struct dstb_super *theirs __free(kvfree) = kvzalloc(sizeof(*theirs), GFP_NOIO);
-	struct netlink_ext_ack ignored = {};
-	enum dstb_disk_state state;
-	const char *why;
-
-	return theirs && !dstb_node_reopen(node, DSTB_OPEN_INSPECT, &ignored) &&
-	       !dstb_super_read(node, theirs, &state, &why) && state == DSTB_DISK_VALID &&
-	       !memcmp(theirs->node, &node->disk.uuid, UUID_SIZE);
-}
-
 /* Returns true if the node is away, and its own disk is at @to. It then has that location. */
-static bool follow_disk(struct dstb_node *node, const struct dstb_node_config *to,
-			const struct dstb_node_config *old)
+static bool follow_disk(struct dstb_node *node, const struct dstb_node_config *to)
 {
-	bool same;
-
 	guard(mutex)(&node->life->lock);
-	if (READ_ONCE(node->up) || READ_ONCE(node->set->client.dead))
+	if (READ_ONCE(node->up) || READ_ONCE(node->set->client.dead) || !dstb_move_if_own(node, to))
 		return false;
-	node->ops->close(node);
-	move_node(node, to);
-	same = has_own_disk(node);
-	node->ops->close(node);
-	if (same)
-		dstb_life_command(node, DSTB_ON_RESUME, "");
-	else
-		move_node(node, old);
-	return same;
+	dstb_life_command(node, DSTB_ON_RESUME, "");
+	return true;
+}
+
+/* An idle volume notices only with the next heartbeat that a disk was pulled out. */
+static bool is_pulled_out(struct dstb_node *node)
+{
+	guard(mutex)(&node->life->lock);
+	return node->local.bdev && test_bit(GD_DEAD, &node->local.bdev->bd_disk->state);
+}
+
+static bool has_address(const struct dstb_node *node, const struct dstb_node_config *to)
+{
+	return !to->path[0] && !node->config.path[0] && !strcmp(node->config.export, to->export) &&
+	       dstb_addr_equal(&node->config.addr, &to->addr);
+}
+
+/* Like dstb_replace_disk(), but accepts only the node's own disk. */
+int dstb_replace_location(struct dstb_node *node, const struct dstb_node_config *cfg,
+			  struct netlink_ext_ack *extack)
+{
+	int err;
+
+	if (has_address(node, cfg))
+		return dstb_error(extack, -EALREADY, "node %u has that address already",
+				  node->index);
+	/* The last copy stays in service although its disk fails. */
+	if (READ_ONCE(node->up) && (READ_ONCE(node->disk.failing) || is_pulled_out(node)))
+		dstb_life_suspend(node);
+	if (READ_ONCE(node->up))
+		return dstb_error(extack, -EALREADY, "node %u is in service", node->index);
+	err = dstb_check_location(dstb_volume_of(&node->set->client), node, cfg, extack);
+	if (err || follow_disk(node, cfg))
+		return err;
+	return dstb_error(extack, -EMEDIUMTYPE,
+			  "the disk there is not node %u of the volume, or can't be used", node->index);
 }
 
 /* Checks the votes first: another machine must not be able to form a quorum with the old disk. */
@@ -222,7 +222,7 @@ int dstb_replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg
 
 	old.dev = node->local.dev;
 	err = dstb_check_location(vol, node, cfg, extack);
-	if (err || (!overwrite && follow_disk(node, cfg, &old)))
+	if (err || (!overwrite && follow_disk(node, cfg)))
 		return err;
 	if (!node->config.witness && !vol->set.has_bitmap)
 		return dstb_error(extack, -EINVAL, "no other node has the data of node %u",
@@ -231,7 +231,7 @@ int dstb_replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg
 	if (err)
 		return err;
 	guard(mutex)(&node->life->lock);
-	move_node(node, cfg);
+	dstb_move_to(node, cfg);
 	/* Never end the session of another writer, even if the volume was taken over. */
 	err = dstb_node_reopen(node, overwrite ? DSTB_OPEN_IF_FREE : DSTB_OPEN_INSPECT, extack);
 	if (!err && dstb_node_is_inspected(node))
@@ -241,7 +241,7 @@ int dstb_replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg
 		err = admit_disk(node, overwrite, extack);
 	if (err) {
 		node->ops->close(node);
-		move_node(node, &old);
+		dstb_move_to(node, &old);
 	}
 	return err;
 }

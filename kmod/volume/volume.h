@@ -210,6 +210,13 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 			   struct netlink_ext_ack *extack);
 
+/* The disks that may take the place of a node. */
+enum dstb_accept {
+	DSTB_ACCEPT_OWN,	/* only its own disk */
+	DSTB_ACCEPT_BLANK,	/* also a blank one */
+	DSTB_ACCEPT_ANY,	/* any disk, which is overwritten */
+};
+
 /* commands.c */
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
 			       struct netlink_ext_ack *extack);
@@ -220,7 +227,7 @@ int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,
 int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
 		     struct netlink_ext_ack *extack);
 int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
-		      const struct dstb_node_config *cfg, bool overwrite,
+		      const struct dstb_node_config *cfg, enum dstb_accept accept,
 		      struct netlink_ext_ack *extack);
 int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      struct netlink_ext_ack *extack);
@@ -299,6 +306,8 @@ void dstb_volume_add_faults(struct dstb_volume *vol);
 int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack);
 int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
 			const struct dstb_node_config *to, struct netlink_ext_ack *extack);
+int dstb_replace_location(struct dstb_node *node, const struct dstb_node_config *cfg,
+			  struct netlink_ext_ack *extack);
 int dstb_replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg, bool overwrite,
 		      struct netlink_ext_ack *extack);
 

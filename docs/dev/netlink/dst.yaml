@@ -214,6 +214,7 @@ attribute-sets:
       - { name: lost, type: u64, doc: "bytes that no copy could read in a resync. Reads of them fail until they are written" }
       - { name: lost-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
       - { name: lost-length, type: u64, doc: "bytes that are lost in a row from there" }
+      - { name: same-disk, type: flag, doc: "accept only the node's own disk, under another name or address. Overrules overwrite" }
       - { name: unattended, type: flag, doc: "assemble only if this machine was the last primary" }
       - { name: key, type: string, checks: { max-len: 31 }, doc: "the pre-shared key for nodes with TLS that the superblocks name; without it, certificates are used" }
       - { name: failover-ms, type: u32, checks: { max: 3600000 }, doc: "a standby takes over when the primary has been silent for so long; 0: never" }
@@ -392,13 +393,15 @@ operations:
         request: *node-request
     -
       name: node-replace
-      doc: Replace the disk of a node, and copy all data to the new disk.
+      doc: |
+        Replace the disk of a node, and copy all data to the new disk. The node's own disk gets only what it missed.
+        With same-disk, EMEDIUMTYPE means another disk, and EALREADY that the node is in service or has that address.
       attribute-set: volume
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, node, overwrite]
+          attributes: [name, node, overwrite, same-disk]
     -
       name: node-resolve
       doc: Overwrite a node after a split brain. Writes that only this node has are lost.

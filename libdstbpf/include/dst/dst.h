@@ -626,7 +626,8 @@ int dst_node__resume(struct dst_handle *handle, const char *volume, uint32_t ind
 struct dst_node_replace_opts {
 	size_t sz;
 	bool overwrite;	/* use a disk that is not blank: all data on it is lost */
-	bool reserved[sizeof(size_t) - 1];
+	bool same_disk;	/* accept only the node's own disk, under another name or address */
+	bool reserved[sizeof(size_t) - 2];
 };
 
 /**
@@ -641,7 +642,8 @@ struct dst_node_replace_opts {
  * another name or address, it gets only what it missed.
  *
  * Return: 0 or a negative errno. After an error the volume has its old node: DST uses it again if
- * it was in use, otherwise it is suspended.
+ * it was in use, otherwise it is suspended. With @opts->same_disk, -EMEDIUMTYPE means another disk,
+ * and -EALREADY that the node is in service or has that address.
  */
 int dst_node__replace(struct dst_handle *handle, const char *volume, uint32_t index,
 		      const char *where, const struct dst_node_replace_opts *opts);
