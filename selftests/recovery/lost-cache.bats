@@ -210,7 +210,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	volume v --policy linear "dst://$far/b"
 	patterns 1
 	put "$new" /dev/dst/v 3
-	ns=far dst export suspend b
+	ns=far dst export suspend --force b
 	unexport b
 	power_cycled b
 	remote b /dev/b

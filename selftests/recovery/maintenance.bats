@@ -71,7 +71,7 @@ load ../lib/members
 	volume v --policy linear --io-timeout 2 --grace 1 /dev/a "dst://$far/b"
 	local what
 	for what in node export; do
-		if [ $what = node ]; then dstctl node suspend v 1; else ns=far dst export suspend b; fi
+		if [ $what = node ]; then dstctl node suspend v 1; else ns=far dst export suspend --force b; fi
 		retry 10 state_is 1 suspended
 		writes 0
 		background writes $((20 << 20))

@@ -182,6 +182,11 @@ static const struct option_def volume_stop_options[] = {
 	{ 0 },
 };
 
+static const struct option_def export_suspend_options[] = {
+	{ .name = "force", .help = "also if it has the last copy in sync. The volume then waits" },
+	{ 0 },
+};
+
 static const struct option_def export_remove_options[] = {
 	{ .name = "force", .help = "also if other machines use it. They lose the disk" },
 	{ 0 },
@@ -280,6 +285,9 @@ const struct command all_commands[] = {
 	{ "node", "resume", "VOL INDEX", 2, 2,
 	  "use a node again that was suspended or has failed, and copy what it missed",
 	  no_options, node_resume },
+	{ "node", "rejoin", "DEV", 1, 1,
+	  "give a disk that has returned back to its running volume. udev does this",
+	  no_options, node_rejoin },
 	{ "node", "replace", "VOL INDEX NODE", 3, 3,
 	  "use another disk in place of a node, and copy all data to it",
 	  node_replace_options, node_replace },
@@ -308,7 +316,7 @@ const struct command all_commands[] = {
 	  "show an export, and who is connected", no_options, export_show },
 	{ "export", "suspend", "NAME", 1, 1,
 	  "ask other machines to stop using an export for a while, and wait until they have",
-	  no_options, export_suspend },
+	  export_suspend_options, export_suspend },
 	{ "export", "resume", "NAME", 1, 1,
 	  "offer an export again after a suspend", no_options, export_resume },
 	{ "key", "create", "NAME", 1, 1,

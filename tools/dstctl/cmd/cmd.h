@@ -33,6 +33,7 @@ int volume_map(struct context *ctx);
 int node_show(struct context *ctx);
 int node_suspend(struct context *ctx);
 int node_resume(struct context *ctx);
+int node_rejoin(struct context *ctx);
 int node_replace(struct context *ctx);
 int node_add(struct context *ctx);
 int node_remove(struct context *ctx);
@@ -57,8 +58,18 @@ int show_top(struct context *ctx);
 int show_tree(struct context *ctx);
 int show_events(struct context *ctx);
 
+/* copies.c */
+json_t *exports_with_copies(const struct context *ctx, const char *name);
+json_t *status_exports(const struct context *ctx, const char *volume);
+void add_exported_volumes(json_t *volumes, const json_t *exports);
+int check_last_copy(const struct context *ctx, const char *name);
+
 /* key.c */
 int load_keys(json_t *loaded);
+
+/* node_follow.c */
+int follow_node(const struct context *ctx, const char *volume, uint32_t index, bool *moved);
+bool is_own_disk(const struct context *ctx, const char *volume, uint32_t index, const char *path);
 
 /* own_nodes.c */
 int add_own_exports(const struct context *ctx, const char *volume, struct dst_volume_spec *spec,

@@ -60,38 +60,39 @@ int export_add(struct context *ctx)
 	return status;
 }
 
-static int list_row(const struct dst_export_info *info, void *arg)
+static void list_row(struct table *table, const json_t *export)
 {
+	const json_t *listen = json_object_get(export, "listen");
+	const char *first = json_string_value(json_array_get(listen, 0));
 	char size[32];
 
-	table_cell(arg, "%s", info->name);
-	table_cell(arg, "%s", info->device);
-	table_cell(arg, "%s", size_text(info->size, size));
-	table_cell(arg, "%s%s", info->read_only ? "read-only" : "read-write",
-		   info->shared ? ",shared" : "");
-	table_cell(arg, "%s", info->suspended ? "suspended" : "offered");
-	table_cell(arg, "%u", info->nr_sessions);
-	table_cell(arg, "%s%s", info->nr_listen ? info->listen[0] : "-",
-		   info->nr_listen > 1 ? " ..." : "");
-	return 0;
-}
-
-static int list_json(const struct dst_export_info *info, void *arg)
-{
-	return json_array_append_new(arg, export_fields(info)) ? -ENOMEM : 0;
+	table_cell(table, "%s", json_text(export, "name"));
+	table_cell(table, "%s", json_text(export, "device"));
+	table_cell(table, "%s", size_text(json_number(export, "size"), size));
+	table_cell(table, "%s%s", json_flag(export, "read_only") ? "read-only" : "read-write",
+		   json_flag(export, "shared") ? ",shared" : "");
+	table_cell(table, "%s", json_flag(export, "suspended") ? "suspended" : "offered");
+	table_cell(table, "%ju", (uintmax_t)json_number(export, "nr_sessions"));
+	table_cell(table, "%s%s", first ? first : "-", json_array_size(listen) > 1 ? " ..." : "");
+	copy_cells(table, export);
 }
 
 int export_list(struct context *ctx)
 {
-	json_t *array = ctx->json ? json_array() : NULL;
-	struct table *table =
-		ctx->json ? NULL :
-			    table_new("NAME", "DEVICE", "SIZE", "MODE", "STATE", "SESSIONS",
-				      "LISTEN", NULL);
-	int err = dst_export__for_each(ctx->dst, NULL, ctx->json ? list_json : list_row,
-				       ctx->json ? (void *)array : (void *)table);
+	json_t *exports = exports_with_copies(ctx, NULL);
+	struct table *table;
+	size_t i;
 
-	return print_list(ctx, err, array, table);
+	if (!exports)
+		return refused(ctx);
+	if (ctx->json)
+		return print_json(exports);
+	table = table_new("NAME", "DEVICE", "SIZE", "MODE", "STATE", "SESSIONS", "LISTEN", "VOLUME",
+			  "COPY", NULL);
+	for (i = 0; i < json_array_size(exports); i++)
+		list_row(table, json_array_get(exports, i));
+	json_decref(exports);
+	return print_list(ctx, 0, NULL, table);
 }
 
 static int session_row(const struct dst_session_info *info, void *arg)
@@ -108,8 +109,14 @@ static int session_row(const struct dst_session_info *info, void *arg)
 	return 0;
 }
 
-static int show_text(const struct context *ctx, const struct dst_export_info *info)
+struct shown {
+	const struct context *ctx;
+	json_t *export;
+};
+
+static int show_text(const struct dst_export_info *info, void *arg)
 {
+	const struct shown *shown = arg;
 	struct table *table;
 	char size[32];
 	uint32_t i;
@@ -122,6 +129,7 @@ static int show_text(const struct context *ctx, const struct dst_export_info *in
 	print_field("mode", "%s%s",
 		    info->read_only ? "read-only" : "read-write",
 		    info->shared ? ", shared" : "");
+	print_copy_fields(shown->export);
 	for (i = 0; i < info->nr_listen; i++)
 		print_field("listens on", "%s", info->listen[i]);
 	print_field("TLS", "%s", info->tls ? "required" : "no");
@@ -137,32 +145,32 @@ static int show_text(const struct context *ctx, const struct dst_export_info *in
 		return 0;
 	table = table_new("SESSION", "VOLUME", "ROLE", "CONNECTIONS", "IN FLIGHT", "PEER", "CLIENT",
 			  NULL);
-	err = dst_session__for_each(ctx->dst, info->name, session_row, table);
+	err = dst_session__for_each(shown->ctx->dst, info->name, session_row, table);
 	table_print(table);
 	return err;
 }
 
-static int show(const struct dst_export_info *info, void *arg)
+static int show_json(const struct context *ctx, json_t *export)
 {
-	const struct context *ctx = arg;
-	json_t *json, *sessions;
-	int err;
+	json_t *sessions = json_array();
+	int err = dst_session__for_each(ctx->dst, ctx->args[0], append_session_json, sessions);
 
-	if (!ctx->json)
-		return show_text(ctx, info);
-	json = export_fields(info);
-	sessions = json_array();
-	err = dst_session__for_each(ctx->dst, info->name, append_session_json, sessions);
-	json_object_set_new(json, "sessions", sessions);
-	if (!err)
-		return print_json(json);
-	json_decref(json);
-	return err;
+	json_object_set_new(export, "sessions", sessions);
+	return err ? err : print_json(json_incref(export));
 }
 
 int export_show(struct context *ctx)
 {
-	return dst_export__for_each(ctx->dst, ctx->args[0], show, ctx) ? refused(ctx) : 0;
+	json_t *exports = exports_with_copies(ctx, ctx->args[0]);
+	struct shown shown = { ctx, json_array_get(exports, 0) };
+	int err = -ENOENT;
+
+	if (shown.export && ctx->json)
+		err = show_json(ctx, shown.export);
+	else if (shown.export)
+		err = dst_export__for_each(ctx->dst, ctx->args[0], show_text, &shown);
+	json_decref(exports);
+	return err ? refused(ctx) : 0;
 }
 
 static int get_sessions(const struct dst_export_info *info, void *arg)
@@ -193,6 +201,8 @@ int export_remove(struct context *ctx)
 
 	if (!option(ctx, "force") && wait_for_sessions(ctx, &sessions))
 		return refused(ctx);
+	if (check_last_copy(ctx, name))
+		return EXIT_REFUSED;
 	if (sessions)
 		return refuse("export %s is in use: stop the volumes that %s lists, or use --force",
 			      name, "'dstctl export show'");
@@ -203,6 +213,8 @@ int export_remove(struct context *ctx)
 
 int export_suspend(struct context *ctx)
 {
+	if (check_last_copy(ctx, ctx->args[0]))
+		return EXIT_REFUSED;
 	if (dst_export__suspend(ctx->dst, ctx->args[0]))
 		return refused(ctx);
 	return ctx->json ? print_json(json_pack("{s:s}", "suspended", ctx->args[0])) : 0;

@@ -89,6 +89,11 @@ static const struct metric export_metrics[] = {
 	       "Connections that TLS or the allow-list denied"),
 	METRIC("rejected_connections_total", "rejected",
 	       "Connections that were refused, or broke the protocol"),
+	METRIC("answers", "answers", "1 if a read of its disk has ended within 2 seconds"),
+	METRIC("copy_state", "copy", "1 for the state of its copy. May be old without a primary",
+	       .states = copy_state_name),
+	METRIC("last_copy", "last_copy", "1 if it has the last copy in sync of its volume"),
+	METRIC("primary_connected", "primary_connected", "1 if a primary uses it"),
 	{ 0 },
 };
 
@@ -178,20 +183,33 @@ static void print_volume_info(FILE *out, const json_t *volumes)
 	}
 }
 
-static int append_export(const struct dst_export_info *info, void *arg)
+static void print_export_info(FILE *out, const json_t *exports)
 {
-	return json_array_append_new(arg, export_fields(info)) ? -ENOMEM : 0;
+	const json_t *export;
+	size_t i;
+
+	if (json_array_size(exports))
+		print_head(out, "export", "volume_info", "Always 1, if it is a node of a volume");
+	for (i = 0; (export = json_array_get(exports, i)); i++) {
+		if (!*json_text(export, "volume"))
+			continue;
+		print_series(out, "export", "volume_info", export);
+		print_label(out, ",", "volume", json_text(export, "volume"));
+		print_label(out, ",", "uuid", json_text(export, "volume_uuid"));
+		print_label(out, ",", "primary", json_text(export, "primary"));
+		fputs("} 1\n", out);
+	}
 }
 
 /* After an error it prints only that it has failed, so that no old value counts as current. */
 static int print_metrics(const struct context *ctx, FILE *out)
 {
-	json_t *volumes = full_status(ctx, NULL), *nodes = json_array(), *exports = json_array();
+	json_t *volumes = full_status(ctx, NULL), *nodes = json_array();
+	json_t *exports = volumes ? status_exports(ctx, NULL) : NULL;
 	int status = 0;
 	size_t i;
 
-	if (!volumes ||
-	    (module_is_loaded() && dst_export__for_each(ctx->dst, NULL, append_export, exports)))
+	if (!exports)
 		status = refused(ctx);
 	print_head(out, "metrics", "success", "1 if dstctl could read the state of DST");
 	fprintf(out, "dst_metrics_success %d\n", !status);
@@ -203,6 +221,7 @@ static int print_metrics(const struct context *ctx, FILE *out)
 		print_volume_info(out, volumes);
 		print_families(out, "volume", volume_metrics, volumes);
 		print_families(out, "node", node_metrics, nodes);
+		print_export_info(out, exports);
 		print_families(out, "export", export_metrics, exports);
 	}
 	json_decref(volumes);

@@ -85,10 +85,13 @@ int node_suspend(struct context *ctx)
 int node_resume(struct context *ctx)
 {
 	uint32_t index;
+	bool moved;
 
 	if (!take_index(ctx, &index))
 		return EXIT_USAGE;
-	if (dst_node__resume(ctx->dst, ctx->args[0], index))
+	if (follow_node(ctx, ctx->args[0], index, &moved))
+		return EXIT_REFUSED;
+	if (!moved && dst_node__resume(ctx->dst, ctx->args[0], index))
 		return refused(ctx);
 	return done(ctx, "resumed", index);
 }
@@ -101,7 +104,8 @@ int node_replace(struct context *ctx)
 	DST_OPTS(dst_node_replace_opts, opts, .overwrite = option(ctx, "overwrite"));
 	if (!take_index(ctx, &index))
 		return EXIT_USAGE;
-	if (!opts.overwrite && check_blank(ctx->args[2]))
+	opts.same_disk = !opts.overwrite && is_own_disk(ctx, ctx->args[0], index, ctx->args[2]);
+	if (!opts.overwrite && !opts.same_disk && check_blank(ctx->args[2]))
 		return EXIT_REFUSED;
 	err = dst_node__replace(ctx->dst, ctx->args[0], index, ctx->args[2], &opts);
 	if (err)

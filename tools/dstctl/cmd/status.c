@@ -9,40 +9,36 @@
 
 #define REDRAW_MS	1000
 
-struct page {
-	FILE *out;
-	struct terminal terminal;
-	size_t nr;	/* volumes and exports so far */
-};
-
-static int print_export(const struct dst_export_info *info, void *arg)
+static void print_page(const json_t *volumes, const json_t *exports, FILE *out)
 {
-	struct page *page = arg;
-	char buf[MESSAGE_SIZE];
+	struct terminal terminal = standard_terminal();
+	size_t i;
 
-	page->nr++;
-	fprintf(page->out, "export %s: %s, %u %s\n", info->name,
-		info->suspended ? "suspended" : "offered", info->nr_sessions,
-		info->nr_sessions == 1 ? "session" : "sessions");
-	snprintf(buf, sizeof(buf), "connections denied: %ju. The last one came from %s",
-		 (uintmax_t)info->denied, info->last_denied);
-	if (info->denied)
-		print_wrapped(page->out, buf, page->terminal.columns);
-	return 0;
+	for (i = 0; i < json_array_size(volumes); i++)
+		print_status(out, json_array_get(volumes, i), &terminal);
+	for (i = 0; i < json_array_size(exports); i++)
+		print_export_status(out, json_array_get(exports, i), terminal.columns);
+	if (!json_array_size(volumes) && !json_array_size(exports))
+		fputs("no volumes or exports here\n", out);
 }
 
-static int print_page(const struct context *ctx, const json_t *volumes, FILE *out)
+/* Sets @exports, too. A volume that runs here needs none. Returns NULL after an error. */
+static json_t *collect(const struct context *ctx, json_t **exports)
 {
-	struct page page = { .out = out, .terminal = standard_terminal() };
+	const char *name = ctx->nargs ? ctx->args[0] : NULL;
+	json_t *volumes = full_status(ctx, name);
 
-	for (; page.nr < json_array_size(volumes); page.nr++)
-		print_status(out, json_array_get(volumes, page.nr), &page.terminal);
-	if (!ctx->nargs && module_is_loaded() &&
-	    dst_export__for_each(ctx->dst, NULL, print_export, &page))
-		return refused(ctx);
-	if (!page.nr)
-		fputs("no volumes or exports here\n", out);
-	return 0;
+	if (name && volumes && !json_is(json_array_get(volumes, 0), "state", "stopped"))
+		return volumes;
+	*exports = status_exports(ctx, name);
+	if (!*exports) {
+		json_decref(volumes);
+		return NULL;
+	}
+	if (volumes)
+		return volumes;
+	/* The second call sets the error message again. */
+	return name && json_array_size(*exports) ? json_array() : full_status(ctx, name);
 }
 
 static int exit_status(const json_t *volumes)
@@ -59,27 +55,23 @@ static int exit_status(const json_t *volumes)
 /* Returns the status as text or JSON, or NULL after an error message. The caller frees it. */
 static char *render_status(const struct context *ctx, int *status)
 {
-	json_t *volumes = full_status(ctx, ctx->nargs ? ctx->args[0] : NULL);
+	json_t *exports = NULL, *volumes = collect(ctx, &exports);
 	char *text = NULL;
 	size_t len;
 	FILE *out = volumes ? open_memstream(&text, &len) : NULL;
 
-	*status = out ? 0 : refused(ctx);
+	*status = out ? exit_status(volumes) : refused(ctx);
 	if (out && ctx->json) {
+		add_exported_volumes(volumes, exports);
 		json_dumpf(volumes, out, option(ctx, "watch") ? JSON_COMPACT : JSON_INDENT(2));
 		fputc('\n', out);
 	} else if (out) {
-		*status = print_page(ctx, volumes, out);
+		print_page(volumes, exports, out);
 	}
 	if (out)
 		fclose(out);
-	if (*status) {
-		free(text);
-		text = NULL;
-	} else {
-		*status = exit_status(volumes);
-	}
 	json_decref(volumes);
+	json_decref(exports);
 	return text;
 }
 

@@ -10,12 +10,16 @@
 #include "format/superblock.h"
 #include "show/show.h"
 
+/* A device that works, and does not sleep, answers in this time. */
+#define PROMPT_MS	2000
+
 /* identify.c */
 bool path_exists(const char *path);
 bool is_block(const char *path);
 bool same_device(const char *a, const char *b);
 void device_attribute(const char *device, const char *which, char *buf, size_t size);
 bool disk_is_busy(const char *path);
+bool disk_is_readable(const char *path);
 bool disk_is_md_member(const char *path);
 bool disk_is_inside_node(const char *path, char disk[static PATH_MAX]);
 enum dstb_disk_state disk_read_super(const char *path, struct dstb_super *super);
@@ -74,6 +78,22 @@ const void *probe_reply(const struct probe *probe);
 bool probe_with_timeout(const char *path, probe_fn fn, void *reply, size_t size);
 
 /**
+ * struct glance - the start of a block device
+ * @readable:	it can be read
+ * @is_node:	@super is valid
+ * @super:	its superblock
+ */
+struct glance {
+	bool readable;
+	bool is_node;
+	struct dstb_super super;
+};
+
+/* glance.c */
+void glance_start(struct probe *probe, const char *path);
+const struct glance *glance_wait(struct probe *probe);
+
+/**
  * struct survey - the block devices of this machine, which are all read at once
  * @nr:		number of devices
  * @devices:	the devices
@@ -88,6 +108,7 @@ int survey_update(struct survey *survey);
 int survey_check(struct survey *survey);
 bool survey_timed_out(const struct survey *survey, const char *path);
 bool survey_has_node(const struct survey *survey, const uint8_t node[16], const char *path);
+const char *survey_next_node(const struct survey *survey, const uint8_t node[16], size_t *next);
 int survey_pick(const struct survey *survey, const char *volume, struct scan *scan);
 void survey_forget_answers(struct survey *survey);
 void survey_free(struct survey *survey);

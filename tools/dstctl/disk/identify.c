@@ -129,6 +129,20 @@ enum dstb_disk_state disk_read_super(const char *path, struct dstb_super *super)
 	return state;
 }
 
+/* Returns true if the place of the superblocks can be read. */
+bool disk_is_readable(const char *path)
+{
+	void *area = aligned_alloc(4096, SUPER_BYTES);
+	uint64_t size;
+	int fd = open_disk(path, 0, &size);
+	bool readable = area && fd >= 0 && read_at(fd, area, SUPER_BYTES, 0);
+
+	if (fd >= 0)
+		close(fd);
+	free(area);
+	return readable;
+}
+
 /* Gets the path of the disk that has this partition, or "" if it is not a partition. */
 static void disk_of(const char *path, char disk[static PATH_MAX])
 {

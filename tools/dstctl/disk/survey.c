@@ -13,8 +13,6 @@
 #include "disk/disk.h"
 
 #define BLOCK	"/sys/class/block"
-/* A device that works, and does not sleep, answers in this time. */
-#define PROMPT_MS	2000
 
 /**
  * struct surveyed - a block device
@@ -219,6 +217,19 @@ bool survey_has_node(const struct survey *survey, const uint8_t node[16], const 
 		    same_device(survey->devices[i]->path, path))
 			return true;
 	return false;
+}
+
+/* Returns the next device that has answered with a superblock of the node, or NULL. */
+const char *survey_next_node(const struct survey *survey, const uint8_t node[16], size_t *next)
+{
+	const struct unused_node *found;
+
+	while (*next < survey->nr) {
+		found = node_at(survey, (*next)++);
+		if (found && !found->is_inside && !memcmp(found->super.node, node, 16))
+			return survey->devices[*next - 1]->path;
+	}
+	return NULL;
 }
 
 static int add_found(struct scan *scan, const char *path, const struct unused_node *node)

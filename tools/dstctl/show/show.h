@@ -22,6 +22,15 @@ struct terminal {
 	bool colour;
 };
 
+/* copy_text.c */
+enum copy_state { COPY_IN_SYNC, COPY_SYNCING, COPY_OUTDATED, COPY_WITNESS };
+
+const char *copy_state_name(uint32_t state);
+const char *primary_text(const json_t *export, char buf[static MESSAGE_SIZE]);
+void copy_cells(struct table *table, const json_t *export);
+void print_copy_fields(const json_t *export);
+void print_export_status(FILE *out, const json_t *export, int columns);
+
 /* health.c */
 /* A node that has answered nothing for so long does not work. */
 #define SILENT_MS	10000

@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Finds out which exports of this machine are nodes, and the state of their copies. The target does
+ * not know what it stores, so this reads the superblocks.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cmd/cmd.h"
+#include "disk/disk.h"
+
+static enum copy_state state_of(const struct dstb_record *record, uint32_t i)
+{
+	if (dstb_record_is_witness(record, i))
+		return COPY_WITNESS;
+	if (dstb_record_in_sync(record, i))
+		return COPY_IN_SYNC;
+	return record->entries[i].flags & DST_DISK_NODE_SYNCING ? COPY_SYNCING : COPY_OUTDATED;
+}
+
+/* Returns true if some data may have no copy in sync without this node. */
+static bool is_last_copy(const struct dstb_record *record, uint32_t index)
+{
+	uint32_t missing = 1, i;
+
+	for (i = 0; i < record->nr; i++)
+		missing += !dstb_record_is_witness(record, i) && !dstb_record_in_sync(record, i);
+	return state_of(record, index) == COPY_IN_SYNC && missing >= record->copies;
+}
+
+static void add_copy(json_t *export, const struct dstb_super *super)
+{
+	const struct dstb_record *record = &super->label.record;
+
+	json_object_set_new(export, "volume", json_string(super->name));
+	json_object_set_new(export, "volume_uuid", uuid_json(super->volume));
+	json_object_set_new(export, "volume_clean", json_boolean(record->flags & DST_DISK_CLEAN));
+	json_object_set_new(export, "node", number_json(super->index));
+	json_object_set_new(export, "copy",
+			    json_string(copy_state_name(state_of(record, super->index))));
+	json_object_set_new(export, "last_copy", json_boolean(is_last_copy(record, super->index)));
+	json_object_set_new(export, "primary", json_string(super->primary_host));
+}
+
+static int add_writer(const struct dst_session_info *info, void *export)
+{
+	if (info->role != DST_ROLE_WRITER)
+		return 0;
+	json_object_set_new(export, "primary_connected", json_true());
+	json_object_set_new(export, "primary_peer", text_json(info->peer));
+	return 0;
+}
+
+/* @glance is NULL if the device has not answered. */
+static void add_role(const struct context *ctx, json_t *export, const struct glance *glance)
+{
+	json_object_set_new(export, "answers", json_boolean(glance));
+	if (glance && !glance->is_node)
+		return;
+	if (glance)
+		add_copy(export, &glance->super);
+	json_object_set_new(export, "primary_connected", json_false());
+	json_object_set_new(export, "primary_peer", json_string(""));
+	/* An export that was removed in the meantime has no sessions. */
+	dst_session__for_each(ctx->dst, json_text(export, "name"), add_writer, export);
+}
+
+/* Adds to each export of an array what its superblock says. Reads all of them at once. */
+static void add_copies(const struct context *ctx, json_t *exports)
+{
+	size_t nr = json_array_size(exports), i;
+	struct probe *probes = calloc(nr + 1, sizeof(*probes));
+
+	for (i = 0; probes && i < nr; i++) {
+		glance_start(&probes[i], json_text(json_array_get(exports, i), "device"));
+		/* Collect the replies so far, so that few processes and pipes exist at once. */
+		children_wait(0);
+	}
+	for (i = 0; probes && i < nr; i++) {
+		add_role(ctx, json_array_get(exports, i), glance_wait(&probes[i]));
+		child_free(&probes[i].child);
+	}
+	free(probes);
+}
+
+static int append_export(const struct dst_export_info *info, void *arg)
+{
+	return json_array_append_new(arg, export_fields(info)) ? -ENOMEM : 0;
+}
+
+/* Returns an array of all exports, or of the export @name. Returns NULL after an error. */
+json_t *exports_with_copies(const struct context *ctx, const char *name)
+{
+	json_t *exports = json_array();
+
+	if (dst_export__for_each(ctx->dst, name, append_export, exports)) {
+		json_decref(exports);
+		return NULL;
+	}
+	add_copies(ctx, exports);
+	return exports;
+}
+
+/*
+ * Returns the exports for "dstctl status": all, or those that are nodes of @volume. Returns NULL
+ * after an error.
+ */
+json_t *status_exports(const struct context *ctx, const char *volume)
+{
+	json_t *exports = module_is_loaded() ? exports_with_copies(ctx, NULL) : json_array();
+	size_t i = json_array_size(exports);
+
+	while (volume && i--)
+		if (!json_is(json_array_get(exports, i), "volume", volume))
+			json_array_remove(exports, i);
+	return exports;
+}
+
+/* Appends to the status of @volumes those of which this machine has only exports. */
+void add_exported_volumes(json_t *volumes, const json_t *exports)
+{
+	json_t *export, *volume;
+	const char *uuid;
+	size_t i;
+
+	for (i = 0; (export = json_array_get(exports, i)); i++) {
+		uuid = json_text(export, "volume_uuid");
+		if (!*uuid)
+			continue;
+		volume = json_find(volumes, "uuid", uuid);
+		if (!volume) {
+			volume = json_pack("{s:s, s:s, s:s, s:[], s:[], s:[]}", "name",
+					   json_text(export, "volume"), "uuid", uuid, "state",
+					   "exported", "nodes", "problems", "exports");
+			json_array_append_new(volumes, volume);
+		}
+		if (volume && !json_object_get(volume, "exports"))
+			json_object_set_new(volume, "exports", json_array());
+		json_array_append(json_object_get(volume, "exports"), export);
+	}
+}
+
+static int judge_departure(const json_t *export, bool force)
+{
+	const char *name = json_text(export, "name"), *volume = json_text(export, "volume");
+	bool last = json_flag(export, "last_copy"), used = json_flag(export, "primary_connected");
+	char primary[MESSAGE_SIZE];
+
+	if (used && !json_flag(export, "answers") && !force)
+		return refuse("the disk of export %s does not answer, so %s. --force goes on anyway",
+			      name, "it may have the last copy in sync of a volume");
+	if (used && last && !force)
+		return refuse("export %s has the last copy in sync of volume %s, which runs on %s. %s",
+			      name, volume, primary_text(export, primary),
+			      "Wait until another copy is in sync, or stop the volume. With --force, its requests wait until the export is back");
+	if (used && last)
+		warn("warning: export %s has the last copy in sync of volume %s. Requests on %s %s",
+		     name, volume, primary_text(export, primary), "wait until the export is back");
+	/* The command that has suspended it has warned already. */
+	else if (last && !json_flag(export, "volume_clean") && !json_flag(export, "suspended"))
+		warn("warning: export %s has the last copy in sync of volume %s. %s", name, volume,
+		     "No primary is connected, but one may be waiting for it");
+	return 0;
+}
+
+/* Refuses to take the last copy of a running volume away, or warns. Returns an exit status. */
+int check_last_copy(const struct context *ctx, const char *name)
+{
+	json_t *exports = exports_with_copies(ctx, name);
+	int status = 0;
+
+	/* Otherwise the command itself reports the error. */
+	if (json_array_size(exports))
+		status = judge_departure(json_array_get(exports, 0), option(ctx, "force"));
+	json_decref(exports);
+	return status;
+}

@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Finds the disk of a node under another device name or address. The kernel checks the superblock
+ * again, so nothing here can give it a blank or foreign disk.
+ */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cmd/cmd.h"
+#include "disk/disk.h"
+
+/* A node of a running volume. The search is by @uuid if that is set, else by @index. */
+struct member {
+	bool found;
+	bool has_uuid;
+	uint8_t uuid[16];
+	uint32_t index;
+	uint32_t state;
+	char volume[DST_VOLUME_NAME_MAX + 1];
+	char where[PATH_MAX];
+};
+
+static int match_member(const struct dst_node_info *info, void *arg)
+{
+	struct member *member = arg;
+
+	if (member->found || !info->has_uuid ||
+	    (member->has_uuid ? memcmp(info->uuid, member->uuid, 16) : info->index != member->index))
+		return 0;
+	member->found = true;
+	memcpy(member->uuid, info->uuid, 16);
+	member->index = info->index;
+	member->state = info->state;
+	snprintf(member->volume, sizeof(member->volume), "%s", info->volume);
+	snprintf(member->where, sizeof(member->where), "%s", info->where);
+	return 0;
+}
+
+static int move_to(const struct context *ctx, const struct member *member, const char *where)
+{
+	DST_OPTS(dst_node_replace_opts, opts, .same_disk = true);
+
+	return dst_node__replace(ctx->dst, member->volume, member->index, where, &opts);
+}
+
+/*
+ * Returns true if the node's path leads to no disk, or to another one. While its disk only fails or
+ * hangs, a second disk with its superblock is a backup, or a rescue that is under way.
+ */
+static bool has_left(const struct member *member)
+{
+	const struct glance *glance;
+	struct probe probe = { 0 };
+	char size[32];
+	bool left;
+
+	device_attribute(member->where, "size", size, sizeof(size));
+	if (!*size || !strcmp(size, "0"))
+		return true;
+	glance_start(&probe, member->where);
+	glance = glance_wait(&probe);
+	left = glance && glance->readable &&
+	       (!glance->is_node || memcmp(glance->super.node, member->uuid, 16));
+	child_free(&probe.child);
+	return left;
+}
+
+static int follow_device(const struct context *ctx, const struct member *member, bool *moved)
+{
+	struct survey survey = { 0 };
+	const char *path, *second;
+	size_t next = 0;
+	int status = survey_update(&survey);
+
+	path = survey_next_node(&survey, member->uuid, &next);
+	second = survey_next_node(&survey, member->uuid, &next);
+	if (!status && second)
+		status = refuse("%s and %s are copies of node %u. Name the right one with '%s %s %u DEV'",
+				path, second, member->index, "dstctl node replace", member->volume,
+				member->index);
+	else if (!status && path && move_to(ctx, member, path))
+		status = refused(ctx);
+	*moved = path && !status;
+	survey_free(&survey);
+	return status;
+}
+
+static bool has_host_name(const char *where)
+{
+	const char *host = strstr(where, "://");
+	struct in_addr unused;
+	char name[128];
+
+	if (!host || !strncmp(where, "dst+vsock:", 10) || strchr("/[", host[3]))
+		return false;
+	snprintf(name, sizeof(name), "%.*s", (int)strcspn(host + 3, ":/"), host + 3);
+	return inet_pton(AF_INET, name, &unused) != 1;
+}
+
+/* The library looks the name up. */
+static bool follow_host(const struct context *ctx, const struct member *member)
+{
+	int err = move_to(ctx, member, member->where);
+
+	if (err && err != -EALREADY)
+		warn("warning: node %u keeps its old address: %s", member->index,
+		     dst_handle__error(ctx->dst));
+	return !err;
+}
+
+/* Resumes a node if its disk has a new name or address, and sets @moved. Returns an exit status. */
+int follow_node(const struct context *ctx, const char *volume, uint32_t index, bool *moved)
+{
+	struct member member = { .index = index };
+
+	*moved = false;
+	if (dst_node__for_each(ctx->dst, volume, match_member, &member) || !member.found)
+		return 0;
+	if (has_host_name(member.where))
+		*moved = follow_host(ctx, &member);
+	else if (is_device_path(member.where) && has_left(&member))
+		return follow_device(ctx, &member, moved);
+	return 0;
+}
+
+/* Finds the node of a running volume whose superblock is on a local device. */
+static bool find_member(const struct context *ctx, const char *volume, const char *path,
+			struct member *member)
+{
+	struct dstb_super *super = malloc(sizeof(*super));
+
+	member->has_uuid = super && disk_read_super(path, super) == DSTB_DISK_VALID;
+	if (member->has_uuid) {
+		memcpy(member->uuid, super->node, 16);
+		dst_node__for_each(ctx->dst, volume, match_member, member);
+	}
+	free(super);
+	return member->found;
+}
+
+/* Returns true if the local device at @path has the superblock of that node. */
+bool is_own_disk(const struct context *ctx, const char *volume, uint32_t index, const char *path)
+{
+	struct member member = { 0 };
+
+	return is_device_path(path) && find_member(ctx, volume, path, &member) &&
+	       member.index == index;
+}
+
+/* udev runs this. So it respects a node that a person has suspended, or left out of an assembly. */
+int node_rejoin(struct context *ctx)
+{
+	const char *path = ctx->args[0];
+	struct member member = { 0 };
+	int err = -EALREADY;
+
+	if (!is_block(path))
+		return refuse("'%s' is not a block device", path);
+	if (module_is_loaded() && find_member(ctx, NULL, path, &member) && *member.where &&
+	    is_device_path(member.where) && member.state != DST_NODE_STATE_SUSPENDED) {
+		/* A name in /dev/disk/by-id is the better one. */
+		if (same_device(member.where, path))
+			err = move_to(ctx, &member, member.where);
+		else if (has_left(&member))
+			err = move_to(ctx, &member, path);
+	}
+	if (err && err != -EALREADY)
+		return refused(ctx);
+	if (ctx->json)
+		return print_json(json_pack("{s:b}", "rejoined", !err));
+	if (!err)
+		printf("%s rejoins volume %s as node %u\n", path, member.volume, member.index);
+	return 0;
+}

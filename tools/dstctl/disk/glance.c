@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Reads a superblock for commands that must answer soon, and that may be repeated all the time.
+ */
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "disk/disk.h"
+
+#define LOCK_FILE	"/run/dstctl.lock"
+
+/*
+ * A process that reads a hung device can't be killed, but one that waits for a lock can. So each
+ * device has one byte in a lock file, and no more than one process hangs on it.
+ */
+static void wait_for_turn(const char *path)
+{
+	struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET, .l_len = 1 };
+	int fd = open(LOCK_FILE, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	struct stat st;
+
+	if (fd < 0 || stat(path, &st))
+		return;
+	lock.l_start = (off_t)st.st_rdev;
+	fcntl(fd, F_SETLKW, &lock);
+}
+
+static bool read_super(const char *path, void *reply)
+{
+	struct glance *glance = reply;
+
+	wait_for_turn(path);
+	glance->is_node = disk_read_super(path, &glance->super) == DSTB_DISK_VALID;
+	glance->readable = glance->is_node || disk_is_readable(path);
+	return true;
+}
+
+/* Begins to read a device. @probe is zeroed. The caller frees its child with child_free(). */
+void glance_start(struct probe *probe, const char *path)
+{
+	static struct glance reply;
+	char blocked[8];
+
+	/* A read would keep such a volume open, so that it could not be stopped. */
+	device_attribute(path, "dst/blocked", blocked, sizeof(blocked));
+	if (*blocked && strcmp(blocked, "0"))
+		return;
+	probe_start(probe, path, read_super, &reply, sizeof(reply));
+	probe->end_ms = now_ms() + PROMPT_MS;
+}
+
+/* Waits for the result of glance_start(). Returns NULL if the device does not answer promptly. */
+const struct glance *glance_wait(struct probe *probe)
+{
+	int64_t left;
+
+	while (probe->child.pid && (left = probe->end_ms - now_ms()) > 0)
+		children_wait((int)left);
+	children_wait(0);
+	return probe_reply(probe);
+}

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Prints an export that is a node: its volume, the primary, and the state of its copy.
+ */
+#include <string.h>
+
+#include "show/show.h"
+
+const char *copy_state_name(uint32_t state)
+{
+	static const char *const names[] = { "in-sync", "syncing", "outdated", "witness" };
+
+	return state <= COPY_WITNESS ? names[state] : "unknown";
+}
+
+/* "alpha (dst://192.0.2.1:40000)" */
+const char *primary_text(const json_t *export, char buf[static MESSAGE_SIZE])
+{
+	const char *host = json_text(export, "primary"), *peer = json_text(export, "primary_peer");
+
+	if (!strcmp(peer, "local"))
+		peer = "this machine";
+	if (*host && *peer)
+		snprintf(buf, MESSAGE_SIZE, "%s (%s)", host, peer);
+	else
+		snprintf(buf, MESSAGE_SIZE, "%s", *host ? host : *peer ? peer : "unknown");
+	return buf;
+}
+
+/* A node that is cut off does not learn that the volume goes on without it. */
+static const char *copy_text(const json_t *export)
+{
+	bool now = json_flag(export, "primary_connected");
+
+	if (json_flag(export, "last_copy"))
+		return now ? "the last copy in sync" : "was the last copy in sync";
+	if (json_is(export, "copy", "in-sync"))
+		return now ? "in sync" : "was in sync";
+	if (json_is(export, "copy", "syncing") && !now)
+		return "was syncing";
+	return json_text(export, "copy");
+}
+
+static const char *writer_text(const json_t *export, char buf[static 2 * MESSAGE_SIZE])
+{
+	char primary[MESSAGE_SIZE];
+
+	snprintf(buf, 2 * MESSAGE_SIZE,
+		 json_flag(export, "primary_connected") ?
+			 "%s" : "not connected, so this may be old. The last one was %s",
+		 primary_text(export, primary));
+	return buf;
+}
+
+/* Adds the cells VOLUME and COPY to a table. */
+void copy_cells(struct table *table, const json_t *export)
+{
+	bool is_node = *json_text(export, "volume");
+
+	table_cell(table, "%s", is_node ? json_text(export, "volume") : "-");
+	table_cell(table, "%s", is_node ? copy_text(export) :
+				json_flag(export, "answers") ? "-" : "unknown");
+}
+
+/* For "export show". */
+void print_copy_fields(const json_t *export)
+{
+	char text[2 * MESSAGE_SIZE];
+
+	if (!json_flag(export, "answers"))
+		print_field("copy", "unknown: the disk does not answer");
+	if (!*json_text(export, "volume"))
+		return;
+	print_field("volume", "%s (%s), node %ju", json_text(export, "volume"),
+		    json_text(export, "volume_uuid"), (uintmax_t)json_number(export, "node"));
+	print_field("copy", "%s", copy_text(export));
+	print_field("primary", "%s", writer_text(export, text));
+}
+
+/* For "status". */
+void print_export_status(FILE *out, const json_t *export, int columns)
+{
+	uintmax_t sessions = json_number(export, "nr_sessions");
+	char text[3 * MESSAGE_SIZE], writer[2 * MESSAGE_SIZE];
+
+	fprintf(out, "export %s: %s, %ju %s\n", json_text(export, "name"),
+		json_flag(export, "suspended") ? "suspended" : "offered", sessions,
+		sessions == 1 ? "session" : "sessions");
+	if (!json_flag(export, "answers"))
+		print_wrapped(out, "its disk does not answer", columns);
+	if (*json_text(export, "volume")) {
+		snprintf(text, sizeof(text), "volume %s, node %ju: %s", json_text(export, "volume"),
+			 (uintmax_t)json_number(export, "node"), copy_text(export));
+		print_wrapped(out, text, columns);
+		snprintf(text, sizeof(text), "primary: %s", writer_text(export, writer));
+		print_wrapped(out, text, columns);
+	}
+	snprintf(text, sizeof(text), "connections denied: %ju. The last one came from %s",
+		 (uintmax_t)json_number(export, "denied"), json_text(export, "last_denied"));
+	if (json_number(export, "denied"))
+		print_wrapped(out, text, columns);
+}
