@@ -5,6 +5,7 @@
  * cache, to see what the module has just written.
  */
 #define _GNU_SOURCE
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <getopt.h>
@@ -97,9 +98,28 @@ static json_t *gen_json(struct dstb_gen gen)
 	return json_pack("{s:o, s:o}", "term", hex_number(gen.term), "index", number(gen.index));
 }
 
+static json_t *location_json(const struct dst_disk_location *at)
+{
+	static const char *const transports[] = { NULL, "tcp", "tls", "mptcp" };
+	char address[INET6_ADDRSTRLEN];
+	struct in6_addr ip;
+
+	if (!at->transport)
+		return json_null();
+	memcpy(&ip, at->address, sizeof(ip));
+	if (IN6_IS_ADDR_V4MAPPED(&ip))
+		inet_ntop(AF_INET, &ip.s6_addr[12], address, sizeof(address));
+	else
+		inet_ntop(AF_INET6, &ip, address, sizeof(address));
+	return json_pack("{s:s, s:s, s:i, s:s, s:b, s:s}", "transport", transports[at->transport],
+			 "address", address, "port", le16_to_cpu(at->port), "host", at->host,
+			 "resolve", !!(at->flags & DST_DISK_RESOLVE), "export", at->export);
+}
+
 static json_t *node_json(const struct dstb_super_node *node, const struct dstb_entry *entry)
 {
-	return json_pack("{s:o, s:o, s:o, s:o, s:b, s:b, s:b, s:o, s:o}", "uuid", uuid(node->uuid),
+	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:b, s:b, s:b, s:o, s:o}",
+			 "uuid", uuid(node->uuid), "location", location_json(&node->location),
 			 "size", number(node->size), "weight", number(node->weight), "zone",
 			 number(node->zone), "in_sync", !!(entry->flags & DST_DISK_NODE_IN_SYNC),
 			 "witness", !!(entry->flags & DST_DISK_NODE_WITNESS),
@@ -152,6 +172,10 @@ static json_t *super_json(const struct dstb_super *super)
 	json_object_set_new(json, "policy", json_string(super->policy));
 	json_object_set_new(json, "gen", gen_json(super->label.record.gen));
 	json_object_set_new(json, "promised", hex_number(super->label.promised));
+	json_object_set_new(json, "primary_host", json_string(super->primary_host));
+	json_object_set_new(json, "primary_node", hex_number(super->primary_node));
+	json_object_set_new(json, "failover_ms", number(super->failover_ms));
+	json_object_set_new(json, "shared", json_boolean(super->shared));
 	add_lists(json, super);
 	return json;
 }
