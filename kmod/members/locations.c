@@ -74,8 +74,12 @@ void dstb_locations_set_primary(struct dstb_members *members, const char *host)
 
 	strscpy_pad(super->primary_host, host);
 	super->primary_node = 0;
-	while (i--)
+	while (i--) {
 		if (set->nodes[i]->up && set->nodes[i]->config.path[0])
 			super->primary_node = dstb_disk_id(super->nodes[i].uuid);
+		/* The operator has chosen a side. Finding the other would block assemblies. */
+		if (set->core->forced && !dstb_node_has_location(set->nodes[i]))
+			super->nodes[i].location = (struct dst_disk_location) {};
+	}
 	dstb_locations_update(members);
 }
