@@ -197,7 +197,8 @@ int dstb_replace_location(struct dstb_node *node, const struct dstb_node_config 
 	if (err || follow_disk(node, cfg))
 		return err;
 	return dstb_error(extack, -EMEDIUMTYPE,
-			  "the disk there is not node %u of the volume, or can't be used", node->index);
+			  "the disk there is not node %u of the volume, or can't be used",
+			  node->index);
 }
 
 /* Checks the votes first: another machine must not be able to form a quorum with the old disk. */

@@ -408,6 +408,7 @@ replug() {
 	ns=far dst export suspend w
 	ns=far dst export resume w
 	in_sync v
+	refused "export a is in use: stop the volumes that 'dstctl export show' lists" dstctl export remove a
 	equal "the output for a spare copy" "$(dstctl export suspend a 2>&1)" ""
 	writes 0
 	ns=far refused "export b has the last copy in sync of volume v, which runs on alpha.*--force" dst export suspend b

@@ -533,7 +533,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	volume v --policy linear dst://127.0.0.1/e
 	refused "node 0 belongs to volume 'v'. 'dstctl volume assemble' starts .* --overwrite destroys" dstctl volume create w --policy linear dst://127.0.0.1/e
 	refused "export 'e' is busy: volume 'v' uses it as writer" dstctl volume create w --policy linear --overwrite dst://127.0.0.1/e
-	refused "export e is in use: stop the volumes that 'dstctl export show' lists" dstctl export remove e
+	refused "export e has the last copy in sync of volume v, .* Stop the volume" dstctl export remove e
 	refused "export 'e' is not shared" dstctl volume create w --policy linear --shared dst://127.0.0.1/e
 	volume w --policy linear --read-only dst://127.0.0.1/e
 }

@@ -148,12 +148,14 @@ static int judge_departure(const json_t *export, bool force)
 	char primary[MESSAGE_SIZE];
 
 	if (used && !json_flag(export, "answers") && !force)
-		return refuse("the disk of export %s does not answer, so %s. --force goes on anyway",
-			      name, "it may have the last copy in sync of a volume");
+		return refuse("the disk of export %s does not answer, so %s. %s", name,
+			      "it may have the last copy in sync of a volume",
+			      "--force goes on anyway");
 	if (used && last && !force)
-		return refuse("export %s has the last copy in sync of volume %s, which runs on %s. %s",
-			      name, volume, primary_text(export, primary),
-			      "Wait until another copy is in sync, or stop the volume. With --force, its requests wait until the export is back");
+		return refuse("export %s has the last copy in sync of volume %s, %s %s. %s. %s",
+			      name, volume, "which runs on", primary_text(export, primary),
+			      "Stop the volume, or wait until another copy is in sync",
+			      "With --force, its requests wait until the export is back");
 	if (used && last)
 		warn("warning: export %s has the last copy in sync of volume %s. Requests on %s %s",
 		     name, volume, primary_text(export, primary), "wait until the export is back");

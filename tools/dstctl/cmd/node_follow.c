@@ -26,8 +26,10 @@ static int match_member(const struct dst_node_info *info, void *arg)
 {
 	struct member *member = arg;
 
-	if (member->found || !info->has_uuid ||
-	    (member->has_uuid ? memcmp(info->uuid, member->uuid, 16) : info->index != member->index))
+	if (member->found || !info->has_uuid)
+		return 0;
+	if (member->has_uuid ? !!memcmp(info->uuid, member->uuid, 16) :
+			       info->index != member->index)
 		return 0;
 	member->found = true;
 	memcpy(member->uuid, info->uuid, 16);
@@ -77,9 +79,8 @@ static int follow_device(const struct context *ctx, const struct member *member,
 	path = survey_next_node(&survey, member->uuid, &next);
 	second = survey_next_node(&survey, member->uuid, &next);
 	if (!status && second)
-		status = refuse("%s and %s are copies of node %u. Name the right one with '%s %s %u DEV'",
-				path, second, member->index, "dstctl node replace", member->volume,
-				member->index);
+		status = refuse("%s and %s are copies of node %u. %s", path, second, member->index,
+				"Name the right one with 'dstctl node replace'");
 	else if (!status && path && move_to(ctx, member, path))
 		status = refused(ctx);
 	*moved = path && !status;
