@@ -13,7 +13,8 @@ as() { in_ns "${ns:-init}" unshare --uts sh -c 'echo "$0" > /proc/sys/kernel/hos
 # says REGEX COMMAND...: the command must succeed, and its output must match
 says() {
 	local said
-	said=$("${@:2}" 2>&1) && [[ $said =~ $1 ]] || { echo "wanted '$1', got: $said"; return 1; }
+	said=$("${@:2}" 2>&1) || { echo "failed: $said"; return 1; }
+	[[ $said =~ $1 ]] || { echo "wanted '$1', got: $said"; return 1; }
 }
 # name_is [ADDRESS]: sets the address of the host "beta", or removes the name
 name_is() {
