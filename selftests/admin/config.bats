@@ -28,9 +28,14 @@ load ../lib/members
 	dstctl volume wait v --until in-sync
 	stop v
 	same_bytes /dev/a /dev/mapper/late $((4 << 20))
-	# The command did not name the third node, so DST can't connect to it.
+	# The command does not name the third node. "node resume" finds it, unless its disk is in use.
 	dstctl volume assemble v /dev/a /dev/b
+	exported late /dev/mapper/late
 	refused "node 2 was not given" dstctl node resume v 2
+	dstctl export remove late
+	dstctl node resume v 2
+	in_sync v
+	stop v
 }
 
 # Guards against: config restore waits for the device and can't be killed, and the boot waits for config restore.
