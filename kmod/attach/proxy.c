@@ -44,6 +44,14 @@ static bool hold(struct dstb_proxy *proxy, struct bio *bio, bool at_any_time)
 	return gate != DSTB_GATE_OPEN;
 }
 
+/* A part that was split off @bio may have failed already. Its error must stay. */
+static void end_bio(struct bio *bio, blk_status_t status)
+{
+	if (status)
+		bio->bi_status = status;
+	bio_endio(bio);
+}
+
 static void report_broken(struct dstb_proxy *proxy)
 {
 	WRITE_ONCE(proxy->broken, true);
@@ -70,8 +78,7 @@ static void end_io(struct proxy_io *io, blk_status_t status)
 		hold(proxy, bio, true);
 		queue_work(proxy->set.workers->submit, &proxy->held_work);
 	} else {
-		bio->bi_status = status;
-		bio_endio(bio);
+		end_bio(bio, status);
 	}
 	percpu_ref_put(&proxy->inflight);
 }
@@ -126,7 +133,9 @@ static void start(struct dstb_proxy *proxy, struct bio *bio)
 			return;
 	io = mempool_alloc(&proxy->pool, GFP_NOIO);
 	io->proxy = proxy;
-	io->start_time = !flush && blk_queue_io_stat(proxy->disk->queue) ? bio_start_io_acct(bio) : 0;
+	io->start_time = 0;
+	if (!flush && blk_queue_io_stat(proxy->disk->queue))
+		io->start_time = bio_start_io_acct(bio);
 	io->req = (struct dstb_request) {
 		.end = end_leg, .bio = bio, .data = bio, .nr_legs = 1, .always = true,
 		.op = flush ? REQ_OP_FLUSH : bio_op(bio),
@@ -177,10 +186,10 @@ static blk_status_t check_bio(const struct dstb_proxy *proxy, struct bio *bio)
 static void proxy_submit_bio(struct bio *bio)
 {
 	struct dstb_proxy *proxy = proxy_of(bio->bi_bdev->bd_disk->private_data);
+	blk_status_t status = check_bio(proxy, bio);
 
-	bio->bi_status = check_bio(proxy, bio);
-	if (bio->bi_status) {
-		bio_endio(bio);
+	if (status) {
+		end_bio(bio, status);
 		return;
 	}
 	bio = bio_split_to_limits(bio);

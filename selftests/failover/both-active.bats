@@ -117,6 +117,20 @@ slowest() {
 	history_check "$(device b)"
 }
 
+@test "a forwarded request costs one more round trip" {
+	local m begin other
+	local -A took
+	cluster --shared
+	for m in a b; do for other in a b w; do [ $m = $other ] || slow_link $m $other delay 5ms; done; done
+	for m in a b; do
+		begin=$(now_ms)
+		dd if=/dev/zero of="$(device $m)" bs=4k count=100 oflag=direct status=none
+		took[$m]=$(($(now_ms) - begin))
+	done
+	echo "# 100 writes with a round trip of 10 ms: ${took[a]} ms on the primary, ${took[b]} ms on the standby" >&3
+	[ $((took[b] - took[a])) -le 1100 ]
+}
+
 @test "a machine without a copy uses a shared volume, and never becomes its primary" {
 	machines a b c w
 	refused "must have a copy" on c volume create v --policy mirror "$(at a)" "$(at b)" --witness "$(at w)" --failover 10 --shared
@@ -132,6 +146,13 @@ slowest() {
 	history_goes_on 2
 	history_stop
 	history_check "$(device b)"
+}
+
+@test "a large read fails on each machine if only its first part can't be read" {
+	local m
+	size=8 dm=1 cluster --shared
+	for m in a b; do dm_hole $m "/dev/$m" 8 8; done
+	for m in a b; do not dd if="$(device $m)" of=/dev/null bs=4M count=1 iflag=direct; done
 }
 
 @test "a stop by force ends the requests that wait for a primary" {

@@ -11,7 +11,7 @@ on() { in_ns "$1" dstctl "${@:2}"; }
 at() { echo "dst://${ip[$1]}/$1"; }
 now_ms() { echo $((${EPOCHREALTIME/./} / 1000)); }
 
-# machines NAME...: makes them. The disk of w is too small for data.
+# machines NAME...: makes them. The disk of w is too small for data. With dm=1, each export is on /dev/mapper/NAME.
 machines() {
 	local m other n
 	policies mirror
@@ -28,6 +28,7 @@ machines() {
 			_route "$other" "$m"
 		done
 		if [ "$m" = w ]; then disk w 2; else disk "$m" "${size:-16}"; fi > /dev/null
+		[ ! "${dm-}" ] || dm_linear "$m" "/dev/$m" > /dev/null
 		offers "$m"
 		defer _export_gone "$m" "$m"
 	done
@@ -43,7 +44,7 @@ _all_stopped() {
 	for m in "${all[@]}"; do ! has_role "$m" standby || on "$m" volume stop v --force; done
 	for m in "${all[@]}"; do ! on "$m" volume show v > /dev/null 2>&1 || on "$m" volume stop v --force; done
 }
-offers() { on "$1" export add "$1" "/dev/$1" --listen "dst://${ip[$1]}" --allow 10.9.0.0/24 > /dev/null; }
+offers() { on "$1" export add "$1" "/dev/${dm:+mapper/}$1" --listen "dst://${ip[$1]}" --allow 10.9.0.0/24 > /dev/null; }
 
 # cluster [OPTION...]: v is a mirror on a and b with the witness w. a is the primary and b a standby. The failover time is 10 s.
 cluster() {
@@ -56,6 +57,7 @@ cluster() {
 
 # has_role MACHINE primary|standby
 has_role() {
+	local value
 	ns=$1 shown volume v state 2> /dev/null || return
 	if [ "$value" = standby ]; then [ "$2" = standby ]; else [ "$2" = primary ]; fi
 }
