@@ -26,6 +26,7 @@
  * @labels:	of the nodes that count, else NULL
  * @election:	among them
  * @outcome:	its result
+ * @complete:	all nodes count
  * @own_index:	of a node of this machine in the record, or 0
  * @own_copy:	an export of this machine has a copy
  * @own_in_sync: that copy is in sync
@@ -34,6 +35,7 @@ struct survey {
 	const struct dstb_label *labels[DSTB_MAX_NODES];
 	struct dstb_election election;
 	enum dstb_outcome outcome;
+	bool complete;
 	u32 own_index;
 	bool own_copy;
 	bool own_in_sync;
@@ -46,6 +48,7 @@ static void elect(struct dstb_attachment *att, struct survey *s, s64 ms, u64 wit
 	u32 nr = att->lookout->nr, i, k;
 
 	guard(mutex)(&att->lookout->lock);
+	s->complete = true;
 	for (i = 0; i < nr; i++) {
 		super = dstb_sight_super(att, i);
 		s->labels[i] = super && super->label.id != without &&
@@ -53,6 +56,7 @@ static void elect(struct dstb_attachment *att, struct survey *s, s64 ms, u64 wit
 		for (k = 0; k < i && s->labels[i]; k++)
 			if (s->labels[k] && s->labels[k]->id == super->label.id)
 				s->labels[i] = NULL;
+		s->complete &= !!s->labels[i];
 		if (!super || !att->cfg->nodes[i].path[0] ||
 		    dstb_label_own_flags(&super->label) & DST_DISK_NODE_WITNESS)
 			continue;
@@ -92,6 +96,12 @@ static bool has_policy(const struct dstb_attachment *att)
 	return dstb_policy_find(att->super->policy);
 }
 
+/* Only a failed service makes a standby pause for so long. */
+static bool is_penalized(const struct dstb_standby *standby)
+{
+	return standby->failures && time_before(jiffies + 10 * HZ, standby->next_claim);
+}
+
 /* Returns why this machine makes no claim, whatever the nodes say; or NULL. */
 static const char *abstains(struct dstb_attachment *att, const struct survey *s)
 {
@@ -106,7 +116,7 @@ static const char *abstains(struct dstb_attachment *att, const struct survey *s)
 		return "it is being stopped";
 	if (standby->yields_to)
 		return "it was demoted, and no other machine has taken over yet";
-	if (standby->failures && time_before(jiffies + 10 * HZ, standby->next_claim))
+	if (is_penalized(standby))
 		return "a service has failed here lately";
 	if (!has_policy(att))
 		return "the policy of the volume is not loaded";
@@ -143,6 +153,9 @@ static bool judge(struct dstb_attachment *att, struct survey *s)
 		att->standby.error[0] = 0;
 		att->standby.tries = 0;
 	}
+	/* A pause was to let another machine claim the volume, and one has done so. */
+	if (has_primary && !att->standby.has_primary && !is_penalized(&att->standby))
+		att->standby.next_claim = jiffies;
 	guard(mutex)(&att->lock);
 	att->standby.has_primary = has_primary;
 	strscpy(att->reason, why ?: outcome_text(s, has_primary) ?: att->standby.error);
@@ -193,7 +206,6 @@ static void consider(struct dstb_attachment *att, struct survey *s)
 	unsigned long delay = RANK_DELAY * (!s->own_in_sync ? 2 : !att->cfg->prefer) +
 			      TURN * (s->own_index % 4);
 	struct dstb_standby *standby = &att->standby;
-	bool hurry = test_bit(DSTB_ASK_PROMOTE, &att->requests);
 
 	elect(att, s, att->super->failover_ms, 0);
 	if (s->outcome != DSTB_ELECTED) {
@@ -201,8 +213,11 @@ static void consider(struct dstb_attachment *att, struct survey *s)
 		return;
 	}
 	standby->ready_since = standby->ready_since ?: jiffies ?: 1;
+	/* A node that is left out must be resynced, so even a promote waits for its report. */
+	if (test_bit(DSTB_ASK_PROMOTE, &att->requests))
+		delay = s->complete ? 0 : RANK_DELAY / 2;
 	if (time_before(jiffies, standby->next_claim) ||
-	    (!hurry && time_before(jiffies, standby->ready_since + delay)))
+	    time_before(jiffies, standby->ready_since + delay))
 		return;
 	standby->ready_since = 0;
 	claim(att, s);
