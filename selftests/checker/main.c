@@ -155,7 +155,7 @@ static void parse(int argc, char **argv)
 {
 	static const char *const names[FAULTS] = {
 		"cut", "crash", "stop", "takeover", "power", "error", "swap", "rollback", "table",
-		"degraded", "amend", "death", "rot",
+		"degraded", "amend", "death", "rot", "failover", "release", "forward",
 	};
 	int i, kind;
 

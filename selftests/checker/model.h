@@ -77,12 +77,39 @@ static inline u32 member_with_session(const struct host *h, u32 disk)
 	return NONE;
 }
 
+static inline void end_sessions(struct world *w, u32 disk)
+{
+	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
+		if (member_with_session(h, disk) != NONE)
+			dstb_core_link_down(&h->core, member_with_session(h, disk));
+}
+
+static inline bool crash(struct world *w, struct host *h, u32 unused)
+{
+	memset(h, 0, sizeof(*h));
+	return true;
+}
+
+/* All writes come from a standby of a shared volume, which repeats each until it has a reply. */
+static inline bool is_forwarding(void)
+{
+	return config.kinds & BIT(FORWARD);
+}
+
 static inline bool is_heartbeat_urgent(const struct host *h, u32 i)
 {
 	return dstb_core_needs_evidence(&h->core) &&
 	       dstb_core_counts(&h->core, i, DSTB_OTHERS_READY) &&
 	       !dstb_core_counts(&h->core, i, DSTB_OTHERS_PROVEN);
 }
+
+/* assembly.c */
+void find_disks(struct world *w, struct host *h);
+bool restart(struct world *w, struct host *h, u32 set);
+bool force(struct world *w, struct host *h, u32 set);
+bool rescue(struct world *w, struct host *h, u32 set);
+bool fail_over(struct world *w, struct host *h, u32 set);
+bool release(struct world *w, struct host *h, u32 unused);
 
 /* promises.c. Each calls broken() if the state breaks a promise. */
 void check_reads(const struct world *w, const struct host *h);

@@ -111,6 +111,14 @@ static void forget_history(struct world *w)
 			w->hosts[d % HOSTS].acked = 0;
 		}
 	}
+	/* These matter only for a claim. */
+	if (!more_faults) {
+		w->released = 0;
+		for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++) {
+			h->renewed = 0;
+			h->conditional = false;
+		}
+	}
 	/* Terms of sessions matter only beside another machine. */
 	if (!more_faults && !w->hosts[1].core.term) {
 		memset(w->hosts[0].terms, 0, sizeof(w->hosts[0].terms));

@@ -11,13 +11,6 @@
  */
 #include "model.h"
 
-static void end_sessions(struct world *w, u32 disk)
-{
-	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
-		if (member_with_session(h, disk) != NONE)
-			dstb_core_link_down(&h->core, member_with_session(h, disk));
-}
-
 static void flush(struct world *w, struct host *h, u8 set)
 {
 	for_each_member(h) {
@@ -43,12 +36,6 @@ static void store_bit(struct world *w, struct host *h, u8 set)
 		disk_of(w, h, i)->label.stamp = h->core.stamp;
 		dstb_core_stamped(&h->core, i);
 	}
-}
-
-static bool crash(struct world *w, struct host *h, u32 unused)
-{
-	memset(h, 0, sizeof(*h));
-	return true;
 }
 
 /* ---- commits ---- */
@@ -101,6 +88,7 @@ static bool wait_for_lease(struct world *w, struct host *h, u32 unused)
 		return false;
 	dstb_core_lease_expired(&h->core);
 	other_host(w, h)->lease = false;
+	other_host(w, h)->renewed = 0;
 	return true;
 }
 
@@ -208,6 +196,7 @@ static bool connect(struct world *w, struct host *h, u32 i)
 			return false;
 		end_sessions(w, d);
 	}
+	w->released &= ~BIT(d);
 	h->terms[d] = h->core.committed;
 	if (h->restarted & BIT(d))
 		doubt = h->unflushed & BIT(d) ? DSTB_DOUBT_CACHE_LOST : DSTB_DOUBT_RESTARTED;
@@ -301,10 +290,14 @@ static bool end_resync(struct world *w, struct host *h, u32 i)
 
 static bool begin_write(struct world *w, struct host *h, u32 unused)
 {
-	if (h->write || w->writes == config.writes || !dstb_core_has_quorum(&h->core) ||
-	    !(READY(h) & IN_SYNC(h)) || (!h->intent && h->round))
+	if (h->write || (w->writes == config.writes && !w->pending) ||
+	    !dstb_core_has_quorum(&h->core) || !(READY(h) & IN_SYNC(h)) || (!h->intent && h->round))
 		return false;
-	h->write = ++w->writes;
+	h->write = w->pending ?: ++w->writes;
+	if (is_forwarding()) {
+		w->pending = h->write;
+		other_host(w, h)->orphan = other_host(w, h)->write != 0;
+	}
 	h->has = 0;
 	w->readable |= BIT(h->write);
 	w->flushed |= BIT(h->write);
@@ -326,6 +319,7 @@ static bool write_leg(struct world *w, struct host *h, u32 i)
 		store_bit(w, h, BIT(i));
 	} else {
 		store_value(w, h, i, h->write);
+		flush(w, h, is_forwarding() ? BIT(i) : 0);
 		h->done |= BIT(i);
 	}
 	return true;
@@ -335,10 +329,13 @@ static void acknowledge(struct world *w, struct host *h)
 {
 	struct host *other = other_host(w, h);
 
-	w->readable &= -BIT(h->write);
-	/* The order of two writes that overlap in time is open. */
-	if (other->write)
+	if (!h->orphan)
+		w->readable &= -BIT(h->write);
+	/* The order of two writes that overlap in time is open. A repeated one has had its turn. */
+	if (other->write && !is_forwarding())
 		w->readable |= BIT(other->write);
+	if (is_forwarding() && !h->orphan)
+		w->flushed = w->readable;
 	h->acked |= BIT(h->write);
 	for_each_member(h) {
 		if (h->done & READY(h) & BIT(i))
@@ -355,6 +352,8 @@ static bool end_write(struct world *w, struct host *h, u32 unused)
 	if (!h->failed)
 		acknowledge(w, h);
 	h->unclean |= h->failed;
+	w->pending = h->orphan ? w->pending : 0;
+	h->orphan = false;
 	h->write = 0;
 	h->done = 0;
 	h->failed = false;
@@ -415,74 +414,6 @@ static bool forget(struct world *w, struct host *h, u32 unused)
 		if (READY(h) & ~h->lacks & BIT(i) && h->core.members[i].stamp > stamp)
 			h->has |= BIT(h->disks[i]);
 	return h->has != has;
-}
-
-/* ---- assembly ---- */
-
-static void find_disks(struct world *w, struct host *h)
-{
-	for_each_member(h)
-		h->disks[i] = w->places[h->core.record.entries[i].id];
-}
-
-static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk risk)
-{
-	const struct dstb_label *labels[DISKS] = {};
-	struct dstb_election election;
-
-	for (u32 d = 0; d < DISKS; d++) {
-		if ((!w->disks[d].label.id || w->dead & BIT(d)) && set & BIT(d))
-			return false;
-		/* A rollback shows only beside a copy that has seen later writes. */
-		if (w->disks[d].label.id && !(set & BIT(d)) && w->excuses & ROLLED_BACK)
-			return false;
-		labels[d] = set & BIT(d) ? &w->disks[d].label : NULL;
-	}
-	/* The operator takes no more risk than is needed. */
-	if ((risk && !dstb_elect(&election, labels, DISKS, risk - 1)) ||
-	    dstb_elect(&election, labels, DISKS, risk))
-		return false;
-	/* The operator accepts what a new disk holds. */
-	for (u32 d = 0; risk == DSTB_RISK_RESCUE && d < DISKS; d++) {
-		w->disks[d].mixed &= !labels[d];
-		if (labels[d] && w->disks[d].value == GARBAGE)
-			w->disks[d].value = 0;
-		if (labels[d] && w->disks[d].stable == GARBAGE)
-			w->disks[d].stable = 0;
-	}
-	for (u32 d = 0; d < DISKS; d++)
-		if (labels[d])
-			end_sessions(w, d);
-	dstb_core_assemble(&h->core, &election, labels, DISKS, ++w->assemblies);
-	find_disks(w, h);
-	memset(h->terms, h->core.committed, sizeof(h->terms));
-	for_each_member(h) {
-		if (!(IN_SYNC(h) & BIT(i)))
-			continue;
-		if (disk_of(w, h, i)->mixed)
-			broken("R4: an inconsistent copy is assembled without --rescue");
-		h->intent |= disk_of(w, h, i)->bit ? SET : CLEAR;
-		h->acked |= disk_of(w, h, i)->acked | (BIT(disk_of(w, h, i)->value) & ~1);
-	}
-	h->unclean = h->intent && !(h->core.record.flags & DST_DISK_CLEAN);
-	h->unflushed = h->core.record.flags & DST_DISK_CLEAN ? 0 : BIT(DISKS) - 1;
-	w->excuses |= risk ? FORKED : 0;
-	return true;
-}
-
-static bool restart(struct world *w, struct host *h, u32 set)
-{
-	return assemble(w, h, set, DSTB_RISK_NONE);
-}
-
-static bool force(struct world *w, struct host *h, u32 set)
-{
-	return assemble(w, h, set, DSTB_RISK_DEGRADED);
-}
-
-static bool rescue(struct world *w, struct host *h, u32 set)
-{
-	return assemble(w, h, set, DSTB_RISK_RESCUE);
 }
 
 /* ---- faults ---- */
@@ -741,6 +672,8 @@ static const struct rule {
 	{ replace_member, DOWN | META | OPTIONAL, FAULTS, "replaces member %u" },
 	{ restart, ALONE, FAULTS, "assembles from disks %#x" },
 	{ restart, BESIDE, TAKEOVER, "takes over disks %#x" },
+	{ fail_over, BESIDE, FAILOVER, "claims the silent or released disks %#x" },
+	{ release, ANY_TIME, RELEASE, "releases its disks" },
 	{ force, SETS, DEGRADED, "assembles from disks %#x with --degraded" },
 	{ rescue, SETS, DEGRADED, "assembles from disks %#x with --rescue" },
 	{ cut, LINKED | ANY_TIME, CUT, "loses member %u" },
@@ -822,6 +755,15 @@ void world_steps(const struct world *w)
 		check_end(w);
 }
 
+static void renew_lease(struct host *h, const bool *up)
+{
+	if (!dstb_core_has_lease(&h->core, up))
+		return;
+	h->lease = true;
+	for (u32 i = 0; config.kinds & BIT(FAILOVER) && i < h->core.record.nr; i++)
+		h->renewed |= up[i] << h->disks[i];
+}
+
 /* What a machine does at once after each step. */
 static void settle(struct world *w, struct host *h)
 {
@@ -850,7 +792,8 @@ static void settle(struct world *w, struct host *h)
 		other_host(w, h)->failed = other_host(w, h)->done != 0;
 	}
 	h->started |= h->core.phase == DSTB_COMMITTED;
-	h->lease |= dstb_core_has_lease(&h->core, up);
+	h->conditional &= !h->started;
+	renew_lease(h, up);
 	h->lacks &= WRITTEN(h);
 	h->todo &= h->intent == SETTING ? READY(h) : WRITTEN(h);
 	if (h->intent == SETTING && !h->todo) {

@@ -26,7 +26,9 @@
 
 enum fault {
 	CUT, CRASH, STOP, TAKEOVER, POWER, ERROR, SWAP, ROLLBACK, TABLE, DEGRADED, AMEND, DEATH,
-	ROT, FAULTS
+	ROT, FAILOVER, RELEASE,
+	FORWARD, /* no fault: is_forwarding() */
+	FAULTS
 };
 
 struct config {
@@ -68,7 +70,10 @@ struct host {
 	u8 todo;	/* members that are yet to get its bit or, after that, its data */
 	u8 done;	/* members that have its data */
 	u8 failed;	/* it will fail */
+	u8 orphan;	/* the standby has given up the session of this write */
 	u8 lease;	/* it may serve reads */
+	u8 renewed;	/* a bit for each disk on which that lease may rest */
+	u8 conditional;	/* it is a standby that claims the volume */
 	u8 acked;	/* a bit for each write that its data includes */
 };
 
@@ -77,6 +82,8 @@ struct world {
 	struct disk disks[DISKS];
 	u8 places[16];	/* the disk of each id */
 	u8 dead;	/* a bit for each disk that will never answer again */
+	u8 released;	/* a bit for each disk whose last writer has released it */
+	u8 pending;	/* the forwarded write that has no reply yet, or 0 */
 	u8 readable;	/* a bit for each value that a read may return */
 	u8 flushed;	/* likewise, after caches were lost */
 	u8 writes;
