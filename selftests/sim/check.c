@@ -50,8 +50,13 @@ static pid_t probe_start(void)
 /* Returns true if the volume serves, and all requests of the load have ended. */
 static bool probe(pid_t *pid)
 {
+	static int machine;
 	int status;
 
+	/* On a shared volume, it waits for as long as its machine is cut off. */
+	if (machine != volume.home)
+		*pid = 0;
+	machine = volume.home;
 	if (!volume.status.there || home_is_claimed() || load_runs_on((unsigned int)volume.home))
 		return false;
 	if (!*pid)
@@ -167,8 +172,7 @@ static void wait_for_standbys(void)
 	for (m = 0; m < MACHINES && volume.failover_ms; m++)
 		for (; !is_ready(m); pass_time(STEP))
 			if (now() > limit)
-				finding("machine %u does not stand by, although all faults have ended",
-					m);
+				finding("machine %u does not stand by again", m);
 }
 
 static bool is_in_sync(const struct status *status)

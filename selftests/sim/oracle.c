@@ -67,6 +67,9 @@ static unsigned int healthy(unsigned int m)
 	for (disk = 0; disk < SHARED; disk++) {
 		unsigned int at = machine_of(disk);
 
+		/* It keeps all its nodes until that disk answers: docs/user/limits.md. */
+		if (claims[at].steps_down && machine_has_hung_disk(at))
+			continue;
 		if (!is_cut(m, at) && link_is_good(m, at) && link_is_good(at, m) &&
 		    disk_is_good(disk) && machine_exports(at))
 			found |= BIT(disk);

@@ -275,6 +275,7 @@ struct claim {
 	bool runs;
 	bool has_volume;
 	bool stands_by;
+	bool steps_down; /* its volume has not ended yet */
 	bool fenced; /* that volume knows that it has lost. Not kept for the home */
 	bool had_votes; /* at some time it could reach a quorum */
 	bool had_trouble; /* a fault or a rival could make it fail after its first record */

@@ -10,7 +10,7 @@
 #define SECURE 3 /* seconds after which a healthy majority must keep a primary in its role */
 #define AFTERMATH 20 /* so long after that has ended, the primary may still step down */
 
-static double secure_since, insecure_at = -AFTERMATH;
+static double insecure_at = -AFTERMATH;
 
 static int attach(struct dst_handle *dst, unsigned int m, unsigned int unused)
 {
@@ -60,7 +60,8 @@ static bool has_own_copy(unsigned int m)
 
 bool standby_may_be_primary(unsigned int m)
 {
-	return machines[m].on && (!volume.shared || has_own_copy(m));
+	return machines[m].on && (!volume.shared || has_own_copy(m)) &&
+	       !(claims[m].steps_down && machine_has_hung_disk(m));
 }
 
 /* Returns true if more than half of the nodes, with a copy, work for the primary. */
@@ -68,7 +69,7 @@ static bool is_secure(void)
 {
 	unsigned int works = volume.status.steady & oracle_healthy();
 
-	return volume.status.there && !is_fenced(&volume.status) && works & volume_copies() &&
+	return volume.status.there && works & volume_copies() &&
 	       2 * count(works) > count(volume_members()) && !operator_runs(ROLE) &&
 	       !operator_runs(CHANGE) && !operator_runs(FORK) && !oracle_excuse() &&
 	       standby_may_be_primary((unsigned int)volume.home) &&
@@ -81,15 +82,15 @@ static void watch_machine(unsigned int m, bool secure)
 	bool has = status.there && !operator_runs_on(m, FORK);
 	struct claim *claim = &claims[m];
 
-	if (claim->has_volume && (!has || (is_fenced(&status) && !claim->fenced))) {
+	if (claim->has_volume && !has) {
 		say("machine %u is no longer the primary", m);
-		if ((int)m == volume.home && secure && now() > secure_since + SECURE)
+		if ((int)m == volume.home && secure && now() > insecure_at + SECURE)
 			finding("a primary that kept its majority was displaced");
 		volume.crashed = true;
 	}
 	if (has && !claim->has_volume) {
 		say("machine %u is the primary", m);
-		if (secure && now() > secure_since + SECURE)
+		if (secure && now() > insecure_at + SECURE)
 			finding("machine %u has displaced a primary that kept its majority", m);
 		if (!volume.shared)
 			load_abandon(m);
@@ -99,9 +100,9 @@ static void watch_machine(unsigned int m, bool secure)
 		oracle_takeover();
 	}
 	claim->has_volume = has;
-	claim->fenced = is_fenced(&status);
 	claim->runs = false;
 	claim->stands_by = status.info.attached && !status.there;
+	claim->steps_down = claim->stands_by && status.info.state != DST_VOLUME_STATE_STANDBY;
 	if (machines[m].on && !status.info.attached && !status.there && !volume.by_hand &&
 	    machine_exports(m) && !operator_runs_on(m, ATTACH) && home_is_possible(m))
 		operator_does(m, ATTACH, attach, m, 0);
@@ -113,11 +114,11 @@ static void choose_home(void)
 	int old = volume.home;
 	unsigned int m;
 
-	if (claims[old].has_volume && !claims[old].fenced)
+	if (claims[old].has_volume)
 		return;
 	for (m = 0; m < MACHINES; m++) {
 		volume.home = (int)m;
-		if (claims[m].has_volume && !claims[m].fenced)
+		if (claims[m].has_volume)
 			return;
 	}
 	volume.status = (struct status){ 0 };
@@ -131,11 +132,14 @@ static void choose_home(void)
 
 void standby_watch(void)
 {
-	bool secure = is_secure();
+	static double last;
+	/* Some events begin and end without a watch between. */
+	bool secure = is_secure() && now() < last + 2.5;
 	unsigned int m;
 
+	last = now();
 	if (!secure)
-		secure_since = insecure_at = now();
+		insecure_at = now();
 	for (m = 0; m < MACHINES; m++)
 		watch_machine(m, secure);
 	choose_home();

@@ -12,7 +12,9 @@ static int see_volume(const struct dst_volume_info *info, void *arg)
 {
 	struct status *status = arg;
 
-	status->there = info->state != DST_VOLUME_STATE_STANDBY;
+	/* A primary that steps down calls all its nodes outdated. */
+	status->there = info->state != DST_VOLUME_STATE_STANDBY &&
+			(!info->attached || info->has_primary);
 	status->info = *info;
 	return 0;
 }
