@@ -101,7 +101,8 @@ static void keep_name(const char *host, struct dst_addr *addr)
 
 	if (!getaddrinfo(host, NULL, &hints, &found)) {
 		freeaddrinfo(found);
-	} else if (strlen(host) < sizeof(addr->host) && (!*addr->host || !strcmp(addr->host, host))) {
+	} else if (strlen(host) < sizeof(addr->host) &&
+		   (!*addr->host || !strcmp(addr->host, host))) {
 		strcpy(addr->host, host);
 		addr->resolve = true;
 	}

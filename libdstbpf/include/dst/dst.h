@@ -282,8 +282,8 @@ const char *dst_policy__callback_name(unsigned int n);
 struct dst_volume_opts {
 	size_t sz;
 	bool read_only;		/* with raw */
-	bool shared;		/* each attached machine has the device. With raw: share the export with
-				 * other writers
+	bool shared;		/* each attached machine has the device. With raw: share the
+				 * export with other writers
 				 */
 	uint32_t connections;	/* to each remote node, at most; 0: the default */
 	uint32_t io_timeout_ms;	/* 0: the default */
@@ -292,10 +292,10 @@ struct dst_volume_opts {
 	bool no_wait;		/* requests fail if they would wait for a node or a quorum */
 	bool has_grace;		/* use grace_ms instead of the default */
 	uint32_t grace_ms;	/* how long writes wait for a lost node */
-	const char *key;	/* for nodes with TLS that the superblocks name; NULL: that of a given
-				 * node, or certificates
+	const char *key;	/* for nodes with TLS that the superblocks name; NULL: that of a
+				 * given node, or certificates
 				 */
-	uint32_t failover_ms;	/* of a new volume: a standby takes over after this silence; 0: never */
+	uint32_t failover_ms;	/* of a new volume: its failover time, or 0 */
 	bool checksum;		/* a resync compares checksums first */
 	bool data_digest;	/* the data to and from remote nodes has a checksum */
 	bool raw;		/* show one export from its first sector, without a policy */
@@ -712,142 +712,7 @@ int dst_node__resolve(struct dst_handle *handle, const char *volume, uint32_t in
 int dst_stats__for_each(struct dst_handle *handle, const char *volume, uint32_t count_ms,
 			int (*fn)(const struct dst_stats_info *info, void *arg), void *arg);
 
-/* Exports */
-
-/** struct dst_export_opts - options of dst_export_spec__new() */
-struct dst_export_opts {
-	size_t sz;
-	bool read_only;
-	bool shared;		/* more than one writer at a time */
-	bool tls;		/* peers must prove who they are with TLS */
-	uint32_t max_sessions;	/* 0: the default */
-};
-
-/**
- * dst_export_spec__new() - begin the description of an export
- * @handle:	the handle
- * @name:	name of the export, 1 to 63 characters of [A-Za-z0-9_.-]
- * @device:	path of the block device
- * @opts:	options, or NULL
- * @spec:	the description, for dst_export_spec__free()
- *
- * Return: 0 or a negative errno.
- */
-int dst_export_spec__new(struct dst_handle *handle, const char *name, const char *device,
-			 const struct dst_export_opts *opts, struct dst_export_spec **spec);
-
-/**
- * dst_export_spec__add_listen() - add an address to listen on
- * @spec:	the description
- * @uri:	the address, as for dst_addr__parse() with DST_ADDR_LISTEN
- *
- * Return: 0 or a negative errno.
- */
-int dst_export_spec__add_listen(struct dst_export_spec *spec, const char *uri);
-
-/**
- * dst_export_spec__allow() - add an entry to the allow-list
- * @spec:	the description
- * @rule:	WHO[=RIGHT]. WHO is an IP address, ADDRESS/LENGTH, key:NAME, cert:NAME or any. RIGHT
- *		is read, write or takeover (the default); each includes those before it. A name
- *		followed by \@ADDRESS is accepted only from there
- *
- * A peer has the highest right of the entries that match it. An export that other machines can
- * reach needs TLS, or at least one entry.
- *
- * Return: 0; -EINVAL if @rule is not valid; -E2BIG if there are 16 entries already.
- */
-int dst_export_spec__allow(struct dst_export_spec *spec, const char *rule);
-
-/**
- * dst_export_spec__free() - free a description
- * @spec:	the description, or NULL
- */
-void dst_export_spec__free(struct dst_export_spec *spec);
-
-/**
- * dst_export__add() - offer a block device to other machines
- * @handle:	the handle
- * @spec:	the description
- *
- * Return: 0 or a negative errno.
- */
-int dst_export__add(struct dst_handle *handle, const struct dst_export_spec *spec);
-
-/** struct dst_export_settings - what dst_export__set() changes */
-struct dst_export_settings {
-	size_t sz;
-	const char *const *allow;	/* the new allow-list, as for dst_export_spec__allow() */
-	uint32_t nr_allow;		/* 1 to 16 */
-	bool force;			/* end the sessions that the new list does not allow */
-	bool reserved[3];
-};
-
-/**
- * dst_export__set() - replace the allow-list of an export
- * @handle:	the handle
- * @name:	the export
- * @settings:	the changes
- *
- * Return: 0, or a negative errno if nothing has changed: -EBUSY if a session would have to end.
- */
-int dst_export__set(struct dst_handle *handle, const char *name,
-		    const struct dst_export_settings *settings);
-
-/**
- * dst_export__remove() - remove an export
- * @handle:	the handle
- * @name:	its name
- *
- * Its sessions are closed, and their requests fail.
- *
- * Return: 0 or a negative errno.
- */
-int dst_export__remove(struct dst_handle *handle, const char *name);
-
-/**
- * dst_export__suspend() - ask other machines to stop using an export for a while
- * @handle:	the handle
- * @name:	its name
- *
- * This returns when the disk is idle.
- *
- * Return: 0 or a negative errno.
- */
-int dst_export__suspend(struct dst_handle *handle, const char *name);
-
-/**
- * dst_export__resume() - offer an export again after dst_export__suspend()
- * @handle:	the handle
- * @name:	its name
- *
- * Return: 0 or a negative errno.
- */
-int dst_export__resume(struct dst_handle *handle, const char *name);
-
-/**
- * dst_export__for_each() - call a function for each export
- * @handle:	the handle
- * @name:	only this one; NULL: all
- * @fn:		is called for each
- * @arg:	for @fn
- *
- * Return: 0, what @fn returned, or a negative errno; -ENOENT if @name does not exist.
- */
-int dst_export__for_each(struct dst_handle *handle, const char *name,
-			 int (*fn)(const struct dst_export_info *info, void *arg), void *arg);
-
-/**
- * dst_session__for_each() - call a function for each session of an export
- * @handle:	the handle
- * @export_name: the export, or NULL for all
- * @fn:		is called for each
- * @arg:	for @fn
- *
- * Return: 0, what @fn returned, or a negative errno; -ENOENT if @export_name does not exist.
- */
-int dst_session__for_each(struct dst_handle *handle, const char *export_name,
-			  int (*fn)(const struct dst_session_info *info, void *arg), void *arg);
+#include "dst_export.h"
 
 /* Events */
 
