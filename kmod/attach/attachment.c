@@ -114,7 +114,8 @@ struct dstb_attachment *dstb_attach_new(struct net *net, const struct dstb_volum
 	att->cfg = kvmemdup(cfg, sizeof(*cfg), GFP_KERNEL);
 	if (att->cfg) {
 		att->cfg->holder = &att->holder;
-		att->cfg->nodes = kvcalloc(raw ? 1 : DSTB_MAX_NODES, sizeof(*cfg->nodes), GFP_KERNEL);
+		att->cfg->nodes = kvcalloc(raw ? 1 : DSTB_MAX_NODES, sizeof(*cfg->nodes),
+					   GFP_KERNEL);
 	}
 	if (!att->cfg || !att->cfg->nodes || (!raw && !att->super)) {
 		dstb_attach_put(att);

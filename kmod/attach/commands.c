@@ -18,7 +18,8 @@ DEFINE_FREE(attachment, struct dstb_attachment *, dstb_attach_put(_T))
 
 static int interrupted(struct netlink_ext_ack *extack)
 {
-	return dstb_error(extack, -EINTR, "interrupted. 'dstctl status' shows the result");
+	return dstb_error(extack, -EINTR,
+			  "the command was killed. 'dstctl status' shows the result");
 }
 
 /* ---- beginning ---- */
@@ -123,7 +124,8 @@ int dstb_attach_make(struct net *net, struct dstb_volume_config *cfg, bool assem
 static int attach_again(struct dstb_attachment *att, const struct dstb_volume_config *cfg,
 			struct netlink_ext_ack *extack)
 {
-	if (!att->super || (!uuid_is_null(&cfg->uuid) && !uuid_equal(&cfg->uuid, &att->client.uuid)))
+	if (!att->super ||
+	    (!uuid_is_null(&cfg->uuid) && !uuid_equal(&cfg->uuid, &att->client.uuid)))
 		return dstb_error(extack, -EEXIST, "volume name '%s' is taken", cfg->name);
 	if (mutex_lock_killable(&att->step_lock))
 		return interrupted(extack);
@@ -155,7 +157,8 @@ int dstb_attach_standby(struct net *net, struct dstb_volume_config *cfg,
 	if (att)
 		return attach_again(att, cfg, extack);
 	if (!cfg->nr_nodes)
-		return dstb_error(extack, -ENXIO, "no node of volume '%s' is known here", cfg->name);
+		return dstb_error(extack, -ENXIO, "no node of volume '%s' is known here",
+				  cfg->name);
 	for (i = 0; i < cfg->nr_nodes; i++)
 		if (!dstb_node_export(&cfg->nodes[i]))
 			return dstb_error(extack, -EINVAL,

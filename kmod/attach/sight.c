@@ -73,12 +73,14 @@ static bool is_obsolete(const struct dstb_attachment *att, const struct dstb_sup
 static bool follow(struct dstb_attachment *att, const struct dstb_super *const *supers)
 {
 	struct dstb_volume_config *cfg = att->cfg;
-	const struct dstb_super *latest = find_latest(supers, cfg->nr_nodes, (cfg->nr_nodes + 1) / 2);
+	const struct dstb_super *latest;
 	u32 i;
 
+	latest = find_latest(supers, cfg->nr_nodes, (cfg->nr_nodes + 1) / 2);
 	if (!latest)
 		return false;
-	if (memcmp(&latest->label.record.gen, &att->super->label.record.gen, sizeof(struct dstb_gen)))
+	if (memcmp(&latest->label.record.gen, &att->super->label.record.gen,
+		   sizeof(struct dstb_gen)))
 		*att->super = *latest;
 	if (dstb_discover(att->client.net, cfg, supers, latest))
 		return true;
@@ -179,7 +181,8 @@ static int identify(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 			return -EREMCHG;
 		if (!super)
 			why = w->super ? "a node belongs to another volume" : w->why;
-		else if (!found || dstb_gen_before(found->label.record.gen, super->label.record.gen))
+		else if (!found ||
+			 dstb_gen_before(found->label.record.gen, super->label.record.gen))
 			found = super;
 	}
 	if (waits && (!found || !found->failover_ms))

@@ -186,7 +186,8 @@ static int put_attachment(struct sk_buff *skb, struct dstb_attachment *att)
 		return -ENODEV;
 	return nla_put_string(skb, DST_A_VOLUME_NAME, att->client.name) ?:
 	       nla_put(skb, DST_A_VOLUME_UUID, UUID_SIZE, &att->client.uuid) ?:
-	       nla_put_u32(skb, DST_A_VOLUME_HELD, att->proxy ? READ_ONCE(att->proxy->nr_held) : 0) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_HELD,
+			   att->proxy ? READ_ONCE(att->proxy->nr_held) : 0) ?:
 	       dstb_netlink_put_options(skb, &att->cfg->opts) ?: put_attached(skb, att) ?:
 	       (att->super ? put_standby : put_raw)(skb, att);
 }
@@ -275,7 +276,7 @@ static enum dst_node_state recorded_state(const struct dstb_record *record, u32 
 	return dstb_record_is_stamped(record, i) ? DST_NODE_STATE_SYNCING : DST_NODE_STATE_OUTDATED;
 }
 
-/* Puts where member @i is, and its state. A member that this machine can't reach is reconnecting. */
+/* Puts where member @i is, and its state. One that this machine can't reach is reconnecting. */
 static int put_sight(struct sk_buff *skb, const struct dstb_attachment *att, u32 i)
 {
 	const struct dstb_record *record = &att->super->label.record;
@@ -289,8 +290,8 @@ static int put_sight(struct sk_buff *skb, const struct dstb_attachment *att, u32
 		found = k;
 		why = att->lookout ? att->lookout->nodes[k].why : "";
 		if (att->lookout && dstb_sight_super(att, k))
-			why = dstb_lookout_silence(att->lookout, k) == DSTB_NO_ANSWER ? "no answer" :
-											NULL;
+			why = dstb_lookout_silence(att->lookout, k) == DSTB_NO_ANSWER ?
+			      "no answer" : NULL;
 	}
 	return (found < cfg->nr_nodes ? dstb_netlink_put_place(skb, &cfg->nodes[found]) : 0) ?:
 	       nla_put_u32(skb, DST_A_NODE_STATE,

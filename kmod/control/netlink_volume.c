@@ -302,7 +302,7 @@ int dstb_nl_volume_clear_doit(struct sk_buff *skb, struct genl_info *info)
 	int err;
 
 	return dstb_netlink_raw(info, dstb_attach_clear, &err) ? err :
-								 change_volume(info, dstb_volume_clear);
+		change_volume(info, dstb_volume_clear);
 }
 
 int dstb_nl_volume_resize_doit(struct sk_buff *skb, struct genl_info *info)
@@ -310,7 +310,7 @@ int dstb_nl_volume_resize_doit(struct sk_buff *skb, struct genl_info *info)
 	int err;
 
 	return dstb_netlink_raw(info, dstb_attach_resize, &err) ? err :
-								  change_volume(info, dstb_volume_resize);
+		change_volume(info, dstb_volume_resize);
 }
 
 /* Attaches a volume that has got a failover time. */

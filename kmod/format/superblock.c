@@ -390,7 +390,8 @@ static const char *check_roles(const struct dstb_super *super)
 		return "invalid name of the primary";
 	if (!super->failover_ms)
 		return super->shared ? "shared without failover" : NULL;
-	if (super->failover_ms < DST_DISK_MIN_FAILOVER || super->failover_ms > DST_DISK_MAX_FAILOVER)
+	if (super->failover_ms < DST_DISK_MIN_FAILOVER ||
+	    super->failover_ms > DST_DISK_MAX_FAILOVER)
 		return "failover time out of bounds";
 	return NULL;
 }
@@ -524,7 +525,8 @@ const char *dstb_disk_decode(const void *buf, u32 len, struct dstb_super *super)
 	get_super(super, disk);
 	if (is_zero(super->volume, sizeof(super->volume)))
 		return "no volume uuid";
-	why = check_names(super) ?: check_geometry(super) ?: check_lost(super) ?: check_roles(super);
+	why = check_names(super) ?: check_geometry(super) ?: check_lost(super) ?:
+	      check_roles(super);
 	return why ?: dstb_disk_check_label(&super->label) ?: check_nodes(super);
 }
 

@@ -155,8 +155,8 @@ const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 	if (msg->op == DST_WIRE_BYE || msg->op == DST_WIRE_PING) {
 		if (msg->tag || msg->sector || msg->length)
 			return "reserved field not zero";
-		return msg->flags & ~(msg->op == DST_WIRE_BYE ? BYE_FLAGS : 0) ? "flag not allowed" :
-										 NULL;
+		return msg->flags & ~(msg->op == DST_WIRE_BYE ? BYE_FLAGS : 0) ?
+		       "flag not allowed" : NULL;
 	}
 	if (msg->tag >= lim->depth)
 		return "tag out of bounds";
@@ -286,7 +286,8 @@ static const char *check_role(const struct dst_wire_hello *hello)
 		return hello->role == DST_WIRE_READER ? NULL : "standby without the reader role";
 	if (flags & ~DST_WIRE_HELLO_PROBE && hello->role != DST_WIRE_WRITER)
 		return "takeover without the writer role";
-	if (flags == DST_WIRE_HELLO_IF_SILENT && le32_to_cpu(hello->failover_ms) < DST_WIRE_LEASE_MS)
+	if (flags == DST_WIRE_HELLO_IF_SILENT &&
+	    le32_to_cpu(hello->failover_ms) < DST_WIRE_LEASE_MS)
 		return "failover time shorter than a lease";
 	return NULL;
 }

@@ -40,7 +40,7 @@ static blk_status_t read_blocks(struct dstb_meta_io mio, u32 copy)
 	return mio.status;
 }
 
-/* Tells a bad sector from a disk that fails all reads. The block after the superblocks is unused. */
+/* Tells a bad sector from a disk that fails all reads. The block after the superblocks is free. */
 static bool takes_reads(struct dstb_meta_io mio)
 {
 	mio.sector = AREA_SECTORS;

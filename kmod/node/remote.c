@@ -17,7 +17,8 @@ static struct dstb_session *open_session(struct dstb_node *node, struct netlink_
 		.ops = &set->ops->session, .owner = node, .client = &set->client,
 		.addr = &node->config.addr, .export = node->config.export,
 		.role = dstb_node_role(node), .connections = set->opts.connections,
-		.io_timeout_ms = &set->opts.io_timeout_ms, .metadata = set->opts.use != DSTB_USE_RAW,
+		.io_timeout_ms = &set->opts.io_timeout_ms,
+		.metadata = set->opts.use != DSTB_USE_RAW,
 		.window = set->opts.use == DSTB_USE_STANDBY ? STANDBY_WINDOW : 0,
 		.flags = dstb_node_hello_flags(node),
 		.lease = &set->has_bitmap, .faults = &set->faults,
@@ -265,6 +266,7 @@ static void remote_report(const struct dstb_node *node, bool ask, struct dstb_re
 
 	if (!session || READ_ONCE(session->broken))
 		return;
+	/* A torn report only starts a claim, or delays one. */
 	*report = data_race(session->report);
 	if (ask)
 		dstb_session_ask(session);

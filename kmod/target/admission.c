@@ -22,7 +22,8 @@
 #define MAX_TLS			32
 #define MAX_TLS_FROM_ONE	8
 
-#define TAKES_OVER	(DST_WIRE_HELLO_TAKEOVER | DST_WIRE_HELLO_IF_SILENT | DST_WIRE_HELLO_STANDBY)
+#define TAKES_OVER	(DST_WIRE_HELLO_TAKEOVER | DST_WIRE_HELLO_IF_SILENT | \
+			 DST_WIRE_HELLO_STANDBY)
 
 /* Returns true if an export at the listener allows the address. @tls: only exports with TLS. */
 static bool is_expected(const struct dstb_listener *listener, const struct dstb_peer *peer,

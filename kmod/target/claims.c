@@ -188,7 +188,8 @@ static u32 check_export(const struct dstb_claim *claim, const struct dstb_export
 		return refuse(text, DST_WIRE_EROFS,
 			      "export '%s' is read-only: use it with --raw --read-only", name);
 	if (claim->wanted.role == DST_WIRE_FORWARD && !dstb_forward_find(exp, &claim->ident.client))
-		return refuse(text, DST_WIRE_ENOTPRIMARY, "the primary is not at export '%s'", name);
+		return refuse(text, DST_WIRE_ENOTPRIMARY, "the primary is not at export '%s'",
+			      name);
 	/* This is checked again when the fenced session has ended. It may have sent a last PING. */
 	if (claim->wanted.flags & DST_WIRE_HELLO_IF_SILENT &&
 	    dstb_export_silence(exp) < le32_to_cpu(hello->failover_ms))

@@ -259,6 +259,7 @@ static inline u32 dstb_tconn_busy(const struct dstb_tconn *tc)
 /* Returns the milliseconds since a writer was heard, or DST_WIRE_RELEASED. Any context. */
 static inline u32 dstb_export_silence(const struct dstb_export *exp)
 {
+	/* A claim asks again, under the lock. */
 	struct dstb_silence now = data_race(exp->silence);
 	unsigned long silence;
 

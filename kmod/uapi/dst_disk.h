@@ -76,7 +76,7 @@ enum dst_disk_transport {
 	DST_DISK_MPTCP = 3,
 };
 
-#define DST_DISK_RESOLVE	(1U << 0)	/* the address was looked up by the name of the host */
+#define DST_DISK_RESOLVE	(1U << 0)	/* the address was looked up by the host's name */
 
 /**
  * struct dst_disk_location - where other machines reach a node. All zero: nowhere

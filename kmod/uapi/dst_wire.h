@@ -48,7 +48,7 @@ enum dst_wire_op {
 	DST_WIRE_DISCARD = 7, /* length is in sectors, as in WRITE_ZEROES */
 	DST_WIRE_WRITE_ZEROES = 8,
 	/*
-	 * The low half of the reply's sector is the silence of the export's writers in milliseconds.
+	 * The low half of the reply's sector is the silence of the export, in milliseconds.
 	 * The high half counts the sessions with DST_WIRE_HELLO_STANDBY
 	 */
 	DST_WIRE_PING = 9,

@@ -291,7 +291,7 @@ static int elect(struct assembly *as, enum dstb_risk risk, struct netlink_ext_ac
 	return 0;
 }
 
-/* Returns the index of the member that is expected at a node without a superblock, if it is free. */
+/* Returns the index of the member expected at a node without a superblock, if it is free. */
 static u32 expected_index(const struct dstb_record *record, const unsigned long *taken, u64 id)
 {
 	u32 index = id ? dstb_record_find(record, id) : record->nr;
@@ -507,7 +507,8 @@ static bool was_passed(const struct assembly *as, const struct dstb_candidate *c
 	const struct dstb_record *record = &as->best->super->label.record;
 	const struct dstb_label *label = &c->super->label;
 
-	if (label->promised < record->gen.term && is_other_writer(label->promised, record->gen.term))
+	if (label->promised < record->gen.term &&
+	    is_other_writer(label->promised, record->gen.term))
 		return true;
 	/* It was rolled back, or it is the clone of a disk that has been used since. */
 	return as->election.found[c->index] == DSTB_FOUND_INVALID &&
@@ -534,7 +535,7 @@ static bool was_last_primary(const struct assembly *as, const char *host)
 	return home && home->valid ? !was_passed(as, home) : !strcmp(super->primary_host, host);
 }
 
-/* A former primary and a clone have a saved configuration, too. Only a person can tell them apart. */
+/* A former primary and a clone have a saved configuration, too. Only a person can tell. */
 static int check_last_primary(const struct assembly *as, const struct dstb_volume_config *cfg,
 			      struct netlink_ext_ack *extack)
 {

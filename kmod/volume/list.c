@@ -43,7 +43,8 @@ static const struct dstb_holder *find_holder(const struct dstb_client *client, c
 
 	lockdep_assert_held(&volumes_lock);
 	list_for_each_entry(holder, &holders, list)
-		if (holder != own && (!dstb_fault_machines || net_eq(holder->client->net, client->net)) &&
+		if (holder != own &&
+		    (!dstb_fault_machines || net_eq(holder->client->net, client->net)) &&
 		    (!strcmp(holder->client->name, name) ||
 		     uuid_equal(&holder->client->uuid, &client->uuid)))
 			return holder;
@@ -262,7 +263,8 @@ int dstb_volume_reserve(struct dstb_volume *vol, const struct dstb_holder *holde
 	int err;
 
 	guard(mutex)(&volumes_lock);
-	err = check_name(client, client->name, find_lasting(client->net, client->name), extack) ?:
+	err = check_name(client, client->name, find_lasting(client->net, client->name),
+			       extack) ?:
 	      check_holders(client, client->name, holder, extack) ?:
 	      check_uuid(client->net, &client->uuid, extack);
 	if (err)
@@ -284,7 +286,8 @@ int dstb_holder_add(struct dstb_holder *holder, const struct dstb_volume *vol,
 
 	guard(mutex)(&volumes_lock);
 	err = vol ? 0 :
-		    check_name(client, client->name, find_lasting(client->net, client->name), extack) ?:
+		    check_name(client, client->name, find_lasting(client->net, client->name),
+			       extack) ?:
 		    check_uuid(client->net, &client->uuid, extack);
 	err = err ?: check_holders(client, client->name, NULL, extack);
 	if (!err)

@@ -48,7 +48,7 @@ enum dstb_stop {
  * @opts:	how the volume uses its nodes
  * @overwrite:	accept disks that are not blank
  * @risk:	what an assembly may lose
- * @unattended:	no person has asked for the assembly, so this machine must have been the last primary
+ * @unattended:	no person has asked for it, so this machine must have been the last primary
  * @host:	the name of this machine; valid or empty
  * @key:	for nodes with TLS that the superblocks name: the pre-shared key, or empty
  * @failover_ms: for a creation: see struct dst_disk_super

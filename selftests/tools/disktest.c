@@ -84,7 +84,8 @@ static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequ
 		node->weight = 100 + i;
 		node->zone = i;
 		node->location = (struct dst_disk_location) {
-			DST_DISK_TLS, DST_DISK_RESOLVE, cpu_to_le16(7700), { 0x20, i }, "beta", "disk",
+			DST_DISK_TLS, DST_DISK_RESOLVE, cpu_to_le16(7700), { 0x20, i },
+			"beta", "disk",
 		};
 		entry->id = dstb_disk_id(node->uuid);
 		entry->flags = i && i == nr_nodes - 1 ? DST_DISK_NODE_WITNESS :
@@ -200,8 +201,10 @@ static const struct damage damages[] = {
 	{ AT(bytes), 4, 0, NULL, "length out of bounds" },
 	{ AT(bytes), 4, HEAD_BYTES - 1, NULL, "length out of bounds" },
 	{ AT(bytes), 4, HEAD_BYTES, NULL, "length does not fit the number of nodes" },
-	{ AT(bytes), 4, HEAD_BYTES + 3 * NODE_BYTES - 1, NULL, "length does not fit the number of nodes" },
-	{ AT(bytes), 4, HEAD_BYTES + 3 * NODE_BYTES + 1, NULL, "length does not fit the number of nodes" },
+	{ AT(bytes), 4, HEAD_BYTES + 3 * NODE_BYTES - 1, NULL,
+	  "length does not fit the number of nodes" },
+	{ AT(bytes), 4, HEAD_BYTES + 3 * NODE_BYTES + 1, NULL,
+	  "length does not fit the number of nodes" },
 	{ AT(bytes), 4, COPY_BYTES, NULL, "length does not fit the number of nodes" },
 	{ AT(bytes), 4, COPY_BYTES + 1, NULL, "length out of bounds" },
 	{ AT(bytes), 4, ~0U, NULL, "length out of bounds" },

@@ -82,8 +82,10 @@ static const struct option_def volume_attach_options[] = {
 };
 
 static const struct option_def volume_demote_options[] = {
-	{ .name = "force", .help = "also without a standby, and while it is in use: requests fail" },
-	{ .name = "failed", .help = "a service has failed here. Take over again only after a pause" },
+	{ .name = "force",
+	  .help = "also without a standby, and while it is in use: requests fail" },
+	{ .name = "failed",
+	  .help = "a service has failed here. Take over again only after a pause" },
 	{ 0 },
 };
 
@@ -241,8 +243,8 @@ const struct command all_commands[] = {
 	  "create a volume. A node is a block device, or the address of an export",
 	  volume_create_options, volume_create },
 	{ "volume", "assemble", "VOL [NODE...]", 1, -1,
-	  "start a volume that was stopped. One node is enough, or none if it is here", volume_assemble_options,
-	  volume_assemble },
+	  "start a volume that was stopped. One node is enough, or none if it is here",
+	  volume_assemble_options, volume_assemble },
 	{ "volume", "attach", "VOL [NODE...]", 1, -1,
 	  "make this machine a standby, which takes over when the primary fails",
 	  volume_attach_options, volume_attach },
@@ -251,8 +253,8 @@ const struct command all_commands[] = {
 	{ "volume", "demote", "VOL", 1, 1, "let a standby take over from this primary",
 	  volume_demote_options, volume_demote },
 	{ "volume", "stop", "VOL", 1, 1,
-	  "stop a volume, or stop being its standby. Its data stays on the nodes", volume_stop_options,
-	  volume_stop },
+	  "stop a volume, or stop being its standby. Its data stays on the nodes",
+	  volume_stop_options, volume_stop },
 	{ "volume", "list", "", 0, 0, "list all volumes", no_options,
 	  volume_list },
 	{ "volume", "show", "VOL", 1, 1, "show a volume and its nodes",

@@ -256,7 +256,7 @@ static int find_nodes(const struct saved *item, const struct survey *survey,
 			continue;
 		}
 		err = dst_volume_spec__add_node(spec, where, &opts);
-		/* The name of the host can't be looked up. The superblocks have its last address. */
+		/* The host's name can't be looked up. The superblocks have its last address. */
 		if ((err == -ENOENT || err == -EHOSTUNREACH) && !is_device_path(where))
 			err = 0;
 	}
@@ -327,8 +327,8 @@ static int find_disks(const struct saved *item, const struct survey *survey, str
 static int assemble(const struct context *ctx, struct saved *item, const struct survey *survey,
 		    const struct dst_volume_opts *opts)
 {
-	struct dst_volume_spec *spec;
 	DST_OPTS(dst_volume_assemble_opts, how, .unattended = true);
+	struct dst_volume_spec *spec;
 	struct scan scan;
 	int err;
 
@@ -371,8 +371,8 @@ static int create_raw(const struct context *ctx, struct saved *item, struct dst_
 /* One node is enough, so a host that can't be looked up is left out. */
 static int attach(const struct context *ctx, struct saved *item, const struct dst_volume_opts *opts)
 {
-	const json_t *nodes = json_object_get(item->json, "nodes");
 	DST_OPTS(dst_volume_attach_opts, how, .unattended = true);
+	const json_t *nodes = json_object_get(item->json, "nodes");
 	struct dst_volume_spec *spec;
 	size_t i;
 	int err;

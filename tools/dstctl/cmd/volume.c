@@ -120,7 +120,8 @@ static int show_text(const struct dst_volume_info *info)
 		print_field("policy faults", "%ju", (uintmax_t)info->policy_faults);
 	print_field("mode", "%s%s",
 		    info->read_only ? "read-only" : "read-write",
-		    info->role == DST_ROLE_SHARED ? ", export shared" : info->shared ? ", shared" : "");
+		    info->role == DST_ROLE_SHARED ? ", export shared" :
+		    info->shared ? ", shared" : "");
 	print_field("open", "%u", info->open);
 	if (info->held)
 		print_field("held", "%u requests wait", info->held);

@@ -88,7 +88,8 @@ static int print_started(const struct context *ctx, const char *name)
 	       kind_of(volume), json_text(volume, "layout"),
 	       json_is(volume, "health", "degraded") && json_is(volume, "state", "active") &&
 	       json_flag(volume, "attached") ? "primary" : json_text(volume, "health"));
-	if (json_flag(volume, "attached") && !json_number(volume, "standbys") && option(ctx, "failover"))
+	if (json_flag(volume, "attached") && !json_number(volume, "standbys") &&
+	    option(ctx, "failover"))
 		printf("For failover, run 'dstctl volume attach %s' on another machine.\n", name);
 	json_decref(volumes);
 	return 0;
@@ -123,7 +124,8 @@ static int no_such_policy(const struct context *ctx, const char *policy)
 static int check_raw(const struct context *ctx)
 {
 	static const char *const others[] = {
-		"policy", "param", "witness", "overwrite", "failover", "prefer", "grace", "checksum",
+		"policy", "param", "witness", "overwrite", "failover", "prefer", "grace",
+		"checksum",
 		NULL,
 	};
 	const char *const *name;
@@ -209,8 +211,9 @@ static int add_nodes(const struct context *ctx, const char *name, struct dst_vol
 	if (ctx->nargs < 2 && add_own_exports(ctx, name, spec, &own))
 		return EXIT_REFUSED;
 	if (ctx->nargs < 2 && !own && !scan->nr)
-		return refuse("no export and no unused disk of this machine is a node of volume %s. %s",
-			      name, "Give the address of one of its nodes");
+		return refuse("no export and no unused disk of this machine %s %s. %s",
+			      "is a node of volume", name,
+			      "Give the address of one of its nodes");
 	for (n = 0; n < scan->nr; n++)
 		if (!is_given(ctx, scan->found[n].path) &&
 		    dst_volume_spec__add_node(spec, scan->found[n].path, NULL))

@@ -126,7 +126,8 @@ int volume_demote(struct context *ctx)
 		return report_role(ctx, 0, has_primary, &taken);
 	if (report_role(ctx, SUCCESSOR_MS, has_primary, &taken))
 		return EXIT_REFUSED;
-	return taken ? 0 :
-		       refuse("no standby has taken over yet. 'dstctl status' there says why. %s %s",
-			      "To take the volume back, run: dstctl volume promote", name);
+	if (taken)
+		return 0;
+	return refuse("no standby has taken over yet. 'dstctl status' there says why. %s %s",
+		      "To take the volume back, run: dstctl volume promote", name);
 }

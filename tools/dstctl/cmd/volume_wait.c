@@ -96,7 +96,8 @@ int volume_wait(struct context *ctx)
 	if (strcmp(wait.until, "in-sync") && strcmp(wait.until, "up") &&
 	    strcmp(wait.until, "active") && strcmp(wait.until, "primary") &&
 	    strcmp(wait.until, "standby"))
-		return usage_error(ctx, "--until: '%s' is not in-sync, up, active, primary or standby",
+		return usage_error(ctx,
+				   "--until: '%s' is not in-sync, up, active, primary or standby",
 				   wait.until);
 	if (!option_number(ctx, "timeout", 1, 1000000, &timeout))
 		return EXIT_USAGE;

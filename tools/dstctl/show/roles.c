@@ -18,7 +18,8 @@ const char *role_text(const json_t *volume, char buf[static MESSAGE_SIZE])
 	else if (!json_flag(volume, "has_primary"))
 		strcpy(buf, "standby, and there is no primary");
 	else
-		sprintf(buf, "standby, the primary is %.64s", *primary ? primary : "another machine");
+		sprintf(buf, "standby, the primary is %.64s",
+			*primary ? primary : "another machine");
 	return buf;
 }
 
@@ -79,7 +80,8 @@ void add_standby_problems(json_t *volume)
 			continue;
 		problem = add_problem(problems, "node-reconnecting",
 				      "node %zu (%s) can't be used from here%s%s", i,
-				      json_text(node, "where"), *json_text(node, "reason") ? ": " : "",
+				      json_text(node, "where"),
+				      *json_text(node, "reason") ? ": " : "",
 				      json_text(node, "reason"));
 		json_object_set_new(problem, "node", json_integer((json_int_t)i));
 	}
