@@ -35,6 +35,21 @@ static struct dstb_volume *find(struct net *net, const char *name)
 	return NULL;
 }
 
+/* Returns the network namespace of the volume or the holder that has @name, or NULL. */
+static struct net *find_net(struct net *net, const char *name)
+{
+	const struct dstb_volume *vol = find(net, name);
+	const struct dstb_holder *holder;
+
+	if (vol)
+		return vol->set.client.net;
+	list_for_each_entry(holder, &holders, list)
+		if (!strcmp(holder->client->name, name) &&
+		    (!dstb_fault_machines || net_eq(holder->client->net, net)))
+			return holder->client->net;
+	return NULL;
+}
+
 /* Returns a holder other than @own that has @name, or the uuid of @client. */
 static const struct dstb_holder *find_holder(const struct dstb_client *client, const char *name,
 					     const struct dstb_holder *own)
@@ -51,6 +66,13 @@ static const struct dstb_holder *find_holder(const struct dstb_client *client, c
 	return NULL;
 }
 
+static int name_taken(const struct dstb_client *client, const struct dstb_client *other,
+		      struct netlink_ext_ack *extack)
+{
+	return dstb_error(extack, -EEXIST, "volume name '%s' is taken%s", other->name,
+			  net_eq(other->net, client->net) ? "" : " in another network namespace");
+}
+
 static int check_holders(const struct dstb_client *client, const char *name,
 			 const struct dstb_holder *own, struct netlink_ext_ack *extack)
 {
@@ -58,6 +80,9 @@ static int check_holders(const struct dstb_client *client, const char *name,
 
 	if (!holder)
 		return 0;
+	/* Only a raw volume has no failover time. */
+	if (!holder->client->failover_ms && !strcmp(holder->client->name, name))
+		return name_taken(client, holder->client, extack);
 	return dstb_error(extack, -EEXIST, "volume '%s' is attached to this machine already",
 			  holder->client->name);
 }
@@ -109,11 +134,11 @@ struct dstb_volume *dstb_volume_get(struct net *net, const char *name)
  */
 struct net *dstb_volume_get_net(struct net *net, const char *name)
 {
-	struct dstb_volume *vol;
+	struct net *its;
 
 	guard(mutex)(&volumes_lock);
-	vol = net_eq(net, &init_net) ? find(net, name) : NULL;
-	return vol && maybe_get_net(vol->set.client.net) ? vol->set.client.net : get_net(net);
+	its = net_eq(net, &init_net) ? find_net(net, name) : NULL;
+	return its && maybe_get_net(its) ? its : get_net(net);
 }
 
 /**
@@ -229,15 +254,14 @@ static bool is_partition_name(const char *name)
 static struct dstb_volume *find_lasting(struct net *net, const char *name)
 {
 	unsigned long end = jiffies + ENDING_WAIT;
-	struct dstb_volume *vol;
+	struct net *its;
 
-	while ((vol = find(net, name)) && !check_net(vol->set.client.net) &&
-	       time_before(jiffies, end)) {
+	while ((its = find_net(net, name)) && !check_net(its) && time_before(jiffies, end)) {
 		mutex_unlock(&volumes_lock);
 		msleep(100);
 		mutex_lock(&volumes_lock);
 	}
-	return vol;
+	return find(net, name);
 }
 
 /* Checks that @name is valid, and that @other, which has that name, is NULL. */
@@ -248,11 +272,7 @@ static int check_name(const struct dstb_client *client, const char *name,
 		return dstb_error(extack, -EINVAL,
 				  "volume name '%s' ends like the name of a partition: choose another one",
 				  name);
-	if (!other)
-		return 0;
-	return dstb_error(extack, -EEXIST, "volume name '%s' is taken%s", name,
-			  net_eq(other->set.client.net, client->net) ? "" :
-			  " in another network namespace");
+	return other ? name_taken(client, &other->set.client, extack) : 0;
 }
 
 /* Reserves the name and UUID until dstb_volume_unlist(), so that the slow build needs no lock. */
