@@ -177,8 +177,10 @@ static int thread_fn(void *arg)
 		dstb_event_volume(&att->client, att->super ? "standby" : "active", "stopped", "");
 	memalloc_noio_restore(noio);
 	complete_all(&att->ended);
+	/* The module must outlast the last instruction of this thread. */
+	__module_get(THIS_MODULE);
 	dstb_attach_put(att);
-	return 0;
+	module_put_and_kthread_exit(0);
 }
 
 /* Lists an attachment that has begun as primary, standby or raw volume, and starts its thread. */
