@@ -430,6 +430,8 @@ int dstb_attach_resize(struct dstb_attachment *att, struct netlink_ext_ack *exta
 	guard(mutex)(&att->lock);
 	if (att->proxy && dstb_proxy_is_open(att->proxy))
 		return 0;
+	if (att->proxy && READ_ONCE(att->proxy->fenced))
+		return dstb_error(extack, -ESTALE, "volume '%s' is fenced", att->client.name);
 	return dstb_error(extack, -ENOLINK,
 			  "volume '%s' can't reach its export. It gets the new size when it can",
 			  att->client.name);

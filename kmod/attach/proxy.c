@@ -211,8 +211,12 @@ void dstb_proxy_set_why(struct dstb_proxy *proxy, const char *why)
 
 static void node_lost(struct dstb_node *node, u32 bye, const char *reason)
 {
-	dstb_proxy_set_why(proxy_of(&node->set->client), reason);
-	report_broken(proxy_of(&node->set->client));
+	struct dstb_proxy *proxy = proxy_of(&node->set->client);
+
+	if (bye == DST_WIRE_EFENCED)
+		WRITE_ONCE(proxy->fenced, true);
+	dstb_proxy_set_why(proxy, reason);
+	report_broken(proxy);
 }
 
 static void node_leaving(struct dstb_node *node)

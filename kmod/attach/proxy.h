@@ -31,6 +31,7 @@ enum dstb_gate {
  * @lock:	protects @gate, @held, @nr_held and @why; irq-safe
  * @gate:	what happens to a new request
  * @broken:	the route has ended
+ * @fenced:	a session has ended because another writer took the export over
  * @why:	why it has, or why there is none
  * @held:	bios that wait for a route
  * @nr_held:	their number
@@ -51,6 +52,7 @@ struct dstb_proxy {
 	spinlock_t lock; /* protects gate, held, nr_held, why */
 	enum dstb_gate gate;
 	bool broken;
+	bool fenced;
 	char why[DSTB_REASON_LEN];
 	struct bio_list held;
 	u32 nr_held;

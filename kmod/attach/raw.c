@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A raw volume shows one export as it is, from its first sector, and connects again for ever.
+ * A raw volume shows one export as it is, from its first sector, and connects again until it is
+ * stopped or fenced.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -70,45 +71,75 @@ int dstb_raw_begin(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 	return err;
 }
 
-static void disconnect(struct dstb_attachment *att)
+/* Requests wait meanwhile. Those that end within a second need not be repeated. */
+static void disconnect(struct dstb_proxy *proxy)
 {
-	struct dstb_proxy *proxy = att->proxy;
-	char why[DSTB_REASON_LEN];
-
 	dstb_proxy_shut(proxy, DSTB_GATE_HOLDS);
 	/* A target that asks for the end of a session still answers. */
 	if (dstb_node_connections(proxy->node))
 		dstb_proxy_drain(proxy, HZ);
 	dstb_proxy_disconnect(proxy, 0);
+}
+
+/* A fenced volume stays away: its requests would overwrite the data of the new writer. */
+static void begin_outage(struct dstb_attachment *att)
+{
+	struct dstb_proxy *proxy = att->proxy;
+	char why[DSTB_REASON_LEN];
+
+	if (att->cfg->opts.no_wait || proxy->fenced)
+		dstb_proxy_shut(proxy, DSTB_GATE_FAILS);
 	WRITE_ONCE(proxy->node->health.outages, proxy->node->health.outages + 1);
 	spin_lock_irq(&proxy->lock);
 	strscpy(why, proxy->why);
 	spin_unlock_irq(&proxy->lock);
-	report(att, false, why);
+	if (!proxy->fenced) {
+		report(att, false, why);
+		return;
+	}
+	pr_err("volume %s is fenced: %s\n", att->client.name, why);
+	dstb_event_volume(&att->client, "active", "fenced", why);
+}
+
+static bool reconnect(struct dstb_attachment *att)
+{
+	struct netlink_ext_ack extack = {};
+
+	if (att->proxy->fenced)
+		return false;
+	if (!connect(att, &extack))
+		return true;
+	dstb_proxy_set_why(att->proxy, extack._msg ?: "can't connect");
+	return false;
 }
 
 /* Returns the jiffies until the next step. */
 unsigned long dstb_raw_step(struct dstb_attachment *att)
 {
+	bool asked = test_bit(DSTB_ASK_RECONNECT, &att->requests);
 	struct dstb_proxy *proxy = att->proxy;
-	struct netlink_ext_ack extack = {};
-	unsigned long lasted = jiffies - att->since;
 
-	if (dstb_proxy_is_open(proxy)) {
-		if (!READ_ONCE(proxy->broken) && !test_bit(DSTB_ASK_RECONNECT, &att->requests))
-			return MAX_SCHEDULE_TIMEOUT;
-		disconnect(att);
+	if (!dstb_proxy_is_open(proxy)) {
+		if (reconnect(att))
+			report(att, true, "");
+	} else if (READ_ONCE(proxy->broken)) {
 		/* A session that breaks at each request must not make this spin. */
-		if (lasted < HZ)
+		bool brief = jiffies - att->since < HZ;
+
+		disconnect(proxy);
+		begin_outage(att);
+		if (brief)
 			msleep(200);
+		return 0;
+	} else if (asked) {
+		/* Only a new session learns the size. That is no outage. */
+		disconnect(proxy);
+		if (!reconnect(att))
+			begin_outage(att);
 	}
-	if (!connect(att, &extack)) {
-		report(att, true, "");
-	} else {
-		dstb_proxy_set_why(proxy, extack._msg ?: "can't connect");
-		if (att->cfg->opts.no_wait)
-			dstb_proxy_shut(proxy, DSTB_GATE_FAILS);
-	}
-	clear_bit(DSTB_ASK_RECONNECT, &att->requests);
+	if (asked)
+		clear_bit(DSTB_ASK_RECONNECT, &att->requests);
+	if (dstb_proxy_is_open(proxy) || READ_ONCE(proxy->fenced))
+		return MAX_SCHEDULE_TIMEOUT;
 	return min(jiffies - att->since + HZ / 10, RETRY_MAX);
 }

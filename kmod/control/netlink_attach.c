@@ -138,12 +138,14 @@ int dstb_netlink_put_role(struct sk_buff *skb, struct dstb_volume *vol)
 static int put_raw(struct sk_buff *skb, const struct dstb_attachment *att)
 {
 	const struct dstb_proxy *proxy = att->proxy;
-	bool open = dstb_proxy_is_open(proxy);
+	bool open = dstb_proxy_is_open(proxy), fenced = READ_ONCE(proxy->fenced);
+	const char *why = fenced ? "another machine has taken its export over" :
+				   "node 0 is reconnecting";
+	u32 state = fenced ? DST_VOLUME_STATE_FENCED : DST_VOLUME_STATE_DEGRADED;
 
 	return nla_put_flag(skb, DST_A_VOLUME_RAW) ?:
-	       nla_put_u32(skb, DST_A_VOLUME_STATE,
-			   open ? DST_VOLUME_STATE_ACTIVE : DST_VOLUME_STATE_DEGRADED) ?:
-	       nla_put_string(skb, DST_A_VOLUME_REASON, open ? "" : "node 0 is reconnecting") ?:
+	       nla_put_u32(skb, DST_A_VOLUME_STATE, open ? DST_VOLUME_STATE_ACTIVE : state) ?:
+	       nla_put_string(skb, DST_A_VOLUME_REASON, open ? "" : why) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, get_capacity(proxy->disk)) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE,
 			   queue_logical_block_size(proxy->disk->queue)) ?:
@@ -246,6 +248,7 @@ static int put_raw_node(struct sk_buff *skb, const struct dstb_attachment *att)
 {
 	struct dstb_proxy *proxy = att->proxy;
 	const struct dstb_node *node = proxy->node;
+	u32 away = READ_ONCE(proxy->fenced) ? DST_NODE_STATE_REJECTED : DST_NODE_STATE_RECONNECTING;
 	int err;
 
 	spin_lock_irq(&proxy->lock);
@@ -253,8 +256,7 @@ static int put_raw_node(struct sk_buff *skb, const struct dstb_attachment *att)
 	spin_unlock_irq(&proxy->lock);
 	return err ?: dstb_netlink_put_place(skb, &att->cfg->nodes[0]) ?:
 	       nla_put_u32(skb, DST_A_NODE_STATE,
-			   dstb_proxy_is_open(proxy) ? DST_NODE_STATE_IN_SYNC :
-						       DST_NODE_STATE_RECONNECTING) ?:
+			   dstb_proxy_is_open(proxy) ? DST_NODE_STATE_IN_SYNC : away) ?:
 	       nla_put_flag(skb, DST_A_NODE_NEEDED) ?: nla_put_flag(skb, DST_A_NODE_IN_SYNC) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_NODE_SIZE, get_capacity(proxy->disk)) ?:
 	       nla_put_u32(skb, DST_A_NODE_IN_FLIGHT, atomic_read(&node->stats.in_flight)) ?:
