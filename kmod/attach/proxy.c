@@ -148,6 +148,7 @@ static void start(struct dstb_proxy *proxy, struct bio *bio)
 	}
 	io->leg = (struct dstb_leg) {
 		.req = &io->req, .node = proxy->node, .sector = bio->bi_iter.bi_sector,
+		.started_ns = dstb_meter_start(),
 	};
 	dstb_node_leg_begins(&io->leg);
 	proxy->node->ops->start(&io->leg);

@@ -6,6 +6,7 @@
 #include <net/genetlink.h>
 #include <net/sock.h>
 
+#include "attach/attach.h"
 #include "control/netlink.h"
 #include "volume/volume.h"
 
@@ -49,10 +50,10 @@ static bool read_part(struct dstb_volume *vol, u32 part, struct reading *reading
 	return true;
 }
 
-static int put_part(struct sk_buff *skb, const struct dstb_volume *vol, u32 part,
+static int put_part(struct sk_buff *skb, const char *name, u32 part,
 		    const struct dstb_counts *counts)
 {
-	int err = nla_put_string(skb, DST_A_STATS_VOLUME, vol->set.client.name) ?:
+	int err = nla_put_string(skb, DST_A_STATS_VOLUME, name) ?:
 		  nla_put_u64_64bit(skb, DST_A_STATS_TIME_NS, ktime_get_ns(), 0);
 	u32 op;
 
@@ -76,10 +77,34 @@ static int put_parts(struct sk_buff *skb, struct netlink_callback *cb, struct ds
 		if (!read_part(vol, ctx->part, reading))
 			return 0;
 		head = dstb_netlink_dump_begin(skb, cb, DST_CMD_STATS_GET);
-		full = !head || put_part(skb, vol, ctx->part, &reading->counts);
+		full = !head || put_part(skb, vol->set.client.name, ctx->part, &reading->counts);
 		if (dstb_netlink_dump_end(skb, head, full))
 			return -EMSGSIZE;
 	}
+}
+
+/* A raw volume has the same requests as its node, so that meter serves for both parts. */
+static int put_raw_parts(struct sk_buff *skb, struct netlink_callback *cb,
+			 struct dstb_attachment *att, struct reading *reading)
+{
+	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
+	void *head;
+	bool full;
+
+	if (dstb_meter_alloc(&reading->spare))
+		return -ENOMEM;
+	guard(mutex)(&att->lock);
+	if (!att->proxy)
+		return 0;
+	ctx->found = true;
+	dstb_meter_read(&att->proxy->node->meter, &reading->spare, &reading->counts);
+	for (; ctx->part < 2; ctx->part++) {
+		head = dstb_netlink_dump_begin(skb, cb, DST_CMD_STATS_GET);
+		full = !head || put_part(skb, att->client.name, ctx->part, &reading->counts);
+		if (dstb_netlink_dump_end(skb, head, full))
+			return -EMSGSIZE;
+	}
+	return 0;
 }
 
 int dstb_nl_stats_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
@@ -88,6 +113,7 @@ int dstb_nl_stats_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 	struct nlattr **attrs = genl_info_dump(cb)->attrs;
 	const struct nlattr *name = attrs[DST_A_STATS_VOLUME];
 	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
+	struct dstb_attachment *att;
 	struct dstb_volume *vol;
 	int err = 0;
 
@@ -106,6 +132,14 @@ int dstb_nl_stats_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 		if (!err)
 			ctx->object = vol->serial;
 		dstb_volume_put(vol);
+	}
+	while (!err && (att = dstb_attach_next(sock_net(skb->sk), ctx->object))) {
+		dstb_netlink_dump_next(ctx, att->serial);
+		if (!att->super && (!name || !nla_strcmp(name, att->client.name)))
+			err = put_raw_parts(skb, cb, att, reading);
+		if (!err)
+			ctx->object = att->serial;
+		dstb_attach_put(att);
 	}
 	dstb_meter_free(&reading->spare);
 	if (err || !name || ctx->found)

@@ -177,7 +177,7 @@ static const json_t *former_volume(const json_t *before, const json_t *volume)
 }
 
 /*
- * Returns where the node was according to the former file, or "". A node without metadata has no
+ * Returns where the node was according to the former file, or "". The node of a raw volume has no
  * uuid, but its index never changes.
  */
 static const char *former_place(const json_t *former, const char *uuid, size_t index)

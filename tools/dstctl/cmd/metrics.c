@@ -177,7 +177,7 @@ static void print_volume_info(FILE *out, const json_t *volumes)
 	for (i = 0; (volume = json_array_get(volumes, i)); i++) {
 		print_series(out, "volume", "info", volume);
 		print_label(out, ",", "uuid", json_text(volume, "uuid"));
-		print_label(out, ",", "policy", json_text(volume, "policy"));
+		print_label(out, ",", "policy", kind_of(volume));
 		print_label(out, ",", "device",
 			    realpath(json_text(volume, "device"), path) ? basename(path) : "");
 		fputs("} 1\n", out);

@@ -107,9 +107,9 @@ static void print_volume(const json_t *volume)
 	char size[32];
 	bool last;
 
-	printf("volume %s, %s, %s, policy %s\n", json_text(volume, "name"),
+	printf("volume %s, %s, %s, %s%s\n", json_text(volume, "name"),
 	       json_text(volume, "state"), size_text(json_number(volume, "size"), size),
-	       json_text(volume, "policy"));
+	       json_flag(volume, "raw") ? "" : "policy ", kind_of(volume));
 	for (i = 0; i < nr_nodes; i++) {
 		node = json_array_get(nodes, i);
 		where = *json_text(node, "where") ? json_text(node, "where") : "not given";
