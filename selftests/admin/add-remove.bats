@@ -305,8 +305,9 @@ alone() {
 	refused "a volume created with one copy can't get a second one. Create a new volume with two nodes" dstctl node add v /dev/c
 	refused "node 0 is the only one with data" dstctl node remove v 0
 	stop v
-	volume v --policy linear --shared /dev/a
-	refused "volume 'v' has no metadata" dstctl node add v /dev/c
+	exported e /dev/a
+	volume v --raw dst://127.0.0.1/e
+	refused "volume v is raw" dstctl node add v /dev/c
 }
 
 @test "node remove refuses a node that is needed for the quorum or has the only copy" {

@@ -387,20 +387,20 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	local a b before
 	a=$(disk a 8)
 	b=$(disk b 8)
-	volume low --policy linear --read-only "$a"
+	volume low --policy linear "$a" "$b"
 	exported mid /dev/dst/low --read-only --max-sessions 5
-	volume high --policy linear --read-only --connections 2 --io-timeout 7 dst://127.0.0.1/mid "$b"
+	volume high --raw --read-only --connections 2 --io-timeout 7 dst://127.0.0.1/mid
 	exported top /dev/dst/high --read-only --shared --listen dst://127.0.0.1:7701 --listen 'dst://[::1]:7702'
 	dstctl config save
 	defer rm -rf /etc/dst/config.json
-	before=$(dstctl tree --json | jq -S 'del(.. | .in_flight?, .reads?, .since_ms?, .latency_ns?, .major?, .minor?, .id?, .sessions?)')
+	before=$(dstctl tree --json | jq -S 'del(.. | .in_flight?, .reads?, .since_ms?, .latency_ns?, .major?, .minor?, .id?, .sessions?, .generation?)')
 	dstctl export remove --force top
 	stop high
 	dstctl export remove --force mid
 	stop low
 	dstctl policy unload linear
 	dstctl config restore
-	equal tree "$(dstctl tree --json | jq -S 'del(.. | .in_flight?, .reads?, .since_ms?, .latency_ns?, .major?, .minor?, .id?, .sessions?)')" \
+	equal tree "$(dstctl tree --json | jq -S 'del(.. | .in_flight?, .reads?, .since_ms?, .latency_ns?, .major?, .minor?, .id?, .sessions?, .generation?)')" \
 		"$before"
 	dstctl config restore
 	equal files "$(ls /etc/dst/config.json*)" /etc/dst/config.json
@@ -417,7 +417,7 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	ln -s ../../a /dev/disk/by-id/dm-uuid-a
 	ln -s ../../a /dev/disk/by-id/test-a
 	ln -s ../../a /dev/disk/by-id/wwn-a
-	volume v --policy linear --read-only "$a"
+	volume v --policy linear "$a"
 	exported e "$a" --read-only
 	dstctl config save "$file"
 	jq -e --arg name $name '.exports[0].device == $name and .volumes[0].nodes[0].where == $name' "$file"
@@ -435,7 +435,7 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	stop v
 	dstctl export remove --force e
 	dstctl config restore "$file"
-	equal where "$(node_field v 0 where)" $name
+	volume_is v state active
 	equal device "$(dstctl export show e --json | jq -r .device)" $name
 	dstctl config restore "$file"
 	# MD arrays have no other persistent names.
@@ -477,18 +477,19 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	local a b status=0
 	a=$(disk a 8)
 	b=$(disk b 8)
-	volume good --policy linear --read-only "$a"
-	volume bad --policy linear --read-only "$b"
+	volume good --policy linear "$a"
+	volume bad --policy linear "$b"
 	exported e "$b" --read-only
 	dstctl config save "$BATS_TEST_TMPDIR/config"
 	stop good
 	stop bad
 	dstctl export remove --force e
+	dd if="$b" of="$BATS_TEST_TMPDIR/b" bs=1M iflag=direct status=none
 	disk_gone b
 	dstctl config restore "$BATS_TEST_TMPDIR/config" 2> "$BATS_TEST_TMPDIR/said" || status=$?
 	equal status $status 1
 	grep -q "^dstctl: export e: device '/dev/b': No such file" "$BATS_TEST_TMPDIR/said"
-	grep -q "^dstctl: volume bad: node '/dev/b': No such file" "$BATS_TEST_TMPDIR/said"
+	grep -q "^dstctl: volume bad: no node is available; node 0: /dev/b does not exist" "$BATS_TEST_TMPDIR/said"
 	equal lines "$(wc -l < "$BATS_TEST_TMPDIR/said")" 2
 	volume_is good state active
 	refused "can't write /nowhere/config: No such file" dstctl config save /nowhere/config
@@ -499,7 +500,7 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	dstctl config restore "$BATS_TEST_TMPDIR/config" 2> "$BATS_TEST_TMPDIR/again" || status=$?
 	equal status $status 1
 	same_bytes "$BATS_TEST_TMPDIR/said" "$BATS_TEST_TMPDIR/again"
-	disk b 8 > /dev/null
+	raw=1 put "$BATS_TEST_TMPDIR/b" "$(disk b 8)"
 	dstctl config restore "$BATS_TEST_TMPDIR/config" 2> "$BATS_TEST_TMPDIR/again"
 	equal said "$(cat "$BATS_TEST_TMPDIR/again")" ""
 	volume_is bad state active

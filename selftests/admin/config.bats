@@ -246,7 +246,6 @@ load ../lib/members
 
 # Guards against: the target closes connections above its limit for one address, and healthy nodes are left out.
 @test "more volumes than a target admits at once can start together" {
-	policies linear
 	far
 	# An export allows 4 readers from one peer.
 	local i
@@ -256,7 +255,7 @@ load ../lib/members
 	in_ns far nft 'table inet hold { chain in { type filter hook input priority 0; tcp flags & psh == psh drop; }; }'
 	release() { sleep 2; in_ns far nft delete table inet hold; }
 	background release
-	start() { volume "v$1" --policy linear --read-only --connections 1 "dst://$far/e$(($1 / 4))" > /dev/null; }
+	start() { volume "v$1" --raw --read-only --connections 1 "dst://$far/e$(($1 / 4))" > /dev/null; }
 	together 70 start
 }
 

@@ -16,17 +16,6 @@ load ../lib/members
 	status_says "^v  31M  mirror: 2 copies  HEALTHY"
 }
 
-@test "a read-only or shared volume has no metadata" {
-	policies linear
-	disk a 8 > /dev/null
-	volume v --policy linear --read-only /dev/a
-	equal metadata "$(volume_field v metadata)" false
-	stop v
-	volume w --policy linear --shared /dev/a
-	equal metadata "$(volume_field w metadata)" false
-	refused "no metadata|only one" dstctl node suspend w 0
-}
-
 @test "volume create refuses a disk of another volume, and names that volume; --overwrite uses the disk" {
 	filled_mirror
 	stop v
@@ -163,7 +152,7 @@ load ../lib/members
 
 @test "blkid finds neither the contents of a copy nor old signatures, but an operator can read the copy" {
 	requires command sfdisk
-	policies mirror linear
+	policies mirror
 	local a b copy
 	a=$(loop_disk a 16896K) b=$(loop_disk b 16M)
 	echo start=2048 | sfdisk -q --no-reread --no-tell-kernel --label gpt "$a"
@@ -175,7 +164,8 @@ load ../lib/members
 	raw=1 zeroes "$a" 15872K 1M
 	copy=$(data_device "$a")
 	equal label "$(blkid -p -o value -s LABEL "$copy")" inside
-	volume r --policy linear --read-only "$b"
+	exported e "$(data_device "$b")" --read-only
+	volume r --raw --read-only dst://127.0.0.1/e
 	equal label "$(blkid -p -o value -s LABEL /dev/dst/r)" inside
 }
 

@@ -229,15 +229,13 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	refused "node 0: /dev/dst/u is busy: something else uses it" dstctl volume create v --policy linear /dev/dst/u
 }
 
-@test "a read-only node is refused, and the message suggests --read-only" {
+@test "a read-only node is refused" {
 	local a
 	a=$(disk a 8)
 	policies linear
 	blockdev --setro "$a"
-	refused "node 0(:.*|) is read-only: create the volume --read-only" dstctl volume create v --policy linear "$a"
-	volume v --policy linear --read-only "$a"
-	equal read-only "$(volume_field v read_only)" true
-	not dd if=/dev/zero of=/dev/dst/v bs=4k count=1 oflag=direct status=none 2> /dev/null
+	refused "node 0(:.*|) is read-only" dstctl volume create v --policy linear "$a"
+	nothing_made
 }
 
 @test "the same disk or export twice is refused, whatever its path or address" {
@@ -248,8 +246,8 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	ln -s "$a" "$BATS_TEST_TMPDIR/link"
 	refused "nodes 0 and 1 are the same device, $BATS_TEST_TMPDIR/link" dstctl volume create v --policy linear "$a" \
 		"$BATS_TEST_TMPDIR/link"
-	exported e "$a" --shared
-	refused "nodes 0 and 1 are the same export, 'e'" dstctl volume create v --policy linear --shared \
+	exported e "$a"
+	refused "nodes 0 and 1 are the same export, 'e'" dstctl volume create v --policy linear \
 		dst://127.0.0.1/e dst://127.0.0.1:7700/e
 	dstctl export remove --force e
 	exported f "$a"
@@ -534,8 +532,8 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	refused "node 0 belongs to volume 'v'. 'dstctl volume assemble' starts .* --overwrite destroys" dstctl volume create w --policy linear dst://127.0.0.1/e
 	refused "export 'e' is busy: volume 'v' uses it as writer" dstctl volume create w --policy linear --overwrite dst://127.0.0.1/e
 	refused "export e has the last copy in sync of volume v, .* Stop the volume" dstctl export remove e
-	refused "export 'e' is not shared" dstctl volume create w --policy linear --shared dst://127.0.0.1/e
-	volume w --policy linear --read-only dst://127.0.0.1/e
+	refused "export 'e' is not shared" dstctl volume create w --raw --shared dst://127.0.0.1/e
+	volume w --raw --read-only dst://127.0.0.1/e
 }
 
 @test "a writer is refused on a read-only export" {
@@ -543,19 +541,18 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	a=$(disk a 8)
 	policies linear
 	exported e "$a" --read-only
-	refused "export 'e' is read-only: create the volume --read-only" dstctl volume create v --policy linear dst://127.0.0.1/e
-	volume v --policy linear --read-only dst://127.0.0.1/e
+	refused "export 'e' is read-only: use it with --raw --read-only" dstctl volume create v --policy linear dst://127.0.0.1/e
+	volume v --raw --read-only dst://127.0.0.1/e
 }
 
 @test "an export refuses more sessions than --max-sessions" {
 	local a
 	a=$(disk a 8)
-	policies linear
 	exported e "$a" --read-only --max-sessions 1
-	volume v --policy linear --read-only dst://127.0.0.1/e
-	refused "export 'e' already has the maximum of 1 sessions" dstctl volume create w --policy linear --read-only dst://127.0.0.1/e
+	volume v --raw --read-only dst://127.0.0.1/e
+	refused "export 'e' already has the maximum of 1 sessions" dstctl volume create w --raw --read-only dst://127.0.0.1/e
 	stop v
-	retry 5 dstctl volume create w --policy linear --read-only dst://127.0.0.1/e
+	retry 5 dstctl volume create w --raw --read-only dst://127.0.0.1/e
 	defer _volume_gone w init
 }
 
@@ -633,7 +630,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	usage "--connections: '9'" dstctl volume create v --policy linear --connections 9 /dev/null
 	usage "--io-timeout: '0'" dstctl volume create v --policy linear --io-timeout 0 /dev/null
 	usage "--max-sessions: '0'" dstctl export add e /dev/null --listen dst://127.0.0.1 --max-sessions 0
-	usage "can't be combined" dstctl volume create v --policy linear --read-only --shared /dev/null
+	usage "can't be combined" dstctl volume create v --raw --read-only --shared dst://127.0.0.1/e
 }
 
 @test "volume stop refuses a volume in use, and says so" {

@@ -178,9 +178,6 @@ crashed() {
 	volume v --policy stripe "$a" "$b"
 	refused "Only mirrors, linear volumes" dstctl volume resize v
 	stop v
-	volume v --policy mirror --read-only "$a" "$b"
-	refused "has no metadata" dstctl volume resize v
-	stop v
 	volume v --policy mirror --overwrite "$a" "$b"
 	dstctl volume suspend v
 	refused "its state is suspended" dstctl volume resize v

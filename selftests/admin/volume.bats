@@ -74,25 +74,26 @@ load ../lib/volumes
 }
 
 @test "a read-only volume refuses writes" {
-	policies linear
 	local a
 	a=$(disk a 16)
 	numbered "$BATS_TEST_TMPDIR/data" 1
-	put "$BATS_TEST_TMPDIR/data" "$a"
-	volume v --policy linear --read-only "$a"
+	raw=1 put "$BATS_TEST_TMPDIR/data" "$a"
+	exported e "$a"
+	volume v --raw --read-only dst://127.0.0.1/e
 	equal "read-only" "$(blockdev --getro /dev/dst/v)" 1
 	got "$BATS_TEST_TMPDIR/data" /dev/dst/v
 	not put "$BATS_TEST_TMPDIR/data" /dev/dst/v 2> /dev/null
 	[ "$(volume_field v read_only)" = true ]
 }
 
-@test "a read-only disk can only be a node of a read-only volume" {
+@test "a read-only disk can only be used by a read-only raw volume" {
 	policies linear
 	local a
 	a=$(loop_disk a 17M --read-only)
 	refused "read-only" dstctl volume create v --policy linear "$a"
-	volume v --policy linear --read-only "$a"
-	zeroes /dev/dst/v 0 $((15 << 20))
+	exported e "$a" --read-only
+	volume v --raw --read-only dst://127.0.0.1/e
+	zeroes /dev/dst/v 0 $((17 << 20))
 }
 
 @test "a volume has the largest logical block size of its local and remote nodes" {
@@ -272,9 +273,9 @@ load ../lib/volumes
 	local a i
 	a=$(disk a 16)
 	numbered "$BATS_TEST_TMPDIR/data" 4
-	put "$BATS_TEST_TMPDIR/data" "$a"
+	raw=1 put "$BATS_TEST_TMPDIR/data" "$a"
 	exported e "$a" --read-only
-	for i in 0 1 2; do volume "v$i" --policy linear --read-only dst://127.0.0.1/e; done
+	for i in 0 1 2; do volume "v$i" --raw --read-only dst://127.0.0.1/e; done
 	retry 5 sessions_are e 3
 	all_got() { got "$BATS_TEST_TMPDIR/data" "/dev/dst/v$1"; }
 	together 3 all_got
@@ -287,8 +288,8 @@ load ../lib/volumes
 	local a i
 	a=$(disk a 16)
 	exported e "$a" --shared
-	volume v0 --policy linear --shared dst://127.0.0.1/e
-	volume v1 --policy linear --shared dst://127.0.0.1/e
+	volume v0 --raw --shared dst://127.0.0.1/e
+	volume v1 --raw --shared dst://127.0.0.1/e
 	both_put() { put "$BATS_TEST_TMPDIR/$1" "/dev/dst/v$1" $(($1 * 4)); }
 	for i in 0 1; do numbered "$BATS_TEST_TMPDIR/$i" 4 $((i * 4)); done
 	together 2 both_put
@@ -307,9 +308,9 @@ load ../lib/volumes
 	exported e "$a"
 	volume v --policy linear dst://127.0.0.1/e
 	refused "export 'e' is busy: volume 'v' uses it as writer" dstctl volume create w --policy linear --overwrite dst://127.0.0.1/e
-	refused "not shared" dstctl volume create w --policy linear --shared dst://127.0.0.1/e
+	refused "not shared" dstctl volume create w --raw --shared dst://127.0.0.1/e
 	# A reader is accepted.
-	volume r --policy linear --read-only dst://127.0.0.1/e
+	volume r --raw --read-only dst://127.0.0.1/e
 	stop v
 	retry 5 volume w --policy linear --overwrite dst://127.0.0.1/e
 }
@@ -325,8 +326,7 @@ load ../lib/volumes
 	sync -f "$BATS_TEST_TMPDIR/fs"
 	refused "busy" dstctl export add e /dev/dst/v --listen dst://127.0.0.1
 	exported e /dev/dst/v --read-only
-	volume r --policy linear --read-only dst://127.0.0.1/e
-	# The data of r begins 1 MiB into v.
+	volume r --raw --read-only dst://127.0.0.1/e
 	grep -qa hello /dev/dst/r
 	umount "$BATS_TEST_TMPDIR/fs"
 	stop r

@@ -312,9 +312,8 @@ time.sleep(600)' > "$BATS_TEST_TMPDIR/out"
 
 @test "hostile initiators do not disturb another initiator of the same export" {
 	local fio
-	policies linear
 	on_offer a 64 --shared
-	volume v --policy linear --shared dst://"$tcp"/e
+	volume v --raw --shared dst://"$tcp"/e
 	verified /dev/dst/v 1 16 > "$BATS_TEST_TMPDIR/verified" 2>&1 &
 	fio=$!
 	defer kill_wait $fio
@@ -324,7 +323,7 @@ time.sleep(600)' > "$BATS_TEST_TMPDIR/out"
 		"$peer" --role shared window "$tcp" e > "$BATS_TEST_TMPDIR/out"
 	done
 	wait $fio || { cat "$BATS_TEST_TMPDIR/verified"; return 1; }
-	equal state "$(node_field v 0 state)" in-sync
+	equal outages "$(node_field v 0 outages)" 0
 }
 
 slab_objects() { awk '/^kmalloc-(1k|2k|4k|8k) / { n += $2 } END { print n }' /proc/slabinfo; }
@@ -361,24 +360,25 @@ target() {
 	background "$peer" "$@" "$sock" > "$BATS_TEST_TMPDIR/$1"
 	retry 5 grep -q listening "$BATS_TEST_TMPDIR/$1"
 }
-# breaks EXPORT REGEX SECONDS [OPTION...]: creates a volume whose only target misbehaves when sector 2048 is read. Within that
-# time the read must fail, and the node must fail with a reason that matches REGEX. The volume is read-only, because others
-# would reconnect.
+# ended REGEX: true if the first session of v that broke has ended with a reason that matches REGEX
+ended() { [[ $(jq -r 'select(.kind == "node" and .new == "reconnecting").reason' "$BATS_TEST_TMPDIR/events" | head -n 1) =~ $1 ]]; }
+# watched EXPORT [OPTION...]: creates raw volume v on the simulated target, and records its events. With --no-wait, a request
+# fails when its session ends. Otherwise it would be repeated for ever.
+watched() {
+	[ -z "${watcher-}" ] || kill_wait "$watcher"
+	background dstctl events --json > "$BATS_TEST_TMPDIR/events"
+	watcher=$background
+	volume v --raw --read-only --no-wait "${@:2}" "dst+unix:///$1?socket=$sock"
+}
+# breaks EXPORT REGEX SECONDS [OPTION...]: creates a volume whose only target misbehaves when sector 4096 is read. Within that
+# time the read must fail, and the session must end with a reason that matches REGEX.
 breaks() {
-	local name=$1 regex=$2 seconds=$3 start
+	local name=$1 regex=$2 seconds=$3
 	shift 3
-	volume v --policy linear --read-only "$@" "dst+unix:///$name?socket=$sock"
+	watched "$name" "$@"
 	dd if=/dev/dst/v of=/dev/null bs=4k skip=1 count=1 iflag=direct status=none
-	start=$SECONDS
-	not at_most "$seconds" dd if=/dev/dst/v of=/dev/null bs=4k skip=256 count=1 iflag=direct status=none 2> /dev/null
-	if [ $((SECONDS - start)) -gt "$seconds" ]; then echo "$name: after $((SECONDS - start)) s"; return 1; fi
-	retry 5 node_is v 0 state failed
-	if ! [[ $(node_field v 0 reason) =~ $regex ]]; then
-		echo "$name: expected $regex, got $(node_field v 0 reason)"
-		return 1
-	fi
-	retry 5 volume_is v state degraded
-	not dd if=/dev/dst/v of=/dev/null bs=4k skip=1 count=1 iflag=direct status=none 2> /dev/null
+	refused 'Input/output error' at_most "$seconds" dd if=/dev/dst/v of=/dev/null bs=4k skip=512 count=1 iflag=direct status=none
+	retry 5 ended "$regex" || { cat "$BATS_TEST_TMPDIR/events"; return 1; }
 	stop v
 }
 
@@ -473,17 +473,15 @@ breaks() {
 	got "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
 }
 
-@test "a reply that matches no request fails the node" {
+@test "a reply that matches no request ends the session" {
 	local fault
-	policies linear
 	target named --sector 4096
 	for fault in unknown-tag free-tag short-reply long-reply wrong-op odd-status pong; do
 		breaks $fault 'reply without a request' 5
 	done
 }
 
-@test "a reply that is not a valid message of the session fails the node" {
-	policies linear
+@test "a reply that is not a valid message of the session ends the session" {
 	target named --sector 4096
 	breaks wrong-epoch 'wrong epoch' 5
 	breaks reply-flag 'flag not allowed' 5
@@ -491,8 +489,7 @@ breaks() {
 	breaks noise-reply 'bad magic' 5
 }
 
-@test "a target may only send BYE or LEAVING without a request; any other message fails the node" {
-	policies linear
+@test "a target may only send BYE or LEAVING without a request; any other message ends the session" {
 	target named --sector 4096
 	breaks no-reply 'opcode not allowed here' 5
 	breaks bye-epoch 'wrong epoch' 5
@@ -500,53 +497,45 @@ breaks() {
 	breaks leaving-status 'status in a notice' 5
 }
 
-@test "a target that ends the session fails the node" {
-	policies linear
+@test "a target can end the session" {
 	target named --sector 4096
 	breaks bye 'the target closed the session' 5
 	breaks close 'closed by the peer|connection lost' 5
 }
 
 @test "an I/O error of a target's disk is returned to the application, and the session continues" {
-	policies linear
 	target eio --sector 4096
-	volume v --policy linear --read-only "dst+unix:///e?socket=$sock"
-	not at_most 5 dd if=/dev/dst/v of=/dev/null bs=4k skip=256 count=1 iflag=direct status=none 2> /dev/null
+	volume v --raw --read-only "dst+unix:///e?socket=$sock"
+	not at_most 5 dd if=/dev/dst/v of=/dev/null bs=4k skip=512 count=1 iflag=direct status=none 2> /dev/null
 	dd if=/dev/dst/v of=/dev/null bs=4k skip=1 count=1 iflag=direct status=none
-	node_is v 0 state in-sync
+	equal outages "$(node_field v 0 outages)" 0
 	equal errors "$(node_field v 0 errors)" 1
 }
 
-@test "a duplicate reply fails the node" {
-	policies linear
+@test "a duplicate reply ends the session" {
 	target named --sector 4096
-	volume v --policy linear --read-only "dst+unix:///twice?socket=$sock"
-	dd if=/dev/dst/v of=/dev/null bs=4k skip=256 count=1 iflag=direct status=none || :
-	retry 5 node_is v 0 state failed
-	[[ $(node_field v 0 reason) =~ 'reply without a request' ]]
+	watched twice
+	dd if=/dev/dst/v of=/dev/null bs=4k skip=512 count=1 iflag=direct status=none || :
+	retry 5 ended 'reply without a request'
 	stop v
 }
 
-@test "a request that is never answered fails the node after the I/O timeout" {
-	policies linear
+@test "a request that is never answered ends the session after the I/O timeout" {
 	target named --sector 4096
 	breaks stall 'a request timed out' 5 --io-timeout 1
 }
 
-@test "a reply that arrives too slowly fails the node after the I/O timeout" {
-	policies linear
+@test "a reply that arrives too slowly ends the session after the I/O timeout" {
 	target named --sector 4096
 	breaks trickle '.' 6 --io-timeout 1
 }
 
-@test "a target that stops in the middle of a reply fails the node within 17 seconds" {
-	policies linear
+@test "a target that stops in the middle of a reply ends the session within 17 seconds" {
 	target named --sector 4096
 	breaks half-reply '.' 17 --io-timeout 1
 }
 
-@test "a target that becomes silent fails the node after 12 seconds" {
-	policies linear
+@test "a target that becomes silent ends the session after 12 seconds" {
 	target named --sector 4096
 	breaks dead 'the peer stopped responding' 17
 }

@@ -587,12 +587,7 @@ ticked() { [ "$(seen 0)" -ge "$1" ]; }
 	loaded ticks
 	retry 10 volume_is v state active
 	retry 10 ticked 2
-	# tick() is also called for a volume without metadata.
 	stop v
-	before=$(seen 0)
-	volume w --read-only --policy ticks /dev/c
-	retry 10 ticked $((before + 2))
-	stop w
 	seen_is 2 0
 }
 

@@ -706,12 +706,12 @@ static bool connection_breaks(struct event *e)
 
 static bool export_shared(struct event *e)
 {
-	static const char what[] = "volume create --shared, and --read-only";
+	static const char what[] = "volume create --raw";
 	unsigned int m = e->a % MACHINES;
 
 	if (!is_on(m) || operator_runs(what))
 		return false;
-	say("%u: machine %u uses a shared and a read-only volume", e->id, m);
+	say("%u: machine %u uses a shared and a read-only raw volume", e->id, m);
 	operator_does(m, what, shared_use, m, e->id);
 	return true;
 }

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * sim: a shared and a read-only volume on the same export. They do not recover, so their requests
+ * sim: a shared and a read-only raw volume on the same export. They do not wait for it, so requests
  * may fail. But none may hang, and a read must return the write that was flushed before it.
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -16,16 +17,18 @@
 static const char *const names[] = { "shared", "read-only" };
 
 /* Creates one of the two volumes, and opens it. */
-static int start(struct dst_handle *dst, unsigned int m, bool read_only, int *fd)
+static int start(struct dst_handle *dst, bool read_only, int *fd)
 {
 	DST_OPTS(dst_volume_opts, opts, .read_only = read_only, .shared = !read_only,
-		 .io_timeout_ms = volume.io_timeout_ms);
+		 .raw = true, .no_wait = true, .io_timeout_ms = volume.io_timeout_ms);
 	struct dst_volume_spec *spec = NULL;
 	struct status status;
+	char export[64];
 	int err;
 
-	err = dst_volume_spec__new(dst, names[read_only], "linear", &opts, &spec) ?:
-	      dst_volume_spec__add_node(spec, where(m, SHARED), NULL) ?:
+	snprintf(export, sizeof(export), "dst://%s/d%u", address(machine_of(SHARED)), SHARED);
+	err = dst_volume_spec__new(dst, names[read_only], NULL, &opts, &spec) ?:
+	      dst_volume_spec__add_node(spec, export, NULL) ?:
 	      dst_volume__create(dst, spec);
 	dst_volume_spec__free(spec);
 	if (err)
@@ -54,7 +57,7 @@ int shared_use(struct dst_handle *dst, unsigned int m, unsigned int block)
 {
 	int writer = -1, reader = -1, err, n = 0;
 
-	err = start(dst, m, false, &writer) ?: start(dst, m, true, &reader);
+	err = start(dst, false, &writer) ?: start(dst, true, &reader);
 	while (!err && n < 8 && write_and_read(writer, reader, block % BLOCKS * BLOCK, n + 1))
 		n++;
 	say("    machine %u has read %d of 8 shared writes. %s", m, n,
