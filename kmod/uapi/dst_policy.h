@@ -420,7 +420,7 @@ struct dstb_policy_ops {
 	 */
 	int (*node_event)(struct dstb_layout *layout, struct dstb_node_event *event);
 	/**
-	 * @io_error: Decides how to handle a disk error. Not called for volumes without metadata.
+	 * @io_error: Decides how to handle a disk error.
 	 *
 	 * For DSTB_ERROR_READ, answer DSTB_IO_KEEP or DSTB_IO_DROP. Another copy serves the read in
 	 * any case. The default repairs the sectors from that copy, and drops the node if the
