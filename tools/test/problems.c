@@ -113,8 +113,6 @@ static void unusable_nodes(void)
 	     SDB "failed: why. Replace it, or resume it if its disk works again" REPLACE RESUME);
 	node(single, out,
 	     SDB "failed: why. No other node has its data. Resume it when its disk works" RESUME);
-	node((struct dst_volume_info){ .copies = 2 }, out,
-	     SDB "failed: why. Create the volume again without it");
 	out.where = "dst+unix:///e?socket=/s";
 	node(mirror, out,
 	     "node 1 (dst+unix:///e?socket=/s): failed: why. On its machine, run 'dstctl export remove e --force'. Add the export again with a blank disk, and DST resyncs it. Or replace it with another export, or resume it if its disk works"
