@@ -47,13 +47,12 @@ static void check_taken(void)
 	u32 regions = dstb_disk_regions(super.capacity, super.region_shift), i;
 
 	MUST(super.label.record.nr && super.label.record.nr <= DST_DISK_MAX_NODES);
-	MUST(super.index < super.label.record.nr, super.nr_lost);
+	MUST(super.index < super.label.record.nr);
 	MUST(super.nr_params <= DST_DISK_MAX_PARAMS);
 	MUST(regions && regions <= DST_DISK_MAX_REGIONS);
 	MUST(((u64)regions << super.region_shift) >= super.capacity);
 	MUST(super.block_size >= 512 && super.block_size <= 65536);
-	MUST(super.label.record.copies && super.label.record.copies <= super.label.record.nr,
-	     super.nr_lost);
+	MUST(super.label.record.copies && super.label.record.copies <= super.label.record.nr);
 	MUST(memchr(super.name, 0, sizeof(super.name)) && super.name[0]);
 	MUST(memchr(super.policy, 0, sizeof(super.policy)) && super.policy[0]);
 	for (i = 0; i < super.nr_params; i++)
