@@ -73,6 +73,17 @@ history_ends() { retry 20 not kill -0 "$history_pid" 2> /dev/null; }
 	history_check
 }
 
+@test "a primary whose links are full is not displaced" {
+	local other
+	cluster
+	for other in b w; do slow_link a $other rate 10mbit delay 20ms; done
+	history_start "$(device a)" --size 8M --writers 16 --min 1M --max 1M --seconds 40
+	sleep 40
+	has_role a primary
+	has_role b standby
+	history_stop
+}
+
 @test "a copy that has missed writes does not take over" {
 	cluster
 	busy a
