@@ -332,17 +332,19 @@ static int begin_demote(struct dstb_attachment *att, bool force, bool failed,
 int dstb_attach_demote(struct dstb_attachment *att, bool force, bool failed,
 		       struct netlink_ext_ack *extack)
 {
-	bool shared = has_proxy(att);
+	bool shared = has_proxy(att), in_use;
 	int err;
 
 	if (mutex_lock_killable(&att->step_lock))
 		return interrupted(extack);
 	err = begin_demote(att, force, failed, extack);
+	in_use = !err && READ_ONCE(att->vol->device.openers);
 	mutex_unlock(&att->step_lock);
 	if (err)
 		return err;
+	/* Only a stop without force releases the volume. */
 	if (!shared)
-		err = dstb_volume_stop(att->client.net, att->client.name, force, extack);
+		err = dstb_volume_stop(att->client.net, att->client.name, force && in_use, extack);
 	complete(&att->news);
 	if (!err && !wait_for_role(att, false, shared ? DSTB_ASK_HAND_OVER : -1))
 		err = dstb_error(extack, -ETIMEDOUT, "requests of volume '%s' do not end in time",
@@ -391,7 +393,7 @@ int dstb_attach_promote(struct dstb_attachment *att, struct netlink_ext_ack *ext
 	att->standby.yields_to = 0;
 	att->standby.next_claim = jiffies;
 	if (att->lookout)
-		dstb_lookout_ask(att->lookout);
+		dstb_lookout_ask(att->lookout, HZ);
 	refused = att->standby.has_primary && !att->super->shared;
 	mutex_unlock(&att->step_lock);
 	/* The primary may have released the volume a moment ago. */

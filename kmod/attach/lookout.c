@@ -10,7 +10,6 @@
 #include "attach/lookout.h"
 
 #define POLL		HZ
-#define READ_AGAIN	(10 * HZ)
 #define FRESH		(3 * HZ) /* an older report says nothing */
 
 static struct dstb_lookout *lookout_of(const struct dstb_node *node)
@@ -48,14 +47,26 @@ s64 dstb_lookout_silence(struct dstb_lookout *lookout, u32 i)
 	return min_t(s64, (s64)report.silence_ms + jiffies_to_msecs(age), DST_WIRE_RELEASED);
 }
 
-/* Makes all targets report soon. Any context. */
-void dstb_lookout_ask(struct dstb_lookout *lookout)
+/* Makes all targets report soon, and reads each superblock that is older than @age. Any context. */
+void dstb_lookout_ask(struct dstb_lookout *lookout, unsigned long age)
 {
 	struct dstb_report report;
+	struct dstb_watched *w;
+	s64 silence;
 	u32 i;
 
-	for (i = 0; i < lookout->nr; i++)
-		get_report(lookout->nodes[i].node, true, &report);
+	for (i = 0; i < lookout->nr; i++) {
+		w = &lookout->nodes[i];
+		get_report(w->node, true, &report);
+		silence = dstb_lookout_silence(lookout, i);
+		if (silence == DSTB_NO_ANSWER)
+			continue;
+		if (jiffies - READ_ONCE(w->read_time) > age)
+			WRITE_ONCE(w->read_time, jiffies - DSTB_READ_AGAIN);
+		else if ((silence >= DSTB_QUIET_MS) == READ_ONCE(w->was_silent))
+			continue;
+		mod_delayed_work(lookout->set.workers->connect, &w->work, 0);
+	}
 }
 
 /* Takes @super, which may be NULL. */
@@ -103,7 +114,7 @@ static bool stay_connected(struct dstb_watched *w)
 		return false;
 	}
 	get_report(w->node, true, &report);
-	w->read_time = jiffies - READ_AGAIN;
+	w->read_time = jiffies - DSTB_READ_AGAIN;
 	return true;
 }
 
@@ -117,9 +128,9 @@ static void watch_fn(struct work_struct *work)
 	if (stay_connected(w)) {
 		silent = dstb_lookout_silence(lookout, w - lookout->nodes) >= DSTB_QUIET_MS;
 		/* A writer that has gone has left its last record. A new one has made its first. */
-		if (silent != w->was_silent || jiffies - w->read_time >= READ_AGAIN)
+		if (silent != w->was_silent || jiffies - w->read_time >= DSTB_READ_AGAIN)
 			read_super(w);
-		w->was_silent = silent;
+		WRITE_ONCE(w->was_silent, silent);
 	}
 	memalloc_noio_restore(noio);
 	queue_delayed_work(lookout->set.workers->connect, &w->work, POLL);

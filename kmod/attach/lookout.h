@@ -47,6 +47,7 @@ struct dstb_lookout {
 
 /* A primary sends a PING every second. One that is silent for so long is in trouble. */
 #define DSTB_QUIET_MS	2500U
+#define DSTB_READ_AGAIN	(10UL * HZ) /* each superblock */
 #define DSTB_NO_ANSWER	(-1LL)	/* in place of a silence */
 
 struct dstb_lookout *dstb_lookout_start(const struct dstb_client *like,
@@ -54,6 +55,6 @@ struct dstb_lookout *dstb_lookout_start(const struct dstb_client *like,
 					struct completion *news);
 void dstb_lookout_stop(struct dstb_lookout *lookout);
 s64 dstb_lookout_silence(struct dstb_lookout *lookout, u32 i);
-void dstb_lookout_ask(struct dstb_lookout *lookout);
+void dstb_lookout_ask(struct dstb_lookout *lookout, unsigned long age);
 
 #endif /* _DSTB_LOOKOUT_H */

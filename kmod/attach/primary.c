@@ -242,7 +242,7 @@ unsigned long dstb_primary_step(struct dstb_attachment *att)
 	if (att->proxy && !why) {
 		dstb_shared_show(att, NULL);
 		hand_over = (test_bit(DSTB_ASK_HAND_OVER, &att->requests) || is_cut_off(att)) &&
-			    pause_requests(att);
+			    !READ_ONCE(vol->path.suspended) && pause_requests(att);
 	}
 	percpu_ref_put(&vol->users);
 	if (why) {

@@ -57,15 +57,19 @@ static bool has_ended(const struct dstb_attachment *att)
 	return node->ops->silence(node) > DEAD;
 }
 
-/* Returns true if node @i is a copy on another machine, which answers and has a writer. */
+/* Returns true if node @i is a copy on another machine, which answers. */
 static bool may_be_primary(struct dstb_attachment *att, u32 i)
 {
 	const struct dstb_record *record = &att->super->label.record;
 	const struct dstb_node_config *node = &att->cfg->nodes[i];
-	u32 index = dstb_record_find(record, node->id);
+	u32 k;
 
+	/* A hostile witness could show the id of a copy, to get the data. */
+	for (k = record->copies; k < record->nr; k++)
+		if (dstb_location_is_at(&att->super->nodes[k].location, &node->addr, node->export))
+			return false;
 	return !node->path[0] && dstb_lookout_silence(att->lookout, i) != DSTB_NO_ANSWER &&
-	       (index == record->nr || !dstb_record_is_witness(record, index));
+	       dstb_record_find(record, node->id) < record->copies;
 }
 
 /* Keeps the requests of a standby going to the primary. Sleeps for a handshake at times. */

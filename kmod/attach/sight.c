@@ -69,6 +69,28 @@ static bool is_obsolete(const struct dstb_attachment *att, const struct dstb_sup
 	return dstb_record_find(record, id) == record->nr && others >= record->nr;
 }
 
+/* The operator may have given an export of this machine by its address. Returns true then. */
+static bool make_local(struct dstb_attachment *att, const struct dstb_super *latest)
+{
+	struct dstb_node_config *node = att->cfg->nodes;
+	const struct dst_disk_location *at;
+	u32 i;
+
+	for (; node < att->cfg->nodes + att->cfg->nr_nodes; node++) {
+		i = dstb_record_find(&latest->label.record, node->id);
+		if (node->path[0] || i == latest->label.record.nr)
+			continue;
+		at = &latest->nodes[i].location;
+		if (dstb_location_is_at(at, &node->addr, node->export) &&
+		    dstb_export_is_at(att->client.net, at)) {
+			scnprintf(node->path, sizeof(node->path), DSTB_PATH_EXPORT "%s",
+				  at->export);
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Returns true if the known nodes have changed. Needs both locks. */
 static bool follow(struct dstb_attachment *att, const struct dstb_super *const *supers)
 {
@@ -82,7 +104,7 @@ static bool follow(struct dstb_attachment *att, const struct dstb_super *const *
 	if (memcmp(&latest->label.record.gen, &att->super->label.record.gen,
 		   sizeof(struct dstb_gen)))
 		*att->super = *latest;
-	if (dstb_discover(att->client.net, cfg, supers, latest))
+	if (dstb_discover(att->client.net, cfg, supers, latest) || make_local(att, latest))
 		return true;
 	for (i = 0; i < cfg->nr_nodes; i++) {
 		if (!is_obsolete(att, supers, i))

@@ -41,8 +41,29 @@ struct survey {
 	bool own_in_sync;
 };
 
-/* Elects among the nodes whose silence is at least @ms, without the member @without. */
-static void elect(struct dstb_attachment *att, struct survey *s, s64 ms, u64 without)
+/* Returns true if member @id has the same address as the primary's own node. */
+static bool is_with_primary(const struct dstb_super *super, u64 id)
+{
+	const struct dstb_record *record = &super->label.record;
+	u32 i = dstb_record_find(record, id), k = dstb_record_find(record, super->primary_node);
+	const struct dst_disk_location *at;
+
+	if (i == record->nr || k == record->nr)
+		return false;
+	at = &super->nodes[i].location;
+	return i == k || (at->transport && !memcmp(at->address, super->nodes[k].location.address,
+						   sizeof(at->address)));
+}
+
+/* A disk may hang behind a target that answers. So it must have been read since it fell silent. */
+static bool is_silent(struct dstb_lookout *lookout, u32 i, s64 ms)
+{
+	return dstb_lookout_silence(lookout, i) >= ms &&
+	       (!ms || READ_ONCE(lookout->nodes[i].was_silent));
+}
+
+/* Elects among the nodes whose silence is at least @ms, @without those of the primary. */
+static void elect(struct dstb_attachment *att, struct survey *s, s64 ms, bool without)
 {
 	const struct dstb_super *super;
 	u32 nr = att->lookout->nr, i, k;
@@ -51,8 +72,9 @@ static void elect(struct dstb_attachment *att, struct survey *s, s64 ms, u64 wit
 	s->complete = true;
 	for (i = 0; i < nr; i++) {
 		super = dstb_sight_super(att, i);
-		s->labels[i] = super && super->label.id != without &&
-			       dstb_lookout_silence(att->lookout, i) >= ms ? &super->label : NULL;
+		s->labels[i] = super && is_silent(att->lookout, i, ms) ? &super->label : NULL;
+		if (super && without && is_with_primary(att->super, super->label.id))
+			s->labels[i] = NULL;
 		for (k = 0; k < i && s->labels[i]; k++)
 			if (s->labels[k] && s->labels[k]->id == super->label.id)
 				s->labels[i] = NULL;
@@ -141,14 +163,26 @@ static const char *outcome_text(const struct survey *s, bool has_primary)
 	}
 }
 
+/* The primary counts only the standbys that would take over. */
+static void tell_ready(struct dstb_lookout *lookout, bool ready)
+{
+	u16 flags = ready ? DST_WIRE_F_READY : 0;
+
+	if (lookout->set.client.ping_flags == flags)
+		return;
+	WRITE_ONCE(lookout->set.client.ping_flags, flags);
+	dstb_lookout_ask(lookout, DSTB_READ_AGAIN);
+}
+
 /* Tells the operator whether this machine could take over. Returns true if it would try. */
 static bool judge(struct dstb_attachment *att, struct survey *s)
 {
 	bool has_primary = hears_primary(att);
 	const char *why;
 
-	elect(att, s, 0, has_primary ? att->super->primary_node : 0);
+	elect(att, s, 0, has_primary);
 	why = abstains(att, s);
+	tell_ready(att->lookout, !why);
 	if (has_primary) {
 		att->standby.error[0] = 0;
 		att->standby.tries = 0;
@@ -207,7 +241,7 @@ static void consider(struct dstb_attachment *att, struct survey *s)
 			      TURN * (s->own_index % 4);
 	struct dstb_standby *standby = &att->standby;
 
-	elect(att, s, att->super->failover_ms, 0);
+	elect(att, s, att->super->failover_ms, false);
 	if (s->outcome != DSTB_ELECTED) {
 		standby->ready_since = 0;
 		return;
@@ -224,7 +258,7 @@ static void consider(struct dstb_attachment *att, struct survey *s)
 }
 
 /* Asks the primary of a shared volume to release it. Returns true while that may still happen. */
-static bool ask_primary(struct dstb_attachment *att)
+static bool ask_primary(struct dstb_attachment *att, struct survey *s)
 {
 	struct dstb_standby *standby = &att->standby;
 	struct dstb_proxy *proxy = att->proxy;
@@ -236,8 +270,12 @@ static bool ask_primary(struct dstb_attachment *att)
 		standby->asked = 0;
 		standby->next_claim = jiffies + HZ;
 	}
-	if (!test_bit(DSTB_ASK_PROMOTE, &att->requests) || *att->reason ||
-	    !dstb_proxy_is_open(proxy) || time_before(jiffies, standby->next_claim))
+	if (!test_bit(DSTB_ASK_PROMOTE, &att->requests) || !dstb_proxy_is_open(proxy) ||
+	    time_before(jiffies, standby->next_claim))
+		return false;
+	/* The primary stays alive, so its nodes count. */
+	elect(att, s, 0, false);
+	if (s->outcome != DSTB_ELECTED || abstains(att, s))
 		return false;
 	dstb_proxy_shut(proxy, DSTB_GATE_HOLDS);
 	if (!dstb_proxy_drain(proxy, DSTB_HAND_OVER_WAIT / 2)) {
@@ -265,10 +303,10 @@ unsigned long dstb_standby_step(struct dstb_attachment *att)
 		consider(att, s);
 	if (att->vol || !att->lookout)
 		return 0;
-	if (att->proxy && !ask_primary(att))
+	if (att->proxy && !ask_primary(att, s))
 		dstb_shared_step(att);
 	if (hurry || has_hint(att))
-		dstb_lookout_ask(att->lookout);
+		dstb_lookout_ask(att->lookout, 2 * HZ);
 	/* An outage that lasts is not worth a quick answer. */
 	if (hurry || att->standby.ready_since || (!att->standby.has_primary && !*att->reason))
 		return POLL_FAST;

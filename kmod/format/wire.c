@@ -14,7 +14,8 @@
 
 #define HEADER_CRC_LEN	offsetof(struct dst_wire_hdr, header_crc)
 #define BYE_FLAGS	(DST_WIRE_F_RELEASE | DST_WIRE_F_HAND_OVER)
-#define ALL_FLAGS	(DST_WIRE_F_REPLY | DST_WIRE_F_FUA | DST_WIRE_F_NOUNMAP | BYE_FLAGS)
+#define ALL_FLAGS	(DST_WIRE_F_REPLY | DST_WIRE_F_FUA | DST_WIRE_F_NOUNMAP | BYE_FLAGS | \
+			 DST_WIRE_F_READY)
 
 /**
  * dstb_wire_crc() - compute the checksum of a payload, piece by piece
@@ -155,7 +156,7 @@ const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 	if (msg->op == DST_WIRE_BYE || msg->op == DST_WIRE_PING) {
 		if (msg->tag || msg->sector || msg->length)
 			return "reserved field not zero";
-		return msg->flags & ~(msg->op == DST_WIRE_BYE ? BYE_FLAGS : 0) ?
+		return msg->flags & ~(msg->op == DST_WIRE_BYE ? BYE_FLAGS : DST_WIRE_F_READY) ?
 		       "flag not allowed" : NULL;
 	}
 	if (msg->tag >= lim->depth)

@@ -20,6 +20,7 @@
 #define TICK		HZ
 #define CONNS_DEFAULT	8U
 #define IO_TIMEOUT_MS	30000
+#define NEVER_MS	(24 * 3600 * 1000)
 #define OPEN_MS		20000		/* for all connections of a session */
 #define MAX_IO_OPT	(16U << 20)	/* bytes */
 
@@ -69,6 +70,9 @@ static void tick_fn(struct work_struct *work)
 
 	if (READ_ONCE(session->broken))
 		return;
+	/* The primary has its own timeouts. A new session would wait for the same request. */
+	if (session->config.role == DST_WIRE_FORWARD)
+		timeout_ms = NEVER_MS;
 	for (i = 0; i < nr; i++) {
 		struct dstb_queue *queue = session->queues[i];
 		const char *why = dstb_queue_overdue(queue, msecs_to_jiffies(timeout_ms));

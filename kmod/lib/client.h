@@ -21,6 +21,7 @@
  * @instance:	random, not 0: tells targets that the volume was started again
  * @term:	for its sessions: see struct dstb_reservation
  * @failover_ms: the silence after which a standby takes over; 0: never
+ * @ping_flags:	DST_WIRE_F_* for its PINGs
  * @bye_flags:	DST_WIRE_F_* for the sessions that it closes
  * @depth:	height of the stack of local volumes that has this one on top
  * @level:	of its workqueues
@@ -36,6 +37,7 @@ struct dstb_client {
 	u64 instance;
 	u64 term;
 	u32 failover_ms;
+	u16 ping_flags;
 	u16 bye_flags;
 	u32 depth;
 	u32 level;

@@ -147,6 +147,9 @@ static void retry_with_backoff(struct dstb_life *life, u32 doublings)
 {
 	u32 ms = min_t(u32, RETRY_FIRST_MS << min(doublings, 8U), RETRY_MAX_MS);
 
+	/* A primary has only seconds to get its quorum back. */
+	if (READ_ONCE(life->node->set->client.failover_ms))
+		ms = min_t(u32, ms, RETRY_PAUSED_MS);
 	/* Jitter keeps the nodes from reconnecting all at once after a network outage. */
 	retry_in(life, ms * 3 / 4 + get_random_u32_below(ms / 2 + 1));
 }

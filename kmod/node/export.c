@@ -97,7 +97,7 @@ static void export_report(const struct dstb_node *node, bool ask, struct dstb_re
 		return;
 	report->time = jiffies ?: 1;
 	report->silence_ms = dstb_export_silence(attached->sess.export);
-	report->standbys = READ_ONCE(attached->sess.export->standbys);
+	report->standbys = atomic_read(&attached->sess.export->standbys);
 }
 
 static u64 export_instance(const struct dstb_node *node)

@@ -215,6 +215,20 @@ static bool is_leaving(const struct dstb_tsession *sess, const struct dstb_claim
 	       (sess->dead && uuid_equal(&sess->ident.client, &claim->ident.client));
 }
 
+/* A standby that has restarted has a new instance. Its old writes must not land after new ones. */
+static bool is_predecessor(const struct dstb_tsession *sess, const struct dstb_claim *claim)
+{
+	const struct dstb_tconn *tc;
+
+	if (!sess->forward || claim->wanted.role != DST_WIRE_FORWARD ||
+	    !dstb_peer_equal(&sess->peer, &claim->peer))
+		return false;
+	list_for_each_entry(tc, &sess->tconns, list)
+		if (READ_ONCE(tc->conn.broken))
+			return true;
+	return false;
+}
+
 /* Checks a claim against the sessions and earlier claims. Sets @wait if some must end first. */
 static u32 check_others(struct dstb_claim *claim, struct dstb_export *exp, bool *wait, char *text)
 {
@@ -224,7 +238,8 @@ static u32 check_others(struct dstb_claim *claim, struct dstb_export *exp, bool 
 	struct usage stay = {};
 
 	list_for_each_entry(sess, &exp->sessions, list) {
-		if (dstb_claim_is_from(claim, &sess->ident, &sess->peer, sess->right)) {
+		if (dstb_claim_is_from(claim, &sess->ident, &sess->peer, sess->right) ||
+		    is_predecessor(sess, claim)) {
 			*wait = true;
 			continue;
 		}

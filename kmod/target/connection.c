@@ -97,6 +97,13 @@ static void note_heard(const struct dstb_tsession *sess)
 		WRITE_ONCE(*heard, now);
 }
 
+/* Only a session with DST_WIRE_HELLO_STANDBY is known to have the right to take over. */
+static void note_ready(struct dstb_tsession *sess, bool ready)
+{
+	if (sess->held.flags & DST_WIRE_HELLO_STANDBY)
+		atomic_add(ready - xchg(&sess->ready, ready), &sess->export->standbys);
+}
+
 static void tconn_pong(struct dstb_tconn *tc)
 {
 	const struct dstb_export *exp = tc->session->export;
@@ -105,7 +112,7 @@ static void tconn_pong(struct dstb_tconn *tc)
 	};
 
 	note_heard(tc->session);
-	msg.sector = (u64)READ_ONCE(exp->standbys) << 32 | dstb_export_silence(exp);
+	msg.sector = (u64)atomic_read(&exp->standbys) << 32 | dstb_export_silence(exp);
 	dstb_conn_queue(&tc->conn, &tc->pong, &msg);
 	dstb_conn_send_later(&tc->conn);
 }
@@ -120,6 +127,7 @@ static void tconn_message(struct dstb_conn *conn, const struct dstb_wire_msg *ms
 		handshake_message(tc, msg);
 		return;
 	case DST_WIRE_PING:
+		note_ready(tc->session, msg->flags & DST_WIRE_F_READY);
 		tconn_pong(tc);
 		return;
 	case DST_WIRE_BYE:

@@ -85,8 +85,6 @@ void dstb_tsession_opened(struct dstb_tsession *sess)
 	list_add_tail(&sess->list, &exp->sessions);
 	if (dstb_role_writes(sess->info.role))
 		dstb_silence_begin(&exp->silence, jiffies, sess->local);
-	if (sess->held.flags & DST_WIRE_HELLO_STANDBY)
-		WRITE_ONCE(exp->standbys, exp->standbys + 1);
 	if (sess->forward)
 		sess->forward->sessions++;
 	dstb_event_session(exp->net, exp->config.name, "", "open", sess->info.volume);
@@ -115,9 +113,9 @@ void dstb_tsession_closed(struct dstb_tsession *sess, const char *why)
 	if (dstb_role_writes(sess->info.role))
 		dstb_silence_end(&exp->silence, jiffies,
 				 sess->info.role == DST_WIRE_WRITER &&
+				 sess->right == DST_RIGHT_TAKEOVER &&
 				 sess->bye_flags & DST_WIRE_F_RELEASE);
-	if (sess->held.flags & DST_WIRE_HELLO_STANDBY)
-		WRITE_ONCE(exp->standbys, exp->standbys - 1);
+	atomic_sub(sess->ready, &exp->standbys);
 	if (sess->forward)
 		leave_forward(sess);
 	wake_up_all(&exp->gone);

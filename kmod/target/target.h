@@ -107,7 +107,7 @@ struct dstb_export {
 	atomic64_t rejected;		/* connections closed for a protocol violation */
 	struct dstb_denials denials;
 	struct dstb_silence silence;	/* in jiffies. Read without the lock for a PING */
-	u32 standbys;			/* sessions with DST_WIRE_HELLO_STANDBY */
+	atomic_t standbys;		/* sessions that are ready */
 };
 
 /* The target's side of a session. */
@@ -132,6 +132,7 @@ struct dstb_tsession {
 	char why[DSTB_REASON_LEN];	/* reason for the end; stable once @dead */
 	bool left;			/* the initiator has sent BYE; set without a lock */
 	u16 bye_flags;			/* DST_WIRE_F_* of that BYE */
+	int ready;			/* 1: a standby, whose last PING had DST_WIRE_F_READY */
 	bool fenced;			/* another writer has taken over */
 	bool announced_cache;		/* WELCOME has reported a volatile cache */
 };

@@ -49,7 +49,7 @@ enum dst_wire_op {
 	DST_WIRE_WRITE_ZEROES = 8,
 	/*
 	 * The low half of the reply's sector is the silence of the export, in milliseconds.
-	 * The high half counts the sessions with DST_WIRE_HELLO_STANDBY
+	 * The high half counts the standbys whose last PING had DST_WIRE_F_READY
 	 */
 	DST_WIRE_PING = 9,
 	DST_WIRE_BYE = 10, /* no reply: the session ends in an orderly way; status as in REJECT */
@@ -74,8 +74,9 @@ enum dst_wire_tls {
 #define DST_WIRE_F_REPLY	(1U << 0)
 #define DST_WIRE_F_FUA		(1U << 1)	/* WRITE: on stable storage before the reply */
 #define DST_WIRE_F_NOUNMAP	(1U << 2)	/* WRITE_ZEROES: keep the space allocated */
-#define DST_WIRE_F_RELEASE	(1U << 3)	/* BYE: this writer will never serve a read again */
+#define DST_WIRE_F_RELEASE	(1U << 3)	/* BYE: no lease rests on this export */
 #define DST_WIRE_F_HAND_OVER	(1U << 4)	/* BYE: this standby asks the primary to release */
+#define DST_WIRE_F_READY	(1U << 5)	/* PING: this standby would claim the volume */
 
 /* enum dst_wire_status - the result of a command */
 enum dst_wire_status {
