@@ -12,6 +12,7 @@
 #include <linux/random.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
+#include <linux/wait_bit.h>
 #include <net/net_namespace.h>
 
 #include "lib/compat.h"
@@ -349,6 +350,43 @@ static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volum
 	return vol;
 }
 
+struct scan {
+	struct work_struct work;
+	struct dstb_volume *vol;
+};
+
+static void scan_fn(struct work_struct *work)
+{
+	struct scan *scan = container_of(work, struct scan, work);
+	struct dstb_volume *vol = scan->vol;
+
+	dstb_device_scan(vol->path.disk);
+	WRITE_ONCE(vol->set.scanned, true);
+	smp_mb(); /* store, then wake */
+	wake_up_var(&vol->set.scanned);
+	percpu_ref_put(&vol->users);
+	dstb_volume_put(vol);
+	kfree(scan);
+}
+
+/*
+ * Reads the partition table, and drops the caller's reference of @vol->users. These reads wait for
+ * a lost copy like any other. So the caller waits only for @patience, and can be killed.
+ */
+static void scan_partitions(struct dstb_volume *vol, unsigned long patience)
+{
+	struct scan *scan = kmalloc(sizeof(*scan), GFP_KERNEL | __GFP_NOFAIL);
+	unsigned long end = jiffies + patience;
+
+	INIT_WORK(&scan->work, scan_fn);
+	scan->vol = vol;
+	kref_get(&vol->kref);
+	queue_work(dstb_wq, &scan->work);
+	while (!wait_var_event_timeout(&vol->set.scanned, READ_ONCE(vol->set.scanned), HZ / 10))
+		if (time_after(jiffies, end) || fatal_signal_pending(current))
+			break;
+}
+
 static int make_once(struct net *net, struct dstb_volume_config *cfg, bool assemble,
 		     struct dstb_volume **volp, struct netlink_ext_ack *extack)
 {
@@ -380,9 +418,7 @@ static int make_once(struct net *net, struct dstb_volume_config *cfg, bool assem
 	dstb_tick_start(&vol->members);
 	dstb_volume_update(vol);
 	/* A disk may hang in these reads. Only now the watch and a forced stop can end them. */
-	dstb_device_scan(vol->path.disk);
-	WRITE_ONCE(vol->set.scanned, true);
-	percpu_ref_put(&vol->users);
+	scan_partitions(vol, cfg->opts.open_mode == DSTB_OPEN_IF_SILENT ? HZ : 30 * HZ);
 	*volp = vol;
 	return 0;
 }

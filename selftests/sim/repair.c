@@ -85,13 +85,15 @@ static bool try_disks(unsigned int disks, enum risk risk)
 static void stop_everywhere(void)
 {
 	unsigned int m;
+	double limit;
 
 	volume.by_hand = true;
 	volume.crashed = true;
 	operator_gives_up(ATTACH);
 	operator_gives_up(ASSEMBLE);
-	while (home_is_claimed())
-		pass_time(0.5);
+	for (limit = now() + 200; home_is_claimed(); pass_time(0.5))
+		if (now() > limit)
+			finding("an assembly that was killed does not end");
 	for (m = 0; m < MACHINES; m++) {
 		load_abandon(m);
 		if (volume_status(m).info.sz)
