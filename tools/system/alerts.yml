@@ -18,14 +18,31 @@ groups:
           summary: "Disk {{ $labels.address }} of volume {{ $labels.volume }} on {{ $labels.instance }} has failed"
           description: "Run 'dstctl status {{ $labels.volume }}' there. It shows the commands for the repair."
 
-      # A node that is syncing needs nobody, and a failed one has its own alert.
+      # A node that is syncing needs nobody, and a failed one has its own alert. Only the primary reports a node.
       - alert: DstNodeMissing
-        expr: sum without (state) (dst_node_state{state!~"in-sync|syncing|failed"}) == 1
+        expr: >-
+          sum without (state) (dst_node_state{state!~"in-sync|syncing|failed"}) == 1
+          unless on (instance, volume) dst_volume_state{state="standby"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} lacks node {{ $labels.node }} ({{ $labels.address }})"
           description: "Run 'dstctl status {{ $labels.volume }}' there. It says why, and what to do."
+
+      - alert: DstNoFailover
+        expr: dst_volume_failover_blocked == 1 unless on (instance, volume) dst_node_state{state="syncing"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} can't fail over"
+          description: "Run 'dstctl status {{ $labels.volume }}' there. It says why, and what to do."
+
+      - alert: DstRoleFlapping
+        expr: changes(dst_volume_state{state="standby"}[1h]) >= 4
+        labels: {severity: warning}
+        annotations:
+          summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} changes its primary again and again"
+          description: "Its services restart each time. 'journalctl' there shows a lost quorum or a failed service."
 
       - alert: DstNodeFlapping
         expr: increase(dst_node_outages_total[30m]) >= 5
@@ -42,7 +59,9 @@ groups:
           description: "Run 'dstctl status {{ $labels.volume }}' there."
 
       - alert: DstResyncStalled
-        expr: dst_node_missing_bytes >= dst_node_missing_bytes offset 15m and ignoring (state) dst_node_state{state="syncing"} == 1
+        expr: >-
+          dst_node_missing_bytes >= dst_node_missing_bytes offset 15m and ignoring (state) dst_node_state{state="syncing"} == 1
+          unless on (instance, volume) dst_volume_state{state="standby"} == 1
         for: 15m
         labels: {severity: warning}
         annotations:

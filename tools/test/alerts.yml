@@ -111,3 +111,27 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 4m
         exp_samples: [{labels: '{alertname="DstMetricsStale"}', value: 1}]
+  - name: a standby says that it can't take over, except during a resync, and leaves the nodes to the primary
+    interval: 1m
+    input_series:
+      - {series: 'dst_volume_state{volume="v",state="standby"}', values: 1x40}
+      - {series: 'dst_volume_failover_blocked{volume="v"}', values: 1x40}
+      - {series: 'dst_node_missing_bytes{volume="v",node="1"}', values: 0x40}
+      - {series: 'dst_node_state{volume="v",node="1",state="outdated"}', values: 1x6 0x33}
+      - {series: 'dst_node_state{volume="v",node="1",state="syncing"}', values: 0x6 1x33}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="DstNoFailover"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+  - name: a volume that moves away and back needs nobody, unless it does so again
+    interval: 1m
+    input_series:
+      - {series: 'dst_volume_state{volume="v",state="standby"}', values: 0 1 0 1 0}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{labels: '{alertname="DstRoleFlapping"}', value: 1}]

@@ -49,6 +49,8 @@ static const struct metric volume_metrics[] = {
 	METRIC("failover_seconds", "failover_ms",
 	       "Silence after which a standby takes over; 0: never",
 	       .divisor = 1e3),
+	METRIC("failover_blocked", "failover_blocked",
+	       "1 if no standby could take over; on a standby: if this one could not"),
 	METRIC("standbys", "standbys", "Machines that stand by; 0 unless this one is the primary"),
 	METRIC("has_primary", "has_primary", "1 if this or another machine is its primary"),
 	METRIC("held_requests", "held", "Requests that wait for a quorum, the policy or a resume"),

@@ -134,21 +134,13 @@ static bool is_flapping(json_t *links, const json_t *node)
 	return outages - first >= FLAPS;
 }
 
-/* Returns the alerts of a volume, the worst first. A node that is syncing needs nobody. */
-static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, json_t *state)
+static void add_node_alerts(const struct monitor *monitor, const json_t *volume, json_t *state,
+			    json_t *alerts)
 {
 	const json_t *before = json_object_get(state, "alerts");
 	const json_t *nodes = json_object_get(volume, "nodes"), *node;
-	json_t *alerts = json_object();
 	size_t i;
 
-	if (json_flag(volume, "writes_lost"))
-		add_alert(alerts, before, "writes-lost", "", 0);
-	if (health_of(volume) == DOWN)
-		add_alert(alerts, before, "down", "", monitor->delay_ms);
-	/* The nodes of a fenced volume are healthy. */
-	if (json_is(volume, "state", "fenced"))
-		return alerts;
 	for (i = 0; (node = json_array_get(nodes, i)); i++)
 		if (json_is(node, "state", "failed") ||
 		    (json_flag(node, "needed") && json_flag(node, "failing")))
@@ -165,6 +157,24 @@ static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, 
 	for (i = 0; (node = json_array_get(nodes, i)); i++)
 		if (is_flapping(json_object_get(state, "links"), node))
 			add_alert(alerts, before, "node-flapping", json_text(node, "where"), 0);
+}
+
+/* Returns the alerts of a volume, the worst first. A node that is syncing needs nobody. */
+static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, json_t *state)
+{
+	const json_t *before = json_object_get(state, "alerts");
+	const json_t *nodes = json_object_get(volume, "nodes");
+	json_t *alerts = json_object();
+
+	if (json_flag(volume, "writes_lost"))
+		add_alert(alerts, before, "writes-lost", "", 0);
+	if (health_of(volume) == DOWN)
+		add_alert(alerts, before, "down", "", monitor->delay_ms);
+	/* The nodes of a fenced volume are healthy. A standby leaves its nodes to the primary. */
+	if (!json_is(volume, "state", "fenced") && !json_is(volume, "state", "standby"))
+		add_node_alerts(monitor, volume, state, alerts);
+	if (json_flag(volume, "failover_blocked") && !json_find(nodes, "state", "syncing"))
+		add_alert(alerts, before, "no-failover", "", monitor->delay_ms);
 	return alerts;
 }
 

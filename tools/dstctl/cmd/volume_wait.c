@@ -196,7 +196,7 @@ static int scrub_all(const struct context *ctx)
 
 	for (i = 0; (volume = json_array_get(volumes, i)); i++) {
 		name = json_text(volume, "name");
-		if (!json_number(volume, "region_size") ||
+		if (!json_number(volume, "region_size") || json_is(volume, "state", "standby") ||
 		    json_number(volume, "scrub_done") < json_number(volume, "scrub_total"))
 			continue;
 		if (health_of(volume) == DOWN ||
