@@ -81,6 +81,11 @@ static const struct option_def volume_attach_options[] = {
 	{ 0 },
 };
 
+static const struct option_def volume_services_options[] = {
+	{ .name = "remove", .help = "the volume has no services any more. They keep running" },
+	{ 0 },
+};
+
 static const struct option_def volume_demote_options[] = {
 	{ .name = "force",
 	  .help = "also without a standby, and while it is in use: requests fail" },
@@ -252,6 +257,9 @@ const struct command all_commands[] = {
 	  volume_promote },
 	{ "volume", "demote", "VOL", 1, 1, "let a standby take over from this primary",
 	  volume_demote_options, volume_demote },
+	{ "volume", "services", "VOL [UNIT...]", 1, -1,
+	  "set or show the systemd units that run on the primary", volume_services_options,
+	  volume_services },
 	{ "volume", "stop", "VOL", 1, 1,
 	  "stop a volume, or stop being its standby. Its data stays on the nodes",
 	  volume_stop_options, volume_stop },

@@ -18,6 +18,7 @@ int volume_assemble(struct context *ctx);
 int volume_attach(struct context *ctx);
 int volume_promote(struct context *ctx);
 int volume_demote(struct context *ctx);
+int volume_services(struct context *ctx);
 int volume_set(struct context *ctx);
 int volume_suspend(struct context *ctx);
 int volume_resize(struct context *ctx);
@@ -77,6 +78,12 @@ int add_own_exports(const struct context *ctx, const char *volume, struct dst_vo
 
 /* policy.c */
 const char *policy_choices(const struct context *ctx, char buf[static MESSAGE_SIZE]);
+
+/* systemd.c */
+bool systemd_runs(void);
+json_t *services_of(const char *volume);
+bool systemctl(const char *verb, json_t *units);
+json_t *unit_properties(const char *unit);
 
 /* volume_create.c */
 bool volume_options(const struct context *ctx, struct dst_volume_opts *opts);

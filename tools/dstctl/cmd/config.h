@@ -14,6 +14,7 @@
 #define CONFIG_FOLDER	"/etc/dst"
 #define CONFIG_FILE	CONFIG_FOLDER "/config.json"
 #define CONFIG_VERSION	1
+#define SERVICES_FOLDER	CONFIG_FOLDER "/services"	/* a file for each volume, a unit a line */
 
 /**
  * struct saved - a policy, export or volume of the configuration

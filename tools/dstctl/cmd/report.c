@@ -34,6 +34,8 @@ static int check_volume(const struct dst_volume_info *info, void *arg)
 	report->json = volume_json(info);
 	json_object_set_new(report->json, "nodes", json_array());
 	json_object_set_new(report->json, "problems", json_array());
+	if (info->failover_ms)
+		json_object_set_new(report->json, "services", services_of(info->name));
 	if (!standby)
 		add_volume_problems(json_object_get(report->json, "problems"), info);
 	err = dst_node__for_each(report->ctx->dst, info->name, check_node, report);

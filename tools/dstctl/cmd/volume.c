@@ -93,6 +93,9 @@ static void show_role(const struct dst_volume_info *info)
 	print_field("failover", "after %u s%s", info->failover_ms / 1000,
 		    info->prefer ? ", to this machine first" : "");
 	print_field("role", "%s", role_text(json, buf));
+	json_object_set_new(json, "services", services_of(info->name));
+	if (*services_text(json, buf))
+		print_field("services", "%s", buf);
 	json_decref(json);
 }
 
@@ -148,6 +151,8 @@ static int show(const struct dst_volume_info *info, void *arg)
 		nodes = json_array();
 		err = dst_node__for_each(ctx->dst, info->name, append_node_json, nodes);
 		json_object_set_new(json, "nodes", nodes);
+		if (info->failover_ms)
+			json_object_set_new(json, "services", services_of(info->name));
 		if (!err)
 			return print_json(json);
 		json_decref(json);

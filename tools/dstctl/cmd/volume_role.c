@@ -3,6 +3,7 @@
  * dstctl volume attach, volume promote, volume demote
  */
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -108,20 +109,60 @@ int volume_promote(struct context *ctx)
 	return report_role(ctx, 0, has_primary, &reached);
 }
 
+static int demote(const struct context *ctx, const struct dst_volume_demote_opts *opts)
+{
+	int64_t end = now_ms() + (udev_runs() ? UDEV_READ_MS : SCAN_MS);
+	int err;
+
+	/* udev opens the device for a moment after each write, and the kernel after a takeover. */
+	while ((err = dst_volume__demote(ctx->dst, ctx->args[0], opts)) == -EBUSY && now_ms() < end)
+		usleep(50 * 1000);
+	return err ? refused(ctx) : 0;
+}
+
+/* Returns true if this machine is the primary, and has a standby or does not need one. */
+static bool may_demote(const struct context *ctx, bool needs_standby)
+{
+	struct role role = { .ctx = ctx };
+	bool may = read_role(&role) && !json_is(role.volume, "state", "standby") &&
+		   json_flag(role.volume, "attached") &&
+		   (!needs_standby || (json_number(role.volume, "standbys") &&
+				       json_number(role.volume, "failover_ms")));
+
+	json_decref(role.volume);
+	return may;
+}
+
+/* Stops the services first, unless the kernel is going to refuse. Returns an exit status. */
+static int stop_and_demote(const struct context *ctx, const struct dst_volume_demote_opts *opts)
+{
+	json_t *units = services_of(ctx->args[0]);
+	bool stops = json_array_size(units) && systemd_runs() &&
+		     may_demote(ctx, !opts->force && !opts->failed);
+	int status;
+
+	if (stops) {
+		/* The operator may be logged in through an address that is one of the services. */
+		signal(SIGHUP, SIG_IGN);
+		signal(SIGPIPE, SIG_IGN);
+		systemctl("stop", units);
+	}
+	status = demote(ctx, opts);
+	if (status && stops && !opts->failed && may_demote(ctx, false) && systemctl("start", units))
+		warn("the services of volume %s run again", ctx->args[0]);
+	json_decref(units);
+	return status;
+}
+
 int volume_demote(struct context *ctx)
 {
 	DST_OPTS(dst_volume_demote_opts, opts, .force = option(ctx, "force"),
 		 .failed = option(ctx, "failed"));
-	int64_t end = now_ms() + (udev_runs() ? UDEV_READ_MS : SCAN_MS);
 	const char *name = ctx->args[0];
 	bool taken;
-	int err;
 
-	/* udev opens the device for a moment after each write, and the kernel after a takeover. */
-	while ((err = dst_volume__demote(ctx->dst, name, &opts)) == -EBUSY && now_ms() < end)
-		usleep(50 * 1000);
-	if (err)
-		return refused(ctx);
+	if (stop_and_demote(ctx, &opts))
+		return EXIT_REFUSED;
 	if (opts.force || opts.failed)
 		return report_role(ctx, 0, has_primary, &taken);
 	if (report_role(ctx, SUCCESSOR_MS, has_primary, &taken))

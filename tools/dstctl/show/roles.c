@@ -23,6 +23,19 @@ const char *role_text(const json_t *volume, char buf[static MESSAGE_SIZE])
 	return buf;
 }
 
+/* Returns the "services" of a volume, or "" if it has none. A long list is cut. */
+const char *services_text(const json_t *volume, char buf[static MESSAGE_SIZE])
+{
+	const json_t *units = json_object_get(volume, "services");
+	size_t len = 0, i;
+
+	*buf = '\0';
+	for (i = 0; i < json_array_size(units) && len < MESSAGE_SIZE; i++)
+		len += (size_t)snprintf(buf + len, MESSAGE_SIZE - len, "%s%s", i ? ", " : "",
+					json_string_value(json_array_get(units, i)));
+	return buf;
+}
+
 /* Returns why no standby could take over if this primary failed now, or NULL. */
 static const char *why_no_failover(const json_t *volume)
 {

@@ -150,6 +150,9 @@ static void print_role(FILE *out, const json_t *volume, int columns)
 		 json_flag(volume, "shared") ? "shared; " : "", role_text(volume, role),
 		 (uintmax_t)json_number(volume, "failover_ms") / 1000);
 	print_wrapped(out, text, columns);
+	snprintf(text, sizeof(text), "services: %s", services_text(volume, role));
+	if (*role)
+		print_wrapped(out, text, columns);
 }
 
 static void print_problem(FILE *out, const json_t *problem, int columns)
