@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# Two machines with a disk each, and a witness on a third one, as described in docs/user/howto-pair.md.
+# Two machines with a disk each, and a witness on a third one, without failover. failover/operation.bats has the steps of
+# docs/user/howto-pair.md.
 load ../lib/helpers
 load ../lib/volumes
 
