@@ -33,11 +33,13 @@ units := dst.service dst-leave.service dst-shutdown.service dst-monitor.service 
 shutdown_link := lib/systemd/system/shutdown.target.wants/dst-shutdown.service
 drop_in := lib/systemd/system/tlshd.service.d/dst.conf
 scripts := load-policies leave watch-shutdown notify-mail services
+agent := lib/ocf/resource.d/dst/volume
 man7 := $(wildcard ../docs/man/*.7)
 run := LD_LIBRARY_PATH=$(LIB)/build build/dstctl
 
 .PHONY: all install uninstall clean check lib always
 all: build/dstctl build/dstctl.bash $(man8) $(units:%=build/%) $(scripts:%=build/%) build/$(rules)
+all: build/ocf-volume
 
 lib:
 	$(Q)$(MAKE) --no-print-directory -C $(LIB) V=$(V) WERROR=$(WERROR) PREFIX=$(PREFIX) all
@@ -72,7 +74,7 @@ build/dstctl.8: ../docs/man/dstctl.8.in build/dstctl
 build/prefix: always | build
 	$(Q)echo '$(PREFIX)' | cmp -s - $@ || echo '$(PREFIX)' > $@
 
-$(units:%=build/%) $(scripts:%=build/%): build/%: system/%.in build/prefix
+$(units:%=build/%) $(scripts:%=build/%) build/ocf-volume: build/%: system/%.in build/prefix
 	$(say) GEN tools/$@
 	$(Q)sed -e 's|@PREFIX@|$(PREFIX)|g' $< > $@
 
@@ -101,6 +103,7 @@ install: all
 	$(Q)install -D -m 644 system/alerts.yml $(DESTDIR)$(PREFIX)/share/dst/alerts.yml
 	$(Q)ln -sf ../dst-shutdown.service $(DESTDIR)$(PREFIX)/$(shutdown_link)
 	$(Q)install -m 755 $(scripts:%=build/%) $(DESTDIR)$(PREFIX)/lib/dst/
+	$(Q)install -D -m 755 build/ocf-volume $(DESTDIR)$(PREFIX)/$(agent)
 	$(Q)install -m 644 $(man8) $(DESTDIR)$(PREFIX)/share/man/man8/
 	$(Q)[ -z "$(man7)" ] || install -m 644 $(man7) $(DESTDIR)$(PREFIX)/share/man/man7/
 
@@ -110,7 +113,8 @@ uninstall:
 		lib/udev/rules.d/$(volume_rules) $(shutdown_link) $(drop_in) share/dst/alerts.yml $(units:%=lib/systemd/system/%) $(scripts:%=lib/dst/%)) \
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man8/,$(notdir $(man8))) \
 		$(addprefix $(DESTDIR)$(PREFIX)/share/man/man7/,$(notdir $(man7)))
-	$(Q)for folder in $(DESTDIR)$(PREFIX)/lib/dst $(DESTDIR)$(PREFIX)/share/dst; do \
+	$(Q)rm -f $(DESTDIR)$(PREFIX)/$(agent)
+	$(Q)for folder in $(addprefix $(DESTDIR)$(PREFIX)/,lib/dst share/dst $(dir $(agent))); do \
 		[ ! -d $$folder ] || rmdir --ignore-fail-on-non-empty $$folder || exit; done
 
 clean:
