@@ -371,7 +371,7 @@ static int report_not_promoted(struct dstb_attachment *att, struct netlink_ext_a
 	if (*att->reason)
 		return dstb_error(extack, -EAGAIN, "this machine can't take over: %s", att->reason);
 	return dstb_error(extack, -ETIMEDOUT,
-			  "the primary has not released the volume, and has not been silent for the failover time. Try again");
+			  "the primary has not released the volume, and has not been silent for the failover time");
 }
 
 /**

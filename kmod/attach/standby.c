@@ -137,7 +137,7 @@ static const char *abstains(struct dstb_attachment *att, const struct survey *s)
 	if (test_bit(DSTB_ASK_STAY, &att->requests))
 		return "it is being stopped";
 	if (standby->yields_to)
-		return "it was demoted, and no other machine has taken over yet";
+		return "it was demoted. 'dstctl volume promote' takes the volume back";
 	if (is_penalized(standby))
 		return "a service has failed here lately";
 	if (!has_policy(att))
@@ -156,7 +156,7 @@ static const char *outcome_text(const struct survey *s, bool has_primary)
 		return "the nodes have a split brain";
 	case DSTB_NO_COPY:
 		return has_primary ? "only the primary has a copy in sync" :
-				     "it reaches no copy in sync";
+				     "it reaches no copy in sync. The others have missed writes";
 	default:
 		return has_primary ? "it reaches too few nodes beside the primary's" :
 				     "it reaches too few nodes";

@@ -278,6 +278,22 @@ static enum dst_node_state recorded_state(const struct dstb_record *record, u32 
 	return dstb_record_is_stamped(record, i) ? DST_NODE_STATE_SYNCING : DST_NODE_STATE_OUTDATED;
 }
 
+/* One node alone may know that a copy has missed writes. The operator must see that. */
+static u32 latest_state(const struct dstb_attachment *att, u64 id)
+{
+	const struct dstb_record *latest = &att->super->label.record;
+	const struct dstb_super *super;
+	u32 k;
+
+	for (k = 0; k < att->cfg->nr_nodes; k++) {
+		super = dstb_sight_super(att, k);
+		if (super && dstb_gen_before(latest->gen, super->label.record.gen) &&
+		    dstb_record_find(&super->label.record, id) < super->label.record.nr)
+			latest = &super->label.record;
+	}
+	return recorded_state(latest, dstb_record_find(latest, id));
+}
+
 /* Puts where member @i is, and its state. One that this machine can't reach is reconnecting. */
 static int put_sight(struct sk_buff *skb, const struct dstb_attachment *att, u32 i)
 {
@@ -297,7 +313,8 @@ static int put_sight(struct sk_buff *skb, const struct dstb_attachment *att, u32
 	}
 	return (found < cfg->nr_nodes ? dstb_netlink_put_place(skb, &cfg->nodes[found]) : 0) ?:
 	       nla_put_u32(skb, DST_A_NODE_STATE,
-			   why ? DST_NODE_STATE_RECONNECTING : recorded_state(record, i)) ?:
+			   why ? DST_NODE_STATE_RECONNECTING :
+				 latest_state(att, record->entries[i].id)) ?:
 	       nla_put_string(skb, DST_A_NODE_REASON, why ?: "");
 }
 

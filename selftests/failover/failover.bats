@@ -95,6 +95,7 @@ history_ends() { retry 20 not kill -0 "$history_pid" 2> /dev/null; }
 	sleep 15
 	has_role b standby
 	tells b "can't take over: it reaches no copy in sync"
+	tells b "export:b +outdated"
 	boot a
 	retry 30 eval 'writes_on a || writes_on b'
 	history_check "$(device a || device b)"

@@ -16,7 +16,7 @@ const char *role_text(const json_t *volume, char buf[static MESSAGE_SIZE])
 	if (!json_is(volume, "state", "standby"))
 		sprintf(buf, "primary, with %ju standby%s", standbys, standbys == 1 ? "" : "s");
 	else if (!json_flag(volume, "has_primary"))
-		strcpy(buf, "standby, and there is no primary");
+		strcpy(buf, "standby, and it knows of no primary");
 	else
 		sprintf(buf, "standby, the primary is %.64s",
 			*primary ? primary : "another machine");
@@ -36,6 +36,8 @@ const char *services_text(const json_t *volume, char buf[static MESSAGE_SIZE])
 	return buf;
 }
 
+static const char no_standby[] = "no machine stands by";
+
 /* Returns why no standby could take over if this primary failed now, or NULL. */
 static const char *why_no_failover(const json_t *volume)
 {
@@ -54,7 +56,7 @@ static const char *why_no_failover(const json_t *volume)
 		return "too few nodes of other machines work";
 	if (copies && missing >= json_number(volume, "copies"))
 		return "no other machine has a copy in sync";
-	return json_number(volume, "standbys") ? NULL : "no machine stands by";
+	return json_number(volume, "standbys") ? NULL : no_standby;
 }
 
 /* Adds the problem "no-failover" to the volume of a primary. */
@@ -67,8 +69,8 @@ void add_primary_problems(json_t *volume)
 		return;
 	problem = add_problem(json_object_get(volume, "problems"), "no-failover",
 			      "no failover is possible: %s%s", why,
-			      json_number(volume, "standbys") ? "" : ". On another machine, run");
-	if (!json_number(volume, "standbys"))
+			      why == no_standby ? ". On another machine, run" : "");
+	if (why == no_standby)
 		add_command(problem, "dstctl volume attach %s", json_text(volume, "name"));
 }
 
@@ -82,7 +84,8 @@ void add_standby_problems(json_t *volume)
 
 	if (!json_flag(volume, "has_primary"))
 		add_problem(problems, "no-primary", "no primary is known here%s",
-			    *why ? "" : ". A standby takes over when the failover time has passed");
+			    *why ? ". One may run where this machine can't reach it" :
+				   ". A standby takes over when the failover time has passed");
 	if (*why)
 		add_problem(problems, "no-failover", "this machine can't take over: %s", why);
 	if (json_number(volume, "held"))
