@@ -3,6 +3,7 @@
  * The block device of a volume is called dstN, and its partitions dstNpM. So no name of a volume
  * can collide with a partition of another one. User space makes the links in /dev/dst.
  */
+#include <linux/file.h>
 #include <linux/blkdev.h>
 #include <linux/idr.h>
 #include <net/net_namespace.h>
@@ -237,8 +238,9 @@ void dstb_device_scan(struct gendisk *disk)
 	clear_bit(GD_SUPPRESS_PART_SCAN, &disk->state);
 	set_bit(GD_NEED_PART_SCAN, &disk->state);
 	file = bdev_file_open_by_dev(disk_devt(disk), BLK_OPEN_READ, NULL, NULL);
+	/* A worker's fput() is deferred, and a stop would find the disk in use. */
 	if (!IS_ERR(file))
-		bdev_fput(file);
+		__fput_sync(file);
 }
 
 /**
