@@ -172,9 +172,9 @@ void judge_volume(json_t *volume)
 
 	json_object_set_new(volume, "health", json_string(health_names[health]));
 	json_object_set_new(volume, "tolerated_failures", json_integer(tolerated));
-	if (json_number(volume, "failover_ms"))
-		json_object_set_new(volume, "failover_blocked",
-				    json_boolean(has_problem(volume, "no-failover")));
+	json_object_set_new(volume, "failover_blocked",
+			    json_boolean(json_number(volume, "failover_ms") &&
+					 has_problem(volume, "no-failover")));
 	json_object_set_new(volume, "summary", summarize(volume, health, tolerated));
 	json_object_set_new(volume, "layout", describe_layout(volume, &tally));
 }
