@@ -645,7 +645,7 @@ while True:
 	retry 5 grep -q mounted "$BATS_TEST_TMPDIR/out"
 	not stat "$folder/un" 2> "$BATS_TEST_TMPDIR/stat"
 	grep -q 'Stale file handle' "$BATS_TEST_TMPDIR/stat"
-	dstctl export suspend e
+	dstctl export suspend e --force
 	dstctl export resume e
 	retry 10 fails
 	# umount fails while DST tries to connect, so repeat it.
