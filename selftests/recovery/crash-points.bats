@@ -442,11 +442,12 @@ valid() { "$superdump" "/dev/d$1" | jq '[.copies[] | select(.valid)] | length'; 
 	cut_host 1
 	writes 0
 	crash
+	unexport_host 0
 	dd if="$witness" of="$BATS_TEST_TMPDIR/good" bs=1M count=1 iflag=direct status=none
 	for copy in 0 65536; do
 		dd if="$BATS_TEST_TMPDIR/good" of="$witness" bs=1M oflag=direct status=none
 		printf x | dd of="$witness" bs=1 seek=$((copy + 100)) conv=notrunc,fsync status=none
-		refused "node 0 is missing" dstctl volume assemble v --takeover "${where[1]}" "$witness"
+		refused "node 0 has the only copy" dstctl volume assemble v --takeover "${where[1]}" "$witness"
 	done
 }
 
