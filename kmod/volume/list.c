@@ -284,7 +284,7 @@ int dstb_volume_reserve(struct dstb_volume *vol, const struct dstb_holder *holde
 
 	guard(mutex)(&volumes_lock);
 	err = check_name(client, client->name, find_lasting(client->net, client->name),
-			       extack) ?:
+			 extack) ?:
 	      check_holders(client, client->name, holder, extack) ?:
 	      check_uuid(client->net, &client->uuid, extack);
 	if (err)
