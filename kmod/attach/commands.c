@@ -11,6 +11,7 @@
 #include "lib/event.h"
 
 #define ROLE_WAIT	(10 * HZ)	/* for a change of the role */
+#define READY_WAIT	(3 * HZ)	/* for a standby, before a demote is refused */
 #define PENALTY		(60UL * HZ)	/* without a claim, after a service has failed */
 #define FORGIVEN	(3600UL * HZ)
 
@@ -290,6 +291,23 @@ static bool wait_for_role(struct dstb_attachment *att, bool primary, int request
 	return true;
 }
 
+/* A machine that has just become a standby needs a moment to say that it is ready. */
+static void wait_for_standby(struct dstb_attachment *att)
+{
+	unsigned long end = jiffies + READY_WAIT;
+	bool waits;
+
+	do {
+		mutex_lock(&att->lock);
+		waits = att->vol && percpu_ref_tryget_live(&att->vol->users);
+		if (waits) {
+			waits = !dstb_watch_standbys(&att->vol->set);
+			percpu_ref_put(&att->vol->users);
+		}
+		mutex_unlock(&att->lock);
+	} while (waits && time_before(jiffies, end) && !msleep_interruptible(50));
+}
+
 /* Needs the step_lock. */
 static int begin_demote(struct dstb_attachment *att, bool force, bool failed,
 			struct netlink_ext_ack *extack)
@@ -335,6 +353,8 @@ int dstb_attach_demote(struct dstb_attachment *att, bool force, bool failed,
 	bool shared = has_proxy(att), in_use;
 	int err;
 
+	if (!force && !failed)
+		wait_for_standby(att);
 	if (mutex_lock_killable(&att->step_lock))
 		return interrupted(extack);
 	err = begin_demote(att, force, failed, extack);
@@ -371,7 +391,7 @@ static int report_not_promoted(struct dstb_attachment *att, struct netlink_ext_a
 	if (*att->reason)
 		return dstb_error(extack, -EAGAIN, "this machine can't take over: %s", att->reason);
 	return dstb_error(extack, -ETIMEDOUT,
-			  "the primary has not released the volume, and has not been silent for the failover time");
+			  "the primary has not released the volume, and has not been silent for the failover time. See 'dstctl status'");
 }
 
 /**

@@ -62,7 +62,7 @@ static bool is_silent(struct dstb_lookout *lookout, u32 i, s64 ms)
 	       (!ms || READ_ONCE(lookout->nodes[i].was_silent));
 }
 
-/* Elects among the nodes whose silence is at least @ms, @without those of the primary. */
+/* Elects among the nodes that are silent for @ms. If @without is set, the primary's don't count. */
 static void elect(struct dstb_attachment *att, struct survey *s, s64 ms, bool without)
 {
 	const struct dstb_super *super;
@@ -101,7 +101,7 @@ static bool hears_primary(struct dstb_attachment *att)
 	return 2 * hear >= att->super->label.record.nr;
 }
 
-/* Returns true if the primary may have left just now. The other nodes would tell only later. */
+/* Returns true if the primary may have left just now, so that it pays to ask all nodes at once. */
 static bool has_hint(struct dstb_attachment *att)
 {
 	u32 i;
@@ -305,7 +305,10 @@ unsigned long dstb_standby_step(struct dstb_attachment *att)
 		return 0;
 	if (att->proxy && !ask_primary(att, s))
 		dstb_shared_step(att);
-	if (hurry || has_hint(att))
+	/* A demoted machine is ready again when it has read the record of its successor. */
+	if (att->standby.yields_to && att->standby.has_primary)
+		dstb_lookout_ask(att->lookout, HZ / 2);
+	else if (hurry || has_hint(att))
 		dstb_lookout_ask(att->lookout, 2 * HZ);
 	/* An outage that lasts is not worth a quick answer. */
 	if (hurry || att->standby.ready_since || (!att->standby.has_primary && !*att->reason))

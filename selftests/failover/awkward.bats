@@ -19,6 +19,35 @@ quick() { local begin took; begin=$(now_ms); "${@:2}"; took=$(($(now_ms) - begin
 promoted() { on "$1" volume promote v; writes_on "$1"; }
 demoted() { on "$1" volume demote v || :; ends_in 20 writes_on "$1"; }
 
+# storm: four shells run random commands on a and b at once. Then the volume must get well.
+storm() {
+	local m n pids=()
+	for n in 1 2; do for m in a b; do (set +e; _commands $m $((n * 7 + ${#pids[@]}))) > /dev/null 2>&1 3>&- 4>&- & pids+=($!); done; done
+	wait "${pids[@]}"
+	for m in a b; do on $m volume attach v; on $m volume resume v || :; done
+	sleep 25
+	on a volume promote v || on b volume promote v
+	all_well a b
+}
+_commands() {
+	local n
+	RANDOM=$2
+	for ((n = 0; n < 14; n++)); do
+		case $((RANDOM % 10)) in
+		0 | 1) on "$1" volume promote v ;;
+		2) on "$1" volume demote v --force ;;
+		3) on "$1" volume stop v --force; on "$1" volume attach v ;;
+		4) on "$1" volume assemble v --takeover ;;
+		5) on "$1" volume suspend v; on "$1" volume resume v ;;
+		6) on "$1" volume set v --failover $((10 + n)) ;;
+		7) on "$1" status; kill_connections "$1" 7700 ;;
+		8) writes_on "$1" & ;;
+		9) on "$1" volume demote v ;;
+		esac || :
+		sleep 0.$((RANDOM % 4))
+	done
+}
+
 @test "an outage of 3.5 s does not take the device with a failover time of 10 s" {
 	local n
 	cluster
@@ -185,31 +214,8 @@ demoted() { on "$1" volume demote v || :; ends_in 20 writes_on "$1"; }
 }
 
 @test "commands race on a shared volume" {
-	local m n pids=()
 	cluster --shared
-	storm() {
-		local n
-		RANDOM=$2
-		for ((n = 0; n < 14; n++)); do
-			case $((RANDOM % 9)) in
-			0 | 1) on "$1" volume promote v ;;
-			2) on "$1" volume demote v --force ;;
-			3) on "$1" volume stop v --force; on "$1" volume attach v ;;
-			4) on "$1" volume assemble v --takeover ;;
-			5) on "$1" volume suspend v; on "$1" volume resume v ;;
-			6) on "$1" volume set v --failover $((10 + n)) ;;
-			7) on "$1" status; kill_connections "$1" 7700 ;;
-			8) writes_on "$1" & ;;
-			esac || :
-			sleep 0.$((RANDOM % 4))
-		done
-	}
-	for n in 1 2; do for m in a b; do (set +e; storm $m $((n * 7 + ${#pids[@]}))) > /dev/null 2>&1 3>&- 4>&- & pids+=($!); done; done
-	wait "${pids[@]}"
-	for m in a b; do on $m volume attach v; on $m volume resume v || :; done
-	sleep 25
-	on a volume promote v || on b volume promote v
-	all_well a b
+	storm
 	ends_in 10 writes_on a
 	ends_in 10 writes_on b
 	copies_equal
@@ -261,30 +267,34 @@ demoted() { on "$1" volume demote v || :; ends_in 20 writes_on "$1"; }
 }
 
 @test "commands race on a volume that is not shared" {
-	local m n pids=()
 	cluster
-	storm() {
-		local n
-		RANDOM=$2
-		for ((n = 0; n < 14; n++)); do
-			case $((RANDOM % 9)) in
-			0 | 1) on "$1" volume promote v ;;
-			2) on "$1" volume demote v --force ;;
-			3) on "$1" volume stop v --force; on "$1" volume attach v ;;
-			4) on "$1" volume assemble v --takeover ;;
-			5) on "$1" volume suspend v; on "$1" volume resume v ;;
-			6) on "$1" volume set v --failover $((10 + n)) ;;
-			7) on "$1" status; kill_connections "$1" 7700 ;;
-			8) on "$1" volume demote v ;;
-			esac || :
-			sleep 0.$((RANDOM % 4))
-		done
-	}
-	for n in 1 2; do for m in a b; do (set +e; storm $m $((n * 7 + ${#pids[@]}))) > /dev/null 2>&1 3>&- 4>&- & pids+=($!); done; done
-	wait "${pids[@]}"
-	for m in a b; do on $m volume attach v; on $m volume resume v || :; done
-	sleep 25
-	on a volume promote v || on b volume promote v
-	all_well a b
+	storm
+	copies_equal
+}
+
+@test "two demotes in a row move a shared volume there and back" {
+	local n
+	cluster --shared
+	for n in 1 2 3; do
+		on a volume demote v
+		quick 2000 demoted b
+		sleep 3.$n
+	done
+}
+
+@test "two machines write the same block, and the copies are equal" {
+	local m n pid da db
+	cluster --shared
+	for m in a b; do head -c 1M /dev/zero | tr '\0' $m > "$BATS_TEST_TMPDIR/$m"; done
+	da=$(device a) db=$(device b)
+	slow_link a b delay 2ms rate 200mbit limit 100000
+	for n in 0 1 2 3 4 5 6 7 8 9; do
+		dd if="$BATS_TEST_TMPDIR/b" of="$db" bs=1M seek=$n oflag=direct status=none 3>&- & pid=$!
+		sleep 0.0$((n / 2))$((n * 3 % 10))
+		dd if="$BATS_TEST_TMPDIR/a" of="$da" bs=4k count=1 seek=$((n * 256 + 255)) oflag=direct status=none 3>&- &
+		[ $((n % 2)) = 0 ] || { sleep 0.002; kill_connections b 7700; }
+		wait "$pid" $!
+	done
+	ns=a in_sync v
 	copies_equal
 }
