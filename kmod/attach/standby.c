@@ -89,7 +89,8 @@ static void elect(struct dstb_attachment *att, struct survey *s, s64 ms, bool wi
 	s->outcome = dstb_elect(&s->election, s->labels, nr, DSTB_RISK_NONE);
 }
 
-static bool hears_primary(struct dstb_attachment *att)
+/* Returns how many nodes have heard a writer just now. */
+static u32 count_hearing(struct dstb_attachment *att)
 {
 	u32 hear = 0, i;
 	s64 silence;
@@ -98,7 +99,7 @@ static bool hears_primary(struct dstb_attachment *att)
 		silence = dstb_lookout_silence(att->lookout, i);
 		hear += silence != DSTB_NO_ANSWER && silence < DSTB_QUIET_MS;
 	}
-	return 2 * hear >= att->super->label.record.nr;
+	return hear;
 }
 
 /* Returns true if the primary may have left just now, so that it pays to ask all nodes at once. */
@@ -177,8 +178,9 @@ static void tell_ready(struct dstb_lookout *lookout, bool ready)
 /* Tells the operator whether this machine could take over. Returns true if it would try. */
 static bool judge(struct dstb_attachment *att, struct survey *s)
 {
-	bool has_primary = hears_primary(att);
-	const char *why;
+	u32 hearing = count_hearing(att);
+	bool has_primary = 2 * hearing >= att->super->label.record.nr;
+	const char *why, *obstacle;
 
 	elect(att, s, 0, has_primary);
 	why = abstains(att, s);
@@ -190,9 +192,12 @@ static bool judge(struct dstb_attachment *att, struct survey *s)
 	/* A pause was to let another machine claim the volume, and one has done so. */
 	if (has_primary && !att->standby.has_primary && !is_penalized(&att->standby))
 		att->standby.next_claim = jiffies;
+	obstacle = why ?: outcome_text(s, has_primary);
+	if (!obstacle && !has_primary && hearing && !s->complete)
+		obstacle = "it does not reach all nodes, and one of the others still hears a primary";
 	guard(mutex)(&att->lock);
 	att->standby.has_primary = has_primary;
-	strscpy(att->reason, why ?: outcome_text(s, has_primary) ?: att->standby.error);
+	strscpy(att->reason, obstacle ?: att->standby.error);
 	return !why;
 }
 

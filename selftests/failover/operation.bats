@@ -95,3 +95,14 @@ load ../lib/machines
 	has_role b primary
 	writes_on b
 }
+
+@test "the commands name the next step for an exported disk, a running volume, and a shared one" {
+	machines a b w
+	refused "it is exported. Give it as export:a" on a volume create v --policy mirror /dev/a "$(at b)"
+	run -0 on a volume create v --policy mirror export:a "$(at b)" --witness "$(at w)" --failover 10 --shared
+	[[ $output == *"If two machines mount ext4"* ]]
+	ns=a in_sync v
+	refused "'dstctl volume attach' joins it" on b volume assemble v
+	run -0 on b volume attach v
+	[[ $output == "v: shared; standby"* ]]
+}

@@ -7,8 +7,8 @@ declare -gA ip=([a]=10.9.0.1 [b]=10.9.0.2 [c]=10.9.0.3 [d]=10.9.0.4 [w]=10.9.0.9
 
 # on MACHINE ARGUMENT...: runs dstctl there
 on() { in_ns "$1" dstctl "${@:2}"; }
-# at MACHINE: prints the address of its export
-at() { echo "dst://${ip[$1]}/$1"; }
+# at MACHINE: prints the address of its export. With tls=KEY, all exports need that key.
+at() { echo "dst${tls:++tls}://${ip[$1]}/$1${tls:+?key=$tls}"; }
 now_ms() { echo $((${EPOCHREALTIME/./} / 1000)); }
 
 # machines NAME...: makes them. The disk of w is too small for data. With dm=1, each export is on /dev/mapper/NAME.
@@ -44,7 +44,7 @@ _all_stopped() {
 	for m in "${all[@]}"; do ! has_role "$m" standby || on "$m" volume stop v --force; done
 	for m in "${all[@]}"; do ! on "$m" volume show v > /dev/null 2>&1 || on "$m" volume stop v --force; done
 }
-offers() { on "$1" export add "$1" "/dev/${dm:+mapper/}$1" --listen "dst://${ip[$1]}" --allow 10.9.0.0/24 > /dev/null; }
+offers() { on "$1" export add "$1" "/dev/${dm:+mapper/}$1" --listen "dst://${ip[$1]}" --allow 10.9.0.0/24 ${tls:+--tls} > /dev/null; }
 
 # cluster [OPTION...]: v is a mirror on a and b with the witness w. a is the primary and b a standby. The failover time is 10 s.
 cluster() {

@@ -5,6 +5,7 @@ load ../lib/helpers
 load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
+load ../lib/machines
 
 # service HOST: starts tlshd on that host. Its certificate is the file HOST.pem, which it reads for each handshake.
 service() {
@@ -100,6 +101,25 @@ denied() {
 	volume v --policy linear --data-digest --connections 1 "dst+tls://$far/e?key=test-a"
 	verified /dev/dst/v 1 4
 	equal "digest errors" "$(node_field v 0 digest_errors)" 0
+}
+
+@test "a standby finds the nodes, forwards and takes over with TLS. So does a raw volume connect" {
+	local tls=test-a m
+	key a
+	machines a b w
+	for m in a b w; do service $m; done
+	on a volume create v --policy mirror export:a "$(at b)" --witness "$(at w)" --failover 30 --shared --key test-a --connections 1
+	ns=a in_sync v
+	on b volume attach v --key test-a --connections 1
+	all_well a b
+	writes_on b
+	on b volume promote v
+	writes_on a
+	all_well a b
+	ns=w dst export show w --json | jq -e '[.sessions[].peer_name] | unique == ["key:test-a"]'
+	ns=b exported r "$(disk r 8)" --listen "${ip[b]}" --tls
+	ns=a volume r --raw "dst+tls://${ip[b]}/r?key=test-a" --connections 1
+	verified "$(sysfs r | sed 's|/sys/block|/dev|')" 1 2
 }
 
 @test "certificates: both ends are verified, and the allow-list has their names" {

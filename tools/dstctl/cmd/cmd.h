@@ -75,6 +75,7 @@ bool is_own_disk(const struct context *ctx, const char *volume, uint32_t index, 
 /* own_nodes.c */
 int add_own_exports(const struct context *ctx, const char *volume, struct dst_volume_spec *spec,
 		    size_t *found);
+int check_not_exported(const struct context *ctx, const char *node);
 
 /* policy.c */
 const char *policy_choices(const struct context *ctx, char buf[static MESSAGE_SIZE]);

@@ -2,6 +2,7 @@
 /*
  * Finds the nodes of a volume on this machine, so that its name is enough for a command.
  */
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -48,4 +49,21 @@ int add_own_exports(const struct context *ctx, const char *volume, struct dst_vo
 		return refused(ctx);
 	*found = search.found;
 	return 0;
+}
+
+static int refuse_if_held(const struct dst_export_info *info, void *path)
+{
+	if (info->read_only || info->shared || !same_device(info->device, path))
+		return 0;
+	return refuse_with(EBUSY, "%s is busy: it is exported. Give it as export:%s",
+			   (const char *)path, info->name);
+}
+
+/* An export holds its disk, so a volume can't open that, too. Returns an exit status. */
+int check_not_exported(const struct context *ctx, const char *node)
+{
+	/* If the exports can't be listed, the command itself reports the reason. */
+	if (*node != '/' || dst_export__for_each(ctx->dst, NULL, refuse_if_held, (void *)node) <= 0)
+		return 0;
+	return EXIT_REFUSED;
 }

@@ -36,6 +36,8 @@ static int add_node(const struct context *ctx, struct dst_volume_spec *spec, con
 		    bool witness)
 {
 	DST_OPTS(dst_node_opts, opts, .witness = witness);
+	if (check_not_exported(ctx, where))
+		return EXIT_REFUSED;
 	if (!option(ctx, "raw") && !option(ctx, "overwrite") && check_blank(where))
 		return EXIT_REFUSED;
 	return dst_volume_spec__add_node(spec, where, &opts) ? refused(ctx) : 0;
@@ -183,6 +185,9 @@ int volume_create(struct context *ctx)
 		return status;
 	if (policy && !strcmp(policy, "mirror") && ctx->nargs == 2)
 		warn("warning: %s has one copy, and can't get a second one later", name);
+	if (opts.shared)
+		warn("warning: %s is shared. If two machines mount ext4 or XFS on it, %s", name,
+		     "they destroy the file system");
 	return report_started(ctx, name);
 }
 
@@ -205,9 +210,12 @@ static int add_nodes(const struct context *ctx, const char *name, struct dst_vol
 	size_t n, own = 0;
 	int i;
 
-	for (i = 1; i < ctx->nargs; i++)
+	for (i = 1; i < ctx->nargs; i++) {
+		if (check_not_exported(ctx, ctx->args[i]))
+			return EXIT_REFUSED;
 		if (dst_volume_spec__add_node(spec, ctx->args[i], NULL))
 			return refused(ctx);
+	}
 	if (ctx->nargs < 2 && add_own_exports(ctx, name, spec, &own))
 		return EXIT_REFUSED;
 	if (ctx->nargs < 2 && !own && !scan->nr)
@@ -247,8 +255,9 @@ static int not_assembled(const struct context *ctx, int err)
 				   dst_handle__error(ctx->dst));
 	if (err != -EBUSY || option(ctx, "takeover"))
 		return refused(ctx);
-	return refuse("%s. --takeover fences the other machine: all its requests then fail",
-		      dst_handle__error(ctx->dst));
+	return refuse("%s. If it has failover, 'dstctl volume attach' joins it. %s",
+		      dst_handle__error(ctx->dst),
+		      "--takeover fences the other machine: all its requests then fail");
 }
 
 static int assemble(struct context *ctx, const char *name, const struct scan *scan)

@@ -45,6 +45,8 @@ static const char *writer_text(const json_t *export, char buf[static 2 * MESSAGE
 {
 	char primary[MESSAGE_SIZE];
 
+	if (!json_flag(export, "primary_connected") && !*json_text(export, "primary"))
+		return "not connected, so this may be old";
 	snprintf(buf, 2 * MESSAGE_SIZE,
 		 json_flag(export, "primary_connected") ?
 			 "%s" : "not connected, so this may be old. The last one was %s",
