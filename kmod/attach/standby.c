@@ -310,8 +310,9 @@ unsigned long dstb_standby_step(struct dstb_attachment *att)
 		return 0;
 	if (att->proxy && !ask_primary(att, s))
 		dstb_shared_step(att);
-	/* A demoted machine is ready again when it has read the record of its successor. */
-	if (att->standby.yields_to && att->standby.has_primary)
+	/* A former primary must read the record of its successor, to name it and to be ready. */
+	if (att->standby.has_primary &&
+	    (att->standby.yields_to || time_in_range(jiffies, att->since, att->since + 3 * HZ)))
 		dstb_lookout_ask(att->lookout, HZ / 2);
 	else if (hurry || has_hint(att))
 		dstb_lookout_ask(att->lookout, 2 * HZ);
