@@ -75,6 +75,7 @@ static int parse_rule(const struct nlattr *nest, struct dstb_rule *rule,
 static int parse_access(struct genl_info *info, struct dstb_access *access)
 {
 	struct nlattr *attr;
+	const char *why;
 	int rem, err;
 
 	nla_for_each_attr_type(attr, DST_A_EXPORT_ALLOW, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
@@ -85,11 +86,10 @@ static int parse_access(struct genl_info *info, struct dstb_access *access)
 		err = parse_rule(attr, &access->rules[access->nr_rules], info->extack);
 		if (err)
 			return err;
-		if (access->rules[access->nr_rules++].name[0] && !access->tls)
-			return dstb_attr_error(info->extack, attr, -EINVAL,
-					       "a key or a certificate in the allow-list needs --tls");
+		access->nr_rules++;
 	}
-	return 0;
+	why = dstb_access_check(access);
+	return why ? dstb_error(info->extack, -EINVAL, "%s", why) : 0;
 }
 
 int dstb_nl_export_add_doit(struct sk_buff *skb, struct genl_info *info)
@@ -172,7 +172,7 @@ static int put_access(struct sk_buff *skb, const struct dstb_access *access)
 
 static int put_export(struct sk_buff *skb, struct dstb_export *exp)
 {
-	const struct dstb_export_config *cfg = &exp->config;
+	const struct dstb_export_config *cfg = &exp->arb.config;
 	u64 rejected = atomic64_read(&exp->rejected);
 	u32 i;
 
@@ -187,15 +187,15 @@ static int put_export(struct sk_buff *skb, struct dstb_export *exp)
 	    nla_put_string(skb, DST_A_EXPORT_PATH, cfg->path) ||
 	    (cfg->read_only && nla_put_flag(skb, DST_A_EXPORT_READ_ONLY)) ||
 	    (cfg->shared && nla_put_flag(skb, DST_A_EXPORT_SHARED)) ||
-	    (exp->suspended && nla_put_flag(skb, DST_A_EXPORT_SUSPENDED)) ||
-	    dstb_netlink_put_bytes(skb, DST_A_EXPORT_SIZE, exp->limits.size) ||
-	    nla_put_u32(skb, DST_A_EXPORT_BLOCK_SIZE, exp->limits.block_size) ||
+	    (exp->arb.suspended && nla_put_flag(skb, DST_A_EXPORT_SUSPENDED)) ||
+	    dstb_netlink_put_bytes(skb, DST_A_EXPORT_SIZE, exp->arb.limits.size) ||
+	    nla_put_u32(skb, DST_A_EXPORT_BLOCK_SIZE, exp->arb.limits.block_size) ||
 	    nla_put_u64_64bit(skb, DST_A_EXPORT_REJECTED, rejected, 0) ||
 	    put_access(skb, &cfg->access) ||
-	    nla_put_u64_64bit(skb, DST_A_EXPORT_DENIED, exp->denials.nr, 0) ||
-	    nla_put_string(skb, DST_A_EXPORT_LAST_DENIED, exp->denials.last) ||
+	    nla_put_u64_64bit(skb, DST_A_EXPORT_DENIED, exp->arb.denied, 0) ||
+	    nla_put_string(skb, DST_A_EXPORT_LAST_DENIED, exp->arb.last_denied) ||
 	    nla_put_u32(skb, DST_A_EXPORT_MAX_SESSIONS, cfg->max_sessions) ||
-	    nla_put_u32(skb, DST_A_EXPORT_NR_SESSIONS, list_count_nodes(&exp->sessions)))
+	    nla_put_u32(skb, DST_A_EXPORT_NR_SESSIONS, list_count_nodes(&exp->arb.grants)))
 		return -EMSGSIZE;
 	return 0;
 }
@@ -241,7 +241,7 @@ int dstb_nl_export_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 static int put_session(struct sk_buff *skb, const struct dstb_tsession *sess)
 {
 	struct nlattr *nest = nla_nest_start(skb, DST_A_EXPORT_SESSION);
-	const struct dstb_session_info *session = &sess->info;
+	const struct dstb_grant *grant = &sess->grant;
 	u32 connections = 0, in_flight = 0;
 	const struct dstb_tconn *tc;
 
@@ -249,14 +249,14 @@ static int put_session(struct sk_buff *skb, const struct dstb_tsession *sess)
 		connections++;
 		in_flight += dstb_tconn_busy(tc);
 	}
-	if (!nest || nla_put_u64_64bit(skb, DST_A_SESSION_ID, session->id, 0) ||
-	    nla_put(skb, DST_A_SESSION_CLIENT, UUID_SIZE, &session->client) ||
-	    nla_put_string(skb, DST_A_SESSION_VOLUME, session->volume) ||
-	    nla_put_u32(skb, DST_A_SESSION_ROLE, session->role) ||
+	if (!nest || nla_put_u64_64bit(skb, DST_A_SESSION_ID, grant->id, 0) ||
+	    nla_put(skb, DST_A_SESSION_CLIENT, UUID_SIZE, grant->ident.client) ||
+	    nla_put_string(skb, DST_A_SESSION_VOLUME, grant->volume) ||
+	    nla_put_u32(skb, DST_A_SESSION_ROLE, grant->held.role) ||
 	    nla_put_u32(skb, DST_A_SESSION_CONNECTIONS, connections) ||
 	    nla_put_u32(skb, DST_A_SESSION_IN_FLIGHT, in_flight) ||
-	    nla_put_string(skb, DST_A_SESSION_PEER_NAME, session->name) ||
-	    nla_put_string(skb, DST_A_SESSION_PEER, session->peer))
+	    nla_put_string(skb, DST_A_SESSION_PEER_NAME, grant->peer.name) ||
+	    nla_put_string(skb, DST_A_SESSION_PEER, sess->address))
 		return -EMSGSIZE;
 	nla_nest_end(skb, nest);
 	return 0;
@@ -271,11 +271,11 @@ static int dump_sessions(struct sk_buff *skb, struct netlink_callback *cb, struc
 	bool full;
 
 	guard(mutex)(&dstb_target_lock);
-	list_for_each_entry(sess, &exp->sessions, list) {
+	dstb_for_each_session(sess, exp) {
 		if (index++ < ctx->part)
 			continue;
 		head = dstb_netlink_dump_begin(skb, cb, DST_CMD_SESSION_GET);
-		full = !head || nla_put_string(skb, DST_A_EXPORT_NAME, exp->config.name) ||
+		full = !head || nla_put_string(skb, DST_A_EXPORT_NAME, exp->arb.config.name) ||
 		       put_session(skb, sess);
 		if (dstb_netlink_dump_end(skb, head, full))
 			return -EMSGSIZE;
@@ -294,7 +294,7 @@ int dstb_nl_session_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 	cb->seq = dstb_export_generation();
 	while (!err && (exp = dstb_export_next(sock_net(skb->sk), ctx->object))) {
 		dstb_netlink_dump_next(ctx, exp->serial);
-		if (!name || !nla_strcmp(name, exp->config.name)) {
+		if (!name || !nla_strcmp(name, exp->arb.config.name)) {
 			ctx->found = true;
 			err = dump_sessions(skb, cb, exp);
 		}

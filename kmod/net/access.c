@@ -2,7 +2,9 @@
 /*
  * Allow-lists. All functions work in any context. docs/user/security.md has the threat model.
  */
+#ifdef __KERNEL__
 #include <net/ipv6.h>
+#endif
 
 #include "net/access.h"
 
@@ -28,6 +30,45 @@ bool dstb_peer_equal(const struct dstb_peer *a, const struct dstb_peer *b)
 {
 	return !strcmp(a->name, b->name) &&
 	       (a->name[0] || ipv6_addr_equal(&a->address, &b->address));
+}
+
+/**
+ * dstb_peer_text() - format the address of a peer
+ * @peer:	the peer
+ * @buf:	gets the text; DSTB_PEER_TEXT bytes
+ *
+ * Return: @buf.
+ */
+const char *dstb_peer_text(const struct dstb_peer *peer, char *buf)
+{
+#ifdef __KERNEL__
+	if (ipv6_addr_v4mapped(&peer->address))
+		scnprintf(buf, DSTB_PEER_TEXT, "%pI4", &peer->address.s6_addr32[3]);
+	else
+		scnprintf(buf, DSTB_PEER_TEXT, "%pI6c", &peer->address);
+#else
+	if (IN6_IS_ADDR_V4MAPPED(&peer->address))
+		inet_ntop(AF_INET, &peer->address.s6_addr32[3], buf, DSTB_PEER_TEXT);
+	else
+		inet_ntop(AF_INET6, &peer->address, buf, DSTB_PEER_TEXT);
+#endif
+	return buf;
+}
+
+/**
+ * dstb_access_check() - validate an allow-list
+ * @access:	the allow-list
+ *
+ * Return: NULL, or what is wrong with it.
+ */
+const char *dstb_access_check(const struct dstb_access *access)
+{
+	u32 i;
+
+	for (i = 0; i < access->nr_rules; i++)
+		if (access->rules[i].name[0] && !access->tls)
+			return "a key or a certificate in the allow-list needs an export with --tls";
+	return NULL;
 }
 
 static bool address_matches(const struct dstb_rule *rule, const struct dstb_peer *peer)

@@ -1,17 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * Allow-lists: which peer may do what with an export.
+ * Allow-lists: which peer may do what with an export. dst-serve compiles this, too.
  */
 #ifndef _DSTB_ACCESS_H
 #define _DSTB_ACCESS_H
 
+#ifdef __KERNEL__
 #include <linux/in6.h>
 #include <linux/socket.h>
+#else
+#include "lib/user_kernel.h"
+#endif
 
 #include "uapi/dst_netlink.h"
 
 #define DSTB_MAX_RULES		16
 #define DSTB_PEER_NAME_LEN	72
+#define DSTB_PEER_TEXT		48
 
 /**
  * struct dstb_peer - the identity of an initiator; no part of it comes from its HELLO
@@ -54,6 +59,8 @@ struct dstb_access {
 enum dst_right dstb_access_right(const struct dstb_access *access, const struct dstb_peer *peer);
 bool dstb_access_expects(const struct dstb_access *access, const struct dstb_peer *peer,
 			 enum dst_right right);
+const char *dstb_access_check(const struct dstb_access *access);
+const char *dstb_peer_text(const struct dstb_peer *peer, char *buf);
 bool dstb_peer_is_local(const struct dstb_peer *peer);
 bool dstb_peer_equal(const struct dstb_peer *a, const struct dstb_peer *b);
 

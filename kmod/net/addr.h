@@ -5,8 +5,12 @@
 #ifndef _DSTB_ADDR_H
 #define _DSTB_ADDR_H
 
+#ifdef __KERNEL__
 #include <linux/socket.h>
 #include <linux/types.h>
+#else
+#include "lib/user_kernel.h"
+#endif
 
 struct netlink_ext_ack;
 
@@ -38,7 +42,6 @@ struct dstb_addr {
 
 int dstb_addr_check(const struct dstb_addr *addr, struct netlink_ext_ack *extack);
 bool dstb_addr_equal(const struct dstb_addr *a, const struct dstb_addr *b);
-bool dstb_addr_is_local(const struct dstb_addr *addr);
 const char *dstb_addr_text(const struct dstb_addr *addr, char *buf, size_t size);
 
 #endif /* _DSTB_ADDR_H */

@@ -261,25 +261,6 @@ bool dstb_addr_equal(const struct dstb_addr *a, const struct dstb_addr *b)
 }
 
 /**
- * dstb_addr_is_local() - check whether only this machine can connect to an address
- * @addr:	a valid address
- *
- * Context: any.
- * Return: true for loopback addresses and UNIX sockets.
- */
-bool dstb_addr_is_local(const struct dstb_addr *addr)
-{
-	const struct sockaddr_in *in = (const void *)&addr->ss;
-	const struct sockaddr_in6 *in6 = (const void *)&addr->ss;
-
-	if (in->sin_family == AF_INET)
-		return ipv4_is_loopback(in->sin_addr.s_addr);
-	if (in6->sin6_family == AF_INET6)
-		return ipv6_addr_loopback(&in6->sin6_addr);
-	return addr->ss.ss_family == AF_UNIX;
-}
-
-/**
  * dstb_addr_text() - format an address as a URI
  * @addr:	a valid address
  * @buf:	gets the URI

@@ -96,8 +96,8 @@ static void export_report(const struct dstb_node *node, bool ask, struct dstb_re
 	if (!attached || READ_ONCE(node->local.ended))
 		return;
 	report->time = jiffies ?: 1;
-	report->silence_ms = dstb_export_silence(attached->sess.export);
-	report->standbys = atomic_read(&attached->sess.export->standbys);
+	report->silence_ms = dstb_arbiter_silence(attached->sess.grant.arbiter);
+	report->standbys = atomic_read(&attached->sess.grant.arbiter->standbys);
 }
 
 static u64 export_instance(const struct dstb_node *node)

@@ -3,7 +3,7 @@
  * A connection at the target, from accept to close.
  *
  * hello_work answers a HELLO with WELCOME or REJECT. If other sessions must end first, it parks the
- * connection and is queued again later (claims.c).
+ * connection and is queued again later (arbiter/claims.c).
  *
  * Any context may call dstb_conn_fail(), which queues close_work. Only close_work tears a
  * connection down, in this order:
@@ -42,8 +42,8 @@ static enum dstb_rx_verdict handshake_header(struct dstb_tconn *tc, enum dstb_tc
 
 	if (why)
 		return dstb_conn_violation(conn, why);
-	conn->rx_hello = (struct kvec) { .iov_base = &tc->hello, .iov_len = sizeof(tc->hello) };
-	iov_iter_kvec(&conn->rx_iter, ITER_DEST, &conn->rx_hello, 1, sizeof(tc->hello));
+	conn->rx_hello = (struct kvec) { &tc->login.hello, sizeof(tc->login.hello) };
+	iov_iter_kvec(&conn->rx_iter, ITER_DEST, &conn->rx_hello, 1, sizeof(tc->login.hello));
 	return DSTB_RX_OK;
 }
 
@@ -51,7 +51,7 @@ static enum dstb_rx_verdict handshake_header(struct dstb_tconn *tc, enum dstb_tc
 static noinline void handshake_message(struct dstb_tconn *tc, const struct dstb_wire_msg *msg)
 {
 	enum dstb_tconn_state next;
-	const char *why = dstb_wire_next_step(msg, &tc->hello, &next);
+	const char *why = dstb_wire_next_step(msg, &tc->login.hello, &next);
 
 	if (why) {
 		dstb_conn_violation(&tc->conn, why);
@@ -59,20 +59,20 @@ static noinline void handshake_message(struct dstb_tconn *tc, const struct dstb_
 	}
 	if (next == DSTB_TCONN_STARTTLS)
 		tc->tls.method = msg->tag;
-	WRITE_ONCE(tc->state, next);
+	WRITE_ONCE(tc->login.state, next);
 	queue_work(dstb_wq, &tc->hello_work);
 }
 
 static enum dstb_rx_verdict tconn_header(struct dstb_conn *conn, const struct dstb_wire_msg *msg)
 {
 	struct dstb_tconn *tc = to_tconn(conn);
-	u8 state = smp_load_acquire(&tc->state); /* pairs with join() */
+	u8 state = smp_load_acquire(&tc->login.state); /* pairs with join() */
 
 	if (state != DSTB_TCONN_LIVE)
 		return handshake_header(tc, state, msg);
 	if (msg->op != DST_WIRE_PING && msg->op != DST_WIRE_BYE)
 		return dstb_export_io_header(tc, msg);
-	if (dstb_wire_check_command(msg, &tc->session->limits))
+	if (dstb_wire_check_command(msg, &tc->session->grant.limits))
 		return dstb_conn_violation(conn, "malformed PING or BYE");
 	/* The peer may have the previous reply before our sendmsg() has returned. */
 	if (msg->op == DST_WIRE_PING && test_and_set_bit_lock(0, &tc->pong_busy))
@@ -84,35 +84,18 @@ static void tconn_piece(struct dstb_conn *conn)
 {
 	struct dstb_tconn *tc = to_tconn(conn);
 
-	if (tc->state == DSTB_TCONN_LIVE)
+	if (tc->login.state == DSTB_TCONN_LIVE)
 		dstb_export_io_piece(tc);
 }
 
-/* The connections of a session share the line of the cache, so this writes it once a tick. */
-static void note_heard(const struct dstb_tsession *sess)
+static void tconn_pong(struct dstb_tconn *tc, u16 flags)
 {
-	unsigned long *heard = &sess->export->silence.heard, now = jiffies;
-
-	if (READ_ONCE(*heard) != now && dstb_role_writes(sess->info.role))
-		WRITE_ONCE(*heard, now);
-}
-
-/* Only a session with DST_WIRE_HELLO_STANDBY is known to have the right to take over. */
-static void note_ready(struct dstb_tsession *sess, bool ready)
-{
-	if (sess->held.flags & DST_WIRE_HELLO_STANDBY)
-		atomic_add(ready - xchg(&sess->ready, ready), &sess->export->standbys);
-}
-
-static void tconn_pong(struct dstb_tconn *tc)
-{
-	const struct dstb_export *exp = tc->session->export;
+	struct dstb_grant *grant = &tc->session->grant;
 	struct dstb_wire_msg msg = {
-		.op = DST_WIRE_PING, .flags = DST_WIRE_F_REPLY, .epoch = tc->session->limits.epoch,
+		.op = DST_WIRE_PING, .flags = DST_WIRE_F_REPLY, .epoch = grant->limits.epoch,
+		.sector = dstb_grant_ping(grant, flags),
 	};
 
-	note_heard(tc->session);
-	msg.sector = (u64)atomic_read(&exp->standbys) << 32 | dstb_export_silence(exp);
 	dstb_conn_queue(&tc->conn, &tc->pong, &msg);
 	dstb_conn_send_later(&tc->conn);
 }
@@ -127,12 +110,10 @@ static void tconn_message(struct dstb_conn *conn, const struct dstb_wire_msg *ms
 		handshake_message(tc, msg);
 		return;
 	case DST_WIRE_PING:
-		note_ready(tc->session, msg->flags & DST_WIRE_F_READY);
-		tconn_pong(tc);
+		tconn_pong(tc, msg->flags);
 		return;
 	case DST_WIRE_BYE:
-		WRITE_ONCE(tc->session->bye_flags, msg->flags);
-		WRITE_ONCE(tc->session->left, true);
+		dstb_grant_bye(&tc->session->grant, msg->flags);
 		dstb_conn_fail(conn, "the initiator closed the session");
 		return;
 	default:
@@ -144,11 +125,10 @@ static void tconn_received(struct dstb_conn *conn)
 {
 	struct dstb_tconn *tc = to_tconn(conn);
 
-	if (tc->state != DSTB_TCONN_LIVE)
+	if (tc->login.state != DSTB_TCONN_LIVE)
 		return;
-	/* On a full link, a PING waits behind the data. */
 	if (!llist_empty(&tc->ready))
-		note_heard(tc->session);
+		dstb_grant_heard(&tc->session->grant);
 	dstb_export_io_received(tc);
 }
 
@@ -200,7 +180,7 @@ static void tick_fn(struct work_struct *work)
 	/* Read before state: join() sets LIVE before it answers. */
 	bool answered = smp_load_acquire(&tc->answered); /* pairs with dstb_tconn_answer() */
 
-	switch (READ_ONCE(tc->state)) {
+	switch (READ_ONCE(tc->login.state)) {
 	case DSTB_TCONN_HELLO:
 		dstb_conn_violation(&tc->conn, "handshake took too long");
 		return;
@@ -236,7 +216,7 @@ static void hello_work_fn(struct work_struct *work)
 	unsigned int noio = memalloc_noio_save();
 	struct dstb_tconn *tc = container_of(work, struct dstb_tconn, hello_work);
 
-	switch (READ_ONCE(tc->state)) {
+	switch (READ_ONCE(tc->login.state)) {
 	case DSTB_TCONN_HELLO:
 	case DSTB_TCONN_TLS_FAILED:
 		/* A spurious run: both tlshd and the timeout have queued this work. */
@@ -251,6 +231,11 @@ static void hello_work_fn(struct work_struct *work)
 		dstb_tsession_hello(tc);
 	}
 	memalloc_noio_restore(noio);
+}
+
+static void claim_kick(struct dstb_claim *claim)
+{
+	queue_work(dstb_wq, &container_of(claim, struct dstb_tconn, login.claim)->hello_work);
 }
 
 /* ---- setup and teardown ---- */
@@ -272,7 +257,7 @@ static void count_rejected(struct dstb_tconn *tc)
 	atomic64_inc(tc->session ? &tc->session->export->rejected : &tc->listener->rejected);
 	if (tc->conn.violated && (tc->session || __ratelimit(&tc->listener->log)))
 		pr_warn_ratelimited("export %s: connection closed: %s\n",
-				    tc->session ? tc->session->export->config.name : "?",
+				    tc->session ? tc->session->export->arb.config.name : "?",
 				    tc->conn.reason);
 }
 
@@ -288,9 +273,9 @@ static void close_work_fn(struct work_struct *work)
 	dstb_conn_drain(&tc->conn);
 
 	guard(mutex)(&dstb_target_lock);
-	dstb_claim_drop(&tc->claim);
+	dstb_claim_drop(&tc->login.claim);
 	count_rejected(tc);
-	list_del(&tc->list);
+	list_del(tc->session ? &tc->list : &tc->login.list);
 	if (tc->session)
 		dstb_tsession_leave(tc);
 	else
@@ -303,7 +288,7 @@ static void tconn_broken(struct dstb_conn *conn)
 	struct dstb_tconn *tc = to_tconn(conn);
 
 	/* Only a connection with a session may have to wait for a device. Pairs with join(). */
-	if (smp_load_acquire(&tc->state) == DSTB_TCONN_LIVE)
+	if (smp_load_acquire(&tc->login.state) == DSTB_TCONN_LIVE)
 		queue_work(tc->session->export->close_wq, &tc->close_work);
 	else
 		queue_work(dstb_wq, &tc->close_work);
@@ -329,7 +314,7 @@ int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock)
 
 	lockdep_assert_held(&dstb_target_lock);
 	dstb_transport_get_peer(sock, &peer);
-	if (!dstb_target_has_room(listener, &peer, &unlisted))
+	if (!dstb_port_has_room(&listener->port, &peer, &unlisted))
 		return -EUSERS;
 	tc = kzalloc(sizeof(*tc), GFP_KERNEL);
 	if (!tc)
@@ -345,13 +330,14 @@ int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock)
 	tc->pong.hdr = &tc->ctl->pong;
 	tc->bye.hdr = &tc->ctl->bye;
 	tc->leaving.hdr = &tc->ctl->leaving;
-	tc->peer = peer;
-	tc->unlisted = unlisted;
+	tc->login.peer = peer;
+	tc->login.unlisted = unlisted;
 	INIT_WORK(&tc->hello_work, hello_work_fn);
 	INIT_DELAYED_WORK(&tc->tick, tick_fn);
 	INIT_WORK(&tc->close_work, close_work_fn);
 	tc->listener = listener;
-	list_add_tail(&tc->list, &listener->tconns);
+	tc->login.claim.kick = claim_kick;
+	list_add_tail(&tc->login.list, &listener->port.logins);
 	dstb_tconn_expect(tc, DSTB_TCONN_HELLO);
 	dstb_conn_start(&tc->conn, sock);
 	return 0;

@@ -9,65 +9,13 @@
 #include <linux/types.h>
 #include <linux/uuid.h>
 
+#include "arbiter/config.h"
 #include "lib/client.h"
-#include "net/access.h"
 #include "net/location.h"
 
 struct net;
 struct netlink_ext_ack;
 struct dstb_export;
-
-#define DSTB_MAX_LISTEN	8
-
-/**
- * struct dstb_export_config - the settings of an export
- * @name:	1 to 63 characters
- * @path:	the block device
- * @read_only:	refuse writers
- * @shared:	allow several writers at a time
- * @max_sessions: limit for each role; 0 for the default
- * @nr_listen:	1..DSTB_MAX_LISTEN
- * @listen:	addresses; several exports may share one
- * @access:	the allow-list and the TLS setting
- */
-struct dstb_export_config {
-	char name[DSTB_EXPORT_NAME_LEN];
-	char path[DSTB_PATH_LEN];
-	bool read_only;
-	bool shared;
-	u32 max_sessions;
-	u32 nr_listen;
-	struct dstb_addr listen[DSTB_MAX_LISTEN];
-	struct dstb_access access;
-};
-
-/**
- * struct dstb_session_info - the status of a session at an export
- * @id:		random number of the session, not 0
- * @client:	uuid of the initiator's volume
- * @volume:	name of that volume
- * @role:	enum dst_wire_role
- * @peer:	address of the first connection
- * @name:	name of the peer that TLS has authenticated; may be empty
- */
-struct dstb_session_info {
-	u64 id;
-	uuid_t client;
-	char volume[DSTB_VOLUME_NAME_LEN];
-	u32 role;
-	char peer[DSTB_ADDR_TEXT];
-	char name[DSTB_PEER_NAME_LEN];
-};
-
-/**
- * struct dstb_denials - connections that TLS or the allow-list has refused
- * @nr:		their number
- * @last:	address and reason of the last denial
- */
-struct dstb_denials {
-	u64 nr;
-	char last[DSTB_REASON_LEN];
-};
 
 int dstb_export_add(struct net *net, const struct dstb_export_config *cfg,
 		    struct netlink_ext_ack *extack);

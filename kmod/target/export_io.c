@@ -80,11 +80,11 @@ static void reply(struct dstb_cmd *cmd, u32 status)
 		.tag = cmd->tag,
 		.status = status,
 		.length = status ? 0 : reply_bytes(cmd),
-		.epoch = tc->session->limits.epoch,
+		.epoch = tc->session->grant.limits.epoch,
 	};
 
 	/* This may be an interrupt, so the sender computes the checksum. */
-	if (unlikely(dstb_wire_has_data_digest(&tc->session->limits)))
+	if (unlikely(dstb_wire_has_data_digest(&tc->session->grant.limits)))
 		cmd->msg.unsealed = msg.length;
 	atomic_inc(&tc->replying);
 	/* pairs with dstb_export_io_header() */
@@ -351,7 +351,7 @@ enum dstb_rx_verdict dstb_export_io_header(struct dstb_tconn *tc, const struct d
 {
 	bool data = msg->op == DST_WIRE_READ || msg->op == DST_WIRE_WRITE ||
 		    msg->op == DST_WIRE_DIGEST;
-	const char *why = dstb_wire_check_command(msg, &tc->session->limits);
+	const char *why = dstb_wire_check_command(msg, &tc->session->grant.limits);
 	struct dstb_cmd *cmd;
 	u8 state;
 
@@ -401,7 +401,7 @@ void dstb_export_io_piece(struct dstb_tconn *tc)
 		cmd->fill = list_first_entry(&cmd->pages, struct page, lru);
 		left = cmd->length;
 	} else {
-		if (unlikely(dstb_wire_has_data_digest(&tc->session->limits)))
+		if (unlikely(dstb_wire_has_data_digest(&tc->session->grant.limits)))
 			add_to_crc(cmd);
 		cmd->fill = list_next_entry(cmd->fill, lru);
 		left = conn->rx_left;
@@ -422,7 +422,7 @@ static noinline bool verify_write(struct dstb_cmd *cmd, u32 crc)
 	if (cmd->crc == crc)
 		return true;
 	pr_warn_ratelimited("export %s: refused a write from %s: wrong data digest\n",
-			    sess->export->config.name, sess->info.peer);
+			    sess->export->arb.config.name, sess->address);
 	cmd_done(cmd, DST_WIRE_EBADCRC);
 	return false;
 }
@@ -433,7 +433,7 @@ void dstb_export_io_message(struct dstb_tconn *tc, const struct dstb_wire_msg *m
 	struct dstb_cmd *cmd = &tc->cmds[msg->tag];
 
 	atomic_inc(&tc->bios);
-	if (unlikely(dstb_wire_has_data_digest(&tc->session->limits)) &&
+	if (unlikely(dstb_wire_has_data_digest(&tc->session->grant.limits)) &&
 	    cmd->op == DST_WIRE_WRITE && !verify_write(cmd, msg->payload_crc))
 		return;
 	llist_add(&cmd->ready, &tc->ready);

@@ -37,7 +37,7 @@ static int wait_granted(struct dstb_local_session *ls, struct dstb_export *exp,
 	long left;
 
 	while (!exp->removed) {
-		u32 status = dstb_claim_decide(&ls->claim, exp, hello, text);
+		u32 status = dstb_claim_decide(&ls->claim, &exp->arb, hello, text);
 
 		if (!status)
 			return 0;
@@ -47,7 +47,7 @@ static int wait_granted(struct dstb_local_session *ls, struct dstb_export *exp,
 		if (time_after(jiffies, end))
 			return dstb_error(extack, -ETIMEDOUT,
 					  "export '%s' is busy: its disk has not finished the requests of an earlier session",
-					  exp->config.name);
+					  exp->arb.config.name);
 		mutex_unlock(&dstb_target_lock);
 		left = wait_for_completion_interruptible_timeout(&ls->kicked,
 								 msecs_to_jiffies(POLL_MS));
@@ -59,7 +59,7 @@ static int wait_granted(struct dstb_local_session *ls, struct dstb_export *exp,
 		/* No kick is lost: under the lock, the next decision covers all kicks so far. */
 		reinit_completion(&ls->kicked);
 	}
-	return report_missing(exp->config.name, extack);
+	return report_missing(exp->arb.config.name, extack);
 }
 
 static int attach(struct dstb_local_session *ls, struct dstb_export *exp,
@@ -73,7 +73,7 @@ static int attach(struct dstb_local_session *ls, struct dstb_export *exp,
 	if (!err) {
 		dstb_tsession_init(&ls->sess, exp, &ls->claim, hello);
 		ls->sess.local = ls;
-		strscpy(ls->sess.info.peer, "local", sizeof(ls->sess.info.peer));
+		strscpy(ls->sess.address, "local", sizeof(ls->sess.address));
 		dstb_tsession_opened(&ls->sess);
 	}
 	dstb_claim_drop(&ls->claim);
@@ -84,7 +84,7 @@ static void claim_fill(struct dstb_claim *claim, const struct dstb_client *clien
 		       u8 flags)
 {
 	claim->kick = claim_kick;
-	claim->ident.client = client->uuid;
+	export_uuid(claim->ident.client, &client->uuid);
 	claim->ident.instance = client->instance;
 	claim->right = DST_RIGHT_TAKEOVER;
 	claim->volume = client->name;
@@ -161,8 +161,7 @@ static void ignore_leave(void *arg, u32 status, const char *why)
 void dstb_export_leave(struct dstb_local_session *ls, u16 flags)
 {
 	guard(mutex)(&dstb_target_lock);
-	ls->sess.left = true;
-	ls->sess.bye_flags = flags;
+	dstb_grant_bye(&ls->sess.grant, flags);
 	ls->leave = ignore_leave;
 }
 

@@ -9,8 +9,8 @@ static bool is_reached(const struct dstb_export *exp, const struct dst_disk_loca
 {
 	u32 i;
 
-	for (i = 0; !strcmp(at->export, exp->config.name) && i < exp->config.nr_listen; i++)
-		if (dstb_location_reaches(at, exp->net, &exp->config.listen[i]))
+	for (i = 0; !strcmp(at->export, exp->arb.config.name) && i < exp->arb.config.nr_listen; i++)
+		if (dstb_location_reaches(at, exp->net, &exp->arb.config.listen[i]))
 			return true;
 	return false;
 }
@@ -53,8 +53,8 @@ void dstb_export_locate(struct net *net, const char *name, const struct in6_addr
 		return;
 	if (!is_reached(exp, at))
 		memset(at, 0, sizeof(*at));
-	for (i = 0; !at->transport && i < exp->config.nr_listen; i++)
-		dstb_location_of_listener(at, &exp->config.listen[i], own, name);
+	for (i = 0; !at->transport && i < exp->arb.config.nr_listen; i++)
+		dstb_location_of_listener(at, &exp->arb.config.listen[i], own, name);
 	if (at->transport && at->transport != DST_DISK_MPTCP)
-		at->transport = exp->config.access.tls ? DST_DISK_TLS : DST_DISK_TCP;
+		at->transport = exp->arb.config.access.tls ? DST_DISK_TLS : DST_DISK_TCP;
 }

@@ -3,7 +3,7 @@
  * Suspend and resume of an export. A suspend asks all initiators to leave, waits until the device
  * is idle, and flushes it.
  *
- * exp->suspended is set before the initiators are told, so no new session begins. The static
+ * exp->arb.suspended is set before the initiators are told, so no new session begins. The static
  * functions run under dstb_target_lock, and with a reference on the export. They drop the lock to
  * wait, so the export may have been removed or resumed after each wait.
  */
@@ -16,14 +16,13 @@
 #include "lib/event.h"
 #include "target/target.h"
 
-#define LEAVE_MS	30000	/* time that initiators get to leave by themselves */
 #define POLL_MS		200
-#define IDLE_POLLS	5	/* their time ends early after so many idle polls in a row */
+#define IDLE_POLLS	(DSTB_IDLE_MS / POLL_MS)
 
 /* Also a wait condition, which runs without the lock. */
 static bool must_wait(const struct dstb_export *exp)
 {
-	return !list_empty(&exp->sessions) && READ_ONCE(exp->suspended) &&
+	return !list_empty(&exp->arb.grants) && READ_ONCE(exp->arb.suspended) &&
 	       !READ_ONCE(exp->removed);
 }
 
@@ -32,7 +31,7 @@ static bool all_idle(const struct dstb_export *exp)
 	struct dstb_tsession *sess;
 	struct dstb_tconn *tc;
 
-	list_for_each_entry(sess, &exp->sessions, list) {
+	dstb_for_each_session(sess, exp) {
 		/*
 		 * The target can't see the bios of a local session, which leaves when it is idle.
 		 */
@@ -50,7 +49,7 @@ static void ask_to_leave(struct dstb_export *exp)
 	struct dstb_tsession *sess;
 	struct dstb_tconn *tc;
 
-	list_for_each_entry(sess, &exp->sessions, list) {
+	dstb_for_each_session(sess, exp) {
 		if (sess->local)
 			sess->local->leave(sess->local->arg, DST_WIRE_ESUSPENDED,
 					   "the export is being suspended");
@@ -62,7 +61,7 @@ static void ask_to_leave(struct dstb_export *exp)
 /* Gives the initiators a limited time to leave by themselves. Drops the lock while waiting. */
 static void wait_for_leave(struct dstb_export *exp)
 {
-	unsigned long end = jiffies + msecs_to_jiffies(LEAVE_MS);
+	unsigned long end = jiffies + msecs_to_jiffies(DSTB_LEAVE_MS);
 	u32 idle_polls = 0;
 
 	while (must_wait(exp) && idle_polls < IDLE_POLLS && time_before(jiffies, end) &&
@@ -78,12 +77,10 @@ static void wait_for_leave(struct dstb_export *exp)
 /* Ends the remaining sessions, and waits for their commands. Drops the lock while waiting. */
 static int end_sessions(struct dstb_export *exp)
 {
-	struct dstb_tsession *sess;
 	int err = 0;
 
 	if (must_wait(exp))
-		list_for_each_entry(sess, &exp->sessions, list)
-			dstb_tsession_end(sess, DST_WIRE_ESUSPENDED, "the export is suspended");
+		dstb_arbiter_end_all(&exp->arb, DST_WIRE_ESUSPENDED, "the export is suspended");
 	while (must_wait(exp) && !err) {
 		mutex_unlock(&dstb_target_lock);
 		err = wait_event_interruptible(exp->gone, !must_wait(exp));
@@ -94,7 +91,7 @@ static int end_sessions(struct dstb_export *exp)
 
 static bool has_cache(const struct dstb_export *exp)
 {
-	return !exp->config.read_only && bdev_write_cache(exp->bdev);
+	return !exp->arb.config.read_only && bdev_write_cache(exp->bdev);
 }
 
 /*
@@ -119,31 +116,31 @@ static int flush_device(struct dstb_export *exp)
 	wake_up_all(&exp->gone);
 	if (err)
 		pr_warn("export %s: can't be flushed (error %d): data in its write cache may be lost\n",
-			exp->config.name, -err);
+			exp->arb.config.name, -err);
 	return err;
 }
 
 static int suspend(struct dstb_export *exp, struct netlink_ext_ack *extack)
 {
-	const char *name = exp->config.name;
+	const char *name = exp->arb.config.name;
 	int err, flush_err = 0;
 
-	exp->suspended = true;
+	exp->arb.suspended = true;
 	exp->step = DSTB_SUSPEND_WAITING;
 	exp->unflushed = false;
 	dstb_event_export(exp->net, name, "added", "suspended", "");
-	dstb_claim_kick_all(exp);
+	dstb_claim_kick_all(&exp->arb);
 	ask_to_leave(exp);
 	wait_for_leave(exp);
 	err = end_sessions(exp);
-	if (exp->suspended && !exp->removed) {
+	if (exp->arb.suspended && !exp->removed) {
 		flush_err = err ? 0 : flush_device(exp);
 		exp->unflushed = flush_err || (err && has_cache(exp));
 	}
 	exp->step = DSTB_SUSPEND_NONE;
 	if (exp->removed)
 		return dstb_error(extack, -ENOENT, "export '%s' was removed meanwhile", name);
-	if (!exp->suspended)
+	if (!exp->arb.suspended)
 		return dstb_error(extack, -ECANCELED, "export '%s' was resumed meanwhile", name);
 	if (err)
 		dstb_set_error_msg(extack,
@@ -175,7 +172,7 @@ int dstb_export_suspend(struct net *net, const char *name, struct netlink_ext_ac
 	exp = dstb_export_require(net, name, extack);
 	if (!exp)
 		return -ENOENT;
-	if (exp->suspended)
+	if (exp->arb.suspended)
 		return dstb_error(extack, -EALREADY, "export '%s' is suspended already", name);
 	if (dstb_forward_find(exp, NULL))
 		return dstb_error(extack, -EBUSY,
@@ -204,18 +201,18 @@ static int wait_flushed(struct dstb_export *exp, struct netlink_ext_ack *extack)
 	if (!err)
 		return 0;
 	return dstb_error(extack, -EINTR, "interrupted: export '%s' is still being flushed",
-			  exp->config.name);
+			  exp->arb.config.name);
 }
 
 static int resume(struct dstb_export *exp, struct netlink_ext_ack *extack)
 {
-	const char *name = exp->config.name;
+	const char *name = exp->arb.config.name;
 
 	if (exp->removed)
 		return dstb_error(extack, -ENOENT, "export '%s' was removed meanwhile", name);
-	if (!exp->suspended)
+	if (!exp->arb.suspended)
 		return dstb_error(extack, -EALREADY, "export '%s' is not suspended", name);
-	exp->suspended = false;
+	exp->arb.suspended = false;
 	/* A new instance number tells the initiators that cached writes may be lost. */
 	if (exp->unflushed)
 		exp->instance = dstb_target_random_id();

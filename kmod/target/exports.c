@@ -12,10 +12,6 @@
 #include "lib/work.h"
 #include "target/target.h"
 
-#define MAX_SESSIONS	64
-/* Sectors of one DISCARD or WRITE_ZEROES. Even a slow device does this well within a timeout. */
-#define MAX_RANGE	(64U << 11)
-
 /* under dstb_target_lock */
 static u64 last_serial;
 static u32 generation = 1; /* incremented when an export is added or removed */
@@ -24,7 +20,7 @@ static u32 generation = 1; /* incremented when an export is added or removed */
 
 static int open_device(struct dstb_export *exp, struct netlink_ext_ack *extack)
 {
-	const struct dstb_export_config *cfg = &exp->config;
+	const struct dstb_export_config *cfg = &exp->arb.config;
 	blk_mode_t mode = BLK_OPEN_READ | (cfg->read_only ? 0 : BLK_OPEN_WRITE);
 	/*
 	 * A single writer needs the device exclusively. The device of a shared or read-only export
@@ -45,7 +41,9 @@ static int open_device(struct dstb_export *exp, struct netlink_ext_ack *extack)
 			dstb_set_error_msg(extack, "%s is read-only: export it --read-only",
 					   cfg->path);
 		else if (err == -ENOTBLK)
-			dstb_set_error_msg(extack, "%s is not a block device", cfg->path);
+			dstb_set_error_msg(extack,
+					   "%s is not a block device. dst-serve can export a file",
+					   cfg->path);
 		else
 			dstb_set_error_msg(extack, "can't open %s (error %d)", cfg->path, -err);
 		return err;
@@ -67,19 +65,19 @@ static int open_device(struct dstb_export *exp, struct netlink_ext_ack *extack)
 /* Returns the longest range that a command may have, if the device takes @max sectors at a time. */
 static u32 range_limit(const struct dstb_export *exp, u32 max)
 {
-	return round_down(min3(max, MAX_RANGE, DST_WIRE_MAX_RANGE),
-			  exp->limits.block_size >> SECTOR_SHIFT);
+	return round_down(min(max, DSTB_TARGET_RANGE),
+			  exp->arb.limits.block_size >> SECTOR_SHIFT);
 }
 
 static void read_limits(struct dstb_export *exp)
 {
-	struct dstb_wire_limits *lim = &exp->limits;
+	struct dstb_wire_limits *lim = &exp->arb.limits;
 
 	lim->block_size = bdev_logical_block_size(exp->bdev);
 	lim->size = round_down(bdev_nr_sectors(exp->bdev), lim->block_size >> SECTOR_SHIFT);
 	lim->max_discard = range_limit(exp, bdev_max_discard_sectors(exp->bdev));
 	lim->max_write_zeroes = range_limit(exp, bdev_write_zeroes_sectors(exp->bdev));
-	lim->read_only = exp->config.read_only;
+	lim->read_only = exp->arb.config.read_only;
 }
 
 static u32 sessions_above(const struct dstb_export *exp, u8 chain[][16], u32 len, bool remote)
@@ -87,7 +85,7 @@ static u32 sessions_above(const struct dstb_export *exp, u8 chain[][16], u32 len
 	const struct dstb_tsession *sess;
 	u32 i;
 
-	list_for_each_entry(sess, &exp->sessions, list)
+	dstb_for_each_session(sess, exp)
 		for (i = 0; (sess->local || remote) && i < sess->chain_len; i++)
 			len = dstb_stacking_add(chain, len, sess->chain[i]);
 	return len;
@@ -134,8 +132,8 @@ u32 dstb_export_level(const char *volume)
 
 	guard(mutex)(&dstb_target_lock);
 	list_for_each_entry(exp, &dstb_exports, list)
-		list_for_each_entry(sess, &exp->sessions, list)
-			if (!strcmp(sess->info.volume, volume))
+		dstb_for_each_session(sess, exp)
+			if (!strcmp(sess->grant.volume, volume))
 				level = max(level, dstb_stacking_level(exp->bdev));
 	return level;
 }
@@ -238,22 +236,20 @@ static void close_device(struct dstb_export *exp)
 
 static void export_close(struct dstb_export *exp)
 {
-	struct dstb_tsession *sess;
 	u32 i;
 
 	lockdep_assert_held(&dstb_target_lock);
 	exp->removed = true;
 	wake_up_all(&exp->gone);
-	dstb_claim_kick_all(exp);
-	list_for_each_entry(sess, &exp->sessions, list)
-		dstb_tsession_end(sess, DST_WIRE_EGONE, "the export was removed");
+	dstb_claim_kick_all(&exp->arb);
+	dstb_arbiter_end_all(&exp->arb, DST_WIRE_EGONE, "the export was removed");
 	mutex_unlock(&dstb_target_lock);
-	wait_event(exp->gone, list_empty(&exp->sessions));
+	wait_event(exp->gone, list_empty(&exp->arb.grants));
 	/* The close_work of the last connection may still be running. */
 	if (exp->close_wq)
 		destroy_workqueue(exp->close_wq);
 	mutex_lock(&dstb_target_lock);
-	for (i = 0; i < exp->config.nr_listen; i++) {
+	for (i = 0; i < exp->arb.config.nr_listen; i++) {
 		if (exp->listeners[i])
 			dstb_listener_put(exp->listeners[i]);
 		exp->listeners[i] = NULL;
@@ -274,7 +270,7 @@ static int export_open(struct dstb_export *exp, struct netlink_ext_ack *extack)
 		return err;
 	read_limits(exp);
 	/* Only now is the disk safe from an earlier export of it, which may have heard a writer. */
-	dstb_silence_begin(&exp->silence, jiffies, false);
+	dstb_silence_begin(&exp->arb.silence, jiffies, false);
 	err = bioset_init(&exp->bios, DSTB_TARGET_DEPTH, 0, BIOSET_NEED_BVECS);
 	if (err)
 		return err;
@@ -287,9 +283,9 @@ static int export_listen(struct dstb_export *exp, struct netlink_ext_ack *extack
 {
 	u32 i;
 
-	for (i = 0; i < exp->config.nr_listen; i++) {
+	for (i = 0; i < exp->arb.config.nr_listen; i++) {
 		struct dstb_listener *listener =
-			dstb_listener_get(exp->net, &exp->config.listen[i], extack);
+			dstb_listener_get(exp->net, &exp->arb.config.listen[i], extack);
 
 		if (IS_ERR(listener))
 			return PTR_ERR(listener);
@@ -303,28 +299,22 @@ static int check_listen(const struct dstb_addr *addr, const struct dstb_access *
 {
 	int err = dstb_addr_check(addr, extack);
 	char text[DSTB_ADDR_TEXT];
+	const char *why;
 
 	if (err)
 		return err;
-	dstb_addr_text(addr, text, sizeof(text));
-	if (addr->transport == DST_TRANSPORT_TLS ||
-	    (access->tls && addr->transport != DST_TRANSPORT_TCP))
-		return dstb_error(extack, -EINVAL,
-				  "%s: TLS needs --tls, and a plain TCP address to listen on",
-				  text);
-	if (!access->tls && !access->nr_rules && !dstb_addr_is_local(addr))
-		return dstb_error(extack, -EINVAL,
-				  "%s: anyone who can connect could read and write the disk. Use --tls, or --allow ADDRESS. '--allow any' accepts the risk",
-				  text);
-	return 0;
+	why = dstb_check_listen(addr, access);
+	if (!why)
+		return 0;
+	return dstb_error(extack, -EINVAL, "%s: %s", dstb_addr_text(addr, text, sizeof(text)), why);
 }
 
 /* Lists the export, but keeps it invisible and closed to initiators until it is complete. */
 static int reserve_name(struct dstb_export *exp, struct netlink_ext_ack *extack)
 {
 	guard(mutex)(&dstb_target_lock);
-	if (dstb_export_lookup(exp->net, exp->config.name))
-		return dstb_error(extack, -EEXIST, "export name '%s' is taken", exp->config.name);
+	if (dstb_export_lookup(exp->net, exp->arb.config.name))
+		return dstb_error(extack, -EEXIST, "export name '%s' is taken", exp->arb.config.name);
 	/* The netlink handler holds no reference, so the module may be unloading. */
 	if (!try_module_get(THIS_MODULE))
 		return dstb_error(extack, -ENODEV, "the module is being unloaded");
@@ -359,11 +349,8 @@ int dstb_export_add(struct net *net, const struct dstb_export_config *cfg,
 	if (!exp)
 		return -ENOMEM;
 	kref_init(&exp->kref);
-	exp->config = *cfg;
-	exp->config.max_sessions = cfg->max_sessions ?: MAX_SESSIONS;
+	dstb_arbiter_init(&exp->arb, &dstb_target_ops, cfg);
 	exp->net = net;
-	INIT_LIST_HEAD(&exp->sessions);
-	INIT_LIST_HEAD(&exp->claims);
 	exp->instance = dstb_target_random_id();
 	init_waitqueue_head(&exp->gone);
 
@@ -391,7 +378,7 @@ static void remove_fn(void *arg)
 
 	mutex_lock(&dstb_target_lock);
 	export_close(exp);
-	dstb_event_export(exp->net, exp->config.name, exp->suspended ? "suspended" : "added",
+	dstb_event_export(exp->net, exp->arb.config.name, exp->arb.suspended ? "suspended" : "added",
 			  "removed", "");
 	mutex_unlock(&dstb_target_lock);
 	dstb_export_put(exp);

@@ -14,15 +14,15 @@
 static LIST_HEAD(forwards); /* under dstb_target_lock */
 
 /* Returns the volume that @exp offers, or NULL. A NULL @volume matches any. Needs the lock. */
-struct dstb_forward *dstb_forward_find(const struct dstb_export *exp, const uuid_t *volume)
+struct dstb_forward *dstb_forward_find(const struct dstb_export *exp, const u8 *volume)
 {
 	struct dstb_forward *forward;
 
 	lockdep_assert_held(&dstb_target_lock);
 	list_for_each_entry(forward, &forwards, list)
 		if (net_eq(forward->client->net, exp->net) &&
-		    !strcmp(forward->export, exp->config.name) &&
-		    (!volume || uuid_equal(&forward->client->uuid, volume)))
+		    !strcmp(forward->export, exp->arb.config.name) &&
+		    (!volume || !memcmp(&forward->client->uuid, volume, UUID_SIZE)))
 			return forward;
 	return NULL;
 }
@@ -53,10 +53,10 @@ void dstb_forward_stop(struct dstb_forward *forward)
 	guard(mutex)(&dstb_target_lock);
 	list_del_init(&forward->list);
 	list_for_each_entry(exp, &dstb_exports, list)
-		list_for_each_entry(sess, &exp->sessions, list)
+		dstb_for_each_session(sess, exp)
 			if (sess->forward == forward)
-				dstb_tsession_end(sess, DST_WIRE_ENOTPRIMARY,
-						  "this machine is no longer the primary");
+				dstb_grant_end(&sess->grant, DST_WIRE_ENOTPRIMARY,
+					       "this machine is no longer the primary");
 }
 
 /**

@@ -2,6 +2,8 @@
 /*
  * Listening sockets, shared by the exports that name the same address.
  */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
 #include <linux/net.h>
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
@@ -117,6 +119,12 @@ static struct dstb_listener *find(struct net *net, const struct dstb_addr *addr,
 	return NULL;
 }
 
+static void log_denial(struct dstb_port *port, const char *denial)
+{
+	if (__ratelimit(&container_of(port, struct dstb_listener, port)->log))
+		pr_warn("denied %s\n", denial);
+}
+
 static struct dstb_listener *make(struct net *net, const struct dstb_addr *addr,
 				  struct netlink_ext_ack *extack)
 {
@@ -129,7 +137,10 @@ static struct dstb_listener *make(struct net *net, const struct dstb_addr *addr,
 	listener->addr = *addr;
 	listener->users = 1;
 	INIT_DELAYED_WORK(&listener->accept_work, accept_work_fn);
-	INIT_LIST_HEAD(&listener->tconns);
+	INIT_LIST_HEAD(&listener->port.logins);
+	listener->port.transport = addr->transport;
+	listener->port.next = dstb_export_next_at;
+	listener->port.log = log_denial;
 	init_waitqueue_head(&listener->gone);
 	ratelimit_state_init(&listener->log, 600 * HZ, LOG_LINES);
 	err = listener_open(listener, extack);
@@ -181,12 +192,12 @@ void dstb_listener_put(struct dstb_listener *listener)
 	sk->sk_user_data = NULL;
 	sk->sk_data_ready = listener->saved_data_ready;
 	write_unlock_bh(&sk->sk_callback_lock);
-	list_for_each_entry(tc, &listener->tconns, list)
+	list_for_each_entry(tc, &listener->port.logins, login.list)
 		dstb_conn_fail(&tc->conn, "the export was removed");
 	mutex_unlock(&dstb_target_lock);
 
 	cancel_delayed_work_sync(&listener->accept_work);
-	wait_event(listener->gone, list_empty(&listener->tconns));
+	wait_event(listener->gone, list_empty(&listener->port.logins));
 	dstb_transport_unlisten(&listener->addr, listener->sock);
 	/* The last connection may still use the listener until it releases the lock. */
 	mutex_lock(&dstb_target_lock);

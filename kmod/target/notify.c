@@ -2,13 +2,14 @@
 /*
  * Messages of the target other than replies: WELCOME, REJECT, LEAVING and BYE.
  */
+#include "lib/event.h"
 #include "lib/work.h"
 #include "target/target.h"
 
 /* Begins a step of the handshake, and restarts the timeout. */
 void dstb_tconn_expect(struct dstb_tconn *tc, enum dstb_tconn_state state)
 {
-	WRITE_ONCE(tc->state, state);
+	WRITE_ONCE(tc->login.state, state);
 	mod_delayed_work(dstb_watch_wq, &tc->tick, msecs_to_jiffies(DST_WIRE_HANDSHAKE_MS));
 }
 
@@ -37,7 +38,7 @@ void dstb_tconn_answer(struct dstb_tconn *tc, u32 status)
 static void send_bye(struct dstb_tconn *tc, u32 status)
 {
 	struct dstb_wire_msg msg = {
-		.op = DST_WIRE_BYE, .status = status, .epoch = tc->session->limits.epoch,
+		.op = DST_WIRE_BYE, .status = status, .epoch = tc->session->grant.limits.epoch,
 	};
 
 	lockdep_assert_held(&dstb_target_lock);
@@ -50,7 +51,7 @@ static void send_bye(struct dstb_tconn *tc, u32 status)
 void dstb_tconn_leaving(struct dstb_tconn *tc)
 {
 	struct dstb_wire_msg msg = {
-		.op = DST_WIRE_LEAVING, .epoch = tc->session->limits.epoch,
+		.op = DST_WIRE_LEAVING, .epoch = tc->session->grant.limits.epoch,
 	};
 
 	lockdep_assert_held(&dstb_target_lock);
@@ -60,19 +61,16 @@ void dstb_tconn_leaving(struct dstb_tconn *tc)
 	dstb_conn_send(&tc->conn);
 }
 
-/*
- * Ends a session, and sends @status (enum dst_wire_status) to its initiator. Does not wait for the
- * device: the session is closed later, when its commands have completed.
- */
-void dstb_tsession_end(struct dstb_tsession *sess, u32 status, const char *why)
+/* The callback of dstb_grant_end(). */
+void dstb_tsession_end(struct dstb_grant *grant, u32 status, const char *why)
 {
+	struct dstb_tsession *sess = container_of(grant, struct dstb_tsession, grant);
 	struct dstb_tconn *tc;
 
 	lockdep_assert_held(&dstb_target_lock);
-	/* Keep the first reason. The peer disconnects after BYE, but that is only a result. */
-	if (!sess->dead)
-		strscpy(sess->why, why, sizeof(sess->why));
-	sess->dead = true;
+	if (status == DST_WIRE_EFENCED)
+		dstb_event_session(sess->export->net, grant->arbiter->config.name, "open", "fenced",
+				   why);
 	if (sess->local)
 		sess->local->leave(sess->local->arg, status, why);
 	/* Send every BYE first: when one connection breaks, the peer closes them all. */

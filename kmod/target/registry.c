@@ -24,7 +24,7 @@ struct dstb_export *dstb_export_lookup(struct net *net, const char *name)
 
 	lockdep_assert_held(&dstb_target_lock);
 	list_for_each_entry(exp, &dstb_exports, list)
-		if (net_eq(exp->net, net) && !strcmp(exp->config.name, name))
+		if (net_eq(exp->net, net) && !strcmp(exp->arb.config.name, name))
 			return exp;
 	return NULL;
 }
@@ -45,28 +45,21 @@ static bool listens_at(const struct dstb_export *exp, const struct dstb_listener
 {
 	u32 i;
 
-	for (i = 0; !exp->removed && i < exp->config.nr_listen; i++)
+	for (i = 0; !exp->removed && i < exp->arb.config.nr_listen; i++)
 		if (exp->listeners[i] == listener)
 			return true;
 	return false;
 }
 
 /* Iterates over the exports that share a listener. Begins and ends with NULL. */
-struct dstb_export *dstb_export_next_at(const struct dstb_listener *listener,
-					struct dstb_export *exp)
+struct dstb_arbiter *dstb_export_next_at(const struct dstb_port *port, struct dstb_arbiter *arb)
 {
+	struct dstb_export *exp = arb ? container_of(arb, struct dstb_export, arb) : NULL;
+
 	lockdep_assert_held(&dstb_target_lock);
 	exp = list_prepare_entry(exp, &dstb_exports, list);
 	list_for_each_entry_continue(exp, &dstb_exports, list)
-		if (listens_at(exp, listener))
-			return exp;
+		if (listens_at(exp, container_of(port, struct dstb_listener, port)))
+			return &exp->arb;
 	return NULL;
-}
-
-/* Returns the export that a HELLO names, if it uses this listener. Needs dstb_target_lock. */
-struct dstb_export *dstb_export_find(struct dstb_listener *listener, const char *name)
-{
-	struct dstb_export *exp = dstb_export_lookup(listener->net, name);
-
-	return exp && listens_at(exp, listener) ? exp : NULL;
 }

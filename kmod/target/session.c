@@ -21,37 +21,38 @@ static DEFINE_MUTEX(hello_lock);
 /* Connections of sessions whose work runs on each CPU. Under dstb_target_lock. */
 static DEFINE_PER_CPU(u32, cpu_conns);
 
-__printf(3, 4)
-static void reject(struct dstb_tconn *tc, u32 status, const char *fmt, ...)
+static u32 check_claim(const struct dstb_arbiter *arb, const struct dstb_claim *claim,
+		       const struct dst_wire_hello *hello, char *text)
 {
-	va_list args;
+	const struct dstb_export *exp = container_of(arb, struct dstb_export, arb);
+	char above[DSTB_VOLUME_NAME_LEN];
 
-	va_start(args, fmt);
-	vscnprintf(tc->ctl->text, sizeof(tc->ctl->text), fmt, args);
-	va_end(args);
-	dstb_tconn_answer(tc, status);
+	if (claim->wanted.role == DST_WIRE_FORWARD && !dstb_forward_find(exp, claim->ident.client))
+		return dstb_refuse(text, DST_WIRE_ENOTPRIMARY, "the primary is not at export '%s'",
+				   arb->config.name);
+	if (dstb_stacking_loops(exp->bdev, hello, above, sizeof(above)))
+		return dstb_refuse(text, DST_WIRE_ELOOP,
+				   "export '%s' is stacked on volume '%s', which would then contain itself (a cycle)",
+				   arb->config.name, above);
+	return DST_WIRE_OK;
 }
 
-/* The limits apply to all connections of a session, and are set before the first one is live. */
-static void negotiate_limits(struct dstb_tsession *sess, const struct dst_wire_hello *h)
+static bool is_broken(const struct dstb_grant *grant)
 {
-	struct dstb_wire_limits *lim = &sess->limits;
+	const struct dstb_tsession *sess = container_of(grant, struct dstb_tsession, grant);
+	const struct dstb_tconn *tc;
 
-	*lim = sess->export->limits;
-	/* Each write of a shared volume must be durable, which a discard or zeroes can't be. */
-	if (sess->forward)
-		*lim = (struct dstb_wire_limits) {
-			.size = bdev_nr_sectors(sess->bdev),
-			.block_size = bdev_logical_block_size(sess->bdev),
-		};
-	lim->epoch = dstb_target_random_id();
-	lim->depth = min_t(u32, le16_to_cpu(h->depth), DSTB_TARGET_DEPTH);
-	lim->features = le32_to_cpu(h->features) & DSTB_WIRE_FEATURES;
-	sess->window = min(le32_to_cpu(h->window), DSTB_TARGET_WINDOW) & ~(DST_WIRE_UNIT - 1);
-	lim->max_request = min3(le32_to_cpu(h->max_request) & ~(DST_WIRE_UNIT - 1),
-				DST_WIRE_MAX_REQUEST, sess->window);
-	lim->read_only |= sess->info.role == DST_WIRE_READER;
+	list_for_each_entry(tc, &sess->tconns, list)
+		if (READ_ONCE(tc->conn.broken))
+			return true;
+	return false;
 }
+
+const struct dstb_arbiter_ops dstb_target_ops = {
+	.end = dstb_tsession_end,
+	.check = check_claim,
+	.is_broken = is_broken,
+};
 
 /* Fills in a zeroed session from a granted claim and its validated HELLO. */
 void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
@@ -60,20 +61,12 @@ void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
 	INIT_LIST_HEAD(&sess->tconns);
 	sess->export = exp;
 	if (claim->wanted.role == DST_WIRE_FORWARD)
-		sess->forward = dstb_forward_find(exp, &claim->ident.client);
+		sess->forward = dstb_forward_find(exp, claim->ident.client);
 	sess->bdev = sess->forward ? sess->forward->bdev : exp->bdev;
-	sess->ident = claim->ident;
-	sess->peer = claim->peer;
-	sess->right = claim->right;
-	sess->held = claim->wanted;
-	strscpy(sess->info.name, claim->peer.name, sizeof(sess->info.name));
+	dstb_grant_init(&sess->grant, &exp->arb, claim);
 	/* A reader can't be a part of a cycle, so its chain must not keep a new node out. */
 	sess->chain_len = dstb_role_writes(claim->wanted.role) ? le16_to_cpu(hello->chain_len) : 0;
 	memcpy(sess->chain, hello->chain, sizeof(sess->chain));
-	sess->info.id = dstb_target_random_id();
-	sess->info.client = claim->ident.client;
-	strscpy(sess->info.volume, claim->volume, sizeof(sess->info.volume));
-	sess->info.role = claim->wanted.role;
 }
 
 /* Adds a session to its export. */
@@ -82,19 +75,17 @@ void dstb_tsession_opened(struct dstb_tsession *sess)
 	struct dstb_export *exp = sess->export;
 
 	lockdep_assert_held(&dstb_target_lock);
-	list_add_tail(&sess->list, &exp->sessions);
-	if (dstb_role_writes(sess->info.role))
-		dstb_silence_begin(&exp->silence, jiffies, sess->local);
+	dstb_grant_open(&sess->grant);
 	if (sess->forward)
 		sess->forward->sessions++;
-	dstb_event_session(exp->net, exp->config.name, "", "open", sess->info.volume);
+	dstb_event_session(exp->net, exp->arb.config.name, "", "open", sess->grant.volume);
 }
 
 static void leave_forward(struct dstb_tsession *sess)
 {
 	struct dstb_forward *forward = sess->forward;
 
-	if (sess->bye_flags & DST_WIRE_F_HAND_OVER && sess->right == DST_RIGHT_TAKEOVER)
+	if (sess->grant.bye_flags & DST_WIRE_F_HAND_OVER && sess->grant.right == DST_RIGHT_TAKEOVER)
 		forward->hand_over(forward);
 	WRITE_ONCE(forward->sessions, forward->sessions - 1);
 	smp_mb(); /* count, then wake */
@@ -107,146 +98,66 @@ void dstb_tsession_closed(struct dstb_tsession *sess, const char *why)
 	struct dstb_export *exp = sess->export;
 
 	lockdep_assert_held(&dstb_target_lock);
-	dstb_event_session(exp->net, exp->config.name, sess->fenced ? "fenced" : "open", "closed",
+	dstb_event_session(exp->net, exp->arb.config.name, sess->grant.fenced ? "fenced" : "open", "closed",
 			   why);
-	list_del(&sess->list);
-	if (dstb_role_writes(sess->info.role))
-		dstb_silence_end(&exp->silence, jiffies,
-				 sess->info.role == DST_WIRE_WRITER &&
-				 sess->right == DST_RIGHT_TAKEOVER &&
-				 sess->bye_flags & DST_WIRE_F_RELEASE);
-	atomic_sub(sess->ready, &exp->standbys);
+	dstb_grant_close(&sess->grant);
 	if (sess->forward)
 		leave_forward(sess);
 	wake_up_all(&exp->gone);
-	dstb_claim_kick(exp);
-}
-
-/* Follows an enlarged device, also in the open sessions. An export never shrinks. */
-static void update_size(struct dstb_export *exp)
-{
-	u64 size = round_down(bdev_nr_sectors(exp->bdev), exp->limits.block_size >> SECTOR_SHIFT);
-	struct dstb_tsession *sess;
-
-	if (size <= exp->limits.size)
-		return;
-	exp->limits.size = size;
-	list_for_each_entry(sess, &exp->sessions, list)
-		if (!sess->forward)
-			WRITE_ONCE(sess->limits.size, size);
 }
 
 static struct dstb_tsession *session_new(struct dstb_tconn *tc, struct dstb_export *exp)
 {
-	const struct dst_wire_hello *h = &tc->hello;
-	struct dstb_tsession *sess;
+	struct dstb_tsession *sess = kzalloc(sizeof(*sess), GFP_KERNEL);
+	struct dstb_wire_limits device;
 
-	sess = kzalloc(sizeof(*sess), GFP_KERNEL);
-	if (!sess) {
-		reject(tc, DST_WIRE_ENOMEM, "the target is out of memory");
+	if (!sess)
 		return NULL;
-	}
-	dstb_tsession_init(sess, exp, &tc->claim, h);
-	dstb_transport_peer_text(tc->conn.sock, sess->info.peer, sizeof(sess->info.peer));
-	update_size(exp);
-	negotiate_limits(sess, h);
+	dstb_tsession_init(sess, exp, &tc->login.claim, &tc->login.hello);
+	dstb_transport_peer_text(tc->conn.sock, sess->address, sizeof(sess->address));
+	dstb_arbiter_grow(&exp->arb, bdev_nr_sectors(exp->bdev));
+	device = exp->arb.limits;
+	/* Each write of a shared volume must be durable, which a discard or zeroes can't be. */
+	if (sess->forward)
+		device = (struct dstb_wire_limits) {
+			.size = bdev_nr_sectors(sess->bdev),
+			.block_size = bdev_logical_block_size(sess->bdev),
+		};
 	/*
 	 * One connection for each CPU, since each takes 4 MiB. Allow at least two, so that tests on
 	 * one CPU can break one of them.
 	 */
-	sess->nr_conns = min3((u32)le16_to_cpu(h->nr_conns), DSTB_TARGET_CONNS,
-			      max(num_online_cpus(), 2U));
+	dstb_grant_negotiate(&sess->grant, &device, &tc->login.hello,
+			     clamp(num_online_cpus(), 2U, DSTB_TARGET_CONNS));
 	return sess;
 }
 
-static struct dstb_tsession *session_find(struct dstb_tconn *tc, struct dstb_export *exp)
+static void fill_welcome(struct dstb_tconn *tc, struct dstb_tsession *sess)
 {
-	u32 index = le16_to_cpu(tc->hello.conn);
-	struct dstb_tsession *sess;
-	struct dstb_tconn *other;
-
-	list_for_each_entry(sess, &exp->sessions, list) {
-		if (sess->info.id != le64_to_cpu(tc->hello.session) || sess->dead)
-			continue;
-		if (!dstb_claim_is_from(&tc->claim, &sess->ident, &sess->peer, sess->right) ||
-		    sess->local || index >= sess->nr_conns || tc->hello.role != sess->info.role)
-			break;
-		list_for_each_entry(other, &sess->tconns, list)
-			if (other->index == index)
-				goto none;
-		return sess;
-	}
-none:
-	reject(tc, DST_WIRE_ESESSION, "no such session at export '%s'", exp->config.name);
-	return NULL;
-}
-
-static void describe_device(const struct dstb_tsession *sess, struct dst_wire_welcome *w)
-{
-	const struct dstb_wire_limits *lim = &sess->limits;
+	struct dst_wire_welcome *w = &tc->ctl->welcome;
 	struct block_device *bdev = sess->bdev;
 	const struct dstb_client *below = dstb_client_of(bdev);
 	u16 device = 0;
 
+	dstb_grant_welcome(&sess->grant, w);
 	/* A standby can't know what its primary has flushed. So all its writes get FUA. */
 	if (bdev_write_cache(bdev) && !sess->forward)
 		device |= DST_WIRE_DEV_VWC;
+	/* The initiator uses the WELCOME of its first connection. */
+	if (!tc->login.hello.conn)
+		sess->announced_cache = device & DST_WIRE_DEV_VWC;
 	if (bdev_get_queue(bdev)->limits.features & BLK_FEAT_ROTATIONAL)
 		device |= DST_WIRE_DEV_ROTATIONAL;
 	if (below) {
 		device |= DST_WIRE_DEV_VOLUME;
 		export_uuid(w->volume, &below->uuid);
 	}
-	w->device = cpu_to_le16(device);
-	w->block_size = cpu_to_le32(lim->block_size);
-	w->size = cpu_to_le64(lim->size);
+	w->device |= cpu_to_le16(device);
 	w->physical_block_size = cpu_to_le32(bdev_physical_block_size(bdev));
 	w->io_min = cpu_to_le32(bdev_io_min(bdev));
 	w->io_opt = cpu_to_le32(bdev_io_opt(bdev));
 	w->discard_granularity = cpu_to_le32(bdev_discard_granularity(bdev));
-	w->max_discard = cpu_to_le32(lim->max_discard);
-	w->max_write_zeroes = cpu_to_le32(lim->max_write_zeroes);
-}
-
-static void fill_welcome(struct dstb_tconn *tc, struct dstb_tsession *sess)
-{
-	const struct dstb_wire_limits *lim = &sess->limits;
-	struct dst_wire_welcome *w = &tc->ctl->welcome;
-
-	memset(w, 0, sizeof(*w));
-	describe_device(sess, w);
-	/* The initiator uses the WELCOME of its first connection. */
-	if (!tc->hello.conn)
-		sess->announced_cache = w->device & cpu_to_le16(DST_WIRE_DEV_VWC);
-	w->version = DST_WIRE_VERSION;
-	w->nr_conns = cpu_to_le16(sess->nr_conns);
-	w->depth = cpu_to_le16(lim->depth);
-	if (lim->read_only)
-		w->device |= cpu_to_le16(DST_WIRE_DEV_READ_ONLY);
-	w->max_request = cpu_to_le32(lim->max_request);
-	w->window = cpu_to_le32(sess->window);
-	w->features = cpu_to_le32(lim->features);
 	w->instance = cpu_to_le64(dstb_disk_instance(sess->export->bdev, sess->export->instance));
-	w->session = cpu_to_le64(sess->info.id);
-	w->epoch = cpu_to_le64(lim->epoch);
-}
-
-/* Sends the answer that a session would get, but opens none. The peer closes the connection. */
-static void answer_probe(struct dstb_tconn *tc, struct dstb_export *exp)
-{
-	u32 status = dstb_claim_probe(&tc->claim, exp, &tc->hello, tc->ctl->text);
-	struct dstb_tsession *sess;
-
-	if (status) {
-		dstb_tconn_answer(tc, status);
-		return;
-	}
-	sess = session_new(tc, exp);
-	if (!sess)
-		return;
-	fill_welcome(tc, sess);
-	kfree(sess);
-	dstb_tconn_answer(tc, DST_WIRE_OK);
 }
 
 /*
@@ -260,7 +171,7 @@ static int pick_cpu(const struct dstb_tsession *sess, u32 index)
 	/* cpumask_local_spread() returns nr_cpu_ids if a CPU has just gone offline. */
 	if (best >= nr_cpu_ids)
 		return raw_smp_processor_id();
-	while ((index += sess->nr_conns) < num_online_cpus()) {
+	while ((index += sess->grant.nr_conns) < num_online_cpus()) {
 		cpu = cpumask_local_spread(index, NUMA_NO_NODE);
 		if (cpu < nr_cpu_ids && per_cpu(cpu_conns, cpu) < per_cpu(cpu_conns, best))
 			best = cpu;
@@ -273,37 +184,24 @@ static void join(struct dstb_tconn *tc, struct dstb_tsession *sess)
 {
 	if (list_empty(&sess->tconns))
 		dstb_tsession_opened(sess);
-	list_move_tail(&tc->list, &sess->tconns);
+	dstb_login_join(&tc->login, &sess->grant);
+	list_add_tail(&tc->list, &sess->tconns);
 	wake_up_all(&tc->listener->gone);
 	tc->listener = NULL;
 	tc->session = sess;
 	per_cpu(cpu_conns, tc->conn.cpu)++;
-	tc->index = le16_to_cpu(tc->hello.conn);
 	fill_welcome(tc, sess);
 	/* The peer was silent while its claim waited. That must not count as a timeout. */
 	WRITE_ONCE(tc->conn.rx_stamp, jiffies);
 	/* Publishes the session. Pairs with tconn_header() and tconn_broken(). */
-	smp_store_release(&tc->state, DSTB_TCONN_LIVE);
+	smp_store_release(&tc->login.state, DSTB_TCONN_LIVE);
 	dstb_tconn_answer(tc, DST_WIRE_OK);
 }
 
-static void claim_kick(struct dstb_claim *claim)
+static void report_no_memory(struct dstb_tconn *tc)
 {
-	queue_work(dstb_wq, &container_of(claim, struct dstb_tconn, claim)->hello_work);
-}
-
-/* Returns true if the claim is granted. Otherwise parks the connection, or sends REJECT. */
-static bool decide_claim(struct dstb_tconn *tc, struct dstb_export *exp)
-{
-	u32 status = dstb_claim_decide(&tc->claim, exp, &tc->hello, tc->ctl->text);
-
-	if (!status)
-		return true;
-	if (status == DSTB_CLAIM_WAIT)
-		WRITE_ONCE(tc->state, DSTB_TCONN_PARKED);
-	else
-		dstb_tconn_answer(tc, status);
-	return false;
+	strscpy(tc->ctl->text, "the target is out of memory");
+	dstb_tconn_answer(tc, DST_WIRE_ENOMEM);
 }
 
 /*
@@ -312,62 +210,36 @@ static bool decide_claim(struct dstb_tconn *tc, struct dstb_export *exp)
  */
 static u32 hello_locked(struct dstb_tconn *tc)
 {
-	const struct dst_wire_hello *h = &tc->hello;
+	const struct dst_wire_hello *h = &tc->login.hello;
 	struct dstb_tsession *sess;
-	struct dstb_export *exp;
-	u32 window;
+	struct dstb_arbiter *arb;
+	struct dstb_grant *grant;
+	u32 status, window = 0;
 
-	if (h->version_min > DST_WIRE_VERSION || h->version_max < DST_WIRE_VERSION) {
-		reject(tc, DST_WIRE_EVERSION,
-		       "no common protocol version: the target has version %u",
-		       DST_WIRE_VERSION);
+	status = dstb_login_decide(&tc->listener->port, &tc->login, &arb, &grant, tc->ctl->text);
+	if (status == DSTB_CLAIM_WAIT)
+		WRITE_ONCE(tc->login.state, DSTB_TCONN_PARKED);
+	else if (status)
+		dstb_tconn_answer(tc, status);
+	if (status)
+		return 0;
+	sess = grant ? container_of(grant, struct dstb_tsession, grant) :
+		       session_new(tc, container_of(arb, struct dstb_export, arb));
+	if (!sess) {
+		report_no_memory(tc);
+	} else if (h->hello_flags & DST_WIRE_HELLO_PROBE) {
+		fill_welcome(tc, sess);
+		dstb_tconn_answer(tc, DST_WIRE_OK);
+	} else if (!tc->cmds) {
+		window = sess->grant.window;
+	} else {
+		dstb_conn_move(&tc->conn, sess->export->wq, pick_cpu(sess, le16_to_cpu(h->conn)));
+		join(tc, sess);
 		return 0;
 	}
-	exp = dstb_export_find(tc->listener, h->export);
-	if (!dstb_target_allows(tc, exp))
-		return 0;
-	if (!exp) {
-		reject(tc, DST_WIRE_ENOENT, "no export named '%s' here", h->export);
-		return 0;
-	}
-	if (h->hello_flags & DST_WIRE_HELLO_PROBE) {
-		answer_probe(tc, exp);
-		return 0;
-	}
-	if (h->conn && exp->suspended) {
-		reject(tc, DST_WIRE_ESUSPENDED, "export '%s' is suspended: try again later",
-		       exp->config.name);
-		return 0;
-	}
-	if (!h->conn && !decide_claim(tc, exp))
-		return 0;
-	sess = h->conn ? session_find(tc, exp) : session_new(tc, exp);
-	if (!sess)
-		return 0;
-	if (!tc->cmds) {
-		window = sess->window;
-		if (list_empty(&sess->tconns))
-			kfree(sess);
-		return window;
-	}
-	dstb_conn_move(&tc->conn, exp->wq, pick_cpu(sess, le16_to_cpu(h->conn)));
-	join(tc, sess);
-	return 0;
-}
-
-static void claim_fill(struct dstb_tconn *tc)
-{
-	const struct dst_wire_hello *h = &tc->hello;
-	struct dstb_claim *claim = &tc->claim;
-
-	claim->kick = claim_kick;
-	import_uuid(&claim->ident.client, h->client);
-	claim->ident.instance = le64_to_cpu(h->instance);
-	claim->peer = tc->peer;
-	claim->volume = h->volume;
-	claim->wanted.role = h->role;
-	claim->wanted.flags = h->hello_flags;
-	claim->wanted.term = le64_to_cpu(h->term);
+	if (!grant)
+		kfree(sess);
+	return window;
 }
 
 /*
@@ -384,24 +256,22 @@ again:
 	/* A spurious kick may come after the answer. */
 	if (READ_ONCE(tc->conn.broken) || tc->answered)
 		goto unlock;
-	if (!tc->claim.kick)
-		claim_fill(tc);
-	WRITE_ONCE(tc->state, DSTB_TCONN_DECIDING);
+	WRITE_ONCE(tc->login.state, DSTB_TCONN_DECIDING);
 	window = hello_locked(tc);
 	if (window) {
-		tc->digests = tc->digests ?: dstb_digests_get(&tc->peer, dstb_export_io_digest);
+		tc->digests = tc->digests ?: dstb_digests_get(&tc->login.peer, dstb_export_io_digest);
 		/* The allocation may be slow. A queued claim keeps its place meanwhile. */
 		mutex_unlock(&dstb_target_lock);
 		if (tc->digests && !dstb_export_io_init(tc, window))
 			goto again;
 		mutex_lock(&dstb_target_lock);
-		reject(tc, DST_WIRE_ENOMEM, "the target is out of memory");
+		report_no_memory(tc);
 	}
-	if (tc->state != DSTB_TCONN_PARKED)
-		dstb_claim_drop(&tc->claim);
+	if (tc->login.state != DSTB_TCONN_PARKED)
+		dstb_claim_drop(&tc->login.claim);
 unlock:
 	/* The second decision may differ from the first. Only a live connection keeps its pool. */
-	if (tc->state != DSTB_TCONN_LIVE)
+	if (tc->login.state != DSTB_TCONN_LIVE)
 		dstb_export_io_exit(tc);
 	mutex_unlock(&dstb_target_lock);
 	mutex_unlock(&hello_lock);
@@ -415,13 +285,11 @@ void dstb_tsession_leave(struct dstb_tconn *tc)
 
 	lockdep_assert_held(&dstb_target_lock);
 	per_cpu(cpu_conns, tc->conn.cpu)--;
-	if (!sess->dead)
-		strscpy(sess->why, tc->conn.reason, sizeof(sess->why));
-	sess->dead = true;
+	dstb_grant_break(&sess->grant, tc->conn.reason);
 	list_for_each_entry(other, &sess->tconns, list)
 		dstb_conn_fail(&other->conn, "another connection of the session ended");
 	if (list_empty(&sess->tconns)) {
-		dstb_tsession_closed(sess, sess->why);
+		dstb_tsession_closed(sess, sess->grant.why);
 		kfree(sess);
 	}
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The objects of the target: exports, listeners, claims, sessions, connections and commands.
+ * The objects of the target: exports, listeners, sessions, connections and commands. Each but the
+ * last contains what the rules in arbiter/ know about it.
  *
  * dstb_target_lock protects the lists of all these objects except commands, and their entries. The
  * I/O path never takes it. Never wait for a device or a peer under this lock. An initiator that
@@ -20,40 +21,14 @@
 #include <linux/wait.h>
 #include <linux/workqueue.h>
 
+#include "arbiter/arbiter.h"
 #include "lib/device.h"
 #include "net/conn.h"
 #include "net/tlshd.h"
-#include "recovery/reservation.h"
-#include "recovery/silence.h"
 #include "target/export.h"
 
 extern struct mutex dstb_target_lock;
 extern struct list_head dstb_exports;
-
-/* Identifies an initiator. */
-struct dstb_identity {
-	uuid_t client;			/* uuid of its volume */
-	u64 instance;			/* new for each assembly; 0: no initiator */
-};
-
-/* An initiator's request for a session. Protected by dstb_target_lock. */
-struct dstb_claim {
-	struct list_head list;		/* in export->claims, if @export is set */
-	struct dstb_export *export;	/* NULL unless the claim is queued */
-	struct dstb_identity ident;
-	struct dstb_peer peer;
-	u32 right;			/* enum dst_right, from the allow-list */
-	const char *volume;		/* name of the volume; outlives the claim */
-	struct dstb_reservation wanted;
-	bool replaced;			/* by a newer claim of the same initiator */
-	unsigned long since;		/* jiffies when it was queued */
-	void (*kick)(struct dstb_claim *claim); /* schedules a new decision; under the lock */
-};
-
-/* The claim is queued: decide it again when it is kicked. Never sent on the wire. */
-#define DSTB_CLAIM_WAIT	(~0U)
-/* A claim that has waited this long is refused. */
-#define DSTB_CLAIM_MS	60000U
 
 /* A listening socket, shared by the exports that name its address. */
 struct dstb_listener {
@@ -63,8 +38,8 @@ struct dstb_listener {
 	u32 users;			/* exports; the last one closes it */
 	struct socket *sock;
 	struct delayed_work accept_work;
-	struct list_head tconns;	/* connections without a session */
-	wait_queue_head_t gone;		/* woken when a connection leaves @tconns */
+	struct dstb_port port;
+	wait_queue_head_t gone;		/* woken when a login leaves @port */
 	atomic64_t rejected;		/* connections refused or closed in the handshake */
 	struct ratelimit_state log;	/* limits messages about peers without a session */
 	void (*saved_data_ready)(struct sock *sk);
@@ -83,11 +58,10 @@ struct dstb_export {
 	u64 serial;
 	struct rcu_head rcu;
 	struct kref kref;		/* held by the list, lookups and local sessions */
-	struct dstb_export_config config;
+	struct dstb_arbiter arb;
 	struct net *net;
 	struct file *bdev_file;
 	struct block_device *bdev;
-	struct dstb_wire_limits limits;	/* of the device; each session starts from a copy */
 	struct bio_set bios;
 	/* Runs the connections. Not shared, so stacked exports never wait for the same rescuer. */
 	struct workqueue_struct *wq;
@@ -95,9 +69,6 @@ struct dstb_export {
 	struct workqueue_struct *close_wq;
 	struct dstb_listener *listeners[DSTB_MAX_LISTEN]; /* one for each address */
 	u64 instance;			/* random, not 0; changes if cached writes may be lost */
-	struct list_head sessions;
-	struct list_head claims;	/* waiting claims, oldest first */
-	bool suspended;			/* refuses sessions until it is resumed */
 	enum dstb_suspend_step step;
 	bool unflushed;			/* the suspend did not flush the device */
 	bool removed;			/* refuses sessions; also set while it is being added */
@@ -105,35 +76,19 @@ struct dstb_export {
 	/* Woken when a session closes, or when a resume, a removal or a flush ends a wait. */
 	wait_queue_head_t gone;
 	atomic64_t rejected;		/* connections closed for a protocol violation */
-	struct dstb_denials denials;
-	struct dstb_silence silence;	/* in jiffies. Read without the lock for a PING */
-	atomic_t standbys;		/* sessions that are ready */
 };
 
 /* The target's side of a session. */
 struct dstb_tsession {
-	struct list_head list;		/* in export->sessions */
+	struct dstb_grant grant;
 	struct dstb_export *export;
 	struct dstb_forward *forward;	/* with the role FORWARD */
 	struct block_device *bdev;	/* gets its commands: that of @forward, or of @export */
-	struct dstb_identity ident;
-	struct dstb_peer peer;
-	u32 right;			/* enum dst_right, from the allow-list */
-	struct dstb_reservation held;
 	struct dstb_local_session *local; /* NULL for a session with connections */
-	struct dstb_session_info info;
-	struct dstb_wire_limits limits;	/* for commands; constant, except that the size can grow */
-	u32 window;			/* bytes in flight that each connection may have */
-	u32 nr_conns;			/* connections that it may have */
+	char address[DSTB_ADDR_TEXT];	/* of the peer of its first connection */
 	u32 chain_len;
 	u8 chain[DST_WIRE_MAX_CHAIN][16]; /* from HELLO: its volume, and those stacked on it */
 	struct list_head tconns;
-	bool dead;			/* broken or ended; accepts no more connections */
-	char why[DSTB_REASON_LEN];	/* reason for the end; stable once @dead */
-	bool left;			/* the initiator has sent BYE; set without a lock */
-	u16 bye_flags;			/* DST_WIRE_F_* of that BYE */
-	int ready;			/* 1: a standby, whose last PING had DST_WIRE_F_READY */
-	bool fenced;			/* another writer has taken over */
 	bool announced_cache;		/* WELCOME has reported a volatile cache */
 };
 
@@ -187,17 +142,12 @@ struct dstb_tctl {
 /* A connection at the target. */
 struct dstb_tconn {
 	struct dstb_conn conn;
-	struct list_head list;		/* in listener->tconns, later in session->tconns */
-	struct dstb_peer peer;
-	bool unlisted;			/* no export at the listener allows the peer's address */
+	struct dstb_login login;
+	struct list_head list;		/* in session->tconns */
 	struct dstb_tls tls;
 	struct dstb_listener *listener;	/* NULL once it has a session */
 	struct dstb_tsession *session;	/* NULL until then */
-	u8 state;			/* enum dstb_tconn_state */
-	u32 index;			/* number of the connection in its session */
 	unsigned long since;		/* jiffies when @answer was queued */
-	struct dst_wire_hello hello;
-	struct dstb_claim claim;	/* only a session's first connection queues it */
 	struct work_struct hello_work;	/* runs the steps of the handshake */
 	struct delayed_work tick;	/* checks the timeouts */
 	struct work_struct close_work;
@@ -225,31 +175,7 @@ struct dstb_tconn {
 	struct dstb_digests *digests;	/* shared by all connections of the peer */
 };
 
-/* For instances, epochs and session ids, where 0 means none. */
-static inline u64 dstb_target_random_id(void)
-{
-	return get_random_u64() ?: 1;
-}
-
-static inline bool dstb_identity_equal(const struct dstb_identity *a, const struct dstb_identity *b)
-{
-	return a->instance == b->instance && uuid_equal(&a->client, &b->client);
-}
-
-/*
- * Returns true if a claim comes from the initiator @ident, which has connected from @peer with
- * @right before. An identity is no secret, because other targets know it. So a different peer
- * matches only if it could take over anyway. It never matches a peer that may only read, so that it
- * never has to wait for one. A name from TLS can have another right at another address.
- */
-static inline bool dstb_claim_is_from(const struct dstb_claim *claim,
-				      const struct dstb_identity *ident,
-				      const struct dstb_peer *peer, u32 right)
-{
-	return dstb_identity_equal(&claim->ident, ident) &&
-	       ((claim->right == DST_RIGHT_TAKEOVER && right > DST_RIGHT_READ) ||
-		(claim->right == right && dstb_peer_equal(&claim->peer, peer)));
-}
+#define dstb_for_each_session(sess, exp)	list_for_each_entry(sess, &(exp)->arb.grants, grant.list)
 
 /* Returns the number of commands in flight. It may change at any time. */
 static inline u32 dstb_tconn_busy(const struct dstb_tconn *tc)
@@ -257,30 +183,7 @@ static inline u32 dstb_tconn_busy(const struct dstb_tconn *tc)
 	return max(atomic_read(&tc->bios) - 1, 0);
 }
 
-/* Returns the milliseconds since a writer was heard, or DST_WIRE_RELEASED. Any context. */
-static inline u32 dstb_export_silence(const struct dstb_export *exp)
-{
-	/* A claim asks again, under the lock. */
-	struct dstb_silence now = data_race(exp->silence);
-	unsigned long silence;
-
-	smp_rmb(); /* read the state before the clock, so that the silence is not negative */
-	silence = dstb_silence_of(&now, jiffies);
-	if (silence == DSTB_RELEASED)
-		return DST_WIRE_RELEASED;
-	return jiffies_to_msecs(min_t(unsigned long, silence, 24 * 3600 * HZ));
-}
-
-#define DSTB_TARGET_DEPTH	128U		/* commands per connection */
-#define DSTB_TARGET_WINDOW	(4U << 20)	/* bytes of data per connection */
 #define DSTB_TARGET_CONNS	8U		/* connections per session */
-
-/* admission.c */
-bool dstb_target_has_room(struct dstb_listener *listener, const struct dstb_peer *peer,
-			  bool *unlisted);
-bool dstb_target_allows(struct dstb_tconn *tc, struct dstb_export *exp);
-void dstb_target_begin_tls(struct dstb_tconn *tc);
-void dstb_target_end_tls(struct dstb_tconn *tc);
 
 /* connection.c */
 int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock);
@@ -310,7 +213,7 @@ u32 dstb_export_level(const char *volume);
 void dstb_export_net_exit(struct net *net);
 
 /* forward.c */
-struct dstb_forward *dstb_forward_find(const struct dstb_export *exp, const uuid_t *volume);
+struct dstb_forward *dstb_forward_find(const struct dstb_export *exp, const u8 *volume);
 
 /* listener.c */
 struct dstb_listener *dstb_listener_get(struct net *net, const struct dstb_addr *addr,
@@ -321,31 +224,25 @@ void dstb_listener_put(struct dstb_listener *listener);
 void dstb_tconn_expect(struct dstb_tconn *tc, enum dstb_tconn_state state);
 void dstb_tconn_answer(struct dstb_tconn *tc, u32 status);
 void dstb_tconn_leaving(struct dstb_tconn *tc);
-void dstb_tsession_end(struct dstb_tsession *sess, u32 status, const char *why);
+void dstb_tsession_end(struct dstb_grant *grant, u32 status, const char *why);
 
 /* registry.c */
 struct dstb_export *dstb_export_lookup(struct net *net, const char *name);
 struct dstb_export *dstb_export_require(struct net *net, const char *name,
 					struct netlink_ext_ack *extack);
-struct dstb_export *dstb_export_next_at(const struct dstb_listener *listener,
-					struct dstb_export *exp);
-struct dstb_export *dstb_export_find(struct dstb_listener *listener, const char *name);
-
-/* claims.c */
-void dstb_claim_kick(struct dstb_export *exp);
-void dstb_claim_kick_all(struct dstb_export *exp);
-void dstb_claim_drop(struct dstb_claim *claim);
-u32 dstb_claim_decide(struct dstb_claim *claim, struct dstb_export *exp,
-		      const struct dst_wire_hello *hello, char *text);
-u32 dstb_claim_probe(const struct dstb_claim *claim, const struct dstb_export *exp,
-		     const struct dst_wire_hello *hello, char *text);
+struct dstb_arbiter *dstb_export_next_at(const struct dstb_port *port, struct dstb_arbiter *arb);
 
 /* session.c */
+extern const struct dstb_arbiter_ops dstb_target_ops;
 void dstb_tsession_init(struct dstb_tsession *sess, struct dstb_export *exp,
 			const struct dstb_claim *claim, const struct dst_wire_hello *hello);
 void dstb_tsession_opened(struct dstb_tsession *sess);
 void dstb_tsession_closed(struct dstb_tsession *sess, const char *why);
 void dstb_tsession_hello(struct dstb_tconn *tc);
 void dstb_tsession_leave(struct dstb_tconn *tc);
+
+/* starttls.c */
+void dstb_target_begin_tls(struct dstb_tconn *tc);
+void dstb_target_end_tls(struct dstb_tconn *tc);
 
 #endif /* _DSTB_TARGET_H */

@@ -34,13 +34,14 @@ storm() {
 		"$(address init "$1")" "$2"
 }
 
+# bats test_tags=kernel
 @test "an export that other machines can reach needs TLS or an allow-list" {
 	local a listen
 	a=$(disk a 8)
 	for listen in 0.0.0.0 :: dst+vsock://any dst+mptcp://0.0.0.0; do
 		refused "anyone who can connect.*--tls.*--allow any" dstctl export add e "$a" --listen 127.0.0.1:7701 --listen $listen
 	done
-	refused "needs --tls" dstctl export add e "$a" --listen :: --allow key:k
+	refused "needs an export with --tls" dstctl export add e "$a" --listen :: --allow key:k
 	refused "plain TCP address" dstctl export add e "$a" --listen dst+mptcp://0.0.0.0 --tls
 	dstctl export add e "$a" --listen 127.0.0.1 --listen ::1
 	dstctl export remove e
@@ -65,6 +66,7 @@ storm() {
 	[[ $output == *"not in the allow-list"* ]]
 }
 
+# bats test_tags=kernel
 @test "exports at one address have their own lists, which config restore brings back" {
 	hosts one
 	offered --tls --allow key:k=write --allow cert:a.example@10.1.0.0/16 --allow fd77::/16=read --allow 10.0.0.1 --allow 0.0.0.0/0=read
@@ -82,7 +84,7 @@ storm() {
 @test "a node that is no longer allowed says so, and returns when it is" {
 	policies linear
 	offered --allow 127.0.0.1
-	volume v --policy linear dst://127.0.0.1/e
+	volume v --policy linear --same-machine dst://127.0.0.1/e
 	dstctl export remove e --force
 	exported e /dev/a --listen :: --allow 10.0.0.1
 	retry 20 eval 'dstctl status v | grep "not in the allow-list"'
@@ -121,9 +123,10 @@ storm() {
 	gets "maximum of 4 sessions from this peer" one --role reader
 	holds two --role reader
 	gets "maximum of 5 sessions" two --role reader
-	volume v --policy linear dst://127.0.0.1/e
+	volume v --policy linear --same-machine dst://127.0.0.1/e
 }
 
+# bats test_tags=kernel
 @test "a reader or writer of an exported volume can't keep that volume from connecting to its node" {
 	policies linear
 	hosts liar
@@ -139,6 +142,7 @@ storm() {
 	equal "sessions of the liar" "$(export_field 'sessions | length')" 2
 }
 
+# bats test_tags=kernel
 @test "node add and node replace refuse a cycle that only a remote writer knows of, and say so" {
 	local node claim="volume 'upper', which would then contain itself.*claim of a remote writer"
 	policies linear mirror
@@ -153,6 +157,7 @@ storm() {
 	dstctl node replace v 2 /dev/w --overwrite
 }
 
+# bats test_tags=kernel
 @test "a peer that floods an export with digests gets no more turns than another peer" {
 	local digests reads
 	hosts bad good
@@ -184,13 +189,13 @@ storm() {
 	sleep 6
 	equal connections "$(connections init 7700)" 0
 	equal denied "$(export_field denied)" $((300 - 16))
-	equal "lines in the log" "$(dmesg_since | grep -c dstblk:)" 10
+	equal "lines in the log" "$({ dmesg_since; cat "$BATS_TEST_TMPDIR"/serve.* 2> /dev/null; } | grep -cE 'dstblk:|dst-serve: (denied|conn)')" 10
 }
 
 @test "an answer before TLS can't fence a volume, and the initiator never goes on without TLS" {
 	policies linear
 	offered --allow any
-	refused "offers no export with TLS" dstctl volume create v --policy linear dst+tls://127.0.0.1/e
+	refused "offers no export with TLS" dstctl volume create v --policy linear --same-machine dst+tls://127.0.0.1/e
 	[[ $(export_field last_denied) == *"offers no export with TLS"* ]]
 	# A REJECT with the status EFENCED
 	python3 "$BATS_TEST_DIRNAME/../tools/starttls.py" reject 40 > "$BATS_TEST_TMPDIR/reject"

@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The rules of a target: who may connect, who gets a session, and which sessions must end for that.
+ * The module and dst-serve compile the same files. They have no sockets, no disks and no locks.
+ *
+ * A connection begins as a login at a port. Its HELLO makes a claim at the arbiter of an export. A
+ * claim that succeeds becomes a grant, which is a session as the rules know it.
+ *
+ * The caller lets one function run at a time, except for those that say "any context".
+ */
+#ifndef _DSTB_ARBITER_H
+#define _DSTB_ARBITER_H
+
+#ifdef __KERNEL__
+#include <linux/atomic.h>
+#include <linux/jiffies.h>
+#include <linux/list.h>
+#include <linux/minmax.h>
+#include <linux/random.h>
+#include <linux/sprintf.h>
+#include <asm/byteorder.h>
+#else
+#include "lib/user_kernel.h"
+#endif
+
+#include "arbiter/config.h"
+#include "format/wire.h"
+#include "recovery/reservation.h"
+#include "recovery/silence.h"
+
+#define DSTB_TARGET_DEPTH	128U		/* commands per connection */
+#define DSTB_TARGET_WINDOW	(4U << 20)	/* bytes of data per connection */
+/* Sectors of one DISCARD or WRITE_ZEROES. Even a slow device does this well within a timeout. */
+#define DSTB_TARGET_RANGE	(64U << 11)
+#define DSTB_WHY_LEN		256		/* room for a reason, with its NUL */
+
+/* The claim is queued: decide it again when it is kicked. Never sent on the wire. */
+#define DSTB_CLAIM_WAIT	(~0U)
+/* A claim that has waited this long is refused. */
+#define DSTB_CLAIM_MS	60000U
+
+/* A suspend waits so long for initiators to leave; less, if no command has run for DSTB_IDLE_MS. */
+#define DSTB_LEAVE_MS	30000U
+#define DSTB_IDLE_MS	1000U
+
+/* Identifies an initiator. */
+struct dstb_identity {
+	u8 client[16];			/* uuid of its volume */
+	u64 instance;			/* new for each assembly; 0: no initiator */
+};
+
+/* An initiator's request for a session. */
+struct dstb_claim {
+	struct list_head list;		/* in arbiter->claims, if @arbiter is set */
+	struct dstb_arbiter *arbiter;	/* NULL unless the claim is queued */
+	struct dstb_identity ident;
+	struct dstb_peer peer;
+	u32 right;			/* enum dst_right, from the allow-list */
+	const char *volume;		/* name of the volume; outlives the claim */
+	struct dstb_reservation wanted;
+	bool replaced;			/* by a newer claim of the same initiator */
+	unsigned long since;		/* jiffies when it was queued */
+	void (*kick)(struct dstb_claim *claim); /* schedules a new decision */
+};
+
+/* A session, from the success of its claim until the device has completed all its commands. */
+struct dstb_grant {
+	struct list_head list;		/* in arbiter->grants */
+	struct dstb_arbiter *arbiter;
+	u64 id;				/* number of the session; random, not 0 */
+	struct dstb_identity ident;
+	char volume[32];		/* name of the initiator's volume */
+	struct dstb_peer peer;
+	u32 right;			/* enum dst_right, from the allow-list */
+	struct dstb_reservation held;
+	struct dstb_wire_limits limits;	/* for commands; constant, except that the size can grow */
+	u32 window;			/* bytes in flight that each connection may have */
+	u32 nr_conns;			/* connections that it may have; 0 for a local volume */
+	u64 joined;			/* a bit for each connection that it has had */
+	bool dead;			/* broken or ended; accepts no more connections */
+	char why[DSTB_WHY_LEN];		/* reason for the end; stable once @dead */
+	bool left;			/* the initiator has sent BYE */
+	u16 bye_flags;			/* DST_WIRE_F_* of that BYE */
+	int ready;			/* 1: a standby, whose last PING had DST_WIRE_F_READY */
+	bool fenced;			/* another writer has taken over */
+};
+
+/**
+ * struct dstb_arbiter_ops - what a target does for the rules
+ * @end:	sends BYE with @status, and closes the connections. Must not wait, and must not call
+ *		dstb_grant_close() yet
+ * @check:	returns a status and its message, if the target has its own reason for a refusal
+ * @is_broken:	returns true if a connection of the session is broken
+ */
+struct dstb_arbiter_ops {
+	void (*end)(struct dstb_grant *grant, u32 status, const char *why);
+	u32 (*check)(const struct dstb_arbiter *arb, const struct dstb_claim *claim,
+		     const struct dst_wire_hello *hello, char *text);
+	bool (*is_broken)(const struct dstb_grant *grant);
+};
+
+/* An export as the rules know it. */
+struct dstb_arbiter {
+	const struct dstb_arbiter_ops *ops;
+	struct dstb_export_config config;
+	struct dstb_wire_limits limits;	/* of the device; each session starts from a copy */
+	struct list_head grants;
+	struct list_head claims;	/* waiting claims, oldest first */
+	bool suspended;			/* refuses sessions for now */
+	u64 denied;			/* connections that TLS or the allow-list has refused */
+	char last_denied[DSTB_WHY_LEN];	/* the address of the last one, and the reason */
+	struct dstb_silence silence;	/* in jiffies */
+	atomic_t standbys;		/* sessions that are ready */
+};
+
+/**
+ * struct dstb_port - an address at which a target listens
+ * @logins:	its connections without a session
+ * @transport:	enum dst_transport
+ * @next:	iterates over the exports that are offered there. Begins and ends with NULL
+ * @log:	reports a denial. Must limit its rate
+ */
+struct dstb_port {
+	struct list_head logins;
+	u32 transport;
+	struct dstb_arbiter *(*next)(const struct dstb_port *port, struct dstb_arbiter *arb);
+	void (*log)(struct dstb_port *port, const char *denial);
+};
+
+/* A connection, until it has a session. */
+struct dstb_login {
+	struct list_head list;		/* in port->logins */
+	struct dstb_peer peer;		/* the target adds the name when TLS has proven it */
+	bool unlisted;			/* no export at the port allows the peer's address */
+	u8 state;			/* enum dstb_tconn_state; the target changes it */
+	struct dst_wire_hello hello;
+	struct dstb_claim claim;	/* the target sets kick(). Only connection 0 queues it */
+};
+
+/* For instances, epochs and session ids, where 0 means none. */
+static inline u64 dstb_target_random_id(void)
+{
+	return get_random_u64() ?: 1;
+}
+
+static inline bool dstb_same_volume(const struct dstb_identity *a, const struct dstb_identity *b)
+{
+	return !memcmp(a->client, b->client, sizeof(a->client));
+}
+
+/* Returns the milliseconds since a writer was heard, or DST_WIRE_RELEASED. Any context. */
+static inline u32 dstb_arbiter_silence(const struct dstb_arbiter *arb)
+{
+	/* A claim asks again, while nothing else runs. */
+	struct dstb_silence now = data_race(arb->silence);
+	unsigned long silence;
+
+	smp_rmb(); /* read the state before the clock, so that the silence is not negative */
+	silence = dstb_silence_of(&now, jiffies);
+	if (silence == DSTB_RELEASED)
+		return DST_WIRE_RELEASED;
+	return jiffies_to_msecs(min(silence, 24UL * 3600 * HZ));
+}
+
+/*
+ * Reports that a PING or commands have arrived: on a full link, a PING waits behind the data. Any
+ * context. The connections of a session share the line of the cache, so this writes it once a tick.
+ */
+static inline void dstb_grant_heard(const struct dstb_grant *grant)
+{
+	unsigned long *heard = &grant->arbiter->silence.heard, now = jiffies;
+
+	if (READ_ONCE(*heard) != now && dstb_role_writes(grant->held.role))
+		WRITE_ONCE(*heard, now);
+}
+
+/* claims.c */
+bool dstb_claim_is_from(const struct dstb_claim *claim, const struct dstb_identity *ident,
+			const struct dstb_peer *peer, u32 right);
+void dstb_claim_kick_all(struct dstb_arbiter *arb);
+void dstb_claim_drop(struct dstb_claim *claim);
+u32 dstb_claim_decide(struct dstb_claim *claim, struct dstb_arbiter *arb,
+		      const struct dst_wire_hello *hello, char *text);
+u32 dstb_claim_probe(const struct dstb_claim *claim, const struct dstb_arbiter *arb,
+		     const struct dst_wire_hello *hello, char *text);
+__printf(3, 4) u32 dstb_refuse(char *text, u32 status, const char *format, ...);
+
+/* exports.c */
+void dstb_arbiter_init(struct dstb_arbiter *arb, const struct dstb_arbiter_ops *ops,
+		       const struct dstb_export_config *config);
+void dstb_arbiter_grow(struct dstb_arbiter *arb, u64 sectors);
+void dstb_arbiter_end_all(struct dstb_arbiter *arb, u32 status, const char *why);
+struct dstb_grant *dstb_arbiter_find_barred(const struct dstb_arbiter *arb,
+					    const struct dstb_access *access);
+void dstb_arbiter_set_access(struct dstb_arbiter *arb, const struct dstb_access *access);
+const char *dstb_check_listen(const struct dstb_addr *addr, const struct dstb_access *access);
+
+/* grants.c */
+const char *dstb_role_name(u32 role);
+void dstb_claim_kick(struct dstb_arbiter *arb);
+void dstb_grant_init(struct dstb_grant *grant, struct dstb_arbiter *arb,
+		     const struct dstb_claim *claim);
+void dstb_grant_negotiate(struct dstb_grant *grant, const struct dstb_wire_limits *device,
+			  const struct dst_wire_hello *hello, u32 max_conns);
+void dstb_grant_welcome(const struct dstb_grant *grant, struct dst_wire_welcome *w);
+void dstb_grant_open(struct dstb_grant *grant);
+u64 dstb_grant_ping(struct dstb_grant *grant, u16 flags);
+void dstb_grant_bye(struct dstb_grant *grant, u16 flags);
+void dstb_grant_break(struct dstb_grant *grant, const char *why);
+void dstb_grant_end(struct dstb_grant *grant, u32 status, const char *why);
+void dstb_grant_close(struct dstb_grant *grant);
+
+/* logins.c */
+bool dstb_port_has_room(struct dstb_port *port, const struct dstb_peer *peer, bool *unlisted);
+void dstb_port_deny(struct dstb_port *port, struct dstb_arbiter *only,
+		    const struct dstb_peer *peer, const char *why);
+u32 dstb_login_starttls(struct dstb_port *port, const struct dstb_login *login, char *text);
+u32 dstb_login_decide(struct dstb_port *port, struct dstb_login *login, struct dstb_arbiter **arb,
+		      struct dstb_grant **grant, char *text);
+void dstb_login_join(struct dstb_login *login, struct dstb_grant *grant);
+
+#endif /* _DSTB_ARBITER_H */

@@ -1,0 +1,313 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Claims: which initiator may use an export, and which sessions must end first. The rule for two
+ * initiators is in recovery/reservation.c.
+ *
+ * A session begins only after the device has completed the commands of the session that it replaces
+ * (R6 in docs/dev/recovery.md), and of the writers that it fences (R5). Meanwhile its claim waits
+ * in the export's queue, and occupies no worker. The claim is decided again when a session closes,
+ * when the claim ahead is decided, when the export is suspended or removed, and periodically.
+ *
+ * Each decision starts from scratch, so a spurious kick is harmless. The first claim waits only for
+ * sessions that are ending. The others also wait for claims ahead whose role excludes theirs. So
+ * the queue always makes progress, and the later of two takeovers wins.
+ */
+#include "arbiter/arbiter.h"
+
+/* Sessions that one peer may have at an export as a reader, and as a shared writer. */
+#define MAX_PEER_SESSIONS	4
+
+/*
+ * Returns true if a claim comes from the initiator @ident, which has connected from @peer with
+ * @right before. An identity is no secret, because other targets know it. So a different peer
+ * matches only if it could take over anyway. It never matches a peer that may only read, so that it
+ * never has to wait for one. A name from TLS can have another right at another address.
+ */
+bool dstb_claim_is_from(const struct dstb_claim *claim, const struct dstb_identity *ident,
+			const struct dstb_peer *peer, u32 right)
+{
+	return claim->ident.instance == ident->instance && dstb_same_volume(&claim->ident, ident) &&
+	       ((claim->right == DST_RIGHT_TAKEOVER && right > DST_RIGHT_READ) ||
+		(claim->right == right && dstb_peer_equal(&claim->peer, peer)));
+}
+
+static enum dstb_conflict conflict(const struct dstb_claim *claim,
+				   const struct dstb_identity *holder,
+				   const struct dstb_reservation *held)
+{
+	return dstb_reservation_decide(&claim->wanted, held,
+				       dstb_same_volume(&claim->ident, holder));
+}
+
+/* ---- the queue ---- */
+
+static void unqueue(struct dstb_claim *claim)
+{
+	list_del(&claim->list);
+	claim->arbiter = NULL;
+}
+
+/* Empties the queue of a suspended or removed export. The next decision refuses each claim. */
+void dstb_claim_kick_all(struct dstb_arbiter *arb)
+{
+	struct dstb_claim *claim, *next;
+
+	list_for_each_entry_safe(claim, next, &arb->claims, list) {
+		unqueue(claim);
+		claim->kick(claim);
+	}
+}
+
+/* Ends a claim that was granted, refused or abandoned. It is not kicked after this. */
+void dstb_claim_drop(struct dstb_claim *claim)
+{
+	struct dstb_arbiter *arb = claim->arbiter;
+
+	if (!arb)
+		return;
+	unqueue(claim);
+	dstb_claim_kick(arb);
+}
+
+static void enqueue(struct dstb_claim *claim, struct dstb_arbiter *arb)
+{
+	if (claim->arbiter)
+		return;
+	claim->arbiter = arb;
+	claim->since = jiffies;
+	list_add_tail(&claim->list, &arb->claims);
+}
+
+/* A newer claim of the same initiator gets the place of the older one in the queue. */
+static void replace_older(struct dstb_claim *claim, struct dstb_arbiter *arb)
+{
+	struct dstb_claim *old;
+
+	if (claim->arbiter)
+		return;
+	list_for_each_entry(old, &arb->claims, list) {
+		if (!dstb_claim_is_from(claim, &old->ident, &old->peer, old->right))
+			continue;
+		list_add_tail(&claim->list, &old->list);
+		unqueue(old);
+		claim->arbiter = arb;
+		claim->since = jiffies;
+		old->replaced = true;
+		old->kick(old);
+		return;
+	}
+}
+
+/* ---- fencing ---- */
+
+static void fence(struct dstb_grant *grant, const struct dstb_claim *claim)
+{
+	struct dstb_arbiter *arb = grant->arbiter;
+	char why[DSTB_WHY_LEN];
+
+	if (grant->fenced)
+		return;
+	grant->fenced = true;
+	scnprintf(why, sizeof(why), "fenced: volume '%s' has taken export '%s' over from '%s'",
+		  claim->volume, arb->config.name, grant->volume);
+	dstb_grant_end(grant, DST_WIRE_EFENCED, why);
+}
+
+/* ---- deciding ---- */
+
+/* Puts the message of a refusal into @text (DST_WIRE_TEXT bytes), and returns @status. */
+u32 dstb_refuse(char *text, u32 status, const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	vscnprintf(text, DST_WIRE_TEXT, format, args);
+	va_end(args);
+	return status;
+}
+
+/* The sessions and claims that count against the limits of a claim: all, and those of its peer. */
+struct usage {
+	u32 all;
+	u32 own;
+};
+
+/*
+ * Each role has its own limit. A volume reads the metadata before it connects as a writer. So peers
+ * that may only read don't count against the readers of peers that may write.
+ */
+static void count(struct usage *usage, const struct dstb_claim *claim, u32 role, u32 right,
+		  const struct dstb_peer *peer)
+{
+	if (role != claim->wanted.role ||
+	    (right == DST_RIGHT_READ && claim->right > DST_RIGHT_READ))
+		return;
+	usage->all++;
+	usage->own += role != DST_WIRE_WRITER && !dstb_peer_is_local(peer) &&
+		      dstb_peer_equal(peer, &claim->peer);
+}
+
+static u32 check_room(const struct usage *usage, const struct dstb_arbiter *arb, char *text)
+{
+	if (usage->all >= arb->config.max_sessions)
+		return dstb_refuse(text, DST_WIRE_ELIMIT,
+				   "export '%s' already has the maximum of %u sessions",
+				   arb->config.name, arb->config.max_sessions);
+	if (usage->own >= MAX_PEER_SESSIONS)
+		return dstb_refuse(text, DST_WIRE_ELIMIT,
+				   "export '%s' already has the maximum of %u sessions from this peer",
+				   arb->config.name, MAX_PEER_SESSIONS);
+	return DST_WIRE_OK;
+}
+
+/* Checks the reasons for a refusal that don't depend on other sessions. */
+static u32 check_export(const struct dstb_claim *claim, const struct dstb_arbiter *arb,
+			const struct dst_wire_hello *hello, char *text)
+{
+	const char *name = arb->config.name;
+
+	if (arb->suspended)
+		return dstb_refuse(text, DST_WIRE_ESUSPENDED,
+				   "export '%s' is suspended: try again later", name);
+	if (claim->replaced)
+		return dstb_refuse(text, DST_WIRE_ESESSION,
+				   "volume '%s' has opened a newer session with export '%s'",
+				   claim->volume, name);
+	if (arb->config.read_only && claim->wanted.role != DST_WIRE_READER)
+		return dstb_refuse(text, DST_WIRE_EROFS,
+				   "export '%s' is read-only: use it with --raw --read-only", name);
+	/* This is checked again when the fenced session has ended. It may have sent a last PING. */
+	if (claim->wanted.flags & DST_WIRE_HELLO_IF_SILENT &&
+	    dstb_arbiter_silence(arb) < le32_to_cpu(hello->failover_ms))
+		return dstb_refuse(text, DST_WIRE_EBUSY, "export '%s' has heard another writer lately",
+				   name);
+	if (claim->wanted.role == DST_WIRE_SHARED && !arb->config.shared)
+		return dstb_refuse(text, DST_WIRE_EBUSY,
+				   "export '%s' is not shared: it allows only one writer", name);
+	return arb->ops->check(arb, claim, hello, text);
+}
+
+/*
+ * Returns true if the claim should wait for a session instead of being refused. That is so if the
+ * initiator has sent BYE, or if it is a dead session of an earlier instance of the same volume.
+ */
+static bool is_leaving(const struct dstb_grant *grant, const struct dstb_claim *claim)
+{
+	return READ_ONCE(grant->left) ||
+	       (grant->dead && dstb_same_volume(&grant->ident, &claim->ident));
+}
+
+/* A standby that has restarted has a new instance. Its old writes must not land after new ones. */
+static bool is_predecessor(const struct dstb_grant *grant, const struct dstb_claim *claim)
+{
+	return grant->held.role == DST_WIRE_FORWARD && claim->wanted.role == DST_WIRE_FORWARD &&
+	       dstb_peer_equal(&grant->peer, &claim->peer) && grant->arbiter->ops->is_broken(grant);
+}
+
+/* Checks a claim against the sessions and earlier claims. Sets @wait if some must end first. */
+static u32 check_others(struct dstb_claim *claim, struct dstb_arbiter *arb, bool *wait, char *text)
+{
+	struct dstb_claim *before;
+	struct dstb_grant *grant;
+	enum dstb_conflict verdict;
+	struct usage stay = {};
+
+	list_for_each_entry(grant, &arb->grants, list) {
+		if (dstb_claim_is_from(claim, &grant->ident, &grant->peer, grant->right) ||
+		    is_predecessor(grant, claim)) {
+			*wait = true;
+			continue;
+		}
+		verdict = conflict(claim, &grant->ident, &grant->held);
+		if (verdict == DSTB_CONFLICT_NONE) {
+			count(&stay, claim, grant->held.role, grant->right, &grant->peer);
+			continue;
+		}
+		if (verdict == DSTB_CONFLICT_REFUSED && !is_leaving(grant, claim))
+			return dstb_refuse(text, DST_WIRE_EBUSY,
+					   "export '%s' is busy: volume '%s' uses it as %s",
+					   arb->config.name, grant->volume,
+					   dstb_role_name(grant->held.role));
+		*wait = true;
+	}
+	list_for_each_entry(before, &arb->claims, list) {
+		if (before == claim)
+			break;
+		count(&stay, claim, before->wanted.role, before->right, &before->peer);
+		verdict = conflict(claim, &before->ident, &before->wanted);
+		if (verdict == DSTB_CONFLICT_NONE)
+			continue;
+		if (verdict == DSTB_CONFLICT_REFUSED)
+			return dstb_refuse(text, DST_WIRE_EBUSY,
+					   "export '%s' is busy: volume '%s' is connecting to it as %s",
+					   arb->config.name, before->volume,
+					   dstb_role_name(before->wanted.role));
+		*wait = true;
+	}
+	/* Check the limits before any session is ended for this claim. */
+	return check_room(&stay, arb, text);
+}
+
+static void end_others(const struct dstb_claim *claim, struct dstb_arbiter *arb)
+{
+	struct dstb_grant *grant;
+
+	list_for_each_entry(grant, &arb->grants, list) {
+		if (dstb_claim_is_from(claim, &grant->ident, &grant->peer, grant->right)) {
+			if (!grant->dead)
+				dstb_grant_end(grant, DST_WIRE_ESESSION,
+						  "a new session of the same volume replaces it");
+		} else if (conflict(claim, &grant->ident, &grant->held) == DSTB_CONFLICT_WON) {
+			fence(grant, claim);
+		}
+	}
+}
+
+/*
+ * Decides a new or kicked claim, and ends the sessions that it replaces or fences. @hello is
+ * validated, and has the chain of stacked volumes.
+ *
+ * Returns DST_WIRE_OK, DSTB_CLAIM_WAIT, or the status of a refusal with its message in @text
+ * (DST_WIRE_TEXT bytes). Unless the claim waits, the caller must call dstb_claim_drop(), after it
+ * has added the new session to the export.
+ */
+u32 dstb_claim_decide(struct dstb_claim *claim, struct dstb_arbiter *arb,
+		      const struct dst_wire_hello *hello, char *text)
+{
+	bool wait = false;
+	u32 status;
+
+	status = check_export(claim, arb, hello, text);
+	if (status)
+		return status;
+	replace_older(claim, arb);
+	status = check_others(claim, arb, &wait, text);
+	if (status)
+		return status;
+	end_others(claim, arb);
+	if (!wait)
+		return DST_WIRE_OK;
+	enqueue(claim, arb);
+	if (time_before(jiffies, claim->since + msecs_to_jiffies(DSTB_CLAIM_MS)))
+		return DSTB_CLAIM_WAIT;
+	/* Not EBUSY, which would mean that another volume uses the export. */
+	return dstb_refuse(text, DST_WIRE_ETIMEDOUT,
+			   "export '%s' is busy: its disk has not finished the requests of an earlier session",
+			   arb->config.name);
+}
+
+/*
+ * Like dstb_claim_decide(), but for a PROBE: it ends no session, never waits, and ignores conflicts
+ * of roles. Sessions of the same volume don't count against the limits.
+ */
+u32 dstb_claim_probe(const struct dstb_claim *claim, const struct dstb_arbiter *arb,
+		     const struct dst_wire_hello *hello, char *text)
+{
+	const struct dstb_grant *grant;
+	struct usage others = {};
+
+	list_for_each_entry(grant, &arb->grants, list)
+		if (!dstb_same_volume(&grant->ident, &claim->ident))
+			count(&others, claim, grant->held.role, grant->right, &grant->peer);
+	return check_export(claim, arb, hello, text) ?: check_room(&others, arb, text);
+}

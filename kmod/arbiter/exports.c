@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The rules for the settings of an export, and for changes while it has sessions.
+ */
+#ifdef __KERNEL__
+#include <linux/in.h>
+#include <net/ipv6.h>
+#endif
+
+#include "arbiter/arbiter.h"
+
+/* Sets up a zeroed arbiter. When the disk is open, the target sets the limits and the silence. */
+void dstb_arbiter_init(struct dstb_arbiter *arb, const struct dstb_arbiter_ops *ops,
+		       const struct dstb_export_config *config)
+{
+	arb->ops = ops;
+	arb->config = *config;
+	arb->config.max_sessions = config->max_sessions ?: DSTB_DEFAULT_SESSIONS;
+	INIT_LIST_HEAD(&arb->grants);
+	INIT_LIST_HEAD(&arb->claims);
+}
+
+/* Follows a device that has @sectors now, also in the open sessions. An export never shrinks. */
+void dstb_arbiter_grow(struct dstb_arbiter *arb, u64 sectors)
+{
+	u64 size = sectors & ~(u64)((arb->limits.block_size >> 9) - 1);
+	struct dstb_grant *grant;
+
+	if (size <= arb->limits.size)
+		return;
+	arb->limits.size = size;
+	list_for_each_entry(grant, &arb->grants, list)
+		if (grant->held.role != DST_WIRE_FORWARD)
+			WRITE_ONCE(grant->limits.size, size);
+}
+
+/* Calls dstb_grant_end() for each session. */
+void dstb_arbiter_end_all(struct dstb_arbiter *arb, u32 status, const char *why)
+{
+	struct dstb_grant *grant;
+
+	list_for_each_entry(grant, &arb->grants, list)
+		dstb_grant_end(grant, status, why);
+}
+
+static bool is_allowed(const struct dstb_grant *grant, const struct dstb_access *access)
+{
+	return dstb_access_right(access, &grant->peer) >=
+	       (grant->held.role == DST_WIRE_READER ? DST_RIGHT_READ : DST_RIGHT_WRITE);
+}
+
+/* Returns a live session that dstb_arbiter_set_access() would end, or NULL. */
+struct dstb_grant *dstb_arbiter_find_barred(const struct dstb_arbiter *arb,
+					    const struct dstb_access *access)
+{
+	struct dstb_grant *grant;
+
+	list_for_each_entry(grant, &arb->grants, list)
+		if (!grant->dead && !is_allowed(grant, access))
+			return grant;
+	return NULL;
+}
+
+/* Replaces the allow-list, and ends the sessions that the new one does not allow. */
+void dstb_arbiter_set_access(struct dstb_arbiter *arb, const struct dstb_access *access)
+{
+	struct dstb_grant *grant;
+
+	arb->config.access = *access;
+	list_for_each_entry(grant, &arb->grants, list) {
+		if (is_allowed(grant, access))
+			grant->right = dstb_access_right(access, &grant->peer);
+		else
+			dstb_grant_end(grant, DST_WIRE_ESESSION, "the allow-list has changed");
+	}
+	/* A claim that waits is checked against the allow-list again. */
+	dstb_claim_kick_all(arb);
+}
+
+/* Returns true if only this machine can connect: to a loopback address, or a UNIX socket. */
+static bool is_local(const struct dstb_addr *addr)
+{
+	const struct sockaddr_in *in = (const void *)&addr->ss;
+	const struct sockaddr_in6 *in6 = (const void *)&addr->ss;
+
+	if (addr->ss.ss_family == AF_INET)
+		return ipv4_is_loopback(in->sin_addr.s_addr);
+	if (addr->ss.ss_family == AF_INET6)
+		return ipv6_addr_loopback(&in6->sin6_addr);
+	return addr->ss.ss_family == AF_UNIX;
+}
+
+/* Returns NULL, or why an export with this allow-list must not listen on the valid address. */
+const char *dstb_check_listen(const struct dstb_addr *addr, const struct dstb_access *access)
+{
+	if (addr->transport == DST_TRANSPORT_TLS ||
+	    (access->tls && addr->transport != DST_TRANSPORT_TCP))
+		return "TLS needs --tls, and a plain TCP address to listen on";
+	if (!access->tls && !access->nr_rules && !is_local(addr))
+		return "anyone who can connect could read and write the disk. Use --tls, or --allow ADDRESS. '--allow any' accepts the risk";
+	return NULL;
+}

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The life of a grant: its limits, its start, what its initiator says, and its end.
+ */
+#include "arbiter/arbiter.h"
+
+/* Returns the name of an enum dst_wire_role. */
+const char *dstb_role_name(u32 role)
+{
+	static const char * const names[] = { "writer", "reader", "shared", "forward" };
+
+	return names[role];
+}
+
+/* Schedules a new decision about the first claim in the queue. */
+void dstb_claim_kick(struct dstb_arbiter *arb)
+{
+	struct dstb_claim *first;
+
+	if (list_empty(&arb->claims))
+		return;
+	first = list_first_entry(&arb->claims, struct dstb_claim, list);
+	first->kick(first);
+}
+
+/* Fills in a zeroed grant from a claim that has succeeded. */
+void dstb_grant_init(struct dstb_grant *grant, struct dstb_arbiter *arb,
+		     const struct dstb_claim *claim)
+{
+	grant->arbiter = arb;
+	grant->id = dstb_target_random_id();
+	grant->ident = claim->ident;
+	strscpy(grant->volume, claim->volume, sizeof(grant->volume));
+	grant->peer = claim->peer;
+	grant->right = claim->right;
+	grant->held = claim->wanted;
+}
+
+/**
+ * dstb_grant_negotiate() - set the limits for all connections of a session
+ * @grant:	the session, before it opens
+ * @device:	the limits of the device that gets its commands
+ * @hello:	of its first connection, validated
+ * @max_conns:	connections that the target gives to a session, 1 to 64
+ */
+void dstb_grant_negotiate(struct dstb_grant *grant, const struct dstb_wire_limits *device,
+			  const struct dst_wire_hello *hello, u32 max_conns)
+{
+	u32 request = min(le32_to_cpu(hello->max_request), DST_WIRE_MAX_REQUEST);
+	struct dstb_wire_limits *lim = &grant->limits;
+
+	*lim = *device;
+	lim->epoch = dstb_target_random_id();
+	lim->depth = min((u32)le16_to_cpu(hello->depth), DSTB_TARGET_DEPTH);
+	lim->features = le32_to_cpu(hello->features) & DSTB_WIRE_FEATURES;
+	grant->window = min(le32_to_cpu(hello->window), DSTB_TARGET_WINDOW) & ~(DST_WIRE_UNIT - 1);
+	lim->max_request = min(request & ~(DST_WIRE_UNIT - 1), grant->window);
+	lim->read_only |= grant->held.role == DST_WIRE_READER;
+	grant->nr_conns = min((u32)le16_to_cpu(hello->nr_conns), max_conns);
+}
+
+/* Fills in a WELCOME. The target adds the instance, and the other properties of its device. */
+void dstb_grant_welcome(const struct dstb_grant *grant, struct dst_wire_welcome *w)
+{
+	const struct dstb_wire_limits *lim = &grant->limits;
+
+	*w = (struct dst_wire_welcome) {
+		.version = DST_WIRE_VERSION,
+		.nr_conns = cpu_to_le16(grant->nr_conns),
+		.depth = cpu_to_le16(lim->depth),
+		.device = cpu_to_le16(lim->read_only ? DST_WIRE_DEV_READ_ONLY : 0),
+		.max_request = cpu_to_le32(lim->max_request),
+		.window = cpu_to_le32(grant->window),
+		.features = cpu_to_le32(lim->features),
+		.block_size = cpu_to_le32(lim->block_size),
+		.session = cpu_to_le64(grant->id),
+		.epoch = cpu_to_le64(lim->epoch),
+		.size = cpu_to_le64(lim->size),
+		.max_discard = cpu_to_le32(lim->max_discard),
+		.max_write_zeroes = cpu_to_le32(lim->max_write_zeroes),
+	};
+}
+
+/* Adds a grant to its arbiter. */
+void dstb_grant_open(struct dstb_grant *grant)
+{
+	struct dstb_arbiter *arb = grant->arbiter;
+
+	list_add_tail(&grant->list, &arb->grants);
+	if (dstb_role_writes(grant->held.role))
+		dstb_silence_begin(&arb->silence, jiffies, !grant->nr_conns);
+}
+
+/**
+ * dstb_grant_ping() - handle a PING
+ * @grant:	its session
+ * @flags:	of its header
+ *
+ * Context: any.
+ * Return: the field "sector" of the reply.
+ */
+u64 dstb_grant_ping(struct dstb_grant *grant, u16 flags)
+{
+	struct dstb_arbiter *arb = grant->arbiter;
+	int ready = !!(flags & DST_WIRE_F_READY);
+
+	/* Only a session with DST_WIRE_HELLO_STANDBY is known to have the right to take over. */
+	if (grant->held.flags & DST_WIRE_HELLO_STANDBY)
+		atomic_add(ready - xchg(&grant->ready, ready), &arb->standbys);
+	dstb_grant_heard(grant);
+	return (u64)atomic_read(&arb->standbys) << 32 | dstb_arbiter_silence(arb);
+}
+
+/* Reports the initiator's BYE, with the flags of its header. Any context. */
+void dstb_grant_bye(struct dstb_grant *grant, u16 flags)
+{
+	WRITE_ONCE(grant->bye_flags, flags);
+	WRITE_ONCE(grant->left, true);
+}
+
+/* Reports that a connection of the session has ended. The target closes the others. */
+void dstb_grant_break(struct dstb_grant *grant, const char *why)
+{
+	/* Keep the first reason. The peer disconnects after BYE, but that is only a result. */
+	if (!grant->dead)
+		strscpy(grant->why, why, sizeof(grant->why));
+	grant->dead = true;
+}
+
+/*
+ * Ends a session, and sends @status (enum dst_wire_status) to its initiator. Does not wait for the
+ * device: the target closes the grant later, when its commands have completed.
+ */
+void dstb_grant_end(struct dstb_grant *grant, u32 status, const char *why)
+{
+	dstb_grant_break(grant, why);
+	grant->arbiter->ops->end(grant, status, why);
+}
+
+/* Removes a grant whose commands have all completed. The caller frees it. */
+void dstb_grant_close(struct dstb_grant *grant)
+{
+	struct dstb_arbiter *arb = grant->arbiter;
+
+	list_del(&grant->list);
+	if (dstb_role_writes(grant->held.role))
+		dstb_silence_end(&arb->silence, jiffies,
+				 grant->held.role == DST_WIRE_WRITER &&
+				 grant->right == DST_RIGHT_TAKEOVER &&
+				 grant->bye_flags & DST_WIRE_F_RELEASE);
+	atomic_add(-grant->ready, &arb->standbys);
+	dstb_claim_kick(arb);
+}
