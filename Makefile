@@ -22,12 +22,13 @@ ifeq ($(WERROR),1)
 endif
 sub = $(MAKE) --no-print-directory V=$(V) WERROR=$(WERROR) DESTDIR=$(DESTDIR) PREFIX=$(PREFIX)
 kbuild = $(MAKE) --no-print-directory -C $(KDIR) M=$(CURDIR)/kmod $(if $(filter 1,$(V)),V=1) $(kcflags)
-users := bpf lib tools
+users := bpf lib tools serve
 dir-bpf := bpf
 dir-lib := libdstbpf
 dir-tools := tools
+dir-serve := tools/dst-serve
 
-.PHONY: all $(users) modules tests install install-modules install-user install-dkms uninstall deb check check-debug check-native \
+.PHONY: all $(users) modules tests install install-modules install-user install-serve install-dkms uninstall deb check check-debug check-native \
 	check-power check-pressure check-long sim shell demo demo-native bench lint fuzz clean version help
 
 all: modules $(users)
@@ -79,6 +80,9 @@ install-modules: modules
 
 install-user: $(users)
 	$(Q)for folder in $(foreach user,$(users),$(dir-$(user))); do $(sub) -C $$folder install || exit; done
+
+install-serve:
+	$(Q)$(sub) -C $(dir-serve) install
 
 # DKMS builds only the module, so only the sources of the module are installed.
 install-dkms:
@@ -158,16 +162,18 @@ version:
 	@echo $(version)
 
 help:
-	@echo 'Build (needs the headers of the kernel, clang, pahole, libbpf, libmnl, jansson, libblkid):'
-	@echo '  all (default)    modules bpf lib tools'
+	@echo 'Build (needs the headers of the kernel, clang, pahole, libbpf, libmnl, jansson, libblkid, GnuTLS, libb2):'
+	@echo '  all (default)    modules bpf lib tools serve'
 	@echo '  modules          kmod/dstblk.ko for the kernel of KDIR'
 	@echo '  bpf              the policies, bpf/*.bpf.o'
 	@echo '  lib              libdstbpf'
 	@echo '  tools            dstctl and its man pages, completion and units'
+	@echo '  serve            dst-serve, the target in user space; needs only GnuTLS, libb2 and jansson'
 	@echo '  tests            test programs and hostile policies'
 	@echo '  install          installs everything; depmod runs only without DESTDIR'
 	@echo '  install-modules  installs only the module'
 	@echo '  install-user     installs everything except the module'
+	@echo '  install-serve    installs only dst-serve'
 	@echo '  install-dkms     installs the sources of the module in /usr/src, for DKMS'
 	@echo '  uninstall        removes all installed files, for every kernel; keeps /etc/dst and DKMS builds'
 	@echo '  deb              packages for Debian 13, in build/; needs only root on Debian 12 or 13, and installs the rest'

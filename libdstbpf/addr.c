@@ -16,7 +16,7 @@
 #include <sys/un.h>
 #include <linux/vm_sockets.h>
 
-#include "internal.h"
+#include "parse.h"
 
 static const char *const schemes[] = {
 	[DST_TRANSPORT_TCP] = "dst", [DST_TRANSPORT_UNIX] = "dst+unix",
@@ -256,7 +256,8 @@ static void add_tls_query(struct dst_addr *addr, const char *host)
 	snprintf(addr->text + len, sizeof(addr->text) - len, "%s", query);
 }
 
-static void make_text(struct dst_addr *addr)
+/* Sets addr->text from the other members. */
+void dsti_make_text(struct dst_addr *addr)
 {
 	const char *slash = addr->export_name[0] ? "/" : "", *scheme = schemes[addr->transport];
 	const struct sockaddr_in *in = (const void *)&addr->ss;
@@ -346,9 +347,22 @@ int dst_addr__parse(struct dst_handle *handle, const char *text, unsigned int fl
 		free(addr);
 		return err;
 	}
-	make_text(addr);
+	dsti_make_text(addr);
 	*addrp = addr;
 	return 0;
+}
+
+/* Parses an address to listen on: a URI, or only a host. */
+int dsti_parse_listen(struct dst_handle *handle, const char *text, struct dst_addr **addr)
+{
+	struct in6_addr unused;
+	char uri[128];
+
+	if (strstr(text, "://"))
+		return dst_addr__parse(handle, text, DST_ADDR_LISTEN, addr);
+	snprintf(uri, sizeof(uri),
+		 inet_pton(AF_INET6, text, &unused) == 1 ? "dst://[%s]" : "dst://%s", text);
+	return dst_addr__parse(handle, uri, DST_ADDR_LISTEN, addr);
 }
 
 int dst_addr__from_sockaddr(struct dst_handle *handle, const struct sockaddr *sa, size_t len,
@@ -384,7 +398,7 @@ int dst_addr__from_sockaddr(struct dst_handle *handle, const struct sockaddr *sa
 	memcpy(&addr->ss, sa, len);
 	if (export_name)
 		strcpy(addr->export_name, export_name);
-	make_text(addr);
+	dsti_make_text(addr);
 	*addrp = addr;
 	return 0;
 }
@@ -413,71 +427,6 @@ const struct sockaddr *dst_addr__sockaddr(const struct dst_addr *addr, size_t *l
 const char *dst_addr__text(const struct dst_addr *addr)
 {
 	return addr->text;
-}
-
-/* Adds an address to a request. Returns false if there is no room. */
-bool dsti_put_addr(struct nlmsghdr *nlh, size_t size, uint16_t type, const struct dst_addr *addr)
-{
-	struct nlattr *nest = mnl_attr_nest_start_check(nlh, size, type);
-
-	if (!nest || !mnl_attr_put_u32_check(nlh, size, DST_A_ADDR_TRANSPORT, addr->transport) ||
-	    !mnl_attr_put_strz_check(nlh, size, DST_A_ADDR_KEY, addr->key) ||
-	    !mnl_attr_put_strz_check(nlh, size, DST_A_ADDR_HOST, addr->host) ||
-	    (addr->resolve && !mnl_attr_put_check(nlh, size, DST_A_ADDR_RESOLVE, 0, NULL)) ||
-	    !mnl_attr_put_check(nlh, size, DST_A_ADDR_SOCKADDR, addr->len, &addr->ss))
-		return false;
-	mnl_attr_nest_end(nlh, nest);
-	return true;
-}
-
-/* Reads an address from an answer. */
-static int get_addr(struct dst_handle *handle, const struct nlattr *nest, const char *export_name,
-		    struct dst_addr **addr)
-{
-	const struct nlattr *tb[DST_A_ADDR_MAX + 1], *sa;
-	struct sockaddr_storage ss = { 0 };
-	uint32_t transport;
-	size_t len;
-	int err;
-
-	dsti_parse_nest(tb, DST_A_ADDR_MAX, nest);
-	transport = dsti_u32(tb[DST_A_ADDR_TRANSPORT]);
-	if (transport >= ARRAY_SIZE(schemes))
-		return dsti_error(handle, -EAFNOSUPPORT, "unknown transport %u", transport);
-	sa = tb[DST_A_ADDR_SOCKADDR];
-	len = sa ? mnl_attr_get_payload_len(sa) : 0;
-	if (len > sizeof(ss))
-		len = sizeof(ss);
-	if (sa)
-		memcpy(&ss, mnl_attr_get_payload(sa), len);
-	err = dst_addr__from_sockaddr(handle, (struct sockaddr *)&ss, len, export_name, addr);
-	if (err || !*addr)
-		return err;
-	(*addr)->transport = transport;
-	snprintf((*addr)->key, sizeof((*addr)->key), "%s", dsti_str(tb[DST_A_ADDR_KEY]));
-	snprintf((*addr)->host, sizeof((*addr)->host), "%s", dsti_str(tb[DST_A_ADDR_HOST]));
-	(*addr)->resolve = tb[DST_A_ADDR_RESOLVE];
-	make_text(*addr);
-	return 0;
-}
-
-/* Returns an address of an answer as text, with @export_name if that is not NULL. */
-const char *dsti_export_text(struct dsti_pool *pool, const struct nlattr *nest,
-			     const char *export_name)
-{
-	struct dst_addr *addr = NULL;
-	int err = get_addr(pool->handle, nest, export_name, &addr);
-	const char *text = addr ? dsti_pool_strdup(pool, addr->text) : "";
-
-	if (err)
-		pool->err = err;
-	dst_addr__free(addr);
-	return text;
-}
-
-const char *dsti_addr_text(struct dsti_pool *pool, const struct nlattr *nest)
-{
-	return dsti_export_text(pool, nest, NULL);
 }
 
 int dst_size__parse(const char *text, uint64_t *bytes)

@@ -75,7 +75,7 @@ int dst_export_spec__add_listen(struct dst_export_spec *spec, const char *uri)
 	if (spec->nr_listen == MAX_LISTEN)
 		return dsti_error(spec->handle, -E2BIG, "an export listens on at most %u addresses",
 				  MAX_LISTEN);
-	err = dst_addr__parse(spec->handle, uri, DST_ADDR_LISTEN, &spec->listen[spec->nr_listen]);
+	err = dsti_parse_listen(spec->handle, uri, &spec->listen[spec->nr_listen]);
 	if (!err)
 		spec->nr_listen++;
 	return err;

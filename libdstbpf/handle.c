@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: LGPL-2.1 OR BSD-2-Clause
 /*
- * Handles, errors, options, and the check of names.
+ * Handles and options.
  */
 #include <errno.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -50,17 +48,6 @@ const char *dst_handle__log(const struct dst_handle *handle)
 	return handle->log ? handle->log : "";
 }
 
-int dsti_error(struct dst_handle *handle, int err, const char *format, ...)
-{
-	va_list args;
-
-	va_start(args, format);
-	vsnprintf(handle->error, sizeof(handle->error), format, args);
-	va_end(args);
-	handle->err = -err;
-	return err;
-}
-
 /*
  * Copies the options into a struct as this library knows it. Options that an older program does not
  * know become zero. Options that this library does not know must be zero.
@@ -82,26 +69,5 @@ int dsti_opts(struct dst_handle *handle, const void *given, void *known, size_t 
 					  "an option is set that this libdstbpf (%s) does not know",
 					  DST_VERSION);
 	memcpy(known, given, sz < size ? sz : size);
-	return 0;
-}
-
-int dsti_check_name(struct dst_handle *handle, const char *what, const char *name, size_t max)
-{
-	static const char allowed[] =
-		"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-";
-	size_t len = strlen(name);
-
-	if (!len)
-		return dsti_error(handle, -EINVAL, "the name of the %s is empty", what);
-	if (len > max)
-		return dsti_error(handle, -ENAMETOOLONG,
-				  "the name of the %s, '%s', is longer than %zu characters", what,
-				  name, max);
-	if (strspn(name, allowed) != len)
-		return dsti_error(handle, -EINVAL,
-				  "the name of the %s, '%s', may consist of [A-Za-z0-9_.-] only",
-				  what, name);
-	if (!strcmp(name, ".") || !strcmp(name, ".."))
-		return dsti_error(handle, -EINVAL, "the name of the %s can't be '%s'", what, name);
 	return 0;
 }

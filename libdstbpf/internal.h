@@ -7,55 +7,16 @@
 #define DST_INTERNAL_H
 
 #include <libmnl/libmnl.h>
-#include <netinet/in.h>
-#include <stdint.h>
 
-#include "dst/dst.h"
+#include "parse.h"
 
-#define ARRAY_SIZE(a) (sizeof(a) / sizeof((a)[0]))
-
-/**
- * struct dst_handle - a handle of the library
- * @error:	message of the last error
- * @warning:	what the last successful request has warned of, or empty
- * @err:	errno of the last error
- * @log:	messages of libbpf about the last policy, or NULL
- * @nl:		netlink socket, NULL until needed
- * @family:	number of the netlink family "dst"
- * @group:	number of its multicast group "events"
- * @seq:	sequence number of the last request
- */
-struct dst_handle {
-	char error[512];
-	char warning[256];
-	int err;
-	char *log;
-	struct mnl_socket *nl;
-	uint16_t family;
-	uint32_t group;
-	uint32_t seq;
-};
-
-struct dst_addr {
-	enum dst_transport transport;
-	socklen_t len;
-	struct sockaddr_storage ss;
-	char export_name[DST_EXPORT_NAME_MAX + 1];
-	char key[DST_KEY_NAME_MAX + 1];	/* with TLS: the pre-shared key, or empty */
-	char host[65];			/* with TLS: the name in the certificate of the target */
-	bool resolve;			/* @ss was looked up by @host */
-	char text[320];
-};
-
-/* handle.c: dsti_error() sets the error and returns @err */
-__printf(3, 4) int dsti_error(struct dst_handle *handle, int err, const char *format, ...);
+/* handle.c */
 int dsti_opts(struct dst_handle *handle, const void *given, void *known, size_t size);
 /*
  * The size of the members that this library knows. A struct without "reserved" has no padding, so
  * its whole size is known.
  */
 #define DSTI_KNOWN(type) offsetof(struct type, reserved)
-int dsti_check_name(struct dst_handle *handle, const char *what, const char *name, size_t max);
 
 /**
  * struct dsti_answer - the messages that answer a request
@@ -154,30 +115,11 @@ bool dsti_put_place(struct nlmsghdr *nlh, size_t size, const struct dsti_place *
 /* policy.c */
 int dsti_require_policy(struct dst_handle *handle, const char *name);
 
-/* addr.c */
+/* netlink_addr.c */
 bool dsti_put_addr(struct nlmsghdr *nlh, size_t size, uint16_t type, const struct dst_addr *addr);
 const char *dsti_export_text(struct dsti_pool *pool, const struct nlattr *nest,
 			     const char *export_name);
 const char *dsti_addr_text(struct dsti_pool *pool, const struct nlattr *nest);
-
-/**
- * struct dsti_rule - an entry of an allow-list
- * @right:	enum dst_right
- * @prefix_len:	bits of @prefix; 0: any address
- * @prefix:	an IPv6 address; IPv4 is mapped to IPv6
- * @name:	"key:NAME", "cert:NAME", or empty
- */
-struct dsti_rule {
-	uint32_t right;
-	uint32_t prefix_len;
-	struct in6_addr prefix;
-	char name[72];
-};
-
-#define DSTI_RULE_TEXT	160
-
-/* rule.c */
-int dsti_parse_rule(struct dst_handle *handle, const char *text, struct dsti_rule *rule);
 void dsti_put_rule(struct nlmsghdr *nlh, const struct dsti_rule *rule);
 const char *dsti_rule_text(struct dsti_pool *pool, const struct nlattr *nest);
 

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "internal.h"
+#include "parse.h"
 
 #define MAPPED_BITS	96U	/* before an IPv4 address that is mapped to IPv6 */
 
@@ -67,41 +67,21 @@ int dsti_parse_rule(struct dst_handle *handle, const char *text, struct dsti_rul
 			  text);
 }
 
-void dsti_put_rule(struct nlmsghdr *nlh, const struct dsti_rule *rule)
+/* Returns a rule as text for dsti_parse_rule(). */
+const char *dsti_format_rule(const struct dsti_rule *rule, char text[static DSTI_RULE_TEXT])
 {
-	struct nlattr *nest = mnl_attr_nest_start(nlh, DST_A_EXPORT_ALLOW);
+	char address[INET6_ADDRSTRLEN] = "any", length[16] = "";
+	uint32_t bits = rule->prefix_len, right = rule->right;
+	bool v4 = bits >= MAPPED_BITS && IN6_IS_ADDR_V4MAPPED(&rule->prefix);
+	const char *name = rule->name;
 
-	mnl_attr_put_u32(nlh, DST_A_RULE_RIGHT, rule->right);
-	mnl_attr_put(nlh, DST_A_RULE_PREFIX, sizeof(rule->prefix), &rule->prefix);
-	mnl_attr_put_u32(nlh, DST_A_RULE_PREFIX_LEN, rule->prefix_len);
-	mnl_attr_put_strz(nlh, DST_A_RULE_NAME, rule->name);
-	mnl_attr_nest_end(nlh, nest);
-}
-
-/* Returns a rule of an answer as text for dsti_parse_rule(). */
-const char *dsti_rule_text(struct dsti_pool *pool, const struct nlattr *nest)
-{
-	char address[INET6_ADDRSTRLEN] = "any", length[16] = "", text[DSTI_RULE_TEXT];
-	const struct nlattr *tb[DST_A_RULE_MAX + 1];
-	struct in6_addr prefix;
-	uint32_t bits, right;
-	const char *name;
-	bool v4;
-
-	dsti_parse_nest(tb, DST_A_RULE_MAX, nest);
-	/* It has 16 bytes, like a uuid. */
-	dsti_uuid(tb[DST_A_RULE_PREFIX], prefix.s6_addr);
-	bits = dsti_u32(tb[DST_A_RULE_PREFIX_LEN]);
-	right = dsti_u32(tb[DST_A_RULE_RIGHT]);
-	name = dsti_str(tb[DST_A_RULE_NAME]);
-	v4 = bits >= MAPPED_BITS && IN6_IS_ADDR_V4MAPPED(&prefix);
 	if (bits)
-		inet_ntop(v4 ? AF_INET : AF_INET6, &prefix.s6_addr[v4 ? 12 : 0], address,
+		inet_ntop(v4 ? AF_INET : AF_INET6, &rule->prefix.s6_addr[v4 ? 12 : 0], address,
 			  sizeof(address));
 	if (bits && bits < 128)
 		snprintf(length, sizeof(length), "/%u", v4 ? bits - MAPPED_BITS : bits);
 	snprintf(text, DSTI_RULE_TEXT, "%.71s%s%s%s=%.8s", name, *name && bits ? "@" : "",
 		 *name && !bits ? "" : address, length,
 		 rights[right < ARRAY_SIZE(rights) ? right : DST_RIGHT_NONE]);
-	return dsti_pool_strdup(pool, text);
+	return text;
 }

@@ -18,13 +18,13 @@ CFLAGS ?= -O2 -g
 LIB := ../libdstbpf
 warnings := -Wall -Wextra -Wformat=2 -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wno-format-nonliteral
 override CFLAGS += -std=gnu11 $(warnings)
-override CPPFLAGS += -D_GNU_SOURCE '-D__printf(string, first)=__attribute__((format(printf, string, first)))' -Idstctl -I$(LIB)/include -I../kmod -I../kmod/uapi
+override CPPFLAGS += -D_GNU_SOURCE '-D__printf(string, first)=__attribute__((format(printf, string, first)))' -I. -Idstctl -I$(LIB)/include -I../kmod -I../kmod/uapi
 ifeq ($(WERROR),1)
   override CFLAGS += -Werror
 endif
 
 sources := $(sort $(wildcard dstctl/*.c dstctl/*/*.c))
-objects := $(sources:dstctl/%.c=build/%.o) build/superblock.o
+objects := $(sources:dstctl/%.c=build/%.o) build/superblock.o build/key_file.o
 man8 := build/dstctl.8
 rules := 64-0-dst.rules
 volume_rules := 60-persistent-storage-dst.rules
@@ -54,6 +54,10 @@ build/%.o: dstctl/%.c Makefile
 
 # The kernel module's codec of the superblock.
 build/superblock.o: ../kmod/format/superblock.c Makefile | build
+	$(say) CC tools/$@
+	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
+
+build/key_file.o: common/key_file.c Makefile | build
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
 

@@ -25,6 +25,8 @@ static const char grace_help[] =
 static const char prefer_help[] = "as a standby, this machine takes over before the others";
 static const char key_help[] =
 	"the pre-shared key for nodes with TLS that are not given (default: certificates)";
+static const char same_machine_help[] =
+	"allow data on a dst-serve of this machine. It can hang when memory is short";
 static const char checksum_help[] = "a resync compares checksums, and copies only what differs";
 static const char data_digest_help[] =
 	"checksum the data to and from remote nodes, and send damaged data again";
@@ -42,6 +44,7 @@ static const struct option_def volume_create_options[] = {
 	{ .name = "raw", .help = "show one export as it is, without a policy or metadata" },
 	{ .name = "read-only", .help = "with --raw: the volume takes no writes" },
 	{ .name = "overwrite", .help = "use disks that are not blank. ALL DATA ON THEM IS LOST" },
+	{ .name = "same-machine", .help = same_machine_help },
 	{ .name = "witness", .arg = "NODE", .repeat = true,
 	  .help = "a node that votes and stores no data" },
 	{ .name = "connections", .arg = "NUMBER", .help = connections_help },
@@ -141,11 +144,13 @@ static const struct option_def volume_scrub_options[] = {
 
 static const struct option_def node_replace_options[] = {
 	{ .name = "overwrite", .help = "use a disk that is not blank. ALL DATA ON IT IS LOST" },
+	{ .name = "same-machine", .help = same_machine_help },
 	{ 0 },
 };
 
 static const struct option_def node_add_options[] = {
 	{ .name = "overwrite", .help = "use a disk that is not blank. ALL DATA ON IT IS LOST" },
+	{ .name = "same-machine", .help = same_machine_help },
 	{ .name = "witness", .help = "the node votes and stores no data" },
 	{ 0 },
 };

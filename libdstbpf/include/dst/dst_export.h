@@ -30,7 +30,7 @@ int dst_export_spec__new(struct dst_handle *handle, const char *name, const char
 /**
  * dst_export_spec__add_listen() - add an address to listen on
  * @spec:	the description
- * @uri:	the address, as for dst_addr__parse() with DST_ADDR_LISTEN
+ * @uri:	the address, as for dst_addr__parse() with DST_ADDR_LISTEN; or only a host
  *
  * Return: 0 or a negative errno.
  */

@@ -59,6 +59,11 @@ int show_top(struct context *ctx);
 int show_tree(struct context *ctx);
 int show_events(struct context *ctx);
 
+/* all_exports.c */
+json_t *all_exports(const struct context *ctx, const char *name, bool watch);
+int find_served(const struct context *ctx, const char *name, json_t **export);
+int check_not_served_here(const struct context *ctx, const char *where);
+
 /* copies.c */
 json_t *exports_with_copies(const struct context *ctx, const char *name);
 json_t *status_exports(const struct context *ctx, const char *volume);

@@ -3,7 +3,6 @@
  * Finds out which exports of this machine are nodes, and the state of their copies. The target does
  * not know what it stores, so this reads the superblocks.
  */
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -43,63 +42,47 @@ static void add_copy(json_t *export, const struct dstb_super *super)
 	json_object_set_new(export, "primary", json_string(super->primary_host));
 }
 
-static int add_writer(const struct dst_session_info *info, void *export)
-{
-	if (info->role != DST_ROLE_WRITER)
-		return 0;
-	json_object_set_new(export, "primary_connected", json_true());
-	json_object_set_new(export, "primary_peer", text_json(info->peer));
-	return 0;
-}
-
 /* @glance is NULL if the device has not answered. */
-static void add_role(const struct context *ctx, json_t *export, const struct glance *glance)
+static void add_role(json_t *export, const struct glance *glance)
 {
+	const json_t *writer = json_find(json_object_get(export, "sessions"), "role", "writer");
+
 	json_object_set_new(export, "answers", json_boolean(glance));
 	if (glance && !glance->is_node)
 		return;
 	if (glance)
 		add_copy(export, &glance->super);
-	json_object_set_new(export, "primary_connected", json_false());
-	json_object_set_new(export, "primary_peer", json_string(""));
-	/* An export that was removed in the meantime has no sessions. */
-	dst_session__for_each(ctx->dst, json_text(export, "name"), add_writer, export);
+	json_object_set_new(export, "primary_connected", json_boolean(writer));
+	json_object_set_new(export, "primary_peer", json_string(json_text(writer, "peer")));
 }
 
 /* Adds to each export of an array what its superblock says. Reads all of them at once. */
-static void add_copies(const struct context *ctx, json_t *exports)
+static json_t *add_copies(json_t *exports)
 {
 	size_t nr = json_array_size(exports), i;
 	struct probe *probes = calloc(nr + 1, sizeof(*probes));
+	const json_t *export;
 
-	for (i = 0; probes && i < nr; i++) {
-		glance_start(&probes[i], json_text(json_array_get(exports, i), "device"));
+	for (i = 0; probes && (export = json_array_get(exports, i)); i++) {
+		if (is_served(export))
+			served_glance_start(&probes[i], export);
+		else
+			glance_start(&probes[i], json_text(export, "device"));
 		/* Collect the replies so far, so that few processes and pipes exist at once. */
 		children_wait(0);
 	}
 	for (i = 0; probes && i < nr; i++) {
-		add_role(ctx, json_array_get(exports, i), glance_wait(&probes[i]));
+		add_role(json_array_get(exports, i), glance_wait(&probes[i]));
 		child_free(&probes[i].child);
 	}
 	free(probes);
-}
-
-static int append_export(const struct dst_export_info *info, void *arg)
-{
-	return json_array_append_new(arg, export_fields(info)) ? -ENOMEM : 0;
+	return exports;
 }
 
 /* Returns an array of all exports, or of the export @name. Returns NULL after an error. */
 json_t *exports_with_copies(const struct context *ctx, const char *name)
 {
-	json_t *exports = json_array();
-
-	if (dst_export__for_each(ctx->dst, name, append_export, exports)) {
-		json_decref(exports);
-		return NULL;
-	}
-	add_copies(ctx, exports);
-	return exports;
+	return add_copies(all_exports(ctx, name, false));
 }
 
 /*
@@ -108,7 +91,7 @@ json_t *exports_with_copies(const struct context *ctx, const char *name)
  */
 json_t *status_exports(const struct context *ctx, const char *volume)
 {
-	json_t *exports = module_is_loaded() ? exports_with_copies(ctx, NULL) : json_array();
+	json_t *exports = add_copies(all_exports(ctx, NULL, true));
 	size_t i = json_array_size(exports);
 
 	while (volume && i--)

@@ -2,26 +2,12 @@
 /*
  * dstctl export ...
  */
-#include <arpa/inet.h>
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
 #include "cmd/cmd.h"
-
-/* Adds an address to listen on: a URI, or only an IP address. */
-static int add_listen(struct dst_export_spec *spec, const char *address)
-{
-	struct in6_addr unused;
-	char uri[128];
-
-	if (strstr(address, "://"))
-		return dst_export_spec__add_listen(spec, address);
-	snprintf(uri, sizeof(uri),
-		 inet_pton(AF_INET6, address, &unused) == 1 ? "dst://[%s]" : "dst://%s", address);
-	return dst_export_spec__add_listen(spec, uri);
-}
+#include "disk/disk.h"
 
 static int add_lists(const struct context *ctx, struct dst_export_spec *spec)
 {
@@ -30,7 +16,7 @@ static int add_lists(const struct context *ctx, struct dst_export_spec *spec)
 	for (i = 0; i < ctx->nopts; i++) {
 		const struct given *opt = &ctx->opts[i];
 
-		if (!strcmp(opt->def->name, "listen") && add_listen(spec, opt->value))
+		if (!strcmp(opt->def->name, "listen") && dst_export_spec__add_listen(spec, opt->value))
 			return refused(ctx);
 		if (!strcmp(opt->def->name, "allow") && dst_export_spec__allow(spec, opt->value))
 			return refused(ctx);
@@ -71,7 +57,8 @@ static void list_row(struct table *table, const json_t *export)
 	table_cell(table, "%s", size_text(json_number(export, "size"), size));
 	table_cell(table, "%s%s", json_flag(export, "read_only") ? "read-only" : "read-write",
 		   json_flag(export, "shared") ? ",shared" : "");
-	table_cell(table, "%s", json_flag(export, "suspended") ? "suspended" : "offered");
+	table_cell(table, "%s", json_text(export, "target"));
+	table_cell(table, "%s", export_state(export));
 	table_cell(table, "%ju", (uintmax_t)json_number(export, "nr_sessions"));
 	table_cell(table, "%s%s", first ? first : "-", json_array_size(listen) > 1 ? " ..." : "");
 	copy_cells(table, export);
@@ -87,142 +74,150 @@ int export_list(struct context *ctx)
 		return refused(ctx);
 	if (ctx->json)
 		return print_json(exports);
-	table = table_new("NAME", "DEVICE", "SIZE", "MODE", "STATE", "SESSIONS", "LISTEN", "VOLUME",
-			  "COPY", NULL);
+	table = table_new("NAME", "DEVICE", "SIZE", "MODE", "TARGET", "STATE", "SESSIONS", "LISTEN",
+			  "VOLUME", "COPY", NULL);
 	for (i = 0; i < json_array_size(exports); i++)
 		list_row(table, json_array_get(exports, i));
 	json_decref(exports);
 	return print_list(ctx, 0, NULL, table);
 }
 
-static int session_row(const struct dst_session_info *info, void *arg)
+static void print_sessions(const json_t *sessions)
 {
-	char uuid[37];
+	struct table *table = table_new("SESSION", "VOLUME", "ROLE", "CONNECTIONS", "IN FLIGHT",
+					"PEER", "CLIENT", NULL);
+	const json_t *session;
+	size_t i;
 
-	table_cell(arg, "%016jx", (uintmax_t)info->id);
-	table_cell(arg, "%s", info->volume);
-	table_cell(arg, "%s", dst_role__name(info->role));
-	table_cell(arg, "%u", info->connections);
-	table_cell(arg, "%u", info->in_flight);
-	table_cell(arg, "%s%s%s", info->peer_name, *info->peer_name ? " " : "", info->peer);
-	table_cell(arg, "%s", uuid_text(info->client, uuid));
-	return 0;
-}
-
-struct shown {
-	const struct context *ctx;
-	json_t *export;
-};
-
-static int show_text(const struct dst_export_info *info, void *arg)
-{
-	const struct shown *shown = arg;
-	struct table *table;
-	char size[32];
-	uint32_t i;
-	int err;
-
-	print_field("export", "%s", info->name);
-	print_field("device", "%s", info->device);
-	print_field("size", "%s (%ju bytes)", size_text(info->size, size), (uintmax_t)info->size);
-	print_field("block size", "%u", info->block_size);
-	print_field("mode", "%s%s",
-		    info->read_only ? "read-only" : "read-write",
-		    info->shared ? ", shared" : "");
-	print_copy_fields(shown->export);
-	for (i = 0; i < info->nr_listen; i++)
-		print_field("listens on", "%s", info->listen[i]);
-	print_field("TLS", "%s", info->tls ? "required" : "no");
-	for (i = 0; i < info->nr_allow; i++)
-		print_field("allows", "%s", info->allow[i]);
-	print_field("denied", "%ju%s%s", (uintmax_t)info->denied,
-		    info->denied ? ", last " : "", info->last_denied);
-	if (info->suspended)
-		print_field("suspended", "other machines can't use it until it is resumed");
-	print_field("rejected", "%ju", (uintmax_t)info->rejected);
-	print_field("sessions", "%u, at most %u", info->nr_sessions, info->max_sessions);
-	if (!info->nr_sessions)
-		return 0;
-	table = table_new("SESSION", "VOLUME", "ROLE", "CONNECTIONS", "IN FLIGHT", "PEER", "CLIENT",
-			  NULL);
-	err = dst_session__for_each(shown->ctx->dst, info->name, session_row, table);
+	for (i = 0; (session = json_array_get(sessions, i)); i++) {
+		table_cell(table, "%s", json_text(session, "id"));
+		table_cell(table, "%s", json_text(session, "volume"));
+		table_cell(table, "%s", json_text(session, "role"));
+		table_cell(table, "%ju", (uintmax_t)json_number(session, "connections"));
+		table_cell(table, "%ju", (uintmax_t)json_number(session, "in_flight"));
+		table_cell(table, "%s%s%s", json_text(session, "peer_name"),
+			   *json_text(session, "peer_name") ? " " : "", json_text(session, "peer"));
+		table_cell(table, "%s", json_text(session, "client"));
+	}
 	table_print(table);
-	return err;
 }
 
-static int show_json(const struct context *ctx, json_t *export)
+static void print_each(const char *label, const json_t *texts)
 {
-	json_t *sessions = json_array();
-	int err = dst_session__for_each(ctx->dst, ctx->args[0], append_session_json, sessions);
+	size_t i;
 
-	json_object_set_new(export, "sessions", sessions);
-	return err ? err : print_json(json_incref(export));
+	for (i = 0; json_is_string(json_array_get(texts, i)); i++)
+		print_field(label, "%s", json_string_value(json_array_get(texts, i)));
+}
+
+static void print_served_fields(const json_t *export)
+{
+	print_field("target", "dst-serve, process %ju", (uintmax_t)json_number(export, "pid"));
+	if (*json_text(export, "nbd"))
+		print_field("NBD server", "%s", json_text(export, "nbd"));
+	if (json_flag(export, "failed"))
+		print_field("failed", "%s", json_text(export, "error"));
+	if (json_number(export, "lost_caches"))
+		print_field("lost caches", "%ju", (uintmax_t)json_number(export, "lost_caches"));
+}
+
+static void print_export(const json_t *export)
+{
+	uintmax_t bytes = json_number(export, "size"), denied = json_number(export, "denied");
+	char size[32];
+
+	print_field("export", "%s", json_text(export, "name"));
+	print_field("device", "%s", json_text(export, "device"));
+	if (is_served(export))
+		print_served_fields(export);
+	print_field("size", "%s (%ju bytes)", size_text(bytes, size), bytes);
+	print_field("block size", "%ju", (uintmax_t)json_number(export, "block_size"));
+	print_field("mode", "%s%s", json_flag(export, "read_only") ? "read-only" : "read-write",
+		    json_flag(export, "shared") ? ", shared" : "");
+	print_copy_fields(export);
+	print_each("listens on", json_object_get(export, "listen"));
+	print_field("TLS", "%s", json_flag(export, "tls") ? "required" : "no");
+	print_each("allows", json_object_get(export, "allow"));
+	print_field("denied", "%ju%s%s", denied, denied ? ", last " : "",
+		    json_text(export, "last_denied"));
+	if (json_flag(export, "suspended"))
+		print_field("suspended", "other machines can't use it until it is resumed");
+	print_field("rejected", "%ju", (uintmax_t)json_number(export, "rejected"));
+	print_field("sessions", "%ju, at most %ju", (uintmax_t)json_number(export, "nr_sessions"),
+		    (uintmax_t)json_number(export, "max_sessions"));
+	if (json_array_size(json_object_get(export, "sessions")))
+		print_sessions(json_object_get(export, "sessions"));
 }
 
 int export_show(struct context *ctx)
 {
 	json_t *exports = exports_with_copies(ctx, ctx->args[0]);
-	struct shown shown = { ctx, json_array_get(exports, 0) };
-	int err = -ENOENT;
+	json_t *export = json_array_get(exports, 0);
+	int status = export ? 0 : refused(ctx);
 
-	if (shown.export && ctx->json)
-		err = show_json(ctx, shown.export);
-	else if (shown.export)
-		err = dst_export__for_each(ctx->dst, ctx->args[0], show_text, &shown);
+	if (export && ctx->json)
+		status = print_json(json_incref(export));
+	else if (export)
+		print_export(export);
 	json_decref(exports);
-	return err ? refused(ctx) : 0;
+	return status;
 }
 
-static int get_sessions(const struct dst_export_info *info, void *arg)
-{
-	*(unsigned int *)arg = info->nr_sessions;
-	return 0;
-}
-
-/* Sets the number of sessions. One whose volume was just stopped is about to end. */
-static int wait_for_sessions(struct context *ctx, unsigned int *sessions)
+/* Returns true if sessions stay. One whose volume was just stopped is about to end. */
+static bool stays_in_use(const struct context *ctx)
 {
 	const struct timespec pause = { .tv_nsec = 50 * 1000 * 1000 };
-	int i, err;
+	bool used = true;
+	int i;
 
-	for (i = 0; i < 20; i++) {
-		err = dst_export__for_each(ctx->dst, ctx->args[0], get_sessions, sessions);
-		if (err || !*sessions)
-			return err;
-		nanosleep(&pause, NULL);
+	for (i = 0; used && i < 20; i++) {
+		json_t *exports = all_exports(ctx, ctx->args[0], true);
+
+		used = json_number(json_array_get(exports, 0), "nr_sessions");
+		json_decref(exports);
+		if (used)
+			nanosleep(&pause, NULL);
 	}
-	return 0;
+	return used;
+}
+
+/* Gives a command to the target that has the export. @done is the key of the result in JSON. */
+static int change(struct context *ctx, int (*in_kernel)(struct dst_handle *, const char *),
+		  const char *done)
+{
+	const char *name = ctx->args[0];
+	json_t *served;
+	int status = find_served(ctx, name, &served);
+
+	if (served)
+		status = served_change(served, ctx->command->verb);
+	else if (!status && in_kernel(ctx->dst, name))
+		status = refused(ctx);
+	json_decref(served);
+	return !status && ctx->json ? print_json(json_pack("{s:s}", done, name)) : status;
 }
 
 int export_remove(struct context *ctx)
 {
+	bool used = !option(ctx, "force") && stays_in_use(ctx);
 	const char *name = ctx->args[0];
-	unsigned int sessions = 0;
 
-	if (!option(ctx, "force") && wait_for_sessions(ctx, &sessions))
-		return refused(ctx);
 	if (check_last_copy(ctx, name))
 		return EXIT_REFUSED;
-	if (sessions)
+	if (used)
 		return refuse("export %s is in use: stop the volumes that %s lists, or use --force",
 			      name, "'dstctl export show'");
-	if (dst_export__remove(ctx->dst, name))
-		return refused(ctx);
-	return ctx->json ? print_json(json_pack("{s:s}", "removed", name)) : 0;
+	return change(ctx, dst_export__remove, "removed");
 }
 
 int export_suspend(struct context *ctx)
 {
 	if (check_last_copy(ctx, ctx->args[0]))
 		return EXIT_REFUSED;
-	if (dst_export__suspend(ctx->dst, ctx->args[0]))
-		return refused(ctx);
-	return ctx->json ? print_json(json_pack("{s:s}", "suspended", ctx->args[0])) : 0;
+	return change(ctx, dst_export__suspend, "suspended");
 }
 
 int export_resume(struct context *ctx)
 {
-	if (dst_export__resume(ctx->dst, ctx->args[0]))
-		return refused(ctx);
-	return ctx->json ? print_json(json_pack("{s:s}", "resumed", ctx->args[0])) : 0;
+	return change(ctx, dst_export__resume, "resumed");
 }

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl key ...: pre-shared keys for TLS. Each is a file in /etc/dst/keys with 64 hexadecimal
- * digits. kmod/net/tlshd.c says how they are stored in the kernel's keyring.
+ * dstctl key ...: pre-shared keys for TLS. kmod/net/tlshd.c says how they are stored in the
+ * kernel's keyring.
  */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <keyutils.h>
@@ -14,21 +13,8 @@
 #include <unistd.h>
 
 #include "cmd/cmd.h"
+#include "common/key_file.h"
 #include "disk/disk.h"
-#include "lib/name.h"
-
-#define KEY_FOLDER	"/etc/dst/keys"
-#define KEY_BYTES	32
-
-static bool is_key_name(const char *name)
-{
-	return *name != '.' && dstb_name_len(name, DST_KEY_NAME_MAX + 1);
-}
-
-static int is_key_entry(const struct dirent *entry)
-{
-	return is_key_name(entry->d_name);
-}
 
 /* Not find_key_by_type_and_desc(): any user can make a keyring that this function would match. */
 static key_serial_t find_keyring(void)
@@ -68,28 +54,6 @@ static key_serial_t open_keyring(void)
 	return ring < 0 || keyctl_link(ring, KEY_SPEC_PROCESS_KEYRING) ? -1 : ring;
 }
 
-static int read_key(const char *name, uint8_t key[KEY_BYTES])
-{
-	char path[PATH_MAX], text[2 * KEY_BYTES + 2] = "";
-	struct stat st;
-	FILE *file;
-	bool valid;
-	int i;
-
-	snprintf(path, sizeof(path), KEY_FOLDER "/%s", name);
-	if (!stat(path, &st) && st.st_mode & 077)
-		return refuse("other users have access to the key %s: run 'chmod 600' on it", path);
-	file = fopen(path, "re");
-	if (!file)
-		return refuse("can't read %s: %s", path, strerror(errno));
-	valid = fgets(text, sizeof(text), file) &&
-		strspn(text, "0123456789abcdefABCDEF") == 2 * KEY_BYTES;
-	fclose(file);
-	for (i = 0; valid && i < KEY_BYTES; i++)
-		valid = sscanf(text + 2 * i, "%2hhx", &key[i]) == 1;
-	return valid ? 0 : refuse("%s is not a key: it must have 64 hexadecimal digits", path);
-}
-
 /* A key that has changed is revoked, so the target ends the connections that use it. */
 static bool put_key(key_serial_t ring, const char *type, const char *name, const uint8_t *key)
 {
@@ -123,9 +87,10 @@ static int drop_if_removed(key_serial_t ring, key_serial_t key, char *about, int
 static int load_key(key_serial_t ring, const char *name, json_t *loaded)
 {
 	uint8_t key[KEY_BYTES] = { 0 };
+	char error[512];
 
-	if (read_key(name, key))
-		return EXIT_REFUSED;
+	if (!read_key(KEY_FOLDER, name, key, error, sizeof(error)))
+		return refuse("%s", error);
 	if (!put_key(ring, "psk", name, key) || !put_key(ring, "user", name, key))
 		return refuse("can't load the key %s: %s", name, strerror(errno));
 	json_array_append_new(loaded,
@@ -150,8 +115,8 @@ int load_keys(json_t *loaded)
 	if (ring < 0)
 		return refuse("can't use the keyring of the module nvme-keyring: %s",
 			      strerror(errno));
-	nr = scandir(KEY_FOLDER, &entries, is_key_entry, alphasort);
-	if (nr < 0 && errno != ENOENT)
+	nr = scan_keys(KEY_FOLDER, &entries);
+	if (nr < 0)
 		return refuse("can't read %s: %s", KEY_FOLDER, strerror(errno));
 	for (i = 0; i < nr; i++) {
 		status |= load_key(ring, entries[i]->d_name, loaded);

@@ -86,6 +86,8 @@ static const struct metric node_metrics[] = {
 
 static const struct metric export_metrics[] = {
 	METRIC("suspended", "suspended", "1 if it is suspended"),
+	METRIC("failed", "failed", "1 if dst-serve can't open its disk, or can't listen"),
+	METRIC("lost_caches_total", "lost_caches", "How often a flush has failed at dst-serve"),
 	METRIC("size_bytes", "size", "Its size"),
 	METRIC("sessions", "nr_sessions", "Volumes that use it"),
 	METRIC("denied_connections_total", "denied",
@@ -186,6 +188,19 @@ static void print_volume_info(FILE *out, const json_t *volumes)
 	}
 }
 
+/* Each dst-serve chooses its own names. Prometheus refuses a file with a series twice. */
+static void drop_repeated_names(json_t *exports)
+{
+	size_t i = json_array_size(exports);
+	const json_t *export;
+
+	while (i--) {
+		export = json_array_get(exports, i);
+		if (json_find(exports, "name", json_text(export, "name")) != export)
+			json_array_remove(exports, i);
+	}
+}
+
 static void print_export_info(FILE *out, const json_t *exports)
 {
 	const json_t *export;
@@ -224,6 +239,7 @@ static int print_metrics(const struct context *ctx, FILE *out)
 		print_volume_info(out, volumes);
 		print_families(out, "volume", volume_metrics, volumes);
 		print_families(out, "node", node_metrics, nodes);
+		drop_repeated_names(exports);
 		print_export_info(out, exports);
 		print_families(out, "export", export_metrics, exports);
 	}

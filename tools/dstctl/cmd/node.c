@@ -96,6 +96,16 @@ int node_resume(struct context *ctx)
 	return done(ctx, "resumed", index);
 }
 
+static int find_witness(const struct dst_node_info *info, void *index)
+{
+	return info->index == *(uint32_t *)index && info->witness;
+}
+
+static bool is_witness(const struct context *ctx, uint32_t index)
+{
+	return dst_node__for_each(ctx->dst, ctx->args[0], find_witness, &index) > 0;
+}
+
 int node_replace(struct context *ctx)
 {
 	uint32_t index;
@@ -104,6 +114,8 @@ int node_replace(struct context *ctx)
 	DST_OPTS(dst_node_replace_opts, opts, .overwrite = option(ctx, "overwrite"));
 	if (!take_index(ctx, &index))
 		return EXIT_USAGE;
+	if (!is_witness(ctx, index) && check_not_served_here(ctx, ctx->args[2]))
+		return EXIT_REFUSED;
 	opts.same_disk = !opts.overwrite && is_own_disk(ctx, ctx->args[0], index, ctx->args[2]);
 	if (!opts.overwrite && !opts.same_disk && check_blank(ctx->args[2]))
 		return EXIT_REFUSED;
@@ -119,6 +131,8 @@ int node_add(struct context *ctx)
 
 	DST_OPTS(dst_node_add_opts, opts, .overwrite = option(ctx, "overwrite"),
 		 .witness = option(ctx, "witness"));
+	if (!opts.witness && check_not_served_here(ctx, ctx->args[1]))
+		return EXIT_REFUSED;
 	if (!opts.overwrite && check_blank(ctx->args[1]))
 		return EXIT_REFUSED;
 	if (dst_node__add(ctx->dst, ctx->args[0], ctx->args[1], &opts, &index))

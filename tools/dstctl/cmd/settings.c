@@ -227,10 +227,17 @@ int export_set(struct context *ctx)
 {
 	DST_OPTS(dst_export_settings, settings, .force = option(ctx, "force"));
 	const char **allow = option_values(ctx, "allow", &settings.nr_allow), *name = ctx->args[0];
-	int err;
+	json_t *served;
+	int err = find_served(ctx, name, &served);
 
-	if (!allow)
-		return refuse("out of memory");
+	if (served)
+		err = refuse("export %s belongs to dst-serve. Change its --config file, and %s", name,
+			     "reload it: systemctl reload dst-serve");
+	json_decref(served);
+	if (err || !allow) {
+		free(allow);
+		return err ? err : refuse("out of memory");
+	}
 	settings.allow = allow;
 	finish_first();
 	err = dst_export__set(ctx->dst, name, &settings);

@@ -41,11 +41,14 @@ static json_t *collect(const struct context *ctx, json_t **exports)
 	return name && json_array_size(*exports) ? json_array() : full_status(ctx, name);
 }
 
-static int exit_status(const json_t *volumes)
+static int exit_status(const json_t *volumes, const json_t *exports)
 {
 	enum health worst = HEALTHY;
 	size_t i;
 
+	for (i = 0; i < json_array_size(exports); i++)
+		if (json_flag(json_array_get(exports, i), "failed"))
+			worst = DEGRADED;
 	for (i = 0; i < json_array_size(volumes); i++)
 		if (health_of(json_array_get(volumes, i)) > worst)
 			worst = health_of(json_array_get(volumes, i));
@@ -60,7 +63,7 @@ static char *render_status(const struct context *ctx, int *status)
 	size_t len;
 	FILE *out = volumes ? open_memstream(&text, &len) : NULL;
 
-	*status = out ? exit_status(volumes) : refused(ctx);
+	*status = out ? exit_status(volumes, exports) : refused(ctx);
 	if (out && ctx->json) {
 		add_exported_volumes(volumes, exports);
 		json_dumpf(volumes, out, option(ctx, "watch") ? JSON_COMPACT : JSON_INDENT(2));

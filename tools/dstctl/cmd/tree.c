@@ -57,20 +57,19 @@ static json_t *volume_under(const json_t *volumes, const char *device)
 	return NULL;
 }
 
-static int tree_export(const struct dst_export_info *info, void *arg)
+/* Takes @exports. */
+static void add_exports(struct tree *tree, json_t *exports)
 {
-	struct tree *tree = arg;
-	json_t *export = export_fields(info), *sessions = json_array();
-	json_t *volume = volume_under(tree->volumes, info->device);
-	int err =
-		dst_session__for_each(tree->ctx->dst, info->name, append_session_json, sessions);
+	json_t *export, *volume;
+	size_t i;
 
-	if (err)
-		return skip_if_gone(err, export, sessions);
-	json_object_set_new(export, "sessions", sessions);
-	json_array_append_new(volume ? json_object_get(volume, "exports") : tree->exports,
-			      export);
-	return 0;
+	for (i = 0; (export = json_array_get(exports, i)); i++) {
+		volume = json_is(export, "target", "kernel") ?
+			 volume_under(tree->volumes, json_text(export, "device")) : NULL;
+		json_array_append(volume ? json_object_get(volume, "exports") : tree->exports,
+				  export);
+	}
+	json_decref(exports);
 }
 
 static const char *branch_of(bool last)
@@ -128,13 +127,16 @@ int show_tree(struct context *ctx)
 {
 	struct tree tree = { .ctx = ctx, .volumes = json_array(), .exports = json_array() };
 	json_t *all = json_pack("{s:o, s:o}", "volumes", tree.volumes, "exports", tree.exports);
+	json_t *exports = all_exports(ctx, NULL, false);
 	size_t i;
 
-	if (dst_volume__for_each(ctx->dst, NULL, tree_volume, &tree) ||
-	    dst_export__for_each(ctx->dst, NULL, tree_export, &tree)) {
+	if (!exports ||
+	    (module_is_loaded() && dst_volume__for_each(ctx->dst, NULL, tree_volume, &tree))) {
+		json_decref(exports);
 		json_decref(all);
 		return refused(ctx);
 	}
+	add_exports(&tree, exports);
 	if (ctx->json)
 		return print_json(all);
 	for (i = 0; i < json_array_size(tree.volumes); i++)

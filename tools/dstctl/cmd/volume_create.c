@@ -36,7 +36,8 @@ static int add_node(const struct context *ctx, struct dst_volume_spec *spec, con
 		    bool witness)
 {
 	DST_OPTS(dst_node_opts, opts, .witness = witness);
-	if (check_not_exported(ctx, where))
+	if (check_not_exported(ctx, where) ||
+	    (!witness && !option(ctx, "read-only") && check_not_served_here(ctx, where)))
 		return EXIT_REFUSED;
 	if (!option(ctx, "raw") && !option(ctx, "overwrite") && check_blank(where))
 		return EXIT_REFUSED;

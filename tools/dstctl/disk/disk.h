@@ -93,6 +93,12 @@ struct glance {
 void glance_start(struct probe *probe, const char *path);
 const struct glance *glance_wait(struct probe *probe);
 
+/* served.c */
+json_t *served_exports(const char *name);
+bool is_served(const json_t *export);
+int served_change(const json_t *export, const char *verb);
+void served_glance_start(struct probe *probe, const json_t *export);
+
 /**
  * struct survey - the block devices of this machine, which are all read at once
  * @nr:		number of devices

@@ -54,6 +54,13 @@ static const char *writer_text(const json_t *export, char buf[static 2 * MESSAGE
 	return buf;
 }
 
+const char *export_state(const json_t *export)
+{
+	if (json_flag(export, "failed"))
+		return "failed";
+	return json_flag(export, "suspended") ? "suspended" : "offered";
+}
+
 /* Adds the cells VOLUME and COPY to a table. */
 void copy_cells(struct table *table, const json_t *export)
 {
@@ -85,9 +92,15 @@ void print_export_status(FILE *out, const json_t *export, int columns)
 	uintmax_t sessions = json_number(export, "nr_sessions");
 	char text[3 * MESSAGE_SIZE], writer[2 * MESSAGE_SIZE];
 
-	fprintf(out, "export %s: %s, %ju %s\n", json_text(export, "name"),
-		json_flag(export, "suspended") ? "suspended" : "offered", sessions,
-		sessions == 1 ? "session" : "sessions");
+	fprintf(out, "export %s%s: %s, %ju %s\n", json_text(export, "name"),
+		json_is(export, "target", "dst-serve") ? " (dst-serve)" : "", export_state(export),
+		sessions, sessions == 1 ? "session" : "sessions");
+	if (json_flag(export, "failed"))
+		print_wrapped(out, json_text(export, "error"), columns);
+	snprintf(text, sizeof(text), "failed flushes: %ju. Check its disk, and the free space there",
+		 (uintmax_t)json_number(export, "lost_caches"));
+	if (json_number(export, "lost_caches"))
+		print_wrapped(out, text, columns);
 	if (!json_flag(export, "answers"))
 		print_wrapped(out, "its disk does not answer", columns);
 	if (*json_text(export, "volume")) {

@@ -27,6 +27,7 @@ enum copy_state { COPY_IN_SYNC, COPY_SYNCING, COPY_OUTDATED, COPY_WITNESS };
 
 const char *copy_state_name(uint32_t state);
 const char *primary_text(const json_t *export, char buf[static MESSAGE_SIZE]);
+const char *export_state(const json_t *export);
 void copy_cells(struct table *table, const json_t *export);
 void print_copy_fields(const json_t *export);
 void print_export_status(FILE *out, const json_t *export, int columns);

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: LGPL-2.1 OR BSD-2-Clause
+/*
+ * Errors, and the check of names.
+ */
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "parse.h"
+
+int dsti_error(struct dst_handle *handle, int err, const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	vsnprintf(handle->error, sizeof(handle->error), format, args);
+	va_end(args);
+	handle->err = -err;
+	return err;
+}
+
+int dsti_check_name(struct dst_handle *handle, const char *what, const char *name, size_t max)
+{
+	static const char allowed[] =
+		"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-";
+	size_t len = strlen(name);
+
+	if (!len)
+		return dsti_error(handle, -EINVAL, "the name of the %s is empty", what);
+	if (len > max)
+		return dsti_error(handle, -ENAMETOOLONG,
+				  "the name of the %s, '%s', is longer than %zu characters", what,
+				  name, max);
+	if (strspn(name, allowed) != len)
+		return dsti_error(handle, -EINVAL,
+				  "the name of the %s, '%s', may consist of [A-Za-z0-9_.-] only",
+				  what, name);
+	if (!strcmp(name, ".") || !strcmp(name, ".."))
+		return dsti_error(handle, -EINVAL, "the name of the %s can't be '%s'", what, name);
+	return 0;
+}

@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Commands: from their header to a thread, and from there to their reply.
+ *
+ * A command has its tag and its memory until the socket has taken the reply. So a peer that does
+ * not read can't make a connection use more than its window.
+ */
+#include <blake2.h>
+#include <stdlib.h>
+
+#include "serve.h"
+
+static struct command *to_command(struct job *job)
+{
+	return container_of(job, struct command, job);
+}
+
+static bool has_data(const struct dstb_wire_msg *msg)
+{
+	return msg->op == DST_WIRE_READ || msg->op == DST_WIRE_WRITE || msg->op == DST_WIRE_DIGEST;
+}
+
+static u32 window_of(const struct dstb_wire_msg *msg)
+{
+	return has_data(msg) ? dstb_wire_window(msg->length) : 0;
+}
+
+/* Returns the bytes of the payload of a successful reply. */
+static u32 reply_bytes(const struct dstb_wire_msg *msg)
+{
+	if (msg->op == DST_WIRE_DIGEST)
+		return DST_WIRE_DIGEST_BYTES;
+	return msg->op == DST_WIRE_READ ? msg->length : 0;
+}
+
+/* ---- in a thread. The connection, its session and its export last until done() ---- */
+
+static void run(struct job *job, u32 thread)
+{
+	struct command *cmd = to_command(job);
+	struct session *sess = cmd->conn->session;
+	bool checksums = dstb_wire_has_data_digest(&sess->grant.limits);
+	const struct dstb_wire_msg *msg = &cmd->msg;
+	u8 digest[DST_WIRE_DIGEST_BYTES];
+
+	if (checksums && msg->op == DST_WIRE_WRITE &&
+	    dstb_wire_crc(0, cmd->data, msg->length) != msg->payload_crc)
+		cmd->status = DST_WIRE_EBADCRC;
+	/* A reader has nothing to flush. */
+	else if (msg->op != DST_WIRE_FLUSH || !sess->grant.limits.read_only)
+		cmd->status = store_execute(&sess->export->store, msg, cmd->data, thread);
+	if (cmd->status)
+		return;
+	if (msg->op == DST_WIRE_DIGEST) {
+		blake2s(digest, cmd->data, NULL, sizeof(digest), msg->length, 0);
+		memcpy(cmd->data, digest, sizeof(digest));
+	}
+	if (checksums)
+		cmd->crc = dstb_wire_crc(0, cmd->data, reply_bytes(msg));
+}
+
+static bool read_quickly(struct job *job, u32 thread)
+{
+	struct command *cmd = to_command(job);
+
+	return file_read_cached(&cmd->conn->session->export->store, &cmd->msg, cmd->data, thread);
+}
+
+static bool write_quickly(struct job *job, u32 thread)
+{
+	run(job, thread);
+	return true;
+}
+
+/* ---- in the main thread ---- */
+
+static void release(struct message *reply)
+{
+	struct command *cmd = container_of(reply, struct command, reply);
+
+	cmd->conn->window -= window_of(&cmd->msg);
+	free(cmd->data);
+	cmd->data = NULL;
+	cmd->conn = NULL;
+}
+
+static void report_error(const struct command *cmd)
+{
+	const struct session *sess = cmd->conn->session;
+	struct export *exp = sess->export;
+
+	/* The store may have lost its cache. */
+	loop_changed();
+	if (cmd->status == DST_WIRE_ENOTSUPP || !rate_allows(&exp->log, 60, 60 * HZ))
+		return;
+	say("export %s: a command of %s for sector %ju has failed: %s", exp->spec.config.name,
+	    sess->address, (uintmax_t)cmd->msg.sector,
+	    cmd->status == DST_WIRE_EBADCRC ? "wrong data digest" :
+	    cmd->status == DST_WIRE_ENOSPC ? "no space is left" : "I/O error");
+}
+
+static void done(struct job *job)
+{
+	struct command *cmd = to_command(job);
+	struct conn *conn = cmd->conn;
+	struct dstb_wire_msg reply = {
+		.op = cmd->msg.op,
+		.flags = DST_WIRE_F_REPLY,
+		.tag = cmd->msg.tag,
+		.status = cmd->status,
+		.length = cmd->status ? 0 : reply_bytes(&cmd->msg),
+		.payload_crc = cmd->crc,
+		.epoch = cmd->msg.epoch,
+	};
+
+	conn->running--;
+	if (cmd->status)
+		report_error(cmd);
+	if (conn->watch.fd < 0 || conn->session->export->step != STEP_SERVING) {
+		conn->session->export->busy_at = jiffies;
+		loop_changed();
+	}
+	cmd->reply.payload = cmd->data;
+	cmd->reply.sent = release;
+	conn_queue(conn, &cmd->reply, &reply);
+}
+
+/* Takes the tag and the memory for the validated header that has just arrived. */
+void command_begin(struct conn *conn)
+{
+	const struct dstb_wire_msg *msg = &conn->input.msg;
+	struct command *cmd = &conn->commands[msg->tag];
+
+	if (cmd->conn) {
+		conn_violation(conn, "tag in use");
+		return;
+	}
+	if (conn->window + window_of(msg) > conn->session->grant.window) {
+		conn_violation(conn, "window exceeded");
+		return;
+	}
+	*cmd = (struct command) { .conn = conn, .msg = *msg };
+	conn->window += window_of(msg);
+	if (has_data(msg))
+		cmd->data = malloc(msg->length);
+	if (has_data(msg) && !cmd->data)
+		conn_fail(conn, "out of memory");
+	conn->input.into = cmd->data;
+}
+
+/* Returns true if a write only copies to the page cache. A part of a page must be read first. */
+static bool is_plain_write(const struct dstb_wire_msg *msg)
+{
+	return msg->op == DST_WIRE_WRITE && !command_syncs(msg) &&
+	       !((msg->sector << 9 | msg->length) % DST_WIRE_UNIT);
+}
+
+/* Queues the command that has just arrived completely. */
+void command_submit(struct conn *conn)
+{
+	struct command *cmd = &conn->commands[conn->input.msg.tag];
+	const struct dstb_grant *grant = &conn->session->grant;
+	enum lane lane = grant->held.role == DST_WIRE_READER ? LANE_READERS : LANE_OTHER;
+	bool checksums = dstb_wire_has_data_digest(&grant->limits);
+
+	cmd->job = (struct job) { .bytes = window_of(&cmd->msg), .run = run, .done = done };
+	if (!checksums && cmd->msg.op == DST_WIRE_READ)
+		cmd->job.quick = read_quickly;
+	if (!checksums && is_plain_write(&cmd->msg)) {
+		cmd->job.quick = write_quickly;
+		lane = LANE_WRITES;
+	}
+	conn->running++;
+	workers_add(conn->session->export->workers, lane, &cmd->job);
+}
+
+/* The connection is closed, and no thread has a command of it. */
+void commands_free(struct conn *conn)
+{
+	u32 tag;
+
+	for (tag = 0; conn->session && tag < DSTB_TARGET_DEPTH; tag++)
+		free(conn->commands[tag].data);
+	free(conn->commands);
+}

@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Files and block devices, through the page cache.
+ *
+ * If the kernel can't write a cached page, it drops the new data. It reports that once for each
+ * open file, to the next sync. If two threads shared an open file, one of them could get the error,
+ * and the other one could acknowledge a flush. So each thread has its own.
+ */
+#include <fcntl.h>
+#include <libgen.h>
+#include <linux/fs.h>
+#include <sys/file.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include "arbiter/arbiter.h"
+#include "store.h"
+
+#define LOCK_TRIES	20	/* one every 100 ms: a process that was killed may still be ending */
+
+static bool open_failed(const struct store_config *config, int err, char *error)
+{
+	if (err == EBUSY || err == EWOULDBLOCK)
+		return fail(error, "%s is busy: stop what uses it", config->path);
+	if (err == EROFS)
+		return fail(error, "%s is read-only: export it --read-only", config->path);
+	if (err == ENOENT && !config->create)
+		return fail(error, "%s does not exist. --create SIZE makes a file", config->path);
+	return fail(error, "can't open %s: %s", config->path, strerror(err));
+}
+
+/*
+ * flock() and O_EXCL last until the last write of a killed process has ended (R6). A lock of
+ * fcntl() does not. Returns the file, or -1 with errno.
+ */
+static int open_locked(const struct store_config *config, bool is_block)
+{
+	int flags = O_CLOEXEC | O_NOCTTY | (config->read_only ? O_RDONLY : O_RDWR), fd, err;
+
+	if (is_block)
+		return open(config->path, flags | (config->read_only ? 0 : O_EXCL));
+	fd = open(config->path, flags | (config->create ? O_CREAT : 0), 0600);
+	if (fd < 0 || !flock(fd, LOCK_NB | (config->read_only ? LOCK_SH : LOCK_EX)))
+		return fd;
+	err = errno;
+	close(fd);
+	errno = err;
+	return -1;
+}
+
+/* A flush does not cover the name of a file. It may be new, whoever has made it. */
+static int sync_folder(const char *path)
+{
+	char copy[sizeof(((struct store_config *)NULL)->path)];
+	int fd, err;
+
+	strscpy(copy, path, sizeof(copy));
+	fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (fd < 0)
+		return errno == EACCES ? 0 : -1;
+	err = fsync(fd) && errno != EINVAL;
+	close(fd);
+	return err;
+}
+
+static bool open_first(struct store *store, struct stat *st, char *error)
+{
+	const struct store_config *config = store->config;
+	bool exists = !stat(config->path, st);
+	int tries = LOCK_TRIES, fd;
+
+	store->is_block = exists && S_ISBLK(st->st_mode);
+	if (exists && !store->is_block && !S_ISREG(st->st_mode))
+		return fail(error, "%s is neither a file nor a block device", config->path);
+	if (!exists && config->create && str_has_prefix(config->path, "/dev/") &&
+	    !str_has_prefix(config->path, "/dev/shm/"))
+		return fail(error, "%s does not exist, and --create makes no devices", config->path);
+	while ((fd = open_locked(config, store->is_block)) < 0 &&
+	       (errno == EBUSY || errno == EWOULDBLOCK) && --tries)
+		usleep(100 * 1000);
+	store->fds[0] = fd;
+	if (fd < 0 || fstat(fd, st))
+		return open_failed(config, errno, error);
+	if (store->is_block || config->read_only)
+		return true;
+	/* A file that exists keeps its size. An empty one is from a start that was killed. */
+	if (config->create && !st->st_size && (ftruncate(fd, (off_t)config->create) || fsync(fd)))
+		return fail(error, "can't create %s: %s", config->path, strerror(errno));
+	if (sync_folder(config->path))
+		return fail(error, "can't sync the folder of %s: %s", config->path, strerror(errno));
+	return true;
+}
+
+static bool read_limits(struct store *store, char *error)
+{
+	int logical = 512, read_only = 0, fd = store->fds[0];
+	unsigned int physical = DST_WIRE_UNIT;
+	struct dstb_wire_limits *lim = &store->limits;
+
+	if (store->is_block && (ioctl(fd, BLKSSZGET, &logical) || ioctl(fd, BLKPBSZGET, &physical) ||
+				ioctl(fd, BLKROGET, &read_only)))
+		return open_failed(store->config, errno, error);
+	if (read_only && !lim->read_only)
+		return open_failed(store->config, EROFS, error);
+	if (logical > (int)DST_WIRE_UNIT)
+		return fail(error, "%s has blocks of %d bytes, at most %u can be exported",
+			    store->config->path, logical, DST_WIRE_UNIT);
+	lim->block_size = (u32)logical;
+	lim->size = file_sectors(store) & ~(u64)((lim->block_size >> 9) - 1);
+	/* Only an attempt shows whether these work. The initiator accepts ENOTSUPP. */
+	lim->max_discard = DSTB_TARGET_RANGE;
+	lim->max_write_zeroes = DSTB_TARGET_RANGE;
+	store->physical_block_size = physical;
+	return true;
+}
+
+/* Locks and opens the file. The caller calls file_close(), also after an error. */
+bool file_open(struct store *store, char *error)
+{
+	const struct store_config *config = store->config;
+	struct stat first, st;
+	int i;
+
+	for (i = 0; i < NR_THREADS; i++)
+		store->fds[i] = -1;
+	if (!open_first(store, &first, error))
+		return false;
+	/*
+	 * After an error of an earlier user, the cache may have data that the disk lacks. That error
+	 * does not count here: the export has a new instance anyway.
+	 */
+	fdatasync(store->fds[0]);
+	posix_fadvise(store->fds[0], 0, 0, POSIX_FADV_DONTNEED);
+	for (i = 1; i < NR_THREADS && !*config->nbd; i++) {
+		store->fds[i] = open(config->path,
+				     O_CLOEXEC | (config->read_only ? O_RDONLY : O_RDWR));
+		if (store->fds[i] < 0 || fstat(store->fds[i], &st))
+			return open_failed(config, errno, error);
+		if (st.st_dev != first.st_dev || st.st_ino != first.st_ino)
+			return fail(error, "%s was replaced while it was opened", config->path);
+	}
+	return *config->nbd || read_limits(store, error);
+}
+
+void file_close(struct store *store)
+{
+	int i = NR_THREADS;
+
+	while (i--)
+		if (store->fds[i] >= 0)
+			close(store->fds[i]);
+}
+
+/* Returns the size that the file has now. This reads nothing from a local disk. */
+u64 file_sectors(const struct store *store)
+{
+	off_t bytes = lseek(store->fds[0], 0, SEEK_END);
+
+	return bytes < 0 ? 0 : (u64)bytes >> 9;
+}
+
+/*
+ * A read may have got old data, in place of a page that the kernel could not write. This asks for
+ * such an error. Its range is behind the end of any file, so it does not wait.
+ */
+static int check_cache(struct store *store, int fd)
+{
+	if (!store->limits.read_only &&
+	    sync_file_range(fd, 1LL << 62, 1, SYNC_FILE_RANGE_WAIT_BEFORE) &&
+	    (errno == EIO || errno == ENOSPC))
+		store->lost = errno;
+	return store->lost;
+}
+
+/* Returns true if it has read all data from the cache. Otherwise call file_execute(). */
+bool file_read_cached(struct store *store, const struct dstb_wire_msg *msg, void *data, u32 thread)
+{
+	struct iovec vec = { data, msg->length };
+	int fd = store->fds[thread];
+
+	return !store->nbd &&
+	       preadv2(fd, &vec, 1, (off_t)(msg->sector << 9), RWF_NOWAIT) == (ssize_t)msg->length &&
+	       !check_cache(store, fd);
+}
+
+static int transfer(int fd, const struct dstb_wire_msg *msg, void *data)
+{
+	struct iovec vec = { data, msg->length };
+	off_t at = (off_t)(msg->sector << 9);
+	ssize_t done;
+
+	while (vec.iov_len) {
+		/* Unlike fdatasync(), RWF_DSYNC does not wait for the other dirty pages. */
+		if (msg->op == DST_WIRE_WRITE)
+			done = pwritev2(fd, &vec, 1, at, command_syncs(msg) ? RWF_DSYNC : 0);
+		else
+			done = pread(fd, vec.iov_base, vec.iov_len, at);
+		if (done < 0 && errno == EINTR)
+			continue;
+		if (done <= 0)
+			return done ? errno : EIO;
+		vec = (struct iovec) { (char *)vec.iov_base + done, vec.iov_len - (size_t)done };
+		at += done;
+	}
+	return 0;
+}
+
+/* A block device allows these only to the open file that has O_EXCL. */
+static int change_range(const struct store *store, const struct dstb_wire_msg *msg)
+{
+	u64 range[] = { msg->sector << 9, command_bytes(msg) };
+	int fd = store->fds[0], err = EOPNOTSUPP;
+	off_t at = (off_t)range[0], len = (off_t)range[1];
+
+	if (msg->op == DST_WIRE_DISCARD && store->is_block)
+		return ioctl(fd, BLKDISCARD, range) ? errno : 0;
+	if (!(msg->flags & DST_WIRE_F_NOUNMAP))
+		err = fallocate(fd, FALLOC_FL_KEEP_SIZE | FALLOC_FL_PUNCH_HOLE, at, len) ? errno : 0;
+	if (err == EOPNOTSUPP && msg->op == DST_WIRE_WRITE_ZEROES)
+		err = fallocate(fd, FALLOC_FL_KEEP_SIZE | FALLOC_FL_ZERO_RANGE, at, len) ? errno : 0;
+	return err;
+}
+
+/* Returns 0 or a positive errno. Sets store->lost if earlier writes may be lost. */
+int file_execute(struct store *store, const struct dstb_wire_msg *msg, void *data, u32 thread)
+{
+	int fd = store->fds[thread], err;
+
+	switch (msg->op) {
+	case DST_WIRE_READ:
+	case DST_WIRE_DIGEST:
+		return transfer(fd, msg, data) ?: check_cache(store, fd);
+	case DST_WIRE_WRITE:
+		err = transfer(fd, msg, data);
+		break;
+	case DST_WIRE_FLUSH:
+		err = fdatasync(fd) ? errno : 0;
+		break;
+	default:
+		return change_range(store, msg);
+	}
+	/* The error of a sync may be about any page, and the next sync would succeed. */
+	if (err && command_syncs(msg))
+		store->lost = err;
+	return err;
+}

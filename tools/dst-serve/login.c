@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The handshake of a connection: STARTTLS, HELLO and their answers.
+ */
+#include <stdlib.h>
+
+#include "serve.h"
+
+static void enter(struct conn *conn, enum dstb_tconn_state state)
+{
+	conn->login.state = state;
+	conn->since = jiffies;
+	loop_changed();
+}
+
+/* Checks the header that has just arrived, and says where its payload belongs. */
+void login_begin(struct conn *conn)
+{
+	const char *why = dstb_wire_check_step(conn->login.state, conn->tls, &conn->input.msg);
+
+	if (why)
+		conn_violation(conn, why);
+	conn->input.into = (u8 *)&conn->login.hello;
+}
+
+/* Takes a whole message. login_step() answers it, when all events of this batch are known. */
+void login_message(struct conn *conn)
+{
+	enum dstb_tconn_state next;
+	const char *why = dstb_wire_next_step(&conn->input.msg, &conn->login.hello, &next);
+
+	if (why)
+		conn_violation(conn, why);
+	else
+		enter(conn, next);
+}
+
+/* Queues WELCOME, or a REJECT with conn->text. Without a session, the peer then disconnects. */
+static void answer(struct conn *conn, u32 status)
+{
+	struct dstb_wire_msg msg = {
+		.op = status ? DST_WIRE_REJECT : DST_WIRE_WELCOME,
+		.status = status,
+		.length = (u32)(status ? strlen(conn->text) : sizeof(conn->welcome)),
+	};
+
+	enter(conn, conn->session ? DSTB_TCONN_LIVE : DSTB_TCONN_DECIDING);
+	conn->answered = true;
+	conn->rejected = status;
+	conn->answer.payload = conn->text;
+	conn_queue(conn, &conn->answer, &msg);
+}
+
+/* ---- TLS ---- */
+
+/* The login still counts as a handshake for some time. So a peer can't try again and again. */
+static void fail_tls(struct conn *conn, const char *why)
+{
+	dstb_port_deny(&conn->listener->port, NULL, &conn->login.peer, why);
+	conn->login.state = DSTB_TCONN_TLS_FAILED;
+	conn_fail(conn, why);
+}
+
+static void begin_tls(struct conn *conn)
+{
+	struct dstb_wire_msg reply = { .op = DST_WIRE_STARTTLS, .flags = DST_WIRE_F_REPLY };
+	u32 status = dstb_login_starttls(&conn->listener->port, &conn->login, conn->text);
+	struct dst_wire_hdr hdr;
+	const char *why;
+
+	if (status) {
+		answer(conn, status);
+		return;
+	}
+	/* Bytes that came in the clear must not count as a part of the first encrypted message. */
+	if (conn->input.have) {
+		conn_violation(conn, "data after STARTTLS");
+		return;
+	}
+	conn->tls = tls_new(conn->watch.fd, conn->input.msg.tag, &why);
+	if (!conn->tls) {
+		dstb_port_deny(&conn->listener->port, NULL, &conn->login.peer, why);
+		answer(conn, dstb_refuse(conn->text, DST_WIRE_EACCES, "%s", why));
+		return;
+	}
+	enter(conn, DSTB_TCONN_TLS);
+	/* These are the first bytes on the socket, so they fit. */
+	dstb_wire_encode(&hdr, &reply);
+	if (send(conn->watch.fd, &hdr, sizeof(hdr), MSG_NOSIGNAL) != sizeof(hdr))
+		fail_tls(conn, "the connection broke before the TLS handshake");
+}
+
+/* The socket is ready during the TLS handshake. */
+void login_continue_tls(struct conn *conn)
+{
+	struct dstb_peer *peer = &conn->login.peer;
+	const char *why = NULL;
+	u32 events = tls_handshake(conn->tls, peer->name, sizeof(peer->name), &why);
+
+	watch_set(&conn->watch, events ?: EPOLLIN);
+	if (why)
+		fail_tls(conn, why);
+	else if (!events)
+		enter(conn, DSTB_TCONN_HELLO);
+}
+
+/* ---- HELLO ---- */
+
+/* @grant is the session to join, or NULL. Returns the status of the answer. */
+static u32 admit(struct conn *conn, struct export *exp, struct dstb_grant *grant)
+{
+	bool probe = conn->login.hello.hello_flags & DST_WIRE_HELLO_PROBE;
+	struct session *sess = NULL;
+
+	conn->commands = calloc(probe ? 1 : DSTB_TARGET_DEPTH, sizeof(*conn->commands));
+	if (conn->commands)
+		sess = grant ? container_of(grant, struct session, grant) : session_new(conn, exp);
+	if (!sess)
+		return dstb_refuse(conn->text, DST_WIRE_ENOMEM, "the target is out of memory");
+	session_welcome(sess, &conn->welcome);
+	if (probe)
+		free(sess);
+	else
+		session_join(sess, conn);
+	return DST_WIRE_OK;
+}
+
+static void decide(struct conn *conn)
+{
+	struct dstb_arbiter *arb;
+	struct dstb_grant *grant;
+	u32 status;
+
+	status = dstb_login_decide(&conn->listener->port, &conn->login, &arb, &grant, conn->text);
+	if (status == DSTB_CLAIM_WAIT) {
+		conn->login.state = DSTB_TCONN_PARKED;
+		if (loop_due(conn->login.claim.since + DSTB_CLAIM_MS))
+			loop_changed();
+		return;
+	}
+	answer(conn, status ?: admit(conn, container_of(arb, struct export, arb), grant));
+	dstb_claim_drop(&conn->login.claim);
+}
+
+/* Takes the next step of an open connection without a session. */
+void login_step(struct conn *conn)
+{
+	u8 state = conn->login.state;
+
+	if (!conn->answered && state == DSTB_TCONN_STARTTLS)
+		begin_tls(conn);
+	else if (!conn->answered && (state == DSTB_TCONN_DECIDING || state == DSTB_TCONN_PARKED))
+		decide(conn);
+	else if (!loop_due(conn->since + DST_WIRE_HANDSHAKE_MS))
+		return;
+	else if (state == DSTB_TCONN_TLS)
+		fail_tls(conn, "the TLS handshake timed out");
+	else if (state == DSTB_TCONN_HELLO)
+		conn_violation(conn, "handshake took too long");
+	else
+		conn_fail(conn, "answered");
+}

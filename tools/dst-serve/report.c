@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Describes the exports as "dstctl export show --json" does.
+ */
+#include <unistd.h>
+
+#include "parse.h"
+#include "serve.h"
+
+/* A path need not be UTF-8, which JSON requires. */
+static json_t *text_json(const char *text)
+{
+	return json_string(text) ?: json_string("?");
+}
+
+static json_t *session_json(const struct session *sess)
+{
+	const struct dstb_grant *grant = &sess->grant;
+	char id[17], client[37], *at = client;
+	size_t i;
+
+	snprintf(id, sizeof(id), "%016jx", (uintmax_t)grant->id);
+	for (i = 0; i < sizeof(grant->ident.client); i++)
+		at += sprintf(at, i >= 4 && i <= 10 && i % 2 == 0 ? "-%02x" : "%02x",
+			      grant->ident.client[i]);
+	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:i, s:s, s:s}",
+			 "export", grant->arbiter->config.name, "id", id, "client", client,
+			 "volume", grant->volume, "role", dstb_role_name(grant->held.role),
+			 "connections", (int)list_count_nodes(&sess->conns),
+			 "in_flight", (int)session_running(sess),
+			 "peer", sess->address, "peer_name", grant->peer.name);
+}
+
+static json_t *allow_json(const struct dstb_access *access)
+{
+	json_t *allow = json_array();
+	char text[DSTI_RULE_TEXT];
+	u32 i;
+
+	for (i = 0; i < access->nr_rules; i++) {
+		const struct dstb_rule *from = &access->rules[i];
+		struct dsti_rule rule = { from->right, from->prefix_len, from->prefix, "" };
+
+		strscpy(rule.name, from->name, sizeof(rule.name));
+		json_array_append_new(allow, json_string(dsti_format_rule(&rule, text)));
+	}
+	return allow;
+}
+
+static json_t *export_json(const struct export *exp)
+{
+	const struct dstb_export_config *config = &exp->arb.config;
+	json_t *listen = json_array(), *sessions = json_array();
+	const struct listener *listener;
+	u64 rejected = exp->rejected;
+	const struct session *sess;
+	u32 i;
+
+	for (i = 0; i < exp->spec.config.nr_listen; i++) {
+		json_array_append_new(listen, text_json(exp->spec.listen[i]));
+		listener = listener_find(&exp->spec.config.listen[i]);
+		rejected += listener ? listener->rejected : 0;
+	}
+	for_each_session(sess, exp)
+		json_array_append_new(sessions, session_json(sess));
+	return json_pack("{s:s,s:o,s:o,s:b,s:b,s:I,s:i,s:I,s:i,s:i,s:b,s:b,s:o,s:I,s:s,s:i,s:o,s:o,s:I,s:o}",
+			 "name", config->name, "device", text_json(exp->spec.store.path),
+			 "listen", listen, "read_only", config->read_only, "shared", config->shared,
+			 "size", (json_int_t)(exp->arb.limits.size << 9),
+			 "block_size", exp->arb.limits.block_size, "rejected", (json_int_t)rejected,
+			 "max_sessions", config->max_sessions,
+			 "nr_sessions", (int)json_array_size(sessions),
+			 "suspended", exp->goal != GOAL_SERVE, "tls", config->access.tls,
+			 "allow", allow_json(&config->access), "denied", (json_int_t)exp->arb.denied,
+			 "last_denied", exp->arb.last_denied, "pid", getpid(),
+			 "nbd", text_json(exp->spec.store.nbd),
+			 "error", text_json(export_error(exp)),
+			 "lost_caches", (json_int_t)exp->losses, "sessions", sessions);
+}
+
+json_t *exports_json(void)
+{
+	json_t *all = json_array();
+	const struct export *exp;
+
+	list_for_each_entry(exp, &exports, list)
+		if (exp->goal != GOAL_DROP)
+			json_array_append_new(all, export_json(exp));
+	return all;
+}

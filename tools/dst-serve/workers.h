@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The threads of an export. They do everything that may wait for its disk.
+ */
+#ifndef DST_SERVE_WORKERS_H
+#define DST_SERVE_WORKERS_H
+
+#include "loop.h"
+
+/* Each lane has its own queue and threads, so that it does not wait for the others. */
+enum lane {
+	LANE_WRITES,	/* writes that only copy to the page cache */
+	LANE_READERS,	/* peers that only read. They can't delay a writer */
+	LANE_OTHER,
+	NR_LANES,
+};
+
+#define NR_THREADS	13	/* of one export, at most. Each has a number below this */
+
+/**
+ * struct job - work for a thread
+ * @list:	in a queue, later in the list of finished jobs
+ * @bytes:	of data that it moves
+ * @quick:	does the job if that needs no wait for the disk, and returns true. Optional
+ * @run:	does the job, if @quick has not
+ * @done:	runs in the main thread afterwards
+ */
+struct job {
+	struct list_head list;
+	u32 bytes;
+	bool (*quick)(struct job *job, u32 thread);
+	void (*run)(struct job *job, u32 thread);
+	void (*done)(struct job *job);
+};
+
+struct workers;
+
+bool workers_init(void);
+struct workers *workers_new(void);
+void workers_add(struct workers *workers, enum lane lane, struct job *job);
+void workers_start(struct workers *workers);
+void workers_free(struct workers *workers);
+
+#endif /* DST_SERVE_WORKERS_H */
