@@ -53,13 +53,29 @@ _volume_gone() {
 stop() { retry 10 in_ns "${ns:-init}" timeout -k 5 60 dstctl volume stop "$1"; }
 
 # exported NAME DEVICE [OPTION...]: adds an export. Without --listen its address is dst://127.0.0.1.
-# Without --allow and --tls it allows any peer.
+# Without --allow and --tls it allows any peer. With target=serve, and in a file NAME-serve.bats, a process of dst-serve has it.
 exported() {
 	local listen=()
 	[[ " $* " == *" --listen "* ]] || listen=(--listen dst://127.0.0.1)
 	[[ " $* " == *" --allow "* || " $* " == *" --tls "* ]] || listen+=(--allow any)
-	dst export add "$@" "${listen[@]}" || return
+	if [[ ${target-} == serve || $BATS_TEST_FILENAME == *-serve.bats ]]; then
+		serving "$1" "$@" "${listen[@]}" || return
+	else
+		dst export add "$@" "${listen[@]}" || return
+	fi
 	defer _export_gone "$1" "${ns:-init}"
+}
+# serving NAME ARGUMENT...: starts dst-serve, and waits until it offers export NAME. Sets $served to its pid. Its log is the file
+# serve.NAME. The array serve_with may have a command that starts it.
+serving() {
+	local log=$BATS_TEST_TMPDIR/serve.$1 enter=()
+	[ "${ns:-init}" = init ] || enter=(nsenter --net="/run/netns/$ns")
+	: > "$log"
+	# shellcheck disable=SC2154 # serve_with
+	"${enter[@]}" "${serve_with[@]}" dst-serve "${@:2}" 3>&- 4>&- < /dev/null >> "$log" 2>&1 &
+	served=$!
+	defer kill_wait $served
+	retry 10 grep -q "export $1: .* bytes, on " "$log" || { cat "$log"; return 1; }
 }
 _export_gone() {
 	local ns=$2 said

@@ -196,6 +196,7 @@ rejected() { dstctl export show e --json | jq .rejected; }
 
 # Guards against: DST connects as a writer only to read what is on the disk, and fences the real writer,
 # which is disconnected for a moment.
+# bats test_tags=kernel
 @test "reading the metadata of a disk does not fence its writer while it is disconnected" {
 	local there=dst://127.0.0.1
 	policies mirror
@@ -231,6 +232,7 @@ rejected() { dstctl export show e --json | jq .rejected; }
 }
 
 # Guards against: the old node waits until the new writer disconnects for a moment, and connects as the writer that it was.
+# bats test_tags=kernel
 @test "a node that was in service does not fence the new writer of its export" {
 	local there=dst://127.0.0.1 name
 	policies mirror
@@ -355,6 +357,7 @@ suspending() {
 	equal sessions "$(sessions e)" 0
 }
 
+# bats test_tags=kernel
 @test "if export suspend is interrupted, all initiators are disconnected, and the export is suspended" {
 	held
 	wait=submitted start old submit "$tcp" e
@@ -423,6 +426,7 @@ suspending() {
 
 # Guards against: an initiator connects before the flush fails.
 # It gets the old instance number, and never learns that data is lost.
+# bats test_tags=kernel
 @test "an export can't be resumed while its disk is being flushed" {
 	local a life through
 	requires module dm_delay dm_flakey
@@ -453,6 +457,7 @@ suspending() {
 	not equal instance "$(instance out)" "$life"
 }
 
+# bats test_tags=kernel
 @test "an export gets a new instance number if suspending was interrupted before the flush" {
 	local a life
 	requires module dm_delay
@@ -474,6 +479,7 @@ suspending() {
 	not equal instance "$(instance out)" "$life"
 }
 
+# bats test_tags=kernel
 @test "events report fenced sessions, and suspended and resumed exports" {
 	local events=$BATS_TEST_TMPDIR/events
 	: > "$events"

@@ -133,13 +133,14 @@ static int mode_watch(int fd)
 }
 
 /*
- * Sends a write, filled with the seed as a byte, and then a read. When the read is answered, the
+ * Sends a FUA write of the seed as a byte, and then a read. When the read is answered, the
  * device has the write, too. Then waits until the target closes the connection. The write may be
  * answered or not. Mode "leave" sends BYE first.
  */
 static int mode_submit(int fd)
 {
 	struct dstb_wire_msg msg = { .op = DST_WIRE_WRITE,
+				     .flags = DST_WIRE_F_FUA,
 				     .tag = 1,
 				     .sector = opt.sector,
 				     .length = opt.length,
@@ -166,6 +167,7 @@ static int mode_busy(int fd)
 	say_welcome();
 	for (tag = 0; tag < 2; tag++) {
 		msg = (struct dstb_wire_msg){ .op = DST_WIRE_WRITE,
+					      .flags = DST_WIRE_F_FUA,
 					      .tag = tag,
 					      .sector = tag * 8,
 					      .length = 4096,
@@ -176,7 +178,7 @@ static int mode_busy(int fd)
 		say("%s status=%u", op_name(msg.op), msg.status);
 		if (msg.op != DST_WIRE_WRITE)
 			continue;
-		msg.flags = 0;
+		msg.flags = DST_WIRE_F_FUA;
 		msg.status = 0;
 		msg.length = 4096;
 		msg.sector = msg.tag * 8;
