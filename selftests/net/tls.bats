@@ -108,7 +108,7 @@ denied() {
 	key a
 	machines a b w
 	for m in a b w; do service $m; done
-	on a volume create v --policy mirror export:a "$(at b)" --witness "$(at w)" --failover 30 --shared --key test-a --connections 1
+	on a volume create v --policy mirror export:a "$(at b)" --witness "$(at w)" --failover 30 --shared --connections 1
 	ns=a in_sync v
 	on b volume attach v --key test-a --connections 1
 	all_well a b

@@ -36,6 +36,9 @@ appears() {
 	return 1
 }
 
+# cached DEVICE: reads it once, so that its server has all data in the page cache
+cached() { dd if="$1" of=/dev/null bs=1M iflag=direct status=none && echo "$1"; }
+
 # tls_service: starts tlshd
 tls_service() {
 	# On a real machine, udev loads the driver for the AES instructions.
