@@ -192,12 +192,13 @@ static bool judge(struct dstb_attachment *att, struct survey *s)
 	/* A pause was to let another machine claim the volume, and one has done so. */
 	if (has_primary && !att->standby.has_primary && !is_penalized(&att->standby))
 		att->standby.next_claim = jiffies;
-	obstacle = why ?: outcome_text(s, has_primary);
-	if (!obstacle && !has_primary && hearing && !s->complete)
-		obstacle = "it does not reach all nodes, and one of the others still hears a primary";
+	if (!has_primary && hearing && !s->complete)
+		obstacle = "it reaches only some nodes, and one of them still hears a primary";
+	else
+		obstacle = outcome_text(s, has_primary);
 	guard(mutex)(&att->lock);
 	att->standby.has_primary = has_primary;
-	strscpy(att->reason, obstacle ?: att->standby.error);
+	strscpy(att->reason, why ?: obstacle ?: att->standby.error);
 	return !why;
 }
 

@@ -65,7 +65,7 @@ history_ends() { retry 20 not kill -0 "$history_pid" 2> /dev/null; }
 		sleep 25
 		has_role a primary
 		has_role b standby
-		[ $other = w ] || tells b "still hears a[[:space:]]+primary"
+		[ $other = w ] || tells b "them[[:space:]]+still[[:space:]]+hears"
 		history_goes_on
 		restore_link a $other
 		all_well a b
