@@ -179,8 +179,8 @@ static u32 check_export(const struct dstb_claim *claim, const struct dstb_arbite
 	/* This is checked again when the fenced session has ended. It may have sent a last PING. */
 	if (claim->wanted.flags & DST_WIRE_HELLO_IF_SILENT &&
 	    dstb_arbiter_silence(arb) < le32_to_cpu(hello->failover_ms))
-		return dstb_refuse(text, DST_WIRE_EBUSY, "export '%s' has heard another writer lately",
-				   name);
+		return dstb_refuse(text, DST_WIRE_EBUSY,
+				   "export '%s' has heard another writer lately", name);
 	if (claim->wanted.role == DST_WIRE_SHARED && !arb->config.shared)
 		return dstb_refuse(text, DST_WIRE_EBUSY,
 				   "export '%s' is not shared: it allows only one writer", name);
@@ -256,7 +256,7 @@ static void end_others(const struct dstb_claim *claim, struct dstb_arbiter *arb)
 		if (dstb_claim_is_from(claim, &grant->ident, &grant->peer, grant->right)) {
 			if (!grant->dead)
 				dstb_grant_end(grant, DST_WIRE_ESESSION,
-						  "a new session of the same volume replaces it");
+					       "a new session of the same volume replaces it");
 		} else if (conflict(claim, &grant->ident, &grant->held) == DSTB_CONFLICT_WON) {
 			fence(grant, claim);
 		}

@@ -93,10 +93,14 @@ static bool is_local(const struct dstb_addr *addr)
 /* Returns NULL, or why an export with this allow-list must not listen on the valid address. */
 const char *dstb_check_listen(const struct dstb_addr *addr, const struct dstb_access *access)
 {
+	static const char open_to_all[] = {
+		"anyone who can connect could read and write the disk. Use --tls, or --allow ADDRESS. '--allow any' accepts the risk",
+	};
+
 	if (addr->transport == DST_TRANSPORT_TLS ||
 	    (access->tls && addr->transport != DST_TRANSPORT_TCP))
 		return "TLS needs --tls, and a plain TCP address to listen on";
 	if (!access->tls && !access->nr_rules && !is_local(addr))
-		return "anyone who can connect could read and write the disk. Use --tls, or --allow ADDRESS. '--allow any' accepts the risk";
+		return open_to_all;
 	return NULL;
 }

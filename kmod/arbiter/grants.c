@@ -51,12 +51,12 @@ void dstb_grant_negotiate(struct dstb_grant *grant, const struct dstb_wire_limit
 
 	*lim = *device;
 	lim->epoch = dstb_target_random_id();
-	lim->depth = min((u32)le16_to_cpu(hello->depth), DSTB_TARGET_DEPTH);
+	lim->depth = min_t(u32, le16_to_cpu(hello->depth), DSTB_TARGET_DEPTH);
 	lim->features = le32_to_cpu(hello->features) & DSTB_WIRE_FEATURES;
 	grant->window = min(le32_to_cpu(hello->window), DSTB_TARGET_WINDOW) & ~(DST_WIRE_UNIT - 1);
 	lim->max_request = min(request & ~(DST_WIRE_UNIT - 1), grant->window);
 	lim->read_only |= grant->held.role == DST_WIRE_READER;
-	grant->nr_conns = min((u32)le16_to_cpu(hello->nr_conns), max_conns);
+	grant->nr_conns = min_t(u32, le16_to_cpu(hello->nr_conns), max_conns);
 }
 
 /* Fills in a WELCOME. The target adds the instance, and the other properties of its device. */

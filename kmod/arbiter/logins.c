@@ -139,7 +139,8 @@ static u32 check_right(struct dstb_login *login, const struct dstb_arbiter *arb,
 				   "%s is not in the allow-list of the export (--allow)", name);
 	if (claim->wanted.role != DST_WIRE_READER && claim->right < DST_RIGHT_WRITE)
 		return dstb_refuse(text, DST_WIRE_EACCES,
-				   "the allow-list of the export lets %s read, but not write", name);
+				   "the allow-list of the export lets %s read, but not write",
+				   name);
 	if (claim->wanted.flags & TAKES_OVER && claim->right < DST_RIGHT_TAKEOVER)
 		return dstb_refuse(text, DST_WIRE_EACCES,
 				   "the allow-list of the export lets %s write, but not take over",
@@ -191,7 +192,7 @@ static u32 find_grant(const struct dstb_login *login, const struct dstb_arbiter 
 /**
  * dstb_login_decide() - decide a HELLO, and end the sessions that it replaces or fences
  * @port:	where it has arrived
- * @login:	with the validated HELLO. Its connection works, so a peer that has gone fences nobody
+ * @login:	with the validated HELLO. It is still connected: a peer that has gone fences nobody
  * @arb:	gets the export
  * @grant:	gets the session that the connection may join. NULL means a new one, or a PROBE
  * @text:	gets the message of a refusal

@@ -17,11 +17,13 @@
 #define container_of(ptr, type, member)	((type *)((char *)(ptr) - offsetof(type, member)))
 #define min(a, b)	({ __auto_type _a = (a); __auto_type _b = (b); _a < _b ? _a : _b; })
 #define max(a, b)	({ __auto_type _x = (a); __auto_type _y = (b); _x > _y ? _x : _y; })
+#define min_t(type, a, b)	min((type)(a), (type)(b))
+#define max_t(type, a, b)	max((type)(a), (type)(b))
 
 #define READ_ONCE(x)		(x)
 #define WRITE_ONCE(x, value)	((x) = (value))
-#define data_race(x)		(x)
-#define smp_rmb()		((void)0)
+#define data_race(x)		(x)		/* there is no race */
+#define smp_rmb()		((void)0)	/* nor an order to keep */
 #define xchg(ptr, value)	({ __auto_type _p = (ptr); int _old = *_p; *_p = (value); _old; })
 #define atomic_t		int
 #define atomic_read(ptr)	(*(ptr))

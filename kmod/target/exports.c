@@ -314,7 +314,8 @@ static int reserve_name(struct dstb_export *exp, struct netlink_ext_ack *extack)
 {
 	guard(mutex)(&dstb_target_lock);
 	if (dstb_export_lookup(exp->net, exp->arb.config.name))
-		return dstb_error(extack, -EEXIST, "export name '%s' is taken", exp->arb.config.name);
+		return dstb_error(extack, -EEXIST, "export name '%s' is taken",
+				  exp->arb.config.name);
 	/* The netlink handler holds no reference, so the module may be unloading. */
 	if (!try_module_get(THIS_MODULE))
 		return dstb_error(extack, -ENODEV, "the module is being unloaded");
@@ -378,8 +379,8 @@ static void remove_fn(void *arg)
 
 	mutex_lock(&dstb_target_lock);
 	export_close(exp);
-	dstb_event_export(exp->net, exp->arb.config.name, exp->arb.suspended ? "suspended" : "added",
-			  "removed", "");
+	dstb_event_export(exp->net, exp->arb.config.name,
+			  exp->arb.suspended ? "suspended" : "added", "removed", "");
 	mutex_unlock(&dstb_target_lock);
 	dstb_export_put(exp);
 }

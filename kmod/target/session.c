@@ -98,8 +98,8 @@ void dstb_tsession_closed(struct dstb_tsession *sess, const char *why)
 	struct dstb_export *exp = sess->export;
 
 	lockdep_assert_held(&dstb_target_lock);
-	dstb_event_session(exp->net, exp->arb.config.name, sess->grant.fenced ? "fenced" : "open", "closed",
-			   why);
+	dstb_event_session(exp->net, exp->arb.config.name, sess->grant.fenced ? "fenced" : "open",
+			   "closed", why);
 	dstb_grant_close(&sess->grant);
 	if (sess->forward)
 		leave_forward(sess);
@@ -259,7 +259,8 @@ again:
 	WRITE_ONCE(tc->login.state, DSTB_TCONN_DECIDING);
 	window = hello_locked(tc);
 	if (window) {
-		tc->digests = tc->digests ?: dstb_digests_get(&tc->login.peer, dstb_export_io_digest);
+		tc->digests = tc->digests ?:
+			dstb_digests_get(&tc->login.peer, dstb_export_io_digest);
 		/* The allocation may be slow. A queued claim keeps its place meanwhile. */
 		mutex_unlock(&dstb_target_lock);
 		if (tc->digests && !dstb_export_io_init(tc, window))

@@ -175,7 +175,8 @@ struct dstb_tconn {
 	struct dstb_digests *digests;	/* shared by all connections of the peer */
 };
 
-#define dstb_for_each_session(sess, exp)	list_for_each_entry(sess, &(exp)->arb.grants, grant.list)
+#define dstb_for_each_session(sess, exp) \
+	list_for_each_entry(sess, &(exp)->arb.grants, grant.list)
 
 /* Returns the number of commands in flight. It may change at any time. */
 static inline u32 dstb_tconn_busy(const struct dstb_tconn *tc)

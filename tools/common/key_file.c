@@ -44,8 +44,8 @@ bool read_key(const char *folder, const char *name, uint8_t key[KEY_BYTES], char
 
 	snprintf(path, sizeof(path), "%s/%s", folder, name);
 	if (!stat(path, &st) && st.st_mode & 077) {
-		snprintf(error, size, "other users have access to the key %s: run 'chmod 600' on it",
-			 path);
+		snprintf(error, size,
+			 "other users have access to the key %s: run 'chmod 600' on it", path);
 		return false;
 	}
 	file = fopen(path, "re");

@@ -19,7 +19,8 @@ static int append_export(const struct dst_export_info *info, void *arg)
 {
 	json_t *export = export_fields(info), *sessions = json_array();
 	struct listing *listing = arg;
-	int err = dst_session__for_each(listing->ctx->dst, info->name, append_session_json, sessions);
+	int err = dst_session__for_each(listing->ctx->dst, info->name, append_session_json,
+					sessions);
 
 	json_object_set_new(export, "target", json_string("kernel"));
 	json_object_set_new(export, "sessions", sessions);
@@ -96,7 +97,8 @@ static bool reaches(const struct dst_addr *node, const struct dst_addr *listen)
 		return true;
 	/* The port is at the same place in both families. */
 	return any && (to->sa_family == AF_INET || to->sa_family == own->sa_family) &&
-	       ((const struct sockaddr_in *)to)->sin_port == own4->sin_port && is_own_address(to, len);
+	       ((const struct sockaddr_in *)to)->sin_port == own4->sin_port &&
+	       is_own_address(to, len);
 }
 
 static bool serves(const struct context *ctx, const json_t *export, const struct dst_addr *node)

@@ -16,7 +16,8 @@ static int add_lists(const struct context *ctx, struct dst_export_spec *spec)
 	for (i = 0; i < ctx->nopts; i++) {
 		const struct given *opt = &ctx->opts[i];
 
-		if (!strcmp(opt->def->name, "listen") && dst_export_spec__add_listen(spec, opt->value))
+		if (!strcmp(opt->def->name, "listen") &&
+		    dst_export_spec__add_listen(spec, opt->value))
 			return refused(ctx);
 		if (!strcmp(opt->def->name, "allow") && dst_export_spec__allow(spec, opt->value))
 			return refused(ctx);

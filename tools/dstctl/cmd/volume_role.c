@@ -61,7 +61,8 @@ static int report_role(const struct context *ctx, int ms, int (*check)(void *arg
 	if (result >= 0 && ctx->json)
 		print_json(json_incref(role.volume));
 	else if (result >= 0)
-		printf("%s: %s%s\n", ctx->args[0], json_flag(role.volume, "shared") ? "shared; " : "",
+		printf("%s: %s%s\n", ctx->args[0], json_flag(role.volume, "shared") ? "shared; " :
+		       "",
 		       role_text(role.volume, text));
 	if (result >= 0 && json_is(role.volume, "state", "standby") &&
 	    *json_text(role.volume, "reason") && check == is_settled)

@@ -144,7 +144,9 @@ bool is_served(const json_t *export)
 	return json_is(export, "target", "dst-serve");
 }
 
-/* Lets dst-serve suspend, resume or remove an export, and waits for that. Returns an exit status. */
+/*
+ * Lets dst-serve suspend, resume or remove an export, and waits for that. Returns an exit status.
+ */
 int served_change(const json_t *export, const char *verb)
 {
 	const char *name = json_text(export, "name");
@@ -156,7 +158,8 @@ int served_change(const json_t *export, const char *verb)
 	if (!result)
 		status = refuse("the dst-serve of export %s has ended meanwhile", name);
 	else if (err)
-		status = refuse_with(strerrorname_np(err) ? err : EIO, "%s", json_text(result, "error"));
+		status = refuse_with(strerrorname_np(err) ? err : EIO, "%s",
+				     json_text(result, "error"));
 	json_decref(result);
 	return status;
 }
@@ -169,7 +172,8 @@ static bool read_head(const char *where, void *reply)
 	const char *why;
 	size_t len = 0;
 
-	sscanf(where, "%63s %63s", socket_name, name);
+	if (sscanf(where, "%63s %63s", socket_name, name) != 2)
+		return false;
 	head = ask(socket_name, "head", name, 0, &len);
 	glance->readable = head && len;
 	glance->is_node = head && len == CONTROL_HEAD_BYTES &&

@@ -97,7 +97,7 @@ void print_export_status(FILE *out, const json_t *export, int columns)
 		sessions, sessions == 1 ? "session" : "sessions");
 	if (json_flag(export, "failed"))
 		print_wrapped(out, json_text(export, "error"), columns);
-	snprintf(text, sizeof(text), "failed flushes: %ju. Check its disk, and the free space there",
+	snprintf(text, sizeof(text), "failed flushes: %ju. Check its disk and its free space",
 		 (uintmax_t)json_number(export, "lost_caches"));
 	if (json_number(export, "lost_caches"))
 		print_wrapped(out, text, columns);
