@@ -59,7 +59,8 @@ static void read_head(struct job *job, u32 thread)
 		.length = (u32)min(exp->store.limits.size << 9, (u64)CONTROL_HEAD_BYTES),
 	};
 
-	exp->head.bytes = store_execute(&exp->store, &read, exp->head.data, thread) ? 0 : read.length;
+	exp->head.bytes = store_execute(&exp->store, &read, exp->head.data, thread) ? 0 :
+		read.length;
 }
 
 static void head_done(struct job *job)
@@ -137,7 +138,8 @@ static void step_request(struct client *client)
 		finish_json(client, json_object());
 	else if (!exp || exp->goal == GOAL_DROP)
 		refuse(client, ENOENT,
-		       client->begun ? "export '%s' was removed meanwhile" : "no export named '%s'");
+		       client->begun ? "export '%s' was removed meanwhile" :
+		       "no export named '%s'");
 	else if (removes)
 		set_goal(client, exp, GOAL_DROP);
 	else if (!strcmp(client->line, "head"))
@@ -181,7 +183,7 @@ static bool send_answer(struct client *client)
 		return false;
 	sent = send(client->watch.fd, client->answer + client->sent, client->len - client->sent,
 		    MSG_NOSIGNAL);
-	client->sent += (size_t)max(sent, (ssize_t)0);
+	client->sent += (size_t)max_t(ssize_t, sent, 0);
 	return sent >= 0 ? client->sent < client->len : errno == EAGAIN;
 }
 
@@ -230,7 +232,8 @@ bool control_init(char *error)
 	struct sockaddr_un addr = { .sun_family = AF_UNIX };
 	size_t len = offsetof(struct sockaddr_un, sun_path) + 1;
 
-	len += (size_t)snprintf(addr.sun_path + 1, sizeof(addr.sun_path) - 1, CONTROL_PREFIX "%016jx",
+	len += (size_t)snprintf(addr.sun_path + 1, sizeof(addr.sun_path) - 1,
+				CONTROL_PREFIX "%016jx",
 				(uintmax_t)get_random_u64());
 	if (!watch_add(&door, fd, EPOLLIN | EPOLLET, door_ready) ||
 	    bind(door.fd, (void *)&addr, (socklen_t)len) || listen(door.fd, MAX_CLIENTS))
@@ -247,7 +250,8 @@ void control_step(void)
 		if (client->watch.fd >= 0 && client->name && client->watch.events == EPOLLIN)
 			step_request(client);
 		/* The process may end after this pass. */
-		if (client->watch.fd >= 0 && client->watch.events == EPOLLOUT && !send_answer(client))
+		if (client->watch.fd >= 0 && client->watch.events == EPOLLOUT &&
+		    !send_answer(client))
 			watch_close(&client->watch);
 		if (client->watch.fd >= 0)
 			continue;

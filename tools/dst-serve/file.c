@@ -18,7 +18,7 @@
 #include "arbiter/arbiter.h"
 #include "store.h"
 
-#define LOCK_TRIES	20	/* one every 100 ms: a process that was killed may still be ending */
+#define LOCK_TRIES	20	/* one every 100 ms: a killed process may still be ending */
 
 static bool open_failed(const struct store_config *config, int err, char *error)
 {
@@ -76,7 +76,8 @@ static bool open_first(struct store *store, struct stat *st, char *error)
 		return fail(error, "%s is neither a file nor a block device", config->path);
 	if (!exists && config->create && str_has_prefix(config->path, "/dev/") &&
 	    !str_has_prefix(config->path, "/dev/shm/"))
-		return fail(error, "%s does not exist, and --create makes no devices", config->path);
+		return fail(error, "%s does not exist, and --create makes no devices",
+			    config->path);
 	while ((fd = open_locked(config, store->is_block)) < 0 &&
 	       (errno == EBUSY || errno == EWOULDBLOCK) && --tries)
 		usleep(100 * 1000);
@@ -89,7 +90,8 @@ static bool open_first(struct store *store, struct stat *st, char *error)
 	if (config->create && !st->st_size && (ftruncate(fd, (off_t)config->create) || fsync(fd)))
 		return fail(error, "can't create %s: %s", config->path, strerror(errno));
 	if (sync_folder(config->path))
-		return fail(error, "can't sync the folder of %s: %s", config->path, strerror(errno));
+		return fail(error, "can't sync the folder of %s: %s", config->path,
+			    strerror(errno));
 	return true;
 }
 
@@ -99,7 +101,8 @@ static bool read_limits(struct store *store, char *error)
 	unsigned int physical = DST_WIRE_UNIT;
 	struct dstb_wire_limits *lim = &store->limits;
 
-	if (store->is_block && (ioctl(fd, BLKSSZGET, &logical) || ioctl(fd, BLKPBSZGET, &physical) ||
+	if (store->is_block &&
+	    (ioctl(fd, BLKSSZGET, &logical) || ioctl(fd, BLKPBSZGET, &physical) ||
 				ioctl(fd, BLKROGET, &read_only)))
 		return open_failed(store->config, errno, error);
 	if (read_only && !lim->read_only)
@@ -128,8 +131,8 @@ bool file_open(struct store *store, char *error)
 	if (!open_first(store, &first, error))
 		return false;
 	/*
-	 * After an error of an earlier user, the cache may have data that the disk lacks. That error
-	 * does not count here: the export has a new instance anyway.
+	 * After an error of an earlier user, the cache may have data that the disk lacks. That
+	 * error does not count here: the export has a new instance anyway.
 	 */
 	fdatasync(store->fds[0]);
 	posix_fadvise(store->fds[0], 0, 0, POSIX_FADV_DONTNEED);
@@ -153,12 +156,20 @@ void file_close(struct store *store)
 			close(store->fds[i]);
 }
 
-/* Returns the size that the file has now. This reads nothing from a local disk. */
+/*
+ * Returns the size that the file has now. The main thread asks, so this must not wait. lseek()
+ * would: it needs a lock that a hung read of a device holds.
+ */
 u64 file_sectors(const struct store *store)
 {
-	off_t bytes = lseek(store->fds[0], 0, SEEK_END);
+	struct statx st;
+	u64 bytes;
 
-	return bytes < 0 ? 0 : (u64)bytes >> 9;
+	if (store->is_block)
+		return ioctl(store->fds[0], BLKGETSIZE64, &bytes) ? 0 : bytes >> 9;
+	if (statx(store->fds[0], "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_SIZE, &st))
+		return 0;
+	return st.stx_size >> 9;
 }
 
 /*
@@ -181,7 +192,8 @@ bool file_read_cached(struct store *store, const struct dstb_wire_msg *msg, void
 	int fd = store->fds[thread];
 
 	return !store->nbd &&
-	       preadv2(fd, &vec, 1, (off_t)(msg->sector << 9), RWF_NOWAIT) == (ssize_t)msg->length &&
+	       preadv2(fd, &vec, 1, (off_t)(msg->sector << 9),
+		       RWF_NOWAIT) == (ssize_t)msg->length &&
 	       !check_cache(store, fd);
 }
 
@@ -211,15 +223,15 @@ static int transfer(int fd, const struct dstb_wire_msg *msg, void *data)
 static int change_range(const struct store *store, const struct dstb_wire_msg *msg)
 {
 	u64 range[] = { msg->sector << 9, command_bytes(msg) };
-	int fd = store->fds[0], err = EOPNOTSUPP;
+	int fd = store->fds[0], keep = FALLOC_FL_KEEP_SIZE, err = EOPNOTSUPP;
 	off_t at = (off_t)range[0], len = (off_t)range[1];
 
 	if (msg->op == DST_WIRE_DISCARD && store->is_block)
 		return ioctl(fd, BLKDISCARD, range) ? errno : 0;
 	if (!(msg->flags & DST_WIRE_F_NOUNMAP))
-		err = fallocate(fd, FALLOC_FL_KEEP_SIZE | FALLOC_FL_PUNCH_HOLE, at, len) ? errno : 0;
+		err = fallocate(fd, keep | FALLOC_FL_PUNCH_HOLE, at, len) ? errno : 0;
 	if (err == EOPNOTSUPP && msg->op == DST_WIRE_WRITE_ZEROES)
-		err = fallocate(fd, FALLOC_FL_KEEP_SIZE | FALLOC_FL_ZERO_RANGE, at, len) ? errno : 0;
+		err = fallocate(fd, keep | FALLOC_FL_ZERO_RANGE, at, len) ? errno : 0;
 	return err;
 }
 

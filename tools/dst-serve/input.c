@@ -105,7 +105,9 @@ static bool read_once(struct conn *conn)
 {
 	struct input *in = &conn->input;
 	u32 room = in->missing ? HEADER_BYTES : conn->session ? INPUT_BYTES : LOGIN_BYTES, payload;
-	struct iovec vecs[] = { { in->into, in->missing }, { in->buf + in->have, room - in->have } };
+	struct iovec vecs[] = {
+		{ in->into, in->missing }, { in->buf + in->have, room - in->have },
+	};
 	struct iovec *first = vecs + !in->missing;
 	struct msghdr header = { .msg_iov = vecs, .msg_iovlen = 2 };
 	ssize_t got;
@@ -120,7 +122,7 @@ static bool read_once(struct conn *conn)
 		conn_fail(conn, got ? "the connection broke" : "the peer closed the connection");
 	if (got <= 0)
 		return false;
-	payload = min((u32)got, in->missing);
+	payload = min_t(u32, got, in->missing);
 	in->have += (u32)got - payload;
 	if (payload)
 		take_payload(conn, payload);

@@ -79,7 +79,9 @@ static void listener_ready(struct watch *watch, u32 events)
 	loop_changed();
 }
 
-/* Remembers the sockets of systemd's socket activation. An export uses one if it has its address. */
+/*
+ * Remembers the sockets of systemd's socket activation. An export uses one if it has its address.
+ */
 void listeners_inherit(int first, int nr)
 {
 	first_inherited = first;

@@ -15,9 +15,16 @@
 #ifdef WITH_SYSTEMD
 #include <systemd/sd-daemon.h>
 #else
-#define SD_LISTEN_FDS_START		3
-#define sd_listen_fds(unset)		0
-#define sd_notify(unset, state)		((void)0)
+#define SD_LISTEN_FDS_START	3
+
+static int sd_listen_fds(int unset)
+{
+	return 0;
+}
+
+static void sd_notify(int unset, const char *state)
+{
+}
 #endif
 
 #define START_MS	10000
@@ -70,7 +77,8 @@ static bool is_compatible(const struct export *exp, const struct spec *spec)
 	const struct spec *own = &exp->spec;
 
 	return exp->goal < GOAL_LEAVE && !strcmp(own->config.name, spec->config.name) &&
-	       !strcmp(own->store.path, spec->store.path) && !strcmp(own->store.nbd, spec->store.nbd) &&
+	       !strcmp(own->store.path, spec->store.path) &&
+	       !strcmp(own->store.nbd, spec->store.nbd) &&
 	       own->config.read_only == spec->config.read_only &&
 	       own->config.shared == spec->config.shared &&
 	       (export_is_open(exp) || own->store.create == spec->store.create);
@@ -86,7 +94,7 @@ static void apply(void)
 		for (i = 0; i < config.nr && !is_compatible(exp, &config.specs[i]); i++)
 			;
 		if (i == config.nr) {
-			exp->goal = max(exp->goal, (enum goal)GOAL_LEAVE);
+			exp->goal = max_t(enum goal, exp->goal, GOAL_LEAVE);
 			continue;
 		}
 		export_update(exp, &config.specs[i]);

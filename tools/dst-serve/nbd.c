@@ -19,7 +19,7 @@
 
 #define FIRST_FREE_FD	10	/* libnbd and the shell use some below */
 
-static _Thread_local int lock_to_inherit;
+static __thread int lock_to_inherit;
 
 /* Runs in the new process. A signal for dst-serve must not end the server before the last flush. */
 static void prepare_child(void)
@@ -38,11 +38,11 @@ static void hook_fork(void)
 	pthread_atfork(NULL, NULL, prepare_child);
 }
 
-static bool start(struct store *store, char *error)
+static bool launch(struct store *store, char *error)
 {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	char line[COMMAND_SIZE + 8], shell[] = "/bin/sh", option[] = "-c";
-	char *argv[] = { shell, option, line, NULL };
+	char *argv[4] = { shell, option, line };
 
 	pthread_once(&once, hook_fork);
 	lock_to_inherit = store->fds[0];
@@ -60,7 +60,7 @@ bool server_open(struct store *store, char *error)
 	int64_t least, most;
 
 	pthread_mutex_init(&store->nbd_lock, NULL);
-	if (!start(store, error))
+	if (!launch(store, error))
 		return false;
 	least = nbd_get_block_size(store->nbd, LIBNBD_SIZE_MINIMUM);
 	most = nbd_get_block_size(store->nbd, LIBNBD_SIZE_MAXIMUM);
@@ -70,8 +70,8 @@ bool server_open(struct store *store, char *error)
 		return fail(error, "the NBD server is read-only: export it --read-only");
 	if (!lim->read_only && nbd_can_flush(store->nbd) != 1)
 		return fail(error, "the NBD server can't flush, so no write would be durable");
-	lim->block_size = (u32)max(least, (int64_t)512);
-	lim->size = (u64)max(nbd_get_size(store->nbd), (int64_t)0) / lim->block_size *
+	lim->block_size = (u32)max_t(int64_t, least, 512);
+	lim->size = (u64)max_t(int64_t, nbd_get_size(store->nbd), 0) / lim->block_size *
 		    (lim->block_size >> 9);
 	lim->max_discard = nbd_can_trim(store->nbd) == 1 ? DSTB_TARGET_RANGE : 0;
 	lim->max_write_zeroes = nbd_can_zero(store->nbd) == 1 ? DSTB_TARGET_RANGE : 0;
@@ -131,7 +131,7 @@ bool server_open(struct store *store, char *error)
 
 int server_execute(struct store *store, const struct dstb_wire_msg *msg, void *data)
 {
-	return EIO;
+	abort(); /* no store has a server */
 }
 
 void server_close(struct store *store)

@@ -18,7 +18,8 @@ static const struct known {
 	enum kind kind;
 	const char *help;
 } known[] = {
-	{ "listen", "URI", EXPORT_LIST, "IP address, dst://HOST[:PORT], or others: see man dstctl" },
+	{ "listen", "URI", EXPORT_LIST,
+		"IP address, dst://HOST[:PORT], or others: see man dstctl" },
 	{ "allow", "WHO", EXPORT_LIST,
 	  "ADDRESS[/LENGTH], key:NAME, cert:NAME or any; =read or =write limits it" },
 	{ "tls", NULL, EXPORT_FLAG, "peers must use TLS, with a pre-shared key or a certificate" },
@@ -27,7 +28,7 @@ static const struct known {
 	{ "max-sessions", "NUMBER", EXPORT_NUMBER,
 	  "readers or shared writers, 1 to 1024 (default 64)" },
 	{ "create", "SIZE", EXPORT_TEXT, "make FILE if it does not exist. A witness needs 3M" },
-	{ "nbd", "COMMAND", EXPORT_TEXT, "start this NBD server, and serve its data. FILE is locked" },
+	{ "nbd", "COMMAND", EXPORT_TEXT, "start this NBD server, and serve its data" },
 	{ "keys", "FOLDER", TLS_FILE, "has the pre-shared keys (default /etc/dst/keys)" },
 	{ "ca", "FILE", TLS_FILE, "the certificates of the authorities that are trusted" },
 	{ "certificate", "FILE", TLS_FILE, "the certificate of this machine" },
@@ -52,7 +53,8 @@ static void print_help(void)
 		snprintf(words, sizeof(words), "--%s %s", known[i].name, known[i].arg ?: "");
 		printf("  %-22s %s\n", words, known[i].help);
 	}
-	puts("\nA witness: dst-serve vote vote.img --create 128M --listen 192.0.2.3 --allow 192.0.2.0/24");
+	puts("\nA witness:");
+	puts("  dst-serve vote w.img --create 128M --listen 192.0.2.3 --allow 192.0.2.0/24");
 }
 
 __printf(1, 2)
@@ -90,10 +92,10 @@ static int take(struct options *options, json_t *export, const struct known *opt
 		return usage_error("the value of --%s is empty, or not UTF-8", option->name);
 	if (option->kind == EXPORT_LIST && !json_object_get(object, key))
 		json_object_set_new(object, key, json_array());
+	if (option->kind != EXPORT_LIST && json_object_get(object, key))
+		return usage_error("option --%s is given twice", option->name);
 	if (option->kind == EXPORT_LIST)
 		json_array_append_new(json_object_get(object, key), value);
-	else if (json_object_get(object, key))
-		return usage_error("option --%s is given twice", option->name);
 	else
 		json_object_set_new(object, key, value);
 	return -1;

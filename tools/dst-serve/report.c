@@ -47,35 +47,52 @@ static json_t *allow_json(const struct dstb_access *access)
 	return allow;
 }
 
-static json_t *export_json(const struct export *exp)
+static json_t *settings_json(const struct export *exp)
 {
 	const struct dstb_export_config *config = &exp->arb.config;
-	json_t *listen = json_array(), *sessions = json_array();
+	json_t *listen = json_array();
+	u32 i;
+
+	for (i = 0; i < exp->spec.config.nr_listen; i++)
+		json_array_append_new(listen, text_json(exp->spec.listen[i]));
+	return json_pack("{s:s, s:o, s:o, s:o, s:b, s:b, s:i, s:b, s:o}", "name", config->name,
+			 "device", text_json(exp->spec.store.path),
+			 "nbd", text_json(exp->spec.store.nbd), "listen", listen,
+			 "read_only", config->read_only, "shared", config->shared,
+			 "max_sessions", config->max_sessions, "tls", config->access.tls,
+			 "allow", allow_json(&config->access));
+}
+
+static json_t *state_json(const struct export *exp)
+{
+	json_t *sessions = json_array();
 	const struct listener *listener;
 	u64 rejected = exp->rejected;
 	const struct session *sess;
 	u32 i;
 
 	for (i = 0; i < exp->spec.config.nr_listen; i++) {
-		json_array_append_new(listen, text_json(exp->spec.listen[i]));
 		listener = listener_find(&exp->spec.config.listen[i]);
 		rejected += listener ? listener->rejected : 0;
 	}
 	for_each_session(sess, exp)
 		json_array_append_new(sessions, session_json(sess));
-	return json_pack("{s:s,s:o,s:o,s:b,s:b,s:I,s:i,s:I,s:i,s:i,s:b,s:b,s:o,s:I,s:s,s:i,s:o,s:o,s:I,s:o}",
-			 "name", config->name, "device", text_json(exp->spec.store.path),
-			 "listen", listen, "read_only", config->read_only, "shared", config->shared,
+	return json_pack("{s:i, s:o, s:b, s:I, s:i, s:I, s:I, s:s, s:I, s:i, s:o}", "pid", getpid(),
+			 "error", text_json(export_error(exp)),
+			 "suspended", exp->goal != GOAL_SERVE,
 			 "size", (json_int_t)(exp->arb.limits.size << 9),
 			 "block_size", exp->arb.limits.block_size, "rejected", (json_int_t)rejected,
-			 "max_sessions", config->max_sessions,
-			 "nr_sessions", (int)json_array_size(sessions),
-			 "suspended", exp->goal != GOAL_SERVE, "tls", config->access.tls,
-			 "allow", allow_json(&config->access), "denied", (json_int_t)exp->arb.denied,
-			 "last_denied", exp->arb.last_denied, "pid", getpid(),
-			 "nbd", text_json(exp->spec.store.nbd),
-			 "error", text_json(export_error(exp)),
-			 "lost_caches", (json_int_t)exp->losses, "sessions", sessions);
+			 "denied", (json_int_t)exp->arb.denied, "last_denied", exp->arb.last_denied,
+			 "lost_caches", (json_int_t)exp->losses,
+			 "nr_sessions", (int)json_array_size(sessions), "sessions", sessions);
+}
+
+static json_t *export_json(const struct export *exp)
+{
+	json_t *json = settings_json(exp);
+
+	json_object_update_new(json, state_json(exp));
+	return json;
 }
 
 json_t *exports_json(void)

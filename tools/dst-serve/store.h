@@ -34,7 +34,7 @@ struct store_config {
  * @limits:	its size and what it supports. The epoch and what a session negotiates are 0
  * @physical_block_size: in bytes
  * @is_block:	it is a block device
- * @lost:	a positive errno if writes that were acknowledged may be lost. Then all commands fail
+ * @lost:	a positive errno if acknowledged writes may be lost. Then all commands fail
  * @nbd:	the connection to the server, or NULL
  * @nbd_lock:	held for each command of @nbd
  */

@@ -38,6 +38,12 @@ struct tls {
 	size_t unsent;				/* bytes of a record that GnuTLS still has */
 };
 
+static const char wrong_key[] =
+	"the TLS handshake failed: the key is not loaded on both machines, or differs";
+static const char wrong_certificate[] = {
+	"the TLS handshake failed: a certificate has expired, is missing or not trusted, or has the wrong name",
+};
+
 static struct credentials *current;
 
 static void put_credentials(struct credentials *cred)
@@ -96,9 +102,11 @@ static struct credentials *load_keys(const char *folder, char *error)
 	ok = (cred && !gnutls_psk_allocate_server_credentials(&cred->psk)) ||
 	     fail(error, "out of memory");
 	for (i = 0; i < nr; i++) {
-		ok = ok && read_key(folder, entries[i]->d_name, cred->keys[i].bytes, error, ERROR_SIZE);
+		ok = ok && read_key(folder, entries[i]->d_name, cred->keys[i].bytes, error,
+				    ERROR_SIZE);
 		if (ok)
-			strscpy(cred->keys[cred->nr_keys++].name, entries[i]->d_name, KEY_NAME_SIZE);
+			strscpy(cred->keys[cred->nr_keys++].name, entries[i]->d_name,
+				KEY_NAME_SIZE);
 		free(entries[i]);
 	}
 	free(entries);
@@ -118,7 +126,7 @@ static bool load_certificate(struct credentials *cred, const struct tls_files *f
 	if (!files->ca && !files->certificate && !files->private_key)
 		return true;
 	if (!files->ca || !files->certificate || !files->private_key)
-		return fail(error, "certificates need all of --ca, --certificate and --private-key");
+		return fail(error, "certificates need all of --ca, --certificate, --private-key");
 	if (gnutls_certificate_allocate_credentials(&cred->x509))
 		return fail(error, "out of memory");
 	result = gnutls_certificate_set_x509_trust_file(cred->x509, files->ca, GNUTLS_X509_FMT_PEM);
@@ -197,7 +205,8 @@ static bool get_common_name(gnutls_session_t session, char *name)
 		/* Skip the tag and the length of the sequence. */
 		head = subject.data[1] & 0x80 ? 2U + (subject.data[1] & 0x7f) : 2;
 		found = head <= subject.size &&
-			dstb_subject_name(subject.data + head, subject.size - head, name, COMMON_NAME);
+			dstb_subject_name(subject.data + head, subject.size - head, name,
+					  COMMON_NAME);
 	}
 	gnutls_free(subject.data);
 	gnutls_x509_crt_deinit(certificate);
@@ -237,9 +246,9 @@ u32 tls_handshake(struct tls *tls, char *name, size_t size, const char **why)
 	if (tls->method == DST_WIRE_TLS_PSK && !err && has_proven_key(tls))
 		scnprintf(name, size, "key:%s", tls->key->name);
 	else if (tls->method == DST_WIRE_TLS_PSK)
-		*why = "the TLS handshake failed: the key is not loaded on both machines, or differs";
+		*why = wrong_key;
 	else if (err)
-		*why = "the TLS handshake failed: a certificate has expired, is missing or not trusted, or has the wrong name";
+		*why = wrong_certificate;
 	else if (get_common_name(tls->session, common))
 		scnprintf(name, size, "cert:%s", common);
 	else
