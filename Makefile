@@ -139,7 +139,7 @@ shell:
 demo:
 	$(Q)selftests/demo/run
 
-demo-native: all
+demo-native: modules bpf lib tools
 	$(Q)selftests/demo/native
 
 bench:
