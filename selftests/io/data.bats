@@ -445,3 +445,15 @@ flushes() { awk '{ print $16 }' "/sys/block/$1/stat"; }
 	for name in a b; do dd if=/dev/dst/$name of=/dev/null bs=4k count=1 iflag=direct; done
 	equal CPUs "$(grep submit_work_fn $trace/trace | grep -o 'req_cpu=[0-9]*' | sort -u | wc -l)" 2
 }
+
+@test "dst-serve offers a qcow2 image through qemu-nbd" {
+	local image=$BATS_TEST_TMPDIR/e.qcow2
+	qemu-img create -q -f qcow2 "$image" 2M
+	target=serve exported e "$image" --nbd "qemu-nbd -f qcow2 --discard=unmap $image"
+	volume v --raw --same-machine dst://127.0.0.1/e
+	numbered "$BATS_TEST_TMPDIR/data" 2
+	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
+	stop v
+	dstctl export remove e
+	qemu-img compare -F raw "$image" "$BATS_TEST_TMPDIR/data"
+}

@@ -161,6 +161,37 @@ denied() {
 	wait "$background"
 }
 
+@test "dst-serve speaks TLS with the module: keys, certificates, and a reload that takes a key away" {
+	policies linear
+	far
+	local node=dst+tls://$far/e folder=$BATS_TEST_TMPDIR
+	key a
+	key other
+	certificate ca
+	certificate far beta.example
+	certificate init gamma.example
+	service init
+	mkdir "$folder/keys"
+	cp /etc/dst/keys/test-a "$folder/keys/"
+	ns=far target=serve exported e "$folder/e" --create 8M --listen "$far" --tls --allow key:test-a --allow cert:alpha.example \
+		--keys "$folder/keys" --ca "$folder/ca.pem" --certificate "$folder/far.pem" --private-key "$folder/key"
+	denied "the key is not loaded on both machines, or differs" "$node?key=test-other"
+	denied "cert:gamma.example is not in the allow-list" "$node?name=beta.example"
+	env -C "$folder" openssl req -x509 -key key -subj /CN=alpha.example -out init.pem
+	denied "not trusted" "$node?name=beta.example"
+	certificate init alpha.example
+	volume v --policy linear --connections 1 "$node?name=beta.example"
+	writes 0 16
+	stop v
+	volume v --policy linear --overwrite --connections 2 "$node?key=test-a"
+	verified /dev/dst/v 1 3
+	equal peer "$(far_field 'sessions[0].peer_name')" key:test-a
+	mv "$folder/keys/test-a" "$folder/"
+	kill -HUP "$served"
+	retry 10 grep -q "its key was removed" "$folder/serve.e"
+	dstctl volume stop v --force
+}
+
 @test "MPTCP: if one of two links is cut, requests go on over the other one, without a reconnect" {
 	policies linear
 	netns near far
