@@ -228,8 +228,7 @@ struct workqueue_struct *dstb_watch_wq;
 struct workqueue_struct *dstb_digest_wq;
 struct workqueue_struct *dstb_queue_wq;
 struct workqueue_struct *dstb_lookup_wq;
-/* For dstb_run_killable(). Its work may wait for anything, so reclaim must not depend on it. */
-static struct workqueue_struct *run_wq;
+struct workqueue_struct *dstb_run_wq;
 
 /* One call of dstb_run_killable(). */
 struct run {
@@ -286,7 +285,7 @@ int dstb_run_killable(struct net *net, void (*fn)(void *arg), void *arg)
 	run->net = get_net(net);
 	run->fn = fn;
 	run->arg = arg;
-	queue_work(run_wq, &run->work);
+	queue_work(dstb_run_wq, &run->work);
 	err = wait_for_completion_killable(&run->done);
 	run_put(run);
 	return err ? -EINTR : 0;
@@ -298,7 +297,8 @@ int dstb_run_killable(struct net *net, void (*fn)(void *arg), void *arg)
 void dstb_workqueues_exit(void)
 {
 	struct workqueue_struct *all[] = {
-		dstb_lookup_wq, run_wq, dstb_queue_wq, dstb_digest_wq, dstb_watch_wq, dstb_wq,
+		dstb_lookup_wq, dstb_run_wq, dstb_queue_wq, dstb_digest_wq, dstb_watch_wq,
+		dstb_wq,
 	};
 	u32 i;
 
@@ -320,8 +320,8 @@ int dstb_workqueues_init(void)
 					 num_online_cpus());
 	dstb_queue_wq = alloc_workqueue("dstb_queue", WQ_PERCPU | WQ_MEM_RECLAIM, 0);
 	/* At shutdown all volumes stop at once, and each may wait for a dead machine. */
-	run_wq = alloc_workqueue("dstb_run", WQ_UNBOUND, WQ_MAX_ACTIVE);
+	dstb_run_wq = alloc_workqueue("dstb_run", WQ_UNBOUND, WQ_MAX_ACTIVE);
 	dstb_lookup_wq = alloc_workqueue("dstb_lookup", WQ_UNBOUND, 8);
-	return dstb_wq && dstb_watch_wq && dstb_digest_wq && dstb_queue_wq && run_wq &&
+	return dstb_wq && dstb_watch_wq && dstb_digest_wq && dstb_queue_wq && dstb_run_wq &&
 	       dstb_lookup_wq ? 0 : -ENOMEM;
 }

@@ -94,6 +94,9 @@ extern struct workqueue_struct *dstb_queue_wq;
 /* Looks up the names of hosts. This work waits for a program, so nothing else may wait for it. */
 extern struct workqueue_struct *dstb_lookup_wq;
 
+/* Its work may wait for anything, so reclaim must not depend on it. */
+extern struct workqueue_struct *dstb_run_wq;
+
 struct dstb_workers *dstb_workers_get(u32 level);
 void dstb_workers_put(struct dstb_workers *workers);
 void dstb_meta_now(struct dstb_meta_work *work);

@@ -381,7 +381,7 @@ static void scan_partitions(struct dstb_volume *vol, unsigned long patience)
 	INIT_WORK(&scan->work, scan_fn);
 	scan->vol = vol;
 	kref_get(&vol->kref);
-	queue_work(dstb_wq, &scan->work);
+	queue_work(dstb_run_wq, &scan->work);
 	while (!wait_var_event_timeout(&vol->set.scanned, READ_ONCE(vol->set.scanned), HZ / 10))
 		if (time_after(jiffies, end) || fatal_signal_pending(current))
 			break;
