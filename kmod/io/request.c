@@ -170,7 +170,7 @@ static bool may_repair(const struct dstb_leg *leg)
 bool dstb_leg_failed(struct dstb_leg *leg, blk_status_t status)
 {
 	const struct dstb_request *req = leg->req;
-	char reason[80];
+	char reason[128];
 
 	/* A failed read changes nothing, so its node stays unless another copy is in service. */
 	if (may_repair(leg) ||
@@ -179,8 +179,9 @@ bool dstb_leg_failed(struct dstb_leg *leg, blk_status_t status)
 	/* A full disk may have room later, and the data of a failed discard is not needed. */
 	if (req->nr_legs == 1 && (status == BLK_STS_NOSPC || req->op == REQ_OP_DISCARD))
 		return false;
-	scnprintf(reason, sizeof(reason), "%s at sector %llu failed (error %d)", op_name(req->op),
-		  leg->sector, -blk_status_to_errno(status));
+	scnprintf(reason, sizeof(reason), "%s at sector %llu failed (error %d)%s", op_name(req->op),
+		  leg->sector, -blk_status_to_errno(status),
+		  status == BLK_STS_NOSPC ? ": no space is left. Free some, then resume it" : "");
 	return dstb_node_failed(leg->node, reason);
 }
 

@@ -212,7 +212,8 @@ int dstb_create_metadata(struct dstb_volume *vol, const struct dstb_volume_confi
 	}
 	if (!err)
 		return dstb_member_first_commit(&vol->members, extack);
-	return dstb_error(extack, err, "can't write metadata (error %d)", -err);
+	return dstb_error(extack, err, "can't write metadata (error %d)%s", -err,
+			  err == -ENOSPC ? ": a node has no space left" : "");
 }
 
 /* Erases the metadata after a failed creation, so that the disks can be used again. */

@@ -137,7 +137,8 @@ instance() { "$peer" --role reader hello "$far:7700" "$1" | sed -n 's/^instance=
 	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
 	flushed
 	not works 1
-	logged b "no space is left"
+	dstctl node show v | grep "no space is left"
+	ns=far dst status | grep "failed commands: .* no space is left"
 	got "$BATS_TEST_TMPDIR/data" /dev/dst/v
 	rm "$files/full"
 	dstctl node resume v 1 || :
@@ -192,6 +193,22 @@ instance() { "$peer" --role reader hello "$far:7700" "$1" | sed -n 's/^instance=
 	says ^right 0 ping-flood "$far:7700" b
 	says ^right 0 roundtrip "$far:7700" f
 	ns=far dst status | grep "its disk does not answer"
+}
+
+@test "dstctl recognizes a file as a node, and says when a file that is served was deleted" {
+	served_pair "$files/b" --create 17M
+	logged b "created the empty file"
+	dstctl node probe "$files/b" | grep -x DST_VOLUME=v
+	refused "in use" dstctl node wipe "$files/b"
+	cp "$files/b" "$files/old"
+	dstctl node wipe "$files/old"
+	refused "is not a node" dstctl node probe "$files/old"
+	rm "$files/b"
+	run -3 in_ns far dstctl status
+	[[ $output == *"its file was deleted"* ]]
+	logged b "its file was deleted"
+	verified /dev/dst/v 1 1
+	works 1
 }
 
 @test "a volume grows with its file" {

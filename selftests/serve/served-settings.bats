@@ -46,7 +46,8 @@ heard() { grep -qE "$2" "$BATS_TEST_TMPDIR/$1"; }
 	refused "not an address of this machine" "${e[@]}" --listen 192.0.2.77 --allow any
 	refused "need all of" "${e[@]}" --listen ::1 --ca x
 	refused "may consist of" dst-serve e/ "$files/e" --listen ::1
-	refused "not a multiple of 4k" dst-serve e "$files/e" --listen ::1 --create 1X
+	refused "not a multiple of 4k" dst-serve e "$files/e" --listen ::1 --create 1000
+	refused "not a number with a suffix" dst-serve e "$files/e" --listen ::1 --create 128MB
 	refused "does not exist. --create" dst-serve e "$files/e" --listen ::1
 	refused "makes no devices" dst-serve e /dev/sdx --listen ::1 --create 4M
 	refused "neither a file nor" dst-serve e "$files" --listen ::1
@@ -55,6 +56,8 @@ heard() { grep -qE "$2" "$BATS_TEST_TMPDIR/$1"; }
 	refused "export a: .*alow" dst-serve --config "$files/config"
 	configured 'e("a"), e("a")'
 	refused "two exports" dst-serve --config "$files/config" --check
+	configured 'e("a"), (e("a") | .name = "b")'
+	refused "have the same device" dst-serve --config "$files/config" --check
 	echo '{' > "$files/config"
 	refused "line 2" dst-serve --config "$files/config"
 }

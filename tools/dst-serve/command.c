@@ -88,15 +88,20 @@ static void report_error(const struct command *cmd)
 {
 	const struct session *sess = cmd->conn->session;
 	struct export *exp = sess->export;
+	const char *why = "wrong data digest";
 
 	/* The store may have lost its cache. */
 	loop_changed();
-	if (cmd->status == DST_WIRE_ENOTSUPP || !rate_allows(&exp->log, 60, 60 * HZ))
+	if (cmd->status == DST_WIRE_ENOTSUPP)
 		return;
-	say("export %s: a command of %s for sector %ju has failed: %s", exp->spec.config.name,
-	    sess->address, (uintmax_t)cmd->msg.sector,
-	    cmd->status == DST_WIRE_EBADCRC ? "wrong data digest" :
-	    cmd->status == DST_WIRE_ENOSPC ? "no space is left" : "I/O error");
+	if (cmd->status != DST_WIRE_EBADCRC) {
+		why = cmd->status == DST_WIRE_ENOSPC ? "no space is left" : "I/O error";
+		exp->last_error = why;
+		exp->errors++;
+	}
+	if (rate_allows(&exp->log, 60, 60 * HZ))
+		say("export %s: a command of %s for sector %ju has failed: %s",
+		    exp->spec.config.name, sess->address, (uintmax_t)cmd->msg.sector, why);
 }
 
 static void done(struct job *job)

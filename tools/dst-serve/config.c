@@ -86,9 +86,11 @@ static bool parse_store(struct store_config *store, const char *device, const ch
 			    COMMAND_SIZE - 1);
 	if (!create)
 		return true;
-	if (dst_size__parse(create, &store->create) || !store->create ||
-	    store->create % DST_WIRE_UNIT || store->create >> 62)
-		return fail(error, "--create: '%s' is not a multiple of 4k, such as 128M", create);
+	if (dst_size__parse(create, &store->create) || store->create >> 62)
+		return fail(error, "--create: '%s' is not a number with a suffix k, M, G or T",
+			    create);
+	if (!store->create || store->create % DST_WIRE_UNIT)
+		return fail(error, "--create: '%s' is not a multiple of 4k", create);
 	return !(store->read_only || *nbd) ||
 	       fail(error, "--create can't be combined with --read-only or --nbd");
 }
@@ -106,7 +108,9 @@ static bool parse_export(struct spec *spec, json_t *json, char *error)
 			   "name", &name, "device", &device, "listen", &listen, "allow", &allow,
 			   "tls", &tls, "read_only", &read_only, "shared", &shared,
 			   "max_sessions", &sessions, "create", &create, "nbd", &nbd))
-		return fail(error, "%s", why.text);
+		return fail(error, "%s. An export needs name, device and listen. It may have %s",
+			    why.text,
+			    "allow, tls, read_only, shared, max_sessions, create and nbd");
 	if (dsti_check_name(&library, "export", name, DST_EXPORT_NAME_MAX))
 		return fail(error, "%s", library.error);
 	if (sessions < 1 || sessions > MAX_SESSIONS)
@@ -126,15 +130,19 @@ static bool parse_export(struct spec *spec, json_t *json, char *error)
 static bool add_export(struct config *config, json_t *json, char *error)
 {
 	const char *name = json_string_value(json_object_get(json, "name"));
-	struct spec *spec = &config->specs[config->nr];
+	struct spec *spec = &config->specs[config->nr], *other;
 	char why[ERROR_SIZE];
-	size_t i;
 
 	if (!parse_export(spec, json, why))
 		return fail(error, "export %s: %s", name ?: "without a name", why);
-	for (i = 0; i < config->nr; i++)
-		if (!strcmp(config->specs[i].config.name, spec->config.name))
+	for (other = config->specs; other < spec; other++) {
+		if (!strcmp(other->config.name, name))
 			return fail(error, "two exports have the name '%s'", name);
+		if (!strcmp(other->store.path, spec->store.path) &&
+		    !(other->store.read_only && spec->store.read_only))
+			return fail(error, "the exports %s and %s have the same device, %s",
+				    other->config.name, name, spec->store.path);
+	}
 	config->nr++;
 	return true;
 }
@@ -153,7 +161,8 @@ bool config_parse(struct config *config, json_t *json, char *error)
 			   "exports", &list, "keys", &files->keys, "ca", &files->ca,
 			   "certificate", &files->certificate, "private_key", &files->private_key,
 			   "version", &ignored, "policies", &ignored, "volumes", &ignored))
-		return fail(error, "%s", why.text);
+		return fail(error, "%s. The file needs exports. It may have %s", why.text,
+			    "keys, ca, certificate and private_key");
 	if (!json_is_array(list))
 		return fail(error, "\"exports\" must be an array");
 	config->specs = calloc(json_array_size(list) + 1, sizeof(*config->specs));

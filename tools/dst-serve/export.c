@@ -57,6 +57,11 @@ void export_update(struct export *exp, const struct spec *spec)
 /* Returns why the export does not work as its settings say, or "". */
 const char *export_error(const struct export *exp)
 {
+	static const char deleted[] =
+		"its file was deleted or replaced. Its data is lost when the export ends";
+
+	if (exp->deleted)
+		return deleted;
 	return *exp->listen_error ? exp->listen_error : exp->store_error;
 }
 
@@ -250,12 +255,23 @@ static void take_step(struct export *exp)
 	}
 }
 
+/* The export goes on, because the open file may be the last copy of the data. */
+static void check_name(struct export *exp)
+{
+	bool before = exp->deleted;
+
+	exp->deleted = export_is_open(exp) && file_is_deleted(&exp->store);
+	if (exp->deleted && !before)
+		say("export %s: %s", exp->spec.config.name, export_error(exp));
+}
+
 void exports_step(void)
 {
 	struct export *exp, *next;
 
 	list_for_each_entry_safe(exp, next, &exports, list) {
 		open_listeners(exp);
+		check_name(exp);
 		if (!exp->job_runs)
 			take_step(exp);
 	}

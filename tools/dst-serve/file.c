@@ -87,8 +87,14 @@ static bool open_first(struct store *store, struct stat *st, char *error)
 	if (store->is_block || config->read_only)
 		return true;
 	/* A file that exists keeps its size. An empty one is from a start that was killed. */
-	if (config->create && !st->st_size && (ftruncate(fd, (off_t)config->create) || fsync(fd)))
-		return fail(error, "can't create %s: %s", config->path, strerror(errno));
+	if (config->create && !st->st_size) {
+		if (ftruncate(fd, (off_t)config->create) || fsync(fd))
+			return fail(error, "can't create %s: %s", config->path, strerror(errno));
+		say("created the empty file %s", config->path);
+	} else if ((u64)st->st_size < config->create) {
+		say("warning: %s exists, and stays smaller than --create says. 'truncate' enlarges it",
+		    config->path);
+	}
 	if (sync_folder(config->path))
 		return fail(error, "can't sync the folder of %s: %s", config->path,
 			    strerror(errno));
@@ -170,6 +176,16 @@ u64 file_sectors(const struct store *store)
 	if (statx(store->fds[0], "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_SIZE, &st))
 		return 0;
 	return st.stx_size >> 9;
+}
+
+/* Returns true if the file has no name any more. Like file_sectors(), this does not wait. */
+bool file_is_deleted(const struct store *store)
+{
+	struct statx st;
+
+	return !store->is_block &&
+	       !statx(store->fds[0], "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_NLINK, &st) &&
+	       !st.stx_nlink;
 }
 
 /*

@@ -182,9 +182,13 @@ bool listener_open(const struct dstb_addr *addr, const char *text, char *error)
 		list_add_tail(&listener->list, &listeners);
 		return true;
 	}
-	fail(error, "can't listen on %s: %s", text,
-	     errno == EADDRINUSE ? "the address is in use. Give this export another port" :
-	     errno == EADDRNOTAVAIL ? "not an address of this machine" : strerror(errno));
+	if (errno == EADDRINUSE)
+		fail(error, "can't listen on %s: it is in use, perhaps by another dst-serve. %s",
+		     text,
+		     "One process can serve several exports there, with --config");
+	else
+		fail(error, "can't listen on %s: %s", text,
+		     errno == EADDRNOTAVAIL ? "not an address of this machine" : strerror(errno));
 	free(listener);
 	return false;
 }

@@ -50,8 +50,8 @@ static bool launch(struct store *store, char *error)
 	store->nbd = nbd_create();
 	if (store->nbd && !nbd_connect_systemd_socket_activation(store->nbd, argv))
 		return true;
-	return fail(error, "the NBD server '%s' does not start. It must support %s (%s)",
-		    store->config->nbd, "systemd's socket activation", nbd_get_error());
+	return fail(error, "the NBD server '%s' does not start. It must exist, and %s (%s)",
+		    store->config->nbd, "support systemd's socket activation", nbd_get_error());
 }
 
 bool server_open(struct store *store, char *error)

@@ -77,13 +77,15 @@ static json_t *state_json(const struct export *exp)
 	}
 	for_each_session(sess, exp)
 		json_array_append_new(sessions, session_json(sess));
-	return json_pack("{s:i, s:o, s:b, s:I, s:i, s:I, s:I, s:s, s:I, s:i, s:o}", "pid", getpid(),
+	return json_pack("{s:i, s:o, s:b, s:I, s:i, s:I, s:I, s:s, s:I, s:I, s:s, s:i, s:o}",
+			 "pid", getpid(),
 			 "error", text_json(export_error(exp)),
 			 "suspended", exp->goal != GOAL_SERVE,
 			 "size", (json_int_t)(exp->arb.limits.size << 9),
 			 "block_size", exp->arb.limits.block_size, "rejected", (json_int_t)rejected,
 			 "denied", (json_int_t)exp->arb.denied, "last_denied", exp->arb.last_denied,
-			 "lost_caches", (json_int_t)exp->losses,
+			 "lost_caches", (json_int_t)exp->losses, "errors", (json_int_t)exp->errors,
+			 "last_error", exp->last_error ?: "",
 			 "nr_sessions", (int)json_array_size(sessions), "sessions", sessions);
 }
 

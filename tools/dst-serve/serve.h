@@ -73,6 +73,9 @@ struct export {
 	unsigned long retry_at;		/* of what has failed */
 	u64 instance;			/* new for each open of the store */
 	u64 losses;			/* how often the store has lost its cache */
+	u64 errors;			/* commands that the store has failed */
+	const char *last_error;		/* why the last one has failed, or NULL */
+	bool deleted;			/* the file has lost its name since it was opened */
 	u64 rejected;			/* connections closed for a protocol violation */
 	struct rate log;
 	struct head head;

@@ -66,6 +66,7 @@ static inline bool command_syncs(const struct dstb_wire_msg *msg)
 /* file.c */
 bool file_open(struct store *store, char *error);
 u64 file_sectors(const struct store *store);
+bool file_is_deleted(const struct store *store);
 bool file_read_cached(struct store *store, const struct dstb_wire_msg *msg, void *data, u32 thread);
 int file_execute(struct store *store, const struct dstb_wire_msg *msg, void *data, u32 thread);
 void file_close(struct store *store);

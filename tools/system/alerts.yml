@@ -90,12 +90,12 @@ groups:
           description: "Check dst-scrub.timer there, or run 'dstctl volume scrub {{ $labels.volume }}'."
 
       - alert: DstExportFails
-        expr: dst_export_failed == 1 or increase(dst_export_lost_caches_total[1h]) > 0
+        expr: dst_export_failed == 1 or increase(dst_export_lost_caches_total[1h]) > 0 or increase(dst_export_errors_total[1h]) > 0
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "dst-serve on {{ $labels.instance }} has trouble with export {{ $labels.export }}"
-          description: "It can't open or flush its disk, or can't listen. Run 'dstctl status' there."
+          description: "It can't open, write or flush its disk, or can't listen. Run 'dstctl status' there."
 
       - alert: DstMetricsStale
         expr: dst_metrics_success == 0 or time() - dst_metrics_timestamp_seconds > 300

@@ -87,6 +87,7 @@ static const struct metric node_metrics[] = {
 static const struct metric export_metrics[] = {
 	METRIC("suspended", "suspended", "1 if it is suspended"),
 	METRIC("failed", "failed", "1 if dst-serve can't open its disk, or can't listen"),
+	METRIC("errors_total", "errors", "Commands that have failed at dst-serve"),
 	METRIC("lost_caches_total", "lost_caches", "How often a flush has failed at dst-serve"),
 	METRIC("size_bytes", "size", "Its size"),
 	METRIC("sessions", "nr_sessions", "Volumes that use it"),

@@ -10,6 +10,7 @@
 #include <linux/fs.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -43,7 +44,7 @@ static int zero_supers(const char *path, int fd, struct dstb_super *super)
 	int i;
 
 	/* Drop the page cache: the kernel writes superblocks below it, so it may be old. */
-	ok = !ioctl(fd, BLKFLSBUF);
+	ok = !is_block(path) || !ioctl(fd, BLKFLSBUF);
 	for (i = 0; ok && i < DST_DISK_COPIES; i++)
 		ok = zero_copy(fd, (off_t)(i * COPY_BYTES), super);
 	return ok && !fsync(fd) ? 0 : refuse("can't wipe '%s': %s", path, strerror(errno));
@@ -60,6 +61,11 @@ int node_wipe(struct context *ctx)
 	if (fd < 0)
 		return refuse("can't wipe '%s': %s", path,
 			      errno == EBUSY ? "it is in use" : strerror(errno));
+	/* dst-serve locks its files. */
+	if (!is_block(path) && flock(fd, LOCK_EX | LOCK_NB)) {
+		close(fd);
+		return refuse("can't wipe '%s': it is in use", path);
+	}
 	super = malloc(sizeof(*super));
 	if (!super) {
 		close(fd);

@@ -93,11 +93,14 @@ static int open_disk(const char *path, int flags, uint64_t *size)
 		fd = open(path, flags);
 	if (fd < 0)
 		return -1;
-	if (fstat(fd, &st) || !S_ISBLK(st.st_mode) || ioctl(fd, BLKGETSIZE64, size)) {
-		close(fd);
-		return -1;
+	if (!fstat(fd, &st)) {
+		*size = (uint64_t)st.st_size;
+		/* A file may be a node of dst-serve. */
+		if (S_ISREG(st.st_mode) || (S_ISBLK(st.st_mode) && !ioctl(fd, BLKGETSIZE64, size)))
+			return fd;
 	}
-	return fd;
+	close(fd);
+	return -1;
 }
 
 /* Returns DSTB_DISK_FOREIGN if the device can't be read. */
@@ -314,7 +317,7 @@ int check_blank(const char *where)
 	char *holds;
 	int status;
 
-	if (!is_device_path(where))
+	if (!is_device_path(where) || !is_block(where))
 		return 0;
 	holds = disk_describe(where, &is_node);
 	if (!holds)

@@ -101,6 +101,11 @@ void print_export_status(FILE *out, const json_t *export, int columns)
 		 (uintmax_t)json_number(export, "lost_caches"));
 	if (json_number(export, "lost_caches"))
 		print_wrapped(out, text, columns);
+	snprintf(text, sizeof(text), "failed commands: %ju, the last one: %s. %s",
+		 (uintmax_t)json_number(export, "errors"), json_text(export, "last_error"),
+		 "Only the primary knows whether this copy is in sync");
+	if (json_number(export, "errors"))
+		print_wrapped(out, text, columns);
 	if (!json_flag(export, "answers"))
 		print_wrapped(out, "its disk does not answer", columns);
 	if (*json_text(export, "volume")) {
