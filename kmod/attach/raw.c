@@ -64,6 +64,8 @@ int dstb_raw_begin(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 	if (att->cfg->opts.role != DST_ROLE_READER)
 		lim.features |= BLK_FEAT_WRITE_CACHE | BLK_FEAT_FUA;
 	lim.max_secure_erase_sectors = 0;
+	/* The limits of a node are made for stacking. Linux 6.12 refuses this one without zones. */
+	lim.max_zone_append_sectors = 0;
 	dstb_limits_plain_zeroes(&lim);
 	err = dstb_proxy_add(att->proxy, &lim, node->disk.size, extack);
 	if (!err)
