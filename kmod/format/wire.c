@@ -425,7 +425,9 @@ const char *dstb_wire_check_welcome(const struct dstb_wire_msg *msg,
 		return "longest discard or zeroes out of bounds";
 	if (!w->instance)
 		return "no instance";
-	if (le32_to_cpu(w->features) & ~DSTB_WIRE_FEATURES || !w->session || !w->epoch)
+	if (!w->session || !w->epoch)
+		return "no session number or no epoch";
+	if (le32_to_cpu(w->features) & ~DSTB_WIRE_FEATURES)
 		return "grants a feature that was not requested";
 	return NULL;
 }
