@@ -78,6 +78,9 @@ enum dst_wire_tls {
 #define DST_WIRE_F_HAND_OVER	(1U << 4)	/* BYE: this standby asks the primary to release */
 #define DST_WIRE_F_READY	(1U << 5)	/* PING: this standby would claim the volume */
 
+/* The status of a reply is below this. An initiator treats an unknown one as DST_WIRE_EIO. */
+#define DST_WIRE_REPLY_STATUSES	32
+
 /* enum dst_wire_status - the result of a command */
 enum dst_wire_status {
 	DST_WIRE_OK = 0,
