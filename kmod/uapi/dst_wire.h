@@ -25,7 +25,7 @@
 #define DST_WIRE_DIGEST_BYTES	32		/* payload of the reply to a DIGEST: BLAKE2s-256 */
 /* timeout from accept to HELLO, and from connect to WELCOME */
 #define DST_WIRE_HANDSHAKE_MS	5000
-#define DST_WIRE_PING_MS	3000		/* silence after which the initiator sends PING */
+#define DST_WIRE_PING_MS	3000		/* longest time from one PING to the next */
 /* silence after which either side gives the session up */
 #define DST_WIRE_DEAD_MS	12000
 /* a writer serves no reads this long after a node has last heard it, whatever their clocks do */
@@ -99,7 +99,7 @@ enum dst_wire_status {
 	DST_WIRE_ELOOP = 35,		/* a volume would be stacked on itself */
 	DST_WIRE_ELIMIT = 36,		/* too many sessions or connections */
 	DST_WIRE_ESESSION = 37,		/* no such session */
-	DST_WIRE_EPROTO = 38,		/* the peer broke the protocol */
+	DST_WIRE_EPROTO = 38,		/* reserved, never sent */
 	DST_WIRE_EGONE = 39,		/* the export was removed */
 	DST_WIRE_EFENCED = 40,		/* only in BYE: another writer has taken the export */
 	DST_WIRE_ESUSPENDED = 41,	/* the export is suspended: try again later */
