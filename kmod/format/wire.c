@@ -308,7 +308,8 @@ const char *dstb_wire_check_hello(const struct dstb_wire_msg *msg,
 	u32 chain = le16_to_cpu(hello->chain_len);
 	const char *why = check_role(hello);
 
-	if (msg->flags || msg->status || msg->epoch || msg->length != sizeof(*hello))
+	if (msg->flags || msg->tag || msg->status || msg->sector || msg->payload_crc ||
+	    msg->epoch || msg->length != sizeof(*hello))
 		return "malformed HELLO";
 	if (hello->reserved)
 		return "reserved field not zero";
