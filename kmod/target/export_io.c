@@ -455,6 +455,9 @@ void dstb_export_io_stop(struct dstb_tconn *tc)
 
 	if (!tc->cmds)
 		return;
+	/* The commands before a BYE are executed. After a break, those that wait are dropped. */
+	if (tc->session && READ_ONCE(tc->session->grant.left))
+		flush_work(&tc->submit_work);
 	disable_work_sync(&tc->submit_work);
 	llist_for_each_entry_safe(cmd, next, llist_del_all(&tc->ready), ready)
 		cmd_done(cmd, DST_WIRE_EIO);
