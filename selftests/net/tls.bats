@@ -6,6 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 load ../lib/machines
+load ../lib/protocol
 
 # service HOST: starts tlshd on that host. Its certificate is the file HOST.pem, which it reads for each handshake.
 service() {
@@ -26,16 +27,6 @@ key() {
 	defer dstctl key load
 	defer rm -f "/etc/dst/keys/test-$1"
 }
-# certificate FILE NAME [OPTION...]: makes FILE.pem for the host NAME. The first one is that of the CA.
-certificate() (
-	cd "$BATS_TEST_TMPDIR" || exit
-	if [ "$1" = ca ]; then
-		openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -keyout key -subj /CN=ca -out ca.pem 2> /dev/null
-	else
-		openssl req -x509 -key key -CA ca.pem -CAkey key -subj "/O=test/CN=$2" -addext "subjectAltName=DNS:$2" \
-			-addext basicConstraints=CA:FALSE -out "$1.pem" "${@:3}"
-	fi
-)
 far_field() { ns=far dst export show e --json | jq -r ".$1"; }
 # denied REGEX ADDRESS: a volume over that node must be refused, and both ends must say why
 denied() {
@@ -190,6 +181,17 @@ denied() {
 	kill -HUP "$served"
 	retry 10 grep -q "its key was removed" "$folder/serve.e"
 	dstctl volume stop v --force
+}
+
+@test "the target follows the protocol's rules for TLS" {
+	cd "$BATS_TEST_TMPDIR"
+	key a
+	certificate ca
+	certificate init target.example
+	certificate peer peer.example
+	service init
+	exported e "$(disk a 8)" --tls --allow key:test-a --allow cert:peer.example
+	conforms 127.0.0.1 e --only T8,T9,T10 --key /etc/dst/keys/test-a --ca ca.pem --certificate peer.pem --private-key key
 }
 
 @test "MPTCP: if one of two links is cut, requests go on over the other one, without a reconnect" {

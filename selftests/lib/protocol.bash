@@ -1,0 +1,22 @@
+# shellcheck shell=bash
+# SPDX-License-Identifier: GPL-2.0
+# Functions for tests with the programs in protocol/: `load ../lib/protocol`.
+protocol=$BATS_TEST_DIRNAME/../protocol
+
+# conforms ARGUMENT...: runs conform. No test may fail, and it must skip exactly the tests of the rules in $skips.
+conforms() {
+	local out=$BATS_TEST_TMPDIR/conform.tap
+	in_ns "${ns:-init}" "$protocol/conform" "$@" > "$out" 3>&- 4>&- || { grep -v '^ok' "$out"; return 1; }
+	equal skipped "$(awk '/# SKIP/ { print $3 }' "$out" | paste -sd ' ')" "${skips-}"
+}
+
+# certificate FILE NAME [OPTION...]: makes FILE.pem for the host NAME. The first one is that of the CA.
+certificate() (
+	cd "$BATS_TEST_TMPDIR" || exit
+	if [ "$1" = ca ]; then
+		openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -keyout key -subj /CN=ca -out ca.pem 2> /dev/null
+	else
+		openssl req -x509 -key key -CA ca.pem -CAkey key -subj "/O=test/CN=$2" -addext "subjectAltName=DNS:$2" \
+			-addext basicConstraints=CA:FALSE -out "$1.pem" "${@:3}"
+	fi
+)

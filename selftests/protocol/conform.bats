@@ -1,0 +1,52 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# Both targets follow the numbered rules of docs/dev/protocol.md. net/tls.bats has TLS for the kernel's target.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/protocol
+
+# all_rules kernel|serve
+all_rules() {
+	local hook=("$BATS_TEST_DIRNAME/hook" "$1" "$BATS_TEST_TMPDIR")
+	modprobe -a dm_delay dm_flakey
+	disk a 16 cache=4 discard=1 > /dev/null
+	echo 16384 > "$BATS_TEST_TMPDIR/sectors"
+	dm_disk conform "0 16384 linear /dev/a 0" > /dev/null
+	"${hook[@]}" start
+	defer "${hook[@]}" stop
+	defer "${hook[@]}" release
+	# The other tests of this file have the skipped ones.
+	skips="T1 T8 T9 T10 T11" conforms 127.0.0.1 e --hook "${hook[*]}" --reader-source 127.0.0.2 || { cat "$BATS_TEST_TMPDIR/log"; return 1; }
+}
+
+@test "the kernel's target follows the rules" { all_rules kernel; }
+@test "dst-serve follows the rules" { all_rules serve; }
+
+@test "both targets answer the example HELLO with the example WELCOME, here on a UNIX socket" {
+	local target address
+	for target in kernel serve; do
+		address="dst+unix:///?socket=$BATS_TEST_TMPDIR/$target"
+		exported e "$(loop_disk $target 8M)" --listen "$address"
+		conforms "$address" e --example --only T1
+		run_deferred
+	done
+}
+
+@test "the kernel's target follows the rule for an export that is a volume" {
+	policies linear
+	volume v --policy linear "$(disk a 8)"
+	exported e /dev/dst/v
+	conforms 127.0.0.1 e --only T11
+}
+
+@test "dst-serve follows the rules for TLS" {
+	cd "$BATS_TEST_TMPDIR"
+	mkdir keys
+	(umask 077; openssl rand -hex 32 > keys/k)
+	certificate ca
+	certificate target target.example
+	certificate peer peer.example
+	target=serve exported e "$(disk a 8)" --tls --allow key:k --allow cert:peer.example \
+		--keys keys --ca ca.pem --certificate target.pem --private-key key
+	conforms 127.0.0.1 e --only T8,T9,T10 --key keys/k --ca ca.pem --certificate peer.pem --private-key key
+}

@@ -1,0 +1,276 @@
+# SPDX-License-Identifier: GPL-2.0
+"""An initiator that sends what a test tells it to, and checks the form of each message that it receives."""
+import os
+import shlex
+import socket
+import subprocess
+import time
+from urllib.parse import parse_qs, urlsplit
+
+from codec import *
+
+PATIENCE = 20   # seconds for a message that must come
+AT_ONCE = 3     # seconds for what happens "at once". All timeouts of a target are longer
+QUIET = 1       # seconds without a message that must not come
+BLOCK = 4096
+UNDO = {"hold": "release", "fail": "release", "suspend": "resume"}
+
+
+class Skip(Exception):
+    """The test needs something that the command line does not give."""
+
+
+def random_id():
+    return int.from_bytes(os.urandom(8), "little") | 1
+
+
+class Connection:
+    def __init__(self, sock):
+        self.sock, self.input, self.hello, self.welcome = sock, b"", None, None
+
+    def send(self, data):
+        """If the target has closed the connection, the next receive() tells."""
+        self.sock.settimeout(PATIENCE)
+        try:
+            self.sock.sendall(data)
+        except ConnectionError:
+            pass
+
+    def _has(self, size, seconds):
+        self.sock.settimeout(seconds)
+        while len(self.input) < size:
+            try:
+                data = self.sock.recv(1 << 16)
+            except TimeoutError:
+                raise
+            except OSError:
+                return False
+            if not data:
+                return False
+            self.input += data
+        return True
+
+    def receive(self, seconds=PATIENCE):
+        """Returns a message, or None if the target has closed the connection. Raises TimeoutError."""
+        if not self._has(HEADER_BYTES, seconds):
+            return None
+        msg = decode(self.input[:HEADER_BYTES])
+        self._check(msg)
+        end = HEADER_BYTES + payload_bytes(msg)
+        if not self._has(end, seconds):
+            return None
+        msg.bytes, msg.payload, self.input = self.input[:end], self.input[HEADER_BYTES:end], self.input[end:]
+        has_crc = self.welcome and self.welcome.features & HAS_DATA_DIGEST
+        expect(msg.payload_crc == (crc32c(msg.payload) if has_crc else 0), f"wrong payload_crc: {msg.payload_crc:#x}")
+        return msg
+
+    def _check(self, msg):
+        """Checks a header against the table of fields."""
+        if self.welcome:
+            used = {READ: "tag status length", DIGEST: "tag status length", PING: "sector", BYE: "status", LEAVING: "",
+                    **dict.fromkeys((WRITE, FLUSH, DISCARD, WRITE_ZEROES), "tag status")}
+        else:
+            used = {WELCOME: "length", REJECT: "status length", STARTTLS: ""}
+        expect(msg.op in used, f"opcode out of turn: {msg}")
+        is_reply = msg.op not in (WELCOME, REJECT, BYE, LEAVING)
+        expect(msg.flags == (REPLY if is_reply else 0), f"wrong flags: {msg}")
+        expect(msg.epoch == (self.welcome.epoch if self.welcome else 0), f"wrong epoch: {msg}")
+        for name in ("tag", "status", "sector", "length"):
+            expect(name in used[msg.op] or not getattr(msg, name), f"{name} is not 0: {msg}")
+        expect(not is_reply or msg.status < 32, f"status of a reply: {msg}")
+        expect(not is_reply or not msg.status or not msg.length, f"payload after an error: {msg}")
+        expect(msg.op != WELCOME or msg.length == WELCOME_BODY.size, f"length of WELCOME: {msg}")
+        expect(msg.op != REJECT or (msg.status and msg.length <= 200), f"invalid REJECT: {msg}")
+
+    def gets(self, op, status=OK, seconds=PATIENCE):
+        msg = self.receive(seconds)
+        expect(msg, f"wanted opcode {op} with status {status}, but the target closed the connection")
+        expect((msg.op, msg.status) == (op, status),
+               f"wanted opcode {op} with status {status}, got {msg.op} with {msg.status}: {msg.payload[:200 * (msg.op == REJECT)]}")
+        return msg
+
+    def is_quiet(self):
+        try:
+            msg = self.receive(QUIET)
+        except TimeoutError:
+            return self
+        raise Broken(f"the target must wait, but it has sent opcode {msg.op}" if msg else "the target closed the connection")
+
+    def is_closed(self, after=(), seconds=AT_ONCE):
+        """The target must close the connection. It may only send the opcodes in `after` before."""
+        try:
+            while msg := self.receive(seconds):
+                expect(msg.op in after, f"the target must close the connection, but it has sent opcode {msg.op}")
+        except TimeoutError:
+            raise Broken("the target keeps the connection open") from None
+        self.sock.close()
+
+    def welcomed(self):
+        self.welcome = WELCOME_BODY.unpack(self.gets(WELCOME).payload)
+        return self
+
+    def refused(self, status):
+        self.gets(REJECT, status)
+        self.sock.close()
+
+    def message(self, op, payload=b"", **fields):
+        crc = crc32c(payload) if self.welcome.features & HAS_DATA_DIGEST else 0
+        return encode(op, payload, **{"epoch": self.welcome.epoch, "payload_crc": crc, **fields})
+
+    def submit(self, op, payload=b"", **fields):
+        self.send(self.message(op, payload, **fields))
+
+    def call(self, op, payload=b"", **fields):
+        self.submit(op, payload, **fields)
+        msg = self.gets(op)
+        expect(msg.tag == fields.get("tag", 0), f"wrong tag in a reply: {msg.tag}")
+        return msg
+
+    def read(self, sector=0, length=BLOCK):
+        return self.call(READ, sector=sector, length=length).payload
+
+    def write(self, sector=0, length=BLOCK, **fields):
+        """Writes random data, and returns it."""
+        data = os.urandom(length)
+        self.call(WRITE, data, sector=sector, **fields)
+        return data
+
+    def silence(self):
+        return self.call(PING).sector & 0xFFFFFFFF
+
+    def leave(self, flags=0):
+        self.submit(BYE, flags=flags)
+        self.is_closed(after=(BYE,))
+
+
+class Target:
+    """The export under test. `options` has the command line of conform."""
+
+    def __init__(self, options):
+        self.options, self.connections, self.undo, self.hooks = options, [], [], []
+
+    def needs(self, *names):
+        for name in names:
+            if not getattr(self.options, name):
+                raise Skip(f"needs --{name.replace('_', '-')}")
+
+    def hook(self, action, wait=True):
+        self.needs("hook")
+        if action in UNDO:
+            self.undo.append(UNDO[action])
+        elif action in self.undo:
+            self.undo.remove(action)
+        process = subprocess.Popen([*shlex.split(self.options.hook), action], stdin=subprocess.DEVNULL, stdout=2)
+        if wait:
+            expect(not process.wait(), f"the hook has failed: {action}")
+        else:
+            self.hooks.append(process)
+        return process
+
+    def undo_hooks(self):
+        while self.hooks:
+            self.hooks.pop().wait()
+        while self.undo:
+            self.hook(self.undo[0])
+
+    def connect(self, source=None):
+        address = self.options.address
+        url = urlsplit(address if "://" in address else "dst://" + address)
+        if url.scheme == "dst+unix":
+            sock = socket.socket(socket.AF_UNIX)
+            sock.connect(parse_qs(url.query)["socket"][0])
+        elif url.scheme == "dst+vsock":
+            sock = socket.socket(socket.AF_VSOCK)
+            sock.connect((int(url.hostname), url.port or 7700))
+        else:
+            sock = socket.create_connection((url.hostname, url.port or 7700), PATIENCE, source and (source, 0))
+            sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.connections.append(Connection(sock))
+        return self.connections[-1]
+
+    def start_tls(self, method, source=None, key=None, anonymous=False):
+        """Returns a connection after its handshake. Raises OSError if that fails."""
+        import ssl  # This takes long under emulation, and most runs don't need it.
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.minimum_version, context.check_hostname = ssl.TLSVersion.TLSv1_3, False
+        if method == PSK:
+            with open(self.options.key) as file:
+                key = key or bytes.fromhex(file.read())
+            context.set_psk_client_callback(lambda hint: (f"dst:{os.path.basename(self.options.key)}:", key))
+        else:
+            context.load_verify_locations(self.options.ca)
+            if not anonymous:
+                context.load_cert_chain(self.options.certificate, self.options.private_key)
+        conn = self.connect(source)
+        conn.send(encode(STARTTLS, tag=method))
+        conn.gets(STARTTLS)
+        conn.sock = context.wrap_socket(conn.sock)
+        return conn
+
+    def dial(self, source=None):
+        """Returns a connection on which HELLO is due."""
+        if self.options.key or self.options.certificate:
+            return self.start_tls(PSK if self.options.key else X509, source)
+        return self.connect(source)
+
+    def identity(self, **fields):
+        """Returns the fields of the HELLO of a new initiator."""
+        client = fields.get("client", os.urandom(16))
+        return {"version_min": 1, "version_max": 1, "nr_conns": 1, "depth": 8, "max_request": 1 << 16, "window": 1 << 16,
+                "instance": random_id(), "client": client, "chain": client, "chain_len": 1, "volume": b"conform",
+                "export": self.options.export.encode(), **fields}
+
+    def hello(self, like=None, on=None, **fields):
+        """Sends a HELLO. It differs only in `fields` from that of the connection `like`."""
+        conn = on or self.dial()
+        conn.hello = {**like.hello, **fields} if like else self.identity(**fields)
+        conn.send(encode(HELLO, HELLO_BODY.pack(**conn.hello)))
+        return conn
+
+    def open(self, like=None, **fields):
+        return self.hello(like, **fields).welcomed()
+
+    def join(self, first, **fields):
+        return self.hello(first, **{"conn": 1, "session": first.welcome.session, "hello_flags": 0, **fields})
+
+    def pair(self, **fields):
+        """Returns the connections of a new session: two, if the target grants them."""
+        first = self.open(nr_conns=2, **fields)
+        return [first, self.join(first).welcomed()] if first.welcome.nr_conns > 1 else [first]
+
+    def stuck(self, conn):
+        """Leaves a write of this session at the disk, until the hook "release". Returns its data."""
+        data = os.urandom(BLOCK)
+        self.hook("hold")
+        conn.submit(WRITE, data, flags=FUA, tag=1)
+        conn.is_quiet()
+        return data
+
+    def attempt(self, seconds=PATIENCE, **fields):
+        """Tries for that long to open a session with a target that may be away. Returns its connection, or None."""
+        end = time.monotonic() + seconds
+        while (left := end - time.monotonic()) > 0:
+            try:
+                conn = self.hello(**fields)
+                msg = conn.receive(left)
+                if msg and msg.op == WELCOME:
+                    conn.welcome = WELCOME_BODY.unpack(msg.payload)
+                    return conn
+                conn.sock.close()
+            except OSError:
+                pass
+            time.sleep(0.5)
+        return None
+
+    def returned(self, **fields):
+        conn = self.attempt(**fields)
+        expect(conn, "the target gives no session")
+        return conn
+
+    def reset(self):
+        """Undoes what a test has done, and waits until the export has no writer."""
+        for conn in self.connections:
+            conn.sock.close()
+        self.connections = []
+        self.undo_hooks()
+        self.returned(hello_flags=TAKEOVER).leave()
