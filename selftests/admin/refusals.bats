@@ -238,6 +238,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	nothing_made
 }
 
+# Protocol: I16
 @test "the same disk or export twice is refused, whatever its path or address" {
 	local a
 	a=$(disk a 8)

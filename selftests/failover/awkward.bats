@@ -221,6 +221,7 @@ _commands() {
 	copies_equal
 }
 
+# Protocol: I22
 @test "a restarted standby gets no session while its old write is under way" {
 	local dev
 	cluster --shared

@@ -235,6 +235,7 @@ restarted() { unexport e && because 0 reconnecting . && remote e "${1:-/dev/a}";
 	flushed
 }
 
+# Protocol: I6
 @test "if an export may have lost its cache, flushes of a raw volume fail until volume clear" {
 	offered cache=8
 	volume v --raw "$e"

@@ -12,6 +12,7 @@ at() { echo "dst${tls:++tls}://${ip[$1]}/$1${tls:+?key=$tls}"; }
 now_ms() { echo $((${EPOCHREALTIME/./} / 1000)); }
 
 # machines NAME...: makes them. The disk of w is too small for data. With dm=1, each export is on /dev/mapper/NAME.
+# With cache=MB, the other disks have a volatile cache.
 machines() {
 	local m other n
 	policies mirror
@@ -27,7 +28,7 @@ machines() {
 			_route "$m" "$other"
 			_route "$other" "$m"
 		done
-		if [ "$m" = w ]; then disk w 2; else disk "$m" "${size:-16}"; fi > /dev/null
+		if [ "$m" = w ]; then disk w 2; else disk "$m" "${size:-16}" ${cache:+"cache=$cache"}; fi > /dev/null
 		[ ! "${dm-}" ] || dm_linear "$m" "/dev/$m" > /dev/null
 		offers "$m"
 		defer _export_gone "$m" "$m"

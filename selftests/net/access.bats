@@ -192,6 +192,7 @@ storm() {
 	equal "lines in the log" "$({ dmesg_since; cat "$BATS_TEST_TMPDIR"/serve.* 2> /dev/null; } | grep -cE 'dstblk:|dst-serve: (denied|conn)')" 10
 }
 
+# Protocol: I4 I5
 @test "an answer before TLS can't fence a volume, and the initiator never goes on without TLS" {
 	policies linear
 	offered --allow any

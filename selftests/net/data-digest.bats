@@ -48,6 +48,7 @@ undisturbed() { equal "digest errors" "$(node_field v 0 digest_errors)" 0 && equ
 	dstctl metrics | grep '^dst_node_digest_errors_total{.*node="1".*} [1-9]'
 }
 
+# Protocol: I9
 @test "a read that the network damages does not complete, and is sent again" {
 	single
 	pattern
@@ -74,6 +75,7 @@ undisturbed() { equal "digest errors" "$(node_field v 0 digest_errors)" 0 && equ
 }
 
 # Guards against: the checksum covers the pages of the process, so that any process can break the session again and again.
+# Protocol: I10
 @test "a buffer that changes during a write, or that a read fills twice, causes no digest error" {
 	single
 	numbered "$BATS_TEST_TMPDIR/data" 1

@@ -128,6 +128,7 @@ breaks() {
 	got "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
 }
 
+# Protocol: I24
 @test "a reply that matches no request ends the session" {
 	local fault
 	target named --sector 4096
@@ -136,6 +137,7 @@ breaks() {
 	done
 }
 
+# Protocol: I24
 @test "a reply that is not a valid message of the session ends the session" {
 	target named --sector 4096
 	breaks wrong-epoch 'wrong epoch' 5
@@ -144,6 +146,7 @@ breaks() {
 	breaks noise-reply 'bad magic' 5
 }
 
+# Protocol: I24
 @test "a target may only send BYE or LEAVING without a request; any other message ends the session" {
 	target named --sector 4096
 	breaks no-reply 'opcode not allowed here' 5

@@ -113,6 +113,7 @@ denied() {
 	verified "$(sysfs r | sed 's|/sys/block|/dev|')" 1 2
 }
 
+# Protocol: I3
 @test "certificates: both ends are verified, and the allow-list has their names" {
 	policies linear
 	far

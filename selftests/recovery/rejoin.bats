@@ -258,6 +258,7 @@ load ../lib/members
 }
 
 # Guards against: DST sends the write again after a newer write to the same sectors, and old data overwrites new data (R6).
+# Protocol: I17
 @test "a write whose reply is lost is sent again before newer writes" {
 	local first
 	pair 16 --io-timeout 3
@@ -279,6 +280,7 @@ load ../lib/members
 }
 
 # Guards against: TCP still refers to the pages, and sends their new content when the link is back (R10).
+# Protocol: I14
 @test "the pages of a failed write are never sent again" {
 	policies linear
 	far

@@ -28,6 +28,7 @@ other=00000000-0000-0000-0000-000000000002
 	retry 5 grep -q "^bye .*status=40" "$BATS_TEST_TMPDIR/peer"
 }
 
+# Protocol: I12
 @test "a machine that is cut off reads no old data after a takeover" {
 	policies mirror
 	echo 1 > /sys/kernel/debug/dst/machines
@@ -78,6 +79,7 @@ two_machines() {
 	sessions_are a 0
 }
 
+# Protocol: I20
 @test "an old primary that returns ends, and the new one gets its disk" {
 	two_machines
 	cut_link far init
