@@ -16,7 +16,8 @@ all_rules() {
 	defer "${hook[@]}" stop
 	defer "${hook[@]}" release
 	# The other tests of this file have the skipped ones.
-	skips="T1 T8 T9 T10 T11" conforms 127.0.0.1 e --hook "${hook[*]}" --reader-source 127.0.0.2 || { cat "$BATS_TEST_TMPDIR/log"; return 1; }
+	skips="T1 T8 T9 T10 T11" conforms 127.0.0.1 e --hook "${hook[*]}" --reader-source 127.0.0.2 ||
+		{ tail "$BATS_TEST_TMPDIR/log"; return 1; }
 }
 
 @test "the kernel's target follows the rules" { all_rules kernel; }

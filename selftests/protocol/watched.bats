@@ -12,7 +12,7 @@ watching() {
 	exported e "$(disk e 16)"
 	background "$BATS_TEST_DIRNAME/watch" "$@" > "$seen" 2>&1
 	retry 5 grep -q listening "$seen"
-	defer not grep -E '^broken|Error' "$seen"
+	defer not grep -m 5 -E '^broken|Error' "$seen"
 }
 # saw NUMBER REGEX: the proxy has printed at least so many lines that match
 saw() { [ "$(grep -cE "$2" "$seen")" -ge "$1" ]; }
