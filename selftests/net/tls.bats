@@ -81,6 +81,17 @@ denied() {
 	writes 0
 }
 
+@test "the target follows the protocol's rules for TLS" {
+	cd "$BATS_TEST_TMPDIR"
+	key a
+	certificate ca
+	certificate init target.example
+	certificate peer peer.example
+	service init
+	exported e "$(disk a 8)" --tls --allow key:test-a --allow cert:peer.example
+	conforms 127.0.0.1 e --only T8,T9,T10 --key /etc/dst/keys/test-a --certificate peer.pem --private-key key
+}
+
 # Guards against: TLS still reads a bounce buffer that the next write already uses.
 @test "data digests work over TLS" {
 	policies linear
@@ -183,17 +194,6 @@ denied() {
 	kill -HUP "$served"
 	retry 10 grep -q "its key was removed" "$folder/serve.e"
 	dstctl volume stop v --force
-}
-
-@test "the target follows the protocol's rules for TLS" {
-	cd "$BATS_TEST_TMPDIR"
-	key a
-	certificate ca
-	certificate init target.example
-	certificate peer peer.example
-	service init
-	exported e "$(disk a 8)" --tls --allow key:test-a --allow cert:peer.example
-	conforms 127.0.0.1 e --only T8,T9,T10 --key /etc/dst/keys/test-a --ca ca.pem --certificate peer.pem --private-key key
 }
 
 @test "MPTCP: if one of two links is cut, requests go on over the other one, without a reconnect" {

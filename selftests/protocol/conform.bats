@@ -49,5 +49,5 @@ all_rules() {
 	certificate peer peer.example
 	target=serve exported e "$(disk a 8)" --tls --allow key:k --allow cert:peer.example \
 		--keys keys --ca ca.pem --certificate target.pem --private-key key
-	conforms 127.0.0.1 e --only T8,T9,T10 --key keys/k --ca ca.pem --certificate peer.pem --private-key key
+	conforms 127.0.0.1 e --only T8,T9,T10 --key keys/k --certificate peer.pem --private-key key
 }

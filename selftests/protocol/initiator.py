@@ -198,7 +198,8 @@ class Target:
                 key = key or bytes.fromhex(file.read())
             context.set_psk_client_callback(lambda hint: (f"dst:{os.path.basename(self.options.key)}:", key))
         else:
-            context.load_verify_locations(self.options.ca)
+            # With an authority to verify the target, OpenSSL would add that to our own certificate.
+            context.verify_mode = ssl.CERT_NONE
             if not anonymous:
                 context.load_cert_chain(self.options.certificate, self.options.private_key)
         conn = self.connect(source)

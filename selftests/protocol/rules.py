@@ -179,9 +179,9 @@ def shared_key(t):
 @rule("T9")
 def certificates(t):
     """the target has a certificate, and demands one"""
-    t.needs("ca", "certificate")
+    t.needs("certificate")
     conn = t.open(on=t.start_tls(X509))
-    expect(conn.sock.getpeercert(), "the target has no certificate")
+    expect(conn.sock.getpeercert(binary_form=True), "the target has no certificate")
     handshake_fails(t, X509, anonymous=True)
 
 
