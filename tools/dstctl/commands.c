@@ -218,6 +218,11 @@ static const struct option_def export_add_options[] = {
 	{ 0 },
 };
 
+static const struct option_def export_list_options[] = {
+	{ .name = "module", .help = "only those of the kernel module, without dst-serve" },
+	{ 0 },
+};
+
 static const struct option_def export_set_options[] = {
 	{ .name = "allow", .arg = "WHO", .repeat = true, .needed = true,
 	  .help = "as for 'export add'. These entries replace all old ones" },
@@ -325,7 +330,7 @@ const struct command all_commands[] = {
 	  export_set },
 	{ "export", "remove", "NAME", 1, 1, "remove an export",
 	  export_remove_options, export_remove },
-	{ "export", "list", "", 0, 0, "list all exports", no_options,
+	{ "export", "list", "", 0, 0, "list all exports", export_list_options,
 	  export_list },
 	{ "export", "show", "NAME", 1, 1,
 	  "show an export, and who is connected", no_options, export_show },

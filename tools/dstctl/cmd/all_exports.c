@@ -2,6 +2,7 @@
 /*
  * The exports of this machine, at both targets: the module and dst-serve.
  */
+#include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <string.h>
@@ -29,25 +30,34 @@ static int append_export(const struct dst_export_info *info, void *arg)
 	return err == -ENOENT ? 0 : err;
 }
 
+/* Appends the exports of the module. Returns 0 or a negative errno. */
+static int add_own(const struct context *ctx, const char *name, json_t *exports)
+{
+	struct listing listing = { ctx, exports };
+
+	return dst_export__for_each(ctx->dst, name, append_export, &listing);
+}
+
 /*
  * Returns an array of all exports, or of those with @name. Each has its "target" and "sessions".
- * Those of the module come first. Returns NULL after an error. With @watch, or if dst-serve has an
- * export, this does not load the module.
+ * Returns NULL after an error. With @watch, or if dst-serve has an export, this does not load the
+ * module. The exports of the module come first. If it has @name, no dst-serve is asked.
  */
 json_t *all_exports(const struct context *ctx, const char *name, bool watch)
 {
-	struct listing listing = { ctx, json_array() };
-	json_t *served = served_exports(name);
-	bool enough = json_array_size(served);
-	int err = 0;
+	json_t *exports = json_array(), *served;
+	bool loaded = module_is_loaded(), found;
+	int err = loaded ? add_own(ctx, name, exports) : 0;
 
-	if (module_is_loaded() || !(watch || enough))
-		err = dst_export__for_each(ctx->dst, name, append_export, &listing);
-	json_array_extend(listing.exports, served);
+	served = option(ctx, "module") || (name && loaded && !err) ? NULL : served_exports(name);
+	found = json_array_size(served);
+	if (!loaded && !watch && !found)
+		err = add_own(ctx, name, exports);
+	json_array_extend(exports, served);
 	json_decref(served);
-	if (!err || (enough && (err == -ENOENT || err == -EPERM || err == -ENODEV)))
-		return listing.exports;
-	json_decref(listing.exports);
+	if (!err || (found && (err == -ENOENT || err == -EPERM || err == -ENODEV)))
+		return exports;
+	json_decref(exports);
 	return NULL;
 }
 
@@ -61,7 +71,8 @@ int find_served(const struct context *ctx, const char *name, json_t **export)
 	int status = 0;
 
 	*export = NULL;
-	if (is_served(first) && json_array_size(exports) > 1)
+	if (is_served(first) && json_array_size(exports) > 1 &&
+	    json_flag(first, "trusted") == json_flag(json_array_get(exports, 1), "trusted"))
 		status = refuse("the dst-serve processes %ju and %ju both have an export %s. %s",
 				(uintmax_t)json_number(first, "pid"),
 				(uintmax_t)json_number(json_array_get(exports, 1), "pid"), name,
@@ -94,11 +105,24 @@ static bool reaches(const struct dst_addr *node, const struct dst_addr *listen)
 		   (own->sa_family == AF_INET6 && IN6_IS_ADDR_UNSPECIFIED(&own6->sin6_addr));
 
 	if (len == own_len && !memcmp(to, own, len))
-		return true;
+		return to->sa_family == AF_UNIX || is_own_address(to, len);
 	/* The port is at the same place in both families. */
 	return any && (to->sa_family == AF_INET || to->sa_family == own->sa_family) &&
 	       ((const struct sockaddr_in *)to)->sin_port == own4->sin_port &&
 	       is_own_address(to, len);
+}
+
+/* dst-serve gives no host names. Whoever pretends to be one must not make root look names up. */
+static bool is_numeric(const char *uri)
+{
+	char host[INET6_ADDRSTRLEN] = "";
+	struct in6_addr unused;
+
+	if (sscanf(uri, "%*[a-z+]://[%45[^]%]", host) == 1)
+		return inet_pton(AF_INET6, host, &unused) == 1;
+	if (sscanf(uri, "%*[a-z+]://%45[^:]", host) == 1 && inet_pton(AF_INET, host, &unused) == 1)
+		return true;
+	return !strncmp(uri, "dst+unix://", 11);
 }
 
 static bool serves(const struct context *ctx, const json_t *export, const struct dst_addr *node)
@@ -110,11 +134,28 @@ static bool serves(const struct context *ctx, const json_t *export, const struct
 	size_t i;
 
 	for (i = 0; !found && i < 8 && (uri = json_string_value(json_array_get(uris, i))); i++) {
-		if (dst_addr__parse(ctx->dst, uri, DST_ADDR_LISTEN, &listen))
+		if (!is_numeric(uri) || dst_addr__parse(ctx->dst, uri, DST_ADDR_LISTEN, &listen))
 			continue;
 		found = reaches(node, listen);
 		dst_addr__free(listen);
 	}
+	return found;
+}
+
+static bool is_served_here(const struct context *ctx, const char *where)
+{
+	json_t *exports = NULL, *export;
+	struct dst_addr *node;
+	bool found = false;
+	size_t i;
+
+	if (!served_any() || dst_addr__parse(ctx->dst, where, DST_ADDR_REMOTE, &node))
+		return false;
+	exports = all_exports(ctx, dst_addr__export(node), true);
+	for (i = 0; !found && (export = json_array_get(exports, i)); i++)
+		found = is_served(export) && serves(ctx, export, node);
+	dst_addr__free(node);
+	json_decref(exports);
 	return found;
 }
 
@@ -124,19 +165,7 @@ static bool serves(const struct context *ctx, const json_t *export, const struct
  */
 int check_not_served_here(const struct context *ctx, const char *where)
 {
-	json_t *exports = strstr(where, "://") && !option(ctx, "same-machine") ?
-			  served_exports(NULL) : NULL, *export;
-	struct dst_addr *node = NULL;
-	bool found = false;
-	size_t i;
-
-	if (json_array_size(exports) && !dst_addr__parse(ctx->dst, where, DST_ADDR_REMOTE, &node))
-		for (i = 0; !found && (export = json_array_get(exports, i)); i++)
-			found = json_is(export, "name", dst_addr__export(node)) &&
-				serves(ctx, export, node);
-	dst_addr__free(node);
-	json_decref(exports);
-	if (!found)
+	if (!strstr(where, "://") || option(ctx, "same-machine") || !is_served_here(ctx, where))
 		return 0;
 	return refuse_with(EDEADLK, "%s is a dst-serve on this machine. %s. %s", where,
 			   "When memory is short, writes to it can hang the machine",

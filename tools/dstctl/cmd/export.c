@@ -113,7 +113,8 @@ static void print_each(const char *label, const json_t *texts)
 
 static void print_served_fields(const json_t *export)
 {
-	print_field("target", "dst-serve, process %ju", (uintmax_t)json_number(export, "pid"));
+	print_field("target", "dst-serve, process %ju of user %ju",
+		    (uintmax_t)json_number(export, "pid"), (uintmax_t)json_number(export, "uid"));
 	if (*json_text(export, "nbd"))
 		print_field("NBD server", "%s", json_text(export, "nbd"));
 	if (json_flag(export, "failed"))

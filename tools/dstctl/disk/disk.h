@@ -94,6 +94,7 @@ void glance_start(struct probe *probe, const char *path);
 const struct glance *glance_wait(struct probe *probe);
 
 /* served.c */
+bool served_any(void);
 json_t *served_exports(const char *name);
 bool is_served(const json_t *export);
 int served_change(const json_t *export, const char *verb);

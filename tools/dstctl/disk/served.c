@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Asks the processes of dst-serve about their exports: see common/control.h. Any user can start
- * one. So an answer is limited in time and size, and no path in it is ever opened.
+ * one. So all are asked at once, each user has limits, and no path in an answer is ever opened.
  */
 #include <errno.h>
 #include <poll.h>
+#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/un.h>
@@ -14,61 +15,109 @@
 #include "disk/disk.h"
 #include "lib/name.h"
 
-#define MAX_ANSWER	(16 << 20)
-#define ALL_MS		(5 * PROMPT_MS)	/* for the lists of all processes */
+#define MAX_ANSWER	(4 << 20)
+#define MAX_SERVERS	512
+#define USER_SHARE	32	/* processes, and exports, of a user who is not trusted */
+#define RETRY_MS	10
 
-static int connect_to(const char *name)
+/**
+ * struct call - a request to one process
+ * @socket:	the name of its socket
+ * @fd:		the connection; -1 before it is made, and after the answer
+ * @uid:	the user of the process, when connected
+ * @ended:	no more will come
+ * @answer:	what has come so far
+ * @len:	bytes of @answer
+ */
+struct call {
+	char socket[64];
+	int fd;
+	uid_t uid;
+	bool ended;
+	char *answer;
+	size_t len;
+};
+
+static void hang_up(struct call *call)
+{
+	if (call->fd >= 0)
+		close(call->fd);
+	call->fd = -1;
+	call->ended = true;
+}
+
+/* Connects and sends @line. If the queue of the socket is full, the call stays as it was. */
+static void dial(struct call *call, const char *line)
 {
 	struct sockaddr_un addr = { .sun_family = AF_UNIX };
-	size_t len = offsetof(struct sockaddr_un, sun_path) + 1;
-	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	size_t len = offsetof(struct sockaddr_un, sun_path) + 1 + strlen(call->socket);
+	socklen_t size = sizeof(struct ucred);
+	struct ucred peer;
+	bool full;
 
-	len += (size_t)snprintf(addr.sun_path + 1, sizeof(addr.sun_path) - 1, "%.64s", name);
-	if (fd < 0 || !connect(fd, (void *)&addr, (socklen_t)len))
-		return fd;
-	close(fd);
-	return -1;
-}
-
-/* Returns false if the answer is not complete at @end_ms. 0 means no limit. */
-static bool read_answer(int fd, FILE *out, int64_t end_ms)
-{
-	struct pollfd pfd = { .fd = fd, .events = POLLIN };
-	char buf[1 << 15];
-	ssize_t len = 1;
-
-	while (len > 0 && ftell(out) < MAX_ANSWER) {
-		int64_t left = end_ms - now_ms();
-
-		if ((end_ms && left <= 0) || poll(&pfd, 1, end_ms ? (int)left : -1) <= 0)
-			return false;
-		len = read(fd, buf, sizeof(buf));
-		fwrite(buf, 1, len > 0 ? (size_t)len : 0, out);
+	strcpy(addr.sun_path + 1, call->socket);
+	call->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (call->fd >= 0 && !connect(call->fd, (void *)&addr, (socklen_t)len) &&
+	    !getsockopt(call->fd, SOL_SOCKET, SO_PEERCRED, &peer, &size)) {
+		call->uid = peer.uid;
+		send(call->fd, line, strlen(line), MSG_NOSIGNAL);
+		return;
 	}
-	return true;
+	full = errno == EAGAIN;
+	hang_up(call);
+	call->ended = !full;
 }
 
-/* Returns the answer, which the caller frees; NULL if there is none in time. */
-static char *ask(const char *socket_name, const char *verb, const char *export, int64_t end_ms,
-		 size_t *len)
+static void read_more(struct call *call)
 {
-	int fd = connect_to(socket_name);
-	char *answer = NULL, line[96];
-	FILE *out = fd < 0 ? NULL : open_memstream(&answer, len);
-	bool whole = false;
+	char buf[1 << 15], *more = NULL;
+	ssize_t len = read(call->fd, buf, sizeof(buf));
 
+	if (len > 0 && call->len < MAX_ANSWER)
+		more = realloc(call->answer, call->len + (size_t)len);
+	if (!more) {
+		hang_up(call);
+		return;
+	}
+	memcpy(more + call->len, buf, (size_t)len);
+	call->answer = more;
+	call->len += (size_t)len;
+}
+
+/* Waits for all answers, or until @end_ms; 0 means no limit. Returns false if one is missing. */
+static bool finish_calls(struct call *calls, size_t nr, const char *line, int64_t end_ms)
+{
+	struct pollfd fds[MAX_SERVERS];
+	size_t open, i;
+
+	do {
+		for (i = 0, open = 0; i < nr; i++) {
+			if (!calls[i].ended && calls[i].fd < 0)
+				dial(&calls[i], line);
+			fds[i] = (struct pollfd){ .fd = calls[i].fd, .events = POLLIN };
+			open += !calls[i].ended;
+		}
+		if (open && poll(fds, nr, RETRY_MS) > 0)
+			for (i = 0; i < nr; i++)
+				if (fds[i].revents)
+					read_more(&calls[i]);
+	} while (open && (!end_ms || now_ms() < end_ms));
+	for (i = 0; i < nr; i++)
+		hang_up(&calls[i]);
+	return !open;
+}
+
+/* Returns the answer of one process, which the caller frees; or NULL. */
+static char *ask(const char *socket_name, const char *verb, const char *export, size_t *len)
+{
+	struct call call = { .fd = -1 };
+	char line[96];
+
+	snprintf(call.socket, sizeof(call.socket), "%s", socket_name);
 	snprintf(line, sizeof(line), "%s %s\n", verb, export);
-	if (out) {
-		send(fd, line, strlen(line), MSG_NOSIGNAL);
-		whole = read_answer(fd, out, end_ms);
-		fclose(out);
-	}
-	if (fd >= 0)
-		close(fd);
-	if (whole)
-		return answer;
-	free(answer);
-	return NULL;
+	finish_calls(&call, 1, line, 0);
+	*len = call.len;
+	return call.answer;
 }
 
 /* The texts reach terminals and the metrics. */
@@ -78,9 +127,14 @@ static void replace_control_characters(json_t *json)
 	void *member;
 	size_t i;
 
-	for (at = text; at && *at; at++)
-		if (*at < ' ' && *at >= 0)
-			*at = '?';
+	for (at = text; at && *at; at++) {
+		/* In UTF-8, the second set of control characters begins with this byte. */
+		if ((uint8_t)*at == 0xc2 && (uint8_t)at[1] < 0xa0)
+			*at++ = '?';
+		else if ((uint8_t)*at >= ' ' && *at != 0x7f)
+			continue;
+		*at = '?';
+	}
 	if (text)
 		json_string_set(json, text);
 	free(text);
@@ -99,24 +153,105 @@ static json_t *parse_answer(char *answer, size_t len)
 	return json;
 }
 
-static void add_exports(json_t *all, const char *socket_name, const char *only, int64_t end_ms)
+/* Root, the caller, and the user of dst-serve.service. */
+static bool is_trusted(uid_t uid)
 {
-	int64_t soon = now_ms() + PROMPT_MS;
-	size_t len = 0, i;
-	char *answer = ask(socket_name, "list", "", soon < end_ms ? soon : end_ms, &len);
-	json_t *list, *export;
+	const struct passwd *service;
 
-	if (!answer && now_ms() >= soon)
-		warn("warning: a dst-serve does not answer: its exports are left out");
-	list = parse_answer(answer, len);
+	if (!uid || uid == geteuid())
+		return true;
+	service = getpwnam("dst-serve");
+	return service && service->pw_uid == uid;
+}
+
+/* Returns true if the user of the last call has had a full share in the calls before. */
+static bool exceeds_share(const struct call *calls, size_t last)
+{
+	size_t count = 0, i;
+
+	for (i = 0; i < last; i++)
+		count += calls[i].uid == calls[last].uid;
+	return count >= USER_SHARE && !is_trusted(calls[last].uid);
+}
+
+/* Reads the next socket of a dst-serve from /proc/net/unix. The flags say that it listens. */
+static bool next_socket(FILE *sockets, char name[static 64])
+{
+	char row[256];
+
+	while (sockets && fgets(row, sizeof(row), sockets))
+		if (sscanf(row, "%*s %*s %*s 00010000 %*s %*s %*s @%63s", name) == 1 &&
+		    !strncmp(name, CONTROL_PREFIX, strlen(CONTROL_PREFIX)))
+			return true;
+	return false;
+}
+
+/* Returns true if any dst-serve runs. This asks none. */
+bool served_any(void)
+{
+	FILE *sockets = fopen("/proc/net/unix", "re");
+	char name[64];
+	bool found = next_socket(sockets, name);
+
+	if (sockets)
+		fclose(sockets);
+	return found;
+}
+
+/* Begins a call to each process. Returns their number. */
+static size_t call_all(struct call *calls, bool *complete)
+{
+	FILE *sockets = fopen("/proc/net/unix", "re");
+	size_t nr = 0;
+
+	while (nr < MAX_SERVERS) {
+		/* A process whose queue is full has no user yet. All those have one share. */
+		calls[nr] = (struct call){ .uid = (uid_t)-1 };
+		if (!next_socket(sockets, calls[nr].socket))
+			break;
+		dial(&calls[nr], "list\n");
+		if (!exceeds_share(calls, nr)) {
+			nr++;
+			continue;
+		}
+		hang_up(&calls[nr]);
+		*complete = false;
+	}
+	if (sockets)
+		fclose(sockets);
+	return nr;
+}
+
+static size_t count_exports(const json_t *all, uid_t uid)
+{
+	size_t count = 0, i;
+
+	for (i = 0; i < json_array_size(all); i++)
+		count += json_number(json_array_get(all, i), "uid") == uid;
+	return count;
+}
+
+/* Takes the answer of a call. Those of trusted users get to the front. */
+static void add_exports(json_t *all, struct call *call, const char *only, bool *complete)
+{
+	json_t *list = parse_answer(call->answer, call->len), *export;
+	bool trusted = json_array_size(list) && is_trusted(call->uid);
+	size_t front = 0, i;
+
 	for (i = 0; (export = json_array_get(list, i)); i++) {
 		if (!dstb_name_len(json_text(export, "name"), DST_EXPORT_NAME_MAX + 1) ||
 		    (only && !json_is(export, "name", only)))
 			continue;
+		if (!trusted && count_exports(all, call->uid) == USER_SHARE) {
+			*complete = false;
+			break;
+		}
 		json_object_set_new(export, "target", json_string("dst-serve"));
-		json_object_set_new(export, "socket", text_json(socket_name));
+		json_object_set_new(export, "socket", text_json(call->socket));
+		json_object_set_new(export, "uid", number_json(call->uid));
+		json_object_set_new(export, "trusted", json_boolean(trusted));
 		json_object_set_new(export, "failed", json_boolean(*json_text(export, "error")));
-		json_array_append(all, export);
+		json_array_insert(all, trusted ? front++ : json_array_size(all), export);
 	}
 	json_decref(list);
 }
@@ -124,18 +259,18 @@ static void add_exports(json_t *all, const char *socket_name, const char *only, 
 /* Returns an array of the exports of all dst-serve, with their sessions. @name may select some. */
 json_t *served_exports(const char *name)
 {
-	FILE *sockets = fopen("/proc/net/unix", "re");
-	int64_t end_ms = now_ms() + ALL_MS;
+	static struct call calls[MAX_SERVERS];
 	json_t *all = json_array();
-	char row[256], path[64];
+	bool complete = true;
+	size_t nr = call_all(calls, &complete), i;
 
-	/* The flags 00010000 mark a socket that listens. */
-	while (sockets && fgets(row, sizeof(row), sockets))
-		if (sscanf(row, "%*s %*s %*s 00010000 %*s %*s %*s @%63s", path) == 1 &&
-		    !strncmp(path, CONTROL_PREFIX, strlen(CONTROL_PREFIX)))
-			add_exports(all, path, name, end_ms);
-	if (sockets)
-		fclose(sockets);
+	if (!finish_calls(calls, nr, "list\n", now_ms() + PROMPT_MS))
+		warn("warning: a dst-serve does not answer: its exports are left out");
+	for (i = 0; i < nr; i++)
+		add_exports(all, &calls[i], name, &complete);
+	if (!complete)
+		warn("warning: a user has more than %d exports of dst-serve: the rest is left out",
+		     USER_SHARE);
 	return all;
 }
 
@@ -151,7 +286,7 @@ int served_change(const json_t *export, const char *verb)
 {
 	const char *name = json_text(export, "name");
 	size_t len = 0;
-	char *answer = ask(json_text(export, "socket"), verb, name, 0, &len);
+	char *answer = ask(json_text(export, "socket"), verb, name, &len);
 	json_t *result = parse_answer(answer, len);
 	int err = (int)json_number(result, "errno"), status = 0;
 
@@ -174,7 +309,7 @@ static bool read_head(const char *where, void *reply)
 
 	if (sscanf(where, "%63s %63s", socket_name, name) != 2)
 		return false;
-	head = ask(socket_name, "head", name, 0, &len);
+	head = ask(socket_name, "head", name, &len);
 	glance->readable = head && len;
 	glance->is_node = head && len == CONTROL_HEAD_BYTES &&
 			  dstb_disk_pick(head, &glance->super, &why) == DSTB_DISK_VALID;
