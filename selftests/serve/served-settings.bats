@@ -168,3 +168,64 @@ heard() { grep -qE "$2" "$BATS_TEST_TMPDIR/$1"; }
 	[ "$(awk '/^RssAnon/ { print $2 }' "/proc/$served/status")" -le $(((4 * 4 + 8) << 10)) ]
 	retry 20 sessions_are e 0
 }
+
+# Guards against: the kernel keeps the unsent data of each closed socket, without a limit.
+@test "a session that ends with unread replies leaves no socket behind" {
+	serving e e "$files/e" --create 64M --listen 127.0.0.1
+	background "$peer" --role reader --count 4 --length 1048576 --seconds 60 read-flood "$tcp" e
+	sleep 0.1
+	kill -STOP "$background"
+	defer kill -CONT "$background"
+	retry 20 sessions_are e 0
+	equal sockets "$(ss -Htn 'sport = :7700')" ""
+}
+
+@test "a log that nobody reads holds up no peer" {
+	mkfifo "$files/log"
+	exec 7<> "$files/log"
+	not dd if=/dev/zero of="$files/log" bs=4k oflag=nonblock status=none
+	background sh -c "exec dst-serve e $files/e --create 4M --listen 127.0.0.1 2>&7"
+	exec 7>&-
+	retry 5 says ^right 0 roundtrip "$tcp" e
+}
+
+@test "a takeover whose sender has gone fences nobody" {
+	serving e e "$files/e" --create 4M --listen 127.0.0.1
+	holds e
+	kill -STOP "$served"
+	"$peer" --takeover hello-gone "$tcp" e
+	sleep 1
+	kill -CONT "$served"
+	sleep 1
+	not heard e bye
+}
+
+@test "false processes of a user cost dstctl two seconds, and keep no command from the module or from root's dst-serve" {
+	policies linear
+	far
+	remote b "$(disk b 8)"
+	exported k "$(disk a 8)" --listen 127.0.0.1:7701
+	serving e e "$files/e" --create 4M --listen 127.0.0.1
+	background setpriv --reuid 1000 python3 -c '
+import json, socket, sys
+def door(name):
+    s = socket.socket(socket.AF_UNIX)
+    s.bind("\0dst-serve/" + name)
+    s.listen()
+    return s
+silent, liar = [door(str(n)) for n in range(5)], door("liar")
+lies = [{"name": name, "device": "\x1b\x9b", "listen": sys.argv[1:]} for name in ["b", "e", "k"] + [f"x{n}" for n in range(400)]]
+print("ready", flush=True)
+while True:
+    with liar.accept()[0] as peer:
+        peer.recv(100)
+        peer.sendall(json.dumps(lies).encode())' "dst://$far:7700" dst://slow.example:7700 > "$BATS_TEST_TMPDIR/liar"
+	retry 5 heard liar ready
+	run -0 at_most 5 dstctl export list
+	[[ $output == *"more than 32 exports"* && $output != *$'\e'* && ${#lines[@]} -lt 40 ]]
+	at_most 7 dstctl export suspend e
+	says status=41 3 hello "$tcp" e
+	volume v --policy linear "dst://$far/b"
+	at_most 2 /usr/lib/dst/leave
+	equal left "$(dstctl export list --module --json)" "[]"
+}

@@ -43,6 +43,9 @@ static void run(struct job *job, u32 thread)
 	const struct dstb_wire_msg *msg = &cmd->msg;
 	u8 digest[DST_WIRE_DIGEST_BYTES];
 
+	/* Nobody would get this data, and the session can't end before its commands. */
+	if (cmd->conn->closed && reply_bytes(msg))
+		return;
 	if (checksums && msg->op == DST_WIRE_WRITE &&
 	    dstb_wire_crc(0, cmd->data, msg->length) != msg->payload_crc)
 		cmd->status = DST_WIRE_EBADCRC;
@@ -99,7 +102,7 @@ static void report_error(const struct command *cmd)
 		exp->last_error = why;
 		exp->errors++;
 	}
-	if (rate_allows(&exp->log, 60, 60 * HZ))
+	if (session_may_log(sess))
 		say("export %s: a command of %s for sector %ju has failed: %s",
 		    exp->spec.config.name, sess->address, (uintmax_t)cmd->msg.sector, why);
 }
@@ -165,7 +168,7 @@ void command_submit(struct conn *conn)
 {
 	struct command *cmd = &conn->commands[conn->input.msg.tag];
 	const struct dstb_grant *grant = &conn->session->grant;
-	enum lane lane = grant->held.role == DST_WIRE_READER ? LANE_READERS : LANE_OTHER;
+	enum lane lane = grant->right == DST_RIGHT_READ ? LANE_READERS : LANE_OTHER;
 	bool checksums = dstb_wire_has_data_digest(&grant->limits);
 
 	cmd->job = (struct job) { .bytes = window_of(&cmd->msg), .run = run, .done = done };

@@ -133,7 +133,7 @@ void conns_step(void)
 	list_for_each_entry(conn, &conns, list) {
 		if (conn->watch.fd < 0)
 			continue;
-		if (conn->tls && tls_key_is_gone(conn->tls))
+		if (conn->tls && conn->login.state != DSTB_TCONN_TLS && tls_key_is_gone(conn->tls))
 			conn_fail(conn, "its key was removed or replaced");
 		else if (!conn->session)
 			login_step(conn);

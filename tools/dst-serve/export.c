@@ -11,7 +11,7 @@
 
 #define RETRY_MS	2000	/* after an error of the store or of an address */
 
-static bool lost_at_the_end;
+static u64 failed_last_flushes;
 
 struct export *export_find(const char *name)
 {
@@ -37,7 +37,7 @@ bool export_new(const struct spec *spec)
 	exp->spec = *spec;
 	dstb_arbiter_init(&exp->arb, &session_ops, &spec->config);
 	exp->arb.suspended = true;
-	exp->retry_at = jiffies;
+	exp->open_at = jiffies;
 	list_add_tail(&exp->list, &exports);
 	loop_changed();
 	return true;
@@ -50,7 +50,7 @@ void export_update(struct export *exp, const struct spec *spec)
 	memcpy(exp->spec.listen, spec->listen, sizeof(spec->listen));
 	exp->arb.config.max_sessions = spec->config.max_sessions ?: DSTB_DEFAULT_SESSIONS;
 	dstb_arbiter_set_access(&exp->arb, &spec->config.access);
-	exp->retry_at = jiffies;
+	exp->listen_at = jiffies;
 	loop_changed();
 }
 
@@ -71,10 +71,10 @@ bool export_is_open(const struct export *exp)
 	return exp->step >= STEP_RESTING && exp->step <= STEP_FLUSHING;
 }
 
-/* Returns true if the last flush of an export that is gone has failed. */
-bool exports_have_lost_data(void)
+/* Returns how many exports have ended with a flush that has failed. */
+u64 exports_failed_last_flushes(void)
 {
-	return lost_at_the_end;
+	return failed_last_flushes;
 }
 
 /* ---- the job ---- */
@@ -124,10 +124,8 @@ static void note_attempt(struct export *exp, char *kept, const char *error)
 	if (*error && strcmp(kept, error))
 		say("export %s: %s", exp->spec.config.name, error);
 	strscpy(kept, error, ERROR_SIZE);
-	if (*error) {
-		exp->retry_at = jiffies + RETRY_MS;
+	if (*error)
 		loop_changed();
-	}
 }
 
 static void open_listeners(struct export *exp)
@@ -136,16 +134,28 @@ static void open_listeners(struct export *exp)
 	char error[ERROR_SIZE] = "";
 	u32 i;
 
-	if (exp->goal >= GOAL_LEAVE || (*exp->listen_error && !loop_due(exp->retry_at)))
+	if (exp->goal >= GOAL_LEAVE || (*exp->listen_error && !loop_due(exp->listen_at)))
 		return;
 	for (i = 0; i < spec->config.nr_listen; i++)
 		listener_open(&spec->config.listen[i], spec->listen[i], error);
 	note_attempt(exp, exp->listen_error, error);
+	exp->listen_at = jiffies + RETRY_MS;
+}
+
+static bool listens(const struct export *exp)
+{
+	u32 i;
+
+	for (i = 0; i < exp->spec.config.nr_listen; i++)
+		if (listener_find(&exp->spec.config.listen[i]))
+			return true;
+	return false;
 }
 
 static void end_opening(struct export *exp)
 {
 	note_attempt(exp, exp->store_error, exp->job_error);
+	exp->open_at = jiffies + (*exp->job_error ? RETRY_MS : RETRY_MS / 2);
 	if (*exp->job_error) {
 		enter(exp, STEP_CLOSED);
 		return;
@@ -154,7 +164,6 @@ static void end_opening(struct export *exp)
 	exp->arb.limits = exp->store.limits;
 	/* Only now is the store safe from an earlier process, which may have heard a writer. */
 	dstb_silence_begin(&exp->arb.silence, jiffies, false);
-	exp->retry_at = jiffies + RETRY_MS / 2;
 	say("export %s: %s, %ju bytes, on %s%s", exp->spec.config.name, exp->spec.store.path,
 	    (uintmax_t)exp->arb.limits.size << 9, exp->spec.listen[0],
 	    exp->spec.config.nr_listen > 1 ? " and other addresses" : "");
@@ -172,7 +181,7 @@ static void rest(struct export *exp)
 		say("export %s: %s has failed (%s). Writes since the last flush may be lost",
 		    exp->spec.config.name, exp->spec.store.path, strerror(exp->store.lost));
 		exp->losses++;
-		lost_at_the_end |= exp->goal >= GOAL_LEAVE;
+		failed_last_flushes += exp->goal >= GOAL_LEAVE;
 	}
 	enter(exp, STEP_CLOSING);
 }
@@ -230,7 +239,7 @@ static void take_step(struct export *exp)
 	case STEP_CLOSED:
 		if (exp->goal >= GOAL_LEAVE)
 			export_free(exp);
-		else if (!*exp->listen_error && loop_due(exp->retry_at))
+		else if (listens(exp) && loop_due(exp->open_at))
 			enter(exp, STEP_OPENING);
 		break;
 	case STEP_OPENING:

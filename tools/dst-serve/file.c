@@ -9,10 +9,12 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <linux/fs.h>
+#include <linux/magic.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "arbiter/arbiter.h"
@@ -65,6 +67,16 @@ static int sync_folder(const char *path)
 	return err;
 }
 
+/* There check_cache() sees no error, because the pages belong to the file below. */
+static void warn_of_overlay(int fd, const char *path)
+{
+	struct statfs fs;
+
+	if (!fstatfs(fd, &fs) && fs.f_type == OVERLAYFS_SUPER_MAGIC)
+		say("warning: %s is on overlayfs, which reports write errors late. %s", path,
+		    "In a container, put it into a volume");
+}
+
 static bool open_first(struct store *store, struct stat *st, char *error)
 {
 	const struct store_config *config = store->config;
@@ -86,6 +98,7 @@ static bool open_first(struct store *store, struct stat *st, char *error)
 		return open_failed(config, errno, error);
 	if (store->is_block || config->read_only)
 		return true;
+	warn_of_overlay(fd, config->path);
 	/* A file that exists keeps its size. An empty one is from a start that was killed. */
 	if (config->create && !st->st_size) {
 		if (ftruncate(fd, (off_t)config->create) || fsync(fd))

@@ -127,7 +127,9 @@ static bool read_once(struct conn *conn)
 	if (payload)
 		take_payload(conn, payload);
 	parse(conn);
-	return is_open(conn) && (conn->tls || (size_t)got == vecs[0].iov_len + vecs[1].iov_len);
+	/* A HELLO must not fence anybody if its sender has gone. So a login reads to the end. */
+	return is_open(conn) &&
+	       (conn->tls || !conn->session || (size_t)got == vecs[0].iov_len + vecs[1].iov_len);
 }
 
 /* The socket is readable. */

@@ -212,6 +212,9 @@ static void listener_close(struct listener *listener)
 		unlink(path_of(&listener->addr));
 	watch_close(&listener->watch);
 	list_for_each_entry(conn, &listener->port.logins, login.list) {
+		/* A HELLO that waits gets its refusal. */
+		if (conn->watch.fd >= 0 && conn->login.state == DSTB_TCONN_PARKED)
+			login_step(conn);
 		conn_send(conn);
 		conn_fail(conn, "the export was removed");
 	}

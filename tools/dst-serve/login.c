@@ -59,6 +59,8 @@ static void fail_tls(struct conn *conn, const char *why)
 	dstb_port_deny(&conn->listener->port, NULL, &conn->login.peer, why);
 	conn->login.state = DSTB_TCONN_TLS_FAILED;
 	conn_fail(conn, why);
+	if (!conn->running)
+		tls_end_handshake(conn->tls, -1);
 }
 
 static void begin_tls(struct conn *conn)
@@ -90,18 +92,50 @@ static void begin_tls(struct conn *conn)
 		fail_tls(conn, "the connection broke before the TLS handshake");
 }
 
-/* The socket is ready during the TLS handshake. */
+static void run_handshake(struct job *job, u32 thread)
+{
+	struct conn *conn = container_of(job, struct conn, handshake.job);
+	struct handshake *step = &conn->handshake;
+
+	step->events = tls_handshake(conn->tls, step->name, sizeof(step->name), &step->why);
+}
+
+static void handshake_done(struct job *job)
+{
+	struct conn *conn = container_of(job, struct conn, handshake.job);
+	const struct handshake *step = &conn->handshake;
+
+	conn->running--;
+	loop_changed();
+	watch_set(&conn->watch, step->events ?: EPOLLIN);
+	if (step->why && !conn->closed)
+		fail_tls(conn, step->why);
+	if (conn->closed || !step->events)
+		tls_end_handshake(conn->tls, conn->watch.fd);
+	if (conn->closed || step->events)
+		return;
+	strscpy(conn->login.peer.name, step->name, sizeof(conn->login.peer.name));
+	enter(conn, DSTB_TCONN_HELLO);
+}
+
+/* The socket is ready. A peer without credentials chooses the cost, so a thread does the work. */
 void login_continue_tls(struct conn *conn)
 {
-	struct dstb_peer *peer = &conn->login.peer;
-	const char *why = NULL;
-	u32 events = tls_handshake(conn->tls, peer->name, sizeof(peer->name), &why);
+	static struct workers *threads;
 
-	watch_set(&conn->watch, events ?: EPOLLIN);
-	if (why)
-		fail_tls(conn, why);
-	else if (!events)
-		enter(conn, DSTB_TCONN_HELLO);
+	if (conn->running)
+		return;
+	threads = threads ?: workers_new();
+	if (!threads) {
+		fail_tls(conn, "the target is out of memory");
+		return;
+	}
+	/* epoll reports an error in any case. This flag makes it do so only once. */
+	watch_set(&conn->watch, EPOLLONESHOT);
+	conn->handshake.job = (struct job) { .run = run_handshake, .done = handshake_done };
+	conn->running++;
+	workers_add(threads, LANE_READERS, &conn->handshake.job);
+	workers_start(threads);
 }
 
 /* ---- HELLO ---- */

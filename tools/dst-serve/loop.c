@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The main thread's events, its timer, and the log. All times are milliseconds of "jiffies".
+ * The main thread's events and its timer. All times are milliseconds of "jiffies".
  */
 #include <sys/timerfd.h>
 #include <unistd.h>
@@ -107,37 +107,4 @@ void loop_arm(void)
 	struct itimerspec in = { .it_value = { ms / 1000, ms % 1000 * 1000000 } };
 
 	timerfd_settime(timer.fd, 0, &in, NULL);
-}
-
-/* Prints a line of the log. */
-void say(const char *format, ...)
-{
-	char line[2 * ERROR_SIZE];
-	va_list args;
-
-	va_start(args, format);
-	vsnprintf(line, sizeof(line), format, args);
-	va_end(args);
-	fprintf(stderr, "dst-serve: %s\n", line);
-}
-
-/* Puts a message into @error, and returns false. Any thread. */
-bool fail(char *error, const char *format, ...)
-{
-	va_list args;
-
-	va_start(args, format);
-	vsnprintf(error, ERROR_SIZE, format, args);
-	va_end(args);
-	return false;
-}
-
-bool rate_allows(struct rate *rate, u32 lines, unsigned long period_ms)
-{
-	if (!rate->lines || jiffies - rate->since >= period_ms)
-		*rate = (struct rate) { .since = jiffies };
-	if (rate->lines == lines)
-		return false;
-	rate->lines++;
-	return true;
 }

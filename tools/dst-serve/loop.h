@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The main thread's events, its timer, and the log.
+ * The main thread's events and its timer.
  *
  * An event only does I/O, and calls loop_changed() if more is to be done. After the events, the
  * main thread looks at all objects and takes their next steps. Only that pass frees an object.
@@ -10,21 +10,13 @@
 
 #include <sys/epoll.h>
 
-#include "lib/user_kernel.h"
-
-#define ERROR_SIZE	512	/* of each buffer for a message that is called "error" */
+#include "log.h"
 
 /* A file descriptor that the loop waits for. @fd is -1 when it is closed. */
 struct watch {
 	int fd;
 	u32 events;
 	void (*ready)(struct watch *watch, u32 events);
-};
-
-/* Allows a number of log lines in each period. */
-struct rate {
-	unsigned long since;
-	u32 lines;
 };
 
 bool loop_init(void);
@@ -37,9 +29,5 @@ void loop_arm(void);
 bool watch_add(struct watch *watch, int fd, u32 events, void (*ready)(struct watch *, u32));
 void watch_set(struct watch *watch, u32 events);
 void watch_close(struct watch *watch);
-
-__printf(1, 2) void say(const char *format, ...);
-__printf(2, 3) bool fail(char *error, const char *format, ...);
-bool rate_allows(struct rate *rate, u32 lines, unsigned long period_ms);
 
 #endif /* DST_SERVE_LOOP_H */

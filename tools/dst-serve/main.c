@@ -34,6 +34,7 @@ static struct config config;
 static struct watch signals;
 static enum { STARTING, RUNNING, STOPPING } phase;
 static int exit_status;
+static u64 failed_before;	/* last flushes, before the end has begun */
 
 /* The options of the command line replace those in the file. */
 static json_t *read_settings(char *error)
@@ -133,6 +134,7 @@ static void start_exports(void)
 static void stop(void)
 {
 	phase = STOPPING;
+	failed_before = exports_failed_last_flushes();
 	sd_notify(0, "STOPPING=1");
 	config.nr = 0;
 	apply();
@@ -146,6 +148,7 @@ static void signals_ready(struct watch *watch, u32 events)
 		return;
 	if (info.ssi_signo != SIGHUP && phase == STOPPING) {
 		say("ending without a flush, because of a second signal");
+		log_stop();
 		_exit(EXIT_FAILURE);
 	} else if (info.ssi_signo != SIGHUP) {
 		stop();
@@ -172,7 +175,7 @@ static void check_start(void)
 			return;
 		}
 		if (!*export_error(exp) && exp->step != STEP_SERVING &&
-		    !(options.file && loop_due(exp->retry_at + START_MS)))
+		    !(options.file && loop_due(exp->open_at + START_MS)))
 			return;
 	}
 	phase = RUNNING;
@@ -185,10 +188,11 @@ static void settle(void)
 	conns_send();
 	while (loop_take_change()) {
 		start_exports();
-		/* First: a store that has failed must not begin another session. */
+		/* An old address may be in the way of a new one. */
+		listeners_step();
+		/* A store that has failed must not begin another session. */
 		exports_step();
 		conns_step();
-		listeners_step();
 		control_step();
 		if (phase == STARTING)
 			check_start();
@@ -220,16 +224,24 @@ static bool set_up(char *error)
 	sigaddset(&set, SIGINT);
 	sigaddset(&set, SIGTERM);
 	sigprocmask(SIG_BLOCK, &set, NULL);
-	if (!loop_init() || !workers_init() ||
+	if (!log_start() || !loop_init() || !workers_init() ||
 	    !watch_add(&signals, signalfd(-1, &set, SFD_CLOEXEC), EPOLLIN, signals_ready))
 		return fail(error, "can't start: %s", strerror(errno));
 	return control_init(error);
 }
 
+static int run(void)
+{
+	loop_changed();
+	for (settle(); !list_empty(&exports) || (options.file && phase != STOPPING); settle())
+		loop_wait(true);
+	return exports_failed_last_flushes() != failed_before ? EXIT_FAILURE : exit_status;
+}
+
 int main(int argc, char **argv)
 {
 	int status = options_parse(&options, argc, argv);
-	char error[ERROR_SIZE];
+	char error[ERROR_SIZE] = "";
 
 	if (status >= 0)
 		return status;
@@ -237,12 +249,10 @@ int main(int argc, char **argv)
 		return EXIT_FAILURE;
 	if (options.check)
 		return EXIT_SUCCESS;
-	if (!set_up(error)) {
+	status = set_up(error) ? run() : EXIT_FAILURE;
+	if (*error)
 		say("%s", error);
-		return EXIT_FAILURE;
-	}
-	loop_changed();
-	for (settle(); !list_empty(&exports) || (options.file && phase != STOPPING); settle())
-		loop_wait(true);
-	return exit_status || exports_have_lost_data() ? EXIT_FAILURE : EXIT_SUCCESS;
+	log_stop();
+	/* exit() would wait for a thread that hangs in a write to the log. */
+	_exit(status);
 }

@@ -73,8 +73,11 @@ bool server_open(struct store *store, char *error)
 	lim->block_size = (u32)max_t(int64_t, least, 512);
 	lim->size = (u64)max_t(int64_t, nbd_get_size(store->nbd), 0) / lim->block_size *
 		    (lim->block_size >> 9);
-	lim->max_discard = nbd_can_trim(store->nbd) == 1 ? DSTB_TARGET_RANGE : 0;
-	lim->max_write_zeroes = nbd_can_zero(store->nbd) == 1 ? DSTB_TARGET_RANGE : 0;
+	/* A block device refuses these to the server, because dst-serve has it with O_EXCL. */
+	if (!store->is_block && nbd_can_trim(store->nbd) == 1)
+		lim->max_discard = DSTB_TARGET_RANGE;
+	if (!store->is_block && nbd_can_zero(store->nbd) == 1)
+		lim->max_write_zeroes = DSTB_TARGET_RANGE;
 	store->physical_block_size = DST_WIRE_UNIT;
 	return true;
 }

@@ -2,9 +2,13 @@
 /*
  * Sends messages, and closes the socket of a connection that has failed.
  */
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
+
 #include "serve.h"
 
 #define MAX_VECS	128
+#define MAX_LEFT	4096	/* bytes that the kernel may still send after a close */
 #define MAX_SENDS	64	/* for one connection, before the others get a turn */
 
 struct list_head conns = { &conns, &conns };
@@ -16,21 +20,33 @@ static void forget_unsent(struct conn *conn)
 	INIT_LIST_HEAD(&conn->unsent);
 }
 
+/*
+ * The kernel keeps what a closed socket has not sent. A peer that never reads could pile that up.
+ */
+static void close_socket(struct conn *conn)
+{
+	static const struct linger reset = { .l_onoff = 1 };
+	int left;
+
+	if (conn->watch.fd >= 0 && !ioctl(conn->watch.fd, SIOCOUTQ, &left) && left > MAX_LEFT)
+		setsockopt(conn->watch.fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
+	watch_close(&conn->watch);
+	conn->closed = true;
+	forget_unsent(conn);
+}
+
 /* Closes a connection, and the others of its session. It is freed when its commands have ended. */
 void conn_fail(struct conn *conn, const char *why)
 {
 	struct conn *other;
 
 	loop_changed();
-	watch_close(&conn->watch);
-	forget_unsent(conn);
+	close_socket(conn);
 	if (!conn->session)
 		return;
 	dstb_grant_break(&conn->session->grant, why);
-	list_for_each_entry(other, &conn->session->conns, sibling) {
-		watch_close(&other->watch);
-		forget_unsent(other);
-	}
+	list_for_each_entry(other, &conn->session->conns, sibling)
+		close_socket(other);
 }
 
 /* Closes a connection whose peer has broken the protocol. */
@@ -117,7 +133,7 @@ void conn_send(struct conn *conn)
 	forget_unsent(conn);
 	if (sent < 0 && errno != EAGAIN && errno != EINTR)
 		conn_fail(conn, "the connection broke");
-	else
+	else if (conn->login.state != DSTB_TCONN_TLS)
 		watch_set(&conn->watch, list_empty(&conn->output) ? EPOLLIN : EPOLLIN | EPOLLOUT);
 }
 

@@ -70,14 +70,15 @@ struct export {
 	char job_error[ERROR_SIZE];	/* the thread's result */
 	char store_error[ERROR_SIZE];	/* why the last open has failed, or empty */
 	char listen_error[ERROR_SIZE];	/* why an address is not bound, or empty */
-	unsigned long retry_at;		/* of what has failed */
+	unsigned long open_at;		/* the store is not opened before */
+	unsigned long listen_at;	/* the next attempt after @listen_error */
 	u64 instance;			/* new for each open of the store */
 	u64 losses;			/* how often the store has lost its cache */
 	u64 errors;			/* commands that the store has failed */
 	const char *last_error;		/* why the last one has failed, or NULL */
 	bool deleted;			/* the file has lost its name since it was opened */
 	u64 rejected;			/* connections closed for a protocol violation */
-	struct rate log;
+	struct rate logs[2];		/* the second one is for peers that may only read */
 	struct head head;
 };
 
@@ -129,15 +130,25 @@ struct input {
 	u8 buf[INPUT_BYTES];
 };
 
+/* A step of a TLS handshake, and its results. */
+struct handshake {
+	struct job job;
+	u32 events;			/* to wait for; 0 when the handshake has ended */
+	const char *why;		/* it has failed, or NULL */
+	char name[DSTB_PEER_NAME_LEN];
+};
+
 struct conn {
 	struct list_head list;		/* in conns */
 	struct list_head sibling;	/* in session->conns */
 	struct list_head unsent;	/* in the list of those with new output, or empty */
 	struct watch watch;		/* closed when the connection has failed */
+	atomic_bool closed;		/* the same, for the threads */
 	struct dstb_login login;
 	struct listener *listener;	/* NULL once it has a session */
 	struct session *session;	/* NULL until then */
 	struct tls *tls;
+	struct handshake handshake;
 	char address[ADDRESS_SIZE];	/* of the peer, without a scheme */
 	unsigned long since;		/* start of this step. With a session: the last input */
 	bool answered;			/* WELCOME or REJECT was queued */
@@ -152,7 +163,7 @@ struct conn {
 	u32 pongs;			/* PINGs whose reply is not sent yet */
 	struct command *commands;
 	u32 window;			/* bytes that the commands take of the window */
-	u32 running;			/* commands that the threads have */
+	u32 running;			/* jobs of it that the threads have */
 	struct input input;		/* last, because it is not cleared */
 };
 
@@ -169,6 +180,7 @@ void conns_send(void);
 /* session.c */
 extern const struct dstb_arbiter_ops session_ops;
 struct session *session_new(struct conn *conn, struct export *exp);
+bool session_may_log(const struct session *sess);
 void session_welcome(const struct session *sess, struct dst_wire_welcome *welcome);
 void session_join(struct session *sess, struct conn *conn);
 void session_ask_to_leave(struct session *sess);
@@ -207,7 +219,7 @@ void export_update(struct export *exp, const struct spec *spec);
 const char *export_error(const struct export *exp);
 bool export_is_open(const struct export *exp);
 void exports_step(void);
-bool exports_have_lost_data(void);
+u64 exports_failed_last_flushes(void);
 
 /* report.c */
 json_t *exports_json(void);

@@ -6,9 +6,10 @@
 
 #include "serve.h"
 
-static bool may_log(struct export *exp)
+/* Returns true if a line about this session may go to the log. Readers can't silence a writer. */
+bool session_may_log(const struct session *sess)
 {
-	return rate_allows(&exp->log, 60, 60 * HZ);
+	return rate_allows(&sess->export->logs[sess->grant.right == DST_RIGHT_READ], 60, 60 * HZ);
 }
 
 static void end_session(struct dstb_grant *grant, u32 status, const char *why)
@@ -89,7 +90,7 @@ void session_join(struct session *sess, struct conn *conn)
 
 	if (list_empty(&sess->conns)) {
 		dstb_grant_open(grant);
-		if (may_log(sess->export))
+		if (session_may_log(sess))
 			say("export %s: volume '%s' at %s has connected as %s",
 			    sess->export->spec.config.name, grant->volume, sess->address,
 			    dstb_role_name(grant->held.role));
@@ -130,7 +131,7 @@ void session_part(struct conn *conn)
 	list_del(&conn->sibling);
 	if (!list_empty(&sess->conns))
 		return;
-	if (may_log(sess->export))
+	if (session_may_log(sess))
 		say("export %s: the session of volume '%s' at %s has ended: %s",
 		    sess->export->spec.config.name, sess->grant.volume, sess->address,
 		    sess->grant.why);

@@ -3,16 +3,19 @@
  * TLS 1.3 with GnuTLS. Keys and certificates are read at the start and at a reload, so that a
  * handshake never waits for a disk.
  */
+#include <fcntl.h>
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "common/key_file.h"
 #include "format/subject.h"
 #include "tls.h"
 #include "uapi/dst_wire.h"
 
-#define PRIORITIES	"SECURE128:-VERS-ALL:+VERS-TLS1.3:+ECDHE-PSK:+DHE-PSK"
+/* A large group for classic Diffie-Hellman would cost a third of a second. */
+#define PRIORITIES	"SECURE128:-VERS-ALL:+VERS-TLS1.3:+ECDHE-PSK:-GROUP-DH-ALL"
 #define RECORD_BYTES	16384
 #define COMMON_NAME	65
 
@@ -34,6 +37,7 @@ struct tls {
 	gnutls_session_t session;
 	struct credentials *credentials;
 	u32 method;				/* enum dst_wire_tls */
+	int fd;					/* the socket, which a thread may be using */
 	const struct key *key;			/* that the peer has named, or NULL */
 	size_t unsent;				/* bytes of a record that GnuTLS still has */
 };
@@ -177,12 +181,13 @@ struct tls *tls_new(int fd, u32 method, const char **why)
 	tls->credentials = current;
 	current->users++;
 	gnutls_session_set_ptr(tls->session, tls);
-	gnutls_transport_set_int(tls->session, fd);
+	tls->fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+	gnutls_transport_set_int(tls->session, tls->fd);
 	if (!psk) {
 		gnutls_certificate_server_set_request(tls->session, GNUTLS_CERT_REQUIRE);
 		gnutls_session_set_verify_cert(tls->session, NULL, 0);
 	}
-	if (!gnutls_priority_set_direct(tls->session, PRIORITIES, NULL) &&
+	if (tls->fd >= 0 && !gnutls_priority_set_direct(tls->session, PRIORITIES, NULL) &&
 	    !gnutls_credentials_set(tls->session, psk ? GNUTLS_CRD_PSK : GNUTLS_CRD_CERTIFICATE,
 				    psk ? (void *)current->psk : (void *)current->x509))
 		return tls;
@@ -232,6 +237,7 @@ static bool has_proven_key(const struct tls *tls)
  * @size:	of @name
  * @why:	gets the reason if it has failed, and is not changed otherwise
  *
+ * Context: any one thread. It has its own descriptor, so the caller may close the socket meanwhile.
  * Return: the events of epoll to wait for, or 0 if the handshake has ended.
  */
 u32 tls_handshake(struct tls *tls, char *name, size_t size, const char **why)
@@ -254,6 +260,15 @@ u32 tls_handshake(struct tls *tls, char *name, size_t size, const char **why)
 	else
 		*why = "the peer must send a certificate with exactly one common name";
 	return 0;
+}
+
+/* After the handshake, the connection uses the caller's descriptor @fd alone. -1 means none. */
+void tls_end_handshake(struct tls *tls, int fd)
+{
+	if (tls->fd >= 0)
+		close(tls->fd);
+	tls->fd = -1;
+	gnutls_transport_set_int(tls->session, fd);
 }
 
 /* Returns true if a reload has removed or changed the pre-shared key of a connection. */
@@ -307,6 +322,7 @@ void tls_free(struct tls *tls)
 {
 	if (!tls)
 		return;
+	tls_end_handshake(tls, -1);
 	gnutls_deinit(tls->session);
 	put_credentials(tls->credentials);
 	free(tls);

@@ -22,6 +22,7 @@ struct tls;
 bool tls_load(const struct tls_files *files, char *error);
 struct tls *tls_new(int fd, u32 method, const char **why);
 u32 tls_handshake(struct tls *tls, char *name, size_t size, const char **why);
+void tls_end_handshake(struct tls *tls, int fd);
 bool tls_key_is_gone(const struct tls *tls);
 ssize_t tls_read(struct tls *tls, void *buf, size_t size);
 bool tls_has_input(struct tls *tls);

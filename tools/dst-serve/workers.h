@@ -10,7 +10,7 @@
 /* Each lane has its own queue and threads, so that it does not wait for the others. */
 enum lane {
 	LANE_WRITES,	/* writes that only copy to the page cache */
-	LANE_READERS,	/* peers that only read. They can't delay a writer */
+	LANE_READERS,	/* peers that may only read. They take no thread of a writer */
 	LANE_OTHER,
 	NR_LANES,
 };
