@@ -159,7 +159,7 @@ static bool is_ready(unsigned int m)
 {
 	struct status status = volume_status(m);
 
-	return status.there ||
+	return is_server(m) || status.there ||
 	       (status.info.attached && status.info.has_primary && !load_runs_on(m));
 }
 
@@ -306,7 +306,7 @@ static void check_history(void)
 	if (accept_loss())
 		return;
 	/* Writes that were not flushed may be lost only after a crash or a reported error. */
-	opt.flushed = volume.cache && !volume.shared && (volume.crashed || log_has('E'));
+	opt.flushed = volume_has_cache() && !volume.shared && (volume.crashed || log_has('E'));
 	if (!log_has('A') || (opt.flushed && !log_has('G'))) {
 		say("nothing was written");
 		return;
@@ -447,6 +447,8 @@ static void check_without_faults(unsigned int round)
 	wait_for_standbys();
 	check_history();
 	if (oracle_has_spots()) {
+		/* A scrub can't repair a sector that the page cache hides. */
+		servers_drop_caches();
 		operator_did((unsigned int)volume.home, "volume scrub", volume_scrub, 0, 0);
 		wait_until_in_sync();
 		if (volume.status.info.scrub_errors)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /* sim: the events that a scenario is made of. */
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -13,16 +14,28 @@ static bool is_on(unsigned int m)
 	return machines[m].on;
 }
 
-/* After a restart, DST assumes that a cache is lost. A volume always announces a cache. */
-static void expect_lost_cache(void)
+/*
+ * After a restart of machine @m, DST assumes that a cache is lost. A volume and dst-serve always
+ * announce a cache.
+ */
+static void expect_lost_cache(unsigned int m)
 {
-	volume.errors |= volume.cache || stacked;
+	volume.errors |= volume.cache || stacked ||
+			 volume_copies() & served_disks() & (BIT(m) | BIT(m + MACHINES));
 }
 
 /* Returns a machine other than @m. */
 static unsigned int other_machine(unsigned int m, unsigned int random)
 {
 	return (m + 1 + random % (MACHINES - 1)) % MACHINES;
+}
+
+/* Returns a machine other than @m that can run a volume. */
+static unsigned int other_host(unsigned int m, unsigned int random)
+{
+	while (is_server(other_machine(m, random)))
+		random++;
+	return other_machine(m, random);
 }
 
 /* ---- links ---- */
@@ -209,7 +222,7 @@ static bool switch_off(unsigned int m)
 
 	if (!is_on(m))
 		return false;
-	expect_lost_cache();
+	expect_lost_cache(m);
 	volume.crashed |= claims[m].has_volume || claims[m].runs;
 	for (disk = m; disk < DISKS; disk += MACHINES)
 		oracle_power_cut(disk);
@@ -258,7 +271,7 @@ static bool metadata_rots(struct event *e)
 /* If the machine had the volume, another machine takes over, or it assembles it again later. */
 static bool power_cut(struct event *e)
 {
-	unsigned int m = e->a % MACHINES, next = other_machine(m, e->b);
+	unsigned int m = e->a % MACHINES, next = other_host(m, e->b);
 
 	if (!is_on(m))
 		return false;
@@ -302,7 +315,7 @@ static bool rolled_back(struct event *e)
 
 /*
  * Like a restart of the service. It begins after @after_ms. If @ms is odd, the disks lose power and
- * their caches.
+ * their caches. @ms also selects the signal for a dst-serve.
  */
 static int exports_restart(struct dst_handle *dst, unsigned int after_ms, unsigned int ms)
 {
@@ -313,7 +326,7 @@ static int exports_restart(struct dst_handle *dst, unsigned int after_ms, unsign
 	for (disk = m; disk < DISKS && ms % 2; disk += MACHINES)
 		if (disk_hangs(disk))
 			disk_command(disk, "off 50");
-	exports_remove(dst, m);
+	exports_remove(dst, m, ms % 3 == 2 ? SIGTERM : SIGKILL);
 	sleep_until(now() + ms / 1000.0);
 	for (disk = m; disk < DISKS && ms % 2; disk += MACHINES) {
 		disk_command(disk, "off 50");
@@ -326,7 +339,7 @@ static void restart(unsigned int m, unsigned int after_ms, unsigned int ms)
 {
 	unsigned int disk;
 
-	expect_lost_cache();
+	expect_lost_cache(m);
 	for (disk = m; disk < DISKS && ms % 2; disk += MACHINES) {
 		oracle_power_cut(disk);
 		volume.errors |= disk_hangs(disk);
@@ -366,7 +379,7 @@ static bool targets_restart(struct event *e)
 /* Another machine takes the volume over while the old one is disconnected, but still runs. */
 static bool taken_over(struct event *e)
 {
-	unsigned int m = (unsigned int)volume.home, next = other_machine(m, e->b);
+	unsigned int m = (unsigned int)volume.home, next = other_host(m, e->b);
 
 	if (!is_on(m) || !home_is_possible(next))
 		return false;
@@ -393,7 +406,7 @@ static bool challenged(struct event *e)
 	unsigned int i, m, ms;
 
 	for (i = 0; i < 1 + e->a % 2; i++) {
-		m = other_machine((unsigned int)volume.home, e->b + i);
+		m = other_host((unsigned int)volume.home, e->b + i);
 		if (volume.failover_ms && is_on(m)) {
 			say("%u: machine %u is promoted", e->id, m);
 			operator_does(m, ROLE, standby_promote, 0, 0);
@@ -479,6 +492,12 @@ static int export_suspend(struct dst_handle *dst, unsigned int disk, unsigned in
 	char name[16];
 	int err;
 
+	if (is_server(machine_of(disk))) {
+		server_request("suspend", disk);
+		sleep_until(now() + ms / 1000.0);
+		server_request("resume", disk);
+		return 0;
+	}
 	snprintf(name, sizeof(name), "d%u", disk);
 	err = dst_export__suspend(dst, name);
 	sleep_until(now() + ms / 1000.0);
@@ -499,7 +518,7 @@ static bool export_suspended(struct event *e)
 /* A clean stop, then the volume is assembled on another machine. */
 static bool moved(struct event *e)
 {
-	unsigned int m = (unsigned int)volume.home, next = other_machine(m, e->b);
+	unsigned int m = (unsigned int)volume.home, next = other_host(m, e->b);
 
 	if (!volume.status.there || !home_is_possible(next))
 		return false;
@@ -639,6 +658,8 @@ static void split_brain(struct event *e)
 {
 	unsigned int disk = some_copy(e), m = machine_of(disk);
 
+	if (is_server(m))
+		m = other_host((unsigned int)volume.home, e->b);
 	if (volume.home == (int)m || claims[m].has_volume || !home_is_possible(m) ||
 	    (volume.shared && load_runs_on(m)))
 		return;
@@ -650,7 +671,7 @@ static void split_brain(struct event *e)
 static int exports_end(struct dst_handle *dst, unsigned int m, unsigned int unused)
 {
 	(void)unused;
-	exports_remove(dst, m);
+	exports_remove(dst, m, SIGTERM);
 	return 0;
 }
 
@@ -680,7 +701,8 @@ static bool disks_swapped(struct event *e)
 	if (machine_of(a) == machine_of(b) || !can_recable(a) || !can_recable(b))
 		return false;
 	say("%u: disks %u and %u are swapped for %u s", e->id, a, b, 1 + e->c % 20);
-	expect_lost_cache();
+	expect_lost_cache(machine_of(a));
+	expect_lost_cache(machine_of(b));
 	oracle_disturb();
 	recable(a, b, true);
 	sleep_until(now() + 1 + e->c % 20);
@@ -709,6 +731,8 @@ static bool export_shared(struct event *e)
 	static const char what[] = "volume create --raw";
 	unsigned int m = e->a % MACHINES;
 
+	if (is_server(m))
+		m = other_host(m, e->b);
 	if (!is_on(m) || operator_runs(what))
 		return false;
 	say("%u: machine %u uses a shared and a read-only raw volume", e->id, m);
@@ -772,7 +796,7 @@ bool events_lose_source(u64 seed, unsigned int round)
 	unsigned int node = (unsigned int)(random_next(&random) % volume.nr_disks);
 	unsigned int m = machine_of(volume.disks[node]), ms = 320U << random_next(&random) % 4;
 
-	if (!volume_is_mirror() || !volume.cache || volume.home == (int)m)
+	if (!volume_is_mirror() || !(volume.cache || is_server(m)) || volume.home == (int)m)
 		return false;
 	say("%u: node %u loses its cache while it is the source of a resync", round * 100, node);
 	volume.errors = true;

@@ -85,7 +85,7 @@ unsigned int home_is_claimed(void)
 
 bool home_is_possible(unsigned int m)
 {
-	return machines[m].on && !claims[m].runs && !operator_runs_on(m, FORK) &&
+	return machines[m].on && !is_server(m) && !claims[m].runs && !operator_runs_on(m, FORK) &&
 	       !operator_runs_on(m, STOP) && !operator_runs_on(m, KILL);
 }
 
@@ -148,6 +148,7 @@ static void read_members(const struct status *status)
 			volume.disks[nr++] = disk;
 	}
 	volume.nr_disks = nr;
+	volume.paged |= volume_copies() & served_disks();
 }
 
 static void read_status(void)

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -52,8 +53,7 @@ void disks_swap(unsigned int a, unsigned int b)
 	swapped[1] = b;
 }
 
-/* Returns the disk that is attached in the place of @disk. */
-static unsigned int attached(unsigned int disk)
+unsigned int disk_attached(unsigned int disk)
 {
 	return disk == swapped[0] ? swapped[1] : disk == swapped[1] ? swapped[0] : disk;
 }
@@ -61,7 +61,7 @@ static unsigned int attached(unsigned int disk)
 static int add_export(struct dst_handle *dst, unsigned int disk)
 {
 	DST_OPTS(dst_export_opts, opts, .shared = disk == SHARED);
-	const char *device = stack_start(dst, attached(disk));
+	const char *device = stack_start(dst, disk_attached(disk));
 	char name[16], listen[32];
 	struct dst_export_spec *spec;
 	int err;
@@ -97,6 +97,10 @@ int exports_add(struct dst_handle *dst, unsigned int m)
 	char name[16];
 	int err = 0;
 
+	if (is_server(m)) {
+		server_start(m);
+		return 0;
+	}
 	for (disk = m; disk < DISKS; disk += MACHINES) {
 		snprintf(name, sizeof(name), "d%u", disk);
 		while ((err = add_export(dst, disk)) == -EEXIST &&
@@ -108,15 +112,19 @@ int exports_add(struct dst_handle *dst, unsigned int m)
 	return now() < limit ? 0 : err;
 }
 
-void exports_remove(struct dst_handle *dst, unsigned int m)
+void exports_remove(struct dst_handle *dst, unsigned int m, int signal)
 {
 	unsigned int disk;
 	char name[16];
 
+	if (is_server(m)) {
+		server_stop(m, signal);
+		return;
+	}
 	for (disk = m; disk < DISKS; disk += MACHINES) {
 		snprintf(name, sizeof(name), "d%u", disk);
 		dst_export__remove(dst, name);
-		stack_stop(dst, attached(disk));
+		stack_stop(dst, disk_attached(disk));
 	}
 }
 
@@ -171,7 +179,7 @@ static void take_apart(unsigned int m)
 		stack_stop(dst, disk);
 	volume_kill(dst, 0, 0);
 	shared_stop(dst);
-	exports_remove(dst, m);
+	exports_remove(dst, m, SIGKILL);
 	_exit(0);
 }
 
@@ -257,6 +265,7 @@ void machines_watch(void)
 {
 	unsigned int m;
 
+	servers_watch();
 	for (m = 0; m < MACHINES; m++) {
 		if (!machines[m].on || !machines[m].wants_boot || has_command(m))
 			continue;

@@ -60,6 +60,7 @@ int main(int argc, char **argv)
 	prepare();
 	say("seed %llu", seed);
 	volume_draw(seed);
+	servers_draw(seed);
 	machine_init(volume.cache);
 	volume_create();
 	wait_until_in_sync();

@@ -135,6 +135,23 @@ bool link_is_good(unsigned int from, unsigned int to);
 void net_watch(void);
 const char *address(unsigned int machine);
 
+/* ---- server.c: machines that run dst-serve, and no volume ---- */
+
+void servers_draw(u64 seed);
+bool is_server(unsigned int m);
+/* Returns the set of their disks. */
+unsigned int served_disks(void);
+/* Sends "suspend" or "resume" to the dst-serve of this machine, and prints its answer. */
+void server_request(const char *verb, unsigned int disk);
+/* Starts dst-serve, unless it runs. The caller is on machine @m. */
+void server_start(unsigned int m);
+/* Sends the signal, and waits for the end. That takes as long as a disk hangs. */
+void server_stop(unsigned int m, int signal);
+/* A dst-serve that ends by itself is a finding. */
+void servers_watch(void);
+/* Drops the clean pages of their disks, so the next read shows what is on the disk. */
+void servers_drop_caches(void);
+
 /* ---- machine.c: machines with their disks and exports ---- */
 
 struct machine {
@@ -162,12 +179,15 @@ bool machine_has_hung_disk(unsigned int m);
 bool machines_are_good(void);
 /* Adds the exports that are missing. */
 void machines_watch(void);
-void exports_remove(struct dst_handle *dst, unsigned int m);
+/* A dst-serve gets @signal. */
+void exports_remove(struct dst_handle *dst, unsigned int m, int signal);
 int exports_add(struct dst_handle *dst, unsigned int m);
 /* exports_add() as a command of the operator. */
 int machine_boot(struct dst_handle *dst, unsigned int m, unsigned int unused);
 /* Swaps the cables of two disks, whose exports are removed. With @a == @b, none are swapped. */
 void disks_swap(unsigned int a, unsigned int b);
+/* Returns the disk that is attached in the place of @disk. */
+unsigned int disk_attached(unsigned int disk);
 
 /* ---- operator.c: commands, each in its own process: some take long ---- */
 
@@ -214,6 +234,7 @@ struct volume {
 	unsigned int failover_ms;
 	bool shared;
 	bool cache; /* disks have volatile caches */
+	bool paged; /* a copy is or was in the page cache of a dst-serve */
 	bool discards; /* the load includes discards */
 	unsigned int writers;
 	unsigned int flush_every; /* so many writes of a writer */
@@ -239,6 +260,8 @@ const char *where(unsigned int m, unsigned int disk);
 /* Returns true if a fault point delays the module. */
 bool volume_has_delays(void);
 bool volume_is_mirror(void);
+/* Returns true if a copy has a volatile cache, or a former copy had one. */
+bool volume_has_cache(void);
 /* Return sets of disks: those with data, and these with the witness. */
 unsigned int volume_copies(void);
 unsigned int volume_members(void);

@@ -60,7 +60,7 @@ static bool has_own_copy(unsigned int m)
 
 bool standby_may_be_primary(unsigned int m)
 {
-	return machines[m].on && (!volume.shared || has_own_copy(m)) &&
+	return machines[m].on && !is_server(m) && (!volume.shared || has_own_copy(m)) &&
 	       !(claims[m].steps_down && machine_has_hung_disk(m));
 }
 

@@ -185,6 +185,11 @@ bool volume_is_mirror(void)
 	return !strcmp(volume.policy, "mirror");
 }
 
+bool volume_has_cache(void)
+{
+	return volume.cache || volume.paged;
+}
+
 unsigned int volume_copies(void)
 {
 	unsigned int disks = 0, i;
