@@ -28,6 +28,7 @@
 #include "recovery/reservation.h"
 #include "recovery/silence.h"
 
+#define DSTB_TARGET_CONNS	8U		/* connections per session */
 #define DSTB_TARGET_DEPTH	128U		/* commands per connection */
 #define DSTB_TARGET_WINDOW	(4U << 20)	/* bytes of data per connection */
 /* Sectors of one DISCARD or WRITE_ZEROES. Even a slow device does this well within a timeout. */
@@ -77,6 +78,7 @@ struct dstb_grant {
 	u32 window;			/* bytes in flight that each connection may have */
 	u32 nr_conns;			/* connections that it may have; 0 for a local volume */
 	u64 joined;			/* a bit for each connection that it has had */
+	struct dstb_peer peers[DSTB_TARGET_CONNS]; /* of these connections */
 	bool dead;			/* broken or ended; accepts no more connections */
 	char why[DSTB_WHY_LEN];		/* reason for the end; stable once @dead */
 	bool left;			/* the initiator has sent BYE */

@@ -43,10 +43,15 @@ void dstb_arbiter_end_all(struct dstb_arbiter *arb, u32 status, const char *why)
 		dstb_grant_end(grant, status, why);
 }
 
+/* The connections of a session may come from several peers. Each of them needs the right. */
 static bool is_allowed(const struct dstb_grant *grant, const struct dstb_access *access)
 {
-	return dstb_access_right(access, &grant->peer) >=
-	       (grant->held.role == DST_WIRE_READER ? DST_RIGHT_READ : DST_RIGHT_WRITE);
+	u32 needed = grant->held.role == DST_WIRE_READER ? DST_RIGHT_READ : DST_RIGHT_WRITE, i;
+
+	for (i = 1; i < grant->nr_conns; i++)
+		if (grant->joined >> i & 1 && dstb_access_right(access, &grant->peers[i]) < needed)
+			return false;
+	return dstb_access_right(access, &grant->peer) >= needed;
 }
 
 /* Returns a live session that dstb_arbiter_set_access() would end, or NULL. */

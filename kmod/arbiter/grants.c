@@ -41,7 +41,7 @@ void dstb_grant_init(struct dstb_grant *grant, struct dstb_arbiter *arb,
  * @grant:	the session, before it opens
  * @device:	the limits of the device that gets its commands
  * @hello:	of its first connection, validated
- * @max_conns:	connections that the target gives to a session, 1 to 64
+ * @max_conns:	connections that the target gives to a session, 1 to DSTB_TARGET_CONNS
  */
 void dstb_grant_negotiate(struct dstb_grant *grant, const struct dstb_wire_limits *device,
 			  const struct dst_wire_hello *hello, u32 max_conns)

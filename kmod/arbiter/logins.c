@@ -232,6 +232,9 @@ u32 dstb_login_decide(struct dstb_port *port, struct dstb_login *login, struct d
 /* Moves a connection from its port to a session that is open. */
 void dstb_login_join(struct dstb_login *login, struct dstb_grant *grant)
 {
+	u32 index = le16_to_cpu(login->hello.conn);
+
 	list_del(&login->list);
-	grant->joined |= 1ULL << le16_to_cpu(login->hello.conn);
+	grant->joined |= 1ULL << index;
+	grant->peers[index] = login->peer;
 }

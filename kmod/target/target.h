@@ -184,8 +184,6 @@ static inline u32 dstb_tconn_busy(const struct dstb_tconn *tc)
 	return max(atomic_read(&tc->bios) - 1, 0);
 }
 
-#define DSTB_TARGET_CONNS	8U		/* connections per session */
-
 /* connection.c */
 int dstb_tconn_create(struct dstb_listener *listener, struct socket *sock);
 
