@@ -1,186 +1,416 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Fuzzes the order of messages at the target. kmod/format/wire.c decides about each message.
- * The target's own steps (the results of tlshd and of a claim) are a model here.
- *
- * After the flags, the input is a list of struct event. With FUZZ_OTHER the session is read-only.
- * The checks use only the history of the connection, never the state that the codec has returned.
+ * Fuzzes the handshake, the claims and the sessions of dst-serve. After a byte of START_* flags,
+ * the input is a list of struct event. handshake_oracle.c has the checks.
  */
-#include "fuzz.h"
-#include "format/wire.h"
+#include <unistd.h>
 
-#define TARGET	0	/* no opcode: the target takes its next step */
-#define EPOCH	5
+#include "handshake.h"
 
-/**
- * struct event - a message of the peer, or a step of the target
- * @op:		the opcode of a valid message, or TARGET
- * @where:	the byte to damage, counted from the decoded header on into the payload
- * @bits:	the bits to flip in that byte. For TARGET, not 0 makes the step fail or wait
- */
+#define START_SHARED	1
+#define START_READ_ONLY	2
+#define START_FEW	4
+
+#define MAX_DATA	8192	/* bytes of one command */
+#define HOLD		0x80	/* in a kind: the target gets no turn before the next event */
+
+/* The comments say what the arguments of struct event select. */
+enum kind {
+	EV_CONNECT,	/* a: peer */
+	EV_HELLO,	/* link: peer of a new link. a: role, flag. b: identity. c, d: limits */
+	EV_LATE_HELLO,	/* the same on a link that exists */
+	EV_JOIN,	/* a new link for the session of a link. a: other peer. b: number */
+	EV_STARTTLS,	/* a: method */
+	EV_COMMAND,	/* a: opcode and flag. b: tag. c: sector. d: length */
+	EV_PING,	/* a: READY */
+	EV_BYE,		/* a: flags */
+	EV_RAW,		/* a: so many of the next bytes of the input are sent */
+	EV_DAMAGE,	/* of the next message. a, b: the byte. c: its bits. d: keep the old crc */
+	EV_SPLIT,	/* a, b: only so many bytes of the next message are sent for now */
+	EV_SEND_REST,
+	EV_THROTTLE,	/* a: bytes that the target can send to a session; 255 means all */
+	EV_CLOSE,
+	EV_TIME,	/* a: a time that matters. b: a little less or more */
+	EV_SUSPEND,	/* or resume */
+	EV_RIGHTS,	/* a: two bits for each peer. b: TLS */
+	EV_LOSE_CACHE,
+	EV_HANG,	/* from now on jobs wait for the next two events; or no longer */
+	EV_RUN_JOB,	/* a: which */
+	EV_REPORT_JOB,	/* a: which */
+	NR_KINDS,
+};
+
 struct event {
-	u8 op;
-	u8 where;
-	u8 bits;
+	u8 kind;
+	u8 link;	/* counted from the newest one */
+	u8 a, b, c, d;
 };
 
-struct connection {
-	enum dstb_tconn_state state;
-	struct dstb_wire_limits limits;
-	/* the history */
-	bool starttls;
-	bool encrypted;
-	bool hello;
-	bool welcome;
-};
+/* What a peer has not sent yet. */
+static struct backlog {
+	size_t len;
+	u8 bytes[2 * (MAX_DATA + sizeof(struct dst_wire_hdr))];
+} backlogs[MAX_LINKS];
 
-static const struct dst_wire_hello *valid_hello(void)
+static struct event damage, split;	/* for the next message, if the kind is not 0 */
+static bool disk_hangs;
+
+/* ---- sending ---- */
+
+/* Returns NULL if there are too many. */
+static struct link *link_new(u32 peer)
 {
-	static struct dst_wire_hello hello;
+	struct link *link = links + nr_links;
 
-	if (!hello.version_min)
-		hello = (struct dst_wire_hello) {
-			.version_min = 1, .version_max = 1, .nr_conns = cpu_to_le16(1),
-			.depth = cpu_to_le16(64), .chain_len = cpu_to_le16(1),
-			.max_request = cpu_to_le32(1 << 20), .window = cpu_to_le32(4 << 20),
-			.instance = cpu_to_le64(9), .volume = "v", .export = "e",
-		};
-	return &hello;
+	if (nr_links == MAX_LINKS)
+		return NULL;
+	*link = (struct link) { .peer = peer % NR_PEERS, .room = SIZE_MAX };
+	backlogs[nr_links++].len = 0;
+	target_accept(link);
+	return link;
 }
 
-static struct dstb_wire_msg make_header(u8 op, const struct event *event)
+static void link_close(struct link *link)
 {
-	struct dstb_wire_msg msg = { .op = op };
-
-	if (op == DST_WIRE_HELLO)
-		msg.length = sizeof(struct dst_wire_hello);
-	else if (op == DST_WIRE_STARTTLS)
-		msg.tag = DST_WIRE_TLS_PSK;
-	else
-		msg.epoch = EPOCH;
-	if (op == DST_WIRE_READ || op == DST_WIRE_WRITE || op == DST_WIRE_DIGEST)
-		msg.length = 4096;
-	if (event->where < sizeof(msg))
-		((u8 *)&msg)[event->where] ^= event->bits;
-	return msg;
+	if (link->fd >= 0)
+		close(link->fd);
+	link->fd = -1;
 }
 
-static void take_target_step(struct connection *c, bool good)
+/* Sends the backlog, except for its last @keep bytes. */
+static void send_backlog(struct link *link, size_t keep)
 {
-	switch (c->state) {
-	case DSTB_TCONN_STARTTLS:
-		MUST(c->starttls && !c->encrypted && !c->hello);
-		if (good)
-			c->state = DSTB_TCONN_TLS;
+	struct backlog *backlog = &backlogs[link - links];
+	ssize_t sent;
+
+	sent = link->fd < 0 ? 0 : send(link->fd, backlog->bytes, backlog->len - keep, MSG_NOSIGNAL);
+	if (sent <= 0)
+		return;
+	oracle_sent(link, backlog->bytes, sent);
+	backlog->len -= sent;
+	memmove(backlog->bytes, backlog->bytes + sent, backlog->len);
+}
+
+static void send_bytes(struct link *link, const void *bytes, size_t len)
+{
+	struct backlog *backlog = &backlogs[link - links];
+
+	if (!len || backlog->len + len > sizeof(backlog->bytes))
+		return;
+	memcpy(backlog->bytes + backlog->len, bytes, len);
+	backlog->len += len;
+	send_backlog(link, split.kind ? len - (split.a | split.b << 8) % len : 0);
+	split.kind = 0;
+}
+
+static void send_message(struct link *link, struct dstb_wire_msg *msg, const void *payload)
+{
+	static struct {
+		struct dst_wire_hdr hdr;
+		u8 payload[MAX_DATA];
+	} message;
+	size_t len = sizeof(message.hdr) + dstb_wire_payload(msg);
+
+	if (link->session)
+		msg->epoch = le64_to_cpu(link->welcome.epoch);
+	dstb_wire_encode(&message.hdr, msg);
+	if (payload)
+		memcpy(message.payload, payload, dstb_wire_payload(msg));
+	if (damage.kind)
+		((u8 *)&message)[(damage.a | damage.b << 8) % len] ^= damage.c;
+	if (damage.kind && !(damage.d & 1))
+		dstb_wire_set_payload_crc(&message.hdr, le32_to_cpu(message.hdr.payload_crc));
+	damage.kind = 0;
+	send_bytes(link, &message, len);
+}
+
+static void send_hello(struct link *link, const struct dst_wire_hello *hello)
+{
+	struct dstb_wire_msg msg = { .op = DST_WIRE_HELLO, .length = sizeof(*hello) };
+
+	if (link)
+		send_message(link, &msg, hello);
+}
+
+/* ---- messages ---- */
+
+/* There are few volumes, instances and terms, so that they meet. */
+static void say_hello(struct link *link, const struct event *e)
+{
+	static const u8 claims[][2] = {
+		{ DST_WIRE_WRITER },
+		{ DST_WIRE_WRITER, DST_WIRE_HELLO_TAKEOVER },
+		{ DST_WIRE_WRITER, DST_WIRE_HELLO_IF_SILENT },
+		{ DST_WIRE_WRITER, DST_WIRE_HELLO_IF_OLDER },
+		{ DST_WIRE_WRITER, DST_WIRE_HELLO_PROBE },
+		{ DST_WIRE_READER },
+		{ DST_WIRE_READER, DST_WIRE_HELLO_STANDBY },
+		{ DST_WIRE_SHARED },
+		{ DST_WIRE_FORWARD },
+	};
+	const u8 *claim = claims[e->a % (sizeof(claims) / sizeof(*claims))];
+	struct dst_wire_hello hello = {
+		.version_min = DST_WIRE_VERSION,
+		.version_max = DST_WIRE_VERSION,
+		.role = claim[0],
+		.hello_flags = claim[1],
+		.nr_conns = cpu_to_le16(e->c & 1 ? 8 : 2),
+		.depth = cpu_to_le16(e->c & 2 ? 2 : 200),
+		.chain_len = cpu_to_le16(1),
+		.max_request = cpu_to_le32(MAX_DATA),
+		.window = cpu_to_le32(e->c & 4 ? MAX_DATA : DST_WIRE_MAX_WINDOW),
+		.features = cpu_to_le32(e->c >> 3 & 3),
+		.instance = cpu_to_le64(1 + (e->b & 7)),
+		.client = { e->b >> 3 & 1 },
+		.volume = "v",
+		.export = EXPORT,
+		.term = cpu_to_le64(e->d & 3),
+		.failover_ms = cpu_to_le32(e->d & 4 ? 10000 : DST_WIRE_LEASE_MS),
+	};
+
+	send_hello(link, &hello);
+}
+
+static void join(const struct link *first, const struct event *e)
+{
+	struct dst_wire_hello hello = first->hello;
+
+	hello.hello_flags = 0;
+	hello.conn = cpu_to_le16(1 + e->b % 4);
+	hello.session = first->welcome.session;
+	send_hello(link_new(first->peer + e->a), &hello);
+}
+
+static void send_command(struct link *link, const struct event *e)
+{
+	static const u8 commands[][2] = {
+		{ DST_WIRE_WRITE }, { DST_WIRE_WRITE, DST_WIRE_F_FUA }, { DST_WIRE_FLUSH },
+		{ DST_WIRE_READ }, { DST_WIRE_DIGEST }, { DST_WIRE_DISCARD },
+		{ DST_WIRE_WRITE_ZEROES }, { DST_WIRE_WRITE_ZEROES, DST_WIRE_F_NOUNMAP },
+	};
+	static const u8 data[MAX_DATA] = { 1 };
+	struct dstb_wire_msg msg = {
+		.op = commands[e->a % 8][0], .flags = commands[e->a % 8][1], .tag = e->b % 8,
+	};
+
+	if (msg.op != DST_WIRE_FLUSH) {
+		msg.sector = e->c * 8;
+		msg.length = 512 << e->d % 5;
+	}
+	if (msg.op == DST_WIRE_WRITE &&
+	    le32_to_cpu(link->welcome.features) & DST_WIRE_FEAT_DATA_DIGEST)
+		msg.payload_crc = dstb_wire_crc(0, data, msg.length);
+	send_message(link, &msg, data);
+}
+
+static void send_header(struct link *link, u8 op, u16 flags, u32 tag)
+{
+	struct dstb_wire_msg msg = { .op = op, .flags = flags, .tag = tag };
+
+	send_message(link, &msg, NULL);
+}
+
+/* ---- events ---- */
+
+static void happen_on_link(struct link *link, enum kind kind, const struct event *e)
+{
+	switch (kind) {
+	case EV_LATE_HELLO:
+		say_hello(link, e);
 		break;
-	case DSTB_TCONN_TLS:
-		c->encrypted = good;
-		c->state = good ? DSTB_TCONN_HELLO : DSTB_TCONN_TLS_FAILED;
+	case EV_JOIN:
+		join(link, e);
 		break;
-	case DSTB_TCONN_DECIDING:
-	case DSTB_TCONN_PARKED:
-		MUST(c->hello && c->starttls == c->encrypted);
-		c->welcome = good;
-		c->state = good ? DSTB_TCONN_LIVE : DSTB_TCONN_PARKED;
+	case EV_STARTTLS:
+		send_header(link, DST_WIRE_STARTTLS, 0, 1 + e->a % 2);
+		break;
+	case EV_COMMAND:
+		send_command(link, e);
+		break;
+	case EV_PING:
+		send_header(link, DST_WIRE_PING, e->a & 1 ? DST_WIRE_F_READY : 0, 0);
+		break;
+	case EV_BYE:
+		send_header(link, DST_WIRE_BYE, e->a % 4 * DST_WIRE_F_RELEASE, 0);
+		break;
+	case EV_SEND_REST:
+		send_backlog(link, 0);
+		break;
+	case EV_THROTTLE:
+		/* A new socket always has room for the answer to a HELLO. */
+		if (link->session)
+			link->room = e->a == 255 ? SIZE_MAX : e->a;
 		break;
 	default:
-		/* The target does not wait for a peer that waits for an answer. */
-		MUST(c->hello == c->welcome);
+		link_close(link);
 	}
 }
 
-/* Returns true if docs/dev/protocol.md allows this message of the handshake now. */
-static bool is_in_turn(const struct connection *c, u8 op)
+static void pass_time(const struct event *e)
 {
-	if (op == DST_WIRE_STARTTLS)
-		return !c->hello && !c->starttls;
-	return op == DST_WIRE_HELLO && !c->hello && c->starttls == c->encrypted;
-}
-
-static bool receive_handshake(struct connection *c, const struct dstb_wire_msg *msg,
-			      const struct event *event)
-{
-	static struct dst_wire_hello hello;
-
-	if (dstb_wire_check_step(c->state, c->starttls, msg))
-		return false;
-	/* Else the payload could overflow its buffer, or change a HELLO that was checked. */
-	MUST(is_in_turn(c, msg->op));
-	MUST(dstb_wire_payload(msg) == (msg->op == DST_WIRE_HELLO ? sizeof(hello) : 0));
-	hello = *valid_hello();
-	if (event->where >= sizeof(*msg))
-		((u8 *)&hello)[event->where - sizeof(*msg)] ^= event->bits;
-	if (dstb_wire_next_step(msg, &hello, &c->state))
-		return false;
-	if (msg->op == DST_WIRE_HELLO) {
-		MUST(hello.role <= DST_WIRE_SHARED && hello.instance);
-		c->hello = true;
-	} else {
-		/* The module remembers STARTTLS by its method, so 0 would allow a second one. */
-		MUST(msg->tag == DST_WIRE_TLS_PSK || msg->tag == DST_WIRE_TLS_X509);
-		c->starttls = true;
-	}
-	return true;
-}
-
-static bool receive_command(const struct connection *c, const struct dstb_wire_msg *msg)
-{
-	if (dstb_wire_check_command(msg, &c->limits))
-		return false;
-	MUST(c->welcome && msg->epoch == EPOCH);
-	MUST(msg->op != DST_WIRE_HELLO && msg->op != DST_WIRE_STARTTLS);
-	MUST(msg->op != DST_WIRE_WRITE || !c->limits.read_only);
-	return true;
-}
-
-/* Returns false if the target closes the connection. */
-static bool receive(struct connection *c, u8 op, const struct event *event)
-{
-	struct dstb_wire_msg msg = make_header(op, event);
-
-	if (c->state == DSTB_TCONN_LIVE ? receive_command(c, &msg) :
-					  receive_handshake(c, &msg, event))
-		return true;
-	/* A correct peer is never refused. */
-	MUST(event->bits || !(c->welcome ? op == DST_WIRE_READ : is_in_turn(c, op)));
-	return false;
-}
-
-int fuzz_one(const uint8_t *data, size_t len)
-{
-	struct connection c = {
-		.state = DSTB_TCONN_HELLO,
-		.limits = {
-			.size = 1 << 20, .depth = 64, .features = DSTB_WIRE_FEATURES,
-			.max_request = 1 << 20, .block_size = 512, .epoch = EPOCH,
-			.read_only = len && data[0] & FUZZ_OTHER,
-		},
+	static const u32 times[] = {
+		2, DSTB_IDLE_MS, DST_WIRE_PING_MS, DST_WIRE_HANDSHAKE_MS, DST_WIRE_LEASE_MS,
+		DST_WIRE_DEAD_MS, DSTB_LEAVE_MS, DSTB_CLAIM_MS,
 	};
-	size_t at;
 
-	for (at = 1; at + sizeof(struct event) <= len; at += sizeof(struct event)) {
-		const struct event *event = (const void *)(data + at);
-		u8 op = event->op % (DST_WIRE_STARTTLS + 1);
+	target_pass_time(times[e->a % 8] + (e->b + 1) % 3 - 1);
+}
 
-		if (op == TARGET)
-			take_target_step(&c, !event->bits);
-		else if (!receive(&c, op, event))
-			break;
+/* With @changes 0, two peers may take over, one may write, and one may read. */
+static void set_rights(u8 changes)
+{
+	static const u8 usual[] = {
+		DST_RIGHT_TAKEOVER, DST_RIGHT_TAKEOVER, DST_RIGHT_WRITE, DST_RIGHT_READ,
+	};
+	u32 peer;
+
+	for (peer = 0; peer < sizeof(usual); peer++)
+		settings.rights[peer] = usual[peer] ^ (changes >> 2 * peer & 3);
+}
+
+/* @link may be NULL. */
+static void happen(struct link *link, enum kind kind, const struct event *e)
+{
+	switch (kind) {
+	case EV_CONNECT:
+		link_new(e->a);
+		break;
+	case EV_HELLO:
+		say_hello(link_new(e->link), e);
+		break;
+	case EV_DAMAGE:
+		damage = *e;
+		break;
+	case EV_SPLIT:
+		split = *e;
+		break;
+	case EV_TIME:
+		pass_time(e);
+		break;
+	case EV_SUSPEND:
+		settings.suspended = !settings.suspended;
+		target_apply_suspension();
+		break;
+	case EV_RIGHTS:
+		set_rights(e->a);
+		settings.tls = e->b % 8 == 1;
+		target_apply_rights();
+		break;
+	case EV_LOSE_CACHE:
+		target_break_cache();
+		break;
+	case EV_HANG:
+		disk_hangs = !disk_hangs;
+		break;
+	case EV_RUN_JOB:
+		target_run_job(e->a);
+		break;
+	case EV_REPORT_JOB:
+		target_report_job(e->a);
+		break;
+	default:
+		if (link)
+			happen_on_link(link, kind, e);
 	}
+}
+
+static void start(u8 flags)
+{
+	settings = (struct settings) {
+		.shared = flags & START_SHARED,
+		.read_only = flags & START_READ_ONLY,
+		.few_sessions = flags & START_FEW,
+	};
+	set_rights(0);
+	damage.kind = 0;
+	split.kind = 0;
+	disk_hangs = false;
+	oracle_reset();
+	target_start();
+}
+
+int fuzz_one(const u8 *data, size_t len)
+{
+	struct link *link;
+	struct event e;
+	enum kind kind;
+	size_t at, raw;
+
+	start(len ? data[0] : 0);
+	for (at = 1; at + sizeof(e) <= len; at += sizeof(e) + raw) {
+		memcpy(&e, data + at, sizeof(e));
+		kind = (e.kind & ~HOLD) % NR_KINDS;
+		link = nr_links ? links + nr_links - 1 - e.link % nr_links : NULL;
+		raw = kind == EV_RAW ? min(e.a, len - at - sizeof(e)) : 0;
+		if (kind != EV_RAW)
+			happen(link, kind, &e);
+		else if (link)
+			send_bytes(link, data + at + sizeof(e), raw);
+		if (e.kind & HOLD)
+			continue;
+		target_turn();
+		if (!disk_hangs)
+			target_finish_jobs();
+	}
+	/* Jobs that are still queued may break a promise, too. */
+	target_finish_jobs();
+	for (link = links; link < links + nr_links; link++)
+		link_close(link);
+	target_stop();
 	return 0;
 }
 
 #ifdef FUZZ_SEEDS
+#define E(what, ...)	{ .kind = EV_##what, __VA_ARGS__ }
+
 int main(int argc, char **argv)
 {
-	static const struct event events[] = {
-		{ .op = DST_WIRE_STARTTLS }, { .op = TARGET }, { .op = TARGET },
-		{ .op = DST_WIRE_HELLO }, { .op = TARGET }, { .op = DST_WIRE_READ },
+	static const struct event takeover[] = {
+		E(HELLO), E(JOIN), E(COMMAND), E(PING), E(HELLO, .link = 1, .a = 1, .b = 1),
+		E(COMMAND, .a = 2), E(BYE),
+	}, failover[] = {
+		E(HELLO), E(HELLO, .link = 1, .a = 6, .b = 1), E(PING, .a = 1), E(TIME, .a = 4),
+		E(HELLO, .link = 1, .a = 2, .b = 1), E(COMMAND), E(BYE, .a = 1),
+	}, trouble[] = {
+		E(HELLO, .a = 7), E(HANG), E(COMMAND), E(RUN_JOB), E(REPORT_JOB), E(HANG),
+		E(LOSE_CACHE), E(COMMAND, .a = 2), E(TIME, .a = 2), E(HELLO), E(SUSPEND),
+	}, barred[] = {
+		E(HELLO), E(JOIN, .a = 1), E(RIGHTS, .a = DST_RIGHT_TAKEOVER << 2), E(COMMAND),
+	}, tls[] = {
+		E(RIGHTS, .b = 1), E(CONNECT), E(STARTTLS), E(LATE_HELLO),
 	};
 
 	MUST(argc == 2);
-	fuzz_seed(argv[1], "tls", 0, events, sizeof(events));
-	fuzz_seed(argv[1], "plain", 0, events + 3, 3 * sizeof(*events));
+	fuzz_seed(argv[1], "takeover", 0, takeover, sizeof(takeover));
+	fuzz_seed(argv[1], "failover", 0, failover, sizeof(failover));
+	fuzz_seed(argv[1], "trouble", START_SHARED, trouble, sizeof(trouble));
+	fuzz_seed(argv[1], "barred", 0, barred, sizeof(barred));
+	fuzz_seed(argv[1], "tls", 0, tls, sizeof(tls));
 	return 0;
+}
+#else
+/* libFuzzer's own mutation. selftests/fuzz/run renames this function, and the next one. */
+size_t fuzz_mutate_bytes(u8 *data, size_t len, size_t room);
+
+/* An inserted byte would garble all later events. So this mostly adds or removes whole events. */
+size_t fuzz_mutate(u8 *data, size_t len, size_t room, unsigned int seed)
+{
+	size_t size = sizeof(struct event), nr = len ? (len - 1) / size : 0, i;
+	u32 choice = rand_r(&seed) % 8;
+	u8 *at = data + 1 + rand_r(&seed) % (nr + 1) * size;
+
+	if (choice < 2 || !nr)
+		return fuzz_mutate_bytes(data, len, room);
+	if (choice == 2 || len + size > room) {
+		at = min(at, data + len - size);
+		memmove(at, at + size, data + len - at - size);
+		return len - size;
+	}
+	memmove(at + size, at, data + len - at);
+	/* Small arguments are the usual ones. */
+	for (i = 1; i < size; i++)
+		at[i] = rand_r(&seed) % (rand_r(&seed) % 2 ? 3 : 256);
+	*at = rand_r(&seed) % NR_KINDS | (rand_r(&seed) % 8 ? 0 : HOLD);
+	return len + size;
 }
 #endif

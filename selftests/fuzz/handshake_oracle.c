@@ -1,0 +1,377 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The promises of docs/dev/protocol.md, from the view of the peers. This file never looks at the
+ * target's state, and calls none of its rules. It sees each message at the moment when it is sent.
+ */
+#include "handshake.h"
+
+#define TAKES_OVER	(DST_WIRE_HELLO_TAKEOVER | DST_WIRE_HELLO_IF_SILENT | \
+			 DST_WIRE_HELLO_STANDBY)
+
+struct settings settings;
+struct link links[MAX_LINKS];
+u32 nr_links;
+u64 elapsed_ms;
+
+static struct {
+	u64 heard_at;			/* the start of the latest lease of a writer */
+	const struct link *writer;	/* the last one that was admitted */
+	u64 instance;			/* in the last WELCOME */
+	bool lost;			/* that instance has lost its cache */
+} past;
+
+void oracle_reset(void)
+{
+	memset(&past, 0, sizeof(past));
+	nr_links = 0;
+	elapsed_ms = 0;
+}
+
+/* The peers never complete a TLS handshake. */
+static u32 right_of(const struct link *link)
+{
+	return settings.tls ? DST_RIGHT_NONE : settings.rights[link->peer];
+}
+
+static bool writes(const struct link *link)
+{
+	return link->hello.role != DST_WIRE_READER;
+}
+
+static bool is_allowed(const struct link *link)
+{
+	return right_of(link) >= (writes(link) ? DST_RIGHT_WRITE : DST_RIGHT_READ);
+}
+
+static bool same_volume(const struct link *a, const struct link *b)
+{
+	return !memcmp(a->hello.client, b->hello.client, sizeof(a->hello.client));
+}
+
+static bool same_initiator(const struct link *a, const struct link *b)
+{
+	return same_volume(a, b) && a->hello.instance == b->hello.instance;
+}
+
+/* An identity is no secret. Another address may use it only if it could take over anyway. */
+static bool may_act_for(const struct link *link, const struct link *session)
+{
+	return same_initiator(link, session) &&
+	       (link->peer == session->peer || right_of(link) == DST_RIGHT_TAKEOVER);
+}
+
+/* Returns true if neither end has closed the connection. */
+static bool is_open(const struct link *link)
+{
+	char byte;
+	ssize_t got = link->fd < 0 ? 0 : recv(link->fd, &byte, 1, MSG_PEEK);
+
+	return got > 0 || (got < 0 && errno == EAGAIN);
+}
+
+static bool is_silent_for(const struct link *claim)
+{
+	const struct link *last = past.writer;
+
+	return (last && last->released && last->may_release &&
+		last->hello.role == DST_WIRE_WRITER) ||
+	       elapsed_ms - past.heard_at >= le32_to_cpu(claim->hello.failover_ms);
+}
+
+/* ---- WELCOME ---- */
+
+/* A peer that has lost its right to write does not wait for its old writes when it only reads. */
+static bool must_end_first(const struct link *old, const struct link *link)
+{
+	if (writes(old) && writes(link) &&
+	    (old->hello.role != DST_WIRE_SHARED || link->hello.role != DST_WIRE_SHARED))
+		return true;
+	return same_initiator(old, link) && old->peer == link->peer &&
+	       (!writes(old) || right_of(link) >= DST_RIGHT_WRITE);
+}
+
+static void open_session(struct link *link)
+{
+	struct link *old;
+
+	for (old = links; old < links + nr_links; old++) {
+		if (!old->session || !must_end_first(old->session, link))
+			continue;
+		MUST(!is_open(old));
+		old->session->succeeded = true;
+	}
+	if (link->hello.hello_flags & DST_WIRE_HELLO_IF_SILENT)
+		MUST(is_silent_for(link));
+	link->session = link;
+	link->may_release = right_of(link) == DST_RIGHT_TAKEOVER;
+	if (writes(link)) {
+		past.writer = link;
+		past.heard_at = elapsed_ms;
+	}
+}
+
+static void join_session(struct link *link)
+{
+	struct link *other, *session = NULL;
+
+	for (other = links; other < links + nr_links; other++) {
+		if (!other->session || other->welcome.session != link->hello.session)
+			continue;
+		MUST(other->hello.conn != link->hello.conn);
+		session = other->session;
+	}
+	MUST(session && !session->succeeded && may_act_for(link, session));
+	MUST(link->hello.role == session->hello.role);
+	MUST(le16_to_cpu(link->hello.conn) < le16_to_cpu(session->welcome.nr_conns));
+	MUST(!memcmp(&link->welcome, &session->welcome, sizeof(link->welcome)));
+	link->session = session;
+}
+
+static void take_welcome(struct link *link)
+{
+	const struct dst_wire_hello *hello = &link->hello;
+
+	link->welcome = link->in.welcome;
+	MUST(!dstb_wire_check_welcome(&link->in.msg, &link->welcome));
+	MUST(link->has_hello && !strcmp(hello->export, EXPORT) && !settings.suspended);
+	MUST(is_allowed(link));
+	MUST(!(hello->hello_flags & TAKES_OVER) || right_of(link) == DST_RIGHT_TAKEOVER);
+	MUST(!writes(link) || !settings.read_only);
+	MUST(hello->role != DST_WIRE_SHARED || settings.shared);
+	MUST(hello->role != DST_WIRE_FORWARD);
+	MUST(!past.lost || link->welcome.instance != past.instance);
+	past.instance = link->welcome.instance;
+	past.lost = false;
+	if (hello->conn)
+		join_session(link);
+	else if (!(hello->hello_flags & DST_WIRE_HELLO_PROBE))
+		open_session(link);
+}
+
+/* ---- the messages of a session ---- */
+
+static bool may_fence(const struct link *claim, const struct link *session)
+{
+	if (right_of(claim) != DST_RIGHT_TAKEOVER || !writes(session))
+		return false;
+	switch (claim->hello.hello_flags) {
+	case DST_WIRE_HELLO_TAKEOVER:
+		return true;
+	case DST_WIRE_HELLO_IF_OLDER:
+		return same_volume(claim, session) &&
+		       le64_to_cpu(claim->hello.term) > le64_to_cpu(session->hello.term);
+	case DST_WIRE_HELLO_IF_SILENT:
+		return same_volume(claim, session) && is_silent_for(claim);
+	default:
+		return false;
+	}
+}
+
+static bool is_barred(const struct link *session)
+{
+	const struct link *link;
+
+	for (link = links; link < links + nr_links; link++)
+		if (link->session == session && !is_allowed(link))
+			return true;
+	return false;
+}
+
+/* Returns true if the target has a reason to end a session with this status. */
+static bool is_explained(const struct link *session, u32 status)
+{
+	const struct link *claim;
+
+	if (status == DST_WIRE_ESUSPENDED)
+		return settings.suspended;
+	if (status == DST_WIRE_ESESSION && (session->lost || is_barred(session)))
+		return true;
+	for (claim = links; claim < links + nr_links; claim++) {
+		if (!claim->has_hello || claim->answered || claim->hello.conn ||
+		    claim->hello.hello_flags & DST_WIRE_HELLO_PROBE || !is_allowed(claim))
+			continue;
+		if ((status == DST_WIRE_EFENCED && may_fence(claim, session)) ||
+		    (status == DST_WIRE_ESESSION && may_act_for(claim, session)))
+			return true;
+	}
+	return false;
+}
+
+/* A lease begins when its PING was sent. */
+static void take_pong(struct link *link)
+{
+	MUST(link->pongs < link->pings);
+	if (writes(link) && link->pongs < MAX_PINGS)
+		past.heard_at = max(past.heard_at, link->ping_times[link->pongs]);
+	link->pongs++;
+}
+
+static void take_reply(struct link *link, const struct dstb_wire_msg *msg)
+{
+	MUST(msg->flags == DST_WIRE_F_REPLY && msg->tag < DSTB_TARGET_DEPTH);
+	MUST(link->commands[msg->tag]);
+	link->commands[msg->tag]--;
+	/* A reader's FLUSH does nothing. */
+	if (link->doomed[msg->tag] && (msg->op != DST_WIRE_FLUSH || writes(link)))
+		MUST(msg->status);
+}
+
+static void take_received(struct link *link)
+{
+	const struct dstb_wire_msg *msg = &link->in.msg;
+	const struct link *session = link->session;
+
+	if (!session) {
+		MUST(!link->answered);
+		link->answered = true;
+		link->in.opaque = msg->op == DST_WIRE_STARTTLS;
+		if (msg->op == DST_WIRE_WELCOME)
+			take_welcome(link);
+		else if (msg->op == DST_WIRE_REJECT)
+			MUST(msg->status && msg->length <= DST_WIRE_TEXT);
+		else
+			MUST(msg->op == DST_WIRE_STARTTLS && link->peer < NR_PEERS - 1);
+		return;
+	}
+	MUST(!session->succeeded && msg->epoch == le64_to_cpu(session->welcome.epoch));
+	if (msg->op == DST_WIRE_BYE)
+		MUST(is_explained(session, msg->status));
+	else if (msg->op == DST_WIRE_PING)
+		take_pong(link);
+	else if (msg->op != DST_WIRE_LEAVING)
+		take_reply(link, msg);
+}
+
+/* Only what is on the wire counts, because the input can damage any message. */
+static void take_sent(struct link *link)
+{
+	const struct dstb_wire_msg *msg = &link->out.msg;
+
+	if (msg->op == DST_WIRE_HELLO) {
+		if (!link->has_hello)
+			link->hello = link->out.hello;
+		link->has_hello = true;
+	} else if (msg->op == DST_WIRE_PING) {
+		if (link->pings < MAX_PINGS)
+			link->ping_times[link->pings] = elapsed_ms;
+		link->pings++;
+	} else if (msg->op == DST_WIRE_BYE) {
+		if (link->session && msg->flags & DST_WIRE_F_RELEASE)
+			link->session->released = true;
+	} else if (msg->tag < DSTB_TARGET_DEPTH && !link->commands[msg->tag]++) {
+		link->doomed[msg->tag] = link->session && link->session->lost;
+	}
+}
+
+/* ---- streams ---- */
+
+/* Returns true if the byte completes a message. */
+static bool stream_add(struct stream *stream, u8 byte)
+{
+	u64 at = stream->have++;
+
+	if (at < sizeof(stream->hdr))
+		((u8 *)&stream->hdr)[at] = byte;
+	else if (at - sizeof(stream->hdr) < sizeof(stream->hello))
+		((u8 *)&stream->hello)[at - sizeof(stream->hdr)] = byte;
+	if (stream->have == sizeof(stream->hdr))
+		stream->opaque = dstb_wire_decode(&stream->hdr, &stream->msg);
+	return !stream->opaque &&
+	       stream->have == sizeof(stream->hdr) + dstb_wire_payload(&stream->msg);
+}
+
+/* Returns how many of the next @len bytes are data that no check needs. Keeps the last one. */
+static size_t stream_skip(struct stream *stream, size_t len)
+{
+	u64 end = sizeof(stream->hdr) + dstb_wire_payload(&stream->msg);
+
+	if (stream->have < sizeof(stream->hdr) + sizeof(stream->hello))
+		return 0;
+	len = min(len, end - stream->have) - 1;
+	stream->have += len;
+	return len;
+}
+
+static void parse(struct link *link, struct stream *stream, const u8 *bytes, size_t len)
+{
+	size_t at;
+
+	for (at = 0; at < len && !stream->opaque; at++) {
+		at += stream_skip(stream, len - at);
+		if (!stream_add(stream, bytes[at]))
+			continue;
+		stream->have = 0;
+		if (stream == &link->in)
+			take_received(link);
+		else
+			take_sent(link);
+	}
+}
+
+/* The socket has taken these bytes of the peer. */
+void oracle_sent(struct link *link, const u8 *bytes, size_t len)
+{
+	parse(link, &link->out, bytes, len);
+}
+
+/* Reads and checks all that the target has sent. */
+void oracle_receive(struct link *link)
+{
+	static u8 bytes[1 << 16];
+	ssize_t got;
+
+	do {
+		got = link->fd < 0 ? 0 : recv(link->fd, bytes, sizeof(bytes), 0);
+		parse(link, &link->in, bytes, max(got, 0));
+	} while (got == sizeof(bytes));
+	MUST(!link->in.opaque || (link->answered && link->in.msg.op == DST_WIRE_STARTTLS));
+}
+
+/* ---- the disk and the operator ---- */
+
+/* The disk executes a command. Only the export's own flush has no epoch. */
+void oracle_executes(const struct dstb_wire_msg *msg)
+{
+	const struct link *link, *session = NULL;
+
+	if (!msg->epoch && msg->op == DST_WIRE_FLUSH)
+		return;
+	for (link = links; link < links + nr_links; link++)
+		if (link->session && le64_to_cpu(link->welcome.epoch) == msg->epoch)
+			session = link->session;
+	MUST(session);
+	MUST(!session->succeeded);
+	MUST(!session->lost);
+	MUST(writes(session) || msg->op == DST_WIRE_READ || msg->op == DST_WIRE_DIGEST);
+}
+
+/* The disk has reported that its cache is lost. */
+void oracle_loss(void)
+{
+	struct link *link;
+
+	past.lost = true;
+	for (link = links; link < links + nr_links; link++)
+		link->lost = link->session;
+}
+
+/* The target has taken a new allow-list. */
+void oracle_new_rights(void)
+{
+	struct link *link;
+
+	for (link = links; link < links + nr_links; link++) {
+		link->may_release |= right_of(link) == DST_RIGHT_TAKEOVER;
+		if (link->session && !is_allowed(link))
+			MUST(!is_open(link));
+	}
+}
+
+/* The target has finished and reported all its jobs. */
+void oracle_idle(void)
+{
+	const struct link *link;
+
+	for (link = links; link < links + nr_links; link++)
+		MUST(!link->lost || !is_open(link));
+}
