@@ -364,6 +364,21 @@ unsigned int oracle_holding_reads(void)
 	return found;
 }
 
+/*
+ * A standby claims a shared volume only if it can read the superblock of its own copy. Without a
+ * server, a healthy copy always has such a standby.
+ */
+static bool lacks_own_copy(void)
+{
+	unsigned int left = volume_copies() & ~served_disks() & ~oracle_ruined(), disk;
+
+	for (disk = 0; disk < SHARED; disk++)
+		if (disk_has(disk, FAIL_READS) || disk_has(disk, HANG_READS))
+			left &= ~BIT(disk);
+	return volume_copies() & served_disks() &&
+	       !(left & (BIT(volume.home) | BIT(volume.home + MACHINES)));
+}
+
 const char *oracle_may_refuse(void)
 {
 	unsigned int works = healthy((unsigned int)volume.home), votes = oracle_healthy();
@@ -373,6 +388,8 @@ const char *oracle_may_refuse(void)
 		return works == volume_members() && !doubtful ? NULL : "a disk is faulty";
 	if (volume.failover_ms && !runs && !standby_may_be_primary((unsigned int)volume.home))
 		return "this machine can't be the primary";
+	if (volume.shared && !runs && lacks_own_copy())
+		return "this machine can't read its own copy of a shared volume";
 	if (doubtful)
 		return "the last copy in sync may be destroyed";
 	if (changing || excuse)

@@ -34,7 +34,7 @@ void servers_draw(u64 seed)
 
 	if (stacked || random_next(&random) % 5 >= 2)
 		return;
-	/* The first has a member, unless the home has them all. Two machines are left for volumes. */
+	/* The first has a member, unless the home has all. Two machines are left for volumes. */
 	for (i = 0; i < 100 && !chosen; i++) {
 		m = (unsigned int)(random_next(&random) % MACHINES);
 		if (m != home && volume_members() & BIT(m))
