@@ -405,6 +405,10 @@ static bool ended(struct load *l)
 	if (operator_runs_on((unsigned int)l->m, STOP) &&
 	    (status_now.there ? status_now.info.writes_lost : volume.errors))
 		log_loss();
+	/* Nobody confirms a loss on an old primary, and its load may have had no flush since. */
+	else if (l->m != volume.home && status_now.there && status_now.info.writes_lost &&
+		 volume.errors)
+		log_loss();
 	if (status && !volume.errors && l->life == machines[l->m].lives &&
 	    !may_fail(l->m, &status_now))
 		finding("a request failed on machine %d", l->m);
