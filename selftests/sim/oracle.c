@@ -384,6 +384,8 @@ const char *oracle_may_refuse(void)
 	unsigned int works = healthy((unsigned int)volume.home), votes = oracle_healthy();
 	bool runs = volume.status.there && !home_is_claimed();
 
+	if (!volume_is_mirror() && without_superblock() & volume_members() & ~volume.status.in_sync)
+		return "a disk has lost both superblocks, so it can't return";
 	if (!volume_is_mirror())
 		return works == volume_members() && !doubtful ? NULL : "a disk is faulty";
 	if (volume.failover_ms && !runs && !standby_may_be_primary((unsigned int)volume.home))
