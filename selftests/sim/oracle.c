@@ -135,6 +135,8 @@ void oracle_fork(unsigned int disk)
 	set.forked |= BIT(disk);
 	if (!set.sure || now() - volume.changed < SETTLE || volume.status.recorded & BIT(disk))
 		accept_loss("--degraded with a copy that may have the latest record");
+	if (volume.shared)
+		accept_loss("--degraded beside the standbys of a shared volume");
 }
 
 void oracle_rot(unsigned int disk, unsigned int parts)
