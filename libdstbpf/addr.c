@@ -343,7 +343,7 @@ int dst_addr__parse(struct dst_handle *handle, const char *text, unsigned int fl
 	else
 		err = parse(handle, copy, &parts, flags & DST_ADDR_LISTEN, addr);
 	free(copy);
-	if (err) {
+	if (err || !addr) {
 		free(addr);
 		return err;
 	}

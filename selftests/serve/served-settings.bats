@@ -34,8 +34,8 @@ heard() { grep -qE "$2" "$BATS_TEST_TMPDIR/$1"; }
 	local e=(dst-serve e "$files/e" --create 4M)
 	run -2 dst-serve e
 	[[ $output == *"missing argument FILE"* ]]
-	run -2 "${e[@]}" --alow any
-	[[ $output == *"there is no option '--alow'"* ]]
+	run -2 "${e[@]}" --allowed any
+	[[ $output == *"there is no option '--allowed'"* ]]
 	run -2 dst-serve --config "$files/config" --tls
 	refused "missing option --listen" "${e[@]}"
 	refused "anyone who can connect" "${e[@]}" --listen 0.0.0.0
@@ -52,8 +52,8 @@ heard() { grep -qE "$2" "$BATS_TEST_TMPDIR/$1"; }
 	refused "makes no devices" dst-serve e /dev/sdx --listen ::1 --create 4M
 	refused "neither a file nor" dst-serve e "$files" --listen ::1
 	[ ! -e "$files/e" ]
-	configured 'e("a") | .alow = .allow | del(.allow)'
-	refused "export a: .*alow" dst-serve --config "$files/config"
+	configured 'e("a") | .allowed = .allow | del(.allow)'
+	refused "export a: .*allowed" dst-serve --config "$files/config"
 	configured 'e("a"), e("a")'
 	refused "two exports" dst-serve --config "$files/config" --check
 	configured 'e("a"), (e("a") | .name = "b")'
@@ -222,7 +222,9 @@ while True:
         peer.sendall(json.dumps(lies).encode())' "dst://$far:7700" dst://slow.example:7700 > "$BATS_TEST_TMPDIR/liar"
 	retry 5 heard liar ready
 	run -0 at_most 5 dstctl export list
-	[[ $output == *"more than 32 exports"* && $output != *$'\e'* && ${#lines[@]} -lt 40 ]]
+	[[ $output == *"more than 32 exports"* ]]
+	[[ $output != *$'\e'* ]]
+	[ ${#lines[@]} -lt 40 ]
 	at_most 7 dstctl export suspend e
 	says status=41 3 hello "$tcp" e
 	volume v --policy linear "dst://$far/b"

@@ -72,6 +72,8 @@ static int control_connect(void)
 	size_t len;
 	int fd;
 
+	if (!sockets)
+		fail("can't list the sockets");
 	while (!name && fgets(line, sizeof(line), sockets))
 		name = strstr(line, "@" CONTROL_PREFIX);
 	fclose(sockets);
@@ -128,7 +130,8 @@ static __noreturn void supervise(struct server *server, const char *config)
 	int status;
 
 	if (!pid) {
-		dup2(open("/dev/kmsg", O_WRONLY), STDERR_FILENO);
+		if (!freopen("/dev/kmsg", "w", stderr))
+			_exit(1);
 		closefrom(STDERR_FILENO + 1);
 		execlp("dst-serve", "dst-serve", "--config", config, NULL);
 		_exit(127);

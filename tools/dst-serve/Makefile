@@ -25,6 +25,11 @@ override CPPFLAGS += -D_GNU_SOURCE -D_FILE_OFFSET_BITS=64 '-D__printf(string, fi
 	-I.. -I$(top)/kmod -I$(top)/kmod/uapi -I$(top)/libdstbpf -I$(top)/libdstbpf/include \
 	$(if $(filter 1,$(NBD)),-DWITH_LIBNBD) $(if $(filter 1,$(SYSTEMD)),-DWITH_SYSTEMD)
 
+# gcc's analyzer takes a walk through a list that calls nothing for an endless loop.
+ifneq ($(findstring -fanalyzer,$(CC)),)
+  override CFLAGS += -Wno-analyzer-infinite-loop
+endif
+
 # The module's own codec and rules, and the library's parsers.
 shared := $(addprefix kmod/,format/wire.c format/subject.c net/access.c recovery/reservation.c recovery/silence.c) \
 	$(patsubst $(top)/%,%,$(wildcard $(top)/kmod/arbiter/*.c)) $(addprefix libdstbpf/,addr.c rule.c error.c) tools/common/key_file.c

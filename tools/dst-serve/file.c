@@ -105,8 +105,8 @@ static bool open_first(struct store *store, struct stat *st, char *error)
 			return fail(error, "can't create %s: %s", config->path, strerror(errno));
 		say("created the empty file %s", config->path);
 	} else if ((u64)st->st_size < config->create) {
-		say("warning: %s exists, and stays smaller than --create says. 'truncate' enlarges it",
-		    config->path);
+		say("warning: %s exists, and stays smaller than --create says. %s", config->path,
+		    "'truncate' enlarges it");
 	}
 	if (sync_folder(config->path))
 		return fail(error, "can't sync the folder of %s: %s", config->path,

@@ -76,7 +76,7 @@ bool server_open(struct store *store, char *error);
 int server_execute(struct store *store, const struct dstb_wire_msg *msg, void *data);
 void server_close(struct store *store);
 
-/* store.c */
+/* backend.c */
 bool store_open(struct store *store, const struct store_config *config, char *error);
 u32 store_execute(struct store *store, const struct dstb_wire_msg *msg, void *data, u32 thread);
 void store_close(struct store *store);

@@ -90,12 +90,27 @@ static int give_key(gnutls_session_t session, const char *identity, gnutls_datum
 	return 0;
 }
 
+static bool read_keys(struct credentials *cred, const char *folder, struct dirent **entries, int nr,
+		      char *error)
+{
+	struct key *key;
+
+	if (gnutls_psk_allocate_server_credentials(&cred->psk))
+		return fail(error, "out of memory");
+	gnutls_psk_set_server_credentials_function(cred->psk, give_key);
+	for (key = cred->keys; cred->nr_keys < nr; key++) {
+		strscpy(key->name, entries[cred->nr_keys++]->d_name, sizeof(key->name));
+		if (!read_key(folder, key->name, key->bytes, error, ERROR_SIZE))
+			return false;
+	}
+	return true;
+}
+
 static struct credentials *load_keys(const char *folder, char *error)
 {
 	struct dirent **entries = NULL;
-	int nr = folder ? scan_keys(folder, &entries) : 0, i;
+	int nr = folder ? scan_keys(folder, &entries) : 0;
 	struct credentials *cred;
-	bool ok;
 
 	if (nr < 0) {
 		fail(error, "can't read the keys in %s: %s. --keys names another folder", folder,
@@ -103,24 +118,18 @@ static struct credentials *load_keys(const char *folder, char *error)
 		return NULL;
 	}
 	cred = calloc(1, sizeof(*cred) + (size_t)nr * sizeof(*cred->keys));
-	ok = (cred && !gnutls_psk_allocate_server_credentials(&cred->psk)) ||
-	     fail(error, "out of memory");
-	for (i = 0; i < nr; i++) {
-		ok = ok && read_key(folder, entries[i]->d_name, cred->keys[i].bytes, error,
-				    ERROR_SIZE);
-		if (ok)
-			strscpy(cred->keys[cred->nr_keys++].name, entries[i]->d_name,
-				KEY_NAME_SIZE);
-		free(entries[i]);
-	}
-	free(entries);
 	if (cred)
 		cred->users = 1;
-	if (ok)
-		gnutls_psk_set_server_credentials_function(cred->psk, give_key);
 	else
+		fail(error, "out of memory");
+	if (cred && !read_keys(cred, folder, entries, nr, error)) {
 		put_credentials(cred);
-	return ok ? cred : NULL;
+		cred = NULL;
+	}
+	while (entries && nr--)
+		free(entries[nr]);
+	free(entries);
+	return cred;
 }
 
 static bool load_certificate(struct credentials *cred, const struct tls_files *files, char *error)

@@ -8,4 +8,4 @@ up() {
 	sleep 1
 	cached "$(dst_volume v minimal dst://127.0.0.1/e --same-machine)"
 }
-down() { dst_volume_gone v; kill $server; wait $server; disk_gone nullb0; }
+down() { dst_volume_gone v; kill "$server"; wait "$server"; disk_gone nullb0; }

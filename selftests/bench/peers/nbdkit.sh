@@ -9,4 +9,4 @@ up() {
 	sleep 1
 	nbd-client -N disk -C "$(nproc)" 127.0.0.1 /dev/nbd0 >&2 && cached /dev/nbd0
 }
-down() { nbd-client -d /dev/nbd0 >&2; kill $server; wait $server; disk_gone nullb0; }
+down() { nbd-client -d /dev/nbd0 >&2; kill "$server"; wait "$server"; disk_gone nullb0; }

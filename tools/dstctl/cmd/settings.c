@@ -231,8 +231,8 @@ int export_set(struct context *ctx)
 	int err = find_served(ctx, name, &served);
 
 	if (served)
-		err = refuse("export %s belongs to dst-serve. Change its --config file and reload it, %s",
-			     name, "or restart it with another --allow");
+		err = refuse("export %s belongs to dst-serve. %s", name,
+			     "Change its --config file and reload it, or restart it with another --allow");
 	json_decref(served);
 	if (err || !allow) {
 		free(allow);

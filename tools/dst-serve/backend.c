@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What all kinds of stores have in common. These functions may wait for the disk, so only the
- * threads of the export call them.
+ * Gives each call to the file or to the NBD server. These functions may wait for the disk, so only
+ * the threads of the export call them.
  */
 #include "store.h"
 
