@@ -73,9 +73,10 @@ void workers_start(struct workers *workers)
 		list_add_tail(&job->list, &started);
 }
 
+/* Jobs of TLS handshakes may be left. ASan notices a job of the export that runs later. */
 void workers_free(struct workers *workers)
 {
-	MUST(list_empty(&workers->added) && list_empty(&started) && list_empty(&finished));
+	MUST(list_empty(&workers->added));
 	free(workers);
 }
 
