@@ -140,6 +140,7 @@ metric() { dstctl metrics | awk -v series="$1" '$1 == series { print $2 }'; }
 	local file=$BATS_TEST_TMPDIR/dst.prom name odd='/dev/a"\x'
 	disk c 8 > /dev/null
 	exported e /dev/c
+	target=serve exported f "$BATS_TEST_TMPDIR/f" --create 4M --listen 127.0.0.1:7701
 	policies mirror
 	disk a 8 > /dev/null
 	disk b 8 > /dev/null

@@ -96,7 +96,7 @@ load ../lib/members
 	dstctl config save "$BATS_TEST_TMPDIR/config"
 	stop v
 	for name in c d; do cat /dev/a > /dev/$name; done
-	refused "something else uses it$" dstctl volume assemble v /dev/a dst://127.0.0.1/e
+	refused "it is exported. Give it as export:e$" dstctl volume assemble v /dev/a dst://127.0.0.1/e
 	dstctl config restore "$BATS_TEST_TMPDIR/config" 2> "$BATS_TEST_TMPDIR/said"
 	grep "/dev/c is left out: it is a copy of another node" "$BATS_TEST_TMPDIR/said"
 	in_sync v

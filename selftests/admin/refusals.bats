@@ -226,7 +226,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	mounted "$b" "$BATS_TEST_TMPDIR/mnt"
 	refused "node 0: $b is busy: something else uses it" dstctl volume create v --policy linear "$b"
 	exported e /dev/dst/u
-	refused "node 0: /dev/dst/u is busy: something else uses it" dstctl volume create v --policy linear /dev/dst/u
+	refused "/dev/dst/u is busy: it is exported. Give it as export:e" dstctl volume create v --policy linear /dev/dst/u
 }
 
 @test "a read-only node is refused" {
@@ -406,7 +406,7 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	background "$peer" named 127.0.0.1:7703 > "$BATS_TEST_TMPDIR/named"
 	retry 5 grep -q listening "$BATS_TEST_TMPDIR/named"
 	for bad in depth:depth deep:depth window:window request:request request-odd:request conns:connections version:version \
-		session:grants epoch:grants instance:instance features:grants size-0:size size-huge:size size-odd:size block-0:block block-odd:block \
+		session:session epoch:epoch instance:instance features:grants size-0:size size-huge:size size-odd:size block-0:block block-odd:block \
 		block-huge:block physical:block length:WELCOME status:WELCOME op:WELCOME \
 		flags:WELCOME reserved:reserved; do
 		refused "does not follow the DST protocol: .*${bad#*:}" dstctl volume create v --policy linear "dst://127.0.0.1:7703/${bad%:*}"

@@ -135,3 +135,14 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 4m
         exp_samples: [{labels: '{alertname="DstRoleFlapping"}', value: 1}]
+  - name: an export of dst-serve that can't start, and one whose disk has failed a command
+    interval: 1m
+    input_series:
+      - {series: 'dst_export_failed{export="a"}', values: 0x5 1x10}
+      - {series: 'dst_export_errors_total{export="b"}', values: 0x5 3x10}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{labels: '{alertname="DstExportFails"}', value: 2}]
