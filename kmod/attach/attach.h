@@ -41,6 +41,7 @@ struct dstb_primary {
  * @ready_since: jiffies since which it could claim; 0 if it can't
  * @tries:	claims that have failed in a row
  * @error:	why the last one has failed
+ * @wary_until:	jiffies until which it waits for all nodes that answer, after such a failure; or 0
  * @yields_to:	after a demote: it makes no claim while the latest record has this writer's term
  * @failures:	demotes in a row because a service had failed
  * @failed:	jiffies of the last one
@@ -52,6 +53,7 @@ struct dstb_standby {
 	unsigned long ready_since;
 	u32 tries;
 	char error[DSTB_MSG_LEN];
+	unsigned long wary_until;
 	u64 yields_to;
 	u32 failures;
 	unsigned long failed;

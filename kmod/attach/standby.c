@@ -19,6 +19,7 @@
 #define RANK_DELAY	msecs_to_jiffies(300)
 /* Equal standbys would each get some of the nodes. So each has its own turn. */
 #define TURN		(RANK_DELAY / 4)
+#define REREAD		(3 * HZ / 2) /* the lookout reads a node that has fallen silent within this */
 #define HAND_OVER_LIMIT	(DSTB_HAND_OVER_WAIT + HZ / 4) /* then the primary has not released */
 
 /**
@@ -211,6 +212,7 @@ static void back_off(struct dstb_attachment *att, const char *why)
 	if (strcmp(standby->error, why))
 		pr_warn("volume %s: can't take over: %s\n", att->client.name, why);
 	strscpy(standby->error, why);
+	standby->wary_until = (jiffies + 6 * msecs_to_jiffies(att->super->failover_ms)) ?: 1;
 	standby->next_claim = jiffies + msecs_to_jiffies(get_random_u32_inclusive(ms / 4, ms));
 }
 
@@ -240,6 +242,28 @@ static void claim(struct dstb_attachment *att, const struct survey *s)
 		back_off(att, extack._msg ?: "out of memory");
 }
 
+/*
+ * After a failed claim, postpones the next one while a node has heard a writer lately. A silent
+ * node may accept no writer, because its disk hangs. Two standbys would each wait for it with one
+ * good node, in turns, and neither would ever find both good nodes free.
+ */
+static void wait_for_rivals(struct dstb_attachment *att)
+{
+	struct dstb_standby *standby = &att->standby;
+	u32 ms = att->super->failover_ms, i;
+	s64 silence;
+
+	if (!standby->wary_until ||
+	    time_after(jiffies, standby->ready_since + msecs_to_jiffies(2 * ms)))
+		return;
+	for (i = 0; i < att->lookout->nr; i++) {
+		silence = dstb_lookout_silence(att->lookout, i);
+		if (silence != DSTB_NO_ANSWER && silence < ms &&
+		    time_before(standby->next_claim, jiffies + REREAD))
+			standby->next_claim = jiffies + REREAD;
+	}
+}
+
 /* Claims the volume if it is time. A machine with --prefer goes first, then a copy in sync. */
 static void consider(struct dstb_attachment *att, struct survey *s)
 {
@@ -256,6 +280,7 @@ static void consider(struct dstb_attachment *att, struct survey *s)
 	/* A node that is left out must be resynced, so even a promote waits for its report. */
 	if (test_bit(DSTB_ASK_PROMOTE, &att->requests))
 		delay = s->complete ? 0 : RANK_DELAY / 2;
+	wait_for_rivals(att);
 	if (time_before(jiffies, standby->next_claim) ||
 	    time_before(jiffies, standby->ready_since + delay))
 		return;
@@ -305,6 +330,8 @@ unsigned long dstb_standby_step(struct dstb_attachment *att)
 	/* A time in the past must not wrap around into the future. */
 	if (time_after(jiffies, att->standby.next_claim))
 		att->standby.next_claim = jiffies;
+	if (time_after(jiffies, att->standby.wary_until))
+		att->standby.wary_until = 0;
 	if (judge(att, s))
 		consider(att, s);
 	if (att->vol || !att->lookout)
