@@ -708,7 +708,7 @@ static bool disks_swapped(struct event *e)
 	sleep_until(now() + 1 + e->c % 20);
 	recable(a, b, false);
 	for (m = 0; m < MACHINES; m++)
-		claims[m].miscabled |= claims[m].runs;
+		claims[m].miscabled |= claims[m].runs || volume.failover_ms;
 	oracle_disturb();
 	return true;
 }

@@ -76,6 +76,29 @@ static bool is_secure(void)
 	       machine_exports((unsigned int)volume.home);
 }
 
+/* A standby forgets the address of a disk that it has found at another one: docs/user/limits.md. */
+static int see_node(const struct dst_node_info *info, void *arg)
+{
+	*(bool *)arg |= !*info->where;
+	return 0;
+}
+
+static void mend_cabling(unsigned int m)
+{
+	bool lacks_address = false;
+
+	if (!claims[m].miscabled || !claims[m].stands_by || volume.status.there ||
+	    !home_is_possible(m))
+		return;
+	dst_node__for_each(machines[m].dst, VOLUME, see_node, &lacks_address);
+	if (!lacks_address)
+		return;
+	say("machine %u has lost the address of a disk that was swapped", m);
+	claims[m].miscabled = false;
+	volume.errors |= volume.shared && load_runs_on(m);
+	operator_does(m, KILL, volume_kill, 0, 0);
+}
+
 static void watch_machine(unsigned int m, bool secure)
 {
 	struct status status = machines[m].on ? volume_status(m) : (struct status){ 0 };
@@ -103,6 +126,7 @@ static void watch_machine(unsigned int m, bool secure)
 	claim->runs = false;
 	claim->stands_by = status.info.attached && !status.there;
 	claim->steps_down = claim->stands_by && status.info.state != DST_VOLUME_STATE_STANDBY;
+	mend_cabling(m);
 	if (machines[m].on && !status.info.attached && !status.there && !volume.by_hand &&
 	    machine_exports(m) && !operator_runs_on(m, ATTACH) && home_is_possible(m))
 		operator_does(m, ATTACH, attach, m, 0);
