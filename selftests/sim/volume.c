@@ -2,6 +2,7 @@
 /* sim: the volume, which machine has it, and the load on it. */
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <limits.h>
 #include <linux/fs.h>
 #include <pthread.h>
@@ -23,6 +24,7 @@ static struct load {
 	unsigned int life; /* of the machine */
 } load, joined;
 
+static double orphaned; /* when a machine last lost power under its load; 0 after its writes */
 static uint64_t first_size; /* the range of the history stays when the volume grows */
 
 #define FAULTS "/sys/kernel/debug/dst/faults"
@@ -397,6 +399,8 @@ static bool ended(struct load *l)
 	if (!l->pid || waitpid(l->pid, &status, WNOHANG) != l->pid)
 		return false;
 	l->pid = 0;
+	if (l->life != machines[l->m].lives)
+		orphaned = now();
 	/* It was asked to stop before it had begun. */
 	if (WIFSIGNALED(status) && WTERMSIG(status) == SIGTERM)
 		return true;
@@ -439,6 +443,42 @@ void load_abandon(unsigned int m)
 	}
 }
 
+/* Returns the number in that column of a file in the folder of a disk. */
+static unsigned int read_number(const char *folder, const char *name, unsigned int column)
+{
+	unsigned int numbers[2] = { 0 };
+	char path[PATH_MAX];
+	FILE *file;
+
+	snprintf(path, sizeof(path), "%s/%s", folder, name);
+	file = fopen(path, "re");
+	if (file && fscanf(file, "%u %u", &numbers[0], &numbers[1]) < 1)
+		fail("%s has no number", path);
+	if (file)
+		fclose(file);
+	return numbers[column];
+}
+
+/* A primary ends the writes of a standby that has died. It has them on its hidden disk. */
+static bool has_orphans(void)
+{
+	unsigned int writes = 0;
+	glob_t disks;
+	size_t i;
+
+	/* Some may still be on a slow link. */
+	if (!orphaned || now() < orphaned + 1)
+		return orphaned;
+	glob("/sys/block/dst*", 0, NULL, &disks);
+	for (i = 0; i < disks.gl_pathc; i++)
+		if (read_number(disks.gl_pathv[i], "hidden", 0))
+			writes += read_number(disks.gl_pathv[i], "inflight", 1);
+	globfree(&disks);
+	if (!writes)
+		orphaned = 0;
+	return writes;
+}
+
 /*
  * Two machines write to a shared volume. A run of the history may begin only when no write of an
  * earlier one can land, and it has room for one run that joins it.
@@ -455,7 +495,7 @@ static void watch_both(void)
 		return;
 	status = volume_status(m);
 	if (!status.info.major || !status.info.has_primary ||
-	    (!load.pid && (!volume.status.there || oracle_may_refuse())))
+	    (!load.pid && (!volume.status.there || oracle_may_refuse() || has_orphans())))
 		return;
 	if (volume.status.info.writes_lost && !load.pid)
 		volume_confirm_loss();
