@@ -406,7 +406,8 @@ flushes() { awk '{ print $16 }' "/sys/block/$1/stat"; }
 	policies linear
 	local a b before
 	a=$(disk a 16 cache=4)
-	b=$(disk b 16 cache=4)
+	# The kernel turns FUA into a flush for a disk that lacks it. Only that can be counted.
+	b=$(disk b 16 cache=4 fua=0)
 	exported b "$b"
 	volume v --policy linear "$a" dst://127.0.0.1/b
 	before="$(flushes a) $(flushes b)"
