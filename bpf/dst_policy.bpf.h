@@ -36,7 +36,8 @@ extern int dstb_layout_refuse(struct dstb_layout_args *args, const char *why__st
 /* For place(), pick_read(), and the callbacks for failures. */
 extern __u8 *dstb_layout_nodes(struct dstb_layout *layout, const __u64 rdonly_buf_size) __ksym;
 /* For place(). */
-extern int dstb_place_leg(struct dstb_place *where, __u32 node, __u64 sector) __ksym;
+extern int dstb_place_holder(struct dstb_place *where, __u32 i) __ksym;
+extern int dstb_place_node(struct dstb_place *where, __u32 node) __ksym;
 /* For pick_read(). */
 extern int dstb_pick_view(struct dstb_pick *pick, __u32 leg, void *view, __u32 view__sz) __ksym;
 
@@ -55,12 +56,133 @@ static __always_inline const struct dstb_layout_node *dstb_nodes(struct dstb_lay
 	return (void *)dstb_layout_nodes(layout, DSTB_MAX_NODES * sizeof(struct dstb_layout_node));
 }
 
+/* Returns node @i of dstb_nodes(). The verifier accepts any @i. */
+static __always_inline const struct dstb_layout_node *
+dstb_node(const struct dstb_layout_node *nodes, __u64 i)
+{
+	barrier_var(i);
+	return &nodes[i % DSTB_MAX_NODES];
+}
+
+/* For layout(): returns a copy of node @i. */
+static __always_inline struct dstb_layout_node dstb_get_node(struct dstb_layout_args *args, __u32 i)
+{
+	struct dstb_layout_node node = {};
+
+	dstb_layout_node(args, i, &node, sizeof(node));
+	return node;
+}
+
+/* For layout(): returns the slots of the smallest node that is not leaving. */
+static __always_inline __u64 dstb_fewest_slots(struct dstb_layout_args *args)
+{
+	__u32 fewest = ~0U, i;
+
+	bpf_for(i, 0, args->nr_nodes) {
+		struct dstb_layout_node node = dstb_get_node(args, i);
+
+		if (!(node.flags & DSTB_VIEW_LEAVING) && node.slots < fewest)
+			fewest = node.slots;
+	}
+	return fewest;
+}
+
+/* For layout(): sets copies, and min_copies from the parameter of that name. May refuse. */
+static __always_inline int dstb_set_copies(struct dstb_layout_args *args, __u64 copies)
+{
+	__u64 min_copies = dstb_layout_param(args, "min_copies", 1);
+
+	if (!copies || copies > DSTB_MAX_LEGS)
+		return dstb_layout_refuse(args, "copies must be from 1 to 16");
+	if (copies > args->nr_nodes - args->nr_leaving)
+		return dstb_layout_refuse(args,
+					  "there are fewer nodes than copies. Add a node, or lower the parameter copies");
+	if (!min_copies || min_copies > copies)
+		return dstb_layout_refuse(args,
+					  "min_copies must be from 1 to the number of copies. Change that parameter first");
+	args->copies = copies;
+	args->min_copies = min_copies;
+	return 0;
+}
+
+/* For place(): returns true if node @i holds the extent now. */
+static __always_inline bool dstb_holds(struct dstb_place *where, __u32 i)
+{
+	__u32 k;
+
+	bpf_for(k, 0, where->nr_holders)
+		if (dstb_place_holder(where, k) == (int)i)
+			return true;
+	return false;
+}
+
+/* For place(): returns true if node @i is not leaving, and has the extent or room for it. */
+static __always_inline bool dstb_fits(const struct dstb_layout_node *nodes,
+				      struct dstb_place *where, __u32 i)
+{
+	const struct dstb_layout_node *node = dstb_node(nodes, i);
+
+	return !(node->flags & DSTB_VIEW_LEAVING) && (node->free_slots || dstb_holds(where, i));
+}
+
+/* For place(): returns a holder that is not leaving, if possible one in sync; or -1. */
+static __always_inline int dstb_best_holder(const struct dstb_layout_node *nodes,
+					    struct dstb_place *where)
+{
+	int best = -1;
+	__u32 k;
+
+	bpf_for(k, 0, where->nr_holders) {
+		int holder = dstb_place_holder(where, k);
+		__u32 flags = dstb_node(nodes, holder)->flags;
+
+		if (flags & DSTB_VIEW_LEAVING)
+			continue;
+		if (flags & DSTB_VIEW_IN_SYNC)
+			return holder;
+		best = holder;
+	}
+	return best;
+}
+
+/* A set of nodes is an array of DSTB_MAX_NODES / 8 bytes. */
+static __always_inline void dstb_set_add(__u8 *set, __u64 i)
+{
+	barrier_var(i);
+	set[i % DSTB_MAX_NODES / 8] |= 1 << i % 8;
+}
+
+static __always_inline bool dstb_set_has(const __u8 *set, __u64 i)
+{
+	barrier_var(i);
+	return set[i % DSTB_MAX_NODES / 8] >> i % 8 & 1;
+}
+
+static __always_inline __u64 dstb_min(__u64 a, __u64 b)
+{
+	return a < b ? a : b;
+}
+
+static __always_inline __u64 dstb_max(__u64 a, __u64 b)
+{
+	return a > b ? a : b;
+}
+
+/* Returns 64 bits that look random, and depend only on @x (SplitMix64). */
+static __always_inline __u64 dstb_hash(__u64 x)
+{
+	x = (x + 1) * 0x9e3779b97f4a7c15ULL;
+	x = (x ^ x >> 30) * 0xbf58476d1ce4e5b9ULL;
+	x = (x ^ x >> 27) * 0x94d049bb133111ebULL;
+	return x ^ x >> 31;
+}
+
 /*
  * DSTB_PROG(CALLBACK, NAME, ARGUMENTS...) begins a function that implements a callback:
  *
  *	int DSTB_PROG(place, my_place, struct dstb_layout *layout, struct dstb_place *where)
  *	{
- *		return dstb_place_leg(where, 0, where->sector);
+ *		return where->nr_holders ? DSTB_PLACE_KEEP : DSTB_PLACE_FULL;
  *	}
  *
  * The macro puts the function into the section that the callback needs. Unlike with BPF_PROG() of

@@ -2,9 +2,9 @@
 /*
  * minimal: the smallest policy. It has no callbacks.
  *
- * DST uses the built-in default for everything: it concatenates the nodes, and stores each sector
- * on one node. Use this file as a template.
+ * DST uses the built-in default for everything: one copy of each extent, on the first node with
+ * room. "dstctl policy new" writes a larger template.
  */
 #include "dst_policy.bpf.h"
 
-DSTB_POLICY(minimal, .description = "a template for new policies; works like linear");
+DSTB_POLICY(minimal, .description = "the smallest policy; works like linear");

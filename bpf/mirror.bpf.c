@@ -10,43 +10,35 @@
  * one. Otherwise they use the node that is expected to answer first, according to its latency and
  * its requests in flight.
  *
- * As an example, it shows a place() with several legs, and a pick_read() that compares nodes.
+ * As an example, it shows a place() with several holders, and a pick_read() that compares nodes.
  */
 #include "dst_policy.bpf.h"
 
 int DSTB_PROG(layout, mirror_layout, struct dstb_layout_args *args)
 {
-	__u64 min_copies = dstb_layout_param(args, "min_copies", 1), smallest = ~0ULL;
-	__u32 block = args->block_size >> DSTB_SECTOR_SHIFT;
-	__u32 i;
+	__u32 copies = args->nr_nodes - args->nr_leaving;
 
-	if (args->nr_nodes > DSTB_MAX_LEGS)
+	if (copies > DSTB_MAX_LEGS)
 		return dstb_layout_refuse(args, "a mirror has at most 16 nodes");
-	if (!min_copies || min_copies > args->nr_nodes)
-		return dstb_layout_refuse(args,
-					  "min_copies must be from 1 to the number of copies");
-
-	bpf_for(i, 0, args->nr_nodes) {
-		struct dstb_layout_node node = {};
-
-		dstb_layout_node(args, i, &node, sizeof(node));
-		if (node.size < smallest)
-			smallest = node.size;
-	}
-	args->capacity = smallest & ~(__u64)(block - 1);
-	args->run = 0;
-	args->copies = args->nr_nodes;
-	args->min_copies = min_copies;
-	return 0;
+	args->capacity = dstb_fewest_slots(args);
+	return dstb_set_copies(args, copies);
 }
 
 int DSTB_PROG(place, mirror_place, struct dstb_layout *layout, struct dstb_place *where)
 {
+	const struct dstb_layout_node *nodes = dstb_nodes(layout);
 	__u32 i;
 
-	for (i = 0; i < DSTB_MAX_LEGS && i < layout->nr_nodes; i++)
-		dstb_place_leg(where, i, where->sector);
-	return 0;
+	if (!nodes)
+		return -EINVAL;
+	bpf_for(i, 0, layout->nr_nodes) {
+		if (dstb_node(nodes, i)->flags & DSTB_VIEW_LEAVING)
+			continue;
+		if (!dstb_fits(nodes, where, i))
+			return DSTB_PLACE_FULL;
+		dstb_place_node(where, i);
+	}
+	return DSTB_PLACE_NAMED;
 }
 
 int DSTB_PROG(pick_read, mirror_pick_read, struct dstb_layout *layout, struct dstb_pick *pick)

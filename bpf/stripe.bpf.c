@@ -1,70 +1,120 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
 /*
- * stripe: distributes chunks over the nodes in turn (RAID0).
+ * stripe: distributes chunks over the nodes in turn (RAID0), with copies if wanted (RAID10).
  *
- * Parameter stripe: size of a chunk in bytes, a power of two, at least 4096. Default: 65536.
+ * Use it for throughput: many requests, or a large one, use all nodes at the same time. Each node
+ * stores as much as the smallest one. The copies of an extent are in different zones, so a zone may
+ * have at most one in "copies" of the nodes. The chunks and columns of a volume never change.
  *
- * Use it for throughput: many requests, or a large one, use all nodes at the same time. There is no
- * redundancy: if a node is lost, a part of nearly every file is lost. Each node stores as much as
- * the smallest one, and the rest of a larger node stays unused.
- *
- * As an example, it shows parameters, numbers that layout() computes for place(), and runs that end
- * with a chunk.
+ * As an example, it shows a placement that is a formula, with a table that layout() computes. The
+ * nodes stand in a ring, and the value of node p names the node at position p. Copy k of extent e
+ * is at position e * STEP + k * GAP. If nodes share a zone, they are neighbours in the ring, and
+ * GAP leads out of the zone. Otherwise the copies are neighbours.
  */
 #include "dst_policy.bpf.h"
 
-#define PRIV_SHIFT	0	/* log2 of the sectors of a chunk */
+enum { STEP, GAP };	/* indexes of priv */
 
-static __always_inline __u32 log2_of(__u64 power_of_two)
+/* Puts node @i into the ring, which is sorted by zone if @zoned. Returns the size of its zone. */
+static __always_inline __u32 join_ring(struct dstb_layout_args *args, __u32 i, bool zoned)
 {
-	__u32 shift = 0, step;
+	__u32 zone = zoned ? dstb_get_node(args, i).zone : 0, j;
+	/* Count down. The verifier would follow each round of a loop that counts from 0. */
+	__u32 position = args->nr_nodes - args->nr_leaving, same = position;
 
-	for (step = 32; step; step /= 2)
-		if (power_of_two >> (shift + step))
-			shift += step;
-	return shift;
+	bpf_for(j, 0, args->nr_nodes) {
+		struct dstb_layout_node other = dstb_get_node(args, j);
+		__u32 its = zoned ? other.zone : 0;
+
+		if (other.flags & DSTB_VIEW_LEAVING)
+			continue;
+		position -= its > zone || (its == zone && j >= i);
+		same -= its != zone;
+	}
+	dstb_layout_set_value(args, position, i);
+	return zone ? same : 1;
+}
+
+/* Returns the size of the largest zone. */
+static __always_inline __u32 make_ring(struct dstb_layout_args *args, bool zoned)
+{
+	__u32 largest = 1, i;
+
+	bpf_for(i, 0, args->nr_nodes) {
+		__u32 size;
+
+		if (dstb_get_node(args, i).flags & DSTB_VIEW_LEAVING)
+			continue;
+		size = join_ring(args, i, zoned);
+		if (size > largest)
+			largest = size;
+	}
+	return largest;
+}
+
+static __always_inline int set_chunks(struct dstb_layout_args *args, __u32 columns)
+{
+	__u64 now = (__u64)args->chunk << DSTB_SECTOR_SHIFT;
+	__u64 bytes = dstb_layout_param(args, "stripe", now ?: 64 << 10);
+
+	if (bytes < 4096 || bytes & (bytes - 1))
+		return dstb_layout_refuse(args, "stripe is not a power of two of at least 4096");
+	if (bytes < args->block_size)
+		return dstb_layout_refuse(args, "stripe is less than the volume's block size");
+	if (bytes >> DSTB_SECTOR_SHIFT > args->extent_sectors)
+		return dstb_layout_refuse(args, "stripe is larger than an extent");
+	if (now && bytes != now)
+		return dstb_layout_refuse(args, "the stripe of a volume can't be changed");
+	if (!args->nr_extents && columns > 1) {
+		args->columns = columns;
+		args->chunk = bytes >> DSTB_SECTOR_SHIFT;
+	}
+	return 0;
 }
 
 int DSTB_PROG(layout, stripe_layout, struct dstb_layout_args *args)
 {
-	__u64 chunk = dstb_layout_param(args, "stripe", 64 << 10), smallest = ~0ULL;
-	__u32 i;
+	int err = dstb_set_copies(args, dstb_layout_param(args, "copies", 1));
+	__u32 n = args->nr_nodes - args->nr_leaving, copies = args->copies, largest;
+	__u64 slots;
 
-	if (chunk < 4096 || chunk & (chunk - 1))
-		return dstb_layout_refuse(args, "stripe is not a power of two of at least 4096");
-	if (chunk < args->block_size)
-		return dstb_layout_refuse(args, "stripe is less than the volume's block size");
-	chunk >>= DSTB_SECTOR_SHIFT;
-
-	bpf_for(i, 0, args->nr_nodes) {
-		struct dstb_layout_node node = {};
-
-		dstb_layout_node(args, i, &node, sizeof(node));
-		if (node.size < smallest)
-			smallest = node.size;
-	}
-	if (smallest < chunk)
-		return dstb_layout_refuse(args, "a node is smaller than a stripe");
-	args->capacity = (smallest & ~(chunk - 1)) * args->nr_nodes;
-	args->run = chunk;
-	args->copies = 1;
-	args->priv[PRIV_SHIFT] = log2_of(chunk);
-	return 0;
+	if (err)
+		return err;
+	largest = make_ring(args, copies > 1);
+	if (largest > n / copies)
+		return dstb_layout_refuse(args,
+					  "a zone has too many nodes to keep copies apart. Add nodes in other zones");
+	if (largest == 1)
+		make_ring(args, false);
+	args->priv[STEP] = largest > 1 ? 1 : copies;
+	args->priv[GAP] = largest > 1 ? n / copies : 1;
+	slots = dstb_fewest_slots(args);
+	args->capacity = largest > 1 && n % copies ? slots / copies * n : slots * n / copies;
+	return set_chunks(args, n / copies);
 }
 
 int DSTB_PROG(place, stripe_place, struct dstb_layout *layout, struct dstb_place *where)
 {
-	__u32 shift = layout->priv[PRIV_SHIFT], nr_nodes = layout->nr_nodes;
-	__u64 chunk = where->sector >> shift, row = chunk / nr_nodes;
-	__u64 offset = where->sector - (chunk << shift), left = (1ULL << shift) - offset;
+	const struct dstb_layout_node *nodes = dstb_nodes(layout);
+	__u32 n = layout->nr_nodes - layout->nr_leaving, k;
 
-	if (left < where->run)
-		where->run = left;
-	return dstb_place_leg(where, chunk - row * nr_nodes, (row << shift) + offset);
+	if (!nodes)
+		return -EINVAL;
+	bpf_for(k, 0, layout->copies) {
+		__u64 position = where->extent * layout->priv[STEP] + k * layout->priv[GAP];
+		__u32 node = dstb_node(nodes, position % n)->value;
+
+		if (!dstb_fits(nodes, where, node))
+			return DSTB_PLACE_FULL;
+		dstb_place_node(where, node);
+	}
+	return DSTB_PLACE_NAMED;
 }
 
 DSTB_POLICY(stripe,
-	    .description = "chunks go to the nodes in turn (RAID0); no redundancy",
-	    .parameters = "stripe: bytes of a chunk, a power of two (default 64k)",
+	    .description = "chunks go to the nodes in turn (RAID0, or RAID10 with copies)",
+	    .parameters = "stripe: bytes of a chunk, a power of two (default 64k)\n"
+			  "copies: copies of each chunk, in different zones (default 1)\n"
+			  "min_copies: writes wait while fewer copies are in sync (default 1)",
 	    .layout = (void *)stripe_layout,
 	    .place = (void *)stripe_place);

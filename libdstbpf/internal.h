@@ -112,7 +112,34 @@ int dsti_place(struct dst_handle *handle, const char *where, bool may_be_absent,
 	       struct dsti_place *place);
 bool dsti_put_place(struct nlmsghdr *nlh, size_t size, const struct dsti_place *place);
 
+/* volume.c */
+int dsti_talk_plan(struct dst_handle *handle, struct nlmsghdr *request, struct dst_plan *plan);
+void dsti_take_plan(const struct dsti_answer *answer, struct dst_plan *plan);
+
+#define DSTI_MAX_NODES	256
+#define DSTI_MAX_PARAMS	16
+
+/* The parameters for a policy. */
+struct dsti_params {
+	uint32_t nr;
+	struct dsti_param {
+		char name[DST_PARAM_NAME_MAX + 1];
+		uint64_t value;
+	} list[DSTI_MAX_PARAMS];
+};
+
+/* volume.c */
+int dsti_add_param(struct dst_handle *handle, struct dsti_params *params, const char *name,
+		   uint64_t value);
+bool dsti_put_params(struct nlmsghdr *nlh, size_t size, uint16_t type,
+		     const struct dsti_params *params);
+
+struct bpf_link;
+
 /* policy.c */
+int dsti_borrow_policy(struct dst_handle *handle, const char *what,
+		       char name[static DST_POLICY_NAME_MAX + 1], struct bpf_link **link);
+void dsti_return_policy(struct dst_handle *handle, const char *name, struct bpf_link *link);
 int dsti_require_policy(struct dst_handle *handle, const char *name);
 
 /* netlink_addr.c */

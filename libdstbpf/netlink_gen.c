@@ -52,6 +52,9 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_WRONG, "wrong", NULL },
 	{ DST_A_NODE_DIGEST_ERRORS, "digest-errors", NULL },
 	{ DST_A_NODE_FLAPPING, "flapping", NULL },
+	{ DST_A_NODE_USED, "used", NULL },
+	{ DST_A_NODE_LEAVING, "leaving", NULL },
+	{ DST_A_NODE_PLAIN, "plain", NULL },
 	{ 0 },
 };
 
@@ -125,6 +128,25 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_HAS_PRIMARY, "has-primary", NULL },
 	{ DST_A_VOLUME_PRIMARY, "primary", NULL },
 	{ DST_A_VOLUME_FAILED, "failed", NULL },
+	{ DST_A_VOLUME_MAX_SIZE, "max-size", NULL },
+	{ DST_A_VOLUME_ZERO, "zero", NULL },
+	{ DST_A_VOLUME_DRY_RUN, "dry-run", NULL },
+	{ DST_A_VOLUME_SHRINK, "shrink", NULL },
+	{ DST_A_VOLUME_PAUSE, "pause", NULL },
+	{ DST_A_VOLUME_TO_COPY, "to-copy", NULL },
+	{ DST_A_VOLUME_EXTENT_SIZE, "extent-size", NULL },
+	{ DST_A_VOLUME_DATA_OFFSET, "data-offset", NULL },
+	{ DST_A_VOLUME_COLUMNS, "columns", NULL },
+	{ DST_A_VOLUME_CHUNK, "chunk", NULL },
+	{ DST_A_VOLUME_WRITTEN, "written", NULL },
+	{ DST_A_VOLUME_LEAST_COPIES, "least-copies", NULL },
+	{ DST_A_VOLUME_POLICY_MISSING, "policy-missing", NULL },
+	{ DST_A_VOLUME_ROOM_TO_HEAL, "room-to-heal", NULL },
+	{ DST_A_VOLUME_MOVING, "moving", NULL },
+	{ DST_A_VOLUME_MOVES_PAUSED, "moves-paused", NULL },
+	{ DST_A_VOLUME_MOVE_DONE, "move-done", NULL },
+	{ DST_A_VOLUME_MOVE_TOTAL, "move-total", NULL },
+	{ DST_A_VOLUME_MOVE_REASON, "move-reason", NULL },
 	{ 0 },
 };
 
@@ -191,6 +213,8 @@ static const struct dsti_attr_name map_names[] = {
 	{ DST_A_MAP_SECTOR, "sector", NULL },
 	{ DST_A_MAP_NR_SECTORS, "nr-sectors", NULL },
 	{ DST_A_MAP_LEG, "leg", leg_names },
+	{ DST_A_MAP_EXTENT, "extent", NULL },
+	{ DST_A_MAP_UNWRITTEN, "unwritten", NULL },
 	{ 0 },
 };
 
@@ -209,6 +233,33 @@ static const struct dsti_attr_name stats_names[] = {
 	{ DST_A_STATS_TIME_NS, "time-ns", NULL },
 	{ DST_A_STATS_OP, "op", op_stats_names },
 	{ DST_A_STATS_COUNT_MS, "count-ms", NULL },
+	{ 0 },
+};
+
+static const struct dsti_attr_name trial_node_names[] = {
+	{ DST_A_TRIAL_NODE_SIZE, "size", NULL },
+	{ DST_A_TRIAL_NODE_WEIGHT, "weight", NULL },
+	{ DST_A_TRIAL_NODE_ZONE, "zone", NULL },
+	{ DST_A_TRIAL_NODE_ADDED, "added", NULL },
+	{ DST_A_TRIAL_NODE_REMOVED, "removed", NULL },
+	{ DST_A_TRIAL_NODE_USED_BEFORE, "used-before", NULL },
+	{ DST_A_TRIAL_NODE_USED_AFTER, "used-after", NULL },
+	{ 0 },
+};
+
+static const struct dsti_attr_name trial_names[] = {
+	{ DST_A_TRIAL_POLICY, "policy", NULL },
+	{ DST_A_TRIAL_PARAM, "param", param_names },
+	{ DST_A_TRIAL_NODE, "node", trial_node_names },
+	{ DST_A_TRIAL_SIZE, "size", NULL },
+	{ DST_A_TRIAL_EXTENT_SIZE, "extent-size", NULL },
+	{ DST_A_TRIAL_COPIES, "copies", NULL },
+	{ DST_A_TRIAL_COLUMNS, "columns", NULL },
+	{ DST_A_TRIAL_SHARED_ZONE, "shared-zone", NULL },
+	{ DST_A_TRIAL_SINGLE_ZONE, "single-zone", NULL },
+	{ DST_A_TRIAL_TO_COPY, "to-copy", NULL },
+	{ DST_A_TRIAL_NO_ROOM, "no-room", NULL },
+	{ DST_A_TRIAL_REASON, "reason", NULL },
 	{ 0 },
 };
 
@@ -275,6 +326,10 @@ const struct dsti_attr_name *dsti_attr_names(uint8_t cmd)
 		return volume_names;
 	case DST_CMD_VOLUME_DEMOTE:
 		return volume_names;
+	case DST_CMD_VOLUME_REBALANCE:
+		return volume_names;
+	case DST_CMD_POLICY_TRY:
+		return trial_names;
 	}
 	return NULL;
 }
@@ -288,10 +343,6 @@ const char *dst_volume_state__name(uint32_t value)
 		return "active";
 	case DST_VOLUME_STATE_DEGRADED:
 		return "degraded";
-	case DST_VOLUME_STATE_POLICY_LOST:
-		return "policy-lost";
-	case DST_VOLUME_STATE_FAULTED:
-		return "faulted";
 	case DST_VOLUME_STATE_STOPPED:
 		return "stopped";
 	case DST_VOLUME_STATE_NO_QUORUM:
@@ -432,6 +483,7 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 	info->reason = "";
 	info->key = "";
 	info->primary = "";
+	info->move_reason = "";
 	mnl_attr_for_each_payload(attrs.first, attrs.len) {
 		switch (mnl_attr_get_type(attr)) {
 		case DST_A_VOLUME_NAME:
@@ -602,6 +654,48 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_PRIMARY:
 			info->primary = dsti_str(attr);
 			break;
+		case DST_A_VOLUME_MAX_SIZE:
+			info->max_size = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_EXTENT_SIZE:
+			info->extent_size = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_DATA_OFFSET:
+			info->data_offset = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_COLUMNS:
+			info->columns = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_CHUNK:
+			info->chunk = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_WRITTEN:
+			info->written = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_LEAST_COPIES:
+			info->least_copies = dsti_u32(attr);
+			break;
+		case DST_A_VOLUME_POLICY_MISSING:
+			info->policy_missing = true;
+			break;
+		case DST_A_VOLUME_ROOM_TO_HEAL:
+			info->room_to_heal = true;
+			break;
+		case DST_A_VOLUME_MOVING:
+			info->moving = true;
+			break;
+		case DST_A_VOLUME_MOVES_PAUSED:
+			info->moves_paused = true;
+			break;
+		case DST_A_VOLUME_MOVE_DONE:
+			info->move_done = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_MOVE_TOTAL:
+			info->move_total = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_MOVE_REASON:
+			info->move_reason = dsti_str(attr);
+			break;
 		}
 	}
 }
@@ -711,6 +805,15 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 		case DST_A_NODE_FLAPPING:
 			info->flapping = true;
 			break;
+		case DST_A_NODE_USED:
+			info->used = dsti_u64(attr);
+			break;
+		case DST_A_NODE_LEAVING:
+			info->leaving = true;
+			break;
+		case DST_A_NODE_PLAIN:
+			info->plain = true;
+			break;
 		}
 	}
 }
@@ -765,6 +868,12 @@ void dsti_decode_map(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst
 			break;
 		case DST_A_MAP_LEG:
 			DSTI_APPEND(pool, info->legs, info->nr_legs, decode_nested_leg(pool, attr));
+			break;
+		case DST_A_MAP_EXTENT:
+			info->extent = dsti_u32(attr);
+			break;
+		case DST_A_MAP_UNWRITTEN:
+			info->unwritten = true;
 			break;
 		}
 	}
@@ -1003,6 +1112,91 @@ void dsti_decode_stats(struct dsti_pool *pool, struct dsti_attrs attrs, struct d
 			break;
 		case DST_A_STATS_OP:
 			DSTI_APPEND(pool, info->ops, info->nr_ops, decode_nested_op_stats(pool, attr));
+			break;
+		}
+	}
+}
+
+void dsti_decode_trial_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_trial_node_info *info)
+{
+	const struct nlattr *attr;
+
+	(void)pool;
+	*info = (struct dst_trial_node_info){ .sz = sizeof(*info) };
+	mnl_attr_for_each_payload(attrs.first, attrs.len) {
+		switch (mnl_attr_get_type(attr)) {
+		case DST_A_TRIAL_NODE_SIZE:
+			info->size = dsti_u64(attr);
+			break;
+		case DST_A_TRIAL_NODE_WEIGHT:
+			info->weight = dsti_u32(attr);
+			break;
+		case DST_A_TRIAL_NODE_ZONE:
+			info->zone = dsti_u32(attr);
+			break;
+		case DST_A_TRIAL_NODE_ADDED:
+			info->added = true;
+			break;
+		case DST_A_TRIAL_NODE_REMOVED:
+			info->removed = true;
+			break;
+		case DST_A_TRIAL_NODE_USED_BEFORE:
+			info->used_before = dsti_u64(attr);
+			break;
+		case DST_A_TRIAL_NODE_USED_AFTER:
+			info->used_after = dsti_u64(attr);
+			break;
+		}
+	}
+}
+
+static const struct dst_trial_node_info *decode_nested_trial_node(struct dsti_pool *pool, const struct nlattr *nest)
+{
+	struct dst_trial_node_info *info = dsti_pool_alloc(pool, sizeof(*info));
+
+	if (info)
+		dsti_decode_trial_node(pool, dsti_nest_attrs(nest), info);
+	return info;
+}
+
+void dsti_decode_trial(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_trial_info *info)
+{
+	const struct nlattr *attr;
+
+	(void)pool;
+	*info = (struct dst_trial_info){ .sz = sizeof(*info) };
+	info->reason = "";
+	mnl_attr_for_each_payload(attrs.first, attrs.len) {
+		switch (mnl_attr_get_type(attr)) {
+		case DST_A_TRIAL_NODE:
+			DSTI_APPEND(pool, info->nodes, info->nr_nodes, decode_nested_trial_node(pool, attr));
+			break;
+		case DST_A_TRIAL_SIZE:
+			info->size = dsti_u64(attr);
+			break;
+		case DST_A_TRIAL_EXTENT_SIZE:
+			info->extent_size = dsti_u64(attr);
+			break;
+		case DST_A_TRIAL_COPIES:
+			info->copies = dsti_u32(attr);
+			break;
+		case DST_A_TRIAL_COLUMNS:
+			info->columns = dsti_u32(attr);
+			break;
+		case DST_A_TRIAL_SHARED_ZONE:
+			info->shared_zone = dsti_u64(attr);
+			break;
+		case DST_A_TRIAL_SINGLE_ZONE:
+			info->single_zone = dsti_u64(attr);
+			break;
+		case DST_A_TRIAL_TO_COPY:
+			info->to_copy = dsti_u64(attr);
+			break;
+		case DST_A_TRIAL_NO_ROOM:
+			info->no_room = dsti_u64(attr);
+			break;
+		case DST_A_TRIAL_REASON:
+			info->reason = dsti_str(attr);
 			break;
 		}
 	}

@@ -17,5 +17,7 @@ void dsti_decode_policy(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 void dsti_decode_event(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_event_info *info);
 void dsti_decode_op_stats(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_op_stats_info *info);
 void dsti_decode_stats(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_stats_info *info);
+void dsti_decode_trial_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_trial_node_info *info);
+void dsti_decode_trial(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst_trial_info *info);
 
 #endif /* DST_NETLINK_GEN_H */

@@ -99,7 +99,9 @@ static struct nlmsghdr *node_request(struct dst_handle *handle, uint8_t cmd, con
 	return nlh;
 }
 
-static int change_node(struct dst_handle *handle, uint8_t cmd, const char *volume, uint32_t index)
+/* Only a removal has @opts. */
+static int change_node(struct dst_handle *handle, uint8_t cmd, const char *volume, uint32_t index,
+		       const struct dst_node_remove_opts *opts)
 {
 	struct nlattr *nest;
 	struct nlmsghdr *nlh;
@@ -111,28 +113,33 @@ static int change_node(struct dst_handle *handle, uint8_t cmd, const char *volum
 	nest = mnl_attr_nest_start(nlh, DST_A_VOLUME_NODE);
 	mnl_attr_put_u32(nlh, DST_A_NODE_INDEX, index);
 	mnl_attr_nest_end(nlh, nest);
-	return dsti_talk(handle, nlh, NULL);
+	if (opts && opts->dry_run)
+		mnl_attr_put(nlh, DST_A_VOLUME_DRY_RUN, 0, NULL);
+	return dsti_talk_plan(handle, nlh, opts ? opts->plan : NULL);
 }
 
 int dst_node__suspend(struct dst_handle *handle, const char *volume, uint32_t index)
 {
-	return change_node(handle, DST_CMD_NODE_SUSPEND, volume, index);
+	return change_node(handle, DST_CMD_NODE_SUSPEND, volume, index, NULL);
 }
 
 int dst_node__resume(struct dst_handle *handle, const char *volume, uint32_t index)
 {
-	return change_node(handle, DST_CMD_NODE_RESUME, volume, index);
+	return change_node(handle, DST_CMD_NODE_RESUME, volume, index, NULL);
 }
 
 int dst_node__resolve(struct dst_handle *handle, const char *volume, uint32_t index)
 {
-	return change_node(handle, DST_CMD_NODE_RESOLVE, volume, index);
+	return change_node(handle, DST_CMD_NODE_RESOLVE, volume, index, NULL);
 }
 
 struct place_flags {
+	uint32_t weight;
+	uint32_t zone;
 	bool witness;
 	bool overwrite;
 	bool same_disk;
+	bool dry_run;
 };
 
 /* Sends a request with the place of a node. @index is NULL for a new node. */
@@ -156,6 +163,10 @@ static int change_place(struct dst_handle *handle, uint8_t cmd, const char *volu
 			mnl_attr_put_u32(nlh, DST_A_NODE_INDEX, *index);
 		/* This always fits: the buffer has room for 256 nodes. */
 		dsti_put_place(nlh, size, &place);
+		if (opts->weight)
+			mnl_attr_put_u32(nlh, DST_A_NODE_WEIGHT, opts->weight);
+		if (opts->zone)
+			mnl_attr_put_u32(nlh, DST_A_NODE_ZONE, opts->zone);
 		if (opts->witness)
 			mnl_attr_put(nlh, DST_A_NODE_WITNESS, 0, NULL);
 		mnl_attr_nest_end(nlh, nest);
@@ -163,6 +174,8 @@ static int change_place(struct dst_handle *handle, uint8_t cmd, const char *volu
 			mnl_attr_put(nlh, DST_A_VOLUME_OVERWRITE, 0, NULL);
 		if (opts->same_disk)
 			mnl_attr_put(nlh, DST_A_VOLUME_SAME_DISK, 0, NULL);
+		if (opts->dry_run)
+			mnl_attr_put(nlh, DST_A_VOLUME_DRY_RUN, 0, NULL);
 		err = dsti_talk(handle, nlh, answer);
 	}
 	dst_addr__free(place.addr);
@@ -173,13 +186,18 @@ int dst_node__replace(struct dst_handle *handle, const char *volume, uint32_t in
 		      const char *where, const struct dst_node_replace_opts *opts)
 {
 	struct dst_node_replace_opts known;
+	struct dsti_answer answer = { 0 };
 	int err = dsti_opts(handle, opts, &known, DSTI_KNOWN(dst_node_replace_opts));
 
-	if (err)
-		return err;
-	return change_place(handle, DST_CMD_NODE_REPLACE, volume, &index, where,
-			    &(struct place_flags){ .overwrite = known.overwrite,
-						   .same_disk = known.same_disk }, NULL);
+	if (!err)
+		err = change_place(handle, DST_CMD_NODE_REPLACE, volume, &index, where,
+				   &(struct place_flags){ .overwrite = known.overwrite,
+							  .same_disk = known.same_disk,
+							  .dry_run = known.dry_run }, &answer);
+	if (!err)
+		dsti_take_plan(&answer, known.plan);
+	free(answer.buf);
+	return err;
 }
 
 static uint32_t added_index(const struct dsti_answer *answer)
@@ -203,17 +221,26 @@ int dst_node__add(struct dst_handle *handle, const char *volume, const char *whe
 	err = dsti_opts(handle, opts, &known, DSTI_KNOWN(dst_node_add_opts));
 	if (!err)
 		err = change_place(handle, DST_CMD_NODE_ADD, volume, NULL, where,
-				   &(struct place_flags){ .witness = known.witness,
-							  .overwrite = known.overwrite }, &answer);
+				   &(struct place_flags){ .weight = known.weight,
+							  .zone = known.zone,
+							  .witness = known.witness,
+							  .overwrite = known.overwrite,
+							  .dry_run = known.dry_run }, &answer);
+	if (!err)
+		dsti_take_plan(&answer, known.plan);
 	if (!err && index)
 		*index = answer.len ? added_index(&answer) : 0;
 	free(answer.buf);
 	return err;
 }
 
-int dst_node__remove(struct dst_handle *handle, const char *volume, uint32_t index)
+int dst_node__remove(struct dst_handle *handle, const char *volume, uint32_t index,
+		     const struct dst_node_remove_opts *opts)
 {
-	return change_node(handle, DST_CMD_NODE_REMOVE, volume, index);
+	struct dst_node_remove_opts known;
+	int err = dsti_opts(handle, opts, &known, DSTI_KNOWN(dst_node_remove_opts));
+
+	return err ? err : change_node(handle, DST_CMD_NODE_REMOVE, volume, index, &known);
 }
 
 struct node_call {

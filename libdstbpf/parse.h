@@ -26,7 +26,7 @@
  */
 struct dst_handle {
 	char error[512];
-	char warning[256];
+	char warning[768];
 	int err;
 	char *log;
 	struct mnl_socket *nl;

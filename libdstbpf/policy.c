@@ -87,7 +87,8 @@ static void verdict(const char *log, char *line, size_t size)
  * struct loading - a policy that is being loaded
  * @handle:	gets the errors
  * @path:	path of the object file
- * @pin_dir:	directory for the pin
+ * @pin_dir:	directory for the pin; NULL: keep @link, and pin nothing
+ * @link:	its link, if it is not pinned
  * @obj:	the open object
  * @map:	its struct_ops map
  * @name:	name of the policy
@@ -96,6 +97,7 @@ struct loading {
 	struct dst_handle *handle;
 	char path[PATH_MAX];
 	const char *pin_dir;
+	struct bpf_link *link;
 	struct bpf_object *obj;
 	struct bpf_map *map;
 	char name[DST_POLICY_NAME_MAX + 1];
@@ -108,10 +110,17 @@ static const char *shipped_dir(const char *given)
 	return dir ? dir : DST_POLICY_DIR;
 }
 
-static int find_file(struct loading *load, const char *what, const char *policy_dir)
+static bool names_file(const char *what)
 {
 	size_t len = strlen(what);
-	int err, is_file = strchr(what, '/') || (len > 2 && !strcmp(what + len - 2, ".o"));
+
+	return strchr(what, '/') || (len > 2 && !strcmp(what + len - 2, ".o"));
+}
+
+static int find_file(struct loading *load, const char *what, const char *policy_dir)
+{
+	bool is_file = names_file(what);
+	int err;
 
 	if (is_file) {
 		err = snprintf(load->path, PATH_MAX, "%s", what);
@@ -128,8 +137,8 @@ static int find_file(struct loading *load, const char *what, const char *policy_
 		return 0;
 	if (errno == ENOENT && !is_file)
 		return dsti_error(load->handle, -ENOPKG,
-				  "no policy '%s' ships with DST: there is no %s", what,
-				  load->path);
+				  "no policy '%s' ships with DST: there is no %s. For your own, give the path of its object file",
+				  what, load->path);
 	return dsti_error(load->handle, -errno, "policy '%s': %m", load->path);
 }
 
@@ -220,7 +229,7 @@ static int check_taken(struct loading *load, const char *pin)
 	if (taken)
 		return dsti_error(load->handle, -EEXIST, "policy %s is already loaded",
 				  load->name);
-	if (!access(pin, F_OK))
+	if (load->pin_dir && !access(pin, F_OK))
 		return dsti_error(load->handle, -EBUSY,
 				  "%s exists, but policy %s is not loaded. Remove that file", pin,
 				  load->name);
@@ -249,6 +258,10 @@ static int register_policy(struct loading *load, const char *pin)
 	int err;
 
 	err = bpf_object__load(load->obj);
+	if (err == -E2BIG)
+		return dsti_error(load->handle, err,
+				  "the kernel refuses '%s': it is too complex for the verifier",
+				  load->path);
 	if (err) {
 		verdict(load->handle->log, line, sizeof(line));
 		return dsti_error(load->handle, err, "the kernel refuses '%s': %s%s",
@@ -264,44 +277,49 @@ static int register_policy(struct loading *load, const char *pin)
 				  "DST refuses policy %s of '%s': %s (see the kernel's log)",
 				  load->name, load->path, strerror(-err));
 	}
+	if (!load->pin_dir) {
+		load->link = link;
+		return 0;
+	}
 	err = pin_policy(load, link, pin);
 	bpf_link__destroy(link);
+	return err;
+}
+
+static int load_policy(struct loading *load, const char *what, const char *policy_dir)
+{
+	int err = find_file(load, what, policy_dir);
+	char pin[PATH_MAX] = "";
+
+	if (!err)
+		err = dsti_connect(load->handle);
+	if (!err)
+		err = capture_begin(load->handle);
+	if (err)
+		return err;
+	err = open_policy(load);
+	if (!err && load->pin_dir)
+		snprintf(pin, sizeof(pin), "%s/%s", load->pin_dir, bpf_map__name(load->map));
+	if (!err)
+		err = check_taken(load, pin);
+	if (!err)
+		err = register_policy(load, pin);
+	bpf_object__close(load->obj);
+	capture_end();
 	return err;
 }
 
 int dst_policy__load(struct dst_handle *handle, const char *what,
 		     const struct dst_policy_load_opts *opts)
 {
-	struct loading *load = calloc(1, sizeof(*load));
+	struct loading load = { .handle = handle };
 	struct dst_policy_load_opts known;
-	char pin[PATH_MAX];
-	int err;
+	int err = dsti_opts(handle, opts, &known, sizeof(known));
 
-	if (!load)
-		return dsti_error(handle, -ENOMEM, "out of memory");
-	load->handle = handle;
-	err = dsti_opts(handle, opts, &known, sizeof(known));
-	load->pin_dir = known.pin_dir ? known.pin_dir : DST_PIN_DIR;
-	if (!err)
-		err = find_file(load, what, known.policy_dir);
-	if (!err)
-		err = dsti_connect(handle);
-	if (!err)
-		err = capture_begin(handle);
-	if (!err) {
-		err = open_policy(load);
-		if (!err) {
-			snprintf(pin, sizeof(pin), "%s/%s", load->pin_dir,
-				 bpf_map__name(load->map));
-			err = check_taken(load, pin);
-		}
-		if (!err)
-			err = register_policy(load, pin);
-		bpf_object__close(load->obj);
-		capture_end();
-	}
-	free(load);
-	return err;
+	if (err)
+		return err;
+	load.pin_dir = known.pin_dir ? known.pin_dir : DST_PIN_DIR;
+	return load_policy(&load, what, known.policy_dir);
 }
 
 /* ---- listing and unloading ---- */
@@ -492,13 +510,53 @@ static int lingers(const struct dst_policy_info *info, void *arg)
 	return !info->volumes;
 }
 
+/* The kernel removes a policy a moment after its link. Its name is in use until then. */
+static void await_removal(struct dst_handle *handle, const char *name)
+{
+	int tries;
+
+	for (tries = 0; tries < 200; tries++) {
+		if (dst_policy__for_each(handle, name, lingers, NULL) != 1)
+			break;
+		usleep(10000);
+	}
+}
+
+/* Provides a policy, and gets its @name. One from a file stays loaded only as long as *@link. */
+int dsti_borrow_policy(struct dst_handle *handle, const char *what,
+		       char name[static DST_POLICY_NAME_MAX + 1], struct bpf_link **link)
+{
+	struct loading load = { .handle = handle };
+	int err;
+
+	if (!names_file(what)) {
+		snprintf(name, DST_POLICY_NAME_MAX + 1, "%s", what);
+		err = dsti_check_name(handle, "policy", what, DST_POLICY_NAME_MAX);
+		return err ? err : dsti_require_policy(handle, what);
+	}
+	err = load_policy(&load, what, NULL);
+	if (err == -EEXIST)
+		return dsti_error(handle, err,
+				  "policy %s is already loaded. Unload it, or give '%s' another name",
+				  load.name, what);
+	strcpy(name, load.name);
+	*link = load.link;
+	return err;
+}
+
+void dsti_return_policy(struct dst_handle *handle, const char *name, struct bpf_link *link)
+{
+	bpf_link__destroy(link);
+	await_removal(handle, name);
+}
+
 int dst_policy__unload(struct dst_handle *handle, const char *name,
 		       const struct dst_policy_unload_opts *opts)
 {
 	struct dst_policy_unload_opts known;
 	char pin[PATH_MAX] = "";
-	int err, tries;
 	const char *dir;
+	int err;
 
 	err = dsti_opts(handle, opts, &known, sizeof(known));
 	dir = known.pin_dir ? known.pin_dir : DST_PIN_DIR;
@@ -514,15 +572,7 @@ int dst_policy__unload(struct dst_handle *handle, const char *name,
 				  name, dir);
 	if (unlink(pin))
 		return dsti_error(handle, -errno, "can't remove %s: %m", pin);
-	/*
-	 * The kernel removes the policy a moment later. Wait, because its name is in use until
-	 * then.
-	 */
-	for (tries = 0; tries < 200; tries++) {
-		if (dst_policy__for_each(handle, name, lingers, NULL) != 1)
-			break;
-		usleep(10000);
-	}
+	await_removal(handle, name);
 	return 0;
 }
 

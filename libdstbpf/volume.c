@@ -10,19 +10,11 @@
 
 #include "netlink_gen.h"
 
-#define MAX_NODES	256
-#define MAX_PARAMS	16
-
 struct node_spec {
 	struct dsti_place place;
 	uint32_t weight;
 	uint32_t zone;
 	bool witness;
-};
-
-struct param_spec {
-	char name[DST_PARAM_NAME_MAX + 1];
-	uint64_t value;
 };
 
 struct dst_volume_spec {
@@ -32,10 +24,9 @@ struct dst_volume_spec {
 	struct dst_volume_opts opts;	/* its pointers lead to the next two */
 	uint8_t uuid[16];
 	char key[DST_KEY_NAME_MAX + 1];
-	uint32_t nr_params;
-	struct param_spec params[MAX_PARAMS];
+	struct dsti_params params;
 	uint32_t nr_nodes;
-	struct node_spec nodes[MAX_NODES];
+	struct node_spec nodes[DSTI_MAX_NODES];
 };
 
 int dst_volume_spec__new(struct dst_handle *handle, const char *name, const char *policy,
@@ -79,8 +70,9 @@ int dst_volume_spec__add_node(struct dst_volume_spec *spec, const char *where,
 	err = dsti_opts(spec->handle, opts, &known, DSTI_KNOWN(dst_node_opts));
 	if (err)
 		return err;
-	if (spec->nr_nodes == MAX_NODES)
-		return dsti_error(spec->handle, -E2BIG, "a volume has at most %u nodes", MAX_NODES);
+	if (spec->nr_nodes == DSTI_MAX_NODES)
+		return dsti_error(spec->handle, -E2BIG, "a volume has at most %u nodes",
+				  DSTI_MAX_NODES);
 	if (!known.witness && spec->nr_nodes && node[-1].witness)
 		return dsti_error(spec->handle, -EINVAL,
 				  "node '%s' comes after a witness: witnesses come last", where);
@@ -94,26 +86,28 @@ int dst_volume_spec__add_node(struct dst_volume_spec *spec, const char *where,
 	return 0;
 }
 
-int dst_volume_spec__add_param(struct dst_volume_spec *spec, const char *name, uint64_t value)
+int dsti_add_param(struct dst_handle *handle, struct dsti_params *params, const char *name,
+		   uint64_t value)
 {
-	struct param_spec *param = &spec->params[spec->nr_params];
+	int err = dsti_check_name(handle, "parameter", name, DST_PARAM_NAME_MAX);
 	uint32_t i;
-	int err;
 
-	err = dsti_check_name(spec->handle, "parameter", name, DST_PARAM_NAME_MAX);
 	if (err)
 		return err;
-	if (spec->nr_params == MAX_PARAMS)
-		return dsti_error(spec->handle, -E2BIG, "a volume has at most %u parameters",
-				  MAX_PARAMS);
-	for (i = 0; i < spec->nr_params; i++)
-		if (!strcmp(spec->params[i].name, name))
-			return dsti_error(spec->handle, -EINVAL, "parameter '%s' is given twice",
-					  name);
-	strcpy(param->name, name);
-	param->value = value;
-	spec->nr_params++;
+	if (params->nr == DSTI_MAX_PARAMS)
+		return dsti_error(handle, -E2BIG, "a volume has at most %u parameters",
+				  DSTI_MAX_PARAMS);
+	for (i = 0; i < params->nr; i++)
+		if (!strcmp(params->list[i].name, name))
+			return dsti_error(handle, -EINVAL, "parameter '%s' is given twice", name);
+	strcpy(params->list[params->nr].name, name);
+	params->list[params->nr++].value = value;
 	return 0;
+}
+
+int dst_volume_spec__add_param(struct dst_volume_spec *spec, const char *name, uint64_t value)
+{
+	return dsti_add_param(spec->handle, &spec->params, name, value);
 }
 
 void dst_volume_spec__free(struct dst_volume_spec *spec)
@@ -141,14 +135,19 @@ static bool put_node(struct nlmsghdr *nlh, size_t size, const struct node_spec *
 	return true;
 }
 
-static bool put_param(struct nlmsghdr *nlh, size_t size, const struct param_spec *param)
+bool dsti_put_params(struct nlmsghdr *nlh, size_t size, uint16_t type,
+		     const struct dsti_params *params)
 {
-	struct nlattr *nest = mnl_attr_nest_start_check(nlh, size, DST_A_VOLUME_PARAM);
+	const struct dsti_param *param;
 
-	if (!nest || !mnl_attr_put_strz_check(nlh, size, DST_A_PARAM_NAME, param->name) ||
-	    !mnl_attr_put_u64_check(nlh, size, DST_A_PARAM_VALUE, param->value))
-		return false;
-	mnl_attr_nest_end(nlh, nest);
+	for (param = params->list; param < params->list + params->nr; param++) {
+		struct nlattr *nest = mnl_attr_nest_start_check(nlh, size, type);
+
+		if (!nest || !mnl_attr_put_strz_check(nlh, size, DST_A_PARAM_NAME, param->name) ||
+		    !mnl_attr_put_u64_check(nlh, size, DST_A_PARAM_VALUE, param->value))
+			return false;
+		mnl_attr_nest_end(nlh, nest);
+	}
 	return true;
 }
 
@@ -175,6 +174,13 @@ static void put_opts(struct nlmsghdr *nlh, const struct dst_volume_opts *opts)
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_IO_TIMEOUT_MS, opts->io_timeout_ms);
 	if (opts->failover_ms)
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_FAILOVER_MS, opts->failover_ms);
+	if (opts->size)
+		mnl_attr_put_u64(nlh, DST_A_VOLUME_SIZE, opts->size);
+	if (opts->max_size)
+		mnl_attr_put_u64(nlh, DST_A_VOLUME_MAX_SIZE, opts->max_size);
+	if (opts->block_size)
+		mnl_attr_put_u32(nlh, DST_A_VOLUME_BLOCK_SIZE, opts->block_size);
+	put_flag(nlh, DST_A_VOLUME_ZERO, opts->zero);
 	put_flag(nlh, DST_A_VOLUME_PREFER, opts->prefer);
 	put_flag(nlh, DST_A_VOLUME_OVERWRITE, opts->overwrite);
 	put_flag(nlh, DST_A_VOLUME_NO_WAIT, opts->no_wait);
@@ -193,9 +199,8 @@ static bool put_spec(struct nlmsghdr *nlh, size_t size, const struct dst_volume_
 	if (*spec->policy)
 		mnl_attr_put_strz(nlh, DST_A_VOLUME_POLICY, spec->policy);
 	put_opts(nlh, &spec->opts);
-	for (i = 0; i < spec->nr_params; i++)
-		if (!put_param(nlh, size, &spec->params[i]))
-			return false;
+	if (!dsti_put_params(nlh, size, DST_A_VOLUME_PARAM, &spec->params))
+		return false;
 	for (i = 0; i < spec->nr_nodes; i++)
 		if (!put_node(nlh, size, &spec->nodes[i]))
 			return false;
@@ -249,12 +254,14 @@ static const char *too_much(const struct dst_volume_spec *spec)
 {
 	uint32_t i;
 
-	if (*spec->policy || spec->nr_params)
+	if (*spec->policy || spec->params.nr)
 		return "its policy and parameters are in the superblocks";
 	if (spec->opts.raw || spec->opts.read_only)
 		return "a raw volume has no superblocks";
 	if (spec->opts.shared || spec->opts.failover_ms)
 		return "the superblocks say whether it is shared, and have its failover time";
+	if (spec->opts.size || spec->opts.max_size || spec->opts.block_size || spec->opts.zero)
+		return "its sizes are in the superblocks";
 	if (spec->opts.overwrite)
 		return "overwrite is for a new volume";
 	for (i = 0; i < spec->nr_nodes; i++)
@@ -263,17 +270,41 @@ static const char *too_much(const struct dst_volume_spec *spec)
 	return NULL;
 }
 
-/* If the policy is not loaded, the kernel names it, and has changed nothing yet. */
+/* Returns the policy that the reply to an assembly or an attach names, or "". */
+static const char *named_policy(const struct dsti_answer *answer)
+{
+	const struct nlattr *tb[DST_A_VOLUME_MAX + 1];
+
+	if (!answer->len)
+		return "";
+	dsti_parse(tb, DST_A_VOLUME_MAX, (void *)answer->buf);
+	return dsti_str(tb[DST_A_VOLUME_POLICY]);
+}
+
+/* Loads the policy of a volume that has started. A failure only adds to the kernel's warning. */
+static void offer_policy(struct dst_handle *handle, const char *policy)
+{
+	char before[sizeof(handle->warning)];
+
+	strcpy(before, handle->warning);
+	if (*policy && dsti_require_policy(handle, policy))
+		snprintf(handle->warning, sizeof(handle->warning), "%.256s%s%.400s. %s", before,
+			 *before ? "; " : "", handle->error, "No data can move until it is loaded");
+	else
+		strcpy(handle->warning, before);
+}
+
+/* If the volume can't start without its policy, the kernel names it, and has changed nothing. */
 static int assemble(struct dst_handle *handle, const struct dst_volume_spec *spec,
 		    const struct dst_volume_assemble_opts *opts)
 {
-	const struct nlattr *tb[DST_A_VOLUME_MAX + 1];
 	struct dsti_answer answer = { 0 };
 	int err = make(handle, DST_CMD_VOLUME_ASSEMBLE, spec, opts, &answer);
 
-	if (err == -ENOPKG && answer.len) {
-		dsti_parse(tb, DST_A_VOLUME_MAX, (void *)answer.buf);
-		err = dsti_require_policy(handle, dsti_str(tb[DST_A_VOLUME_POLICY]));
+	if (!err) {
+		offer_policy(handle, named_policy(&answer));
+	} else if (err == -ENOPKG && answer.len) {
+		err = dsti_require_policy(handle, named_policy(&answer));
 		if (!err)
 			err = make(handle, DST_CMD_VOLUME_ASSEMBLE, spec, opts, NULL);
 	}
@@ -300,7 +331,6 @@ int dst_volume__assemble(struct dst_handle *handle, const struct dst_volume_spec
 int dst_volume__attach(struct dst_handle *handle, const struct dst_volume_spec *spec,
 		       const struct dst_volume_attach_opts *opts)
 {
-	const struct nlattr *tb[DST_A_VOLUME_MAX + 1];
 	struct dst_volume_attach_opts known;
 	struct dsti_answer answer = { 0 };
 	const char *why = too_much(spec);
@@ -313,11 +343,8 @@ int dst_volume__attach(struct dst_handle *handle, const struct dst_volume_spec *
 				  spec->name, why);
 	err = make(handle, DST_CMD_VOLUME_ATTACH, spec,
 		   &(struct dst_volume_assemble_opts){ .unattended = known.unattended }, &answer);
-	if (!err && answer.len) {
-		dsti_parse(tb, DST_A_VOLUME_MAX, (void *)answer.buf);
-		if (*dsti_str(tb[DST_A_VOLUME_POLICY]))
-			err = dsti_require_policy(handle, dsti_str(tb[DST_A_VOLUME_POLICY]));
-	}
+	if (!err)
+		offer_policy(handle, named_policy(&answer));
 	free(answer.buf);
 	return err;
 }
@@ -369,9 +396,76 @@ int dst_volume__clear(struct dst_handle *handle, const char *name)
 	return simple(handle, DST_CMD_VOLUME_CLEAR, name, 0);
 }
 
-int dst_volume__resize(struct dst_handle *handle, const char *name)
+/* Sends a request that changes a volume, and gives the reply to @plan, unless that is NULL. */
+int dsti_talk_plan(struct dst_handle *handle, struct nlmsghdr *request, struct dst_plan *plan)
 {
-	return simple(handle, DST_CMD_VOLUME_RESIZE, name, 0);
+	struct dsti_answer answer = { 0 };
+	int err = dsti_talk(handle, request, &answer);
+
+	if (!err)
+		dsti_take_plan(&answer, plan);
+	free(answer.buf);
+	return err;
+}
+
+void dsti_take_plan(const struct dsti_answer *answer, struct dst_plan *plan)
+{
+	const struct nlattr *tb[DST_A_VOLUME_MAX + 1] = { 0 };
+	struct dst_plan known;
+
+	if (!plan)
+		return;
+	if (answer->len)
+		dsti_parse(tb, DST_A_VOLUME_MAX, (void *)answer->buf);
+	known = (struct dst_plan){ .sz = plan->sz, .to_copy = dsti_u64(tb[DST_A_VOLUME_TO_COPY]),
+				   .size = dsti_u64(tb[DST_A_VOLUME_SIZE]) };
+	memcpy(plan, &known, plan->sz < sizeof(known) ? plan->sz : sizeof(known));
+}
+
+int dst_volume__resize(struct dst_handle *handle, const char *name,
+		       const struct dst_volume_resize_opts *opts)
+{
+	struct dst_volume_resize_opts known;
+	int err = dsti_opts(handle, opts, &known, DSTI_KNOWN(dst_volume_resize_opts));
+	struct nlmsghdr *nlh;
+
+	if (!err)
+		err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
+	if (err)
+		return err;
+	nlh = dsti_request(handle, DST_CMD_VOLUME_RESIZE, 0, NULL);
+	if (!nlh)
+		return -handle->err;
+	mnl_attr_put_strz(nlh, DST_A_VOLUME_NAME, name);
+	if (known.size)
+		mnl_attr_put_u64(nlh, DST_A_VOLUME_SIZE, known.size);
+	put_flag(nlh, DST_A_VOLUME_SHRINK, known.shrink);
+	put_flag(nlh, DST_A_VOLUME_DRY_RUN, known.dry_run);
+	return dsti_talk_plan(handle, nlh, known.plan);
+}
+
+int dst_volume__rebalance(struct dst_handle *handle, const char *name,
+			  const struct dst_volume_rebalance_opts *opts)
+{
+	struct dst_volume_rebalance_opts known;
+	int err = dsti_opts(handle, opts, &known, DSTI_KNOWN(dst_volume_rebalance_opts));
+	struct nlmsghdr *nlh;
+
+	if (!err)
+		err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
+	if (err)
+		return err;
+	if (known.pause + known.end + known.dry_run > 1)
+		return dsti_error(handle, -EINVAL,
+				  "rebalance: pause, end and dry_run can't be combined");
+	nlh = dsti_request(handle, DST_CMD_VOLUME_REBALANCE, 0, NULL);
+	if (!nlh)
+		return -handle->err;
+	mnl_attr_put_strz(nlh, DST_A_VOLUME_NAME, name);
+	put_flag(nlh, DST_A_VOLUME_PAUSE, known.pause);
+	put_flag(nlh, DST_A_VOLUME_END, known.end);
+	put_flag(nlh, DST_A_VOLUME_DRY_RUN, known.dry_run);
+	return dsti_talk_plan(handle, nlh, known.plan);
 }
 
 /* Adds "NAME=VALUE" or "NAME" to a request. */
@@ -410,16 +504,26 @@ int dst_volume__set(struct dst_handle *handle, const char *name,
 		err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
 	if (!err && known.name)
 		err = dsti_check_name(handle, "volume", known.name, DST_VOLUME_NAME_MAX);
+	if (!err && known.policy)
+		err = dsti_check_name(handle, "policy", known.policy, DST_POLICY_NAME_MAX);
+	if (!err && known.policy)
+		err = dsti_connect(handle);
+	if (!err && known.policy)
+		err = dsti_require_policy(handle, known.policy);
 	if (err)
 		return err;
-	if (known.nr_params > MAX_PARAMS)
-		return dsti_error(handle, -E2BIG, "a volume has at most %u parameters", MAX_PARAMS);
+	if (known.nr_params > DSTI_MAX_PARAMS)
+		return dsti_error(handle, -E2BIG, "a volume has at most %u parameters",
+				  DSTI_MAX_PARAMS);
 	nlh = dsti_request(handle, DST_CMD_VOLUME_SET, 0, NULL);
 	if (!nlh)
 		return -handle->err;
 	mnl_attr_put_strz(nlh, DST_A_VOLUME_NAME, name);
 	if (known.name)
 		mnl_attr_put_strz(nlh, DST_A_VOLUME_NEW_NAME, known.name);
+	if (known.policy)
+		mnl_attr_put_strz(nlh, DST_A_VOLUME_POLICY, known.policy);
+	put_flag(nlh, DST_A_VOLUME_DRY_RUN, known.dry_run);
 	if (known.has_io_timeout)
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_IO_TIMEOUT_MS, known.io_timeout_ms);
 	if (known.has_grace)
@@ -429,7 +533,7 @@ int dst_volume__set(struct dst_handle *handle, const char *name,
 	for (i = 0; !err && i < known.nr_params; i++)
 		err = put_param_text(handle, nlh, known.params[i]);
 	if (!err)
-		return dsti_talk(handle, nlh, NULL);
+		return dsti_talk_plan(handle, nlh, known.plan);
 	free(nlh);
 	return err;
 }

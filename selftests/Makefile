@@ -19,14 +19,18 @@ endif
 # The tests of power cuts build only build/history, from a copy of this folder.
 -include ../bpf/flags.mk
 hostile := $(patsubst policy/%.c,build/%.o,$(wildcard policy/hostile/*.bpf.c))
-disk := ../kmod/recovery/record.h ../kmod/format/superblock.c ../kmod/format/superblock.h ../kmod/lib/user.h ../kmod/uapi/dst_disk.h
+disk := ../kmod/recovery/record.h ../kmod/format/superblock.c ../kmod/format/superblock.h ../kmod/lib/user.h ../kmod/uapi/dst_disk.h \
+	../kmod/map/geometry.c ../kmod/map/map.c ../kmod/map/map.h
 peer := $(sort $(wildcard tools/wirepeer*.c)) ../kmod/format/wire.c
 history := $(sort $(wildcard tools/history/*.c)) tools/history/history.h
 
 .PHONY: all clean
-all: $(hostile) build/disktest build/wirepeer build/superdump build/history build/sim
+all: $(hostile) build/disktest build/wirepeer build/superdump build/history build/sim build/policies.md
 build build/hostile:
 	$(Q)mkdir -p $@
+# policy/guide.bats runs its examples, and a test machine has only this folder.
+build/policies.md: ../docs/user/policies.md | build
+	$(Q)cp $< $@
 build/disktest: tools/disktest.c $(disk) | build
 	$(say) CC $@
 	$(Q)$(CC) $(CFLAGS) -o $@ $(filter %.c,$^)

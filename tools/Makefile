@@ -24,7 +24,7 @@ ifeq ($(WERROR),1)
 endif
 
 sources := $(sort $(wildcard dstctl/*.c dstctl/*/*.c))
-objects := $(sources:dstctl/%.c=build/%.o) build/superblock.o build/key_file.o
+objects := $(sources:dstctl/%.c=build/%.o) build/superblock.o build/geometry.o build/map.o build/key_file.o build/skeleton.o
 man8 := build/dstctl.8
 rules := 64-0-dst.rules
 volume_rules := 60-persistent-storage-dst.rules
@@ -52,14 +52,25 @@ build/%.o: dstctl/%.c Makefile
 	$(Q)mkdir -p $(@D)
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
 
-# The kernel module's codec of the superblock.
+# The kernel module's codecs of the superblock and of the extent map.
 build/superblock.o: ../kmod/format/superblock.c Makefile | build
+	$(say) CC tools/$@
+	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
+
+build/geometry.o build/map.o: build/%.o: ../kmod/map/%.c Makefile | build
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
 
 build/key_file.o: common/key_file.c Makefile | build
 	$(say) CC tools/$@
 	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -c -o $@ $<
+
+# The files that "dstctl policy new" writes, as C strings.
+as_string = { echo 'const char $(1)[] ='; sed 's/[\"]/\\&/g; s/.*/"&\\n"/' $(2); echo ';'; }
+build/skeleton.o: ../bpf/skeleton/skeleton.bpf.c ../bpf/skeleton/Makefile Makefile | build
+	$(say) CC tools/$@
+	$(Q){ $(call as_string,skeleton_source,$<); $(call as_string,skeleton_makefile,$(word 2,$^)); } > build/skeleton.c
+	$(Q)$(CC) $(CFLAGS) -c -o $@ build/skeleton.c
 
 build/dstctl: $(objects) | lib
 	$(say) LD tools/$@

@@ -134,7 +134,7 @@ void dstb_attach_discard(struct dstb_attachment *att)
 
 	guard(mutex)(&att->step_lock);
 	if (proxy)
-		dstb_proxy_shut(proxy, DSTB_GATE_FAILS);
+		dstb_proxy_shut(proxy, DSTB_PROXY_FAILS);
 	if (att->vol)
 		dstb_primary_end(att, idle ? DSTB_STOP_CLEAN : DSTB_STOP_FORCE, NULL);
 	dstb_sight_close(att);

@@ -63,7 +63,7 @@ static int share(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 
 	if (err || !att->proxy)
 		return err;
-	dstb_proxy_shut(att->proxy, DSTB_GATE_HOLDS);
+	dstb_proxy_shut(att->proxy, DSTB_PROXY_HOLDS);
 	dstb_proxy_disconnect(att->proxy, 0);
 	forward->client = &att->vol->set.client;
 	forward->bdev = att->primary.disk->part0;
@@ -142,7 +142,7 @@ void dstb_primary_end(struct dstb_attachment *att, enum dstb_stop how, const cha
 
 	dstb_forward_stop(&att->primary.forward);
 	if (att->proxy && dstb_proxy_is_open(att->proxy))
-		dstb_proxy_shut(att->proxy, DSTB_GATE_HOLDS);
+		dstb_proxy_shut(att->proxy, DSTB_PROXY_HOLDS);
 	/* Requests that wait for a node or a quorum would keep any other stop waiting. */
 	if (att->proxy && how != DSTB_STOP_FORCE &&
 	    !(dstb_forward_wait(&att->primary.forward, HZ) && dstb_proxy_drain(att->proxy, HZ)))
@@ -173,7 +173,7 @@ static bool pause_requests(struct dstb_attachment *att)
 {
 	unsigned long end = jiffies + DSTB_HAND_OVER_WAIT;
 
-	dstb_proxy_shut(att->proxy, DSTB_GATE_HOLDS);
+	dstb_proxy_shut(att->proxy, DSTB_PROXY_HOLDS);
 	dstb_forward_stop(&att->primary.forward);
 	if (dstb_proxy_drain(att->proxy, DSTB_HAND_OVER_WAIT) &&
 	    dstb_forward_wait(&att->primary.forward, max_t(long, end - jiffies, 1)))

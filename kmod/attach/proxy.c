@@ -30,18 +30,18 @@ static struct dstb_proxy *proxy_of(const struct dstb_client *client)
 static bool hold(struct dstb_proxy *proxy, struct bio *bio, bool at_any_time)
 {
 	unsigned long flags;
-	enum dstb_gate gate;
+	enum dstb_proxy_gate gate;
 
 	spin_lock_irqsave(&proxy->lock, flags);
-	gate = proxy->gate == DSTB_GATE_OPEN && at_any_time ? DSTB_GATE_HOLDS : proxy->gate;
-	if (gate == DSTB_GATE_HOLDS) {
+	gate = proxy->gate == DSTB_PROXY_OPEN && at_any_time ? DSTB_PROXY_HOLDS : proxy->gate;
+	if (gate == DSTB_PROXY_HOLDS) {
 		bio_list_add(&proxy->held, bio);
 		proxy->nr_held++;
 	}
 	spin_unlock_irqrestore(&proxy->lock, flags);
-	if (gate == DSTB_GATE_FAILS)
+	if (gate == DSTB_PROXY_FAILS)
 		bio_io_error(bio);
-	return gate != DSTB_GATE_OPEN;
+	return gate != DSTB_PROXY_OPEN;
 }
 
 /* A part that was split off @bio may have failed already. Its error must stay. */
@@ -295,7 +295,7 @@ void dstb_proxy_open(struct dstb_proxy *proxy, struct block_device *bdev)
 	/* The last put may not have completed @drained yet. That must not end the next wait. */
 	synchronize_rcu_expedited();
 	spin_lock_irq(&proxy->lock);
-	WRITE_ONCE(proxy->gate, DSTB_GATE_OPEN);
+	WRITE_ONCE(proxy->gate, DSTB_PROXY_OPEN);
 	proxy->why[0] = 0;
 	spin_unlock_irq(&proxy->lock);
 	queue_work(proxy->set.workers->submit, &proxy->held_work);
@@ -308,7 +308,7 @@ void dstb_proxy_open(struct dstb_proxy *proxy, struct block_device *bdev)
  *
  * Context: process.
  */
-void dstb_proxy_shut(struct dstb_proxy *proxy, enum dstb_gate gate)
+void dstb_proxy_shut(struct dstb_proxy *proxy, enum dstb_proxy_gate gate)
 {
 	bool was_open = dstb_proxy_is_open(proxy);
 
@@ -319,7 +319,7 @@ void dstb_proxy_shut(struct dstb_proxy *proxy, enum dstb_gate gate)
 		reinit_completion(&proxy->drained);
 		percpu_ref_kill(&proxy->inflight);
 	}
-	if (gate == DSTB_GATE_FAILS)
+	if (gate == DSTB_PROXY_FAILS)
 		queue_work(proxy->set.workers->submit, &proxy->held_work);
 }
 
@@ -393,7 +393,7 @@ static const struct block_device_operations proxy_fops = {
 
 static bool proxy_is_blocked(const struct dstb_client *client)
 {
-	return READ_ONCE(proxy_of(client)->gate) == DSTB_GATE_HOLDS;
+	return READ_ONCE(proxy_of(client)->gate) == DSTB_PROXY_HOLDS;
 }
 
 static void scan_work_fn(struct work_struct *work)
@@ -458,7 +458,7 @@ void dstb_proxy_destroy(struct dstb_proxy *proxy)
 	if (!proxy)
 		return;
 	if (proxy->node) {
-		dstb_proxy_shut(proxy, DSTB_GATE_FAILS);
+		dstb_proxy_shut(proxy, DSTB_PROXY_FAILS);
 		dstb_proxy_disconnect(proxy, 0);
 		flush_work(&proxy->held_work);
 	}

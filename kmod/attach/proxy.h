@@ -10,10 +10,10 @@
 
 #include "attach/bare.h"
 
-enum dstb_gate {
-	DSTB_GATE_HOLDS,	/* requests wait */
-	DSTB_GATE_OPEN,
-	DSTB_GATE_FAILS,	/* requests fail */
+enum dstb_proxy_gate {
+	DSTB_PROXY_HOLDS,	/* requests wait */
+	DSTB_PROXY_OPEN,
+	DSTB_PROXY_FAILS,	/* requests fail */
 };
 
 /**
@@ -50,7 +50,7 @@ struct dstb_proxy {
 	struct percpu_ref inflight;
 	struct completion drained;
 	spinlock_t lock; /* protects gate, held, nr_held, why */
-	enum dstb_gate gate;
+	enum dstb_proxy_gate gate;
 	bool broken;
 	bool fenced;
 	char why[DSTB_REASON_LEN];
@@ -68,7 +68,7 @@ void dstb_proxy_destroy(struct dstb_proxy *proxy);
 int dstb_proxy_connect(struct dstb_proxy *proxy, const struct dstb_node_config *to,
 		       struct netlink_ext_ack *extack);
 void dstb_proxy_open(struct dstb_proxy *proxy, struct block_device *bdev);
-void dstb_proxy_shut(struct dstb_proxy *proxy, enum dstb_gate gate);
+void dstb_proxy_shut(struct dstb_proxy *proxy, enum dstb_proxy_gate gate);
 bool dstb_proxy_drain(struct dstb_proxy *proxy, unsigned long timeout);
 void dstb_proxy_disconnect(struct dstb_proxy *proxy, u16 bye_flags);
 void dstb_proxy_grow(struct dstb_proxy *proxy, u64 sectors);
@@ -77,7 +77,7 @@ void dstb_proxy_set_why(struct dstb_proxy *proxy, const char *why);
 /* Returns true if requests go to a route, which may have broken. */
 static inline bool dstb_proxy_is_open(const struct dstb_proxy *proxy)
 {
-	return READ_ONCE(proxy->gate) == DSTB_GATE_OPEN;
+	return READ_ONCE(proxy->gate) == DSTB_PROXY_OPEN;
 }
 
 #endif /* _DSTB_PROXY_H */

@@ -76,7 +76,7 @@ int dstb_raw_begin(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 /* Requests wait meanwhile. Those that end within a second need not be repeated. */
 static void disconnect(struct dstb_proxy *proxy)
 {
-	dstb_proxy_shut(proxy, DSTB_GATE_HOLDS);
+	dstb_proxy_shut(proxy, DSTB_PROXY_HOLDS);
 	/* A target that asks for the end of a session still answers. */
 	if (dstb_node_connections(proxy->node))
 		dstb_proxy_drain(proxy, HZ);
@@ -90,7 +90,7 @@ static void begin_outage(struct dstb_attachment *att)
 	char why[DSTB_REASON_LEN];
 
 	if (att->cfg->opts.no_wait || proxy->fenced)
-		dstb_proxy_shut(proxy, DSTB_GATE_FAILS);
+		dstb_proxy_shut(proxy, DSTB_PROXY_FAILS);
 	WRITE_ONCE(proxy->node->health.outages, proxy->node->health.outages + 1);
 	spin_lock_irq(&proxy->lock);
 	strscpy(why, proxy->why);

@@ -31,7 +31,7 @@ int dstb_shared_prepare(struct dstb_attachment *att)
 int dstb_shared_show(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 {
 	struct queue_limits lim = {
-		.logical_block_size = att->super->block_size,
+		.logical_block_size = att->super->geo.block_size,
 		.max_hw_sectors = DST_WIRE_MAX_REQUEST >> SECTOR_SHIFT,
 		.max_segments = USHRT_MAX,
 		.max_segment_size = UINT_MAX,
@@ -51,7 +51,7 @@ static bool has_ended(const struct dstb_attachment *att)
 	const struct dstb_node *node = att->proxy->node;
 
 	/* Only a new session has the new size. */
-	if (READ_ONCE(att->proxy->broken) || node->disk.size < att->super->capacity)
+	if (READ_ONCE(att->proxy->broken) || node->disk.size < att->super->geo.capacity)
 		return true;
 	guard(rcu)();
 	return node->ops->silence(node) > DEAD;
@@ -65,11 +65,13 @@ static bool may_be_primary(struct dstb_attachment *att, u32 i)
 	u32 k;
 
 	/* A hostile witness could show the id of a copy, to get the data. */
-	for (k = record->copies; k < record->nr; k++)
-		if (dstb_location_is_at(&att->super->nodes[k].location, &node->addr, node->export))
+	for (k = 0; k < record->nr; k++)
+		if (dstb_record_is_witness(record, k) &&
+		    dstb_location_is_at(&att->super->nodes[k].location, &node->addr, node->export))
 			return false;
+	k = dstb_record_find(record, node->id);
 	return !node->path[0] && dstb_lookout_silence(att->lookout, i) != DSTB_NO_ANSWER &&
-	       dstb_record_find(record, node->id) < record->copies;
+	       k < record->nr && !dstb_record_is_witness(record, k);
 }
 
 /* Keeps the requests of a standby going to the primary. Sleeps for a handshake at times. */
@@ -81,7 +83,7 @@ void dstb_shared_step(struct dstb_attachment *att)
 	u32 i;
 
 	if (dstb_proxy_is_open(proxy) && has_ended(att)) {
-		dstb_proxy_shut(proxy, DSTB_GATE_HOLDS);
+		dstb_proxy_shut(proxy, DSTB_PROXY_HOLDS);
 		dstb_proxy_disconnect(proxy, 0);
 	}
 	for (i = 0; i < att->cfg->nr_nodes && !dstb_proxy_is_open(proxy); i++) {

@@ -19,7 +19,8 @@
 #define RANK_DELAY	msecs_to_jiffies(300)
 /* Equal standbys would each get some of the nodes. So each has its own turn. */
 #define TURN		(RANK_DELAY / 4)
-#define REREAD		(3 * HZ / 2) /* the lookout reads a node that has fallen silent within this */
+#define NOTICE		(HZ + POLL) /* a standby learns of a release with its next PING */
+#define REREAD		(3 * HZ / 2) /* until the lookout reads a node that has fallen silent */
 #define HAND_OVER_LIMIT	(DSTB_HAND_OVER_WAIT + HZ / 4) /* then the primary has not released */
 
 /**
@@ -31,6 +32,7 @@
  * @own_index:	of a node of this machine in the record, or 0
  * @own_copy:	an export of this machine has a copy
  * @own_in_sync: that copy is in sync
+ * @has_rival:	so is a copy on a machine other than this one and the primary
  */
 struct survey {
 	const struct dstb_label *labels[DSTB_MAX_NODES];
@@ -40,6 +42,7 @@ struct survey {
 	u32 own_index;
 	bool own_copy;
 	bool own_in_sync;
+	bool has_rival;
 };
 
 /* Returns true if member @id has the same address as the primary's own node. */
@@ -63,6 +66,23 @@ static bool is_silent(struct dstb_lookout *lookout, u32 i, s64 ms)
 	       (!ms || READ_ONCE(lookout->nodes[i].was_silent));
 }
 
+static void note_copy(const struct dstb_attachment *att, struct survey *s,
+		      const struct dstb_super *super, bool own)
+{
+	u32 flags = dstb_label_own_flags(&super->label);
+
+	if (flags & DST_DISK_NODE_WITNESS)
+		return;
+	if (!own) {
+		s->has_rival |= flags & DST_DISK_NODE_IN_SYNC &&
+				!is_with_primary(att->super, super->label.id);
+		return;
+	}
+	s->own_index = super->index;
+	s->own_copy = true;
+	s->own_in_sync |= flags & DST_DISK_NODE_IN_SYNC;
+}
+
 /* Elects among the nodes that are silent for @ms. If @without is set, the primary's don't count. */
 static void elect(struct dstb_attachment *att, struct survey *s, s64 ms, bool without)
 {
@@ -80,14 +100,10 @@ static void elect(struct dstb_attachment *att, struct survey *s, s64 ms, bool wi
 			if (s->labels[k] && s->labels[k]->id == super->label.id)
 				s->labels[i] = NULL;
 		s->complete &= !!s->labels[i];
-		if (!super || !att->cfg->nodes[i].path[0] ||
-		    dstb_label_own_flags(&super->label) & DST_DISK_NODE_WITNESS)
-			continue;
-		s->own_index = super->index;
-		s->own_copy = true;
-		s->own_in_sync |= dstb_label_own_flags(&super->label) & DST_DISK_NODE_IN_SYNC;
+		if (super)
+			note_copy(att, s, super, att->cfg->nodes[i].path[0]);
 	}
-	s->outcome = dstb_elect(&s->election, s->labels, nr, DSTB_RISK_NONE);
+	s->outcome = dstb_elect(&s->election, s->labels, nr, DSTB_RISK_NONE, NULL);
 }
 
 /* Returns how many nodes have heard a writer just now. */
@@ -142,8 +158,8 @@ static const char *abstains(struct dstb_attachment *att, const struct survey *s)
 		return "it was demoted. 'dstctl volume promote' takes the volume back";
 	if (is_penalized(standby))
 		return "a service has failed here lately";
-	if (!has_policy(att))
-		return "the policy of the volume is not loaded";
+	if (att->super->mode & DST_DISK_POLICY_VOTES && !has_policy(att))
+		return "the policy of the volume decides about its quorum, and is not loaded";
 	if (att->super->shared && !s->own_copy)
 		return "no export of this machine has a copy";
 	return NULL;
@@ -277,6 +293,9 @@ static void consider(struct dstb_attachment *att, struct survey *s)
 		return;
 	}
 	standby->ready_since = standby->ready_since ?: jiffies ?: 1;
+	/* The standbys of a shared volume lose their sessions, so they all look at once. */
+	if (s->has_rival && !att->cfg->prefer && !att->proxy && has_hint(att))
+		delay += NOTICE;
 	/* A node that is left out must be resynced, so even a promote waits for its report. */
 	if (test_bit(DSTB_ASK_PROMOTE, &att->requests))
 		delay = s->complete ? 0 : RANK_DELAY / 2;
@@ -308,7 +327,7 @@ static bool ask_primary(struct dstb_attachment *att, struct survey *s)
 	elect(att, s, 0, false);
 	if (s->outcome != DSTB_ELECTED || abstains(att, s))
 		return false;
-	dstb_proxy_shut(proxy, DSTB_GATE_HOLDS);
+	dstb_proxy_shut(proxy, DSTB_PROXY_HOLDS);
 	if (!dstb_proxy_drain(proxy, DSTB_HAND_OVER_WAIT / 2)) {
 		dstb_proxy_open(proxy, NULL);
 		standby->next_claim = jiffies + HZ / 2;

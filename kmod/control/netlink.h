@@ -15,6 +15,9 @@ struct dstb_addr;
 struct dstb_attachment;
 struct dstb_node_config;
 struct dstb_options;
+struct dstb_effect;
+struct dstb_node;
+struct dstb_param;
 struct dstb_volume;
 struct dstb_volume_config;
 
@@ -71,6 +74,16 @@ struct sk_buff *dstb_netlink_reply_new(const struct genl_info *info);
 int dstb_netlink_reply_end(struct sk_buff *reply, struct genl_info *info, int err);
 void *dstb_netlink_dump_begin(struct sk_buff *skb, struct netlink_callback *cb, u8 cmd);
 int dstb_netlink_dump_end(struct sk_buff *skb, void *head, bool full);
+
+/* netlink_volume.c */
+int dstb_netlink_params(struct genl_info *info, int type, struct dstb_param *params, u32 *nr,
+			u32 *removed);
+int dstb_netlink_sectors(const struct nlattr *attr, u64 *sectors, struct netlink_ext_ack *extack);
+int dstb_netlink_reply_effect(struct genl_info *info, const struct dstb_effect *effect);
+
+/* netlink_map.c */
+int dstb_netlink_put_map(struct sk_buff *skb, struct dstb_volume *vol);
+int dstb_netlink_put_slots(struct sk_buff *skb, struct dstb_node *node);
 
 /* netlink_node.c */
 int dstb_netlink_nodes(struct genl_info *info, bool assemble, struct dstb_volume_config *cfg);

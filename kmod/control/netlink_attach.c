@@ -162,15 +162,15 @@ static int put_standby(struct sk_buff *skb, const struct dstb_attachment *att)
 	const struct dstb_volume_config *cfg = att->cfg;
 	bool served = !super->shared || (att->proxy && dstb_proxy_is_open(att->proxy));
 	u32 grace_ms = cfg->grace_given ? cfg->opts.grace_ms :
-					  dstb_default_grace_ms(super->label.record.copies);
+					  dstb_default_grace_ms(super->geo.copies);
 
 	return nla_put_u32(skb, DST_A_VOLUME_STATE, DST_VOLUME_STATE_STANDBY) ?:
 	       nla_put_string(skb, DST_A_VOLUME_REASON, att->reason) ?:
 	       nla_put_string(skb, DST_A_VOLUME_POLICY, super->policy) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_GRACE_MS, grace_ms) ?:
-	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, super->capacity) ?:
-	       nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE, super->block_size) ?:
-	       nla_put_u32(skb, DST_A_VOLUME_COPIES, super->label.record.copies) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, super->geo.capacity) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE, super->geo.block_size) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_COPIES, super->geo.copies) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_NR_NODES, super->label.record.nr) ?:
 	       nla_put_u32(skb, DST_A_VOLUME_NR_VOTES, super->label.record.nr) ?:
 	       nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, super->label.record.gen.index, 0) ?:

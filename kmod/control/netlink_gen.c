@@ -30,6 +30,11 @@ static const struct netlink_range_validation dstb_a_volume_failover_ms_range = {
 	.max	= 3600000ULL,
 };
 
+static const struct netlink_range_validation dstb_a_trial_node_weight_range = {
+	.min	= 1ULL,
+	.max	= 1000000ULL,
+};
+
 static const struct netlink_range_validation dstb_a_stats_count_ms_range = {
 	.min	= 1ULL,
 	.max	= 10000000ULL,
@@ -44,7 +49,7 @@ const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_RESOLVE + 1] = {
 	[DST_A_ADDR_RESOLVE] = { .type = NLA_FLAG, },
 };
 
-const struct nla_policy dstb_node_nl_policy[DST_A_NODE_FLAPPING + 1] = {
+const struct nla_policy dstb_node_nl_policy[DST_A_NODE_PLAIN + 1] = {
 	[DST_A_NODE_INDEX] = { .type = NLA_U32, },
 	[DST_A_NODE_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_NODE_ADDR] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
@@ -79,6 +84,9 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_FLAPPING + 1] = {
 	[DST_A_NODE_WRONG] = { .type = NLA_U64, },
 	[DST_A_NODE_DIGEST_ERRORS] = { .type = NLA_U64, },
 	[DST_A_NODE_FLAPPING] = { .type = NLA_FLAG, },
+	[DST_A_NODE_USED] = { .type = NLA_U64, },
+	[DST_A_NODE_LEAVING] = { .type = NLA_FLAG, },
+	[DST_A_NODE_PLAIN] = { .type = NLA_FLAG, },
 };
 
 const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1] = {
@@ -93,8 +101,18 @@ const struct nla_policy dstb_rule_nl_policy[DST_A_RULE_NAME + 1] = {
 	[DST_A_RULE_NAME] = { .type = NLA_NUL_STRING, .len = 71, },
 };
 
+const struct nla_policy dstb_trial_node_nl_policy[DST_A_TRIAL_NODE_USED_AFTER + 1] = {
+	[DST_A_TRIAL_NODE_SIZE] = { .type = NLA_U64, },
+	[DST_A_TRIAL_NODE_WEIGHT] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_trial_node_weight_range),
+	[DST_A_TRIAL_NODE_ZONE] = { .type = NLA_U32, },
+	[DST_A_TRIAL_NODE_ADDED] = { .type = NLA_FLAG, },
+	[DST_A_TRIAL_NODE_REMOVED] = { .type = NLA_FLAG, },
+	[DST_A_TRIAL_NODE_USED_BEFORE] = { .type = NLA_U64, },
+	[DST_A_TRIAL_NODE_USED_AFTER] = { .type = NLA_U64, },
+};
+
 /* DST_CMD_VOLUME_CREATE - do */
-static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_PREFER + 1] = {
+static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_ZERO + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_POLICY] = { .type = NLA_NUL_STRING, .len = 15, },
@@ -114,6 +132,10 @@ static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_PREFER 
 	[DST_A_VOLUME_RAW] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_PREFER] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_KEY] = { .type = NLA_NUL_STRING, .len = 31, },
+	[DST_A_VOLUME_SIZE] = { .type = NLA_U64, },
+	[DST_A_VOLUME_BLOCK_SIZE] = { .type = NLA_U32, },
+	[DST_A_VOLUME_MAX_SIZE] = { .type = NLA_U64, },
+	[DST_A_VOLUME_ZERO] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_VOLUME_ASSEMBLE - do */
@@ -166,11 +188,12 @@ static const struct nla_policy dstb_node_resume_nl_policy[DST_A_VOLUME_NODE + 1]
 };
 
 /* DST_CMD_NODE_REPLACE - do */
-static const struct nla_policy dstb_node_replace_nl_policy[DST_A_VOLUME_SAME_DISK + 1] = {
+static const struct nla_policy dstb_node_replace_nl_policy[DST_A_VOLUME_DRY_RUN + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
 	[DST_A_VOLUME_OVERWRITE] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_SAME_DISK] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_NODE_RESOLVE - do */
@@ -240,21 +263,26 @@ static const struct nla_policy dstb_map_get_nl_policy[DST_A_MAP_NR_SECTORS + 1] 
 };
 
 /* DST_CMD_NODE_ADD - do */
-static const struct nla_policy dstb_node_add_nl_policy[DST_A_VOLUME_OVERWRITE + 1] = {
+static const struct nla_policy dstb_node_add_nl_policy[DST_A_VOLUME_DRY_RUN + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
 	[DST_A_VOLUME_OVERWRITE] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_NODE_REMOVE - do */
-static const struct nla_policy dstb_node_remove_nl_policy[DST_A_VOLUME_NODE + 1] = {
+static const struct nla_policy dstb_node_remove_nl_policy[DST_A_VOLUME_DRY_RUN + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
+	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_VOLUME_RESIZE - do */
-static const struct nla_policy dstb_volume_resize_nl_policy[DST_A_VOLUME_NAME + 1] = {
+static const struct nla_policy dstb_volume_resize_nl_policy[DST_A_VOLUME_SHRINK + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
+	[DST_A_VOLUME_SIZE] = { .type = NLA_U64, },
+	[DST_A_VOLUME_SHRINK] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_STATS_GET - dump */
@@ -264,13 +292,15 @@ static const struct nla_policy dstb_stats_get_nl_policy[DST_A_STATS_COUNT_MS + 1
 };
 
 /* DST_CMD_VOLUME_SET - do */
-static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_FAILOVER_MS + 1] = {
+static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_DRY_RUN + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NEW_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_PARAM] = NLA_POLICY_NESTED(dstb_param_nl_policy),
 	[DST_A_VOLUME_IO_TIMEOUT_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_io_timeout_ms_range),
 	[DST_A_VOLUME_GRACE_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_grace_ms_range),
 	[DST_A_VOLUME_FAILOVER_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_failover_ms_range),
+	[DST_A_VOLUME_POLICY] = { .type = NLA_NUL_STRING, .len = 15, },
+	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_EXPORT_SET - do */
@@ -313,6 +343,22 @@ static const struct nla_policy dstb_volume_demote_nl_policy[DST_A_VOLUME_FAILED 
 	[DST_A_VOLUME_FAILED] = { .type = NLA_FLAG, },
 };
 
+/* DST_CMD_VOLUME_REBALANCE - do */
+static const struct nla_policy dstb_volume_rebalance_nl_policy[DST_A_VOLUME_PAUSE + 1] = {
+	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
+	[DST_A_VOLUME_PAUSE] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_END] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
+};
+
+/* DST_CMD_POLICY_TRY - do */
+static const struct nla_policy dstb_policy_try_nl_policy[DST_A_TRIAL_SIZE + 1] = {
+	[DST_A_TRIAL_POLICY] = { .type = NLA_NUL_STRING, .len = 15, },
+	[DST_A_TRIAL_PARAM] = NLA_POLICY_NESTED(dstb_param_nl_policy),
+	[DST_A_TRIAL_NODE] = NLA_POLICY_NESTED(dstb_trial_node_nl_policy),
+	[DST_A_TRIAL_SIZE] = { .type = NLA_U64, },
+};
+
 /* Ops table for dst */
 static const struct genl_split_ops dstb_nl_ops[] = {
 	{
@@ -320,7 +366,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_create_doit,
 		.policy		= dstb_volume_create_nl_policy,
-		.maxattr	= DST_A_VOLUME_PREFER,
+		.maxattr	= DST_A_VOLUME_ZERO,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -376,7 +422,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_node_replace_doit,
 		.policy		= dstb_node_replace_nl_policy,
-		.maxattr	= DST_A_VOLUME_SAME_DISK,
+		.maxattr	= DST_A_VOLUME_DRY_RUN,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -490,7 +536,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_node_add_doit,
 		.policy		= dstb_node_add_nl_policy,
-		.maxattr	= DST_A_VOLUME_OVERWRITE,
+		.maxattr	= DST_A_VOLUME_DRY_RUN,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -498,7 +544,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_node_remove_doit,
 		.policy		= dstb_node_remove_nl_policy,
-		.maxattr	= DST_A_VOLUME_NODE,
+		.maxattr	= DST_A_VOLUME_DRY_RUN,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -506,7 +552,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_resize_doit,
 		.policy		= dstb_volume_resize_nl_policy,
-		.maxattr	= DST_A_VOLUME_NAME,
+		.maxattr	= DST_A_VOLUME_SHRINK,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -522,7 +568,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_set_doit,
 		.policy		= dstb_volume_set_nl_policy,
-		.maxattr	= DST_A_VOLUME_FAILOVER_MS,
+		.maxattr	= DST_A_VOLUME_DRY_RUN,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -563,6 +609,22 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_volume_demote_doit,
 		.policy		= dstb_volume_demote_nl_policy,
 		.maxattr	= DST_A_VOLUME_FAILED,
+		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
+	},
+	{
+		.cmd		= DST_CMD_VOLUME_REBALANCE,
+		.pre_doit	= dstb_nl_do_admin,
+		.doit		= dstb_nl_volume_rebalance_doit,
+		.policy		= dstb_volume_rebalance_nl_policy,
+		.maxattr	= DST_A_VOLUME_PAUSE,
+		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
+	},
+	{
+		.cmd		= DST_CMD_POLICY_TRY,
+		.pre_doit	= dstb_nl_do_admin,
+		.doit		= dstb_nl_policy_try_doit,
+		.policy		= dstb_policy_try_nl_policy,
+		.maxattr	= DST_A_TRIAL_SIZE,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 };

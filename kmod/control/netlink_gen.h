@@ -14,9 +14,10 @@
 
 /* Common nested types */
 extern const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_RESOLVE + 1];
-extern const struct nla_policy dstb_node_nl_policy[DST_A_NODE_FLAPPING + 1];
+extern const struct nla_policy dstb_node_nl_policy[DST_A_NODE_PLAIN + 1];
 extern const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1];
 extern const struct nla_policy dstb_rule_nl_policy[DST_A_RULE_NAME + 1];
+extern const struct nla_policy dstb_trial_node_nl_policy[DST_A_TRIAL_NODE_USED_AFTER + 1];
 
 int dstb_nl_do_admin(const struct genl_split_ops *ops, struct sk_buff *skb,
 		     struct genl_info *info);
@@ -54,6 +55,8 @@ int dstb_nl_volume_clear_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_volume_attach_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_volume_promote_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_volume_demote_doit(struct sk_buff *skb, struct genl_info *info);
+int dstb_nl_volume_rebalance_doit(struct sk_buff *skb, struct genl_info *info);
+int dstb_nl_policy_try_doit(struct sk_buff *skb, struct genl_info *info);
 
 enum {
 	DST_NLGRP_EVENTS,

@@ -178,6 +178,8 @@ struct node_job {
 		      struct netlink_ext_ack *extack);
 	struct dstb_node_config cfg; /* for a replace: the new disk */
 	enum dstb_accept accept; /* for a replace */
+	u8 cmd;
+	struct dstb_effect effect; /* of a replace or a remove */
 	struct netlink_ext_ack extack;
 	int err;
 };
@@ -194,9 +196,11 @@ static void job_fn(void *arg)
 
 	if (job->change)
 		job->err = job->change(job->vol, job->ref, &job->extack);
+	else if (job->cmd == DST_CMD_NODE_REMOVE)
+		job->err = dstb_node_remove(job->vol, job->ref, &job->effect, &job->extack);
 	else
 		job->err = dstb_node_replace(job->vol, job->ref, &job->cfg, job->accept,
-					     &job->extack);
+					     &job->effect, &job->extack);
 	dstb_netlink_put_volume(job->vol);
 	job_put(job);
 }
@@ -208,23 +212,24 @@ static enum dstb_accept parse_accept(struct nlattr **attrs)
 	return attrs[DST_A_VOLUME_OVERWRITE] ? DSTB_ACCEPT_ANY : DSTB_ACCEPT_BLANK;
 }
 
-/* A NULL @change replaces the node. The job holds the volume, and outlives a killed caller. */
+/* A NULL @change replaces or removes. The job holds the volume, and outlives a killed caller. */
 static int run_job(struct genl_info *info,
 		   int (*change)(struct dstb_volume *vol, struct dstb_node_ref ref,
 				 struct netlink_ext_ack *extack))
 {
 	struct node_job *job = kzalloc(sizeof(*job), GFP_KERNEL);
+	bool replace = info->genlhdr->cmd == DST_CMD_NODE_REPLACE;
 	int err;
 
 	if (!job)
 		return -ENOMEM;
-	job->vol = get_node(info, &job->ref, change ? NULL : &job->cfg);
+	job->vol = get_node(info, &job->ref, replace ? &job->cfg : NULL);
 	if (IS_ERR(job->vol)) {
 		err = PTR_ERR(job->vol);
 		kfree(job);
 		return err;
 	}
-	err = change ? 0 : dstb_node_lookup_dev(&job->cfg, job->ref.index, info->extack);
+	err = replace ? dstb_node_lookup_dev(&job->cfg, job->ref.index, info->extack) : 0;
 	if (err) {
 		dstb_netlink_put_volume(job->vol);
 		kfree(job);
@@ -232,8 +237,10 @@ static int run_job(struct genl_info *info,
 	}
 	refcount_set(&job->refs, 2);
 	job->change = change;
-	/* For the other commands, info->attrs is too short for this index. */
-	if (!change)
+	job->cmd = info->genlhdr->cmd;
+	/* For the other commands, info->attrs is too short for these indexes. */
+	job->effect.dry_run = !change && info->attrs[DST_A_VOLUME_DRY_RUN];
+	if (replace)
 		job->accept = parse_accept(info->attrs);
 	err = dstb_run_killable(genl_info_net(info), job_fn, job);
 	if (!err) {
@@ -241,6 +248,8 @@ static int run_job(struct genl_info *info,
 		if (job->extack._msg)
 			dstb_set_error_msg(info->extack, "%s", job->extack._msg);
 	}
+	if (!err && !change)
+		err = dstb_netlink_reply_effect(info, &job->effect);
 	job_put(job);
 	return err;
 }
@@ -267,14 +276,15 @@ int dstb_nl_node_replace_doit(struct sk_buff *skb, struct genl_info *info)
 
 int dstb_nl_node_remove_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	return run_job(info, dstb_node_remove);
+	return run_job(info, NULL);
 }
 
-static int put_added(struct sk_buff *skb, const struct dstb_volume *vol, u32 index)
+static int put_added(struct sk_buff *skb, const struct dstb_volume *vol, u32 index, u64 to_copy)
 {
 	struct nlattr *nest;
 
-	if (nla_put_string(skb, DST_A_VOLUME_NAME, vol->set.client.name))
+	if (nla_put_string(skb, DST_A_VOLUME_NAME, vol->set.client.name) ||
+	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_TO_COPY, to_copy))
 		return -EMSGSIZE;
 	nest = nla_nest_start(skb, DST_A_VOLUME_NODE);
 	if (!nest || nla_put_u32(skb, DST_A_NODE_INDEX, index))
@@ -287,6 +297,7 @@ int dstb_nl_node_add_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct dstb_node_config *cfg __free(kfree) = kzalloc(sizeof(*cfg), GFP_KERNEL);
 	bool overwrite = nla_get_flag(info->attrs[DST_A_VOLUME_OVERWRITE]);
+	struct dstb_effect effect = { .dry_run = info->attrs[DST_A_VOLUME_DRY_RUN] };
 	struct nlattr *tb[DST_A_NODE_MAX + 1];
 	struct dstb_volume *vol;
 	struct sk_buff *reply;
@@ -304,8 +315,8 @@ int dstb_nl_node_add_doit(struct sk_buff *skb, struct genl_info *info)
 		return PTR_ERR(vol);
 	/* The command must not fail once the node is added, so the reply is allocated first. */
 	reply = dstb_netlink_reply_new(info);
-	err = reply ? dstb_node_add(vol, cfg, overwrite, &index, info->extack) : -ENOMEM;
-	dstb_netlink_reply_end(reply, info, err ?: put_added(reply, vol, index));
+	err = reply ? dstb_node_add(vol, cfg, overwrite, &index, &effect, info->extack) : -ENOMEM;
+	dstb_netlink_reply_end(reply, info, err ?: put_added(reply, vol, index, effect.to_copy));
 	dstb_netlink_put_volume(vol);
 	return err;
 }
@@ -399,7 +410,7 @@ static int put_node(struct sk_buff *skb, struct dstb_node *node)
 	    nla_put_string(skb, DST_A_NODE_VOLUME, node->set->client.name) ||
 	    nla_put_u32(skb, DST_A_NODE_WEIGHT, node->config.weight) ||
 	    nla_put_u32(skb, DST_A_NODE_ZONE, node->config.zone) ||
-	    dstb_netlink_put_bytes(skb, DST_A_NODE_SIZE, node->data_sectors) ||
+	    dstb_netlink_put_slots(skb, node) ||
 	    nla_put_u32(skb, DST_A_NODE_IN_FLIGHT, atomic_read(&node->stats.in_flight)) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_ERRORS, atomic64_read(&node->stats.errors), 0) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_READS, atomic64_read(&node->stats.reads), 0) ||

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Netlink handlers for volumes, and for the lookup of their sectors.
+ * Netlink handlers for volumes.
  */
 #include <linux/blkdev.h>
 #include <linux/netlink.h>
@@ -44,12 +44,14 @@ static int parse_param(struct genl_info *info, const struct nlattr *nest, struct
 	return 0;
 }
 
-static int parse_params(struct genl_info *info, struct dstb_param *params, u32 *nr, u32 *removed)
+/* Parses the attributes of a request that have this @type. @removed is as for parse_param(). */
+int dstb_netlink_params(struct genl_info *info, int type, struct dstb_param *params, u32 *nr,
+			u32 *removed)
 {
 	struct nlattr *attr;
 	int rem, err;
 
-	nla_for_each_attr_type(attr, DST_A_VOLUME_PARAM, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
+	nla_for_each_attr_type(attr, type, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
 			       nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
 		if (*nr == DSTB_MAX_PARAMS)
 			return dstb_attr_error(info->extack, attr, -E2BIG,
@@ -59,6 +61,31 @@ static int parse_params(struct genl_info *info, struct dstb_param *params, u32 *
 			return err;
 	}
 	return 0;
+}
+
+/* Parses a size in bytes. Without the attribute, @sectors gets 0. */
+int dstb_netlink_sectors(const struct nlattr *attr, u64 *sectors, struct netlink_ext_ack *extack)
+{
+	u64 bytes = attr ? nla_get_u64(attr) : 0;
+
+	*sectors = bytes >> SECTOR_SHIFT;
+	if (!attr || (bytes && !(bytes % SECTOR_SIZE) && *sectors <= DSTB_MAX_SECTORS))
+		return 0;
+	return dstb_attr_error(extack, attr, -EINVAL,
+			       "a size must be a multiple of 512 bytes, above 0 and below 8 EiB. Without a suffix such as G, it counts bytes");
+}
+
+/* Reports the effect of a command that has succeeded. Without memory, only the reply is lost. */
+int dstb_netlink_reply_effect(struct genl_info *info, const struct dstb_effect *effect)
+{
+	struct sk_buff *reply = dstb_netlink_reply_new(info);
+	int err = -ENOMEM;
+
+	if (reply)
+		err = dstb_netlink_put_bytes(reply, DST_A_VOLUME_TO_COPY, effect->to_copy) ?:
+		      dstb_netlink_put_bytes(reply, DST_A_VOLUME_SIZE, effect->capacity);
+	err = dstb_netlink_reply_end(reply, info, err);
+	return effect->dry_run ? err : 0;
 }
 
 static int check_io_timeout(struct genl_info *info)
@@ -134,16 +161,33 @@ static int check_raw(struct genl_info *info, const struct dstb_volume_config *cf
 	    cfg->failover_ms || cfg->shared || cfg->opts.checksum || cfg->grace_given)
 		return dstb_error(info->extack, -EINVAL,
 				  "a raw volume has no policy, no failover, no grace time and no resync");
+	if (cfg->capacity || cfg->limit || cfg->block_size || cfg->zero)
+		return dstb_error(info->extack, -EINVAL,
+				  "a raw volume has the size, the blocks and the contents of its export");
 	if (cfg->opts.role == DST_ROLE_FORWARD)
 		return dstb_attr_error(info->extack, attrs[DST_A_VOLUME_ROLE], -EINVAL,
 				       "only a standby has the role forward");
 	return 0;
 }
 
+static int parse_shape(struct genl_info *info, struct dstb_volume_config *cfg)
+{
+	const struct nlattr *block = info->attrs[DST_A_VOLUME_BLOCK_SIZE];
+
+	cfg->zero = nla_get_flag(info->attrs[DST_A_VOLUME_ZERO]);
+	cfg->block_size = dstb_netlink_u32(block, 0);
+	if (block && (!is_power_of_2(cfg->block_size) || cfg->block_size < SECTOR_SIZE ||
+		      cfg->block_size > DSTB_MAX_BLOCK))
+		return dstb_attr_error(info->extack, block, -EINVAL,
+				       "the block size must be 512, 1024, 2048 or 4096 bytes");
+	return dstb_netlink_sectors(info->attrs[DST_A_VOLUME_SIZE], &cfg->capacity, info->extack) ?:
+	       dstb_netlink_sectors(info->attrs[DST_A_VOLUME_MAX_SIZE], &cfg->limit, info->extack);
+}
+
 static int parse_create(struct genl_info *info, struct dstb_volume_config *cfg)
 {
 	struct nlattr **attrs = info->attrs;
-	int err = parse_common(info, false, cfg);
+	int err = parse_common(info, false, cfg) ?: parse_shape(info, cfg);
 
 	if (err)
 		return err;
@@ -162,7 +206,7 @@ static int parse_create(struct genl_info *info, struct dstb_volume_config *cfg)
 				  "the requests of a shared volume always wait for a primary");
 	return dstb_netlink_name(attrs[DST_A_VOLUME_POLICY], "policy", cfg->policy,
 				 sizeof(cfg->policy), info->extack) ?:
-	       parse_params(info, cfg->params, &cfg->nr_params, NULL);
+	       dstb_netlink_params(info, DST_A_VOLUME_PARAM, cfg->params, &cfg->nr_params, NULL);
 }
 
 static int parse_assemble(struct genl_info *info, struct dstb_volume_config *cfg)
@@ -174,6 +218,23 @@ static int parse_assemble(struct genl_info *info, struct dstb_volume_config *cfg
 	return parse_common(info, true, cfg);
 }
 
+static int put_policy(struct sk_buff *skb, const struct dstb_binding *binding)
+{
+	const struct dstb_draft *draft = binding->draft;
+	u32 i;
+
+	guard(mutex)(&dstb_policy_lock); /* dstb_binding_switch() changes the draft */
+	for (i = 0; i < draft->nr_params; i++) {
+		struct nlattr *nest = nla_nest_start(skb, DST_A_VOLUME_PARAM);
+
+		if (!nest || nla_put_string(skb, DST_A_PARAM_NAME, draft->params[i].name) ||
+		    nla_put_u64_64bit(skb, DST_A_PARAM_VALUE, draft->params[i].value, 0))
+			return -EMSGSIZE;
+		nla_nest_end(skb, nest);
+	}
+	return nla_put_string(skb, DST_A_VOLUME_POLICY, draft->policy);
+}
+
 /* A volume that was stopped meanwhile has no disk. The command then succeeds without a reply. */
 static int put_made(struct sk_buff *skb, struct dstb_volume *vol)
 {
@@ -183,8 +244,8 @@ static int put_made(struct sk_buff *skb, struct dstb_volume *vol)
 		return -ENODEV;
 	err = nla_put_string(skb, DST_A_VOLUME_NAME, vol->set.client.name) ?:
 	      nla_put(skb, DST_A_VOLUME_UUID, UUID_SIZE, &vol->set.client.uuid) ?:
-	      dstb_netlink_put_role(skb, vol) ?:
-	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, vol->set.map.layout.capacity);
+	      dstb_netlink_put_role(skb, vol) ?: put_policy(skb, &vol->set.binding) ?:
+	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, vol->set.map.geo.capacity);
 	dstb_netlink_release(vol);
 	return err;
 }
@@ -307,10 +368,40 @@ int dstb_nl_volume_clear_doit(struct sk_buff *skb, struct genl_info *info)
 
 int dstb_nl_volume_resize_doit(struct sk_buff *skb, struct genl_info *info)
 {
+	struct dstb_effect effect = { .dry_run = info->attrs[DST_A_VOLUME_DRY_RUN] };
+	struct dstb_volume *vol;
+	u64 capacity;
 	int err;
 
-	return dstb_netlink_raw(info, dstb_attach_resize, &err) ? err :
-		change_volume(info, dstb_volume_resize);
+	err = dstb_netlink_sectors(info->attrs[DST_A_VOLUME_SIZE], &capacity, info->extack);
+	if (err ||
+	    (!capacity && !effect.dry_run && dstb_netlink_raw(info, dstb_attach_resize, &err)))
+		return err;
+	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
+	if (IS_ERR(vol))
+		return PTR_ERR(vol);
+	err = dstb_volume_resize(vol, capacity, info->attrs[DST_A_VOLUME_SHRINK], &effect,
+				 info->extack);
+	dstb_netlink_put_volume(vol);
+	return err ?: dstb_netlink_reply_effect(info, &effect);
+}
+
+int dstb_nl_volume_rebalance_doit(struct sk_buff *skb, struct genl_info *info)
+{
+	struct dstb_effect effect = { .dry_run = info->attrs[DST_A_VOLUME_DRY_RUN] };
+	bool pause = info->attrs[DST_A_VOLUME_PAUSE], end = info->attrs[DST_A_VOLUME_END];
+	struct dstb_volume *vol;
+	int err;
+
+	if (pause && end)
+		return dstb_attr_error(info->extack, info->attrs[DST_A_VOLUME_END], -EINVAL,
+				       "rebalance: pause and end can't be combined");
+	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
+	if (IS_ERR(vol))
+		return PTR_ERR(vol);
+	err = dstb_volume_rebalance(vol, pause, end, &effect, info->extack);
+	dstb_netlink_put_volume(vol);
+	return err ?: dstb_netlink_reply_effect(info, &effect);
 }
 
 /* Attaches a volume that has got a failover time. */
@@ -334,6 +425,7 @@ static int become_primary(struct dstb_volume *vol, struct netlink_ext_ack *extac
 int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct dstb_settings *new __free(kfree) = kzalloc(sizeof(*new), GFP_KERNEL);
+	struct dstb_effect effect = { .dry_run = info->attrs[DST_A_VOLUME_DRY_RUN] };
 	struct nlattr **attrs = info->attrs;
 	struct dstb_volume *vol;
 	int err;
@@ -341,10 +433,14 @@ int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
 	if (!new)
 		return -ENOMEM;
 	err = check_io_timeout(info) ?:
-	      parse_params(info, new->params, &new->nr_params, &new->removed);
+	      dstb_netlink_params(info, DST_A_VOLUME_PARAM, new->params, &new->nr_params,
+				  &new->removed);
 	if (!err && attrs[DST_A_VOLUME_NEW_NAME])
 		err = dstb_netlink_name(attrs[DST_A_VOLUME_NEW_NAME], "volume", new->name,
 					sizeof(new->name), info->extack);
+	if (!err && attrs[DST_A_VOLUME_POLICY])
+		err = dstb_netlink_name(attrs[DST_A_VOLUME_POLICY], "policy", new->policy,
+					sizeof(new->policy), info->extack);
 	if (err)
 		return err;
 	new->io_timeout_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_IO_TIMEOUT_MS], DSTB_KEEP);
@@ -353,12 +449,12 @@ int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
 	vol = dstb_netlink_get_volume(info, attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))
 		return PTR_ERR(vol);
-	err = dstb_volume_set(vol, new, info->extack);
+	err = dstb_volume_set(vol, new, &effect, info->extack);
 	dstb_netlink_release(vol);
 	if (READ_ONCE(vol->set.client.failover_ms))
 		err = become_primary(vol, info->extack) ?: err;
 	dstb_volume_put(vol);
-	return err;
+	return err ?: dstb_netlink_reply_effect(info, &effect);
 }
 
 int dstb_nl_volume_scrub_doit(struct sk_buff *skb, struct genl_info *info)
@@ -378,22 +474,6 @@ int dstb_nl_volume_scrub_doit(struct sk_buff *skb, struct genl_info *info)
 	err = dstb_volume_scrub(vol, repair, source, end, info->extack);
 	dstb_netlink_put_volume(vol);
 	return err;
-}
-
-static int put_params(struct sk_buff *skb, const struct dstb_mapping *map)
-{
-	u32 i;
-
-	guard(mutex)(&dstb_policy_lock); /* dstb_mapping_switch() changes them */
-	for (i = 0; i < map->nr_params; i++) {
-		struct nlattr *nest = nla_nest_start(skb, DST_A_VOLUME_PARAM);
-
-		if (!nest || nla_put_string(skb, DST_A_PARAM_NAME, map->params[i].name) ||
-		    nla_put_u64_64bit(skb, DST_A_PARAM_VALUE, map->params[i].value, 0))
-			return -EMSGSIZE;
-		nla_nest_end(skb, nest);
-	}
-	return 0;
 }
 
 static int put_volume_state(struct sk_buff *skb, struct dstb_volume *vol)
@@ -417,8 +497,13 @@ static int put_volume_state(struct sk_buff *skb, struct dstb_volume *vol)
 static int put_scrub(struct sk_buff *skb, struct dstb_volume *vol)
 {
 	struct dstb_lost_summary lost = dstb_lost_summarize(&vol->wi.lost);
+	const struct dstb_geometry *geo = &vol->set.map.geo;
 	struct dstb_scrub_status scrub;
 
+	/* The next chunk of the extent is elsewhere in the volume. */
+	if (geo->columns > 1)
+		lost.length = min(lost.length, geo->chunk - (lost.first & (geo->chunk - 1)));
+	lost.first = dstb_sector_of(geo, lost.first);
 	dstb_resync_status(vol->members.sync, &scrub);
 	return dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_DONE, scrub.done) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_TOTAL, scrub.total) ?:
@@ -446,8 +531,8 @@ static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 	rcu_read_lock(); /* volume/resize.c replaces the bitmaps */
 	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++)
 		votes += READ_ONCE(node->up);
-	marked = wi->bits ? bitmap_weight(wi->bits, wi->nr_regions) : 0;
-	unclean = wi->bits ? bitmap_weight(wi->unclean, wi->nr_regions) : 0;
+	marked = bitmap_weight(wi->bits, wi->nr_regions);
+	unclean = bitmap_weight(wi->unclean, wi->nr_regions);
 	rcu_read_unlock();
 	if ((dstb_nodes_lost_writes(&vol->set) && nla_put_flag(skb, DST_A_VOLUME_WRITES_LOST)) ||
 	    nla_put_u32(skb, DST_A_VOLUME_GRACE_MS, vol->set.opts.grace_ms) ||
@@ -455,11 +540,10 @@ static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 	    nla_put_u64_64bit(skb, DST_A_VOLUME_GENERATION, READ_ONCE(vol->members.generation),
 			      0) || nla_put_u32(skb, DST_A_VOLUME_VOTES, votes) ||
 	    nla_put_u32(skb, DST_A_VOLUME_NR_VOTES, vol->set.nr_nodes) ||
-	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_REGION_SIZE,
-				   wi->bits ? 1ULL << wi->shift : 0) ||
+	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_REGION_SIZE, 1ULL << wi->shift) ||
 	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_DIRTY, marked << wi->shift) ||
 	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_UNVERIFIED,
-				   min(unclean << wi->shift, vol->set.map.layout.capacity)) ||
+				   min(unclean << wi->shift, vol->set.map.geo.capacity)) ||
 	    put_scrub(skb, vol))
 		return -EMSGSIZE;
 	return 0;
@@ -467,17 +551,12 @@ static int put_members(struct sk_buff *skb, struct dstb_volume *vol)
 
 static int put_volume(struct sk_buff *skb, struct dstb_volume *vol)
 {
-	const struct dstb_mapping *map = &vol->set.map;
-	u64 faults = atomic64_read(&map->choice_faults) + atomic64_read(&map->place_faults);
+	u64 faults = atomic64_read(&vol->set.binding.faults);
 
 	if (nla_put_string(skb, DST_A_VOLUME_NAME, vol->set.client.name) ||
 	    nla_put(skb, DST_A_VOLUME_UUID, UUID_SIZE, &vol->set.client.uuid) ||
-	    nla_put_string(skb, DST_A_VOLUME_POLICY, map->policy_name) || put_params(skb, map) ||
-	    put_volume_state(skb, vol) ||
-	    dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, map->layout.capacity) ||
-	    nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE, map->layout.block_size) ||
-	    nla_put_u32(skb, DST_A_VOLUME_COPIES, map->layout.copies) ||
-	    nla_put_u32(skb, DST_A_VOLUME_MIN_COPIES, map->layout.min_copies) ||
+	    put_policy(skb, &vol->set.binding) || put_volume_state(skb, vol) ||
+	    dstb_netlink_put_map(skb, vol) ||
 	    (dstb_io_lacks_copies(&vol->path) && nla_put_flag(skb, DST_A_VOLUME_TOO_FEW_COPIES)) ||
 	    nla_put_u64_64bit(skb, DST_A_VOLUME_POLICY_FAULTS, faults, 0) ||
 	    dstb_netlink_put_role(skb, vol) || dstb_netlink_put_options(skb, &vol->set.opts) ||
@@ -528,100 +607,4 @@ int dstb_nl_volume_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 		dstb_volume_put(vol);
 	}
 	return err ?: dstb_netlink_dump_attachments(skb, cb);
-}
-
-/* Parses and checks the range to look up. Without a length, it is as long as possible. */
-static int map_range(struct genl_info *info, const struct dstb_volume *vol, u64 *sector, u32 *nr)
-{
-	struct nlattr **attrs = info->attrs;
-	u64 capacity = vol->set.map.layout.capacity;
-	u32 block = vol->set.map.layout.block_size >> SECTOR_SHIFT;
-
-	if (GENL_REQ_ATTR_CHECK(info, DST_A_MAP_SECTOR))
-		return dstb_error(info->extack, -EINVAL, "the sector is missing");
-	*sector = nla_get_u64(attrs[DST_A_MAP_SECTOR]);
-	*nr = dstb_netlink_u32(attrs[DST_A_MAP_NR_SECTORS], round_down(U32_MAX, block));
-	if (*sector >= capacity)
-		return dstb_attr_error(info->extack, attrs[DST_A_MAP_SECTOR], -ERANGE,
-				       "sector %llu is past the end, the volume has %llu", *sector,
-				       capacity);
-	if (!*nr || *nr % block || *sector & (block - 1))
-		return dstb_error(info->extack, -EINVAL,
-				  "sector and length must be multiples of %u, and length can't be 0",
-				  block);
-	*nr = min_t(u64, *nr, capacity - *sector);
-	return 0;
-}
-
-/* The node may have been removed since the policy answered. */
-static bool in_sync(const struct dstb_volume *vol, u32 index)
-{
-	const struct dstb_node *node;
-	bool ok;
-
-	rcu_read_lock();
-	node = dstb_nodes_at(&vol->set, index);
-	ok = node && dstb_node_in_sync(node);
-	rcu_read_unlock();
-	return ok;
-}
-
-static int put_map(struct sk_buff *skb, const struct dstb_volume *vol, u64 sector,
-		   const struct dstb_placement *place)
-{
-	u32 i;
-
-	if (nla_put_string(skb, DST_A_MAP_VOLUME, vol->set.client.name) ||
-	    nla_put_u64_64bit(skb, DST_A_MAP_SECTOR, sector, 0) ||
-	    nla_put_u32(skb, DST_A_MAP_NR_SECTORS, place->nr_sectors))
-		return -EMSGSIZE;
-	for (i = 0; i < place->nr_legs; i++) {
-		const struct dstb_leg_addr *leg = &place->legs[i];
-		struct nlattr *nest = nla_nest_start(skb, DST_A_MAP_LEG);
-
-		if (!nest || nla_put_u32(skb, DST_A_LEG_NODE, leg->node) ||
-		    nla_put_u64_64bit(skb, DST_A_LEG_SECTOR, leg->sector - DST_DISK_META_SECTORS,
-				      0) ||
-		    (in_sync(vol, leg->node) && nla_put_flag(skb, DST_A_LEG_IN_SYNC)))
-			return -EMSGSIZE;
-		nla_nest_end(skb, nest);
-	}
-	return 0;
-}
-
-static int map_reply(struct genl_info *info, struct dstb_volume *vol, u64 sector, u32 nr)
-{
-	struct dstb_mapping *map = &vol->set.map;
-	struct dstb_placement place;
-	struct sk_buff *reply;
-	int err;
-
-	mutex_lock(&vol->set.nodes_lock); /* keeps the mapping from being switched */
-	err = dstb_place(map, sector, nr, &place);
-	mutex_unlock(&vol->set.nodes_lock);
-	if (err == -EAGAIN)
-		return dstb_error(info->extack, err, "policy %s is not loaded", map->policy_name);
-	if (err)
-		return dstb_error(info->extack, err,
-				  "policy %s gave a wrong answer for sector %llu",
-				  map->policy_name, sector);
-	reply = dstb_netlink_reply_new(info);
-	if (!reply)
-		return -ENOMEM;
-	return dstb_netlink_reply_end(reply, info, put_map(reply, vol, sector, &place));
-}
-
-int dstb_nl_map_get_doit(struct sk_buff *skb, struct genl_info *info)
-{
-	struct dstb_volume *vol;
-	u64 sector;
-	u32 nr;
-	int err;
-
-	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_MAP_VOLUME]);
-	if (IS_ERR(vol))
-		return PTR_ERR(vol);
-	err = map_range(info, vol, &sector, &nr) ?: map_reply(info, vol, sector, nr);
-	dstb_netlink_put_volume(vol);
-	return err;
 }

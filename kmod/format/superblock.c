@@ -13,8 +13,8 @@
 
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS << 9)
 #define MAX_SECTORS	(8ULL << (60 - 9)) /* 8 EiB: no block device has more */
-#define MAX_REGION	32 /* log2 of sectors: so large that MAX_SECTORS fit the bitmap */
-#define MAX_COPIES	16
+#define MODES		(DST_DISK_POLICY_VOTES | DST_DISK_MOVING | DST_DISK_MOVES_PAUSED | \
+			 DST_DISK_ZERO)
 #define MAX_WEIGHT	1000000 /* the limit of netlink, on which policies rely */
 
 /* dstb_disk_pick() compares the address, to tell this result from damage. */
@@ -25,11 +25,6 @@ static bool is_zero(const void *data, size_t len)
 	const u8 *p = data;
 
 	return !len || (!p[0] && !memcmp(p, p + 1, len - 1));
-}
-
-static bool is_pow2(u32 n)
-{
-	return n && !(n & (n - 1));
 }
 
 /* The crc field itself counts as zero. */
@@ -94,6 +89,7 @@ static void put_node(struct dst_disk_node *disk, const struct dstb_super_node *n
 	disk->size = cpu_to_le64(node->size);
 	disk->weight = cpu_to_le32(node->weight);
 	disk->zone = cpu_to_le32(node->zone);
+	disk->flags = cpu_to_le32(node->leaving ? DST_DISK_NODE_LEAVING : 0);
 	disk->outdated = cpu_to_le32(node->outdated);
 	disk->location = node->location;
 }
@@ -101,9 +97,29 @@ static void put_node(struct dst_disk_node *disk, const struct dstb_super_node *n
 static void put_roles(struct dst_disk_super *disk, const struct dstb_super *super)
 {
 	disk->failover_ms = cpu_to_le32(super->failover_ms);
-	disk->mode = cpu_to_le32(super->shared ? DST_DISK_SHARED : 0);
+	disk->mode = cpu_to_le32(super->mode | (super->shared ? DST_DISK_SHARED : 0));
 	disk->primary.node = cpu_to_le64(super->primary_node);
 	put_name(disk->primary.host, super->primary_host, sizeof(disk->primary.host));
+}
+
+static void put_map(struct dst_disk_super *disk, const struct dstb_super *super)
+{
+	const struct dstb_geometry *geo = &super->geo;
+
+	disk->block_size = cpu_to_le32(geo->block_size);
+	disk->copies = cpu_to_le32(geo->copies);
+	disk->capacity = cpu_to_le64(geo->capacity);
+	disk->region_shift = cpu_to_le32(dstb_geometry_region_shift(geo));
+	disk->data_offset = cpu_to_le32(geo->data_offset);
+	disk->map.gen = put_gen(super->label.record.map_gen);
+	disk->map.nr_extents = cpu_to_le32(geo->nr_extents);
+	disk->map.crc = cpu_to_le32(super->map_crc);
+	disk->map.side = cpu_to_le32(super->map_side);
+	disk->map.extent_shift = cpu_to_le32(geo->shift);
+	disk->map.width = cpu_to_le32(geo->width);
+	disk->map.columns = cpu_to_le32(geo->columns);
+	disk->map.chunk = cpu_to_le32(geo->chunk);
+	disk->map.min_copies = cpu_to_le32(geo->min_copies);
 }
 
 static void put_label(struct dst_disk_super *disk, const struct dstb_label *label)
@@ -116,13 +132,12 @@ static void put_label(struct dst_disk_super *disk, const struct dstb_label *labe
 	disk->flags = cpu_to_le32(record->flags);
 	disk->nr_nodes = cpu_to_le32(record->nr);
 	disk->nr_before = cpu_to_le32(record->nr_before);
-	disk->copies = cpu_to_le32(record->copies);
 	for (i = 0; i < DST_DISK_FORKS; i++) {
 		disk->forks[i].lineage = cpu_to_le64(record->forks[i].lineage);
 		disk->forks[i].from = put_gen(record->forks[i].from);
 	}
 	for (i = 0; i < record->nr; i++) {
-		disk->nodes[i].flags = cpu_to_le32(record->entries[i].flags);
+		disk->nodes[i].flags |= cpu_to_le32(record->entries[i].flags);
 		disk->nodes[i].gen = put_gen(record->entries[i].gen);
 		disk->nodes[i].stamp = cpu_to_le64(record->entries[i].stamp);
 	}
@@ -165,12 +180,7 @@ u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 	memcpy(disk->node, super->node, sizeof(disk->node));
 	put_name(disk->name, super->name, sizeof(disk->name));
 	disk->index = cpu_to_le32(super->index);
-	disk->layout_version = cpu_to_le32(super->layout_version);
 	disk->nr_params = cpu_to_le32(super->nr_params);
-	disk->block_size = cpu_to_le32(super->block_size);
-	disk->capacity = cpu_to_le64(super->capacity);
-	disk->region_shift = cpu_to_le32(super->region_shift);
-	disk->data_offset = cpu_to_le32(DST_DISK_META_SECTORS);
 	disk->scrub.time = cpu_to_le64(super->scrub.time);
 	disk->scrub.differing = cpu_to_le64(super->scrub.differing);
 	disk->scrub.repaired = cpu_to_le64(super->scrub.repaired);
@@ -181,11 +191,10 @@ u32 dstb_disk_encode(const struct dstb_super *super, void *buf)
 		put_name(disk->params[i].name, super->params[i].name, sizeof(disk->params[i].name));
 		disk->params[i].value = cpu_to_le64(super->params[i].value);
 	}
-	for (i = 0; i < DST_DISK_SAMPLES; i++)
-		disk->fingerprint[i] = cpu_to_le32(super->fingerprint[i]);
 	for (i = 0; i < super->label.record.nr; i++)
 		put_node(&disk->nodes[i], &super->nodes[i]);
 	put_label(disk, &super->label);
+	put_map(disk, super);
 	put_roles(disk, super);
 	put_lost(disk, super);
 	disk->crc = cpu_to_le32(crc_of(disk, bytes));
@@ -225,10 +234,6 @@ static const char *check_frame(const struct dst_disk_super *disk, u32 len)
 		return needs_newer;
 	if (le32_to_cpu(disk->version) != DST_DISK_VERSION)
 		return "written by an older DST, in a format that is no longer supported";
-	if (le32_to_cpu(disk->data_offset) < DST_DISK_META_SECTORS)
-		return "the data area overlaps the metadata";
-	if (le32_to_cpu(disk->data_offset) > DST_DISK_META_SECTORS)
-		return needs_newer;
 	nr_nodes = le32_to_cpu(disk->nr_nodes);
 	if (!nr_nodes || nr_nodes > DST_DISK_MAX_NODES ||
 	    le32_to_cpu(disk->nr_before) > DST_DISK_MAX_NODES)
@@ -237,8 +242,6 @@ static const char *check_frame(const struct dst_disk_super *disk, u32 len)
 		return "number of lost sectors out of bounds";
 	if (bytes != dstb_disk_bytes(nr_nodes, le32_to_cpu(disk->nr_lost)))
 		return "length does not fit the number of nodes";
-	if (le32_to_cpu(disk->copies) > MAX_COPIES)
-		return "number of copies out of bounds";
 	if (le32_to_cpu(disk->nr_params) > DST_DISK_MAX_PARAMS)
 		return "number of parameters out of bounds";
 	return NULL;
@@ -250,9 +253,9 @@ static const char *check_unused(const struct dst_disk_super *disk)
 	u32 nr_nodes = le32_to_cpu(disk->nr_nodes), nr_params = le32_to_cpu(disk->nr_params), i;
 
 	if (le32_to_cpu(disk->flags) & ~DST_DISK_CLEAN ||
-	    le32_to_cpu(disk->mode) & ~DST_DISK_SHARED)
+	    le32_to_cpu(disk->mode) & ~(DST_DISK_SHARED | MODES))
 		return "unknown flag";
-	if (disk->primary.reserved)
+	if (disk->reserved || disk->primary.reserved)
 		return "reserved field not zero";
 	if (!is_zero(&disk->params[nr_params],
 		     (DST_DISK_MAX_PARAMS - nr_params) * sizeof(disk->params[0])))
@@ -262,7 +265,7 @@ static const char *check_unused(const struct dst_disk_super *disk)
 
 		if (le32_to_cpu(node->flags) & ~(DST_DISK_NODE_IN_SYNC | DST_DISK_NODE_WITNESS |
 						 DST_DISK_NODE_INVALID | DST_DISK_NODE_NEW |
-						 DST_DISK_NODE_SYNCING |
+						 DST_DISK_NODE_SYNCING | DST_DISK_NODE_LEAVING |
 						 DST_DISK_NODE_INCONSISTENT))
 			return "unknown flag of a node";
 	}
@@ -276,6 +279,7 @@ static void get_node(struct dstb_super_node *node, const struct dst_disk_node *d
 	node->weight = le32_to_cpu(disk->weight);
 	node->zone = le32_to_cpu(disk->zone);
 	node->outdated = le32_to_cpu(disk->outdated);
+	node->leaving = le32_to_cpu(disk->flags) & DST_DISK_NODE_LEAVING;
 	node->location = disk->location;
 }
 
@@ -283,8 +287,34 @@ static void get_roles(struct dstb_super *super, const struct dst_disk_super *dis
 {
 	super->failover_ms = le32_to_cpu(disk->failover_ms);
 	super->shared = le32_to_cpu(disk->mode) & DST_DISK_SHARED;
+	super->mode = le32_to_cpu(disk->mode) & MODES;
 	super->primary_node = le64_to_cpu(disk->primary.node);
 	memcpy(super->primary_host, disk->primary.host, sizeof(super->primary_host));
+}
+
+/* A number that is too large for its member becomes 0, which is invalid. */
+static u32 get_small(__le32 number, u32 max)
+{
+	return le32_to_cpu(number) <= max ? le32_to_cpu(number) : 0;
+}
+
+static void get_map(struct dstb_super *super, const struct dst_disk_super *disk)
+{
+	struct dstb_geometry *geo = &super->geo;
+
+	geo->block_size = le32_to_cpu(disk->block_size);
+	geo->copies = get_small(disk->copies, DST_DISK_MAX_WIDTH);
+	geo->capacity = le64_to_cpu(disk->capacity);
+	geo->data_offset = le32_to_cpu(disk->data_offset);
+	super->label.record.map_gen = get_gen(disk->map.gen);
+	geo->nr_extents = le32_to_cpu(disk->map.nr_extents);
+	super->map_crc = le32_to_cpu(disk->map.crc);
+	super->map_side = le32_to_cpu(disk->map.side);
+	geo->shift = get_small(disk->map.extent_shift, 64);
+	geo->width = get_small(disk->map.width, DST_DISK_MAX_WIDTH);
+	geo->columns = get_small(disk->map.columns, DST_DISK_MAX_NODES);
+	geo->chunk = le32_to_cpu(disk->map.chunk);
+	geo->min_copies = get_small(disk->map.min_copies, DST_DISK_MAX_WIDTH);
 }
 
 static void get_label(struct dstb_label *label, const struct dst_disk_super *disk)
@@ -299,14 +329,14 @@ static void get_label(struct dstb_label *label, const struct dst_disk_super *dis
 	record->flags = le32_to_cpu(disk->flags);
 	record->nr = le32_to_cpu(disk->nr_nodes);
 	record->nr_before = le32_to_cpu(disk->nr_before);
-	record->copies = le32_to_cpu(disk->copies);
 	for (i = 0; i < DST_DISK_FORKS; i++) {
 		record->forks[i].lineage = le64_to_cpu(disk->forks[i].lineage);
 		record->forks[i].from = get_gen(disk->forks[i].from);
 	}
 	for (i = 0; i < record->nr; i++) {
 		record->entries[i].id = dstb_disk_id(disk->nodes[i].uuid);
-		record->entries[i].flags = le32_to_cpu(disk->nodes[i].flags);
+		record->entries[i].flags =
+			le32_to_cpu(disk->nodes[i].flags) & ~DST_DISK_NODE_LEAVING;
 		record->entries[i].gen = get_gen(disk->nodes[i].gen);
 		record->entries[i].stamp = le64_to_cpu(disk->nodes[i].stamp);
 	}
@@ -337,11 +367,7 @@ static void get_super(struct dstb_super *super, const struct dst_disk_super *dis
 	memcpy(super->node, disk->node, sizeof(super->node));
 	memcpy(super->name, disk->name, sizeof(super->name));
 	super->index = le32_to_cpu(disk->index);
-	super->layout_version = le32_to_cpu(disk->layout_version);
 	super->nr_params = le32_to_cpu(disk->nr_params);
-	super->block_size = le32_to_cpu(disk->block_size);
-	super->capacity = le64_to_cpu(disk->capacity);
-	super->region_shift = le32_to_cpu(disk->region_shift);
 	memcpy(super->policy, disk->policy, sizeof(super->policy));
 	super->scrub.time = le64_to_cpu(disk->scrub.time);
 	super->scrub.differing = le64_to_cpu(disk->scrub.differing);
@@ -349,14 +375,13 @@ static void get_super(struct dstb_super *super, const struct dst_disk_super *dis
 	super->scrub.skipped = le64_to_cpu(disk->scrub.skipped);
 	super->scrub.unreadable = le64_to_cpu(disk->scrub.unreadable);
 	get_label(&super->label, disk);
+	get_map(super, disk);
 	get_roles(super, disk);
 	get_lost(super, disk);
 	for (i = 0; i < super->nr_params; i++) {
 		memcpy(super->params[i].name, disk->params[i].name, sizeof(super->params[i].name));
 		super->params[i].value = le64_to_cpu(disk->params[i].value);
 	}
-	for (i = 0; i < DST_DISK_SAMPLES; i++)
-		super->fingerprint[i] = le32_to_cpu(disk->fingerprint[i]);
 	for (i = 0; i < super->label.record.nr; i++)
 		get_node(&super->nodes[i], &disk->nodes[i]);
 }
@@ -419,26 +444,25 @@ static const char *check_lost(const struct dstb_super *super)
 	const struct dstb_super_lost *lost;
 
 	for (lost = super->lost; lost < super->lost + super->nr_lost; lost++)
-		if (lost->first % DST_DISK_LOST_SECTORS || lost->first >= super->capacity ||
-		    !lost->sectors)
+		if (lost->first % DST_DISK_LOST_SECTORS || !lost->sectors ||
+		    lost->first >= dstb_address_end(&super->geo))
 			return "lost sectors out of bounds";
 	return NULL;
 }
 
-static const char *check_geometry(const struct dstb_super *super)
+static const char *check_map(const struct dstb_super *super, const struct dst_disk_super *disk)
 {
-	if (!super->layout_version)
-		return "no layout version";
-	if (!is_pow2(super->block_size) || super->block_size < 512 || super->block_size > 65536)
-		return "block size out of bounds";
-	if (!super->capacity || super->capacity > MAX_SECTORS)
-		return "capacity out of bounds";
-	if (super->capacity & ((super->block_size >> 9) - 1))
-		return "capacity is not a multiple of the block size";
-	if (super->region_shift < DST_DISK_MIN_REGION || super->region_shift > MAX_REGION)
-		return "region size out of bounds";
-	if (super->region_shift < dstb_disk_region_shift(super->capacity))
-		return "more regions than the bitmap has bits";
+	const struct dstb_record *record = &super->label.record;
+	const char *why = dstb_geometry_check(&super->geo);
+
+	if (why)
+		return why;
+	if (le32_to_cpu(disk->region_shift) != dstb_geometry_region_shift(&super->geo))
+		return "region size does not fit the extent size";
+	if (super->map_side > 1)
+		return "side of the map out of bounds";
+	if (!record->map_gen.term || dstb_gen_before(record->gen, record->map_gen))
+		return "generation of the map out of bounds";
 	return NULL;
 }
 
@@ -491,9 +515,11 @@ static const char *check_nodes(const struct dstb_super *super)
 			return "a witness before a node with data";
 		if (node->size > MAX_SECTORS || (!node->size && !witness))
 			return "size of a node out of bounds";
+		if (witness && node->leaving)
+			return "a witness is leaving";
 		data += !witness;
 	}
-	if (!super->label.record.copies || super->label.record.copies > data)
+	if (super->geo.copies > data)
 		return "number of copies out of bounds";
 	if (super->index >= super->label.record.nr)
 		return "index out of bounds";
@@ -525,9 +551,8 @@ const char *dstb_disk_decode(const void *buf, u32 len, struct dstb_super *super)
 	get_super(super, disk);
 	if (is_zero(super->volume, sizeof(super->volume)))
 		return "no volume uuid";
-	why = check_names(super) ?: check_geometry(super) ?: check_lost(super) ?:
-	      check_roles(super);
-	return why ?: dstb_disk_check_label(&super->label) ?: check_nodes(super);
+	why = check_names(super) ?: dstb_disk_check_label(&super->label) ?: check_map(super, disk);
+	return why ?: check_lost(super) ?: check_roles(super) ?: check_nodes(super);
 }
 
 static const struct dst_disk_super *copy_of(const void *area, u32 n)
@@ -588,33 +613,15 @@ enum dstb_disk_state dstb_disk_pick(const void *area, struct dstb_super *super, 
 }
 
 /**
- * dstb_disk_region_shift() - choose the size of regions
- * @capacity:	of the volume in sectors
- *
- * Context: any.
- * Return: log2 of the sectors of the smallest region that lets the volume fit the bitmap.
- */
-u32 dstb_disk_region_shift(u64 capacity)
-{
-	u32 shift = DST_DISK_MIN_REGION;
-
-	/* The last region may be a short one. */
-	while (capacity && (capacity - 1) >> shift >= DST_DISK_MAX_REGIONS)
-		shift++;
-	return shift;
-}
-
-/**
  * dstb_disk_regions() - count the regions of a volume
- * @capacity:	of the volume in sectors
- * @region_shift: log2 of the sectors of a region; at least dstb_disk_region_shift()
+ * @geo:	its shape
  *
  * Context: any.
- * Return: regions, the last of which may be a short one.
+ * Return: the regions of all its extents.
  */
-u32 dstb_disk_regions(u64 capacity, u32 region_shift)
+u32 dstb_disk_regions(const struct dstb_geometry *geo)
 {
-	return capacity ? ((capacity - 1) >> region_shift) + 1 : 0;
+	return dstb_address_end(geo) >> dstb_geometry_region_shift(geo);
 }
 
 static u32 crc_of_bits(const struct dst_disk_bits *disk)

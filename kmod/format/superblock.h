@@ -14,6 +14,7 @@ struct dstb_super_node {
 	u32 weight;
 	u32 zone;
 	u32 outdated;			/* see struct dst_disk_node */
+	bool leaving;			/* DST_DISK_NODE_LEAVING */
 	struct dst_disk_location location;
 };
 
@@ -48,20 +49,19 @@ struct dstb_super {
 	u8 node[16];
 	char name[32];
 	u32 index;
-	u32 layout_version;
 	u32 nr_params;
-	u32 block_size;
-	u64 capacity;
-	u32 region_shift;
+	struct dstb_geometry geo;
+	u32 map_crc;
+	u32 map_side;
 	char policy[16];
 	u32 failover_ms;
 	bool shared;
+	u32 mode;			/* the flags after DST_DISK_SHARED */
 	u64 primary_node;
 	char primary_host[DST_DISK_HOST];
 	struct dstb_scrub_result scrub;
 	struct dstb_label label;
 	struct dstb_super_param params[DST_DISK_MAX_PARAMS];
-	u32 fingerprint[DST_DISK_SAMPLES];
 	struct dstb_super_node nodes[DST_DISK_MAX_NODES];
 	u32 nr_lost;
 	struct dstb_super_lost lost[DST_DISK_MAX_LOST];
@@ -82,8 +82,7 @@ const char *dstb_disk_decode(const void *buf, u32 len, struct dstb_super *super)
 enum dstb_disk_state dstb_disk_pick(const void *area, struct dstb_super *super, const char **why);
 u64 dstb_disk_id(const u8 *uuid);
 
-u32 dstb_disk_region_shift(u64 capacity);
-u32 dstb_disk_regions(u64 capacity, u32 region_shift);
+u32 dstb_disk_regions(const struct dstb_geometry *geo);
 void dstb_disk_bits_encode(struct dst_disk_bits *disk, u32 index, u64 stamp, const u64 *words);
 bool dstb_disk_bits_decode(const struct dst_disk_bits *disk, u32 index, u64 *words);
 

@@ -4,15 +4,15 @@
  */
 #include "io/io.h"
 
+/* Only a volume that is dead gives a last copy up. Its acknowledged data is not flushed then. */
 static bool flush_lost_data(const struct dstb_io *io)
 {
-	const struct dstb_node_set *set = io->path->set;
-	u32 failed = 0, i;
+	struct dstb_node_set *set = io->path->set;
 
-	for (i = 0; i < set->nr_data; i++)
-		failed += READ_ONCE(set->nodes[i]->data_state) == DSTB_DATA_OUTDATED;
-	/* With as many outdated nodes as copies, acknowledged data may have no copy left. */
-	return failed >= set->map.layout.copies;
+	if (likely(!READ_ONCE(set->client.dead)))
+		return false;
+	guard(spinlock_irqsave)(&set->lock);
+	return !dstb_nodes_have_data(set, DSTB_ANY_NODE, DSTB_LINK_DOWN, 1);
 }
 
 static void queue_flush_data(struct dstb_io *io)

@@ -78,5 +78,5 @@ void dstb_io_thaw(struct dstb_io_path *path)
 	spin_lock_irq(&path->lock);
 	path->entry = DSTB_ENTRY_OPEN;
 	spin_unlock_irq(&path->lock);
-	queue_work(path->set->workers->submit, &path->held_work);
+	dstb_io_kick_held(path);
 }

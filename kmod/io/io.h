@@ -17,7 +17,7 @@
 
 /**
  * struct dstb_io_pools - the mempools of struct dstb_io
- * @io:		requests with a leg for each copy
+ * @io:		requests with as many legs as the map is wide
  * @flush:	requests with a leg for each node that holds data
  */
 struct dstb_io_pools {
@@ -49,14 +49,14 @@ enum dstb_entry_state {
  * @inflight:	one reference for each running request and each submitter; killed by a stop or a
  *		freeze
  * @drained:	completes when @inflight reaches zero
- * @lease_end:	jiffies until which a volume with a bitmap may start reads
- * @max_discard: longest DISCARD in sectors, except for spans (struct dstb_intent); 0: none
+ * @lease_end:	jiffies until which the volume may start reads
+ * @max_discard: longest DISCARD in sectors, to a single copy; 0: none
  * @max_write_zeroes: longest WRITE_ZEROES, in sectors; 0: none
  * @pools:	the mempools of requests
  * @erasing:	limits the erases (discards and writes of zeroes) in flight
  * @erases:	erases that were held and may go on. Under @lock
  * @erase_work:	submits @erases
- * @zeroes:	DSTB_GRANULE sectors of the zero page; NULL with one copy
+ * @zeroes:	DSTB_GRANULE sectors of the zero page
  * @range_lock:	orders overlapping writes with several copies
  * @later:	requests that go on in a worker
  * @flushed:	bios whose flush is done, and whose data is to be written. Under @lock
@@ -67,7 +67,7 @@ enum dstb_entry_state {
  * @added:	the block device exists, and lookups find the volume
  * @quorum:	the volume has a quorum. Under @lock
  * @suspended:	the operator has suspended the volume. Under @lock
- * @held:	bios that wait for the policy, the lease, more copies, or a pause or freeze to end
+ * @held:	bios that wait for a gate, the lease, more copies, or a pause or freeze to end
  * @nr_held:	bios in @held, plus those that are being resubmitted
  * @held_work:	resubmits @held
  * @parked:	writes and flushes that wait for a commit. Under @lock
@@ -76,7 +76,7 @@ enum dstb_entry_state {
 struct dstb_io_path {
 	struct dstb_node_set *set;
 	struct dstb_write_intent *wi;
-	bool (*repair)(struct dstb_node *node, u64 sector, u32 nr_sectors);
+	bool (*repair)(struct dstb_node *node, u64 address, u32 nr_sectors);
 	struct gendisk *disk;
 	struct percpu_ref inflight;
 	struct completion drained;
@@ -112,13 +112,17 @@ enum dstb_leg_state {
 	LEG_FAILED,	/* its node has failed or refused it; a read also if it was not reachable */
 };
 
+#define DSTB_NO_EXTENT	U32_MAX
+
 /* A request of the block device. It holds one reference of path->inflight. */
 struct dstb_io {
 	struct dstb_request req;	/* the part that nodes see */
 	struct dstb_io_path *path;
+	u64 address;			/* of its first sector */
+	u32 extent;			/* whose gate it has passed; DSTB_NO_EXTENT if none */
 	unsigned long start_time;	/* for I/O accounting; 0 if that is off */
 	u64 started_ns;			/* for the meter; 0 if that is off */
-	struct dstb_intent intent;	/* of a write to a volume with a bitmap */
+	struct dstb_intent intent;	/* of a write with several legs */
 	struct dstb_range_lock_entry range_lock; /* its .wait links the request in any wait list */
 	bool range_locked;		/* the write holds @range_lock */
 	u32 losses;			/* set->losses: see flush_lost_cache(), count_good_leg() */
@@ -151,22 +155,29 @@ static inline void dstb_io_meter(struct dstb_io *io)
 		dstb_meter_count(&io->path->meter, &io->req, io->started_ns);
 }
 
-/* Returns true if reads wait for a quorum or the operator. Those of a mirror need only a lease. */
+/* Returns true if reads wait for the operator. They need no quorum, but only a lease. */
 static inline bool dstb_io_reads_paused(const struct dstb_io_path *path)
 {
-	return READ_ONCE(path->set->paused) && (!path->wi->bits || READ_ONCE(path->suspended));
+	return READ_ONCE(path->suspended);
 }
 
 /* Without a lease, another machine may have taken the volume over, and written newer data. */
 static inline bool dstb_io_may_read(const struct dstb_io_path *path)
 {
-	return !path->wi->bits || time_before(jiffies, READ_ONCE(path->lease_end));
+	return time_before(jiffies, READ_ONCE(path->lease_end));
 }
 
 /* Returns true if no write or flush may be acknowledged, because too few copies are in sync. */
 static inline bool dstb_io_lacks_copies(const struct dstb_io_path *path)
 {
-	return unlikely(path->set->map.layout.min_copies > 1) && dstb_nodes_lack_copies(path->set);
+	smp_rmb(); /* the states of the nodes, then this: pairs with dstb_nodes_publish() */
+	return unlikely(READ_ONCE(path->set->lacks_copies));
+}
+
+/* Resubmits the held bios in a worker, because their reason to wait may have ended. Any context. */
+static inline void dstb_io_kick_held(struct dstb_io_path *path)
+{
+	queue_work(path->set->workers->submit, &path->held_work);
 }
 
 /* flush.c */
@@ -205,10 +216,13 @@ extern struct kmem_cache *dstb_io_cache;
 int dstb_io_cache_create(void);
 void dstb_submit_bio(struct dstb_io_path *path, struct bio *bio);
 void dstb_io_release_held(struct dstb_io_path *path);
-int dstb_io_pools_create(struct dstb_io_pools *pools, u32 copies, u32 nodes);
+int dstb_io_pools_create(struct dstb_io_pools *pools, u32 width, u32 nodes);
 void dstb_io_pools_free(struct dstb_io_pools *pools);
 int dstb_io_init(struct dstb_io_path *path);
 void dstb_io_exit(struct dstb_io_path *path);
+
+/* trim.c */
+int dstb_trim(struct dstb_io_path *path, const struct bio *bio, u32 *extent);
 
 /* write.c */
 int dstb_write_zeroes_init(struct dstb_io_path *path);

@@ -25,7 +25,7 @@ static u32 candidates(struct dstb_io *io, u32 *index, bool *may_wait)
 {
 	const struct dstb_write_intent *wi = io->path->wi;
 	u32 region = io->req.region;
-	bool fixed = wi->unclean && unlikely(test_bit(region, wi->unclean));
+	bool fixed = unlikely(test_bit(region, wi->unclean));
 	u32 nr = 0, i, away = DSTB_MAX_LEGS;
 
 	/* The resync takes this region first, because the only copy of this data may be lost. */
@@ -60,11 +60,10 @@ void dstb_read_go(struct dstb_io *io)
 {
 	struct dstb_pick_leg legs[DSTB_MAX_LEGS] DSTB_UNINITIALIZED;
 	u32 index[DSTB_MAX_LEGS] DSTB_UNINITIALIZED;
-	u64 sector = io->req.bio->bi_iter.bi_sector;
 	u32 nr, i, pick = 0;
 	bool may_wait;
 
-	if (dstb_lost_has(&io->path->wi->lost, sector, io->req.nr_sectors)) {
+	if (dstb_lost_has(&io->path->wi->lost, io->address, io->req.nr_sectors)) {
 		dstb_io_finish(io, BLK_STS_MEDIUM);
 		return;
 	}
@@ -78,7 +77,8 @@ void dstb_read_go(struct dstb_io *io)
 	if (nr > 1) {
 		for (i = 0; i < nr; i++)
 			legs[i] = dstb_node_pick_leg(io->legs[index[i]].node);
-		pick = dstb_pick_read(&io->path->set->map, sector, io->req.nr_sectors, legs, nr);
+		pick = dstb_pick_read(&io->path->set->binding, io->req.bio->bi_iter.bi_sector,
+				      io->req.nr_sectors, legs, nr);
 	}
 	atomic_set(&io->left, 1);
 	dstb_leg_start(&io->legs[index[pick]], may_wait);
@@ -105,7 +105,7 @@ static bool read_again(struct dstb_io *io)
 void dstb_read_done(struct dstb_io *io)
 {
 	/* The resync may have passed a lost sector while this read was on its way. */
-	if (dstb_lost_has(&io->path->wi->lost, io->req.bio->bi_iter.bi_sector, io->req.nr_sectors))
+	if (dstb_lost_has(&io->path->wi->lost, io->address, io->req.nr_sectors))
 		dstb_io_finish(io, BLK_STS_MEDIUM);
 	else if (likely(atomic_read(&io->good)))
 		dstb_io_finish(io, BLK_STS_OK);

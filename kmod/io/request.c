@@ -5,11 +5,24 @@
 #include "io/io.h"
 #include "lib/trace.h"
 
+static void leave_extent(struct dstb_io *io)
+{
+	struct dstb_gates *gates = &io->path->wi->gates;
+
+	/* The legs have ended by an atomic operation, which pairs with dstb_gate_begin_copy(). */
+	if (io->req.op != REQ_OP_READ &&
+	    unlikely(dstb_gate_state(gates, io->extent) & DSTB_GATE_COPYING))
+		dstb_gate_mark_stale(gates, io->address, io->req.nr_sectors);
+	dstb_gate_leave(gates, io->extent);
+}
+
 /* Frees a request whose bio has ended. Any context. */
 void dstb_io_free(struct dstb_io *io)
 {
 	struct dstb_io_path *path = io->path;
 
+	if (io->extent != DSTB_NO_EXTENT)
+		leave_extent(io);
 	if (io->erases)
 		up(&path->erasing);
 	mempool_free(io, io->flush ? path->pools.flush : path->pools.io);
@@ -50,7 +63,7 @@ void dstb_io_resubmit(struct dstb_io_path *path, struct bio *bio)
 	if (!dead) {
 		bio_list_add(&path->held, bio);
 		path->nr_held++;
-		queue_work(path->set->workers->submit, &path->held_work);
+		dstb_io_kick_held(path);
 	}
 	spin_unlock_irqrestore(&path->lock, flags);
 	if (dead)
@@ -130,11 +143,9 @@ void dstb_leg_start(struct dstb_leg *leg, bool may_wait)
 		dstb_node_pend(leg);
 }
 
-/* Returns true if the node has valid data in all regions of the request. Any context. */
+/* Returns true if the node has valid data in the region of the request. Any context. */
 bool dstb_leg_readable(const struct dstb_leg *leg)
 {
-	if (unlikely(dstb_leg_io(leg)->intent.nr))
-		return dstb_node_in_sync(leg->node);
 	return dstb_node_has_region(leg->node, leg->req->region);
 }
 
@@ -160,7 +171,7 @@ static bool may_repair(const struct dstb_leg *leg)
 	const struct dstb_io *io = dstb_leg_io(leg);
 
 	return io->req.op == REQ_OP_READ && io->req.nr_legs > 1 &&
-	       io->path->repair(leg->node, io->req.bio->bi_iter.bi_sector, io->req.nr_sectors);
+	       io->path->repair(leg->node, io->address, io->req.nr_sectors);
 }
 
 /*
@@ -269,8 +280,8 @@ static bool recordable(const struct dstb_io *io)
 static bool needs_commit(const struct dstb_io *io)
 {
 	return missed_a_copy(io) ||
-	       (!io->flush && dstb_lost_written(&io->path->wi->lost, io->req.bio->bi_iter.bi_sector,
-						io->req.nr_sectors));
+	       (!io->flush &&
+		dstb_lost_written(&io->path->wi->lost, io->address, io->req.nr_sectors));
 }
 
 /*

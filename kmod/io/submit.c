@@ -2,7 +2,7 @@
 /*
  * Checks a bio, and makes a request from it. The request goes on in write.c, read.c or flush.c.
  *
- * One submit_bio() makes one request, for the first piece that the policy places. The rest of the
+ * One submit_bio() makes one request, for the piece in its first extent. The rest of the
  * bio goes back to the block layer. So each call takes only one element of the mempool, which
  * guarantees progress. A bio holds one inflight reference until it ends or is held.
  *
@@ -15,7 +15,6 @@
 #include "io/io.h"
 #include "lib/compat.h"
 #include "lib/trace.h"
-#include "policy/recovery.h"
 
 #define POOL_MIN	64	/* requests in reserve */
 #define MAX_ERASING	1024	/* discards and writes of zeroes in flight */
@@ -44,7 +43,7 @@ static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, memp
 	io->req.joining = false;
 	io->req.always = false;
 	io->intent.region = NULL;
-	io->intent.nr = 0;
+	io->extent = DSTB_NO_EXTENT;
 	io->range_locked = false;
 	io->erases = false;
 	io->flush = false;
@@ -72,62 +71,6 @@ static void flush_start(struct dstb_io_path *path, struct bio *bio)
 	dstb_flush_go(io);
 }
 
-static void io_set_legs(struct dstb_io *io, const struct dstb_placement *place)
-{
-	u32 i;
-
-	io->req.nr_legs = place->nr_legs;
-	io->req.region = dstb_write_intent_region(io->path->wi, io->req.bio->bi_iter.bi_sector);
-	for (i = 0; i < place->nr_legs; i++) {
-		struct dstb_leg *leg = &io->legs[i];
-
-		leg->req = &io->req;
-		leg->node = io->path->set->nodes[place->legs[i].node];
-		leg->sector = place->legs[i].sector;
-		leg->state = LEG_UNUSED;
-	}
-	/* Discarded sectors of a mirror must read the same on all copies. */
-	if (io->req.op == REQ_OP_DISCARD && io->path->set->map.layout.copies > 1) {
-		io->req.op = REQ_OP_WRITE_ZEROES;
-		io->req.opf &= ~REQ_NOUNMAP;
-	}
-}
-
-/*
- * A local disk splits a request that is too long. An export refuses it. The limit of an export that
- * was never connected is not known.
- */
-static u32 max_span_sectors(const struct dstb_io_path *path, u64 sector)
-{
-	u32 block = path->set->map.layout.block_size >> SECTOR_SHIFT;
-	u32 max = DSTB_ZONE - sector % DSTB_ZONE, limit, i;
-
-	for (i = 0; i < path->set->nr_data; i++) {
-		limit = READ_ONCE(path->set->nodes[i]->disk.lim.max_write_zeroes_sectors);
-		if (!READ_ONCE(path->set->nodes[i]->local.bdev))
-			max = min_not_zero(max, round_down(limit, block) ?: path->max_discard);
-	}
-	return max;
-}
-
-static u32 max_request_sectors(const struct dstb_io_path *path, const struct bio *bio)
-{
-	u32 nr = bio_sectors(bio), max = path->set->max_sectors;
-	u64 sector = bio->bi_iter.bi_sector;
-
-	if (bio_op(bio) == REQ_OP_DISCARD && path->wi->bits)
-		return min(nr, max_span_sectors(path, sector));
-	if (bio_op(bio) == REQ_OP_DISCARD)
-		max = path->max_discard;
-	else if (bio_op(bio) == REQ_OP_WRITE_ZEROES)
-		max = path->max_write_zeroes;
-	if (max)
-		nr = min(nr, max);
-	if (path->set->map.layout.copies > 1)
-		nr = min_t(u32, nr, DSTB_GRANULE - (sector & (DSTB_GRANULE - 1)));
-	return nr;
-}
-
 static void bio_fail(struct dstb_io_path *path, struct bio *bio, blk_status_t status)
 {
 	bio->bi_status = status;
@@ -139,6 +82,9 @@ static bool must_hold(const struct dstb_io_path *path, const struct bio *bio)
 {
 	if (bio_op(bio) == REQ_OP_READ)
 		return dstb_io_reads_paused(path) || !dstb_io_may_read(path);
+	/* A discard may find nothing to do in a map that another machine has changed meanwhile. */
+	if (unlikely(bio_op(bio) == REQ_OP_DISCARD) && !dstb_io_may_read(path))
+		return true;
 	return READ_ONCE(path->set->paused) || dstb_io_lacks_copies(path);
 }
 
@@ -153,10 +99,10 @@ static bool must_not_wait(const struct dstb_io_path *path, const struct bio *bio
 }
 
 /*
- * Holds a bio until the policy, the lease or enough copies are back, or the pause ends. Fails it if
- * it may not wait. Drops its inflight reference.
+ * Holds a bio until the lease or enough copies are back, the pause ends, or the gate of @extent
+ * opens. Fails it if it may not wait. Drops its inflight reference.
  */
-static void hold(struct dstb_io_path *path, struct bio *bio)
+static void hold(struct dstb_io_path *path, struct bio *bio, u32 extent)
 {
 	unsigned long flags;
 	bool again;
@@ -174,10 +120,11 @@ static void hold(struct dstb_io_path *path, struct bio *bio)
 	bio_list_add(&path->held, bio);
 	path->nr_held++;
 	/* The reason to wait may have ended before the bio was in the list. */
-	again = !dstb_mapping_lost(&path->set->map) && !must_hold(path, bio);
+	again = !must_hold(path, bio) &&
+		(extent == DSTB_NO_EXTENT || !dstb_gate_closed(&path->wi->gates, extent));
 	spin_unlock_irqrestore(&path->lock, flags);
 	if (again)
-		queue_work(path->set->workers->submit, &path->held_work);
+		dstb_io_kick_held(path);
 	percpu_ref_put(&path->inflight);
 }
 
@@ -226,98 +173,207 @@ static struct dstb_io *erase_alloc(struct dstb_io_path *path, struct bio *bio)
 	return io;
 }
 
+/**
+ * struct piece - the start of a bio, as far as one request serves it
+ * @address:	of its first sector
+ * @nr_sectors:	its length
+ * @extent:	whose gate it has passed, or DSTB_NO_EXTENT
+ * @entry:	of that extent; NULL if no disk gets the request
+ * @nr_legs:	the holders in @entry
+ */
+struct piece {
+	u64 address;
+	u32 nr_sectors;
+	u32 extent;
+	const struct dst_disk_extent *entry;
+	u32 nr_legs;
+};
+
+static struct dstb_node *holder(const struct dstb_io_path *path, const struct piece *piece, u32 i)
+{
+	return path->set->nodes[dstb_slot_node(le32_to_cpu(piece->entry->slots[i]))];
+}
+
+/* Returns true if all holders in service can write zeroes without getting them. */
+static bool can_zero(const struct dstb_io_path *path, const struct piece *piece)
+{
+	u32 i;
+
+	for (i = 0; i < piece->nr_legs; i++)
+		if (dstb_node_is_awaited(holder(path, piece, i)) &&
+		    dstb_node_max_erase(holder(path, piece, i), REQ_OP_WRITE_ZEROES) <
+			    path->max_write_zeroes)
+			return false;
+	return path->max_write_zeroes;
+}
+
+/* Shortens a piece of a written extent to what one request can do. */
+static void limit(const struct dstb_io_path *path, enum req_op op, struct piece *piece)
+{
+	u32 max = path->set->max_sectors;
+
+	if (unlikely(op == REQ_OP_DISCARD) && piece->nr_legs == 1) {
+		piece->nr_sectors = min_not_zero(piece->nr_sectors, path->max_discard);
+		return;
+	}
+	/*
+	 * The copies must stay equal, so they get zeroes. If that is slow, the discard is ignored.
+	 */
+	if (unlikely(op == REQ_OP_DISCARD) && !can_zero(path, piece)) {
+		piece->entry = NULL;
+		return;
+	}
+	if (unlikely(op == REQ_OP_DISCARD || op == REQ_OP_WRITE_ZEROES))
+		max = path->max_write_zeroes ?: max;
+	if (piece->nr_legs > 1)
+		max = min_t(u32, max, DSTB_GRANULE - (piece->address & (DSTB_GRANULE - 1)));
+	piece->nr_sectors = min(piece->nr_sectors, max);
+}
+
+/* A write to an unwritten extent waits until its slots are zeroed. Returns -EAGAIN or -EIO. */
+static noinline int first_write(struct dstb_gates *gates, u32 extent)
+{
+	bool failed = dstb_gate_take_failure(gates, extent);
+
+	if (!failed)
+		dstb_gate_close(gates, extent, DSTB_GATE_FILL);
+	dstb_gate_leave(gates, extent);
+	return failed ? -EIO : -EAGAIN;
+}
+
+/* Finds the first piece of a bio. Returns 0, -EIO, or -EAGAIN if it must wait for piece->extent. */
+static int look_up(struct dstb_io_path *path, const struct bio *bio, struct piece *piece)
+{
+	const struct dstb_map *map = &path->set->map;
+	struct dstb_gates *gates = &path->wi->gates;
+	enum req_op op = bio_op(bio);
+	u64 run;
+
+	piece->address = dstb_address_of(&map->geo, bio->bi_iter.bi_sector, &run);
+	piece->entry = NULL;
+	if (unlikely(op == REQ_OP_DISCARD)) {
+		int done = dstb_trim(path, bio, &piece->extent);
+
+		piece->nr_sectors = done;
+		if (done > 0)
+			piece->extent = DSTB_NO_EXTENT;
+		if (done)
+			return min(done, 0);
+	}
+	piece->extent = piece->address >> map->geo.shift;
+	piece->nr_sectors = min_t(u64, bio_sectors(bio), run);
+	if (unlikely(!dstb_gate_enter(gates, piece->extent)))
+		return -EAGAIN;
+	if (dstb_map_is_unwritten(map, piece->extent))
+		return op == REQ_OP_READ || op == REQ_OP_DISCARD ? 0 :
+								   first_write(gates,
+									       piece->extent);
+	dstb_gate_warm(gates, piece->extent, op != REQ_OP_READ);
+	piece->entry = dstb_map_entry(map, piece->extent);
+	piece->nr_legs = 1;
+	while (piece->nr_legs < map->geo.width &&
+	       le32_to_cpu(piece->entry->slots[piece->nr_legs]) != DST_DISK_NO_SLOT)
+		piece->nr_legs++;
+	limit(path, op, piece);
+	return 0;
+}
+
+static void io_go(struct dstb_io *io, const struct piece *piece)
+{
+	const struct dstb_geometry *geo = &io->path->set->map.geo;
+	u64 offset = piece->address & (dstb_extent_sectors(geo, 1) - 1);
+	u32 i;
+
+	io->address = piece->address;
+	io->extent = piece->extent;
+	if (!piece->entry) {
+		if (io->req.op == REQ_OP_READ)
+			zero_fill_bio(io->req.bio);
+		dstb_io_finish(io, BLK_STS_OK);
+		return;
+	}
+	io->req.nr_legs = piece->nr_legs;
+	io->req.region = dstb_write_intent_region(io->path->wi, piece->address);
+	for (i = 0; i < piece->nr_legs; i++) {
+		struct dstb_leg *leg = &io->legs[i];
+
+		leg->req = &io->req;
+		leg->node = holder(io->path, piece, i);
+		leg->sector = dstb_slot_sector(geo, le32_to_cpu(piece->entry->slots[i])) + offset;
+		leg->state = LEG_UNUSED;
+	}
+	if (io->req.op == REQ_OP_READ) {
+		dstb_read_go(io);
+		return;
+	}
+	if (io->req.op == REQ_OP_DISCARD && piece->nr_legs > 1) {
+		io->req.op = REQ_OP_WRITE_ZEROES;
+		io->req.opf &= ~REQ_NOUNMAP;
+	}
+	dstb_write_go(io);
+}
+
+static void piece_fail(struct dstb_io_path *path, struct bio *bio, const struct piece *piece)
+{
+	if (piece->extent != DSTB_NO_EXTENT)
+		dstb_gate_leave(&path->wi->gates, piece->extent);
+	bio_fail(path, bio, bio->bi_opf & REQ_NOWAIT ? BLK_STS_AGAIN : BLK_STS_IOERR);
+}
+
 /* Starts the first piece of a bio, and resubmits the rest. Consumes an inflight reference. */
 static void io_start(struct dstb_io_path *path, struct bio *bio)
 {
-	struct dstb_placement place DSTB_UNINITIALIZED;
+	struct piece piece DSTB_UNINITIALIZED;
+	int err = look_up(path, bio, &piece);
 	bool erase = is_erase(bio);
 	struct bio *rest = NULL;
 	struct dstb_io *io;
-	int err;
 
-	err = dstb_place(&path->set->map, bio->bi_iter.bi_sector, max_request_sectors(path, bio),
-			 &place);
-	if (unlikely(err == -EAGAIN)) {
-		hold(path, bio);
-		return;
-	}
 	if (unlikely(err)) {
-		bio_fail(path, bio, BLK_STS_IOERR);
+		if (err == -EAGAIN)
+			hold(path, bio, piece.extent);
+		else
+			bio_fail(path, bio, BLK_STS_IOERR);
 		return;
 	}
-	if (place.nr_sectors < bio_sectors(bio)) {
-		struct bio *front;
-
-		if (bio->bi_opf & REQ_NOWAIT) {
-			bio_fail(path, bio, BLK_STS_AGAIN);
-			return;
-		}
-		front = dstb_bio_split(bio, place.nr_sectors, &path->disk->bio_split);
-		if (!front) {
-			bio_fail(path, bio, BLK_STS_IOERR);
-			return;
-		}
-		bio_chain(front, bio);
+	if (piece.nr_sectors < bio_sectors(bio)) {
 		rest = bio;
-		bio = front;
+		bio = rest->bi_opf & REQ_NOWAIT ? NULL :
+		      dstb_bio_split(rest, piece.nr_sectors, &path->disk->bio_split);
+		if (!bio) {
+			piece_fail(path, rest, &piece);
+			return;
+		}
+		bio_chain(bio, rest);
 	}
-	if (unlikely(erase))
-		io = erase_alloc(path, bio);
-	else
-		io = io_alloc(path, bio, path->pools.io);
+	io = unlikely(erase) ? erase_alloc(path, bio) : io_alloc(path, bio, path->pools.io);
 	if (!io) {
-		bio_fail(path, bio, BLK_STS_AGAIN);
+		piece_fail(path, bio, &piece);
 		return;
 	}
 	if (blk_queue_io_stat(path->disk->queue))
 		io->start_time = bio_start_io_acct(bio);
 	trace_dstb_io_start(path->set->client.name, (__force u32)io->req.op, bio->bi_iter.bi_sector,
 			    io->req.nr_sectors, 0);
-	io_set_legs(io, &place);
-	if (io->req.op == REQ_OP_READ)
-		dstb_read_go(io);
-	else
-		dstb_write_go(io);
+	io_go(io, &piece);
 	if (rest)
 		submit_bio_noacct(rest);
 }
 
-/*
- * A mirror sends a discard as WRITE_ZEROES (volume/limits.c). A node that joined later may have to
- * write these zeroes in full. The volume then refuses discards.
- */
-static bool can_discard(const struct dstb_io_path *path)
-{
-	u32 i;
-
-	for (i = 0; path->set->map.layout.copies > 1 && i < path->set->nr_data; i++) {
-		const struct dstb_node *node = path->set->nodes[i];
-
-		if (READ_ONCE(node->data_state) != DSTB_DATA_OUTDATED &&
-		    (!node->disk.lim.max_discard_sectors ||
-		     READ_ONCE(node->disk.lim.max_write_zeroes_sectors) < path->max_discard))
-			return false;
-	}
-	return true;
-}
-
 static blk_status_t check_bio(const struct dstb_io_path *path, const struct bio *bio)
 {
-	u32 mask = (path->set->map.layout.block_size >> SECTOR_SHIFT) - 1;
-	bool writes = op_is_write(bio_op(bio)) && bio_sectors(bio);
+	u32 mask = (path->set->map.geo.block_size >> SECTOR_SHIFT) - 1;
 
+	/* The volume may have shrunk since the block layer has checked the bio. */
 	if (unlikely(READ_ONCE(path->set->client.dead) ||
-		     (writes && test_bit(0, &path->set->map.faulted))))
+		     (bio_sectors(bio) && bio_end_sector(bio) > path->set->map.geo.capacity)))
 		return BLK_STS_IOERR;
 	switch (bio_op(bio)) {
 	case REQ_OP_READ:
 	case REQ_OP_WRITE:
 	case REQ_OP_WRITE_ZEROES:
-		break;
 	case REQ_OP_DISCARD:
-		if (can_discard(path))
-			break;
-		fallthrough;
+		break;
 	default:
 		return BLK_STS_NOTSUPP;
 	}
@@ -346,7 +402,7 @@ void dstb_submit_bio(struct dstb_io_path *path, struct bio *bio)
 	if (unlikely(status))
 		bio_fail(path, bio, status);
 	else if (unlikely(must_hold(path, bio)))
-		hold(path, bio);
+		hold(path, bio, DSTB_NO_EXTENT);
 	else if (bio->bi_opf & REQ_PREFLUSH)
 		flush_start(path, bio);
 	else
@@ -446,20 +502,20 @@ int dstb_io_cache_create(void)
 /**
  * dstb_io_pools_create() - create the mempools of requests
  * @pools:	gets the mempools
- * @copies:	legs of a request
+ * @width:	the most legs of a request
  * @nodes:	legs of a flush
  *
  * Context: process, may sleep.
  * Return: 0 or -ENOMEM. Call dstb_io_pools_free() in both cases.
  */
-int dstb_io_pools_create(struct dstb_io_pools *pools, u32 copies, u32 nodes)
+int dstb_io_pools_create(struct dstb_io_pools *pools, u32 width, u32 nodes)
 {
 	struct dstb_io *io;
 
-	if (struct_size(io, legs, copies) <= CACHE_BYTES)
+	if (struct_size(io, legs, width) <= CACHE_BYTES)
 		pools->io = mempool_create(POOL_MIN, cache_alloc, cache_free, dstb_io_cache);
 	else
-		pools->io = mempool_create_kmalloc_pool(POOL_MIN, struct_size(io, legs, copies));
+		pools->io = mempool_create_kmalloc_pool(POOL_MIN, struct_size(io, legs, width));
 	pools->flush = mempool_create_kmalloc_pool(2, struct_size(io, legs, nodes));
 	return pools->io && pools->flush ? 0 : -ENOMEM;
 }
@@ -485,8 +541,6 @@ void dstb_io_pools_free(struct dstb_io_pools *pools)
  */
 int dstb_io_init(struct dstb_io_path *path)
 {
-	int err;
-
 	dstb_range_lock_init(&path->range_lock);
 	sema_init(&path->erasing, MAX_ERASING);
 	bio_list_init(&path->held);
@@ -497,10 +551,8 @@ int dstb_io_init(struct dstb_io_path *path)
 	spin_lock_init(&path->later.lock);
 	INIT_LIST_HEAD(&path->later.waiting);
 	INIT_LIST_HEAD(&path->parked);
-	err = dstb_io_pools_create(&path->pools, path->set->map.layout.copies, path->set->nr_data);
-	if (!err && path->set->map.layout.copies > 1)
-		err = dstb_write_zeroes_init(path);
-	return err;
+	return dstb_io_pools_create(&path->pools, path->set->map.geo.width, path->set->nr_data) ?:
+	       dstb_write_zeroes_init(path);
 }
 
 /**

@@ -22,8 +22,7 @@ static bool lost_meanwhile(const struct dstb_io *io)
 	if (likely(atomic_read(&io->path->set->losses) == READ_ONCE(io->losses)))
 		return false;
 	return (io->req.nr_legs > 1 && !(io->req.opf & REQ_FUA)) ||
-	       dstb_lost_has(&io->path->wi->lost, io->req.bio->bi_iter.bi_sector,
-			     io->req.nr_sectors);
+	       dstb_lost_has(&io->path->wi->lost, io->address, io->req.nr_sectors);
 }
 
 /* ---- zeroes that a copy refuses ---- */
@@ -97,12 +96,10 @@ static bool zeroes_refused(struct dstb_io *io)
 	if (io->req.op != REQ_OP_WRITE_ZEROES || !atomic_read(&io->refused) ||
 	    !atomic_read(&io->good))
 		return false;
-	/* Stop discards until the node is reopened: see can_discard(). */
+	/* Send it no more until the node is reopened: see can_zero(). */
 	for (i = 0; i < io->req.nr_legs; i++)
 		if (io->legs[i].state == LEG_FAILED)
 			WRITE_ONCE(io->legs[i].node->disk.lim.max_write_zeroes_sectors, 0);
-	if (io->intent.nr)
-		return false; /* a span is too long for pages of zeroes: see write_status() */
 	dstb_io_later(io, write_zero_pages);
 	return true;
 }
@@ -145,9 +142,6 @@ static blk_status_t write_status(struct dstb_io *io)
 {
 	u32 good = atomic_read(&io->good), refused = atomic_read(&io->refused);
 
-	/* A discard may be left undone. The resync makes the copies equal again. */
-	if (refused && io->intent.nr)
-		return BLK_STS_NOTSUPP;
 	/* The submitter's buffer does not suit a disk. That must not cost the mirror a node. */
 	if (refused && io->status == BLK_STS_INVAL)
 		return BLK_STS_INVAL;
@@ -177,11 +171,6 @@ static void write_release(struct dstb_io *io)
 {
 	if (io->intent.region)
 		dstb_write_intent_end(io->path->wi, &io->intent);
-	if (unlikely(io->intent.nr)) {
-		WRITE_ONCE(io->path->wi->unstamped, true);
-		dstb_span_end(io->path->wi, &io->intent);
-		dstb_write_intent_sweep(io->path->wi);
-	}
 	if (io->range_locked)
 		dstb_range_lock_end(&io->path->range_lock, &io->range_lock, resume_waiter);
 }
@@ -214,7 +203,7 @@ void dstb_write_done(struct dstb_io *io)
 		return;
 	}
 	/* The copies in service may differ now. */
-	if (unlikely(status) && (io->intent.region || io->intent.nr))
+	if (unlikely(status) && io->intent.region)
 		dstb_write_intent_unclean(io->path->wi, &io->intent);
 	/* Ask before the unlock: a copy that has missed the write can't be resynced until then. */
 	if (!status && dstb_io_lacks_copies(io->path)) {
@@ -281,60 +270,34 @@ static void write_start(struct dstb_io *io)
 		dstb_write_done(io);
 }
 
-/* Called twice for a span (a long discard): before and after its bits are written. */
-static void span_go(struct dstb_io *io)
-{
-	if (io->req.opf & REQ_NOWAIT) {
-		write_end(io, BLK_STS_AGAIN);
-	} else if (!io->intent.nr) {
-		dstb_span_begin(io->path->wi, &io->intent, io->req.bio->bi_iter.bi_sector,
-				io->req.nr_sectors);
-	} else if (io->intent.bad) {
-		/* A sector of the bitmap is bad. The kick writes it again later. */
-		dstb_write_intent_kick(io->path->wi);
-		write_end(io, BLK_STS_IOERR);
-	} else {
-		write_start(io);
-	}
-}
-
-static bool is_span(const struct dstb_io *io)
-{
-	return io->req.bio->bi_iter.bi_sector % DSTB_GRANULE + io->req.nr_sectors > DSTB_GRANULE;
-}
-
 /* Starts a write, or continues one that has waited. Process context. */
 void dstb_write_go(struct dstb_io *io)
 {
 	struct dstb_io_path *path = io->path;
 
-	if (io->req.nr_legs > 1 && !io->range_locked) {
-		if (!dstb_range_lock_begin(&path->range_lock, &io->range_lock,
-					   io->req.bio->bi_iter.bi_sector, io->req.nr_sectors))
-			return; /* resume_waiter() goes on */
-		io->range_locked = true;
+	/* A single copy can't differ from another one. */
+	if (io->req.nr_legs == 1) {
+		write_start(io);
+		return;
 	}
-	if (path->wi->bits && io->req.nr_legs > 1) {
-		if (unlikely(is_span(io))) {
-			span_go(io);
-			return;
-		}
-		switch (dstb_write_intent_begin(path->wi, &io->intent,
-						io->req.bio->bi_iter.bi_sector,
-						io->req.opf & REQ_NOWAIT)) {
-		case DSTB_INTENT_GO:
-			break;
-		case DSTB_INTENT_WAITS:
-			return; /* dstb_write_resume() goes on */
-		case DSTB_INTENT_AGAIN:
-			write_end(io, BLK_STS_AGAIN);
-			return;
-		case DSTB_INTENT_FAILS:
-			write_end(io, BLK_STS_IOERR);
-			return;
-		}
+	if (!io->range_locked && !dstb_range_lock_begin(&path->range_lock, &io->range_lock,
+							io->address, io->req.nr_sectors))
+		return; /* resume_waiter() goes on */
+	io->range_locked = true;
+	switch (dstb_write_intent_begin(path->wi, &io->intent, io->address,
+					io->req.opf & REQ_NOWAIT)) {
+	case DSTB_INTENT_GO:
+		write_start(io);
+		break;
+	case DSTB_INTENT_WAITS:
+		break; /* dstb_write_resume() goes on */
+	case DSTB_INTENT_AGAIN:
+		write_end(io, BLK_STS_AGAIN);
+		break;
+	case DSTB_INTENT_FAILS:
+		write_end(io, BLK_STS_IOERR);
+		break;
 	}
-	write_start(io);
 }
 
 /**

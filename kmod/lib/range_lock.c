@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Each zone hashes to a bucket. Each bucket has an interval tree of the locked ranges.
+ * Each granule hashes to a bucket. Each bucket has an interval tree of the locked ranges.
  */
 #include <linux/interval_tree_generic.h>
 #include <linux/hash.h>
@@ -15,7 +15,7 @@ INTERVAL_TREE_DEFINE(struct dstb_range_lock_entry, rb, u64, subtree_last, FIRST,
 
 static struct dstb_range_lock_bucket *bucket_of(struct dstb_range_lock *table, u64 sector)
 {
-	return &table->buckets[hash_64(sector / DSTB_ZONE, ilog2(DSTB_RANGE_LOCK_BUCKETS))];
+	return &table->buckets[hash_64(sector / DSTB_GRANULE, ilog2(DSTB_RANGE_LOCK_BUCKETS))];
 }
 
 /**
@@ -37,7 +37,7 @@ void dstb_range_lock_init(struct dstb_range_lock *table)
  * @table:	the table
  * @entry:	the request's entry
  * @sector:	first sector
- * @nr_sectors:	length; the range lies in one zone
+ * @nr_sectors:	length; the range lies in one granule
  *
  * Context: any.
  * Return: true if the range is locked. Otherwise dstb_range_lock_end() of the other request resumes

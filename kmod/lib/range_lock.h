@@ -11,10 +11,8 @@
 #include <linux/spinlock.h>
 #include <linux/types.h>
 
-/* 1 MiB in sectors: of the requests with several copies, only a span crosses a multiple of it */
+/* 1 MiB in sectors: no write with several copies crosses a multiple of it */
 #define DSTB_GRANULE		BIT(11)
-/* 1 GiB in sectors: no request with several copies crosses a multiple of it */
-#define DSTB_ZONE		BIT(21)
 #define DSTB_RANGE_LOCK_BUCKETS	64
 
 /**
@@ -35,7 +33,7 @@ struct dstb_range_lock_entry {
 	struct list_head wait;
 };
 
-/* The locked ranges of all zones with the same hash. */
+/* The locked ranges of all granules with the same hash. */
 struct dstb_range_lock_bucket {
 	/* irq-safe; protects the tree, and @waiters and @wait of its entries and their waiters */
 	spinlock_t lock;

@@ -25,6 +25,12 @@ typedef uint64_t u64;
 #define le32_to_cpu(x)	le32toh((uint32_t)(x))
 #define le64_to_cpu(x)	le64toh((uint64_t)(x))
 
+static inline u64 div_u64_rem(u64 dividend, u32 divisor, u32 *remainder)
+{
+	*remainder = dividend % divisor;
+	return dividend / divisor;
+}
+
 /* crc32c, Castagnoli, reflected, four bits at a time: small, and fast enough for fuzzing. */
 static inline u32 crc32c(u32 crc, const void *data, size_t len)
 {

@@ -17,7 +17,7 @@
 struct admission {
 	struct dstb_node *node;
 	const struct dstb_label *label; /* from its superblock; NULL if its data does not count */
-	u64 sequence; /* of its superblock */
+	const struct dstb_super *super; /* NULL if it has none */
 	bool discard; /* result of arbitrate() */
 	enum dstb_open_mode next; /* how to open it for a second inspection, if that must follow */
 };
@@ -68,7 +68,8 @@ static void link_up(void *arg)
 	dstb_nodes_publish(set);
 	spin_unlock_irq(&set->lock);
 	if (up) {
-		node->disk.super_seq = a->sequence;
+		node->disk.super_seq = a->super ? a->super->sequence : 0;
+		dstb_map_io_found(node, a->label ? a->super : NULL);
 		dstb_locations_update(dstb_members_of(set));
 		dstb_nodes_kick_commit(set);
 	} else {
@@ -174,7 +175,7 @@ static void admit_blank(struct admission *a)
 	else if (err)
 		reject(node, DST_REJECTION_NOT_BLANK,
 		       "no superblock, and a sector that can't be read may have data");
-	else if (!node->config.witness && !node->set->has_bitmap)
+	else if (dstb_node_is_only_holder(node))
 		reject(node, DST_REJECTION_WRONG_DISK,
 		       "the disk is blank, and no other node has its data");
 	else if (dstb_commit_check_votes(node->set, node, NULL))
@@ -199,8 +200,7 @@ static void arbitrate(void *arg)
 	if (!dstb_commit(members) || !members->path->quorum || members->set->core->forced)
 		return;
 	a->discard = node->config.witness ||
-		     (members->set->has_bitmap &&
-		      dstb_recovery_arbitrate(node, a->label->record.gen.index));
+		     dstb_recovery_arbitrate(node, a->label->record.gen.index);
 }
 
 static bool is_discarded(struct admission *a)
@@ -248,7 +248,7 @@ static void admit_member(struct admission *a, struct dstb_super *theirs)
 		reject(node, DST_REJECTION_WRONG_DISK,
 		       "the disk is an old copy, and no other node has its data. Attach the current disk");
 	} else if (is_writable(a, theirs)) {
-		a->sequence = theirs->sequence;
+		a->super = theirs;
 		WRITE_ONCE(node->life->entering, true);
 		dstb_meta_call(&set->meta_wq, link_up, a);
 		WRITE_ONCE(node->life->entering, false);

@@ -22,13 +22,13 @@
 int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super)
 {
 	struct dst_disk_bits *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
-	u32 regions = dstb_disk_regions(super->capacity, super->region_shift);
+	u32 regions = dstb_disk_regions(&super->geo);
 	u32 nr = round_up(DIV_ROUND_UP(regions, DST_DISK_BITS), BLOCK_SECTORS);
 	u64 words[DST_DISK_BITS_WORDS], stamp = 0;
 	int err = area ? 0 : -ENOMEM;
 	u32 i;
 
-	if (super->label.record.copies == 1 || node->config.witness)
+	if (node->config.witness)
 		return 0;
 	for (i = 0; i < nr && !err; i++) {
 		if (!(i % AREA_SECTORS))
@@ -45,13 +45,17 @@ int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super)
 	return err;
 }
 
-/* A disk whose superblocks were wiped may still have its bitmap. */
 static bool is_bitmap(u64 sector, const void *data)
 {
 	u64 first = DST_DISK_BITMAP_SECTOR, words[DST_DISK_BITS_WORDS];
 
 	return sector >= first && sector < first + DST_DISK_BITMAP_SECTORS &&
 	       dstb_disk_bits_decode(data, sector - first, words);
+}
+
+static bool is_map(u64 sector)
+{
+	return sector >= DST_DISK_MAP_SECTOR && sector < DST_DISK_META_SECTORS;
 }
 
 /* Returns the first sector of the last MiB. */
@@ -64,6 +68,7 @@ static u64 tail_of(const struct dstb_node *node)
 static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
 {
 	void *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
+	bool has_bitmap = false;
 	u32 done, len, i;
 	int err;
 
@@ -78,7 +83,10 @@ static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
 			const void *data = area + (i << SECTOR_SHIFT);
 
 			*sector = first + done + i;
-			if (memchr_inv(data, 0, SECTOR_SIZE) && !is_bitmap(*sector, data))
+			if (is_bitmap(*sector, data))
+				has_bitmap = true;
+			else if (memchr_inv(data, 0, SECTOR_SIZE) &&
+				 !(has_bitmap && is_map(*sector)))
 				return -EEXIST;
 		}
 	}
@@ -90,13 +98,18 @@ static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
  * @node:	the node, open
  * @sector:	gets the first sector with data, for -EEXIST
  *
+ * A disk whose superblocks were wiped may still have its bitmap, and the map that follows it.
+ *
  * Context: process, may sleep.
- * Return: 0 if its first 2 MiB and its last MiB are zero, except for a bitmap of DST; -EEXIST if
- * not; another negative errno if the disk can't be read.
+ * Return: 0 if its first and last MiB are otherwise zero, and so is each MiB in which a volume's
+ * data could begin; -EEXIST if not; another negative errno if the disk can't be read.
  */
 int dstb_super_check_blank(struct dstb_node *node, u64 *sector)
 {
+	bool large = node->disk.size >= SZ_1G >> SECTOR_SHIFT;
+
 	return blank_range(node, 0, DST_DISK_META_SECTORS + BLANK_SECTORS, sector) ?:
+	       blank_range(node, DST_DISK_LARGE_META_SECTORS, large ? BLANK_SECTORS : 0, sector) ?:
 	       blank_range(node, tail_of(node), DST_DISK_TAIL_SECTORS, sector);
 }
 

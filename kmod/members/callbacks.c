@@ -22,6 +22,14 @@ static_assert(DSTB_NODE_SUSPENDED == (u32)DST_NODE_STATE_SUSPENDED);
 static_assert(DSTB_NODE_SYNCING == (u32)DST_NODE_STATE_SYNCING);
 static_assert(DSTB_NODE_REJECTED == (u32)DST_NODE_STATE_REJECTED);
 
+/* Returns the DSTB_VIEW_* of a node. Any context. */
+u32 dstb_recovery_flags(const struct dstb_node *node)
+{
+	return dstb_node_pick_leg(node).flags | (READ_ONCE(node->up) ? DSTB_VIEW_HERE : 0) |
+	       (node->config.witness ? DSTB_VIEW_WITNESS : 0) |
+	       (READ_ONCE(node->config.leaving) ? DSTB_VIEW_LEAVING : 0);
+}
+
 /**
  * dstb_recovery_view() - describe a node for the policy's callbacks for failures
  * @node:	the node
@@ -37,23 +45,19 @@ void dstb_recovery_view(struct dstb_node *node, struct dstb_node_view *view)
 	view->size = node->data_sectors;
 	view->weight = node->config.weight;
 	view->zone = node->config.zone;
-	view->flags |= (READ_ONCE(node->up) ? DSTB_VIEW_HERE : 0) |
-		       (node->config.witness ? DSTB_VIEW_WITNESS : 0);
+	view->flags = dstb_recovery_flags(node);
 	view->lacks = dstb_node_missing_sectors(dstb_members_of(node->set)->wi, node);
 }
 
 /**
- * dstb_recovery_policy_back() - resume the callbacks after the policy was loaded again
+ * dstb_recovery_policy_changed() - follow a policy that was lost, loaded again, or replaced
  * @members:	the membership of the volume
- *
- * The default rule has decided about the quorum meanwhile, so the policy is asked now.
  *
  * Context: process.
  */
-void dstb_recovery_policy_back(struct dstb_members *members)
+void dstb_recovery_policy_changed(struct dstb_members *members)
 {
-	if (dstb_policy_has(&members->set->map, quorum))
-		dstb_nodes_kick_commit(members->set);
+	dstb_nodes_kick_commit(members->set);
 	dstb_tick_start(members);
 }
 
@@ -72,7 +76,9 @@ bool dstb_recovery_quorum(struct dstb_members *members, u32 votes)
 		.flags = assemble ? DSTB_QUORUM_ASSEMBLE : 0,
 	};
 
-	return votes && dstb_ask_quorum(&set->map, &question);
+	if (dstb_binding_lost(&set->binding) && READ_ONCE(set->binding.votes))
+		return false;
+	return votes && dstb_ask_quorum(&set->binding, &question);
 }
 
 /* A node that is being added, or was removed, has no index that the policy knows. */
@@ -103,7 +109,7 @@ bool dstb_recovery_hold(struct dstb_node *node, enum dstb_node_event_kind event,
 	if (is_listed(node)) {
 		question.node = node->index;
 		question.nr_nodes = set->nr_nodes;
-		answered = dstb_ask_node_event(&set->map, &question);
+		answered = dstb_ask_node_event(&set->binding, &question);
 	}
 	mutex_unlock(&set->nodes_lock);
 	if (answered)
@@ -141,11 +147,11 @@ bool dstb_recovery_arbitrate(struct dstb_node *node, u64 theirs)
 		.votes = members->votes,
 	};
 
-	if (!dstb_ask_arbitrate(&members->set->map, &question))
+	if (!dstb_ask_arbitrate(&members->set->binding, &question))
 		return false;
 	pr_warn("volume %s: split brain on node %u (generation %llu, the volume has %llu): policy '%s' discards the data of the node\n",
 		members->set->client.name, question.node, theirs, question.ours,
-		members->set->map.policy_name);
+		members->set->binding.draft->policy);
 	return true;
 }
 
@@ -162,10 +168,12 @@ static void tick_work_fn(struct work_struct *work)
 	/* The lock keeps the layout and the table of nodes stable. */
 	mutex_lock(&members->set->nodes_lock);
 	tick.nr_nodes = members->set->nr_nodes;
-	goes_on = dstb_call_tick(&members->set->map, &tick);
+	goes_on = dstb_call_tick(&members->set->binding, &tick);
 	mutex_unlock(&members->set->nodes_lock);
 	if (!goes_on)
 		return;
+	if (tick.pass)
+		WRITE_ONCE(members->pass_wanted, true);
 	members->ticks++;
 	queue_delayed_work(dstb_watch_wq, &members->tick_work, HZ);
 }
@@ -192,12 +200,12 @@ void dstb_tick_init(struct dstb_members *members)
  */
 void dstb_tick_start(struct dstb_members *members)
 {
-	if (READ_ONCE(members->set->started) && dstb_policy_has(&members->set->map, tick))
+	if (READ_ONCE(members->set->started) && dstb_policy_has(&members->set->binding, tick))
 		queue_delayed_work(dstb_watch_wq, &members->tick_work, HZ);
 }
 
 /**
- * dstb_tick_stop() - end the ticks for good, before the mapping and the nodes are freed
+ * dstb_tick_stop() - end the ticks for good, before the binding and the nodes are freed
  * @members:	the membership of the volume, after dstb_tick_init()
  *
  * Context: process, may sleep.

@@ -31,11 +31,20 @@ static void note_scrub(struct dstb_members *members)
 {
 	struct dstb_scrub_status status;
 
-	if (!members->sync)
-		return;
 	dstb_resync_status(members->sync, &status);
 	members->amended |= !!memcmp(&members->super->scrub, &status.last, sizeof(status.last));
 	members->super->scrub = status.last;
+}
+
+/* Notes whether the policy has a say in the quorum. An assembly needs the policy then. */
+static void note_policy(struct dstb_members *members)
+{
+	u32 *mode = &members->super->mode;
+
+	if (!!(*mode & DST_DISK_POLICY_VOTES) == READ_ONCE(members->set->binding.votes))
+		return;
+	WRITE_ONCE(*mode, *mode ^ DST_DISK_POLICY_VOTES);
+	members->amended = true;
 }
 
 /* Notes since when each copy is outdated. An operator who must assemble it wants to know. */
@@ -70,6 +79,7 @@ static void propose(struct dstb_members *members)
 	struct dstb_node_set *set = members->set;
 
 	note_scrub(members);
+	note_policy(members);
 	members->amended |= dstb_lost_store(&members->wi->lost, members->super);
 	spin_lock_irq(&set->lock);
 	/* A dead volume gives up its nodes one by one. They missed nothing, so don't record it. */
@@ -169,7 +179,7 @@ static void release_requests(struct dstb_members *members, bool committed)
 	if (committed || fail)
 		dstb_io_release_parked(members->path);
 	if (members->path->quorum || fail || dstb_io_may_read(members->path))
-		queue_work(set->workers->submit, &members->path->held_work);
+		dstb_io_kick_held(members->path);
 }
 
 /* Returns true if another round may get further. */
@@ -185,6 +195,8 @@ static bool commit_round(struct dstb_members *members)
 	/* An entry that no record ever had goes without a new record. */
 	if (members->set->core->phase == DSTB_COMMITTED && !members->amended)
 		committed |= dstb_lost_committed(&members->wi->lost, members->super);
+	if (members->set->core->phase == DSTB_COMMITTED)
+		dstb_gates_committed(&members->wi->gates);
 	release_requests(members, committed);
 	if (committed && members->set->started)
 		dstb_write_intent_sweep(members->wi);
@@ -219,6 +231,8 @@ bool dstb_commit(struct dstb_members *members)
 		release_requests(members, false);
 	}
 	set->ops->changed(set);
+	if (set->started)
+		dstb_meta_later(&members->map_io.work, HZ);
 	/* The policy may change its mind. */
 	if (!members->path->quorum && set->started)
 		dstb_meta_later(&members->commit_work, RETRY);
@@ -238,7 +252,7 @@ static bool is_unflushed(const struct dstb_node_set *set)
 /* Makes the writes to lost sectors durable. They fail if the last copy may have dropped them. */
 static void flush_lost(struct dstb_members *members)
 {
-	bool flushed = dstb_write_intent_flush(members->wi) || !is_unflushed(members->set);
+	bool flushed = dstb_write_intent_flush(members->wi, NULL) || !is_unflushed(members->set);
 
 	if (dstb_lost_doubt_writes(&members->wi->lost, atomic_read(&members->set->losses)))
 		dstb_io_release_parked(members->path);
@@ -314,16 +328,20 @@ int dstb_commit_before_change(struct dstb_members *members, const struct dstb_no
 	return dstb_error(extack, -EBUSY, "volume '%s' has no quorum", set->client.name);
 }
 
-/* Returns true if a copy of all data is in service. The other nodes may follow later. */
-bool dstb_member_has_data(const struct dstb_node_set *set)
+/* Commits all pending changes. Returns true if a record without news may follow. On the meta_wq. */
+bool dstb_commit_may_amend(struct dstb_members *members)
 {
-	const struct dstb_node *node;
-	u32 missing = 0, i;
+	bool may = dstb_commit(members) && members->path->quorum;
 
-	guard(rcu)();
-	for (i = 0; (node = dstb_nodes_at(set, i)) && !node->config.witness; i++)
-		missing += !dstb_node_in_sync(node) || !READ_ONCE(node->ready);
-	return missing < set->map.layout.copies;
+	guard(spinlock_irq)(&members->set->lock);
+	return may && dstb_core_may_amend(members->set->core);
+}
+
+/* Returns true if a copy of all data is in service. The other nodes may follow later. */
+bool dstb_member_has_data(struct dstb_node_set *set)
+{
+	guard(spinlock_irqsave)(&set->lock);
+	return dstb_nodes_have_data(set, DSTB_ANY_NODE, DSTB_LINK_READY, 1);
 }
 
 static int check_started(struct dstb_members *members, struct netlink_ext_ack *extack)
@@ -363,7 +381,7 @@ int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ac
 	if (!policy_agrees(members))
 		return dstb_error(extack, -EAGAIN,
 				  "policy '%s' reports no quorum with %u of %u nodes",
-				  set->map.policy_name, count_votes(set), set->nr_nodes);
+				  set->binding.draft->policy, count_votes(set), set->nr_nodes);
 	/* The promise and the record may each fail once, and the lease may have to end. */
 	for (tries = 0; tries < 4 && !dstb_commit(members); tries++) {
 		if (set->core->phase != DSTB_CLAIMED || !set->core->old_lease)
@@ -380,8 +398,9 @@ void dstb_commit_clean(struct dstb_members *members)
 	struct dstb_write_intent *wi = members->wi;
 	bool clean;
 
-	if ((wi->bits && dstb_write_intent_clean_now(wi)) || !dstb_write_intent_flush(wi) ||
-	    (wi->bits && !bitmap_empty(wi->unclean, wi->nr_regions)))
+	dstb_map_io_refresh(members);
+	if (dstb_write_intent_clean_now(wi) || !dstb_write_intent_flush(wi, NULL) ||
+	    !bitmap_empty(wi->unclean, wi->nr_regions))
 		return;
 	spin_lock_irq(&members->set->lock);
 	clean = dstb_core_stop(members->set->core);

@@ -48,12 +48,13 @@ static int begin_resync(struct dstb_node *node, bool full)
 {
 	struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
 	int err = 0;
+	u32 nr;
 
 	/* A write that skips the node has set its bit before: pairs with write_legs(). */
 	smp_mb();
 	if (full) {
 		WRITE_ONCE(node->sync.wrong, 0);
-		dstb_bitmap_fill(wi);
+		dstb_bitmap_fill(wi, node);
 	} else {
 		err = dstb_bitmap_merge(wi, node, true);
 	}
@@ -61,6 +62,9 @@ static int begin_resync(struct dstb_node *node, bool full)
 	if (err)
 		return err;
 	bitmap_and(node->sync.lacks, wi->bits, node->sync.missed, wi->nr_regions);
+	for_each_set_bit(nr, node->sync.lacks, wi->nr_regions)
+		if (!dstb_region_is_on(wi, nr, node))
+			clear_bit(nr, node->sync.lacks);
 	node->sync.total = bitmap_weight(node->sync.lacks, wi->nr_regions);
 	node->sync.done = 0;
 	WRITE_ONCE(node->sync.same, 0);
@@ -118,7 +122,7 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
 bool dstb_join(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
-	bool has_bitmap = members->wi->bits && !node->config.witness;
+	bool has_bitmap = !node->config.witness;
 	bool awaited = dstb_node_is_awaited(node);
 	enum dstb_join how = DSTB_JOIN_NOTHING;
 	int err = 0;
@@ -146,6 +150,7 @@ bool dstb_join(struct dstb_node *node)
 			dstb_node_give_up(node, true);
 		return true;
 	}
+	dstb_gates_forget_failures(&members->wi->gates);
 	dstb_write_intent_kick(members->wi);
 	if (members->set->started)
 		dstb_write_intent_sweep(members->wi);
@@ -168,7 +173,7 @@ void dstb_join_explain(struct dstb_node *node)
 			  "lost its write cache; waiting for node %u, which has that data", better);
 	else if (set->core->phase != DSTB_COMMITTED)
 		strscpy(reason, "connected; waiting for a quorum");
-	else if (!dstb_node_in_sync(node) && !dstb_core_has_source(set->core))
+	else if (!dstb_node_in_sync(node) && !dstb_core_has_source(set->core, node->index))
 		strscpy(reason, "connected; waiting for a copy that is in sync");
 	else if (!dstb_node_in_sync(node) && probation(node))
 		strscpy(reason,

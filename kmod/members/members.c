@@ -16,7 +16,7 @@ int dstb_member_init(struct dstb_members *members)
 	dstb_meta_work_init(&members->commit_work, &members->set->meta_wq, dstb_commit_work_fn,
 			    members);
 	INIT_DELAYED_WORK(&members->watch_work, dstb_watch_work_fn);
-	return dstb_super_init(members);
+	return dstb_map_io_init(members) ?: dstb_super_init(members);
 }
 
 static void kick_resync(struct dstb_node_set *set)
@@ -56,17 +56,16 @@ static const struct dstb_sync_ops sync_ops = {
 };
 
 /**
- * dstb_member_init_mirror() - prepare the bitmap and the resync
+ * dstb_member_init_regions() - prepare the bitmap and the resync
  * @members:	the membership of the volume; its superblock is filled in
  *
  * Context: process, may sleep.
  * Return: 0 or -ENOMEM.
  */
-int dstb_member_init_mirror(struct dstb_members *members)
+int dstb_member_init_regions(struct dstb_members *members)
 {
 	members->wi->ops = &write_intent_ops;
-	return dstb_write_intent_init(members->wi, members->super->capacity,
-				      members->super->region_shift) ?:
+	return dstb_write_intent_init(members->wi) ?:
 	       dstb_lost_init(&members->wi->lost, members->super) ?:
 	       dstb_resync_init(&members->sync, members->wi, &sync_ops, &members->super->scrub);
 }
@@ -82,7 +81,7 @@ void dstb_member_start(struct dstb_members *members)
 	struct dstb_node_set *set = members->set;
 	u32 i;
 
-	WRITE_ONCE(set->started, true);
+	smp_store_release(&set->started, true); /* pairs with policy_changed() */
 	for (i = 0; i < set->nr_nodes; i++)
 		dstb_life_start(set->nodes[i]);
 	dstb_nodes_kick_commit(set);
@@ -118,6 +117,7 @@ void dstb_member_stop(struct dstb_members *members, bool clean)
 	if (!members->super)
 		return;
 	dstb_meta_disable(&members->commit_work);
+	dstb_meta_disable(&members->map_io.work);
 	dstb_write_intent_stop(members->wi);
 	if (clean && !members->set->client.dead)
 		dstb_commit_clean(members);
@@ -135,4 +135,5 @@ void dstb_member_exit(struct dstb_members *members)
 {
 	dstb_write_intent_exit(members->wi);
 	dstb_super_exit(members);
+	dstb_map_io_exit(members);
 }

@@ -17,6 +17,8 @@
 struct dstb_lookup;
 struct netlink_ext_ack;
 
+#define DSTB_SUPER_BUF_SECTORS	DST_DISK_SUPER_SECTORS
+
 /* Where a node stands between service, reconnects, suspension and failure: see life.c. */
 enum dstb_life_state {
 	DSTB_LIFE_CONNECTING,	/* it is new, or the operator has resumed it */
@@ -89,13 +91,30 @@ static inline bool dstb_life_is_returning(const struct dstb_node *node)
 }
 
 /**
+ * struct dstb_map_io - writes the extent map to the disks. Only the meta_wq uses this
+ * @version:	counts the changes of the map since the volume has started, from 1
+ * @whole:	the version in which all of the map has last changed
+ * @changed:	for each granule, the version in which it has last changed
+ * @mios:	for a batch of granules
+ * @work:	brings the second side of each disk up to date
+ */
+struct dstb_map_io {
+	u64 version;
+	u64 whole;
+	u64 *changed;
+	struct dstb_meta_io *mios;
+	struct dstb_meta_work work;
+};
+
+/**
  * struct dstb_members - the membership of a volume
  * @set:	its nodes, and the recovery core. This object is their owner
  * @wi:		its bitmap
  * @path:	its requests
- * @sync:	its resync; NULL without a bitmap
+ * @sync:	its resync
  * @super:	the content of the superblocks. After the start, only the meta_wq changes it
- * @super_bufs:	buffer for one batch of superblock writes
+ * @super_bufs:	DSTB_SUPER_BUF_SECTORS for one batch of superblock writes, or other meta_wq work
+ * @map_io:	writes the extent map
  * @commit_work: runs dstb_commit() on the meta_wq
  * @generation:	index of the last committed record
  * @votes:	nodes that vote now
@@ -107,6 +126,7 @@ static inline bool dstb_life_is_returning(const struct dstb_node *node)
  * @watch_work:	renews the lease, looks for silent disks, and sends heartbeats
  * @tick_work:	calls the policy's tick()
  * @ticks:	number of ticks so far; only @tick_work uses it
+ * @pass_wanted: tick() has asked for a pass
  */
 struct dstb_members {
 	struct dstb_node_set *set;
@@ -115,6 +135,7 @@ struct dstb_members {
 	struct dstb_sync *sync;
 	struct dstb_super *super;
 	void *super_bufs;
+	struct dstb_map_io map_io;
 	struct dstb_meta_work commit_work;
 	u64 generation;
 	u32 votes;
@@ -126,6 +147,7 @@ struct dstb_members {
 	struct delayed_work watch_work;
 	struct delayed_work tick_work;
 	u64 ticks;
+	bool pass_wanted;
 };
 
 static inline struct dstb_members *dstb_members_of(const struct dstb_node_set *set)
@@ -146,8 +168,9 @@ int dstb_super_test_write(struct dstb_node *node);
 int dstb_super_wipe(struct dstb_node *node);
 
 /* callbacks.c */
+u32 dstb_recovery_flags(const struct dstb_node *node);
 void dstb_recovery_view(struct dstb_node *node, struct dstb_node_view *view);
-void dstb_recovery_policy_back(struct dstb_members *members);
+void dstb_recovery_policy_changed(struct dstb_members *members);
 bool dstb_recovery_quorum(struct dstb_members *members, u32 votes);
 bool dstb_recovery_hold(struct dstb_node *node, enum dstb_node_event_kind event, u32 *ms);
 bool dstb_recovery_retries(struct dstb_node *node, u32 *ms);
@@ -163,7 +186,8 @@ int dstb_commit_check_votes(struct dstb_node_set *set, const struct dstb_node *l
 			    struct netlink_ext_ack *extack);
 int dstb_commit_before_change(struct dstb_members *members, const struct dstb_node *leaving,
 			      struct netlink_ext_ack *extack);
-bool dstb_member_has_data(const struct dstb_node_set *set);
+bool dstb_commit_may_amend(struct dstb_members *members);
+bool dstb_member_has_data(struct dstb_node_set *set);
 int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ack *extack);
 void dstb_commit_clean(struct dstb_members *members);
 
@@ -194,9 +218,23 @@ void dstb_link_close_fn(struct work_struct *work);
 void dstb_locations_update(struct dstb_members *members);
 void dstb_locations_set_primary(struct dstb_members *members, const char *host);
 
+/* map_io.c */
+void *dstb_map_alloc(const struct dstb_geometry *geo);
+int dstb_map_read(struct dstb_node *node, const struct dstb_super *super, u32 side,
+		  struct dstb_map *map, const char **why);
+void dstb_map_io_found(struct dstb_node *node, const struct dstb_super *super);
+void dstb_map_io_touch(struct dstb_members *members, u32 extent);
+void dstb_map_io_changed(struct dstb_members *members, bool whole);
+u32 dstb_map_io_next_side(const struct dstb_node *node);
+void dstb_map_io_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr);
+void dstb_map_io_stored(struct dstb_node *node, bool ok);
+void dstb_map_io_refresh(void *arg);
+int dstb_map_io_init(struct dstb_members *members);
+void dstb_map_io_exit(struct dstb_members *members);
+
 /* members.c */
 int dstb_member_init(struct dstb_members *members);
-int dstb_member_init_mirror(struct dstb_members *members);
+int dstb_member_init_regions(struct dstb_members *members);
 void dstb_member_start(struct dstb_members *members);
 void dstb_member_quiesce(struct dstb_node_set *set);
 void dstb_member_stop(struct dstb_members *members, bool clean);

@@ -15,7 +15,7 @@
 #include "members/members.h"
 
 #define BATCH		8U		/* disks that are written at a time, at most */
-#define BUF_BYTES	(DST_DISK_SUPER_SECTORS << SECTOR_SHIFT) /* for their superblocks */
+#define BUF_BYTES	(DSTB_SUPER_BUF_SECTORS << SECTOR_SHIFT) /* for their superblocks */
 
 /* ---- reading ---- */
 
@@ -196,13 +196,18 @@ static struct dstb_meta_io encode(struct dstb_node *node, const struct dstb_supe
 	};
 }
 
-/* Writes the latest record to the nodes in @mios, which are up. Each entry gets its status. */
+/*
+ * Writes the latest record with its map to the nodes in @mios, which are up. Each entry gets its
+ * status.
+ */
 void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr)
 {
 	struct dstb_super *super = members->super;
 	struct store stores[BATCH];
+	blk_status_t map_status[BATCH];
 	u32 bytes, batch, i;
 
+	dstb_map_io_write(members, mios, nr);
 	super->label.record = members->set->core->record;
 	super->label.promised = members->set->core->term;
 	bytes = bytes_of(super);
@@ -213,12 +218,18 @@ void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u
 
 			super->index = node->index;
 			memcpy(super->node, super->nodes[super->index].uuid, sizeof(super->node));
+			super->map_side = dstb_map_io_next_side(node);
+			map_status[i] = mios[i].status;
 			mios[i] = encode(node, super, members->super_bufs + i * bytes);
+			mios[i].status = map_status[i] ?: mios[i].status;
 			stores[i] = (struct store) { &mios[i], node->disk.super_seq };
 		}
 		store_all(members->set, stores, batch);
-		for (i = 0; i < batch; i++)
+		for (i = 0; i < batch; i++) {
 			mios[i].node->disk.super_seq = stores[i].sequence;
+			if (!map_status[i])
+				dstb_map_io_stored(mios[i].node, !mios[i].status);
+		}
 	}
 }
 
@@ -255,6 +266,8 @@ blk_status_t dstb_super_promise(struct dstb_node *node)
 	theirs->label.promised = node->set->core->term;
 	status = store_one(node, theirs, false);
 	node->disk.super_seq = theirs->sequence;
+	if (!status)
+		dstb_map_io_found(node, theirs);
 	return status;
 }
 

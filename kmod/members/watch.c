@@ -12,7 +12,7 @@
 
 #define LEASE_MS	5000	/* below DST_WIRE_LEASE_MS, because clocks differ */
 #define SHOW_MS		3000	/* status names a node that is silent for so long */
-#define SILENT_MS	7000	/* a node of a mirror is lost then, unless --io-timeout is given */
+#define SILENT_MS	7000	/* a node is lost then, unless --io-timeout is given */
 #define STALL		(2 * HZ)	/* a node that is lost for so long has stalled writes */
 #define FLAPPING	3		/* stalls after which writes no longer wait for a node */
 #define PROBATION	(15UL * HZ)	/* it must then be steady so long; a stall doubles it */
@@ -274,8 +274,7 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	char reason[48] = "";
 	bool flaps;
 
-	/* Only a mirror sends a PING every second. */
-	if (ops->silence && node->set->has_bitmap)
+	if (ops->silence)
 		peer_ms = jiffies_to_msecs(ops->silence(node));
 	if (max(disk_ms, peer_ms) >= SHOW_MS)
 		scnprintf(reason, sizeof(reason), "no answer for %u s",
@@ -310,9 +309,8 @@ void dstb_watch_work_fn(struct work_struct *work)
 	u32 aborted = 0, i;
 
 	dstb_lease_renew(members);
-	if (READ_ONCE(members->path->nr_held) && !dstb_io_reads_paused(members->path) &&
-	    !dstb_mapping_lost(&members->set->map))
-		queue_work(members->set->workers->submit, &members->path->held_work);
+	if (READ_ONCE(members->path->nr_held) && !dstb_io_reads_paused(members->path))
+		dstb_io_kick_held(members->path);
 	rcu_read_lock();
 	for (i = 0; (node = dstb_nodes_at(members->set, i)); i++)
 		watch_node(node, &aborted);

@@ -49,6 +49,8 @@ static void publish_member(struct dstb_node *node, const struct dstb_member *m, 
 
 	WRITE_ONCE(node->marks, m->marks | (m->data == DSTB_DATA_IN_SYNC ? DSTB_MARK_CURRENT : 0));
 	WRITE_ONCE(node->up, m->link);
+	if (node->ready && !ready)
+		node->health.absent_since = jiffies;
 	if (node->data_state != m->data || node->ready != ready) {
 		set_data_state(node, m->data, ready);
 		if (!ready)
@@ -59,6 +61,19 @@ static void publish_member(struct dstb_node *node, const struct dstb_member *m, 
 		dstb_nodes_kick_commit(node->set);
 	}
 	WRITE_ONCE(node->needed, needed);
+}
+
+/* A copy counts towards min_copies only if each later election would use it (R1). */
+static bool lacks_copies(const struct dstb_core *core)
+{
+	bool counts[DSTB_MAX_MEMBERS];
+	u32 i;
+
+	for (i = 0; i < core->record.nr; i++)
+		counts[i] = core->members[i].data == DSTB_DATA_IN_SYNC &&
+			    core->members[i].marks & DSTB_MARK_COMMITTED;
+	return !dstb_map_has_copies(core->map, counts, core->record.nr, DSTB_ANY_NODE,
+				    core->map->geo.min_copies);
 }
 
 /**
@@ -75,6 +90,9 @@ void dstb_nodes_publish(struct dstb_node_set *set)
 	u32 i;
 
 	lockdep_assert_held(&set->lock);
+	/* First, because a request that sees a node as outdated may be acknowledged at once. */
+	WRITE_ONCE(set->lacks_copies, set->map.geo.min_copies > 1 && lacks_copies(core));
+	smp_wmb(); /* pairs with dstb_io_lacks_copies() */
 	for (i = 0; i < core->record.nr; i++) {
 		publish_member(set->nodes[i], &core->members[i], dstb_core_is_needed(core, i));
 		if (urgent && dstb_core_counts(core, i, DSTB_OTHERS_READY))
@@ -85,23 +103,43 @@ void dstb_nodes_publish(struct dstb_node_set *set)
 }
 
 /**
- * dstb_nodes_lack_copies() - check whether some sector has fewer copies than the layout demands
+ * dstb_nodes_have_data() - check that the nodes in sync have enough copies
  * @set:	the nodes of the volume
+ * @of:		DSTB_ANY_NODE to ask about all extents; or the index of a node, which does not
+ *		count, to ask about its extents
+ * @link:	the link that a node needs at least
+ * @copies:	how many holders each extent needs
  *
- * A copy counts only if each later election would use it (R1).
- * Context: any.
- * Return: true if more than copies - min_copies nodes are not in sync.
+ * Context: any, with the lock of the node set.
+ * Return: true if each has enough.
  */
-bool dstb_nodes_lack_copies(const struct dstb_node_set *set)
+bool dstb_nodes_have_data(const struct dstb_node_set *set, u32 of, enum dstb_link link, u32 copies)
 {
-	const struct dstb_node *node;
-	u32 missing = 0, i;
+	const struct dstb_member *m = set->core->members;
+	bool counts[DSTB_MAX_MEMBERS];
+	u32 i;
 
-	guard(rcu)();
-	for (i = 0; (node = dstb_nodes_at(set, i)) && !node->config.witness; i++)
-		missing += !dstb_node_in_sync(node) ||
-			   !dstb_node_has_mark(node, DSTB_MARK_COMMITTED);
-	return missing + set->map.layout.min_copies > set->map.layout.copies;
+	lockdep_assert_held(&set->lock);
+	for (i = 0; i < set->nr_data; i++)
+		counts[i] = i != of && m[i].data == DSTB_DATA_IN_SYNC && m[i].link >= link;
+	return dstb_map_has_copies(&set->map, counts, set->nr_data, of, copies);
+}
+
+/**
+ * dstb_node_is_only_holder() - check whether a node has the only copy of some extent
+ * @node:	the node, listed
+ *
+ * Context: any.
+ * Return: true if it has, whatever the state of the other nodes is.
+ */
+bool dstb_node_is_only_holder(const struct dstb_node *node)
+{
+	bool others[DSTB_MAX_MEMBERS];
+
+	guard(spinlock_irqsave)(&node->set->lock);
+	memset(others, true, sizeof(others));
+	others[node->index] = false;
+	return !dstb_map_covers(&node->set->map, others, node->set->nr_data, node->index);
 }
 
 /**
@@ -268,7 +306,7 @@ bool dstb_node_flush_failed(struct dstb_node *node)
 	if (!dstb_node_is_unflushed(node))
 		return false;
 	spin_lock_irqsave(&set->lock, flags);
-	lost = node->ready || set->map.layout.copies == 1;
+	lost = node->ready || dstb_map_most(&set->map) == 1;
 	/* If the node returns as the last copy, its join reports the loss. */
 	if (!lost && dstb_node_is_listed(node))
 		dstb_core_doubt(set->core, node->index, DSTB_DOUBT_CACHE_LOST);
@@ -342,5 +380,5 @@ int dstb_node_ask_io_error(struct dstb_node *node, struct dstb_io_error *questio
 	question->node = node->index;
 	question->nr_nodes = node->set->nr_nodes;
 	question->retry_ms = RETRY_MS;
-	return dstb_ask_io_error(&node->set->map, question);
+	return dstb_ask_io_error(&node->set->binding, question);
 }

@@ -198,7 +198,7 @@ static int check_bdev(const struct dstb_node *node, struct netlink_ext_ack *exta
 	if (dstb_node_depth(node) >= DSTB_MAX_DEPTH)
 		why = "is a volume that is stacked too deeply";
 	else if (!node->config.witness && set->started &&
-		 node->disk.lim.logical_block_size > set->map.layout.block_size)
+		 node->disk.lim.logical_block_size > set->map.geo.block_size)
 		why = "has larger blocks than the volume";
 	if (!why)
 		return 0;
@@ -325,8 +325,11 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 		dstb_node_pend(leg);
 		return;
 	}
-	/* Only a mirror can end a request without a disk. Without memory, the leg waits. */
-	if ((leg->node->set->has_bitmap || req->internal) && leg->node->local.tracker)
+	/*
+	 * Only a request with other copies can end without this disk. Without memory, the leg
+	 * waits.
+	 */
+	if ((req->nr_legs != 1 || req->internal) && leg->node->local.tracker)
 		bio = dstb_tracker_alloc(leg->node->local.tracker, req,
 					 !READ_ONCE(leg->node->set->scanned)) ?: bio;
 	if (req->op == REQ_OP_FLUSH) {

@@ -56,8 +56,13 @@ static struct bio *meta_bio(struct dstb_node_set *set, const struct dstb_meta_io
 	struct bio *bio;
 	u32 off, len;
 
-	bio = bio_alloc_bioset(NULL, PFN_UP(offset_in_page(mio->buf) + bytes), mio->op, GFP_NOIO,
-			       &set->meta_bios);
+	bio = bio_alloc_bioset(NULL, mio->buf ? PFN_UP(offset_in_page(mio->buf) + bytes) : 0,
+			       mio->op, GFP_NOIO, &set->meta_bios);
+	bio->bi_iter.bi_sector = mio->sector;
+	if (!mio->buf) {
+		bio->bi_iter.bi_size = bytes;
+		return bio;
+	}
 	if (mapped)
 		flush_kernel_vmap_range(mio->buf, bytes);
 	for (off = 0; off < bytes; off += len) {
@@ -67,7 +72,6 @@ static struct bio *meta_bio(struct dstb_node_set *set, const struct dstb_meta_io
 		__bio_add_page(bio, mapped ? vmalloc_to_page(at) : virt_to_page(at), len,
 			       offset_in_page(at));
 	}
-	bio->bi_iter.bi_sector = mio->sector;
 	return bio;
 }
 

@@ -13,15 +13,16 @@
 /**
  * struct dstb_meta_io - one I/O
  * @node:	the node; NULL: skip this entry
- * @op:		REQ_OP_READ, REQ_OP_WRITE or REQ_OP_FLUSH
+ * @op:		REQ_OP_READ, REQ_OP_WRITE, REQ_OP_FLUSH, REQ_OP_DISCARD or REQ_OP_WRITE_ZEROES
  * @fua:	a write is durable when it ends
  * @always:	send it in any state of the node. Only for the holder of life->lock
  * @joining:	send it also to a node that is up, but not ready
  * @digest:	read the digest of the data, DST_WIRE_DIGEST_BYTES long. Ends with BLK_STS_NOTSUPP
  *		if the node is local, or its target has no digests
  * @sector:	from the start of the disk
- * @nr_sectors:	length, at most DSTB_META_IO_SECTORS
- * @buf:	data; kernel memory in whole pages (a digest: within one page), or from vmalloc()
+ * @nr_sectors:	length, at most DSTB_META_IO_SECTORS; without data, dstb_node_max_erase()
+ * @buf:	data, or NULL; kernel memory in whole pages (a digest: within one page), or
+ *		from vmalloc()
  * @status:	gets the result
  */
 struct dstb_meta_io {

@@ -23,8 +23,7 @@ struct netlink_ext_ack;
 
 /* A disk has metadata, whole MiB of data, and an unused tail: docs/dev/recovery.md. */
 #define DSTB_ALIGN_SECTORS	2048U
-#define DSTB_RESERVED_SECTORS	(DST_DISK_META_SECTORS + DST_DISK_TAIL_SECTORS)
-#define DSTB_MIN_SECTORS	(DSTB_RESERVED_SECTORS + DSTB_ALIGN_SECTORS)
+#define DSTB_MIN_SECTORS	(DST_DISK_META_SECTORS + DSTB_ALIGN_SECTORS + DST_DISK_TAIL_SECTORS)
 #define DSTB_MAX_SECTORS	((u64)LLONG_MAX >> SECTOR_SHIFT) /* 8 EiB: no device has more */
 
 #define DSTB_PATH_EXPORT	"export:"	/* followed by the name of a local export */
@@ -41,6 +40,7 @@ struct netlink_ext_ack;
  * @weight:	relative share of data
  * @zone:	failure domain
  * @witness:	votes, holds no data; such nodes come last
+ * @leaving:	it is removed when other nodes have its data
  */
 struct dstb_node_config {
 	char path[DSTB_PATH_LEN];
@@ -52,6 +52,7 @@ struct dstb_node_config {
 	u32 weight;
 	u32 zone;
 	bool witness;
+	bool leaving;
 };
 
 /**
@@ -87,6 +88,20 @@ struct dstb_node_ops {
 };
 
 /**
+ * struct dstb_node_map - the extent map on the disk of a node. Only the meta_wq uses this
+ * @gen:	of the map that its superblock names
+ * @side:	the side that its superblock names
+ * @unsure:	a write of its superblock has failed, so it may name the other side
+ * @has:	for each side, the version of the map that this writer has put there; 0: none
+ */
+struct dstb_node_map {
+	struct dstb_gen gen;
+	u8 side;
+	bool unsure;
+	u64 has[2];
+};
+
+/**
  * struct dstb_node_disk - the disk of a node
  * @size:	in sectors
  * @lim:	its queue limits when it was last opened
@@ -100,6 +115,7 @@ struct dstb_node_ops {
  * @uuid:	identifies the disk in the record
  * @super_seq:	sequence number of the superblock written last
  * @one_super:	only one of its two superblocks could be written
+ * @map:	its extent map
  */
 struct dstb_node_disk {
 	u64 size;
@@ -114,6 +130,7 @@ struct dstb_node_disk {
 	uuid_t uuid;
 	u64 super_seq;
 	bool one_super;
+	struct dstb_node_map map;
 };
 
 /**
@@ -171,6 +188,7 @@ struct dstb_heartbeat {
  * @steady_since: jiffies since which it has been connected, and has not been silent
  * @stalls:	how often it has lately made writes wait for seconds. Under set->lock
  * @stalling:	it does so now
+ * @absent_since: jiffies at which it last stopped being ready. Under set->lock
  * @outages:	how often it was lost while in service or flapping. Counted by its worker
  */
 struct dstb_node_health {
@@ -181,6 +199,7 @@ struct dstb_node_health {
 	unsigned long steady_since;
 	u32 stalls;
 	bool stalling;
+	unsigned long absent_since;
 	u32 outages;
 };
 
@@ -322,18 +341,46 @@ static inline bool dstb_node_is_awaited(const struct dstb_node *node)
 }
 
 /* Returns how many sectors of data fit on a disk of @size sectors. */
-static inline u64 dstb_node_capacity(u64 size)
+static inline u64 dstb_node_capacity(const struct dstb_geometry *geo, u64 size)
 {
-	return size < DSTB_MIN_SECTORS ?
-		       0 :
-		       round_down(size, DSTB_ALIGN_SECTORS) - DSTB_RESERVED_SECTORS;
+	size = round_down(size, DSTB_ALIGN_SECTORS);
+	return size - min_t(u64, size, geo->data_offset + DST_DISK_TAIL_SECTORS);
+}
+
+/* Like dstb_node_capacity(), but a large volume leaves room: a replacement may be a bit smaller. */
+static inline u64 dstb_node_safe_capacity(const struct dstb_geometry *geo, u64 size)
+{
+	return dstb_node_capacity(geo, geo->data_offset == DST_DISK_META_SECTORS ?
+					       size : size - div_u64(size, 1000));
+}
+
+/* Returns the sectors that a witness needs for the map of a volume. */
+static inline u64 dstb_witness_min_size(const struct dstb_geometry *geo)
+{
+	u32 end = dstb_geometry_map_sector(0, dstb_geometry_granules(geo));
+
+	return max(DSTB_MIN_SECTORS, round_up(end, DSTB_ALIGN_SECTORS) + DST_DISK_TAIL_SECTORS);
 }
 
 /* Returns the sectors that a disk needs for the data and the metadata of the node. */
 static inline u64 dstb_node_min_size(const struct dstb_node *node)
 {
-	return max_t(u64, DSTB_MIN_SECTORS,
-		     round_up(node->data_sectors + DSTB_RESERVED_SECTORS, DSTB_ALIGN_SECTORS));
+	const struct dstb_geometry *geo = &node->set->map.geo;
+
+	if (node->config.witness || !node->data_sectors)
+		return dstb_witness_min_size(geo);
+	return round_up(geo->data_offset + node->data_sectors + DST_DISK_TAIL_SECTORS,
+			DSTB_ALIGN_SECTORS);
+}
+
+/* Returns the longest discard or write of zeroes that the disk takes, in sectors; 0: none. */
+static inline u32 dstb_node_max_erase(const struct dstb_node *node, enum req_op op)
+{
+	u32 limit = op == REQ_OP_DISCARD ? READ_ONCE(node->disk.lim.max_discard_sectors) :
+					   READ_ONCE(node->disk.lim.max_write_zeroes_sectors);
+
+	return round_down(min(limit, SZ_1G >> SECTOR_SHIFT),
+			  node->set->map.geo.block_size >> SECTOR_SHIFT);
 }
 
 /* Returns true if the node has all data, so it may serve any read. */
@@ -447,7 +494,8 @@ int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_con
 
 /* give_up.c */
 void dstb_nodes_publish(struct dstb_node_set *set);
-bool dstb_nodes_lack_copies(const struct dstb_node_set *set);
+bool dstb_nodes_have_data(const struct dstb_node_set *set, u32 of, enum dstb_link link, u32 copies);
+bool dstb_node_is_only_holder(const struct dstb_node *node);
 bool dstb_node_is_listed(const struct dstb_node *node);
 bool dstb_node_is_spare(const struct dstb_node *node, enum dstb_others others);
 void dstb_node_link_down(struct dstb_node *node, enum dstb_life_event event, const char *reason);
@@ -486,5 +534,10 @@ void dstb_node_pend_work(struct work_struct *work);
 u32 dstb_node_connections(const struct dstb_node *node);
 const char *dstb_node_export(const struct dstb_node_config *cfg);
 bool dstb_node_is_breaking(const struct dstb_node *node);
+
+/* zero.c */
+int dstb_node_overwrite_with_zeroes(struct dstb_node *node, u64 sector, u64 nr_sectors, void *buf,
+				    u32 buf_sectors);
+int dstb_node_zero(struct dstb_node *node, u64 sector, u32 nr_sectors, void *buf);
 
 #endif /* _DSTB_NODE_H */

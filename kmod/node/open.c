@@ -18,7 +18,6 @@ static int check_size(struct dstb_node *node, struct netlink_ext_ack *extack)
 				  node->index, node->disk.size, DSTB_MAX_SECTORS);
 	if (node->disk.read_only && !dstb_node_is_inspected(node))
 		return dstb_error(extack, -EROFS, "node %u is read-only", node->index);
-	node->data_sectors = dstb_node_capacity(node->disk.size);
 	return 0;
 }
 
@@ -62,6 +61,8 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 	spin_lock_init(&node->events.lock);
 	node->health.answered = jiffies;
 	node->health.steady_since = jiffies;
+	node->health.absent_since = jiffies;
+	node->disk.map.side = 1;
 	dstb_heartbeat_init(node);
 	INIT_LIST_HEAD(&node->pending);
 	INIT_WORK(&node->pend_work, dstb_node_pend_work);

@@ -21,7 +21,7 @@ static struct dstb_session *open_session(struct dstb_node *node, struct netlink_
 		.metadata = set->opts.use != DSTB_USE_RAW,
 		.window = set->opts.use == DSTB_USE_STANDBY ? STANDBY_WINDOW : 0,
 		.flags = dstb_node_hello_flags(node),
-		.lease = &set->has_bitmap, .faults = &set->faults,
+		.lease = &set->leased, .faults = &set->faults,
 		.data_digest = set->opts.data_digest, .digest_errors = &node->stats.digest_errors,
 	};
 
@@ -122,7 +122,7 @@ static int check_export(const struct dstb_node *node, const struct dstb_session 
 		why = "is read-only";
 	else if (node->config.witness || !set->started)
 		return 0;
-	else if (lim->block_size > set->map.layout.block_size)
+	else if (lim->block_size > set->map.geo.block_size)
 		why = "has larger blocks than the volume";
 	else if (lim->max_request >> 9 < set->max_sectors)
 		why = "has a smaller maximum request size than the volume";

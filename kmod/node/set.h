@@ -11,7 +11,7 @@
 #include "lib/device.h"
 #include "lib/work.h"
 #include "node/hung_disk.h"
-#include "policy/mapping.h"
+#include "policy/binding.h"
 #include "recovery/core.h"
 #include "uapi/dst_netlink.h"
 
@@ -83,7 +83,9 @@ struct dstb_node_set_ops {
  * @ops:	callbacks to the volume
  * @owner:	for @ops
  * @device:	shows the local disks in sysfs
- * @map:	which sector lives on which node
+ * @map:	where the data is. An entry changes on @meta_wq, under @lock, and while its gate is
+ *		closed. The whole map is replaced like @nodes
+ * @binding:	the policy
  * @nr_nodes:	entries in @nodes
  * @nr_data:	nodes that hold data; they come first, and the rest are witnesses
  * @nodes:	the table. It changes only on @meta_wq, without requests and resync, and under
@@ -93,7 +95,8 @@ struct dstb_node_set_ops {
  * @started:	the volume runs, so nodes may come and go
  * @scanned:	the partition table has been read
  * @paused:	writes wait, for a quorum or the operator. Under the lock of the I/O path
- * @has_bitmap:	the nodes hold a write-intent bitmap
+ * @leased:	reads need a lease, so remote nodes get a PING each second
+ * @lacks_copies: dstb_nodes_publish() has found an extent with fewer than min_copies
  * @losses:	how often acknowledged data was lost, for example with the cache of the last copy
  * @losses_seen: what @losses was at the last dstb_volume_clear(). Flushes fail while they differ
  * @joins:	how often a node has joined, or finished its resync: dstb_nodes_retry_reads()
@@ -112,7 +115,8 @@ struct dstb_node_set {
 	const struct dstb_node_set_ops *ops;
 	void *owner;
 	struct dstb_device *device;
-	struct dstb_mapping map;
+	struct dstb_map map;
+	struct dstb_binding binding;
 	u32 nr_nodes;
 	u32 nr_data;
 	struct dstb_node **nodes;
@@ -121,7 +125,8 @@ struct dstb_node_set {
 	bool started;
 	bool scanned;
 	bool paused;
-	bool has_bitmap;
+	bool leased;
+	bool lacks_copies;
 	atomic_t losses;
 	u32 losses_seen;
 	atomic_t joins;

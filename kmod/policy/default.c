@@ -2,59 +2,47 @@
 /*
  * The defaults for callbacks that a policy does not implement. They run in any context.
  */
-#include <linux/blkdev.h>
-#include <linux/math.h>
-#include <linux/minmax.h>
-
 #include "policy/policy.h"
 
-/*
- * Concatenates the nodes. The value of a node is the sector of the volume at which it begins. A
- * partial block at the end of a node stays unused.
- */
-void dstb_default_layout(struct dstb_layout_args *args, struct dstb_layout_node *nodes)
+/* Presets the outputs of layout(): one copy, on all nodes that are not leaving. */
+void dstb_default_layout(struct dstb_layout_args *args, struct dstb_draft *draft)
 {
-	u32 block = args->block_size >> SECTOR_SHIFT;
-	u64 start = 0;
 	u32 i;
 
 	for (i = 0; i < args->nr_nodes; i++) {
-		nodes[i].value = start;
-		start += round_down(nodes[i].size, block);
+		draft->nodes[i].value = 0;
+		if (!(draft->nodes[i].flags & DSTB_VIEW_LEAVING))
+			args->capacity += draft->nodes[i].slots;
 	}
-	args->capacity = start;
-	args->run = 0;
 	args->copies = 1;
 	args->min_copies = 1;
+	args->columns = draft->layout.columns;
+	args->chunk = draft->layout.chunk;
 }
 
-/*
- * Places a run in a concatenation, and shortens it to the end of its node. The values of the nodes
- * must ascend from 0.
- */
-void dstb_default_place(const struct dstb_layout *layout, const struct dstb_layout_node *nodes,
-			struct dstb_place *where, struct dstb_placement *out)
+static void want(const struct dstb_draft *draft, struct dstb_place_ctx *ctx, u32 node)
 {
-	u32 block = layout->block_size >> SECTOR_SHIFT;
-	u32 low = 0, high = layout->nr_nodes;
-	u64 offset, left;
+	u32 i;
 
-	/* Find the last node that begins at or before the sector. */
-	while (high - low > 1) {
-		u32 mid = (low + high) / 2;
+	if (ctx->nr_wanted == draft->layout.copies || draft->nodes[node].flags & DSTB_VIEW_LEAVING)
+		return;
+	for (i = 0; i < ctx->nr_wanted; i++)
+		if (ctx->wanted[i] == node)
+			return;
+	ctx->wanted[ctx->nr_wanted++] = node;
+}
 
-		if (nodes[mid].value <= where->sector)
-			low = mid;
-		else
-			high = mid;
-	}
-	offset = where->sector - nodes[low].value;
-	left = round_down(nodes[low].size, block);
-	left = left > offset ? left - offset : 0;
-	where->run = min_t(u64, where->run, left);
-	out->legs[0].node = low;
-	out->legs[0].sector = offset;
-	out->nr_legs = 1;
+/* Keeps the holders that are not leaving, and adds the first nodes with room. */
+int dstb_default_place(const struct dstb_draft *draft, struct dstb_place_ctx *ctx)
+{
+	u32 i;
+
+	for (i = 0; i < ctx->where.nr_holders; i++)
+		want(draft, ctx, ctx->holders[i]);
+	for (i = 0; i < draft->layout.nr_nodes && ctx->nr_wanted < draft->layout.copies; i++)
+		if (draft->nodes[i].free_slots)
+			want(draft, ctx, i);
+	return ctx->nr_wanted == draft->layout.copies ? DSTB_PLACE_NAMED : DSTB_PLACE_FULL;
 }
 
 /* Returns the leg whose node has the fewest legs in flight. @nr_legs is at least 1. */

@@ -10,7 +10,7 @@
 #include <linux/srcu.h>
 #include <linux/types.h>
 
-#include "policy/mapping.h"
+#include "policy/binding.h"
 #include "uapi/dst_policy.h"
 
 struct bpf_link;
@@ -23,7 +23,7 @@ struct dstb_policy {
 	struct bpf_link *link;		/* valid while listed; NULL if registered without a link */
 	struct srcu_struct srcu;	/* held around layout(), init() and exit() */
 	bool dead;			/* being detached: no new users, but the name is taken */
-	u32 nr_volumes;			/* mappings that are bound to it */
+	u32 nr_volumes;			/* bindings that are bound to it */
 };
 
 /* Keeps a policy alive, so that its sleepable callbacks can be called. */
@@ -39,19 +39,21 @@ struct dstb_policy_use {
  */
 struct dstb_layout_ctx {
 	struct dstb_layout_args args;
-	struct dstb_mapping *map;
+	struct dstb_draft *draft;
 	char *why;			/* DSTB_REASON_LEN bytes, for dstb_layout_refuse() */
 };
 
 struct dstb_place_ctx {
 	struct dstb_place where;
-	struct dstb_placement *out;	/* nr_legs is DSTB_MAX_LEGS + 1 after too many legs */
+	u32 holders[DSTB_MAX_LEGS];	/* the present ones */
+	u32 wanted[DSTB_MAX_LEGS];
+	u32 nr_wanted;			/* DSTB_MAX_LEGS + 1 after too many */
 };
 
 struct dstb_pick_ctx {
 	struct dstb_pick pick;
 	const struct dstb_pick_leg *legs;
-	const struct dstb_layout_node *nodes;
+	const struct dstb_draft *draft;
 };
 
 /**
@@ -67,7 +69,7 @@ struct dstb_resync_ctx {
 };
 
 /*
- * Protects the lists of policies and mappings. Nests inside BPF's update_mutex. Never held while a
+ * Protects the lists of policies and bindings. Nests inside BPF's update_mutex. Never held while a
  * callback runs.
  */
 extern struct mutex dstb_policy_lock;
@@ -88,14 +90,17 @@ static inline void dstb_policy_srcu_unlock(struct dstb_policy *policy, int idx)
 	srcu_read_unlock(&policy->srcu, idx);
 }
 
+/* Returns the errno for a result of layout() or init() that is not 0. */
+static inline int dstb_policy_errno(int result)
+{
+	return result > 0 || result < -MAX_ERRNO ? -EINVAL : result;
+}
+
 /* binding.c */
-u64 dstb_mapping_sample(const struct dstb_layout *layout, u32 i);
-int dstb_mapping_prepare(struct dstb_mapping *map, const struct dstb_policy_ops *ops, char *why);
-struct dstb_mapping *dstb_mapping_scratch(const struct dstb_mapping *map);
-void dstb_mapping_policy_detached(struct dstb_policy *policy);
-void dstb_mapping_policy_registered(const struct dstb_policy *policy);
-int dstb_mapping_module_init(void);
-void dstb_mapping_module_exit(void);
+void dstb_binding_policy_detached(struct dstb_policy *policy);
+void dstb_binding_policy_registered(const struct dstb_policy *policy);
+int dstb_binding_module_init(void);
+void dstb_binding_module_exit(void);
 
 /* bpftool.c */
 struct btf;
@@ -104,14 +109,17 @@ void dstb_bpftool_workaround(const struct dstb_policy_ops *ops, const struct btf
 			     const struct btf_type *type);
 
 /* default.c */
-void dstb_default_layout(struct dstb_layout_args *args, struct dstb_layout_node *nodes);
-void dstb_default_place(const struct dstb_layout *layout, const struct dstb_layout_node *nodes,
-			struct dstb_place *where, struct dstb_placement *out);
+void dstb_default_layout(struct dstb_layout_args *args, struct dstb_draft *draft);
+int dstb_default_place(const struct dstb_draft *draft, struct dstb_place_ctx *ctx);
 u32 dstb_default_pick_read(const struct dstb_pick_leg *legs, u32 nr_legs);
 
-/* place.c */
-const char *dstb_place_ask(struct dstb_mapping *map, const struct dstb_policy_ops *ops, u64 sector,
-			   u32 nr_sectors, struct dstb_placement *out);
+/* draft.c */
+int dstb_draft_missing(const struct dstb_draft *draft, struct netlink_ext_ack *extack);
+int dstb_draft_use(const struct dstb_draft *draft, struct dstb_policy_use *use,
+		   struct netlink_ext_ack *extack);
+int dstb_draft_ask_layout(struct dstb_draft *draft, const struct dstb_policy_ops *ops, char *why);
+int dstb_draft_ask_place(struct dstb_draft *draft, const struct dstb_policy_ops *ops,
+			 struct dstb_place_ctx *ctx, const char **wrong);
 
 /* registry.c */
 struct dstb_policy *dstb_policy_find(const char *name);
@@ -125,7 +133,8 @@ int dstb_layout_set_value(struct dstb_layout_args *args, u32 node, u64 value);
 u64 dstb_layout_param(struct dstb_layout_args *args, const char *name__str, u64 dflt);
 int dstb_layout_refuse(struct dstb_layout_args *args, const char *why__str);
 u8 *dstb_layout_nodes(struct dstb_layout *layout, const size_t rdonly_buf_size);
-int dstb_place_leg(struct dstb_place *where, u32 node, u64 sector);
+int dstb_place_holder(struct dstb_place *where, u32 i);
+int dstb_place_node(struct dstb_place *where, u32 node);
 int dstb_pick_view(struct dstb_pick *pick, u32 leg, void *view, u32 view__sz);
 int dstb_member_view(struct dstb_layout *layout, u32 node, void *view, u32 view__sz);
 u32 dstb_resync_lacked(struct dstb_resync_next *next, u32 from);

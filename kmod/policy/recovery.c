@@ -15,36 +15,36 @@
 
 /**
  * dstb_recovery_fault() - count and log a wrong answer of a policy
- * @map:	the mapping
+ * @binding:	the binding
  * @callback:	name of the callback
  * @answer:	the wrong value
  * @wrong:	a short description of the error
  *
  * Context: any.
  */
-void dstb_recovery_fault(struct dstb_mapping *map, const char *callback, s64 answer,
+void dstb_recovery_fault(struct dstb_binding *binding, const char *callback, s64 answer,
 			 const char *wrong)
 {
-	atomic64_inc(&map->choice_faults);
+	atomic64_inc(&binding->faults);
 	pr_warn_ratelimited("volume %s: %s() of '%s' returned %lld, %s; using the default\n",
-			    map->volume, callback, map->policy_name, answer, wrong);
+			    binding->volume, callback, binding->draft->policy, answer, wrong);
 }
 
 /**
  * dstb_has_callback() - test whether the policy implements a callback
- * @map:	the mapping
+ * @binding:	the binding
  * @offset:	of the callback in struct dstb_policy_ops; see dstb_policy_has()
  *
  * Context: any.
  * Return: true if it does; false also while the policy is lost.
  */
-bool dstb_has_callback(struct dstb_mapping *map, size_t offset)
+bool dstb_has_callback(struct dstb_binding *binding, size_t offset)
 {
 	const struct dstb_policy_ops *ops;
 	bool has;
 
 	rcu_read_lock();
-	ops = rcu_dereference(map->ops);
+	ops = rcu_dereference(binding->ops);
 	has = ops && *(void *const *)((const void *)ops + offset);
 	rcu_read_unlock();
 	return has;
@@ -52,57 +52,58 @@ bool dstb_has_callback(struct dstb_mapping *map, size_t offset)
 
 /**
  * dstb_ask_quorum() - ask whether the votes are enough to accept writes
- * @map:	the mapping
+ * @binding:	the binding
  * @question:	the votes
  *
- * Context: any but hard interrupts. The caller keeps the mapping and the nodes alive.
+ * Context: any but hard interrupts. The caller keeps the binding and the nodes alive.
  * Return: 1 for yes, 0 for no, -1 for the default.
  */
-int dstb_ask_quorum(struct dstb_mapping *map, struct dstb_quorum *question)
+int dstb_ask_quorum(struct dstb_binding *binding, struct dstb_quorum *question)
 {
 	const struct dstb_policy_ops *ops;
 	int answer = -1;
 
 	rcu_read_lock();
-	ops = rcu_dereference(map->ops);
+	ops = rcu_dereference(binding->ops);
 	if (ops && ops->quorum)
-		answer = ops->quorum(&map->layout, question);
+		answer = ops->quorum(&binding->draft->layout, question);
 	rcu_read_unlock();
 	if (answer <= 1)
 		return max(answer, -1);
-	dstb_recovery_fault(map, "quorum", answer, "neither yes nor no");
+	dstb_recovery_fault(binding, "quorum", answer, "neither yes nor no");
 	return -1;
 }
 
 /**
  * dstb_ask_resync_next() - ask which region the resync copies next
- * @map:	the mapping
+ * @binding:	the binding
  * @next:	the question; must be part of a struct dstb_resync_ctx
  *
  * The caller must check that a node lacks the chosen region.
  *
- * Context: any but hard interrupts. The caller keeps the mapping and the nodes alive.
+ * Context: any but hard interrupts. The caller keeps the binding and the nodes alive.
  * Return: true if region and pause_ms of @next are valid; false for the default.
  */
-bool dstb_ask_resync_next(struct dstb_mapping *map, struct dstb_resync_next *next)
+bool dstb_ask_resync_next(struct dstb_binding *binding, struct dstb_resync_next *next)
 {
 	const struct dstb_policy_ops *ops;
 	int answer = -1;
 
 	rcu_read_lock();
-	ops = rcu_dereference(map->ops);
+	ops = rcu_dereference(binding->ops);
 	if (ops && ops->resync_next)
-		answer = ops->resync_next(&map->layout, next);
+		answer = ops->resync_next(&binding->draft->layout, next);
 	rcu_read_unlock();
 	if (answer < 0)
 		return false;
 	if (answer)
-		dstb_recovery_fault(map, "resync_next", answer, "neither 0 nor negative");
+		dstb_recovery_fault(binding, "resync_next", answer, "neither 0 nor negative");
 	else if (next->region >= next->nr_regions)
-		dstb_recovery_fault(map, "resync_next", next->region,
+		dstb_recovery_fault(binding, "resync_next", next->region,
 				    "a region that does not exist");
 	else if (next->pause_ms > DSTB_RESYNC_PAUSE_MAX && next->pause_ms != DSTB_RESYNC_PAUSE)
-		dstb_recovery_fault(map, "resync_next", next->pause_ms, "a pause that is too long");
+		dstb_recovery_fault(binding, "resync_next", next->pause_ms,
+				    "a pause that is too long");
 	else
 		return true;
 	return false;
@@ -110,28 +111,29 @@ bool dstb_ask_resync_next(struct dstb_mapping *map, struct dstb_resync_next *nex
 
 /**
  * dstb_ask_node_event() - ask how long to wait for a lost node
- * @map:	the mapping
+ * @binding:	the binding
  * @event:	the question
  *
- * Context: any but hard interrupts. The caller keeps the mapping and the nodes alive.
+ * Context: any but hard interrupts. The caller keeps the binding and the nodes alive.
  * Return: true if hold_ms of @event is valid; false for the default.
  */
-bool dstb_ask_node_event(struct dstb_mapping *map, struct dstb_node_event *event)
+bool dstb_ask_node_event(struct dstb_binding *binding, struct dstb_node_event *event)
 {
 	const struct dstb_policy_ops *ops;
 	int answer = -1;
 
 	rcu_read_lock();
-	ops = rcu_dereference(map->ops);
+	ops = rcu_dereference(binding->ops);
 	if (ops && ops->node_event)
-		answer = ops->node_event(&map->layout, event);
+		answer = ops->node_event(&binding->draft->layout, event);
 	rcu_read_unlock();
 	if (answer < 0)
 		return false;
 	if (answer)
-		dstb_recovery_fault(map, "node_event", answer, "neither 0 nor negative");
+		dstb_recovery_fault(binding, "node_event", answer, "neither 0 nor negative");
 	else if (event->hold_ms > DSTB_HOLD_MAX)
-		dstb_recovery_fault(map, "node_event", event->hold_ms, "a time that is too long");
+		dstb_recovery_fault(binding, "node_event", event->hold_ms,
+				    "a time that is too long");
 	else
 		return true;
 	return false;
@@ -139,31 +141,31 @@ bool dstb_ask_node_event(struct dstb_mapping *map, struct dstb_node_event *event
 
 /**
  * dstb_ask_io_error() - ask how to handle an error of a node's disk
- * @map:	the mapping
+ * @binding:	the binding
  * @error:	the question
  *
- * Context: any but hard interrupts. The caller keeps the mapping and the nodes alive.
+ * Context: any but hard interrupts. The caller keeps the binding and the nodes alive.
  * Return: an enum dstb_io_verdict that is valid for this error, or -1 for the default.
  */
-int dstb_ask_io_error(struct dstb_mapping *map, struct dstb_io_error *error)
+int dstb_ask_io_error(struct dstb_binding *binding, struct dstb_io_error *error)
 {
 	bool read = error->error == DSTB_ERROR_READ;
 	const struct dstb_policy_ops *ops;
 	int answer = -1;
 
 	rcu_read_lock();
-	ops = rcu_dereference(map->ops);
+	ops = rcu_dereference(binding->ops);
 	if (ops && ops->io_error)
-		answer = ops->io_error(&map->layout, error);
+		answer = ops->io_error(&binding->draft->layout, error);
 	rcu_read_unlock();
 	if (answer < 0)
 		return -1;
 	if (answer > DSTB_IO_RETRY || answer == (read ? DSTB_IO_RETRY : DSTB_IO_KEEP))
-		dstb_recovery_fault(map, "io_error", answer,
+		dstb_recovery_fault(binding, "io_error", answer,
 				    "an action that is invalid for this error");
 	else if (answer == DSTB_IO_RETRY && (error->retry_ms < DSTB_RETRY_MIN ||
 					     error->retry_ms > DSTB_RETRY_MAX))
-		dstb_recovery_fault(map, "io_error", error->retry_ms,
+		dstb_recovery_fault(binding, "io_error", error->retry_ms,
 				    "a retry delay that is out of range");
 	else
 		return answer;
@@ -172,45 +174,45 @@ int dstb_ask_io_error(struct dstb_mapping *map, struct dstb_io_error *error)
 
 /**
  * dstb_ask_arbitrate() - ask whether to discard the data of a node after a split brain
- * @map:	the mapping
+ * @binding:	the binding
  * @question:	describes the node
  *
- * Context: any but hard interrupts. The caller keeps the mapping and the nodes alive.
+ * Context: any but hard interrupts. The caller keeps the binding and the nodes alive.
  * Return: true to discard the data. The default is false.
  */
-bool dstb_ask_arbitrate(struct dstb_mapping *map, struct dstb_arbitrate *question)
+bool dstb_ask_arbitrate(struct dstb_binding *binding, struct dstb_arbitrate *question)
 {
 	const struct dstb_policy_ops *ops;
 	int answer = -1;
 
 	rcu_read_lock();
-	ops = rcu_dereference(map->ops);
+	ops = rcu_dereference(binding->ops);
 	if (ops && ops->arbitrate)
-		answer = ops->arbitrate(&map->layout, question);
+		answer = ops->arbitrate(&binding->draft->layout, question);
 	rcu_read_unlock();
 	if (answer > 1)
-		dstb_recovery_fault(map, "arbitrate", answer, "neither yes nor no");
+		dstb_recovery_fault(binding, "arbitrate", answer, "neither yes nor no");
 	return answer == 1;
 }
 
 /**
  * dstb_call_tick() - call the policy's tick()
- * @map:	the mapping
+ * @binding:	the binding
  * @tick:	the argument of tick()
  *
- * Context: any but hard interrupts. The caller keeps the mapping and the nodes alive.
+ * Context: any but hard interrupts. The caller keeps the binding and the nodes alive.
  * Return: false if the policy has no tick(), or is lost.
  */
-bool dstb_call_tick(struct dstb_mapping *map, struct dstb_tick *tick)
+bool dstb_call_tick(struct dstb_binding *binding, struct dstb_tick *tick)
 {
 	const struct dstb_policy_ops *ops;
 	bool has;
 
 	rcu_read_lock();
-	ops = rcu_dereference(map->ops);
+	ops = rcu_dereference(binding->ops);
 	has = ops && ops->tick;
 	if (has)
-		ops->tick(&map->layout, tick);
+		ops->tick(&binding->draft->layout, tick);
 	rcu_read_unlock();
 	return has;
 }

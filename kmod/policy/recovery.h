@@ -5,20 +5,20 @@
 #ifndef _DSTB_RECOVERY_H
 #define _DSTB_RECOVERY_H
 
-#include "policy/mapping.h"
+#include "policy/binding.h"
 
-/* True if the policy of @map implements @callback, a member of struct dstb_policy_ops. */
-#define dstb_policy_has(map, callback)	\
-	dstb_has_callback(map, offsetof(struct dstb_policy_ops, callback))
+/* True if the policy of @binding implements @callback, a member of struct dstb_policy_ops. */
+#define dstb_policy_has(binding, callback)	\
+	dstb_has_callback(binding, offsetof(struct dstb_policy_ops, callback))
 
-void dstb_recovery_fault(struct dstb_mapping *map, const char *callback, s64 answer,
+void dstb_recovery_fault(struct dstb_binding *binding, const char *callback, s64 answer,
 			 const char *wrong);
-bool dstb_has_callback(struct dstb_mapping *map, size_t offset);
-int dstb_ask_quorum(struct dstb_mapping *map, struct dstb_quorum *question);
-bool dstb_ask_resync_next(struct dstb_mapping *map, struct dstb_resync_next *next);
-bool dstb_ask_node_event(struct dstb_mapping *map, struct dstb_node_event *event);
-int dstb_ask_io_error(struct dstb_mapping *map, struct dstb_io_error *error);
-bool dstb_ask_arbitrate(struct dstb_mapping *map, struct dstb_arbitrate *question);
-bool dstb_call_tick(struct dstb_mapping *map, struct dstb_tick *tick);
+bool dstb_has_callback(struct dstb_binding *binding, size_t offset);
+int dstb_ask_quorum(struct dstb_binding *binding, struct dstb_quorum *question);
+bool dstb_ask_resync_next(struct dstb_binding *binding, struct dstb_resync_next *next);
+bool dstb_ask_node_event(struct dstb_binding *binding, struct dstb_node_event *event);
+int dstb_ask_io_error(struct dstb_binding *binding, struct dstb_io_error *error);
+bool dstb_ask_arbitrate(struct dstb_binding *binding, struct dstb_arbitrate *question);
+bool dstb_call_tick(struct dstb_binding *binding, struct dstb_tick *tick);
 
 #endif /* _DSTB_RECOVERY_H */

@@ -43,10 +43,9 @@ static const struct callback {
 	u32 offset;
 	u32 bit;
 	bool sleepable;
-	bool pure;	/* must depend only on its arguments */
 } callbacks[] = {
-	{ MEMBER(layout),	IN_LAYOUT,	.sleepable = true, .pure = true },
-	{ MEMBER(place),	IN_PLACE,	.pure = true },
+	{ MEMBER(layout),	IN_LAYOUT,	.sleepable = true },
+	{ MEMBER(place),	IN_PLACE },
 	{ MEMBER(pick_read),	IN_PICK_READ },
 	{ MEMBER(init),		IN_INIT,	.sleepable = true },
 	{ MEMBER(exit),		IN_EXIT,	.sleepable = true },
@@ -68,7 +67,7 @@ static u32 distance;
 
 BTF_ID_LIST_SINGLE(ops_id, struct, dstb_policy_ops)
 BTF_ID_LIST_SINGLE(layout_args_id, struct, dstb_layout_args)
-BTF_ID_LIST_SINGLE(place_id, struct, dstb_place)
+BTF_ID_LIST_SINGLE(tick_id, struct, dstb_tick)
 BTF_ID_LIST_SINGLE(resync_next_id, struct, dstb_resync_next)
 BTF_ID_LIST_SINGLE(node_event_id, struct, dstb_node_event)
 BTF_ID_LIST_SINGLE(io_error_id, struct, dstb_io_error)
@@ -122,7 +121,7 @@ static __always_inline int copy_out(void *dst, u32 dst_size, const void *src, u3
 __bpf_kfunc_start_defs();
 
 /**
- * dstb_layout_node() - get the size, weight, zone and value of a node
+ * dstb_layout_node() - get the slots, weight, zone, flags and value of a node
  * @args:	the argument of layout()
  * @node:	index of the node
  * @out:	gets a struct dstb_layout_node
@@ -136,7 +135,7 @@ __bpf_kfunc int dstb_layout_node(struct dstb_layout_args *args, u32 node, void *
 
 	if (node >= args->nr_nodes)
 		return copy_out(out, out__sz, NULL, 0);
-	return copy_out(out, out__sz, &ctx->map->nodes[node], sizeof(struct dstb_layout_node));
+	return copy_out(out, out__sz, &ctx->draft->nodes[node], sizeof(struct dstb_layout_node));
 }
 
 /**
@@ -153,7 +152,7 @@ __bpf_kfunc int dstb_layout_set_value(struct dstb_layout_args *args, u32 node, u
 
 	if (node >= args->nr_nodes)
 		return -ERANGE;
-	ctx->map->nodes[node].value = value;
+	ctx->draft->nodes[node].value = value;
 	return 0;
 }
 
@@ -169,14 +168,14 @@ __bpf_kfunc int dstb_layout_set_value(struct dstb_layout_args *args, u32 node, u
  */
 __bpf_kfunc u64 dstb_layout_param(struct dstb_layout_args *args, const char *name__str, u64 dflt)
 {
-	struct dstb_mapping *map = container_of(args, struct dstb_layout_ctx, args)->map;
+	struct dstb_draft *draft = container_of(args, struct dstb_layout_ctx, args)->draft;
 	u32 i;
 
-	for (i = 0; i < map->nr_params; i++) {
-		if (strcmp(map->params[i].name, name__str))
+	for (i = 0; i < draft->nr_params; i++) {
+		if (strcmp(draft->params[i].name, name__str))
 			continue;
-		map->params[i].asked = true;
-		return map->params[i].value;
+		draft->params[i].asked = true;
+		return draft->params[i].value;
 	}
 	return dflt;
 }
@@ -205,33 +204,41 @@ __bpf_kfunc int dstb_layout_refuse(struct dstb_layout_args *args, const char *wh
  */
 __bpf_kfunc u8 *dstb_layout_nodes(struct dstb_layout *layout, const size_t rdonly_buf_size)
 {
-	struct dstb_mapping *map = container_of(layout, struct dstb_mapping, layout);
-
 	if (rdonly_buf_size > DSTB_MAX_NODES * sizeof(struct dstb_layout_node))
 		return NULL;
-	return (u8 *)map->nodes;
+	return (u8 *)container_of(layout, struct dstb_draft, layout)->nodes;
 }
 
 /**
- * dstb_place_leg() - add a copy to the answer of place()
+ * dstb_place_holder() - get a node that holds the extent now
+ * @where:	the argument of place()
+ * @i:		0..nr_holders-1. The holders are in ascending order
+ *
+ * Return: the index of the node, or -ERANGE.
+ */
+__bpf_kfunc int dstb_place_holder(struct dstb_place *where, u32 i)
+{
+	const struct dstb_place_ctx *ctx = container_of(where, struct dstb_place_ctx, where);
+
+	return i < where->nr_holders ? ctx->holders[i] : -ERANGE;
+}
+
+/**
+ * dstb_place_node() - add a holder to the answer of place()
  * @where:	the argument of place()
  * @node:	index of the node
- * @sector:	the run's first sector in the node's data area
  *
- * Return: 0, or -E2BIG for more than DSTB_MAX_LEGS copies. That makes the whole answer wrong.
+ * Return: 0, or -E2BIG for more than DSTB_MAX_LEGS holders. That makes the whole answer wrong.
  */
-__bpf_kfunc int dstb_place_leg(struct dstb_place *where, u32 node, u64 sector)
+__bpf_kfunc int dstb_place_node(struct dstb_place *where, u32 node)
 {
-	struct dstb_placement *out = container_of(where, struct dstb_place_ctx, where)->out;
-	u32 nr = out->nr_legs;
+	struct dstb_place_ctx *ctx = container_of(where, struct dstb_place_ctx, where);
 
-	if (nr >= DSTB_MAX_LEGS) {
-		out->nr_legs = DSTB_MAX_LEGS + 1;
+	if (ctx->nr_wanted >= DSTB_MAX_LEGS) {
+		ctx->nr_wanted = DSTB_MAX_LEGS + 1;
 		return -E2BIG;
 	}
-	out->legs[nr].node = node;
-	out->legs[nr].sector = sector;
-	out->nr_legs = nr + 1;
+	ctx->wanted[ctx->nr_wanted++] = node;
 	return 0;
 }
 
@@ -252,9 +259,9 @@ __bpf_kfunc int dstb_pick_view(struct dstb_pick *pick, u32 leg, void *view, u32 
 	if (leg >= pick->nr_legs)
 		return copy_out(view, view__sz, NULL, 0);
 	dstb_leg_view(&ctx->legs[leg], &full);
-	full.size = ctx->nodes[full.node].size;
-	full.weight = ctx->nodes[full.node].weight;
-	full.zone = ctx->nodes[full.node].zone;
+	full.size = ctx->draft->nodes[full.node].slots * ctx->draft->layout.extent_sectors;
+	full.weight = ctx->draft->nodes[full.node].weight;
+	full.zone = ctx->draft->nodes[full.node].zone;
 	return copy_out(view, view__sz, &full, sizeof(full));
 }
 
@@ -269,10 +276,10 @@ __bpf_kfunc int dstb_pick_view(struct dstb_pick *pick, u32 leg, void *view, u32 
  */
 __bpf_kfunc int dstb_member_view(struct dstb_layout *layout, u32 node, void *view, u32 view__sz)
 {
-	struct dstb_mapping *map = container_of(layout, struct dstb_mapping, layout);
+	struct dstb_binding *binding = container_of(layout, struct dstb_draft, layout)->binding;
 	struct dstb_node_view full = {};
 
-	if (!map->owner_ops->view(map, node, &full))
+	if (!binding->owner_ops->view(binding, node, &full))
 		return copy_out(view, view__sz, NULL, 0);
 	return copy_out(view, view__sz, &full, sizeof(full));
 }
@@ -300,7 +307,8 @@ BTF_ID_FLAGS(func, dstb_layout_set_value, KF_TRUSTED_ARGS)
 BTF_ID_FLAGS(func, dstb_layout_param, KF_TRUSTED_ARGS)
 BTF_ID_FLAGS(func, dstb_layout_refuse, KF_TRUSTED_ARGS)
 BTF_ID_FLAGS(func, dstb_layout_nodes, KF_TRUSTED_ARGS | KF_RET_NULL)
-BTF_ID_FLAGS(func, dstb_place_leg, KF_TRUSTED_ARGS)
+BTF_ID_FLAGS(func, dstb_place_holder, KF_TRUSTED_ARGS)
+BTF_ID_FLAGS(func, dstb_place_node, KF_TRUSTED_ARGS)
 BTF_ID_FLAGS(func, dstb_pick_view, KF_TRUSTED_ARGS)
 BTF_ID_FLAGS(func, dstb_member_view, KF_TRUSTED_ARGS)
 BTF_ID_FLAGS(func, dstb_resync_lacked, KF_TRUSTED_ARGS)
@@ -312,7 +320,8 @@ BTF_ID(func, dstb_layout_set_value)
 BTF_ID(func, dstb_layout_param)
 BTF_ID(func, dstb_layout_refuse)
 BTF_ID(func, dstb_layout_nodes)
-BTF_ID(func, dstb_place_leg)
+BTF_ID(func, dstb_place_holder)
+BTF_ID(func, dstb_place_node)
 BTF_ID(func, dstb_pick_view)
 BTF_ID(func, dstb_member_view)
 BTF_ID(func, dstb_resync_lacked)
@@ -323,7 +332,8 @@ static const u32 kfunc_in[] = {
 	IN_LAYOUT,					/* dstb_layout_param */
 	IN_LAYOUT,					/* dstb_layout_refuse */
 	IN_PLACE | IN_PICK_READ | IN_RECOVERY,		/* dstb_layout_nodes */
-	IN_PLACE,					/* dstb_place_leg */
+	IN_PLACE,					/* dstb_place_holder */
+	IN_PLACE,					/* dstb_place_node */
 	IN_PICK_READ,					/* dstb_pick_view */
 	IN_RECOVERY,					/* dstb_member_view */
 	IN_RESYNC_NEXT,					/* dstb_resync_lacked */
@@ -349,47 +359,12 @@ static const struct btf_kfunc_id_set kfuncs = {
 	.filter = kfunc_filter,
 };
 
-/* The helpers for pure callbacks: no clocks, random numbers, CPU number or current task. */
-static bool pure(enum bpf_func_id func)
-{
-	switch (func) {
-	case BPF_FUNC_map_lookup_elem:
-	case BPF_FUNC_map_update_elem:
-	case BPF_FUNC_map_delete_elem:
-	case BPF_FUNC_map_push_elem:
-	case BPF_FUNC_map_pop_elem:
-	case BPF_FUNC_map_peek_elem:
-	case BPF_FUNC_map_lookup_percpu_elem:
-	case BPF_FUNC_for_each_map_elem:
-	case BPF_FUNC_spin_lock:
-	case BPF_FUNC_spin_unlock:
-	case BPF_FUNC_ringbuf_output:
-	case BPF_FUNC_ringbuf_reserve:
-	case BPF_FUNC_ringbuf_submit:
-	case BPF_FUNC_ringbuf_discard:
-	case BPF_FUNC_dynptr_from_mem:
-	case BPF_FUNC_dynptr_read:
-	case BPF_FUNC_dynptr_write:
-	case BPF_FUNC_dynptr_data:
-	case BPF_FUNC_loop:
-	case BPF_FUNC_strncmp:
-	case BPF_FUNC_strtol:
-	case BPF_FUNC_strtoul:
-	case BPF_FUNC_snprintf:
-	case BPF_FUNC_trace_printk:
-	case BPF_FUNC_trace_vprintk:
-		return true;
-	default:
-		return false;
-	}
-}
-
 static const struct bpf_func_proto *func_proto(enum bpf_func_id func, const struct bpf_prog *prog)
 {
 	const struct callback *callback = callback_of(prog);
 
 	/* A tail call could lead to a program that was checked as another callback. */
-	if (!callback || func == BPF_FUNC_tail_call || (callback->pure && !pure(func)))
+	if (!callback || func == BPF_FUNC_tail_call)
 		return NULL;
 	return bpf_base_func_proto(func, prog);
 }
@@ -414,9 +389,9 @@ static int struct_access(struct bpf_verifier_log *log, const struct bpf_reg_stat
 	if (id == layout_args_id[0])
 		writable = inside(off, size, offsetof(struct dstb_layout_args, capacity),
 				  offsetofend(struct dstb_layout_args, priv));
-	else if (id == place_id[0])
-		writable = inside(off, size, offsetof(struct dstb_place, run),
-				  offsetofend(struct dstb_place, run));
+	else if (id == tick_id[0])
+		writable = inside(off, size, offsetof(struct dstb_tick, pass),
+				  offsetofend(struct dstb_tick, pass));
 	else if (id == resync_next_id[0])
 		writable = inside(off, size, offsetof(struct dstb_resync_next, region),
 				  offsetofend(struct dstb_resync_next, pause_ms));
@@ -531,7 +506,7 @@ static int ops_reg(void *kdata, struct bpf_link *link)
 		goto err_srcu;
 	dstb_bpftool_workaround(policy->ops, own_btf, READ_ONCE(ops_type));
 	dstb_event_policy(policy->ops->name, NULL, "registered", NULL);
-	dstb_mapping_policy_registered(policy);
+	dstb_binding_policy_registered(policy);
 	return 0;
 
 err_srcu:
@@ -553,7 +528,7 @@ static void ops_unreg(void *kdata, struct bpf_link *link)
 	if (WARN_ON_ONCE(!policy || policy->ops != ops))
 		return;
 
-	dstb_mapping_policy_detached(policy);
+	dstb_binding_policy_detached(policy);
 	dstb_event_policy(ops->name, "registered", "detached", NULL);
 
 	mutex_lock(&dstb_policy_lock);
@@ -683,7 +658,7 @@ int dstb_policy_module_init(void)
 {
 	int err;
 
-	err = dstb_mapping_module_init();
+	err = dstb_binding_module_init();
 	if (err)
 		return err;
 	err = register_btf_kfunc_id_set(BPF_PROG_TYPE_STRUCT_OPS, &kfuncs);
@@ -695,17 +670,17 @@ int dstb_policy_module_init(void)
 		err = -ENOEXEC;
 	}
 	if (err)
-		dstb_mapping_module_exit();
+		dstb_binding_module_exit();
 	return err;
 }
 
 /**
  * dstb_policy_module_exit() - undo dstb_policy_module_init()
  *
- * Context: process. No policy or mapping is left, because policies and volumes hold the module.
+ * Context: process. No policy or binding is left, because policies and volumes hold the module.
  */
 void dstb_policy_module_exit(void)
 {
 	WARN_ON(!list_empty(&dstb_policies));
-	dstb_mapping_module_exit();
+	dstb_binding_module_exit();
 }

@@ -123,6 +123,8 @@ void dstb_core_new_record(struct dstb_core *core)
 	record->gen.term = core->term;
 	record->gen.index++;
 	record->flags = core->wanted;
+	if (!record->map_gen.term)
+		record->map_gen = record->gen;
 	for (i = 0; i < record->nr; i++) {
 		struct dstb_entry *entry = &record->entries[i];
 		struct dstb_member *m = &core->members[i];
@@ -271,26 +273,30 @@ static void count_promises(struct dstb_core *core)
 		votes.in_sync = 0;
 	if (core->forced ? votes.all : dstb_votes_elect(&votes, &core->record))
 		core->phase = DSTB_CLAIMED;
-	/* The last writer can't read from a copy that has promised our term. */
-	core->old_lease &= copy_left;
+	/*
+	 * The last writer can't read from a copy that has promised our term. But it needs no copy
+	 * to read an unwritten extent.
+	 */
+	core->old_lease &= copy_left || core->map->nr_written < core->map->geo.nr_extents;
 }
 
 /*
  * The evidence on which a copy was given up may be old when a quorum returns. While that copy has
- * missed nothing, a copy in sync must store the record, which shows that it still works.
+ * missed nothing, copies in sync of its extents must store the record, which shows that they work.
  */
 static bool lacks_evidence(const struct dstb_core *core, const bool *stored)
 {
 	const u16 marks = DSTB_MARK_CURRENT | DSTB_MARK_RECORDED;
-	bool drops = false;
-	u32 i;
+	bool working[DSTB_MAX_MEMBERS];
+	u32 nr = core->record.nr, i;
 
-	for (i = 0; i < core->record.nr; i++) {
-		if (stored[i] && dstb_record_in_sync(&core->record, i))
-			return false;
-		drops |= (core->members[i].marks & marks) == marks;
-	}
-	return drops && core->phase == DSTB_COMMITTING;
+	for (i = 0; i < nr; i++)
+		working[i] = stored[i] && dstb_record_in_sync(&core->record, i);
+	for (i = 0; i < nr && core->phase == DSTB_COMMITTING; i++)
+		if ((core->members[i].marks & marks) == marks &&
+		    !dstb_map_covers(core->map, working, nr, i))
+			return true;
+	return false;
 }
 
 /**

@@ -53,7 +53,7 @@ enum dstb_mark {
 	DSTB_MARK_FAILING = 256,
 	/* It is outdated, but the data of the volume has not changed since. */
 	DSTB_MARK_CURRENT = 512,
-	/* A resync has written to it, or is about to. */
+	/* It is not in sync, and has got a resync or a later map, or is about to. */
 	DSTB_MARK_INCONSISTENT = 1024,
 };
 
@@ -92,6 +92,7 @@ enum dstb_phase {
  * @forced:	one vote is a quorum, by --degraded, until a real quorum has stored a record
  * @old_lease:	an earlier writer may still serve reads
  * @record:	the latest record
+ * @map:	its extent map. The caller owns it, and changes it as switch.c and table.c say
  * @members:	in the order of the record
  */
 struct dstb_core {
@@ -103,6 +104,7 @@ struct dstb_core {
 	bool forced;
 	bool old_lease;
 	struct dstb_record record;
+	const struct dstb_map *map;
 	struct dstb_member members[DSTB_MAX_MEMBERS];
 };
 
@@ -212,13 +214,23 @@ enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
 				    const struct dstb_label *label);
 bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *label,
 		       enum dstb_doubt doubt);
-bool dstb_core_has_source(const struct dstb_core *core);
+bool dstb_core_has_source(const struct dstb_core *core, u32 i);
 u32 dstb_core_awaited(const struct dstb_core *core, u32 i);
 enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool steady, bool *loss);
 bool dstb_core_ready(struct dstb_core *core, u32 i);
 bool dstb_core_synced(struct dstb_core *core, u32 i);
 bool dstb_core_may_equalize(const struct dstb_core *core);
 bool dstb_core_stop(struct dstb_core *core);
+
+/* ---- switch.c ---- */
+
+bool dstb_core_may_fill(const struct dstb_core *core, u32 i);
+bool dstb_core_may_switch(const struct dstb_core *core);
+bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb_extent *from,
+				 const struct dstb_extent *to);
+void dstb_core_switch_extent(struct dstb_core *core, const struct dstb_extent *from,
+			     const struct dstb_extent *to);
+void dstb_core_new_map(struct dstb_core *core);
 
 /* ---- table.c ---- */
 

@@ -15,8 +15,16 @@ static u32 count_followers(const struct dstb_label *const *labels, u32 nr, u32 i
 	return followers;
 }
 
-/* Within one lineage, the latest record has the most followers. Returns @nr without any label. */
-static u32 choose(const struct dstb_label *const *labels, u32 nr)
+/**
+ * dstb_elect_record() - find the record that an election chooses, so that its map can be read
+ * @labels:	as for dstb_elect()
+ * @nr:		length of @labels
+ *
+ * Within one lineage, the latest record has the most followers.
+ *
+ * Return: the index of a label with that record; @nr without any label.
+ */
+u32 dstb_elect_record(const struct dstb_label *const *labels, u32 nr)
 {
 	u32 winner = nr, most = 0, followers, i;
 
@@ -58,22 +66,27 @@ static enum dstb_found classify_node(const struct dstb_record *record, u32 i,
 	return dstb_record_in_sync(record, i) ? DSTB_FOUND_IN_SYNC : DSTB_FOUND_VOTER;
 }
 
-static void compare_stamp(struct dstb_election *e, const struct dstb_record *record, u32 i,
-			  DSTB_COUNTER stamp)
+/* Without a map, any copy may have all data. */
+static bool covers(const struct dstb_map *map, const bool *members, u32 nr, u32 of)
 {
-	if (e->found[i] < DSTB_FOUND_VOTER || !dstb_record_is_stamped(record, i))
-		return;
-	/* A crash leaves stamps at most one apart. A damaged bitmap may hide a rollback. */
-	if (stamp == DSTB_NO_STAMP || stamp + 1 < e->stamp)
+	return map ? dstb_map_covers(map, members, nr, of) : !!memchr(members, true, nr);
+}
+
+/* A crash leaves stamps at most one apart. */
+static void compare_stamp(struct dstb_election *e, u32 i, DSTB_COUNTER stamp, bool is_needed)
+{
+	/* A damaged bitmap may hide a rollback. So such a copy is trusted only if it is needed. */
+	if (stamp == DSTB_NO_STAMP ? !is_needed : stamp + 1 < e->stamp)
 		e->found[i] = DSTB_FOUND_INVALID;
 	else if (stamp < e->stamp && e->found[i] == DSTB_FOUND_IN_SYNC)
 		e->found[i] = DSTB_FOUND_BEHIND;
 }
 
-static void classify_nodes(struct dstb_election *e, const struct dstb_label *const *labels, u32 nr)
+static void classify_nodes(struct dstb_election *e, const struct dstb_label *const *labels, u32 nr,
+			   const struct dstb_map *map)
 {
 	const struct dstb_record *record = &labels[e->winner]->record;
-	bool has_stamp = false;
+	bool has_stamp[DSTB_MAX_MEMBERS] = {};
 	u32 i, k;
 
 	for (k = 0; k < nr; k++) {
@@ -85,14 +98,18 @@ static void classify_nodes(struct dstb_election *e, const struct dstb_label *con
 			e->promised = labels[k]->promised;
 		if (e->found[i] != DSTB_FOUND_IN_SYNC || labels[k]->stamp == DSTB_NO_STAMP)
 			continue;
-		has_stamp = true;
+		has_stamp[i] = true;
 		if (labels[k]->stamp > e->stamp)
 			e->stamp = labels[k]->stamp;
 	}
-	for (k = 0; has_stamp && k < nr; k++) {
+	for (k = 0; k < nr; k++) {
 		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
-		if (i < record->nr)
-			compare_stamp(e, record, i, labels[k]->stamp);
+		if (i == record->nr || e->found[i] < DSTB_FOUND_VOTER ||
+		    !dstb_record_is_stamped(record, i))
+			continue;
+		compare_stamp(e, i, labels[k]->stamp,
+			      !memchr(has_stamp, true, record->nr) ||
+			      !covers(map, has_stamp, record->nr, i));
 	}
 }
 
@@ -113,34 +130,101 @@ static enum dstb_outcome check_votes(struct dstb_election *e, const struct dstb_
 	return dstb_votes_elect(&votes, record) ? DSTB_ELECTED : DSTB_NO_QUORUM;
 }
 
-static enum dstb_outcome check_data(struct dstb_election *e, const struct dstb_record *record)
+static enum dstb_outcome check_data(struct dstb_election *e, const struct dstb_record *record,
+				    const struct dstb_map *map)
 {
-	u32 missing = 0, i = record->nr;
+	bool there[DSTB_MAX_MEMBERS] = {};
+	u32 i;
 
-	while (i--) {
-		if (dstb_record_is_witness(record, i) || e->found[i] >= DSTB_FOUND_BEHIND)
-			continue;
-		missing++;
-		if (dstb_record_in_sync(record, i))
+	for (i = 0; i < record->nr; i++)
+		there[i] = e->found[i] >= DSTB_FOUND_BEHIND;
+	if (covers(map, there, record->nr, DSTB_ANY_NODE))
+		return DSTB_ELECTED;
+	while (i--)
+		if (!there[i] && dstb_record_in_sync(record, i) &&
+		    !covers(map, there, record->nr, i))
 			e->culprit = i;
-	}
-	return missing < record->copies ? DSTB_ELECTED : DSTB_NO_COPY;
+	return DSTB_NO_COPY;
 }
 
-/* A volume with one copy needs all its disks. They may be from different times. */
-static enum dstb_outcome rescue_all(struct dstb_election *e, const struct dstb_record *record)
+/* Returns true if the volume has several copies, and each member that is there has all or none. */
+static bool is_mirror(const struct dstb_election *e, const struct dstb_record *record,
+		      const struct dstb_map *map)
 {
 	u32 i;
 
-	for (i = 0; i < record->nr && !dstb_record_is_witness(record, i); i++) {
-		if (e->found[i] < DSTB_FOUND_INVALID) {
-			e->culprit = i;
-			return DSTB_NO_COPY;
+	for (i = 0; i < record->nr; i++)
+		if (e->found[i] >= DSTB_FOUND_INVALID && map->used[i] &&
+		    map->used[i] < map->geo.nr_extents)
+			return false;
+	return dstb_map_most(map) > 1;
+}
+
+static enum dstb_stale how_stale(const struct dstb_election *e, const struct dstb_record *record,
+				 u32 i)
+{
+	if (e->found[i] == DSTB_FOUND_VOTER)
+		return DSTB_STALE_OUTDATED;
+	if (e->found[i] != DSTB_FOUND_INVALID)
+		return DSTB_STALE_NO;
+	return dstb_record_in_sync(record, i) ? DSTB_STALE_ROLLED_BACK : DSTB_STALE_INVALID;
+}
+
+/* Accepts each member that is not in sync, but has the best copy of some extent. */
+static enum dstb_outcome salvage(struct dstb_election *e, const struct dstb_record *record,
+				 const struct dstb_map *map)
+{
+	bool there[DSTB_MAX_MEMBERS] = {};
+	u32 stale, i;
+
+	for (i = 0; i < record->nr; i++)
+		there[i] = e->found[i] >= DSTB_FOUND_BEHIND;
+	for (stale = DSTB_STALE_OUTDATED; stale <= DSTB_STALE_INVALID; stale++) {
+		for (i = 0; i < record->nr; i++) {
+			if (how_stale(e, record, i) != stale || covers(map, there, record->nr, i))
+				continue;
+			e->found[i] = DSTB_FOUND_IN_SYNC;
+			e->stale[i] = stale;
+			there[i] = true;
 		}
-		e->found[i] = DSTB_FOUND_IN_SYNC;
 	}
 	e->forced = true;
-	return DSTB_ELECTED;
+	e->salvaged = true;
+	return check_data(e, record, map);
+}
+
+/**
+ * dstb_elect_trim() - take the copies out of a map that --rescue has made incomplete
+ * @election:	from dstb_elect(), with @election->salvaged
+ * @map:	its map. Call this before dstb_core_assemble()
+ *
+ * The bitmap does not say how a stale member differs from the others. So it keeps only the extents
+ * of which it has the best copy, and it becomes their only holder.
+ */
+void dstb_elect_trim(const struct dstb_election *election, struct dstb_map *map)
+{
+	struct dstb_extent from, to;
+	u32 extent, best, node, k;
+
+	for (extent = 0; extent < map->geo.nr_extents; extent++) {
+		dstb_map_get(map, extent, &from);
+		to = (struct dstb_extent) { .unwritten = from.unwritten };
+		best = DST_DISK_NO_SLOT;
+		for (k = 0; k < from.nr; k++) {
+			node = dstb_slot_node(from.slots[k]);
+			if (!election->stale[node])
+				dstb_extent_add(&to, from.slots[k]);
+			if (election->found[node] >= DSTB_FOUND_BEHIND &&
+			    (best == DST_DISK_NO_SLOT ||
+			     election->stale[node] < election->stale[dstb_slot_node(best)]))
+				best = from.slots[k];
+		}
+		if (election->stale[dstb_slot_node(best)]) {
+			to.nr = 0;
+			dstb_extent_add(&to, best);
+		}
+		dstb_map_set(map, extent, &to);
+	}
 }
 
 /**
@@ -157,7 +241,7 @@ bool dstb_label_is_whole(const struct dstb_label *label)
 
 /* With several disks, nothing says which one is best. So the operator must give only one. */
 static enum dstb_outcome rescue(struct dstb_election *e, const struct dstb_label *const *labels,
-				u32 nr)
+				u32 nr, const struct dstb_map *map)
 {
 	const struct dstb_label *label = labels[e->winner];
 	const struct dstb_record *record = &label->record;
@@ -167,8 +251,7 @@ static enum dstb_outcome rescue(struct dstb_election *e, const struct dstb_label
 		if (labels[i] && i != e->winner)
 			return DSTB_NO_COPY;
 	/* It must be a copy of all data. */
-	if (self >= record->copies ||
-	    (record->copies < record->nr && !dstb_record_is_witness(record, record->copies)))
+	if (dstb_record_is_witness(record, self) || (map && map->used[self] < map->geo.nr_extents))
 		return DSTB_NO_COPY;
 	e->found[self] = DSTB_FOUND_IN_SYNC;
 	e->stamp = label->stamp == DSTB_NO_STAMP ? 0 : label->stamp;
@@ -183,30 +266,35 @@ static enum dstb_outcome rescue(struct dstb_election *e, const struct dstb_label
  * @labels:	what the disks say, in any order; NULL for a disk without one. No id occurs twice
  * @nr:		length of @labels
  * @risk:	what the operator accepts
+ * @map:	of the record from dstb_elect_record(). NULL gives a forecast, which may find data
+ *		that is not there
  *
  * Return: DSTB_ELECTED, or why not.
  */
 enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_label *const *labels,
-			     u32 nr, enum dstb_risk risk)
+			     u32 nr, enum dstb_risk risk, const struct dstb_map *map)
 {
+	const struct dstb_record *record;
 	enum dstb_outcome votes;
 
 	memset(election, 0, sizeof(*election));
-	election->winner = choose(labels, nr);
+	election->winner = dstb_elect_record(labels, nr);
 	if (election->winner == nr)
 		return DSTB_NO_LABEL;
-	classify_nodes(election, labels, nr);
+	record = &labels[election->winner]->record;
+	classify_nodes(election, labels, nr, map);
 	if (has_rival(labels, nr, election->winner))
 		return DSTB_SPLIT_BRAIN;
-	votes = check_votes(election, &labels[election->winner]->record);
+	votes = check_votes(election, record);
 	if (votes == DSTB_SPLIT_BRAIN || (votes && !risk))
 		return votes;
 	election->forced = votes;
-	if (!check_data(election, &labels[election->winner]->record))
+	if (!check_data(election, record, map))
 		return DSTB_ELECTED;
-	if (risk == DSTB_RISK_RESCUE && labels[election->winner]->record.copies == 1)
-		return rescue_all(election, &labels[election->winner]->record);
+	/* The operator can't choose one copy, so the disks may be from different times. */
+	if (risk == DSTB_RISK_RESCUE && map && !is_mirror(election, record, map))
+		return salvage(election, record, map);
 	if (risk == DSTB_RISK_RESCUE || (risk && dstb_label_is_whole(labels[election->winner])))
-		return rescue(election, labels, nr);
+		return rescue(election, labels, nr, map);
 	return DSTB_NO_COPY;
 }

@@ -32,6 +32,14 @@ enum dstb_risk {
 	DSTB_RISK_RESCUE,	/* the data need not be from one point in time */
 };
 
+/* Why --rescue was needed to accept a member. A higher value is worse. */
+enum dstb_stale {
+	DSTB_STALE_NO,
+	DSTB_STALE_OUTDATED,
+	DSTB_STALE_ROLLED_BACK,
+	DSTB_STALE_INVALID,
+};
+
 /**
  * struct dstb_election - the result of an election
  * @winner:	the label whose record counts
@@ -41,7 +49,9 @@ enum dstb_risk {
  * @stamp:	the highest stamp of a copy in sync
  * @forced:	the election has succeeded only because of --degraded
  * @rescued:	the only label is that of a copy that is not in sync; implies @forced
+ * @salvaged:	some extents have only a stale copy, so dstb_elect_trim() must follow. Sets @forced
  * @found:	enum dstb_found of each member
+ * @stale:	enum dstb_stale of each member
  */
 struct dstb_election {
 	u32 winner;
@@ -51,11 +61,15 @@ struct dstb_election {
 	DSTB_COUNTER stamp;
 	bool forced;
 	bool rescued;
+	bool salvaged;
 	u8 found[DSTB_MAX_MEMBERS];
+	u8 stale[DSTB_MAX_MEMBERS];
 };
 
+u32 dstb_elect_record(const struct dstb_label *const *labels, u32 nr);
 bool dstb_label_is_whole(const struct dstb_label *label);
 enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_label *const *labels,
-			     u32 nr, enum dstb_risk risk);
+			     u32 nr, enum dstb_risk risk, const struct dstb_map *map);
+void dstb_elect_trim(const struct dstb_election *election, struct dstb_map *map);
 
 #endif /* _DSTB_ELECTION_H */

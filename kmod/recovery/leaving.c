@@ -45,15 +45,16 @@ bool dstb_core_counts(const struct dstb_core *core, u32 k, enum dstb_others othe
  * @i:		the member; the number of members to ask about all data
  * @others:	which other members count
  *
- * Return: true if each sector has a copy on one of them.
+ * Return: true if each of its extents has a copy on one of them.
  */
 bool dstb_core_is_redundant(const struct dstb_core *core, u32 i, enum dstb_others others)
 {
-	u32 missing = 0, k;
+	bool counts[DSTB_MAX_MEMBERS];
+	u32 nr = core->record.nr, k;
 
-	for (k = 0; k < core->record.nr && !dstb_record_is_witness(&core->record, k); k++)
-		missing += k == i || !dstb_core_counts(core, k, others);
-	return missing < core->record.copies;
+	for (k = 0; k < nr; k++)
+		counts[k] = k != i && dstb_core_counts(core, k, others);
+	return dstb_map_covers(core->map, counts, nr, i < nr ? i : DSTB_ANY_NODE);
 }
 
 /**

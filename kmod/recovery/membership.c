@@ -9,7 +9,7 @@
 
 /**
  * dstb_core_create() - start a new volume, with all members up and in sync
- * @core:	zeroes, except for the record's members and copies
+ * @core:	zeroes, except for the map and the record's members
  * @owner:	a random number that identifies this writer
  */
 void dstb_core_create(struct dstb_core *core, DSTB_COUNTER owner)
@@ -42,6 +42,8 @@ static void apply_found(struct dstb_core *core, u32 i, const struct dstb_electio
 	/* A missing copy that got the stamps was at most one behind the others. */
 	if (dstb_record_is_stamped(record, i) && m->stamp + 1 < election->stamp)
 		m->stamp = election->stamp - 1;
+	if (election->stale[i])
+		m->stamp = 0;
 	if (found >= DSTB_FOUND_BEHIND)
 		m->data = DSTB_DATA_IN_SYNC;
 	if (found == DSTB_FOUND_BEHIND)
@@ -56,7 +58,7 @@ static void make_only_copy(struct dstb_record *record, const struct dstb_label *
 	u32 self = dstb_record_find(record, label->id), i;
 
 	record->flags = 0;
-	for (i = 0; i < record->copies; i++) {
+	for (i = 0; i < record->nr && !dstb_record_is_witness(record, i); i++) {
 		record->entries[i].flags &= DST_DISK_NODE_NEW;
 		record->entries[i].flags |= i == self ? DST_DISK_NODE_IN_SYNC :
 							DST_DISK_NODE_INVALID;
@@ -65,9 +67,24 @@ static void make_only_copy(struct dstb_record *record, const struct dstb_label *
 	record->entries[self].stamp = 0;
 }
 
+/* Calls the stale members in sync. The first record of the term has the trimmed map. */
+static void accept_stale(struct dstb_core *core, const struct dstb_election *election)
+{
+	struct dstb_record *record = &core->record;
+	u32 i;
+
+	record->map_gen = (struct dstb_gen) { core->term, record->gen.index + 1 };
+	for (i = 0; i < record->nr; i++) {
+		if (!election->stale[i])
+			continue;
+		record->entries[i].flags &= DST_DISK_NODE_NEW;
+		record->entries[i].flags |= DST_DISK_NODE_IN_SYNC;
+	}
+}
+
 /**
  * dstb_core_assemble() - start a volume after an election
- * @core:	gets the state; the links of all voters are up
+ * @core:	has the map of the elected record. Gets the rest; the links of all voters are up
  * @election:	from dstb_elect(), which returned DSTB_ELECTED
  * @labels:	as given there. No other writer has had these disks since they were read
  * @nr:		length of @labels
@@ -77,9 +94,11 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 			const struct dstb_label *const *labels, u32 nr, DSTB_COUNTER owner)
 {
 	struct dstb_record *record = &core->record;
+	const struct dstb_map *map = core->map;
 	u32 i, k;
 
 	memset(core, 0, sizeof(*core));
+	core->map = map;
 	*record = labels[election->winner]->record;
 	if (election->rescued)
 		make_only_copy(record, labels[election->winner]);
@@ -89,6 +108,8 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 	core->stamp = election->stamp;
 	core->forced = election->forced;
 	core->old_lease = !core->forced && !(record->flags & DST_DISK_CLEAN);
+	if (election->salvaged)
+		accept_stale(core, election);
 	for (i = 0; i < record->nr; i++)
 		apply_found(core, i, election);
 	for (k = 0; k < nr; k++) {
@@ -136,8 +157,7 @@ enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
 	if (m->doubt == DSTB_DOUBT_INVALID || dstb_label_is_invalid(label, m->gen, m->stamp))
 		return DSTB_VERDICT_INVALID;
 	/* A damaged bitmap may hide a rollback. So such a copy is trusted only if it is needed. */
-	if (label->stamp == DSTB_NO_STAMP && core->record.copies > 1 &&
-	    !dstb_record_is_witness(&core->record, i) &&
+	if (label->stamp == DSTB_NO_STAMP && !dstb_record_is_witness(&core->record, i) &&
 	    dstb_core_is_spare(core, i, DSTB_OTHERS_READY))
 		return DSTB_VERDICT_INVALID;
 	return DSTB_VERDICT_VALID;
@@ -175,9 +195,10 @@ bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *l
 		return true;
 	if (dstb_record_is_survivor(&label->record, dstb_record_find(&label->record, label->id)))
 		m->marks |= DSTB_MARK_SURVIVOR;
-	/* Its disk may have stored this with a record that was never committed. */
-	if (m->data != DSTB_DATA_IN_SYNC &&
-	    dstb_label_own_flags(label) & DST_DISK_NODE_INCONSISTENT)
+	/* It gets a later map, or its disk has this flag from a record that was never committed. */
+	if (m->data != DSTB_DATA_IN_SYNC && !dstb_record_is_witness(&core->record, i) &&
+	    (dstb_gen_before(m->gen, core->record.map_gen) ||
+	     dstb_label_own_flags(label) & DST_DISK_NODE_INCONSISTENT))
 		m->marks |= DSTB_MARK_INCONSISTENT;
 	/* A promise alone fences no writer: the other one may have given up. */
 	if (label->promised > core->term)
@@ -190,6 +211,8 @@ static bool is_better(const struct dstb_core *core, u32 k, u32 than)
 {
 	const struct dstb_member *m = core->members;
 
+	if (!core->map->used[k])
+		return false;
 	if (m[than].doubt == DSTB_DOUBT_BEHIND)
 		return m[k].data == DSTB_DATA_IN_SYNC && m[k].doubt != DSTB_DOUBT_BEHIND;
 	return m[than].doubt > DSTB_DOUBT_BEHIND &&
@@ -228,6 +251,9 @@ static enum dstb_join join_in_sync(struct dstb_core *core, u32 i, bool *loss)
 		if (dstb_core_awaited(core, i) < core->record.nr)
 			return DSTB_JOIN_NOTHING;
 	}
+	/* A copy is whole only together with its map. So it gets that before any later write. */
+	if (dstb_gen_before(m->gen, core->record.map_gen) && !(m->marks & DSTB_MARK_MISSED))
+		return DSTB_JOIN_NOTHING;
 	*loss = m->doubt == DSTB_DOUBT_CACHE_LOST;
 	m->doubt = DSTB_DOUBT_NONE;
 	m->data = DSTB_DATA_IN_SYNC;
@@ -236,20 +262,21 @@ static enum dstb_join join_in_sync(struct dstb_core *core, u32 i, bool *loss)
 }
 
 /**
- * dstb_core_has_source() - check that a resync could begin
+ * dstb_core_has_source() - check that the resync of a member could begin
  * @core:	the core
+ * @i:		the member
  *
- * Return: true if a copy in sync is ready.
+ * Return: true if each of its extents has a copy in sync that is ready.
  */
-bool dstb_core_has_source(const struct dstb_core *core)
+bool dstb_core_has_source(const struct dstb_core *core, u32 i)
 {
+	bool sources[DSTB_MAX_MEMBERS];
 	u32 k;
 
 	for (k = 0; k < core->record.nr; k++)
-		if (dstb_core_counts(core, k, DSTB_OTHERS_ANY) &&
-		    core->members[k].link == DSTB_LINK_READY)
-			return true;
-	return false;
+		sources[k] = dstb_core_counts(core, k, DSTB_OTHERS_ANY) &&
+			     core->members[k].link == DSTB_LINK_READY;
+	return dstb_map_covers(core->map, sources, core->record.nr, i);
 }
 
 /* A resync makes a copy inconsistent. No election may choose it then, and its disk must say so. */
@@ -257,7 +284,7 @@ static enum dstb_join join_outdated(struct dstb_core *core, u32 i)
 {
 	struct dstb_member *m = &core->members[i];
 
-	if (m->marks & DSTB_MARK_RECORDED || !dstb_core_has_source(core))
+	if (m->marks & DSTB_MARK_RECORDED || !dstb_core_has_source(core, i))
 		return DSTB_JOIN_NOTHING;
 	if (!(m->marks & DSTB_MARK_INCONSISTENT)) {
 		m->marks |= DSTB_MARK_INCONSISTENT;

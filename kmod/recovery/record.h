@@ -6,14 +6,7 @@
 #ifndef _DSTB_RECORD_H
 #define _DSTB_RECORD_H
 
-#ifdef __KERNEL__
-#include <linux/string.h>
-#include <linux/types.h>
-#else
-#include "lib/user.h"
-#endif
-
-#include "uapi/dst_disk.h"
+#include "map/map.h"
 
 /* The checker stores millions of states, so it defines smaller sizes. */
 #ifndef DSTB_COUNTER
@@ -65,18 +58,18 @@ struct dstb_fork {
 /**
  * struct dstb_record - the members of a volume at one generation
  * @gen:	the generation
+ * @map_gen:	the record in which the extent map has last changed. The map is part of the record
  * @nr:		number of members
  * @nr_before:	their number before a change that is not committed yet; else 0
- * @copies:	copies of each sector
  * @flags:	DST_DISK_CLEAN
  * @forks:	the latest first
  * @entries:	the members with data, then the witnesses
  */
 struct dstb_record {
 	struct dstb_gen gen;
+	struct dstb_gen map_gen;
 	u16 nr;
 	u16 nr_before;
-	u8 copies;
 	u8 flags;
 	struct dstb_fork forks[DSTB_MAX_FORKS];
 	struct dstb_entry entries[DSTB_MAX_MEMBERS];

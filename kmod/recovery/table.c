@@ -43,16 +43,17 @@ bool dstb_core_may_change(const struct dstb_core *core, u32 leaving)
  * @core:	the core
  *
  * Return: false while an election could bring back a removed member, which lacks these regions.
- * Also false while it would not notice that a member has lost them in a rollback.
+ * Also false while it would not notice that a holder has lost them in a rollback, and while it
+ * could choose an earlier map.
  */
 bool dstb_core_may_clear_bits(const struct dstb_core *core)
 {
 	u32 i;
 
-	for (i = 0; i < core->record.nr && !dstb_record_is_witness(&core->record, i); i++)
-		if (!dstb_record_is_stamped(&core->record, i))
+	for (i = 0; i < core->record.nr; i++)
+		if (core->map->used[i] && !dstb_record_is_stamped(&core->record, i))
 			return false;
-	return !core->record.nr_before;
+	return !core->record.nr_before && core->phase == DSTB_COMMITTED;
 }
 
 static void set_new(struct dstb_core *core, u32 i, DSTB_COUNTER id, bool witness)
@@ -75,31 +76,39 @@ static void move(struct dstb_core *core, u32 to, u32 from)
 	record->nr = to + nr;
 }
 
+static void change_table(struct dstb_core *core, bool witness)
+{
+	if (witness)
+		dstb_core_new_record(core);
+	else
+		dstb_core_new_map(core);
+}
+
 /**
  * dstb_core_add() - add a member, whose link is down
  * @core:	the core, after dstb_core_may_change()
  * @i:		its index; the members from there on move up
  * @id:		the id of its disk
- * @witness:	it has no data. Else each sector gets one more copy
+ * @witness:	it has no data. Else the caller has renumbered the map, and may have given it slots
  */
 void dstb_core_add(struct dstb_core *core, u32 i, DSTB_COUNTER id, bool witness)
 {
 	move(core, i + 1, i);
 	set_new(core, i, id, witness);
-	core->record.copies += !witness;
-	dstb_core_new_record(core);
+	change_table(core, witness);
 }
 
 /**
  * dstb_core_remove() - remove a member
  * @core:	the core, after dstb_core_may_change()
- * @i:		the member; those after it move down
+ * @i:		the member; those after it move down. The caller has taken it out of the map
  */
 void dstb_core_remove(struct dstb_core *core, u32 i)
 {
-	core->record.copies -= !dstb_record_is_witness(&core->record, i);
+	bool witness = dstb_record_is_witness(&core->record, i);
+
 	move(core, i, i + 1);
-	dstb_core_new_record(core);
+	change_table(core, witness);
 }
 
 /**
@@ -116,11 +125,11 @@ void dstb_core_replace(struct dstb_core *core, u32 i, DSTB_COUNTER id)
 }
 
 /**
- * dstb_core_resize() - commit a new size of the members, like a new table
+ * dstb_core_resize() - commit a map of another size or width, like a new table
  * @core:	the core, in phase DSTB_COMMITTED
  */
 void dstb_core_resize(struct dstb_core *core)
 {
 	core->record.nr_before = core->record.nr;
-	dstb_core_new_record(core);
+	dstb_core_new_map(core);
 }

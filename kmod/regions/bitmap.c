@@ -57,7 +57,7 @@ static u32 nr_blocks(const struct dstb_write_intent *wi)
 /* Returns the sectors in a logical block: the size of an I/O around a bad sector. */
 static u32 unit_of(const struct dstb_node_set *set)
 {
-	return clamp(set->map.layout.block_size >> SECTOR_SHIFT, 1U, BLOCK_SECTORS);
+	return clamp(set->map.geo.block_size >> SECTOR_SHIFT, 1U, BLOCK_SECTORS);
 }
 
 /* Returns the number of regions in @nr blocks from block @first on. */
@@ -224,26 +224,20 @@ void dstb_bitmap_mark(struct dstb_write_intent *wi, u32 nr)
 		bitmap_set(map->marked, round_down(sector, unit), unit);
 }
 
-/* Sets the bits of @nr regions in memory, and marks their sectors for writing. */
-void dstb_bitmap_set(struct dstb_write_intent *wi, u32 first, u32 nr)
+/*
+ * Sets the bits of an extent in memory, and marks their sectors for writing. Its gate must stay
+ * closed until they are written, because a write treats a bit in memory as durable.
+ */
+void dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent)
 {
 	u32 i;
 
-	for (i = first; i < first + nr; i++) {
+	for (i = dstb_extent_region(wi, extent); i < dstb_extent_region(wi, extent + 1); i++) {
 		/* Atomic, because writes set other bits of the same word. */
 		set_bit(i, wi->bits);
 		dstb_missed_set(wi, i);
-		if (i == first || !(i % DST_DISK_BITS))
-			dstb_bitmap_mark(wi, i);
+		dstb_bitmap_mark(wi, i);
 	}
-}
-
-/* Returns true if any of @nr regions (at least 1) has its bit in a bad sector. Any context. */
-bool dstb_bitmap_range_is_bad(const struct dstb_write_intent *wi, u32 first, u32 nr)
-{
-	u32 end = DIV_ROUND_UP(first + nr, DST_DISK_BITS);
-
-	return find_next_bit(wi->map->bad, end, first / DST_DISK_BITS) < end;
 }
 
 /* Returns true if region @nr has its bit in a bad sector. Any context. */
@@ -452,6 +446,23 @@ int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
 	return err;
 }
 
+/* Adds the blocks in map->bits to the volume's bitmap. With @write_first, to the disks first. */
+static void add_blocks(struct dstb_write_intent *wi, u32 first, u32 nr, bool write_first)
+{
+	unsigned long *ours = wi->bits + first * BLOCK_SECTORS * SECTOR_LONGS;
+	u32 bits = regions_in(wi, first, nr), bit;
+	struct dstb_bitmap *map = wi->map;
+
+	if (bitmap_subset(map->bits, ours, bits))
+		return;
+	bitmap_or(map->bits, map->bits, ours, bits);
+	if (write_first)
+		write_blocks(wi, map->bits, first, nr);
+	/* Atomic, because writes set other bits of the same word. */
+	for_each_set_bit(bit, map->bits, bits)
+		set_bit(bit, ours);
+}
+
 /**
  * dstb_bitmap_merge() - add the bits of a node to the volume's bitmap
  * @wi:		the bitmap of the volume
@@ -466,9 +477,7 @@ int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
  */
 int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node, bool write_first)
 {
-	struct dstb_bitmap *map = wi->map;
-	u32 first, nr, bits, bit;
-	unsigned long *ours;
+	u32 first, nr;
 	int err;
 
 	for (first = 0; first < nr_blocks(wi); first += nr) {
@@ -476,38 +485,31 @@ int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node, bool
 		err = read_blocks(wi, node, first, nr);
 		if (err)
 			return err;
-		bits = regions_in(wi, first, nr);
-		ours = wi->bits + first * BLOCK_SECTORS * SECTOR_LONGS;
-		if (bitmap_subset(map->bits, ours, bits))
-			continue;
-		bitmap_or(map->bits, map->bits, ours, bits);
-		if (write_first)
-			write_blocks(wi, map->bits, first, nr);
-		/* Atomic, because writes set other bits of the same word. */
-		for_each_set_bit(bit, map->bits, bits)
-			set_bit(bit, ours);
+		add_blocks(wi, first, nr, write_first);
 	}
 	return 0;
 }
 
 /**
- * dstb_bitmap_fill() - set the bits of all regions, first on the disks and then in memory
+ * dstb_bitmap_fill() - set the bits of all data of a node, first on the disks and then in memory
  * @wi:		the bitmap of the volume
+ * @node:	the node
  *
  * Context: the volume's meta_wq.
  */
-void dstb_bitmap_fill(struct dstb_write_intent *wi)
+void dstb_bitmap_fill(struct dstb_write_intent *wi, const struct dstb_node *node)
 {
 	struct dstb_bitmap *map = wi->map;
-	u32 first, nr;
+	u32 first, nr, bit;
 
 	for (first = 0; first < nr_blocks(wi); first += nr) {
 		nr = min(nr_blocks(wi) - first, BATCH);
 		bitmap_zero(map->bits, nr * BLOCK_BITS);
-		bitmap_set(map->bits, 0, regions_in(wi, first, nr));
-		write_blocks(wi, map->bits, first, nr);
+		for (bit = 0; bit < regions_in(wi, first, nr); bit++)
+			if (dstb_region_is_on(wi, first * BLOCK_BITS + bit, node))
+				__set_bit(bit, map->bits);
+		add_blocks(wi, first, nr, true);
 	}
-	bitmap_set(wi->bits, 0, wi->nr_regions);
 }
 
 /**
@@ -551,7 +553,7 @@ void dstb_bitmap_exit(struct dstb_write_intent *wi)
 }
 
 /**
- * dstb_write_intent_kick() - retry the bits that could not be written, after a node has changed
+ * dstb_write_intent_kick() - retry the bits and the switches that wait, after a node has changed
  * @wi:		the bitmap of the volume
  *
  * Context: any.
@@ -559,9 +561,10 @@ void dstb_bitmap_exit(struct dstb_write_intent *wi)
 void dstb_write_intent_kick(struct dstb_write_intent *wi)
 {
 	/* The task that starts the volume owns the bitmap. dstb_member_start() kicks it later. */
-	if (!wi->bits || !READ_ONCE(wi->set->started))
+	if (!READ_ONCE(wi->set->started))
 		return;
 	/* Retry bad sectors soon: another node may be able to store them. */
 	WRITE_ONCE(wi->bad_pause, 1);
 	dstb_meta_now(&wi->intent_work);
+	dstb_meta_now(&wi->gates.work);
 }

@@ -14,7 +14,7 @@
 #define SPAN	DST_DISK_LOST_SECTORS
 
 /* Returns the bits of @entry that stand for @nr sectors from @sector on. */
-static u64 mask_of(const struct dstb_lost_entry *entry, u64 sector, u32 nr)
+static u64 mask_of(const struct dstb_lost_entry *entry, u64 sector, u64 nr)
 {
 	u64 from = max(sector, entry->first), to = min(sector + nr, entry->first + SPAN);
 
@@ -40,7 +40,7 @@ int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super)
 }
 
 /* The slow path of dstb_lost_has() and, with @written, of dstb_lost_written(). */
-bool dstb_lost_search(struct dstb_lost *lost, u64 sector, u32 nr, bool written)
+bool dstb_lost_search(struct dstb_lost *lost, u64 sector, u64 nr, bool written)
 {
 	struct dstb_lost_entry *entry;
 	unsigned long flags;

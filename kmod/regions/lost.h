@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The sectors of a mirror that no copy could read. A resync passes them, so that one bad sector
+ * The sectors that no copy could read. A resync passes them, so that one bad sector
  * does not keep a new disk from counting. Reads of them fail until they are written.
  */
 #ifndef _DSTB_LOST_H
@@ -12,7 +12,7 @@
 
 /**
  * struct dstb_lost_entry - lost sectors that are near each other. Bit n stands for @first + n
- * @first:	a sector of the volume; a multiple of DST_DISK_LOST_SECTORS
+ * @first:	an address; a multiple of DST_DISK_LOST_SECTORS
  * @sectors:	are lost, by the last committed record or since
  * @written:	those of them that all copies have got new data for
  * @flushing:	those that were written before the flush that is under way
@@ -34,7 +34,7 @@ struct dstb_lost_entry {
  * struct dstb_lost - the lost sectors of a volume
  * @lock:	protects the rest; irq-safe, nests inside the lock of the I/O path
  * @nr:		length of @entries. Read anywhere
- * @entries:	DST_DISK_MAX_LOST at most, in no order; NULL without a bitmap
+ * @entries:	DST_DISK_MAX_LOST at most, in no order
  * @losses:	what dstb_lost_doubt_writes() has seen last; meta_wq only
  */
 struct dstb_lost {
@@ -47,7 +47,7 @@ struct dstb_lost {
 /**
  * struct dstb_lost_summary - what the operator is told; all in sectors
  * @total:	how many are lost
- * @first:	the lowest of them
+ * @first:	the address of the lowest of them
  * @length:	how many are lost in a row from there
  */
 struct dstb_lost_summary {
@@ -57,7 +57,7 @@ struct dstb_lost_summary {
 };
 
 int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super);
-bool dstb_lost_search(struct dstb_lost *lost, u64 sector, u32 nr, bool written);
+bool dstb_lost_search(struct dstb_lost *lost, u64 sector, u64 nr, bool written);
 bool dstb_lost_add(struct dstb_lost *lost, u64 sector, const unsigned long *bad, u32 nr);
 u32 dstb_lost_extent(struct dstb_lost *lost, u64 sector, u32 nr, bool *is_lost);
 void dstb_lost_mark_stale(struct dstb_lost *lost, u64 sector, u64 nr, u32 legs);
@@ -70,7 +70,7 @@ bool dstb_lost_committed(struct dstb_lost *lost, const struct dstb_super *super)
 struct dstb_lost_summary dstb_lost_summarize(struct dstb_lost *lost);
 
 /* Returns true if any of @nr sectors is lost. Any context. */
-static inline bool dstb_lost_has(struct dstb_lost *lost, u64 sector, u32 nr)
+static inline bool dstb_lost_has(struct dstb_lost *lost, u64 sector, u64 nr)
 {
 	return unlikely(READ_ONCE(lost->nr)) && dstb_lost_search(lost, sector, nr, false);
 }

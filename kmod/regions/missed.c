@@ -71,9 +71,7 @@ bool dstb_missed_may_forget(const struct dstb_write_intent *wi, u32 nr)
 	bool any = false;
 	u32 i;
 
-	/* Pairs with dstb_span_end() */
-	if (smp_load_acquire(&wi->spans.nr) || test_bit(nr, wi->unclean) ||
-	    READ_ONCE(wi->set->paused))
+	if (test_bit(nr, wi->unclean) || READ_ONCE(wi->set->paused))
 		return false;
 	for (i = 0; i < wi->set->nr_data; i++) {
 		const struct dstb_node *node = wi->set->nodes[i];
@@ -108,7 +106,7 @@ void dstb_missed_forget(struct dstb_write_intent *wi, u32 nr, u64 stamp)
  * @node:	the node
  *
  * Context: any.
- * Return: the size of the regions that the node lacks, in sectors.
+ * Return: the size of the regions that the node lacks, in sectors; for an outdated node, at most.
  */
 u64 dstb_node_missing_sectors(const struct dstb_write_intent *wi, const struct dstb_node *node)
 {
@@ -120,5 +118,7 @@ u64 dstb_node_missing_sectors(const struct dstb_write_intent *wi, const struct d
 	if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING)
 		return (u64)bitmap_weight(node->sync.lacks, wi->nr_regions) << wi->shift;
 	lacks = READ_ONCE(node->sync.missed) ?: wi->bits;
-	return (u64)bitmap_weight_and(lacks, wi->bits, wi->nr_regions) << wi->shift;
+	return min((u64)bitmap_weight_and(lacks, wi->bits, wi->nr_regions) << wi->shift,
+		   dstb_extent_sectors(&wi->set->map.geo,
+				       READ_ONCE(wi->set->map.used[node->index])));
 }

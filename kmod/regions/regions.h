@@ -12,7 +12,30 @@
 #include <linux/wait.h>
 
 #include "node/node.h"
+#include "regions/gate.h"
 #include "regions/lost.h"
+
+/**
+ * struct dstb_leg_addr - the location of one copy of a run of sectors
+ * @node:	index of the node
+ * @sector:	first sector, from the start of its disk
+ */
+struct dstb_leg_addr {
+	u32 node;
+	u64 sector;
+};
+
+/**
+ * struct dstb_placement - the copies of a run of sectors
+ * @nr_sectors:	length of the run
+ * @nr_legs:	holders of its extent
+ * @legs:	one for each holder, by ascending index
+ */
+struct dstb_placement {
+	u32 nr_sectors;
+	u32 nr_legs;
+	struct dstb_leg_addr legs[DSTB_MAX_LEGS];
+};
 
 /* A slot, which tracks a recently written region. The bucket's lock protects all but @queue. */
 struct dstb_region {
@@ -33,30 +56,12 @@ struct dstb_write_intent_bucket {
 
 /**
  * struct dstb_intent - the state of one write in the write-intent bitmap
- * @list:	in the queue that it waits in, or in a list of struct dstb_spans
+ * @list:	in the queue that it waits in
  * @region:	the region that counts the write; before that, a free slot that it waited for
- * @first:	the first region of a span, which is a long discard
- * @nr:		the regions of a span; 0 until dstb_span_begin(), and for all other requests
- * @bad:	the bits of the span can't be written
  */
 struct dstb_intent {
 	struct list_head list;
 	struct dstb_region *region;
-	u32 first;
-	u32 nr;
-	bool bad;
-};
-
-/* The long discards of a volume. See discard.c. */
-struct dstb_spans {
-	spinlock_t lock; /* protects all members; irq-safe */
-	struct list_head unmarked;	/* wait until their bits are on the disks */
-	struct list_head marked;	/* wait for the resync, or for their turn */
-	struct list_head running;	/* may be at the nodes */
-	u32 nr;				/* all spans; no bit is cleared while there are any */
-	u32 nr_unmarked;		/* spans whose bits may be set only in memory */
-	u32 locked;			/* the region that the resync has locked, or U32_MAX */
-	struct dstb_meta_work work;	/* writes the bits */
 };
 
 /**
@@ -73,7 +78,7 @@ struct dstb_write_intent_ops {
  * struct dstb_write_intent - the write-intent bitmap of a volume
  * @set:	the nodes that store it
  * @ops:	callbacks to the owner
- * @bits:	the bits that are on the disks or are being written; NULL without a bitmap
+ * @bits:	the bits that are on the disks or are being written
  * @nr_regions:	number of regions
  * @shift:	log2 of a region's sectors
  * @unclean:	regions whose copies may differ although no node lacks them
@@ -98,8 +103,8 @@ struct dstb_write_intent_ops {
  * @doubts:	counts the calls of dstb_write_intent_all_unclean(); written under set->lock
  * @unstamped:	a write has ended since the stamp last grew
  * @sweep:	regions without a slot may have bits that can be cleared
- * @wait:	the resync waits here for the writes in the region that it locks
- * @spans:	long discards
+ * @wait:	the resync waits here for gates, and for the writes in the region that it locks
+ * @gates:	the gates of the extents
  * @lost:	sectors that no copy can read
  * @map:	state of bitmap.c
  */
@@ -132,7 +137,7 @@ struct dstb_write_intent {
 	bool unstamped;
 	bool sweep;
 	wait_queue_head_t wait;
-	struct dstb_spans spans;
+	struct dstb_gates gates;
 	struct dstb_lost lost;
 	struct dstb_bitmap *map;
 };
@@ -144,9 +149,27 @@ enum dstb_write_intent_verdict {
 	DSTB_INTENT_FAILS,	/* the bit can't be written */
 };
 
-static inline u32 dstb_write_intent_region(const struct dstb_write_intent *wi, u64 sector)
+static inline u32 dstb_write_intent_region(const struct dstb_write_intent *wi, u64 address)
 {
-	return sector >> wi->shift;
+	return address >> wi->shift;
+}
+
+static inline u32 dstb_region_extent(const struct dstb_write_intent *wi, u32 nr)
+{
+	return nr >> (wi->set->map.geo.shift - wi->shift);
+}
+
+/* Returns the first region of an extent. */
+static inline u32 dstb_extent_region(const struct dstb_write_intent *wi, u32 extent)
+{
+	return extent << (wi->set->map.geo.shift - wi->shift);
+}
+
+static inline bool dstb_extent_is_unclean(const struct dstb_write_intent *wi, u32 extent)
+{
+	u32 end = dstb_extent_region(wi, extent + 1);
+
+	return find_next_bit(wi->unclean, end, dstb_extent_region(wi, extent)) < end;
 }
 
 /* Call on the meta_wq, with requests and resync paused. The bitmaps must be large enough. */
@@ -157,8 +180,7 @@ static inline void dstb_bitmap_set_regions(struct dstb_write_intent *wi, u32 nr_
 
 /* bitmap.c */
 void dstb_bitmap_mark(struct dstb_write_intent *wi, u32 nr);
-void dstb_bitmap_set(struct dstb_write_intent *wi, u32 first, u32 nr);
-bool dstb_bitmap_range_is_bad(const struct dstb_write_intent *wi, u32 first, u32 nr);
+void dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent);
 bool dstb_bitmap_is_bad(const struct dstb_write_intent *wi, u32 nr);
 bool dstb_bitmap_write(struct dstb_write_intent *wi, bool needed);
 bool dstb_bitmap_commit(struct dstb_write_intent *wi);
@@ -167,19 +189,17 @@ bool dstb_bitmap_retry(struct dstb_write_intent *wi);
 bool dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long interval);
 int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node);
 int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node, bool write_first);
-void dstb_bitmap_fill(struct dstb_write_intent *wi);
+void dstb_bitmap_fill(struct dstb_write_intent *wi, const struct dstb_node *node);
 unsigned long *dstb_bitmap_alloc(u32 nr_regions);
 int dstb_bitmap_init(struct dstb_write_intent *wi);
 void dstb_bitmap_exit(struct dstb_write_intent *wi);
 void dstb_write_intent_kick(struct dstb_write_intent *wi);
 
-/* discard.c */
-void dstb_span_begin(struct dstb_write_intent *wi, struct dstb_intent *span, u64 sector,
-		     u32 nr_sectors);
-void dstb_span_end(struct dstb_write_intent *wi, struct dstb_intent *span);
-bool dstb_spans_try_lock(struct dstb_spans *spans, u32 region);
-void dstb_spans_unlock(struct dstb_spans *spans);
-void dstb_spans_init(struct dstb_spans *spans, struct dstb_meta_wq *wq);
+/* locate.c */
+void dstb_locate(const struct dstb_map *map, u64 address, u32 nr_sectors,
+		 struct dstb_placement *out);
+bool dstb_region_has_copies(const struct dstb_write_intent *wi, u32 nr);
+bool dstb_region_is_on(const struct dstb_write_intent *wi, u32 nr, const struct dstb_node *node);
 
 /* missed.c */
 void dstb_missed_set(struct dstb_write_intent *wi, u32 nr);
@@ -199,10 +219,10 @@ bool dstb_write_intent_check_flush(struct dstb_write_intent *wi);
 void dstb_write_intent_flush_failed(struct dstb_write_intent *wi);
 bool dstb_write_intent_lock(struct dstb_write_intent *wi, u32 nr, const bool *stop);
 void dstb_write_intent_unlock(struct dstb_write_intent *wi, u32 nr);
-bool dstb_write_intent_flush(struct dstb_write_intent *wi);
+bool dstb_write_intent_flush(struct dstb_write_intent *wi, unsigned long *nodes);
 void dstb_write_intent_sweep(struct dstb_write_intent *wi);
 int dstb_write_intent_clean_now(struct dstb_write_intent *wi);
-int dstb_write_intent_init(struct dstb_write_intent *wi, u64 capacity, u32 shift);
+int dstb_write_intent_init(struct dstb_write_intent *wi);
 void dstb_write_intent_stop(struct dstb_write_intent *wi);
 void dstb_write_intent_exit(struct dstb_write_intent *wi);
 

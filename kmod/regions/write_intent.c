@@ -140,9 +140,7 @@ static bool is_bad(const struct dstb_write_intent *wi, const struct dstb_region 
 /* Returns true if the bit of a region without a slot is known to be on the disks. */
 static bool is_durable(const struct dstb_write_intent *wi, u32 nr)
 {
-	/* In this order: pairs with mark_work_fn() */
-	return test_bit_acquire(nr, wi->bits) && !smp_load_acquire(&wi->spans.nr_unmarked) &&
-	       !dstb_bitmap_is_bad(wi, nr);
+	return test_bit_acquire(nr, wi->bits) && !dstb_bitmap_is_bad(wi, nr);
 }
 
 static enum dstb_write_intent_verdict enter(const struct dstb_write_intent *wi,
@@ -164,7 +162,7 @@ static enum dstb_write_intent_verdict enter(const struct dstb_write_intent *wi,
 
 /**
  * dstb_write_intent_begin() - make the bit of a region durable before a write is sent
- * @wi:		the write-intent bitmap; wi->bits is not NULL
+ * @wi:		the write-intent bitmap
  * @intent:	the write; it lies in one region
  * @sector:	its first sector
  * @nowait:	the write must not be queued
@@ -258,9 +256,9 @@ void dstb_write_intent_end(struct dstb_write_intent *wi, struct dstb_intent *int
 }
 
 /**
- * dstb_write_intent_unclean() - mark the regions of a failed write as unclean
+ * dstb_write_intent_unclean() - mark the region of a failed write as unclean
  * @wi:		the bitmap of the volume
- * @intent:	the write, which is still counted in its region, or as a span
+ * @intent:	the write, which is still counted in its region
  *
  * The write may have reached some copies. Reads use the first copy until all are equal again.
  *
@@ -268,12 +266,7 @@ void dstb_write_intent_end(struct dstb_write_intent *wi, struct dstb_intent *int
  */
 void dstb_write_intent_unclean(struct dstb_write_intent *wi, struct dstb_intent *intent)
 {
-	u32 i;
-
-	if (intent->region)
-		set_bit(intent->region->nr, wi->unclean);
-	for (i = 0; i < intent->nr; i++)
-		set_bit(intent->first + i, wi->unclean);
+	set_bit(intent->region->nr, wi->unclean);
 	if (!READ_ONCE(wi->set->client.dead) && READ_ONCE(wi->set->started))
 		wi->ops->unclean(wi->set);
 }
@@ -339,8 +332,6 @@ bool dstb_write_intent_check_flush(struct dstb_write_intent *wi)
  */
 void dstb_write_intent_flush_failed(struct dstb_write_intent *wi)
 {
-	if (!wi->bits)
-		return;
 	WRITE_ONCE(wi->doubt, true);
 	dstb_nodes_kick_commit(wi->set);
 }
@@ -358,7 +349,7 @@ static bool is_quiet(struct dstb_write_intent *wi, u32 nr)
 	region = find_region(bucket, nr);
 	quiet = !region->count && (region->state == REGION_SET || is_bad(wi, region));
 	spin_unlock_irqrestore(&bucket->lock, flags);
-	return dstb_spans_try_lock(&wi->spans, nr) && quiet;
+	return quiet;
 }
 
 /**
@@ -368,7 +359,8 @@ static bool is_quiet(struct dstb_write_intent *wi, u32 nr)
  * @stop:	set this flag and wake wi->wait to abort the wait
  *
  * Context: process, may sleep; one region at a time, until dstb_write_intent_unlock().
- * Return: true if the region is locked, false if the wait was aborted.
+ * Return: true if the region is locked, and its extent stays where it is. False if the wait was
+ * aborted, or the gate of the extent has stayed closed for a second.
  */
 bool dstb_write_intent_lock(struct dstb_write_intent *wi, u32 nr, const bool *stop)
 {
@@ -376,6 +368,9 @@ bool dstb_write_intent_lock(struct dstb_write_intent *wi, u32 nr, const bool *st
 	struct dstb_region *region;
 	bool quiet;
 
+	if (!wait_event_idle_timeout(wi->wait,
+				     dstb_gate_enter(&wi->gates, dstb_region_extent(wi, nr)), HZ))
+		return false;
 	spin_lock_irq(&bucket->lock);
 	region = find_region(bucket, nr);
 	if (!region) {
@@ -413,7 +408,7 @@ void dstb_write_intent_unlock(struct dstb_write_intent *wi, u32 nr)
 		hlist_del(&region->hash);
 	spin_unlock_irq(&bucket->lock);
 	resume_all(wi, &waiters);
-	dstb_spans_unlock(&wi->spans);
+	dstb_gate_leave(&wi->gates, dstb_region_extent(wi, nr));
 }
 
 /* ---- setting bits ---- */
@@ -548,19 +543,16 @@ static void intent_work_fn(void *arg)
 
 /* ---- cleaning ---- */
 
-/* A bit may be cleared if all nodes are ready and have the same data in the region. */
+/* A bit may be cleared if all nodes with slots are ready, and have the same data in the region. */
 static bool may_clean(const struct dstb_write_intent *wi, u32 nr)
 {
 	u32 i;
 
-	/* Pairs with dstb_span_end() */
-	if (smp_load_acquire(&wi->spans.nr) || test_bit(nr, wi->unclean))
-		return false;
-	if (!dstb_core_may_clear_bits(wi->set->core))
+	if (test_bit(nr, wi->unclean) || !dstb_core_may_clear_bits(wi->set->core))
 		return false;
 	for (i = 0; i < wi->set->nr_data; i++)
-		if (!READ_ONCE(wi->set->nodes[i]->ready) ||
-		    !dstb_node_has_region(wi->set->nodes[i], nr))
+		if (wi->set->map.used[i] && (!READ_ONCE(wi->set->nodes[i]->ready) ||
+					     !dstb_node_has_region(wi->set->nodes[i], nr)))
 			return false;
 	return true;
 }
@@ -635,11 +627,12 @@ static u32 collect_bits(struct dstb_write_intent *wi, u32 max, struct list_head 
 /**
  * dstb_write_intent_flush() - flush all nodes that are not outdated
  * @wi:		the write-intent bitmap
+ * @nodes:	NULL, or a bit for each node to flush. The bits of those that fail are cleared
  *
  * Context: the volume's meta_wq, or after dstb_write_intent_stop().
  * Return: true if the data on these nodes is durable.
  */
-bool dstb_write_intent_flush(struct dstb_write_intent *wi)
+bool dstb_write_intent_flush(struct dstb_write_intent *wi, unsigned long *nodes)
 {
 	struct dstb_node_set *set = wi->set;
 	struct dstb_meta_io *mios = set->mios;
@@ -648,7 +641,8 @@ bool dstb_write_intent_flush(struct dstb_write_intent *wi)
 
 	for (i = 0; i < set->nr_data; i++) {
 		struct dstb_node *node = set->nodes[i];
-		bool pass = !dstb_node_may_cache(node) || !dstb_node_is_awaited(node);
+		bool pass = !dstb_node_may_cache(node) || !dstb_node_is_awaited(node) ||
+			    (nodes && !test_bit(i, nodes));
 
 		mios[i] = (struct dstb_meta_io) { .node = pass ? NULL : node, .op = REQ_OP_FLUSH };
 	}
@@ -657,6 +651,8 @@ bool dstb_write_intent_flush(struct dstb_write_intent *wi)
 		if (!mios[i].node || !mios[i].status)
 			continue;
 		ok = false;
+		if (nodes)
+			__clear_bit(i, nodes);
 		dstb_node_error(mios[i].node, mios[i].status, "a flush");
 		if (mios[i].status != BLK_STS_TRANSPORT && dstb_node_flush_failed(mios[i].node))
 			dstb_write_intent_all_unclean(wi);
@@ -713,7 +709,7 @@ static int clean_pass(struct dstb_write_intent *wi, unsigned long idle)
 		nr += collect_bits(wi, batch - nr, &clean);
 	if (!nr)
 		return 0;
-	if (!dstb_write_intent_flush(wi)) {
+	if (!dstb_write_intent_flush(wi, NULL)) {
 		release_cleaned(wi, &clean);
 		return -EIO;
 	}
@@ -789,7 +785,6 @@ static int write_intent_alloc(struct dstb_write_intent *wi)
 					      wi->nr_regions / 256));
 	wi->hash_bits = ilog2(wi->nr_slots / BUCKET_SLOTS);
 	wi->bits = dstb_bitmap_alloc(wi->nr_regions);
-	WRITE_ONCE(wi->set->has_bitmap, wi->bits);
 	wi->unclean = dstb_bitmap_alloc(wi->nr_regions);
 	wi->seen = dstb_bitmap_alloc(wi->nr_regions);
 	wi->buckets = kvcalloc(BIT(wi->hash_bits), sizeof(*wi->buckets), GFP_KERNEL);
@@ -801,22 +796,20 @@ static int write_intent_alloc(struct dstb_write_intent *wi)
 	for (i = 0; i < wi->nr_slots; i++)
 		list_add_tail(&wi->slots[i].queue, &wi->free);
 	wi->nr_free = wi->nr_slots;
-	return dstb_bitmap_init(wi);
+	return dstb_bitmap_init(wi) ?: dstb_gates_init(&wi->gates, &wi->set->map.geo, &wi->wait);
 }
 
 /**
- * dstb_write_intent_init() - set up an empty bitmap
+ * dstb_write_intent_init() - set up an empty bitmap, and open gates, for the map of the volume
  * @wi:		zeroed, except for wi->set and wi->ops
- * @capacity:	size of the volume in sectors
- * @shift:	log2 of a region's sectors
  *
  * Context: process, may sleep.
  * Return: 0 or -ENOMEM. Call dstb_write_intent_exit() in both cases.
  */
-int dstb_write_intent_init(struct dstb_write_intent *wi, u64 capacity, u32 shift)
+int dstb_write_intent_init(struct dstb_write_intent *wi)
 {
-	wi->shift = shift;
-	wi->nr_regions = dstb_disk_regions(capacity, shift);
+	wi->shift = dstb_geometry_region_shift(&wi->set->map.geo);
+	wi->nr_regions = dstb_disk_regions(&wi->set->map.geo);
 	spin_lock_init(&wi->lock);
 	INIT_LIST_HEAD(&wi->free);
 	INIT_LIST_HEAD(&wi->pending);
@@ -825,7 +818,6 @@ int dstb_write_intent_init(struct dstb_write_intent *wi, u64 capacity, u32 shift
 	wi->doubt_stamp = jiffies - HZ;
 	dstb_meta_work_init(&wi->intent_work, &wi->set->meta_wq, intent_work_fn, wi);
 	dstb_meta_work_init(&wi->clean_work, &wi->set->meta_wq, clean_work_fn, wi);
-	dstb_spans_init(&wi->spans, &wi->set->meta_wq);
 	return write_intent_alloc(wi);
 }
 
@@ -841,7 +833,6 @@ void dstb_write_intent_stop(struct dstb_write_intent *wi)
 		return;
 	dstb_meta_disable(&wi->clean_work);
 	dstb_meta_disable(&wi->intent_work);
-	dstb_meta_disable(&wi->spans.work);
 }
 
 /**
@@ -853,6 +844,7 @@ void dstb_write_intent_stop(struct dstb_write_intent *wi)
 void dstb_write_intent_exit(struct dstb_write_intent *wi)
 {
 	dstb_bitmap_exit(wi);
+	dstb_gate_array_free(&wi->gates.array);
 	kfree(wi->lost.entries);
 	kvfree(wi->slots);
 	kvfree(wi->buckets);

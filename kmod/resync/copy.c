@@ -3,7 +3,12 @@
  * Helpers for resync, scrub and repair. The worker does this I/O with the region locked. The limits
  * of dstb_meta_io_one() apply to lengths and buffers.
  */
+#include <linux/delay.h>
+
 #include "resync/resync.h"
+
+#define PAUSE_MAX_MS	200	/* longest default pause between two copies */
+#define PIECE		128U	/* sectors that count as zeroes only together */
 
 /* Returns true if @node is syncing and still needs region @nr. */
 bool dstb_sync_lacks(const struct dstb_node *node, u32 nr)
@@ -26,20 +31,40 @@ int dstb_sync_read(struct dstb_node_set *set, const struct dstb_leg_addr *leg, u
 	return err == -ENOLINK || err == -ENOMEM || !READ_ONCE(node->ready) ? -EAGAIN : -EIO;
 }
 
+static bool is_zero(const void *buf, u32 at, u32 nr_sectors)
+{
+	return !memchr_inv(buf + (at << SECTOR_SHIFT), 0,
+			   min(nr_sectors - at, PIECE) << SECTOR_SHIFT);
+}
+
 /*
  * Writes a copy, and reports an error to its node. Use @fua if the region's bit may be clear,
- * because no resync would repeat the write after a loss of the cache.
+ * because no resync would repeat the write after a loss of the cache. Without it, pieces of zeroes
+ * take no space on a thin disk.
  */
-int dstb_sync_write(struct dstb_node_set *set, const struct dstb_leg_addr *leg, u32 nr_sectors,
+int dstb_sync_write(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
 		    void *buf, bool fua)
 {
-	struct dstb_node *node = set->nodes[leg->node];
-	struct dstb_meta_io mio = {
-		.node = node, .op = REQ_OP_WRITE, .fua = fua, .sector = leg->sector,
-		.nr_sectors = nr_sectors, .buf = buf,
-	};
+	struct dstb_node *node = sync->set->nodes[leg->node];
+	struct dstb_meta_io mio = { .node = node, .op = REQ_OP_WRITE, .fua = fua };
+	u32 at, end;
+	bool zero;
 
-	dstb_meta_io_run(set, &mio, 1);
+	for (at = 0; at < nr_sectors && !mio.status; at = end) {
+		zero = !fua && is_zero(buf, at, nr_sectors);
+		end = at + PIECE;
+		while (end < nr_sectors && (fua || is_zero(buf, end, nr_sectors) == zero))
+			end += PIECE;
+		mio.sector = leg->sector + at;
+		mio.nr_sectors = min(end, nr_sectors) - at;
+		mio.buf = buf + (at << SECTOR_SHIFT);
+		if (zero)
+			mio.status = errno_to_blk_status(dstb_node_zero(node, mio.sector,
+									mio.nr_sectors,
+									sync->scratch));
+		else
+			dstb_meta_io_run(sync->set, &mio, 1);
+	}
 	if (mio.status)
 		dstb_node_error(node, mio.status, "writing for resync");
 	return blk_status_to_errno(mio.status);
@@ -62,7 +87,7 @@ int dstb_sync_write_run(struct dstb_sync *sync, const struct dstb_placement *pla
 		len = dstb_lost_extent(&sync->wi->lost, sector + at, place->nr_sectors - at,
 				       &is_lost);
 		if (!is_lost)
-			err = dstb_sync_write(sync->set, &to, len, buf + (at << SECTOR_SHIFT), fua);
+			err = dstb_sync_write(sync, &to, len, buf + (at << SECTOR_SHIFT), fua);
 	}
 	return err;
 }
@@ -106,6 +131,56 @@ bool dstb_sync_is_valid(const struct dstb_sync *sync)
 		if (READ_ONCE(sync->set->nodes[i]->sync.gen) != sync->gens[i])
 			return false;
 	return READ_ONCE(sync->wi->doubts) == sync->doubts;
+}
+
+/*
+ * Returns the first leg whose node has region @nr and is ready, or -1. With @first, a node that is
+ * not ready is not skipped: it may have served reads of differing data, and may return soon (R3).
+ * Without it, a node that a scrub has blamed comes last.
+ */
+int dstb_sync_source(const struct dstb_node_set *set, const struct dstb_placement *place, u32 nr,
+		     bool first)
+{
+	int blamed = -1;
+	u32 i;
+
+	for (i = 0; i < place->nr_legs; i++) {
+		struct dstb_node *node = set->nodes[place->legs[i].node];
+
+		if (!dstb_node_has_region(node, nr))
+			continue;
+		if (!READ_ONCE(node->ready) && first)
+			break;
+		if (!READ_ONCE(node->ready))
+			continue;
+		if (first || !READ_ONCE(node->sync.wrong))
+			return i;
+		blamed = i;
+	}
+	return blamed;
+}
+
+/* Returns a number that changes with each request of the block device. */
+u64 dstb_sync_count_requests(const struct dstb_node_set *set)
+{
+	u64 nr = 0;
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++)
+		nr += atomic64_read(&set->nodes[i]->stats.reads) +
+		      atomic64_read(&set->nodes[i]->stats.writes);
+	return nr;
+}
+
+/*
+ * Pauses after a copy, if requests have ended since @before. They get three quarters of the time.
+ */
+void dstb_sync_yield(struct dstb_sync *sync, u64 before, u64 began_ns)
+{
+	u64 took_ms = div_u64(ktime_get_ns() - began_ns, NSEC_PER_MSEC);
+
+	if (dstb_sync_count_requests(sync->set) != before)
+		msleep(clamp_t(u64, 3 * took_ms, 1, PAUSE_MAX_MS));
 }
 
 /**

@@ -92,7 +92,7 @@ static int digest_source(struct dstb_sync *sync, const struct dstb_leg_addr *leg
 
 	digest->have = 0;
 	digest->gen = node_gen(sync, leg->node);
-	/* Repeat the checks of source_of(), which ran before gen was read. */
+	/* Repeat the checks of dstb_sync_source(), which ran before gen was read. */
 	if (!READ_ONCE(node->ready) || !dstb_node_has_region(node, nr))
 		return -EAGAIN;
 	if (request_digests(sync, leg, nr_sectors, digest->from)) {
@@ -187,7 +187,7 @@ static int write_pieces(struct dstb_sync *sync, const struct dstb_leg_addr *leg,
 
 		at = take_extent(&pieces, nr_sectors, &len);
 		to.sector += at;
-		err = dstb_sync_write(sync->set, &to, len, sync->from + (at << SECTOR_SHIFT),
+		err = dstb_sync_write(sync, &to, len, sync->from + (at << SECTOR_SHIFT),
 				      false);
 	}
 	return err;

@@ -52,7 +52,7 @@ static bool heal_page(struct dstb_sync *sync, const struct dstb_placement *place
 	if (from < 0 || !dstb_sync_is_valid(sync))
 		return false;
 	for (i = 0; i < place->nr_legs; i++)
-		if (i != from && dstb_sync_write(sync->set, &place->legs[i], place->nr_sectors,
+		if (i != from && dstb_sync_write(sync, &place->legs[i], place->nr_sectors,
 						 sync->from, true))
 			return false;
 	return dstb_sync_is_valid(sync);
@@ -64,7 +64,7 @@ void dstb_heal_all(struct dstb_sync *sync)
 	struct dstb_write_intent *wi = sync->wi;
 	struct dstb_placement place;
 	u32 stale, nr, healed = 0;
-	u64 end = sync->set->map.layout.capacity, sector, done;
+	u64 sector, done;
 
 	for (done = 0; ; done = sector + place.nr_sectors) {
 		sector = done;
@@ -74,10 +74,9 @@ void dstb_heal_all(struct dstb_sync *sync)
 		nr = dstb_write_intent_region(wi, sector);
 		if (READ_ONCE(sync->stop) ||
 		    !kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock) ||
-		    dstb_place(&sync->set->map, sector,
-			       min(round_up(sector + 1, PART), end) - sector, &place) ||
 		    !dstb_write_intent_lock(wi, nr, &sync->stop))
 			break;
+		dstb_locate(&sync->set->map, sector, round_up(sector + 1, PART) - sector, &place);
 		if (heal_page(sync, &place, nr, stale))
 			healed += dstb_lost_written(&wi->lost, sector, place.nr_sectors);
 		dstb_write_intent_unlock(wi, nr);

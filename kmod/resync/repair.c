@@ -70,7 +70,8 @@ static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 	}
 	if (result == -EIO)
 		pr_warn_ratelimited("volume %s: sector %llu can't be read from any copy\n",
-				    d->sync->set->client.name, d->sector + at);
+				    d->sync->set->client.name,
+				    dstb_sector_of(&d->sync->set->map.geo, d->sector + at));
 	return result;
 }
 
@@ -99,21 +100,35 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 
 static u32 block_sectors(const struct damage *d)
 {
-	return d->sync->set->map.layout.block_size >> SECTOR_SHIFT;
+	return d->sync->set->map.geo.block_size >> SECTOR_SHIFT;
 }
 
-/* Reads a logical block from any copy. A block that is known to be lost reads as zeroes. */
+/* The last extents may reach beyond the volume. Returns true if a part does so. */
+static bool ends_beyond(const struct damage *d, u32 at, u32 len)
+{
+	const struct dstb_geometry *geo = &d->sync->set->map.geo;
+
+	return dstb_sector_of(geo, d->sector + at + len - 1) >= geo->capacity;
+}
+
+/*
+ * Reads a logical block from any copy. A block that is known to be lost reads as zeroes. So does an
+ * unreadable one beyond the volume, which must not count as lost: no write could bring it back.
+ */
 static int read_block(const struct damage *d, u32 at, void *buf)
 {
 	u32 len = block_sectors(d);
 	int err;
 
-	if (has_lost(d, at, len)) {
-		memset(buf, 0, len << SECTOR_SHIFT);
-		return 0;
+	if (!has_lost(d, at, len)) {
+		err = read_part(d, d->leg, at, len, buf);
+		if (err == -EIO)
+			err = read_other(d, at, len, buf);
+		if (err != -EIO || !ends_beyond(d, at, len))
+			return err;
 	}
-	err = read_part(d, d->leg, at, len, buf);
-	return err == -EIO ? read_other(d, at, len, buf) : err;
+	memset(buf, 0, len << SECTOR_SHIFT);
+	return 0;
 }
 
 static int read_blocks(const struct damage *d, u32 at, u32 len, void *buf)
@@ -155,6 +170,8 @@ static int read_parts(struct damage *d, void *buf)
 		err = read_other(d, at, len, part);
 		if (!err && d->repair)
 			err = write_back(d, at, len, part);
+		else if (err == -EIO && ends_beyond(d, at, len))
+			err = read_blocks(d, at, len, part);
 		other = !d->repair;
 	}
 	return err;
@@ -178,7 +195,7 @@ static int read_damaged(struct damage *d, void *buf)
 	spin_unlock_irq(&sync->lock);
 	pr_info_ratelimited("volume %s: node %u: %u sectors at sector %llu were repaired from another copy\n",
 			    sync->set->client.name, d->place->legs[d->leg].node, d->repaired,
-			    d->sector);
+			    dstb_sector_of(&sync->set->map.geo, d->sector));
 	return err;
 }
 
@@ -187,7 +204,8 @@ static bool should_repair(struct dstb_sync *sync, struct dstb_node *node, u64 se
 			  u32 nr_sectors)
 {
 	struct dstb_io_error question = {
-		.error = DSTB_ERROR_READ, .sector = sector, .nr_sectors = nr_sectors,
+		.error = DSTB_ERROR_READ, .nr_sectors = nr_sectors,
+		.sector = dstb_sector_of(&sync->set->map.geo, sector),
 	};
 	int verdict;
 
@@ -322,7 +340,8 @@ void dstb_repair_salvage(struct dstb_sync *sync, const struct dstb_placement *pl
 		return;
 	for_each_set_bitrange(first, end, s.bad, place->nr_sectors)
 		pr_err("volume %s: sectors %llu to %llu are lost: reads of them fail until they are written\n",
-		       sync->set->client.name, sector + first, sector + end - 1);
+		       sync->set->client.name, dstb_sector_of(&sync->set->map.geo, sector + first),
+		       dstb_sector_of(&sync->set->map.geo, sector + end - 1));
 }
 
 /* ---- failed read requests ---- */
@@ -356,8 +375,7 @@ static void repair_one(struct dstb_sync *sync, const struct dstb_repair *repair)
 	u32 nr = dstb_write_intent_region(sync->wi, repair->sector);
 	/* Use whole pages: to write a part of a physical block, the disk would have to read it. */
 	u64 sector = round_down(repair->sector, PART);
-	u64 end = min_t(u64, round_up(repair->sector + repair->nr_sectors, PART),
-			sync->set->map.layout.capacity);
+	u64 end = round_up(repair->sector + repair->nr_sectors, PART);
 	/* A target may have granted less than a MiB. */
 	u32 longest = min_not_zero(sync->set->max_sectors, DSTB_META_IO_SECTORS);
 	struct dstb_placement place;
@@ -365,22 +383,22 @@ static void repair_one(struct dstb_sync *sync, const struct dstb_repair *repair)
 	int err = 0;
 	u32 len;
 
-	if (!should_repair(sync, repair->node, repair->sector, repair->nr_sectors))
+	/* The volume may have shrunk since the read. */
+	if (nr >= sync->wi->nr_regions ||
+	    !should_repair(sync, repair->node, repair->sector, repair->nr_sectors))
 		return;
 	if (!dstb_write_intent_lock(sync->wi, nr, &sync->stop)) {
-		/* The worker is stopping. Keep the repair for dstb_resync_resume(). */
+		/* The worker is stopping, or the extent is changing. Keep the repair for later. */
 		dstb_resync_queue_repair(sync, repair->node, repair->sector, repair->nr_sectors);
 		return;
 	}
 	/* An error drops the repair. The next read that fails there queues a new one. */
-	for (; sector < end && !err; sector += len) {
+	for (; sector < end && !err && dstb_region_has_copies(sync->wi, nr); sector += len) {
 		len = dstb_lost_extent(&sync->wi->lost, sector, min_t(u64, end - sector, longest),
 				       &is_lost);
 		if (is_lost)
 			continue;
-		if (dstb_place(&sync->set->map, sector, len, &place))
-			break;
-		len = place.nr_sectors;
+		dstb_locate(&sync->set->map, sector, len, &place);
 		err = repair_run(sync, &place, repair->node, sector, nr);
 	}
 	dstb_write_intent_unlock(sync->wi, nr);
@@ -399,7 +417,7 @@ void dstb_repair_all(struct dstb_sync *sync)
  * dstb_resync_queue_repair() - queue the repair of sectors that a node could not read
  * @sync:	the worker, or NULL
  * @node:	the node
- * @sector:	first sector, in the volume
+ * @sector:	the address of the first sector
  * @nr_sectors:	the length; all sectors lie in one region
  *
  * Context: any.

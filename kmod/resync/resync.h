@@ -3,7 +3,7 @@
  * The resync makes the copies of a volume equal, region by region. A scrub compares them.
  *
  * A run is a part of a region that is contiguous on each copy, of at most DSTB_META_IO_SECTORS. The
- * source is the copy whose data the other copies get. A volume without a bitmap has no worker.
+ * source is the copy whose data the other copies get. Sectors are addresses: map/map.h.
  */
 #ifndef _DSTB_RESYNC_H
 #define _DSTB_RESYNC_H
@@ -54,7 +54,7 @@ static_assert(sizeof(struct dstb_sync_digest) <= PAGE_SIZE);
 /* A read that failed on one node. */
 struct dstb_repair {
 	struct dstb_node *node;
-	u64 sector;	/* in the volume */
+	u64 sector;	/* an address */
 	u32 nr_sectors;
 };
 
@@ -68,16 +68,29 @@ struct dstb_sync_ops {
 	bool (*commit_lost)(struct dstb_node_set *set);
 };
 
-/* The worker of a volume. Only resync/ uses the members. */
+/**
+ * struct dstb_mover - moves extents in the worker, so that no resync runs during a move
+ * @run:	moves until it is done, or must yield. Returns 0, or -EAGAIN to be called again
+ * @due:	it has new work, to which a scrub yields
+ */
+struct dstb_mover {
+	int (*run)(struct dstb_mover *mover);
+	bool due;
+};
+
+/* The worker of a volume. Only resync/ and moves/ use the members. */
 struct dstb_sync {
 	struct dstb_node_set *set;
 	struct dstb_write_intent *wi;
 	const struct dstb_sync_ops *ops;
+	struct dstb_mover *mover;	/* moves extents when nothing else is to do */
 	struct workqueue_struct *wq;
 	struct delayed_work work;
 	bool stop;			/* asks @work to return */
+	u32 pauses;			/* dstb_resync_pause() nests; under the control_lock */
 	void *from;			/* a run of the source; only while @work runs */
 	void *to;			/* a run of another copy; only while @work runs */
+	void *scratch;			/* likewise, for dstb_node_zero() */
 	void *part;			/* a page to verify a repair */
 	u32 cursor;			/* the search for the next region starts here */
 	u32 unreadable;			/* regions before @cursor that have no readable copy */
@@ -106,13 +119,17 @@ struct dstb_sync {
 bool dstb_sync_lacks(const struct dstb_node *node, u32 nr);
 int dstb_sync_read(struct dstb_node_set *set, const struct dstb_leg_addr *leg, u32 at,
 		   u32 nr_sectors, void *buf);
-int dstb_sync_write(struct dstb_node_set *set, const struct dstb_leg_addr *leg, u32 nr_sectors,
+int dstb_sync_write(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
 		    void *buf, bool fua);
 int dstb_sync_write_run(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
 			u64 sector, void *buf, bool fua);
 void dstb_sync_blank_lost(struct dstb_sync *sync, u64 sector, u32 nr_sectors, void *buf);
 void dstb_sync_begin(struct dstb_sync *sync);
 bool dstb_sync_is_valid(const struct dstb_sync *sync);
+int dstb_sync_source(const struct dstb_node_set *set, const struct dstb_placement *place, u32 nr,
+		     bool first);
+u64 dstb_sync_count_requests(const struct dstb_node_set *set);
+void dstb_sync_yield(struct dstb_sync *sync, u64 before, u64 began_ns);
 void dstb_resync_kick(struct dstb_sync *sync);
 
 /* digest.c */
@@ -136,6 +153,7 @@ void dstb_resync_drop_repairs(struct dstb_sync *sync, const struct dstb_node *go
 int dstb_scrub_run(struct dstb_sync *sync, const struct dstb_placement *place, u64 sector, u32 nr);
 
 /* worker.c */
+bool dstb_resync_is_due(struct dstb_sync *sync);
 int dstb_resync_scrub(struct dstb_sync *sync, bool repair, const uuid_t *source, bool end);
 void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status);
 void dstb_resync_stop(struct dstb_sync *sync);

@@ -144,7 +144,8 @@ static int judge_copy(const struct run *run, u32 leg, u32 quorum, bool repair)
 		return -EAGAIN;
 	WRITE_ONCE(node->sync.wrong, node->sync.wrong + nr);
 	pr_warn_ratelimited("volume %s: scrub: %u sectors from %llu %s wrong on node %u\n",
-			    sync->set->client.name, nr, run->sector + first,
+			    sync->set->client.name, nr,
+			    dstb_sector_of(&sync->set->map.geo, run->sector + first),
 			    repair ? "were" : "are", node->index);
 	return 0;
 }
@@ -161,7 +162,8 @@ static void count_differences(const struct run *run, u32 quorum, bool repair)
 	}
 	if (open)
 		pr_warn_ratelimited("volume %s: scrub: %u sectors from %llu differ, and no data has a majority\n",
-				    sync->set->client.name, open, run->sector + first);
+				    sync->set->client.name, open,
+				    dstb_sector_of(&sync->set->map.geo, run->sector + first));
 	spin_lock_irq(&sync->lock);
 	sync->status.errors += differing;
 	sync->status.mended += repair ? differing - open : 0;

@@ -19,7 +19,6 @@
 #include "resync/resync.h"
 
 #define BUF_BYTES	(DSTB_META_IO_SECTORS << SECTOR_SHIFT)
-#define PAUSE_MAX_MS	200	/* longest default pause between two regions */
 #define SLEEP_MS	50U	/* a pause checks sync->stop this often */
 #define STOP_MS		20	/* dstb_resync_pause() polls the worker this often */
 #define RETRY		HZ	/* delay after a region could not be copied */
@@ -34,33 +33,6 @@ enum sync_mode {
 
 /* ---- one run ---- */
 
-/*
- * Returns the first leg whose node has region @nr and is ready, or -1. With @first, a node that is
- * not ready is not skipped: it may have served reads of differing data, and may return soon (R3).
- * Without it, a node that a scrub has blamed comes last.
- */
-static int source_of(const struct dstb_node_set *set, const struct dstb_placement *place, u32 nr,
-		     bool first)
-{
-	int blamed = -1;
-	u32 i;
-
-	for (i = 0; i < place->nr_legs; i++) {
-		struct dstb_node *node = set->nodes[place->legs[i].node];
-
-		if (!dstb_node_has_region(node, nr))
-			continue;
-		if (!READ_ONCE(node->ready) && first)
-			break;
-		if (!READ_ONCE(node->ready))
-			continue;
-		if (first || !READ_ONCE(node->sync.wrong))
-			return i;
-		blamed = i;
-	}
-	return blamed;
-}
-
 /* A disk may fail for a moment. Sectors count as lost only if that has lasted. */
 static bool is_stuck_for_long(const struct dstb_sync *sync)
 {
@@ -70,7 +42,7 @@ static bool is_stuck_for_long(const struct dstb_sync *sync)
 static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, u64 sector, u32 nr,
 		    bool all)
 {
-	int from = source_of(sync->set, place, nr, all), err;
+	int from = dstb_sync_source(sync->set, place, nr, all), err;
 	u32 i;
 
 	if (from < 0)
@@ -119,19 +91,18 @@ static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, 
 static int sync_runs(struct dstb_sync *sync, u32 nr, enum sync_mode mode)
 {
 	u64 sector = (u64)nr << sync->wi->shift;
-	u64 end = min(sector + (1ULL << sync->wi->shift), sync->set->map.layout.capacity);
+	u64 end = sector + (1ULL << sync->wi->shift);
 	/* A target may have granted less than a MiB. */
 	u32 longest = min_not_zero(sync->set->max_sectors, DSTB_META_IO_SECTORS);
 	struct dstb_placement place;
 	int err;
 
+	if (!dstb_region_has_copies(sync->wi, nr))
+		return 0;
 	for (; sector < end; sector += place.nr_sectors) {
 		if (READ_ONCE(sync->stop))
 			return -ESHUTDOWN;
-		err = dstb_place(&sync->set->map, sector, min_t(u64, end - sector, longest),
-				 &place);
-		if (err)
-			return -EAGAIN;
+		dstb_locate(&sync->set->map, sector, min_t(u64, end - sector, longest), &place);
 		err = mode == SYNC_SCRUB ? dstb_scrub_run(sync, &place, sector, nr) :
 		      sync_run(sync, &place, sector, nr, mode == SYNC_EQUALIZE);
 		if (err)
@@ -269,17 +240,6 @@ static void finish_nodes(struct dstb_sync *sync)
 	}
 }
 
-static u64 count_requests(const struct dstb_node_set *set)
-{
-	u64 nr = 0;
-	u32 i;
-
-	for (i = 0; i < set->nr_data; i++)
-		nr += atomic64_read(&set->nodes[i]->stats.reads) +
-		      atomic64_read(&set->nodes[i]->stats.writes);
-	return nr;
-}
-
 static void sleep_unless_stopped(const struct dstb_sync *sync, u32 ms)
 {
 	unsigned long end = jiffies + msecs_to_jiffies(ms);
@@ -288,21 +248,19 @@ static void sleep_unless_stopped(const struct dstb_sync *sync, u32 ms)
 		msleep(min(jiffies_to_msecs(end - jiffies), SLEEP_MS));
 }
 
-/* Pauses as the policy asks. By default, a busy volume gets three quarters of the time. */
+/* Pauses as the policy asks, or by default. */
 static void throttle(struct dstb_sync *sync, u64 before, u64 began_ns, u32 pause_ms)
 {
-	u64 took_ms = div_u64(ktime_get_ns() - began_ns, NSEC_PER_MSEC);
-
 	if (pause_ms != DSTB_RESYNC_PAUSE)
 		sleep_unless_stopped(sync, pause_ms);
-	else if (count_requests(sync->set) != before)
-		msleep(clamp_t(u64, 3 * took_ms, 1, PAUSE_MAX_MS));
+	else
+		dstb_sync_yield(sync, before, began_ns);
 }
 
 /* Returns the region to copy. The policy may override the defaults @next and *@pause_ms. */
 static u32 ask_policy(struct dstb_sync *sync, u32 next, u32 *pause_ms)
 {
-	u64 now = count_requests(sync->set);
+	u64 now = dstb_sync_count_requests(sync->set);
 	struct dstb_resync_ctx ctx = {
 		.next = {
 			.region_sectors = 1ULL << sync->wi->shift,
@@ -317,12 +275,12 @@ static u32 ask_policy(struct dstb_sync *sync, u32 next, u32 *pause_ms)
 	};
 
 	sync->asked = now;
-	if (!dstb_ask_resync_next(&sync->set->map, &ctx.next))
+	if (!dstb_ask_resync_next(&sync->set->binding, &ctx.next))
 		return next;
 	if (next_lacked(sync, ctx.next.region) != ctx.next.region) {
 		/* The default may have become obsolete, which is not the policy's fault. */
 		if (ctx.next.region != next)
-			dstb_recovery_fault(&sync->set->map, "resync_next", ctx.next.region,
+			dstb_recovery_fault(&sync->set->binding, "resync_next", ctx.next.region,
 					    "a region that needs no resync");
 		return next;
 	}
@@ -403,7 +361,7 @@ static int resync(struct dstb_sync *sync)
 		nr = skipped ? next : ask_policy(sync, next, &pause_ms);
 		if (nr == next && seen >= total)
 			sync->cursor = nr + 1;
-		before = count_requests(sync->set);
+		before = dstb_sync_count_requests(sync->set);
 		began = ktime_get_ns();
 		failed = sync_region(sync, nr);
 		if (nr == seen)
@@ -490,8 +448,11 @@ static void finish_scrub(struct dstb_sync *sync)
 	dstb_nodes_kick_commit(sync->set);
 }
 
-/* With @stuck, the resync has only unreadable regions left. It retries them after SCRUB_TURN. */
-static int scrub(struct dstb_sync *sync, bool stuck)
+/*
+ * With @stuck, the resync has only unreadable regions left. With @moves, a pass is not done. Both
+ * go on after SCRUB_TURN.
+ */
+static int scrub(struct dstb_sync *sync, bool stuck, bool moves)
 {
 	unsigned long end = jiffies + SCRUB_TURN;
 	u64 before, began;
@@ -503,7 +464,7 @@ static int scrub(struct dstb_sync *sync, bool stuck)
 			finish_scrub(sync);
 			break;
 		}
-		before = count_requests(sync->set);
+		before = dstb_sync_count_requests(sync->set);
 		began = ktime_get_ns();
 		if (scrub_region(sync, nr))
 			return -EAGAIN;
@@ -511,8 +472,9 @@ static int scrub(struct dstb_sync *sync, bool stuck)
 		/* Not after the pause: whoever sees that all is done expects the result. */
 		finish_scrub(sync);
 		throttle(sync, before, began, DSTB_RESYNC_PAUSE);
-		/* A scrub takes hours, so it yields to repairs and to the resync. */
-		if (!kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock))
+		/* A scrub takes hours, so it yields to repairs, to moves and to the resync. */
+		if (!kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock) ||
+		    READ_ONCE(sync->mover->due) || (moves && time_after(jiffies, end)))
 			return -EAGAIN;
 		if ((!stuck || time_after(jiffies, end)) &&
 		    next_lacked(sync, 0) < sync->wi->nr_regions)
@@ -522,6 +484,21 @@ static int scrub(struct dstb_sync *sync, bool stuck)
 }
 
 /* ---- control ---- */
+
+/* Returns true if a repair or a resync waits for the worker. Only the worker may call this. */
+bool dstb_resync_is_due(struct dstb_sync *sync)
+{
+	return !kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock) ||
+	       next_lacked(sync, 0) < sync->wi->nr_regions;
+}
+
+/* @err is the result of the resync. A pass that waits for a node does not hold the scrub up. */
+static int move_and_scrub(struct dstb_sync *sync, int err)
+{
+	int again = sync->mover->run(sync->mover);
+
+	return scrub(sync, err, again) ?: again ?: err;
+}
 
 static void sync_work_fn(struct work_struct *work)
 {
@@ -534,15 +511,16 @@ static void sync_work_fn(struct work_struct *work)
 		return;
 	noio = memalloc_noio_save();
 	/* Allocate before a region is locked, so that no request waits for this memory. */
-	sync->from = __vmalloc(2 * BUF_BYTES, GFP_KERNEL | __GFP_NOWARN);
+	sync->from = __vmalloc(3 * BUF_BYTES, GFP_KERNEL | __GFP_NOWARN);
 	if (sync->from) {
 		sync->to = sync->from + BUF_BYTES;
+		sync->scratch = sync->to + BUF_BYTES;
 		dstb_repair_all(sync);
 		err = resync(sync);
 		if (!err)
 			dstb_heal_all(sync);
 		if (!err || err == -EIO)
-			err = scrub(sync, err) ?: err;
+			err = move_and_scrub(sync, err);
 		vfree(sync->from);
 	}
 	dstb_write_intent_sweep(sync->wi);
@@ -563,21 +541,18 @@ static void forget_wrong_copies(const struct dstb_node_set *set)
 
 /**
  * dstb_resync_scrub() - start or cancel a scrub
- * @sync:	the worker, or NULL
+ * @sync:	the worker
  * @repair:	overwrite wrong sectors
  * @source:	the disk that is right; null to let the majority decide
  * @end:	cancel the running scrub
  *
  * Context: process.
- * Return: 0, -EOPNOTSUPP without a worker, -EALREADY if a scrub is running, or -ENOENT if there is
- * none to cancel.
+ * Return: 0, -EALREADY if a scrub is running, or -ENOENT if there is none to cancel.
  */
 int dstb_resync_scrub(struct dstb_sync *sync, bool repair, const uuid_t *source, bool end)
 {
 	int err = 0;
 
-	if (!sync)
-		return -EOPNOTSUPP;
 	spin_lock_irq(&sync->lock);
 	if (end) {
 		err = sync->scrub ? 0 : -ENOENT;
@@ -596,7 +571,7 @@ int dstb_resync_scrub(struct dstb_sync *sync, bool repair, const uuid_t *source,
 		sync->status.skipped = 0;
 		sync->status.errors = 0;
 		sync->status.unreadable = 0;
-		sync->status.total = sync->set->map.layout.capacity;
+		sync->status.total = dstb_address_end(&sync->set->map.geo);
 		sync->scrub = true;
 	}
 	spin_unlock_irq(&sync->lock);
@@ -648,7 +623,7 @@ static void restart_worker(struct dstb_sync *sync)
 
 /**
  * dstb_resync_pause() - stop the worker until dstb_resync_resume()
- * @sync:	the worker, or NULL
+ * @sync:	the worker
  * @ms:		how long to wait for the worker's I/O, in milliseconds
  *
  * Context: process, may sleep. The caller holds the volume's control_lock.
@@ -659,7 +634,7 @@ int dstb_resync_pause(struct dstb_sync *sync, u32 ms)
 	unsigned long end = jiffies + msecs_to_jiffies(ms);
 	int err = 0;
 
-	if (!sync)
+	if (sync->pauses++)
 		return 0;
 	WRITE_ONCE(sync->stop, true);
 	wake_up_all(&sync->wi->wait);
@@ -671,23 +646,25 @@ int dstb_resync_pause(struct dstb_sync *sync, u32 ms)
 		else if (msleep_interruptible(STOP_MS))
 			err = -EINTR;
 	}
-	if (err)
+	if (err) {
+		sync->pauses--;
 		restart_worker(sync);
+	}
 	return err;
 }
 
 /**
  * dstb_resync_resume() - resume the worker after dstb_resync_pause()
- * @sync:	the worker, or NULL
+ * @sync:	the worker
  *
  * Context: process.
  */
 void dstb_resync_resume(struct dstb_sync *sync)
 {
-	if (!sync)
+	if (--sync->pauses)
 		return;
 	/* Nodes may have been added or removed, which changes the sum. */
-	sync->asked = count_requests(sync->set);
+	sync->asked = dstb_sync_count_requests(sync->set);
 	/* That also renumbers the legs. */
 	dstb_lost_mark_stale(&sync->wi->lost, 0, U64_MAX, U32_MAX);
 	restart_worker(sync);

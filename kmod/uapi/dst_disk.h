@@ -3,8 +3,8 @@
  * The metadata that DST stores at the front of each disk. Little-endian. docs/dev/recovery.md says
  * what it means.
  *
- * The metadata area is the first DST_DISK_META_SECTORS of the disk. The data area follows it, and
- * ends at least DST_DISK_TAIL_SECTORS before the end of the disk.
+ * The metadata area is the start of the disk, up to the superblock's data_offset. The data area
+ * follows it, and ends at least DST_DISK_TAIL_SECTORS before the end of the disk.
  */
 #ifndef _UAPI_DST_DISK_H
 #define _UAPI_DST_DISK_H
@@ -12,8 +12,9 @@
 #include <linux/types.h>
 
 #define DST_DISK_MAGIC		"DSTSUPER"	/* 8 bytes, no terminating zero */
-#define DST_DISK_VERSION	5
-#define DST_DISK_META_SECTORS	2048U
+#define DST_DISK_VERSION	6
+#define DST_DISK_META_SECTORS	2048U	/* the data_offset of a small volume */
+#define DST_DISK_LARGE_META_SECTORS 131072U /* that of a volume that can grow beyond 4 GiB */
 /* Never used for data, because md, GPT and ZFS look for their signatures at the end of a disk. */
 #define DST_DISK_TAIL_SECTORS	2048U
 /* room for one copy of the superblock; copy n begins at n * DST_DISK_SUPER_SECTORS */
@@ -24,8 +25,14 @@
 #define DST_DISK_UNUSED_SECTORS	256U
 #define DST_DISK_BITMAP_SECTOR	512U	/* where the bitmap begins in the metadata area */
 #define DST_DISK_BITMAP_SECTORS	1064U	/* room for DST_DISK_MAX_REGIONS */
-/* The rest of the metadata area is reserved for the extent map. */
+/*
+ * The rest of the metadata area has two sides, each for a whole extent map. Their granules
+ * alternate, so a witness needs only as much room as the map has now.
+ */
 #define DST_DISK_MAP_SECTOR	(DST_DISK_BITMAP_SECTOR + DST_DISK_BITMAP_SECTORS)
+#define DST_DISK_MAP_GRANULE	32U	/* sectors */
+#define DST_DISK_MAX_EXTENTS	(1U << 20)
+#define DST_DISK_MAX_WIDTH	16
 #define DST_DISK_BITS_WORDS	62U
 #define DST_DISK_BITS		(64U * DST_DISK_BITS_WORDS)	/* regions per bitmap sector */
 #define DST_DISK_MAX_REGIONS	(1U << 22)
@@ -33,7 +40,6 @@
 #define DST_DISK_FORKS		16
 #define DST_DISK_MAX_NODES	256
 #define DST_DISK_MAX_PARAMS	16
-#define DST_DISK_SAMPLES	64
 #define DST_DISK_MAX_LOST	128
 #define DST_DISK_HOST		68	/* room for the name of a host, with a terminating zero */
 #define DST_DISK_MIN_FAILOVER	10000U	/* milliseconds */
@@ -65,8 +71,9 @@ struct dst_disk_fork {
 #define DST_DISK_NODE_INVALID	(1U << 2)	/* needs a full resync */
 #define DST_DISK_NODE_NEW	(1U << 3)	/* was not among the nr_before nodes */
 #define DST_DISK_NODE_SYNCING	(1U << 4)	/* is in a resync, and gets the bitmap */
-/* A resync may have written to it, so its data is not from one point in time. */
+/* It may have got a resync or a later map, so its data is not from one point in time. */
 #define DST_DISK_NODE_INCONSISTENT (1U << 5)
+#define DST_DISK_NODE_LEAVING	(1U << 8)	/* is removed when others have its data */
 
 /* enum dst_disk_transport - how other machines connect to a node */
 enum dst_disk_transport {
@@ -102,7 +109,7 @@ struct dst_disk_location {
  * @size:	of its data area in sectors
  * @weight:	as in the layout
  * @zone:	as in the layout
- * @flags:	DST_DISK_NODE_*
+ * @flags:	DST_DISK_NODE_*, including DST_DISK_NODE_LEAVING
  * @outdated:	when it stopped being in sync, in seconds since 1970 (UTC); 0 while it is in sync
  * @gen:	the last generation that its disk is known to have stored
  * @stamp:	the last stamp that its disk is known to have stored
@@ -164,7 +171,7 @@ struct dst_disk_scrub {
 
 /**
  * struct dst_disk_lost - sectors that no copy could read. Reads of them fail until they are written
- * @first:	a sector of the volume; a multiple of DST_DISK_LOST_SECTORS
+ * @first:	an address in the extents; a multiple of DST_DISK_LOST_SECTORS
  * @sectors:	bit n stands for sector @first + n; not 0
  */
 struct dst_disk_lost {
@@ -184,8 +191,51 @@ struct dst_disk_primary {
 	__le32 reserved;
 } __attribute__((packed));
 
+#define DST_DISK_UNWRITTEN	(1U << 0)	/* reads as zeroes, whatever its slots have */
+#define DST_DISK_SLOT_BITS	24
+#define DST_DISK_NO_SLOT	(~0U)
+
+/**
+ * struct dst_disk_extent - an entry of the extent map
+ * @flags:	DST_DISK_UNWRITTEN
+ * @slots:	as many as the map is wide: the index of a node << DST_DISK_SLOT_BITS | a slot of
+ *		that node, by ascending index. DST_DISK_NO_SLOT fills the rest
+ */
+struct dst_disk_extent {
+	__le32 flags;
+	__le32 slots[];
+};
+
+/**
+ * struct dst_disk_map - describes the extent map, which is an array of struct dst_disk_extent
+ * @gen:	the record in which the map has last changed
+ * @nr_extents:	entries in the map; a multiple of @columns
+ * @crc:	crc32c of the entries
+ * @side:	0 or 1: the side of this disk that has the map. The other one may have it, too
+ * @extent_shift: log2 of the sectors of an extent
+ * @width:	slots in each entry: 1..DST_DISK_MAX_WIDTH
+ * @columns:	so many extents in a row get the chunks of the volume in turn; 1 without stripes
+ * @chunk:	sectors of a chunk, a power of two; may be 0 if @columns is 1
+ * @min_copies:	writes wait while an extent has fewer copies in sync
+ */
+struct dst_disk_map {
+	struct dst_disk_gen gen;
+	__le32 nr_extents;
+	__le32 crc;
+	__le32 side;
+	__le32 extent_shift;
+	__le32 width;
+	__le32 columns;
+	__le32 chunk;
+	__le32 min_copies;
+} __attribute__((packed));
+
 /* Each attached machine has the block device. Needs failover. */
 #define DST_DISK_SHARED		(1U << 0)
+#define DST_DISK_POLICY_VOTES	(1U << 1)	/* the policy has quorum(), so requests need it */
+#define DST_DISK_MOVING		(1U << 2)	/* the operator has started a pass */
+#define DST_DISK_MOVES_PAUSED	(1U << 3)
+#define DST_DISK_ZERO		(1U << 4)	/* new extents are unwritten, on any disk */
 
 /* The volume was stopped cleanly, so no bit of the bitmap stands for a write in flight. */
 #define DST_DISK_CLEAN		(1U << 0)
@@ -205,24 +255,24 @@ struct dst_disk_primary {
  * @node:	uuid of this disk
  * @name:	of the volume, with a terminating zero
  * @index:	of the node in @nodes
- * @layout_version: of the layout
+ * @reserved:	0
  * @nr_nodes:	1..DST_DISK_MAX_NODES
  * @nr_params:	0..DST_DISK_MAX_PARAMS
  * @block_size:	logical block size of the volume, in bytes
- * @copies:	of the layout
+ * @copies:	that the policy wants of each extent
  * @capacity:	of the volume in sectors
  * @region_shift: log2 of the sectors of a region
- * @data_offset: first sector of the data area. This version supports only DST_DISK_META_SECTORS
+ * @data_offset: where slot 0 begins: DST_DISK_META_SECTORS or DST_DISK_LARGE_META_SECTORS
  * @policy:	name of the policy, with a terminating zero
  * @gen:	the generation
  * @forks:	the assemblies without a quorum, the latest first
  * @params:	for the policy
- * @fingerprint: hashes of the answers of place() for the sampled sectors
+ * @map:	the extent map
  * @promised:	this disk accepts no generation of a lower term
  * @nr_before:	@nr_nodes before a change that may not be committed yet; else 0
  * @nr_lost:	0..DST_DISK_MAX_LOST: so many struct dst_disk_lost follow @nodes
  * @failover_ms: a standby takes over when the primary has been silent for so long; 0: never
- * @mode:	DST_DISK_SHARED
+ * @mode:	DST_DISK_SHARED and the flags that follow it
  * @primary:	who has made this record
  * @scrub:	only for the operator; no rule of recovery uses it
  * @nodes:	the nodes of the layout, then the witnesses
@@ -241,7 +291,7 @@ struct dst_disk_super {
 	__u8 node[16];
 	char name[32];
 	__le32 index;
-	__le32 layout_version;
+	__le32 reserved;
 	__le32 nr_nodes;
 	__le32 nr_params;
 	__le32 block_size;
@@ -253,7 +303,7 @@ struct dst_disk_super {
 	struct dst_disk_gen gen;
 	struct dst_disk_fork forks[DST_DISK_FORKS];
 	struct dst_disk_param params[DST_DISK_MAX_PARAMS];
-	__le32 fingerprint[DST_DISK_SAMPLES];
+	struct dst_disk_map map;
 	__le64 promised;
 	__le32 nr_before;
 	__le32 nr_lost;

@@ -6,104 +6,134 @@
  * The module, libdstbpf and the policies (through bpf/dst_policy.bpf.h, with CO-RE) share this
  * file. New members are only appended, and no member changes its type or meaning.
  *
- * Sizes and positions are in sectors of 512 bytes. A "run" is a range of sectors that is contiguous
- * on each of its nodes. A "leg" is one copy of a run, or the I/O to that copy.
+ * Sizes and positions are in sectors of 512 bytes. A volume is an array of equal "extents". A node
+ * with a copy of an extent is its "holder", and keeps it in a "slot". A policy chooses holders. The
+ * module chooses slots, remembers them, and moves the data. A "leg" is the I/O to one holder.
  */
 #ifndef _UAPI_DST_POLICY_H
 #define _UAPI_DST_POLICY_H
 
 #include <linux/types.h>
 
-#define DSTB_POLICY_ABI		1	/* dstb_policy_ops.abi */
+#define DSTB_POLICY_ABI		2	/* dstb_policy_ops.abi */
 #define DSTB_POLICY_NAME_LEN	16	/* with the terminating zero, like BPF's names */
 #define DSTB_POLICY_TEXT_LEN	256
-#define DSTB_MAX_LEGS		16	/* legs of one run */
+#define DSTB_MAX_LEGS		16	/* holders of one extent */
 #define DSTB_MAX_NODES		256	/* nodes of a volume */
 #define DSTB_LAYOUT_PRIV	8	/* words that layout() computes for place() */
 #define DSTB_PARAM_NAME_LEN	32	/* with the terminating zero */
 #define DSTB_VOLUME_NAME_LEN	28	/* with the terminating zero */
 
+#define DSTB_VIEW_LOCAL		(1U << 0)
+#define DSTB_VIEW_IN_SYNC	(1U << 1)
+#define DSTB_VIEW_HERE		(1U << 2)	/* connected, and its vote counts */
+#define DSTB_VIEW_WITNESS	(1U << 3)	/* votes, holds no data */
+#define DSTB_VIEW_LEAVING	(1U << 4)	/* is being removed, and must get no extent */
+
 /**
  * struct dstb_layout_node - a node in the layout
- * @size:	data area, in sectors
- * @value:	set by layout() with dstb_layout_set_value(), for example to the node's first sector
- *		in the volume
+ * @value:	set by layout() with dstb_layout_set_value(), for place()
+ * @slots:	how many extents it has room for
+ * @free_slots:	how many of them are free, after the moves that place() has asked for so far
  * @weight:	relative share of data, 100 by default
  * @zone:	failure domain, 0 by default
+ * @flags:	DSTB_VIEW_*
+ * @absent_ms:	for how long it has been out of service; 0 if it is in service
  *
- * dstb_layout_nodes() returns an array of DSTB_MAX_NODES of these, zero from nr_nodes on. Policies
- * are compiled with the stride of the array, so this struct must never grow.
+ * Only place() sees current values of @free_slots, @absent_ms, and the flags other than
+ * DSTB_VIEW_LEAVING. dstb_layout_nodes() returns an array of DSTB_MAX_NODES of these, zero from
+ * nr_nodes on. Policies are compiled with the stride of the array, so this struct must never grow.
  */
 struct dstb_layout_node {
-	__u64 size;
 	__u64 value;
+	__u32 slots;
+	__u32 free_slots;
 	__u32 weight;
 	__u32 zone;
+	__u32 flags;
+	__u32 absent_ms;
 };
 
 /**
  * struct dstb_layout_args - the inputs and outputs of layout()
- * @version:	in: layout version, 1 for a new volume
  * @nr_nodes:	in: number of nodes, without witnesses
- * @block_size:	in: logical block size of the volume, in bytes. place() must align its answers to it
- * @reserved:	0
- * @capacity:	out: size of the volume in sectors; a multiple of the block size, not 0
- * @run:	out: no run of place() crosses a multiple of this many sectors; 0: no such rule
- * @copies:	out: legs of each run, each on a different node: 1..DSTB_MAX_LEGS
+ * @nr_leaving:	in: how many of them have DSTB_VIEW_LEAVING
+ * @block_size:	in: logical block size of the volume, in bytes
+ * @nr_extents:	in: extents that the volume has now; 0 for a new volume
+ * @extent_sectors: in: size of an extent; a power of two
+ * @capacity:	out: how many extents fit. Counts only when the volume is created or resized
+ * @copies:	out: holders of each extent: 1..DSTB_MAX_LEGS
  * @min_copies:	out: writes and flushes wait while fewer copies are in sync: 1..copies
+ * @columns:	out: so many extents in a row get the chunks of the volume in turn: 1..nr_nodes
+ * @chunk:	out: sectors of a chunk; a power of two, at least a block. 0 without stripes
  * @priv:	out: private data for place()
  *
- * The outputs are preset for a linear concatenation. The value of each node is preset to its first
- * sector in the volume.
+ * The outputs are preset for one copy on all nodes that are not leaving. @columns and @chunk are
+ * preset to what the volume has. Only a new volume can get others.
  */
 struct dstb_layout_args {
-	__u32 version;
 	__u32 nr_nodes;
+	__u32 nr_leaving;
 	__u32 block_size;
-	__u32 reserved;
+	__u32 nr_extents;
+	__u64 extent_sectors;
 	__u64 capacity;
-	__u64 run;
 	__u32 copies;
 	__u32 min_copies;
+	__u32 columns;
+	__u32 chunk;
 	__u64 priv[DSTB_LAYOUT_PRIV];
 };
 
 /**
  * struct dstb_layout - the layout of a volume; read-only
- * @version:	layout version
+ * @uuid:	of the volume
  * @nr_nodes:	number of nodes, without witnesses
+ * @nr_leaving:	how many of them have DSTB_VIEW_LEAVING
  * @block_size:	logical block size of the volume, in bytes
- * @copies:	legs of each run, from layout()
- * @capacity:	size of the volume in sectors, from layout()
- * @run:	the boundary of runs, from layout()
- * @priv:	private data, from layout()
- * @min_copies:	copies that each acknowledged write has at least, from layout()
- * @reserved:	0
+ * @nr_extents:	extents of the volume, including those that are being added
+ * @extent_sectors: size of an extent
+ * @copies:	from layout()
+ * @min_copies:	from layout()
+ * @columns:	from layout(). Extent n belongs to column n % @columns
+ * @chunk:	from layout()
+ * @priv:	from layout()
  */
 struct dstb_layout {
-	__u32 version;
+	__u8 uuid[16];
 	__u32 nr_nodes;
+	__u32 nr_leaving;
 	__u32 block_size;
+	__u32 nr_extents;
+	__u64 extent_sectors;
 	__u32 copies;
-	__u64 capacity;
-	__u64 run;
-	__u64 priv[DSTB_LAYOUT_PRIV];
 	__u32 min_copies;
-	__u32 reserved;
+	__u32 columns;
+	__u32 chunk;
+	__u64 priv[DSTB_LAYOUT_PRIV];
+};
+
+/* The result of place(). */
+enum dstb_place_verdict {
+	DSTB_PLACE_NAMED = 0,	/* the nodes from dstb_place_node() shall hold the extent */
+	DSTB_PLACE_KEEP = 1,	/* its holders stay. Wrong for a new extent */
+	DSTB_PLACE_FULL = 2,	/* no suitable node has room. DST asks again if others move */
 };
 
 /**
- * struct dstb_place - the argument of place(): a range of sectors to locate
- * @sector:	in: first sector, in the volume
- * @asked:	in: number of sectors, at least 1
- * @run:	out: number of sectors that the answer covers: 1..asked. Preset to @asked
+ * struct dstb_place - the argument of place(): an extent
+ * @extent:	its number
+ * @nr_holders:	how many nodes hold it now; 0 for a new extent
+ * @reads:	its heat: recent reads, up to 65535. Halved each minute
+ * @writes:	likewise
  *
- * place() adds each leg with dstb_place_leg().
+ * dstb_place_holder() gets a present holder. dstb_place_node() names a wanted one.
  */
 struct dstb_place {
-	__u64 sector;
-	__u32 asked;
-	__u32 run;
+	__u32 extent;
+	__u32 nr_holders;
+	__u32 reads;
+	__u32 writes;
 };
 
 /**
@@ -119,11 +149,6 @@ struct dstb_pick {
 	__u32 nr_sectors;
 	__u32 nr_legs;
 };
-
-#define DSTB_VIEW_LOCAL		(1U << 0)
-#define DSTB_VIEW_IN_SYNC	(1U << 1)
-#define DSTB_VIEW_HERE		(1U << 2)	/* connected, and its vote counts */
-#define DSTB_VIEW_WITNESS	(1U << 3)	/* votes, holds no data */
 
 /* The state of a node, as in status and events. See docs/user/glossary.md. */
 enum dstb_node_state {
@@ -188,7 +213,7 @@ struct dstb_quorum {
 
 /**
  * struct dstb_resync_next - the argument of resync_next(): the choice of the next region
- * @region_sectors: in: size of a region. Region n begins at sector n * @region_sectors
+ * @region_sectors: in: size of a region. Without stripes, region n begins at n * @region_sectors
  * @nr_regions:	in: regions of the volume
  * @nr_nodes:	in: nodes of the volume, witnesses included
  * @busy:	in: legs of normal requests that have ended since the previous call
@@ -297,7 +322,8 @@ struct dstb_arbitrate {
  * struct dstb_tick - the argument of tick()
  * @uuid:	of the volume
  * @nr_nodes:	nodes of the volume, witnesses included
- * @reserved:	0
+ * @pass:	out: not 0 asks for a pass, in which place() may move each extent. At most one
+ *		begins in a minute
  * @nr:		counts the ticks from 0, since the volume was created or assembled
  *
  * dstb_member_view() describes a node.
@@ -305,7 +331,7 @@ struct dstb_arbitrate {
 struct dstb_tick {
 	__u8 uuid[16];
 	__u32 nr_nodes;
-	__u32 reserved;
+	__u32 pass;
 	__u64 nr;
 };
 
@@ -314,9 +340,9 @@ struct dstb_tick {
  * @volume:	name of the volume
  * @uuid:	of the volume
  * @nr_nodes:	number of nodes, without witnesses
- * @copies:	legs of each run, from layout()
+ * @copies:	holders of each extent, from layout()
  * @reserved:	0
- * @capacity:	size of the volume in sectors, from layout()
+ * @capacity:	size of the volume's extents in sectors
  */
 struct dstb_init {
 	char volume[DSTB_VOLUME_NAME_LEN];
@@ -331,6 +357,7 @@ enum dstb_exit_reason {
 	DSTB_EXIT_STOPPED = 1,		/* the volume was stopped */
 	DSTB_EXIT_DETACHED = 2,		/* the policy was detached while the volume ran */
 	DSTB_EXIT_FAILED = 3,		/* the volume failed to start after init() */
+	DSTB_EXIT_REPLACED = 4,		/* the volume has got another policy */
 };
 
 /**
@@ -349,7 +376,7 @@ struct dstb_exit {
  * struct dstb_policy_ops - a policy. Only name and abi are required
  *
  * layout, init and exit must be in a sleepable section ("struct_ops.s/"). The other callbacks can't
- * sleep. place and pick_read run on the path of a request. The members from quorum on are the
+ * sleep. Only pick_read runs on the path of a request. The members from quorum on are the
  * recovery callbacks.
  *
  * DST uses the default for a missing callback. Except for layout, place and init, it also uses the
@@ -358,19 +385,20 @@ struct dstb_exit {
 struct dstb_policy_ops {
 	/**
 	 * @layout: Lays a volume out over its nodes: fills in the outputs of @args, and may store a
-	 * value for each node. Called when the volume starts, when its nodes or their sizes change,
-	 * and when the policy is reloaded. It must read each parameter that the operator gave. The
-	 * default is a linear concatenation.
+	 * value for each node. Called when the volume starts, when its nodes, sizes or parameters
+	 * change, and when the policy is reloaded. It may also be called for a layout that is only
+	 * tried. It must read each parameter that the operator gave. The default is one copy.
 	 * Return: 0, or a negative errno that refuses the volume.
 	 */
 	int (*layout)(struct dstb_layout_args *args);
 	/**
-	 * @place: Locates sectors. The answer must depend only on @layout and @where.sector, also
-	 * across reboots. Helpers for random numbers, clocks and the CPU number are not available.
-	 * But a program can read maps and kernel memory, so its author must ensure this rule. The
-	 * default is a linear concatenation.
-	 * Return: 0. Another result or a wrong answer fails the request, and makes the volume
-	 * read-only. Falling back to the default would corrupt the data.
+	 * @place: Chooses the holders of an extent. Called for a new extent, and for each extent in
+	 * a pass. It may be called more than once, and for a layout that is only tried. The answer
+	 * may depend on anything, because DST remembers it. It must name layout.copies different
+	 * nodes, and a new holder must not be leaving. The default keeps the holders that are not
+	 * leaving, and adds the first nodes with room.
+	 * Return: enum dstb_place_verdict. After a wrong answer, a command fails. In a pass, the
+	 * extent stays where it is.
 	 */
 	int (*place)(struct dstb_layout *layout, struct dstb_place *where);
 	/**

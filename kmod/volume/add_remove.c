@@ -4,13 +4,16 @@
  * between can't cause a split brain.
  *
  * The steps that can fail come first: opening and inspecting the new disk, asking the policy, and
- * allocating memory. Then requests and resync are paused. The table of nodes and the mapping are
+ * allocating memory. Then requests and resync are paused. The table of nodes and the map are
  * switched on the meta_wq, under control_lock, nodes_lock and set->lock. A commit records the new
  * table. If it finds no quorum, requests wait for one, as with any other commit.
  *
  * A new disk is erased and admitted only after the switch. A node that is removed is given up and
  * closed before the switch, and freed an RCU grace period after it. A disk that is not a member is
  * inspected outside the meta_wq, which must not wait if that disk hangs.
+ *
+ * A node whose extents need other holders first is only marked as leaving. A work item removes it
+ * when they have them.
  *
  * Both commands hold the control_lock for as long as the disks take. Adding can be interrupted. It
  * runs in the netlink handler, which blocks the registration of generic netlink families. Removing
@@ -20,11 +23,12 @@
 
 #include <linux/netlink.h>
 #include <linux/rcupdate.h>
-#include <linux/sched/mm.h>
 #include <linux/slab.h>
 
 #include "lib/event.h"
 #include "volume/volume.h"
+
+#define RETRY	(5 * HZ)	/* after the removal of a leaving node has failed */
 
 /* The addition or removal of one node. */
 struct change {
@@ -33,22 +37,12 @@ struct change {
 	u32 index;
 	bool add;
 	bool overwrite;			/* accept a disk that is not blank */
-	struct dstb_mapping *draft;	/* the new mapping; NULL for a witness */
-	struct dstb_io_pools pools;	/* the new request pools; after the switch, the old ones */
-	struct queue_limits old;	/* restored if the switch fails */
+	u32 predecessor;		/* the node that the new one replaces, or DSTB_NO_NODE */
+	struct dstb_relayout r;		/* has no draft for a witness */
 	struct netlink_ext_ack *extack;
-	int err;			/* result of switch_fn() */
 };
 
 /* ---- preparing ---- */
-
-/* The wait is interruptible, because another command may be waiting for a disk. */
-static int begin_change(struct dstb_volume *vol, struct netlink_ext_ack *extack)
-{
-	if (!mutex_lock_interruptible(&vol->control_lock))
-		return 0;
-	return dstb_error(extack, -EINTR, "interrupted while another command was under way");
-}
 
 static int check_volume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
@@ -57,8 +51,6 @@ static int check_volume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	if (!READ_ONCE(vol->set.started) || READ_ONCE(vol->set.client.dead))
 		return dstb_error(extack, -EBUSY, "volume '%s' is fenced, or not in service",
 				  vol->set.client.name);
-	if (test_bit(0, &vol->set.map.faulted))
-		return dstb_error(extack, -EBUSY, "volume '%s' is faulted", vol->set.client.name);
 	spin_lock_irq(&vol->path.lock);
 	quorum = vol->path.quorum && !vol->set.core->forced;
 	spin_unlock_irq(&vol->path.lock);
@@ -66,6 +58,16 @@ static int check_volume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 		return dstb_error(extack, -EAGAIN, "volume '%s' has no quorum",
 				  vol->set.client.name);
 	return 0;
+}
+
+/* A dead peer counts as ready until it times out. A larger table may have no quorum without it. */
+static void await_answers(struct dstb_node_set *set)
+{
+	u32 i;
+
+	for (i = 0; i < set->nr_nodes; i++)
+		if (!set->nodes[i]->config.path[0] && READ_ONCE(set->nodes[i]->ready))
+			dstb_super_test_write(set->nodes[i]);
 }
 
 /* The volume can't be frozen while requests wait for a disconnected node. */
@@ -85,38 +87,6 @@ static int check_no_waiting(const struct change *c)
 				  i, dstb_node_state_name(READ_ONCE(node->state)));
 	}
 	return 0;
-}
-
-/* Asks the policy for the mapping after the change, and allocates request pools for it. */
-static int draft_mapping(struct change *c)
-{
-	struct dstb_node_set *set = &c->vol->set;
-	struct dstb_layout_node *nodes;
-	u32 i, nr = 0;
-	int err;
-
-	nodes = kcalloc(set->nr_data + 1, sizeof(*nodes), GFP_KERNEL);
-	if (!nodes)
-		return -ENOMEM;
-	for (i = 0; i < set->nr_data; i++)
-		if (set->nodes[i] != c->node)
-			nodes[nr++] = dstb_node_layout(set->nodes[i]);
-	if (c->add)
-		nodes[nr++] = dstb_node_layout(c->node);
-	c->draft = dstb_mapping_draft(&set->map, nodes, nr, c->index, c->extack);
-	kfree(nodes);
-	if (!IS_ERR(c->draft))
-		return dstb_io_pools_create(&c->pools, c->draft->layout.copies, nr);
-	err = PTR_ERR(c->draft);
-	c->draft = NULL;
-	return err;
-}
-
-static void end_change(struct change *c)
-{
-	mutex_unlock(&c->vol->control_lock);
-	dstb_mapping_free_draft(c->draft);
-	dstb_io_pools_free(&c->pools);
 }
 
 /* ---- switching the table ---- */
@@ -162,7 +132,6 @@ static void table_remove(struct change *c)
 static void change_table(struct change *c)
 {
 	struct dstb_volume *vol = c->vol;
-	struct dstb_super *super = vol->members.super;
 
 	WRITE_ONCE(vol->table, vol->table + 1);
 	spin_lock_irq(&vol->set.lock);
@@ -170,81 +139,70 @@ static void change_table(struct change *c)
 		table_add(c);
 	else
 		table_remove(c);
-	if (c->draft) {
-		dstb_mapping_switch(&vol->set.map, c->draft);
-		vol->set.nr_data += c->add ? 1 : -1;
-	}
+	if (c->r.draft)
+		dstb_relayout_apply(&c->r);
 	spin_unlock_irq(&vol->set.lock);
-	if (!c->draft)
+	if (!c->r.draft)
 		return;
-	memcpy(super->fingerprint, vol->set.map.fingerprint, sizeof(super->fingerprint));
-	swap(vol->path.pools, c->pools);
+	dstb_relayout_applied(&c->r);
 	if (c->add)
 		dstb_node_update_depth(c->node);
 }
 
-static void switch_fn(void *arg)
+static int switch_table(struct change *c)
 {
-	struct change *c = arg;
 	struct dstb_volume *vol = c->vol;
+	int err = dstb_commit_before_change(&vol->members, c->add ? NULL : c->node, c->extack);
 
-	c->err = dstb_commit_before_change(&vol->members, c->add ? NULL : c->node, c->extack);
-	if (c->err && !READ_ONCE(vol->set.client.dead))
-		return;
-	mutex_lock(&vol->set.nodes_lock);
+	guard(mutex)(&vol->set.nodes_lock);
 	/* Checked under nodes_lock, so that a later volume_kill() sees the new table. */
-	if (READ_ONCE(vol->set.client.dead)) {
-		c->err = dstb_error(c->extack, -EBUSY, "volume '%s' is fenced, or being stopped",
-				    vol->set.client.name);
-	} else if (c->draft) {
-		c->err = dstb_mapping_switch_begin(&vol->set.map, c->draft, c->extack);
-	}
-	if (!c->err) {
+	if (READ_ONCE(vol->set.client.dead))
+		return dstb_error(c->extack, -EBUSY, "volume '%s' is fenced, or being stopped",
+				  vol->set.client.name);
+	if (!err && c->r.draft)
+		err = dstb_binding_switch(&vol->set.binding, c->r.draft, c->extack);
+	if (!err)
 		change_table(c);
-		if (c->draft)
-			dstb_mapping_switch_end();
-	}
-	mutex_unlock(&vol->set.nodes_lock);
-	if (!c->err)
-		dstb_commit(&vol->members);
+	return err;
+}
+
+/* Runs on the meta_wq, in a freeze. */
+static int switch_fn(struct dstb_relayout *r)
+{
+	struct change *c = container_of(r, struct change, r);
+	bool limits = c->add && r->draft;
+	struct queue_limits old;
+	int err;
+
+	/* A write to a single copy has no bit that would cover it when it gets a second one. */
+	if (limits && dstb_map_fewest(&c->vol->set.map) == 1 &&
+	    !dstb_write_intent_flush(&c->vol->wi, NULL))
+		return dstb_error(c->extack, -EIO, "a node can't be flushed. Nothing was changed");
+	err = limits ? dstb_limits_add(c->vol, c->node, &old) : 0;
+	if (err)
+		return dstb_error(c->extack, err,
+				  "the queue limits of the new disk don't fit the volume (error %d)",
+				  -err);
+	err = switch_table(c);
+	if (err && limits)
+		dstb_limits_set(c->vol, &old);
+	if (err)
+		return err;
+	if (!c->add)
+		dstb_resync_drop_repairs(c->vol->members.sync, c->node);
+	dstb_commit(&c->vol->members);
+	return 0;
 }
 
 static int switch_over(struct change *c)
 {
-	struct dstb_volume *vol = c->vol;
-	bool limits = c->add && c->draft;
-	unsigned int noio;
-	const char *what;
-	int err;
+	int err = dstb_relayout_frozen(&c->r, switch_fn);
 
-	err = dstb_volume_freeze(vol, &what);
-	if (err == -EINTR)
-		return dstb_error(c->extack, err, "interrupted, nothing was changed");
-	if (err)
-		return dstb_error(c->extack, err,
-				  "timed out waiting for %s, nothing was changed. Try again", what);
-	/* Memory reclaim must not write to the frozen volume. */
-	noio = memalloc_noio_save();
-	if (limits)
-		err = dstb_limits_add(vol, c->node, &c->old);
-	if (err) {
-		dstb_set_error_msg(c->extack,
-				   "the queue limits of the new disk don't fit the volume (error %d)",
-				   -err);
-	} else {
-		dstb_meta_call(&vol->set.meta_wq, switch_fn, c);
-		err = c->err;
-		if (err && limits)
-			dstb_limits_set(vol, &c->old);
-	}
-	if (!err && !c->add)
-		dstb_resync_drop_repairs(vol->members.sync, c->node);
-	dstb_volume_thaw(vol);
-	memalloc_noio_restore(noio);
+	dstb_relayout_end(&c->r);
 	if (err)
 		return err;
 	dstb_volume_changed();
-	dstb_volume_update(vol);
+	dstb_volume_update(c->vol);
 	return 0;
 }
 
@@ -277,19 +235,59 @@ static void admit_fn(void *arg)
 		dstb_admit_added(c->node);
 }
 
+/* A node that is a little smaller than the others may use the room that it would leave. */
+static int set_data_size(struct change *c)
+{
+	const struct dstb_node_set *set = &c->vol->set;
+	u64 size = c->node->disk.size, largest = 0;
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++)
+		largest = max(largest, set->nodes[i]->data_sectors);
+	if (!c->node->config.witness)
+		c->node->data_sectors = clamp(largest, dstb_node_safe_capacity(&set->map.geo, size),
+					      dstb_node_capacity(&set->map.geo, size));
+	if (c->node->config.witness ? size >= dstb_node_min_size(c->node) :
+				      c->node->data_sectors >> set->map.geo.shift)
+		return 0;
+	return dstb_error(c->extack, -ENOSPC,
+			  "the new disk is too small: it has no room for the metadata of this volume%s",
+			  c->node->config.witness ? "" : " and one extent");
+}
+
+static int draft_addition(struct change *c)
+{
+	struct dstb_relayout *r = &c->r;
+	struct dstb_geometry geo;
+	int err = dstb_relayout_begin(r);
+
+	if (err)
+		return err;
+	dstb_relayout_add(r, c->index, c->node);
+	if (c->predecessor != DSTB_NO_NODE)
+		r->draft->nodes[c->predecessor].flags |= DSTB_VIEW_LEAVING;
+	err = dstb_relayout_ask(r, &geo);
+	if (err)
+		return err;
+	if (c->predecessor != DSTB_NO_NODE)
+		geo.width = max_t(u32, geo.width, dstb_map_most(&c->vol->set.map) + 1);
+	err = dstb_relayout_copy(r, &geo) ?: dstb_relayout_assign(r, c->predecessor);
+	return err || c->predecessor != DSTB_NO_NODE ? err : dstb_relayout_plan_pass(r);
+}
+
 /* Never ends the session of another writer, even if the volume was taken over. */
 static int attach_node(struct change *c)
 {
+	bool writes = c->overwrite && !c->r.effect->dry_run;
 	struct dstb_node *node = c->node;
 	int err;
 
-	err = dstb_node_open(node, c->overwrite ? DSTB_OPEN_IF_FREE : DSTB_OPEN_INSPECT,
-			     c->extack);
+	err = dstb_node_open(node, writes ? DSTB_OPEN_IF_FREE : DSTB_OPEN_INSPECT, c->extack) ?:
+	      set_data_size(c);
 	if (!err && !node->config.witness)
-		err = draft_mapping(c) ?: dstb_limits_check_node(c->vol, node, c->extack);
-	if (!err && !node->config.witness && !c->vol->wi.bits)
-		err = dstb_error(c->extack, -EOPNOTSUPP,
-				 "a volume created with one copy can't get a second one. Create a new volume with two nodes");
+		err = dstb_limits_check_node(c->vol, node, c->extack) ?: draft_addition(c);
+	if (c->r.effect->dry_run)
+		return err ?: dstb_check_new_disk(node, c->overwrite, c->extack);
 	if (!err && dstb_node_is_inspected(node))
 		err = inspect_disk(c) ?: dstb_node_reopen(node, DSTB_OPEN_IF_FREE, c->extack);
 	if (!err)
@@ -308,11 +306,12 @@ static int add_node(struct change *c, const struct dstb_node_config *cfg)
 	struct dstb_node *node;
 	int err;
 
-	c->index = cfg->witness ? vol->set.nr_nodes : vol->set.nr_data;
+	c->r.effect->capacity = vol->set.map.geo.capacity;
 	if (vol->set.nr_nodes == DSTB_MAX_NODES)
 		return dstb_error(c->extack, -E2BIG,
 				  "volume '%s' already has the maximum of %u nodes",
 				  vol->set.client.name, vol->set.nr_nodes);
+	await_answers(&vol->set);
 	err = dstb_failover_check_node(vol, cfg, c->extack) ?:
 	      dstb_check_location(vol, NULL, cfg, c->extack) ?: check_no_waiting(c) ?:
 	      dstb_commit_check_votes(&vol->set, c->node, c->extack);
@@ -324,7 +323,8 @@ static int add_node(struct change *c, const struct dstb_node_config *cfg)
 	uuid_gen(&node->disk.uuid);
 	c->node = node;
 	err = attach_node(c);
-	if (err)
+	dstb_relayout_end(&c->r);
+	if (err || c->r.effect->dry_run)
 		dstb_node_destroy(node);
 	else
 		dstb_life_start(node);
@@ -337,26 +337,54 @@ static int add_node(struct change *c, const struct dstb_node_config *cfg)
  * @cfg:	location, weight and zone of the node, and whether it is a witness
  * @overwrite:	accept a disk that is not blank
  * @index:	gets the index of the node
+ * @effect:	of the command
  * @extack:	gets the error message
  *
  * Nodes with data come before witnesses, so the index of a witness may change.
  *
  * Context: process, may sleep.
- * Return: 0 if the node is a member; its resync starts. Or a negative errno, and nothing changed.
+ * Return: 0 if the node is a member; its resync or a pass starts. After an error nothing changed.
  */
 int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, bool overwrite,
-		  u32 *index, struct netlink_ext_ack *extack)
+		  u32 *index, struct dstb_effect *effect, struct netlink_ext_ack *extack)
 {
-	struct change c = { .vol = vol, .add = true, .overwrite = overwrite, .extack = extack };
-	int err;
+	struct change c = {
+		.vol = vol, .add = true, .overwrite = overwrite, .predecessor = DSTB_NO_NODE,
+		.r = { vol, effect, extack }, .extack = extack,
+	};
+	int err = dstb_volume_lock(vol, extack);
 
-	err = begin_change(vol, extack);
 	if (err)
 		return err;
+	c.index = cfg->witness ? vol->set.nr_nodes : vol->set.nr_data;
 	err = check_volume(vol, extack) ?: add_node(&c, cfg);
-	end_change(&c);
+	mutex_unlock(&vol->control_lock);
 	*index = c.index;
 	return err;
+}
+
+/*
+ * Adds a node that gets all extents of @old, which is leaving afterwards. It comes right after
+ * @old, and so gets its index in the end. The caller holds the control_lock.
+ */
+int dstb_node_add_successor(struct dstb_node *old, const struct dstb_node_config *cfg,
+			    bool overwrite, struct dstb_effect *effect,
+			    struct netlink_ext_ack *extack)
+{
+	struct dstb_node_config *new __free(kfree) = kmemdup(cfg, sizeof(*cfg), GFP_KERNEL);
+	struct dstb_volume *vol = dstb_volume_of(&old->set->client);
+	struct change c = {
+		.vol = vol, .index = old->index + 1, .add = true, .overwrite = overwrite,
+		.predecessor = old->index, .r = { vol, effect, extack }, .extack = extack,
+	};
+
+	if (!new)
+		return -ENOMEM;
+	if (old->config.leaving)
+		return dstb_error(extack, -EALREADY, "node %u is leaving already", old->index);
+	new->weight = old->config.weight;
+	new->zone = old->config.zone;
+	return check_volume(vol, extack) ?: add_node(&c, new);
 }
 
 /* ---- removing ---- */
@@ -412,51 +440,101 @@ static void release_node(struct change *c)
 	dstb_node_destroy(node);
 }
 
-static int check_data_node(struct change *c)
+/* Returns true if each extent of a node has @copies other holders, in whatever state. */
+static bool has_other_holders(struct dstb_node_set *set, u32 index, u32 copies)
 {
-	struct dstb_volume *vol = c->vol;
-	struct dstb_write_intent *wi = &vol->wi;
-	int err;
+	bool others[DSTB_MAX_NODES];
 
-	err = draft_mapping(c);
-	if (err)
-		return err;
-	if (c->draft->layout.copies == 1)
-		return dstb_error(c->extack, -EOPNOTSUPP,
-				  "only one copy would be left. To change the disk, use 'dstctl node replace'");
-	/* Data that was read from an unclean region may exist only on this node (R3). */
-	if (c->node->data_state == DSTB_DATA_IN_SYNC &&
-	    !bitmap_empty(wi->unclean, wi->nr_regions))
-		return dstb_error(c->extack, -EAGAIN,
-				  "copies are still being compared. Try again when 'dstctl volume show' reports nothing dirty");
+	memset(others, true, sizeof(others));
+	others[index] = false;
+	guard(spinlock_irq)(&set->lock);
+	return dstb_map_has_copies(&set->map, others, set->nr_data, index, copies);
+}
+
+/* Returns true if a node in service would leave too few copies in sync, and a resync adds some. */
+static bool must_await_resync(const struct dstb_node *node, u32 copies)
+{
+	struct dstb_node_set *set = node->set;
+	bool resync = false;
+	u32 i;
+
+	guard(spinlock_irq)(&set->lock);
+	for (i = 0; i < set->nr_data; i++)
+		resync |= set->map.used[i] && set->nodes[i]->up &&
+			  !dstb_node_in_sync(set->nodes[i]);
+	/* The last copy is refused later. */
+	return resync && node->ready && dstb_node_in_sync(node) &&
+	       dstb_nodes_have_data(set, node->index, DSTB_LINK_READY, 1) &&
+	       !dstb_nodes_have_data(set, node->index, DSTB_LINK_READY, copies);
+}
+
+/* The layout does not count a leaving node. So another one would leave too few copies. */
+static int check_none_leaving(const struct change *c)
+{
+	u32 i;
+
+	for (i = 0; i < c->vol->set.nr_data && !c->node->config.leaving; i++)
+		if (c->vol->set.nodes[i]->config.leaving)
+			return dstb_error(c->extack, -EBUSY,
+					  "node %u is still leaving. Wait for that, or use 'dstctl volume rebalance %s --cancel'",
+					  i, c->vol->set.client.name);
 	return 0;
 }
 
-static int retire_node(struct change *c)
+/* Drafts the layout without the node. Returns 1 if its extents must first get other holders. */
+static int draft_removal(struct change *c)
 {
-	struct dstb_node_set *set = &c->vol->set;
-	struct dstb_node *node = c->node;
+	struct dstb_write_intent *wi = &c->vol->wi;
+	struct dstb_relayout *r = &c->r;
+	struct dstb_geometry geo;
 	int err;
 
-	if (!node->config.witness && set->nr_data == 1)
-		return dstb_error(c->extack, -EBUSY, "node %u is the only one with data", c->index);
-	err = dstb_failover_check_removal(c->vol, c->extack) ?: check_no_waiting(c) ?:
-	      dstb_commit_check_votes(set, c->node, c->extack);
-	if (!err && !node->config.witness)
-		err = check_data_node(c);
-	return err ?: dstb_life_retire(node, c->extack);
+	err = check_none_leaving(c) ?: dstb_relayout_begin(r);
+	if (err)
+		return err;
+	r->draft->nodes[c->index].flags |= DSTB_VIEW_LEAVING;
+	err = dstb_relayout_ask(r, &geo);
+	if (err)
+		return err;
+	if (!has_other_holders(&c->vol->set, c->index, geo.copies) ||
+	    must_await_resync(c->node, geo.copies))
+		return dstb_relayout_copy(r, &geo) ?: dstb_relayout_plan_pass(r) ?: 1;
+	/* Data that was read from an unclean region may exist only on this node (R3). */
+	if (dstb_node_in_sync(c->node) && c->vol->set.map.used[c->index] &&
+	    !bitmap_empty(wi->unclean, wi->nr_regions))
+		return dstb_error(c->extack, -EAGAIN,
+				  "copies are still being compared. Try again when 'dstctl volume show' reports nothing dirty");
+	dstb_relayout_remove(r, c->index);
+	return dstb_relayout_ask(r, &geo) ?: dstb_relayout_copy(r, &geo);
 }
 
-static int remove_node(struct change *c, struct dstb_node_ref ref)
+/* Returns 1 if the node can only be marked as leaving now. */
+static int check_removal(struct change *c)
 {
-	struct dstb_node_memo memo;
+	struct dstb_node_set *set = &c->vol->set;
 	int err;
 
-	c->node = dstb_node_of(c->vol, ref, c->extack);
-	if (IS_ERR(c->node))
-		return PTR_ERR(c->node);
+	c->r.effect->capacity = set->map.geo.capacity;
+	if (!c->node->config.witness && set->nr_data == 1)
+		return dstb_error(c->extack, -EBUSY,
+				  "node %u is the only one with data. Replace it, or add another node first",
+				  c->index);
+	err = dstb_failover_check_removal(c->vol, c->extack) ?: check_no_waiting(c) ?:
+	      dstb_commit_check_votes(set, c->node, c->extack);
+	return err || c->node->config.witness ? err : draft_removal(c);
+}
+
+static int remove_node(struct change *c)
+{
+	int err = check_removal(c);
+	struct dstb_node_memo memo;
+
+	if (err < 0 || c->r.effect->dry_run)
+		return min(err, 0);
+	if (err)
+		return dstb_relayout_frozen(&c->r, dstb_relayout_commit);
 	dstb_node_remember(c->node, &memo);
-	err = retire_node(c) ?: switch_over(c);
+	err = dstb_life_retire(c->node, c->extack) ?: switch_over(c);
 	if (err) {
 		dstb_node_restore(c->node, &memo);
 		return err;
@@ -471,24 +549,67 @@ static int remove_node(struct change *c, struct dstb_node_ref ref)
  * dstb_node_remove() - remove a node from a running volume
  * @vol:	the volume
  * @ref:	the node
+ * @effect:	of the command
  * @extack:	gets the error message
  *
  * Later nodes move down by one index. If the disk can be reached, its superblock is erased. After a
- * failure the node stays a member.
+ * failure the node stays a member. If its extents need other holders, it is only marked as leaving.
  *
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
  */
-int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref,
+int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref, struct dstb_effect *effect,
 		     struct netlink_ext_ack *extack)
 {
-	struct change c = { .vol = vol, .index = ref.index, .extack = extack };
-	int err;
+	struct change c = { .vol = vol, .index = ref.index, .r = { vol, effect, extack },
+		.extack = extack };
+	int err = dstb_volume_lock(vol, extack);
 
-	err = begin_change(vol, extack);
 	if (err)
 		return err;
-	err = check_volume(vol, extack) ?: remove_node(&c, ref);
-	end_change(&c);
+	c.node = dstb_node_of(vol, ref, extack);
+	err = check_volume(vol, extack) ?: PTR_ERR_OR_ZERO(c.node) ?: remove_node(&c);
+	dstb_relayout_end(&c.r);
+	mutex_unlock(&vol->control_lock);
 	return err;
+}
+
+/* Returns a leaving node whose extents have enough other copies in service; or NULL. */
+static struct dstb_node *find_needless(struct dstb_node_set *set)
+{
+	u32 i;
+
+	guard(spinlock_irq)(&set->lock);
+	for (i = 0; i < set->nr_data && dstb_core_may_amend(set->core); i++)
+		if (set->nodes[i]->config.leaving &&
+		    dstb_nodes_have_data(set, i, DSTB_LINK_READY, set->map.geo.copies))
+			return set->nodes[i];
+	return NULL;
+}
+
+/* Removes a leaving node, if it is no longer needed. Each commit of the volume queues this. */
+void dstb_leave_work_fn(struct work_struct *work)
+{
+	struct dstb_volume *vol = container_of(to_delayed_work(work), struct dstb_volume,
+					       leave_work);
+	struct netlink_ext_ack extack = {};
+	struct dstb_effect effect = {};
+	struct change c = { .vol = vol, .r = { vol, &effect, &extack }, .extack = &extack };
+
+	if (!percpu_ref_tryget_live(&vol->users))
+		return;
+	mutex_lock(&vol->control_lock);
+	c.node = READ_ONCE(vol->set.client.dead) ? NULL : find_needless(&vol->set);
+	c.index = c.node ? c.node->index : 0;
+	if (c.node && (check_volume(vol, &extack) ?: remove_node(&c))) {
+		dstb_moves_explain(&vol->moves, "node %u can't be removed yet: %s", c.index,
+				   extack._msg ?: "out of memory");
+		/*
+		 * The attempt may have caused commits, which must not start the next one at once.
+		 */
+		mod_delayed_work(dstb_run_wq, &vol->leave_work, RETRY);
+	}
+	dstb_relayout_end(&c.r);
+	mutex_unlock(&vol->control_lock);
+	percpu_ref_put(&vol->users);
 }

@@ -28,6 +28,7 @@ struct assembly {
 	const struct dstb_label **labels;	/* NULL for a node without a valid superblock */
 	struct dstb_left_out *left_out;		/* in the order of the command */
 	struct dstb_election election;
+	const struct dstb_map *map;		/* of the elected record; NULL until it is read */
 };
 
 /* ---- reading ---- */
@@ -170,7 +171,7 @@ static int discover(struct assembly *as, struct dstb_volume_config *cfg)
 	/* A standby has done this already, and has no time for nodes that may be dead. */
 	if (cfg->opts.open_mode == DSTB_OPEN_IF_SILENT)
 		return 0;
-	if (cfg->risk || dstb_elect(&as->election, as->labels, as->nr, 0) == DSTB_NO_LABEL)
+	if (cfg->risk || dstb_elect(&as->election, as->labels, as->nr, 0, NULL) == DSTB_NO_LABEL)
 		return 0;
 	for (i = 0; i < as->nr; i++)
 		supers[i] = as->all[i].valid ? as->all[i].super : NULL;
@@ -226,11 +227,12 @@ static u32 find_whole_copy(const struct assembly *as)
 	const struct dstb_super *super = as->best->super;
 	u32 nr = super->label.record.nr, found = nr, i, index;
 
-	for (i = 0; i < as->nr && super->label.record.copies > 1; i++) {
+	for (i = 0; i < as->nr && as->map && dstb_map_most(as->map) > 1; i++) {
 		index = as->labels[i] ? dstb_record_find(&super->label.record, as->labels[i]->id) :
 					nr;
 		if (index < nr && as->election.found[index] != DSTB_FOUND_INVALID &&
 		    dstb_label_is_whole(as->labels[i]) &&
+		    as->map->used[index] == super->geo.nr_extents &&
 		    (found == nr || super->nodes[index].outdated > super->nodes[found].outdated))
 			found = index;
 	}
@@ -262,16 +264,60 @@ static int report_no_copy(const struct assembly *as, struct netlink_ext_ack *ext
 			  whole, &since);
 }
 
+static bool has_same_map(const struct dstb_super *a, const struct dstb_super *b)
+{
+	return !memcmp(&a->label.record.map_gen, &b->label.record.map_gen,
+		       sizeof(struct dstb_gen)) &&
+	       a->map_crc == b->map_crc && !memcmp(&a->geo, &b->geo, sizeof(a->geo));
+}
+
+/*
+ * Reads the map of the latest record from any node that has it. A writer that still runs may be
+ * overwriting it. So only if @owned, a failure means damage: these nodes then count as missing.
+ */
+static int read_map(struct assembly *as, bool owned)
+{
+	u32 winner = dstb_elect_record(as->labels, as->nr);
+	struct dstb_map *map = &as->vol->set.map;
+	const struct dstb_super *super;
+	struct dstb_candidate *c;
+	const char *why = "";
+	int err;
+
+	if (as->map || winner == as->nr)
+		return 0;
+	super = as->all[winner].super;
+	map->geo = super->geo;
+	map->entries = map->entries ?: dstb_map_alloc(&map->geo);
+	if (!map->entries)
+		return -ENOMEM;
+	for (c = as->all; c < as->all + as->nr && !as->map; c++) {
+		if (!c->node || !c->valid || c->excluded || !has_same_map(c->super, super))
+			continue;
+		err = dstb_map_read(c->node, super, c->super->map_side, map, &why);
+		if (err == -ENOMEM)
+			return err;
+		if (!err)
+			as->map = map;
+	}
+	if (as->map || !owned)
+		return 0;
+	for (c = as->all; c < as->all + as->nr; c++)
+		if (c->node && c->valid && !c->excluded && has_same_map(c->super, super))
+			leave_out(as, c, "the extent map of node %u is damaged: %s", c->index, why);
+	return -ERESTART;
+}
+
 static int elect(struct assembly *as, enum dstb_risk risk, struct netlink_ext_ack *extack)
 {
-	enum dstb_outcome outcome = dstb_elect(&as->election, as->labels, as->nr, risk);
+	enum dstb_outcome outcome = dstb_elect(&as->election, as->labels, as->nr, risk, as->map);
 	const char *error = most_useful_error(as);
 
 	as->best = &as->all[as->election.winner];
 	switch (outcome) {
 	case DSTB_ELECTED:
 		/* Another node that was given may have newer data, and be only unreachable. */
-		if (as->election.rescued && as->nr > 1)
+		if ((as->election.rescued && as->nr > 1) || (as->election.salvaged && error))
 			return report_no_copy(as, extack);
 		break;
 	case DSTB_NO_LABEL:
@@ -389,6 +435,7 @@ static int build_table(struct assembly *as)
 		node->config.weight = entry->weight;
 		node->config.zone = entry->zone;
 		node->config.witness = dstb_record_is_witness(&super->label.record, i);
+		node->config.leaving = entry->leaving;
 		node->data_sectors = entry->size;
 		import_uuid(&node->disk.uuid, entry->uuid);
 		vol->set.nr_data += !node->config.witness;
@@ -402,7 +449,7 @@ static int build_table(struct assembly *as)
 /* Returns -ERESTART if a disk can't hold its part of the elected volume. */
 static int leave_out_unfit(struct assembly *as)
 {
-	u32 block_size = as->best->super->block_size;
+	u32 block_size = as->best->super->geo.block_size;
 	struct dstb_candidate *c;
 	int result = 0;
 
@@ -564,8 +611,28 @@ static void report_rescue(const struct assembly *as, struct netlink_ext_ack *ext
 	pr_warn("volume %s: %s\n", as->vol->set.client.name, extack->_msg);
 }
 
-static void fill_config(struct dstb_volume_config *cfg, const struct dstb_super *super)
+/* Makes the stale copies that --rescue has accepted the only ones of their extents, and warns. */
+static void salvage(struct assembly *as, struct netlink_ext_ack *extack)
 {
+	struct dstb_volume *vol = as->vol;
+	u64 extents = 0;
+	u32 i;
+
+	dstb_elect_trim(&as->election, &vol->set.map);
+	dstb_map_io_changed(&vol->members, true);
+	for (i = 0; i < vol->set.nr_data; i++)
+		extents += as->election.stale[i] ? vol->set.map.used[i] : 0;
+	dstb_set_error_msg(extack,
+			   "%llu MiB of the volume had no copy in sync. Their data is old, or was never copied. Check the contents",
+			   dstb_extent_sectors(&vol->set.map.geo, extents) >> (20 - SECTOR_SHIFT));
+	pr_warn("volume %s: %s\n", vol->set.client.name, extack->_msg);
+}
+
+static int bind_policy(struct dstb_volume *vol, struct dstb_volume_config *cfg,
+		       struct netlink_ext_ack *extack)
+{
+	const struct dstb_super *super = vol->members.super;
+	struct dstb_draft *draft __free(kvfree) = NULL;
 	u32 i;
 
 	strscpy(cfg->policy, super->policy, sizeof(cfg->policy));
@@ -574,18 +641,20 @@ static void fill_config(struct dstb_volume_config *cfg, const struct dstb_super 
 		strscpy(cfg->params[i].name, super->params[i].name, sizeof(cfg->params[i].name));
 		cfg->params[i].value = super->params[i].value;
 	}
+	draft = dstb_volume_draft(vol, cfg);
+	return draft ? dstb_volume_bind(vol, cfg, draft, extack) : -ENOMEM;
 }
 
-static int check_layout(const struct dstb_volume *vol, struct netlink_ext_ack *extack)
+/* Returns true if the last writer was this machine, and could have used only its own disks. */
+static bool has_no_other_writer(const struct dstb_volume *vol, const struct dstb_volume_config *cfg)
 {
 	const struct dstb_super *super = vol->members.super;
+	u32 i;
 
-	if (super->capacity == vol->set.map.layout.capacity &&
-	    super->label.record.copies == vol->set.map.layout.copies)
-		return 0;
-	return dstb_error(extack, -EINVAL,
-			  "policy '%s' does not match the volume: it gives %llu sectors, %u copies. Load the original policy",
-			  super->policy, vol->set.map.layout.capacity, vol->set.map.layout.copies);
+	for (i = 0; i < vol->set.nr_nodes; i++)
+		if (vol->set.nodes[i]->config.path[0] != '/' || super->nodes[i].location.transport)
+			return false;
+	return !strcmp(super->primary_host, cfg->host);
 }
 
 static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
@@ -599,27 +668,26 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 		return err;
 	leave_out_others(as, &cfg->uuid);
 	leave_out_far_ahead(as);
-	err = check_same_volume(as, extack) ?: discover(as, cfg) ?:
+	err = check_same_volume(as, extack) ?: discover(as, cfg) ?: read_map(as, false) ?:
 	      elect(as, cfg->risk, extack) ?: assign_indices(as, cfg, extack) ?:
 	      dstb_volume_take_uuid(vol, as->best->super->volume, extack) ?: build_table(as) ?:
 	      leave_out_unfit(as);
 	if (err)
 		return err;
-	fill_config(cfg, vol->members.super);
-	err = dstb_volume_lay_out(vol, cfg, vol->members.super->fingerprint, extack) ?:
-	      check_layout(vol, extack);
 	/* Elect again with the stamps. They can be compared only when no other writer is left. */
-	err = err ?: acquire_all(as, cfg, extack) ?: elect(as, cfg->risk, extack) ?:
-	      check_last_primary(as, cfg, extack);
+	err = bind_policy(vol, cfg, extack) ?: acquire_all(as, cfg, extack) ?: read_map(as, true) ?:
+	      elect(as, cfg->risk, extack) ?: check_last_primary(as, cfg, extack);
 	if (err)
 		return err;
 	if (as->election.rescued)
 		report_rescue(as, extack);
+	if (as->election.salvaged)
+		salvage(as, extack);
 	spin_lock_irq(&vol->set.lock);
 	dstb_core_assemble(vol->set.core, &as->election, as->labels, as->nr,
 			   vol->set.client.instance);
-	/* Each voter has confirmed that it has heard no writer for longer than a lease. */
-	if (cfg->opts.open_mode == DSTB_OPEN_IF_SILENT)
+	/* With IF_SILENT, each voter has confirmed that it has heard no writer for a lease. */
+	if (cfg->opts.open_mode == DSTB_OPEN_IF_SILENT || has_no_other_writer(vol, cfg))
 		dstb_core_lease_expired(vol->set.core);
 	dstb_nodes_publish(&vol->set);
 	spin_unlock_irq(&vol->set.lock);
@@ -629,7 +697,7 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 
 /*
  * Opens the nodes in @cfg, which may be in any order, and starts the recovery core. @vol gets its
- * superblock and mapping, and @cfg gets the policy and its parameters. Writes nothing to the disks.
+ * superblock and map, and @cfg gets the policy and its parameters. Writes nothing to the disks.
  */
 int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 			struct netlink_ext_ack *extack)
@@ -675,7 +743,7 @@ static int read_bitmaps(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 			   struct netlink_ext_ack *extack)
 {
-	int err = 0;
+	int err;
 	u32 i;
 
 	for (i = 0; i < vol->set.nr_nodes; i++) {
@@ -690,8 +758,9 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 						 "was missing when the volume was assembled" :
 						 "was not given at assembly");
 	}
-	if (vol->set.map.layout.copies > 1)
-		err = dstb_member_init_mirror(&vol->members) ?: read_bitmaps(vol, extack);
+	err = dstb_member_init_regions(&vol->members) ?:
+		dstb_moves_init(&vol->moves, &vol->members) ?:
+	      read_bitmaps(vol, extack);
 	vol->members.degraded_ok = cfg->risk;
 	dstb_locations_set_primary(&vol->members, cfg->host);
 	err = err ?: dstb_member_first_commit(&vol->members, extack);

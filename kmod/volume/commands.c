@@ -145,6 +145,7 @@ void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo
  * @ref:	the node
  * @cfg:	location of the new disk
  * @accept:	which disks may be there
+ * @effect:	of the command
  * @extack:	gets the error message
  *
  * After a failure the node keeps its old disk.
@@ -154,7 +155,7 @@ void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo
  */
 int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      const struct dstb_node_config *cfg, enum dstb_accept accept,
-		      struct netlink_ext_ack *extack)
+		      struct dstb_effect *effect, struct netlink_ext_ack *extack)
 {
 	struct dstb_node_memo memo;
 	struct dstb_node *node;
@@ -168,10 +169,11 @@ int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 	if (err)
 		return err;
 	dstb_node_remember(node, &memo);
+	effect->capacity = vol->set.map.geo.capacity;
 	if (accept == DSTB_ACCEPT_OWN)
-		err = dstb_replace_location(node, cfg, extack);
+		err = effect->dry_run ? 0 : dstb_replace_location(node, cfg, extack);
 	else
-		err = dstb_replace_disk(node, cfg, accept == DSTB_ACCEPT_ANY, extack);
+		err = dstb_replace_disk(node, cfg, accept == DSTB_ACCEPT_ANY, effect, extack);
 	if (err)
 		dstb_node_restore(node, &memo);
 	return err;
@@ -203,7 +205,7 @@ int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 		return dstb_error(extack, -EINVAL,
 				  "node %u has no split brain. 'dstctl status' says why it is rejected",
 				  ref.index);
-	if (!vol->wi.bits && !node->config.witness)
+	if (dstb_node_is_only_holder(node))
 		return dstb_error(extack, -EINVAL, "no other node has the data of node %u",
 				  ref.index);
 	dstb_life_command(node, DSTB_ON_RESOLVE, "");
@@ -211,6 +213,14 @@ int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 }
 
 /* ---- volumes ---- */
+
+/* Takes the control_lock. The wait is interruptible, because its holder may wait for a disk. */
+int dstb_volume_lock(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+{
+	if (!mutex_lock_interruptible(&vol->control_lock))
+		return 0;
+	return dstb_error(extack, -EINTR, "interrupted while waiting for another command");
+}
 
 int dstb_volume_check_serving(const struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
@@ -330,7 +340,7 @@ int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 		return dstb_error(extack, -EALREADY, "volume '%s' is not suspended",
 				  vol->set.client.name);
 	dstb_volume_update(vol);
-	queue_work(vol->set.workers->submit, &vol->path.held_work);
+	dstb_io_kick_held(&vol->path);
 	return 0;
 }
 
@@ -359,7 +369,7 @@ static int find_source(struct dstb_volume *vol, u32 source, uuid_t *disk,
 {
 	const struct dstb_node *node;
 
-	if (source == DSTB_MAJORITY && vol->set.map.layout.copies > 2)
+	if (source == DSTB_MAJORITY && vol->set.map.geo.copies > 2)
 		return 0;
 	if (source == DSTB_MAJORITY)
 		return dstb_error(extack, -EINVAL,
@@ -387,15 +397,18 @@ int dstb_volume_scrub(struct dstb_volume *vol, bool repair, u32 source, bool end
 		      struct netlink_ext_ack *extack)
 {
 	uuid_t disk = uuid_null;
-	int err = repair && vol->members.sync ? find_source(vol, source, &disk, extack) : 0;
+	int err = 0;
 
+	if (!end && dstb_map_most(&vol->set.map) == 1)
+		return dstb_error(extack, -EOPNOTSUPP,
+				  "volume '%s' has no redundant copies to compare",
+				  vol->set.client.name);
+	if (repair)
+		err = find_source(vol, source, &disk, extack);
 	if (err)
 		return err;
 	err = dstb_resync_scrub(vol->members.sync, repair, &disk, end);
 	switch (err) {
-	case -EOPNOTSUPP:
-		return dstb_error(extack, err, "volume '%s' has no redundant copies to compare",
-				  vol->set.client.name);
 	case -EALREADY:
 		return dstb_error(extack, err, "a scrub of volume '%s' is under way",
 				  vol->set.client.name);

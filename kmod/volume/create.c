@@ -89,6 +89,77 @@ int dstb_volume_check_links(struct dstb_volume *vol, struct netlink_ext_ack *ext
 	return 0;
 }
 
+/* Checks that each witness whose size is known has room for a map of this shape. */
+int dstb_volume_check_witnesses(const struct dstb_node_set *set, const struct dstb_geometry *geo,
+				struct netlink_ext_ack *extack)
+{
+	u64 size;
+	u32 i;
+
+	for (i = set->nr_data; i < set->nr_nodes; i++) {
+		size = READ_ONCE(set->nodes[i]->disk.size);
+		if (size && size < dstb_witness_min_size(geo))
+			return dstb_error(extack, -ENOSPC,
+					  "witness %u is too small for the extent map: it needs %llu MiB",
+					  i, dstb_mib(dstb_witness_min_size(geo)));
+	}
+	return 0;
+}
+
+/* Returns true if new extents read as zeroes. Their first write is slow if a disk must be read. */
+bool dstb_volume_starts_unwritten(const struct dstb_node_set *set, bool zero)
+{
+	u32 i;
+
+	for (i = 0; i < set->nr_data && !zero; i++)
+		if (!set->nodes[i]->disk.lim.max_write_zeroes_sectors)
+			return false;
+	return true;
+}
+
+static int describe_disks(const struct dstb_node_set *set, const struct dstb_volume_config *cfg,
+			  struct dstb_shape *shape, struct netlink_ext_ack *extack)
+{
+	u32 block, i;
+
+	shape->capacity = cfg->capacity;
+	shape->limit = cfg->limit;
+	shape->block_size = cfg->block_size ?: SECTOR_SIZE;
+	shape->unwritten = dstb_volume_starts_unwritten(set, cfg->zero);
+	for (i = 0; i < set->nr_data; i++) {
+		shape->sizes[i] = set->nodes[i]->disk.size;
+		block = set->nodes[i]->disk.lim.logical_block_size;
+		if (cfg->block_size && block > cfg->block_size)
+			return dstb_error(extack, -EMEDIUMTYPE,
+					  "node %u has blocks of %u bytes, so the volume can't have smaller ones",
+					  i, block);
+		shape->block_size = max(shape->block_size, block);
+	}
+	return 0;
+}
+
+/* Asks the policy for the map. */
+static int lay_out(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
+		   struct netlink_ext_ack *extack)
+{
+	struct dstb_shape *shape __free(kfree) = kzalloc(sizeof(*shape), GFP_KERNEL);
+	struct dstb_draft *draft __free(kvfree) = dstb_volume_draft(vol, cfg);
+	struct dstb_node_set *set = &vol->set;
+	int err;
+	u32 i;
+
+	if (!shape || !draft)
+		return -ENOMEM;
+	err = describe_disks(set, cfg, shape, extack) ?:
+	      dstb_shape_new(draft, &set->map, shape, extack);
+	if (err)
+		return err;
+	for (i = 0; i < set->nr_data; i++)
+		set->nodes[i]->data_sectors = shape->sizes[i];
+	return dstb_volume_check_witnesses(set, &set->map.geo, extack) ?:
+	       dstb_volume_bind(vol, cfg, draft, extack);
+}
+
 static void start_core(struct dstb_node_set *set)
 {
 	struct dstb_record *record = &set->core->record;
@@ -96,7 +167,6 @@ static void start_core(struct dstb_node_set *set)
 
 	spin_lock_irq(&set->lock);
 	record->nr = set->nr_nodes;
-	record->copies = set->map.layout.copies;
 	for (i = set->nr_data; i < set->nr_nodes; i++)
 		record->entries[i].flags = DST_DISK_NODE_WITNESS;
 	dstb_core_create(set->core, set->client.instance);
@@ -104,7 +174,7 @@ static void start_core(struct dstb_node_set *set)
 	spin_unlock_irq(&set->lock);
 }
 
-/* Opens the nodes of a new volume, makes its mapping, and starts the recovery core. */
+/* Opens the nodes of a new volume, makes its map, and starts the recovery core. */
 int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 		      struct netlink_ext_ack *extack)
 {
@@ -122,7 +192,7 @@ int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *
 	}
 	err = dstb_failover_check(vol, cfg->failover_ms, cfg->shared, extack) ?:
 	      inspect_disks(&vol->set, cfg->overwrite, extack) ?:
-	      dstb_volume_lay_out(vol, cfg, NULL, extack) ?: own_disks(&vol->set, extack);
+	      lay_out(vol, cfg, extack) ?: own_disks(&vol->set, extack);
 	if (err)
 		return err;
 	start_core(&vol->set);
@@ -136,22 +206,23 @@ void dstb_super_fill_node(struct dstb_super_node *entry, const struct dstb_node 
 	entry->size = node->data_sectors;
 	entry->weight = node->config.weight;
 	entry->zone = node->config.zone;
+	entry->leaving = node->config.leaving;
 }
 
-void dstb_super_fill_params(struct dstb_super *super, const struct dstb_mapping *map)
+void dstb_super_fill_params(struct dstb_super *super, const struct dstb_draft *draft)
 {
 	u32 i;
 
-	super->nr_params = map->nr_params;
-	for (i = 0; i < map->nr_params; i++) {
-		strscpy_pad(super->params[i].name, map->params[i].name);
-		super->params[i].value = map->params[i].value;
+	strscpy_pad(super->policy, draft->policy);
+	super->nr_params = draft->nr_params;
+	for (i = 0; i < draft->nr_params; i++) {
+		strscpy_pad(super->params[i].name, draft->params[i].name);
+		super->params[i].value = draft->params[i].value;
 	}
 }
 
 static void fill_super(struct dstb_volume *vol, const struct dstb_volume_config *cfg)
 {
-	const struct dstb_mapping *map = &vol->set.map;
 	struct dstb_super *super = vol->members.super;
 	u32 i;
 
@@ -160,14 +231,9 @@ static void fill_super(struct dstb_volume *vol, const struct dstb_volume_config 
 	super->failover_ms = cfg->failover_ms;
 	super->shared = cfg->shared;
 	vol->set.client.failover_ms = cfg->failover_ms;
-	super->layout_version = map->layout.version;
-	super->block_size = map->layout.block_size;
-	super->capacity = map->layout.capacity;
-	super->region_shift = dstb_disk_region_shift(map->layout.capacity);
-	strscpy(super->policy, map->policy_name, sizeof(super->policy));
-	dstb_super_fill_params(super, map);
-	BUILD_BUG_ON(sizeof(super->fingerprint) != sizeof(map->fingerprint));
-	memcpy(super->fingerprint, map->fingerprint, sizeof(super->fingerprint));
+	super->mode = cfg->zero ? DST_DISK_ZERO : 0;
+	dstb_super_fill_params(super, vol->set.binding.draft);
+	dstb_map_io_changed(&vol->members, true);
 	for (i = 0; i < vol->set.nr_nodes; i++) {
 		struct dstb_node *node = vol->set.nodes[i];
 
@@ -177,18 +243,20 @@ static void fill_super(struct dstb_volume *vol, const struct dstb_volume_config 
 	}
 }
 
-/* New disks may differ anywhere, so each region is unclean until it has been compared. */
+/* New disks may differ anywhere. So written extents are unclean until they have been compared. */
 static int begin_tracking(struct dstb_volume *vol)
 {
 	struct dstb_write_intent *wi = &vol->wi;
 	int err;
 	u32 i;
 
-	err = dstb_member_init_mirror(&vol->members);
+	err = dstb_member_init_regions(&vol->members) ?:
+		dstb_moves_init(&vol->moves, &vol->members);
 	if (err)
 		return err;
-	bitmap_set(wi->bits, 0, wi->nr_regions);
-	bitmap_set(wi->unclean, 0, wi->nr_regions);
+	for (i = 0; i < wi->nr_regions; i++)
+		__assign_bit(i, wi->bits, dstb_region_has_copies(wi, i));
+	bitmap_copy(wi->unclean, wi->bits, wi->nr_regions);
 	for (i = 0; i < vol->set.nr_data && !err; i++)
 		err = dstb_bitmap_write_all(&vol->wi, vol->set.nodes[i]);
 	return err;
@@ -207,13 +275,16 @@ int dstb_create_metadata(struct dstb_volume *vol, const struct dstb_volume_confi
 		fill_super(vol, cfg);
 		dstb_locations_set_primary(&vol->members, cfg->host);
 		vol->wrote = true;
-		if (vol->set.map.layout.copies > 1)
-			err = begin_tracking(vol);
+		err = begin_tracking(vol);
 	}
+	if (err)
+		return dstb_error(extack, err, "can't write metadata (error %d)%s", -err,
+				  err == -ENOSPC ? ": a node has no space left" : "");
+	err = dstb_member_first_commit(&vol->members, extack);
+	/* So a new volume has both sides, and no write is left that a silent node could hold up. */
 	if (!err)
-		return dstb_member_first_commit(&vol->members, extack);
-	return dstb_error(extack, err, "can't write metadata (error %d)%s", -err,
-			  err == -ENOSPC ? ": a node has no space left" : "");
+		dstb_map_io_refresh(&vol->members);
+	return err;
 }
 
 /* Erases the metadata after a failed creation, so that the disks can be used again. */

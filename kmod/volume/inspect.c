@@ -130,6 +130,7 @@ static int acquire(struct dstb_candidate *c, struct netlink_ext_ack *extack)
 				  "another machine wrote to node %u during assembly",
 				  c->node->index);
 	c->node->disk.super_seq = again->sequence;
+	dstb_map_io_found(c->node, again);
 	err = dstb_super_read_stamp(c->node, c->super);
 	if (err)
 		return dstb_error(extack, err, "node %u can't be read any more (error %d)",

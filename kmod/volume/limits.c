@@ -7,30 +7,19 @@
 #include "lib/compat.h"
 #include "volume/volume.h"
 
+#define MAX_DISCARD	(SZ_1G >> SECTOR_SHIFT)
 #define MAX_IO_MIN	(16U << 20) /* bytes; a larger hint is useless to a file system */
 
 /* Features that a volume does not inherit from its disks. */
 #define NOT_FOR_VOLUMES	(BLK_FEAT_POLL | BLK_FEAT_DAX | BLK_FEAT_ZONED | BLK_FEAT_PCI_P2PDMA)
 
-/* Returns the logical block size in bytes. A new volume takes the largest of its open nodes. */
-u32 dstb_limits_block_size(const struct dstb_volume *vol)
-{
-	u32 size = SECTOR_SIZE, i;
-
-	if (vol->members.assembled)
-		return vol->members.super->block_size;
-	for (i = 0; i < vol->set.nr_data; i++)
-		size = max(size, vol->set.nodes[i]->disk.lim.logical_block_size);
-	return size;
-}
-
 static void stack_node(struct queue_limits *lim, struct dstb_node *node)
 {
 	if (node->local.bdev)
-		queue_limits_stack_bdev(lim, node->local.bdev, DST_DISK_META_SECTORS,
+		queue_limits_stack_bdev(lim, node->local.bdev, node->set->map.geo.data_offset,
 					node->set->client.name);
 	else
-		blk_stack_limits(lim, &node->disk.lim, DST_DISK_META_SECTORS);
+		blk_stack_limits(lim, &node->disk.lim, node->set->map.geo.data_offset);
 }
 
 static int limits_check(struct dstb_node_set *set, struct queue_limits *lim, u32 block,
@@ -39,8 +28,6 @@ static int limits_check(struct dstb_node_set *set, struct queue_limits *lim, u32
 	if (set->client.depth > DSTB_MAX_DEPTH)
 		return dstb_error(extack, -ELOOP, "more than %u volumes would be stacked",
 				  DSTB_MAX_DEPTH);
-	if (!set->max_sectors)
-		return 0;
 	set->max_sectors = round_down(set->max_sectors, block);
 	if (!set->max_sectors)
 		return dstb_error(extack, -EMEDIUMTYPE,
@@ -69,9 +56,9 @@ static void set_erase_limits(struct dstb_volume *vol, struct queue_limits *lim, 
 	zeroes = round_down(zeroes, block);
 	vol->path.max_discard = discard;
 	vol->path.max_write_zeroes = zeroes;
-	/* regions/discard.c handles large discards, so they need not be split into granules. */
-	if (discard && vol->wi.bits)
-		discard = DSTB_ZONE;
+	/* A discard of whole extents only changes the map, however small those of the disks are. */
+	if (discard)
+		discard = MAX_DISCARD;
 	lim->max_hw_discard_sectors = discard;
 	lim->max_discard_sectors = discard;
 	lim->max_write_zeroes_sectors = zeroes;
@@ -89,13 +76,12 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 		      struct netlink_ext_ack *extack)
 {
 	u32 discard = UINT_MAX >> 9, zeroes = UINT_MAX >> 9, block, i;
-	bool copies = vol->set.map.layout.copies > 1;
 
 	blk_set_stacking_limits(lim);
-	lim->logical_block_size = dstb_limits_block_size(vol);
+	lim->logical_block_size = vol->set.map.geo.block_size;
 	lim->features |= BLK_FEAT_NOWAIT | BLK_FEAT_IO_STAT;
 	block = lim->logical_block_size >> SECTOR_SHIFT;
-	vol->set.max_sectors = copies ? DSTB_GRANULE : 0;
+	vol->set.max_sectors = DSTB_GRANULE;
 	vol->set.client.depth = 1;
 	for (i = 0; i < vol->set.nr_data; i++) {
 		struct dstb_node *node = vol->set.nodes[i];
@@ -116,31 +102,25 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 	 * cache may be switched on later, or a node with a cache may join.
 	 */
 	lim->features |= BLK_FEAT_WRITE_CACHE | BLK_FEAT_FUA;
-	if (copies) {
-		/*
-		 * The copies must stay equal. So pages must not change during a write, and a
-		 * discard is sent as write-zeroes. A node that refuses it gets zero pages in one
-		 * request.
-		 */
-		lim->features |= BLK_FEAT_STABLE_WRITES;
-		zeroes = min_t(u32, zeroes, vol->set.max_sectors);
-		/* Offer no discard if a disk can't discard and would have to write the zeroes. */
-		discard = discard ? zeroes : 0;
-	}
-	set_erase_limits(vol, lim, discard, zeroes);
+	/*
+	 * Copies must stay equal, so pages must not change during a write. A volume may get its
+	 * second copy at any time, and file systems look at this flag only when they are mounted.
+	 */
+	lim->features |= BLK_FEAT_STABLE_WRITES;
+	set_erase_limits(vol, lim, discard, min(zeroes, vol->set.max_sectors));
 	limits_cap(lim);
-	if (vol->set.map.layout.run && vol->set.map.layout.run <= MAX_IO_MIN >> 9)
-		lim->io_min = max_t(u32, lim->io_min, vol->set.map.layout.run << 9);
+	if (vol->set.map.geo.chunk && vol->set.map.geo.chunk <= MAX_IO_MIN >> 9)
+		lim->io_min = max_t(u32, lim->io_min, vol->set.map.geo.chunk << 9);
 	return limits_check(&vol->set, lim, block, extack);
 }
 
-/* Checks that an open node that is to be added accepts all requests of the mirror. */
+/* Checks that an open node that is to be added accepts all requests of the volume. */
 int dstb_limits_check_node(const struct dstb_volume *vol, const struct dstb_node *node,
 			   struct netlink_ext_ack *extack)
 {
 	const char *why = NULL;
 
-	if (node->disk.lim.logical_block_size > vol->set.map.layout.block_size)
+	if (node->disk.lim.logical_block_size > vol->set.map.geo.block_size)
 		why = "has larger blocks than the volume";
 	else if (node->disk.max_sectors && node->disk.max_sectors < vol->set.max_sectors)
 		why = "has a smaller maximum request size than the volume";

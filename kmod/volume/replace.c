@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Replaces the disk of a node while the volume runs. If the new location has the node's own disk,
- * the node only moves there, and gets what it missed.
+ * Replaces the disk of a node while the volume runs. A disk that works stays until its successor is
+ * complete. Otherwise the new disk inherits the slots of the node, and gets a full resync.
+ *
+ * If the new location has the node's own disk, the node only moves there, and gets what it missed.
  */
 #include <linux/netlink.h>
 
@@ -210,12 +212,30 @@ static int give_up_node(struct dstb_node *node, struct netlink_ext_ack *extack)
 	return dstb_life_retire(node, extack);
 }
 
+static bool works(const struct dstb_node *node)
+{
+	return !node->config.witness && dstb_node_in_sync(node) && READ_ONCE(node->ready) &&
+	       node->set->map.used[node->index];
+}
+
+/* Returns the sectors that a full resync of the node copies. Needs the control_lock. */
+static u64 written_on(const struct dstb_node *node)
+{
+	const struct dstb_map *map = &node->set->map;
+	u32 nr = 0, extent;
+
+	for (extent = 0; extent < map->geo.nr_extents; extent++)
+		nr += !dstb_map_is_unwritten(map, extent) &&
+			dstb_map_holds(map, extent, node->index);
+	return dstb_extent_sectors(&map->geo, nr);
+}
+
 /*
  * The caller holds the control_lock. After a failure the node has its old disk, and may be
  * suspended.
  */
 int dstb_replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg, bool overwrite,
-		      struct netlink_ext_ack *extack)
+		      struct dstb_effect *effect, struct netlink_ext_ack *extack)
 {
 	struct dstb_node_config old = node->config;
 	struct dstb_volume *vol = dstb_volume_of(&node->set->client);
@@ -223,11 +243,17 @@ int dstb_replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg
 
 	old.dev = node->local.dev;
 	err = dstb_check_location(vol, node, cfg, extack);
-	if (err || (!overwrite && follow_disk(node, cfg)))
+	if (err || (!overwrite && !effect->dry_run && follow_disk(node, cfg)))
 		return err;
-	if (!node->config.witness && !vol->set.has_bitmap)
+	/* A disk can't be its own successor. */
+	if (works(node) && !dstb_check_location(vol, NULL, cfg, NULL))
+		return dstb_node_add_successor(node, cfg, overwrite, effect, extack);
+	if (dstb_node_is_only_holder(node))
 		return dstb_error(extack, -EINVAL, "no other node has the data of node %u",
 				  node->index);
+	effect->to_copy = written_on(node);
+	if (effect->dry_run)
+		return 0;
 	err = give_up_node(node, extack);
 	if (err)
 		return err;

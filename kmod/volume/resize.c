@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Enlarges a running volume after its disks were enlarged. No data moves.
+ * Changes the size of a running volume, and gives enlarged disks more slots. No data moves.
  *
- * The command first measures the disks, asks the policy, and allocates memory. Then it pauses the
- * resync and all requests, like add_remove.c, and takes three steps:
+ * The command first measures the disks, and lets the policy place the new extents. In a freeze
+ * (relayout.c), it takes three steps:
  *
- * 1. It marks the new regions in the bitmap of every copy, because the copies differ there.
- * 2. It records a new generation with the new size.
- * 3. It enlarges the block device.
+ * 1. It writes the larger bitmap to every node. Written extents are marked: their copies differ.
+ * 2. It commits the new map.
+ * 3. It changes the size of the block device.
  *
  * After a crash before step 2 the volume has its old size, and ignores the additional bits. After a
  * later crash it has the new size, and the bitmap makes it compare the new regions.
@@ -22,26 +22,15 @@
 #define NR_BITMAPS	3	/* bits, unclean and seen of struct dstb_write_intent */
 
 struct resize {
-	struct dstb_volume *vol;
-	struct dstb_mapping *draft;		/* the mapping with the new size */
-	u32 nr_regions;				/* at the new size; 0 without a bitmap */
+	struct dstb_relayout r;
+	u64 capacity;				/* that the operator wants, or 0 */
+	bool shrink;				/* it may be less than now */
+	u32 nr_regions;				/* at the new size */
 	unsigned long *bitmaps[NR_BITMAPS];	/* new ones; after swap_bitmaps(), the old ones */
-	struct netlink_ext_ack *extack;
-	int err;				/* result of change_size() */
+	u64 sizes[DSTB_MAX_NODES];		/* of the data areas */
 };
 
 /* ---- preparing ---- */
-
-static int check_layout(const struct dstb_volume *vol, struct netlink_ext_ack *extack)
-{
-	const struct dstb_layout *layout = &vol->set.map.layout;
-
-	if (layout->copies == vol->set.nr_data || (layout->copies == 1 && !layout->run))
-		return 0;
-	return dstb_error(extack, -EOPNOTSUPP,
-			  "volume '%s' has policy '%s'. Only mirrors, linear volumes and volumes on one disk can be resized",
-			  vol->set.client.name, vol->set.map.policy_name);
-}
 
 /* Every node with data must get the larger bitmap, so none of them may be missing. */
 static int check_state(const struct dstb_volume *vol, struct netlink_ext_ack *extack)
@@ -55,8 +44,9 @@ static int check_state(const struct dstb_volume *vol, struct netlink_ext_ack *ex
 
 		if (dstb_node_in_sync(node) && READ_ONCE(node->ready))
 			continue;
-		return dstb_error(extack, -EAGAIN, "node %u is %s. Try again when it is in-sync", i,
-				  dstb_node_state_name(READ_ONCE(node->state)));
+		return dstb_error(extack, -EAGAIN,
+				  "node %u is %s. Try again when it is in-sync, or remove or replace it",
+				  i, dstb_node_state_name(READ_ONCE(node->state)));
 	}
 	return 0;
 }
@@ -79,7 +69,7 @@ static int measure_remote(struct dstb_node *node, struct netlink_ext_ack *extack
 /* Updates node->disk.size. */
 static int measure(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
-	/* A reconnect needs link.lock, and memory reclaim may wait for that reconnect. */
+	/* A reconnect needs life->lock, and memory reclaim may wait for that reconnect. */
 	unsigned int noio = memalloc_noio_save();
 	int err = 0;
 
@@ -93,70 +83,119 @@ static int measure(struct dstb_node *node, struct netlink_ext_ack *extack)
 	return err;
 }
 
-/* Fills in @nodes. A linear volume grows only at its last node: otherwise data would move. */
-static int measure_all(struct resize *r, struct dstb_layout_node *nodes)
+/* A witness that is away can't be measured. It is refused when it returns, if it is too small. */
+static int measure_all(struct resize *z)
 {
-	struct dstb_node_set *set = &r->vol->set;
-	bool linear = set->map.layout.copies < set->nr_data;
+	struct dstb_node_set *set = &z->r.vol->set;
+	u64 smallest = U64_MAX;
 	int err;
 	u32 i;
 
+	for (i = set->nr_data; i < set->nr_nodes; i++)
+		if (READ_ONCE(set->nodes[i]->ready))
+			measure(set->nodes[i], NULL);
 	for (i = 0; i < set->nr_data; i++) {
-		struct dstb_node *node = set->nodes[i];
-
-		nodes[i] = dstb_node_layout(node);
-		if (linear && i + 1 < set->nr_data)
-			continue;
-		err = measure(node, r->extack);
+		err = measure(set->nodes[i], z->r.extack);
 		if (err)
 			return err;
-		nodes[i].size = dstb_node_capacity(READ_ONCE(node->disk.size));
-		if (nodes[i].size > (linear ? node->data_sectors : set->map.layout.capacity))
-			continue;
-		return dstb_error(r->extack, -ENOSPC, "node %u has no unused space. %s", i,
-				  linear ? "A linear volume grows only at its last disk" :
-					   "Enlarge its disk first");
+		z->sizes[i] = dstb_node_safe_capacity(&set->map.geo,
+						      READ_ONCE(set->nodes[i]->disk.size));
+		smallest = min(smallest, z->sizes[i]);
 	}
-	/* A replacement must be as large as the recorded size. A mirror needs only the smallest. */
-	for (i = 1; !linear && i < set->nr_data; i++)
-		nodes[0].size = min(nodes[0].size, nodes[i].size);
-	for (i = 1; !linear && i < set->nr_data; i++)
-		nodes[i].size = nodes[0].size;
+	for (i = 0; i < set->nr_data; i++) {
+		/*
+		 * A replacement must be as large as the recorded size. A mirror needs only the
+		 * smallest.
+		 */
+		if (set->map.geo.copies == set->nr_data)
+			z->sizes[i] = smallest;
+		z->sizes[i] = max(z->sizes[i], set->nodes[i]->data_sectors);
+		z->r.draft->nodes[i].slots = dstb_geometry_slots(&set->map.geo, z->sizes[i]);
+	}
 	return 0;
 }
 
-static int draft_mapping(struct resize *r)
+/* The extents that stay may reach beyond the new size. */
+static bool has_lost_beyond(struct dstb_write_intent *wi, const struct dstb_geometry *geo)
 {
-	struct dstb_node_set *set = &r->vol->set;
-	struct dstb_layout_node *nodes = kcalloc(set->nr_data, sizeof(*nodes), GFP_KERNEL);
-	int err = nodes ? measure_all(r, nodes) : -ENOMEM;
-	struct dstb_mapping *draft;
+	u64 end = dstb_address_end(geo), address;
+	u32 stale;
 
-	if (!err) {
-		draft = dstb_mapping_draft(&set->map, nodes, set->nr_data, 0, r->extack);
-		err = PTR_ERR_OR_ZERO(draft);
-		r->draft = err ? NULL : draft;
-	}
-	kfree(nodes);
+	for (address = 0; dstb_lost_next(&wi->lost, &address, &stale); address++)
+		if (dstb_sector_of(geo, address) >= geo->capacity)
+			return true;
+	return dstb_lost_has(&wi->lost, end, dstb_address_end(&wi->set->map.geo) - end);
+}
+
+static int check_shrink(struct resize *z, const struct dstb_geometry *geo)
+{
+	if (!z->shrink)
+		return dstb_error(z->r.extack, -EINVAL,
+				  "volume '%s' is larger than that. --shrink destroys all data beyond the new size",
+				  z->r.vol->set.client.name);
+	/* Its users on other machines would learn of that too late. */
+	if (z->r.vol->members.super->shared)
+		return dstb_error(z->r.extack, -EOPNOTSUPP, "a shared volume can't shrink");
+	if (has_lost_beyond(&z->r.vol->wi, geo))
+		return dstb_error(z->r.extack, -EBUSY,
+				  "sectors beyond the new size are lost. Overwrite them first");
+	return 0;
+}
+
+static int report_no_growth(struct resize *z, const struct dstb_geometry *geo)
+{
+	const struct dstb_node_set *set = &z->r.vol->set;
+	u32 i;
+
+	if (set->map.geo.nr_extents == dstb_geometry_max_extents(geo))
+		return dstb_error(z->r.extack, -EFBIG,
+				  "the volume can't grow beyond %llu MiB. Only 'volume create --max-size' sets that limit",
+				  dstb_mib(set->map.geo.capacity));
+	for (i = 0; geo->copies == set->nr_data && i < set->nr_data; i++)
+		if (dstb_node_safe_capacity(geo,
+					    READ_ONCE(set->nodes[i]->disk.size)) >> geo->shift <=
+		    set->map.geo.nr_extents)
+			return dstb_error(z->r.extack, -ENOSPC,
+					  "node %u has no unused space. Enlarge its disk first", i);
+	return dstb_error(z->r.extack, -ENOSPC,
+			  "policy '%s' finds no unused space. Enlarge the disks, or add a node",
+			  z->r.draft->policy);
+}
+
+/* Makes the map with the new size. */
+static int draft_map(struct resize *z)
+{
+	struct dstb_relayout *r = &z->r;
+	const struct dstb_geometry *old = &r->vol->set.map.geo;
+	struct dstb_geometry geo;
+	int err;
+
+	err = dstb_relayout_begin(r) ?: measure_all(z) ?: dstb_relayout_ask(r, &geo) ?:
+	      dstb_shape_size(r->draft, &geo, z->capacity, r->extack);
+	if (!err && !z->capacity && geo.capacity <= old->capacity)
+		err = report_no_growth(z, &geo);
+	if (!err && geo.capacity < old->capacity)
+		err = check_shrink(z, &geo);
+	err = err ?: dstb_relayout_copy(r, &geo);
+	if (err || geo.nr_extents <= old->nr_extents)
+		return err;
+	err = dstb_shape_extend(r->draft, r->map, old->nr_extents, z->capacity,
+				dstb_volume_starts_unwritten(&r->vol->set,
+							     dstb_moves_have(&r->vol->moves,
+									     DST_DISK_ZERO)),
+				r->extack);
+	r->effect->capacity = r->map->geo.capacity;
 	return err;
 }
 
-static int alloc_bitmaps(struct resize *r)
+static int alloc_bitmaps(struct resize *z)
 {
-	u64 capacity = r->draft->layout.capacity;
-	u32 shift = r->vol->wi.shift, i;
+	u32 i;
 
-	if (!r->vol->wi.bits)
-		return 0;
-	if (dstb_disk_region_shift(capacity) > shift)
-		return dstb_error(r->extack, -EFBIG,
-				  "volume '%s' can't grow beyond %llu TiB, because its bitmap is full",
-				  r->vol->set.client.name,
-				  (u64)DST_DISK_MAX_REGIONS << shift >> (40 - SECTOR_SHIFT));
-	r->nr_regions = dstb_disk_regions(capacity, shift);
-	for (i = 0; i < NR_BITMAPS; i++) {
-		r->bitmaps[i] = dstb_bitmap_alloc(r->nr_regions);
-		if (!r->bitmaps[i])
+	z->nr_regions = dstb_disk_regions(&z->r.map->geo);
+	for (i = 0; i < NR_BITMAPS && z->nr_regions > z->r.vol->wi.nr_regions; i++) {
+		z->bitmaps[i] = dstb_bitmap_alloc(z->nr_regions);
+		if (!z->bitmaps[i])
 			return -ENOMEM;
 	}
 	return 0;
@@ -165,17 +204,17 @@ static int alloc_bitmaps(struct resize *r)
 /* ---- on the meta_wq, without requests and resync ---- */
 
 /* Status queries and dstb_write_intent_all_unclean() can still use the bitmaps, under RCU. */
-static void swap_bitmaps(struct resize *r)
+static void swap_bitmaps(struct resize *z)
 {
-	struct dstb_volume *vol = r->vol;
+	struct dstb_volume *vol = z->r.vol;
 	struct dstb_write_intent *wi = &vol->wi;
 	unsigned long **live[NR_BITMAPS] = { &wi->bits, &wi->unclean, &wi->seen };
 	unsigned long *old_unclean = wi->unclean;
 	u32 i;
 
 	for (i = 0; i < NR_BITMAPS; i++) {
-		bitmap_copy(r->bitmaps[i], *live[i], wi->nr_regions);
-		r->bitmaps[i] = xchg(live[i], r->bitmaps[i]);
+		bitmap_copy(z->bitmaps[i], *live[i], wi->nr_regions);
+		z->bitmaps[i] = xchg(live[i], z->bitmaps[i]);
 	}
 	synchronize_rcu();
 	for_each_set_bit(i, old_unclean, wi->nr_regions)
@@ -190,20 +229,20 @@ static void swap_bitmaps(struct resize *r)
 	}
 }
 
-static int mark_new_regions(struct resize *r)
+static int mark_new_regions(struct resize *z)
 {
-	struct dstb_volume *vol = r->vol;
+	struct dstb_volume *vol = z->r.vol;
 	struct dstb_write_intent *wi = &vol->wi;
+	u32 i = wi->nr_regions;
+	struct dstb_extent entry;
 	int result = 0, err;
-	u32 i;
 
-	swap_bitmaps(r);
-	dstb_bitmap_set_regions(wi, r->nr_regions);
-	/* The last old region grows too, if it was a short one. */
-	for (i = dstb_write_intent_region(wi, vol->set.map.layout.capacity); i < r->nr_regions;
-	     i++) {
-		set_bit(i, wi->bits);
-		set_bit(i, wi->unclean);
+	swap_bitmaps(z);
+	dstb_bitmap_set_regions(wi, z->nr_regions);
+	for (; i < z->nr_regions; i++) {
+		dstb_map_get(z->r.map, dstb_region_extent(wi, i), &entry);
+		assign_bit(i, wi->bits, !entry.unwritten && entry.nr > 1);
+		assign_bit(i, wi->unclean, !entry.unwritten && entry.nr > 1);
 	}
 	/* Go on after an error: a bit that is set in memory must be on each node in service. */
 	for (i = 0; i < vol->set.nr_data; i++) {
@@ -213,59 +252,59 @@ static int mark_new_regions(struct resize *r)
 		if (!err)
 			continue;
 		dstb_node_error(vol->set.nodes[i], errno_to_blk_status(err), "writing the bitmap");
-		dstb_set_error_msg(r->extack,
-				   "can't write the bitmap of node %u (error %d). The size is unchanged",
-				   i, -err);
-		result = err;
+		result = dstb_error(z->r.extack, err,
+				    "can't write the bitmap of node %u (error %d). The size is unchanged",
+				    i, -err);
 	}
 	return result;
 }
 
-static void drop_new_regions(struct resize *r)
+/* Makes the bitmap end with the map. */
+static void drop_regions(struct dstb_write_intent *wi)
 {
-	struct dstb_write_intent *wi = &r->vol->wi;
-	u32 i;
+	u32 end = wi->nr_regions, i;
 
-	dstb_bitmap_set_regions(wi, dstb_disk_regions(r->vol->set.map.layout.capacity, wi->shift));
-	for (i = wi->nr_regions; i < r->nr_regions; i++) {
+	dstb_bitmap_set_regions(wi, dstb_disk_regions(&wi->set->map.geo));
+	for (i = wi->nr_regions; i < end; i++) {
 		clear_bit(i, wi->bits);
 		clear_bit(i, wi->unclean);
 	}
 }
 
-static int switch_mapping(struct resize *r)
+/* An election may still choose the old size. So the regions that go must need no bits. */
+static int clean_old_regions(struct resize *z)
 {
-	struct dstb_node_set *set = &r->vol->set;
-	int err;
+	struct dstb_write_intent *wi = &z->r.vol->wi;
 
-	mutex_lock(&set->nodes_lock);
-	err = dstb_mapping_switch_begin(&set->map, r->draft, r->extack);
-	if (!err) {
-		dstb_mapping_switch(&set->map, r->draft);
-		dstb_mapping_switch_end();
-	}
-	mutex_unlock(&set->nodes_lock);
-	return err;
+	if (dstb_write_intent_clean_now(wi) ||
+	    find_next_bit(wi->bits, wi->nr_regions, z->nr_regions) < wi->nr_regions)
+		return dstb_error(z->r.extack, -EAGAIN,
+				  "copies are still being compared. Try again when the volume is in sync");
+	return 0;
 }
 
-static int commit_size(struct resize *r)
+static int change_size(struct dstb_relayout *r)
 {
+	struct resize *z = container_of(r, struct resize, r);
 	struct dstb_volume *vol = r->vol;
-	struct dstb_super *super = vol->members.super;
+	int err;
 	u32 i;
 
+	if (!dstb_commit_may_amend(&vol->members))
+		return dstb_error(r->extack, -EAGAIN, "volume '%s' has no quorum",
+				  vol->set.client.name);
+	err = check_state(vol, r->extack);
+	if (!err && z->nr_regions != vol->wi.nr_regions)
+		err = z->nr_regions > vol->wi.nr_regions ? mark_new_regions(z) :
+			clean_old_regions(z);
+	err = err ?: dstb_relayout_switch(r);
+	drop_regions(&vol->wi);
+	if (err)
+		return err;
 	for (i = 0; i < vol->set.nr_data; i++) {
-		WRITE_ONCE(vol->set.nodes[i]->data_sectors, r->draft->nodes[i].size);
-		super->nodes[i].size = r->draft->nodes[i].size;
+		WRITE_ONCE(vol->set.nodes[i]->data_sectors, z->sizes[i]);
+		vol->members.super->nodes[i].size = z->sizes[i];
 	}
-	super->capacity = vol->set.map.layout.capacity;
-	/* This changes only for a volume without a bitmap. */
-	super->region_shift = max(super->region_shift, dstb_disk_region_shift(super->capacity));
-	memcpy(super->fingerprint, vol->set.map.fingerprint, sizeof(super->fingerprint));
-	/* As with a new table of nodes, requests wait until a quorum has this generation. */
-	spin_lock_irq(&vol->set.lock);
-	dstb_core_resize(vol->set.core);
-	spin_unlock_irq(&vol->set.lock);
 	if (dstb_commit(&vol->members))
 		return 0;
 	return dstb_error(r->extack, -EIO,
@@ -273,78 +312,49 @@ static int commit_size(struct resize *r)
 			  vol->set.client.name);
 }
 
-static int change_size(struct resize *r)
-{
-	int err;
-
-	if (!dstb_commit(&r->vol->members))
-		return dstb_error(r->extack, -EAGAIN, "volume '%s' has no quorum",
-				  r->vol->set.client.name);
-	err = check_state(r->vol, r->extack);
-	if (err)
-		return err;
-	if (r->nr_regions)
-		err = mark_new_regions(r);
-	if (!err)
-		err = switch_mapping(r);
-	if (err && r->nr_regions)
-		drop_new_regions(r);
-	return err ?: commit_size(r);
-}
-
-static void resize_work_fn(void *arg)
-{
-	struct resize *r = arg;
-
-	r->err = change_size(r);
-}
-
 /* ---- the command ---- */
 
-static int report_busy(struct netlink_ext_ack *extack, int err, const char *what)
+static int resize(struct resize *z)
 {
-	return dstb_error(extack, err, "%s while waiting for %s. The size is unchanged",
-			  err == -EINTR ? "interrupted" : "timed out", what);
-}
+	struct dstb_volume *vol = z->r.vol;
+	int err = check_state(vol, z->r.extack) ?: draft_map(z);
 
-static int freeze_and_change(struct resize *r)
-{
-	struct dstb_volume *vol = r->vol;
-	const char *what;
-	int err;
-
-	err = dstb_volume_freeze(vol, &what);
-	if (err)
-		return report_busy(r->extack, err, what);
-	dstb_meta_call(&vol->set.meta_wq, resize_work_fn, r);
-	dstb_volume_thaw(vol);
+	if (err || z->r.effect->dry_run)
+		return err;
+	err = alloc_bitmaps(z) ?: dstb_relayout_frozen(&z->r, change_size);
 	/* Also after a failed commit: the volume repeats it, and holds requests until then. */
 	if (!READ_ONCE(vol->set.client.dead))
-		set_capacity_and_notify(vol->path.disk, vol->set.map.layout.capacity);
-	return r->err;
+		set_capacity_and_notify(vol->path.disk, vol->set.map.geo.capacity);
+	return err;
 }
 
 /**
- * dstb_volume_resize() - enlarge a volume to the size that its disks have now
+ * dstb_volume_resize() - give a volume another size
  * @vol:	the volume
+ * @capacity:	in sectors; 0 for the most that its disks allow now
+ * @shrink:	the size may become smaller. The data beyond it is lost
+ * @effect:	of the command
  * @extack:	gets the error message
  *
  * Context: process; sleeps.
  * Return: 0 if a quorum of the nodes has stored the new size, or a negative errno.
  */
-int dstb_volume_resize(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink,
+		       struct dstb_effect *effect, struct netlink_ext_ack *extack)
 {
-	struct resize r = { .vol = vol, .extack = extack };
-	int err;
+	struct resize *z __free(kfree) = kzalloc(sizeof(*z), GFP_KERNEL);
+	int err = z ? dstb_volume_lock(vol, extack) : -ENOMEM;
 	u32 i;
 
-	if (mutex_lock_interruptible(&vol->control_lock))
-		return report_busy(extack, -EINTR, "another command");
-	err = check_layout(vol, extack) ?: check_state(vol, extack) ?: draft_mapping(&r) ?:
-	      alloc_bitmaps(&r) ?: freeze_and_change(&r);
+	if (err)
+		return err;
+	z->r = (struct dstb_relayout) { .vol = vol, .effect = effect, .extack = extack };
+	z->capacity = capacity;
+	z->shrink = shrink;
+	err = resize(z);
+	dstb_relayout_end(&z->r);
 	mutex_unlock(&vol->control_lock);
 	for (i = 0; i < NR_BITMAPS; i++)
-		vfree(r.bitmaps[i]);
-	dstb_mapping_free_draft(r.draft);
+		vfree(z->bitmaps[i]);
 	return err;
 }

@@ -2,7 +2,7 @@
 /*
  * Changes the settings of a running volume. All checks come before the first change.
  *
- * The name, the failover time and the parameters of the policy are in the superblocks, so they need
+ * The name, the failover time, the policy and its parameters are in the superblocks, so they need
  * a commit. The other time-outs belong to this machine, and can change in any state.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
@@ -15,7 +15,7 @@
 struct change {
 	struct dstb_volume *vol;
 	const char *name;		/* the new one, or NULL */
-	struct dstb_mapping *draft;	/* with the new parameters, or NULL */
+	struct dstb_relayout r;		/* has a draft if the policy or its parameters change */
 	u32 failover_ms;		/* the new one */
 	struct netlink_ext_ack *extack;
 	int err;			/* result of change_fn() */
@@ -47,55 +47,58 @@ static int merge_params(struct dstb_param *params, u32 *nr, const struct dstb_se
 	return 0;
 }
 
-static int draft_params(struct change *c, const struct dstb_settings *settings)
+/* All writes would wait until the pass has copied the last extent. */
+static int check_min_copies(const struct change *c, const struct dstb_geometry *geo)
+{
+	struct dstb_node_set *set = &c->vol->set;
+	u32 fewest;
+
+	scoped_guard(spinlock_irq, &set->lock)
+		fewest = dstb_map_fewest(&set->map);
+	if (geo->min_copies <= max_t(u32, fewest, set->map.geo.min_copies))
+		return 0;
+	return dstb_error(c->extack, -EINVAL,
+			  "writes would wait until all data has %u copies. Raise min_copies after the data is copied",
+			  geo->min_copies);
+}
+
+static int draft_layout(struct change *c, const struct dstb_settings *settings)
 {
 	struct dstb_param *params __free(kfree) =
 		kcalloc(2 * DSTB_MAX_PARAMS, sizeof(*params), GFP_KERNEL);
-	struct dstb_mapping *map = &c->vol->set.map, *draft;
-	u32 nr = map->nr_params;
-	int err;
+	int err = params ? dstb_relayout_begin(&c->r) : -ENOMEM;
+	struct dstb_draft *draft = c->r.draft;
+	struct dstb_geometry geo;
 
-	if (!params)
-		return -ENOMEM;
-	memcpy(params, map->params, sizeof(map->params));
-	err = merge_params(params, &nr, settings, c->extack);
 	if (err)
 		return err;
-	draft = dstb_mapping_draft_params(map, params, nr, c->extack);
-	if (IS_ERR(draft))
-		return PTR_ERR(draft);
-	c->draft = draft;
-	return 0;
+	if (settings->policy[0] && strcmp(settings->policy, draft->policy)) {
+		strscpy(draft->policy, settings->policy);
+		draft->nr_params = 0;
+	}
+	memcpy(params, draft->params, sizeof(draft->params));
+	err = merge_params(params, &draft->nr_params, settings, c->extack);
+	if (err)
+		return err;
+	memcpy(draft->params, params, sizeof(draft->params));
+	return dstb_relayout_ask(&c->r, &geo) ?: check_min_copies(c, &geo) ?:
+	       dstb_relayout_copy(&c->r, &geo) ?: dstb_relayout_plan_pass(&c->r);
 }
 
-/* Changes both the name and the mapping, or neither. */
+/* Changes both the name and the layout, or neither. */
 static int apply(struct change *c)
 {
-	struct dstb_node_set *set = &c->vol->set;
+	char old[DSTB_VOLUME_NAME_LEN];
 	int err;
 
-	if (!c->draft)
-		return c->name ? dstb_volume_take_name(c->vol, c->name, c->extack) : 0;
-	guard(mutex)(&set->nodes_lock);
-	err = dstb_mapping_switch_begin(&set->map, c->draft, c->extack);
-	if (err)
+	strscpy(old, c->vol->set.client.name, sizeof(old));
+	err = c->name ? dstb_volume_take_name(c->vol, c->name, c->extack) : 0;
+	if (err || !c->r.draft)
 		return err;
-	if (c->name)
-		err = dstb_volume_take_name(c->vol, c->name, c->extack);
-	if (!err)
-		dstb_mapping_switch(&set->map, c->draft);
-	dstb_mapping_switch_end();
+	err = dstb_relayout_switch(&c->r);
+	if (err && c->name)
+		dstb_volume_take_name(c->vol, old, NULL);
 	return err;
-}
-
-static bool may_amend(struct dstb_members *members)
-{
-	bool may = dstb_commit(members) && members->path->quorum;
-
-	spin_lock_irq(&members->set->lock);
-	may = may && dstb_core_may_amend(members->set->core);
-	spin_unlock_irq(&members->set->lock);
-	return may;
 }
 
 static int apply_and_commit(struct change *c)
@@ -104,7 +107,7 @@ static int apply_and_commit(struct change *c)
 	const struct dstb_client *client = &c->vol->set.client;
 	int err;
 
-	if (!may_amend(members))
+	if (!dstb_commit_may_amend(members))
 		return dstb_error(c->extack, -EAGAIN,
 				  "volume '%s' can't store a change now, because nodes are missing. Try again when they are back",
 				  client->name);
@@ -112,7 +115,6 @@ static int apply_and_commit(struct change *c)
 	if (err)
 		return err;
 	strscpy(members->super->name, client->name);
-	dstb_super_fill_params(members->super, &c->vol->set.map);
 	members->super->failover_ms = c->failover_ms;
 	WRITE_ONCE(c->vol->set.client.failover_ms, c->failover_ms);
 	members->amended = true;
@@ -131,18 +133,19 @@ static void change_fn(void *arg)
 	c->err = apply_and_commit(c);
 }
 
-/* Requests and the resync read the mapping without a lock, so they pause while it changes. */
+static int change_frozen(struct dstb_relayout *r)
+{
+	struct change *c = container_of(r, struct change, r);
+
+	change_fn(c);
+	return c->err;
+}
+
 static int change_stored(struct change *c)
 {
-	const char *what;
-	int err = c->draft ? dstb_volume_freeze(c->vol, &what) : 0;
-
-	if (err)
-		return dstb_error(c->extack, err, "%s while waiting for %s. Nothing was changed",
-				  err == -EINTR ? "interrupted" : "timed out", what);
+	if (c->r.draft)
+		return dstb_relayout_frozen(&c->r, change_frozen);
 	dstb_meta_call(&c->vol->set.meta_wq, change_fn, c);
-	if (c->draft)
-		dstb_volume_thaw(c->vol);
 	return c->err;
 }
 
@@ -160,9 +163,10 @@ static void report_rename(struct dstb_volume *vol, const char *old)
 }
 
 static int set_locked(struct dstb_volume *vol, const struct dstb_settings *settings,
-		      struct netlink_ext_ack *extack)
+		      struct dstb_effect *effect, struct netlink_ext_ack *extack)
 {
-	struct change c = { .vol = vol, .extack = extack };
+	struct change c = { .vol = vol, .r = { vol, effect, extack }, .extack = extack };
+	bool layout = settings->policy[0] || settings->nr_params;
 	const char *old_name = vol->set.client.name;
 	u32 old_failover = vol->set.client.failover_ms;
 	bool stored;
@@ -171,19 +175,20 @@ static int set_locked(struct dstb_volume *vol, const struct dstb_settings *setti
 	if (settings->name[0] && strcmp(settings->name, old_name))
 		c.name = settings->name;
 	c.failover_ms = settings->failover_ms == DSTB_KEEP ? old_failover : settings->failover_ms;
-	stored = c.name || settings->nr_params || c.failover_ms != old_failover;
+	stored = c.name || layout || c.failover_ms != old_failover;
 	if (stored)
 		err = dstb_volume_check_serving(vol, extack);
 	if (!err && c.failover_ms != old_failover)
 		err = dstb_failover_check(vol, c.failover_ms, vol->members.super->shared, extack);
-	if (!err && settings->nr_params)
-		err = draft_params(&c, settings);
-	if (!err && stored)
+	effect->capacity = vol->set.map.geo.capacity;
+	if (!err && layout)
+		err = draft_layout(&c, settings);
+	if (!err && stored && !effect->dry_run)
 		err = change_stored(&c);
-	dstb_mapping_free_draft(c.draft);
+	dstb_relayout_end(&c.r);
 	if (vol->set.client.name != old_name)
 		report_rename(vol, old_name);
-	if (err && c.err != -EIO)
+	if (effect->dry_run || (err && c.err != -EIO))
 		return err;
 	if (settings->io_timeout_ms != DSTB_KEEP)
 		WRITE_ONCE(vol->set.opts.io_timeout_ms, settings->io_timeout_ms);
@@ -196,6 +201,7 @@ static int set_locked(struct dstb_volume *vol, const struct dstb_settings *setti
  * dstb_volume_set() - change settings of a running volume
  * @vol:	the volume
  * @settings:	the changes
+ * @effect:	of the command
  * @extack:	gets the error message
  *
  * A grace time that has begun keeps its length.
@@ -205,13 +211,13 @@ static int set_locked(struct dstb_volume *vol, const struct dstb_settings *setti
  * if nothing has changed.
  */
 int dstb_volume_set(struct dstb_volume *vol, const struct dstb_settings *settings,
-		    struct netlink_ext_ack *extack)
+		    struct dstb_effect *effect, struct netlink_ext_ack *extack)
 {
-	int err;
+	int err = dstb_volume_lock(vol, extack);
 
-	if (mutex_lock_interruptible(&vol->control_lock))
-		return dstb_error(extack, -EINTR, "interrupted while waiting for another command");
-	err = set_locked(vol, settings, extack);
+	if (err)
+		return err;
+	err = set_locked(vol, settings, effect, extack);
 	mutex_unlock(&vol->control_lock);
 	return err;
 }

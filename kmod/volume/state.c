@@ -12,8 +12,6 @@ static const char * const state_names[] = {
 	[DST_VOLUME_STATE_ASSEMBLING] = "assembling",
 	[DST_VOLUME_STATE_ACTIVE] = "active",
 	[DST_VOLUME_STATE_DEGRADED] = "degraded",
-	[DST_VOLUME_STATE_POLICY_LOST] = "policy-lost",
-	[DST_VOLUME_STATE_FAULTED] = "faulted",
 	[DST_VOLUME_STATE_STOPPED] = "stopped",
 	[DST_VOLUME_STATE_NO_QUORUM] = "no-quorum",
 	[DST_VOLUME_STATE_FENCED] = "fenced",
@@ -23,9 +21,8 @@ static const char * const state_names[] = {
 
 /* A volume never returns to a state with a lower number. The other states have 0. */
 static const u8 finality[ARRAY_SIZE(state_names)] = {
-	[DST_VOLUME_STATE_FAULTED] = 1,
-	[DST_VOLUME_STATE_FENCED] = 2,
-	[DST_VOLUME_STATE_STOPPED] = 3,
+	[DST_VOLUME_STATE_FENCED] = 1,
+	[DST_VOLUME_STATE_STOPPED] = 2,
 };
 
 /**
@@ -106,14 +103,10 @@ static u32 derive_state(const struct dstb_volume *vol, char *reason)
 		strscpy(reason, vol->members.fenced, DSTB_REASON_LEN);
 		return DST_VOLUME_STATE_FENCED;
 	}
-	if (test_bit(0, &vol->set.map.faulted)) {
-		strscpy(reason, vol->fault, DSTB_REASON_LEN);
-		return DST_VOLUME_STATE_FAULTED;
-	}
-	if (vol->policy_lost) {
-		strscpy(reason, "the policy was unloaded; I/O waits until it is loaded again",
+	if (!vol->path.quorum && vol->set.binding.votes && dstb_binding_lost(&vol->set.binding)) {
+		strscpy(reason, "its policy decides about the quorum, and is not loaded",
 			DSTB_REASON_LEN);
-		return DST_VOLUME_STATE_POLICY_LOST;
+		return DST_VOLUME_STATE_NO_QUORUM;
 	}
 	if (!vol->path.quorum) {
 		scnprintf(reason, DSTB_REASON_LEN, "%u of %u votes; %s", vol->members.votes,
@@ -127,6 +120,11 @@ static u32 derive_state(const struct dstb_volume *vol, char *reason)
 	}
 	if (dstb_volume_count_in_sync(vol) < vol->set.nr_nodes) {
 		node_reason(&vol->set, reason);
+		return DST_VOLUME_STATE_DEGRADED;
+	}
+	if (dstb_map_fewest(&vol->set.map) < vol->set.map.geo.copies) {
+		strscpy(reason, "some extents have fewer copies than the policy wants",
+			DSTB_REASON_LEN);
 		return DST_VOLUME_STATE_DEGRADED;
 	}
 	return DST_VOLUME_STATE_ACTIVE;
@@ -145,7 +143,7 @@ void dstb_volume_update(struct dstb_volume *vol)
 	ok = vol->path.added && old != DST_VOLUME_STATE_STOPPED;
 	if (ok) {
 		new = derive_state(vol, reason);
-		if (new == old && new != DST_VOLUME_STATE_POLICY_LOST)
+		if (new == old)
 			strscpy(vol->reason, reason, sizeof(vol->reason));
 		ok = change_state(vol, new, reason);
 	}
@@ -154,110 +152,83 @@ void dstb_volume_update(struct dstb_volume *vol)
 		report_state(&vol->set, old, new, reason);
 }
 
-static struct dstb_volume *of_map(struct dstb_mapping *map)
+static struct dstb_volume *of_binding(struct dstb_binding *binding)
 {
-	return container_of(map, struct dstb_volume, set.map);
+	return container_of(binding, struct dstb_volume, set.binding);
 }
 
-static void set_policy_lost(struct dstb_volume *vol, bool lost)
+static void policy_changed(struct dstb_binding *binding)
 {
-	spin_lock_irq(&vol->path.lock);
-	vol->policy_lost = lost;
-	spin_unlock_irq(&vol->path.lock);
-	dstb_volume_update(vol);
+	struct dstb_volume *vol = of_binding(binding);
+	const char *state = state_names[READ_ONCE(vol->state)];
+
+	/* Pairs with dstb_member_start(). A volume that starts later looks at its policy then. */
+	if (!smp_load_acquire(&vol->set.started))
+		return;
+	dstb_recovery_policy_changed(&vol->members);
+	dstb_moves_want(&vol->moves, DSTB_PASS_NONE);
+	dstb_event_volume(&vol->set.client, state, state,
+			  !dstb_binding_lost(binding) ? "its policy is back" :
+			  *binding->refusal ? binding->refusal : "it runs without its policy");
 }
 
-static void policy_lost(struct dstb_mapping *map)
-{
-	set_policy_lost(of_map(map), true);
-}
-
-static void policy_back(struct dstb_mapping *map)
-{
-	set_policy_lost(of_map(map), false);
-	/* Without workers, nothing is held yet. Pairs with join_workers(). */
-	if (smp_load_acquire(&of_map(map)->set.workers))
-		queue_work(of_map(map)->set.workers->submit, &of_map(map)->path.held_work);
-	dstb_recovery_policy_back(&of_map(map)->members);
-}
-
-static void policy_refused(struct dstb_mapping *map, const char *why)
-{
-	struct dstb_volume *vol = of_map(map);
-	unsigned long flags;
-
-	spin_lock_irqsave(&vol->path.lock, flags);
-	strscpy(vol->reason, why, sizeof(vol->reason));
-	spin_unlock_irqrestore(&vol->path.lock, flags);
-	pr_warn("volume %s: %s\n", vol->set.client.name, why);
-	dstb_event_volume(&vol->set.client, state_names[READ_ONCE(vol->state)],
-			  state_names[READ_ONCE(vol->state)], why);
-}
-
-static void policy_fault(struct dstb_mapping *map, const char *why)
-{
-	struct dstb_volume *vol = of_map(map);
-	unsigned long flags;
-
-	pr_err("volume %s: %s; the volume is now read-only\n", vol->set.client.name, why);
-	spin_lock_irqsave(&vol->path.lock, flags);
-	strscpy(vol->fault, why, sizeof(vol->fault));
-	spin_unlock_irqrestore(&vol->path.lock, flags);
-	dstb_volume_update(vol);
-}
-
-static bool policy_view(struct dstb_mapping *map, u32 node, struct dstb_node_view *view)
+static bool policy_view(struct dstb_binding *binding, u32 node, struct dstb_node_view *view)
 {
 	struct dstb_node *found;
 
 	rcu_read_lock();
-	found = dstb_nodes_at(&of_map(map)->set, node);
+	found = dstb_nodes_at(&of_binding(binding)->set, node);
 	if (found)
 		dstb_recovery_view(found, view);
 	rcu_read_unlock();
 	return found;
 }
 
-static const struct dstb_mapping_ops mapping_ops = {
-	.lost = policy_lost,
-	.back = policy_back,
-	.refused = policy_refused,
-	.fault = policy_fault,
+static const struct dstb_binding_ops binding_ops = {
+	.changed = policy_changed,
 	.view = policy_view,
 };
 
+/* Returns a draft with the policy of @cfg, and the nodes and the shape of @vol; or NULL. */
+struct dstb_draft *dstb_volume_draft(const struct dstb_volume *vol,
+				     const struct dstb_volume_config *cfg)
+{
+	struct dstb_draft *draft = kvzalloc(sizeof(*draft), GFP_KERNEL);
+	const struct dstb_geometry *geo = &vol->set.map.geo;
+	u32 i;
+
+	if (!draft)
+		return NULL;
+	draft->layout = (struct dstb_layout) {
+		.nr_nodes = vol->set.nr_data, .block_size = geo->block_size,
+		.nr_extents = geo->nr_extents, .extent_sectors = dstb_extent_sectors(geo, 1),
+		.columns = geo->columns, .chunk = geo->chunk,
+	};
+	export_uuid(draft->layout.uuid, &vol->set.client.uuid);
+	strscpy(draft->policy, cfg->policy);
+	draft->nr_params = cfg->nr_params;
+	memcpy(draft->params, cfg->params, sizeof(draft->params));
+	for (i = 0; i < vol->set.nr_data; i++)
+		draft->nodes[i] = dstb_node_layout(vol->set.nodes[i]);
+	return draft;
+}
+
 /*
- * Asks the policy for the mapping. It must match @fingerprint, which is NULL for a new volume. This
+ * Binds a volume to its policy. An existing one needs it only if it decides about the quorum. This
  * runs before exports are opened for writing, so a takeover that fails here fences no writer.
  */
-int dstb_volume_lay_out(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
-			const u32 *fingerprint, struct netlink_ext_ack *extack)
+int dstb_volume_bind(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
+		     const struct dstb_draft *draft, struct netlink_ext_ack *extack)
 {
-	struct dstb_layout_node *nodes;
-	struct dstb_mapping_config mc = {
-		.policy = cfg->policy,
-		.volume = vol->set.client.name,
-		.uuid = vol->set.client.uuid,
-		.block_size = dstb_limits_block_size(vol),
-		.nr_nodes = vol->set.nr_data,
-		.nr_params = cfg->nr_params,
-		.params = cfg->params,
-		.fingerprint = fingerprint,
-	};
-	u32 i;
-	int err;
+	struct dstb_binding *binding = &vol->set.binding;
 
-	nodes = kcalloc(vol->set.nr_data, sizeof(*nodes), GFP_KERNEL);
-	if (!nodes)
-		return -ENOMEM;
-	for (i = 0; i < vol->set.nr_data; i++)
-		nodes[i] = dstb_node_layout(vol->set.nodes[i]);
-	mc.nodes = nodes;
-	err = dstb_mapping_init(&vol->set.map, &mc, &mapping_ops, extack);
-	if (!err && !cfg->grace_given)
-		vol->set.opts.grace_ms = dstb_default_grace_ms(vol->set.map.layout.copies);
-	kfree(nodes);
-	return err;
+	if (!cfg->grace_given)
+		vol->set.opts.grace_ms = dstb_default_grace_ms(vol->set.map.geo.copies);
+	binding->owner_ops = &binding_ops;
+	binding->votes = vol->members.super->mode & DST_DISK_POLICY_VOTES;
+	strscpy(binding->volume, vol->set.client.name);
+	return dstb_binding_init(binding, draft,
+				 !vol->members.assembled || (binding->votes && !cfg->risk), extack);
 }
 
 void dstb_volume_set_stopped(struct dstb_volume *vol, const char *reason)

@@ -2,7 +2,7 @@
 /*
  * Builds and stops a volume, and provides its block device.
  *
- * The nodes, pools and mapping exist until a stop has drained path.inflight. The struct lasts until
+ * The nodes, pools and map exist until a stop has drained path.inflight. The struct lasts until
  * its last reference is dropped. So a device that is still open after a forced stop is safe: its
  * requests get no reference of path.inflight, and fail.
  */
@@ -12,6 +12,7 @@
 #include <linux/random.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
+#include <linux/vmalloc.h>
 #include <linux/wait_bit.h>
 #include <net/net_namespace.h>
 
@@ -26,12 +27,12 @@ static void held_work_fn(struct work_struct *work)
 
 /* ---- the block device ---- */
 
-/* Requests may have to wait for a node, a quorum, the policy, or the end of a suspension. */
+/* Requests may have to wait for a node, a quorum, or the end of a suspension. */
 static bool volume_is_blocked(const struct dstb_client *client)
 {
 	const struct dstb_volume *vol = dstb_volume_of(client);
-	bool blocked = READ_ONCE(vol->set.paused) || READ_ONCE(vol->policy_lost) ||
-		       !dstb_io_may_read(&vol->path) || dstb_io_lacks_copies(&vol->path);
+	bool blocked = READ_ONCE(vol->set.paused) || !dstb_io_may_read(&vol->path) ||
+		       dstb_io_lacks_copies(&vol->path);
 	const struct dstb_node *node;
 	u32 i;
 
@@ -127,7 +128,7 @@ static int open_disk(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 				  (int)-PTR_ERR(disk));
 	disk->fops = &volume_fops;
 	disk->private_data = &vol->set.client;
-	set_capacity(disk, vol->set.map.layout.capacity);
+	set_capacity(disk, vol->set.map.geo.capacity);
 	/* The device of a shared volume outlives this primary: attach/proxy.c. */
 	if (vol->members.super->shared)
 		disk->flags |= GENHD_FL_HIDDEN;
@@ -181,10 +182,11 @@ static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason
 	dstb_tick_stop(&vol->members);
 	/* A write of the resync to a disk that hangs ends only when its grace time does. */
 	dstb_resync_stop(vol->members.sync);
+	disable_delayed_work_sync(&vol->leave_work);
+	dstb_moves_stop(&vol->moves);
 	dstb_member_quiesce(&vol->set);
 	dstb_member_stop(&vol->members, reason == DSTB_EXIT_STOPPED && !vol->set.client.dead);
-	if (vol->set.map.nodes)
-		dstb_mapping_exit(&vol->set.map, reason);
+	dstb_binding_exit(&vol->set.binding, reason);
 	if (vol->set.workers)
 		stop_work(vol);
 	dstb_volume_unlist(vol);
@@ -208,6 +210,7 @@ static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason
 	percpu_ref_exit(&vol->path.inflight);
 	percpu_ref_exit(&vol->users);
 	kvfree(vol->set.core);
+	vfree(vol->set.map.entries);
 	kfree(vol->set.nodes);
 	vol->set.nodes = NULL;
 	if (vol->path.disk)
@@ -228,6 +231,7 @@ static int volume_prepare(struct dstb_volume *vol)
 	vol->set.core = kvzalloc(sizeof(*vol->set.core), GFP_KERNEL);
 	if (!vol->set.nodes || !vol->set.core)
 		return -ENOMEM;
+	vol->set.core->map = &vol->set.map;
 	return dstb_meta_io_init(&vol->set) ?: dstb_member_init(&vol->members);
 }
 
@@ -240,7 +244,7 @@ static int join_workers(struct dstb_node_set *set)
 		level = max(level, dstb_stacking_level(set->nodes[i]->local.bdev));
 	set->client.level = level;
 	set->meta_wq.workers = dstb_workers_get(level);
-	smp_store_release(&set->workers, set->meta_wq.workers); /* pairs with policy_back() */
+	set->workers = set->meta_wq.workers;
 	return set->workers ? 0 : -ENOMEM;
 }
 
@@ -272,7 +276,15 @@ static void nodes_commit(struct dstb_node_set *set)
 
 static void nodes_changed(struct dstb_node_set *set)
 {
-	dstb_volume_update(dstb_volume_of(&set->client));
+	struct dstb_volume *vol = dstb_volume_of(&set->client);
+	const struct dstb_node *node;
+	u32 i;
+
+	dstb_volume_update(vol);
+	guard(rcu)();
+	for (i = 0; READ_ONCE(set->started) && (node = dstb_nodes_at(set, i)); i++)
+		if (READ_ONCE(node->config.leaving))
+			queue_delayed_work(dstb_run_wq, &vol->leave_work, 0);
 }
 
 static const struct dstb_node_set_ops nodes_ops = {
@@ -297,6 +309,7 @@ static void connect_layers(struct dstb_volume *vol)
 {
 	vol->set.client.fill_stacking = dstb_stacking_fill;
 	vol->set.client.is_blocked = volume_is_blocked;
+	vol->set.leased = true;
 	vol->set.ops = &nodes_ops;
 	vol->set.owner = &vol->members;
 	vol->set.device = &vol->device;
@@ -334,6 +347,7 @@ static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volum
 	init_completion(&vol->path.drained);
 	spin_lock_init(&vol->path.lock);
 	INIT_WORK(&vol->path.held_work, held_work_fn);
+	INIT_DELAYED_WORK(&vol->leave_work, dstb_leave_work_fn);
 	dstb_tick_init(&vol->members);
 	vol->state = DST_VOLUME_STATE_ASSEMBLING;
 	vol->set.opts = cfg->opts;
@@ -414,6 +428,7 @@ static int make_once(struct net *net, struct dstb_volume_config *cfg, bool assem
 	dstb_volume_publish(vol);
 	dstb_volume_add_faults(vol);
 	dstb_member_start(&vol->members);
+	dstb_moves_start(&vol->moves);
 	mutex_unlock(&vol->control_lock);
 	dstb_tick_start(&vol->members);
 	dstb_volume_update(vol);

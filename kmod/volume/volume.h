@@ -7,7 +7,7 @@
 
 #include <linux/kref.h>
 
-#include "members/members.h"
+#include "moves/moves.h"
 
 struct netlink_ext_ack;
 struct seq_file;
@@ -51,6 +51,10 @@ enum dstb_stop {
  * @unattended:	no person has asked for it, so this machine must have been the last primary
  * @host:	the name of this machine; valid or empty
  * @key:	for nodes with TLS that the superblocks name: the pre-shared key, or empty
+ * @capacity:	for a creation: see struct dstb_shape
+ * @limit:	likewise
+ * @block_size:	for a creation: in bytes; 0 for the largest of the nodes
+ * @zero:	for a creation: new extents are unwritten, even if the disks are slow to zero them
  * @failover_ms: for a creation: see struct dst_disk_super
  * @shared:	for a creation: each attached machine has the block device
  * @prefer:	as a standby, this machine claims the volume before the others
@@ -75,6 +79,10 @@ struct dstb_volume_config {
 	bool unattended;
 	char host[DSTB_HOST_LEN];
 	char key[DSTB_KEY_LEN];
+	u64 capacity;
+	u64 limit;
+	u32 block_size;
+	bool zero;
 	u32 failover_ms;
 	bool shared;
 	bool prefer;
@@ -95,6 +103,8 @@ struct dstb_volume_config {
  * @wi:		its write-intent bitmap
  * @path:	its requests
  * @members:	its membership and resync
+ * @moves:	its passes and first writes
+ * @leave_work:	removes a leaving node when other nodes have its data
  * @list:	in the list of volumes, under its mutex
  * @serial:	increases with each new volume; the list is in this order
  * @kref:	held by the list, the disk and each caller of dstb_volume_get()
@@ -103,8 +113,6 @@ struct dstb_volume_config {
  * @unused:	completed when @users reaches zero
  * @state:	enum dst_volume_state. Changes under the lock of @path, as @reason does
  * @reason:	explains @state to the user
- * @fault:	describes an invalid answer of the policy. Under the lock of @path
- * @policy_lost: set and cleared by the mapping's callbacks only. Under the lock of @path
  * @control_lock: one change by the operator at a time
  * @table:	incremented when the indices of nodes change. Under @control_lock
  * @wrote:	a creation has begun to write metadata, and must erase it if it fails
@@ -116,6 +124,8 @@ struct dstb_volume {
 	struct dstb_write_intent wi;
 	struct dstb_io_path path;
 	struct dstb_members members;
+	struct dstb_moves moves;
+	struct delayed_work leave_work;
 	struct list_head list;
 	u64 serial;
 	struct kref kref;
@@ -124,8 +134,6 @@ struct dstb_volume {
 	struct completion unused;
 	u32 state;
 	char reason[DSTB_REASON_LEN];
-	char fault[DSTB_REASON_LEN];
-	bool policy_lost;
 	struct mutex control_lock; /* changes by the operator */
 	u32 table;
 	bool wrote;
@@ -139,8 +147,9 @@ struct dstb_volume {
  * @io_timeout_ms: as in struct dstb_options; DSTB_KEEP to keep it
  * @grace_ms:	likewise
  * @failover_ms: as in struct dst_disk_super; DSTB_KEEP to keep it
+ * @policy:	the new policy; empty to keep it
  * @nr_params:	length of @params
- * @params:	parameters of the policy to set or to remove. The others stay
+ * @params:	parameters of the policy to set or to remove. The others stay, if the policy does
  * @removed:	bit n: remove the parameter that @params[n] names
  */
 struct dstb_settings {
@@ -148,9 +157,48 @@ struct dstb_settings {
 	u32 io_timeout_ms;
 	u32 grace_ms;
 	u32 failover_ms;
+	char policy[DSTB_POLICY_NAME_LEN];
 	u32 nr_params;
 	struct dstb_param params[DSTB_MAX_PARAMS];
 	u32 removed;
+};
+
+/**
+ * struct dstb_effect - what a command does to the data
+ * @dry_run:	in: only check the command, and fill in the rest
+ * @to_copy:	out: sectors that are to be written to other nodes
+ * @capacity:	out: the size of the volume afterwards, in sectors
+ */
+struct dstb_effect {
+	bool dry_run;
+	u64 to_copy;
+	u64 capacity;
+};
+
+/**
+ * struct dstb_relayout - another layout and map for a running volume: see relayout.c
+ * @vol:	the volume
+ * @effect:	of the command
+ * @extack:	gets the error message
+ * @draft:	the new layout; NULL until dstb_relayout_begin()
+ * @map:	the new map; after the switch, the old one
+ * @gates:	likewise
+ * @pools:	likewise, the request pools
+ * @added:	index of a node with data that joins, or DSTB_NO_NODE
+ * @removed:	index of one that leaves the table, or DSTB_NO_NODE
+ * @mode:	DST_DISK_MOVING and DST_DISK_MOVES_PAUSED, as they are to be
+ */
+struct dstb_relayout {
+	struct dstb_volume *vol;
+	struct dstb_effect *effect;
+	struct netlink_ext_ack *extack;
+	struct dstb_draft *draft;
+	struct dstb_map *map;
+	struct dstb_gate_array gates;
+	struct dstb_io_pools pools;
+	u32 added;
+	u32 removed;
+	u32 mode;
 };
 
 /* Returns the default grace time. That of a mirror is short, because another copy can take over. */
@@ -189,20 +237,26 @@ static inline struct dstb_volume *dstb_volume_of(const struct dstb_client *clien
 	return container_of(client, struct dstb_volume, set.client);
 }
 
+/* Describes a node with data to the policy. */
 static inline struct dstb_layout_node dstb_node_layout(const struct dstb_node *node)
 {
 	return (struct dstb_layout_node) {
-		.size = node->data_sectors,
+		.slots = dstb_geometry_slots(&node->set->map.geo, node->data_sectors),
 		.weight = node->config.weight,
 		.zone = node->config.zone,
+		.flags = node->config.leaving ? DSTB_VIEW_LEAVING : 0,
 	};
 }
 
 /* add_remove.c */
 int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, bool overwrite,
-		  u32 *index, struct netlink_ext_ack *extack);
-int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref,
+		  u32 *index, struct dstb_effect *effect, struct netlink_ext_ack *extack);
+int dstb_node_add_successor(struct dstb_node *old, const struct dstb_node_config *cfg,
+			    bool overwrite, struct dstb_effect *effect,
+			    struct netlink_ext_ack *extack);
+int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref, struct dstb_effect *effect,
 		     struct netlink_ext_ack *extack);
+void dstb_leave_work_fn(struct work_struct *work);
 
 /* assemble.c */
 int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
@@ -228,9 +282,10 @@ int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
 		     struct netlink_ext_ack *extack);
 int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      const struct dstb_node_config *cfg, enum dstb_accept accept,
-		      struct netlink_ext_ack *extack);
+		      struct dstb_effect *effect, struct netlink_ext_ack *extack);
 int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      struct netlink_ext_ack *extack);
+int dstb_volume_lock(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_volume_check_serving(const struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_volume_freeze(struct dstb_volume *vol, const char **what);
 void dstb_volume_thaw(struct dstb_volume *vol);
@@ -242,7 +297,10 @@ int dstb_volume_scrub(struct dstb_volume *vol, bool repair, u32 source, bool end
 
 /* create.c */
 void dstb_super_fill_node(struct dstb_super_node *entry, const struct dstb_node *node);
-void dstb_super_fill_params(struct dstb_super *super, const struct dstb_mapping *map);
+void dstb_super_fill_params(struct dstb_super *super, const struct dstb_draft *draft);
+int dstb_volume_check_witnesses(const struct dstb_node_set *set, const struct dstb_geometry *geo,
+				struct netlink_ext_ack *extack);
+bool dstb_volume_starts_unwritten(const struct dstb_node_set *set, bool zero);
 int dstb_volume_check_links(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 		      struct netlink_ext_ack *extack);
@@ -271,7 +329,6 @@ bool dstb_volume_end(struct dstb_volume *vol, enum dstb_stop how);
 void dstb_volume_net_exit(struct net *net);
 
 /* limits.c */
-u32 dstb_limits_block_size(const struct dstb_volume *vol);
 int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 		      struct netlink_ext_ack *extack);
 int dstb_limits_check_node(const struct dstb_volume *vol, const struct dstb_node *node,
@@ -302,6 +359,25 @@ void dstb_stacking_fill_disk(const struct dstb_client *client, const struct gend
 void dstb_stacking_fill(const struct dstb_client *client, struct dst_wire_hello *hello);
 void dstb_volume_add_faults(struct dstb_volume *vol);
 
+/* rebalance.c */
+int dstb_relayout_commit(struct dstb_relayout *r);
+int dstb_volume_rebalance(struct dstb_volume *vol, bool pause, bool end, struct dstb_effect *effect,
+			  struct netlink_ext_ack *extack);
+
+/* relayout.c */
+int dstb_relayout_begin(struct dstb_relayout *r);
+void dstb_relayout_add(struct dstb_relayout *r, u32 index, const struct dstb_node *node);
+void dstb_relayout_remove(struct dstb_relayout *r, u32 index);
+int dstb_relayout_ask(struct dstb_relayout *r, struct dstb_geometry *geo);
+int dstb_relayout_copy(struct dstb_relayout *r, const struct dstb_geometry *geo);
+int dstb_relayout_assign(struct dstb_relayout *r, u32 predecessor);
+int dstb_relayout_plan_pass(struct dstb_relayout *r);
+void dstb_relayout_apply(struct dstb_relayout *r);
+void dstb_relayout_applied(struct dstb_relayout *r);
+int dstb_relayout_switch(struct dstb_relayout *r);
+int dstb_relayout_frozen(struct dstb_relayout *r, int (*fn)(struct dstb_relayout *r));
+void dstb_relayout_end(struct dstb_relayout *r);
+
 /* replace.c */
 int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack);
 int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
@@ -309,21 +385,24 @@ int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
 int dstb_replace_location(struct dstb_node *node, const struct dstb_node_config *cfg,
 			  struct netlink_ext_ack *extack);
 int dstb_replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg, bool overwrite,
-		      struct netlink_ext_ack *extack);
+		      struct dstb_effect *effect, struct netlink_ext_ack *extack);
 
 /* resize.c */
-int dstb_volume_resize(struct dstb_volume *vol, struct netlink_ext_ack *extack);
+int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink,
+		       struct dstb_effect *effect, struct netlink_ext_ack *extack);
 
 /* settings.c */
 int dstb_volume_set(struct dstb_volume *vol, const struct dstb_settings *settings,
-		    struct netlink_ext_ack *extack);
+		    struct dstb_effect *effect, struct netlink_ext_ack *extack);
 
 /* state.c */
 const char *dstb_volume_state_name(u32 state);
 u32 dstb_volume_count_in_sync(const struct dstb_volume *vol);
 void dstb_volume_update(struct dstb_volume *vol);
-int dstb_volume_lay_out(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
-			const u32 *fingerprint, struct netlink_ext_ack *extack);
+struct dstb_draft *dstb_volume_draft(const struct dstb_volume *vol,
+				     const struct dstb_volume_config *cfg);
+int dstb_volume_bind(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
+		     const struct dstb_draft *draft, struct netlink_ext_ack *extack);
 void dstb_volume_set_stopped(struct dstb_volume *vol, const char *reason);
 
 #endif /* _DSTB_VOLUME_H */

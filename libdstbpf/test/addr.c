@@ -173,6 +173,7 @@ static void check_padding(void)
 {
 	ENDS_WITH(dst_policy_load_opts, policy_dir, sizeof(char *));
 	ENDS_WITH(dst_policy_unload_opts, pin_dir, sizeof(char *));
+	ENDS_WITH(dst_trial_node_opts, reserved, 6);
 	ENDS_WITH(dst_volume_opts, reserved, 8);
 	ENDS_WITH(dst_node_opts, reserved, sizeof(size_t) - 2);
 	ENDS_WITH(dst_volume_assemble_opts, reserved, sizeof(size_t) - 4);

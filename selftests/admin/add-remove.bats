@@ -231,7 +231,7 @@ alone() {
 	disk small 8 > /dev/null
 	local before
 	before=$(table /dev/a)
-	refused "the new disk is too small: it has room for [0-9]+ sectors, the volume needs [0-9]+" dstctl node add v /dev/small
+	refused "the new disk is too small: 8 MiB are missing" dstctl node add v /dev/small
 	refused "the disk is already node 1 of the volume" dstctl node add v /dev/b --overwrite
 	mkfs.ext4 -q /dev/c
 	refused "/dev/c holds ext4" dstctl node add v /dev/c
@@ -239,7 +239,6 @@ alone() {
 	refused "the new disk is not blank \\(sector [0-9]+\\). --overwrite destroys all data" dstctl node add v dst://127.0.0.1/c
 	dstctl export remove --force c
 	refused "is stacked on volume|busy" dstctl node add v /dev/dst/v --overwrite
-	refused "one copy would be left. .*dstctl node replace" dstctl node remove v 1
 	refused "volume v has no node 7, its nodes are 0 to 1" dstctl node remove v 7
 	refused "there is no volume w" dstctl node add w /dev/c --overwrite
 	refused "there is no volume w" dstctl node remove w 0
@@ -248,12 +247,12 @@ alone() {
 	before=$(sum /dev/c)
 	bpftool link detach pinned /sys/fs/bpf/dst/mirror
 	rm /sys/fs/bpf/dst/mirror
-	retry 5 volume_is v state policy-lost
+	retry 5 volume_is v policy_missing true
 	refused "policy 'mirror' is not loaded" dstctl node add v /dev/c --overwrite
 	equal "what was to be adopted" "$(sum /dev/c)" "$before"
 	equal places "$(places)" "/dev/a /dev/b"
 	dstctl policy load mirror
-	retry 5 volume_is v state active
+	retry 5 volume_is v policy_missing false
 	stopped_equal /dev/a /dev/b
 }
 
@@ -286,23 +285,21 @@ alone() {
 	equal places "$(places)" "/dev/a dst://127.0.0.1:7701/b dst://127.0.0.1:7700/c"
 }
 
-@test "linear and stripe volumes refuse new data nodes, because sectors would move" {
+@test "a node is not removed if the others lack room for its data, or if it is the only one" {
 	local policy name
 	for name in a b c; do disk $name 16 > /dev/null; done
 	for policy in linear stripe; do
 		policies $policy
 		volume v --policy $policy --overwrite /dev/a /dev/b
-		refused "policy '$policy' does not keep a copy on each node: sectors would have to move" dstctl node add v /dev/c
-		refused "policy '$policy' does not keep a copy on each node: sectors would have to move" dstctl node remove v 1
+		refused "lack room for 15 MiB" dstctl node remove v 1
+		node_is v 1 leaving false
 		# A witness can be added.
 		dstctl node add v /dev/c --witness
 		dstctl node remove v 2
 		stop v
 	done
 	policies mirror
-	volume v --policy mirror --overwrite /dev/a 2> "$BATS_TEST_TMPDIR/said"
-	equal said "$(< "$BATS_TEST_TMPDIR/said")" "dstctl: warning: v has one copy, and can't get a second one later"
-	refused "a volume created with one copy can't get a second one. Create a new volume with two nodes" dstctl node add v /dev/c
+	volume v --policy mirror --overwrite /dev/a
 	refused "node 0 is the only one with data" dstctl node remove v 0
 	stop v
 	exported e /dev/a

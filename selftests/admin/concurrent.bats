@@ -10,22 +10,23 @@ load ../lib/peers
 here=dst://127.0.0.1
 
 # Guards against: the active volume is fenced and stops, although the new one can't start.
-@test "a takeover that is refused because its policy is missing fences no writer" {
-	local name
-	policies mirror
+@test "a takeover that is refused because a policy with quorum() is missing fences no writer" {
+	local name policy=$BATS_TEST_DIRNAME/../build/hostile/quorum.bpf.o
+	dstctl policy load "$policy"
+	defer rm -f /sys/fs/bpf/dst/quorum
 	for name in a b; do disk $name 16 > /dev/null; exported $name /dev/$name; done
-	volume v --policy mirror $here/a $here/b
+	volume v --policy quorum $here/a $here/b
 	in_sync v
 	stop v
-	dstctl policy unload mirror
+	dstctl policy unload quorum
 	background "$peer" --seconds 90 --client 00000000-0000-0000-0000-000000000002 watch "$tcp" a
 	retry 5 sessions_are a 1
-	refused "policy 'mirror' is not loaded" env DST_POLICY_DIR=/nonexistent dstctl volume assemble v $here/a $here/b --takeover
+	refused "policy 'quorum' is not loaded" dstctl volume assemble v $here/a $here/b --takeover
 	retry 5 sessions_are a 1
 	# The other writer would exit if it was fenced.
 	kill -0 "$background"
 	kill_wait "$background"
-	policies mirror
+	dstctl policy load "$policy"
 	again v $here/a $here/b
 	in_sync v
 }
@@ -189,7 +190,7 @@ has_read() { [ "$(awk '{ print $1 }' "$(sysfs v)/stat")" -gt "$1" ]; }
 	[ "$busy" -gt $((idle + 2000)) ]
 }
 
-# Guards against: the requests use up the memory, as with discards.
+# Guards against: the requests use up the memory.
 # Without support for write zeroes, DST writes a page of zeroes repeatedly.
 @test "writing zeroes to a whole volume has about 1024 requests in flight, not all" {
 	local eraser nr
@@ -198,7 +199,7 @@ has_read() { [ "$(awk '{ print $1 }' "$(sysfs v)/stat")" -gt "$1" ]; }
 	policies stripe
 	disk a 32 > /dev/null
 	dm_linear slow /dev/a > /dev/null
-	volume v --policy stripe --param stripe=4k /dev/mapper/slow
+	volume v --policy stripe --param stripe=4k /dev/mapper/slow "$(disk b 32)"
 	equal zeroes "$(queue v write_zeroes_max_bytes)" 0
 	dm_table slow "0 $(sectors /dev/a) delay /dev/a 0 0 /dev/a 0 600000"
 	background blkdiscard -z /dev/dst/v

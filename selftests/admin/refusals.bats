@@ -154,11 +154,11 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	policies linear stripe
 	refused "policy 'linear' has no parameter 'stripe'" dstctl volume create v --policy linear --param stripe=64k "$a"
 	refused "stripe is not a power of two of at least 4096" dstctl volume create v --policy stripe --param stripe=5000 "$a"
-	refused "a node is smaller than a stripe" dstctl volume create v --policy stripe --param stripe=1G "$a"
+	refused "stripe is larger than an extent" dstctl volume create v --policy stripe --param stripe=1G "$a"
 	refused "parameter 'stripe' is given twice" dstctl volume create v --policy stripe --param stripe=64k --param stripe=64k "$a"
 	refused "name of the parameter, 'x{32}', is longer than 31" dstctl volume create v --policy stripe \
 		--param "$(printf 'x%.0s' {1..32})=1" "$a"
-	usage "stripe=0' must not be 0" dstctl volume create v --policy stripe --param stripe=0 "$a"
+	refused "stripe is not a power of two" dstctl volume create v --policy stripe --param stripe=0 "$a"
 	usage "'64x' is not a number" dstctl volume create v --policy stripe --param stripe=64x "$a"
 	usage "'-1' is not a number" dstctl volume create v --policy stripe --param stripe=-1 "$a"
 	usage "'stripe' is not KEY=VALUE" dstctl volume create v --policy stripe --param stripe "$a"
@@ -177,14 +177,11 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 @test "a policy that answers invalid sizes or numbers of copies is refused" {
 	local a name
 	a=$(disk a 8 blocksize=4096)
-	for name in capacity_0 capacity_odd capacity_big run_odd copies_0 copies_17; do
+	for name in capacity_0 copies_0 copies_17; do
 		dstctl policy load "$hostile/$name.bpf.o"
 		defer dstctl policy unload "$name"
 	done
-	refused 'layout\(\) returned a capacity of 0' dstctl volume create v --policy capacity_0 "$a"
-	refused 'layout\(\) returned 14335 sectors, not a multiple of the block size' dstctl volume create v --policy capacity_odd "$a"
-	refused 'layout\(\) returned 1152921504606846976 sectors, the nodes have 14336' dstctl volume create v --policy capacity_big "$a"
-	refused 'layout\(\) returned runs of 3 sectors, not a multiple of the block size' dstctl volume create v --policy run_odd "$a"
+	refused "policy 'capacity_0' finds no room on these nodes" dstctl volume create v --policy capacity_0 "$a"
 	refused 'layout\(\) returned 0 copies, the valid range is 1 to 16' dstctl volume create v --policy copies_0 "$a"
 	refused 'layout\(\) returned 17 copies, the valid range is 1 to 16' dstctl volume create v --policy copies_17 "$a"
 	nothing_made

@@ -13,14 +13,15 @@ size_is() {
 }
 
 # mirror: creates mirror v of 16 MiB on the local disk $a and the exported disk $b. Both are slow, so that virtual time passes.
+# With large=82 the disks have room for the metadata of a large volume.
 mirror() {
 	policies mirror
 	disk a 40000 > /dev/null
 	disk b 40000 > /dev/null
-	a=$(dm_disk la "0 $((18 << 11)) linear /dev/a 0") b=$(dm_disk lb "0 $((18 << 11)) linear /dev/b 0")
+	a=$(dm_disk la "0 $((${large:-18} << 11)) linear /dev/a 0") b=$(dm_disk lb "0 $((${large:-18} << 11)) linear /dev/b 0")
 	exported b "$b"
 	nodes=("$a" dst://127.0.0.1/b)
-	volume v --policy mirror "${nodes[@]}"
+	volume v --policy mirror "${nodes[@]}" ${large:+--max-size 1T}
 	quiet v
 }
 # room_for MEGABYTES NAME...: enlarges these disks of the mirror
@@ -116,11 +117,11 @@ crashed() {
 }
 
 @test "a mirror whose bitmap has got more blocks is assembled after a crash" {
-	mirror
-	room_for 39000 a b
+	large=82 mirror
+	room_for 39200 a b
 	defer let_go
 	window region_ms
-	dstctl volume resize v
+	dstctl volume resize v --size 39000M
 	equal marked "$("$superdump" --bitmap "$b")" 16-38999
 	let_go
 	dstctl volume stop v --force
@@ -141,16 +142,16 @@ crashed() {
 	size_is 24
 }
 
-@test "a linear volume grows at its last disk only" {
+@test "a linear volume grows at any of its disks" {
 	policies linear
 	a=$(loop_disk a 6M) b=$(loop_disk b 6M)
 	exported b "$b"
 	volume v --policy linear "$a" export:b
 	patterns
 	put "$old" /dev/dst/v
-	enlarge "$a" 20M
-	refused "grows only at its last disk" dstctl volume resize v
-	enlarge "$b" 14M
+	refused "finds no unused space" dstctl volume resize v
+	enlarge "$a" 10M
+	enlarge "$b" 10M
 	dstctl volume resize v
 	put "$new" /dev/dst/v 8
 	stop v
@@ -160,30 +161,30 @@ crashed() {
 	got "$new" /dev/dst/v 8
 }
 
-@test "a volume on one disk grows to any size" {
+@test "a volume on one disk grows as far as --max-size allows" {
 	policies linear
 	a=$(loop_disk a 6M)
-	volume v --policy linear "$a"
+	refused "node 0 is too small for this volume" dstctl volume create v --policy linear "$a" --max-size 4T
+	enlarge "$a" 80M
+	volume v --policy linear "$a" --max-size 4T
 	enlarge "$a" 5T
 	dstctl volume resize v
-	refused "node 0 has no unused space" dstctl volume resize v
+	refused "can't grow beyond 4194304 MiB" dstctl volume resize v
 	stop v
 	again v "$a"
-	size_is $(((5 << 20) - 2))
+	size_is $((4 << 20))
 }
 
 @test "volume resize says why it refuses" {
-	policies stripe mirror
+	policies mirror
 	a=$(loop_disk a 6M) b=$(loop_disk b 6M)
-	volume v --policy stripe "$a" "$b"
-	refused "Only mirrors, linear volumes" dstctl volume resize v
-	stop v
-	volume v --policy mirror --overwrite "$a" "$b"
+	volume v --policy mirror "$a" "$b"
 	dstctl volume suspend v
 	refused "its state is suspended" dstctl volume resize v
 	dstctl volume resume v
 	enlarge "$a" 5T
 	enlarge "$b" 5T
-	refused "can't grow beyond 4 TiB" dstctl volume resize v
+	refused "can't grow beyond 4096 MiB" dstctl volume resize v --size 5G
+	refused "--shrink" dstctl volume resize v --size 2M
 	size_is 4
 }

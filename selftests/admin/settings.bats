@@ -66,7 +66,7 @@ renamed() { defer _volume_gone "$2" init && dstctl volume set "$1" --name "${@:2
 	refused "'x' is not a number" dstctl volume set v --param min_copies=x
 	refused "parameter 'min_copies' is not set" dstctl volume set v --unset-param min_copies
 	refused "given twice" dstctl volume set v --param min_copies=1 --unset-param min_copies
-	refused "policy 'stripe' would move data" dstctl volume set s --name t --param stripe=128k
+	refused "the stripe of a volume can't be changed" dstctl volume set s --name t --param stripe=128k
 	exported e /dev/dst/s
 	refused "export e uses the path /dev/dst/s" dstctl volume set s --name t
 	run -2 dstctl volume set v --grace 3601 --name w

@@ -59,6 +59,8 @@ screen_has() { terminal capture-pane -p | grep -E "$1"; }
 	dstctl volume resume v
 	disk c 16 > /dev/null
 	wait "$background"
+	# Otherwise the old node stays, and is the source.
+	dstctl node suspend v 0
 	(sleep 1; dstctl node replace v 0 /dev/c) 3>&- &
 	dstctl top --interval 5 --count 1 --json | tee /dev/stderr | jq -e '.[0].read.bytes_per_s < 1e5 and .[-1].read.bytes_per_s > 1e6'
 	wait $!

@@ -50,13 +50,13 @@ load ../lib/volumes
 	volume v --policy mirror /dev/a export:e
 	equal disks "$(below)" "a b"
 	quiet v
-	dstctl node replace v 0 /dev/c
+	dstctl node replace v 0 /dev/c --wait
 	equal disks "$(below)" "b c"
 	stop v
 	equal holders "$(find /sys/block/{a,b,c}/holders -type l)" ""
 }
 
-@test "sizes: data skips both ends of each node, a mirror has its smallest node's size, a stripe whole chunks" {
+@test "sizes: data skips both ends of each node, a mirror has its smallest node's size, a stripe whole rows" {
 	policies linear mirror stripe
 	local a b
 	a=$(loop_disk a 11776k)    # 11.5 MiB: 9 for data
@@ -67,10 +67,10 @@ load ../lib/volumes
 	volume v --policy mirror --overwrite "$a" "$b"
 	equal mirror "$(blockdev --getsize64 /dev/dst/v)" $((7 << 20))
 	stop v
-	volume v --policy stripe --overwrite --param stripe=2M "$a" "$b"
-	equal stripe "$(blockdev --getsize64 /dev/dst/v)" $((12 << 20))
-	equal "chunk" "$(dstctl volume show v --json | jq .params.stripe)" $((2 << 20))
-	equal "hint for file systems" "$(queue v minimum_io_size)" $((2 << 20))
+	volume v --policy stripe --overwrite --param stripe=1M "$a" "$b"
+	equal stripe "$(blockdev --getsize64 /dev/dst/v)" $((14 << 20))
+	equal "chunk" "$(dstctl volume show v --json | jq .params.stripe)" $((1 << 20))
+	equal "hint for file systems" "$(queue v minimum_io_size)" $((1 << 20))
 }
 
 @test "a read-only volume refuses writes" {

@@ -4,51 +4,94 @@
 
 void find_disks(struct world *w, struct host *h)
 {
-	for_each_member(h)
+	h->nodes = 0;
+	for_each_member(h) {
 		h->disks[i] = w->places[h->core.record.entries[i].id];
+		h->nodes += !dstb_record_is_witness(&h->core.record, i);
+	}
+}
+
+static void find_labels(const struct world *w, u32 set, const struct dstb_label **labels)
+{
+	for (u32 d = 0; d < DISKS; d++)
+		labels[d] = set & BIT(d) ? &w->disks[d].label : NULL;
+}
+
+/* Holds an election among the disks in @set. The index of the winner is that of its disk. */
+enum dstb_outcome elect(const struct world *w, u32 set, enum dstb_risk risk,
+			struct dstb_election *election)
+{
+	const struct dstb_label *labels[DISKS];
+	u32 winner;
+
+	for (u32 d = 0; d < DISKS; d++)
+		if ((!w->disks[d].label.id || w->dead & BIT(d)) && set & BIT(d))
+			return DSTB_NO_LABEL;
+	find_labels(w, set, labels);
+	winner = dstb_elect_record(labels, DISKS);
+	if (winner == DISKS)
+		return DSTB_NO_LABEL;
+	return dstb_elect(election, labels, DISKS, risk, &layout_by_id(w->disks[winner].layout)->map);
+}
+
+/* With --rescue, the operator accepts what a disk holds, even if it is new. */
+static void accept_data(struct world *w, struct host *h, u32 i)
+{
+	disk_of(w, h, i)->mixed = false;
+	for_each_extent() {
+		struct slot *slot = slot_of(w, h, entry_of(h, e), i);
+
+		if (holders(h, e) & BIT(i) && value_of(e, slot->data) == GARBAGE)
+			slot->data = data_of(e, 0);
+		if (holders(h, e) & BIT(i) && value_of(e, slot->stable) == GARBAGE)
+			slot->stable = data_of(e, 0);
+	}
+}
+
+static void take_copy(struct world *w, struct host *h, u32 i)
+{
+	if (disk_of(w, h, i)->mixed)
+		broken("R4: an inconsistent copy is assembled without --rescue");
+	if (!h->core.members[i].link && layout_of(h)->used & BIT(i))
+		broken("an assembly refuses a copy that its election has counted on");
+	h->bits |= disk_of(w, h, i)->bits;
+	for_each_extent()
+		if (holders(h, e) & BIT(i))
+			h->acked |= slot_of(w, h, entry_of(h, e), i)->acked |
+				    (BIT(value_on(w, h, e, i)) & (BIT(ZEROES) - 2));
 }
 
 static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk risk)
 {
-	const struct dstb_label *labels[DISKS] = {};
+	const struct dstb_label *labels[DISKS];
 	struct dstb_election election;
 
-	for (u32 d = 0; d < DISKS; d++) {
-		if ((!w->disks[d].label.id || w->dead & BIT(d)) && set & BIT(d))
+	/* A rollback shows only beside a copy that has seen later writes. */
+	for (u32 d = 0; w->excuses & ROLLED_BACK && d < DISKS; d++)
+		if (w->disks[d].label.id && !(set & BIT(d)))
 			return false;
-		/* A rollback shows only beside a copy that has seen later writes. */
-		if (w->disks[d].label.id && !(set & BIT(d)) && w->excuses & ROLLED_BACK)
-			return false;
-		labels[d] = set & BIT(d) ? &w->disks[d].label : NULL;
-	}
 	/* The operator takes no more risk than is needed. */
-	if ((risk && !dstb_elect(&election, labels, DISKS, risk - 1)) ||
-	    dstb_elect(&election, labels, DISKS, risk))
+	if ((risk && !elect(w, set, risk - 1, &election)) || elect(w, set, risk, &election))
 		return false;
-	/* The operator accepts what a new disk holds. */
-	for (u32 d = 0; risk == DSTB_RISK_RESCUE && d < DISKS; d++) {
-		w->disks[d].mixed &= !labels[d];
-		if (labels[d] && w->disks[d].value == GARBAGE)
-			w->disks[d].value = 0;
-		if (labels[d] && w->disks[d].stable == GARBAGE)
-			w->disks[d].stable = 0;
-	}
+	find_labels(w, set, labels);
 	for (u32 d = 0; d < DISKS; d++)
 		if (labels[d])
 			end_sessions(w, d);
 	w->released &= ~set;
+	h->core.map = &layout_by_id(w->disks[election.winner].layout)->map;
+	if (election.salvaged)
+		h->core.map = &layout_trimmed(layout_of(h), &election)->map;
 	dstb_core_assemble(&h->core, &election, labels, DISKS, ++w->assemblies);
 	find_disks(w, h);
 	memset(h->terms, h->core.committed, sizeof(h->terms));
 	for_each_member(h) {
 		if (!(IN_SYNC(h) & BIT(i)))
 			continue;
-		if (disk_of(w, h, i)->mixed)
-			broken("R4: an inconsistent copy is assembled without --rescue");
-		h->intent |= disk_of(w, h, i)->bit ? SET : CLEAR;
-		h->acked |= disk_of(w, h, i)->acked | (BIT(disk_of(w, h, i)->value) & ~1);
+		if (risk == DSTB_RISK_RESCUE && (election.rescued || election.stale[i]))
+			accept_data(w, h, i);
+		take_copy(w, h, i);
 	}
-	h->unclean = h->intent && !(h->core.record.flags & DST_DISK_CLEAN);
+	h->unclean = h->core.record.flags & DST_DISK_CLEAN ? 0 : h->bits;
 	h->unflushed = h->core.record.flags & DST_DISK_CLEAN ? 0 : BIT(DISKS) - 1;
 	w->excuses |= risk ? FORKED : 0;
 	return true;
@@ -97,7 +140,7 @@ bool fail_over(struct world *w, struct host *h, u32 set)
 /* A primary ends without a request under way, or the claim of a standby has failed. */
 bool release(struct world *w, struct host *h, u32 unused)
 {
-	if (h->write || (!h->started && !h->conditional))
+	if (h->write || h->flip.stage || (!h->started && !h->conditional))
 		return false;
 	for_each_member(h)
 		if (h->core.members[i].link)

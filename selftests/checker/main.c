@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * checker COPIES WITNESSES WRITES FAULTS KIND...
+ * checker NODES[:MAP] WITNESSES WRITES FAULTS KIND...
+ *
+ * MAP lists the holders of one or two extents, and "u" makes one unwritten: 3:01,12u. Without it,
+ * the volume is a mirror of one extent. Each KIND "move" allows one move.
  *
  * Searches breadth first, so the way to a broken promise is a shortest one. Of a visited state it
  * keeps a hash of 64 bits, as TLC does. With 10^7 states, the chance to miss one is below 10^-5.
@@ -151,24 +154,53 @@ void broken(const char *promise)
 	exit(1);
 }
 
+static void parse_map(const char *text)
+{
+	struct entry *entry = config.map;
+
+	config.nodes = *text++ - '0';
+	config.mirror = !*text;
+	if (config.nodes < 1 || config.nodes > DISKS || (*text && *text++ != ':'))
+		errx(2, "a map begins with 1 to %d nodes, and a colon", DISKS);
+	entry->holders = config.mirror ? BIT(config.nodes) - 1 : 0;
+	for (; *text; text++) {
+		if (*text == ',' && entry == config.map)
+			entry++;
+		else if (*text == 'u')
+			entry->unwritten = true;
+		else if (*text >= '0' && *text < '0' + config.nodes)
+			entry->holders |= BIT(*text - '0');
+		else
+			errx(2, "invalid map at '%s'", text);
+	}
+	if (!entry->holders || !config.map[0].holders)
+		errx(2, "an extent has no holder");
+	config.extents = entry + 1 - config.map;
+	config.map[1].upper = config.map[0].holders & config.map[1].holders;
+}
+
 static void parse(int argc, char **argv)
 {
 	static const char *const names[FAULTS] = {
 		"cut", "crash", "stop", "takeover", "power", "error", "swap", "rollback", "table",
-		"degraded", "amend", "death", "rot", "failover", "release", "forward",
+		"degraded", "amend", "death", "rot", "failover", "release", "force", "forward",
+		"discard", "peek",
 	};
 	int i, kind;
 
 	if (argc < 6)
-		errx(2, "usage: checker COPIES WITNESSES WRITES FAULTS KIND...");
-	config.copies = atoi(argv[1]);
+		errx(2, "usage: checker NODES[:MAP] WITNESSES WRITES FAULTS KIND...");
+	parse_map(argv[1]);
 	config.witnesses = atoi(argv[2]);
 	config.writes = atoi(argv[3]);
 	config.faults = atoi(argv[4]);
-	if (config.copies < 2 || config.copies + config.witnesses >= DISKS ||
-	    config.writes >= GARBAGE || config.faults > 4)
-		errx(2, "the limits are 2 or 3 nodes, %d writes and 4 faults", GARBAGE - 1);
+	if (config.nodes + config.witnesses > DISKS || config.writes >= ZEROES || config.faults > 4)
+		errx(2, "the limits are %d nodes, %d writes and 4 faults", DISKS, ZEROES - 1);
 	for (i = 5; i < argc; i++) {
+		if (!strcmp(argv[i], "move")) {
+			config.moves++;
+			continue;
+		}
 		for (kind = 0; strcmp(names[kind], argv[i]); kind++)
 			if (kind == FAULTS - 1)
 				errx(2, "unknown kind of fault: %s", argv[i]);

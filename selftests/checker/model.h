@@ -8,10 +8,55 @@
 #define ARRAY_SIZE(a)		(sizeof(a) / sizeof((a)[0]))
 /* Loops over i. */
 #define for_each_member(h)	for (u32 i = 0; i < (h)->core.record.nr; i++)
+/* Loops over e. */
+#define for_each_extent()	for (u32 e = 0; e < EXTENTS && e < config.extents; e++)
 
 static inline struct disk *disk_of(struct world *w, const struct host *h, u32 i)
 {
 	return &w->disks[h->disks[i]];
+}
+
+static inline const struct layout *layout_of(const struct host *h)
+{
+	return (const void *)((const char *)h->core.map - offsetof(struct layout, map));
+}
+
+static inline struct entry entry_of(const struct host *h, u32 e)
+{
+	return layout_of(h)->entries[e];
+}
+
+static inline u8 holders(const struct host *h, u32 e)
+{
+	return entry_of(h, e).holders;
+}
+
+static inline u32 slot_index(struct entry entry, u32 i)
+{
+	return entry.upper >> i & 1;
+}
+
+static inline struct slot *slot_of(struct world *w, const struct host *h, struct entry entry, u32 i)
+{
+	return &disk_of(w, h, i)->slots[slot_index(entry, i)];
+}
+
+/* Returns what a slot has if it holds this value of extent @e. */
+static inline u8 data_of(u32 e, u8 value)
+{
+	return e << 3 | value;
+}
+
+/* The reverse. The data of another extent is garbage. */
+static inline u8 value_of(u32 e, u8 data)
+{
+	return data >> 3 == e ? data & 7 : GARBAGE;
+}
+
+/* Returns the value of extent @e on its holder @i. */
+static inline u8 value_on(const struct world *w, const struct host *h, u32 e, u32 i)
+{
+	return value_of(e, w->disks[h->disks[i]].slots[slot_index(entry_of(h, e), i)].data);
 }
 
 static inline struct host *other_host(struct world *w, const struct host *h)
@@ -32,7 +77,7 @@ static inline u8 copies(const struct host *h, enum dstb_link link, enum dstb_dat
 		set |= ((m->link >= link) & (m->data >= data) & !(marks & ~m->marks)) << i;
 	}
 	/* Witnesses come last. */
-	return set & (BIT(h->core.record.copies) - 1);
+	return set & (BIT(h->nodes) - 1);
 }
 
 #define ALL(h)		copies(h, DSTB_LINK_DOWN, DSTB_DATA_OUTDATED, 0)
@@ -51,17 +96,80 @@ static inline u8 dead_members(const struct world *w, const struct host *h)
 	return set;
 }
 
+/* A member of @set that is not ready, or dead, would never answer. */
+static inline bool can_reach(const struct world *w, const struct host *h, u8 set)
+{
+	return !(set & ~(READY(h) & ~dead_members(w, h)));
+}
+
 static inline u8 first_of(u8 set)
 {
 	return set & -set;
 }
 
-/* Returns the members that may serve a read or a resync. */
-static inline u8 sources(const struct host *h)
+static inline bool are_several(u8 set)
 {
-	u8 have = WRITTEN(h) & ~h->lacks;
+	return set & (set - 1);
+}
 
-	return (h->unclean ? first_of(have) : have) & READY(h);
+/* Returns the members that may serve a read, a resync or a move. */
+static inline u8 sources(const struct host *h, u32 e)
+{
+	u8 have = holders(h, e) & WRITTEN(h) & ~h->lacks[e];
+
+	return (h->unclean & BIT(e) ? first_of(have) : have) & READY(h);
+}
+
+static inline u8 lacking(const struct host *h)
+{
+	return h->lacks[0] | h->lacks[1];
+}
+
+static inline bool is_writing(const struct host *h, u32 e)
+{
+	return h->write && h->extent == e;
+}
+
+static inline bool is_discarding(const struct host *h, u32 e)
+{
+	return h->flip.stage && h->flip.extent == e && h->flip.to.unwritten;
+}
+
+/* Returns true if requests and the resync wait at the gate of extent @e. */
+static inline bool is_gated(const struct host *h, u32 e)
+{
+	return (h->flip.stage && h->flip.extent == e) ||
+	       (h->moved.stage && h->moved.extent == e) ||
+	       (h->move.stage == PREPARED && h->move.extent == e);
+}
+
+static inline bool is_changing(const struct host *h)
+{
+	return h->move.stage || h->moved.stage || h->flip.stage;
+}
+
+/* Returns true if the ordered queue for metadata is at work. */
+static inline bool is_busy(const struct host *h)
+{
+	return h->round || h->marking || h->move.stage == PREPARED || h->flip.stage == PREPARED;
+}
+
+/* Returns true if a later step or check can tell what the disks have stored. */
+static inline bool may_elect(const struct world *w)
+{
+	return w->faults < config.faults || config.kinds & BIT(PEEK);
+}
+
+/* The data changes without the members in @set. They can't stand in for a dead disk any more. */
+static inline void note_skipped(struct world *w, const struct host *h, u8 set)
+{
+	if (w->excuses & FRAGILE && set & MARKED(h, CURRENT))
+		w->excuses |= LAST_DIED;
+}
+
+static inline struct disk blank_disk(void)
+{
+	return (struct disk) { .slots = { { GARBAGE, GARBAGE }, { GARBAGE, GARBAGE } } };
 }
 
 static inline bool is_stopping(const struct host *h)
@@ -104,6 +212,8 @@ static inline bool is_heartbeat_urgent(const struct host *h, u32 i)
 }
 
 /* assembly.c */
+enum dstb_outcome elect(const struct world *w, u32 set, enum dstb_risk risk,
+			struct dstb_election *election);
 void find_disks(struct world *w, struct host *h);
 bool restart(struct world *w, struct host *h, u32 set);
 bool force(struct world *w, struct host *h, u32 set);
@@ -111,8 +221,40 @@ bool rescue(struct world *w, struct host *h, u32 set);
 bool fail_over(struct world *w, struct host *h, u32 set);
 bool release(struct world *w, struct host *h, u32 unused);
 
+/* requests.c */
+void flush(struct world *w, struct host *h, u8 set);
+void store_data(struct world *w, struct host *h, struct entry entry, u32 i, u8 data);
+void store_bits(struct world *w, struct host *h, u8 set);
+void begin_marking(struct host *h, u8 bits);
+void begin_request(struct world *w, u32 e, u8 value);
+void add_overlapping(struct world *w, struct host *h, u32 e);
+bool mark_member(struct world *w, struct host *h, u32 i);
+bool begin_write(struct world *w, struct host *h, u32 e);
+bool write_leg(struct world *w, struct host *h, u32 i);
+bool end_write(struct world *w, struct host *h, u32 unused);
+bool flush_volume(struct world *w, struct host *h, u32 unused);
+void read_block(struct world *w, struct host *h, u32 e);
+bool clear_bit(struct world *w, struct host *h, u32 e);
+bool forget(struct world *w, struct host *h, u32 e);
+bool resync(struct world *w, struct host *h, u32 e);
+bool end_resync(struct world *w, struct host *h, u32 i);
+void settle_requests(struct host *h);
+
+/* changes.c */
+bool begin_move(struct world *w, struct host *h, u32 which);
+bool copy_extent(struct world *w, struct host *h, u32 unused);
+bool prepare_move(struct world *w, struct host *h, u32 unused);
+bool cancel_move(struct world *w, struct host *h, u32 unused);
+bool zero_extent(struct world *w, struct host *h, u32 e);
+bool prepare_first_write(struct world *w, struct host *h, u32 unused);
+bool begin_discard(struct world *w, struct host *h, u32 e);
+bool switch_map(struct world *w, struct host *h, u32 unused);
+void cancel_changes(struct host *h);
+void settle_changes(struct world *w, struct host *h);
+
 /* promises.c. Each calls broken() if the state breaks a promise. */
 void check_reads(const struct world *w, const struct host *h);
+void check_degraded(const struct world *w);
 void check_end(const struct world *w);
 void check_way_out(const struct world *w);
 

@@ -2,30 +2,82 @@
 /* The promises that each state of the checker's world must keep. */
 #include "model.h"
 
-void check_reads(const struct world *w, const struct host *h)
+static void check_extent(const struct world *w, const struct host *h, u32 e)
 {
-	u8 from = h->lease && !is_stopping(h) ? sources(h) : 0, values = 0;
+	u8 from = sources(h, e), values = 0;
 
 	for_each_member(h)
 		if (from & BIT(i))
-			values |= BIT(w->disks[h->disks[i]].value);
+			values |= BIT(value_on(w, h, e, i));
+	if (entry_of(h, e).unwritten)
+		values = BIT(ZEROES);
 	if (values & BIT(GARBAGE))
 		broken("R4: a read returns what was never written");
-	if (values & ~w->readable && !(w->excuses & FORKED))
+	if (values & ~w->readable[e] && !(w->excuses & (FORKED | SET_BACK)))
 		broken("R1, R2, R5 or R7: a read returns an old value");
-	if (!h->write && values != first_of(values))
+	if (!is_writing(h, e) && are_several(values))
 		broken("R3: two copies that serve reads differ");
+}
+
+void check_reads(const struct world *w, const struct host *h)
+{
+	if (!h->lease || is_stopping(h))
+		return;
+	for_each_extent()
+		if (!is_gated(h, e))
+			check_extent(w, h, e);
+}
+
+/* Checks what member @i holds, by the record and the map of the disk @winner. */
+static void check_copy(const struct world *w, const struct disk *winner, u32 i, bool alone)
+{
+	const struct disk *disk = &w->disks[w->places[winner->label.record.entries[i].id]];
+	const struct entry *map = layout_by_id(winner->layout)->entries;
+	u8 values[EXTENTS] = {};
+
+	for_each_extent() {
+		if (!(map[e].holders & BIT(i)))
+			continue;
+		values[e] = value_of(e, disk->slots[slot_index(map[e], i)].data);
+		if (map[e].unwritten)
+			values[e] = ZEROES;
+		if (values[e] == GARBAGE)
+			broken("R4: --degraded would find foreign data");
+	}
+	if (alone && config.extents == 2 && !disk->stuck && !(w->excuses & (FORKED | CACHE_LOST)) &&
+	    !(w->moments[values[0]] & BIT(values[1])))
+		broken("--degraded would find a copy that is not from one point in time");
+}
+
+/* Checks what --degraded would find now, on any disks. */
+void check_degraded(const struct world *w)
+{
+	struct dstb_election election;
+
+	for (u32 set = 1; set < BIT(DISKS) && !(w->excuses & ROLLED_BACK); set++) {
+		if (elect(w, set, DSTB_RISK_DEGRADED, &election))
+			continue;
+		for (u32 i = 0; i < DISKS; i++)
+			if (election.found[i] >= DSTB_FOUND_BEHIND)
+				check_copy(w, &w->disks[election.winner], i, !are_several(set));
+	}
 }
 
 static bool is_healthy(const struct host *h)
 {
-	return h->core.phase == DSTB_COMMITTED && MARKED(h, COMMITTED) == ALL(h) && !h->intent;
+	return h->core.phase == DSTB_COMMITTED && MARKED(h, COMMITTED) == ALL(h) && !h->bits &&
+	       !is_changing(h);
 }
 
 static bool serves(const struct host *h)
 {
-	return dstb_core_has_quorum(&h->core) && h->core.phase == DSTB_COMMITTED && !h->write &&
-	       sources(h) && !(WRITTEN(h) & ~READY(h));
+	if (!dstb_core_has_quorum(&h->core) || h->core.phase != DSTB_COMMITTED || h->write ||
+	    is_changing(h) || WRITTEN(h) & ~READY(h))
+		return false;
+	for_each_extent()
+		if (!sources(h, e))
+			return false;
+	return true;
 }
 
 /* Returns true if the living disks have enough votes, by each list of members that exists. */
@@ -61,16 +113,40 @@ void check_end(const struct world *w)
 		broken("R9: all nodes are there, and the volume does not recover");
 }
 
-/* Whatever has happened, some command starts the volume from each disk that has a copy. */
+static bool has_all_extents(const struct disk *disk)
+{
+	u32 self = dstb_record_find(&disk->label.record, disk->label.id);
+
+	return layout_by_id(disk->layout)->map.used[self] == config.extents;
+}
+
+/*
+ * Whatever has happened, some command starts the volume from each disk that has all extents. If
+ * there is none, it starts from all disks together, unless they lack an extent or have diverged.
+ */
 void check_way_out(const struct world *w)
 {
 	struct dstb_election election;
+	u8 labelled = 0, whole = 0, voters = 0;
 
 	for (u32 d = 0; d < DISKS; d++) {
-		const struct dstb_label *label = &w->disks[d].label;
+		const struct disk *disk = &w->disks[d];
+		const struct dstb_label *label = &disk->label;
 
-		if (label->id && !(dstb_label_own_flags(label) & DST_DISK_NODE_WITNESS) &&
-		    dstb_elect(&election, &label, 1, DSTB_RISK_RESCUE))
+		labelled |= label->id ? BIT(d) & ~w->dead : 0;
+		if (!label->id || !has_all_extents(disk))
+			continue;
+		whole |= BIT(d) & ~w->dead;
+		if (dstb_elect(&election, &label, 1, DSTB_RISK_RESCUE,
+			       &layout_by_id(disk->layout)->map))
 			broken("a disk with data can't be brought back into a volume");
 	}
+	if (whole || elect(w, labelled, DSTB_RISK_RESCUE, &election) != DSTB_NO_COPY)
+		return;
+	for (u32 i = 0; i < DISKS; i++)
+		voters |= election.found[i] >= DSTB_FOUND_INVALID ? BIT(i) : 0;
+	for_each_extent()
+		if (!(layout_by_id(w->disks[election.winner].layout)->entries[e].holders & voters))
+			return;
+	broken("disks with all extents can't be brought back into a volume");
 }

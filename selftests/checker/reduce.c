@@ -5,13 +5,19 @@
 /* Returns true if the machine keeps the volume for ever, in its current term. */
 static bool is_last_writer(struct world *w, struct host *h)
 {
-	if (w->faults < config.faults || other_host(w, h)->core.term || is_stopping(h) ||
+	if (may_elect(w) || other_host(w, h)->core.term || is_stopping(h) ||
 	    h->core.phase < DSTB_COMMITTING || w->dead)
 		return false;
 	for (u32 d = 0; d < DISKS; d++)
 		if (w->disks[d].label.promised > h->core.term)
 			return false;
 	return true;
+}
+
+/* Returns 0 before the latest map, 1 before the latest record, else 2. */
+static u8 simple_index(const struct dstb_record *record, struct dstb_gen gen)
+{
+	return !dstb_gen_before(gen, record->map_gen) + !dstb_gen_before(gen, record->gen);
 }
 
 /* No election follows. Replaces each label by the simplest one that gets the same verdict. */
@@ -30,7 +36,7 @@ static void forget_labels(struct world *w, struct host *h)
 			u32 own = dstb_record_find(&old->record, old->id);
 
 			new->record.gen.term = verdict == DSTB_VERDICT_FENCED ? 3 : 2;
-			new->record.gen.index = !dstb_gen_before(old->record.gen, record->gen);
+			new->record.gen.index = simple_index(record, old->record.gen);
 			new->record.forks[0].lineage = verdict == DSTB_VERDICT_DIVERGED;
 			new->record.nr = dstb_record_is_survivor(&old->record, own) ? 1 : 3;
 			new->record.entries[0].id = new->id;
@@ -40,7 +46,7 @@ static void forget_labels(struct world *w, struct host *h)
 			if (new->stamp && old->stamp == DSTB_NO_STAMP)
 				new->stamp = DSTB_NO_STAMP;
 		}
-		m->gen = (struct dstb_gen) { 2, !dstb_gen_before(m->gen, record->gen) };
+		m->gen = (struct dstb_gen) { 2, simple_index(record, m->gen) };
 		m->stamp = 1;
 		m->marks |= DSTB_MARK_PROMISED;
 		record->entries[i].gen = (struct dstb_gen) {};
@@ -52,15 +58,29 @@ static void forget_labels(struct world *w, struct host *h)
 	}
 	for (u32 d = 0; d < DISKS; d++) {
 		w->disks[d].label = labels[d];
+		w->disks[d].layout = 0;
 		w->disks[d].mixed = false;
 	}
 	memset(h->terms, 0, sizeof(h->terms));
 	memset(record->forks, 0, sizeof(record->forks));
-	record->gen = (struct dstb_gen) { 2, 1 };
+	record->gen = (struct dstb_gen) { 2, 2 };
+	record->map_gen = (struct dstb_gen) { 2, 1 };
 	h->core.term = 2;
 	h->core.committed = 2;
 	h->core.stamp = 1;
 	w->assemblies = 0;
+}
+
+static struct dstb_record *record_at(struct world *w, u32 n)
+{
+	return n < HOSTS ? &w->hosts[n].core.record : &w->disks[n - HOSTS].label.record;
+}
+
+/* An index that is not in @used becomes that of the next one that is. */
+static void close_gaps(struct dstb_gen *gen, const u64 *used)
+{
+	gen->index = __builtin_popcountll(used[gen->term % BIT(DSTB_OWNER_BITS)] &
+					  ((1ULL << gen->index) - 1));
 }
 
 /* Only the order of indexes matters, not their distance. So number them without gaps. */
@@ -71,8 +91,7 @@ static void renumber(struct world *w)
 	u32 nr = 0, n, i;
 
 	for (n = 0; n < HOSTS + DISKS; n++) {
-		struct dstb_record *record = n < HOSTS ? &w->hosts[n].core.record :
-							 &w->disks[n - HOSTS].label.record;
+		struct dstb_record *record = record_at(w, n);
 
 		gens[nr++] = &record->gen;
 		for (i = 0; i < DSTB_MAX_FORKS && record->forks[i].lineage; i++)
@@ -91,8 +110,10 @@ static void renumber(struct world *w)
 	for (i = 0; i < ARRAY_SIZE(used); i++)
 		gaps |= used[i] & (used[i] + 1);
 	for (i = 0; gaps && i < nr; i++)
-		gens[i]->index = __builtin_popcountll(used[gens[i]->term % BIT(DSTB_OWNER_BITS)] &
-						      ((1ULL << gens[i]->index) - 1));
+		close_gaps(gens[i], used);
+	/* The core only asks which of the other generations are before that of the map. */
+	for (n = 0; n < HOSTS + DISKS; n++)
+		close_gaps(&record_at(w, n)->map_gen, used);
 }
 
 /* Clears what no later step or check depends on, so that more states are equal. */
@@ -101,13 +122,15 @@ static void forget_history(struct world *w)
 	bool more_faults = w->faults < config.faults;
 
 	if (w->excuses & FORKED) {
-		w->readable = 0;
-		w->flushed = 0;
+		memset(w->readable, 0, sizeof(w->readable));
+		memset(w->flushed, 0, sizeof(w->flushed));
 	}
 	/* Only the check of R8 reads these bits. */
-	if (w->excuses & ~FORKED || !(w->excuses || more_faults)) {
+	if (w->excuses & ~FORKED || !(w->excuses || more_faults) ||
+	    !(config.kinds & (BIT(DEGRADED) | BIT(FORCE)))) {
 		for (u32 d = 0; d < DISKS; d++) {
-			w->disks[d].acked = 0;
+			for_each_extent()
+				w->disks[d].slots[e].acked = 0;
 			w->hosts[d % HOSTS].acked = 0;
 		}
 	}
@@ -128,17 +151,21 @@ static void forget_history(struct world *w)
 	if (more_faults && config.kinds & BIT(POWER))
 		return;
 	for (u32 d = 0; d < DISKS; d++)
-		w->disks[d].stable = 0;
+		for_each_extent()
+			w->disks[d].slots[e].stable = 0;
 	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
 		h->unflushed &= h->restarted;
 	if (!(w->excuses & CACHE_LOST))
-		w->flushed = 0;
+		memset(w->flushed, 0, sizeof(w->flushed));
 }
 
 /* Returns true if a deposed machine has no session, and can only learn that it is fenced. */
 static bool is_doomed(struct world *w, struct host *h)
 {
 	if (w->faults < config.faults || !h->started || (h->write && !h->todo) || w->dead)
+		return false;
+	/* It needs no session to read an unwritten extent. */
+	if (h->lease && h->core.map->nr_written < config.extents)
 		return false;
 	for_each_member(h) {
 		const struct dstb_label *label = &disk_of(w, h, i)->label;

@@ -11,33 +11,6 @@
  */
 #include "model.h"
 
-static void flush(struct world *w, struct host *h, u8 set)
-{
-	for_each_member(h) {
-		if (!(set & BIT(i)))
-			continue;
-		disk_of(w, h, i)->stable = disk_of(w, h, i)->value;
-		h->unflushed &= ~BIT(h->disks[i]);
-	}
-}
-
-static void store_value(struct world *w, struct host *h, u32 i, u8 value)
-{
-	disk_of(w, h, i)->value = value;
-	h->unflushed |= BIT(h->disks[i]);
-}
-
-static void store_bit(struct world *w, struct host *h, u8 set)
-{
-	for_each_member(h) {
-		if (!(set & BIT(i)))
-			continue;
-		disk_of(w, h, i)->bit = h->intent != CLEAR;
-		disk_of(w, h, i)->label.stamp = h->core.stamp;
-		dstb_core_stamped(&h->core, i);
-	}
-}
-
 /* ---- commits ---- */
 
 static enum dstb_write store_label(struct world *w, struct host *h, u32 i)
@@ -50,6 +23,8 @@ static enum dstb_write store_label(struct world *w, struct host *h, u32 i)
 	if (what == DSTB_WRITE_RECORD) {
 		label->record = h->core.record;
 		label->id = label->record.entries[i].id;
+		disk_of(w, h, i)->layout = layout_of(h)->id;
+		disk_of(w, h, i)->stuck = false;
 	}
 	return what;
 }
@@ -218,9 +193,45 @@ static bool connect(struct world *w, struct host *h, u32 i)
 	}
 }
 
+/* Flushes fail until the operator knows, and so does the write under way. */
+static void report_loss(struct world *w, struct host *h, u32 i)
+{
+	h->unflushed &= ~BIT(h->disks[i]);
+	for_each_extent()
+		w->readable[e] |= w->flushed[e];
+	h->unclean = h->bits;
+	h->failed = h->done != 0;
+	other_host(w, h)->failed = other_host(w, h)->done != 0;
+	cancel_changes(h);
+}
+
+static void begin_resync(struct world *w, struct host *h, u32 i, bool full)
+{
+	u8 bits = full ? 0 : disk_of(w, h, i)->bits;
+
+	disk_of(w, h, i)->mixed = true;
+	if (w->excuses & FRAGILE)
+		w->excuses |= LAST_DIED;
+	for_each_extent() {
+		if (!(holders(h, e) & BIT(i)))
+			continue;
+		if (full && !entry_of(h, e).unwritten)
+			bits |= BIT(e);
+		if (full || h->unclean & BIT(e))
+			h->has[e] &= ~BIT(h->disks[i]);
+		if ((h->bits | bits) & BIT(e) && !(h->has[e] & BIT(h->disks[i])))
+			h->lacks[e] |= BIT(i);
+		if (slot_of(w, h, entry_of(h, e), i)->acked & ~h->acked && w->excuses == FORKED)
+			broken("R8: a resync overwrites a write that another lineage has acknowledged");
+	}
+	h->bits |= bits;
+	if (bits)
+		store_bits(w, h, READY(h) & ~dead_members(w, h));
+}
+
 static bool join(struct world *w, struct host *h, u32 i)
 {
-	u16 marks = h->core.members[i].marks;
+	struct dstb_member before = h->core.members[i];
 	enum dstb_join how;
 	bool loss;
 
@@ -228,192 +239,20 @@ static bool join(struct world *w, struct host *h, u32 i)
 		return false;
 	how = dstb_core_join(&h->core, i, true, &loss);
 	if (how < DSTB_JOIN_KEEP)
-		return h->core.members[i].marks != marks;
-	disk_of(w, h, i)->mixed |= how != DSTB_JOIN_KEEP;
-	if (how != DSTB_JOIN_KEEP && w->excuses & FRAGILE)
-		w->excuses |= LAST_DIED;
-	if (loss) {
-		/* Flushes fail until the operator knows, and so does the write under way. */
-		h->unflushed &= ~BIT(h->disks[i]);
-		w->readable |= w->flushed;
-		h->unclean = h->intent != CLEAR;
-		h->failed = h->done != 0;
-		other_host(w, h)->failed = other_host(w, h)->done != 0;
-	}
-	if (how == DSTB_JOIN_FULL_RESYNC || (how == DSTB_JOIN_RESYNC && disk_of(w, h, i)->bit)) {
-		h->intent = SET;
-		store_bit(w, h, READY(h) & ~dead_members(w, h));
-	}
-	if (how == DSTB_JOIN_FULL_RESYNC || h->unclean)
-		h->has &= ~BIT(h->disks[i]);
-	if (how != DSTB_JOIN_KEEP && h->intent && !(h->has & BIT(h->disks[i])))
-		h->lacks |= BIT(i);
-	if (how != DSTB_JOIN_KEEP && disk_of(w, h, i)->acked & ~h->acked && w->excuses == FORKED)
-		broken("R8: a resync overwrites a write that another lineage has acknowledged");
-	store_bit(w, h, ALL(h) & BIT(i));
+		return h->core.members[i].marks != before.marks;
+	/* It is one stamp behind, and needed for one extent. So it is trusted with the other, too. */
+	if (how == DSTB_JOIN_KEEP && before.doubt == DSTB_DOUBT_BEHIND && w->excuses & ROLLED_BACK &&
+	    holders(h, 0) & holders(h, 1) & BIT(i) && holders(h, 0) != holders(h, 1))
+		w->excuses |= SET_BACK;
+	if (loss)
+		report_loss(w, h, i);
+	if (how != DSTB_JOIN_KEEP)
+		begin_resync(w, h, i, how == DSTB_JOIN_FULL_RESYNC);
+	for_each_extent()
+		if (h->unclean & BIT(e))
+			h->has[e] &= ~BIT(h->disks[i]);
+	store_bits(w, h, ALL(h) & BIT(i));
 	return dstb_core_ready(&h->core, i);
-}
-
-static bool resync(struct world *w, struct host *h, u32 unused)
-{
-	u8 from = sources(h), to = h->unclean ? WRITTEN(h) : h->lacks & READY(h);
-
-	if (h->write || !from || !to || to & ~READY(h) ||
-	    (first_of(from) | to) & dead_members(w, h) ||
-	    (h->unclean && !dstb_core_may_equalize(&h->core)))
-		return false;
-	for_each_member(h) {
-		if (!(to & BIT(i)))
-			continue;
-		if (!(first_of(from) & BIT(i)))
-			store_value(w, h, i, disk_of(w, h, __builtin_ctz(from))->value);
-		disk_of(w, h, i)->acked = disk_of(w, h, __builtin_ctz(from))->acked;
-	}
-	for (u32 i = 0; h->unclean && i < h->core.record.copies; i++)
-		dstb_core_skip(&h->core, i);
-	h->has = h->unclean ? 0 : h->has;
-	h->lacks &= ~to;
-	h->unclean = false;
-	return true;
-}
-
-static bool end_resync(struct world *w, struct host *h, u32 i)
-{
-	if ((h->lacks | dead_members(w, h)) & BIT(i) || !dstb_core_synced(&h->core, i))
-		return false;
-	disk_of(w, h, i)->mixed = false;
-	flush(w, h, BIT(i));
-	return true;
-}
-
-/* ---- requests ---- */
-
-static bool begin_write(struct world *w, struct host *h, u32 unused)
-{
-	if (h->write || (w->writes == config.writes && !w->pending) ||
-	    !dstb_core_has_quorum(&h->core) || !(READY(h) & IN_SYNC(h)) || (!h->intent && h->round))
-		return false;
-	h->write = w->pending ?: ++w->writes;
-	if (is_forwarding()) {
-		w->pending = h->write;
-		other_host(w, h)->orphan = other_host(w, h)->write != 0;
-	}
-	h->has = 0;
-	w->readable |= BIT(h->write);
-	w->flushed |= BIT(h->write);
-	h->todo = WRITTEN(h);
-	if (!h->intent) {
-		h->intent = SETTING;
-		h->todo = READY(h);
-		dstb_core_next_stamp(&h->core);
-	}
-	return true;
-}
-
-static bool write_leg(struct world *w, struct host *h, u32 i)
-{
-	if (!(h->todo & READY(h) & ~dead_members(w, h) & BIT(i)))
-		return false;
-	h->todo &= ~BIT(i);
-	if (h->intent == SETTING) {
-		store_bit(w, h, BIT(i));
-	} else {
-		store_value(w, h, i, h->write);
-		flush(w, h, is_forwarding() ? BIT(i) : 0);
-		h->done |= BIT(i);
-	}
-	return true;
-}
-
-static void acknowledge(struct world *w, struct host *h)
-{
-	struct host *other = other_host(w, h);
-
-	if (!h->orphan)
-		w->readable &= -BIT(h->write);
-	/* The order of two writes that overlap in time is open. A repeated one has had its turn. */
-	if (other->write && !is_forwarding())
-		w->readable |= BIT(other->write);
-	if (is_forwarding() && !h->orphan)
-		w->flushed = w->readable;
-	h->acked |= BIT(h->write);
-	for_each_member(h) {
-		if (h->done & READY(h) & BIT(i))
-			disk_of(w, h, i)->acked |= BIT(h->write);
-		if (ALL(h) & ~h->done & BIT(i))
-			dstb_core_skip(&h->core, i);
-	}
-}
-
-static bool end_write(struct world *w, struct host *h, u32 unused)
-{
-	if (!h->write || h->todo || (!h->failed && MARKED(h, RECORDED) & ~(h->done & IN_SYNC(h))))
-		return false;
-	if (!h->failed)
-		acknowledge(w, h);
-	h->unclean |= h->failed;
-	w->pending = h->orphan ? w->pending : 0;
-	h->orphan = false;
-	h->write = 0;
-	h->done = 0;
-	h->failed = false;
-	return true;
-}
-
-static bool flush_volume(struct world *w, struct host *h, u32 unused)
-{
-	if (!(config.kinds & BIT(POWER)) || h->write || !dstb_core_has_quorum(&h->core) ||
-	    (WRITTEN(h) | MARKED(h, RECORDED)) & ~READY(h) || other_host(w, h)->core.term ||
-	    READY(h) & dead_members(w, h))
-		return false;
-	for_each_member(h)
-		if (ALL(h) & ~READY(h) & BIT(i) && h->unflushed & BIT(h->disks[i]))
-			dstb_core_skip(&h->core, i);
-	flush(w, h, READY(h));
-	w->flushed = w->readable;
-	return true;
-}
-
-/*
- * Once a value was read from equal copies, no other one may come back. A read only makes the checks
- * stricter, so it is not a step: a machine reads whenever it can.
- */
-static void read_block(struct world *w, struct host *h)
-{
-	if (h->started && !is_stopping(h) && h->lease && !h->unclean && !h->write &&
-	    !other_host(w, h)->write && sources(h))
-		w->readable &= BIT(disk_of(w, h, __builtin_ctz(sources(h)))->value);
-}
-
-static bool clear_bit(struct world *w, struct host *h, u32 unused)
-{
-	if (!h->intent || h->write || h->unclean || h->lacks || READY(h) != ALL(h) ||
-	    !dstb_core_may_clear_bits(&h->core) || ALL(h) & dead_members(w, h))
-		return false;
-	flush(w, h, ALL(h));
-	h->intent = CLEAR;
-	h->has = 0;
-	dstb_core_next_stamp(&h->core);
-	store_bit(w, h, ALL(h));
-	return true;
-}
-
-/* The bit stays for a node that is away. The others stop counting the block as missed. */
-static bool forget(struct world *w, struct host *h, u32 unused)
-{
-	DSTB_COUNTER stamp = h->core.stamp;
-	u8 has = h->has;
-
-	if (h->core.record.copies < 3 || !h->intent || h->write || h->unclean ||
-	    READY(h) != WRITTEN(h) || READY(h) == ALL(h) || READY(h) & dead_members(w, h))
-		return false;
-	flush(w, h, READY(h));
-	dstb_core_next_stamp(&h->core);
-	store_bit(w, h, READY(h));
-	for_each_member(h)
-		if (READY(h) & ~h->lacks & BIT(i) && h->core.members[i].stamp > stamp)
-			h->has |= BIT(h->disks[i]);
-	return h->has != has;
 }
 
 /* ---- faults ---- */
@@ -431,16 +270,16 @@ static bool cut_after_label(struct world *w, struct host *h, u32 i)
 
 static bool cut_after_data(struct world *w, struct host *h, u32 i)
 {
-	if (h->intent != SET || !(h->todo & READY(h) & BIT(i)))
+	if (!(h->todo & READY(h) & BIT(i)))
 		return false;
-	disk_of(w, h, i)->value = h->write;
+	slot_of(w, h, entry_of(h, h->extent), i)->data = data_of(h->extent, h->write);
 	return cut(w, h, i);
 }
 
 static bool stop(struct world *w, struct host *h, u32 unused)
 {
 	flush(w, h, READY(h));
-	return !h->write && !h->unclean && dstb_core_stop(&h->core);
+	return !h->write && !h->unclean && !is_changing(h) && dstb_core_stop(&h->core);
 }
 
 /* The volume has stopped, or its assembly has failed. */
@@ -453,7 +292,8 @@ static bool end_stop(struct world *w, struct host *h, u32 unused)
 
 static bool lose_power(struct world *w, struct host *h, u32 i)
 {
-	disk_of(w, h, i)->value = disk_of(w, h, i)->stable;
+	for_each_extent()
+		disk_of(w, h, i)->slots[e].data = disk_of(w, h, i)->slots[e].stable;
 	end_sessions(w, h->disks[i]);
 	for (struct host *any = w->hosts; any < w->hosts + HOSTS; any++)
 		any->restarted |= any->core.term ? BIT(h->disks[i]) : 0;
@@ -481,7 +321,8 @@ static bool fail_label(struct world *w, struct host *h, u32 i)
 		return false;
 	h->round &= ~BIT(i);
 	dstb_core_end_write(&h->core, i, dstb_core_begin_write(&h->core, i), false);
-	dstb_core_fail(&h->core, i);
+	if (!dstb_core_fail(&h->core, i) && config.kinds & BIT(PEEK))
+		disk_of(w, h, i)->stuck = disk_of(w, h, i)->layout != layout_of(h)->id;
 	return true;
 }
 
@@ -496,9 +337,27 @@ static bool fail_after_label(struct world *w, struct host *h, u32 i)
 static bool rot(struct world *w, struct host *h, u32 i)
 {
 	disk_of(w, h, i)->label.stamp = DSTB_NO_STAMP;
-	disk_of(w, h, i)->bit = true;
+	disk_of(w, h, i)->bits = BIT(config.extents) - 1;
 	w->excuses |= ROTTEN;
 	return ALL(h) & BIT(i) && disk_of(w, h, i)->label.id && !(w->excuses & ROLLED_BACK);
+}
+
+/* Returns the holders of extent @e by the map before, or @after, the change that is being made. */
+static u8 holders_around(const struct host *h, u32 e, bool after)
+{
+	const struct change *move = h->move.stage == PREPARED ? &h->move : &h->moved;
+
+	if (!move->stage || move->extent != e)
+		return holders(h, e);
+	return after ? move->to.holders : move->from;
+}
+
+static bool have_all_data(const struct host *h, u8 set)
+{
+	for_each_extent()
+		if (!(holders_around(h, e, false) & set) || !(holders_around(h, e, true) & set))
+			return false;
+	return true;
 }
 
 /* The machine still counts on the disk, until it notices the death. */
@@ -520,10 +379,12 @@ static bool die(struct world *w, struct host *h, u32 i)
 	sure &= living;
 	if (other_host(w, h)->core.term || h->core.members[i].marks & DSTB_MARK_SURVIVOR)
 		w->excuses |= LAST_DIED;
-	else if (!sure && h->core.record.nr > 2 && living & MARKED(h, CURRENT) && !h->write &&
-		 !(h->restarted & h->unflushed))
+	else if (have_all_data(h, sure))
+		return true;
+	else if (h->core.record.nr > 2 && have_all_data(h, sure | (living & MARKED(h, CURRENT))) &&
+		 !h->write && !is_changing(h) && !(h->restarted & h->unflushed))
 		w->excuses |= FRAGILE;
-	else if (!sure)
+	else
 		w->excuses |= LAST_DIED;
 	return true;
 }
@@ -535,7 +396,7 @@ static bool die_after_heartbeat(struct world *w, struct host *h, u32 i)
 
 static bool swap(struct world *w, struct host *h, u32 i)
 {
-	*disk_of(w, h, i) = (struct disk) { .value = GARBAGE, .stable = GARBAGE };
+	*disk_of(w, h, i) = blank_disk();
 	end_sessions(w, h->disks[i]);
 	w->excuses |= DESTROYED;
 	return true;
@@ -553,13 +414,15 @@ static bool roll_back(struct world *w, struct host *h, u32 i)
 	*disk_of(w, h, i) = *disk_of(&start, h, i);
 	end_sessions(w, h->disks[i]);
 	w->excuses |= DESTROYED | ROLLED_BACK;
+	if (!have_all_data(h, MARKED(h, COMMITTED) & ~BIT(i)))
+		w->excuses |= SET_BACK;
 	return true;
 }
 
-/* The module changes the table only while no request and no resync is under way. */
+/* The module changes the table only while no request, resync or move is under way. */
 static bool is_still(const struct host *h)
 {
-	return !h->write && !h->lacks && !h->fresh && !h->core.forced;
+	return !h->write && !lacking(h) && !is_changing(h) && !h->fresh && !h->core.forced;
 }
 
 static bool spare_is_unused(const struct world *w)
@@ -567,31 +430,62 @@ static bool spare_is_unused(const struct world *w)
 	return !memchr(w->places, DISKS - 1, sizeof(w->places));
 }
 
-static bool add(struct world *w, struct host *h, bool witness)
+/* Returns @set after a member was inserted at index @i. */
+static u8 with_member(u8 set, u32 i, bool is_in)
 {
-	u32 i = witness ? h->core.record.nr : h->core.record.copies;
+	return (set & (BIT(i) - 1)) | (set & -BIT(i)) << 1 | is_in << i;
+}
 
-	/* At most three copies, and a witness only for a pair. */
-	if (h->core.record.copies > 2 || (witness && h->core.record.nr > 2))
+static u8 without_member(u8 set, u32 i)
+{
+	return (set & (BIT(i) - 1)) | (set >> 1 & -BIT(i));
+}
+
+/* The new member @i gets the same slots as the one before it, if @holds. */
+static bool add(struct world *w, struct host *h, u32 i, bool witness, bool holds)
+{
+	struct entry map[EXTENTS] = {};
+
+	/* At most three nodes with data, and a witness only for a pair. */
+	if (h->nodes > 2 || (witness && h->core.record.nr > 2))
 		return false;
 	if (!is_still(h) || !spare_is_unused(w) ||
 	    !dstb_core_may_change(&h->core, h->core.record.nr))
 		return false;
+	/* A write to a single copy has no bit that would cover it when it gets a second one. */
+	if (!witness && dstb_map_fewest(h->core.map) == 1) {
+		if (!can_reach(w, h, WRITTEN(h)))
+			return false;
+		flush(w, h, WRITTEN(h));
+	}
+	for_each_extent() {
+		map[e] = entry_of(h, e);
+		map[e].holders = with_member(map[e].holders, i, holds && map[e].holders & BIT(i - 1));
+		map[e].upper = with_member(map[e].upper, i, holds && map[e].upper & BIT(i - 1));
+	}
+	h->core.map = &layout_with(map)->map;
 	w->places[++w->ids] = DISKS - 1;
 	dstb_core_add(&h->core, i, w->ids, witness);
 	find_disks(w, h);
 	h->fresh |= BIT(i);
+	h->leaving = with_member(h->leaving, i, false);
 	return true;
 }
 
-static bool add_copy(struct world *w, struct host *h, u32 unused)
+/* As in "node replace" of a disk that works. A mirror gets its new copy at the end. */
+static bool add_copy(struct world *w, struct host *h, u32 i)
 {
-	return add(w, h, false);
+	return (config.mirror ? i == h->nodes - 1 : i < h->nodes) && add(w, h, i + 1, false, true);
+}
+
+static bool add_empty(struct world *w, struct host *h, u32 unused)
+{
+	return !config.mirror && add(w, h, h->nodes, false, false);
 }
 
 static bool add_witness(struct world *w, struct host *h, u32 unused)
 {
-	return add(w, h, true);
+	return add(w, h, h->core.record.nr, true, false);
 }
 
 /* The first half of "node remove" and "node replace". The old disk keeps its label. */
@@ -615,8 +509,16 @@ static bool may_leave(struct host *h, u32 i)
 
 static bool remove_member(struct world *w, struct host *h, u32 i)
 {
-	if (!may_leave(h, i) || (ALL(h) & BIT(i) && h->core.record.copies == 2))
+	struct entry map[EXTENTS] = {};
+
+	if (!may_leave(h, i))
 		return false;
+	for_each_extent() {
+		map[e] = entry_of(h, e);
+		map[e].holders = without_member(map[e].holders, i);
+		map[e].upper = without_member(map[e].upper, i);
+	}
+	h->core.map = &layout_with(map)->map;
 	dstb_core_remove(&h->core, i);
 	find_disks(w, h);
 	return true;
@@ -642,6 +544,9 @@ enum {
 	META = 32,	/* not while the worker for metadata is busy */
 	ANY_TIME = 64,	/* also while the volume starts or stops */
 	OPTIONAL = 128,	/* recovery must not depend on it */
+	EXTENT = 256,	/* for each extent */
+	PLACES = 512,	/* for each extent << 4 | each set of holders */
+	CHANGE = 1024,	/* only while the map is being changed */
 };
 
 static const struct rule {
@@ -660,14 +565,23 @@ static const struct rule {
 	{ end_heartbeat, LINKED, FAULTS, "gets the last answer of member %u" },
 	{ connect, DOWN | META, FAULTS, "connects to member %u" },
 	{ join, LINKED | META, FAULTS, "member %u joins" },
-	{ resync, 0, FAULTS, "resyncs the block" },
+	{ resync, EXTENT, FAULTS, "resyncs extent %u" },
 	{ end_resync, LINKED, FAULTS, "member %u is in sync" },
-	{ begin_write, OPTIONAL, FAULTS, "begins a write" },
-	{ write_leg, LINKED, FAULTS, "member %u stores the bit, or the data" },
+	{ begin_write, EXTENT | OPTIONAL, FAULTS, "begins a write to extent %u" },
+	{ mark_member, LINKED, FAULTS, "member %u stores the bitmap" },
+	{ write_leg, LINKED, FAULTS, "member %u stores the data" },
 	{ end_write, 0, FAULTS, "ends the write" },
 	{ flush_volume, OPTIONAL, FAULTS, "flushes" },
-	{ clear_bit, META, FAULTS, "clears the bit" },
-	{ forget, META | OPTIONAL, FAULTS, "forgets the block for the nodes that have it" },
+	{ clear_bit, EXTENT | META, FAULTS, "clears the bit of extent %u" },
+	{ forget, EXTENT | META | OPTIONAL, FAULTS, "forgets extent %u for the nodes that have it" },
+	{ begin_move, PLACES | OPTIONAL, FAULTS, "begins a move: %#04x (extent, holders)" },
+	{ copy_extent, CHANGE, FAULTS, "copies the extent" },
+	{ prepare_move, CHANGE | META, FAULTS, "closes the gate, flushes and stamps" },
+	{ cancel_move, CHANGE, FAULTS, "cancels the move" },
+	{ zero_extent, EXTENT | OPTIONAL, FAULTS, "zeroes extent %u for its first write" },
+	{ prepare_first_write, CHANGE | META, FAULTS, "flushes the zeroes, and begins a stamp" },
+	{ begin_discard, EXTENT | META | OPTIONAL, FAULTS, "begins to discard extent %u" },
+	{ switch_map, CHANGE, FAULTS, "switches the map, or cancels" },
 	{ remove_member, DOWN | META | OPTIONAL, FAULTS, "removes member %u" },
 	{ replace_member, DOWN | META | OPTIONAL, FAULTS, "replaces member %u" },
 	{ restart, ALONE, FAULTS, "assembles from disks %#x" },
@@ -676,6 +590,8 @@ static const struct rule {
 	{ release, ANY_TIME, RELEASE, "releases its disks" },
 	{ force, SETS, DEGRADED, "assembles from disks %#x with --degraded" },
 	{ rescue, SETS, DEGRADED, "assembles from disks %#x with --rescue" },
+	{ force, ALONE, FORCE, "assembles from disks %#x with --degraded" },
+	{ rescue, ALONE, FORCE, "assembles from disks %#x with --rescue" },
 	{ cut, LINKED | ANY_TIME, CUT, "loses member %u" },
 	{ cut_after_label, EACH | ANY_TIME, CUT, "loses member %u, which has stored its label" },
 	{ cut_after_data, EACH, CUT, "loses member %u, which has stored the data" },
@@ -691,7 +607,8 @@ static const struct rule {
 	{ die_after_heartbeat, LINKED, DEATH, "member %u stores a heartbeat, and dies" },
 	{ swap, EACH, SWAP, "member %u gets a blank disk" },
 	{ roll_back, EACH, ROLLBACK, "member %u is rolled back" },
-	{ add_copy, META, TABLE, "adds a copy" },
+	{ add_copy, EACH | META, TABLE, "adds a copy of member %u" },
+	{ add_empty, META, TABLE, "adds an empty node" },
 	{ add_witness, META, TABLE, "adds a witness" },
 	{ suspend, EACH, TABLE, "suspends member %u" },
 	{ amend, META, AMEND, "makes a record without news" },
@@ -710,10 +627,16 @@ static u32 arguments(const struct world *w, const struct host *h, const struct r
 		return rule->flags & ALONE ? BIT(BIT(DISKS)) - 1 : 0;
 	if (!h->core.term)
 		return rule->flags & BESIDE && w->hosts[0].core.term ? BIT(BIT(DISKS)) - 1 : 0;
-	if (rule->flags & SETS || (rule->flags & META && (h->round || h->intent == SETTING)))
+	if (rule->flags & SETS || (rule->flags & META && is_busy(h)))
 		return 0;
 	if (!(rule->flags & ANY_TIME) && (!h->started || is_stopping(h)))
 		return 0;
+	if (rule->flags & PLACES)
+		return w->moves < config.moves && !h->move.stage ? ~0U : 0;
+	if (rule->flags & CHANGE)
+		return is_changing(h);
+	if (rule->flags & EXTENT)
+		return BIT(config.extents) - 1;
 	if (!(rule->flags & EACH))
 		return 1;
 	for_each_member(h)
@@ -749,6 +672,8 @@ void world_steps(const struct world *w)
 			}
 		}
 	}
+	if (config.kinds & BIT(PEEK))
+		check_degraded(w);
 	if (!w->hosts[0].core.term)
 		check_way_out(w);
 	if (!progress)
@@ -777,32 +702,26 @@ static void settle(struct world *w, struct host *h)
 			h->terms[h->disks[i]] = 0;
 		}
 		/* Only a fault could show in which order the disks store metadata. */
-		if (w->faults == config.faults && !write_label(w, h, i) && h->intent == SETTING)
-			write_leg(w, h, i);
+		if (!may_elect(w) && !write_label(w, h, i))
+			mark_member(w, h, i);
 	}
 	if (!h->round)
 		dstb_core_count(&h->core);
 	/* A late heartbeat has the same effect as a grace time that ends later. */
-	for (u32 i = 0; h->started && i < h->core.record.copies && MARKED(h, LEAVING); i++)
+	for (u32 i = 0; h->started && i < h->nodes && MARKED(h, LEAVING); i++)
 		if (is_heartbeat_urgent(h, i))
 			send_heartbeat(w, h, i);
 	/* A new writer need not find what was never flushed. */
 	if (!h->started && w->excuses & CACHE_LOST) {
-		w->readable |= w->flushed;
+		for_each_extent()
+			w->readable[e] |= w->flushed[e];
 		other_host(w, h)->failed = other_host(w, h)->done != 0;
 	}
 	h->started |= h->core.phase == DSTB_COMMITTED;
 	h->conditional &= !h->started;
 	renew_lease(h, up);
-	h->lacks &= WRITTEN(h);
-	h->todo &= h->intent == SETTING ? READY(h) : WRITTEN(h);
-	if (h->intent == SETTING && !h->todo) {
-		h->intent = SET;
-		h->todo = WRITTEN(h);
-	}
-	/* A copy that has returned in sync gets the write, too. */
-	if (h->write && h->intent == SET)
-		h->todo |= IN_SYNC(h) & ~h->done;
+	settle_requests(h);
+	settle_changes(w, h);
 }
 
 void world_settle(struct world *w)
@@ -811,7 +730,10 @@ void world_settle(struct world *w)
 		if (h->core.term)
 			settle(w, h);
 	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
-		read_block(w, h);
+		for_each_extent()
+			read_block(w, h, e);
+	for (u32 v = 0; config.kinds & BIT(PEEK) && v < GARBAGE; v++)
+		w->moments[v] |= w->readable[0] & BIT(v) ? w->readable[1] : 0;
 	reduce(w);
 }
 
@@ -820,17 +742,23 @@ void world_init(struct world *w)
 	struct host *h = w->hosts;
 
 	memset(w, 0, sizeof(*w));
-	w->readable = BIT(0);
-	w->flushed = BIT(0);
-	w->disks[DISKS - 1] = (struct disk) { .value = GARBAGE, .stable = GARBAGE };
-	h->core.record.nr = config.copies + config.witnesses;
-	h->core.record.copies = config.copies;
+	for (u32 d = 0; d < DISKS; d++)
+		w->disks[d] = blank_disk();
+	h->core.record.nr = config.nodes + config.witnesses;
+	h->core.map = &layout_with(config.map)->map;
 	for_each_member(h) {
 		w->places[++w->ids] = i;
 		h->core.record.entries[i].id = w->ids;
-		h->core.record.entries[i].flags = i < config.copies ? 0 : DST_DISK_NODE_WITNESS;
+		h->core.record.entries[i].flags = i < config.nodes ? 0 : DST_DISK_NODE_WITNESS;
 	}
 	find_disks(w, h);
+	for_each_extent() {
+		begin_request(w, e, config.map[e].unwritten ? ZEROES : 0);
+		for_each_member(h)
+			if (holders(h, e) & BIT(i) && !config.map[e].unwritten)
+				store_data(w, h, config.map[e], i, data_of(e, 0));
+	}
+	flush(w, h, ALL(h));
 	dstb_core_create(&h->core, 0);
 	begin_round(w, h, 0);
 	for_each_member(h)

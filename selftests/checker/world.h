@@ -16,43 +16,91 @@
 
 #define DISKS	DSTB_MAX_MEMBERS
 #define HOSTS	2
+#define EXTENTS	2	/* at most. Each is one block and one region; a disk has a slot for each */
 #define NONE	0xff
 #ifndef BIT
 #define BIT(n)	(1U << (n))
 #endif
 
-/* The volume has one block. Its value is the number of the write; 0 at the start. */
+/* The value of a block is the number of the write; 0 at the start. */
+#define ZEROES	6
 #define GARBAGE	7
 
 enum fault {
 	CUT, CRASH, STOP, TAKEOVER, POWER, ERROR, SWAP, ROLLBACK, TABLE, DEGRADED, AMEND, DEATH,
 	ROT, FAILOVER, RELEASE,
-	FORWARD, /* no fault: is_forwarding() */
+	FORCE,		/* like DEGRADED, but only while no machine has the volume */
+	/* These are no faults. */
+	FORWARD,	/* is_forwarding() */
+	DISCARD,	/* a request may be a discard of an extent */
+	PEEK,		/* check_degraded() */
 	FAULTS
 };
 
+/* An entry of the extent map. Sets of members have a bit for each index. */
+struct entry {
+	u8 holders;
+	u8 upper;	/* the holders that have it in slot 1 */
+	u8 unwritten;
+};
+
+/* An extent map. Each exists only once, and never changes. So a state just refers to it. */
+struct layout {
+	struct entry entries[EXTENTS];
+	u8 used;	/* the members that hold any extent */
+	u16 id;
+	struct dstb_map map;
+	u32 encoded[EXTENTS * (1 + DISKS)];
+};
+
 struct config {
-	unsigned int copies;
+	unsigned int nodes;	/* with data */
+	unsigned int extents;
+	struct entry map[EXTENTS]; /* at the start */
+	bool mirror;		/* the map was not given, so all nodes hold the only extent */
 	unsigned int witnesses;
-	unsigned int writes;
+	unsigned int writes;	/* and discards */
+	unsigned int moves;
 	unsigned int faults;	/* so many in one run */
 	unsigned int kinds;	/* a bit for each enum fault */
 };
 
-struct disk {
-	struct dstb_label label; /* id 0: it has none */
-	u8 bit;		/* of the write-intent bitmap */
-	u8 value;	/* what a read returns */
+struct slot {
+	u8 data;	/* what a read returns, from data_of() */
 	u8 stable;	/* what is left after a power loss */
-	u8 acked;	/* a bit for each acknowledged write that the value includes */
-	u8 mixed;	/* a resync has begun to write to it: a real disk is inconsistent then */
+	u8 acked;	/* a bit for each acknowledged write that the data includes */
 };
 
-enum intent { CLEAR, SETTING, SET };
+struct disk {
+	struct dstb_label label; /* id 0: it has none */
+	u16 layout;	/* the id of the map that belongs to its record */
+	struct slot slots[EXTENTS];
+	u8 bits;	/* the write-intent bitmap */
+	u8 mixed;	/* a resync has begun to write to it: a real disk is inconsistent then */
+	u8 stuck;	/* it has failed to store a new map, and stays in use as the last copy */
+};
 
-/* Sets of members have a bit for each index. */
+enum stage {
+	IDLE,
+	FILLING,	/* the slots get their data */
+	PREPARED,	/* they were flushed, and a new stamp is being written */
+	SWITCHED,	/* the new map is not committed yet */
+};
+
+/* A change of one entry of the map. */
+struct change {
+	u8 stage;	/* enum stage */
+	u8 extent;
+	struct entry to;
+	u8 from;	/* the holders before */
+	u8 number;	/* of a discard, among the writes */
+	u8 linked;	/* the old and new holders whose links have been up since it began */
+	u8 filled;	/* the holders that have got the present data, or the zeroes */
+};
+
 struct host {
 	struct dstb_core core;	/* term 0: the volume does not run here */
+	u8 nodes;	/* members with data */
 	u8 disks[DISKS];	/* of each member */
 	u8 terms[DISKS];	/* of the session with each disk */
 	u8 beating;	/* a bit for each disk that has stored a heartbeat, and not answered yet */
@@ -62,12 +110,15 @@ struct host {
 	u8 round;	/* members whose superblock is being written */
 	u8 fresh;	/* the member that has just got a new id */
 	u8 leaving;	/* the member that the operator is removing or replacing */
-	u8 intent;	/* enum intent */
-	u8 unclean;	/* the copies may differ */
-	u8 lacks;	/* syncing members that need the block */
-	u8 has;		/* a bit for each disk that has forgotten the block: regions/missed.c */
+	u8 bits;	/* a bit for each extent: the write-intent bitmap */
+	u8 setting;	/* those that are not on the disks yet */
+	u8 marking;	/* members whose bitmap is being written */
+	u8 unclean;	/* a bit for each extent whose copies may differ */
+	u8 lacks[EXTENTS]; /* syncing members that need it */
+	u8 has[EXTENTS]; /* a bit for each disk that has forgotten it: regions/missed.c */
 	u8 write;	/* the write under way, or 0 */
-	u8 todo;	/* members that are yet to get its bit or, after that, its data */
+	u8 extent;	/* of that write */
+	u8 todo;	/* members that are yet to get its data */
 	u8 done;	/* members that have its data */
 	u8 failed;	/* it will fail */
 	u8 orphan;	/* the standby has given up the session of this write */
@@ -75,6 +126,9 @@ struct host {
 	u8 renewed;	/* a bit for each disk on which that lease may rest */
 	u8 conditional;	/* it is a standby that claims the volume */
 	u8 acked;	/* a bit for each write that its data includes */
+	struct change move;
+	struct change moved; /* the move before, until its commit */
+	struct change flip; /* a first write, or a discard */
 };
 
 struct world {
@@ -84,9 +138,12 @@ struct world {
 	u8 dead;	/* a bit for each disk that will never answer again */
 	u8 released;	/* a bit for each disk whose last writer has released it */
 	u8 pending;	/* the forwarded write that has no reply yet, or 0 */
-	u8 readable;	/* a bit for each value that a read may return */
-	u8 flushed;	/* likewise, after caches were lost */
+	u8 readable[EXTENTS];	/* a bit for each value that a read may return */
+	u8 flushed[EXTENTS];	/* likewise, after caches were lost */
+	u8 moments[GARBAGE];	/* for each value of extent 0, those that extent 1 had meanwhile */
+	u8 discards[EXTENTS];	/* the number of the last one, among the writes */
 	u8 writes;
+	u8 moves;
 	u8 assemblies;
 	u8 ids;
 	u8 faults;
@@ -102,6 +159,7 @@ enum excuse {
 	LAST_DIED = 16,	/* a disk has died while no other copy had the data for sure */
 	FRAGILE = 32,	/* likewise, but the writer remembers a copy that has missed nothing */
 	ROTTEN = 64,	/* a bitmap is damaged, which can hide a rollback */
+	SET_BACK = 128,	/* a node that the volume needs was rolled back: reads may be old */
 };
 
 extern struct config config;
@@ -110,6 +168,13 @@ extern struct config config;
 void reach(struct world *next, const char *what, unsigned int host, unsigned int which);
 /* The current state, or a step from it, breaks a promise. */
 void broken(const char *promise);
+
+/* layout.c */
+const struct layout *layout_with(const struct entry *entries);
+const struct layout *layout_trimmed(const struct layout *layout,
+				    const struct dstb_election *election);
+const struct layout *layout_by_id(u16 id);
+struct dstb_extent extent_of(struct entry entry);
 
 /* world.c */
 void world_init(struct world *w);

@@ -169,7 +169,10 @@ history_ends() { retry 20 not kill -0 "$history_pid" 2> /dev/null; }
 	on d volume create v --policy mirror "$(at a)" "$(at b)" "$(at c)" --failover 10
 	ns=d in_sync v
 	on a volume attach v
+	# So the standbys learn of the release at different times.
+	sleep 0.3
 	on b volume attach v --prefer
+	sleep 0.3
 	on c volume attach v
 	on d volume demote v
 	becomes b primary 2

@@ -1,18 +1,199 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Fuzzes kmod/format/superblock.c, because a superblock may be damaged or come from another
- * machine.
+ * Fuzzes kmod/format/superblock.c and kmod/map/, because the metadata may be damaged or come from
+ * another machine.
  *
  * After the flags, the input is a superblock. With FUZZ_OTHER it is both copies: two bytes with the
- * length of the first copy, then the copies. Bytes that are missing from a copy are zero.
+ * length of the first copy, then the copies. Bytes that are missing from a copy are zero. With
+ * FUZZ_SHAPE it is a struct shape, and with FUZZ_MAP a struct map_head and the entries of a map.
  */
 #include "format/superblock.h"
 #include "fuzz.h"
 
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512)
 #define AREA_BYTES	(DST_DISK_COPIES * COPY_BYTES)
+#define FUZZ_SHAPE	4
+#define FUZZ_MAP	8
+#define MOST_ENTRIES	64
+
+struct shape {
+	struct dstb_geometry geo;
+	u64 sector;
+};
+
+/* Node n has slots[n % 8] slots. The nodes in @set are asked whether they have @copies. */
+struct map_head {
+	u8 width;
+	u8 last_node;
+	u8 set;
+	u8 copies;
+	u8 slots[8];
+};
 
 static struct dstb_super super, other;
+
+/* ---- the shape of a volume ---- */
+
+/* Chunks go to the extents of a row in turn. This is slower than the module's way, and plainer. */
+static u64 wanted_address(const struct dstb_geometry *geo, u64 sector)
+{
+	u64 extent = 1ULL << geo->shift, row = extent * geo->columns, chunk = geo->chunk ?: extent;
+	u64 nr = sector % row / chunk;
+
+	return sector / row * row + nr % geo->columns * extent + nr / geo->columns * chunk +
+	       sector % chunk;
+}
+
+/* Each function undoes the other within the extents, so both are permutations. */
+static void check_address(const struct dstb_geometry *geo, u64 sector)
+{
+	u64 end = dstb_address_end(geo), run, rest, address = dstb_address_of(geo, sector, &run);
+
+	MUST(address == wanted_address(geo, sector) && address < end);
+	MUST(dstb_sector_of(geo, address) == sector);
+	MUST(dstb_sector_of(geo, sector) < end);
+	MUST(dstb_address_of(geo, dstb_sector_of(geo, sector), &rest) == sector);
+	/* A run is in order, lies in one extent, and splits no block. */
+	MUST(run && (address + run - 1) >> geo->shift == address >> geo->shift);
+	MUST(dstb_address_of(geo, sector + run / 2, &rest) == address + run / 2);
+	MUST(dstb_address_of(geo, sector + run - 1, &rest) == address + run - 1 && rest == 1);
+	MUST(!((sector + run) % (geo->block_size >> 9)));
+}
+
+/* The module relies on these properties of a shape that was accepted. */
+static void check_shape(const struct dstb_geometry *geo, u64 sector)
+{
+	u32 regions = dstb_disk_regions(geo), shift = dstb_geometry_region_shift(geo);
+	u64 end = dstb_address_end(geo);
+	struct dstb_geometry grown = *geo;
+
+	MUST(geo->block_size >= 512 && geo->block_size <= 65536);
+	MUST(geo->min_copies && geo->min_copies <= geo->copies && geo->copies <= geo->width);
+	MUST(geo->width <= DST_DISK_MAX_WIDTH && !(geo->nr_extents % geo->columns));
+	MUST(end >= geo->capacity && end - geo->capacity < dstb_extent_sectors(geo, geo->columns));
+	MUST(regions && shift <= geo->shift && (u64)regions << shift == end);
+	grown.nr_extents = dstb_geometry_max_extents(geo);
+	MUST(grown.nr_extents >= geo->nr_extents && grown.nr_extents <= DST_DISK_MAX_EXTENTS);
+	MUST(dstb_disk_regions(&grown) <= DST_DISK_MAX_REGIONS);
+	MUST(dstb_geometry_map_sector(0, dstb_geometry_granules(&grown)) <= geo->data_offset);
+	check_address(geo, 0);
+	check_address(geo, geo->capacity - 1);
+	check_address(geo, end - 1);
+	check_address(geo, sector % end);
+}
+
+static void shape(const u8 *data, size_t len, u8 flags)
+{
+	struct shape in = {};
+
+	memcpy(&in, data, len < sizeof(in) ? len : sizeof(in));
+	if (flags & FUZZ_MEND && in.geo.capacity && in.geo.columns && in.geo.shift < 64)
+		in.geo.nr_extents = dstb_geometry_extents(&in.geo, in.geo.capacity);
+	if (!fuzz_refused(dstb_geometry_check(&in.geo)))
+		check_shape(&in.geo, in.sector);
+}
+
+/* ---- the map ---- */
+
+/* Word 0 of an entry has its flags, and the others its slots. */
+static u32 word_of(const struct dstb_map *map, u32 n)
+{
+	return le32_to_cpu(((const __le32 *)map->entries)[n]);
+}
+
+static bool is_valid_word(const struct dstb_map *map, u32 n, const u32 *slots, u32 nr)
+{
+	u32 words = 1 + map->geo.width, word = word_of(map, n), node = word >> 24, k;
+
+	if (!(n % words))
+		return word <= DST_DISK_UNWRITTEN;
+	if (word == DST_DISK_NO_SLOT)
+		return n % words > 1;
+	if (node >= nr || (word & 0xffffff) >= slots[node])
+		return false;
+	for (k = 0; k < n; k++)
+		if (k % words && word_of(map, k) == word)
+			return false;
+	return n % words == 1 || word_of(map, n - 1) >> 24 < node;
+}
+
+/* The counts must be those of a map that was built from the same entries. */
+static void check_counts(const struct dstb_map *map)
+{
+	u32 bytes = dstb_entries_bytes(&map->geo, map->geo.nr_extents), used = 0, holders = 0, i;
+	struct dstb_extent entry;
+	struct dstb_map again;
+
+	dstb_map_init(&again, &map->geo, fuzz_copy(map->entries, bytes));
+	for (i = 0; i < map->geo.nr_extents; i++) {
+		dstb_map_get(map, i, &entry);
+		dstb_map_set(&again, i, &entry);
+		MUST(entry.nr >= dstb_map_fewest(map) && entry.nr <= dstb_map_most(map));
+		holders += entry.nr;
+	}
+	for (i = 0; i < DST_DISK_MAX_NODES; i++)
+		used += map->used[i];
+	MUST(used == holders && again.nr_written == map->nr_written);
+	MUST(!memcmp(again.entries, map->entries, bytes));
+	MUST(!memcmp(again.used, map->used, sizeof(map->used)));
+	MUST(!memcmp(again.nr_with, map->nr_with, sizeof(map->nr_with)));
+	free(again.entries);
+}
+
+/* dstb_map_has_copies() takes a short cut, which must not change its answer. */
+static void check_copies(const struct dstb_map *map, const struct map_head *head, u32 of)
+{
+	u32 nr = head->last_node + 1, extent, found, i;
+	bool nodes[DST_DISK_MAX_NODES], wanted = true;
+	struct dstb_extent entry;
+
+	for (i = 0; i < nr; i++)
+		nodes[i] = head->set >> i % 8 & 1;
+	for (extent = 0; extent < map->geo.nr_extents; extent++) {
+		dstb_map_get(map, extent, &entry);
+		for (i = 0, found = 0; i < entry.nr; i++)
+			found += nodes[dstb_slot_node(entry.slots[i])];
+		if (of == DSTB_ANY_NODE || dstb_map_holds(map, extent, of))
+			wanted &= found >= head->copies;
+	}
+	MUST(dstb_map_has_copies(map, nodes, nr, of, head->copies) == wanted);
+}
+
+static void decode_map(const u8 *data, size_t len)
+{
+	u32 slots[DST_DISK_MAX_NODES], total = 0, nr, i;
+	struct map_head head;
+	struct dstb_map map;
+	bool valid = true;
+	u8 *scratch;
+
+	if (len < sizeof(head))
+		return;
+	memcpy(&head, data, sizeof(head));
+	memset(&map, 0xee, sizeof(map));
+	map.geo = (struct dstb_geometry) { .width = head.width % DST_DISK_MAX_WIDTH + 1 };
+	nr = (len - sizeof(head)) / dstb_entries_bytes(&map.geo, 1);
+	if (!nr || nr > MOST_ENTRIES)
+		return;
+	map.geo.nr_extents = nr;
+	map.entries = fuzz_copy(data + sizeof(head), dstb_entries_bytes(&map.geo, nr));
+	for (nr = 0; nr <= head.last_node; total += slots[nr++])
+		slots[nr] = head.slots[nr % 8];
+	for (i = 0; valid && i < map.geo.nr_extents * (1 + map.geo.width); i++)
+		valid = is_valid_word(&map, i, slots, nr);
+	scratch = calloc((total + 7) / 8 ?: 1, 1);
+	MUST(scratch && fuzz_refused(dstb_map_decode(&map, slots, nr, scratch)) == !valid);
+	if (valid) {
+		check_counts(&map);
+		check_copies(&map, &head, DSTB_ANY_NODE);
+		check_copies(&map, &head, 0);
+		check_copies(&map, &head, head.last_node);
+	}
+	free(scratch);
+	free(map.entries);
+}
+
+/* ---- superblocks ---- */
 
 static void mend(void *buf, size_t len)
 {
@@ -44,15 +225,18 @@ static void check_same(const void *from)
 /* The module relies on these properties, and does not check them again. */
 static void check_taken(void)
 {
-	u32 regions = dstb_disk_regions(super.capacity, super.region_shift), i;
+	const struct dstb_record *record = &super.label.record;
+	u32 i;
 
 	MUST(super.label.record.nr && super.label.record.nr <= DST_DISK_MAX_NODES);
 	MUST(super.index < super.label.record.nr);
 	MUST(super.nr_params <= DST_DISK_MAX_PARAMS);
-	MUST(regions && regions <= DST_DISK_MAX_REGIONS);
-	MUST(((u64)regions << super.region_shift) >= super.capacity);
-	MUST(super.block_size >= 512 && super.block_size <= 65536);
-	MUST(super.label.record.copies && super.label.record.copies <= super.label.record.nr);
+	check_shape(&super.geo, super.sequence);
+	MUST(super.geo.copies <= record->nr && !dstb_record_is_witness(record, 0));
+	MUST(super.map_side <= 1);
+	MUST(record->map_gen.term && !dstb_gen_before(record->gen, record->map_gen));
+	for (i = 0; i < super.nr_lost; i++)
+		MUST(super.lost[i].first < dstb_address_end(&super.geo));
 	MUST(memchr(super.name, 0, sizeof(super.name)) && super.name[0]);
 	MUST(memchr(super.policy, 0, sizeof(super.policy)) && super.policy[0]);
 	for (i = 0; i < super.nr_params; i++)
@@ -146,7 +330,11 @@ int fuzz_one(const uint8_t *data, size_t len)
 {
 	if (!len)
 		return 0;
-	if (data[0] & FUZZ_OTHER)
+	if (data[0] & FUZZ_MAP)
+		decode_map(data + 1, len - 1);
+	else if (data[0] & FUZZ_SHAPE)
+		shape(data + 1, len - 1, data[0]);
+	else if (data[0] & FUZZ_OTHER)
 		pick(data + 1, len - 1, data[0]);
 	else
 		decode(data + 1, len - 1, data[0]);
@@ -154,6 +342,40 @@ int fuzz_one(const uint8_t *data, size_t len)
 }
 
 #ifdef FUZZ_SEEDS
+static struct dstb_geometry make_shape(u32 nr_nodes)
+{
+	struct dstb_geometry geo = {
+		.capacity = 1ULL << (11 + 2 * nr_nodes), .block_size = 512 << nr_nodes % 8,
+		.chunk = nr_nodes > 1 ? 128 : 0, .columns = nr_nodes, .width = nr_nodes % 4 + 1,
+		.copies = 1, .min_copies = 1,
+	};
+
+	dstb_geometry_choose(&geo, dstb_geometry_default_limit(geo.capacity));
+	geo.nr_extents = dstb_geometry_extents(&geo, geo.capacity);
+	return geo;
+}
+
+/* Extent n is in slot n of node n, and of the last node. */
+static u32 make_map(void *buf, u8 nr_nodes)
+{
+	struct dstb_geometry geo = { .nr_extents = nr_nodes, .width = 2 + nr_nodes % 2 };
+	struct map_head *head = buf;
+	struct dstb_map map;
+	u32 i;
+
+	*head = (struct map_head) { geo.width - 1, nr_nodes - 1, 1, 1, {} };
+	memset(head->slots, nr_nodes, sizeof(head->slots));
+	dstb_map_init(&map, &geo, head + 1);
+	for (i = 0; i < nr_nodes; i++) {
+		struct dstb_extent entry = { i % 2, 1, { dstb_slot(i, i) } };
+
+		if (i != head->last_node)
+			dstb_extent_add(&entry, dstb_slot(head->last_node, i));
+		dstb_map_set(&map, i, &entry);
+	}
+	return sizeof(*head) + dstb_entries_bytes(&geo, nr_nodes);
+}
+
 static u32 make(void *buf, u32 nr_nodes, u64 sequence)
 {
 	u32 i;
@@ -163,33 +385,34 @@ static u32 make(void *buf, u32 nr_nodes, u64 sequence)
 	memset(super.volume, 7, sizeof(super.volume));
 	strcpy(super.name, "vol");
 	strcpy(super.policy, "mirror");
-	super.layout_version = 1;
 	super.label.record.nr = nr_nodes;
 	super.nr_params = nr_nodes % 3;
-	super.block_size = 512 << nr_nodes % 8;
-	super.label.record.copies = 1;
-	super.capacity = 1ULL << (11 + nr_nodes % 32);
-	super.region_shift = dstb_disk_region_shift(super.capacity);
+	super.geo = make_shape(nr_nodes);
+	super.map_side = nr_nodes % 2;
 	super.label.promised = 2;
 	super.label.record.gen = (struct dstb_gen) { 1, nr_nodes };
+	super.label.record.map_gen = (struct dstb_gen) { 1, 1 };
 	for (i = 0; i < super.nr_params; i++)
 		super.params[i].name[0] = 'a' + i;
 	for (i = 0; i < nr_nodes; i++) {
 		memset(super.nodes[i].uuid, i + 1, sizeof(super.nodes[i].uuid));
 		super.nodes[i].uuid[0] = 1;
-		super.nodes[i].size = super.capacity;
+		super.nodes[i].size = super.geo.capacity;
 		super.nodes[i].weight = 100;
-		super.label.record.entries[i].flags = i % 3;
+		super.label.record.entries[i].flags = i % 2 ? 0 : DST_DISK_NODE_IN_SYNC;
+		super.nodes[i].leaving = i == 2;
 		super.label.record.entries[i].gen = super.label.record.gen;
 	}
 	memcpy(super.node, super.nodes[0].uuid, sizeof(super.node));
-	return dstb_disk_encode(&super, buf);
+	i = dstb_disk_encode(&super, buf);
+	MUST(!dstb_disk_decode(buf, i, &other));
+	return i;
 }
 
 int main(int argc, char **argv)
 {
 	static const u8 counts[] = { 1, 2, 3, 5, 16 };
-	static u8 buf[2 * AREA_BYTES];
+	static _Alignas(8) u8 buf[2 * AREA_BYTES];
 	char name[32];
 	u32 i, first;
 
@@ -205,6 +428,10 @@ int main(int argc, char **argv)
 		first += make(buf + 2 + first, counts[i], 7 + counts[i] % 2 * 2);
 		fuzz_seed(argv[1], name, FUZZ_OTHER, buf, 2 + first);
 		fuzz_seed(argv[1], name, FUZZ_OTHER | FUZZ_MEND, buf, 2 + first);
+		snprintf(name, sizeof(name), "map%u", counts[i]);
+		fuzz_seed(argv[1], name, FUZZ_MAP, buf, make_map(buf, counts[i]));
+		fuzz_seed(argv[1], name, FUZZ_SHAPE | FUZZ_MEND,
+			  &(struct shape) { make_shape(counts[i]), 12345 }, sizeof(struct shape));
 	}
 	return 0;
 }

@@ -275,7 +275,7 @@ no_exports() {
 	got "$BATS_TEST_TMPDIR/data" /dev/dst/v
 	equal "nodes up" "$(volume_field v in_sync_nodes)" 2
 	# The second disk would return zeroes for discarded sectors, so the volume must not pass the discard on.
-	blkdiscard -o $((20 << 20)) -l $((1 << 20)) /dev/dst/v
+	blkdiscard -o $((20 << 20)) -l $((1 << 19)) /dev/dst/v
 	got "$BATS_TEST_TMPDIR/data" /dev/dst/v
 	stop v
 	alike "$a" "$b"

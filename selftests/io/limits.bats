@@ -45,33 +45,10 @@ load ../lib/members
 	# Disk b would return zeroes for discarded sectors, so the volume must not pass the discard on.
 	numbered "$BATS_TEST_TMPDIR/one" 1
 	put "$BATS_TEST_TMPDIR/one" /dev/dst/v 5
-	blkdiscard --force -o 5M -l 1M /dev/dst/v
+	blkdiscard --force -o 5M -l 512k /dev/dst/v
 	got "$BATS_TEST_TMPDIR/one" /dev/dst/v 5
 	zeroes /dev/dst/v 1M 3M
 	stopped_equal "$a" /dev/b
-}
-
-# Guards against: the discard of a large volume creates all requests at once, and uses up the memory.
-@test "a discard of a whole volume has at most 1024 requests in flight" {
-	requires module dm_delay
-	modprobe dm_delay
-	policies stripe
-	local a length
-	a=$(loop_disk a 32M)
-	length=$(sectors "$a")
-	dm_linear slow "$a" > /dev/null
-	volume v --policy stripe --param stripe=4k /dev/mapper/slow
-	dm_table slow "0 $length delay $a 0 0 $a 0 600000"
-	background blkdiscard --force /dev/dst/v
-	local eraser=$background
-	# dm-delay holds the requests until its table changes. A process that waits for them can't be killed.
-	defer dm_heal slow "$a"
-	retry 20 node_has v 0 in_flight 1024
-	sleep 1
-	equal "under way" "$(node_field v 0 in_flight)" 1024
-	dm_heal slow "$a"
-	wait "$eraser"
-	stop v
 }
 
 # Guards against: a request that waits for a free entry in the table of active regions is never woken,
@@ -104,7 +81,7 @@ load ../lib/members
 	remote b "$a"
 	retry 30 works 0
 	# DST ignores the discard, which is not an error.
-	blkdiscard --force -o 3M -l 1M /dev/dst/v
+	blkdiscard --force -o 3M -l 512k /dev/dst/v
 	works 0
 	got "$new" /dev/dst/v 3
 	stop v

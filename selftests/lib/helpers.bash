@@ -240,7 +240,7 @@ same_bytes() {
 sysfs() {
 	local file name
 	for file in /sys/block/dst*/dst/name; do
-		if read -r name 2> /dev/null < "$file" && [ "$name" = "$1" ]; then echo "${file%/dst/name}"; return; fi
+		if read -r name 2> /dev/null < "$file" && [ "$name" = "$1" ]; then echo "${file%/dst/name}"; return 0; fi
 	done
 	return 1
 }
@@ -290,6 +290,7 @@ power_cycled() {
 loop_disk() {
 	local file=$BATS_TEST_TMPDIR/$1.img device
 	truncate -s "$2" "$file" || return
+	defer rm -f "$file"
 	[ -e /dev/loop-control ] || modprobe loop || return
 	shift 2
 	device=$(losetup -f --show "$@" "$file") || return

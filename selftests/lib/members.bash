@@ -125,6 +125,7 @@ let_go() {
 # patterns [MEGABYTES]: creates the files $old and $new, which differ in each sector
 patterns() {
 	old=$BATS_TEST_TMPDIR/old new=$BATS_TEST_TMPDIR/new
+	defer rm -f "$old" "$new"
 	numbered "$old" "${1:-8}"
 	numbered "$new" "${1:-8}" 500
 }

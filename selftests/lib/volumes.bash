@@ -108,6 +108,8 @@ node_is() { shown node "$1" "$3" "$2" && [ "$value" = "$4" ]; }
 node_has() { shown node "$1" "$3" "$2" && [ "$value" -ge "$4" ]; }
 # quiet VOLUME: waits until no region is marked as dirty
 quiet() { retry 60 volume_is "$1" dirty 0; }
+# used: prints the MiB that each node of v holds
+used() { dstctl node show v --json | jq -r 'map(.used / 1048576) | join(" ")'; }
 sessions() { shown export "$1" nr_sessions && echo "$value"; }
 sessions_are() { shown export "$1" nr_sessions && [ "$value" = "$2" ]; }
 

@@ -236,7 +236,7 @@ breaks() {
 	policies linear
 	target named --sector 4096
 	volume v --policy linear "dst+unix:///dead?socket=$sock"
-	background dd if=/dev/dst/v of=/dev/null bs=4k skip=256 count=1 iflag=direct status=none
+	background dd if=/dev/zero of=/dev/dst/v bs=4k seek=256 count=1 oflag=direct status=none
 	retry 5 grep -q 'now: dead' "$BATS_TEST_TMPDIR/named"
 	refused "volume 'v' is in use" dstctl volume stop v
 	at_most 5 dstctl volume stop v --force

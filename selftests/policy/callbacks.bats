@@ -156,6 +156,28 @@ three_quorum() {
 	stopped_equal /dev/a /dev/c
 }
 
+@test "without a policy that has quorum(), requests wait and an assembly fails" {
+	local writer
+	three_quorum
+	detach() { bpftool link detach pinned /sys/fs/bpf/dst/quorum && rm /sys/fs/bpf/dst/quorum && retry 10 volume_is v state no-quorum; }
+	detach
+	background writes 0
+	writer=$background
+	retry 5 volume_is v held 1
+	loaded quorum
+	wait "$writer"
+	detach
+	background writes 0 2> /dev/null
+	writer=$background
+	retry 5 volume_is v held 1
+	at_most 10 dstctl volume stop v --force
+	not wait "$writer"
+	refused "policy 'quorum' is not loaded" dstctl volume assemble v /dev/a /dev/b /dev/c
+	loaded quorum
+	again v /dev/a /dev/b /dev/c
+	writes 0
+}
+
 # ---- resync_next
 
 # lacking SIZE LEVEL [MILLISECONDS]: creates a mirror over the disks a and b with the policy resync. Disk a has $new, disk b has
@@ -577,7 +599,7 @@ ticked() { [ "$(seen 0)" -ge "$1" ]; }
 	again v /dev/a /dev/b
 	retry 10 ticked $((before + 2))
 	bpftool link detach pinned /sys/fs/bpf/dst/ticks
-	retry 5 volume_is v state policy-lost
+	retry 5 volume_is v policy_missing true
 	sleep 1 # one call may have been in progress
 	before=$(seen 0)
 	sleep 3
@@ -585,7 +607,7 @@ ticked() { [ "$(seen 0)" -ge "$1" ]; }
 	rm /sys/fs/bpf/dst/ticks
 	retry 10 not bpftool map show name m_ticks > /dev/null 2>&1
 	loaded ticks
-	retry 10 volume_is v state active
+	retry 10 volume_is v policy_missing false
 	retry 10 ticked 2
 	stop v
 	seen_is 2 0

@@ -11,7 +11,7 @@ registered() { [ "$(dstctl policy list --json | jq -r '.[] | select(.loaded).nam
 policy_field() { dstctl policy show "$1" --json | jq -r ".$2"; }
 
 detach() { bpftool link detach pinned "/sys/fs/bpf/dst/$1" && rm "/sys/fs/bpf/dst/$1"; }
-held_is() { volume_is v held "$1"; }
+missing() { retry 5 volume_is v policy_missing "$1"; }
 
 # ---- loading
 
@@ -19,7 +19,7 @@ held_is() { volume_is v held "$1"; }
 	policies linear mirror
 	equal names "$(dstctl policy list --json | jq -r '[.[] | select(.loaded).name] | sort | join(" ")')" "linear mirror"
 	equal pin "$(policy_field linear pin)" /sys/fs/bpf/dst/linear
-	equal callbacks "$(policy_field linear 'callbacks | join(" ")')" "layout place"
+	equal callbacks "$(policy_field linear 'callbacks | join(" ")')" place
 	equal volumes "$(policy_field linear volumes)" 0
 	refused 'policy linear is already loaded' dstctl policy load linear
 	dstctl policy unload linear
@@ -37,7 +37,7 @@ held_is() { volume_is v held "$1"; }
 		registered "$name"
 		n=$((n + 1))
 	done
-	[ $n -ge 4 ]
+	[ $n -ge 6 ]
 }
 
 @test "Debian's bpftool registers, lists and dumps policies, and a volume on one is mounted" {
@@ -91,10 +91,10 @@ held_is() { volume_is v held "$1"; }
 	volume v --policy no_link "$a" "$b"
 	writes
 	bpftool struct_ops unregister name no_link
-	retry 5 volume_is v state policy-lost
+	missing true
 	not registered no_link
 	bpftool struct_ops register "$hostile/no_link.bpf.o"
-	retry 5 volume_is v state active
+	missing false
 	reads
 	stop v
 	bpftool struct_ops unregister name no_link
@@ -119,17 +119,16 @@ verifier_says() {
 
 @test "policies that break the rules are refused, and the verifier's reason is shown" {
 	local name
-	for name in wrong_kfunc random clock forged wrong_write wrong_sleep; do
+	for name in wrong_kfunc forged wrong_write wrong_sleep; do
 		refused "the kernel refuses '.*/$name.bpf.o'" dstctl policy load "$hostile/$name.bpf.o"
 	done
-	verifier_says bpf_get_prandom_u32 random
-	verifier_says dstb_place_leg wrong_kfunc
+	verifier_says dstb_place_node wrong_kfunc
 	verifier_says 'dstblk: the member at offset 0 is read-only' wrong_write
-	verifier_says "dstblk: only the callback's arguments can be written to|dstb_place_leg" forged
+	verifier_says "dstblk: only the callback's arguments can be written to|dstb_place_node" forged
 	for name in bad_abi bad_flags bad_name; do
 		refused "$name" dstctl policy load "$hostile/$name.bpf.o"
 	done
-	dmesg_since | grep -q "policy 'bad_abi' was built for ABI 2, but this module has ABI 1"
+	dmesg_since | grep -q "policy 'bad_abi' was built for ABI 3, but this module has ABI 2"
 	dmesg_since | grep -q "a policy name must have 1 to 15 characters"
 	equal policies "$(dstctl policy list --json | jq 'map(select(.loaded)) | length')" 0
 }
@@ -188,81 +187,61 @@ verifier_says() {
 	equal volumes "$(policy_field linear volumes)" 2
 }
 
-@test "when a policy is detached, I/O waits until it is registered again" {
-	local a reader writer
-	a=$(disk a 8)
-	policies linear
-	volume v --policy linear "$a"
-	writes 3
-	dd if=/dev/dst/v of="$BATS_TEST_TMPDIR/before" bs=4k count=1 skip=3 iflag=direct status=none
-	head -c 4096 /dev/urandom > "$BATS_TEST_TMPDIR/new"
-	detach linear
-	retry 5 volume_is v state policy-lost
-	[[ $(volume_field v reason) =~ "the policy was unloaded; I/O waits until it is loaded again" ]]
-	dd if=/dev/dst/v of="$BATS_TEST_TMPDIR/after" bs=4k count=1 skip=3 iflag=direct status=none &
-	reader=$!
-	defer kill_wait $reader
-	dd if="$BATS_TEST_TMPDIR/new" of=/dev/dst/v bs=4k count=1 seek=9 oflag=direct status=none &
-	writer=$!
-	defer kill_wait $writer
-	retry 5 held_is 2
-	refused 'policy linear is not loaded' dstctl map v 0
-	kill -0 $reader
-	kill -0 $writer
-	dstctl policy load linear
-	wait $reader
-	wait $writer
-	equal state "$(volume_field v state)" active
-	equal held "$(volume_field v held)" 0
-	cmp "$BATS_TEST_TMPDIR/before" "$BATS_TEST_TMPDIR/after"
-	cmp -i 0:$(((1 << 20) + 36864)) -n 4096 "$BATS_TEST_TMPDIR/new" "$a"
-	equal volumes "$(policy_field linear volumes)" 1
+@test "a volume runs and assembles without its policy, but its nodes can't change" {
+	local a b c data=$BATS_TEST_TMPDIR/data
+	a=$(disk a 8) b=$(disk b 8) c=$(disk c 8)
+	policies stripe
+	volume v --policy stripe "$a" "$b"
+	numbered "$data" 14
+	detach stripe
+	missing true
+	volume_is v state active
+	put "$data" /dev/dst/v
+	dstctl map v 0 > /dev/null
+	at_most 10 dstctl volume stop v
+	DST_POLICY_DIR=/nonexistent dstctl volume assemble v "$a" "$b"
+	missing true
+	got "$data" /dev/dst/v
+	DST_POLICY_DIR=/nonexistent refused "policy 'stripe'" dstctl node add v "$c"
+	dstctl policy load stripe
+	missing false
+	equal volumes "$(policy_field stripe volumes)" 1
+	got "$data" /dev/dst/v
 }
 
-@test "a new version of a policy that places data elsewhere is refused, and the message names the first sector" {
-	local a b writer
+@test "a new version of a policy may place data in another way, and the data moves in the next pass" {
+	local a b data=$BATS_TEST_TMPDIR/data
 	a=$(disk a 8) b=$(disk b 8)
 	policies mirror
 	volume v --policy mirror "$a" "$b"
+	numbered "$data" 7
+	put "$data" /dev/dst/v
 	detach mirror
-	retry 5 volume_is v state policy-lost
-	writes &
-	writer=$!
-	defer kill_wait $writer
-	retry 5 held_is 1
-	dstctl policy load "$hostile/elsewhere.bpf.o"
-	defer policy_gone elsewhere
-	retry 5 eval '[[ $(volume_field v reason) =~ "policy '\''mirror'\'' was reloaded but places sector "[0-9]+" elsewhere" ]]'
-	# The volume has 14336 sectors. The policy places only the second half elsewhere.
-	[ "$(volume_field v reason | sed 's/.*sector \([0-9]*\) .*/\1/')" -ge 7168 ]
-	equal state "$(volume_field v state)" policy-lost
-	held_is 1
-	kill -0 $writer
-	rm /sys/fs/bpf/dst/elsewhere
-	retry 5 not registered mirror
-	dstctl policy load mirror
-	wait $writer
-	volume_is v state active
-	equal reason "$(volume_field v reason)" ""
+	missing true
+	loaded linear_mirror
+	missing false
+	got "$data" /dev/dst/v
+	equal "before the pass" "$(used)" "7 7"
+	dstctl volume rebalance v
+	settled
+	equal "after the pass" "$(used)" "7 0"
+	got "$data" /dev/dst/v
 }
 
-@test "a new version of a policy with another layout is refused" {
+@test "a new version of a policy whose layout() refuses the volume is not used" {
 	local a b
 	a=$(disk a 8) b=$(disk b 8)
 	policies mirror
-	volume v --policy mirror "$a" "$b"
+	volume v --policy mirror --param min_copies=2 "$a" "$b"
 	detach mirror
-	retry 5 volume_is v state policy-lost
-	dstctl policy load "$hostile/linear_mirror.bpf.o"
-	defer policy_gone linear_mirror
-	retry 5 eval '[[ $(volume_field v reason) =~ "was reloaded with a different layout: 28672 sectors" ]]'
-	equal state "$(volume_field v state)" policy-lost
-	rm /sys/fs/bpf/dst/linear_mirror
-	retry 5 not registered mirror
-	dstctl policy load mirror
-	retry 5 volume_is v state active
+	loaded linear_mirror
+	retry 5 eval '[[ $(volume_field v move_reason) =~ min_copies ]]'
+	missing true
+	volume_is v min_copies 2
 	writes
-	reads
+	dstctl policy unload mirror
+	dstctl policy load mirror
+	missing false
 }
 
 @test "a policy can be detached and loaded again several times under load" {
@@ -275,41 +254,10 @@ verifier_says() {
 	defer kill_wait $fio
 	for _ in 1 2 3 4 5 6; do
 		detach mirror
-		retry 5 volume_is v state policy-lost
+		missing true
 		dstctl policy load mirror
-		retry 5 volume_is v state active
+		missing false
 	done
 	wait $fio || { cat "$BATS_TEST_TMPDIR/verified"; return 1; }
 	cmp -i 1M -n $((16 << 20)) "$a" "$b"
-}
-
-@test "a volume can be stopped without its policy" {
-	local a
-	a=$(disk a 8)
-	policies linear
-	volume v --policy linear "$a"
-	detach linear
-	retry 5 volume_is v state policy-lost
-	at_most 10 dstctl volume stop v
-	dstctl policy load linear
-}
-
-@test "a forced stop works while I/O waits for the policy, and this I/O fails" {
-	local a writer reader
-	a=$(disk a 8)
-	policies linear
-	volume v --policy linear "$a"
-	detach linear
-	retry 5 volume_is v state policy-lost
-	writes 2> /dev/null & writer=$!
-	defer kill_wait $writer
-	reads 2> /dev/null & reader=$!
-	defer kill_wait $reader
-	retry 5 held_is 2
-	refused "volume 'v' is in use" dstctl volume stop v
-	at_most 10 dstctl volume stop v --force
-	not wait $writer
-	not wait $reader
-	not sysfs v
-	dstctl policy load linear
 }

@@ -34,11 +34,12 @@ listed() { dstctl policy list --json | jq -r ".[] | select(.name == \"$1\").$2";
 	equal loaded "$(listed stripe loaded)" true
 	stop v
 	dstctl policy unload stripe
-	refused "policy 'stripe' is not loaded, and DST ships none.*policy load FILE" \
-		env DST_POLICY_DIR=/nonexistent dstctl volume assemble v dst://127.0.0.1/{a,b}
+	refused "there is no policy 'stripe'.*policy load FILE" \
+		env DST_POLICY_DIR=/nonexistent dstctl volume create w --policy stripe --overwrite dst://127.0.0.1/{a,b}
 	# The disks are remote, so only the module can find out the name of the policy.
 	dstctl volume assemble v dst://127.0.0.1/{a,b}
 	volume_is v state active
+	retry 5 volume_is v policy_missing false
 }
 
 @test "volumes that are created at the same time load their policy once" {

@@ -3,6 +3,7 @@
 # Policies that give invalid answers (selftests/policy/hostile).
 load ../lib/helpers
 load ../lib/volumes
+load ../lib/recovery
 load ../lib/policies
 
 @test "init() and layout() can refuse a volume, and layout() can return an error message" {
@@ -17,98 +18,147 @@ load ../lib/policies
 	equal volumes "$(dstctl volume list --json | jq length)" 0
 }
 
-# wrong_at_create NAME WORDS [LEVEL]: with invalid answers, no volume can be created. Then it runs wrong_at_run_time.
-wrong_at_create() {
-	local a b
-	a=$(disk a 8 blocksize=4096) b=$(disk b 8 blocksize=4096)
-	loaded "$1"
-	switched "$1" "${3:-1}"
-	refused "place\(\) is wrong at sector 0: $2" dstctl volume create v --policy "$1" "$a" "$b"
-	equal volumes "$(dstctl volume list --json | jq length)" 0
-	switched "$1" 0
-	wrong_at_run_time "$@"
-}
+# The wrong answers of the policy wrong_place, by its switch, with the words of the error.
+faults=([1]='fewer copies than the layout has' [2]='fewer copies than the layout has' [3]='more copies than the layout has'
+	[4]='more copies than the layout has' [5]='two copies on one node' [6]='a copy on a node that does not exist'
+	[7]='it returned an error' [8]='it returned an error')
 
-# wrong_at_run_time NAME WORDS [LEVEL]: when a running volume gets an invalid answer, its I/O fails, and writes fail from then on
-wrong_at_run_time() {
-	volume v --policy "$1" /dev/a /dev/b
+# placed [OPTION...]: creates v with two copies of 9 MiB on the disks a, b and c, and writes $data
+placed() {
+	data=$BATS_TEST_TMPDIR/data
+	volume v --size 9M "$@" /dev/a /dev/b /dev/c
+	numbered "$data" 9
+	put "$data" /dev/dst/v
 	quiet v
-	writes 1
-	volume_is v state active
-	switched "$1" "${3:-1}"
-	not writes 2 2> /dev/null
-	volume_is v state faulted
-	if [[ $(volume_field v reason) != "place() of policy '$1' is wrong at sector 16: $2" ]]; then
-		volume_field v reason
-		return 1
-	fi
-	[ "$(volume_field v policy_faults)" -ge 1 ]
-	not reads 1 2> /dev/null
-	switched "$1" 0
-	# With valid answers, reads work again. Writes still fail.
-	reads 1
-	not writes 1 2> /dev/null
-	volume_is v state faulted
-	zeroes /dev/a 8192 4096
+}
+# unharmed: v has $data, also after an assembly, and its copies are equal
+unharmed() {
+	got "$data" /dev/dst/v
 	stop v
+	dstctl volume assemble v /dev/a /dev/b /dev/c
+	got "$data" /dev/dst/v
+	dstctl volume scrub v --wait > /dev/null
+	volume_is v least_copies 2
 }
 
-@test "a place() without legs is refused" { wrong_at_create no_legs 'no copies'; }
-@test "a place() of 17 legs is refused" { wrong_at_create legs_17 'more than 16 copies'; }
-@test "a place() of more legs than copies is refused" { wrong_at_create more_copies "more copies than the layout has"; }
-@test "a place() of fewer legs than copies is refused" { wrong_at_create fewer_copies "fewer copies than the layout has"; }
-@test "a place() of two copies on one node is refused" { wrong_at_create same_node 'two copies on one node'; }
-@test "a place() of an empty run is refused" { wrong_at_create empty_run 'an empty run'; }
-@test "a place() of a run longer than asked for is refused" { wrong_at_create long_run 'a run longer than asked for'; }
-@test "a place() of a part of a block is refused" { wrong_at_create odd_run 'the run is not a multiple of the block size'; }
-@test "a place() outside of a node is refused" { wrong_at_create outside 'a copy ends outside its node'; }
-@test "a place() whose end exceeds 64 bits is refused" { wrong_at_create wrap_around 'a copy ends outside its node'; }
-@test "a place() on a node that does not exist is refused" { wrong_at_create no_node 'a copy on a node that does not exist' 2; }
-@test "a place() that is not aligned is refused" { wrong_at_create misaligned 'a copy is not aligned to blocks'; }
-@test "a place() that returns an error is refused" { wrong_at_create place_error 'it returned an error'; }
-@test "a place() that returns a positive number is refused" { wrong_at_create place_error 'it returned an error' 7; }
-
-@test "a place() that crosses the runs of its layout() is refused" {
-	local a b
-	a=$(disk a 8) b=$(disk b 8)
-	loaded crosses_run
-	refused "the run crosses a multiple of the layout's run" dstctl volume create v --policy crosses_run "$a" "$b"
+@test "no volume is created with a wrong answer of place(), even if it is only for the last extent" {
+	local level
+	blank 16 a b c
+	loaded wrong_place
+	for level in "${!faults[@]}"; do
+		switched wrong_place "$level"
+		refused "wrong for extent 8: ${faults[level]}" dstctl volume create v --policy wrong_place --size 9M --param from=8 /dev/{a,b,c}
+	done
+	switched wrong_place 9
+	refused "wrong for extent 0: no copies" dstctl volume create v --policy wrong_place --size 9M /dev/{a,b,c}
+	equal volumes "$(dstctl volume list --json | jq length)" 0
+	raw=1 zeroes /dev/a 0 $((1 << 20))
 }
 
-@test "a place() that answers differently each time is refused" {
-	local a b
-	a=$(disk a 8) b=$(disk b 8)
-	loaded fickle
-	refused 'place\(\) is wrong at sector 0: two calls gave different answers' \
-		dstctl volume create v --policy fickle "$a" "$b"
+@test "a command fails and changes nothing if place() is wrong in its dry run" {
+	local level before
+	blank 16 a b c d
+	loaded wrong_place
+	placed --policy wrong_place --param from=8
+	before=$(holders 0 8)
+	for level in "${!faults[@]}"; do
+		switched wrong_place "$level"
+		refused "wrong for extent 8: ${faults[level]}" dstctl volume set v --param shift=1
+	done
+	refused "wrong for extent 8: ${faults[level]}" dstctl node add v /dev/d
+	refused "wrong for extent 8: ${faults[level]}" dstctl node remove v 2
+	refused "wrong for extent (8|9): ${faults[level]}" dstctl volume resize v --size 12M
+	refused "wrong for extent 8: ${faults[level]}" dstctl volume rebalance v
+	switched wrong_place 10
+	refused "too few copies, or on a leaving node" dstctl node remove v 2
+	equal holders "$(holders 0 8)" "$before"
+	equal used "$(used)" "6 6 6"
+	volume_is v size $((9 << 20))
+	node_is v 2 leaving false
+	unharmed
 }
 
-@test "a place() that is invalid only at the start of the volume is refused" {
-	local a b
-	a=$(disk a 8) b=$(disk b 8)
-	loaded wrong_start
-	refused 'place\(\) is wrong at sector 0: no copies' dstctl volume create v --policy wrong_start "$a" "$b"
+@test "in a pass, an extent with a wrong answer stays where it is, and the others move" {
+	blank 16 a b c
+	loaded wrong_place
+	placed --policy wrong_place
+	equal holders "$(holders 0 8)" "01 12 02 01 12 02 01 12 02"
+	# tick() asks for a pass, which has no dry run. Extent 0 gets other holders, and each other one a kind of wrong answer.
+	switched wrong_place 100
+	retry 90 eval '[ "$(volume_field v policy_faults)" -ge 8 ]'
+	settled
+	switched wrong_place 0
+	equal holders "$(holders 0 8)" "12 12 02 01 12 02 01 12 02"
+	volume_is v state active
+	unharmed
 }
 
-@test "if place() is invalid for a part of the volume, the rest can still be read" {
-	local a b
-	a=$(disk a 8) b=$(disk b 8)
-	loaded wrong_half
-	volume v --policy wrong_half "$a" "$b"
-	numbered "$BATS_TEST_TMPDIR/numbers" 7
-	put "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
-	quiet v
-	switched wrong_half 1
-	# The invalid part starts at 3.5 MiB, which is block 896.
-	not reads 896 2> /dev/null
-	volume_is v state faulted
-	[[ $(volume_field v reason) =~ "is wrong at sector 7168: no copies" ]]
-	dd if=/dev/dst/v bs=512k count=7 iflag=direct status=none | cmp -n $((7 << 19)) - "$BATS_TEST_TMPDIR/numbers"
-	not writes 0 2> /dev/null
-	# A flush is not a write, so it succeeds.
-	blockdev --flushbufs /dev/dst/v
-	refused "policy wrong_half gave a wrong answer for sector 7168" dstctl map v 7168
-	dstctl map v 0 > /dev/null
+@test "data is intact after passes with random answers, under load" {
+	local before
+	blank 16 a b c
+	loaded random
+	placed --policy random
+	dstctl volume resize v --size 12M
+	dd if=/dev/zero of=/dev/dst/v bs=1M seek=9 count=3 oflag=direct status=none
+	history_start /dev/dst/v --offset 9M --size 3M --writers 2 --pause 20
+	for _ in 1 2 3; do
+		before=$(holders 0 11)
+		dstctl volume rebalance v
+		settled
+		[ "$(holders 0 11)" != "$before" ]
+	done
+	history_stop
+	history_check
+	volume_is v policy_faults 0
+	unharmed
+}
+
+@test "a pass ends although place() never wants the holders that an extent has" {
+	blank 16 a b c
+	loaded wrong_place
+	placed --policy wrong_place
+	switched wrong_place 101
+	dstctl volume rebalance v
+	settled
+	volume_is v move_done $((9 << 20))
+	volume_is v policy_faults 0
+	unharmed
+}
+
+@test "a pass waits if its policy is unloaded, and goes on when it is back" {
+	blank 16 a b c
+	loaded wrong_place
+	placed --policy wrong_place
+	echo 2000 > /sys/kernel/debug/dst/faults/v/region_ms
+	dstctl volume set v --param shift=1
+	retry 10 eval '[ "$(< /sys/kernel/debug/dst/faults/v/waiting)" != 0 ]'
+	at_most 5 bpftool link detach pinned /sys/fs/bpf/dst/wrong_place
+	rm /sys/fs/bpf/dst/wrong_place
+	echo 0 > /sys/kernel/debug/dst/faults/v/region_ms
+	sleep 10
+	volume_is v moving true
+	equal "the last extent" "$(holders 8 8)" 02
+	got "$data" /dev/dst/v
+	loaded wrong_place
+	settled
+	equal holders "$(holders 0 8)" "12 02 01 12 02 01 12 02 01"
+	unharmed
+}
+
+@test "a policy that wants other copies after an assembly moves nothing until a rebalance accepts that" {
+	blank 16 a b c
+	loaded wrong_place
+	placed --policy wrong_place
+	stop v
+	switched wrong_place 102
+	dstctl volume assemble v /dev/a /dev/b /dev/c
+	sleep 65
+	equal used "$(used)" "6 6 6"
+	[[ $(volume_field v move_reason) == *"wants 3 copies"* ]]
+	dstctl volume rebalance v --wait
+	equal used "$(used)" "9 9 9"
+	got "$data" /dev/dst/v
+	stop v
 }
 
 @test "an invalid answer of pick_read() is counted, and the default is used" {
@@ -123,15 +173,4 @@ wrong_at_run_time() {
 	got "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
 	equal state "$(volume_field v state)" active
 	[ "$(volume_field v policy_faults)" -ge 1 ]
-}
-
-@test "a slow place() only makes I/O slower" {
-	local a b
-	a=$(disk a 8) b=$(disk b 8)
-	loaded slow
-	volume v --policy slow "$a" "$b"
-	switched slow 20
-	writes
-	reads
-	volume_is v state active
 }

@@ -181,17 +181,22 @@ dump() { "$superdump" "$1" | jq -r "$2"; }
 	stopped_equal /dev/a /dev/c
 }
 
-@test "volume assemble refuses a policy of the same name that places data elsewhere" {
+@test "a policy of the same name that places data elsewhere moves nothing when the volume is assembled" {
 	local_pair 16
+	patterns 15
+	put "$old" /dev/dst/v
 	stop v
-	sum /dev/a > "$BATS_TEST_TMPDIR/before"
 	dstctl policy unload mirror
-	dstctl policy load "$BATS_TEST_DIRNAME/../build/hostile/elsewhere.bpf.o"
-	refused "elsewhere|does not match the volume" dstctl volume assemble v /dev/a /dev/b
-	dstctl policy unload mirror
-	dstctl policy load mirror
-	sum /dev/a | same_bytes - "$BATS_TEST_TMPDIR/before"
+	dstctl policy load "$BATS_TEST_DIRNAME/../build/hostile/linear_mirror.bpf.o"
+	defer rm /sys/fs/bpf/dst/linear_mirror
 	again v /dev/a /dev/b
+	volume_is v policy_missing false
+	sleep 90
+	got "$old" /dev/dst/v
+	put "$new" /dev/dst/v
+	stop v
+	got "$new" /dev/a
+	got "$new" /dev/b
 }
 
 @test "one disk of a mirror can be mounted read-only without DST" {
@@ -239,7 +244,7 @@ promise_most() {
 	perl -e 'open F, "+<", $ARGV[0]; binmode F;
 		for $at (0, 65536) {
 			sysseek F, $at, 0; sysread F, $s, 65536; $n = unpack "V", substr $s, 12, 4;
-			substr($s, 1472, 8) = pack "VV", 0xffffffff, 0x7fffffff; substr($s, 16, 4) = "\0" x 4;
+			substr($s, 1264, 8) = pack "VV", 0xffffffff, 0x7fffffff; substr($s, 16, 4) = "\0" x 4;
 			$c = 0xffffffff;
 			for (unpack "C*", substr $s, 0, $n) { $c ^= $_; $c = $c >> 1 ^ ($c & 1 ? 0x82f63b78 : 0) for 1 .. 8 }
 			substr($s, 16, 4) = pack "V", $c ^ 0xffffffff; sysseek F, $at, 0; syswrite F, $s;

@@ -172,6 +172,7 @@ slow_from_the_start() { echo "$1" > /sys/kernel/debug/dst/first_region_ms; }
 	some_differ /dev/c
 	defer slow_from_the_start 0
 	fault region_ms 200
+	dstctl node suspend v 1
 	dstctl node replace v 1 /dev/c --overwrite
 	retry 20 state_is 1 syncing
 	retry 20 eval '[ "$(node_field v 1 sync_same)" -gt 0 ]'

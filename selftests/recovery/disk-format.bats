@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# The on-disk format: the encoder and decoder in kmod/format/superblock.c (tested by progs/disktest.c), and the tool superdump,
+# The on-disk format: the encoder and decoder in kmod/format/superblock.c (tested by tools/disktest.c), and the tool superdump,
 # which other tests use.
 load ../lib/helpers
 
@@ -51,6 +51,18 @@ scribble() { printf '%s' "$2" | dd of="$medium" bs=1 seek="$1" conv=notrunc stat
 	dumped '[.state, .why]' '["foreign",null]'
 }
 
+@test "superdump shows the geometry, the map, and which sides have it" {
+	make_medium
+	dumped '.super | [.extents, .extent_shift, .columns, .chunk, .width, .copies, .min_copies, .regions]' '[500,12,2,128,3,1,1,1000]'
+	dumped '.super | [.map_gen.index, .map_side, .moving, .moves_paused, .zero]' '[3,1,true,false,true]'
+	dumped '[.side, [.sides[] | [.valid, .why, .sector]]]' '[1,[[false,"bad crc",1576],[true,null,1608]]]' --map
+	dumped '[.extents[0, 499]]' '[{"unwritten":true,"nodes":[0],"slots":[499]},{"unwritten":false,"nodes":[0],"slots":[0]}]' --map
+	scribble $((1608 * 512 + 7999)) x
+	dumped '[.sides[1].why, .extents]' '["bad crc",null]' --map
+	truncate -s $((1608 * 512)) "$medium"
+	dumped '[.sides[].why]' '["bad crc","unreadable"]' --map
+}
+
 @test "superdump shows the dirty regions" {
 	make_medium
 	"$programs/superdump" --bitmap "$medium" > "$BATS_TEST_TMPDIR/ranges"
@@ -80,8 +92,8 @@ scribble() { printf '%s' "$2" | dd of="$medium" bs=1 seek="$1" conv=notrunc stat
 
 @test "superdump reports invalid arguments and unusable files" {
 	local status
-	truncate -s 1023K "$BATS_TEST_TMPDIR/small"
-	for words in '' '--copy 2 x' '--copy x' '--bitmap --copy 0 x' /nowhere "$BATS_TEST_TMPDIR/small" "$BATS_TEST_TMPDIR"; do
+	truncate -s 787K "$BATS_TEST_TMPDIR/small"
+	for words in '' '--copy 2 x' '--copy x' '--bitmap --copy 0 x' '--map --bitmap x' /nowhere "$BATS_TEST_TMPDIR/small" "$BATS_TEST_TMPDIR"; do
 		status=0
 		# shellcheck disable=SC2086 # a list of words
 		"$programs/superdump" $words > "$BATS_TEST_TMPDIR/out" 2> "$BATS_TEST_TMPDIR/err" || status=$?

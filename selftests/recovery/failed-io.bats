@@ -454,7 +454,12 @@ failed_soon() {
 	dm_linear flaw /dev/a > /dev/null
 	volume v --policy linear /dev/mapper/flaw
 	dm_hole flaw /dev/a 4096 2048
-	eio blkdiscard --force -o 2M -l 1M /dev/dst/v
+	eio blkdiscard --force -o 2M -l 512k /dev/dst/v
+	works 0
+	# A whole extent becomes unwritten, which needs nothing of its slot. The next write does.
+	blkdiscard --force -o 2M -l 1M /dev/dst/v
+	zeroes /dev/dst/v 2M 1M
+	eio writes $((2 << 20))
 	works 0
 	writes 0
 	reads 0

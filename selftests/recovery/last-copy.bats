@@ -28,8 +28,9 @@ load ../lib/members
 	pair 16
 	disk c 16 > /dev/null
 	cut_link far init
-	refused "node 0 is the last one that has all data" dstctl node replace v 0 /dev/c
+	refused "node 1 is reconnecting" dstctl node replace v 0 /dev/c
 	retry 5 works 0
+	within 10 writes 0
 }
 
 @test "a returning copy that can't be read stays in sync while the other one is away" {

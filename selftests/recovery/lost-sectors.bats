@@ -15,6 +15,7 @@ rebuild() {
 	put "$old" /dev/dst/v
 	quiet v
 	dm_hole flaw /dev/a "$1" "$2"
+	dstctl node suspend v 1
 	dstctl node replace v 1 /dev/c
 }
 sector() { dd if=/dev/dst/v bs=512 skip="$1" count=1 iflag=direct status=none; }
@@ -193,6 +194,7 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 	quiet v
 	spoil 0 14400 8
 	sim 3 delay 200000 200000
+	dstctl node suspend v 2
 	dstctl node replace v 2 /dev/sim3
 	dstctl node suspend v 1
 	retry 120 node_is v 2 state in-sync
@@ -215,4 +217,25 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 	run dstctl volume scrub v --wait
 	[ "$status" != 0 ]
 	[[ $output = *"are still lost"* ]]
+}
+
+@test "a move takes a bad sector from another copy, and repairs it" {
+	behind
+	policies spread
+	sim 2 add $((12 * 2048)) 0
+	defer sim 2 remove
+	defer _volume_gone v init
+	dstctl node resume v 1
+	in_sync v
+	dstctl volume policy v spread --param spare=0
+	dstctl volume rebalance v --pause
+	dstctl node add v /dev/sim2
+	spoil 0 800 8
+	dstctl node remove v 1
+	dstctl volume rebalance v
+	in_sync v
+	volume_is v lost 0
+	got "$old" /dev/sim0
+	dstctl node suspend v 0
+	got "$old" /dev/dst/v
 }

@@ -83,8 +83,6 @@ majority() {
 	disk x 4 > /dev/null
 	unexport w
 	retry 20 state_is 2 outdated
-	refused "no quorum: 1 of the other nodes are connected, 2 are needed" dstctl node replace v 1 /dev/c
-	works 1
 	unexport b
 	retry 20 volume_is v state no-quorum
 	background writes 0

@@ -8,7 +8,7 @@ load ../lib/members
 
 @test "a blank disk in place of a missing one is accepted, and gets all data" {
 	pair 16 --grace 1
-	patterns
+	patterns 15
 	put "$new" /dev/dst/v
 	local uuid
 	uuid=$(node_field v 1 uuid)

@@ -43,6 +43,8 @@ witness() { ns=w serving w w "$files/vote" --create 128M --listen "${ip[w]}" --a
 
 @test "a witness that restarts, is paused or is suspended displaces no primary" {
 	witnessed
+	# A write of metadata that waits for b would keep the witness from rejoining.
+	sleep 3
 	cut_link a b
 	ends KILL 137
 	witness

@@ -109,7 +109,7 @@ static void wait_for_dead_disks(void)
 	double limit = now() + NOTICE + (volume.io_timeout_ms > 7000 ? 10 : 0);
 	unsigned int dead = 0, disk;
 
-	for (disk = 0; disk < SHARED && volume_is_mirror(); disk++)
+	for (disk = 0; disk < SHARED; disk++)
 		if (disk_is_dead(disk) || !machines[machine_of(disk)].on)
 			dead |= BIT(disk);
 	while ((dead &= volume.status.in_sync) && !oracle_may_refuse()) {
@@ -179,7 +179,8 @@ static bool is_in_sync(const struct status *status)
 {
 	return status->there && status->in_sync == volume_members() &&
 	       status->info.state == DST_VOLUME_STATE_ACTIVE && !status->info.dirty &&
-	       status->info.scrub_done >= status->info.scrub_total && !operator_busy();
+	       status->info.scrub_done >= status->info.scrub_total && !operator_busy() &&
+	       !status->info.moving && !status->leaving;
 }
 
 void wait_until_in_sync(void)
@@ -189,9 +190,13 @@ void wait_until_in_sync(void)
 	volume.idle++;
 	for (pass_time(0); !is_in_sync(&volume.status); pass_time(now() > begin + 60 ? 2 : STEP)) {
 		if (now() > begin + 300 + PROBATION)
-			finding("the volume does not get in sync, although all faults have ended");
+			finding("the volume does not %s, although all faults have ended",
+				volume.status.in_sync == volume_members() && volume.moves ?
+					"end its pass" : "get in sync");
 		repair_nodes(true);
+		repair_pass();
 	}
+	pass_cancelled = false;
 	volume.idle--;
 }
 
@@ -360,24 +365,92 @@ static int count_stalls(void)
 	return stalls > STALLS;
 }
 
-static void check_copies(uint64_t bytes)
+static void read_slot(const struct extent *extent, unsigned int disk, void *buf)
 {
-	char first[32], other[32];
-	unsigned int i;
+	const char *device = stack_device(disk);
+	int fd = device_open(device, O_RDONLY);
 
-	snprintf(first, sizeof(first), "/dev/sim%u", volume.disks[0]);
-	opt.device = first;
-	opt.other = other;
-	opt.offset = data_start();
-	for (i = 1; i < volume.nr_disks; i++) {
-		snprintf(other, sizeof(other), "/dev/sim%u", volume.disks[i]);
-		opt.size = bytes >> SECTOR_SHIFT;
-		if (history(command_compare))
-			finding("the copies on disks %u and %u differ", volume.disks[0],
-				volume.disks[i]);
+	device_read(fd, device, buf, DATA_START + extent->sectors[disk],
+		    (u32)(volume.status.info.extent_size >> SECTOR_SHIFT));
+	close(fd);
+}
+
+/* Returns the sectors of an extent that differ between two of its holders. */
+static unsigned int compare_slots(unsigned int e, const unsigned int disks[2], char *const buf[2])
+{
+	unsigned int differ = 0, i;
+	struct content content;
+	char text[160];
+	size_t at;
+
+	for (at = 0; at < volume.status.info.extent_size; at += SECTOR_SIZE) {
+		if (!memcmp(buf[0] + at, buf[1] + at, SECTOR_SIZE) || differ++ >= 4)
+			continue;
+		for (i = 0; i < 2; i++) {
+			sector_read(buf[i] + at, &content);
+			printf("extent %u, sector %zu, disk %u: %s\n", e, at >> SECTOR_SHIFT,
+			       disks[i], content_text(&content, text, sizeof(text)));
+		}
 	}
-	opt.offset = 0;
-	opt.size = 0;
+	return differ;
+}
+
+/* The slots of an unwritten extent may hold anything. */
+static int compare_copies(void)
+{
+	size_t bytes = volume.status.info.extent_size;
+	char *const buf[2] = { device_buffer(bytes), device_buffer(bytes) };
+	unsigned int differ = 0, compared = 0, disks[2], others, e;
+
+	for (e = 0; e < map.nr; e++) {
+		const struct extent *extent = &map.extents[e];
+
+		if (extent->unwritten || count(extent->holders) < 2)
+			continue;
+		disks[0] = (unsigned int)__builtin_ctz(extent->holders);
+		read_slot(extent, disks[0], buf[0]);
+		for (others = extent->holders; others &= others - 1; compared++) {
+			disks[1] = (unsigned int)__builtin_ctz(others);
+			read_slot(extent, disks[1], buf[1]);
+			differ += compare_slots(e, disks, buf);
+		}
+	}
+	printf("%u copies of extents compared, %u sectors differ\n", compared, differ);
+	return !!differ;
+}
+
+/* No two extents may share a slot, and each has as many copies as the policy wants. */
+static void check_map(void)
+{
+	unsigned int e, other, disk;
+
+	for (e = 0; e < map.nr; e++) {
+		const struct extent *a = &map.extents[e];
+
+		if (count(a->holders) < volume.status.info.copies)
+			finding("extent %u has too few holders, and the volume is active", e);
+		for (other = 0; other < e; other++)
+			for (disk = 0; disk < DISKS; disk++)
+				if (a->holders & map.extents[other].holders & BIT(disk) &&
+				    a->sectors[disk] == map.extents[other].sectors[disk])
+					finding("extents %u and %u share a slot", other, e);
+	}
+}
+
+/* A policy may start a pass at any time. Then slots get other data while they are compared. */
+static void check_copies(void)
+{
+	unsigned int changes;
+	int differ;
+
+	do {
+		wait_until_in_sync();
+		check_map();
+		changes = map.changes;
+		differ = history(compare_copies);
+	} while (differ && changes != map.changes);
+	if (differ)
+		finding("the copies of an extent differ, or can't be read");
 }
 
 static regex_t complaints;
@@ -454,8 +527,8 @@ static void check_without_faults(unsigned int round)
 		if (volume.status.info.scrub_errors)
 			finding("a scrub says that copies differ");
 	}
-	if (volume_is_mirror())
-		check_copies(volume.status.info.size);
+	check_copies();
+	volume_use_all();
 	oracle_repaired();
 	/* Not after each round: a rollback is to lose a round of writes, too. */
 	for (disk = 0; round % 2 && disk < DISKS; disk++)

@@ -209,8 +209,17 @@ static bool requests_fail(struct event *e)
 	return begin_fault(e, (1 + e->b % 3) << FAIL_READS);
 }
 
+/* The loss of an only copy ends the scenario. So that is rare. */
+static bool may_destroy(const struct event *e)
+{
+	return !volume.moves || map_has(volume_members() & ~BIT(some_member(e)), 1) ||
+	       !(e->c / 128 % 8);
+}
+
 static bool disk_dies(struct event *e)
 {
+	if (!may_destroy(e))
+		return false;
 	say("%u: disk %u dies: all requests %s", e->id, some_member(e), e->b % 2 ? "hang" : "fail");
 	return begin_fault(e, 3U << (e->b % 2 ? HANG_READS : FAIL_READS));
 }
@@ -245,7 +254,8 @@ static void dead_disk_replaced(struct event *e)
 /* Some sectors can't be read, until they are written. */
 static bool bad_spot(struct event *e)
 {
-	unsigned int sector = e->b % 8000, sectors = 1 + e->c % 64;
+	unsigned int sector = e->b % (volume.moves ? 2000 * volume.mebibytes : 8000);
+	unsigned int sectors = 1 + e->c % 64;
 
 	say("%u: disk %u has a bad spot: %u+%u", e->id, some_copy(e), sector, sectors);
 	disk_command(some_copy(e), "bad %u %u", data_start() + sector, sectors);
@@ -295,6 +305,8 @@ static bool comes_back(struct event *e, const char *what, const char *verb,
 	unsigned int disk = some_member(e);
 	bool was_on;
 
+	if (!may_destroy(e))
+		return false;
 	say("%u: disk %u is %s", e->id, disk, what);
 	e->a = machine_of(disk);
 	was_on = switch_off(e->a);
@@ -451,7 +463,7 @@ static int suspend(struct dst_handle *dst, unsigned int a, unsigned int b)
 	return dst_volume__suspend(dst, VOLUME);
 }
 
-static bool on_home(const char *what, command_fn *fn, unsigned int a)
+bool on_home(const char *what, command_fn *fn, unsigned int a)
 {
 	if (home_is_on())
 		operator_does((unsigned int)volume.home, what, fn, a, 0);
@@ -533,108 +545,7 @@ static bool moved(struct event *e)
 	return true;
 }
 
-/* ---- events that change the members ---- */
-
-/* Returns a disk that the volume does not use. */
-static unsigned int spare_disk(const struct event *e)
-{
-	unsigned int disk = e->b % SHARED;
-
-	while ((volume_copies() | BIT(WITNESS)) & BIT(disk))
-		disk = (disk + 1) % SHARED;
-	return disk;
-}
-
-static bool may_change(void)
-{
-	return volume.status.there && !operator_runs(CHANGE);
-}
-
-/* With faults, DST may refuse the command. Without any, it must not. */
-static bool change(command_fn *fn, unsigned int a, unsigned int b)
-{
-	unsigned int m = (unsigned int)volume.home;
-	bool owed = machines_are_good() && !operator_busy() && !oracle_may_refuse() &&
-		    oracle_is_perfect();
-
-	oracle_change();
-	if (!owed)
-		operator_does(m, CHANGE, fn, a, b);
-	else if (operator_did(m, CHANGE, fn, a, b))
-		finding("the members of a healthy volume can't be changed");
-	return true;
-}
-
-static bool node_is_replaced(struct event *e)
-{
-	unsigned int node = e->a % volume.nr_disks, disk = spare_disk(e);
-
-	if (!may_change())
-		return false;
-	say("%u: node %u is replaced by disk %u", e->id, node, disk);
-	oracle_ruin(disk);
-	return change(node_replace, node, disk);
-}
-
-static int node_add(struct dst_handle *dst, unsigned int disk, unsigned int unused)
-{
-	DST_OPTS(dst_node_add_opts, opts, .overwrite = true);
-
-	(void)unused;
-	return dst_node__add(dst, VOLUME, where((unsigned int)volume.home, disk), &opts, NULL);
-}
-
-static bool node_is_added(struct event *e)
-{
-	unsigned int disk = spare_disk(e);
-
-	if (!may_change() || volume.nr_disks > 2)
-		return false;
-	say("%u: disk %u is added", e->id, disk);
-	oracle_ruin(disk);
-	return change(node_add, disk, 0);
-}
-
-static int node_remove(struct dst_handle *dst, unsigned int node, unsigned int unused)
-{
-	(void)unused;
-	return dst_node__remove(dst, VOLUME, node);
-}
-
-static bool node_is_removed(struct event *e)
-{
-	unsigned int node = e->a % volume.nr_disks;
-
-	/* Failover needs three votes. */
-	if (!may_change() || volume.nr_disks < 3 || (volume.failover_ms && !volume.witness))
-		return false;
-	say("%u: node %u is removed", e->id, node);
-	return change(node_remove, node, 0);
-}
-
-static int resize(struct dst_handle *dst, unsigned int a, unsigned int b)
-{
-	unsigned int disk;
-
-	(void)a;
-	(void)b;
-	for (disk = 0; stacked && disk < SHARED; disk++) {
-		machine_enter(machine_of(disk));
-		stack_tend(dst_handle__new(), disk, 0);
-	}
-	machine_enter((unsigned int)volume.home);
-	return dst_volume__resize(dst, VOLUME);
-}
-
-static bool disks_grow(struct event *e)
-{
-	unsigned int disk;
-
-	say("%u: all disks grow, and the volume is resized", e->id);
-	for (disk = 0; disk < DISKS; disk++)
-		disk_command(disk, "grow 2048");
-	return on_home("volume resize", resize, 0);
-}
+/* ---- split brains, cables, and other users ---- */
 
 /* Writes to the copy, so that the check notices if DST merges it silently. */
 static int fork_copy(struct dst_handle *dst, unsigned int m, unsigned int disk)
@@ -661,7 +572,7 @@ static void split_brain(struct event *e)
 	if (is_server(m))
 		m = other_host((unsigned int)volume.home, e->b);
 	if (volume.home == (int)m || claims[m].has_volume || !home_is_possible(m) ||
-	    (volume.shared && load_runs_on(m)))
+	    (volume.shared && load_runs_on(m)) || (volume.moves && !(map_whole() & BIT(disk))))
 		return;
 	say("%u: disk %u is assembled alone", e->id, disk);
 	oracle_fork(disk);
@@ -773,6 +684,14 @@ const struct event_kind kinds[] = {
 	{ "split brain", 1, MIRROR, 30, node_suspended, split_brain },
 	{ "swap", 1, 0, 1, disks_swapped, NULL },
 	{ "shared", 1, 0, 1, export_shared, NULL },
+	{ "policy", 6, MOVES, 1, policy_changes, NULL },
+	{ "rebalance", 3, MOVES, 1, pass_begins, NULL },
+	{ "pause", 2, MOVES | STAYS, 20, pass_pauses, pass_goes_on },
+	{ "cancel", 2, MOVES, 1, pass_is_cancelled, NULL },
+	{ "more replace", 2, MOVES, 1, node_is_replaced, NULL },
+	{ "more add", 3, MOVES, 1, node_is_added, NULL },
+	{ "more remove", 3, MOVES, 1, node_is_removed, NULL },
+	{ "more resize", 2, MOVES, 1, disks_grow, NULL },
 };
 
 const unsigned int nr_kinds = ARRAY_SIZE(kinds);

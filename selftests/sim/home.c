@@ -148,6 +148,7 @@ static void read_members(const struct status *status)
 			volume.disks[nr++] = disk;
 	}
 	volume.nr_disks = nr;
+	volume.min_copies = status->info.min_copies;
 	volume.paged |= volume_copies() & served_disks();
 }
 

@@ -142,7 +142,8 @@ void machine_init(bool cache)
 	for (disk = 0; disk < DISKS; disk++)
 		disk_command(disk, "add %u %d",
 			     (disk == WITNESS ? WITNESS_SECTORS : sectors) +
-				     stacked * RESERVED_SECTORS, cache);
+				     (volume.extra[disk] << 11) + stacked * RESERVED_SECTORS,
+			     cache);
 	for (m = 0; m < MACHINES; m++) {
 		machine_enter(m);
 		machines[m].dst = dst_handle__new();

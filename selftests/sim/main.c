@@ -61,6 +61,9 @@ int main(int argc, char **argv)
 	say("seed %llu", seed);
 	volume_draw(seed);
 	servers_draw(seed);
+	if (volume.moves &&
+	    shell("dstctl policy load spread && dstctl policy load /x/sim/random.bpf.o"))
+		fail("a policy is missing");
 	machine_init(volume.cache);
 	volume_create();
 	wait_until_in_sync();

@@ -2,12 +2,13 @@
 /*
  * sim: the oracle knows the faults, and derives from them what DST owes.
  *
- * Its main question is which copy has all data. A copy may be given up only for one that can store
- * a write. So the last copy in sync is always among the "holders": the copies that were surely in
- * sync, and all that could store something since.
+ * Its main question is which copy of an extent has all data. A copy may be given up only for one
+ * that can store a write. So the last copy in sync is always among the "keepers" of the extent: its
+ * holders that were surely in sync, and all that could store something since. map.c knows the
+ * holders, in each map that an assembly could find.
  *
  * The oracle believes DST in two things. A copy is sure if DST has called it in sync for some
- * seconds without a fault. A copy that DST does not call in sync is not sure, but remains a holder.
+ * seconds without a fault. A copy that DST does not call in sync is not sure, but remains a keeper.
  */
 #include <string.h>
 
@@ -19,7 +20,9 @@
 /* Sets of disks. */
 static struct {
 	unsigned int sure; /* each of these is in sync */
-	unsigned int holders; /* one of these is in sync */
+	unsigned int keepers[MAX_EXTENTS]; /* one of these has the extent, and is in sync */
+	unsigned int held[MAX_EXTENTS]; /* its possible holders at the last watch */
+	unsigned int stored; /* could store something at the last watch */
 	unsigned int intact; /* may be outdated, but have missed no write */
 	unsigned int survivor; /* may assemble a pair alone */
 	unsigned int ruined; /* have other contents than DST left there, so they may have no vote */
@@ -97,6 +100,28 @@ static bool has_majority(unsigned int disks)
 	return 2 * count(disks) > count(volume_members());
 }
 
+/* Returns the keepers of the extents that may have no holder among @disks. */
+static unsigned int keepers_beside(unsigned int disks)
+{
+	unsigned int found = 0, e;
+
+	for (e = 0; e < map.nr; e++)
+		if (!map_extent_has(e, disks, 1))
+			found |= set.keepers[e];
+	return found;
+}
+
+/* Returns true if one of @disks may hold an extent that no other disk has for sure. */
+static bool may_be_alone(unsigned int disks)
+{
+	unsigned int e;
+
+	for (e = 0; e < map.nr; e++)
+		if (map_may_hold(e) & disks && !map_extent_has(e, set.sure & ~disks, 1))
+			return true;
+	return false;
+}
+
 /* ---- what the events report ---- */
 
 static void accept_loss(const char *why)
@@ -118,7 +143,7 @@ void oracle_ruin(unsigned int disk)
 {
 	set.sure &= ~BIT(disk);
 	set.intact &= ~BIT(disk);
-	doubtful |= !set.sure && set.holders & BIT(disk);
+	doubtful |= keepers_beside(set.sure) & BIT(disk);
 	set.ruined |= BIT(disk);
 	calm_since = now();
 }
@@ -127,6 +152,9 @@ void oracle_roll_back(unsigned int disk)
 {
 	oracle_ruin(disk);
 	set.rolled_back |= BIT(disk);
+	/* A write with one leg sets no bit, so no stamp tells of it. */
+	if (!map_has(~BIT(disk), 1))
+		accept_loss("a rollback of the only holder of an extent");
 }
 
 void oracle_fork(unsigned int disk)
@@ -173,10 +201,13 @@ void oracle_change(void)
 
 void oracle_forced(unsigned int disks)
 {
-	if (doubtful || changing || set.holders & ~disks || set.ruined & disks)
+	unsigned int e;
+
+	if (doubtful || changing || keepers_beside(0) & ~disks || set.ruined & disks)
 		accept_loss("an assembly without the last copy in sync");
 	set.ruined |= volume_members() & ~disks;
-	set.holders |= disks;
+	for (e = 0; e < map.nr; e++)
+		set.keepers[e] |= disks;
 	oracle_change();
 }
 
@@ -184,7 +215,7 @@ void oracle_forced(unsigned int disks)
 
 static void settle(const struct status *status)
 {
-	unsigned int steady = status->steady & healthy((unsigned int)volume.home), disk;
+	unsigned int steady = status->steady & healthy((unsigned int)volume.home), disk, e;
 
 	for (disk = 0; disk < DISKS; disk++) {
 		if (rot[disk].generation == -1ULL)
@@ -196,14 +227,16 @@ static void settle(const struct status *status)
 			rot[disk].parts &= ~ROT_BITMAP;
 	}
 	set.sure = status->recorded & ~without_superblock();
-	set.holders = status->recorded;
+	map_settle();
+	for (e = 0; e < map.nr; e++)
+		set.keepers[e] = status->recorded & map.extents[e].holders;
 	set.intact = status->info.dirty ? 0 : set.sure;
-	set.survivor = count(volume_members()) == 2 && count(set.holders) == 1 ? set.sure : 0;
+	set.survivor = count(volume_members()) == 2 && count(status->recorded) == 1 ? set.sure : 0;
 	set.ruined &= ~steady;
 	set.rolled_back &= ~steady & volume_members();
 	set.forked &= ~steady & volume_members();
 	set.failed &= ~steady;
-	doubtful &= !set.sure;
+	doubtful &= !map_has(set.sure, 1);
 	contested &= steady != volume_members();
 	changing &= !has_majority(steady) || operator_runs(CHANGE);
 }
@@ -272,9 +305,9 @@ static void watch_errors(void)
 	for (disk = 0; disk < SHARED; disk++)
 		if (disk_has(disk, FAIL_READS) || disk_has(disk, FAIL_WRITES))
 			set.failed |= BIT(disk);
-	bare_spot |= set.spotted & volume_copies() && !(set.sure & ~set.spotted);
-	/* An error of one disk must not reach the user while another one has all data. */
-	if (set.failed & volume_copies() && (!volume_is_mirror() || !(set.sure & ~set.failed)))
+	bare_spot |= may_be_alone(set.spotted & volume_copies());
+	/* An error of one disk must not reach the user while other ones have its data. */
+	if (may_be_alone(set.failed & volume_copies()))
 		volume.errors = true;
 	volume.errors |= bare_spot || excuse;
 }
@@ -282,8 +315,13 @@ static void watch_errors(void)
 /* A copy misses nothing while nobody writes, or while no other copy can store a write. */
 static void watch_intact(unsigned int stores)
 {
+	static unsigned int changes;
 	unsigned int i, disk;
 
+	/* A copy is whole only together with its map. */
+	if (changes != map.changes)
+		set.intact = 0;
+	changes = map.changes;
 	for (i = 0; i < volume.nr_disks; i++) {
 		disk = volume.disks[i];
 		if ((stores & ~BIT(disk) && (volume.probed || load_runs())) ||
@@ -296,16 +334,59 @@ static void watch_intact(unsigned int stores)
 		set.intact = 0;
 }
 
-static void check_holders(const struct status *status)
+static void check_keepers(const struct status *status)
 {
-	if (!status->there || home_is_claimed() || doubtful || changing || excuse ||
-	    volume.unplaced || !volume_is_mirror())
-		return;
 	/* A copy that has missed nothing is in sync again before a quorum can record that. */
-	if (!(set.holders & (status->recorded | status->in_sync | status->needed) &
-	      ~status->outdated))
-		finding("DST has given up disks %#x, although no other copy could store a write",
-			set.holders);
+	unsigned int kept = (status->recorded | status->in_sync | status->needed) &
+			    ~status->outdated, e;
+
+	if (!status->there || home_is_claimed() || doubtful || changing || excuse ||
+	    volume.unplaced)
+		return;
+	for (e = 0; e < map.nr; e++)
+		if (!(set.keepers[e] & map.extents[e].holders & kept))
+			finding("DST has given up disks %#x, although no other copy of extent %u %s",
+				set.keepers[e], e, "could store a write");
+}
+
+/*
+ * A writer may change the map between the last watch and its end, or without being the home. It
+ * also removes a node that is leaving by itself.
+ */
+static void watch_unseen(const struct status *status, unsigned int stores)
+{
+	static unsigned int members, copies;
+	static bool stirs, leaves;
+	bool seen = status->there && !home_is_claimed();
+
+	changing |= (members && members != volume_members()) || (leaves && !seen);
+	members = volume_members();
+	if (volume.moves && !seen && (stirs || changing))
+		map_guess(set.stored | stores, changing ? 0 : copies);
+	stirs |= operator_runs(REBALANCE) || stores != volume_copies();
+	if (!seen)
+		return;
+	copies = status->info.copies;
+	leaves = status->leaving;
+	stirs = status->info.moving || status->leaving || status->in_sync != members ||
+		!strcmp(status->policy, "random") || operator_runs(REBALANCE);
+}
+
+static void watch_keepers(unsigned int stores)
+{
+	unsigned int holders, e;
+
+	for (e = 0; e < map.nr; e++) {
+		holders = map_may_hold(e);
+		if (map_extent_has(e, set.sure, 1))
+			set.keepers[e] = set.sure & holders;
+		/* A new extent, or one that has moved to a disk that has failed since. */
+		set.keepers[e] |= (stores | set.stored) & holders & ~set.held[e];
+		set.keepers[e] |= stores & holders;
+		set.keepers[e] = set.keepers[e] ?: holders;
+		set.held[e] = holders;
+	}
+	set.stored = stores;
 }
 
 void oracle_watch(void)
@@ -330,18 +411,19 @@ void oracle_watch(void)
 		contested = true;
 		set.sure = 0;
 	}
-	set.holders = (set.sure ?: set.holders) | stores;
+	watch_unseen(status, stores);
+	watch_keepers(stores);
 	/* An assembly may find that a copy is behind another one. */
 	if (home_is_claimed())
 		set.sure = 0;
 	if (stores & ~set.survivor)
 		set.survivor = 0;
-	doubtful |= !set.sure && set.holders & without_superblock();
+	doubtful |= keepers_beside(set.sure) & without_superblock();
 	watch_errors();
 	watch_intact(stores);
 	if (operator_runs(FORK))
 		calm_since = now();
-	check_holders(status);
+	check_keepers(status);
 }
 
 /* ---- the answers ---- */
@@ -386,10 +468,10 @@ const char *oracle_may_refuse(void)
 	unsigned int works = healthy((unsigned int)volume.home), votes = oracle_healthy();
 	bool runs = volume.status.there && !home_is_claimed();
 
-	if (!volume_is_mirror() && without_superblock() & volume_members() & ~volume.status.in_sync)
-		return "a disk has lost both superblocks, so it can't return";
-	if (!volume_is_mirror())
-		return works == volume_members() && !doubtful ? NULL : "a disk is faulty";
+	/* A disk without a superblock can't return. But it works while it stays. */
+	if (!volume_is_mirror() && !volume.moves && runs && !excuse &&
+	    (works & volume.status.in_sync) == volume_members() && works & ~without_superblock())
+		return NULL;
 	if (volume.failover_ms && !runs && !standby_may_be_primary((unsigned int)volume.home))
 		return "this machine can't be the primary";
 	if (volume.shared && !runs && lacks_own_copy())
@@ -403,11 +485,11 @@ const char *oracle_may_refuse(void)
 	if (!has_majority(votes) && !(runs && !contested && has_half(votes)) &&
 	    !(votes & set.survivor))
 		return "too few nodes are healthy";
-	if (!set.sure && !(set.intact & works) && set.holders & ~works)
+	if (keepers_beside(set.sure | (set.intact & works)) & ~works)
 		return "the last copy in sync may be faulty";
 	if (oracle_holding_reads() & volume.status.in_sync & volume_copies())
 		return "a read may wait for a local disk that hangs (docs/user/limits.md)";
-	if (count(votes & volume_copies()) < volume.min_copies)
+	if (volume.min_copies > 1 && !map_has(votes, volume.min_copies))
 		return "fewer than min_copies are healthy";
 	return NULL;
 }
@@ -416,6 +498,14 @@ bool oracle_is_perfect(void)
 {
 	return set.sure == volume_copies() && !set.spotted && !contested &&
 	       (oracle_healthy() & volume.status.steady) == volume_members();
+}
+
+bool oracle_has_data(void)
+{
+	if (volume_is_mirror())
+		return volume_copies() & ~oracle_ruined();
+	/* Only a copy of all data can start without the last copy in sync. */
+	return !doubtful && !(keepers_beside(0) & oracle_ruined());
 }
 
 const char *oracle_excuse(void)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /* sim: what an operator does for nodes and volumes that do not come back by themselves. */
+#include <errno.h>
 #include <stdlib.h>
 
 #include "sim.h"
@@ -55,6 +56,40 @@ void repair_nodes(bool all)
 		operator_does((unsigned int)volume.home, "volume resume", volume_resume, 0, 0);
 	for (i = 0; i < volume.status.nr_nodes; i++)
 		repair_node(i, all);
+}
+
+/* Like an operator who buys larger disks, if the pass needs them. */
+static int finish_pass(struct dst_handle *dst, unsigned int was_stuck, unsigned int unused)
+{
+	int err = was_stuck ? -ENOSPC : volume_rebalance(dst, 0, 0);
+
+	(void)unused;
+	if (err != -ENOSPC)
+		return err;
+	disks_enlarge();
+	volume_resize(dst, (unsigned int)(volume.status.info.size >> 20), 0);
+	return volume_rebalance(dst, 0, 0);
+}
+
+/* A pass that was not cancelled, and has room, must end without help. */
+void repair_pass(void)
+{
+	const struct status *status = &volume.status;
+	bool ended = !status->info.moving && status->in_sync == volume_members();
+	bool unfinished = status->leaving || status->info.state == DST_VOLUME_STATE_DEGRADED;
+	static bool was_stuck;
+	static double last;
+
+	if (!volume.moves || !status->there || now() < last + 10 || operator_busy())
+		return;
+	was_stuck &= now() < last + 30;
+	if (!status->info.moves_paused &&
+	    !(ended && unfinished && (pass_cancelled || status->has_move_reason || oracle_excuse())))
+		return;
+	last = now();
+	oracle_change();
+	operator_does((unsigned int)volume.home, CHANGE, finish_pass, was_stuck, 0);
+	was_stuck = !status->info.moves_paused;
 }
 
 /* ---- the way out ---- */
@@ -117,8 +152,8 @@ void repair_volume(void)
 	volume.by_hand = false;
 	if (found)
 		return;
-	if (volume_is_mirror() ? volume_copies() & ~oracle_ruined() : !(all & oracle_ruined()))
+	if (oracle_has_data())
 		finding("no command brings the volume back, although a disk has data");
-	say("good: the events have destroyed all copies");
+	say("good: the events have destroyed all copies of some data");
 	exit(0);
 }

@@ -14,13 +14,19 @@
 static struct event events[EVENTS], staying[STAYING];
 static unsigned int nr_events, nr_staying;
 
+static bool suits_volume(const struct event_kind *kind)
+{
+	return volume.moves || (!(kind->flags & MOVES) &&
+				(!(kind->flags & MIRROR) || volume_is_mirror()));
+}
+
 static const struct event_kind *choose(u64 *random, u64 among)
 {
 	unsigned int all = 0, i, n;
 
 	for (n = 0, i = 0;; i = (i + 1) % nr_kinds) {
 		const struct event_kind *kind = kinds + i;
-		bool fits = (!(kind->flags & MIRROR) || volume_is_mirror()) && among >> i & 1;
+		bool fits = suits_volume(kind) && among >> i & 1;
 
 		if (!n) {
 			all += fits ? kind->weight : 0;
@@ -90,6 +96,7 @@ void events_draw(u64 seed, unsigned int round, double from, double lasts)
 	 * between: Groce et al., "Swarm Testing", 2012. Most of them need a node that is lost.
 	 */
 	kinds_drawn |= find_kinds(random_next(&random) % 2 ? "cut" : "power", 0);
+	kinds_drawn |= find_kinds("policy", 0);
 	random = random_start(seed, 2000 + round);
 	nr = 3 + (unsigned int)(random_next(&random) % (EVENTS - 2));
 	nr_events = 0;
@@ -147,6 +154,7 @@ static void watch_all(void)
 	net_watch();
 	machines_watch();
 	home_watch();
+	map_watch();
 	oracle_watch();
 	load_watch();
 	for (m = 0; m < MACHINES; m++)
@@ -209,13 +217,13 @@ static double let_happen(struct event *e)
 }
 
 /*
- * When a node changes its state, or a region has been copied, the next event often begins at once,
- * and not at its own time. The module has most to do then, and events would rarely hit these
- * moments.
+ * When a node changes its state, a region has been copied, or a pass begins or moves an extent, the
+ * next event often begins at once, and not at its own time. The module has most to do then, and
+ * events would rarely hit these moments.
  */
 static void hasten(void)
 {
-	static unsigned int before[DISKS];
+	static unsigned int before[DISKS], moved;
 	struct status status = volume.status;
 	struct event *next = NULL, *e;
 	static bool copied;
@@ -227,6 +235,8 @@ static void hasten(void)
 	copies = volume_copies_region(&status);
 	begins = copies && !copied;
 	copied = copies;
+	begins |= volume.moves && status.info.moving && moved != map.changes + 1;
+	moved = status.info.moving ? map.changes + 1 : 0;
 	if (!begins && !memcmp(before, status.states, sizeof(before)))
 		return;
 	memcpy(before, status.states, sizeof(before));

@@ -23,6 +23,8 @@
 #define NO_DISK DISKS
 #define VOLUME "v"
 #define DATA_START 2048U /* first sector of the data on a disk */
+#define MAX_EXTENTS 256
+#define FIRST_MOVING_SEED 10000 /* earlier seeds keep the scenarios that they always had */
 #define HISTORY_LOG "/tmp/history"
 
 /* Commands of the operator that other code asks for. */
@@ -31,6 +33,7 @@
 #define KILL "volume stop --force"
 #define FORK "volume assemble --degraded, alone"
 #define CHANGE "node add, remove or replace"
+#define REBALANCE "volume rebalance"
 #define RESET "connection reset"
 #define BOOT "export add"
 #define RESTART "export remove and add"
@@ -79,6 +82,8 @@ bool disk_is_dead(unsigned int disk);
 struct status {
 	bool there; /* not on a standby */
 	struct dst_volume_info info; /* without the strings */
+	char policy[16];
+	bool has_move_reason;
 	unsigned int nr_nodes;
 	unsigned int states[DISKS];
 	unsigned int rejections[DISKS];
@@ -88,6 +93,7 @@ struct status {
 	unsigned int recorded; /* a superblock may call them copies in sync */
 	unsigned int outdated; /* their state is outdated or syncing */
 	unsigned int needed; /* have data that no other node has */
+	unsigned int leaving;
 	unsigned int in_sync; /* their state is in-sync */
 	unsigned int steady; /* and DST reports no trouble */
 };
@@ -103,6 +109,8 @@ int stop_by_force(struct dst_handle *dst, const char *name);
 
 extern bool stacked; /* this scenario has them */
 
+/* Returns the device that has the node of VOLUME on that disk. */
+const char *stack_device(unsigned int disk);
 /* Returns the sector of a disk at which the data of VOLUME begins. */
 unsigned int data_start(void);
 /* Returns the device that an export of the disk serves. Starts its volume, or returns NULL. */
@@ -220,7 +228,13 @@ command_fn connections_break;
 /* ---- volume.c: the volume and its load ---- */
 
 struct volume {
-	const char *policy; /* mirror, linear or stripe */
+	const char *policy; /* at first */
+	bool moves; /* the scenario has policies and commands that move extents */
+	bool zones; /* each machine is a zone */
+	unsigned int copies; /* the parameter at first; 0: none */
+	unsigned int heal; /* seconds: the parameter of spread */
+	unsigned int size; /* MiB at first; 0: as large as the disks allow */
+	unsigned int extra[DISKS]; /* MiB that each disk has beyond @mebibytes */
 	unsigned int nr_disks;
 	unsigned int disks[DISKS]; /* of node 0, 1, ... */
 	bool witness;
@@ -259,6 +273,7 @@ void volume_slow_resync(unsigned int ms);
 const char *where(unsigned int m, unsigned int disk);
 /* Returns true if a fault point delays the module. */
 bool volume_has_delays(void);
+/* Returns true if it is a mirror, and will stay one. */
 bool volume_is_mirror(void);
 /* Returns true if a copy has a volatile cache, or a former copy had one. */
 bool volume_has_cache(void);
@@ -270,6 +285,14 @@ int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, 
 void volume_create(void);
 /* Returns the seconds in which the volume must get over any fault of a minority. */
 double volume_patience(void);
+/* Returns the bytes that the load uses. The volume must not get smaller. */
+u64 volume_used(void);
+/* From now on the load uses the whole volume. Its size must be committed. */
+void volume_use_all(void);
+/* Each disk grows by a MiB. */
+void disks_enlarge(void);
+/* Lets the volumes between the disks and their exports grow. The caller changes its machine. */
+void stacks_enlarge(void);
 /* Returns the offset of a block that the load does not use. */
 off_t volume_free_block(void);
 struct status volume_status(unsigned int m);
@@ -290,6 +313,40 @@ bool load_runs(void);
 void load_abandon(unsigned int m);
 /* Asks the load to stop, and does not wait. */
 void load_leave(void);
+
+/* ---- map.c: the extent map ---- */
+
+struct extent {
+	bool unwritten;
+	unsigned int holders; /* a set of disks */
+	u64 sectors[DISKS]; /* where it begins in the data area of each holder */
+	/* Bit n is set if an assembly could find a map in which the holders are the set n. */
+	u64 possible;
+};
+
+/* The map that the home had when it was last seen. */
+struct map {
+	unsigned int nr;
+	unsigned int changes; /* counts how often it has changed */
+	struct extent extents[MAX_EXTENTS];
+};
+
+extern struct map map;
+
+/* Reads the map again, if that may have changed. Call this after volume.status is read. */
+void map_watch(void);
+/* The map is committed, so no earlier one can return. */
+void map_settle(void);
+/* Extents may have moved unseen to @disks. Then they have @copies holders; 0: any number. */
+void map_guess(unsigned int disks, unsigned int copies);
+/* Returns the disks that hold extent @e in any map that is possible. */
+unsigned int map_may_hold(unsigned int e);
+/* Returns true if in each such map, the extent has so many holders among @disks. */
+bool map_extent_has(unsigned int e, unsigned int disks, unsigned int copies);
+/* The same for all extents. */
+bool map_has(unsigned int disks, unsigned int copies);
+/* Returns the disks that hold all extents in each such map. */
+unsigned int map_whole(void);
 
 /* ---- home.c: assemblies and takeovers ---- */
 
@@ -358,6 +415,8 @@ const char *oracle_may_refuse(void);
 const char *oracle_excuse(void);
 /* Returns true if all members are healthy, and surely in sync. */
 bool oracle_is_perfect(void);
+/* Returns true if the data is surely complete, so that some command must start the volume. */
+bool oracle_has_data(void);
 bool oracle_may_be_fenced(void);
 bool oracle_may_lose_sectors(void);
 bool oracle_has_spots(void);
@@ -371,6 +430,8 @@ unsigned int oracle_holding_reads(void); /* local disks that hang: DST can't tak
 command_fn node_replace;
 /* Resumes nodes. With @all, also replaces those that are destroyed. Call this often. */
 void repair_nodes(bool all);
+/* Lets a pass go on that was paused, was cancelled, or lacks room. Call this often. */
+void repair_pass(void);
 /* Assembles the volume with --degraded or --rescue. Ends the scenario if no copy is left. */
 void repair_volume(void);
 
@@ -399,7 +460,7 @@ struct event {
  * struct event_kind - a kind of event
  * @name:	for the reader of the table
  * @weight:	how often it is drawn, compared with the others
- * @flags:	STAYS, MIRROR, OFTEN, FOR_GOOD, CREEPS
+ * @flags:	STAYS, MIRROR, OFTEN, FOR_GOOD, CREEPS, MOVES
  * @longest:	how long it lasts at most, in seconds
  * @begin:	starts it; returns false if it is impossible in the current state
  * @end:	undoes it; NULL if there is nothing to undo
@@ -415,10 +476,11 @@ struct event_kind {
 
 enum {
 	STAYS = 1, /* may stay during the check, and for more rounds */
-	MIRROR = 2, /* only for mirrors */
+	MIRROR = 2, /* only for mirrors, and with volume.moves */
 	OFTEN = 4, /* stays in half of the cases, not in a fifth */
 	FOR_GOOD = 8, /* always stays */
 	CREEPS = 16, /* DST has to find it: the fault of a quiet round */
+	MOVES = 32, /* only with volume.moves */
 };
 
 extern const struct event_kind kinds[];
@@ -426,6 +488,30 @@ extern const unsigned int nr_kinds;
 
 /* A last round: the source of a resync loses its cache. Returns false if the volume has none. */
 bool events_lose_source(u64 seed, unsigned int round);
+
+/* Runs a command on the home. Returns false if that has no power. */
+bool on_home(const char *what, command_fn *fn, unsigned int a);
+
+/* ---- change.c: events that change the members, the size or the policy ---- */
+
+extern bool pass_cancelled; /* since the volume was last complete */
+
+/* Draws the nodes and the policy of a scenario with moves. */
+void change_draw(u64 seed);
+/* @a is 0 to start a pass or to go on, or one of these: */
+enum { PASS_PAUSE = 1, PASS_END };
+command_fn volume_rebalance;
+/* @a is the size in MiB, or 0 for the largest one. */
+command_fn volume_resize;
+bool node_is_replaced(struct event *e);
+bool node_is_added(struct event *e);
+bool node_is_removed(struct event *e);
+bool disks_grow(struct event *e);
+bool policy_changes(struct event *e);
+bool pass_begins(struct event *e);
+bool pass_pauses(struct event *e);
+void pass_goes_on(struct event *e);
+bool pass_is_cancelled(struct event *e);
 
 /* ---- schedule.c ---- */
 

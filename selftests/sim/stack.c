@@ -20,6 +20,18 @@ unsigned int data_start(void)
 	return stacked ? 2 * DATA_START : DATA_START;
 }
 
+const char *stack_device(unsigned int disk)
+{
+	static char device[16];
+	struct status status;
+
+	snprintf(device, sizeof(device), "/dev/sim%u", disk);
+	if (!stacked)
+		return device;
+	status = status_of(machines[machine_of(disk)].dst, name_of(disk));
+	return volume_device(&status);
+}
+
 static int start(struct dst_handle *dst, unsigned int disk, const char *device, bool create)
 {
 	struct dst_volume_spec *spec = NULL;
@@ -79,6 +91,6 @@ int stack_tend(struct dst_handle *dst, unsigned int disk, unsigned int unused)
 		err = dst_node__resume(dst, name_of(disk), 0);
 	if (!err && status_of(dst, name_of(disk)).info.writes_lost)
 		err = dst_volume__clear(dst, name_of(disk));
-	err = err ?: dst_volume__resize(dst, name_of(disk));
+	err = err ?: dst_volume__resize(dst, name_of(disk), NULL);
 	return err == -ENOSPC ? 0 : err;
 }

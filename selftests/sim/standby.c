@@ -64,12 +64,12 @@ bool standby_may_be_primary(unsigned int m)
 	       !(claims[m].steps_down && machine_has_hung_disk(m));
 }
 
-/* Returns true if more than half of the nodes, with a copy, work for the primary. */
+/* Returns true if more than half of the nodes, with a copy of each extent, work for the primary. */
 static bool is_secure(void)
 {
 	unsigned int works = volume.status.steady & oracle_healthy();
 
-	return volume.status.there && works & volume_copies() &&
+	return volume.status.there && map_has(works, 1) &&
 	       2 * count(works) > count(volume_members()) && !operator_runs(ROLE) &&
 	       !operator_runs(CHANGE) && !operator_runs(FORK) && !oracle_excuse() &&
 	       standby_may_be_primary((unsigned int)volume.home) &&

@@ -16,6 +16,8 @@ static int see_volume(const struct dst_volume_info *info, void *arg)
 	status->there = info->state != DST_VOLUME_STATE_STANDBY &&
 			(!info->attached || info->has_primary);
 	status->info = *info;
+	snprintf(status->policy, sizeof(status->policy), "%s", info->policy ?: "");
+	status->has_move_reason = info->move_reason && *info->move_reason;
 	return 0;
 }
 
@@ -38,6 +40,8 @@ static int see_node(const struct dst_node_info *info, void *arg)
 		status->recorded |= BIT(disk);
 	if (info->state == DST_NODE_STATE_OUTDATED || info->state == DST_NODE_STATE_SYNCING)
 		status->outdated |= BIT(disk);
+	if (info->leaving)
+		status->leaving |= BIT(disk);
 	if (info->needed)
 		status->needed |= BIT(disk);
 	if (info->state == DST_NODE_STATE_IN_SYNC)

@@ -83,7 +83,8 @@ void finding(const char *format, ...)
 	for (unsigned int m = 0; m < MACHINES; m++)
 		shell("nsenter --net=/run/netns/m%u dstctl status 2>&1 | sed 's/^/machine %u: /'",
 		      m, m);
-	shell("dmesg | sed '1,/taints kernel/d; s/^/kernel: /' | tail -n 40");
+	shell("dmesg | sed '1,/taints kernel/d; /%s/d; s/^/kernel: /' | tail -n 1000",
+	      "O error, dev sim\\|blk_print_req_error");
 	_exit(HISTORY_VIOLATED);
 }
 

@@ -25,7 +25,7 @@ static struct load {
 } load, joined;
 
 static double orphaned; /* when a machine last lost power under its load; 0 after its writes */
-static uint64_t first_size; /* the range of the history stays when the volume grows */
+static uint64_t used_size; /* the range of the history may stay when the volume grows */
 
 #define FAULTS "/sys/kernel/debug/dst/faults"
 
@@ -114,12 +114,13 @@ static void draw_failover(u64 seed)
 {
 	u64 random = random_start(seed, 1002);
 
-	if (!volume_is_mirror() || count(volume_members()) < 3 || random_next(&random) % 2)
+	if (!(volume_is_mirror() || volume.moves) || count(volume_members()) < 3 ||
+	    random_next(&random) % 2)
 		return;
 	volume.failover_ms = random_next(&random) % 2 ? 10000 : 15000;
 	volume.shared = random_next(&random) % 2;
 	if (volume.shared) {
-		volume.home %= (int)volume.nr_disks;
+		volume.home %= volume.nr_disks < 3 ? (int)volume.nr_disks : 3;
 		volume.discards = false;
 	}
 	say("failover after %u ms%s", volume.failover_ms, volume.shared ? ", shared" : "");
@@ -163,6 +164,7 @@ void volume_draw(u64 seed)
 		volume.min_copies = 1;
 		volume.nr_disks -= seed % 2;
 	}
+	change_draw(seed);
 	say("%s of %u disks%s%s%s, min_copies %u, %u connections, grace %u ms, timeout %u ms on %d",
 	    volume.policy, volume.nr_disks, volume.witness ? " and a witness" : "",
 	    volume.cache ? " with caches" : "", volume.checksum ? ", by digests" : "",
@@ -170,21 +172,22 @@ void volume_draw(u64 seed)
 	    volume.home);
 	draw_delays(random);
 	random = random_start(seed, 1001);
-	volume.discards = !(random_next(&random) % 4) && !strcmp(volume.policy, "mirror");
+	volume.discards = random_next(&random) % 4 < (volume.moves ? 3 : volume_is_mirror());
 	if (volume.discards)
 		say("the load includes discards");
 	stacked = !(random_next(&random) % 6);
 	if (stacked)
 		say("each export serves a linear volume on its disk");
 	volume.data_digest = !(random_next(&random) % 4);
-	volume.mebibytes = random_next(&random) % 6 ? 4 : 16;
+	if (!volume.moves)
+		volume.mebibytes = random_next(&random) % 6 ? 4 : 16;
 	draw_failover(seed);
 	say("%u MiB on a disk%s", volume.mebibytes, volume.data_digest ? ", data digests" : "");
 }
 
 bool volume_is_mirror(void)
 {
-	return !strcmp(volume.policy, "mirror");
+	return !volume.moves && !strcmp(volume.policy, "mirror");
 }
 
 bool volume_has_cache(void)
@@ -212,7 +215,8 @@ double volume_patience(void)
 
 	/* With min_copies, requests wait for a resync. */
 	for (i = 0; i < ARRAY_SIZE(delays); i++)
-		ms += delays[i].ms * (i == REGION ? 2 * volume.mebibytes : 10);
+		ms += delays[i].ms * (i == REGION ? 2 * (volume.moves ? map.nr : volume.mebibytes) :
+						    10);
 	/* A claim that fails is repeated after some seconds. */
 	return 40 + (ms + 3 * volume.failover_ms) / 1000.0;
 }
@@ -235,30 +239,63 @@ int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, 
 		 .io_timeout_ms = volume.io_timeout_ms, .has_grace = true,
 		 .grace_ms = volume.grace_ms, .checksum = volume.checksum,
 		 .data_digest = volume.data_digest, .shared = create && volume.shared,
-		 .failover_ms = create ? volume.failover_ms : 0);
+		 .failover_ms = create ? volume.failover_ms : 0,
+		 .size = create ? (u64)volume.size << 20 : 0, .zero = create && volume.moves);
 	DST_OPTS(dst_node_opts, witness, .witness = create);
+	DST_OPTS(dst_node_opts, node);
 	unsigned int i;
 	int err;
 
 	err = dst_volume_spec__new(dst, VOLUME, create ? volume.policy : NULL, &opts, spec);
-	for (i = 0; i < volume.nr_disks && !err; i++)
+	for (i = 0; i < volume.nr_disks && !err; i++) {
+		node.zone = create && volume.zones ? 1 + machine_of(volume.disks[i]) : 0;
 		if (disks & BIT(volume.disks[i]))
-			err = dst_volume_spec__add_node(*spec, where(m, volume.disks[i]), NULL);
+			err = dst_volume_spec__add_node(*spec, where(m, volume.disks[i]), &node);
+	}
 	if (!err && disks & BIT(WITNESS))
 		err = dst_volume_spec__add_node(*spec, where(m, WITNESS), &witness);
 	if (!err && create && volume.min_copies > 1)
 		err = dst_volume_spec__add_param(*spec, "min_copies", volume.min_copies);
+	if (!err && create && volume.copies)
+		err = dst_volume_spec__add_param(*spec, "copies", volume.copies);
+	if (!err && create && !strcmp(volume.policy, "spread"))
+		err = dst_volume_spec__add_param(*spec, "heal", volume.heal);
 	return err;
 }
 
+void disks_enlarge(void)
+{
+	unsigned int disk;
+
+	for (disk = 0; disk < DISKS; disk++)
+		disk_command(disk, "grow 2048");
+}
+
+void stacks_enlarge(void)
+{
+	unsigned int disk;
+
+	for (disk = 0; stacked && disk < SHARED; disk++) {
+		machine_enter(machine_of(disk));
+		stack_tend(dst_handle__new(), disk, 0);
+	}
+	machine_enter((unsigned int)volume.home);
+}
+
+/* Only the policy knows how much room it needs. So the disks grow until they are just enough. */
 static int create(struct dst_handle *dst, unsigned int m, unsigned int unused)
 {
 	struct dst_volume_spec *spec = NULL;
 	int err = volume_spec_new(dst, m, volume_members(), true, &spec);
+	unsigned int grown = 0;
 
 	(void)unused;
-	if (!err)
-		err = dst_volume__create(dst, spec);
+	if (err)
+		return err;
+	while ((err = dst_volume__create(dst, spec)) == -ENOSPC && grown++ < 2 * volume.size) {
+		disks_enlarge();
+		stacks_enlarge();
+	}
 	return err;
 }
 
@@ -269,12 +306,23 @@ void volume_create(void)
 	if (operator_did(m, "volume create", create, m, 0))
 		finding("there is no volume");
 	claims[m].has_volume = true;
-	first_size = volume_status(m).info.size;
+	used_size = volume_status(m).info.size;
+}
+
+u64 volume_used(void)
+{
+	return used_size;
+}
+
+void volume_use_all(void)
+{
+	if (volume.moves)
+		used_size = volume.status.info.size;
 }
 
 off_t volume_free_block(void)
 {
-	return (off_t)first_size - 4096;
+	return volume.moves ? 0 : (off_t)used_size - 4096;
 }
 
 int volume_stop(struct dst_handle *dst, unsigned int a, unsigned int b)
@@ -357,7 +405,12 @@ static void load_start(struct load *l, int m, const struct status *status, bool 
 	/* What it writes after an error must be there, too. One that nothing explains ends it. */
 	opt.errors = volume.errors ? 3 : 0;
 	opt.size = (u64)volume_free_block() >> SECTOR_SHIFT;
-	if (volume.discards) {
+	if (volume.moves) {
+		opt.offset = 4096 >> SECTOR_SHIFT;
+		opt.size = (used_size >> SECTOR_SHIFT) - opt.offset;
+		if (volume.discards)
+			opt.discard = status->info.columns * status->info.extent_size >> SECTOR_SHIFT;
+	} else if (volume.discards) {
 		opt.size = DISCARD_START >> SECTOR_SHIFT;
 		if (pthread_create(&thread, NULL, write_and_discard, NULL))
 			fail("no more threads");

@@ -4,6 +4,7 @@
 # objects, and kmemleak finds objects without references. A stock kernel runs the same commands with two CPUs, to find races.
 load ../lib/helpers
 load ../lib/volumes
+load ../lib/members
 
 # Policies are loaded by each test, because loading could leak memory, too.
 teardown() { common_teardown && no_policies; }
@@ -101,10 +102,35 @@ one_load() {
 		dstctl volume stop v && dstctl policy unload linear && module_unload
 }
 
+# small POLICY ARGUMENT...: creates volume v with two unwritten extents, and writes to the first one
+small() {
+	dstctl volume create v --policy "$@" --size 2M --zero --overwrite &&
+		dd if=/dev/zero of=/dev/dst/v bs=64k count=2 oflag=direct conv=notrunc status=none &&
+		volume_is v written $((1 << 20))
+}
+
+one_first_write() {
+	small mirror /dev/a dst://127.0.0.1/b && blkdiscard --force /dev/dst/v && volume_is v written 0 && stop v
+}
+
+# one_pass: the data moves to another node. Then the volume is stopped while the data moves back.
+one_pass() {
+	small linear /dev/a && dstctl node add v dst://127.0.0.1/b --overwrite && dstctl node remove v 0 --wait &&
+		dstctl node add v /dev/a && window region_ms && dstctl node remove v 0 && in_window && stop v
+}
+
+# one_policy_change: a dry run, a refusal, and changes that drop copies and make them again
+one_policy_change() {
+	small mirror /dev/a dst://127.0.0.1/b && dstctl volume policy v linear --dry-run &&
+		dstctl volume policy v linear --wait && dstctl volume resize v --size 8M &&
+		refused "missing|room" dstctl volume policy v mirror && dstctl volume resize v --size 2M --shrink &&
+		dstctl volume policy v mirror --wait && stop v
+}
+
 prepare() {
 	policies linear stripe mirror
-	disk a 8 > /dev/null
-	disk b 8 > /dev/null
+	disk a 8 discard=1 > /dev/null
+	disk b 8 discard=1 > /dev/null
 	exported b /dev/b
 }
 
@@ -135,6 +161,30 @@ prepare() {
 @test "volumes that fail and are stopped by force leak no memory" {
 	prepare
 	leaks one_failure
+	dstctl export remove --force b
+	retry 10 nothing_of_ours
+	no_leak_reports
+}
+
+@test "first writes and discards leak no memory" {
+	prepare
+	leaks one_first_write
+	dstctl export remove --force b
+	retry 10 nothing_of_ours
+	no_leak_reports
+}
+
+@test "passes leak no memory" {
+	prepare
+	leaks one_pass
+	dstctl export remove --force b
+	retry 10 nothing_of_ours
+	no_leak_reports
+}
+
+@test "changes of the policy and the size leak no memory" {
+	prepare
+	leaks one_policy_change
 	dstctl export remove --force b
 	retry 10 nothing_of_ours
 	no_leak_reports

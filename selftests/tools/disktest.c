@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Tests the codec of the metadata on disk, kmod/format/superblock.c: wrong fields, torn writes,
- * regions
- * and marks. Prints each failure. With an argument, writes a disk image of 3 MiB to that file
+ * regions and marks. Prints each failure. With an argument, writes a disk image to that file
  * instead, for tests of programs that read one.
  */
 #include <stdalign.h>
@@ -13,7 +12,7 @@
 
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512)
 #define AREA_BYTES	(DST_DISK_COPIES * COPY_BYTES)
-#define HEAD_BYTES	1616
+#define HEAD_BYTES	1408
 #define NODE_BYTES	216
 #define MIB		2048ULL /* in sectors */
 #define ARRAY_SIZE(a)	(sizeof(a) / sizeof((a)[0]))
@@ -39,6 +38,26 @@ static const char *or_none(const char *why)
 	return why ?: "nothing";
 }
 
+static void fill_map(struct dstb_super *super)
+{
+	struct dstb_geometry *geo = &super->geo;
+
+	geo->capacity = 1000 * MIB;
+	geo->block_size = 4096;
+	geo->data_offset = DST_DISK_META_SECTORS;
+	geo->nr_extents = 500;
+	geo->chunk = 128;
+	geo->columns = 2;
+	geo->shift = 12;
+	geo->width = 3;
+	geo->copies = 1;
+	geo->min_copies = 1;
+	super->map_crc = 0x80000001;
+	super->map_side = 1;
+	super->mode = DST_DISK_MOVING | DST_DISK_ZERO;
+	super->label.record.map_gen = (struct dstb_gen) { 7, 3 };
+}
+
 /* Fills every field of a superblock. */
 static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequence)
 {
@@ -52,13 +71,9 @@ static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequ
 	memset(super->volume, 0x55, sizeof(super->volume));
 	strcpy(super->name, "a_volume-1.x");
 	super->index = nr_nodes - 1;
-	super->layout_version = 3;
 	super->label.record.nr = nr_nodes;
 	super->nr_params = nr_params;
-	super->block_size = 4096;
-	super->label.record.copies = 1;
-	super->capacity = 1000 * MIB;
-	super->region_shift = 12;
+	fill_map(super);
 	strcpy(super->policy, "mirror");
 	super->failover_ms = 15000;
 	super->shared = true;
@@ -72,8 +87,6 @@ static void fill(struct dstb_super *super, u32 nr_nodes, u32 nr_params, u64 sequ
 		snprintf(super->params[i].name, sizeof(super->params[i].name), "param%u", i);
 		super->params[i].value = ~0ULL - i;
 	}
-	for (i = 0; i < DST_DISK_SAMPLES; i++)
-		super->fingerprint[i] = 0x80000000 + i;
 	for (i = 0; i < nr_nodes; i++) {
 		struct dstb_entry *entry = &super->label.record.entries[i];
 		struct dstb_super_node *node = &super->nodes[i];
@@ -120,13 +133,13 @@ static void format(void)
 	CHECK(offsetof(struct dst_disk_super, capacity) == 144, "capacity");
 	CHECK(offsetof(struct dst_disk_super, gen) == 176, "gen");
 	CHECK(offsetof(struct dst_disk_super, params) == 576, "params");
-	CHECK(offsetof(struct dst_disk_super, fingerprint) == 1216, "fingerprint");
+	CHECK(offsetof(struct dst_disk_super, map) == 1216, "map");
 	CHECK(dstb_disk_bytes(DST_DISK_MAX_NODES, DST_DISK_MAX_LOST) <= COPY_BYTES, "no room");
 
 	fill(&good, 2, 1, 7);
 	bytes = dstb_disk_encode(&good, image.bytes);
 	CHECK(bytes == HEAD_BYTES + 2 * NODE_BYTES, "%u bytes", bytes);
-	CHECK(!memcmp(image.bytes, "DSTSUPER\5\0\0\0\0\10\0\0", 16), "head");
+	CHECK(!memcmp(image.bytes, "DSTSUPER\6\0\0\0\60\7\0\0", 16), "head");
 	CHECK(image.bytes[24] == 7, "sequence");
 	bytes = disk->crc;
 	mend(image.bytes);
@@ -187,6 +200,7 @@ struct damage {
 };
 
 #define AT(field) offsetof(struct dst_disk_super, field)
+#define BAD_CHUNK "a chunk must be a power of two, from a block to an extent"
 
 /* For a superblock with 3 nodes and 2 parameters. The last node is its own one, and a witness. */
 static const struct damage damages[] = {
@@ -234,7 +248,7 @@ static const struct damage damages[] = {
 	{ AT(index), 4, 1, NULL, "node uuid does not match the node table" },
 	{ AT(index), 4, 3, NULL, "index out of bounds" },
 	{ AT(index), 4, ~0U, NULL, "index out of bounds" },
-	{ AT(layout_version), 4, 0, NULL, "no layout version" },
+	{ AT(reserved), 4, 1, NULL, "reserved field not zero" },
 	{ AT(nr_nodes), 4, 0, NULL, "number of nodes out of bounds" },
 	{ AT(nr_nodes), 4, 2, NULL, "length does not fit the number of nodes" },
 	{ AT(nr_nodes), 4, 4, NULL, "length does not fit the number of nodes" },
@@ -259,24 +273,23 @@ static const struct damage damages[] = {
 	{ AT(copies), 4, ~0U, NULL, "number of copies out of bounds" },
 	{ AT(capacity), 8, 0, NULL, "capacity out of bounds" },
 	{ AT(capacity), 8, 4, NULL, "capacity is not a multiple of the block size" },
-	{ AT(capacity), 8, 8, NULL, NULL },
-	{ AT(capacity), 8, 1ULL << 34, NULL, NULL },
-	{ AT(capacity), 8, (1ULL << 34) + 8, NULL, "more regions than the bitmap has bits" },
+	{ AT(capacity), 8, 996 * MIB, NULL, "number of extents does not fit the capacity" },
+	{ AT(capacity), 8, 996 * MIB + 8, NULL, NULL },
+	{ AT(capacity), 8, 1000 * MIB + 8, NULL, "number of extents does not fit the capacity" },
+	{ AT(capacity), 8, (1ULL << 44) + 1000 * MIB, NULL,
+	  "number of extents does not fit the capacity" },
 	{ AT(capacity), 8, (1ULL << 54) + 8, NULL, "capacity out of bounds" },
 	{ AT(capacity), 8, ~7ULL, NULL, "capacity out of bounds" },
-	{ AT(region_shift), 4, 0, NULL, "region size out of bounds" },
-	{ AT(region_shift), 4, 10, NULL, "region size out of bounds" },
-	{ AT(region_shift), 4, 11, NULL, NULL },
-	{ AT(region_shift), 4, 32, NULL, NULL },
-	{ AT(region_shift), 4, 33, NULL, "region size out of bounds" },
-	{ AT(region_shift), 4, 64, NULL, "region size out of bounds" },
-	{ AT(region_shift), 4, ~0U, NULL, "region size out of bounds" },
-	{ AT(data_offset), 4, 2047, NULL, "the data area overlaps the metadata" },
-	{ AT(data_offset), 4, 4096, NULL, "needs a newer DST" },
+	{ AT(region_shift), 4, 10, NULL, "region size does not fit the extent size" },
+	{ AT(region_shift), 4, 12, NULL, "region size does not fit the extent size" },
+	{ AT(data_offset), 4, 2047, NULL, "start of the data area out of bounds" },
+	{ AT(data_offset), 4, 4096, NULL, "start of the data area out of bounds" },
+	{ AT(data_offset), 4, DST_DISK_LARGE_META_SECTORS, NULL, NULL },
 	{ AT(failover_ms), 4, 9999, NULL, "failover time out of bounds" },
 	{ AT(failover_ms), 4, 3600001, NULL, "failover time out of bounds" },
 	{ AT(failover_ms), 4, 0, NULL, "shared without failover" },
-	{ AT(mode), 4, 3, NULL, "unknown flag" },
+	{ AT(mode), 4, 31, NULL, NULL },
+	{ AT(mode), 4, 33, NULL, "unknown flag" },
 	{ AT(primary.host), 8, 0, "a b", "invalid name of the primary" },
 	{ AT(nodes[1].location.transport), 1, 0, NULL, "invalid location of a node" },
 	{ AT(nodes[1].location.transport), 1, 4, NULL, "invalid location of a node" },
@@ -308,7 +321,34 @@ static const struct damage damages[] = {
 	{ AT(params[1].value), 8, 0, NULL, NULL },
 	{ AT(params[2].value), 8, 1, NULL, "unused parameter not zero" },
 	{ AT(params[15].name[31]), 1, 1, NULL, "unused parameter not zero" },
-	{ AT(fingerprint[0]), 4, 0, NULL, NULL },
+	{ AT(map.gen.term), 8, 0, NULL, "generation of the map out of bounds" },
+	{ AT(map.gen.term), 8, 8, NULL, "generation of the map out of bounds" },
+	{ AT(map.gen.index), 8, 5, NULL, NULL },
+	{ AT(map.gen.index), 8, 6, NULL, "generation of the map out of bounds" },
+	{ AT(map.nr_extents), 4, 0, NULL, "number of extents does not fit the capacity" },
+	{ AT(map.nr_extents), 4, 502, NULL, "number of extents does not fit the capacity" },
+	{ AT(map.crc), 4, 0, NULL, NULL },
+	{ AT(map.side), 4, 0, NULL, NULL },
+	{ AT(map.side), 4, 2, NULL, "side of the map out of bounds" },
+	{ AT(map.extent_shift), 4, 10, NULL, "extent size out of bounds" },
+	{ AT(map.extent_shift), 4, 35, NULL, "extent size out of bounds" },
+	{ AT(map.extent_shift), 4, 256 + 12, NULL, "extent size out of bounds" },
+	{ AT(map.width), 4, 0, NULL, "number of copies out of bounds" },
+	{ AT(map.width), 4, 16, NULL, NULL },
+	{ AT(map.width), 4, 17, NULL, "number of copies out of bounds" },
+	{ AT(map.width), 4, 256 + 3, NULL, "number of copies out of bounds" },
+	{ AT(map.columns), 4, 0, NULL, "number of columns out of bounds" },
+	{ AT(map.columns), 4, 3, NULL, "number of extents does not fit the capacity" },
+	{ AT(map.columns), 4, 4, NULL, NULL },
+	{ AT(map.columns), 4, 65536 + 2, NULL, "number of columns out of bounds" },
+	{ AT(map.chunk), 4, 0, NULL, BAD_CHUNK },
+	{ AT(map.chunk), 4, 4, NULL, BAD_CHUNK },
+	{ AT(map.chunk), 4, 8, NULL, NULL },
+	{ AT(map.chunk), 4, 24, NULL, BAD_CHUNK },
+	{ AT(map.chunk), 4, 4096, NULL, NULL },
+	{ AT(map.chunk), 4, 8192, NULL, BAD_CHUNK },
+	{ AT(map.min_copies), 4, 0, NULL, "number of copies out of bounds" },
+	{ AT(map.min_copies), 4, 2, NULL, "number of copies out of bounds" },
 	{ AT(nodes[0].uuid), 16, 0, NULL, "a node without uuid" },
 	{ AT(nodes[0].uuid[0]), 1, 1, NULL, "duplicate node uuid" },
 	{ AT(nodes[2].uuid[15]), 1, 0, NULL,
@@ -326,6 +366,9 @@ static const struct damage damages[] = {
 	{ AT(nodes[0].flags), 4, DST_DISK_NODE_WITNESS, NULL,
 	  "a witness before a node with data" },
 	{ AT(nodes[0].flags), 4, 1U << 6, NULL, "unknown flag of a node" },
+	{ AT(nodes[0].flags), 4, DST_DISK_NODE_LEAVING, NULL, NULL },
+	{ AT(nodes[2].flags), 4, DST_DISK_NODE_WITNESS | DST_DISK_NODE_LEAVING, NULL,
+	  "a witness is leaving" },
 	{ AT(nodes[2].flags), 4, 1U << 31, NULL, "unknown flag of a node" },
 	{ AT(nodes[1].outdated), 4, ~0U, NULL, NULL },
 	{ AT(nodes[0].gen), 16, 0, NULL, NULL },
@@ -593,41 +636,41 @@ static void needs_newer(void)
 	picks(DSTB_DISK_CORRUPT, "needs a newer DST", 0, "one newer, one torn");
 }
 
-static void region(u64 capacity, u32 shift, u32 regions)
+/* Checks the extents and regions of a volume that has grown to its limit. */
+static void grown(u64 limit, u32 extent_shift, u32 region_shift)
 {
-	u32 got = dstb_disk_region_shift(capacity);
+	struct dstb_geometry geo = {
+		.capacity = limit, .block_size = 512, .columns = 1, .width = 2, .copies = 2,
+		.min_copies = 1,
+	};
+	unsigned long long sectors = limit;
 
-	CHECK(got == shift, "%llu sectors: %u", (unsigned long long)capacity, got);
-	got = dstb_disk_regions(capacity, shift);
-	CHECK(got == regions, "%llu sectors: %u regions", (unsigned long long)capacity, got);
+	dstb_geometry_choose(&geo, limit);
+	geo.nr_extents = dstb_geometry_extents(&geo, limit);
+	CHECK(!dstb_geometry_check(&geo), "%llu sectors: %s", sectors, dstb_geometry_check(&geo));
+	CHECK(geo.shift == extent_shift, "%llu sectors: %u", sectors, geo.shift);
+	CHECK(dstb_geometry_region_shift(&geo) == region_shift, "%llu sectors", sectors);
+	CHECK(dstb_disk_regions(&geo) == geo.nr_extents << (extent_shift - region_shift) &&
+	      dstb_disk_regions(&geo) <= DST_DISK_MAX_REGIONS, "%llu sectors", sectors);
+	CHECK(dstb_geometry_map_sector(0, dstb_geometry_granules(&geo)) <= geo.data_offset,
+	      "%llu sectors: the map overlaps the data", sectors);
 }
 
 static void regions(void)
 {
-	u64 capacity, most = DST_DISK_MAX_REGIONS;
-	u32 power, shift;
-	int off;
+	u32 power;
 
-	region(0, 11, 0);
-	region(1, 11, 1);
-	region(MIB, 11, 1);
-	region(MIB + 1, 11, 2);
-	region(MIB << 22, 11, most);		/* 4 TiB */
-	region((MIB << 22) + 1, 12, most / 2 + 1);
-	region((MIB << 23) - 1, 12, most);
-	region(MIB << 23, 12, most);
-	region((1ULL << 54) - 1, 32, most);	/* 8 EiB less a sector */
-	region(1ULL << 54, 32, most);
-	region((1ULL << 54) + 1, 33, most / 2 + 1);
-	region(~0ULL, 42, most);
-	for (power = 2; power < 64; power++)
-		for (off = -1; off <= 1; off++) {
-			capacity = (1ULL << power) + off;
-			shift = dstb_disk_region_shift(capacity);
-			CHECK(dstb_disk_regions(capacity, shift) <= most, "2^%u%+d", power, off);
-			CHECK(shift == 11 || dstb_disk_regions(capacity, shift - 1) > most,
-			      "2^%u%+d: larger than need be", power, off);
-		}
+	grown(1, 11, 11);
+	grown(MIB << 12, 11, 11);		/* 4 GiB */
+	grown((MIB << 12) + 1, 11, 11);
+	grown(MIB << 20, 11, 11);		/* 1 TiB */
+	grown((MIB << 20) + 1, 12, 11);
+	for (power = 33; power < 54; power++) {
+		grown((1ULL << power) - 1, power - 20, power - 22);
+		grown(1ULL << power, power - 20, power - 22);
+		grown((1ULL << power) + 1, power - 19, power - 21);
+	}
+	grown((1ULL << 54) - 1, 34, 32);	/* 8 EiB less a sector */
 }
 
 /* Tests a sector of the bitmap. It must be refused with any wrong bit, or at another position. */
@@ -662,7 +705,26 @@ static void mark(u64 (*bitmap)[DST_DISK_BITS_WORDS], u32 nr)
 	bitmap[nr / DST_DISK_BITS][in / 64] |= 1ULL << in % 64;
 }
 
-/* Writes copies 8 and 9, and marks regions 0, 1, 2, 15 and the last one. */
+/* Puts a map on side 1. Extent n is in slot 499 - n of node 0, and only extent 0 is unwritten. */
+static void put_map(u8 *meta)
+{
+	struct dstb_extent entry = { .nr = 1 };
+	struct dstb_map map;
+	u32 i;
+
+	dstb_map_init(&map, &good.geo, meta + dstb_geometry_map_sector(1, 0) * 512);
+	for (i = 0; i < map.geo.nr_extents; i++) {
+		entry.unwritten = !i;
+		entry.slots[0] = dstb_slot(0, map.geo.nr_extents - 1 - i);
+		dstb_map_set(&map, i, &entry);
+	}
+	for (i = 0; i < DST_DISK_COPIES; i++) {
+		copy(i)->map.crc = cpu_to_le32(dstb_map_crc(&map));
+		mend(copy(i));
+	}
+}
+
+/* Writes copies 8 and 9 and a map, and marks regions 0, 1, 2, 15 and the last one. */
 static int write_medium(const char *path)
 {
 	static const u32 marked[] = { 0, 1, 2, 15, DST_DISK_MAX_REGIONS - 1 };
@@ -678,6 +740,7 @@ static int write_medium(const char *path)
 	if (!file)
 		return 1;
 	two(8, 9);
+	put_map(meta.bytes);
 	memcpy(meta.bytes, area.bytes, sizeof(area.bytes));
 	bitmap = (void *)(meta.bytes + DST_DISK_BITMAP_SECTOR * 512);
 	for (i = 0; i < sizeof(marked) / sizeof(*marked); i++)

@@ -52,6 +52,27 @@ unacknowledged() { awk -v from="$1" '/^H/ { run++ } !(/^A/ && run >= from)' log 
 	"$history" check "$device" --log again
 }
 
+@test "a discard allows zeroes, but not in place of a later write, and no older data" {
+	local sector
+	sector=$(both)
+	copy_sector "$sector" /dev/zero disk
+	cp log whole
+	awk -v s="$sector" '{ print } /^H/ && ++run == 2 { print "D 0 1 " s " 1\nC 0 1" }' whole > log
+	found lost
+	{ cat whole; echo "D 0 1 $sector 1"; } > log
+	check
+	copy_sector "$sector" before disk
+	found stale
+}
+
+@test "a run with discards passes the check, and may use a longer range than the run before" {
+	blkdiscard -z "$device"
+	"$history" write "$device" --log new --writes 20 --size 1M
+	"$history" write "$device" --log new --writes 200 --writers 2 --readers 1 --max 16K --size 4M --discard 1M
+	grep -q '^D' new
+	"$history" check "$device" --log new
+}
+
 @test "a lost write is found: the sector contains zeroes" {
 	copy_sector "$(both)" /dev/zero disk
 	found lost

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * superdump: prints the metadata at the front of a disk as JSON: both copies of the superblock, and
- * which of them is in use. With --bitmap, prints the marked regions instead. Reads without the page
- * cache, to see what the module has just written.
+ * which of them is in use. With --bitmap, prints the marked regions instead, and with --map the
+ * extent map. Reads without the page cache, to see what the module has just written.
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -16,7 +16,7 @@
 
 #include "format/superblock.h"
 
-#define AREA_BYTES	(DST_DISK_META_SECTORS * 512)
+#define AREA_BYTES	(DST_DISK_MAP_SECTOR * 512)
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512)
 #define ALIGNMENT	4096 /* enough for O_DIRECT anywhere */
 
@@ -24,6 +24,7 @@ static const char usage[] =
 	"usage: superdump DEVICE            both copies, as JSON\n"
 	"       superdump --copy N DEVICE   copy 0 or 1, as JSON\n"
 	"       superdump --bitmap DEVICE   marked regions, a range FIRST-LAST a line\n"
+	"       superdump --map DEVICE      the extent map, and which sides have it, as JSON\n"
 	"       superdump --unmark DEVICE   clears the bitmap: a test skips the first resync\n"
 	"DEVICE may be a file. Status 0 whatever the medium holds, 1 when marks are damaged,\n"
 	"2 when it can't be read.\n";
@@ -35,22 +36,34 @@ static __noreturn void fail(const char *path, const char *what, int err)
 	exit(2);
 }
 
-/* Reads the whole metadata area. */
-static u8 *read_area(const char *path)
+static int open_direct(const char *path)
 {
-	size_t done = 0;
-	ssize_t got;
-	u8 *area;
-	int fd;
+	int fd = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
 
-	fd = open(path, O_RDONLY | O_DIRECT | O_CLOEXEC);
 	if (fd < 0 && errno == EINVAL)
 		fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		fail(path, "open", errno);
-	area = aligned_alloc(ALIGNMENT, AREA_BYTES);
-	if (!area)
-		fail(path, "memory", ENOMEM);
+	return fd;
+}
+
+static void *allocate(size_t bytes)
+{
+	void *memory;
+
+	if (posix_memalign(&memory, ALIGNMENT, bytes))
+		fail("buffer", "memory", ENOMEM);
+	return memory;
+}
+
+/* Reads the metadata area up to the map. */
+static u8 *read_area(const char *path)
+{
+	u8 *area = allocate(AREA_BYTES);
+	int fd = open_direct(path);
+	size_t done = 0;
+	ssize_t got;
+
 	for (; done < AREA_BYTES; done += got) {
 		got = pread(fd, area + done, AREA_BYTES - done, done);
 		if (got <= 0)
@@ -118,12 +131,14 @@ static json_t *location_json(const struct dst_disk_location *at)
 
 static json_t *node_json(const struct dstb_super_node *node, const struct dstb_entry *entry)
 {
-	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:b, s:b, s:b, s:o, s:o}",
+	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:b, s:b, s:b, s:b, s:b, s:o, s:o}",
 			 "uuid", uuid(node->uuid), "location", location_json(&node->location),
 			 "size", number(node->size), "weight", number(node->weight), "zone",
 			 number(node->zone), "in_sync", !!(entry->flags & DST_DISK_NODE_IN_SYNC),
 			 "witness", !!(entry->flags & DST_DISK_NODE_WITNESS),
 			 "invalid", !!(entry->flags & DST_DISK_NODE_INVALID),
+			 "inconsistent", !!(entry->flags & DST_DISK_NODE_INCONSISTENT),
+			 "leaving", node->leaving,
 			 "gen", gen_json(entry->gen), "stamp", number(entry->stamp));
 }
 
@@ -131,21 +146,44 @@ static void add_lists(json_t *json, const struct dstb_super *super)
 {
 	json_t *forks = json_array(), *params = json_object(), *nodes = json_array();
 	const struct dstb_record *record = &super->label.record;
-	json_t *fingerprint = json_array();
 	u32 i;
 
 	for (i = 0; i < DST_DISK_FORKS && record->forks[i].lineage; i++)
 		json_array_append_new(forks, gen_json(record->forks[i].from));
 	for (i = 0; i < super->nr_params; i++)
 		json_object_set_new(params, super->params[i].name, number(super->params[i].value));
-	for (i = 0; i < DST_DISK_SAMPLES; i++)
-		json_array_append_new(fingerprint, number(super->fingerprint[i]));
 	for (i = 0; i < super->label.record.nr; i++)
 		json_array_append_new(nodes, node_json(&super->nodes[i], &record->entries[i]));
 	json_object_set_new(json, "forks", forks);
 	json_object_set_new(json, "params", params);
-	json_object_set_new(json, "fingerprint", fingerprint);
 	json_object_set_new(json, "nodes", nodes);
+}
+
+static void add_geometry(json_t *json, const struct dstb_geometry *geo)
+{
+	json_object_set_new(json, "block_size", number(geo->block_size));
+	json_object_set_new(json, "copies", number(geo->copies));
+	json_object_set_new(json, "min_copies", number(geo->min_copies));
+	json_object_set_new(json, "capacity", number(geo->capacity));
+	json_object_set_new(json, "data_offset", number(geo->data_offset));
+	json_object_set_new(json, "region_shift", number(dstb_geometry_region_shift(geo)));
+	json_object_set_new(json, "regions", number(dstb_disk_regions(geo)));
+	json_object_set_new(json, "extent_shift", number(geo->shift));
+	json_object_set_new(json, "extents", number(geo->nr_extents));
+	json_object_set_new(json, "width", number(geo->width));
+	json_object_set_new(json, "columns", number(geo->columns));
+	json_object_set_new(json, "chunk", number(geo->chunk));
+}
+
+static void add_modes(json_t *json, const struct dstb_super *super)
+{
+	u32 mode = super->mode;
+
+	json_object_set_new(json, "shared", json_boolean(super->shared));
+	json_object_set_new(json, "policy_votes", json_boolean(mode & DST_DISK_POLICY_VOTES));
+	json_object_set_new(json, "moving", json_boolean(mode & DST_DISK_MOVING));
+	json_object_set_new(json, "moves_paused", json_boolean(mode & DST_DISK_MOVES_PAUSED));
+	json_object_set_new(json, "zero", json_boolean(mode & DST_DISK_ZERO));
 }
 
 static json_t *super_json(const struct dstb_super *super)
@@ -161,21 +199,17 @@ static json_t *super_json(const struct dstb_super *super)
 			 "node", uuid(super->node));
 	json_object_set_new(json, "name", json_string(super->name));
 	json_object_set_new(json, "index", number(super->index));
-	json_object_set_new(json, "layout_version", number(super->layout_version));
-	json_object_set_new(json, "block_size", number(super->block_size));
-	json_object_set_new(json, "copies", number(super->label.record.copies));
-	json_object_set_new(json, "capacity", number(super->capacity));
-	json_object_set_new(json, "data_offset", number(DST_DISK_META_SECTORS));
-	json_object_set_new(json, "region_shift", number(super->region_shift));
-	json_object_set_new(json, "regions",
-			    number(dstb_disk_regions(super->capacity, super->region_shift)));
+	add_geometry(json, &super->geo);
+	json_object_set_new(json, "map_gen", gen_json(super->label.record.map_gen));
+	json_object_set_new(json, "map_crc", number(super->map_crc));
+	json_object_set_new(json, "map_side", number(super->map_side));
 	json_object_set_new(json, "policy", json_string(super->policy));
 	json_object_set_new(json, "gen", gen_json(super->label.record.gen));
 	json_object_set_new(json, "promised", hex_number(super->label.promised));
 	json_object_set_new(json, "primary_host", json_string(super->primary_host));
 	json_object_set_new(json, "primary_node", hex_number(super->primary_node));
 	json_object_set_new(json, "failover_ms", number(super->failover_ms));
-	json_object_set_new(json, "shared", json_boolean(super->shared));
+	add_modes(json, super);
 	add_lists(json, super);
 	return json;
 }
@@ -220,6 +254,77 @@ static json_t *all_json(const u8 *area)
 			 "super",
 			 state == DSTB_DISK_VALID ? super_json(&super) : json_null(),
 			 "copies", copies);
+}
+
+/* Reads one side into @map, and checks it like an assembly. Returns NULL, or what is wrong. */
+static const char *read_side(int fd, const struct dstb_super *super, u32 side, struct dstb_map *map)
+{
+	const struct dstb_record *record = &super->label.record;
+	u32 slots[DST_DISK_MAX_NODES], all = 0, nr, i;
+	const char *why;
+	u8 *scratch;
+
+	for (i = 0; i < dstb_geometry_granules(&map->geo); i++)
+		if (pread(fd, (u8 *)map->entries + i * DSTB_MAP_GRANULE, DSTB_MAP_GRANULE,
+			  dstb_geometry_map_sector(side, i) * 512L) != DSTB_MAP_GRANULE)
+			return "unreadable";
+	if (dstb_map_crc(map) != super->map_crc)
+		return "bad crc";
+	for (nr = 0; nr < record->nr && !dstb_record_is_witness(record, nr); all += slots[nr++])
+		slots[nr] = dstb_geometry_slots(&map->geo, super->nodes[nr].size);
+	scratch = memset(allocate(all / 8 + 1), 0, all / 8 + 1);
+	why = dstb_map_decode(map, slots, nr, scratch);
+	free(scratch);
+	return why;
+}
+
+static json_t *extents_json(const struct dstb_map *map)
+{
+	json_t *extents = json_array(), *nodes, *slots;
+	struct dstb_extent entry;
+	u32 extent, i;
+
+	for (extent = 0; extent < map->geo.nr_extents; extent++) {
+		dstb_map_get(map, extent, &entry);
+		nodes = json_array();
+		slots = json_array();
+		for (i = 0; i < entry.nr; i++) {
+			json_array_append_new(nodes, number(dstb_slot_node(entry.slots[i])));
+			json_array_append_new(slots, number(dstb_slot_index(entry.slots[i])));
+		}
+		json_array_append_new(extents, json_pack("{s:b, s:o, s:o}", "unwritten",
+							 entry.unwritten, "nodes", nodes,
+							 "slots", slots));
+	}
+	return extents;
+}
+
+/* "side" is the side that the superblock names. "extents" is null if neither side is valid. */
+static json_t *map_json(const char *path, const u8 *area)
+{
+	json_t *sides = json_array(), *extents = NULL;
+	static struct dstb_super super;
+	struct dstb_map map;
+	int fd = open_direct(path);
+	const char *why;
+	u32 side;
+
+	if (dstb_disk_pick(area, &super, &why) != DSTB_DISK_VALID)
+		fail(path, "no valid superblock describes a map", 0);
+	map.geo = super.geo;
+	map.entries = allocate(dstb_geometry_granules(&map.geo) * DSTB_MAP_GRANULE);
+	for (side = 0; side < 2; side++) {
+		why = read_side(fd, &super, side, &map);
+		json_array_append_new(sides, json_pack("{s:b, s:s?, s:i}", "valid", !why, "why",
+						       why, "sector",
+						       dstb_geometry_map_sector(side, 0)));
+		if (!why && !extents)
+			extents = extents_json(&map);
+	}
+	free(map.entries);
+	close(fd);
+	return json_pack("{s:i, s:o, s:o?}", "side", super.map_side, "sides", sides,
+			 "extents", extents);
 }
 
 static bool bit_set(const struct dst_disk_bits *bitmap, u32 n)
@@ -291,11 +396,12 @@ int main(int argc, char **argv)
 	static const struct option options[] = {
 		{ "copy", required_argument, NULL, 'c' },
 		{ "bitmap", no_argument, NULL, 'b' },
+		{ "map", no_argument, NULL, 'm' },
 		{ "unmark", no_argument, NULL, 'u' },
 		{ "help", no_argument, NULL, 'h' },
 		{},
 	};
-	bool bitmap = false, clear = false;
+	bool bitmap = false, map = false, clear = false;
 	int o, copy = -1;
 	bool ok = true;
 	u8 *area;
@@ -303,6 +409,8 @@ int main(int argc, char **argv)
 	while ((o = getopt_long(argc, argv, "", options, NULL)) != -1) {
 		if (o == 'b') {
 			bitmap = true;
+		} else if (o == 'm') {
+			map = true;
 		} else if (o == 'u') {
 			clear = true;
 		} else if (o == 'c' && (!strcmp(optarg, "0") || !strcmp(optarg, "1"))) {
@@ -312,7 +420,7 @@ int main(int argc, char **argv)
 			return o == 'h' ? 0 : 2;
 		}
 	}
-	if (argc - optind != 1 || (bitmap && copy >= 0)) {
+	if (argc - optind != 1 || bitmap + map + (copy >= 0) > 1) {
 		fputs(usage, stderr);
 		return 2;
 	}
@@ -321,6 +429,8 @@ int main(int argc, char **argv)
 		unmark(argv[optind], area);
 	else if (bitmap)
 		ok = print_bitmap(argv[optind], area);
+	else if (map)
+		print(map_json(argv[optind], area));
 	else
 		print(copy >= 0 ? copy_json(area, copy) : all_json(area));
 	free(area);

@@ -27,7 +27,7 @@ static const struct known {
 	{ "shared", NULL, EXPORT_FLAG, "several machines may write. Nothing coordinates them" },
 	{ "max-sessions", "NUMBER", EXPORT_NUMBER,
 	  "readers or shared writers, 1 to 1024 (default 64)" },
-	{ "create", "SIZE", EXPORT_TEXT, "make FILE if it does not exist. A witness needs 3M" },
+	{ "create", "SIZE", EXPORT_TEXT, "make FILE if it does not exist. A witness needs 65M" },
 	{ "nbd", "COMMAND", EXPORT_TEXT, "start this NBD server, and serve its data" },
 	{ "keys", "FOLDER", TLS_FILE, "has the pre-shared keys (default /etc/dst/keys)" },
 	{ "ca", "FILE", TLS_FILE, "the certificates of the authorities that are trusted" },

@@ -13,6 +13,13 @@ static const struct option_def policy_load_options[] = {
 	{ 0 },
 };
 
+static const struct option_def policy_test_options[] = {
+	{ .name = "param", .arg = "KEY=VALUE", .repeat = true, .help = "parameter of the policy" },
+	{ .name = "size", .arg = "SIZE", .help = "of the volume (default: as much as fits)" },
+	{ .name = "verbose", .help = "if the kernel refuses it, print all that the verifier says" },
+	{ 0 },
+};
+
 /* Help of the options that `volume create` and `volume assemble` share. */
 static const char connections_help[] =
 	"connections to each remote node, 1 to 8 (default: one for each CPU)";
@@ -31,11 +38,23 @@ static const char checksum_help[] = "a resync compares checksums, and copies onl
 static const char data_digest_help[] =
 	"checksum the data to and from remote nodes, and send damaged data again";
 
+static const char param_help[] =
+	"parameter of the policy: a number, with a suffix k, M, G, T or P if you like";
+
+/* Help of the options of all commands that make DST copy data. */
+static const char dry_run_help[] = "only say how much it would copy, or why it is refused";
+static const char wait_help[] = "show the progress, and wait until all data is copied";
+
 static const struct option_def volume_create_options[] = {
 	{ .name = "policy", .arg = "NAME", .needed = true, .own_check = true,
-	  .help = "where data is stored: mirror, stripe, linear, or another of 'policy list'" },
-	{ .name = "param", .arg = "KEY=VALUE", .repeat = true,
-	  .help = "parameter of the policy: a number, with a suffix k, M, G, T or P if you like" },
+	  .help = "where data is stored: mirror, spread, stripe, or another of 'policy list'" },
+	{ .name = "param", .arg = "KEY=VALUE", .repeat = true, .help = param_help },
+	{ .name = "size", .arg = "SIZE", .help = "of the volume (default: all that fits)" },
+	{ .name = "max-size", .arg = "SIZE",
+	  .help = "limit of growth (default: 16 times its size, at least 4T; 4G if below 1G)" },
+	{ .name = "block-size", .arg = "SIZE",
+	  .help = "logical block size (default: the largest one of its disks)" },
+	{ .name = "zero", .help = "it reads as zeroes, even if its disks are slow to write them" },
 	{ .name = "failover", .arg = "SECONDS",
 	  .help = "a standby takes over when the primary is silent for so long, 10 to 3600" },
 	{ .name = "shared",
@@ -113,11 +132,35 @@ static const struct option_def volume_set_options[] = {
 	{ .name = "param",
 	  .arg = "KEY=VALUE",
 	  .repeat = true,
-	  .help = "parameter of the policy. It must not move data" },
+	  .help = "parameter of the policy. Data moves if the policy then wants that" },
 	{ .name = "unset-param",
 	  .arg = "KEY",
 	  .repeat = true,
 	  .help = "use the default of this parameter again" },
+	{ .name = "dry-run", .help = dry_run_help },
+	{ .name = "wait", .help = wait_help },
+	{ 0 },
+};
+
+static const struct option_def volume_policy_options[] = {
+	{ .name = "param", .arg = "KEY=VALUE", .repeat = true, .help = param_help },
+	{ .name = "dry-run", .help = dry_run_help },
+	{ .name = "wait", .help = wait_help },
+	{ 0 },
+};
+
+static const struct option_def volume_rebalance_options[] = {
+	{ .name = "pause", .help = "move no data until the next rebalance. Nothing heals then" },
+	{ .name = "cancel", .help = "leave all data where it is now, and remove no leaving node" },
+	{ .name = "dry-run", .help = dry_run_help },
+	{ .name = "wait", .help = wait_help },
+	{ 0 },
+};
+
+static const struct option_def volume_resize_options[] = {
+	{ .name = "size", .arg = "SIZE", .help = "the new size (default: all that fits)" },
+	{ .name = "shrink", .help = "allow a smaller --size. ALL DATA BEYOND IT IS LOST" },
+	{ .name = "dry-run", .help = "only say which size it would have, or why it is refused" },
 	{ 0 },
 };
 
@@ -145,6 +188,8 @@ static const struct option_def volume_scrub_options[] = {
 static const struct option_def node_replace_options[] = {
 	{ .name = "overwrite", .help = "use a disk that is not blank. ALL DATA ON IT IS LOST" },
 	{ .name = "same-machine", .help = same_machine_help },
+	{ .name = "dry-run", .help = dry_run_help },
+	{ .name = "wait", .help = wait_help },
 	{ 0 },
 };
 
@@ -152,6 +197,19 @@ static const struct option_def node_add_options[] = {
 	{ .name = "overwrite", .help = "use a disk that is not blank. ALL DATA ON IT IS LOST" },
 	{ .name = "same-machine", .help = same_machine_help },
 	{ .name = "witness", .help = "the node votes and stores no data" },
+	{ .name = "dry-run", .help = dry_run_help },
+	{ .name = "wait", .help = wait_help },
+	{ 0 },
+};
+
+static const struct option_def node_remove_options[] = {
+	{ .name = "dry-run", .help = dry_run_help },
+	{ .name = "wait", .help = "show the progress, and wait until the node is removed" },
+	{ 0 },
+};
+
+static const struct option_def node_probe_options[] = {
+	{ .name = "offset", .help = "print where its whole copy begins, in bytes, for losetup" },
 	{ 0 },
 };
 
@@ -251,11 +309,11 @@ const struct command all_commands[] = {
 	  monitor_options, run_monitor },
 	{ "metrics", NULL, "", 0, 0, "print the state in the format of Prometheus",
 	  metrics_options, show_metrics },
-	{ "map", NULL, "VOL SECTOR", 2, 2,
-	  "show which nodes store a sector of 512 bytes", no_options,
+	{ "map", NULL, "VOL [SECTOR]", 1, 2,
+	  "draw where the data is and how full each node is, or find one sector", no_options,
 	  volume_map },
 	{ "volume", "create", "VOL NODE...", 2, -1,
-	  "create a volume. A node is a block device, or the address of an export",
+	  "create a volume. A node is a disk or an export, such as /dev/sdb,zone=1,weight=50",
 	  volume_create_options, volume_create },
 	{ "volume", "assemble", "VOL [NODE...]", 1, -1,
 	  "start a volume that was stopped. One node is enough, or none if it is here",
@@ -282,8 +340,14 @@ const struct command all_commands[] = {
 	{ "volume", "wait", "VOL", 1, 1, "wait until a volume has a state",
 	  volume_wait_options, volume_wait },
 	{ "volume", "resize", "VOL", 1, 1,
-	  "enlarge a volume after its disks were enlarged", no_options,
-	  volume_resize },
+	  "enlarge a volume after it has got more or larger disks, or shrink it",
+	  volume_resize_options, volume_resize },
+	{ "volume", "policy", "VOL POLICY", 2, 2,
+	  "give a volume another policy, and move its data accordingly", volume_policy_options,
+	  volume_policy },
+	{ "volume", "rebalance", "VOL", 1, 1,
+	  "move data to where the policy wants it; or pause, continue or cancel that",
+	  volume_rebalance_options, volume_rebalance },
 	{ "volume", "scrub", "[VOL]", 0, 1,
 	  "compare all copies in the background", volume_scrub_options,
 	  volume_scrub },
@@ -309,17 +373,19 @@ const struct command all_commands[] = {
 	  "give a disk that has returned back to its running volume. udev does this",
 	  no_options, node_rejoin },
 	{ "node", "replace", "VOL INDEX NODE", 3, 3,
-	  "use another disk in place of a node, and copy all data to it",
+	  "use another disk in place of a node, and copy its data there",
 	  node_replace_options, node_replace },
 	{ "node", "add", "VOL NODE", 2, 2,
-	  "add a copy or a witness to a volume", node_add_options, node_add },
+	  "add a disk or a witness to a volume, such as /dev/sdb,zone=1,weight=50",
+	  node_add_options, node_add },
 	{ "node", "remove", "VOL INDEX", 2, 2,
-	  "remove a copy or a witness from a volume", no_options, node_remove },
+	  "remove a node. If needed, its data moves to the others first", node_remove_options,
+	  node_remove },
 	{ "node", "resolve", "VOL INDEX", 2, 2,
 	  "after a split brain, overwrite a node. Writes that only it has are lost",
 	  node_resolve_options, node_resolve },
 	{ "node", "probe", "DEV", 1, 1, "show to which volume a disk belongs",
-	  no_options, node_probe },
+	  node_probe_options, node_probe },
 	{ "node", "wipe", "DEV", 1, 1,
 	  "remove the metadata of DST from an unused disk", no_options,
 	  node_wipe },
@@ -355,6 +421,12 @@ const struct command all_commands[] = {
 	  no_options, policy_list },
 	{ "policy", "show", "NAME", 1, 1, "show a policy", no_options,
 	  policy_show },
+	{ "policy", "new", "NAME", 1, 1,
+	  "create the folder NAME, with the source of a policy and a Makefile", no_options,
+	  policy_new },
+	{ "policy", "test", "FILE|NAME NODESPEC...", 2, -1,
+	  "try a policy on nodes that need not exist, such as 4x1T,zone=1", policy_test_options,
+	  policy_test },
 	{ "config", "save", "[FILE]", 0, 1,
 	  "save policies, exports and volumes to /etc/dst/config.json, for the next boot",
 	  no_options, config_save },

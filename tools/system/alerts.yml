@@ -68,6 +68,30 @@ groups:
           summary: "The resync of {{ $labels.address }} in volume {{ $labels.volume }} on {{ $labels.instance }} makes no progress"
           description: "The source may have sectors that can't be read. Look at the kernel's log there."
 
+      - alert: DstPolicyMissing
+        expr: dst_volume_policy_missing == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} lacks its policy"
+          description: "No data moves, and nothing heals. Run 'dstctl status {{ $labels.volume }}' there."
+
+      - alert: DstMovesStuck
+        expr: dst_volume_moves_stuck == 1 and changes(dst_volume_move_done_bytes[5m]) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} can't move its data"
+          description: "It may lack room. Run 'dstctl status {{ $labels.volume }}' there."
+
+      - alert: DstMovesPaused
+        expr: dst_volume_moves_paused == 1
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "The moves of volume {{ $labels.volume }} on {{ $labels.instance }} have been paused for a day"
+          description: "Nothing heals. 'dstctl volume rebalance {{ $labels.volume }}' there ends the pause."
+
       - alert: DstCopiesDiffer
         expr: dst_volume_differing_bytes > 0
         labels: {severity: critical}

@@ -51,6 +51,21 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 100m
         exp_samples: [{labels: '{alertname="DstResyncStalled"}', value: 1}]
+  - name: moves are stuck only without progress; a policy that is missing for a moment needs nobody
+    interval: 1m
+    input_series:
+      - {series: 'dst_volume_moves_stuck{volume="v"}', values: 1x40}
+      - {series: 'dst_volume_move_done_bytes{volume="v"}', values: 0+10x20 200x20}
+      - {series: 'dst_volume_policy_missing{volume="v"}', values: 1 1 0x8 1x8 0x20}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 18m
+        exp_samples: [{labels: '{alertname="DstPolicyMissing"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 38m
+        exp_samples: [{labels: '{alertname="DstMovesStuck"}', value: 1}]
   - name: copies that differ
     interval: 1m
     input_series:

@@ -11,6 +11,8 @@
 #define GOES_ON	"then the volume goes on without it"
 #define NETWORK ". Check the network cards, cables and switches on the way"
 #define IF_LOST	". If it is lost for good, replace it"
+#define EMPTY	". It holds no data. If it is lost for good, remove it"
+#define REMOVE	"; dstctl node remove v 1"
 #define SDB	"node 1 (/dev/sdb): "
 #define REPLACE	"; dstctl node replace v 1 NEW-DISK"
 #define RESUME	"; dstctl node resume v 1"
@@ -40,7 +42,7 @@ static void check_first(json_t *problems, const char *want)
 	json_decref(problems);
 }
 
-static void node(struct dst_volume_info volume, struct dst_node_info info, const char *want)
+static void empty_node(struct dst_volume_info volume, struct dst_node_info info, const char *want)
 {
 	json_t *problems = json_array();
 
@@ -50,6 +52,12 @@ static void node(struct dst_volume_info volume, struct dst_node_info info, const
 	info.index = 1;
 	add_node_problem(problems, &volume, &info);
 	check_first(problems, want);
+}
+
+static void node(struct dst_volume_info volume, struct dst_node_info info, const char *want)
+{
+	info.used = info.witness ? 0 : MB;
+	empty_node(volume, info, want);
 }
 
 static const struct dst_volume_info mirror = { .copies = 2, .metadata = true };
@@ -66,8 +74,9 @@ static void lost_nodes(void)
 	node(mirror, (struct dst_node_info){ .state = DST_NODE_STATE_IN_SYNC }, "");
 	node(mirror, lost, SDB "reconnecting for 14 s. Writes wait for 16 s, " GOES_ON);
 	node(hasty, lost, SDB "reconnecting for 14 s. Requests for it fail for 16 s, " GOES_ON);
-	node(single, lost, SDB "reconnecting for 14 s. Requests for it wait until it is back");
+	empty_node(mirror, lost, SDB "reconnecting for 14 s. Its vote is missing until it is back");
 	lost.needed = true;
+	node(single, lost, SDB "reconnecting for 14 s. Requests for it wait until it is back");
 	lost.reason = "reset";
 	node(mirror, lost,
 	     SDB "reconnecting for 14 s (reset). Requests for it wait until it is back");
@@ -76,6 +85,8 @@ static void lost_nodes(void)
 	node(mirror, lost, SDB "reconnecting for 14 s. Its vote is missing until it is back");
 	node(mirror, away,
 	     SDB "outdated for 3 min (no answer), until it can be reached" IF_LOST REPLACE);
+	empty_node(mirror, away,
+		   SDB "outdated for 3 min (no answer), until it can be reached" EMPTY REMOVE);
 	away.reason = "wrong data digest";
 	away.digest_errors = 9;
 	node(mirror, away,
@@ -111,8 +122,10 @@ static void unusable_nodes(void)
 
 	node(mirror, out,
 	     SDB "failed: why. Replace it, or resume it if its disk works again" REPLACE RESUME);
+	out.needed = true;
 	node(single, out,
 	     SDB "failed: why. No other node has its data. Resume it when its disk works" RESUME);
+	out.needed = false;
 	out.where = "dst+unix:///e?socket=/s";
 	node(mirror, out,
 	     "node 1 (dst+unix:///e?socket=/s): failed: why. On its machine, run 'dstctl export remove e --force'. Add the export again with a blank disk, and DST resyncs it. Or replace it with another export, or resume it if its disk works"
@@ -162,35 +175,41 @@ static void states(void)
 	      "taken over elsewhere. Requests fail. Unmount it, and stop it; dstctl volume stop v");
 	state(info, DST_VOLUME_STATE_SUSPENDED,
 	      "requests wait until it is resumed; dstctl volume resume v");
-	info.reason = "wrong";
-	state(info, DST_VOLUME_STATE_FAULTED, "wrong");
 }
 
 /*
  * @nodes has a letter for each node: c a copy in sync, n the same and needed, s a syncing copy, w a
- * witness. In upper case the node is lost.
+ * witness, e an empty node. In upper case the node is lost. h is in sync, but hangs.
  */
-static void health(int copies, const char *nodes, const char *want)
+static json_t *make_volume(int copies, int least, const char *nodes)
 {
-	json_t *array = json_array(), *volume;
 	int votes = 0, nr = (int)strlen(nodes);
-	char got[MESSAGE_SIZE];
+	json_t *array = json_array();
 	const char *c;
 
 	for (c = nodes; *c; c++) {
 		votes += *c >= 'a';
-		json_array_append_new(array, json_pack("{s:s, s:b, s:b}", "state",
+		json_array_append_new(array, json_pack("{s:s, s:b, s:b, s:i, s:i}", "state",
 						       *c == 's' ? "syncing" :
 						       *c >= 'a' ? "in-sync" : "outdated",
 						       "witness", (*c | 32) == 'w', "needed",
-						       (*c | 32) == 'n'));
+						       (*c | 32) == 'n', "silent_ms",
+						       *c == 'h' ? SILENT_MS : 0, "used",
+						       !strchr("wWeE", *c)));
 	}
-	volume = json_pack("{s:s, s:b, s:i, s:i, s:i, s:i, s:i, s:o}", "state",
-			   2 * votes < nr	  ? "no-quorum" :
-			   strpbrk(nodes, "sCNW") ? "degraded" :
-						    "active",
-			   "metadata", 1, "min_copies", 1, "copies", copies, "votes", votes,
-			   "nr_votes", nr, "nr_nodes", nr, "nodes", array);
+	return json_pack("{s:s, s:s, s:b, s:i, s:i, s:i, s:i, s:i, s:i, s:o, s:[]}", "name", "v",
+			 "state", 2 * votes < nr ? "no-quorum" :
+			 strpbrk(nodes, "sCNWE") || least < copies ? "degraded" : "active",
+			 "metadata", 1, "min_copies", 1, "copies", copies, "least_copies", least,
+			 "votes", votes, "nr_votes", nr, "nr_nodes", nr, "nodes", array,
+			 "problems");
+}
+
+static void health(int copies, int least, const char *nodes, const char *want)
+{
+	json_t *volume = make_volume(copies, least, nodes);
+	char got[MESSAGE_SIZE];
+
 	judge_volume(volume);
 	snprintf(got, sizeof(got), "%s, %s: %s", json_text(volume, "layout"),
 		 json_text(volume, "health"), json_text(volume, "summary"));
@@ -200,21 +219,57 @@ static void health(int copies, const char *nodes, const char *want)
 
 static void healths(void)
 {
-	health(1, "nn", "1 copy on 2 nodes, healthy: no redundancy");
-	health(1, "nN", "1 copy on 2 nodes, down: some data has no copy that works");
-	health(2, "cc", "2 copies, healthy: survives 1 failure");
-	health(2, "nc", "2 copies, healthy: one failure can stop it");
-	health(2, "nC", "2 copies, degraded: one more failure can stop it");
-	health(2, "Nc", "2 copies, down: some data has no copy that works");
-	health(2, "ccw", "2 copies and a witness, healthy: survives 1 failure");
-	health(2, "ccW", "2 copies and a witness, degraded: one more failure can stop it");
-	health(2, "nsw", "2 copies and a witness, degraded: one more failure can stop it");
-	health(2, "nCW", "2 copies and a witness, down: no quorum");
+	health(1, 1, "nn", "1 copy on 2 nodes, healthy: no redundancy");
+	health(1, 1, "nN", "1 copy on 2 nodes, down: some data has no copy that works");
+	health(2, 2, "cc", "2 copies, healthy: survives 1 failure");
+	health(2, 2, "nc", "2 copies, healthy: one failure can stop it");
+	health(2, 1, "nC", "2 copies, degraded: one more failure can stop it");
+	health(2, 2, "Nc", "2 copies, down: some data has no copy that works");
+	health(2, 2, "ccw", "2 copies and a witness, healthy: survives 1 failure");
+	health(2, 2, "ccW", "2 copies and a witness, degraded: one more failure can stop it");
+	health(2, 1, "nsw", "2 copies and a witness, degraded: one more failure can stop it");
+	health(2, 1, "nCW", "2 copies and a witness, down: no quorum");
 	/* The last of three copies has no quorum. */
-	health(3, "ccc", "3 copies, healthy: survives 1 failure");
-	health(3, "cccww", "3 copies and 2 witnesses, healthy: survives 2 failures");
-	health(4, "cccC", "4 copies, degraded: survives 1 more failure");
-	health(2, "cccc", "2 copies on 4 nodes, healthy: survives 1 failure");
+	health(3, 3, "ccc", "3 copies, healthy: survives 1 failure");
+	health(3, 3, "cccww", "3 copies and 2 witnesses, healthy: survives 2 failures");
+	health(4, 3, "cccC", "4 copies, degraded: survives 1 more failure");
+	health(2, 2, "cccc", "2 copies on 4 nodes, healthy: survives 1 failure");
+	health(2, 2, "hhw", "2 copies and a witness, down: some data has no copy that works");
+	/* What counts is the extent with the fewest copies, not how many nodes are lost. */
+	health(2, 1, "nCnCw",
+	       "2 copies on 4 nodes and a witness, degraded: one more failure can stop it");
+	health(2, 2, "chchw",
+	       "2 copies on 4 nodes and a witness, degraded: one more failure can stop it");
+	health(2, 2, "ccccE", "2 copies on 5 nodes, degraded: survives 1 more failure");
+	health(3, 2, "ccccc", "3 copies on 5 nodes, degraded: survives 1 more failure");
+}
+
+/* @flag and @why are set in a volume that wants 2 copies. @stuck: it needs a person. */
+static void move(int least, const char *flag, const char *why, bool stuck, const char *want)
+{
+	json_t *volume = make_volume(2, least, "ccc");
+
+	json_object_set_new(volume, flag, json_true());
+	json_object_set_new(volume, "move_reason", json_string(why));
+	json_object_set_new(volume, "policy", json_string("p"));
+	add_move_problems(volume);
+	check(json_flag(volume, "moves_stuck") ? "stuck" : "fine", stuck ? "stuck" : "fine");
+	check_first(json_incref(json_object_get(volume, "problems")), want);
+	json_decref(volume);
+}
+
+static void move_problems(void)
+{
+	move(1, "moving", "", false, "");
+	move(2, "moving", "no room", true, "some data waits to move: no room");
+	move(2, "other", "no room", false, "some data stays where it is: no room");
+	move(1, "other", "no room", true, "some data stays where it is: no room");
+	move(1, "other", "", true,
+	     "some data has only 1 of 2 copies. To add the others; dstctl volume rebalance v");
+	move(1, "moves_paused", "", false,
+	     "the moves are paused, so nothing heals. To go on; dstctl volume rebalance v");
+	move(2, "policy_missing", "", false,
+	     "policy p is missing. No data moves, and nothing heals; dstctl policy load p");
 }
 
 static void texts(void)
@@ -237,6 +292,7 @@ int main(void)
 	unusable_nodes();
 	states();
 	healths();
+	move_problems();
 	texts();
 	if (!failed)
 		printf("dstctl: %d messages are right\n", checks);

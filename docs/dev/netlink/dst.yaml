@@ -14,11 +14,7 @@ definitions:
       - name: active
         doc: all nodes are in sync
       - name: degraded
-        doc: in use, but a node is missing or syncing
-      - name: policy-lost
-        doc: the policy was unloaded; I/O waits until it is loaded again
-      - name: faulted
-        doc: the policy returned an invalid placement; writes fail
+        doc: in use, but a node is missing or syncing, or some data has too few copies
       - name: stopped
         doc: the volume was stopped
       - name: no-quorum
@@ -153,6 +149,9 @@ attribute-sets:
       - { name: wrong, type: u64, doc: "bytes in which the last scrub of this assembly has found this copy to be the wrong one" }
       - { name: digest-errors, type: u64, doc: "how often a wrong data digest has broken a connection to it" }
       - { name: flapping, type: flag, doc: "it has stalled writes so often that they no longer wait for it" }
+      - { name: used, type: u64, doc: "bytes of its slots that hold extents" }
+      - { name: leaving, type: flag, doc: "DST removes it when other nodes have its data" }
+      - { name: plain, type: flag, doc: "it holds the whole volume in order, from data-offset on" }
   -
     name: volume
     doc: A volume.
@@ -166,10 +165,10 @@ attribute-sets:
       - { name: reason, type: string }
       - { name: size, type: u64, doc: "bytes" }
       - { name: block-size, type: u32, doc: "bytes" }
-      - { name: copies, type: u32 }
+      - { name: copies, type: u32, doc: "that the policy wants of each extent" }
       - { name: policy-faults, type: u64, doc: "wrong answers of the policy so far" }
       - { name: open, type: u32, doc: "open count of the block device" }
-      - { name: held, type: u32, doc: "requests that wait: for the policy, a quorum, or the end of a suspension" }
+      - { name: held, type: u32, doc: "requests that wait: for a quorum, an extent that changes, or the end of a suspension" }
       - { name: major, type: u32 }
       - { name: minor, type: u32 }
       - { name: force, type: flag, doc: "stop the volume even if it is open; requests in flight fail" }
@@ -188,7 +187,7 @@ attribute-sets:
       - { name: generation, type: u64, doc: "increases with each change of the superblocks" }
       - { name: votes, type: u32, doc: "nodes with a superblock that can be reached" }
       - { name: nr-votes, type: u32, doc: "nodes with a superblock" }
-      - { name: region-size, type: u64, doc: "bytes; 0 without dirty tracking" }
+      - { name: region-size, type: u64, doc: "bytes" }
       - { name: dirty, type: u64, doc: "bytes in regions that are marked in the bitmap" }
       - { name: repair, type: flag, doc: "scrub: overwrite sectors that differ from the source, or from the majority" }
       - { name: scrub-done, type: u64, doc: "bytes that the current or last scrub has processed" }
@@ -226,6 +225,25 @@ attribute-sets:
       - { name: has-primary, type: flag, doc: "some machine is the primary now" }
       - { name: primary, type: string, doc: "host name of the current or last primary; may be empty" }
       - { name: failed, type: flag, doc: "demote: a service has failed, so this machine abstains for a minute or more" }
+      - { name: max-size, type: u64, doc: "bytes to which it can grow" }
+      - { name: zero, type: flag, doc: "a new volume reads as zeroes, even if its disks are slow to write them" }
+      - { name: dry-run, type: flag, doc: "only check the command, and report what it would copy" }
+      - { name: shrink, type: flag, doc: "resize: allow a smaller size. The data beyond it is lost" }
+      - { name: pause, type: flag, doc: "rebalance: pause all moves" }
+      - { name: to-copy, type: u64, doc: "bytes that the command makes DST write to other nodes" }
+      - { name: extent-size, type: u64, doc: "bytes" }
+      - { name: data-offset, type: u64, doc: "where the first slot is on each disk, in bytes" }
+      - { name: columns, type: u32, doc: "extents that get the chunks of the volume in turn; 1 without stripes" }
+      - { name: chunk, type: u32, doc: "bytes; 0 without stripes" }
+      - { name: written, type: u64, doc: "bytes of the extents that were written. The others read as zeroes, and are never copied" }
+      - { name: least-copies, type: u32, doc: "the fewest copies in sync that any extent has" }
+      - { name: policy-missing, type: flag, doc: "the policy is not loaded, or has refused the volume. No data moves" }
+      - { name: room-to-heal, type: flag, doc: "whichever node is lost, the others have enough free slots for its extents" }
+      - { name: moving, type: flag, doc: "a pass is under way, or paused" }
+      - { name: moves-paused, type: flag }
+      - { name: move-done, type: u64, doc: "bytes that the current or last pass has copied" }
+      - { name: move-total, type: u64, doc: "bytes that it has to copy in all; an estimate" }
+      - { name: move-reason, type: string, doc: "why extents wait, or stay where they are; or why the policy has refused. May be empty" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -284,6 +302,35 @@ attribute-sets:
       - { name: sector, type: u64 }
       - { name: nr-sectors, type: u32, doc: "request: sectors to look up; reply: length of the contiguous run" }
       - { name: leg, type: nest, nested-attributes: leg, multi-attr: true }
+      - { name: extent, type: u32 }
+      - { name: unwritten, type: flag, doc: "the extent reads as zeroes" }
+  -
+    name: trial-node
+    doc: A node that need not exist.
+    attributes:
+      - { name: size, type: u64, doc: "request: bytes of its disk; reply: of its slots" }
+      - { name: weight, type: u32, checks: { min: 1, max: 1000000 } }
+      - { name: zone, type: u32 }
+      - { name: added, type: flag, doc: "it joins after the volume is made. Such nodes come last" }
+      - { name: removed, type: flag, doc: "it leaves after the volume is made" }
+      - { name: used-before, type: u64, doc: "bytes that it holds when the volume is made" }
+      - { name: used-after, type: u64, doc: "bytes that it holds after the pass" }
+  -
+    name: trial
+    doc: What a policy does with a volume that need not exist.
+    attributes:
+      - { name: policy, type: string, checks: { max-len: 15 } }
+      - { name: param, type: nest, nested-attributes: param, multi-attr: true }
+      - { name: node, type: nest, nested-attributes: trial-node, multi-attr: true }
+      - { name: size, type: u64, doc: "bytes of the volume; by default, as many as fit" }
+      - { name: extent-size, type: u64, doc: "bytes" }
+      - { name: copies, type: u32, doc: "of the new volume" }
+      - { name: columns, type: u32 }
+      - { name: shared-zone, type: u64, doc: "bytes of the new volume that have two copies in one zone other than 0" }
+      - { name: single-zone, type: u64, doc: "bytes of the new volume that have all copies in one zone other than 0" }
+      - { name: to-copy, type: u64, doc: "bytes that the pass writes" }
+      - { name: no-room, type: u64, doc: "bytes of the extents that find no room in the pass" }
+      - { name: reason, type: string, doc: "why the change of the nodes would be refused; else empty" }
   -
     name: event
     doc: A change of state.
@@ -327,7 +374,7 @@ operations:
         pre: dst-nl-do-admin
         request:
           attributes: [name, uuid, policy, param, node, read-only, role, connections, io-timeout-ms, overwrite, no-wait, grace-ms, checksum,
-                       data-digest, failover-ms, shared, raw, prefer, key]
+                       data-digest, failover-ms, shared, raw, prefer, key, size, block-size, max-size, zero]
         reply:
           attributes: [name, uuid, major, minor, size]
     -
@@ -336,7 +383,8 @@ operations:
         Start an existing volume from the superblocks of its nodes. EBUSY means that another machine uses it, ETXTBSY that a local
         disk is in use, ENODATA that no copy in sync is there, EREMCHG that unattended was refused.
         Without degraded and rescue, the nodes that the superblocks name are used, too.
-        If the policy is not loaded, a reply with its name comes before the error ENOPKG. With uuid,
+        The reply names the policy, which need not be loaded. If it must be, because it decides about the quorum, a reply with its
+        name comes before the error ENOPKG. With uuid,
         the nodes must belong to that volume, and it gets the name whatever its name was.
       attribute-set: volume
       flags: [admin-perm]
@@ -395,13 +443,16 @@ operations:
       name: node-replace
       doc: |
         Replace the disk of a node, and copy all data to the new disk. The node's own disk gets only what it missed.
+        If the old disk is in sync, the new one is added after it, and the old one is leaving until the new one is complete.
         With same-disk, EMEDIUMTYPE means another disk, and EALREADY that the node is in service or has that address.
       attribute-set: volume
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, node, overwrite, same-disk]
+          attributes: [name, node, overwrite, same-disk, dry-run]
+        reply: &plan-reply
+          attributes: [to-copy, size]
     -
       name: node-resolve
       doc: Overwrite a node after a split brain. Writes that only this node has are lost.
@@ -434,7 +485,8 @@ operations:
                        nr-votes, region-size, dirty, scrub-done, scrub-total, scrub-errors, repaired, checksum, scrub-skipped,
                        last-scrub-time, last-scrub-repaired, last-scrub-skipped, differing, unverified, unreadable, min-copies,
                        too-few-copies, writes-lost, lost, lost-offset, lost-length, data-digest, failover-ms, shared, raw, prefer, key,
-                       attached, standbys, has-primary, primary]
+                       attached, standbys, has-primary, primary, max-size, extent-size, data-offset, columns, chunk, written,
+                       least-copies, policy-missing, room-to-heal, moving, moves-paused, move-done, move-total, move-reason]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply
@@ -529,7 +581,7 @@ operations:
         request:
           attributes: [volume, sector, nr-sectors]
         reply:
-          attributes: [volume, sector, nr-sectors, leg]
+          attributes: [volume, sector, nr-sectors, leg, extent, unwritten]
     -
       name: event
       doc: A change of state.
@@ -545,26 +597,31 @@ operations:
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, node, overwrite]
+          attributes: [name, node, overwrite, dry-run]
         reply:
-          attributes: [name, node]
+          attributes: [name, node, to-copy]
     -
       name: node-remove
-      doc: Remove a node from a running volume. The index of each later node decreases by one.
-      attribute-set: volume
-      flags: [admin-perm]
-      do:
-        pre: dst-nl-do-admin
-        request: *node-request
-    -
-      name: volume-resize
-      doc: Enlarge a running volume to the size that its disks have now.
+      doc: |
+        Remove a node from a running volume. The index of each later node decreases by one. If its extents must move first, the
+        node is only marked as leaving, and DST removes it when it is empty. ENOSPC means that the other nodes lack room.
       attribute-set: volume
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name]
+          attributes: [name, node, dry-run]
+        reply: *plan-reply
+    -
+      name: volume-resize
+      doc: Give a running volume another size; by default, the largest one that its disks allow now. Only shrink allows a smaller one.
+      attribute-set: volume
+      flags: [admin-perm]
+      do:
+        pre: dst-nl-do-admin
+        request:
+          attributes: [name, size, shrink, dry-run]
+        reply: *plan-reply
     -
       name: stats-get
       doc: Show the counters of each volume, followed by those of its nodes, and go on counting for some time.
@@ -580,13 +637,15 @@ operations:
       name: volume-set
       doc: |
         Change settings of a running volume. What is not given stays. A parameter without a value is removed. After a refusal
-        nothing has changed, except for EIO: too few nodes have stored the change yet.
+        nothing has changed, except for EIO: too few nodes have stored the change yet. Another policy gets only the parameters
+        that are given. A change of the policy or its parameters starts a pass.
       attribute-set: volume
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, new-name, param, io-timeout-ms, grace-ms, failover-ms]
+          attributes: [name, new-name, param, io-timeout-ms, grace-ms, failover-ms, policy, dry-run]
+        reply: *plan-reply
     -
       name: export-set
       doc: Replace the allow-list of an export. Without force, this fails with EBUSY if a session would have to end.
@@ -609,7 +668,7 @@ operations:
       name: volume-attach
       doc: |
         Make this machine a standby of a volume with failover. If it is attached already, only prefer and key change.
-        The reply names the policy, which must be loaded for a takeover. With unattended, a clone gets EREMCHG.
+        The reply names the policy, which should be loaded before a takeover. With unattended, a clone gets EREMCHG.
       attribute-set: volume
       flags: [admin-perm]
       do:
@@ -636,6 +695,29 @@ operations:
         pre: dst-nl-do-admin
         request:
           attributes: [name, force, failed]
+    -
+      name: volume-rebalance
+      doc: |
+        Start a pass, which moves extents to where the policy wants them, or go on with a paused one. With end, cancel the pass.
+        Extents then stay where they are, and no node is leaving any more.
+      attribute-set: volume
+      flags: [admin-perm]
+      do:
+        pre: dst-nl-do-admin
+        request:
+          attributes: [name, pause, end, dry-run]
+        reply: *plan-reply
+    -
+      name: policy-try
+      doc: Let a loaded policy place a volume on nodes that need not exist. Then add and remove nodes, and try a pass. No disk is used.
+      attribute-set: trial
+      flags: [admin-perm]
+      do:
+        pre: dst-nl-do-admin
+        request:
+          attributes: [policy, param, node, size]
+        reply:
+          attributes: [node, size, extent-size, copies, columns, shared-zone, single-zone, to-copy, no-room, reason]
 
 mcast-groups:
   list:

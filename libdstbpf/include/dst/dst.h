@@ -88,7 +88,8 @@ const char *dst_handle__error(const struct dst_handle *handle);
  * dst_handle__warning() - get what the kernel has said about a call that succeeded
  * @handle:	the handle
  *
- * dst_volume__assemble() has a warning if it has used a copy that is not in sync.
+ * dst_volume__assemble() has a warning if it has used a copy that is not in sync. It and
+ * dst_volume__attach() have one if they can't load the policy.
  *
  * Return: a sentence without a full stop, or an empty string. It is valid until the next call.
  */
@@ -276,6 +277,8 @@ int dst_shipped_policy__for_each(struct dst_handle *handle,
  */
 const char *dst_policy__callback_name(unsigned int n);
 
+#include "dst_trial.h"
+
 /* Volumes */
 
 /** struct dst_volume_opts - options of dst_volume_spec__new() */
@@ -300,7 +303,11 @@ struct dst_volume_opts {
 	bool data_digest;	/* the data to and from remote nodes has a checksum */
 	bool raw;		/* show one export from its first sector, without a policy */
 	bool prefer;		/* as a standby, this machine takes over before the others */
-	bool reserved[8];
+	uint64_t size;		/* of a new volume, in bytes; 0: as large as the nodes allow */
+	uint64_t max_size;	/* of a new volume: it can grow to so many bytes; 0: the default */
+	uint32_t block_size;	/* of a new volume, in bytes; 0: the largest one of its disks */
+	bool zero;		/* a new volume reads as zeroes, on any disk */
+	bool reserved[3];
 };
 
 /**
@@ -385,12 +392,14 @@ struct dst_volume_assemble_opts {
  *		witnesses, so @spec must not have these
  * @opts:	options, or NULL
  *
- * Loads the policy if it is one of DST's. One node is enough: the superblocks say where the other
- * exports are. But with @opts->degraded or @opts->rescue, only the given nodes are used.
+ * One node is enough: the superblocks say where the other exports are. But with @opts->degraded or
+ * @opts->rescue, only the given nodes are used.
+ *
+ * Loads the policy if it is one of DST's. Without its policy a volume runs, but moves no data.
  *
  * Return: 0 or a negative errno: -EAGAIN without a quorum, -EBUSY if another machine has the
- * volume, -ETXTBSY if a local disk is in use, -ENOPKG if there is no such policy, -EREMCHG if
- * @opts->unattended is refused.
+ * volume, -ETXTBSY if a local disk is in use, -ENOPKG if a policy is missing that decides about
+ * the quorum, -EREMCHG if @opts->unattended is refused.
  */
 int dst_volume__assemble(struct dst_handle *handle, const struct dst_volume_spec *spec,
 			 const struct dst_volume_assemble_opts *opts);
@@ -413,7 +422,7 @@ struct dst_volume_attach_opts {
  * node. dst_volume__stop() ends the role.
  *
  * Return: 0 or a negative errno: -ENODEV if no node answers, -ENXIO if @spec has none, -EREMCHG if
- * @opts->unattended is refused. After -ENOPKG the machine is attached, but can't take over.
+ * @opts->unattended is refused.
  */
 int dst_volume__attach(struct dst_handle *handle, const struct dst_volume_spec *spec,
 		       const struct dst_volume_attach_opts *opts);
@@ -483,19 +492,63 @@ int dst_volume__resume(struct dst_handle *handle, const char *name);
  */
 int dst_volume__clear(struct dst_handle *handle, const char *name);
 
+/** struct dst_plan - what a change of a volume leads to. Define it with DST_OPTS() */
+struct dst_plan {
+	size_t sz;
+	uint64_t to_copy;	/* bytes that DST writes to other nodes, in the background */
+	uint64_t size;		/* of the volume, in bytes; 0 if the change does not tell */
+};
+
+/** struct dst_volume_resize_opts - options of dst_volume__resize() */
+struct dst_volume_resize_opts {
+	size_t sz;
+	uint64_t size;		/* bytes; 0: the largest size that the disks allow now */
+	struct dst_plan *plan;	/* gets the result; or NULL */
+	bool dry_run;		/* only check the change, and fill in the plan */
+	bool shrink;		/* allow a smaller size: the data beyond it is lost */
+	bool reserved[6];
+};
+
 /**
- * dst_volume__resize() - enlarge a running volume to the size that its disks have now
+ * dst_volume__resize() - change the size of a running volume
  * @handle:	the handle
- * @name:	the volume: a mirror, a linear volume, or a volume on one disk
+ * @name:	the volume
+ * @opts:	options, or NULL
  *
- * Return: 0; -ENOSPC if the disks have no unused space; or another negative errno.
+ * Return: 0; -ENOSPC if the disks lack room; or another negative errno.
  */
-int dst_volume__resize(struct dst_handle *handle, const char *name);
+int dst_volume__resize(struct dst_handle *handle, const char *name,
+		       const struct dst_volume_resize_opts *opts);
+
+/** struct dst_volume_rebalance_opts - options of dst_volume__rebalance() */
+struct dst_volume_rebalance_opts {
+	size_t sz;
+	struct dst_plan *plan;	/* gets the result; or NULL */
+	bool dry_run;		/* only check the change, and fill in the plan */
+	bool pause;		/* pause all moves */
+	bool end;		/* cancel the pass. No node is leaving any more */
+	bool reserved[sizeof(size_t) - 3];
+};
+
+/**
+ * dst_volume__rebalance() - move extents to where the policy wants them, in the background
+ * @handle:	the handle
+ * @name:	the volume
+ * @opts:	options; NULL starts a pass, or goes on with one that is paused
+ *
+ * struct dst_volume_info has the progress.
+ *
+ * Return: 0; -ENOSPC if the nodes lack room; or another negative errno.
+ */
+int dst_volume__rebalance(struct dst_handle *handle, const char *name,
+			  const struct dst_volume_rebalance_opts *opts);
 
 /** struct dst_volume_settings - what dst_volume__set() changes. Members that are zero stay */
 struct dst_volume_settings {
 	size_t sz;
 	const char *name;
+	const char *policy;		/* another policy gets only the given parameters */
+	struct dst_plan *plan;		/* gets the result; or NULL */
 	const char *const *params;	/* "NAME=VALUE" sets a parameter, "NAME" removes it */
 	uint32_t nr_params;
 	uint32_t io_timeout_ms;		/* 0: the default */
@@ -504,7 +557,8 @@ struct dst_volume_settings {
 	bool has_io_timeout;		/* use io_timeout_ms */
 	bool has_grace;			/* use grace_ms */
 	bool has_failover;		/* use failover_ms */
-	bool reserved[5];
+	bool dry_run;			/* only check the change, and fill in the plan */
+	bool reserved[4];
 };
 
 /**
@@ -513,8 +567,9 @@ struct dst_volume_settings {
  * @name:	the volume
  * @settings:	the changes. A value is a number, as for dst_size__parse()
  *
- * The name, the parameters and the failover time are stored on the nodes. Parameters must not move
- * data. The other time-outs last until the volume is stopped.
+ * The I/O time-out and the grace time last until the volume is stopped. The rest is stored on the
+ * nodes. A change of the policy or its parameters starts a pass, as dst_volume__rebalance()
+ * does. Loads the new policy if it is one of DST's.
  *
  * Return: 0; -EIO if the volume has changed, but too few nodes have stored that yet; or another
  * negative errno if nothing has changed.
@@ -625,9 +680,11 @@ int dst_node__resume(struct dst_handle *handle, const char *volume, uint32_t ind
 /** struct dst_node_replace_opts - options of dst_node__replace() */
 struct dst_node_replace_opts {
 	size_t sz;
+	struct dst_plan *plan; /* gets the result; or NULL */
+	bool dry_run;	/* only check the change, and fill in the plan */
 	bool overwrite;	/* use a disk that is not blank: all data on it is lost */
 	bool same_disk;	/* accept only the node's own disk, under another name or address */
-	bool reserved[sizeof(size_t) - 2];
+	bool reserved[sizeof(size_t) - 3];
 };
 
 /**
@@ -638,8 +695,9 @@ struct dst_node_replace_opts {
  * @where:	the new disk, as for dst_volume_spec__add_node()
  * @opts:	options, or NULL
  *
- * DST copies all data to the new disk. But if the node is away, and @where is its own disk under
- * another name or address, it gets only what it missed.
+ * DST copies the node's data to the new disk. If the node is in service and in sync, the new disk
+ * joins after it, and DST removes the old one when the new one is complete. If the node is away,
+ * and @where is its own disk under another name or address, it gets only what it missed.
  *
  * Return: 0 or a negative errno. After an error the volume has its old node: DST uses it again if
  * it was in use, otherwise it is suspended. With @opts->same_disk, -EMEDIUMTYPE means another disk,
@@ -651,9 +709,13 @@ int dst_node__replace(struct dst_handle *handle, const char *volume, uint32_t in
 /** struct dst_node_add_opts - options of dst_node__add() */
 struct dst_node_add_opts {
 	size_t sz;
+	struct dst_plan *plan; /* gets the result; or NULL */
+	uint32_t weight; /* 0: the default, 100 */
+	uint32_t zone;	/* 0: none */
 	bool overwrite;	/* use a disk that is not blank: all data on it is lost */
 	bool witness;	/* votes, stores no data */
-	bool reserved[sizeof(size_t) - 2];
+	bool dry_run;	/* only check the change, and fill in the plan */
+	bool reserved[sizeof(size_t) - 3];
 };
 
 /**
@@ -664,7 +726,7 @@ struct dst_node_add_opts {
  * @opts:	options, or NULL
  * @index:	gets the index of the new node; or NULL
  *
- * This works only if the policy stores a copy on each node. DST copies all data to the new one.
+ * The policy decides which data the new node gets. The size of the volume does not change.
  *
  * Nodes with data come before witnesses, so the indices of witnesses change.
  *
@@ -673,18 +735,29 @@ struct dst_node_add_opts {
 int dst_node__add(struct dst_handle *handle, const char *volume, const char *where,
 		  const struct dst_node_add_opts *opts, uint32_t *index);
 
+/** struct dst_node_remove_opts - options of dst_node__remove() */
+struct dst_node_remove_opts {
+	size_t sz;
+	struct dst_plan *plan; /* gets the result; or NULL */
+	bool dry_run;	/* only check the change, and fill in the plan */
+	bool reserved[sizeof(size_t) - 1];
+};
+
 /**
  * dst_node__remove() - remove a node from a volume that runs
  * @handle:	the handle
  * @volume:	the volume
  * @index:	index of the node. The indices of the nodes after it change
+ * @opts:	options, or NULL
  *
- * The node keeps its data. If it can be reached, its superblock is removed.
+ * If its extents must move first, the node is only marked as leaving, and DST removes it when it is
+ * empty. The node keeps its data. If it can be reached, its superblock is removed.
  *
  * Return: 0 or a negative errno. After an error the volume still has the node: DST uses it again if
  * it was in use, otherwise it is suspended.
  */
-int dst_node__remove(struct dst_handle *handle, const char *volume, uint32_t index);
+int dst_node__remove(struct dst_handle *handle, const char *volume, uint32_t index,
+		     const struct dst_node_remove_opts *opts);
 
 /**
  * dst_node__resolve() - after a split brain, overwrite a node with the data of the volume

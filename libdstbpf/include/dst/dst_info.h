@@ -26,11 +26,11 @@ struct dst_volume_info {
 	const char *reason;
 	uint64_t size; /* bytes */
 	uint32_t block_size; /* bytes */
-	uint32_t copies;
+	uint32_t copies; /* that the policy wants of each extent */
 	uint64_t policy_faults; /* wrong answers of the policy so far */
 	uint32_t open; /* open count of the block device */
 	/*
-	 * requests that wait: for the policy, a quorum, or the end of a suspension
+	 * requests that wait: for a quorum, an extent that changes, or the end of a suspension
 	 */
 	uint32_t held;
 	uint32_t major;
@@ -51,7 +51,7 @@ struct dst_volume_info {
 	uint64_t generation; /* increases with each change of the superblocks */
 	uint32_t votes; /* nodes with a superblock that can be reached */
 	uint32_t nr_votes; /* nodes with a superblock */
-	uint64_t region_size; /* bytes; 0 without dirty tracking */
+	uint64_t region_size; /* bytes */
 	uint64_t dirty; /* bytes in regions that are marked in the bitmap */
 	uint64_t scrub_done; /* bytes that the current or last scrub has processed */
 	/*
@@ -117,6 +117,32 @@ struct dst_volume_info {
 	uint32_t standbys; /* on the primary: how many machines stand by */
 	bool has_primary; /* some machine is the primary now */
 	const char *primary; /* host name of the current or last primary; may be empty */
+	uint64_t max_size; /* bytes to which it can grow */
+	uint64_t extent_size; /* bytes */
+	uint64_t data_offset; /* where the first slot is on each disk, in bytes */
+	uint32_t columns; /* extents that get the chunks of the volume in turn; 1 without stripes */
+	uint32_t chunk; /* bytes; 0 without stripes */
+	/*
+	 * bytes of the extents that were written. The others read as zeroes, and are never copied
+	 */
+	uint64_t written;
+	uint32_t least_copies; /* the fewest copies in sync that any extent has */
+	/*
+	 * the policy is not loaded, or has refused the volume. No data moves
+	 */
+	bool policy_missing;
+	/*
+	 * whichever node is lost, the others have enough free slots for its extents
+	 */
+	bool room_to_heal;
+	bool moving; /* a pass is under way, or paused */
+	bool moves_paused;
+	uint64_t move_done; /* bytes that the current or last pass has copied */
+	uint64_t move_total; /* bytes that it has to copy in all; an estimate */
+	/*
+	 * why extents wait, or stay where they are; or why the policy has refused. May be empty
+	 */
+	const char *move_reason;
 };
 
 /* A node of a volume. */
@@ -162,6 +188,9 @@ struct dst_node_info {
 	uint64_t wrong;
 	uint64_t digest_errors; /* how often a wrong data digest has broken a connection to it */
 	bool flapping; /* it has stalled writes so often that they no longer wait for it */
+	uint64_t used; /* bytes of its slots that hold extents */
+	bool leaving; /* DST removes it when other nodes have its data */
+	bool plain; /* it holds the whole volume in order, from data-offset on */
 };
 
 /* One copy of some sectors. */
@@ -180,6 +209,8 @@ struct dst_map_info {
 	uint32_t nr_sectors; /* request: sectors to look up; reply: length of the contiguous run */
 	const struct dst_leg_info *const *legs;
 	uint32_t nr_legs;
+	uint32_t extent;
+	bool unwritten; /* the extent reads as zeroes */
 };
 
 /* A block device that is offered to other machines. */
@@ -269,6 +300,40 @@ struct dst_stats_info {
 	uint64_t time_ns; /* CLOCK_MONOTONIC */
 	const struct dst_op_stats_info *const *ops; /* one for each enum dst_io_op, in order */
 	uint32_t nr_ops;
+};
+
+/* A node that need not exist. */
+struct dst_trial_node_info {
+	size_t sz;
+	uint64_t size; /* request: bytes of its disk; reply: of its slots */
+	uint32_t weight;
+	uint32_t zone;
+	bool added; /* it joins after the volume is made. Such nodes come last */
+	bool removed; /* it leaves after the volume is made */
+	uint64_t used_before; /* bytes that it holds when the volume is made */
+	uint64_t used_after; /* bytes that it holds after the pass */
+};
+
+/* What a policy does with a volume that need not exist. */
+struct dst_trial_info {
+	size_t sz;
+	const struct dst_trial_node_info *const *nodes;
+	uint32_t nr_nodes;
+	uint64_t size; /* bytes of the volume; by default, as many as fit */
+	uint64_t extent_size; /* bytes */
+	uint32_t copies; /* of the new volume */
+	uint32_t columns;
+	/*
+	 * bytes of the new volume that have two copies in one zone other than 0
+	 */
+	uint64_t shared_zone;
+	/*
+	 * bytes of the new volume that have all copies in one zone other than 0
+	 */
+	uint64_t single_zone;
+	uint64_t to_copy; /* bytes that the pass writes */
+	uint64_t no_room; /* bytes of the extents that find no room in the pass */
+	const char *reason; /* why the change of the nodes would be refused; else empty */
 };
 
 #endif /* DST_INFO_H */

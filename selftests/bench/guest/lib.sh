@@ -96,12 +96,15 @@ dst_export() {
 }
 dst_export_gone() { dstctl export remove --force "$1" >&2; disk_gone "$1"; }
 
-# dst_volume NAME POLICY NODE...: a volume
+# dst_volume NAME POLICY NODE...: a volume without unwritten extents, which DST would read without any disk
 dst_volume() {
 	local name=$1 policy=$2
 	shift 2
 	modprobe dstblk
 	dstctl policy load "$policy" >&2 && dstctl volume create "$name" --policy "$policy" "$@" >&2 || return
+	dstctl volume show "$name" --json | jq -e '.written == .size' > /dev/null ||
+		dd if=/dev/zero of="/dev/dst/$name" bs=1M count="$(blockdev --getsize64 "/dev/dst/$name")B" oflag=direct conv=fsync status=none ||
+		return
 	echo "/dev/dst/$name"
 }
 # dst_synced NAME: waits until the first resync is done

@@ -4,7 +4,7 @@
 
 int DSTB_PROG(place, forged_place, struct dstb_layout *layout, struct dstb_place *where)
 {
-	return dstb_place_leg((void *)layout, 0, where->sector);
+	return dstb_place_node((void *)layout, 0);
 }
 
 DSTB_POLICY(forged, .place = (void *)forged_place);

@@ -2,8 +2,8 @@
 /*
  * Helpers for test policies. Each policy gives one kind of wrong answer.
  *
- * A policy with a wrong place() first works as a correct mirror of up to 16 nodes, so that a test
- * can create a volume. The test then sets the switch, an array map k_NAME with one __u32:
+ * Most policies first work as a correct mirror of up to 16 nodes, so that a test can create a
+ * volume. The test then sets the switch, an array map k_NAME with one __u32:
  *
  *   bpftool map update name k_NAME key 0 0 0 0 value 1 0 0 0
  */
@@ -30,50 +30,25 @@ static __always_inline __u32 hostile_switch(void *map)
 
 static __always_inline void hostile_mirror_layout(struct dstb_layout_args *args)
 {
-	__u32 block = args->block_size >> DSTB_SECTOR_SHIFT;
-	__u64 smallest = ~0ULL;
-	__u32 i;
+	__u32 copies = args->nr_nodes - args->nr_leaving;
 
-	bpf_for(i, 0, args->nr_nodes) {
-		struct dstb_layout_node node = {};
-
-		dstb_layout_node(args, i, &node, sizeof(node));
-		if (node.size < smallest)
-			smallest = node.size;
-	}
-	args->capacity = smallest & ~(__u64)(block - 1);
-	args->copies = args->nr_nodes < DSTB_MAX_LEGS ? args->nr_nodes : DSTB_MAX_LEGS;
+	args->capacity = dstb_fewest_slots(args);
+	args->copies = copies < DSTB_MAX_LEGS ? copies : DSTB_MAX_LEGS;
 }
 
 static __always_inline int hostile_mirror_place(struct dstb_layout *layout,
 						struct dstb_place *where)
 {
+	const struct dstb_layout_node *nodes = dstb_nodes(layout);
 	__u32 i;
 
-	for (i = 0; i < DSTB_MAX_LEGS && i < layout->copies; i++)
-		dstb_place_leg(where, i, where->sector);
-	return 0;
+	if (!nodes)
+		return -EINVAL;
+	bpf_for(i, 0, layout->nr_nodes)
+		if (!(dstb_node(nodes, i)->flags & DSTB_VIEW_LEAVING))
+			dstb_place_node(where, i);
+	return DSTB_PLACE_NAMED;
 }
-
-/* HOSTILE_PLACE(NAME) { BODY }: place() runs BODY if the switch, "level", is not 0. */
-#define HOSTILE_PLACE(id)								\
-HOSTILE_SWITCH(id);									\
-static int wrong(struct dstb_layout *layout, struct dstb_place *where, __u32 level);	\
-int DSTB_PROG(layout, id##_layout, struct dstb_layout_args *args)			\
-{											\
-	hostile_mirror_layout(args);							\
-	return 0;									\
-}											\
-int DSTB_PROG(place, id##_place, struct dstb_layout *layout, struct dstb_place *where)	\
-{											\
-	__u32 level = hostile_switch(&k_##id);						\
-											\
-	if (level)									\
-		return wrong(layout, where, level);					\
-	return hostile_mirror_place(layout, where);					\
-}											\
-DSTB_POLICY(id, .layout = (void *)id##_layout, .place = (void *)id##_place);		\
-static __always_inline int wrong(struct dstb_layout *layout, struct dstb_place *where, __u32 level)
 
 /* HOSTILE_RECOVERY(NAME, MEMBERS...) defines a mirror with the extra callbacks in MEMBERS. */
 #define HOSTILE_RECOVERY(id, members...)						\

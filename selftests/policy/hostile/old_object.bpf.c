@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
 /*
- * old_object: uses struct dstb_policy_ops of the first release, which ends with the flags. It must
- * still load.
+ * old_object: its struct dstb_policy_ops ends with the flags, as if the later members had been
+ * appended after it was built. It must still load.
  */
 #include <linux/bpf.h>
 #include <linux/types.h>
@@ -29,5 +29,5 @@ SEC(".struct_ops.link")
 struct dstb_policy_ops old_object = {
 	.pick_read = (void *)old_pick_read,
 	.name = "old_object",
-	.abi = 1,
+	.abi = 2,
 };

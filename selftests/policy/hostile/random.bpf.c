@@ -1,10 +1,63 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* random: does not load: place() asks for a random number. */
+/*
+ * random: place() names valid holders at random, and tick() asks for a pass each minute. So data
+ * moves all the time, if the nodes have free slots. Parameters: copies (2, or 1 on a single node),
+ * min_copies. The capacity is what fits with any luck.
+ */
 #include "hostile.h"
+
+int DSTB_PROG(layout, random_layout, struct dstb_layout_args *args)
+{
+	__u32 n = args->nr_nodes - args->nr_leaving, copies, full;
+	int err = dstb_set_copies(args, dstb_layout_param(args, "copies", n > 1 ? 2 : 1));
+
+	if (err)
+		return err;
+	/* An extent finds no room only if so many nodes are full. */
+	copies = args->copies;
+	full = n - copies + 1;
+	args->capacity = dstb_fewest_slots(args) * (full > copies ? full : copies) / copies;
+	return 0;
+}
+
+/* A node that is not in sync can't get a new copy. */
+static __always_inline bool is_candidate(const struct dstb_layout_node *nodes,
+					 struct dstb_place *where, __u32 i)
+{
+	return dstb_fits(nodes, where, i) &&
+	       (!where->nr_holders || dstb_node(nodes, i)->flags & DSTB_VIEW_IN_SYNC ||
+		dstb_holds(where, i));
+}
 
 int DSTB_PROG(place, random_place, struct dstb_layout *layout, struct dstb_place *where)
 {
-	return dstb_place_leg(where, bpf_get_prandom_u32() % layout->nr_nodes, where->sector);
+	const struct dstb_layout_node *nodes = dstb_nodes(layout);
+	__u32 wanted = layout->copies, left = layout->nr_nodes, i;
+
+	if (!nodes)
+		return -EINVAL;
+	bpf_for(i, 0, layout->nr_nodes)
+		left -= !is_candidate(nodes, where, i);
+	if (left < wanted)
+		return DSTB_PLACE_FULL;
+	bpf_for(i, 0, layout->nr_nodes) {
+		if (!is_candidate(nodes, where, i))
+			continue;
+		if (bpf_get_prandom_u32() % left < wanted) {
+			dstb_place_node(where, i);
+			wanted--;
+		}
+		left--;
+	}
+	return DSTB_PLACE_NAMED;
 }
 
-DSTB_POLICY(random, .place = (void *)random_place);
+void DSTB_PROG(tick, random_tick, struct dstb_layout *layout, struct dstb_tick *tick)
+{
+	tick->pass = 1;	/* DST begins one each minute */
+}
+
+DSTB_POLICY(random,
+	    .layout = (void *)random_layout,
+	    .place = (void *)random_place,
+	    .tick = (void *)random_tick);

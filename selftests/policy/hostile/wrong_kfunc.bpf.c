@@ -4,7 +4,7 @@
 
 int DSTB_PROG(init, wrong_kfunc_init, struct dstb_init *init)
 {
-	return dstb_place_leg((void *)init, 0, 0);
+	return dstb_place_node((void *)init, 0);
 }
 
 DSTB_POLICY(wrong_kfunc, .init = (void *)wrong_kfunc_init);

@@ -7,7 +7,7 @@
 
 int DSTB_PROG(place, wrong_sleep_place, struct dstb_layout *layout, struct dstb_place *where)
 {
-	return dstb_place_leg(where, 0, where->sector);
+	return dstb_place_node(where, 0);
 }
 
 DSTB_POLICY(wrong_sleep, .place = (void *)wrong_sleep_place);

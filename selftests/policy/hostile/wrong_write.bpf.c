@@ -4,8 +4,8 @@
 
 int DSTB_PROG(place, wrong_write_place, struct dstb_layout *layout, struct dstb_place *where)
 {
-	where->sector = 0;
-	return dstb_place_leg(where, 0, 0);
+	where->extent = 0;
+	return dstb_place_node(where, 0);
 }
 
 DSTB_POLICY(wrong_write, .place = (void *)wrong_write_place);

@@ -73,6 +73,7 @@ struct options {
 	unsigned int pause; /* longest time between two requests of a thread, in milliseconds */
 	unsigned int flush_every;
 	unsigned int fua; /* per cent of the writes */
+	u64 discard; /* write: discard aligned ranges of so many sectors, or parts of them */
 	unsigned int show;
 	u32 errors; /* write: number of errors to tolerate */
 	bool join; /* write: another run goes on, on another machine */
@@ -122,7 +123,7 @@ void log_close(void);
 /*
  * A write. From position @end on, it can no longer reach the disk, because it was acknowledged, it
  * failed, or the machine was killed. A sector may hold it later if no write that must have survived
- * was issued after @end.
+ * was issued after @end. A discard counts as a write of zeroes that is never acknowledged.
  */
 struct write {
 	struct key key;
@@ -152,7 +153,7 @@ struct past {
 	size_t nr;
 	struct seen *seen;
 	size_t nr_seen;
-	u64 first; /* the range of sectors, the same in all runs */
+	u64 first; /* the range of sectors; a later run may have a longer one */
 	u64 sectors;
 	u64 nr_acked;
 	u64 nr_flushes;

@@ -11,7 +11,7 @@ static const char usage_text[] =
 	"usage: history write DEVICE --log FILE [--writers 4] [--readers 0] [--seed 1]\n"
 	"         [--seconds T] [--writes N] [--offset BYTES] [--size BYTES] [--min 512]\n"
 	"         [--max 65536] [--flush-every 16] [--fua PERCENT] [--errors N]\n"
-	"         [--pause MILLISECONDS] [--join]\n"
+	"         [--pause MILLISECONDS] [--join] [--discard BYTES]\n"
 	"       history check DEVICE {--log FILE}... [--durable all|flushed] [--base zero|any]\n"
 	"         [--settle FILE] [--show 20]\n"
 	"       history compare DEVICE DEVICE [--offset BYTES] [--size BYTES] [--show 20]\n"
@@ -19,6 +19,7 @@ static const char usage_text[] =
 	"error ends it, or with --errors N the one after N others. One at a time may write there;\n"
 	"with --join a second one, whose machine took the device over while the first one goes\n"
 	"on. The log is appended to.\n"
+	"--discard: also discards ranges of that size in the later part; they may become zeroes.\n"
 	"check wants all logs since the device was zero (--base any: was anything), in order;\n"
 	"--settle writes one that stands for all of them, for the checks after the next round.\n"
 	"--durable flushed: what was acknowledged counts once it was flushed, or had FUA; and what\n"
@@ -72,6 +73,7 @@ enum {
 	OPT_ERRORS,
 	OPT_PAUSE,
 	OPT_JOIN,
+	OPT_DISCARD,
 	OPT_DURABLE,
 	OPT_BASE,
 	OPT_HELP,
@@ -96,6 +98,7 @@ static const struct option long_options[] = {
 	{ "errors", required_argument, NULL, OPT_ERRORS },
 	{ "pause", required_argument, NULL, OPT_PAUSE },
 	{ "join", no_argument, NULL, OPT_JOIN },
+	{ "discard", required_argument, NULL, OPT_DISCARD },
 	{ "durable", required_argument, NULL, OPT_DURABLE },
 	{ "base", required_argument, NULL, OPT_BASE },
 	{ "help", no_argument, NULL, OPT_HELP },
@@ -171,6 +174,9 @@ static void option(int letter, const char *text)
 		break;
 	case OPT_JOIN:
 		opt.join = true;
+		break;
+	case OPT_DISCARD:
+		opt.discard = get_bytes("--discard", text);
 		break;
 	case OPT_DURABLE:
 		opt.flushed = second("--durable", text, "all", "flushed");

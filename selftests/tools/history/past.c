@@ -31,6 +31,7 @@ static struct {
 	u64 flushed; /* writes of this round acknowledged before this entry are durable */
 	size_t round_first; /* index of the first write of this round */
 	struct flush flush[MAX_THREADS + 1]; /* the current flush of each writer */
+	size_t discard[MAX_THREADS + 1]; /* the current discard of a run: its index plus one */
 	u64 read_from[MAX_THREADS + 1];
 } in;
 
@@ -157,7 +158,7 @@ static void header(const char *line)
 	end_round();
 	in.run = run;
 	if (in.past->round &&
-	    (first != in.past->first || sectors != in.past->sectors))
+	    (first != in.past->first || sectors < in.past->sectors))
 		fail("%s: sectors %llu+%llu, not %llu+%llu as in the round before",
 		     in.path, first, sectors, in.past->first, in.past->sectors);
 	in.past->first = first;
@@ -241,6 +242,29 @@ static void flushed(const char *line)
 	if (f->from > in.flushed)
 		in.flushed = f->from;
 	in.past->nr_flushes++;
+}
+
+static void discarding(const char *line)
+{
+	const struct key zeroes = { 0 };
+	u64 n, sector, count;
+	u32 index = thread(line, &n);
+
+	if (sscanf(line, "D %*u %*u %llu %llu", &sector, &count) != 2 || !count)
+		bad(line);
+	add(&zeroes, sector, count);
+	in.discard[index] = in.past->nr;
+}
+
+static void discarded(const char *line)
+{
+	u64 n;
+	size_t *nr = in.discard + thread(line, &n);
+
+	if (!*nr)
+		bad(line);
+	in.past->writes[*nr - 1].end = in.pos;
+	*nr = 0;
 }
 
 static void reading(const char *line)
@@ -356,6 +380,12 @@ static void take(char *line)
 		break;
 	case 'G':
 		flushed(line);
+		break;
+	case 'D':
+		discarding(line);
+		break;
+	case 'C':
+		discarded(line);
 		break;
 	case 'Q':
 		reading(line);

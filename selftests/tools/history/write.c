@@ -8,24 +8,29 @@
  *	A WRITER SEQ				the write was acknowledged
  *	E WRITER SEQ ERRNO			the write failed: any part of it may be there
  *	F WRITER N, G WRITER N			a flush is about to be issued, was acknowledged
+ *	D WRITER N SECTOR COUNT, C WRITER N	a discard is about to be issued, has ended
  *	Q READER N SECTOR COUNT			a read is about to be issued
  *	R READER N SECTOR COUNT:WHAT...		its result; WHAT is WRITER.SEQ[.RUN],
  *						z (zeroes), t (torn) or o (other)
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/random.h>
 #include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "history.h"
+
+#define DISCARD_EVERY 24 /* writes of the first writer, on average */
 
 struct thread {
 	pthread_t id;
@@ -163,6 +168,33 @@ static void write_one(struct thread *t)
 	failed(t, key.seq, n < 0 ? errno : EIO);
 }
 
+/*
+ * Discards one or two aligned ranges, or a part of one. The first range keeps its data, because a
+ * discard hides a lost write.
+ */
+static void discard_one(struct thread *t)
+{
+	u64 first = opt.offset / opt.discard + 1, end = (opt.offset + opt.size) / opt.discard;
+	u64 sector, count = opt.discard, range[2], unit;
+
+	if (first >= end)
+		return;
+	unit = first + below(t, end - first);
+	sector = unit * opt.discard;
+	if (!below(t, 3)) {
+		sector += below(t, count / block) * block;
+		count = (1 + below(t, ((unit + 1) * count - sector) / block)) * block;
+	}
+	if (unit + 1 < end && !below(t, 3))
+		count += opt.discard;
+	range[0] = sector << SECTOR_SHIFT;
+	range[1] = count << SECTOR_SHIFT;
+	log_line("D %u %llu %llu %llu", t->index, t->done, sector, count);
+	if (ioctl(device, BLKDISCARD, range) && errno != EOPNOTSUPP)
+		failed(t, 0, errno);
+	log_line("C %u %llu", t->index, t->done);
+}
+
 /* Pauses between requests. In virtual time, this makes a run long and keeps its log short. */
 static void rest(struct thread *t)
 {
@@ -182,6 +214,8 @@ static void *writer(void *arg)
 		write_one(t);
 		if (opt.flush_every && !(t->done % opt.flush_every))
 			flush_one(t);
+		if (opt.discard && !(t->index % JOINED) && !below(t, DISCARD_EVERY))
+			discard_one(t);
 		rest(t);
 	}
 	if (atomic_fetch_sub(&writing, 1) == 1)

@@ -7,8 +7,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/cli.h"
+
+#define MAX_WEIGHT	1000000
 
 /* Returns the value of an option, "" for a flag, or NULL if it was not given. */
 const char *option(const struct context *ctx, const char *name)
@@ -48,6 +51,68 @@ bool option_number(const struct context *ctx, const char *name, uint64_t min, ui
 	usage_error(ctx, "--%s: '%s' is not a number from %ju to %ju", name, text, (uintmax_t)min,
 		    (uintmax_t)max);
 	return false;
+}
+
+/* Like option_number(), for a size that is not 0. */
+bool option_size(const struct context *ctx, const char *name, uint64_t *bytes)
+{
+	const char *text = option(ctx, name);
+
+	if (!text || (!dst_size__parse(text, bytes) && *bytes))
+		return true;
+	usage_error(ctx, "--%s: '%s' is not a size (suffixes: k, M, G, T, P)", name, text);
+	return false;
+}
+
+/*
+ * Cuts ",weight=N" and ",zone=N" off the end of a node. Other commas belong to its path. Prints an
+ * error and returns false if an option is not valid.
+ */
+bool take_node_options(const struct context *ctx, char *node, uint32_t *weight, uint32_t *zone)
+{
+	uint64_t value, min, max;
+	char *comma;
+
+	while ((comma = strrchr(node, ','))) {
+		bool is_zone = !strncmp(comma, ",zone=", strlen(",zone="));
+
+		if (!is_zone && strncmp(comma, ",weight=", strlen(",weight=")))
+			break;
+		min = is_zone ? 0 : 1;
+		max = is_zone ? UINT32_MAX : MAX_WEIGHT;
+		if (!parse_number(strchr(comma, '=') + 1, &value) || value < min || value > max) {
+			usage_error(ctx, "node '%s': the %s is not a number from %ju to %ju", node,
+				    is_zone ? "zone" : "weight", (uintmax_t)min, (uintmax_t)max);
+			return false;
+		}
+		*(is_zone ? zone : weight) = (uint32_t)value;
+		*comma = '\0';
+	}
+	/* The options of an address follow a '?', and a path with these characters must exist. */
+	if (comma && strchr(comma, '=') && !strchr(node, '?') && access(node, F_OK)) {
+		usage_error(ctx, "node '%s': '%s' is not zone=N or weight=N", node, comma + 1);
+		return false;
+	}
+	return true;
+}
+
+/* Splits KEY=VALUE. A key that is too long is cut, but stays too long. */
+bool parse_param(const struct context *ctx, const char *text,
+		 char name[static DST_PARAM_NAME_MAX + 2], uint64_t *value)
+{
+	const char *equals = strchr(text, '=');
+
+	if (!equals || equals == text) {
+		usage_error(ctx, "--param: '%s' is not KEY=VALUE", text);
+		return false;
+	}
+	if (dst_size__parse(equals + 1, value)) {
+		usage_error(ctx, "--param: '%s' is not a number (suffixes: k, M, G, T, P)",
+			    equals + 1);
+		return false;
+	}
+	snprintf(name, DST_PARAM_NAME_MAX + 2, "%.*s", (int)(equals - text), text);
+	return true;
 }
 
 static int no_option(const struct context *ctx, const char *word)

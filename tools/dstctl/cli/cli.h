@@ -90,6 +90,10 @@ struct context {
 const char *option(const struct context *ctx, const char *name);
 bool option_number(const struct context *ctx, const char *name, uint64_t min, uint64_t max,
 		   uint64_t *value);
+bool option_size(const struct context *ctx, const char *name, uint64_t *bytes);
+bool take_node_options(const struct context *ctx, char *node, uint32_t *weight, uint32_t *zone);
+bool parse_param(const struct context *ctx, const char *text,
+		 char name[static DST_PARAM_NAME_MAX + 2], uint64_t *value);
 bool parse_number(const char *text, uint64_t *value);
 int parse_args(struct context *ctx, int argc, char **argv);
 

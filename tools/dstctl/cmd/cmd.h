@@ -11,6 +11,8 @@
 
 int policy_load(struct context *ctx);
 int policy_list(struct context *ctx);
+int policy_new(struct context *ctx);
+int policy_test(struct context *ctx);
 int policy_show(struct context *ctx);
 int policy_unload(struct context *ctx);
 int volume_create(struct context *ctx);
@@ -21,6 +23,8 @@ int volume_demote(struct context *ctx);
 int volume_services(struct context *ctx);
 int volume_set(struct context *ctx);
 int volume_suspend(struct context *ctx);
+int volume_policy(struct context *ctx);
+int volume_rebalance(struct context *ctx);
 int volume_resize(struct context *ctx);
 int volume_resume(struct context *ctx);
 int volume_clear(struct context *ctx);
@@ -73,6 +77,16 @@ int check_last_copy(const struct context *ctx, const char *name);
 /* key.c */
 int load_keys(json_t *loaded);
 
+/* map.c */
+json_t *sample_extents(const struct context *ctx, const json_t *volume, uint64_t most);
+
+/* moves.c */
+#define NO_NODE	(-1)
+bool check_plan_options(const struct context *ctx);
+void print_layout(const struct context *ctx, const char *name, const struct dst_plan *plan);
+int report_plan(const struct context *ctx, const char *name, const struct dst_plan *plan,
+		int64_t node, json_t *result);
+
 /* node_follow.c */
 int follow_node(const struct context *ctx, const char *volume, uint32_t index, bool *moved);
 bool is_own_disk(const struct context *ctx, const char *volume, uint32_t index, const char *path);
@@ -83,6 +97,7 @@ int add_own_exports(const struct context *ctx, const char *volume, struct dst_vo
 int check_not_exported(const struct context *ctx, const char *node);
 
 /* policy.c */
+int check_not_source(const char *what);
 const char *policy_choices(const struct context *ctx, char buf[static MESSAGE_SIZE]);
 
 /* systemd.c */
@@ -92,6 +107,7 @@ bool systemctl(const char *verb, json_t *units);
 json_t *unit_properties(const char *unit);
 
 /* volume_create.c */
+int no_such_policy(const struct context *ctx, const char *policy);
 bool volume_options(const struct context *ctx, struct dst_volume_opts *opts);
 
 /* volume_wait.c */

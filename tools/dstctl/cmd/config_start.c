@@ -245,15 +245,13 @@ static int find_nodes(const struct saved *item, const struct survey *survey,
 		err = dst_volume_spec__add_node(spec, scan->found[i].path, NULL);
 	for (i = 0; !err && i < json_array_size(nodes); i++) {
 		where = saved_place(nodes, i);
-		if (!*where)
+		if (!*where || was_removed(nodes, i, scan))
 			continue;
 		if (is_device_path(where)) {
 			if (!missing || is_found(scan, where) || survey_timed_out(survey, where) ||
 			    !may_be_node(where, json_text(item->json, "uuid")))
 				continue;
 			missing--;
-		} else if (was_removed(nodes, i, scan)) {
-			continue;
 		}
 		err = dst_volume_spec__add_node(spec, where, &opts);
 		/* The host's name can't be looked up. The superblocks have its last address. */

@@ -18,18 +18,26 @@ static enum copy_state state_of(const struct dstb_record *record, uint32_t i)
 	return record->entries[i].flags & DST_DISK_NODE_SYNCING ? COPY_SYNCING : COPY_OUTDATED;
 }
 
-/* Returns true if some data may have no copy in sync without this node. */
-static bool is_last_copy(const struct dstb_record *record, uint32_t index)
+/* Returns true if some data has no copy in sync without this node. Without the map: if it may. */
+static bool is_last_copy(const struct glance *glance)
 {
+	const struct dstb_super *super = &glance->super;
+	const struct dstb_record *record = &super->label.record;
 	uint32_t missing = 1, i;
 
+	if (state_of(record, super->index) != COPY_IN_SYNC)
+		return false;
+	if (glance->holdings.known)
+		return glance->holdings.alone;
 	for (i = 0; i < record->nr; i++)
 		missing += !dstb_record_is_witness(record, i) && !dstb_record_in_sync(record, i);
-	return state_of(record, index) == COPY_IN_SYNC && missing >= record->copies;
+	/* A pass may still have to make the copies that the policy wants. */
+	return missing >= super->geo.copies || super->mode & DST_DISK_MOVING;
 }
 
-static void add_copy(json_t *export, const struct dstb_super *super)
+static void add_copy(json_t *export, const struct glance *glance)
 {
+	const struct dstb_super *super = &glance->super;
 	const struct dstb_record *record = &super->label.record;
 
 	json_object_set_new(export, "volume", json_string(super->name));
@@ -38,7 +46,7 @@ static void add_copy(json_t *export, const struct dstb_super *super)
 	json_object_set_new(export, "node", number_json(super->index));
 	json_object_set_new(export, "copy",
 			    json_string(copy_state_name(state_of(record, super->index))));
-	json_object_set_new(export, "last_copy", json_boolean(is_last_copy(record, super->index)));
+	json_object_set_new(export, "last_copy", json_boolean(is_last_copy(glance)));
 	json_object_set_new(export, "primary", json_string(super->primary_host));
 }
 
@@ -51,7 +59,7 @@ static void add_role(json_t *export, const struct glance *glance)
 	if (glance && !glance->is_node)
 		return;
 	if (glance)
-		add_copy(export, &glance->super);
+		add_copy(export, glance);
 	json_object_set_new(export, "primary_connected", json_boolean(writer));
 	json_object_set_new(export, "primary_peer", json_string(json_text(writer, "peer")));
 }

@@ -97,6 +97,9 @@ static bool report_volume(const struct context *ctx, const char *event, const js
 	if (!strcmp(event, "node-flapping"))
 		snprintf(summary, sizeof(summary), "volume %s loses a node again and again",
 			 json_text(volume, "name"));
+	if (!strcmp(event, "policy-missing") || !strcmp(event, "moves-stuck"))
+		snprintf(summary, sizeof(summary), "volume %s can't move its data",
+			 json_text(volume, "name"));
 	told = report(ctx, event, json_text(volume, "name"), summary, text);
 	free(text);
 	return told;
@@ -165,6 +168,7 @@ static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, 
 	const json_t *before = json_object_get(state, "alerts");
 	const json_t *nodes = json_object_get(volume, "nodes");
 	json_t *alerts = json_object();
+	char moved[32];
 
 	if (json_flag(volume, "writes_lost"))
 		add_alert(alerts, before, "writes-lost", "", 0);
@@ -173,6 +177,12 @@ static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, 
 	/* The nodes of a fenced volume are healthy. A standby leaves its nodes to the primary. */
 	if (!json_is(volume, "state", "fenced") && !json_is(volume, "state", "standby"))
 		add_node_alerts(monitor, volume, state, alerts);
+	if (json_flag(volume, "policy_missing"))
+		add_alert(alerts, before, "policy-missing", "", monitor->delay_ms);
+	/* Each progress makes it a new alert, whose delay begins again. */
+	snprintf(moved, sizeof(moved), "%ju", (uintmax_t)json_number(volume, "move_done"));
+	if (json_flag(volume, "moves_stuck"))
+		add_alert(alerts, before, "moves-stuck", moved, monitor->delay_ms);
 	if (json_flag(volume, "failover_blocked") && !json_find(nodes, "state", "syncing"))
 		add_alert(alerts, before, "no-failover", "", monitor->delay_ms);
 	return alerts;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl node ..., map
+ * dstctl node ...
  */
 #include <errno.h>
 #include <stdio.h>
@@ -50,12 +50,14 @@ static bool take_index(const struct context *ctx, uint32_t *index)
 	return true;
 }
 
+static json_t *result(const struct context *ctx, const char *what, uint32_t index)
+{
+	return json_pack("{s:s, s:I}", "volume", ctx->args[0], what, (json_int_t)index);
+}
+
 static int done(const struct context *ctx, const char *what, uint32_t index)
 {
-	if (!ctx->json)
-		return 0;
-	return print_json(json_pack("{s:s, s:I}", "volume", ctx->args[0], what,
-				    (json_int_t)index));
+	return ctx->json ? print_json(result(ctx, what, index)) : 0;
 }
 
 /* The operator may want that, as for the only disk. But it must not come as a surprise. */
@@ -106,14 +108,56 @@ static bool is_witness(const struct context *ctx, uint32_t index)
 	return dst_node__for_each(ctx->dst, ctx->args[0], find_witness, &index) > 0;
 }
 
+struct leaving_node {
+	uint32_t index;
+	char where[MESSAGE_SIZE];
+};
+
+static int find_leaving(const struct dst_node_info *info, void *arg)
+{
+	struct leaving_node *node = arg;
+
+	if (info->index != node->index || !info->leaving)
+		return 0;
+	snprintf(node->where, sizeof(node->where), "%s", *info->where ? info->where : "not given");
+	return 1;
+}
+
+/* Ends a command that removes node @index. The operator must not pull a disk that is leaving. */
+static int report_removal(const struct context *ctx, const char *what, uint32_t index,
+			  const struct dst_plan *plan, int64_t successor)
+{
+	struct leaving_node node = { .index = index };
+	bool leaving = !option(ctx, "dry-run") && !option(ctx, "wait") &&
+		       dst_node__for_each(ctx->dst, ctx->args[0], find_leaving, &node) > 0;
+	json_t *json = result(ctx, what, index);
+	int status;
+
+	json_object_set_new(json, "leaving", json_boolean(leaving));
+	print_layout(ctx, ctx->args[0], plan);
+	status = report_plan(ctx, ctx->args[0], plan, successor, json);
+	if (leaving && !ctx->json)
+		printf("Node %u (%s) is leaving. %s\n", index, node.where,
+		       "Keep its disk connected until DST has removed it.");
+	return status;
+}
+
 int node_replace(struct context *ctx)
 {
-	uint32_t index;
+	uint32_t index, weight = 0, zone = 0;
+	size_t len = strlen(ctx->args[2]);
 	int err;
 
-	DST_OPTS(dst_node_replace_opts, opts, .overwrite = option(ctx, "overwrite"));
-	if (!take_index(ctx, &index))
+	DST_OPTS(dst_plan, plan);
+	DST_OPTS(dst_node_replace_opts, opts, .plan = &plan, .dry_run = option(ctx, "dry-run"),
+		 .overwrite = option(ctx, "overwrite"));
+	if (!check_plan_options(ctx) || !take_index(ctx, &index))
 		return EXIT_USAGE;
+	if (!take_node_options(ctx, ctx->args[2], &weight, &zone))
+		return EXIT_USAGE;
+	if (strlen(ctx->args[2]) != len)
+		return usage_error(ctx, "the new disk gets the zone and weight of the old one. %s",
+				   "For others, use 'node add', then 'node remove'");
 	if (!is_witness(ctx, index) && check_not_served_here(ctx, ctx->args[2]))
 		return EXIT_REFUSED;
 	opts.same_disk = !opts.overwrite && is_own_disk(ctx, ctx->args[0], index, ctx->args[2]);
@@ -122,33 +166,40 @@ int node_replace(struct context *ctx)
 	err = dst_node__replace(ctx->dst, ctx->args[0], index, ctx->args[2], &opts);
 	if (err)
 		return refused(ctx);
-	return done(ctx, "replaced", index);
+	return report_removal(ctx, "replaced", index, &plan, index);
 }
 
 int node_add(struct context *ctx)
 {
 	uint32_t index;
 
-	DST_OPTS(dst_node_add_opts, opts, .overwrite = option(ctx, "overwrite"),
-		 .witness = option(ctx, "witness"));
+	DST_OPTS(dst_plan, plan);
+	DST_OPTS(dst_node_add_opts, opts, .plan = &plan, .dry_run = option(ctx, "dry-run"),
+		 .overwrite = option(ctx, "overwrite"), .witness = option(ctx, "witness"));
+	if (!check_plan_options(ctx) ||
+	    !take_node_options(ctx, ctx->args[1], &opts.weight, &opts.zone))
+		return EXIT_USAGE;
 	if (!opts.witness && check_not_served_here(ctx, ctx->args[1]))
 		return EXIT_REFUSED;
 	if (!opts.overwrite && check_blank(ctx->args[1]))
 		return EXIT_REFUSED;
 	if (dst_node__add(ctx->dst, ctx->args[0], ctx->args[1], &opts, &index))
 		return refused(ctx);
-	return done(ctx, "added", index);
+	print_layout(ctx, ctx->args[0], &plan);
+	return report_plan(ctx, ctx->args[0], &plan, index, result(ctx, "added", index));
 }
 
 int node_remove(struct context *ctx)
 {
 	uint32_t index;
 
-	if (!take_index(ctx, &index))
+	DST_OPTS(dst_plan, plan);
+	DST_OPTS(dst_node_remove_opts, opts, .plan = &plan, .dry_run = option(ctx, "dry-run"));
+	if (!check_plan_options(ctx) || !take_index(ctx, &index))
 		return EXIT_USAGE;
-	if (dst_node__remove(ctx->dst, ctx->args[0], index))
+	if (dst_node__remove(ctx->dst, ctx->args[0], index, &opts))
 		return refused(ctx);
-	return done(ctx, "removed", index);
+	return report_removal(ctx, "removed", index, &plan, NO_NODE);
 }
 
 int node_resolve(struct context *ctx)
@@ -171,72 +222,4 @@ int node_show(struct context *ctx)
 				     ctx->json ? (void *)array : (void *)table);
 
 	return print_list(ctx, err, array, table);
-}
-
-/* The path or address of each node, by index. */
-struct places {
-	char *where[256];
-};
-
-static int add_place(const struct dst_node_info *info, void *arg)
-{
-	struct places *places = arg;
-
-	if (info->index < 256 && !places->where[info->index])
-		places->where[info->index] = strdup(info->where);
-	return 0;
-}
-
-struct mapping {
-	const struct context *ctx;
-	struct places places;
-};
-
-static const char *where(const struct mapping *mapping, uint32_t node)
-{
-	return node < 256 && mapping->places.where[node] ? mapping->places.where[node] : "?";
-}
-
-static int show_map(const struct dst_map_info *info, void *arg)
-{
-	const struct mapping *mapping = arg;
-	json_t *legs = json_array();
-	uint32_t i;
-
-	if (mapping->ctx->json) {
-		for (i = 0; i < info->nr_legs; i++)
-			json_array_append_new(legs,
-					      json_pack("{s:i, s:s, s:I, s:b}", "node",
-							(int)info->legs[i]->node, "where",
-							where(mapping, info->legs[i]->node),
-							"sector", (json_int_t)info->legs[i]->sector,
-							"in_sync", info->legs[i]->in_sync));
-		return print_json(json_pack("{s:s, s:I, s:I, s:o}", "volume", info->volume,
-					    "sector", (json_int_t)info->sector, "nr_sectors",
-					    (json_int_t)info->nr_sectors, "legs", legs));
-	}
-	json_decref(legs);
-	printf("volume %s, sectors %ju to %ju:\n", info->volume, (uintmax_t)info->sector,
-	       (uintmax_t)info->sector + info->nr_sectors - 1);
-	for (i = 0; i < info->nr_legs; i++)
-		printf("  node %u (%s), sector %ju%s\n", info->legs[i]->node,
-		       where(mapping, info->legs[i]->node), (uintmax_t)info->legs[i]->sector,
-		       info->legs[i]->in_sync ? "" : ", not in sync");
-	return 0;
-}
-
-int volume_map(struct context *ctx)
-{
-	struct mapping mapping = { .ctx = ctx };
-	uint64_t sector;
-	int i, err;
-
-	if (!parse_number(ctx->args[1], &sector))
-		return usage_error(ctx, "'%s' is not a sector number", ctx->args[1]);
-	err = dst_node__for_each(ctx->dst, ctx->args[0], add_place, &mapping.places);
-	if (!err)
-		err = dst_volume__map(ctx->dst, ctx->args[0], sector, show_map, &mapping);
-	for (i = 0; i < 256; i++)
-		free(mapping.places.where[i]);
-	return err ? refused(ctx) : 0;
 }

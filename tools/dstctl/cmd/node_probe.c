@@ -28,6 +28,24 @@ static int print_super(const struct context *ctx, const struct dstb_super *super
 	return 0;
 }
 
+static int print_offset(const struct context *ctx, const struct dstb_super *super)
+{
+	struct holdings holdings = disk_read_holdings(ctx->args[0], super);
+	uint64_t offset = (uint64_t)super->geo.data_offset << 9;
+
+	if (!holdings.known)
+		return refuse("the extent map of '%s' can't be read", ctx->args[0]);
+	if (!holdings.plain)
+		return refuse("'%s' does not have all data of volume %s in order. %s", ctx->args[0],
+			      super->name, "Assemble the volume to read it");
+	if (!dstb_record_in_sync(&super->label.record, super->index))
+		warn("warning: '%s' is not in sync, so its data is old or mixed", ctx->args[0]);
+	if (ctx->json)
+		return print_json(json_pack("{s:o}", "offset", number_json(offset)));
+	printf("%ju\n", (uintmax_t)offset);
+	return 0;
+}
+
 /* A disk with a damaged superblock is a node too, or was one. */
 static int print_damaged(const struct context *ctx)
 {
@@ -51,10 +69,11 @@ int node_probe(struct context *ctx)
 		return refuse("out of memory");
 	switch (disk_read_super(path, super)) {
 	case DSTB_DISK_VALID:
-		status = print_super(ctx, super);
+		status = option(ctx, "offset") ? print_offset(ctx, super) : print_super(ctx, super);
 		break;
 	case DSTB_DISK_CORRUPT:
-		status = print_damaged(ctx);
+		status = option(ctx, "offset") ? refuse("the superblock of '%s' is damaged", path) :
+						 print_damaged(ctx);
 		break;
 	default:
 		status = refuse("'%s' is not a node: it has no DST superblock", path);

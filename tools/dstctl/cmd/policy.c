@@ -14,16 +14,22 @@ static int is_unloaded(const struct dst_policy_info *info, void *arg)
 	return !*info->pin && info->volumes;
 }
 
+int check_not_source(const char *what)
+{
+	const char *suffix = strrchr(what, '.');
+
+	if (!suffix || strcmp(suffix, ".c"))
+		return 0;
+	return refuse("%s is source code. Compile it first: clang %s -c %s -o NAME.bpf.o", what,
+		      "-g -O2 -target bpf -mcpu=v3 -I/usr/include/$(gcc -print-multiarch)", what);
+}
+
 int policy_load(struct context *ctx)
 {
-	const char *suffix = strrchr(ctx->args[0], '.');
-	int err;
+	int err = check_not_source(ctx->args[0]);
 
-	if (suffix && !strcmp(suffix, ".c"))
-		return refuse("%s is source code. Compile it first: clang %s -c %s -o NAME.bpf.o",
-			      ctx->args[0],
-			      "-g -O2 -target bpf -mcpu=v3 -I/usr/include/$(gcc -print-multiarch)",
-			      ctx->args[0]);
+	if (err)
+		return err;
 	err = dst_policy__load(ctx->dst, ctx->args[0], NULL);
 	if (err == -EEXIST && option(ctx, "if-needed") &&
 	    dst_policy__for_each(ctx->dst, ctx->args[0], is_unloaded, NULL) > 0) {

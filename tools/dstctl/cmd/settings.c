@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl volume set, export set. If the object is in the saved configuration, that is changed too:
- * after a reboot, a volume would not start under its old name, and a removed peer would be back.
+ * dstctl volume set, volume policy, export set. If the object is in the saved configuration, that
+ * is changed too: after a reboot, a volume would not start under its old name, and a removed peer
+ * would be back.
  */
 #include <errno.h>
 #include <signal.h>
@@ -49,7 +50,7 @@ static int update_saved(const char *kind, const char *id, const json_t *now,
 }
 
 /* A signal must not end dstctl between a change and its saving. Both have time limits. */
-static void finish_first(void)
+static void hold_signals(bool hold)
 {
 	sigset_t signals;
 
@@ -57,7 +58,7 @@ static void finish_first(void)
 	sigaddset(&signals, SIGINT);
 	sigaddset(&signals, SIGTERM);
 	sigaddset(&signals, SIGHUP);
-	sigprocmask(SIG_BLOCK, &signals, NULL);
+	sigprocmask(hold ? SIG_BLOCK : SIG_UNBLOCK, &signals, NULL);
 }
 
 /* ---- volumes ---- */
@@ -129,7 +130,7 @@ static int check_rename(const struct context *ctx, const char *name)
 static int save_volume(const struct dst_volume_info *info, void *arg)
 {
 	static const char *const keys[] = {
-		"name", "params", "grace_ms", "io_timeout_ms", "attached", NULL,
+		"name", "policy", "params", "grace_ms", "io_timeout_ms", "attached", NULL,
 	};
 	json_t *now = volume_json(info);
 	int status;
@@ -180,34 +181,85 @@ static int set_with_params(const struct context *ctx, struct dst_volume_settings
 	}
 	settings->params = params;
 	if (!status && dst_volume__set(ctx->dst, ctx->args[0], settings))
-		status = refused(ctx);
+		status = settings->policy && dst_handle__errno(ctx->dst) == ENOPKG ?
+				 no_such_policy(ctx, settings->policy) : refused(ctx);
 	free(params);
 	return status;
 }
 
-int volume_set(struct context *ctx)
+static int copy_copies(const struct dst_volume_info *info, void *copies)
 {
-	DST_OPTS(dst_volume_settings, settings, .name = option(ctx, "name"));
-	const char *name = settings.name ? settings.name : ctx->args[0];
+	*(uint32_t *)copies = info->copies;
+	return 0;
+}
+
+/* Returns the copies that the policy of a volume wants, or 0. */
+static uint32_t copies_of(const struct context *ctx, const char *name)
+{
+	uint32_t copies = 0;
+
+	dst_volume__for_each(ctx->dst, name, copy_copies, &copies);
+	return copies;
+}
+
+/* A new policy has its own default for the copies, so the operator may not expect fewer. */
+static void warn_of_fewer_copies(const struct context *ctx, const char *name, uint32_t before)
+{
+	uint32_t now = copies_of(ctx, name);
+
+	if (now && now < before)
+		warn("warning: volume %s had %u copies, and keeps only %u with this policy", name,
+		     before, now);
+}
+
+static int change_volume(const struct context *ctx, struct dst_volume_settings *settings)
+{
+	const char *name = settings->name && !settings->dry_run ? settings->name : ctx->args[0];
+	uint32_t before = settings->policy ? copies_of(ctx, name) : 0;
 	int status, err;
 
-	if (ctx->nopts == ctx->json)
-		return usage_error(ctx, "give at least one setting");
-	if (!take_timeouts(ctx, &settings))
-		return EXIT_USAGE;
-	status = strcmp(name, ctx->args[0]) ? check_rename(ctx, name) : 0;
-	if (status)
-		return status;
-	finish_first();
-	status = set_with_params(ctx, &settings);
+	hold_signals(true);
+	status = set_with_params(ctx, settings);
 	/* After EIO the volume has changed, although too few nodes have stored that. */
 	if (status && dst_handle__errno(ctx->dst) != EIO)
 		return status;
-	err = dst_volume__for_each(ctx->dst, name, save_volume, NULL);
+	err = settings->dry_run ? 0 : dst_volume__for_each(ctx->dst, name, save_volume, NULL);
 	status |= err < 0 ? refused(ctx) : err;
-	if (settings.name)
+	if (settings->name)
 		status |= wait_for_link(name);
-	return !status && ctx->json ? print_json(json_pack("{s:s}", "changed", name)) : status;
+	hold_signals(false);
+	if (status)
+		return status;
+	if (before)
+		warn_of_fewer_copies(ctx, name, before);
+	if (settings->policy || settings->nr_params)
+		print_layout(ctx, name, settings->plan);
+	return report_plan(ctx, name, settings->plan, NO_NODE, json_pack("{s:s}", "changed", name));
+}
+
+int volume_set(struct context *ctx)
+{
+	DST_OPTS(dst_plan, plan);
+	DST_OPTS(dst_volume_settings, settings, .name = option(ctx, "name"), .plan = &plan,
+		 .dry_run = option(ctx, "dry-run"));
+	int status = 0;
+
+	if (ctx->nopts == ctx->json + settings.dry_run + !!option(ctx, "wait"))
+		return usage_error(ctx, "give at least one setting");
+	if (!check_plan_options(ctx) || !take_timeouts(ctx, &settings))
+		return EXIT_USAGE;
+	if (settings.name && strcmp(settings.name, ctx->args[0]))
+		status = check_rename(ctx, settings.name);
+	return status ? status : change_volume(ctx, &settings);
+}
+
+int volume_policy(struct context *ctx)
+{
+	DST_OPTS(dst_plan, plan);
+	DST_OPTS(dst_volume_settings, settings, .policy = ctx->args[1], .plan = &plan,
+		 .dry_run = option(ctx, "dry-run"));
+
+	return check_plan_options(ctx) ? change_volume(ctx, &settings) : EXIT_USAGE;
 }
 
 /* ---- exports ---- */
@@ -239,7 +291,7 @@ int export_set(struct context *ctx)
 		return err ? err : refuse("out of memory");
 	}
 	settings.allow = allow;
-	finish_first();
+	hold_signals(true);
 	err = dst_export__set(ctx->dst, name, &settings);
 	free(allow);
 	if (!err)

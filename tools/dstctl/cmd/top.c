@@ -4,7 +4,8 @@
  *
  * A row is a JSON object for a volume or a node, with "volume", "node", "where", "state", "queue",
  * and an object for each kind of request. That has the rates and the mean latency of the last
- * interval, and the histogram since top has started.
+ * interval, and the histogram since top has started. A volume whose data moves has
+ * "moved_percent", and a node may have "leaving".
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -68,10 +69,19 @@ static uint64_t volume_queue(const json_t *volume)
 static json_t *new_row(const json_t *volume, const json_t *node)
 {
 	uint64_t queue = node ? json_number(node, "in_flight") : volume_queue(volume);
+	json_t *row = json_pack("{s:s, s:O?, s:s, s:s, s:I}", "volume", json_text(volume, "name"),
+				"node", json_object_get(node, "index"), "where",
+				json_text(node, "where"), "state",
+				json_text(node ? node : volume, "state"), "queue",
+				(json_int_t)queue);
 
-	return json_pack("{s:s, s:O?, s:s, s:s, s:I}", "volume", json_text(volume, "name"), "node",
-			 json_object_get(node, "index"), "where", json_text(node, "where"), "state",
-			 json_text(node ? node : volume, "state"), "queue", (json_int_t)queue);
+	if (json_flag(node, "leaving"))
+		json_object_set_new(row, "leaving", json_true());
+	if (!node && json_flag(volume, "moving"))
+		json_object_set_new(row, "moved_percent",
+				    number_json(percent(json_number(volume, "move_done"),
+							json_number(volume, "move_total"))));
+	return row;
 }
 
 /* Returns true if @info has other counters than @last: the volume was started again. */

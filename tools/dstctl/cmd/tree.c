@@ -112,8 +112,9 @@ static void print_volume(const json_t *volume)
 	for (i = 0; i < nr_nodes; i++) {
 		node = json_array_get(nodes, i);
 		where = *json_text(node, "where") ? json_text(node, "where") : "not given";
-		printf("%s node %ju %s, %s%s%s\n", branch_of(i + 1 == nr_nodes && !nr_exports),
+		printf("%s node %ju %s, %s%s%s%s\n", branch_of(i + 1 == nr_nodes && !nr_exports),
 		       (uintmax_t)json_number(node, "index"), where, json_text(node, "state"),
+		       json_flag(node, "leaving") ? ", leaving" : "",
 		       *json_text(node, "reason") ? ": " : "", json_text(node, "reason"));
 	}
 	for (i = 0; i < nr_exports; i++) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * dstctl volume ...; create and assemble are in volume_create.c, wait and scrub in volume_wait.c.
+ * dstctl volume ...; create and assemble are in volume_create.c, wait and scrub in volume_wait.c,
+ * resize and rebalance in moves.c.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -57,7 +58,7 @@ static void show_members(const struct dst_volume_info *info)
 	print_field("generation", "%ju", (uintmax_t)info->generation);
 	if (info->no_wait)
 		print_field("without a node", "requests fail at once");
-	else if (info->copies < 2)
+	else if (info->least_copies < 2)
 		print_field("without a node", "requests wait until it is back");
 	else
 		print_field("without a node", "requests wait %u.%01u s",
@@ -70,7 +71,7 @@ static void show_members(const struct dst_volume_info *info)
 		print_field("resync", "compares checksums first");
 	if (info->repaired)
 		print_field("reads repaired", "%ju", (uintmax_t)info->repaired);
-	if (!info->region_size)
+	if (info->copies < 2)
 		return;
 	print_field("not compared", "%s", size_text(info->unverified, size));
 	if (info->scrub_done < info->scrub_total)
@@ -80,6 +81,31 @@ static void show_members(const struct dst_volume_info *info)
 	json = volume_json(info);
 	print_field("last scrub", "%s", last_scrub_text(json, buf));
 	json_decref(json);
+}
+
+static void show_extents(const struct dst_volume_info *info)
+{
+	char size[32];
+
+	if (!info->metadata || info->state == DST_VOLUME_STATE_STANDBY)
+		return;
+	print_field("least copies", "%u in sync", info->least_copies);
+	print_field("written", "%s", size_text(info->written, size));
+	print_field("max size", "%s", size_text(info->max_size, size));
+	print_field("extent size", "%s", size_text(info->extent_size, size));
+	print_field("data offset", "%s", size_text(info->data_offset, size));
+	if (info->columns > 1)
+		print_field("stripes", "%u columns, chunks of %s", info->columns,
+			    size_text(info->chunk, size));
+	print_field("room to heal", "%s", info->room_to_heal ? "yes" : "no");
+	if (info->moving)
+		print_field("moves", "%u %% of %s%s", percent(info->move_done, info->move_total),
+			    size_text(info->move_total, size),
+			    info->moves_paused ? ", paused" : "");
+	else if (info->moves_paused)
+		print_field("moves", "paused");
+	if (*info->move_reason)
+		print_field("not moved", "%s", info->move_reason);
 }
 
 static void show_role(const struct dst_volume_info *info)
@@ -112,7 +138,8 @@ static int show_text(const struct dst_volume_info *info)
 		    *info->reason ? ": " : "", info->reason);
 	print_field("size", "%s (%ju bytes)", size_text(info->size, size), (uintmax_t)info->size);
 	print_field("block size", "%u", info->block_size);
-	print_field("policy", "%s", info->raw ? "none: it is raw" : info->policy);
+	print_field("policy", "%s%s", info->raw ? "none: it is raw" : info->policy,
+		    info->policy_missing ? " (missing)" : "");
 	for (i = 0; i < info->nr_params; i++)
 		print_field("parameter", "%s=%ju", info->params[i]->name,
 			    (uintmax_t)info->params[i]->value);
@@ -134,6 +161,7 @@ static int show_text(const struct dst_volume_info *info)
 		print_field("data digest", "CRC-32C, for remote nodes");
 	if (info->state != DST_VOLUME_STATE_STANDBY)
 		print_field("nodes", "%u of %u in sync", info->in_sync_nodes, info->nr_nodes);
+	show_extents(info);
 	show_role(info);
 	show_members(info);
 	return 0;
@@ -211,26 +239,6 @@ int volume_resume(struct context *ctx)
 	if (dst_volume__resume(ctx->dst, ctx->args[0]))
 		return refused(ctx);
 	return ctx->json ? print_json(json_pack("{s:s}", "resumed", ctx->args[0])) : 0;
-}
-
-static int print_size(const struct dst_volume_info *info, void *arg)
-{
-	const struct context *ctx = arg;
-	char size[32];
-
-	if (ctx->json)
-		return print_json(json_pack("{s:s, s:I}", "resized", info->name, "size",
-					    (json_int_t)info->size));
-	printf("%s: %s\n", info->name, size_text(info->size, size));
-	return 0;
-}
-
-int volume_resize(struct context *ctx)
-{
-	if (dst_volume__resize(ctx->dst, ctx->args[0]) ||
-	    dst_volume__for_each(ctx->dst, ctx->args[0], print_size, ctx))
-		return refused(ctx);
-	return 0;
 }
 
 int volume_links(struct context *ctx)

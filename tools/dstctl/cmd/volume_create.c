@@ -12,30 +12,22 @@
 
 static int add_param(const struct context *ctx, struct dst_volume_spec *spec, const char *text)
 {
-	const char *value = strchr(text, '=');
-	uint64_t number;
-	char *name;
-	int err;
+	char name[DST_PARAM_NAME_MAX + 2];
+	uint64_t value;
 
-	if (!value || value == text)
-		return usage_error(ctx, "--param: '%s' is not KEY=VALUE", text);
-	if (dst_size__parse(value + 1, &number))
-		return usage_error(ctx, "--param: '%s' is not a number (suffixes: k, M, G, T, P)",
-				   value + 1);
-	if (!number)
-		return usage_error(ctx, "--param: '%s' must not be 0", text);
-	name = strndup(text, (size_t)(value - text));
-	if (!name)
-		return refuse("out of memory");
-	err = dst_volume_spec__add_param(spec, name, number);
-	free(name);
-	return err ? refused(ctx) : 0;
+	if (!parse_param(ctx, text, name, &value))
+		return EXIT_USAGE;
+	return dst_volume_spec__add_param(spec, name, value) ? refused(ctx) : 0;
 }
 
-static int add_node(const struct context *ctx, struct dst_volume_spec *spec, const char *where,
+static int add_node(const struct context *ctx, struct dst_volume_spec *spec, const char *text,
 		    bool witness)
 {
 	DST_OPTS(dst_node_opts, opts, .witness = witness);
+	char *where = strdupa(text);
+
+	if (!take_node_options(ctx, where, &opts.weight, &opts.zone))
+		return EXIT_USAGE;
 	if (check_not_exported(ctx, where) ||
 	    (!witness && !option(ctx, "read-only") && check_not_served_here(ctx, where)))
 		return EXIT_REFUSED;
@@ -110,7 +102,7 @@ static int report_started(const struct context *ctx, const char *name)
 	return print_started(ctx, name);
 }
 
-static int no_such_policy(const struct context *ctx, const char *policy)
+int no_such_policy(const struct context *ctx, const char *policy)
 {
 	const char *meant = !strcmp(policy, "raid1") ? "mirror" :
 			    !strcmp(policy, "raid0") ? "stripe" : NULL;
@@ -128,8 +120,7 @@ static int check_raw(const struct context *ctx)
 {
 	static const char *const others[] = {
 		"policy", "param", "witness", "overwrite", "failover", "prefer", "grace",
-		"checksum",
-		NULL,
+		"checksum", "size", "max-size", "block-size", "zero", NULL,
 	};
 	const char *const *name;
 
@@ -161,6 +152,23 @@ static int check_kind(const struct context *ctx)
 	return 0;
 }
 
+static bool size_options(const struct context *ctx, struct dst_volume_opts *opts)
+{
+	uint64_t block = 0;
+
+	if (!option_size(ctx, "size", &opts->size) ||
+	    !option_size(ctx, "max-size", &opts->max_size) ||
+	    !option_size(ctx, "block-size", &block))
+		return false;
+	if (block && (block < 512 || block > 65536 || block & (block - 1))) {
+		usage_error(ctx, "--block-size: '%s' is not a power of two from 512 to 64k",
+			    option(ctx, "block-size"));
+		return false;
+	}
+	opts->block_size = (uint32_t)block;
+	return true;
+}
+
 int volume_create(struct context *ctx)
 {
 	const char *policy = option(ctx, "policy"), *name = ctx->args[0];
@@ -170,9 +178,9 @@ int volume_create(struct context *ctx)
 
 	DST_OPTS(dst_volume_opts, opts, .read_only = option(ctx, "read-only"),
 		 .shared = option(ctx, "shared"), .raw = option(ctx, "raw"),
-		 .overwrite = option(ctx, "overwrite"));
+		 .overwrite = option(ctx, "overwrite"), .zero = option(ctx, "zero"));
 	if (!volume_options(ctx, &opts) || !option_number(ctx, "failover", 10, 3600, &failover) ||
-	    check_kind(ctx))
+	    !size_options(ctx, &opts) || check_kind(ctx))
 		return EXIT_USAGE;
 	opts.failover_ms = (uint32_t)failover * 1000;
 	if (dst_volume_spec__new(ctx->dst, name, policy, &opts, &spec))
@@ -184,8 +192,6 @@ int volume_create(struct context *ctx)
 	dst_volume_spec__free(spec);
 	if (status)
 		return status;
-	if (policy && !strcmp(policy, "mirror") && ctx->nargs == 2)
-		warn("warning: %s has one copy, and can't get a second one later", name);
 	if (opts.shared)
 		warn("warning: %s is shared. If two machines mount ext4 or XFS on it, %s", name,
 		     "they destroy the file system");
@@ -281,7 +287,7 @@ static int assemble(struct context *ctx, const char *name, const struct scan *sc
 	dst_volume_spec__free(spec);
 	if (!status && *dst_handle__warning(ctx->dst))
 		warn("warning: %s", dst_handle__warning(ctx->dst));
-	else if (!status && how.rescue)
+	if (!status && how.rescue)
 		warn("warning: the data of volume %s may be old or mixed. Check it before use",
 		     name);
 	return status ? status : report_started(ctx, name);

@@ -94,11 +94,10 @@ int volume_attach(struct context *ctx)
 	if (err == -ENXIO)
 		return refuse("no export of this machine is a node of volume %s. %s", name,
 			      "Give the address of one of its nodes");
-	if (err == -ENOPKG)
-		return refuse_with(ENOPKG, "%s. This machine can take over after '%s'",
-				   dst_handle__error(ctx->dst), "dstctl policy load FILE");
 	if (err || status)
 		return err ? refused(ctx) : status;
+	if (*dst_handle__warning(ctx->dst))
+		warn("warning: %s", dst_handle__warning(ctx->dst));
 	return report_role(ctx, SETTLE_MS, is_settled, &settled);
 }
 

@@ -77,11 +77,16 @@ static int check_volume(void *arg)
 		return json_is(wait->volume, "state", "active");
 	if (!strcmp(wait->until, "up"))
 		return health_of(wait->volume) != DOWN;
-	return !missing_copies(wait->volume) && !json_number(wait->volume, "unverified");
+	return !missing_copies(wait->volume) && !json_number(wait->volume, "unverified") &&
+	       !is_moving(wait->volume);
 }
 
 static const char *current_state(const json_t *volume)
 {
+	if (json_flag(volume, "moving"))
+		return json_flag(volume, "moves_paused") ? "paused in its moves" : "moving data";
+	if (leaving_node(volume))
+		return "waiting for a node to leave";
 	if (json_is(volume, "state", "active") && json_number(volume, "unverified"))
 		return "comparing its copies";
 	return json_text(volume, "state");
@@ -196,11 +201,10 @@ static int scrub_all(const struct context *ctx)
 
 	for (i = 0; (volume = json_array_get(volumes, i)); i++) {
 		name = json_text(volume, "name");
-		if (!json_number(volume, "region_size") || json_is(volume, "state", "standby") ||
+		if (!can_compare(volume) || json_is(volume, "state", "standby") ||
 		    json_number(volume, "scrub_done") < json_number(volume, "scrub_total"))
 			continue;
-		if (health_of(volume) == DOWN ||
-		    missing_copies(volume) + 2 > json_number(volume, "copies"))
+		if (health_of(volume) == DOWN || working_copies(volume) < 2)
 			warn("warning: volume %s is left out: it is %s", name,
 			     json_text(volume, "health"));
 		else if (dst_volume__scrub(ctx->dst, name, NULL))

@@ -19,6 +19,7 @@ bool is_block(const char *path);
 bool same_device(const char *a, const char *b);
 void device_attribute(const char *device, const char *which, char *buf, size_t size);
 bool disk_is_busy(const char *path);
+bool disk_read(const char *path, void *into, size_t bytes, off_t at);
 bool disk_is_readable(const char *path);
 bool disk_is_md_member(const char *path);
 bool disk_is_inside_node(const char *path, char disk[static PATH_MAX]);
@@ -26,6 +27,21 @@ enum dstb_disk_state disk_read_super(const char *path, struct dstb_super *super)
 char *disk_describe(const char *path, bool *is_node);
 bool is_device_path(const char *where);
 int check_blank(const char *where);
+
+/**
+ * struct holdings - what the extent map of a disk says about that disk
+ * @known:	the map could be read
+ * @plain:	the disk has the whole volume in order
+ * @alone:	it has an extent that no other node in sync has
+ */
+struct holdings {
+	bool known;
+	bool plain;
+	bool alone;
+};
+
+/* extents.c */
+struct holdings disk_read_holdings(const char *path, const struct dstb_super *super);
 
 /**
  * struct found - a block device with a superblock of the wanted volume
@@ -81,11 +97,13 @@ bool probe_with_timeout(const char *path, probe_fn fn, void *reply, size_t size)
  * struct glance - the start of a block device
  * @readable:	it can be read
  * @is_node:	@super is valid
+ * @holdings:	from its map, which dst-serve does not tell
  * @super:	its superblock
  */
 struct glance {
 	bool readable;
 	bool is_node;
+	struct holdings holdings;
 	struct dstb_super super;
 };
 

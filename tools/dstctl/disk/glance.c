@@ -33,6 +33,9 @@ static bool read_super(const char *path, void *reply)
 	wait_for_turn(path);
 	glance->is_node = disk_read_super(path, &glance->super) == DSTB_DISK_VALID;
 	glance->readable = glance->is_node || disk_is_readable(path);
+	if (glance->is_node &&
+	    !dstb_record_is_witness(&glance->super.label.record, glance->super.index))
+		glance->holdings = disk_read_holdings(path, &glance->super);
 	return true;
 }
 

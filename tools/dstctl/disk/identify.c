@@ -132,16 +132,24 @@ enum dstb_disk_state disk_read_super(const char *path, struct dstb_super *super)
 	return state;
 }
 
+/* Reads without the page cache, so all arguments must be multiples of 4096. */
+bool disk_read(const char *path, void *into, size_t bytes, off_t at)
+{
+	uint64_t size;
+	int fd = open_disk(path, 0, &size);
+	bool done = fd >= 0 && read_at(fd, into, bytes, at);
+
+	if (fd >= 0)
+		close(fd);
+	return done;
+}
+
 /* Returns true if the place of the superblocks can be read. */
 bool disk_is_readable(const char *path)
 {
 	void *area = aligned_alloc(4096, SUPER_BYTES);
-	uint64_t size;
-	int fd = open_disk(path, 0, &size);
-	bool readable = area && fd >= 0 && read_at(fd, area, SUPER_BYTES, 0);
+	bool readable = area && disk_read(path, area, SUPER_BYTES, 0);
 
-	if (fd >= 0)
-		close(fd);
 	free(area);
 	return readable;
 }

@@ -28,6 +28,8 @@ bool node_works(const json_t *node)
 /* What the nodes of a volume add up to. */
 struct tally {
 	int64_t missing;	/* nodes with data that do not work */
+	int64_t working;	/* nodes that hold data, and work */
+	int64_t doubtful;	/* nodes that count for least_copies, but are silent or fail */
 	int64_t witnesses;
 	bool needs_one;		/* the volume can't go on without a certain node */
 	bool lacks_one;		/* such a node is not there */
@@ -44,6 +46,9 @@ static struct tally count_nodes(const json_t *volume)
 		here = node_works(node);
 		tally.witnesses += json_flag(node, "witness");
 		tally.missing += !here && !json_flag(node, "witness");
+		tally.working += here && json_number(node, "used");
+		tally.doubtful += !here && json_number(node, "used") &&
+				  json_is(node, "state", "in-sync");
 		tally.needs_one |= json_flag(node, "needed");
 		tally.lacks_one |= json_flag(node, "needed") && !here;
 	}
@@ -56,20 +61,49 @@ uint64_t missing_copies(const json_t *volume)
 	return (uint64_t)count_nodes(volume).missing;
 }
 
-/* Returns how many more copies work than writes need. */
-static int64_t spare_copies(const json_t *volume, const struct tally *tally)
+uint64_t data_nodes(const json_t *volume)
 {
-	return (int64_t)json_number(volume, "copies") - tally->missing -
-	       (int64_t)json_number(volume, "min_copies");
+	return json_number(volume, "nr_nodes") - (uint64_t)count_nodes(volume).witnesses;
+}
+
+/* Returns true if the volume has copies that a scrub can compare. */
+bool can_compare(const json_t *volume)
+{
+	return json_number(volume, "region_size") && json_number(volume, "copies") > 1;
+}
+
+/* Returns how many working copies each extent has for sure. */
+static int64_t least_copies(const json_t *volume, const struct tally *tally)
+{
+	if (json_flag(volume, "raw"))
+		return !tally->missing;
+	return (int64_t)json_number(volume, "least_copies") - tally->doubtful;
+}
+
+int64_t working_copies(const json_t *volume)
+{
+	struct tally tally = count_nodes(volume);
+
+	return least_copies(volume, &tally);
+}
+
+/* Returns true if some extent has too few working copies for sure. */
+static bool lacks_copies(const json_t *volume, const struct tally *tally)
+{
+	uint64_t wanted = json_number(volume, "min_copies");
+
+	if (json_flag(volume, "raw"))
+		return tally->missing;
+	return json_number(volume, "least_copies") < wanted || (uint64_t)tally->working < wanted;
 }
 
 /*
- * Returns how many nodes may fail, whichever they are. A running volume needs min_copies of all
- * data, and half of the votes. A policy that demands more votes lowers the true number.
+ * Returns how many nodes may fail, whichever they are. A running volume needs min_copies of each
+ * extent, and half of the votes. A policy that demands more votes lowers the true number.
  */
 static int64_t tolerated_failures(const json_t *volume, const struct tally *tally)
 {
-	int64_t copies = spare_copies(volume, tally);
+	int64_t copies = least_copies(volume, tally) - (int64_t)json_number(volume, "min_copies");
 	int64_t votes = (int64_t)json_number(volume, "votes") -
 			((int64_t)json_number(volume, "nr_votes") + 1) / 2;
 
@@ -95,7 +129,7 @@ static enum health judge(const json_t *volume, const struct tally *tally)
 		       has_problem(volume, "no-failover") || tally->missing ? DEGRADED : HEALTHY;
 	/* A degraded volume may have a quorum, but no copy of some sectors. */
 	if ((!degraded && !json_is(volume, "state", "active")) || tally->lacks_one ||
-	    spare_copies(volume, tally) < 0 || json_flag(volume, "writes_lost"))
+	    lacks_copies(volume, tally) || json_flag(volume, "writes_lost"))
 		return DOWN;
 	if (json_number(volume, "differing") || json_number(volume, "unreadable") ||
 	    has_problem(volume, "no-failover"))
@@ -115,8 +149,6 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 		return json_string("its last copy does not work");
 	if (health == DOWN && json_is(volume, "state", "no-quorum"))
 		return json_string("no quorum");
-	if (health == DOWN && json_is(volume, "state", "policy-lost"))
-		return json_string("its policy is not loaded");
 	if (json_flag(volume, "writes_lost"))
 		return json_string("writes may be lost");
 	if (has_problem(volume, "too-few-copies"))

@@ -73,6 +73,20 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "standbys", number_json(info->standbys));
 	json_object_set_new(json, "has_primary", json_boolean(info->has_primary));
 	json_object_set_new(json, "primary", text_json(info->primary));
+	json_object_set_new(json, "max_size", number_json(info->max_size));
+	json_object_set_new(json, "extent_size", number_json(info->extent_size));
+	json_object_set_new(json, "data_offset", number_json(info->data_offset));
+	json_object_set_new(json, "columns", number_json(info->columns));
+	json_object_set_new(json, "chunk", number_json(info->chunk));
+	json_object_set_new(json, "written", number_json(info->written));
+	json_object_set_new(json, "least_copies", number_json(info->least_copies));
+	json_object_set_new(json, "policy_missing", json_boolean(info->policy_missing));
+	json_object_set_new(json, "room_to_heal", json_boolean(info->room_to_heal));
+	json_object_set_new(json, "moving", json_boolean(info->moving));
+	json_object_set_new(json, "moves_paused", json_boolean(info->moves_paused));
+	json_object_set_new(json, "move_done", number_json(info->move_done));
+	json_object_set_new(json, "move_total", number_json(info->move_total));
+	json_object_set_new(json, "move_reason", text_json(info->move_reason));
 	return json;
 }
 
@@ -113,6 +127,9 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "wrong", number_json(info->wrong));
 	json_object_set_new(json, "digest_errors", number_json(info->digest_errors));
 	json_object_set_new(json, "flapping", json_boolean(info->flapping));
+	json_object_set_new(json, "used", number_json(info->used));
+	json_object_set_new(json, "leaving", json_boolean(info->leaving));
+	json_object_set_new(json, "plain", json_boolean(info->plain));
 	return json;
 }
 
@@ -136,6 +153,8 @@ json_t *map_fields(const struct dst_map_info *info)
 	json_object_set_new(json, "legs", json_array());
 	for (uint32_t i = 0; i < info->nr_legs; i++)
 		json_array_append_new(json_object_get(json, "legs"), leg_fields(info->legs[i]));
+	json_object_set_new(json, "extent", number_json(info->extent));
+	json_object_set_new(json, "unwritten", json_boolean(info->unwritten));
 	return json;
 }
 
@@ -235,5 +254,38 @@ json_t *stats_fields(const struct dst_stats_info *info)
 	json_object_set_new(json, "ops", json_array());
 	for (uint32_t i = 0; i < info->nr_ops; i++)
 		json_array_append_new(json_object_get(json, "ops"), op_stats_fields(info->ops[i]));
+	return json;
+}
+
+json_t *trial_node_fields(const struct dst_trial_node_info *info)
+{
+	json_t *json = json_object();
+
+	json_object_set_new(json, "size", number_json(info->size));
+	json_object_set_new(json, "weight", number_json(info->weight));
+	json_object_set_new(json, "zone", number_json(info->zone));
+	json_object_set_new(json, "added", json_boolean(info->added));
+	json_object_set_new(json, "removed", json_boolean(info->removed));
+	json_object_set_new(json, "used_before", number_json(info->used_before));
+	json_object_set_new(json, "used_after", number_json(info->used_after));
+	return json;
+}
+
+json_t *trial_fields(const struct dst_trial_info *info)
+{
+	json_t *json = json_object();
+
+	json_object_set_new(json, "nodes", json_array());
+	for (uint32_t i = 0; i < info->nr_nodes; i++)
+		json_array_append_new(json_object_get(json, "nodes"), trial_node_fields(info->nodes[i]));
+	json_object_set_new(json, "size", number_json(info->size));
+	json_object_set_new(json, "extent_size", number_json(info->extent_size));
+	json_object_set_new(json, "copies", number_json(info->copies));
+	json_object_set_new(json, "columns", number_json(info->columns));
+	json_object_set_new(json, "shared_zone", number_json(info->shared_zone));
+	json_object_set_new(json, "single_zone", number_json(info->single_zone));
+	json_object_set_new(json, "to_copy", number_json(info->to_copy));
+	json_object_set_new(json, "no_room", number_json(info->no_room));
+	json_object_set_new(json, "reason", text_json(info->reason));
 	return json;
 }

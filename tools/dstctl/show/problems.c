@@ -53,9 +53,9 @@ static void describe_reconnecting(const struct dst_volume_info *volume,
 {
 	char left[32];
 
-	if (node->witness)
+	if (!node->used && !volume->raw)
 		fputs(". Its vote is missing until it is back", out);
-	else if (node->left_ms && volume->copies > 1 && !node->needed)
+	else if (node->left_ms && !node->needed && !volume->raw)
 		fprintf(out, ". %s %s for %s, then the volume goes on without it",
 			volume->no_wait ? "Requests for it" : "Writes", wait_or_fail(volume),
 			duration_text(node->left_ms, left));
@@ -194,10 +194,25 @@ static void advise_outdated(json_t *problem, const struct dst_node_info *node)
 	}
 }
 
+/* After healing, a lost node has only its vote. Returns true if this is such a node. */
+static bool advise_empty(json_t *problem, const struct dst_node_info *node)
+{
+	if (node->used || node->witness ||
+	    (node->state != DST_NODE_STATE_OUTDATED && node->state != DST_NODE_STATE_FAILED))
+		return false;
+	add_advice(problem, "It holds no data. If it is lost for good, remove it");
+	add_command(problem, "dstctl node remove %s %u", node->volume, node->index);
+	if (node->state == DST_NODE_STATE_FAILED) {
+		add_advice(problem, "Otherwise resume it");
+		advise_resume(problem, node);
+	}
+	return true;
+}
+
 static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 			const struct dst_node_info *node)
 {
-	bool replaceable = node->witness || (volume->copies > 1 && !node->needed);
+	bool replaceable = !node->needed;
 
 	if (volume->raw)
 		return;
@@ -210,6 +225,8 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 		}
 		return;
 	}
+	if (advise_empty(problem, node))
+		return;
 	switch (node->state) {
 	case DST_NODE_STATE_FAILED:
 		advise_failed(problem, node, replaceable);
@@ -312,16 +329,12 @@ static void add_state_problem(json_t *problems, const struct dst_volume_info *vo
 		add_command(add_problem(problems, code, "requests wait until it is resumed"),
 			    "dstctl volume resume %s", volume->name);
 		break;
-	case DST_VOLUME_STATE_POLICY_LOST:
-		add_command(add_problem(problems, code, "%s", volume->reason),
-			    "dstctl policy load %s", volume->policy);
-		break;
 	default:
 		add_problem(problems, code, "%s", *volume->reason ? volume->reason : code);
 	}
 }
 
-/* Adds the way out to the problem "no-quorum" of a volume, if one of its "nodes" has all data. */
+/* Adds the way out to the problem "no-quorum" of a volume, if its "nodes" may have all data. */
 void advise_no_quorum(json_t *volume)
 {
 	json_t *problems = json_object_get(volume, "problems");
@@ -330,6 +343,7 @@ void advise_no_quorum(json_t *volume)
 	const char *name = json_text(volume, "name"), *where;
 	char places[MESSAGE_SIZE] = "";
 	size_t len = 0, i;
+	uint64_t held = 0;
 
 	/* If the survivor of a pair can't store a record, only the operator can go on. */
 	for (i = 0; !problem && (node = json_array_get(nodes, i)); i++)
@@ -337,11 +351,13 @@ void advise_no_quorum(json_t *volume)
 			problem = json_find(problems, "code", "no-commit");
 	for (i = 0; problem && len < sizeof(places) && (node = json_array_get(nodes, i)); i++) {
 		where = json_text(node, "where");
-		if (node_works(node) && !json_flag(node, "witness"))
-			len += (size_t)snprintf(places + len, sizeof(places) - len, " %s%s%s",
-						shell_quote(where), where, shell_quote(where));
+		if (!node_works(node) || json_flag(node, "witness"))
+			continue;
+		held += json_number(node, "used");
+		len += (size_t)snprintf(places + len, sizeof(places) - len, " %s%s%s",
+					shell_quote(where), where, shell_quote(where));
 	}
-	if (!len || len >= sizeof(places))
+	if (held < json_number(volume, "size") || !len || len >= sizeof(places))
 		return;
 	add_advice(problem, "If the other nodes are lost for good, start the volume without them");
 	add_advice(problem, "NO OTHER MACHINE MAY USE IT. Its users get errors, so mount it again");
@@ -354,20 +370,20 @@ void advise_rescue(json_t *volume)
 {
 	const json_t *nodes = json_object_get(volume, "nodes"), *node;
 	const char *name = json_text(volume, "name"), *other = NULL;
-	uint64_t copies = 0, broken = 0;
+	uint64_t broken = 0;
 	json_t *problem;
 	size_t i;
 
 	for (i = 0; (node = json_array_get(nodes, i)) && !json_flag(node, "witness"); i++) {
-		copies++;
 		if (node_works(node))
 			return;
 		if (json_is(node, "state", "in-sync"))
 			broken++;
-		else if (*json_text(node, "where") && !json_is(node, "state", "failed"))
+		else if (*json_text(node, "where") && !json_is(node, "state", "failed") &&
+			 json_number(node, "used") >= json_number(volume, "size"))
 			other = json_text(node, "where");
 	}
-	if (broken != 1 || !other || copies != json_number(volume, "copies"))
+	if (broken != 1 || !other)
 		return;
 	/* A node that is replaced now could not be rescued any more. */
 	for (i = 0; (problem = json_array_get(json_object_get(volume, "problems"), i)); i++)

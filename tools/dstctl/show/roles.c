@@ -38,31 +38,60 @@ const char *services_text(const json_t *volume, char buf[static MESSAGE_SIZE])
 
 static const char no_standby[] = "no machine stands by";
 
-/* Returns why no standby could take over if this primary failed now, or NULL. */
-static const char *why_no_failover(const json_t *volume)
+/* Returns true if the node would still work after the loss of this machine. */
+static bool stays(const json_t *node)
 {
-	const json_t *nodes = json_object_get(volume, "nodes"), *node;
-	uint64_t votes = 0, copies = 0, missing = 0;
+	return !json_flag(node, "local") && node_works(node);
+}
+
+/* Returns true if a holder of the extent stays. */
+static bool sample_stays(const json_t *sample, const json_t *nodes)
+{
+	const json_t *holders = json_object_get(sample, "nodes"), *index;
 	size_t i;
 
-	for (i = 0; (node = json_array_get(nodes, i)); i++) {
-		bool stays = !json_flag(node, "local") && node_works(node);
+	for (i = 0; (index = json_array_get(holders, i)); i++)
+		if (stays(json_array_get(nodes, (size_t)json_integer_value(index))))
+			return true;
+	return false;
+}
 
-		votes += stays || (!json_flag(node, "local") && json_is(node, "state", "syncing"));
-		copies += !json_flag(node, "witness");
-		missing += !json_flag(node, "witness") && !stays;
-	}
+/* Returns true if some data is known to have no copy that stays. */
+static bool lacks_remote_copy(const json_t *volume, const json_t *samples)
+{
+	const json_t *nodes = json_object_get(volume, "nodes"), *node;
+	uint64_t held = 0;
+	size_t i;
+
+	for (i = 0; (node = json_array_get(nodes, i)); i++)
+		held += stays(node) ? json_number(node, "used") : 0;
+	for (i = 0; i < json_array_size(samples); i++)
+		if (!sample_stays(json_array_get(samples, i), nodes))
+			return true;
+	return held < json_number(volume, "size");
+}
+
+/* Returns why no standby could take over if this primary failed now, or NULL. */
+static const char *why_no_failover(const json_t *volume, const json_t *samples)
+{
+	const json_t *nodes = json_object_get(volume, "nodes"), *node;
+	uint64_t votes = 0;
+	size_t i;
+
+	for (i = 0; (node = json_array_get(nodes, i)); i++)
+		votes += stays(node) ||
+			 (!json_flag(node, "local") && json_is(node, "state", "syncing"));
 	if (2 * votes <= json_array_size(nodes))
 		return "too few nodes of other machines work";
-	if (copies && missing >= json_number(volume, "copies"))
+	if (lacks_remote_copy(volume, samples))
 		return "no other machine has a copy in sync";
 	return json_number(volume, "standbys") ? NULL : no_standby;
 }
 
-/* Adds the problem "no-failover" to the volume of a primary. */
-void add_primary_problems(json_t *volume)
+/* Adds the problem "no-failover" to the volume of a primary. @samples may have some extents. */
+void add_primary_problems(json_t *volume, const json_t *samples)
 {
-	const char *why = json_number(volume, "failover_ms") ? why_no_failover(volume) : NULL;
+	const char *why = why_no_failover(volume, samples);
 	json_t *problem;
 
 	if (!why)

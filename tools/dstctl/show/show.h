@@ -10,6 +10,7 @@
 #include "cli/cli.h"
 
 #define MESSAGE_SIZE	768	/* of a buffer for a message */
+#define DEFAULT_WEIGHT	100	/* of a node */
 
 enum health { HEALTHY, DEGRADED, DOWN };
 
@@ -38,6 +39,9 @@ void print_export_status(FILE *out, const json_t *export, int columns);
 
 bool node_works(const json_t *node);
 enum health health_of(const json_t *volume);
+uint64_t data_nodes(const json_t *volume);
+bool can_compare(const json_t *volume);
+int64_t working_copies(const json_t *volume);
 uint64_t missing_copies(const json_t *volume);
 const char *kind_of(const json_t *volume);
 void judge_volume(json_t *volume);
@@ -60,6 +64,14 @@ json_t *strings_json(const char *const *strings, uint32_t nr);
 json_t *text_json(const char *text);
 json_t *uuid_json(const uint8_t uuid[16]);
 
+/* moves.c */
+uint64_t count_extents(const json_t *volume);
+const json_t *leaving_node(const json_t *volume);
+bool is_moving(const json_t *volume);
+const char *copying_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
+const char *room_text(const json_t *volume);
+void add_move_problems(json_t *volume);
+
 /* problems.c */
 __printf(3, 4) json_t *add_problem(json_t *problems, const char *code, const char *format, ...);
 __printf(2, 3) void add_command(json_t *problem, const char *format, ...);
@@ -72,10 +84,11 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 /* roles.c */
 const char *role_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
 const char *services_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
-void add_primary_problems(json_t *volume);
+void add_primary_problems(json_t *volume, const json_t *samples);
 void add_standby_problems(json_t *volume);
 
 /* status_text.c */
+const char *bar_text(uint64_t done, uint64_t total, uint64_t rate, char buf[static 96]);
 const char *last_scrub_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
 void print_status(FILE *out, const json_t *volume, const struct terminal *terminal);
 
@@ -97,6 +110,9 @@ void draw_screen(const struct terminal *terminal, const char *text);
 void print_top_table(FILE *out, const json_t *rows, int columns);
 void print_top_lines(FILE *out, const json_t *rows, const char *time, bool head);
 void print_top_histograms(FILE *out, const json_t *rows, bool nodes);
+
+/* trial_text.c */
+void print_trial(const json_t *report);
 
 /* units.c */
 uint64_t done_of(uint64_t total, uint64_t left);

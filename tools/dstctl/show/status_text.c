@@ -29,7 +29,7 @@ static void print_headline(FILE *out, const json_t *volume, const struct termina
 }
 
 /* "[=====>      ] 37 %, 120 MiB/s, 40 s left" */
-static const char *bar_text(uint64_t done, uint64_t total, uint64_t rate, char buf[static 96])
+const char *bar_text(uint64_t done, uint64_t total, uint64_t rate, char buf[static 96])
 {
 	unsigned int i, full = percent(done, total) * BAR_WIDTH / 100;
 	char bar[BAR_WIDTH + 1] = "", text[64];
@@ -68,12 +68,13 @@ static const char *node_place(const json_t *node)
 static void print_node(FILE *out, const json_t *node, int width, int columns)
 {
 	bool witness = json_flag(node, "witness"), here = json_is(node, "state", "in-sync");
-	char state[32], detail[192];
+	char state[48], detail[192];
 	const char *const parts[2] = { state, node_detail(node, detail) };
 	int column, i;
 
-	snprintf(state, sizeof(state), "%s%s", witness ? here ? "witness" : "witness, " : "",
-		 witness && here ? "" : json_text(node, "state"));
+	snprintf(state, sizeof(state), "%s%s%s", witness ? here ? "witness" : "witness, " : "",
+		 witness && here ? "" : json_text(node, "state"),
+		 json_flag(node, "leaving") ? ", leaving" : "");
 	column = fprintf(out, "  %ju  %-*s", (uintmax_t)json_number(node, "index"), width,
 			 node_place(node));
 	for (i = 0; i < 2 && *parts[i]; i++) {
@@ -129,7 +130,7 @@ static void print_comparisons(FILE *out, const json_t *volume, int columns)
 		 total = json_number(volume, "scrub_total");
 	char bar[96], text[MESSAGE_SIZE + 16], last[MESSAGE_SIZE];
 
-	if (!json_number(volume, "region_size"))
+	if (!can_compare(volume))
 		return;
 	if (left)
 		fprintf(out, "  comparing the copies  %s\n",
@@ -137,6 +138,20 @@ static void print_comparisons(FILE *out, const json_t *volume, int columns)
 	if (done < total)
 		fprintf(out, "  scrubbing  %s\n", bar_text(done, total, 0, bar));
 	snprintf(text, sizeof(text), "last scrub: %s", last_scrub_text(volume, last));
+	print_wrapped(out, text, columns);
+}
+
+static void print_moves(FILE *out, const json_t *volume, int columns)
+{
+	char text[128];
+
+	if (json_flag(volume, "moving"))
+		fprintf(out, "  moving data  %s\n",
+			bar_text(json_number(volume, "move_done"),
+				 json_number(volume, "move_total"), 0, text));
+	if (!room_text(volume))
+		return;
+	snprintf(text, sizeof(text), "free room: %s", room_text(volume));
 	print_wrapped(out, text, columns);
 }
 
@@ -180,6 +195,7 @@ void print_status(FILE *out, const json_t *volume, const struct terminal *termin
 	print_headline(out, volume, terminal);
 	print_role(out, volume, terminal->columns);
 	print_nodes(out, json_object_get(volume, "nodes"), terminal->columns);
+	print_moves(out, volume, terminal->columns);
 	print_comparisons(out, volume, terminal->columns);
 	for (i = 0; i < json_array_size(problems); i++)
 		print_problem(out, json_array_get(problems, i), terminal->columns);

@@ -111,8 +111,8 @@ int print_list(const struct context *ctx, int err, json_t *array, struct table *
 
 struct table *node_table(void)
 {
-	return table_new("NODE", "STATE", "FOR", "SIZE", "LACKS", "READS", "WRITES", "ERRORS",
-			 "WHERE", "REASON", NULL);
+	return table_new("NODE", "STATE", "FOR", "SIZE", "USED", "LACKS", "READS", "WRITES",
+			 "ERRORS", "WHERE", "REASON", NULL);
 }
 
 int node_row(const struct dst_node_info *info, void *arg)
@@ -123,11 +123,15 @@ int node_row(const struct dst_node_info *info, void *arg)
 	table_cell(arg, "%s", dst_node_state__name(info->state));
 	table_cell(arg, "%s", duration_text(info->since_ms, size));
 	table_cell(arg, "%s", info->witness ? "witness" : size_text(info->size, size));
+	table_cell(arg, "%s", info->used ? size_text(info->used, size) : "-");
 	table_cell(arg, "%s", info->dirty ? size_text(info->dirty, size) : "-");
 	table_cell(arg, "%ju", (uintmax_t)info->reads);
 	table_cell(arg, "%ju", (uintmax_t)info->writes);
 	table_cell(arg, "%ju", (uintmax_t)info->errors);
 	table_cell(arg, "%s", *info->where ? info->where : "-");
-	table_cell(arg, "%s", *info->reason ? info->reason : "-");
+	if (info->leaving)
+		table_cell(arg, "leaving%s%s", *info->reason ? "; " : "", info->reason);
+	else
+		table_cell(arg, "%s", *info->reason ? info->reason : "-");
 	return 0;
 }

@@ -59,7 +59,14 @@ static int row_name(const json_t *row, char buf[static MESSAGE_SIZE])
 					 json_text(row, "where")) :
 				 sprintf(buf, "%.300s", json_text(row, "volume"));
 
-	return usual ? len : len + sprintf(buf + len, " (%.32s)", json_text(row, "state"));
+	if (!usual)
+		len += sprintf(buf + len, " (%.32s)", json_text(row, "state"));
+	if (json_flag(row, "leaving"))
+		len += sprintf(buf + len, " (leaving)");
+	if (json_object_get(row, "moved_percent"))
+		len += sprintf(buf + len, " (moved %u %%)",
+			       (unsigned int)json_number(row, "moved_percent"));
+	return len;
 }
 
 /* Prints a table for a terminal. A name that leaves no room for the numbers gets its own line. */

@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
+/*
+ * spread: keeps some copies of each extent on any number of unequal nodes, and heals itself.
+ *
+ * The share of a node is its size times its weight. The copies of an extent are in different zones,
+ * so no zone gets more than one copy of the volume. The copies of a node that stays away are
+ * rebuilt on the others. Otherwise an extent moves only from a node above its share to one below.
+ *
+ * As an example, it shows a placement that is no formula: DST remembers the holders, so place()
+ * only ranks the nodes. The value of a node is the part of the extents that it should hold.
+ */
+#include "dst_policy.bpf.h"
+
+#define WHOLE	23	/* a value of 1 << WHOLE means all extents */
+#define FIRST	0x8000000000000000ULL
+
+enum { HEAL_MS };	/* indexes of priv */
+enum rank { SETTLED, LAGGING, BELOW_SHARE, ABOVE_SHARE, HAS_ROOM, GONE, UNFIT };
+
+static __always_inline __u64 share_of(struct dstb_layout_node node, bool weighted)
+{
+	return node.flags & DSTB_VIEW_LEAVING ? 0 : node.slots * (weighted ? node.weight : 1ULL);
+}
+
+/* Sets the value of each node to the share of its zone, with FIRST for one node of the zone. */
+static __always_inline void sum_zones(struct dstb_layout_args *args, bool weighted)
+{
+	__u32 i, j;
+
+	bpf_for(i, 0, args->nr_nodes) {
+		__u32 zone = dstb_get_node(args, i).zone;
+
+		dstb_layout_set_value(args, i, FIRST);
+		bpf_for(j, 0, args->nr_nodes) {
+			struct dstb_layout_node other = dstb_get_node(args, j);
+			__u64 sum = dstb_get_node(args, i).value + share_of(other, weighted);
+
+			if (j == i || (zone && other.zone == zone))
+				dstb_layout_set_value(args, i, j < i ? sum & ~FIRST : sum);
+		}
+	}
+}
+
+/* Returns true if the zones can hold all copies of @size; with @spare, also without any node. */
+static __always_inline bool zones_hold(struct dstb_layout_args *args, __u64 size, bool spare)
+{
+	__u64 room = 0, worst = 0;
+	__u32 i;
+
+	bpf_for(i, 0, args->nr_nodes) {
+		struct dstb_layout_node node = dstb_get_node(args, i);
+		__u64 zone = node.value & ~FIRST, usable = dstb_min(zone, size);
+		__u64 rest = spare ? zone - share_of(node, false) : zone;
+
+		room += node.value & FIRST ? usable : 0;
+		worst = dstb_max(worst, usable - dstb_min(rest, size));
+	}
+	return room - worst >= size * args->copies;
+}
+
+/* Returns the largest size that the zones hold, by bisection. */
+static __always_inline __u64 largest(struct dstb_layout_args *args, bool spare)
+{
+	__u32 bit;
+
+	args->capacity = 0;
+	bpf_for(bit, 0, 49)
+		if (zones_hold(args, args->capacity | (1ULL << 48) >> bit, spare))
+			args->capacity |= (1ULL << 48) >> bit;
+	return args->capacity;
+}
+
+int DSTB_PROG(layout, spread_layout, struct dstb_layout_args *args)
+{
+	int err = dstb_set_copies(args, dstb_layout_param(args, "copies", 2));
+	__u64 capacity, copy;
+	__u32 i;
+
+	args->priv[HEAL_MS] = dstb_min(dstb_layout_param(args, "heal", 600), ~0U) * 1000;
+	if (err)
+		return err;
+	sum_zones(args, false);
+	capacity = largest(args, true);
+	/* Healing can't use each free slot: it may be on a node that has the extent already. */
+	capacity = dstb_max(capacity * 7 / 8, dstb_min(capacity, dstb_fewest_slots(args)));
+	if (!dstb_layout_param(args, "spare", !!capacity))
+		capacity = ~0U;
+	else if (!capacity && !args->nr_extents)
+		return dstb_layout_refuse(args,
+					  "spare needs more nodes or zones. Add one, or give spare=0");
+	sum_zones(args, true);
+	copy = largest(args, false);
+	if (!copy)
+		return dstb_layout_refuse(args,
+					  "there are fewer zones than copies. Add a node in another zone, or lower the parameter copies");
+	bpf_for(i, 0, args->nr_nodes) {
+		struct dstb_layout_node node = dstb_get_node(args, i);
+		__u64 whole = dstb_max(node.value & ~FIRST, copy), share = share_of(node, true);
+
+		dstb_layout_set_value(args, i, (share << WHOLE) / whole + 1);
+		if (share)
+			capacity = dstb_min(capacity, whole / node.weight);
+	}
+	args->capacity = capacity;
+	return 0;
+}
+
+/* If a holder is not @healthy, the extent gets only the moves that it needs. */
+static __always_inline enum rank rank_of(struct dstb_layout *layout, struct dstb_place *where,
+					 const struct dstb_layout_node *node, bool holds,
+					 bool healthy)
+{
+	__u64 used = node->slots - node->free_slots;
+	__u64 share = node->value * layout->nr_extents >> WHOLE;
+
+	if (node->flags & DSTB_VIEW_LEAVING)
+		return UNFIT;
+	if (holds && node->flags & DSTB_VIEW_IN_SYNC)
+		return healthy && used > share ? ABOVE_SHARE : SETTLED;
+	if (holds)
+		return node->absent_ms > layout->priv[HEAL_MS] ? GONE : LAGGING;
+	if (!node->free_slots || (node->absent_ms && where->nr_holders))
+		return UNFIT;
+	return used < share && where->nr_holders ? BELOW_SHARE : HAS_ROOM;
+}
+
+/* Returns how full a node is for its share. Noise of up to an extent varies its partners. */
+static __always_inline __u64 load_of(const struct dstb_layout_node *node, __u32 i, __u32 extent)
+{
+	__u64 noise = dstb_hash((__u64)extent * DSTB_MAX_NODES + i) >> 56;
+
+	return (((__u64)(node->slots - node->free_slots) << 8 | noise) << WHOLE) / node->value;
+}
+
+int DSTB_PROG(place, spread_place, struct dstb_layout *layout, struct dstb_place *where)
+{
+	const struct dstb_layout_node *nodes = dstb_nodes(layout);
+	__u8 holds[DSTB_MAX_NODES / 8] = {}, taken[DSTB_MAX_NODES / 8] = {};
+	bool healthy = true;
+	__u32 i, k;
+
+	if (!nodes)
+		return -EINVAL;
+	bpf_for(k, 0, where->nr_holders) {
+		i = dstb_place_holder(where, k);
+		dstb_set_add(holds, i);
+		if ((dstb_node(nodes, i)->flags & (DSTB_VIEW_IN_SYNC | DSTB_VIEW_LEAVING)) !=
+		    DSTB_VIEW_IN_SYNC)
+			healthy = false;
+	}
+	bpf_for(k, 0, layout->copies) {
+		__u64 best = (__u64)UNFIT << 60;
+		__u32 zone;
+
+		/* The lowest key wins. It has the rank, the load, and the index. */
+		bpf_for(i, 0, layout->nr_nodes) {
+			const struct dstb_layout_node *node = dstb_node(nodes, i);
+			__u64 rank = rank_of(layout, where, node, dstb_set_has(holds, i), healthy);
+			__u64 load = load_of(node, i, where->extent);
+
+			if (!dstb_set_has(taken, i))
+				best = dstb_min(best, rank << 60 | load << 8 | i);
+		}
+		if (best >> 60 == UNFIT)
+			return DSTB_PLACE_FULL;
+		dstb_place_node(where, best & 255);
+		dstb_set_add(taken, best & 255);
+		zone = dstb_node(nodes, best & 255)->zone;
+		bpf_for(i, 0, zone ? layout->nr_nodes : 0)
+			if (dstb_node(nodes, i)->zone == zone)
+				dstb_set_add(taken, i);
+	}
+	return DSTB_PLACE_NAMED;
+}
+
+DSTB_POLICY(spread,
+	    .description = "copies in different zones, on any number of nodes; heals itself",
+	    .parameters = "copies: copies of each extent (default 2)\n"
+			  "min_copies: writes wait while fewer copies are in sync (default 1)\n"
+			  "heal: seconds until a lost node is replaced (default 600)\n"
+			  "spare: 1 leaves room for that, 0 does not (default 1 if possible)",
+	    .layout = (void *)spread_layout,
+	    .place = (void *)spread_place);

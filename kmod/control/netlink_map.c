@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Describes the extent map of a volume over netlink, and looks sectors up in it.
+ */
+#include <net/genetlink.h>
+
+#include "control/netlink.h"
+#include "volume/volume.h"
+
+static int put_flag(struct sk_buff *skb, int type, bool set)
+{
+	return set ? nla_put_flag(skb, type) : 0;
+}
+
+static u32 count_least_copies(const struct dstb_node_set *set)
+{
+	u32 copies = dstb_map_fewest(&set->map);
+
+	while (copies && !dstb_nodes_have_data(set, DSTB_ANY_NODE, DSTB_LINK_READY, copies))
+		copies--;
+	return copies;
+}
+
+/* This counts only slots. A policy may also need them in a certain zone. */
+static bool has_room_to_heal(const struct dstb_node_set *set)
+{
+	u32 nodes = 0, largest = 0, slots, i;
+	u64 total = 0;
+
+	for (i = 0; i < set->nr_data; i++) {
+		if (!dstb_node_is_awaited(set->nodes[i]) || set->nodes[i]->config.leaving)
+			continue;
+		slots = min(dstb_geometry_slots(&set->map.geo, set->nodes[i]->data_sectors),
+			    set->map.geo.nr_extents);
+		largest = max(largest, slots);
+		total += slots;
+		nodes++;
+	}
+	return nodes > set->map.geo.copies &&
+	       total - largest >= set->map.geo.nr_extents * set->map.geo.copies;
+}
+
+static int put_extents(struct sk_buff *skb, struct dstb_node_set *set)
+{
+	const struct dstb_geometry *geo = &set->map.geo;
+
+	guard(spinlock_irq)(&set->lock);
+	return dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, geo->capacity) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE, geo->block_size) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_COPIES, geo->copies) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_MIN_COPIES, geo->min_copies) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_MAX_SIZE,
+				      dstb_extent_sectors(geo, dstb_geometry_max_extents(geo))) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_EXTENT_SIZE, dstb_extent_sectors(geo, 1)) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_DATA_OFFSET, geo->data_offset) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_COLUMNS, geo->columns) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_CHUNK, geo->chunk << SECTOR_SHIFT) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_WRITTEN,
+				      min(dstb_extent_sectors(geo, set->map.nr_written),
+					  geo->capacity)) ?:
+	       nla_put_u32(skb, DST_A_VOLUME_LEAST_COPIES, count_least_copies(set)) ?:
+	       put_flag(skb, DST_A_VOLUME_ROOM_TO_HEAL, has_room_to_heal(set));
+}
+
+/* Describes the shape of a volume, and its moves. Sleeps. */
+int dstb_netlink_put_map(struct sk_buff *skb, struct dstb_volume *vol)
+{
+	bool missing = dstb_binding_lost(&vol->set.binding);
+	struct dstb_move_status status;
+
+	dstb_moves_status(&vol->moves, &status);
+	scoped_guard(mutex, &dstb_policy_lock)
+		if (missing)
+			strscpy(status.reason, vol->set.binding.refusal);
+	return put_extents(skb, &vol->set) ?: put_flag(skb, DST_A_VOLUME_POLICY_MISSING, missing) ?:
+	       put_flag(skb, DST_A_VOLUME_MOVING, status.running) ?:
+	       put_flag(skb, DST_A_VOLUME_MOVES_PAUSED,
+			dstb_moves_have(&vol->moves, DST_DISK_MOVES_PAUSED)) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_MOVE_DONE, status.done) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_MOVE_TOTAL, status.total) ?:
+	       nla_put_string(skb, DST_A_VOLUME_MOVE_REASON, status.reason);
+}
+
+/* Describes the slots of a node. Any context. */
+int dstb_netlink_put_slots(struct sk_buff *skb, struct dstb_node *node)
+{
+	const struct dstb_map *map = &node->set->map;
+
+	guard(spinlock_irqsave)(&node->set->lock);
+	return dstb_netlink_put_bytes(skb, DST_A_NODE_SIZE, node->data_sectors) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_NODE_USED,
+				      dstb_extent_sectors(&map->geo, map->used[node->index])) ?:
+	       put_flag(skb, DST_A_NODE_LEAVING, node->config.leaving) ?:
+	       put_flag(skb, DST_A_NODE_PLAIN, dstb_map_is_plain(map, node->index));
+}
+
+/* Parses and checks the range to look up. Without a length, it is as long as possible. */
+static int map_range(struct genl_info *info, const struct dstb_volume *vol, u64 *sector, u32 *nr)
+{
+	struct nlattr **attrs = info->attrs;
+	u64 capacity = vol->set.map.geo.capacity;
+	u32 block = vol->set.map.geo.block_size >> SECTOR_SHIFT;
+
+	if (GENL_REQ_ATTR_CHECK(info, DST_A_MAP_SECTOR))
+		return dstb_error(info->extack, -EINVAL, "the sector is missing");
+	*sector = nla_get_u64(attrs[DST_A_MAP_SECTOR]);
+	*nr = dstb_netlink_u32(attrs[DST_A_MAP_NR_SECTORS], round_down(U32_MAX, block));
+	if (*sector >= capacity)
+		return dstb_attr_error(info->extack, attrs[DST_A_MAP_SECTOR], -ERANGE,
+				       "sector %llu is past the end, the volume has %llu", *sector,
+				       capacity);
+	if (!*nr || *nr % block || *sector & (block - 1))
+		return dstb_error(info->extack, -EINVAL,
+				  "sector and length must be multiples of %u, and length can't be 0",
+				  block);
+	*nr = min_t(u64, *nr, capacity - *sector);
+	return 0;
+}
+
+static int put_legs(struct sk_buff *skb, struct dstb_node_set *set, u64 sector, u32 nr)
+{
+	const struct dstb_geometry *geo = &set->map.geo;
+	u64 run, address = dstb_address_of(geo, sector, &run);
+	struct dstb_placement place;
+	u32 i;
+
+	dstb_locate(&set->map, address, min_t(u64, nr, run), &place);
+	if (nla_put_string(skb, DST_A_MAP_VOLUME, set->client.name) ||
+	    nla_put_u64_64bit(skb, DST_A_MAP_SECTOR, sector, 0) ||
+	    nla_put_u32(skb, DST_A_MAP_NR_SECTORS, place.nr_sectors) ||
+	    nla_put_u32(skb, DST_A_MAP_EXTENT, address >> geo->shift) ||
+	    put_flag(skb, DST_A_MAP_UNWRITTEN,
+		     dstb_map_is_unwritten(&set->map, address >> geo->shift)))
+		return -EMSGSIZE;
+	for (i = 0; i < place.nr_legs; i++) {
+		const struct dstb_leg_addr *leg = &place.legs[i];
+		struct nlattr *nest = nla_nest_start(skb, DST_A_MAP_LEG);
+
+		if (!nest || nla_put_u32(skb, DST_A_LEG_NODE, leg->node) ||
+		    nla_put_u64_64bit(skb, DST_A_LEG_SECTOR, leg->sector - geo->data_offset, 0) ||
+		    put_flag(skb, DST_A_LEG_IN_SYNC, dstb_node_in_sync(set->nodes[leg->node])))
+			return -EMSGSIZE;
+		nla_nest_end(skb, nest);
+	}
+	return 0;
+}
+
+static int put_run(struct sk_buff *skb, struct genl_info *info, struct dstb_volume *vol)
+{
+	u64 sector;
+	u32 nr;
+
+	guard(spinlock_irq)(&vol->set.lock);
+	return map_range(info, vol, &sector, &nr) ?: put_legs(skb, &vol->set, sector, nr);
+}
+
+int dstb_nl_map_get_doit(struct sk_buff *skb, struct genl_info *info)
+{
+	struct dstb_volume *vol = dstb_netlink_get_volume(info, info->attrs[DST_A_MAP_VOLUME]);
+	struct sk_buff *reply;
+	int err;
+
+	if (IS_ERR(vol))
+		return PTR_ERR(vol);
+	reply = dstb_netlink_reply_new(info);
+	err = reply ? put_run(reply, info, vol) : -ENOMEM;
+	dstb_netlink_put_volume(vol);
+	return dstb_netlink_reply_end(reply, info, err);
+}

@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The sizes of extents, regions and the metadata area. All of them follow from the size to which a
+ * volume may grow, and never change. All functions run in any context.
+ */
+#include "map/map.h"
+
+#define GIB		2097152ULL	/* sectors */
+#define SMALL_LIMIT	(4 * GIB)	/* up to here, the metadata fits into one MiB */
+#define LARGE_LIMIT	(4096 * GIB)
+#define MAX_SECTORS	(8 * GIB << 30)	/* 8 EiB: no block device has more */
+#define MIN_SHIFT	DST_DISK_MIN_REGION
+#define MAX_SHIFT	34
+#define GROWTH		16
+
+static bool is_pow2(u32 n)
+{
+	return n && !(n & (n - 1));
+}
+
+/**
+ * dstb_sector_of() - the reverse of dstb_address_of()
+ * @geo:	the shape of the volume
+ * @address:	an address in its extents
+ *
+ * Return: the sector of the volume.
+ */
+u64 dstb_sector_of(const struct dstb_geometry *geo, u64 address)
+{
+	u32 extent = address >> geo->shift;
+	u64 offset, low;
+
+	if (geo->columns == 1)
+		return address;
+	offset = dstb_extent_sectors(geo, extent / geo->columns) + address -
+		 dstb_extent_sectors(geo, extent);
+	low = offset & (geo->chunk - 1);
+	return (offset - low) * geo->columns + (u64)(extent % geo->columns) * geo->chunk + low;
+}
+
+/**
+ * dstb_geometry_slots() - count the slots of a node
+ * @geo:	the shape of the volume
+ * @sectors:	the size of its data area
+ *
+ * Return: the slots. No node needs more than a volume can have extents.
+ */
+u32 dstb_geometry_slots(const struct dstb_geometry *geo, u64 sectors)
+{
+	sectors >>= geo->shift;
+	return sectors < DST_DISK_MAX_EXTENTS ? sectors : DST_DISK_MAX_EXTENTS;
+}
+
+/**
+ * dstb_geometry_extents() - count the extents that a size needs
+ * @geo:	the shape of the volume
+ * @capacity:	the size in sectors, not 0
+ *
+ * Return: the extents, in whole rows.
+ */
+u64 dstb_geometry_extents(const struct dstb_geometry *geo, u64 capacity)
+{
+	u32 rest;
+
+	return (div_u64_rem((capacity - 1) >> geo->shift, geo->columns, &rest) + 1) * geo->columns;
+}
+
+/**
+ * dstb_geometry_granules() - measure the map
+ * @geo:	the shape of the volume
+ *
+ * Return: its size, in whole DSTB_MAP_GRANULE.
+ */
+u32 dstb_geometry_granules(const struct dstb_geometry *geo)
+{
+	return (dstb_entries_bytes(geo, geo->nr_extents) + DSTB_MAP_GRANULE - 1) / DSTB_MAP_GRANULE;
+}
+
+/**
+ * dstb_geometry_map_sector() - find a granule of the map on a disk
+ * @side:	0 or 1
+ * @granule:	its number. With the number of granules and side 0, this finds the end of both sides
+ *
+ * Return: its first sector.
+ */
+u32 dstb_geometry_map_sector(u32 side, u32 granule)
+{
+	return DST_DISK_MAP_SECTOR + (2 * granule + side) * DST_DISK_MAP_GRANULE;
+}
+
+/**
+ * dstb_geometry_max_extents() - find out how far a volume can grow
+ * @geo:	the shape of the volume
+ *
+ * Return: the most extents of its width that fit into the metadata area, in whole rows.
+ */
+u32 dstb_geometry_max_extents(const struct dstb_geometry *geo)
+{
+	u32 granules = (geo->data_offset - DST_DISK_MAP_SECTOR) / (2 * DST_DISK_MAP_GRANULE);
+	u32 fit = granules * DSTB_MAP_GRANULE / dstb_entries_bytes(geo, 1);
+	u32 limit = geo->data_offset == DST_DISK_META_SECTORS ? SMALL_LIMIT >> MIN_SHIFT :
+								DST_DISK_MAX_EXTENTS;
+
+	if (fit > limit)
+		fit = limit;
+	return fit - fit % geo->columns;
+}
+
+/**
+ * dstb_geometry_region_shift() - choose the size of regions
+ * @geo:	the shape of the volume
+ *
+ * Return: log2 of the sectors of the smallest region with which the largest volume fits the bitmap.
+ */
+u32 dstb_geometry_region_shift(const struct dstb_geometry *geo)
+{
+	u32 shift = geo->shift - __builtin_ctz(DST_DISK_MAX_REGIONS / DST_DISK_MAX_EXTENTS);
+
+	return shift > MIN_SHIFT ? shift : MIN_SHIFT;
+}
+
+/**
+ * dstb_geometry_default_limit() - choose how far a new volume can grow
+ * @capacity:	its size in sectors
+ *
+ * Return: the limit in sectors.
+ */
+u64 dstb_geometry_default_limit(u64 capacity)
+{
+	if (capacity < GIB)
+		return SMALL_LIMIT;
+	if (capacity > MAX_SECTORS / GROWTH)
+		return MAX_SECTORS;
+	return capacity * GROWTH > LARGE_LIMIT ? capacity * GROWTH : LARGE_LIMIT;
+}
+
+/**
+ * dstb_geometry_choose() - set the size of extents and the start of the data area
+ * @geo:	the shape of a new volume
+ * @limit:	the size in sectors to which it must be able to grow
+ */
+void dstb_geometry_choose(struct dstb_geometry *geo, u64 limit)
+{
+	geo->data_offset = limit <= SMALL_LIMIT ? DST_DISK_META_SECTORS :
+						  DST_DISK_LARGE_META_SECTORS;
+	geo->shift = MIN_SHIFT;
+	while (geo->shift < MAX_SHIFT && dstb_extent_sectors(geo, DST_DISK_MAX_EXTENTS) < limit)
+		geo->shift++;
+}
+
+static const char *check_stripes(const struct dstb_geometry *geo)
+{
+	if (!geo->columns || geo->columns > DST_DISK_MAX_NODES)
+		return "number of columns out of bounds";
+	if (!geo->chunk && geo->columns == 1)
+		return NULL;
+	if (!is_pow2(geo->chunk) || geo->chunk < geo->block_size >> 9 ||
+	    geo->chunk > dstb_extent_sectors(geo, 1))
+		return "a chunk must be a power of two, from a block to an extent";
+	return NULL;
+}
+
+/**
+ * dstb_geometry_check() - check a shape that comes from a disk or a policy
+ * @geo:	the shape
+ *
+ * Return: NULL if the other functions can use it, or a short description of the error.
+ */
+const char *dstb_geometry_check(const struct dstb_geometry *geo)
+{
+	const char *why;
+
+	if (!is_pow2(geo->block_size) || geo->block_size < 512 || geo->block_size > 65536)
+		return "block size out of bounds";
+	if (!geo->capacity || geo->capacity >= MAX_SECTORS)
+		return "capacity out of bounds";
+	if (geo->capacity & ((geo->block_size >> 9) - 1))
+		return "capacity is not a multiple of the block size";
+	if (geo->shift < MIN_SHIFT || geo->shift > MAX_SHIFT)
+		return "extent size out of bounds";
+	if (geo->data_offset != DST_DISK_META_SECTORS &&
+	    geo->data_offset != DST_DISK_LARGE_META_SECTORS)
+		return "start of the data area out of bounds";
+	if (!geo->min_copies || geo->min_copies > geo->copies || geo->copies > geo->width ||
+	    geo->width > DST_DISK_MAX_WIDTH)
+		return "number of copies out of bounds";
+	why = check_stripes(geo);
+	if (why)
+		return why;
+	if (geo->nr_extents != dstb_geometry_extents(geo, geo->capacity))
+		return "number of extents does not fit the capacity";
+	return geo->nr_extents > dstb_geometry_max_extents(geo) ? "too many extents" : NULL;
+}

@@ -1,0 +1,272 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Reads, changes and checks an extent map. All functions run in any context. The caller serializes
+ * access.
+ */
+#include "map/map.h"
+
+#ifdef __KERNEL__
+#include <linux/crc32c.h>
+#endif
+
+/**
+ * dstb_map_init() - make a map whose extents are unwritten, and have no holders yet
+ * @map:	gets the map
+ * @geo:	its shape
+ * @entries:	its memory, of dstb_entries_bytes()
+ */
+void dstb_map_init(struct dstb_map *map, const struct dstb_geometry *geo, void *entries)
+{
+	u32 extent;
+
+	*map = (struct dstb_map) { .geo = *geo, .entries = entries };
+	map->nr_with[0] = map->geo.nr_extents;
+	memset(entries, 0xff, dstb_entries_bytes(&map->geo, map->geo.nr_extents));
+	for (extent = 0; extent < map->geo.nr_extents; extent++)
+		dstb_map_entry(map, extent)->flags = cpu_to_le32(DST_DISK_UNWRITTEN);
+}
+
+/**
+ * dstb_map_get() - decode an entry
+ * @map:	the map
+ * @extent:	the number of the entry
+ * @out:	gets it
+ */
+void dstb_map_get(const struct dstb_map *map, u32 extent, struct dstb_extent *out)
+{
+	const struct dst_disk_extent *entry = dstb_map_entry(map, extent);
+	u32 i;
+
+	out->unwritten = dstb_map_is_unwritten(map, extent);
+	for (i = 0; i < map->geo.width && le32_to_cpu(entry->slots[i]) != DST_DISK_NO_SLOT; i++)
+		out->slots[i] = le32_to_cpu(entry->slots[i]);
+	out->nr = i;
+}
+
+static void count(struct dstb_map *map, u32 extent, const struct dstb_extent *entry, int by)
+{
+	u32 node, i;
+
+	map->nr_written += entry->unwritten ? 0 : by;
+	map->nr_with[entry->nr] += by;
+	for (i = 0; i < entry->nr; i++) {
+		node = dstb_slot_node(entry->slots[i]);
+		map->used[node] += by;
+		map->in_place[node] += dstb_slot_index(entry->slots[i]) == extent ? by : 0;
+	}
+}
+
+/**
+ * dstb_map_set() - change an entry
+ * @map:	the map
+ * @extent:	the number of the entry
+ * @to:		its new contents, which fit the width of the map
+ */
+void dstb_map_set(struct dstb_map *map, u32 extent, const struct dstb_extent *to)
+{
+	struct dst_disk_extent *entry = dstb_map_entry(map, extent);
+	struct dstb_extent old;
+	u32 i;
+
+	dstb_map_get(map, extent, &old);
+	count(map, extent, to, 1);
+	count(map, extent, &old, -1);
+	entry->flags = cpu_to_le32(to->unwritten ? DST_DISK_UNWRITTEN : 0);
+	for (i = 0; i < map->geo.width; i++)
+		entry->slots[i] = cpu_to_le32(i < to->nr ? to->slots[i] : DST_DISK_NO_SLOT);
+}
+
+/**
+ * dstb_extent_find() - look for a holder
+ * @extent:	a decoded entry
+ * @node:	the index of a node
+ *
+ * Return: the position of the node's slot, or extent->nr if it has none.
+ */
+u32 dstb_extent_find(const struct dstb_extent *extent, u32 node)
+{
+	u32 i = 0;
+
+	while (i < extent->nr && dstb_slot_node(extent->slots[i]) != node)
+		i++;
+	return i;
+}
+
+/**
+ * dstb_extent_add() - add a holder, and keep the order
+ * @extent:	a decoded entry with room for it
+ * @slot:	its slot, on a node that is no holder yet
+ */
+void dstb_extent_add(struct dstb_extent *extent, u32 slot)
+{
+	u32 i;
+
+	for (i = extent->nr++; i && extent->slots[i - 1] > slot; i--)
+		extent->slots[i] = extent->slots[i - 1];
+	extent->slots[i] = slot;
+}
+
+/**
+ * dstb_map_holds() - check whether a node has a copy of an extent
+ * @map:	the map
+ * @extent:	the number of the extent
+ * @node:	the index of the node
+ *
+ * Return: true if it is a holder.
+ */
+bool dstb_map_holds(const struct dstb_map *map, u32 extent, u32 node)
+{
+	struct dstb_extent entry;
+
+	dstb_map_get(map, extent, &entry);
+	return dstb_extent_find(&entry, node) < entry.nr;
+}
+
+/**
+ * dstb_map_fewest() - find the extent with the fewest holders
+ * @map:	the map
+ *
+ * Return: their number.
+ */
+u32 dstb_map_fewest(const struct dstb_map *map)
+{
+	u32 nr = 0;
+
+	while (nr < map->geo.width && !map->nr_with[nr])
+		nr++;
+	return nr;
+}
+
+/**
+ * dstb_map_most() - find the extent with the most holders
+ * @map:	the map
+ *
+ * Return: their number.
+ */
+u32 dstb_map_most(const struct dstb_map *map)
+{
+	u32 nr = map->geo.width;
+
+	while (nr && !map->nr_with[nr])
+		nr--;
+	return nr;
+}
+
+/**
+ * dstb_map_has_copies() - check that some nodes have enough copies of some extents
+ * @map:	the map
+ * @nodes:	for each node, whether it counts
+ * @nr:		length of @nodes; it includes all holders
+ * @of:		the node whose extents to check; DSTB_ANY_NODE for all extents
+ * @copies:	how many holders each of them needs among @nodes
+ *
+ * This scans the map only if so many holders are missing that the answer could be no.
+ *
+ * Return: true if each has enough.
+ */
+bool dstb_map_has_copies(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of, u32 copies)
+{
+	u32 missing = 0, found, extent, i;
+	struct dstb_extent entry;
+
+	for (i = 0; i < nr; i++)
+		missing += !nodes[i] && map->used[i];
+	if (missing + copies <= dstb_map_fewest(map) || (of != DSTB_ANY_NODE && !map->used[of]))
+		return true;
+	for (extent = 0; extent < map->geo.nr_extents; extent++) {
+		dstb_map_get(map, extent, &entry);
+		for (i = 0, found = 0; i < entry.nr; i++)
+			found += nodes[dstb_slot_node(entry.slots[i])];
+		if (found < copies &&
+		    (of == DSTB_ANY_NODE || dstb_extent_find(&entry, of) < entry.nr))
+			return false;
+	}
+	return true;
+}
+
+/**
+ * dstb_map_is_plain() - check whether a disk can be read without DST
+ * @map:	the map
+ * @node:	the index of its node
+ *
+ * Return: true if it has each extent n in slot n, and the volume has no stripes.
+ */
+bool dstb_map_is_plain(const struct dstb_map *map, u32 node)
+{
+	return map->geo.columns == 1 && map->in_place[node] == map->geo.nr_extents;
+}
+
+/**
+ * dstb_map_crc() - compute the checksum that the superblocks have of a map
+ * @map:	the map
+ *
+ * Return: the crc32c of its entries.
+ */
+u32 dstb_map_crc(const struct dstb_map *map)
+{
+	return ~crc32c(~0U, map->entries, dstb_entries_bytes(&map->geo, map->geo.nr_extents));
+}
+
+static const char *check_entry(const struct dstb_map *map, u32 extent, const u32 *slots, u32 nr)
+{
+	const struct dst_disk_extent *entry = dstb_map_entry(map, extent);
+	u32 next = 0, slot, i;
+
+	if (le32_to_cpu(entry->flags) & ~DST_DISK_UNWRITTEN)
+		return "unknown flag of an extent";
+	for (i = 0; i < map->geo.width; i++) {
+		slot = le32_to_cpu(entry->slots[i]);
+		if (i && slot == DST_DISK_NO_SLOT) {
+			next = nr;
+			continue;
+		}
+		if (dstb_slot_node(slot) < next || dstb_slot_node(slot) >= nr)
+			return "invalid holders of an extent";
+		if (dstb_slot_index(slot) >= slots[dstb_slot_node(slot)])
+			return "a slot is outside its node";
+		next = dstb_slot_node(slot) + 1;
+	}
+	return NULL;
+}
+
+/**
+ * dstb_map_decode() - check the entries that were read from a disk, and count them
+ * @map:	has a valid shape, and the entries. Gets the rest
+ * @slots:	for each node with data, the result of dstb_geometry_slots()
+ * @nr:		length of @slots
+ * @scratch:	zeroes: one bit for each slot of all these nodes
+ *
+ * Return: NULL, or a short description of the error.
+ */
+const char *dstb_map_decode(struct dstb_map *map, const u32 *slots, u32 nr, u8 *scratch)
+{
+	u32 *first = map->used, extent, bit, i;
+	struct dstb_extent entry;
+	const char *why;
+
+	/* Until the entries are counted, @used has the first bit of each node. */
+	for (i = 0, bit = 0; i < nr; bit += slots[i++])
+		first[i] = bit;
+	for (extent = 0; extent < map->geo.nr_extents; extent++) {
+		why = check_entry(map, extent, slots, nr);
+		if (why)
+			return why;
+		dstb_map_get(map, extent, &entry);
+		for (i = 0; i < entry.nr; i++) {
+			bit = first[dstb_slot_node(entry.slots[i])] +
+			      dstb_slot_index(entry.slots[i]);
+			if (scratch[bit / 8] & 1 << bit % 8)
+				return "a slot is used twice";
+			scratch[bit / 8] |= 1 << bit % 8;
+		}
+	}
+	map->nr_written = 0;
+	memset(map->nr_with, 0, sizeof(map->nr_with));
+	memset(map->used, 0, sizeof(map->used));
+	memset(map->in_place, 0, sizeof(map->in_place));
+	for (extent = 0; extent < map->geo.nr_extents; extent++) {
+		dstb_map_get(map, extent, &entry);
+		count(map, extent, &entry, 1);
+	}
+	return NULL;
+}

@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The extent map: where the data of a volume is. A volume is an array of equal extents, and the
+ * data area of a node is an array of slots. A node with a copy of an extent is its holder.
+ *
+ * A stripe only permutes the sectors of the volume. The result is called an address. Everything
+ * below the block device uses addresses, so a region of the bitmap lies in one extent.
+ *
+ * This folder is pure: it has no locks, no memory of its own and does no I/O.
+ */
+#ifndef _DSTB_MAP_H
+#define _DSTB_MAP_H
+
+#ifdef __KERNEL__
+#include <linux/math64.h>
+#include <linux/string.h>
+#include <linux/types.h>
+#include <asm/byteorder.h>
+#else
+#include "lib/user.h"
+#endif
+
+#include "uapi/dst_disk.h"
+
+#define DSTB_ANY_NODE		(~0U)
+#define DSTB_MAP_GRANULE	(DST_DISK_MAP_GRANULE << 9)	/* bytes */
+
+/**
+ * struct dstb_geometry - the shape of a volume. The superblocks store it
+ * @capacity:	size of the volume in sectors. The last extents may be used only in part
+ * @block_size:	logical block size in bytes
+ * @data_offset: sector of each disk at which slot 0 begins
+ * @nr_extents:	a multiple of @columns
+ * @chunk:	sectors of a chunk, a power of two; may be 0 if @columns is 1
+ * @columns:	so many extents form a row, and get its chunks in turn
+ * @shift:	log2 of the sectors of an extent
+ * @width:	the most holders that an extent can have
+ * @copies:	holders that the policy wants
+ * @min_copies:	writes wait while an extent has fewer holders in sync
+ */
+struct dstb_geometry {
+	u64 capacity;
+	u32 block_size;
+	u32 data_offset;
+	u32 nr_extents;
+	u32 chunk;
+	u16 columns;
+	u8 shift;
+	u8 width;
+	u8 copies;
+	u8 min_copies;
+};
+
+/**
+ * struct dstb_map - an extent map
+ * @geo:	its shape
+ * @entries:	one struct dst_disk_extent for each extent, as on the disks
+ * @nr_written:	extents without DST_DISK_UNWRITTEN
+ * @nr_with:	for each number of holders, how many extents have so many
+ * @used:	for each node, how many extents it holds
+ * @in_place:	for each node, how many of these have the number of their slot
+ */
+struct dstb_map {
+	struct dstb_geometry geo;
+	void *entries;
+	u32 nr_written;
+	u32 nr_with[DST_DISK_MAX_WIDTH + 1];
+	u32 used[DST_DISK_MAX_NODES];
+	u32 in_place[DST_DISK_MAX_NODES];
+};
+
+/**
+ * struct dstb_extent - an entry of the map, decoded
+ * @unwritten:	it reads as zeroes
+ * @nr:		its holders
+ * @slots:	one for each holder, from dstb_slot(); ascending
+ */
+struct dstb_extent {
+	bool unwritten;
+	u32 nr;
+	u32 slots[DST_DISK_MAX_WIDTH];
+};
+
+static inline u32 dstb_slot(u32 node, u32 index)
+{
+	return node << DST_DISK_SLOT_BITS | index;
+}
+
+static inline u32 dstb_slot_node(u32 slot)
+{
+	return slot >> DST_DISK_SLOT_BITS;
+}
+
+static inline u32 dstb_slot_index(u32 slot)
+{
+	return slot & ((1U << DST_DISK_SLOT_BITS) - 1);
+}
+
+/* Returns the sector of its disk at which a slot begins. */
+static inline u64 dstb_slot_sector(const struct dstb_geometry *geo, u32 slot)
+{
+	return geo->data_offset + ((u64)dstb_slot_index(slot) << geo->shift);
+}
+
+/* Returns the sectors of @nr extents. */
+static inline u64 dstb_extent_sectors(const struct dstb_geometry *geo, u64 nr)
+{
+	return nr << geo->shift;
+}
+
+/* Returns the address after the last extent. */
+static inline u64 dstb_address_end(const struct dstb_geometry *geo)
+{
+	return dstb_extent_sectors(geo, geo->nr_extents);
+}
+
+/* Returns the bytes of the first @nr entries. */
+static inline u32 dstb_entries_bytes(const struct dstb_geometry *geo, u32 nr)
+{
+	return nr * (1 + geo->width) * sizeof(__le32);
+}
+
+static inline struct dst_disk_extent *dstb_map_entry(const struct dstb_map *map, u32 extent)
+{
+	return (void *)((u8 *)map->entries + dstb_entries_bytes(&map->geo, extent));
+}
+
+static inline bool dstb_map_is_unwritten(const struct dstb_map *map, u32 extent)
+{
+	return dstb_map_entry(map, extent)->flags & cpu_to_le32(DST_DISK_UNWRITTEN);
+}
+
+/* Returns the address of a sector of the volume. @run gets how many sectors follow it in order. */
+static inline u64 dstb_address_of(const struct dstb_geometry *geo, u64 sector, u64 *run)
+{
+	u64 mask = dstb_extent_sectors(geo, 1) - 1, offset;
+	u32 low = sector & (geo->chunk - 1), column;
+	int bits;
+
+	if (geo->columns == 1) {
+		*run = mask + 1 - (sector & mask);
+		return sector;
+	}
+	bits = __builtin_ctz(geo->chunk);
+	offset = div_u64_rem(sector >> bits, geo->columns, &column) << bits | low;
+	*run = mask + 1 - (offset & mask);
+	if (*run > geo->chunk - low)
+		*run = geo->chunk - low;
+	return ((offset >> geo->shift) * geo->columns + column) << geo->shift | (offset & mask);
+}
+
+/* geometry.c */
+u64 dstb_sector_of(const struct dstb_geometry *geo, u64 address);
+u32 dstb_geometry_slots(const struct dstb_geometry *geo, u64 sectors);
+u64 dstb_geometry_extents(const struct dstb_geometry *geo, u64 capacity);
+u32 dstb_geometry_granules(const struct dstb_geometry *geo);
+u32 dstb_geometry_map_sector(u32 side, u32 granule);
+u32 dstb_geometry_max_extents(const struct dstb_geometry *geo);
+u32 dstb_geometry_region_shift(const struct dstb_geometry *geo);
+u64 dstb_geometry_default_limit(u64 capacity);
+void dstb_geometry_choose(struct dstb_geometry *geo, u64 limit);
+const char *dstb_geometry_check(const struct dstb_geometry *geo);
+
+/* map.c */
+void dstb_map_init(struct dstb_map *map, const struct dstb_geometry *geo, void *entries);
+void dstb_map_get(const struct dstb_map *map, u32 extent, struct dstb_extent *out);
+void dstb_map_set(struct dstb_map *map, u32 extent, const struct dstb_extent *to);
+u32 dstb_extent_find(const struct dstb_extent *extent, u32 node);
+void dstb_extent_add(struct dstb_extent *extent, u32 slot);
+bool dstb_map_holds(const struct dstb_map *map, u32 extent, u32 node);
+u32 dstb_map_fewest(const struct dstb_map *map);
+u32 dstb_map_most(const struct dstb_map *map);
+bool dstb_map_has_copies(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of, u32 copies);
+bool dstb_map_is_plain(const struct dstb_map *map, u32 node);
+u32 dstb_map_crc(const struct dstb_map *map);
+const char *dstb_map_decode(struct dstb_map *map, const u32 *slots, u32 nr, u8 *scratch);
+
+/* Returns true if each extent that node @of holds has a holder among @nodes. */
+static inline bool dstb_map_covers(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of)
+{
+	return dstb_map_has_copies(map, nodes, nr, of, 1);
+}
+
+#endif /* _DSTB_MAP_H */

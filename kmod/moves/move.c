@@ -1,0 +1,276 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Moves a batch of extents to the slots that a plan has reserved:
+ *
+ * 1. Copy each extent while requests go on. A write that ends makes its pieces stale again.
+ * 2. Close the gates, wait for their users, and copy the rest.
+ * 3. Switch the entries. The commit opens the gates.
+ *
+ * A move that fails in any step is only cancelled. This runs in the resync's worker, so no resync,
+ * scrub or repair changes a copy meanwhile.
+ */
+#include "moves/moves.h"
+
+#define ROUNDS		3		/* in which stale pieces are copied again with open gates */
+#define DRAIN		HZ		/* longest wait for the users of the gates */
+#define PATIENCE	(60 * HZ)	/* until a move passes sectors that no copy can read */
+
+/* One move of a batch. */
+struct move {
+	struct dstb_moves *moves;
+	struct dstb_sync *sync;
+	struct dstb_gates *gates;
+	struct dstb_switch *s;
+	const struct dstb_extent *from;
+	struct dstb_copying *copying;
+};
+
+static struct move move_of(struct dstb_moves *moves, struct dstb_batch *batch, u32 i)
+{
+	return (struct move) {
+		.moves = moves, .sync = moves->members->sync, .gates = &moves->members->wi->gates,
+		.s = &batch->switches[i], .from = &batch->from[i], .copying = batch->copying[i],
+	};
+}
+
+static bool is_closed(const struct move *m)
+{
+	return dstb_gate_closed(m->gates, m->s->extent) == DSTB_GATE_MOVE;
+}
+
+static void reopen(const struct move *m)
+{
+	if (!is_closed(m))
+		return;
+	dstb_gate_set(m->gates, m->s->extent, DSTB_GATE_OPEN, false);
+	dstb_io_kick_held(m->moves->members->path);
+}
+
+/* Returns 0 if the move has closed its gate, and no user is left by @end; else -EAGAIN. */
+static int drain(const struct move *m, unsigned long end)
+{
+	long left = max_t(long, end - jiffies, 0);
+
+	return is_closed(m) && wait_event_idle_timeout(*m->gates->wait,
+						       dstb_gate_is_idle(m->gates, m->s->extent),
+						       left) ? 0 : -EAGAIN;
+}
+
+/* Takes bad sectors from other copies. That must not race with writes, so it closes the gate. */
+static int read_damaged(const struct move *m, const struct dstb_placement *place, u32 leg,
+			u64 address)
+{
+	u32 nr = dstb_write_intent_region(m->sync->wi, address);
+	bool closes = dstb_gate_close(m->gates, m->s->extent, DSTB_GATE_MOVE);
+	unsigned long *since = &m->moves->unreadable_since;
+	int err = drain(m, jiffies + DRAIN);
+
+	/* A discard may have come first. The switch has made all pieces stale. */
+	if (!err && !dstb_map_is_unwritten(&m->sync->set->map, m->s->extent)) {
+		dstb_sync_begin(m->sync);
+		err = dstb_repair_read(m->sync, place, leg, address, nr, m->sync->from);
+	}
+	if (err == -EIO && *since && time_after(jiffies, *since + PATIENCE))
+		dstb_repair_salvage(m->sync, place, leg, address, nr);
+	if (err == -EIO)
+		*since = *since ?: jiffies | 1;
+	if (closes)
+		reopen(m);
+	return err;
+}
+
+/* Returns 0; -EIO if the disk has failed the write, and stays in service; or -EAGAIN. */
+static int write_run(struct dstb_sync *sync, const struct dstb_leg_addr *to, u32 nr_sectors)
+{
+	int err = dstb_sync_write(sync, to, nr_sectors, sync->from, false);
+
+	if (!err)
+		return 0;
+	return err != -ENOLINK && READ_ONCE(sync->set->nodes[to->node]->ready) ? -EIO : -EAGAIN;
+}
+
+static int copy_run(const struct move *m, u64 address, u32 nr_sectors)
+{
+	struct dstb_sync *sync = m->sync;
+	const struct dstb_map *map = &sync->set->map;
+	u64 offset = address - dstb_extent_sectors(&map->geo, m->s->extent);
+	struct dstb_placement place;
+	struct dstb_leg_addr to;
+	int leg, err;
+	u32 i;
+
+	dstb_locate(map, address, nr_sectors, &place);
+	leg = dstb_sync_source(sync->set, &place, dstb_write_intent_region(sync->wi, address),
+			       false);
+	err = leg < 0 ? -EAGAIN :
+		dstb_sync_read(sync->set, &place.legs[leg], 0, nr_sectors, sync->from);
+	if (err == -EIO)
+		err = read_damaged(m, &place, leg, address);
+	/* The new holders get no data for lost sectors. No election may forget that. */
+	if (!err && dstb_lost_has(&sync->wi->lost, address, nr_sectors)) {
+		dstb_lost_mark_stale(&sync->wi->lost, address, nr_sectors, U32_MAX);
+		err = sync->ops->commit_lost(sync->set) ? 0 : -EAGAIN;
+	}
+	for (i = 0; i < m->s->to.nr && !err; i++) {
+		to.node = dstb_slot_node(m->s->to.slots[i]);
+		to.sector = dstb_slot_sector(&map->geo, m->s->to.slots[i]) + offset;
+		if (dstb_extent_find(m->from, to.node) == m->from->nr)
+			err = write_run(sync, &to, nr_sectors);
+	}
+	return err;
+}
+
+/* Copies pieces @first to @end - 1. Yields to requests, unless they wait at the gate. */
+static int copy_pieces(const struct move *m, u32 first, u32 end)
+{
+	struct dstb_node_set *set = m->sync->set;
+	u64 base = dstb_extent_sectors(&set->map.geo, m->s->extent), before, began;
+	u32 shift = dstb_piece_shift(&set->map.geo), len;
+	u64 address = base + ((u64)first << shift), stop = base + ((u64)end << shift);
+	int err = 0;
+
+	for (; address < stop && !err; address += len) {
+		len = min_t(u64, stop - address, DSTB_GRANULE - address % DSTB_GRANULE);
+		len = min(len, set->max_sectors);
+		before = dstb_sync_count_requests(set);
+		began = ktime_get_ns();
+		err = READ_ONCE(m->sync->stop) ? -EAGAIN : copy_run(m, address, len);
+		if (is_closed(m))
+			continue;
+		dstb_fault_wait(&set->faults, &set->faults.region_ms);
+		dstb_sync_yield(m->sync, before, began);
+	}
+	return err;
+}
+
+/* Copies the pieces that are stale now. An unwritten extent has nothing to copy. */
+static void copy_stale(const struct move *m)
+{
+	const struct dstb_map *map = &m->sync->set->map;
+	u32 total = BIT(map->geo.shift - dstb_piece_shift(&map->geo)), most, first, end;
+
+	if (m->s->err || !m->copying)
+		return;
+	most = max_t(u64, (u64)DSTB_GRANULE >> dstb_piece_shift(&map->geo), 1);
+	for (first = 0; first < total && !m->s->err && !dstb_map_is_unwritten(map, m->s->extent);
+	     first = max(end, first + 1)) {
+		/* Clear the bit, then read: a write that ends later sets it again. */
+		for (end = first; end < min(first + most, total); end++)
+			if (!test_and_clear_bit(end, m->copying->stale))
+				break;
+		m->s->err = copy_pieces(m, first, end);
+	}
+}
+
+/**
+ * dstb_move_begin() - add a move to a batch, and copy its extent for the first time
+ * @moves:	the moves of the volume
+ * @batch:	the batch. Element batch->nr of its switches and old entries is filled in
+ *
+ * Context: the resync's worker.
+ */
+void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch)
+{
+	struct dstb_gates *gates = &moves->members->wi->gates;
+	u32 i = batch->nr++;
+	struct move m;
+
+	batch->copying[i] = NULL;
+	if (batch->from[i].unwritten || !dstb_count_new(&batch->from[i], &batch->switches[i].to))
+		return;
+	batch->copying[i] = &gates->copying[batch->nr_copying++];
+	dstb_gate_begin_copy(gates, batch->copying[i], batch->switches[i].extent);
+	m = move_of(moves, batch, i);
+	copy_stale(&m);
+}
+
+/* With its gate closed, it is certain whether the extent is written. */
+static void finish_copy(const struct move *m, unsigned long end)
+{
+	struct dstb_switch *s = m->s;
+
+	s->err = s->err ?: drain(m, end);
+	if (s->err)
+		return;
+	s->to.unwritten = dstb_map_is_unwritten(&m->sync->set->map, s->extent);
+	if (!s->to.unwritten && !m->copying && dstb_count_new(m->from, &s->to))
+		s->err = -EAGAIN;
+}
+
+struct call {
+	struct dstb_members *members;
+	struct dstb_batch *batch;
+};
+
+static void switch_fn(void *arg)
+{
+	struct call *call = arg;
+
+	dstb_switch_all(call->members, &call->batch->baseline, call->batch->switches,
+			call->batch->nr);
+}
+
+/* Calls @step for each move of a batch. */
+static void each_move(struct dstb_moves *moves, struct dstb_batch *batch,
+		      void (*step)(const struct move *m))
+{
+	struct move m;
+	u32 i;
+
+	for (i = 0; i < batch->nr; i++) {
+		m = move_of(moves, batch, i);
+		step(&m);
+	}
+}
+
+static void close_gate(const struct move *m)
+{
+	if (!m->s->err && !dstb_gate_close(m->gates, m->s->extent, DSTB_GATE_MOVE))
+		m->s->err = -EAGAIN;
+}
+
+static void copy_rest(const struct move *m)
+{
+	copy_stale(m);
+	if (m->s->err)
+		reopen(m);
+}
+
+static void end_move(const struct move *m)
+{
+	const struct dstb_geometry *geo = m->gates->geo;
+
+	if (m->copying)
+		dstb_gate_end_copy(m->gates, m->copying);
+	reopen(m);
+	/* The legs have other numbers now. */
+	if (!m->s->err)
+		dstb_lost_mark_stale(&m->sync->wi->lost, dstb_extent_sectors(geo, m->s->extent),
+				     dstb_extent_sectors(geo, 1), U32_MAX);
+}
+
+/**
+ * dstb_move_all() - finish the moves of a batch
+ * @moves:	the moves of the volume
+ * @batch:	the batch. Each switch gets its result
+ *
+ * Context: the resync's worker.
+ */
+void dstb_move_all(struct dstb_moves *moves, struct dstb_batch *batch)
+{
+	struct call call = { moves->members, batch };
+	unsigned long end;
+	struct move m;
+	u32 i;
+
+	for (i = 0; i < ROUNDS; i++)
+		each_move(moves, batch, copy_stale);
+	each_move(moves, batch, close_gate);
+	for (i = 0, end = jiffies + DRAIN; i < batch->nr; i++) {
+		m = move_of(moves, batch, i);
+		finish_copy(&m, end);
+	}
+	each_move(moves, batch, copy_rest);
+	dstb_meta_call(&moves->members->set->meta_wq, switch_fn, &call);
+	each_move(moves, batch, end_move);
+}

@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Starts and stops the moves of a volume, and decides when a pass begins.
+ */
+#include <linux/slab.h>
+
+#include "moves/moves.h"
+
+#define MINUTE	(60 * HZ)
+
+/**
+ * dstb_moves_describe() - tell a draft the present state of the nodes
+ * @set:	the nodes of the volume, whose table does not change meanwhile
+ * @draft:	a draft with these nodes. Gets their flags, and the times of their absence
+ *
+ * Context: process.
+ */
+void dstb_moves_describe(struct dstb_node_set *set, struct dstb_draft *draft)
+{
+	const struct dstb_node *node;
+	u32 i;
+
+	guard(spinlock_irq)(&set->lock);
+	for (i = 0; i < set->nr_data; i++) {
+		node = set->nodes[i];
+		draft->nodes[i].flags = dstb_recovery_flags(node);
+		draft->nodes[i].absent_ms = node->ready ? 0 :
+			clamp_t(u64, jiffies64_to_msecs(jiffies - node->health.absent_since), 1,
+				U32_MAX);
+	}
+}
+
+/**
+ * dstb_moves_want() - ask for a pass, or let the one under way go on
+ * @moves:	the moves of the volume
+ * @kind:	its extents; DSTB_PASS_NONE for no new ones
+ *
+ * Context: process.
+ */
+void dstb_moves_want(struct dstb_moves *moves, enum dstb_pass_kind kind)
+{
+	scoped_guard(spinlock_irq, &moves->lock)
+		moves->wanted = max_t(u8, moves->wanted, kind);
+	WRITE_ONCE(moves->mover.due, true);
+	dstb_resync_kick(moves->members->sync);
+}
+
+/**
+ * dstb_moves_restart() - forget the pass under way, because the layout has changed
+ * @moves:	the moves of the volume, whose worker is paused
+ * @to_copy:	the sectors that the new pass is expected to write, if the superblock asks for one
+ *
+ * Context: process.
+ */
+void dstb_moves_restart(struct dstb_moves *moves, u64 to_copy)
+{
+	bool moving = dstb_moves_have(moves, DST_DISK_MOVING);
+
+	dstb_pass_drop(moves);
+	guard(spinlock_irq)(&moves->lock);
+	moves->status = (struct dstb_move_status) { .total = moving ? to_copy : 0 };
+	moves->wanted = moving ? DSTB_PASS_ALL : DSTB_PASS_NONE;
+}
+
+/* Tells the operator why extents wait, or stay where they are. Process context. */
+void dstb_moves_explain(struct dstb_moves *moves, const char *format, ...)
+{
+	va_list args;
+
+	guard(spinlock_irq)(&moves->lock);
+	va_start(args, format);
+	vscnprintf(moves->status.reason, sizeof(moves->status.reason), format, args);
+	va_end(args);
+}
+
+/**
+ * dstb_moves_status() - describe the current or last pass
+ * @moves:	the moves of the volume
+ * @status:	gets the description
+ *
+ * Context: process.
+ */
+void dstb_moves_status(struct dstb_moves *moves, struct dstb_move_status *status)
+{
+	guard(spinlock_irq)(&moves->lock);
+	*status = moves->status;
+	status->running |= dstb_moves_have(moves, DST_DISK_MOVING);
+}
+
+static bool needs_healing(struct dstb_node_set *set)
+{
+	u32 i;
+
+	guard(spinlock_irq)(&set->lock);
+	for (i = 0; i < set->nr_data; i++)
+		if (set->map.used[i] &&
+		    (!dstb_node_is_awaited(set->nodes[i]) || set->nodes[i]->config.leaving))
+			return true;
+	return false;
+}
+
+static void minute_work_fn(struct work_struct *work)
+{
+	struct dstb_moves *moves =
+		container_of(to_delayed_work(work), struct dstb_moves, minute_work);
+	struct dstb_members *members = moves->members;
+
+	scoped_guard(mutex, &members->set->nodes_lock)
+		dstb_gates_cool(&members->wi->gates);
+	if (READ_ONCE(members->pass_wanted)) {
+		WRITE_ONCE(members->pass_wanted, false);
+		dstb_moves_want(moves, DSTB_PASS_ALL);
+	} else if (needs_healing(members->set)) {
+		dstb_moves_want(moves, DSTB_PASS_HEAL);
+	}
+	queue_delayed_work(dstb_watch_wq, &moves->minute_work, MINUTE);
+}
+
+/**
+ * dstb_moves_init() - prepare the moves of a volume
+ * @moves:	zeroed
+ * @members:	the membership of the volume, after dstb_member_init_regions()
+ *
+ * Context: process, may sleep.
+ * Return: 0 or -ENOMEM. Call dstb_moves_stop() in both cases.
+ */
+int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members)
+{
+	moves->members = members;
+	moves->mover.run = dstb_pass_run;
+	members->sync->mover = &moves->mover;
+	spin_lock_init(&moves->lock);
+	INIT_DELAYED_WORK(&moves->minute_work, minute_work_fn);
+	dstb_meta_work_init(&members->wi->gates.work, &members->set->meta_wq, dstb_fill_work_fn,
+			    moves);
+	moves->fills = kcalloc(DSTB_MAX_FILLS, sizeof(*moves->fills), GFP_KERNEL);
+	return moves->fills ? 0 : -ENOMEM;
+}
+
+/**
+ * dstb_moves_start() - go on with the pass that a crash or a stop has interrupted
+ * @moves:	the moves of a volume that has just started
+ *
+ * Context: process.
+ */
+void dstb_moves_start(struct dstb_moves *moves)
+{
+	if (dstb_moves_have(moves, DST_DISK_MOVING))
+		dstb_moves_want(moves, DSTB_PASS_ALL);
+	queue_delayed_work(dstb_watch_wq, &moves->minute_work, MINUTE);
+}
+
+/**
+ * dstb_moves_stop() - end all moves for good, and free their memory
+ * @moves:	the moves of the volume; may be zeroed. No request runs, and the resync has stopped
+ *
+ * Context: process, may sleep.
+ */
+void dstb_moves_stop(struct dstb_moves *moves)
+{
+	if (!moves->members)
+		return;
+	disable_delayed_work_sync(&moves->minute_work);
+	dstb_meta_disable(&moves->members->wi->gates.work);
+	dstb_pass_drop(moves);
+	kfree(moves->fills);
+}

@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Changes the extent map of a running volume. A move gives an extent other holders. A pass asks the
+ * policy about extents, and moves them. A first write and a discard switch an extent in its place.
+ */
+#ifndef _DSTB_MOVES_H
+#define _DSTB_MOVES_H
+
+#include "members/members.h"
+#include "moves/plan.h"
+
+#define DSTB_MAX_SWITCHES	256U	/* extents in one commit of a pass */
+#define DSTB_MAX_FILLS		64U	/* first writes or discards in one commit */
+
+/**
+ * struct dstb_switch - a change of one entry of the map
+ * @extent:	its number; the gate is closed, and has no users
+ * @to:		the new entry
+ * @err:	0, or why it is not switched: -EAGAIN for now, or -EIO
+ */
+struct dstb_switch {
+	u32 extent;
+	struct dstb_extent to;
+	int err;
+};
+
+/**
+ * struct dstb_baseline - the state of the nodes before slots were written for a switch
+ * @gens:	sync.gen of each node
+ * @doubts:	of the bitmap
+ */
+struct dstb_baseline {
+	u32 gens[DSTB_MAX_NODES];
+	u32 doubts;
+};
+
+/**
+ * struct dstb_batch - moves that share a commit
+ * @plan:	has reserved their slots
+ * @baseline:	from before the first one
+ * @nr:		length of the arrays
+ * @nr_copying:	how many of them copy data
+ * @switches:	the new entries
+ * @from:	the old entries
+ * @copying:	tracks the writes to each extent; NULL if nothing is copied
+ */
+struct dstb_batch {
+	struct dstb_plan *plan;
+	struct dstb_baseline baseline;
+	u32 nr;
+	u32 nr_copying;
+	struct dstb_switch switches[DSTB_MAX_SWITCHES];
+	struct dstb_extent from[DSTB_MAX_SWITCHES];
+	struct dstb_copying *copying[DSTB_MAX_SWITCHES];
+};
+
+/* The extents that a pass asks about. A later kind includes those before it. */
+enum dstb_pass_kind {
+	DSTB_PASS_NONE,
+	DSTB_PASS_HEAL,		/* those with a holder that is outdated or leaving */
+	DSTB_PASS_ALL,		/* all, because the policy or the operator wants that */
+};
+
+/**
+ * struct dstb_move_status - what the operator sees of the current or last pass
+ * @running:	it has extents left that move, or wait
+ * @done:	sectors that it has written to new holders
+ * @total:	sectors that it is expected to write in all
+ * @reason:	why extents wait, or have stayed where they were; or empty
+ */
+struct dstb_move_status {
+	bool running;
+	u64 done;
+	u64 total;
+	char reason[DSTB_REASON_LEN];
+};
+
+/**
+ * struct dstb_moves - the moves of a volume
+ * @members:	its membership
+ * @mover:	lets the resync's worker run the pass
+ * @pass:	the pass under way, or NULL. Only the worker uses it, or who has paused the worker
+ * @unreadable_since: jiffies since which moves meet sectors that no copy can read, or 0. Likewise
+ * @fills:	the batch of fill.c
+ * @baseline:	for @fills
+ * @minute_work: asks for passes, and lets the extents cool down
+ * @lock:	protects the rest
+ * @wanted:	enum dstb_pass_kind of the next pass
+ * @status:	for the operator
+ */
+struct dstb_moves {
+	struct dstb_members *members;
+	struct dstb_mover mover;
+	struct dstb_pass *pass;
+	unsigned long unreadable_since;
+	struct dstb_switch *fills;
+	struct dstb_baseline baseline;
+	struct delayed_work minute_work;
+	spinlock_t lock; /* protects wanted, status */
+	u8 wanted;
+	struct dstb_move_status status;
+};
+
+/* Returns true if the superblock has one of these flags from DST_DISK_MOVING on. Any context. */
+static inline bool dstb_moves_have(const struct dstb_moves *moves, u32 mode)
+{
+	return READ_ONCE(moves->members->super->mode) & mode;
+}
+
+/* fill.c */
+void dstb_fill_work_fn(void *arg);
+
+/* move.c */
+void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch);
+void dstb_move_all(struct dstb_moves *moves, struct dstb_batch *batch);
+
+/* moves.c */
+void dstb_moves_describe(struct dstb_node_set *set, struct dstb_draft *draft);
+void dstb_moves_want(struct dstb_moves *moves, enum dstb_pass_kind kind);
+void dstb_moves_restart(struct dstb_moves *moves, u64 to_copy);
+__printf(2, 3)
+void dstb_moves_explain(struct dstb_moves *moves, const char *format, ...);
+void dstb_moves_status(struct dstb_moves *moves, struct dstb_move_status *status);
+int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members);
+void dstb_moves_start(struct dstb_moves *moves);
+void dstb_moves_stop(struct dstb_moves *moves);
+
+/* pass.c */
+int dstb_pass_run(struct dstb_mover *mover);
+void dstb_pass_drop(struct dstb_moves *moves);
+
+/* switch.c */
+void dstb_baseline_take(struct dstb_members *members, struct dstb_baseline *baseline);
+bool dstb_switch_all(struct dstb_members *members, const struct dstb_baseline *baseline,
+		     struct dstb_switch *all, u32 nr);
+
+#endif /* _DSTB_MOVES_H */

@@ -1,0 +1,404 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A pass asks the policy once about each of its extents, and moves those whose answer differs.
+ * Extents with the fewest copies in sync come first. Those that found no room are asked again while
+ * others still move. So a pass ends with any policy, unless it must wait for a node.
+ *
+ * It runs in the resync's worker, whenever no resync and no repair is due.
+ */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
+#include <linux/slab.h>
+
+#include "lib/event.h"
+#include "moves/moves.h"
+
+#define BATCH_TIME	HZ		/* after which a batch gets no more moves */
+#define SETTLE		(10 * HZ)	/* for which a node that is away delays the questions */
+#define MAX_PAUSE	(10UL * HZ)	/* between two sweeps that only wait */
+
+/**
+ * struct dstb_pass - a pass under way
+ * @level:	this sweep takes the extents with at most so many copies in sync
+ * @cursor:	its next extent
+ * @moved:	an extent has moved since the first level
+ * @waits:	an extent has had to wait since then
+ * @resume:	jiffies before which it does not go on
+ * @pause:	the last such pause
+ * @wrong:	describes the last wrong answer of the policy; or empty
+ * @todo:	a bit for each extent that is left
+ */
+struct dstb_pass {
+	u32 level;
+	u32 cursor;
+	bool moved;
+	bool waits;
+	unsigned long resume;
+	unsigned long pause;
+	char wrong[DSTB_REASON_LEN];
+	unsigned long todo[];
+};
+
+static struct dstb_node *holder(const struct dstb_moves *moves, const struct dstb_extent *entry,
+				u32 i)
+{
+	return moves->members->set->nodes[dstb_slot_node(entry->slots[i])];
+}
+
+/* ---- beginning and ending ---- */
+
+static bool needs_healing(const struct dstb_moves *moves, u32 extent)
+{
+	struct dstb_extent entry;
+	u32 i;
+
+	dstb_map_get(&moves->members->set->map, extent, &entry);
+	for (i = 0; i < entry.nr; i++)
+		if (!dstb_node_is_awaited(holder(moves, &entry, i)) ||
+		    holder(moves, &entry, i)->config.leaving)
+			return true;
+	return entry.nr < moves->members->set->map.geo.copies;
+}
+
+/* Forgets the pass under way. The worker is paused, or is the caller. */
+void dstb_pass_drop(struct dstb_moves *moves)
+{
+	kvfree(moves->pass);
+	moves->pass = NULL;
+	guard(spinlock_irq)(&moves->lock);
+	moves->status.running = false;
+}
+
+/* Adds the extents of a wanted pass to the one under way, or begins one. */
+static int extend(struct dstb_moves *moves, struct dstb_draft *draft, enum dstb_pass_kind kind)
+{
+	struct dstb_members *members = moves->members;
+	u32 nr = members->set->map.geo.nr_extents, extent;
+	struct dstb_pass *pass = moves->pass;
+	struct dstb_forecast forecast;
+	int err;
+
+	pass = pass ?: kvzalloc(struct_size(pass, todo, BITS_TO_LONGS(nr)), GFP_KERNEL);
+	if (!pass)
+		return -ENOMEM;
+	moves->pass = pass;
+	*pass = (struct dstb_pass) { .level = 1, .resume = jiffies };
+	for (extent = 0; extent < nr; extent++)
+		if (kind == DSTB_PASS_ALL || needs_healing(moves, extent))
+			__set_bit(extent, pass->todo);
+	err = dstb_shape_forecast(draft, &members->set->map, &members->wi->gates, pass->todo,
+				  &forecast, NULL);
+	if (err)
+		return err;
+	guard(spinlock_irq)(&moves->lock);
+	if (!moves->status.running)
+		moves->status.reason[0] = 0;
+	if (!moves->status.running && forecast.moves)
+		moves->status.done = 0;
+	moves->status.running |= !!forecast.moves;
+	moves->status.total = moves->status.done + forecast.to_copy;
+	return 0;
+}
+
+static void end_command_fn(void *arg)
+{
+	struct dstb_members *members = arg;
+
+	WRITE_ONCE(members->super->mode, members->super->mode & ~DST_DISK_MOVING);
+	members->amended = true;
+	dstb_commit(members);
+}
+
+static void finish(struct dstb_moves *moves)
+{
+	struct dstb_node_set *set = moves->members->set;
+	u32 left = bitmap_weight(moves->pass->todo, set->map.geo.nr_extents);
+	struct dstb_move_status status;
+
+	dstb_moves_explain(moves, "%s", moves->pass->wrong);
+	if (left)
+		dstb_moves_explain(moves,
+				   "%llu MiB find no room on the nodes that the policy wants",
+				   dstb_mib(dstb_extent_sectors(&set->map.geo, left)));
+	scoped_guard(spinlock_irq, &moves->lock)
+		status = moves->status;
+	dstb_pass_drop(moves);
+	moves->unreadable_since = 0;
+	if (dstb_moves_have(moves, DST_DISK_MOVING))
+		dstb_meta_call(&set->meta_wq, end_command_fn, moves->members);
+	if (!status.running)
+		return;
+	pr_info("volume %s: a pass has moved %llu MiB%s%s\n", set->client.name,
+		dstb_mib(status.done), *status.reason ? "; " : "", status.reason);
+	dstb_event_volume(&set->client, "pass", *status.reason ? "incomplete" : "done",
+			  status.reason);
+}
+
+/* ---- one extent ---- */
+
+/* Returns the node for which a move must wait, or DSTB_NO_NODE. */
+static u32 find_obstacle(struct dstb_node_set *set, const struct dstb_extent *from,
+			 const struct dstb_extent *to)
+{
+	u32 node, i;
+
+	guard(spinlock_irq)(&set->lock);
+	for (i = 0; i < to->nr; i++) {
+		node = dstb_slot_node(to->slots[i]);
+		if (dstb_extent_find(from, node) == from->nr &&
+		    !dstb_core_may_fill(set->core, node))
+			return node;
+	}
+	if (dstb_core_may_switch_extent(set->core, from, to))
+		return DSTB_NO_NODE;
+	for (i = 0; i + 1 < to->nr; i++)
+		if (!dstb_core_counts(set->core, dstb_slot_node(to->slots[i]), DSTB_OTHERS_READY))
+			break;
+	return dstb_slot_node(to->slots[i]);
+}
+
+/* Asks the policy about an extent. Returns true if its move is the next element of the batch. */
+static bool consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 extent)
+{
+	struct dstb_switch *s = &batch->switches[batch->nr];
+	struct dstb_extent *from = &batch->from[batch->nr];
+	struct dstb_node_set *set = moves->members->set;
+	struct dstb_place_ctx ctx;
+	u32 obstacle;
+	int result;
+
+	result = dstb_plan_ask(batch->plan, extent, from, &ctx);
+	if (result == -EINVAL) {
+		atomic64_inc(&set->binding.faults);
+		pr_warn_ratelimited("volume %s: %s\n", set->client.name, batch->plan->why);
+		strscpy(moves->pass->wrong, batch->plan->why);
+		dstb_moves_explain(moves, "%s", batch->plan->why);
+	}
+	if (!result || result == -EINVAL)
+		__clear_bit(extent, moves->pass->todo);
+	if (result <= 0 || dstb_plan_reserve(batch->plan, from, ctx.wanted, ctx.nr_wanted, &s->to))
+		return false;
+	s->extent = extent;
+	s->err = 0;
+	obstacle = find_obstacle(set, from, &s->to);
+	if (obstacle == DSTB_NO_NODE) {
+		dstb_plan_expect(batch->plan, from, &s->to, 1);
+		return true;
+	}
+	dstb_plan_release(batch->plan, &s->to, from);
+	/* Only the operator's pass waits. Another one follows in a minute. */
+	if (!dstb_moves_have(moves, DST_DISK_MOVING)) {
+		__clear_bit(extent, moves->pass->todo);
+		return false;
+	}
+	moves->pass->waits = true;
+	dstb_moves_explain(moves, "extents wait until node %u is in sync", obstacle);
+	return false;
+}
+
+static bool is_due(const struct dstb_moves *moves, const struct dstb_extent *entry)
+{
+	u32 in_sync = 0, i;
+
+	for (i = 0; i < entry->nr; i++)
+		in_sync += dstb_node_in_sync(holder(moves, entry, i));
+	return in_sync <= moves->pass->level ||
+	       moves->pass->level >= moves->members->set->map.geo.copies;
+}
+
+/* Finds the next move of this sweep. Returns 1, 0 at the end of the sweep, or -ENOPKG. */
+static int next_move(struct dstb_moves *moves, struct dstb_batch *batch)
+{
+	const struct dstb_map *map = &moves->members->set->map;
+	struct dstb_pass *pass = moves->pass;
+	int found = dstb_plan_begin(batch->plan, NULL);
+
+	if (found)
+		return found;
+	while (!found && !READ_ONCE(moves->members->sync->stop)) {
+		pass->cursor = find_next_bit(pass->todo, map->geo.nr_extents, pass->cursor);
+		if (pass->cursor == map->geo.nr_extents)
+			break;
+		dstb_map_get(map, pass->cursor, &batch->from[batch->nr]);
+		found = is_due(moves, &batch->from[batch->nr]) &&
+			consider(moves, batch, pass->cursor);
+		pass->cursor++;
+	}
+	dstb_plan_end(batch->plan);
+	return found;
+}
+
+/* ---- batches and sweeps ---- */
+
+/* Until the commit, the plan can't use the freed slots: see dstb_core_may_fill(). */
+static void end_batch(struct dstb_moves *moves, struct dstb_batch *batch)
+{
+	const struct dstb_geometry *geo = &moves->members->set->map.geo;
+	struct dstb_pass *pass = moves->pass;
+	const struct dstb_switch *s;
+	u64 copied = 0;
+	u32 i;
+
+	for (i = 0, s = batch->switches; i < batch->nr; i++, s++) {
+		dstb_plan_expect(batch->plan, &batch->from[i], &s->to, -1);
+		if (s->err) {
+			dstb_plan_release(batch->plan, &s->to, &batch->from[i]);
+			pass->waits = true;
+			if (s->err == -EIO)
+				dstb_moves_explain(moves,
+						   "extent %u can't be read from any copy, or a holder can't store it",
+						   s->extent);
+			continue;
+		}
+		dstb_plan_release(batch->plan, &batch->from[i], &s->to);
+		__clear_bit(s->extent, pass->todo);
+		pass->moved = true;
+		if (!s->to.unwritten)
+			copied += dstb_extent_sectors(geo, dstb_count_new(&batch->from[i], &s->to));
+	}
+	guard(spinlock_irq)(&moves->lock);
+	moves->status.done += copied;
+	moves->status.total = max(moves->status.total, moves->status.done);
+}
+
+/* Moves the next extents of this sweep. Returns as next_move(). */
+static int run_batch(struct dstb_moves *moves, struct dstb_batch *batch)
+{
+	unsigned long end = jiffies + BATCH_TIME;
+	int found;
+
+	batch->nr = 0;
+	batch->nr_copying = 0;
+	dstb_moves_describe(moves->members->set, batch->plan->draft);
+	dstb_baseline_take(moves->members, &batch->baseline);
+	do {
+		found = next_move(moves, batch);
+		if (found > 0)
+			dstb_move_begin(moves, batch);
+	} while (found > 0 && batch->nr < DSTB_MAX_SWITCHES &&
+		 batch->nr_copying < DSTB_MAX_COPYING && time_before(jiffies, end));
+	if (batch->nr) {
+		dstb_move_all(moves, batch);
+		end_batch(moves, batch);
+	}
+	return found;
+}
+
+/* Returns 1 if the next sweep may begin, -EAGAIN if it must wait, or 0 if the pass is over. */
+static int end_sweep(struct dstb_moves *moves)
+{
+	const struct dstb_geometry *geo = &moves->members->set->map.geo;
+	struct dstb_pass *pass = moves->pass;
+	bool moved = pass->moved, waits = pass->waits;
+
+	pass->cursor = 0;
+	if (pass->level++ < geo->copies)
+		return 1;
+	if (bitmap_empty(pass->todo, geo->nr_extents) || (!moved && !waits))
+		return 0;
+	pass->level = 1;
+	pass->moved = false;
+	pass->waits = false;
+	pass->pause = moved ? 0 : clamp(2 * pass->pause, HZ / 2UL, MAX_PAUSE);
+	pass->resume = jiffies + pass->pause;
+	if (moved)
+		dstb_moves_explain(moves, "%s", pass->wrong);
+	return moved ? 1 : -EAGAIN;
+}
+
+/*
+ * A node that was just added or lost will probably be there in a moment. A policy would plan
+ * without it, and it is asked only once.
+ */
+static bool awaits_node(struct dstb_node_set *set)
+{
+	u32 i;
+
+	guard(spinlock_irq)(&set->lock);
+	for (i = 0; i < set->nr_data; i++)
+		if (!set->nodes[i]->ready && jiffies - set->nodes[i]->health.absent_since < SETTLE)
+			return true;
+	return false;
+}
+
+static bool must_yield(struct dstb_moves *moves)
+{
+	struct dstb_members *members = moves->members;
+
+	return READ_ONCE(members->sync->stop) || READ_ONCE(members->set->paused) ||
+	       READ_ONCE(members->set->client.dead) || READ_ONCE(moves->mover.due) ||
+	       dstb_moves_have(moves, DST_DISK_MOVES_PAUSED) || awaits_node(members->set);
+}
+
+static int run(struct dstb_moves *moves, struct dstb_draft *draft)
+{
+	struct dstb_batch *batch __free(kvfree) = kvmalloc(sizeof(*batch), GFP_KERNEL);
+	struct dstb_members *members = moves->members;
+	struct dstb_plan *plan __free(dstb_plan) =
+		dstb_plan_new(draft, &members->set->map, &members->wi->gates);
+	int result = 1;
+
+	if (!batch || !plan)
+		return -EAGAIN;
+	batch->plan = plan;
+	while (result > 0 && !must_yield(moves)) {
+		result = run_batch(moves, batch);
+		if (!result && !READ_ONCE(members->sync->stop))
+			result = end_sweep(moves);
+		else if (result >= 0)
+			result = dstb_resync_is_due(members->sync) ? -EAGAIN : 1;
+	}
+	if (result)
+		return -EAGAIN;
+	finish(moves);
+	return 0;
+}
+
+/* A policy that was loaded again may want other copies. Only a command can reshape the map. */
+static bool fits_map(struct dstb_moves *moves, const struct dstb_draft *draft)
+{
+	if (draft->layout.copies == moves->members->set->map.geo.copies)
+		return true;
+	dstb_moves_explain(moves,
+			   "the policy wants %u copies now. 'dstctl volume rebalance' accepts that",
+			   draft->layout.copies);
+	return false;
+}
+
+/**
+ * dstb_pass_run() - begin the wanted pass, and move extents until other work is due
+ * @mover:	of the volume
+ *
+ * A volume without its policy, and one whose moves are paused, is kicked when that ends.
+ *
+ * Context: the resync's worker.
+ * Return: 0, or -EAGAIN if it must be called again.
+ */
+int dstb_pass_run(struct dstb_mover *mover)
+{
+	struct dstb_moves *moves = container_of(mover, struct dstb_moves, mover);
+	struct dstb_node_set *set = moves->members->set;
+	struct dstb_draft *draft __free(kvfree) = NULL;
+	u8 kind = DSTB_PASS_NONE;
+
+	WRITE_ONCE(mover->due, false);
+	if (dstb_binding_lost(&set->binding) || dstb_moves_have(moves, DST_DISK_MOVES_PAUSED) ||
+	    READ_ONCE(set->client.dead))
+		return 0;
+	if (!READ_ONCE(moves->wanted) && !moves->pass)
+		return 0;
+	if (awaits_node(set))
+		return -EAGAIN;
+	scoped_guard(spinlock_irq, &moves->lock)
+		swap(kind, moves->wanted);
+	if (!kind && time_before(jiffies, moves->pass->resume))
+		return -EAGAIN;
+	draft = dstb_draft_of(&set->binding);
+	if (draft)
+		dstb_moves_describe(set, draft);
+	if (draft && fits_map(moves, draft) && (!kind || !extend(moves, draft, kind)))
+		return run(moves, draft);
+	guard(spinlock_irq)(&moves->lock);
+	moves->wanted = max(moves->wanted, kind);
+	return -EAGAIN;
+}

@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Switches entries of the map, after their slots have got their data. recovery/switch.c has the
+ * rules. This runs on the meta_wq, so no node joins and no bit is cleared meanwhile.
+ */
+#include "moves/moves.h"
+
+/* Notes the state of the nodes, before slots are written. Process context. */
+void dstb_baseline_take(struct dstb_members *members, struct dstb_baseline *baseline)
+{
+	struct dstb_node_set *set = members->set;
+	u32 i;
+
+	guard(spinlock_irq)(&set->lock);
+	for (i = 0; i < set->nr_data; i++)
+		baseline->gens[i] = set->nodes[i]->sync.gen;
+	baseline->doubts = members->wi->doubts;
+}
+
+static struct dstb_node *holder(const struct dstb_members *members, const struct dstb_extent *entry,
+				u32 i)
+{
+	return members->set->nodes[dstb_slot_node(entry->slots[i])];
+}
+
+/* Holders that stay are flushed, too: a write to a single copy has no bit that would cover it. */
+static void flush_holders(struct dstb_members *members, struct dstb_switch *all, u32 nr)
+{
+	DECLARE_BITMAP(nodes, DSTB_MAX_NODES) = {};
+	struct dstb_switch *s;
+	u32 i;
+
+	for (s = all; s < all + nr; s++)
+		for (i = 0; !s->err && !s->to.unwritten && i < s->to.nr; i++)
+			__set_bit(holder(members, &s->to, i)->index, nodes);
+	if (bitmap_empty(nodes, DSTB_MAX_NODES) || dstb_write_intent_flush(members->wi, nodes))
+		return;
+	for (s = all; s < all + nr; s++)
+		for (i = 0; !s->err && !s->to.unwritten && i < s->to.nr; i++)
+			if (!test_bit(holder(members, &s->to, i)->index, nodes))
+				s->err = READ_ONCE(holder(members, &s->to, i)->ready) ? -EIO :
+					-EAGAIN;
+}
+
+static bool mark_bitmap(struct dstb_members *members, struct dstb_switch *all, u32 nr)
+{
+	bool any = false, unwritten;
+	struct dstb_switch *s;
+
+	for (s = all; s < all + nr; s++) {
+		unwritten = dstb_map_is_unwritten(&members->set->map, s->extent);
+		/* A discard needs no stamp. A move without data does: it tests the holders. */
+		if (s->err || (s->to.unwritten && !unwritten))
+			continue;
+		any = true;
+		/* Outdated holders have missed the zeroes, and the write needs the bits anyway. */
+		if (unwritten && !s->to.unwritten && s->to.nr > 1)
+			dstb_bitmap_set(members->wi, s->extent);
+		dstb_bitmap_mark(members->wi, dstb_extent_region(members->wi, s->extent));
+	}
+	return any;
+}
+
+/* A new stamp shows a rollback to before the flush. The first write may only catch a node up. */
+static void stamp(struct dstb_members *members, struct dstb_switch *all, u32 nr)
+{
+	u64 before = members->set->core->stamp;
+	int tries;
+
+	for (tries = 0; tries < 2 && members->set->core->stamp == before; tries++)
+		if (mark_bitmap(members, all, nr))
+			dstb_bitmap_write(members->wi, true);
+	dstb_write_intent_sweep(members->wi);
+	if (dstb_bitmap_any_bad(members->wi))
+		dstb_meta_now(&members->wi->intent_work);
+}
+
+/* Returns true if no holder has been lost since @baseline. It may have lost its cache then. */
+static bool is_unchanged(const struct dstb_members *members, const struct dstb_baseline *baseline,
+			 const struct dstb_extent *entry)
+{
+	const struct dstb_node *node;
+	u32 i;
+
+	for (i = 0; i < entry->nr; i++) {
+		node = holder(members, entry, i);
+		if (node->sync.gen != baseline->gens[node->index] ||
+		    (node->ready && dstb_node_is_breaking(node)))
+			return false;
+	}
+	return true;
+}
+
+static int check(struct dstb_members *members, const struct dstb_baseline *baseline,
+		 const struct dstb_switch *s, const struct dstb_extent *from)
+{
+	struct dstb_write_intent *wi = members->wi;
+	u32 nr;
+
+	if (!dstb_core_may_switch_extent(members->set->core, from, &s->to))
+		return -EAGAIN;
+	if (s->to.unwritten)
+		return is_unchanged(members, baseline, &s->to) ? 0 : -EAGAIN;
+	if (READ_ONCE(wi->doubt) || wi->doubts != baseline->doubts ||
+	    !is_unchanged(members, baseline, from) || !is_unchanged(members, baseline, &s->to))
+		return -EAGAIN;
+	/* The first copy serves the reads of an unclean region, so it must stay the first (R3). */
+	if (!from->unwritten)
+		return dstb_extent_is_unclean(wi, s->extent) ? -EAGAIN : 0;
+	nr = dstb_extent_region(wi, s->extent);
+	for (; s->to.nr > 1 && nr < dstb_extent_region(wi, s->extent + 1); nr++)
+		if (dstb_bitmap_is_bad(wi, nr))
+			return -EIO;
+	return 0;
+}
+
+static void switch_one(struct dstb_members *members, const struct dstb_switch *s,
+		       const struct dstb_extent *from)
+{
+	struct dstb_node_set *set = members->set;
+	struct dstb_gates *gates = &members->wi->gates;
+	u64 address = dstb_extent_sectors(&set->map.geo, s->extent);
+	u64 sectors = dstb_extent_sectors(&set->map.geo, 1);
+
+	dstb_gate_set(gates, s->extent, DSTB_GATE_SWITCHED, false);
+	dstb_core_switch_extent(set->core, from, &s->to);
+	dstb_map_io_touch(members, s->extent);
+	dstb_map_set(&set->map, s->extent, &s->to);
+	/* A move may be copying an extent that becomes written or unwritten. */
+	dstb_gate_mark_stale(gates, address, sectors);
+}
+
+/* Changes the entries that may change, and makes their record. Returns true if there are any. */
+static bool switch_locked(struct dstb_members *members, const struct dstb_baseline *baseline,
+			  struct dstb_switch *all, u32 nr)
+{
+	struct dstb_node_set *set = members->set;
+	struct dstb_extent from;
+	struct dstb_switch *s;
+	bool may, any = false;
+
+	guard(spinlock_irq)(&set->lock);
+	may = !set->client.dead && dstb_core_may_switch(set->core);
+	for (s = all; s < all + nr; s++) {
+		dstb_map_get(&set->map, s->extent, &from);
+		s->err = s->err ?: may ? check(members, baseline, s, &from) : -EAGAIN;
+		if (!s->err)
+			switch_one(members, s, &from);
+		any |= !s->err;
+	}
+	if (any) {
+		dstb_core_new_map(set->core);
+		dstb_nodes_publish(set);
+	}
+	return any;
+}
+
+/**
+ * dstb_switch_all() - change entries of the map, in one record
+ * @members:	the membership of the volume
+ * @baseline:	from before the slots were written
+ * @all:	the changes. Those with an error are skipped. The others get their result
+ * @nr:		length of @all
+ *
+ * The gates of the switched extents open with the commit, which may come later. The caller opens
+ * the others.
+ *
+ * Context: the volume's meta_wq.
+ * Return: true if extents were switched, and that is committed.
+ */
+bool dstb_switch_all(struct dstb_members *members, const struct dstb_baseline *baseline,
+		     struct dstb_switch *all, u32 nr)
+{
+	dstb_commit(members);
+	flush_holders(members, all, nr);
+	stamp(members, all, nr);
+	if (!switch_locked(members, baseline, all, nr))
+		return false;
+	dstb_map_io_changed(members, false);
+	return dstb_commit(members);
+}

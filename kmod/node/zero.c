@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Makes sectors of a node read as zeroes, so that a thin disk stays thin. The zeroes are not
+ * durable before a flush.
+ */
+#include "node/meta_io.h"
+
+#define PIECE	128U	/* sectors that are written, or left alone, together */
+
+static int run(struct dstb_node *node, enum req_op op, u64 sector, u32 nr_sectors, void *buf)
+{
+	struct dstb_meta_io mio = {
+		.node = node, .op = op, .sector = sector, .nr_sectors = nr_sectors, .buf = buf,
+	};
+
+	dstb_meta_io_run(node->set, &mio, 1);
+	return blk_status_to_errno(mio.status);
+}
+
+/* Returns the sectors from @at on whose pieces all have data, or all are zero. */
+static u32 measure(const void *buf, u32 at, u32 nr_sectors, bool data)
+{
+	u32 end = at, len;
+
+	for (; end < nr_sectors; end += len) {
+		len = min(nr_sectors - end, PIECE);
+		if (!!memchr_inv(buf + (end << SECTOR_SHIFT), 0, len << SECTOR_SHIFT) != data)
+			break;
+	}
+	return end - at;
+}
+
+static int overwrite(struct dstb_node *node, u64 sector, u32 nr_sectors, void *buf)
+{
+	int err = run(node, REQ_OP_READ, sector, nr_sectors, buf);
+	u32 at, len;
+
+	if (err == -ENOLINK)
+		return err;
+	/* A sector that can't be read may still take a write. */
+	if (err)
+		memset(buf, 1, nr_sectors << SECTOR_SHIFT);
+	for (at = 0, err = 0; at < nr_sectors && !err; at += len) {
+		at += measure(buf, at, nr_sectors, false);
+		len = measure(buf, at, nr_sectors, true);
+		memset(buf + (at << SECTOR_SHIFT), 0, len << SECTOR_SHIFT);
+		if (len)
+			err = run(node, REQ_OP_WRITE, sector + at, len, buf + (at << SECTOR_SHIFT));
+	}
+	return err;
+}
+
+/**
+ * dstb_node_overwrite_with_zeroes() - read a range, and write zeroes where it has data
+ * @node:	the node, ready
+ * @sector:	from the start of its disk
+ * @nr_sectors:	length
+ * @buf:	scratch memory, as for dstb_meta_io_one()
+ * @buf_sectors: its length
+ *
+ * Context: process, may sleep; bounded by the node's own time limits.
+ * Return: 0 or a negative errno.
+ */
+int dstb_node_overwrite_with_zeroes(struct dstb_node *node, u64 sector, u64 nr_sectors, void *buf,
+				    u32 buf_sectors)
+{
+	u64 end = sector + nr_sectors;
+	int err = 0;
+	u32 len;
+
+	for (; sector < end && !err; sector += len) {
+		len = min_t(u64, end - sector, min(buf_sectors, node->set->max_sectors));
+		err = overwrite(node, sector, len, buf);
+	}
+	return err;
+}
+
+/**
+ * dstb_node_zero() - zero a range in the fastest way that the disk has
+ * @node:	the node, ready
+ * @sector:	from the start of its disk
+ * @nr_sectors:	length, at most DSTB_META_IO_SECTORS
+ * @buf:	scratch memory of that length, as for dstb_meta_io_one()
+ *
+ * Context: process, may sleep; bounded by the node's own time limits.
+ * Return: 0 or a negative errno.
+ */
+int dstb_node_zero(struct dstb_node *node, u64 sector, u32 nr_sectors, void *buf)
+{
+	int err = -EOPNOTSUPP;
+
+	if (nr_sectors <= dstb_node_max_erase(node, REQ_OP_WRITE_ZEROES))
+		err = run(node, REQ_OP_WRITE_ZEROES, sector, nr_sectors, NULL);
+	if (!err || err == -ENOLINK)
+		return err;
+	return dstb_node_overwrite_with_zeroes(node, sector, nr_sectors, buf, nr_sectors);
+}

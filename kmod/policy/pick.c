@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Calls pick_read(), the only callback on the path of a request, and checks its answer.
+ */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
+#include <linux/printk.h>
+#include <linux/rcupdate.h>
+
+#include "policy/policy.h"
+
+static noinline void choice_fault(struct dstb_binding *binding, const char *callback, int answer,
+				  u32 nr_legs)
+{
+	atomic64_inc(&binding->faults);
+	pr_warn_ratelimited("volume %s: %s() of '%s' returned %d for %u copies; using the default\n",
+			    binding->volume, callback, binding->draft->policy, answer, nr_legs);
+}
+
+/**
+ * dstb_pick_read() - choose the leg that serves a read
+ * @binding:	the binding
+ * @sector:	first sector, in the volume
+ * @nr_sectors:	length
+ * @legs:	the legs to choose from, all in sync
+ * @nr_legs:	number of @legs, at least 1
+ *
+ * A wrong answer of the policy is counted, and replaced by the default.
+ *
+ * Context: any but hard interrupts. The caller keeps the binding and the nodes alive.
+ * Return: an index into @legs.
+ */
+u32 dstb_pick_read(struct dstb_binding *binding, u64 sector, u32 nr_sectors,
+		   const struct dstb_pick_leg *legs, u32 nr_legs)
+{
+	const struct dstb_policy_ops *ops;
+	struct dstb_pick_ctx ctx;
+	int leg = -1;
+
+	if (nr_legs == 1)
+		return 0;
+	rcu_read_lock();
+	ops = rcu_dereference(binding->ops);
+	if (ops && ops->pick_read) {
+		ctx.pick.sector = sector;
+		ctx.pick.nr_sectors = nr_sectors;
+		ctx.pick.nr_legs = nr_legs;
+		ctx.legs = legs;
+		ctx.draft = binding->draft;
+		leg = ops->pick_read(&binding->draft->layout, &ctx.pick);
+	}
+	rcu_read_unlock();
+	if (likely(leg >= 0 && leg < nr_legs))
+		return leg;
+	if (unlikely(leg >= 0))
+		choice_fault(binding, "pick_read", leg, nr_legs);
+	return dstb_default_pick_read(legs, nr_legs);
+}

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Changes of the extent map. The map names only complete copies: a member in sync has all
+ * acknowledged writes in all its slots. So a move has no state on the disks. It fills free slots,
+ * and then one record switches the extent to them.
+ *
+ * The caller lets no request use an extent from before its switch until the commit. By the switch,
+ * it has flushed the holders in sync, old and new, and they have stored a new stamp since.
+ */
+#include "recovery/core.h"
+
+static bool is_serving(const struct dstb_core *core, u32 i)
+{
+	return core->members[i].data == DSTB_DATA_IN_SYNC &&
+	       core->members[i].link == DSTB_LINK_READY;
+}
+
+/**
+ * dstb_core_may_fill() - decide whether a move may write to free slots of a member
+ * @core:	the core
+ * @i:		the member
+ *
+ * Return: true if no record that could count, not even the member's own, still uses these slots.
+ */
+bool dstb_core_may_fill(const struct dstb_core *core, u32 i)
+{
+	return core->phase == DSTB_COMMITTED && is_serving(core, i) &&
+	       !dstb_gen_before(core->members[i].gen, core->record.map_gen);
+}
+
+/**
+ * dstb_core_may_switch() - decide whether the map may change now
+ * @core:	the core
+ *
+ * Return: true if everything before is committed, and a quorum could store the next record.
+ */
+bool dstb_core_may_switch(const struct dstb_core *core)
+{
+	return dstb_core_may_amend(core);
+}
+
+/**
+ * dstb_core_may_switch_extent() - decide whether an entry of the map may change
+ * @core:	the core, after dstb_core_may_switch()
+ * @from:	the entry now
+ * @to:		the new entry
+ *
+ * Return: true if each holder that requests would wait for is ready, each new one is in sync, and
+ * the copies in sync do not get fewer, except down to what the policy wants.
+ */
+bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb_extent *from,
+				 const struct dstb_extent *to)
+{
+	u32 before = 0, after = 0, i, k;
+
+	for (k = 0; k < from->nr; k++)
+		before += core->members[dstb_slot_node(from->slots[k])].data == DSTB_DATA_IN_SYNC;
+	for (k = 0; k < to->nr; k++) {
+		i = dstb_slot_node(to->slots[k]);
+		if (is_serving(core, i))
+			after++;
+		else if (dstb_extent_find(from, i) == from->nr)
+			return false;
+		else if (core->members[i].data && core->members[i].link != DSTB_LINK_READY)
+			return false;
+	}
+	return after && (after >= before || after >= core->map->geo.copies);
+}
+
+/**
+ * dstb_core_switch_extent() - report that an entry of the map changes
+ * @core:	the core, after dstb_core_may_switch_extent(). dstb_core_new_map() must follow
+ * @from:	the entry before
+ * @to:		the new entry
+ */
+void dstb_core_switch_extent(struct dstb_core *core, const struct dstb_extent *from,
+			     const struct dstb_extent *to)
+{
+	u32 k;
+
+	/* The first write has zeroed the slots, but not those of outdated holders. */
+	for (k = 0; from->unwritten && !to->unwritten && k < to->nr; k++)
+		dstb_core_skip(core, dstb_slot_node(to->slots[k]));
+}
+
+/**
+ * dstb_core_new_map() - make the next record, with the map that the caller has just changed
+ * @core:	the core
+ *
+ * A copy is whole only together with its map. A member that is not in sync stores this map without
+ * the data that came before it.
+ */
+void dstb_core_new_map(struct dstb_core *core)
+{
+	u32 i;
+
+	for (i = 0; i < core->record.nr && !dstb_record_is_witness(&core->record, i); i++)
+		if (core->members[i].link && core->members[i].data != DSTB_DATA_IN_SYNC)
+			core->members[i].marks |= DSTB_MARK_INCONSISTENT;
+	dstb_core_new_record(core);
+	core->record.map_gen = core->record.gen;
+}

@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Closes and opens the gates of extents, and tracks the writes to extents that are being copied.
+ * The functions run in any context, unless they say otherwise. The caller keeps the map from being
+ * replaced, and resubmits the held bios after it has opened a gate.
+ */
+#include <linux/slab.h>
+
+#include "regions/gate.h"
+
+/* The slow path of dstb_gate_leave(). */
+void dstb_gate_drained(struct dstb_gates *gates, u32 state)
+{
+	if (state & DSTB_GATE_USERS)
+		return;
+	if (FIELD_GET(DSTB_GATE_CLOSED, state) == DSTB_GATE_MOVE)
+		wake_up_all(gates->wait);
+	else
+		dstb_meta_now(&gates->work);
+}
+
+/* Closes an open gate. Returns false if it is closed already. */
+bool dstb_gate_close(struct dstb_gates *gates, u32 extent, enum dstb_closed why)
+{
+	atomic_t *state = &gates->array.all[extent].state;
+	int old = atomic_read(state);
+
+	do {
+		if (old & DSTB_GATE_CLOSED)
+			return false;
+	} while (!atomic_try_cmpxchg(state, &old, old | FIELD_PREP(DSTB_GATE_CLOSED, why)));
+	set_bit(extent, gates->array.closed);
+	return true;
+}
+
+/* Opens a gate that the caller has closed, or gives it another reason. */
+void dstb_gate_set(struct dstb_gates *gates, u32 extent, enum dstb_closed why, bool failed)
+{
+	u32 bits = FIELD_PREP(DSTB_GATE_CLOSED, why) | (failed ? DSTB_GATE_FAILED : 0);
+	atomic_t *state = &gates->array.all[extent].state;
+	int old = atomic_read(state);
+
+	while (!atomic_try_cmpxchg(state, &old,
+				   (old & ~(DSTB_GATE_CLOSED | DSTB_GATE_FAILED)) | bits))
+		;
+	if (!why)
+		wake_up_all(gates->wait);
+}
+
+/* Returns true once after a switch of the extent has failed. Other requests try it again. */
+bool dstb_gate_take_failure(struct dstb_gates *gates, u32 extent)
+{
+	return dstb_gate_state(gates, extent) & DSTB_GATE_FAILED &&
+	       atomic_fetch_andnot(DSTB_GATE_FAILED, &gates->array.all[extent].state) &
+		       DSTB_GATE_FAILED;
+}
+
+/*
+ * Drops the failures that no request has taken, because they may be over. A discard takes only one,
+ * however many of its extents have failed. On the meta_wq.
+ */
+void dstb_gates_forget_failures(struct dstb_gates *gates)
+{
+	u32 extent;
+
+	for (extent = 0; extent < gates->geo->nr_extents; extent++)
+		dstb_gate_take_failure(gates, extent);
+}
+
+/* Returns the next closed gate, or the number of extents. On the meta_wq. */
+u32 dstb_gates_next(struct dstb_gates *gates, u32 from)
+{
+	for_each_set_bit_from(from, gates->array.closed, gates->geo->nr_extents) {
+		/* Clear the bit, then look: pairs with dstb_gate_close(). */
+		if (!test_and_clear_bit(from, gates->array.closed) ||
+		    !dstb_gate_closed(gates, from))
+			continue;
+		set_bit(from, gates->array.closed);
+		return from;
+	}
+	return gates->geo->nr_extents;
+}
+
+/* Opens the gates that have waited for a commit. Returns true if there were any. On the meta_wq. */
+bool dstb_gates_committed(struct dstb_gates *gates)
+{
+	bool any = false;
+	u32 extent;
+
+	for (extent = 0; (extent = dstb_gates_next(gates, extent)) < gates->geo->nr_extents;
+	     extent++) {
+		if (dstb_gate_closed(gates, extent) != DSTB_GATE_SWITCHED)
+			continue;
+		dstb_gate_set(gates, extent, DSTB_GATE_OPEN, false);
+		any = true;
+	}
+	return any;
+}
+
+/* Begins to track the writes to an extent in an unused element. All its pieces are stale. */
+void dstb_gate_begin_copy(struct dstb_gates *gates, struct dstb_copying *copying, u32 extent)
+{
+	bitmap_fill(copying->stale, DSTB_PIECES);
+	WRITE_ONCE(copying->extent, extent);
+	/* A write that does not see this flag has ended before the copy begins. */
+	atomic_fetch_or(DSTB_GATE_COPYING, &gates->array.all[extent].state);
+}
+
+void dstb_gate_end_copy(struct dstb_gates *gates, struct dstb_copying *copying)
+{
+	atomic_andnot(DSTB_GATE_COPYING, &gates->array.all[copying->extent].state);
+	WRITE_ONCE(copying->extent, U32_MAX);
+}
+
+/* Notes that sectors of one extent have changed. The caller still uses it, or keeps it closed. */
+void dstb_gate_mark_stale(struct dstb_gates *gates, u64 address, u64 nr_sectors)
+{
+	u32 extent = address >> gates->geo->shift, shift = dstb_piece_shift(gates->geo), i;
+	u64 offset = address - dstb_extent_sectors(gates->geo, extent);
+	struct dstb_copying *copying = gates->copying;
+
+	for (; copying < gates->copying + DSTB_MAX_COPYING; copying++) {
+		if (READ_ONCE(copying->extent) != extent)
+			continue;
+		for (i = offset >> shift; i <= (offset + nr_sectors - 1) >> shift; i++)
+			set_bit(i, copying->stale);
+	}
+}
+
+/* Halves the heat of all extents. Process context. */
+void dstb_gates_cool(struct dstb_gates *gates)
+{
+	struct dstb_gate *gate = gates->array.all;
+	int i;
+
+	for (; gate < gates->array.all + gates->geo->nr_extents; gate++)
+		for (i = 0; i < ARRAY_SIZE(gate->heat); i++)
+			if (READ_ONCE(gate->heat[i]))
+				WRITE_ONCE(gate->heat[i], READ_ONCE(gate->heat[i]) / 2);
+}
+
+/* Allocates open gates. May sleep. Call dstb_gate_array_free() after -ENOMEM, too. */
+int dstb_gate_array_alloc(struct dstb_gate_array *array, u32 nr_extents)
+{
+	array->all = kvcalloc(nr_extents, sizeof(*array->all), GFP_KERNEL);
+	array->closed = kvcalloc(BITS_TO_LONGS(nr_extents), sizeof(long), GFP_KERNEL);
+	return array->all && array->closed ? 0 : -ENOMEM;
+}
+
+void dstb_gate_array_free(struct dstb_gate_array *array)
+{
+	kvfree(array->all);
+	kvfree(array->closed);
+}
+
+/* Exchanges the gates for those in @array. The first @nr_kept keep their state. Without users. */
+void dstb_gates_swap(struct dstb_gates *gates, struct dstb_gate_array *array, u32 nr_kept)
+{
+	memcpy(array->all, gates->array.all, nr_kept * sizeof(*array->all));
+	bitmap_copy(array->closed, gates->array.closed, nr_kept);
+	swap(*array, gates->array);
+}
+
+/* Sets up zeroed gates, except for their work. May sleep. */
+int dstb_gates_init(struct dstb_gates *gates, const struct dstb_geometry *geo,
+		    wait_queue_head_t *wait)
+{
+	u32 i;
+
+	gates->geo = geo;
+	gates->wait = wait;
+	for (i = 0; i < DSTB_MAX_COPYING; i++)
+		gates->copying[i].extent = U32_MAX;
+	return dstb_gate_array_alloc(&gates->array, geo->nr_extents);
+}

@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Each extent has a gate: a count of its users, and a reason to hold new ones. Requests, resync,
+ * scrub and repair all pass it. The entry of an extent changes only while its gate is closed and
+ * has no users. So a write never has extra legs, and no request outlives its slots.
+ */
+#ifndef _DSTB_GATE_H
+#define _DSTB_GATE_H
+
+#include <linux/atomic.h>
+#include <linux/bitfield.h>
+#include <linux/log2.h>
+#include <linux/sizes.h>
+
+#include "lib/work.h"
+#include "map/map.h"
+
+#define DSTB_MAX_COPYING	16	/* extents whose writes are tracked at a time */
+#define DSTB_PIECES		1024U	/* of an extent, at most; each has at least 64 KiB */
+
+/* Why a gate is closed. */
+enum dstb_closed {
+	DSTB_GATE_OPEN,
+	DSTB_GATE_FILL,		/* the extent is unwritten, and a write waits */
+	DSTB_GATE_TRIM,		/* a discard of the whole extent waits */
+	DSTB_GATE_MOVE,
+	DSTB_GATE_SWITCHED,	/* the entry has changed, and that is not committed yet */
+};
+
+/* The state of a gate. */
+#define DSTB_GATE_USERS		GENMASK(24, 0)
+#define DSTB_GATE_CLOSED	GENMASK(27, 25)	/* enum dstb_closed */
+#define DSTB_GATE_COPYING	BIT(28)		/* a move copies the extent */
+#define DSTB_GATE_FAILED	BIT(29)		/* the next request that needs a switch fails */
+
+/**
+ * struct dstb_gate - the gate of an extent
+ * @state:	DSTB_GATE_*
+ * @heat:	recent reads and writes. Concurrent requests may count as one
+ */
+struct dstb_gate {
+	atomic_t state;
+	u16 heat[2];
+};
+
+/**
+ * struct dstb_copying - an extent that a move copies while requests go on
+ * @extent:	its number; U32_MAX if this element is unused
+ * @stale:	its pieces that must be copied, or copied again
+ */
+struct dstb_copying {
+	u32 extent;
+	DECLARE_BITMAP(stale, DSTB_PIECES);
+};
+
+/**
+ * struct dstb_gate_array - the memory that depends on the number of extents
+ * @all:	one gate for each extent
+ * @closed:	a bit for each gate that may be closed. Only the meta_wq clears bits
+ */
+struct dstb_gate_array {
+	struct dstb_gate *all;
+	unsigned long *closed;
+};
+
+/**
+ * struct dstb_gates - the gates of a volume
+ * @array:	is replaced together with the map
+ * @geo:	the shape of the volume
+ * @wait:	woken when a gate opens, or a closed one loses its last user
+ * @work:	switches the extents that requests wait for; see moves/fill.c
+ * @copying:	the extents that are being copied
+ */
+struct dstb_gates {
+	struct dstb_gate_array array;
+	const struct dstb_geometry *geo;
+	wait_queue_head_t *wait;
+	struct dstb_meta_work work;
+	struct dstb_copying copying[DSTB_MAX_COPYING];
+};
+
+void dstb_gate_drained(struct dstb_gates *gates, u32 state);
+bool dstb_gate_close(struct dstb_gates *gates, u32 extent, enum dstb_closed why);
+void dstb_gate_set(struct dstb_gates *gates, u32 extent, enum dstb_closed why, bool failed);
+bool dstb_gate_take_failure(struct dstb_gates *gates, u32 extent);
+void dstb_gates_forget_failures(struct dstb_gates *gates);
+u32 dstb_gates_next(struct dstb_gates *gates, u32 from);
+bool dstb_gates_committed(struct dstb_gates *gates);
+void dstb_gate_begin_copy(struct dstb_gates *gates, struct dstb_copying *copying, u32 extent);
+void dstb_gate_end_copy(struct dstb_gates *gates, struct dstb_copying *copying);
+void dstb_gate_mark_stale(struct dstb_gates *gates, u64 address, u64 nr_sectors);
+void dstb_gates_cool(struct dstb_gates *gates);
+int dstb_gate_array_alloc(struct dstb_gate_array *array, u32 nr_extents);
+void dstb_gate_array_free(struct dstb_gate_array *array);
+void dstb_gates_swap(struct dstb_gates *gates, struct dstb_gate_array *array, u32 nr_kept);
+int dstb_gates_init(struct dstb_gates *gates, const struct dstb_geometry *geo,
+		    wait_queue_head_t *wait);
+
+/* Returns log2 of the sectors of a piece. */
+static inline u32 dstb_piece_shift(const struct dstb_geometry *geo)
+{
+	return max(geo->shift - ilog2(DSTB_PIECES), ilog2(SZ_64K >> 9));
+}
+
+static inline u32 dstb_gate_state(const struct dstb_gates *gates, u32 extent)
+{
+	return atomic_read_acquire(&gates->array.all[extent].state);
+}
+
+static inline enum dstb_closed dstb_gate_closed(const struct dstb_gates *gates, u32 extent)
+{
+	return FIELD_GET(DSTB_GATE_CLOSED, dstb_gate_state(gates, extent));
+}
+
+/* Returns true if an extent has no users. If its gate is closed, it gets no new ones. */
+static inline bool dstb_gate_is_idle(const struct dstb_gates *gates, u32 extent)
+{
+	return !(dstb_gate_state(gates, extent) & DSTB_GATE_USERS);
+}
+
+/* Stops using an extent. Any context. */
+static inline void dstb_gate_leave(struct dstb_gates *gates, u32 extent)
+{
+	u32 state = atomic_dec_return(&gates->array.all[extent].state);
+
+	if (unlikely(state & DSTB_GATE_CLOSED))
+		dstb_gate_drained(gates, state);
+}
+
+/* Begins to use an extent. Returns false if its gate is closed. Any context. */
+static inline bool dstb_gate_enter(struct dstb_gates *gates, u32 extent)
+{
+	atomic_t *state = &gates->array.all[extent].state;
+	int old = atomic_read(state);
+
+	do {
+		if (unlikely(old & DSTB_GATE_CLOSED))
+			return false;
+	} while (!atomic_try_cmpxchg(state, &old, old + 1));
+	return true;
+}
+
+/* Counts a request for the policy. Any context. */
+static inline void dstb_gate_warm(struct dstb_gates *gates, u32 extent, bool write)
+{
+	u16 *heat = &gates->array.all[extent].heat[write], old = READ_ONCE(*heat);
+
+	if (old < U16_MAX)
+		WRITE_ONCE(*heat, old + 1);
+}
+
+#endif /* _DSTB_GATE_H */

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Looks regions up in the extent map. The caller has passed the gate of the extent, or keeps the
+ * map from changing in another way. Any context.
+ */
+#include "regions/regions.h"
+
+/* Finds the copies of @nr_sectors from @address on, which lie in one extent. */
+void dstb_locate(const struct dstb_map *map, u64 address, u32 nr_sectors,
+		 struct dstb_placement *out)
+{
+	u32 extent = address >> map->geo.shift, i;
+	u64 offset = address - dstb_extent_sectors(&map->geo, extent);
+	struct dstb_extent entry;
+
+	dstb_map_get(map, extent, &entry);
+	out->nr_sectors = nr_sectors;
+	out->nr_legs = entry.nr;
+	for (i = 0; i < entry.nr; i++) {
+		out->legs[i].node = dstb_slot_node(entry.slots[i]);
+		out->legs[i].sector = dstb_slot_sector(&map->geo, entry.slots[i]) + offset;
+	}
+}
+
+/* Returns true if the copies of region @nr have data that could differ. */
+bool dstb_region_has_copies(const struct dstb_write_intent *wi, u32 nr)
+{
+	struct dstb_extent entry;
+
+	dstb_map_get(&wi->set->map, dstb_region_extent(wi, nr), &entry);
+	return !entry.unwritten && entry.nr > 1;
+}
+
+/* Returns true if a resync of @node would have to copy region @nr. */
+bool dstb_region_is_on(const struct dstb_write_intent *wi, u32 nr, const struct dstb_node *node)
+{
+	u32 extent = dstb_region_extent(wi, nr);
+
+	return !dstb_map_is_unwritten(&wi->set->map, extent) &&
+	       dstb_map_holds(&wi->set->map, extent, node->index);
+}

@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The steps of the checker's world that change an entry of the map: moves, first writes and
+ * discards. The policy may ask for any holders. kmod/recovery/switch.c decides.
+ */
+#include "model.h"
+
+static void end_change(struct change *change)
+{
+	memset(change, 0, sizeof(*change));
+}
+
+static void begin_change(struct host *h, struct change *change, u32 e, struct entry to)
+{
+	*change = (struct change) { FILLING, e, to, holders(h, e) };
+}
+
+static bool may_switch(const struct host *h, const struct change *change)
+{
+	struct dstb_extent from = extent_of(entry_of(h, change->extent)), to = extent_of(change->to);
+
+	if (h->unclean & BIT(change->extent) && !from.unwritten && !to.unwritten)
+		return false;
+	return dstb_core_may_switch(&h->core) && dstb_core_may_switch_extent(&h->core, &from, &to);
+}
+
+/*
+ * Closes the gate, and flushes the holders if the extent will have data. Except for a discard, then
+ * begins to write the bitmap, with these @bits, too.
+ */
+static bool prepare(struct world *w, struct host *h, struct change *change, u8 bits)
+{
+	u8 keepers = change->to.holders & WRITTEN(h);
+
+	if (is_writing(h, change->extent) || !may_switch(h, change))
+		return false;
+	change->stage = PREPARED;
+	if (is_discarding(h, change->extent))
+		return true;
+	if (!change->to.unwritten) {
+		flush(w, h, keepers & ~change->from);
+		flush(w, h, keepers & change->from);
+	}
+	begin_marking(h, bits);
+	return can_reach(w, h, keepers);
+}
+
+/* Returns a bit for the value that a read of extent @e gets from a disk, or 0. */
+static u8 first_value(const struct world *w, const struct host *h, u32 e)
+{
+	if (!sources(h, e) || entry_of(h, e).unwritten)
+		return 0;
+	return BIT(value_on(w, h, e, __builtin_ctz(sources(h, e))));
+}
+
+bool switch_map(struct world *w, struct host *h, u32 unused)
+{
+	struct change *change = h->move.stage == PREPARED ? &h->move : &h->flip;
+	struct entry map[EXTENTS];
+	struct dstb_extent from, to;
+	u8 before;
+
+	if (change->stage != PREPARED || h->marking)
+		return false;
+	if (!may_switch(h, change)) {
+		end_change(change);
+		return true;
+	}
+	before = first_value(w, h, change->extent);
+	memcpy(map, layout_of(h)->entries, sizeof(map));
+	from = extent_of(map[change->extent]);
+	to = extent_of(change->to);
+	map[change->extent] = change->to;
+	if (from.unwritten && !to.unwritten)
+		note_skipped(w, h, change->from);
+	dstb_core_switch_extent(&h->core, &from, &to);
+	h->core.map = &layout_with(map)->map;
+	dstb_core_new_map(&h->core);
+	if (are_several(before | first_value(w, h, change->extent)))
+		broken("R3: a move changes what a read returns");
+	change->stage = SWITCHED;
+	change->linked = 0;
+	change->filled = 0;
+	if (change == &h->move) {
+		h->moved = h->move;
+		end_change(&h->move);
+	}
+	/* A first write or a discard counts as a write to an extent that is being moved. */
+	if (h->move.stage == FILLING && h->move.extent == change->extent)
+		h->move.filled = 0;
+	return true;
+}
+
+/* ---- moves ---- */
+
+static void spoil(struct slot *slot)
+{
+	slot->data = GARBAGE;
+	slot->stable = GARBAGE;
+}
+
+/* A new holder takes its lowest free slot, which soon has a part of the data: garbage. */
+bool begin_move(struct world *w, struct host *h, u32 which)
+{
+	u32 e = which >> DISKS, wanted = which % BIT(DISKS);
+	struct entry to, other;
+	u8 fresh;
+
+	if (e >= config.extents || !wanted || wanted & ~ALL(h) || wanted == holders(h, e))
+		return false;
+	to = entry_of(h, e);
+	other = entry_of(h, !e);
+	fresh = wanted & ~to.holders;
+	to.holders = wanted;
+	to.upper = (to.upper & wanted) | (fresh & other.holders & ~other.upper);
+	for_each_member(h) {
+		if (!(fresh & BIT(i)))
+			continue;
+		if (!dstb_core_may_fill(&h->core, i))
+			return false;
+		spoil(slot_of(w, h, to, i));
+	}
+	w->moves++;
+	begin_change(h, &h->move, e, to);
+	return true;
+}
+
+bool copy_extent(struct world *w, struct host *h, u32 unused)
+{
+	struct change *move = &h->move;
+	u8 to = move->to.holders & ~move->from, from = first_of(sources(h, move->extent));
+	struct slot source;
+
+	if (move->stage != FILLING || move->filled == to || !from || !can_reach(w, h, from | to))
+		return false;
+	move->filled = to;
+	source = *slot_of(w, h, entry_of(h, move->extent), __builtin_ctz(from));
+	for_each_member(h) {
+		if (!(to & BIT(i)))
+			continue;
+		if (!entry_of(h, move->extent).unwritten)
+			store_data(w, h, move->to, i, source.data);
+		slot_of(w, h, move->to, i)->acked = source.acked;
+	}
+	return true;
+}
+
+/* To copy the rest behind the closed gate is the same as to copy just before it closes. */
+bool prepare_move(struct world *w, struct host *h, u32 unused)
+{
+	struct change *move = &h->move;
+
+	if (move->stage != FILLING || is_gated(h, move->extent) ||
+	    move->to.holders & ~move->from & ~move->filled)
+		return false;
+	move->to.unwritten = entry_of(h, move->extent).unwritten;
+	return prepare(w, h, move, 0);
+}
+
+bool cancel_move(struct world *w, struct host *h, u32 unused)
+{
+	if (h->move.stage != FILLING)
+		return false;
+	end_change(&h->move);
+	return true;
+}
+
+/* ---- first writes and discards ---- */
+
+static bool begin_flip(struct world *w, struct host *h, u32 e, bool unwritten)
+{
+	struct entry to = entry_of(h, e);
+
+	if (w->writes == config.writes || h->flip.stage || is_gated(h, e) ||
+	    to.unwritten == unwritten || !dstb_core_has_quorum(&h->core))
+		return false;
+	to.unwritten = unwritten;
+	begin_change(h, &h->flip, e, to);
+	return true;
+}
+
+/* The write itself is an ordinary one, after the gate has opened. */
+bool zero_extent(struct world *w, struct host *h, u32 e)
+{
+	if (!begin_flip(w, h, e, false))
+		return false;
+	h->flip.filled = holders(h, e) & WRITTEN(h);
+	for_each_member(h)
+		if (h->flip.filled & BIT(i))
+			store_data(w, h, h->flip.to, i, data_of(e, ZEROES));
+	return can_reach(w, h, h->flip.filled);
+}
+
+bool prepare_first_write(struct world *w, struct host *h, u32 unused)
+{
+	u32 e = h->flip.extent;
+
+	if (h->flip.stage != FILLING)
+		return false;
+	h->has[e] = 0;
+	return prepare(w, h, &h->flip, are_several(holders(h, e)) ? BIT(e) : 0);
+}
+
+bool begin_discard(struct world *w, struct host *h, u32 e)
+{
+	if (!(config.kinds & BIT(DISCARD)) || !begin_flip(w, h, e, true))
+		return false;
+	h->flip.number = ++w->writes;
+	w->discards[e] = w->writes;
+	begin_request(w, e, ZEROES);
+	return prepare(w, h, &h->flip, 0);
+}
+
+/* The discard goes to the disks, which may return anything afterwards. Then it is acknowledged. */
+static void end_discard(struct world *w, struct host *h, u32 e)
+{
+	for_each_member(h)
+		if (holders(h, e) & BIT(i) && dstb_core_may_fill(&h->core, i))
+			spoil(slot_of(w, h, entry_of(h, e), i));
+	w->readable[e] &= -BIT(h->flip.number);
+	add_overlapping(w, h, e);
+}
+
+/* ---- all of them ---- */
+
+/* A member has lost its cache. */
+void cancel_changes(struct host *h)
+{
+	end_change(&h->move);
+	if (h->flip.stage != SWITCHED && !h->flip.to.unwritten)
+		end_change(&h->flip);
+}
+
+static void settle_change(struct host *h, struct change *change)
+{
+	u8 linked = copies(h, DSTB_LINK_UP, DSTB_DATA_OUTDATED, 0);
+
+	if (change->stage == SWITCHED) {
+		if (h->core.phase == DSTB_COMMITTED)
+			end_change(change);
+	} else if (change->linked & ~linked) {
+		end_change(change);
+	} else {
+		change->linked = linked & (change->from | change->to.holders);
+	}
+}
+
+void settle_changes(struct world *w, struct host *h)
+{
+	struct change *flip = &h->flip;
+
+	if (!is_changing(h))
+		return;
+	if (flip->stage == SWITCHED && flip->to.unwritten && h->core.phase == DSTB_COMMITTED)
+		end_discard(w, h, flip->extent);
+	/* A holder that has joined since has not got the zeroes. */
+	if (flip->stage == FILLING && flip->from & WRITTEN(h) & ~flip->filled)
+		end_change(flip);
+	settle_change(h, &h->move);
+	settle_change(h, &h->moved);
+	settle_change(h, flip);
+}

@@ -1,0 +1,283 @@
+// SPDX-License-Identifier: GPL-2.0
+/* The steps of the checker's world that model requests, the bitmap and the resync. */
+#include "model.h"
+
+void flush(struct world *w, struct host *h, u8 set)
+{
+	for_each_member(h) {
+		if (!(set & BIT(i)))
+			continue;
+		for_each_extent()
+			disk_of(w, h, i)->slots[e].stable = disk_of(w, h, i)->slots[e].data;
+		h->unflushed &= ~BIT(h->disks[i]);
+	}
+}
+
+void store_data(struct world *w, struct host *h, struct entry entry, u32 i, u8 data)
+{
+	slot_of(w, h, entry, i)->data = data;
+	h->unflushed |= BIT(h->disks[i]);
+}
+
+static void skip(struct world *w, struct host *h, u32 i)
+{
+	note_skipped(w, h, BIT(i));
+	dstb_core_skip(&h->core, i);
+}
+
+/* ---- the bitmap ---- */
+
+void store_bits(struct world *w, struct host *h, u8 set)
+{
+	for_each_member(h) {
+		if (!(set & BIT(i)))
+			continue;
+		disk_of(w, h, i)->bits = h->bits;
+		disk_of(w, h, i)->label.stamp = h->core.stamp;
+		dstb_core_stamped(&h->core, i);
+	}
+}
+
+/* Begins to write the bitmap with a new stamp, and with these bits, too. */
+void begin_marking(struct host *h, u8 bits)
+{
+	h->setting = bits & ~h->bits;
+	h->bits |= bits;
+	h->marking = READY(h);
+	dstb_core_next_stamp(&h->core);
+}
+
+bool mark_member(struct world *w, struct host *h, u32 i)
+{
+	if (!(h->marking & BIT(i)) || !(READY(h) & ~dead_members(w, h) & BIT(i)))
+		return false;
+	h->marking &= ~BIT(i);
+	store_bits(w, h, BIT(i));
+	return true;
+}
+
+/* Nodes without slots do not keep a bit set. */
+bool clear_bit(struct world *w, struct host *h, u32 e)
+{
+	if (!(h->bits & ~h->unclean & BIT(e)) || is_writing(h, e) || h->lacks[e] ||
+	    layout_of(h)->used & ~READY(h) || !dstb_core_may_clear_bits(&h->core) ||
+	    READY(h) & dead_members(w, h))
+		return false;
+	flush(w, h, READY(h));
+	h->bits &= ~BIT(e);
+	h->has[e] = 0;
+	dstb_core_next_stamp(&h->core);
+	store_bits(w, h, READY(h));
+	return true;
+}
+
+/* The bit stays for a node that is away. The others stop counting the extent as missed. */
+bool forget(struct world *w, struct host *h, u32 e)
+{
+	DSTB_COUNTER stamp = h->core.stamp;
+	u8 has = h->has[e];
+
+	if ((config.mirror && h->nodes < 3) || !(h->bits & ~h->unclean & BIT(e)) || is_writing(h, e) ||
+	    READY(h) != WRITTEN(h) || READY(h) == ALL(h) || READY(h) & dead_members(w, h))
+		return false;
+	flush(w, h, READY(h));
+	dstb_core_next_stamp(&h->core);
+	store_bits(w, h, READY(h));
+	for_each_member(h)
+		if (READY(h) & ~h->lacks[e] & BIT(i) && h->core.members[i].stamp > stamp)
+			h->has[e] |= BIT(h->disks[i]);
+	return h->has[e] != has;
+}
+
+/* ---- the resync. Moves run in its worker ---- */
+
+static bool copy_region(struct world *w, struct host *h, u32 e, u8 to)
+{
+	u8 from = first_of(sources(h, e));
+	struct entry entry = entry_of(h, e);
+	struct slot source;
+
+	if (!from || to & ~READY(h) || (from | to) & dead_members(w, h) ||
+	    (h->unclean & BIT(e) && !dstb_core_may_equalize(&h->core)))
+		return false;
+	source = *slot_of(w, h, entry, __builtin_ctz(from));
+	for_each_member(h) {
+		if (to & ~from & BIT(i)) {
+			store_data(w, h, entry, i, source.data);
+			slot_of(w, h, entry, i)->acked = source.acked;
+		}
+		if (h->unclean & BIT(e) && entry.holders & BIT(i))
+			skip(w, h, i);
+	}
+	return true;
+}
+
+bool resync(struct world *w, struct host *h, u32 e)
+{
+	u8 to = h->unclean & BIT(e) ? holders(h, e) & WRITTEN(h) : h->lacks[e] & READY(h);
+
+	if (!to || is_writing(h, e) || is_gated(h, e) || h->move.stage)
+		return false;
+	if (!entry_of(h, e).unwritten && !copy_region(w, h, e, to))
+		return false;
+	if (h->unclean & BIT(e))
+		h->has[e] = 0;
+	h->lacks[e] &= ~to;
+	h->unclean &= ~BIT(e);
+	return true;
+}
+
+bool end_resync(struct world *w, struct host *h, u32 i)
+{
+	if ((lacking(h) | dead_members(w, h)) & BIT(i) || h->move.stage ||
+	    !dstb_core_synced(&h->core, i))
+		return false;
+	disk_of(w, h, i)->mixed = false;
+	flush(w, h, BIT(i));
+	return true;
+}
+
+/* ---- requests ---- */
+
+/* From now on, a read may return @value. */
+void begin_request(struct world *w, u32 e, u8 value)
+{
+	w->readable[e] |= BIT(value);
+	w->flushed[e] |= BIT(value);
+}
+
+/* The order of two requests that overlap in time is open. A repeated write has had its turn. */
+void add_overlapping(struct world *w, struct host *h, u32 e)
+{
+	struct host *other = other_host(w, h);
+
+	if (is_writing(other, e) && !is_forwarding())
+		w->readable[e] |= BIT(other->write);
+	if (is_discarding(other, e))
+		w->readable[e] |= BIT(ZEROES);
+}
+
+bool begin_write(struct world *w, struct host *h, u32 e)
+{
+	/* A write to an extent with one holder sets no bit. */
+	bool marks = are_several(holders(h, e)) && !(h->bits & BIT(e));
+
+	if (h->write || (w->writes == config.writes && !w->pending) || (is_forwarding() && e) ||
+	    is_gated(h, e) || entry_of(h, e).unwritten || !dstb_core_has_quorum(&h->core) ||
+	    !(READY(h) & IN_SYNC(h) & holders(h, e)) || (marks && is_busy(h)))
+		return false;
+	h->write = w->pending ?: ++w->writes;
+	h->extent = e;
+	if (is_forwarding()) {
+		w->pending = h->write;
+		other_host(w, h)->orphan = other_host(w, h)->write != 0;
+	}
+	if (are_several(holders(h, e)))
+		h->has[e] = 0;
+	begin_request(w, e, h->write);
+	if (marks)
+		begin_marking(h, BIT(e));
+	else
+		h->todo = holders(h, e) & WRITTEN(h);
+	return true;
+}
+
+bool write_leg(struct world *w, struct host *h, u32 i)
+{
+	if (!(h->todo & READY(h) & ~dead_members(w, h) & BIT(i)))
+		return false;
+	h->todo &= ~BIT(i);
+	store_data(w, h, entry_of(h, h->extent), i, data_of(h->extent, h->write));
+	flush(w, h, is_forwarding() ? BIT(i) : 0);
+	h->done |= BIT(i);
+	return true;
+}
+
+static void acknowledge(struct world *w, struct host *h, u32 e)
+{
+	if (!h->orphan)
+		w->readable[e] &= -BIT(h->write);
+	if (!h->orphan && w->discards[e] < h->write)
+		w->readable[e] &= ~BIT(ZEROES);
+	add_overlapping(w, h, e);
+	if (is_forwarding() && !h->orphan)
+		w->flushed[e] = w->readable[e];
+	h->acked |= BIT(h->write);
+	for_each_member(h) {
+		if (h->done & READY(h) & BIT(i))
+			slot_of(w, h, entry_of(h, e), i)->acked |= BIT(h->write);
+		if (holders(h, e) & ~h->done & BIT(i))
+			skip(w, h, i);
+	}
+}
+
+bool end_write(struct world *w, struct host *h, u32 unused)
+{
+	u32 e = h->extent;
+
+	if (!h->write || h->todo || h->setting & BIT(e) ||
+	    (!h->failed && holders(h, e) & MARKED(h, RECORDED) & ~(h->done & IN_SYNC(h))))
+		return false;
+	if (h->failed)
+		h->unclean |= h->bits & BIT(e);
+	else
+		acknowledge(w, h, e);
+	if (h->move.extent == e)
+		h->move.filled = 0;
+	w->pending = h->orphan ? w->pending : 0;
+	h->orphan = false;
+	h->write = 0;
+	h->extent = 0;
+	h->done = 0;
+	h->failed = false;
+	return true;
+}
+
+bool flush_volume(struct world *w, struct host *h, u32 unused)
+{
+	if (!(config.kinds & BIT(POWER)) || h->write || !dstb_core_has_quorum(&h->core) ||
+	    (WRITTEN(h) | MARKED(h, RECORDED)) & ~READY(h) || other_host(w, h)->core.term ||
+	    READY(h) & dead_members(w, h))
+		return false;
+	for_each_member(h)
+		if (ALL(h) & ~READY(h) & BIT(i) && h->unflushed & BIT(h->disks[i]))
+			skip(w, h, i);
+	flush(w, h, READY(h));
+	memcpy(w->flushed, w->readable, sizeof(w->flushed));
+	return true;
+}
+
+/*
+ * Once a value was read from equal copies, no other one may come back. A read only makes the checks
+ * stricter, so it is not a step: a machine reads whenever it can.
+ */
+void read_block(struct world *w, struct host *h, u32 e)
+{
+	const struct host *other = other_host(w, h);
+
+	if (!h->started || is_stopping(h) || !h->lease || is_gated(h, e) || is_writing(h, e) ||
+	    is_writing(other, e) || is_discarding(other, e))
+		return;
+	if (entry_of(h, e).unwritten)
+		w->readable[e] &= BIT(ZEROES);
+	else if (!(h->unclean & BIT(e)) && sources(h, e))
+		w->readable[e] &= BIT(value_on(w, h, e, __builtin_ctz(sources(h, e))));
+}
+
+/* Lets requests follow the members that have left or returned. */
+void settle_requests(struct host *h)
+{
+	u8 written = WRITTEN(h), legs = h->write ? holders(h, h->extent) : 0;
+
+	for_each_extent()
+		h->lacks[e] &= written & holders(h, e);
+	h->marking &= READY(h);
+	h->todo &= written;
+	if (!h->marking && h->setting) {
+		h->todo |= h->setting & BIT(h->extent) ? written & legs : 0;
+		h->setting = 0;
+	}
+	/* A copy that has returned in sync gets the write, too. */
+	if (!(h->setting & BIT(h->extent)))
+		h->todo |= IN_SYNC(h) & legs & ~h->done;
+}

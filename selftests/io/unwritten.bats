@@ -1,0 +1,277 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# Unwritten extents: first writes, and discards of whole extents (kmod/moves/fill.c, kmod/io/trim.c).
+# shellcheck disable=SC2154 # the helpers set these variables
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+
+written_is() { equal written "$(($(volume_field v written) >> 20))" "$1"; }
+# used_pair [OPTION...]: creates mirror v of 16 MiB over the disks $a and $b, which have different old data. $b is used through "slow".
+used_pair() {
+	policies mirror
+	patterns 16
+	a=$(loop_disk a 18M) b=$(loop_disk b 18M)
+	put "$old" "$a"
+	put "$new" "$b"
+	volume v --policy mirror --overwrite "$a" "$(dm_linear slow "$b")" "$@"
+	defer let_go
+}
+# filled: the same, with $old written to all of it
+filled() {
+	used_pair
+	put "$old" /dev/dst/v
+	quiet v
+}
+# discarding: discards from 1.5 to 9.5 MiB in the background; $eraser is the pid
+discarding() {
+	background blkdiscard --force -o 1536k -l 8M /dev/dst/v
+	eraser=$background
+	defer let_go
+}
+discarded() { zeroes "$1" 1536k 8M; }
+# space NAME: prints the MiB that the file of a loop disk takes
+space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
+
+@test "a new volume reads as zeroes without touching its disks, and a first write leaves no old data around it" {
+	used_pair
+	volume_is v unverified 0
+	zeroes /dev/dst/v 0 16M
+	equal reads "$(node_field v 0 reads) $(node_field v 1 reads)" "0 0"
+	writes $((5 << 20))
+	written_is 1
+	for disk in /dev/dst/v "$a" "$b"; do zeroes "$disk" $(((5 << 20) + 4096)) $(((1 << 20) - 4096)); done
+	stop v
+	again v "$a" /dev/mapper/slow
+	written_is 1
+	zeroes /dev/dst/v 0 5M
+	not zeroes /dev/dst/v 5M 4k
+}
+
+@test "disks that can't write zeroes start written, unless --zero is given; they then get zeroes only where they have data" {
+	policies mirror
+	disk a 16 > /dev/null
+	disk b 16 > /dev/null
+	volume v --policy mirror /dev/a /dev/b
+	written_is 15
+	stop v
+	spoil /dev/b $(((3 << 20) + 65536)) 4096
+	volume v --policy mirror /dev/a /dev/b --overwrite --zero
+	written_is 0
+	sleep 3
+	local before_a=$(sectors_written a) before_b=$(sectors_written b)
+	writes $((3 << 20))
+	equal "more sectors on b" $(($(sectors_written b) - before_b - $(sectors_written a) + before_a)) 128
+	zeroes /dev/b $(((3 << 20) + 4096)) $(((1 << 20) - 4096))
+}
+
+@test "a first write is neither sent nor acknowledged before its commit, and a crash in between shows only zeroes" {
+	local point
+	used_pair
+	for point in before after; do
+		window "commit_${point}_ms"
+		background writes $((5 << 20))
+		in_window
+		sleep 1
+		kill -0 "$background"
+		zeroes "$a" 5M 1M
+		background dstctl volume stop v --force
+		sleep 1
+		let_go
+		wait "$background"
+		again v "$a" /dev/mapper/slow
+		zeroes /dev/dst/v 0 16M
+	done
+}
+
+@test "a node that was away during a first write gets its zeroes, and nothing of the unwritten extents" {
+	used_pair
+	dstctl node suspend v 1
+	writes $((5 << 20))
+	equal missed "$(node_field v 1 dirty)" $((1 << 20))
+	dstctl node resume v 1
+	in_sync v
+	zeroes "$b" $(((5 << 20) + 4096)) $(((1 << 20) - 4096))
+	cmp -n $((5 << 20)) -i $((1 << 20)):0 "$b" "$new"
+	dstctl volume scrub v --wait
+	volume_is v scrub_errors 0
+}
+
+@test "a first write goes on without a copy that can't be zeroed, and fails if that is the last one" {
+	used_pair
+	dm_hole slow "$b" $((5 << 11)) 8
+	writes $((5 << 20))
+	because 1 failed "writing zeroes"
+	stop v
+	policies linear
+	volume v --policy linear --overwrite --zero /dev/mapper/slow
+	eio writes $((5 << 20))
+	zeroes /dev/dst/v 5M 1M
+	writes $((6 << 20))
+}
+
+@test "a first write waits for its own nodes only; with --no-wait it fails when they stay away" {
+	policies linear
+	exported b "$(loop_disk b 10M)"
+	volume v --policy linear "$(loop_disk a 10M)" dst://127.0.0.1/b --no-wait --grace 3
+	dstctl export remove --force b
+	within 1 writes 0
+	within 5 eio writes $((12 << 20))
+	zeroes /dev/dst/v 13M 1M
+}
+
+@test "a discard makes whole extents unwritten, zeroes the rest, and gives the space back" {
+	filled
+	discarding
+	wait "$eraser"
+	written_is 9
+	discarded /dev/dst/v
+	cmp -n 1536k /dev/dst/v "$old"
+	cmp -i 9728k /dev/dst/v "$old"
+	[ "$(space a)" -le 10 ]
+	[ "$(space b)" -le 10 ]
+	blkdiscard --force /dev/dst/v
+	stop v
+	again v "$a" /dev/mapper/slow
+	written_is 0
+}
+
+@test "with stripes, a discard makes whole rows unwritten" {
+	policies stripe
+	patterns 12
+	volume v --policy stripe "$(loop_disk a 6M)" "$(loop_disk b 6M)" "$(loop_disk c 6M)" --size 11M
+	head -c 11M "$old" > "$new"
+	put "$new" /dev/dst/v
+	blkdiscard --force -o 2M /dev/dst/v
+	written_is 3
+	cmp -n 2M /dev/dst/v "$old"
+	zeroes /dev/dst/v 2M 9M
+}
+
+@test "a discard of 3 GiB takes few requests and commits" {
+	policies mirror
+	a=$(loop_disk a 5G) b=$(loop_disk b 5G)
+	volume v --policy mirror "$a" "$b"
+	for ((i = 256; i < 1024; i++)); do echo "pwrite -q $((i * 4))m 4k"; done | xfs_io -d /dev/dst/v
+	[ "$(volume_field v written)" -ge $((3 << 30)) ]
+	local generation=$(volume_field v generation) discards=$(awk '{ print $12 }' "/sys/block/${b#/dev/}/stat")
+	blkdiscard --force -o 1G -l 3G /dev/dst/v
+	[ "$(volume_field v written)" -le $((256 << 20)) ]
+	[ $(($(volume_field v generation) - generation)) -le 14 ]
+	[ $(($(awk '{ print $12 }' "/sys/block/${b#/dev/}/stat") - discards)) -le 14 ]
+}
+
+@test "a discard waits for a write to its extent, and a later write waits for the discard" {
+	filled
+	fault hold_legs 2
+	background writes $((5 << 20))
+	local first=$background
+	sleep 1
+	discarding
+	sleep 1
+	background writes $(((5 << 20) + 8192))
+	sleep 1
+	kill -0 "$first" "$eraser" "$background"
+	let_go
+	wait "$first" "$eraser" "$background"
+	zeroes /dev/dst/v 5M 8k
+	dstctl volume scrub v --wait
+	volume_is v scrub_errors 0
+}
+
+@test "a discard waits for the resync of its extent" {
+	filled
+	dstctl node suspend v 1
+	writes $((5 << 20))
+	window region_ms
+	dstctl node resume v 1
+	in_window
+	background blkdiscard --force -o 5M -l 1M /dev/dst/v
+	sleep 2
+	written_is 16
+	let_go
+	wait "$background"
+	written_is 15
+	in_sync v
+}
+
+@test "a node that has missed a discard gets only its edges, and no old data appears later" {
+	filled
+	dstctl node suspend v 1
+	discarding
+	wait "$eraser"
+	sleep 15
+	equal missed "$(node_field v 1 dirty)" $((2 << 20))
+	dstctl node resume v 1
+	quiet v
+	writes $((5 << 20))
+	dstctl node suspend v 0
+	zeroes /dev/dst/v 1536k 3584k
+	zeroes /dev/dst/v 5124k 4604k
+}
+
+@test "if one copy can't write zeroes, the copies stay equal after a discard, and no node fails" {
+	filled
+	disk plain 17 > /dev/null
+	raw=1 put "$b" /dev/plain
+	dm_heal slow /dev/plain
+	defer dm_heal slow "$b"
+	blkdiscard --force -o 1536k -l 8M /dev/dst/v
+	writes $((5 << 20))
+	quiet v
+	works 1
+	zeroes /dev/plain 5124k 1020k
+	dstctl volume scrub v --wait
+	volume_is v scrub_errors 0
+}
+
+# took COMMAND...: sets $took to its milliseconds
+took() {
+	local begin=${EPOCHREALTIME/./}
+	"$@" > /dev/null
+	took=$(((${EPOCHREALTIME/./} - begin) / 1000))
+}
+stream() { dd if=/dev/zero of=/dev/dst/v bs=4M count=32 oflag=direct conv=fsync status=none; }
+scatter() { for ((i = 0; i < 16; i++)); do writes $(((512 + i * 32) << 20)); done; }
+
+@test "figures: a sequential writer on a new volume has 80 % of its rate on a written one" {
+	local first
+	policies mirror
+	far
+	slow_link init far delay 250us rate 10gbit
+	remote b "$(loop_disk b 2G)"
+	volume v --policy mirror "$(loop_disk a 2G)" "dst://$far/b"
+	took stream
+	first=$took
+	quiet v
+	took stream
+	echo "# 128 MiB in order: $first ms when new, $took ms when written" >&3
+	[ $((took * 100 / first)) -ge 80 ]
+	took scatter
+	first=$took
+	quiet v
+	took scatter
+	echo "# 16 scattered writes: $first ms when new, $took ms when written" >&3
+}
+
+@test "figures: a rebuild of a volume that is a tenth full takes a tenth of the time" {
+	local tenth
+	policies mirror
+	far
+	slow_link init far delay 250us rate 1gbit
+	remote b "$(loop_disk b 102M)"
+	remote c "$(loop_disk c 102M)"
+	volume v --policy mirror "$(loop_disk a 102M)"
+	patterns 10
+	put "$old" /dev/dst/v
+	rebuild() { dstctl node add v "dst://$far/$1" && until node_is v 1 state in-sync; do sleep 0.01; done; }
+	took rebuild b
+	tenth=$took
+	in_sync v
+	dstctl node remove v 1
+	for ((i = 1; i < 10; i++)); do put "$old" /dev/dst/v $((i * 10)); done
+	took rebuild c
+	echo "# a tenth full: $tenth ms; full: $took ms" >&3
+	[ $((tenth * 100 / took)) -le 25 ]
+}

@@ -1,0 +1,309 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# The extent map on the disks: damage to its two sides, crashes while it is written, and witnesses. All volumes begin with
+# unwritten extents of 1 MiB, so each first write makes a new map.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+
+# mapped DISK JQ-FILTER: prints a part of what superdump says about the map
+mapped() { "$superdump" --map "$1" | jq -cr "$2"; }
+both_valid() { [ "$(mapped "$1" '[.sides[].valid]')" = '[true,true]' ]; }
+# side_sector SIDE [GRANULE]: prints where that part of the map begins
+side_sector() { echo $((1576 + 32 * $1 + 64 * ${2:-0})); }
+# damage_side DISK SIDE...: overwrites the first entries of these sides. The disk must not be in use.
+damage_side() {
+	local side
+	for side in "${@:2}"; do
+		dd if=/dev/zero of="$1" bs=512 count=1 seek="$(side_sector "$side")" oflag=direct conv=notrunc status=none
+	done
+}
+# forge DISK WORD VALUE: changes a word of 32 bits on both sides, and corrects all checksums. The map must fit into a granule.
+forge() {
+	perl -e '
+		my ($disk, $word, $value, $words) = @ARGV;
+		open(my $fd, "+<:raw", $disk) or die("$disk: $!\n");
+		sub crc {
+			my $crc = 0xffffffff;
+			for my $byte (unpack("C*", shift)) {
+				$crc ^= $byte;
+				$crc = $crc >> 1 ^ ($crc & 1) * 0x82f63b78 for 1 .. 8;
+			}
+			return pack("V", $crc ^ 0xffffffff);
+		}
+		sysread($fd, my $area, 1 << 20) == 1 << 20 or die("$disk: $!\n");
+		substr($area, $_ * 512 + 4 * $word, 4) = pack("V", $value) for 1576, 1608;
+		for my $super (0, 65536) {
+			substr($area, $super + 1236, 4) = crc(substr($area, 1576 * 512, 4 * $words));
+			substr($area, $super + 16, 4) = pack("V", 0);
+			substr($area, $super + 16, 4) = crc(substr($area, $super, unpack("V", substr($area, $super + 12, 4))));
+		}
+		sysseek($fd, 0, 0) and syswrite($fd, $area) == 1 << 20 and close($fd) or die("$disk: $!\n");
+	' "$@" "$("$superdump" "$1" | jq '.super | .extents * (1 + .width)')"
+	blockdev --flushbufs "$1"
+}
+# written POLICY DISK...: creates volume v over these new disks, writes $old at 5 MiB, and stops it
+written() {
+	local name disks=()
+	policies "$1"
+	for name in "${@:2}"; do disks+=("$(disk "$name" 16)"); done
+	patterns 1
+	volume v --policy "$1" --zero "${disks[@]}"
+	put "$old" /dev/dst/v 5
+	stop v
+}
+# as_written: v has $old at 5 MiB, and zeroes before it
+as_written() { got "$old" /dev/dst/v 5 && zeroes /dev/dst/v 0 5M; }
+# crash: cuts all hosts off, and forces v to stop. So nothing more reaches a disk.
+crash() {
+	local n stopping
+	for n in "${!where[@]}"; do cut_host "$n"; done
+	dstctl volume stop v --force 3>&- 4>&- &
+	stopping=$!
+	let_go
+	wait $stopping
+	for n in "${!where[@]}"; do heal_host "$n"; done
+}
+# first_write_in WINDOW: begins to write $new at 9 MiB, and waits until the commit of its map is in that window
+first_write_in() {
+	window "$1"
+	background put "$new" /dev/dst/v 9
+	defer let_go
+	in_window
+}
+
+# ---- damage
+
+@test "both sides get the latest map soon, so either one may go bad, and is repaired" {
+	local side
+	written linear a
+	for side in 0 1; do
+		damage_side /dev/a $side
+		equal "side $side" "$(mapped /dev/a ".sides[$side].why")" "bad crc"
+		again v /dev/a
+		as_written
+		retry 5 both_valid /dev/a
+		stop v
+	done
+	again v /dev/a
+	put "$new" /dev/dst/v 9
+	retry 5 both_valid /dev/a
+	equal unwritten "$(mapped /dev/a '[.extents[4, 5, 9].unwritten]')" '[true,false,false]'
+}
+
+@test "a node with two damaged sides gets the map from another one, and stays in sync" {
+	written mirror a b
+	damage_side /dev/a 0 1
+	refused "extent map of node 0 is damaged: bad crc" dstctl volume assemble v /dev/a --degraded
+	again v /dev/a /dev/b
+	works 0
+	as_written
+	retry 5 both_valid /dev/a
+	stop v
+	again v /dev/a --degraded
+	as_written
+}
+
+@test "without any intact map, an assembly is refused, and writes nothing" {
+	local before
+	written mirror a b
+	dd if=/dev/b of="$BATS_TEST_TMPDIR/good" bs=1M count=1 iflag=direct status=none
+	damage_side /dev/a 0 1
+	damage_side /dev/b 0 1
+	before=$(sum /dev/a; sum /dev/b)
+	refused "extent map of node [01] is damaged: bad crc" dstctl volume assemble v /dev/a /dev/b
+	refused "extent map of node 0 is damaged: bad crc" dstctl volume assemble v /dev/a --rescue
+	equal disks "$(sum /dev/a; sum /dev/b)" "$before"
+	raw=1 put "$BATS_TEST_TMPDIR/good" /dev/b
+	again v /dev/a /dev/b
+	as_written
+}
+
+# Guards against: the latest record is used with an older map, and acknowledged writes read as zeroes.
+@test "an older map does not stand in for the damaged one of the latest record" {
+	written mirror a b c
+	again v /dev/a /dev/b
+	put "$new" /dev/dst/v 9
+	stop v
+	damage_side /dev/a 0 1
+	damage_side /dev/b 0 1
+	refused "extent map of node [01] is damaged" dstctl volume assemble v /dev/a /dev/b /dev/c
+	again v /dev/c --degraded
+	as_written
+	zeroes /dev/dst/v 9M 1M
+}
+
+@test "a map with a right crc is refused if a slot is outside its node, or is used twice" {
+	written linear a
+	forge /dev/a 1 15
+	refused "extent map of node 0 is damaged: a slot is outside its node" dstctl volume assemble v /dev/a
+	forge /dev/a 1 5
+	refused "extent map of node 0 is damaged: a slot is used twice" dstctl volume assemble v /dev/a
+	forge /dev/a 1 $((1 << 24))
+	refused "extent map of node 0 is damaged: invalid holders" dstctl volume assemble v /dev/a
+	forge /dev/a 1 0
+	again v /dev/a
+	as_written
+}
+
+@test "a map is read although each side has an unreadable sector" {
+	local device first second
+	policies linear
+	patterns 1
+	device=$(loop_disk a 3G)
+	dm_linear flaw "$device" > /dev/null
+	volume v --policy linear --max-size 4G --zero /dev/mapper/flaw
+	put "$old" /dev/dst/v 5
+	# The entry of this extent is in the second granule.
+	put "$new" /dev/dst/v 2500
+	stop v
+	first=$(side_sector 0) second=$(side_sector 1 1)
+	dm_table flaw "$(printf '%s\n' "0 $first linear $device 0" "$first 1 error" \
+		"$((first + 1)) $((second - first - 1)) linear $device $((first + 1))" "$second 1 error" \
+		"$((second + 1)) $(($(sectors "$device") - second - 1)) linear $device $((second + 1))")"
+	equal sides "$(mapped /dev/mapper/flaw '[.sides[].why]')" '["unreadable","unreadable"]'
+	again v /dev/mapper/flaw
+	as_written
+	got "$new" /dev/dst/v 2500
+	stop v
+	raw=1 dm_hole flaw "$device" "$first" 64
+	refused "extent map of node 0 is damaged: it can't be read" dstctl volume assemble v /dev/mapper/flaw
+}
+
+# Guards against: a superblock names a side that has not got the map.
+@test "a node that can't store a new map fails, and keeps its old one" {
+	written mirror a b
+	dm_linear flaw /dev/a > /dev/null
+	again v /dev/mapper/flaw /dev/b
+	raw=1 dm_hole flaw /dev/a "$(side_sector "$(mapped /dev/a '1 - .side')")" 1
+	put "$new" /dev/dst/v 9
+	because 0 failed "superblock|map"
+	got "$new" /dev/dst/v 9
+	stop v
+	equal "the map of node 0" "$(mapped /dev/a '[.sides[.side].valid, .extents[9].unwritten]')" '[true,true]'
+	dm_heal flaw /dev/a
+	again v /dev/mapper/flaw /dev/b
+	in_sync v
+	stopped_equal /dev/a /dev/b
+	equal "the map of node 0" "$(mapped /dev/a .extents)" "$(mapped /dev/b .extents)"
+}
+
+# ---- crashes
+
+# Guards against: the new map overwrites the side that the old superblock names.
+@test "a crash between a new map and its superblock leaves the old map" {
+	local n
+	mirrored 2 16 --zero
+	patterns 1
+	put "$old" /dev/dst/v 5
+	for n in 0 1; do retry 5 both_valid /dev/d$n; done
+	fault super_sectors 1
+	first_write_in commit_after_ms
+	crash
+	for n in 0 1; do
+		equal "node $n" "$(mapped /dev/d$n '[.sides[.side, 1 - .side].valid, .extents[9].unwritten]')" '[true,false,true]'
+	done
+	again v --takeover "${where[@]}"
+	as_written
+	zeroes /dev/dst/v 9M 1M
+	for n in 0 1; do retry 5 both_valid /dev/d$n; done
+	put "$new" /dev/dst/v 9
+	got "$new" /dev/dst/v 9
+}
+
+# ---- witnesses
+
+@test "if only the witness has stored the latest map, an assembly takes it from there" {
+	local n witness
+	witness=$(disk w 4)
+	mirrored 2 16 --zero --witness "$witness"
+	patterns 1
+	put "$old" /dev/dst/v 5
+	first_write_in commit_before_ms
+	for n in 0 1; do cut_host $n; done
+	let_go
+	retry 30 eval '[ "$(mapped "$witness" ".extents[9].unwritten")" = false ]'
+	dstctl volume stop v --force
+	for n in 0 1; do
+		heal_host $n
+		equal "unwritten on node $n" "$(mapped /dev/d$n '.extents[9].unwritten')" true
+	done
+	again v --takeover "${where[@]}" "$witness"
+	as_written
+	zeroes /dev/dst/v 9M 1M
+	for n in 0 1; do equal "unwritten on node $n" "$(mapped /dev/d$n '.extents[9].unwritten')" false; done
+}
+
+@test "the map of a witness stands in for the damaged ones of all copies" {
+	local witness
+	witness=$(disk w 4)
+	mirrored 2 16 --zero --witness "$witness"
+	patterns 1
+	put "$old" /dev/dst/v 5
+	stop v
+	damage_side /dev/d0 0 1
+	damage_side /dev/d1 0 1
+	again v "${where[@]}" "$witness"
+	as_written
+	retry 5 both_valid /dev/d0
+}
+
+# 100 GiB have a map of 1200 KiB, and its two sides end after 3 MiB.
+@test "a volume does not grow until its witness has room for the larger map" {
+	local a b w size
+	policies mirror
+	patterns 1
+	a=$(loop_disk a 128M) b=$(loop_disk b 128M) w=$(loop_disk w 3M)
+	volume v --policy mirror --max-size 1T --zero "$a" "$b" --witness "$w"
+	put "$old" /dev/dst/v 5
+	size=$(sectors /dev/dst/v)
+	enlarge "$a" 101G
+	enlarge "$b" 101G
+	refused "witness 2 is too small for the extent map: it needs 5 MiB" dstctl volume resize v --size 100G
+	equal size "$(sectors /dev/dst/v)" "$size"
+	works 2
+	enlarge "$w" 5M
+	dstctl volume resize v --size 100G
+	put "$new" /dev/dst/v 102399
+	retry 5 both_valid "$w"
+	stop v
+	enlarge "$w" 3M
+	again v "$a" "$b" "$w"
+	because 2 rejected "too small|smaller"
+	as_written
+	got "$new" /dev/dst/v 102399
+}
+
+# ---- --rescue
+
+# Guards against: the outdated node serves old data of the extents that another node has in sync.
+@test "--rescue takes an outdated copy of only those extents that have no other one" {
+	local name extent from
+	policies spread
+	for name in a b c; do disk $name 16 > /dev/null; done
+	volume v --policy spread --param copies=2 --size 6M --zero /dev/a /dev/b /dev/c
+	patterns 6
+	put "$old" /dev/dst/v
+	stop v
+	again v /dev/b /dev/c
+	put "$new" /dev/dst/v
+	stop v
+	mapfile -t from < <(mapped /dev/c '.extents[].nodes | if index(2) then "new" else "old" end')
+	equal "kinds of extents" "$(mapped /dev/c '[.extents[].nodes] | unique')" '[[0,1],[0,2],[1,2]]'
+	for extent in {0..5}; do
+		dd if="${!from[extent]}" bs=1M skip="$extent" count=1 status=none
+	done > "$BATS_TEST_TMPDIR/wanted"
+	refused "node 1 is missing.*--rescue" dstctl volume assemble v /dev/a /dev/c --degraded
+	refused "node 1 has the only copy" dstctl volume assemble v /dev/a "$(dm_error gone "$(sectors /dev/b)")" /dev/c --rescue
+	again v /dev/a /dev/c --rescue 2> "$BATS_TEST_TMPDIR/said"
+	grep "MiB of the volume had no copy in sync" "$BATS_TEST_TMPDIR/said"
+	got "$BATS_TEST_TMPDIR/wanted" /dev/dst/v
+	stop v
+	equal holders "$(mapped /dev/a '[.extents[].nodes] | unique')" '[[0],[1,2],[2]]'
+	again v /dev/a /dev/b /dev/c
+	retry 30 works 1
+	dstctl volume rebalance v
+	in_sync v
+	got "$BATS_TEST_TMPDIR/wanted" /dev/dst/v
+}

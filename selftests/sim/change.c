@@ -1,0 +1,278 @@
+// SPDX-License-Identifier: GPL-2.0
+/* sim: the events that change the members, the size or the policy, and so move extents. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "sim.h"
+
+#define DATA_DISKS 5 /* all before SHARED, except that of the witness */
+#define FIRST_SIZE 8 /* MiB, and so extents */
+#define LARGEST 24 /* the volume does not grow beyond so many extents */
+
+bool pass_cancelled;
+
+/* A policy with its parameter "copies", or 0 if it has none. */
+static const struct plan {
+	const char *policy;
+	unsigned int copies;
+} plans[] = {
+	{ "linear", 0 }, { "mirror", 0 }, { "mirror", 0 }, { "stripe", 1 }, { "stripe", 2 },
+	{ "stripe", 2 }, { "spread", 1 }, { "spread", 2 }, { "spread", 2 }, { "spread", 2 },
+	{ "spread", 3 }, { "random", 1 }, { "random", 2 }, { "random", 2 }, { "random", 2 },
+	{ "random", 3 },
+};
+
+static unsigned int copies_of(const struct plan *plan, unsigned int nodes)
+{
+	return plan->copies ?: strcmp(plan->policy, "mirror") ? 1 : nodes;
+}
+
+/* Returns the index of a plan that suits so many nodes. */
+static unsigned int draw_plan(u64 *random, unsigned int nodes)
+{
+	unsigned int i;
+
+	do {
+		i = (unsigned int)(random_next(random) % ARRAY_SIZE(plans));
+	} while (plans[i].copies > nodes);
+	return i;
+}
+
+/* Two thirds of the scenarios have moves. Half of these have so little room that slots are reused. */
+void change_draw(u64 seed)
+{
+	static const unsigned int sizes[] = { 1, 2, 3, 3, 3, 4, 4, 5 };
+	u64 random = random_start(seed, 1004);
+	unsigned int copies, columns, i;
+	const struct plan *plan;
+
+	volume.moves = seed >= FIRST_MOVING_SEED && random_next(&random) % 3;
+	if (!volume.moves)
+		return;
+	volume.nr_disks = sizes[random_next(&random) % ARRAY_SIZE(sizes)];
+	for (i = 0; i < volume.nr_disks; i++)
+		volume.disks[i] = i + (i >= WITNESS);
+	volume.witness = random_next(&random) % 4 < (volume.nr_disks % 2 ? 1U : 3U);
+	plan = &plans[draw_plan(&random, volume.nr_disks)];
+	copies = copies_of(plan, volume.nr_disks);
+	volume.policy = plan->policy;
+	volume.copies = plan->copies;
+	volume.min_copies = copies > 1 && !(random_next(&random) % 5) ? 2 : 1;
+	volume.heal = 5U << random_next(&random) % 4;
+	volume.zones = random_next(&random) % 2;
+	columns = strcmp(plan->policy, "stripe") ? 1 : volume.nr_disks / copies;
+	volume.size = (FIRST_SIZE + columns - 1) / columns * columns;
+	volume.mebibytes = volume.size;
+	if (random_next(&random) % 2)
+		volume.mebibytes = (volume.size * copies + volume.nr_disks - 1) / volume.nr_disks;
+	for (i = 0; i < SHARED; i++)
+		volume.extra[i] = i == WITNESS ? 0 : (unsigned int)(random_next(&random) % 4);
+	say("extents move: %u of them, copies %u, heal %u s%s", volume.size, copies, volume.heal,
+	    volume.zones ? ", a zone for each machine" : "");
+}
+
+/* ---- running a command ---- */
+
+static bool may_change(void)
+{
+	return volume.status.there && !operator_runs(CHANGE);
+}
+
+static command_fn *refusable;
+
+/* Room may be missing, the policy may not accept the nodes, or another node may be leaving. */
+static int run_refusable(struct dst_handle *dst, unsigned int a, unsigned int b)
+{
+	int err = refusable(dst, a, b);
+
+	if (err == -EMEDIUMTYPE && refusable == node_replace &&
+	    volume.extra[b] < volume.extra[volume.disks[a]])
+		err = -ENOSPC;
+	if (err != -ENOSPC && err != -EINVAL && (err != -EBUSY || !volume.status.leaving))
+		return err;
+	say("    refused: %s", dst_handle__error(dst));
+	return 0;
+}
+
+/* With faults, DST may refuse the command. Without any, it must have a reason. */
+static bool change(command_fn *fn, unsigned int a, unsigned int b)
+{
+	unsigned int m = (unsigned int)volume.home;
+	bool owed = machines_are_good() && !operator_busy() && !oracle_may_refuse() &&
+		    oracle_is_perfect();
+
+	oracle_change();
+	refusable = fn;
+	if (!owed)
+		operator_does(m, CHANGE, fn, a, b);
+	else if (operator_did(m, CHANGE, volume.moves ? run_refusable : fn, a, b))
+		finding("a healthy volume can't be changed");
+	return true;
+}
+
+/* ---- members ---- */
+
+/* Returns a disk that the volume does not use. */
+static unsigned int spare_disk(const struct event *e)
+{
+	unsigned int disk = e->b % SHARED;
+
+	while ((volume_copies() | BIT(WITNESS)) & BIT(disk))
+		disk = (disk + 1) % SHARED;
+	return disk;
+}
+
+/* Returns how many nodes with data are not leaving. */
+static unsigned int staying_nodes(void)
+{
+	return count(volume_copies() & ~volume.status.leaving);
+}
+
+bool node_is_replaced(struct event *e)
+{
+	unsigned int node = e->a % volume.nr_disks, disk;
+
+	if (!may_change() || volume.nr_disks == DATA_DISKS)
+		return false;
+	disk = spare_disk(e);
+	say("%u: node %u is replaced by disk %u", e->id, node, disk);
+	oracle_ruin(disk);
+	return change(node_replace, node, disk);
+}
+
+static int node_add(struct dst_handle *dst, unsigned int disk, unsigned int weight)
+{
+	DST_OPTS(dst_node_add_opts, opts, .overwrite = true, .weight = weight,
+		 .zone = volume.zones ? 1 + machine_of(disk) : 0);
+
+	return dst_node__add(dst, VOLUME, where((unsigned int)volume.home, disk), &opts, NULL);
+}
+
+bool node_is_added(struct event *e)
+{
+	unsigned int disk;
+
+	if (!may_change() || volume.nr_disks >= (volume.moves ? DATA_DISKS : 3))
+		return false;
+	disk = spare_disk(e);
+	say("%u: disk %u is added", e->id, disk);
+	oracle_ruin(disk);
+	return change(node_add, disk, volume.moves ? 50U << e->c / 128 % 3 : 0);
+}
+
+static int node_remove(struct dst_handle *dst, unsigned int node, unsigned int unused)
+{
+	(void)unused;
+	return dst_node__remove(dst, VOLUME, node, NULL);
+}
+
+bool node_is_removed(struct event *e)
+{
+	unsigned int node = e->a % volume.nr_disks;
+
+	/* Failover needs three votes. */
+	if (!may_change() || staying_nodes() < (volume.moves ? 2 : 3) ||
+	    (volume.failover_ms && staying_nodes() + volume.witness < 4))
+		return false;
+	say("%u: node %u is removed", e->id, node);
+	return change(node_remove, node, 0);
+}
+
+/* ---- size ---- */
+
+int volume_resize(struct dst_handle *dst, unsigned int mebibytes, unsigned int unused)
+{
+	DST_OPTS(dst_volume_resize_opts, opts, .size = (u64)mebibytes << 20, .shrink = !!mebibytes);
+
+	(void)unused;
+	stacks_enlarge();
+	return dst_volume__resize(dst, VOLUME, &opts);
+}
+
+/* With moves, the volume grows by a row, or loses the rows that the load does not use yet. */
+bool disks_grow(struct event *e)
+{
+	const struct dst_volume_info *info = &volume.status.info;
+	unsigned int size = (unsigned int)(info->size >> 20) + info->columns;
+
+	if (!volume.moves) {
+		say("%u: all disks grow, and the volume is resized", e->id);
+		disks_enlarge();
+		return on_home("volume resize", volume_resize, 0);
+	}
+	if (!may_change())
+		return false;
+	if (size > LARGEST || (info->size > volume_used() && e->a % 2 && !volume.shared))
+		size = (unsigned int)(volume_used() >> 20);
+	say("%u: the volume is resized to %u MiB%s", e->id, size, e->b % 3 ? "; its disks grow" : "");
+	if (e->b % 3)
+		disks_enlarge();
+	return change(volume_resize, size, 0);
+}
+
+/* ---- policies and passes ---- */
+
+static int set_policy(struct dst_handle *dst, unsigned int i, unsigned int min_copies)
+{
+	char texts[3][32];
+	const char *const params[] = { texts[0], texts[1], texts[2] };
+	DST_OPTS(dst_volume_settings, settings, .policy = plans[i].policy, .params = params);
+
+	if (plans[i].copies)
+		sprintf(texts[settings.nr_params++], "copies=%u", plans[i].copies);
+	if (strcmp(plans[i].policy, "linear"))
+		sprintf(texts[settings.nr_params++], "min_copies=%u", min_copies);
+	if (!strcmp(plans[i].policy, "spread"))
+		sprintf(texts[settings.nr_params++], "heal=%u", volume.heal);
+	return dst_volume__set(dst, VOLUME, &settings);
+}
+
+bool policy_changes(struct event *e)
+{
+	u64 random = random_start(e->a, 0);
+	unsigned int i, copies, min_copies;
+
+	if (!may_change())
+		return false;
+	i = draw_plan(&random, staying_nodes());
+	copies = copies_of(&plans[i], staying_nodes());
+	min_copies = copies > 1 && map_has(volume_copies(), 2) && !(e->b % 5) ? 2 : 1;
+	say("%u: the policy becomes %s, copies %u, min_copies %u", e->id, plans[i].policy, copies,
+	    min_copies);
+	return change(set_policy, i, min_copies);
+}
+
+int volume_rebalance(struct dst_handle *dst, unsigned int how, unsigned int unused)
+{
+	DST_OPTS(dst_volume_rebalance_opts, opts, .pause = how == PASS_PAUSE,
+		 .end = how == PASS_END);
+
+	(void)unused;
+	return dst_volume__rebalance(dst, VOLUME, &opts);
+}
+
+bool pass_begins(struct event *e)
+{
+	say("%u: rebalance", e->id);
+	return on_home(REBALANCE, volume_rebalance, 0);
+}
+
+bool pass_pauses(struct event *e)
+{
+	say("%u: moves are paused", e->id);
+	return on_home(REBALANCE, volume_rebalance, PASS_PAUSE);
+}
+
+void pass_goes_on(struct event *e)
+{
+	(void)e;
+	on_home(REBALANCE, volume_rebalance, 0);
+}
+
+bool pass_is_cancelled(struct event *e)
+{
+	say("%u: the pass is cancelled", e->id);
+	pass_cancelled = true;
+	return on_home(REBALANCE, volume_rebalance, PASS_END);
+}

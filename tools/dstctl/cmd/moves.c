@@ -1,0 +1,231 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl volume rebalance, volume resize, and what all commands share that make DST copy data: they
+ * say how much that is, and they can wait for it.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "cmd/cmd.h"
+
+#define LOG_MS	10000	/* between two lines of progress that do not go to a terminal */
+
+struct progress {
+	const struct context *ctx;
+	const char *name;
+	int64_t node;		/* the index of a node that must get in sync, or NO_NODE */
+	int64_t print_at;
+};
+
+/* Returns false after an error message. */
+bool check_plan_options(const struct context *ctx)
+{
+	if (!option(ctx, "dry-run") || !option(ctx, "wait"))
+		return true;
+	usage_error(ctx, "--dry-run and --wait can't be combined");
+	return false;
+}
+
+static void print_progress(struct progress *progress, const json_t *volume)
+{
+	bool live = standard_terminal().columns;
+	char text[MESSAGE_SIZE];
+
+	if (progress->ctx->json || (!live && now_ms() < progress->print_at) ||
+	    !*copying_text(volume, text))
+		return;
+	printf(live ? "\r\033[K%.*s" : "%.*s\n",
+	       live ? standard_terminal().columns - 1 : MESSAGE_SIZE, text);
+	fflush(stdout);
+	progress->print_at = now_ms() + LOG_MS;
+}
+
+static void clear_progress(const struct progress *progress)
+{
+	if (!progress->ctx->json && standard_terminal().columns)
+		fputs("\r\033[K", stdout);
+}
+
+/* Returns why it is useless to wait any longer, or NULL. @node may be NULL. */
+static const char *why_no_progress(const json_t *volume, const json_t *node)
+{
+	const json_t *nodes = json_object_get(volume, "nodes");
+
+	if (json_is(volume, "state", "fenced") || json_is(volume, "state", "standby"))
+		return "this machine is no longer its primary";
+	if (json_is(node, "state", "failed") || json_is(node, "state", "rejected"))
+		return "the new node does not work";
+	if (json_flag(volume, "moving") && json_flag(volume, "moves_paused"))
+		return "its moves are paused";
+	if (json_flag(volume, "moving") && json_flag(volume, "policy_missing"))
+		return "its policy is missing";
+	if (!json_flag(volume, "moving") && json_flag(volume, "moves_stuck") &&
+	    !json_find(nodes, "state", "syncing") && *json_text(volume, "move_reason"))
+		return json_text(volume, "move_reason");
+	return NULL;
+}
+
+static int check_progress(void *arg)
+{
+	struct progress *progress = arg;
+	json_t *volumes = running_status(progress->ctx, progress->name);
+	const json_t *volume = json_array_get(volumes, 0), *node = NULL;
+	const char *why;
+	int result = 0;
+
+	if (!volumes)
+		return -refused(progress->ctx);
+	if (progress->node != NO_NODE)
+		node = json_array_get(json_object_get(volume, "nodes"), (size_t)progress->node);
+	why = why_no_progress(volume, node);
+	if (why) {
+		clear_progress(progress);
+		result = -refuse("volume %s has not finished copying: %s. See 'dstctl status %s'",
+				 progress->name, why, progress->name);
+	} else if (is_moving(volume) || (node && !json_is(node, "state", "in-sync"))) {
+		print_progress(progress, volume);
+	} else {
+		clear_progress(progress);
+		if (*json_text(volume, "move_reason"))
+			warn("warning: some data stays where it is: %s",
+			     json_text(volume, "move_reason"));
+		result = 1;
+	}
+	json_decref(volumes);
+	return result;
+}
+
+static bool is_paused(const struct context *ctx, const char *name)
+{
+	json_t *volumes = running_status(ctx, name);
+	const json_t *volume = json_array_get(volumes, 0);
+	bool paused = json_flag(volume, "moving") && json_flag(volume, "moves_paused");
+
+	json_decref(volumes);
+	return paused;
+}
+
+/* Tells what a command that copies nothing has made of the volume: it may have fewer copies. */
+void print_layout(const struct context *ctx, const char *name, const struct dst_plan *plan)
+{
+	const json_t *volume;
+	json_t *volumes;
+
+	if (ctx->json || option(ctx, "dry-run") || plan->to_copy)
+		return;
+	volumes = running_status(ctx, name);
+	volume = json_array_get(volumes, 0);
+	if (volume)
+		printf("%s: nothing to copy. It is now %s: %s\n", name, kind_of(volume),
+		       json_text(volume, "layout"));
+	json_decref(volumes);
+}
+
+static void print_plan(const struct context *ctx, const char *name, uint64_t to_copy)
+{
+	char size[32];
+
+	size_text(to_copy, size);
+	if (option(ctx, "dry-run"))
+		printf("%s: this would copy %s. Nothing has changed\n", name,
+		       to_copy ? size : "no data");
+	else if (to_copy && is_paused(ctx, name))
+		printf("%s: %s to copy, but the moves are paused. To go on: %s %s\n", name, size,
+		       "dstctl volume rebalance", name);
+	else if (to_copy && option(ctx, "wait"))
+		printf("%s: copying %s. That goes on if you interrupt this command\n", name, size);
+	else if (to_copy)
+		printf("%s: copying %s in the background. 'dstctl status %s' shows the progress\n",
+		       name, size, name);
+	fflush(stdout);
+}
+
+/*
+ * Ends a command that has changed volume @name. With --wait, waits until no data moves, and @node
+ * is in sync. Takes @result, the command's JSON. Returns an exit status.
+ */
+int report_plan(const struct context *ctx, const char *name, const struct dst_plan *plan,
+		int64_t node, json_t *result)
+{
+	struct progress progress = { ctx, name, node, now_ms() + LOG_MS };
+
+	if (!ctx->json)
+		print_plan(ctx, name, plan->to_copy);
+	if (option(ctx, "wait") && wait_until(ctx, 0, check_progress, &progress) < 0) {
+		json_decref(result);
+		return EXIT_REFUSED;
+	}
+	json_object_set_new(result, "to_copy", number_json(plan->to_copy));
+	json_object_set_new(result, "dry_run", json_boolean(option(ctx, "dry-run")));
+	if (ctx->json)
+		return print_json(result);
+	if (option(ctx, "wait"))
+		printf("%s: done\n", name);
+	json_decref(result);
+	return 0;
+}
+
+int volume_rebalance(struct context *ctx)
+{
+	DST_OPTS(dst_plan, plan);
+	DST_OPTS(dst_volume_rebalance_opts, opts, .plan = &plan, .dry_run = option(ctx, "dry-run"),
+		 .pause = option(ctx, "pause"), .end = option(ctx, "cancel"));
+	const char *name = ctx->args[0];
+
+	if (ctx->nopts - ctx->json > 1)
+		return usage_error(ctx, "give only one of --pause, --cancel, --dry-run and --wait");
+	if (dst_volume__rebalance(ctx->dst, name, &opts))
+		return refused(ctx);
+	if (!opts.pause && !opts.end) {
+		if (!plan.to_copy && !opts.dry_run && !ctx->json)
+			printf("%s: nothing to copy\n", name);
+		return report_plan(ctx, name, &plan, NO_NODE, json_pack("{s:s}", "started", name));
+	}
+	if (ctx->json)
+		return print_json(json_pack("{s:s}", opts.pause ? "paused" : "cancelled", name));
+	if (opts.pause)
+		printf("%s: no data moves, and nothing heals, until 'dstctl volume rebalance %s'\n",
+		       name, name);
+	else
+		printf("%s: cancelled. The data stays where it is, and no node is leaving\n", name);
+	return 0;
+}
+
+static int copy_size(const struct dst_volume_info *info, void *size)
+{
+	*(uint64_t *)size = info->size;
+	return 0;
+}
+
+int volume_resize(struct context *ctx)
+{
+	DST_OPTS(dst_plan, plan);
+	DST_OPTS(dst_volume_resize_opts, opts, .plan = &plan, .dry_run = option(ctx, "dry-run"),
+		 .shrink = option(ctx, "shrink"));
+	const char *name = ctx->args[0];
+	char size[32], now[32];
+	uint64_t before = 0;
+
+	if (!option_size(ctx, "size", &opts.size))
+		return EXIT_USAGE;
+	if (opts.shrink && !opts.size)
+		return usage_error(ctx, "--shrink needs --size SIZE");
+	if (dst_volume__for_each(ctx->dst, name, copy_size, &before))
+		return refused(ctx);
+	/* A size such as "20" lacks its suffix. The module says so; --shrink is wrong advice. */
+	if (opts.size && !(opts.size % 512) && opts.size < before && !opts.shrink)
+		return refuse("volume %s has %s. Shrink its file system first. %s %s", name,
+			      size_text(before, now), "Then --shrink DESTROYS ALL DATA beyond",
+			      size_text(opts.size, size));
+	if (dst_volume__resize(ctx->dst, name, &opts) ||
+	    (!opts.dry_run && dst_volume__for_each(ctx->dst, name, copy_size, &plan.size)))
+		return refused(ctx);
+	if (!ctx->json && opts.dry_run)
+		printf("%s: would have %s in place of %s\n", name, size_text(plan.size, size),
+		       size_text(before, now));
+	else if (!ctx->json)
+		printf("%s: %s\n", name, size_text(plan.size, size));
+	return report_plan(ctx, name, &plan, NO_NODE,
+			   json_pack("{s:s, s:o}", "resized", name, "size",
+				     number_json(plan.size)));
+}

@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl policy test: lets a policy place a volume on nodes that need not exist. Then it adds and
+ * removes one node of each kind.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cmd/cmd.h"
+#include "dst_policy.h"
+
+/**
+ * struct test - the state of the command
+ * @ctx:	the command line
+ * @trial:	the policy and its parameters
+ * @size:	bytes of the volume; 0: as many as fit
+ * @nr_nodes:	number of @nodes
+ * @nodes:	the nodes, as they were given
+ * @report:	the result
+ */
+struct test {
+	const struct context *ctx;
+	struct dst_trial *trial;
+	uint64_t size;
+	uint32_t nr_nodes;
+	struct dst_trial_node_opts nodes[DSTB_MAX_NODES];
+	json_t *report;
+};
+
+/* Takes [COUNTx]SIZE[,zone=N][,weight=N]. */
+static int take_nodes(struct test *test, const char *given)
+{
+	DST_OPTS(dst_trial_node_opts, node, .weight = DEFAULT_WEIGHT);
+	char *text = strdupa(given), *times;
+	uint64_t count = 1;
+
+	if (!take_node_options(test->ctx, text, &node.weight, &node.zone))
+		return EXIT_USAGE;
+	times = strchr(text, 'x');
+	if (times)
+		*times = '\0';
+	if ((times && !parse_number(text, &count)) || !count ||
+	    dst_size__parse(times ? times + 1 : text, &node.size) || !node.size)
+		return usage_error(test->ctx,
+				   "'%s' is not [COUNTx]SIZE[,zone=N][,weight=N], such as 4x1T",
+				   given);
+	if (count > DSTB_MAX_NODES - test->nr_nodes)
+		return usage_error(test->ctx, "a volume has at most %d nodes", DSTB_MAX_NODES);
+	while (count--)
+		test->nodes[test->nr_nodes++] = node;
+	return 0;
+}
+
+static int take_params(struct test *test)
+{
+	const struct context *ctx = test->ctx;
+	char name[DST_PARAM_NAME_MAX + 2];
+	uint64_t value;
+	int i;
+
+	for (i = 0; i < ctx->nopts; i++) {
+		if (strcmp(ctx->opts[i].def->name, "param"))
+			continue;
+		if (!parse_param(ctx, ctx->opts[i].value, name, &value))
+			return EXIT_USAGE;
+		if (dst_trial__add_param(test->trial, name, value))
+			return refused(ctx);
+	}
+	return 0;
+}
+
+/* Returns the most nodes that a zone other than 0 has, or 0. */
+static uint32_t largest_zone(const struct test *test)
+{
+	uint32_t largest = 0, same, i, j;
+
+	for (i = 0; i < test->nr_nodes; i++) {
+		for (j = 0, same = 0; j < test->nr_nodes; j++)
+			same += test->nodes[i].zone && test->nodes[j].zone == test->nodes[i].zone;
+		if (same > largest)
+			largest = same;
+	}
+	return largest;
+}
+
+/* Returns how full the fullest node is, relative to all nodes together. */
+static double fullest(const struct dst_trial_info *info, bool after)
+{
+	double used = 0, size = 0, most = 0;
+	uint32_t i;
+
+	for (i = 0; i < info->nr_nodes; i++) {
+		const struct dst_trial_node_info *node = info->nodes[i];
+		double its = (double)(after ? node->used_after : node->used_before);
+
+		if (!node->size || node->removed)
+			continue;
+		used += its;
+		size += (double)node->size;
+		if (its / (double)node->size > most)
+			most = its / (double)node->size;
+	}
+	return used ? most * size / used : 0;
+}
+
+static json_t *node_report(const struct dst_trial_node_opts *given,
+			   const struct dst_trial_node_info *node)
+{
+	return json_pack("{s:o, s:o, s:o, s:o}", "size", number_json(node->size), "weight",
+			 number_json(given->weight), "zone", number_json(given->zone), "used",
+			 number_json(node->used_before));
+}
+
+/* A volume serves while half of its nodes are there. */
+static json_t *survival_report(const struct test *test, const struct dst_trial_info *info)
+{
+	uint32_t zone = largest_zone(test), spare_votes = test->nr_nodes / 2;
+	uint32_t lost = info->copies - 1;
+
+	return json_pack("{s:o, s:o, s:o, s:o}", "data_nodes", number_json(lost), "service_nodes",
+			 number_json(lost < spare_votes ? lost : spare_votes), "data_zone",
+			 zone ? json_boolean(lost && !info->single_zone) : json_null(),
+			 "service_zone",
+			 zone ? json_boolean(lost && !info->single_zone && zone <= spare_votes) :
+				json_null());
+}
+
+static int report_volume(const struct dst_trial_info *info, void *arg)
+{
+	json_t *nodes = json_array();
+	struct test *test = arg;
+	uint32_t i;
+
+	for (i = 0; i < info->nr_nodes && i < test->nr_nodes; i++)
+		json_array_append_new(nodes, node_report(&test->nodes[i], info->nodes[i]));
+	test->report = json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
+				 "policy", text_json(test->ctx->args[0]),
+				 "size", number_json(info->size),
+				 "extent_size", number_json(info->extent_size),
+				 "copies", number_json(info->copies),
+				 "columns", number_json(info->columns),
+				 "shared_zone", number_json(info->shared_zone),
+				 "single_zone", number_json(info->single_zone));
+	json_object_set_new(test->report, "nodes", nodes);
+	json_object_set_new(test->report, "fullest", json_real(fullest(info, false)));
+	json_object_set_new(test->report, "survives", survival_report(test, info));
+	json_object_set_new(test->report, "changes", json_array());
+	return 0;
+}
+
+static int report_change(const struct dst_trial_info *info, void *change)
+{
+	uint64_t least = 0;
+	uint32_t i;
+
+	/* No pass can reach the same result with less than the nodes have gained. */
+	for (i = 0; i < info->nr_nodes; i++)
+		if (info->nodes[i]->used_after > info->nodes[i]->used_before)
+			least += info->nodes[i]->used_after - info->nodes[i]->used_before;
+	json_object_set_new(change, "to_copy", number_json(info->to_copy));
+	json_object_set_new(change, "least", number_json(least));
+	json_object_set_new(change, "no_room", number_json(info->no_room));
+	json_object_set_new(change, "fullest", json_real(fullest(info, true)));
+	json_object_set_new(change, "reason", text_json(info->reason));
+	return 0;
+}
+
+/* Gives all nodes to the trial. Node @removed leaves, if there is such a node. */
+static int add_nodes(struct test *test, uint32_t removed)
+{
+	uint32_t i;
+	int err = 0;
+
+	for (i = 0; !err && i < test->nr_nodes; i++) {
+		struct dst_trial_node_opts node = test->nodes[i];
+
+		node.removed = i == removed;
+		err = dst_trial__add_node(test->trial, &node);
+	}
+	return err;
+}
+
+/* Adds a node like node @index, or removes that node. */
+static int try_change(struct test *test, uint32_t index, bool add)
+{
+	json_t *change = json_pack("{s:s, s:i}", "change", add ? "add" : "remove", "node", index);
+	struct dst_trial_node_opts added = test->nodes[index];
+	int err = add_nodes(test, add ? DSTB_MAX_NODES : index);
+
+	json_array_append_new(json_object_get(test->report, "changes"), change);
+	added.added = true;
+	if (!err && add)
+		err = dst_trial__add_node(test->trial, &added);
+	return err ? err : dst_trial__run(test->trial, test->size, report_change, change);
+}
+
+static bool is_first_of_kind(const struct test *test, uint32_t index)
+{
+	const struct dst_trial_node_opts *node = &test->nodes[index], *other;
+
+	for (other = test->nodes; other < node; other++)
+		if (other->size == node->size && other->weight == node->weight &&
+		    other->zone == node->zone)
+			return false;
+	return true;
+}
+
+static int run_trials(struct test *test)
+{
+	int err = add_nodes(test, DSTB_MAX_NODES);
+	uint32_t i;
+
+	if (!err)
+		err = dst_trial__run(test->trial, test->size, report_volume, test);
+	for (i = 0; !err && i < test->nr_nodes; i++) {
+		if (!is_first_of_kind(test, i))
+			continue;
+		if (test->nr_nodes < DSTB_MAX_NODES)
+			err = try_change(test, i, true);
+		if (!err && test->nr_nodes > 1)
+			err = try_change(test, i, false);
+	}
+	return err ? refused(test->ctx) : 0;
+}
+
+int policy_test(struct context *ctx)
+{
+	struct test test = { .ctx = ctx };
+	int status = option_size(ctx, "size", &test.size) ? 0 : EXIT_USAGE, i;
+
+	for (i = 1; !status && i < ctx->nargs; i++)
+		status = take_nodes(&test, ctx->args[i]);
+	if (!status)
+		status = check_not_source(ctx->args[0]);
+	if (status)
+		return status;
+	if (dst_trial__new(ctx->dst, ctx->args[0], &test.trial)) {
+		if (option(ctx, "verbose"))
+			fputs(dst_handle__log(ctx->dst), stderr);
+		if (dst_handle__errno(ctx->dst) == ENOPKG)
+			return refuse_with(ENOPKG, "%s. Give the path of its object file, or %s",
+					   dst_handle__error(ctx->dst), "see 'dstctl policy list'");
+		return refused(ctx);
+	}
+	status = take_params(&test);
+	if (!status)
+		status = run_trials(&test);
+	dst_trial__free(test.trial);
+	if (!status && ctx->json)
+		return print_json(test.report);
+	if (!status)
+		print_trial(test.report);
+	json_decref(test.report);
+	return status;
+}

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Describes the moves of a volume, and why its data does not move. All functions take a volume from
+ * volume_json(), with its "nodes".
+ */
+#include <stdio.h>
+
+#include "show/show.h"
+
+/* Returns the extents that hold some of the volume's sectors, in whole rows. */
+uint64_t count_extents(const json_t *volume)
+{
+	uint64_t columns = json_number(volume, "columns");
+	uint64_t row = json_number(volume, "extent_size") * columns;
+
+	return row ? (json_number(volume, "size") + row - 1) / row * columns : 0;
+}
+
+/* Returns the first node that is leaving, or NULL. */
+const json_t *leaving_node(const json_t *volume)
+{
+	const json_t *nodes = json_object_get(volume, "nodes"), *node;
+	size_t i;
+
+	for (i = 0; (node = json_array_get(nodes, i)); i++)
+		if (json_flag(node, "leaving"))
+			break;
+	return node;
+}
+
+/* Returns true if a pass is under way or paused, or a node has still to leave. */
+bool is_moving(const json_t *volume)
+{
+	return json_flag(volume, "moving") || leaving_node(volume);
+}
+
+/* Describes the progress of the pass, or else of a resync. Returns "" if there is neither. */
+const char *copying_text(const json_t *volume, char buf[static MESSAGE_SIZE])
+{
+	const json_t *node = json_find(json_object_get(volume, "nodes"), "state", "syncing");
+	uint64_t total = json_number(node, "sync_total");
+	const char *why = json_text(volume, "move_reason");
+	char bar[96];
+
+	*buf = '\0';
+	if (json_flag(volume, "moving"))
+		snprintf(buf, MESSAGE_SIZE, "moving data  %s%s%s",
+			 bar_text(json_number(volume, "move_done"),
+				  json_number(volume, "move_total"), 0, bar),
+			 *why ? ": " : "", why);
+	else if (node)
+		snprintf(buf, MESSAGE_SIZE, "syncing node %ju  %s",
+			 (uintmax_t)json_number(node, "index"),
+			 bar_text(done_of(total, json_number(node, "dirty")), total,
+				  json_number(node, "sync_rate"), bar));
+	return buf;
+}
+
+static bool is_lost(const json_t *node)
+{
+	return !json_is(node, "state", "in-sync") && !json_is(node, "state", "syncing");
+}
+
+/* Returns true if a lost node still holds data. */
+static bool needs_healing(const json_t *volume)
+{
+	const json_t *nodes = json_object_get(volume, "nodes"), *node;
+	size_t i;
+
+	for (i = 0; (node = json_array_get(nodes, i)); i++)
+		if (is_lost(node) && json_number(node, "used"))
+			return true;
+	return false;
+}
+
+/* Returns true if the nodes that are not lost have slots for all copies. This ignores zones. */
+static bool others_have_room(const json_t *volume)
+{
+	uint64_t extent = json_number(volume, "extent_size"), room = 0, slots;
+	uint64_t extents = count_extents(volume);
+	const json_t *nodes = json_object_get(volume, "nodes"), *node;
+	size_t i;
+
+	for (i = 0; extent && (node = json_array_get(nodes, i)); i++) {
+		slots = json_number(node, "size") / extent;
+		if (!is_lost(node) && !json_flag(node, "witness"))
+			room += slots < extents ? slots : extents;
+	}
+	return room >= extents * json_number(volume, "copies");
+}
+
+/* Returns whether the free slots suffice for the loss of a node, or NULL if that can't help. */
+const char *room_text(const json_t *volume)
+{
+	uint64_t copies = json_number(volume, "copies");
+
+	if (copies < 2 || data_nodes(volume) <= copies || is_moving(volume) ||
+	    json_is(volume, "state", "standby"))
+		return NULL;
+	if (needs_healing(volume))
+		return others_have_room(volume) ?
+			"enough for the data of the missing nodes" :
+			"too little for the data of the missing nodes. Add or replace a node";
+	return json_flag(volume, "room_to_heal") ?
+		"enough for the data of any one node" :
+		"too little to heal after the next loss of a node. Add a node for that";
+}
+
+static void add_policy_problem(json_t *problems, const json_t *volume)
+{
+	const char *why = json_text(volume, "move_reason"), *policy = json_text(volume, "policy");
+
+	add_command(add_problem(problems, "policy-missing",
+				"policy %s is missing%s%s%s. No data moves, and nothing heals",
+				policy, *why ? " (" : "", why, *why ? ")" : ""),
+		    "dstctl policy load %s", policy);
+}
+
+static bool lacks_copies(const json_t *volume)
+{
+	return json_number(volume, "least_copies") < json_number(volume, "copies");
+}
+
+/* Adds the problems of the moves to a volume, and "moves_stuck": they need a person. */
+void add_move_problems(json_t *volume)
+{
+	const char *name = json_text(volume, "name"), *why = json_text(volume, "move_reason");
+	json_t *problems = json_object_get(volume, "problems");
+	bool stuck = false;
+
+	if (json_flag(volume, "policy_missing")) {
+		add_policy_problem(problems, volume);
+	} else if (!json_flag(volume, "metadata") || json_is(volume, "state", "standby")) {
+		return;
+	} else if (json_flag(volume, "moves_paused")) {
+		add_command(add_problem(problems, "moves-paused",
+					"the moves are paused, so nothing heals. To go on"),
+			    "dstctl volume rebalance %s", name);
+	} else if (*why) {
+		add_problem(problems, "moves-stuck", "some data %s: %s",
+			    json_flag(volume, "moving") ? "waits to move" : "stays where it is",
+			    why);
+		stuck = is_moving(volume) || lacks_copies(volume);
+	} else if (json_is(volume, "state", "degraded") && lacks_copies(volume) &&
+		   !is_moving(volume) && !missing_copies(volume)) {
+		add_command(add_problem(problems, "copies-missing",
+					"some data has only %ju of %ju copies. To add the others",
+					(uintmax_t)json_number(volume, "least_copies"),
+					(uintmax_t)json_number(volume, "copies")),
+			    "dstctl volume rebalance %s", name);
+		stuck = true;
+	}
+	json_object_set_new(volume, "moves_stuck", json_boolean(stuck));
+}
