@@ -99,7 +99,7 @@ int dstb_gates_init(struct dstb_gates *gates, const struct dstb_geometry *geo,
 /* Returns log2 of the sectors of a piece. */
 static inline u32 dstb_piece_shift(const struct dstb_geometry *geo)
 {
-	return max(geo->shift - ilog2(DSTB_PIECES), ilog2(SZ_64K >> 9));
+	return max_t(int, geo->shift - ilog2(DSTB_PIECES), ilog2(SZ_64K >> 9));
 }
 
 static inline u32 dstb_gate_state(const struct dstb_gates *gates, u32 extent)
