@@ -36,7 +36,9 @@ static void queue_flush_data(struct dstb_io *io)
  */
 static bool flush_lost_cache(const struct dstb_io *io)
 {
-	return unlikely(atomic_read(&io->path->set->losses) != io->losses);
+	const struct dstb_node_set *set = io->path->set;
+
+	return unlikely(atomic_read(&set->losses) != io->losses) && !set->write_through;
 }
 
 /* Returns true if the flush has not reached a node that is in sync, so it must be repeated. */

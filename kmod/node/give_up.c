@@ -284,7 +284,7 @@ void dstb_node_report_loss(struct dstb_node *node)
 {
 	struct dstb_node_set *set = node->set;
 
-	if (!dstb_nodes_lost_writes(set))
+	if (!set->write_through && !dstb_nodes_lost_writes(set))
 		pr_err("volume %s: node %u may have lost writes with its cache. All flushes fail until 'dstctl volume clear'\n",
 		       set->client.name, node->index);
 	atomic_inc(&set->losses);

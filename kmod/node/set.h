@@ -97,7 +97,8 @@ struct dstb_node_set_ops {
  * @paused:	writes wait, for a quorum or the operator. Under the lock of the I/O path
  * @leased:	reads need a lease, so remote nodes get a PING each second
  * @lacks_copies: dstb_nodes_publish() has found an extent with fewer than min_copies
- * @losses:	how often acknowledged data was lost, for example with the cache of the last copy
+ * @write_through: each write of a user has FUA, so no cache can lose it. True for a shared volume
+ * @losses:	how often written data was lost, for example with the cache of the last copy
  * @losses_seen: what @losses was at the last dstb_volume_clear(). Flushes fail while they differ
  * @joins:	how often a node has joined, or finished its resync: dstb_nodes_retry_reads()
  * @lock:	irq-safe. The locks of a node and of the I/O path nest inside it
@@ -127,6 +128,7 @@ struct dstb_node_set {
 	bool paused;
 	bool leased;
 	bool lacks_copies;
+	bool write_through;
 	atomic_t losses;
 	u32 losses_seen;
 	atomic_t joins;
@@ -153,7 +155,7 @@ static inline struct dstb_node *dstb_nodes_at(const struct dstb_node_set *set, u
 /* Returns true if writes may be lost, and the operator has not confirmed that yet (R7). */
 static inline bool dstb_nodes_lost_writes(const struct dstb_node_set *set)
 {
-	return (u32)atomic_read(&set->losses) != READ_ONCE(set->losses_seen);
+	return !set->write_through && (u32)atomic_read(&set->losses) != READ_ONCE(set->losses_seen);
 }
 
 #endif /* _DSTB_SET_H */

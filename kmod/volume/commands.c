@@ -356,7 +356,7 @@ int dstb_volume_clear(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	u32 losses = atomic_read(&vol->set.losses);
 
-	if (xchg(&vol->set.losses_seen, losses) == losses)
+	if (vol->set.write_through || xchg(&vol->set.losses_seen, losses) == losses)
 		return dstb_error(extack, -EALREADY, "volume '%s' has lost no writes",
 				  vol->set.client.name);
 	pr_info("volume %s: the loss of writes was confirmed\n", vol->set.client.name);

@@ -132,6 +132,7 @@ static int open_disk(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	/* The device of a shared volume outlives this primary: attach/proxy.c. */
 	if (vol->members.super->shared)
 		disk->flags |= GENHD_FL_HIDDEN;
+	vol->set.write_through = vol->members.super->shared;
 	vol->path.disk = disk;
 	/* Dropped by volume_free_disk(), which runs only if the disk was added. */
 	kref_get(&vol->kref);
