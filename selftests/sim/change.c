@@ -95,12 +95,21 @@ static int run_refusable(struct dst_handle *dst, unsigned int a, unsigned int b)
 	return 0;
 }
 
+static command_fn set_policy;
+
+/* A suspended volume keeps its size and its policy. */
+static bool needs_service(command_fn *fn)
+{
+	return volume.status.info.state == DST_VOLUME_STATE_SUSPENDED &&
+	       (fn == volume_resize || fn == set_policy);
+}
+
 /* With faults, DST may refuse the command. Without any, it must have a reason. */
 static bool change(command_fn *fn, unsigned int a, unsigned int b)
 {
 	unsigned int m = (unsigned int)volume.home;
 	bool owed = machines_are_good() && !operator_busy() && !oracle_may_refuse() &&
-		    oracle_is_perfect();
+		    oracle_is_perfect() && !needs_service(fn);
 
 	oracle_change();
 	refusable = fn;
@@ -108,6 +117,7 @@ static bool change(command_fn *fn, unsigned int a, unsigned int b)
 		operator_does(m, CHANGE, fn, a, b);
 	else if (operator_did(m, CHANGE, volume.moves ? run_refusable : fn, a, b))
 		finding("a healthy volume can't be changed");
+	standby_disturb();
 	return true;
 }
 

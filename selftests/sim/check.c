@@ -47,6 +47,17 @@ static pid_t probe_start(void)
 	      pread(fd, buf, BLOCK, volume_free_block()) != BLOCK);
 }
 
+/* The probe uses only one extent. A node that is missing may have the last copy of another one. */
+static bool has_all_extents(void)
+{
+	unsigned int e;
+
+	for (e = 0; e < map.nr && volume.moves; e++)
+		if (!(map.extents[e].holders & volume.status.in_sync))
+			return false;
+	return true;
+}
+
 /* Returns true if the volume serves, and all requests of the load have ended. */
 static bool probe(pid_t *pid)
 {
@@ -64,7 +75,7 @@ static bool probe(pid_t *pid)
 	if (waitpid(*pid, &status, WNOHANG) != *pid)
 		return false;
 	*pid = 0;
-	return !status;
+	return !status && has_all_extents();
 }
 
 /*
@@ -97,6 +108,9 @@ static bool wait_for_service(double seconds, bool repair)
 			pid = 0;
 		}
 		repair_nodes(repair);
+		/* After --rescue, an extent may have fewer holders than min_copies. */
+		if (repair && oracle_excuse())
+			repair_pass();
 		pass_time(STEP);
 	}
 	return true;

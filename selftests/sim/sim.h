@@ -109,7 +109,7 @@ int stop_by_force(struct dst_handle *dst, const char *name);
 
 extern bool stacked; /* this scenario has them */
 
-/* Returns the device that has the node of VOLUME on that disk. */
+/* Returns the device that has the node of VOLUME on that disk. The caller changes its machine. */
 const char *stack_device(unsigned int disk);
 /* Returns the sector of a disk at which the data of VOLUME begins. */
 unsigned int data_start(void);
@@ -385,6 +385,8 @@ void home_watch(void);
 
 command_fn standby_promote;
 command_fn standby_demote;
+/* A command may have changed the members, and no watch has seen it run. */
+void standby_disturb(void);
 /* Returns true if faults or commands may have made the primary step down lately. */
 bool standby_may_have_stepped_down(void);
 bool standby_may_be_primary(unsigned int m);

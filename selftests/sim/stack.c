@@ -23,12 +23,16 @@ unsigned int data_start(void)
 const char *stack_device(unsigned int disk)
 {
 	static char device[16];
+	struct dst_handle *dst;
 	struct status status;
 
 	snprintf(device, sizeof(device), "/dev/sim%u", disk);
 	if (!stacked)
 		return device;
-	status = status_of(machines[machine_of(disk)].dst, name_of(disk));
+	machine_enter(machine_of(disk));
+	dst = dst_handle__new();
+	status = status_of(dst, name_of(disk));
+	dst_handle__free(dst);
 	return volume_device(&status);
 }
 

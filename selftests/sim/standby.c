@@ -48,19 +48,26 @@ int standby_demote(struct dst_handle *dst, unsigned int a, unsigned int b)
 	return standby_promote(dst, a, b);
 }
 
+void standby_disturb(void)
+{
+	/* The primary of a shared volume hands it over when its own copy is removed. */
+	if (volume.shared)
+		insecure_at = now();
+}
+
 bool standby_may_have_stepped_down(void)
 {
 	return volume.failover_ms && now() < insecure_at + AFTERMATH;
 }
 
-static bool has_own_copy(unsigned int m)
+static unsigned int own_copies(unsigned int m)
 {
 	return volume_copies() & (BIT(m) | BIT(m + MACHINES));
 }
 
 bool standby_may_be_primary(unsigned int m)
 {
-	return machines[m].on && !is_server(m) && (!volume.shared || has_own_copy(m)) &&
+	return machines[m].on && !is_server(m) && (!volume.shared || own_copies(m)) &&
 	       !(claims[m].steps_down && machine_has_hung_disk(m));
 }
 
@@ -69,6 +76,9 @@ static bool is_secure(void)
 {
 	unsigned int works = volume.status.steady & oracle_healthy();
 
+	/* DST removes a leaving node by itself. */
+	if (volume.shared && !(own_copies((unsigned int)volume.home) & ~volume.status.leaving))
+		return false;
 	return volume.status.there && map_has(works, 1) &&
 	       2 * count(works) > count(volume_members()) && !operator_runs(ROLE) &&
 	       !operator_runs(CHANGE) && !operator_runs(FORK) && !oracle_excuse() &&
