@@ -42,6 +42,7 @@ static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, memp
 	io->req.digest = false;
 	io->req.joining = false;
 	io->req.always = false;
+	io->req.unmapped = false;
 	io->intent.region = NULL;
 	io->extent = DSTB_NO_EXTENT;
 	io->range_locked = false;

@@ -22,10 +22,11 @@ struct dstb_node;
  * @region:	of the write-intent bitmap, in which it begins
  * @joins:	the node set's count of nodes that became readable, before a read chose its node
  * @nr_legs:	copies of its data; 0 for a flush of all nodes
- * @internal:	it is the module's own I/O. Only then can the next three be set
+ * @internal:	it is the module's own I/O. Only then can the next four be set
  * @digest:	a read that asks for the digest of its data
  * @joining:	it may also go to a node that is up, but not ready
  * @always:	it may go to a node in any state
+ * @unmapped:	no record has data in its sectors, so a cache that loses it loses nothing
  */
 struct dstb_request {
 	void (*end)(struct dstb_leg *leg, blk_status_t status);
@@ -41,6 +42,7 @@ struct dstb_request {
 	bool digest;
 	bool joining;
 	bool always;
+	bool unmapped;
 };
 
 /**

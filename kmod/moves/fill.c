@@ -10,6 +10,7 @@
 #include "moves/moves.h"
 
 #define MAX_SECTORS	(SZ_1G >> SECTOR_SHIFT)		/* in one batch, or else one extent */
+#define MAX_ZEROES	(SZ_128M >> SECTOR_SHIFT)	/* in one request, or it may time out */
 #define MAX_AHEAD	(SZ_256M >> SECTOR_SHIFT)	/* zeroed ahead of a sequential writer */
 
 /**
@@ -34,6 +35,12 @@ static void erase_run(struct erase *e)
 			__set_bit(e->set->mios[e->nr].node->index, e->failed);
 }
 
+static u32 longest_erase(const struct dstb_node *node, enum req_op op)
+{
+	return min_t(u32, dstb_node_max_erase(node, op),
+		     op == REQ_OP_DISCARD ? U32_MAX : MAX_ZEROES);
+}
+
 /* Neighbouring extents often have neighbouring slots. Returns true if a request has got longer. */
 static bool erase_extend(struct erase *e, const struct dstb_node *node, u64 sector, u64 nr_sectors)
 {
@@ -43,7 +50,7 @@ static bool erase_extend(struct erase *e, const struct dstb_node *node, u64 sect
 		if (mio->node != node)
 			continue;
 		if (mio->sector + mio->nr_sectors != sector ||
-		    mio->nr_sectors + nr_sectors > dstb_node_max_erase(node, e->op))
+		    mio->nr_sectors + nr_sectors > longest_erase(node, e->op))
 			return false;
 		mio->nr_sectors += nr_sectors;
 		return true;
@@ -56,7 +63,7 @@ static void erase_slot(struct erase *e, u32 slot)
 	struct dstb_node *node = e->set->nodes[dstb_slot_node(slot)];
 	u64 sector = dstb_slot_sector(&e->set->map.geo, slot);
 	u64 end = sector + dstb_extent_sectors(&e->set->map.geo, 1);
-	u32 longest = dstb_node_max_erase(node, e->op);
+	u32 longest = longest_erase(node, e->op);
 
 	if (!longest)
 		__set_bit(node->index, e->failed);
@@ -64,7 +71,7 @@ static void erase_slot(struct erase *e, u32 slot)
 		return;
 	for (; sector < end && !test_bit(node->index, e->failed); sector += longest) {
 		e->set->mios[e->nr++] = (struct dstb_meta_io) {
-			.node = node, .op = e->op, .sector = sector,
+			.node = node, .op = e->op, .unmapped = true, .sector = sector,
 			.nr_sectors = min_t(u64, end - sector, longest),
 		};
 		if (e->nr == DSTB_MAX_NODES)
@@ -101,13 +108,14 @@ static int overwrite_slot(struct dstb_members *members, u32 slot)
 					      GFP_KERNEL | __GFP_NORETRY | __GFP_NOWARN);
 	struct dstb_node *node = members->set->nodes[dstb_slot_node(slot)];
 	const struct dstb_geometry *geo = &members->set->map.geo;
+	u32 room = large ? DSTB_META_IO_SECTORS : DSTB_SUPER_BUF_SECTORS;
+	struct dstb_meta_io to = {
+		.node = node, .unmapped = true, .sector = dstb_slot_sector(geo, slot),
+	};
 	int err;
 
-	err = dstb_node_overwrite_with_zeroes(node, dstb_slot_sector(geo, slot),
-					      dstb_extent_sectors(geo, 1), large ?:
-					      members->super_bufs,
-					      large ? DSTB_META_IO_SECTORS :
-					      DSTB_SUPER_BUF_SECTORS);
+	err = dstb_node_overwrite_with_zeroes(&to, dstb_extent_sectors(geo, 1),
+					      large ?: members->super_bufs, room);
 	if (!err)
 		return 0;
 	dstb_node_error(node, errno_to_blk_status(err), "writing zeroes");

@@ -82,7 +82,7 @@ static int read_damaged(const struct move *m, const struct dstb_placement *place
 /* Returns 0; -EIO if the disk has failed the write, and stays in service; or -EAGAIN. */
 static int write_run(struct dstb_sync *sync, const struct dstb_leg_addr *to, u32 nr_sectors)
 {
-	int err = dstb_sync_write(sync, to, nr_sectors, sync->from, false);
+	int err = dstb_sync_fill(sync, to, nr_sectors, sync->from);
 
 	if (!err)
 		return 0;

@@ -57,6 +57,8 @@ void dstb_moves_restart(struct dstb_moves *moves, u64 to_copy)
 	bool moving = dstb_moves_have(moves, DST_DISK_MOVING);
 
 	dstb_pass_drop(moves);
+	if (!moving)
+		WRITE_ONCE(moves->left_out, 0);
 	guard(spinlock_irq)(&moves->lock);
 	moves->status = (struct dstb_move_status) { .total = moving ? to_copy : 0 };
 	moves->wanted = moving ? DSTB_PASS_ALL : DSTB_PASS_NONE;
@@ -104,10 +106,15 @@ static void minute_work_fn(struct work_struct *work)
 	struct dstb_moves *moves =
 		container_of(to_delayed_work(work), struct dstb_moves, minute_work);
 	struct dstb_members *members = moves->members;
+	u32 away = dstb_pass_count_away(members->set);
 
 	scoped_guard(mutex, &members->set->nodes_lock)
 		dstb_gates_cool(&members->wi->gates);
-	if (READ_ONCE(members->pass_wanted)) {
+	if (away < READ_ONCE(moves->left_out)) {
+		/* The policy had to do without a node that is back now. */
+		WRITE_ONCE(moves->left_out, away);
+		dstb_moves_want(moves, DSTB_PASS_ALL);
+	} else if (READ_ONCE(members->pass_wanted)) {
 		WRITE_ONCE(members->pass_wanted, false);
 		dstb_moves_want(moves, DSTB_PASS_ALL);
 	} else if (needs_healing(members->set)) {

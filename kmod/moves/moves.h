@@ -81,6 +81,7 @@ struct dstb_move_status {
  * @mover:	lets the resync's worker run the pass
  * @pass:	the pass under way, or NULL. Only the worker uses it, or who has paused the worker
  * @unreadable_since: jiffies since which moves meet sectors that no copy can read, or 0. Likewise
+ * @left_out:	how many nodes were away when the last pass of the operator ended
  * @fills:	the batch of fill.c
  * @baseline:	for @fills
  * @minute_work: asks for passes, and lets the extents cool down
@@ -93,6 +94,7 @@ struct dstb_moves {
 	struct dstb_mover mover;
 	struct dstb_pass *pass;
 	unsigned long unreadable_since;
+	u32 left_out;
 	struct dstb_switch *fills;
 	struct dstb_baseline baseline;
 	struct delayed_work minute_work;
@@ -126,6 +128,7 @@ void dstb_moves_start(struct dstb_moves *moves);
 void dstb_moves_stop(struct dstb_moves *moves);
 
 /* pass.c */
+u32 dstb_pass_count_away(struct dstb_node_set *set);
 int dstb_pass_run(struct dstb_mover *mover);
 void dstb_pass_drop(struct dstb_moves *moves);
 

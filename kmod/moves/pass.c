@@ -65,6 +65,7 @@ void dstb_pass_drop(struct dstb_moves *moves)
 {
 	kvfree(moves->pass);
 	moves->pass = NULL;
+	moves->unreadable_since = 0;
 	guard(spinlock_irq)(&moves->lock);
 	moves->status.running = false;
 }
@@ -109,6 +110,18 @@ static void end_command_fn(void *arg)
 	dstb_commit(members);
 }
 
+/* Returns how many nodes could get extents, but are away. Process context. */
+u32 dstb_pass_count_away(struct dstb_node_set *set)
+{
+	u32 away = 0, i;
+
+	spin_lock_irq(&set->lock);
+	for (i = 0; i < set->nr_data; i++)
+		away += !set->nodes[i]->ready && !set->nodes[i]->config.leaving;
+	spin_unlock_irq(&set->lock);
+	return away;
+}
+
 static void finish(struct dstb_moves *moves)
 {
 	struct dstb_node_set *set = moves->members->set;
@@ -123,9 +136,10 @@ static void finish(struct dstb_moves *moves)
 	scoped_guard(spinlock_irq, &moves->lock)
 		status = moves->status;
 	dstb_pass_drop(moves);
-	moves->unreadable_since = 0;
-	if (dstb_moves_have(moves, DST_DISK_MOVING))
+	if (dstb_moves_have(moves, DST_DISK_MOVING)) {
+		WRITE_ONCE(moves->left_out, dstb_pass_count_away(set));
 		dstb_meta_call(&set->meta_wq, end_command_fn, moves->members);
+	}
 	if (!status.running)
 		return;
 	pr_info("volume %s: a pass has moved %llu MiB%s%s\n", set->client.name,

@@ -44,17 +44,16 @@ static void flush_holders(struct dstb_members *members, struct dstb_switch *all,
 
 static bool mark_bitmap(struct dstb_members *members, struct dstb_switch *all, u32 nr)
 {
-	bool any = false, unwritten;
 	struct dstb_switch *s;
+	bool any = false;
 
 	for (s = all; s < all + nr; s++) {
-		unwritten = dstb_map_is_unwritten(&members->set->map, s->extent);
-		/* A discard needs no stamp. A move without data does: it tests the holders. */
-		if (s->err || (s->to.unwritten && !unwritten))
+		if (s->err)
 			continue;
 		any = true;
 		/* Outdated holders have missed the zeroes, and the write needs the bits anyway. */
-		if (unwritten && !s->to.unwritten && s->to.nr > 1)
+		if (!s->to.unwritten && s->to.nr > 1 &&
+		    dstb_map_is_unwritten(&members->set->map, s->extent))
 			dstb_bitmap_set(members->wi, s->extent);
 		dstb_bitmap_mark(members->wi, dstb_extent_region(members->wi, s->extent));
 	}
@@ -99,8 +98,11 @@ static int check(struct dstb_members *members, const struct dstb_baseline *basel
 
 	if (!dstb_core_may_switch_extent(members->set->core, from, &s->to))
 		return -EAGAIN;
+	if (s->to.unwritten && !is_unchanged(members, baseline, &s->to))
+		return -EAGAIN;
+	/* Only the stamp has tested the holders. A record that none stores would hold all I/O. */
 	if (s->to.unwritten)
-		return is_unchanged(members, baseline, &s->to) ? 0 : -EAGAIN;
+		return dstb_bitmap_is_bad(wi, dstb_extent_region(wi, s->extent)) ? -EIO : 0;
 	if (READ_ONCE(wi->doubt) || wi->doubts != baseline->doubts ||
 	    !is_unchanged(members, baseline, from) || !is_unchanged(members, baseline, &s->to))
 		return -EAGAIN;

@@ -17,6 +17,7 @@ static void note_write(const struct dstb_leg *leg)
 	if (leg->req->op == REQ_OP_FLUSH)
 		WRITE_ONCE(node->disk.flushed, leg->cached);
 	else if (!(leg->req->op == REQ_OP_WRITE && leg->req->opf & REQ_FUA) &&
+		 !leg->req->unmapped &&
 		 (node->disk.volatile_cache || (bdev && bdev_write_cache(bdev))))
 		atomic_inc(&node->disk.cached);
 }

@@ -295,7 +295,7 @@ void dstb_node_report_loss(struct dstb_node *node)
  * @node:	the node, after its error was handled
  *
  * Context: any.
- * Return: true if its cache held writes, and no resync from another copy will bring them back.
+ * Return: true if its cache may have held writes, and no resync from another copy brings them back.
  */
 bool dstb_node_flush_failed(struct dstb_node *node)
 {
@@ -303,8 +303,9 @@ bool dstb_node_flush_failed(struct dstb_node *node)
 	unsigned long flags;
 	bool lost;
 
+	/* The cache may still have held the data of a move, which must then begin again. */
 	if (!dstb_node_is_unflushed(node))
-		return false;
+		return READ_ONCE(node->ready);
 	spin_lock_irqsave(&set->lock, flags);
 	lost = node->ready || dstb_map_most(&set->map) == 1;
 	/* If the node returns as the last copy, its join reports the loss. */

@@ -90,6 +90,7 @@ static void meta_start(struct dstb_node_set *set, struct dstb_meta_io *mio,
 		.opf = REQ_SYNC | REQ_META | (mio->fua ? REQ_FUA : 0),
 		.nr_sectors = bio ? mio->nr_sectors : 0, .nr_legs = 1, .internal = true,
 		.digest = mio->digest, .joining = mio->joining, .always = mio->always,
+		.unmapped = mio->unmapped,
 	};
 	memset(leg, 0, sizeof(*leg));
 	leg->req = &mr->req;

@@ -17,6 +17,7 @@
  * @fua:	a write is durable when it ends
  * @always:	send it in any state of the node. Only for the holder of life->lock
  * @joining:	send it also to a node that is up, but not ready
+ * @unmapped:	its slot is free or unwritten. Whoever switches to it must flush it first
  * @digest:	read the digest of the data, DST_WIRE_DIGEST_BYTES long. Ends with BLK_STS_NOTSUPP
  *		if the node is local, or its target has no digests
  * @sector:	from the start of the disk
@@ -31,6 +32,7 @@ struct dstb_meta_io {
 	bool fua;
 	bool always;
 	bool joining;
+	bool unmapped;
 	bool digest;
 	u64 sector;
 	u32 nr_sectors;
@@ -48,5 +50,10 @@ int dstb_meta_io_one(struct dstb_node *node, enum req_op op, bool always, u64 se
 		     u32 nr_sectors, void *buf);
 int dstb_meta_io_init(struct dstb_node_set *set);
 void dstb_meta_io_exit(struct dstb_node_set *set);
+
+/* zero.c */
+int dstb_node_overwrite_with_zeroes(const struct dstb_meta_io *to, u64 nr_sectors, void *buf,
+				    u32 buf_sectors);
+int dstb_node_zero(const struct dstb_meta_io *to, void *buf);
 
 #endif /* _DSTB_META_IO_H */

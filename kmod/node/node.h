@@ -535,9 +535,4 @@ u32 dstb_node_connections(const struct dstb_node *node);
 const char *dstb_node_export(const struct dstb_node_config *cfg);
 bool dstb_node_is_breaking(const struct dstb_node *node);
 
-/* zero.c */
-int dstb_node_overwrite_with_zeroes(struct dstb_node *node, u64 sector, u64 nr_sectors, void *buf,
-				    u32 buf_sectors);
-int dstb_node_zero(struct dstb_node *node, u64 sector, u32 nr_sectors, void *buf);
-
 #endif /* _DSTB_NODE_H */

@@ -7,13 +7,14 @@
 
 #define PIECE	128U	/* sectors that are written, or left alone, together */
 
-static int run(struct dstb_node *node, enum req_op op, u64 sector, u32 nr_sectors, void *buf)
+static int run(const struct dstb_meta_io *to, enum req_op op, u64 sector, u32 nr_sectors, void *buf)
 {
 	struct dstb_meta_io mio = {
-		.node = node, .op = op, .sector = sector, .nr_sectors = nr_sectors, .buf = buf,
+		.node = to->node, .unmapped = to->unmapped, .op = op, .sector = sector,
+		.nr_sectors = nr_sectors, .buf = buf,
 	};
 
-	dstb_meta_io_run(node->set, &mio, 1);
+	dstb_meta_io_run(to->node->set, &mio, 1);
 	return blk_status_to_errno(mio.status);
 }
 
@@ -30,9 +31,9 @@ static u32 measure(const void *buf, u32 at, u32 nr_sectors, bool data)
 	return end - at;
 }
 
-static int overwrite(struct dstb_node *node, u64 sector, u32 nr_sectors, void *buf)
+static int overwrite(const struct dstb_meta_io *to, u64 sector, u32 nr_sectors, void *buf)
 {
-	int err = run(node, REQ_OP_READ, sector, nr_sectors, buf);
+	int err = run(to, REQ_OP_READ, sector, nr_sectors, buf);
 	u32 at, len;
 
 	if (err == -ENOLINK)
@@ -45,15 +46,14 @@ static int overwrite(struct dstb_node *node, u64 sector, u32 nr_sectors, void *b
 		len = measure(buf, at, nr_sectors, true);
 		memset(buf + (at << SECTOR_SHIFT), 0, len << SECTOR_SHIFT);
 		if (len)
-			err = run(node, REQ_OP_WRITE, sector + at, len, buf + (at << SECTOR_SHIFT));
+			err = run(to, REQ_OP_WRITE, sector + at, len, buf + (at << SECTOR_SHIFT));
 	}
 	return err;
 }
 
 /**
  * dstb_node_overwrite_with_zeroes() - read a range, and write zeroes where it has data
- * @node:	the node, ready
- * @sector:	from the start of its disk
+ * @to:		gives the node, which is ready, the first sector, and whether that is unmapped
  * @nr_sectors:	length
  * @buf:	scratch memory, as for dstb_meta_io_one()
  * @buf_sectors: its length
@@ -61,37 +61,35 @@ static int overwrite(struct dstb_node *node, u64 sector, u32 nr_sectors, void *b
  * Context: process, may sleep; bounded by the node's own time limits.
  * Return: 0 or a negative errno.
  */
-int dstb_node_overwrite_with_zeroes(struct dstb_node *node, u64 sector, u64 nr_sectors, void *buf,
+int dstb_node_overwrite_with_zeroes(const struct dstb_meta_io *to, u64 nr_sectors, void *buf,
 				    u32 buf_sectors)
 {
-	u64 end = sector + nr_sectors;
+	u64 sector = to->sector, end = sector + nr_sectors;
 	int err = 0;
 	u32 len;
 
 	for (; sector < end && !err; sector += len) {
-		len = min_t(u64, end - sector, min(buf_sectors, node->set->max_sectors));
-		err = overwrite(node, sector, len, buf);
+		len = min_t(u64, end - sector, min(buf_sectors, to->node->set->max_sectors));
+		err = overwrite(to, sector, len, buf);
 	}
 	return err;
 }
 
 /**
  * dstb_node_zero() - zero a range in the fastest way that the disk has
- * @node:	the node, ready
- * @sector:	from the start of its disk
- * @nr_sectors:	length, at most DSTB_META_IO_SECTORS
+ * @to:		a write of at most DSTB_META_IO_SECTORS to a node that is ready. Its data is ignored
  * @buf:	scratch memory of that length, as for dstb_meta_io_one()
  *
  * Context: process, may sleep; bounded by the node's own time limits.
  * Return: 0 or a negative errno.
  */
-int dstb_node_zero(struct dstb_node *node, u64 sector, u32 nr_sectors, void *buf)
+int dstb_node_zero(const struct dstb_meta_io *to, void *buf)
 {
 	int err = -EOPNOTSUPP;
 
-	if (nr_sectors <= dstb_node_max_erase(node, REQ_OP_WRITE_ZEROES))
-		err = run(node, REQ_OP_WRITE_ZEROES, sector, nr_sectors, NULL);
+	if (to->nr_sectors <= dstb_node_max_erase(to->node, REQ_OP_WRITE_ZEROES))
+		err = run(to, REQ_OP_WRITE_ZEROES, to->sector, to->nr_sectors, NULL);
 	if (!err || err == -ENOLINK)
 		return err;
-	return dstb_node_overwrite_with_zeroes(node, sector, nr_sectors, buf, nr_sectors);
+	return dstb_node_overwrite_with_zeroes(to, to->nr_sectors, buf, to->nr_sectors);
 }

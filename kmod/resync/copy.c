@@ -37,37 +37,52 @@ static bool is_zero(const void *buf, u32 at, u32 nr_sectors)
 			   min(nr_sectors - at, PIECE) << SECTOR_SHIFT);
 }
 
+/* @mio says how. Without FUA, pieces of zeroes take no space on a thin disk. */
+static int write_pieces(struct dstb_sync *sync, struct dstb_meta_io *mio,
+			const struct dstb_leg_addr *leg, u32 nr_sectors, void *buf)
+{
+	u32 at, end;
+	bool zero;
+
+	mio->node = sync->set->nodes[leg->node];
+	mio->op = REQ_OP_WRITE;
+	for (at = 0; at < nr_sectors && !mio->status; at = end) {
+		zero = !mio->fua && is_zero(buf, at, nr_sectors);
+		end = at + PIECE;
+		while (end < nr_sectors && (mio->fua || is_zero(buf, end, nr_sectors) == zero))
+			end += PIECE;
+		mio->sector = leg->sector + at;
+		mio->nr_sectors = min(end, nr_sectors) - at;
+		mio->buf = buf + (at << SECTOR_SHIFT);
+		if (zero)
+			mio->status = errno_to_blk_status(dstb_node_zero(mio, sync->scratch));
+		else
+			dstb_meta_io_run(sync->set, mio, 1);
+	}
+	if (mio->status)
+		dstb_node_error(mio->node, mio->status, "writing for resync");
+	return blk_status_to_errno(mio->status);
+}
+
 /*
  * Writes a copy, and reports an error to its node. Use @fua if the region's bit may be clear,
- * because no resync would repeat the write after a loss of the cache. Without it, pieces of zeroes
- * take no space on a thin disk.
+ * because no resync would repeat the write after a loss of the cache.
  */
 int dstb_sync_write(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
 		    void *buf, bool fua)
 {
-	struct dstb_node *node = sync->set->nodes[leg->node];
-	struct dstb_meta_io mio = { .node = node, .op = REQ_OP_WRITE, .fua = fua };
-	u32 at, end;
-	bool zero;
+	struct dstb_meta_io mio = { .fua = fua };
 
-	for (at = 0; at < nr_sectors && !mio.status; at = end) {
-		zero = !fua && is_zero(buf, at, nr_sectors);
-		end = at + PIECE;
-		while (end < nr_sectors && (fua || is_zero(buf, end, nr_sectors) == zero))
-			end += PIECE;
-		mio.sector = leg->sector + at;
-		mio.nr_sectors = min(end, nr_sectors) - at;
-		mio.buf = buf + (at << SECTOR_SHIFT);
-		if (zero)
-			mio.status = errno_to_blk_status(dstb_node_zero(node, mio.sector,
-									mio.nr_sectors,
-									sync->scratch));
-		else
-			dstb_meta_io_run(sync->set, &mio, 1);
-	}
-	if (mio.status)
-		dstb_node_error(node, mio.status, "writing for resync");
-	return blk_status_to_errno(mio.status);
+	return write_pieces(sync, &mio, leg, nr_sectors, buf);
+}
+
+/* Like dstb_sync_write(), for a slot that is still free. */
+int dstb_sync_fill(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
+		   void *buf)
+{
+	struct dstb_meta_io mio = { .unmapped = true };
+
+	return write_pieces(sync, &mio, leg, nr_sectors, buf);
 }
 
 /*

@@ -121,6 +121,8 @@ int dstb_sync_read(struct dstb_node_set *set, const struct dstb_leg_addr *leg, u
 		   u32 nr_sectors, void *buf);
 int dstb_sync_write(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
 		    void *buf, bool fua);
+int dstb_sync_fill(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
+		   void *buf);
 int dstb_sync_write_run(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
 			u64 sector, void *buf, bool fua);
 void dstb_sync_blank_lost(struct dstb_sync *sync, u64 sector, u32 nr_sectors, void *buf);

@@ -140,3 +140,56 @@ load ../lib/machines
 	cluster --shared
 	refused "a shared volume can't shrink" on a volume resize v --size 8M --shrink
 }
+
+@test "spread fills a new node that returns after the pass has ended without it" {
+	policies spread
+	hosts 4 14
+	volume v --policy spread --size 12M "${where[@]:0:3}"
+	defer let_go
+	window region_ms
+	dstctl node add v "${where[3]}"
+	in_window
+	unexport_host 3
+	let_go
+	settled
+	export_host 3
+	sleep 70
+	equal used "$(used)" "6 6 6 6"
+}
+
+@test "a target that loses only the data of a move with its cache has lost no writes" {
+	policies linear
+	host_disk=cache=8 hosts 3 10
+	volume v --policy linear --size 12M "${where[@]}"
+	defer let_go
+	patterns 12
+	put "$old" /dev/dst/v
+	flushed
+	window region_ms
+	dstctl node remove v 0
+	in_window
+	unexport_host 1
+	power_cycled d1
+	export_host 1
+	retry 30 works 1
+	let_go
+	in_sync v
+	got "$old" /dev/dst/v
+	flushed
+}
+
+@test "a discard on a dead disk fails, and other requests go on failing instead of waiting" {
+	policies linear
+	a=$(loop_disk a 10M)
+	volume v --policy linear "$(dm_linear bad "$a")"
+	patterns
+	put "$old" /dev/dst/v
+	flushed
+	dm_fail bad
+	defer dm_heal bad "$a"
+	not within 10 blkdiscard --force -o 1M -l 1M /dev/dst/v
+	within 5 eio reads 0
+	within 5 eio writes 0
+	dm_heal bad "$a"
+	got "$old" /dev/dst/v
+}

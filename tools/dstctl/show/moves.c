@@ -40,13 +40,15 @@ const char *copying_text(const json_t *volume, char buf[static MESSAGE_SIZE])
 	const json_t *node = json_find(json_object_get(volume, "nodes"), "state", "syncing");
 	uint64_t total = json_number(node, "sync_total");
 	const char *why = json_text(volume, "move_reason");
-	char bar[96];
+	uint64_t to_move = json_number(volume, "move_total");
+	char bar[96] = "";
 
 	*buf = '\0';
+	/* A new primary knows the total only when its pass has begun. */
+	if (to_move)
+		bar_text(json_number(volume, "move_done"), to_move, 0, bar);
 	if (json_flag(volume, "moving"))
-		snprintf(buf, MESSAGE_SIZE, "moving data  %s%s%s",
-			 bar_text(json_number(volume, "move_done"),
-				  json_number(volume, "move_total"), 0, bar),
+		snprintf(buf, MESSAGE_SIZE, "moving data%s%s%s%s", *bar ? "  " : "", bar,
 			 *why ? ": " : "", why);
 	else if (node)
 		snprintf(buf, MESSAGE_SIZE, "syncing node %ju  %s",
