@@ -146,6 +146,7 @@ load ../lib/machines
 	hosts 4 14
 	volume v --policy spread --size 12M "${where[@]:0:3}"
 	defer let_go
+	in_sync v
 	window region_ms
 	dstctl node add v "${where[3]}"
 	in_window
