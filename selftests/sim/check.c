@@ -531,6 +531,7 @@ static void check_without_faults(unsigned int round)
 	}
 	stop_old_primaries();
 	wait_until_in_sync();
+	repair_sharing();
 	wait_for_standbys();
 	check_history();
 	if (oracle_has_spots()) {

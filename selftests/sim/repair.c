@@ -92,6 +92,31 @@ void repair_pass(void)
 	was_stuck = !status->info.moves_paused;
 }
 
+/* Requests of standbys wait while only servers have copies: docs/user/limits.md. */
+void repair_sharing(void)
+{
+	unsigned int disk = 0, tries;
+
+	if (!volume.shared || volume_copies() & ~served_disks())
+		return;
+	while (served_disks() & BIT(disk))
+		disk++;
+	say("no primary can take the requests of standbys; node 0 is replaced by disk %u", disk);
+	oracle_ruin(disk);
+	oracle_change();
+	/* The new disk may be a few MiB too small. */
+	for (tries = 0; operator_did((unsigned int)volume.home, CHANGE, node_replace, 0, disk);
+	     tries++) {
+		if (tries == 4)
+			finding("a healthy volume can't be changed");
+		disks_enlarge();
+		if (stacked)
+			operator_did(machine_of(disk), "volume resize", stack_tend, disk, 0);
+	}
+	standby_disturb();
+	wait_until_in_sync();
+}
+
 /* ---- the way out ---- */
 
 static int assemble_with(struct dst_handle *dst, unsigned int disks, unsigned int risk)

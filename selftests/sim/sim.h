@@ -434,6 +434,8 @@ command_fn node_replace;
 void repair_nodes(bool all);
 /* Lets a pass go on that was paused, was cancelled, or lacks room. Call this often. */
 void repair_pass(void);
+/* Gives a shared volume that is in sync a copy on a machine that can be its primary. */
+void repair_sharing(void);
 /* Assembles the volume with --degraded or --rescue. Ends the scenario if no copy is left. */
 void repair_volume(void);
 
