@@ -157,6 +157,19 @@ int dstb_netlink_reply_end(struct sk_buff *reply, struct genl_info *info, int er
 	return genlmsg_reply(reply, info);
 }
 
+/* Reports the effect of a command that has succeeded. Without memory, only the reply is lost. */
+int dstb_netlink_reply_effect(struct genl_info *info, const struct dstb_effect *effect)
+{
+	struct sk_buff *reply = dstb_netlink_reply_new(info);
+	int err = -ENOMEM;
+
+	if (reply)
+		err = dstb_netlink_put_bytes(reply, DST_A_VOLUME_TO_COPY, effect->to_copy) ?:
+		      dstb_netlink_put_bytes(reply, DST_A_VOLUME_SIZE, effect->capacity);
+	err = dstb_netlink_reply_end(reply, info, err);
+	return effect->dry_run ? err : 0;
+}
+
 /* Begins a message of a dump. If cb->seq has changed, it marks the dump as interrupted. */
 void *dstb_netlink_dump_begin(struct sk_buff *skb, struct netlink_callback *cb, u8 cmd)
 {

@@ -72,6 +72,7 @@ struct dstb_volume *dstb_netlink_get_volume(struct genl_info *info, const struct
 void dstb_netlink_put_volume(struct dstb_volume *vol);
 struct sk_buff *dstb_netlink_reply_new(const struct genl_info *info);
 int dstb_netlink_reply_end(struct sk_buff *reply, struct genl_info *info, int err);
+int dstb_netlink_reply_effect(struct genl_info *info, const struct dstb_effect *effect);
 void *dstb_netlink_dump_begin(struct sk_buff *skb, struct netlink_callback *cb, u8 cmd);
 int dstb_netlink_dump_end(struct sk_buff *skb, void *head, bool full);
 
@@ -79,7 +80,6 @@ int dstb_netlink_dump_end(struct sk_buff *skb, void *head, bool full);
 int dstb_netlink_params(struct genl_info *info, int type, struct dstb_param *params, u32 *nr,
 			u32 *removed);
 int dstb_netlink_sectors(const struct nlattr *attr, u64 *sectors, struct netlink_ext_ack *extack);
-int dstb_netlink_reply_effect(struct genl_info *info, const struct dstb_effect *effect);
 
 /* netlink_map.c */
 int dstb_netlink_put_map(struct sk_buff *skb, struct dstb_volume *vol);

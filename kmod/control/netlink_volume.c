@@ -75,19 +75,6 @@ int dstb_netlink_sectors(const struct nlattr *attr, u64 *sectors, struct netlink
 			       "a size must be a multiple of 512 bytes, above 0 and below 8 EiB. Without a suffix such as G, it counts bytes");
 }
 
-/* Reports the effect of a command that has succeeded. Without memory, only the reply is lost. */
-int dstb_netlink_reply_effect(struct genl_info *info, const struct dstb_effect *effect)
-{
-	struct sk_buff *reply = dstb_netlink_reply_new(info);
-	int err = -ENOMEM;
-
-	if (reply)
-		err = dstb_netlink_put_bytes(reply, DST_A_VOLUME_TO_COPY, effect->to_copy) ?:
-		      dstb_netlink_put_bytes(reply, DST_A_VOLUME_SIZE, effect->capacity);
-	err = dstb_netlink_reply_end(reply, info, err);
-	return effect->dry_run ? err : 0;
-}
-
 static int check_io_timeout(struct genl_info *info)
 {
 	const struct nlattr *attr = info->attrs[DST_A_VOLUME_IO_TIMEOUT_MS];

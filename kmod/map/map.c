@@ -184,6 +184,12 @@ bool dstb_map_has_copies(const struct dstb_map *map, const bool *nodes, u32 nr, 
 	return true;
 }
 
+/* Returns true if each extent that node @of holds has a holder among @nodes. */
+bool dstb_map_covers(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of)
+{
+	return dstb_map_has_copies(map, nodes, nr, of, 1);
+}
+
 /**
  * dstb_map_is_plain() - check whether a disk can be read without DST
  * @map:	the map

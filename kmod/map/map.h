@@ -171,14 +171,9 @@ bool dstb_map_holds(const struct dstb_map *map, u32 extent, u32 node);
 u32 dstb_map_fewest(const struct dstb_map *map);
 u32 dstb_map_most(const struct dstb_map *map);
 bool dstb_map_has_copies(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of, u32 copies);
+bool dstb_map_covers(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of);
 bool dstb_map_is_plain(const struct dstb_map *map, u32 node);
 u32 dstb_map_crc(const struct dstb_map *map);
 const char *dstb_map_decode(struct dstb_map *map, const u32 *slots, u32 nr, u8 *scratch);
-
-/* Returns true if each extent that node @of holds has a holder among @nodes. */
-static inline bool dstb_map_covers(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of)
-{
-	return dstb_map_has_copies(map, nodes, nr, of, 1);
-}
 
 #endif /* _DSTB_MAP_H */

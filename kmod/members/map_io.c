@@ -214,17 +214,12 @@ static bool lacks_latest(const struct dstb_node *node)
 	return !has_latest(node);
 }
 
-/* Writes the latest map to those nodes in @mios that lack it. Each entry gets its status. */
+/*
+ * Writes the latest map to those nodes in @mios that lack it. Skips entries whose status is an
+ * error. The others get their status.
+ */
 void dstb_map_io_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr)
 {
-	u32 i;
-
-	for (i = 0; i < nr; i++) {
-		mios[i].status = BLK_STS_OK;
-		/* Either side may count. This reads the superblock, and makes that certain. */
-		if (mios[i].node->disk.map.unsure)
-			mios[i].status = dstb_super_promise(mios[i].node);
-	}
 	write_sides(members, mios, nr, lacks_latest, true);
 }
 

@@ -207,6 +207,12 @@ void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u
 	blk_status_t map_status[BATCH];
 	u32 bytes, batch, i;
 
+	for (i = 0; i < nr; i++) {
+		mios[i].status = BLK_STS_OK;
+		/* Either side of the map may count. Rewriting the superblock settles which one. */
+		if (mios[i].node->disk.map.unsure)
+			mios[i].status = dstb_super_promise(mios[i].node);
+	}
 	dstb_map_io_write(members, mios, nr);
 	super->label.record = members->set->core->record;
 	super->label.promised = members->set->core->term;
