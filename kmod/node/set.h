@@ -11,7 +11,7 @@
 #include "lib/device.h"
 #include "lib/work.h"
 #include "node/hung_disk.h"
-#include "policy/binding.h"
+#include "policy/interface.h"
 #include "recovery/core.h"
 #include "uapi/dst_netlink.h"
 

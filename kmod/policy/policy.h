@@ -10,7 +10,7 @@
 #include <linux/srcu.h>
 #include <linux/types.h>
 
-#include "policy/binding.h"
+#include "policy/interface.h"
 #include "uapi/dst_policy.h"
 
 struct bpf_link;

@@ -5,7 +5,7 @@
 #ifndef _DSTB_RECOVERY_H
 #define _DSTB_RECOVERY_H
 
-#include "policy/binding.h"
+#include "policy/interface.h"
 
 /* True if the policy of @binding implements @callback, a member of struct dstb_policy_ops. */
 #define dstb_policy_has(binding, callback)	\

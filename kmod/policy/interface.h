@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
+ * What a volume needs to use a policy: its draft, its binding, and the choice of a leg to read.
+ *
  * A binding connects one volume to its policy. The policy is "lost" while no policy of that name is
  * loaded that accepts the volume. The volume then runs with the defaults, and moves no data.
  */
-#ifndef _DSTB_BINDING_H
-#define _DSTB_BINDING_H
+#ifndef _DSTB_POLICY_INTERFACE_H
+#define _DSTB_POLICY_INTERFACE_H
 
 #include <linux/atomic.h>
 #include <linux/list.h>
@@ -163,4 +165,4 @@ int dstb_draft_lay_out(struct dstb_draft *draft, struct netlink_ext_ack *extack)
 u32 dstb_pick_read(struct dstb_binding *binding, u64 sector, u32 nr_sectors,
 		   const struct dstb_pick_leg *legs, u32 nr_legs);
 
-#endif /* _DSTB_BINDING_H */
+#endif /* _DSTB_POLICY_INTERFACE_H */
