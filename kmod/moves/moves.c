@@ -9,28 +9,6 @@
 #define MINUTE	(60 * HZ)
 
 /**
- * dstb_moves_describe() - tell a draft the present state of the nodes
- * @set:	the nodes of the volume, whose table does not change meanwhile
- * @draft:	a draft with these nodes. Gets their flags, and the times of their absence
- *
- * Context: process.
- */
-void dstb_moves_describe(struct dstb_node_set *set, struct dstb_draft *draft)
-{
-	const struct dstb_node *node;
-	u32 i;
-
-	guard(spinlock_irq)(&set->lock);
-	for (i = 0; i < set->nr_data; i++) {
-		node = set->nodes[i];
-		draft->nodes[i].flags = dstb_recovery_flags(node);
-		draft->nodes[i].absent_ms = node->ready ? 0 :
-			clamp_t(u64, jiffies64_to_msecs(jiffies - node->health.absent_since), 1,
-				U32_MAX);
-	}
-}
-
-/**
  * dstb_moves_want() - ask for a pass, or let the one under way go on
  * @moves:	the moves of the volume
  * @kind:	its extents; DSTB_PASS_NONE for no new ones
@@ -62,31 +40,6 @@ void dstb_moves_restart(struct dstb_moves *moves, u64 to_copy)
 	guard(spinlock_irq)(&moves->lock);
 	moves->status = (struct dstb_move_status) { .total = moving ? to_copy : 0 };
 	moves->wanted = moving ? DSTB_PASS_ALL : DSTB_PASS_NONE;
-}
-
-/* Tells the operator why extents wait, or stay where they are. Process context. */
-void dstb_moves_explain(struct dstb_moves *moves, const char *format, ...)
-{
-	va_list args;
-
-	guard(spinlock_irq)(&moves->lock);
-	va_start(args, format);
-	vscnprintf(moves->status.reason, sizeof(moves->status.reason), format, args);
-	va_end(args);
-}
-
-/**
- * dstb_moves_status() - describe the current or last pass
- * @moves:	the moves of the volume
- * @status:	gets the description
- *
- * Context: process.
- */
-void dstb_moves_status(struct dstb_moves *moves, struct dstb_move_status *status)
-{
-	guard(spinlock_irq)(&moves->lock);
-	*status = moves->status;
-	status->running |= dstb_moves_have(moves, DST_DISK_MOVING);
 }
 
 static bool needs_healing(struct dstb_node_set *set)

@@ -117,20 +117,22 @@ void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch);
 void dstb_move_all(struct dstb_moves *moves, struct dstb_batch *batch);
 
 /* moves.c */
-void dstb_moves_describe(struct dstb_node_set *set, struct dstb_draft *draft);
 void dstb_moves_want(struct dstb_moves *moves, enum dstb_pass_kind kind);
 void dstb_moves_restart(struct dstb_moves *moves, u64 to_copy);
-__printf(2, 3)
-void dstb_moves_explain(struct dstb_moves *moves, const char *format, ...);
-void dstb_moves_status(struct dstb_moves *moves, struct dstb_move_status *status);
 int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members);
 void dstb_moves_start(struct dstb_moves *moves);
 void dstb_moves_stop(struct dstb_moves *moves);
 
 /* pass.c */
 u32 dstb_pass_count_away(struct dstb_node_set *set);
+void dstb_moves_describe(struct dstb_node_set *set, struct dstb_draft *draft);
 int dstb_pass_run(struct dstb_mover *mover);
 void dstb_pass_drop(struct dstb_moves *moves);
+
+/* status.c */
+__printf(2, 3)
+void dstb_moves_explain(struct dstb_moves *moves, const char *format, ...);
+void dstb_moves_status(struct dstb_moves *moves, struct dstb_move_status *status);
 
 /* switch.c */
 void dstb_baseline_take(struct dstb_members *members, struct dstb_baseline *baseline);
