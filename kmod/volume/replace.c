@@ -7,59 +7,7 @@
  */
 #include <linux/netlink.h>
 
-#include "target/export.h"
 #include "volume/volume.h"
-
-/*
- * Refuses the disk of another member that is given under a different name. Opening it succeeds if
- * that member is suspended or outdated, so only the superblock reveals it.
- */
-static int check_not_member(struct dstb_node *node, struct netlink_ext_ack *extack)
-{
-	struct dstb_super *theirs __free(kvfree) = kvzalloc(sizeof(*theirs), GFP_NOIO);
-	const struct dstb_super *ours = dstb_members_of(node->set)->super;
-	enum dstb_disk_state state;
-	const char *why;
-	int err;
-	u32 i;
-
-	err = theirs ? dstb_super_read(node, theirs, &state, &why) : -ENOMEM;
-	/* Such a disk is useless as a member, and overwriting it may repair the bad sector. */
-	if (err == -EIO || err == -ENODATA)
-		return 0;
-	if (err)
-		return dstb_error(extack, err, "the new disk can't be read (error %d)", -err);
-	for (i = 0; state == DSTB_DISK_VALID && i < node->set->nr_nodes; i++)
-		if (node->set->nodes[i] != node &&
-		    !memcmp(theirs->node, ours->nodes[i].uuid, sizeof(theirs->node)))
-			return dstb_error(extack, -EEXIST,
-					  "the disk is already node %u of the volume", i);
-	return 0;
-}
-
-/* Checks the open disk of 'node add' or 'node replace'. No worker may use it meanwhile. */
-int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack)
-{
-	u64 sector;
-	int err;
-
-	if (node->disk.lim.logical_block_size > DSTB_MAX_BLOCK)
-		return dstb_error(extack, -EMEDIUMTYPE,
-				  "the new disk has blocks of %u bytes, the maximum is %u",
-				  node->disk.lim.logical_block_size, DSTB_MAX_BLOCK);
-	if (overwrite)
-		return check_not_member(node, extack);
-	err = dstb_super_check_blank(node, &sector);
-	if (err == -EEXIST)
-		return dstb_error(extack, err,
-				  "the new disk is not blank (sector %llu). --overwrite destroys all data on it",
-				  sector);
-	if (err)
-		dstb_set_error_msg(extack,
-				   "the new disk can't be read (error %d). --overwrite destroys all data on it",
-				   -err);
-	return err;
-}
 
 struct replacement {
 	struct dstb_node *node;
@@ -90,72 +38,6 @@ static int admit_disk(struct dstb_node *node, bool overwrite, struct netlink_ext
 	dstb_life_command(node, DSTB_ON_RESUME, "");
 	dstb_admit_new_disk(node);
 	return 0;
-}
-
-/* Gets the instance number of the export at @to, or 0 for a plain local disk. */
-static int find_instance(struct dstb_node_set *set, const struct dstb_node_config *to,
-			 u64 *instance, struct netlink_ext_ack *extack)
-{
-	struct dst_wire_welcome welcome;
-	int err;
-
-	*instance = 0;
-	if (to->path[0]) {
-		if (dstb_node_export(to))
-			*instance = dstb_export_instance_of(set->client.net, dstb_node_export(to));
-		return dstb_stacking_check_unverified(set, to, extack);
-	}
-	err = dstb_addr_check(&to->addr, extack) ?:
-	      dstb_nodes_probe(set, to, true, &welcome, extack);
-	if (!err)
-		*instance = le64_to_cpu(welcome.instance);
-	return err;
-}
-
-/*
- * Refuses the export of another node under a different address. Connecting to it would end that
- * node's session before the superblock could be read.
- */
-static int check_export(struct dstb_node_set *set, const struct dstb_node *node,
-			const struct dstb_node_config *to, struct netlink_ext_ack *extack)
-{
-	u64 instance;
-	int err;
-	u32 i;
-
-	err = find_instance(set, to, &instance, extack);
-	for (i = 0; !err && instance && i < set->nr_nodes; i++) {
-		const struct dstb_node *other = set->nodes[i];
-		const char *name = dstb_node_export(&other->config);
-
-		/* Compare the name too: other implementations may not use random numbers. */
-		if (other == node || READ_ONCE(other->disk.instance) != instance || !name ||
-		    strcmp(name, dstb_node_export(to)))
-			continue;
-		err = dstb_error(extack, -EEXIST, "the export is already node %u of the volume", i);
-	}
-	return err;
-}
-
-/*
- * Returns -EEXIST if a node other than @node (may be NULL) already uses the disk at @to. Probes the
- * target, which may take seconds or fail. The caller holds the control_lock.
- */
-int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
-			const struct dstb_node_config *to, struct netlink_ext_ack *extack)
-{
-	u32 i;
-
-	for (i = 0; i < vol->set.nr_nodes; i++) {
-		const struct dstb_node_config *other = &vol->set.nodes[i]->config;
-
-		if (vol->set.nodes[i] == node || strcmp(other->path, to->path) ||
-		    (!to->path[0] && (!dstb_addr_equal(&other->addr, &to->addr) ||
-				      strcmp(other->export, to->export))))
-			continue;
-		return dstb_error(extack, -EEXIST, "the disk is already node %u of the volume", i);
-	}
-	return check_export(&vol->set, node, to, extack);
 }
 
 /* Returns true if the node is away, and its own disk is at @to. It then has that location. */

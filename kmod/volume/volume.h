@@ -359,6 +359,11 @@ void dstb_stacking_fill_disk(const struct dstb_client *client, const struct gend
 void dstb_stacking_fill(const struct dstb_client *client, struct dst_wire_hello *hello);
 void dstb_volume_add_faults(struct dstb_volume *vol);
 
+/* new_disk.c */
+int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack);
+int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
+			const struct dstb_node_config *to, struct netlink_ext_ack *extack);
+
 /* rebalance.c */
 int dstb_relayout_commit(struct dstb_relayout *r);
 int dstb_volume_rebalance(struct dstb_volume *vol, bool pause, bool end, struct dstb_effect *effect,
@@ -379,9 +384,6 @@ int dstb_relayout_frozen(struct dstb_relayout *r, int (*fn)(struct dstb_relayout
 void dstb_relayout_end(struct dstb_relayout *r);
 
 /* replace.c */
-int dstb_check_new_disk(struct dstb_node *node, bool overwrite, struct netlink_ext_ack *extack);
-int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
-			const struct dstb_node_config *to, struct netlink_ext_ack *extack);
 int dstb_replace_location(struct dstb_node *node, const struct dstb_node_config *cfg,
 			  struct netlink_ext_ack *extack);
 int dstb_replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg, bool overwrite,
