@@ -125,7 +125,7 @@ static int describe_disks(const struct dstb_node_set *set, const struct dstb_vol
 	shape->capacity = cfg->capacity;
 	shape->limit = cfg->limit;
 	shape->block_size = cfg->block_size ?: SECTOR_SIZE;
-	shape->unwritten = dstb_volume_starts_unwritten(set, cfg->zero);
+	shape->unwritten = dstb_volume_starts_unwritten(set, cfg->mode & DST_DISK_ZERO);
 	for (i = 0; i < set->nr_data; i++) {
 		shape->sizes[i] = set->nodes[i]->disk.size;
 		block = set->nodes[i]->disk.lim.logical_block_size;
@@ -231,7 +231,7 @@ static void fill_super(struct dstb_volume *vol, const struct dstb_volume_config 
 	super->failover_ms = cfg->failover_ms;
 	super->shared = cfg->shared;
 	vol->set.client.failover_ms = cfg->failover_ms;
-	super->mode = cfg->zero ? DST_DISK_ZERO : 0;
+	super->mode = cfg->mode;
 	dstb_super_fill_params(super, vol->set.binding.draft);
 	dstb_map_io_changed(&vol->members, true);
 	for (i = 0; i < vol->set.nr_nodes; i++) {

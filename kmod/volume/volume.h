@@ -54,7 +54,8 @@ enum dstb_stop {
  * @capacity:	for a creation: see struct dstb_shape
  * @limit:	likewise
  * @block_size:	for a creation: in bytes; 0 for the largest of the nodes
- * @zero:	for a creation: new extents are unwritten, even if the disks are slow to zero them
+ * @mode:	for a creation: the mode of its superblocks. With DST_DISK_ZERO, new extents are
+ *		unwritten, even if the disks are slow to zero them
  * @failover_ms: for a creation: see struct dst_disk_super
  * @shared:	for a creation: each attached machine has the block device
  * @prefer:	as a standby, this machine claims the volume before the others
@@ -82,7 +83,7 @@ struct dstb_volume_config {
 	u64 capacity;
 	u64 limit;
 	u32 block_size;
-	bool zero;
+	u32 mode;
 	u32 failover_ms;
 	bool shared;
 	bool prefer;
