@@ -43,23 +43,26 @@ static bool has_room_to_heal(const struct dstb_node_set *set)
 static int put_extents(struct sk_buff *skb, struct dstb_node_set *set)
 {
 	const struct dstb_geometry *geo = &set->map.geo;
+	int err;
 
-	guard(spinlock_irq)(&set->lock);
-	return dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, geo->capacity) ?:
-	       nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE, geo->block_size) ?:
-	       nla_put_u32(skb, DST_A_VOLUME_COPIES, geo->copies) ?:
-	       nla_put_u32(skb, DST_A_VOLUME_MIN_COPIES, geo->min_copies) ?:
-	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_MAX_SIZE,
-				      dstb_extent_sectors(geo, dstb_geometry_max_extents(geo))) ?:
-	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_EXTENT_SIZE, dstb_extent_sectors(geo, 1)) ?:
-	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_DATA_OFFSET, geo->data_offset) ?:
-	       nla_put_u32(skb, DST_A_VOLUME_COLUMNS, geo->columns) ?:
-	       nla_put_u32(skb, DST_A_VOLUME_CHUNK, geo->chunk << SECTOR_SHIFT) ?:
-	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_WRITTEN,
-				      min(dstb_extent_sectors(geo, set->map.nr_written),
-					  geo->capacity)) ?:
-	       nla_put_u32(skb, DST_A_VOLUME_LEAST_COPIES, count_least_copies(set)) ?:
-	       put_flag(skb, DST_A_VOLUME_ROOM_TO_HEAL, has_room_to_heal(set));
+	spin_lock_irq(&set->lock);
+	err = dstb_netlink_put_bytes(skb, DST_A_VOLUME_SIZE, geo->capacity) ?:
+	      nla_put_u32(skb, DST_A_VOLUME_BLOCK_SIZE, geo->block_size) ?:
+	      nla_put_u32(skb, DST_A_VOLUME_COPIES, geo->copies) ?:
+	      nla_put_u32(skb, DST_A_VOLUME_MIN_COPIES, geo->min_copies) ?:
+	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_MAX_SIZE,
+				     dstb_extent_sectors(geo, dstb_geometry_max_extents(geo))) ?:
+	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_EXTENT_SIZE, dstb_extent_sectors(geo, 1)) ?:
+	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_DATA_OFFSET, geo->data_offset) ?:
+	      nla_put_u32(skb, DST_A_VOLUME_COLUMNS, geo->columns) ?:
+	      nla_put_u32(skb, DST_A_VOLUME_CHUNK, geo->chunk << SECTOR_SHIFT) ?:
+	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_WRITTEN,
+				     min(dstb_extent_sectors(geo, set->map.nr_written),
+					 geo->capacity)) ?:
+	      nla_put_u32(skb, DST_A_VOLUME_LEAST_COPIES, count_least_copies(set)) ?:
+	      put_flag(skb, DST_A_VOLUME_ROOM_TO_HEAL, has_room_to_heal(set));
+	spin_unlock_irq(&set->lock);
+	return err;
 }
 
 /* Describes the shape of a volume, and its moves. Sleeps. */
@@ -85,13 +88,17 @@ int dstb_netlink_put_map(struct sk_buff *skb, struct dstb_volume *vol)
 int dstb_netlink_put_slots(struct sk_buff *skb, struct dstb_node *node)
 {
 	const struct dstb_map *map = &node->set->map;
+	unsigned long flags;
+	int err;
 
-	guard(spinlock_irqsave)(&node->set->lock);
-	return dstb_netlink_put_bytes(skb, DST_A_NODE_SIZE, node->data_sectors) ?:
-	       dstb_netlink_put_bytes(skb, DST_A_NODE_USED,
-				      dstb_extent_sectors(&map->geo, map->used[node->index])) ?:
-	       put_flag(skb, DST_A_NODE_LEAVING, node->config.leaving) ?:
-	       put_flag(skb, DST_A_NODE_PLAIN, dstb_map_is_plain(map, node->index));
+	spin_lock_irqsave(&node->set->lock, flags);
+	err = dstb_netlink_put_bytes(skb, DST_A_NODE_SIZE, node->data_sectors) ?:
+	      dstb_netlink_put_bytes(skb, DST_A_NODE_USED,
+				     dstb_extent_sectors(&map->geo, map->used[node->index])) ?:
+	      put_flag(skb, DST_A_NODE_LEAVING, node->config.leaving) ?:
+	      put_flag(skb, DST_A_NODE_PLAIN, dstb_map_is_plain(map, node->index));
+	spin_unlock_irqrestore(&node->set->lock, flags);
+	return err;
 }
 
 /* Parses and checks the range to look up. Without a length, it is as long as possible. */
@@ -149,9 +156,12 @@ static int put_run(struct sk_buff *skb, struct genl_info *info, struct dstb_volu
 {
 	u64 sector;
 	u32 nr;
+	int err;
 
-	guard(spinlock_irq)(&vol->set.lock);
-	return map_range(info, vol, &sector, &nr) ?: put_legs(skb, &vol->set, sector, nr);
+	spin_lock_irq(&vol->set.lock);
+	err = map_range(info, vol, &sector, &nr) ?: put_legs(skb, &vol->set, sector, nr);
+	spin_unlock_irq(&vol->set.lock);
+	return err;
 }
 
 int dstb_nl_map_get_doit(struct sk_buff *skb, struct genl_info *info)

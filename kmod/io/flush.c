@@ -8,11 +8,15 @@
 static bool flush_lost_data(const struct dstb_io *io)
 {
 	struct dstb_node_set *set = io->path->set;
+	unsigned long flags;
+	bool lost;
 
 	if (likely(!READ_ONCE(set->client.dead)))
 		return false;
-	guard(spinlock_irqsave)(&set->lock);
-	return !dstb_nodes_have_data(set, DSTB_ANY_NODE, DSTB_LINK_DOWN, 1);
+	spin_lock_irqsave(&set->lock, flags);
+	lost = !dstb_nodes_have_data(set, DSTB_ANY_NODE, DSTB_LINK_DOWN, 1);
+	spin_unlock_irqrestore(&set->lock, flags);
+	return lost;
 }
 
 static void queue_flush_data(struct dstb_io *io)

@@ -333,15 +333,22 @@ bool dstb_commit_may_amend(struct dstb_members *members)
 {
 	bool may = dstb_commit(members) && members->path->quorum;
 
-	guard(spinlock_irq)(&members->set->lock);
-	return may && dstb_core_may_amend(members->set->core);
+	spin_lock_irq(&members->set->lock);
+	may = may && dstb_core_may_amend(members->set->core);
+	spin_unlock_irq(&members->set->lock);
+	return may;
 }
 
 /* Returns true if a copy of all data is in service. The other nodes may follow later. */
 bool dstb_member_has_data(struct dstb_node_set *set)
 {
-	guard(spinlock_irqsave)(&set->lock);
-	return dstb_nodes_have_data(set, DSTB_ANY_NODE, DSTB_LINK_READY, 1);
+	unsigned long flags;
+	bool has;
+
+	spin_lock_irqsave(&set->lock, flags);
+	has = dstb_nodes_have_data(set, DSTB_ANY_NODE, DSTB_LINK_READY, 1);
+	spin_unlock_irqrestore(&set->lock, flags);
+	return has;
 }
 
 static int check_started(struct dstb_members *members, struct netlink_ext_ack *extack)

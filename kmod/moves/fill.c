@@ -82,10 +82,14 @@ static void erase_slot(struct erase *e, u32 slot)
 /* The own map of a node must not call a slot written that was discarded. */
 static bool may_erase(const struct erase *e, u32 node)
 {
+	bool may;
+
 	if (e->op == REQ_OP_WRITE_ZEROES)
 		return dstb_node_is_awaited(e->set->nodes[node]);
-	guard(spinlock_irq)(&e->set->lock);
-	return dstb_core_may_fill(e->set->core, node);
+	spin_lock_irq(&e->set->lock);
+	may = dstb_core_may_fill(e->set->core, node);
+	spin_unlock_irq(&e->set->lock);
+	return may;
 }
 
 /* Erases the slots of the extents that become @unwritten, or written. */
@@ -143,6 +147,7 @@ static int check_holders(struct dstb_node_set *set, const struct dstb_extent *en
 {
 	const struct dstb_node *node;
 	u32 i;
+	int err;
 
 	for (i = 0; i < entry->nr; i++) {
 		node = set->nodes[dstb_slot_node(entry->slots[i])];
@@ -150,8 +155,10 @@ static int check_holders(struct dstb_node_set *set, const struct dstb_extent *en
 		    dstb_node_in_sync(node))
 			return -EIO;
 	}
-	guard(spinlock_irq)(&set->lock);
-	return dstb_core_may_switch_extent(set->core, entry, entry) ? 0 : -EAGAIN;
+	spin_lock_irq(&set->lock);
+	err = dstb_core_may_switch_extent(set->core, entry, entry) ? 0 : -EAGAIN;
+	spin_unlock_irq(&set->lock);
+	return err;
 }
 
 static bool is_full(const struct dstb_geometry *geo, u32 nr)

@@ -37,21 +37,24 @@ void dstb_moves_restart(struct dstb_moves *moves, u64 to_copy)
 	dstb_pass_drop(moves);
 	if (!moving)
 		WRITE_ONCE(moves->left_out, 0);
-	guard(spinlock_irq)(&moves->lock);
+	spin_lock_irq(&moves->lock);
 	moves->status = (struct dstb_move_status) { .total = moving ? to_copy : 0 };
 	moves->wanted = moving ? DSTB_PASS_ALL : DSTB_PASS_NONE;
+	spin_unlock_irq(&moves->lock);
 }
 
 static bool needs_healing(struct dstb_node_set *set)
 {
+	bool needs = false;
 	u32 i;
 
-	guard(spinlock_irq)(&set->lock);
+	spin_lock_irq(&set->lock);
 	for (i = 0; i < set->nr_data; i++)
 		if (set->map.used[i] &&
 		    (!dstb_node_is_awaited(set->nodes[i]) || set->nodes[i]->config.leaving))
-			return true;
-	return false;
+			needs = true;
+	spin_unlock_irq(&set->lock);
+	return needs;
 }
 
 static void minute_work_fn(struct work_struct *work)

@@ -57,7 +57,7 @@ void dstb_moves_describe(struct dstb_node_set *set, struct dstb_draft *draft)
 	const struct dstb_node *node;
 	u32 i;
 
-	guard(spinlock_irq)(&set->lock);
+	spin_lock_irq(&set->lock);
 	for (i = 0; i < set->nr_data; i++) {
 		node = set->nodes[i];
 		draft->nodes[i].flags = dstb_recovery_flags(node);
@@ -65,6 +65,7 @@ void dstb_moves_describe(struct dstb_node_set *set, struct dstb_draft *draft)
 			clamp_t(u64, jiffies64_to_msecs(jiffies - node->health.absent_since), 1,
 				U32_MAX);
 	}
+	spin_unlock_irq(&set->lock);
 }
 
 /* ---- beginning and ending ---- */
@@ -88,8 +89,9 @@ void dstb_pass_drop(struct dstb_moves *moves)
 	kvfree(moves->pass);
 	moves->pass = NULL;
 	moves->unreadable_since = 0;
-	guard(spinlock_irq)(&moves->lock);
+	spin_lock_irq(&moves->lock);
 	moves->status.running = false;
+	spin_unlock_irq(&moves->lock);
 }
 
 /* Adds the extents of a wanted pass to the one under way, or begins one. */
@@ -113,13 +115,14 @@ static int extend(struct dstb_moves *moves, struct dstb_draft *draft, enum dstb_
 				  &forecast, NULL);
 	if (err)
 		return err;
-	guard(spinlock_irq)(&moves->lock);
+	spin_lock_irq(&moves->lock);
 	if (!moves->status.running)
 		moves->status.reason[0] = 0;
 	if (!moves->status.running && forecast.moves)
 		moves->status.done = 0;
 	moves->status.running |= !!forecast.moves;
 	moves->status.total = moves->status.done + forecast.to_copy;
+	spin_unlock_irq(&moves->lock);
 	return 0;
 }
 
@@ -178,7 +181,7 @@ static u32 find_obstacle(struct dstb_node_set *set, const struct dstb_extent *fr
 {
 	u32 node, i;
 
-	guard(spinlock_irq)(&set->lock);
+	lockdep_assert_held(&set->lock);
 	for (i = 0; i < to->nr; i++) {
 		node = dstb_slot_node(to->slots[i]);
 		if (dstb_extent_find(from, node) == from->nr &&
@@ -216,7 +219,9 @@ static bool consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 ext
 		return false;
 	s->extent = extent;
 	s->err = 0;
+	spin_lock_irq(&set->lock);
 	obstacle = find_obstacle(set, from, &s->to);
+	spin_unlock_irq(&set->lock);
 	if (obstacle == DSTB_NO_NODE) {
 		dstb_plan_expect(batch->plan, from, &s->to, 1);
 		return true;
@@ -292,9 +297,10 @@ static void end_batch(struct dstb_moves *moves, struct dstb_batch *batch)
 		if (!s->to.unwritten)
 			copied += dstb_extent_sectors(geo, dstb_count_new(&batch->from[i], &s->to));
 	}
-	guard(spinlock_irq)(&moves->lock);
+	spin_lock_irq(&moves->lock);
 	moves->status.done += copied;
 	moves->status.total = max(moves->status.total, moves->status.done);
+	spin_unlock_irq(&moves->lock);
 }
 
 /* Moves the next extents of this sweep. Returns as next_move(). */
@@ -348,13 +354,15 @@ static int end_sweep(struct dstb_moves *moves)
  */
 static bool awaits_node(struct dstb_node_set *set)
 {
+	bool awaits = false;
 	u32 i;
 
-	guard(spinlock_irq)(&set->lock);
+	spin_lock_irq(&set->lock);
 	for (i = 0; i < set->nr_data; i++)
 		if (!set->nodes[i]->ready && jiffies - set->nodes[i]->health.absent_since < SETTLE)
-			return true;
-	return false;
+			awaits = true;
+	spin_unlock_irq(&set->lock);
+	return awaits;
 }
 
 static bool must_yield(struct dstb_moves *moves)
@@ -434,7 +442,7 @@ int dstb_pass_run(struct dstb_mover *mover)
 		dstb_moves_describe(set, draft);
 	if (draft && fits_map(moves, draft) && (!kind || !extend(moves, draft, kind)))
 		return run(moves, draft);
-	guard(spinlock_irq)(&moves->lock);
-	moves->wanted = max(moves->wanted, kind);
+	scoped_guard(spinlock_irq, &moves->lock)
+		moves->wanted = max(moves->wanted, kind);
 	return -EAGAIN;
 }

@@ -9,10 +9,11 @@ void dstb_moves_explain(struct dstb_moves *moves, const char *format, ...)
 {
 	va_list args;
 
-	guard(spinlock_irq)(&moves->lock);
+	spin_lock_irq(&moves->lock);
 	va_start(args, format);
 	vscnprintf(moves->status.reason, sizeof(moves->status.reason), format, args);
 	va_end(args);
+	spin_unlock_irq(&moves->lock);
 }
 
 /**
@@ -24,7 +25,8 @@ void dstb_moves_explain(struct dstb_moves *moves, const char *format, ...)
  */
 void dstb_moves_status(struct dstb_moves *moves, struct dstb_move_status *status)
 {
-	guard(spinlock_irq)(&moves->lock);
+	spin_lock_irq(&moves->lock);
 	*status = moves->status;
 	status->running |= dstb_moves_have(moves, DST_DISK_MOVING);
+	spin_unlock_irq(&moves->lock);
 }

@@ -11,10 +11,11 @@ void dstb_baseline_take(struct dstb_members *members, struct dstb_baseline *base
 	struct dstb_node_set *set = members->set;
 	u32 i;
 
-	guard(spinlock_irq)(&set->lock);
+	spin_lock_irq(&set->lock);
 	for (i = 0; i < set->nr_data; i++)
 		baseline->gens[i] = set->nodes[i]->sync.gen;
 	baseline->doubts = members->wi->doubts;
+	spin_unlock_irq(&set->lock);
 }
 
 static struct dstb_node *holder(const struct dstb_members *members, const struct dstb_extent *entry,
@@ -141,7 +142,7 @@ static bool switch_locked(struct dstb_members *members, const struct dstb_baseli
 	struct dstb_switch *s;
 	bool may, any = false;
 
-	guard(spinlock_irq)(&set->lock);
+	spin_lock_irq(&set->lock);
 	may = !set->client.dead && dstb_core_may_switch(set->core);
 	for (s = all; s < all + nr; s++) {
 		dstb_map_get(&set->map, s->extent, &from);
@@ -154,6 +155,7 @@ static bool switch_locked(struct dstb_members *members, const struct dstb_baseli
 		dstb_core_new_map(set->core);
 		dstb_nodes_publish(set);
 	}
+	spin_unlock_irq(&set->lock);
 	return any;
 }
 

@@ -135,11 +135,15 @@ bool dstb_nodes_have_data(const struct dstb_node_set *set, u32 of, enum dstb_lin
 bool dstb_node_is_only_holder(const struct dstb_node *node)
 {
 	bool others[DSTB_MAX_MEMBERS];
+	unsigned long flags;
+	bool only;
 
-	guard(spinlock_irqsave)(&node->set->lock);
+	spin_lock_irqsave(&node->set->lock, flags);
 	memset(others, true, sizeof(others));
 	others[node->index] = false;
-	return !dstb_map_covers(&node->set->map, others, node->set->nr_data, node->index);
+	only = !dstb_map_covers(&node->set->map, others, node->set->nr_data, node->index);
+	spin_unlock_irqrestore(&node->set->lock, flags);
+	return only;
 }
 
 /**

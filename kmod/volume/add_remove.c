@@ -444,11 +444,14 @@ static void release_node(struct change *c)
 static bool has_other_holders(struct dstb_node_set *set, u32 index, u32 copies)
 {
 	bool others[DSTB_MAX_NODES];
+	bool has;
 
 	memset(others, true, sizeof(others));
 	others[index] = false;
-	guard(spinlock_irq)(&set->lock);
-	return dstb_map_has_copies(&set->map, others, set->nr_data, index, copies);
+	spin_lock_irq(&set->lock);
+	has = dstb_map_has_copies(&set->map, others, set->nr_data, index, copies);
+	spin_unlock_irq(&set->lock);
+	return has;
 }
 
 /* Returns true if a node in service would leave too few copies in sync, and a resync adds some. */
@@ -457,15 +460,18 @@ static bool must_await_resync(const struct dstb_node *node, u32 copies)
 	struct dstb_node_set *set = node->set;
 	bool resync = false;
 	u32 i;
+	bool must;
 
-	guard(spinlock_irq)(&set->lock);
+	spin_lock_irq(&set->lock);
 	for (i = 0; i < set->nr_data; i++)
 		resync |= set->map.used[i] && set->nodes[i]->up &&
 			  !dstb_node_in_sync(set->nodes[i]);
 	/* The last copy is refused later. */
-	return resync && node->ready && dstb_node_in_sync(node) &&
+	must = resync && node->ready && dstb_node_in_sync(node) &&
 	       dstb_nodes_have_data(set, node->index, DSTB_LINK_READY, 1) &&
 	       !dstb_nodes_have_data(set, node->index, DSTB_LINK_READY, copies);
+	spin_unlock_irq(&set->lock);
+	return must;
 }
 
 /* The layout does not count a leaving node. So another one would leave too few copies. */
@@ -577,14 +583,16 @@ int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref, struct d
 /* Returns a leaving node whose extents have enough other copies in service; or NULL. */
 static struct dstb_node *find_needless(struct dstb_node_set *set)
 {
+	struct dstb_node *found = NULL;
 	u32 i;
 
-	guard(spinlock_irq)(&set->lock);
-	for (i = 0; i < set->nr_data && dstb_core_may_amend(set->core); i++)
+	spin_lock_irq(&set->lock);
+	for (i = 0; !found && i < set->nr_data && dstb_core_may_amend(set->core); i++)
 		if (set->nodes[i]->config.leaving &&
 		    dstb_nodes_have_data(set, i, DSTB_LINK_READY, set->map.geo.copies))
-			return set->nodes[i];
-	return NULL;
+			found = set->nodes[i];
+	spin_unlock_irq(&set->lock);
+	return found;
 }
 
 /* Removes a leaving node, if it is no longer needed. Each commit of the volume queues this. */
