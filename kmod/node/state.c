@@ -257,7 +257,7 @@ void dstb_node_pend_work(struct work_struct *work)
  */
 u32 dstb_node_connections(const struct dstb_node *node)
 {
-	/* dstb_replace_disk() may change the operations meanwhile. */
+	/* dstb_node_replace() may change the operations meanwhile. */
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
 
 	return ops->connections ? ops->connections(node) : 0;

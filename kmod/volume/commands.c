@@ -140,46 +140,6 @@ void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo
 }
 
 /**
- * dstb_node_replace() - give a node another disk, and start its resync
- * @vol:	the volume
- * @ref:	the node
- * @cfg:	location of the new disk
- * @accept:	which disks may be there
- * @effect:	of the command
- * @extack:	gets the error message
- *
- * After a failure the node keeps its old disk.
- *
- * Context: process, may sleep.
- * Return: 0 or a negative errno.
- */
-int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
-		      const struct dstb_node_config *cfg, enum dstb_accept accept,
-		      struct dstb_effect *effect, struct netlink_ext_ack *extack)
-{
-	struct dstb_node_memo memo;
-	struct dstb_node *node;
-	int err;
-
-	guard(mutex)(&vol->control_lock);
-	node = dstb_node_of(vol, ref, extack);
-	if (IS_ERR(node))
-		return PTR_ERR(node);
-	err = dstb_failover_check_node(vol, cfg, extack);
-	if (err)
-		return err;
-	dstb_node_remember(node, &memo);
-	effect->capacity = vol->set.map.geo.capacity;
-	if (accept == DSTB_ACCEPT_OWN)
-		err = effect->dry_run ? 0 : dstb_replace_location(node, cfg, extack);
-	else
-		err = dstb_replace_disk(node, cfg, accept == DSTB_ACCEPT_ANY, effect, extack);
-	if (err)
-		dstb_node_restore(node, &memo);
-	return err;
-}
-
-/**
  * dstb_node_resolve() - end a split brain: discard the writes of a diverged node, and resync it
  * @vol:	the volume
  * @ref:	the node

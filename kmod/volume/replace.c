@@ -63,9 +63,9 @@ static bool has_address(const struct dstb_node *node, const struct dstb_node_con
 	       dstb_addr_equal(&node->config.addr, &to->addr);
 }
 
-/* Like dstb_replace_disk(), but accepts only the node's own disk. */
-int dstb_replace_location(struct dstb_node *node, const struct dstb_node_config *cfg,
-			  struct netlink_ext_ack *extack)
+/* Like replace_disk(), but accepts only the node's own disk. */
+static int replace_location(struct dstb_node *node, const struct dstb_node_config *cfg,
+			    struct netlink_ext_ack *extack)
 {
 	int err;
 
@@ -116,8 +116,8 @@ static u64 written_on(const struct dstb_node *node)
  * The caller holds the control_lock. After a failure the node has its old disk, and may be
  * suspended.
  */
-int dstb_replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg, bool overwrite,
-		      struct dstb_effect *effect, struct netlink_ext_ack *extack)
+static int replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg, bool overwrite,
+			struct dstb_effect *effect, struct netlink_ext_ack *extack)
 {
 	struct dstb_node_config old = node->config;
 	struct dstb_volume *vol = dstb_volume_of(&node->set->client);
@@ -152,5 +152,45 @@ int dstb_replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg
 		node->ops->close(node);
 		dstb_move_to(node, &old);
 	}
+	return err;
+}
+
+/**
+ * dstb_node_replace() - give a node another disk, and start its resync
+ * @vol:	the volume
+ * @ref:	the node
+ * @cfg:	location of the new disk
+ * @accept:	which disks may be there
+ * @effect:	of the command
+ * @extack:	gets the error message
+ *
+ * After a failure the node keeps its old disk.
+ *
+ * Context: process, may sleep.
+ * Return: 0 or a negative errno.
+ */
+int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
+		      const struct dstb_node_config *cfg, enum dstb_accept accept,
+		      struct dstb_effect *effect, struct netlink_ext_ack *extack)
+{
+	struct dstb_node_memo memo;
+	struct dstb_node *node;
+	int err;
+
+	guard(mutex)(&vol->control_lock);
+	node = dstb_node_of(vol, ref, extack);
+	if (IS_ERR(node))
+		return PTR_ERR(node);
+	err = dstb_failover_check_node(vol, cfg, extack);
+	if (err)
+		return err;
+	dstb_node_remember(node, &memo);
+	effect->capacity = vol->set.map.geo.capacity;
+	if (accept == DSTB_ACCEPT_OWN)
+		err = effect->dry_run ? 0 : replace_location(node, cfg, extack);
+	else
+		err = replace_disk(node, cfg, accept == DSTB_ACCEPT_ANY, effect, extack);
+	if (err)
+		dstb_node_restore(node, &memo);
 	return err;
 }

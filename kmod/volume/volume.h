@@ -265,13 +265,6 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 			   struct netlink_ext_ack *extack);
 
-/* The disks that may take the place of a node. */
-enum dstb_accept {
-	DSTB_ACCEPT_OWN,	/* only its own disk */
-	DSTB_ACCEPT_BLANK,	/* also a blank one */
-	DSTB_ACCEPT_ANY,	/* any disk, which is overwritten */
-};
-
 /* commands.c */
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
 			       struct netlink_ext_ack *extack);
@@ -281,9 +274,6 @@ int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      struct netlink_ext_ack *extack);
 int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
 		     struct netlink_ext_ack *extack);
-int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
-		      const struct dstb_node_config *cfg, enum dstb_accept accept,
-		      struct dstb_effect *effect, struct netlink_ext_ack *extack);
 int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      struct netlink_ext_ack *extack);
 int dstb_volume_lock(struct dstb_volume *vol, struct netlink_ext_ack *extack);
@@ -384,10 +374,16 @@ int dstb_relayout_switch(struct dstb_relayout *r);
 int dstb_relayout_frozen(struct dstb_relayout *r, int (*fn)(struct dstb_relayout *r));
 void dstb_relayout_end(struct dstb_relayout *r);
 
+/* The disks that may take the place of a node. */
+enum dstb_accept {
+	DSTB_ACCEPT_OWN,	/* only its own disk */
+	DSTB_ACCEPT_BLANK,	/* also a blank one */
+	DSTB_ACCEPT_ANY,	/* any disk, which is overwritten */
+};
+
 /* replace.c */
-int dstb_replace_location(struct dstb_node *node, const struct dstb_node_config *cfg,
-			  struct netlink_ext_ack *extack);
-int dstb_replace_disk(struct dstb_node *node, const struct dstb_node_config *cfg, bool overwrite,
+int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
+		      const struct dstb_node_config *cfg, enum dstb_accept accept,
 		      struct dstb_effect *effect, struct netlink_ext_ack *extack);
 
 /* resize.c */
