@@ -164,3 +164,19 @@ slowest() {
 	on b volume stop v --force
 	retry 5 not kill -0 "$on_b" 2> /dev/null
 }
+
+@test "a shared volume reports no lost writes when its only copy of some data restarts" {
+	cache=4 machines a b w
+	policies linear
+	on a volume create v --policy linear export:a "$(at b)" --witness "$(at w)" --failover 10 --shared
+	writes_on a
+	# After a crash, no node with a cache counts as flushed.
+	on a volume stop v --force
+	on a volume assemble v export:a "$(at b)" "$(at w)" --takeover
+	on b export remove --force b
+	offers b
+	sleep 2
+	ns=a in_sync v
+	refused "has lost no writes" on a volume clear v
+	writes_on a
+}
