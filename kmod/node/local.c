@@ -331,7 +331,7 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 	 */
 	if ((req->nr_legs != 1 || req->internal) && leg->node->local.tracker)
 		bio = dstb_tracker_alloc(leg->node->local.tracker, req,
-					 !READ_ONCE(leg->node->set->scanned)) ?: bio;
+					 !READ_ONCE(leg->node->set->device->scanned)) ?: bio;
 	if (req->op == REQ_OP_FLUSH) {
 		bio_init(bio, bdev, NULL, 0, REQ_OP_WRITE | REQ_PREFLUSH | REQ_SYNC | REQ_IDLE);
 	} else {

@@ -93,7 +93,6 @@ struct dstb_node_set_ops {
  * @nodes_lock:	keeps @nodes stable for code that sleeps
  * @max_sectors: longest request that every node takes, in sectors
  * @started:	the volume runs, so nodes may come and go
- * @scanned:	the partition table has been read
  * @paused:	writes wait, for a quorum or the operator. Under the lock of the I/O path
  * @leased:	reads need a lease, so remote nodes get a PING each second
  * @lacks_copies: dstb_nodes_publish() has found an extent with fewer than min_copies
@@ -124,7 +123,6 @@ struct dstb_node_set {
 	struct mutex nodes_lock; /* protects nodes, nr_nodes */
 	u32 max_sectors;
 	bool started;
-	bool scanned;
 	bool paused;
 	bool leased;
 	bool lacks_copies;

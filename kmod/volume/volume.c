@@ -376,9 +376,9 @@ static void scan_fn(struct work_struct *work)
 	struct dstb_volume *vol = scan->vol;
 
 	dstb_device_scan(vol->path.disk);
-	WRITE_ONCE(vol->set.scanned, true);
+	WRITE_ONCE(vol->device.scanned, true);
 	smp_mb(); /* store, then wake */
-	wake_up_var(&vol->set.scanned);
+	wake_up_var(&vol->device.scanned);
 	percpu_ref_put(&vol->users);
 	dstb_volume_put(vol);
 	kfree(scan);
@@ -397,7 +397,8 @@ static void scan_partitions(struct dstb_volume *vol, unsigned long patience)
 	scan->vol = vol;
 	kref_get(&vol->kref);
 	queue_work(dstb_run_wq, &scan->work);
-	while (!wait_var_event_timeout(&vol->set.scanned, READ_ONCE(vol->set.scanned), HZ / 10))
+	while (!wait_var_event_timeout(&vol->device.scanned, READ_ONCE(vol->device.scanned),
+				       HZ / 10))
 		if (time_after(jiffies, end) || fatal_signal_pending(current))
 			break;
 }
