@@ -77,9 +77,6 @@ int check_last_copy(const struct context *ctx, const char *name);
 /* key.c */
 int load_keys(json_t *loaded);
 
-/* map.c */
-json_t *sample_extents(const struct context *ctx, const json_t *volume, uint64_t most);
-
 /* moves.c */
 #define NO_NODE	(-1)
 bool check_plan_options(const struct context *ctx);
@@ -99,6 +96,9 @@ int check_not_exported(const struct context *ctx, const char *node);
 /* policy.c */
 int check_not_source(const char *what);
 const char *policy_choices(const struct context *ctx, char buf[static MESSAGE_SIZE]);
+
+/* samples.c */
+json_t *sample_extents(const struct context *ctx, const json_t *volume, uint64_t most);
 
 /* systemd.c */
 bool systemd_runs(void);

@@ -88,7 +88,6 @@ void add_primary_problems(json_t *volume, const json_t *samples);
 void add_standby_problems(json_t *volume);
 
 /* status_text.c */
-const char *bar_text(uint64_t done, uint64_t total, uint64_t rate, char buf[static 96]);
 const char *last_scrub_text(const json_t *volume, char buf[static MESSAGE_SIZE]);
 void print_status(FILE *out, const json_t *volume, const struct terminal *terminal);
 
@@ -123,5 +122,6 @@ const char *duration_text(uint64_t ms, char buf[static 32]);
 const char *rate_text(uint64_t bytes, char buf[static 32]);
 unsigned int percent(uint64_t done, uint64_t total);
 const char *progress_text(uint64_t done, uint64_t total, uint64_t rate, char buf[static 64]);
+const char *bar_text(uint64_t done, uint64_t total, uint64_t rate, char buf[static 96]);
 
 #endif /* DSTCTL_SHOW_H */

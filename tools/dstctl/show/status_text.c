@@ -8,8 +8,6 @@
 
 #include "show/show.h"
 
-#define BAR_WIDTH	12
-
 static void print_headline(FILE *out, const json_t *volume, const struct terminal *terminal)
 {
 	static const char *const colours[] = { "\033[32m", "\033[33m", "\033[31m" };
@@ -26,18 +24,6 @@ static void print_headline(FILE *out, const json_t *volume, const struct termina
 	while (*health)
 		fputc(toupper((unsigned char)*health++), out);
 	fprintf(out, "%s: %s\n", terminal->colour ? "\033[0m" : "", summary);
-}
-
-/* "[=====>      ] 37 %, 120 MiB/s, 40 s left" */
-const char *bar_text(uint64_t done, uint64_t total, uint64_t rate, char buf[static 96])
-{
-	unsigned int i, full = percent(done, total) * BAR_WIDTH / 100;
-	char bar[BAR_WIDTH + 1] = "", text[64];
-
-	for (i = 0; i < BAR_WIDTH; i++)
-		bar[i] = i < full ? '=' : i == full ? '>' : ' ';
-	snprintf(buf, 96, "[%s] %s", bar, progress_text(done, total, rate, text));
-	return buf;
 }
 
 static const char *node_detail(const json_t *node, char buf[static 192])

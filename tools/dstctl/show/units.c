@@ -7,6 +7,8 @@
 
 #include "show/show.h"
 
+#define BAR_WIDTH	12
+
 /* Returns a size as text, for example 64M, 1.50G or 513. It may be rounded. */
 const char *size_text(uint64_t bytes, char buf[static 32])
 {
@@ -90,6 +92,18 @@ const char *progress_text(uint64_t done, uint64_t total, uint64_t rate, char buf
 			 size_text(total - done, size));
 	else
 		snprintf(buf, 64, "%u %%", percent(done, total));
+	return buf;
+}
+
+/* "[=====>      ] 37 %, 120 MiB/s, 40 s left" */
+const char *bar_text(uint64_t done, uint64_t total, uint64_t rate, char buf[static 96])
+{
+	unsigned int i, full = percent(done, total) * BAR_WIDTH / 100;
+	char bar[BAR_WIDTH + 1] = "", text[64];
+
+	for (i = 0; i < BAR_WIDTH; i++)
+		bar[i] = i < full ? '=' : i == full ? '>' : ' ';
+	snprintf(buf, 96, "[%s] %s", bar, progress_text(done, total, rate, text));
 	return buf;
 }
 
