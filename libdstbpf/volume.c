@@ -411,14 +411,15 @@ int dsti_talk_plan(struct dst_handle *handle, struct nlmsghdr *request, struct d
 void dsti_take_plan(const struct dsti_answer *answer, struct dst_plan *plan)
 {
 	const struct nlattr *tb[DST_A_VOLUME_MAX + 1] = { 0 };
-	struct dst_plan known;
+	struct dst_plan known = { 0 };
 
 	if (!plan)
 		return;
 	if (answer->len)
 		dsti_parse(tb, DST_A_VOLUME_MAX, (void *)answer->buf);
-	known = (struct dst_plan){ .sz = plan->sz, .to_copy = dsti_u64(tb[DST_A_VOLUME_TO_COPY]),
-				   .size = dsti_u64(tb[DST_A_VOLUME_SIZE]) };
+	known.sz = plan->sz;
+	known.to_copy = dsti_u64(tb[DST_A_VOLUME_TO_COPY]);
+	known.size = dsti_u64(tb[DST_A_VOLUME_SIZE]);
 	memcpy(plan, &known, plan->sz < sizeof(known) ? plan->sz : sizeof(known));
 }
 
