@@ -5,8 +5,9 @@
  *
  * An extent moves to a fast node when its heat reaches the parameter "hot". It moves back when its
  * heat is below a quarter of that, and less than a quarter of the fast slots is free. The gap
- * between the two limits keeps extents from moving to and fro. The free quarter lets extents trade
- * places, so it does not count for the size of the volume. A hot extent never displaces another.
+ * between the two limits keeps extents from moving back and forth. The free quarter lets extents
+ * trade places, so it does not count for the size of the volume. A hot extent never displaces
+ * another.
  *
  * As an example, it shows heat, and a tick() that asks for passes.
  */

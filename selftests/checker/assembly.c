@@ -31,7 +31,8 @@ enum dstb_outcome elect(const struct world *w, u32 set, enum dstb_risk risk,
 	winner = dstb_elect_record(labels, DISKS);
 	if (winner == DISKS)
 		return DSTB_NO_LABEL;
-	return dstb_elect(election, labels, DISKS, risk, &layout_by_id(w->disks[winner].layout)->map);
+	return dstb_elect(election, labels, DISKS, risk,
+			  &layout_by_id(w->disks[winner].layout)->map);
 }
 
 /* With --rescue, the operator accepts what a disk holds, even if it is new. */

@@ -17,7 +17,8 @@ static void begin_change(struct host *h, struct change *change, u32 e, struct en
 
 static bool may_switch(const struct host *h, const struct change *change)
 {
-	struct dstb_extent from = extent_of(entry_of(h, change->extent)), to = extent_of(change->to);
+	struct dstb_extent from = extent_of(entry_of(h, change->extent));
+	struct dstb_extent to = extent_of(change->to);
 
 	if (h->unclean & BIT(change->extent) && !from.unwritten && !to.unwritten)
 		return false;

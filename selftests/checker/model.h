@@ -36,9 +36,9 @@ static inline u32 slot_index(struct entry entry, u32 i)
 	return entry.upper >> i & 1;
 }
 
-static inline struct slot *slot_of(struct world *w, const struct host *h, struct entry entry, u32 i)
+static inline struct slot *slot_of(struct world *w, const struct host *h, struct entry place, u32 i)
 {
-	return &disk_of(w, h, i)->slots[slot_index(entry, i)];
+	return &disk_of(w, h, i)->slots[slot_index(place, i)];
 }
 
 /* Returns what a slot has if it holds this value of extent @e. */

@@ -77,8 +77,9 @@ bool forget(struct world *w, struct host *h, u32 e)
 	DSTB_COUNTER stamp = h->core.stamp;
 	u8 has = h->has[e];
 
-	if ((config.mirror && h->nodes < 3) || !(h->bits & ~h->unclean & BIT(e)) || is_writing(h, e) ||
-	    READY(h) != WRITTEN(h) || READY(h) == ALL(h) || READY(h) & dead_members(w, h))
+	if ((config.mirror && h->nodes < 3) || !(h->bits & ~h->unclean & BIT(e)) ||
+	    is_writing(h, e) || READY(h) != WRITTEN(h) || READY(h) == ALL(h) ||
+	    READY(h) & dead_members(w, h))
 		return false;
 	flush(w, h, READY(h));
 	dstb_core_next_stamp(&h->core);

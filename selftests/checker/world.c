@@ -222,7 +222,7 @@ static void begin_resync(struct world *w, struct host *h, u32 i, bool full)
 		if ((h->bits | bits) & BIT(e) && !(h->has[e] & BIT(h->disks[i])))
 			h->lacks[e] |= BIT(i);
 		if (slot_of(w, h, entry_of(h, e), i)->acked & ~h->acked && w->excuses == FORKED)
-			broken("R8: a resync overwrites a write that another lineage has acknowledged");
+			broken("R8: a resync overwrites an acknowledged write of another lineage");
 	}
 	h->bits |= bits;
 	if (bits)
@@ -240,9 +240,10 @@ static bool join(struct world *w, struct host *h, u32 i)
 	how = dstb_core_join(&h->core, i, true, &loss);
 	if (how < DSTB_JOIN_KEEP)
 		return h->core.members[i].marks != before.marks;
-	/* It is one stamp behind, and needed for one extent. So it is trusted with the other, too. */
-	if (how == DSTB_JOIN_KEEP && before.doubt == DSTB_DOUBT_BEHIND && w->excuses & ROLLED_BACK &&
-	    holders(h, 0) & holders(h, 1) & BIT(i) && holders(h, 0) != holders(h, 1))
+	/* It is one stamp behind, and needed for one extent. So it is trusted with both. */
+	if (how == DSTB_JOIN_KEEP && before.doubt == DSTB_DOUBT_BEHIND &&
+	    w->excuses & ROLLED_BACK && holders(h, 0) & holders(h, 1) & BIT(i) &&
+	    holders(h, 0) != holders(h, 1))
 		w->excuses |= SET_BACK;
 	if (loss)
 		report_loss(w, h, i);
@@ -460,7 +461,8 @@ static bool add(struct world *w, struct host *h, u32 i, bool witness, bool holds
 	}
 	for_each_extent() {
 		map[e] = entry_of(h, e);
-		map[e].holders = with_member(map[e].holders, i, holds && map[e].holders & BIT(i - 1));
+		map[e].holders = with_member(map[e].holders, i,
+					     holds && map[e].holders & BIT(i - 1));
 		map[e].upper = with_member(map[e].upper, i, holds && map[e].upper & BIT(i - 1));
 	}
 	h->core.map = &layout_with(map)->map;
@@ -573,7 +575,8 @@ static const struct rule {
 	{ end_write, 0, FAULTS, "ends the write" },
 	{ flush_volume, OPTIONAL, FAULTS, "flushes" },
 	{ clear_bit, EXTENT | META, FAULTS, "clears the bit of extent %u" },
-	{ forget, EXTENT | META | OPTIONAL, FAULTS, "forgets extent %u for the nodes that have it" },
+	{ forget, EXTENT | META | OPTIONAL, FAULTS,
+	  "forgets extent %u for the nodes that have it" },
 	{ begin_move, PLACES | OPTIONAL, FAULTS, "begins a move: %#04x (extent, holders)" },
 	{ copy_extent, CHANGE, FAULTS, "copies the extent" },
 	{ prepare_move, CHANGE | META, FAULTS, "closes the gate, flushes and stamps" },

@@ -412,7 +412,8 @@ static u32 make(void *buf, u32 nr_nodes, u64 sequence)
 int main(int argc, char **argv)
 {
 	static const u8 counts[] = { 1, 2, 3, 5, 16 };
-	static _Alignas(8) u8 buf[2 * AREA_BYTES];
+	static u64 aligned[2 * AREA_BYTES / sizeof(u64)];
+	u8 *buf = (u8 *)aligned;
 	char name[32];
 	u32 i, first;
 

@@ -8,14 +8,14 @@ load ../lib/recovery
 load ../lib/members
 
 written_is() { equal written "$(($(volume_field v written) >> 20))" "$1"; }
-# used_pair [OPTION...]: creates mirror v of 16 MiB over the disks $a and $b, which have different old data. $b is used through "slow".
+# used_pair: creates mirror v of 16 MiB over the disks $a and $b, which have different old data. $b is used through "slow".
 used_pair() {
 	policies mirror
 	patterns 16
 	a=$(loop_disk a 18M) b=$(loop_disk b 18M)
 	put "$old" "$a"
 	put "$new" "$b"
-	volume v --policy mirror --overwrite "$a" "$(dm_linear slow "$b")" "$@"
+	volume v --policy mirror --overwrite "$a" "$(dm_linear slow "$b")"
 	defer let_go
 }
 # filled: the same, with $old written to all of it
@@ -60,7 +60,8 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	volume v --policy mirror /dev/a /dev/b --overwrite --zero
 	written_is 0
 	sleep 3
-	local before_a=$(sectors_written a) before_b=$(sectors_written b)
+	local before_a before_b
+	before_a=$(sectors_written a) before_b=$(sectors_written b)
 	writes $((3 << 20))
 	equal "more sectors on b" $(($(sectors_written b) - before_b - $(sectors_written a) + before_a)) 128
 	zeroes /dev/b $(((3 << 20) + 4096)) $(((1 << 20) - 4096))
@@ -155,7 +156,8 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	volume v --policy mirror "$a" "$b"
 	for ((i = 256; i < 1024; i++)); do echo "pwrite -q $((i * 4))m 4k"; done | xfs_io -d /dev/dst/v
 	[ "$(volume_field v written)" -ge $((3 << 30)) ]
-	local generation=$(volume_field v generation) discards=$(awk '{ print $12 }' "/sys/block/${b#/dev/}/stat")
+	local generation discards
+	generation=$(volume_field v generation) discards=$(awk '{ print $12 }' "/sys/block/${b#/dev/}/stat")
 	blkdiscard --force -o 1G -l 3G /dev/dst/v
 	[ "$(volume_field v written)" -le $((256 << 20)) ]
 	[ $(($(volume_field v generation) - generation)) -le 14 ]

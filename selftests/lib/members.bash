@@ -122,6 +122,16 @@ let_go() {
 		[ ! -e /sys/kernel/debug/dst/faults/v ] || fault $name 0 2> /dev/null || :
 	done
 }
+# cut_and_crash: cuts all hosts off, and forces v to stop. So nothing more reaches a disk.
+cut_and_crash() {
+	local n stopping
+	for n in "${!where[@]}"; do cut_host "$n"; done
+	dstctl volume stop v --force 3>&- 4>&- &
+	stopping=$!
+	let_go
+	wait $stopping
+	for n in "${!where[@]}"; do heal_host "$n"; done
+}
 # patterns [MEGABYTES]: creates the files $old and $new, which differ in each sector
 patterns() {
 	old=$BATS_TEST_TMPDIR/old new=$BATS_TEST_TMPDIR/new

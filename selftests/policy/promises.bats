@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/policies
 
 # Healing and tiering take minutes.
-BATS_TEST_TIMEOUT=600
+export BATS_TEST_TIMEOUT=600
 # The policies stay loaded for all tests of this file.
 teardown() { common_teardown; }
 
@@ -16,6 +16,7 @@ shows() { jq -e "$1" "$BATS_TEST_TMPDIR/report" > /dev/null || { echo "not: $1";
 # filled MEGABYTES: writes the start of v. intact: it still has this data
 filled() { numbered "$BATS_TEST_TMPDIR/data" "$1" && put "$BATS_TEST_TMPDIR/data" /dev/dst/v; }
 intact() { got "$BATS_TEST_TMPDIR/data" /dev/dst/v && volume_is v policy_faults 0; }
+# shellcheck disable=SC2053 # the argument is a pattern
 used_is() { [[ $(used) == $1 ]]; }
 nodes_are() { [ "$(dstctl node show v --json | jq length)" = "$1" ]; }
 # at_rest: a rebalance would move nothing

@@ -37,15 +37,6 @@ waits() {
 	sleep 1
 	kill -0 "$writer" || { echo "the write was acknowledged"; return 1; }
 }
-crash() {
-	local n stopping
-	for n in "${!where[@]}"; do cut_host "$n"; done
-	dstctl volume stop v --force 3>&- 4>&- &
-	stopping=$!
-	let_go
-	wait $stopping
-	for n in "${!where[@]}"; do heal_host "$n"; done
-}
 # back [OPTION...]: assembles v from all of its nodes
 back() { again v --takeover --grace 1 "$@" "${where[@]}" ${witness:+"$witness"}; }
 # alone N: assembles v from node N only. All other exports are removed.
@@ -93,7 +84,7 @@ marked() { "$superdump" --bitmap "/dev/d$1" | awk -F- -v n="$2" 'n >= $1 && n <=
 		marked $n 3
 		got "$blank" /dev/d$n 3
 	done
-	crash
+	cut_and_crash
 	back
 	got "$old" /dev/dst/v 5
 	settled 3 "$blank" "$new"
@@ -112,7 +103,7 @@ data_on_one() {
 	retry 20 got "$new" "/dev/d$2" 9 > /dev/null
 	waits
 	got "$blank" "/dev/d$3" 9
-	crash
+	cut_and_crash
 	echo 60000 > /sys/kernel/debug/dst/first_region_ms
 	defer eval 'echo 0 > /sys/kernel/debug/dst/first_region_ms'
 	back
@@ -137,7 +128,7 @@ data_on_one() {
 	mirrored 2 32
 	numbered "$BATS_TEST_TMPDIR/all" 20
 	put "$BATS_TEST_TMPDIR/all" /dev/dst/v
-	crash
+	cut_and_crash
 	spoil /dev/d1 $((18 << 20)) 4096
 	echo 1000 > /sys/kernel/debug/dst/first_region_ms
 	defer eval 'echo 0 > /sys/kernel/debug/dst/first_region_ms'
@@ -172,7 +163,7 @@ without_one() {
 @test "after a crash before a new age is written, the disconnected node still has all acknowledged data" {
 	without_one commit_before_ms
 	equal "in sync, says node 0" "$(in_sync_says 0 1)" true
-	crash
+	cut_and_crash
 	alone 1
 	got "$old" /dev/dst/v 5
 	# DST must discard the write that only node 0 has.
@@ -182,7 +173,7 @@ without_one() {
 
 @test "after a crash before a new age is written, both copies have the old data, or both have the new" {
 	without_one commit_before_ms
-	crash
+	cut_and_crash
 	back
 	settled 5 "$old" "$new"
 }
@@ -191,7 +182,7 @@ without_one() {
 @test "after a crash between writing and using a new age, both copies have the old data, or both have the new" {
 	without_one commit_after_ms
 	equal "in sync, says node 0" "$(in_sync_says 0 1)" false
-	crash
+	cut_and_crash
 	back
 	settled 5 "$old" "$new"
 }
@@ -202,7 +193,7 @@ without_one() {
 	let_go
 	wait "$writer"
 	equal "in sync, says node 0" "$(in_sync_says 0 1)" false
-	crash
+	cut_and_crash
 	back
 	settled 5 "$new"
 }
@@ -321,7 +312,7 @@ joining() {
 @test "after a crash while a node joins and the other is missing, both copies have the old data or both the new" {
 	joining commit_before_ms
 	equal "in sync, says node 1" "$(in_sync_says 1 1)" false
-	crash
+	cut_and_crash
 	back
 	settled 5 "$old" "$new"
 }
@@ -332,7 +323,7 @@ joining() {
 	wait "$writer"
 	equal "in sync, says node 1" "$(in_sync_says 1 1)" true
 	equal "in sync, says node 1" "$(in_sync_says 1 0)" false
-	crash
+	cut_and_crash
 	back
 	settled 5 "$new"
 }
@@ -354,7 +345,7 @@ joining() {
 	window commit_before_ms
 	export_host 0
 	in_window
-	crash
+	cut_and_crash
 	back
 	settled 5 "$new"
 }
@@ -407,7 +398,7 @@ valid() { "$superdump" "/dev/d$1" | jq '[.copies[] | select(.valid)] | length'; 
 	waits
 	equal "good copies" "$(valid 0)" 1
 	equal "in sync, says node 0" "$(in_sync_says 0 1)" true
-	crash
+	cut_and_crash
 	back
 	settled 5 "$old" "$new"
 	equal "good copies" "$(valid 0)" 2
@@ -441,7 +432,7 @@ valid() { "$superdump" "/dev/d$1" | jq '[.copies[] | select(.valid)] | length'; 
 	mirrored 2 16 --grace 1 --witness "$witness"
 	cut_host 1
 	writes 0
-	crash
+	cut_and_crash
 	unexport_host 0
 	dd if="$witness" of="$BATS_TEST_TMPDIR/good" bs=1M count=1 iflag=direct status=none
 	for copy in 0 65536; do
@@ -512,7 +503,7 @@ gone() { state_is "$1" reconnecting || state_is "$1" outdated; }
 
 @test "if the initiator crashes after the copy of the last region, the copies still become equal" {
 	last_region
-	crash
+	cut_and_crash
 	back
 	settled 5 "$new"
 }

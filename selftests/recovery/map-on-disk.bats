@@ -55,16 +55,6 @@ written() {
 }
 # as_written: v has $old at 5 MiB, and zeroes before it
 as_written() { got "$old" /dev/dst/v 5 && zeroes /dev/dst/v 0 5M; }
-# crash: cuts all hosts off, and forces v to stop. So nothing more reaches a disk.
-crash() {
-	local n stopping
-	for n in "${!where[@]}"; do cut_host "$n"; done
-	dstctl volume stop v --force 3>&- 4>&- &
-	stopping=$!
-	let_go
-	wait $stopping
-	for n in "${!where[@]}"; do heal_host "$n"; done
-}
 # first_write_in WINDOW: begins to write $new at 9 MiB, and waits until the commit of its map is in that window
 first_write_in() {
 	window "$1"
@@ -200,7 +190,7 @@ first_write_in() {
 	for n in 0 1; do retry 5 both_valid /dev/d$n; done
 	fault super_sectors 1
 	first_write_in commit_after_ms
-	crash
+	cut_and_crash
 	for n in 0 1; do
 		equal "node $n" "$(mapped /dev/d$n '[.sides[.side, 1 - .side].valid, .extents[9].unwritten]')" '[true,false,true]'
 	done

@@ -214,7 +214,8 @@ crash() {
 	dstctl node remove v 0
 	wait "$background"
 	in_sync v
-	local ms=$(jq '[.jobs[0] | .read, .write | .clat_ns.max] | max / 1e6 | ceil' "$BATS_TEST_TMPDIR/fio")
+	local ms
+	ms=$(jq '[.jobs[0] | .read, .write | .clat_ns.max] | max / 1e6 | ceil' "$BATS_TEST_TMPDIR/fio")
 	echo "# longest wait: $ms ms" >&3
 	[ "$ms" -le 200 ]
 }
@@ -222,7 +223,8 @@ crash() {
 @test "figures: the map of a large volume takes little memory" {
 	policies mirror
 	vmalloced() { awk -v before="${before:-0}" '{ sum += $2 } END { print int(sum / 1024) - before }' /proc/vmallocinfo; }
-	local before=$(vmalloced)
+	local before
+	before=$(vmalloced)
 	volume v --policy mirror --size 15T --max-size 16T "$(loop_disk a 16000G)" "$(loop_disk b 16000G)" "$(loop_disk c 16000G)"
 	echo "# 15 TiB with three copies, in the smallest extents: $(vmalloced) KiB" >&3
 	[ "$(vmalloced)" -gt 16384 ]

@@ -39,7 +39,9 @@ static unsigned int draw_plan(u64 *random, unsigned int nodes)
 	return i;
 }
 
-/* Two thirds of the scenarios have moves. Half of these have so little room that slots are reused. */
+/*
+ * Two thirds of the scenarios have moves. Half of these have so little room that slots are reused.
+ */
 void change_draw(u64 seed)
 {
 	static const unsigned int sizes[] = { 1, 2, 3, 3, 3, 4, 4, 5 };
@@ -79,7 +81,7 @@ static bool may_change(void)
 	return volume.status.there && !operator_runs(CHANGE);
 }
 
-static command_fn *refusable;
+static int (*refusable)(struct dst_handle *dst, unsigned int a, unsigned int b);
 
 /* Room may be missing, the policy may not accept the nodes, or another node may be leaving. */
 static int run_refusable(struct dst_handle *dst, unsigned int a, unsigned int b)
@@ -215,7 +217,8 @@ bool disks_grow(struct event *e)
 		return false;
 	if (size > LARGEST || (info->size > volume_used() && e->a % 2 && !volume.shared))
 		size = (unsigned int)(volume_used() >> 20);
-	say("%u: the volume is resized to %u MiB%s", e->id, size, e->b % 3 ? "; its disks grow" : "");
+	say("%u: the volume is resized to %u MiB%s", e->id, size,
+	    e->b % 3 ? "; its disks grow" : "");
 	if (e->b % 3)
 		disks_enlarge();
 	return change(volume_resize, size, 0);
@@ -227,6 +230,7 @@ static int set_policy(struct dst_handle *dst, unsigned int i, unsigned int min_c
 {
 	char texts[3][32];
 	const char *const params[] = { texts[0], texts[1], texts[2] };
+
 	DST_OPTS(dst_volume_settings, settings, .policy = plans[i].policy, .params = params);
 
 	if (plans[i].copies)

@@ -42,7 +42,8 @@ static unsigned int read_extents(const struct dst_volume_info *info, struct exte
 				    see_extent, &extents[e]))
 			return 0;
 	}
-	return volume_status((unsigned int)volume.home).info.generation == info->generation ? nr : 0;
+	return volume_status((unsigned int)volume.home).info.generation == info->generation ?
+	       nr : 0;
 }
 
 /* Returns true if the extent has changed. */

@@ -345,8 +345,8 @@ static void check_keepers(const struct status *status)
 		return;
 	for (e = 0; e < map.nr; e++)
 		if (!(set.keepers[e] & map.extents[e].holders & kept))
-			finding("DST has given up disks %#x, although no other copy of extent %u %s",
-				set.keepers[e], e, "could store a write");
+			finding("DST gave up disks %#x, the last writable copies of extent %u",
+				set.keepers[e], e);
 }
 
 /*

@@ -84,7 +84,8 @@ void repair_pass(void)
 		return;
 	was_stuck &= now() < last + 30;
 	if (!status->info.moves_paused &&
-	    !(ended && unfinished && (pass_cancelled || status->has_move_reason || oracle_excuse())))
+	    !(ended && unfinished &&
+	      (pass_cancelled || status->has_move_reason || oracle_excuse())))
 		return;
 	last = now();
 	oracle_change();

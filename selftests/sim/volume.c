@@ -409,7 +409,8 @@ static void load_start(struct load *l, int m, const struct status *status, bool 
 		opt.offset = 4096 >> SECTOR_SHIFT;
 		opt.size = (used_size >> SECTOR_SHIFT) - opt.offset;
 		if (volume.discards)
-			opt.discard = status->info.columns * status->info.extent_size >> SECTOR_SHIFT;
+			opt.discard = status->info.columns * status->info.extent_size >>
+				      SECTOR_SHIFT;
 	} else if (volume.discards) {
 		opt.size = DISCARD_START >> SECTOR_SHIFT;
 		if (pthread_create(&thread, NULL, write_and_discard, NULL))

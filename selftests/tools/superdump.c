@@ -420,7 +420,7 @@ int main(int argc, char **argv)
 			return o == 'h' ? 0 : 2;
 		}
 	}
-	if (argc - optind != 1 || bitmap + map + (copy >= 0) > 1) {
+	if (argc - optind != 1 || (bitmap && map) || (copy >= 0 && (bitmap || map))) {
 		fputs(usage, stderr);
 		return 2;
 	}
