@@ -448,10 +448,7 @@ unsigned int oracle_holding_reads(void)
 	return found;
 }
 
-/*
- * A standby claims a shared volume only if it can read the superblock of its own copy. Without a
- * server, a healthy copy always has such a standby.
- */
+/* A standby claims a shared volume only if it can read the superblock of its own copy. */
 static bool lacks_own_copy(void)
 {
 	unsigned int left = volume_copies() & ~served_disks() & ~oracle_ruined(), disk;
@@ -459,8 +456,7 @@ static bool lacks_own_copy(void)
 	for (disk = 0; disk < SHARED; disk++)
 		if (disk_has(disk, FAIL_READS) || disk_has(disk, HANG_READS))
 			left &= ~BIT(disk);
-	return volume_copies() & served_disks() &&
-	       !(left & (BIT(volume.home) | BIT(volume.home + MACHINES)));
+	return !(left & (BIT(volume.home) | BIT(volume.home + MACHINES)));
 }
 
 const char *oracle_may_refuse(void)
