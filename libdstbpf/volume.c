@@ -411,16 +411,15 @@ int dsti_talk_plan(struct dst_handle *handle, struct nlmsghdr *request, struct d
 void dsti_take_plan(const struct dsti_answer *answer, struct dst_plan *plan)
 {
 	const struct nlattr *tb[DST_A_VOLUME_MAX + 1] = { 0 };
-	struct dst_plan known = { 0 };
 
 	if (!plan)
 		return;
 	if (answer->len)
 		dsti_parse(tb, DST_A_VOLUME_MAX, (void *)answer->buf);
-	known.sz = plan->sz;
-	known.to_copy = dsti_u64(tb[DST_A_VOLUME_TO_COPY]);
-	known.size = dsti_u64(tb[DST_A_VOLUME_SIZE]);
-	memcpy(plan, &known, plan->sz < sizeof(known) ? plan->sz : sizeof(known));
+	if (plan->sz >= offsetof(struct dst_plan, to_copy) + sizeof(plan->to_copy))
+		plan->to_copy = dsti_u64(tb[DST_A_VOLUME_TO_COPY]);
+	if (plan->sz >= offsetof(struct dst_plan, size) + sizeof(plan->size))
+		plan->size = dsti_u64(tb[DST_A_VOLUME_SIZE]);
 }
 
 int dst_volume__resize(struct dst_handle *handle, const char *name,
