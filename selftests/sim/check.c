@@ -543,6 +543,10 @@ static void check_without_faults(unsigned int round)
 			finding("a scrub says that copies differ");
 	}
 	check_copies();
+	/* A scrub does not reach free slots, unwritten extents and single copies. */
+	for (disk = 0; volume.moves && disk < SHARED; disk++)
+		if (volume_members() & BIT(disk))
+			disk_command(disk, "mend %u", data_start());
 	volume_use_all();
 	oracle_repaired();
 	/* Not after each round: a rollback is to lose a round of writes, too. */

@@ -13,6 +13,7 @@
  *	delay MIN MAX		how long a request takes, in microseconds
  *	hang WHICH, fail WHICH	1: reads, 2: all others, 3: both, 4: flushes; until it is set to 0
  *	bad SECTOR COUNT	these can't be read until they are written
+ *	mend SECTOR		all from this one on can be read again
  *	garble SECTOR		a byte of it changes
  *	save, restore		remember the contents; put the disk back to what was remembered
  *	blank			as a new disk
@@ -379,6 +380,16 @@ static int spoil(struct sim_disk *d, u64 sector)
 	return 0;
 }
 
+static void mend(struct sim_disk *d, u64 first)
+{
+	unsigned long i;
+	void *sector;
+
+	xa_for_each_marked(&d->data, i, sector, UNREADABLE)
+		if (i >= first)
+			xa_clear_mark(&d->data, i, UNREADABLE);
+}
+
 /* What must not be interrupted by requests. */
 static int set(struct sim_disk *d, const char *verb, u64 a, u64 b)
 {
@@ -400,6 +411,8 @@ static int set(struct sim_disk *d, const char *verb, u64 a, u64 b)
 		for (i = a, err = 0; i < a + b && !err; i++)
 			err = spoil(d, i);
 		return err;
+	} else if (!strcmp(verb, "mend")) {
+		mend(d, a);
 	} else if (!strcmp(verb, "garble")) {
 		u8 *sector = xa_load(&d->data, a);
 
