@@ -12,6 +12,7 @@
 
 #define INTERVAL	(30 * HZ)
 #define RETRY		HZ	/* the interval for a disk that fails its heartbeats */
+#define PATIENCE	(15 * HZ) /* for the heartbeats of a command */
 #define PLACES		2	/* one bad sector must not fail the disk */
 #define BYTES		4096U
 #define PENDING		(-1)
@@ -150,4 +151,39 @@ void dstb_heartbeat_tick(struct dstb_node *node, bool silent)
 		dstb_nodes_kick_commit(set);
 	}
 	spin_unlock_irq(&set->lock);
+}
+
+static bool has_ended(struct dstb_node *node)
+{
+	bool ended;
+
+	spin_lock_irq(&node->set->lock);
+	ended = !node->ready ||
+		(!node->heartbeat.in_flight && time_before(jiffies, node->heartbeat.due));
+	spin_unlock_irq(&node->set->lock);
+	return ended;
+}
+
+/**
+ * dstb_heartbeat_all() - find out now which nodes in service have died
+ * @set:	the nodes; their table does not change meanwhile
+ *
+ * Context: process; sleeps for up to PATIENCE.
+ */
+void dstb_heartbeat_all(struct dstb_node_set *set)
+{
+	unsigned long end = jiffies + PATIENCE;
+	u32 i;
+
+	spin_lock_irq(&set->lock);
+	for (i = 0; i < set->nr_nodes; i++) {
+		if (!set->nodes[i]->ready)
+			continue;
+		set->nodes[i]->heartbeat.due = jiffies;
+		queue_work(set->workers->io, &set->nodes[i]->heartbeat.work);
+	}
+	spin_unlock_irq(&set->lock);
+	for (i = 0; i < set->nr_nodes; i++)
+		wait_var_event_timeout(set->nodes[i], has_ended(set->nodes[i]),
+				       max_t(long, end - jiffies, 0));
 }

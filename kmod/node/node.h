@@ -512,6 +512,7 @@ int dstb_node_ask_io_error(struct dstb_node *node, struct dstb_io_error *questio
 
 /* heartbeat.c */
 void dstb_heartbeat_init(struct dstb_node *node);
+void dstb_heartbeat_all(struct dstb_node_set *set);
 void dstb_heartbeat_tick(struct dstb_node *node, bool silent);
 
 /* stacking.c */

@@ -60,16 +60,6 @@ static int check_volume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 	return 0;
 }
 
-/* A dead peer counts as ready until it times out. A larger table may have no quorum without it. */
-static void await_answers(struct dstb_node_set *set)
-{
-	u32 i;
-
-	for (i = 0; i < set->nr_nodes; i++)
-		if (!set->nodes[i]->config.path[0] && READ_ONCE(set->nodes[i]->ready))
-			dstb_super_test_write(set->nodes[i]);
-}
-
 /* The volume can't be frozen while requests wait for a disconnected node. */
 static int check_no_waiting(const struct change *c)
 {
@@ -311,7 +301,8 @@ static int add_node(struct change *c, const struct dstb_node_config *cfg)
 		return dstb_error(c->extack, -E2BIG,
 				  "volume '%s' already has the maximum of %u nodes",
 				  vol->set.client.name, vol->set.nr_nodes);
-	await_answers(&vol->set);
+	/* The larger table may have no quorum without a node that has just died. */
+	dstb_heartbeat_all(&vol->set);
 	err = dstb_failover_check_node(vol, cfg, c->extack) ?:
 	      dstb_check_location(vol, NULL, cfg, c->extack) ?: check_no_waiting(c) ?:
 	      dstb_commit_check_votes(&vol->set, c->node, c->extack);

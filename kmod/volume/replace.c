@@ -127,6 +127,8 @@ static int replace_disk(struct dstb_node *node, const struct dstb_node_config *c
 	err = dstb_check_location(vol, node, cfg, extack);
 	if (err || (!overwrite && !effect->dry_run && follow_disk(node, cfg)))
 		return err;
+	if (works(node))
+		dstb_heartbeat_all(node->set);
 	/* A disk can't be its own successor. */
 	if (works(node) && !dstb_check_location(vol, NULL, cfg, NULL))
 		return dstb_node_add_successor(node, cfg, overwrite, effect, extack);

@@ -195,3 +195,15 @@ witnessed() {
 	stop v
 	again v /dev/a /dev/b
 }
+
+@test "node replace notices that the old disk has just died" {
+	policies mirror
+	for name in a b c; do disk $name 8 > /dev/null; done
+	volume v --policy mirror /dev/a "$(dm_linear dies /dev/b)"
+	in_sync v
+	quiet v
+	dm_fail dies
+	dstctl node replace v 1 /dev/c
+	in_sync v
+	stopped_equal /dev/a /dev/c
+}
