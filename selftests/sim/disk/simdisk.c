@@ -401,8 +401,6 @@ static int set(struct sim_disk *d, const char *verb, u64 a, u64 b)
 		d->max_us = max(a, b);
 	} else if (!strcmp(verb, "grow")) {
 		d->sectors += a;
-		if (d->disk)
-			set_capacity(d->disk, d->sectors);
 	} else if (!strcmp(verb, "hang")) {
 		d->hang = a;
 	} else if (!strcmp(verb, "fail")) {
@@ -460,6 +458,8 @@ static int command_set(const char *text, const struct kernel_param *param)
 	spin_lock_irq(&d->lock);
 	err = set(d, verb, a, b);
 	spin_unlock_irq(&d->lock);
+	if (!strcmp(verb, "grow") && d->disk)
+		set_capacity(d->disk, d->sectors);
 	return err;
 }
 
