@@ -281,7 +281,7 @@ int dstb_create_metadata(struct dstb_volume *vol, const struct dstb_volume_confi
 		return dstb_error(extack, err, "can't write metadata (error %d)%s", -err,
 				  err == -ENOSPC ? ": a node has no space left" : "");
 	err = dstb_member_first_commit(&vol->members, extack);
-	/* So a new volume has both sides, and no write is left that a silent node could hold up. */
+	/* Write the second side of the map now. Until then, one bad sector could lose the map. */
 	if (!err)
 		dstb_map_io_refresh(&vol->members);
 	return err;

@@ -174,6 +174,15 @@ as_nobody() { setpriv --reuid=65534 --regid=65534 --clear-groups "$@"; }
 	nothing_made
 }
 
+@test "a policy that offers more than the nodes hold gets only their size" {
+	dstctl policy load "$hostile/capacity_big.bpf.o"
+	defer dstctl policy unload capacity_big
+	volume v --policy capacity_big "$(disk a 8)"
+	volume_is v size $((7 << 20))
+	refused "MiB are missing" dstctl volume resize v --size 8M
+	stop v
+}
+
 @test "a policy that answers invalid sizes or numbers of copies is refused" {
 	local a name
 	a=$(disk a 8 blocksize=4096)

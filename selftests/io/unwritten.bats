@@ -155,11 +155,11 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	a=$(loop_disk a 5G) b=$(loop_disk b 5G)
 	volume v --policy mirror "$a" "$b"
 	for ((i = 256; i < 1024; i++)); do echo "pwrite -q $((i * 4))m 4k"; done | xfs_io -d /dev/dst/v
-	[ "$(volume_field v written)" -ge $((3 << 30)) ]
-	local generation discards
+	local generation discards written
+	written=$(volume_field v written)
 	generation=$(volume_field v generation) discards=$(awk '{ print $12 }' "/sys/block/${b#/dev/}/stat")
 	blkdiscard --force -o 1G -l 3G /dev/dst/v
-	[ "$(volume_field v written)" -le $((256 << 20)) ]
+	equal "given back" $((written - $(volume_field v written))) $((3 << 30))
 	[ $(($(volume_field v generation) - generation)) -le 14 ]
 	[ $(($(awk '{ print $12 }' "/sys/block/${b#/dev/}/stat") - discards)) -le 14 ]
 }
@@ -257,7 +257,7 @@ scatter() { for ((i = 0; i < 16; i++)); do writes $(((512 + i * 32) << 20)); don
 	echo "# 16 scattered writes: $first ms when new, $took ms when written" >&3
 }
 
-@test "figures: a rebuild of a volume that is a tenth full takes a tenth of the time" {
+@test "figures: a rebuild of a volume that is a tenth full takes less than a fifth of the time" {
 	local tenth
 	policies mirror
 	far
@@ -275,5 +275,5 @@ scatter() { for ((i = 0; i < 16; i++)); do writes $(((512 + i * 32) << 20)); don
 	for ((i = 1; i < 10; i++)); do put "$old" /dev/dst/v $((i * 10)); done
 	took rebuild c
 	echo "# a tenth full: $tenth ms; full: $took ms" >&3
-	[ $((tenth * 100 / took)) -le 25 ]
+	[ $((tenth * 100 / took)) -lt 20 ]
 }

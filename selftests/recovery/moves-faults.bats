@@ -188,7 +188,7 @@ load ../lib/machines
 	flushed
 	dm_fail bad
 	defer dm_heal bad "$a"
-	not within 10 blkdiscard --force -o 1M -l 1M /dev/dst/v
+	within 10 eio blkdiscard --force -o 1M -l 1M /dev/dst/v
 	within 5 eio reads 0
 	within 5 eio writes 0
 	dm_heal bad "$a"

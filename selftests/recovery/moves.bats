@@ -161,7 +161,8 @@ crash() {
 	[[ $(volume_field v move_reason) == "extent 3 can't be read"* ]]
 	retry 120 volume_is v nr_nodes 1
 	equal lost "$(volume_field v lost_offset) $(volume_field v lost)" "$((3 << 20)) 4096"
-	not reads $((3 << 20))
+	run -1 reads $((3 << 20))
+	[[ $output == *"No data available"* ]]
 	dd if="$old" of=/dev/dst/v bs=4k skip=768 seek=768 count=1 oflag=direct status=none
 	got "$old" /dev/dst/v
 }

@@ -76,6 +76,17 @@ majority() {
 	stopped_equal /dev/a /dev/b
 }
 
+@test "node replace works without the witness, because the old disk votes until the new one is complete" {
+	majority
+	disk c 16 > /dev/null
+	unexport w
+	retry 20 state_is 2 outdated
+	dstctl node replace v 1 /dev/c
+	retry 60 volume_is v nr_nodes 3
+	works 1
+	within 1 writes 0
+}
+
 # Guards against: an isolated volume counts a new local disk as a vote, while another machine continues with the other nodes.
 @test "a new disk does not restore the quorum, neither by node replace nor in the place of an old disk" {
 	majority
