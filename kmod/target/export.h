@@ -36,6 +36,7 @@ int dstb_export_set_access(struct net *net, const char *name, struct dstb_access
  * @bdev:	its block device
  * @export:	name of the export, which has a copy of it
  * @sessions:	with the role FORWARD, until their commands have ended
+ * @serial:	of the export that has these sessions. It may have been removed
  * @hand_over:	a standby asks for the volume. Must not sleep
  */
 struct dstb_forward {
@@ -44,6 +45,7 @@ struct dstb_forward {
 	struct block_device *bdev;
 	char export[DSTB_EXPORT_NAME_LEN];
 	u32 sessions;
+	u64 serial;
 	void (*hand_over)(struct dstb_forward *forward);
 };
 

@@ -215,9 +215,8 @@ void dstb_export_put(struct dstb_export *exp)
 /* ---- adding and removing ---- */
 
 /*
- * Drops dstb_target_lock, which a volume needs to reconnect to an export of this kernel. Two kinds
- * of tasks may wait for such a volume: a partition scan, which blocks the close of the device; and
- * memory reclaim under the kernel's locks for workqueues and bio sets.
+ * Drops dstb_target_lock, which a volume needs to reconnect to an export of this kernel. A
+ * partition scan may wait for such a volume, and blocks the close of the device.
  */
 static void close_device(struct dstb_export *exp)
 {
@@ -228,12 +227,36 @@ static void close_device(struct dstb_export *exp)
 	mutex_unlock(&dstb_target_lock);
 	if (file)
 		bdev_fput(file);
-	if (exp->wq)
-		destroy_workqueue(exp->wq);
-	bioset_exit(&exp->bios);
 	mutex_lock(&dstb_target_lock);
 }
 
+/*
+ * Frees what the connections have used. Runs without dstb_target_lock: memory reclaim under the
+ * kernel's locks for workqueues and bio sets may wait for a volume that needs it.
+ */
+static void free_queues(struct dstb_export *exp)
+{
+	wait_event_idle(exp->gone, list_empty(&exp->arb.grants));
+	/* The close_work of the last connection may still be running. */
+	if (exp->close_wq)
+		destroy_workqueue(exp->close_wq);
+	if (exp->wq)
+		destroy_workqueue(exp->wq);
+	bioset_exit(&exp->bios);
+}
+
+static void finish_work_fn(struct work_struct *work)
+{
+	struct dstb_export *exp = container_of(work, struct dstb_export, finish_work);
+
+	free_queues(exp);
+	dstb_export_put(exp);
+}
+
+/*
+ * Does not wait for forwarded commands. They wait for their volume, and that may need the disk,
+ * which a new export can offer only after this one has closed it.
+ */
 static void export_close(struct dstb_export *exp)
 {
 	u32 i;
@@ -244,10 +267,8 @@ static void export_close(struct dstb_export *exp)
 	dstb_claim_kick_all(&exp->arb);
 	dstb_arbiter_end_all(&exp->arb, DST_WIRE_EGONE, "the export was removed");
 	mutex_unlock(&dstb_target_lock);
-	wait_event(exp->gone, list_empty(&exp->arb.grants));
-	/* The close_work of the last connection may still be running. */
-	if (exp->close_wq)
-		destroy_workqueue(exp->close_wq);
+	/* A disk that hangs sets no limit, and that is no hung task of ours. */
+	wait_event_idle(exp->gone, !READ_ONCE(exp->disk_sessions));
 	mutex_lock(&dstb_target_lock);
 	for (i = 0; i < exp->arb.config.nr_listen; i++) {
 		if (exp->listeners[i])
@@ -255,6 +276,14 @@ static void export_close(struct dstb_export *exp)
 		exp->listeners[i] = NULL;
 	}
 	close_device(exp);
+	if (list_empty(&exp->arb.grants)) {
+		mutex_unlock(&dstb_target_lock);
+		free_queues(exp);
+		mutex_lock(&dstb_target_lock);
+	} else {
+		kref_get(&exp->kref);
+		queue_work(dstb_run_wq, &exp->finish_work);
+	}
 	list_del(&exp->list);
 	WRITE_ONCE(generation, generation + 1);
 	dstb_export_put(exp);
@@ -354,6 +383,7 @@ int dstb_export_add(struct net *net, const struct dstb_export_config *cfg,
 	exp->net = net;
 	exp->instance = dstb_target_random_id();
 	init_waitqueue_head(&exp->gone);
+	INIT_WORK(&exp->finish_work, finish_work_fn);
 
 	err = reserve_name(exp, extack);
 	if (err) {
@@ -386,7 +416,7 @@ static void remove_fn(void *arg)
 }
 
 /**
- * dstb_export_remove() - end the sessions of an export, wait for their commands, and remove it
+ * dstb_export_remove() - end the sessions of an export, wait for its device, and remove it
  * @net:	network namespace
  * @name:	name of the export
  * @extack:	gets the error message

@@ -4,7 +4,8 @@
  * FORWARD, and their commands go to the volume instead of the export's disk.
  *
  * Only one export offers a volume. So the claims of that export let a new session of a standby
- * begin only when the commands of its old one have ended (R6).
+ * begin only when the commands of its old one have ended (R6). If the export is removed and added
+ * again, the new one takes no such session until all commands of the old one have ended.
  */
 #include <linux/wait_bit.h>
 #include <net/net_namespace.h>

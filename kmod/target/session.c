@@ -21,15 +21,32 @@ static DEFINE_MUTEX(hello_lock);
 /* Connections of sessions whose work runs on each CPU. Under dstb_target_lock. */
 static DEFINE_PER_CPU(u32, cpu_conns);
 
+static u32 check_forward(const struct dstb_export *exp, const u8 *volume, char *text)
+{
+	const struct dstb_forward *forward = dstb_forward_find(exp, volume);
+
+	if (!forward)
+		return dstb_refuse(text, DST_WIRE_ENOTPRIMARY, "the primary is not at export '%s'",
+				   exp->arb.config.name);
+	/* The claims of this export do not know these sessions (R6). */
+	if (forward->sessions && forward->serial != exp->serial)
+		return dstb_refuse(text, DST_WIRE_EBUSY,
+				   "the primary still has requests from before export '%s' was removed",
+				   exp->arb.config.name);
+	return DST_WIRE_OK;
+}
+
 static u32 check_claim(const struct dstb_arbiter *arb, const struct dstb_claim *claim,
 		       const struct dst_wire_hello *hello, char *text)
 {
 	const struct dstb_export *exp = container_of(arb, struct dstb_export, arb);
 	char above[DSTB_VOLUME_NAME_LEN];
+	u32 status;
 
-	if (claim->wanted.role == DST_WIRE_FORWARD && !dstb_forward_find(exp, claim->ident.client))
-		return dstb_refuse(text, DST_WIRE_ENOTPRIMARY, "the primary is not at export '%s'",
-				   arb->config.name);
+	status = claim->wanted.role == DST_WIRE_FORWARD ?
+			 check_forward(exp, claim->ident.client, text) : DST_WIRE_OK;
+	if (status)
+		return status;
 	if (dstb_stacking_loops(exp->bdev, hello, above, sizeof(above)))
 		return dstb_refuse(text, DST_WIRE_ELOOP,
 				   "export '%s' is stacked on volume '%s', which would then contain itself (a cycle)",
@@ -76,8 +93,12 @@ void dstb_tsession_opened(struct dstb_tsession *sess)
 
 	lockdep_assert_held(&dstb_target_lock);
 	dstb_grant_open(&sess->grant);
-	if (sess->forward)
+	if (sess->forward) {
 		sess->forward->sessions++;
+		sess->forward->serial = exp->serial;
+	} else {
+		exp->disk_sessions++;
+	}
 	dstb_event_session(exp->net, exp->arb.config.name, "", "open", sess->grant.volume);
 }
 
@@ -103,6 +124,8 @@ void dstb_tsession_closed(struct dstb_tsession *sess, const char *why)
 	dstb_grant_close(&sess->grant);
 	if (sess->forward)
 		leave_forward(sess);
+	else
+		WRITE_ONCE(exp->disk_sessions, exp->disk_sessions - 1);
 	wake_up_all(&exp->gone);
 }
 

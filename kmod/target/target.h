@@ -75,6 +75,8 @@ struct dstb_export {
 	bool added;			/* was set up completely; else only its name is reserved */
 	/* Woken when a session closes, or when a resume, a removal or a flush ends a wait. */
 	wait_queue_head_t gone;
+	u32 disk_sessions;		/* sessions that use @bdev: all but the role FORWARD */
+	struct work_struct finish_work;	/* ends a removal after the last forwarded command */
 	atomic64_t rejected;		/* connections closed for a protocol violation */
 };
 

@@ -165,6 +165,26 @@ slowest() {
 	retry 5 not kill -0 "$on_b" 2> /dev/null
 }
 
+# Guards against: the removal waits for the write, the write for the copy, and the copy for its export.
+@test "the export of the primary can be restarted while a write of a standby waits for its copy" {
+	cluster --shared --param min_copies=2
+	on a node suspend v 0
+	background writes_on b
+	local writer=$background
+	sleep 1
+	in_ns a timeout -s KILL 5 dstctl export remove --force a
+	offers a
+	# The standby must not repeat the write while the first attempt can still land (R6).
+	sleep 3
+	tells b "requests that wait: 1"
+	kill -0 "$writer"
+	on a node resume v 0
+	retry 20 not kill -0 "$writer" 2> /dev/null
+	wait "$writer"
+	all_well a b
+	copies_equal
+}
+
 @test "a shared volume reports no lost writes when its only copy of some data restarts" {
 	cache=4 machines a b w
 	policies linear
