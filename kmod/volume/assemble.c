@@ -390,8 +390,9 @@ static int assign_indices(struct assembly *as, const struct dstb_volume_config *
 	}
 	for (c = as->all; given > record->nr && !cfg->unattended && c < as->all + given; c++)
 		if (!c->valid && c->index == record->nr)
-			return dstb_error(extack, -E2BIG, "%u nodes were given, the volume has %u",
-					  given, record->nr);
+			return dstb_error(extack, -E2BIG,
+					  "%u nodes were given, the volume has %u. Node %td shows no superblock of it, and may have been removed. Assemble without that node",
+					  given, record->nr, c - as->all);
 	return 0;
 }
 

@@ -3,6 +3,7 @@
  * sim: which machine has the volume. The operator assembles it on its home until that succeeds. A
  * machine that wins a takeover becomes the home.
  */
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -15,14 +16,43 @@ struct claim claims[MACHINES];
 
 static double stop_began;
 
-int assemble_disks(struct dst_handle *dst, unsigned int m, unsigned int disks,
-		   const struct dst_volume_assemble_opts *opts)
+static int assemble_once(struct dst_handle *dst, unsigned int m, unsigned int disks,
+			 const struct dst_volume_assemble_opts *opts)
 {
 	struct dst_volume_spec *spec = NULL;
 	int err = volume_spec_new(dst, m, disks, false, &spec) ?:
 		  dst_volume__assemble(dst, spec, opts);
 
 	dst_volume_spec__free(spec);
+	return err;
+}
+
+/* Returns the disk that the last error calls one too many, as a set. */
+static unsigned int surplus_disk(struct dst_handle *dst, unsigned int disks)
+{
+	const char *text = strstr(dst_handle__error(dst), "Node ");
+	unsigned int position, i;
+
+	if (!text || sscanf(text, "Node %u", &position) != 1)
+		return 0;
+	for (i = 0; i < volume.nr_disks; i++)
+		if (disks & BIT(volume.disks[i]) && !position--)
+			return BIT(volume.disks[i]);
+	return disks & BIT(WITNESS);
+}
+
+/* A primary may have removed a node just before its end. The operator then follows the message. */
+int assemble_disks(struct dst_handle *dst, unsigned int m, unsigned int disks,
+		   const struct dst_volume_assemble_opts *opts)
+{
+	unsigned int surplus;
+	int err;
+
+	while ((err = assemble_once(dst, m, disks, opts)) == -E2BIG &&
+	       (surplus = surplus_disk(dst, disks))) {
+		say("    machine %u: %s", m, dst_handle__error(dst));
+		disks &= ~surplus;
+	}
 	return err;
 }
 
