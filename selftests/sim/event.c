@@ -557,7 +557,7 @@ static int fork_copy(struct dst_handle *dst, unsigned int m, unsigned int disk)
 	if (err)
 		return err;
 	fd = open(volume_device(&status), O_RDWR | O_DIRECT);
-	if (volume.min_copies == 1 &&
+	if (status.info.min_copies == 1 &&
 	    pwrite(fd, memset(device_buffer(4096), 0xf0, 4096), 4096, 1 << 20) < 0)
 		say("    machine %u can't write to its copy", m);
 	close(fd);

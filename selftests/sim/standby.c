@@ -4,6 +4,7 @@
  * The home is the machine that became the primary last. Without a primary, it is one that owes it.
  */
 #include <errno.h>
+#include <string.h>
 
 #include "sim.h"
 
@@ -86,24 +87,49 @@ static bool is_secure(void)
 	       machine_exports((unsigned int)volume.home);
 }
 
-/* A standby forgets the address of a disk that it has found at another one: docs/user/limits.md. */
+/* What a standby knows of the nodes. */
+struct sight {
+	unsigned int nr;
+	unsigned int members; /* those at the address of a present member */
+	bool lacks_address;
+};
+
 static int see_node(const struct dst_node_info *info, void *arg)
 {
-	*(bool *)arg |= !*info->where;
+	struct sight *sight = arg;
+	size_t len = strlen(info->where);
+
+	sight->nr++;
+	sight->lacks_address |= !len;
+	/* The names of all disks end in their number. */
+	sight->members += len && volume_members() & BIT(info->where[len - 1] - '0');
 	return 0;
 }
 
-static void mend_cabling(unsigned int m)
+/* Returns the limit in docs/user/limits.md for which a standby must be attached again, or NULL. */
+static const char *why_blind(unsigned int m, const struct status *status)
 {
-	bool lacks_address = false;
+	bool miscabled = claims[m].miscabled && !volume.status.there;
+	bool alone = volume.probed && !status->info.has_primary;
+	struct sight sight = { 0 };
 
-	if (!claims[m].miscabled || !claims[m].stands_by || volume.status.there ||
-	    !home_is_possible(m))
+	if (!claims[m].stands_by || !home_is_possible(m) || !(miscabled || alone))
+		return NULL;
+	dst_node__for_each(machines[m].dst, VOLUME, see_node, &sight);
+	if (miscabled && sight.lacks_address)
+		return "has lost the address of a disk that was swapped";
+	if (alone && 2 * sight.members < sight.nr)
+		return "has missed too many changes of the nodes";
+	return NULL;
+}
+
+static void mend_sight(unsigned int m, const struct status *status)
+{
+	const char *why = why_blind(m, status);
+
+	if (!why)
 		return;
-	dst_node__for_each(machines[m].dst, VOLUME, see_node, &lacks_address);
-	if (!lacks_address)
-		return;
-	say("machine %u has lost the address of a disk that was swapped", m);
+	say("machine %u %s", m, why);
 	claims[m].miscabled = false;
 	volume.errors |= volume.shared && load_runs_on(m);
 	operator_does(m, KILL, volume_kill, 0, 0);
@@ -136,7 +162,7 @@ static void watch_machine(unsigned int m, bool secure)
 	claim->runs = false;
 	claim->stands_by = status.info.attached && !status.there;
 	claim->steps_down = claim->stands_by && status.info.state != DST_VOLUME_STATE_STANDBY;
-	mend_cabling(m);
+	mend_sight(m, &status);
 	if (machines[m].on && !status.info.attached && !status.there && !volume.by_hand &&
 	    machine_exports(m) && !operator_runs_on(m, ATTACH) && home_is_possible(m))
 		operator_does(m, ATTACH, attach, m, 0);
