@@ -173,11 +173,14 @@ static bool is_ready(unsigned int m)
 {
 	struct status status = volume_status(m);
 
+	/* The device of a standby grows within seconds. The next load may use all of it. */
+	if (status.info.major && volume_device_size(&status) < volume.status.info.size)
+		return false;
 	return is_server(m) || status.there ||
 	       (status.info.attached && status.info.has_primary && !load_runs_on(m));
 }
 
-/* Each other machine must stand by again, and its requests must have ended. */
+/* Each other machine must stand by again, with the whole size, and its requests must have ended. */
 static void wait_for_standbys(void)
 {
 	double limit = now() + volume_patience();
@@ -478,11 +481,31 @@ void kernel_listen(const char *regex)
 	/* Skip the messages of the boot. */
 	if (kernel_log < 0 || lseek(kernel_log, 0, SEEK_END) < 0)
 		fail("/dev/kmsg: %s", strerror(errno));
+	/* Reports that are excused must not use up those of other tasks. */
+	if (put("/proc/sys/kernel/hung_task_warnings", "-1\n"))
+		fail("the kernel does not report hung tasks");
+}
+
+/* Like any program that syncs a file, dst-serve waits uninterruptibly for a disk that hangs. */
+static bool reports_hung_server(const char *line)
+{
+	unsigned int disk;
+	u64 microseconds;
+
+	if (!strstr(line, "INFO: task dst-serve:") ||
+	    sscanf(line, "%*u,%*u,%llu", &microseconds) != 1)
+		return false;
+	for (disk = 0; disk < DISKS; disk++)
+		if (served_disks() & BIT(disk) &&
+		    disk_hung_long(disk, time_of((double)microseconds / 1e6)))
+			return true;
+	return false;
 }
 
 /* Reads new lines of the kernel's log. */
 static void check_kernel(void)
 {
+	static bool excused; /* the next call trace */
 	char line[4096];
 	ssize_t len;
 
@@ -491,7 +514,13 @@ static void check_kernel(void)
 		if (len < 0)
 			continue;
 		line[len] = 0;
-		if (!regexec(&complaints, line, 0, NULL, 0))
+		if (regexec(&complaints, line, 0, NULL, 0))
+			continue;
+		if (excused && strstr(line, "Call Trace:"))
+			excused = false;
+		else if (reports_hung_server(line))
+			excused = true;
+		else
 			finding("the kernel complains: %s", line);
 	}
 }

@@ -6,7 +6,16 @@
 
 #include "sim.h"
 
+#define HUNG_TASK 120 /* seconds after which the kernel reports a task that waits for a disk */
+
 static int faults[DISKS][NR_FAULTS];
+
+/* For each disk: since when it hangs, and the last long hang that has ended. */
+static struct {
+	double since;
+	double long_from;
+	double long_until;
+} hangs[DISKS];
 
 void disk_command(unsigned int disk, const char *format, ...)
 {
@@ -29,7 +38,15 @@ bool disk_has(unsigned int disk, enum fault fault)
 
 void disk_fault(unsigned int disk, enum fault fault, int change)
 {
+	bool hung = disk_hangs(disk);
+
 	faults[disk][fault] += change;
+	if (!hung)
+		hangs[disk].since = now();
+	if (hung && !disk_hangs(disk) && now() > hangs[disk].since + HUNG_TASK) {
+		hangs[disk].long_from = hangs[disk].since + HUNG_TASK;
+		hangs[disk].long_until = now();
+	}
 	disk_command(disk, "hang %d", disk_has(disk, HANG_READS) + 2 * disk_has(disk, HANG_WRITES));
 	disk_command(disk, "fail %d", disk_has(disk, FAIL_READS) + 2 * disk_has(disk, FAIL_WRITES));
 	if (!disk_has(disk, SLOW))
@@ -39,6 +56,12 @@ void disk_fault(unsigned int disk, enum fault fault, int change)
 bool disk_hangs(unsigned int disk)
 {
 	return disk_has(disk, HANG_READS) || disk_has(disk, HANG_WRITES);
+}
+
+bool disk_hung_long(unsigned int disk, double when)
+{
+	return (disk_hangs(disk) && when > hangs[disk].since + HUNG_TASK) ||
+	       (when > hangs[disk].long_from && when <= hangs[disk].long_until);
 }
 
 bool disk_is_dead(unsigned int disk)

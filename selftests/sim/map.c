@@ -58,24 +58,32 @@ static bool update(struct extent *extent, struct extent *seen, bool is_new)
 	return !same;
 }
 
+/*
+ * The generation changes only with the commit, which can wait for long. Meanwhile DST uses the new
+ * map to decide which nodes it can give up.
+ */
+static bool may_differ(const struct status *old, const struct status *new)
+{
+	return !old->there || old->info.generation != new->info.generation || volume.unplaced ||
+	       old->recorded != new->recorded || old->needed != new->needed ||
+	       memcmp(old->states, new->states, sizeof(old->states));
+}
+
 void map_watch(void)
 {
-	const struct dst_volume_info *info = &volume.status.info;
 	static struct extent seen[MAX_EXTENTS];
 	unsigned int nr, moved = 0, e;
-	static u64 generation;
+	static struct status last;
 	static int home;
 	bool changed;
 
-	if (!volume.status.there)
-		generation = 0;
-	if (!volume.status.there ||
-	    (info->generation == generation && volume.home == home && !volume.unplaced))
+	last.there &= volume.status.there && volume.home == home;
+	if (!volume.status.there || !may_differ(&last, &volume.status))
 		return;
-	nr = read_extents(info, seen);
+	nr = read_extents(&volume.status.info, seen);
 	if (!nr)
 		return;
-	generation = info->generation;
+	last = volume.status;
 	home = volume.home;
 	changed = nr != map.nr;
 	for (e = 0; e < nr; e++) {
@@ -86,6 +94,8 @@ void map_watch(void)
 		say("    %u of %u extents have other holders", moved, nr);
 	map.nr = nr;
 	map.changes += changed;
+	if (changed)
+		volume.changed = now();
 }
 
 void map_settle(void)

@@ -51,6 +51,8 @@ static inline unsigned int count(unsigned int disks)
 
 /* Virtual seconds since the simulation began. */
 double now(void);
+/* The same for a time of the kernel's clock. */
+double time_of(double uptime);
 void sleep_until(double when);
 /* Kills the calling process after @ms. */
 void die_after(unsigned int ms);
@@ -73,6 +75,8 @@ enum fault { HANG_READS, HANG_WRITES, FAIL_READS, FAIL_WRITES, SLOW, NR_FAULTS }
 void disk_fault(unsigned int disk, enum fault fault, int change);
 bool disk_has(unsigned int disk, enum fault fault);
 bool disk_hangs(unsigned int disk);
+/* Returns true if at that time it had hung for so long that the kernel reports who waits for it. */
+bool disk_hung_long(unsigned int disk, double when);
 bool disk_is_good(unsigned int disk);
 /* Returns true if the disk stores nothing. */
 bool disk_is_dead(unsigned int disk);
@@ -102,6 +106,8 @@ bool is_fenced(const struct status *status);
 struct status status_of(struct dst_handle *dst, const char *name);
 /* Returns the path of the volume's device. */
 const char *volume_device(const struct status *status);
+/* Returns its bytes, or 0 if it does not exist. */
+u64 volume_device_size(const struct status *status);
 /* Stops the volume by force, if it is there. */
 int stop_by_force(struct dst_handle *dst, const char *name);
 
@@ -261,7 +267,7 @@ struct volume {
 	unsigned int idle; /* no load starts while this is not 0 */
 	unsigned int unplaced; /* members whose location the volume does not know */
 	struct status status; /* on its home, at the last home_watch() */
-	double changed; /* when its nodes or its generation last changed there */
+	double changed; /* when its nodes, its map or its generation last changed there */
 };
 
 extern struct volume volume;

@@ -77,6 +77,22 @@ const char *volume_device(const struct status *status)
 	return path;
 }
 
+u64 volume_device_size(const struct status *status)
+{
+	u64 sectors = 0;
+	char path[64];
+	FILE *file;
+
+	snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/size", status->info.major,
+		 status->info.minor);
+	file = fopen(path, "re");
+	if (file && fscanf(file, "%llu", &sectors) != 1)
+		fail("%s has no number", path);
+	if (file)
+		fclose(file);
+	return sectors << SECTOR_SHIFT;
+}
+
 int stop_by_force(struct dst_handle *dst, const char *name)
 {
 	DST_OPTS(dst_volume_stop_opts, opts, .force = true);

@@ -20,13 +20,18 @@ static double clock_now(void)
 	return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
 }
 
-double now(void)
+double time_of(double uptime)
 {
 	static double begin;
 
 	if (!begin)
-		begin = clock_now();
-	return clock_now() - begin;
+		begin = uptime;
+	return uptime - begin;
+}
+
+double now(void)
+{
+	return time_of(clock_now());
 }
 
 void sleep_until(double when)
