@@ -495,10 +495,13 @@ static bool reports_hung_server(const char *line)
 	if (!strstr(line, "INFO: task dst-serve:") ||
 	    sscanf(line, "%*u,%*u,%llu", &microseconds) != 1)
 		return false;
-	for (disk = 0; disk < DISKS; disk++)
-		if (served_disks() & BIT(disk) &&
-		    disk_hung_long(disk, time_of((double)microseconds / 1e6)))
-			return true;
+	for (disk = 0; disk < DISKS; disk++) {
+		if (!(served_disks() & BIT(disk)) ||
+		    !disk_hung_long(disk, time_of((double)microseconds / 1e6)))
+			continue;
+		say("the kernel has reported that dst-serve waits for disk %u, which hangs", disk);
+		return true;
+	}
 	return false;
 }
 

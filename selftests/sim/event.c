@@ -596,6 +596,31 @@ static void recable(unsigned int a, unsigned int b, bool swap)
 	operator_did(machine_of(b), "export add", machine_boot, machine_of(b), 0);
 }
 
+/* Returns true if the volume has a node at the address of the other one of these two disks. */
+static bool has_mixed_up(const struct status *status, unsigned int a, unsigned int b)
+{
+	unsigned int disk, i;
+
+	for (i = 0; status->nr_nodes == count(volume_members()) && i < status->nr_nodes; i++) {
+		disk = i < volume.nr_disks ? volume.disks[i] : WITNESS;
+		if ((BIT(disk) | BIT(status->disks[i])) == (BIT(a) | BIT(b)))
+			return true;
+	}
+	return false;
+}
+
+/* A volume looks for each disk where it has found it. So it must be assembled again. */
+static void stop_miscabled_primary(unsigned int m, unsigned int a, unsigned int b)
+{
+	struct status status = is_on(m) ? volume_status(m) : (struct status){ 0 };
+
+	if (!has_mixed_up(&status, a, b))
+		return;
+	say("machine %u has taken over while the disks were swapped", m);
+	volume.errors |= volume.shared && load_runs_on(m);
+	operator_did(m, KILL, volume_kill, 0, 0);
+}
+
 static bool can_recable(unsigned int disk)
 {
 	return machine_exports(machine_of(disk)) && !machine_has_hung_disk(machine_of(disk));
@@ -618,8 +643,11 @@ static bool disks_swapped(struct event *e)
 	recable(a, b, true);
 	sleep_until(now() + 1 + e->c % 20);
 	recable(a, b, false);
-	for (m = 0; m < MACHINES; m++)
+	for (m = 0; m < MACHINES; m++) {
 		claims[m].miscabled |= claims[m].runs || volume.failover_ms;
+		if (volume.failover_ms)
+			stop_miscabled_primary(m, a, b);
+	}
 	oracle_disturb();
 	return true;
 }

@@ -14,6 +14,18 @@ int node_replace(struct dst_handle *dst, unsigned int node, unsigned int disk)
 	return dst_node__replace(dst, VOLUME, node, where((unsigned int)volume.home, disk), &opts);
 }
 
+/* The disk may be a few MiB too small. Then the next attempt finds a larger one. */
+static int replace_or_enlarge(struct dst_handle *dst, unsigned int node, unsigned int disk)
+{
+	int err = node_replace(dst, node, disk);
+
+	if (err == -EMEDIUMTYPE && volume.moves) {
+		disks_enlarge();
+		stacks_enlarge();
+	}
+	return err;
+}
+
 static int node_resolve(struct dst_handle *dst, unsigned int node, unsigned int unused)
 {
 	(void)unused;
@@ -36,7 +48,7 @@ static void repair_node(unsigned int i, bool all)
 		say("node %u is replaced by disk %u", i, disk);
 		oracle_ruin(disk);
 		oracle_change();
-		operator_does(m, CHANGE, node_replace, i, disk);
+		operator_does(m, CHANGE, replace_or_enlarge, i, disk);
 	} else if (state == DST_NODE_STATE_SUSPENDED ||
 		   (state == DST_NODE_STATE_FAILED && disk_is_good(disk))) {
 		operator_does(m, "node resume", node_resume, i, 0);

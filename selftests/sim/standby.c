@@ -89,8 +89,8 @@ static bool is_secure(void)
 
 /* What a standby knows of the nodes. */
 struct sight {
-	unsigned int nr;
-	unsigned int members; /* those at the address of a present member */
+	unsigned int members; /* addresses of present members */
+	unsigned int strangers; /* other addresses */
 	bool lacks_address;
 };
 
@@ -99,10 +99,13 @@ static int see_node(const struct dst_node_info *info, void *arg)
 	struct sight *sight = arg;
 	size_t len = strlen(info->where);
 
-	sight->nr++;
-	sight->lacks_address |= !len;
 	/* The names of all disks end in their number. */
-	sight->members += len && volume_members() & BIT(info->where[len - 1] - '0');
+	if (!len)
+		sight->lacks_address = true;
+	else if (volume_members() & BIT(info->where[len - 1] - '0'))
+		sight->members++;
+	else
+		sight->strangers++;
 	return 0;
 }
 
@@ -118,7 +121,7 @@ static const char *why_blind(unsigned int m, const struct status *status)
 	dst_node__for_each(machines[m].dst, VOLUME, see_node, &sight);
 	if (miscabled && sight.lacks_address)
 		return "has lost the address of a disk that was swapped";
-	if (alone && 2 * sight.members < sight.nr)
+	if (alone && sight.members < sight.strangers)
 		return "has missed too many changes of the nodes";
 	return NULL;
 }
