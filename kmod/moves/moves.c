@@ -24,6 +24,18 @@ void dstb_moves_want(struct dstb_moves *moves, enum dstb_pass_kind kind)
 }
 
 /**
+ * dstb_moves_discard() - discard all free slots, in the background
+ * @moves:	the moves of the volume
+ *
+ * Context: process.
+ */
+void dstb_moves_discard(struct dstb_moves *moves)
+{
+	atomic_set(&moves->discard_all, 1);
+	dstb_resync_kick(moves->members->sync);
+}
+
+/**
  * dstb_moves_restart() - forget the pass under way, because the layout has changed
  * @moves:	the moves of the volume, whose worker is paused
  * @to_copy:	the sectors that the new pass is expected to write, if the superblock asks for one
@@ -57,6 +69,18 @@ static bool needs_healing(struct dstb_node_set *set)
 	return needs;
 }
 
+static bool has_left_slots(struct dstb_node_set *set)
+{
+	bool has = false;
+	u32 i;
+
+	spin_lock_irq(&set->lock);
+	for (i = 0; i < set->nr_data; i++)
+		has |= set->nodes[i]->ready && READ_ONCE(set->nodes[i]->sync.nr_left);
+	spin_unlock_irq(&set->lock);
+	return has;
+}
+
 static void minute_work_fn(struct work_struct *work)
 {
 	struct dstb_moves *moves =
@@ -75,8 +99,18 @@ static void minute_work_fn(struct work_struct *work)
 		dstb_moves_want(moves, DSTB_PASS_ALL);
 	} else if (needs_healing(members->set)) {
 		dstb_moves_want(moves, DSTB_PASS_HEAL);
+	} else if (has_left_slots(members->set)) {
+		dstb_resync_kick(members->sync);
 	}
 	queue_delayed_work(dstb_watch_wq, &moves->minute_work, MINUTE);
+}
+
+static int run_mover(struct dstb_mover *mover)
+{
+	struct dstb_moves *moves = container_of(mover, struct dstb_moves, mover);
+	int err = dstb_pass_run(moves);
+
+	return dstb_discard_run(moves) ?: err;
 }
 
 /**
@@ -90,7 +124,7 @@ static void minute_work_fn(struct work_struct *work)
 int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members)
 {
 	moves->members = members;
-	moves->mover.run = dstb_pass_run;
+	moves->mover.run = run_mover;
 	members->sync->mover = &moves->mover;
 	spin_lock_init(&moves->lock);
 	INIT_DELAYED_WORK(&moves->minute_work, minute_work_fn);
@@ -108,8 +142,11 @@ int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members)
  */
 void dstb_moves_start(struct dstb_moves *moves)
 {
-	if (dstb_moves_have(moves, DST_DISK_MOVING))
+	if (dstb_moves_have(moves, DST_DISK_MOVING)) {
+		/* Its last batch has left slots, or has begun to fill some. */
+		dstb_moves_discard(moves);
 		dstb_moves_want(moves, DSTB_PASS_ALL);
+	}
 	queue_delayed_work(dstb_watch_wq, &moves->minute_work, MINUTE);
 }
 

@@ -82,6 +82,7 @@ struct dstb_move_status {
  * @pass:	the pass under way, or NULL. Only the worker uses it, or who has paused the worker
  * @unreadable_since: jiffies since which moves meet sectors that no copy can read, or 0. Likewise
  * @left_out:	how many nodes were away when the last pass of the operator ended
+ * @discard_all: all free slots are to be discarded
  * @fills:	the batch of fill.c
  * @baseline:	for @fills
  * @minute_work: asks for passes, and lets the extents cool down
@@ -95,6 +96,7 @@ struct dstb_moves {
 	struct dstb_pass *pass;
 	unsigned long unreadable_since;
 	u32 left_out;
+	atomic_t discard_all;
 	struct dstb_switch *fills;
 	struct dstb_baseline baseline;
 	struct delayed_work minute_work;
@@ -109,6 +111,12 @@ static inline bool dstb_moves_have(const struct dstb_moves *moves, u32 mode)
 	return READ_ONCE(moves->members->super->mode) & mode;
 }
 
+/* discard.c */
+void dstb_discard_later(struct dstb_moves *moves, const struct dstb_extent *gone,
+			const struct dstb_extent *kept);
+int dstb_discard_left(struct dstb_moves *moves, const struct dstb_plan *plan);
+int dstb_discard_run(struct dstb_moves *moves);
+
 /* fill.c */
 void dstb_fill_work_fn(void *arg);
 
@@ -118,6 +126,7 @@ void dstb_move_all(struct dstb_moves *moves, struct dstb_batch *batch);
 
 /* moves.c */
 void dstb_moves_want(struct dstb_moves *moves, enum dstb_pass_kind kind);
+void dstb_moves_discard(struct dstb_moves *moves);
 void dstb_moves_restart(struct dstb_moves *moves, u64 to_copy);
 int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members);
 void dstb_moves_start(struct dstb_moves *moves);
@@ -126,7 +135,7 @@ void dstb_moves_stop(struct dstb_moves *moves);
 /* pass.c */
 u32 dstb_pass_count_away(struct dstb_node_set *set);
 void dstb_moves_describe(struct dstb_node_set *set, struct dstb_draft *draft);
-int dstb_pass_run(struct dstb_mover *mover);
+int dstb_pass_run(struct dstb_moves *moves);
 void dstb_pass_drop(struct dstb_moves *moves);
 
 /* status.c */

@@ -284,6 +284,7 @@ static void end_batch(struct dstb_moves *moves, struct dstb_batch *batch)
 		dstb_plan_expect(batch->plan, &batch->from[i], &s->to, -1);
 		if (s->err) {
 			dstb_plan_release(batch->plan, &s->to, &batch->from[i]);
+			dstb_discard_later(moves, &s->to, &batch->from[i]);
 			pass->waits = true;
 			if (s->err == -EIO)
 				dstb_moves_explain(moves,
@@ -292,6 +293,7 @@ static void end_batch(struct dstb_moves *moves, struct dstb_batch *batch)
 			continue;
 		}
 		dstb_plan_release(batch->plan, &batch->from[i], &s->to);
+		dstb_discard_later(moves, &batch->from[i], &s->to);
 		__clear_bit(s->extent, pass->todo);
 		pass->moved = true;
 		if (!s->to.unwritten)
@@ -322,6 +324,7 @@ static int run_batch(struct dstb_moves *moves, struct dstb_batch *batch)
 	if (batch->nr) {
 		dstb_move_all(moves, batch);
 		end_batch(moves, batch);
+		dstb_discard_left(moves, batch->plan);
 	}
 	return found;
 }
@@ -411,21 +414,20 @@ static bool fits_map(struct dstb_moves *moves, const struct dstb_draft *draft)
 
 /**
  * dstb_pass_run() - begin the wanted pass, and move extents until other work is due
- * @mover:	of the volume
+ * @moves:	the moves of the volume
  *
  * A volume without its policy, and one whose moves are paused, is kicked when that ends.
  *
  * Context: the resync's worker.
  * Return: 0, or -EAGAIN if it must be called again.
  */
-int dstb_pass_run(struct dstb_mover *mover)
+int dstb_pass_run(struct dstb_moves *moves)
 {
-	struct dstb_moves *moves = container_of(mover, struct dstb_moves, mover);
 	struct dstb_node_set *set = moves->members->set;
 	struct dstb_draft *draft __free(kvfree) = NULL;
 	u8 kind = DSTB_PASS_NONE;
 
-	WRITE_ONCE(mover->due, false);
+	WRITE_ONCE(moves->mover.due, false);
 	if (dstb_binding_lost(&set->binding) || dstb_moves_have(moves, DST_DISK_MOVES_PAUSED) ||
 	    READ_ONCE(set->client.dead))
 		return 0;

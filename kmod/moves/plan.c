@@ -76,6 +76,12 @@ void dstb_plan_end(struct dstb_plan *plan)
 	dstb_policy_unuse(&plan->use);
 }
 
+/* Returns true if no extent has a slot, and no move has reserved it. */
+bool dstb_plan_is_free(const struct dstb_plan *plan, u32 slot)
+{
+	return !test_bit(bit_of(plan, slot), plan->taken);
+}
+
 static bool wants_same(const struct dstb_extent *from, const struct dstb_place_ctx *ctx)
 {
 	u32 i;

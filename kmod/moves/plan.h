@@ -75,6 +75,7 @@ struct dstb_plan *dstb_plan_new(struct dstb_draft *draft, struct dstb_map *map,
 void dstb_plan_free(struct dstb_plan *plan);
 int dstb_plan_begin(struct dstb_plan *plan, struct netlink_ext_ack *extack);
 void dstb_plan_end(struct dstb_plan *plan);
+bool dstb_plan_is_free(const struct dstb_plan *plan, u32 slot);
 int dstb_plan_ask(struct dstb_plan *plan, u32 extent, const struct dstb_extent *from,
 		  struct dstb_place_ctx *ctx);
 int dstb_plan_reserve(struct dstb_plan *plan, const struct dstb_extent *from, const u32 *nodes,

@@ -209,6 +209,8 @@ struct dstb_node_health {
  *		first resync, freed with the node
  * @missed:	a bit for each region that it may lack if it is lost now, or has been lost. Only
  *		bits that the volume's bitmap has too count. NULL until it first joins
+ * @left:	a bit for each slot that moves/discard.c has still to discard; or NULL
+ * @nr_left:	length of @left
  * @gen:	increases when the node stops being ready, or may have lost data
  * @total:	regions that @lacks began with
  * @done:	regions that are resynced
@@ -219,6 +221,8 @@ struct dstb_node_health {
 struct dstb_node_sync {
 	unsigned long *lacks;
 	unsigned long *missed;
+	unsigned long *left;
+	u32 nr_left;
 	u32 gen;
 	u32 total;
 	u32 done;

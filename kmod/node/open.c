@@ -141,6 +141,7 @@ void dstb_node_destroy(struct dstb_node *node)
 	dstb_node_close_for_good(node);
 	kfree(node->life);
 	kvfree(node->sync.lacks);
+	kvfree(node->sync.left);
 	kvfree(node->sync.missed);
 	dstb_meter_free(&node->meter);
 	kfree(node);

@@ -16,7 +16,7 @@ static bool is_serving(const struct dstb_core *core, u32 i)
 }
 
 /**
- * dstb_core_may_fill() - decide whether a move may write to free slots of a member
+ * dstb_core_may_fill() - decide whether free slots of a member may be written or discarded
  * @core:	the core
  * @i:		the member
  *

@@ -72,7 +72,10 @@ static int start(struct dstb_relayout *r)
 	/* Room may be missing because a node is away. The pause must end, or nothing heals. */
 	if (err == -ENOSPC && paused)
 		err = 0;
-	return err || r->effect->dry_run ? err : dstb_relayout_frozen(r, dstb_relayout_commit);
+	if (err || r->effect->dry_run)
+		return err;
+	dstb_moves_discard(&r->vol->moves);
+	return dstb_relayout_frozen(r, dstb_relayout_commit);
 }
 
 static int cancel(struct dstb_relayout *r)

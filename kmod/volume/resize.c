@@ -305,6 +305,8 @@ static int change_size(struct dstb_relayout *r)
 		WRITE_ONCE(vol->set.nodes[i]->data_sectors, z->sizes[i]);
 		vol->members.super->nodes[i].size = z->sizes[i];
 	}
+	if (z->shrink)
+		dstb_moves_discard(&vol->moves);
 	if (dstb_commit(&vol->members))
 		return 0;
 	return dstb_error(r->extack, -EIO,
