@@ -58,11 +58,12 @@ static bool erase_extend(struct erase *e, const struct dstb_node *node, u64 sect
 	return false;
 }
 
-static void erase_slot(struct erase *e, u32 slot)
+/* Erases a slot, except for its first @skip sectors. */
+static void erase_slot(struct erase *e, u32 slot, u64 skip)
 {
 	struct dstb_node *node = e->set->nodes[dstb_slot_node(slot)];
-	u64 sector = dstb_slot_sector(&e->set->map.geo, slot);
-	u64 end = sector + dstb_extent_sectors(&e->set->map.geo, 1);
+	u64 sector = dstb_slot_sector(&e->set->map.geo, slot) + skip;
+	u64 end = sector + dstb_extent_sectors(&e->set->map.geo, 1) - skip;
 	u32 longest = longest_erase(node, e->op);
 
 	if (!longest)
@@ -101,12 +102,12 @@ static void erase_all(struct erase *e, const struct dstb_switch *all, u32 nr, bo
 	for (s = all; s < all + nr; s++)
 		for (i = 0; !s->err && s->to.unwritten == unwritten && i < s->to.nr; i++)
 			if (may_erase(e, dstb_slot_node(s->to.slots[i])))
-				erase_slot(e, s->to.slots[i]);
+				erase_slot(e, s->to.slots[i], 0);
 	erase_run(e);
 }
 
 /* Zeroes a slot of a disk that has no command for that. Returns 0, -EAGAIN or -EIO. */
-static int overwrite_slot(struct dstb_members *members, u32 slot)
+static int overwrite_slot(struct dstb_members *members, u32 slot, u64 skip)
 {
 	void *large __free(kvfree) = kvmalloc(DSTB_META_IO_SECTORS << SECTOR_SHIFT,
 					      GFP_KERNEL | __GFP_NORETRY | __GFP_NOWARN);
@@ -114,11 +115,11 @@ static int overwrite_slot(struct dstb_members *members, u32 slot)
 	const struct dstb_geometry *geo = &members->set->map.geo;
 	u32 room = large ? DSTB_META_IO_SECTORS : DSTB_SUPER_BUF_SECTORS;
 	struct dstb_meta_io to = {
-		.node = node, .unmapped = true, .sector = dstb_slot_sector(geo, slot),
+		.node = node, .unmapped = true, .sector = dstb_slot_sector(geo, slot) + skip,
 	};
 	int err;
 
-	err = dstb_node_overwrite_with_zeroes(&to, dstb_extent_sectors(geo, 1),
+	err = dstb_node_overwrite_with_zeroes(&to, dstb_extent_sectors(geo, 1) - skip,
 					      large ?: members->super_bufs, room);
 	if (!err)
 		return 0;
@@ -137,7 +138,7 @@ static void zero_slots(struct dstb_members *members, struct dstb_switch *all, u3
 		for (i = 0; !s->err && !s->to.unwritten && i < s->to.nr; i++) {
 			node = dstb_slot_node(s->to.slots[i]);
 			if (test_bit(node, e.failed) && dstb_node_is_awaited(e.set->nodes[node]))
-				s->err = overwrite_slot(members, s->to.slots[i]);
+				s->err = overwrite_slot(members, s->to.slots[i], 0);
 		}
 	}
 }
@@ -300,4 +301,62 @@ void dstb_fill_work_fn(void *arg)
 		dstb_meta_now(&members->wi->gates.work);
 	else if (left && !READ_ONCE(members->set->client.dead))
 		dstb_meta_later(&members->wi->gates.work, HZ / 4);
+}
+
+/* ---- the end of the volume ---- */
+
+/* Zeroes all copies of an extent from @address on. Its bits cover a crash in between. */
+static int zero_rest(struct dstb_members *members, u64 address)
+{
+	struct erase e = { .set = members->set, .op = REQ_OP_WRITE_ZEROES };
+	const struct dstb_map *map = &members->set->map;
+	u32 extent = address >> map->geo.shift, i;
+	u64 skip = address - dstb_extent_sectors(&map->geo, extent);
+	struct dstb_extent entry;
+	int err = 0;
+
+	dstb_map_get(map, extent, &entry);
+	if (entry.unwritten)
+		return 0;
+	if (entry.nr > 1) {
+		dstb_bitmap_set(members->wi, extent);
+		if (!dstb_bitmap_write(members->wi, true) || dstb_bitmap_any_bad(members->wi))
+			return -EIO;
+	}
+	for (i = 0; i < entry.nr; i++)
+		erase_slot(&e, entry.slots[i], skip);
+	erase_run(&e);
+	for (i = 0; i < entry.nr && !err; i++)
+		if (test_bit(dstb_slot_node(entry.slots[i]), e.failed))
+			err = overwrite_slot(members, entry.slots[i], skip);
+	return err;
+}
+
+/**
+ * dstb_fill_beyond_end() - zero the part of the last row that lies beyond the size of the volume
+ * @members:	the membership of a volume that is about to grow. All its nodes are in sync
+ *
+ * That part has old data if the volume was larger once.
+ *
+ * Context: the volume's meta_wq, in a freeze.
+ * Return: true if the zeroes are durable.
+ */
+bool dstb_fill_beyond_end(struct dstb_members *members)
+{
+	const struct dstb_geometry *geo = &members->set->map.geo;
+	u64 sector = geo->capacity, run;
+	bool ok = true;
+	u32 i;
+
+	/* The next chunks are one in each extent of the row. */
+	for (i = 0; ok && i < geo->columns && sector < dstb_address_end(geo); i++, sector += run)
+		ok = !zero_rest(members, dstb_address_of(geo, sector, &run));
+	if (i && !(ok && dstb_write_intent_flush(members->wi, NULL))) {
+		dstb_write_intent_all_unclean(members->wi);
+		ok = false;
+	}
+	dstb_write_intent_sweep(members->wi);
+	if (dstb_bitmap_any_bad(members->wi))
+		dstb_meta_now(&members->wi->intent_work);
+	return ok;
 }

@@ -119,6 +119,7 @@ int dstb_discard_run(struct dstb_moves *moves);
 
 /* fill.c */
 void dstb_fill_work_fn(void *arg);
+bool dstb_fill_beyond_end(struct dstb_members *members);
 
 /* move.c */
 void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch);

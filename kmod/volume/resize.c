@@ -5,7 +5,8 @@
  * The command first measures the disks, and lets the policy place the new extents. In a freeze
  * (relayout.c), it takes three steps:
  *
- * 1. It writes the larger bitmap to every node. Written extents are marked: their copies differ.
+ * 1. It zeroes the rest of the last row, and writes the larger bitmap to every node. New extents
+ *    that begin as written are marked: their copies differ.
  * 2. It commits the new map.
  * 3. It changes the size of the block device.
  *
@@ -139,6 +140,8 @@ static int check_shrink(struct resize *z, const struct dstb_geometry *geo)
 	if (has_lost_beyond(&z->r.vol->wi, geo))
 		return dstb_error(z->r.extack, -EBUSY,
 				  "sectors beyond the new size are lost. Overwrite them first");
+	/* The free slots have its old data from now on. */
+	z->r.mode |= DST_DISK_ZERO;
 	return 0;
 }
 
@@ -283,6 +286,19 @@ static int clean_old_regions(struct resize *z)
 	return 0;
 }
 
+static int zero_new_space(struct resize *z)
+{
+	struct dstb_volume *vol = z->r.vol;
+
+	if (z->r.map->geo.capacity <= vol->set.map.geo.capacity)
+		return 0;
+	if (dstb_fill_beyond_end(&vol->members))
+		return check_state(vol, z->r.extack);
+	return dstb_error(z->r.extack, -EIO,
+			  "a node can't zero the new space. The size is unchanged. See 'dstctl status %s'",
+			  vol->set.client.name);
+}
+
 static int change_size(struct dstb_relayout *r)
 {
 	struct resize *z = container_of(r, struct resize, r);
@@ -293,7 +309,7 @@ static int change_size(struct dstb_relayout *r)
 	if (!dstb_commit_may_amend(&vol->members))
 		return dstb_error(r->extack, -EAGAIN, "volume '%s' has no quorum",
 				  vol->set.client.name);
-	err = check_state(vol, r->extack);
+	err = check_state(vol, r->extack) ?: zero_new_space(z);
 	if (!err && z->nr_regions != vol->wi.nr_regions)
 		err = z->nr_regions > vol->wi.nr_regions ? mark_new_regions(z) :
 			clean_old_regions(z);

@@ -150,6 +150,27 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	zeroes /dev/dst/v 2M 9M
 }
 
+@test "space that returns after a shrink reads as zeroes, on disks with and without a command for that" {
+	policies stripe
+	patterns 8
+	for n in 0 1 2; do disk "d$n" 5 > /dev/null; done
+	regrown() {
+		volume v --policy stripe --param copies=2 --size 8M --overwrite "$@"
+		put "$old" /dev/dst/v
+		in_sync v
+		quiet v
+		dstctl volume resize v --size 2660k --shrink
+		dstctl volume resize v --size 8M
+		cmp -n 2660k /dev/dst/v "$old"
+		zeroes /dev/dst/v 2660k 5532k
+		dstctl volume scrub v --wait
+		quiet v
+		stop v
+	}
+	regrown "$(loop_disk a 6M)" "$(loop_disk b 6M)" "$(loop_disk c 6M)" "$(loop_disk d 6M)"
+	regrown /dev/d0 /dev/d1 /dev/d2 "$(loop_disk e 6M)"
+}
+
 @test "a discard of 3 GiB takes few requests and commits" {
 	policies mirror
 	a=$(loop_disk a 5G) b=$(loop_disk b 5G)
