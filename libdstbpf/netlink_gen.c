@@ -330,6 +330,8 @@ const struct dsti_attr_name *dsti_attr_names(uint8_t cmd)
 		return volume_names;
 	case DST_CMD_POLICY_TRY:
 		return trial_names;
+	case DST_CMD_NODE_SET:
+		return volume_names;
 	}
 	return NULL;
 }

@@ -234,6 +234,29 @@ int dst_node__add(struct dst_handle *handle, const char *volume, const char *whe
 	return err;
 }
 
+int dst_node__set(struct dst_handle *handle, const char *volume, uint32_t index,
+		  const struct dst_node_settings *settings)
+{
+	struct dst_node_settings known;
+	int err = dsti_opts(handle, settings, &known, DSTI_KNOWN(dst_node_settings));
+	struct nlmsghdr *nlh;
+	struct nlattr *nest;
+
+	nlh = err ? NULL : node_request(handle, DST_CMD_NODE_SET, volume, NULL, &err);
+	if (!nlh)
+		return err;
+	nest = mnl_attr_nest_start(nlh, DST_A_VOLUME_NODE);
+	mnl_attr_put_u32(nlh, DST_A_NODE_INDEX, index);
+	if (known.weight)
+		mnl_attr_put_u32(nlh, DST_A_NODE_WEIGHT, known.weight);
+	if (known.has_zone)
+		mnl_attr_put_u32(nlh, DST_A_NODE_ZONE, known.zone);
+	mnl_attr_nest_end(nlh, nest);
+	if (known.dry_run)
+		mnl_attr_put(nlh, DST_A_VOLUME_DRY_RUN, 0, NULL);
+	return dsti_talk_plan(handle, nlh, known.plan);
+}
+
 int dst_node__remove(struct dst_handle *handle, const char *volume, uint32_t index,
 		     const struct dst_node_remove_opts *opts)
 {

@@ -359,6 +359,13 @@ static const struct nla_policy dstb_policy_try_nl_policy[DST_A_TRIAL_SIZE + 1] =
 	[DST_A_TRIAL_SIZE] = { .type = NLA_U64, },
 };
 
+/* DST_CMD_NODE_SET - do */
+static const struct nla_policy dstb_node_set_nl_policy[DST_A_VOLUME_DRY_RUN + 1] = {
+	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
+	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
+	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
+};
+
 /* Ops table for dst */
 static const struct genl_split_ops dstb_nl_ops[] = {
 	{
@@ -625,6 +632,14 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_policy_try_doit,
 		.policy		= dstb_policy_try_nl_policy,
 		.maxattr	= DST_A_TRIAL_SIZE,
+		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
+	},
+	{
+		.cmd		= DST_CMD_NODE_SET,
+		.pre_doit	= dstb_nl_do_admin,
+		.doit		= dstb_nl_node_set_doit,
+		.policy		= dstb_node_set_nl_policy,
+		.maxattr	= DST_A_VOLUME_DRY_RUN,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 };

@@ -57,6 +57,7 @@ int dstb_nl_volume_promote_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_volume_demote_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_volume_rebalance_doit(struct sk_buff *skb, struct genl_info *info);
 int dstb_nl_policy_try_doit(struct sk_buff *skb, struct genl_info *info);
+int dstb_nl_node_set_doit(struct sk_buff *skb, struct genl_info *info);
 
 enum {
 	DST_NLGRP_EVENTS,

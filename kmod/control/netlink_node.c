@@ -15,7 +15,8 @@
 
 /* Groups of node attributes that a command can allow. */
 #define PLACE (BIT(DST_A_NODE_PATH) | BIT(DST_A_NODE_ADDR) | BIT(DST_A_NODE_EXPORT))
-#define LAYOUT (BIT(DST_A_NODE_WEIGHT) | BIT(DST_A_NODE_ZONE) | BIT(DST_A_NODE_WITNESS))
+#define SETTINGS (BIT(DST_A_NODE_WEIGHT) | BIT(DST_A_NODE_ZONE))
+#define LAYOUT (SETTINGS | BIT(DST_A_NODE_WITNESS))
 #define INDEX BIT(DST_A_NODE_INDEX)
 static_assert(DST_A_NODE_MAX < 64);
 
@@ -134,17 +135,17 @@ static int parse_one(struct genl_info *info, u32 allowed, struct nlattr **tb)
 
 /*
  * Finds the node that a request names. Returns its volume, for dstb_netlink_put_volume(), or an
- * ERR_PTR. @cfg gets the location of a new disk; it is NULL if the command takes only an index.
+ * ERR_PTR. @tb gets its attributes: the index, and those in @allowed. With PLACE, @cfg gets the
+ * location of a new disk.
  */
-static struct dstb_volume *get_node(struct genl_info *info, struct dstb_node_ref *ref,
-				    struct dstb_node_config *cfg)
+static struct dstb_volume *get_node(struct genl_info *info, u32 allowed, struct nlattr **tb,
+				    struct dstb_node_ref *ref, struct dstb_node_config *cfg)
 {
 	const struct nlattr *nest = info->attrs[DST_A_VOLUME_NODE];
-	struct nlattr *tb[DST_A_NODE_MAX + 1];
 	struct dstb_volume *vol;
 	int err;
 
-	err = parse_one(info, cfg ? INDEX | PLACE : INDEX, tb);
+	err = parse_one(info, INDEX | allowed, tb);
 	if (err)
 		return ERR_PTR(err);
 	if (NL_REQ_ATTR_CHECK(info->extack, nest, tb, DST_A_NODE_INDEX)) {
@@ -152,7 +153,7 @@ static struct dstb_volume *get_node(struct genl_info *info, struct dstb_node_ref
 		return ERR_PTR(-EINVAL);
 	}
 	ref->index = nla_get_u32(tb[DST_A_NODE_INDEX]);
-	if (cfg)
+	if (allowed & PLACE)
 		err = parse_place(tb, ref->index, cfg, info->extack);
 	if (err)
 		return ERR_PTR(err);
@@ -219,11 +220,12 @@ static int run_job(struct genl_info *info,
 {
 	struct node_job *job = kzalloc(sizeof(*job), GFP_KERNEL);
 	bool replace = info->genlhdr->cmd == DST_CMD_NODE_REPLACE;
+	struct nlattr *tb[DST_A_NODE_MAX + 1];
 	int err;
 
 	if (!job)
 		return -ENOMEM;
-	job->vol = get_node(info, &job->ref, replace ? &job->cfg : NULL);
+	job->vol = get_node(info, replace ? PLACE : 0, tb, &job->ref, &job->cfg);
 	if (IS_ERR(job->vol)) {
 		err = PTR_ERR(job->vol);
 		kfree(job);
@@ -277,6 +279,26 @@ int dstb_nl_node_replace_doit(struct sk_buff *skb, struct genl_info *info)
 int dstb_nl_node_remove_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return run_job(info, NULL);
+}
+
+int dstb_nl_node_set_doit(struct sk_buff *skb, struct genl_info *info)
+{
+	struct dstb_effect effect = { .dry_run = info->attrs[DST_A_VOLUME_DRY_RUN] };
+	struct nlattr *tb[DST_A_NODE_MAX + 1];
+	struct dstb_node_ref ref;
+	struct dstb_volume *vol;
+	u32 zone;
+	int err;
+
+	vol = get_node(info, SETTINGS, tb, &ref, NULL);
+	if (IS_ERR(vol))
+		return PTR_ERR(vol);
+	zone = dstb_netlink_u32(tb[DST_A_NODE_ZONE], 0);
+	err = dstb_node_configure(vol, ref, tb[DST_A_NODE_ZONE] ? &zone : NULL,
+				  dstb_netlink_u32(tb[DST_A_NODE_WEIGHT], 0), &effect,
+				  info->extack);
+	dstb_netlink_put_volume(vol);
+	return err ?: dstb_netlink_reply_effect(info, &effect);
 }
 
 static int put_added(struct sk_buff *skb, const struct dstb_volume *vol, u32 index, u64 to_copy)
@@ -408,8 +430,8 @@ static int put_node(struct sk_buff *skb, struct dstb_node *node)
 
 	if (!nest || nla_put_u32(skb, DST_A_NODE_INDEX, node->index) || put_state(skb, node) ||
 	    nla_put_string(skb, DST_A_NODE_VOLUME, node->set->client.name) ||
-	    nla_put_u32(skb, DST_A_NODE_WEIGHT, node->config.weight) ||
-	    nla_put_u32(skb, DST_A_NODE_ZONE, node->config.zone) ||
+	    nla_put_u32(skb, DST_A_NODE_WEIGHT, READ_ONCE(node->config.weight)) ||
+	    nla_put_u32(skb, DST_A_NODE_ZONE, READ_ONCE(node->config.zone)) ||
 	    dstb_netlink_put_slots(skb, node) ||
 	    nla_put_u32(skb, DST_A_NODE_IN_FLIGHT, atomic_read(&node->stats.in_flight)) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_ERRORS, atomic64_read(&node->stats.errors), 0) ||

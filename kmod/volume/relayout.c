@@ -219,6 +219,17 @@ static void exchange_maps(struct dstb_map *a, struct dstb_map *b)
 		swap(x[i], y[i]);
 }
 
+static void apply_node(struct dstb_node *node, struct dstb_super_node *entry,
+		       const struct dstb_layout_node *drafted)
+{
+	entry->leaving = drafted->flags & DSTB_VIEW_LEAVING;
+	entry->weight = drafted->weight;
+	entry->zone = drafted->zone;
+	WRITE_ONCE(node->config.leaving, entry->leaving);
+	WRITE_ONCE(node->config.weight, entry->weight);
+	WRITE_ONCE(node->config.zone, entry->zone);
+}
+
 /*
  * Replaces the map, after dstb_binding_switch() and the change of the table. The caller makes a
  * record, and calls dstb_relayout_applied(). On the meta_wq, with nodes_lock and set->lock.
@@ -236,10 +247,8 @@ void dstb_relayout_apply(struct dstb_relayout *r)
 	dstb_gates_swap(&vol->wi.gates, &r->gates, kept);
 	swap(vol->path.pools, r->pools);
 	set->nr_data = r->draft->layout.nr_nodes;
-	for (i = 0; i < set->nr_data; i++) {
-		vol->members.super->nodes[i].leaving = r->draft->nodes[i].flags & DSTB_VIEW_LEAVING;
-		WRITE_ONCE(set->nodes[i]->config.leaving, vol->members.super->nodes[i].leaving);
-	}
+	for (i = 0; i < set->nr_data; i++)
+		apply_node(set->nodes[i], &vol->members.super->nodes[i], &r->draft->nodes[i]);
 }
 
 /* Puts the new layout into the superblock, and starts the pass. On the meta_wq. */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Changes the settings of a running volume. All checks come before the first change.
+ * Changes the settings of a running volume, or of a node. All checks come before the first change.
  *
  * The name, the failover time, the policy and its parameters are in the superblocks, so they need
  * a commit. The other time-outs belong to this machine, and can change in any state.
@@ -218,6 +218,61 @@ int dstb_volume_set(struct dstb_volume *vol, const struct dstb_settings *setting
 	if (err)
 		return err;
 	err = set_locked(vol, settings, effect, extack);
+	mutex_unlock(&vol->control_lock);
+	return err;
+}
+
+/* ---- nodes ---- */
+
+static int configure(struct dstb_relayout *r, const struct dstb_node *node, const u32 *zone,
+		     u32 weight)
+{
+	struct dstb_layout_node *drafted;
+	struct dstb_geometry geo;
+	int err;
+
+	if (node->config.witness)
+		return dstb_error(r->extack, -EINVAL,
+				  "node %u is a witness. Only a node with data has a zone and a weight",
+				  node->index);
+	err = dstb_relayout_begin(r);
+	if (err)
+		return err;
+	drafted = &r->draft->nodes[node->index];
+	drafted->zone = zone ? *zone : drafted->zone;
+	drafted->weight = weight ?: drafted->weight;
+	/* Also if nothing can move: the pass then reports the extents that find no room. */
+	r->mode |= DST_DISK_MOVING;
+	err = dstb_relayout_ask(r, &geo) ?: dstb_relayout_copy(r, &geo) ?:
+	      dstb_relayout_plan_pass(r);
+	return err || r->effect->dry_run ? err : dstb_relayout_frozen(r, dstb_relayout_commit);
+}
+
+/**
+ * dstb_node_configure() - change the zone or the weight of a node, and start a pass
+ * @vol:	the volume
+ * @ref:	the node
+ * @zone:	the new zone, or NULL to keep it
+ * @weight:	the new weight, or 0 to keep it
+ * @effect:	of the command
+ * @extack:	gets the error message
+ *
+ * Context: process; sleeps. The caller holds a reference of vol->users.
+ * Return: as dstb_volume_set().
+ */
+int dstb_node_configure(struct dstb_volume *vol, struct dstb_node_ref ref, const u32 *zone,
+			u32 weight, struct dstb_effect *effect, struct netlink_ext_ack *extack)
+{
+	struct dstb_relayout r = { .vol = vol, .effect = effect, .extack = extack };
+	int err = dstb_volume_lock(vol, extack);
+	struct dstb_node *node;
+
+	if (err)
+		return err;
+	node = dstb_node_of(vol, ref, extack);
+	err = dstb_volume_check_serving(vol, extack) ?: PTR_ERR_OR_ZERO(node) ?:
+	      configure(&r, node, zone, weight);
+	dstb_relayout_end(&r);
 	mutex_unlock(&vol->control_lock);
 	return err;
 }

@@ -391,6 +391,8 @@ int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink,
 		       struct dstb_effect *effect, struct netlink_ext_ack *extack);
 
 /* settings.c */
+int dstb_node_configure(struct dstb_volume *vol, struct dstb_node_ref ref, const u32 *zone,
+			u32 weight, struct dstb_effect *effect, struct netlink_ext_ack *extack);
 int dstb_volume_set(struct dstb_volume *vol, const struct dstb_settings *settings,
 		    struct dstb_effect *effect, struct netlink_ext_ack *extack);
 

@@ -183,6 +183,7 @@ static void check_padding(void)
 	ENDS_WITH(dst_volume_stop_opts, reserved, sizeof(size_t) - 1);
 	ENDS_WITH(dst_node_replace_opts, reserved, sizeof(size_t) - 3);
 	ENDS_WITH(dst_node_add_opts, reserved, sizeof(size_t) - 3);
+	ENDS_WITH(dst_node_settings, reserved, sizeof(size_t) - 2);
 	ENDS_WITH(dst_node_remove_opts, reserved, sizeof(size_t) - 1);
 	ENDS_WITH(dst_volume_resize_opts, reserved, 6);
 	ENDS_WITH(dst_volume_rebalance_opts, reserved, sizeof(size_t) - 3);

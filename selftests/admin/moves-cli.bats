@@ -32,6 +32,28 @@ slow_target() {
 	dstctl map v | grep "/dev/b, zone 4, weight 7$"
 }
 
+@test "node set changes the zone and the weight, moves data accordingly, and outlasts a stop" {
+	policies spread
+	disks 8 a b c w
+	volume v --policy spread --param spare=0 /dev/a /dev/b /dev/c,zone=1 --witness /dev/w --size 6M
+	filled 6
+	in_sync v
+	equal plan "$(dstctl node set v /dev/b --zone 1 --dry-run)" "v: this would copy 2M. Nothing has changed"
+	nodes_are .zone "0 0 1 0"
+	dstctl node set v 1 --zone 1 --wait | grep "^v: copying 2M"
+	equal used "$(used)" "6 3 3 0"
+	refused "there are fewer zones than copies" dstctl node set v 0 --zone 1
+	refused "node 3 is a witness" dstctl node set v 3 --weight 5
+	dstctl node set v 2 --weight 200 --wait --json | jq -e '.changed == 2'
+	equal used "$(used)" "6 2 4 0"
+	stop v
+	again v /dev/a /dev/b /dev/c /dev/w
+	equal shown "$(dstctl node show v | awk '{ print $(NF - 7) "/" $(NF - 6) }' | xargs)" "ZONE/WEIGHT -/100 1/100 1/200 -/-"
+	dstctl node set v 2 --zone 0
+	nodes_are '"\(.zone)/\(.weight)"' "0/100 1/100 0/200 0/100"
+	intact
+}
+
 @test "mistakes in the options of a node, and a size without its suffix, are named" {
 	policies linear
 	disks 4 a b

@@ -202,6 +202,16 @@ static const struct option_def node_add_options[] = {
 	{ 0 },
 };
 
+static const struct option_def node_set_options[] = {
+	{ .name = "zone", .arg = "NUMBER",
+	  .help = "nodes that fail together have the same zone; 0 means none" },
+	{ .name = "weight", .arg = "NUMBER",
+	  .help = "1 to 1000000; a new node has 100. The policy decides what it means" },
+	{ .name = "dry-run", .help = dry_run_help },
+	{ .name = "wait", .help = wait_help },
+	{ 0 },
+};
+
 static const struct option_def node_remove_options[] = {
 	{ .name = "dry-run", .help = dry_run_help },
 	{ .name = "wait", .help = "show the progress, and wait until the node is removed" },
@@ -378,6 +388,9 @@ const struct command all_commands[] = {
 	{ "node", "add", "VOL NODE", 2, 2,
 	  "add a disk or a witness to a volume, such as /dev/sdb,zone=1,weight=50",
 	  node_add_options, node_add },
+	{ "node", "set", "VOL INDEX", 2, 2,
+	  "change the zone or weight of a node, and move data accordingly", node_set_options,
+	  node_set },
 	{ "node", "remove", "VOL INDEX", 2, 2,
 	  "remove a node. If needed, its data moves to the others first", node_remove_options,
 	  node_remove },

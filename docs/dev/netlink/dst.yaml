@@ -718,6 +718,16 @@ operations:
           attributes: [policy, param, node, size]
         reply:
           attributes: [node, size, extent-size, copies, columns, shared-zone, single-zone, to-copy, no-room, reason]
+    -
+      name: node-set
+      doc: Change the zone or the weight of a node with data. What is not given stays. A pass follows.
+      attribute-set: volume
+      flags: [admin-perm]
+      do:
+        pre: dst-nl-do-admin
+        request:
+          attributes: [name, node, dry-run]
+        reply: *plan-reply
 
 mcast-groups:
   list:

@@ -735,6 +735,29 @@ struct dst_node_add_opts {
 int dst_node__add(struct dst_handle *handle, const char *volume, const char *where,
 		  const struct dst_node_add_opts *opts, uint32_t *index);
 
+/** struct dst_node_settings - the changes for dst_node__set() */
+struct dst_node_settings {
+	size_t sz;
+	struct dst_plan *plan; /* gets the result; or NULL */
+	uint32_t weight; /* 0: it stays */
+	uint32_t zone;	/* 0: none */
+	bool has_zone;	/* without this, the zone stays */
+	bool dry_run;	/* only check the change, and fill in the plan */
+	bool reserved[sizeof(size_t) - 2];
+};
+
+/**
+ * dst_node__set() - change the zone or the weight of a node, and move data accordingly
+ * @handle:	the handle
+ * @volume:	the volume
+ * @index:	index of a node with data
+ * @settings:	the changes
+ *
+ * Return: 0 or a negative errno. Only after -EIO has the node changed.
+ */
+int dst_node__set(struct dst_handle *handle, const char *volume, uint32_t index,
+		  const struct dst_node_settings *settings);
+
 /** struct dst_node_remove_opts - options of dst_node__remove() */
 struct dst_node_remove_opts {
 	size_t sz;

@@ -11,8 +11,6 @@
 
 #include "cli/cli.h"
 
-#define MAX_WEIGHT	1000000
-
 /* Returns the value of an option, "" for a flag, or NULL if it was not given. */
 const char *option(const struct context *ctx, const char *name)
 {

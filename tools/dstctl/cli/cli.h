@@ -91,6 +91,7 @@ const char *option(const struct context *ctx, const char *name);
 bool option_number(const struct context *ctx, const char *name, uint64_t min, uint64_t max,
 		   uint64_t *value);
 bool option_size(const struct context *ctx, const char *name, uint64_t *bytes);
+#define MAX_WEIGHT	1000000
 bool take_node_options(const struct context *ctx, char *node, uint32_t *weight, uint32_t *zone);
 bool parse_param(const struct context *ctx, const char *text,
 		 char name[static DST_PARAM_NAME_MAX + 2], uint64_t *value);

@@ -41,6 +41,7 @@ int node_resume(struct context *ctx);
 int node_rejoin(struct context *ctx);
 int node_replace(struct context *ctx);
 int node_add(struct context *ctx);
+int node_set(struct context *ctx);
 int node_remove(struct context *ctx);
 int node_resolve(struct context *ctx);
 int node_probe(struct context *ctx);

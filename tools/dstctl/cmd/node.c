@@ -157,7 +157,7 @@ int node_replace(struct context *ctx)
 		return EXIT_USAGE;
 	if (strlen(ctx->args[2]) != len)
 		return usage_error(ctx, "the new disk gets the zone and weight of the old one. %s",
-				   "For others, use 'node add', then 'node remove'");
+				   "'dstctl node set' changes them");
 	if (!is_witness(ctx, index) && check_not_served_here(ctx, ctx->args[2]))
 		return EXIT_REFUSED;
 	opts.same_disk = !opts.overwrite && is_own_disk(ctx, ctx->args[0], index, ctx->args[2]);
@@ -187,6 +187,27 @@ int node_add(struct context *ctx)
 		return refused(ctx);
 	print_layout(ctx, ctx->args[0], &plan);
 	return report_plan(ctx, ctx->args[0], &plan, index, result(ctx, "added", index));
+}
+
+int node_set(struct context *ctx)
+{
+	uint64_t zone = 0, weight = 0;
+	uint32_t index;
+
+	DST_OPTS(dst_plan, plan);
+	DST_OPTS(dst_node_settings, settings, .plan = &plan, .dry_run = option(ctx, "dry-run"),
+		 .has_zone = option(ctx, "zone"));
+	if (!settings.has_zone && !option(ctx, "weight"))
+		return usage_error(ctx, "give --zone or --weight");
+	if (!check_plan_options(ctx) || !option_number(ctx, "zone", 0, UINT32_MAX, &zone) ||
+	    !option_number(ctx, "weight", 1, MAX_WEIGHT, &weight) || !take_index(ctx, &index))
+		return EXIT_USAGE;
+	settings.zone = (uint32_t)zone;
+	settings.weight = (uint32_t)weight;
+	if (dst_node__set(ctx->dst, ctx->args[0], index, &settings))
+		return refused(ctx);
+	print_layout(ctx, ctx->args[0], &plan);
+	return report_plan(ctx, ctx->args[0], &plan, NO_NODE, result(ctx, "changed", index));
 }
 
 int node_remove(struct context *ctx)

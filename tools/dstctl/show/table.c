@@ -111,8 +111,8 @@ int print_list(const struct context *ctx, int err, json_t *array, struct table *
 
 struct table *node_table(void)
 {
-	return table_new("NODE", "STATE", "FOR", "SIZE", "USED", "LACKS", "READS", "WRITES",
-			 "ERRORS", "WHERE", "REASON", NULL);
+	return table_new("NODE", "STATE", "FOR", "SIZE", "USED", "ZONE", "WEIGHT", "LACKS",
+			 "READS", "WRITES", "ERRORS", "WHERE", "REASON", NULL);
 }
 
 int node_row(const struct dst_node_info *info, void *arg)
@@ -124,6 +124,8 @@ int node_row(const struct dst_node_info *info, void *arg)
 	table_cell(arg, "%s", duration_text(info->since_ms, size));
 	table_cell(arg, "%s", info->witness ? "witness" : size_text(info->size, size));
 	table_cell(arg, "%s", info->used ? size_text(info->used, size) : "-");
+	table_cell(arg, info->zone ? "%u" : "-", info->zone);
+	table_cell(arg, info->weight && !info->witness ? "%u" : "-", info->weight);
 	table_cell(arg, "%s", info->dirty ? size_text(info->dirty, size) : "-");
 	table_cell(arg, "%ju", (uintmax_t)info->reads);
 	table_cell(arg, "%ju", (uintmax_t)info->writes);
