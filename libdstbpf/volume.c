@@ -420,6 +420,8 @@ void dsti_take_plan(const struct dsti_answer *answer, struct dst_plan *plan)
 		plan->to_copy = dsti_u64(tb[DST_A_VOLUME_TO_COPY]);
 	if (plan->sz >= offsetof(struct dst_plan, size) + sizeof(plan->size))
 		plan->size = dsti_u64(tb[DST_A_VOLUME_SIZE]);
+	if (plan->sz >= offsetof(struct dst_plan, copies) + sizeof(plan->copies))
+		plan->copies = dsti_u32(tb[DST_A_VOLUME_COPIES]);
 }
 
 int dst_volume__resize(struct dst_handle *handle, const char *name,

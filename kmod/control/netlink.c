@@ -165,7 +165,8 @@ int dstb_netlink_reply_effect(struct genl_info *info, const struct dstb_effect *
 
 	if (reply)
 		err = dstb_netlink_put_bytes(reply, DST_A_VOLUME_TO_COPY, effect->to_copy) ?:
-		      dstb_netlink_put_bytes(reply, DST_A_VOLUME_SIZE, effect->capacity);
+		      dstb_netlink_put_bytes(reply, DST_A_VOLUME_SIZE, effect->capacity) ?:
+		      nla_put_u32(reply, DST_A_VOLUME_COPIES, effect->copies);
 	err = dstb_netlink_reply_end(reply, info, err);
 	return effect->dry_run ? err : 0;
 }

@@ -103,6 +103,7 @@ int dstb_relayout_copy(struct dstb_relayout *r, const struct dstb_geometry *geo)
 	if (!r->map)
 		return -ENOMEM;
 	r->effect->capacity = geo->capacity;
+	r->effect->copies = geo->copies;
 	return dstb_volume_check_witnesses(set, geo, r->extack) ?:
 	       dstb_shape_copy(r->map, geo, &set->map, r->added, r->removed);
 }

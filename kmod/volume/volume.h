@@ -169,11 +169,13 @@ struct dstb_settings {
  * @dry_run:	in: only check the command, and fill in the rest
  * @to_copy:	out: sectors that are to be written to other nodes
  * @capacity:	out: the size of the volume afterwards, in sectors
+ * @copies:	out: that the policy wants afterwards; 0 if it was not asked
  */
 struct dstb_effect {
 	bool dry_run;
 	u64 to_copy;
 	u64 capacity;
+	u32 copies;
 };
 
 /**

@@ -452,7 +452,7 @@ operations:
         request:
           attributes: [name, node, overwrite, same-disk, dry-run]
         reply: &plan-reply
-          attributes: [to-copy, size]
+          attributes: [to-copy, size, copies]
     -
       name: node-resolve
       doc: Overwrite a node after a split brain. Writes that only this node has are lost.

@@ -497,6 +497,7 @@ struct dst_plan {
 	size_t sz;
 	uint64_t to_copy;	/* bytes that DST writes to other nodes, in the background */
 	uint64_t size;		/* of the volume, in bytes; 0 if the change does not tell */
+	uint64_t copies;	/* that the policy wants then; likewise */
 };
 
 /** struct dst_volume_resize_opts - options of dst_volume__resize() */

@@ -203,13 +203,13 @@ static uint32_t copies_of(const struct context *ctx, const char *name)
 }
 
 /* A new policy has its own default for the copies, so the operator may not expect fewer. */
-static void warn_of_fewer_copies(const struct context *ctx, const char *name, uint32_t before)
+static void warn_of_fewer_copies(const char *name, const struct dst_volume_settings *settings,
+				 uint32_t before)
 {
-	uint32_t now = copies_of(ctx, name);
-
-	if (now && now < before)
-		warn("warning: volume %s had %u copies, and keeps only %u with this policy", name,
-		     before, now);
+	if (settings->plan->copies && settings->plan->copies < before)
+		warn("warning: volume %s %s %u copies, and %s only %ju with this policy", name,
+		     settings->dry_run ? "has" : "had", before,
+		     settings->dry_run ? "would keep" : "keeps", (uintmax_t)settings->plan->copies);
 }
 
 static int change_volume(const struct context *ctx, struct dst_volume_settings *settings)
@@ -230,8 +230,7 @@ static int change_volume(const struct context *ctx, struct dst_volume_settings *
 	hold_signals(false);
 	if (status)
 		return status;
-	if (before)
-		warn_of_fewer_copies(ctx, name, before);
+	warn_of_fewer_copies(name, settings, before);
 	if (settings->policy || settings->nr_params)
 		print_layout(ctx, name, settings->plan);
 	return report_plan(ctx, name, settings->plan, NO_NODE, json_pack("{s:s}", "changed", name));
