@@ -249,6 +249,7 @@ struct dstb_node_sync {
  * @ready:	legs may be started; else they wait in @pending. Read anywhere
  * @marks:	its marks in the recovery core. Here a node in sync has DSTB_MARK_CURRENT, too
  * @needed:	dstb_core_is_needed()
+ * @newcomer:	it was just added, and has only been connecting or syncing so far. Read anywhere
  * @fail_fast:	legs fail instead of waiting in @pending
  * @pending:	legs that wait until it is ready
  * @nr_pending:	length of @pending
@@ -281,6 +282,7 @@ struct dstb_node {
 	bool ready;
 	u16 marks;
 	bool needed;
+	bool newcomer;
 	bool fail_fast;
 	struct list_head pending;
 	u32 nr_pending;

@@ -13,7 +13,8 @@
 /**
  * enum dst_volume_state - The state of a volume.
  * @DST_VOLUME_STATE_ASSEMBLING: the volume is starting
- * @DST_VOLUME_STATE_ACTIVE: all nodes are in sync
+ * @DST_VOLUME_STATE_ACTIVE: all nodes are in sync, except a new one that has
+ *   no data yet
  * @DST_VOLUME_STATE_DEGRADED: in use, but a node is missing or syncing, or
  *   some data has too few copies
  * @DST_VOLUME_STATE_STOPPED: the volume was stopped

@@ -312,6 +312,7 @@ static int add_node(struct change *c, const struct dstb_node_config *cfg)
 	if (!node)
 		return -ENOMEM;
 	uuid_gen(&node->disk.uuid);
+	node->newcomer = true;
 	c->node = node;
 	err = attach_node(c);
 	dstb_relayout_end(&c->r);

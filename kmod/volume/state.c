@@ -78,6 +78,24 @@ u32 dstb_volume_count_in_sync(const struct dstb_volume *vol)
 	return nr;
 }
 
+/* The volume loses nothing while a new node without extents joins. */
+static bool joins_empty(const struct dstb_node *node, u32 index)
+{
+	return READ_ONCE(node->newcomer) && !READ_ONCE(node->set->map.used[index]);
+}
+
+static bool lacks_node(const struct dstb_node_set *set)
+{
+	const struct dstb_node *node;
+	u32 i;
+
+	guard(rcu)();
+	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
+		if (!(dstb_node_in_sync(node) && READ_ONCE(node->ready)) && !joins_empty(node, i))
+			return true;
+	return false;
+}
+
 /* Describes the first node that is not in sync. */
 static void node_reason(const struct dstb_node_set *set, char *reason)
 {
@@ -86,7 +104,7 @@ static void node_reason(const struct dstb_node_set *set, char *reason)
 
 	rcu_read_lock();
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++) {
-		if (READ_ONCE(node->state) == DST_NODE_STATE_IN_SYNC)
+		if (READ_ONCE(node->state) == DST_NODE_STATE_IN_SYNC || joins_empty(node, i))
 			continue;
 		scnprintf(reason, DSTB_REASON_LEN, "node %u is %s", i,
 			  dstb_node_state_name(READ_ONCE(node->state)));
@@ -118,7 +136,7 @@ static u32 derive_state(const struct dstb_volume *vol, char *reason)
 		strscpy(reason, "by an administrator", DSTB_REASON_LEN);
 		return DST_VOLUME_STATE_SUSPENDED;
 	}
-	if (dstb_volume_count_in_sync(vol) < vol->set.nr_nodes) {
+	if (lacks_node(&vol->set)) {
 		node_reason(&vol->set, reason);
 		return DST_VOLUME_STATE_DEGRADED;
 	}

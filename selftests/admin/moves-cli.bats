@@ -66,6 +66,24 @@ slow_target() {
 	refused '"code":"EEXIST"' dstctl policy new mirror --json
 }
 
+@test "a volume stays healthy while an empty node joins, but not while a new copy is filled" {
+	policies linear mirror
+	disks 4 a b c
+	volume v --policy linear /dev/a
+	filled 4
+	background dstctl node add v "$(dm_delay slow /dev/b 200)"
+	until node_is v 1 state in-sync > /dev/null; do dstctl status v; sleep 0.1; done
+	wait "$background"
+	not grep "is degraded" <(dmesg_since)
+	dstctl node suspend v 1
+	run -3 dstctl status v
+	dstctl node remove v 1
+	dstctl volume policy v mirror
+	dstctl node add v /dev/c
+	dmesg_since | grep "is degraded: node 1 is \(connecting\|syncing\)"
+	in_sync v
+}
+
 @test "a command that copies nothing says what the volume is now, and a policy with fewer copies warns" {
 	policies linear mirror
 	disks 4 a b c

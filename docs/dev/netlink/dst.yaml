@@ -12,7 +12,7 @@ definitions:
       - name: assembling
         doc: the volume is starting
       - name: active
-        doc: all nodes are in sync
+        doc: all nodes are in sync, except a new one that has no data yet
       - name: degraded
         doc: in use, but a node is missing or syncing, or some data has too few copies
       - name: stopped

@@ -28,6 +28,7 @@ bool node_works(const json_t *node)
 /* What the nodes of a volume add up to. */
 struct tally {
 	int64_t missing;	/* nodes with data that do not work */
+	int64_t joining;	/* those of them that hold none, and are connecting or syncing */
 	int64_t working;	/* nodes that hold data, and work */
 	int64_t doubtful;	/* nodes that count for least_copies, but are silent or fail */
 	int64_t witnesses;
@@ -46,6 +47,9 @@ static struct tally count_nodes(const json_t *volume)
 		here = node_works(node);
 		tally.witnesses += json_flag(node, "witness");
 		tally.missing += !here && !json_flag(node, "witness");
+		tally.joining += !json_flag(node, "witness") && !json_number(node, "used") &&
+				 (json_is(node, "state", "connecting") ||
+				  json_is(node, "state", "syncing"));
 		tally.working += here && json_number(node, "used");
 		tally.doubtful += !here && json_number(node, "used") &&
 				  json_is(node, "state", "in-sync");
@@ -134,7 +138,7 @@ static enum health judge(const json_t *volume, const struct tally *tally)
 	if (json_number(volume, "differing") || json_number(volume, "unreadable") ||
 	    has_problem(volume, "no-failover"))
 		return DEGRADED;
-	return degraded || tally->missing ? DEGRADED : HEALTHY;
+	return degraded || tally->missing > tally->joining ? DEGRADED : HEALTHY;
 }
 
 static json_t *summarize(const json_t *volume, enum health health, int64_t tolerated)
