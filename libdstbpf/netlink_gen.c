@@ -55,6 +55,8 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_USED, "used", NULL },
 	{ DST_A_NODE_LEAVING, "leaving", NULL },
 	{ DST_A_NODE_PLAIN, "plain", NULL },
+	{ DST_A_NODE_HEALS, "heals", NULL },
+	{ DST_A_NODE_HEAL_LEFT_MS, "heal-left-ms", NULL },
 	{ 0 },
 };
 
@@ -147,6 +149,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_MOVE_DONE, "move-done", NULL },
 	{ DST_A_VOLUME_MOVE_TOTAL, "move-total", NULL },
 	{ DST_A_VOLUME_MOVE_REASON, "move-reason", NULL },
+	{ DST_A_VOLUME_NO_ROOM, "no-room", NULL },
 	{ 0 },
 };
 
@@ -698,6 +701,9 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_MOVE_REASON:
 			info->move_reason = dsti_str(attr);
 			break;
+		case DST_A_VOLUME_NO_ROOM:
+			info->no_room = dsti_u64(attr);
+			break;
 		}
 	}
 }
@@ -815,6 +821,12 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_PLAIN:
 			info->plain = true;
+			break;
+		case DST_A_NODE_HEALS:
+			info->heals = true;
+			break;
+		case DST_A_NODE_HEAL_LEFT_MS:
+			info->heal_left_ms = dsti_u64(attr);
 			break;
 		}
 	}

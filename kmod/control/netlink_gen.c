@@ -49,7 +49,7 @@ const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_RESOLVE + 1] = {
 	[DST_A_ADDR_RESOLVE] = { .type = NLA_FLAG, },
 };
 
-const struct nla_policy dstb_node_nl_policy[DST_A_NODE_PLAIN + 1] = {
+const struct nla_policy dstb_node_nl_policy[DST_A_NODE_HEAL_LEFT_MS + 1] = {
 	[DST_A_NODE_INDEX] = { .type = NLA_U32, },
 	[DST_A_NODE_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_NODE_ADDR] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
@@ -87,6 +87,8 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_PLAIN + 1] = {
 	[DST_A_NODE_USED] = { .type = NLA_U64, },
 	[DST_A_NODE_LEAVING] = { .type = NLA_FLAG, },
 	[DST_A_NODE_PLAIN] = { .type = NLA_FLAG, },
+	[DST_A_NODE_HEALS] = { .type = NLA_FLAG, },
+	[DST_A_NODE_HEAL_LEFT_MS] = { .type = NLA_U64, },
 };
 
 const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1] = {

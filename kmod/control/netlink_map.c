@@ -81,7 +81,21 @@ int dstb_netlink_put_map(struct sk_buff *skb, struct dstb_volume *vol)
 			dstb_moves_have(&vol->moves, DST_DISK_MOVES_PAUSED)) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_MOVE_DONE, status.done) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_MOVE_TOTAL, status.total) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_NO_ROOM, status.no_room) ?:
 	       nla_put_string(skb, DST_A_VOLUME_MOVE_REASON, status.reason);
+}
+
+static int put_healing(struct sk_buff *skb, const struct dstb_node *node)
+{
+	u64 absent_ms = jiffies64_to_msecs(jiffies - node->health.absent_since);
+	u32 heal_ms = READ_ONCE(node->health.heal_ms);
+
+	if (dstb_node_is_awaited(node) || !node->set->map.used[node->index] || !heal_ms ||
+	    heal_ms == DSTB_NEVER_HEALS)
+		return 0;
+	return nla_put_flag(skb, DST_A_NODE_HEALS) ?:
+	       nla_put_u64_64bit(skb, DST_A_NODE_HEAL_LEFT_MS,
+				 heal_ms - min_t(u64, absent_ms, heal_ms), 0);
 }
 
 /* Describes the slots of a node. Any context. */
@@ -96,7 +110,8 @@ int dstb_netlink_put_slots(struct sk_buff *skb, struct dstb_node *node)
 	      dstb_netlink_put_bytes(skb, DST_A_NODE_USED,
 				     dstb_extent_sectors(&map->geo, map->used[node->index])) ?:
 	      put_flag(skb, DST_A_NODE_LEAVING, node->config.leaving) ?:
-	      put_flag(skb, DST_A_NODE_PLAIN, dstb_map_is_plain(map, node->index));
+	      put_flag(skb, DST_A_NODE_PLAIN, dstb_map_is_plain(map, node->index)) ?:
+	      put_healing(skb, node);
 	spin_unlock_irqrestore(&node->set->lock, flags);
 	return err;
 }

@@ -43,6 +43,17 @@ static const u8 shown[][2] = {
 	[DSTB_LIFE_FENCED]	= SHOWN(REJECTED, REJECTED),
 };
 
+/* The resync's worker asks the policy about a node that has just been given up. */
+static void ask_about_healing(struct dstb_life *life)
+{
+	struct dstb_node *node = life->node;
+
+	if (life->awaited)
+		WRITE_ONCE(node->health.heal_ms, 0);
+	else if (!node->config.witness && !READ_ONCE(node->health.heal_ms))
+		dstb_resync_kick(dstb_members_of(node->set)->sync);
+}
+
 static void publish(struct dstb_life *life)
 {
 	u8 state = shown[life->state][life->awaited];
@@ -54,6 +65,7 @@ static void publish(struct dstb_life *life)
 	scnprintf(reason, sizeof(reason), "%.*s%s%s", *life->outlook ? 180 : DSTB_REASON_LEN, cause,
 		  *cause && *life->outlook ? "; " : "", life->outlook);
 	dstb_node_set_state(life->node, state, reason);
+	ask_about_healing(life);
 }
 
 /* ---- the grace time ---- */

@@ -108,8 +108,10 @@ static void minute_work_fn(struct work_struct *work)
 static int run_mover(struct dstb_mover *mover)
 {
 	struct dstb_moves *moves = container_of(mover, struct dstb_moves, mover);
-	int err = dstb_pass_run(moves);
+	int err;
 
+	dstb_healing_predict(moves);
+	err = dstb_pass_run(moves);
 	return dstb_discard_run(moves) ?: err;
 }
 

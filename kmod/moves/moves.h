@@ -66,12 +66,14 @@ enum dstb_pass_kind {
  * @running:	it has extents left that move, or wait
  * @done:	sectors that it has written to new holders
  * @total:	sectors that it is expected to write in all
+ * @no_room:	sectors of the extents that have found no room, when a pass last ended
  * @reason:	why extents wait, or have stayed where they were; or empty
  */
 struct dstb_move_status {
 	bool running;
 	u64 done;
 	u64 total;
+	u64 no_room;
 	char reason[DSTB_REASON_LEN];
 };
 
@@ -81,7 +83,7 @@ struct dstb_move_status {
  * @mover:	lets the resync's worker run the pass
  * @pass:	the pass under way, or NULL. Only the worker uses it, or who has paused the worker
  * @unreadable_since: jiffies since which moves meet sectors that no copy can read, or 0. Likewise
- * @left_out:	how many nodes were away when the last pass of the operator ended
+ * @left_out:	how many nodes were away when the operator's pass, or one that lacked room, ended
  * @discard_all: all free slots are to be discarded
  * @fills:	the batch of fill.c
  * @baseline:	for @fills
@@ -120,6 +122,11 @@ int dstb_discard_run(struct dstb_moves *moves);
 /* fill.c */
 void dstb_fill_work_fn(void *arg);
 bool dstb_fill_beyond_end(struct dstb_members *members);
+
+/* healing.c */
+bool dstb_healing_lacks_room(const struct dstb_node_set *set, struct dstb_plan *plan, u32 extent,
+			     const struct dstb_extent *from);
+void dstb_healing_predict(struct dstb_moves *moves);
 
 /* move.c */
 void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch);

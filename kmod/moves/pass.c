@@ -158,13 +158,15 @@ static void finish(struct dstb_moves *moves)
 		dstb_moves_explain(moves,
 				   "%llu MiB find no room on the nodes that the policy wants",
 				   dstb_mib(dstb_extent_sectors(&set->map.geo, left)));
-	scoped_guard(spinlock_irq, &moves->lock)
-		status = moves->status;
+	spin_lock_irq(&moves->lock);
+	moves->status.no_room = dstb_extent_sectors(&set->map.geo, left);
+	status = moves->status;
+	spin_unlock_irq(&moves->lock);
 	dstb_pass_drop(moves);
-	if (dstb_moves_have(moves, DST_DISK_MOVING)) {
+	if (left || dstb_moves_have(moves, DST_DISK_MOVING))
 		WRITE_ONCE(moves->left_out, dstb_pass_count_away(set));
+	if (dstb_moves_have(moves, DST_DISK_MOVING))
 		dstb_meta_call(&set->meta_wq, end_command_fn, moves->members);
-	}
 	if (!status.running)
 		return;
 	pr_info("volume %s: a pass has moved %llu MiB%s%s\n", set->client.name,
@@ -213,6 +215,8 @@ static bool consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 ext
 		strscpy(moves->pass->wrong, batch->plan->why);
 		dstb_moves_explain(moves, "%s", batch->plan->why);
 	}
+	if (!result && dstb_healing_lacks_room(set, batch->plan, extent, from))
+		result = -ENOSPC;
 	if (!result || result == -EINVAL)
 		__clear_bit(extent, moves->pass->todo);
 	if (result <= 0 || dstb_plan_reserve(batch->plan, from, ctx.wanted, ctx.nr_wanted, &s->to))

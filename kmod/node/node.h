@@ -179,6 +179,8 @@ struct dstb_heartbeat {
 	struct bio_vec vec;
 };
 
+#define DSTB_NEVER_HEALS	U32_MAX
+
 /**
  * struct dstb_node_health - how well a node answers. Only the watch changes this, except as noted
  * @answered:	jiffies when it last ended a leg, or had none. Also set by the end of a leg
@@ -189,6 +191,8 @@ struct dstb_heartbeat {
  * @stalls:	how often it has lately made writes wait for seconds. Under set->lock
  * @stalling:	it does so now
  * @absent_since: jiffies at which it last stopped being ready. Under set->lock
+ * @heal_ms:	the absence after which the policy moves its extents, or DSTB_NEVER_HEALS. It is 0
+ *		until the node is outdated, and moves/healing.c has asked
  * @outages:	how often it was lost while in service or flapping. Counted by its worker
  */
 struct dstb_node_health {
@@ -200,6 +204,7 @@ struct dstb_node_health {
 	u32 stalls;
 	bool stalling;
 	unsigned long absent_since;
+	u32 heal_ms;
 	u32 outages;
 };
 

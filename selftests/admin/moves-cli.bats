@@ -6,6 +6,9 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
+# Healing takes minutes.
+export BATS_TEST_TIMEOUT=600
+
 # disks MEGABYTES NAME...: creates disks with so much room for data
 disks() { local name; for name in "${@:2}"; do disk "$name" $(($1 + 1)) > /dev/null; done; }
 # filled MEGABYTES: writes the data that intact checks
@@ -332,6 +335,43 @@ slow_target() {
 	dstctl volume resize v --size 4M --shrink
 	dstctl node suspend v 2
 	status_says "free room: enough for the data of the missing nodes"
+}
+
+@test "status says when a lost node heals, and that room is missing for that, until a node is added or returns" {
+	policies mirror spread
+	disks 8 a b c d
+	volume v --policy spread --param spare=0 --param heal=150 /dev/a /dev/b /dev/c --size 11M
+	filled 11
+	in_sync v
+	dstctl node suspend v 2
+	sleep 1
+	status_says "node 2 .* In 2 min.*, DST begins to rebuild its data on other nodes"
+	[[ $(metric dst_node_heal_left_seconds) == "0 0 14"[89]* ]]
+	sleep 140
+	equal early "$(metric dst_volume_no_room_bytes) $(metric dst_node_heals)" "0 0 0 1"
+	sleep 75
+	equal used "$(used)" "8 8 6"
+	status_says "6M can't heal, because the nodes that the policy wants are full"
+	equal metric "$(metric dst_volume_no_room_bytes)" $((6 << 20))
+	dstctl node resume v 2
+	sleep 65
+	dstctl status v --json | jq -e '.[0] | .no_room == 0 and .problems == [] and all(.nodes[]; .heals | not)'
+	dstctl node suspend v 2
+	sleep 215
+	status_says "can't heal"
+	dstctl node add v /dev/d --wait
+	node_is v 2 used 0
+	volume_is v no_room 0
+	intact
+}
+
+@test "status promises no healing with a policy that does not heal" {
+	policies stripe
+	disks 4 a b c d
+	volume v --policy stripe --param copies=2 /dev/a /dev/b /dev/c /dev/d --size 4M
+	dstctl node suspend v 0
+	sleep 65
+	dstctl status v --json | jq -e '.[0] | .no_room == 0 and (.nodes[0].heals | not) and (.problems | tostring | test("rebuild") | not)'
 }
 
 @test "a move that is stuck shows in the status and the metrics, and the monitor tells" {

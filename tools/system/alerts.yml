@@ -76,13 +76,21 @@ groups:
           summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} lacks its policy"
           description: "No data moves, and nothing heals. Run 'dstctl status {{ $labels.volume }}' there."
 
+      - alert: DstNoRoom
+        expr: dst_volume_no_room_bytes > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} lacks room to heal or to move its data"
+          description: "Add a node. 'dstctl status {{ $labels.volume }}' there says how much data waits."
+
       - alert: DstMovesStuck
-        expr: dst_volume_moves_stuck == 1 and changes(dst_volume_move_done_bytes[5m]) == 0
+        expr: dst_volume_moves_stuck == 1 and changes(dst_volume_move_done_bytes[5m]) == 0 unless dst_volume_no_room_bytes > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} can't move its data"
-          description: "It may lack room. Run 'dstctl status {{ $labels.volume }}' there."
+          description: "A node may be away, or have bad sectors. Run 'dstctl status {{ $labels.volume }}' there."
 
       - alert: DstMovesPaused
         expr: dst_volume_moves_paused == 1

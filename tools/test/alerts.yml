@@ -66,6 +66,18 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 38m
         exp_samples: [{labels: '{alertname="DstMovesStuck"}', value: 1}]
+  - name: moves that are stuck for lack of room cause one alert
+    interval: 1m
+    input_series:
+      - {series: 'dst_volume_moves_stuck{volume="v"}', values: 1x20}
+      - {series: 'dst_volume_move_done_bytes{volume="v"}', values: 0x20}
+      - {series: 'dst_volume_no_room_bytes{volume="v"}', values: 1048576x20}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 18m
+        exp_samples: [{labels: '{alertname="DstNoRoom"}', value: 1}]
   - name: copies that differ
     interval: 1m
     input_series:

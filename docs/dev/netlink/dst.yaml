@@ -152,6 +152,8 @@ attribute-sets:
       - { name: used, type: u64, doc: "bytes of its slots that hold extents" }
       - { name: leaving, type: flag, doc: "DST removes it when other nodes have its data" }
       - { name: plain, type: flag, doc: "it holds the whole volume in order, from data-offset on" }
+      - { name: heals, type: flag, doc: "it is lost, and the policy gives its extents to other nodes: now, or after heal-left-ms" }
+      - { name: heal-left-ms, type: u64, doc: "time until then. The pass begins within another minute" }
   -
     name: volume
     doc: A volume.
@@ -244,6 +246,7 @@ attribute-sets:
       - { name: move-done, type: u64, doc: "bytes that the current or last pass has copied" }
       - { name: move-total, type: u64, doc: "bytes that it has to copy in all; an estimate" }
       - { name: move-reason, type: string, doc: "why extents wait, or stay where they are; or why the policy has refused. May be empty" }
+      - { name: no-room, type: u64, doc: "bytes of the extents for which the last pass has found no room, for example to heal" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -486,7 +489,8 @@ operations:
                        last-scrub-time, last-scrub-repaired, last-scrub-skipped, differing, unverified, unreadable, min-copies,
                        too-few-copies, writes-lost, lost, lost-offset, lost-length, data-digest, failover-ms, shared, raw, prefer, key,
                        attached, standbys, has-primary, primary, max-size, extent-size, data-offset, columns, chunk, written,
-                       least-copies, policy-missing, room-to-heal, moving, moves-paused, move-done, move-total, move-reason]
+                       least-copies, policy-missing, room-to-heal, moving, moves-paused, move-done, move-total, move-reason,
+                       no-room]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply

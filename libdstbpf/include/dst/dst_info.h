@@ -143,6 +143,10 @@ struct dst_volume_info {
 	 * why extents wait, or stay where they are; or why the policy has refused. May be empty
 	 */
 	const char *move_reason;
+	/*
+	 * bytes of the extents for which the last pass has found no room, for example to heal
+	 */
+	uint64_t no_room;
 };
 
 /* A node of a volume. */
@@ -191,6 +195,11 @@ struct dst_node_info {
 	uint64_t used; /* bytes of its slots that hold extents */
 	bool leaving; /* DST removes it when other nodes have its data */
 	bool plain; /* it holds the whole volume in order, from data-offset on */
+	/*
+	 * it is lost, and the policy gives its extents to other nodes: now, or after heal-left-ms
+	 */
+	bool heals;
+	uint64_t heal_left_ms; /* time until then. The pass begins within another minute */
 };
 
 /* One copy of some sectors. */

@@ -87,6 +87,7 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "move_done", number_json(info->move_done));
 	json_object_set_new(json, "move_total", number_json(info->move_total));
 	json_object_set_new(json, "move_reason", text_json(info->move_reason));
+	json_object_set_new(json, "no_room", number_json(info->no_room));
 	return json;
 }
 
@@ -130,6 +131,8 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "used", number_json(info->used));
 	json_object_set_new(json, "leaving", json_boolean(info->leaving));
 	json_object_set_new(json, "plain", json_boolean(info->plain));
+	json_object_set_new(json, "heals", json_boolean(info->heals));
+	json_object_set_new(json, "heal_left_ms", number_json(info->heal_left_ms));
 	return json;
 }
 

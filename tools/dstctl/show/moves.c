@@ -118,6 +118,17 @@ static void add_policy_problem(json_t *problems, const json_t *volume)
 		    "dstctl policy load %s", policy);
 }
 
+static void add_room_problem(json_t *problems, const json_t *volume)
+{
+	char size[32];
+
+	add_command(add_problem(problems, "no-room",
+				"%s can't %s, because the nodes that the policy wants are full. Add a node",
+				size_text(json_number(volume, "no_room"), size),
+				needs_healing(volume) ? "heal" : "move"),
+		    "dstctl node add %s NEW-DISK", json_text(volume, "name"));
+}
+
 static bool lacks_copies(const json_t *volume)
 {
 	return json_number(volume, "least_copies") < json_number(volume, "copies");
@@ -138,6 +149,9 @@ void add_move_problems(json_t *volume)
 		add_command(add_problem(problems, "moves-paused",
 					"the moves are paused, so nothing heals. To go on"),
 			    "dstctl volume rebalance %s", name);
+	} else if (json_number(volume, "no_room") && !json_flag(volume, "moving")) {
+		add_room_problem(problems, volume);
+		stuck = is_moving(volume) || lacks_copies(volume);
 	} else if (*why) {
 		add_problem(problems, "moves-stuck", "some data %s: %s",
 			    json_flag(volume, "moving") ? "waits to move" : "stays where it is",

@@ -209,6 +209,25 @@ static bool advise_empty(json_t *problem, const struct dst_node_info *node)
 	return true;
 }
 
+/* Other problems say why nothing heals: add_move_problems(). */
+static void announce_healing(json_t *problem, const struct dst_volume_info *volume,
+			     const struct dst_node_info *node)
+{
+	char text[128], left[32];
+
+	if (!node->heals || volume->state != DST_VOLUME_STATE_DEGRADED || volume->moves_paused ||
+	    volume->policy_missing)
+		return;
+	if (node->heal_left_ms) {
+		snprintf(text, sizeof(text), "In %s, DST begins to rebuild its data on other nodes",
+			 duration_text(node->heal_left_ms + 999, left));
+		add_advice(problem, text);
+	} else if (!volume->no_room) {
+		add_advice(problem, volume->moving ? "DST is rebuilding its data on other nodes" :
+			   "Within a minute, DST begins to rebuild its data on other nodes");
+	}
+}
+
 static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 			const struct dst_node_info *node)
 {
@@ -281,6 +300,7 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 	problem = add_problem(problems, code, "%s", text);
 	free(text);
 	json_object_set_new(problem, "node", json_integer(node->index));
+	announce_healing(problem, volume, node);
 	advise_node(problem, volume, node);
 }
 
