@@ -203,6 +203,7 @@ static int put_policy(struct sk_buff *skb, const struct dstb_policy *policy)
 	       nla_put_u32(skb, DST_A_POLICY_VOLUMES, policy->nr_volumes);
 }
 
+/* Includes a policy that is being detached, because an unload waits here until the name is free. */
 int dstb_nl_policy_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	struct dstb_netlink_dump *ctx = (void *)cb->ctx;
@@ -212,7 +213,7 @@ int dstb_nl_policy_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 
 	guard(mutex)(&dstb_policy_lock);
 	list_for_each_entry(policy, &dstb_policies, list) {
-		if (policy->dead || index++ < ctx->object)
+		if (index++ < ctx->object)
 			continue;
 		head = dstb_netlink_dump_begin(skb, cb, DST_CMD_POLICY_GET);
 		if (dstb_netlink_dump_end(skb, head, !head || put_policy(skb, policy)))
