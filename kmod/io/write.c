@@ -181,8 +181,7 @@ static void write_end(struct dstb_io *io, blk_status_t status)
 	dstb_io_finish(io, status);
 }
 
-/* Ends, parks or repeats a write whose legs have all ended. Any context. */
-void dstb_write_done(struct dstb_io *io)
+static noinline void handle_trouble(struct dstb_io *io)
 {
 	blk_status_t status;
 
@@ -212,6 +211,28 @@ void dstb_write_done(struct dstb_io *io)
 	} else {
 		write_end(io, status);
 	}
+}
+
+/* Returns true if all copies are in sync and have the write, and no data was lost. */
+static bool went_well(const struct dstb_io *io)
+{
+	const struct dstb_io_path *path = io->path;
+	u32 i;
+
+	for (i = 0; i < io->req.nr_legs; i++)
+		if (io->legs[i].state != LEG_DONE || !dstb_node_in_sync(io->legs[i].node))
+			return false;
+	return !io->status && atomic_read(&path->set->losses) == READ_ONCE(io->losses) &&
+	       !READ_ONCE(path->wi->lost.nr) && !dstb_io_lacks_copies(path);
+}
+
+/* Ends, parks or repeats a write whose legs have all ended. Any context. */
+void dstb_write_done(struct dstb_io *io)
+{
+	if (likely(went_well(io)))
+		write_end(io, BLK_STS_OK);
+	else
+		handle_trouble(io);
 }
 
 /* ---- submission ---- */
@@ -270,6 +291,18 @@ static void write_start(struct dstb_io *io)
 		dstb_write_done(io);
 }
 
+static void write_single(struct dstb_io *io)
+{
+	struct dstb_leg *leg = &io->legs[0];
+
+	if (unlikely(!dstb_node_in_sync(leg->node) || !READ_ONCE(leg->node->ready))) {
+		write_start(io);
+		return;
+	}
+	atomic_set(&io->left, 1);
+	dstb_leg_start(leg, true);
+}
+
 /* Starts a write, or continues one that has waited. Process context. */
 void dstb_write_go(struct dstb_io *io)
 {
@@ -277,7 +310,7 @@ void dstb_write_go(struct dstb_io *io)
 
 	/* A single copy can't differ from another one. */
 	if (io->req.nr_legs == 1) {
-		write_start(io);
+		write_single(io);
 		return;
 	}
 	if (!io->range_locked && !dstb_range_lock_begin(&path->range_lock, &io->range_lock,
