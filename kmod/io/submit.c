@@ -338,9 +338,9 @@ static void io_start(struct dstb_io_path *path, struct bio *bio)
 		return;
 	}
 	if (piece.nr_sectors < bio_sectors(bio)) {
+		/* If any piece would have to wait, the whole bio ends with BLK_STS_AGAIN. */
 		rest = bio;
-		bio = rest->bi_opf & REQ_NOWAIT ? NULL :
-		      dstb_bio_split(rest, piece.nr_sectors, &path->disk->bio_split);
+		bio = dstb_bio_split(rest, piece.nr_sectors, &path->disk->bio_split);
 		if (!bio) {
 			piece_fail(path, rest, &piece);
 			return;

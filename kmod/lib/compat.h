@@ -62,10 +62,11 @@ static inline void dstb_limits_plain_zeroes(struct queue_limits *lim)
 #endif
 }
 
-/* Like bio_split(), but returns NULL on failure. Newer kernels return an ERR_PTR. */
+/* Like bio_split(), but heeds REQ_NOWAIT. Returns NULL on failure, also on newer kernels. */
 static inline struct bio *dstb_bio_split(struct bio *bio, int sectors, struct bio_set *bs)
 {
-	struct bio *front = bio_split(bio, sectors, GFP_NOIO, bs);
+	gfp_t gfp = bio->bi_opf & REQ_NOWAIT ? GFP_NOWAIT | __GFP_NOWARN : GFP_NOIO;
+	struct bio *front = bio_split(bio, sectors, gfp, bs);
 
 	return IS_ERR(front) ? NULL : front;
 }
