@@ -14,7 +14,12 @@ thin() {
 }
 # mapped NUMBER: prints the MiB that such a disk takes, rounded down. Its metadata takes two.
 mapped() { dmsetup status "thin$1" | awk '{ print int($4 / 2048) }'; }
-maps() { [ "$(mapped "$1")" -ge "$2" ] && [ "$(mapped "$1")" -le "$3" ] || { echo "thin$1 takes $(mapped "$1") MiB"; return 1; }; }
+# maps NUMBER LEAST MOST: true if it takes so many MiB
+maps() {
+	local mib
+	mib=$(mapped "$1")
+	((mib >= $2 && mib <= $3)) || { echo "thin$1 takes $mib MiB"; return 1; }
+}
 
 @test "on dm-thin, a new volume, a resync and a move take only the space of the data, and fstrim gives it back" {
 	local mnt=$BATS_TEST_TMPDIR/mnt
@@ -26,22 +31,22 @@ maps() { [ "$(mapped "$1")" -ge "$2" ] && [ "$(mapped "$1")" -le "$3" ] || { ech
 	in_sync v 300
 	maps 0 0 2
 	maps 1 0 2
-	mkfs.ext4 -q -b 4096 -O ^has_journal /dev/dst/v
+	mkfs.ext4 -q -b 4096 -N 64 -O ^has_journal /dev/dst/v
 	mounted /dev/dst/v "$mnt"
 	cp "$old" "$mnt/stays"
 	cp "$new" "$mnt/goes"
 	sync "$mnt"/*
-	maps 0 64 72
+	maps 0 64 67
 	dstctl node add v "$(thin 2)" --wait
-	maps 2 64 72
+	maps 2 64 67
 	rm "$mnt/goes"
 	sync -f "$mnt"
 	fstrim "$mnt"
-	for n in 0 1 2; do retry 10 maps "$n" 32 42; done
+	for n in 0 1 2; do retry 10 maps "$n" 32 37; done
 	dstctl volume policy v linear --wait
 	retry 10 maps 1 0 2
 	dstctl node remove v 0 --wait
-	maps 1 32 42
+	maps 1 32 37
 	umount "$mnt"
 	mounted /dev/dst/v "$mnt"
 	cmp "$old" "$mnt/stays"
