@@ -142,7 +142,6 @@ void dstb_moves_stop(struct dstb_moves *moves);
 
 /* pass.c */
 u32 dstb_pass_count_away(struct dstb_node_set *set);
-void dstb_moves_describe(struct dstb_node_set *set, struct dstb_draft *draft);
 int dstb_pass_run(struct dstb_moves *moves);
 void dstb_pass_drop(struct dstb_moves *moves);
 
@@ -150,6 +149,7 @@ void dstb_pass_drop(struct dstb_moves *moves);
 __printf(2, 3)
 void dstb_moves_explain(struct dstb_moves *moves, const char *format, ...);
 void dstb_moves_status(struct dstb_moves *moves, struct dstb_move_status *status);
+void dstb_moves_describe(struct dstb_node_set *set, struct dstb_draft *draft);
 
 /* switch.c */
 void dstb_baseline_take(struct dstb_members *members, struct dstb_baseline *baseline);

@@ -45,29 +45,6 @@ static struct dstb_node *holder(const struct dstb_moves *moves, const struct dst
 	return moves->members->set->nodes[dstb_slot_node(entry->slots[i])];
 }
 
-/**
- * dstb_moves_describe() - tell a draft the present state of the nodes
- * @set:	the nodes of the volume, whose table does not change meanwhile
- * @draft:	a draft with these nodes. Gets their flags, and the times of their absence
- *
- * Context: process.
- */
-void dstb_moves_describe(struct dstb_node_set *set, struct dstb_draft *draft)
-{
-	const struct dstb_node *node;
-	u32 i;
-
-	spin_lock_irq(&set->lock);
-	for (i = 0; i < set->nr_data; i++) {
-		node = set->nodes[i];
-		draft->nodes[i].flags = dstb_recovery_flags(node);
-		draft->nodes[i].absent_ms = node->ready ? 0 :
-			clamp_t(u64, jiffies64_to_msecs(jiffies - node->health.absent_since), 1,
-				U32_MAX);
-	}
-	spin_unlock_irq(&set->lock);
-}
-
 /* ---- beginning and ending ---- */
 
 static bool needs_healing(const struct dstb_moves *moves, u32 extent)

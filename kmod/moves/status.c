@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What the operator sees of the moves of a volume.
+ * What the operator sees of the moves of a volume, and what the policy sees of its nodes.
  */
 #include "moves/moves.h"
 
@@ -29,4 +29,27 @@ void dstb_moves_status(struct dstb_moves *moves, struct dstb_move_status *status
 	*status = moves->status;
 	status->running |= dstb_moves_have(moves, DST_DISK_MOVING);
 	spin_unlock_irq(&moves->lock);
+}
+
+/**
+ * dstb_moves_describe() - tell a draft the present state of the nodes
+ * @set:	the nodes of the volume, whose table does not change meanwhile
+ * @draft:	a draft with these nodes. Gets their flags, and the times of their absence
+ *
+ * Context: process.
+ */
+void dstb_moves_describe(struct dstb_node_set *set, struct dstb_draft *draft)
+{
+	const struct dstb_node *node;
+	u32 i;
+
+	spin_lock_irq(&set->lock);
+	for (i = 0; i < set->nr_data; i++) {
+		node = set->nodes[i];
+		draft->nodes[i].flags = dstb_recovery_flags(node);
+		draft->nodes[i].absent_ms = node->ready ? 0 :
+			clamp_t(u64, jiffies64_to_msecs(jiffies - node->health.absent_since), 1,
+				U32_MAX);
+	}
+	spin_unlock_irq(&set->lock);
 }
