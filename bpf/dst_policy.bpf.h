@@ -145,6 +145,35 @@ static __always_inline int dstb_best_holder(const struct dstb_layout_node *nodes
 	return best;
 }
 
+/* For layout(): each node that is not leaving gets a copy of all data. May refuse. */
+static __always_inline int dstb_mirror_layout(struct dstb_layout_args *args)
+{
+	__u32 copies = args->nr_nodes - args->nr_leaving;
+
+	if (copies > DSTB_MAX_LEGS)
+		return dstb_layout_refuse(args, "a mirror has at most 16 nodes");
+	args->capacity = dstb_fewest_slots(args);
+	return dstb_set_copies(args, copies);
+}
+
+/* The place() for dstb_mirror_layout(). */
+static __always_inline int dstb_mirror_place(struct dstb_layout *layout, struct dstb_place *where)
+{
+	const struct dstb_layout_node *nodes = dstb_nodes(layout);
+	__u32 i;
+
+	if (!nodes)
+		return -EINVAL;
+	bpf_for(i, 0, layout->nr_nodes) {
+		if (dstb_node(nodes, i)->flags & DSTB_VIEW_LEAVING)
+			continue;
+		if (!dstb_fits(nodes, where, i))
+			return DSTB_PLACE_FULL;
+		dstb_place_node(where, i);
+	}
+	return DSTB_PLACE_NAMED;
+}
+
 /* A set of nodes is an array of DSTB_MAX_NODES / 8 bytes. */
 static __always_inline void dstb_set_add(__u8 *set, __u64 i)
 {
@@ -209,6 +238,7 @@ static __always_inline typeof(name(0)) _dstb_##name(args)
 #define _DSTB_SEC_io_error	"struct_ops/io_error"
 #define _DSTB_SEC_arbitrate	"struct_ops/arbitrate"
 #define _DSTB_SEC_tick		"struct_ops/tick"
+#define _DSTB_SEC_trail		"struct_ops/trail"
 
 #define _DSTB_SEC_ops		".struct_ops.link"
 

@@ -3,42 +3,41 @@
  * mirror: each node has a copy of all data (RAID1 with up to 16 nodes).
  *
  * A write waits for all copies in sync. With fewer of them than the parameter min_copies, writes
- * wait until more copies are back. The default is 1.
+ * wait until more copies are back. The default is 1. A slow copy trails instead of slowing the
+ * writes, while as many others are in sync as the parameter trail says. The default is 2.
  *
  * Use it for data that must survive the loss of all nodes but one. The smallest node decides the
- * size of the volume. A write takes as long as the slowest node. Reads use a local node if there is
+ * size of the volume. Reads use a local node if there is
  * one. Otherwise they use the node that is expected to answer first, according to its latency and
  * its requests in flight.
  *
- * As an example, it shows a place() with several holders, and a pick_read() that compares nodes.
+ * As an example, it shows a trail() with a parameter, and a pick_read() that compares nodes.
  */
 #include "dst_policy.bpf.h"
 
+enum { TRAIL };	/* indexes of priv */
+
 int DSTB_PROG(layout, mirror_layout, struct dstb_layout_args *args)
 {
-	__u32 copies = args->nr_nodes - args->nr_leaving;
+	__u64 trail = dstb_layout_param(args, "trail", 2);
 
-	if (copies > DSTB_MAX_LEGS)
-		return dstb_layout_refuse(args, "a mirror has at most 16 nodes");
-	args->capacity = dstb_fewest_slots(args);
-	return dstb_set_copies(args, copies);
+	if (trail >= DSTB_MAX_LEGS)
+		return dstb_layout_refuse(args, "trail must be from 0 to 15");
+	args->priv[TRAIL] = trail;
+	return dstb_mirror_layout(args);
 }
 
 int DSTB_PROG(place, mirror_place, struct dstb_layout *layout, struct dstb_place *where)
 {
-	const struct dstb_layout_node *nodes = dstb_nodes(layout);
-	__u32 i;
+	return dstb_mirror_place(layout, where);
+}
 
-	if (!nodes)
-		return -EINVAL;
-	bpf_for(i, 0, layout->nr_nodes) {
-		if (dstb_node(nodes, i)->flags & DSTB_VIEW_LEAVING)
-			continue;
-		if (!dstb_fits(nodes, where, i))
-			return DSTB_PLACE_FULL;
-		dstb_place_node(where, i);
-	}
-	return DSTB_PLACE_NAMED;
+int DSTB_PROG(trail, mirror_trail, struct dstb_layout *layout, struct dstb_trail *trail)
+{
+	if (!layout->priv[TRAIL])
+		return DSTB_TRAIL_NO;
+	trail->copies = layout->priv[TRAIL];
+	return trail->slow ? DSTB_TRAIL_SLOW : DSTB_TRAIL_NO;
 }
 
 int DSTB_PROG(pick_read, mirror_pick_read, struct dstb_layout *layout, struct dstb_pick *pick)
@@ -69,7 +68,9 @@ int DSTB_PROG(pick_read, mirror_pick_read, struct dstb_layout *layout, struct ds
 
 DSTB_POLICY(mirror,
 	    .description = "each node has a copy of all data (RAID1)",
-	    .parameters = "min_copies: writes wait while fewer copies are in sync (default 1)",
+	    .parameters = "min_copies: writes wait while fewer copies are in sync (default 1)\n"
+			  "trail: a slow copy trails while so many others are in sync; 0: never (default 2)",
 	    .layout = (void *)mirror_layout,
 	    .place = (void *)mirror_place,
+	    .trail = (void *)mirror_trail,
 	    .pick_read = (void *)mirror_pick_read);

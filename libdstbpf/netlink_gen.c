@@ -56,6 +56,10 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_LEAVING, "leaving", NULL },
 	{ DST_A_NODE_PLAIN, "plain", NULL },
 	{ DST_A_NODE_HEALS, "heals", NULL },
+	{ DST_A_NODE_WRITE_LATENCY_NS, "write-latency-ns", NULL },
+	{ DST_A_NODE_LAG, "lag", NULL },
+	{ DST_A_NODE_LAG_MS, "lag-ms", NULL },
+	{ DST_A_NODE_ASYNCHRONOUS, "asynchronous", NULL },
 	{ DST_A_NODE_HEAL_LEFT_MS, "heal-left-ms", NULL },
 	{ 0 },
 };
@@ -381,6 +385,8 @@ const char *dst_node_state__name(uint32_t value)
 		return "syncing";
 	case DST_NODE_STATE_REJECTED:
 		return "rejected";
+	case DST_NODE_STATE_TRAILING:
+		return "trailing";
 	}
 	return "unknown";
 }
@@ -824,6 +830,18 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_HEALS:
 			info->heals = true;
+			break;
+		case DST_A_NODE_WRITE_LATENCY_NS:
+			info->write_latency_ns = dsti_u64(attr);
+			break;
+		case DST_A_NODE_LAG:
+			info->lag = dsti_u64(attr);
+			break;
+		case DST_A_NODE_LAG_MS:
+			info->lag_ms = dsti_u32(attr);
+			break;
+		case DST_A_NODE_ASYNCHRONOUS:
+			info->asynchronous = true;
 			break;
 		case DST_A_NODE_HEAL_LEFT_MS:
 			info->heal_left_ms = dsti_u64(attr);

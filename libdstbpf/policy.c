@@ -580,7 +580,7 @@ const char *dst_policy__callback_name(unsigned int n)
 {
 	static const char *const names[] = {
 		"layout", "place", "pick_read", "init", "exit", "quorum",
-		"resync_next", "node_event", "io_error", "arbitrate", "tick",
+		"resync_next", "node_event", "io_error", "arbitrate", "tick", "trail",
 	};
 
 	return n < ARRAY_SIZE(names) ? names[n] : NULL;

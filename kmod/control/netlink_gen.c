@@ -56,7 +56,7 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_HEAL_LEFT_MS + 1] = {
 	[DST_A_NODE_EXPORT] = { .type = NLA_NUL_STRING, .len = 63, },
 	[DST_A_NODE_WEIGHT] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_node_weight_range),
 	[DST_A_NODE_ZONE] = { .type = NLA_U32, },
-	[DST_A_NODE_STATE] = NLA_POLICY_MAX(NLA_U32, 7),
+	[DST_A_NODE_STATE] = NLA_POLICY_MAX(NLA_U32, 8),
 	[DST_A_NODE_REASON] = { .type = NLA_NUL_STRING, },
 	[DST_A_NODE_SIZE] = { .type = NLA_U64, },
 	[DST_A_NODE_IN_FLIGHT] = { .type = NLA_U32, },
@@ -88,6 +88,10 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_HEAL_LEFT_MS + 1] = {
 	[DST_A_NODE_LEAVING] = { .type = NLA_FLAG, },
 	[DST_A_NODE_PLAIN] = { .type = NLA_FLAG, },
 	[DST_A_NODE_HEALS] = { .type = NLA_FLAG, },
+	[DST_A_NODE_WRITE_LATENCY_NS] = { .type = NLA_U64, },
+	[DST_A_NODE_LAG] = { .type = NLA_U64, },
+	[DST_A_NODE_LAG_MS] = { .type = NLA_U32, },
+	[DST_A_NODE_ASYNCHRONOUS] = { .type = NLA_FLAG, },
 	[DST_A_NODE_HEAL_LEFT_MS] = { .type = NLA_U64, },
 };
 

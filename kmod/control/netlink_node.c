@@ -392,6 +392,16 @@ static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 	       is_failing(node) ? nla_put_flag(skb, DST_A_NODE_FAILING) : 0;
 }
 
+static int put_lag(struct sk_buff *skb, struct dstb_node *node)
+{
+	return nla_put_u64_64bit(skb, DST_A_NODE_WRITE_LATENCY_NS, dstb_node_write_latency(node),
+				 0) ?:
+	       nla_put_u64_64bit(skb, DST_A_NODE_LAG, READ_ONCE(node->backlog.bytes), 0) ?:
+	       nla_put_u32(skb, DST_A_NODE_LAG_MS, dstb_backlog_lag_ms(node)) ?:
+	       READ_ONCE(node->trail.verdict) == DSTB_TRAIL_ASYNC ?
+	       nla_put_flag(skb, DST_A_NODE_ASYNCHRONOUS) : 0;
+}
+
 static int put_member(struct sk_buff *skb, struct dstb_node *node)
 {
 	const struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
@@ -439,7 +449,7 @@ static int put_node(struct sk_buff *skb, struct dstb_node *node)
 	    nla_put_u64_64bit(skb, DST_A_NODE_WRITES, atomic64_read(&node->stats.writes), 0) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_LATENCY_NS, READ_ONCE(node->stats.latency_ns), 0) ||
 	    nla_put_u32(skb, DST_A_NODE_CONNECTIONS, dstb_node_connections(node)) ||
-	    put_member(skb, node) || put_trouble(skb, node))
+	    put_member(skb, node) || put_trouble(skb, node) || put_lag(skb, node))
 		return -EMSGSIZE;
 	nla_nest_end(skb, nest);
 	return 0;

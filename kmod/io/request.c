@@ -138,7 +138,7 @@ void dstb_leg_start(struct dstb_leg *leg, bool may_wait)
 	if (dstb_fault_hold(&node->set->faults, node->index))
 		dstb_node_pend(leg);
 	else if (likely(READ_ONCE(node->ready)))
-		node->ops->start(leg);
+		dstb_node_start(leg);
 	else
 		dstb_node_pend(leg);
 }

@@ -43,6 +43,8 @@ static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, memp
 	io->req.joining = false;
 	io->req.always = false;
 	io->req.unmapped = false;
+	io->req.ordered = false;
+	io->req.barrier = false;
 	io->intent.region = NULL;
 	io->extent = DSTB_NO_EXTENT;
 	io->range_locked = false;

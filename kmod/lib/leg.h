@@ -22,11 +22,14 @@ struct dstb_node;
  * @region:	of the write-intent bitmap, in which it begins
  * @joins:	the node set's count of nodes that became readable, before a read chose its node
  * @nr_legs:	copies of its data; 0 for a flush of all nodes
- * @internal:	it is the module's own I/O. Only then can the next four be set
+ * @internal:	it is the module's own I/O. Only then can the following flags be set
  * @digest:	a read that asks for the digest of its data
  * @joining:	it may also go to a node that is up, but not ready
  * @always:	it may go to a node in any state
  * @unmapped:	no record has data in its sectors, so a cache that loses it loses nothing
+ * @ordered:	it is from a backlog. A node that keeps the order takes these as they were started
+ * @barrier:	at such a node, it starts after the ordered ones before it, and ends before the later
+ *		ones start
  */
 struct dstb_request {
 	void (*end)(struct dstb_leg *leg, blk_status_t status);
@@ -43,6 +46,8 @@ struct dstb_request {
 	bool joining;
 	bool always;
 	bool unmapped;
+	bool ordered;
+	bool barrier;
 };
 
 /**
@@ -58,6 +63,7 @@ struct dstb_request {
  * @may_wait:	the leg waits if its node is not ready, instead of failing
  * @bio:	local nodes: the bio for the disk
  * @wait:	in a list of legs that wait for their node, or for a free command
+ * @after:	for a read that waits in a backlog: how many entries must retire first
  */
 struct dstb_leg {
 	struct dstb_request *req;
@@ -73,7 +79,10 @@ struct dstb_leg {
 	bool may_wait;
 	union {
 		struct bio bio;
-		struct list_head wait;
+		struct {
+			struct list_head wait;
+			u64 after;
+		};
 	};
 };
 

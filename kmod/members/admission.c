@@ -62,9 +62,13 @@ static void link_up(void *arg)
 	enum dstb_doubt doubt = dstb_admit_instance(node);
 	bool up;
 
+	/* Nothing of the old backlog may follow the new link. */
+	dstb_backlog_exit(node);
 	spin_lock_irq(&set->lock);
 	up = dstb_life_is_returning(node) && !dstb_node_is_breaking(node) &&
 	     dstb_core_link_up(set->core, node->index, a->label, doubt);
+	if (up)
+		dstb_trail_link_up(node);
 	dstb_nodes_publish(set);
 	spin_unlock_irq(&set->lock);
 	if (up) {

@@ -205,7 +205,7 @@ static bool commit_round(struct dstb_members *members)
 	for (i = 0; i < members->set->nr_nodes; i++)
 		if (dstb_join(members->set->nodes[i]))
 			return true;
-	return false;
+	return members->set->core->phase != DSTB_COMMITTED && dstb_trail_end_all(members);
 }
 
 /**
@@ -405,6 +405,8 @@ void dstb_commit_clean(struct dstb_members *members)
 	struct dstb_write_intent *wi = members->wi;
 	bool clean;
 
+	if (dstb_trail_stop(members))
+		dstb_commit(members);
 	dstb_map_io_refresh(members);
 	if (dstb_write_intent_clean_now(wi) || !dstb_write_intent_flush(wi, NULL) ||
 	    !bitmap_empty(wi->unclean, wi->nr_regions))

@@ -183,22 +183,22 @@ void dstb_join_explain(struct dstb_node *node)
 	spin_unlock_irq(&set->lock);
 }
 
-/* Marks a syncing node as in sync. The resync worker calls this after the last region. */
+/* Marks a syncing node as in sync, or as whole if it trails. Call this after its last region. */
 void dstb_member_synced(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
-	bool ok;
+	bool news, ok;
 
 	spin_lock_irq(&members->set->lock);
+	news = dstb_node_has_mark(node, DSTB_MARK_INCONSISTENT);
 	/* The node may have been lost meanwhile, and have begun another resync. */
 	ok = bitmap_empty(node->sync.lacks, members->wi->nr_regions) &&
 	     dstb_core_synced(members->set->core, node->index);
-	if (ok) {
-		dstb_nodes_publish(members->set);
+	dstb_nodes_publish(members->set);
+	if (ok)
 		dstb_events_post(&node->events, DSTB_ON_IN_SYNC, "");
-	}
 	spin_unlock_irq(&members->set->lock);
-	if (!ok)
+	if (!ok && !news)
 		return;
 	dstb_nodes_kick_commit(members->set);
 	dstb_write_intent_sweep(members->wi);

@@ -15,6 +15,8 @@ int dstb_member_init(struct dstb_members *members)
 {
 	dstb_meta_work_init(&members->commit_work, &members->set->meta_wq, dstb_commit_work_fn,
 			    members);
+	dstb_meta_work_init(&members->trail_work, &members->set->meta_wq, dstb_trail_work_fn,
+			    members);
 	INIT_DELAYED_WORK(&members->watch_work, dstb_watch_work_fn);
 	return dstb_map_io_init(members) ?: dstb_super_init(members);
 }
@@ -117,6 +119,7 @@ void dstb_member_stop(struct dstb_members *members, bool clean)
 	if (!members->super)
 		return;
 	dstb_meta_disable(&members->commit_work);
+	dstb_meta_disable(&members->trail_work);
 	dstb_meta_disable(&members->map_io.work);
 	dstb_write_intent_stop(members->wi);
 	if (clean && !members->set->client.dead)

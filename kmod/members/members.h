@@ -27,6 +27,7 @@ enum dstb_life_state {
 	DSTB_LIFE_REJECTED,	/* it has the wrong contents, and is inspected rarely */
 	DSTB_LIFE_PAUSED,	/* its export is suspended */
 	DSTB_LIFE_SYNCING,
+	DSTB_LIFE_TRAILING,
 	DSTB_LIFE_IN_SYNC,
 	DSTB_LIFE_FAILING,	/* its disk has failed, and it is not given up yet */
 	DSTB_LIFE_FAILED,
@@ -116,6 +117,7 @@ struct dstb_map_io {
  * @super_bufs:	DSTB_SUPER_BUF_SECTORS for one batch of superblock writes, or other meta_wq work
  * @map_io:	writes the extent map
  * @commit_work: runs dstb_commit() on the meta_wq
+ * @trail_work:	looks after the nodes that trail, on the meta_wq
  * @generation:	index of the last committed record
  * @votes:	nodes that vote now
  * @vetoed:	the policy finds them too few. Under the lock of @set
@@ -137,6 +139,7 @@ struct dstb_members {
 	void *super_bufs;
 	struct dstb_map_io map_io;
 	struct dstb_meta_work commit_work;
+	struct dstb_meta_work trail_work;
 	u64 generation;
 	u32 votes;
 	bool vetoed;
@@ -253,6 +256,13 @@ blk_status_t dstb_super_promise(struct dstb_node *node);
 int dstb_super_rewrite(struct dstb_node *node, struct dstb_super *super);
 int dstb_super_init(struct dstb_members *members);
 void dstb_super_exit(struct dstb_members *members);
+
+/* trail.c */
+void dstb_trail_watch(struct dstb_members *members);
+bool dstb_trail_end_all(struct dstb_members *members);
+bool dstb_trail_stop(struct dstb_members *members);
+void dstb_trail_work_fn(void *arg);
+void dstb_trail_link_up(struct dstb_node *node);
 
 /* watch.c */
 void dstb_lease_renew(struct dstb_members *members);

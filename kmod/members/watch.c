@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * The watch runs once a second. It renews the lease for reads, looks for silent nodes and for those
- * that keep failing, and sends the regular heartbeats.
+ * that keep failing, asks which nodes trail, and sends the regular heartbeats.
  *
  * A target answers a PING only while the session is valid. So an answer proves that no other writer
  * had claimed that node when the PING was sent (Gray and Cheriton, "Leases", 1989).
@@ -152,7 +152,8 @@ static void count_stalls(struct dstb_node *node, u32 silent_ms, u32 limit_ms)
 
 	stalls = ready ? silent_ms >= max_t(u32, limit_ms / 2, SHOW_MS) :
 			 lost && (health->stalling || jiffies - READ_ONCE(node->since) >= STALL);
-	stalls = stalls && !node->config.witness && dstb_node_is_spare(node, DSTB_OTHERS_READY);
+	stalls = stalls && !node->config.witness && !dstb_node_trails(node) &&
+		 dstb_node_is_spare(node, DSTB_OTHERS_READY);
 	if (!READ_ONCE(node->up) || stalls || (!ready && silent_ms >= SHOW_MS))
 		WRITE_ONCE(health->steady_since, jiffies);
 	spin_lock_irq(&node->set->lock);
@@ -265,6 +266,13 @@ static void retry_if_missed(struct dstb_node *node)
 		dstb_events_post(&node->events, DSTB_ON_RETRY, "");
 }
 
+/* Returns true if a local disk that is to trail is being closed, and has requests left. */
+static bool holds_up_trailing(struct dstb_node *node)
+{
+	return READ_ONCE(node->trail.verdict) && !READ_ONCE(node->ops)->abort &&
+	       !READ_ONCE(node->local.bdev) && dstb_node_busy(node);
+}
+
 static void watch_node(struct dstb_node *node, u32 *aborted)
 {
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
@@ -287,7 +295,7 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	retry_if_missed(node);
 	flaps = node->health.stalling && READ_ONCE(node->ready) && dstb_watch_is_flapping(node);
 	if (!ops->abort) {
-		if (disk_ms >= limit || flaps)
+		if (disk_ms >= limit || flaps || holds_up_trailing(node))
 			lose_local_disk(node, reason);
 		return;
 	}
@@ -306,14 +314,20 @@ void dstb_watch_work_fn(struct work_struct *work)
 	struct dstb_members *members =
 		container_of(to_delayed_work(work), struct dstb_members, watch_work);
 	struct dstb_node *node;
+	unsigned long delay = HZ;
 	u32 aborted = 0, i;
 
 	dstb_lease_renew(members);
 	if (READ_ONCE(members->path->nr_held) && !dstb_io_reads_paused(members->path))
 		dstb_io_kick_held(members->path);
+	dstb_trail_watch(members);
 	rcu_read_lock();
-	for (i = 0; (node = dstb_nodes_at(members->set, i)); i++)
+	for (i = 0; (node = dstb_nodes_at(members->set, i)); i++) {
 		watch_node(node, &aborted);
+		/* Writes wait until its requests can be abandoned. */
+		if (READ_ONCE(node->trail.verdict) && jiffies - node->trail.since < HZ)
+			delay = HZ / 10;
+	}
 	rcu_read_unlock();
-	queue_delayed_work(dstb_watch_wq, &members->watch_work, HZ);
+	queue_delayed_work(dstb_watch_wq, &members->watch_work, delay);
 }

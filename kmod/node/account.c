@@ -1,11 +1,57 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * What the end of a leg says about its node: that it answers, whether its disk works, and what its
- * cache holds.
+ * What the end of a leg says about its node: that it answers, whether its disk works, how long its
+ * writes take, and what its cache holds.
  */
 #include <linux/wait_bit.h>
 
 #include "node/node.h"
+
+/* Times a write or flush that is about to be sent, if the stopwatch is free. Any context. */
+void dstb_node_time_leg(const struct dstb_leg *leg)
+{
+	struct dstb_stopwatch *watch = &leg->node->stopwatch;
+	const struct dstb_request *req = leg->req;
+
+	/* Only this node gets the long writes of its resync. And a backlog takes no time. */
+	if ((req->op != REQ_OP_WRITE && req->op != REQ_OP_FLUSH) ||
+	    (dstb_node_trails(leg->node) ? !req->ordered :
+	     req->internal && req->op == REQ_OP_WRITE && !(req->opf & REQ_FUA)))
+		return;
+	WRITE_ONCE(watch->jiffy, jiffies);
+	if (!READ_ONCE(watch->leg) && !cmpxchg(&watch->leg, NULL, leg))
+		WRITE_ONCE(watch->began_ns, ktime_get_ns());
+}
+
+static noinline void stop_stopwatch(const struct dstb_leg *leg, blk_status_t status)
+{
+	struct dstb_stopwatch *watch = &leg->node->stopwatch;
+	u64 took = ktime_get_ns() - watch->began_ns, mean;
+	bool flush = leg->req->op == REQ_OP_FLUSH;
+
+	if (!status) {
+		mean = watch->mean_ns[flush];
+		WRITE_ONCE(watch->mean_ns[flush],
+			   mean - (mean >> 2) + (min(took, watch->last_ns[flush]) >> 2));
+		watch->last_ns[flush] = took;
+	}
+	WRITE_ONCE(watch->began_ns, 0);
+	smp_store_release(&watch->leg, NULL); /* pairs with dstb_node_time_leg() */
+}
+
+/* Returns the nanoseconds that the node's writes take, or its flushes if they take longer. */
+u64 dstb_node_write_latency(const struct dstb_node *node)
+{
+	return max(READ_ONCE(node->stopwatch.mean_ns[0]), READ_ONCE(node->stopwatch.mean_ns[1]));
+}
+
+/* Returns the nanoseconds for which the write or flush that is being timed has waited so far. */
+u64 dstb_node_write_wait(const struct dstb_node *node)
+{
+	u64 began = READ_ONCE(node->stopwatch.began_ns);
+
+	return began ? ktime_get_ns() - began : 0;
+}
 
 /* If flushes end out of order, the node looks less flushed than it is. That is safe. */
 static void note_write(const struct dstb_leg *leg)
@@ -52,8 +98,12 @@ void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status)
 
 	if (static_branch_unlikely(&dstb_metering) && !status)
 		dstb_meter_count(&node->meter, leg->req, leg->started_ns);
-	if (leg->req->op != REQ_OP_READ && !status)
-		note_write(leg);
+	if (leg->req->op != REQ_OP_READ) {
+		if (unlikely(READ_ONCE(node->stopwatch.leg) == leg))
+			stop_stopwatch(leg, status);
+		if (!status)
+			note_write(leg);
+	}
 	if (unlikely(status || READ_ONCE(node->disk.failing)))
 		note_result(leg, status);
 	if (likely(status != BLK_STS_TRANSPORT))

@@ -11,14 +11,16 @@
 #include "lib/message.h"
 
 enum dstb_life_event {
-	/* From the recovery core. These and the next two are posted under its lock. */
+	/* From the recovery core. These and the next three are posted under its lock. */
 	DSTB_ON_IN_SYNC,	/* it has joined, or its resync has ended */
 	DSTB_ON_SYNCING,	/* it has joined, and its resync begins */
+	DSTB_ON_TRAILING,	/* it trails, and its disk has a whole copy */
 	DSTB_ON_WAITS,		/* it is admitted, but can't join yet */
 	DSTB_ON_GIVEN_UP,	/* it is outdated now */
 	DSTB_ON_NEEDED,		/* it was to be given up, but the volume can't go on without it */
 	/* From its disk or its target. */
 	DSTB_ON_LOST,		/* its session broke, or its disk is silent */
+	DSTB_ON_TRAIL,		/* it leaves, to return with a backlog or without */
 	DSTB_ON_FAILED,		/* its disk has reported an error */
 	DSTB_ON_LEAVE,		/* its export is suspended */
 	DSTB_ON_NOTE,		/* the watch has a remark for the operator, or none any more */

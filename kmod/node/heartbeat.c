@@ -51,7 +51,7 @@ static void send_heartbeat(struct dstb_node *node)
 	beat->leg.started_ns = dstb_meter_start();
 	dstb_node_leg_begins(&beat->leg);
 	if (dstb_leg_may_start(&beat->leg))
-		node->ops->start(&beat->leg);
+		dstb_node_start(&beat->leg);
 	else
 		dstb_leg_end(&beat->leg, BLK_STS_TRANSPORT);
 }

@@ -99,7 +99,7 @@ static void meta_start(struct dstb_node_set *set, struct dstb_meta_io *mio,
 	leg->started_ns = dstb_meter_start();
 	dstb_node_leg_begins(leg);
 	if (dstb_leg_may_start(leg))
-		mio->node->ops->start(leg);
+		dstb_node_start(leg);
 	else
 		dstb_leg_end(leg, BLK_STS_TRANSPORT);
 }

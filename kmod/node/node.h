@@ -13,6 +13,7 @@
 
 #include "format/superblock.h"
 #include "lib/meter.h"
+#include "node/backlog.h"
 #include "node/events.h"
 #include "node/set.h"
 
@@ -108,6 +109,7 @@ struct dstb_node_map {
  * @max_sectors: longest leg it takes, in sectors; 0: any
  * @volatile_cache: it had a volatile write cache when it was last opened
  * @read_only:	takes no writes
+ * @keeps_order: it heeds the barriers of ordered requests, so a backlog need not wait for them
  * @cached:	counts the writes that have ended in a volatile cache
  * @flushed:	what @cached was when the last successful flush was sent
  * @failing:	bit READ or WRITE: it has failed the last leg of that direction
@@ -123,6 +125,7 @@ struct dstb_node_disk {
 	u32 max_sectors;
 	bool volatile_cache;
 	bool read_only;
+	bool keeps_order;
 	atomic_t cached;
 	u32 flushed;
 	unsigned long failing;
@@ -209,6 +212,38 @@ struct dstb_node_health {
 };
 
 /**
+ * struct dstb_stopwatch - times one write or flush of a node at a time, and at most one in a jiffy
+ * @leg:	the leg that is being timed, or NULL. Its submitter owns the other members
+ * @jiffy:	in which it began
+ * @began_ns:	when it began; 0 between two legs
+ * @last_ns:	for writes and for flushes: the last time that was measured
+ * @mean_ns:	likewise, the moving average. A single slow leg does not count
+ */
+struct dstb_stopwatch {
+	const struct dstb_leg *leg;
+	unsigned long jiffy;
+	u64 began_ns;
+	u64 last_ns[2];
+	u64 mean_ns[2];
+};
+
+/**
+ * struct dstb_node_trail - whether a node is to trail: members/trail.c
+ * @verdict:	enum dstb_trail_verdict. The watch sets it; read anywhere
+ * @since:	jiffies of its last change
+ * @times:	how often the node has lately become slow
+ * @asked:	the last receipt in its backlog. Only the meta_wq uses this
+ * @recorded:	jiffies at which a record was last made for its receipts. Likewise
+ */
+struct dstb_node_trail {
+	u8 verdict;
+	unsigned long since;
+	u32 times;
+	struct dstb_receipt asked;
+	unsigned long recorded;
+};
+
+/**
  * struct dstb_node_sync - the resync of a node
  * @lacks:	while the node is syncing, a bit for each region that it lacks. Allocated before the
  *		first resync, freed with the node
@@ -264,6 +299,9 @@ struct dstb_node_sync {
  * @stats:	its counters
  * @meter:	counts its legs, also those of the resync, while somebody looks
  * @health:	how well it answers
+ * @stopwatch:	how long its writes take
+ * @trail:	whether it is to trail
+ * @backlog:	its writes while it trails
  * @heartbeat:	tests its disk
  * @events:	what has happened to it
  * @life:	its state, for members/life.c; freed with the node
@@ -296,6 +334,9 @@ struct dstb_node {
 	struct dstb_node_stats stats;
 	struct dstb_meter meter;
 	struct dstb_node_health health;
+	struct dstb_stopwatch stopwatch;
+	struct dstb_node_trail trail;
+	struct dstb_backlog backlog;
 	struct dstb_heartbeat heartbeat;
 	struct dstb_events events;
 	struct dstb_life *life;
@@ -400,6 +441,12 @@ static inline bool dstb_node_in_sync(const struct dstb_node *node)
 	return READ_ONCE(node->data_state) == DSTB_DATA_IN_SYNC;
 }
 
+/* Returns true if the legs of the node go through its backlog. */
+static inline bool dstb_node_trails(const struct dstb_node *node)
+{
+	return READ_ONCE(node->backlog.mode);
+}
+
 /* Returns true if the node would lose data with its cache, even if its disk has none by now. */
 static inline bool dstb_node_is_unflushed(const struct dstb_node *node)
 {
@@ -409,21 +456,23 @@ static inline bool dstb_node_is_unflushed(const struct dstb_node *node)
 /*
  * Returns true if the node needs flushes. A local disk always gets them, because its cache can be
  * switched on at any time. A target may return without its cache, and a flush must still account
- * for the data that was in it.
+ * for the data that was in it. A backlog needs them for its order.
  */
 static inline bool dstb_node_may_cache(const struct dstb_node *node)
 {
-	return node->disk.volatile_cache || dstb_node_is_unflushed(node) || node->config.path[0];
+	return node->disk.volatile_cache || dstb_node_is_unflushed(node) || node->config.path[0] ||
+	       dstb_node_trails(node);
 }
 
-/* Returns true if the node has valid data in @region. */
+/* Returns true if the node has valid data in @region. One that trails may have it only later. */
 static inline bool dstb_node_has_region(const struct dstb_node *node, u32 region)
 {
 	/* Read the data state before @lacks: pairs with set_data_state(). */
 	u8 data_state = smp_load_acquire(&node->data_state);
 
 	return likely(data_state == DSTB_DATA_IN_SYNC) ||
-	       (data_state == DSTB_DATA_SYNCING && !test_bit(region, node->sync.lacks));
+	       (data_state == DSTB_DATA_SYNCING && !dstb_node_trails(node) &&
+		!test_bit(region, node->sync.lacks));
 }
 
 /* Invalidates the reads in flight, because the node may have lost data. Needs set->lock. */
@@ -452,15 +501,33 @@ static inline bool dstb_leg_may_read(struct dstb_leg *leg)
 	return dstb_node_has_region(leg->node, leg->req->region);
 }
 
+/* account.c */
+void dstb_node_time_leg(const struct dstb_leg *leg);
+u64 dstb_node_write_latency(const struct dstb_node *node);
+u64 dstb_node_write_wait(const struct dstb_node *node);
+void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status);
+
 /* Counts a leg that is about to be sent. */
 static inline void dstb_node_leg_begins(struct dstb_leg *leg)
 {
+	if (leg->req->op != REQ_OP_READ &&
+	    unlikely(READ_ONCE(leg->node->stopwatch.jiffy) != jiffies))
+		dstb_node_time_leg(leg);
 	if (leg->req->op == REQ_OP_FLUSH) {
 		leg->cached = atomic_read(&leg->node->disk.cached);
 		leg->unflushed = dstb_node_is_unflushed(leg->node);
 	}
 	atomic_inc(&leg->node->stats.in_flight);
 	smp_mb__after_atomic(); /* count, then check the node: pairs with dstb_node_busy() */
+}
+
+/* Sends a leg to its node, as dstb_node_ops.start() does. */
+static inline void dstb_node_start(struct dstb_leg *leg)
+{
+	if (unlikely(dstb_node_trails(leg->node)))
+		dstb_backlog_add(leg);
+	else
+		leg->node->ops->start(leg);
 }
 
 /* Describes a node for a policy. */
@@ -472,9 +539,6 @@ static inline struct dstb_pick_leg dstb_node_pick_leg(const struct dstb_node *no
 			 (dstb_node_in_sync(node) ? DSTB_VIEW_IN_SYNC : 0),
 	};
 }
-
-/* account.c */
-void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status);
 
 /* local.c */
 int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 index, struct netlink_ext_ack *extack);

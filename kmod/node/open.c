@@ -63,6 +63,8 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 	node->health.steady_since = jiffies;
 	node->health.absent_since = jiffies;
 	node->disk.map.side = 1;
+	node->trail.since = jiffies;
+	dstb_backlog_init(node);
 	dstb_heartbeat_init(node);
 	INIT_LIST_HEAD(&node->pending);
 	INIT_WORK(&node->pend_work, dstb_node_pend_work);
@@ -119,15 +121,18 @@ int dstb_node_reopen(struct dstb_node *node, enum dstb_open_mode mode,
 }
 
 /**
- * dstb_node_close_for_good() - close a node, and end its heartbeats
+ * dstb_node_close_for_good() - close a node, and end its backlog and its heartbeats
  * @node:	the node; its worker is stopped
  *
  * Context: process, may sleep.
  */
 void dstb_node_close_for_good(struct dstb_node *node)
 {
+	dstb_backlog_exit(node);
 	node->ops->close(node);
 	disable_work_sync(&node->heartbeat.work);
+	/* The last entry may still be ending. */
+	dstb_backlog_exit(node);
 }
 
 /**

@@ -60,6 +60,12 @@ struct dstb_options {
 	bool data_digest;
 };
 
+/* Returns the default grace time. That of a mirror is short, because another copy can take over. */
+static inline u32 dstb_default_grace_ms(u32 copies)
+{
+	return copies > 1 ? 5000 : 30000;
+}
+
 /**
  * struct dstb_node_set_ops - what a set of nodes tells its owner
  * @session:	events of a node's session. A local export calls them, too

@@ -19,6 +19,7 @@ static const char * const state_names[] = {
 	[DST_NODE_STATE_SUSPENDED] = "suspended",
 	[DST_NODE_STATE_SYNCING] = "syncing",
 	[DST_NODE_STATE_REJECTED] = "rejected",
+	[DST_NODE_STATE_TRAILING] = "trailing",
 };
 
 /**
@@ -244,7 +245,7 @@ void dstb_node_pend_work(struct work_struct *work)
 		if (leg->req->op == REQ_OP_READ && !dstb_leg_may_read(leg))
 			dstb_leg_end(leg, BLK_STS_TRANSPORT);
 		else if (READ_ONCE(node->ready))
-			node->ops->start(leg);
+			dstb_node_start(leg);
 		else /* the node is lost again */
 			dstb_node_pend(leg);
 	}

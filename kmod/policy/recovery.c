@@ -196,6 +196,39 @@ bool dstb_ask_arbitrate(struct dstb_binding *binding, struct dstb_arbitrate *que
 }
 
 /**
+ * dstb_ask_trail() - ask whether writes wait for a node
+ * @binding:	the binding
+ * @question:	describes the node. Its outputs are preset, and are valid afterwards
+ *
+ * Context: any but hard interrupts. The caller keeps the binding and the nodes alive.
+ * Return: the verdict of the policy, or the default.
+ */
+enum dstb_trail_verdict dstb_ask_trail(struct dstb_binding *binding, struct dstb_trail *question)
+{
+	const struct dstb_trail preset = *question;
+	const struct dstb_policy_ops *ops;
+	int answer = -1;
+
+	rcu_read_lock();
+	ops = rcu_dereference(binding->ops);
+	if (ops && ops->trail)
+		answer = ops->trail(&binding->draft->layout, question);
+	rcu_read_unlock();
+	if (answer > DSTB_TRAIL_ASYNC)
+		dstb_recovery_fault(binding, "trail", answer, "no verdict");
+	else if (!question->copies || question->copies > DSTB_MAX_LEGS)
+		dstb_recovery_fault(binding, "trail", question->copies,
+				    "a number of copies that is out of range");
+	else if (question->limit < DSTB_BACKLOG_MIN || question->limit > DSTB_BACKLOG_MAX)
+		dstb_recovery_fault(binding, "trail", question->limit,
+				    "a limit that is out of range");
+	else
+		return answer >= 0 ? answer : preset.slow ? DSTB_TRAIL_SLOW : DSTB_TRAIL_NO;
+	*question = preset;
+	return preset.slow ? DSTB_TRAIL_SLOW : DSTB_TRAIL_NO;
+}
+
+/**
  * dstb_call_tick() - call the policy's tick()
  * @binding:	the binding
  * @tick:	the argument of tick()

@@ -19,6 +19,7 @@ bool dstb_ask_resync_next(struct dstb_binding *binding, struct dstb_resync_next 
 bool dstb_ask_node_event(struct dstb_binding *binding, struct dstb_node_event *event);
 int dstb_ask_io_error(struct dstb_binding *binding, struct dstb_io_error *error);
 bool dstb_ask_arbitrate(struct dstb_binding *binding, struct dstb_arbitrate *question);
+enum dstb_trail_verdict dstb_ask_trail(struct dstb_binding *binding, struct dstb_trail *question);
 bool dstb_call_tick(struct dstb_binding *binding, struct dstb_tick *tick);
 
 #endif /* _DSTB_RECOVERY_H */

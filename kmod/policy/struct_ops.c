@@ -35,9 +35,10 @@
 #define IN_IO_ERROR	BIT(8)
 #define IN_ARBITRATE	BIT(9)
 #define IN_TICK		BIT(10)
+#define IN_TRAIL	BIT(11)
 
 #define IN_RECOVERY	(IN_QUORUM | IN_RESYNC_NEXT | IN_NODE_EVENT | IN_IO_ERROR | \
-			 IN_ARBITRATE | IN_TICK)
+			 IN_ARBITRATE | IN_TICK | IN_TRAIL)
 
 static const struct callback {
 	u32 offset;
@@ -55,6 +56,7 @@ static const struct callback {
 	{ MEMBER(io_error),	IN_IO_ERROR },
 	{ MEMBER(arbitrate),	IN_ARBITRATE },
 	{ MEMBER(tick),		IN_TICK },
+	{ MEMBER(trail),	IN_TRAIL },
 };
 
 /*
@@ -71,6 +73,7 @@ BTF_ID_LIST_SINGLE(tick_id, struct, dstb_tick)
 BTF_ID_LIST_SINGLE(resync_next_id, struct, dstb_resync_next)
 BTF_ID_LIST_SINGLE(node_event_id, struct, dstb_node_event)
 BTF_ID_LIST_SINGLE(io_error_id, struct, dstb_io_error)
+BTF_ID_LIST_SINGLE(trail_id, struct, dstb_trail)
 
 static u32 member_offset(const struct btf_type *type, const struct btf_member *member)
 {
@@ -401,6 +404,9 @@ static int struct_access(struct bpf_verifier_log *log, const struct bpf_reg_stat
 	else if (id == io_error_id[0])
 		writable = inside(off, size, offsetof(struct dstb_io_error, retry_ms),
 				  offsetofend(struct dstb_io_error, retry_ms));
+	else if (id == trail_id[0])
+		writable = inside(off, size, offsetof(struct dstb_trail, copies),
+				  offsetofend(struct dstb_trail, limit));
 	if (writable)
 		return SCALAR_VALUE;
 	bpf_log(log, "dstblk: the member at offset %d is read-only\n", off);
@@ -601,6 +607,11 @@ static void dstb_policy_ops__tick(struct dstb_layout *layout, struct dstb_tick *
 {
 }
 
+static int dstb_policy_ops__trail(struct dstb_layout *layout, struct dstb_trail *trail)
+{
+	return 0;
+}
+
 static struct dstb_policy_ops stubs = {
 	.layout = dstb_policy_ops__layout,
 	.place = dstb_policy_ops__place,
@@ -613,6 +624,7 @@ static struct dstb_policy_ops stubs = {
 	.io_error = dstb_policy_ops__io_error,
 	.arbitrate = dstb_policy_ops__arbitrate,
 	.tick = dstb_policy_ops__tick,
+	.trail = dstb_policy_ops__trail,
 };
 
 static struct bpf_struct_ops struct_ops = {

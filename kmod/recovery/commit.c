@@ -85,7 +85,7 @@ static u8 data_flags(const struct dstb_core *core, u32 i)
 		return DST_DISK_NODE_WITNESS;
 	if (m->data == DSTB_DATA_IN_SYNC)
 		return DST_DISK_NODE_IN_SYNC;
-	if (m->link == DSTB_LINK_READY)
+	if (m->link == DSTB_LINK_READY && !(m->marks & DSTB_MARK_TRAILING))
 		return flags | DST_DISK_NODE_SYNCING;
 	return flags | (m->doubt == DSTB_DOUBT_INVALID ? DST_DISK_NODE_INVALID : 0);
 }
@@ -134,6 +134,7 @@ void dstb_core_new_record(struct dstb_core *core)
 			entry->flags &= ~DST_DISK_NODE_NEW;
 		entry->gen = m->gen;
 		entry->stamp = m->stamp;
+		m->marks &= ~DSTB_MARK_SENT;
 		if (dstb_record_in_sync(record, i))
 			m->marks |= DSTB_MARK_RECORDED;
 		else
@@ -208,7 +209,8 @@ enum dstb_write dstb_core_begin_write(struct dstb_core *core, u32 i)
 {
 	struct dstb_member *m = &core->members[i];
 
-	if (!m->link)
+	if (!m->link || m->marks & DSTB_MARK_SENT ||
+	    (m->marks & DSTB_MARK_TRAILING && core->phase == DSTB_CLAIMING))
 		return DSTB_WRITE_NOTHING;
 	/* A disk without a record of our lineage has nowhere to store a promise. */
 	if (core->phase == DSTB_CLAIMING)
@@ -230,7 +232,7 @@ enum dstb_write dstb_core_begin_write(struct dstb_core *core, u32 i)
  * @core:	the core
  * @i:		the member
  * @what:	from dstb_core_begin_write()
- * @ok:		it is on stable storage. Else it may be there or not
+ * @ok:		it is on stable storage, or in the member's backlog. Else it may be there or not
  */
 void dstb_core_end_write(struct dstb_core *core, u32 i, enum dstb_write what, bool ok)
 {
@@ -238,6 +240,10 @@ void dstb_core_end_write(struct dstb_core *core, u32 i, enum dstb_write what, bo
 
 	if (!ok) {
 		m->marks |= DSTB_MARK_MISSED;
+		return;
+	}
+	if (m->marks & DSTB_MARK_TRAILING) {
+		m->marks |= DSTB_MARK_SENT;
 		return;
 	}
 	m->marks = (m->marks & ~DSTB_MARK_MISSED) | DSTB_MARK_PROMISED;

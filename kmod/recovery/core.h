@@ -55,6 +55,10 @@ enum dstb_mark {
 	DSTB_MARK_CURRENT = 512,
 	/* It is not in sync, and has got a resync or a later map, or is about to. */
 	DSTB_MARK_INCONSISTENT = 1024,
+	/* Since its link last came up, all writes to it go to a backlog. */
+	DSTB_MARK_TRAILING = 2048,
+	/* The latest record is in that backlog, or has passed it. */
+	DSTB_MARK_SENT = 4096,
 };
 
 /**
@@ -136,10 +140,11 @@ void dstb_core_end_write(struct dstb_core *core, u32 i, enum dstb_write what, bo
 void dstb_core_count(struct dstb_core *core);
 DSTB_COUNTER dstb_core_next_stamp(struct dstb_core *core);
 
-/* Member @i has stored a write of the bitmap with the current stamp. */
+/* A write of the bitmap with the current stamp to member @i has succeeded. */
 static inline void dstb_core_stamped(struct dstb_core *core, u32 i)
 {
-	core->members[i].stamp = core->stamp;
+	if (!(core->members[i].marks & DSTB_MARK_TRAILING))
+		core->members[i].stamp = core->stamp;
 }
 
 /* A full lease has passed in phase DSTB_CLAIMED. */
@@ -231,6 +236,27 @@ bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb
 void dstb_core_switch_extent(struct dstb_core *core, const struct dstb_extent *from,
 			     const struct dstb_extent *to);
 void dstb_core_new_map(struct dstb_core *core);
+
+/* ---- trailing.c ---- */
+
+/**
+ * struct dstb_receipt - what the disk of a trailing member has, once a flush has ended
+ * @gen:	its record
+ * @stamp:	its stamp
+ * @whole:	that record does not call it inconsistent
+ */
+struct dstb_receipt {
+	struct dstb_gen gen;
+	DSTB_COUNTER stamp;
+	bool whole;
+};
+
+bool dstb_core_may_trail(const struct dstb_core *core, u32 i, u32 copies);
+bool dstb_core_trail(struct dstb_core *core, u32 i);
+struct dstb_receipt dstb_core_receipt(const struct dstb_core *core, u32 i);
+void dstb_core_confirm(struct dstb_core *core, u32 i, const struct dstb_receipt *receipt);
+DSTB_COUNTER dstb_core_settled_stamp(const struct dstb_core *core, u32 i);
+void dstb_core_caught_up(struct dstb_core *core, u32 i);
 
 /* ---- table.c ---- */
 

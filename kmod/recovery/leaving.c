@@ -76,12 +76,14 @@ bool dstb_core_is_spare(const struct dstb_core *core, u32 i, enum dstb_others ot
 /**
  * dstb_core_link_down() - report that a member is out of service
  * @core:	the core
- * @i:		the member. Requests wait for it, unless it is outdated
+ * @i:		the member. Requests wait for it, unless it is outdated or has trailed
  */
 void dstb_core_link_down(struct dstb_core *core, u32 i)
 {
 	core->members[i].link = DSTB_LINK_DOWN;
 	core->members[i].marks &= ~EVIDENCE;
+	if (core->members[i].marks & DSTB_MARK_TRAILING)
+		core->members[i].data = DSTB_DATA_OUTDATED;
 }
 
 static void forget_evidence(struct dstb_core *core, u16 marks)

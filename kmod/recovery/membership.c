@@ -186,7 +186,7 @@ bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *l
 	}
 	m->link = DSTB_LINK_UP;
 	m->marks &= ~(DSTB_MARK_SURVIVOR | DSTB_MARK_PROMISED | DSTB_MARK_MISSED |
-		      DSTB_MARK_LEAVING);
+		      DSTB_MARK_LEAVING | DSTB_MARK_TRAILING | DSTB_MARK_SENT);
 	if (m->data == DSTB_DATA_SYNCING)
 		m->data = DSTB_DATA_OUTDATED;
 	dstb_core_doubt(core, i, doubt);
@@ -290,7 +290,7 @@ static enum dstb_join join_outdated(struct dstb_core *core, u32 i)
 		m->marks |= DSTB_MARK_INCONSISTENT;
 		return DSTB_JOIN_AGAIN;
 	}
-	if (dstb_gen_before(m->gen, core->record.gen) ||
+	if ((dstb_gen_before(m->gen, core->record.gen) && !(m->marks & DSTB_MARK_SENT)) ||
 	    !(core->record.entries[i].flags & DST_DISK_NODE_INCONSISTENT))
 		return DSTB_JOIN_NOTHING;
 	m->data = DSTB_DATA_SYNCING;
@@ -324,6 +324,8 @@ enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool steady, bool *
 	/* The copies for which it was given up are gone, and it has missed nothing. */
 	if (m->marks & DSTB_MARK_CURRENT && m->doubt < DSTB_DOUBT_BEHIND &&
 	    !dstb_core_is_redundant(core, i, DSTB_OTHERS_EXPECTED)) {
+		if (m->marks & DSTB_MARK_TRAILING)
+			return DSTB_JOIN_NOTHING;
 		m->doubt = DSTB_DOUBT_NONE;
 		return join_in_sync(core, i, loss);
 	}
@@ -349,11 +351,11 @@ bool dstb_core_ready(struct dstb_core *core, u32 i)
 }
 
 /**
- * dstb_core_synced() - report that a member has all regions, on stable storage
+ * dstb_core_synced() - report that a member has all regions, and was flushed
  * @core:	the core
  * @i:		the member
  *
- * Return: true if it was syncing, and is in sync now.
+ * Return: true if it was syncing, and is in sync now. One that trails only becomes whole.
  */
 bool dstb_core_synced(struct dstb_core *core, u32 i)
 {
@@ -361,8 +363,10 @@ bool dstb_core_synced(struct dstb_core *core, u32 i)
 
 	if (m->link != DSTB_LINK_READY || m->data != DSTB_DATA_SYNCING)
 		return false;
-	m->data = DSTB_DATA_IN_SYNC;
 	m->marks &= ~DSTB_MARK_INCONSISTENT;
+	if (m->marks & DSTB_MARK_TRAILING)
+		return false;
+	m->data = DSTB_DATA_IN_SYNC;
 	return true;
 }
 

@@ -88,15 +88,19 @@ void dstb_core_switch_extent(struct dstb_core *core, const struct dstb_extent *f
  * @core:	the core
  *
  * A copy is whole only together with its map. A member that is not in sync stores this map without
- * the data that came before it.
+ * the data that came before it, unless it trails: then it gets both in their order.
  */
 void dstb_core_new_map(struct dstb_core *core)
 {
 	u32 i;
 
-	for (i = 0; i < core->record.nr && !dstb_record_is_witness(&core->record, i); i++)
-		if (core->members[i].link && core->members[i].data != DSTB_DATA_IN_SYNC)
-			core->members[i].marks |= DSTB_MARK_INCONSISTENT;
+	for (i = 0; i < core->record.nr && !dstb_record_is_witness(&core->record, i); i++) {
+		struct dstb_member *m = &core->members[i];
+
+		if (m->link && m->data != DSTB_DATA_IN_SYNC &&
+		    !(m->data == DSTB_DATA_SYNCING && m->marks & DSTB_MARK_TRAILING))
+			m->marks |= DSTB_MARK_INCONSISTENT;
+	}
 	dstb_core_new_record(core);
 	core->record.map_gen = core->record.gen;
 }

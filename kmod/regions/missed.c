@@ -83,6 +83,25 @@ bool dstb_missed_may_forget(const struct dstb_write_intent *wi, u32 nr)
 	return any;
 }
 
+/* Returns true if a flush would make region @nr durable on a node, or it is so. On the meta_wq. */
+bool dstb_node_has_got(const struct dstb_write_intent *wi, struct dstb_node *node, u32 nr)
+{
+	struct dstb_placement place;
+	u32 i;
+
+	if (!dstb_node_trails(node))
+		return dstb_node_has_region(node, nr);
+	/* The resync notes its writes as unsettled before it clears the bit. */
+	if (READ_ONCE(node->data_state) != DSTB_DATA_SYNCING ||
+	    test_bit_acquire(nr, node->sync.lacks))
+		return false;
+	dstb_locate(&wi->set->map, (u64)nr << wi->shift, 1, &place);
+	for (i = 0; i < place.nr_legs; i++)
+		if (place.legs[i].node == node->index)
+			return !dstb_unsettled_has(node, place.legs[i].sector);
+	return true;
+}
+
 /**
  * dstb_missed_forget() - clear a region for the nodes that have it for good
  * @wi:		the bitmap of the volume

@@ -205,6 +205,7 @@ bool dstb_region_is_on(const struct dstb_write_intent *wi, u32 nr, const struct 
 void dstb_missed_set(struct dstb_write_intent *wi, u32 nr);
 int dstb_missed_track(struct dstb_write_intent *wi, struct dstb_node *node, bool all);
 bool dstb_missed_may_forget(const struct dstb_write_intent *wi, u32 nr);
+bool dstb_node_has_got(const struct dstb_write_intent *wi, struct dstb_node *node, u32 nr);
 void dstb_missed_forget(struct dstb_write_intent *wi, u32 nr, u64 stamp);
 u64 dstb_node_missing_sectors(const struct dstb_write_intent *wi, const struct dstb_node *node);
 

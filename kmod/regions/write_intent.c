@@ -552,7 +552,7 @@ static bool may_clean(const struct dstb_write_intent *wi, u32 nr)
 		return false;
 	for (i = 0; i < wi->set->nr_data; i++)
 		if (wi->set->map.used[i] && (!READ_ONCE(wi->set->nodes[i]->ready) ||
-					     !dstb_node_has_region(wi->set->nodes[i], nr)))
+					     !dstb_node_has_got(wi, wi->set->nodes[i], nr)))
 			return false;
 	return true;
 }

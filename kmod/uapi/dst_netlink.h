@@ -51,6 +51,8 @@ enum dst_volume_state {
  * @DST_NODE_STATE_SYNCING: the node gets new writes and the data that it
  *   missed
  * @DST_NODE_STATE_REJECTED: the node can't be used; the reason says why
+ * @DST_NODE_STATE_TRAILING: the node gets all writes later, in their order;
+ *   nothing waits for it
  */
 enum dst_node_state {
 	DST_NODE_STATE_CONNECTING,
@@ -61,6 +63,7 @@ enum dst_node_state {
 	DST_NODE_STATE_SUSPENDED,
 	DST_NODE_STATE_SYNCING,
 	DST_NODE_STATE_REJECTED,
+	DST_NODE_STATE_TRAILING,
 };
 
 /**
@@ -201,6 +204,10 @@ enum {
 	DST_A_NODE_LEAVING,
 	DST_A_NODE_PLAIN,
 	DST_A_NODE_HEALS,
+	DST_A_NODE_WRITE_LATENCY_NS,
+	DST_A_NODE_LAG,
+	DST_A_NODE_LAG_MS,
+	DST_A_NODE_ASYNCHRONOUS,
 	DST_A_NODE_HEAL_LEFT_MS,
 
 	__DST_A_NODE_MAX,

@@ -160,6 +160,7 @@ enum dstb_node_state {
 	DSTB_NODE_SUSPENDED = 5,
 	DSTB_NODE_SYNCING = 6,
 	DSTB_NODE_REJECTED = 7,
+	DSTB_NODE_TRAILING = 8,
 };
 
 /**
@@ -316,6 +317,49 @@ struct dstb_arbitrate {
 	__u32 nr_nodes;
 	__u32 votes;
 	__u32 reserved;
+};
+
+#define DSTB_BACKLOG_MIN	(8ULL << 20)	/* bytes */
+#define DSTB_BACKLOG_DEFAULT	(64ULL << 20)
+#define DSTB_BACKLOG_MAX	(64ULL << 30)
+
+/* The result of trail(). */
+enum dstb_trail_verdict {
+	DSTB_TRAIL_NO = 0,	/* writes wait for the node */
+	DSTB_TRAIL_SLOW = 1,	/* it trails, and the volume is degraded meanwhile */
+	DSTB_TRAIL_ASYNC = 2,	/* it trails, as it is meant to */
+};
+
+/**
+ * struct dstb_trail - the argument of trail(): how well a node keeps up
+ * @node:	in: index of the node
+ * @nr_nodes:	in: nodes of the volume, witnesses included
+ * @write_ns:	in: moving average of the time that its writes take, or its flushes if that is more
+ * @waiting_ns:	in: for how long one of them has been under way now; 0 if none is
+ * @others_ns:	in: the larger of these two for the second fastest other copy in sync
+ * @backlog:	in: bytes of memory that wait for it
+ * @lag_ms:	in: age of the oldest write in its backlog
+ * @trailing_ms: in: for how long it has had its present verdict; 0 if that is DSTB_TRAIL_NO
+ * @slow:	in: 1 if DST finds it slow, or not yet fast for long enough; else 0
+ * @copies:	out: it trails only while each of its extents has so many other copies in sync:
+ *		1..DSTB_MAX_LEGS. Preset to 2
+ * @limit:	out: most bytes in its backlog: DSTB_BACKLOG_MIN..DSTB_BACKLOG_MAX. Preset to
+ *		DSTB_BACKLOG_DEFAULT
+ *
+ * dstb_member_view() describes a node, including the latency of its reads.
+ */
+struct dstb_trail {
+	__u32 node;
+	__u32 nr_nodes;
+	__u64 write_ns;
+	__u64 waiting_ns;
+	__u64 others_ns;
+	__u64 backlog;
+	__u32 lag_ms;
+	__u32 trailing_ms;
+	__u32 slow;
+	__u32 copies;
+	__u64 limit;
 };
 
 /**
@@ -476,6 +520,15 @@ struct dstb_policy_ops {
 	char description[DSTB_POLICY_TEXT_LEN];
 	/** @parameters: One line "NAME: meaning" for each parameter, in ASCII. Optional. */
 	char parameters[DSTB_POLICY_TEXT_LEN];
+	/**
+	 * @trail: Decides whether writes wait for a node. Called about once a second for each node
+	 * with data. A node that trails gets all writes later, in their order. DST waits for it all
+	 * the same while it needs its vote, or its copy for min_copies. The default is
+	 * DSTB_TRAIL_SLOW for a node that is slow.
+	 * Return: enum dstb_trail_verdict, or a negative number for the default. The outputs count
+	 * in both cases.
+	 */
+	int (*trail)(struct dstb_layout *layout, struct dstb_trail *trail);
 };
 
 #endif /* _UAPI_DST_POLICY_H */

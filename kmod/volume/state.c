@@ -78,10 +78,12 @@ u32 dstb_volume_count_in_sync(const struct dstb_volume *vol)
 	return nr;
 }
 
-/* The volume loses nothing while a new node without extents joins. */
-static bool joins_empty(const struct dstb_node *node, u32 index)
+/* An asynchronous copy is as it should be. So is a new node without extents while it joins. */
+static bool need_not_be_in_sync(const struct dstb_node *node, u32 index)
 {
-	return READ_ONCE(node->newcomer) && !READ_ONCE(node->set->map.used[index]);
+	return (READ_ONCE(node->state) == DST_NODE_STATE_TRAILING &&
+		READ_ONCE(node->trail.verdict) == DSTB_TRAIL_ASYNC) ||
+	       (READ_ONCE(node->newcomer) && !READ_ONCE(node->set->map.used[index]));
 }
 
 static bool lacks_node(const struct dstb_node_set *set)
@@ -91,7 +93,8 @@ static bool lacks_node(const struct dstb_node_set *set)
 
 	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
-		if (!(dstb_node_in_sync(node) && READ_ONCE(node->ready)) && !joins_empty(node, i))
+		if (!(dstb_node_in_sync(node) && READ_ONCE(node->ready)) &&
+		    !need_not_be_in_sync(node, i))
 			return true;
 	return false;
 }
@@ -104,7 +107,8 @@ static void node_reason(const struct dstb_node_set *set, char *reason)
 
 	rcu_read_lock();
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++) {
-		if (READ_ONCE(node->state) == DST_NODE_STATE_IN_SYNC || joins_empty(node, i))
+		if (READ_ONCE(node->state) == DST_NODE_STATE_IN_SYNC ||
+		    need_not_be_in_sync(node, i))
 			continue;
 		scnprintf(reason, DSTB_REASON_LEN, "node %u is %s", i,
 			  dstb_node_state_name(READ_ONCE(node->state)));

@@ -204,12 +204,6 @@ struct dstb_relayout {
 	u32 mode;
 };
 
-/* Returns the default grace time. That of a mirror is short, because another copy can take over. */
-static inline u32 dstb_default_grace_ms(u32 copies)
-{
-	return copies > 1 ? 5000 : 30000;
-}
-
 #define DSTB_KEEP	U32_MAX
 #define DSTB_MAJORITY	U32_MAX		/* for dstb_volume_scrub() */
 

@@ -46,6 +46,8 @@ definitions:
         doc: the node gets new writes and the data that it missed
       - name: rejected
         doc: the node can't be used; the reason says why
+      - name: trailing
+        doc: the node gets all writes later, in their order; nothing waits for it
   -
     name: rejection
     type: enum
@@ -153,6 +155,10 @@ attribute-sets:
       - { name: leaving, type: flag, doc: "DST removes it when other nodes have its data" }
       - { name: plain, type: flag, doc: "it holds the whole volume in order, from data-offset on" }
       - { name: heals, type: flag, doc: "it is lost, and the policy gives its extents to other nodes: now, or after heal-left-ms" }
+      - { name: write-latency-ns, type: u64, doc: "moving average of the time that its writes take, or its flushes if that is more" }
+      - { name: lag, type: u64, doc: "bytes in its backlog, while it trails" }
+      - { name: lag-ms, type: u32, doc: "age of the oldest write in its backlog" }
+      - { name: asynchronous, type: flag, doc: "the policy means it to trail" }
       - { name: heal-left-ms, type: u64, doc: "time until then. The pass begins within another minute" }
   -
     name: volume

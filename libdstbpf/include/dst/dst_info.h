@@ -199,6 +199,13 @@ struct dst_node_info {
 	 * it is lost, and the policy gives its extents to other nodes: now, or after heal-left-ms
 	 */
 	bool heals;
+	/*
+	 * moving average of the time that its writes take, or its flushes if that is more
+	 */
+	uint64_t write_latency_ns;
+	uint64_t lag; /* bytes in its backlog, while it trails */
+	uint32_t lag_ms; /* age of the oldest write in its backlog */
+	bool asynchronous; /* the policy means it to trail */
 	uint64_t heal_left_ms; /* time until then. The pass begins within another minute */
 };
 

@@ -154,7 +154,7 @@ static void add_node_alerts(const struct monitor *monitor, const json_t *volume,
 		add_alert(alerts, before, "copies-differ", "", 0);
 	for (i = 0; (node = json_array_get(nodes, i)); i++)
 		if (!json_is(node, "state", "in-sync") && !json_is(node, "state", "syncing") &&
-		    !json_is(node, "state", "failed"))
+		    !json_is(node, "state", "failed") && !json_is(node, "state", "trailing"))
 			add_alert(alerts, before, "node-missing", json_text(node, "where"),
 				  monitor->delay_ms);
 	for (i = 0; (node = json_array_get(nodes, i)); i++)

@@ -82,7 +82,8 @@ static int check_progress(void *arg)
 		clear_progress(progress);
 		result = -refuse("volume %s has not finished copying: %s. See 'dstctl status %s'",
 				 progress->name, why, progress->name);
-	} else if (is_moving(volume) || (node && !json_is(node, "state", "in-sync"))) {
+	} else if (is_moving(volume) || (node && !json_is(node, "state", "in-sync") &&
+					  !json_is(node, "state", "trailing"))) {
 		print_progress(progress, volume);
 	} else {
 		clear_progress(progress);

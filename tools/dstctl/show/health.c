@@ -46,7 +46,9 @@ static struct tally count_nodes(const json_t *volume)
 	for (i = 0; (node = json_array_get(nodes, i)); i++) {
 		here = node_works(node);
 		tally.witnesses += json_flag(node, "witness");
-		tally.missing += !here && !json_flag(node, "witness");
+		tally.missing += !here && !json_flag(node, "witness") &&
+				 !(json_is(node, "state", "trailing") &&
+				   json_flag(node, "asynchronous"));
 		tally.joining += !json_flag(node, "witness") && !json_number(node, "used") &&
 				 (json_is(node, "state", "connecting") ||
 				  json_is(node, "state", "syncing"));

@@ -132,6 +132,10 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "leaving", json_boolean(info->leaving));
 	json_object_set_new(json, "plain", json_boolean(info->plain));
 	json_object_set_new(json, "heals", json_boolean(info->heals));
+	json_object_set_new(json, "write_latency_ns", number_json(info->write_latency_ns));
+	json_object_set_new(json, "lag", number_json(info->lag));
+	json_object_set_new(json, "lag_ms", number_json(info->lag_ms));
+	json_object_set_new(json, "asynchronous", json_boolean(info->asynchronous));
 	json_object_set_new(json, "heal_left_ms", number_json(info->heal_left_ms));
 	return json;
 }

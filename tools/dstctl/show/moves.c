@@ -60,7 +60,8 @@ const char *copying_text(const json_t *volume, char buf[static MESSAGE_SIZE])
 
 static bool is_lost(const json_t *node)
 {
-	return !json_is(node, "state", "in-sync") && !json_is(node, "state", "syncing");
+	return !json_is(node, "state", "in-sync") && !json_is(node, "state", "syncing") &&
+	       !json_is(node, "state", "trailing");
 }
 
 /* Returns true if a lost node still holds data. */

@@ -96,6 +96,11 @@ static void describe_node(const struct dst_volume_info *volume, const struct dst
 			fprintf(out, ", %s were the same already",
 				size_text(node->sync_same, same));
 		break;
+	case DST_NODE_STATE_TRAILING:
+		fprintf(out, "trailing for %s, because it is slow: its writes take %.0f ms",
+			duration_text(node->since_ms, since), (double)node->write_latency_ns / 1e6);
+		fputs(". It returns by itself when it is fast again", out);
+		break;
 	case DST_NODE_STATE_RECONNECTING:
 	case DST_NODE_STATE_OUTDATED:
 	case DST_NODE_STATE_SUSPENDED:
@@ -256,6 +261,10 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 	case DST_NODE_STATE_OUTDATED:
 		advise_outdated(problem, node);
 		break;
+	case DST_NODE_STATE_TRAILING:
+		advise_replace(problem, node,
+			       "Check its disk and its link. If it is far away, use the policy sites. Or replace it");
+		break;
 	case DST_NODE_STATE_CONNECTING:
 		/* A failed replacement leaves this state, also without an address. */
 		if (!*node->where)
@@ -289,6 +298,7 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 	/* The nodes of a fenced volume are healthy. Another machine uses them. */
 	if ((node->state == DST_NODE_STATE_IN_SYNC && !*node->reason &&
 	     !(node->needed && node->failing)) ||
+	    (node->state == DST_NODE_STATE_TRAILING && node->asynchronous) ||
 	    volume->state == DST_VOLUME_STATE_FENCED)
 		return;
 	out = open_memstream(&text, &len);

@@ -29,9 +29,15 @@ static void print_headline(FILE *out, const json_t *volume, const struct termina
 static const char *node_detail(const json_t *node, char buf[static 192])
 {
 	uint64_t total = json_number(node, "sync_total"), ns = json_number(node, "latency_ns");
+	char size[32];
 
 	*buf = '\0';
-	if (json_is(node, "state", "syncing"))
+	if (json_is(node, "state", "trailing"))
+		snprintf(buf, 96, "%s, behind by %s and %.2f s",
+			 json_flag(node, "asynchronous") ? "asynchronous" : "slow",
+			 size_text(json_number(node, "lag"), size),
+			 (double)json_number(node, "lag_ms") / 1e3);
+	else if (json_is(node, "state", "syncing"))
 		bar_text(done_of(total, json_number(node, "dirty")), total,
 			 json_number(node, "sync_rate"), buf);
 	else if (node_works(node) && ns)

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
+/*
+ * sites: a mirror that is synchronous in the zone of the primary, and asynchronous in the others.
+ *
+ * Use it for a copy at another site. Writes do not wait for that copy. It trails, and always holds
+ * a state that a crash could have left, unless it is in a resync. Give each site its own zone.
+ *
+ * The zone of the primary is that of its first local node, or else that of node 0. DST waits for
+ * another zone all the same while it needs a vote or a copy from there. So more than half of the
+ * nodes should be in the zone of the primary.
+ *
+ * As an example, it shows trail().
+ */
+#include "dst_policy.bpf.h"
+
+enum { BACKLOG, SYNC };	/* indexes of priv */
+
+int DSTB_PROG(layout, sites_layout, struct dstb_layout_args *args)
+{
+	__u64 backlog = dstb_layout_param(args, "backlog", DSTB_BACKLOG_DEFAULT);
+
+	if (backlog < DSTB_BACKLOG_MIN || backlog > DSTB_BACKLOG_MAX)
+		return dstb_layout_refuse(args, "backlog must be from 8M to 64G");
+	args->priv[BACKLOG] = backlog;
+	args->priv[SYNC] = dstb_layout_param(args, "sync", 0);
+	return dstb_mirror_layout(args);
+}
+
+int DSTB_PROG(place, sites_place, struct dstb_layout *layout, struct dstb_place *where)
+{
+	return dstb_mirror_place(layout, where);
+}
+
+static __always_inline __u32 home_zone(struct dstb_layout *layout,
+				       const struct dstb_layout_node *nodes)
+{
+	struct dstb_node_view view = {};
+	__u32 i;
+
+	bpf_for(i, 0, layout->nr_nodes)
+		if (!dstb_member_view(layout, i, &view, sizeof(view)) &&
+		    view.flags & DSTB_VIEW_LOCAL)
+			return view.zone;
+	return dstb_node(nodes, 0)->zone;
+}
+
+int DSTB_PROG(trail, sites_trail, struct dstb_layout *layout, struct dstb_trail *trail)
+{
+	const struct dstb_layout_node *nodes = dstb_nodes(layout);
+
+	if (!nodes || layout->priv[SYNC])
+		return DSTB_TRAIL_NO;
+	trail->limit = layout->priv[BACKLOG];
+	if (dstb_node(nodes, trail->node)->zone == home_zone(layout, nodes))
+		return -1;
+	trail->copies = 1;
+	return DSTB_TRAIL_ASYNC;
+}
+
+DSTB_POLICY(sites,
+	    .description = "a mirror whose copies in other zones are asynchronous",
+	    .parameters = "backlog: most bytes that wait for a copy (default 64M)\n"
+			  "sync: 1 makes writes wait for all copies (default 0)\n"
+			  "min_copies: writes wait while fewer copies are in sync (default 1)",
+	    .layout = (void *)sites_layout,
+	    .place = (void *)sites_place,
+	    .trail = (void *)sites_trail);

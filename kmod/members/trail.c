@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Decides which nodes trail, so that no request waits for them. The policy chooses, and the
+ * recovery core has the last word.
+ *
+ * A node begins to trail by leaving as if it were lost. It returns at once, with a backlog and a
+ * resync of what it has missed. That resync does not end while the node trails.
+ */
+#include "members/members.h"
+#include "policy/recovery.h"
+
+#define SLOW_NS		(10 * NSEC_PER_MSEC)	/* writes that take less never count as slow */
+#define SLOWER		8			/* nor do those within this factor of the others */
+#define STALL_NS	(500 * NSEC_PER_MSEC)	/* a single write counts after so long */
+#define CAUGHT_UP_MS	200			/* a slow node returns with a lag below this */
+#define LEAST_MS	10000U			/* it trails so long; each relapse doubles that */
+#define DOUBLINGS	6U
+#define FORGIVEN	(600 * HZ)		/* relapses are forgotten after so long */
+#define CATCH_UP	(3 * HZ)		/* requests wait so long for a backlog */
+#define SETTLE		(5 * HZ)		/* between records that only store receipts */
+
+static const char *const reasons[] = {
+	[DSTB_TRAIL_SLOW] = "it is slow, so writes do not wait for it",
+	[DSTB_TRAIL_ASYNC] = "it is an asynchronous copy",
+};
+
+/* ---- the decision ---- */
+
+/* Returns the delay of the second fastest other copy, or of the only one. */
+static u64 others_delay(const struct dstb_node *node)
+{
+	u64 least = U64_MAX, second = U64_MAX, delay;
+	const struct dstb_node *other;
+	u32 i;
+
+	for (i = 0; i < node->set->nr_data; i++) {
+		other = node->set->nodes[i];
+		if (other == node || !READ_ONCE(other->ready) || !dstb_node_in_sync(other))
+			continue;
+		delay = max(dstb_node_write_latency(other), dstb_node_write_wait(other));
+		second = min(second, max(least, delay));
+		least = min(least, delay);
+	}
+	return second != U64_MAX ? second : least != U64_MAX ? least : 0;
+}
+
+/* An operator or a policy may have said how long to wait for a node that does not answer. */
+static bool has_own_grace(struct dstb_node_set *set)
+{
+	return READ_ONCE(set->opts.grace_ms) != dstb_default_grace_ms(set->map.geo.copies) ||
+	       dstb_policy_has(&set->binding, node_event);
+}
+
+static bool is_slow(struct dstb_node *node, const struct dstb_trail *question)
+{
+	const struct dstb_node_trail *trail = &node->trail;
+	u64 limit = max_t(u64, SLOW_NS, SLOWER * question->others_ns), delay = question->write_ns;
+
+	if (question->waiting_ns >= STALL_NS && !has_own_grace(node->set))
+		delay = max(delay, question->waiting_ns);
+	if (trail->verdict != DSTB_TRAIL_SLOW)
+		return delay > limit && (READ_ONCE(node->ready) || dstb_node_in_sync(node));
+	return delay > limit / 2 || question->lag_ms > CAUGHT_UP_MS ||
+	       question->trailing_ms < LEAST_MS << min(trail->times - 1, DOUBLINGS);
+}
+
+static enum dstb_trail_verdict decide(struct dstb_node *node)
+{
+	struct dstb_node_set *set = node->set;
+	u64 since_ms = jiffies64_to_msecs(jiffies - node->trail.since);
+	struct dstb_trail question = {
+		.node = node->index, .nr_nodes = set->nr_nodes,
+		.write_ns = dstb_node_write_latency(node), .waiting_ns = dstb_node_write_wait(node),
+		.others_ns = others_delay(node),
+		.backlog = READ_ONCE(node->backlog.bytes), .lag_ms = dstb_backlog_lag_ms(node),
+		.trailing_ms = node->trail.verdict ? clamp_t(u64, since_ms, 1, U32_MAX) : 0,
+		.limit = DSTB_BACKLOG_DEFAULT, .copies = 2,
+	};
+	enum dstb_trail_verdict verdict;
+
+	question.slow = is_slow(node, &question);
+	verdict = dstb_ask_trail(&set->binding, &question);
+	WRITE_ONCE(node->backlog.limit, question.limit);
+	spin_lock_irq(&set->lock);
+	if (verdict && !dstb_core_may_trail(set->core, node->index, question.copies))
+		verdict = DSTB_TRAIL_NO;
+	spin_unlock_irq(&set->lock);
+	return verdict;
+}
+
+static void note_verdict(struct dstb_node *node, enum dstb_trail_verdict verdict)
+{
+	struct dstb_node_trail *trail = &node->trail;
+
+	if (verdict == trail->verdict)
+		return;
+	if (!trail->verdict && jiffies - trail->since > FORGIVEN)
+		trail->times = 0;
+	trail->times += verdict == DSTB_TRAIL_SLOW;
+	trail->since = jiffies;
+	WRITE_ONCE(trail->verdict, verdict);
+	node->set->ops->changed(node->set);
+}
+
+static void stop_waiting_for(struct dstb_node *node)
+{
+	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
+	const char *why = reasons[node->trail.verdict];
+	bool up = READ_ONCE(node->up);
+
+	if (up)
+		dstb_node_link_down(node, DSTB_ON_TRAIL, why);
+	dstb_node_give_up(node, false);
+	if (up && ops->abort && dstb_node_busy(node))
+		ops->abort(node, why);
+}
+
+/**
+ * dstb_trail_watch() - ask which nodes are to trail, and stop waiting for them
+ * @members:	the membership of the volume
+ *
+ * Context: the watch; sleeps, but does not wait for I/O.
+ */
+void dstb_trail_watch(struct dstb_members *members)
+{
+	struct dstb_node_set *set = members->set;
+	struct dstb_node *node;
+	u32 i;
+
+	guard(mutex)(&set->nodes_lock);
+	for (i = 0; i < set->nr_data && set->nr_data > 1 && !READ_ONCE(set->client.dead); i++) {
+		node = set->nodes[i];
+		note_verdict(node, decide(node));
+		if (READ_ONCE(node->backlog.mode) == DSTB_BACKLOG_ON)
+			dstb_meta_now(&members->trail_work);
+		else if (node->trail.verdict && !dstb_node_trails(node) && dstb_node_is_awaited(node))
+			stop_waiting_for(node);
+	}
+}
+
+/* ---- nodes that trail ---- */
+
+static bool catch_up(struct dstb_node *node, unsigned long timeout)
+{
+	struct dstb_members *members = dstb_members_of(node->set);
+
+	if (!dstb_backlog_drain(node, timeout))
+		return false;
+	spin_lock_irq(&node->set->lock);
+	if (node->ready)
+		dstb_events_post(&node->events, DSTB_ON_SYNCING, "it has caught up");
+	spin_unlock_irq(&node->set->lock);
+	dstb_resync_kick(members->sync);
+	dstb_nodes_kick_commit(node->set);
+	return true;
+}
+
+/**
+ * dstb_trail_end_all() - let all nodes that trail catch up, because a commit needs their votes
+ * @members:	the membership of the volume
+ *
+ * Context: the volume's meta_wq; sleeps for some seconds at most.
+ * Return: true if any node has caught up.
+ */
+bool dstb_trail_end_all(struct dstb_members *members)
+{
+	bool any = false;
+	u32 i;
+
+	for (i = 0; i < members->set->nr_data; i++)
+		if (READ_ONCE(members->set->nodes[i]->backlog.mode) == DSTB_BACKLOG_ON)
+			any |= catch_up(members->set->nodes[i], CATCH_UP);
+	return any;
+}
+
+/**
+ * dstb_trail_stop() - bring the nodes that trail into sync, because the volume stops
+ * @members:	the membership of the volume; no request or resync runs
+ *
+ * Context: process; sleeps for up to ten seconds for each node.
+ * Return: true if a commit must follow.
+ */
+bool dstb_trail_stop(struct dstb_members *members)
+{
+	struct dstb_node *node;
+	bool any = false;
+	u32 i;
+
+	for (i = 0; i < members->set->nr_data; i++) {
+		node = members->set->nodes[i];
+		if (READ_ONCE(node->backlog.mode) != DSTB_BACKLOG_ON)
+			continue;
+		any = true;
+		if (dstb_backlog_drain(node, 10 * HZ) && READ_ONCE(node->ready))
+			dstb_member_synced(node);
+	}
+	return any;
+}
+
+/* Bits can be cleared only after a new stamp, a receipt for it, and a record with that receipt. */
+static void settle(struct dstb_node *node)
+{
+	struct dstb_members *members = dstb_members_of(node->set);
+	struct dstb_core *core = node->set->core;
+	u64 settled, confirmed;
+
+	if (xa_empty(&node->backlog.regions))
+		return;
+	spin_lock_irq(&node->set->lock);
+	settled = dstb_core_settled_stamp(core, node->index);
+	confirmed = core->members[node->index].stamp;
+	spin_unlock_irq(&node->set->lock);
+	dstb_write_intent_sweep(members->wi);
+	if (!dstb_unsettled_prune(node, settled))
+		return;
+	if (confirmed == settled && settled == core->stamp)
+		WRITE_ONCE(members->wi->unstamped, true);
+	if (confirmed == settled || time_before(jiffies, node->trail.recorded + SETTLE))
+		return;
+	node->trail.recorded = jiffies;
+	members->amended = true;
+	dstb_nodes_kick_commit(node->set);
+}
+
+/* A receipt is a flush, so it is asked for only if it tells something new, or tests a slow disk. */
+static void ask_receipt(struct dstb_node *node)
+{
+	bool probe = node->trail.verdict == DSTB_TRAIL_SLOW && !READ_ONCE(node->backlog.bytes);
+	struct dstb_receipt receipt, *last = &node->trail.asked;
+	bool news;
+
+	spin_lock_irq(&node->set->lock);
+	receipt = dstb_core_receipt(node->set->core, node->index);
+	news = dstb_gen_before(last->gen, receipt.gen) || last->stamp != receipt.stamp ||
+	       last->whole != receipt.whole;
+	*last = receipt;
+	if (probe)
+		node->heartbeat.due = jiffies;
+	if (node->ready && READ_ONCE(node->backlog.whole))
+		dstb_events_post(&node->events, DSTB_ON_TRAILING, reasons[node->trail.verdict] ?: "");
+	spin_unlock_irq(&node->set->lock);
+	if (news || probe)
+		dstb_backlog_ask_receipt(node);
+}
+
+void dstb_trail_work_fn(void *arg)
+{
+	struct dstb_members *members = arg;
+	struct dstb_node *node;
+	u32 i;
+
+	for (i = 0; i < members->set->nr_data; i++) {
+		node = members->set->nodes[i];
+		if (READ_ONCE(node->backlog.mode) != DSTB_BACKLOG_ON)
+			continue;
+		if (!READ_ONCE(node->trail.verdict)) {
+			catch_up(node, CATCH_UP);
+			continue;
+		}
+		ask_receipt(node);
+		settle(node);
+		/* It may have skipped writes since its resync last looked. */
+		if (dstb_node_has_mark(node, DSTB_MARK_INCONSISTENT))
+			dstb_resync_kick(members->sync);
+	}
+}
+
+/**
+ * dstb_trail_link_up() - let a node trail if it is meant to
+ * @node:	the node, whose link has just come up
+ *
+ * Context: the volume's meta_wq, with the lock of the node set.
+ */
+void dstb_trail_link_up(struct dstb_node *node)
+{
+	node->trail.asked = (struct dstb_receipt) {};
+	node->trail.recorded = jiffies - SETTLE;
+	dstb_backlog_open(node, READ_ONCE(node->trail.verdict) &&
+				dstb_core_trail(node->set->core, node->index));
+}

@@ -1,0 +1,554 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * The backlog takes a copy of each write to a trailing node, and ends the leg at once. A worker
+ * sends the copies in their order.
+ *
+ * A barrier starts after all entries before it have ended, and ends before any later one starts.
+ * Flushes, writes with FUA, and writes that overlap an earlier one are barriers. So the disk always
+ * holds a state that a crash could have left. After any error, nothing more is sent.
+ *
+ * If the backlog is full, the node loses its link, and returns with a resync. In a resync its copy
+ * is inconsistent anyway, so there it skips writes instead, and lacks their regions.
+ */
+#include <linux/highmem.h>
+#include <linux/slab.h>
+
+#include "node/node.h"
+
+#define MAX_SENT	1024	/* entries that are on their way at a time */
+/* Memory reclaim may wait for this volume, so a copy must not insist. */
+#define GFP_COPY	(GFP_NOIO | __GFP_NORETRY | __GFP_NOMEMALLOC | __GFP_NOWARN)
+
+struct dstb_backlog_entry {
+	struct list_head list;		/* empty if it was sent, and the backlog has dropped it */
+	struct dstb_request req;
+	struct dstb_leg leg;
+	unsigned long since;		/* jiffies */
+	u32 bytes;			/* of memory */
+	bool ended;
+	bool is_receipt;
+	struct dstb_receipt receipt;
+	struct bio data;
+	struct bio_vec vecs[];
+};
+
+static struct dstb_node *node_of(struct dstb_backlog *backlog)
+{
+	return container_of(backlog, struct dstb_node, backlog);
+}
+
+static void kick(struct dstb_backlog *backlog)
+{
+	queue_work(node_of(backlog)->set->workers->io, &backlog->work);
+}
+
+/* ---- entries ---- */
+
+static void free_entry(struct dstb_backlog_entry *entry)
+{
+	u32 i;
+
+	for (i = 0; i < entry->data.bi_vcnt; i++)
+		if (entry->vecs[i].bv_page != ZERO_PAGE(0))
+			put_page(entry->vecs[i].bv_page);
+	kfree(entry);
+}
+
+static void end_entry(struct dstb_leg *leg, blk_status_t status)
+{
+	struct dstb_backlog_entry *entry = container_of(leg, struct dstb_backlog_entry, leg);
+	struct dstb_node *node = leg->node;
+	unsigned long flags;
+
+	if (status && !list_empty_careful(&entry->list)) {
+		dstb_node_error(node, status, "a write from its backlog");
+		if (READ_ONCE(node->up))
+			dstb_node_link_down(node, DSTB_ON_LOST, "");
+	}
+	/* The node may be freed once the leg has ended. dstb_backlog_exit() waits for this lock. */
+	spin_lock_irqsave(&node->backlog.lock, flags);
+	dstb_node_leg_ended(leg, status);
+	entry->ended = !status;
+	if (list_empty(&entry->list)) {
+		free_entry(entry);
+	} else if (status) {
+		list_move(&entry->list, &node->backlog.dropped);
+		kick(&node->backlog);
+	} else {
+		kick(&node->backlog);
+	}
+	spin_unlock_irqrestore(&node->backlog.lock, flags);
+}
+
+/* Copies the next @len bytes of a bio, and advances @iter. */
+static void copy_from_bio(void *to, const struct bio *from, struct bvec_iter *iter, u32 len)
+{
+	while (len) {
+		struct bio_vec vec = bio_iter_iovec(from, *iter);
+
+		vec.bv_len = min(vec.bv_len, len);
+		memcpy_from_bvec(to, &vec);
+		bio_advance_iter_single(from, iter, vec.bv_len);
+		to += vec.bv_len;
+		len -= vec.bv_len;
+	}
+}
+
+/* Copies the data of a write. Pages of zeroes take no memory. Returns false without memory. */
+static bool copy_data(struct dstb_backlog_entry *entry, const struct bio *from)
+{
+	struct bvec_iter iter = from->bi_iter;
+	struct page *page = NULL;
+	struct bio_vec *vec;
+
+	while (iter.bi_size) {
+		page = page ?: alloc_page(GFP_COPY);
+		if (!page)
+			return false;
+		vec = &entry->vecs[entry->data.bi_vcnt++];
+		bvec_set_page(vec, page, min_t(u32, iter.bi_size, PAGE_SIZE), 0);
+		copy_from_bio(page_address(page), from, &iter, vec->bv_len);
+		if (!memchr_inv(page_address(page), 0, vec->bv_len)) {
+			vec->bv_page = ZERO_PAGE(0);
+			continue;
+		}
+		entry->bytes += PAGE_SIZE;
+		page = NULL;
+	}
+	if (page)
+		put_page(page);
+	return true;
+}
+
+/* Returns an entry that does what @req does at @sector, or NULL without memory. */
+static struct dstb_backlog_entry *new_entry(struct dstb_node *node, const struct dstb_request *req,
+					    u64 sector)
+{
+	u32 nr_vecs = req->op == REQ_OP_WRITE ? PFN_UP(req->nr_sectors << SECTOR_SHIFT) : 0;
+	struct dstb_backlog_entry *entry = kzalloc(struct_size(entry, vecs, nr_vecs), GFP_COPY);
+	struct bio *data;
+
+	if (!entry)
+		return NULL;
+	data = req->op == REQ_OP_FLUSH ? NULL : &entry->data;
+	bio_init(&entry->data, NULL, entry->vecs, nr_vecs, req->op);
+	entry->data.bi_iter.bi_size = req->nr_sectors << SECTOR_SHIFT;
+	entry->req = (struct dstb_request) {
+		.end = end_entry, .bio = data, .data = data, .op = req->op,
+		.opf = REQ_SYNC | (req->opf & (REQ_FUA | REQ_NOUNMAP)),
+		.nr_sectors = req->nr_sectors, .nr_legs = 1, .internal = true, .joining = true,
+		.ordered = true, .barrier = req->op == REQ_OP_FLUSH || req->opf & REQ_FUA,
+	};
+	entry->leg = (struct dstb_leg) { .req = &entry->req, .node = node, .sector = sector };
+	entry->since = jiffies;
+	entry->bytes = struct_size(entry, vecs, nr_vecs);
+	if (!nr_vecs || copy_data(entry, req->data))
+		return entry;
+	free_entry(entry);
+	return NULL;
+}
+
+static void append(struct dstb_backlog *backlog, struct dstb_backlog_entry *entry)
+{
+	lockdep_assert_held(&backlog->lock);
+	list_add_tail(&entry->list, &backlog->entries);
+	backlog->next = backlog->next ?: entry;
+	backlog->added++;
+	WRITE_ONCE(backlog->bytes, backlog->bytes + entry->bytes);
+	if (entry->req.op == REQ_OP_FLUSH)
+		backlog->unflushed = false;
+	else if (!(entry->req.opf & REQ_FUA))
+		backlog->unflushed = true;
+	kick(backlog);
+}
+
+/* ---- new legs ---- */
+
+static bool is_data(const struct dstb_leg *leg)
+{
+	return leg->req->op != REQ_OP_FLUSH && leg->sector >= leg->node->set->map.geo.data_offset;
+}
+
+/* The resync fills only half of the backlog, so that the rest is left for the volume's requests. */
+static bool is_half_full(const struct dstb_backlog *backlog)
+{
+	return READ_ONCE(backlog->bytes) > READ_ONCE(backlog->limit) / 2;
+}
+
+static bool must_wait(const struct dstb_backlog *backlog, const struct dstb_leg *leg)
+{
+	const struct dstb_request *req = leg->req;
+
+	if (backlog->mode != DSTB_BACKLOG_ON)
+		return backlog->mode == DSTB_BACKLOG_DRAINING;
+	if (req->op == REQ_OP_READ)
+		return backlog->retired < leg->after;
+	return req->internal && !req->unmapped && is_data(leg) && is_half_full(backlog);
+}
+
+/* Returns true if the node's resync will bring the region of a write, so it needs no entry. */
+static bool leave_to_resync(const struct dstb_leg *leg)
+{
+	struct dstb_node *node = leg->node;
+	bool left;
+
+	if (leg->req->internal || !is_data(leg) ||
+	    !dstb_node_has_mark(node, DSTB_MARK_INCONSISTENT))
+		return false;
+	spin_lock_irq(&node->set->lock);
+	/* Ask again: dstb_member_synced() holds this lock. */
+	left = node->ready && dstb_node_has_mark(node, DSTB_MARK_INCONSISTENT) &&
+	       (test_bit(leg->req->region, node->sync.lacks) || is_half_full(&node->backlog));
+	if (left && !test_and_set_bit(leg->req->region, node->sync.lacks))
+		node->sync.total++;
+	spin_unlock_irq(&node->set->lock);
+	return left;
+}
+
+static void overflow(struct dstb_node *node, bool has_memory)
+{
+	dstb_node_link_down(node, DSTB_ON_LOST, has_memory ? "its backlog is full" :
+							     "there is no memory for its backlog");
+}
+
+/* Ends a write or flush, and returns true. Returns false if the backlog is no longer on. */
+static bool take_write(struct dstb_leg *leg)
+{
+	struct dstb_backlog *backlog = &leg->node->backlog;
+	struct dstb_backlog_entry *entry = new_entry(leg->node, leg->req, leg->sector);
+	bool on, fits;
+
+	spin_lock_irq(&backlog->lock);
+	on = backlog->mode == DSTB_BACKLOG_ON;
+	fits = entry && backlog->bytes + entry->bytes <= READ_ONCE(backlog->limit);
+	if (on && fits)
+		append(backlog, entry);
+	spin_unlock_irq(&backlog->lock);
+	if (entry && !(on && fits))
+		free_entry(entry);
+	if (!on)
+		return false;
+	if (fits && (!is_data(leg) || dstb_unsettled_add(leg))) {
+		dstb_leg_end(leg, BLK_STS_OK);
+	} else {
+		overflow(leg->node, entry && !fits);
+		dstb_leg_end(leg, BLK_STS_TRANSPORT);
+	}
+	return true;
+}
+
+/* Returns false if the mode has changed meanwhile, so that the leg must be looked at again. */
+static bool take_leg(struct dstb_leg *leg)
+{
+	struct dstb_backlog *backlog = &leg->node->backlog;
+	const struct dstb_request *req = leg->req;
+	bool wait, unflushed;
+	u8 mode;
+
+	spin_lock_irq(&backlog->lock);
+	mode = backlog->mode;
+	unflushed = backlog->unflushed;
+	wait = must_wait(backlog, leg);
+	if (wait)
+		list_add_tail(&leg->wait, &backlog->held);
+	spin_unlock_irq(&backlog->lock);
+	if (wait)
+		return true;
+	if (mode == DSTB_BACKLOG_CLOSED && !req->always)
+		dstb_leg_end(leg, BLK_STS_TRANSPORT);
+	else if (mode != DSTB_BACKLOG_ON || req->op == REQ_OP_READ)
+		leg->node->ops->start(leg);
+	else if (req->op == REQ_OP_FLUSH ? !unflushed : leave_to_resync(leg))
+		dstb_leg_end(leg, BLK_STS_OK);
+	else if (req->op != REQ_OP_WRITE && req->op != REQ_OP_FLUSH &&
+		 req->nr_sectors > dstb_node_max_erase(leg->node, req->op))
+		dstb_leg_end(leg, BLK_STS_NOTSUPP);
+	else
+		return take_write(leg);
+	return true;
+}
+
+static void take_leg_for_sure(struct dstb_leg *leg)
+{
+	while (!take_leg(leg))
+		;
+}
+
+/**
+ * dstb_backlog_add() - start a leg of a node whose backlog is not off
+ * @leg:	the leg. It ends as after dstb_node_ops.start()
+ *
+ * Context: process. May reclaim memory, but does not wait for I/O.
+ */
+void dstb_backlog_add(struct dstb_leg *leg)
+{
+	struct dstb_backlog *backlog = &leg->node->backlog;
+
+	spin_lock_irq(&backlog->lock);
+	leg->after = backlog->added;
+	spin_unlock_irq(&backlog->lock);
+	take_leg_for_sure(leg);
+}
+
+static void add_receipt(struct dstb_node *node, enum dstb_backlog_mode then)
+{
+	static const struct dstb_request flush = { .op = REQ_OP_FLUSH };
+	struct dstb_backlog_entry *entry = new_entry(node, &flush, 0);
+	struct dstb_backlog *backlog = &node->backlog;
+
+	if (!entry) {
+		overflow(node, false);
+		return;
+	}
+	entry->is_receipt = true;
+	spin_lock_irq(&node->set->lock);
+	spin_lock(&backlog->lock);
+	if (backlog->mode == DSTB_BACKLOG_ON) {
+		entry->receipt = dstb_core_receipt(node->set->core, node->index);
+		append(backlog, no_free_ptr(entry));
+		WRITE_ONCE(backlog->mode, then);
+	}
+	spin_unlock(&backlog->lock);
+	spin_unlock_irq(&node->set->lock);
+	kfree(entry);
+}
+
+/* Adds a flush, whose end tells the recovery core what the disk has. Runs on the meta_wq. */
+void dstb_backlog_ask_receipt(struct dstb_node *node)
+{
+	add_receipt(node, DSTB_BACKLOG_ON);
+}
+
+/* ---- the worker ---- */
+
+static struct dstb_backlog_entry *oldest(struct dstb_backlog *backlog)
+{
+	return list_first_entry_or_null(&backlog->entries, struct dstb_backlog_entry, list);
+}
+
+/* Removes the oldest entry if it has ended, and returns true. */
+static bool retire_one(struct dstb_backlog *backlog)
+{
+	struct dstb_node *node = node_of(backlog);
+	struct dstb_backlog_entry *entry;
+
+	spin_lock_irq(&node->set->lock);
+	spin_lock(&backlog->lock);
+	entry = oldest(backlog);
+	if (entry && entry->ended) {
+		if (entry->is_receipt) {
+			dstb_core_confirm(node->set->core, node->index, &entry->receipt);
+			WRITE_ONCE(backlog->whole, entry->receipt.whole);
+		}
+		list_del(&entry->list);
+		backlog->nr_sent--;
+		backlog->retired++;
+		WRITE_ONCE(backlog->bytes, backlog->bytes - entry->bytes);
+	} else {
+		entry = NULL;
+	}
+	spin_unlock(&backlog->lock);
+	spin_unlock_irq(&node->set->lock);
+	if (entry)
+		free_entry(entry);
+	return entry;
+}
+
+static bool overlaps_earlier(struct dstb_backlog *backlog, const struct dstb_backlog_entry *entry)
+{
+	const struct dstb_backlog_entry *other = entry;
+
+	list_for_each_entry_continue_reverse(other, &backlog->entries, list) {
+		if (other->req.barrier)
+			break;
+		if (!other->ended && other->leg.sector < entry->leg.sector + entry->req.nr_sectors &&
+		    entry->leg.sector < other->leg.sector + other->req.nr_sectors)
+			return true;
+	}
+	return false;
+}
+
+static bool may_send(struct dstb_backlog *backlog, struct dstb_backlog_entry *entry)
+{
+	if (!backlog->nr_sent)
+		return true;
+	if (backlog->nr_sent >= MAX_SENT)
+		return false;
+	entry->req.barrier = entry->req.barrier || overlaps_earlier(backlog, entry);
+	return READ_ONCE(node_of(backlog)->disk.keeps_order) ||
+	       (!entry->req.barrier && !oldest(backlog)->req.barrier);
+}
+
+/* Sends the next entry if it may go, and returns true. */
+static bool send_one(struct dstb_backlog *backlog)
+{
+	struct dstb_backlog_entry *entry;
+
+	spin_lock_irq(&backlog->lock);
+	entry = backlog->next && may_send(backlog, backlog->next) ? backlog->next : NULL;
+	if (entry) {
+		backlog->next = list_is_last(&entry->list, &backlog->entries) ? NULL :
+				list_next_entry(entry, list);
+		backlog->nr_sent++;
+		entry->leg.started_ns = dstb_meter_start();
+		dstb_node_leg_begins(&entry->leg);
+	}
+	spin_unlock_irq(&backlog->lock);
+	if (entry)
+		entry->leg.node->ops->start(&entry->leg);
+	return entry;
+}
+
+static void free_dropped(struct dstb_backlog *backlog)
+{
+	struct dstb_backlog_entry *entry, *next;
+	LIST_HEAD(dropped);
+
+	spin_lock_irq(&backlog->lock);
+	list_splice_init(&backlog->dropped, &dropped);
+	spin_unlock_irq(&backlog->lock);
+	list_for_each_entry_safe(entry, next, &dropped, list) {
+		free_entry(entry);
+		cond_resched();
+	}
+}
+
+static void work_fn(struct work_struct *work)
+{
+	struct dstb_backlog *backlog = container_of(work, struct dstb_backlog, work);
+	struct dstb_leg *leg, *next;
+	struct blk_plug plug;
+	LIST_HEAD(held);
+
+	while (retire_one(backlog))
+		cond_resched();
+	blk_start_plug(&plug);
+	while (send_one(backlog))
+		cond_resched();
+	blk_finish_plug(&plug);
+	spin_lock_irq(&backlog->lock);
+	list_splice_init(&backlog->held, &held);
+	if (list_empty(&backlog->entries))
+		wake_up(&backlog->empty);
+	spin_unlock_irq(&backlog->lock);
+	list_for_each_entry_safe(leg, next, &held, wait)
+		take_leg_for_sure(leg);
+	free_dropped(backlog);
+}
+
+/* ---- control ---- */
+
+/**
+ * dstb_backlog_drain() - let the node catch up, and switch its backlog off
+ * @node:	the node
+ * @timeout:	jiffies for which new legs may wait meanwhile. Then the node loses its link
+ *
+ * Context: the volume's meta_wq; sleeps.
+ * Return: true if the node no longer trails, and still has its link.
+ */
+bool dstb_backlog_drain(struct dstb_node *node, unsigned long timeout)
+{
+	struct dstb_backlog *backlog = &node->backlog;
+	bool draining, done;
+
+	add_receipt(node, DSTB_BACKLOG_DRAINING);
+	wait_event_idle_timeout(backlog->empty, list_empty_careful(&backlog->entries), timeout);
+	spin_lock_irq(&node->set->lock);
+	spin_lock(&backlog->lock);
+	draining = backlog->mode == DSTB_BACKLOG_DRAINING;
+	done = draining && list_empty(&backlog->entries);
+	if (done) {
+		dstb_core_caught_up(node->set->core, node->index);
+		WRITE_ONCE(backlog->mode, DSTB_BACKLOG_OFF);
+		kick(backlog);
+	}
+	spin_unlock(&backlog->lock);
+	dstb_nodes_publish(node->set);
+	spin_unlock_irq(&node->set->lock);
+	if (done)
+		xa_destroy(&backlog->regions);
+	else if (draining)
+		dstb_node_link_down(node, DSTB_ON_TRAIL, "it could not catch up in time");
+	return done;
+}
+
+/**
+ * dstb_backlog_open() - switch the backlog on or off, because the link of the node comes up
+ * @node:	the node. The caller has flushed the work of its backlog since the link went down
+ * @trails:	on or off
+ *
+ * Context: the volume's meta_wq, with the lock of the node set.
+ */
+void dstb_backlog_open(struct dstb_node *node, bool trails)
+{
+	struct dstb_backlog *backlog = &node->backlog;
+
+	spin_lock(&backlog->lock);
+	WRITE_ONCE(backlog->mode, trails ? DSTB_BACKLOG_ON : DSTB_BACKLOG_OFF);
+	backlog->unflushed = true;
+	spin_unlock(&backlog->lock);
+}
+
+/* Drops the backlog of a node whose link is down. Any context, with interrupts off. */
+void dstb_backlog_close(struct dstb_node *node)
+{
+	struct dstb_backlog *backlog = &node->backlog;
+	struct dstb_backlog_entry *entry;
+
+	spin_lock(&backlog->lock);
+	if (backlog->mode == DSTB_BACKLOG_ON || backlog->mode == DSTB_BACKLOG_DRAINING) {
+		WRITE_ONCE(backlog->mode, DSTB_BACKLOG_CLOSED);
+		/* An entry that is on its way frees itself. */
+		while ((entry = oldest(backlog)) != backlog->next) {
+			list_del_init(&entry->list);
+			if (entry->ended)
+				list_add(&entry->list, &backlog->dropped);
+		}
+		list_splice_init(&backlog->entries, &backlog->dropped);
+		backlog->next = NULL;
+		backlog->nr_sent = 0;
+		backlog->retired = backlog->added;
+		WRITE_ONCE(backlog->bytes, 0);
+		WRITE_ONCE(backlog->whole, false);
+		kick(backlog);
+	}
+	spin_unlock(&backlog->lock);
+}
+
+/* Returns the age of the oldest entry in milliseconds; 0 if there is none. Any context. */
+u32 dstb_backlog_lag_ms(struct dstb_node *node)
+{
+	struct dstb_backlog_entry *entry;
+	unsigned long flags;
+	u32 ms;
+
+	spin_lock_irqsave(&node->backlog.lock, flags);
+	entry = oldest(&node->backlog);
+	ms = entry ? jiffies_to_msecs(jiffies - entry->since) : 0;
+	spin_unlock_irqrestore(&node->backlog.lock, flags);
+	return ms;
+}
+
+/* Prepares the backlog of a new node. It is off. */
+void dstb_backlog_init(struct dstb_node *node)
+{
+	struct dstb_backlog *backlog = &node->backlog;
+
+	spin_lock_init(&backlog->lock);
+	INIT_LIST_HEAD(&backlog->entries);
+	INIT_LIST_HEAD(&backlog->held);
+	INIT_LIST_HEAD(&backlog->dropped);
+	xa_init(&backlog->regions);
+	INIT_WORK(&backlog->work, work_fn);
+	init_waitqueue_head(&backlog->empty);
+}
+
+/* Drops the backlog, and ends the legs that wait in it. The node can be closed then. May sleep. */
+void dstb_backlog_exit(struct dstb_node *node)
+{
+	local_irq_disable();
+	dstb_backlog_close(node);
+	local_irq_enable();
+	flush_work(&node->backlog.work);
+	xa_destroy(&node->backlog.regions);
+}

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Remembers which regions a trailing node may still lose: dstb_core_settled_stamp(). Their bits
+ * must stay set. A region is known here by its place on the disk, as in a leg.
+ */
+#include "node/node.h"
+
+static unsigned long key_of(const struct dstb_node *node, u64 sector)
+{
+	const struct dstb_geometry *geo = &node->set->map.geo;
+
+	return (sector - geo->data_offset) >> dstb_geometry_region_shift(geo);
+}
+
+/* Notes a write of data that has just entered the backlog. Returns false without memory. */
+bool dstb_unsettled_add(const struct dstb_leg *leg)
+{
+	struct dstb_node *node = leg->node;
+	unsigned long key, last = key_of(node, leg->sector + leg->req->nr_sectors - 1);
+	struct xarray *regions = &node->backlog.regions;
+	void *stamp;
+	int err = 0;
+
+	xa_lock(regions);
+	/* Read it under the lock, so that no older stamp replaces a newer one. */
+	stamp = xa_mk_value(data_race(node->set->core->stamp) & LONG_MAX);
+	for (key = key_of(node, leg->sector); key <= last && !err; key++)
+		err = xa_err(__xa_store(regions, key, stamp, GFP_NOWAIT | __GFP_NOWARN));
+	xa_unlock(regions);
+	return !err;
+}
+
+/* Returns true if the region with this sector of the disk is not settled. Any context. */
+bool dstb_unsettled_has(struct dstb_node *node, u64 sector)
+{
+	return xa_load(&node->backlog.regions, key_of(node, sector));
+}
+
+/* Forgets the writes from before the stamp @settled. Returns true if others are left. May sleep. */
+bool dstb_unsettled_prune(struct dstb_node *node, u64 settled)
+{
+	struct xarray *regions = &node->backlog.regions;
+	unsigned long key;
+	void *stamp;
+
+	xa_for_each(regions, key, stamp) {
+		/* A value has only 31 bits on some machines, and wraps around. */
+		if (settled && ((settled - 1 - xa_to_value(stamp)) & LONG_MAX) < LONG_MAX / 2)
+			xa_cmpxchg(regions, key, stamp, NULL, 0);
+		cond_resched();
+	}
+	return !xa_empty(regions);
+}

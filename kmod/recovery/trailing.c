@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Members that nobody waits for. All writes to a trailing member, also those of metadata, go to a
+ * backlog that keeps their order. So its disk is always in a state that a broken link could have
+ * left earlier.
+ *
+ * The end of a write to such a member proves nothing. What its disk has is known only from a
+ * receipt: a flush in the backlog, which names the record and the stamp that came before it.
+ *
+ * It never counts as in sync, and the stamp grows without it. The record has its last receipt
+ * instead, so that an election still notices a rollback.
+ */
+#include "recovery/core.h"
+
+static bool is_quorum_without(const struct dstb_core *core, u32 i)
+{
+	const u16 late = DSTB_MARK_TRAILING | DSTB_MARK_MISSED;
+	struct dstb_votes votes = {};
+	u32 k;
+
+	for (k = 0; k < core->record.nr; k++) {
+		if (k != i && core->members[k].link && !(core->members[k].marks & late))
+			dstb_votes_add(&votes, &core->record, k);
+		else if (core->members[k].marks & DSTB_MARK_SURVIVOR)
+			return false;
+	}
+	return dstb_votes_commit(&votes, &core->record);
+}
+
+/**
+ * dstb_core_may_trail() - decide whether the volume can do without waiting for a member
+ * @core:	the core
+ * @i:		the member
+ * @copies:	how many other copies in sync each of its extents must have; at least min_copies
+ *
+ * Return: true if it has them, and the members that do not trail are a quorum.
+ */
+bool dstb_core_may_trail(const struct dstb_core *core, u32 i, u32 copies)
+{
+	bool others[DSTB_MAX_MEMBERS];
+	u32 nr = core->record.nr, k;
+
+	if (dstb_record_is_witness(&core->record, i) || core->phase < DSTB_COMMITTING ||
+	    !is_quorum_without(core, i))
+		return false;
+	for (k = 0; k < nr; k++)
+		others[k] = k != i && dstb_core_counts(core, k, DSTB_OTHERS_READY);
+	if (copies < core->map->geo.min_copies)
+		copies = core->map->geo.min_copies;
+	return dstb_map_has_copies(core->map, others, nr, i, copies ?: 1);
+}
+
+/**
+ * dstb_core_trail() - let a member trail, right after dstb_core_link_up()
+ * @core:	the core
+ * @i:		the member
+ *
+ * Return: true if it trails now. It does so until dstb_core_caught_up(), or its next link.
+ */
+bool dstb_core_trail(struct dstb_core *core, u32 i)
+{
+	if (core->members[i].data != DSTB_DATA_OUTDATED || !dstb_core_may_trail(core, i, 1))
+		return false;
+	core->members[i].marks |= DSTB_MARK_TRAILING;
+	return true;
+}
+
+/**
+ * dstb_core_receipt() - describe what a trailing member has got so far
+ * @core:	the core, between two rounds of writes of records or of the bitmap
+ * @i:		the member, with its link up
+ *
+ * Return: the receipt, for the end of its backlog.
+ */
+struct dstb_receipt dstb_core_receipt(const struct dstb_core *core, u32 i)
+{
+	const struct dstb_member *m = &core->members[i];
+	bool sent = m->marks & DSTB_MARK_SENT, ready = m->link == DSTB_LINK_READY;
+
+	return (struct dstb_receipt) {
+		.gen = sent ? core->record.gen : m->gen,
+		.stamp = ready ? core->stamp : m->stamp,
+		.whole = sent && ready &&
+			 !(core->record.entries[i].flags & DST_DISK_NODE_INCONSISTENT),
+	};
+}
+
+/**
+ * dstb_core_confirm() - report that the disk of a trailing member has flushed all before a receipt
+ * @core:	the core
+ * @i:		the member. Its link has been up since dstb_core_receipt()
+ * @receipt:	the receipt
+ */
+void dstb_core_confirm(struct dstb_core *core, u32 i, const struct dstb_receipt *receipt)
+{
+	struct dstb_member *m = &core->members[i];
+
+	if (dstb_gen_before(m->gen, receipt->gen))
+		m->gen = receipt->gen;
+	m->stamp = receipt->stamp;
+}
+
+/**
+ * dstb_core_settled_stamp() - find out which writes a trailing member has for good
+ * @core:	the core
+ * @i:		the member
+ *
+ * The bit of a region may be cleared only if its last write to the member came at a lower stamp.
+ * Then that write is durable, and each later writer would notice a rollback to before it.
+ *
+ * Return: the stamp; 0 while the latest record is not committed.
+ */
+DSTB_COUNTER dstb_core_settled_stamp(const struct dstb_core *core, u32 i)
+{
+	DSTB_COUNTER stamp = core->record.entries[i].stamp;
+
+	return core->phase == DSTB_COMMITTED && stamp <= core->members[i].stamp ? stamp : 0;
+}
+
+/**
+ * dstb_core_caught_up() - report that a member no longer trails
+ * @core:	the core, between two rounds of writes
+ * @i:		the member. Its backlog is empty, and has ended with a receipt
+ */
+void dstb_core_caught_up(struct dstb_core *core, u32 i)
+{
+	core->members[i].marks &= ~(DSTB_MARK_TRAILING | DSTB_MARK_SENT);
+}
