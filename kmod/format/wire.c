@@ -14,8 +14,9 @@
 
 #define HEADER_CRC_LEN	offsetof(struct dst_wire_hdr, header_crc)
 #define BYE_FLAGS	(DST_WIRE_F_RELEASE | DST_WIRE_F_HAND_OVER)
+#define ORDER_FLAGS	(DST_WIRE_F_ORDERED | DST_WIRE_F_BARRIER)
 #define ALL_FLAGS	(DST_WIRE_F_REPLY | DST_WIRE_F_FUA | DST_WIRE_F_NOUNMAP | BYE_FLAGS | \
-			 DST_WIRE_F_READY)
+			 DST_WIRE_F_READY | ORDER_FLAGS)
 
 /**
  * dstb_wire_crc() - compute the checksum of a payload, piece by piece
@@ -142,7 +143,7 @@ static const char *check_range(const struct dstb_wire_msg *msg, u32 max,
 const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 				    const struct dstb_wire_limits *lim)
 {
-	u16 flags = 0;
+	u16 flags = msg->flags & DST_WIRE_F_ORDERED ? ORDER_FLAGS : 0;
 	const char *why = NULL;
 
 	if (msg->epoch != lim->epoch)
@@ -167,10 +168,11 @@ const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 	switch (msg->op) {
 	case DST_WIRE_READ:
 	case DST_WIRE_DIGEST:
+		flags = 0;
 		why = check_data(msg, lim);
 		break;
 	case DST_WIRE_WRITE:
-		flags = DST_WIRE_F_FUA;
+		flags |= DST_WIRE_F_FUA;
 		why = check_data(msg, lim);
 		break;
 	case DST_WIRE_FLUSH:
@@ -180,7 +182,7 @@ const char *dstb_wire_check_command(const struct dstb_wire_msg *msg,
 		why = check_range(msg, lim->max_discard, lim);
 		break;
 	case DST_WIRE_WRITE_ZEROES:
-		flags = DST_WIRE_F_NOUNMAP;
+		flags |= DST_WIRE_F_NOUNMAP;
 		why = check_range(msg, lim->max_write_zeroes, lim);
 		break;
 	default:

@@ -375,7 +375,7 @@ static bool may_send(struct dstb_backlog *backlog, struct dstb_backlog_entry *en
 	if (backlog->nr_sent >= MAX_SENT)
 		return false;
 	entry->req.barrier = entry->req.barrier || overlaps_earlier(backlog, entry);
-	return READ_ONCE(node_of(backlog)->disk.keeps_order) ||
+	return READ_ONCE(node_of(backlog)->ops)->keeps_order ||
 	       (!entry->req.barrier && !oldest(backlog)->req.barrier);
 }
 

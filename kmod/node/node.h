@@ -73,6 +73,7 @@ struct dstb_node_config {
  * @report:	gets the target's latest report. @ask makes it send a new one soon. Under RCU.
  *		Optional
  * @instance:	returns a number that changes when the export or the disk restarts. May sleep
+ * @keeps_order: it heeds the barriers of ordered requests, so their sender need not wait for them
  */
 struct dstb_node_ops {
 	int (*open)(struct dstb_node *node, struct netlink_ext_ack *extack);
@@ -86,6 +87,7 @@ struct dstb_node_ops {
 	unsigned long (*silence)(const struct dstb_node *node);
 	void (*report)(const struct dstb_node *node, bool ask, struct dstb_report *report);
 	u64 (*instance)(const struct dstb_node *node);
+	bool keeps_order;
 };
 
 /**
@@ -109,7 +111,6 @@ struct dstb_node_map {
  * @max_sectors: longest leg it takes, in sectors; 0: any
  * @volatile_cache: it had a volatile write cache when it was last opened
  * @read_only:	takes no writes
- * @keeps_order: it heeds the barriers of ordered requests, so a backlog need not wait for them
  * @cached:	counts the writes that have ended in a volatile cache
  * @flushed:	what @cached was when the last successful flush was sent
  * @failing:	bit READ or WRITE: it has failed the last leg of that direction
@@ -125,7 +126,6 @@ struct dstb_node_disk {
 	u32 max_sectors;
 	bool volatile_cache;
 	bool read_only;
-	bool keeps_order;
 	atomic_t cached;
 	u32 flushed;
 	unsigned long failing;

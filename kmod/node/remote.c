@@ -185,7 +185,9 @@ static void remote_start(struct dstb_leg *leg)
 		dstb_leg_end(leg, BLK_STS_NOTSUPP);
 		return;
 	}
-	queue = session->queues[raw_smp_processor_id() % session->nr_queues];
+	/* A target keeps the order only within a connection. */
+	queue = session->queues[unlikely(leg->req->ordered) ? session->nr_queues - 1 :
+				raw_smp_processor_id() % session->nr_queues];
 	queued = dstb_queue_start(queue, leg);
 	/* Keep the queue while sending: the leg may end, and the session be replaced. */
 	if (queued == DSTB_QUEUE_SEND)
@@ -297,4 +299,5 @@ const struct dstb_node_ops dstb_node_remote_ops = {
 	.silence = remote_silence,
 	.report = remote_report,
 	.instance = remote_instance,
+	.keeps_order = true,
 };

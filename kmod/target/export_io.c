@@ -193,6 +193,24 @@ static void bios_put(struct dstb_tconn *tc)
 		complete(&tc->idle);
 }
 
+static void kick_submit(struct dstb_tconn *tc)
+{
+	queue_work_on(tc->conn.cpu, tc->conn.wq, &tc->submit_work);
+}
+
+/* The lock keeps the reply in front of those to later commands. */
+static noinline void reply_in_order(struct dstb_cmd *cmd, u32 status)
+{
+	struct dstb_tconn *tc = cmd->tc;
+	unsigned long flags;
+
+	spin_lock_irqsave(&tc->order_lock, flags);
+	reply(cmd, status);
+	if (dstb_order_end(&tc->order, status))
+		kick_submit(tc);
+	spin_unlock_irqrestore(&tc->order_lock, flags);
+}
+
 static void cmd_done(struct dstb_cmd *cmd, u32 status)
 {
 	struct dstb_tconn *tc = cmd->tc;
@@ -200,7 +218,10 @@ static void cmd_done(struct dstb_cmd *cmd, u32 status)
 	trace_dstb_cmd_done(cmd->op, cmd->tag, cmd->sector, cmd->length, status);
 	if (!reply_bytes(cmd))
 		pool_give(cmd);
-	reply(cmd, status);
+	if (unlikely(cmd->flags & DST_WIRE_F_ORDERED))
+		reply_in_order(cmd, status);
+	else
+		reply(cmd, status);
 	bios_put(tc); /* the connection may be freed after this */
 }
 
@@ -301,8 +322,10 @@ static void cmd_submit(struct dstb_cmd *cmd)
 	struct bio *bio;
 
 	/* WRITE_ZEROES has no FUA, so make the initiator fall back to ordinary writes. */
-	if (cmd->op == DST_WIRE_WRITE_ZEROES && has_new_cache(cmd)) {
-		cmd_done(cmd, DST_WIRE_ENOTSUPP);
+	if (cmd->op == DST_WIRE_WRITE_ZEROES && has_new_cache(cmd) && !cmd->refusal)
+		cmd->refusal = DST_WIRE_ENOTSUPP;
+	if (unlikely(cmd->refusal)) {
+		cmd_done(cmd, cmd->refusal);
 		return;
 	}
 	bio = bio_alloc_bioset(sess->bdev, data ? DIV_ROUND_UP(left, PAGE_SIZE) : 0, cmd_opf(cmd),
@@ -319,6 +342,23 @@ static void cmd_submit(struct dstb_cmd *cmd)
 	submit_bio(bio);
 }
 
+/* Returns the oldest ordered command that waits, if it may start now. */
+static struct dstb_cmd *take_turn(struct dstb_tconn *tc)
+{
+	struct dstb_cmd *cmd = list_first_entry(&tc->ordered, struct dstb_cmd, turn);
+
+	spin_lock_irq(&tc->order_lock);
+	if (dstb_order_start(&tc->order, cmd->flags)) {
+		list_del(&cmd->turn);
+		if (tc->order.failed)
+			cmd->refusal = DST_WIRE_ECANCELED;
+	} else {
+		cmd = NULL;
+	}
+	spin_unlock_irq(&tc->order_lock);
+	return cmd;
+}
+
 static void submit_work_fn(struct work_struct *work)
 {
 	struct dstb_tconn *tc = container_of(work, struct dstb_tconn, submit_work);
@@ -332,6 +372,11 @@ static void submit_work_fn(struct work_struct *work)
 	WRITE_ONCE(tc->submitter, current);
 	blk_start_plug(&plug);
 	llist_for_each_entry_safe(cmd, next, llist_reverse_order(llist_del_all(&tc->ready)), ready)
+		if (unlikely(cmd->flags & DST_WIRE_F_ORDERED))
+			list_add_tail(&cmd->turn, &tc->ordered);
+		else
+			cmd_submit(cmd);
+	while (unlikely(!list_empty(&tc->ordered)) && (cmd = take_turn(tc)))
 		cmd_submit(cmd);
 	blk_finish_plug(&plug);
 	WRITE_ONCE(tc->submitter, NULL);
@@ -372,6 +417,7 @@ enum dstb_rx_verdict dstb_export_io_header(struct dstb_tconn *tc, const struct d
 			return dstb_conn_violation(&tc->conn, "window exceeded");
 	}
 	cmd->op = msg->op;
+	cmd->refusal = DST_WIRE_OK;
 	cmd->flags = msg->flags;
 	cmd->sector = msg->sector;
 	cmd->length = msg->length;
@@ -411,20 +457,19 @@ void dstb_export_io_piece(struct dstb_tconn *tc)
 }
 
 /*
- * Refuses a WRITE whose data is damaged, and returns false. The initiator then breaks the
- * connection. If the target broke it, the initiator would not learn the reason.
+ * Refuses a WRITE whose data is damaged. The initiator then breaks the connection. If the target
+ * broke it, the initiator would not learn the reason.
  */
-static noinline bool verify_write(struct dstb_cmd *cmd, u32 crc)
+static noinline void verify_write(struct dstb_cmd *cmd, u32 crc)
 {
 	const struct dstb_tsession *sess = cmd->tc->session;
 
 	add_to_crc(cmd);
 	if (cmd->crc == crc)
-		return true;
+		return;
 	pr_warn_ratelimited("export %s: refused a write from %s: wrong data digest\n",
 			    sess->export->arb.config.name, sess->address);
-	cmd_done(cmd, DST_WIRE_EBADCRC);
-	return false;
+	cmd->refusal = DST_WIRE_EBADCRC;
 }
 
 /* Queues a command that has arrived completely. */
@@ -434,8 +479,8 @@ void dstb_export_io_message(struct dstb_tconn *tc, const struct dstb_wire_msg *m
 
 	atomic_inc(&tc->bios);
 	if (unlikely(dstb_wire_has_data_digest(&tc->session->grant.limits)) &&
-	    cmd->op == DST_WIRE_WRITE && !verify_write(cmd, msg->payload_crc))
-		return;
+	    cmd->op == DST_WIRE_WRITE)
+		verify_write(cmd, msg->payload_crc);
 	llist_add(&cmd->ready, &tc->ready);
 }
 
@@ -443,27 +488,41 @@ void dstb_export_io_message(struct dstb_tconn *tc, const struct dstb_wire_msg *m
 void dstb_export_io_received(struct dstb_tconn *tc)
 {
 	if (!llist_empty(&tc->ready))
-		queue_work_on(tc->conn.cpu, tc->conn.wq, &tc->submit_work);
+		kick_submit(tc);
 }
 
 /* ---- setup and teardown ---- */
 
+/* Ends the commands of a closed connection that have not started. None can start afterwards. */
+static void drop_waiting(struct dstb_tconn *tc)
+{
+	struct dstb_cmd *cmd, *next;
+
+	disable_work_sync(&tc->submit_work);
+	llist_for_each_entry(cmd, llist_del_all(&tc->ready), ready)
+		list_add_tail(&cmd->turn, &tc->ordered);
+	list_for_each_entry_safe(cmd, next, &tc->ordered, turn) {
+		cmd->flags = 0; /* tc->order does not count it */
+		cmd_done(cmd, DST_WIRE_EIO);
+	}
+}
+
 /* Waits, without a time limit, until all commands of a closed connection have completed. */
 void dstb_export_io_stop(struct dstb_tconn *tc)
 {
-	struct dstb_cmd *cmd, *next;
+	bool left = tc->session && READ_ONCE(tc->session->grant.left);
 
 	if (!tc->cmds)
 		return;
 	/* The commands before a BYE are executed. After a break, those that wait are dropped. */
-	if (tc->session && READ_ONCE(tc->session->grant.left))
-		flush_work(&tc->submit_work);
-	disable_work_sync(&tc->submit_work);
-	llist_for_each_entry_safe(cmd, next, llist_del_all(&tc->ready), ready)
-		cmd_done(cmd, DST_WIRE_EIO);
+	if (left)
+		dstb_export_io_received(tc);
+	else
+		drop_waiting(tc);
 	bios_put(tc);
 	/* A disk that hangs sets no limit, and that is no hung task of ours. */
 	wait_for_completion_state(&tc->idle, TASK_IDLE);
+	disable_work_sync(&tc->submit_work);
 }
 
 /* Allocates the commands, and pages for @window bytes. Call dstb_export_io_exit() even on error. */
@@ -477,6 +536,8 @@ int dstb_export_io_init(struct dstb_tconn *tc, u32 window)
 	spin_lock_init(&tc->pool_lock);
 	INIT_LIST_HEAD(&tc->pool);
 	init_llist_head(&tc->ready);
+	INIT_LIST_HEAD(&tc->ordered);
+	spin_lock_init(&tc->order_lock);
 	INIT_WORK(&tc->submit_work, submit_work_fn);
 	atomic_set(&tc->bios, 1);
 	init_completion(&tc->idle);

@@ -22,6 +22,7 @@
 #include <linux/workqueue.h>
 
 #include "arbiter/arbiter.h"
+#include "arbiter/order.h"
 #include "lib/device.h"
 #include "net/conn.h"
 #include "net/tlshd.h"
@@ -117,7 +118,9 @@ struct dstb_tconn;
 struct dstb_cmd {
 	struct dstb_msg msg;		/* the reply */
 	struct llist_node ready;	/* in tc->ready, later in the queue of digests */
+	struct list_head turn;		/* in tc->ordered */
 	struct dstb_tconn *tc;
+	u8 refusal;			/* not 0: it gets this status, and is not executed */
 	u8 state;			/* enum dstb_cmd_state */
 	u8 op;				/* enum dst_wire_op */
 	u16 flags;			/* DST_WIRE_F_* */
@@ -170,6 +173,9 @@ struct dstb_tconn {
 	u32 nr_pool;
 	atomic_t replying;		/* commands in DSTB_CMD_REPLYING */
 	struct llist_head ready;	/* commands for @submit_work, newest first */
+	struct list_head ordered;	/* commands that wait for their turn; for @submit_work */
+	spinlock_t order_lock;		/* protects @order; irq-safe */
+	struct dstb_order order;
 	struct work_struct submit_work;
 	struct task_struct *submitter;	/* the task that runs @submit_work: see reply() */
 	atomic_t bios;			/* commands in flight, plus 1 until the connection closes */

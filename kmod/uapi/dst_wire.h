@@ -77,6 +77,9 @@ enum dst_wire_tls {
 #define DST_WIRE_F_RELEASE	(1U << 3)	/* BYE: no lease rests on this export */
 #define DST_WIRE_F_HAND_OVER	(1U << 4)	/* BYE: this standby asks the primary to release */
 #define DST_WIRE_F_READY	(1U << 5)	/* PING: this standby would claim the volume */
+/* WRITE, FLUSH, DISCARD and WRITE_ZEROES: it starts after earlier barriers of its connection */
+#define DST_WIRE_F_ORDERED	(1U << 6)
+#define DST_WIRE_F_BARRIER	(1U << 7)	/* with ORDERED: no other one runs beside it */
 
 /* The status of a reply is below this. An initiator treats an unknown one as DST_WIRE_EIO. */
 #define DST_WIRE_REPLY_STATUSES	32
@@ -92,6 +95,7 @@ enum dst_wire_status {
 	DST_WIRE_ETIMEDOUT = 6,
 	DST_WIRE_ENOMEM = 7,
 	DST_WIRE_EBADCRC = 8,		/* WRITE: wrong payload_crc, so nothing was written */
+	DST_WIRE_ECANCELED = 9,		/* not executed, because an ordered command has failed */
 	/* only in REJECT and BYE */
 	DST_WIRE_ENOENT = 32,		/* no such export */
 	DST_WIRE_EBUSY = 33,		/* another writer uses the export */

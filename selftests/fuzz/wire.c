@@ -78,6 +78,9 @@ static void check_command(const struct dstb_wire_msg *msg, const struct dstb_wir
 	MUST(dstb_wire_payload(msg) <= lim->max_request);
 	MUST(msg->op != DST_WIRE_DIGEST || lim->features & DST_WIRE_FEAT_DIGEST);
 	MUST(!msg->payload_crc || (msg->op == DST_WIRE_WRITE && dstb_wire_has_data_digest(lim)));
+	MUST(!(msg->flags & DST_WIRE_F_BARRIER) || msg->flags & DST_WIRE_F_ORDERED);
+	MUST(!(msg->flags & DST_WIRE_F_ORDERED) ||
+	     (msg->op >= DST_WIRE_WRITE && msg->op <= DST_WIRE_WRITE_ZEROES));
 	switch (msg->op) {
 	case DST_WIRE_READ:
 	case DST_WIRE_WRITE:
@@ -269,6 +272,10 @@ int main(int argc, char **argv)
 			msg.length = 8;
 		seed(argv[1], name, 0, &msg, NULL, 0);
 	}
+	msg = (struct dstb_wire_msg) {
+		.op = DST_WIRE_FLUSH, .epoch = 5, .flags = DST_WIRE_F_ORDERED | DST_WIRE_F_BARRIER,
+	};
+	seed(argv[1], "barrier", 0, &msg, NULL, 0);
 	return 0;
 }
 #endif

@@ -337,6 +337,90 @@ def fua(t):
     conn.gets(WRITE)
 
 
+def held_in_order(t, first, *later):
+    """Leaves an ordered write at the disk, and sends one to block 1 for each of the flags in `later`.
+    Returns the connection, the old data of that block, and the new data of each write."""
+    conn = t.open()
+    old, data = conn.write(SECTORS, flags=FUA), [os.urandom(BLOCK) for _ in later]
+    t.hook("hold")
+    conn.send(conn.message(WRITE, os.urandom(BLOCK), flags=FUA | ORDERED | first) +
+              b"".join(conn.message(WRITE, data[n], sector=SECTORS, tag=n + 1, flags=ORDERED | flags) for n, flags in enumerate(later)))
+    return conn.is_quiet(), old, data
+
+
+def has_not_started(t, first, second):
+    """Sends two writes with these flags. Then again with a first one that fails, so that the second must be canceled."""
+    conn, _, _ = held_in_order(t, first, second)
+    t.hook("release")
+    expect([conn.gets(WRITE).tag for _ in range(2)] == [0, 1], "the replies have the wrong order")
+    old = conn.read(SECTORS)
+    conn.leave()
+    conn = with_checksums(t)
+    data = os.urandom(BLOCK)
+    conn.send(conn.message(WRITE, data, flags=ORDERED | first, payload_crc=crc32c(data) ^ 1) +
+              conn.message(WRITE, data, sector=SECTORS, tag=1, flags=ORDERED | second))
+    conn.gets(WRITE, EBADCRC)
+    conn.gets(WRITE, ECANCELED)
+    expect(conn.read(SECTORS) == old, "the second write was executed")
+
+
+@rule("T49")
+def barrier_waits(t):
+    """a barrier starts after the ordered commands before it"""
+    has_not_started(t, 0, BARRIER)
+
+
+@rule("T50")
+def behind_a_barrier(t):
+    """an ordered command starts after the barrier before it"""
+    has_not_started(t, BARRIER, 0)
+
+
+@rule("T51")
+def canceled(t):
+    """after the disk has failed an ordered command, later ones are canceled, and others are not"""
+    conn = t.open()
+    old = conn.write(SECTORS, flags=FUA)
+    t.hook("fail")
+    conn.submit(WRITE, os.urandom(BLOCK), flags=FUA | ORDERED)
+    msg = conn.receive()
+    expect(not msg or msg.status, "the write succeeds, although the disk fails")
+    t.hook("release")
+    conn.submit(WRITE, os.urandom(BLOCK), sector=SECTORS, flags=ORDERED)
+    # The target may also end the session, because it has lost its cache.
+    if (msg := conn.receive()) and msg.op == WRITE:
+        expect(msg.status == ECANCELED, f"the later write has status {msg.status}")
+        conn.write(2 * SECTORS)
+    expect(t.returned(like=conn).read(SECTORS) == old, "the later write was executed")
+
+
+@rule("T52")
+def order_at_the_end(t):
+    """commands that wait for their turn are executed before a BYE, and don't pass a barrier after a break"""
+    conn, _, data = held_in_order(t, 0, BARRIER, BARRIER, 0)
+    conn.submit(BYE)
+    new = t.hello(conn).is_quiet()
+    t.hook("release")
+    expect(new.welcomed().read(SECTORS) == data[-1], "the last write is missing")
+    new.leave()
+    conn, _, _ = held_in_order(t, 0)
+    first, second = os.urandom(BLOCK), os.urandom(BLOCK)
+    conn.send(conn.message(WRITE, first, sector=SECTORS, tag=1, flags=ORDERED | BARRIER) +
+              conn.message(WRITE, second, sector=2 * SECTORS, tag=2, flags=ORDERED))
+    conn.is_quiet()
+    new = t.hello(conn).is_quiet()
+    t.hook("release")
+    expect(new.welcomed().read(2 * SECTORS) != second or new.read(SECTORS) == first, "a write has passed the barrier")
+
+
+@rule("T53")
+def past_the_order(t):
+    """READ and PING pass ordered commands that wait"""
+    conn, old, _ = held_in_order(t, BARRIER, BARRIER)
+    conn.call(PING)
+    expect(conn.call(READ, tag=2, sector=SECTORS, length=BLOCK).payload == old, "a write has not waited")
+
+
 def with_checksums(t):
     conn = t.open(features=HAS_DIGEST | HAS_DATA_DIGEST)
     if not conn.welcome.features & HAS_DATA_DIGEST:
@@ -662,10 +746,11 @@ def violations(t):
     read = {"op": READ, "length": BLOCK}
     cases = [{**read, **wrong} for wrong in (
         {"magic": 0}, {"version": 2}, {"reserved": 1}, {"epoch": 0}, {"status": 1}, {"payload_crc": 1}, {"tag": w.depth},
-        {"flags": REPLY}, {"flags": FUA}, {"flags": 64}, {"length": 0}, {"length": BLOCK - 1}, {"length": w.max_request + BLOCK},
+        {"flags": REPLY}, {"flags": FUA}, {"flags": ORDERED}, {"flags": 256}, {"length": 0}, {"length": BLOCK - 1}, {"length": w.max_request + BLOCK},
         {"sector": w.size}, {"sector": w.size - SECTORS, "length": 2 * BLOCK}, {"sector": (1 << 64) - SECTORS}, {"op": DIGEST})]
     cases += [{"op": op} for op in (0, HELLO, WELCOME, REJECT, LEAVING, STARTTLS, 14, DISCARD, WRITE_ZEROES)]
-    cases += [{"op": FLUSH, "sector": SECTORS}, {"op": PING, "tag": 1}, {"op": PING, "flags": RELEASE},
+    cases += [{"op": FLUSH, "sector": SECTORS}, {"op": FLUSH, "flags": BARRIER}, {"op": PING, "flags": ORDERED},
+              {"op": PING, "tag": 1}, {"op": PING, "flags": RELEASE},
               {"op": DISCARD, "length": w.max_discard + SECTORS}, {"op": WRITE_ZEROES, "length": w.max_write_zeroes + SECTORS}]
     if w.block_size > 512:
         cases.append({**read, "sector": 1})

@@ -54,6 +54,18 @@ mirror() {
 	saw 8 "^write $((2048 + 800))$"
 }
 
+@test "the backlog of a trailing copy sends its barriers without waiting for replies" {
+	watching
+	policies sites
+	volume v --policy sites "$(disk a 16)" "$(disk b 16)" $node,zone=1
+	retry 60 node_is v 2 state trailing
+	for _ in $(seq 40); do writes 100; done
+	retry 10 saw 40 "^write $((2048 + 800))$"
+	saw 1 'barrier behind many'
+	stop v
+	cmp <(dd if=/dev/a bs=4k skip=356 count=1 iflag=direct) <(dd if=/dev/e bs=4k skip=356 count=1 iflag=direct)
+}
+
 # Protocol: I11
 @test "the initiator sends no PING before the last one has its reply" {
 	watching --ping 7

@@ -95,7 +95,7 @@ static void report_error(const struct command *cmd)
 
 	/* The store may have lost its cache. */
 	loop_changed();
-	if (cmd->status == DST_WIRE_ENOTSUPP)
+	if (cmd->status == DST_WIRE_ENOTSUPP || cmd->status == DST_WIRE_ECANCELED)
 		return;
 	if (cmd->status != DST_WIRE_EBADCRC) {
 		why = cmd->status == DST_WIRE_ENOSPC ? "no space is left" : "I/O error";
@@ -107,9 +107,8 @@ static void report_error(const struct command *cmd)
 		    exp->spec.config.name, sess->address, (uintmax_t)cmd->msg.sector, why);
 }
 
-static void done(struct job *job)
+static void answer(struct command *cmd)
 {
-	struct command *cmd = to_command(job);
 	struct conn *conn = cmd->conn;
 	struct dstb_wire_msg reply = {
 		.op = cmd->msg.op,
@@ -131,6 +130,60 @@ static void done(struct job *job)
 	cmd->reply.payload = cmd->data;
 	cmd->reply.sent = release;
 	conn_queue(conn, &cmd->reply, &reply);
+}
+
+/* Returns true if a write only copies to the page cache. A part of a page must be read first. */
+static bool is_plain_write(const struct dstb_wire_msg *msg)
+{
+	return msg->op == DST_WIRE_WRITE && !command_syncs(msg) &&
+	       !((msg->sector << 9 | msg->length) % DST_WIRE_UNIT);
+}
+
+static void give_to_threads(struct command *cmd)
+{
+	const struct session *sess = cmd->conn->session;
+	enum lane lane = sess->grant.right == DST_RIGHT_READ ? LANE_READERS : LANE_OTHER;
+	bool checksums = dstb_wire_has_data_digest(&sess->grant.limits);
+
+	if (!checksums && cmd->msg.op == DST_WIRE_READ)
+		cmd->job.quick = read_quickly;
+	if (!checksums && is_plain_write(&cmd->msg)) {
+		cmd->job.quick = write_quickly;
+		lane = LANE_WRITES;
+	}
+	workers_add(sess->export->workers, lane, &cmd->job);
+}
+
+/* Starts the ordered commands whose turn has come. After a break, they are dropped instead. */
+static void take_turns(struct conn *conn)
+{
+	struct command *cmd;
+
+	while (!list_empty(&conn->ordered)) {
+		cmd = list_first_entry(&conn->ordered, struct command, job.list);
+		if (!dstb_order_start(&conn->order, cmd->msg.flags))
+			return;
+		list_del(&cmd->job.list);
+		if (conn->order.failed || (conn->closed && !conn->session->grant.left)) {
+			cmd->status = DST_WIRE_ECANCELED;
+			dstb_order_end(&conn->order, cmd->status);
+			answer(cmd);
+		} else {
+			give_to_threads(cmd);
+		}
+	}
+}
+
+static void done(struct job *job)
+{
+	struct command *cmd = to_command(job);
+	struct conn *conn = cmd->conn;
+
+	answer(cmd);
+	if (cmd->msg.flags & DST_WIRE_F_ORDERED && dstb_order_end(&conn->order, cmd->status)) {
+		take_turns(conn);
+		workers_start(conn->session->export->workers);
+	}
 }
 
 /* Takes the tag and the memory for the validated header that has just arrived. */
@@ -156,30 +209,19 @@ void command_begin(struct conn *conn)
 	conn->input.into = cmd->data;
 }
 
-/* Returns true if a write only copies to the page cache. A part of a page must be read first. */
-static bool is_plain_write(const struct dstb_wire_msg *msg)
-{
-	return msg->op == DST_WIRE_WRITE && !command_syncs(msg) &&
-	       !((msg->sector << 9 | msg->length) % DST_WIRE_UNIT);
-}
-
 /* Queues the command that has just arrived completely. */
 void command_submit(struct conn *conn)
 {
 	struct command *cmd = &conn->commands[conn->input.msg.tag];
-	const struct dstb_grant *grant = &conn->session->grant;
-	enum lane lane = grant->right == DST_RIGHT_READ ? LANE_READERS : LANE_OTHER;
-	bool checksums = dstb_wire_has_data_digest(&grant->limits);
 
 	cmd->job = (struct job) { .bytes = window_of(&cmd->msg), .run = run, .done = done };
-	if (!checksums && cmd->msg.op == DST_WIRE_READ)
-		cmd->job.quick = read_quickly;
-	if (!checksums && is_plain_write(&cmd->msg)) {
-		cmd->job.quick = write_quickly;
-		lane = LANE_WRITES;
-	}
 	conn->running++;
-	workers_add(conn->session->export->workers, lane, &cmd->job);
+	if (cmd->msg.flags & DST_WIRE_F_ORDERED) {
+		list_add_tail(&cmd->job.list, &conn->ordered);
+		take_turns(conn);
+	} else {
+		give_to_threads(cmd);
+	}
 }
 
 /* The connection is closed, and no thread has a command of it. */

@@ -92,6 +92,7 @@ void conn_new(struct listener *listener, int fd, const struct sockaddr_storage *
 	describe(conn, port);
 	INIT_LIST_HEAD(&conn->unsent);
 	INIT_LIST_HEAD(&conn->output);
+	INIT_LIST_HEAD(&conn->ordered);
 	list_add_tail(&conn->login.list, &listener->port.logins);
 	list_add_tail(&conn->list, &conns);
 	watch_add(&conn->watch, fd, EPOLLIN, conn_ready);

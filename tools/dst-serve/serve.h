@@ -13,6 +13,7 @@
 #include <jansson.h>
 
 #include "arbiter/arbiter.h"
+#include "arbiter/order.h"
 #include "store.h"
 #include "tls.h"
 
@@ -163,7 +164,9 @@ struct conn {
 	u32 pongs;			/* PINGs whose reply is not sent yet */
 	struct command *commands;
 	u32 window;			/* bytes that the commands take of the window */
-	u32 running;			/* jobs of it that the threads have */
+	u32 running;			/* jobs of it that the threads have, or in @ordered */
+	struct list_head ordered;	/* jobs of the commands that wait for their turn */
+	struct dstb_order order;
 	struct input input;		/* last, because it is not cleared */
 };
 
