@@ -10,7 +10,7 @@
 /* Times a write or flush that is about to be sent, if the stopwatch is free. Any context. */
 void dstb_node_time_leg(const struct dstb_leg *leg)
 {
-	struct dstb_stopwatch *watch = &leg->node->stopwatch;
+	struct dstb_stopwatch *watch = dstb_leg_stopwatch(leg);
 	const struct dstb_request *req = leg->req;
 
 	/* Only this node gets the long writes of its resync. And a backlog takes no time. */
@@ -23,17 +23,13 @@ void dstb_node_time_leg(const struct dstb_leg *leg)
 		WRITE_ONCE(watch->began_ns, ktime_get_ns());
 }
 
-static noinline void stop_stopwatch(const struct dstb_leg *leg, blk_status_t status)
+static noinline void stop_stopwatch(struct dstb_stopwatch *watch, blk_status_t status)
 {
-	struct dstb_stopwatch *watch = &leg->node->stopwatch;
-	u64 took = ktime_get_ns() - watch->began_ns, mean;
-	bool flush = leg->req->op == REQ_OP_FLUSH;
+	u64 took = ktime_get_ns() - watch->began_ns, mean = watch->mean_ns;
 
 	if (!status) {
-		mean = watch->mean_ns[flush];
-		WRITE_ONCE(watch->mean_ns[flush],
-			   mean - (mean >> 2) + (min(took, watch->last_ns[flush]) >> 2));
-		watch->last_ns[flush] = took;
+		WRITE_ONCE(watch->mean_ns, mean - (mean >> 2) + (min(took, watch->last_ns) >> 2));
+		watch->last_ns = took;
 	}
 	WRITE_ONCE(watch->began_ns, 0);
 	smp_store_release(&watch->leg, NULL); /* pairs with dstb_node_time_leg() */
@@ -42,15 +38,21 @@ static noinline void stop_stopwatch(const struct dstb_leg *leg, blk_status_t sta
 /* Returns the nanoseconds that the node's writes take, or its flushes if they take longer. */
 u64 dstb_node_write_latency(const struct dstb_node *node)
 {
-	return max(READ_ONCE(node->stopwatch.mean_ns[0]), READ_ONCE(node->stopwatch.mean_ns[1]));
+	return max(READ_ONCE(node->stopwatches[0].mean_ns),
+		   READ_ONCE(node->stopwatches[1].mean_ns));
 }
 
-/* Returns the nanoseconds for which the write or flush that is being timed has waited so far. */
-u64 dstb_node_write_wait(const struct dstb_node *node)
+static u64 elapsed_ns(const struct dstb_stopwatch *watch)
 {
-	u64 began = READ_ONCE(node->stopwatch.began_ns);
+	u64 began = READ_ONCE(watch->began_ns);
 
 	return began ? ktime_get_ns() - began : 0;
+}
+
+/* Returns the nanoseconds for which a write or flush that is being timed has waited so far. */
+u64 dstb_node_write_wait(const struct dstb_node *node)
+{
+	return max(elapsed_ns(&node->stopwatches[0]), elapsed_ns(&node->stopwatches[1]));
 }
 
 /* If flushes end out of order, the node looks less flushed than it is. That is safe. */
@@ -99,8 +101,8 @@ void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status)
 	if (static_branch_unlikely(&dstb_metering) && !status)
 		dstb_meter_count(&node->meter, leg->req, leg->started_ns);
 	if (leg->req->op != REQ_OP_READ) {
-		if (unlikely(READ_ONCE(node->stopwatch.leg) == leg))
-			stop_stopwatch(leg, status);
+		if (unlikely(READ_ONCE(dstb_leg_stopwatch(leg)->leg) == leg))
+			stop_stopwatch(dstb_leg_stopwatch(leg), status);
 		if (!status)
 			note_write(leg);
 	}

@@ -212,19 +212,19 @@ struct dstb_node_health {
 };
 
 /**
- * struct dstb_stopwatch - times one write or flush of a node at a time, and at most one in a jiffy
+ * struct dstb_stopwatch - times one leg of a node at a time, and at most one in a jiffy
  * @leg:	the leg that is being timed, or NULL. Its submitter owns the other members
  * @jiffy:	in which it began
  * @began_ns:	when it began; 0 between two legs
- * @last_ns:	for writes and for flushes: the last time that was measured
- * @mean_ns:	likewise, the moving average. A single slow leg does not count
+ * @last_ns:	the last time that was measured
+ * @mean_ns:	the moving average. A single slow leg does not count
  */
 struct dstb_stopwatch {
 	const struct dstb_leg *leg;
 	unsigned long jiffy;
 	u64 began_ns;
-	u64 last_ns[2];
-	u64 mean_ns[2];
+	u64 last_ns;
+	u64 mean_ns;
 };
 
 /**
@@ -299,7 +299,7 @@ struct dstb_node_sync {
  * @stats:	its counters
  * @meter:	counts its legs, also those of the resync, while somebody looks
  * @health:	how well it answers
- * @stopwatch:	how long its writes take
+ * @stopwatches: how long its writes take, and its flushes
  * @trail:	whether it is to trail
  * @backlog:	its writes while it trails
  * @heartbeat:	tests its disk
@@ -334,7 +334,7 @@ struct dstb_node {
 	struct dstb_node_stats stats;
 	struct dstb_meter meter;
 	struct dstb_node_health health;
-	struct dstb_stopwatch stopwatch;
+	struct dstb_stopwatch stopwatches[2];
 	struct dstb_node_trail trail;
 	struct dstb_backlog backlog;
 	struct dstb_heartbeat heartbeat;
@@ -507,11 +507,16 @@ u64 dstb_node_write_latency(const struct dstb_node *node);
 u64 dstb_node_write_wait(const struct dstb_node *node);
 void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status);
 
+static inline struct dstb_stopwatch *dstb_leg_stopwatch(const struct dstb_leg *leg)
+{
+	return &leg->node->stopwatches[leg->req->op == REQ_OP_FLUSH];
+}
+
 /* Counts a leg that is about to be sent. */
 static inline void dstb_node_leg_begins(struct dstb_leg *leg)
 {
 	if (leg->req->op != REQ_OP_READ &&
-	    unlikely(READ_ONCE(leg->node->stopwatch.jiffy) != jiffies))
+	    unlikely(READ_ONCE(dstb_leg_stopwatch(leg)->jiffy) != jiffies))
 		dstb_node_time_leg(leg);
 	if (leg->req->op == REQ_OP_FLUSH) {
 		leg->cached = atomic_read(&leg->node->disk.cached);
