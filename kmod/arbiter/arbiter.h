@@ -30,7 +30,9 @@
 
 #define DSTB_TARGET_CONNS	8U		/* connections per session */
 #define DSTB_TARGET_DEPTH	128U		/* commands per connection */
-#define DSTB_TARGET_WINDOW	(4U << 20)	/* bytes of data per connection */
+/* A connection may always have so many bytes of data. More come from a budget for all of them. */
+#define DSTB_TARGET_OWN		(4U << 20)
+#define DSTB_TARGET_SHARE	8U		/* that budget is this fraction of the memory */
 /* Sectors of one DISCARD or WRITE_ZEROES. Even a slow device does this well within a timeout. */
 #define DSTB_TARGET_RANGE	(64U << 11)
 #define DSTB_WHY_LEN		256		/* room for a reason, with its NUL */

@@ -47,13 +47,15 @@ void dstb_grant_negotiate(struct dstb_grant *grant, const struct dstb_wire_limit
 			  const struct dst_wire_hello *hello, u32 max_conns)
 {
 	u32 request = min(le32_to_cpu(hello->max_request), DST_WIRE_MAX_REQUEST);
+	/* A peer that may only read must not use up the budget of the writers. */
+	u32 window = grant->right == DST_RIGHT_READ ? DSTB_TARGET_OWN : DST_WIRE_MAX_WINDOW;
 	struct dstb_wire_limits *lim = &grant->limits;
 
 	*lim = *device;
 	lim->epoch = dstb_target_random_id();
 	lim->depth = min_t(u32, le16_to_cpu(hello->depth), DSTB_TARGET_DEPTH);
 	lim->features = le32_to_cpu(hello->features) & DSTB_WIRE_FEATURES;
-	grant->window = min(le32_to_cpu(hello->window), DSTB_TARGET_WINDOW) & ~(DST_WIRE_UNIT - 1);
+	grant->window = min(le32_to_cpu(hello->window), window) & ~(DST_WIRE_UNIT - 1);
 	lim->max_request = min(request & ~(DST_WIRE_UNIT - 1), grant->window);
 	lim->read_only |= grant->held.role == DST_WIRE_READER;
 	grant->nr_conns = min_t(u32, le16_to_cpu(hello->nr_conns), max_conns);

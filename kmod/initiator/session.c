@@ -85,7 +85,8 @@ static void tick_fn(struct work_struct *work)
 		}
 		/* The target also times out on silence. A mirror renews its lease each tick. */
 		if ((!i && pings) ||
-		    time_after(jiffies, queue->ping_stamp + msecs_to_jiffies(DST_WIRE_PING_MS)))
+		    time_after(jiffies,
+			       READ_ONCE(queue->ping_stamp) + msecs_to_jiffies(DST_WIRE_PING_MS)))
 			dstb_queue_ping(queue);
 	}
 	queue_delayed_work(dstb_watch_wq, &session->tick, TICK);

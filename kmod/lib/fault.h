@@ -66,6 +66,10 @@ extern struct dstb_faults dstb_target_faults;
  */
 extern bool dstb_fault_machines;
 
+/* The pools of the target can't grow, as if there were no free memory. */
+extern bool dstb_target_no_pages;
+#define dstb_fault_no_pages()	READ_ONCE(dstb_target_no_pages)
+
 /* A TLS connection is replaced after so many bytes. Tests lower this. */
 extern u64 dstb_rekey_bytes;
 
@@ -108,6 +112,7 @@ void dstb_fault_remove(struct dstb_faults *faults);
 #else /* DSTB_FAULT_POINTS */
 
 #define dstb_fault_machines	false
+#define dstb_fault_no_pages()	false
 #define dstb_rekey_bytes	DSTB_REKEY_BYTES
 /* A macro, because an argument may be dstb_target_faults, which does not exist. */
 #define dstb_fault_wait(...)	do {} while (0)

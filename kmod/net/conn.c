@@ -99,6 +99,7 @@ static u32 tx_describe(struct dstb_conn *conn, size_t *bytes, bool *lend, bool *
 {
 	struct bio_vec *vecs = conn->tx_vecs;
 	struct dstb_msg *msg;
+	bool copy = false;
 	u32 nr = 0, i;
 
 	*bytes = 0;
@@ -119,7 +120,8 @@ static u32 tx_describe(struct dstb_conn *conn, size_t *bytes, bool *lend, bool *
 		}
 		if (msg->payload) {
 			nr += conn->ops->vecs(conn, msg, off - head, vecs + nr, DSTB_TX_VECS - nr);
-			*lend = true;
+			copy |= msg->copy;
+			*lend = !copy;
 		}
 		for (i = first; i < nr; i++)
 			*bytes += vecs[i].bv_len;

@@ -31,6 +31,7 @@ struct dstb_msg {
 	u32 payload;			/* bytes after the header */
 	u32 sent;			/* bytes of header and payload that the socket has */
 	bool unsealed;			/* set by the owner: the header lacks its payload_crc */
+	bool copy;			/* set by the owner: the payload must not be lent */
 };
 
 enum dstb_rx_verdict {

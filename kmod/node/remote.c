@@ -7,7 +7,7 @@
 #include "net/transport.h"
 #include "node/node.h"
 
-/* A standby reads only the superblocks. The target allocates pages for the whole window. */
+/* A standby reads only the superblocks. This keeps its reserve at the target small. */
 #define STANDBY_WINDOW	(DST_DISK_COPIES * DST_DISK_SUPER_SECTORS << SECTOR_SHIFT)
 
 static struct dstb_session *open_session(struct dstb_node *node, struct netlink_ext_ack *extack)

@@ -9,7 +9,7 @@
  * connection down, in this order:
  * 1. Stop the timer and the handshake.
  * 2. Close the socket, so that no more commands arrive.
- * 3. Wait until the device has completed all commands, and discard their replies.
+ * 3. Wait until the device has completed all commands, and discard their replies. Free the pages.
  * 4. Remove the claim from the export's queue.
  * 5. Leave the listener or the session. The other connections of the session then end too.
  * 6. Free the connection.
@@ -180,7 +180,7 @@ static void tick_fn(struct work_struct *work)
 	/* Read before state: join() sets LIVE before it answers. */
 	bool answered = smp_load_acquire(&tc->answered); /* pairs with dstb_tconn_answer() */
 
-	switch (READ_ONCE(tc->login.state)) {
+	switch (smp_load_acquire(&tc->login.state)) { /* pairs with join() */
 	case DSTB_TCONN_HELLO:
 		dstb_conn_violation(&tc->conn, "handshake took too long");
 		return;
@@ -193,6 +193,7 @@ static void tick_fn(struct work_struct *work)
 		queue_work(dstb_wq, &tc->hello_work);
 		break;
 	case DSTB_TCONN_LIVE:
+		dstb_pool_trim(&tc->pool);
 		if (dstb_tls_key_is_gone(&tc->tls)) {
 			dstb_conn_fail(&tc->conn, "its key was removed or replaced");
 			return;
@@ -242,7 +243,6 @@ static void claim_kick(struct dstb_claim *claim)
 
 static void tconn_free(struct dstb_tconn *tc)
 {
-	dstb_export_io_exit(tc);
 	dstb_digests_put(tc->digests);
 	dstb_tls_exit(&tc->tls);
 	dstb_conn_exit(&tc->conn);
@@ -271,6 +271,7 @@ static void close_work_fn(struct work_struct *work)
 	dstb_conn_close(&tc->conn);
 	dstb_export_io_stop(tc);
 	dstb_conn_drain(&tc->conn);
+	dstb_export_io_exit(tc);
 
 	guard(mutex)(&dstb_target_lock);
 	dstb_claim_drop(&tc->login.claim);

@@ -2,14 +2,8 @@
 /*
  * Commands at the target: receive them, submit them from the connection's worker, and reply.
  *
- * A connection has a pool with one page for each unit of its window. A command takes its pages when
- * its header arrives. It returns them at the latest when the socket has taken its reply. TCP may
- * then still hold the pages of a READ, or the first page of a DIGEST, for retransmission.
- *
- * Reuse is safe because the pool is a FIFO. A page reaches the front only when every other page
- * belongs to an unanswered command, or was returned later. If the initiator did not have the reply
- * with this page yet, all these pages would count against its window. It could not have sent the
- * command that now needs the page. So it has the reply, and that command carried TCP's ACK for it.
+ * A command takes its pages from the pool when its header arrives. It returns them at the latest
+ * when the socket has taken its reply.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -22,39 +16,6 @@
 #include "target/target.h"
 
 #define HDRS_ORDER	get_order(DSTB_TARGET_DEPTH * sizeof(struct dst_wire_hdr))
-
-/* ---- the pool ---- */
-
-static bool pool_take(struct dstb_cmd *cmd, u32 nr)
-{
-	struct dstb_tconn *tc = cmd->tc;
-	unsigned long flags;
-	bool ok;
-
-	spin_lock_irqsave(&tc->pool_lock, flags);
-	ok = tc->nr_pool >= nr;
-	if (ok) {
-		tc->nr_pool -= nr;
-		while (nr--)
-			list_move_tail(tc->pool.next, &cmd->pages);
-	}
-	spin_unlock_irqrestore(&tc->pool_lock, flags);
-	return ok;
-}
-
-static void pool_give(struct dstb_cmd *cmd)
-{
-	u32 nr = list_count_nodes(&cmd->pages);
-	struct dstb_tconn *tc = cmd->tc;
-	unsigned long flags;
-
-	if (!nr)
-		return;
-	spin_lock_irqsave(&tc->pool_lock, flags);
-	list_splice_tail_init(&cmd->pages, &tc->pool);
-	tc->nr_pool += nr;
-	spin_unlock_irqrestore(&tc->pool_lock, flags);
-}
 
 /* ---- replies ---- */
 
@@ -86,6 +47,7 @@ static void reply(struct dstb_cmd *cmd, u32 status)
 	/* This may be an interrupt, so the sender computes the checksum. */
 	if (unlikely(dstb_wire_has_data_digest(&tc->session->grant.limits)))
 		cmd->msg.unsealed = msg.length;
+	cmd->msg.copy = cmd->buf.reserved;
 	atomic_inc(&tc->replying);
 	/* pairs with dstb_export_io_header() */
 	smp_store_release(&cmd->state, DSTB_CMD_REPLYING);
@@ -104,7 +66,7 @@ void dstb_export_io_sent(struct dstb_msg *msg)
 	struct dstb_cmd *cmd = container_of(msg, struct dstb_cmd, msg);
 	struct dstb_tconn *tc = cmd->tc;
 
-	pool_give(cmd);
+	dstb_pool_give(&tc->pool, &cmd->buf, true);
 	/* Return the pages before FREE is visible. Pairs with dstb_export_io_header(). */
 	smp_store_release(&cmd->state, DSTB_CMD_FREE);
 	/* A full barrier: if dstb_export_io_header() reads 0, it also finds the pages. */
@@ -119,7 +81,7 @@ void dstb_export_io_seal(struct dstb_msg *msg)
 	u32 left = msg->payload, crc = 0, len;
 	struct page *page;
 
-	list_for_each_entry(page, &cmd->pages, lru) {
+	list_for_each_entry(page, &cmd->buf.pages, lru) {
 		len = min_t(u32, left, PAGE_SIZE);
 		crc = dstb_wire_crc(crc, page_address(page), len);
 		left -= len;
@@ -134,7 +96,7 @@ u32 dstb_export_io_vecs(struct dstb_msg *msg, u32 off, struct bio_vec *vecs, u32
 	u32 left = msg->payload - off, nr = 0;
 	struct page *page;
 
-	list_for_each_entry(page, &cmd->pages, lru) {
+	list_for_each_entry(page, &cmd->buf.pages, lru) {
 		u32 len;
 
 		if (off >= PAGE_SIZE) {
@@ -217,7 +179,7 @@ static void cmd_done(struct dstb_cmd *cmd, u32 status)
 
 	trace_dstb_cmd_done(cmd->op, cmd->tag, cmd->sector, cmd->length, status);
 	if (!reply_bytes(cmd))
-		pool_give(cmd);
+		dstb_pool_give(&tc->pool, &cmd->buf, false);
 	if (unlikely(cmd->flags & DST_WIRE_F_ORDERED))
 		reply_in_order(cmd, status);
 	else
@@ -236,13 +198,13 @@ void dstb_export_io_digest(struct dstb_cmd *cmd)
 	struct page *page;
 
 	blake2s_init(&blake, DST_WIRE_DIGEST_BYTES);
-	list_for_each_entry(page, &cmd->pages, lru) {
+	list_for_each_entry(page, &cmd->buf.pages, lru) {
 		len = min_t(u32, left, PAGE_SIZE);
 		blake2s_update(&blake, page_address(page), len);
 		left -= len;
 		cond_resched();
 	}
-	page = list_first_entry(&cmd->pages, struct page, lru);
+	page = list_first_entry(&cmd->buf.pages, struct page, lru);
 	blake2s_final(&blake, page_address(page));
 	cmd_done(cmd, DST_WIRE_OK);
 }
@@ -316,7 +278,7 @@ static blk_opf_t cmd_opf(const struct dstb_cmd *cmd)
 static void cmd_submit(struct dstb_cmd *cmd)
 {
 	const struct dstb_tsession *sess = cmd->tc->session;
-	bool data = !list_empty(&cmd->pages);
+	bool data = !list_empty(&cmd->buf.pages);
 	u32 left = cmd->length;
 	struct page *page;
 	struct bio *bio;
@@ -333,7 +295,7 @@ static void cmd_submit(struct dstb_cmd *cmd)
 	bio->bi_iter.bi_sector = cmd->sector;
 	bio->bi_private = cmd;
 	bio->bi_end_io = cmd_end_io;
-	list_for_each_entry(page, &cmd->pages, lru) {
+	list_for_each_entry(page, &cmd->buf.pages, lru) {
 		__bio_add_page(bio, page, min_t(u32, left, PAGE_SIZE), 0);
 		left -= min_t(u32, left, PAGE_SIZE);
 	}
@@ -390,7 +352,8 @@ static void submit_work_fn(struct work_struct *work)
 
 /*
  * Checks the header of a command, and reserves its tag and pages. The peer may reuse both before
- * our sendmsg() of the earlier reply has returned. Returns DSTB_RX_PAUSE in that case.
+ * our sendmsg() of the earlier reply has returned. Returns DSTB_RX_PAUSE in that case, and if
+ * memory is short.
  */
 enum dstb_rx_verdict dstb_export_io_header(struct dstb_tconn *tc, const struct dstb_wire_msg *msg)
 {
@@ -409,12 +372,15 @@ enum dstb_rx_verdict dstb_export_io_header(struct dstb_tconn *tc, const struct d
 		return DSTB_RX_PAUSE;
 	if (state != DSTB_CMD_FREE)
 		return dstb_conn_violation(&tc->conn, "tag in use");
-	if (data && !pool_take(cmd, DIV_ROUND_UP(msg->length, PAGE_SIZE))) {
-		if (atomic_read_acquire(&tc->replying))
-			return DSTB_RX_PAUSE;
-		/* The last reply may have returned its pages between the two checks. */
-		if (!pool_take(cmd, DIV_ROUND_UP(msg->length, PAGE_SIZE)))
+	if (data) {
+		/* Read this first: the last reply may return its pages at any time. */
+		bool replying = atomic_read_acquire(&tc->replying);
+		int err = dstb_pool_take(&tc->pool, &cmd->buf, msg->length);
+
+		if (unlikely(err == -ENOSPC && !replying))
 			return dstb_conn_violation(&tc->conn, "window exceeded");
+		if (unlikely(err))
+			return DSTB_RX_PAUSE;
 	}
 	cmd->op = msg->op;
 	cmd->refusal = DST_WIRE_OK;
@@ -444,7 +410,7 @@ void dstb_export_io_piece(struct dstb_tconn *tc)
 	u32 left;
 
 	if (!cmd->fill) {
-		cmd->fill = list_first_entry(&cmd->pages, struct page, lru);
+		cmd->fill = list_first_entry(&cmd->buf.pages, struct page, lru);
 		left = cmd->length;
 	} else {
 		if (unlikely(dstb_wire_has_data_digest(&tc->session->grant.limits)))
@@ -525,16 +491,17 @@ void dstb_export_io_stop(struct dstb_tconn *tc)
 	disable_work_sync(&tc->submit_work);
 }
 
-/* Allocates the commands, and pages for @window bytes. Call dstb_export_io_exit() even on error. */
-int dstb_export_io_init(struct dstb_tconn *tc, u32 window)
+/*
+ * Allocates the commands. The first connection of a session also gets a reserve of @max_request
+ * bytes. Call dstb_export_io_exit() even on error.
+ */
+int dstb_export_io_init(struct dstb_tconn *tc, u32 max_request)
 {
 	/* The initiator can try again later, so don't invoke the OOM killer. */
 	const gfp_t gfp = GFP_KERNEL | __GFP_NORETRY | __GFP_NOWARN;
 	struct dst_wire_hdr *hdr;
 	u32 i;
 
-	spin_lock_init(&tc->pool_lock);
-	INIT_LIST_HEAD(&tc->pool);
 	init_llist_head(&tc->ready);
 	INIT_LIST_HEAD(&tc->ordered);
 	spin_lock_init(&tc->order_lock);
@@ -544,13 +511,10 @@ int dstb_export_io_init(struct dstb_tconn *tc, u32 window)
 	tc->hdrs = alloc_pages(gfp | __GFP_COMP, HDRS_ORDER);
 	if (!tc->hdrs)
 		return -ENOMEM;
-	for (i = 0; i < window / DST_WIRE_UNIT; i++) {
-		struct page *page = alloc_page(gfp);
-
-		if (!page)
+	if (!tc->login.hello.conn) {
+		tc->reserve = dstb_reserve_alloc(max_request, gfp);
+		if (!tc->reserve)
 			return -ENOMEM;
-		list_add(&page->lru, &tc->pool);
-		tc->nr_pool++;
 	}
 	tc->cmds = kcalloc(DSTB_TARGET_DEPTH, sizeof(*tc->cmds), gfp);
 	if (!tc->cmds)
@@ -560,19 +524,9 @@ int dstb_export_io_init(struct dstb_tconn *tc, u32 window)
 		tc->cmds[i].tc = tc;
 		tc->cmds[i].tag = i;
 		tc->cmds[i].msg.hdr = hdr++;
-		INIT_LIST_HEAD(&tc->cmds[i].pages);
+		INIT_LIST_HEAD(&tc->cmds[i].buf.pages);
 	}
 	return 0;
-}
-
-static void free_pages_of(struct list_head *pages)
-{
-	struct page *page, *next;
-
-	list_for_each_entry_safe(page, next, pages, lru) {
-		list_del(&page->lru);
-		__free_page(page);
-	}
 }
 
 /*
@@ -583,15 +537,17 @@ void dstb_export_io_exit(struct dstb_tconn *tc)
 {
 	u32 i;
 
-	/* A command that was still being received has pages. */
-	for (i = 0; tc->cmds && i < DSTB_TARGET_DEPTH; i++)
-		free_pages_of(&tc->cmds[i].pages);
+	if (tc->cmds && tc->session) {
+		/* A command that was still being received has pages. */
+		for (i = 0; i < DSTB_TARGET_DEPTH; i++)
+			dstb_pool_give(&tc->pool, &tc->cmds[i].buf, false);
+		dstb_pool_exit(&tc->pool);
+	}
 	kfree(tc->cmds);
 	tc->cmds = NULL;
-	if (tc->hdrs) {
-		free_pages_of(&tc->pool);
-		tc->nr_pool = 0;
+	dstb_reserve_free(tc->reserve);
+	tc->reserve = NULL;
+	if (tc->hdrs)
 		__free_pages(tc->hdrs, HDRS_ORDER);
-		tc->hdrs = NULL;
-	}
+	tc->hdrs = NULL;
 }

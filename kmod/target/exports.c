@@ -300,7 +300,7 @@ static int export_open(struct dstb_export *exp, struct netlink_ext_ack *extack)
 	read_limits(exp);
 	/* Only now is the disk safe from an earlier export of it, which may have heard a writer. */
 	dstb_silence_begin(&exp->arb.silence, jiffies, false);
-	err = bioset_init(&exp->bios, DSTB_TARGET_DEPTH, 0, BIOSET_NEED_BVECS);
+	err = bioset_init(&exp->bios, BIO_POOL_SIZE, 0, BIOSET_NEED_BVECS);
 	if (err)
 		return err;
 	exp->wq = alloc_workqueue("dstb-export", WQ_MEM_RECLAIM | WQ_PERCPU, 0);

@@ -14,7 +14,7 @@
 
 /*
  * Serializes HELLOs with their allocations, so that at most one connection without a session has a
- * page pool. Taken before dstb_target_lock.
+ * reserve. Taken before dstb_target_lock.
  */
 static DEFINE_MUTEX(hello_lock);
 
@@ -146,10 +146,7 @@ static struct dstb_tsession *session_new(struct dstb_tconn *tc, struct dstb_expo
 			.size = bdev_nr_sectors(sess->bdev),
 			.block_size = bdev_logical_block_size(sess->bdev),
 		};
-	/*
-	 * One connection for each CPU, since each takes 4 MiB. Allow at least two, so that tests on
-	 * one CPU can break one of them.
-	 */
+	/* One connection for each CPU, but two on one CPU, so that tests can break one of them. */
 	dstb_grant_negotiate(&sess->grant, &device, &tc->login.hello,
 			     clamp(num_online_cpus(), 2U, DSTB_TARGET_CONNS));
 	return sess;
@@ -205,8 +202,11 @@ static int pick_cpu(const struct dstb_tsession *sess, u32 index)
 /* Moves a connection from its listener to a session, and sends WELCOME. */
 static void join(struct dstb_tconn *tc, struct dstb_tsession *sess)
 {
-	if (list_empty(&sess->tconns))
+	if (list_empty(&sess->tconns)) {
+		swap(sess->reserve, tc->reserve);
 		dstb_tsession_opened(sess);
+	}
+	dstb_pool_init(&tc->pool, &tc->conn, sess->grant.window, sess->reserve);
 	dstb_login_join(&tc->login, &sess->grant);
 	list_add_tail(&tc->list, &sess->tconns);
 	wake_up_all(&tc->listener->gone);
@@ -228,8 +228,8 @@ static void report_no_memory(struct dstb_tconn *tc)
 }
 
 /*
- * Answers a HELLO or parks the connection, and returns 0. If an acceptable connection has no page
- * pool yet, returns its window in bytes instead. The caller allocates the pool, and calls again.
+ * Answers a HELLO or parks the connection, and returns 0. If an acceptable connection has no
+ * commands yet, returns its largest request instead. The caller allocates them, and calls again.
  */
 static u32 hello_locked(struct dstb_tconn *tc)
 {
@@ -237,7 +237,7 @@ static u32 hello_locked(struct dstb_tconn *tc)
 	struct dstb_tsession *sess;
 	struct dstb_arbiter *arb;
 	struct dstb_grant *grant;
-	u32 status, window = 0;
+	u32 status, max_request = 0;
 
 	status = dstb_login_decide(&tc->listener->port, &tc->login, &arb, &grant, tc->ctl->text);
 	if (status == DSTB_CLAIM_WAIT)
@@ -254,7 +254,7 @@ static u32 hello_locked(struct dstb_tconn *tc)
 		fill_welcome(tc, sess);
 		dstb_tconn_answer(tc, DST_WIRE_OK);
 	} else if (!tc->cmds) {
-		window = sess->grant.window;
+		max_request = sess->grant.limits.max_request;
 	} else {
 		dstb_conn_move(&tc->conn, sess->export->wq, pick_cpu(sess, le16_to_cpu(h->conn)));
 		join(tc, sess);
@@ -262,7 +262,7 @@ static u32 hello_locked(struct dstb_tconn *tc)
 	}
 	if (!grant)
 		kfree(sess);
-	return window;
+	return max_request;
 }
 
 /*
@@ -271,7 +271,7 @@ static u32 hello_locked(struct dstb_tconn *tc)
  */
 void dstb_tsession_hello(struct dstb_tconn *tc)
 {
-	u32 window;
+	u32 max_request;
 
 	mutex_lock(&hello_lock);
 again:
@@ -280,13 +280,13 @@ again:
 	if (READ_ONCE(tc->conn.broken) || tc->answered)
 		goto unlock;
 	WRITE_ONCE(tc->login.state, DSTB_TCONN_DECIDING);
-	window = hello_locked(tc);
-	if (window) {
+	max_request = hello_locked(tc);
+	if (max_request) {
 		tc->digests = tc->digests ?:
 			dstb_digests_get(&tc->login.peer, dstb_export_io_digest);
 		/* The allocation may be slow. A queued claim keeps its place meanwhile. */
 		mutex_unlock(&dstb_target_lock);
-		if (tc->digests && !dstb_export_io_init(tc, window))
+		if (tc->digests && !dstb_export_io_init(tc, max_request))
 			goto again;
 		mutex_lock(&dstb_target_lock);
 		report_no_memory(tc);
@@ -294,7 +294,7 @@ again:
 	if (tc->login.state != DSTB_TCONN_PARKED)
 		dstb_claim_drop(&tc->login.claim);
 unlock:
-	/* The second decision may differ from the first. Only a live connection keeps its pool. */
+	/* The second decision may differ from the first. Only a live connection keeps its memory. */
 	if (tc->login.state != DSTB_TCONN_LIVE)
 		dstb_export_io_exit(tc);
 	mutex_unlock(&dstb_target_lock);
@@ -314,6 +314,7 @@ void dstb_tsession_leave(struct dstb_tconn *tc)
 		dstb_conn_fail(&other->conn, "another connection of the session ended");
 	if (list_empty(&sess->tconns)) {
 		dstb_tsession_closed(sess, sess->grant.why);
+		dstb_reserve_free(sess->reserve);
 		kfree(sess);
 	}
 }

@@ -27,6 +27,7 @@
 #include "net/conn.h"
 #include "net/tlshd.h"
 #include "target/export.h"
+#include "target/pool.h"
 
 extern struct mutex dstb_target_lock;
 extern struct list_head dstb_exports;
@@ -92,6 +93,7 @@ struct dstb_tsession {
 	u32 chain_len;
 	u8 chain[DST_WIRE_MAX_CHAIN][16]; /* from HELLO: its volume, and those stacked on it */
 	struct list_head tconns;
+	struct dstb_reserve *reserve;	/* NULL for a local session */
 	bool announced_cache;		/* WELCOME has reported a volatile cache */
 };
 
@@ -128,7 +130,7 @@ struct dstb_cmd {
 	u64 sector;
 	u32 length;			/* bytes; sectors for DISCARD and WRITE_ZEROES */
 	u32 crc;			/* with data digests: of the pages received before @fill */
-	struct list_head pages;		/* the data, borrowed from tc->pool */
+	struct dstb_buffer buf;		/* the data, borrowed from tc->pool */
 	struct page *fill;		/* the page that is being received */
 };
 
@@ -168,9 +170,8 @@ struct dstb_tconn {
 
 	struct dstb_cmd *cmds;		/* indexed by tag */
 	struct page *hdrs;		/* headers of the replies; lent to the socket */
-	spinlock_t pool_lock;		/* protects @pool and @nr_pool; irq-safe */
-	struct list_head pool;		/* free data pages, a FIFO: see export_io.c */
-	u32 nr_pool;
+	struct dstb_pool pool;		/* only with a session */
+	struct dstb_reserve *reserve;	/* for the session that it is about to open, or NULL */
 	atomic_t replying;		/* commands in DSTB_CMD_REPLYING */
 	struct llist_head ready;	/* commands for @submit_work, newest first */
 	struct list_head ordered;	/* commands that wait for their turn; for @submit_work */
@@ -211,7 +212,7 @@ void dstb_export_io_piece(struct dstb_tconn *tc);
 void dstb_export_io_message(struct dstb_tconn *tc, const struct dstb_wire_msg *msg);
 void dstb_export_io_received(struct dstb_tconn *tc);
 void dstb_export_io_stop(struct dstb_tconn *tc);
-int dstb_export_io_init(struct dstb_tconn *tc, u32 window);
+int dstb_export_io_init(struct dstb_tconn *tc, u32 max_request);
 void dstb_export_io_exit(struct dstb_tconn *tc);
 
 /* exports.c */

@@ -3,12 +3,18 @@
  * Commands: from their header to a thread, and from there to their reply.
  *
  * A command has its tag and its memory until the socket has taken the reply. So a peer that does
- * not read can't make a connection use more than its window.
+ * not read can't make a connection use more than its window. Beyond DSTB_TARGET_OWN bytes, all
+ * connections share a budget. If that is used up, a connection is not read until it has less.
  */
 #include <blake2.h>
+#include <malloc.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "serve.h"
+
+static u64 charged;	/* bytes that connections have beyond DSTB_TARGET_OWN */
+static bool has_grown;	/* a connection has had more than that since the last trim */
 
 static struct command *to_command(struct job *job)
 {
@@ -77,11 +83,37 @@ static bool write_quickly(struct job *job, u32 thread)
 
 /* ---- in the main thread ---- */
 
+static u32 beyond_own(u32 bytes)
+{
+	return bytes > DSTB_TARGET_OWN ? bytes - DSTB_TARGET_OWN : 0;
+}
+
+/* Sets the bytes that the commands of a connection have. Returns false if the budget lacks them. */
+static bool set_window(struct conn *conn, u32 bytes)
+{
+	u64 total = charged - beyond_own(conn->window) + beyond_own(bytes);
+	static u64 budget;
+
+	if (total > charged) {
+		if (!budget)
+			budget = (u64)sysconf(_SC_PHYS_PAGES) * (u64)getpagesize() /
+				 DSTB_TARGET_SHARE;
+		if (total > budget)
+			return false;
+		has_grown = true;
+	}
+	charged = total;
+	conn->window = bytes;
+	return true;
+}
+
 static void release(struct message *reply)
 {
 	struct command *cmd = container_of(reply, struct command, reply);
 
-	cmd->conn->window -= window_of(&cmd->msg);
+	set_window(cmd->conn, cmd->conn->window - window_of(&cmd->msg));
+	if (cmd->conn->input.paused)
+		loop_changed();
 	free(cmd->data);
 	cmd->data = NULL;
 	cmd->conn = NULL;
@@ -186,27 +218,29 @@ static void done(struct job *job)
 	}
 }
 
-/* Takes the tag and the memory for the validated header that has just arrived. */
-void command_begin(struct conn *conn)
+/* Takes the tag and the memory for the validated header. Returns false if it must wait. */
+bool command_begin(struct conn *conn)
 {
 	const struct dstb_wire_msg *msg = &conn->input.msg;
 	struct command *cmd = &conn->commands[msg->tag];
 
 	if (cmd->conn) {
 		conn_violation(conn, "tag in use");
-		return;
+		return true;
 	}
 	if (conn->window + window_of(msg) > conn->session->grant.window) {
 		conn_violation(conn, "window exceeded");
-		return;
+		return true;
 	}
+	if (!set_window(conn, conn->window + window_of(msg)))
+		return false;
 	*cmd = (struct command) { .conn = conn, .msg = *msg };
-	conn->window += window_of(msg);
 	if (has_data(msg))
 		cmd->data = malloc(msg->length);
 	if (has_data(msg) && !cmd->data)
 		conn_fail(conn, "out of memory");
 	conn->input.into = cmd->data;
+	return true;
 }
 
 /* Queues the command that has just arrived completely. */
@@ -232,4 +266,14 @@ void commands_free(struct conn *conn)
 	for (tag = 0; conn->session && tag < DSTB_TARGET_DEPTH; tag++)
 		free(conn->commands[tag].data);
 	free(conn->commands);
+	set_window(conn, 0);
+}
+
+/* Gives the memory of streams that have ended back to the kernel. */
+void commands_trim(void)
+{
+	if (!has_grown || charged)
+		return;
+	has_grown = false;
+	malloc_trim(0);
 }

@@ -17,7 +17,11 @@ static void conn_ready(struct watch *watch, u32 events)
 		login_continue_tls(conn);
 	else if (events & EPOLLOUT)
 		conn_send(conn);
-	if (watch->fd >= 0 && conn->login.state != DSTB_TCONN_TLS && events & ~EPOLLOUT)
+	if (watch->fd < 0 || conn->login.state == DSTB_TCONN_TLS || !(events & ~EPOLLOUT))
+		return;
+	if (conn->input.paused && events & (EPOLLERR | EPOLLHUP))
+		conn_fail(conn, "the connection broke");
+	else
 		conn_receive(conn);
 }
 
@@ -140,5 +144,8 @@ void conns_step(void)
 			login_step(conn);
 		else if (loop_due(conn->since + DST_WIRE_DEAD_MS))
 			conn_fail(conn, "the peer stopped responding");
+		else if (conn->input.paused)
+			conn_receive(conn);
 	}
+	commands_trim();
 }

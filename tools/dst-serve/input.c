@@ -54,8 +54,8 @@ static void take_header(struct conn *conn, const u8 *bytes)
 	else if (!conn->session)
 		login_begin(conn);
 	else if (msg->op != DST_WIRE_PING && msg->op != DST_WIRE_BYE)
-		command_begin(conn);
-	conn->input.missing = is_open(conn) ? dstb_wire_payload(msg) : 0;
+		conn->input.paused = !command_begin(conn);
+	conn->input.missing = is_open(conn) && !conn->input.paused ? dstb_wire_payload(msg) : 0;
 }
 
 static void take_message(struct conn *conn)
@@ -89,6 +89,8 @@ static void parse(struct conn *conn)
 
 	while (is_open(conn) && in->have - at >= HEADER_BYTES) {
 		take_header(conn, in->buf + at);
+		if (in->paused)
+			break;
 		at += HEADER_BYTES;
 		part = min(in->missing, in->have - at);
 		if (part)
@@ -132,15 +134,24 @@ static bool read_once(struct conn *conn)
 	       (conn->tls || !conn->session || (size_t)got == vecs[0].iov_len + vecs[1].iov_len);
 }
 
-/* The socket is readable. */
+/* The socket is readable, or a paused connection may have room again. */
 void conn_receive(struct conn *conn)
 {
 	struct session *sess = conn->session;
 	u32 running = conn->running;
+	bool was_paused = conn->input.paused;
 	int reads = MAX_READS;
 
-	while (read_once(conn) && (--reads > 0 || (conn->tls && tls_has_input(conn->tls))))
+	if (was_paused) {
+		parse(conn);
+		if (conn->input.paused && conn->running == running)
+			return;
+	}
+	while (is_open(conn) && !conn->input.paused && read_once(conn) &&
+	       (--reads > 0 || (conn->tls && tls_has_input(conn->tls))))
 		;
+	if (conn->input.paused != was_paused)
+		conn_watch(conn);
 	if (!sess)
 		return;
 	conn->since = jiffies;

@@ -209,7 +209,7 @@ static bool set_up(char *error)
 	umask(077);
 	/* Commands take and return up to a MiB all the time. That must not cost a system call. */
 	mallopt(M_MMAP_THRESHOLD, 2 * DST_WIRE_MAX_REQUEST);
-	mallopt(M_TRIM_THRESHOLD, 2 * DSTB_TARGET_WINDOW);
+	mallopt(M_TRIM_THRESHOLD, 2 * DST_WIRE_MAX_WINDOW);
 	mallopt(M_ARENA_MAX, 1);
 	if (!getrlimit(RLIMIT_NOFILE, &files)) {
 		files.rlim_cur = files.rlim_max;

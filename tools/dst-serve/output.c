@@ -121,6 +121,13 @@ static void note_sent(struct conn *conn, u32 bytes)
 	}
 }
 
+/* Waits for input unless the connection is paused, and for room if it has something to send. */
+void conn_watch(struct conn *conn)
+{
+	watch_set(&conn->watch,
+		  (conn->input.paused ? 0 : EPOLLIN) | (list_empty(&conn->output) ? 0 : EPOLLOUT));
+}
+
 /* Sends what the socket takes now. */
 void conn_send(struct conn *conn)
 {
@@ -134,7 +141,7 @@ void conn_send(struct conn *conn)
 	if (sent < 0 && errno != EAGAIN && errno != EINTR)
 		conn_fail(conn, "the connection broke");
 	else if (conn->login.state != DSTB_TCONN_TLS)
-		watch_set(&conn->watch, list_empty(&conn->output) ? EPOLLIN : EPOLLIN | EPOLLOUT);
+		conn_watch(conn);
 }
 
 void conns_send(void)

@@ -128,6 +128,7 @@ struct input {
 	u8 *into;			/* where the rest of its payload belongs */
 	u32 missing;			/* bytes of that rest */
 	u32 have;			/* bytes in @buf that are not parsed yet */
+	bool paused;			/* the first header in @buf waits for memory */
 	u8 buf[INPUT_BYTES];
 };
 
@@ -177,6 +178,7 @@ extern struct list_head conns;
 void conn_fail(struct conn *conn, const char *why);
 void conn_violation(struct conn *conn, const char *why);
 void conn_queue(struct conn *conn, struct message *message, const struct dstb_wire_msg *msg);
+void conn_watch(struct conn *conn);
 void conn_send(struct conn *conn);
 void conns_send(void);
 
@@ -191,9 +193,10 @@ u32 session_running(const struct session *sess);
 void session_part(struct conn *conn);
 
 /* command.c */
-void command_begin(struct conn *conn);
+bool command_begin(struct conn *conn);
 void command_submit(struct conn *conn);
 void commands_free(struct conn *conn);
+void commands_trim(void);
 
 /* login.c */
 void login_begin(struct conn *conn);

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * Pacing of large commands on one connection. pace.c has the rules.
+ */
+#ifndef _DSTB_PACE_H
+#define _DSTB_PACE_H
+
+#include <linux/list.h>
+#include <linux/sizes.h>
+
+#include "lib/leg.h"
+
+#define DSTB_LARGE_BYTES	SZ_64K	/* a read or write of this size is paced */
+
+/* Each kind of command has its own rate: a link may be asymmetric, and a digest has no payload. */
+enum dstb_lane_kind {
+	DSTB_LANE_READ,
+	DSTB_LANE_WRITE,
+	DSTB_LANE_DIGEST,
+	DSTB_LANE_ERASE,
+	DSTB_LANE_ORDERED,	/* also the small ones, which must not pass the large ones */
+	DSTB_LANES,
+	DSTB_LANE_NONE = DSTB_LANES,
+};
+
+/* The paced legs of one kind. */
+struct dstb_lane {
+	struct list_head waiting;	/* legs that are not admitted yet, oldest first */
+	u32 used;			/* bytes of window that the admitted legs take */
+	u32 limit;			/* of @used */
+	u64 moved;			/* bytes of the legs that have ended in this round */
+	u64 began_ns;			/* start of this round */
+};
+
+/* The lanes of a connection. Its queue's wait_lock protects them. */
+struct dstb_pace {
+	struct dstb_lane lanes[DSTB_LANES];
+	u32 turn;			/* the lane that is asked first */
+	u32 nr;				/* admitted legs of all lanes; also read without the lock */
+	u32 max_nr;			/* leaves tags for small commands */
+	u32 max_limit;			/* leaves window for small commands */
+	u32 erase_bytes;		/* of window, for a discard or write of zeroes */
+};
+
+/* Returns the bytes that a leg reads or writes. */
+static inline u32 dstb_leg_bytes(const struct dstb_leg *leg)
+{
+	return leg->req->op == REQ_OP_READ || leg->req->op == REQ_OP_WRITE ?
+	       leg->req->nr_sectors << SECTOR_SHIFT : 0;
+}
+
+static inline enum dstb_lane_kind dstb_lane_of(const struct dstb_request *req)
+{
+	if (unlikely(req->ordered))
+		return DSTB_LANE_ORDERED;
+	if (unlikely(req->op == REQ_OP_DISCARD || req->op == REQ_OP_WRITE_ZEROES))
+		return DSTB_LANE_ERASE;
+	if (req->nr_sectors < DSTB_LARGE_BYTES >> SECTOR_SHIFT)
+		return DSTB_LANE_NONE;
+	if (req->op == REQ_OP_READ)
+		return req->digest ? DSTB_LANE_DIGEST : DSTB_LANE_READ;
+	return req->op == REQ_OP_WRITE ? DSTB_LANE_WRITE : DSTB_LANE_NONE;
+}
+
+u32 dstb_pace_window(const struct dstb_pace *pace, const struct dstb_leg *leg);
+void dstb_pace_admit(struct dstb_pace *pace, struct list_head *admitted);
+bool dstb_pace_end(struct dstb_pace *pace, const struct dstb_leg *leg, u64 rtt_ns, u64 ping_ns);
+void dstb_pace_take_all(struct dstb_pace *pace, struct list_head *legs);
+void dstb_pace_init(struct dstb_pace *pace, u32 depth, u32 window, u32 max_request);
+
+#endif /* _DSTB_PACE_H */
