@@ -7,11 +7,9 @@
  * writes, while as many others are in sync as the parameter trail says. The default is 2.
  *
  * Use it for data that must survive the loss of all nodes but one. The smallest node decides the
- * size of the volume. Reads use a local node if there is
- * one. Otherwise they use the node that is expected to answer first, according to its latency and
- * its requests in flight.
+ * size of the volume.
  *
- * As an example, it shows a trail() with a parameter, and a pick_read() that compares nodes.
+ * As an example, it shows a trail() with a parameter.
  */
 #include "dst_policy.bpf.h"
 
@@ -40,37 +38,10 @@ int DSTB_PROG(trail, mirror_trail, struct dstb_layout *layout, struct dstb_trail
 	return trail->slow ? DSTB_TRAIL_SLOW : DSTB_TRAIL_NO;
 }
 
-int DSTB_PROG(pick_read, mirror_pick_read, struct dstb_layout *layout, struct dstb_pick *pick)
-{
-	bool best_local = false;
-	__u64 least = ~0ULL;
-	__u32 i;
-	int best = -1;
-
-	for (i = 0; i < DSTB_MAX_LEGS && i < pick->nr_legs; i++) {
-		struct dstb_node_view view = {};
-		__u64 cost;
-		bool local;
-
-		if (dstb_pick_view(pick, i, &view, sizeof(view)))
-			break;
-		local = view.flags & DSTB_VIEW_LOCAL;
-		/* A node that was never read has no latency yet. It costs 0, so it is tried. */
-		cost = view.latency_ns * (view.in_flight + 1);
-		if (local == best_local ? cost >= least : best_local)
-			continue;
-		best_local = local;
-		least = cost;
-		best = i;
-	}
-	return best;
-}
-
 DSTB_POLICY(mirror,
 	    .description = "each node has a copy of all data (RAID1)",
 	    .parameters = "min_copies: writes wait while fewer copies are in sync (default 1)\n"
 			  "trail: a slow copy trails while so many others are in sync; 0: never (default 2)",
 	    .layout = (void *)mirror_layout,
 	    .place = (void *)mirror_place,
-	    .trail = (void *)mirror_trail,
-	    .pick_read = (void *)mirror_pick_read);
+	    .trail = (void *)mirror_trail);

@@ -386,6 +386,7 @@ static int put_trouble(struct sk_buff *skb, struct dstb_node *node)
 	return nla_put_u32(skb, DST_A_NODE_SILENT_MS, READ_ONCE(node->health.silent_ms)) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_NODE_WRONG, READ_ONCE(node->sync.wrong)) ?:
 	       nla_put_u32(skb, DST_A_NODE_OUTAGES, READ_ONCE(node->health.outages)) ?:
+	       nla_put_u64_64bit(skb, DST_A_NODE_HEDGED, atomic64_read(&node->stats.hedged), 0) ?:
 	       nla_put_u64_64bit(skb, DST_A_NODE_DIGEST_ERRORS,
 				 atomic64_read(&node->stats.digest_errors), 0) ?:
 	       (dstb_watch_is_flapping(node) ? nla_put_flag(skb, DST_A_NODE_FLAPPING) : 0) ?:

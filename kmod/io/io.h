@@ -72,6 +72,7 @@ enum dstb_entry_state {
  * @held_work:	resubmits @held
  * @parked:	writes and flushes that wait for a commit. Under @lock
  * @park_fails:	parked and held requests fail: no quorum, and --no-wait. Under @lock
+ * @hedge_credit: how many more reads are hedged, because one was late
  */
 struct dstb_io_path {
 	struct dstb_node_set *set;
@@ -103,6 +104,7 @@ struct dstb_io_path {
 	struct work_struct held_work;
 	struct list_head parked;
 	bool park_fails;
+	int hedge_credit;
 };
 
 enum dstb_leg_state {
@@ -132,6 +134,8 @@ struct dstb_io {
 	atomic_t good;			/* legs that succeeded */
 	atomic_t refused;		/* legs that a healthy node rejected: is_refusal() */
 	blk_status_t status;		/* the last error */
+	u16 ioprio;			/* of a read, for its attempts */
+	struct dstb_race *race;		/* of a hedged read and its attempts */
 	struct work_struct work;	/* calls @later in process context */
 	void (*later)(struct dstb_io *io);
 	struct dstb_leg legs[];		/* one for each copy; in a flush, for each data node */
@@ -147,6 +151,24 @@ static inline bool dstb_leg_is_choice(const struct dstb_leg *leg)
 {
 	return leg->req->op == REQ_OP_READ && leg->req->nr_legs > 1;
 }
+
+/* Returns true if a read has a sector that no copy can return. */
+static inline bool dstb_read_is_lost(const struct dstb_io *io)
+{
+	return dstb_lost_has(&io->path->wi->lost, io->address, io->req.nr_sectors);
+}
+
+/**
+ * struct dstb_choice - how a read has chosen its leg
+ * @nr:		legs that it could choose from
+ * @hedge_us:	if these were several: as in struct dstb_pick
+ * @may_wait:	the leg is to wait for its node
+ */
+struct dstb_choice {
+	u32 nr;
+	u32 hedge_us;
+	bool may_wait;
+};
 
 /* Counts a request that has ended. Any context. */
 static inline void dstb_io_meter(struct dstb_io *io)
@@ -189,11 +211,17 @@ bool dstb_io_frozen(struct dstb_io_path *path, struct bio *bio);
 int dstb_io_freeze(struct dstb_io_path *path, u32 ms);
 void dstb_io_thaw(struct dstb_io_path *path);
 
+/* hedge.c */
+void dstb_attempt_done(struct dstb_io *io);
+void dstb_hedge_read(struct dstb_io *io);
+
 /* leg.c */
 void dstb_io_leg_end(struct dstb_leg *leg, blk_status_t status);
 void dstb_io_release_parked(struct dstb_io_path *path);
 
 /* read.c */
+struct dstb_leg *dstb_read_choose(struct dstb_io *io, struct dstb_choice *choice);
+struct dstb_leg *dstb_read_next(struct dstb_io *io, bool *more);
 void dstb_read_go(struct dstb_io *io);
 void dstb_read_done(struct dstb_io *io);
 void dstb_read_detach(struct dstb_leg *leg);
@@ -202,6 +230,7 @@ void dstb_read_detach(struct dstb_leg *leg);
 void dstb_io_free(struct dstb_io *io);
 void dstb_io_resubmit(struct dstb_io_path *path, struct bio *bio);
 void dstb_io_again(struct dstb_io *io);
+void dstb_io_end_bio(struct dstb_io *io, blk_status_t status);
 void dstb_io_finish(struct dstb_io *io, blk_status_t status);
 void dstb_io_later(struct dstb_io *io, void (*fn)(struct dstb_io *io));
 void dstb_leg_start(struct dstb_leg *leg, bool may_wait);

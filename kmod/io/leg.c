@@ -3,10 +3,11 @@
  * The end of a leg: what its status means for its node and its request.
  */
 #include <linux/blkdev.h>
-#include <linux/ktime.h>
 
 #include "io/io.h"
 #include "lib/trace.h"
+
+#define HEDGED_READS	4096	/* after a late one */
 
 /*
  * Returns true if the node was lost after the read chose it. It may have returned without the data
@@ -50,18 +51,14 @@ static bool is_refusal(const struct dstb_leg *leg, blk_status_t status)
 static void account_leg(struct dstb_leg *leg)
 {
 	struct dstb_node *node = leg->node;
-	u64 old, took;
 
 	if (leg->req->op != REQ_OP_READ) {
 		atomic64_inc(&node->stats.writes);
 		return;
 	}
 	atomic64_inc(&node->stats.reads);
-	if (leg->req->nr_legs > 1) {
-		old = READ_ONCE(node->stats.latency_ns);
-		took = ktime_get_ns() - leg->started_ns;
-		WRITE_ONCE(node->stats.latency_ns, old ? old - (old >> 3) + (took >> 3) : took);
-	}
+	if (leg->req->nr_legs > 1 && unlikely(dstb_node_read_ended(leg)))
+		WRITE_ONCE(dstb_leg_io(leg)->path->hedge_credit, HEDGED_READS);
 }
 
 static void handle_leg_error(struct dstb_leg *leg, blk_status_t status)
@@ -104,10 +101,12 @@ static void request_done(struct dstb_io *io)
 {
 	if (io->flush)
 		dstb_flush_done(io);
-	else if (io->req.op == REQ_OP_READ)
-		dstb_read_done(io);
-	else
+	else if (io->req.op != REQ_OP_READ)
 		dstb_write_done(io);
+	else if (unlikely(io->req.scratch))
+		dstb_attempt_done(io);
+	else
+		dstb_read_done(io);
 }
 
 /*

@@ -21,7 +21,7 @@ static bool wait_expired(const struct dstb_leg *leg)
  * Fills @index with the legs that may serve the read and whose nodes are ready, and returns their
  * number. If none is ready, it offers one lost node and sets @may_wait: the read waits for it.
  */
-static u32 candidates(struct dstb_io *io, u32 *index, bool *may_wait)
+static __always_inline u32 candidates(struct dstb_io *io, u32 *index, bool *may_wait)
 {
 	const struct dstb_write_intent *wi = io->path->wi;
 	u32 region = io->req.region;
@@ -55,33 +55,70 @@ static blk_status_t read_error(const struct dstb_io *io)
 	return io->status && io->status != BLK_STS_TRANSPORT ? io->status : BLK_STS_IOERR;
 }
 
-/* Starts a read, or its next attempt. Process context. */
-void dstb_read_go(struct dstb_io *io)
+static __always_inline void describe(const struct dstb_io *io, const u32 *index, u32 nr,
+				     struct dstb_pick_leg *legs)
+{
+	while (nr--)
+		legs[nr] = dstb_node_pick_leg(io->legs[index[nr]].node);
+}
+
+static __always_inline struct dstb_leg *choose(struct dstb_io *io, struct dstb_choice *choice)
 {
 	struct dstb_pick_leg legs[DSTB_MAX_LEGS] DSTB_UNINITIALIZED;
 	u32 index[DSTB_MAX_LEGS] DSTB_UNINITIALIZED;
-	u32 nr, i, pick = 0;
-	bool may_wait;
+	u32 pick = 0;
 
-	if (dstb_lost_has(&io->path->wi->lost, io->address, io->req.nr_sectors)) {
+	if (dstb_read_is_lost(io)) {
 		dstb_io_finish(io, BLK_STS_MEDIUM);
-		return;
+		return NULL;
 	}
 	/* Read the count before the states of the nodes: pairs with dstb_nodes_retry_reads(). */
 	io->req.joins = atomic_read_acquire(&io->path->set->joins);
-	nr = candidates(io, index, &may_wait);
-	if (!nr) {
+	choice->nr = candidates(io, index, &choice->may_wait);
+	if (!choice->nr) {
 		dstb_io_finish(io, read_error(io));
-		return;
+		return NULL;
 	}
-	if (nr > 1) {
-		for (i = 0; i < nr; i++)
-			legs[i] = dstb_node_pick_leg(io->legs[index[i]].node);
+	if (choice->nr > 1) {
+		describe(io, index, choice->nr, legs);
 		pick = dstb_pick_read(&io->path->set->binding, io->req.bio->bi_iter.bi_sector,
-				      io->req.nr_sectors, legs, nr);
+				      io->req.nr_sectors, legs, choice->nr, &choice->hedge_us);
 	}
+	return &io->legs[index[pick]];
+}
+
+/* Returns the leg that is to serve a read. Or ends the read, and returns NULL. Process context. */
+struct dstb_leg *dstb_read_choose(struct dstb_io *io, struct dstb_choice *choice)
+{
+	return choose(io, choice);
+}
+
+/* Returns the fastest leg that a hedged read has not tried, or NULL. @more: others remain. */
+struct dstb_leg *dstb_read_next(struct dstb_io *io, bool *more)
+{
+	struct dstb_pick_leg legs[DSTB_MAX_LEGS];
+	u32 index[DSTB_MAX_LEGS], nr;
+	bool may_wait;
+
+	nr = candidates(io, index, &may_wait);
+	/* The copies may have begun to differ since the read has started (R3). */
+	if (may_wait || test_bit(io->req.region, io->path->wi->unclean))
+		return NULL;
+	*more = nr > 1;
+	describe(io, index, nr, legs);
+	return &io->legs[index[dstb_default_pick_read(legs, nr)]];
+}
+
+/* Starts a read that has one leg, or repeats a read. Process context. */
+void dstb_read_go(struct dstb_io *io)
+{
+	struct dstb_choice choice;
+	struct dstb_leg *leg = choose(io, &choice);
+
+	if (unlikely(!leg))
+		return;
 	atomic_set(&io->left, 1);
-	dstb_leg_start(&io->legs[index[pick]], may_wait);
+	dstb_leg_start(leg, choice.may_wait);
 }
 
 /* Returns true if a leg is left to try. A node that was only unreachable may be tried again. */
@@ -105,7 +142,7 @@ static bool read_again(struct dstb_io *io)
 void dstb_read_done(struct dstb_io *io)
 {
 	/* The resync may have passed a lost sector while this read was on its way. */
-	if (dstb_lost_has(&io->path->wi->lost, io->address, io->req.nr_sectors))
+	if (dstb_read_is_lost(io))
 		dstb_io_finish(io, BLK_STS_MEDIUM);
 	else if (likely(atomic_read(&io->good)))
 		dstb_io_finish(io, BLK_STS_OK);

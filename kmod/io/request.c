@@ -29,8 +29,7 @@ void dstb_io_free(struct dstb_io *io)
 	percpu_ref_put(&path->inflight);
 }
 
-/* Ends the bio of a request, and frees the request. Any context. */
-void dstb_io_finish(struct dstb_io *io, blk_status_t status)
+static __always_inline void end_bio(struct dstb_io *io, blk_status_t status)
 {
 	struct bio *bio = io->req.bio;
 
@@ -43,6 +42,18 @@ void dstb_io_finish(struct dstb_io *io, blk_status_t status)
 	if (unlikely(status))
 		bio->bi_status = status;
 	bio_endio(bio);
+}
+
+/* Ends the bio of a request that lasts longer. Any context. */
+void dstb_io_end_bio(struct dstb_io *io, blk_status_t status)
+{
+	end_bio(io, status);
+}
+
+/* Ends the bio of a request, and frees the request. Any context. */
+void dstb_io_finish(struct dstb_io *io, blk_status_t status)
+{
+	end_bio(io, status);
 	dstb_io_free(io);
 }
 
@@ -133,7 +144,10 @@ void dstb_leg_start(struct dstb_leg *leg, bool may_wait)
 
 	leg->state = LEG_STARTED;
 	leg->may_wait = may_wait;
-	leg->started_ns = dstb_leg_is_choice(leg) ? ktime_get_ns() : dstb_meter_start();
+	if (dstb_leg_is_choice(leg))
+		dstb_node_read_begins(leg);
+	else
+		leg->started_ns = dstb_meter_start();
 	dstb_node_leg_begins(leg);
 	if (dstb_fault_hold(&node->set->faults, node->index))
 		dstb_node_pend(leg);

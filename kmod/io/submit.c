@@ -39,6 +39,7 @@ static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, memp
 	io->started_ns = dstb_meter_start();
 	io->req.end = dstb_io_leg_end;
 	io->req.internal = false;
+	io->req.scratch = false;
 	io->req.digest = false;
 	io->req.joining = false;
 	io->req.always = false;
@@ -306,7 +307,10 @@ static void io_go(struct dstb_io *io, const struct piece *piece)
 		leg->state = LEG_UNUSED;
 	}
 	if (io->req.op == REQ_OP_READ) {
-		dstb_read_go(io);
+		if (piece->nr_legs > 1)
+			dstb_hedge_read(io);
+		else
+			dstb_read_go(io);
 		return;
 	}
 	if (io->req.op == REQ_OP_DISCARD && piece->nr_legs > 1) {

@@ -13,6 +13,7 @@
 #include <linux/dns_resolver.h>
 #include <linux/fs.h>
 #include <linux/fs_struct.h>
+#include <linux/hrtimer.h>
 #include <linux/namei.h>
 #include <linux/net.h>
 #include <linux/socket.h>
@@ -59,6 +60,18 @@ static inline void dstb_limits_plain_zeroes(struct queue_limits *lim)
 {
 #if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 17, 0)
 	lim->max_hw_wzeroes_unmap_sectors = 0;
+#endif
+}
+
+/* Sets up a timer for relative times. hrtimer_setup() is new in 6.13. */
+static inline void dstb_hrtimer_setup(struct hrtimer *timer,
+				      enum hrtimer_restart (*fn)(struct hrtimer *timer))
+{
+#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 13, 0)
+	hrtimer_setup(timer, fn, CLOCK_MONOTONIC, HRTIMER_MODE_REL);
+#else
+	hrtimer_init(timer, CLOCK_MONOTONIC, HRTIMER_MODE_REL);
+	timer->function = fn;
 #endif
 }
 

@@ -22,6 +22,7 @@ struct dstb_node;
  * @region:	of the write-intent bitmap, in which it begins
  * @joins:	the node set's count of nodes that became readable, before a read chose its node
  * @nr_legs:	copies of its data; 0 for a flush of all nodes
+ * @scratch:	a read into pages that no reader has. It must not wait for a disk that hangs
  * @internal:	it is the module's own I/O. Only then can the following flags be set
  * @digest:	a read that asks for the digest of its data
  * @joining:	it may also go to a node that is up, but not ready
@@ -41,6 +42,7 @@ struct dstb_request {
 	u32 region;
 	u32 joins;
 	u16 nr_legs;
+	bool scratch;
 	bool internal;
 	bool digest;
 	bool joining;
@@ -60,6 +62,7 @@ struct dstb_request {
  * @cached:	for a flush: disk.cached of the node when it began
  * @state:	LEG_*
  * @unflushed:	for a flush: the node was not flushed when it began
+ * @sampled:	for a read: it counts for the latency of its node
  * @may_wait:	the leg waits if its node is not ready, instead of failing
  * @bio:	local nodes: the bio for the disk
  * @wait:	in a list of legs that wait for their node, or for a free command
@@ -76,6 +79,7 @@ struct dstb_leg {
 	};
 	u8 state;
 	bool unflushed;
+	bool sampled;
 	bool may_wait;
 	union {
 		struct bio bio;

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * What the end of a leg says about its node: that it answers, whether its disk works, how long its
- * writes take, and what its cache holds.
+ * reads and writes take, and what its cache holds.
  */
 #include <linux/wait_bit.h>
 
 #include "node/node.h"
+
+#define LATE_NS		(4 * NSEC_PER_MSEC)	/* a read that takes less is never late */
+#define LATER		8			/* nor is one within this factor of the usual */
 
 /* Times a write or flush that is about to be sent, if the stopwatch is free. Any context. */
 void dstb_node_time_leg(const struct dstb_leg *leg)
@@ -53,6 +56,41 @@ static u64 elapsed_ns(const struct dstb_stopwatch *watch)
 u64 dstb_node_write_wait(const struct dstb_node *node)
 {
 	return max(elapsed_ns(&node->stopwatches[0]), elapsed_ns(&node->stopwatches[1]));
+}
+
+/* A single slow read does not count, or each hiccup would drive the reads away for a second. */
+static noinline void sample_read(struct dstb_node *node, u64 took)
+{
+	u64 mean = READ_ONCE(node->stats.latency_ns), last = READ_ONCE(node->read_timing.last_ns);
+
+	WRITE_ONCE(node->read_timing.last_ns, took);
+	WRITE_ONCE(node->stats.latency_ns,
+		   mean ? mean - (mean >> 2) + (min(took, last) >> 2) : took ?: 1);
+}
+
+/* The counterpart of dstb_node_read_begins(), for a good read. Returns true if it was late. */
+bool dstb_node_read_ended(const struct dstb_leg *leg)
+{
+	u64 took = ktime_get_ns() - leg->started_ns, usual;
+	bool late = false;
+
+	if (unlikely(took > LATE_NS)) {
+		usual = READ_ONCE(leg->node->stats.latency_ns);
+		late = usual && took >
+		       max_t(u64, LATE_NS, LATER * usual) * dstb_read_weight(leg->req);
+	}
+	if (unlikely(leg->sampled))
+		sample_read(leg->node, took);
+	return late;
+}
+
+/* A probe replaces the latency of its node, because all earlier samples are old. Any context. */
+void dstb_node_probed(const struct dstb_leg *leg)
+{
+	u64 took = ktime_get_ns() - leg->started_ns ?: 1;
+
+	WRITE_ONCE(leg->node->read_timing.last_ns, took);
+	WRITE_ONCE(leg->node->stats.latency_ns, took);
 }
 
 /* If flushes end out of order, the node looks less flushed than it is. That is safe. */

@@ -5,7 +5,8 @@
  *
  * - A write has its own list of pages, and takes references on them.
  * - The module's own reads, writes that no resync would correct, and writes from pages without a
- *   reference count use bounce pages. So do all reads until the partition table has been read.
+ *   reference count use bounce pages. So do the attempts of io/hedge.c, and all reads until the
+ *   partition table has been read.
  * - A read of an application keeps waiting, because the disk may still fill its pages. But it
  *   leaves the volume, and is submitted again when the disk has ended it.
  *
@@ -216,7 +217,7 @@ struct bio *dstb_tracker_alloc(struct dstb_tracker *tracker, const struct dstb_r
 
 	if (unlikely(req->internal) && data && (req->op == REQ_OP_READ || req->opf & REQ_FUA))
 		return bounce(tracker, req);
-	if (unlikely(own) && req->op == REQ_OP_READ)
+	if (unlikely(own || req->scratch) && req->op == REQ_OP_READ)
 		return bounce(tracker, req);
 	if (req->op == REQ_OP_WRITE) {
 		vecs = data->bi_io_vec + data->bi_iter.bi_idx;

@@ -228,6 +228,16 @@ struct dstb_stopwatch {
 };
 
 /**
+ * struct dstb_read_timing - the samples for the latency of a node: its first read in each jiffy
+ * @jiffy:	in which the last one began
+ * @last_ns:	the last one that has ended
+ */
+struct dstb_read_timing {
+	unsigned long jiffy;
+	u64 last_ns;
+};
+
+/**
  * struct dstb_node_trail - whether a node is to trail: members/trail.c
  * @verdict:	enum dstb_trail_verdict. The watch sets it; read anywhere
  * @since:	jiffies of its last change
@@ -300,6 +310,7 @@ struct dstb_node_sync {
  * @meter:	counts its legs, also those of the resync, while somebody looks
  * @health:	how well it answers
  * @stopwatches: how long its writes take, and its flushes
+ * @read_timing: how long its reads take
  * @trail:	whether it is to trail
  * @backlog:	its writes while it trails
  * @heartbeat:	tests its disk
@@ -335,6 +346,7 @@ struct dstb_node {
 	struct dstb_meter meter;
 	struct dstb_node_health health;
 	struct dstb_stopwatch stopwatches[2];
+	struct dstb_read_timing read_timing;
 	struct dstb_node_trail trail;
 	struct dstb_backlog backlog;
 	struct dstb_heartbeat heartbeat;
@@ -505,11 +517,34 @@ static inline bool dstb_leg_may_read(struct dstb_leg *leg)
 void dstb_node_time_leg(const struct dstb_leg *leg);
 u64 dstb_node_write_latency(const struct dstb_node *node);
 u64 dstb_node_write_wait(const struct dstb_node *node);
+bool dstb_node_read_ended(const struct dstb_leg *leg);
+void dstb_node_probed(const struct dstb_leg *leg);
 void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status);
 
 static inline struct dstb_stopwatch *dstb_leg_stopwatch(const struct dstb_leg *leg)
 {
 	return &leg->node->stopwatches[leg->req->op == REQ_OP_FLUSH];
+}
+
+/* Returns how many small reads take as long as this one, roughly. */
+static inline u32 dstb_read_weight(const struct dstb_request *req)
+{
+	return 1 + req->nr_sectors / (SZ_128K >> SECTOR_SHIFT);
+}
+
+/* Returns the jiffies since a read that could have used another copy last went to the node. */
+static inline unsigned long dstb_node_unread_for(const struct dstb_node *node)
+{
+	return jiffies - READ_ONCE(node->read_timing.jiffy);
+}
+
+/* Times a read that is about to be sent, and that could have used another copy. */
+static inline void dstb_node_read_begins(struct dstb_leg *leg)
+{
+	leg->started_ns = ktime_get_ns();
+	leg->sampled = dstb_node_unread_for(leg->node);
+	if (unlikely(leg->sampled))
+		WRITE_ONCE(leg->node->read_timing.jiffy, jiffies);
 }
 
 /* Counts a leg that is about to be sent. */

@@ -4,6 +4,10 @@
  */
 #include "policy/policy.h"
 
+#define LEAST_NS	(20 * NSEC_PER_USEC)	/* shorter latencies say nothing about a disk */
+#define UNKNOWN_NS	NSEC_PER_MSEC		/* of a remote node, until its first probe ends */
+#define REMOTE_FACTOR	2			/* for the CPU time and bandwidth of a read */
+
 /* Presets the outputs of layout(): one copy, on all nodes that are not leaving. */
 void dstb_default_layout(struct dstb_layout_args *args, struct dstb_draft *draft)
 {
@@ -45,17 +49,21 @@ int dstb_default_place(const struct dstb_draft *draft, struct dstb_place_ctx *ct
 	return ctx->nr_wanted == draft->layout.copies ? DSTB_PLACE_NAMED : DSTB_PLACE_FULL;
 }
 
-/* Returns the leg whose node has the fewest legs in flight. @nr_legs is at least 1. */
+/* Returns the leg that is expected to answer first. @nr_legs is at least 1. */
 u32 dstb_default_pick_read(const struct dstb_pick_leg *legs, u32 nr_legs)
 {
-	u32 best = 0, least = atomic_read(&legs[0].stats->in_flight);
-	u32 i;
+	u64 least = U64_MAX, cost;
+	u32 best = 0, i;
 
-	for (i = 1; i < nr_legs && least; i++) {
-		u32 n = atomic_read(&legs[i].stats->in_flight);
-
-		if (n < least) {
-			least = n;
+	for (i = 0; i < nr_legs; i++) {
+		cost = READ_ONCE(legs[i].stats->latency_ns);
+		if (legs[i].flags & DSTB_VIEW_LOCAL)
+			cost = max_t(u64, cost, LEAST_NS);
+		else
+			cost = REMOTE_FACTOR * max_t(u64, cost ?: UNKNOWN_NS, LEAST_NS);
+		cost *= atomic_read(&legs[i].stats->in_flight) + 1;
+		if (cost < least) {
+			least = cost;
 			best = i;
 		}
 	}

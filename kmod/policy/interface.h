@@ -107,7 +107,8 @@ struct dstb_binding {
  * @errors:	legs that failed
  * @reads:	legs that were read
  * @writes:	legs that were written
- * @latency_ns:	moving average of the read latency; the newest read has a weight of 1/8
+ * @latency_ns:	moving average of the read latency; 0 until a read has ended
+ * @hedged:	reads that were late on it, and were also sent to another node
  * @digest_errors: connections that a wrong data digest has broken
  */
 struct dstb_node_stats {
@@ -116,6 +117,7 @@ struct dstb_node_stats {
 	atomic64_t reads;
 	atomic64_t writes;
 	u64 latency_ns;
+	atomic64_t hedged;
 	atomic64_t digest_errors;
 };
 
@@ -157,12 +159,15 @@ int dstb_binding_switch(struct dstb_binding *binding, const struct dstb_draft *d
 			struct netlink_ext_ack *extack);
 void dstb_binding_exit(struct dstb_binding *binding, enum dstb_exit_reason reason);
 
+/* default.c */
+u32 dstb_default_pick_read(const struct dstb_pick_leg *legs, u32 nr_legs);
+
 /* draft.c */
 struct dstb_draft *dstb_draft_of(const struct dstb_binding *binding);
 int dstb_draft_lay_out(struct dstb_draft *draft, struct netlink_ext_ack *extack);
 
 /* pick.c */
 u32 dstb_pick_read(struct dstb_binding *binding, u64 sector, u32 nr_sectors,
-		   const struct dstb_pick_leg *legs, u32 nr_legs);
+		   const struct dstb_pick_leg *legs, u32 nr_legs, u32 *hedge_us);
 
 #endif /* _DSTB_POLICY_INTERFACE_H */

@@ -7,6 +7,7 @@
 #include <linux/printk.h>
 #include <linux/rcupdate.h>
 
+#include "lib/compat.h"
 #include "policy/policy.h"
 
 static noinline void choice_fault(struct dstb_binding *binding, const char *callback, int answer,
@@ -17,13 +18,26 @@ static noinline void choice_fault(struct dstb_binding *binding, const char *call
 			    binding->volume, callback, binding->draft->policy, answer, nr_legs);
 }
 
+/* A policy that names a leg has its reasons. No other leg serves the read, unless it says so. */
+static u32 check_hedge(struct dstb_binding *binding, u32 hedge_us, bool named)
+{
+	if (unlikely(hedge_us > DSTB_HEDGE_MAX && hedge_us != DSTB_HEDGE_NEVER)) {
+		atomic64_inc(&binding->faults);
+		pr_warn_ratelimited("volume %s: pick_read() of '%s' set hedge_us to %u; using the default\n",
+				    binding->volume, binding->draft->policy, hedge_us);
+		hedge_us = DSTB_HEDGE_DEFAULT;
+	}
+	return named && hedge_us == DSTB_HEDGE_DEFAULT ? DSTB_HEDGE_NEVER : hedge_us;
+}
+
 /**
  * dstb_pick_read() - choose the leg that serves a read
  * @binding:	the binding
  * @sector:	first sector, in the volume
  * @nr_sectors:	length
  * @legs:	the legs to choose from, all in sync
- * @nr_legs:	number of @legs, at least 1
+ * @nr_legs:	number of @legs, at least 2
+ * @hedge_us:	gets microseconds, DSTB_HEDGE_DEFAULT or DSTB_HEDGE_NEVER
  *
  * A wrong answer of the policy is counted, and replaced by the default.
  *
@@ -31,23 +45,25 @@ static noinline void choice_fault(struct dstb_binding *binding, const char *call
  * Return: an index into @legs.
  */
 u32 dstb_pick_read(struct dstb_binding *binding, u64 sector, u32 nr_sectors,
-		   const struct dstb_pick_leg *legs, u32 nr_legs)
+		   const struct dstb_pick_leg *legs, u32 nr_legs, u32 *hedge_us)
 {
 	const struct dstb_policy_ops *ops;
-	struct dstb_pick_ctx ctx;
+	struct dstb_pick_ctx ctx DSTB_UNINITIALIZED;
 	int leg = -1;
 
-	if (nr_legs == 1)
-		return 0;
+	*hedge_us = DSTB_HEDGE_DEFAULT;
 	rcu_read_lock();
 	ops = rcu_dereference(binding->ops);
 	if (ops && ops->pick_read) {
 		ctx.pick.sector = sector;
 		ctx.pick.nr_sectors = nr_sectors;
 		ctx.pick.nr_legs = nr_legs;
+		ctx.pick.hedge_us = DSTB_HEDGE_DEFAULT;
+		ctx.pick.reserved = 0;
 		ctx.legs = legs;
 		ctx.draft = binding->draft;
 		leg = ops->pick_read(&binding->draft->layout, &ctx.pick);
+		*hedge_us = check_hedge(binding, ctx.pick.hedge_us, leg >= 0);
 	}
 	rcu_read_unlock();
 	if (likely(leg >= 0 && leg < nr_legs))

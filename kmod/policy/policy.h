@@ -111,7 +111,6 @@ void dstb_bpftool_workaround(const struct dstb_policy_ops *ops, const struct btf
 /* default.c */
 void dstb_default_layout(struct dstb_layout_args *args, struct dstb_draft *draft);
 int dstb_default_place(const struct dstb_draft *draft, struct dstb_place_ctx *ctx);
-u32 dstb_default_pick_read(const struct dstb_pick_leg *legs, u32 nr_legs);
 
 /* draft.c */
 int dstb_draft_missing(const struct dstb_draft *draft, struct netlink_ext_ack *extack);

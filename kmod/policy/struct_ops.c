@@ -69,6 +69,7 @@ static u32 distance;
 
 BTF_ID_LIST_SINGLE(ops_id, struct, dstb_policy_ops)
 BTF_ID_LIST_SINGLE(layout_args_id, struct, dstb_layout_args)
+BTF_ID_LIST_SINGLE(pick_id, struct, dstb_pick)
 BTF_ID_LIST_SINGLE(tick_id, struct, dstb_tick)
 BTF_ID_LIST_SINGLE(resync_next_id, struct, dstb_resync_next)
 BTF_ID_LIST_SINGLE(node_event_id, struct, dstb_node_event)
@@ -392,6 +393,9 @@ static int struct_access(struct bpf_verifier_log *log, const struct bpf_reg_stat
 	if (id == layout_args_id[0])
 		writable = inside(off, size, offsetof(struct dstb_layout_args, capacity),
 				  offsetofend(struct dstb_layout_args, priv));
+	else if (id == pick_id[0])
+		writable = inside(off, size, offsetof(struct dstb_pick, hedge_us),
+				  offsetofend(struct dstb_pick, hedge_us));
 	else if (id == tick_id[0])
 		writable = inside(off, size, offsetof(struct dstb_tick, pass),
 				  offsetofend(struct dstb_tick, pass));

@@ -136,11 +136,18 @@ struct dstb_place {
 	__u32 writes;
 };
 
+#define DSTB_HEDGE_DEFAULT	0	/* DST hedges while reads are late, if it chooses the leg */
+#define DSTB_HEDGE_MAX		1000000	/* microseconds */
+#define DSTB_HEDGE_NEVER	(~0U)
+
 /**
  * struct dstb_pick - the argument of pick_read(): a read that needs a leg
  * @sector:	in: first sector, in the volume
  * @nr_sectors:	in: length
  * @nr_legs:	in: legs to choose from, all of them in sync
+ * @hedge_us:	out: without an answer after so long, the read also goes to the fastest other leg:
+ *		1..DSTB_HEDGE_MAX, DSTB_HEDGE_NEVER, or DSTB_HEDGE_DEFAULT (preset)
+ * @reserved:	0
  *
  * dstb_pick_view() describes the node of a leg.
  */
@@ -148,6 +155,8 @@ struct dstb_pick {
 	__u64 sector;
 	__u32 nr_sectors;
 	__u32 nr_legs;
+	__u32 hedge_us;
+	__u32 reserved;
 };
 
 /* The state of a node, as in status and events. See docs/user/glossary.md. */
@@ -446,9 +455,11 @@ struct dstb_policy_ops {
 	 */
 	int (*place)(struct dstb_layout *layout, struct dstb_place *where);
 	/**
-	 * @pick_read: Chooses the leg that serves a read. The default is the leg whose node has the
-	 * fewest legs in flight.
-	 * Return: a leg, 0..nr_legs-1, or a negative number for the default.
+	 * @pick_read: Chooses the leg that serves a read. The default is the leg with the lowest
+	 * product of latency and legs in flight; a remote node counts double. DST keeps the
+	 * latencies current: it probes each leg that is not chosen, once a second.
+	 * Return: a leg, 0..nr_legs-1, or a negative number for the default. hedge_us counts in
+	 * both cases.
 	 */
 	int (*pick_read)(struct dstb_layout *layout, struct dstb_pick *pick);
 	/**

@@ -162,7 +162,7 @@ unharmed() {
 }
 
 @test "an invalid answer of pick_read() is counted, and the default is used" {
-	local a b
+	local a b block before
 	a=$(disk a 8) b=$(disk b 8)
 	loaded wrong_pick
 	volume v --policy wrong_pick "$a" "$b"
@@ -172,5 +172,9 @@ unharmed() {
 	put "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
 	got "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
 	equal state "$(volume_field v state)" active
-	[ "$(volume_field v policy_faults)" -ge 1 ]
+	for block in 0 1; do
+		before=$(volume_field v policy_faults)
+		reads $block
+		equal faults "$(volume_field v policy_faults)" $((before + 1))
+	done
 }

@@ -159,6 +159,7 @@ attribute-sets:
       - { name: lag, type: u64, doc: "bytes in its backlog, while it trails" }
       - { name: lag-ms, type: u32, doc: "age of the oldest write in its backlog" }
       - { name: asynchronous, type: flag, doc: "the policy means it to trail" }
+      - { name: hedged, type: u64, doc: "reads that were late on it, and were also sent to another node" }
       - { name: heal-left-ms, type: u64, doc: "time until then. The pass begins within another minute" }
   -
     name: volume

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0 OR BSD-2-Clause
-/* wrong_pick: pick_read() returns a copy that does not exist. */
+/* wrong_pick: pick_read() returns a copy that does not exist, or too long a time for a hedge. */
 #include "hostile.h"
 
 int DSTB_PROG(layout, wrong_pick_layout, struct dstb_layout_args *args)
@@ -15,7 +15,10 @@ int DSTB_PROG(place, wrong_pick_place, struct dstb_layout *layout, struct dstb_p
 
 int DSTB_PROG(pick_read, wrong_pick_read, struct dstb_layout *layout, struct dstb_pick *pick)
 {
-	return pick->nr_legs;
+	if (pick->sector)
+		return pick->nr_legs;
+	pick->hedge_us = DSTB_HEDGE_MAX + 1;
+	return 0;
 }
 
 DSTB_POLICY(wrong_pick,

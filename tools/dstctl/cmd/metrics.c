@@ -96,6 +96,8 @@ static const struct metric node_metrics[] = {
 	METRIC("lag_bytes", "lag", "Its backlog, while it trails"),
 	METRIC("lag_seconds", "lag_ms", "Age of the oldest write in its backlog", .divisor = 1e3),
 	METRIC("reads_total", "reads", "Reads that it has completed"),
+	METRIC("hedged_reads_total", "hedged",
+	       "Reads that were late on it, and were also sent to another node"),
 	METRIC("writes_total", "writes", "Writes and flushes that it has completed"),
 	METRIC("wrong_bytes", "wrong", "Data that the last scrub has found to be wrong on it"),
 	METRIC("outages_total", "outages", "How often it was lost while in service or flapping"),

@@ -26,7 +26,7 @@ static void print_headline(FILE *out, const json_t *volume, const struct termina
 	fprintf(out, "%s: %s\n", terminal->colour ? "\033[0m" : "", summary);
 }
 
-static const char *node_detail(const json_t *node, char buf[static 192])
+static const char *node_detail(const json_t *node, char buf[static 256])
 {
 	uint64_t total = json_number(node, "sync_total"), ns = json_number(node, "latency_ns");
 	char size[32];
@@ -42,6 +42,9 @@ static const char *node_detail(const json_t *node, char buf[static 192])
 			 json_number(node, "sync_rate"), buf);
 	else if (node_works(node) && ns)
 		snprintf(buf, 96, "reads take %.2f ms", (double)ns / 1e6);
+	if (node_works(node) && json_number(node, "hedged"))
+		sprintf(buf + strlen(buf), "%slate and hedged: %ju", *buf ? ", " : "",
+			(uintmax_t)json_number(node, "hedged"));
 	if (node_works(node) && json_number(node, "outages") > 1)
 		sprintf(buf + strlen(buf), "%swas lost %ju times", *buf ? ", " : "",
 			(uintmax_t)json_number(node, "outages"));
@@ -60,7 +63,7 @@ static const char *node_place(const json_t *node)
 static void print_node(FILE *out, const json_t *node, int width, int columns)
 {
 	bool witness = json_flag(node, "witness"), here = json_is(node, "state", "in-sync");
-	char state[48], detail[192];
+	char state[48], detail[256];
 	const char *const parts[2] = { state, node_detail(node, detail) };
 	int column, i;
 

@@ -1,0 +1,116 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# Which copy serves a read: the fastest one, with probes of the others, and with hedges if it is late.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+load ../lib/policies
+
+# three POLICY [OPTION...]: creates v with the data $old on the disks a, b and c. Those in $remote are exports.
+three() {
+	local name nodes=()
+	policies "$1"
+	for name in a b c; do
+		disk "raw-$name" 6 > /dev/null
+		nodes+=("$(dm_linear $name "/dev/raw-$name")")
+		[[ ${remote-bc} = *$name* ]] || continue
+		exported $name /dev/mapper/$name
+		nodes[-1]=dst://127.0.0.1/$name
+	done
+	volume v --policy "$@" "${nodes[@]}"
+	patterns 2
+	put "$old" /dev/dst/v
+	quiet v
+}
+# pace DISK MS: reads of that disk take so long
+pace() { dm_table "$1" "0 12288 delay /dev/raw-$1 0 $2 /dev/raw-$1 0 0"; }
+# late COUNT [KIB [PAUSE]]: reads v so often, PAUSE ms apart, and prints how many reads took more than 10 ms. Each must have the
+# data $old, and nothing may write to its buffer afterwards.
+late() {
+	python3 -S - "$old" "$1" "${2:-4}" "${3:-1}" <<-'P'
+	import mmap, os, sys, time
+	data, (count, size, pause) = open(sys.argv[1], 'rb').read(), map(int, sys.argv[2:])
+	fd, size, buffers, late = os.open('/dev/dst/v', os.O_RDONLY | os.O_DIRECT), size << 10, [], 0
+	for n in range(count):
+	    at, buffer, began = n * size % len(data), mmap.mmap(-1, size), time.monotonic()
+	    os.preadv(fd, [buffer], at)
+	    late += time.monotonic() - began > 0.01
+	    assert buffer[:] == data[at:at + size], 'wrong data'
+	    buffer[:] = bytes(size)
+	    buffers.append(buffer)
+	    time.sleep(pause / 1000)
+	time.sleep(0.5)
+	assert not any(buffer[:] != bytes(size) for buffer in buffers), 'a late answer has changed a buffer'
+	print(late)
+	P
+}
+hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
+
+@test "reads leave a slow local disk, no reader waits for a probe, and they return when it is fast" {
+	local before
+	three hedge --param after=0
+	equal healthy "$(late 20)" 0
+	[ "$(node_field v 0 reads)" -ge 20 ]
+	[ "$(node_field v 1 reads)" -le 3 ]
+	pace a 50
+	[ "$(late 100)" -le 3 ]
+	before=$(node_field v 0 reads)
+	equal "with probes" "$(late 100 4 50)" 0
+	node_has v 0 reads $((before + 3))
+	pace a 0
+	before=$(node_field v 0 reads)
+	equal "fast again" "$(late 100 4 20)" 0
+	node_has v 0 reads $((before + 50))
+	equal hedged "$(hedged)" 0
+}
+
+@test "by default reads are hedged after a late one, and not for ever" {
+	three mirror
+	late 5
+	pace a 100
+	equal "late reads" "$(late 50)" 1
+	node_has v 0 hedged 1
+	dstctl status v | grep 'late and hedged: [1-9]'
+	dstctl metrics | grep '^dst_node_hedged_reads_total{.*node="0".*} [1-9]'
+	pace a 0
+	sleep 2
+	fio --name=many --filename=/dev/dst/v --direct=1 --rw=read --bs=1M --size=2M --loops=240 --thread > /dev/null
+	pace a 100
+	equal "late reads, much later" "$(late 50)" 1
+}
+
+@test "hedge: no read waits for two late copies, local or remote, and the losers leave the buffer alone" {
+	remote=c
+	three hedge
+	late 5
+	pace a 100
+	pace b 100
+	equal "late local disks" "$(late 4 1024)" 0
+	node_has v 0 hedged 1
+	node_has v 1 hedged 1
+	pace b 0
+	pace c 100
+	equal "a late export" "$(late 20)" 0
+	node_has v 2 hedged 1
+	refused "after must be from 0 to 1000000" dstctl volume policy v hedge --param after=1000001
+}
+
+@test "hedge: a read does not wait for a local disk that hangs, and the volume can stop" {
+	three hedge
+	dmsetup suspend --noudevsync --noflush --nolockfs a
+	defer dmsetup resume --noudevsync a
+	equal "late reads" "$(late 20)" 0
+	retry 30 node_is v 0 state outdated
+	at_most 10 dstctl volume stop v
+}
+
+@test "hedge: a read that fails goes to another copy at once, and fails if no copy has the sector" {
+	three hedge --param after=1000000
+	dm_hole a /dev/raw-a 0 8
+	equal "late reads" "$(late 1)" 0
+	retry 20 node_is v 0 state failed
+	dm_hole b /dev/raw-b 64 8
+	dm_hole c /dev/raw-c 64 8
+	eio dd if=/dev/dst/v of=/dev/null bs=4k skip=8 count=1 iflag=direct
+}
