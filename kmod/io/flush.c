@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A flush goes to each node in service that may have a volatile cache (R7).
+ * A flush goes to each node in service that has acknowledged writes in a volatile cache (R7).
  */
 #include "io/io.h"
 
@@ -83,6 +83,16 @@ void dstb_flush_done(struct dstb_io *io)
 	}
 }
 
+/*
+ * The writes to a disk that was opened without a cache were not all counted, if it has one by now.
+ * A backlog needs each flush for its order.
+ */
+static bool has_nothing_to_flush(const struct dstb_node *node)
+{
+	return node->disk.volatile_cache && !dstb_node_is_unflushed(node) &&
+	       !dstb_node_trails(node);
+}
+
 /* Sends a flush to the nodes. Process context. */
 void dstb_flush_go(struct dstb_io *io)
 {
@@ -103,6 +113,10 @@ void dstb_flush_go(struct dstb_io *io)
 		if (!dstb_node_may_cache(set->nodes[i]) ||
 		    READ_ONCE(set->nodes[i]->data_state) == DSTB_DATA_OUTDATED)
 			continue;
+		if (has_nothing_to_flush(set->nodes[i])) {
+			io->legs[i].state = LEG_DONE;
+			continue;
+		}
 		atomic_inc(&io->left);
 		dstb_leg_start(&io->legs[i], true);
 	}

@@ -466,9 +466,9 @@ static inline bool dstb_node_is_unflushed(const struct dstb_node *node)
 }
 
 /*
- * Returns true if the node needs flushes. A local disk always gets them, because its cache can be
- * switched on at any time. A target may return without its cache, and a flush must still account
- * for the data that was in it. A backlog needs them for its order.
+ * Returns true if the node may need flushes. The cache of a local disk can be switched on at any
+ * time. A target may return without its cache, and a flush must still account for the data that was
+ * in it. A backlog needs them for its order.
  */
 static inline bool dstb_node_may_cache(const struct dstb_node *node)
 {

@@ -94,3 +94,25 @@ marked() { "$superdump" --bitmap "/dev/d$1" | awk -F- -v n="$2" 'n >= $1 && n <=
 	got "$new" /dev/d1 3
 	same_bytes /dev/d0 /dev/d1 "$(data_bytes /dev/d0)"
 }
+
+# flushes DISK: prints how many flushes it has got
+flushes() { awk '{ print $16 }' "/sys/block/$1/stat"; }
+# commits COUNT: so many writes of one block to v, each with an fsync. Sets $ms, the time of one.
+commits() {
+	ms=$(fio --name=commits --filename=/dev/dst/v --direct=1 --rw=write --bs=4k --size=$(($1 * 4))k --fsync=1 --end_fsync=1 \
+		--output-format=json | jq ".jobs[0].job_runtime / $1 | floor")
+}
+
+@test "a flush goes only to the disks that have writes in their cache" {
+	policies stripe
+	volume v --policy stripe "$(disk a 16 cache=8)" "$(disk b 16 cache=8)"
+	dd if=/dev/zero of=/dev/dst/v bs=1M count=8 oflag=direct conv=fsync status=none
+	local a b
+	a=$(flushes a) b=$(flushes b)
+	commits 4
+	[ "$(flushes a)" -ge $((a + 4)) ]
+	equal "flushes of the other disk" "$(flushes b)" "$b"
+	a=$(flushes a)
+	flushed
+	equal "flushes without a write" "$(flushes a)" "$a"
+}

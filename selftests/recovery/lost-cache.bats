@@ -165,6 +165,7 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	patterns 1
 	put "$old" /dev/dst/v 3
 	quiet v
+	put "$old" /dev/dst/v 5 # so that the flush has to wait for node 1
 	cut_host 1
 	background put "$new" /dev/dst/v 3
 	local write=$background flush
@@ -297,6 +298,9 @@ has_read() { wait "$reading" && cmp "$BATS_TEST_TMPDIR/read" "$new"; }
 	retry 10 node_is v 0 in_flight 1
 	dst node resume v 1
 	in_sync v
+	background writes 0 # so that node 1 has something to flush
+	retry 10 node_is v 0 in_flight 2
+	sleep 0.5
 	cut
 	retry 20 state_is 1 reconnecting
 	kill -0 "$flush"
