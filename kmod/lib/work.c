@@ -4,6 +4,7 @@
  * docs/dev/decisions.md, "Shared workqueues", explains which volumes may share them.
  */
 #include <linux/file.h>
+#include <linux/kthread.h>
 #include <linux/moduleparam.h>
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
@@ -289,6 +290,50 @@ int dstb_run_killable(struct net *net, void (*fn)(void *arg), void *arg)
 	err = wait_for_completion_killable(&run->done);
 	run_put(run);
 	return err ? -EINTR : 0;
+}
+
+/* One call of dstb_run_all(). */
+struct call {
+	void (*fn)(void *arg, u32 i);
+	void *arg;
+	u32 i;
+	struct completion done;
+};
+
+static int call_fn(void *arg)
+{
+	struct call *call = arg;
+
+	call->fn(call->arg, call->i);
+	kthread_complete_and_exit(&call->done, 0);
+}
+
+/**
+ * dstb_run_all() - call a function for several objects at the same time, and wait for all calls
+ * @nr:		the number of objects
+ * @fn:		gets @arg, and the number of an object. It can't rely on the mounts of the caller
+ * @arg:	for @fn
+ *
+ * Each call has a thread, so that their round trips and timeouts pass at the same time. Without
+ * memory, the calls are made one after the other.
+ *
+ * Context: process, sleeps. Memory reclaim must not depend on the caller.
+ */
+void dstb_run_all(u32 nr, void (*fn)(void *arg, u32 i), void *arg)
+{
+	struct call *calls __free(kfree) = kcalloc(nr, sizeof(*calls), GFP_KERNEL);
+	u32 threads, i;
+
+	for (i = 0; calls && i + 1 < nr; i++) {
+		calls[i] = (struct call) { .fn = fn, .arg = arg, .i = i };
+		init_completion(&calls[i].done);
+		if (IS_ERR(kthread_run(call_fn, &calls[i], "dstb-node")))
+			break;
+	}
+	for (threads = i; i < nr; i++)
+		fn(arg, i);
+	while (threads--)
+		wait_for_completion(&calls[threads].done);
 }
 
 /**

@@ -106,6 +106,7 @@ void dstb_meta_disable(struct dstb_meta_work *work);
 void dstb_meta_work_init(struct dstb_meta_work *work, struct dstb_meta_wq *wq,
 			 void (*fn)(void *arg), void *arg);
 void dstb_meta_wq_init(struct dstb_meta_wq *wq);
+void dstb_run_all(u32 nr, void (*fn)(void *arg, u32 i), void *arg);
 int dstb_run_killable(struct net *net, void (*fn)(void *arg), void *arg);
 void dstb_workqueues_exit(void);
 int dstb_workqueues_init(void);

@@ -108,6 +108,25 @@ static u32 begin_writes(struct dstb_node_set *set, enum dstb_write *what)
 	return nr;
 }
 
+static void write_promise(void *mios, u32 i)
+{
+	struct dstb_meta_io *mio = (struct dstb_meta_io *)mios + i;
+
+	mio->status = dstb_super_promise(mio->node);
+}
+
+/* Memory reclaim may wait for a volume that runs, so that must not wait for new threads. */
+static void write_promises(struct dstb_node_set *set, u32 nr)
+{
+	u32 i;
+
+	if (!set->started)
+		dstb_run_all(nr, write_promise, set->mios);
+	else
+		for (i = 0; i < nr; i++)
+			write_promise(set->mios, i);
+}
+
 /* Returns true if a node has stored its superblock, or has left. */
 static bool write_superblocks(struct dstb_members *members)
 {
@@ -121,9 +140,9 @@ static bool write_superblocks(struct dstb_members *members)
 		dstb_fault_wait(&set->faults, &set->faults.commit_before_ms);
 	if (what == DSTB_WRITE_RECORD)
 		dstb_super_write(members, set->mios, nr);
+	else
+		write_promises(set, nr);
 	for (mio = set->mios; mio < set->mios + nr; mio++) {
-		if (what == DSTB_WRITE_PROMISE)
-			mio->status = dstb_super_promise(mio->node);
 		spin_lock_irq(&set->lock);
 		dstb_core_end_write(set->core, mio->node->index, what, !mio->status);
 		spin_unlock_irq(&set->lock);
@@ -200,7 +219,7 @@ static bool commit_round(struct dstb_members *members)
 	release_requests(members, committed);
 	if (committed && members->set->started)
 		dstb_write_intent_sweep(members->wi);
-	if (progress || committed)
+	if (progress || committed || (!members->set->started && dstb_join_together(members)))
 		return true;
 	for (i = 0; i < members->set->nr_nodes; i++)
 		if (dstb_join(members->set->nodes[i]))

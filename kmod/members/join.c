@@ -56,7 +56,7 @@ static int begin_resync(struct dstb_node *node, bool full)
 		WRITE_ONCE(node->sync.wrong, 0);
 		dstb_bitmap_fill(wi, node);
 	} else {
-		err = dstb_bitmap_merge(wi, node, true);
+		err = dstb_bitmap_merge(wi, node);
 	}
 	err = err ?: dstb_missed_track(wi, node, full);
 	if (err)
@@ -118,6 +118,40 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
 	return ok ? 0 : -ENOLINK;
 }
 
+static void announce_join(struct dstb_members *members)
+{
+	dstb_gates_forget_failures(&members->wi->gates);
+	dstb_write_intent_kick(members->wi);
+	if (members->set->started)
+		dstb_write_intent_sweep(members->wi);
+	dstb_resync_kick(members->sync);
+	dstb_nodes_retry_reads(members->set);
+}
+
+/*
+ * Brings the copies of a volume that is being made into service, all in one round trip. It leaves
+ * those that are in doubt or fail to dstb_join(). Returns true if any has joined.
+ */
+bool dstb_join_together(struct dstb_members *members)
+{
+	struct dstb_node_set *set = members->set;
+	DECLARE_BITMAP(nodes, DSTB_MAX_NODES) = {};
+	bool any = false;
+	u32 i;
+
+	for (i = 0; i < set->nr_data && !READ_ONCE(set->client.dead); i++)
+		if (dstb_node_in_sync(set->nodes[i]) && !set->core->members[i].doubt &&
+		    decide(set->nodes[i]) == DSTB_JOIN_KEEP &&
+		    !dstb_missed_track(members->wi, set->nodes[i], false))
+			__set_bit(i, nodes);
+	dstb_bitmap_write_many(members->wi, nodes);
+	for_each_set_bit(i, nodes, set->nr_data)
+		any |= !make_ready(set->nodes[i], DSTB_JOIN_KEEP);
+	if (any)
+		announce_join(members);
+	return any;
+}
+
 /* Brings a node into service if the recovery core allows it. Returns true if the node changed. */
 bool dstb_join(struct dstb_node *node)
 {
@@ -150,12 +184,7 @@ bool dstb_join(struct dstb_node *node)
 			dstb_node_give_up(node, true);
 		return true;
 	}
-	dstb_gates_forget_failures(&members->wi->gates);
-	dstb_write_intent_kick(members->wi);
-	if (members->set->started)
-		dstb_write_intent_sweep(members->wi);
-	dstb_resync_kick(members->sync);
-	dstb_nodes_retry_reads(members->set);
+	announce_join(members);
 	return true;
 }
 

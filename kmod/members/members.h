@@ -196,6 +196,7 @@ void dstb_commit_clean(struct dstb_members *members);
 
 /* join.c */
 void dstb_join_failed(struct dstb_node *node, int err);
+bool dstb_join_together(struct dstb_members *members);
 bool dstb_join(struct dstb_node *node);
 void dstb_join_explain(struct dstb_node *node);
 void dstb_member_synced(struct dstb_node *node);

@@ -72,15 +72,22 @@ static bool is_disk_error(int err)
 	return err && err != -ENOLINK && err != -ENOMEM;
 }
 
+/* A read of the bitmap of a node, with buffers as in struct dstb_bitmap. */
+struct reader {
+	struct dstb_node *node;
+	struct dst_disk_bits *buf;
+	unsigned long *bits;
+};
+
 /* Reads and decodes sectors of the bitmap. A damaged one counts as all ones. */
-static int read_sectors(struct dstb_write_intent *wi, struct dstb_node *node, u32 first, u32 nr,
-			unsigned long *to)
+static int read_sectors(struct dstb_write_intent *wi, const struct reader *reader, u32 first,
+			u32 nr, unsigned long *to)
 {
-	struct dstb_bitmap *map = wi->map;
+	struct dstb_node *node = reader->node;
 	u64 words[DST_DISK_BITS_WORDS];
 	struct dstb_meta_io mio = {
 		.node = node, .op = REQ_OP_READ, .joining = true,
-		.sector = DST_DISK_BITMAP_SECTOR + first, .nr_sectors = nr, .buf = map->buf,
+		.sector = DST_DISK_BITMAP_SECTOR + first, .nr_sectors = nr, .buf = reader->buf,
 	};
 	u32 i;
 
@@ -88,7 +95,7 @@ static int read_sectors(struct dstb_write_intent *wi, struct dstb_node *node, u3
 	if (mio.status)
 		return blk_status_to_errno(mio.status);
 	for (i = 0; i < nr; i++) {
-		if (!dstb_disk_bits_decode(&map->buf[i], first + i, words)) {
+		if (!dstb_disk_bits_decode(&reader->buf[i], first + i, words)) {
 			pr_warn_ratelimited("volume %s: node %u: sector %u of the bitmap is damaged: its regions are marked dirty\n",
 					    wi->set->client.name, node->index, first + i);
 			memset(words, 0xff, sizeof(words));
@@ -98,25 +105,25 @@ static int read_sectors(struct dstb_write_intent *wi, struct dstb_node *node, u3
 	return 0;
 }
 
-/* Reads blocks to map->bits. An unreadable sector counts as all ones, so no region is missed. */
-static int read_blocks(struct dstb_write_intent *wi, struct dstb_node *node, u32 first, u32 nr)
+/* Reads blocks to reader->bits. An unreadable sector counts as all ones, so no region is missed. */
+static int read_blocks(struct dstb_write_intent *wi, const struct reader *reader, u32 first, u32 nr)
 {
 	u32 sector = first * BLOCK_SECTORS, unit = unit_of(wi->set), i;
-	unsigned long *bits = wi->map->bits;
+	unsigned long *bits = reader->bits;
 	int err;
 
 	nr *= BLOCK_SECTORS;
-	err = read_sectors(wi, node, sector, nr, bits);
+	err = read_sectors(wi, reader, sector, nr, bits);
 	if (!is_disk_error(err))
 		return err;
 	for (i = 0; i < nr; i += unit) {
-		err = read_sectors(wi, node, sector + i, unit, bits + i * SECTOR_LONGS);
+		err = read_sectors(wi, reader, sector + i, unit, bits + i * SECTOR_LONGS);
 		if (!err)
 			continue;
 		if (!is_disk_error(err))
 			return err;
 		pr_warn_ratelimited("volume %s: node %u: sector %u of the bitmap can't be read: its regions are marked dirty\n",
-				    wi->set->client.name, node->index, sector + i);
+				    wi->set->client.name, reader->node->index, sector + i);
 		bitmap_fill(bits + i * SECTOR_LONGS, unit * DST_DISK_BITS);
 	}
 	return 0;
@@ -163,19 +170,19 @@ static void end_round(struct dstb_node *node, const struct dstb_meta_io *mios, u
 }
 
 /*
- * Writes the round to @joining, or to all nodes that are not outdated if that is NULL. Returns the
- * number of requests. They are in set->mios, sorted by node and then by run.
+ * Writes the round to the nodes in @joining, or to all that are not outdated if that is NULL.
+ * Returns the number of requests. They are in set->mios, sorted by node and then by run.
  */
-static u32 write_round(struct dstb_write_intent *wi, struct dstb_node *joining)
+static u32 write_round(struct dstb_write_intent *wi, const unsigned long *joining)
 {
 	struct dstb_node_set *set = wi->set;
 	struct dstb_bitmap *map = wi->map;
 	u32 i, k, nr = 0;
 
-	for (i = 0; i < (joining ? 1 : set->nr_data); i++) {
-		struct dstb_node *node = joining ?: set->nodes[i];
+	for (i = 0; i < set->nr_data; i++) {
+		struct dstb_node *node = set->nodes[i];
 
-		if (!joining && READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED)
+		if (joining ? !test_bit(i, joining) : !dstb_node_is_awaited(node))
 			continue;
 		for (k = 0; k < map->nr_runs; k++)
 			set->mios[nr++] = (struct dstb_meta_io) {
@@ -396,12 +403,21 @@ bool dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long interval)
 	return READ_ONCE(wi->unstamped);
 }
 
-/* Writes sectors durably to a joining node. */
-static int write_joining(struct dstb_write_intent *wi, struct dstb_node *node, u32 first, u32 nr)
+/* Writes sectors durably to joining nodes. Returns the number of requests, as write_round(). */
+static u32 write_sectors(struct dstb_write_intent *wi, const unsigned long *nodes, u32 first,
+			 u32 nr)
 {
 	begin_round(wi->map, wi->set->core->stamp);
 	add_run(wi->map, wi->bits + first * SECTOR_LONGS, first, nr);
-	write_round(wi, node);
+	return write_round(wi, nodes);
+}
+
+static int write_joining(struct dstb_write_intent *wi, struct dstb_node *node, u32 first, u32 nr)
+{
+	DECLARE_BITMAP(one, DSTB_MAX_NODES) = {};
+
+	__set_bit(node->index, one);
+	write_sectors(wi, one, first, nr);
 	return blk_status_to_errno(wi->set->mios[0].status);
 }
 
@@ -446,48 +462,89 @@ int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
 	return err;
 }
 
-/* Adds the blocks in map->bits to the volume's bitmap. With @write_first, to the disks first. */
-static void add_blocks(struct dstb_write_intent *wi, u32 first, u32 nr, bool write_first)
+/**
+ * dstb_bitmap_write_many() - write the whole bitmap to several nodes at the same time, durably
+ * @wi:		the bitmap of the volume
+ * @nodes:	a bit for each node. The bits of those that fail are cleared, and
+ *		dstb_bitmap_write_all() must deal with them
+ *
+ * Context: while the volume is made.
+ */
+void dstb_bitmap_write_many(struct dstb_write_intent *wi, unsigned long *nodes)
+{
+	const struct dstb_meta_io *mios = wi->set->mios;
+	u32 first, nr, i;
+
+	for (first = 0; first < nr_blocks(wi); first += nr) {
+		nr = min(nr_blocks(wi) - first, BATCH);
+		for (i = write_sectors(wi, nodes, first * BLOCK_SECTORS, nr * BLOCK_SECTORS); i--;)
+			if (mios[i].status)
+				__clear_bit(mios[i].node->index, nodes);
+	}
+}
+
+/* Adds the blocks in @theirs to the volume's bitmap. With @write_first, to the disks first. */
+static void add_blocks(struct dstb_write_intent *wi, unsigned long *theirs, u32 first, u32 nr,
+		       bool write_first)
 {
 	unsigned long *ours = wi->bits + first * BLOCK_SECTORS * SECTOR_LONGS;
 	u32 bits = regions_in(wi, first, nr), bit;
-	struct dstb_bitmap *map = wi->map;
 
-	if (bitmap_subset(map->bits, ours, bits))
+	if (bitmap_subset(theirs, ours, bits))
 		return;
-	bitmap_or(map->bits, map->bits, ours, bits);
-	if (write_first)
-		write_blocks(wi, map->bits, first, nr);
+	if (write_first) {
+		bitmap_or(theirs, theirs, ours, bits);
+		write_blocks(wi, theirs, first, nr);
+	}
 	/* Atomic, because writes set other bits of the same word. */
-	for_each_set_bit(bit, map->bits, bits)
+	for_each_set_bit(bit, theirs, bits)
 		set_bit(bit, ours);
 }
 
-/**
- * dstb_bitmap_merge() - add the bits of a node to the volume's bitmap
- * @wi:		the bitmap of the volume
- * @node:	the node, not ready yet
- * @write_first: new bits go to the other nodes first
- *
- * A running volume needs @write_first, because a write treats a bit in memory as durable. An
- * assembly reads all nodes without it, and must then call dstb_bitmap_write_all() for each.
- *
- * Context: the volume's meta_wq, or an assembly.
- * Return: 0 or a negative errno.
- */
-int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node, bool write_first)
+static int merge(struct dstb_write_intent *wi, const struct reader *reader, bool write_first)
 {
 	u32 first, nr;
 	int err;
 
 	for (first = 0; first < nr_blocks(wi); first += nr) {
 		nr = min(nr_blocks(wi) - first, BATCH);
-		err = read_blocks(wi, node, first, nr);
+		err = read_blocks(wi, reader, first, nr);
 		if (err)
 			return err;
-		add_blocks(wi, first, nr, write_first);
+		add_blocks(wi, reader->bits, first, nr, write_first);
 	}
 	return 0;
+}
+
+/**
+ * dstb_bitmap_merge() - add the bits of a node to the volume's bitmap
+ * @wi:		the bitmap of the volume
+ * @node:	the node, not ready yet
+ *
+ * New bits go to the other nodes first, because a write treats a bit in memory as durable.
+ *
+ * Context: the volume's meta_wq.
+ * Return: 0 or a negative errno.
+ */
+int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node)
+{
+	return merge(wi, &(struct reader) { node, wi->map->buf, wi->map->bits }, true);
+}
+
+/**
+ * dstb_bitmap_load() - add the bits of a node to the bitmap in memory
+ * @wi:		the bitmap of a volume that is being assembled
+ * @node:	the node. Each node must get the whole bitmap before it gets a write
+ *
+ * Context: process, may sleep. Calls for different nodes may run at the same time.
+ * Return: 0 or a negative errno.
+ */
+int dstb_bitmap_load(struct dstb_write_intent *wi, struct dstb_node *node)
+{
+	u32 bytes = min(nr_blocks(wi), BATCH) * BLOCK_BYTES;
+	void *buf __free(kvfree) = vmalloc(2 * bytes);
+
+	return buf ? merge(wi, &(struct reader) { node, buf, buf + bytes }, false) : -ENOMEM;
 }
 
 /**
@@ -508,7 +565,7 @@ void dstb_bitmap_fill(struct dstb_write_intent *wi, const struct dstb_node *node
 		for (bit = 0; bit < regions_in(wi, first, nr); bit++)
 			if (dstb_region_is_on(wi, first * BLOCK_BITS + bit, node))
 				__set_bit(bit, map->bits);
-		add_blocks(wi, first, nr, true);
+		add_blocks(wi, map->bits, first, nr, true);
 	}
 }
 

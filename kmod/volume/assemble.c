@@ -721,23 +721,29 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 
 /* ---- the metadata ---- */
 
+static int read_bitmap(struct dstb_candidate *c, struct netlink_ext_ack *extack)
+{
+	struct dstb_node *node = c->node;
+	int err;
+
+	if (node->config.witness || !dstb_node_in_sync(node))
+		return 0;
+	err = dstb_bitmap_load(dstb_members_of(node->set)->wi, node);
+	if (err)
+		dstb_set_error_msg(extack, "can't read the bitmap of node %u (error %d)",
+				   node->index, -err);
+	return err;
+}
+
 static int read_bitmaps(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 {
 	struct dstb_write_intent *wi = &vol->wi;
-	bool crashed = !(vol->set.core->record.flags & DST_DISK_CLEAN);
-	int err = 0;
-	u32 i;
+	int err = dstb_step_all(&vol->set, read_bitmap, false, extack);
 
-	for (i = 0; i < vol->set.nr_data && !err; i++)
-		if (READ_ONCE(vol->set.nodes[i]->data_state) == DSTB_DATA_IN_SYNC)
-			err = dstb_bitmap_merge(wi, vol->set.nodes[i], false);
-	if (err)
-		return dstb_error(extack, err, "can't read the bitmap of node %u (error %d)", i - 1,
-				  -err);
 	/* Writes were under way: their regions may differ between copies (R3). */
-	if (crashed)
+	if (!(vol->set.core->record.flags & DST_DISK_CLEAN))
 		bitmap_copy(wi->unclean, wi->bits, wi->nr_regions);
-	return 0;
+	return err;
 }
 
 /* Reads the bitmaps, claims the volume, and commits the first record of the new term. */

@@ -4,18 +4,19 @@
  */
 #include <linux/slab.h>
 
-#include "volume/volume.h"
+#include "volume/inspect.h"
 
-/* Refuses a disk that is not blank (R4). @super is a scratch buffer. */
-static int check_unused(struct dstb_node *node, struct dstb_super *super,
-			struct netlink_ext_ack *extack)
+/* Refuses a disk that is not blank (R4). */
+static int check_unused(struct dstb_candidate *c, struct netlink_ext_ack *extack)
 {
+	struct dstb_super *super __free(kvfree) = kvzalloc(sizeof(*super), GFP_KERNEL);
+	struct dstb_node *node = c->node;
 	enum dstb_disk_state state;
 	const char *why = NULL;
 	u64 sector;
 	int err;
 
-	err = dstb_super_read(node, super, &state, &why);
+	err = super ? dstb_super_read(node, super, &state, &why) : -ENOMEM;
 	if (!err && state == DSTB_DISK_VALID)
 		return dstb_error(extack, -EEXIST,
 				  "node %u belongs to volume '%s'. 'dstctl volume assemble' starts that volume. --overwrite destroys its data on this disk",
@@ -33,22 +34,21 @@ static int check_unused(struct dstb_node *node, struct dstb_super *super,
 
 static int inspect_disks(struct dstb_node_set *set, bool overwrite, struct netlink_ext_ack *extack)
 {
-	struct dstb_super *super __free(kvfree) = kvzalloc(sizeof(*super), GFP_KERNEL);
-	int err = super ? 0 : -ENOMEM;
-	u32 i;
+	u32 block, i;
 
-	for (i = 0; !err && i < set->nr_nodes; i++) {
-		struct dstb_node *node = set->nodes[i];
-
-		if (node->disk.lim.logical_block_size > DSTB_MAX_BLOCK) {
-			err = dstb_error(extack, -EMEDIUMTYPE,
-					 "node %u has blocks of %u bytes, the maximum is %u", i,
-					 node->disk.lim.logical_block_size, DSTB_MAX_BLOCK);
-		} else if (!overwrite) {
-			err = check_unused(node, super, extack);
-		}
+	for (i = 0; i < set->nr_nodes; i++) {
+		block = set->nodes[i]->disk.lim.logical_block_size;
+		if (block > DSTB_MAX_BLOCK)
+			return dstb_error(extack, -EMEDIUMTYPE,
+					  "node %u has blocks of %u bytes, the maximum is %u", i,
+					  block, DSTB_MAX_BLOCK);
 	}
-	return err;
+	return overwrite ? 0 : dstb_step_all(set, check_unused, false, extack);
+}
+
+static int open_to_write(struct dstb_candidate *c, struct netlink_ext_ack *extack)
+{
+	return dstb_node_open(c->node, c->node->set->opts.open_mode, extack);
 }
 
 /*
@@ -57,17 +57,13 @@ static int inspect_disks(struct dstb_node_set *set, bool overwrite, struct netli
  */
 static int own_disks(struct dstb_node_set *set, struct netlink_ext_ack *extack)
 {
-	bool reopened = false;
-	int err = 0;
 	u32 i;
 
-	for (i = 0; !err && i < set->nr_nodes; i++) {
-		if (!dstb_node_is_inspected(set->nodes[i]))
-			continue;
-		reopened = true;
-		err = dstb_node_reopen(set->nodes[i], set->opts.open_mode, extack);
-	}
-	return err || !reopened ? err : inspect_disks(set, false, extack);
+	for (i = 0; i < set->nr_nodes; i++)
+		if (dstb_node_is_inspected(set->nodes[i]))
+			return dstb_step_all(set, dstb_step_own, true, extack) ?:
+			       inspect_disks(set, false, extack);
+	return 0;
 }
 
 /* Returns -EIO if a node was lost before the recovery core was started and could be told. */
@@ -178,7 +174,6 @@ static void start_core(struct dstb_node_set *set)
 int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 		      struct netlink_ext_ack *extack)
 {
-	enum dstb_open_mode mode = cfg->overwrite ? vol->set.opts.open_mode : DSTB_OPEN_INSPECT;
 	u32 i;
 	int err;
 
@@ -186,11 +181,10 @@ int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *
 		vol->set.nodes[i] = dstb_node_alloc(&vol->set, i, &cfg->nodes[i]);
 		if (!vol->set.nodes[i])
 			return -ENOMEM;
-		err = dstb_node_open(vol->set.nodes[i], mode, extack);
-		if (err)
-			return err;
 	}
-	err = dstb_failover_check(vol, cfg->failover_ms, cfg->shared, extack) ?:
+	err = dstb_step_all(&vol->set, cfg->overwrite ? open_to_write : dstb_step_inspect, true,
+			    extack) ?:
+	      dstb_failover_check(vol, cfg->failover_ms, cfg->shared, extack) ?:
 	      inspect_disks(&vol->set, cfg->overwrite, extack) ?:
 	      lay_out(vol, cfg, extack) ?: own_disks(&vol->set, extack);
 	if (err)
@@ -246,6 +240,7 @@ static void fill_super(struct dstb_volume *vol, const struct dstb_volume_config 
 /* New disks may differ anywhere. So written extents are unclean until they have been compared. */
 static int begin_tracking(struct dstb_volume *vol)
 {
+	DECLARE_BITMAP(written, DSTB_MAX_NODES) = {};
 	struct dstb_write_intent *wi = &vol->wi;
 	int err;
 	u32 i;
@@ -257,20 +252,25 @@ static int begin_tracking(struct dstb_volume *vol)
 	for (i = 0; i < wi->nr_regions; i++)
 		__assign_bit(i, wi->bits, dstb_region_has_copies(wi, i));
 	bitmap_copy(wi->unclean, wi->bits, wi->nr_regions);
+	bitmap_set(written, 0, vol->set.nr_data);
+	dstb_bitmap_write_many(wi, written);
 	for (i = 0; i < vol->set.nr_data && !err; i++)
-		err = dstb_bitmap_write_all(&vol->wi, vol->set.nodes[i]);
+		if (!test_bit(i, written))
+			err = dstb_bitmap_write_all(wi, vol->set.nodes[i]);
 	return err;
+}
+
+static int wipe(struct dstb_candidate *c, struct netlink_ext_ack *extack)
+{
+	return dstb_super_wipe(c->node);
 }
 
 /* Writes the bitmaps and superblocks. After a failure, the caller must call dstb_create_undo(). */
 int dstb_create_metadata(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 			 struct netlink_ext_ack *extack)
 {
-	int err = 0;
-	u32 i;
+	int err = dstb_step_all(&vol->set, wipe, false, NULL);
 
-	for (i = 0; i < vol->set.nr_nodes && !err; i++)
-		err = dstb_super_wipe(vol->set.nodes[i]);
 	if (!err) {
 		fill_super(vol, cfg);
 		dstb_locations_set_primary(&vol->members, cfg->host);

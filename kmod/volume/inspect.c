@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Opens and reads the nodes of an assembly. Each node has a thread, so that the timeouts of dead
- * nodes pass at the same time.
+ * Opens and reads the nodes of an assembly or of a new volume. Each node has a thread, so that round
+ * trips and the timeouts of dead nodes pass at the same time.
  */
-#include <linux/kthread.h>
 #include <linux/netlink.h>
+#include <linux/sched/signal.h>
 #include <linux/slab.h>
 
 #include "volume/inspect.h"
 
-typedef int step_fn(struct dstb_candidate *c, struct netlink_ext_ack *extack);
-
-static void run_step(struct dstb_candidate *c, step_fn *step)
+static void run_step(struct dstb_candidate *c, dstb_step_fn *step)
 {
 	struct netlink_ext_ack extack = {};
 
@@ -19,29 +17,12 @@ static void run_step(struct dstb_candidate *c, step_fn *step)
 	strscpy(c->message, extack._msg ?: "can't be opened");
 }
 
-static int thread_fn(void *arg)
+static void run_own_step(void *all, u32 i)
 {
-	struct dstb_candidate *c = arg;
+	struct dstb_candidate *c = (struct dstb_candidate *)all + i;
 
-	run_step(c, c->step);
-	kthread_complete_and_exit(&c->done, 0);
-}
-
-/* Runs the step of each candidate that has one, and waits for all. */
-static void run_steps(struct dstb_candidate *all, u32 nr)
-{
-	struct dstb_candidate *c;
-
-	for (c = all; c < all + nr; c++) {
-		init_completion(&c->done);
-		if (c->step && !IS_ERR(kthread_run(thread_fn, c, "dstb-inspect")))
-			continue;
-		if (c->step)
-			run_step(c, c->step);
-		complete(&c->done);
-	}
-	for (c = all; c < all + nr; c++)
-		wait_for_completion(&c->done);
+	if (c->step)
+		run_step(c, c->step);
 }
 
 static int read_super(struct dstb_candidate *c, struct dstb_super *super,
@@ -63,7 +44,8 @@ static int read_super(struct dstb_candidate *c, struct dstb_super *super,
 	return 0;
 }
 
-static int open_as_reader(struct dstb_candidate *c, struct netlink_ext_ack *extack)
+/* A step that opens a node as a reader. */
+int dstb_step_inspect(struct dstb_candidate *c, struct netlink_ext_ack *extack)
 {
 	return dstb_node_open(c->node, DSTB_OPEN_INSPECT, extack);
 }
@@ -79,7 +61,7 @@ static int read_label(struct dstb_candidate *c, struct netlink_ext_ack *extack)
 
 static int open_and_read(struct dstb_candidate *c, struct netlink_ext_ack *extack)
 {
-	return open_as_reader(c, extack) ?: read_label(c, extack);
+	return dstb_step_inspect(c, extack) ?: read_label(c, extack);
 }
 
 /* A path means something only in the mounts of the calling process. */
@@ -100,13 +82,14 @@ void dstb_inspect_all(struct dstb_candidate *all, u32 nr)
 			c->step = open_and_read;
 			continue;
 		}
-		run_step(c, open_as_reader);
+		run_step(c, dstb_step_inspect);
 		c->step = c->err ? NULL : read_label;
 	}
-	run_steps(all, nr);
+	dstb_run_all(nr, run_own_step, all);
 }
 
-static int open_as_writer(struct dstb_candidate *c, struct netlink_ext_ack *extack)
+/* A step that opens a node again as the writer, if it is open as a reader. */
+int dstb_step_own(struct dstb_candidate *c, struct netlink_ext_ack *extack)
 {
 	if (!dstb_node_is_inspected(c->node))
 		return 0;
@@ -121,7 +104,7 @@ static int acquire(struct dstb_candidate *c, struct netlink_ext_ack *extack)
 
 	if (!again)
 		return -ENOMEM;
-	err = open_as_writer(c, extack) ?: read_super(c, again, &state, extack);
+	err = dstb_step_own(c, extack) ?: read_super(c, again, &state, extack);
 	if (err)
 		return err;
 	if (state != DSTB_DISK_VALID ||
@@ -151,8 +134,36 @@ void dstb_acquire_all(struct dstb_candidate *all, u32 nr)
 		c->step = c->valid && !c->excluded ? acquire : NULL;
 		if (!c->step || c->node->config.addr.transport != DST_TRANSPORT_UNIX)
 			continue;
-		run_step(c, open_as_writer);
+		run_step(c, dstb_step_own);
 		c->step = c->err ? NULL : acquire;
 	}
-	run_steps(all, nr);
+	dstb_run_all(nr, run_own_step, all);
+}
+
+/*
+ * Runs a step for all nodes of a volume that is being made, and returns the first error. If the
+ * step @opens them, nodes with a path go first, in the calling process. Sleeps.
+ */
+int dstb_step_all(struct dstb_node_set *set, dstb_step_fn *step, bool opens,
+		  struct netlink_ext_ack *extack)
+{
+	struct dstb_candidate *all __free(kvfree) =
+		kvcalloc(set->nr_nodes, sizeof(*all), GFP_KERNEL);
+	int err;
+	u32 i;
+
+	if (!all)
+		return -ENOMEM;
+	for (i = 0; i < set->nr_nodes; i++) {
+		all[i].node = set->nodes[i];
+		all[i].step = opens && has_path(set->nodes[i]) ? NULL : step;
+		err = all[i].step ? 0 : step(&all[i], extack);
+		if (err)
+			return err;
+	}
+	dstb_run_all(set->nr_nodes, run_own_step, all);
+	for (i = 0; i < set->nr_nodes; i++)
+		if (all[i].err)
+			return dstb_error(extack, all[i].err, "%s", all[i].message);
+	return fatal_signal_pending(current) ? -EINTR : 0;
 }

@@ -7,6 +7,10 @@
 
 #include "volume/volume.h"
 
+struct dstb_candidate;
+
+typedef int dstb_step_fn(struct dstb_candidate *c, struct netlink_ext_ack *extack);
+
 /**
  * struct dstb_candidate - a node that the command names
  * @node:	the node
@@ -18,7 +22,6 @@
  * @err:	result of the last step
  * @message:	explains @err
  * @step:	what its thread does
- * @done:	completes when that has ended
  */
 struct dstb_candidate {
 	struct dstb_node *node;
@@ -29,11 +32,14 @@ struct dstb_candidate {
 	char *why;
 	int err;
 	char message[DSTB_MSG_LEN];
-	int (*step)(struct dstb_candidate *c, struct netlink_ext_ack *extack);
-	struct completion done;
+	dstb_step_fn *step;
 };
 
+int dstb_step_inspect(struct dstb_candidate *c, struct netlink_ext_ack *extack);
 void dstb_inspect_all(struct dstb_candidate *all, u32 nr);
+int dstb_step_own(struct dstb_candidate *c, struct netlink_ext_ack *extack);
 void dstb_acquire_all(struct dstb_candidate *all, u32 nr);
+int dstb_step_all(struct dstb_node_set *set, dstb_step_fn *step, bool opens,
+		  struct netlink_ext_ack *extack);
 
 #endif /* _DSTB_INSPECT_H */
