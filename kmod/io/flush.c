@@ -113,6 +113,7 @@ void dstb_flush_go(struct dstb_io *io)
 		if (!dstb_node_may_cache(set->nodes[i]) ||
 		    READ_ONCE(set->nodes[i]->data_state) == DSTB_DATA_OUTDATED)
 			continue;
+		dstb_distance_flushed(set->nodes[i]);
 		if (has_nothing_to_flush(set->nodes[i])) {
 			io->legs[i].state = LEG_DONE;
 			continue;

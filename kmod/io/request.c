@@ -144,6 +144,8 @@ void dstb_leg_start(struct dstb_leg *leg, bool may_wait)
 
 	leg->state = LEG_STARTED;
 	leg->may_wait = may_wait;
+	leg->through = unlikely(atomic_read(&node->distance.left) > 0) &&
+		       dstb_distance_writes_through(leg);
 	if (dstb_leg_is_choice(leg))
 		dstb_node_read_begins(leg);
 	else

@@ -63,6 +63,7 @@ struct dstb_request {
  * @state:	LEG_*
  * @unflushed:	for a flush: the node was not flushed when it began
  * @sampled:	for a read: it counts for the latency of its node
+ * @through:	a write gets FUA although its request has none: node/distance.c
  * @may_wait:	the leg waits if its node is not ready, instead of failing
  * @bio:	local nodes: the bio for the disk
  * @wait:	in a list of legs that wait for their node, or for a free command
@@ -80,6 +81,7 @@ struct dstb_leg {
 	u8 state;
 	bool unflushed;
 	bool sampled;
+	bool through;
 	bool may_wait;
 	union {
 		struct bio bio;
@@ -106,6 +108,11 @@ static inline void dstb_oldest_add(struct dstb_oldest *oldest, unsigned long sen
 	if (!oldest->nr || time_before(sent, oldest->sent))
 		*oldest = (struct dstb_oldest) { .sent = sent };
 	oldest->nr += sent == oldest->sent;
+}
+
+static inline bool dstb_leg_has_fua(const struct dstb_leg *leg)
+{
+	return leg->req->op == REQ_OP_WRITE && (leg->req->opf & REQ_FUA || leg->through);
 }
 
 static inline void dstb_leg_end(struct dstb_leg *leg, blk_status_t status)

@@ -26,13 +26,15 @@ void dstb_node_time_leg(const struct dstb_leg *leg)
 		WRITE_ONCE(watch->began_ns, ktime_get_ns());
 }
 
-static noinline void stop_stopwatch(struct dstb_stopwatch *watch, blk_status_t status)
+static noinline void stop_stopwatch(const struct dstb_leg *leg, blk_status_t status)
 {
+	struct dstb_stopwatch *watch = dstb_leg_stopwatch(leg);
 	u64 took = ktime_get_ns() - watch->began_ns, mean = watch->mean_ns;
 
 	if (!status) {
 		WRITE_ONCE(watch->mean_ns, mean - (mean >> 2) + (min(took, watch->last_ns) >> 2));
 		watch->last_ns = took;
+		dstb_distance_note(leg, took, mean);
 	}
 	WRITE_ONCE(watch->began_ns, 0);
 	smp_store_release(&watch->leg, NULL); /* pairs with dstb_node_time_leg() */
@@ -102,8 +104,7 @@ static void note_write(const struct dstb_leg *leg)
 
 	if (leg->req->op == REQ_OP_FLUSH)
 		WRITE_ONCE(node->disk.flushed, leg->cached);
-	else if (!(leg->req->op == REQ_OP_WRITE && leg->req->opf & REQ_FUA) &&
-		 !leg->req->unmapped &&
+	else if (!dstb_leg_has_fua(leg) && !leg->req->unmapped &&
 		 (node->disk.volatile_cache || (bdev && bdev_write_cache(bdev))))
 		atomic_inc(&node->disk.cached);
 }
@@ -140,7 +141,7 @@ void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status)
 		dstb_meter_count(&node->meter, leg->req, leg->started_ns);
 	if (leg->req->op != REQ_OP_READ) {
 		if (unlikely(READ_ONCE(dstb_leg_stopwatch(leg)->leg) == leg))
-			stop_stopwatch(dstb_leg_stopwatch(leg), status);
+			stop_stopwatch(leg, status);
 		if (!status)
 			note_write(leg);
 	}

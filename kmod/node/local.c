@@ -344,6 +344,9 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 		else
 			bio_associate_blkg(bio);
 		bio->bi_opf = req->op | (req->opf & ~NOT_FOR_LEGS);
+		/* The leg has waited for a distant node, and this disk has replaced that. */
+		if (unlikely(leg->through))
+			bio->bi_opf |= REQ_FUA;
 		/* A node that joined later may lack the REQ_NOWAIT that the volume offers. */
 		if (unlikely(bio->bi_opf & REQ_NOWAIT && !bdev_nowait(bdev)))
 			bio->bi_opf &= ~REQ_NOWAIT;

@@ -73,6 +73,8 @@ struct dstb_node_config {
  * @report:	gets the target's latest report. @ask makes it send a new one soon. Under RCU.
  *		Optional
  * @instance:	returns a number that changes when the export or the disk restarts. May sleep
+ * @round_trip:	returns the nanoseconds that the last PING took, or 0. @ask sends a new one. Any
+ *		context. Optional
  * @keeps_order: it heeds the barriers of ordered requests, so their sender need not wait for them
  */
 struct dstb_node_ops {
@@ -87,6 +89,7 @@ struct dstb_node_ops {
 	unsigned long (*silence)(const struct dstb_node *node);
 	void (*report)(const struct dstb_node *node, bool ask, struct dstb_report *report);
 	u64 (*instance)(const struct dstb_node *node);
+	u64 (*round_trip)(const struct dstb_node *node, bool ask);
 	bool keeps_order;
 };
 
@@ -238,6 +241,20 @@ struct dstb_read_timing {
 };
 
 /**
+ * struct dstb_distance - whether a node gets writes with FUA to save a flush: distance.c
+ * @last_ns:	what the last flush or write with FUA has taken, with its round trip
+ * @durable_ns:	the shorter one of the last two
+ * @left:	writes that may come before the next flush of the volume
+ * @in_time:	how many flushes in a row have come while some were left
+ */
+struct dstb_distance {
+	u64 last_ns;
+	u64 durable_ns;
+	atomic_t left;
+	u32 in_time;
+};
+
+/**
  * struct dstb_node_trail - whether a node is to trail: members/trail.c
  * @verdict:	enum dstb_trail_verdict. The watch sets it; read anywhere
  * @since:	jiffies of its last change
@@ -311,6 +328,7 @@ struct dstb_node_sync {
  * @health:	how well it answers
  * @stopwatches: how long its writes take, and its flushes
  * @read_timing: how long its reads take
+ * @distance:	how far away it is
  * @trail:	whether it is to trail
  * @backlog:	its writes while it trails
  * @heartbeat:	tests its disk
@@ -347,6 +365,7 @@ struct dstb_node {
 	struct dstb_node_health health;
 	struct dstb_stopwatch stopwatches[2];
 	struct dstb_read_timing read_timing;
+	struct dstb_distance distance;
 	struct dstb_node_trail trail;
 	struct dstb_backlog backlog;
 	struct dstb_heartbeat heartbeat;
@@ -579,6 +598,12 @@ static inline struct dstb_pick_leg dstb_node_pick_leg(const struct dstb_node *no
 			 (dstb_node_in_sync(node) ? DSTB_VIEW_IN_SYNC : 0),
 	};
 }
+
+/* distance.c */
+void dstb_distance_note(const struct dstb_leg *leg, u64 took_ns, u64 mean_ns);
+u32 dstb_node_distance(const struct dstb_node *node);
+void dstb_distance_flushed(struct dstb_node *node);
+bool dstb_distance_writes_through(const struct dstb_leg *leg);
 
 /* local.c */
 int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 index, struct netlink_ext_ack *extack);

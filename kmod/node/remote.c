@@ -274,6 +274,22 @@ static void remote_report(const struct dstb_node *node, bool ask, struct dstb_re
 		dstb_session_ask(session);
 }
 
+static u64 remote_round_trip(const struct dstb_node *node, bool ask)
+{
+	struct dstb_session *session;
+	u64 ns = 0;
+
+	rcu_read_lock();
+	session = rcu_dereference(node->session);
+	if (session && !READ_ONCE(session->broken)) {
+		ns = READ_ONCE(session->queues[0]->ping_ns);
+		if (ask)
+			dstb_queue_ping(session->queues[0]);
+	}
+	rcu_read_unlock();
+	return ns;
+}
+
 static u64 remote_instance(const struct dstb_node *node)
 {
 	struct dstb_session *session;
@@ -299,5 +315,6 @@ const struct dstb_node_ops dstb_node_remote_ops = {
 	.silence = remote_silence,
 	.report = remote_report,
 	.instance = remote_instance,
+	.round_trip = remote_round_trip,
 	.keeps_order = true,
 };

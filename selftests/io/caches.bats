@@ -116,3 +116,24 @@ commits() {
 	flushed
 	equal "flushes without a write" "$(flushes a)" "$a"
 }
+
+# distant SIZE: v is a mirror of d0 and d1. Both have a cache, and are 20 ms away.
+distant() {
+	host_disk=cache=8 mirrored 2 "$1"
+	quiet v
+	slow_link init h0 delay 20ms
+	slow_link init h1 delay 20ms
+}
+
+# Guards against: the flush is left out, but the write was not durable.
+@test "a write and its flush take one round trip to distant disks, and survive a power loss" {
+	distant 16
+	commits 40
+	[ "$ms" -lt 30 ] || [ "$DST_KERNEL" != virtual ]
+	patterns 1
+	dd if="$new" of=/dev/dst/v bs=256k oflag=direct conv=fsync status=none
+	crash
+	powerless 0 1
+	got "$new" /dev/d0
+	got "$new" /dev/d1
+}

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A node is distant if the round trip to it takes much longer than its disk needs for a flush. Then
+ * it pays to give the disk more work, and save a round trip.
+ *
+ * While a volume gets a flush after every few writes, a distant node gets these writes with FUA. So
+ * the flush has nothing to send there. Each flush allows as many of them as take the disk one round
+ * trip. If more come, they go to the cache, and the flushes must show again that they are frequent.
+ */
+#include "node/node.h"
+
+#define DISTANT_NS	NSEC_PER_MSEC	/* a shorter round trip is not worth it */
+#define LEAST_FLUSHES	4		/* so many must fit into a round trip */
+#define MOST_FLUSHES	256U
+#define FREQUENT	3		/* flushes in a row that came in time */
+
+/* Notes how long a leg has taken, and the @mean of earlier ones. Any context. */
+void dstb_distance_note(const struct dstb_leg *leg, u64 took_ns, u64 mean_ns)
+{
+	const struct dstb_node_ops *ops = READ_ONCE(leg->node->ops);
+	struct dstb_distance *distance = &leg->node->distance;
+
+	if (!ops->round_trip)
+		return;
+	/* Only a PING can tell whether the link or the disk has become slower. */
+	if (took_ns >= DISTANT_NS && took_ns > 4 * mean_ns)
+		ops->round_trip(leg->node, true);
+	if (leg->req->op != REQ_OP_FLUSH && !dstb_leg_has_fua(leg))
+		return;
+	WRITE_ONCE(distance->durable_ns, min(took_ns, READ_ONCE(distance->last_ns)));
+	WRITE_ONCE(distance->last_ns, took_ns);
+}
+
+/* Returns how many flushes of its disk fit into a round trip; 0 if the node is not distant. */
+u32 dstb_node_distance(const struct dstb_node *node)
+{
+	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
+	u64 trip = ops->round_trip ? ops->round_trip(node, false) : 0;
+	u64 durable = READ_ONCE(node->distance.durable_ns), nr;
+
+	if (trip < DISTANT_NS)
+		return 0;
+	nr = durable > trip ? div64_u64(trip, durable - trip) : MOST_FLUSHES;
+	return nr < LEAST_FLUSHES ? 0 : min_t(u64, nr, MOST_FLUSHES);
+}
+
+/* Notes that the volume has got a flush. A race only costs time. Any context. */
+void dstb_distance_flushed(struct dstb_node *node)
+{
+	struct dstb_distance *distance = &node->distance;
+	u32 allowed = dstb_node_distance(node), in_time = READ_ONCE(distance->in_time);
+
+	if (!allowed && atomic_read(&distance->left) <= 0)
+		return;
+	in_time = atomic_xchg(&distance->left, allowed) > 0 ? min(in_time + 1, FREQUENT) : 0;
+	WRITE_ONCE(distance->in_time, in_time);
+}
+
+/* Counts a write of the volume while distance.left is positive. Returns true if it gets FUA. */
+bool dstb_distance_writes_through(const struct dstb_leg *leg)
+{
+	struct dstb_distance *distance = &leg->node->distance;
+
+	return leg->req->op == REQ_OP_WRITE && !(leg->req->opf & REQ_FUA) &&
+	       atomic_dec_return(&distance->left) >= 0 && READ_ONCE(distance->in_time) == FREQUENT;
+}
