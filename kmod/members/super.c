@@ -127,8 +127,9 @@ static bool takes_writes(struct dstb_meta_io mio)
 }
 
 /*
- * Returns true if another write must follow. A place that can't be written is left out. But if the
- * first one fails, the other is the only good one. A disk that fails all writes must not tear it.
+ * Returns true if another write must follow. A place that can't be written is left out, but not on
+ * a disk that fails all writes. Such a disk must not tear its only good superblock. Nor does it
+ * count with the first one alone, because the second one may stay valid, with an older record.
  */
 static bool end_write(struct store *store, const struct dstb_meta_io *write)
 {
@@ -138,9 +139,10 @@ static bool end_write(struct store *store, const struct dstb_meta_io *write)
 		store->stored += write->nr_sectors < store->mio->nr_sectors ? DST_DISK_COPIES : 1;
 		return store->stored < DST_DISK_COPIES;
 	}
-	if (write->status != BLK_STS_TRANSPORT && store->stored)
-		return false;
-	if (write->status != BLK_STS_TRANSPORT && !store->skipped && takes_writes(*store->mio)) {
+	if (write->status != BLK_STS_TRANSPORT && (store->stored || !store->skipped) &&
+	    takes_writes(*store->mio)) {
+		if (store->stored)
+			return false;
 		store->skipped = true;
 		store->sequence++;
 		return true;

@@ -425,6 +425,32 @@ valid() { "$superdump" "/dev/d$1" | jq '[.copies[] | select(.valid)] | length'; 
 	done
 }
 
+# Guards against: the disk counts with one new superblock. That one goes bad later, and the other one takes the record back.
+@test "a disk that stops taking writes between its two superblocks has failed" {
+	local copy
+	policies mirror
+	for name in a b; do disk $name 16 > /dev/null; done
+	dm_linear flaw /dev/a > /dev/null
+	volume v --policy mirror /dev/mapper/flaw /dev/b
+	# Whichever is written first. Test writes go to sector 256.
+	for copy in 0 128; do
+		retry 20 works 0
+		dm_table flaw "$(raw=1 holed /dev/a $copy 1 | sed '$d'
+			echo "$((copy + 1)) $((255 - copy)) linear /dev/a $((copy + 1))"
+			raw=1 holed /dev/a 256 8 | sed 1d)"
+		# A second commit would begin with the superblock that has failed.
+		window commit_after_ms
+		background dstctl node set v 1 --weight $((copy + 50))
+		defer let_go
+		in_window
+		retry 3 state_is 0 failed
+		let_go
+		wait "$background"
+		dm_heal flaw /dev/a
+		dst node resume v 0
+	done
+}
+
 # Guards against: a damaged newer superblock looks like a torn write. The takeover succeeds with the outdated copy.
 @test "a witness forgets no vote if one of its superblocks goes bad" {
 	local copy
