@@ -463,6 +463,7 @@ void dstb_life_stop(struct dstb_node *node)
 	disable_work_sync(&node->events.work);
 	timer_shutdown_sync(&life->grace);
 	timer_shutdown_sync(&life->retry);
+	dstb_link_wait_for_disk(node);
 	disable_work_sync(&life->connect_work);
 	disable_work_sync(&life->close_work);
 	dstb_lookup_put(life->lookup);
@@ -492,6 +493,7 @@ void dstb_life_command(struct dstb_node *node, enum dstb_life_event event, const
 void dstb_life_suspend(struct dstb_node *node)
 {
 	dstb_life_command(node, DSTB_ON_SUSPEND, "by an administrator");
+	dstb_link_wait_for_disk(node);
 	flush_work(&node->life->close_work);
 }
 

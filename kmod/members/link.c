@@ -38,7 +38,8 @@ static void close_node(struct dstb_node *node)
 	if (READ_ONCE(node->up))
 		return;
 	if (state == DSTB_LIFE_LEAVING || state == DSTB_LIFE_SUSPENDED) {
-		dstb_node_wait_idle(node, MAX_SCHEDULE_TIMEOUT);
+		while (!dstb_node_wait_idle(node, HZ))
+			;
 		flush_last_copy(node);
 	}
 	node->ops->close(node);
@@ -65,7 +66,9 @@ static void run_locked(struct dstb_life *life, void (*fn)(struct dstb_node *node
 	/* Memory reclaim may write to this volume, and wait for this node. */
 	unsigned int noio = memalloc_noio_save();
 
-	mutex_lock(&life->lock);
+	/* The other work may wait for a disk that hangs. No signal reaches a worker. */
+	while (mutex_lock_killable(&life->lock))
+		;
 	fn(life->node);
 	mutex_unlock(&life->lock);
 	memalloc_noio_restore(noio);
@@ -79,4 +82,23 @@ void dstb_link_connect_fn(struct work_struct *work)
 void dstb_link_close_fn(struct work_struct *work)
 {
 	run_locked(container_of(work, struct dstb_life, close_work), close_node);
+}
+
+/**
+ * dstb_link_wait_for_disk() - wait while a work of a node waits for requests at its disk
+ * @node:	the node
+ *
+ * A local disk that hangs sets no limit, and that is no hung task of ours. But the kernel reports a
+ * task that waits for such a work, or for life->lock, in one piece. So call this first.
+ *
+ * Context: process, sleeps. Not in these works.
+ */
+void dstb_link_wait_for_disk(struct dstb_node *node)
+{
+	struct dstb_life *life = node->life;
+
+	while (!READ_ONCE(node->up) &&
+	       (work_busy(&life->close_work) || work_busy(&life->connect_work)) &&
+	       !dstb_node_wait_idle(node, HZ))
+		;
 }

@@ -217,6 +217,7 @@ int dstb_life_retire(struct dstb_node *node, struct netlink_ext_ack *extack);
 /* link.c */
 void dstb_link_connect_fn(struct work_struct *work);
 void dstb_link_close_fn(struct work_struct *work);
+void dstb_link_wait_for_disk(struct dstb_node *node);
 
 /* locations.c */
 void dstb_locations_update(struct dstb_members *members);

@@ -43,6 +43,7 @@ static int admit_disk(struct dstb_node *node, bool overwrite, struct netlink_ext
 /* Returns true if the node is away, and its own disk is at @to. It then has that location. */
 static bool follow_disk(struct dstb_node *node, const struct dstb_node_config *to)
 {
+	dstb_link_wait_for_disk(node);
 	guard(mutex)(&node->life->lock);
 	if (READ_ONCE(node->up) || READ_ONCE(node->set->client.dead) || !dstb_move_if_own(node, to))
 		return false;
@@ -53,6 +54,7 @@ static bool follow_disk(struct dstb_node *node, const struct dstb_node_config *t
 /* An idle volume notices only with the next heartbeat that a disk was pulled out. */
 static bool is_pulled_out(struct dstb_node *node)
 {
+	dstb_link_wait_for_disk(node);
 	guard(mutex)(&node->life->lock);
 	return node->local.bdev && test_bit(GD_DEAD, &node->local.bdev->bd_disk->state);
 }
@@ -141,6 +143,7 @@ static int replace_disk(struct dstb_node *node, const struct dstb_node_config *c
 	err = give_up_node(node, extack);
 	if (err)
 		return err;
+	dstb_link_wait_for_disk(node);
 	guard(mutex)(&node->life->lock);
 	dstb_move_to(node, cfg);
 	/* Never end the session of another writer, even if the volume was taken over. */

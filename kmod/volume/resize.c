@@ -74,6 +74,7 @@ static int measure(struct dstb_node *node, struct netlink_ext_ack *extack)
 	unsigned int noio = memalloc_noio_save();
 	int err = 0;
 
+	dstb_link_wait_for_disk(node);
 	mutex_lock(&node->life->lock);
 	if (!node->config.path[0])
 		err = measure_remote(node, extack);

@@ -518,13 +518,14 @@ static void volume_stop(struct dstb_volume *vol)
 	dstb_device_del(&vol->device);
 	/* Wait for commands first, because one of them may have frozen the volume. */
 	percpu_ref_kill(&vol->users);
-	wait_for_completion(&vol->unused);
+	wait_for_completion_state(&vol->unused, TASK_IDLE);
 	spin_lock_irq(&vol->path.lock);
 	vol->path.entry = DSTB_ENTRY_ENDED;
 	spin_unlock_irq(&vol->path.lock);
 	reinit_completion(&vol->path.drained);
 	percpu_ref_kill(&vol->path.inflight);
-	wait_for_completion(&vol->path.drained);
+	/* A local disk that hangs sets no limit, and that is no hung task of ours. */
+	wait_for_completion_state(&vol->path.drained, TASK_IDLE);
 	mutex_lock(&vol->control_lock);
 	vol->drained_once = true;
 	mutex_unlock(&vol->control_lock);

@@ -93,6 +93,27 @@ suspended_after() {
 	at_most 20 dstctl volume stop v
 }
 
+@test "the kernel reports no hung task while a stop waits for a local disk with the last copy" {
+	local setting=/proc/sys/kernel/hung_task_timeout_secs
+	defer eval "echo $(< $setting) > $setting"
+	policies mirror
+	for name in a b; do disk $name 16 > /dev/null; done
+	volume v --policy mirror --grace 1 "$(dm_linear slow /dev/a)" /dev/b
+	quiet v
+	dstctl node suspend v 1
+	writes 0
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	defer dmsetup resume --noudevsync slow
+	echo 5 > $setting
+	background reads 0
+	background dstctl node suspend v 0
+	sleep 15
+	background dstctl volume stop --force v
+	sleep 15
+	dmsetup resume --noudevsync slow
+	wait "$background"
+}
+
 @test "a mirror goes on when the queue of a local disk that hangs is full" {
 	local loop n writers=()
 	policies mirror
