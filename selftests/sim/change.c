@@ -106,12 +106,18 @@ static bool needs_service(command_fn *fn)
 	       (fn == volume_resize || fn == set_policy);
 }
 
+/* A lower volume holds its requests while it grows. Fault points make that a disk that hangs. */
+static bool stalls_disks(command_fn *fn)
+{
+	return fn == volume_resize && stacked && volume_has_delays();
+}
+
 /* With faults, DST may refuse the command. Without any, it must have a reason. */
 static bool change(command_fn *fn, unsigned int a, unsigned int b)
 {
 	unsigned int m = (unsigned int)volume.home;
 	bool owed = machines_are_good() && !operator_busy() && !oracle_may_refuse() &&
-		    oracle_is_perfect() && !needs_service(fn);
+		    oracle_is_perfect() && !needs_service(fn) && !stalls_disks(fn);
 
 	oracle_change();
 	refusable = fn;

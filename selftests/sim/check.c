@@ -129,6 +129,8 @@ static void wait_for_dead_disks(void)
 	while ((dead &= volume.status.in_sync) && !oracle_may_refuse()) {
 		if (now() > limit)
 			finding("disks %#x are dead, and still in sync after a minute", dead);
+		/* The copy that must take their place may be suspended. */
+		repair_nodes(false);
 		pass_time(STEP);
 	}
 }
@@ -147,6 +149,16 @@ static void wait_for_healthy_nodes(void)
 	}
 }
 
+/* A volume does not read a node that the operator has suspended there. */
+static void resume_nodes(unsigned int m, const struct status *status)
+{
+	unsigned int i;
+
+	for (i = 0; i < status->nr_nodes; i++)
+		if (status->states[i] == DST_NODE_STATE_SUSPENDED)
+			operator_did(m, "node resume", node_resume, i, 0);
+}
+
 /* An old primary must end by itself when it can read the later record. */
 static void stop_old_primaries(void)
 {
@@ -163,6 +175,8 @@ static void stop_old_primaries(void)
 				operator_did(m, KILL, volume_kill, 0, 0);
 			else if (now() > limit)
 				finding("the old primary on machine %u is not fenced", m);
+			else
+				resume_nodes(m, &status);
 			repair_nodes(false);
 			pass_time(STEP);
 		}
@@ -272,11 +286,15 @@ static void check_sync(const char *device)
 {
 	bool lost = volume_status((unsigned int)volume.home).info.writes_lost;
 	int fd = open(device, O_RDWR | O_CLOEXEC);
+	/* This may be the first request to a node since its restart. DST then finds the loss. */
+	bool fails = fdatasync(fd);
 
-	if (lost && (!fdatasync(fd) || !fdatasync(fd)))
+	if (fails && !volume_status((unsigned int)volume.home).info.writes_lost)
+		finding("a flush fails, although no writes are lost");
+	if (fails ? !fdatasync(fd) : lost)
 		finding("a flush succeeds, although writes are lost");
 	volume_confirm_loss();
-	if (fdatasync(fd))
+	if (fails && fdatasync(fd))
 		finding("a flush fails: %s", strerror(errno));
 	close(fd);
 }

@@ -235,6 +235,7 @@ static bool switch_off(unsigned int m)
 	volume.crashed |= claims[m].has_volume || claims[m].runs;
 	for (disk = m; disk < DISKS; disk += MACHINES)
 		oracle_power_cut(disk);
+	load_dies(m);
 	machine_off(m);
 	pass_time(0);
 	return true;
@@ -617,7 +618,7 @@ static void stop_miscabled_primary(unsigned int m, unsigned int a, unsigned int 
 	if (!has_mixed_up(&status, a, b))
 		return;
 	say("machine %u has taken over while the disks were swapped", m);
-	volume.errors |= volume.shared && load_runs_on(m);
+	load_dies(m);
 	operator_did(m, KILL, volume_kill, 0, 0);
 }
 

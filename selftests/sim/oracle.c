@@ -22,7 +22,7 @@ static struct {
 	unsigned int sure; /* each of these is in sync */
 	unsigned int keepers[MAX_EXTENTS]; /* one of these has the extent, and is in sync */
 	unsigned int held[MAX_EXTENTS]; /* its possible holders at the last watch */
-	unsigned int stored; /* could store something at the last watch */
+	unsigned int stored; /* could store something at the last watch, or in this move */
 	unsigned int intact; /* may be outdated, but have missed no write */
 	unsigned int survivor; /* may assemble a pair alone */
 	unsigned int ruined; /* have other contents than DST left there, so they may have no vote */
@@ -374,6 +374,7 @@ static void watch_unseen(const struct status *status, unsigned int stores)
 
 static void watch_keepers(unsigned int stores)
 {
+	static unsigned int changes;
 	unsigned int holders, e;
 
 	for (e = 0; e < map.nr; e++) {
@@ -386,7 +387,11 @@ static void watch_keepers(unsigned int stores)
 		set.keepers[e] = set.keepers[e] ?: holders;
 		set.held[e] = holders;
 	}
-	set.stored = stores;
+	/* A move has tested its new holders some time before its commit shows the new map. */
+	if (!volume.status.info.moving || changes != map.changes)
+		set.stored = 0;
+	set.stored |= stores;
+	changes = map.changes;
 }
 
 void oracle_watch(void)

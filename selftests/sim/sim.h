@@ -317,6 +317,8 @@ bool load_runs_on(unsigned int m);
 bool load_runs(void);
 /* Kills the load of a machine, and does not wait for its requests. */
 void load_abandon(unsigned int m);
+/* The device of a shared volume is about to end on that machine, with a power cut or by force. */
+void load_dies(unsigned int m);
 /* Asks the load to stop, and does not wait. */
 void load_leave(void);
 

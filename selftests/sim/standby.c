@@ -134,7 +134,7 @@ static void mend_sight(unsigned int m, const struct status *status)
 		return;
 	say("machine %u %s", m, why);
 	claims[m].miscabled = false;
-	volume.errors |= volume.shared && load_runs_on(m);
+	load_dies(m);
 	operator_does(m, KILL, volume_kill, 0, 0);
 }
 

@@ -22,9 +22,10 @@ static struct load {
 	pid_t pid;
 	int m;
 	unsigned int life; /* of the machine */
+	bool died;
 } load, joined;
 
-static double orphaned; /* when a machine last lost power under its load; 0 after its writes */
+static double orphaned; /* when a load last died; 0 after its writes */
 static uint64_t used_size; /* the range of the history may stay when the volume grows */
 
 #define FAULTS "/sys/kernel/debug/dst/faults"
@@ -387,6 +388,7 @@ static void load_start(struct load *l, int m, const struct status *status, bool 
 	set_delays();
 	l->m = m;
 	l->life = machines[m].lives;
+	l->died = false;
 	runs++;
 	l->pid = fork();
 	if (l->pid)
@@ -453,10 +455,10 @@ static bool ended(struct load *l)
 	if (!l->pid || waitpid(l->pid, &status, WNOHANG) != l->pid)
 		return false;
 	l->pid = 0;
-	if (l->life != machines[l->m].lives)
+	if (l->died)
 		orphaned = now();
 	/* It was asked to stop before it had begun. */
-	if (WIFSIGNALED(status) && WTERMSIG(status) == SIGTERM)
+	if (l->died || (WIFSIGNALED(status) && WTERMSIG(status) == SIGTERM))
 		return true;
 	status_now = volume_status((unsigned int)l->m);
 	/* A stop makes the volume forget the loss. */
@@ -494,6 +496,23 @@ void load_abandon(unsigned int m)
 			continue;
 		kill(both[i]->pid, SIGKILL);
 		both[i]->pid = 0;
+	}
+}
+
+/*
+ * The primary may still have writes of a standby whose device ends. The load must not log that they
+ * have failed, because the history then knows that they can no longer land.
+ */
+void load_dies(unsigned int m)
+{
+	struct load *both[] = { &load, &joined };
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(both) && volume.shared; i++) {
+		if (!both[i]->pid || both[i]->m != (int)m)
+			continue;
+		kill(both[i]->pid, SIGKILL);
+		both[i]->died = true;
 	}
 }
 
