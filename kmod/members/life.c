@@ -44,17 +44,6 @@ static const u8 shown[][2] = {
 	[DSTB_LIFE_FENCED]	= SHOWN(REJECTED, REJECTED),
 };
 
-/* The resync's worker asks the policy about a node that has just been given up. */
-static void ask_about_healing(struct dstb_life *life)
-{
-	struct dstb_node *node = life->node;
-
-	if (life->awaited)
-		WRITE_ONCE(node->health.heal_ms, 0);
-	else if (!node->config.witness && !READ_ONCE(node->health.heal_ms))
-		dstb_resync_kick(dstb_members_of(node->set)->sync);
-}
-
 static void publish(struct dstb_life *life)
 {
 	u8 state = shown[life->state][life->awaited];
@@ -66,7 +55,8 @@ static void publish(struct dstb_life *life)
 	scnprintf(reason, sizeof(reason), "%.*s%s%s", *life->outlook ? 180 : DSTB_REASON_LEN, cause,
 		  *cause && *life->outlook ? "; " : "", life->outlook);
 	dstb_node_set_state(life->node, state, reason);
-	ask_about_healing(life);
+	if (life->awaited)
+		WRITE_ONCE(life->node->health.heal_ms, 0);
 }
 
 /* ---- the grace time ---- */
@@ -365,7 +355,7 @@ static void enter(struct dstb_life *life, enum dstb_life_state state)
 static void handle(struct dstb_life *life, enum dstb_life_event event, const char *reason)
 {
 	const struct transition *row = table;
-	bool moves;
+	bool awaited = life->awaited, moves;
 
 	while (row->event != event || !(row->from & BIT(life->state)))
 		if (++row == table + ARRAY_SIZE(table))
@@ -386,6 +376,9 @@ static void handle(struct dstb_life *life, enum dstb_life_event event, const cha
 		row->action(life);
 		publish(life);
 	}
+	/* The resync's worker asks the policy about a node that has just been given up. */
+	if (awaited && !life->awaited)
+		dstb_resync_kick(dstb_members_of(life->node->set)->sync);
 }
 
 static void life_work_fn(struct work_struct *work)

@@ -133,3 +133,31 @@ fail_writes() { dm_table "$1" "0 $(sectors "$2") flakey $2 0 0 1 1 error_writes"
 	retry 20 works 1
 	flushed
 }
+
+# Guards against: the resync asks for a commit, the commit explains the node, and that starts the resync again. Such a loop takes a
+# whole CPU. It stops virtual time, so this test then never ends.
+@test "a node that returns without a quorum does not keep the resync of unclean regions busy" {
+	local mib
+	mirrored 3 16 --grace 1
+	for mib in 0 1 2 3; do writes $((mib << 20)); done
+	cut_and_crash
+	echo 60000 > /sys/kernel/debug/dst/first_region_ms
+	defer eval 'echo 0 > /sys/kernel/debug/dst/first_region_ms'
+	again v --takeover "${where[@]}"
+	defer let_go
+	in_window
+	# The record that drops node 2 gets no vote.
+	window commit_before_ms
+	cut_host 2
+	retry 30 state_is 2 outdated
+	cut_host 0
+	cut_host 1
+	let_go
+	retry 30 volume_is v state no-quorum
+	heal_host 2
+	retry 30 because 2 outdated "waiting for a quorum"
+	sleep 3
+	heal_host 0
+	heal_host 1
+	in_sync v
+}
