@@ -29,7 +29,7 @@ struct dstb_node;
  * @always:	it may go to a node in any state
  * @unmapped:	no record has data in its sectors, so a cache that loses it loses nothing
  * @ordered:	it is from a backlog. A node that keeps the order takes these as they were started
- * @barrier:	at such a node, it starts after the ordered ones before it, and ends before the later
+ * @barrier:	at such a node, it starts after the ordered ones before it, and ends before later
  *		ones start
  */
 struct dstb_request {

@@ -47,7 +47,7 @@ static void note_policy(struct dstb_members *members)
 	members->amended = true;
 }
 
-/* Notes since when each copy is outdated. An operator who must assemble it wants to know. */
+/* Notes since when each copy is outdated. A trailing one has all writes before this record. */
 static void note_outdated(struct dstb_members *members)
 {
 	u32 i;
@@ -57,7 +57,7 @@ static void note_outdated(struct dstb_members *members)
 
 		if (dstb_record_in_sync(&members->set->core->record, i))
 			*since = 0;
-		else if (!*since)
+		else if (!*since || READ_ONCE(members->set->nodes[i]->backlog.whole))
 			*since = ktime_get_real_seconds();
 	}
 }

@@ -6,6 +6,8 @@
  * A node begins to trail by leaving as if it were lost. It returns at once, with a backlog and a
  * resync of what it has missed. That resync does not end while the node trails.
  */
+#include <linux/delay.h>
+
 #include "members/members.h"
 #include "policy/recovery.h"
 
@@ -82,7 +84,8 @@ static enum dstb_trail_verdict decide(struct dstb_node *node)
 	verdict = dstb_ask_trail(&set->binding, &question);
 	WRITE_ONCE(node->backlog.limit, question.limit);
 	spin_lock_irq(&set->lock);
-	if (verdict && !dstb_core_may_trail(set->core, node->index, question.copies))
+	if (verdict && (READ_ONCE(dstb_members_of(set)->no_trailing) ||
+			!dstb_core_may_trail(set->core, node->index, question.copies)))
 		verdict = DSTB_TRAIL_NO;
 	spin_unlock_irq(&set->lock);
 	return verdict;
@@ -133,9 +136,47 @@ void dstb_trail_watch(struct dstb_members *members)
 		note_verdict(node, decide(node));
 		if (READ_ONCE(node->backlog.mode) == DSTB_BACKLOG_ON)
 			dstb_meta_now(&members->trail_work);
-		else if (node->trail.verdict && !dstb_node_trails(node) && dstb_node_is_awaited(node))
+		else if (node->trail.verdict && !dstb_node_trails(node) &&
+			 dstb_node_is_awaited(node))
 			stop_waiting_for(node);
 	}
+}
+
+/* A node that has just caught up is syncing for a moment. */
+static bool is_any_catching_up(struct dstb_node_set *set)
+{
+	const struct dstb_node *node;
+	u32 i;
+
+	guard(rcu)();
+	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
+		if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING &&
+		    !dstb_node_has_mark(node, DSTB_MARK_INCONSISTENT))
+			return true;
+	return false;
+}
+
+/**
+ * dstb_trail_forbid() - bring the nodes that trail into sync, until dstb_trail_allow()
+ * @members:	the membership of the volume. The caller has its control lock
+ *
+ * It may fail, so the caller must still check the nodes.
+ *
+ * Context: process; sleeps for some seconds at most.
+ */
+void dstb_trail_forbid(struct dstb_members *members)
+{
+	unsigned long end = jiffies + 2 * CATCH_UP;
+
+	WRITE_ONCE(members->no_trailing, true);
+	while (is_any_catching_up(members->set) && time_before(jiffies, end))
+		msleep(100);
+}
+
+/* Lets the policy decide again. Any context. */
+void dstb_trail_allow(struct dstb_members *members)
+{
+	WRITE_ONCE(members->no_trailing, false);
 }
 
 /* ---- nodes that trail ---- */
@@ -197,6 +238,13 @@ bool dstb_trail_stop(struct dstb_members *members)
 	return any;
 }
 
+static void record_receipt(struct dstb_node *node)
+{
+	node->trail.recorded = jiffies;
+	dstb_members_of(node->set)->amended = true;
+	dstb_nodes_kick_commit(node->set);
+}
+
 /* Bits can be cleared only after a new stamp, a receipt for it, and a record with that receipt. */
 static void settle(struct dstb_node *node)
 {
@@ -217,9 +265,7 @@ static void settle(struct dstb_node *node)
 		WRITE_ONCE(members->wi->unstamped, true);
 	if (confirmed == settled || time_before(jiffies, node->trail.recorded + SETTLE))
 		return;
-	node->trail.recorded = jiffies;
-	members->amended = true;
-	dstb_nodes_kick_commit(node->set);
+	record_receipt(node);
 }
 
 /* A receipt is a flush, so it is asked for only if it tells something new, or tests a slow disk. */
@@ -227,7 +273,7 @@ static void ask_receipt(struct dstb_node *node)
 {
 	bool probe = node->trail.verdict == DSTB_TRAIL_SLOW && !READ_ONCE(node->backlog.bytes);
 	struct dstb_receipt receipt, *last = &node->trail.asked;
-	bool news;
+	bool news, whole;
 
 	spin_lock_irq(&node->set->lock);
 	receipt = dstb_core_receipt(node->set->core, node->index);
@@ -236,9 +282,15 @@ static void ask_receipt(struct dstb_node *node)
 	*last = receipt;
 	if (probe)
 		node->heartbeat.due = jiffies;
-	if (node->ready && READ_ONCE(node->backlog.whole))
-		dstb_events_post(&node->events, DSTB_ON_TRAILING, reasons[node->trail.verdict] ?: "");
+	whole = node->ready && READ_ONCE(node->backlog.whole) &&
+		READ_ONCE(node->state) != DST_NODE_STATE_TRAILING;
+	if (whole)
+		dstb_events_post(&node->events, DSTB_ON_TRAILING,
+				 reasons[node->trail.verdict] ?: "");
 	spin_unlock_irq(&node->set->lock);
+	/* A node that it replaces is removed after a commit. */
+	if (whole)
+		record_receipt(node);
 	if (news || probe)
 		dstb_backlog_ask_receipt(node);
 }
@@ -273,8 +325,9 @@ void dstb_trail_work_fn(void *arg)
  */
 void dstb_trail_link_up(struct dstb_node *node)
 {
+	bool wanted = READ_ONCE(node->trail.verdict);
+
 	node->trail.asked = (struct dstb_receipt) {};
 	node->trail.recorded = jiffies - SETTLE;
-	dstb_backlog_open(node, READ_ONCE(node->trail.verdict) &&
-				dstb_core_trail(node->set->core, node->index));
+	dstb_backlog_open(node, wanted && dstb_core_trail(node->set->core, node->index));
 }

@@ -43,6 +43,18 @@ static void flush_holders(struct dstb_members *members, struct dstb_switch *all,
 					-EAGAIN;
 }
 
+static bool needs_bits(struct dstb_node_set *set, const struct dstb_switch *s)
+{
+	struct dstb_extent from;
+	bool needs;
+
+	spin_lock_irq(&set->lock);
+	dstb_map_get(&set->map, s->extent, &from);
+	needs = dstb_core_switch_needs_bits(set->core, &from, &s->to);
+	spin_unlock_irq(&set->lock);
+	return needs;
+}
+
 static bool mark_bitmap(struct dstb_members *members, struct dstb_switch *all, u32 nr)
 {
 	struct dstb_switch *s;
@@ -52,9 +64,7 @@ static bool mark_bitmap(struct dstb_members *members, struct dstb_switch *all, u
 		if (s->err)
 			continue;
 		any = true;
-		/* Outdated holders have missed the zeroes, and the write needs the bits anyway. */
-		if (!s->to.unwritten && s->to.nr > 1 &&
-		    dstb_map_is_unwritten(&members->set->map, s->extent))
+		if (needs_bits(members->set, s))
 			dstb_bitmap_set(members->wi, s->extent);
 		dstb_bitmap_mark(members->wi, dstb_extent_region(members->wi, s->extent));
 	}
@@ -108,10 +118,12 @@ static int check(struct dstb_members *members, const struct dstb_baseline *basel
 	    !is_unchanged(members, baseline, from) || !is_unchanged(members, baseline, &s->to))
 		return -EAGAIN;
 	/* The first copy serves the reads of an unclean region, so it must stay the first (R3). */
-	if (!from->unwritten)
-		return dstb_extent_is_unclean(wi, s->extent) ? -EAGAIN : 0;
+	if (!from->unwritten && dstb_extent_is_unclean(wi, s->extent))
+		return -EAGAIN;
+	if (!dstb_core_switch_needs_bits(members->set->core, from, &s->to))
+		return 0;
 	nr = dstb_extent_region(wi, s->extent);
-	for (; s->to.nr > 1 && nr < dstb_extent_region(wi, s->extent + 1); nr++)
+	for (; nr < dstb_extent_region(wi, s->extent + 1); nr++)
 		if (dstb_bitmap_is_bad(wi, nr))
 			return -EIO;
 	return 0;

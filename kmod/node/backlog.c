@@ -216,6 +216,7 @@ static bool take_write(struct dstb_leg *leg)
 {
 	struct dstb_backlog *backlog = &leg->node->backlog;
 	struct dstb_backlog_entry *entry = new_entry(leg->node, leg->req, leg->sector);
+	bool frees_slots = leg->req->internal && leg->req->op == REQ_OP_DISCARD;
 	bool on, fits;
 
 	spin_lock_irq(&backlog->lock);
@@ -228,7 +229,7 @@ static bool take_write(struct dstb_leg *leg)
 		free_entry(entry);
 	if (!on)
 		return false;
-	if (fits && (!is_data(leg) || dstb_unsettled_add(leg))) {
+	if (fits && (!is_data(leg) || frees_slots || dstb_unsettled_add(leg))) {
 		dstb_leg_end(leg, BLK_STS_OK);
 	} else {
 		overflow(leg->node, entry && !fits);
@@ -361,7 +362,8 @@ static bool overlaps_earlier(struct dstb_backlog *backlog, const struct dstb_bac
 	list_for_each_entry_continue_reverse(other, &backlog->entries, list) {
 		if (other->req.barrier)
 			break;
-		if (!other->ended && other->leg.sector < entry->leg.sector + entry->req.nr_sectors &&
+		if (!other->ended &&
+		    other->leg.sector < entry->leg.sector + entry->req.nr_sectors &&
 		    entry->leg.sector < other->leg.sector + other->req.nr_sectors)
 			return true;
 	}
@@ -460,6 +462,7 @@ bool dstb_backlog_drain(struct dstb_node *node, unsigned long timeout)
 	if (done) {
 		dstb_core_caught_up(node->set->core, node->index);
 		WRITE_ONCE(backlog->mode, DSTB_BACKLOG_OFF);
+		WRITE_ONCE(backlog->whole, false);
 		kick(backlog);
 	}
 	spin_unlock(&backlog->lock);

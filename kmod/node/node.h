@@ -478,6 +478,12 @@ static inline bool dstb_node_trails(const struct dstb_node *node)
 	return READ_ONCE(node->backlog.mode);
 }
 
+/* Returns true if the node is meant to trail, and its disk has a whole copy. */
+static inline bool dstb_node_is_async_copy(const struct dstb_node *node)
+{
+	return READ_ONCE(node->trail.verdict) == DSTB_TRAIL_ASYNC && READ_ONCE(node->backlog.whole);
+}
+
 /* Returns true if the node would lose data with its cache, even if its disk has none by now. */
 static inline bool dstb_node_is_unflushed(const struct dstb_node *node)
 {
@@ -570,7 +576,7 @@ static inline void dstb_node_read_begins(struct dstb_leg *leg)
 static inline void dstb_node_leg_begins(struct dstb_leg *leg)
 {
 	if (leg->req->op != REQ_OP_READ &&
-	    unlikely(READ_ONCE(dstb_leg_stopwatch(leg)->jiffy) != jiffies))
+	    unlikely(jiffies - READ_ONCE(dstb_leg_stopwatch(leg)->jiffy)))
 		dstb_node_time_leg(leg);
 	if (leg->req->op == REQ_OP_FLUSH) {
 		leg->cached = atomic_read(&leg->node->disk.cached);

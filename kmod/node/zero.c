@@ -34,7 +34,8 @@ static u32 measure(const void *buf, u32 at, u32 nr_sectors, bool data)
 static int overwrite(const struct dstb_meta_io *to, u64 sector, u32 nr_sectors, void *buf)
 {
 	/* A read would wait for the whole backlog. */
-	int err = dstb_node_trails(to->node) ? -EBUSY : run(to, REQ_OP_READ, sector, nr_sectors, buf);
+	int err = dstb_node_trails(to->node) ? -EBUSY :
+		  run(to, REQ_OP_READ, sector, nr_sectors, buf);
 	u32 at, len;
 
 	if (err == -ENOLINK)

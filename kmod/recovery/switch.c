@@ -15,17 +15,25 @@ static bool is_serving(const struct dstb_core *core, u32 i)
 	       core->members[i].link == DSTB_LINK_READY;
 }
 
+static bool is_trailing(const struct dstb_core *core, u32 i)
+{
+	return core->members[i].marks & DSTB_MARK_TRAILING &&
+	       core->members[i].link == DSTB_LINK_READY;
+}
+
 /**
  * dstb_core_may_fill() - decide whether free slots of a member may be written or discarded
  * @core:	the core
  * @i:		the member
  *
  * Return: true if no record that could count, not even the member's own, still uses these slots.
+ * A member that trails stores the latest record before these writes.
  */
 bool dstb_core_may_fill(const struct dstb_core *core, u32 i)
 {
-	return core->phase == DSTB_COMMITTED && is_serving(core, i) &&
-	       !dstb_gen_before(core->members[i].gen, core->record.map_gen);
+	return core->phase == DSTB_COMMITTED && (is_serving(core, i) || is_trailing(core, i)) &&
+	       (!dstb_gen_before(core->members[i].gen, core->record.map_gen) ||
+		core->members[i].marks & DSTB_MARK_SENT);
 }
 
 /**
@@ -45,8 +53,8 @@ bool dstb_core_may_switch(const struct dstb_core *core)
  * @from:	the entry now
  * @to:		the new entry
  *
- * Return: true if each holder that requests would wait for is ready, each new one is in sync, and
- * the copies in sync do not get fewer, except down to what the policy wants.
+ * Return: true if each holder that requests would wait for is ready, each new one is in sync or
+ * trails, and the copies in sync do not get fewer, except down to what the policy wants.
  */
 bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb_extent *from,
 				 const struct dstb_extent *to)
@@ -59,12 +67,34 @@ bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb
 		i = dstb_slot_node(to->slots[k]);
 		if (is_serving(core, i))
 			after++;
-		else if (dstb_extent_find(from, i) == from->nr)
+		else if (dstb_extent_find(from, i) == from->nr && !is_trailing(core, i))
 			return false;
 		else if (core->members[i].data && core->members[i].link != DSTB_LINK_READY)
 			return false;
 	}
 	return after && (after >= before || after >= core->map->geo.copies);
+}
+
+/**
+ * dstb_core_switch_needs_bits() - decide whether an extent must be in the bitmap before its switch
+ * @core:	the core
+ * @from:	the entry now
+ * @to:		the new entry
+ *
+ * Return: true for a first write, because outdated holders have missed the zeroes. Also true if a
+ * new holder trails, because it may never store what it has got.
+ */
+bool dstb_core_switch_needs_bits(const struct dstb_core *core, const struct dstb_extent *from,
+				 const struct dstb_extent *to)
+{
+	bool needs = from->unwritten;
+	u32 i, k;
+
+	for (k = 0; k < to->nr; k++) {
+		i = dstb_slot_node(to->slots[k]);
+		needs |= is_trailing(core, i) && dstb_extent_find(from, i) == from->nr;
+	}
+	return needs && !to->unwritten && to->nr > 1;
 }
 
 /**
@@ -97,8 +127,7 @@ void dstb_core_new_map(struct dstb_core *core)
 	for (i = 0; i < core->record.nr && !dstb_record_is_witness(&core->record, i); i++) {
 		struct dstb_member *m = &core->members[i];
 
-		if (m->link && m->data != DSTB_DATA_IN_SYNC &&
-		    !(m->data == DSTB_DATA_SYNCING && m->marks & DSTB_MARK_TRAILING))
+		if (m->link && m->data != DSTB_DATA_IN_SYNC && !is_trailing(core, i))
 			m->marks |= DSTB_MARK_INCONSISTENT;
 	}
 	dstb_core_new_record(core);

@@ -12,6 +12,8 @@
 
 #include "resync/resync.h"
 
+#define MAX_LAG_MS	1000
+
 struct run {
 	struct dstb_sync *sync;
 	const struct dstb_placement *place;
@@ -187,6 +189,13 @@ static int resolve(const struct run *run)
 	return err;
 }
 
+/* A read of an asynchronous copy waits for its backlog, and writes to the region wait with it. */
+static bool can_compare(struct dstb_node *node, u32 nr)
+{
+	return dstb_node_has_region(node, nr) ||
+	       (dstb_node_is_async_copy(node) && dstb_backlog_lag_ms(node) <= MAX_LAG_MS);
+}
+
 /*
  * Scrubs a run that begins at @sector of the volume, in the locked region @nr. Call
  * dstb_sync_begin() first. Returns -EAGAIN to try again later.
@@ -199,7 +208,7 @@ int dstb_scrub_run(struct dstb_sync *sync, const struct dstb_placement *place, u
 	int err;
 
 	for (leg = 0; leg < place->nr_legs; leg++) {
-		if (dstb_node_has_region(node_of(&run, leg), nr))
+		if (can_compare(node_of(&run, leg), nr))
 			all |= BIT(leg);
 		else
 			sync->scrub_missed = true;

@@ -446,6 +446,19 @@ static bool has_other_holders(struct dstb_node_set *set, u32 index, u32 copies)
 	return has;
 }
 
+/* Returns true if the extents of node @of have so many other copies that are as they should be. */
+static bool has_other_copies(const struct dstb_node_set *set, u32 of, u32 copies)
+{
+	bool counts[DSTB_MAX_NODES];
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++)
+		counts[i] = i != of && set->nodes[i]->ready &&
+			    (dstb_node_in_sync(set->nodes[i]) ||
+			     dstb_node_is_async_copy(set->nodes[i]));
+	return dstb_map_has_copies(&set->map, counts, set->nr_data, of, copies);
+}
+
 /* Returns true if a node in service would leave too few copies in sync, and a resync adds some. */
 static bool must_await_resync(const struct dstb_node *node, u32 copies)
 {
@@ -461,7 +474,7 @@ static bool must_await_resync(const struct dstb_node *node, u32 copies)
 	/* The last copy is refused later. */
 	must = resync && node->ready && dstb_node_in_sync(node) &&
 	       dstb_nodes_have_data(set, node->index, DSTB_LINK_READY, 1) &&
-	       !dstb_nodes_have_data(set, node->index, DSTB_LINK_READY, copies);
+	       !has_other_copies(set, node->index, copies);
 	spin_unlock_irq(&set->lock);
 	return must;
 }
@@ -538,8 +551,6 @@ static int remove_node(struct change *c)
 		return err;
 	}
 	release_node(c);
-	/* That takes time. A command sent meanwhile for this index must not hit the next node. */
-	WRITE_ONCE(c->vol->table, c->vol->table + 1);
 	return 0;
 }
 
@@ -567,6 +578,9 @@ int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref, struct d
 		return err;
 	c.node = dstb_node_of(vol, ref, extack);
 	err = check_volume(vol, extack) ?: PTR_ERR_OR_ZERO(c.node) ?: remove_node(&c);
+	/* That takes time. A command sent meanwhile for this index must not hit the next node. */
+	if (!err && vol->table != ref.table)
+		WRITE_ONCE(vol->table, vol->table + 1);
 	dstb_relayout_end(&c.r);
 	mutex_unlock(&vol->control_lock);
 	return err;
@@ -581,7 +595,8 @@ static struct dstb_node *find_needless(struct dstb_node_set *set)
 	spin_lock_irq(&set->lock);
 	for (i = 0; !found && i < set->nr_data && dstb_core_may_amend(set->core); i++)
 		if (set->nodes[i]->config.leaving &&
-		    dstb_nodes_have_data(set, i, DSTB_LINK_READY, set->map.geo.copies))
+		    has_other_copies(set, i, set->map.geo.copies) &&
+		    dstb_nodes_have_data(set, i, DSTB_LINK_READY, 1))
 			found = set->nodes[i];
 	spin_unlock_irq(&set->lock);
 	return found;

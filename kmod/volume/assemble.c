@@ -604,7 +604,7 @@ static void report_rescue(const struct assembly *as, struct netlink_ext_ack *ext
 
 	if (dstb_label_is_whole(&super->label))
 		dstb_set_error_msg(extack,
-				   "this copy has been outdated since %ptTs UTC. The volume lacks all later writes",
+				   "this copy has been outdated since %ptTs UTC. The volume may lack all later writes",
 				   &since);
 	else
 		dstb_set_error_msg(extack,

@@ -98,8 +98,8 @@ static int give_up_node(struct dstb_node *node, struct netlink_ext_ack *extack)
 
 static bool works(const struct dstb_node *node)
 {
-	return !node->config.witness && dstb_node_in_sync(node) && READ_ONCE(node->ready) &&
-	       node->set->map.used[node->index];
+	return (dstb_node_in_sync(node) || dstb_node_is_async_copy(node)) &&
+	       !node->config.witness && READ_ONCE(node->ready) && node->set->map.used[node->index];
 }
 
 /* Returns the sectors that a full resync of the node copies. Needs the control_lock. */

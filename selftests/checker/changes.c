@@ -27,10 +27,13 @@ static bool may_switch(const struct host *h, const struct change *change)
 
 /*
  * Closes the gate, and flushes the holders if the extent will have data. Except for a discard, then
- * begins to write the bitmap, with these @bits, too.
+ * begins to write the bitmap.
  */
-static bool prepare(struct world *w, struct host *h, struct change *change, u8 bits)
+static bool prepare(struct world *w, struct host *h, struct change *change)
 {
+	struct dstb_extent from = extent_of(entry_of(h, change->extent));
+	struct dstb_extent to = extent_of(change->to);
+	u8 bits = dstb_core_switch_needs_bits(&h->core, &from, &to) << change->extent;
 	u8 keepers = change->to.holders & WRITTEN(h);
 
 	if (is_writing(h, change->extent) || !may_switch(h, change))
@@ -42,6 +45,8 @@ static bool prepare(struct world *w, struct host *h, struct change *change, u8 b
 		flush(w, h, keepers & ~change->from);
 		flush(w, h, keepers & change->from);
 	}
+	if (bits)
+		h->has[change->extent] = 0;
 	begin_marking(h, bits);
 	return can_reach(w, h, keepers);
 }
@@ -155,7 +160,7 @@ bool prepare_move(struct world *w, struct host *h, u32 unused)
 	    move->to.holders & ~move->from & ~move->filled)
 		return false;
 	move->to.unwritten = entry_of(h, move->extent).unwritten;
-	return prepare(w, h, move, 0);
+	return prepare(w, h, move);
 }
 
 bool cancel_move(struct world *w, struct host *h, u32 unused)
@@ -194,12 +199,7 @@ bool zero_extent(struct world *w, struct host *h, u32 e)
 
 bool prepare_first_write(struct world *w, struct host *h, u32 unused)
 {
-	u32 e = h->flip.extent;
-
-	if (h->flip.stage != FILLING)
-		return false;
-	h->has[e] = 0;
-	return prepare(w, h, &h->flip, are_several(holders(h, e)) ? BIT(e) : 0);
+	return h->flip.stage == FILLING && prepare(w, h, &h->flip);
 }
 
 bool begin_discard(struct world *w, struct host *h, u32 e)
@@ -209,7 +209,7 @@ bool begin_discard(struct world *w, struct host *h, u32 e)
 	h->flip.number = ++w->writes;
 	w->discards[e] = w->writes;
 	begin_request(w, e, ZEROES);
-	return prepare(w, h, &h->flip, 0);
+	return prepare(w, h, &h->flip);
 }
 
 /* The discard goes to the disks, which may return anything afterwards. Then it is acknowledged. */

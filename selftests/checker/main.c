@@ -184,7 +184,7 @@ static void parse(int argc, char **argv)
 	static const char *const names[FAULTS] = {
 		"cut", "crash", "stop", "takeover", "power", "error", "swap", "rollback", "table",
 		"degraded", "amend", "death", "rot", "failover", "release", "force", "forward",
-		"discard", "peek",
+		"discard", "peek", "trail",
 	};
 	int i, kind;
 

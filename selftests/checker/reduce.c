@@ -6,7 +6,7 @@
 static bool is_last_writer(struct world *w, struct host *h)
 {
 	if (may_elect(w) || other_host(w, h)->core.term || is_stopping(h) ||
-	    h->core.phase < DSTB_COMMITTING || w->dead)
+	    h->core.phase < DSTB_COMMITTING || w->dead || w->backlog.wanted)
 		return false;
 	for (u32 d = 0; d < DISKS; d++)
 		if (w->disks[d].label.promised > h->core.term)
@@ -73,6 +73,8 @@ static void forget_labels(struct world *w, struct host *h)
 
 static struct dstb_record *record_at(struct world *w, u32 n)
 {
+	if (n == HOSTS + DISKS)
+		return &w->backlog.ahead.label.record;
 	return n < HOSTS ? &w->hosts[n].core.record : &w->disks[n - HOSTS].label.record;
 }
 
@@ -86,11 +88,13 @@ static void close_gaps(struct dstb_gen *gen, const u64 *used)
 /* Only the order of indexes matters, not their distance. So number them without gaps. */
 static void renumber(struct world *w)
 {
-	struct dstb_gen *gens[(HOSTS + DISKS) * (1 + DSTB_MAX_FORKS + 2 * DISKS)];
+	struct dstb_gen *gens[(HOSTS + DISKS + 1) * (1 + DSTB_MAX_FORKS + 2 * DISKS)];
 	u64 used[BIT(DSTB_OWNER_BITS)] = {}, gaps = 0;
-	u32 nr = 0, n, i;
+	u32 records = HOSTS + DISKS + !!w->backlog.wanted, nr = 0, n, i;
 
-	for (n = 0; n < HOSTS + DISKS; n++) {
+	if (w->backlog.wanted)
+		gens[nr++] = &w->backlog.receipt.gen;
+	for (n = 0; n < records; n++) {
 		struct dstb_record *record = record_at(w, n);
 
 		gens[nr++] = &record->gen;
@@ -102,9 +106,9 @@ static void renumber(struct world *w)
 				gens[nr++] = &w->hosts[n].core.members[i].gen;
 		}
 	}
-	/* A rollback brings the first record back, so no other one may get its index. */
+	/* A rollback brings a first record back, so no other one may get its index. */
 	if (config.kinds & BIT(ROLLBACK) && w->faults < config.faults)
-		used[0] = 3;
+		used[0] = config.kinds & BIT(TRAIL) ? 31 : 3;
 	for (i = 0; i < nr; i++)
 		used[gens[i]->term % BIT(DSTB_OWNER_BITS)] |= 1ULL << gens[i]->index;
 	for (i = 0; i < ARRAY_SIZE(used); i++)
@@ -112,7 +116,7 @@ static void renumber(struct world *w)
 	for (i = 0; gaps && i < nr; i++)
 		close_gaps(gens[i], used);
 	/* The core only asks which of the other generations are before that of the map. */
-	for (n = 0; n < HOSTS + DISKS; n++)
+	for (n = 0; n < records; n++)
 		close_gaps(&record_at(w, n)->map_gen, used);
 }
 
@@ -132,6 +136,7 @@ static void forget_history(struct world *w)
 			for_each_extent()
 				w->disks[d].slots[e].acked = 0;
 			w->hosts[d % HOSTS].acked = 0;
+			w->backlog.ahead.slots[d % EXTENTS].acked = 0;
 		}
 	}
 	/* These matter only for a claim. */
@@ -150,9 +155,11 @@ static void forget_history(struct world *w)
 	/* Caches matter only if they can be lost. */
 	if (more_faults && config.kinds & BIT(POWER))
 		return;
-	for (u32 d = 0; d < DISKS; d++)
-		for_each_extent()
+	for_each_extent() {
+		for (u32 d = 0; d < DISKS; d++)
 			w->disks[d].slots[e].stable = 0;
+		w->backlog.ahead.slots[e].stable = 0;
+	}
 	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
 		h->unflushed &= h->restarted;
 	if (!(w->excuses & CACHE_LOST))

@@ -17,6 +17,8 @@ void store_data(struct world *w, struct host *h, struct entry entry, u32 i, u8 d
 {
 	slot_of(w, h, entry, i)->data = data;
 	h->unflushed |= BIT(h->disks[i]);
+	if (trails(h, i))
+		w->backlog.unsettled[slot_index(entry, i)] = h->core.stamp + 1;
 }
 
 static void skip(struct world *w, struct host *h, u32 i)
@@ -61,7 +63,7 @@ bool clear_bit(struct world *w, struct host *h, u32 e)
 {
 	if (!(h->bits & ~h->unclean & BIT(e)) || is_writing(h, e) || h->lacks[e] ||
 	    layout_of(h)->used & ~READY(h) || !dstb_core_may_clear_bits(&h->core) ||
-	    READY(h) & dead_members(w, h))
+	    READY(h) & dead_members(w, h) || !is_settled(w, h, e))
 		return false;
 	flush(w, h, READY(h));
 	h->bits &= ~BIT(e);
@@ -85,7 +87,8 @@ bool forget(struct world *w, struct host *h, u32 e)
 	dstb_core_next_stamp(&h->core);
 	store_bits(w, h, READY(h));
 	for_each_member(h)
-		if (READY(h) & ~h->lacks[e] & BIT(i) && h->core.members[i].stamp > stamp)
+		if (READY(h) & ~h->lacks[e] & ~TRAILING(h) & BIT(i) &&
+		    h->core.members[i].stamp > stamp)
 			h->has[e] |= BIT(h->disks[i]);
 	return h->has[e] != has;
 }
@@ -130,8 +133,10 @@ bool resync(struct world *w, struct host *h, u32 e)
 
 bool end_resync(struct world *w, struct host *h, u32 i)
 {
+	u16 marks = h->core.members[i].marks;
+
 	if ((lacking(h) | dead_members(w, h)) & BIT(i) || h->move.stage ||
-	    !dstb_core_synced(&h->core, i))
+	    (!dstb_core_synced(&h->core, i) && marks == h->core.members[i].marks))
 		return false;
 	disk_of(w, h, i)->mixed = false;
 	flush(w, h, BIT(i));

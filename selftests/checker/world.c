@@ -87,7 +87,7 @@ static bool give_up(struct world *w, struct host *h, u32 i)
 static bool notice_death(struct world *w, struct host *h, u32 i)
 {
 	dstb_core_link_down(&h->core, i);
-	return dead_members(w, h) & BIT(i);
+	return w->dead & BIT(h->disks[i]);
 }
 
 static bool end_heartbeat(struct world *w, struct host *h, u32 i)
@@ -189,7 +189,10 @@ static bool connect(struct world *w, struct host *h, u32 i)
 			broken("R9: a split brain without --degraded");
 		return false;
 	default:
-		return dstb_core_link_up(&h->core, i, label, doubt);
+		if (!dstb_core_link_up(&h->core, i, label, doubt))
+			return false;
+		open_backlog(w, h, i);
+		return true;
 	}
 }
 
@@ -280,7 +283,8 @@ static bool cut_after_data(struct world *w, struct host *h, u32 i)
 static bool stop(struct world *w, struct host *h, u32 unused)
 {
 	flush(w, h, READY(h));
-	return !h->write && !h->unclean && !is_changing(h) && dstb_core_stop(&h->core);
+	return !h->write && !h->unclean && !is_changing(h) && !TRAILING(h) &&
+	       dstb_core_stop(&h->core);
 }
 
 /* The volume has stopped, or its assembly has failed. */
@@ -293,9 +297,9 @@ static bool end_stop(struct world *w, struct host *h, u32 unused)
 
 static bool lose_power(struct world *w, struct host *h, u32 i)
 {
+	end_sessions(w, h->disks[i]);
 	for_each_extent()
 		disk_of(w, h, i)->slots[e].data = disk_of(w, h, i)->slots[e].stable;
-	end_sessions(w, h->disks[i]);
 	for (struct host *any = w->hosts; any < w->hosts + HOSTS; any++)
 		any->restarted |= any->core.term ? BIT(h->disks[i]) : 0;
 	w->excuses |= CACHE_LOST;
@@ -337,8 +341,8 @@ static bool fail_after_label(struct world *w, struct host *h, u32 i)
 /* A sector of the bitmap goes bad. It counts as marked, and hides the stamp. */
 static bool rot(struct world *w, struct host *h, u32 i)
 {
-	disk_of(w, h, i)->label.stamp = DSTB_NO_STAMP;
-	disk_of(w, h, i)->bits = BIT(config.extents) - 1;
+	real_disk(w, h, i)->label.stamp = DSTB_NO_STAMP;
+	real_disk(w, h, i)->bits = BIT(config.extents) - 1;
 	w->excuses |= ROTTEN;
 	return ALL(h) & BIT(i) && disk_of(w, h, i)->label.id && !(w->excuses & ROLLED_BACK);
 }
@@ -397,7 +401,7 @@ static bool die_after_heartbeat(struct world *w, struct host *h, u32 i)
 
 static bool swap(struct world *w, struct host *h, u32 i)
 {
-	*disk_of(w, h, i) = blank_disk();
+	*real_disk(w, h, i) = blank_disk();
 	end_sessions(w, h->disks[i]);
 	w->excuses |= DESTROYED;
 	return true;
@@ -409,10 +413,10 @@ static bool roll_back(struct world *w, struct host *h, u32 i)
 	struct world start;
 
 	if (w->excuses || other_host(w, h)->core.term || !(MARKED(h, COMMITTED) & ~BIT(i)) ||
-	    disk_of(w, h, i)->label.promised > h->core.term)
+	    real_disk(w, h, i)->label.promised > h->core.term)
 		return false;
 	world_init(&start);
-	*disk_of(w, h, i) = *disk_of(&start, h, i);
+	*real_disk(w, h, i) = *real_disk(&start, h, i);
 	end_sessions(w, h->disks[i]);
 	w->excuses |= DESTROYED | ROLLED_BACK;
 	if (!have_all_data(h, MARKED(h, COMMITTED) & ~BIT(i)))
@@ -549,6 +553,7 @@ enum {
 	EXTENT = 256,	/* for each extent */
 	PLACES = 512,	/* for each extent << 4 | each set of holders */
 	CHANGE = 1024,	/* only while the map is being changed */
+	BACKLOG = 2048,	/* only in worlds with TRAIL */
 };
 
 static const struct rule {
@@ -585,6 +590,11 @@ static const struct rule {
 	{ prepare_first_write, CHANGE | META, FAULTS, "flushes the zeroes, and begins a stamp" },
 	{ begin_discard, EXTENT | META | OPTIONAL, FAULTS, "begins to discard extent %u" },
 	{ switch_map, CHANGE, FAULTS, "switches the map, or cancels" },
+	{ store_backlog, BACKLOG | LINKED | OPTIONAL, FAULTS, "member %u stores its backlog" },
+	{ ask_receipt, BACKLOG | LINKED | META | OPTIONAL, FAULTS, "member %u sends a receipt" },
+	{ get_receipt, BACKLOG | LINKED, FAULTS, "gets the receipt of member %u" },
+	{ settle_writes, BACKLOG | LINKED | META | OPTIONAL, FAULTS, "settles member %u" },
+	{ catch_up, BACKLOG | LINKED | META, FAULTS, "member %u catches up" },
 	{ remove_member, DOWN | META | OPTIONAL, FAULTS, "removes member %u" },
 	{ replace_member, DOWN | META | OPTIONAL, FAULTS, "replaces member %u" },
 	{ restart, ALONE, FAULTS, "assembles from disks %#x" },
@@ -625,6 +635,8 @@ static u32 arguments(const struct world *w, const struct host *h, const struct r
 	if (rule->fault != FAULTS &&
 	    (w->faults == config.faults || !(config.kinds & BIT(rule->fault))))
 		return 0;
+	if (rule->flags & BACKLOG && !(config.kinds & BIT(TRAIL)))
+		return 0;
 	/* The machines are alike, so the second one runs only beside the first. */
 	if (!h->core.term && h == w->hosts)
 		return rule->flags & ALONE ? BIT(BIT(DISKS)) - 1 : 0;
@@ -659,7 +671,7 @@ void world_steps(const struct world *w)
 
 		check_reads(w, h);
 		/* Unrolled, the loop knows each rule at compile time. */
-#pragma GCC unroll 64
+#pragma GCC unroll 80
 		for (rule = rules; rule < end; rule++) {
 			for (u32 set = arguments(w, h, rule); set; set &= set - 1) {
 				nr = __builtin_ctz(set);
@@ -737,7 +749,34 @@ void world_settle(struct world *w)
 			read_block(w, h, e);
 	for (u32 v = 0; config.kinds & BIT(PEEK) && v < GARBAGE; v++)
 		w->moments[v] |= w->readable[0] & BIT(v) ? w->readable[1] : 0;
+	settle_backlog(w);
 	reduce(w);
+}
+
+static void commit(struct world *w, struct host *h)
+{
+	begin_round(w, h, 0);
+	for_each_member(h)
+		write_label(w, h, i);
+	settle(w, h);
+}
+
+/* Member @i leaves as if it were lost, and returns with a backlog. Its copy is whole then. */
+static void begin_trailing(struct world *w, struct host *h, u32 i)
+{
+	w->backlog.wanted = BIT(i);
+	cut(w, h, i);
+	give_up(w, h, i);
+	settle(w, h);
+	commit(w, h);
+	connect(w, h, i);
+	join(w, h, i);
+	commit(w, h);
+	join(w, h, i);
+	end_resync(w, h, i);
+	commit(w, h);
+	if (!ask_receipt(w, h, i) || !get_receipt(w, h, i) || !(READY(h) & BIT(i)))
+		broken("a copy that could trail does not");
 }
 
 void world_init(struct world *w)
@@ -763,10 +802,9 @@ void world_init(struct world *w)
 	}
 	flush(w, h, ALL(h));
 	dstb_core_create(&h->core, 0);
-	begin_round(w, h, 0);
-	for_each_member(h)
-		write_label(w, h, i);
-	settle(w, h);
+	commit(w, h);
 	for_each_member(h)
 		join(w, h, i);
+	if (config.kinds & BIT(TRAIL))
+		begin_trailing(w, h, config.nodes - 1);
 }

@@ -34,6 +34,7 @@ enum fault {
 	FORWARD,	/* is_forwarding() */
 	DISCARD,	/* a request may be a discard of an extent */
 	PEEK,		/* check_degraded() */
+	TRAIL,		/* the last copy trails, also after each loss, until it catches up */
 	FAULTS
 };
 
@@ -131,9 +132,18 @@ struct host {
 	struct change flip; /* a first write, or a discard */
 };
 
+/* The one member that may trail: backlog.c. */
+struct backlog {
+	struct disk ahead;	/* what its disk will be when it has stored the whole backlog */
+	struct dstb_receipt receipt; /* one that its disk has answered; term 0: none */
+	u8 unsettled[EXTENTS];	/* for each slot: 1 + the stamp at its last write, or 0 */
+	u8 wanted;	/* a bit for the disk that the policy wants to trail */
+};
+
 struct world {
 	struct host hosts[HOSTS];
 	struct disk disks[DISKS];
+	struct backlog backlog;
 	u8 places[16];	/* the disk of each id */
 	u8 dead;	/* a bit for each disk that will never answer again */
 	u8 released;	/* a bit for each disk whose last writer has released it */
