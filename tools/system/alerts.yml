@@ -21,13 +21,22 @@ groups:
       # A node that is syncing needs nobody, and a failed one has its own alert. Only the primary reports a node.
       - alert: DstNodeMissing
         expr: >-
-          sum without (state) (dst_node_state{state!~"in-sync|syncing|failed"}) == 1
+          sum without (state) (dst_node_state{state!~"in-sync|syncing|trailing|failed"}) == 1
           unless on (instance, volume) dst_volume_state{state="standby"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} lacks node {{ $labels.node }} ({{ $labels.address }})"
           description: "Run 'dstctl status {{ $labels.volume }}' there. It says why, and what to do."
+
+      - alert: DstNodeSlow
+        expr: >-
+          dst_node_lag_seconds > 10 or dst_node_asynchronous == 0 and ignoring (state) dst_node_state{state="trailing"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} ({{ $labels.address }}) of volume {{ $labels.volume }} on {{ $labels.instance }} can't keep up"
+          description: "It lacks the latest writes. Check its link and its disk."
 
       - alert: DstNoFailover
         expr: dst_volume_failover_blocked == 1 unless on (instance, volume) dst_node_state{state="syncing"} == 1

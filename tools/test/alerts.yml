@@ -26,6 +26,21 @@ tests:
             exp_annotations:
               summary: Disk /dev/b of volume v on alpha has failed
               description: Run 'dstctl status v' there. It shows the commands for the repair.
+  - name: a node that trails needs a person if it is slow, or far behind
+    interval: 1m
+    input_series:
+      - {series: 'dst_node_state{volume="v",node="1",state="trailing"}', values: 1x20}
+      - {series: 'dst_node_asynchronous{volume="v",node="1"}', values: 0x6 1x13}
+      - {series: 'dst_node_lag_seconds{volume="v",node="1"}', values: 0x13 11x6}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="DstNodeSlow"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 13m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="DstNodeSlow"}', value: 1}]
   - name: a missing node counts through all its states, until it is syncing
     interval: 1m
     input_series:

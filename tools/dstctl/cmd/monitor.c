@@ -20,6 +20,7 @@
 #define RETRY_MS	60000			/* after the command has failed */
 #define STEADY_MS	(600 * 1000)		/* outages are forgotten after that long */
 #define FLAPS		5			/* so many outages are an alert */
+#define MAX_LAG_MS	10000	/* an asynchronous copy that is further behind is slow */
 #define RUN_COMMAND	"exec timeout -k 5 60 /bin/sh -c \"$DST_MONITOR_COMMAND\""
 
 /**
@@ -97,6 +98,9 @@ static bool report_volume(const struct context *ctx, const char *event, const js
 	if (!strcmp(event, "node-flapping"))
 		snprintf(summary, sizeof(summary), "volume %s loses a node again and again",
 			 json_text(volume, "name"));
+	if (!strcmp(event, "node-slow"))
+		snprintf(summary, sizeof(summary), "a node of volume %s can't keep up",
+			 json_text(volume, "name"));
 	if (!strcmp(event, "policy-missing") || !strcmp(event, "moves-stuck"))
 		snprintf(summary, sizeof(summary), "volume %s can't move its data",
 			 json_text(volume, "name"));
@@ -156,6 +160,11 @@ static void add_node_alerts(const struct monitor *monitor, const json_t *volume,
 		if (!json_is(node, "state", "in-sync") && !json_is(node, "state", "syncing") &&
 		    !json_is(node, "state", "failed") && !json_is(node, "state", "trailing"))
 			add_alert(alerts, before, "node-missing", json_text(node, "where"),
+				  monitor->delay_ms);
+	for (i = 0; (node = json_array_get(nodes, i)); i++)
+		if (json_is(node, "state", "trailing") &&
+		    (!json_flag(node, "asynchronous") || json_number(node, "lag_ms") > MAX_LAG_MS))
+			add_alert(alerts, before, "node-slow", json_text(node, "where"),
 				  monitor->delay_ms);
 	for (i = 0; (node = json_array_get(nodes, i)); i++)
 		if (is_flapping(json_object_get(state, "links"), node))
