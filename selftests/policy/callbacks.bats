@@ -53,7 +53,7 @@ verifier_says() {
 	verifier_says 'dstb_member_view' wrong_view
 	verifier_says 'dstblk: the member at offset 8 is read-only' wrong_out
 	local name
-	for name in quorum:quorum resync:resync_next hold:node_event errs:io_error sides:arbitrate ticks:tick; do
+	for name in quorum:quorum resync:resync_next hold:node_event errs:io_error sides:arbitrate ticks:tick lags:trail; do
 		loaded "${name%:*}"
 		equal callbacks "$(dstctl policy show "${name%:*}" --json | jq -r '.callbacks | join(" ")')" "layout place ${name#*:}"
 	done
@@ -354,6 +354,35 @@ reason_of() { [[ $(node_field v "$1" reason) =~ $2 ]] || { node_field v "$1" rea
 	retry 10 node_has v 1 left_ms 10000
 	at_most 40 dstctl volume stop v
 	heal
+}
+
+# ---- trail
+
+# trailing_nodes_are NUMBER: true if so many nodes of v trail
+trailing_nodes_are() { [ "$(dstctl node show v --json | jq 'map(select(.state == "trailing")) | length')" = "$1" ]; }
+
+@test "trail() can't take the quorum away, and its invalid answers change nothing" {
+	local level before
+	disks 8 a b c
+	loaded lags
+	volume v --policy lags /dev/a /dev/b /dev/c
+	for level in 2 3 4; do
+		before=$(faults)
+		switched lags $level
+		retry 5 at_least_faults $((before + 4))
+		in_sync v 1
+	done
+	history_start /dev/dst/v --pause 50
+	switched lags 1
+	retry 20 trailing_nodes_are 1
+	sleep 5
+	trailing_nodes_are 1
+	history_goes_on
+	switched lags 0
+	in_sync v
+	history_stop
+	history_check
+	legs_equal v /dev/{a,b,c}
 }
 
 # ---- io_error

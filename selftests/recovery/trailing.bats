@@ -1,0 +1,209 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# A slow copy, or one at another site, trails: it gets all writes in their order, and no request waits for it.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+
+# pace NAME MILLISECONDS: each request to the disk /dev/mapper/NAME takes so long
+pace() { dm_table "$1" "0 $(sectors "/dev/raw-$1") delay /dev/raw-$1 0 $2"; }
+# three MIB [OPTION...]: creates mirror v over three disks with caches: the local ones a and b, and the remote one c
+three() {
+	local name
+	policies mirror
+	far
+	for name in a b c; do dm_delay $name "$(disk raw-$name "$1" cache=4)" 0 > /dev/null; done
+	remote c /dev/mapper/c
+	volume v --policy mirror "${@:2}" /dev/mapper/a /dev/mapper/b "dst://$far/c"
+	writes 0 1024
+	in_sync v
+}
+# two_sites MIB [OPTION...]: creates volume v over the local disks a and b, and the disk c, which is 50 ms away
+two_sites() {
+	policies sites
+	far
+	remote c "$(disk c "$1" cache=4)"
+	volume v --policy sites "${@:2}" "$(disk a "$1")" "$(disk b "$1")" "dst://$far/c,zone=1"
+	writes 0 1024
+	slow_link init far delay 25ms limit 100000
+	slow_link far init delay 25ms limit 100000
+	because 2 trailing asynchronous
+}
+# commits SECONDS [RATE]: writes and flushes for so long, 50 times a second. Sets $most to the longest of them, in milliseconds.
+commits() {
+	most=$(fio --name=commits --filename=/dev/dst/v --direct=1 --sync=dsync --rw=randwrite --size=4M --time_based --runtime="$1" \
+		--rate_iops="${2:-50}" --output-format=json | jq '.jobs[0].write.lat_ns.max / 1e6 | ceil')
+}
+at_most() { [ "$2" -le "$3" ] || { echo "$1: $2, but at most $3 is allowed"; return 1; }; }
+# slow_down NAME INDEX: makes that disk slow, and writes until its node trails
+slow_down() {
+	pace "$1" 200
+	commits 5 2
+	because "$2" trailing slow
+}
+
+@test "a slow copy trails, status names it, and it returns when it is fast again" {
+	three 16
+	for node in c:2 a:0; do
+		slow_down "${node%:*}" "${node#*:}"
+		commits 2
+		at_most "the longest commit in ms" "$most" 5
+		status_says "trailing +slow, behind by"
+		dstctl metrics | grep -E "^dst_node_lag_seconds.*node=\"${node#*:}\".* [0-9.]*[1-9]"
+		history_start /dev/dst/v --offset 4M --size 4M --pause 20
+		pace "${node%:*}" 0
+		in_sync v 120
+		history_stop
+	done
+	history_check --base any
+	legs_equal v /dev/mapper/{a,b,c}
+}
+
+@test "a copy that dies stalls writes for at most two seconds" {
+	three 16
+	commits 1
+	cut_link far init
+	commits 15
+	at_most "the stall for a silent machine in ms" "$most" 2000
+	heal
+	in_sync v 120
+	dmsetup suspend --noudevsync --noflush a
+	commits 15
+	dmsetup resume --noudevsync a
+	at_most "the stall for a hung local disk in ms" "$most" 2000
+	in_sync v 120
+	legs_equal v /dev/mapper/{a,b,c}
+}
+
+@test "a copy does not trail if fewer than two others would be in sync, or if the policy forbids it" {
+	three 16
+	dstctl node suspend v 1
+	pace c 200
+	commits 8 2
+	state_is 2 in-sync
+	dstctl node resume v 1
+	commits 5 2
+	because 2 trailing slow
+	dstctl volume policy v mirror --param trail=0
+	in_sync v
+	commits 5 2
+	state_is 2 in-sync
+}
+
+@test "a trailing copy catches up when the volume needs it" {
+	three 16
+	slow_down c 2
+	patterns 2
+	put "$new" /dev/dst/v
+	dm_fail b
+	writes $((8 << 20))
+	retry 30 state_is 2 in-sync
+	got "$new" /dev/mapper/c
+}
+
+@test "the backlog is bounded, and a copy that has overrun it gets a resync" {
+	two_sites 48 --param backlog=8M
+	slow_link init far delay 25ms rate 20mbit limit 100000
+	patterns 24
+	listen "$(disk e 4)"
+	within 2 put "$new" /dev/dst/v
+	at_most "the backlog in bytes" "$(node_field v 2 lag)" $((8 << 20))
+	retry 10 told 2 syncing
+	told 2 outdated "backlog is full"
+	because 2 trailing asynchronous
+	stop v
+	got "$new" /dev/c
+}
+
+@test "a copy at another site adds no latency, keeps up, and lets the bitmap be cleared" {
+	two_sites 16
+	commits 3 500
+	at_most "the longest commit in ms" "$most" 5
+	at_most "the lag in ms" "$(node_field v 2 lag_ms)" 200
+	status_says "HEALTHY"
+	status_says "trailing +asynchronous, behind by"
+	quiet v
+	state_is 2 trailing
+}
+
+@test "after the loss of the first site, ext4 recovers on the other one, with the files up to some moment" {
+	two_sites 64
+	mnt=$BATS_TEST_TMPDIR/mnt
+	mkdir "$mnt"
+	mkfs.ext4 -q /dev/dst/v
+	mount /dev/dst/v "$mnt"
+	for n in {100..199}; do
+		[ "$n" != 180 ] || cut_link far init
+		seq "$n" 9999 | dd of="$mnt/$n" conv=fsync status=none
+		pause 0.005
+	done
+	umount "$mnt"
+	dstctl volume stop v --force
+	unexport c
+	power_cycled c
+	again v --degraded /dev/c
+	mount /dev/dst/v "$mnt"
+	defer umount "$mnt"
+	files=("$mnt"/1??)
+	last=$((98 + ${#files[@]}))
+	at_most "the last file that must be whole" 150 "$last"
+	at_most "the last file" "$last" 180
+	for ((n = 100; n <= last; n++)); do seq "$n" 9999 | cmp - "$mnt/$n"; done
+	mount -o remount,ro "$mnt"
+	e2fsck -fn /dev/dst/v
+}
+
+@test "a stop brings an asynchronous copy into sync, and an assembly lets it trail again" {
+	two_sites 16
+	patterns 4
+	put "$new" /dev/dst/v
+	stop v
+	got "$new" /dev/c
+	again v /dev/a /dev/b "dst://$far/c"
+	because 2 trailing asynchronous
+}
+
+@test "a volume with an asynchronous copy can grow, be scrubbed, and get its nodes replaced" {
+	two_sites 32 --size 8M
+	patterns 4
+	put "$new" /dev/dst/v
+	dstctl volume resize v --size 24M
+	put "$old" /dev/dst/v 18
+	because 2 trailing asynchronous
+	dstctl volume scrub v --wait
+	spoil /dev/c 8192 512
+	not dstctl volume scrub v --wait
+	dstctl volume scrub v --repair --wait
+	dstctl node replace v 0 "$(disk n 32)" --wait
+	remote d "$(disk d 32)"
+	dstctl node replace v 2 "dst://$far/d" --wait
+	because 2 trailing asynchronous
+	stop v
+	again v --degraded "dst://$far/d"
+	got "$new" /dev/dst/v
+	got "$old" /dev/dst/v 18
+}
+
+@test "a copy at another site is added without slowing the volume" {
+	policies sites
+	far
+	remote c "$(disk c 64)"
+	volume v --policy sites --param backlog=8M "$(disk a 64)" "$(disk b 64)"
+	patterns 40
+	put "$new" /dev/dst/v 4
+	writes 0 1024
+	slow_link init far delay 25ms rate 200mbit limit 100000
+	slow_link far init delay 25ms limit 100000
+	dstctl node add v "dst://$far/c,zone=1"
+	retry 60 node_is v 2 used "$(node_field v 0 used)"
+	commits 2
+	at_most "the longest commit in ms" "$most" 5
+	because 2 trailing asynchronous
+	retry 10 node_is v 2 lag 0
+	cut
+	dstctl volume stop v --force
+	unexport c
+	again v --degraded /dev/c
+	got "$new" /dev/dst/v 4
+}
