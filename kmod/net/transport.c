@@ -27,8 +27,10 @@
 #include "net/access.h"
 #include "net/transport.h"
 #include "uapi/dst_netlink.h"
+#include "uapi/dst_wire.h"
 
 #define LISTEN_BACKLOG	128
+#define LOGIN_WINDOW	SZ_64K	/* of a peer that has no session yet */
 #define POLL_MS		200
 #define FROZEN_POLLS	20
 
@@ -299,6 +301,33 @@ void dstb_transport_tune(struct socket *sock)
 		mptcp_enable(sock, SOL_TCP, TCP_NODELAY);
 }
 
+/**
+ * dstb_transport_size() - give a TCP socket buffers for a window
+ * @sock:	the socket; others than TCP stay as they are
+ * @window:	bytes of data in flight
+ *
+ * The defaults of tcp_rmem and tcp_wmem are too small for a long link. A buffer is only a limit, so
+ * it takes no memory while the socket is idle. The first call must come before connect() or
+ * listen(), because TCP chooses its window scale then.
+ *
+ * Context: process, may sleep.
+ */
+void dstb_transport_size(struct socket *sock, u32 window)
+{
+	struct sock *sk = sock->sk;
+
+	if (sk->sk_protocol != IPPROTO_TCP)
+		return;
+	lock_sock(sk);
+	/* As with setsockopt(), the second half is for the overhead of the packets. */
+	sk->sk_userlocks |= SOCK_SNDBUF_LOCK | SOCK_RCVBUF_LOCK;
+	WRITE_ONCE(sk->sk_sndbuf, 2 * window);
+	WRITE_ONCE(sk->sk_rcvbuf, 2 * window);
+	if (sk->sk_state == TCP_ESTABLISHED)
+		WRITE_ONCE(tcp_sk(sk)->window_clamp, tcp_full_space(sk));
+	release_sock(sk);
+}
+
 /*
  * Returns true if pages may be lent to the socket. A UNIX socket queues the lent pages themselves
  * at the peer, and a close does not take them back (R10). So it gets copies. TCP within one machine
@@ -335,9 +364,11 @@ static int create_socket(struct net *net, const struct dstb_addr *addr, struct s
 	int err = sock_create_kern(net, addr->ss.ss_family, SOCK_STREAM,
 				   transports[addr->transport].protocol, sockp);
 
-	if (!err)
-		dstb_transport_tune(*sockp);
-	return err;
+	if (err)
+		return err;
+	dstb_transport_tune(*sockp);
+	dstb_transport_size(*sockp, DST_WIRE_MAX_WINDOW);
+	return 0;
 }
 
 /**
@@ -443,6 +474,8 @@ int dstb_transport_accept(struct socket *listener, struct socket **sockp)
 	err = listener->ops->accept(listener, *sockp, &arg);
 	if (err)
 		sock_release(*sockp);
+	else
+		dstb_transport_size(*sockp, LOGIN_WINDOW);
 	return err;
 }
 

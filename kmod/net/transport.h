@@ -19,6 +19,7 @@ int dstb_transport_connect(struct net *net, const struct dstb_addr *addr, unsign
 int dstb_transport_listen(struct net *net, const struct dstb_addr *addr, struct socket **sockp);
 int dstb_transport_accept(struct socket *listener, struct socket **sockp);
 void dstb_transport_unlisten(const struct dstb_addr *addr, struct socket *sock);
+void dstb_transport_size(struct socket *sock, u32 window);
 bool dstb_transport_may_lend(const struct socket *sock);
 void dstb_transport_tune(struct socket *sock);
 void dstb_transport_get_peer(struct socket *sock, struct dstb_peer *peer);

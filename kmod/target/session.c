@@ -206,6 +206,7 @@ static void join(struct dstb_tconn *tc, struct dstb_tsession *sess)
 		swap(sess->reserve, tc->reserve);
 		dstb_tsession_opened(sess);
 	}
+	dstb_transport_size(tc->conn.sock, max(sess->grant.window, DSTB_TARGET_OWN));
 	dstb_pool_init(&tc->pool, &tc->conn, sess->grant.window, sess->reserve);
 	dstb_login_join(&tc->login, &sess->grant);
 	list_add_tail(&tc->list, &sess->tconns);
