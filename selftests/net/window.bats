@@ -1,0 +1,81 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# The window of a connection: it grows with the link, small requests pass large ones, and the target's memory follows the load.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/members
+load ../lib/peers
+
+no_pages=/sys/kernel/debug/dst/target_no_pages
+
+# distant MS RATE [ATTRIBUTE=VALUE...]: volume v on a disk without data, behind a link with that delay in each direction
+distant() {
+	policies linear
+	far
+	remote b "$(disk b 1024 memory_backed=0 max_sectors=2048 hw_queue_depth=256 "${@:3}")"
+	volume v --policy linear "dst://$far/b"
+	slow_link init far delay "$1ms" rate "$2" limit 100000
+	slow_link far init delay "$1ms" rate "$2" limit 100000
+}
+# job FILTER OPTION...: runs fio on volume v, and prints what the jq FILTER finds in its last job
+job() {
+	fio --filename=/dev/dst/v --ioengine=io_uring --direct=1 --thread --scramble_buffers=0 --time_based --output-format=json \
+		"${@:2}" | jq ".jobs[-1] | $1 | floor"
+}
+# rate read|write [OPTION...]: prints the MB/s of a stream
+rate() { job ".$1.bw_bytes / 1e6" --name=stream --rw="$1" --bs=1M --iodepth=32 --ramp_time=2 --runtime=1 "${@:2}"; }
+free_mib() { awk '$1 == "nr_free_pages" || $1 == "count:" { pages += $2 } END { print int(pages / 256) }' /proc/zoneinfo; }
+at_most() { echo "$1: $2, at most $3"; [ "$2" -le "$3" ]; }
+at_least() { echo "$1: $2, at least $3"; [ "$2" -ge "$3" ]; }
+
+# The link holds 12 MB, which is more than the default buffers of TCP. It becomes long after the session has begun.
+@test "streams fill a long link, and their memory is freed afterwards" {
+	local before
+	distant 50 1gbit
+	before=$(free_mib)
+	at_least "MB/s of writes" "$(rate write)" 96
+	at_least "MB/s of reads" "$(rate read)" 96
+	sleep 10
+	echo 3 > /proc/sys/vm/drop_caches
+	at_most "MiB that stay in use" $((before - $(free_mib))) 4
+}
+
+@test "a small request waits for two large ones at most, in both directions" {
+	local way
+	distant 0.1 100mbit
+	for way in write read; do
+		at_most "ms beside a stream of ${way}s" "$(job '.read.lat_ns.max / 1e6' --name=stream --rw=$way --bs=1M --iodepth=16 \
+			--runtime=3 --name=small --filename=/dev/dst/v --ioengine=psync --direct=1 --thread --time_based \
+			--rw=randread --bs=4k --startdelay=2 --runtime=1)" 180
+	done
+}
+
+@test "a slow disk behind a fast link gets four large requests at a time" {
+	distant 0.1 10gbit irqmode=2 completion_nsec=50000000
+	at_least "MB/s" "$(rate read --ramp_time=0)" 75
+}
+
+@test "without free memory the target serves all connections of a session from its reserve" {
+	policies linear
+	far
+	remote b "$(disk b 16)"
+	defer eval "echo 0 > $no_pages"
+	echo 1 > $no_pages
+	volume v --policy linear --connections 2 "dst://$far/b"
+	# TCP sends lost packets again, long after the next command has got the reserve (R10).
+	slow_link far init delay 1ms loss 2%
+	verified /dev/dst/v 2 4
+	equal outages "$(node_field v 0 outages)" 0
+}
+
+@test "a peer that keeps its reserve stalls no other session" {
+	far
+	remote b "$(disk b 16)"
+	defer eval "echo 0 > $no_pages"
+	echo 1 > $no_pages
+	background "$peer" --role reader --count 60 --length 1048576 --seconds 60 read-flood "$far:7700" b
+	sleep 0.1
+	kill -STOP "$background"
+	defer kill -CONT "$background"
+	says ^right 0 roundtrip "$far:7700" b
+}
