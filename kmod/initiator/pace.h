@@ -11,11 +11,14 @@
 #include "lib/leg.h"
 
 #define DSTB_LARGE_BYTES	SZ_64K	/* a read or write of this size is paced */
+#define DSTB_STREAM_BYTES	SZ_256K	/* below this size, it does not wait behind larger ones */
 
 /* Each kind of command has its own rate: a link may be asymmetric, and a digest has no payload. */
 enum dstb_lane_kind {
 	DSTB_LANE_READ,
 	DSTB_LANE_WRITE,
+	DSTB_LANE_SHORT_READ,
+	DSTB_LANE_SHORT_WRITE,
 	DSTB_LANE_DIGEST,
 	DSTB_LANE_ERASE,
 	DSTB_LANE_ORDERED,	/* also the small ones, which must not pass the large ones */
@@ -51,15 +54,19 @@ static inline u32 dstb_leg_bytes(const struct dstb_leg *leg)
 
 static inline enum dstb_lane_kind dstb_lane_of(const struct dstb_request *req)
 {
+	bool stream = req->nr_sectors >= DSTB_STREAM_BYTES >> SECTOR_SHIFT;
+
 	if (unlikely(req->ordered))
 		return DSTB_LANE_ORDERED;
 	if (unlikely(req->op == REQ_OP_DISCARD || req->op == REQ_OP_WRITE_ZEROES))
 		return DSTB_LANE_ERASE;
 	if (req->nr_sectors < DSTB_LARGE_BYTES >> SECTOR_SHIFT)
 		return DSTB_LANE_NONE;
+	if (req->digest)
+		return DSTB_LANE_DIGEST;
 	if (req->op == REQ_OP_READ)
-		return req->digest ? DSTB_LANE_DIGEST : DSTB_LANE_READ;
-	return req->op == REQ_OP_WRITE ? DSTB_LANE_WRITE : DSTB_LANE_NONE;
+		return stream ? DSTB_LANE_READ : DSTB_LANE_SHORT_READ;
+	return stream ? DSTB_LANE_WRITE : DSTB_LANE_SHORT_WRITE;
 }
 
 u32 dstb_pace_window(const struct dstb_pace *pace, const struct dstb_leg *leg);

@@ -10,11 +10,11 @@
  * each. The pool reuses a page only if it has the sole reference.
  *
  * Progress. Each session has a reserve for its largest request. A command that gets no pages from
- * the pool takes the reserve, or its connection stops reading until it is its turn. The reserve is
- * never lent to a socket, so it is free again when the socket has taken the reply. Its user waits
- * only for its own data, for the disk, and for earlier commands, which have their pages. No other
- * session has a part in that. So a peer can stall only itself, and stacked exports do not wait for
- * each other.
+ * the pool takes all of them from the reserve, or its connection stops reading until it is its
+ * turn. The reserve is never lent to a socket, so its pages are free again when the socket has
+ * taken the reply. Their command waits only for its own data, for the disk, and for earlier
+ * commands, which have their pages. No other session has a part in that. So a peer can stall only
+ * itself, and stacked exports do not wait for each other.
  */
 #include <linux/mm.h>
 #include <linux/slab.h>
@@ -26,11 +26,11 @@
 #define OWN_PAGES	(DSTB_TARGET_OWN / PAGE_SIZE)
 #define RETRY_MS	20	/* a pool that waits for the reserve also tries to grow again */
 
-/* The last pages of a session. One command has them at a time. */
+/* The last pages of a session. */
 struct dstb_reserve {
 	spinlock_t lock;		/* protects the rest; irq-safe */
 	struct list_head pages;
-	bool busy;
+	u32 nr;
 	struct list_head waiting;	/* pools, oldest first */
 };
 
@@ -46,12 +46,15 @@ static void put_pages(struct list_head *pages)
 	}
 }
 
-/* Appends @nr new pages to @pages. Returns how many of them it did not get. */
+/*
+ * Appends @nr new pages to @pages. Returns how many of them it did not get. They are zeroed, so a
+ * driver that fails to fill them shows no peer the memory of others.
+ */
 static u32 add_pages(struct list_head *pages, u32 nr, gfp_t gfp)
 {
 	struct page *page;
 
-	for (; nr && (page = alloc_page(gfp | __GFP_NOWARN)); nr--)
+	for (; nr && (page = alloc_page(gfp | __GFP_ZERO | __GFP_NOWARN)); nr--)
 		list_add_tail(&page->lru, pages);
 	return nr;
 }
@@ -139,7 +142,7 @@ static void wake_first(struct dstb_reserve *reserve)
 	struct dstb_pool *first =
 		list_first_entry_or_null(&reserve->waiting, struct dstb_pool, wait);
 
-	if (first && !reserve->busy)
+	if (first && reserve->nr)
 		dstb_conn_resume(first->conn);
 }
 
@@ -162,12 +165,13 @@ static bool reserve_take(struct dstb_pool *pool, struct dstb_buffer *buf, u32 nr
 	spin_lock_irqsave(&reserve->lock, flags);
 	if (list_empty(&pool->wait))
 		list_add_tail(&pool->wait, &reserve->waiting);
-	buf->reserved = !reserve->busy && list_is_first(&pool->wait, &reserve->waiting);
+	buf->reserved = reserve->nr >= nr && list_is_first(&pool->wait, &reserve->waiting);
 	if (buf->reserved) {
-		reserve->busy = true;
+		reserve->nr -= nr;
 		list_del_init(&pool->wait);
 		while (nr--)
 			list_move(reserve->pages.next, &buf->pages);
+		wake_first(reserve);
 	}
 	spin_unlock_irqrestore(&reserve->lock, flags);
 	return buf->reserved;
@@ -180,12 +184,12 @@ static noinline void reserve_give(struct dstb_reserve *reserve, struct dstb_buff
 	spin_lock_irqsave(&reserve->lock, flags);
 	list_splice_init(&buf->pages, &reserve->pages);
 	buf->reserved = false;
-	reserve->busy = false;
+	reserve->nr += DIV_ROUND_UP(buf->bytes, PAGE_SIZE);
 	wake_first(reserve);
 	spin_unlock_irqrestore(&reserve->lock, flags);
 }
 
-/* No command may have @reserve, which may be NULL. */
+/* No command may have pages of @reserve, which may be NULL. */
 void dstb_reserve_free(struct dstb_reserve *reserve)
 {
 	if (reserve)
@@ -203,7 +207,8 @@ struct dstb_reserve *dstb_reserve_alloc(u32 bytes, gfp_t gfp)
 	spin_lock_init(&reserve->lock);
 	INIT_LIST_HEAD(&reserve->pages);
 	INIT_LIST_HEAD(&reserve->waiting);
-	if (!add_pages(&reserve->pages, DIV_ROUND_UP(bytes, PAGE_SIZE), gfp))
+	reserve->nr = DIV_ROUND_UP(bytes, PAGE_SIZE);
+	if (!add_pages(&reserve->pages, reserve->nr, gfp))
 		return reserve;
 	dstb_reserve_free(reserve);
 	return NULL;

@@ -18,7 +18,7 @@ struct dstb_reserve;
 struct dstb_buffer {
 	struct list_head pages;
 	u32 bytes;			/* that it takes of the window; 0 if it is empty */
-	bool reserved;			/* the pages are the reserve, which must not be lent */
+	bool reserved;			/* the pages are from the reserve, and must not be lent */
 };
 
 /* The pages of one connection. */

@@ -339,7 +339,7 @@ free_kb() { sync; echo 3 > /proc/sys/vm/drop_caches; awk '/^MemFree/ { print $2 
 	slab=$(slab_objects) free=$(free_kb)
 	says '^welcome' 0 --role shared --seed 2 --count 400 storm "$tcp" e
 	retry 5 sessions_are e 0
-	# At least 100 sessions with 4 MiB each were created and ended.
+	# At least 100 sessions with a reserve of 1 MiB each were created and ended.
 	grep -q 'connections=[1-9][0-9][0-9]' "$BATS_TEST_TMPDIR/out"
 	# With kmemleak, the kernel keeps freed memory for a while.
 	if [ ! -e /sys/kernel/debug/kmemleak ]; then
