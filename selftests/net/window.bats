@@ -70,12 +70,11 @@ at_least() { echo "$1: $2, at least $3"; [ "$2" -ge "$3" ]; }
 
 @test "a peer that keeps its reserve stalls no other session" {
 	far
-	remote b "$(disk b 16)"
+	ns=far exported b "$(disk b 16)" --listen "dst://$far" --shared
 	defer eval "echo 0 > $no_pages"
 	echo 1 > $no_pages
-	background "$peer" --role reader --count 60 --length 1048576 --seconds 60 read-flood "$far:7700" b
-	sleep 0.1
-	kill -STOP "$background"
-	defer kill -CONT "$background"
-	says ^right 0 roundtrip "$far:7700" b
+	background "$peer" --role shared stalled-write "$far:7700" b > "$BATS_TEST_TMPDIR/stalled"
+	retry 5 grep -q stalled "$BATS_TEST_TMPDIR/stalled"
+	says ^right 0 --role shared roundtrip "$far:7700" b
+	kill -0 "$background"
 }

@@ -169,6 +169,22 @@ heard() { grep -qE "$2" "$BATS_TEST_TMPDIR/$1"; }
 	retry 20 sessions_are e 0
 }
 
+@test "all windows together stay within an eighth of the memory, and a connection that waits for it goes on" {
+	local pids=() pid
+	rss() { awk '/^RssAnon/ { print int($2 / 1024) }' "/proc/$served/status"; }
+	[ "$(awk '/^MemTotal/ { print $2 }' /proc/meminfo)" -le $((1 << 20)) ] || skip "four windows fit into the budget"
+	serving e e "$files/e" --create 64M --listen 127.0.0.1
+	for _ in 1 2 3 4; do
+		background "$peer" --role reader --count 64 --length 1048576 --seconds 2 late-flood "$tcp" e
+		pids+=("$background")
+	done
+	sleep 1
+	[ "$(rss)" -gt 64 ] && [ "$(rss)" -le $((128 + 4 * 4 + 8)) ] || { rss; return 1; }
+	says ^right 0 roundtrip "$tcp" e
+	for pid in "${pids[@]}"; do wait "$pid"; done
+	retry 20 eval '[ "$(rss)" -le 8 ]'
+}
+
 # Guards against: the kernel keeps the unsent data of each closed socket, without a limit.
 @test "a session that ends with unread replies leaves no socket behind" {
 	serving e e "$files/e" --create 64M --listen 127.0.0.1

@@ -626,6 +626,18 @@ static int mode_short_payload(int fd)
 	return until_closed(fd);
 }
 
+/* Begins the largest WRITE, and never sends the rest. */
+static int mode_stalled_write(int fd)
+{
+	struct dstb_wire_msg msg = {
+		.op = DST_WIRE_WRITE, .length = grant.max_request, .epoch = grant.epoch
+	};
+
+	peer_send_msg(fd, &msg, data, 5000);
+	say("stalled");
+	return until_closed(fd);
+}
+
 /* Resets the connection while reads are in flight. */
 static int mode_vanish(int fd)
 {
@@ -710,6 +722,22 @@ static int mode_flood(int fd)
 	return now_ms() < end ? PEER_OTHER : PEER_DONE;
 }
 
+/* Sends many READs, and takes their replies only after some seconds. */
+static int mode_late_flood(int fd)
+{
+	struct dstb_wire_msg reply, msg = {
+		.op = DST_WIRE_READ, .length = opt.length, .epoch = grant.epoch,
+	};
+	uint32_t i;
+
+	send_many(fd, &msg, opt.count, true);
+	sleep(opt.seconds);
+	for (i = 0; i < opt.count; i++)
+		if (peer_recv_msg(fd, &reply, &in, 10000) != GOT_ALL || reply.status)
+			return PEER_OTHER;
+	return PEER_DONE;
+}
+
 static int mode_hello_twice(int fd)
 {
 	struct hello_packet p;
@@ -747,12 +775,14 @@ static const struct {
 	{ "late-garbage", mode_late_garbage, NULL },
 	{ "short-header", mode_short_header, NULL },
 	{ "short-payload", mode_short_payload, NULL },
+	{ "stalled-write", mode_stalled_write, NULL },
 	{ "vanish", mode_vanish, NULL },
 	{ "tag-in-use", mode_tag_in_use, NULL },
 	{ "window", mode_window, NULL },
 	{ "digest-window", mode_window, NULL },
 	{ "ping-flood", mode_ping_flood, NULL },
 	{ "read-flood", mode_flood, NULL },
+	{ "late-flood", mode_late_flood, NULL },
 	{ "digest-flood", mode_flood, NULL },
 	{ "hello-twice", mode_hello_twice, NULL },
 	{ "storm", NULL, mode_storm },

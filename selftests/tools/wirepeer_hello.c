@@ -23,7 +23,7 @@ void hello_fill(struct hello_packet *p)
 	h->nr_conns = cpu_to_le16(opt.conns);
 	h->depth = cpu_to_le16(128);
 	h->max_request = cpu_to_le32(DST_WIRE_MAX_REQUEST);
-	h->window = cpu_to_le32(4 << 20);
+	h->window = cpu_to_le32(strcmp(opt.mode, "late-flood") ? 4 << 20 : DST_WIRE_MAX_WINDOW);
 	h->hello_flags = (opt.takeover ? DST_WIRE_HELLO_TAKEOVER : 0) |
 			 (opt.if_older ? DST_WIRE_HELLO_IF_OLDER : 0) |
 			 (opt.probe ? DST_WIRE_HELLO_PROBE : 0);
