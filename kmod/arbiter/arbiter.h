@@ -28,7 +28,8 @@
 #include "recovery/reservation.h"
 #include "recovery/silence.h"
 
-#define DSTB_TARGET_CONNS	8U		/* connections per session */
+#define DSTB_TARGET_CONNS	64U		/* connections per session */
+#define DSTB_READER_CONNS	8U		/* the same, for a peer that may only read */
 #define DSTB_TARGET_DEPTH	128U		/* commands per connection */
 /* A connection may always have so many bytes of data. More come from a budget for all of them. */
 #define DSTB_TARGET_OWN		(4U << 20)

@@ -47,8 +47,9 @@ void dstb_grant_negotiate(struct dstb_grant *grant, const struct dstb_wire_limit
 			  const struct dst_wire_hello *hello, u32 max_conns)
 {
 	u32 request = min(le32_to_cpu(hello->max_request), DST_WIRE_MAX_REQUEST);
-	/* A peer that may only read must not use up the budget of the writers. */
-	u32 window = grant->right == DST_RIGHT_READ ? DSTB_TARGET_OWN : DST_WIRE_MAX_WINDOW;
+	/* A peer that may only read must not use up the memory of the writers. */
+	bool frugal = grant->right == DST_RIGHT_READ;
+	u32 window = frugal ? DSTB_TARGET_OWN : DST_WIRE_MAX_WINDOW;
 	struct dstb_wire_limits *lim = &grant->limits;
 
 	*lim = *device;
@@ -59,6 +60,8 @@ void dstb_grant_negotiate(struct dstb_grant *grant, const struct dstb_wire_limit
 	lim->max_request = min(request & ~(DST_WIRE_UNIT - 1), grant->window);
 	lim->read_only |= grant->held.role == DST_WIRE_READER;
 	grant->nr_conns = min_t(u32, le16_to_cpu(hello->nr_conns), max_conns);
+	if (frugal)
+		grant->nr_conns = min(grant->nr_conns, DSTB_READER_CONNS);
 }
 
 /* Fills in a WELCOME. The target adds the instance, and the other properties of its device. */

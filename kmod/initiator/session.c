@@ -18,7 +18,8 @@
 #include "uapi/dst_disk.h"
 
 #define TICK		HZ
-#define CONNS_DEFAULT	8U
+#define CPUS_PER_CONN	4U
+#define UNSHARED_CONNS	8U
 #define IO_TIMEOUT_MS	30000
 #define NEVER_MS	(24 * 3600 * 1000)
 #define OPEN_MS		20000		/* for all connections of a session */
@@ -212,6 +213,14 @@ static int check_grant(const struct dstb_session *session, struct netlink_ext_ac
 			  needed);
 }
 
+/* Each connection costs memory and a handshake. So on a large machine a few CPUs share one. */
+static u32 default_connections(void)
+{
+	u32 cpus = num_online_cpus();
+
+	return clamp_t(u32, cpus / CPUS_PER_CONN, min(cpus, UNSHARED_CONNS), DST_WIRE_MAX_CONNS);
+}
+
 /**
  * dstb_session_open() - open a session with all its connections
  * @cfg:	the volume that connects, and the export
@@ -223,7 +232,7 @@ static int check_grant(const struct dstb_session *session, struct netlink_ext_ac
 struct dstb_session *dstb_session_open(const struct dstb_session_config *cfg,
 				       struct netlink_ext_ack *extack)
 {
-	u32 wanted = cfg->connections ?: min(num_online_cpus(), CONNS_DEFAULT), i;
+	u32 wanted = cfg->connections ?: default_connections(), i;
 	unsigned long end = jiffies + msecs_to_jiffies(OPEN_MS);
 	struct dst_wire_welcome w;
 	struct dstb_session *session;

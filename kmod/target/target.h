@@ -99,12 +99,12 @@ struct dstb_tsession {
 
 /* The session of a volume of this kernel. dstb_export_attach() describes @leave and @arg. */
 struct dstb_local_session {
+	struct rcu_head rcu;		/* first, because kfree_rcu() needs a small offset */
 	struct dstb_tsession sess;
 	struct dstb_claim claim;
 	struct completion kicked;	/* completed by claim.kick */
 	void (*leave)(void *arg, u32 status, const char *why);
 	void *arg;
-	struct rcu_head rcu;
 };
 
 enum dstb_cmd_state {

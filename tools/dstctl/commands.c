@@ -22,7 +22,7 @@ static const struct option_def policy_test_options[] = {
 
 /* Help of the options that `volume create` and `volume assemble` share. */
 static const char connections_help[] =
-	"connections to each remote node, 1 to 8 (default: one for each CPU)";
+	"connections to each remote node, 1 to 64 (default: by the number of CPUs)";
 static const char io_timeout_help[] =
 	"close a connection if a request gets no answer in this time, 1 to 3600 (default 30)";
 static const char no_wait_help[] =

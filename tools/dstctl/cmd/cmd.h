@@ -7,7 +7,7 @@
 
 #include "show/json_gen.h"
 
-#define MAX_CONNECTIONS	8	/* limit of an export for each session */
+#define MAX_CONNECTIONS	64	/* limit of an export for each session */
 
 int policy_load(struct context *ctx);
 int policy_list(struct context *ctx);
