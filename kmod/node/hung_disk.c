@@ -21,18 +21,23 @@
 #include "lib/work.h"
 #include "node/hung_disk.h"
 
-/* Bios with up to POOL_VECS vectors are reused. A disk keeps up to POOL_SIZE of them. */
+/* Bios with up to POOL_VECS vectors are reused. A disk keeps up to POOL_SIZE for each CPU. */
 #define POOL_VECS	32
 #define POOL_SIZE	128
 #define GFP_OPTIONAL	(GFP_NOWAIT | __GFP_NOMEMALLOC | __GFP_NOWARN)
 
-/* The bios of one open disk. */
-struct dstb_tracker {
+/* The bios that one CPU has made for a disk. */
+struct shelf {
 	struct llist_head idle;
 	spinlock_t idle_lock;		/* serializes taking from idle */
-	spinlock_t lock;		/* protects all, nr_pooled, queued; irq-safe */
+	spinlock_t lock;		/* protects all, nr_pooled, and abandoning; irq-safe */
 	struct list_head all;
 	u32 nr_pooled;
+} ____cacheline_aligned_in_smp;
+
+/* The bios of one open disk. */
+struct dstb_tracker {
+	spinlock_t lock;		/* protects queued; irq-safe */
 	struct bio_list queued;		/* for submit_work */
 	struct work_struct submit_work;
 	const struct dstb_tracker_ops *ops;
@@ -43,11 +48,16 @@ struct dstb_tracker {
 	struct work_struct release_work;
 	void (*release)(void *arg);	/* closes the disk */
 	void *arg;
+	struct shelf shelves[];		/* one for each possible CPU */
 };
+
+#define for_each_shelf(shelf, tracker) \
+	for (shelf = (tracker)->shelves; shelf < (tracker)->shelves + nr_cpu_ids; shelf++)
 
 struct tracked {
 	struct list_head list;
 	struct llist_node idle;
+	struct shelf *shelf;
 	struct dstb_leg *leg;	/* NULL if idle or abandoned; xchg() decides who ends it */
 	struct bio *retry;	/* the read of an application, once abandoned */
 	unsigned long sent;	/* jiffies */
@@ -93,34 +103,36 @@ static noinline void copy_bounced(struct tracked *io, const struct dstb_request 
 		bio_copy_data(&io->bio, req->data);
 }
 
-static noinline struct tracked *new_io(struct dstb_tracker *tracker, u32 nr_vecs)
+static noinline struct tracked *new_io(struct shelf *shelf, u32 nr_vecs)
 {
 	struct tracked *io;
 
 	io = kzalloc(struct_size(io, vecs, max_t(u32, nr_vecs, POOL_VECS)), GFP_OPTIONAL);
 	if (!io)
 		return NULL;
-	spin_lock_irq(&tracker->lock);
-	list_add(&io->list, &tracker->all);
-	io->pooled = nr_vecs <= POOL_VECS && tracker->nr_pooled < POOL_SIZE;
-	tracker->nr_pooled += io->pooled;
-	spin_unlock_irq(&tracker->lock);
+	io->shelf = shelf;
+	spin_lock_irq(&shelf->lock);
+	list_add(&io->list, &shelf->all);
+	io->pooled = nr_vecs <= POOL_VECS && shelf->nr_pooled < POOL_SIZE;
+	shelf->nr_pooled += io->pooled;
+	spin_unlock_irq(&shelf->lock);
 	return io;
 }
 
 static __always_inline struct tracked *get_io(struct dstb_tracker *tracker, u32 nr_vecs)
 {
+	struct shelf *shelf = &tracker->shelves[raw_smp_processor_id()];
 	struct llist_node *idle = NULL;
 
 	if (likely(nr_vecs <= POOL_VECS)) {
-		spin_lock(&tracker->idle_lock);
-		idle = llist_del_first(&tracker->idle);
-		spin_unlock(&tracker->idle_lock);
+		spin_lock(&shelf->idle_lock);
+		idle = llist_del_first(&shelf->idle);
+		spin_unlock(&shelf->idle_lock);
 	}
-	return likely(idle) ? llist_entry(idle, struct tracked, idle) : new_io(tracker, nr_vecs);
+	return likely(idle) ? llist_entry(idle, struct tracked, idle) : new_io(shelf, nr_vecs);
 }
 
-static __always_inline void put_io(struct dstb_tracker *tracker, struct tracked *io)
+static __always_inline void put_io(struct tracked *io)
 {
 	unsigned long flags;
 
@@ -129,12 +141,12 @@ static __always_inline void put_io(struct dstb_tracker *tracker, struct tracked 
 		io->bounced = false;
 	}
 	if (likely(io->pooled)) {
-		llist_add(&io->idle, &tracker->idle);
+		llist_add(&io->idle, &io->shelf->idle);
 		return;
 	}
-	spin_lock_irqsave(&tracker->lock, flags);
+	spin_lock_irqsave(&io->shelf->lock, flags);
 	list_del(&io->list);
-	spin_unlock_irqrestore(&tracker->lock, flags);
+	spin_unlock_irqrestore(&io->shelf->lock, flags);
 	kfree(io);
 }
 
@@ -144,9 +156,9 @@ static noinline struct dstb_leg *end_abandoned(struct dstb_tracker *tracker, str
 	struct dstb_leg *leg;
 	unsigned long flags;
 
-	spin_lock_irqsave(&tracker->lock, flags);
+	spin_lock_irqsave(&io->shelf->lock, flags);
 	leg = xchg(&io->leg, NULL);
-	spin_unlock_irqrestore(&tracker->lock, flags);
+	spin_unlock_irqrestore(&io->shelf->lock, flags);
 	if (leg)
 		return leg;
 	if (io->retry)
@@ -154,7 +166,7 @@ static noinline struct dstb_leg *end_abandoned(struct dstb_tracker *tracker, str
 	if (io->bio.bi_status && op_is_write(bio_op(&io->bio)))
 		dstb_disk_note_loss(tracker->bdev);
 	visit_pages(io, PUT);
-	put_io(tracker, io);
+	put_io(io);
 	if (refcount_dec_and_test(&tracker->refs))
 		queue_work(dstb_wq, &tracker->release_work);
 	return NULL;
@@ -174,7 +186,7 @@ static void tracked_end_io(struct bio *bio)
 		return;
 	if (unlikely(io->bounced) && leg->req->op == REQ_OP_READ && !status)
 		copy_bounced(io, leg->req);
-	put_io(tracker, io);
+	put_io(io);
 	if (unlikely(full))
 		tracker->ops->requeue(leg);
 	else
@@ -193,7 +205,7 @@ static noinline struct bio *bounce(struct dstb_tracker *tracker, const struct ds
 	for (io->nr_vecs = 0; left; left -= io->vecs[io->nr_vecs++].bv_len) {
 		page = alloc_page(GFP_OPTIONAL);
 		if (!page) {
-			put_io(tracker, io);
+			put_io(io);
 			return NULL;
 		}
 		bvec_set_page(&io->vecs[io->nr_vecs], page, min_t(u32, left, PAGE_SIZE), 0);
@@ -232,7 +244,7 @@ struct bio *dstb_tracker_alloc(struct dstb_tracker *tracker, const struct dstb_r
 	while (nr--) {
 		io->vecs[nr] = vecs[nr];
 		if (unlikely(!sendpage_ok(vecs[nr].bv_page))) {
-			put_io(tracker, io);
+			put_io(io);
 			return bounce(tracker, req);
 		}
 	}
@@ -309,13 +321,16 @@ void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct d
 void dstb_tracker_oldest(struct dstb_tracker *tracker, struct dstb_oldest *oldest)
 {
 	const struct tracked *io;
+	struct shelf *shelf;
 
-	spin_lock_irq(&tracker->lock);
-	list_for_each_entry(io, &tracker->all, list) {
-		if (smp_load_acquire(&io->leg)) /* pairs with dstb_tracker_submit() */
-			dstb_oldest_add(oldest, READ_ONCE(io->sent));
+	for_each_shelf(shelf, tracker) {
+		spin_lock_irq(&shelf->lock);
+		list_for_each_entry(io, &shelf->all, list) {
+			if (smp_load_acquire(&io->leg)) /* pairs with dstb_tracker_submit() */
+				dstb_oldest_add(oldest, READ_ONCE(io->sent));
+		}
+		spin_unlock_irq(&shelf->lock);
 	}
-	spin_unlock_irq(&tracker->lock);
 }
 
 /*
@@ -327,7 +342,7 @@ static bool needs_outdated(const struct tracked *io, const struct dstb_request *
 	return !io->bounced && (req->op == REQ_OP_READ || (io->nr_vecs && req->data == req->bio));
 }
 
-/* Takes the leg from a bio, and adds it to @legs. Needs tracker->lock. */
+/* Takes the leg from a bio, and adds it to @legs. Needs the lock of its shelf. */
 static void abandon_one(struct dstb_tracker *tracker, struct tracked *io, bool outdated,
 			struct list_head *legs)
 {
@@ -359,12 +374,15 @@ void dstb_tracker_abandon(struct dstb_tracker *tracker, bool outdated)
 {
 	struct dstb_leg *leg, *next;
 	struct tracked *io;
+	struct shelf *shelf;
 	LIST_HEAD(legs);
 
-	spin_lock_irq(&tracker->lock);
-	list_for_each_entry(io, &tracker->all, list)
-		abandon_one(tracker, io, outdated, &legs);
-	spin_unlock_irq(&tracker->lock);
+	for_each_shelf(shelf, tracker) {
+		spin_lock_irq(&shelf->lock);
+		list_for_each_entry(io, &shelf->all, list)
+			abandon_one(tracker, io, outdated, &legs);
+		spin_unlock_irq(&shelf->lock);
+	}
 	list_for_each_entry_safe(leg, next, &legs, wait)
 		tracker->ops->requeue(leg);
 }
@@ -385,12 +403,15 @@ static void release_work_fn(struct work_struct *work)
 {
 	struct dstb_tracker *tracker = container_of(work, struct dstb_tracker, release_work);
 	struct tracked *io, *next;
+	struct shelf *shelf;
 	LIST_HEAD(all);
 
 	cancel_work_sync(&tracker->submit_work);
-	spin_lock_irq(&tracker->lock);
-	list_splice_init(&tracker->all, &all);
-	spin_unlock_irq(&tracker->lock);
+	for_each_shelf(shelf, tracker) {
+		spin_lock_irq(&shelf->lock);
+		list_splice_init(&shelf->all, &all);
+		spin_unlock_irq(&shelf->lock);
+	}
 	list_for_each_entry_safe(io, next, &all, list)
 		kfree(io);
 	tracker->release(tracker->arg);
@@ -405,14 +426,19 @@ static void release_work_fn(struct work_struct *work)
 struct dstb_tracker *dstb_tracker_open(struct block_device *bdev,
 				       const struct dstb_tracker_ops *ops)
 {
-	struct dstb_tracker *tracker = kzalloc(sizeof(*tracker), GFP_KERNEL);
+	struct dstb_tracker *tracker;
+	struct shelf *shelf;
 
+	tracker = kzalloc(struct_size(tracker, shelves, nr_cpu_ids), GFP_KERNEL);
 	if (!tracker)
 		return NULL;
 	__module_get(THIS_MODULE);
-	spin_lock_init(&tracker->idle_lock);
+	for_each_shelf(shelf, tracker) {
+		spin_lock_init(&shelf->idle_lock);
+		spin_lock_init(&shelf->lock);
+		INIT_LIST_HEAD(&shelf->all);
+	}
 	spin_lock_init(&tracker->lock);
-	INIT_LIST_HEAD(&tracker->all);
 	INIT_WORK(&tracker->release_work, release_work_fn);
 	INIT_WORK(&tracker->submit_work, submit_work_fn);
 	refcount_set(&tracker->refs, 1);
