@@ -89,8 +89,7 @@ static void end_leg(struct dstb_leg *leg, blk_status_t status)
 
 	dstb_node_leg_ended(leg, status);
 	if (!status && io->req.op != REQ_OP_FLUSH)
-		atomic64_inc(io->req.op == REQ_OP_READ ? &leg->node->stats.reads :
-							 &leg->node->stats.writes);
+		atomic64_inc(&leg->counts->done[op_is_write(io->req.op)]);
 	else if (status && status != BLK_STS_TRANSPORT)
 		atomic64_inc(&leg->node->stats.errors);
 	end_io(io, status);

@@ -51,7 +51,7 @@ static void show_volume(struct seq_file *m, struct dstb_volume *vol)
 	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++) {
 		seq_printf(m, "  node %u: %s in flight %d\n", i,
 			   dstb_node_state_name(READ_ONCE(node->state)),
-			   atomic_read(&node->stats.in_flight));
+			   dstb_counts_in_flight(node->stats.counts));
 		session = rcu_dereference(node->session);
 		for (j = 0; session && j < session->nr_queues; j++)
 			show_queue(m, session->queues[j]);

@@ -259,10 +259,13 @@ static int put_raw_node(struct sk_buff *skb, const struct dstb_attachment *att)
 			   dstb_proxy_is_open(proxy) ? DST_NODE_STATE_IN_SYNC : away) ?:
 	       nla_put_flag(skb, DST_A_NODE_NEEDED) ?: nla_put_flag(skb, DST_A_NODE_IN_SYNC) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_NODE_SIZE, get_capacity(proxy->disk)) ?:
-	       nla_put_u32(skb, DST_A_NODE_IN_FLIGHT, atomic_read(&node->stats.in_flight)) ?:
+	       nla_put_u32(skb, DST_A_NODE_IN_FLIGHT,
+			   dstb_counts_in_flight(node->stats.counts)) ?:
 	       nla_put_u64_64bit(skb, DST_A_NODE_ERRORS, atomic64_read(&node->stats.errors), 0) ?:
-	       nla_put_u64_64bit(skb, DST_A_NODE_READS, atomic64_read(&node->stats.reads), 0) ?:
-	       nla_put_u64_64bit(skb, DST_A_NODE_WRITES, atomic64_read(&node->stats.writes), 0) ?:
+	       nla_put_u64_64bit(skb, DST_A_NODE_READS,
+				 dstb_counts_done(node->stats.counts, READ), 0) ?:
+	       nla_put_u64_64bit(skb, DST_A_NODE_WRITES,
+				 dstb_counts_done(node->stats.counts, WRITE), 0) ?:
 	       nla_put_u64_64bit(skb, DST_A_NODE_DIGEST_ERRORS,
 				 atomic64_read(&node->stats.digest_errors), 0) ?:
 	       nla_put_u32(skb, DST_A_NODE_CONNECTIONS, dstb_node_connections(node)) ?:

@@ -444,10 +444,13 @@ static int put_node(struct sk_buff *skb, struct dstb_node *node)
 	    nla_put_u32(skb, DST_A_NODE_WEIGHT, READ_ONCE(node->config.weight)) ||
 	    nla_put_u32(skb, DST_A_NODE_ZONE, READ_ONCE(node->config.zone)) ||
 	    dstb_netlink_put_slots(skb, node) ||
-	    nla_put_u32(skb, DST_A_NODE_IN_FLIGHT, atomic_read(&node->stats.in_flight)) ||
+	    nla_put_u32(skb, DST_A_NODE_IN_FLIGHT,
+			dstb_counts_in_flight(node->stats.counts)) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_ERRORS, atomic64_read(&node->stats.errors), 0) ||
-	    nla_put_u64_64bit(skb, DST_A_NODE_READS, atomic64_read(&node->stats.reads), 0) ||
-	    nla_put_u64_64bit(skb, DST_A_NODE_WRITES, atomic64_read(&node->stats.writes), 0) ||
+	    nla_put_u64_64bit(skb, DST_A_NODE_READS,
+			      dstb_counts_done(node->stats.counts, READ), 0) ||
+	    nla_put_u64_64bit(skb, DST_A_NODE_WRITES,
+			      dstb_counts_done(node->stats.counts, WRITE), 0) ||
 	    nla_put_u64_64bit(skb, DST_A_NODE_LATENCY_NS, READ_ONCE(node->stats.latency_ns), 0) ||
 	    nla_put_u32(skb, DST_A_NODE_CONNECTIONS, dstb_node_connections(node)) ||
 	    put_member(skb, node) || put_trouble(skb, node) || put_lag(skb, node))

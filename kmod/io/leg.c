@@ -50,13 +50,11 @@ static bool is_refusal(const struct dstb_leg *leg, blk_status_t status)
 
 static void account_leg(struct dstb_leg *leg)
 {
-	struct dstb_node *node = leg->node;
-
 	if (leg->req->op != REQ_OP_READ) {
-		atomic64_inc(&node->stats.writes);
+		atomic64_inc(&leg->counts->done[WRITE]);
 		return;
 	}
-	atomic64_inc(&node->stats.reads);
+	atomic64_inc(&leg->counts->done[READ]);
 	if (leg->req->nr_legs > 1 && unlikely(dstb_node_read_ended(leg)))
 		WRITE_ONCE(dstb_leg_io(leg)->path->hedge_credit, HEDGED_READS);
 }

@@ -7,6 +7,7 @@
 
 #include <linux/blkdev.h>
 
+struct dstb_leg_counts;
 struct dstb_leg;
 struct dstb_node;
 
@@ -56,6 +57,7 @@ struct dstb_request {
  * struct dstb_leg - one node's share of one request
  * @req:	the request
  * @node:	the node
+ * @counts:	where it counts as in flight
  * @sector:	first sector on the disk of the node
  * @started_ns:	start time; 0 if the latency is not measured
  * @sync_gen:	for a read: sync.gen of the node when it was found to have the data
@@ -72,6 +74,7 @@ struct dstb_request {
 struct dstb_leg {
 	struct dstb_request *req;
 	struct dstb_node *node;
+	struct dstb_leg_counts *counts;
 	u64 sector;
 	u64 started_ns;
 	union {

@@ -582,7 +582,8 @@ static inline void dstb_node_leg_begins(struct dstb_leg *leg)
 		leg->cached = atomic_read(&leg->node->disk.cached);
 		leg->unflushed = dstb_node_is_unflushed(leg->node);
 	}
-	atomic_inc(&leg->node->stats.in_flight);
+	leg->counts = dstb_counts_own(leg->node->stats.counts);
+	atomic_inc(&leg->counts->in_flight);
 	smp_mb__after_atomic(); /* count, then check the node: pairs with dstb_node_busy() */
 }
 

@@ -69,8 +69,10 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 	INIT_LIST_HEAD(&node->pending);
 	INIT_WORK(&node->pend_work, dstb_node_pend_work);
 	node->ops = dstb_node_ops_of(cfg);
-	if (!set->ops->init_node(node))
+	node->stats.counts = kcalloc(nr_cpu_ids, sizeof(*node->stats.counts), GFP_KERNEL);
+	if (node->stats.counts && !set->ops->init_node(node))
 		return node;
+	kfree(node->stats.counts);
 	kfree(node);
 	return NULL;
 }
@@ -149,5 +151,6 @@ void dstb_node_destroy(struct dstb_node *node)
 	kvfree(node->sync.left);
 	kvfree(node->sync.missed);
 	dstb_meter_free(&node->meter);
+	kfree(node->stats.counts);
 	kfree(node);
 }

@@ -140,7 +140,7 @@ u32 dstb_node_busy(struct dstb_node *node)
 	smp_mb(); /* stop new legs, then read the count: pairs with dstb_node_leg_begins() */
 	spin_lock_irqsave(&node->lock, flags);
 	/* Read both under the lock, because a leg leaves the two counts one after the other. */
-	nr = atomic_read(&node->stats.in_flight) - node->nr_pending;
+	nr = dstb_counts_in_flight(node->stats.counts) - node->nr_pending;
 	spin_unlock_irqrestore(&node->lock, flags);
 	return nr;
 }

@@ -61,7 +61,7 @@ u32 dstb_default_pick_read(const struct dstb_pick_leg *legs, u32 nr_legs)
 			cost = max_t(u64, cost, LEAST_NS);
 		else
 			cost = REMOTE_FACTOR * max_t(u64, cost ?: UNKNOWN_NS, LEAST_NS);
-		cost *= atomic_read(&legs[i].stats->in_flight) + 1;
+		cost *= dstb_counts_load(legs[i].stats->counts) + 1;
 		if (cost < least) {
 			least = cost;
 			best = i;

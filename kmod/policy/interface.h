@@ -13,6 +13,7 @@
 #include <linux/rcupdate.h>
 #include <linux/types.h>
 
+#include "lib/counts.h"
 #include "lib/message.h"
 #include "uapi/dst_policy.h"
 
@@ -103,19 +104,15 @@ struct dstb_binding {
 
 /**
  * struct dstb_node_stats - the counters of a node
- * @in_flight:	legs under way
+ * @counts:	its legs, for each CPU
  * @errors:	legs that failed
- * @reads:	legs that were read
- * @writes:	legs that were written
  * @latency_ns:	moving average of the read latency; 0 until a read has ended
  * @hedged:	reads that were late on it, and were also sent to another node
  * @digest_errors: connections that a wrong data digest has broken
  */
 struct dstb_node_stats {
-	atomic_t in_flight;
+	struct dstb_leg_counts *counts;
 	atomic64_t errors;
-	atomic64_t reads;
-	atomic64_t writes;
 	u64 latency_ns;
 	atomic64_t hedged;
 	atomic64_t digest_errors;
@@ -141,7 +138,7 @@ static inline void dstb_leg_view(const struct dstb_pick_leg *leg, struct dstb_no
 	view->node = leg->node;
 	view->flags = leg->flags;
 	view->state = leg->state;
-	view->in_flight = atomic_read(&leg->stats->in_flight);
+	view->in_flight = dstb_counts_load(leg->stats->counts);
 	view->errors = atomic64_read(&leg->stats->errors);
 	view->latency_ns = READ_ONCE(leg->stats->latency_ns);
 }

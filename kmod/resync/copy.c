@@ -182,8 +182,8 @@ u64 dstb_sync_count_requests(const struct dstb_node_set *set)
 	u32 i;
 
 	for (i = 0; i < set->nr_data; i++)
-		nr += atomic64_read(&set->nodes[i]->stats.reads) +
-		      atomic64_read(&set->nodes[i]->stats.writes);
+		nr += dstb_counts_done(set->nodes[i]->stats.counts, READ) +
+		      dstb_counts_done(set->nodes[i]->stats.counts, WRITE);
 	return nr;
 }
 

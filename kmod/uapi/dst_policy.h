@@ -176,7 +176,7 @@ enum dstb_node_state {
  * struct dstb_node_view - a snapshot of the state and the counters of a node
  * @node:	index in the volume
  * @flags:	DSTB_VIEW_*
- * @in_flight:	legs under way on it now
+ * @in_flight:	legs under way on it; those of other CPUs as of this jiffy
  * @errors:	legs that failed so far
  * @latency_ns:	moving average of a read's latency, in ns; 0: nothing read yet
  * @size:	data area, in sectors
