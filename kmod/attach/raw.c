@@ -39,7 +39,7 @@ static int connect(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 		return err;
 	if (dstb_admit_instance(node) == DSTB_DOUBT_CACHE_LOST) {
 		dstb_node_report_loss(node);
-		WRITE_ONCE(node->disk.flushed, atomic_read(&node->disk.cached));
+		WRITE_ONCE(node->disk.flushed, dstb_node_cover_cache(node));
 	}
 	dstb_proxy_open(proxy, NULL);
 	dstb_proxy_grow(proxy, node->disk.size);

@@ -61,7 +61,7 @@ struct dstb_request {
  * @sector:	first sector on the disk of the node
  * @started_ns:	start time; 0 if the latency is not measured
  * @sync_gen:	for a read: sync.gen of the node when it was found to have the data
- * @cached:	for a flush: disk.cached of the node when it began
+ * @cached:	for a flush: disk.cache_gen of the node when it began
  * @state:	LEG_*
  * @unflushed:	for a flush: the node was not flushed when it began
  * @sampled:	for a read: it counts for the latency of its node

@@ -92,7 +92,7 @@ static enum dstb_join decide(struct dstb_node *node)
 	if (loss) {
 		dstb_node_report_loss(node);
 		dstb_write_intent_all_unclean(members->wi);
-		WRITE_ONCE(node->disk.flushed, atomic_read(&node->disk.cached));
+		WRITE_ONCE(node->disk.flushed, dstb_node_cover_cache(node));
 	}
 	return how;
 }

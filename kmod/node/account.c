@@ -106,7 +106,7 @@ static void note_write(const struct dstb_leg *leg)
 		WRITE_ONCE(node->disk.flushed, leg->cached);
 	else if (!dstb_leg_has_fua(leg) && !leg->req->unmapped &&
 		 (node->disk.volatile_cache || (bdev && bdev_write_cache(bdev))))
-		atomic_inc(&node->disk.cached);
+		dstb_node_note_cached(node);
 }
 
 /* The last copy stays in sync although its disk fails, so its state does not tell the operator. */
@@ -121,7 +121,7 @@ static void note_result(const struct dstb_leg *leg, blk_status_t status)
 		return;
 	/* Another flush may have succeeded meanwhile, only because this one dropped the cache. */
 	if (status && op == REQ_OP_FLUSH && leg->unflushed)
-		atomic_inc(&leg->node->disk.cached);
+		dstb_node_note_cached(leg->node);
 	assign_bit(op == REQ_OP_READ ? READ : WRITE, &leg->node->disk.failing, status);
 }
 

@@ -114,8 +114,9 @@ struct dstb_node_map {
  * @max_sectors: longest leg it takes, in sectors; 0: any
  * @volatile_cache: it had a volatile write cache when it was last opened
  * @read_only:	takes no writes
- * @cached:	counts the writes that have ended in a volatile cache
- * @flushed:	what @cached was when the last successful flush was sent
+ * @cache_gen:	odd if a write has ended in a volatile cache since the last flush was sent. It only
+ *		grows, and further writes only read it
+ * @flushed:	what @cache_gen was when the last successful flush was sent
  * @failing:	bit READ or WRITE: it has failed the last leg of that direction
  * @instance:	of the export or the disk, when it was last in service
  * @uuid:	identifies the disk in the record
@@ -129,7 +130,7 @@ struct dstb_node_disk {
 	u32 max_sectors;
 	bool volatile_cache;
 	bool read_only;
-	atomic_t cached;
+	atomic_t cache_gen;
 	u32 flushed;
 	unsigned long failing;
 	u64 instance;
@@ -487,7 +488,26 @@ static inline bool dstb_node_is_async_copy(const struct dstb_node *node)
 /* Returns true if the node would lose data with its cache, even if its disk has none by now. */
 static inline bool dstb_node_is_unflushed(const struct dstb_node *node)
 {
-	return (u32)atomic_read(&node->disk.cached) != READ_ONCE(node->disk.flushed);
+	return (u32)atomic_read(&node->disk.cache_gen) != READ_ONCE(node->disk.flushed);
+}
+
+/* Notes data in the cache of the node that only a later flush covers. Any context. */
+static inline void dstb_node_note_cached(struct dstb_node *node)
+{
+	smp_rmb(); /* see the end of the write first: pairs with dstb_node_cover_cache() */
+	if (!(atomic_read(&node->disk.cache_gen) & 1))
+		atomic_or(1, &node->disk.cache_gen);
+}
+
+/* Returns the value of disk.flushed that covers all writes so far, and no later one. */
+static inline u32 dstb_node_cover_cache(struct dstb_node *node)
+{
+	u32 gen = atomic_read(&node->disk.cache_gen);
+
+	/* If this fails, another flush has done it. */
+	if (gen & 1)
+		atomic_cmpxchg(&node->disk.cache_gen, gen, gen + 1);
+	return round_up(gen, 2);
 }
 
 /*
@@ -579,7 +599,7 @@ static inline void dstb_node_leg_begins(struct dstb_leg *leg)
 	    unlikely(jiffies - READ_ONCE(dstb_leg_stopwatch(leg)->jiffy)))
 		dstb_node_time_leg(leg);
 	if (leg->req->op == REQ_OP_FLUSH) {
-		leg->cached = atomic_read(&leg->node->disk.cached);
+		leg->cached = dstb_node_cover_cache(leg->node);
 		leg->unflushed = dstb_node_is_unflushed(leg->node);
 	}
 	leg->counts = dstb_counts_own(leg->node->stats.counts);

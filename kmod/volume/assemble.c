@@ -758,7 +758,7 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 
 		/* After a crash, a cache may hold writes of the last writer. */
 		if (!(vol->set.core->record.flags & DST_DISK_CLEAN) && node->disk.volatile_cache)
-			atomic_inc(&node->disk.cached);
+			dstb_node_note_cached(node);
 		if (!node->disk.super_seq)
 			dstb_events_post(&node->events, DSTB_ON_LOST,
 					 dstb_node_has_location(node) ?
