@@ -46,7 +46,7 @@ static inline u32 dstb_counts_load(struct dstb_leg_counts *all)
 {
 	struct dstb_leg_counts *own = dstb_counts_own(all);
 
-	if (unlikely(READ_ONCE(own->looked) != jiffies))
+	if (unlikely(jiffies - READ_ONCE(own->looked)))
 		dstb_counts_look(all, own);
 	return atomic_read(&own->in_flight) + READ_ONCE(own->others);
 }

@@ -51,9 +51,6 @@ struct dstb_tracker {
 	struct shelf shelves[];		/* one for each possible CPU */
 };
 
-#define for_each_shelf(shelf, tracker) \
-	for (shelf = (tracker)->shelves; shelf < (tracker)->shelves + nr_cpu_ids; shelf++)
-
 struct tracked {
 	struct list_head list;
 	struct llist_node idle;
@@ -323,7 +320,7 @@ void dstb_tracker_oldest(struct dstb_tracker *tracker, struct dstb_oldest *oldes
 	const struct tracked *io;
 	struct shelf *shelf;
 
-	for_each_shelf(shelf, tracker) {
+	for (shelf = tracker->shelves; shelf < tracker->shelves + nr_cpu_ids; shelf++) {
 		spin_lock_irq(&shelf->lock);
 		list_for_each_entry(io, &shelf->all, list) {
 			if (smp_load_acquire(&io->leg)) /* pairs with dstb_tracker_submit() */
@@ -377,7 +374,7 @@ void dstb_tracker_abandon(struct dstb_tracker *tracker, bool outdated)
 	struct shelf *shelf;
 	LIST_HEAD(legs);
 
-	for_each_shelf(shelf, tracker) {
+	for (shelf = tracker->shelves; shelf < tracker->shelves + nr_cpu_ids; shelf++) {
 		spin_lock_irq(&shelf->lock);
 		list_for_each_entry(io, &shelf->all, list)
 			abandon_one(tracker, io, outdated, &legs);
@@ -407,7 +404,7 @@ static void release_work_fn(struct work_struct *work)
 	LIST_HEAD(all);
 
 	cancel_work_sync(&tracker->submit_work);
-	for_each_shelf(shelf, tracker) {
+	for (shelf = tracker->shelves; shelf < tracker->shelves + nr_cpu_ids; shelf++) {
 		spin_lock_irq(&shelf->lock);
 		list_splice_init(&shelf->all, &all);
 		spin_unlock_irq(&shelf->lock);
@@ -433,7 +430,7 @@ struct dstb_tracker *dstb_tracker_open(struct block_device *bdev,
 	if (!tracker)
 		return NULL;
 	__module_get(THIS_MODULE);
-	for_each_shelf(shelf, tracker) {
+	for (shelf = tracker->shelves; shelf < tracker->shelves + nr_cpu_ids; shelf++) {
 		spin_lock_init(&shelf->idle_lock);
 		spin_lock_init(&shelf->lock);
 		INIT_LIST_HEAD(&shelf->all);

@@ -295,7 +295,7 @@ again:
 	if (tc->login.state != DSTB_TCONN_PARKED)
 		dstb_claim_drop(&tc->login.claim);
 unlock:
-	/* The second decision may differ from the first. Only a live connection keeps its memory. */
+	/* The second decision may differ from the first. Only a live connection keeps memory. */
 	if (tc->login.state != DSTB_TCONN_LIVE)
 		dstb_export_io_exit(tc);
 	mutex_unlock(&dstb_target_lock);

@@ -179,7 +179,9 @@ heard() { grep -qE "$2" "$BATS_TEST_TMPDIR/$1"; }
 		pids+=("$background")
 	done
 	sleep 1
-	[ "$(rss)" -gt 64 ] && [ "$(rss)" -le $((128 + 4 * 4 + 8)) ] || { rss; return 1; }
+	rss
+	[ "$(rss)" -gt 64 ]
+	[ "$(rss)" -le $((128 + 4 * 4 + 8)) ]
 	says ^right 0 roundtrip "$tcp" e
 	for pid in "${pids[@]}"; do wait "$pid"; done
 	retry 20 eval '[ "$(rss)" -le 8 ]'
