@@ -50,7 +50,7 @@ static void put_pages(struct list_head *pages)
  * Appends @nr new pages to @pages. Returns how many of them it did not get. They are zeroed, so a
  * driver that fails to fill them shows no peer the memory of others.
  */
-static u32 add_pages(struct list_head *pages, u32 nr, gfp_t gfp)
+static u32 new_pages(struct list_head *pages, u32 nr, gfp_t gfp)
 {
 	struct page *page;
 
@@ -109,7 +109,7 @@ static bool grow(struct dstb_pool *pool, struct list_head *pages, u32 nr)
 	put_pages(&lent);
 	if (!ok)
 		return false;
-	nr = add_pages(pages, nr, GFP_NOWAIT | __GFP_NOMEMALLOC);
+	nr = new_pages(pages, nr, GFP_NOWAIT | __GFP_NOMEMALLOC);
 	if (nr) {
 		spin_lock_irqsave(&pool->lock, flags);
 		resize(pool, pool->size - nr);
@@ -208,7 +208,7 @@ struct dstb_reserve *dstb_reserve_alloc(u32 bytes, gfp_t gfp)
 	INIT_LIST_HEAD(&reserve->pages);
 	INIT_LIST_HEAD(&reserve->waiting);
 	reserve->nr = DIV_ROUND_UP(bytes, PAGE_SIZE);
-	if (!add_pages(&reserve->pages, reserve->nr, gfp))
+	if (!new_pages(&reserve->pages, reserve->nr, gfp))
 		return reserve;
 	dstb_reserve_free(reserve);
 	return NULL;
