@@ -30,7 +30,7 @@
 
 #define DSTB_TARGET_CONNS	64U		/* connections per session */
 #define DSTB_READER_CONNS	8U		/* the same, for a peer that may only read */
-#define DSTB_TARGET_DEPTH	128U		/* commands per connection */
+#define DSTB_TARGET_DEPTH	512U		/* most commands per connection */
 /* A connection may always have so many bytes of data. More come from a budget for all of them. */
 #define DSTB_TARGET_OWN		(4U << 20)
 #define DSTB_TARGET_SHARE	8U		/* that budget is this fraction of the memory */

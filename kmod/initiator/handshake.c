@@ -56,7 +56,7 @@ static void hello_fill(struct hello_msg *m, const struct dstb_session_config *cf
 	h->role = cfg->role;
 	h->conn = cpu_to_le16(conn);
 	h->nr_conns = cpu_to_le16(nr_conns);
-	h->depth = cpu_to_le16(DSTB_WANTED_DEPTH);
+	h->depth = cpu_to_le16(cfg->depth ?: DSTB_WANTED_DEPTH);
 	cfg->client->fill_stacking(cfg->client, h);
 	h->max_request = cpu_to_le32(DST_WIRE_MAX_REQUEST);
 	h->window = cpu_to_le32(cfg->window ?: DSTB_WANTED_WINDOW);

@@ -94,9 +94,9 @@ static void tick_fn(struct work_struct *work)
 }
 
 /* A target may grant more than the HELLO asked for. The excess is not used. */
-static u32 granted_depth(const struct dst_wire_welcome *w)
+static u32 granted_depth(const struct dstb_session *session, const struct dst_wire_welcome *w)
 {
-	return min_t(u32, le16_to_cpu(w->depth), DSTB_WANTED_DEPTH);
+	return min_t(u32, le16_to_cpu(w->depth), session->config.depth ?: DSTB_WANTED_DEPTH);
 }
 
 static u32 granted_window(const struct dst_wire_welcome *w)
@@ -116,7 +116,7 @@ static void apply_grant(struct dstb_session *session, const struct dst_wire_welc
 	session->device = device;
 	session->instance = le64_to_cpu(w->instance);
 	lim->size = le64_to_cpu(w->size);
-	lim->depth = granted_depth(w);
+	lim->depth = granted_depth(session, w);
 	lim->features = le32_to_cpu(w->features);
 	lim->max_request = le32_to_cpu(w->max_request);
 	lim->max_discard = le32_to_cpu(w->max_discard);
@@ -160,7 +160,7 @@ static int open_queue(struct dstb_session *session, u32 index, struct socket *so
 		if (IS_ERR(sock))
 			return PTR_ERR(sock);
 		if (le64_to_cpu(w.epoch) != session->limits.epoch ||
-		    granted_depth(&w) != session->limits.depth ||
+		    granted_depth(session, &w) != session->limits.depth ||
 		    le32_to_cpu(w.features) != session->limits.features ||
 		    granted_window(&w) != session->window) {
 			NL_SET_ERR_MSG(extack,

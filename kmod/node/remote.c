@@ -9,6 +9,7 @@
 
 /* A standby reads only the superblocks. This keeps its reserve at the target small. */
 #define STANDBY_WINDOW	(DST_DISK_COPIES * DST_DISK_SUPER_SECTORS << SECTOR_SHIFT)
+#define ASYNC_DEPTH	512	/* a backlog has one connection, and often a long link */
 
 static struct dstb_session *open_session(struct dstb_node *node, struct netlink_ext_ack *extack)
 {
@@ -19,6 +20,7 @@ static struct dstb_session *open_session(struct dstb_node *node, struct netlink_
 		.role = dstb_node_role(node), .connections = set->opts.connections,
 		.io_timeout_ms = &set->opts.io_timeout_ms,
 		.metadata = set->opts.use != DSTB_USE_RAW,
+		.depth = READ_ONCE(node->trail.verdict) == DSTB_TRAIL_ASYNC ? ASYNC_DEPTH : 0,
 		.window = set->opts.use == DSTB_USE_STANDBY ? STANDBY_WINDOW : 0,
 		.flags = dstb_node_hello_flags(node),
 		.lease = &set->leased, .faults = &set->faults,

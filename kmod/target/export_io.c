@@ -15,7 +15,6 @@
 #include "lib/trace.h"
 #include "target/target.h"
 
-#define HDRS_ORDER	get_order(DSTB_TARGET_DEPTH * sizeof(struct dst_wire_hdr))
 
 /* ---- replies ---- */
 
@@ -492,8 +491,8 @@ void dstb_export_io_stop(struct dstb_tconn *tc)
 }
 
 /*
- * Allocates the commands. The first connection of a session also gets a reserve of @max_request
- * bytes. Call dstb_export_io_exit() even on error.
+ * Allocates tc->depth commands. The first connection of a session also gets a reserve of
+ * @max_request bytes. Call dstb_export_io_exit() even on error.
  */
 int dstb_export_io_init(struct dstb_tconn *tc, u32 max_request)
 {
@@ -508,7 +507,7 @@ int dstb_export_io_init(struct dstb_tconn *tc, u32 max_request)
 	INIT_WORK(&tc->submit_work, submit_work_fn);
 	atomic_set(&tc->bios, 1);
 	init_completion(&tc->idle);
-	tc->hdrs = alloc_pages(gfp | __GFP_COMP, HDRS_ORDER);
+	tc->hdrs = alloc_pages(gfp | __GFP_COMP, get_order(tc->depth * sizeof(*hdr)));
 	if (!tc->hdrs)
 		return -ENOMEM;
 	if (!tc->login.hello.conn) {
@@ -516,11 +515,11 @@ int dstb_export_io_init(struct dstb_tconn *tc, u32 max_request)
 		if (!tc->reserve)
 			return -ENOMEM;
 	}
-	tc->cmds = kcalloc(DSTB_TARGET_DEPTH, sizeof(*tc->cmds), gfp);
+	tc->cmds = kvcalloc(tc->depth, sizeof(*tc->cmds), gfp);
 	if (!tc->cmds)
 		return -ENOMEM;
 	hdr = page_address(tc->hdrs);
-	for (i = 0; i < DSTB_TARGET_DEPTH; i++) {
+	for (i = 0; i < tc->depth; i++) {
 		tc->cmds[i].tc = tc;
 		tc->cmds[i].tag = i;
 		tc->cmds[i].msg.hdr = hdr++;
@@ -539,15 +538,15 @@ void dstb_export_io_exit(struct dstb_tconn *tc)
 
 	if (tc->cmds && tc->session) {
 		/* A command that was still being received has pages. */
-		for (i = 0; i < DSTB_TARGET_DEPTH; i++)
+		for (i = 0; i < tc->depth; i++)
 			dstb_pool_give(&tc->pool, &tc->cmds[i].buf, false);
 		dstb_pool_exit(&tc->pool);
 	}
-	kfree(tc->cmds);
+	kvfree(tc->cmds);
 	tc->cmds = NULL;
 	dstb_reserve_free(tc->reserve);
 	tc->reserve = NULL;
 	if (tc->hdrs)
-		__free_pages(tc->hdrs, HDRS_ORDER);
+		__free_pages(tc->hdrs, compound_order(tc->hdrs));
 	tc->hdrs = NULL;
 }

@@ -256,6 +256,7 @@ static u32 hello_locked(struct dstb_tconn *tc)
 		dstb_tconn_answer(tc, DST_WIRE_OK);
 	} else if (!tc->cmds) {
 		max_request = sess->grant.limits.max_request;
+		tc->depth = sess->grant.limits.depth;
 	} else {
 		dstb_conn_move(&tc->conn, sess->export->wq, pick_cpu(sess, le16_to_cpu(h->conn)));
 		join(tc, sess);

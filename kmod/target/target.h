@@ -168,6 +168,7 @@ struct dstb_tconn {
 	bool answered;			/* @answer was queued; the handshake is over */
 	bool rejecting;			/* @answer is a REJECT */
 
+	u32 depth;			/* length of @cmds */
 	struct dstb_cmd *cmds;		/* indexed by tag */
 	struct page *hdrs;		/* headers of the replies; lent to the socket */
 	struct dstb_pool pool;		/* only with a session */

@@ -118,8 +118,10 @@ slow_down() {
 
 @test "a copy at another site adds no latency, keeps up, and lets the bitmap be cleared" {
 	two_sites 16
-	commits 3 500
+	commits 2
 	at_most "the longest commit in ms" "$most" 5
+	fio --name=many --filename=/dev/dst/v --direct=1 --ioengine=io_uring --iodepth=8 --rw=write --size=4M --loops=4 \
+		--rate_iops=4000 > /dev/null
 	at_most "the lag in ms" "$(node_field v 2 lag_ms)" 200
 	status_says "HEALTHY"
 	status_says "trailing +asynchronous, behind by"

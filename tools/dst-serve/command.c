@@ -263,7 +263,7 @@ void commands_free(struct conn *conn)
 {
 	u32 tag;
 
-	for (tag = 0; conn->session && tag < DSTB_TARGET_DEPTH; tag++)
+	for (tag = 0; conn->session && tag < conn->session->grant.limits.depth; tag++)
 		free(conn->commands[tag].data);
 	free(conn->commands);
 	set_window(conn, 0);

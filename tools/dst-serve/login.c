@@ -144,13 +144,17 @@ void login_continue_tls(struct conn *conn)
 static u32 admit(struct conn *conn, struct export *exp, struct dstb_grant *grant)
 {
 	bool probe = conn->login.hello.hello_flags & DST_WIRE_HELLO_PROBE;
-	struct session *sess = NULL;
+	struct session *sess = grant ? container_of(grant, struct session, grant) :
+				       session_new(conn, exp);
 
-	conn->commands = calloc(probe ? 1 : DSTB_TARGET_DEPTH, sizeof(*conn->commands));
-	if (conn->commands)
-		sess = grant ? container_of(grant, struct session, grant) : session_new(conn, exp);
-	if (!sess)
+	if (sess)
+		conn->commands = calloc(probe ? 1 : sess->grant.limits.depth,
+					sizeof(*conn->commands));
+	if (!sess || !conn->commands) {
+		if (!grant)
+			free(sess);
 		return dstb_refuse(conn->text, DST_WIRE_ENOMEM, "the target is out of memory");
+	}
 	session_welcome(sess, &conn->welcome);
 	if (probe)
 		free(sess);
