@@ -43,7 +43,10 @@ static int prepare_lacks(struct dstb_node *node)
 	return 0;
 }
 
-/* The node's own bitmap may have regions that it has not seen cleared, or that others never set. */
+/*
+ * The node's own bitmap may have regions that it has not seen cleared, or that others never set. A
+ * read would wait for a backlog, so a node that trails is asked only at its first join.
+ */
 static int begin_resync(struct dstb_node *node, bool full)
 {
 	struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
@@ -55,7 +58,7 @@ static int begin_resync(struct dstb_node *node, bool full)
 	if (full) {
 		WRITE_ONCE(node->sync.wrong, 0);
 		dstb_bitmap_fill(wi, node);
-	} else {
+	} else if (!dstb_node_trails(node) || !node->sync.missed) {
 		err = dstb_bitmap_merge(wi, node);
 	}
 	err = err ?: dstb_missed_track(wi, node, full);

@@ -18,7 +18,7 @@
 #define LEAST_MS	10000U			/* it trails so long; each relapse doubles that */
 #define DOUBLINGS	6U
 #define FORGIVEN	(600 * HZ)		/* relapses are forgotten after so long */
-#define CATCH_UP	(3 * HZ)		/* requests wait so long for a backlog */
+#define CATCH_UP	(3 * HZ / 2)	/* requests wait so long for a backlog at a time */
 #define SETTLE		(5 * HZ)		/* between records that only store receipts */
 
 static const char *const reasons[] = {
@@ -166,7 +166,7 @@ static bool is_any_catching_up(struct dstb_node_set *set)
  */
 void dstb_trail_forbid(struct dstb_members *members)
 {
-	unsigned long end = jiffies + 2 * CATCH_UP;
+	unsigned long end = jiffies + 4 * CATCH_UP;
 
 	WRITE_ONCE(members->no_trailing, true);
 	while (is_any_catching_up(members->set) && time_before(jiffies, end))
@@ -232,7 +232,9 @@ bool dstb_trail_stop(struct dstb_members *members)
 		if (READ_ONCE(node->backlog.mode) != DSTB_BACKLOG_ON)
 			continue;
 		any = true;
-		if (dstb_backlog_drain(node, 10 * HZ) && READ_ONCE(node->ready))
+		if (!dstb_backlog_drain(node, 10 * HZ))
+			dstb_node_link_down(node, DSTB_ON_TRAIL, "it could not catch up in time");
+		else if (READ_ONCE(node->ready))
 			dstb_member_synced(node);
 	}
 	return any;

@@ -54,17 +54,32 @@ static void free_entry(struct dstb_backlog_entry *entry)
 	kfree(entry);
 }
 
+static bool is_erase(enum req_op op)
+{
+	return op == REQ_OP_DISCARD || op == REQ_OP_WRITE_ZEROES;
+}
+
+/* A healthy disk may refuse to erase. It is too late to fall back to writes, except next time. */
+static void report_error(struct dstb_node *node, enum req_op op, blk_status_t status)
+{
+	bool refused = is_erase(op) && status != BLK_STS_TRANSPORT;
+
+	if (refused)
+		set_bit(op, &node->backlog.refused);
+	else
+		dstb_node_error(node, status, "a write from its backlog");
+	if (READ_ONCE(node->up))
+		dstb_node_link_down(node, DSTB_ON_LOST, refused ? "its disk refused to erase" : "");
+}
+
 static void end_entry(struct dstb_leg *leg, blk_status_t status)
 {
 	struct dstb_backlog_entry *entry = container_of(leg, struct dstb_backlog_entry, leg);
 	struct dstb_node *node = leg->node;
 	unsigned long flags;
 
-	if (status && !list_empty_careful(&entry->list)) {
-		dstb_node_error(node, status, "a write from its backlog");
-		if (READ_ONCE(node->up))
-			dstb_node_link_down(node, DSTB_ON_LOST, "");
-	}
+	if (status && !list_empty_careful(&entry->list))
+		report_error(node, entry->req.op, status);
 	/* The node may be freed once the leg has ended. dstb_backlog_exit() waits for this lock. */
 	spin_lock_irqsave(&node->backlog.lock, flags);
 	dstb_node_leg_ended(leg, status);
@@ -186,6 +201,12 @@ static bool must_wait(const struct dstb_backlog *backlog, const struct dstb_leg 
 	return req->internal && !req->unmapped && is_data(leg) && is_half_full(backlog);
 }
 
+/* A skipped write costs a whole region. So this is well above what the resync fills. */
+static bool is_nearly_full(const struct dstb_backlog *backlog)
+{
+	return READ_ONCE(backlog->bytes) > READ_ONCE(backlog->limit) / 8 * 7;
+}
+
 /* Returns true if the node's resync will bring the region of a write, so it needs no entry. */
 static bool leave_to_resync(const struct dstb_leg *leg)
 {
@@ -198,7 +219,7 @@ static bool leave_to_resync(const struct dstb_leg *leg)
 	spin_lock_irq(&node->set->lock);
 	/* Ask again: dstb_member_synced() holds this lock. */
 	left = node->ready && dstb_node_has_mark(node, DSTB_MARK_INCONSISTENT) &&
-	       (test_bit(leg->req->region, node->sync.lacks) || is_half_full(&node->backlog));
+	       (test_bit(leg->req->region, node->sync.lacks) || is_nearly_full(&node->backlog));
 	if (left && !test_and_set_bit(leg->req->region, node->sync.lacks))
 		node->sync.total++;
 	spin_unlock_irq(&node->set->lock);
@@ -261,8 +282,8 @@ static bool take_leg(struct dstb_leg *leg)
 		leg->node->ops->start(leg);
 	else if (req->op == REQ_OP_FLUSH ? !unflushed : leave_to_resync(leg))
 		dstb_leg_end(leg, BLK_STS_OK);
-	else if (req->op != REQ_OP_WRITE && req->op != REQ_OP_FLUSH &&
-		 req->nr_sectors > dstb_node_max_erase(leg->node, req->op))
+	else if (is_erase(req->op) && (test_bit(req->op, &backlog->refused) ||
+				       req->nr_sectors > dstb_node_max_erase(leg->node, req->op)))
 		dstb_leg_end(leg, BLK_STS_NOTSUPP);
 	else
 		return take_write(leg);
@@ -443,7 +464,7 @@ static void work_fn(struct work_struct *work)
 /**
  * dstb_backlog_drain() - let the node catch up, and switch its backlog off
  * @node:	the node
- * @timeout:	jiffies for which new legs may wait meanwhile. Then the node loses its link
+ * @timeout:	jiffies for which new legs may wait meanwhile. Then the node trails again
  *
  * Context: the volume's meta_wq; sleeps.
  * Return: true if the node no longer trails, and still has its link.
@@ -461,17 +482,16 @@ bool dstb_backlog_drain(struct dstb_node *node, unsigned long timeout)
 	done = draining && list_empty(&backlog->entries);
 	if (done) {
 		dstb_core_caught_up(node->set->core, node->index);
-		WRITE_ONCE(backlog->mode, DSTB_BACKLOG_OFF);
 		WRITE_ONCE(backlog->whole, false);
-		kick(backlog);
 	}
+	if (draining)
+		WRITE_ONCE(backlog->mode, done ? DSTB_BACKLOG_OFF : DSTB_BACKLOG_ON);
+	kick(backlog);
 	spin_unlock(&backlog->lock);
 	dstb_nodes_publish(node->set);
 	spin_unlock_irq(&node->set->lock);
 	if (done)
 		xa_destroy(&backlog->regions);
-	else if (draining)
-		dstb_node_link_down(node, DSTB_ON_TRAIL, "it could not catch up in time");
 	return done;
 }
 

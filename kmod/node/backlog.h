@@ -28,6 +28,7 @@ struct dstb_backlog_entry;
  * @mode:	enum dstb_backlog_mode. Read anywhere
  * @unflushed:	it has got a write without FUA since its last flush
  * @whole:	a receipt has shown that the disk has a whole copy
+ * @refused:	a bit for each enum req_op that erases, and that the disk has refused. Atomic
  * @entries:	oldest first. Those before @next were sent
  * @next:	the first entry that was not sent, or NULL
  * @nr_sent:	entries before @next
@@ -46,6 +47,7 @@ struct dstb_backlog {
 	u8 mode;
 	bool unflushed;
 	bool whole;
+	unsigned long refused;
 	struct list_head entries;
 	struct dstb_backlog_entry *next;
 	u32 nr_sent;

@@ -85,6 +85,7 @@ bool catch_up(struct world *w, struct host *h, u32 i)
 	get_receipt(w, h, i);
 	dstb_core_caught_up(&h->core, i);
 	w->backlog.wanted = 0;
+	h->joined = 0;
 	return true;
 }
 

@@ -210,7 +210,7 @@ static void report_loss(struct world *w, struct host *h, u32 i)
 
 static void begin_resync(struct world *w, struct host *h, u32 i, bool full)
 {
-	u8 bits = full ? 0 : disk_of(w, h, i)->bits;
+	u8 bits = full || (trails(h, i) && h->joined & BIT(h->disks[i])) ? 0 : disk_of(w, h, i)->bits;
 
 	disk_of(w, h, i)->mixed = true;
 	if (w->excuses & FRAGILE)
@@ -256,6 +256,7 @@ static bool join(struct world *w, struct host *h, u32 i)
 		if (h->unclean & BIT(e))
 			h->has[e] &= ~BIT(h->disks[i]);
 	store_bits(w, h, ALL(h) & BIT(i));
+	h->joined |= w->backlog.wanted & BIT(h->disks[i]);
 	return dstb_core_ready(&h->core, i);
 }
 

@@ -108,6 +108,7 @@ struct host {
 	u8 restarted;	/* a bit for each disk that has lost power since its link was up */
 	u8 unflushed;	/* a bit for each disk that has answered a write since its last flush */
 	u8 started;	/* its assembly has ended */
+	u8 joined;	/* a bit for the disk that is to trail, if it has been in service here */
 	u8 round;	/* members whose superblock is being written */
 	u8 fresh;	/* the member that has just got a new id */
 	u8 leaving;	/* the member that the operator is removing or replacing */

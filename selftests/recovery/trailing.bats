@@ -102,6 +102,55 @@ slow_down() {
 	got "$new" /dev/mapper/c
 }
 
+@test "a very slow copy stalls no write when it reconnects" {
+	three 16
+	slow_down c 2
+	pace c 1500
+	kill_connections init 7700
+	most=$(fio --name=new --filename=/dev/dst/v --direct=1 --rw=write:1020k --offset=4M --size=11M --number_ios=11 --rate_iops=1 \
+		--output-format=json | jq '.jobs[0].write.lat_ns.max / 1e6 | ceil')
+	at_most "the longest first write in ms" "$most" 100
+	pace c 0
+}
+
+@test "a backlog that takes long to drain is kept, and a resync under load ends" {
+	two_sites 24 --param backlog=16M
+	patterns 12
+	put "$old" /dev/dst/v
+	quiet v
+	slow_link init far delay 25ms rate 10mbit limit 100000
+	listen "$(disk e 4)"
+	put "$new" /dev/dst/v
+	dstctl node suspend v 1
+	writes 0
+	dstctl node resume v 1
+	retry 20 node_is v 2 lag 0
+	not told 2 outdated "catch up"
+	cut
+	put "$old" /dev/dst/v
+	heal
+	because 2 syncing ""
+	history_start /dev/dst/v --size 12M --max 4096 --pause 80
+	retry 50 state_is 2 trailing
+	history_stop
+}
+
+@test "a disk that turns out not to write zeroes does not fail" {
+	policies sites
+	far
+	loop=$(loop_disk c 18M)
+	remote c "$loop"
+	volume v --policy sites "$(disk a 16)" "$(disk b 16)" "dst://$far/c,zone=1"
+	because 2 trailing asynchronous
+	patterns 8
+	put "$new" /dev/dst/v
+	blkdiscard -f -z -o 1M -l 3M /dev/dst/v
+	sleep 5
+	because 2 trailing asynchronous
+	stop v
+	same_bytes /dev/a "$loop" $((8 << 20))
+}
+
 @test "the backlog is bounded, and a copy that has overrun it gets a resync" {
 	two_sites 48 --param backlog=8M
 	slow_link init far delay 25ms rate 20mbit limit 100000
