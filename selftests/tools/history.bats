@@ -179,6 +179,23 @@ unacknowledged() { awk -v from="$1" '/^H/ { run++ } !(/^A/ && run >= from)' log 
 	grep '^2 sectors lost' out
 }
 
+@test "with --behind, a copy may stop at any time, but may not lack what was flushed before a write that it has" {
+	local sector
+	"$history" check before --log log --behind
+	# One of the first writes, and no later one of the second run
+	sector=$(awk '/^H/ { run++ } /^I/ { for (s = $4; s < $4 + $5; s++) if (run == 2) delete only[s]; else if (++n < 99) only[s] }
+		END { for (s in only) { print s; exit } }' log)
+	copy_sector "$sector" /dev/zero disk
+	found lost --behind
+	# The same within a run. Without its flushes, any write may be missing.
+	cp before disk
+	copy_sector "$sector" /dev/zero disk
+	cp one log
+	found lost --behind
+	sed -i '/^[FG]/d; s/ f$//' log
+	check --behind
+}
+
 @test "a read that returned old data is found, whatever the disk contains in the end" {
 	cat > log <<-'L'
 

@@ -95,6 +95,29 @@ static void violation(enum verdict verdict, u64 sector,
 	report.seen = seen;
 }
 
+/* With --behind: the last write that the device holds, of a first run and of one that joined. */
+static const struct write *latest[2];
+
+/*
+ * Returns true if @w was durable before @later began. Two runs at the same time may use different
+ * primaries, so their writes have no order.
+ */
+static bool precedes(const struct write *w, const struct write *later)
+{
+	if (!later || !w->durable || w->round > later->round)
+		return false;
+	if (w->round < later->round)
+		return true;
+	return w->key.run == later->key.run && w->acked < (w->fua ? later->issued : later->flushed);
+}
+
+static bool must_survive(const struct write *w)
+{
+	if (opt.behind)
+		return w->settled || precedes(w, latest[0]) || precedes(w, latest[1]);
+	return w->durable || !opt.flushed;
+}
+
 /*
  * Returns the newest write to @sector that must have survived and was issued after @end, or NULL.
  * For a read (@seen), only writes count that were acknowledged before it began. In the round of the
@@ -112,8 +135,7 @@ static const struct write *newer(u64 sector, u64 end, const struct seen *seen)
 			return NULL;
 		if (w->acked == POS_NEVER || (seen && w->acked >= seen->from))
 			continue;
-		if (w->durable || !opt.flushed ||
-		    (seen && w->round == seen->round && !w->given_up))
+		if (must_survive(w) || (seen && w->round == seen->round && !w->given_up))
 			return w;
 	}
 	return NULL;
@@ -216,11 +238,30 @@ static void settle(FILE *file, u64 sector, const struct content *content,
 	}
 }
 
-static void check_device(FILE *settled)
+static void find_latest(u64 sector, const struct content *content)
+{
+	const struct write *w = past_find(&past, &content->key, sector, POS_NEVER), **last;
+
+	if (content->kind != KIND_WRITTEN || !w)
+		return;
+	last = latest + (w->key.writer >= JOINED);
+	if (!*last || w->issued > (*last)->issued)
+		*last = w;
+}
+
+static void check_sector(u64 sector, const struct content *content)
+{
+	const struct write *wanted;
+	enum verdict verdict = judge(sector, content, NULL, &wanted);
+
+	if (verdict)
+		violation(verdict, sector, content, wanted, NULL);
+}
+
+static void visit_device(void (*visit)(u64 sector, const struct content *content), FILE *settled)
 {
 	int fd = device_open(opt.device, O_RDONLY);
 	void *buf = device_buffer((size_t)CHUNK_SECTORS << SECTOR_SHIFT);
-	const struct write *wanted;
 	struct content content = { 0 };
 	u64 done, i;
 
@@ -228,7 +269,7 @@ static void check_device(FILE *settled)
 		fail("%s is too small: the log has sectors up to %llu",
 		     opt.device, past.first + past.sectors);
 	/* Flush, so that all that is read here is durable. */
-	if (fdatasync(fd))
+	if (!opt.behind && fdatasync(fd))
 		fail("%s: cannot flush", opt.device);
 	for (done = 0; done < past.sectors; done += CHUNK_SECTORS) {
 		u64 count = past.sectors - done, sector = past.first + done;
@@ -237,14 +278,9 @@ static void check_device(FILE *settled)
 			count = CHUNK_SECTORS;
 		device_read(fd, opt.device, buf, sector, (u32)count);
 		for (i = 0; i < count; i++) {
-			enum verdict verdict;
-
 			sector_read((char *)buf + (i << SECTOR_SHIFT),
 				    &content);
-			verdict = judge(sector + i, &content, NULL, &wanted);
-			if (verdict)
-				violation(verdict, sector + i, &content, wanted,
-					  NULL);
+			visit(sector + i, &content);
 			if (settled)
 				settle(settled, sector + i, &content, false);
 		}
@@ -293,8 +329,11 @@ int command_check(void)
 	}
 	last_seen = get_memory(NULL, past.sectors * sizeof(*last_seen));
 	memset(last_seen, 0, past.sectors * sizeof(*last_seen));
-	check_seen();
-	check_device(settled);
+	if (opt.behind)
+		visit_device(find_latest, NULL);
+	else
+		check_seen();
+	visit_device(check_sector, settled);
 	if (settled && fclose(settled))
 		fail("%s: cannot write", opt.settle);
 	for (i = 0; i < past.sectors; i++)

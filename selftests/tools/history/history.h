@@ -78,6 +78,7 @@ struct options {
 	u32 errors; /* write: number of errors to tolerate */
 	bool join; /* write: another run goes on, on another machine */
 	bool flushed; /* check: writes are durable when flushed, not when acknowledged */
+	bool behind; /* check: the device is a copy that may have stopped at any time */
 	bool any_base; /* check: the device may have had any content at first */
 };
 
@@ -133,9 +134,11 @@ struct write {
 	u64 issued;
 	u64 acked; /* or POS_NEVER */
 	u64 end;
+	u64 flushed; /* when it was issued, its run had flushed all acknowledged before this */
 	u32 next; /* the next write with the same hash: its index plus one */
 	bool fua;
 	bool durable;
+	bool settled; /* an earlier check has found it */
 	bool given_up; /* not flushed before an error, so it may be lost */
 };
 

@@ -13,7 +13,7 @@ static const char usage_text[] =
 	"         [--max 65536] [--flush-every 16] [--fua PERCENT] [--errors N]\n"
 	"         [--pause MILLISECONDS] [--join] [--discard BYTES]\n"
 	"       history check DEVICE {--log FILE}... [--durable all|flushed] [--base zero|any]\n"
-	"         [--settle FILE] [--show 20]\n"
+	"         [--settle FILE] [--behind] [--show 20]\n"
 	"       history compare DEVICE DEVICE [--offset BYTES] [--size BYTES] [--show 20]\n"
 	"write goes on for T seconds, or N writes of each writer, or until SIGTERM; the first\n"
 	"error ends it, or with --errors N the one after N others. One at a time may write there;\n"
@@ -24,6 +24,8 @@ static const char usage_text[] =
 	"--settle writes one that stands for all of them, for the checks after the next round.\n"
 	"--durable flushed: what was acknowledged counts once it was flushed, or had FUA; and what\n"
 	"was not flushed before an error may be gone.\n"
+	"--behind: the device is a copy that may have stopped at any time since the last --settle.\n"
+	"If it holds a write, it must hold all that was flushed before that write began.\n"
 	"status: 0 all as it must be, 1 not so, 2 nothing can be said\n";
 
 /* Parses a number. It may end with K, M or G, as for truncate. */
@@ -76,6 +78,7 @@ enum {
 	OPT_DISCARD,
 	OPT_DURABLE,
 	OPT_BASE,
+	OPT_BEHIND,
 	OPT_HELP,
 };
 
@@ -101,6 +104,7 @@ static const struct option long_options[] = {
 	{ "discard", required_argument, NULL, OPT_DISCARD },
 	{ "durable", required_argument, NULL, OPT_DURABLE },
 	{ "base", required_argument, NULL, OPT_BASE },
+	{ "behind", no_argument, NULL, OPT_BEHIND },
 	{ "help", no_argument, NULL, OPT_HELP },
 	{ NULL, 0, NULL, 0 },
 };
@@ -183,6 +187,9 @@ static void option(int letter, const char *text)
 		break;
 	case OPT_BASE:
 		opt.any_base = second("--base", text, "zero", "any");
+		break;
+	case OPT_BEHIND:
+		opt.behind = true;
 		break;
 	case OPT_HELP:
 		fputs(usage_text, stdout);

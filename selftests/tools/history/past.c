@@ -29,6 +29,7 @@ static struct {
 	u64 run;
 	u64 joined; /* the run that joined it */
 	u64 flushed; /* writes of this round acknowledged before this entry are durable */
+	u64 flushed_by[2]; /* the same for the flushes of the run, and of the one that joined it */
 	size_t round_first; /* index of the first write of this round */
 	struct flush flush[MAX_THREADS + 1]; /* the current flush of each writer */
 	size_t discard[MAX_THREADS + 1]; /* the current discard of a run: its index plus one */
@@ -89,6 +90,7 @@ static struct write *add(const struct key *key, u64 sector, u64 count)
 	w->count = (u32)count;
 	w->round = past->round;
 	w->issued = in.pos;
+	w->flushed = in.flushed_by[key->writer >= JOINED];
 	w->acked = POS_NEVER;
 	w->end = POS_NEVER;
 	w->next = heads[h];
@@ -113,6 +115,7 @@ static void end_round(void)
 	}
 	in.round_first = past->nr;
 	in.flushed = 0;
+	memset(in.flushed_by, 0, sizeof(in.flushed_by));
 	memset(in.flush, 0, sizeof(in.flush));
 }
 
@@ -235,12 +238,15 @@ static void flushing(const char *line)
 static void flushed(const char *line)
 {
 	u64 n;
-	struct flush *f = in.flush + thread(line, &n);
+	u32 index = thread(line, &n);
+	struct flush *f = in.flush + index;
 
 	if (f->n != n || !f->from)
 		bad(line);
 	if (f->from > in.flushed)
 		in.flushed = f->from;
+	if (f->from > in.flushed_by[index >= JOINED])
+		in.flushed_by[index >= JOINED] = f->from;
 	in.past->nr_flushes++;
 }
 
@@ -353,6 +359,7 @@ static void settled(const char *line)
 	w->acked = in.pos;
 	w->end = in.pos;
 	w->fua = true;
+	w->settled = true;
 	in.past->nr_acked += !!key.seq;
 }
 
