@@ -21,11 +21,16 @@ static const struct plan {
 	{ "stripe", 2 }, { "spread", 1 }, { "spread", 2 }, { "spread", 2 }, { "spread", 2 },
 	{ "spread", 3 }, { "random", 1 }, { "random", 2 }, { "random", 2 }, { "random", 2 },
 	{ "random", 3 },
+	/* Only with volume.trails: */
+	{ "sites", 0 }, { "sites", 0 }, { "sites", 0 }, { "sites", 0 }, { "sites", 0 },
+	{ "sites", 0 }, { "random", 2 }, { "random", 2 }, { "random", 3 }, { "random", 3 },
 };
+
+#define PLAIN_PLANS 16
 
 static unsigned int copies_of(const struct plan *plan, unsigned int nodes)
 {
-	return plan->copies ?: strcmp(plan->policy, "mirror") ? 1 : nodes;
+	return plan->copies ?: strcmp(plan->policy, "linear") ? nodes : 1;
 }
 
 /* Returns the index of a plan that suits so many nodes. */
@@ -34,7 +39,8 @@ static unsigned int draw_plan(u64 *random, unsigned int nodes)
 	unsigned int i;
 
 	do {
-		i = (unsigned int)(random_next(random) % ARRAY_SIZE(plans));
+		i = (unsigned int)(random_next(random) %
+				   (volume.trails ? ARRAY_SIZE(plans) : PLAIN_PLANS));
 	} while (plans[i].copies > nodes);
 	return i;
 }
@@ -42,14 +48,14 @@ static unsigned int draw_plan(u64 *random, unsigned int nodes)
 /*
  * Two thirds of the scenarios have moves. Half of these have so little room that slots are reused.
  */
-void change_draw(u64 seed)
+static void draw_moves(u64 seed)
 {
 	static const unsigned int sizes[] = { 1, 2, 3, 3, 3, 4, 4, 5 };
 	u64 random = random_start(seed, 1004);
 	unsigned int copies, columns, i;
 	const struct plan *plan;
 
-	volume.moves = seed >= FIRST_MOVING_SEED && random_next(&random) % 3;
+	volume.moves = (seed >= FIRST_MOVING_SEED && random_next(&random) % 3) || volume.trails;
 	if (!volume.moves)
 		return;
 	volume.nr_disks = sizes[random_next(&random) % ARRAY_SIZE(sizes)];
@@ -72,6 +78,43 @@ void change_draw(u64 seed)
 		volume.extra[i] = i == WITNESS ? 0 : (unsigned int)(random_next(&random) % 4);
 	say("extents move: %u of them, copies %u, heal %u s%s", volume.size, copies, volume.heal,
 	    volume.zones ? ", a zone for each machine" : "");
+}
+
+/* A machine with a copy is at another site. Without moves, the volume is a mirror or "sites". */
+static void draw_sites(u64 random)
+{
+	unsigned int ms = 1U << random_next(&random) % 6, far, m;
+
+	if (!volume.moves) {
+		volume.policy = random_next(&random) % 4 ? "sites" : "mirror";
+		if (volume.nr_disks == 1 || !strcmp(volume.policy, "mirror")) {
+			volume.nr_disks = 3;
+			volume.disks[2] = 2;
+			volume.witness = false;
+		}
+	}
+	far = machine_of(volume.disks[volume.nr_disks - 1]);
+	volume.far = BIT(far);
+	for (m = 0; m < MACHINES; m++) {
+		if (m == far)
+			continue;
+		links[m][far].distance_ms = ms;
+		links[far][m].distance_ms = ms;
+		link_update(m, far);
+		link_update(far, m);
+	}
+	say("copies trail; machine %u is %u ms away", far, ms);
+}
+
+void change_draw(u64 seed)
+{
+	u64 random = random_start(seed, 1005);
+
+	volume.trails = seed >= FIRST_TRAILING_SEED && random_next(&random) % 2;
+	if (!volume.trails || random_next(&random) % 3 == 0)
+		draw_moves(seed);
+	if (volume.trails)
+		draw_sites(random);
 }
 
 /* ---- running a command ---- */
@@ -162,7 +205,7 @@ bool node_is_replaced(struct event *e)
 static int node_add(struct dst_handle *dst, unsigned int disk, unsigned int weight)
 {
 	DST_OPTS(dst_node_add_opts, opts, .overwrite = true, .weight = weight,
-		 .zone = volume.zones ? 1 + machine_of(disk) : 0);
+		 .zone = zone_of(disk));
 
 	return dst_node__add(dst, VOLUME, where((unsigned int)volume.home, disk), &opts, NULL);
 }
@@ -245,6 +288,10 @@ static int set_policy(struct dst_handle *dst, unsigned int i, unsigned int min_c
 		sprintf(texts[settings.nr_params++], "min_copies=%u", min_copies);
 	if (!strcmp(plans[i].policy, "spread"))
 		sprintf(texts[settings.nr_params++], "heal=%u", volume.heal);
+	if (!strcmp(plans[i].policy, "sites"))
+		sprintf(texts[settings.nr_params++], "backlog=%u", BACKLOG);
+	if (!strcmp(plans[i].policy, "random") && volume.trails)
+		sprintf(texts[settings.nr_params++], "trail=1");
 	return dst_volume__set(dst, VOLUME, &settings);
 }
 

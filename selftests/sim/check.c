@@ -14,6 +14,7 @@
 #define BLOCK 4096
 #define NOTICE 60 /* seconds in which a dead disk must be noticed */
 #define STALLS 6 /* so often a link that flaps may stall writes */
+#define SCRUBS 8 /* in a row, at most */
 #define PROBATION 480 /* the longest time for which DST keeps an unsteady node out */
 
 /* Waits for the commands that no fault can hold up. operator.c limits their time. */
@@ -126,9 +127,9 @@ static void wait_for_dead_disks(void)
 	for (disk = 0; disk < SHARED; disk++)
 		if (disk_is_dead(disk) || !machines[machine_of(disk)].on)
 			dead |= BIT(disk);
-	while ((dead &= volume.status.in_sync) && !oracle_may_refuse()) {
+	while ((dead &= volume.status.in_sync | volume.status.trailing) && !oracle_may_refuse()) {
 		if (now() > limit)
-			finding("disks %#x are dead, and still in sync after a minute", dead);
+			finding("disks %#x are dead, and still in use after a minute", dead);
 		/* The copy that must take their place may be suspended. */
 		repair_nodes(false);
 		pass_time(STEP);
@@ -141,7 +142,7 @@ static void wait_for_healthy_nodes(void)
 	double begin = now();
 	unsigned int late;
 
-	while ((late = oracle_healthy() & ~volume.status.in_sync) && !oracle_may_refuse()) {
+	while ((late = oracle_healthy() & ~volume.status.complete) && !oracle_may_refuse()) {
 		if (now() > begin + 300 + PROBATION)
 			finding("disks %#x are healthy, and do not get in sync", late);
 		repair_nodes(false);
@@ -208,8 +209,11 @@ static void wait_for_standbys(void)
 
 static bool is_in_sync(const struct status *status)
 {
-	return status->there && status->in_sync == volume_members() &&
-	       status->info.state == DST_VOLUME_STATE_ACTIVE && !status->info.dirty &&
+	bool active = status->info.state == DST_VOLUME_STATE_ACTIVE ||
+		      (status->distant && map_has(volume_copies(), status->info.copies));
+
+	return status->there && status->complete == volume_members() && !status->lagging &&
+	       active && !status->info.dirty &&
 	       status->info.scrub_done >= status->info.scrub_total && !operator_busy() &&
 	       !status->info.moving && !status->leaving;
 }
@@ -222,7 +226,7 @@ void wait_until_in_sync(void)
 	for (pass_time(0); !is_in_sync(&volume.status); pass_time(now() > begin + 60 ? 2 : STEP)) {
 		if (now() > begin + 300 + PROBATION)
 			finding("the volume does not %s, although all faults have ended",
-				volume.status.in_sync == volume_members() && volume.moves ?
+				volume.status.complete == volume_members() && volume.moves ?
 					"end its pass" : "get in sync");
 		repair_nodes(true);
 		repair_pass();
@@ -266,19 +270,6 @@ static u64 log_hash(void)
 	if (log)
 		fclose(log);
 	return hash;
-}
-
-static bool log_has(char entry)
-{
-	FILE *log = fopen(HISTORY_LOG, "r");
-	char line[4096];
-	bool has = false;
-
-	while (log && !has && fgets(line, sizeof(line), log))
-		has = *line == entry;
-	if (log)
-		fclose(log);
-	return has;
 }
 
 /* Each flush after a lost cache must report that, and none after the operator has confirmed it. */
@@ -329,6 +320,7 @@ static bool accept_loss(void)
 	if (history(erase_all))
 		finding("the volume can't be overwritten");
 	unlink(HISTORY_LOG);
+	behind_restart();
 	return true;
 }
 
@@ -357,6 +349,7 @@ static void check_history(void)
 	if (history(command_check))
 		finding("the volume does not hold what was written");
 	rename(HISTORY_LOG ".settled", HISTORY_LOG);
+	behind_restart();
 	volume.errors = false;
 	volume.crashed = false;
 }
@@ -567,6 +560,21 @@ static bool check_with_faults(void)
 	return true;
 }
 
+/* A scrub leaves a copy out that begins to trail meanwhile. The operator then starts another. */
+static void repair_spots(void)
+{
+	unsigned int left = volume.trails ? SCRUBS : 1;
+
+	/* A scrub can't repair a sector that the page cache hides. */
+	servers_drop_caches();
+	do {
+		operator_did((unsigned int)volume.home, "volume scrub", volume_scrub, 0, 0);
+		wait_until_in_sync();
+		if (volume.status.info.scrub_errors)
+			finding("a scrub says that copies differ");
+	} while (volume.status.info.scrub_skipped && --left);
+}
+
 static void check_without_faults(unsigned int round)
 {
 	unsigned int disk;
@@ -584,14 +592,8 @@ static void check_without_faults(unsigned int round)
 	repair_sharing();
 	wait_for_standbys();
 	check_history();
-	if (oracle_has_spots()) {
-		/* A scrub can't repair a sector that the page cache hides. */
-		servers_drop_caches();
-		operator_did((unsigned int)volume.home, "volume scrub", volume_scrub, 0, 0);
-		wait_until_in_sync();
-		if (volume.status.info.scrub_errors)
-			finding("a scrub says that copies differ");
-	}
+	if (oracle_has_spots())
+		repair_spots();
 	check_copies();
 	/* A scrub does not reach free slots, unwritten extents and single copies. */
 	for (disk = 0; volume.moves && disk < SHARED; disk++)

@@ -8,7 +8,9 @@
 
 #define HUNG_TASK 120 /* seconds after which the kernel reports a task that waits for a disk */
 
-static int faults[DISKS][NR_FAULTS];
+unsigned int cloned;
+
+static int faults[CLONE + 1][NR_FAULTS];
 
 /* For each disk: since when it hangs, and the last long hang that has ended. */
 static struct {
@@ -29,6 +31,14 @@ void disk_command(unsigned int disk, const char *format, ...)
 	err = put("/sys/module/simdisk/parameters/command", "%u %s", disk, text);
 	if (err)
 		fail("disk %u: %s: %s", disk, text, strerror(-err));
+}
+
+void disk_clone(unsigned int disk)
+{
+	cloned = disk;
+	disk_command(CLONE, "off 0");
+	disk_command(CLONE, "clone %u 50", disk);
+	disk_command(CLONE, "on");
 }
 
 bool disk_has(unsigned int disk, enum fault fault)

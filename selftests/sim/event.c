@@ -195,6 +195,17 @@ static bool disk_slow(struct event *e)
 	return begin_fault(e, BIT(SLOW));
 }
 
+/* So slow that DST should stop waiting for it, but within all timeouts. */
+static bool disk_limps(struct event *e)
+{
+	unsigned int ms = 200 + e->b % 1000;
+
+	e->a %= volume.nr_disks;
+	say("%u: disk %u limps: it takes up to %u ms", e->id, some_member(e), ms);
+	disk_command(some_member(e), "delay %u %u", ms * 500, ms * 1000);
+	return begin_fault(e, BIT(SLOW));
+}
+
 static const char *const which[] = { "", "reads", "writes", "requests" };
 
 static bool requests_hang(struct event *e)
@@ -439,6 +450,14 @@ static bool load_pauses(struct event *e)
 {
 	say("%u: the volume is idle", e->id);
 	volume.idle++;
+	load_leave();
+	return true;
+}
+
+static bool load_bursts(struct event *e)
+{
+	say("%u: a burst of large writes", e->id);
+	volume.bursts = true;
 	load_leave();
 	return true;
 }
@@ -721,6 +740,8 @@ const struct event_kind kinds[] = {
 	{ "more add", 3, MOVES, 1, node_is_added, NULL },
 	{ "more remove", 3, MOVES, 1, node_is_removed, NULL },
 	{ "more resize", 2, MOVES, 1, disks_grow, NULL },
+	{ "limp", 8, TRAILS | STAYS | OFTEN | CREEPS, 120, disk_limps, disk_works },
+	{ "burst", 3, TRAILS, 1, load_bursts, NULL },
 };
 
 const unsigned int nr_kinds = ARRAY_SIZE(kinds);

@@ -182,6 +182,20 @@ static void read_members(const struct status *status)
 	volume.paged |= volume_copies() & served_disks();
 }
 
+/* A copy at the other site may count as slow for good. */
+static void read_trailing(struct status *status, const struct status *old)
+{
+	unsigned int disk;
+
+	for (disk = 0; disk < SHARED; disk++) {
+		if (status->trailing & ~old->trailing & BIT(disk))
+			say("    disk %u trails", disk);
+		if (links[volume.home][machine_of(disk)].distance_ms)
+			status->distant |= status->trailing & ~status->complete & BIT(disk);
+	}
+	status->complete |= status->distant;
+}
+
 static void read_status(void)
 {
 	unsigned int m = (unsigned int)volume.home;
@@ -192,6 +206,7 @@ static void read_status(void)
 	if (status.recorded != old->recorded || status.steady != old->steady ||
 	    status.info.generation != old->info.generation)
 		volume.changed = now();
+	read_trailing(&status, old);
 	*old = status;
 	if (status.there)
 		read_members(&status);

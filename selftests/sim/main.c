@@ -61,10 +61,16 @@ int main(int argc, char **argv)
 	say("seed %llu", seed);
 	volume_draw(seed);
 	servers_draw(seed);
+	if (volume.trails && shell("dstctl policy load sites"))
+		fail("the policy sites is missing");
 	if (volume.moves &&
 	    shell("dstctl policy load spread && dstctl policy load /x/sim/random.bpf.o"))
 		fail("a policy is missing");
 	machine_init(volume.cache);
+	if (volume.trails) {
+		disk_command(CLONE, "add 1 0");
+		disk_command(CLONE, "delay 10 100");
+	}
 	volume_create();
 	wait_until_in_sync();
 	for (round = 1; round <= rounds; round++) {

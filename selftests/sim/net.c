@@ -82,7 +82,8 @@ void link_update(unsigned int from, unsigned int to)
 		.limit = 1000,
 		.loss = dead ? UINT32_MAX : (uint32_t)(link->loss * (uint64_t)UINT32_MAX / 100),
 	};
-	int64_t delay = (int64_t)link->delay_ms * 1000000;
+	int64_t delay = (int64_t)(link->delay_ms + link->distance_ms) * 1000000;
+	int64_t jitter = (int64_t)link->delay_ms * 500000;
 	char buf[MNL_SOCKET_BUFFER_SIZE];
 	struct nlmsghdr *nlh = mnl_nlmsg_put_header(buf);
 	struct nlattr *nest;
@@ -101,8 +102,7 @@ void link_update(unsigned int from, unsigned int to)
 	memcpy(mnl_nlmsg_get_payload_tail(nlh), &qopt, sizeof(qopt));
 	nlh->nlmsg_len += (uint32_t)NLMSG_ALIGN(sizeof(qopt));
 	mnl_attr_put(nlh, TCA_NETEM_LATENCY64, sizeof(delay), &delay);
-	delay /= 2;
-	mnl_attr_put(nlh, TCA_NETEM_JITTER64, sizeof(delay), &delay);
+	mnl_attr_put(nlh, TCA_NETEM_JITTER64, sizeof(jitter), &jitter);
 	mnl_attr_nest_end(nlh, nest);
 	if (mnl_socket_sendto(sockets[from], nlh, nlh->nlmsg_len) < 0)
 		fail("netem: %s", strerror(errno));

@@ -215,8 +215,10 @@ void oracle_forced(unsigned int disks)
 
 static void settle(const struct status *status)
 {
-	unsigned int steady = status->steady & healthy((unsigned int)volume.home), disk, e;
+	unsigned int steady = status->steady | status->trailing, disk, e;
 
+	/* A copy that trails is never sure. But DST has accepted its disk, and has resynced it. */
+	steady &= healthy((unsigned int)volume.home);
 	for (disk = 0; disk < DISKS; disk++) {
 		if (rot[disk].generation == -1ULL)
 			rot[disk].generation = status->info.generation;
@@ -325,7 +327,8 @@ static void watch_intact(unsigned int stores)
 	for (i = 0; i < volume.nr_disks; i++) {
 		disk = volume.disks[i];
 		if ((stores & ~BIT(disk) && (volume.probed || load_runs())) ||
-		    volume.status.states[i] == DST_NODE_STATE_SYNCING)
+		    volume.status.states[i] == DST_NODE_STATE_SYNCING ||
+		    volume.status.trailing & BIT(disk))
 			set.intact &= ~BIT(disk);
 	}
 	set.intact &= ~(set.failed | set.spotted | without_superblock());
@@ -497,8 +500,10 @@ const char *oracle_may_refuse(void)
 
 bool oracle_is_perfect(void)
 {
-	return set.sure == volume_copies() && !set.spotted && !contested &&
-	       (oracle_healthy() & volume.status.steady) == volume_members();
+	unsigned int remote = volume.status.trailing & volume.status.complete;
+
+	return (set.sure | remote) == volume_copies() && !set.spotted && !contested &&
+	       (oracle_healthy() & (volume.status.steady | remote)) == volume_members();
 }
 
 bool oracle_has_data(void)

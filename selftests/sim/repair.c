@@ -87,7 +87,7 @@ static int finish_pass(struct dst_handle *dst, unsigned int was_stuck, unsigned 
 void repair_pass(void)
 {
 	const struct status *status = &volume.status;
-	bool ended = !status->info.moving && status->in_sync == volume_members();
+	bool ended = !status->info.moving && status->complete == volume_members();
 	bool unfinished = status->leaving || status->info.state == DST_VOLUME_STATE_DEGRADED;
 	static bool was_stuck;
 	static double last;

@@ -16,6 +16,8 @@ static unsigned int nr_events, nr_staying;
 
 static bool suits_volume(const struct event_kind *kind)
 {
+	if (kind->flags & TRAILS)
+		return volume.trails;
 	return volume.moves || (!(kind->flags & MOVES) &&
 				(!(kind->flags & MIRROR) || volume_is_mirror()));
 }
@@ -96,7 +98,7 @@ void events_draw(u64 seed, unsigned int round, double from, double lasts)
 	 * between: Groce et al., "Swarm Testing", 2012. Most of them need a node that is lost.
 	 */
 	kinds_drawn |= find_kinds(random_next(&random) % 2 ? "cut" : "power", 0);
-	kinds_drawn |= find_kinds("policy", 0);
+	kinds_drawn |= find_kinds("policy", TRAILS);
 	random = random_start(seed, 2000 + round);
 	nr = 3 + (unsigned int)(random_next(&random) % (EVENTS - 2));
 	nr_events = 0;
@@ -157,6 +159,7 @@ static void watch_all(void)
 	map_watch();
 	oracle_watch();
 	load_watch();
+	behind_watch();
 	for (m = 0; m < MACHINES; m++)
 		if (machine_has_hung_disk(m) || (int)m != volume.home ? !machines_are_good() :
 									!!oracle_may_refuse())

@@ -21,10 +21,13 @@
 #define WITNESS 3 /* the disk of the witness */
 #define SHARED 6 /* the disk of shared.c; the volume uses only the disks before it */
 #define NO_DISK DISKS
+#define CLONE DISKS /* the disk of behind.c; it is in no machine */
 #define VOLUME "v"
 #define DATA_START 2048U /* first sector of the data on a disk */
 #define MAX_EXTENTS 256
 #define FIRST_MOVING_SEED 10000 /* earlier seeds keep the scenarios that they always had */
+#define FIRST_TRAILING_SEED 20000
+#define BACKLOG (8 << 20) /* bytes: the least that DST allows */
 #define HISTORY_LOG "/tmp/history"
 
 /* Commands of the operator that other code asks for. */
@@ -69,6 +72,11 @@ __printf(1, 2) int shell(const char *format, ...);
 
 __printf(2, 3) void disk_command(unsigned int disk, const char *format, ...);
 
+extern unsigned int cloned; /* the disk whose contents CLONE has got */
+
+/* CLONE gets what the disk would hold after a power cut. */
+void disk_clone(unsigned int disk);
+
 enum fault { HANG_READS, HANG_WRITES, FAIL_READS, FAIL_WRITES, SLOW, NR_FAULTS };
 
 /* Faults overlap, so they are counted: @change is 1 or -1. */
@@ -92,10 +100,15 @@ struct status {
 	unsigned int states[DISKS];
 	unsigned int rejections[DISKS];
 	unsigned int disks[DISKS]; /* of each node, or NO_DISK */
+	unsigned int lag_ms[DISKS]; /* of each disk */
 	/* Sets of disks: */
 	unsigned int located; /* those in @disks */
 	unsigned int recorded; /* a superblock may call them copies in sync */
-	unsigned int outdated; /* their state is outdated or syncing */
+	unsigned int outdated; /* their state is outdated, syncing or trailing */
+	unsigned int trailing;
+	unsigned int lagging; /* their backlog is not empty */
+	unsigned int distant; /* trail as slow, and are far from the home. Only in volume.status */
+	unsigned int complete; /* in sync, trailing as asynchronous copies, or distant */
 	unsigned int needed; /* have data that no other node has */
 	unsigned int leaving;
 	unsigned int in_sync; /* their state is in-sync */
@@ -131,6 +144,7 @@ struct link {
 	unsigned int cut; /* number of events that block it now */
 	unsigned int loss; /* packets lost, per cent */
 	unsigned int delay_ms; /* plus or minus half of that */
+	unsigned int distance_ms; /* a delay that is no fault */
 	unsigned int flaps; /* number of events that block it again and again */
 	unsigned int up_ms; /* a link that flaps works for so long, */
 	unsigned int down_ms; /* and is then blocked for so long */
@@ -236,7 +250,9 @@ command_fn connections_break;
 struct volume {
 	const char *policy; /* at first */
 	bool moves; /* the scenario has policies and commands that move extents */
+	bool trails; /* the scenario has policies and events that let copies trail */
 	bool zones; /* each machine is a zone */
+	unsigned int far; /* a bit for the machine at the other site, if there is one */
 	unsigned int copies; /* the parameter at first; 0: none */
 	unsigned int heal; /* seconds: the parameter of spread */
 	unsigned int size; /* MiB at first; 0: as large as the disks allow */
@@ -263,6 +279,7 @@ struct volume {
 	bool crashed; /* the volume ended without a flush: what was not flushed may be lost */
 	bool wanted; /* it has to be assembled on its home */
 	bool by_hand; /* home_watch() must not assemble it */
+	bool bursts; /* the next load is short, and has large writes */
 	bool probed; /* the check may write to it */
 	unsigned int idle; /* no load starts while this is not 0 */
 	unsigned int unplaced; /* members whose location the volume does not know */
@@ -277,6 +294,7 @@ void volume_draw(u64 seed);
 void volume_slow_resync(unsigned int ms);
 /* Returns how machine @m addresses a disk. */
 const char *where(unsigned int m, unsigned int disk);
+unsigned int zone_of(unsigned int disk);
 /* Returns true if a fault point delays the module. */
 bool volume_has_delays(void);
 /* Returns true if it is a mirror, and will stay one. */
@@ -309,6 +327,8 @@ command_fn volume_kill;
 command_fn volume_resume;
 command_fn volume_scrub;
 command_fn node_resume;
+/* Returns true if a line of the history's log begins with that letter. */
+bool log_has(char entry);
 /* What an operator does if the volume reports lost writes. */
 void volume_confirm_loss(void);
 /* Starts the load when the volume is there, and checks how it ended. Call this often. */
@@ -423,7 +443,7 @@ void oracle_watch(void);
 const char *oracle_may_refuse(void);
 /* Returns the documented limit that allows wrong data, or NULL. */
 const char *oracle_excuse(void);
-/* Returns true if all members are healthy, and surely in sync. */
+/* Returns true if all members are healthy, and surely in sync or meant to trail. */
 bool oracle_is_perfect(void);
 /* Returns true if the data is surely complete, so that some command must start the volume. */
 bool oracle_has_data(void);
@@ -446,6 +466,13 @@ void repair_pass(void);
 void repair_sharing(void);
 /* Assembles the volume with --degraded or --rescue. Ends the scenario if no copy is left. */
 void repair_volume(void);
+
+/* ---- behind.c: the promise of a copy that trails ---- */
+
+/* The history begins again, with what the volume holds now. */
+void behind_restart(void);
+/* Now and then, checks what such a copy would hold after a power cut. Call this often. */
+void behind_watch(void);
 
 /* ---- shared.c ---- */
 
@@ -472,7 +499,7 @@ struct event {
  * struct event_kind - a kind of event
  * @name:	for the reader of the table
  * @weight:	how often it is drawn, compared with the others
- * @flags:	STAYS, MIRROR, OFTEN, FOR_GOOD, CREEPS, MOVES
+ * @flags:	STAYS, MIRROR, OFTEN, FOR_GOOD, CREEPS, MOVES, TRAILS
  * @longest:	how long it lasts at most, in seconds
  * @begin:	starts it; returns false if it is impossible in the current state
  * @end:	undoes it; NULL if there is nothing to undo
@@ -493,6 +520,7 @@ enum {
 	FOR_GOOD = 8, /* always stays */
 	CREEPS = 16, /* DST has to find it: the fault of a quiet round */
 	MOVES = 32, /* only with volume.moves */
+	TRAILS = 64, /* only with volume.trails */
 };
 
 extern const struct event_kind kinds[];
@@ -508,7 +536,7 @@ bool on_home(const char *what, command_fn *fn, unsigned int a);
 
 extern bool pass_cancelled; /* since the volume was last complete */
 
-/* Draws the nodes and the policy of a scenario with moves. */
+/* Draws the nodes and the policy of a scenario with moves, or with copies that trail. */
 void change_draw(u64 seed);
 /* @a is 0 to start a pass or to go on, or one of these: */
 enum { PASS_PAUSE = 1, PASS_END };

@@ -11,7 +11,7 @@ static const char *name_of(unsigned int disk)
 {
 	static char name[16];
 
-	snprintf(name, sizeof(name), "lower%u", disk);
+	snprintf(name, sizeof(name), "lower%u", disk == CLONE ? cloned : disk);
 	return name;
 }
 

@@ -38,8 +38,17 @@ static int see_node(const struct dst_node_info *info, void *arg)
 	status->located |= BIT(disk);
 	if (info->in_sync && !info->witness)
 		status->recorded |= BIT(disk);
-	if (info->state == DST_NODE_STATE_OUTDATED || info->state == DST_NODE_STATE_SYNCING)
+	if (info->state == DST_NODE_STATE_OUTDATED || info->state == DST_NODE_STATE_SYNCING ||
+	    info->state == DST_NODE_STATE_TRAILING)
 		status->outdated |= BIT(disk);
+	if (info->state == DST_NODE_STATE_TRAILING)
+		status->trailing |= BIT(disk);
+	status->lag_ms[disk] = info->lag_ms;
+	if (info->lag)
+		status->lagging |= BIT(disk);
+	if (info->state == DST_NODE_STATE_IN_SYNC ||
+	    (info->state == DST_NODE_STATE_TRAILING && info->asynchronous))
+		status->complete |= BIT(disk);
 	if (info->leaving)
 		status->leaving |= BIT(disk);
 	if (info->needed)

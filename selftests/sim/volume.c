@@ -188,7 +188,7 @@ void volume_draw(u64 seed)
 
 bool volume_is_mirror(void)
 {
-	return !volume.moves && !strcmp(volume.policy, "mirror");
+	return !volume.moves && (!strcmp(volume.policy, "mirror") || volume.trails);
 }
 
 bool volume_has_cache(void)
@@ -233,6 +233,13 @@ const char *where(unsigned int m, unsigned int disk)
 	return text;
 }
 
+unsigned int zone_of(unsigned int disk)
+{
+	if (volume.zones)
+		return 1 + machine_of(disk);
+	return volume.far ? 1 + !!(volume.far & BIT(machine_of(disk))) : 0;
+}
+
 int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, bool create,
 		    struct dst_volume_spec **spec)
 {
@@ -249,7 +256,7 @@ int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, 
 
 	err = dst_volume_spec__new(dst, VOLUME, create ? volume.policy : NULL, &opts, spec);
 	for (i = 0; i < volume.nr_disks && !err; i++) {
-		node.zone = create && volume.zones ? 1 + machine_of(volume.disks[i]) : 0;
+		node.zone = create ? zone_of(volume.disks[i]) : 0;
 		if (disks & BIT(volume.disks[i]))
 			err = dst_volume_spec__add_node(*spec, where(m, volume.disks[i]), &node);
 	}
@@ -261,6 +268,10 @@ int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, 
 		err = dst_volume_spec__add_param(*spec, "copies", volume.copies);
 	if (!err && create && !strcmp(volume.policy, "spread"))
 		err = dst_volume_spec__add_param(*spec, "heal", volume.heal);
+	if (!err && create && !strcmp(volume.policy, "sites"))
+		err = dst_volume_spec__add_param(*spec, "backlog", BACKLOG);
+	if (!err && create && volume.trails && !strcmp(volume.policy, "random"))
+		err = dst_volume_spec__add_param(*spec, "trail", 1);
 	return err;
 }
 
@@ -383,9 +394,11 @@ static void load_start(struct load *l, int m, const struct status *status, bool 
 {
 	const char *device = volume_device(status), *log = HISTORY_LOG;
 	static uint64_t runs;
+	bool burst = volume.bursts;
 	pthread_t thread;
 
 	set_delays();
+	volume.bursts = false;
 	l->m = m;
 	l->life = machines[m].lives;
 	l->died = false;
@@ -403,6 +416,13 @@ static void load_start(struct load *l, int m, const struct status *status, bool 
 	opt.flush_every = volume.flush_every;
 	opt.pause = 150 * volume.writers;
 	opt.max = 64;
+	if (burst) {
+		/* This is half as much again as a backlog takes. */
+		opt.min = 1024;
+		opt.max = 1024;
+		opt.writes = 3 * BACKLOG / 2 / (opt.max << SECTOR_SHIFT) / volume.writers;
+		opt.pause = 10;
+	}
 	opt.join = join;
 	/* What it writes after an error must be there, too. One that nothing explains ends it. */
 	opt.errors = volume.errors ? 3 : 0;
@@ -419,6 +439,19 @@ static void load_start(struct load *l, int m, const struct status *status, bool 
 			fail("no more threads");
 	}
 	_exit(command_write());
+}
+
+bool log_has(char entry)
+{
+	FILE *log = fopen(HISTORY_LOG, "r");
+	char line[4096];
+	bool has = false;
+
+	while (log && !has && fgets(line, sizeof(line), log))
+		has = *line == entry;
+	if (log)
+		fclose(log);
+	return has;
 }
 
 /* Tells the history of a lost cache, because the load may have had no flush since. */

@@ -2,9 +2,11 @@
 /*
  * random: place() names valid holders at random, and tick() asks for a pass each minute. So data
  * moves all the time, if the nodes have free slots. Parameters: copies (2, or 1 on a single node),
- * min_copies. The capacity is what fits with any luck.
+ * min_copies. The capacity is what fits with any luck. With trail=1, nodes also trail at random.
  */
 #include "hostile.h"
+
+#define TURN_NS 13000000000ULL /* for so long a node keeps its verdict */
 
 int DSTB_PROG(layout, random_layout, struct dstb_layout_args *args)
 {
@@ -13,6 +15,7 @@ int DSTB_PROG(layout, random_layout, struct dstb_layout_args *args)
 
 	if (err)
 		return err;
+	args->priv[0] = dstb_layout_param(args, "trail", 0);
 	/* An extent finds no room only if so many nodes are full. */
 	copies = args->copies;
 	full = n - copies + 1;
@@ -57,7 +60,32 @@ void DSTB_PROG(tick, random_tick, struct dstb_layout *layout, struct dstb_tick *
 	tick->pass = 1;	/* DST begins one each minute */
 }
 
+/* The verdicts of the nodes change at different times. */
+int DSTB_PROG(trail, random_trail, struct dstb_layout *layout, struct dstb_trail *trail)
+{
+	__u64 turn = (bpf_ktime_get_ns() + trail->node * TURN_NS / 3) / TURN_NS;
+	__u64 dice = (turn * DSTB_MAX_LEGS + trail->node) * 0x9e3779b97f4a7c15ULL;
+
+	if (!layout->priv[0])
+		return -1;
+	dice = (dice ^ dice >> 29) * 0xbf58476d1ce4e5b9ULL >> 32;
+	trail->copies = dice % 4 ? 1 : 2;
+	trail->limit = DSTB_BACKLOG_MIN;
+	switch (dice / 4 % 8) {
+	case 0:
+		return DSTB_TRAIL_SLOW;
+	case 1:
+	case 2:
+		return DSTB_TRAIL_ASYNC;
+	case 3:
+		return DSTB_TRAIL_NO;
+	default:
+		return -1;
+	}
+}
+
 DSTB_POLICY(random,
 	    .layout = (void *)random_layout,
 	    .place = (void *)random_place,
-	    .tick = (void *)random_tick);
+	    .tick = (void *)random_tick,
+	    .trail = (void *)random_trail);

@@ -17,6 +17,7 @@
  *	garble SECTOR		a byte of it changes
  *	save, restore		remember the contents; put the disk back to what was remembered
  *	blank			as a new disk
+ *	clone FROM PERCENT	while it is off: becomes what disk FROM would be after "off PERCENT"
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -104,7 +105,7 @@ static int copy_all(struct xarray *to, struct xarray *from)
 
 	forget_all(to);
 	xa_for_each(from, i, sector) {
-		void *copy = kmemdup(sector, SECTOR_SIZE, GFP_ATOMIC);
+		void *copy = sector == ZEROES ? ZEROES : kmemdup(sector, SECTOR_SIZE, GFP_ATOMIC);
 
 		if (!copy || xa_err(xa_store(to, i, copy, GFP_ATOMIC)))
 			return -ENOMEM;
@@ -430,6 +431,19 @@ static int set(struct sim_disk *d, const char *verb, u64 a, u64 b)
 	return 0;
 }
 
+/* @to is off, so no request uses its contents. */
+static int clone(struct sim_disk *to, struct sim_disk *from, u32 percent)
+{
+	int err;
+
+	spin_lock_irq(&from->lock);
+	to->sectors = from->sectors;
+	err = copy_all(&to->data, &from->data) ?: copy_all(&to->durable, &from->durable);
+	spin_unlock_irq(&from->lock);
+	lose_cache(to, percent);
+	return err;
+}
+
 static int command_set(const char *text, const struct kernel_param *param)
 {
 	struct sim_disk *d;
@@ -455,6 +469,8 @@ static int command_set(const char *text, const struct kernel_param *param)
 		power_off(d, a);
 		return 0;
 	}
+	if (!strcmp(verb, "clone"))
+		return !d->disk && a < NR_DISKS && disks[a] ? clone(d, disks[a], b) : -EINVAL;
 	spin_lock_irq(&d->lock);
 	err = set(d, verb, a, b);
 	spin_unlock_irq(&d->lock);

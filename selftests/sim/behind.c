@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * sim: a copy that trails must always hold a state that a crash could have left, unless it is
+ * inconsistent. So must a copy that has trailed, and has lost its primary.
+ *
+ * To cut the power of such a copy and to assemble it alone would end its part in the scenario. So
+ * this happens to a clone of its disk, on a machine of its own, while the scenario goes on.
+ */
+#include <errno.h>
+#include <sched.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "sim.h"
+
+#define EVERY 6 /* seconds between two checks of a copy that goes on trailing */
+#define LOG HISTORY_LOG ".clone"
+
+static double began; /* of the history */
+static unsigned int reached; /* disks that have trailed, and got all from before that */
+static unsigned int unchecked; /* have trailed since their last check, and are not in sync */
+
+static struct {
+	pid_t pid;
+	double since;
+} check;
+
+void behind_restart(void)
+{
+	began = now();
+	reached = 0;
+}
+
+static int assemble_clone(struct dst_handle *dst)
+{
+	DST_OPTS(dst_volume_assemble_opts, opts, .degraded = true);
+	const char *device = stack_start(dst, CLONE);
+	struct dst_volume_spec *spec = NULL;
+
+	return dst_volume_spec__new(dst, VOLUME, NULL, NULL, &spec) ?:
+	       dst_volume_spec__add_node(spec, device, NULL) ?:
+	       dst_volume__assemble(dst, spec, &opts);
+}
+
+/* Runs in a process of its own. With @whole, DST has said that the copy is not inconsistent. */
+static void check_clone(bool whole)
+{
+	static const char *log = LOG;
+	struct dst_handle *dst;
+	struct status status;
+	int result;
+
+	if (unshare(CLONE_NEWNET))
+		fail("no machine for the clone: %s", strerror(errno));
+	dst = dst_handle__new();
+	if (assemble_clone(dst)) {
+		say("    the clone of disk %u: %s", cloned, dst_handle__error(dst));
+		if (whole)
+			finding("disk %u trails, and can't be assembled alone", cloned);
+	} else {
+		status = status_of(dst, VOLUME);
+		opt = (struct options){ .device = volume_device(&status), .logs = &log,
+					.nr_logs = 1, .show = 20, .behind = true };
+		result = command_check();
+		fflush(stdout);
+		if (result)
+			finding("disk %u holds no state that a crash could have left", cloned);
+	}
+	stop_by_force(dst, VOLUME);
+	stack_stop(dst, CLONE);
+}
+
+static void begin_check(unsigned int disk)
+{
+	const struct status *status = &volume.status;
+	/* An older map may give it less than all extents. */
+	bool whole = status->trailing & BIT(disk) &&
+		     (!volume.moves || status->lag_ms[disk] < (now() - volume.changed) * 1000);
+
+	say("    disk %u is cloned, as after a power cut; its lag is %u ms", disk,
+	    status->lag_ms[disk]);
+	disk_clone(disk);
+	unlink(LOG);
+	if (link(HISTORY_LOG, LOG))
+		fail("%s: %s", LOG, strerror(errno));
+	unchecked &= ~BIT(disk);
+	check.since = now();
+	check.pid = fork();
+	if (check.pid)
+		return;
+	check_clone(whole);
+	_exit(0);
+}
+
+/* Returns true if a check is under way. */
+static bool watch_check(void)
+{
+	int status;
+
+	if (check.pid && waitpid(check.pid, &status, WNOHANG) == check.pid) {
+		if (WIFEXITED(status) && WEXITSTATUS(status) == HISTORY_VIOLATED)
+			_exit(HISTORY_VIOLATED);
+		if (status)
+			finding("the clone of disk %u can't be read", cloned);
+		check.pid = 0;
+	}
+	if (check.pid && now() > check.since + 200)
+		finding("the check of the clone of disk %u does not end", cloned);
+	return check.pid;
+}
+
+void behind_watch(void)
+{
+	const struct status *status = &volume.status;
+	unsigned int due, disk;
+
+	if (!volume.trails)
+		return;
+	for (disk = 0; disk < SHARED; disk++)
+		if (status->trailing & BIT(disk) && status->lag_ms[disk] < (now() - began) * 1000)
+			reached |= BIT(disk);
+	reached &= oracle_excuse() ? 0 : volume_copies() & ~oracle_ruined();
+	unchecked = (unchecked | status->trailing) & ~status->in_sync;
+	due = reached & unchecked & ~status->trailing;
+	if (!due && now() > check.since + EVERY)
+		due = reached & status->trailing & status->lagging;
+	due &= map_whole();
+	if (!watch_check() && due && !oracle_may_lose_sectors() && log_has('A'))
+		begin_check((unsigned int)__builtin_ctz(due));
+}
