@@ -226,10 +226,32 @@ static bool went_well(const struct dstb_io *io)
 	       !READ_ONCE(path->wi->lost.nr) && !dstb_io_lacks_copies(path);
 }
 
+/* Goes on with a write that has followed its bit, when that is on the disks. */
+static noinline void confirm_bit(struct dstb_io *io)
+{
+	switch (dstb_follow_confirm(io->path->wi, &io->intent)) {
+	case DSTB_INTENT_WAITS:
+		return; /* dstb_write_resume() goes on */
+	case DSTB_INTENT_FAILS:
+		dstb_write_intent_unclean(io->path->wi, &io->intent);
+		write_end(io, BLK_STS_IOERR);
+		return;
+	default:
+		io->req.ordered = false;
+	}
+	/* Its legs have not waited for lost nodes. */
+	if (io->status)
+		dstb_io_later(io, send_again);
+	else
+		dstb_write_done(io);
+}
+
 /* Ends, parks or repeats a write whose legs have all ended. Any context. */
 void dstb_write_done(struct dstb_io *io)
 {
-	if (likely(went_well(io)))
+	if (unlikely(io->req.ordered))
+		confirm_bit(io);
+	else if (likely(went_well(io)))
 		write_end(io, BLK_STS_OK);
 	else
 		handle_trouble(io);
@@ -285,7 +307,7 @@ static void write_start(struct dstb_io *io)
 		if (io->legs[i].state == LEG_UNUSED)
 			continue;
 		atomic_inc(&io->left);
-		dstb_leg_start(&io->legs[i], true);
+		dstb_leg_start(&io->legs[i], !io->req.ordered);
 	}
 	if (atomic_dec_and_test(&io->left))
 		dstb_write_done(io);
@@ -317,8 +339,14 @@ void dstb_write_go(struct dstb_io *io)
 							io->address, io->req.nr_sectors))
 		return; /* resume_waiter() goes on */
 	io->range_locked = true;
+	/* A disk may refuse zeroes, and an ordered command that fails costs the session. */
+	io->intent.may_follow = io->req.op == REQ_OP_WRITE;
+	io->req.joins = atomic_read(&path->set->joins);
 	switch (dstb_write_intent_begin(path->wi, &io->intent, io->address,
 					io->req.opf & REQ_NOWAIT)) {
+	case DSTB_INTENT_FOLLOWS:
+		io->req.ordered = true;
+		fallthrough;
 	case DSTB_INTENT_GO:
 		write_start(io);
 		break;
@@ -341,5 +369,7 @@ void dstb_write_go(struct dstb_io *io)
  */
 void dstb_write_resume(struct dstb_intent *intent)
 {
-	dstb_io_later(container_of(intent, struct dstb_io, intent), dstb_write_go);
+	struct dstb_io *io = container_of(intent, struct dstb_io, intent);
+
+	dstb_io_later(io, io->req.ordered ? dstb_write_done : dstb_write_go);
 }

@@ -21,7 +21,8 @@ struct dstb_node;
  * @opf:	flags of the legs
  * @nr_sectors:	length
  * @region:	of the write-intent bitmap, in which it begins
- * @joins:	the node set's count of nodes that became readable, before a read chose its node
+ * @joins:	the node set's count of nodes that became readable, before a read chose its node,
+ *		or a write asked for its bit
  * @nr_legs:	copies of its data; 0 for a flush of all nodes
  * @scratch:	a read into pages that no reader has. It must not wait for a disk that hangs
  * @internal:	it is the module's own I/O. Only then can the following flags be set
@@ -29,7 +30,8 @@ struct dstb_node;
  * @joining:	it may also go to a node that is up, but not ready
  * @always:	it may go to a node in any state
  * @unmapped:	no record has data in its sectors, so a cache that loses it loses nothing
- * @ordered:	it is from a backlog. A node that keeps the order takes these as they were started
+ * @ordered:	a node that keeps the order takes these as they were started. Also for a write of
+ *		the block device that follows its bit: regions/follow.c
  * @barrier:	at such a node, it starts after the ordered ones before it, and ends before later
  *		ones start
  */

@@ -113,6 +113,7 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
 	spin_lock_irq(&members->set->lock);
 	/* A region that is being copied just now does not count for this node. */
 	dstb_node_invalidate_reads(node);
+	atomic_inc(&members->set->joins); /* before the node is ready: has_lost_its_bit() */
 	ok = dstb_core_ready(members->set->core, node->index);
 	dstb_nodes_publish(members->set);
 	if (ok)

@@ -18,7 +18,7 @@ void dstb_node_time_leg(const struct dstb_leg *leg)
 
 	/* Only this node gets the long writes of its resync. And a backlog takes no time. */
 	if ((req->op != REQ_OP_WRITE && req->op != REQ_OP_FLUSH) ||
-	    (dstb_node_trails(leg->node) ? !req->ordered :
+	    (dstb_node_trails(leg->node) ? !(req->ordered && req->internal) :
 	     req->internal && req->op == REQ_OP_WRITE && !(req->opf & REQ_FUA)))
 		return;
 	WRITE_ONCE(watch->jiffy, jiffies);

@@ -90,7 +90,8 @@ static void meta_start(struct dstb_node_set *set, struct dstb_meta_io *mio,
 		.opf = REQ_SYNC | REQ_META | (mio->fua ? REQ_FUA : 0),
 		.nr_sectors = bio ? mio->nr_sectors : 0, .nr_legs = 1, .internal = true,
 		.digest = mio->digest, .joining = mio->joining, .always = mio->always,
-		.unmapped = mio->unmapped,
+		.unmapped = mio->unmapped, .ordered = mio->order,
+		.barrier = mio->order == DSTB_META_BARRIER,
 	};
 	memset(leg, 0, sizeof(*leg));
 	leg->req = &mr->req;
@@ -154,6 +155,41 @@ void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 
 	while (!wait_for_completion_timeout(&batch.done, msecs_to_jiffies(set->opts.io_timeout_ms ?:
 										  PATIENCE_MS)))
 		abandon_silent(mios, nr);
+}
+
+/**
+ * dstb_meta_io_run_ordered() - as dstb_meta_io_run(), but tell when ordered requests may follow
+ * @set:	the nodes of a volume that has started
+ * @mios:	the I/Os; each gets its status. The last ordered one of each node is a barrier
+ * @nr:		entries in @mios
+ * @sent:	is called when the ordered ones have been started, and the others have succeeded
+ * @arg:	for @sent
+ *
+ * Context: process, may sleep; bounded by the nodes' own time limits.
+ */
+void dstb_meta_io_run_ordered(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr,
+			      void (*sent)(void *arg), void *arg)
+{
+	struct meta_batch batches[2]; /* the second one has the ordered I/Os */
+	bool ok = true;
+	u32 i;
+
+	for (i = 0; i < ARRAY_SIZE(batches); i++) {
+		atomic_set(&batches[i].left, 1);
+		init_completion(&batches[i].done);
+	}
+	for (i = 0; i < nr; i++) {
+		atomic_inc(&batches[!!mios[i].order].left);
+		meta_start(set, &mios[i], &batches[!!mios[i].order]);
+	}
+	batch_put(&batches[0]);
+	batch_put(&batches[1]);
+	wait_for_completion(&batches[0].done);
+	for (i = 0; i < nr; i++)
+		ok &= mios[i].order || !mios[i].status;
+	if (ok)
+		sent(arg);
+	wait_for_completion(&batches[1].done);
 }
 
 /**

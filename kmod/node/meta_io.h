@@ -10,6 +10,13 @@
 
 #include "node/node.h"
 
+/* As the flags of struct dstb_request. */
+enum dstb_meta_order {
+	DSTB_META_UNORDERED,
+	DSTB_META_ORDERED,
+	DSTB_META_BARRIER,
+};
+
 /**
  * struct dstb_meta_io - one I/O
  * @node:	the node; NULL: skip this entry
@@ -20,6 +27,7 @@
  * @unmapped:	its slot is free or unwritten. Whoever switches to it must flush it first
  * @digest:	read the digest of the data, DST_WIRE_DIGEST_BYTES long. Ends with BLK_STS_NOTSUPP
  *		if the node is local, or its target has no digests
+ * @order:	enum dstb_meta_order. Only for a node that keeps the order
  * @sector:	from the start of the disk
  * @nr_sectors:	length, at most DSTB_META_IO_SECTORS; without data, dstb_node_max_erase()
  * @buf:	data, or NULL; kernel memory in whole pages (a digest: within one page), or
@@ -34,6 +42,7 @@ struct dstb_meta_io {
 	bool joining;
 	bool unmapped;
 	bool digest;
+	u8 order;
 	u64 sector;
 	u32 nr_sectors;
 	void *buf;
@@ -46,6 +55,8 @@ struct dstb_meta_io {
 #define DSTB_META_IO_DIGESTS	16U
 
 void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr);
+void dstb_meta_io_run_ordered(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 nr,
+			      void (*sent)(void *arg), void *arg);
 int dstb_meta_io_one(struct dstb_node *node, enum req_op op, bool always, u64 sector,
 		     u32 nr_sectors, void *buf);
 int dstb_meta_io_init(struct dstb_node_set *set);

@@ -167,6 +167,15 @@ static bool is_supported(const struct dstb_leg *leg, const struct dstb_session *
 	return req->op != REQ_OP_WRITE_ZEROES || req->nr_sectors <= lim->max_write_zeroes;
 }
 
+/* A write may follow its bit only in the session that has got the bit. */
+static bool has_lost_its_bit(const struct dstb_leg *leg)
+{
+	if (likely(!leg->req->ordered) || leg->req->internal)
+		return false;
+	smp_rmb(); /* read node->ready, then the count: pairs with make_ready() */
+	return atomic_read(&leg->node->set->joins) != leg->req->joins;
+}
+
 static void remote_start(struct dstb_leg *leg)
 {
 	struct dstb_session *session;
@@ -176,7 +185,7 @@ static void remote_start(struct dstb_leg *leg)
 	rcu_read_lock();
 	session = rcu_dereference(leg->node->session);
 	/* The session may be a new one by now. It gets no requests before the node is ready. */
-	if (unlikely(!session || !dstb_leg_may_start(leg))) {
+	if (unlikely(!session || !dstb_leg_may_start(leg) || has_lost_its_bit(leg))) {
 		rcu_read_unlock();
 		dstb_node_pend(leg);
 		return;

@@ -105,7 +105,7 @@ struct dstb_node_set_ops {
  * @write_through: each write of a user has FUA, so no cache can lose it. True for a shared volume
  * @losses:	how often written data was lost, for example with the cache of the last copy
  * @losses_seen: what @losses was at the last dstb_volume_clear(). Flushes fail while they differ
- * @joins:	how often a node has joined, or finished its resync: dstb_nodes_retry_reads()
+ * @joins:	grows when a node joins, or finishes its resync: dstb_nodes_retry_reads()
  * @lock:	irq-safe. The locks of a node and of the I/O path nest inside it
  * @core:	decides which nodes are in sync. Its record changes only on @meta_wq
  * @workers:	the workqueues that it shares with other volumes; set when its nodes are open

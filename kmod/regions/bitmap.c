@@ -44,6 +44,8 @@ struct dstb_bitmap {
 	u32 nr_runs;
 	unsigned long *bits;			/* BATCH decoded blocks */
 	u64 stamp;				/* of this round */
+	dstb_bits_sent_fn *sent;		/* with @regions: see dstb_bitmap_commit() */
+	struct list_head *regions;
 	unsigned long stamped;			/* jiffies of the last round for all nodes */
 	DECLARE_BITMAP(marked, MAX_SECTORS);	/* sectors to be written */
 	DECLARE_BITMAP(bad, MAX_SECTORS);	/* bad sectors; read in any context */
@@ -169,6 +171,22 @@ static void end_round(struct dstb_node *node, const struct dstb_meta_io *mios, u
 	}
 }
 
+/* If writes are to follow this round, its last run is a barrier. A backlog has its own order. */
+static enum dstb_meta_order order_of(const struct dstb_bitmap *map, const struct dstb_node *node,
+				     u32 run)
+{
+	if (!map->sent || !node->ops->keeps_order || dstb_node_trails(node))
+		return DSTB_META_UNORDERED;
+	return run == map->nr_runs - 1 ? DSTB_META_BARRIER : DSTB_META_ORDERED;
+}
+
+static void tell_sent(void *arg)
+{
+	struct dstb_write_intent *wi = arg;
+
+	wi->map->sent(wi, wi->map->regions);
+}
+
 /*
  * Writes the round to the nodes in @joining, or to all that are not outdated if that is NULL.
  * Returns the number of requests. They are in set->mios, sorted by node and then by run.
@@ -187,11 +205,16 @@ static u32 write_round(struct dstb_write_intent *wi, const unsigned long *joinin
 		for (k = 0; k < map->nr_runs; k++)
 			set->mios[nr++] = (struct dstb_meta_io) {
 				.node = node, .op = REQ_OP_WRITE, .fua = true, .joining = joining,
+				.order = order_of(map, node, k),
 				.sector = DST_DISK_BITMAP_SECTOR + map->runs[k].first,
 				.nr_sectors = map->runs[k].nr, .buf = map->buf + map->runs[k].at,
 			};
 	}
-	dstb_meta_io_run(set, set->mios, nr);
+	if (map->sent)
+		dstb_meta_io_run_ordered(set, set->mios, nr, tell_sent, wi);
+	else
+		dstb_meta_io_run(set, set->mios, nr);
+	map->sent = NULL;
 	for (i = 0; i < nr; i += map->nr_runs)
 		end_round(set->mios[i].node, &set->mios[i], map->nr_runs);
 	return nr;
@@ -305,6 +328,8 @@ static bool write_runs(struct dstb_write_intent *wi, const unsigned long *bits, 
 
 	while (next < MAX_SECTORS) {
 		next = fill_round(wi, bits, base, next, longest);
+		if (next < MAX_SECTORS)
+			map->sent = NULL;
 		nr_mios = write_round(wi, NULL);
 		for (k = 0; k < map->nr_runs; k++) {
 			struct run run = map->runs[k];
@@ -366,11 +391,21 @@ static bool any_awaited(const struct dstb_node_set *set)
 	return false;
 }
 
-/* Writes the marked sectors for waiting requests. Returns false if they must wait for a node. */
-bool dstb_bitmap_commit(struct dstb_write_intent *wi)
+/*
+ * Writes the marked sectors for waiting requests. Returns false if they must wait for a node.
+ *
+ * @sent is optional. It is called with @regions as soon as an ordered request could pass these bits
+ * on no node. That never happens if they take several rounds, or if a local disk fails them.
+ */
+bool dstb_bitmap_commit(struct dstb_write_intent *wi, dstb_bits_sent_fn *sent,
+			struct list_head *regions)
 {
-	bool written = dstb_bitmap_write(wi, true);
+	bool written;
 
+	wi->map->sent = sent;
+	wi->map->regions = regions;
+	written = dstb_bitmap_write(wi, true);
+	wi->map->sent = NULL;
 	dstb_fault_wait(&wi->set->faults, &wi->set->faults.intent_ms);
 	return written || READ_ONCE(wi->set->client.dead) || !any_awaited(wi->set);
 }
@@ -542,9 +577,11 @@ int dstb_bitmap_merge(struct dstb_write_intent *wi, struct dstb_node *node)
 int dstb_bitmap_load(struct dstb_write_intent *wi, struct dstb_node *node)
 {
 	u32 bytes = min(nr_blocks(wi), BATCH) * BLOCK_BYTES;
-	void *buf __free(kvfree) = vmalloc(2 * bytes);
+	void *buf = vmalloc(2 * bytes);
+	int err = buf ? merge(wi, &(struct reader) { node, buf, buf + bytes }, false) : -ENOMEM;
 
-	return buf ? merge(wi, &(struct reader) { node, buf, buf + bytes }, false) : -ENOMEM;
+	vfree(buf);
+	return err;
 }
 
 /**

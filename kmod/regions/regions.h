@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
  * The write-intent bitmap records in which regions the copies of a volume may differ. It has one
- * bit per region, in memory and on each disk. The bit is durable before a write is sent.
+ * bit per region, in memory and on each disk. A disk has the bit before it gets a write.
  */
 #ifndef _DSTB_REGIONS_H
 #define _DSTB_REGIONS_H
 
+#include <linux/hash.h>
 #include <linux/list.h>
 #include <linux/spinlock.h>
 #include <linux/types.h>
@@ -37,6 +38,13 @@ struct dstb_placement {
 	struct dstb_leg_addr legs[DSTB_MAX_LEGS];
 };
 
+enum region_state {
+	REGION_PENDING,		/* the bit is being written; writes wait */
+	REGION_SENT,		/* likewise, but writes may follow it: follow.c */
+	REGION_SET,		/* the bit is on all nodes that get writes */
+	REGION_CLEANING,	/* the bit is being cleared; writes wait */
+};
+
 /* A slot, which tracks a recently written region. The bucket's lock protects all but @queue. */
 struct dstb_region {
 	struct hlist_node hash;
@@ -58,10 +66,12 @@ struct dstb_write_intent_bucket {
  * struct dstb_intent - the state of one write in the write-intent bitmap
  * @list:	in the queue that it waits in
  * @region:	the region that counts the write; before that, a free slot that it waited for
+ * @may_follow:	it can be sent before the nodes have confirmed its bit
  */
 struct dstb_intent {
 	struct list_head list;
 	struct dstb_region *region;
+	bool may_follow;
 };
 
 /**
@@ -144,6 +154,7 @@ struct dstb_write_intent {
 
 enum dstb_write_intent_verdict {
 	DSTB_INTENT_GO,
+	DSTB_INTENT_FOLLOWS,	/* it may go as an ordered request; then dstb_follow_confirm() */
 	DSTB_INTENT_WAITS,	/* ops->resume() restarts the write later */
 	DSTB_INTENT_AGAIN,	/* the write would have to wait, but has nowait set */
 	DSTB_INTENT_FAILS,	/* the bit can't be written */
@@ -152,6 +163,21 @@ enum dstb_write_intent_verdict {
 static inline u32 dstb_write_intent_region(const struct dstb_write_intent *wi, u64 address)
 {
 	return address >> wi->shift;
+}
+
+static inline struct dstb_write_intent_bucket *dstb_region_bucket(struct dstb_write_intent *wi,
+								  u32 nr)
+{
+	return &wi->buckets[hash_32(nr, wi->hash_bits)];
+}
+
+static inline void dstb_write_intent_resume_all(const struct dstb_write_intent *wi,
+						struct list_head *waiters)
+{
+	struct dstb_intent *intent, *next;
+
+	list_for_each_entry_safe(intent, next, waiters, list)
+		wi->ops->resume(intent);
 }
 
 static inline u32 dstb_region_extent(const struct dstb_write_intent *wi, u32 nr)
@@ -178,12 +204,15 @@ static inline void dstb_bitmap_set_regions(struct dstb_write_intent *wi, u32 nr_
 	WRITE_ONCE(wi->nr_regions, nr_regions);
 }
 
+typedef void dstb_bits_sent_fn(struct dstb_write_intent *wi, struct list_head *regions);
+
 /* bitmap.c */
 void dstb_bitmap_mark(struct dstb_write_intent *wi, u32 nr);
 void dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent);
 bool dstb_bitmap_is_bad(const struct dstb_write_intent *wi, u32 nr);
 bool dstb_bitmap_write(struct dstb_write_intent *wi, bool needed);
-bool dstb_bitmap_commit(struct dstb_write_intent *wi);
+bool dstb_bitmap_commit(struct dstb_write_intent *wi, dstb_bits_sent_fn *sent,
+			struct list_head *regions);
 bool dstb_bitmap_any_bad(const struct dstb_write_intent *wi);
 bool dstb_bitmap_retry(struct dstb_write_intent *wi);
 bool dstb_bitmap_restamp(struct dstb_write_intent *wi, unsigned long interval);
@@ -196,6 +225,12 @@ unsigned long *dstb_bitmap_alloc(u32 nr_regions);
 int dstb_bitmap_init(struct dstb_write_intent *wi);
 void dstb_bitmap_exit(struct dstb_write_intent *wi);
 void dstb_write_intent_kick(struct dstb_write_intent *wi);
+
+/* follow.c */
+bool dstb_follow_prepare(struct dstb_write_intent *wi);
+bool dstb_follow_commit(struct dstb_write_intent *wi, struct list_head *pending);
+enum dstb_write_intent_verdict dstb_follow_confirm(struct dstb_write_intent *wi,
+						   struct dstb_intent *intent);
 
 /* locate.c */
 void dstb_locate(const struct dstb_map *map, u64 address, u32 nr_sectors,

@@ -12,7 +12,6 @@
  * workqueue, before it gets any write (members/join.c).
  */
 #include <linux/delay.h>
-#include <linux/hash.h>
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
 
@@ -22,17 +21,6 @@
 #define BAD_MAX		(60UL * HZ)	/* longest pause between retries of a bad sector */
 #define IDLE		(5 * HZ)	/* time without a write before a region is cleaned */
 #define BUCKET_SLOTS	16		/* slots for each bucket of the hash table */
-
-enum region_state {
-	REGION_PENDING,		/* the bit is being written; writes wait */
-	REGION_SET,		/* the bit is on all nodes that get writes */
-	REGION_CLEANING,	/* the bit is being cleared; writes wait */
-};
-
-static struct dstb_write_intent_bucket *bucket_of(struct dstb_write_intent *wi, u32 nr)
-{
-	return &wi->buckets[hash_32(nr, wi->hash_bits)];
-}
 
 static struct dstb_region *find_region(const struct dstb_write_intent_bucket *bucket, u32 nr)
 {
@@ -64,14 +52,6 @@ static struct dstb_region *get_slot(struct dstb_write_intent *wi, u32 reserve)
 static bool low_on_slots(const struct dstb_write_intent *wi)
 {
 	return READ_ONCE(wi->nr_free) < wi->nr_slots / 16;
-}
-
-static void resume_all(const struct dstb_write_intent *wi, struct list_head *waiters)
-{
-	struct dstb_intent *intent, *next;
-
-	list_for_each_entry_safe(intent, next, waiters, list)
-		wi->ops->resume(intent);
 }
 
 /* Frees a slot, or hands it to the oldest waiting write. The others would find no slot. */
@@ -156,6 +136,11 @@ static enum dstb_write_intent_verdict enter(const struct dstb_write_intent *wi,
 		return DSTB_INTENT_FAILS;
 	if (nowait)
 		return DSTB_INTENT_AGAIN;
+	if (region->state == REGION_SENT && !region->locked && intent->may_follow) {
+		region->count++;
+		intent->region = region;
+		return DSTB_INTENT_FOLLOWS;
+	}
 	list_add_tail(&intent->list, &region->waiters);
 	return DSTB_INTENT_WAITS;
 }
@@ -168,14 +153,15 @@ static enum dstb_write_intent_verdict enter(const struct dstb_write_intent *wi,
  * @nowait:	the write must not be queued
  *
  * Context: any.
- * Return: the verdict. After DSTB_INTENT_GO, the write needs dstb_write_intent_end().
+ * Return: the verdict. After DSTB_INTENT_GO or DSTB_INTENT_FOLLOWS, the write needs
+ * dstb_write_intent_end().
  */
 enum dstb_write_intent_verdict dstb_write_intent_begin(struct dstb_write_intent *wi,
 						       struct dstb_intent *intent,
 						       u64 sector, bool nowait)
 {
 	u32 nr = dstb_write_intent_region(wi, sector);
-	struct dstb_write_intent_bucket *bucket = bucket_of(wi, nr);
+	struct dstb_write_intent_bucket *bucket = dstb_region_bucket(wi, nr);
 	/* A write that waited for a slot got one from put_slot(). */
 	struct dstb_region *region, *fresh = intent->region;
 	bool set, bad;
@@ -240,7 +226,7 @@ again:
 void dstb_write_intent_end(struct dstb_write_intent *wi, struct dstb_intent *intent)
 {
 	struct dstb_region *region = intent->region;
-	struct dstb_write_intent_bucket *bucket = bucket_of(wi, region->nr);
+	struct dstb_write_intent_bucket *bucket = dstb_region_bucket(wi, region->nr);
 	unsigned long flags;
 	bool wake;
 
@@ -340,7 +326,7 @@ void dstb_write_intent_flush_failed(struct dstb_write_intent *wi)
 
 static bool is_quiet(struct dstb_write_intent *wi, u32 nr)
 {
-	struct dstb_write_intent_bucket *bucket = bucket_of(wi, nr);
+	struct dstb_write_intent_bucket *bucket = dstb_region_bucket(wi, nr);
 	struct dstb_region *region;
 	unsigned long flags;
 	bool quiet;
@@ -364,7 +350,7 @@ static bool is_quiet(struct dstb_write_intent *wi, u32 nr)
  */
 bool dstb_write_intent_lock(struct dstb_write_intent *wi, u32 nr, const bool *stop)
 {
-	struct dstb_write_intent_bucket *bucket = bucket_of(wi, nr);
+	struct dstb_write_intent_bucket *bucket = dstb_region_bucket(wi, nr);
 	struct dstb_region *region;
 	bool quiet;
 
@@ -396,7 +382,7 @@ bool dstb_write_intent_lock(struct dstb_write_intent *wi, u32 nr, const bool *st
  */
 void dstb_write_intent_unlock(struct dstb_write_intent *wi, u32 nr)
 {
-	struct dstb_write_intent_bucket *bucket = bucket_of(wi, nr);
+	struct dstb_write_intent_bucket *bucket = dstb_region_bucket(wi, nr);
 	struct dstb_region *region;
 	LIST_HEAD(waiters);
 
@@ -407,7 +393,7 @@ void dstb_write_intent_unlock(struct dstb_write_intent *wi, u32 nr)
 	if (region == &wi->resync)
 		hlist_del(&region->hash);
 	spin_unlock_irq(&bucket->lock);
-	resume_all(wi, &waiters);
+	dstb_write_intent_resume_all(wi, &waiters);
 	dstb_gate_leave(&wi->gates, dstb_region_extent(wi, nr));
 }
 
@@ -415,7 +401,7 @@ void dstb_write_intent_unlock(struct dstb_write_intent *wi, u32 nr)
 
 static void activate_region(struct dstb_write_intent *wi, struct dstb_region *region)
 {
-	struct dstb_write_intent_bucket *bucket = bucket_of(wi, region->nr);
+	struct dstb_write_intent_bucket *bucket = dstb_region_bucket(wi, region->nr);
 	unsigned long flags;
 	LIST_HEAD(waiters);
 	bool wake;
@@ -423,47 +409,47 @@ static void activate_region(struct dstb_write_intent *wi, struct dstb_region *re
 	spin_lock_irqsave(&bucket->lock, flags);
 	region->state = REGION_SET;
 	wake = region->locked;
-	if (!region->locked)
-		list_splice_init(&region->waiters, &waiters);
+	/* Also if it is locked, because the resync waits for those that have followed the bit. */
+	list_splice_init(&region->waiters, &waiters);
 	spin_unlock_irqrestore(&bucket->lock, flags);
 	if (wake)
 		wake_up_all(&wi->wait);
-	resume_all(wi, &waiters);
+	dstb_write_intent_resume_all(wi, &waiters);
 }
 
 /*
  * Resumes the writes to a region whose bit can't be written, so that they fail. The bit stays in
  * memory for the next retry of the sector, but does not count as durable. Returns false if the
- * region keeps its slot, because the resync has locked it.
+ * region keeps its slot, because the resync has locked it, or writes have followed the bit.
  */
 static bool drop_region(struct dstb_write_intent *wi, struct dstb_region *region)
 {
-	struct dstb_write_intent_bucket *bucket = bucket_of(wi, region->nr);
+	struct dstb_write_intent_bucket *bucket = dstb_region_bucket(wi, region->nr);
 	LIST_HEAD(waiters);
-	bool locked;
+	bool used;
 
 	spin_lock_irq(&bucket->lock);
-	locked = region->locked;
+	used = region->locked || region->count;
 	list_splice_init(&region->waiters, &waiters);
-	if (!locked)
+	if (!used)
 		hlist_del(&region->hash);
 	spin_unlock_irq(&bucket->lock);
-	if (locked)
+	if (used)
 		wake_up_all(&wi->wait);
 	else
 		put_slot(wi, region);
-	resume_all(wi, &waiters);
-	return !locked;
+	dstb_write_intent_resume_all(wi, &waiters);
+	return !used;
 }
 
 /* Writes the bits of the @pending regions, and resumes their writes. */
-static void set_bits(struct dstb_write_intent *wi, struct list_head *pending)
+static void set_bits(struct dstb_write_intent *wi, struct list_head *pending, bool follow)
 {
 	struct dstb_region *region, *next;
 
 	list_for_each_entry(region, pending, queue)
 		dstb_bitmap_mark(wi, region->nr);
-	if (!dstb_bitmap_commit(wi)) {
+	if (!(follow ? dstb_follow_commit(wi, pending) : dstb_bitmap_commit(wi, NULL, NULL))) {
 		/* No node in sync is connected. A returning one calls dstb_write_intent_kick(). */
 		spin_lock_irq(&wi->lock);
 		list_splice(pending, &wi->pending);
@@ -527,6 +513,7 @@ static void gather_writes(struct dstb_write_intent *wi, ktime_t began)
 static void intent_work_fn(void *arg)
 {
 	struct dstb_write_intent *wi = arg;
+	bool follow = dstb_follow_prepare(wi);
 	LIST_HEAD(pending);
 
 	spin_lock_irq(&wi->lock);
@@ -535,7 +522,7 @@ static void intent_work_fn(void *arg)
 	if (!list_empty(&pending)) {
 		ktime_t began = ktime_get();
 
-		set_bits(wi, &pending);
+		set_bits(wi, &pending, follow);
 		gather_writes(wi, began);
 	}
 	retry_bad(wi);
@@ -606,7 +593,7 @@ static u32 collect_bits(struct dstb_write_intent *wi, u32 max, struct list_head 
 		region = get_slot(wi, wi->nr_slots / 4);
 		if (!region)
 			break;
-		bucket = bucket_of(wi, nr);
+		bucket = dstb_region_bucket(wi, nr);
 		spin_lock_irq(&bucket->lock);
 		if (!find_region(bucket, nr)) {
 			region_init(region, nr, REGION_CLEANING);
@@ -667,7 +654,7 @@ static void release_cleaned(struct dstb_write_intent *wi, struct list_head *clea
 	struct dstb_region *region;
 
 	while ((region = list_first_entry_or_null(clean, struct dstb_region, queue))) {
-		struct dstb_write_intent_bucket *bucket = bucket_of(wi, region->nr);
+		struct dstb_write_intent_bucket *bucket = dstb_region_bucket(wi, region->nr);
 		LIST_HEAD(waiters);
 		bool locked;
 
@@ -688,7 +675,7 @@ static void release_cleaned(struct dstb_write_intent *wi, struct list_head *clea
 			queue_pending(wi, region);
 		else
 			put_slot(wi, region);
-		resume_all(wi, &waiters);
+		dstb_write_intent_resume_all(wi, &waiters);
 	}
 }
 

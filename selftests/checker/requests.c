@@ -183,13 +183,15 @@ bool begin_write(struct world *w, struct host *h, u32 e)
 	begin_request(w, e, h->write);
 	if (marks)
 		begin_marking(h, BIT(e));
-	else
-		h->todo = holders(h, e) & WRITTEN(h);
+	h->todo = holders(h, e) & WRITTEN(h);
 	return true;
 }
 
+/* The data may follow its bit. Each member stores the bit first, whatever the others have. */
 bool write_leg(struct world *w, struct host *h, u32 i)
 {
+	if (h->setting & BIT(h->extent) && h->marking & BIT(i))
+		return false;
 	if (!(h->todo & READY(h) & ~dead_members(w, h) & BIT(i)))
 		return false;
 	h->todo &= ~BIT(i);
@@ -279,10 +281,8 @@ void settle_requests(struct host *h)
 		h->lacks[e] &= written & holders(h, e);
 	h->marking &= READY(h);
 	h->todo &= written;
-	if (!h->marking && h->setting) {
-		h->todo |= h->setting & BIT(h->extent) ? written & legs : 0;
+	if (!h->marking)
 		h->setting = 0;
-	}
 	/* A copy that has returned in sync gets the write, too. */
 	if (!(h->setting & BIT(h->extent)))
 		h->todo |= IN_SYNC(h) & legs & ~h->done;

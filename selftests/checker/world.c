@@ -277,6 +277,11 @@ static bool cut_after_data(struct world *w, struct host *h, u32 i)
 {
 	if (!(h->todo & READY(h) & BIT(i)))
 		return false;
+	/* The data has followed its bit, and neither got a reply. */
+	if (h->setting & BIT(h->extent) && h->marking & BIT(i)) {
+		disk_of(w, h, i)->bits = h->bits;
+		disk_of(w, h, i)->label.stamp = h->core.stamp;
+	}
 	slot_of(w, h, entry_of(h, h->extent), i)->data = data_of(h->extent, h->write);
 	return cut(w, h, i);
 }

@@ -137,3 +137,53 @@ distant() {
 	got "$new" /dev/d0
 	got "$new" /dev/d1
 }
+
+@test "the first write to an idle region takes one round trip to distant disks" {
+	distant 32
+	sleep 2 # for a PING
+	ms=$(fio --name=first --filename=/dev/dst/v --direct=1 --rw=write:1M --bs=4k --io_size=80k --output-format=json |
+		jq '.jobs[0].job_runtime / 20 | floor')
+	[ "$ms" -lt 30 ] || [ "$DST_KERNEL" != virtual ]
+}
+
+# Guards against: only one disk has the mark and the data, and the assembly does not look there (R3).
+@test "copies become equal after a crash in which only one has got a write that followed its mark" {
+	host_disk=cache=8 mirrored 2 16
+	patterns 1
+	quiet v
+	slow_link init h0 delay 100ms
+	sleep 3
+	cut_link h0 init
+	background put "$new" /dev/dst/v 9
+	retry 3 got "$new" /dev/d1 9
+	marked 1 9
+	not marked 0 9
+	crash
+	again v --takeover "${where[@]}"
+	in_sync v
+	quiet v
+	stop v
+	same_bytes /dev/d0 /dev/d1 "$(data_bytes /dev/d0)"
+}
+
+# Guards against: the target writes the data although the mark has failed, or the write is sent again in the next session.
+@test "a write that follows its mark fails with it, and does not reach the disk" {
+	policies mirror
+	far
+	remote b "$(dm_linear x "$(disk b 16)")"
+	volume v --policy mirror "$(disk a 16)" "dst://$far/b"
+	in_sync v
+	quiet v
+	dst node suspend v 0
+	patterns 1
+	slow_link init far delay 100ms
+	sleep 3
+	raw=1 dm_hole x /dev/b 512 8
+	not put "$new" /dev/dst/v 9
+	retry 20 node_has v 1 outages 1 # so the write was on its way
+	retry 20 works 1
+	not got "$new" /dev/b 9
+	dm_heal x /dev/b
+	retry 90 put "$new" /dev/dst/v 9
+	got "$new" /dev/b 9
+}
