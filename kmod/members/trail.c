@@ -13,7 +13,7 @@
 
 #define SLOW_NS		(10 * NSEC_PER_MSEC)	/* writes that take less never count as slow */
 #define SLOWER		8			/* nor do those within this factor of the others */
-#define STALL_NS	(500 * NSEC_PER_MSEC)	/* a single write counts after so long */
+#define STALL_NS	(500 * NSEC_PER_MSEC)	/* a single request counts after so long */
 #define CAUGHT_UP_MS	200			/* a slow node returns with a lag below this */
 #define LEAST_MS	10000U			/* it trails so long; each relapse doubles that */
 #define DOUBLINGS	6U
@@ -28,6 +28,29 @@ static const char *const reasons[] = {
 
 /* ---- the decision ---- */
 
+/*
+ * Returns the whole jiffies for which a node has kept a request waiting. A long queue does not
+ * count while the node answers, and its oldest request changes.
+ */
+static unsigned long measure_wait(struct dstb_node *node)
+{
+	const struct dstb_node_health *health = &node->health;
+	unsigned long since = READ_ONCE(health->answered), waited;
+	struct dstb_oldest oldest = {};
+
+	scoped_guard(rcu)
+		READ_ONCE(node->ops)->oldest(node, &oldest);
+	if (!READ_ONCE(node->ready) && READ_ONCE(node->nr_pending))
+		since = READ_ONCE(health->absent_since);
+	else if (!oldest.nr)
+		return 0;
+	else if (time_after(oldest.sent, since) ||
+		 (oldest.sent == health->oldest.sent && oldest.nr >= health->oldest.nr))
+		since = oldest.sent;
+	waited = jiffies - since;
+	return waited ? waited - 1 : 0;
+}
+
 /* Returns the delay of the second fastest other copy, or of the only one. */
 static u64 others_delay(const struct dstb_node *node)
 {
@@ -39,7 +62,7 @@ static u64 others_delay(const struct dstb_node *node)
 		other = node->set->nodes[i];
 		if (other == node || !READ_ONCE(other->ready) || !dstb_node_in_sync(other))
 			continue;
-		delay = max(dstb_node_write_latency(other), dstb_node_write_wait(other));
+		delay = max(dstb_node_write_latency(other), other->trail.waiting_ns);
 		second = min(second, max(least, delay));
 		least = min(least, delay);
 	}
@@ -72,7 +95,7 @@ static enum dstb_trail_verdict decide(struct dstb_node *node)
 	u64 since_ms = jiffies64_to_msecs(jiffies - node->trail.since);
 	struct dstb_trail question = {
 		.node = node->index, .nr_nodes = set->nr_nodes,
-		.write_ns = dstb_node_write_latency(node), .waiting_ns = dstb_node_write_wait(node),
+		.write_ns = dstb_node_write_latency(node), .waiting_ns = node->trail.waiting_ns,
 		.others_ns = others_delay(node),
 		.backlog = READ_ONCE(node->backlog.bytes), .lag_ms = dstb_backlog_lag_ms(node),
 		.trailing_ms = node->trail.verdict ? clamp_t(u64, since_ms, 1, U32_MAX) : 0,
@@ -131,6 +154,8 @@ void dstb_trail_watch(struct dstb_members *members)
 	u32 i;
 
 	guard(mutex)(&set->nodes_lock);
+	for (i = 0; i < set->nr_data && set->nr_data > 1; i++)
+		set->nodes[i]->trail.waiting_ns = jiffies_to_nsecs(measure_wait(set->nodes[i]));
 	for (i = 0; i < set->nr_data && set->nr_data > 1 && !READ_ONCE(set->client.dead); i++) {
 		node = set->nodes[i];
 		note_verdict(node, decide(node));
@@ -227,6 +252,9 @@ bool dstb_trail_stop(struct dstb_members *members)
 	bool any = false;
 	u32 i;
 
+	/* The watch goes on, and must not drop a node that has caught up. */
+	scoped_guard(mutex, &members->set->nodes_lock)
+		WRITE_ONCE(members->no_trailing, true);
 	for (i = 0; i < members->set->nr_data; i++) {
 		node = members->set->nodes[i];
 		if (READ_ONCE(node->backlog.mode) != DSTB_BACKLOG_ON)

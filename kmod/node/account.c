@@ -9,6 +9,7 @@
 
 #define LATE_NS		(4 * NSEC_PER_MSEC)	/* a read that takes less is never late */
 #define LATER		8			/* nor is one within this factor of the usual */
+#define STREAM_NS	32			/* a stream takes less for each byte */
 
 /* Times a write or flush that is about to be sent, if the stopwatch is free. Any context. */
 void dstb_node_time_leg(const struct dstb_leg *leg)
@@ -23,7 +24,21 @@ void dstb_node_time_leg(const struct dstb_leg *leg)
 		return;
 	WRITE_ONCE(watch->jiffy, jiffies);
 	if (!READ_ONCE(watch->leg) && !cmpxchg(&watch->leg, NULL, leg))
-		WRITE_ONCE(watch->began_ns, ktime_get_ns());
+		watch->began_ns = ktime_get_ns();
+}
+
+/* A node that takes much data is busy, not slow. What waits in its queue says nothing about it. */
+static bool is_behind_stream(const struct dstb_leg *leg, u64 took)
+{
+	struct dstb_node *node = leg->node;
+	u64 bytes = (u64)leg->req->nr_sectors << SECTOR_SHIFT;
+
+	if (took < LATE_NS)
+		return false;
+	/* Little's law, as if the other legs were like this one. */
+	if (bytes * dstb_counts_in_flight(node->stats.counts) * STREAM_NS >= took)
+		WRITE_ONCE(node->trail.streamed, jiffies);
+	return jiffies - READ_ONCE(node->trail.streamed) < HZ;
 }
 
 static noinline void stop_stopwatch(const struct dstb_leg *leg, blk_status_t status)
@@ -31,12 +46,11 @@ static noinline void stop_stopwatch(const struct dstb_leg *leg, blk_status_t sta
 	struct dstb_stopwatch *watch = dstb_leg_stopwatch(leg);
 	u64 took = ktime_get_ns() - watch->began_ns, mean = watch->mean_ns;
 
-	if (!status) {
+	if (!status && !is_behind_stream(leg, took)) {
 		WRITE_ONCE(watch->mean_ns, mean - (mean >> 2) + (min(took, watch->last_ns) >> 2));
 		watch->last_ns = took;
 		dstb_distance_note(leg, took, mean);
 	}
-	WRITE_ONCE(watch->began_ns, 0);
 	smp_store_release(&watch->leg, NULL); /* pairs with dstb_node_time_leg() */
 }
 
@@ -45,19 +59,6 @@ u64 dstb_node_write_latency(const struct dstb_node *node)
 {
 	return max(READ_ONCE(node->stopwatches[0].mean_ns),
 		   READ_ONCE(node->stopwatches[1].mean_ns));
-}
-
-static u64 elapsed_ns(const struct dstb_stopwatch *watch)
-{
-	u64 began = READ_ONCE(watch->began_ns);
-
-	return began ? ktime_get_ns() - began : 0;
-}
-
-/* Returns the nanoseconds for which a write or flush that is being timed has waited so far. */
-u64 dstb_node_write_wait(const struct dstb_node *node)
-{
-	return max(elapsed_ns(&node->stopwatches[0]), elapsed_ns(&node->stopwatches[1]));
 }
 
 /* A single slow read does not count, or each hiccup would drive the reads away for a second. */

@@ -333,10 +333,13 @@ void dstb_tracker_oldest(struct dstb_tracker *tracker, struct dstb_oldest *oldes
 /*
  * Returns true if a leg stays with a disk that may return in sync. The pages of a write could
  * change once it has ended. A read would lose its error, and could go to this disk forever.
+ * A backlog has pages of its own.
  */
 static bool needs_outdated(const struct tracked *io, const struct dstb_request *req)
 {
-	return !io->bounced && (req->op == REQ_OP_READ || (io->nr_vecs && req->data == req->bio));
+	if (io->bounced || (req->internal && req->ordered))
+		return false;
+	return req->op == REQ_OP_READ || (io->nr_vecs && req->data == req->bio);
 }
 
 /* Takes the leg from a bio, and adds it to @legs. Needs the lock of its shelf. */

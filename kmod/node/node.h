@@ -219,7 +219,7 @@ struct dstb_node_health {
  * struct dstb_stopwatch - times one leg of a node at a time, and at most one in a jiffy
  * @leg:	the leg that is being timed, or NULL. Its submitter owns the other members
  * @jiffy:	in which it began
- * @began_ns:	when it began; 0 between two legs
+ * @began_ns:	when it began
  * @last_ns:	the last time that was measured
  * @mean_ns:	the moving average. A single slow leg does not count
  */
@@ -260,6 +260,8 @@ struct dstb_distance {
  * @verdict:	enum dstb_trail_verdict. The watch sets it; read anywhere
  * @since:	jiffies of its last change
  * @times:	how often the node has lately become slow
+ * @streamed:	jiffies at which it last took a stream of writes. Any context
+ * @waiting_ns:	for how long it had made no progress when the watch last looked
  * @asked:	the last receipt in its backlog. Only the meta_wq uses this
  * @recorded:	jiffies at which a record was last made for its receipts. Likewise
  */
@@ -267,6 +269,8 @@ struct dstb_node_trail {
 	u8 verdict;
 	unsigned long since;
 	u32 times;
+	unsigned long streamed;
+	u64 waiting_ns;
 	struct dstb_receipt asked;
 	unsigned long recorded;
 };
@@ -561,7 +565,6 @@ static inline bool dstb_leg_may_read(struct dstb_leg *leg)
 /* account.c */
 void dstb_node_time_leg(const struct dstb_leg *leg);
 u64 dstb_node_write_latency(const struct dstb_node *node);
-u64 dstb_node_write_wait(const struct dstb_node *node);
 bool dstb_node_read_ended(const struct dstb_leg *leg);
 void dstb_node_probed(const struct dstb_leg *leg);
 void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status);

@@ -64,6 +64,7 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 	node->health.absent_since = jiffies;
 	node->disk.map.side = 1;
 	node->trail.since = jiffies;
+	node->trail.streamed = jiffies - HZ;
 	dstb_backlog_init(node);
 	dstb_heartbeat_init(node);
 	INIT_LIST_HEAD(&node->pending);

@@ -344,7 +344,7 @@ enum dstb_trail_verdict {
  * @node:	in: index of the node
  * @nr_nodes:	in: nodes of the volume, witnesses included
  * @write_ns:	in: moving average of the time that its writes take, or its flushes if that is more
- * @waiting_ns:	in: for how long one of them has been under way now; 0 if none is
+ * @waiting_ns:	in: for how long it has now kept a request waiting without progress, or 0
  * @others_ns:	in: the larger of these two for the second fastest other copy in sync
  * @backlog:	in: bytes of memory that wait for it
  * @lag_ms:	in: age of the oldest write in its backlog

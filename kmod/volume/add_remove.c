@@ -446,7 +446,7 @@ static bool has_other_holders(struct dstb_node_set *set, u32 index, u32 copies)
 	return has;
 }
 
-/* Returns true if the extents of node @of have so many other copies that are as they should be. */
+/* Returns true if the extents of node @of have so many other copies that need no resync. */
 static bool has_other_copies(const struct dstb_node_set *set, u32 of, u32 copies)
 {
 	bool counts[DSTB_MAX_NODES];
@@ -455,7 +455,7 @@ static bool has_other_copies(const struct dstb_node_set *set, u32 of, u32 copies
 	for (i = 0; i < set->nr_data; i++)
 		counts[i] = i != of && set->nodes[i]->ready &&
 			    (dstb_node_in_sync(set->nodes[i]) ||
-			     dstb_node_is_async_copy(set->nodes[i]));
+			     READ_ONCE(set->nodes[i]->backlog.whole));
 	return dstb_map_has_copies(&set->map, counts, set->nr_data, of, copies);
 }
 

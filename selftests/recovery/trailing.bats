@@ -35,6 +35,7 @@ commits() {
 	most=$(fio --name=commits --filename=/dev/dst/v --direct=1 --sync=dsync --rw=randwrite --size=4M --time_based --runtime="$1" \
 		--rate_iops="${2:-50}" --output-format=json | jq '.jobs[0].write.lat_ns.max / 1e6 | ceil')
 }
+dm_hang_in() { sleep "$1" && dmsetup suspend --noudevsync --noflush "$2"; }
 at_most() { [ "$2" -le "$3" ] || { echo "$1: $2, but at most $3 is allowed"; return 1; }; }
 # slow_down NAME INDEX: makes that disk slow, and writes until its node trails
 slow_down() {
@@ -68,12 +69,33 @@ slow_down() {
 	at_most "the stall for a silent machine in ms" "$most" 2000
 	heal
 	in_sync v 120
-	dmsetup suspend --noudevsync --noflush a
-	commits 15
+	background dm_hang_in 0.5 a
+	commits 3 2000
 	dmsetup resume --noudevsync a
 	at_most "the stall for a hung local disk in ms" "$most" 2000
 	in_sync v 120
 	legs_equal v /dev/mapper/{a,b,c}
+}
+
+@test "a copy that a stream keeps busy does not count as slow" {
+	three 16
+	slow_link init far delay 1ms rate 400mbit limit 100000
+	fio --name=stream --filename=/dev/dst/v --direct=1 --ioengine=io_uring --iodepth=8 --rw=write --bs=1M --size=8M --loops=16 > /dev/null
+	sleep 3
+	equal "bytes of its resync" "$(node_field v 2 sync_total)" 0
+	state_is 2 in-sync
+}
+
+@test "a volume stops while a disk that trails hangs, and cleanly while it is only slow" {
+	three 16
+	slow_down a 0
+	stop v
+	within 5 again v /dev/mapper/a /dev/mapper/b "dst://$far/c"
+	slow_down a 0
+	dmsetup suspend --noudevsync --noflush a
+	defer dmsetup resume --noudevsync a
+	writes 0
+	within 30 dstctl volume stop v
 }
 
 @test "a copy does not trail if fewer than two others would be in sync, or if the policy forbids it" {

@@ -80,7 +80,8 @@ static const char *why_no_failover(const json_t *volume, const json_t *samples)
 
 	for (i = 0; (node = json_array_get(nodes, i)); i++)
 		votes += stays(node) ||
-			 (!json_flag(node, "local") && json_is(node, "state", "syncing"));
+			 (!json_flag(node, "local") && (json_is(node, "state", "syncing") ||
+							json_is(node, "state", "trailing")));
 	if (2 * votes <= json_array_size(nodes))
 		return "too few nodes of other machines work";
 	if (lacks_remote_copy(volume, samples))
