@@ -109,8 +109,7 @@ struct dstb_leg *dstb_read_next(struct dstb_io *io, bool *more)
 	return &io->legs[index[dstb_default_pick_read(legs, nr)]];
 }
 
-/* Starts a read that has one leg, or repeats a read. Process context. */
-void dstb_read_go(struct dstb_io *io)
+static noinline void choose_and_start(struct dstb_io *io)
 {
 	struct dstb_choice choice;
 	struct dstb_leg *leg = choose(io, &choice);
@@ -119,6 +118,21 @@ void dstb_read_go(struct dstb_io *io)
 		return;
 	atomic_set(&io->left, 1);
 	dstb_leg_start(leg, choice.may_wait);
+}
+
+/* Starts a read that has one leg, or repeats a read. Process context. */
+void dstb_read_go(struct dstb_io *io)
+{
+	struct dstb_leg *leg = &io->legs[0];
+
+	/* A healthy single copy leaves no choice. */
+	if (unlikely(io->req.nr_legs > 1 || io->status || READ_ONCE(io->path->wi->lost.nr) ||
+		     !dstb_node_in_sync(leg->node) || !READ_ONCE(leg->node->ready))) {
+		choose_and_start(io);
+		return;
+	}
+	atomic_set(&io->left, 1);
+	dstb_leg_start(leg, false);
 }
 
 /* Returns true if a leg is left to try. A node that was only unreachable may be tried again. */
