@@ -81,6 +81,9 @@ static bool is_slow(struct dstb_node *node, const struct dstb_trail *question)
 	const struct dstb_node_trail *trail = &node->trail;
 	u64 limit = max_t(u64, SLOW_NS, SLOWER * question->others_ns), delay = question->write_ns;
 
+	/* No write waits for a node without extents. */
+	if (!READ_ONCE(node->set->map.used[node->index]))
+		return false;
 	if (question->waiting_ns >= STALL_NS && !has_own_grace(node->set))
 		delay = max(delay, question->waiting_ns);
 	if (trail->verdict != DSTB_TRAIL_SLOW)
