@@ -18,7 +18,7 @@
 #define LEAST_MS	10000U			/* it trails so long; each relapse doubles that */
 #define DOUBLINGS	6U
 #define FORGIVEN	(600 * HZ)		/* relapses are forgotten after so long */
-#define CATCH_UP	(3 * HZ / 2)	/* requests wait so long for a backlog at a time */
+#define CATCH_UP	(3 * HZ / 2)	/* requests wait so long for a backlog at first */
 #define SETTLE		(5 * HZ)		/* between records that only store receipts */
 
 static const char *const reasons[] = {
@@ -209,11 +209,12 @@ void dstb_trail_allow(struct dstb_members *members)
 
 /* ---- nodes that trail ---- */
 
-static bool catch_up(struct dstb_node *node, unsigned long timeout)
+/* Each try adds a receipt, which a very slow disk may not even end in time. So they get longer. */
+static bool catch_up(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
 
-	if (!dstb_backlog_drain(node, timeout))
+	if (!dstb_backlog_drain(node, CATCH_UP << min(node->trail.tries++, DOUBLINGS)))
 		return false;
 	spin_lock_irq(&node->set->lock);
 	if (node->ready)
@@ -238,7 +239,7 @@ bool dstb_trail_end_all(struct dstb_members *members)
 
 	for (i = 0; i < members->set->nr_data; i++)
 		if (READ_ONCE(members->set->nodes[i]->backlog.mode) == DSTB_BACKLOG_ON)
-			any |= catch_up(members->set->nodes[i], CATCH_UP);
+			any |= catch_up(members->set->nodes[i]);
 	return any;
 }
 
@@ -339,9 +340,10 @@ void dstb_trail_work_fn(void *arg)
 		if (READ_ONCE(node->backlog.mode) != DSTB_BACKLOG_ON)
 			continue;
 		if (!READ_ONCE(node->trail.verdict)) {
-			catch_up(node, CATCH_UP);
+			catch_up(node);
 			continue;
 		}
+		node->trail.tries = 0;
 		ask_receipt(node);
 		settle(node);
 		/* It may have skipped writes since its resync last looked. */
@@ -362,5 +364,6 @@ void dstb_trail_link_up(struct dstb_node *node)
 
 	node->trail.asked = (struct dstb_receipt) {};
 	node->trail.recorded = jiffies - SETTLE;
+	node->trail.tries = 0;
 	dstb_backlog_open(node, wanted && dstb_core_trail(node->set->core, node->index));
 }

@@ -263,6 +263,7 @@ struct dstb_distance {
  * @streamed:	jiffies at which it last took a stream of writes. Any context
  * @waiting_ns:	for how long it had made no progress when the watch last looked
  * @asked:	the last receipt in its backlog. Only the meta_wq uses this
+ * @tries:	to catch up, which have failed in a row. Likewise
  * @recorded:	jiffies at which a record was last made for its receipts. Likewise
  */
 struct dstb_node_trail {
@@ -272,6 +273,7 @@ struct dstb_node_trail {
 	unsigned long streamed;
 	u64 waiting_ns;
 	struct dstb_receipt asked;
+	u32 tries;
 	unsigned long recorded;
 };
 

@@ -118,9 +118,12 @@ slow_down() {
 	slow_down c 2
 	patterns 2
 	put "$new" /dev/dst/v
+	retry 30 node_is v 2 lag 0
+	pace c 1600
 	dm_fail b
 	writes $((8 << 20))
 	retry 30 state_is 2 in-sync
+	pace c 0
 	got "$new" /dev/mapper/c
 }
 
