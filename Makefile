@@ -143,7 +143,8 @@ demo-native: modules bpf lib tools
 	$(Q)selftests/demo/native
 
 bench:
-	$(Q)selftests/bench/run
+	$(Q)selftests/bench/speed $(SITUATIONS)
+	$(Q)$(if $(SITUATIONS),:,selftests/bench/run)
 
 lint:
 	$(Q)selftests/lint
@@ -191,7 +192,7 @@ help:
 	@echo '  shell            a prompt in a VM with everything installed; KERNEL=7.3 for another kernel'
 	@echo '  demo             shows DST at work in a VM'
 	@echo '  demo-native      the same on this machine, without a VM; needs the packages for the build'
-	@echo '  bench            instructions per I/O of DST, md, dm and NVMe/TCP'
+	@echo '  bench            waiting times, rates and instructions of DST and its peers; SITUATIONS=NAME... selects'
 	@echo '  lint             checkpatch, sparse, kernel-doc, shellcheck, codespell, mandoc, gcc -fanalyzer, unit tests, install'
 	@echo '  fuzz             fuzzes the superblock and protocol parsers (libFuzzer, ASan, UBSan)'
 	@echo

@@ -1,0 +1,45 @@
+# shellcheck shell=bash disable=SC2034,SC2154
+# SPDX-License-Identifier: GPL-2.0
+# The kernel's DRBD 8.4, with large buffers and a resync that may fill the link. Its metadata has a disk of its own.
+# It knows only one network namespace, so its link is the loopback device. There both directions share the rate.
+cp -a /x/extra/usr/. /usr/
+modules lru_cache drbd
+echo disabled > /sys/module/drbd/parameters/usermode_helper
+mkdir -p /var/lib/drbd
+ip link set lo mtu 1500
+loopback=1 dev=/dev/drbd0
+
+# side MINOR DISK PROTOCOL
+side() {
+	local meta=meta$port-$1
+	disk "$meta" 16 blocksize=512
+	drbdsetup new-resource "r$1"
+	drbdsetup new-minor "r$1" "$1" 0
+	drbdmeta --force "$1" v08 "/dev/$meta" flex-external create-md &> /dev/null
+	drbdsetup attach "$1" "$2" "/dev/$meta" flexible --resync-rate=1200M --c-plan-ahead=20 --c-max-rate=2000M --c-min-rate=0 \
+		--c-fill-target=64M
+	drbdsetup connect "r$1" "ipv4:127.0.0.1:$((port + $1))" "ipv4:127.0.0.1:$((port + 1 - $1))" --protocol="$3" \
+		--max-buffers=40000 --max-epoch-size=20000
+}
+both() { [ "$(grep -c "$1" /proc/drbd)" = 2 ]; }
+pair() {
+	port=$((port + 2))
+	side 0 "$1" "$3"
+	side 1 "$2" "$3"
+	eventually both cs:Connected
+	sleep 1    # until each side has the state of the other
+}
+mirror() {
+	pair "$1" "$2" "${3:-C}"
+	drbdsetup new-current-uuid --clear-bitmap 0
+	eventually both ds:UpToDate/UpToDate
+	drbdsetup primary 0
+}
+distant() { mirror "$1" "$2" A; }
+# DRBD needs a local copy, too. That one is fast.
+single() {
+	disk "local$port" $(($(blockdev --getsz "$1") >> 11)) memory_backed=0
+	mirror "/dev/local$port" "$1"
+}
+rebuild() { pair "$1" "$2" C; drbdsetup primary 0 --force=yes; }
+down() { eventually drbdsetup secondary 0; drbdsetup down r0; drbdsetup down r1; }
