@@ -155,6 +155,10 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_MOVE_TOTAL, "move-total", NULL },
 	{ DST_A_VOLUME_MOVE_REASON, "move-reason", NULL },
 	{ DST_A_VOLUME_NO_ROOM, "no-room", NULL },
+	{ DST_A_VOLUME_RESYNC_LIMIT, "resync-limit", NULL },
+	{ DST_A_VOLUME_RESYNC_PAUSED, "resync-paused", NULL },
+	{ DST_A_VOLUME_RESYNC_DEFERRED, "resync-deferred", NULL },
+	{ DST_A_VOLUME_RESUME, "resume", NULL },
 	{ 0 },
 };
 
@@ -710,6 +714,15 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_VOLUME_NO_ROOM:
 			info->no_room = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_RESYNC_LIMIT:
+			info->resync_limit = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_RESYNC_PAUSED:
+			info->resync_paused = true;
+			break;
+		case DST_A_VOLUME_RESYNC_DEFERRED:
+			info->resync_deferred = true;
 			break;
 		}
 	}

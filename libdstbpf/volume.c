@@ -186,6 +186,8 @@ static void put_opts(struct nlmsghdr *nlh, const struct dst_volume_opts *opts)
 	put_flag(nlh, DST_A_VOLUME_NO_WAIT, opts->no_wait);
 	put_flag(nlh, DST_A_VOLUME_CHECKSUM, opts->checksum);
 	put_flag(nlh, DST_A_VOLUME_DATA_DIGEST, opts->data_digest);
+	if (opts->resync_limit)
+		mnl_attr_put_u64(nlh, DST_A_VOLUME_RESYNC_LIMIT, opts->resync_limit);
 	if (opts->has_grace)
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_GRACE_MS, opts->grace_ms);
 }
@@ -530,6 +532,10 @@ int dst_volume__set(struct dst_handle *handle, const char *name,
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_IO_TIMEOUT_MS, known.io_timeout_ms);
 	if (known.has_grace)
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_GRACE_MS, known.grace_ms);
+	if (known.has_resync_limit)
+		mnl_attr_put_u64(nlh, DST_A_VOLUME_RESYNC_LIMIT, known.resync_limit);
+	put_flag(nlh, DST_A_VOLUME_PAUSE, known.pause_resync);
+	put_flag(nlh, DST_A_VOLUME_RESUME, known.resume_resync);
 	if (known.has_failover)
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_FAILOVER_MS, known.failover_ms);
 	for (i = 0; !err && i < known.nr_params; i++)

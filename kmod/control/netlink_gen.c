@@ -119,7 +119,7 @@ const struct nla_policy dstb_trial_node_nl_policy[DST_A_TRIAL_NODE_USED_AFTER + 
 };
 
 /* DST_CMD_VOLUME_CREATE - do */
-static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_ZERO + 1] = {
+static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_RESYNC_LIMIT + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_POLICY] = { .type = NLA_NUL_STRING, .len = 15, },
@@ -143,10 +143,11 @@ static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_ZERO + 
 	[DST_A_VOLUME_BLOCK_SIZE] = { .type = NLA_U32, },
 	[DST_A_VOLUME_MAX_SIZE] = { .type = NLA_U64, },
 	[DST_A_VOLUME_ZERO] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_RESYNC_LIMIT] = { .type = NLA_U64, },
 };
 
 /* DST_CMD_VOLUME_ASSEMBLE - do */
-static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_PREFER + 1] = {
+static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_RESYNC_LIMIT + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
@@ -159,6 +160,7 @@ static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_PREFE
 	[DST_A_VOLUME_CHECKSUM] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_RESCUE] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_DATA_DIGEST] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_RESYNC_LIMIT] = { .type = NLA_U64, },
 	[DST_A_VOLUME_UNATTENDED] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_KEY] = { .type = NLA_NUL_STRING, .len = 31, },
 	[DST_A_VOLUME_PREFER] = { .type = NLA_FLAG, },
@@ -299,7 +301,7 @@ static const struct nla_policy dstb_stats_get_nl_policy[DST_A_STATS_COUNT_MS + 1
 };
 
 /* DST_CMD_VOLUME_SET - do */
-static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_DRY_RUN + 1] = {
+static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_RESUME + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NEW_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_PARAM] = NLA_POLICY_NESTED(dstb_param_nl_policy),
@@ -308,6 +310,9 @@ static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_DRY_RUN + 
 	[DST_A_VOLUME_FAILOVER_MS] = NLA_POLICY_FULL_RANGE(NLA_U32, &dstb_a_volume_failover_ms_range),
 	[DST_A_VOLUME_POLICY] = { .type = NLA_NUL_STRING, .len = 15, },
 	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_RESYNC_LIMIT] = { .type = NLA_U64, },
+	[DST_A_VOLUME_PAUSE] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_RESUME] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_EXPORT_SET - do */
@@ -323,7 +328,7 @@ static const struct nla_policy dstb_volume_clear_nl_policy[DST_A_VOLUME_NAME + 1
 };
 
 /* DST_CMD_VOLUME_ATTACH - do */
-static const struct nla_policy dstb_volume_attach_nl_policy[DST_A_VOLUME_PREFER + 1] = {
+static const struct nla_policy dstb_volume_attach_nl_policy[DST_A_VOLUME_RESYNC_LIMIT + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_UUID] = NLA_POLICY_EXACT_LEN(16),
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
@@ -336,6 +341,7 @@ static const struct nla_policy dstb_volume_attach_nl_policy[DST_A_VOLUME_PREFER 
 	[DST_A_VOLUME_UNATTENDED] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_KEY] = { .type = NLA_NUL_STRING, .len = 31, },
 	[DST_A_VOLUME_PREFER] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_RESYNC_LIMIT] = { .type = NLA_U64, },
 };
 
 /* DST_CMD_VOLUME_PROMOTE - do */
@@ -380,7 +386,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_create_doit,
 		.policy		= dstb_volume_create_nl_policy,
-		.maxattr	= DST_A_VOLUME_ZERO,
+		.maxattr	= DST_A_VOLUME_RESYNC_LIMIT,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -388,7 +394,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_assemble_doit,
 		.policy		= dstb_volume_assemble_nl_policy,
-		.maxattr	= DST_A_VOLUME_PREFER,
+		.maxattr	= DST_A_VOLUME_RESYNC_LIMIT,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -582,7 +588,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_set_doit,
 		.policy		= dstb_volume_set_nl_policy,
-		.maxattr	= DST_A_VOLUME_DRY_RUN,
+		.maxattr	= DST_A_VOLUME_RESUME,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -606,7 +612,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_attach_doit,
 		.policy		= dstb_volume_attach_nl_policy,
-		.maxattr	= DST_A_VOLUME_PREFER,
+		.maxattr	= DST_A_VOLUME_RESYNC_LIMIT,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{

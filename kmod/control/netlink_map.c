@@ -68,6 +68,7 @@ static int put_extents(struct sk_buff *skb, struct dstb_node_set *set)
 /* Describes the shape of a volume, and its moves. Sleeps. */
 int dstb_netlink_put_map(struct sk_buff *skb, struct dstb_volume *vol)
 {
+	const struct dstb_sync *sync = vol->members.sync;
 	bool missing = dstb_binding_lost(&vol->set.binding);
 	struct dstb_move_status status;
 
@@ -79,6 +80,8 @@ int dstb_netlink_put_map(struct sk_buff *skb, struct dstb_volume *vol)
 	       put_flag(skb, DST_A_VOLUME_MOVING, status.running) ?:
 	       put_flag(skb, DST_A_VOLUME_MOVES_PAUSED,
 			dstb_moves_have(&vol->moves, DST_DISK_MOVES_PAUSED)) ?:
+	       put_flag(skb, DST_A_VOLUME_RESYNC_PAUSED, sync && READ_ONCE(sync->paused)) ?:
+	       put_flag(skb, DST_A_VOLUME_RESYNC_DEFERRED, sync && READ_ONCE(sync->deferred)) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_MOVE_DONE, status.done) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_MOVE_TOTAL, status.total) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_NO_ROOM, status.no_room) ?:

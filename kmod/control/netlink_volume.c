@@ -132,6 +132,8 @@ static int parse_common(struct genl_info *info, bool exists, struct dstb_volume_
 	cfg->opts.data_digest = nla_get_flag(attrs[DST_A_VOLUME_DATA_DIGEST]);
 	if (attrs[DST_A_VOLUME_UUID])
 		import_uuid(&cfg->uuid, nla_data(attrs[DST_A_VOLUME_UUID]));
+	if (attrs[DST_A_VOLUME_RESYNC_LIMIT])
+		cfg->opts.resync_limit = nla_get_u64(attrs[DST_A_VOLUME_RESYNC_LIMIT]);
 	cfg->grace_given = attrs[DST_A_VOLUME_GRACE_MS];
 	cfg->opts.grace_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_GRACE_MS], 0);
 	return 0;
@@ -432,6 +434,13 @@ int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
 		return err;
 	new->io_timeout_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_IO_TIMEOUT_MS], DSTB_KEEP);
 	new->grace_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_GRACE_MS], DSTB_KEEP);
+	new->resync_limit = attrs[DST_A_VOLUME_RESYNC_LIMIT] ?
+				    nla_get_u64(attrs[DST_A_VOLUME_RESYNC_LIMIT]) : U64_MAX;
+	new->pause = attrs[DST_A_VOLUME_PAUSE];
+	new->resume = attrs[DST_A_VOLUME_RESUME];
+	if (new->pause && new->resume)
+		return dstb_attr_error(info->extack, attrs[DST_A_VOLUME_RESUME], -EINVAL,
+				       "set: pause and resume can't be combined");
 	new->failover_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_FAILOVER_MS], DSTB_KEEP);
 	vol = dstb_netlink_get_volume(info, attrs[DST_A_VOLUME_NAME]);
 	if (IS_ERR(vol))

@@ -84,6 +84,12 @@ static inline void dstb_fault_wait(struct dstb_faults *faults, const u32 *ms)
 		dstb_fault_wait_slow(faults, ms);
 }
 
+/* Returns true if regions must be copied one by one, so that each gets its own delay. */
+static inline bool dstb_fault_slows_regions(const struct dstb_faults *faults)
+{
+	return READ_ONCE(faults->region_ms);
+}
+
 /* Returns true if the legs for the node with this index must be held back. */
 static inline bool dstb_fault_hold(const struct dstb_faults *faults, u32 node)
 {
@@ -116,6 +122,11 @@ void dstb_fault_remove(struct dstb_faults *faults);
 #define dstb_rekey_bytes	DSTB_REKEY_BYTES
 /* A macro, because an argument may be dstb_target_faults, which does not exist. */
 #define dstb_fault_wait(...)	do {} while (0)
+
+static inline bool dstb_fault_slows_regions(const struct dstb_faults *faults)
+{
+	return false;
+}
 
 static inline bool dstb_fault_hold(const struct dstb_faults *faults, u32 node)
 {

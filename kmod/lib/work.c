@@ -229,6 +229,7 @@ struct workqueue_struct *dstb_watch_wq;
 struct workqueue_struct *dstb_digest_wq;
 struct workqueue_struct *dstb_queue_wq;
 struct workqueue_struct *dstb_lookup_wq;
+struct workqueue_struct *dstb_copier_wq;
 struct workqueue_struct *dstb_run_wq;
 
 /* One call of dstb_run_killable(). */
@@ -342,6 +343,7 @@ void dstb_run_all(u32 nr, void (*fn)(void *arg, u32 i), void *arg)
 void dstb_workqueues_exit(void)
 {
 	struct workqueue_struct *all[] = {
+		dstb_copier_wq,
 		dstb_lookup_wq, dstb_run_wq, dstb_queue_wq, dstb_digest_wq, dstb_watch_wq,
 		dstb_wq,
 	};
@@ -367,6 +369,7 @@ int dstb_workqueues_init(void)
 	/* At shutdown all volumes stop at once, and each may wait for a dead machine. */
 	dstb_run_wq = alloc_workqueue("dstb_run", WQ_UNBOUND, WQ_MAX_ACTIVE);
 	dstb_lookup_wq = alloc_workqueue("dstb_lookup", WQ_UNBOUND, 8);
+	dstb_copier_wq = alloc_workqueue("dstb_copier", WQ_UNBOUND, WQ_MAX_ACTIVE);
 	return dstb_wq && dstb_watch_wq && dstb_digest_wq && dstb_queue_wq && dstb_run_wq &&
-	       dstb_lookup_wq ? 0 : -ENOMEM;
+	       dstb_lookup_wq && dstb_copier_wq ? 0 : -ENOMEM;
 }

@@ -94,6 +94,9 @@ extern struct workqueue_struct *dstb_queue_wq;
 /* Looks up the names of hosts. This work waits for a program, so nothing else may wait for it. */
 extern struct workqueue_struct *dstb_lookup_wq;
 
+/* Copies for resyncs and moves. It needs no rescuer: see resync/copiers.c. */
+extern struct workqueue_struct *dstb_copier_wq;
+
 /* Its work may wait for anything, so reclaim must not depend on it. */
 extern struct workqueue_struct *dstb_run_wq;
 

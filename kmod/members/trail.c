@@ -92,6 +92,16 @@ static bool is_slow(struct dstb_node *node, const struct dstb_trail *question)
 	       question->trailing_ms < LEAST_MS << min(trail->times - 1, DOUBLINGS);
 }
 
+/* A new node must not trail only because the nodes that it replaces still count as copies. */
+static u32 count_predecessors(const struct dstb_node *node)
+{
+	u32 nr = 0, i;
+
+	for (i = 0; i < node->set->nr_data && READ_ONCE(node->newcomer); i++)
+		nr += node->set->nodes[i]->config.leaving && dstb_node_in_sync(node->set->nodes[i]);
+	return nr;
+}
+
 static enum dstb_trail_verdict decide(struct dstb_node *node)
 {
 	struct dstb_node_set *set = node->set;
@@ -109,6 +119,8 @@ static enum dstb_trail_verdict decide(struct dstb_node *node)
 	question.slow = is_slow(node, &question);
 	verdict = dstb_ask_trail(&set->binding, &question);
 	WRITE_ONCE(node->backlog.limit, question.limit);
+	if (verdict == DSTB_TRAIL_SLOW)
+		question.copies += count_predecessors(node);
 	spin_lock_irq(&set->lock);
 	if (verdict && (READ_ONCE(dstb_members_of(set)->no_trailing) ||
 			!dstb_core_may_trail(set->core, node->index, question.copies)))

@@ -288,7 +288,7 @@ void dstb_fill_work_fn(void *arg)
 	int why;
 
 	for (why = DSTB_GATE_FILL; why <= DSTB_GATE_TRIM; why++) {
-		dstb_baseline_take(members, &moves->baseline);
+		dstb_baseline_take(members->sync, &moves->baseline);
 		wanted = collect(moves, why, &left);
 		if (!wanted || READ_ONCE(members->set->paused) ||
 		    READ_ONCE(members->set->client.dead))

@@ -15,30 +15,12 @@
 #define DRAIN		HZ		/* longest wait for the users of the gates */
 #define PATIENCE	(60 * HZ)	/* until a move passes sectors that no copy can read */
 
-/* One move of a batch. */
-struct move {
-	struct dstb_moves *moves;
-	struct dstb_sync *sync;
-	struct dstb_gates *gates;
-	struct dstb_switch *s;
-	const struct dstb_extent *from;
-	struct dstb_copying *copying;
-};
-
-static struct move move_of(struct dstb_moves *moves, struct dstb_batch *batch, u32 i)
-{
-	return (struct move) {
-		.moves = moves, .sync = moves->members->sync, .gates = &moves->members->wi->gates,
-		.s = &batch->switches[i], .from = &batch->from[i], .copying = batch->copying[i],
-	};
-}
-
-static bool is_closed(const struct move *m)
+static bool is_closed(const struct dstb_move *m)
 {
 	return dstb_gate_closed(m->gates, m->s->extent) == DSTB_GATE_MOVE;
 }
 
-static void reopen(const struct move *m)
+static void reopen(const struct dstb_move *m)
 {
 	if (!is_closed(m))
 		return;
@@ -47,7 +29,7 @@ static void reopen(const struct move *m)
 }
 
 /* Returns 0 if the move has closed its gate, and no user is left by @end; else -EAGAIN. */
-static int drain(const struct move *m, unsigned long end)
+static int drain(const struct dstb_move *m, unsigned long end)
 {
 	long left = max_t(long, end - jiffies, 0);
 
@@ -57,8 +39,8 @@ static int drain(const struct move *m, unsigned long end)
 }
 
 /* Takes bad sectors from other copies. That must not race with writes, so it closes the gate. */
-static int read_damaged(const struct move *m, const struct dstb_placement *place, u32 leg,
-			u64 address)
+static int read_damaged(struct dstb_copier *copier, const struct dstb_move *m,
+			const struct dstb_placement *place, u32 leg, u64 address)
 {
 	u32 nr = dstb_write_intent_region(m->sync->wi, address);
 	bool closes = dstb_gate_close(m->gates, m->s->extent, DSTB_GATE_MOVE);
@@ -67,11 +49,11 @@ static int read_damaged(const struct move *m, const struct dstb_placement *place
 
 	/* A discard may have come first. The switch has made all pieces stale. */
 	if (!err && !dstb_map_is_unwritten(&m->sync->set->map, m->s->extent)) {
-		dstb_sync_begin(m->sync);
-		err = dstb_repair_read(m->sync, place, leg, address, nr, m->sync->from);
+		dstb_sync_begin(copier);
+		err = dstb_repair_read(copier, place, leg, address, nr, copier->from);
 	}
 	if (err == -EIO && *since && time_after(jiffies, *since + PATIENCE))
-		dstb_repair_salvage(m->sync, place, leg, address, nr);
+		dstb_repair_salvage(copier, place, leg, address, nr);
 	if (err == -EIO)
 		*since = *since ?: jiffies | 1;
 	if (closes)
@@ -80,16 +62,18 @@ static int read_damaged(const struct move *m, const struct dstb_placement *place
 }
 
 /* Returns 0; -EIO if the disk has failed the write, and stays in service; or -EAGAIN. */
-static int write_run(struct dstb_sync *sync, const struct dstb_leg_addr *to, u32 nr_sectors)
+static int write_run(struct dstb_copier *copier, const struct dstb_leg_addr *to, u32 nr_sectors)
 {
-	int err = dstb_sync_fill(sync, to, nr_sectors, sync->from);
+	const struct dstb_node *node = copier->sync->set->nodes[to->node];
+	int err = dstb_sync_fill(copier, to, nr_sectors, copier->from);
 
 	if (!err)
 		return 0;
-	return err != -ENOLINK && READ_ONCE(sync->set->nodes[to->node]->ready) ? -EIO : -EAGAIN;
+	return err != -ENOLINK && READ_ONCE(node->ready) ? -EIO : -EAGAIN;
 }
 
-static int copy_run(const struct move *m, u64 address, u32 nr_sectors)
+static int copy_run(struct dstb_copier *copier, const struct dstb_move *m, u64 address,
+		    u32 nr_sectors)
 {
 	struct dstb_sync *sync = m->sync;
 	const struct dstb_map *map = &sync->set->map;
@@ -103,9 +87,11 @@ static int copy_run(const struct move *m, u64 address, u32 nr_sectors)
 	leg = dstb_sync_source(sync->set, &place, dstb_write_intent_region(sync->wi, address),
 			       false);
 	err = leg < 0 ? -EAGAIN :
-		dstb_sync_read(sync->set, &place.legs[leg], 0, nr_sectors, sync->from);
-	if (err == -EIO)
-		err = read_damaged(m, &place, leg, address);
+		dstb_sync_read(copier, &place.legs[leg], 0, nr_sectors, copier->from);
+	if (err == -EIO) {
+		guard(mutex)(&m->moves->damage_lock);
+		err = read_damaged(copier, m, &place, leg, address);
+	}
 	/* The new holders get no data for lost sectors. No election may forget that. */
 	if (!err && dstb_lost_has(&sync->wi->lost, address, nr_sectors)) {
 		dstb_lost_mark_stale(&sync->wi->lost, address, nr_sectors, U32_MAX);
@@ -115,77 +101,114 @@ static int copy_run(const struct move *m, u64 address, u32 nr_sectors)
 		to.node = dstb_slot_node(m->s->to.slots[i]);
 		to.sector = dstb_slot_sector(&map->geo, m->s->to.slots[i]) + offset;
 		if (dstb_extent_find(m->from, to.node) == m->from->nr)
-			err = write_run(sync, &to, nr_sectors);
+			err = write_run(copier, &to, nr_sectors);
 	}
 	return err;
 }
 
-/* Copies pieces @first to @end - 1. Yields to requests, unless they wait at the gate. */
-static int copy_pieces(const struct move *m, u32 first, u32 end)
+static void run_fn(struct dstb_copier *copier)
 {
-	struct dstb_node_set *set = m->sync->set;
-	u64 base = dstb_extent_sectors(&set->map.geo, m->s->extent), before, began;
+	const struct dstb_move *m = copier->job;
+
+	cmpxchg(&m->s->err, 0, copy_run(copier, m, copier->address, copier->nr_sectors));
+}
+
+/* A move must not overflow the backlog of an asynchronous copy. */
+static bool has_room(const struct dstb_move *m)
+{
+	u64 bytes = (READ_ONCE(m->sync->nr_running) + 1ULL) * DSTB_GRANULE << SECTOR_SHIFT;
+	const struct dstb_extent *to = &m->s->to;
+	u32 node, i;
+
+	for (i = 0; i < to->nr; i++) {
+		node = dstb_slot_node(to->slots[i]);
+		if (dstb_extent_find(m->from, node) == m->from->nr &&
+		    !dstb_backlog_has_room(m->sync->set->nodes[node], bytes))
+			return false;
+	}
+	return true;
+}
+
+/* Waits for the operator's limit, and for room. Requests must not wait at the gate meanwhile. */
+static void wait_for_turn(const struct dstb_move *m)
+{
+	dstb_sync_obey_limit(m->sync);
+	while (!has_room(m) && !READ_ONCE(m->sync->stop))
+		schedule_timeout_idle(1);
+}
+
+/* Gives pieces @first to @end - 1 to copiers. They take their time, unless the gate is closed. */
+static void copy_pieces(struct dstb_move *m, u32 first, u32 end)
+{
+	struct dstb_sync *sync = m->sync;
+	struct dstb_node_set *set = sync->set;
+	u64 base = dstb_extent_sectors(&set->map.geo, m->s->extent);
 	u32 shift = dstb_piece_shift(&set->map.geo), len;
 	u64 address = base + ((u64)first << shift), stop = base + ((u64)end << shift);
-	int err = 0;
 
-	for (; address < stop && !err; address += len) {
+	for (; address < stop && !READ_ONCE(m->s->err); address += len) {
 		len = min_t(u64, stop - address, DSTB_GRANULE - address % DSTB_GRANULE);
 		len = min(len, set->max_sectors);
-		before = dstb_sync_count_requests(set);
-		began = ktime_get_ns();
-		err = READ_ONCE(m->sync->stop) ? -EAGAIN : copy_run(m, address, len);
-		if (is_closed(m))
-			continue;
-		dstb_fault_wait(&set->faults, &set->faults.region_ms);
-		dstb_sync_yield(m->sync, before, began);
+		if (!is_closed(m))
+			wait_for_turn(m);
+		if (READ_ONCE(sync->stop) || READ_ONCE(sync->paused)) {
+			cmpxchg(&m->s->err, 0, -EAGAIN);
+			break;
+		}
+		dstb_copier_start(dstb_copier_get(sync), run_fn, m, address, len);
+		if (dstb_fault_slows_regions(&set->faults) && !is_closed(m)) {
+			dstb_copiers_drain(sync);
+			dstb_fault_wait(&set->faults, &set->faults.region_ms);
+		}
 	}
-	return err;
 }
 
-/* Copies the pieces that are stale now. An unwritten extent has nothing to copy. */
-static void copy_stale(const struct move *m)
+/* Begins to copy the pieces that are stale now. An unwritten extent has nothing to copy. */
+static void copy_stale(struct dstb_move *m)
 {
 	const struct dstb_map *map = &m->sync->set->map;
 	u32 total = BIT(map->geo.shift - dstb_piece_shift(&map->geo)), most, first, end;
 
-	if (m->s->err || !m->copying)
+	if (!m->copying)
 		return;
 	most = max_t(u64, (u64)DSTB_GRANULE >> dstb_piece_shift(&map->geo), 1);
-	for (first = 0; first < total && !m->s->err && !dstb_map_is_unwritten(map, m->s->extent);
+	for (first = 0;
+	     first < total && !READ_ONCE(m->s->err) && !dstb_map_is_unwritten(map, m->s->extent);
 	     first = max(end, first + 1)) {
 		/* Clear the bit, then read: a write that ends later sets it again. */
 		for (end = first; end < min(first + most, total); end++)
 			if (!test_and_clear_bit(end, m->copying->stale))
 				break;
-		m->s->err = copy_pieces(m, first, end);
+		copy_pieces(m, first, end);
 	}
 }
 
 /**
- * dstb_move_begin() - add a move to a batch, and copy its extent for the first time
+ * dstb_move_begin() - add a move to a batch, and begin to copy its extent
  * @moves:	the moves of the volume
  * @batch:	the batch. Element batch->nr of its switches and old entries is filled in
  *
- * Context: the resync's worker.
+ * Context: the resync's worker. Copiers use the batch until dstb_move_all() returns.
  */
 void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch)
 {
 	struct dstb_gates *gates = &moves->members->wi->gates;
 	u32 i = batch->nr++;
-	struct move m;
+	struct dstb_move *m = &batch->each[i];
 
-	batch->copying[i] = NULL;
+	*m = (struct dstb_move) {
+		.moves = moves, .sync = moves->members->sync, .gates = gates,
+		.s = &batch->switches[i], .from = &batch->from[i],
+	};
 	if (batch->from[i].unwritten || !dstb_count_new(&batch->from[i], &batch->switches[i].to))
 		return;
-	batch->copying[i] = &gates->copying[batch->nr_copying++];
-	dstb_gate_begin_copy(gates, batch->copying[i], batch->switches[i].extent);
-	m = move_of(moves, batch, i);
-	copy_stale(&m);
+	m->copying = &gates->copying[batch->nr_copying++];
+	dstb_gate_begin_copy(gates, m->copying, m->s->extent);
+	copy_stale(m);
 }
 
 /* With its gate closed, it is certain whether the extent is written. */
-static void finish_copy(const struct move *m, unsigned long end)
+static void finish_copy(const struct dstb_move *m, unsigned long end)
 {
 	struct dstb_switch *s = m->s;
 
@@ -210,33 +233,30 @@ static void switch_fn(void *arg)
 			call->batch->nr);
 }
 
-/* Calls @step for each move of a batch. */
+/* Calls @step for each move of a batch. Then it waits, so that two copies of a piece never race. */
 static void each_move(struct dstb_moves *moves, struct dstb_batch *batch,
-		      void (*step)(const struct move *m))
+		      void (*step)(struct dstb_move *m))
 {
-	struct move m;
 	u32 i;
 
-	for (i = 0; i < batch->nr; i++) {
-		m = move_of(moves, batch, i);
-		step(&m);
-	}
+	for (i = 0; i < batch->nr; i++)
+		step(&batch->each[i]);
+	dstb_copiers_drain(moves->members->sync);
 }
 
-static void close_gate(const struct move *m)
+static void close_gate(struct dstb_move *m)
 {
 	if (!m->s->err && !dstb_gate_close(m->gates, m->s->extent, DSTB_GATE_MOVE))
 		m->s->err = -EAGAIN;
 }
 
-static void copy_rest(const struct move *m)
+static void reopen_if_failed(struct dstb_move *m)
 {
-	copy_stale(m);
 	if (m->s->err)
 		reopen(m);
 }
 
-static void end_move(const struct move *m)
+static void end_move(struct dstb_move *m)
 {
 	const struct dstb_geometry *geo = m->gates->geo;
 
@@ -260,17 +280,17 @@ void dstb_move_all(struct dstb_moves *moves, struct dstb_batch *batch)
 {
 	struct call call = { moves->members, batch };
 	unsigned long end;
-	struct move m;
 	u32 i;
 
+	dstb_copiers_drain(moves->members->sync);
 	for (i = 0; i < ROUNDS; i++)
 		each_move(moves, batch, copy_stale);
 	each_move(moves, batch, close_gate);
-	for (i = 0, end = jiffies + DRAIN; i < batch->nr; i++) {
-		m = move_of(moves, batch, i);
-		finish_copy(&m, end);
-	}
-	each_move(moves, batch, copy_rest);
+	for (i = 0, end = jiffies + DRAIN; i < batch->nr; i++)
+		finish_copy(&batch->each[i], end);
+	each_move(moves, batch, reopen_if_failed);
+	each_move(moves, batch, copy_stale);
+	each_move(moves, batch, reopen_if_failed);
 	dstb_meta_call(&moves->members->set->meta_wq, switch_fn, &call);
 	each_move(moves, batch, end_move);
 }

@@ -129,6 +129,7 @@ int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members)
 	moves->mover.run = run_mover;
 	members->sync->mover = &moves->mover;
 	spin_lock_init(&moves->lock);
+	mutex_init(&moves->damage_lock);
 	INIT_DELAYED_WORK(&moves->minute_work, minute_work_fn);
 	dstb_meta_work_init(&members->wi->gates.work, &members->set->meta_wq, dstb_fill_work_fn,
 			    moves);

@@ -25,13 +25,21 @@ struct dstb_switch {
 };
 
 /**
- * struct dstb_baseline - the state of the nodes before slots were written for a switch
- * @gens:	sync.gen of each node
- * @doubts:	of the bitmap
+ * struct dstb_move - one move of a batch, for move.c
+ * @moves:	the moves of the volume
+ * @sync:	its worker
+ * @gates:	its gates
+ * @s:		the new entry. Copiers set its first error
+ * @from:	the old entry
+ * @copying:	tracks the writes to the extent; NULL if nothing is copied
  */
-struct dstb_baseline {
-	u32 gens[DSTB_MAX_NODES];
-	u32 doubts;
+struct dstb_move {
+	struct dstb_moves *moves;
+	struct dstb_sync *sync;
+	struct dstb_gates *gates;
+	struct dstb_switch *s;
+	const struct dstb_extent *from;
+	struct dstb_copying *copying;
 };
 
 /**
@@ -42,7 +50,7 @@ struct dstb_baseline {
  * @nr_copying:	how many of them copy data
  * @switches:	the new entries
  * @from:	the old entries
- * @copying:	tracks the writes to each extent; NULL if nothing is copied
+ * @each:	the moves
  */
 struct dstb_batch {
 	struct dstb_plan *plan;
@@ -51,7 +59,7 @@ struct dstb_batch {
 	u32 nr_copying;
 	struct dstb_switch switches[DSTB_MAX_SWITCHES];
 	struct dstb_extent from[DSTB_MAX_SWITCHES];
-	struct dstb_copying *copying[DSTB_MAX_SWITCHES];
+	struct dstb_move each[DSTB_MAX_SWITCHES];
 };
 
 /* The extents that a pass asks about. A later kind includes those before it. */
@@ -83,6 +91,7 @@ struct dstb_move_status {
  * @mover:	lets the resync's worker run the pass
  * @pass:	the pass under way, or NULL. Only the worker uses it, or who has paused the worker
  * @unreadable_since: jiffies since which moves meet sectors that no copy can read, or 0. Likewise
+ * @damage_lock: lets one copier at a time repair sectors, and change @unreadable_since
  * @left_out:	how many nodes were away when the operator's pass, or one that lacked room, ended
  * @discard_all: all free slots are to be discarded
  * @fills:	the batch of fill.c
@@ -97,6 +106,7 @@ struct dstb_moves {
 	struct dstb_mover mover;
 	struct dstb_pass *pass;
 	unsigned long unreadable_since;
+	struct mutex damage_lock; /* protects unreadable_since */
 	u32 left_out;
 	atomic_t discard_all;
 	struct dstb_switch *fills;
@@ -152,7 +162,6 @@ void dstb_moves_status(struct dstb_moves *moves, struct dstb_move_status *status
 void dstb_moves_describe(struct dstb_node_set *set, struct dstb_draft *draft);
 
 /* switch.c */
-void dstb_baseline_take(struct dstb_members *members, struct dstb_baseline *baseline);
 bool dstb_switch_all(struct dstb_members *members, const struct dstb_baseline *baseline,
 		     struct dstb_switch *all, u32 nr);
 

@@ -13,7 +13,8 @@
 #include "lib/event.h"
 #include "moves/moves.h"
 
-#define BATCH_TIME	HZ		/* after which a batch gets no more moves */
+#define BATCH_TIME	(1UL * HZ)	/* after which a batch gets no more moves, at least */
+#define MAX_BATCH_TIME	(10UL * HZ)
 #define SETTLE		(10 * HZ)	/* for which a node that is away delays the questions */
 #define MAX_PAUSE	(10UL * HZ)	/* between two sweeps that only wait */
 
@@ -25,6 +26,7 @@
  * @waits:	an extent has had to wait since then
  * @resume:	jiffies before which it does not go on
  * @pause:	the last such pause
+ * @switching:	jiffies that the end of the last batch has taken
  * @wrong:	describes the last wrong answer of the policy; or empty
  * @todo:	a bit for each extent that is left
  */
@@ -35,6 +37,7 @@ struct dstb_pass {
 	bool waits;
 	unsigned long resume;
 	unsigned long pause;
+	unsigned long switching;
 	char wrong[DSTB_REASON_LEN];
 	unsigned long todo[];
 };
@@ -289,13 +292,15 @@ static void end_batch(struct dstb_moves *moves, struct dstb_batch *batch)
 /* Moves the next extents of this sweep. Returns as next_move(). */
 static int run_batch(struct dstb_moves *moves, struct dstb_batch *batch)
 {
-	unsigned long end = jiffies + BATCH_TIME;
+	/* The end of a batch takes some round trips, in which the link is idle. */
+	unsigned long end =
+		jiffies + clamp(16 * moves->pass->switching, BATCH_TIME, MAX_BATCH_TIME);
 	int found;
 
 	batch->nr = 0;
 	batch->nr_copying = 0;
 	dstb_moves_describe(moves->members->set, batch->plan->draft);
-	dstb_baseline_take(moves->members, &batch->baseline);
+	dstb_baseline_take(moves->members->sync, &batch->baseline);
 	do {
 		found = next_move(moves, batch);
 		if (found > 0)
@@ -303,9 +308,11 @@ static int run_batch(struct dstb_moves *moves, struct dstb_batch *batch)
 	} while (found > 0 && batch->nr < DSTB_MAX_SWITCHES &&
 		 batch->nr_copying < DSTB_MAX_COPYING && time_before(jiffies, end));
 	if (batch->nr) {
+		end = jiffies;
 		dstb_move_all(moves, batch);
 		end_batch(moves, batch);
 		dstb_discard_left(moves, batch->plan);
+		moves->pass->switching = jiffies - end;
 	}
 	return found;
 }
@@ -354,6 +361,7 @@ static bool must_yield(struct dstb_moves *moves)
 	struct dstb_members *members = moves->members;
 
 	return READ_ONCE(members->sync->stop) || READ_ONCE(members->set->paused) ||
+	       READ_ONCE(members->sync->paused) ||
 	       READ_ONCE(members->set->client.dead) || READ_ONCE(moves->mover.due) ||
 	       dstb_moves_have(moves, DST_DISK_MOVES_PAUSED) || awaits_node(members->set);
 }
@@ -410,7 +418,7 @@ int dstb_pass_run(struct dstb_moves *moves)
 
 	WRITE_ONCE(moves->mover.due, false);
 	if (dstb_binding_lost(&set->binding) || dstb_moves_have(moves, DST_DISK_MOVES_PAUSED) ||
-	    READ_ONCE(set->client.dead))
+	    READ_ONCE(moves->members->sync->paused) || READ_ONCE(set->client.dead))
 		return 0;
 	if (!READ_ONCE(moves->wanted) && !moves->pass)
 		return 0;

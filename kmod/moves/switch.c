@@ -5,19 +5,6 @@
  */
 #include "moves/moves.h"
 
-/* Notes the state of the nodes, before slots are written. Process context. */
-void dstb_baseline_take(struct dstb_members *members, struct dstb_baseline *baseline)
-{
-	struct dstb_node_set *set = members->set;
-	u32 i;
-
-	spin_lock_irq(&set->lock);
-	for (i = 0; i < set->nr_data; i++)
-		baseline->gens[i] = set->nodes[i]->sync.gen;
-	baseline->doubts = members->wi->doubts;
-	spin_unlock_irq(&set->lock);
-}
-
 static struct dstb_node *holder(const struct dstb_members *members, const struct dstb_extent *entry,
 				u32 i)
 {

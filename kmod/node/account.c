@@ -140,6 +140,8 @@ void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status)
 
 	if (static_branch_unlikely(&dstb_metering) && !status)
 		dstb_meter_count(&node->meter, leg->req, leg->started_ns);
+	if (unlikely(READ_ONCE(node->throttle.leg) == leg))
+		dstb_throttle_leg_ended(leg, status);
 	if (leg->req->op != REQ_OP_READ) {
 		if (unlikely(READ_ONCE(dstb_leg_stopwatch(leg)->leg) == leg))
 			stop_stopwatch(leg, status);

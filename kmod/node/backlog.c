@@ -184,10 +184,16 @@ static bool is_data(const struct dstb_leg *leg)
 	return leg->req->op != REQ_OP_FLUSH && leg->sector >= leg->node->set->map.geo.data_offset;
 }
 
-/* The resync fills only half of the backlog, so that the rest is left for the volume's requests. */
-static bool is_half_full(const struct dstb_backlog *backlog)
+/*
+ * Returns true if a resync or a move may add @bytes to the backlog of the node, or it has none.
+ * They fill only half of it, so that the rest is left for the volume's requests.
+ */
+bool dstb_backlog_has_room(const struct dstb_node *node, u64 bytes)
 {
-	return READ_ONCE(backlog->bytes) > READ_ONCE(backlog->limit) / 2;
+	u64 half = READ_ONCE(node->backlog.limit) / 2;
+
+	return READ_ONCE(node->backlog.mode) != DSTB_BACKLOG_ON ||
+	       READ_ONCE(node->backlog.bytes) + min(bytes, half / 2) <= half;
 }
 
 static bool must_wait(const struct dstb_backlog *backlog, const struct dstb_leg *leg)
@@ -198,7 +204,9 @@ static bool must_wait(const struct dstb_backlog *backlog, const struct dstb_leg 
 		return backlog->mode == DSTB_BACKLOG_DRAINING;
 	if (req->op == REQ_OP_READ)
 		return backlog->retired < leg->after;
-	return req->internal && !req->unmapped && is_data(leg) && is_half_full(backlog);
+	/* The resync has waited for room before it locked its region, but that may be large. */
+	return req->internal && !req->unmapped && is_data(leg) &&
+	       backlog->bytes > READ_ONCE(backlog->limit) / 4 * 3;
 }
 
 /* A skipped write costs a whole region. So this is well above what the resync fills. */

@@ -63,6 +63,7 @@ struct dstb_backlog {
 };
 
 /* backlog.c */
+bool dstb_backlog_has_room(const struct dstb_node *node, u64 bytes);
 void dstb_backlog_add(struct dstb_leg *leg);
 void dstb_backlog_ask_receipt(struct dstb_node *node);
 bool dstb_backlog_drain(struct dstb_node *node, unsigned long timeout);

@@ -25,6 +25,7 @@ struct meta_request {
 	struct dstb_leg leg;
 	struct dstb_meta_io *mio;
 	struct meta_batch *batch;
+	struct dstb_chunk chunk;
 };
 
 static void batch_put(struct meta_batch *batch)
@@ -36,16 +37,19 @@ static void batch_put(struct meta_batch *batch)
 static void end_request(struct dstb_leg *leg, blk_status_t status)
 {
 	struct meta_request *mr = container_of(leg, struct meta_request, leg);
+	struct dstb_node_set *set = leg->node->set;
 	struct meta_batch *batch = mr->batch;
 	struct dstb_meta_io *mio = mr->mio;
 
+	dstb_throttle_chunk_ended(leg->node, &mr->chunk, !status);
 	dstb_node_leg_ended(leg, status);
-	WRITE_ONCE(mio->status, status);
+	if (status || !mio->bulk)
+		WRITE_ONCE(mio->status, status);
 	if (mio->op == REQ_OP_READ && !mio->digest && is_vmalloc_addr(mio->buf))
 		invalidate_kernel_vmap_range(mio->buf, mio->nr_sectors << SECTOR_SHIFT);
 	if (mr->req.data)
 		bio_put(mr->req.data);
-	mempool_free(mr, &leg->node->set->meta_pool);
+	mempool_free(mr, mio->bulk ? &set->bulk_pool : &set->meta_pool);
 	batch_put(batch); /* must be last: the waiter may then free @batch and @mio */
 }
 
@@ -57,7 +61,7 @@ static struct bio *meta_bio(struct dstb_node_set *set, const struct dstb_meta_io
 	u32 off, len;
 
 	bio = bio_alloc_bioset(NULL, mio->buf ? PFN_UP(offset_in_page(mio->buf) + bytes) : 0,
-			       mio->op, GFP_NOIO, &set->meta_bios);
+			       mio->op, GFP_NOIO, mio->bulk ? &set->bulk_bios : &set->meta_bios);
 	bio->bi_iter.bi_sector = mio->sector;
 	if (!mio->buf) {
 		bio->bi_iter.bi_size = bytes;
@@ -75,15 +79,19 @@ static struct bio *meta_bio(struct dstb_node_set *set, const struct dstb_meta_io
 	return bio;
 }
 
-static void meta_start(struct dstb_node_set *set, struct dstb_meta_io *mio,
+/* Starts @mio, which is @whole or a chunk of it. */
+static void meta_start(struct dstb_node_set *set, const struct dstb_meta_io *mio,
+		       struct dstb_meta_io *whole, struct dstb_chunk chunk,
 		       struct meta_batch *batch)
 {
-	struct meta_request *mr = mempool_alloc(&set->meta_pool, GFP_NOIO);
+	struct meta_request *mr = mempool_alloc(mio->bulk ? &set->bulk_pool : &set->meta_pool,
+						GFP_NOIO);
 	struct bio *bio = mio->op == REQ_OP_FLUSH ? NULL : meta_bio(set, mio);
 	struct dstb_leg *leg = &mr->leg;
 
-	mio->status = BLK_STS_TIMEOUT; /* until it has ended */
-	mr->mio = mio;
+	atomic_inc(&batch->left);
+	mr->mio = whole;
+	mr->chunk = chunk;
 	mr->batch = batch;
 	mr->req = (struct dstb_request) {
 		.end = end_request, .bio = bio, .data = bio, .op = mio->op,
@@ -103,6 +111,29 @@ static void meta_start(struct dstb_node_set *set, struct dstb_meta_io *mio,
 		dstb_node_start(leg);
 	else
 		dstb_leg_end(leg, BLK_STS_TRANSPORT);
+}
+
+/* Sends bulk I/O in chunks, at the pace of its node. It stops after an error. */
+static void start_chunks(struct dstb_node_set *set, struct dstb_meta_io *whole,
+			 struct meta_batch *batch)
+{
+	struct dstb_throttle_waiter waiter = { .node = whole->node, .bulk = whole->bulk };
+	bool bare = whole->digest || !whole->buf;
+	u32 left = whole->nr_sectors, least = bare ? left : set->map.geo.block_size >> SECTOR_SHIFT;
+	struct dstb_meta_io mio = *whole;
+	struct dstb_chunk chunk;
+
+	whole->status = BLK_STS_OK;
+	dstb_throttle_queue(&waiter, bare ? DSTB_BULK_BARE :
+			    mio.op == REQ_OP_READ ? DSTB_BULK_READ : DSTB_BULK_WRITE, left);
+	for (; left && !READ_ONCE(whole->status); left -= chunk.nr_sectors) {
+		chunk = dstb_throttle_next_chunk(&waiter, least, left);
+		mio.nr_sectors = chunk.nr_sectors;
+		meta_start(set, &mio, whole, chunk, batch);
+		mio.sector += chunk.nr_sectors;
+		mio.buf += chunk.nr_sectors << SECTOR_SHIFT;
+	}
+	dstb_throttle_dequeue(&waiter);
 }
 
 /* No watch runs before the volume has started. A disk that hangs must not hang the command. */
@@ -142,10 +173,12 @@ void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 
 	u32 i;
 
 	for (i = 0; i < nr; i++) {
-		if (!mios[i].node)
-			continue;
-		atomic_inc(&batch.left);
-		meta_start(set, &mios[i], &batch);
+		if (mios[i].node && mios[i].bulk) {
+			start_chunks(set, &mios[i], &batch);
+		} else if (mios[i].node) {
+			mios[i].status = BLK_STS_TIMEOUT; /* until it has ended */
+			meta_start(set, &mios[i], &mios[i], (struct dstb_chunk) {}, &batch);
+		}
 	}
 	batch_put(&batch);
 	if (READ_ONCE(set->started)) {
@@ -179,8 +212,9 @@ void dstb_meta_io_run_ordered(struct dstb_node_set *set, struct dstb_meta_io *mi
 		init_completion(&batches[i].done);
 	}
 	for (i = 0; i < nr; i++) {
-		atomic_inc(&batches[!!mios[i].order].left);
-		meta_start(set, &mios[i], &batches[!!mios[i].order]);
+		mios[i].status = BLK_STS_TIMEOUT; /* until it has ended */
+		meta_start(set, &mios[i], &mios[i], (struct dstb_chunk) {},
+			   &batches[!!mios[i].order]);
 	}
 	batch_put(&batches[0]);
 	batch_put(&batches[1]);
@@ -225,12 +259,10 @@ int dstb_meta_io_one(struct dstb_node *node, enum req_op op, bool always, u64 se
  */
 int dstb_meta_io_init(struct dstb_node_set *set)
 {
-	/* Metadata must not wait for digests of a node that does not answer. */
-	u32 reserve = POOL_MIN + (set->opts.checksum ? DSTB_META_IO_DIGESTS : 0);
-	int err;
-
-	err = mempool_init_kmalloc_pool(&set->meta_pool, reserve, sizeof(struct meta_request));
-	return err ?: bioset_init(&set->meta_bios, reserve, 0, BIOSET_NEED_BVECS);
+	return mempool_init_kmalloc_pool(&set->meta_pool, POOL_MIN, sizeof(struct meta_request)) ?:
+	       mempool_init_kmalloc_pool(&set->bulk_pool, 1, sizeof(struct meta_request)) ?:
+	       bioset_init(&set->meta_bios, POOL_MIN, 0, BIOSET_NEED_BVECS) ?:
+	       bioset_init(&set->bulk_bios, 1, 0, BIOSET_NEED_BVECS);
 }
 
 /**
@@ -241,6 +273,8 @@ int dstb_meta_io_init(struct dstb_node_set *set)
  */
 void dstb_meta_io_exit(struct dstb_node_set *set)
 {
+	bioset_exit(&set->bulk_bios);
 	bioset_exit(&set->meta_bios);
+	mempool_exit(&set->bulk_pool);
 	mempool_exit(&set->meta_pool);
 }

@@ -20,6 +20,7 @@ enum dstb_meta_order {
 /**
  * struct dstb_meta_io - one I/O
  * @node:	the node; NULL: skip this entry
+ * @bulk:	the owner of bulk I/O, which is paced; else NULL
  * @op:		REQ_OP_READ, REQ_OP_WRITE, REQ_OP_FLUSH, REQ_OP_DISCARD or REQ_OP_WRITE_ZEROES
  * @fua:	a write is durable when it ends
  * @always:	send it in any state of the node. Only for the holder of life->lock
@@ -36,6 +37,7 @@ enum dstb_meta_order {
  */
 struct dstb_meta_io {
 	struct dstb_node *node;
+	const struct dstb_bulk *bulk;
 	enum req_op op;
 	bool fua;
 	bool always;

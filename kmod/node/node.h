@@ -15,6 +15,7 @@
 #include "lib/meter.h"
 #include "node/backlog.h"
 #include "node/events.h"
+#include "node/throttle.h"
 #include "node/set.h"
 
 struct dstb_life;
@@ -336,6 +337,7 @@ struct dstb_node_sync {
  * @stopwatches: how long its writes take, and its flushes
  * @read_timing: how long its reads take
  * @distance:	how far away it is
+ * @throttle:	of its bulk I/O
  * @trail:	whether it is to trail
  * @backlog:	its writes while it trails
  * @heartbeat:	tests its disk
@@ -373,6 +375,7 @@ struct dstb_node {
 	struct dstb_stopwatch stopwatches[2];
 	struct dstb_read_timing read_timing;
 	struct dstb_distance distance;
+	struct dstb_throttle throttle;
 	struct dstb_node_trail trail;
 	struct dstb_backlog backlog;
 	struct dstb_heartbeat heartbeat;
@@ -603,6 +606,8 @@ static inline void dstb_node_leg_begins(struct dstb_leg *leg)
 	if (leg->req->op != REQ_OP_READ &&
 	    unlikely(jiffies - READ_ONCE(dstb_leg_stopwatch(leg)->jiffy)))
 		dstb_node_time_leg(leg);
+	if (unlikely(jiffies - READ_ONCE(leg->node->throttle.jiffy)))
+		dstb_throttle_time_leg(leg);
 	if (leg->req->op == REQ_OP_FLUSH) {
 		leg->cached = dstb_node_cover_cache(leg->node);
 		leg->unflushed = dstb_node_is_unflushed(leg->node);

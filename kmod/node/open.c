@@ -67,6 +67,7 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 	node->trail.streamed = jiffies - HZ;
 	dstb_backlog_init(node);
 	dstb_heartbeat_init(node);
+	dstb_throttle_init(node);
 	INIT_LIST_HEAD(&node->pending);
 	INIT_WORK(&node->pend_work, dstb_node_pend_work);
 	node->ops = dstb_node_ops_of(cfg);
@@ -97,6 +98,7 @@ int dstb_node_open(struct dstb_node *node, enum dstb_open_mode mode, struct netl
 	int err;
 
 	set_mode(node, mode);
+	dstb_throttle_locate(node);
 	err = node->ops->open(node, extack);
 	if (err)
 		return err;
@@ -120,6 +122,7 @@ int dstb_node_reopen(struct dstb_node *node, enum dstb_open_mode mode,
 		     struct netlink_ext_ack *extack)
 {
 	set_mode(node, mode);
+	dstb_throttle_locate(node);
 	return node->ops->reopen(node, extack);
 }
 

@@ -44,6 +44,7 @@ enum dstb_use {
  * @connections: most connections for each remote node; 0 for the default
  * @io_timeout_ms: a remote request that takes longer fails its node; 0 for the default
  * @grace_ms:	how long a lost node is waited for
+ * @resync_limit: bytes a second for resyncs, moves and scrubs; 0 for no limit
  * @no_wait:	requests that would wait for a node or a quorum fail
  * @checksum:	resync compares digests first
  * @data_digest: the payload to and from remote nodes has a checksum
@@ -55,6 +56,7 @@ struct dstb_options {
 	u32 connections;
 	u32 io_timeout_ms;
 	u32 grace_ms;
+	u64 resync_limit;
 	bool no_wait;
 	bool checksum;
 	bool data_digest;
@@ -113,6 +115,8 @@ struct dstb_node_set_ops {
  * @mios:	one entry for each node; only works on @meta_wq use them
  * @meta_pool:	requests for the module's own I/O
  * @meta_bios:	bios for the module's own I/O
+ * @bulk_pool:	likewise for bulk I/O, so that metadata never waits for a node that hangs
+ * @bulk_bios:	likewise
  * @faults:	fault injection for tests
  */
 struct dstb_node_set {
@@ -143,6 +147,8 @@ struct dstb_node_set {
 	struct dstb_meta_io *mios;
 	mempool_t meta_pool;
 	struct bio_set meta_bios;
+	mempool_t bulk_pool;
+	struct bio_set bulk_bios;
 	struct dstb_faults faults;
 };
 

@@ -10,8 +10,8 @@
 static int run(const struct dstb_meta_io *to, enum req_op op, u64 sector, u32 nr_sectors, void *buf)
 {
 	struct dstb_meta_io mio = {
-		.node = to->node, .unmapped = to->unmapped, .op = op, .sector = sector,
-		.nr_sectors = nr_sectors, .buf = buf,
+		.node = to->node, .bulk = to->bulk, .unmapped = to->unmapped, .op = op,
+		.sector = sector, .nr_sectors = nr_sectors, .buf = buf,
 	};
 
 	dstb_meta_io_run(to->node->set, &mio, 1);
@@ -55,7 +55,7 @@ static int overwrite(const struct dstb_meta_io *to, u64 sector, u32 nr_sectors, 
 
 /**
  * dstb_node_overwrite_with_zeroes() - read a range, and write zeroes where it has data
- * @to:		gives the node, which is ready, the first sector, and whether that is unmapped
+ * @to:		gives the node, which is ready, the first sector, @to->unmapped and @to->bulk
  * @nr_sectors:	length
  * @buf:	scratch memory, as for dstb_meta_io_one()
  * @buf_sectors: its length

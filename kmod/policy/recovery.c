@@ -82,9 +82,9 @@ int dstb_ask_quorum(struct dstb_binding *binding, struct dstb_quorum *question)
  * The caller must check that a node lacks the chosen region.
  *
  * Context: any but hard interrupts. The caller keeps the binding and the nodes alive.
- * Return: true if region and pause_ms of @next are valid; false for the default.
+ * Return: 0 if region and pause_ms of @next are valid, DSTB_RESYNC_LATER, or -1 for the default.
  */
-bool dstb_ask_resync_next(struct dstb_binding *binding, struct dstb_resync_next *next)
+int dstb_ask_resync_next(struct dstb_binding *binding, struct dstb_resync_next *next)
 {
 	const struct dstb_policy_ops *ops;
 	int answer = -1;
@@ -94,19 +94,19 @@ bool dstb_ask_resync_next(struct dstb_binding *binding, struct dstb_resync_next 
 	if (ops && ops->resync_next)
 		answer = ops->resync_next(&binding->draft->layout, next);
 	rcu_read_unlock();
-	if (answer < 0)
-		return false;
+	if (answer < 0 || answer == DSTB_RESYNC_LATER)
+		return max(answer, -1);
 	if (answer)
-		dstb_recovery_fault(binding, "resync_next", answer, "neither 0 nor negative");
+		dstb_recovery_fault(binding, "resync_next", answer, "no valid answer");
 	else if (next->region >= next->nr_regions)
 		dstb_recovery_fault(binding, "resync_next", next->region,
 				    "a region that does not exist");
-	else if (next->pause_ms > DSTB_RESYNC_PAUSE_MAX && next->pause_ms != DSTB_RESYNC_PAUSE)
+	else if (next->pause_ms > DSTB_RESYNC_PAUSE_MAX)
 		dstb_recovery_fault(binding, "resync_next", next->pause_ms,
 				    "a pause that is too long");
 	else
-		return true;
-	return false;
+		return 0;
+	return -1;
 }
 
 /**

@@ -15,7 +15,7 @@ void dstb_recovery_fault(struct dstb_binding *binding, const char *callback, s64
 			 const char *wrong);
 bool dstb_has_callback(struct dstb_binding *binding, size_t offset);
 int dstb_ask_quorum(struct dstb_binding *binding, struct dstb_quorum *question);
-bool dstb_ask_resync_next(struct dstb_binding *binding, struct dstb_resync_next *next);
+int dstb_ask_resync_next(struct dstb_binding *binding, struct dstb_resync_next *next);
 bool dstb_ask_node_event(struct dstb_binding *binding, struct dstb_node_event *event);
 int dstb_ask_io_error(struct dstb_binding *binding, struct dstb_io_error *error);
 bool dstb_ask_arbitrate(struct dstb_binding *binding, struct dstb_arbitrate *question);

@@ -15,7 +15,7 @@
 #include "lib/work.h"
 #include "map/map.h"
 
-#define DSTB_MAX_COPYING	16	/* extents whose writes are tracked at a time */
+#define DSTB_MAX_COPYING	64	/* extents whose writes are tracked at a time */
 #define DSTB_PIECES		1024U	/* of an extent, at most; each has at least 64 KiB */
 
 /* Why a gate is closed. */

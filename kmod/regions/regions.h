@@ -57,6 +57,12 @@ struct dstb_region {
 	struct list_head waiters;	/* waiting writes, oldest first */
 };
 
+/* A region that the resync has locked. */
+struct dstb_region_lock {
+	struct dstb_region *region;	/* its slot */
+	struct dstb_region spare;	/* is that slot, if the region had none */
+};
+
 struct dstb_write_intent_bucket {
 	spinlock_t lock; /* protects the regions; irq-safe */
 	struct hlist_head regions;
@@ -98,7 +104,6 @@ struct dstb_write_intent_ops {
  * @hand:	the bucket that is cleaned next
  * @slots:	array of all slots
  * @nr_slots:	how many regions can be in use at a time
- * @resync:	extra slot, with which the resync locks a region that has none
  * @lock:	protects @free, @pending and @starved; irq-safe; never taken under a bucket's lock
  * @free:	unused slots
  * @nr_free:	length of @free
@@ -131,7 +136,6 @@ struct dstb_write_intent {
 	u32 hand;
 	struct dstb_region *slots;
 	u32 nr_slots;
-	struct dstb_region resync;
 	spinlock_t lock; /* protects free, pending, starved */
 	struct list_head free;
 	u32 nr_free;
@@ -255,8 +259,9 @@ void dstb_write_intent_unclean(struct dstb_write_intent *wi, struct dstb_intent 
 void dstb_write_intent_all_unclean(struct dstb_write_intent *wi);
 bool dstb_write_intent_check_flush(struct dstb_write_intent *wi);
 void dstb_write_intent_flush_failed(struct dstb_write_intent *wi);
-bool dstb_write_intent_lock(struct dstb_write_intent *wi, u32 nr, const bool *stop);
-void dstb_write_intent_unlock(struct dstb_write_intent *wi, u32 nr);
+bool dstb_write_intent_lock(struct dstb_write_intent *wi, struct dstb_region_lock *lock, u32 nr,
+			    const bool *stop);
+void dstb_write_intent_unlock(struct dstb_write_intent *wi, struct dstb_region_lock *lock);
 bool dstb_write_intent_flush(struct dstb_write_intent *wi, unsigned long *nodes);
 void dstb_write_intent_sweep(struct dstb_write_intent *wi);
 int dstb_write_intent_clean_now(struct dstb_write_intent *wi);

@@ -341,14 +341,16 @@ static bool is_quiet(struct dstb_write_intent *wi, u32 nr)
 /**
  * dstb_write_intent_lock() - block new writes to a region, and wait for the running ones
  * @wi:		the bitmap of the volume
- * @nr:		the region
+ * @lock:	memory for the lock, until dstb_write_intent_unlock()
+ * @nr:		the region; nobody else has locked it
  * @stop:	set this flag and wake wi->wait to abort the wait
  *
- * Context: process, may sleep; one region at a time, until dstb_write_intent_unlock().
+ * Context: process, may sleep.
  * Return: true if the region is locked, and its extent stays where it is. False if the wait was
  * aborted, or the gate of the extent has stayed closed for a second.
  */
-bool dstb_write_intent_lock(struct dstb_write_intent *wi, u32 nr, const bool *stop)
+bool dstb_write_intent_lock(struct dstb_write_intent *wi, struct dstb_region_lock *lock, u32 nr,
+			    const bool *stop)
 {
 	struct dstb_write_intent_bucket *bucket = dstb_region_bucket(wi, nr);
 	struct dstb_region *region;
@@ -360,37 +362,38 @@ bool dstb_write_intent_lock(struct dstb_write_intent *wi, u32 nr, const bool *st
 	spin_lock_irq(&bucket->lock);
 	region = find_region(bucket, nr);
 	if (!region) {
-		region = &wi->resync;
+		region = &lock->spare;
 		region_init(region, nr, REGION_SET);
 		hlist_add_head(&region->hash, &bucket->regions);
 	}
 	region->locked = true;
+	lock->region = region;
 	spin_unlock_irq(&bucket->lock);
 	/* No timeout: a write may wait for a disconnected node indefinitely. */
 	wait_event_idle(wi->wait, (quiet = is_quiet(wi, nr)) || READ_ONCE(*stop));
 	if (!quiet)
-		dstb_write_intent_unlock(wi, nr);
+		dstb_write_intent_unlock(wi, lock);
 	return quiet;
 }
 
 /**
  * dstb_write_intent_unlock() - unlock a region, and resume the writes that wait for it
  * @wi:		the bitmap of the volume
- * @nr:		the region
+ * @lock:	from dstb_write_intent_lock()
  *
  * Context: process.
  */
-void dstb_write_intent_unlock(struct dstb_write_intent *wi, u32 nr)
+void dstb_write_intent_unlock(struct dstb_write_intent *wi, struct dstb_region_lock *lock)
 {
+	struct dstb_region *region = lock->region;
+	u32 nr = region->nr;
 	struct dstb_write_intent_bucket *bucket = dstb_region_bucket(wi, nr);
-	struct dstb_region *region;
 	LIST_HEAD(waiters);
 
 	spin_lock_irq(&bucket->lock);
-	region = find_region(bucket, nr);
 	region->locked = false;
 	list_splice_init(&region->waiters, &waiters);
-	if (region == &wi->resync)
+	if (region == &lock->spare)
 		hlist_del(&region->hash);
 	spin_unlock_irq(&bucket->lock);
 	dstb_write_intent_resume_all(wi, &waiters);

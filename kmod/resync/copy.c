@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Helpers for resync, scrub and repair. The worker does this I/O with the region locked. The limits
+ * Helpers for resync, scrub and repair. A copier does this I/O with the region locked. The limits
  * of dstb_meta_io_one() apply to lengths and buffers.
  */
-#include <linux/delay.h>
-
 #include "resync/resync.h"
 
-#define PAUSE_MAX_MS	200	/* longest default pause between two copies */
 #define PIECE		128U	/* sectors that count as zeroes only together */
 
 /* Returns true if @node is syncing and still needs region @nr. */
@@ -16,19 +13,39 @@ bool dstb_sync_lacks(const struct dstb_node *node, u32 nr)
 	return READ_ONCE(node->data_state) == DSTB_DATA_SYNCING && !dstb_node_has_region(node, nr);
 }
 
+/* Returns true if a node gets the region of @copy, or is compared with its source. */
+bool dstb_sync_gets(const struct dstb_node *node, const struct dstb_copy *copy)
+{
+	/* Read the data state before sync.lacks: pairs with set_data_state(). */
+	u8 data_state = smp_load_acquire(&node->data_state);
+
+	if (copy->unclean)
+		return data_state != DSTB_DATA_OUTDATED;
+	return data_state == DSTB_DATA_SYNCING && test_bit(copy->nr, node->sync.lacks);
+}
+
 /*
  * Reads a copy, @at sectors into @leg. Returns -EIO for an error of the disk, or -EAGAIN if the
  * node can't be reached now.
  */
-int dstb_sync_read(struct dstb_node_set *set, const struct dstb_leg_addr *leg, u32 at,
+int dstb_sync_read(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 at,
 		   u32 nr_sectors, void *buf)
 {
-	struct dstb_node *node = set->nodes[leg->node];
-	int err = dstb_meta_io_one(node, REQ_OP_READ, false, leg->sector + at, nr_sectors, buf);
+	struct dstb_meta_io mio = {
+		.node = copier->sync->set->nodes[leg->node],
+		.bulk = &copier->bulk,
+		.op = REQ_OP_READ,
+		.sector = leg->sector + at,
+		.nr_sectors = nr_sectors,
+		.buf = buf,
+	};
+	int err;
 
+	dstb_meta_io_run(mio.node->set, &mio, 1);
+	err = blk_status_to_errno(mio.status);
 	if (!err)
 		return 0;
-	return err == -ENOLINK || err == -ENOMEM || !READ_ONCE(node->ready) ? -EAGAIN : -EIO;
+	return err == -ENOLINK || err == -ENOMEM || !READ_ONCE(mio.node->ready) ? -EAGAIN : -EIO;
 }
 
 static bool is_zero(const void *buf, u32 at, u32 nr_sectors)
@@ -38,13 +55,14 @@ static bool is_zero(const void *buf, u32 at, u32 nr_sectors)
 }
 
 /* @mio says how. Without FUA, pieces of zeroes take no space on a thin disk. */
-static int write_pieces(struct dstb_sync *sync, struct dstb_meta_io *mio,
+static int write_pieces(struct dstb_copier *copier, struct dstb_meta_io *mio,
 			const struct dstb_leg_addr *leg, u32 nr_sectors, void *buf)
 {
 	u32 at, end;
 	bool zero;
 
-	mio->node = sync->set->nodes[leg->node];
+	mio->node = copier->sync->set->nodes[leg->node];
+	mio->bulk = &copier->bulk;
 	mio->op = REQ_OP_WRITE;
 	for (at = 0; at < nr_sectors && !mio->status; at = end) {
 		zero = !mio->fua && is_zero(buf, at, nr_sectors);
@@ -55,9 +73,9 @@ static int write_pieces(struct dstb_sync *sync, struct dstb_meta_io *mio,
 		mio->nr_sectors = min(end, nr_sectors) - at;
 		mio->buf = buf + (at << SECTOR_SHIFT);
 		if (zero)
-			mio->status = errno_to_blk_status(dstb_node_zero(mio, sync->scratch));
+			mio->status = errno_to_blk_status(dstb_node_zero(mio, copier->to));
 		else
-			dstb_meta_io_run(sync->set, mio, 1);
+			dstb_meta_io_run(copier->sync->set, mio, 1);
 	}
 	if (mio->status)
 		dstb_node_error(mio->node, mio->status, "writing for resync");
@@ -68,31 +86,32 @@ static int write_pieces(struct dstb_sync *sync, struct dstb_meta_io *mio,
  * Writes a copy, and reports an error to its node. Use @fua if the region's bit may be clear,
  * because no resync would repeat the write after a loss of the cache.
  */
-int dstb_sync_write(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
+int dstb_sync_write(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 nr_sectors,
 		    void *buf, bool fua)
 {
 	struct dstb_meta_io mio = { .fua = fua };
 
-	return write_pieces(sync, &mio, leg, nr_sectors, buf);
+	return write_pieces(copier, &mio, leg, nr_sectors, buf);
 }
 
 /* Like dstb_sync_write(), for a slot that is still free. */
-int dstb_sync_fill(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
+int dstb_sync_fill(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 nr_sectors,
 		   void *buf)
 {
 	struct dstb_meta_io mio = { .unmapped = true };
 
-	return write_pieces(sync, &mio, leg, nr_sectors, buf);
+	return write_pieces(copier, &mio, leg, nr_sectors, buf);
 }
 
 /*
  * Writes a run that begins at @sector of the volume to copy @leg, like dstb_sync_write(). It leaves
  * the lost sectors out, because that copy may be the only one that can still read them.
  */
-int dstb_sync_write_run(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
+int dstb_sync_write_run(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
 			u64 sector, void *buf, bool fua)
 {
 	struct dstb_leg_addr to = place->legs[leg];
+	struct dstb_sync *sync = copier->sync;
 	bool is_lost;
 	u32 at, len;
 	int err = 0;
@@ -102,7 +121,7 @@ int dstb_sync_write_run(struct dstb_sync *sync, const struct dstb_placement *pla
 		len = dstb_lost_extent(&sync->wi->lost, sector + at, place->nr_sectors - at,
 				       &is_lost);
 		if (!is_lost)
-			err = dstb_sync_write(sync, &to, len, buf + (at << SECTOR_SHIFT), fua);
+			err = dstb_sync_write(copier, &to, len, buf + (at << SECTOR_SHIFT), fua);
 	}
 	return err;
 }
@@ -120,32 +139,30 @@ void dstb_sync_blank_lost(struct dstb_sync *sync, u64 sector, u32 nr_sectors, vo
 	}
 }
 
-/* Resets the state for a new region, and saves the counters that dstb_sync_is_valid() checks. */
-void dstb_sync_begin(struct dstb_sync *sync)
+/* Saves the counters that dstb_baseline_holds() checks. */
+void dstb_baseline_take(const struct dstb_sync *sync, struct dstb_baseline *baseline)
 {
 	u32 i;
 
-	bitmap_zero(sync->write_failed, DSTB_MAX_NODES);
-	memset(sync->same, 0, sizeof(sync->same));
 	spin_lock_irq(&sync->set->lock);
 	for (i = 0; i < sync->set->nr_data; i++)
-		sync->gens[i] = sync->set->nodes[i]->sync.gen;
-	sync->doubts = sync->wi->doubts;
+		baseline->gens[i] = sync->set->nodes[i]->sync.gen;
+	baseline->doubts = sync->wi->doubts;
 	spin_unlock_irq(&sync->set->lock);
 }
 
 /*
- * Returns false if a node may have lost its cache since dstb_sync_begin(). Data that was read or
+ * Returns false if a node may have lost its cache since @baseline. Data that was read or
  * written since then can't be trusted, whether that node is resynced or stays in sync.
  */
-bool dstb_sync_is_valid(const struct dstb_sync *sync)
+bool dstb_baseline_holds(const struct dstb_sync *sync, const struct dstb_baseline *baseline)
 {
 	u32 i;
 
 	for (i = 0; i < sync->set->nr_data; i++)
-		if (READ_ONCE(sync->set->nodes[i]->sync.gen) != sync->gens[i])
+		if (READ_ONCE(sync->set->nodes[i]->sync.gen) != baseline->gens[i])
 			return false;
-	return READ_ONCE(sync->wi->doubts) == sync->doubts;
+	return READ_ONCE(sync->wi->doubts) == baseline->doubts;
 }
 
 /*
@@ -173,29 +190,6 @@ int dstb_sync_source(const struct dstb_node_set *set, const struct dstb_placemen
 		blamed = i;
 	}
 	return blamed;
-}
-
-/* Returns a number that changes with each request of the block device. */
-u64 dstb_sync_count_requests(const struct dstb_node_set *set)
-{
-	u64 nr = 0;
-	u32 i;
-
-	for (i = 0; i < set->nr_data; i++)
-		nr += dstb_counts_done(set->nodes[i]->stats.counts, READ) +
-		      dstb_counts_done(set->nodes[i]->stats.counts, WRITE);
-	return nr;
-}
-
-/*
- * Pauses after a copy, if requests have ended since @before. They get three quarters of the time.
- */
-void dstb_sync_yield(struct dstb_sync *sync, u64 before, u64 began_ns)
-{
-	u64 took_ms = div_u64(ktime_get_ns() - began_ns, NSEC_PER_MSEC);
-
-	if (dstb_sync_count_requests(sync->set) != before)
-		msleep(clamp_t(u64, 3 * took_ms, 1, PAUSE_MAX_MS));
 }
 
 /**

@@ -30,33 +30,33 @@ static bool is_local(const struct dstb_node *node)
 	return node->config.path[0];
 }
 
-static u32 node_gen(struct dstb_sync *sync, u32 node)
+static u32 node_gen(struct dstb_copier *copier, u32 node)
 {
 	u32 gen;
 
-	spin_lock_irq(&sync->set->lock);
-	gen = sync->set->nodes[node]->sync.gen;
-	spin_unlock_irq(&sync->set->lock);
+	spin_lock_irq(&copier->sync->set->lock);
+	gen = copier->sync->set->nodes[node]->sync.gen;
+	spin_unlock_irq(&copier->sync->set->lock);
 	return gen;
 }
 
 /* Asks the node's target for the digests of a run, all in parallel. */
-static int request_digests(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
-			   u8 (*digests)[DST_WIRE_DIGEST_BYTES])
+static int request_digests(struct dstb_copier *copier, const struct dstb_leg_addr *leg,
+			   u32 nr_sectors, u8 (*digests)[DST_WIRE_DIGEST_BYTES])
 {
-	struct dstb_node *node = sync->set->nodes[leg->node];
-	struct dstb_meta_io *mios = sync->digest->mios;
+	struct dstb_node *node = copier->sync->set->nodes[leg->node];
+	struct dstb_meta_io *mios = copier->digest->mios;
 	u32 nr = DIV_ROUND_UP(nr_sectors, PIECE), i;
 
 	if (is_local(node))
 		return -EOPNOTSUPP;
 	for (i = 0; i < nr; i++)
 		mios[i] = (struct dstb_meta_io) {
-			.node = node, .op = REQ_OP_READ, .digest = true,
+			.node = node, .bulk = &copier->bulk, .op = REQ_OP_READ, .digest = true,
 			.sector = leg->sector + i * PIECE, .nr_sectors = piece_len(nr_sectors, i),
 			.buf = digests[i],
 		};
-	dstb_meta_io_run(sync->set, mios, nr);
+	dstb_meta_io_run(copier->sync->set, mios, nr);
 	for (i = 0; i < nr; i++)
 		if (mios[i].status)
 			return blk_status_to_errno(mios[i].status);
@@ -78,44 +78,49 @@ static void compute_digests(const void *buf, u32 nr_sectors, u8 (*digests)[DST_W
 }
 
 /* Returns false if the source was lost since digest_source(). Its cache may be gone then. */
-static bool source_unchanged(struct dstb_sync *sync, const struct dstb_leg_addr *leg)
+static bool source_unchanged(struct dstb_copier *copier, const struct dstb_leg_addr *leg)
 {
-	return node_gen(sync, leg->node) == sync->digest->gen;
+	return node_gen(copier, leg->node) == copier->digest->gen;
 }
 
-static int digest_source(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
-			 u32 nr)
+static int digest_source(struct dstb_copier *copier, const struct dstb_leg_addr *leg,
+			 u32 nr_sectors, u32 nr)
 {
-	const struct dstb_node *node = sync->set->nodes[leg->node];
-	struct dstb_sync_digest *digest = sync->digest;
+	const struct dstb_node *node = copier->sync->set->nodes[leg->node];
+	struct dstb_sync_digest *digest = copier->digest;
 	int err;
 
 	digest->have = 0;
-	digest->gen = node_gen(sync, leg->node);
+	digest->gen = node_gen(copier, leg->node);
 	/* Repeat the checks of dstb_sync_source(), which ran before gen was read. */
 	if (!READ_ONCE(node->ready) || !dstb_node_has_region(node, nr))
 		return -EAGAIN;
-	if (request_digests(sync, leg, nr_sectors, digest->from)) {
-		err = dstb_sync_read(sync->set, leg, 0, nr_sectors, sync->from);
+	if (request_digests(copier, leg, nr_sectors, digest->from)) {
+		err = dstb_sync_read(copier, leg, 0, nr_sectors, copier->from);
 		if (err)
 			return err;
 		digest->have = ~0U;
-		compute_digests(sync->from, nr_sectors, digest->from);
+		compute_digests(copier->from, nr_sectors, digest->from);
 	}
-	return source_unchanged(sync, leg) ? 0 : -EAGAIN;
+	return source_unchanged(copier, leg) ? 0 : -EAGAIN;
 }
 
 /* Gets the digests of another copy. A copy that @lacks the run is not read over the network. */
-static int digest_other(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
+static int digest_other(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 nr_sectors,
 			bool lacks)
 {
-	int err = request_digests(sync, leg, nr_sectors, sync->digest->to);
+	const struct dstb_node *node = copier->sync->set->nodes[leg->node];
+	int err;
 
-	if (!err || (lacks && !is_local(sync->set->nodes[leg->node])))
+	/* A read would wait for the whole backlog, and writes to the region with it. */
+	if (dstb_node_trails(node))
+		return -EAGAIN;
+	err = request_digests(copier, leg, nr_sectors, copier->digest->to);
+	if (!err || (lacks && !is_local(node)))
 		return err;
-	err = dstb_sync_read(sync->set, leg, 0, nr_sectors, sync->to);
+	err = dstb_sync_read(copier, leg, 0, nr_sectors, copier->to);
 	if (!err)
-		compute_digests(sync->to, nr_sectors, sync->digest->to);
+		compute_digests(copier->to, nr_sectors, copier->digest->to);
 	return err;
 }
 
@@ -153,30 +158,30 @@ static u32 take_extent(u32 *pieces, u32 nr_sectors, u32 *len)
 }
 
 /*
- * Reads those @pieces of the source that are not in sync->from yet. The source may have been lost
+ * Reads those @pieces of the source that are not in copier->from yet. The source may have been lost
  * while the worker waited for other nodes, so it is checked again.
  */
-static int read_pieces(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
+static int read_pieces(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 nr_sectors,
 		       u32 pieces)
 {
-	u32 missing = pieces & ~sync->digest->have, len, at;
+	u32 missing = pieces & ~copier->digest->have, len, at;
 	int err;
 
 	if (!missing)
 		return 0;
 	while (missing) {
 		at = take_extent(&missing, nr_sectors, &len);
-		err = dstb_sync_read(sync->set, leg, at, len, sync->from + (at << SECTOR_SHIFT));
+		err = dstb_sync_read(copier, leg, at, len, copier->from + (at << SECTOR_SHIFT));
 		if (err)
 			return err;
 	}
-	if (!source_unchanged(sync, leg))
+	if (!source_unchanged(copier, leg))
 		return -EAGAIN;
-	sync->digest->have |= pieces;
+	copier->digest->have |= pieces;
 	return 0;
 }
 
-static int write_pieces(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
+static int write_pieces(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 nr_sectors,
 			u32 pieces)
 {
 	u32 len, at;
@@ -187,7 +192,7 @@ static int write_pieces(struct dstb_sync *sync, const struct dstb_leg_addr *leg,
 
 		at = take_extent(&pieces, nr_sectors, &len);
 		to.sector += at;
-		err = dstb_sync_write(sync, &to, len, sync->from + (at << SECTOR_SHIFT),
+		err = dstb_sync_write(copier, &to, len, copier->from + (at << SECTOR_SHIFT),
 				      false);
 	}
 	return err;
@@ -195,33 +200,35 @@ static int write_pieces(struct dstb_sync *sync, const struct dstb_leg_addr *leg,
 
 /* ---- a run ---- */
 
-static int sync_leg(struct dstb_sync *sync, const struct dstb_leg_addr *from,
-		    const struct dstb_leg_addr *leg, u32 nr_sectors, bool lacks)
+static int sync_leg(struct dstb_copier *copier, struct dstb_copy *copy,
+		    const struct dstb_leg_addr *from, const struct dstb_leg_addr *leg,
+		    u32 nr_sectors, bool lacks)
 {
-	int err = digest_other(sync, leg, nr_sectors, lacks);
+	int err = digest_other(copier, leg, nr_sectors, lacks);
 	u32 differ;
 
 	/* A copy that lacks the run may be unreadable there, and still accept a write. */
 	if (err && !lacks)
 		return err;
-	differ = err ? GENMASK((nr_sectors - 1) / PIECE, 0) : compare(sync->digest, nr_sectors);
-	err = read_pieces(sync, from, nr_sectors, differ);
+	differ = err ? GENMASK((nr_sectors - 1) / PIECE, 0) : compare(copier->digest, nr_sectors);
+	err = read_pieces(copier, from, nr_sectors, differ);
 	if (err)
 		return err;
-	if (write_pieces(sync, leg, nr_sectors, differ))
-		__set_bit(leg->node, sync->write_failed);
+	if (write_pieces(copier, leg, nr_sectors, differ))
+		set_bit(leg->node, copy->missed);
 	else if (lacks)
-		sync->same[leg->node] += nr_sectors - count_sectors(differ, nr_sectors);
+		atomic64_add(nr_sectors - count_sectors(differ, nr_sectors),
+			     &copy->same[leg->node]);
 	return 0;
 }
 
 /*
- * Copies the differing pieces of a run in region @nr from leg @from to the nodes that lack the
- * region, or to @all copies. Records failed writes in sync->write_failed. Returns -EAGAIN to try
- * again later, or -EIO if a copy is unreadable and needs dstb_repair_read().
+ * Copies the differing pieces of a run from leg @from to the nodes that get the region of @copy.
+ * Records failed writes in copy->missed. Returns -EAGAIN to try again later, or -EIO if a copy is
+ * unreadable and needs dstb_repair_read().
  */
-int dstb_sync_digest_run(struct dstb_sync *sync, const struct dstb_placement *place, u32 from,
-			 u32 nr, bool all)
+int dstb_sync_digest_run(struct dstb_copier *copier, struct dstb_copy *copy,
+			 const struct dstb_placement *place, u32 from)
 {
 	const struct dstb_leg_addr *source = &place->legs[from];
 	bool begun = false;
@@ -230,20 +237,19 @@ int dstb_sync_digest_run(struct dstb_sync *sync, const struct dstb_placement *pl
 
 	for (i = 0; i < place->nr_legs; i++) {
 		const struct dstb_leg_addr *leg = &place->legs[i];
-		const struct dstb_node *node = sync->set->nodes[leg->node];
-		bool lacks = dstb_sync_lacks(node, nr);
+		const struct dstb_node *node = copier->sync->set->nodes[leg->node];
+		bool lacks = dstb_sync_lacks(node, copy->nr);
 
-		if (i == from || READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED ||
-		    (!all && !lacks))
+		if (i == from || !dstb_sync_gets(node, copy))
 			continue;
 		if (!begun)
-			err = digest_source(sync, source, place->nr_sectors, nr);
+			err = digest_source(copier, source, place->nr_sectors, copy->nr);
 		begun = true;
 		if (!err)
-			err = sync_leg(sync, source, leg, place->nr_sectors, lacks);
+			err = sync_leg(copier, copy, source, leg, place->nr_sectors, lacks);
 		if (err)
 			return err;
-		if (all && test_bit(leg->node, sync->write_failed))
+		if (copy->unclean && test_bit(leg->node, copy->missed))
 			return -EAGAIN;
 	}
 	return 0;

@@ -19,12 +19,13 @@
 /* A run that can't be read from one of its copies. */
 struct damage {
 	struct dstb_sync *sync;
+	struct dstb_copier *copier;
 	const struct dstb_placement *place;
 	u32 leg;	/* the damaged copy */
 	u64 sector;	/* start of the run in the volume */
 	u32 nr;		/* its region */
 	bool repair;	/* overwrite the unreadable pages */
-	bool whole;	/* overwrite the whole run; this uses sync->to */
+	bool whole;	/* overwrite the whole run; this uses copier->to */
 	u32 repaired;	/* sectors repaired so far */
 };
 
@@ -35,7 +36,7 @@ static struct dstb_node *node_of(const struct damage *d, u32 leg)
 
 static int read_part(const struct damage *d, u32 leg, u32 at, u32 len, void *buf)
 {
-	return dstb_sync_read(d->sync->set, &d->place->legs[leg], at, len, buf);
+	return dstb_sync_read(d->copier, &d->place->legs[leg], at, len, buf);
 }
 
 static bool may_differ(const struct dstb_sync *sync, u64 sector)
@@ -61,7 +62,7 @@ static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 			continue;
 		err = read_part(d, i, at, len, buf);
 		if (!err)
-			return dstb_sync_is_valid(d->sync) ? 0 : -EAGAIN;
+			return dstb_sync_is_valid(d->copier) ? 0 : -EAGAIN;
 		if (err == -EAGAIN)
 			result = err;
 		/* Don't skip this copy: it may have served reads, and may return soon (R3). */
@@ -80,7 +81,7 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 {
 	const struct dstb_leg_addr *leg = &d->place->legs[d->leg];
 	struct dstb_node *node = node_of(d, d->leg);
-	void *again = len > PART ? d->sync->to : d->sync->part;
+	void *again = len > PART ? d->copier->to : d->copier->part;
 	int err;
 
 	err = dstb_meta_io_one(node, REQ_OP_WRITE, false, leg->sector + at, len, buf);
@@ -222,11 +223,17 @@ static bool should_repair(struct dstb_sync *sync, struct dstb_node *node, u64 se
  * Unreadable pages come from another copy, and are repaired unless the policy objects. Call
  * dstb_sync_begin() first. Returns -EIO if no copy is readable, or -EAGAIN to try again later.
  */
-int dstb_repair_read(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
+int dstb_repair_read(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
 		     u64 sector, u32 nr, void *buf)
 {
+	struct dstb_sync *sync = copier->sync;
 	struct damage damage = {
-		.sync = sync, .place = place, .leg = leg, .sector = sector, .nr = nr,
+		.sync = sync,
+		.copier = copier,
+		.place = place,
+		.leg = leg,
+		.sector = sector,
+		.nr = nr,
 	};
 	struct dstb_node *node = node_of(&damage, leg);
 	int err = read_part(&damage, leg, 0, place->nr_sectors, buf);
@@ -252,7 +259,7 @@ struct search {
 
 static int read_control(const struct search *s)
 {
-	return read_part(&s->d, s->d.leg, s->control, block_sectors(&s->d), s->d.sync->part);
+	return read_part(&s->d, s->d.leg, s->control, block_sectors(&s->d), s->d.copier->part);
 }
 
 static bool must_yield(const struct search *s)
@@ -282,7 +289,7 @@ static int try_block(struct search *s, u32 at)
 	int tries, err;
 
 	for (tries = 0; tries < 2; tries++) {
-		err = read_block(&s->d, at, s->d.sync->part);
+		err = read_block(&s->d, at, s->d.copier->part);
 		if (err != -EIO)
 			return err;
 		err = read_control(s);
@@ -302,7 +309,7 @@ static int find_bad_blocks(struct search *s)
 
 	for (at = 0; at < nr_sectors && !err && !READ_ONCE(d->sync->stop); at += len) {
 		len = min(nr_sectors - at, PART);
-		if (!has_lost(d, at, len) && !read_part(d, d->leg, at, len, d->sync->part))
+		if (!has_lost(d, at, len) && !read_part(d, d->leg, at, len, d->copier->part))
 			continue;
 		for (i = at; i < at + len && !err; i += block_sectors(d)) {
 			err = try_block(s, i);
@@ -315,7 +322,7 @@ static int find_bad_blocks(struct search *s)
 
 /**
  * dstb_repair_salvage() - count the blocks of a run that no copy can read as lost
- * @sync:	the worker
+ * @copier:	the copier
  * @place:	the run, for which dstb_repair_read() has returned -EIO
  * @leg:	the source
  * @sector:	start of the run in the volume
@@ -324,18 +331,22 @@ static int find_bad_blocks(struct search *s)
  * A disk that can't read the blocks nearby either may have failed as a whole, and may return. So
  * nothing counts as lost then. After MAX_LOCKED, the remaining blocks are left to the next call.
  *
- * Context: the worker, sleeps.
+ * Context: the copier, sleeps.
  */
-void dstb_repair_salvage(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
+void dstb_repair_salvage(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
 			 u64 sector, u32 nr)
 {
+	struct dstb_sync *sync = copier->sync;
 	struct search s = {
-		.d = { .sync = sync, .place = place, .leg = leg, .sector = sector, .nr = nr },
+		.d = {
+			.sync = sync, .copier = copier, .place = place, .leg = leg,
+			.sector = sector, .nr = nr,
+		},
 		.end = jiffies + MAX_LOCKED,
 	};
 	u32 first, end;
 
-	if (find_control(&s) || find_bad_blocks(&s) || !dstb_sync_is_valid(sync) ||
+	if (find_control(&s) || find_bad_blocks(&s) || !dstb_sync_is_valid(copier) ||
 	    !dstb_lost_add(&sync->wi->lost, sector, s.bad, place->nr_sectors))
 		return;
 	for_each_set_bitrange(first, end, s.bad, place->nr_sectors)
@@ -350,11 +361,17 @@ void dstb_repair_salvage(struct dstb_sync *sync, const struct dstb_placement *pl
  * Another copy has served the whole request. In an unclean region, later reads of this copy must
  * return the same data (R3), so the whole run is replaced.
  */
-static int repair_run(struct dstb_sync *sync, const struct dstb_placement *place,
+static int repair_run(struct dstb_copier *copier, const struct dstb_placement *place,
 		      const struct dstb_node *node, u64 sector, u32 nr)
 {
+	struct dstb_sync *sync = copier->sync;
 	struct damage damage = {
-		.sync = sync, .place = place, .sector = sector, .nr = nr, .repair = true,
+		.sync = sync,
+		.copier = copier,
+		.place = place,
+		.sector = sector,
+		.nr = nr,
+		.repair = true,
 		.whole = may_differ(sync, sector),
 	};
 	int err;
@@ -364,9 +381,9 @@ static int repair_run(struct dstb_sync *sync, const struct dstb_placement *place
 			return 0;
 	/* Repeat if a node was lost or has returned meanwhile. */
 	do {
-		dstb_sync_begin(sync);
-		err = read_damaged(&damage, sync->from);
-	} while (err == -EAGAIN && !dstb_sync_is_valid(sync) && !READ_ONCE(sync->stop));
+		dstb_sync_begin(copier);
+		err = read_damaged(&damage, copier->from);
+	} while (err == -EAGAIN && !dstb_sync_is_valid(copier) && !READ_ONCE(sync->stop));
 	return err;
 }
 
@@ -376,8 +393,8 @@ static void repair_one(struct dstb_sync *sync, const struct dstb_repair *repair)
 	/* Use whole pages: to write a part of a physical block, the disk would have to read it. */
 	u64 sector = round_down(repair->sector, PART);
 	u64 end = round_up(repair->sector + repair->nr_sectors, PART);
-	/* A target may have granted less than a MiB. */
-	u32 longest = min_not_zero(sync->set->max_sectors, DSTB_META_IO_SECTORS);
+	u32 longest = dstb_sync_run_sectors(sync);
+	struct dstb_region_lock lock;
 	struct dstb_placement place;
 	bool is_lost;
 	int err = 0;
@@ -387,7 +404,7 @@ static void repair_one(struct dstb_sync *sync, const struct dstb_repair *repair)
 	if (nr >= sync->wi->nr_regions ||
 	    !should_repair(sync, repair->node, repair->sector, repair->nr_sectors))
 		return;
-	if (!dstb_write_intent_lock(sync->wi, nr, &sync->stop)) {
+	if (!dstb_write_intent_lock(sync->wi, &lock, nr, &sync->stop)) {
 		/* The worker is stopping, or the extent is changing. Keep the repair for later. */
 		dstb_resync_queue_repair(sync, repair->node, repair->sector, repair->nr_sectors);
 		return;
@@ -399,9 +416,9 @@ static void repair_one(struct dstb_sync *sync, const struct dstb_repair *repair)
 		if (is_lost)
 			continue;
 		dstb_locate(&sync->set->map, sector, len, &place);
-		err = repair_run(sync, &place, repair->node, sector, nr);
+		err = repair_run(dstb_copier_get(sync), &place, repair->node, sector, nr);
 	}
-	dstb_write_intent_unlock(sync->wi, nr);
+	dstb_write_intent_unlock(sync->wi, &lock);
 }
 
 void dstb_repair_all(struct dstb_sync *sync)

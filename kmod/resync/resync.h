@@ -43,7 +43,7 @@ struct dstb_sync_digest {
 	u8 from[DSTB_META_IO_DIGESTS][DST_WIRE_DIGEST_BYTES];	/* of the source */
 	u8 to[DSTB_META_IO_DIGESTS][DST_WIRE_DIGEST_BYTES];	/* of another copy */
 	struct dstb_meta_io mios[DSTB_META_IO_DIGESTS];
-	u32 have;	/* a bit for each piece whose data is in dstb_sync.from */
+	u32 have;	/* a bit for each piece whose data is in dstb_copier.from */
 	u32 gen;	/* sync.gen of the source before its digests were made */
 };
 
@@ -78,6 +78,84 @@ struct dstb_mover {
 	bool due;
 };
 
+/**
+ * struct dstb_baseline - the state of the nodes before data was read or written for a copy
+ * @gens:	sync.gen of each node
+ * @doubts:	of the bitmap
+ */
+struct dstb_baseline {
+	u32 gens[DSTB_MAX_NODES];
+	u32 doubts;
+};
+
+#define DSTB_NO_EXTENT	U32_MAX
+
+/**
+ * struct dstb_copier - copies one run at a time: copiers.c
+ * @sync:	its worker
+ * @list:	among the idle or the running copiers
+ * @work:	calls @run
+ * @run:	copies the run
+ * @job:	for @run
+ * @address:	of the run
+ * @nr_sectors:	its length
+ * @extent:	its I/O is urgent while this gate is closed; always with DSTB_NO_EXTENT
+ * @locked:	and while writes wait for this region; or NULL
+ * @bulk:	the owner of its I/O
+ * @baseline:	for dstb_sync_is_valid()
+ * @from:	a run of the source
+ * @to:		a run of another copy; also scratch memory for writes without FUA
+ * @part:	a page to verify a repair
+ * @digest:	NULL without the checksum option
+ */
+struct dstb_copier {
+	struct dstb_sync *sync;
+	struct list_head list;
+	struct work_struct work;
+	void (*run)(struct dstb_copier *copier);
+	void *job;
+	u64 address;
+	u32 nr_sectors;
+	u32 extent;
+	const struct dstb_region *locked;
+	struct dstb_bulk bulk;
+	struct dstb_baseline baseline;
+	void *from;
+	void *to;
+	void *part;
+	struct dstb_sync_digest *digest;
+};
+
+/**
+ * struct dstb_copy - the resync of one region, whose runs go to copiers: region.c
+ * @list:	in the copies of the worker, until it has seen the result
+ * @nr:		the region
+ * @seen:	it comes first, because it was read
+ * @began_ns:	when it began
+ * @unclean:	all copies are made equal. Otherwise only those that lack the region are written
+ * @lock:	of the region
+ * @baseline:	from before the lock
+ * @users:	running copiers, and the worker while it starts them
+ * @err:	the first error of a run
+ * @ended:	the region is unlocked, and @err is final
+ * @missed:	the nodes that have missed a part of it
+ * @same:	each node's sectors in it that needed no copy
+ */
+struct dstb_copy {
+	struct list_head list;
+	u32 nr;
+	bool seen;
+	u64 began_ns;
+	bool unclean;
+	struct dstb_region_lock lock;
+	struct dstb_baseline baseline;
+	atomic_t users;
+	int err;
+	bool ended;
+	DECLARE_BITMAP(missed, DSTB_MAX_NODES);
+	atomic64_t same[];
+};
+
 /* The worker of a volume. Only resync/ and moves/ use the members. */
 struct dstb_sync {
 	struct dstb_node_set *set;
@@ -88,23 +166,24 @@ struct dstb_sync {
 	struct delayed_work work;
 	bool stop;			/* asks @work to return */
 	u32 pauses;			/* dstb_resync_pause() nests; under the control_lock */
-	void *from;			/* a run of the source; only while @work runs */
-	void *to;			/* a run of another copy; only while @work runs */
-	void *scratch;			/* likewise, for dstb_node_zero() */
-	void *part;			/* a page to verify a repair */
+	bool paused;			/* by the operator; repairs and unclean regions go on */
+	unsigned long deferred;		/* jiffies until which the policy lets nodes wait, or 0 */
+	u64 owed;			/* bytes that the operator's limit has yet to allow */
+	u64 paid_ns;			/* when it had allowed all before these */
+	u32 nr_copiers;			/* 0 unless @work runs */
+	wait_queue_head_t copier_ended;
+	struct list_head copies;	/* the regions under way; @work only */
 	u32 cursor;			/* the search for the next region starts here */
 	u32 unreadable;			/* regions before @cursor that have no readable copy */
 	unsigned long stuck_since;	/* jiffies of the first pass that left such regions, or 0 */
 	unsigned long seen_from;	/* jiffies from which wi->seen has priority again */
 	u32 seen_after;			/* the search in wi->seen starts here */
 	u64 asked;			/* count_requests() when the policy was last asked */
-	u32 gens[DSTB_MAX_NODES];	/* each node's sync.gen at the start of this region */
-	u32 doubts;			/* wi->doubts at the start of this region */
-	DECLARE_BITMAP(write_failed, DSTB_MAX_NODES); /* nodes that missed part of this region */
-	u64 same[DSTB_MAX_NODES];	/* each node's sectors in it that needed no copy */
-	struct dstb_sync_digest *digest; /* NULL without the checksum option */
 	u8 votes[DSTB_META_IO_SECTORS];	/* for each sector of a run that a scrub finds to differ */
 	spinlock_t lock; /* protects the members below; irq-safe */
+	struct list_head idle_copiers;
+	struct list_head running_copiers;
+	u32 nr_running;
 	DECLARE_KFIFO(repairs, struct dstb_repair, DSTB_MAX_REPAIRS);
 	bool scrub;			/* a scrub is running */
 	bool repair;			/* the scrub overwrites differences */
@@ -115,36 +194,67 @@ struct dstb_sync {
 	struct dstb_scrub_status status;
 };
 
+/* Returns the sectors of the longest run. A target may have granted less than a MiB. */
+static inline u32 dstb_sync_run_sectors(const struct dstb_sync *sync)
+{
+	return min_not_zero(sync->set->max_sectors, DSTB_META_IO_SECTORS);
+}
+
 /* copy.c */
 bool dstb_sync_lacks(const struct dstb_node *node, u32 nr);
-int dstb_sync_read(struct dstb_node_set *set, const struct dstb_leg_addr *leg, u32 at,
+bool dstb_sync_gets(const struct dstb_node *node, const struct dstb_copy *copy);
+int dstb_sync_read(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 at,
 		   u32 nr_sectors, void *buf);
-int dstb_sync_write(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
+int dstb_sync_write(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 nr_sectors,
 		    void *buf, bool fua);
-int dstb_sync_fill(struct dstb_sync *sync, const struct dstb_leg_addr *leg, u32 nr_sectors,
+int dstb_sync_fill(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 nr_sectors,
 		   void *buf);
-int dstb_sync_write_run(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
+int dstb_sync_write_run(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
 			u64 sector, void *buf, bool fua);
 void dstb_sync_blank_lost(struct dstb_sync *sync, u64 sector, u32 nr_sectors, void *buf);
-void dstb_sync_begin(struct dstb_sync *sync);
-bool dstb_sync_is_valid(const struct dstb_sync *sync);
+void dstb_baseline_take(const struct dstb_sync *sync, struct dstb_baseline *baseline);
+bool dstb_baseline_holds(const struct dstb_sync *sync, const struct dstb_baseline *baseline);
 int dstb_sync_source(const struct dstb_node_set *set, const struct dstb_placement *place, u32 nr,
 		     bool first);
-u64 dstb_sync_count_requests(const struct dstb_node_set *set);
-void dstb_sync_yield(struct dstb_sync *sync, u64 before, u64 began_ns);
 void dstb_resync_kick(struct dstb_sync *sync);
 
+/* Takes the baseline of a copier, before it reads. */
+static inline void dstb_sync_begin(struct dstb_copier *copier)
+{
+	dstb_baseline_take(copier->sync, &copier->baseline);
+}
+
+/* Returns false if what the copier has read or written since its baseline can't be trusted. */
+static inline bool dstb_sync_is_valid(const struct dstb_copier *copier)
+{
+	return dstb_baseline_holds(copier->sync, &copier->baseline);
+}
+
 /* digest.c */
-int dstb_sync_digest_run(struct dstb_sync *sync, const struct dstb_placement *place, u32 from,
-			 u32 nr, bool all);
+int dstb_sync_digest_run(struct dstb_copier *copier, struct dstb_copy *copy,
+			 const struct dstb_placement *place, u32 from);
 
 /* heal.c */
 void dstb_heal_all(struct dstb_sync *sync);
 
+/* copiers.c */
+bool dstb_copiers_init(struct dstb_sync *sync);
+void dstb_copiers_exit(struct dstb_sync *sync);
+struct dstb_copier *dstb_copier_get(struct dstb_sync *sync);
+void dstb_copier_start(struct dstb_copier *copier, void (*run)(struct dstb_copier *copier),
+		       void *job, u64 address, u32 nr_sectors);
+void dstb_copiers_drain(struct dstb_sync *sync);
+void dstb_sync_charge(struct dstb_sync *sync, u32 nr_sectors);
+void dstb_sync_obey_limit(struct dstb_sync *sync);
+
+/* region.c */
+bool dstb_copy_has_room(struct dstb_sync *sync, u32 nr);
+struct dstb_copy *dstb_copy_start(struct dstb_sync *sync, u32 nr);
+
 /* repair.c */
-int dstb_repair_read(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
+int dstb_repair_read(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
 		     u64 sector, u32 nr, void *buf);
-void dstb_repair_salvage(struct dstb_sync *sync, const struct dstb_placement *place, u32 leg,
+void dstb_repair_salvage(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
 			 u64 sector, u32 nr);
 void dstb_repair_all(struct dstb_sync *sync);
 bool dstb_resync_queue_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector,
@@ -152,12 +262,14 @@ bool dstb_resync_queue_repair(struct dstb_sync *sync, struct dstb_node *node, u6
 void dstb_resync_drop_repairs(struct dstb_sync *sync, const struct dstb_node *gone);
 
 /* scrub.c */
-int dstb_scrub_run(struct dstb_sync *sync, const struct dstb_placement *place, u64 sector, u32 nr);
+int dstb_scrub_run(struct dstb_copier *copier, const struct dstb_placement *place, u64 sector,
+		   u32 nr);
 
 /* worker.c */
 bool dstb_resync_is_due(struct dstb_sync *sync);
 int dstb_resync_scrub(struct dstb_sync *sync, bool repair, const uuid_t *source, bool end);
 void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status);
+void dstb_resync_set_paused(struct dstb_sync *sync, bool paused);
 void dstb_resync_stop(struct dstb_sync *sync);
 int dstb_resync_pause(struct dstb_sync *sync, u32 ms);
 void dstb_resync_resume(struct dstb_sync *sync);

@@ -16,6 +16,7 @@
 
 struct run {
 	struct dstb_sync *sync;
+	struct dstb_copier *copier;
 	const struct dstb_placement *place;
 	u64 sector;		/* in the volume */
 	u32 nr;			/* its region */
@@ -32,13 +33,13 @@ static struct dstb_node *node_of(const struct run *run, u32 leg)
 
 static int read_copy(const struct run *run, u32 leg, void *buf)
 {
-	return dstb_repair_read(run->sync, run->place, leg, run->sector, run->nr, buf);
+	return dstb_repair_read(run->copier, run->place, leg, run->sector, run->nr, buf);
 }
 
-static bool same_sector(const struct dstb_sync *sync, u32 i)
+static bool same_sector(const struct run *run, u32 i)
 {
-	return !memcmp(sync->from + (i << SECTOR_SHIFT), sync->to + (i << SECTOR_SHIFT),
-		       SECTOR_SIZE);
+	return !memcmp(run->copier->from + (i << SECTOR_SHIFT),
+		       run->copier->to + (i << SECTOR_SHIFT), SECTOR_SIZE);
 }
 
 static void copy_sector(void *to, const void *from, u32 i)
@@ -54,13 +55,13 @@ static int compare(struct run *run, bool mend)
 {
 	u32 nr = run->place->nr_sectors, leg;
 	struct dstb_sync *sync = run->sync;
-	void *buf = sync->from;
+	void *buf = run->copier->from;
 	bool differ = false;
 	int err;
 
 	for_each_copy(leg, run) {
 		err = mend ? read_copy(run, leg, buf) :
-		      dstb_sync_read(sync->set, &run->place->legs[leg], 0, nr, buf);
+		      dstb_sync_read(run->copier, &run->place->legs[leg], 0, nr, buf);
 		if (err == -EIO && !mend) {
 			run->legs &= ~BIT(leg);
 			continue;
@@ -68,13 +69,14 @@ static int compare(struct run *run, bool mend)
 		if (err)
 			return err;
 		dstb_sync_blank_lost(sync, run->sector, nr, buf);
-		differ = differ || (buf == sync->to && memcmp(sync->from, buf, nr << SECTOR_SHIFT));
-		buf = sync->to;
+		differ = differ || (buf == run->copier->to &&
+				    memcmp(run->copier->from, buf, nr << SECTOR_SHIFT));
+		buf = run->copier->to;
 	}
 	return differ;
 }
 
-/* Puts the only data that can have a majority into sync->from, for each sector. */
+/* Puts the only data that can have a majority into copier->from, for each sector. */
 static int find_candidates(const struct run *run)
 {
 	struct dstb_sync *sync = run->sync;
@@ -83,19 +85,19 @@ static int find_candidates(const struct run *run)
 
 	memset(sync->votes, 0, sizeof(sync->votes));
 	for_each_copy(leg, run) {
-		err = read_copy(run, leg, sync->to);
+		err = read_copy(run, leg, run->copier->to);
 		if (err)
 			return err;
 		for (i = 0; i < run->place->nr_sectors; i++) {
 			if (!sync->votes[i])
-				copy_sector(sync->from, sync->to, i);
-			sync->votes[i] += same_sector(sync, i) ? 1 : -1;
+				copy_sector(run->copier->from, run->copier->to, i);
+			sync->votes[i] += same_sector(run, i) ? 1 : -1;
 		}
 	}
 	return 0;
 }
 
-/* Counts the copies that agree with sync->from, for each sector. */
+/* Counts the copies that agree with copier->from, for each sector. */
 static int count_votes(const struct run *run)
 {
 	struct dstb_sync *sync = run->sync;
@@ -104,11 +106,11 @@ static int count_votes(const struct run *run)
 
 	memset(sync->votes, 0, sizeof(sync->votes));
 	for_each_copy(leg, run) {
-		err = read_copy(run, leg, sync->to);
+		err = read_copy(run, leg, run->copier->to);
 		if (err)
 			return err;
 		for (i = 0; i < run->place->nr_sectors; i++)
-			sync->votes[i] += same_sector(sync, i);
+			sync->votes[i] += same_sector(run, i);
 	}
 	return 0;
 }
@@ -130,19 +132,20 @@ static int judge_copy(const struct run *run, u32 leg, u32 quorum, bool repair)
 	struct dstb_node *node = node_of(run, leg);
 	struct dstb_sync *sync = run->sync;
 	u32 nr = 0, first = 0, i;
-	int err = read_copy(run, leg, sync->to);
+	int err = read_copy(run, leg, run->copier->to);
 
 	for (i = 0; !err && i < run->place->nr_sectors; i++) {
-		if (sync->votes[i] < quorum || same_sector(sync, i))
+		if (sync->votes[i] < quorum || same_sector(run, i))
 			continue;
 		if (!nr++)
 			first = i;
-		copy_sector(sync->to, sync->from, i);
+		copy_sector(run->copier->to, run->copier->from, i);
 	}
 	if (err || !nr)
 		return err;
-	if (!dstb_sync_is_valid(sync) ||
-	    (repair && dstb_sync_write_run(sync, run->place, leg, run->sector, sync->to, true)))
+	if (!dstb_sync_is_valid(run->copier) ||
+	    (repair &&
+	     dstb_sync_write_run(run->copier, run->place, leg, run->sector, run->copier->to, true)))
 		return -EAGAIN;
 	WRITE_ONCE(node->sync.wrong, node->sync.wrong + nr);
 	pr_warn_ratelimited("volume %s: scrub: %u sectors from %llu %s wrong on node %u\n",
@@ -180,7 +183,7 @@ static int resolve(const struct run *run)
 	/* If the named copy is missing, the others must not decide in its place. */
 	bool repair = READ_ONCE(sync->repair) && (source >= 0 || uuid_is_null(&sync->source));
 
-	err = source < 0 ? find_candidates(run) : read_copy(run, source, sync->from);
+	err = source < 0 ? find_candidates(run) : read_copy(run, source, run->copier->from);
 	err = err ?: count_votes(run);
 	for_each_copy(leg, run)
 		err = err ?: judge_copy(run, leg, quorum, repair);
@@ -200,9 +203,13 @@ static bool can_compare(struct dstb_node *node, u32 nr)
  * Scrubs a run that begins at @sector of the volume, in the locked region @nr. Call
  * dstb_sync_begin() first. Returns -EAGAIN to try again later.
  */
-int dstb_scrub_run(struct dstb_sync *sync, const struct dstb_placement *place, u64 sector, u32 nr)
+int dstb_scrub_run(struct dstb_copier *copier, const struct dstb_placement *place, u64 sector,
+		   u32 nr)
 {
-	struct run run = { .sync = sync, .place = place, .sector = sector, .nr = nr };
+	struct dstb_sync *sync = copier->sync;
+	struct run run = {
+		.sync = sync, .copier = copier, .place = place, .sector = sector, .nr = nr
+	};
 	unsigned long all = 0;
 	u32 leg;
 	int err;

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * The worker for resync and scrub. It locks one region at a time, reads its runs from the source,
- * and writes them to the copies that need them.
- *
- * A node that reconnects meanwhile may have lost its cache. The region is then copied again.
+ * The worker for resync and scrub. It chooses the regions, and keeps many of them under way.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -11,204 +8,58 @@
 #include <linux/ktime.h>
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
-#include <linux/vmalloc.h>
 
 #include "lib/event.h"
 #include "policy/policy.h"
 #include "policy/recovery.h"
 #include "resync/resync.h"
 
-#define BUF_BYTES	(DSTB_META_IO_SECTORS << SECTOR_SHIFT)
 #define SLEEP_MS	50U	/* a pause checks sync->stop this often */
 #define STOP_MS		20	/* dstb_resync_pause() polls the worker this often */
 #define RETRY		HZ	/* delay after a region could not be copied */
-#define PATIENCE	(60 * HZ)	/* until a resync passes sectors that no copy can read */
+#define DEFER		(10 * HZ)	/* until a policy that has said "later" is asked again */
+#define MAX_FAILED	16		/* regions, after which probably none has a source */
 #define SCRUB_TURN	(10 * HZ)	/* scrub time between retries of unreadable regions */
-
-enum sync_mode {
-	SYNC_COPY,	/* write the copies that lack the region */
-	SYNC_EQUALIZE,	/* also compare the other copies, and overwrite differences */
-	SYNC_SCRUB,	/* scrub.c */
-};
-
-/* ---- one run ---- */
-
-/* A disk may fail for a moment. Sectors count as lost only if that has lasted. */
-static bool is_stuck_for_long(const struct dstb_sync *sync)
-{
-	return sync->stuck_since && time_after(jiffies, sync->stuck_since + PATIENCE);
-}
-
-static int sync_run(struct dstb_sync *sync, const struct dstb_placement *place, u64 sector, u32 nr,
-		    bool all)
-{
-	int from = dstb_sync_source(sync->set, place, nr, all), err;
-	u32 i;
-
-	if (from < 0)
-		return -EAGAIN;
-	if (sync->digest && !dstb_lost_has(&sync->wi->lost, sector, place->nr_sectors)) {
-		err = dstb_sync_digest_run(sync, place, from, nr, all);
-		if (err != -EIO)
-			return err;
-	}
-	err = dstb_repair_read(sync, place, from, sector, nr, sync->from);
-	/* The next pass copies the rest of the run. */
-	if (err == -EIO && is_stuck_for_long(sync))
-		dstb_repair_salvage(sync, place, from, sector, nr);
-	/* The copies get no data for lost sectors. No election may forget that. */
-	if (dstb_lost_has(&sync->wi->lost, sector, place->nr_sectors) &&
-	    !sync->ops->commit_lost(sync->set))
-		err = err ?: -EAGAIN;
-	if (err)
-		return err;
-	if (!dstb_sync_is_valid(sync))
-		return -EAGAIN;
-	for (i = 0; i < place->nr_legs; i++) {
-		const struct dstb_leg_addr *leg = &place->legs[i];
-		struct dstb_node *node = sync->set->nodes[leg->node];
-		bool lacks = dstb_sync_lacks(node, nr);
-
-		if (i == from || (!all && !lacks) ||
-		    READ_ONCE(node->data_state) == DSTB_DATA_OUTDATED)
-			continue;
-		if (!lacks) {
-			err = dstb_repair_read(sync, place, i, sector, nr, sync->to);
-			if (err)
-				return err;
-			if (!memcmp(sync->from, sync->to, place->nr_sectors << SECTOR_SHIFT))
-				continue;
-		}
-		if (dstb_sync_write_run(sync, place, i, sector, sync->from, false)) {
-			__set_bit(leg->node, sync->write_failed);
-			if (all)
-				return -EAGAIN;
-		}
-	}
-	return 0;
-}
-
-static int sync_runs(struct dstb_sync *sync, u32 nr, enum sync_mode mode)
-{
-	u64 sector = (u64)nr << sync->wi->shift;
-	u64 end = sector + (1ULL << sync->wi->shift);
-	/* A target may have granted less than a MiB. */
-	u32 longest = min_not_zero(sync->set->max_sectors, DSTB_META_IO_SECTORS);
-	struct dstb_placement place;
-	int err;
-
-	if (!dstb_region_has_copies(sync->wi, nr))
-		return 0;
-	for (; sector < end; sector += place.nr_sectors) {
-		if (READ_ONCE(sync->stop))
-			return -ESHUTDOWN;
-		dstb_locate(&sync->set->map, sector, min_t(u64, end - sector, longest), &place);
-		err = mode == SYNC_SCRUB ? dstb_scrub_run(sync, &place, sector, nr) :
-		      sync_run(sync, &place, sector, nr, mode == SYNC_EQUALIZE);
-		if (err)
-			return err;
-	}
-	return 0;
-}
-
-/* ---- one region ---- */
-
-/*
- * Records which nodes have got the region, unless a cache may have been lost meanwhile. @unclean
- * says that the region was unclean at the start, so all copies were made equal.
- */
-static void end_region(struct dstb_sync *sync, u32 nr, bool unclean)
-{
-	bool same;
-	u32 i;
-
-	spin_lock_irq(&sync->set->lock);
-	same = dstb_sync_is_valid(sync);
-	for (i = 0; same && i < sync->set->nr_data; i++) {
-		struct dstb_node *node = sync->set->nodes[i];
-
-		/* A node that is not ready may be joining, which rewrites sync.lacks. */
-		if (node->data_state != DSTB_DATA_SYNCING || !node->ready ||
-		    test_bit(i, sync->write_failed) || !test_bit(nr, node->sync.lacks))
-			continue;
-		clear_bit(nr, node->sync.lacks);
-		node->sync.done++;
-		WRITE_ONCE(node->sync.same, node->sync.same + sync->same[i]);
-	}
-	if (same && unclean) {
-		/* From now on reads must not change, and the outdated copies may differ. */
-		for (i = 0; i < sync->set->nr_data; i++)
-			dstb_core_skip(sync->set->core, i);
-		clear_bit(nr, sync->wi->unclean);
-	}
-	spin_unlock_irq(&sync->set->lock);
-}
-
-static bool may_equalize(struct dstb_node_set *set)
-{
-	bool may;
-
-	spin_lock_irq(&set->lock);
-	may = dstb_core_may_equalize(set->core);
-	spin_unlock_irq(&set->lock);
-	return may;
-}
-
-static int sync_region(struct dstb_sync *sync, u32 nr)
-{
-	bool unclean;
-	int err;
-
-	dstb_sync_begin(sync);
-	if (!dstb_write_intent_lock(sync->wi, nr, &sync->stop))
-		return -ESHUTDOWN;
-	/* Test with the region locked: its last write may have failed, and failed a node. */
-	unclean = test_bit(nr, sync->wi->unclean);
-	if (unclean && !may_equalize(sync->set)) {
-		dstb_nodes_kick_commit(sync->set);
-		err = -EAGAIN;
-	} else {
-		if (unclean)
-			dstb_missed_set(sync->wi, nr);
-		err = sync_runs(sync, nr, unclean ? SYNC_EQUALIZE : SYNC_COPY);
-	}
-	if (!err) {
-		dstb_fault_wait(&sync->set->faults, &sync->set->faults.region_ms);
-		end_region(sync, nr, unclean);
-	}
-	dstb_write_intent_unlock(sync->wi, nr);
-	return err;
-}
-
-static int scrub_region(struct dstb_sync *sync, u32 nr)
-{
-	int err;
-
-	dstb_sync_begin(sync);
-	sync->scrub_missed = false;
-	sync->scrub_unreadable = false;
-	if (!dstb_write_intent_lock(sync->wi, nr, &sync->stop))
-		return -ESHUTDOWN;
-	err = sync_runs(sync, nr, SYNC_SCRUB);
-	dstb_write_intent_unlock(sync->wi, nr);
-	return err;
-}
 
 /* ---- which region ---- */
 
-/* Returns the first region from @from on that needs a resync, or nr_regions. */
+static bool is_under_way(const struct dstb_sync *sync, u32 nr)
+{
+	const struct dstb_copy *copy;
+
+	list_for_each_entry(copy, &sync->copies, list)
+		if (copy->nr == nr)
+			return true;
+	return false;
+}
+
+static bool has_repairs(struct dstb_sync *sync)
+{
+	return !kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock);
+}
+
+static bool nodes_must_wait(const struct dstb_sync *sync)
+{
+	return READ_ONCE(sync->paused) || (sync->deferred && time_before(jiffies, sync->deferred));
+}
+
+/* Returns the first region from @from on that is due for a resync, or nr_regions. */
 static u32 next_lacked(const struct dstb_sync *sync, u32 from)
 {
 	const struct dstb_write_intent *wi = sync->wi;
-	u32 next = wi->nr_regions, i;
+	u32 next, i;
 
-	next = find_next_bit(wi->unclean, next, from);
-	for (i = 0; i < sync->set->nr_data; i++) {
-		const struct dstb_node *node = sync->set->nodes[i];
+	do {
+		next = find_next_bit(wi->unclean, wi->nr_regions, from);
+		for (i = 0; i < sync->set->nr_data && !nodes_must_wait(sync); i++) {
+			const struct dstb_node *node = sync->set->nodes[i];
 
-		if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING && READ_ONCE(node->ready))
-			next = min_t(u32, next, find_next_bit(node->sync.lacks, next, from));
-	}
+			if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING &&
+			    READ_ONCE(node->ready))
+				next = find_next_bit(node->sync.lacks, next, from);
+		}
+		from = next + 1;
+	} while (is_under_way(sync, next));
 	return next;
 }
 
@@ -248,19 +99,25 @@ static void sleep_unless_stopped(const struct dstb_sync *sync, u32 ms)
 		msleep(min(jiffies_to_msecs(end - jiffies), SLEEP_MS));
 }
 
-/* Pauses as the policy asks, or by default. */
-static void throttle(struct dstb_sync *sync, u64 before, u64 began_ns, u32 pause_ms)
+/* Returns a number that changes with each request of the block device. */
+static u64 count_requests(const struct dstb_node_set *set)
 {
-	if (pause_ms != DSTB_RESYNC_PAUSE)
-		sleep_unless_stopped(sync, pause_ms);
-	else
-		dstb_sync_yield(sync, before, began_ns);
+	u64 nr = 0;
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++)
+		nr += dstb_counts_done(set->nodes[i]->stats.counts, READ) +
+		      dstb_counts_done(set->nodes[i]->stats.counts, WRITE);
+	return nr;
 }
 
-/* Returns the region to copy. The policy may override the defaults @next and *@pause_ms. */
+/*
+ * Returns the region to copy, or nr_regions for none. The policy may override the defaults @next
+ * and *@pause_ms.
+ */
 static u32 ask_policy(struct dstb_sync *sync, u32 next, u32 *pause_ms)
 {
-	u64 now = dstb_sync_count_requests(sync->set);
+	u64 now = count_requests(sync->set);
 	struct dstb_resync_ctx ctx = {
 		.next = {
 			.region_sectors = 1ULL << sync->wi->shift,
@@ -268,18 +125,23 @@ static u32 ask_policy(struct dstb_sync *sync, u32 next, u32 *pause_ms)
 			.nr_nodes = sync->set->nr_nodes,
 			.busy = now - sync->asked,
 			.region = next,
-			.pause_ms = DSTB_RESYNC_PAUSE,
+			.time = ktime_get_real_seconds(),
 		},
 		.sync = sync,
 		.lacked = next_lacked,
 	};
+	int answer;
 
 	sync->asked = now;
-	if (!dstb_ask_resync_next(&sync->set->binding, &ctx.next))
+	answer = dstb_ask_resync_next(&sync->set->binding, &ctx.next);
+	WRITE_ONCE(sync->deferred, answer == DSTB_RESYNC_LATER ? (jiffies + DEFER) | 1 : 0);
+	if (answer == DSTB_RESYNC_LATER)
+		return test_bit(next, sync->wi->unclean) ? next : sync->wi->nr_regions;
+	if (answer)
 		return next;
 	if (next_lacked(sync, ctx.next.region) != ctx.next.region) {
 		/* The default may have become obsolete, which is not the policy's fault. */
-		if (ctx.next.region != next)
+		if (ctx.next.region != next && !READ_ONCE(sync->paused))
 			dstb_recovery_fault(&sync->set->binding, "resync_next", ctx.next.region,
 					    "a region that needs no resync");
 		return next;
@@ -300,9 +162,10 @@ static u32 next_seen(const struct dstb_sync *sync)
 	if (time_before(jiffies, sync->seen_from))
 		return total;
 	for_each_set_bit_wrap(nr, wi->seen, total, sync->seen_after) {
-		if (test_bit(nr, wi->unclean))
+		if (!test_bit(nr, wi->unclean))
+			clear_bit(nr, wi->seen);
+		else if (!is_under_way(sync, nr))
 			return nr;
-		clear_bit(nr, wi->seen);
 	}
 	return total;
 }
@@ -333,57 +196,157 @@ static int end_pass(struct dstb_sync *sync, int err)
 	return err ?: stuck ? -EIO : 0;
 }
 
-/* Returns 0 when done or stopped, -EIO if only unreadable regions are left, or -EAGAIN. */
-static int resync(struct dstb_sync *sync)
+/* What one call of resync() has found. */
+struct tally {
+	u32 failed;	/* regions */
+	int err;
+};
+
+/* Takes the results of the regions that have ended. */
+static void reap(struct dstb_sync *sync, struct tally *tally)
 {
-	u32 next, nr, pause_ms, skipped = 0, total = sync->wi->nr_regions, seen;
-	u64 before, began;
-	int err = 0, failed;
+	struct dstb_copy *copy, *next;
+
+	list_for_each_entry_safe(copy, next, &sync->copies, list) {
+		if (!smp_load_acquire(&copy->ended)) /* pairs with put_copy() */
+			continue;
+		if (copy->seen)
+			end_seen(sync, copy->nr, copy->err, copy->began_ns);
+		if (copy->err == -EIO)
+			sync->unreadable++;
+		else if (copy->err)
+			tally->err = -EAGAIN;
+		tally->failed += !!copy->err;
+		list_del(&copy->list);
+		kfree(copy);
+		/* Clear bits once a second, so that an interrupted resync repeats little. */
+		dstb_write_intent_sweep(sync->wi);
+	}
+}
+
+static void reap_all(struct dstb_sync *sync, struct tally *tally)
+{
+	dstb_copiers_drain(sync);
+	reap(sync, tally);
+}
+
+/* Waits before the region is locked, so that no write waits for a node that trails. */
+static bool wait_for_room(struct dstb_sync *sync, u32 nr)
+{
+	while (!dstb_copy_has_room(sync, nr)) {
+		if (READ_ONCE(sync->stop) || has_repairs(sync))
+			return false;
+		dstb_copiers_drain(sync);
+		schedule_timeout_idle(1);
+	}
+	return true;
+}
+
+/* Begins to copy region @next, or the one that the policy wants. Returns false without memory. */
+static bool start_region(struct dstb_sync *sync, u32 next, bool seen, const struct tally *tally)
+{
+	u32 pause_ms = 0, nr = next;
+	struct dstb_copy *copy;
+
+	if (!nodes_must_wait(sync) && dstb_policy_has(&sync->set->binding, resync_next))
+		nr = ask_policy(sync, next, &pause_ms);
+	/* After a failure, the policy would choose the same region again. */
+	if (tally->failed && nr < sync->wi->nr_regions)
+		nr = next;
+	if (nr >= sync->wi->nr_regions || !wait_for_room(sync, nr))
+		return true;
+	copy = dstb_copy_start(sync, nr);
+	if (!copy)
+		return false;
+	copy->seen = seen && nr == next;
+	list_add_tail(&copy->list, &sync->copies);
+	if (nr == next && !seen)
+		sync->cursor = nr + 1;
+	if (pause_ms || dstb_fault_slows_regions(&sync->set->faults))
+		dstb_copiers_drain(sync);
+	sleep_unless_stopped(sync, pause_ms);
+	return true;
+}
+
+/* Returns 0 when done or stopped, -EIO if only unreadable regions are left, or -EAGAIN. */
+static int copy_regions(struct dstb_sync *sync, struct tally *tally)
+{
+	u32 total = sync->wi->nr_regions, next, seen;
+	int err;
 
 	while (!READ_ONCE(sync->stop)) {
+		dstb_sync_obey_limit(sync);
+		dstb_copier_get(sync); /* a locked region should not wait for its first copier */
+		reap(sync, tally);
+		if (tally->failed >= MAX_FAILED) {
+			reap_all(sync, tally);
+			finish_nodes(sync);
+			return -EAGAIN;
+		}
 		seen = next_seen(sync);
 		next = seen < total ? seen : next_lacked(sync, sync->cursor);
-		if (next >= total && sync->cursor) {
+		if (next < total) {
+			/* Repairs come first. Their caller has queued the work again. */
+			if (!start_region(sync, next, seen < total, tally) || has_repairs(sync))
+				return -EAGAIN;
+		} else if (!list_empty(&sync->copies)) {
+			reap_all(sync, tally);
+		} else if (sync->cursor) {
 			sync->cursor = 0;
 			/* A complete node need not wait for regions that are compared again. */
 			finish_nodes(sync);
-			err = end_pass(sync, err);
+			err = end_pass(sync, tally->err);
 			if (err)
 				return err;
-			continue;
-		}
-		if (next >= total) {
+		} else {
 			end_pass(sync, 0);
 			break;
 		}
-		pause_ms = DSTB_RESYNC_PAUSE;
-		/* After a failure, don't ask the policy: it would choose the same region again. */
-		nr = skipped ? next : ask_policy(sync, next, &pause_ms);
-		if (nr == next && seen >= total)
-			sync->cursor = nr + 1;
-		before = dstb_sync_count_requests(sync->set);
-		began = ktime_get_ns();
-		failed = sync_region(sync, nr);
-		if (nr == seen)
-			end_seen(sync, seen, failed, began);
-		if (failed == -EIO)
-			sync->unreadable++;
-		else if (failed)
-			err = -EAGAIN;
-		/* Probably no source is available for any region. */
-		if (failed && ++skipped == 16) {
-			finish_nodes(sync);
-			return -EAGAIN;
-		}
-		/* Clear bits once a second, so that an interrupted resync repeats little. */
-		dstb_write_intent_sweep(sync->wi);
-		throttle(sync, before, began, pause_ms);
-		/* Repairs come first. dstb_resync_queue_repair() has queued the work again. */
-		if (!kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock))
-			return -EAGAIN;
 	}
+	return 0;
+}
+
+static int resync(struct dstb_sync *sync)
+{
+	struct tally tally = {};
+	int err;
+
+	if (sync->deferred && time_after_eq(jiffies, sync->deferred))
+		WRITE_ONCE(sync->deferred, 0);
+	err = copy_regions(sync, &tally);
+	reap_all(sync, &tally);
+	err = err ?: tally.err;
 	if (!err)
 		finish_nodes(sync);
+	return err;
+}
+
+/* ---- scrubs ---- */
+
+static int scrub_region(struct dstb_sync *sync, u32 nr)
+{
+	u64 sector = (u64)nr << sync->wi->shift, end = sector + BIT_ULL(sync->wi->shift);
+	struct dstb_copier *copier = dstb_copier_get(sync);
+	struct dstb_region_lock lock;
+	struct dstb_placement place;
+	int err = 0;
+
+	dstb_sync_begin(copier);
+	sync->scrub_missed = false;
+	sync->scrub_unreadable = false;
+	if (!dstb_write_intent_lock(sync->wi, &lock, nr, &sync->stop))
+		return -ESHUTDOWN;
+	copier->extent = dstb_region_extent(sync->wi, nr);
+	copier->locked = lock.region;
+	while (sector < end && !err && dstb_region_has_copies(sync->wi, nr)) {
+		dstb_locate(&sync->set->map, sector,
+			    min_t(u64, end - sector, dstb_sync_run_sectors(sync)), &place);
+		err = READ_ONCE(sync->stop) ? -ESHUTDOWN :
+					      dstb_scrub_run(copier, &place, sector, nr);
+		dstb_sync_charge(sync, place.nr_sectors);
+		sector += place.nr_sectors;
+	}
+	dstb_write_intent_unlock(sync->wi, &lock);
 	return err;
 }
 
@@ -455,26 +418,23 @@ static void finish_scrub(struct dstb_sync *sync)
 static int scrub(struct dstb_sync *sync, bool stuck, bool moves)
 {
 	unsigned long end = jiffies + SCRUB_TURN;
-	u64 before, began;
 	u32 nr;
 
-	while (READ_ONCE(sync->scrub) && !READ_ONCE(sync->stop)) {
+	while (READ_ONCE(sync->scrub) && !READ_ONCE(sync->stop) && !READ_ONCE(sync->paused)) {
 		nr = sync->scrub_next;
 		if (nr >= sync->wi->nr_regions) {
 			finish_scrub(sync);
 			break;
 		}
-		before = dstb_sync_count_requests(sync->set);
-		began = ktime_get_ns();
 		if (scrub_region(sync, nr))
 			return -EAGAIN;
 		advance_scrub(sync, nr);
-		/* Not after the pause: whoever sees that all is done expects the result. */
+		/* Not after the wait: whoever sees that all is done expects the result. */
 		finish_scrub(sync);
-		throttle(sync, before, began, DSTB_RESYNC_PAUSE);
+		dstb_sync_obey_limit(sync);
 		/* A scrub takes hours, so it yields to repairs, to moves and to the resync. */
-		if (!kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock) ||
-		    READ_ONCE(sync->mover->due) || (moves && time_after(jiffies, end)))
+		if (has_repairs(sync) || READ_ONCE(sync->mover->due) ||
+		    (moves && time_after(jiffies, end)))
 			return -EAGAIN;
 		if ((!stuck || time_after(jiffies, end)) &&
 		    next_lacked(sync, 0) < sync->wi->nr_regions)
@@ -488,8 +448,7 @@ static int scrub(struct dstb_sync *sync, bool stuck, bool moves)
 /* Returns true if a repair or a resync waits for the worker. Only the worker may call this. */
 bool dstb_resync_is_due(struct dstb_sync *sync)
 {
-	return !kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock) ||
-	       next_lacked(sync, 0) < sync->wi->nr_regions;
+	return has_repairs(sync) || next_lacked(sync, 0) < sync->wi->nr_regions;
 }
 
 /* @err is the result of the resync. A pass that waits for a node does not hold the scrub up. */
@@ -511,20 +470,17 @@ static void sync_work_fn(struct work_struct *work)
 		return;
 	noio = memalloc_noio_save();
 	/* Allocate before a region is locked, so that no request waits for this memory. */
-	sync->from = __vmalloc(3 * BUF_BYTES, GFP_KERNEL | __GFP_NOWARN);
-	if (sync->from) {
-		sync->to = sync->from + BUF_BYTES;
-		sync->scratch = sync->to + BUF_BYTES;
+	if (dstb_copiers_init(sync)) {
 		dstb_repair_all(sync);
 		err = resync(sync);
 		if (!err)
 			dstb_heal_all(sync);
 		if (!err || err == -EIO)
 			err = move_and_scrub(sync, err);
-		vfree(sync->from);
+		dstb_copiers_exit(sync);
 	}
 	dstb_write_intent_sweep(sync->wi);
-	if (err && !READ_ONCE(sync->stop))
+	if ((err || sync->deferred) && !READ_ONCE(sync->stop))
 		queue_delayed_work(sync->wq, &sync->work, RETRY);
 	memalloc_noio_restore(noio);
 }
@@ -600,6 +556,21 @@ void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status
 }
 
 /**
+ * dstb_resync_set_paused() - pause resyncs, moves and scrubs for the operator, or end that pause
+ * @sync:	the worker, or NULL
+ * @paused:	the new setting. What is under way still ends
+ *
+ * Context: any.
+ */
+void dstb_resync_set_paused(struct dstb_sync *sync, bool paused)
+{
+	if (!sync)
+		return;
+	WRITE_ONCE(sync->paused, paused);
+	dstb_resync_kick(sync);
+}
+
+/**
  * dstb_resync_stop() - stop the worker permanently
  * @sync:	the worker, or NULL
  *
@@ -664,9 +635,10 @@ void dstb_resync_resume(struct dstb_sync *sync)
 	if (--sync->pauses)
 		return;
 	/* Nodes may have been added or removed, which changes the sum. */
-	sync->asked = dstb_sync_count_requests(sync->set);
+	sync->asked = count_requests(sync->set);
 	/* That also renumbers the legs. */
 	dstb_lost_mark_stale(&sync->wi->lost, 0, U64_MAX, U32_MAX);
+	WRITE_ONCE(sync->deferred, 0); /* the policy may have changed */
 	restart_worker(sync);
 }
 
@@ -696,15 +668,13 @@ int dstb_resync_init(struct dstb_sync **syncp, struct dstb_write_intent *wi,
 	spin_lock_init(&sync->lock);
 	INIT_KFIFO(sync->repairs);
 	INIT_DELAYED_WORK(&sync->work, sync_work_fn);
-	sync->part = (void *)__get_free_page(GFP_KERNEL);
-	if (sync->set->opts.checksum) {
-		sync->digest = (void *)get_zeroed_page(GFP_KERNEL);
-		if (!sync->digest)
-			return -ENOMEM;
-	}
+	init_waitqueue_head(&sync->copier_ended);
+	INIT_LIST_HEAD(&sync->copies);
+	INIT_LIST_HEAD(&sync->idle_copiers);
+	INIT_LIST_HEAD(&sync->running_copiers);
 	/* No rescuer: requests wait only for a resync that already has a worker. */
 	sync->wq = alloc_workqueue("dstb-sync-%s", WQ_UNBOUND, 1, sync->set->client.name);
-	return sync->part && sync->wq ? 0 : -ENOMEM;
+	return sync->wq ? 0 : -ENOMEM;
 }
 
 /**
@@ -719,7 +689,5 @@ void dstb_resync_exit(struct dstb_sync *sync)
 		return;
 	if (sync->wq)
 		destroy_workqueue(sync->wq);
-	free_page((unsigned long)sync->part);
-	free_page((unsigned long)sync->digest);
 	kvfree(sync);
 }

@@ -218,7 +218,7 @@ struct dstb_quorum {
 	__u32 flags;
 };
 
-#define DSTB_RESYNC_PAUSE	(~0U)	/* use the default pause */
+#define DSTB_RESYNC_LATER	1	/* an answer of resync_next(): not now */
 #define DSTB_RESYNC_PAUSE_MAX	10000	/* ms */
 
 /**
@@ -228,8 +228,9 @@ struct dstb_quorum {
  * @nr_nodes:	in: nodes of the volume, witnesses included
  * @busy:	in: legs of normal requests that have ended since the previous call
  * @region:	out: a region that a node lacks. Preset to the next one in ascending order
- * @pause_ms:	out: pause after the copy: 0..DSTB_RESYNC_PAUSE_MAX, or DSTB_RESYNC_PAUSE (preset)
+ * @pause_ms:	out: pause after the copy: 0 (preset) to DSTB_RESYNC_PAUSE_MAX
  * @reserved:	0
+ * @time:	in: seconds since 1970 (UTC)
  *
  * dstb_resync_lacked() finds the regions that nodes lack. dstb_member_view() describes a node.
  */
@@ -241,6 +242,7 @@ struct dstb_resync_next {
 	__u32 region;
 	__u32 pause_ms;
 	__u32 reserved;
+	__u64 time;
 };
 
 #define DSTB_HOLD_MAX		3600000	/* ms */
@@ -485,10 +487,14 @@ struct dstb_policy_ops {
 	int (*quorum)(struct dstb_layout *layout, struct dstb_quorum *quorum);
 	/**
 	 * @resync_next: Chooses the region that the resync copies next, and the pause after it.
-	 * After a failed copy, DST continues in order for a while without calling it. The default
-	 * is ascending order, with pauses for three quarters of the time while the volume is busy.
+	 * After a failed copy, DST continues in order for a while. The default is ascending order,
+	 * with many regions under way, at a pace that leaves room for requests.
 	 * A region that no node lacks is a wrong answer, and so is a pause above the maximum.
-	 * Return: 0 to use the outputs in @next, or a negative number for the default.
+	 *
+	 * After DSTB_RESYNC_LATER, nodes get no regions for ten seconds. Then DST asks again.
+	 * Copies that a crash or a failed write may have left different are still made equal.
+	 * Return: 0 to use the outputs in @next, DSTB_RESYNC_LATER, or a negative number for the
+	 * default.
 	 */
 	int (*resync_next)(struct dstb_layout *layout, struct dstb_resync_next *next);
 	/**

@@ -3,7 +3,7 @@
  * Changes the settings of a running volume, or of a node. All checks come before the first change.
  *
  * The name, the failover time, the policy and its parameters are in the superblocks, so they need
- * a commit. The other time-outs belong to this machine, and can change in any state.
+ * a commit. The other settings belong to this machine, and can change in any state.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -194,6 +194,10 @@ static int set_locked(struct dstb_volume *vol, const struct dstb_settings *setti
 		WRITE_ONCE(vol->set.opts.io_timeout_ms, settings->io_timeout_ms);
 	if (settings->grace_ms != DSTB_KEEP)
 		WRITE_ONCE(vol->set.opts.grace_ms, settings->grace_ms);
+	if (settings->resync_limit != U64_MAX)
+		WRITE_ONCE(vol->set.opts.resync_limit, settings->resync_limit);
+	if (settings->pause || settings->resume)
+		dstb_resync_set_paused(vol->members.sync, settings->pause);
 	return err;
 }
 

@@ -148,6 +148,9 @@ struct dstb_volume {
  * @io_timeout_ms: as in struct dstb_options; DSTB_KEEP to keep it
  * @grace_ms:	likewise
  * @failover_ms: as in struct dst_disk_super; DSTB_KEEP to keep it
+ * @resync_limit: as in struct dstb_options; U64_MAX to keep it
+ * @pause:	pause resyncs, moves and scrubs
+ * @resume:	end that pause
  * @policy:	the new policy; empty to keep it
  * @nr_params:	length of @params
  * @params:	parameters of the policy to set or to remove. The others stay, if the policy does
@@ -158,6 +161,9 @@ struct dstb_settings {
 	u32 io_timeout_ms;
 	u32 grace_ms;
 	u32 failover_ms;
+	u64 resync_limit;
+	bool pause;
+	bool resume;
 	char policy[DSTB_POLICY_NAME_LEN];
 	u32 nr_params;
 	struct dstb_param params[DSTB_MAX_PARAMS];

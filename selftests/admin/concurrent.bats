@@ -151,45 +151,6 @@ here=dst://127.0.0.1
 	stop v
 }
 
-# has_read NUMBER: true if v has completed more than NUMBER read requests
-has_read() { [ "$(awk '{ print $1 }' "$(sysfs v)/stat")" -gt "$1" ]; }
-
-# Guards against: the resync slows down other users of the disks, or pauses although there are none.
-@test "a resync pauses while the volume is in use, and runs at full speed when it is idle" {
-	local idle busy reader
-	policies mirror
-	disk a 34 > /dev/null
-	disk b 34 > /dev/null
-	volume v --policy mirror /dev/a /dev/b
-	numbered "$BATS_TEST_TMPDIR/data" 32
-	# took: sets $took to the duration of a resync of 32 regions in milliseconds. Each region takes 50 ms more than its copy.
-	took() {
-		local begin
-		quiet v
-		dstctl node suspend v 1
-		put "$BATS_TEST_TMPDIR/data" /dev/dst/v
-		fault region_ms 50
-		begin=$(date +%s%3N)
-		dstctl node resume v 1
-		in_sync v
-		took=$(($(date +%s%3N) - begin))
-		fault region_ms 0
-	}
-	took
-	idle=$took
-	background fio --name=reads --filename=/dev/dst/v --ioengine=io_uring --direct=1 --rw=randread --bs=4k --rate_iops=100 --time_based \
-		--runtime=600 --output="$BATS_TEST_TMPDIR/fio"
-	reader=$background
-	# fio takes some time to start.
-	retry 30 has_read 50
-	took
-	busy=$took
-	kill_wait "$reader"
-	echo "idle: $idle ms, busy: $busy ms"
-	# After each region the resync pauses for three times its duration, at most 200 ms.
-	[ "$busy" -gt $((idle + 2000)) ]
-}
-
 # Guards against: the requests use up the memory.
 # Without support for write zeroes, DST writes a page of zeroes repeatedly.
 @test "writing zeroes to a whole volume has about 1024 requests in flight, not all" {

@@ -193,10 +193,12 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 	in_sync v
 	quiet v
 	spoil 0 14400 8
-	sim 3 delay 200000 200000
+	dstctl volume set v --resync pause
 	dstctl node suspend v 2
 	dstctl node replace v 2 /dev/sim3
+	retry 10 node_is v 2 state syncing
 	dstctl node suspend v 1
+	dstctl volume set v --resync resume
 	retry 120 node_is v 2 state in-sync
 	volume_is v lost 4096
 	dstctl node resume v 1

@@ -71,11 +71,12 @@ groups:
         expr: >-
           dst_node_missing_bytes >= dst_node_missing_bytes offset 15m and ignoring (state) dst_node_state{state="syncing"} == 1
           unless on (instance, volume) dst_volume_state{state="standby"} == 1
+          unless on (instance, volume) dst_volume_resync_deferred == 1
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "The resync of {{ $labels.address }} in volume {{ $labels.volume }} on {{ $labels.instance }} makes no progress"
-          description: "The source may have sectors that can't be read. Look at the kernel's log there."
+          description: "It may be paused, or the source may have sectors that can't be read. Run 'dstctl status' there."
 
       - alert: DstPolicyMissing
         expr: dst_volume_policy_missing == 1

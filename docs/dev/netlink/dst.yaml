@@ -238,7 +238,7 @@ attribute-sets:
       - { name: zero, type: flag, doc: "a new volume reads as zeroes, even if its disks are slow to write them" }
       - { name: dry-run, type: flag, doc: "only check the command, and report what it would copy" }
       - { name: shrink, type: flag, doc: "resize: allow a smaller size. The data beyond it is lost" }
-      - { name: pause, type: flag, doc: "rebalance: pause all moves" }
+      - { name: pause, type: flag, doc: "rebalance: pause all moves. set: pause resyncs, moves and scrubs" }
       - { name: to-copy, type: u64, doc: "bytes that the command makes DST write to other nodes" }
       - { name: extent-size, type: u64, doc: "bytes" }
       - { name: data-offset, type: u64, doc: "where the first slot is on each disk, in bytes" }
@@ -254,6 +254,10 @@ attribute-sets:
       - { name: move-total, type: u64, doc: "bytes that it has to copy in all; an estimate" }
       - { name: move-reason, type: string, doc: "why extents wait, or stay where they are; or why the policy has refused. May be empty" }
       - { name: no-room, type: u64, doc: "bytes of the extents for which the last pass has found no room, for example to heal" }
+      - { name: resync-limit, type: u64, doc: "bytes a second for resyncs, moves and scrubs on this machine; 0 for no limit" }
+      - { name: resync-paused, type: flag, doc: "the operator has paused resyncs, moves and scrubs" }
+      - { name: resync-deferred, type: flag, doc: "the policy lets the resync of nodes wait" }
+      - { name: resume, type: flag, doc: "set: end the pause of resyncs, moves and scrubs" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -384,7 +388,8 @@ operations:
         pre: dst-nl-do-admin
         request:
           attributes: [name, uuid, policy, param, node, read-only, role, connections, io-timeout-ms, overwrite, no-wait, grace-ms, checksum,
-                       data-digest, failover-ms, shared, raw, prefer, key, size, block-size, max-size, zero]
+                       data-digest, failover-ms, shared, raw, prefer, key, size, block-size, max-size, zero,
+                       resync-limit]
         reply:
           attributes: [name, uuid, major, minor, size]
     -
@@ -402,6 +407,7 @@ operations:
         pre: dst-nl-do-admin
         request:
           attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, degraded, takeover, checksum, rescue, data-digest,
+                       resync-limit,
                        unattended, key, prefer]
         reply:
           attributes: [name, uuid, major, minor, size, policy]
@@ -497,7 +503,7 @@ operations:
                        too-few-copies, writes-lost, lost, lost-offset, lost-length, data-digest, failover-ms, shared, raw, prefer, key,
                        attached, standbys, has-primary, primary, max-size, extent-size, data-offset, columns, chunk, written,
                        least-copies, policy-missing, room-to-heal, moving, moves-paused, move-done, move-total, move-reason,
-                       no-room]
+                       no-room, resync-limit, resync-paused, resync-deferred]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply
@@ -655,7 +661,7 @@ operations:
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, new-name, param, io-timeout-ms, grace-ms, failover-ms, policy, dry-run]
+          attributes: [name, new-name, param, io-timeout-ms, grace-ms, failover-ms, policy, dry-run, resync-limit, pause, resume]
         reply: *plan-reply
     -
       name: export-set
@@ -685,7 +691,8 @@ operations:
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, checksum, data-digest, unattended, key, prefer]
+          attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, checksum, data-digest, unattended, key, prefer,
+                       resync-limit]
         reply:
           attributes: [policy]
     -

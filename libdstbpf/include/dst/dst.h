@@ -305,6 +305,7 @@ struct dst_volume_opts {
 	bool prefer;		/* as a standby, this machine takes over before the others */
 	uint64_t size;		/* of a new volume, in bytes; 0: as large as the nodes allow */
 	uint64_t max_size;	/* of a new volume: it can grow to so many bytes; 0: the default */
+	uint64_t resync_limit;	/* as in struct dst_volume_settings */
 	uint32_t block_size;	/* of a new volume, in bytes; 0: the largest one of its disks */
 	bool zero;		/* a new volume reads as zeroes, on any disk */
 	bool reserved[3];
@@ -555,11 +556,15 @@ struct dst_volume_settings {
 	uint32_t io_timeout_ms;		/* 0: the default */
 	uint32_t grace_ms;
 	uint32_t failover_ms;		/* 0: no failover */
+	uint64_t resync_limit;		/* bytes a second for resyncs, moves and scrubs; 0: any */
 	bool has_io_timeout;		/* use io_timeout_ms */
 	bool has_grace;			/* use grace_ms */
 	bool has_failover;		/* use failover_ms */
 	bool dry_run;			/* only check the change, and fill in the plan */
-	bool reserved[4];
+	bool has_resync_limit;		/* use resync_limit */
+	bool pause_resync;		/* pause resyncs, moves and scrubs */
+	bool resume_resync;		/* end that pause */
+	bool reserved[9];
 };
 
 /**

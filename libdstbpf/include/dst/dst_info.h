@@ -147,6 +147,12 @@ struct dst_volume_info {
 	 * bytes of the extents for which the last pass has found no room, for example to heal
 	 */
 	uint64_t no_room;
+	/*
+	 * bytes a second for resyncs, moves and scrubs on this machine; 0 for no limit
+	 */
+	uint64_t resync_limit;
+	bool resync_paused; /* the operator has paused resyncs, moves and scrubs */
+	bool resync_deferred; /* the policy lets the resync of nodes wait */
 };
 
 /* A node of a volume. */

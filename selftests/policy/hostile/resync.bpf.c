@@ -56,7 +56,7 @@ int DSTB_PROG(resync_next, resync_next, struct dstb_layout *layout, struct dstb_
 		next->pause_ms = DSTB_RESYNC_PAUSE_MAX + 1;
 		return 0;
 	case 5:
-		return 1;
+		return 2;
 	case 6:
 		next->pause_ms = 300;
 		return 0;

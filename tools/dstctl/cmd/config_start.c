@@ -432,6 +432,7 @@ int start_volume(const struct context *ctx, struct saved *item, const struct sur
 		return create_raw(ctx, item, &opts);
 	opts.prefer = json_flag(item->json, "prefer");
 	opts.key = *json_text(item->json, "key") ? json_text(item->json, "key") : NULL;
+	opts.resync_limit = json_number(item->json, "resync_limit");
 	opts.has_grace = true;
 	opts.grace_ms = number(item->json, "grace_ms");
 	return json_flag(item->json, "attached") ? attach(ctx, item, &opts) :

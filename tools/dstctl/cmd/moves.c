@@ -57,6 +57,8 @@ static const char *why_no_progress(const json_t *volume, const json_t *node)
 		return "the new node does not work";
 	if (json_flag(volume, "moving") && json_flag(volume, "moves_paused"))
 		return "its moves are paused";
+	if (json_flag(volume, "resync_paused"))
+		return "its resync is paused";
 	if (json_flag(volume, "moving") && json_flag(volume, "policy_missing"))
 		return "its policy is missing";
 	if (!json_flag(volume, "moving") && json_flag(volume, "moves_stuck") &&

@@ -13,6 +13,8 @@
 
 #include "cmd/config.h"
 
+#define MIN_RESYNC_LIMIT	(64 << 10)	/* a smaller one probably lacks its suffix */
+
 /* Returns the values of a repeated option, and sets @nr. The caller frees the array. */
 static const char **option_values(const struct context *ctx, const char *name, uint32_t *nr)
 {
@@ -130,7 +132,8 @@ static int check_rename(const struct context *ctx, const char *name)
 static int save_volume(const struct dst_volume_info *info, void *arg)
 {
 	static const char *const keys[] = {
-		"name", "policy", "params", "grace_ms", "io_timeout_ms", "attached", NULL,
+		"name", "policy", "params", "grace_ms", "io_timeout_ms", "resync_limit", "attached",
+		NULL,
 	};
 	json_t *now = volume_json(info);
 	int status;
@@ -159,6 +162,25 @@ static bool take_timeouts(const struct context *ctx, struct dst_volume_settings 
 	settings->has_io_timeout = timeout;
 	settings->io_timeout_ms = (uint32_t)seconds * 1000;
 	return true;
+}
+
+static bool take_resync(const struct context *ctx, struct dst_volume_settings *settings)
+{
+	const char *limit = option(ctx, "resync-limit"), *state = option(ctx, "resync");
+
+	settings->has_resync_limit = limit;
+	settings->pause_resync = state && !strcmp(state, "pause");
+	settings->resume_resync = state && !strcmp(state, "resume");
+	if (state && !settings->pause_resync && !settings->resume_resync)
+		usage_error(ctx, "--resync: '%s' is neither 'pause' nor 'resume'", state);
+	else if (limit && strcmp(limit, "none") &&
+		 (dst_size__parse(limit, &settings->resync_limit) ||
+		  settings->resync_limit < MIN_RESYNC_LIMIT))
+		usage_error(ctx, "--resync-limit: '%s' is not 'none', or a size of at least 64k",
+			    limit);
+	else
+		return true;
+	return false;
 }
 
 /* Sets the parameters: --param as "NAME=VALUE", then --unset-param as "NAME". */
@@ -245,7 +267,8 @@ int volume_set(struct context *ctx)
 
 	if (ctx->nopts == ctx->json + settings.dry_run + !!option(ctx, "wait"))
 		return usage_error(ctx, "give at least one setting");
-	if (!check_plan_options(ctx) || !take_timeouts(ctx, &settings))
+	if (!check_plan_options(ctx) || !take_timeouts(ctx, &settings) ||
+	    !take_resync(ctx, &settings))
 		return EXIT_USAGE;
 	if (settings.name && strcmp(settings.name, ctx->args[0]))
 		status = check_rename(ctx, settings.name);

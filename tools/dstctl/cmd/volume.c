@@ -104,6 +104,11 @@ static void show_extents(const struct dst_volume_info *info)
 			    info->moves_paused ? ", paused" : "");
 	else if (info->moves_paused)
 		print_field("moves", "paused");
+	if (info->resync_limit)
+		print_field("resync limit", "%s/s", size_text(info->resync_limit, size));
+	if (info->resync_paused || info->resync_deferred)
+		print_field("resync", "%s",
+			    info->resync_paused ? "paused" : "waits for the policy");
 	if (*info->move_reason)
 		print_field("not moved", "%s", info->move_reason);
 }

@@ -88,6 +88,9 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "move_total", number_json(info->move_total));
 	json_object_set_new(json, "move_reason", text_json(info->move_reason));
 	json_object_set_new(json, "no_room", number_json(info->no_room));
+	json_object_set_new(json, "resync_limit", number_json(info->resync_limit));
+	json_object_set_new(json, "resync_paused", json_boolean(info->resync_paused));
+	json_object_set_new(json, "resync_deferred", json_boolean(info->resync_deferred));
 	return json;
 }
 

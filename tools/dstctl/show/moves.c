@@ -135,6 +135,28 @@ static bool lacks_copies(const json_t *volume)
 	return json_number(volume, "least_copies") < json_number(volume, "copies");
 }
 
+static void add_resync_problem(json_t *problems, const json_t *volume)
+{
+	bool syncing = json_find(json_object_get(volume, "nodes"), "state", "syncing");
+	uint64_t limit = json_number(volume, "resync_limit");
+	const char *name = json_text(volume, "name");
+	char size[32];
+
+	if (json_flag(volume, "resync_paused"))
+		add_command(add_problem(problems, "resync-paused",
+					"resyncs, moves and scrubs are paused. To go on"),
+			    "dstctl volume set %s --resync resume", name);
+	else if (syncing && json_flag(volume, "resync_deferred"))
+		add_problem(problems, "resync-deferred",
+			    "the resync waits until policy %s allows it",
+			    json_text(volume, "policy"));
+	else if (limit && (syncing || json_flag(volume, "moving")))
+		add_command(add_problem(problems, "resync-limited",
+					"copying is limited to %s/s. To lift that",
+					size_text(limit, size)),
+			    "dstctl volume set %s --resync-limit none", name);
+}
+
 /* Adds the problems of the moves to a volume, and "moves_stuck": they need a person. */
 void add_move_problems(json_t *volume)
 {
@@ -142,6 +164,7 @@ void add_move_problems(json_t *volume)
 	json_t *problems = json_object_get(volume, "problems");
 	bool stuck = false;
 
+	add_resync_problem(problems, volume);
 	if (json_flag(volume, "policy_missing")) {
 		add_policy_problem(problems, volume);
 	} else if (!json_flag(volume, "metadata") || json_is(volume, "state", "standby")) {

@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The pace of bulk I/O, which is that of resyncs, moves and scrubs. It is sent in chunks.
+ */
+#ifndef _DSTB_THROTTLE_H
+#define _DSTB_THROTTLE_H
+
+#include <linux/wait.h>
+
+#include "lib/leg.h"
+
+struct dstb_machine;
+
+/**
+ * struct dstb_bulk - the owner of bulk I/O
+ * @is_urgent:	returns true if somebody waits for the owner. Its I/O is sent at once then
+ */
+struct dstb_bulk {
+	bool (*is_urgent)(const struct dstb_bulk *bulk);
+};
+
+/* These load a link in different ways, so each has its own window. */
+enum dstb_bulk_kind {
+	DSTB_BULK_READ,
+	DSTB_BULK_WRITE,
+	DSTB_BULK_BARE,		/* digests and zeroes */
+	DSTB_BULK_KINDS,
+};
+
+/**
+ * struct dstb_mean - the measurements of a round, after which a window or a rate is adjusted
+ * @since_ns:	only I/O that has started since then counts
+ * @sum:	of the measurements
+ * @nr:		their number
+ * @limited:	a chunk had to wait, so more could be used
+ */
+struct dstb_mean {
+	u64 since_ns;
+	u64 sum;
+	u32 nr;
+	bool limited;
+};
+
+/**
+ * struct dstb_window - one kind of bulk I/O of a node
+ * @queue:	the I/Os that have chunks left to send, oldest first
+ * @machine:	counts this window as active while @in_flight is not 0
+ * @in_flight:	bytes
+ * @size:	the bytes that keep the link and the disk busy
+ * @limit:	@size, or less for the sake of requests
+ * @epoch:	in which @base_ns was measured
+ * @base_ns:	the least mean latency of a round; 0: not known
+ * @used_ns:	when a chunk last began or ended
+ * @round:	latencies of the chunks
+ * @round_bytes: their size
+ */
+struct dstb_window {
+	struct list_head queue;
+	struct dstb_machine *machine;
+	u32 in_flight;
+	u32 size;
+	u32 limit;
+	u32 epoch;
+	u64 base_ns;
+	u64 used_ns;
+	struct dstb_mean round;
+	u64 round_bytes;
+};
+
+/* Requests are compared only with their like: flushes, and short and long reads and writes. */
+#define DSTB_THROTTLE_CLASSES	5
+
+/**
+ * struct dstb_throttle - the bulk I/O of a node, and the requests that it may delay
+ * @leg:	the leg that is being timed, or NULL. Its submitter owns the next five members
+ * @jiffy:	in which it began. At most one leg is timed in a jiffy
+ * @began_ns:	when it began
+ * @quiet:	the machine had no bulk I/O then
+ * @least_ns:	the least latency of recent reads and writes: a round trip, and the disk
+ * @usual_ns:	for each class, the mean latency without bulk I/O; 0: not known
+ * @machine:	that has the disk
+ * @lock:	protects @windows; irq-safe. The lock of a machine nests inside it
+ * @wait:	woken when a window may have room
+ * @windows:	by enum dstb_bulk_kind
+ */
+struct dstb_throttle {
+	const struct dstb_leg *leg;
+	unsigned long jiffy;
+	u64 began_ns;
+	bool quiet;
+	u64 least_ns;
+	u64 usual_ns[DSTB_THROTTLE_CLASSES];
+	struct dstb_machine *machine;
+	spinlock_t lock; /* protects windows */
+	wait_queue_head_t wait;
+	struct dstb_window windows[DSTB_BULK_KINDS];
+};
+
+/**
+ * struct dstb_throttle_waiter - a bulk I/O whose chunks are being sent
+ * @list:	in the queue of @window
+ * @node:	its node
+ * @window:	NULL if it is not paced
+ * @bulk:	its owner
+ */
+struct dstb_throttle_waiter {
+	struct list_head list;
+	struct dstb_node *node;
+	struct dstb_window *window;
+	const struct dstb_bulk *bulk;
+};
+
+/**
+ * struct dstb_chunk - a part of a bulk I/O
+ * @window:	that counts it, or NULL
+ * @began_ns:	when it was sent
+ * @nr_sectors:	its length
+ */
+struct dstb_chunk {
+	struct dstb_window *window;
+	u64 began_ns;
+	u32 nr_sectors;
+};
+
+void dstb_throttle_time_leg(const struct dstb_leg *leg);
+void dstb_throttle_leg_ended(const struct dstb_leg *leg, blk_status_t status);
+void dstb_throttle_queue(struct dstb_throttle_waiter *waiter, enum dstb_bulk_kind kind,
+			 u32 nr_sectors);
+struct dstb_chunk dstb_throttle_next_chunk(struct dstb_throttle_waiter *waiter, u32 least,
+					   u32 most);
+void dstb_throttle_dequeue(struct dstb_throttle_waiter *waiter);
+void dstb_throttle_chunk_ended(struct dstb_node *node, const struct dstb_chunk *chunk, bool ok);
+u64 dstb_throttle_sectors(struct dstb_node *node);
+void dstb_throttle_locate(struct dstb_node *node);
+void dstb_throttle_init(struct dstb_node *node);
+
+#endif /* _DSTB_THROTTLE_H */

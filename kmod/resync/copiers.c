@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Copiers let the worker copy many runs at a time. Each has its buffers, and copies one run with
+ * synchronous I/O. The worker uses as many as the windows of the nodes can take (node/throttle.c).
+ *
+ * The worker allocates its first copier before it locks anything. It can do without the others, and
+ * frees them all when it returns. Only the worker calls the functions of this file.
+ */
+#include <linux/delay.h>
+#include <linux/mm.h>
+#include <linux/sched/mm.h>
+#include <linux/slab.h>
+#include <linux/vmalloc.h>
+
+#include "resync/resync.h"
+
+#define BUF_BYTES	(DSTB_META_IO_SECTORS << SECTOR_SHIFT)
+#define MAX_COPIERS	128U	/* of a volume */
+#define MAX_EXTRA	256UL	/* copiers of all volumes, beyond the first of each */
+#define SLEEP_MS	50	/* a wait for the operator's limit checks this often for news */
+
+static atomic_t extra_copiers;
+
+static bool is_urgent(const struct dstb_bulk *bulk)
+{
+	const struct dstb_copier *copier = container_of(bulk, struct dstb_copier, bulk);
+	const struct dstb_sync *sync = copier->sync;
+
+	return READ_ONCE(sync->stop) || copier->extent == DSTB_NO_EXTENT ||
+	       dstb_gate_closed(&sync->wi->gates, copier->extent) ||
+	       (copier->locked && !list_empty_careful(&copier->locked->waiters));
+}
+
+static void run_copier(struct dstb_copier *copier)
+{
+	struct dstb_sync *sync = copier->sync;
+
+	copier->run(copier);
+	spin_lock_irq(&sync->lock);
+	list_move(&copier->list, &sync->idle_copiers);
+	WRITE_ONCE(sync->nr_running, sync->nr_running - 1);
+	spin_unlock_irq(&sync->lock);
+	wake_up(&sync->copier_ended);
+}
+
+static void copier_work_fn(struct work_struct *work)
+{
+	unsigned int noio = memalloc_noio_save();
+
+	run_copier(container_of(work, struct dstb_copier, work));
+	memalloc_noio_restore(noio);
+}
+
+/* ---- memory ---- */
+
+static void free_copier(struct dstb_copier *copier)
+{
+	if (!copier)
+		return;
+	flush_work(&copier->work);
+	vfree(copier->from);
+	free_page((unsigned long)copier->digest);
+	kfree(copier);
+}
+
+static bool add_copier(struct dstb_sync *sync, gfp_t gfp)
+{
+	struct dstb_copier *copier = kzalloc(sizeof(*copier), gfp);
+	bool checksum = sync->set->opts.checksum;
+
+	if (!copier)
+		return false;
+	INIT_WORK(&copier->work, copier_work_fn);
+	copier->sync = sync;
+	copier->bulk.is_urgent = is_urgent;
+	copier->from = __vmalloc(2 * BUF_BYTES + PAGE_SIZE, gfp);
+	copier->digest = checksum ? (void *)get_zeroed_page(gfp) : NULL;
+	if (!copier->from || (checksum && !copier->digest)) {
+		free_copier(copier);
+		return false;
+	}
+	copier->to = copier->from + BUF_BYTES;
+	copier->part = copier->to + BUF_BYTES;
+	sync->nr_copiers++;
+	spin_lock_irq(&sync->lock);
+	list_add(&copier->list, &sync->idle_copiers);
+	spin_unlock_irq(&sync->lock);
+	return true;
+}
+
+/* All extra copiers together take at most an eighth of the memory. */
+static void add_extra_copier(struct dstb_sync *sync)
+{
+	unsigned long most = min(totalram_pages() / 8 / PFN_UP(2 * BUF_BYTES), MAX_EXTRA);
+
+	if (atomic_inc_return(&extra_copiers) > most ||
+	    !add_copier(sync, GFP_NOIO | __GFP_NORETRY | __GFP_NOWARN))
+		atomic_dec(&extra_copiers);
+}
+
+/* One copier must be idle. */
+static void remove_copier(struct dstb_sync *sync)
+{
+	struct dstb_copier *copier;
+
+	spin_lock_irq(&sync->lock);
+	copier = list_last_entry(&sync->idle_copiers, struct dstb_copier, list);
+	list_del(&copier->list);
+	spin_unlock_irq(&sync->lock);
+	free_copier(copier);
+	if (--sync->nr_copiers)
+		atomic_dec(&extra_copiers);
+}
+
+/* Allocates the first copier. Returns false without memory. */
+bool dstb_copiers_init(struct dstb_sync *sync)
+{
+	return add_copier(sync, GFP_KERNEL | __GFP_NOWARN);
+}
+
+/* Frees all copiers. None is running. */
+void dstb_copiers_exit(struct dstb_sync *sync)
+{
+	while (sync->nr_copiers)
+		remove_copier(sync);
+}
+
+/* ---- running copiers ---- */
+
+/* Without memory, a copier may get no thread. Requests may wait for it, so the worker runs it. */
+static void help_out(struct dstb_sync *sync)
+{
+	struct dstb_copier *copier, *found = NULL;
+
+	spin_lock_irq(&sync->lock);
+	list_for_each_entry(copier, &sync->running_copiers, list)
+		if (work_pending(&copier->work))
+			found = copier;
+	spin_unlock_irq(&sync->lock);
+	if (found && cancel_work(&found->work))
+		run_copier(found);
+}
+
+static void wait_for_fewer(struct dstb_sync *sync, u32 nr)
+{
+	while (!wait_event_idle_timeout(sync->copier_ended, READ_ONCE(sync->nr_running) < nr,
+					HZ / 10))
+		help_out(sync);
+	smp_rmb(); /* read the count before the results: pairs with the lock in run_copier() */
+}
+
+static u32 count_wanted(const struct dstb_sync *sync)
+{
+	u64 sectors = 0;
+	u32 i;
+
+	for (i = 0; i < sync->set->nr_data; i++)
+		sectors += dstb_throttle_sectors(sync->set->nodes[i]);
+	return min_t(u64, div_u64(sectors, dstb_sync_run_sectors(sync)) + 2, MAX_COPIERS);
+}
+
+/**
+ * dstb_copier_get() - wait for an idle copier
+ * @sync:	the worker
+ *
+ * The worker may use the copier itself, or start it. It stays idle until it is started.
+ *
+ * Context: the worker; sleeps.
+ * Return: the copier. Its I/O is urgent, until the caller sets its extent.
+ */
+struct dstb_copier *dstb_copier_get(struct dstb_sync *sync)
+{
+	u32 wanted = count_wanted(sync);
+	struct dstb_copier *copier;
+
+	if (READ_ONCE(sync->nr_running) == sync->nr_copiers && sync->nr_copiers < wanted)
+		add_extra_copier(sync);
+	wait_for_fewer(sync, min(wanted, sync->nr_copiers));
+	if (sync->nr_copiers > 4 * wanted)
+		remove_copier(sync);
+	spin_lock_irq(&sync->lock);
+	copier = list_first_entry(&sync->idle_copiers, struct dstb_copier, list);
+	spin_unlock_irq(&sync->lock);
+	copier->extent = DSTB_NO_EXTENT;
+	copier->locked = NULL;
+	return copier;
+}
+
+/* Lets a copier from dstb_copier_get() call @run, to copy a run of one extent. */
+void dstb_copier_start(struct dstb_copier *copier, void (*run)(struct dstb_copier *copier),
+		       void *job, u64 address, u32 nr_sectors)
+{
+	struct dstb_sync *sync = copier->sync;
+
+	copier->run = run;
+	copier->job = job;
+	copier->address = address;
+	copier->nr_sectors = nr_sectors;
+	copier->extent = address >> sync->set->map.geo.shift;
+	spin_lock_irq(&sync->lock);
+	list_move(&copier->list, &sync->running_copiers);
+	WRITE_ONCE(sync->nr_running, sync->nr_running + 1);
+	spin_unlock_irq(&sync->lock);
+	dstb_sync_charge(sync, nr_sectors);
+	queue_work(dstb_copier_wq, &copier->work);
+}
+
+/* Waits until no copier is running. */
+void dstb_copiers_drain(struct dstb_sync *sync)
+{
+	wait_for_fewer(sync, 1);
+}
+
+/* ---- the operator's limit ---- */
+
+/* Counts sectors against the limit. */
+void dstb_sync_charge(struct dstb_sync *sync, u32 nr_sectors)
+{
+	if (READ_ONCE(sync->set->opts.resync_limit))
+		sync->owed += (u64)nr_sectors << SECTOR_SHIFT;
+}
+
+/* Waits until the limit allows what was counted so far, or until the worker is to stop. */
+void dstb_sync_obey_limit(struct dstb_sync *sync)
+{
+	u64 limit, now, due = 0;
+
+	while (sync->owed && (limit = READ_ONCE(sync->set->opts.resync_limit))) {
+		now = ktime_get_ns();
+		due = sync->paid_ns + mul_u64_u64_div_u64(sync->owed, NSEC_PER_SEC, limit);
+		if (now >= due || READ_ONCE(sync->stop))
+			break;
+		msleep(min_t(u64, DIV_ROUND_UP_ULL(due - now, NSEC_PER_MSEC), SLEEP_MS));
+	}
+	/* Sleeps take too long, so a little time may be made up. */
+	now = ktime_get_ns();
+	sync->paid_ns = clamp(due, now - SLEEP_MS * NSEC_PER_MSEC, now);
+	sync->owed = 0;
+}

@@ -1,0 +1,235 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# The pace of resyncs and moves: they fill a long link, leave room for requests, and obey the operator and the policy.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+
+data=
+metric() { dstctl metrics | awk -v series="$1" 'index($1, series) == 1 { print $2 }'; }
+now_ms() { echo $((${EPOCHREALTIME/./} / 1000)); }
+virtual_time() { [ "${DST_KERNEL-}" = uml ] || skip "it measures speed, so it needs virtual time"; }
+# misses MEGABYTES [VOLUME]: node 1 is suspended, and misses $data
+misses() {
+	data=$BATS_TEST_TMPDIR/data
+	numbered "$data" "$1"
+	dstctl node suspend "${2-v}" 1
+	put "$data" "/dev/dst/${2-v}"
+}
+# slow_disk NAME MEGABYTES: a disk that takes 200 ms for each request, and any number at a time
+slow_disk() { disk "$1" "$2" completion_nsec=200000000 max_sectors=2048 > /dev/null; }
+# copier_mib: prints the MiB that the buffers of copiers have
+copier_mib() { awk '/add_copier/ { sum += $2 } END { print int(sum / 1048576) }' /proc/vmallocinfo; }
+has_many_copiers() { [ "$(copier_mib)" -ge 16 ]; }
+has_no_copiers() { [ "$(copier_mib)" = 0 ]; }
+
+# Guards against: one MiB at a time, which would take 13 s.
+@test "a resync keeps many regions under way, and frees their memory afterwards" {
+	local began
+	virtual_time
+	policies mirror
+	disk a 66 > /dev/null
+	slow_disk b 66
+	volume v --policy mirror /dev/a /dev/b
+	in_sync v
+	misses 64
+	dstctl node resume v 1
+	began=$(now_ms)
+	retry 10 has_many_copiers
+	in_sync v
+	echo "$(($(now_ms) - began)) ms"
+	[ $(($(now_ms) - began)) -lt 8000 ]
+	retry 5 has_no_copiers
+	stopped_equal /dev/a /dev/b
+}
+
+@test "a move keeps many pieces under way" {
+	local began
+	virtual_time
+	policies linear
+	disk a 66 > /dev/null
+	slow_disk b 70
+	volume v --policy linear /dev/a
+	numbered "$BATS_TEST_TMPDIR/data" 64
+	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
+	dstctl node add v /dev/b
+	in_sync v
+	began=$(now_ms)
+	dstctl node remove v 0
+	retry 60 volume_is v move_done $((65 << 20))
+	echo "$(($(now_ms) - began)) ms"
+	[ $(($(now_ms) - began)) -lt 9000 ]
+	got "$BATS_TEST_TMPDIR/data" /dev/dst/v
+}
+
+@test "the resyncs of other volumes leave a database on the same disk half of its speed" {
+	local i before during
+	virtual_time
+	policies mirror
+	disk hdd 60 hw_queue_depth=1 submit_queues=1 max_sectors=256 > /dev/null
+	for i in 0 1 2 3; do
+		dm_disk "lv$i" "0 28672 linear /dev/hdd $((28672 * i))" > /dev/null
+		volume "v$i" --policy mirror "$(disk "a$i" 13)" "/dev/mapper/lv$i"
+		in_sync "v$i"
+	done
+	commits() {
+		fio --name=db --filename=/dev/dst/v0 --rw=randwrite --bs=4k --direct=1 --size=1M --time_based --runtime=500ms \
+			--output-format=json | jq '.jobs[0].write.iops | floor'
+	}
+	before=$(commits)
+	for i in 1 2 3; do misses 12 "v$i"; done
+	for i in 1 2 3; do dstctl node resume "v$i" 1; done
+	retry 5 node_is v3 1 state syncing
+	during=$(commits)
+	echo "$during of $before"
+	node_is v3 1 state syncing
+	[ $((during * 2)) -ge "$before" ]
+	for i in 1 2 3; do in_sync "v$i"; done
+}
+
+@test "the operator limits a resync, and lifts the limit" {
+	local began
+	local_pair 18
+	run -2 dstctl volume set v --resync-limit 100
+	[[ $output == *"'100' is not 'none', or a size of at least 64k"* ]]
+	dstctl volume set v --resync-limit 2M
+	misses 16
+	began=$(now_ms)
+	dstctl node resume v 1
+	in_sync v
+	[ $(($(now_ms) - began)) -ge 7000 ]
+	[ "${DST_KERNEL-}" != uml ] || [ $(($(now_ms) - began)) -lt 10000 ]
+	dstctl volume set v --resync-limit 64k
+	misses 16
+	dstctl node resume v 1
+	sleep 2
+	run dstctl status
+	[[ $output == *"copying is limited to 64"*"--resync-limit none"* ]]
+	equal metric "$(metric dst_volume_resync_limit_bytes_per_second)" 65536
+	dstctl volume set v --resync-limit none
+	in_sync v 10
+	stopped_equal /dev/a /dev/b
+}
+
+@test "the limit is saved, and does not delay a stop" {
+	local_pair 8
+	defer rm -rf /etc/dst
+	dstctl config save
+	dstctl volume set v --resync-limit 64k
+	misses 6
+	dstctl node resume v 1
+	sleep 1
+	at_most 8 dstctl volume stop v
+	dstctl config restore
+	volume_is v resync_limit 65536
+}
+
+@test "the operator pauses a resync, a scrub and a move" {
+	local_pair 10
+	misses 8
+	run -2 dstctl volume set v --resync stop
+	dstctl volume set v --resync pause
+	dstctl node resume v 1
+	refused "is still paused in its resync after 20 s" dstctl volume wait v --until in-sync --timeout 20
+	node_is v 1 dirty $((8 << 20))
+	run dstctl status
+	[[ $output == *"dstctl volume set v --resync resume"* ]]
+	equal metric "$(metric dst_volume_resync_paused)" 1
+	got "$data" /dev/dst/v
+	dstctl volume set v --resync resume
+	in_sync v
+	dstctl volume set v --resync pause
+	dstctl volume scrub v
+	sleep 5
+	volume_is v scrub_done 0
+	dstctl volume set v --resync resume
+	retry 10 volume_is v scrub_done "$(volume_field v scrub_total)"
+	policies linear
+	volume w --policy linear "$(disk c 6)"
+	dstctl node add w "$(disk d 8)"
+	in_sync w
+	dstctl volume set w --resync pause
+	dstctl node remove w 0
+	sleep 20
+	volume_is w move_done 0
+	dstctl volume set w --resync resume
+	in_sync w
+	stopped_equal /dev/a /dev/b
+}
+
+@test "night resyncs only in its window" {
+	local hour=$((EPOCHSECONDS / 3600))
+	policies night
+	disk a 10 > /dev/null
+	disk b 10 > /dev/null
+	refused "from must be an hour" dstctl volume create v --policy night --param from=24 /dev/a /dev/b
+	volume v --policy night --param from=$(((hour + 3) % 24)) --param hours=20 /dev/a /dev/b
+	quiet v
+	misses 8
+	dstctl node resume v 1
+	sleep 30
+	node_is v 1 dirty $((8 << 20))
+	run dstctl status
+	[[ $output == *"the resync waits until policy night allows it"* ]]
+	equal metric "$(metric dst_volume_resync_deferred)" 1
+	dstctl volume set v --param hours=24
+	in_sync v 15
+	volume_is v resync_deferred false
+	volume_is v policy_faults 0
+	stopped_equal /dev/a /dev/b
+}
+
+@test "night begins by itself when its window opens" {
+	virtual_time
+	policies night
+	disk a 10 > /dev/null
+	disk b 10 > /dev/null
+	date -s "@$((EPOCHSECONDS / 3600 * 3600 + 7200 - 60))" > /dev/null
+	volume v --policy night --param from=$(((EPOCHSECONDS / 3600 + 1) % 24)) /dev/a /dev/b
+	misses 8
+	dstctl node resume v 1
+	sleep 20
+	volume_is v resync_deferred true
+	in_sync v 60
+	stopped_equal /dev/a /dev/b
+}
+
+# Guards against: the resync waits for the backlog, or for digests behind it, while it has a region locked.
+@test "no write waits for the resync of a slow node that trails" {
+	local slowest
+	virtual_time
+	policies sites
+	disk a 34 > /dev/null
+	disk b 34 > /dev/null
+	disk c 34 completion_nsec=100000000 hw_queue_depth=1 submit_queues=1 max_sectors=512 > /dev/null
+	volume v --policy sites --param backlog=8M --checksum /dev/a,zone=1 /dev/b,zone=1 /dev/c,zone=2
+	retry 120 node_is v 2 state trailing
+	dstctl node suspend v 2
+	numbered "$BATS_TEST_TMPDIR/data" 32
+	put "$BATS_TEST_TMPDIR/data" /dev/dst/v
+	dstctl node resume v 2
+	retry 30 node_has v 2 lag $((2 << 20))
+	slowest=$(fio --name=w --filename=/dev/dst/v --rw=randwrite --bs=4k --direct=1 --size=32M --rate_iops=50 --time_based \
+		--runtime=5 --output-format=json | jq '.jobs[0].write.lat_ns.max / 1e6 | floor')
+	echo "$slowest ms"
+	node_is v 2 state syncing
+	[ "$slowest" -lt 50 ]
+	retry 120 node_is v 2 state trailing
+	stopped_equal /dev/a /dev/c
+}
+
+# Guards against: the old node counts as a copy, so the new one trails, and its backlog limits the resync.
+@test "a slow node that replaces one of a pair does not trail" {
+	virtual_time
+	local_pair 10
+	slow_disk c 10
+	misses 8
+	dstctl node resume v 1
+	in_sync v
+	dstctl volume set v --resync-limit 1M
+	dstctl node replace v 1 /dev/c
+	in_sync v
+	equal trailing "$(dmesg_since | grep -c 'it is slow')" 0
+	stopped_equal /dev/a /dev/c
+}
