@@ -187,6 +187,7 @@ has_no_copiers() { [ "$(copier_mib)" = 0 ]; }
 	disk b 10 > /dev/null
 	date -s "@$((EPOCHSECONDS / 3600 * 3600 + 7200 - 60))" > /dev/null
 	volume v --policy night --param from=$(((EPOCHSECONDS / 3600 + 1) % 24)) /dev/a /dev/b
+	quiet v
 	misses 8
 	dstctl node resume v 1
 	sleep 20
