@@ -418,14 +418,31 @@ int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ac
 	return check_started(members, extack);
 }
 
+/* The watch goes on during a stop, and must not drop a node that has caught up. */
+static void end_trailing(struct dstb_members *members)
+{
+	bool any = false;
+	u32 i;
+
+	dstb_trail_ban(members);
+	for (i = 0; i < members->set->nr_data; i++) {
+		if (!dstb_trail_stop(members->set->nodes[i]))
+			continue;
+		any = true;
+		if (READ_ONCE(members->set->nodes[i]->ready))
+			dstb_member_synced(members->set->nodes[i]);
+	}
+	if (any)
+		dstb_commit(members);
+}
+
 /* Records a clean stop, if the copies of the stopped volume are equal and flushed. Sleeps. */
 void dstb_commit_clean(struct dstb_members *members)
 {
 	struct dstb_write_intent *wi = members->wi;
 	bool clean;
 
-	if (dstb_trail_stop(members))
-		dstb_commit(members);
+	end_trailing(members);
 	dstb_map_io_refresh(members);
 	if (dstb_write_intent_clean_now(wi) || !dstb_write_intent_flush(wi, NULL) ||
 	    !bitmap_empty(wi->unclean, wi->nr_regions))

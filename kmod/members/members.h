@@ -118,7 +118,7 @@ struct dstb_map_io {
  * @map_io:	writes the extent map
  * @commit_work: runs dstb_commit() on the meta_wq
  * @trail_work:	looks after the nodes that trail, on the meta_wq
- * @no_trailing: a command needs all nodes in sync
+ * @trail_bans:	how many callers need all nodes in sync. Under set->nodes_lock
  * @generation:	index of the last committed record
  * @votes:	nodes that vote now
  * @vetoed:	the policy finds them too few. Under the lock of @set
@@ -141,7 +141,7 @@ struct dstb_members {
 	struct dstb_map_io map_io;
 	struct dstb_meta_work commit_work;
 	struct dstb_meta_work trail_work;
-	bool no_trailing;
+	u32 trail_bans;
 	u64 generation;
 	u32 votes;
 	bool vetoed;
@@ -263,10 +263,11 @@ void dstb_super_exit(struct dstb_members *members);
 
 /* trail.c */
 void dstb_trail_watch(struct dstb_members *members);
-void dstb_trail_forbid(struct dstb_members *members);
+void dstb_trail_ban(struct dstb_members *members);
 void dstb_trail_allow(struct dstb_members *members);
+void dstb_trail_wait(struct dstb_members *members);
 bool dstb_trail_end_all(struct dstb_members *members);
-bool dstb_trail_stop(struct dstb_members *members);
+bool dstb_trail_stop(struct dstb_node *node);
 void dstb_trail_work_fn(void *arg);
 void dstb_trail_link_up(struct dstb_node *node);
 

@@ -122,7 +122,7 @@ static enum dstb_trail_verdict decide(struct dstb_node *node)
 	if (verdict == DSTB_TRAIL_SLOW)
 		question.copies += count_predecessors(node);
 	spin_lock_irq(&set->lock);
-	if (verdict && (READ_ONCE(dstb_members_of(set)->no_trailing) ||
+	if (verdict && (dstb_members_of(set)->trail_bans ||
 			!dstb_core_may_trail(set->core, node->index, question.copies)))
 		verdict = DSTB_TRAIL_NO;
 	spin_unlock_irq(&set->lock);
@@ -196,27 +196,27 @@ static bool is_any_catching_up(struct dstb_node_set *set)
 	return false;
 }
 
-/**
- * dstb_trail_forbid() - bring the nodes that trail into sync, until dstb_trail_allow()
- * @members:	the membership of the volume. The caller has its control lock
- *
- * It may fail, so the caller must still check the nodes.
- *
- * Context: process; sleeps for some seconds at most.
- */
-void dstb_trail_forbid(struct dstb_members *members)
+/* Lets no node begin or go on to trail, until dstb_trail_allow(). May sleep. */
+void dstb_trail_ban(struct dstb_members *members)
+{
+	guard(mutex)(&members->set->nodes_lock);
+	members->trail_bans++;
+}
+
+/* Ends one dstb_trail_ban(). May sleep. */
+void dstb_trail_allow(struct dstb_members *members)
+{
+	guard(mutex)(&members->set->nodes_lock);
+	members->trail_bans--;
+}
+
+/* After dstb_trail_ban(), waits some seconds at most until the nodes that trailed are in sync. */
+void dstb_trail_wait(struct dstb_members *members)
 {
 	unsigned long end = jiffies + 4 * CATCH_UP;
 
-	WRITE_ONCE(members->no_trailing, true);
 	while (is_any_catching_up(members->set) && time_before(jiffies, end))
 		msleep(100);
-}
-
-/* Lets the policy decide again. Any context. */
-void dstb_trail_allow(struct dstb_members *members)
-{
-	WRITE_ONCE(members->no_trailing, false);
 }
 
 /* ---- nodes that trail ---- */
@@ -256,32 +256,19 @@ bool dstb_trail_end_all(struct dstb_members *members)
 }
 
 /**
- * dstb_trail_stop() - bring the nodes that trail into sync, because the volume stops
- * @members:	the membership of the volume; no request or resync runs
+ * dstb_trail_stop() - let a node catch up if it trails, because the volume stops
+ * @node:	the node, after dstb_trail_ban(); no request or resync runs
  *
- * Context: process; sleeps for up to ten seconds for each node.
- * Return: true if a commit must follow.
+ * Context: process; sleeps for up to ten seconds.
+ * Return: true if it has trailed, so that a commit must follow.
  */
-bool dstb_trail_stop(struct dstb_members *members)
+bool dstb_trail_stop(struct dstb_node *node)
 {
-	struct dstb_node *node;
-	bool any = false;
-	u32 i;
-
-	/* The watch goes on, and must not drop a node that has caught up. */
-	scoped_guard(mutex, &members->set->nodes_lock)
-		WRITE_ONCE(members->no_trailing, true);
-	for (i = 0; i < members->set->nr_data; i++) {
-		node = members->set->nodes[i];
-		if (READ_ONCE(node->backlog.mode) != DSTB_BACKLOG_ON)
-			continue;
-		any = true;
-		if (!dstb_backlog_drain(node, 10 * HZ))
-			dstb_node_link_down(node, DSTB_ON_TRAIL, "it could not catch up in time");
-		else if (READ_ONCE(node->ready))
-			dstb_member_synced(node);
-	}
-	return any;
+	if (READ_ONCE(node->backlog.mode) != DSTB_BACKLOG_ON)
+		return false;
+	if (!dstb_backlog_drain(node, 10 * HZ))
+		dstb_node_link_down(node, DSTB_ON_TRAIL, "it could not catch up in time");
+	return true;
 }
 
 static void record_receipt(struct dstb_node *node)

@@ -304,13 +304,8 @@ static void take_leg_for_sure(struct dstb_leg *leg)
 		;
 }
 
-/**
- * dstb_backlog_add() - start a leg of a node whose backlog is not off
- * @leg:	the leg. It ends as after dstb_node_ops.start()
- *
- * Context: process. May reclaim memory, but does not wait for I/O.
- */
-void dstb_backlog_add(struct dstb_leg *leg)
+/* May reclaim memory, but does not wait for I/O. */
+static void add_leg(struct dstb_leg *leg)
 {
 	struct dstb_backlog *backlog = &leg->node->backlog;
 
@@ -520,8 +515,7 @@ void dstb_backlog_open(struct dstb_node *node, bool trails)
 	spin_unlock(&backlog->lock);
 }
 
-/* Drops the backlog of a node whose link is down. Any context, with interrupts off. */
-void dstb_backlog_close(struct dstb_node *node)
+static void drop_all(struct dstb_node *node)
 {
 	struct dstb_backlog *backlog = &node->backlog;
 	struct dstb_backlog_entry *entry;
@@ -560,11 +554,14 @@ u32 dstb_backlog_lag_ms(struct dstb_node *node)
 	return ms;
 }
 
+static const struct dstb_backlog_ops ops = { .add = add_leg, .close = drop_all };
+
 /* Prepares the backlog of a new node. It is off. */
 void dstb_backlog_init(struct dstb_node *node)
 {
 	struct dstb_backlog *backlog = &node->backlog;
 
+	backlog->ops = &ops;
 	spin_lock_init(&backlog->lock);
 	INIT_LIST_HEAD(&backlog->entries);
 	INIT_LIST_HEAD(&backlog->held);
@@ -578,7 +575,7 @@ void dstb_backlog_init(struct dstb_node *node)
 void dstb_backlog_exit(struct dstb_node *node)
 {
 	local_irq_disable();
-	dstb_backlog_close(node);
+	drop_all(node);
 	local_irq_enable();
 	flush_work(&node->backlog.work);
 	xa_destroy(&node->backlog.regions);

@@ -50,7 +50,7 @@ static void publish_member(struct dstb_node *node, const struct dstb_member *m, 
 	WRITE_ONCE(node->marks, m->marks | (m->data == DSTB_DATA_IN_SYNC ? DSTB_MARK_CURRENT : 0));
 	WRITE_ONCE(node->up, m->link);
 	if (!m->link && dstb_node_trails(node))
-		dstb_backlog_close(node);
+		node->backlog.ops->close(node);
 	if (node->ready && !ready)
 		node->health.absent_since = jiffies;
 	if (node->data_state != m->data || node->ready != ready) {

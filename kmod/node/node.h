@@ -10,10 +10,10 @@
 #include <linux/mutex.h>
 #include <linux/spinlock.h>
 #include <linux/types.h>
+#include <linux/xarray.h>
 
 #include "format/superblock.h"
 #include "lib/meter.h"
-#include "node/backlog.h"
 #include "node/events.h"
 #include "node/throttle.h"
 #include "node/set.h"
@@ -254,6 +254,67 @@ struct dstb_distance {
 	u64 durable_ns;
 	atomic_t left;
 	u32 in_time;
+};
+
+enum dstb_backlog_mode {
+	DSTB_BACKLOG_OFF,	/* legs go to the node */
+	DSTB_BACKLOG_ON,	/* writes and flushes end as soon as they are in the backlog */
+	DSTB_BACKLOG_DRAINING,	/* legs wait until it is off */
+	DSTB_BACKLOG_CLOSED,	/* the link is down, so legs end with BLK_STS_TRANSPORT */
+};
+
+struct dstb_backlog_entry;
+
+/**
+ * struct dstb_backlog_ops - the ways into a backlog. Like a disk, it can take its node's link down
+ * @add:	starts a leg of a node whose backlog is not off. As dstb_node_ops.start()
+ * @close:	drops the backlog of a node whose link is down. Any context, with interrupts off
+ */
+struct dstb_backlog_ops {
+	void (*add)(struct dstb_leg *leg);
+	void (*close)(struct dstb_node *node);
+};
+
+/**
+ * struct dstb_backlog - the writes that a trailing node has yet to store, with their data
+ * @ops:	its functions
+ * @lock:	protects the rest, except @regions; irq-safe, nests inside the lock of the node set
+ * @mode:	enum dstb_backlog_mode. Read anywhere
+ * @unflushed:	it has got a write without FUA since its last flush
+ * @whole:	a receipt has shown that the disk has a whole copy
+ * @refused:	a bit for each enum req_op that erases, and that the disk has refused. Atomic
+ * @entries:	oldest first. Those before @next were sent
+ * @next:	the first entry that was not sent, or NULL
+ * @nr_sent:	entries before @next
+ * @added:	counts the entries that were added
+ * @retired:	counts those that have left it
+ * @bytes:	memory of the entries
+ * @limit:	the most that @bytes may be. Set by the watch
+ * @held:	legs that wait for their turn, for room, or until it is off
+ * @dropped:	entries that @work frees
+ * @regions:	for each region of the disk whose last write is not settled, the stamp at that time
+ * @work:	sends and retires entries, and starts @held
+ * @empty:	woken when @entries becomes empty
+ */
+struct dstb_backlog {
+	const struct dstb_backlog_ops *ops;
+	spinlock_t lock; /* protects the lists and the counts */
+	u8 mode;
+	bool unflushed;
+	bool whole;
+	unsigned long refused;
+	struct list_head entries;
+	struct dstb_backlog_entry *next;
+	u32 nr_sent;
+	u64 added;
+	u64 retired;
+	u64 bytes;
+	u64 limit;
+	struct list_head held;
+	struct list_head dropped;
+	struct xarray regions;
+	struct work_struct work;
+	wait_queue_head_t empty;
 };
 
 /**
@@ -621,7 +682,7 @@ static inline void dstb_node_leg_begins(struct dstb_leg *leg)
 static inline void dstb_node_start(struct dstb_leg *leg)
 {
 	if (unlikely(dstb_node_trails(leg->node)))
-		dstb_backlog_add(leg);
+		leg->node->backlog.ops->add(leg);
 	else
 		leg->node->ops->start(leg);
 }
@@ -641,6 +702,20 @@ void dstb_distance_note(const struct dstb_leg *leg, u64 took_ns, u64 mean_ns);
 u32 dstb_node_distance(const struct dstb_node *node);
 void dstb_distance_flushed(struct dstb_node *node);
 bool dstb_distance_writes_through(const struct dstb_leg *leg);
+
+/* backlog.c */
+bool dstb_backlog_has_room(const struct dstb_node *node, u64 bytes);
+void dstb_backlog_ask_receipt(struct dstb_node *node);
+bool dstb_backlog_drain(struct dstb_node *node, unsigned long timeout);
+void dstb_backlog_open(struct dstb_node *node, bool trails);
+u32 dstb_backlog_lag_ms(struct dstb_node *node);
+void dstb_backlog_init(struct dstb_node *node);
+void dstb_backlog_exit(struct dstb_node *node);
+
+/* unsettled.c */
+bool dstb_unsettled_add(const struct dstb_leg *leg);
+bool dstb_unsettled_has(struct dstb_node *node, u64 sector);
+bool dstb_unsettled_prune(struct dstb_node *node, u64 settled);
 
 /* local.c */
 int dstb_node_lookup_dev(struct dstb_node_config *cfg, u32 index, struct netlink_ext_ack *extack);

@@ -370,7 +370,8 @@ int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink,
 	z->r = (struct dstb_relayout) { .vol = vol, .effect = effect, .extack = extack };
 	z->capacity = capacity;
 	z->shrink = shrink;
-	dstb_trail_forbid(&vol->members);
+	dstb_trail_ban(&vol->members);
+	dstb_trail_wait(&vol->members);
 	err = resize(z);
 	dstb_trail_allow(&vol->members);
 	dstb_relayout_end(&z->r);
