@@ -136,7 +136,7 @@ static void start(struct dstb_proxy *proxy, struct bio *bio)
 	if (!flush && blk_queue_io_stat(proxy->disk->queue))
 		io->start_time = bio_start_io_acct(bio);
 	io->req = (struct dstb_request) {
-		.end = end_leg, .bio = bio, .data = bio, .nr_legs = 1, .always = true,
+		.end = end_leg, .bio = bio, .data = bio, .nr_legs = 1, .reach = DSTB_REACH_ANY,
 		.op = flush ? REQ_OP_FLUSH : bio_op(bio),
 		.opf = flush ? 0 : bio->bi_opf & ~REQ_OP_MASK,
 		.nr_sectors = flush ? 0 : bio_sectors(bio),

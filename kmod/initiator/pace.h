@@ -56,7 +56,7 @@ static inline enum dstb_lane_kind dstb_lane_of(const struct dstb_request *req)
 {
 	bool stream = req->nr_sectors >= DSTB_STREAM_BYTES >> SECTOR_SHIFT;
 
-	if (unlikely(req->ordered))
+	if (unlikely(req->order))
 		return DSTB_LANE_ORDERED;
 	if (unlikely(req->op == REQ_OP_DISCARD || req->op == REQ_OP_WRITE_ZEROES))
 		return DSTB_LANE_ERASE;

@@ -126,7 +126,7 @@ static void probe(const struct dstb_leg *leg)
 		return;
 	}
 	io->extent = read->extent;
-	WRITE_ONCE(leg->node->read_timing.jiffy, jiffies);
+	WRITE_ONCE(leg->node->timing.reads.jiffy, jiffies);
 	dstb_io_later(io, attempt_start);
 }
 

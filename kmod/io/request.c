@@ -144,7 +144,7 @@ void dstb_leg_start(struct dstb_leg *leg, bool may_wait)
 
 	leg->state = LEG_STARTED;
 	leg->may_wait = may_wait;
-	leg->through = unlikely(atomic_read(&node->distance.left) > 0) &&
+	leg->through = unlikely(atomic_read(&node->timing.distance.left) > 0) &&
 		       dstb_distance_writes_through(leg);
 	if (dstb_leg_is_choice(leg))
 		dstb_node_read_begins(leg);
@@ -218,7 +218,7 @@ bool dstb_leg_is_due(const struct dstb_leg *leg)
 	const struct dstb_node *node = leg->node;
 
 	return leg->state == LEG_UNUSED && dstb_node_in_sync(node) &&
-	       (READ_ONCE(node->ready) || !READ_ONCE(node->fail_fast)) &&
+	       (READ_ONCE(node->ready) || !READ_ONCE(node->pending.fail_fast)) &&
 	       !READ_ONCE(node->set->client.dead);
 }
 

@@ -41,11 +41,9 @@ static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, memp
 	io->req.internal = false;
 	io->req.scratch = false;
 	io->req.digest = false;
-	io->req.joining = false;
-	io->req.always = false;
+	io->req.reach = DSTB_REACH_READY;
 	io->req.unmapped = false;
-	io->req.ordered = false;
-	io->req.barrier = false;
+	io->req.order = DSTB_TURN_ANY;
 	io->intent.region = NULL;
 	io->extent = DSTB_NO_EXTENT;
 	io->range_locked = false;

@@ -237,7 +237,7 @@ static noinline void confirm_bit(struct dstb_io *io)
 		write_end(io, BLK_STS_IOERR);
 		return;
 	default:
-		io->req.ordered = false;
+		io->req.order = DSTB_TURN_ANY;
 	}
 	/* Its legs have not waited for lost nodes. */
 	if (io->status)
@@ -249,7 +249,7 @@ static noinline void confirm_bit(struct dstb_io *io)
 /* Ends, parks or repeats a write whose legs have all ended. Any context. */
 void dstb_write_done(struct dstb_io *io)
 {
-	if (unlikely(io->req.ordered))
+	if (unlikely(io->req.order))
 		confirm_bit(io);
 	else if (likely(went_well(io)))
 		write_end(io, BLK_STS_OK);
@@ -284,7 +284,7 @@ static bool must_fail_fast(const struct dstb_io *io)
 	for (i = 0; i < io->req.nr_legs; i++) {
 		const struct dstb_node *node = io->legs[i].node;
 
-		if (READ_ONCE(node->fail_fast) && !READ_ONCE(node->ready) &&
+		if (READ_ONCE(node->pending.fail_fast) && !READ_ONCE(node->ready) &&
 		    dstb_node_in_sync(node))
 			return true;
 	}
@@ -307,7 +307,7 @@ static void write_start(struct dstb_io *io)
 		if (io->legs[i].state == LEG_UNUSED)
 			continue;
 		atomic_inc(&io->left);
-		dstb_leg_start(&io->legs[i], !io->req.ordered);
+		dstb_leg_start(&io->legs[i], !io->req.order);
 	}
 	if (atomic_dec_and_test(&io->left))
 		dstb_write_done(io);
@@ -345,7 +345,7 @@ void dstb_write_go(struct dstb_io *io)
 	switch (dstb_write_intent_begin(path->wi, &io->intent, io->address,
 					io->req.opf & REQ_NOWAIT)) {
 	case DSTB_INTENT_FOLLOWS:
-		io->req.ordered = true;
+		io->req.order = DSTB_TURN_ORDERED;
 		fallthrough;
 	case DSTB_INTENT_GO:
 		write_start(io);
@@ -371,5 +371,5 @@ void dstb_write_resume(struct dstb_intent *intent)
 {
 	struct dstb_io *io = container_of(intent, struct dstb_io, intent);
 
-	dstb_io_later(io, io->req.ordered ? dstb_write_done : dstb_write_go);
+	dstb_io_later(io, io->req.order ? dstb_write_done : dstb_write_go);
 }

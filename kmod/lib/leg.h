@@ -11,6 +11,20 @@ struct dstb_leg_counts;
 struct dstb_leg;
 struct dstb_node;
 
+/* The nodes to which a request may go. */
+enum dstb_reach {
+	DSTB_REACH_READY,
+	DSTB_REACH_UP,		/* also one that is up, but not ready */
+	DSTB_REACH_ANY,		/* one in any state */
+};
+
+/* When a request has its turn, at a node that keeps the order. */
+enum dstb_turn {
+	DSTB_TURN_ANY,
+	DSTB_TURN_ORDERED,	/* the node takes these as they were started */
+	DSTB_TURN_BARRIER,	/* likewise, and no other ordered one runs beside it */
+};
+
 /**
  * struct dstb_request - the state that all legs of a request share
  * @end:	called once for each leg, in any context. BLK_STS_TRANSPORT means that the node was
@@ -25,15 +39,12 @@ struct dstb_node;
  *		or a write asked for its bit
  * @nr_legs:	copies of its data; 0 for a flush of all nodes
  * @scratch:	a read into pages that no reader has. It must not wait for a disk that hangs
- * @internal:	it is the module's own I/O. Only then can the following flags be set
+ * @internal:	it is the module's own I/O. Only then can the following members be set
  * @digest:	a read that asks for the digest of its data
- * @joining:	it may also go to a node that is up, but not ready
- * @always:	it may go to a node in any state
+ * @reach:	enum dstb_reach
  * @unmapped:	no record has data in its sectors, so a cache that loses it loses nothing
- * @ordered:	a node that keeps the order takes these as they were started. Also for a write of
- *		the block device that follows its bit: regions/follow.c
- * @barrier:	at such a node, it starts after the ordered ones before it, and ends before later
- *		ones start
+ * @order:	enum dstb_turn. Also for a write of the block device that follows its bit:
+ *		regions/follow.c
  */
 struct dstb_request {
 	void (*end)(struct dstb_leg *leg, blk_status_t status);
@@ -48,11 +59,9 @@ struct dstb_request {
 	bool scratch;
 	bool internal;
 	bool digest;
-	bool joining;
-	bool always;
+	u8 reach;
 	bool unmapped;
-	bool ordered;
-	bool barrier;
+	u8 order;
 };
 
 /**

@@ -104,7 +104,7 @@ static void report_needed(struct dstb_life *life)
 	if (!fail)
 		return;
 	spin_lock_irq(&node->lock);
-	node->fail_fast = !node->ready && dstb_node_in_sync(node);
+	node->pending.fail_fast = !node->ready && dstb_node_in_sync(node);
 	spin_unlock_irq(&node->lock);
 	dstb_node_end_pending(node);
 }

@@ -40,7 +40,7 @@ static unsigned long measure_wait(struct dstb_node *node)
 
 	scoped_guard(rcu)
 		READ_ONCE(node->ops)->oldest(node, &oldest);
-	if (!READ_ONCE(node->ready) && READ_ONCE(node->nr_pending))
+	if (!READ_ONCE(node->ready) && READ_ONCE(node->pending.nr))
 		since = READ_ONCE(health->absent_since);
 	else if (!oldest.nr)
 		return 0;

@@ -19,7 +19,7 @@ void dstb_node_time_leg(const struct dstb_leg *leg)
 
 	/* Only this node gets the long writes of its resync. And a backlog takes no time. */
 	if ((req->op != REQ_OP_WRITE && req->op != REQ_OP_FLUSH) ||
-	    (dstb_node_trails(leg->node) ? !(req->ordered && req->internal) :
+	    (dstb_node_trails(leg->node) ? !(req->order && req->internal) :
 	     req->internal && req->op == REQ_OP_WRITE && !(req->opf & REQ_FUA)))
 		return;
 	WRITE_ONCE(watch->jiffy, jiffies);
@@ -57,16 +57,16 @@ static noinline void stop_stopwatch(const struct dstb_leg *leg, blk_status_t sta
 /* Returns the nanoseconds that the node's writes take, or its flushes if they take longer. */
 u64 dstb_node_write_latency(const struct dstb_node *node)
 {
-	return max(READ_ONCE(node->stopwatches[0].mean_ns),
-		   READ_ONCE(node->stopwatches[1].mean_ns));
+	return max(READ_ONCE(node->timing.stopwatches[0].mean_ns),
+		   READ_ONCE(node->timing.stopwatches[1].mean_ns));
 }
 
 /* A single slow read does not count, or each hiccup would drive the reads away for a second. */
 static noinline void sample_read(struct dstb_node *node, u64 took)
 {
-	u64 mean = READ_ONCE(node->stats.latency_ns), last = READ_ONCE(node->read_timing.last_ns);
+	u64 mean = READ_ONCE(node->stats.latency_ns), last = READ_ONCE(node->timing.reads.last_ns);
 
-	WRITE_ONCE(node->read_timing.last_ns, took);
+	WRITE_ONCE(node->timing.reads.last_ns, took);
 	WRITE_ONCE(node->stats.latency_ns,
 		   mean ? mean - (mean >> 2) + (min(took, last) >> 2) : took ?: 1);
 }
@@ -92,7 +92,7 @@ void dstb_node_probed(const struct dstb_leg *leg)
 {
 	u64 took = ktime_get_ns() - leg->started_ns ?: 1;
 
-	WRITE_ONCE(leg->node->read_timing.last_ns, took);
+	WRITE_ONCE(leg->node->timing.reads.last_ns, took);
 	WRITE_ONCE(leg->node->stats.latency_ns, took);
 }
 

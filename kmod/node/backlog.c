@@ -141,6 +141,7 @@ static struct dstb_backlog_entry *new_entry(struct dstb_node *node, const struct
 {
 	u32 nr_vecs = req->op == REQ_OP_WRITE ? PFN_UP(req->nr_sectors << SECTOR_SHIFT) : 0;
 	struct dstb_backlog_entry *entry = kzalloc(struct_size(entry, vecs, nr_vecs), GFP_COPY);
+	bool barrier = req->op == REQ_OP_FLUSH || req->opf & REQ_FUA;
 	struct bio *data;
 
 	if (!entry)
@@ -151,8 +152,8 @@ static struct dstb_backlog_entry *new_entry(struct dstb_node *node, const struct
 	entry->req = (struct dstb_request) {
 		.end = end_entry, .bio = data, .data = data, .op = req->op,
 		.opf = REQ_SYNC | (req->opf & (REQ_FUA | REQ_NOUNMAP)),
-		.nr_sectors = req->nr_sectors, .nr_legs = 1, .internal = true, .joining = true,
-		.ordered = true, .barrier = req->op == REQ_OP_FLUSH || req->opf & REQ_FUA,
+		.nr_sectors = req->nr_sectors, .nr_legs = 1, .internal = true,
+		.reach = DSTB_REACH_UP, .order = barrier ? DSTB_TURN_BARRIER : DSTB_TURN_ORDERED,
 	};
 	entry->leg = (struct dstb_leg) { .req = &entry->req, .node = node, .sector = sector };
 	entry->since = jiffies;
@@ -284,7 +285,7 @@ static bool take_leg(struct dstb_leg *leg)
 	spin_unlock_irq(&backlog->lock);
 	if (wait)
 		return true;
-	if (mode == DSTB_BACKLOG_CLOSED && !req->always)
+	if (mode == DSTB_BACKLOG_CLOSED && req->reach != DSTB_REACH_ANY)
 		dstb_leg_end(leg, BLK_STS_TRANSPORT);
 	else if (mode != DSTB_BACKLOG_ON || req->op == REQ_OP_READ)
 		leg->node->ops->start(leg);
@@ -379,12 +380,17 @@ static bool retire_one(struct dstb_backlog *backlog)
 	return entry;
 }
 
+static bool is_barrier(const struct dstb_backlog_entry *entry)
+{
+	return entry->req.order == DSTB_TURN_BARRIER;
+}
+
 static bool overlaps_earlier(struct dstb_backlog *backlog, const struct dstb_backlog_entry *entry)
 {
 	const struct dstb_backlog_entry *other = entry;
 
 	list_for_each_entry_continue_reverse(other, &backlog->entries, list) {
-		if (other->req.barrier)
+		if (is_barrier(other))
 			break;
 		if (!other->ended &&
 		    other->leg.sector < entry->leg.sector + entry->req.nr_sectors &&
@@ -400,9 +406,10 @@ static bool may_send(struct dstb_backlog *backlog, struct dstb_backlog_entry *en
 		return true;
 	if (backlog->nr_sent >= MAX_SENT)
 		return false;
-	entry->req.barrier = entry->req.barrier || overlaps_earlier(backlog, entry);
+	if (!is_barrier(entry) && overlaps_earlier(backlog, entry))
+		entry->req.order = DSTB_TURN_BARRIER;
 	return READ_ONCE(node_of(backlog)->ops)->keeps_order ||
-	       (!entry->req.barrier && !oldest(backlog)->req.barrier);
+	       (!is_barrier(entry) && !is_barrier(oldest(backlog)));
 }
 
 /* Sends the next entry if it may go, and returns true. */

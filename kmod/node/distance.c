@@ -18,7 +18,7 @@
 void dstb_distance_note(const struct dstb_leg *leg, u64 took_ns, u64 mean_ns)
 {
 	const struct dstb_node_ops *ops = READ_ONCE(leg->node->ops);
-	struct dstb_distance *distance = &leg->node->distance;
+	struct dstb_distance *distance = &leg->node->timing.distance;
 
 	if (!ops->round_trip)
 		return;
@@ -36,7 +36,7 @@ u32 dstb_node_distance(const struct dstb_node *node)
 {
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
 	u64 trip = ops->round_trip ? ops->round_trip(node, false) : 0;
-	u64 durable = READ_ONCE(node->distance.durable_ns), nr;
+	u64 durable = READ_ONCE(node->timing.distance.durable_ns), nr;
 
 	if (trip < DISTANT_NS)
 		return 0;
@@ -47,7 +47,7 @@ u32 dstb_node_distance(const struct dstb_node *node)
 /* Notes that the volume has got a flush. A race only costs time. Any context. */
 void dstb_distance_flushed(struct dstb_node *node)
 {
-	struct dstb_distance *distance = &node->distance;
+	struct dstb_distance *distance = &node->timing.distance;
 	u32 allowed = dstb_node_distance(node), in_time = READ_ONCE(distance->in_time);
 
 	if (!allowed && atomic_read(&distance->left) <= 0)
@@ -59,7 +59,7 @@ void dstb_distance_flushed(struct dstb_node *node)
 /* Counts a write of the volume while distance.left is positive. Returns true if it gets FUA. */
 bool dstb_distance_writes_through(const struct dstb_leg *leg)
 {
-	struct dstb_distance *distance = &leg->node->distance;
+	struct dstb_distance *distance = &leg->node->timing.distance;
 
 	return leg->req->op == REQ_OP_WRITE && !(leg->req->opf & REQ_FUA) &&
 	       atomic_dec_return(&distance->left) >= 0 && READ_ONCE(distance->in_time) == FREQUENT;

@@ -24,9 +24,9 @@ static void set_data_state(struct dstb_node *node, enum dstb_data_state data_sta
 	smp_store_release(&node->data_state, data_state);
 	WRITE_ONCE(node->ready, ready);
 	/* A write fails if it skips a node in sync. One that skips a joining node would succeed. */
-	node->fail_fast &= !ready && data_state == DSTB_DATA_IN_SYNC;
-	if (ready && !list_empty(&node->pending))
-		queue_work(node->set->workers->io, &node->pend_work);
+	node->pending.fail_fast &= !ready && data_state == DSTB_DATA_IN_SYNC;
+	if (ready && !list_empty(&node->pending.legs))
+		queue_work(node->set->workers->io, &node->pending.work);
 	spin_unlock_irqrestore(&node->lock, flags);
 }
 

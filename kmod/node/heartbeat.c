@@ -42,7 +42,7 @@ static void send_heartbeat(struct dstb_node *node)
 	beat->req = (struct dstb_request) {
 		.end = end_leg, .bio = &beat->bio, .data = &beat->bio, .op = REQ_OP_WRITE,
 		.opf = REQ_SYNC | REQ_META | REQ_FUA, .nr_sectors = BYTES >> SECTOR_SHIFT,
-		.nr_legs = 1, .internal = true, .joining = true,
+		.nr_legs = 1, .internal = true, .reach = DSTB_REACH_UP,
 	};
 	memset(&beat->leg, 0, sizeof(beat->leg));
 	beat->leg.req = &beat->req;

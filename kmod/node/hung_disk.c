@@ -337,7 +337,7 @@ void dstb_tracker_oldest(struct dstb_tracker *tracker, struct dstb_oldest *oldes
  */
 static bool needs_outdated(const struct tracked *io, const struct dstb_request *req)
 {
-	if (io->bounced || (req->internal && req->ordered))
+	if (io->bounced || (req->internal && req->order))
 		return false;
 	return req->op == REQ_OP_READ || (io->nr_vecs && req->data == req->bio);
 }

@@ -97,9 +97,9 @@ static void meta_start(struct dstb_node_set *set, const struct dstb_meta_io *mio
 		.end = end_request, .bio = bio, .data = bio, .op = mio->op,
 		.opf = REQ_SYNC | REQ_META | (mio->fua ? REQ_FUA : 0),
 		.nr_sectors = bio ? mio->nr_sectors : 0, .nr_legs = 1, .internal = true,
-		.digest = mio->digest, .joining = mio->joining, .always = mio->always,
-		.unmapped = mio->unmapped, .ordered = mio->order,
-		.barrier = mio->order == DSTB_META_BARRIER,
+		.digest = mio->digest, .unmapped = mio->unmapped, .order = mio->order,
+		.reach = mio->always ? DSTB_REACH_ANY :
+			 mio->joining ? DSTB_REACH_UP : DSTB_REACH_READY,
 	};
 	memset(leg, 0, sizeof(*leg));
 	leg->req = &mr->req;

@@ -10,13 +10,6 @@
 
 #include "node/node.h"
 
-/* As the flags of struct dstb_request. */
-enum dstb_meta_order {
-	DSTB_META_UNORDERED,
-	DSTB_META_ORDERED,
-	DSTB_META_BARRIER,
-};
-
 /**
  * struct dstb_meta_io - one I/O
  * @node:	the node; NULL: skip this entry
@@ -28,7 +21,7 @@ enum dstb_meta_order {
  * @unmapped:	its slot is free or unwritten. Whoever switches to it must flush it first
  * @digest:	read the digest of the data, DST_WIRE_DIGEST_BYTES long. Ends with BLK_STS_NOTSUPP
  *		if the node is local, or its target has no digests
- * @order:	enum dstb_meta_order. Only for a node that keeps the order
+ * @order:	enum dstb_turn. Only for a node that keeps the order
  * @sector:	from the start of the disk
  * @nr_sectors:	length, at most DSTB_META_IO_SECTORS; without data, dstb_node_max_erase()
  * @buf:	data, or NULL; kernel memory in whole pages (a digest: within one page), or

@@ -368,6 +368,32 @@ struct dstb_node_sync {
 };
 
 /**
+ * struct dstb_node_timing - how long the requests of a node take: account.c
+ * @stopwatches: for its writes, and for its flushes
+ * @reads:	the samples of its reads
+ * @distance:	how far away it is
+ */
+struct dstb_node_timing {
+	struct dstb_stopwatch stopwatches[2];
+	struct dstb_read_timing reads;
+	struct dstb_distance distance;
+};
+
+/**
+ * struct dstb_pending - the legs that wait until their node is ready. Under the lock of the node
+ * @legs:	oldest first
+ * @nr:		length of @legs
+ * @fail_fast:	legs fail instead of waiting
+ * @work:	starts @legs
+ */
+struct dstb_pending {
+	struct list_head legs;
+	u32 nr;
+	bool fail_fast;
+	struct work_struct work;
+};
+
+/**
  * struct dstb_node - a member of a volume
  * @set:	the nodes of its volume
  * @index:	its position in set->nodes
@@ -376,8 +402,7 @@ struct dstb_node_sync {
  * @config:	its location and settings
  * @mode:	how it was last opened
  * @state:	enum dst_node_state; what members/life.c has published. Read anywhere
- * @lock:	protects changes of @state, @reason, @data_state, @ready, @fail_fast, @pending;
- *		irq-safe
+ * @lock:	protects changes of @state, @reason, @data_state, @ready, @pending; irq-safe
  * @reason:	explains @state to the user
  * @since:	jiffies of the last change of @state
  * @data_state:	enum dstb_data_state; read anywhere
@@ -386,18 +411,13 @@ struct dstb_node_sync {
  * @marks:	its marks in the recovery core. Here a node in sync has DSTB_MARK_CURRENT, too
  * @needed:	dstb_core_is_needed()
  * @newcomer:	it was just added, and has only been connecting or syncing so far. Read anywhere
- * @fail_fast:	legs fail instead of waiting in @pending
  * @pending:	legs that wait until it is ready
- * @nr_pending:	length of @pending
- * @pend_work:	starts @pending
  * @data_sectors: size of the data area that the layout may use; a replacement disk does not change
  *		it
  * @stats:	its counters
  * @meter:	counts its legs, also those of the resync, while somebody looks
  * @health:	how well it answers
- * @stopwatches: how long its writes take, and its flushes
- * @read_timing: how long its reads take
- * @distance:	how far away it is
+ * @timing:	how long its requests take
  * @throttle:	of its bulk I/O
  * @trail:	whether it is to trail
  * @backlog:	its writes while it trails
@@ -425,17 +445,12 @@ struct dstb_node {
 	u16 marks;
 	bool needed;
 	bool newcomer;
-	bool fail_fast;
-	struct list_head pending;
-	u32 nr_pending;
-	struct work_struct pend_work;
+	struct dstb_pending pending;
 	u64 data_sectors;
 	struct dstb_node_stats stats;
 	struct dstb_meter meter;
 	struct dstb_node_health health;
-	struct dstb_stopwatch stopwatches[2];
-	struct dstb_read_timing read_timing;
-	struct dstb_distance distance;
+	struct dstb_node_timing timing;
 	struct dstb_throttle throttle;
 	struct dstb_node_trail trail;
 	struct dstb_backlog backlog;
@@ -616,8 +631,8 @@ extern const struct dstb_node_ops dstb_node_remote_ops;
 /* Returns true if the state of its node lets a leg start. */
 static inline bool dstb_leg_may_start(const struct dstb_leg *leg)
 {
-	return READ_ONCE(leg->node->ready) || leg->req->always ||
-	       (leg->req->joining && READ_ONCE(leg->node->up));
+	return READ_ONCE(leg->node->ready) || leg->req->reach == DSTB_REACH_ANY ||
+	       (leg->req->reach == DSTB_REACH_UP && READ_ONCE(leg->node->up));
 }
 
 /* Returns true if the node has the data of a read. The end of the leg checks @sync_gen again. */
@@ -637,7 +652,7 @@ void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status);
 
 static inline struct dstb_stopwatch *dstb_leg_stopwatch(const struct dstb_leg *leg)
 {
-	return &leg->node->stopwatches[leg->req->op == REQ_OP_FLUSH];
+	return &leg->node->timing.stopwatches[leg->req->op == REQ_OP_FLUSH];
 }
 
 /* Returns how many small reads take as long as this one, roughly. */
@@ -649,7 +664,7 @@ static inline u32 dstb_read_weight(const struct dstb_request *req)
 /* Returns the jiffies since a read that could have used another copy last went to the node. */
 static inline unsigned long dstb_node_unread_for(const struct dstb_node *node)
 {
-	return jiffies - READ_ONCE(node->read_timing.jiffy);
+	return jiffies - READ_ONCE(node->timing.reads.jiffy);
 }
 
 /* Times a read that is about to be sent, and that could have used another copy. */
@@ -658,7 +673,7 @@ static inline void dstb_node_read_begins(struct dstb_leg *leg)
 	leg->started_ns = ktime_get_ns();
 	leg->sampled = dstb_node_unread_for(leg->node);
 	if (unlikely(leg->sampled))
-		WRITE_ONCE(leg->node->read_timing.jiffy, jiffies);
+		WRITE_ONCE(leg->node->timing.reads.jiffy, jiffies);
 }
 
 /* Counts a leg that is about to be sent. */

@@ -68,8 +68,8 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 	dstb_backlog_init(node);
 	dstb_heartbeat_init(node);
 	dstb_throttle_init(node);
-	INIT_LIST_HEAD(&node->pending);
-	INIT_WORK(&node->pend_work, dstb_node_pend_work);
+	INIT_LIST_HEAD(&node->pending.legs);
+	INIT_WORK(&node->pending.work, dstb_node_pend_work);
 	node->ops = dstb_node_ops_of(cfg);
 	node->stats.counts = kcalloc(nr_cpu_ids, sizeof(*node->stats.counts), GFP_KERNEL);
 	if (node->stats.counts && !set->ops->init_node(node))

@@ -170,7 +170,7 @@ static bool is_supported(const struct dstb_leg *leg, const struct dstb_session *
 /* A write may follow its bit only in the session that has got the bit. */
 static bool has_lost_its_bit(const struct dstb_leg *leg)
 {
-	if (likely(!leg->req->ordered) || leg->req->internal)
+	if (likely(!leg->req->order) || leg->req->internal)
 		return false;
 	smp_rmb(); /* read node->ready, then the count: pairs with make_ready() */
 	return atomic_read(&leg->node->set->joins) != leg->req->joins;
@@ -197,7 +197,7 @@ static void remote_start(struct dstb_leg *leg)
 		return;
 	}
 	/* A target keeps the order only within a connection. */
-	queue = session->queues[unlikely(leg->req->ordered) ? session->nr_queues - 1 :
+	queue = session->queues[unlikely(leg->req->order) ? session->nr_queues - 1 :
 				raw_smp_processor_id() % session->nr_queues];
 	queued = dstb_queue_start(queue, leg);
 	/* Keep the queue while sending: the leg may end, and the session be replaced. */

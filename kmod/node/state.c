@@ -71,7 +71,7 @@ void dstb_node_set_state(struct dstb_node *node, u32 state, const char *reason)
 /* Returns true if legs wait for the node while it is not ready. Needs node->lock. */
 static bool keeps_legs(const struct dstb_node *node)
 {
-	return node->data_state != DSTB_DATA_OUTDATED && !node->fail_fast;
+	return node->data_state != DSTB_DATA_OUTDATED && !node->pending.fail_fast;
 }
 
 /* Returns true if a node has joined since the read chose to wait for this one. */
@@ -109,11 +109,11 @@ void dstb_node_pend(struct dstb_leg *leg)
 			wait = false;
 		}
 		if (wait) {
-			list_add_tail(&leg->wait, &node->pending);
-			WRITE_ONCE(node->nr_pending, node->nr_pending + 1);
+			list_add_tail(&leg->wait, &node->pending.legs);
+			WRITE_ONCE(node->pending.nr, node->pending.nr + 1);
 			/* The node may have returned before the leg was in the list. */
 			if (node->ready)
-				queue_work(node->set->workers->io, &node->pend_work);
+				queue_work(node->set->workers->io, &node->pending.work);
 		}
 		spin_unlock_irqrestore(&node->lock, flags);
 	}
@@ -130,7 +130,7 @@ void dstb_node_pend(struct dstb_leg *leg)
  * @node:	the node
  *
  * Context: any.
- * Return: the legs in flight, without those that wait in node->pending.
+ * Return: the legs in flight, without those that wait in node->pending.legs.
  */
 u32 dstb_node_busy(struct dstb_node *node)
 {
@@ -140,7 +140,7 @@ u32 dstb_node_busy(struct dstb_node *node)
 	smp_mb(); /* stop new legs, then read the count: pairs with dstb_node_leg_begins() */
 	spin_lock_irqsave(&node->lock, flags);
 	/* Read both under the lock, because a leg leaves the two counts one after the other. */
-	nr = dstb_counts_in_flight(node->stats.counts) - node->nr_pending;
+	nr = dstb_counts_in_flight(node->stats.counts) - node->pending.nr;
 	spin_unlock_irqrestore(&node->lock, flags);
 	return nr;
 }
@@ -161,8 +161,8 @@ bool dstb_node_wait_idle(struct dstb_node *node, unsigned long timeout)
 static void take_pending(struct dstb_node *node, struct list_head *legs)
 {
 	lockdep_assert_held(&node->lock);
-	list_splice_init(&node->pending, legs);
-	WRITE_ONCE(node->nr_pending, 0);
+	list_splice_init(&node->pending.legs, legs);
+	WRITE_ONCE(node->pending.nr, 0);
 }
 
 /**
@@ -190,11 +190,11 @@ static void take_reads(struct dstb_node *node, struct list_head *legs)
 	unsigned long flags;
 
 	spin_lock_irqsave(&node->lock, flags);
-	list_for_each_entry_safe(leg, next, &node->pending, wait) {
+	list_for_each_entry_safe(leg, next, &node->pending.legs, wait) {
 		if (leg->req->op != REQ_OP_READ || leg->req->nr_legs == 1)
 			continue;
 		list_move_tail(&leg->wait, legs);
-		WRITE_ONCE(node->nr_pending, node->nr_pending - 1);
+		WRITE_ONCE(node->pending.nr, node->pending.nr - 1);
 	}
 	spin_unlock_irqrestore(&node->lock, flags);
 }
@@ -231,7 +231,7 @@ void dstb_nodes_retry_reads(struct dstb_node_set *set)
 /* Starts the legs that wait for a node, if it is ready. */
 void dstb_node_pend_work(struct work_struct *work)
 {
-	struct dstb_node *node = container_of(work, struct dstb_node, pend_work);
+	struct dstb_node *node = container_of(work, struct dstb_node, pending.work);
 	struct dstb_leg *leg, *next;
 	LIST_HEAD(legs);
 

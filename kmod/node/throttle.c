@@ -112,7 +112,7 @@ static bool is_worth_timing(const struct dstb_leg *leg)
 {
 	const struct dstb_request *req = leg->req;
 
-	if (dstb_node_trails(leg->node) && !req->ordered)
+	if (dstb_node_trails(leg->node) && !req->order)
 		return false;
 	if (req->op != REQ_OP_READ && req->op != REQ_OP_WRITE)
 		return req->op == REQ_OP_FLUSH && !req->internal;

@@ -414,7 +414,7 @@ static void release_node(struct change *c)
 	int err;
 
 	dstb_life_stop(node);
-	disable_work_sync(&node->pend_work);
+	disable_work_sync(&node->pending.work);
 	err = dstb_node_has_location(node) ? dstb_node_reopen(node, DSTB_OPEN_INSPECT, &ignored) :
 					     -ENODEV;
 	if (!err && dstb_node_is_inspected(node))

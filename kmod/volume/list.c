@@ -405,7 +405,7 @@ static void release_legs(struct dstb_faults *faults)
 
 	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
-		queue_work(set->workers->io, &node->pend_work);
+		queue_work(set->workers->io, &node->pending.work);
 }
 
 /* Creates the folder with the fault points, under the name that identifies the volume. Sleeps. */

@@ -154,7 +154,7 @@ static void stop_work(struct dstb_volume *vol)
 	flush_work(&vol->path.erase_work);
 	flush_work(&vol->path.flushed_work);
 	for (i = 0; i < vol->set.nr_nodes; i++)
-		disable_work_sync(&vol->set.nodes[i]->pend_work);
+		disable_work_sync(&vol->set.nodes[i]->pending.work);
 }
 
 /* Lets a standby take over at once: recovery/silence.c. No request is left. */
