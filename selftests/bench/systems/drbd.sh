@@ -32,7 +32,7 @@ pair() {
 mirror() {
 	pair "$1" "$2" "${3:-C}"
 	drbdsetup new-current-uuid --clear-bitmap 0
-	eventually both ds:UpToDate/UpToDate
+	eventually both 'ds:Up[A-Za-z]*/Up'
 	drbdsetup primary 0
 }
 distant() { mirror "$1" "$2" A; }
