@@ -9,6 +9,7 @@
 #include <linux/slab.h>
 
 #include "attach/proxy.h"
+#include "node/account.h"
 
 #define POOL_MIN	64
 

@@ -21,8 +21,8 @@ static void show_queue(struct seq_file *m, struct dstb_queue *queue)
 		   queue->conn.broken, jiffies_to_msecs(jiffies - READ_ONCE(queue->conn.rx_stamp)));
 	seq_printf(m, "      round trip %llu ns, paced %u, limit of reads %u, of writes %u\n",
 		   READ_ONCE(queue->session->rtt_ns), READ_ONCE(queue->pace.nr),
-		   data_race(queue->pace.lanes[DSTB_LANE_READ].limit),
-		   data_race(queue->pace.lanes[DSTB_LANE_WRITE].limit));
+		   READ_ONCE(queue->pace.lanes[DSTB_LANE_READ].limit),
+		   READ_ONCE(queue->pace.lanes[DSTB_LANE_WRITE].limit));
 }
 
 static void show_lost(struct seq_file *m, struct dstb_lost *lost)

@@ -11,6 +11,7 @@
 #include <net/sock.h>
 
 #include "control/netlink.h"
+#include "node/account.h"
 #include "volume/volume.h"
 
 /* Groups of node attributes that a command can allow. */

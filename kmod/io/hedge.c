@@ -16,6 +16,7 @@
 
 #include "io/io.h"
 #include "lib/compat.h"
+#include "node/account.h"
 
 #define GFP_OPTIONAL	(GFP_NOWAIT | __GFP_NOMEMALLOC | __GFP_NOWARN)
 #define PROBE_AFTER	HZ			/* a copy is probed if it had no read for so long */

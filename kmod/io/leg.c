@@ -6,6 +6,7 @@
 
 #include "io/io.h"
 #include "lib/trace.h"
+#include "node/account.h"
 
 #define HEDGED_READS	4096	/* after a late one */
 

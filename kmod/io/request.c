@@ -4,6 +4,7 @@
  */
 #include "io/io.h"
 #include "lib/trace.h"
+#include "node/account.h"
 
 static void leave_extent(struct dstb_io *io)
 {

@@ -9,6 +9,7 @@
 #include <linux/delay.h>
 
 #include "members/members.h"
+#include "node/account.h"
 #include "policy/recovery.h"
 
 #define SLOW_NS		(10 * NSEC_PER_MSEC)	/* writes that take less never count as slow */

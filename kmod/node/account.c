@@ -5,7 +5,7 @@
  */
 #include <linux/wait_bit.h>
 
-#include "node/node.h"
+#include "node/account.h"
 
 #define LATE_NS		(4 * NSEC_PER_MSEC)	/* a read that takes less is never late */
 #define LATER		8			/* nor is one within this factor of the usual */
@@ -139,7 +139,7 @@ void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status)
 	struct dstb_node *node = leg->node;
 
 	if (static_branch_unlikely(&dstb_metering) && !status)
-		dstb_meter_count(&node->meter, leg->req, leg->started_ns);
+		dstb_meter_count(&node->stats.meter, leg->req, leg->started_ns);
 	if (unlikely(READ_ONCE(node->throttle.leg) == leg))
 		dstb_throttle_leg_ended(leg, status);
 	if (leg->req->op != REQ_OP_READ) {

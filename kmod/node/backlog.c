@@ -13,6 +13,7 @@
 #include <linux/highmem.h>
 #include <linux/slab.h>
 
+#include "node/account.h"
 #include "node/node.h"
 
 #define MAX_SENT	1024	/* entries that are on their way at a time */

@@ -8,6 +8,7 @@
  */
 #include <linux/wait_bit.h>
 
+#include "node/account.h"
 #include "node/node.h"
 
 #define INTERVAL	(30 * HZ)

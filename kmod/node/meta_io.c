@@ -8,6 +8,7 @@
 #include <linux/highmem.h>
 #include <linux/slab.h>
 
+#include "node/account.h"
 #include "node/meta_io.h"
 
 #define PATIENCE_MS	10000 /* of a volume that is being made, unless --io-timeout is given */

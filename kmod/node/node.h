@@ -14,8 +14,8 @@
 
 #include "format/superblock.h"
 #include "lib/meter.h"
+#include "node/bulk.h"
 #include "node/events.h"
-#include "node/throttle.h"
 #include "node/set.h"
 
 struct dstb_life;
@@ -415,7 +415,6 @@ struct dstb_pending {
  * @data_sectors: size of the data area that the layout may use; a replacement disk does not change
  *		it
  * @stats:	its counters
- * @meter:	counts its legs, also those of the resync, while somebody looks
  * @health:	how well it answers
  * @timing:	how long its requests take
  * @throttle:	of its bulk I/O
@@ -448,7 +447,6 @@ struct dstb_node {
 	struct dstb_pending pending;
 	u64 data_sectors;
 	struct dstb_node_stats stats;
-	struct dstb_meter meter;
 	struct dstb_node_health health;
 	struct dstb_node_timing timing;
 	struct dstb_throttle throttle;
@@ -643,18 +641,6 @@ static inline bool dstb_leg_may_read(struct dstb_leg *leg)
 	return dstb_node_has_region(leg->node, leg->req->region);
 }
 
-/* account.c */
-void dstb_node_time_leg(const struct dstb_leg *leg);
-u64 dstb_node_write_latency(const struct dstb_node *node);
-bool dstb_node_read_ended(const struct dstb_leg *leg);
-void dstb_node_probed(const struct dstb_leg *leg);
-void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status);
-
-static inline struct dstb_stopwatch *dstb_leg_stopwatch(const struct dstb_leg *leg)
-{
-	return &leg->node->timing.stopwatches[leg->req->op == REQ_OP_FLUSH];
-}
-
 /* Returns how many small reads take as long as this one, roughly. */
 static inline u32 dstb_read_weight(const struct dstb_request *req)
 {
@@ -665,32 +651,6 @@ static inline u32 dstb_read_weight(const struct dstb_request *req)
 static inline unsigned long dstb_node_unread_for(const struct dstb_node *node)
 {
 	return jiffies - READ_ONCE(node->timing.reads.jiffy);
-}
-
-/* Times a read that is about to be sent, and that could have used another copy. */
-static inline void dstb_node_read_begins(struct dstb_leg *leg)
-{
-	leg->started_ns = ktime_get_ns();
-	leg->sampled = dstb_node_unread_for(leg->node);
-	if (unlikely(leg->sampled))
-		WRITE_ONCE(leg->node->timing.reads.jiffy, jiffies);
-}
-
-/* Counts a leg that is about to be sent. */
-static inline void dstb_node_leg_begins(struct dstb_leg *leg)
-{
-	if (leg->req->op != REQ_OP_READ &&
-	    unlikely(jiffies - READ_ONCE(dstb_leg_stopwatch(leg)->jiffy)))
-		dstb_node_time_leg(leg);
-	if (unlikely(jiffies - READ_ONCE(leg->node->throttle.jiffy)))
-		dstb_throttle_time_leg(leg);
-	if (leg->req->op == REQ_OP_FLUSH) {
-		leg->cached = dstb_node_cover_cache(leg->node);
-		leg->unflushed = dstb_node_is_unflushed(leg->node);
-	}
-	leg->counts = dstb_counts_own(leg->node->stats.counts);
-	atomic_inc(&leg->counts->in_flight);
-	smp_mb__after_atomic(); /* count, then check the node: pairs with dstb_node_busy() */
 }
 
 /* Sends a leg to its node, as dstb_node_ops.start() does. */
@@ -726,6 +686,19 @@ void dstb_backlog_open(struct dstb_node *node, bool trails);
 u32 dstb_backlog_lag_ms(struct dstb_node *node);
 void dstb_backlog_init(struct dstb_node *node);
 void dstb_backlog_exit(struct dstb_node *node);
+
+/* throttle.c */
+void dstb_throttle_time_leg(const struct dstb_leg *leg);
+void dstb_throttle_leg_ended(const struct dstb_leg *leg, blk_status_t status);
+void dstb_throttle_queue(struct dstb_throttle_waiter *waiter, enum dstb_bulk_kind kind,
+			 u32 nr_sectors);
+struct dstb_chunk dstb_throttle_next_chunk(struct dstb_throttle_waiter *waiter, u32 least,
+					   u32 most);
+void dstb_throttle_dequeue(struct dstb_throttle_waiter *waiter);
+void dstb_throttle_chunk_ended(struct dstb_node *node, const struct dstb_chunk *chunk, bool ok);
+u64 dstb_throttle_sectors(struct dstb_node *node);
+void dstb_throttle_locate(struct dstb_node *node);
+void dstb_throttle_init(struct dstb_node *node);
 
 /* unsettled.c */
 bool dstb_unsettled_add(const struct dstb_leg *leg);

@@ -154,7 +154,7 @@ void dstb_node_destroy(struct dstb_node *node)
 	kvfree(node->sync.lacks);
 	kvfree(node->sync.left);
 	kvfree(node->sync.missed);
-	dstb_meter_free(&node->meter);
+	dstb_meter_free(&node->stats.meter);
 	kfree(node->stats.counts);
 	kfree(node);
 }

@@ -15,6 +15,7 @@
 
 #include "lib/counts.h"
 #include "lib/message.h"
+#include "lib/meter.h"
 #include "uapi/dst_policy.h"
 
 struct bpf_link;
@@ -109,6 +110,7 @@ struct dstb_binding {
  * @latency_ns:	moving average of the read latency; 0 until a read has ended
  * @hedged:	reads that were late on it, and were also sent to another node
  * @digest_errors: connections that a wrong data digest has broken
+ * @meter:	counts its legs, also those of the resync, while somebody looks
  */
 struct dstb_node_stats {
 	struct dstb_leg_counts *counts;
@@ -116,6 +118,7 @@ struct dstb_node_stats {
 	u64 latency_ns;
 	atomic64_t hedged;
 	atomic64_t digest_errors;
+	struct dstb_meter meter;
 };
 
 /**

@@ -172,8 +172,7 @@ static void end_round(struct dstb_node *node, const struct dstb_meta_io *mios, u
 }
 
 /* If writes are to follow this round, its last run is a barrier. A backlog has its own order. */
-static enum dstb_turn order_of(const struct dstb_bitmap *map, const struct dstb_node *node,
-				     u32 run)
+static enum dstb_turn order_of(const struct dstb_bitmap *map, const struct dstb_node *node, u32 run)
 {
 	if (!map->sent || !node->ops->keeps_order || dstb_node_trails(node))
 		return DSTB_TURN_ANY;
@@ -386,7 +385,8 @@ static bool any_awaited(const struct dstb_node_set *set)
 	u32 i;
 
 	for (i = 0; i < set->nr_data; i++)
-		if (dstb_node_in_sync(set->nodes[i]) && !READ_ONCE(set->nodes[i]->pending.fail_fast))
+		if (dstb_node_in_sync(set->nodes[i]) &&
+		    !READ_ONCE(set->nodes[i]->pending.fail_fast))
 			return true;
 	return false;
 }

@@ -12,6 +12,7 @@
  */
 #include <linux/delay.h>
 
+#include "node/account.h"
 #include "regions/regions.h"
 
 /* Returns the time that a write to the most distant node takes; 0 if writes are not to follow. */

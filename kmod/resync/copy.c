@@ -165,6 +165,18 @@ bool dstb_baseline_holds(const struct dstb_sync *sync, const struct dstb_baselin
 	return READ_ONCE(sync->wi->doubts) == baseline->doubts;
 }
 
+/* Takes the baseline of a copier, before it reads. */
+void dstb_sync_begin(struct dstb_copier *copier)
+{
+	dstb_baseline_take(copier->sync, &copier->baseline);
+}
+
+/* Returns false if what the copier has read or written since its baseline can't be trusted. */
+bool dstb_sync_is_valid(const struct dstb_copier *copier)
+{
+	return dstb_baseline_holds(copier->sync, &copier->baseline);
+}
+
 /*
  * Returns the first leg whose node has region @nr and is ready, or -1. With @first, a node that is
  * not ready is not skipped: it may have served reads of differing data, and may return soon (R3).

@@ -156,6 +156,13 @@ struct dstb_copy {
 	atomic64_t same[];
 };
 
+/* Why a scrub has not compared all of a region. The worst reason counts. */
+enum dstb_scrub_gap {
+	DSTB_SCRUB_COMPLETE,
+	DSTB_SCRUB_MISSED,	/* a copy is missing, or can't be read */
+	DSTB_SCRUB_UNREADABLE,	/* it has data that no copy can read */
+};
+
 /* The worker of a volume. Only resync/ and moves/ use the members. */
 struct dstb_sync {
 	struct dstb_node_set *set;
@@ -189,8 +196,7 @@ struct dstb_sync {
 	bool repair;			/* the scrub overwrites differences */
 	uuid_t source;			/* the disk that is right; null: the majority */
 	u32 scrub_next;			/* its next region */
-	bool scrub_missed;		/* this region was not fully compared; @work only */
-	bool scrub_unreadable;		/* it has data that no copy can read; @work only */
+	enum dstb_scrub_gap scrub_gap;	/* of that region; @work only */
 	struct dstb_scrub_status status;
 };
 
@@ -214,21 +220,11 @@ int dstb_sync_write_run(struct dstb_copier *copier, const struct dstb_placement 
 void dstb_sync_blank_lost(struct dstb_sync *sync, u64 sector, u32 nr_sectors, void *buf);
 void dstb_baseline_take(const struct dstb_sync *sync, struct dstb_baseline *baseline);
 bool dstb_baseline_holds(const struct dstb_sync *sync, const struct dstb_baseline *baseline);
+void dstb_sync_begin(struct dstb_copier *copier);
+bool dstb_sync_is_valid(const struct dstb_copier *copier);
 int dstb_sync_source(const struct dstb_node_set *set, const struct dstb_placement *place, u32 nr,
 		     bool first);
 void dstb_resync_kick(struct dstb_sync *sync);
-
-/* Takes the baseline of a copier, before it reads. */
-static inline void dstb_sync_begin(struct dstb_copier *copier)
-{
-	dstb_baseline_take(copier->sync, &copier->baseline);
-}
-
-/* Returns false if what the copier has read or written since its baseline can't be trusted. */
-static inline bool dstb_sync_is_valid(const struct dstb_copier *copier)
-{
-	return dstb_baseline_holds(copier->sync, &copier->baseline);
-}
 
 /* digest.c */
 int dstb_sync_digest_run(struct dstb_copier *copier, struct dstb_copy *copy,

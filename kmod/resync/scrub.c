@@ -214,12 +214,9 @@ int dstb_scrub_run(struct dstb_copier *copier, const struct dstb_placement *plac
 	u32 leg;
 	int err;
 
-	for (leg = 0; leg < place->nr_legs; leg++) {
+	for (leg = 0; leg < place->nr_legs; leg++)
 		if (can_compare(node_of(&run, leg), nr))
 			all |= BIT(leg);
-		else
-			sync->scrub_missed = true;
-	}
 	run.legs = all;
 	run.copies = hweight_long(all);
 	err = all ? compare(&run, false) : -EAGAIN;
@@ -228,9 +225,11 @@ int dstb_scrub_run(struct dstb_copier *copier, const struct dstb_placement *plac
 		run.legs = all;
 		err = compare(&run, true);
 	}
-	sync->scrub_missed |= run.legs != all;
+	if (hweight_long(run.legs) < place->nr_legs && !sync->scrub_gap)
+		sync->scrub_gap = DSTB_SCRUB_MISSED;
 	if (err > 0)
 		err = resolve(&run);
-	sync->scrub_unreadable |= err == -EIO;
+	if (err == -EIO)
+		sync->scrub_gap = DSTB_SCRUB_UNREADABLE;
 	return err == -EIO ? 0 : err;
 }

@@ -332,8 +332,7 @@ static int scrub_region(struct dstb_sync *sync, u32 nr)
 	int err = 0;
 
 	dstb_sync_begin(copier);
-	sync->scrub_missed = false;
-	sync->scrub_unreadable = false;
+	sync->scrub_gap = DSTB_SCRUB_COMPLETE;
 	if (!dstb_write_intent_lock(sync->wi, &lock, nr, &sync->stop))
 		return -ESHUTDOWN;
 	copier->extent = dstb_region_extent(sync->wi, nr);
@@ -374,9 +373,9 @@ static void advance_scrub(struct dstb_sync *sync, u32 nr)
 	spin_lock_irq(&sync->lock);
 	if (sync->scrub && sync->scrub_next == nr) {
 		sync->scrub_next = nr + 1;
-		if (sync->scrub_missed || sync->scrub_unreadable)
+		if (sync->scrub_gap)
 			status->skipped += end - status->done;
-		if (sync->scrub_unreadable)
+		if (sync->scrub_gap == DSTB_SCRUB_UNREADABLE)
 			status->unreadable += end - status->done;
 		status->done = end;
 		news = note_findings(sync);

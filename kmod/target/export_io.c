@@ -15,7 +15,6 @@
 #include "lib/trace.h"
 #include "target/target.h"
 
-
 /* ---- replies ---- */
 
 /* Returns the payload size of a successful reply. The payload is in the command's pages. */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0 */
 /*
- * The pace of bulk I/O, which is that of resyncs, moves and scrubs. It is sent in chunks.
+ * Bulk I/O is that of resyncs, moves and scrubs. throttle.c sends it in chunks.
  */
-#ifndef _DSTB_THROTTLE_H
-#define _DSTB_THROTTLE_H
+#ifndef _DSTB_BULK_H
+#define _DSTB_BULK_H
 
 #include <linux/wait.h>
 
@@ -122,16 +122,4 @@ struct dstb_chunk {
 	u32 nr_sectors;
 };
 
-void dstb_throttle_time_leg(const struct dstb_leg *leg);
-void dstb_throttle_leg_ended(const struct dstb_leg *leg, blk_status_t status);
-void dstb_throttle_queue(struct dstb_throttle_waiter *waiter, enum dstb_bulk_kind kind,
-			 u32 nr_sectors);
-struct dstb_chunk dstb_throttle_next_chunk(struct dstb_throttle_waiter *waiter, u32 least,
-					   u32 most);
-void dstb_throttle_dequeue(struct dstb_throttle_waiter *waiter);
-void dstb_throttle_chunk_ended(struct dstb_node *node, const struct dstb_chunk *chunk, bool ok);
-u64 dstb_throttle_sectors(struct dstb_node *node);
-void dstb_throttle_locate(struct dstb_node *node);
-void dstb_throttle_init(struct dstb_node *node);
-
-#endif /* _DSTB_THROTTLE_H */
+#endif /* _DSTB_BULK_H */
