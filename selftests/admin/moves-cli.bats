@@ -112,7 +112,7 @@ slow_target() {
 	policies mirror
 	disks 4 a
 	volume v --policy mirror /dev/a
-	equal set "$(offered volume set v --unset-param "")" min_copies
+	equal set "$(offered volume set v --unset-param "")" "min_copies trail"
 	equal policy "$(offered volume policy v spread --param "")" "copies= min_copies= heal= spare="
 	equal create "$(offered volume create w --policy tier --param "")" hot=
 }
@@ -186,7 +186,7 @@ slow_target() {
 @test "--wait shows the progress, and fails when the moves are paused" {
 	slow_target
 	dstctl node add v /dev/mapper/slow
-	dm_table slow "0 $(sectors /dev/b) delay /dev/b 0 500"
+	dstctl volume set v --resync-limit 1M
 	dstctl volume policy v mirror --wait > "$BATS_TEST_TMPDIR/said" 2>&1 &
 	background=$!
 	retry 30 grep -E "^moving data  \[.*\] [0-9]+ %" "$BATS_TEST_TMPDIR/said"
