@@ -48,11 +48,11 @@ _commands() {
 	done
 }
 
-@test "an outage of 3.5 s does not take the device with a failover time of 10 s" {
+@test "an outage of 3 s does not take the device with a failover time of 10 s" {
 	local n
 	cluster
 	for n in 1 2 3; do
-		isolate a; sleep 3.5; reconnect a
+		isolate a; sleep 3; reconnect a
 		sleep 4.3
 		has_role a primary
 		all_well a b

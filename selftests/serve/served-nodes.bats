@@ -38,6 +38,8 @@ instance() { "$peer" --role reader hello "$far:7700" "$1" | sed -n 's/^instance=
 	zeroes /dev/dst/v 512 1M
 	not zeroes /dev/dst/v 0 512
 	blkdiscard -f -o 2M /dev/dst/v
+	# The disks get the discard just after its commit.
+	pause 0.1
 	[ "$(stat -c %b "$files/b")" -le $((4 << 11)) ]
 }
 
