@@ -174,6 +174,7 @@ load ../lib/members
 	dstctl node suspend v 1
 	dm_fail flaw
 	eio reads 0
+	retry 1 node_is v 0 failing true
 	run -4 dstctl status v
 	status_says "node 0 .*: its disk reports errors"
 	status_says "^ *dstctl volume assemble v /dev/b --degraded$"
