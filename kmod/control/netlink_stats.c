@@ -46,7 +46,8 @@ static bool read_part(struct dstb_volume *vol, u32 part, struct reading *reading
 	node = part ? dstb_nodes_at(&vol->set, part - 1) : NULL;
 	if (part && !node)
 		return false;
-	dstb_meter_read(node ? &node->stats.meter : &vol->path.meter, &reading->spare, &reading->counts);
+	dstb_meter_read(node ? &node->stats.meter : &vol->path.meter, &reading->spare,
+			&reading->counts);
 	return true;
 }
 
@@ -97,7 +98,8 @@ static int put_raw_parts(struct sk_buff *skb, struct netlink_callback *cb,
 	if (!att->proxy)
 		return 0;
 	ctx->found = true;
-	dstb_meter_read(&att->proxy->node->stats.meter, &reading->spare, &reading->counts);
+	dstb_meter_read(&att->proxy->node->stats.meter, &reading->spare,
+			&reading->counts);
 	for (; ctx->part < 2; ctx->part++) {
 		head = dstb_netlink_dump_begin(skb, cb, DST_CMD_STATS_GET);
 		full = !head || put_part(skb, att->client.name, ctx->part, &reading->counts);

@@ -66,7 +66,7 @@ static void report_error(struct dstb_node *node, enum req_op op, blk_status_t st
 	bool refused = is_erase(op) && status != BLK_STS_TRANSPORT;
 
 	if (refused)
-		set_bit(op, &node->backlog.refused);
+		set_bit(op == REQ_OP_DISCARD, &node->backlog.refused);
 	else
 		dstb_node_error(node, status, "a write from its backlog");
 	if (READ_ONCE(node->up))
@@ -292,8 +292,9 @@ static bool take_leg(struct dstb_leg *leg)
 		leg->node->ops->start(leg);
 	else if (req->op == REQ_OP_FLUSH ? !unflushed : leave_to_resync(leg))
 		dstb_leg_end(leg, BLK_STS_OK);
-	else if (is_erase(req->op) && (test_bit(req->op, &backlog->refused) ||
-				       req->nr_sectors > dstb_node_max_erase(leg->node, req->op)))
+	else if (is_erase(req->op) &&
+		 (test_bit(req->op == REQ_OP_DISCARD, &backlog->refused) ||
+		  req->nr_sectors > dstb_node_max_erase(leg->node, req->op)))
 		dstb_leg_end(leg, BLK_STS_NOTSUPP);
 	else
 		return take_write(leg);

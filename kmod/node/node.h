@@ -282,7 +282,7 @@ struct dstb_backlog_ops {
  * @mode:	enum dstb_backlog_mode. Read anywhere
  * @unflushed:	it has got a write without FUA since its last flush
  * @whole:	a receipt has shown that the disk has a whole copy
- * @refused:	a bit for each enum req_op that erases, and that the disk has refused. Atomic
+ * @refused:	bit 0: the disk has refused to write zeroes; bit 1: to discard. Atomic
  * @entries:	oldest first. Those before @next were sent
  * @next:	the first entry that was not sent, or NULL
  * @nr_sent:	entries before @next

@@ -210,7 +210,8 @@ static void report_loss(struct world *w, struct host *h, u32 i)
 
 static void begin_resync(struct world *w, struct host *h, u32 i, bool full)
 {
-	u8 bits = full || (trails(h, i) && h->joined & BIT(h->disks[i])) ? 0 : disk_of(w, h, i)->bits;
+	bool known = trails(h, i) && h->joined & BIT(h->disks[i]);
+	u8 bits = full || known ? 0 : disk_of(w, h, i)->bits;
 
 	disk_of(w, h, i)->mixed = true;
 	if (w->excuses & FRAGILE)

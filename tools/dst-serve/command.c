@@ -234,12 +234,10 @@ bool command_begin(struct conn *conn)
 	}
 	if (!set_window(conn, conn->window + window_of(msg)))
 		return false;
-	*cmd = (struct command) { .conn = conn, .msg = *msg };
-	if (has_data(msg))
-		cmd->data = malloc(msg->length);
+	conn->input.into = has_data(msg) ? malloc(msg->length) : NULL;
+	*cmd = (struct command) { .conn = conn, .msg = *msg, .data = conn->input.into };
 	if (has_data(msg) && !cmd->data)
 		conn_fail(conn, "out of memory");
-	conn->input.into = cmd->data;
 	return true;
 }
 
