@@ -27,7 +27,8 @@ bool dstb_io_frozen(struct dstb_io_path *path, struct bio *bio)
 	spin_lock_irq(&path->lock);
 	frozen = path->entry == DSTB_ENTRY_FROZEN;
 	dead = path->entry == DSTB_ENTRY_ENDED || path->set->client.dead;
-	wait = frozen && !dead && !(bio->bi_opf & REQ_NOWAIT);
+	wait = frozen && !dead &&
+	       (!(bio->bi_opf & REQ_NOWAIT) || dstb_io_piece_may_wait(path, bio));
 	if (wait) {
 		bio_list_add(&path->held, bio);
 		path->nr_held++;

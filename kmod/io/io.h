@@ -170,6 +170,19 @@ struct dstb_choice {
 	bool may_wait;
 };
 
+/*
+ * Returns true if @bio is a piece of a split one, and lets it wait from now on. Other pieces may be
+ * under way. So BLK_STS_AGAIN would come late, and io_uring would pass it to the program.
+ */
+static inline bool dstb_io_piece_may_wait(const struct dstb_io_path *path, struct bio *bio)
+{
+	if (!(bio->bi_opf & REQ_NOWAIT) ||
+	    !(bio_flagged(bio, BIO_CHAIN) || bio->bi_pool == &path->disk->bio_split))
+		return false;
+	bio->bi_opf &= ~REQ_NOWAIT;
+	return true;
+}
+
 /* Counts a request that has ended. Any context. */
 static inline void dstb_io_meter(struct dstb_io *io)
 {

@@ -54,6 +54,10 @@ void dstb_io_end_bio(struct dstb_io *io, blk_status_t status)
 /* Ends the bio of a request, and frees the request. Any context. */
 void dstb_io_finish(struct dstb_io *io, blk_status_t status)
 {
+	if (unlikely(status == BLK_STS_AGAIN) && dstb_io_piece_may_wait(io->path, io->req.bio)) {
+		dstb_io_again(io);
+		return;
+	}
 	end_bio(io, status);
 	dstb_io_free(io);
 }

@@ -75,8 +75,12 @@ static void flush_start(struct dstb_io_path *path, struct bio *bio)
 
 static void bio_fail(struct dstb_io_path *path, struct bio *bio, blk_status_t status)
 {
-	bio->bi_status = status;
-	bio_endio(bio);
+	if (status == BLK_STS_AGAIN && dstb_io_piece_may_wait(path, bio)) {
+		dstb_io_resubmit(path, bio);
+	} else {
+		bio->bi_status = status;
+		bio_endio(bio);
+	}
 	percpu_ref_put(&path->inflight);
 }
 
@@ -342,7 +346,6 @@ static void io_start(struct dstb_io_path *path, struct bio *bio)
 		return;
 	}
 	if (piece.nr_sectors < bio_sectors(bio)) {
-		/* If any piece would have to wait, the whole bio ends with BLK_STS_AGAIN. */
 		rest = bio;
 		bio = dstb_bio_split(rest, piece.nr_sectors, &path->disk->bio_split);
 		if (!bio) {
