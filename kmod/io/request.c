@@ -103,6 +103,8 @@ static void later_work_fn(struct work_struct *work)
 	struct dstb_io *io = container_of(work, struct dstb_io, work);
 	struct dstb_io_path *path = io->path;
 
+	/* The submitter has left, so it is too late for BLK_STS_AGAIN. */
+	io->req.opf &= ~REQ_NOWAIT;
 	/* The request may end while this worker still uses a queue of the volume. */
 	percpu_ref_get(&path->inflight);
 	io->later(io);

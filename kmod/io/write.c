@@ -163,11 +163,7 @@ static blk_status_t write_status(struct dstb_io *io)
 
 static void resume_waiter(struct dstb_range_lock_entry *waiter)
 {
-	struct dstb_io *io = container_of(waiter, struct dstb_io, range_lock);
-
-	/* The submitter has left, so it is too late for BLK_STS_AGAIN. */
-	io->req.opf &= ~REQ_NOWAIT;
-	dstb_io_later(io, dstb_write_go);
+	dstb_io_later(container_of(waiter, struct dstb_io, range_lock), dstb_write_go);
 }
 
 /* Lets the resync and overlapping writes go on. */
