@@ -404,12 +404,13 @@ flushes() { awk '{ print $16 }' "/sys/block/$1/stat"; }
 
 @test "flushes and FUA writes reach the caches of local and remote nodes" {
 	policies linear
-	local a b before
+	local a b at before
 	a=$(disk a 16 cache=4)
 	# The kernel turns FUA into a flush for a disk that lacks it. Only that can be counted.
 	b=$(disk b 16 cache=4 fua=0)
 	exported b "$b"
 	volume v --policy linear "$a" dst://127.0.0.1/b
+	for at in 0 $((20 << 20)); do dd if=/dev/zero of=/dev/dst/v bs=4k count=1 seek=${at}B oflag=direct status=none conv=notrunc; done
 	before="$(flushes a) $(flushes b)"
 	dd if=/dev/zero of=/dev/dst/v bs=4k count=1 oflag=direct status=none conv=notrunc,fsync
 	[ "$(flushes a)" -gt "${before% *}" ]
