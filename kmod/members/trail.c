@@ -242,7 +242,7 @@ static bool catch_up(struct dstb_node *node)
  * dstb_trail_end_all() - let all nodes that trail catch up, because a commit needs their votes
  * @members:	the membership of the volume
  *
- * Context: the volume's meta_wq; sleeps for some seconds at most.
+ * Context: the volume's meta_wq; sleeps for 1.5 s for each node, and up to 96 s at later tries.
  * Return: true if any node has caught up.
  */
 bool dstb_trail_end_all(struct dstb_members *members)

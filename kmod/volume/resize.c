@@ -34,7 +34,8 @@ struct resize {
 /* ---- preparing ---- */
 
 /* Every node with data must get the larger bitmap, so none of them may be missing. */
-static int check_state(const struct dstb_volume *vol, struct netlink_ext_ack *extack)
+static int check_state(const struct dstb_volume *vol, bool may_trail,
+		       struct netlink_ext_ack *extack)
 {
 	u32 i;
 
@@ -45,6 +46,12 @@ static int check_state(const struct dstb_volume *vol, struct netlink_ext_ack *ex
 
 		if (dstb_node_in_sync(node) && READ_ONCE(node->ready))
 			continue;
+		if (READ_ONCE(node->backlog.whole) && may_trail)
+			continue;
+		if (READ_ONCE(node->backlog.whole))
+			return dstb_error(extack, -EAGAIN,
+					  "node %u is too far behind. Try again when 'dstctl status' shows less lag",
+					  i);
 		return dstb_error(extack, -EAGAIN,
 				  "node %u is %s. Try again when it is in-sync, or remove or replace it",
 				  i, dstb_node_state_name(READ_ONCE(node->state)));
@@ -294,7 +301,7 @@ static int zero_new_space(struct resize *z)
 	if (z->r.map->geo.capacity <= vol->set.map.geo.capacity)
 		return 0;
 	if (dstb_fill_beyond_end(&vol->members))
-		return check_state(vol, z->r.extack);
+		return check_state(vol, false, z->r.extack);
 	return dstb_error(z->r.extack, -EIO,
 			  "a node can't zero the new space. The size is unchanged. See 'dstctl status %s'",
 			  vol->set.client.name);
@@ -310,7 +317,7 @@ static int change_size(struct dstb_relayout *r)
 	if (!dstb_commit_may_amend(&vol->members))
 		return dstb_error(r->extack, -EAGAIN, "volume '%s' has no quorum",
 				  vol->set.client.name);
-	err = check_state(vol, r->extack) ?: zero_new_space(z);
+	err = check_state(vol, false, r->extack) ?: zero_new_space(z);
 	if (!err && z->nr_regions != vol->wi.nr_regions)
 		err = z->nr_regions > vol->wi.nr_regions ? mark_new_regions(z) :
 			clean_old_regions(z);
@@ -336,7 +343,7 @@ static int change_size(struct dstb_relayout *r)
 static int resize(struct resize *z)
 {
 	struct dstb_volume *vol = z->r.vol;
-	int err = check_state(vol, z->r.extack) ?: draft_map(z);
+	int err = check_state(vol, z->r.effect->dry_run, z->r.extack) ?: draft_map(z);
 
 	if (err || z->r.effect->dry_run)
 		return err;
@@ -344,6 +351,34 @@ static int resize(struct resize *z)
 	/* Also after a failed commit: the volume repeats it, and holds requests until then. */
 	if (!READ_ONCE(vol->set.client.dead))
 		set_capacity_and_notify(vol->path.disk, vol->set.map.geo.capacity);
+	return err;
+}
+
+static bool any_trails(const struct dstb_node_set *set)
+{
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++)
+		if (READ_ONCE(set->nodes[i]->trail.verdict))
+			return true;
+	return false;
+}
+
+/* A node that has caught up needs a resync to trail again. So first see that the size fits. */
+static int resize_in_sync(struct resize *z)
+{
+	const struct dstb_relayout unused = z->r;
+	struct dstb_members *members = &z->r.vol->members;
+	int err = check_state(z->r.vol, true, z->r.extack) ?: draft_map(z);
+
+	if (err)
+		return err;
+	dstb_relayout_end(&z->r);
+	z->r = unused;
+	dstb_trail_ban(members);
+	dstb_trail_wait(members);
+	err = resize(z);
+	dstb_trail_allow(members);
 	return err;
 }
 
@@ -370,10 +405,7 @@ int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink,
 	z->r = (struct dstb_relayout) { .vol = vol, .effect = effect, .extack = extack };
 	z->capacity = capacity;
 	z->shrink = shrink;
-	dstb_trail_ban(&vol->members);
-	dstb_trail_wait(&vol->members);
-	err = resize(z);
-	dstb_trail_allow(&vol->members);
+	err = effect->dry_run || !any_trails(&vol->set) ? resize(z) : resize_in_sync(z);
 	dstb_relayout_end(&z->r);
 	mutex_unlock(&vol->control_lock);
 	for (i = 0; i < NR_BITMAPS; i++)

@@ -244,6 +244,11 @@ slow_down() {
 	two_sites 32 --size 8M
 	patterns 4
 	put "$new" /dev/dst/v
+	listen "$(disk e 4)"
+	dstctl volume resize v --size 24M --dry-run
+	not dstctl volume resize v --size 1G
+	sleep 2
+	changes_are 2 ""
 	dstctl volume resize v --size 24M
 	put "$old" /dev/dst/v 18
 	because 2 trailing asynchronous
