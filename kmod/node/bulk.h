@@ -6,6 +6,7 @@
 #define _DSTB_BULK_H
 
 #include <linux/wait.h>
+#include <linux/win_minmax.h>
 
 #include "lib/leg.h"
 
@@ -72,11 +73,12 @@ struct dstb_window {
 
 /**
  * struct dstb_throttle - the bulk I/O of a node, and the requests that it may delay
- * @leg:	the leg that is being timed, or NULL. Its submitter owns the next five members
+ * @leg:	the leg that is being timed, or NULL. Its submitter owns the next six members
  * @jiffy:	in which it began. At most one leg is timed in a jiffy
  * @began_ns:	when it began
  * @quiet:	the machine had no bulk I/O then
- * @least_ns:	the least latency of recent reads and writes: a round trip, and the disk
+ * @least:	the least latency of recent reads and writes: a round trip, and the disk
+ * @least_ns:	its value; 0: not known
  * @usual_ns:	for each class, the mean latency without bulk I/O; 0: not known
  * @machine:	that has the disk
  * @lock:	protects @windows; irq-safe. The lock of a machine nests inside it
@@ -88,7 +90,8 @@ struct dstb_throttle {
 	unsigned long jiffy;
 	u64 began_ns;
 	bool quiet;
-	u64 least_ns;
+	struct minmax least;
+	u32 least_ns;
 	u64 usual_ns[DSTB_THROTTLE_CLASSES];
 	struct dstb_machine *machine;
 	spinlock_t lock; /* protects windows */

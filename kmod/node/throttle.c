@@ -35,6 +35,7 @@
 #define STALE_NS	(2ULL * NSEC_PER_SEC)	/* after so long, bulk I/O starts slowly again */
 #define BUSY_NS		(2ULL * NSEC_PER_SEC)	/* for so long after a request, the rate applies */
 #define EPOCH_SHIFT	32			/* of nanoseconds: about 4 s */
+#define LEAST_SPAN	(8 * HZ)		/* the least latency is that of so long */
 #define POLL_US		10000U			/* waiters ask this often whether they are urgent */
 
 /**
@@ -79,7 +80,7 @@ static bool is_recent(u64 then, u64 now, u64 ns)
 
 static u64 least_latency(const struct dstb_throttle *throttle)
 {
-	return max(READ_ONCE(throttle->least_ns), LEAST_NS);
+	return max_t(u64, READ_ONCE(throttle->least_ns), LEAST_NS);
 }
 
 static bool has_requests(const struct dstb_machine *machine, const struct dstb_throttle *throttle,
@@ -172,20 +173,28 @@ static void judge(const struct dstb_throttle *throttle, u64 ratio, u64 now)
 	spin_unlock_irqrestore(&machine->lock, flags);
 }
 
+/* The route may become longer, so old latencies expire. The holds keep queues out of the rest. */
+static void note_least(struct dstb_throttle *throttle, u32 ns)
+{
+	WRITE_ONCE(throttle->least_ns, throttle->least_ns ?
+		   minmax_running_min(&throttle->least, LEAST_SPAN, jiffies, ns) :
+		   minmax_reset(&throttle->least, jiffies, ns));
+}
+
 static void measure(struct dstb_throttle *throttle, const struct dstb_request *req)
 {
 	u64 now = ktime_get_ns(), took = max(now - throttle->began_ns, LEAST_NS);
-	u64 *usual = &throttle->usual_ns[class_of(req)], least = throttle->least_ns;
+	u64 usual = READ_ONCE(throttle->usual_ns[class_of(req)]);
 
 	if (req->op != REQ_OP_FLUSH)
-		WRITE_ONCE(throttle->least_ns,
-			   min_not_zero(took, least + (throttle->quiet ? least / 8 : 0)));
+		note_least(throttle, min_t(u64, took, U32_MAX));
 	if (req->internal)
 		return;
 	if (throttle->quiet)
-		*usual = *usual ? *usual - *usual / 4 + min(took, 4 * *usual) / 4 : took;
-	else if (*usual)
-		judge(throttle, div64_u64(took * ONE, *usual), now);
+		WRITE_ONCE(throttle->usual_ns[class_of(req)],
+			   usual ? usual - usual / 4 + min(took, 4 * usual) / 4 : took);
+	else if (usual)
+		judge(throttle, div64_u64(took * ONE, usual), now);
 }
 
 /* The leg that is being timed has ended. Any context. */
@@ -461,7 +470,10 @@ u64 dstb_throttle_sectors(struct dstb_node *node)
 	return bytes >> SECTOR_SHIFT;
 }
 
-/* Finds the machine of a node. All local disks count as one: they may be parts of one device. */
+/*
+ * Finds the machine of a node, and forgets its latencies: it may have another disk or route now.
+ * All local disks count as one machine, because they may be parts of one device.
+ */
 void dstb_throttle_locate(struct dstb_node *node)
 {
 	const struct sockaddr_storage *ss = &node->config.addr.ss;
@@ -474,6 +486,8 @@ void dstb_throttle_locate(struct dstb_node *node)
 			       jhash(&in->sin_addr, sizeof(in->sin_addr), hash) :
 			       jhash(&in6->sin6_addr, sizeof(in6->sin6_addr), hash);
 	WRITE_ONCE(node->throttle.machine, &machines[hash % ARRAY_SIZE(machines)]);
+	WRITE_ONCE(node->throttle.least_ns, 0);
+	memset(node->throttle.usual_ns, 0, sizeof(node->throttle.usual_ns));
 }
 
 /* Prepares the pace of a new node, which has its configuration. */
