@@ -275,27 +275,30 @@ static int put_raw_node(struct sk_buff *skb, const struct dstb_attachment *att)
 				 0);
 }
 
-static enum dst_node_state recorded_state(const struct dstb_record *record, u32 i)
+static enum dst_node_state recorded_state(const struct dstb_super *super, u32 i)
 {
+	const struct dstb_record *record = &super->label.record;
+
 	if (dstb_record_in_sync(record, i) || dstb_record_is_witness(record, i))
 		return DST_NODE_STATE_IN_SYNC;
+	if (super->nodes[i].async)
+		return DST_NODE_STATE_TRAILING;
 	return dstb_record_is_stamped(record, i) ? DST_NODE_STATE_SYNCING : DST_NODE_STATE_OUTDATED;
 }
 
 /* One node alone may know that a copy has missed writes. The operator must see that. */
 static u32 latest_state(const struct dstb_attachment *att, u64 id)
 {
-	const struct dstb_record *latest = &att->super->label.record;
-	const struct dstb_super *super;
+	const struct dstb_super *latest = att->super, *super;
 	u32 k;
 
 	for (k = 0; k < att->cfg->nr_nodes; k++) {
 		super = dstb_sight_super(att, k);
-		if (super && dstb_gen_before(latest->gen, super->label.record.gen) &&
+		if (super && dstb_gen_before(latest->label.record.gen, super->label.record.gen) &&
 		    dstb_record_find(&super->label.record, id) < super->label.record.nr)
-			latest = &super->label.record;
+			latest = super;
 	}
-	return recorded_state(latest, dstb_record_find(latest, id));
+	return recorded_state(latest, dstb_record_find(&latest->label.record, id));
 }
 
 /* Puts where member @i is, and its state. One that this machine can't reach is reconnecting. */
@@ -303,7 +306,7 @@ static int put_sight(struct sk_buff *skb, const struct dstb_attachment *att, u32
 {
 	const struct dstb_record *record = &att->super->label.record;
 	const struct dstb_volume_config *cfg = att->cfg;
-	u32 found = cfg->nr_nodes, k;
+	u32 found = cfg->nr_nodes, state, k;
 	const char *why = "its address is not known";
 
 	for (k = 0; k < cfg->nr_nodes && why; k++) {
@@ -315,10 +318,10 @@ static int put_sight(struct sk_buff *skb, const struct dstb_attachment *att, u32
 			why = dstb_lookout_silence(att->lookout, k) == DSTB_NO_ANSWER ?
 			      "no answer" : NULL;
 	}
+	state = why ? DST_NODE_STATE_RECONNECTING : latest_state(att, record->entries[i].id);
 	return (found < cfg->nr_nodes ? dstb_netlink_put_place(skb, &cfg->nodes[found]) : 0) ?:
-	       nla_put_u32(skb, DST_A_NODE_STATE,
-			   why ? DST_NODE_STATE_RECONNECTING :
-				 latest_state(att, record->entries[i].id)) ?:
+	       nla_put_u32(skb, DST_A_NODE_STATE, state) ?:
+	       put_flag(skb, DST_A_NODE_ASYNCHRONOUS, state == DST_NODE_STATE_TRAILING) ?:
 	       nla_put_string(skb, DST_A_NODE_REASON, why ?: "");
 }
 

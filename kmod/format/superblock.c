@@ -15,6 +15,7 @@
 #define MAX_SECTORS	(8ULL << (60 - 9)) /* 8 EiB: no block device has more */
 #define MODES		(DST_DISK_POLICY_VOTES | DST_DISK_MOVING | DST_DISK_MOVES_PAUSED | \
 			 DST_DISK_ZERO)
+#define NOT_IN_RECORD	(DST_DISK_NODE_LEAVING | DST_DISK_NODE_ASYNC) /* flags of a node */
 #define MAX_WEIGHT	1000000 /* the limit of netlink, on which policies rely */
 
 /* dstb_disk_pick() compares the address, to tell this result from damage. */
@@ -89,7 +90,8 @@ static void put_node(struct dst_disk_node *disk, const struct dstb_super_node *n
 	disk->size = cpu_to_le64(node->size);
 	disk->weight = cpu_to_le32(node->weight);
 	disk->zone = cpu_to_le32(node->zone);
-	disk->flags = cpu_to_le32(node->leaving ? DST_DISK_NODE_LEAVING : 0);
+	disk->flags = cpu_to_le32((node->leaving ? DST_DISK_NODE_LEAVING : 0) |
+				  (node->async ? DST_DISK_NODE_ASYNC : 0));
 	disk->outdated = cpu_to_le32(node->outdated);
 	disk->location = node->location;
 }
@@ -265,7 +267,7 @@ static const char *check_unused(const struct dst_disk_super *disk)
 
 		if (le32_to_cpu(node->flags) & ~(DST_DISK_NODE_IN_SYNC | DST_DISK_NODE_WITNESS |
 						 DST_DISK_NODE_INVALID | DST_DISK_NODE_NEW |
-						 DST_DISK_NODE_SYNCING | DST_DISK_NODE_LEAVING |
+						 DST_DISK_NODE_SYNCING | NOT_IN_RECORD |
 						 DST_DISK_NODE_INCONSISTENT))
 			return "unknown flag of a node";
 	}
@@ -280,6 +282,7 @@ static void get_node(struct dstb_super_node *node, const struct dst_disk_node *d
 	node->zone = le32_to_cpu(disk->zone);
 	node->outdated = le32_to_cpu(disk->outdated);
 	node->leaving = le32_to_cpu(disk->flags) & DST_DISK_NODE_LEAVING;
+	node->async = le32_to_cpu(disk->flags) & DST_DISK_NODE_ASYNC;
 	node->location = disk->location;
 }
 
@@ -335,8 +338,7 @@ static void get_label(struct dstb_label *label, const struct dst_disk_super *dis
 	}
 	for (i = 0; i < record->nr; i++) {
 		record->entries[i].id = dstb_disk_id(disk->nodes[i].uuid);
-		record->entries[i].flags =
-			le32_to_cpu(disk->nodes[i].flags) & ~DST_DISK_NODE_LEAVING;
+		record->entries[i].flags = le32_to_cpu(disk->nodes[i].flags) & ~NOT_IN_RECORD;
 		record->entries[i].gen = get_gen(disk->nodes[i].gen);
 		record->entries[i].stamp = le64_to_cpu(disk->nodes[i].stamp);
 	}

@@ -47,6 +47,19 @@ static void note_policy(struct dstb_members *members)
 	members->amended = true;
 }
 
+/* Notes which copies are meant to trail. Otherwise standbys would report them as outdated. */
+static void note_async(struct dstb_members *members)
+{
+	bool async;
+	u32 i;
+
+	for (i = 0; i < members->set->nr_data; i++) {
+		async = dstb_node_is_async_copy(members->set->nodes[i]);
+		members->amended |= members->super->nodes[i].async != async;
+		members->super->nodes[i].async = async;
+	}
+}
+
 /* Notes since when each copy is outdated. A trailing one has all writes before this record. */
 static void note_outdated(struct dstb_members *members)
 {
@@ -80,6 +93,7 @@ static void propose(struct dstb_members *members)
 
 	note_scrub(members);
 	note_policy(members);
+	note_async(members);
 	members->amended |= dstb_lost_store(&members->wi->lost, members->super);
 	spin_lock_irq(&set->lock);
 	/* A dead volume gives up its nodes one by one. They missed nothing, so don't record it. */

@@ -74,6 +74,8 @@ struct dst_disk_fork {
 /* It may have got a resync or a later map, so its data is not from one point in time. */
 #define DST_DISK_NODE_INCONSISTENT (1U << 5)
 #define DST_DISK_NODE_LEAVING	(1U << 8)	/* is removed when others have its data */
+/* It trails as an asynchronous copy, and needs no resync. This is only for the operator. */
+#define DST_DISK_NODE_ASYNC	(1U << 9)
 
 /* enum dst_disk_transport - how other machines connect to a node */
 enum dst_disk_transport {
@@ -109,7 +111,7 @@ struct dst_disk_location {
  * @size:	of its data area in sectors
  * @weight:	as in the layout
  * @zone:	as in the layout
- * @flags:	DST_DISK_NODE_*, including DST_DISK_NODE_LEAVING
+ * @flags:	DST_DISK_NODE_*
  * @outdated:	when it stopped being in sync, in seconds since 1970 (UTC); 0 while it is in sync
  * @gen:	the last generation that its disk is known to have stored
  * @stamp:	the last stamp that its disk is known to have stored

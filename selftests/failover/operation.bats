@@ -106,3 +106,17 @@ load ../lib/machines
 	run -0 on b volume attach v
 	[[ $output == "v: shared; standby"* ]]
 }
+
+@test "a standby shows an asynchronous copy as healthy, until the primary loses it" {
+	machines a b c
+	policies sites
+	on a volume create v --policy sites export:a "$(at b)" "$(at c),zone=1" --failover 10
+	on b volume attach v
+	tells b "trailing +asynchronous"
+	all_well a b
+	cut_link a c
+	retry 60 eval 'ns=b node_is v 2 state outdated'
+	not healthy b
+	restore_link a c
+	retry 60 healthy b
+}

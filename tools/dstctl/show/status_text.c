@@ -26,13 +26,15 @@ static void print_headline(FILE *out, const json_t *volume, const struct termina
 	fprintf(out, "%s: %s\n", terminal->colour ? "\033[0m" : "", summary);
 }
 
-static const char *node_detail(const json_t *node, char buf[static 256])
+static const char *node_detail(const json_t *volume, const json_t *node, char buf[static 256])
 {
 	uint64_t total = json_number(node, "sync_total"), ns = json_number(node, "latency_ns");
 	char size[32];
 
 	*buf = '\0';
-	if (json_is(node, "state", "trailing"))
+	if (json_is(node, "state", "trailing") && json_is(volume, "state", "standby"))
+		strcpy(buf, "asynchronous; the primary knows its lag");
+	else if (json_is(node, "state", "trailing"))
 		snprintf(buf, 96, "%s, behind by %s and %.2f s",
 			 json_flag(node, "asynchronous") ? "asynchronous" : "slow",
 			 size_text(json_number(node, "lag"), size),
@@ -60,11 +62,11 @@ static const char *node_place(const json_t *node)
 }
 
 /* What does not fit goes to the next line. */
-static void print_node(FILE *out, const json_t *node, int width, int columns)
+static void print_node(FILE *out, const json_t *volume, const json_t *node, int width, int columns)
 {
 	bool witness = json_flag(node, "witness"), here = json_is(node, "state", "in-sync");
 	char state[48], detail[256];
-	const char *const parts[2] = { state, node_detail(node, detail) };
+	const char *const parts[2] = { state, node_detail(volume, node, detail) };
 	int column, i;
 
 	snprintf(state, sizeof(state), "%s%s%s", witness ? here ? "witness" : "witness, " : "",
@@ -80,9 +82,9 @@ static void print_node(FILE *out, const json_t *node, int width, int columns)
 	fputc('\n', out);
 }
 
-static void print_nodes(FILE *out, const json_t *nodes, int columns)
+static void print_nodes(FILE *out, const json_t *volume, int columns)
 {
-	const json_t *node;
+	const json_t *nodes = json_object_get(volume, "nodes"), *node;
 	size_t width = 0, i;
 
 	for (i = 0; (node = json_array_get(nodes, i)); i++)
@@ -91,7 +93,7 @@ static void print_nodes(FILE *out, const json_t *nodes, int columns)
 	if (columns && (int)width > columns - 20)
 		width = 0;
 	for (i = 0; (node = json_array_get(nodes, i)); i++)
-		print_node(out, node, (int)width, columns);
+		print_node(out, volume, node, (int)width, columns);
 }
 
 /* Describes the last scrub of a volume from volume_json(). */
@@ -189,7 +191,7 @@ void print_status(FILE *out, const json_t *volume, const struct terminal *termin
 
 	print_headline(out, volume, terminal);
 	print_role(out, volume, terminal->columns);
-	print_nodes(out, json_object_get(volume, "nodes"), terminal->columns);
+	print_nodes(out, volume, terminal->columns);
 	print_moves(out, volume, terminal->columns);
 	print_comparisons(out, volume, terminal->columns);
 	for (i = 0; i < json_array_size(problems); i++)
