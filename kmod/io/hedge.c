@@ -9,7 +9,8 @@
  *   The first good one is copied to the reader. If none is good, the read goes on as usual.
  * - A probe measures a copy that reads have not used lately. Nobody waits for it.
  *
- * All of this is optional, so it never waits for memory.
+ * All of this is optional, so it never waits for memory. Nothing slows down the attempts that have
+ * lost, so the bytes of all attempts at a node are limited.
  */
 #include <linux/hrtimer.h>
 #include <linux/slab.h>
@@ -21,12 +22,14 @@
 #define GFP_OPTIONAL	(GFP_NOWAIT | __GFP_NOMEMALLOC | __GFP_NOWARN)
 #define PROBE_AFTER	HZ			/* a copy is probed if it had no read for so long */
 #define PROBE_SECTORS	(SZ_64K >> SECTOR_SHIFT)
+#define MAX_FIRST	SZ_64M			/* bytes of attempts at a node that stop races, */
+#define MAX_EXTRA	SZ_4M			/* and that stop hedges and probes */
 #define DELAY_FACTOR	3			/* the default delay is so many usual reads, */
 #define DELAY_NS	(500 * NSEC_PER_USEC)	/* plus this */
 
 /**
  * struct dstb_race - a hedged read
- * @read:	its request. That keeps the gate and the volume until the last attempt has ended
+ * @read:	its request. That keeps the volume until the last attempt has ended
  * @refs:	one for each attempt, and one for @timer or the worker that follows it
  * @won:	an attempt has ended the bio of @read, or is about to
  * @delay_us:	what the policy has asked for, or DSTB_HEDGE_DEFAULT
@@ -72,6 +75,11 @@ static struct bio *scratch_alloc(u32 bytes)
 	return bio;
 }
 
+static bool has_room(const struct dstb_node *node, int bytes)
+{
+	return atomic_read(&node->timing.reads.attempts) < bytes;
+}
+
 /* Returns an attempt for the first @nr_sectors of a leg, or NULL. */
 static struct dstb_io *attempt_alloc(const struct dstb_leg *leg, u32 nr_sectors)
 {
@@ -93,10 +101,12 @@ static struct dstb_io *attempt_alloc(const struct dstb_leg *leg, u32 nr_sectors)
 	io->req.data = bio;
 	io->req.nr_sectors = nr_sectors;
 	io->req.scratch = true;
+	io->req.opf &= ~REQ_NOWAIT;
 	io->legs[0].req = &io->req;
 	io->legs[0].node = leg->node;
 	io->legs[0].sector = leg->sector;
 	io->legs[0].sync_gen = leg->sync_gen;
+	atomic_add(nr_sectors << SECTOR_SHIFT, &leg->node->timing.reads.attempts);
 	percpu_ref_get(&io->path->inflight);
 	return io;
 }
@@ -108,13 +118,17 @@ static void attempt_start(struct dstb_io *io)
 
 static void attempt_free(struct dstb_io *io)
 {
+	atomic_sub(io->req.nr_sectors << SECTOR_SHIFT, &io->legs[0].node->timing.reads.attempts);
 	scratch_free(io->req.bio);
 	dstb_io_free(io);
 }
 
 /* ---- probes ---- */
 
-/* A worker starts the probe, because a slow disk may make its submitter wait. */
+/*
+ * A worker starts the probe, because a slow disk may make its submitter wait. Nobody uses its data,
+ * so it passes no gate, and its extent may move meanwhile.
+ */
 static void probe(const struct dstb_leg *leg)
 {
 	const struct dstb_io *read = dstb_leg_io(leg);
@@ -122,11 +136,7 @@ static void probe(const struct dstb_leg *leg)
 
 	if (!io)
 		return;
-	if (!dstb_gate_enter(&io->path->wi->gates, read->extent)) {
-		attempt_free(io);
-		return;
-	}
-	io->extent = read->extent;
+	io->req.opf |= REQ_BACKGROUND;
 	WRITE_ONCE(leg->node->timing.reads.jiffy, jiffies);
 	dstb_io_later(io, attempt_start);
 }
@@ -138,11 +148,23 @@ static noinline void probe_others(struct dstb_io *io, const struct dstb_leg *cho
 	io->ioprio = io->req.bio->bi_ioprio;
 	for (leg = io->legs; leg < io->legs + io->req.nr_legs; leg++)
 		if (leg != chosen && dstb_node_unread_for(leg->node) > PROBE_AFTER &&
-		    dstb_leg_may_read(leg) && READ_ONCE(leg->node->ready))
+		    dstb_leg_may_read(leg) && READ_ONCE(leg->node->ready) &&
+		    has_room(leg->node, MAX_EXTRA))
 			probe(leg);
 }
 
 /* ---- races ---- */
+
+/* Only the error of a disk counts. The other legs are tried again, and may then wait. */
+static void race_lose(struct dstb_io *read)
+{
+	u32 i;
+
+	for (i = 0; i < read->req.nr_legs; i++)
+		if (read->legs[i].state != LEG_FAILED)
+			read->legs[i].state = LEG_UNUSED;
+	dstb_read_done(read);
+}
 
 static void race_put(struct dstb_race *race)
 {
@@ -156,7 +178,7 @@ static void race_put(struct dstb_race *race)
 	if (won)
 		dstb_io_free(read);
 	else
-		dstb_read_done(read);
+		race_lose(read);
 }
 
 static u64 delay_ns(const struct dstb_race *race, const struct dstb_node *node)
@@ -195,6 +217,10 @@ static void race_go_on(struct dstb_io *read)
 	bool late = READ_ONCE(race->last->state) == LEG_STARTED, more;
 	struct dstb_leg *leg = atomic_read(&race->won) ? NULL : dstb_read_next(read, &more);
 
+	if (leg && !has_room(leg->node, MAX_EXTRA)) {
+		hrtimer_start(&race->timer, ms_to_ktime(1), HRTIMER_MODE_REL);
+		return;
+	}
 	if (leg && race_enter(race, leg, more) && late)
 		atomic64_inc(&node->stats.hedged);
 	race_put(race);
@@ -209,8 +235,9 @@ static enum hrtimer_restart race_timer_fn(struct hrtimer *timer)
 /* Returns false if memory is short. Nothing has been sent then. */
 static noinline bool race_start(struct dstb_io *read, struct dstb_leg *leg, u32 delay_us)
 {
-	struct dstb_race *race = kzalloc(sizeof(*race), GFP_OPTIONAL);
+	struct dstb_race *race;
 
+	race = has_room(leg->node, MAX_FIRST) ? kzalloc(sizeof(*race), GFP_OPTIONAL) : NULL;
 	if (!race)
 		return false;
 	race->read = read;
@@ -234,18 +261,23 @@ static void race_win(struct dstb_io *read, struct bio *data)
 	if (!lost)
 		bio_copy_data(read->req.bio, data);
 	dstb_io_end_bio(read, lost ? BLK_STS_MEDIUM : BLK_STS_OK);
+	/* A move must not wait for the attempts that have lost. */
+	dstb_gate_leave(&read->path->wi->gates, read->extent);
+	read->extent = DSTB_NO_EXTENT;
 }
 
-/* Leaves the read as its own leg would have. */
 static void race_note_failure(struct dstb_io *read, const struct dstb_io *io)
 {
 	struct dstb_leg *leg = read->legs;
 
 	while (leg->node != io->legs[0].node)
 		leg++;
-	atomic_add(atomic_read(&io->refused), &read->refused);
-	WRITE_ONCE(read->status, io->status);
-	WRITE_ONCE(leg->state, io->legs[0].state);
+	if (io->status == BLK_STS_TRANSPORT || atomic_read(&io->refused)) {
+		WRITE_ONCE(leg->state, LEG_DONE);
+	} else {
+		WRITE_ONCE(read->status, io->status);
+		WRITE_ONCE(leg->state, LEG_FAILED);
+	}
 }
 
 /* Handles an attempt whose leg has ended, and frees it. Any context. */

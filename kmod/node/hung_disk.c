@@ -269,9 +269,9 @@ static void submit_work_fn(struct work_struct *work)
  * volume, and the submitter of a write would hold back its legs for other disks. So a write needs
  * REQ_NOWAIT, and starts again in a worker if it would have to wait. The writeback throttle ignores
  * that flag, and md takes it for a disk error. So throttled writes, and writes to any disk without
- * blk-mq, always go to submit_work.
+ * blk-mq, always go to submit_work. So do hedged reads, whose reader must not wait for this disk.
  */
-static bool may_submit_here(struct bio *bio)
+static bool may_submit_here(struct bio *bio, bool scratch)
 {
 	const blk_opf_t unthrottled = REQ_SYNC | REQ_IDLE;
 	struct gendisk *disk = bio->bi_bdev->bd_disk;
@@ -280,7 +280,7 @@ static bool may_submit_here(struct bio *bio)
 	if (disk->fops->owner == THIS_MODULE)
 		return true;
 	if (!current->bio_list || !op_is_write(bio_op(bio)))
-		return current->bio_list;
+		return current->bio_list && !scratch;
 	if ((bio->bi_opf & unthrottled) != unthrottled || !queue_is_mq(disk->queue))
 		return false;
 	bio->bi_opf |= REQ_NOWAIT;
@@ -304,7 +304,7 @@ void dstb_tracker_submit(struct dstb_tracker *tracker, struct bio *bio, struct d
 	bio->bi_end_io = tracked_end_io;
 	WRITE_ONCE(io->sent, jiffies);
 	smp_store_release(&io->leg, leg); /* after the vectors: pairs with abandon_one() */
-	if (likely(may_submit_here(bio))) {
+	if (likely(may_submit_here(bio, leg->req->scratch))) {
 		submit_bio_noacct(bio);
 		return;
 	}

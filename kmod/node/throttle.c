@@ -115,6 +115,9 @@ static bool is_worth_timing(const struct dstb_leg *leg)
 
 	if (dstb_node_trails(leg->node) && !req->order)
 		return false;
+	/* Nobody waits for a probe. */
+	if (req->op == REQ_OP_READ && req->opf & REQ_BACKGROUND)
+		return false;
 	if (req->op != REQ_OP_READ && req->op != REQ_OP_WRITE)
 		return req->op == REQ_OP_FLUSH && !req->internal;
 	return !req->internal || req->nr_sectors <= PAGE_SECTORS;

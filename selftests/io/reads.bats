@@ -114,3 +114,56 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 	dm_hole c /dev/raw-c 64 8
 	eio dd if=/dev/dst/v of=/dev/null bs=4k skip=8 count=1 iflag=direct
 }
+
+# Guards against: the error of one attempt and the lost connection of the other add up to a failed read.
+@test "hedge: a read waits for a copy that reconnects, if the other one has a bad sector" {
+	policies hedge
+	far
+	remote b "$(disk b 6 completion_nsec=200000000)"
+	disk raw-a 6 > /dev/null
+	volume v --policy hedge "$(dm_linear a /dev/raw-a)" "dst://$far/b"
+	patterns 1
+	put "$old" /dev/dst/v
+	quiet v
+	dm_hole a /dev/raw-a 64 8
+	dd if=/dev/dst/v of="$BATS_TEST_TMPDIR/got" bs=4k skip=8 count=1 iflag=direct 3>&- &
+	sleep 0.1
+	kill_connections init 7700
+	wait $!
+	cmp -n 4096 -i 32768:0 "$old" "$BATS_TEST_TMPDIR/got"
+}
+
+@test "hedge: reads of io_uring that the local disk must split stay there" {
+	policies hedge
+	exported b "$(disk b 6 completion_nsec=5000000)"
+	volume v --policy hedge --param after=20000 "$(disk a 6 max_sectors=128)" dst://127.0.0.1/b
+	writes 0 1024
+	quiet v
+	fio --name=r --filename=/dev/dst/v --direct=1 --ioengine=io_uring --thread --bs=256k --size=1M --loops=25 > /dev/null
+	node_has v 0 reads 95
+	node_is v 0 errors 0
+}
+
+@test "hedge: the reads that have lost do not pile up behind a slow link" {
+	policies hedge
+	far
+	remote b "$(disk b 6)"
+	volume v --policy hedge "$(disk a 6 completion_nsec=2000000 max_sectors=2048)" "dst://$far/b"
+	patterns 2
+	put "$old" /dev/dst/v
+	quiet v
+	slow_link far init delay 5ms rate 100mbit limit 100000
+	fio --name=r --filename=/dev/dst/v --direct=1 --thread --bs=1M --size=2M --loops=50 > /dev/null
+	node_has v 0 hedged 4
+	[ "$(node_field v 1 in_flight)" -le 8 ]
+}
+
+@test "probes of a very slow disk do not keep its extents from moving" {
+	three spread --size 3M
+	pace a 2500
+	background fio --name=r --filename=/dev/dst/v --direct=1 --thread --size=2M --rw=randread --rate_iops=10 --time_based \
+		--runtime=70 --output=/dev/null
+	sleep 20
+	dstctl node remove v 0
+	retry 45 volume_is v nr_nodes 2
+}
