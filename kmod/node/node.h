@@ -74,7 +74,9 @@ struct dstb_node_config {
  * @report:	gets the target's latest report. @ask makes it send a new one soon. Under RCU.
  *		Optional
  * @instance:	returns a number that changes when the export or the disk restarts. May sleep
- * @round_trip:	returns the nanoseconds that the last PING took, or 0. @ask sends a new one. Any
+ * @round_trip:	returns the nanoseconds of a round trip without a queue, or 0. @ask sends a PING.
+ *		Any context. Optional
+ * @is_backed_up: returns true if an ordered request would wait for others before it is sent. Any
  *		context. Optional
  * @keeps_order: it heeds the barriers of ordered requests, so their sender need not wait for them
  */
@@ -91,6 +93,7 @@ struct dstb_node_ops {
 	void (*report)(const struct dstb_node *node, bool ask, struct dstb_report *report);
 	u64 (*instance)(const struct dstb_node *node);
 	u64 (*round_trip)(const struct dstb_node *node, bool ask);
+	bool (*is_backed_up)(const struct dstb_node *node);
 	bool keeps_order;
 };
 

@@ -167,6 +167,12 @@ static bool is_supported(const struct dstb_leg *leg, const struct dstb_session *
 	return req->op != REQ_OP_WRITE_ZEROES || req->nr_sectors <= lim->max_write_zeroes;
 }
 
+/* A target keeps the order only within a connection. */
+static struct dstb_queue *ordered_queue(const struct dstb_session *session)
+{
+	return session->queues[session->nr_queues - 1];
+}
+
 /* A write may follow its bit only in the session that has got the bit. */
 static bool has_lost_its_bit(const struct dstb_leg *leg)
 {
@@ -196,9 +202,8 @@ static void remote_start(struct dstb_leg *leg)
 		dstb_leg_end(leg, BLK_STS_NOTSUPP);
 		return;
 	}
-	/* A target keeps the order only within a connection. */
-	queue = session->queues[unlikely(leg->req->order) ? session->nr_queues - 1 :
-				raw_smp_processor_id() % session->nr_queues];
+	queue = unlikely(leg->req->order) ? ordered_queue(session) :
+		session->queues[raw_smp_processor_id() % session->nr_queues];
 	queued = dstb_queue_start(queue, leg);
 	/* Keep the queue while sending: the leg may end, and the session be replaced. */
 	if (queued == DSTB_QUEUE_SEND)
@@ -293,12 +298,22 @@ static u64 remote_round_trip(const struct dstb_node *node, bool ask)
 	rcu_read_lock();
 	session = rcu_dereference(node->session);
 	if (session && !READ_ONCE(session->broken)) {
-		ns = READ_ONCE(session->queues[0]->ping_ns);
+		ns = READ_ONCE(session->rtt_ns);
 		if (ask)
 			dstb_queue_ping(session->queues[0]);
 	}
 	rcu_read_unlock();
 	return ns;
+}
+
+static bool remote_is_backed_up(const struct dstb_node *node)
+{
+	struct dstb_session *session;
+
+	guard(rcu)();
+	session = rcu_dereference(node->session);
+	return session && !READ_ONCE(session->broken) &&
+	       !list_empty_careful(&ordered_queue(session)->pace.lanes[DSTB_LANE_ORDERED].waiting);
 }
 
 static u64 remote_instance(const struct dstb_node *node)
@@ -327,5 +342,6 @@ const struct dstb_node_ops dstb_node_remote_ops = {
 	.report = remote_report,
 	.instance = remote_instance,
 	.round_trip = remote_round_trip,
+	.is_backed_up = remote_is_backed_up,
 	.keeps_order = true,
 };

@@ -18,6 +18,7 @@
 /* Returns the time that a write to the most distant node takes; 0 if writes are not to follow. */
 static u64 find_gain(const struct dstb_write_intent *wi)
 {
+	const struct dstb_node_ops *ops;
 	const struct dstb_node *node;
 	u64 gain = 0;
 	u32 i;
@@ -29,8 +30,13 @@ static u64 find_gain(const struct dstb_write_intent *wi)
 		/* An ordered command that fails costs the session. */
 		if (!READ_ONCE(node->ready) || READ_ONCE(node->disk.failing))
 			return 0;
-		if (!dstb_node_trails(node) && dstb_node_distance(node))
-			gain = max(gain, dstb_node_write_latency(node));
+		if (dstb_node_trails(node) || !dstb_node_distance(node))
+			continue;
+		/* The bits would wait behind a stream, and the meta_wq with them. */
+		ops = READ_ONCE(node->ops);
+		if (ops->is_backed_up && ops->is_backed_up(node))
+			return 0;
+		gain = max(gain, dstb_node_write_latency(node));
 	}
 	return gain && !dstb_bitmap_any_bad(wi) ? gain : 0;
 }

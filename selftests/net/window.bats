@@ -78,3 +78,42 @@ at_least() { echo "$1: $2, at least $3"; [ "$2" -ge "$3" ]; }
 	says ^right 0 --role shared roundtrip "$far:7700" b
 	kill -0 "$background"
 }
+
+# mirrors COUNT MIB: creates v1 and so on, each of a local disk and a remote one
+mirrors() {
+	local i
+	policies mirror
+	far
+	for ((i = 1; i <= $1; i++)); do
+		remote "b$i" "$(disk "b$i" "$2" max_sectors=2048)"
+		volume "v$i" --policy mirror "$(disk "a$i" "$2" max_sectors=2048)" "dst://$far/b$i"
+	done
+}
+block() { dd if=/dev/zero of="/dev/dst/$1" bs=4k count=1 seek="$2" oflag=direct status=none; }
+
+@test "a first write does not wait behind a stream that follows its bits" {
+	local began
+	mirrors 1 44
+	slow_link init far delay 10ms rate 100mbit limit 1000
+	sleep 20
+	background dd if=/dev/zero of=/dev/dst/v1 bs=40M count=1 oflag=direct status=none
+	sleep 0.5
+	began=${EPOCHREALTIME/./}
+	block v1 10400
+	at_most "ms for the write" $(((${EPOCHREALTIME/./} - began) / 1000)) 1200
+}
+
+@test "a node that works through ordered writes does not count as silent" {
+	local i pids=()
+	mirrors 4 24
+	ip link set "$(ip -o route get "$far" | awk '{ print $3 }')" gso_max_segs 1
+	slow_link init far delay 20ms rate 16mbit limit 300
+	sleep 20
+	for i in 1 2 3 4; do block "v$i" 5000; done
+	for i in 1 2 3 4; do
+		dd if=/dev/zero of="/dev/dst/v$i" bs=12M count=1 oflag=direct status=none 3>&- & pids+=($!)
+		(sleep 1; block "v$i" 5000) 3>&- & pids+=($!)
+	done
+	wait "${pids[@]}"
+	for i in 1 2 3 4; do node_is "v$i" 1 outages 0; done
+}
