@@ -18,6 +18,7 @@
 #define DISK_SURPLUS	(4 * DST_WIRE_MAX_REQUEST)
 #define LINK_IS_FULL	(DST_WIRE_MAX_REQUEST / 4)	/* bytes for which a PING has waited */
 #define MIN_ROUND_NS	(10 * NSEC_PER_MSEC)
+#define STALE_NS	(10ULL * NSEC_PER_SEC)
 /* A longer round trip is taken for the queue of other traffic, which must not be made longer. */
 #define MAX_RTT_NS	(300 * NSEC_PER_MSEC)
 
@@ -32,6 +33,13 @@ u32 dstb_pace_window(const struct dstb_pace *pace, const struct dstb_leg *leg)
 	return dstb_wire_window(dstb_leg_bytes(leg));
 }
 
+static void start_lane(const struct dstb_pace *pace, struct dstb_lane *lane)
+{
+	lane->limit = min(DISK_SURPLUS, pace->max_limit);
+	lane->moved = 0;
+	lane->began_ns = ktime_get_ns();
+}
+
 static bool admit_one(struct dstb_pace *pace, struct dstb_lane *lane, struct list_head *admitted)
 {
 	struct dstb_leg *leg = list_first_entry_or_null(&lane->waiting, struct dstb_leg, wait);
@@ -39,6 +47,9 @@ static bool admit_one(struct dstb_pace *pace, struct dstb_lane *lane, struct lis
 
 	if (!leg)
 		return false;
+	/* The link may have become slower since the last round. */
+	if (!lane->used && lane->limit > DISK_SURPLUS && ktime_get_ns() > lane->began_ns + STALE_NS)
+		start_lane(pace, lane);
 	used = lane->used + dstb_pace_window(pace, leg);
 	if (lane->used && used > lane->limit)
 		return false;
@@ -118,7 +129,6 @@ void dstb_pace_init(struct dstb_pace *pace, u32 depth, u32 window, u32 max_reque
 	pace->erase_bytes = max_request;
 	for (i = 0; i < DSTB_LANES; i++) {
 		INIT_LIST_HEAD(&pace->lanes[i].waiting);
-		pace->lanes[i].limit = min(DISK_SURPLUS, pace->max_limit);
-		pace->lanes[i].began_ns = ktime_get_ns();
+		start_lane(pace, &pace->lanes[i]);
 	}
 }
