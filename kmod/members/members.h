@@ -263,6 +263,7 @@ void dstb_super_exit(struct dstb_members *members);
 
 /* trail.c */
 void dstb_trail_watch(struct dstb_members *members);
+void dstb_trail_forget(struct dstb_node *node);
 void dstb_trail_ban(struct dstb_members *members);
 void dstb_trail_allow(struct dstb_members *members);
 void dstb_trail_wait(struct dstb_members *members);

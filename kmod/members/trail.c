@@ -144,6 +144,21 @@ static void note_verdict(struct dstb_node *node, enum dstb_trail_verdict verdict
 	node->set->ops->changed(node->set);
 }
 
+/* Forgets that a node was slow, because it has a new disk. Its link is down. Process context. */
+void dstb_trail_forget(struct dstb_node *node)
+{
+	struct dstb_stopwatch *watch = node->timing.stopwatches;
+
+	guard(mutex)(&node->set->nodes_lock);
+	for (; watch < node->timing.stopwatches + ARRAY_SIZE(node->timing.stopwatches); watch++) {
+		WRITE_ONCE(watch->mean_ns, 0);
+		watch->last_ns = 0;
+	}
+	if (node->trail.verdict == DSTB_TRAIL_SLOW)
+		note_verdict(node, DSTB_TRAIL_NO);
+	node->trail.times = 0;
+}
+
 static void stop_waiting_for(struct dstb_node *node)
 {
 	const struct dstb_node_ops *ops = READ_ONCE(node->ops);

@@ -34,6 +34,7 @@ static int admit_disk(struct dstb_node *node, bool overwrite, struct netlink_ext
 	err = r.err ?: dstb_super_wipe(node);
 	if (err)
 		return err;
+	dstb_trail_forget(node);
 	/* The connect work waits for life->lock, and finds the node admitted. */
 	dstb_life_command(node, DSTB_ON_RESUME, "");
 	dstb_admit_new_disk(node);

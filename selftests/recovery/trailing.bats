@@ -288,3 +288,10 @@ slow_down() {
 	again v --degraded /dev/c
 	got "$new" /dev/dst/v 4
 }
+
+@test "the successor of a slow disk does not count as slow" {
+	three 16
+	slow_down a 0
+	dstctl node replace v 0 "$(disk n 16)" --wait
+	in_sync v 5
+}
