@@ -217,7 +217,9 @@ static bool consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 ext
 		return false;
 	}
 	moves->pass->waits = true;
-	dstb_moves_explain(moves, "extents wait until node %u is in sync", obstacle);
+	dstb_moves_explain(moves, "extents wait until node %u is in sync%s", obstacle,
+			   dstb_node_is_async_copy(set->nodes[obstacle]) ?
+			   ". It is asynchronous: change that for now (sites: --param sync=1)" : "");
 	return false;
 }
 

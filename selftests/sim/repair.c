@@ -83,6 +83,17 @@ static int finish_pass(struct dst_handle *dst, unsigned int was_stuck, unsigned 
 	return volume_rebalance(dst, 0, 0);
 }
 
+/* No move takes a copy to an asynchronous node: docs/user/limits.md. The volume says what to do. */
+static int make_synchronous(struct dst_handle *dst, unsigned int a, unsigned int b)
+{
+	const char *param = "sync=1";
+	DST_OPTS(dst_volume_settings, settings, .params = &param, .nr_params = 1);
+
+	(void)a;
+	(void)b;
+	return dst_volume__set(dst, VOLUME, &settings);
+}
+
 /* A pass that was not cancelled, and has room, must end without help. */
 void repair_pass(void)
 {
@@ -94,6 +105,12 @@ void repair_pass(void)
 
 	if (!volume.moves || !status->there || now() < last + 10 || operator_busy())
 		return;
+	if (status->info.moving && status->pass_needs_sync) {
+		last = now();
+		oracle_change();
+		operator_does((unsigned int)volume.home, CHANGE, make_synchronous, 0, 0);
+		return;
+	}
 	was_stuck &= now() < last + 30;
 	if (!status->info.moves_paused &&
 	    !(ended && unfinished &&

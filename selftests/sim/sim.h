@@ -96,6 +96,7 @@ struct status {
 	struct dst_volume_info info; /* without the strings */
 	char policy[16];
 	bool has_move_reason;
+	bool pass_needs_sync;
 	unsigned int nr_nodes;
 	unsigned int states[DISKS];
 	unsigned int rejections[DISKS];

@@ -18,6 +18,7 @@ static int see_volume(const struct dst_volume_info *info, void *arg)
 	status->info = *info;
 	snprintf(status->policy, sizeof(status->policy), "%s", info->policy ?: "");
 	status->has_move_reason = info->move_reason && *info->move_reason;
+	status->pass_needs_sync = status->has_move_reason && strstr(info->move_reason, "sync=1");
 	return 0;
 }
 
