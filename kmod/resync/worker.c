@@ -38,9 +38,16 @@ static bool has_repairs(struct dstb_sync *sync)
 	return !kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock);
 }
 
+/* Returns true if min_copies makes writes wait for a resync. No policy may put it off then. */
+static bool writes_wait(const struct dstb_sync *sync)
+{
+	return READ_ONCE(sync->set->lacks_copies);
+}
+
 static bool nodes_must_wait(const struct dstb_sync *sync)
 {
-	return READ_ONCE(sync->paused) || (sync->deferred && time_before(jiffies, sync->deferred));
+	return READ_ONCE(sync->paused) ||
+	       (sync->deferred && time_before(jiffies, sync->deferred) && !writes_wait(sync));
 }
 
 /* Returns the first region from @from on that is due for a resync, or nr_regions. */
@@ -134,6 +141,8 @@ static u32 ask_policy(struct dstb_sync *sync, u32 next, u32 *pause_ms)
 
 	sync->asked = now;
 	answer = dstb_ask_resync_next(&sync->set->binding, &ctx.next);
+	if (answer == DSTB_RESYNC_LATER && writes_wait(sync))
+		answer = -1;
 	WRITE_ONCE(sync->deferred, answer == DSTB_RESYNC_LATER ? (jiffies + DEFER) | 1 : 0);
 	if (answer == DSTB_RESYNC_LATER)
 		return test_bit(next, sync->wi->unclean) ? next : sync->wi->nr_regions;

@@ -493,6 +493,7 @@ struct dstb_policy_ops {
 	 *
 	 * After DSTB_RESYNC_LATER, nodes get no regions for ten seconds. Then DST asks again.
 	 * Copies that a crash or a failed write may have left different are still made equal.
+	 * That answer is ignored while writes wait, because too few copies are in sync.
 	 * Return: 0 to use the outputs in @next, DSTB_RESYNC_LATER, or a negative number for the
 	 * default.
 	 */
