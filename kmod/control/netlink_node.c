@@ -407,6 +407,7 @@ static int put_lag(struct sk_buff *skb, struct dstb_node *node)
 static int put_member(struct sk_buff *skb, struct dstb_node *node)
 {
 	const struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
+	const struct dstb_sync *sync = dstb_members_of(node->set)->sync;
 	unsigned long since = READ_ONCE(node->since), end = READ_ONCE(node->life->grace_end);
 	u32 ms = jiffies_to_msecs(jiffies - READ_ONCE(node->sync.stamp));
 	u64 left_ms = 0, total = 0, done = 0;
@@ -418,6 +419,9 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 		total = (u64)node->sync.total << wi->shift;
 		done = (u64)node->sync.done << wi->shift;
 	}
+	/* A resync that waits has no rate, and so no time left. */
+	if (sync && (READ_ONCE(sync->paused) || READ_ONCE(sync->deferred)))
+		done = 0;
 	if ((node->config.witness && nla_put_flag(skb, DST_A_NODE_WITNESS)) ||
 	    (is_needed(node) && nla_put_flag(skb, DST_A_NODE_NEEDED)) ||
 	    (dstb_node_has_mark(node, DSTB_MARK_RECORDED) &&

@@ -44,6 +44,25 @@ has_no_copiers() { [ "$(copier_mib)" = 0 ]; }
 	stopped_equal /dev/a /dev/b
 }
 
+# Guards against: the node keeps the latency of its old disk, so only a few KiB are under way.
+@test "beside requests, a distant disk that replaces a local one is resynced at the speed of the link" {
+	local began
+	virtual_time
+	local_pair 66
+	far
+	remote c "$(disk c 66 max_sectors=2048)"
+	misses 64
+	slow_link init far delay 10ms rate 400mbit limit 100000
+	slow_link far init delay 10ms limit 100000
+	background fio --name=w --filename=/dev/dst/v --rw=randwrite --bs=4k --direct=1 --size=1M --rate_iops=20 --time_based \
+		--runtime=12 --output=/dev/null
+	dstctl node replace v 1 "dst://$far/c"
+	began=$(now_ms)
+	in_sync v
+	echo "$(($(now_ms) - began)) ms"
+	[ $(($(now_ms) - began)) -lt 6000 ]
+}
+
 @test "a move keeps many pieces under way" {
 	local began
 	virtual_time
@@ -136,6 +155,8 @@ has_no_copiers() { [ "$(copier_mib)" = 0 ]; }
 	run dstctl status
 	[[ $output == *"dstctl volume set v --resync resume"* ]]
 	equal metric "$(metric dst_volume_resync_paused)" 1
+	run timeout 15 dstctl monitor --delay 1
+	[[ $output == *"the resync of volume v is paused"* ]]
 	got "$data" /dev/dst/v
 	dstctl volume set v --resync resume
 	in_sync v
@@ -171,13 +192,35 @@ has_no_copiers() { [ "$(copier_mib)" = 0 ]; }
 	sleep 30
 	node_is v 1 dirty $((8 << 20))
 	run dstctl status
-	[[ $output == *"the resync waits until policy night allows it"* ]]
+	[[ $output == *"the resync waits until policy night allows it"*"--param hours=24"* ]]
 	equal metric "$(metric dst_volume_resync_deferred)" 1
 	dstctl volume set v --param hours=24
 	in_sync v 15
 	volume_is v resync_deferred false
 	volume_is v policy_faults 0
 	stopped_equal /dev/a /dev/b
+}
+
+@test "night resyncs at once if writes wait for min_copies" {
+	policies night
+	volume v --policy night --param from=$(((EPOCHSECONDS / 3600 + 3) % 24)) "$(disk a 10)" "$(disk b 10)"
+	quiet v
+	misses 2
+	dstctl node resume v 1
+	retry 10 volume_is v resync_deferred true
+	dstctl volume set v --param min_copies=2
+	within 5 writes 0
+	in_sync v 5
+}
+
+@test "a change of the policy warns if it drops min_copies" {
+	local_pair 10
+	policies night
+	dstctl volume set v --param min_copies=2
+	run dstctl volume policy v night --dry-run
+	[[ $output == *"does not keep min_copies=2"* ]]
+	run dstctl volume policy v night --param min_copies=2
+	[[ $output != *warning* ]]
 }
 
 @test "night begins by itself when its window opens" {

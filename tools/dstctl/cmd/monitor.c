@@ -98,6 +98,9 @@ static bool report_volume(const struct context *ctx, const char *event, const js
 	if (!strcmp(event, "node-flapping"))
 		snprintf(summary, sizeof(summary), "volume %s loses a node again and again",
 			 json_text(volume, "name"));
+	if (!strcmp(event, "resync-paused"))
+		snprintf(summary, sizeof(summary), "the resync of volume %s is paused",
+			 json_text(volume, "name"));
 	if (!strcmp(event, "node-slow"))
 		snprintf(summary, sizeof(summary), "a node of volume %s can't keep up",
 			 json_text(volume, "name"));
@@ -192,6 +195,8 @@ static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, 
 	snprintf(moved, sizeof(moved), "%ju", (uintmax_t)json_number(volume, "move_done"));
 	if (json_flag(volume, "moves_stuck"))
 		add_alert(alerts, before, "moves-stuck", moved, monitor->delay_ms);
+	if (json_flag(volume, "resync_paused") && json_find(nodes, "state", "syncing"))
+		add_alert(alerts, before, "resync-paused", "", monitor->delay_ms);
 	if (json_flag(volume, "failover_blocked") && !json_find(nodes, "state", "syncing"))
 		add_alert(alerts, before, "no-failover", "", monitor->delay_ms);
 	return alerts;

@@ -209,19 +209,26 @@ static int set_with_params(const struct context *ctx, struct dst_volume_settings
 	return status;
 }
 
+/* The copies that the policy of a volume wants, and those that a write needs. */
+struct copies {
+	uint32_t wanted;
+	uint32_t least;
+};
+
 static int copy_copies(const struct dst_volume_info *info, void *copies)
 {
-	*(uint32_t *)copies = info->copies;
+	*(struct copies *)copies = (struct copies) { info->copies, info->min_copies };
 	return 0;
 }
 
-/* Returns the copies that the policy of a volume wants, or 0. */
-static uint32_t copies_of(const struct context *ctx, const char *name)
+static bool gives_min_copies(const struct context *ctx)
 {
-	uint32_t copies = 0;
+	const struct given *opt;
 
-	dst_volume__for_each(ctx->dst, name, copy_copies, &copies);
-	return copies;
+	for (opt = ctx->opts; opt < ctx->opts + ctx->nopts; opt++)
+		if (!strcmp(opt->def->name, "param") && strstr(opt->value, "min_copies="))
+			return true;
+	return false;
 }
 
 /* A new policy has its own default for the copies, so the operator may not expect fewer. */
@@ -237,9 +244,11 @@ static void warn_of_fewer_copies(const char *name, const struct dst_volume_setti
 static int change_volume(const struct context *ctx, struct dst_volume_settings *settings)
 {
 	const char *name = settings->name && !settings->dry_run ? settings->name : ctx->args[0];
-	uint32_t before = settings->policy ? copies_of(ctx, name) : 0;
+	struct copies before = { 0 };
 	int status, err;
 
+	if (settings->policy)
+		dst_volume__for_each(ctx->dst, name, copy_copies, &before);
 	hold_signals(true);
 	status = set_with_params(ctx, settings);
 	/* After EIO the volume has changed, although too few nodes have stored that. */
@@ -252,7 +261,10 @@ static int change_volume(const struct context *ctx, struct dst_volume_settings *
 	hold_signals(false);
 	if (status)
 		return status;
-	warn_of_fewer_copies(name, settings, before);
+	warn_of_fewer_copies(name, settings, before.wanted);
+	if (before.least > 1 && !gives_min_copies(ctx))
+		warn("warning: the new policy does not keep min_copies=%u. To keep it, give --param min_copies=%u",
+		     before.least, before.least);
 	if (settings->policy || settings->nr_params)
 		print_layout(ctx, name, settings->plan);
 	return report_plan(ctx, name, settings->plan, NO_NODE, json_pack("{s:s}", "changed", name));

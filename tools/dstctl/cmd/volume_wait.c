@@ -85,6 +85,8 @@ static const char *current_state(const json_t *volume)
 {
 	if (json_flag(volume, "resync_paused"))
 		return "paused in its resync";
+	if (json_flag(volume, "resync_deferred"))
+		return "waiting for its policy to allow the resync";
 	if (json_flag(volume, "moving"))
 		return json_flag(volume, "moves_paused") ? "paused in its moves" : "moving data";
 	if (leaving_node(volume))

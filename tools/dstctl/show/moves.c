@@ -135,6 +135,18 @@ static bool lacks_copies(const json_t *volume)
 	return json_number(volume, "least_copies") < json_number(volume, "copies");
 }
 
+static void add_deferred_problem(json_t *problems, const json_t *volume)
+{
+	json_t *problem = add_problem(problems, "resync-deferred",
+				      "the resync waits until policy %s allows it",
+				      json_text(volume, "policy"));
+
+	if (!json_is(volume, "policy", "night"))
+		return;
+	add_advice(problem, "To resync now, open its window, and set it back afterwards");
+	add_command(problem, "dstctl volume set %s --param hours=24", json_text(volume, "name"));
+}
+
 static void add_resync_problem(json_t *problems, const json_t *volume)
 {
 	bool syncing = json_find(json_object_get(volume, "nodes"), "state", "syncing");
@@ -147,10 +159,8 @@ static void add_resync_problem(json_t *problems, const json_t *volume)
 					"resyncs, moves and scrubs are paused. To go on"),
 			    "dstctl volume set %s --resync resume", name);
 	else if (syncing && json_flag(volume, "resync_deferred"))
-		add_problem(problems, "resync-deferred",
-			    "the resync waits until policy %s allows it",
-			    json_text(volume, "policy"));
-	else if (limit && (syncing || json_flag(volume, "moving")))
+		add_deferred_problem(problems, volume);
+	if (limit && (syncing || json_flag(volume, "moving")))
 		add_command(add_problem(problems, "resync-limited",
 					"copying is limited to %s/s. To lift that",
 					size_text(limit, size)),

@@ -26,7 +26,7 @@ json_t *add_problem(json_t *problems, const char *code, const char *format, ...)
 }
 
 /* Adds a sentence to a problem. */
-static void add_advice(json_t *problem, const char *advice)
+void add_advice(json_t *problem, const char *advice)
 {
 	json_object_set_new(problem, "text",
 			    json_sprintf("%s. %s", json_text(problem, "text"), advice));

@@ -74,6 +74,7 @@ void add_move_problems(json_t *volume);
 
 /* problems.c */
 __printf(3, 4) json_t *add_problem(json_t *problems, const char *code, const char *format, ...);
+void add_advice(json_t *problem, const char *advice);
 __printf(2, 3) void add_command(json_t *problem, const char *format, ...);
 void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 		      const struct dst_node_info *node);
