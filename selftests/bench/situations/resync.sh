@@ -9,10 +9,12 @@ big a random
 has_begun() { awk '{ exit $7 <= 8192 }' "/sys/block/new$n/stat"; }
 n=0
 # Round trip in microseconds, Gbit/s, seconds for TCP to gain speed, seconds of a measurement
-for kind in "200 10 0.1 0.2" "200 1 0.1 1" "10000 1 1 1" "10000 10 1 0.5" "50000 1 3 3"; do
+for kind in "200 10 0.1 0.2" "200 1 0.1 1" "10000 1 1 1" "10000 10 1 0.5" "50000 1 3 3" "50000 10 1 2"; do
 	read -r rtt gbit ramp time <<< "$kind"
 	n=$((n + 1)) kind="$(awk "BEGIN { print $rtt / 1000 }") ms, $gbit Gbit/s"
 	wire "$rtt" "$gbit"
+	# The last link holds more than this small machine gives to TCP by default.
+	[ $((rtt * gbit)) -lt 500000 ] || large_buffers
 	big new$n
 	rebuild /dev/mapper/a /dev/mapper/new$n
 	eventually has_begun
