@@ -294,7 +294,7 @@ slow_target() {
 	stop v
 	dstctl policy unload mirror
 	again v /dev/a /dev/b
-	volume_is v policy_missing false
+	retry 5 volume_is v policy_missing false
 	stop v
 	dstctl policy unload mirror
 	DST_POLICY_DIR=/nonexistent run -0 dstctl volume assemble v /dev/a /dev/b

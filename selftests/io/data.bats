@@ -38,6 +38,9 @@ on_mirror() {
 	volume v --policy mirror /dev/a dst://127.0.0.1/b "dst+unix:///c?socket=$BATS_TEST_TMPDIR/socket"
 }
 
+# all_in_sync: on a busy host, one of three copies may count as slow for a while
+all_in_sync() { dstctl volume wait v --until in-sync --timeout 90; }
+
 # alike DISK...: fails if the data on the disks differs
 alike() {
 	local first=$1 other
@@ -66,6 +69,7 @@ no_exports() {
 @test "fio verifies: mirror over local, TCP and UNIX; the copies are equal" {
 	on_mirror 33
 	verified /dev/dst/v 4 8
+	all_in_sync
 	stop v
 	no_exports b c
 	alike /dev/a /dev/b /dev/c
@@ -101,6 +105,7 @@ no_exports() {
 	# Four jobs write to the same sectors. Reads can return the data of any job, but the copies must be equal in the end.
 	fio --name=overlap --filename=/dev/dst/v --ioengine=io_uring --direct=1 --iodepth=32 --rw=randrw --numjobs=4 \
 		--size=4M --io_size=12M --norandommap --bssplit=512/30:4k/30:12k/20:256k/20 --output="$BATS_TEST_TMPDIR/fio"
+	all_in_sync
 	stop v
 	no_exports b c
 	alike /dev/a /dev/b /dev/c
@@ -148,6 +153,7 @@ no_exports() {
 	# With huge pages the kernel creates a single bio for each request.
 	fio --name=large --filename=/dev/dst/v --ioengine=io_uring --direct=1 --iodepth=2 --bs=32M --size=64M --rw=write \
 		--iomem=mmaphuge --verify=crc32c --verify_fatal=1 --output="$BATS_TEST_TMPDIR/fio"
+	all_in_sync
 	stop v
 	no_exports b c
 	alike /dev/a /dev/b /dev/c
@@ -373,6 +379,7 @@ xfs() { file_system xfs --unsupported -f -s size=512 -b size=4096 -l size=16m; }
 @test "xfs on mirror over local, TCP and UNIX; the copies are equal" {
 	on_mirror 48
 	xfs
+	all_in_sync
 	stop v
 	no_exports b c
 	alike /dev/a /dev/b /dev/c

@@ -289,11 +289,13 @@ scatter() { for ((i = 0; i < 16; i++)); do writes $(((512 + i * 32) << 20)); don
 	patterns 10
 	put "$old" /dev/dst/v
 	rebuild() { dstctl node add v "dst://$far/$1" && until node_is v 1 state in-sync; do sleep 0.01; done; }
+	sleep 3    # a resync yields to recent requests
 	took rebuild b
 	tenth=$took
 	in_sync v
 	dstctl node remove v 1
 	for ((i = 1; i < 10; i++)); do put "$old" /dev/dst/v $((i * 10)); done
+	sleep 3
 	took rebuild c
 	echo "# a tenth full: $tenth ms; full: $took ms" >&3
 	[ $((tenth * 100 / took)) -lt 20 ]

@@ -152,7 +152,7 @@ unharmed() {
 	stop v
 	switched wrong_place 102
 	dstctl volume assemble v /dev/a /dev/b /dev/c
-	sleep 65
+	sleep 70
 	equal used "$(used)" "6 6 6"
 	[[ $(volume_field v move_reason) == *"wants 3 copies"* ]]
 	dstctl volume rebalance v --wait

@@ -143,7 +143,8 @@ fail_writes() { dm_table "$1" "0 $(sectors "$2") flakey $2 0 0 1 1 error_writes"
 	cut_and_crash
 	echo 60000 > /sys/kernel/debug/dst/first_region_ms
 	defer eval 'echo 0 > /sys/kernel/debug/dst/first_region_ms'
-	again v --takeover "${where[@]}"
+	# Node 2 must be back before the grace time of the others ends.
+	again v --takeover --grace 20 "${where[@]}"
 	defer let_go
 	in_window
 	# The record that drops node 2 gets no vote.
