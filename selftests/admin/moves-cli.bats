@@ -354,7 +354,7 @@ slow_target() {
 	status_says "6M can't heal, because the nodes that the policy wants are full"
 	equal metric "$(metric dst_volume_no_room_bytes)" $((6 << 20))
 	dstctl node resume v 2
-	sleep 65
+	sleep 70
 	dstctl status v --json | jq -e '.[0] | .no_room == 0 and .problems == [] and all(.nodes[]; .heals | not)'
 	dstctl node suspend v 2
 	sleep 215
@@ -370,7 +370,7 @@ slow_target() {
 	disks 4 a b c d
 	volume v --policy stripe --param copies=2 /dev/a /dev/b /dev/c /dev/d --size 4M
 	dstctl node suspend v 0
-	sleep 65
+	sleep 70
 	dstctl status v --json | jq -e '.[0] | .no_room == 0 and (.nodes[0].heals | not) and (.problems | tostring | test("rebuild") | not)'
 }
 

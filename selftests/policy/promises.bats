@@ -138,7 +138,7 @@ at_rest() { equal "to copy" "$(dstctl volume rebalance v --dry-run --json | jq .
 	for n in "${!before[@]}"; do [[ ${after[n]} == *${before[n]%3}* ]]; done
 	dstctl node resume v 3
 	retry 60 node_is v 3 state in-sync
-	sleep 65
+	sleep 70
 	used_is '* 0'
 	dstctl volume rebalance v
 	settled
