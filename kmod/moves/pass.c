@@ -219,7 +219,7 @@ static bool consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 ext
 	moves->pass->waits = true;
 	dstb_moves_explain(moves, "extents wait until node %u is in sync%s", obstacle,
 			   dstb_node_is_async_copy(set->nodes[obstacle]) ?
-			   ". It is asynchronous: change that for now (sites: --param sync=1)" : "");
+			   ". It is asynchronous; with sites, set sync=1 for now" : "");
 	return false;
 }
 

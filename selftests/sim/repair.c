@@ -86,9 +86,10 @@ static int finish_pass(struct dst_handle *dst, unsigned int was_stuck, unsigned 
 /* No move takes a copy to an asynchronous node: docs/user/limits.md. The volume says what to do. */
 static int make_synchronous(struct dst_handle *dst, unsigned int a, unsigned int b)
 {
+	DST_OPTS(dst_volume_settings, settings, .nr_params = 1);
 	const char *param = "sync=1";
-	DST_OPTS(dst_volume_settings, settings, .params = &param, .nr_params = 1);
 
+	settings.params = &param;
 	(void)a;
 	(void)b;
 	return dst_volume__set(dst, VOLUME, &settings);

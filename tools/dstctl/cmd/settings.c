@@ -263,8 +263,8 @@ static int change_volume(const struct context *ctx, struct dst_volume_settings *
 		return status;
 	warn_of_fewer_copies(name, settings, before.wanted);
 	if (before.least > 1 && !gives_min_copies(ctx))
-		warn("warning: the new policy does not keep min_copies=%u. To keep it, give --param min_copies=%u",
-		     before.least, before.least);
+		warn("warning: the new policy does not keep min_copies=%u. %s",
+		     before.least, "To keep it, give it with --param");
 	if (settings->policy || settings->nr_params)
 		print_layout(ctx, name, settings->plan);
 	return report_plan(ctx, name, settings->plan, NO_NODE, json_pack("{s:s}", "changed", name));
