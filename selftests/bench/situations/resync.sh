@@ -26,4 +26,5 @@ for kind in "200 10 0.1 0.2" "200 1 0.1 1" "10000 1 1 1" "10000 10 1 0.5" "50000
 	figure "$kind, busy" "$seen" MB/s '>=' $((link * 60 / 100))
 	figure "$kind, p99 of the writes" "$p99" us '<=' $((2 * (rtt + 140) + 1000))
 	down
+	sleep 2    # a resync yields to recent requests
 done

@@ -25,6 +25,7 @@ both() { [ "$(grep -c "$1" /proc/drbd)" = 2 ]; }
 pair() {
 	port=$((port + 2))
 	side 0 "$1" "$3"
+	sleep 0.17    # in virtual time, two sides that start together can cross for ever
 	side 1 "$2" "$3"
 	eventually both cs:Connected
 	sleep 1    # until each side has the state of the other
