@@ -18,7 +18,7 @@
 #define DISK_SURPLUS	(4 * DST_WIRE_MAX_REQUEST)
 #define LINK_IS_FULL	(DST_WIRE_MAX_REQUEST / 4)	/* bytes for which a PING has waited */
 #define MIN_ROUND_NS	(10 * NSEC_PER_MSEC)
-#define STALE_NS	(10ULL * NSEC_PER_SEC)
+#define STALE_NS	(10ULL * NSEC_PER_SEC)	/* an idle lane forgets an older limit */
 /* A longer round trip is taken for the queue of other traffic, which must not be made longer. */
 #define MAX_RTT_NS	(300 * NSEC_PER_MSEC)
 

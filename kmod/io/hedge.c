@@ -22,8 +22,8 @@
 #define GFP_OPTIONAL	(GFP_NOWAIT | __GFP_NOMEMALLOC | __GFP_NOWARN)
 #define PROBE_AFTER	HZ			/* a copy is probed if it had no read for so long */
 #define PROBE_SECTORS	(SZ_64K >> SECTOR_SHIFT)
-#define MAX_FIRST	SZ_64M			/* bytes of attempts at a node that stop races, */
-#define MAX_EXTRA	SZ_4M			/* and that stop hedges and probes */
+#define MAX_FIRST	SZ_64M			/* bytes of attempts at a node: no new race */
+#define MAX_EXTRA	SZ_4M			/* likewise: no new hedge or probe */
 #define DELAY_FACTOR	3			/* the default delay is so many usual reads, */
 #define DELAY_NS	(500 * NSEC_PER_USEC)	/* plus this */
 
@@ -217,6 +217,7 @@ static void race_go_on(struct dstb_io *read)
 	bool late = READ_ONCE(race->last->state) == LEG_STARTED, more;
 	struct dstb_leg *leg = atomic_read(&race->won) ? NULL : dstb_read_next(read, &more);
 
+	/* The timer keeps its reference, and asks again. */
 	if (leg && !has_room(leg->node, MAX_EXTRA)) {
 		hrtimer_start(&race->timer, ms_to_ktime(1), HRTIMER_MODE_REL);
 		return;
@@ -232,7 +233,7 @@ static enum hrtimer_restart race_timer_fn(struct hrtimer *timer)
 	return HRTIMER_NORESTART;
 }
 
-/* Returns false if memory is short. Nothing has been sent then. */
+/* Returns false if memory is short, or the node has too many attempts. Nothing was sent then. */
 static noinline bool race_start(struct dstb_io *read, struct dstb_leg *leg, u32 delay_us)
 {
 	struct dstb_race *race;
@@ -266,6 +267,7 @@ static void race_win(struct dstb_io *read, struct bio *data)
 	read->extent = DSTB_NO_EXTENT;
 }
 
+/* A leg without an error of its disk becomes LEG_DONE, so that the race does not try it again. */
 static void race_note_failure(struct dstb_io *read, const struct dstb_io *io)
 {
 	struct dstb_leg *leg = read->legs;
