@@ -121,11 +121,14 @@ hedged() { dstctl node show v --json | jq 'map(.hedged) | add'; }
 	far
 	remote b "$(disk b 6 completion_nsec=200000000)"
 	disk raw-a 6 > /dev/null
-	volume v --policy hedge "$(dm_linear a /dev/raw-a)" "dst://$far/b"
+	dm_linear bad /dev/raw-a > /dev/null
+	volume v --policy hedge "$(dm_linear a /dev/mapper/bad)" "dst://$far/b"
 	patterns 1
 	put "$old" /dev/dst/v
 	quiet v
-	dm_hole a /dev/raw-a 64 8
+	# The error must come after the connection has broken.
+	dm_hole bad /dev/raw-a 64 8
+	dm_table a "0 12288 delay /dev/mapper/bad 0 400 /dev/mapper/bad 0 0"
 	dd if=/dev/dst/v of="$BATS_TEST_TMPDIR/got" bs=4k skip=8 count=1 iflag=direct 3>&- &
 	sleep 0.1
 	kill_connections init 7700

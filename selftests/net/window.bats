@@ -106,6 +106,7 @@ block() { dd if=/dev/zero of="/dev/dst/$1" bs=4k count=1 seek="$2" oflag=direct 
 @test "a node that works through ordered writes does not count as silent" {
 	local i pids=()
 	mirrors 4 24
+	for i in 1 2 3 4; do dd if=/dev/zero of="/dev/dst/v$i" bs=1M count=21 oflag=direct status=none; done
 	ip link set "$(ip -o route get "$far" | awk '{ print $3 }')" gso_max_segs 1
 	slow_link init far delay 20ms rate 16mbit limit 300
 	sleep 20

@@ -48,7 +48,8 @@ has_no_copiers() { [ "$(copier_mib)" = 0 ]; }
 @test "beside requests, a distant disk that replaces a local one is resynced at the speed of the link" {
 	local began
 	virtual_time
-	local_pair 66
+	policies mirror
+	volume v --policy mirror "$(disk a 66 completion_nsec=50000)" "$(disk b 66 completion_nsec=50000)"
 	far
 	remote c "$(disk c 66 max_sectors=2048)"
 	misses 64
@@ -60,7 +61,7 @@ has_no_copiers() { [ "$(copier_mib)" = 0 ]; }
 	began=$(now_ms)
 	in_sync v
 	echo "$(($(now_ms) - began)) ms"
-	[ $(($(now_ms) - began)) -lt 6000 ]
+	[ $(($(now_ms) - began)) -lt 3000 ]
 }
 
 @test "a move keeps many pieces under way" {
