@@ -93,13 +93,20 @@ static bool is_slow(struct dstb_node *node, const struct dstb_trail *question)
 	       question->trailing_ms < LEAST_MS << min(trail->times - 1, DOUBLINGS);
 }
 
-/* A new node must not trail only because the nodes that it replaces still count as copies. */
+/*
+ * A node must not trail only because the nodes that it replaces still count as copies. That also
+ * holds after its resync, until they are removed. Needs the lock of the node set.
+ */
 static u32 count_predecessors(const struct dstb_node *node)
 {
+	struct dstb_node_set *set = node->set;
 	u32 nr = 0, i;
 
-	for (i = 0; i < node->set->nr_data && READ_ONCE(node->newcomer); i++)
-		nr += node->set->nodes[i]->config.leaving && dstb_node_in_sync(node->set->nodes[i]);
+	for (i = 0; i < set->nr_data; i++)
+		nr += i != node->index && set->nodes[i]->config.leaving &&
+		      dstb_node_in_sync(set->nodes[i]) &&
+		      (READ_ONCE(node->newcomer) ||
+		       dstb_nodes_have_data(set, i, DSTB_LINK_READY, set->map.geo.copies));
 	return nr;
 }
 
@@ -120,9 +127,9 @@ static enum dstb_trail_verdict decide(struct dstb_node *node)
 	question.slow = is_slow(node, &question);
 	verdict = dstb_ask_trail(&set->binding, &question);
 	WRITE_ONCE(node->backlog.limit, question.limit);
+	spin_lock_irq(&set->lock);
 	if (verdict == DSTB_TRAIL_SLOW)
 		question.copies += count_predecessors(node);
-	spin_lock_irq(&set->lock);
 	if (verdict && (dstb_members_of(set)->trail_bans ||
 			!dstb_core_may_trail(set->core, node->index, question.copies)))
 		verdict = DSTB_TRAIL_NO;
