@@ -2,15 +2,23 @@
 /*
  * Disks in memory that behave as badly as real ones: each request takes a random time, what was
  * not flushed may be lost with the power, and requests hang or fail when they are told to. For
- * selftests/sim, where random numbers come from the seed.
+ * selftests/sim, where random numbers come from the seed. Only sectors with data take memory.
  *
- * A line written to /sys/module/simdisk/parameters/command is one: DISK VERB [NUMBER [NUMBER]]
+ * A line written to /sys/module/simdisk/parameters/command is one: DISK VERB [NUMBER]...
  *	add SECTORS CACHE	make /dev/simDISK; with a volatile write cache if CACHE is not 0
  *	remove			forget it
  *	off PERCENT		power off, and so many per cent of what was not flushed is lost
  *	on			power on: the same contents, another device (diskseq)
  *	grow SECTORS		becomes larger by so many
  *	delay MIN MAX		how long a request takes, in microseconds
+ *	rate MB			it moves so many MB in a second, one request at a time; 0: no limit
+ *	slow SECTOR COUNT MS	a write to one of these takes so much longer; COUNT 0 ends it
+ *	zeroes CAN, discard CAN	0: it has no such command
+ *	thin CHUNK STALE	it allocates chunks of so many sectors, and a discard frees only
+ *				whole ones. A free chunk reads as zeroes. If STALE is not 0, the
+ *				rest of a new chunk has old data, as in a pool that does not zero
+ *	pool SECTORS		a thin disk has no space beyond so many; 0: no limit
+ *	stale SECTOR COUNT	these have the data of an earlier user
  *	hang WHICH, fail WHICH	1: reads, 2: all others, 3: both, 4: flushes; until it is set to 0
  *	bad SECTOR COUNT	these can't be read until they are written
  *	mend SECTOR		all from this one on can be read again
@@ -18,18 +26,26 @@
  *	save, restore		remember the contents; put the disk back to what was remembered
  *	blank			as a new disk
  *	clone FROM PERCENT	while it is off: becomes what disk FROM would be after "off PERCENT"
+ *
+ * /sys/kernel/debug/simdisk/DISK/ shows a disk, also one that is off or hangs:
+ *	allocated		sectors that a thin disk has taken from its pool
+ *	contents		its sectors. A bad one fails with ENODATA until a request has failed
+ *				on it, and then with EIO
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
 #include <linux/blk-mq.h>
+#include <linux/debugfs.h>
 #include <linux/hrtimer.h>
 #include <linux/module.h>
 #include <linux/prandom.h>
 #include <linux/random.h>
 #include <linux/xarray.h>
 
-#define NR_DISKS 16
+#define NR_DISKS 32
 #define UNREADABLE XA_MARK_0
+#define NOTICED XA_MARK_1 /* a request has failed on it */
+#define GIB (1U << 21) /* sectors */
 
 enum which {
 	READS = 1,
@@ -41,9 +57,11 @@ enum which {
  * struct sim_disk - a disk; its contents outlive the device
  * @set:	tags of its requests
  * @disk:	the device; NULL while the power is off
+ * @folder:	in debugfs
  * @lock:	protects what follows
  * @sectors:	size
- * @data:	the sectors, each an allocation of 512 bytes; none: zeroes
+ * @data:	the sectors, each an allocation of 512 bytes, ZEROES or STALE; none: zeroes. A chunk
+ *		that is allocated has all its sectors here
  * @durable:	of each sector that was written and not flushed: what it was before, or ZEROES
  * @saved:	the sectors as they were remembered
  * @random:	decides how long a request takes, and what is lost
@@ -53,10 +71,20 @@ enum which {
  * @fail:	enum which requests fail
  * @min_us:	a request takes at least so long
  * @max_us:	and at most so long
+ * @rate:	bytes in a microsecond, or 0
+ * @busy_until:	when it has moved the data of all requests so far
+ * @slow:	the place that is slow: its first sector, its length and the delay
+ * @no_zeroes:	has no command that writes zeroes
+ * @no_discard:	has no command that discards
+ * @chunk:	sectors that it allocates at a time; 0 if it is not thin
+ * @fresh:	what a new chunk holds: ZEROES or STALE
+ * @allocated:	sectors in its chunks
+ * @pool:	the limit of @allocated, or 0
  */
 struct sim_disk {
 	struct blk_mq_tag_set set;
 	struct gendisk *disk;
+	struct dentry *folder;
 	spinlock_t lock; /* what follows */
 	u64 sectors;
 	struct xarray data;
@@ -69,11 +97,26 @@ struct sim_disk {
 	u32 fail;
 	u32 min_us;
 	u32 max_us;
+	u32 rate;
+	ktime_t busy_until;
+	struct {
+		u64 first;
+		u64 count;
+		u32 ms;
+	} slow;
+	bool no_zeroes;
+	bool no_discard;
+	u32 chunk;
+	void *fresh;
+	u64 allocated;
+	u64 pool;
 };
 
 #define ZEROES xa_mk_value(0)
+#define STALE xa_mk_value(1)
 
 static struct sim_disk *disks[NR_DISKS];
+static struct dentry *debug_folder;
 
 static u32 below(struct sim_disk *d, u32 limit)
 {
@@ -105,7 +148,8 @@ static int copy_all(struct xarray *to, struct xarray *from)
 
 	forget_all(to);
 	xa_for_each(from, i, sector) {
-		void *copy = sector == ZEROES ? ZEROES : kmemdup(sector, SECTOR_SIZE, GFP_ATOMIC);
+		void *copy = xa_is_value(sector) ? sector :
+						   kmemdup(sector, SECTOR_SIZE, GFP_ATOMIC);
 
 		if (!copy || xa_err(xa_store(to, i, copy, GFP_ATOMIC)))
 			return -ENOMEM;
@@ -121,7 +165,7 @@ static void replace(struct sim_disk *d, u64 sector, void *with, bool durable)
 
 	if (WARN_ON_ONCE(xa_is_err(old)))
 		return;
-	if (with)
+	if (old && with && xa_marked(&d->data, UNREADABLE))
 		xa_clear_mark(&d->data, sector, UNREADABLE);
 	if (!d->cache || durable) {
 		free_sector(xa_erase(&d->durable, sector));
@@ -129,7 +173,7 @@ static void replace(struct sim_disk *d, u64 sector, void *with, bool durable)
 		xa_store(&d->durable, sector, old ?: ZEROES, GFP_ATOMIC);
 		return;
 	}
-	kfree(old);
+	free_sector(old);
 }
 
 static void lose_cache(struct sim_disk *d, u32 percent)
@@ -141,10 +185,83 @@ static void lose_cache(struct sim_disk *d, u32 percent)
 		xa_erase(&d->durable, i);
 		if (below(d, 100) >= percent)
 			free_sector(before);
-		else if (before == ZEROES)
-			kfree(xa_erase(&d->data, i));
 		else
-			kfree(xa_store(&d->data, i, before, GFP_ATOMIC));
+			free_sector(xa_store(&d->data, i, before, GFP_ATOMIC));
+	}
+}
+
+static void show_sector(const void *sector, void *to)
+{
+	static const char text[] = "earlier user's\r\n";
+	u32 at;
+
+	if (sector == STALE)
+		for (at = 0; at < SECTOR_SIZE; at += sizeof(text) - 1)
+			memcpy(to + at, text, sizeof(text) - 1);
+	else if (sector && sector != ZEROES)
+		memcpy(to, sector, SECTOR_SIZE);
+	else
+		memset(to, 0, SECTOR_SIZE);
+}
+
+/* Makes the sectors read as zeroes, and take no memory. */
+static void erase(struct sim_disk *d, u64 first, u64 count, bool durable)
+{
+	unsigned long i;
+	void *sector;
+
+	xa_for_each_range(&d->data, i, sector, first, first + count - 1)
+		replace(d, i, NULL, durable);
+	if (durable)
+		xa_for_each_range(&d->durable, i, sector, first, first + count - 1)
+			free_sector(xa_erase(&d->durable, i));
+}
+
+/* ---- the chunks of a thin disk; all with @lock held ---- */
+
+static void fill_chunk(struct sim_disk *d, u64 first, void *with)
+{
+	u64 i;
+
+	for (i = first; i < first + d->chunk; i++)
+		WARN_ON_ONCE(xa_insert(&d->data, i, with, GFP_ATOMIC) == -ENOMEM);
+	d->allocated += d->chunk;
+}
+
+static void count_chunks(struct sim_disk *d)
+{
+	unsigned long i;
+
+	d->allocated = 0;
+	for (i = 0; d->chunk && xa_find(&d->data, &i, ULONG_MAX, XA_PRESENT); i += d->chunk) {
+		i = round_down(i, d->chunk);
+		fill_chunk(d, i, ZEROES);
+	}
+}
+
+static blk_status_t allocate(struct sim_disk *d, u64 first, u64 count)
+{
+	u64 i;
+
+	if (!d->chunk)
+		return BLK_STS_OK;
+	for (i = round_down(first, d->chunk); i < first + count; i += d->chunk) {
+		if (xa_load(&d->data, i))
+			continue;
+		if (d->pool && d->allocated + d->chunk > d->pool)
+			return BLK_STS_NOSPC;
+		fill_chunk(d, i, d->fresh);
+	}
+	return BLK_STS_OK;
+}
+
+static void free_chunks(struct sim_disk *d, u64 first, u64 count)
+{
+	unsigned long i = round_up(first, d->chunk), end = round_down(first + count, d->chunk);
+
+	for (; i < end && xa_find(&d->data, &i, end - 1, XA_PRESENT); i += d->chunk) {
+		erase(d, i, d->chunk, true);
+		d->allocated -= d->chunk;
 	}
 }
 
@@ -152,15 +269,14 @@ static void lose_cache(struct sim_disk *d, u32 percent)
 
 static blk_status_t read_sectors(struct sim_disk *d, u64 sector, void *to, u32 bytes)
 {
-	for (; bytes; bytes -= SECTOR_SIZE, to += SECTOR_SIZE, sector++) {
-		const void *from = xa_load(&d->data, sector);
+	bool has_bad = xa_marked(&d->data, UNREADABLE);
 
-		if (from && xa_get_mark(&d->data, sector, UNREADABLE))
+	for (; bytes; bytes -= SECTOR_SIZE, to += SECTOR_SIZE, sector++) {
+		if (has_bad && xa_get_mark(&d->data, sector, UNREADABLE)) {
+			xa_set_mark(&d->data, sector, NOTICED);
 			return BLK_STS_MEDIUM;
-		if (from)
-			memcpy(to, from, SECTOR_SIZE);
-		else
-			memset(to, 0, SECTOR_SIZE);
+		}
+		show_sector(xa_load(&d->data, sector), to);
 	}
 	return BLK_STS_OK;
 }
@@ -168,14 +284,35 @@ static blk_status_t read_sectors(struct sim_disk *d, u64 sector, void *to, u32 b
 static blk_status_t write_sectors(struct sim_disk *d, u64 sector, const void *from, u32 bytes,
 				  bool durable)
 {
-	for (; bytes; bytes -= SECTOR_SIZE, from += SECTOR_SIZE, sector++) {
-		void *copy = kmemdup(from, SECTOR_SIZE, GFP_ATOMIC);
+	blk_status_t err = bytes ? allocate(d, sector, bytes >> SECTOR_SHIFT) : BLK_STS_OK;
+
+	for (; bytes && !err; bytes -= SECTOR_SIZE, from += SECTOR_SIZE, sector++) {
+		void *copy = memchr_inv(from, 0, SECTOR_SIZE) ?
+				     kmemdup(from, SECTOR_SIZE, GFP_ATOMIC) : ZEROES;
 
 		if (!copy)
 			return BLK_STS_RESOURCE;
 		replace(d, sector, copy, durable);
 	}
-	return BLK_STS_OK;
+	return err;
+}
+
+/* Zeroes must stay zeroes. So they need a chunk, unless new chunks have zeroes. */
+static blk_status_t zero_chunks(struct sim_disk *d, struct request *rq)
+{
+	u64 first = blk_rq_pos(rq), count = blk_rq_sectors(rq);
+	blk_status_t err = BLK_STS_OK;
+	unsigned long i;
+	void *sector;
+
+	if (d->fresh == STALE || rq->cmd_flags & REQ_NOUNMAP)
+		err = allocate(d, first, count);
+	else
+		free_chunks(d, first, count);
+	if (!err)
+		xa_for_each_range(&d->data, i, sector, first, first + count - 1)
+			replace(d, i, ZEROES, rq->cmd_flags & REQ_FUA);
+	return err;
 }
 
 /* So many sectors of it; all, unless the power goes in the middle. */
@@ -204,16 +341,18 @@ static blk_status_t transfer(struct sim_disk *d, struct request *rq, u32 sectors
 
 static blk_status_t carry_out(struct sim_disk *d, struct request *rq)
 {
-	u32 i;
-
 	switch (req_op(rq)) {
 	case REQ_OP_FLUSH:
 		forget_all(&d->durable);
 		return BLK_STS_OK;
 	case REQ_OP_DISCARD:
 	case REQ_OP_WRITE_ZEROES:
-		for (i = 0; i < blk_rq_sectors(rq); i++)
-			replace(d, blk_rq_pos(rq) + i, NULL, rq->cmd_flags & REQ_FUA);
+		if (!d->chunk)
+			erase(d, blk_rq_pos(rq), blk_rq_sectors(rq), rq->cmd_flags & REQ_FUA);
+		else if (req_op(rq) == REQ_OP_DISCARD)
+			free_chunks(d, blk_rq_pos(rq), blk_rq_sectors(rq));
+		else
+			return zero_chunks(d, rq);
 		return BLK_STS_OK;
 	default:
 		return transfer(d, rq, blk_rq_sectors(rq));
@@ -246,16 +385,32 @@ static enum hrtimer_restart end_request(struct hrtimer *timer)
 	return HRTIMER_NORESTART;
 }
 
+/* Returns the microseconds that the request takes. */
+static u64 draw_time(struct sim_disk *d, struct request *rq)
+{
+	u64 us = d->min_us + below(d, d->max_us - d->min_us + 1), first = blk_rq_pos(rq);
+	ktime_t now = ktime_get();
+
+	if (d->rate && (req_op(rq) == REQ_OP_READ || req_op(rq) == REQ_OP_WRITE)) {
+		d->busy_until = ktime_add_us(max(d->busy_until, now), blk_rq_bytes(rq) / d->rate);
+		us += ktime_us_delta(d->busy_until, now);
+	}
+	if ((req_op(rq) == REQ_OP_WRITE || req_op(rq) == REQ_OP_WRITE_ZEROES) && d->slow.count &&
+	    first < d->slow.first + d->slow.count && first + blk_rq_sectors(rq) > d->slow.first)
+		us += d->slow.ms * 1000ULL;
+	return us;
+}
+
 static blk_status_t queue_rq(struct blk_mq_hw_ctx *hctx, const struct blk_mq_queue_data *bd)
 {
 	struct sim_disk *d = hctx->queue->queuedata;
 	struct hrtimer *timer = blk_mq_rq_to_pdu(bd->rq);
 	unsigned long flags;
-	u32 us;
+	u64 us;
 
 	blk_mq_start_request(bd->rq);
 	spin_lock_irqsave(&d->lock, flags);
-	us = d->min_us + below(d, d->max_us - d->min_us + 1);
+	us = draw_time(d, bd->rq);
 	spin_unlock_irqrestore(&d->lock, flags);
 	hrtimer_setup(timer, end_request, CLOCK_MONOTONIC, HRTIMER_MODE_REL);
 	hrtimer_start(timer, us_to_ktime(us), HRTIMER_MODE_REL);
@@ -276,15 +431,75 @@ static const struct block_device_operations disk_ops = {
 	.owner = THIS_MODULE,
 };
 
+/* ---- debugfs ---- */
+
+static ssize_t contents_read(struct file *file, char __user *to, size_t bytes, loff_t *at)
+{
+	struct sim_disk *d = file->private_data;
+	u8 buf[SECTOR_SIZE];
+	size_t done;
+	int err = 0;
+
+	if ((bytes | *at) % SECTOR_SIZE)
+		return -EINVAL;
+	for (done = 0; done < bytes && *at >> SECTOR_SHIFT < d->sectors; done += SECTOR_SIZE) {
+		u64 sector = *at >> SECTOR_SHIFT;
+
+		spin_lock_irq(&d->lock);
+		if (xa_get_mark(&d->data, sector, UNREADABLE))
+			err = xa_get_mark(&d->data, sector, NOTICED) ? -EIO : -ENODATA;
+		show_sector(xa_load(&d->data, sector), buf);
+		spin_unlock_irq(&d->lock);
+		if (err)
+			return err;
+		if (copy_to_user(to + done, buf, SECTOR_SIZE))
+			return -EFAULT;
+		*at += SECTOR_SIZE;
+	}
+	return done;
+}
+
+static const struct file_operations contents_ops = {
+	.owner = THIS_MODULE,
+	.open = simple_open,
+	.read = contents_read,
+	.llseek = default_llseek,
+};
+
+static void add_folder(struct sim_disk *d, u32 nr)
+{
+	char name[12];
+
+	snprintf(name, sizeof(name), "%u", nr);
+	d->folder = debugfs_create_dir(name, debug_folder);
+	debugfs_create_u64("allocated", 0400, d->folder, &d->allocated);
+	debugfs_create_file("contents", 0400, d->folder, d, &contents_ops);
+}
+
 /* ---- commands ---- */
+
+/* A large disk takes longer commands, or a discard of all of it would need millions. */
+static void set_erase_limits(const struct sim_disk *d, struct queue_limits *limits)
+{
+	u32 longest = d->sectors > GIB ? GIB : 8192;
+
+	limits->max_hw_discard_sectors = d->no_discard ? 0 : longest;
+	limits->max_write_zeroes_sectors = d->no_zeroes ? 0 : longest;
+}
+
+static int update_limits(struct sim_disk *d)
+{
+	struct queue_limits limits = queue_limits_start_update(d->disk->queue);
+
+	set_erase_limits(d, &limits);
+	return queue_limits_commit_update(d->disk->queue, &limits);
+}
 
 static int power_on(struct sim_disk *d, u32 nr)
 {
 	struct queue_limits limits = {
 		.logical_block_size = SECTOR_SIZE,
 		.max_hw_sectors = 2048,
-		.max_hw_discard_sectors = 8192,
-		.max_write_zeroes_sectors = 8192,
 		.features = d->cache ? BLK_FEAT_WRITE_CACHE | BLK_FEAT_FUA : 0,
 	};
 	struct gendisk *disk;
@@ -292,6 +507,7 @@ static int power_on(struct sim_disk *d, u32 nr)
 
 	if (d->disk)
 		return -EBUSY;
+	set_erase_limits(d, &limits);
 	disk = blk_mq_alloc_disk(&d->set, &limits, d);
 	if (IS_ERR(disk))
 		return PTR_ERR(disk);
@@ -353,6 +569,7 @@ static int add(u32 nr, u64 sectors, bool cache)
 		return err;
 	}
 	disks[nr] = d;
+	add_folder(d, nr);
 	return power_on(d, nr);
 }
 
@@ -361,6 +578,7 @@ static void remove(u32 nr)
 	struct sim_disk *d = disks[nr];
 
 	disks[nr] = NULL;
+	debugfs_remove(d->folder);
 	power_off(d, 0);
 	blk_mq_free_tag_set(&d->set);
 	forget_all(&d->data);
@@ -371,13 +589,29 @@ static void remove(u32 nr)
 
 static int spoil(struct sim_disk *d, u64 sector)
 {
-	if (!xa_load(&d->data, sector)) {
-		void *zeroes = kzalloc(SECTOR_SIZE, GFP_ATOMIC);
-
-		if (!zeroes || xa_err(xa_store(&d->data, sector, zeroes, GFP_ATOMIC)))
-			return -ENOMEM;
-	}
+	/* A thin disk has no medium there. */
+	if (d->chunk && !xa_load(&d->data, sector))
+		return 0;
+	if (xa_insert(&d->data, sector, ZEROES, GFP_ATOMIC) == -ENOMEM)
+		return -ENOMEM;
 	xa_set_mark(&d->data, sector, UNREADABLE);
+	xa_clear_mark(&d->data, sector, NOTICED);
+	return 0;
+}
+
+static int garble(struct sim_disk *d, u64 sector)
+{
+	void *old = xa_load(&d->data, sector);
+	u8 *new;
+
+	if (!old)
+		return 0;
+	new = kmalloc(SECTOR_SIZE, GFP_ATOMIC);
+	if (!new)
+		return -ENOMEM;
+	show_sector(old, new);
+	new[below(d, SECTOR_SIZE)]++;
+	free_sector(xa_store(&d->data, sector, new, GFP_ATOMIC));
 	return 0;
 }
 
@@ -391,42 +625,70 @@ static void mend(struct sim_disk *d, u64 first)
 			xa_clear_mark(&d->data, i, UNREADABLE);
 }
 
-/* What must not be interrupted by requests. */
-static int set(struct sim_disk *d, const char *verb, u64 a, u64 b)
+static int change_contents(struct sim_disk *d, const char *verb, u64 a, u64 b)
 {
-	int err;
+	int err = 0;
 	u64 i;
 
+	if (!strcmp(verb, "bad")) {
+		for (i = a; i < a + b && !err; i++)
+			err = spoil(d, i);
+	} else if (!strcmp(verb, "mend")) {
+		mend(d, a);
+	} else if (!strcmp(verb, "garble")) {
+		err = garble(d, a);
+	} else if (!strcmp(verb, "stale")) {
+		err = blk_status_to_errno(allocate(d, a, b));
+		for (i = a; i < a + b && !err; i++)
+			replace(d, i, STALE, true);
+	} else if (!strcmp(verb, "save")) {
+		err = copy_all(&d->saved, &d->data);
+	} else if (!strcmp(verb, "restore")) {
+		forget_all(&d->durable);
+		err = copy_all(&d->data, &d->saved);
+		count_chunks(d);
+	} else if (!strcmp(verb, "blank")) {
+		forget_all(&d->durable);
+		forget_all(&d->data);
+		count_chunks(d);
+	} else {
+		err = -EINVAL;
+	}
+	return err;
+}
+
+/* What must not be interrupted by requests. */
+static int set(struct sim_disk *d, const char *verb, u64 a, u64 b, u64 c)
+{
 	if (!strcmp(verb, "delay")) {
 		d->min_us = a;
 		d->max_us = max(a, b);
+	} else if (!strcmp(verb, "rate")) {
+		d->rate = a;
+	} else if (!strcmp(verb, "slow")) {
+		d->slow.first = a;
+		d->slow.count = b;
+		d->slow.ms = c;
 	} else if (!strcmp(verb, "grow")) {
 		d->sectors += a;
 	} else if (!strcmp(verb, "hang")) {
 		d->hang = a;
 	} else if (!strcmp(verb, "fail")) {
 		d->fail = a;
-	} else if (!strcmp(verb, "bad")) {
-		for (i = a, err = 0; i < a + b && !err; i++)
-			err = spoil(d, i);
-		return err;
-	} else if (!strcmp(verb, "mend")) {
-		mend(d, a);
-	} else if (!strcmp(verb, "garble")) {
-		u8 *sector = xa_load(&d->data, a);
-
-		if (sector)
-			sector[below(d, SECTOR_SIZE)]++;
-	} else if (!strcmp(verb, "save")) {
-		return copy_all(&d->saved, &d->data);
-	} else if (!strcmp(verb, "restore")) {
-		forget_all(&d->durable);
-		return copy_all(&d->data, &d->saved);
-	} else if (!strcmp(verb, "blank")) {
-		forget_all(&d->durable);
-		forget_all(&d->data);
+	} else if (!strcmp(verb, "zeroes")) {
+		d->no_zeroes = !a;
+	} else if (!strcmp(verb, "discard")) {
+		d->no_discard = !a;
+	} else if (!strcmp(verb, "pool")) {
+		d->pool = a;
+	} else if (!strcmp(verb, "thin")) {
+		if (a && !is_power_of_2(a))
+			return -EINVAL;
+		d->chunk = a;
+		d->fresh = b ? STALE : ZEROES;
+		count_chunks(d);
 	} else {
-		return -EINVAL;
+		return change_contents(d, verb, a, b);
 	}
 	return 0;
 }
@@ -441,6 +703,7 @@ static int clone(struct sim_disk *to, struct sim_disk *from, u32 percent)
 	err = copy_all(&to->data, &from->data) ?: copy_all(&to->durable, &from->durable);
 	spin_unlock_irq(&from->lock);
 	lose_cache(to, percent);
+	count_chunks(to);
 	return err;
 }
 
@@ -448,11 +711,11 @@ static int command_set(const char *text, const struct kernel_param *param)
 {
 	struct sim_disk *d;
 	char verb[16] = "";
-	u64 a = 0, b = 0;
+	u64 a = 0, b = 0, c = 0;
 	int err;
 	u32 nr;
 
-	if (sscanf(text, "%u %15s %llu %llu", &nr, verb, &a, &b) < 2 || nr >= NR_DISKS)
+	if (sscanf(text, "%u %15s %llu %llu %llu", &nr, verb, &a, &b, &c) < 2 || nr >= NR_DISKS)
 		return -EINVAL;
 	d = disks[nr];
 	if (!strcmp(verb, "add"))
@@ -472,19 +735,22 @@ static int command_set(const char *text, const struct kernel_param *param)
 	if (!strcmp(verb, "clone"))
 		return !d->disk && a < NR_DISKS && disks[a] ? clone(d, disks[a], b) : -EINVAL;
 	spin_lock_irq(&d->lock);
-	err = set(d, verb, a, b);
+	err = set(d, verb, a, b, c);
 	spin_unlock_irq(&d->lock);
 	if (!strcmp(verb, "grow") && d->disk)
 		set_capacity(d->disk, d->sectors);
+	if ((!strcmp(verb, "zeroes") || !strcmp(verb, "discard")) && d->disk)
+		err = update_limits(d);
 	return err;
 }
 
 static const struct kernel_param_ops command_ops = { .set = command_set };
 module_param_cb(command, &command_ops, NULL, 0200);
-MODULE_PARM_DESC(command, "DISK VERB [NUMBER [NUMBER]]: see the head of simdisk.c");
+MODULE_PARM_DESC(command, "DISK VERB [NUMBER]...: see the head of simdisk.c");
 
 static int __init simdisk_init(void)
 {
+	debug_folder = debugfs_create_dir(KBUILD_MODNAME, NULL);
 	return 0;
 }
 
@@ -495,6 +761,7 @@ static void __exit simdisk_exit(void)
 	for (nr = 0; nr < NR_DISKS; nr++)
 		if (disks[nr])
 			remove(nr);
+	debugfs_remove(debug_folder);
 }
 
 module_init(simdisk_init);
