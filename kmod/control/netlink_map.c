@@ -57,7 +57,7 @@ static int put_extents(struct sk_buff *skb, struct dstb_node_set *set)
 	      nla_put_u32(skb, DST_A_VOLUME_COLUMNS, geo->columns) ?:
 	      nla_put_u32(skb, DST_A_VOLUME_CHUNK, geo->chunk << SECTOR_SHIFT) ?:
 	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_WRITTEN,
-				     min(dstb_extent_sectors(geo, set->map.nr_written),
+				     min((u64)set->map.nr_pieces << dstb_piece_shift(geo),
 					 geo->capacity)) ?:
 	      nla_put_u32(skb, DST_A_VOLUME_LEAST_COPIES, count_least_copies(set)) ?:
 	      put_flag(skb, DST_A_VOLUME_ROOM_TO_HEAL, has_room_to_heal(set));

@@ -108,7 +108,7 @@ static int change_nodes(struct trial *t, struct netlink_ext_ack *extack)
 	}
 	draft->layout.nr_nodes = t->nr_nodes;
 	err = dstb_draft_lay_out(draft, extack);
-	geo.width = max_t(u32, geo.width, draft->layout.copies);
+	geo.width = max_t(u32, geo.width, draft->layout.copies + 1);
 	err = err ?: dstb_shape_copy(&t->after, &geo, &t->before, DSTB_NO_NODE, DSTB_NO_NODE);
 	if (err)
 		return err;

@@ -27,7 +27,7 @@ static __always_inline u32 candidates(struct dstb_io *io, u32 *index, bool *may_
 	const struct dstb_write_intent *wi = io->path->wi;
 	u32 region = io->req.region;
 	bool fixed = unlikely(test_bit(region, wi->unclean));
-	u32 nr = 0, i, away = DSTB_MAX_LEGS;
+	u32 nr = 0, i, away = DST_DISK_MAX_WIDTH;
 
 	/* The resync takes this region first, because the only copy of this data may be lost. */
 	if (fixed && !test_bit(region, wi->seen))
@@ -39,14 +39,14 @@ static __always_inline u32 candidates(struct dstb_io *io, u32 *index, bool *may_
 			continue;
 		if (READ_ONCE(io->legs[i].node->ready))
 			index[nr++] = i;
-		else if (away == DSTB_MAX_LEGS)
+		else if (away == DST_DISK_MAX_WIDTH)
 			away = i;
 		/* Until the copies are equal, only the first one serves reads (R3). */
 		if (fixed)
 			break;
 	}
 	*may_wait = !nr;
-	if (!nr && away < DSTB_MAX_LEGS)
+	if (!nr && away < DST_DISK_MAX_WIDTH)
 		index[nr++] = away;
 	return nr;
 }
@@ -65,8 +65,8 @@ static __always_inline void describe(const struct dstb_io *io, const u32 *index,
 
 static __always_inline struct dstb_leg *choose(struct dstb_io *io, struct dstb_choice *choice)
 {
-	struct dstb_pick_leg legs[DSTB_MAX_LEGS] DSTB_UNINITIALIZED;
-	u32 index[DSTB_MAX_LEGS] DSTB_UNINITIALIZED;
+	struct dstb_pick_leg legs[DST_DISK_MAX_WIDTH] DSTB_UNINITIALIZED;
+	u32 index[DST_DISK_MAX_WIDTH] DSTB_UNINITIALIZED;
 	u32 pick = 0;
 
 	if (dstb_read_is_lost(io)) {
@@ -97,8 +97,8 @@ struct dstb_leg *dstb_read_choose(struct dstb_io *io, struct dstb_choice *choice
 /* Returns the fastest leg that a hedged read has not tried, or NULL. @more: others remain. */
 struct dstb_leg *dstb_read_next(struct dstb_io *io, bool *more)
 {
-	struct dstb_pick_leg legs[DSTB_MAX_LEGS];
-	u32 index[DSTB_MAX_LEGS], nr;
+	struct dstb_pick_leg legs[DST_DISK_MAX_WIDTH];
+	u32 index[DST_DISK_MAX_WIDTH], nr;
 	bool may_wait;
 
 	nr = candidates(io, index, &may_wait);

@@ -18,7 +18,7 @@
 
 #define POOL_MIN	64	/* requests in reserve */
 #define MAX_ERASING	1024	/* discards and writes of zeroes in flight */
-#define CACHE_BYTES	struct_size_t(struct dstb_io, legs, 3)
+#define CACHE_BYTES	struct_size_t(struct dstb_io, legs, 4)
 
 struct kmem_cache *dstb_io_cache;
 
@@ -496,7 +496,7 @@ static void cache_free(void *io, void *cache)
 }
 
 /**
- * dstb_io_cache_create() - create dstb_io_cache, for requests with up to three legs
+ * dstb_io_cache_create() - create dstb_io_cache, for requests with up to four legs
  *
  * Context: process, may sleep.
  * Return: 0 or -ENOMEM.

@@ -181,7 +181,7 @@ const char *dstb_geometry_check(const struct dstb_geometry *geo)
 	if (geo->data_offset != DST_DISK_META_SECTORS &&
 	    geo->data_offset != DST_DISK_LARGE_META_SECTORS)
 		return "start of the data area out of bounds";
-	if (!geo->min_copies || geo->min_copies > geo->copies || geo->copies > geo->width ||
+	if (!geo->min_copies || geo->min_copies > geo->copies || geo->copies >= geo->width ||
 	    geo->width > DST_DISK_MAX_WIDTH)
 		return "number of copies out of bounds";
 	why = check_stripes(geo);

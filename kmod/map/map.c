@@ -21,9 +21,9 @@ void dstb_map_init(struct dstb_map *map, const struct dstb_geometry *geo, void *
 
 	*map = (struct dstb_map) { .geo = *geo, .entries = entries };
 	map->nr_with[0] = map->geo.nr_extents;
-	memset(entries, 0xff, dstb_entries_bytes(&map->geo, map->geo.nr_extents));
+	memset(entries, 0, dstb_entries_bytes(&map->geo, map->geo.nr_extents));
 	for (extent = 0; extent < map->geo.nr_extents; extent++)
-		dstb_map_entry(map, extent)->flags = cpu_to_le32(DST_DISK_UNWRITTEN);
+		memset(dstb_map_entry(map, extent)->slots, 0xff, map->geo.width * sizeof(__le32));
 }
 
 /**
@@ -37,7 +37,8 @@ void dstb_map_get(const struct dstb_map *map, u32 extent, struct dstb_extent *ou
 	const struct dst_disk_extent *entry = dstb_map_entry(map, extent);
 	u32 i;
 
-	out->unwritten = dstb_map_is_unwritten(map, extent);
+	out->written = le32_to_cpu(entry->written);
+	out->flags = entry->flags;
 	for (i = 0; i < map->geo.width && le32_to_cpu(entry->slots[i]) != DST_DISK_NO_SLOT; i++)
 		out->slots[i] = le32_to_cpu(entry->slots[i]);
 	out->nr = i;
@@ -47,7 +48,10 @@ static void count(struct dstb_map *map, u32 extent, const struct dstb_extent *en
 {
 	u32 node, i;
 
-	map->nr_written += entry->unwritten ? 0 : by;
+	map->nr_written += entry->written == dstb_all_pieces(&map->geo) ? by : 0;
+	map->nr_pieces += dstb_count_pieces(entry->written) * by;
+	map->nr_lost += entry->flags & DST_DISK_EXTENT_LOST ? by : 0;
+	map->nr_doubted += entry->flags & DST_DISK_EXTENT_DOUBT ? by : 0;
 	map->nr_with[entry->nr] += by;
 	for (i = 0; i < entry->nr; i++) {
 		node = dstb_slot_node(entry->slots[i]);
@@ -71,7 +75,8 @@ void dstb_map_set(struct dstb_map *map, u32 extent, const struct dstb_extent *to
 	dstb_map_get(map, extent, &old);
 	count(map, extent, to, 1);
 	count(map, extent, &old, -1);
-	entry->flags = cpu_to_le32(to->unwritten ? DST_DISK_UNWRITTEN : 0);
+	entry->written = cpu_to_le32(to->written);
+	entry->flags = to->flags;
 	for (i = 0; i < map->geo.width; i++)
 		entry->slots[i] = cpu_to_le32(i < to->nr ? to->slots[i] : DST_DISK_NO_SLOT);
 }
@@ -213,13 +218,27 @@ u32 dstb_map_crc(const struct dstb_map *map)
 	return ~crc32c(~0U, map->entries, dstb_entries_bytes(&map->geo, map->geo.nr_extents));
 }
 
+static bool has_shards(const struct dstb_geometry *geo, const struct dst_disk_extent *entry)
+{
+	u32 i;
+
+	for (i = 0; i < dstb_shard_words(geo); i++)
+		if (entry->slots[geo->width + i])
+			return true;
+	return entry->shards[0] || entry->shards[1] || entry->shards[2];
+}
+
 static const char *check_entry(const struct dstb_map *map, u32 extent, const u32 *slots, u32 nr)
 {
 	const struct dst_disk_extent *entry = dstb_map_entry(map, extent);
 	u32 next = 0, slot, i;
 
-	if (le32_to_cpu(entry->flags) & ~DST_DISK_UNWRITTEN)
+	if (entry->flags & ~(DST_DISK_EXTENT_LOST | DST_DISK_EXTENT_DOUBT))
 		return "unknown flag of an extent";
+	if (le32_to_cpu(entry->written) & ~dstb_all_pieces(&map->geo))
+		return "a piece is outside its extent";
+	if (has_shards(&map->geo, entry))
+		return "a holder has a shard";
 	for (i = 0; i < map->geo.width; i++) {
 		slot = le32_to_cpu(entry->slots[i]);
 		if (i && slot == DST_DISK_NO_SLOT) {
@@ -267,6 +286,9 @@ const char *dstb_map_decode(struct dstb_map *map, const u32 *slots, u32 nr, u8 *
 		}
 	}
 	map->nr_written = 0;
+	map->nr_pieces = 0;
+	map->nr_lost = 0;
+	map->nr_doubted = 0;
 	memset(map->nr_with, 0, sizeof(map->nr_with));
 	memset(map->used, 0, sizeof(map->used));
 	memset(map->in_place, 0, sizeof(map->in_place));

@@ -3,6 +3,9 @@
  * The extent map: where the data of a volume is. A volume is an array of equal extents, and the
  * data area of a node is an array of slots. A node with a copy of an extent is its holder.
  *
+ * An extent consists of pieces. A piece is unwritten until all holders have got zeroes for it.
+ * Until then it reads as zeroes, and nothing reads its part of the slots.
+ *
  * A stripe only permutes the sectors of the volume. The result is called an address. Everything
  * below the block device uses addresses, so a region of the bitmap lies in one extent.
  *
@@ -34,7 +37,7 @@
  * @chunk:	sectors of a chunk, a power of two; may be 0 if @columns is 1
  * @columns:	so many extents form a row, and get its chunks in turn
  * @shift:	log2 of the sectors of an extent
- * @width:	the most holders that an extent can have
+ * @width:	the most holders that an extent can have; more than @copies
  * @copies:	holders that the policy wants
  * @min_copies:	writes wait while an extent has fewer holders in sync
  */
@@ -55,7 +58,10 @@ struct dstb_geometry {
  * struct dstb_map - an extent map
  * @geo:	its shape
  * @entries:	one struct dst_disk_extent for each extent, as on the disks
- * @nr_written:	extents without DST_DISK_UNWRITTEN
+ * @nr_written:	extents whose pieces are all written
+ * @nr_pieces:	written pieces
+ * @nr_lost:	extents with DST_DISK_EXTENT_LOST
+ * @nr_doubted:	extents with DST_DISK_EXTENT_DOUBT
  * @nr_with:	for each number of holders, how many extents have so many
  * @used:	for each node, how many extents it holds
  * @in_place:	for each node, how many of these have the number of their slot
@@ -64,6 +70,9 @@ struct dstb_map {
 	struct dstb_geometry geo;
 	void *entries;
 	u32 nr_written;
+	u32 nr_pieces;
+	u32 nr_lost;
+	u32 nr_doubted;
 	u32 nr_with[DST_DISK_MAX_WIDTH + 1];
 	u32 used[DST_DISK_MAX_NODES];
 	u32 in_place[DST_DISK_MAX_NODES];
@@ -71,12 +80,14 @@ struct dstb_map {
 
 /**
  * struct dstb_extent - an entry of the map, decoded
- * @unwritten:	it reads as zeroes
+ * @written:	a bit for each written piece
+ * @flags:	DST_DISK_EXTENT_*
  * @nr:		its holders
  * @slots:	one for each holder, from dstb_slot(); ascending
  */
 struct dstb_extent {
-	bool unwritten;
+	u32 written;
+	u8 flags;
 	u32 nr;
 	u32 slots[DST_DISK_MAX_WIDTH];
 };
@@ -114,10 +125,47 @@ static inline u64 dstb_address_end(const struct dstb_geometry *geo)
 	return dstb_extent_sectors(geo, geo->nr_extents);
 }
 
+/* Returns log2 of the sectors of a piece. */
+static inline u32 dstb_piece_shift(const struct dstb_geometry *geo)
+{
+	if (geo->shift > DST_DISK_MIN_PIECE + DST_DISK_PIECE_BITS)
+		return geo->shift - DST_DISK_PIECE_BITS;
+	return geo->shift < DST_DISK_MIN_PIECE ? geo->shift : DST_DISK_MIN_PIECE;
+}
+
+/* Returns a mask with all pieces of an extent. */
+static inline u32 dstb_all_pieces(const struct dstb_geometry *geo)
+{
+	return (1ULL << (1U << (geo->shift - dstb_piece_shift(geo)))) - 1;
+}
+
+/* Returns how many pieces a mask has. */
+static inline u32 dstb_count_pieces(u32 pieces)
+{
+	u32 nr;
+
+	for (nr = 0; pieces; pieces &= pieces - 1)
+		nr++;
+	return nr;
+}
+
+/* Returns the sectors of the pieces in a mask. */
+static inline u64 dstb_pieces_sectors(const struct dstb_geometry *geo, u32 pieces)
+{
+	return (u64)dstb_count_pieces(pieces) << dstb_piece_shift(geo);
+}
+
+/* Returns the words of an entry that follow its slots: see struct dst_disk_extent. */
+static inline u32 dstb_shard_words(const struct dstb_geometry *geo)
+{
+	return (geo->width + 1) / 8;
+}
+
 /* Returns the bytes of the first @nr entries. */
 static inline u32 dstb_entries_bytes(const struct dstb_geometry *geo, u32 nr)
 {
-	return nr * (1 + geo->width) * sizeof(__le32);
+	return nr * (sizeof(struct dst_disk_extent) +
+		     (geo->width + dstb_shard_words(geo)) * sizeof(__le32));
 }
 
 static inline struct dst_disk_extent *dstb_map_entry(const struct dstb_map *map, u32 extent)
@@ -125,9 +173,22 @@ static inline struct dst_disk_extent *dstb_map_entry(const struct dstb_map *map,
 	return (void *)((u8 *)map->entries + dstb_entries_bytes(&map->geo, extent));
 }
 
+/* Returns the mask of the written pieces of an extent. */
+static inline u32 dstb_map_written(const struct dstb_map *map, u32 extent)
+{
+	return le32_to_cpu(dstb_map_entry(map, extent)->written);
+}
+
+/* Returns the DST_DISK_EXTENT_* of an extent. */
+static inline u8 dstb_map_flags(const struct dstb_map *map, u32 extent)
+{
+	return dstb_map_entry(map, extent)->flags;
+}
+
+/* Returns true if no piece of an extent is written. */
 static inline bool dstb_map_is_unwritten(const struct dstb_map *map, u32 extent)
 {
-	return dstb_map_entry(map, extent)->flags & cpu_to_le32(DST_DISK_UNWRITTEN);
+	return !dstb_map_written(map, extent);
 }
 
 /* Returns the address of a sector of the volume. @run gets how many sectors follow it in order. */

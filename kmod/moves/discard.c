@@ -48,7 +48,7 @@ void dstb_discard_later(struct dstb_moves *moves, const struct dstb_extent *gone
 {
 	u32 node, i;
 
-	for (i = 0; i < gone->nr && !(gone->unwritten && kept->unwritten); i++) {
+	for (i = 0; i < gone->nr && (gone->written || kept->written); i++) {
 		node = dstb_slot_node(gone->slots[i]);
 		if (dstb_extent_find(kept, node) == kept->nr)
 			note(moves->members->set->nodes[node], dstb_slot_index(gone->slots[i]), 1);

@@ -100,7 +100,7 @@ static void erase_all(struct erase *e, const struct dstb_switch *all, u32 nr, bo
 	u32 i;
 
 	for (s = all; s < all + nr; s++)
-		for (i = 0; !s->err && s->to.unwritten == unwritten && i < s->to.nr; i++)
+		for (i = 0; !s->err && !s->to.written == unwritten && i < s->to.nr; i++)
 			if (may_erase(e, dstb_slot_node(s->to.slots[i])))
 				erase_slot(e, s->to.slots[i], 0);
 	erase_run(e);
@@ -135,7 +135,7 @@ static void zero_slots(struct dstb_members *members, struct dstb_switch *all, u3
 
 	erase_all(&e, all, nr, false);
 	for (s = all; s < all + nr; s++) {
-		for (i = 0; !s->err && !s->to.unwritten && i < s->to.nr; i++) {
+		for (i = 0; !s->err && s->to.written && i < s->to.nr; i++) {
 			node = dstb_slot_node(s->to.slots[i]);
 			if (test_bit(node, e.failed) && dstb_node_is_awaited(e.set->nodes[node]))
 				s->err = overwrite_slot(members, s->to.slots[i], 0);
@@ -181,14 +181,14 @@ static bool prepare(struct dstb_members *members, u32 extent, struct dstb_switch
 	dstb_map_get(&members->set->map, extent, &s->to);
 	err = check_holders(members->set, &s->to);
 	/* The extent may have changed since the request has looked at it. */
-	if (err == -EIO || s->to.unwritten == trim ||
+	if (err == -EIO || !s->to.written == trim ||
 	    (trim && dstb_lost_has(&members->wi->lost, dstb_extent_sectors(geo, extent),
 				   dstb_extent_sectors(geo, 1)))) {
 		dstb_gate_set(gates, extent, DSTB_GATE_OPEN, err == -EIO);
 		dstb_io_kick_held(members->path);
 		return false;
 	}
-	s->to.unwritten = trim;
+	s->to.written = trim ? 0 : dstb_all_pieces(geo);
 	return !err;
 }
 
@@ -223,7 +223,7 @@ static u32 look_ahead(struct dstb_moves *moves, u32 extent, u32 nr)
 		struct dstb_switch *s = &moves->fills[nr];
 
 		dstb_map_get(&set->map, extent, &s->to);
-		if (!s->to.unwritten || !zeroes_quickly(set, &s->to) ||
+		if (s->to.written || !zeroes_quickly(set, &s->to) ||
 		    check_holders(set, &s->to) ||
 		    !dstb_gate_close(gates, extent, DSTB_GATE_FILL))
 			continue;
@@ -316,7 +316,7 @@ static int zero_rest(struct dstb_members *members, u64 address)
 	int err = 0;
 
 	dstb_map_get(map, extent, &entry);
-	if (entry.unwritten)
+	if (!entry.written)
 		return 0;
 	if (entry.nr > 1) {
 		dstb_bitmap_set(members->wi, extent);

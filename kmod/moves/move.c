@@ -2,7 +2,7 @@
 /*
  * Moves a batch of extents to the slots that a plan has reserved:
  *
- * 1. Copy each extent while requests go on. A write that ends makes its pieces stale again.
+ * 1. Copy each extent while requests go on. A write that ends makes its parts stale again.
  * 2. Close the gates, wait for their users, and copy the rest.
  * 3. Switch the entries. The commit opens the gates.
  *
@@ -11,7 +11,7 @@
  */
 #include "moves/moves.h"
 
-#define ROUNDS		3		/* in which stale pieces are copied again with open gates */
+#define ROUNDS		3		/* in which stale parts are copied again with open gates */
 #define DRAIN		HZ		/* longest wait for the users of the gates */
 #define PATIENCE	(60 * HZ)	/* until a move passes sectors that no copy can read */
 
@@ -47,7 +47,7 @@ static int read_damaged(struct dstb_copier *copier, const struct dstb_move *m,
 	unsigned long *since = &m->moves->unreadable_since;
 	int err = drain(m, jiffies + DRAIN);
 
-	/* A discard may have come first. The switch has made all pieces stale. */
+	/* A discard may have come first. The switch has made all parts stale. */
 	if (!err && !dstb_map_is_unwritten(&m->sync->set->map, m->s->extent)) {
 		dstb_sync_begin(copier);
 		err = dstb_repair_read(copier, place, leg, address, nr, copier->from);
@@ -137,13 +137,13 @@ static void wait_for_turn(const struct dstb_move *m)
 		schedule_timeout_idle(1);
 }
 
-/* Gives pieces @first to @end - 1 to copiers. They take their time, unless the gate is closed. */
-static void copy_pieces(struct dstb_move *m, u32 first, u32 end)
+/* Gives parts @first to @end - 1 to copiers. They take their time, unless the gate is closed. */
+static void copy_parts(struct dstb_move *m, u32 first, u32 end)
 {
 	struct dstb_sync *sync = m->sync;
 	struct dstb_node_set *set = sync->set;
 	u64 base = dstb_extent_sectors(&set->map.geo, m->s->extent);
-	u32 shift = dstb_piece_shift(&set->map.geo), len;
+	u32 shift = dstb_part_shift(&set->map.geo), len;
 	u64 address = base + ((u64)first << shift), stop = base + ((u64)end << shift);
 
 	for (; address < stop && !READ_ONCE(m->s->err); address += len) {
@@ -163,15 +163,15 @@ static void copy_pieces(struct dstb_move *m, u32 first, u32 end)
 	}
 }
 
-/* Begins to copy the pieces that are stale now. An unwritten extent has nothing to copy. */
+/* Begins to copy the parts that are stale now. An unwritten extent has nothing to copy. */
 static void copy_stale(struct dstb_move *m)
 {
 	const struct dstb_map *map = &m->sync->set->map;
-	u32 total = BIT(map->geo.shift - dstb_piece_shift(&map->geo)), most, first, end;
+	u32 total = BIT(map->geo.shift - dstb_part_shift(&map->geo)), most, first, end;
 
 	if (!m->copying)
 		return;
-	most = max_t(u64, (u64)DSTB_GRANULE >> dstb_piece_shift(&map->geo), 1);
+	most = max_t(u64, (u64)DSTB_GRANULE >> dstb_part_shift(&map->geo), 1);
 	for (first = 0;
 	     first < total && !READ_ONCE(m->s->err) && !dstb_map_is_unwritten(map, m->s->extent);
 	     first = max(end, first + 1)) {
@@ -179,7 +179,7 @@ static void copy_stale(struct dstb_move *m)
 		for (end = first; end < min(first + most, total); end++)
 			if (!test_and_clear_bit(end, m->copying->stale))
 				break;
-		copy_pieces(m, first, end);
+		copy_parts(m, first, end);
 	}
 }
 
@@ -200,7 +200,7 @@ void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch)
 		.moves = moves, .sync = moves->members->sync, .gates = gates,
 		.s = &batch->switches[i], .from = &batch->from[i],
 	};
-	if (batch->from[i].unwritten || !dstb_count_new(&batch->from[i], &batch->switches[i].to))
+	if (!batch->from[i].written || !dstb_count_new(&batch->from[i], &batch->switches[i].to))
 		return;
 	m->copying = &gates->copying[batch->nr_copying++];
 	dstb_gate_begin_copy(gates, m->copying, m->s->extent);
@@ -215,8 +215,9 @@ static void finish_copy(const struct dstb_move *m, unsigned long end)
 	s->err = s->err ?: drain(m, end);
 	if (s->err)
 		return;
-	s->to.unwritten = dstb_map_is_unwritten(&m->sync->set->map, s->extent);
-	if (!s->to.unwritten && !m->copying && dstb_count_new(m->from, &s->to))
+	s->to.written = dstb_map_written(&m->sync->set->map, s->extent);
+	s->to.flags = dstb_map_flags(&m->sync->set->map, s->extent);
+	if (s->to.written && !m->copying && dstb_count_new(m->from, &s->to))
 		s->err = -EAGAIN;
 }
 
@@ -233,7 +234,7 @@ static void switch_fn(void *arg)
 			call->batch->nr);
 }
 
-/* Calls @step for each move of a batch. Then it waits, so that two copies of a piece never race. */
+/* Calls @step for each move of a batch. Then it waits, so that two copies of a part never race. */
 static void each_move(struct dstb_moves *moves, struct dstb_batch *batch,
 		      void (*step)(struct dstb_move *m))
 {

@@ -282,8 +282,8 @@ static void end_batch(struct dstb_moves *moves, struct dstb_batch *batch)
 		dstb_discard_later(moves, &batch->from[i], &s->to);
 		__clear_bit(s->extent, pass->todo);
 		pass->moved = true;
-		if (!s->to.unwritten)
-			copied += dstb_extent_sectors(geo, dstb_count_new(&batch->from[i], &s->to));
+		copied += dstb_pieces_sectors(geo, s->to.written) *
+			  dstb_count_new(&batch->from[i], &s->to);
 	}
 	spin_lock_irq(&moves->lock);
 	moves->status.done += copied;

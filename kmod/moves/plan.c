@@ -161,7 +161,8 @@ int dstb_plan_reserve(struct dstb_plan *plan, const struct dstb_extent *from, co
 		if (dstb_extent_find(from, nodes[i]) == from->nr &&
 		    plan->draft->nodes[nodes[i]].free_slots == plan->going[nodes[i]])
 			return -ENOSPC;
-	to->unwritten = from->unwritten;
+	to->written = from->written;
+	to->flags = from->flags;
 	to->nr = 0;
 	for (i = 0; i < nr; i++) {
 		k = dstb_extent_find(from, nodes[i]);
@@ -233,9 +234,8 @@ static int move_at_once(struct dstb_plan *plan, u32 extent, struct dstb_forecast
 	dstb_map_set(plan->map, extent, &to);
 	dstb_plan_release(plan, &from, &to);
 	forecast->moves++;
-	if (!from.unwritten)
-		forecast->to_copy += dstb_extent_sectors(&plan->map->geo,
-							 dstb_count_new(&from, &to));
+	forecast->to_copy += dstb_pieces_sectors(&plan->map->geo, from.written) *
+			     dstb_count_new(&from, &to);
 	return 0;
 }
 

@@ -39,7 +39,8 @@ int dstb_shape_copy(struct dstb_map *to, const struct dstb_geometry *geo,
 
 	for (extent = 0; !err && extent < nr; extent++) {
 		dstb_map_get(from, extent, &old);
-		new.unwritten = old.unwritten;
+		new.written = old.written;
+		new.flags = old.flags;
 		for (i = 0, new.nr = 0; i < old.nr; i++) {
 			node = dstb_slot_node(old.slots[i]);
 			if (node == removed)
@@ -129,7 +130,7 @@ int dstb_shape_size(const struct dstb_draft *draft, struct dstb_geometry *geo, u
 /* Ends a map after @nr extents. */
 static void cut(struct dstb_map *map, u32 nr)
 {
-	const struct dstb_extent none = { .unwritten = true };
+	const struct dstb_extent none = {};
 	u32 extent;
 
 	for (extent = nr; extent < map->geo.nr_extents; extent++)
@@ -143,7 +144,9 @@ static void cut(struct dstb_map *map, u32 nr)
 /* Places new extents from *@extent on. After an error, that is the one that has failed. */
 static int place_new(struct dstb_plan *plan, u32 *extent, bool unwritten)
 {
-	const struct dstb_extent from = { .unwritten = unwritten };
+	const struct dstb_extent from = {
+		.written = unwritten ? 0 : dstb_all_pieces(&plan->map->geo),
+	};
 	struct dstb_place_ctx ctx;
 	struct dstb_extent to;
 	int err;
@@ -218,7 +221,7 @@ static int lay_out(struct dstb_draft *draft, struct dstb_geometry *geo,
 	geo->columns = layout->columns;
 	geo->chunk = layout->chunk;
 	geo->copies = layout->copies;
-	geo->width = layout->copies;
+	geo->width = layout->copies + 1;
 	geo->min_copies = layout->min_copies;
 	return err;
 }

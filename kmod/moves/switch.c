@@ -19,12 +19,12 @@ static void flush_holders(struct dstb_members *members, struct dstb_switch *all,
 	u32 i;
 
 	for (s = all; s < all + nr; s++)
-		for (i = 0; !s->err && !s->to.unwritten && i < s->to.nr; i++)
+		for (i = 0; !s->err && s->to.written && i < s->to.nr; i++)
 			__set_bit(holder(members, &s->to, i)->index, nodes);
 	if (bitmap_empty(nodes, DSTB_MAX_NODES) || dstb_write_intent_flush(members->wi, nodes))
 		return;
 	for (s = all; s < all + nr; s++)
-		for (i = 0; !s->err && !s->to.unwritten && i < s->to.nr; i++)
+		for (i = 0; !s->err && s->to.written && i < s->to.nr; i++)
 			if (!test_bit(holder(members, &s->to, i)->index, nodes))
 				s->err = READ_ONCE(holder(members, &s->to, i)->ready) ? -EIO :
 					-EAGAIN;
@@ -96,16 +96,16 @@ static int check(struct dstb_members *members, const struct dstb_baseline *basel
 
 	if (!dstb_core_may_switch_extent(members->set->core, from, &s->to))
 		return -EAGAIN;
-	if (s->to.unwritten && !is_unchanged(members, baseline, &s->to))
+	if (!s->to.written && !is_unchanged(members, baseline, &s->to))
 		return -EAGAIN;
 	/* Only the stamp has tested the holders. A record that none stores would hold all I/O. */
-	if (s->to.unwritten)
+	if (!s->to.written)
 		return dstb_bitmap_is_bad(wi, dstb_extent_region(wi, s->extent)) ? -EIO : 0;
 	if (READ_ONCE(wi->doubt) || wi->doubts != baseline->doubts ||
 	    !is_unchanged(members, baseline, from) || !is_unchanged(members, baseline, &s->to))
 		return -EAGAIN;
 	/* The first copy serves the reads of an unclean region, so it must stay the first (R3). */
-	if (!from->unwritten && dstb_extent_is_unclean(wi, s->extent))
+	if (from->written && dstb_extent_is_unclean(wi, s->extent))
 		return -EAGAIN;
 	if (!dstb_core_switch_needs_bits(members->set->core, from, &s->to))
 		return 0;

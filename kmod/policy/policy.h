@@ -11,6 +11,7 @@
 #include <linux/types.h>
 
 #include "policy/interface.h"
+#include "uapi/dst_disk.h"
 #include "uapi/dst_policy.h"
 
 struct bpf_link;
@@ -45,8 +46,8 @@ struct dstb_layout_ctx {
 
 struct dstb_place_ctx {
 	struct dstb_place where;
-	u32 holders[DSTB_MAX_LEGS];	/* the present ones */
-	u32 wanted[DSTB_MAX_LEGS];
+	u32 holders[DST_DISK_MAX_WIDTH]; /* the present ones */
+	u32 wanted[DST_DISK_MAX_WIDTH];
 	u32 nr_wanted;			/* DSTB_MAX_LEGS + 1 after too many */
 };
 

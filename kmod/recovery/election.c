@@ -208,7 +208,7 @@ void dstb_elect_trim(const struct dstb_election *election, struct dstb_map *map)
 
 	for (extent = 0; extent < map->geo.nr_extents; extent++) {
 		dstb_map_get(map, extent, &from);
-		to = (struct dstb_extent) { .unwritten = from.unwritten };
+		to = (struct dstb_extent) { .written = from.written, .flags = from.flags };
 		best = DST_DISK_NO_SLOT;
 		for (k = 0; k < from.nr; k++) {
 			node = dstb_slot_node(from.slots[k]);

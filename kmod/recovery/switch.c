@@ -87,14 +87,14 @@ bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb
 bool dstb_core_switch_needs_bits(const struct dstb_core *core, const struct dstb_extent *from,
 				 const struct dstb_extent *to)
 {
-	bool needs = from->unwritten;
+	bool needs = to->written & ~from->written;
 	u32 i, k;
 
 	for (k = 0; k < to->nr; k++) {
 		i = dstb_slot_node(to->slots[k]);
 		needs |= is_trailing(core, i) && dstb_extent_find(from, i) == from->nr;
 	}
-	return needs && !to->unwritten && to->nr > 1;
+	return needs && to->written && to->nr > 1;
 }
 
 /**
@@ -109,7 +109,7 @@ void dstb_core_switch_extent(struct dstb_core *core, const struct dstb_extent *f
 	u32 k;
 
 	/* The first write has zeroed the slots, but not those of outdated holders. */
-	for (k = 0; from->unwritten && !to->unwritten && k < to->nr; k++)
+	for (k = 0; to->written & ~from->written && k < to->nr; k++)
 		dstb_core_skip(core, dstb_slot_node(to->slots[k]));
 }
 

@@ -97,10 +97,10 @@ bool dstb_gates_committed(struct dstb_gates *gates)
 	return any;
 }
 
-/* Begins to track the writes to an extent in an unused element. All its pieces are stale. */
+/* Begins to track the writes to an extent in an unused element. All its parts are stale. */
 void dstb_gate_begin_copy(struct dstb_gates *gates, struct dstb_copying *copying, u32 extent)
 {
-	bitmap_fill(copying->stale, DSTB_PIECES);
+	bitmap_fill(copying->stale, DSTB_PARTS);
 	WRITE_ONCE(copying->extent, extent);
 	/* A write that does not see this flag has ended before the copy begins. */
 	atomic_fetch_or(DSTB_GATE_COPYING, &gates->array.all[extent].state);
@@ -115,7 +115,7 @@ void dstb_gate_end_copy(struct dstb_gates *gates, struct dstb_copying *copying)
 /* Notes that sectors of one extent have changed. The caller still uses it, or keeps it closed. */
 void dstb_gate_mark_stale(struct dstb_gates *gates, u64 address, u64 nr_sectors)
 {
-	u32 extent = address >> gates->geo->shift, shift = dstb_piece_shift(gates->geo), i;
+	u32 extent = address >> gates->geo->shift, shift = dstb_part_shift(gates->geo), i;
 	u64 offset = address - dstb_extent_sectors(gates->geo, extent);
 	struct dstb_copying *copying = gates->copying;
 

@@ -16,7 +16,7 @@
 #include "map/map.h"
 
 #define DSTB_MAX_COPYING	64	/* extents whose writes are tracked at a time */
-#define DSTB_PIECES		1024U	/* of an extent, at most; each has at least 64 KiB */
+#define DSTB_PARTS		1024U	/* of an extent, at most; each has at least 64 KiB */
 
 /* Why a gate is closed. */
 enum dstb_closed {
@@ -46,11 +46,11 @@ struct dstb_gate {
 /**
  * struct dstb_copying - an extent that a move copies while requests go on
  * @extent:	its number; U32_MAX if this element is unused
- * @stale:	its pieces that must be copied, or copied again
+ * @stale:	its parts that must be copied, or copied again
  */
 struct dstb_copying {
 	u32 extent;
-	DECLARE_BITMAP(stale, DSTB_PIECES);
+	DECLARE_BITMAP(stale, DSTB_PARTS);
 };
 
 /**
@@ -96,10 +96,10 @@ void dstb_gates_swap(struct dstb_gates *gates, struct dstb_gate_array *array, u3
 int dstb_gates_init(struct dstb_gates *gates, const struct dstb_geometry *geo,
 		    wait_queue_head_t *wait);
 
-/* Returns log2 of the sectors of a piece. */
-static inline u32 dstb_piece_shift(const struct dstb_geometry *geo)
+/* Returns log2 of the sectors of a part: the unit in which a move tracks writes. */
+static inline u32 dstb_part_shift(const struct dstb_geometry *geo)
 {
-	return max_t(int, geo->shift - ilog2(DSTB_PIECES), ilog2(SZ_64K >> 9));
+	return max_t(int, geo->shift - ilog2(DSTB_PARTS), ilog2(SZ_64K >> 9));
 }
 
 static inline u32 dstb_gate_state(const struct dstb_gates *gates, u32 extent)

@@ -28,7 +28,7 @@ bool dstb_region_has_copies(const struct dstb_write_intent *wi, u32 nr)
 	struct dstb_extent entry;
 
 	dstb_map_get(&wi->set->map, dstb_region_extent(wi, nr), &entry);
-	return !entry.unwritten && entry.nr > 1;
+	return entry.written && entry.nr > 1;
 }
 
 /* Returns true if a resync of @node would have to copy region @nr. */

@@ -35,7 +35,7 @@ struct dstb_leg_addr {
 struct dstb_placement {
 	u32 nr_sectors;
 	u32 nr_legs;
-	struct dstb_leg_addr legs[DSTB_MAX_LEGS];
+	struct dstb_leg_addr legs[DST_DISK_MAX_WIDTH];
 };
 
 enum region_state {

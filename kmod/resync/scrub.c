@@ -24,7 +24,7 @@ struct run {
 	u32 copies;		/* that have the region; those that can't be read abstain */
 };
 
-#define for_each_copy(leg, run)	for_each_set_bit(leg, &(run)->legs, DSTB_MAX_LEGS)
+#define for_each_copy(leg, run)	for_each_set_bit(leg, &(run)->legs, DST_DISK_MAX_WIDTH)
 
 static struct dstb_node *node_of(const struct run *run, u32 leg)
 {

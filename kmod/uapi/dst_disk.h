@@ -12,7 +12,7 @@
 #include <linux/types.h>
 
 #define DST_DISK_MAGIC		"DSTSUPER"	/* 8 bytes, no terminating zero */
-#define DST_DISK_VERSION	6
+#define DST_DISK_VERSION	7
 #define DST_DISK_META_SECTORS	2048U	/* the data_offset of a small volume */
 #define DST_DISK_LARGE_META_SECTORS 131072U /* that of a volume that can grow beyond 4 GiB */
 /* Never used for data, because md, GPT and ZFS look for their signatures at the end of a disk. */
@@ -32,7 +32,7 @@
 #define DST_DISK_MAP_SECTOR	(DST_DISK_BITMAP_SECTOR + DST_DISK_BITMAP_SECTORS)
 #define DST_DISK_MAP_GRANULE	32U	/* sectors */
 #define DST_DISK_MAX_EXTENTS	(1U << 20)
-#define DST_DISK_MAX_WIDTH	16
+#define DST_DISK_MAX_WIDTH	17	/* one more than the most copies */
 #define DST_DISK_BITS_WORDS	62U
 #define DST_DISK_BITS		(64U * DST_DISK_BITS_WORDS)	/* regions per bitmap sector */
 #define DST_DISK_MAX_REGIONS	(1U << 22)
@@ -193,18 +193,28 @@ struct dst_disk_primary {
 	__le32 reserved;
 } __attribute__((packed));
 
-#define DST_DISK_UNWRITTEN	(1U << 0)	/* reads as zeroes, whatever its slots have */
+/* An extent consists of at most 32 equal pieces, each of at least 1 MiB. */
+#define DST_DISK_PIECE_BITS	5
+#define DST_DISK_MIN_PIECE	11	/* log2 of sectors */
+#define DST_DISK_EXTENT_LOST	(1U << 0)	/* no copy of its data is left */
+#define DST_DISK_EXTENT_DOUBT	(1U << 1)	/* a copy may be wrong, or unreadable */
 #define DST_DISK_SLOT_BITS	24
 #define DST_DISK_NO_SLOT	(~0U)
 
 /**
  * struct dst_disk_extent - an entry of the extent map
- * @flags:	DST_DISK_UNWRITTEN
+ * @written:	bit n stands for piece n. Without it, the piece reads as zeroes, whatever the slots
+ *		have
+ * @flags:	DST_DISK_EXTENT_*
+ * @shards:	4 bits for each of the first 6 slots; reserved, 0. Those of further slots follow
+ *		@slots, in as many words of 32 bits as they need
  * @slots:	as many as the map is wide: the index of a node << DST_DISK_SLOT_BITS | a slot of
  *		that node, by ascending index. DST_DISK_NO_SLOT fills the rest
  */
 struct dst_disk_extent {
-	__le32 flags;
+	__le32 written;
+	__u8 flags;
+	__u8 shards[3];
 	__le32 slots[];
 };
 
@@ -215,7 +225,7 @@ struct dst_disk_extent {
  * @crc:	crc32c of the entries
  * @side:	0 or 1: the side of this disk that has the map. The other one may have it, too
  * @extent_shift: log2 of the sectors of an extent
- * @width:	slots in each entry: 1..DST_DISK_MAX_WIDTH
+ * @width:	slots in each entry: more than the copies, and at most DST_DISK_MAX_WIDTH
  * @columns:	so many extents in a row get the chunks of the volume in turn; 1 without stripes
  * @chunk:	sectors of a chunk, a power of two; may be 0 if @columns is 1
  * @min_copies:	writes wait while an extent has fewer copies in sync

@@ -87,7 +87,7 @@ int dstb_relayout_ask(struct dstb_relayout *r, struct dstb_geometry *geo)
 	*geo = map->geo;
 	geo->copies = r->draft->layout.copies;
 	geo->min_copies = r->draft->layout.min_copies;
-	geo->width = max_t(u32, geo->copies, most);
+	geo->width = max_t(u32, geo->copies + 1, most);
 	return 0;
 }
 
@@ -98,7 +98,7 @@ int dstb_relayout_copy(struct dstb_relayout *r, const struct dstb_geometry *geo)
 
 	if (geo->width > DST_DISK_MAX_WIDTH || geo->nr_extents > dstb_geometry_max_extents(geo))
 		return dstb_error(r->extack, -EFBIG, "the extent map has no room for %u copies",
-				  geo->width);
+				  geo->width - 1);
 	r->map = kzalloc(sizeof(*r->map), GFP_KERNEL);
 	if (!r->map)
 		return -ENOMEM;
@@ -165,7 +165,7 @@ int dstb_relayout_assign(struct dstb_relayout *r, u32 predecessor)
 			continue;
 		}
 		dstb_map_set(r->map, extent, &to);
-		r->effect->to_copy += dstb_extent_sectors(&r->map->geo, !to.unwritten);
+		r->effect->to_copy += dstb_pieces_sectors(&r->map->geo, to.written);
 	}
 	dstb_plan_end(plan);
 	return missing ? report_too_small(r, missing) : 0;
@@ -203,10 +203,12 @@ static void copy_flags(struct dstb_map *to, const struct dstb_map *from, u32 nr)
 	u32 extent;
 
 	for (extent = 0; extent < nr; extent++) {
-		if (dstb_map_is_unwritten(to, extent) == dstb_map_is_unwritten(from, extent))
+		if (dstb_map_written(to, extent) == dstb_map_written(from, extent) &&
+		    dstb_map_flags(to, extent) == dstb_map_flags(from, extent))
 			continue;
 		dstb_map_get(to, extent, &entry);
-		entry.unwritten = !entry.unwritten;
+		entry.written = dstb_map_written(from, extent);
+		entry.flags = dstb_map_flags(from, extent);
 		dstb_map_set(to, extent, &entry);
 	}
 }

@@ -107,12 +107,13 @@ static bool works(const struct dstb_node *node)
 static u64 written_on(const struct dstb_node *node)
 {
 	const struct dstb_map *map = &node->set->map;
-	u32 nr = 0, extent;
+	u64 sectors = 0;
+	u32 extent;
 
 	for (extent = 0; extent < map->geo.nr_extents; extent++)
-		nr += !dstb_map_is_unwritten(map, extent) &&
-			dstb_map_holds(map, extent, node->index);
-	return dstb_extent_sectors(&map->geo, nr);
+		if (dstb_map_holds(map, extent, node->index))
+			sectors += dstb_pieces_sectors(&map->geo, dstb_map_written(map, extent));
+	return sectors;
 }
 
 /*

@@ -252,8 +252,8 @@ static int mark_new_regions(struct resize *z)
 	dstb_bitmap_set_regions(wi, z->nr_regions);
 	for (; i < z->nr_regions; i++) {
 		dstb_map_get(z->r.map, dstb_region_extent(wi, i), &entry);
-		assign_bit(i, wi->bits, !entry.unwritten && entry.nr > 1);
-		assign_bit(i, wi->unclean, !entry.unwritten && entry.nr > 1);
+		assign_bit(i, wi->bits, entry.written && entry.nr > 1);
+		assign_bit(i, wi->unclean, entry.written && entry.nr > 1);
 	}
 	/* Go on after an error: a bit that is set in memory must be on each node in service. */
 	for (i = 0; i < vol->set.nr_data; i++) {

@@ -20,7 +20,7 @@ static bool may_switch(const struct host *h, const struct change *change)
 	struct dstb_extent from = extent_of(entry_of(h, change->extent));
 	struct dstb_extent to = extent_of(change->to);
 
-	if (h->unclean & BIT(change->extent) && !from.unwritten && !to.unwritten)
+	if (h->unclean & BIT(change->extent) && from.written && to.written)
 		return false;
 	return dstb_core_may_switch(&h->core) && dstb_core_may_switch_extent(&h->core, &from, &to);
 }
@@ -77,7 +77,7 @@ bool switch_map(struct world *w, struct host *h, u32 unused)
 	from = extent_of(map[change->extent]);
 	to = extent_of(change->to);
 	map[change->extent] = change->to;
-	if (from.unwritten && !to.unwritten)
+	if (!from.written && to.written)
 		note_skipped(w, h, change->from);
 	dstb_core_switch_extent(&h->core, &from, &to);
 	h->core.map = &layout_with(map)->map;

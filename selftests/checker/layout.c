@@ -10,7 +10,7 @@ static u16 ids[BIT(EXTENTS * ENTRY_BITS)], last_id;
 
 struct dstb_extent extent_of(struct entry entry)
 {
-	struct dstb_extent extent = { .unwritten = entry.unwritten };
+	struct dstb_extent extent = { .written = !entry.unwritten };
 
 	for (u32 i = 0; i < DISKS; i++)
 		if (entry.holders & BIT(i))
@@ -61,7 +61,7 @@ const struct layout *layout_trimmed(const struct layout *layout,
 	dstb_elect_trim(election, &copy.map);
 	for_each_extent() {
 		dstb_map_get(&copy.map, e, &extent);
-		entries[e].unwritten = extent.unwritten;
+		entries[e].unwritten = !extent.written;
 		for (const u32 *slot = extent.slots; slot < extent.slots + extent.nr; slot++) {
 			entries[e].holders |= BIT(dstb_slot_node(*slot));
 			entries[e].upper |= dstb_slot_index(*slot) << dstb_slot_node(*slot);

@@ -51,7 +51,7 @@ struct layout {
 	u8 used;	/* the members that hold any extent */
 	u16 id;
 	struct dstb_map map;
-	u32 encoded[EXTENTS * (1 + DISKS)];
+	u32 encoded[EXTENTS * (2 + DISKS)];
 };
 
 struct config {

@@ -68,7 +68,7 @@ static void check_shape(const struct dstb_geometry *geo, u64 sector)
 	struct dstb_geometry grown = *geo;
 
 	MUST(geo->block_size >= 512 && geo->block_size <= 65536);
-	MUST(geo->min_copies && geo->min_copies <= geo->copies && geo->copies <= geo->width);
+	MUST(geo->min_copies && geo->min_copies <= geo->copies && geo->copies < geo->width);
 	MUST(geo->width <= DST_DISK_MAX_WIDTH && !(geo->nr_extents % geo->columns));
 	MUST(end >= geo->capacity && end - geo->capacity < dstb_extent_sectors(geo, geo->columns));
 	MUST(regions && shift <= geo->shift && (u64)regions << shift == end);
@@ -95,7 +95,14 @@ static void shape(const u8 *data, size_t len, u8 flags)
 
 /* ---- the map ---- */
 
-/* Word 0 of an entry has its flags, and the others its slots. */
+#define PIECES	8	/* of an extent */
+
+/* An entry has a word with its pieces, one with its flags and shards, its slots, and more shards. */
+static u32 words_of(const struct dstb_map *map)
+{
+	return 2 + map->geo.width + (map->geo.width > 6) + (map->geo.width > 14);
+}
+
 static u32 word_of(const struct dstb_map *map, u32 n)
 {
 	return le32_to_cpu(((const __le32 *)map->entries)[n]);
@@ -103,18 +110,22 @@ static u32 word_of(const struct dstb_map *map, u32 n)
 
 static bool is_valid_word(const struct dstb_map *map, u32 n, const u32 *slots, u32 nr)
 {
-	u32 words = 1 + map->geo.width, word = word_of(map, n), node = word >> 24, k;
+	u32 words = words_of(map), word = word_of(map, n), node = word >> 24, k;
 
 	if (!(n % words))
-		return word <= DST_DISK_UNWRITTEN;
+		return word < 1U << PIECES;
+	if (n % words == 1)
+		return word <= (DST_DISK_EXTENT_LOST | DST_DISK_EXTENT_DOUBT);
+	if (n % words >= 2U + map->geo.width)
+		return !word;
 	if (word == DST_DISK_NO_SLOT)
-		return n % words > 1;
+		return n % words > 2;
 	if (node >= nr || (word & 0xffffff) >= slots[node])
 		return false;
 	for (k = 0; k < n; k++)
-		if (k % words && word_of(map, k) == word)
+		if (k % words >= 2 && k % words < 2U + map->geo.width && word_of(map, k) == word)
 			return false;
-	return n % words == 1 || word_of(map, n - 1) >> 24 < node;
+	return n % words == 2 || word_of(map, n - 1) >> 24 < node;
 }
 
 /* The counts must be those of a map that was built from the same entries. */
@@ -134,6 +145,8 @@ static void check_counts(const struct dstb_map *map)
 	for (i = 0; i < DST_DISK_MAX_NODES; i++)
 		used += map->used[i];
 	MUST(used == holders && again.nr_written == map->nr_written);
+	MUST(again.nr_pieces == map->nr_pieces && again.nr_lost == map->nr_lost);
+	MUST(again.nr_doubted == map->nr_doubted);
 	MUST(!memcmp(again.entries, map->entries, bytes));
 	MUST(!memcmp(again.used, map->used, sizeof(map->used)));
 	MUST(!memcmp(again.nr_with, map->nr_with, sizeof(map->nr_with)));
@@ -172,6 +185,7 @@ static void decode_map(const u8 *data, size_t len)
 	memcpy(&head, data, sizeof(head));
 	memset(&map, 0xee, sizeof(map));
 	map.geo = (struct dstb_geometry) { .width = head.width % DST_DISK_MAX_WIDTH + 1 };
+	map.geo.shift = DST_DISK_MIN_PIECE + __builtin_ctz(PIECES);
 	nr = (len - sizeof(head)) / dstb_entries_bytes(&map.geo, 1);
 	if (!nr || nr > MOST_ENTRIES)
 		return;
@@ -179,7 +193,7 @@ static void decode_map(const u8 *data, size_t len)
 	map.entries = fuzz_copy(data + sizeof(head), dstb_entries_bytes(&map.geo, nr));
 	for (nr = 0; nr <= head.last_node; total += slots[nr++])
 		slots[nr] = head.slots[nr % 8];
-	for (i = 0; valid && i < map.geo.nr_extents * (1 + map.geo.width); i++)
+	for (i = 0; valid && i < map.geo.nr_extents * words_of(&map); i++)
 		valid = is_valid_word(&map, i, slots, nr);
 	scratch = calloc((total + 7) / 8 ?: 1, 1);
 	MUST(scratch && fuzz_refused(dstb_map_decode(&map, slots, nr, scratch)) == !valid);
@@ -346,7 +360,7 @@ static struct dstb_geometry make_shape(u32 nr_nodes)
 {
 	struct dstb_geometry geo = {
 		.capacity = 1ULL << (11 + 2 * nr_nodes), .block_size = 512 << nr_nodes % 8,
-		.chunk = nr_nodes > 1 ? 128 : 0, .columns = nr_nodes, .width = nr_nodes % 4 + 1,
+		.chunk = nr_nodes > 1 ? 128 : 0, .columns = nr_nodes, .width = nr_nodes % 4 + 2,
 		.copies = 1, .min_copies = 1,
 	};
 
@@ -367,7 +381,7 @@ static u32 make_map(void *buf, u8 nr_nodes)
 	memset(head->slots, nr_nodes, sizeof(head->slots));
 	dstb_map_init(&map, &geo, head + 1);
 	for (i = 0; i < nr_nodes; i++) {
-		struct dstb_extent entry = { i % 2, 1, { dstb_slot(i, i) } };
+		struct dstb_extent entry = { i % 2, i % 4, 1, { dstb_slot(i, i) } };
 
 		if (i != head->last_node)
 			dstb_extent_add(&entry, dstb_slot(head->last_node, i));

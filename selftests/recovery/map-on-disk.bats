@@ -40,7 +40,7 @@ forge() {
 			substr($area, $super + 16, 4) = crc(substr($area, $super, unpack("V", substr($area, $super + 12, 4))));
 		}
 		sysseek($fd, 0, 0) and syswrite($fd, $area) == 1 << 20 and close($fd) or die("$disk: $!\n");
-	' "$@" "$("$superdump" "$1" | jq '.super | .extents * (1 + .width)')"
+	' "$@" "$("$superdump" "$1" | jq '.super | .extents * (2 + .width)')"
 	blockdev --flushbufs "$1"
 }
 # written POLICY DISK...: creates volume v over these new disks, writes $old at 5 MiB, and stops it
@@ -126,12 +126,20 @@ first_write_in() {
 
 @test "a map with a right crc is refused if a slot is outside its node, or is used twice" {
 	written linear a
-	forge /dev/a 1 15
+	forge /dev/a 2 15
 	refused "extent map of node 0 is damaged: a slot is outside its node" dstctl volume assemble v /dev/a
-	forge /dev/a 1 5
+	forge /dev/a 2 5
 	refused "extent map of node 0 is damaged: a slot is used twice" dstctl volume assemble v /dev/a
-	forge /dev/a 1 $((1 << 24))
+	forge /dev/a 2 $((1 << 24))
 	refused "extent map of node 0 is damaged: invalid holders" dstctl volume assemble v /dev/a
+	forge /dev/a 2 0
+	forge /dev/a 0 2
+	refused "extent map of node 0 is damaged: a piece is outside its extent" dstctl volume assemble v /dev/a
+	forge /dev/a 0 0
+	forge /dev/a 1 4
+	refused "extent map of node 0 is damaged: unknown flag" dstctl volume assemble v /dev/a
+	forge /dev/a 1 256
+	refused "extent map of node 0 is damaged: a holder has a shard" dstctl volume assemble v /dev/a
 	forge /dev/a 1 0
 	again v /dev/a
 	as_written
@@ -146,7 +154,7 @@ first_write_in() {
 	volume v --policy linear --max-size 4G --zero /dev/mapper/flaw
 	put "$old" /dev/dst/v 5
 	# The entry of this extent is in the second granule.
-	put "$new" /dev/dst/v 2500
+	put "$new" /dev/dst/v 1500
 	stop v
 	first=$(side_sector 0) second=$(side_sector 1 1)
 	dm_table flaw "$(printf '%s\n' "0 $first linear $device 0" "$first 1 error" \
@@ -155,7 +163,7 @@ first_write_in() {
 	equal sides "$(mapped /dev/mapper/flaw '[.sides[].why]')" '["unreadable","unreadable"]'
 	again v /dev/mapper/flaw
 	as_written
-	got "$new" /dev/dst/v 2500
+	got "$new" /dev/dst/v 1500
 	stop v
 	raw=1 dm_hole flaw "$device" "$first" 64
 	refused "extent map of node 0 is damaged: it can't be read" dstctl volume assemble v /dev/mapper/flaw
@@ -239,7 +247,7 @@ first_write_in() {
 	retry 5 both_valid /dev/d0
 }
 
-# 100 GiB have a map of 1200 KiB, and its two sides end after 3 MiB.
+# 100 GiB have a map of 2000 KiB, and its two sides end after 4 MiB.
 @test "a volume does not grow until its witness has room for the larger map" {
 	local a b w size
 	policies mirror
@@ -250,10 +258,10 @@ first_write_in() {
 	size=$(sectors /dev/dst/v)
 	enlarge "$a" 101G
 	enlarge "$b" 101G
-	refused "witness 2 is too small for the extent map: it needs 5 MiB" dstctl volume resize v --size 100G
+	refused "witness 2 is too small for the extent map: it needs 6 MiB" dstctl volume resize v --size 100G
 	equal size "$(sectors /dev/dst/v)" "$size"
 	works 2
-	enlarge "$w" 5M
+	enlarge "$w" 6M
 	dstctl volume resize v --size 100G
 	put "$new" /dev/dst/v 102399
 	retry 5 both_valid "$w"

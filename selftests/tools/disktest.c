@@ -139,7 +139,7 @@ static void format(void)
 	fill(&good, 2, 1, 7);
 	bytes = dstb_disk_encode(&good, image.bytes);
 	CHECK(bytes == HEAD_BYTES + 2 * NODE_BYTES, "%u bytes", bytes);
-	CHECK(!memcmp(image.bytes, "DSTSUPER\6\0\0\0\60\7\0\0", 16), "head");
+	CHECK(!memcmp(image.bytes, "DSTSUPER\7\0\0\0\60\7\0\0", 16), "head");
 	CHECK(image.bytes[24] == 7, "sequence");
 	bytes = disk->crc;
 	mend(image.bytes);
@@ -334,8 +334,9 @@ static const struct damage damages[] = {
 	{ AT(map.extent_shift), 4, 35, NULL, "extent size out of bounds" },
 	{ AT(map.extent_shift), 4, 256 + 12, NULL, "extent size out of bounds" },
 	{ AT(map.width), 4, 0, NULL, "number of copies out of bounds" },
-	{ AT(map.width), 4, 16, NULL, NULL },
-	{ AT(map.width), 4, 17, NULL, "number of copies out of bounds" },
+	{ AT(map.width), 4, 1, NULL, "number of copies out of bounds" },
+	{ AT(map.width), 4, 17, NULL, NULL },
+	{ AT(map.width), 4, 18, NULL, "number of copies out of bounds" },
 	{ AT(map.width), 4, 256 + 3, NULL, "number of copies out of bounds" },
 	{ AT(map.columns), 4, 0, NULL, "number of columns out of bounds" },
 	{ AT(map.columns), 4, 3, NULL, "number of extents does not fit the capacity" },
@@ -640,7 +641,7 @@ static void needs_newer(void)
 static void grown(u64 limit, u32 extent_shift, u32 region_shift)
 {
 	struct dstb_geometry geo = {
-		.capacity = limit, .block_size = 512, .columns = 1, .width = 2, .copies = 2,
+		.capacity = limit, .block_size = 512, .columns = 1, .width = 3, .copies = 2,
 		.min_copies = 1,
 	};
 	unsigned long long sectors = limit;
@@ -714,7 +715,7 @@ static void put_map(u8 *meta)
 
 	dstb_map_init(&map, &good.geo, meta + dstb_geometry_map_sector(1, 0) * 512);
 	for (i = 0; i < map.geo.nr_extents; i++) {
-		entry.unwritten = !i;
+		entry.written = i ? dstb_all_pieces(&map.geo) : 0;
 		entry.slots[0] = dstb_slot(0, map.geo.nr_extents - 1 - i);
 		dstb_map_set(&map, i, &entry);
 	}

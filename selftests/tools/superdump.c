@@ -292,9 +292,13 @@ static json_t *extents_json(const struct dstb_map *map)
 			json_array_append_new(nodes, number(dstb_slot_node(entry.slots[i])));
 			json_array_append_new(slots, number(dstb_slot_index(entry.slots[i])));
 		}
-		json_array_append_new(extents, json_pack("{s:b, s:o, s:o}", "unwritten",
-							 entry.unwritten, "nodes", nodes,
-							 "slots", slots));
+		json_array_append_new(extents, json_pack("{s:b, s:o, s:b, s:b, s:o, s:o}",
+							 "unwritten", !entry.written,
+							 "pieces", number(entry.written),
+							 "lost", entry.flags & DST_DISK_EXTENT_LOST,
+							 "doubt",
+							 entry.flags & DST_DISK_EXTENT_DOUBT,
+							 "nodes", nodes, "slots", slots));
 	}
 	return extents;
 }
