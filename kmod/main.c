@@ -10,6 +10,7 @@
 #include "control/debugfs.h"
 #include "control/netlink.h"
 #include "lib/compat.h"
+#include "lib/zeroes.h"
 #include "policy/policy.h"
 #include "target/target.h"
 #include "version.h"
@@ -31,6 +32,7 @@ static int __init dstb_init(void)
 {
 	int err;
 
+	dstb_zeroes_init();
 	err = dstb_workqueues_init() ?: dstb_io_cache_create();
 	if (err)
 		goto queues;

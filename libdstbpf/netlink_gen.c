@@ -51,6 +51,7 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_OUTAGES, "outages", NULL },
 	{ DST_A_NODE_WRONG, "wrong", NULL },
 	{ DST_A_NODE_DIGEST_ERRORS, "digest-errors", NULL },
+	{ DST_A_NODE_EMULATES_ZEROES, "emulates-zeroes", NULL },
 	{ DST_A_NODE_FLAPPING, "flapping", NULL },
 	{ DST_A_NODE_USED, "used", NULL },
 	{ DST_A_NODE_LEAVING, "leaving", NULL },
@@ -136,7 +137,6 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_PRIMARY, "primary", NULL },
 	{ DST_A_VOLUME_FAILED, "failed", NULL },
 	{ DST_A_VOLUME_MAX_SIZE, "max-size", NULL },
-	{ DST_A_VOLUME_ZERO, "zero", NULL },
 	{ DST_A_VOLUME_DRY_RUN, "dry-run", NULL },
 	{ DST_A_VOLUME_SHRINK, "shrink", NULL },
 	{ DST_A_VOLUME_PAUSE, "pause", NULL },
@@ -829,6 +829,9 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_DIGEST_ERRORS:
 			info->digest_errors = dsti_u64(attr);
+			break;
+		case DST_A_NODE_EMULATES_ZEROES:
+			info->emulates_zeroes = true;
 			break;
 		case DST_A_NODE_FLAPPING:
 			info->flapping = true;

@@ -180,7 +180,6 @@ static void put_opts(struct nlmsghdr *nlh, const struct dst_volume_opts *opts)
 		mnl_attr_put_u64(nlh, DST_A_VOLUME_MAX_SIZE, opts->max_size);
 	if (opts->block_size)
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_BLOCK_SIZE, opts->block_size);
-	put_flag(nlh, DST_A_VOLUME_ZERO, opts->zero);
 	put_flag(nlh, DST_A_VOLUME_PREFER, opts->prefer);
 	put_flag(nlh, DST_A_VOLUME_OVERWRITE, opts->overwrite);
 	put_flag(nlh, DST_A_VOLUME_NO_WAIT, opts->no_wait);
@@ -262,7 +261,7 @@ static const char *too_much(const struct dst_volume_spec *spec)
 		return "a raw volume has no superblocks";
 	if (spec->opts.shared || spec->opts.failover_ms)
 		return "the superblocks say whether it is shared, and have its failover time";
-	if (spec->opts.size || spec->opts.max_size || spec->opts.block_size || spec->opts.zero)
+	if (spec->opts.size || spec->opts.max_size || spec->opts.block_size)
 		return "its sizes are in the superblocks";
 	if (spec->opts.overwrite)
 		return "overwrite is for a new volume";

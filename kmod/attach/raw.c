@@ -67,6 +67,7 @@ int dstb_raw_begin(struct dstb_attachment *att, struct netlink_ext_ack *extack)
 	/* The limits of a node are made for stacking. Linux 6.12 refuses this one without zones. */
 	lim.max_zone_append_sectors = 0;
 	dstb_limits_plain_zeroes(&lim);
+	att->proxy->set.client.emulates_zeroes = dstb_node_emulates_zeroes(node);
 	err = dstb_proxy_add(att->proxy, &lim, node->disk.size, extack);
 	if (!err)
 		dstb_event_volume(&att->client, "", "active", "");

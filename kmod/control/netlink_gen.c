@@ -83,6 +83,7 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_HEAL_LEFT_MS + 1] = {
 	[DST_A_NODE_OUTAGES] = { .type = NLA_U32, },
 	[DST_A_NODE_WRONG] = { .type = NLA_U64, },
 	[DST_A_NODE_DIGEST_ERRORS] = { .type = NLA_U64, },
+	[DST_A_NODE_EMULATES_ZEROES] = { .type = NLA_FLAG, },
 	[DST_A_NODE_FLAPPING] = { .type = NLA_FLAG, },
 	[DST_A_NODE_USED] = { .type = NLA_U64, },
 	[DST_A_NODE_LEAVING] = { .type = NLA_FLAG, },
@@ -142,7 +143,6 @@ static const struct nla_policy dstb_volume_create_nl_policy[DST_A_VOLUME_RESYNC_
 	[DST_A_VOLUME_SIZE] = { .type = NLA_U64, },
 	[DST_A_VOLUME_BLOCK_SIZE] = { .type = NLA_U32, },
 	[DST_A_VOLUME_MAX_SIZE] = { .type = NLA_U64, },
-	[DST_A_VOLUME_ZERO] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_RESYNC_LIMIT] = { .type = NLA_U64, },
 };
 

@@ -423,6 +423,7 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 	if (sync && (READ_ONCE(sync->paused) || READ_ONCE(sync->deferred)))
 		done = 0;
 	if ((node->config.witness && nla_put_flag(skb, DST_A_NODE_WITNESS)) ||
+	    (dstb_node_emulates_zeroes(node) && nla_put_flag(skb, DST_A_NODE_EMULATES_ZEROES)) ||
 	    (is_needed(node) && nla_put_flag(skb, DST_A_NODE_NEEDED)) ||
 	    (dstb_node_has_mark(node, DSTB_MARK_RECORDED) &&
 	     nla_put_flag(skb, DST_A_NODE_IN_SYNC)) ||

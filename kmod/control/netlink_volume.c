@@ -150,7 +150,7 @@ static int check_raw(struct genl_info *info, const struct dstb_volume_config *cf
 	    cfg->failover_ms || cfg->shared || cfg->opts.checksum || cfg->grace_given)
 		return dstb_error(info->extack, -EINVAL,
 				  "a raw volume has no policy, no failover, no grace time and no resync");
-	if (cfg->capacity || cfg->limit || cfg->block_size || cfg->mode)
+	if (cfg->capacity || cfg->limit || cfg->block_size)
 		return dstb_error(info->extack, -EINVAL,
 				  "a raw volume has the size, the blocks and the contents of its export");
 	if (cfg->opts.role == DST_ROLE_FORWARD)
@@ -163,7 +163,6 @@ static int parse_shape(struct genl_info *info, struct dstb_volume_config *cfg)
 {
 	const struct nlattr *block = info->attrs[DST_A_VOLUME_BLOCK_SIZE];
 
-	cfg->mode = nla_get_flag(info->attrs[DST_A_VOLUME_ZERO]) ? DST_DISK_ZERO : 0;
 	cfg->block_size = dstb_netlink_u32(block, 0);
 	if (block && (!is_power_of_2(cfg->block_size) || cfg->block_size < SECTOR_SIZE ||
 		      cfg->block_size > DSTB_MAX_BLOCK))

@@ -13,8 +13,7 @@
 
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS << 9)
 #define MAX_SECTORS	(8ULL << (60 - 9)) /* 8 EiB: no block device has more */
-#define MODES		(DST_DISK_POLICY_VOTES | DST_DISK_MOVING | DST_DISK_MOVES_PAUSED | \
-			 DST_DISK_ZERO)
+#define MODES		(DST_DISK_POLICY_VOTES | DST_DISK_MOVING | DST_DISK_MOVES_PAUSED)
 #define NOT_IN_RECORD	(DST_DISK_NODE_LEAVING | DST_DISK_NODE_ASYNC) /* flags of a node */
 #define MAX_WEIGHT	1000000 /* the limit of netlink, on which policies rely */
 

@@ -137,6 +137,8 @@ static void apply_grant(struct dstb_session *session, const struct dst_wire_welc
 	queue->max_hw_discard_sectors = lim->max_discard;
 	queue->max_discard_sectors = lim->max_discard;
 	queue->max_write_zeroes_sectors = lim->max_write_zeroes;
+	if (device & DST_WIRE_DEV_SLOW_ZEROES)
+		queue->max_write_zeroes_sectors = min(lim->max_write_zeroes, lim->max_request >> 9);
 	queue->features = BLK_FEAT_NOWAIT |
 			  (device & DST_WIRE_DEV_VWC ? BLK_FEAT_WRITE_CACHE | BLK_FEAT_FUA : 0) |
 			  (device & DST_WIRE_DEV_ROTATIONAL ? BLK_FEAT_ROTATIONAL : 0);

@@ -50,13 +50,10 @@ enum dstb_entry_state {
  *		freeze
  * @drained:	completes when @inflight reaches zero
  * @lease_end:	jiffies until which the volume may start reads
- * @max_discard: longest DISCARD in sectors, to a single copy; 0: none
- * @max_write_zeroes: longest WRITE_ZEROES, in sectors; 0: none
  * @pools:	the mempools of requests
  * @erasing:	limits the erases (discards and writes of zeroes) in flight
  * @erases:	erases that were held and may go on. Under @lock
  * @erase_work:	submits @erases
- * @zeroes:	DSTB_GRANULE sectors of the zero page
  * @range_lock:	orders overlapping writes with several copies
  * @later:	requests that go on in a worker
  * @flushed:	bios whose flush is done, and whose data is to be written. Under @lock
@@ -82,13 +79,10 @@ struct dstb_io_path {
 	struct percpu_ref inflight;
 	struct completion drained;
 	unsigned long lease_end;
-	u32 max_discard;
-	u32 max_write_zeroes;
 	struct dstb_io_pools pools;
 	struct semaphore erasing;
 	struct bio_list erases;
 	struct work_struct erase_work;
-	struct bio_vec *zeroes;
 	struct dstb_range_lock range_lock;
 	struct dstb_io_queue later;
 	struct bio_list flushed;
@@ -267,7 +261,6 @@ void dstb_io_exit(struct dstb_io_path *path);
 int dstb_trim(struct dstb_io_path *path, const struct bio *bio, u32 *extent);
 
 /* write.c */
-int dstb_write_zeroes_init(struct dstb_io_path *path);
 void dstb_write_done(struct dstb_io *io);
 void dstb_write_go(struct dstb_io *io);
 void dstb_write_resume(struct dstb_intent *intent);

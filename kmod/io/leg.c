@@ -19,34 +19,10 @@ static bool is_stale(const struct dstb_leg *leg)
 	return dstb_leg_is_choice(leg) && READ_ONCE(leg->node->sync.gen) != leg->sync_gen;
 }
 
-/* A disk clears its limit when it finds that it lacks @op. blk-lib.c and dm.c check this too. */
-static bool disk_disabled_op(const struct dstb_node *node, enum req_op op)
-{
-	struct block_device *bdev;
-	bool ok;
-
-	/* The leg no longer counts as in flight, so the disk may be closed meanwhile. */
-	rcu_read_lock();
-	bdev = READ_ONCE(node->local.bdev);
-	ok = bdev && ((op == REQ_OP_WRITE_ZEROES && !bdev_write_zeroes_sectors(bdev)) ||
-		      (op == REQ_OP_DISCARD && !bdev_max_discard_sectors(bdev)));
-	rcu_read_unlock();
-	return ok;
-}
-
-/* Returns true if @status means that the node rejects this request, but is healthy. */
+/* Returns true if the request did not suit a healthy disk, which is the submitter's problem. */
 static bool is_refusal(const struct dstb_leg *leg, blk_status_t status)
 {
-	enum req_op op = leg->req->op;
-
-	if (op == REQ_OP_FLUSH)
-		return false;
-	/* The request did not suit the disk, which is the submitter's problem. */
-	if (status == BLK_STS_AGAIN || status == BLK_STS_INVAL)
-		return true;
-	return (op == REQ_OP_DISCARD || op == REQ_OP_WRITE_ZEROES) &&
-	       (status == BLK_STS_NOTSUPP || status == BLK_STS_TARGET ||
-		disk_disabled_op(leg->node, op));
+	return leg->req->op != REQ_OP_FLUSH && (status == BLK_STS_AGAIN || status == BLK_STS_INVAL);
 }
 
 static void account_leg(struct dstb_leg *leg)

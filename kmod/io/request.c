@@ -181,8 +181,6 @@ static const char *op_name(enum req_op op)
 		return "a write";
 	case REQ_OP_FLUSH:
 		return "a flush";
-	case REQ_OP_DISCARD:
-		return "a discard";
 	default:
 		return "writing zeroes";
 	}
@@ -210,8 +208,8 @@ bool dstb_leg_failed(struct dstb_leg *leg, blk_status_t status)
 	if (may_repair(leg) ||
 	    (req->op == REQ_OP_READ && !dstb_node_is_spare(leg->node, DSTB_OTHERS_READY)))
 		return false;
-	/* A full disk may have room later, and the data of a failed discard is not needed. */
-	if (req->nr_legs == 1 && (status == BLK_STS_NOSPC || req->op == REQ_OP_DISCARD))
+	/* A full disk may have room later. */
+	if (req->nr_legs == 1 && status == BLK_STS_NOSPC)
 		return false;
 	scnprintf(reason, sizeof(reason), "%s at sector %llu failed (error %d)%s", op_name(req->op),
 		  leg->sector, -blk_status_to_errno(status),

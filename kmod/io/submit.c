@@ -20,6 +20,8 @@
 #define MAX_ERASING	1024	/* discards and writes of zeroes in flight */
 #define CACHE_BYTES	struct_size_t(struct dstb_io, legs, 4)
 
+static_assert(DSTB_GRANULE <= DSTB_MIN_ZEROES);
+
 struct kmem_cache *dstb_io_cache;
 
 static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, mempool_t *pool)
@@ -200,37 +202,31 @@ static struct dstb_node *holder(const struct dstb_io_path *path, const struct pi
 	return path->set->nodes[dstb_slot_node(le32_to_cpu(piece->entry->slots[i]))];
 }
 
-/* Returns true if all holders in service can write zeroes without getting them. */
+/* Returns true if all holders in service have a command for zeroes. */
 static bool can_zero(const struct dstb_io_path *path, const struct piece *piece)
 {
 	u32 i;
 
 	for (i = 0; i < piece->nr_legs; i++)
 		if (dstb_node_is_awaited(holder(path, piece, i)) &&
-		    dstb_node_max_erase(holder(path, piece, i), REQ_OP_WRITE_ZEROES) <
-			    path->max_write_zeroes)
+		    dstb_node_emulates_zeroes(holder(path, piece, i)))
 			return false;
-	return path->max_write_zeroes;
+	return true;
 }
 
 /* Shortens a piece of a written extent to what one request can do. */
 static void limit(const struct dstb_io_path *path, enum req_op op, struct piece *piece)
 {
-	u32 max = path->set->max_sectors;
+	u32 max = READ_ONCE(path->set->max_sectors);
 
-	if (unlikely(op == REQ_OP_DISCARD) && piece->nr_legs == 1) {
-		piece->nr_sectors = min_not_zero(piece->nr_sectors, path->max_discard);
-		return;
-	}
 	/*
-	 * The copies must stay equal, so they get zeroes. If that is slow, the discard is ignored.
+	 * After a discard, a disk may return anything. So the holders get zeroes instead. If that
+	 * is slow, the discard is ignored.
 	 */
 	if (unlikely(op == REQ_OP_DISCARD) && !can_zero(path, piece)) {
 		piece->entry = NULL;
 		return;
 	}
-	if (unlikely(op == REQ_OP_DISCARD || op == REQ_OP_WRITE_ZEROES))
-		max = path->max_write_zeroes ?: max;
 	if (piece->nr_legs > 1)
 		max = min_t(u32, max, DSTB_GRANULE - (piece->address & (DSTB_GRANULE - 1)));
 	piece->nr_sectors = min(piece->nr_sectors, max);
@@ -315,7 +311,7 @@ static void io_go(struct dstb_io *io, const struct piece *piece)
 			dstb_read_go(io);
 		return;
 	}
-	if (io->req.op == REQ_OP_DISCARD && piece->nr_legs > 1) {
+	if (unlikely(io->req.op == REQ_OP_DISCARD)) {
 		io->req.op = REQ_OP_WRITE_ZEROES;
 		io->req.opf &= ~REQ_NOUNMAP;
 	}
@@ -559,8 +555,7 @@ int dstb_io_init(struct dstb_io_path *path)
 	spin_lock_init(&path->later.lock);
 	INIT_LIST_HEAD(&path->later.waiting);
 	INIT_LIST_HEAD(&path->parked);
-	return dstb_io_pools_create(&path->pools, path->set->map.geo.width, path->set->nr_data) ?:
-	       dstb_write_zeroes_init(path);
+	return dstb_io_pools_create(&path->pools, path->set->map.geo.width, path->set->nr_data);
 }
 
 /**
@@ -571,7 +566,6 @@ int dstb_io_init(struct dstb_io_path *path)
  */
 void dstb_io_exit(struct dstb_io_path *path)
 {
-	kfree(path->zeroes);
 	dstb_io_pools_free(&path->pools);
 	dstb_meter_free(&path->meter);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Writes, discards and writes of zeroes start all their legs at once. With several copies, they
- * first wait for overlapping writes, and for the bit of their region.
+ * Writes and writes of zeroes start all their legs at once. With several copies, they first
+ * wait for overlapping writes, and for the bit of their region.
  *
  * A write ends when all copies in service have answered.
  */
@@ -9,8 +9,6 @@
 #include <linux/slab.h>
 
 #include "io/io.h"
-
-#define ZERO_VECS	((DSTB_GRANULE << SECTOR_SHIFT) / PAGE_SIZE)
 
 /*
  * Returns true if a node that stays in sync may have lost this write with its cache. The write must
@@ -23,36 +21,6 @@ static bool lost_meanwhile(const struct dstb_io *io)
 		return false;
 	return (io->req.nr_legs > 1 && !(io->req.opf & REQ_FUA)) ||
 	       dstb_lost_has(&io->path->wi->lost, io->address, io->req.nr_sectors);
-}
-
-/* ---- zeroes that a copy refuses ---- */
-
-/* Allocates path->zeroes, which dstb_io_exit() frees. May sleep. */
-int dstb_write_zeroes_init(struct dstb_io_path *path)
-{
-	u32 i;
-
-	path->zeroes = kcalloc(ZERO_VECS, sizeof(*path->zeroes), GFP_KERNEL);
-	if (!path->zeroes)
-		return -ENOMEM;
-	for (i = 0; i < ZERO_VECS; i++)
-		bvec_set_page(&path->zeroes[i], ZERO_PAGE(0), PAGE_SIZE, 0);
-	return 0;
-}
-
-/* Reuses the bio of a finished leg, so this needs no memory. */
-static struct bio *zeroes_bio(struct dstb_io *io)
-{
-	struct bio *bio = NULL;
-	u32 i;
-
-	for (i = 0; i < io->req.nr_legs && !bio; i++)
-		if (io->legs[i].state == LEG_DONE)
-			bio = &io->legs[i].bio;
-	bio_init(bio, NULL, io->path->zeroes, ZERO_VECS, REQ_OP_WRITE);
-	bio->bi_vcnt = DIV_ROUND_UP(io->req.nr_sectors << SECTOR_SHIFT, PAGE_SIZE);
-	bio->bi_iter.bi_size = io->req.nr_sectors << SECTOR_SHIFT;
-	return bio;
 }
 
 /* Sends the legs that have not reached their nodes, except to outdated ones. */
@@ -69,39 +37,6 @@ static void send_again(struct dstb_io *io)
 	}
 	if (atomic_dec_and_test(&io->left))
 		dstb_write_done(io);
-}
-
-static void write_zero_pages(struct dstb_io *io)
-{
-	u32 i;
-
-	io->req.data = zeroes_bio(io);
-	io->req.op = REQ_OP_WRITE;
-	io->req.opf &= ~REQ_NOUNMAP;
-	atomic_set(&io->refused, 0);
-	for (i = 0; i < io->req.nr_legs; i++)
-		if (io->legs[i].state == LEG_FAILED)
-			io->legs[i].state = LEG_UNUSED;
-	send_again(io);
-}
-
-/*
- * If only some copies have refused WRITE_ZEROES, sends them pages of zeroes and returns true. No
- * node fails for this: a disk may learn its limits late, and a new node may have lower ones.
- */
-static bool zeroes_refused(struct dstb_io *io)
-{
-	u32 i;
-
-	if (io->req.op != REQ_OP_WRITE_ZEROES || !atomic_read(&io->refused) ||
-	    !atomic_read(&io->good))
-		return false;
-	/* Send it no more until the node is reopened: see can_zero(). */
-	for (i = 0; i < io->req.nr_legs; i++)
-		if (io->legs[i].state == LEG_FAILED)
-			WRITE_ONCE(io->legs[i].node->disk.lim.max_write_zeroes_sectors, 0);
-	dstb_io_later(io, write_zero_pages);
-	return true;
 }
 
 /* ---- completion ---- */
@@ -149,16 +84,8 @@ static blk_status_t write_status(struct dstb_io *io)
 		fail_others(io);
 	if (good)
 		return BLK_STS_OK;
-	if (!refused)
-		return BLK_STS_IOERR;
-	/*
-	 * No leg succeeded and at least one refused, so no copy is behind. BLK_STS_NOTSUPP makes
-	 * the submitter write pages of zeroes. So it replaces the errors of other legs, and the
-	 * status of a disk that has just found that it lacks WRITE_ZEROES.
-	 */
-	if (io->req.op == REQ_OP_WRITE_ZEROES && io->status != BLK_STS_AGAIN)
-		return BLK_STS_NOTSUPP;
-	return io->status;
+	/* If a leg was refused and none has succeeded, no copy is behind. */
+	return refused ? io->status : BLK_STS_IOERR;
 }
 
 static void resume_waiter(struct dstb_range_lock_entry *waiter)
@@ -183,11 +110,8 @@ static void write_end(struct dstb_io *io, blk_status_t status)
 
 static noinline void handle_trouble(struct dstb_io *io)
 {
-	blk_status_t status;
+	blk_status_t status = write_status(io);
 
-	if (unlikely(zeroes_refused(io)))
-		return;
-	status = write_status(io);
 	if (unlikely(must_send_again(io))) {
 		dstb_io_later(io, send_again);
 		return;
@@ -339,7 +263,7 @@ void dstb_write_go(struct dstb_io *io)
 							io->address, io->req.nr_sectors))
 		return; /* resume_waiter() goes on */
 	io->range_locked = true;
-	/* A disk may refuse zeroes, and an ordered command that fails costs the session. */
+	/* Zeroes may be slow, and would hold up the ordered commands behind them. */
 	io->intent.may_follow = io->req.op == REQ_OP_WRITE;
 	io->req.joins = atomic_read(&path->set->joins);
 	switch (dstb_write_intent_begin(path->wi, &io->intent, io->address,

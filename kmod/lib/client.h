@@ -26,6 +26,7 @@
  * @depth:	height of the stack of local volumes that has this one on top
  * @level:	of its workqueues
  * @dead:	it was stopped by force, or fenced: requests and handshakes fail
+ * @emulates_zeroes: one of its nodes does, so a volume on top of it must not send zeroes lightly
  * @fill_stacking: lists the volume, and the volumes stacked on it, in a HELLO. May sleep
  * @is_blocked:	returns true if a request to its block device may have to wait. Any context
  */
@@ -42,6 +43,7 @@ struct dstb_client {
 	u32 depth;
 	u32 level;
 	bool dead;
+	bool emulates_zeroes;
 	void (*fill_stacking)(const struct dstb_client *client, struct dst_wire_hello *hello);
 	bool (*is_blocked)(const struct dstb_client *client);
 };

@@ -30,7 +30,7 @@ enum dstb_turn {
  * @end:	called once for each leg, in any context. BLK_STS_TRANSPORT means that the node was
  *		unreachable, and may or may not have done the I/O
  * @bio:	the submitted bio, or a split of it. The volume owns it until it ends it
- * @data:	the data of the legs: @bio, or zeroes for a disk that lacks WRITE_ZEROES
+ * @data:	the data of the legs: @bio, or other pages for an attempt of io/hedge.c
  * @op:		REQ_OP_* of the legs
  * @opf:	flags of the legs
  * @nr_sectors:	length

@@ -164,6 +164,17 @@ void dstb_admit_new_disk(struct dstb_node *node)
 	dstb_meta_call(&node->set->meta_wq, replace_disk, node);
 }
 
+/* Space that only reads as zeroes may change when its neighbour is written. */
+static void wipe_and_admit(struct dstb_node *node)
+{
+	int err = dstb_super_wipe(node);
+
+	if (err)
+		dstb_join_failed(node, err);
+	else
+		dstb_admit_new_disk(node);
+}
+
 /* A blank disk is accepted without the operator, and gets all data (R4, R9). */
 static void admit_blank(struct admission *a)
 {
@@ -189,7 +200,7 @@ static void admit_blank(struct admission *a)
 		reject(node, DST_REJECTION_WRONG_DISK,
 		       "the disk is blank, and this node was the last one with all data");
 	else if (is_writable(a, NULL))
-		dstb_admit_new_disk(node);
+		wipe_and_admit(node);
 }
 
 /* ---- a disk with a superblock ---- */

@@ -10,7 +10,6 @@
 #include "moves/moves.h"
 
 #define MAX_SECTORS	(SZ_1G >> SECTOR_SHIFT)		/* in one batch, or else one extent */
-#define MAX_ZEROES	(SZ_128M >> SECTOR_SHIFT)	/* in one request, or it may time out */
 #define MAX_AHEAD	(SZ_256M >> SECTOR_SHIFT)	/* zeroed ahead of a sequential writer */
 
 /**
@@ -19,26 +18,30 @@
  * @op:		REQ_OP_DISCARD or REQ_OP_WRITE_ZEROES
  * @nr:		how many have not been sent
  * @failed:	a bit for each node that can't do them, or has failed one
+ * @broken:	a bit for each node that has failed to write zeroes, and stays in service
  */
 struct erase {
 	struct dstb_node_set *set;
 	enum req_op op;
 	u32 nr;
 	DECLARE_BITMAP(failed, DSTB_MAX_NODES);
+	DECLARE_BITMAP(broken, DSTB_MAX_NODES);
 };
 
 static void erase_run(struct erase *e)
 {
-	dstb_meta_io_run(e->set, e->set->mios, e->nr);
-	while (e->nr)
-		if (e->set->mios[--e->nr].status)
-			__set_bit(e->set->mios[e->nr].node->index, e->failed);
-}
+	const struct dstb_meta_io *mio;
 
-static u32 longest_erase(const struct dstb_node *node, enum req_op op)
-{
-	return min_t(u32, dstb_node_max_erase(node, op),
-		     op == REQ_OP_DISCARD ? U32_MAX : MAX_ZEROES);
+	dstb_meta_io_run(e->set, e->set->mios, e->nr);
+	while (e->nr) {
+		mio = &e->set->mios[--e->nr];
+		if (!mio->status || __test_and_set_bit(mio->node->index, e->failed) ||
+		    e->op == REQ_OP_DISCARD)
+			continue;
+		dstb_node_error(mio->node, mio->status, "writing zeroes");
+		if (mio->status != BLK_STS_TRANSPORT && READ_ONCE(mio->node->ready))
+			__set_bit(mio->node->index, e->broken);
+	}
 }
 
 /* Neighbouring extents often have neighbouring slots. Returns true if a request has got longer. */
@@ -50,7 +53,7 @@ static bool erase_extend(struct erase *e, const struct dstb_node *node, u64 sect
 		if (mio->node != node)
 			continue;
 		if (mio->sector + mio->nr_sectors != sector ||
-		    mio->nr_sectors + nr_sectors > longest_erase(node, e->op))
+		    mio->nr_sectors + nr_sectors > dstb_node_max_erase(node, e->op))
 			return false;
 		mio->nr_sectors += nr_sectors;
 		return true;
@@ -64,7 +67,7 @@ static void erase_slot(struct erase *e, u32 slot, u64 skip)
 	struct dstb_node *node = e->set->nodes[dstb_slot_node(slot)];
 	u64 sector = dstb_slot_sector(&e->set->map.geo, slot) + skip;
 	u64 end = sector + dstb_extent_sectors(&e->set->map.geo, 1) - skip;
-	u32 longest = longest_erase(node, e->op);
+	u32 longest = dstb_node_max_erase(node, e->op);
 
 	if (!longest)
 		__set_bit(node->index, e->failed);
@@ -106,27 +109,6 @@ static void erase_all(struct erase *e, const struct dstb_switch *all, u32 nr, bo
 	erase_run(e);
 }
 
-/* Zeroes a slot of a disk that has no command for that. Returns 0, -EAGAIN or -EIO. */
-static int overwrite_slot(struct dstb_members *members, u32 slot, u64 skip)
-{
-	void *large __free(kvfree) = kvmalloc(DSTB_META_IO_SECTORS << SECTOR_SHIFT,
-					      GFP_KERNEL | __GFP_NORETRY | __GFP_NOWARN);
-	struct dstb_node *node = members->set->nodes[dstb_slot_node(slot)];
-	const struct dstb_geometry *geo = &members->set->map.geo;
-	u32 room = large ? DSTB_META_IO_SECTORS : DSTB_SUPER_BUF_SECTORS;
-	struct dstb_meta_io to = {
-		.node = node, .unmapped = true, .sector = dstb_slot_sector(geo, slot) + skip,
-	};
-	int err;
-
-	err = dstb_node_overwrite_with_zeroes(&to, dstb_extent_sectors(geo, 1) - skip,
-					      large ?: members->super_bufs, room);
-	if (!err)
-		return 0;
-	dstb_node_error(node, errno_to_blk_status(err), "writing zeroes");
-	return err != -ENOLINK && READ_ONCE(node->ready) ? -EIO : -EAGAIN;
-}
-
 static void zero_slots(struct dstb_members *members, struct dstb_switch *all, u32 nr)
 {
 	struct erase e = { .set = members->set, .op = REQ_OP_WRITE_ZEROES };
@@ -138,7 +120,7 @@ static void zero_slots(struct dstb_members *members, struct dstb_switch *all, u3
 		for (i = 0; !s->err && s->to.written && i < s->to.nr; i++) {
 			node = dstb_slot_node(s->to.slots[i]);
 			if (test_bit(node, e.failed) && dstb_node_is_awaited(e.set->nodes[node]))
-				s->err = overwrite_slot(members, s->to.slots[i], 0);
+				s->err = test_bit(node, e.broken) ? -EIO : -EAGAIN;
 		}
 	}
 }
@@ -197,8 +179,7 @@ static bool zeroes_quickly(const struct dstb_node_set *set, const struct dstb_ex
 	u32 i;
 
 	for (i = 0; i < entry->nr; i++)
-		if (!dstb_node_max_erase(set->nodes[dstb_slot_node(entry->slots[i])],
-					 REQ_OP_WRITE_ZEROES))
+		if (dstb_node_emulates_zeroes(set->nodes[dstb_slot_node(entry->slots[i])]))
 			return false;
 	return true;
 }
@@ -313,7 +294,6 @@ static int zero_rest(struct dstb_members *members, u64 address)
 	u32 extent = address >> map->geo.shift, i;
 	u64 skip = address - dstb_extent_sectors(&map->geo, extent);
 	struct dstb_extent entry;
-	int err = 0;
 
 	dstb_map_get(map, extent, &entry);
 	if (!entry.written)
@@ -326,10 +306,7 @@ static int zero_rest(struct dstb_members *members, u64 address)
 	for (i = 0; i < entry.nr; i++)
 		erase_slot(&e, entry.slots[i], skip);
 	erase_run(&e);
-	for (i = 0; i < entry.nr && !err; i++)
-		if (test_bit(dstb_slot_node(entry.slots[i]), e.failed))
-			err = overwrite_slot(members, entry.slots[i], skip);
-	return err;
+	return bitmap_empty(e.failed, DSTB_MAX_NODES) ? 0 : -EIO;
 }
 
 /**

@@ -58,14 +58,12 @@ struct dstb_forecast {
  * @capacity:	its size in sectors; 0: as large as possible
  * @limit:	the sectors to which it must be able to grow; 0 for the default
  * @block_size:	in bytes
- * @unwritten:	its extents begin as unwritten
  * @sizes:	for each node: the sectors of its disk. Gets those of its data area
  */
 struct dstb_shape {
 	u64 capacity;
 	u64 limit;
 	u32 block_size;
-	bool unwritten;
 	u64 sizes[DSTB_MAX_NODES];
 };
 
@@ -101,7 +99,7 @@ int dstb_shape_forecast(struct dstb_draft *draft, const struct dstb_map *map,
 int dstb_shape_size(const struct dstb_draft *draft, struct dstb_geometry *geo, u64 capacity,
 		    struct netlink_ext_ack *extack);
 int dstb_shape_extend(struct dstb_draft *draft, struct dstb_map *map, u32 first, bool exact,
-		      bool unwritten, struct netlink_ext_ack *extack);
+		      struct netlink_ext_ack *extack);
 int dstb_shape_new(struct dstb_draft *draft, struct dstb_map *map, struct dstb_shape *shape,
 		   struct netlink_ext_ack *extack);
 

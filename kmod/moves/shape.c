@@ -142,11 +142,9 @@ static void cut(struct dstb_map *map, u32 nr)
 }
 
 /* Places new extents from *@extent on. After an error, that is the one that has failed. */
-static int place_new(struct dstb_plan *plan, u32 *extent, bool unwritten)
+static int place_new(struct dstb_plan *plan, u32 *extent)
 {
-	const struct dstb_extent from = {
-		.written = unwritten ? 0 : dstb_all_pieces(&plan->map->geo),
-	};
+	const struct dstb_extent from = {};
 	struct dstb_place_ctx ctx;
 	struct dstb_extent to;
 	int err;
@@ -164,18 +162,17 @@ static int place_new(struct dstb_plan *plan, u32 *extent, bool unwritten)
 }
 
 /**
- * dstb_shape_extend() - let the policy place the new extents of a map
+ * dstb_shape_extend() - let the policy place the new extents of a map, which are unwritten
  * @draft:	the layout
  * @map:	the map
  * @first:	its first extent without holders
  * @exact:	fail if not all of them find room. Otherwise the map ends where the room does
- * @unwritten:	they begin as unwritten
  * @extack:	gets the error message
  *
  * Return: 0; -ENOSPC; -EINVAL for a wrong answer; or the errors of dstb_plan_run().
  */
 int dstb_shape_extend(struct dstb_draft *draft, struct dstb_map *map, u32 first, bool exact,
-		      bool unwritten, struct netlink_ext_ack *extack)
+		      struct netlink_ext_ack *extack)
 {
 	struct dstb_plan *plan __free(dstb_plan) = dstb_plan_new(draft, map, NULL);
 	int err = plan ? dstb_plan_begin(plan, extack) : -ENOMEM;
@@ -183,7 +180,7 @@ int dstb_shape_extend(struct dstb_draft *draft, struct dstb_map *map, u32 first,
 
 	if (err)
 		return err;
-	err = place_new(plan, &end, unwritten);
+	err = place_new(plan, &end);
 	dstb_plan_end(plan);
 	if (err == -EINVAL)
 		return dstb_error(extack, err, "%s", plan->why);
@@ -279,5 +276,5 @@ int dstb_shape_new(struct dstb_draft *draft, struct dstb_map *map, struct dstb_s
 		return err;
 	for (i = 0; i < draft->layout.nr_nodes; i++)
 		shape->sizes[i] = dstb_node_safe_capacity(&geo, shape->sizes[i]);
-	return dstb_shape_extend(draft, map, 0, shape->capacity, shape->unwritten, extack);
+	return dstb_shape_extend(draft, map, 0, shape->capacity, extack);
 }

@@ -117,8 +117,7 @@ static void note_result(const struct dstb_leg *leg, blk_status_t status)
 
 	/* A healthy disk may refuse a request, and may lack other operations. */
 	if (status == BLK_STS_TRANSPORT || status == BLK_STS_AGAIN || status == BLK_STS_INVAL ||
-	    status == BLK_STS_NOTSUPP ||
-	    (op != REQ_OP_READ && op != REQ_OP_WRITE && op != REQ_OP_FLUSH))
+	    status == BLK_STS_NOTSUPP || op == REQ_OP_DISCARD)
 		return;
 	/* Another flush may have succeeded meanwhile, only because this one dropped the cache. */
 	if (status && op == REQ_OP_FLUSH && leg->unflushed)

@@ -55,22 +55,18 @@ static void free_entry(struct dstb_backlog_entry *entry)
 	kfree(entry);
 }
 
-static bool is_erase(enum req_op op)
-{
-	return op == REQ_OP_DISCARD || op == REQ_OP_WRITE_ZEROES;
-}
-
-/* A healthy disk may refuse to erase. It is too late to fall back to writes, except next time. */
+/* A healthy disk may refuse a discard. It gets no more of them then. */
 static void report_error(struct dstb_node *node, enum req_op op, blk_status_t status)
 {
-	bool refused = is_erase(op) && status != BLK_STS_TRANSPORT;
+	bool refused = op == REQ_OP_DISCARD && status != BLK_STS_TRANSPORT;
 
 	if (refused)
-		set_bit(op == REQ_OP_DISCARD, &node->backlog.refused);
+		WRITE_ONCE(node->backlog.refused, true);
 	else
 		dstb_node_error(node, status, "a write from its backlog");
 	if (READ_ONCE(node->up))
-		dstb_node_link_down(node, DSTB_ON_LOST, refused ? "its disk refused to erase" : "");
+		dstb_node_link_down(node, DSTB_ON_LOST,
+				    refused ? "its disk refused a discard" : "");
 }
 
 static void end_entry(struct dstb_leg *leg, blk_status_t status)
@@ -292,8 +288,8 @@ static bool take_leg(struct dstb_leg *leg)
 		leg->node->ops->start(leg);
 	else if (req->op == REQ_OP_FLUSH ? !unflushed : leave_to_resync(leg))
 		dstb_leg_end(leg, BLK_STS_OK);
-	else if (is_erase(req->op) &&
-		 (test_bit(req->op == REQ_OP_DISCARD, &backlog->refused) ||
+	else if (req->op == REQ_OP_DISCARD &&
+		 (READ_ONCE(backlog->refused) ||
 		  req->nr_sectors > dstb_node_max_erase(leg->node, req->op)))
 		dstb_leg_end(leg, BLK_STS_NOTSUPP);
 	else

@@ -41,6 +41,7 @@ struct dstb_tracker {
 	struct bio_list queued;		/* for submit_work */
 	struct work_struct submit_work;
 	const struct dstb_tracker_ops *ops;
+	dstb_tracker_end_fn *end;
 	refcount_t refs;		/* one until it is closed, one for each abandoned bio */
 	struct block_device *bdev;	/* open until release() */
 	dev_t dev;
@@ -175,6 +176,7 @@ static void tracked_end_io(struct bio *bio)
 	struct dstb_tracker *tracker = bio->bi_private;
 	blk_status_t status = bio->bi_status;
 	bool full = status == BLK_STS_AGAIN && op_is_write(bio_op(bio)) && bio->bi_opf & REQ_NOWAIT;
+	enum req_op op = bio_op(bio);
 	struct dstb_leg *leg;
 
 	bio_uninit(bio);
@@ -187,7 +189,7 @@ static void tracked_end_io(struct bio *bio)
 	if (unlikely(full))
 		tracker->ops->requeue(leg);
 	else
-		dstb_leg_end(leg, status == BLK_STS_TRANSPORT ? BLK_STS_IOERR : status);
+		tracker->end(leg, op, status);
 }
 
 static noinline struct bio *bounce(struct dstb_tracker *tracker, const struct dstb_request *req)
@@ -422,9 +424,9 @@ static void release_work_fn(struct work_struct *work)
 	module_put(THIS_MODULE);
 }
 
-/* Starts to track a disk. May sleep; returns NULL without memory. */
+/* Starts to track a disk. @end gets the legs that it ends. May sleep; returns NULL without memory. */
 struct dstb_tracker *dstb_tracker_open(struct block_device *bdev,
-				       const struct dstb_tracker_ops *ops)
+				       const struct dstb_tracker_ops *ops, dstb_tracker_end_fn *end)
 {
 	struct dstb_tracker *tracker;
 	struct shelf *shelf;
@@ -445,6 +447,7 @@ struct dstb_tracker *dstb_tracker_open(struct block_device *bdev,
 	tracker->bdev = bdev;
 	tracker->dev = bdev->bd_dev;
 	tracker->ops = ops;
+	tracker->end = end;
 	return tracker;
 }
 

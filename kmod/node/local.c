@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Local nodes: block devices of this machine. A leg is a clone of the request's bio, embedded in
- * the leg.
+ * the leg. If the disk has no command for zeroes, or fails it, it gets a write of the zero page.
  */
 #include <linux/blk-cgroup.h>
 #include <linux/blkdev.h>
@@ -114,6 +114,7 @@ void dstb_node_bdev_drain(struct dstb_node *node)
 	WRITE_ONCE(node->local.bdev, NULL);
 	while (!dstb_node_wait_idle(node, DRAIN))
 		dstb_node_bdev_abandon(node, false);
+	flush_work(&node->local.zero_work);
 	dstb_device_unlink(node->set->device, &node->local.link);
 }
 
@@ -133,6 +134,31 @@ static void local_close(struct dstb_node *node)
 	dstb_tracker_close(xchg(&node->local.tracker, NULL), release_file, file);
 }
 
+/* Only a write shows whether the disk is at fault. The leg stays in flight meanwhile. */
+static noinline void zero_again(struct dstb_leg *leg, blk_status_t status)
+{
+	struct dstb_node *node = leg->node;
+	unsigned long flags;
+
+	if (dstb_zeroes_are_refused(status))
+		WRITE_ONCE(node->disk.emulates_zeroes, true);
+	spin_lock_irqsave(&node->lock, flags);
+	list_add_tail(&leg->wait, &node->local.unzeroed);
+	queue_work(node->set->workers->io, &node->local.zero_work);
+	spin_unlock_irqrestore(&node->lock, flags);
+}
+
+/* The disk has ended the bio of a leg, which had @op. */
+static void end_leg(struct dstb_leg *leg, enum req_op op, blk_status_t status)
+{
+	if (unlikely(status) && op == REQ_OP_WRITE_ZEROES && status != BLK_STS_AGAIN) {
+		zero_again(leg, status);
+		return;
+	}
+	/* BLK_STS_TRANSPORT would mean that DST reconnects the node. Here the disk has failed. */
+	dstb_leg_end(leg, status == BLK_STS_TRANSPORT ? BLK_STS_IOERR : status);
+}
+
 /* Makes it possible to abandon I/O on a disk that has just been opened. May sleep. */
 void dstb_node_bdev_track(struct dstb_node *node)
 {
@@ -140,7 +166,7 @@ void dstb_node_bdev_track(struct dstb_node *node)
 	WRITE_ONCE(node->health.answered, jiffies);
 	/* Initialize the object before publishing it: pairs with tracker_of(). */
 	smp_store_release(&node->local.tracker,
-			  dstb_tracker_open(node->local.bdev, &node->set->ops->tracker));
+			  dstb_tracker_open(node->local.bdev, &node->set->ops->tracker, end_leg));
 }
 
 /* Copies the size and the limits of the open disk to the node. */
@@ -150,6 +176,7 @@ void dstb_node_bdev_limits(struct dstb_node *node)
 	node->disk.lim = bdev_get_queue(node->local.bdev)->limits;
 	node->disk.volatile_cache = bdev_write_cache(node->local.bdev);
 	node->disk.read_only = bdev_read_only(node->local.bdev);
+	WRITE_ONCE(node->disk.emulates_zeroes, dstb_disk_emulates_zeroes(node->local.bdev));
 }
 
 /**
@@ -300,16 +327,12 @@ int dstb_node_bdev_reopen(struct dstb_node *node, struct netlink_ext_ack *extack
 
 static void local_end_io(struct bio *bio)
 {
-	struct dstb_leg *leg = bio->bi_private;
-	blk_status_t status = bio->bi_status;
-
 	bio_uninit(bio);
-	/* BLK_STS_TRANSPORT would mean that DST reconnects the node. Here the disk has failed. */
-	dstb_leg_end(leg, status == BLK_STS_TRANSPORT ? BLK_STS_IOERR : status);
+	end_leg(bio->bi_private, bio_op(bio), bio->bi_status);
 }
 
-/* The start() of local disks and local exports. May sleep as submit_bio() does. */
-void dstb_node_bdev_start(struct dstb_leg *leg)
+/* With @failed, the disk has failed the leg as a WRITE_ZEROES. */
+static __always_inline void submit_leg(struct dstb_leg *leg, bool failed)
 {
 	struct dstb_request *req = leg->req;
 	struct block_device *bdev = READ_ONCE(leg->node->local.bdev);
@@ -351,6 +374,9 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 		if (unlikely(bio->bi_opf & REQ_NOWAIT && !bdev_nowait(bdev)))
 			bio->bi_opf &= ~REQ_NOWAIT;
 		bio->bi_iter.bi_sector = leg->sector;
+		if (unlikely(req->op == REQ_OP_WRITE_ZEROES) &&
+		    (failed || !dstb_disk_takes_zeroes(bdev, dstb_node_emulates_zeroes(leg->node))))
+			dstb_zeroes_emulate(bio);
 	}
 	if (bio != &leg->bio) {
 		dstb_tracker_submit(leg->node->local.tracker, bio, leg);
@@ -359,6 +385,35 @@ void dstb_node_bdev_start(struct dstb_leg *leg)
 	bio->bi_private = leg;
 	bio->bi_end_io = local_end_io;
 	submit_bio_noacct(bio);
+}
+
+/* The start() of local disks and local exports. May sleep as submit_bio() does. */
+void dstb_node_bdev_start(struct dstb_leg *leg)
+{
+	submit_leg(leg, false);
+}
+
+static void zero_work_fn(struct work_struct *work)
+{
+	struct dstb_node *node = container_of(work, struct dstb_node, local.zero_work);
+	struct dstb_leg *leg, *next;
+	LIST_HEAD(legs);
+
+	spin_lock_irq(&node->lock);
+	list_splice_init(&node->local.unzeroed, &legs);
+	spin_unlock_irq(&node->lock);
+	list_for_each_entry_safe(leg, next, &legs, wait) {
+		/* The submitter has left, so it is too late for BLK_STS_AGAIN. */
+		leg->req->opf &= ~REQ_NOWAIT;
+		submit_leg(leg, true);
+	}
+}
+
+/* Prepares node->local of a new node, of any kind. */
+void dstb_node_bdev_init(struct dstb_node *node)
+{
+	INIT_LIST_HEAD(&node->local.unzeroed);
+	INIT_WORK(&node->local.zero_work, zero_work_fn);
 }
 
 /* A disk that was unplugged returns with a new diskseq, and may have lost its cache. */

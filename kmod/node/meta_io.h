@@ -57,9 +57,4 @@ int dstb_meta_io_one(struct dstb_node *node, enum req_op op, bool always, u64 se
 int dstb_meta_io_init(struct dstb_node_set *set);
 void dstb_meta_io_exit(struct dstb_node_set *set);
 
-/* zero.c */
-int dstb_node_overwrite_with_zeroes(const struct dstb_meta_io *to, u64 nr_sectors, void *buf,
-				    u32 buf_sectors);
-int dstb_node_zero(const struct dstb_meta_io *to, void *buf);
-
 #endif /* _DSTB_META_IO_H */

@@ -14,6 +14,7 @@
 
 #include "format/superblock.h"
 #include "lib/meter.h"
+#include "lib/zeroes.h"
 #include "node/bulk.h"
 #include "node/events.h"
 #include "node/set.h"
@@ -118,6 +119,7 @@ struct dstb_node_map {
  * @max_sectors: longest leg it takes, in sectors; 0: any
  * @volatile_cache: it had a volatile write cache when it was last opened
  * @read_only:	takes no writes
+ * @emulates_zeroes: it has no command for zeroes, or has refused that since it was opened
  * @cache_gen:	odd if a write has ended in a volatile cache since the last flush was sent. It only
  *		grows, and further writes only read it
  * @flushed:	what @cache_gen was when the last successful flush was sent
@@ -134,6 +136,7 @@ struct dstb_node_disk {
 	u32 max_sectors;
 	bool volatile_cache;
 	bool read_only;
+	bool emulates_zeroes;
 	atomic_t cache_gen;
 	u32 flushed;
 	unsigned long failing;
@@ -154,6 +157,8 @@ struct dstb_node_disk {
  * @silent_since: jiffies since which it had been silent when its I/O was abandoned
  * @attached:	the session with a local export
  * @ended:	the local export has ended that session
+ * @unzeroed:	legs whose WRITE_ZEROES has failed. Under the lock of the node
+ * @zero_work:	sends @unzeroed again, as writes
  */
 struct dstb_node_local {
 	dev_t dev;
@@ -164,6 +169,8 @@ struct dstb_node_local {
 	unsigned long silent_since;
 	struct dstb_local_session *attached;
 	bool ended;
+	struct list_head unzeroed;
+	struct work_struct zero_work;
 };
 
 /**
@@ -287,7 +294,7 @@ struct dstb_backlog_ops {
  * @mode:	enum dstb_backlog_mode. Read anywhere
  * @unflushed:	it has got a write without FUA since its last flush
  * @whole:	a receipt has shown that the disk has a whole copy
- * @refused:	bit 0: the disk has refused to write zeroes; bit 1: to discard. Atomic
+ * @refused:	the disk has refused a discard
  * @entries:	oldest first. Those before @next were sent
  * @next:	the first entry that was not sent, or NULL
  * @nr_sent:	entries before @next
@@ -307,7 +314,7 @@ struct dstb_backlog {
 	u8 mode;
 	bool unflushed;
 	bool whole;
-	unsigned long refused;
+	bool refused;
 	struct list_head entries;
 	struct dstb_backlog_entry *next;
 	u32 nr_sent;
@@ -545,14 +552,26 @@ static inline u64 dstb_node_min_size(const struct dstb_node *node)
 			DSTB_ALIGN_SECTORS);
 }
 
-/* Returns the longest discard or write of zeroes that the disk takes, in sectors; 0: none. */
+/* Returns true if the disk has no command for zeroes. They then take time and room, like data. */
+static inline bool dstb_node_emulates_zeroes(const struct dstb_node *node)
+{
+	return READ_ONCE(node->disk.emulates_zeroes);
+}
+
+/*
+ * Returns the longest discard or write of zeroes that the node takes, in sectors. For a discard,
+ * that may be 0. For zeroes, it is at least DSTB_MIN_ZEROES.
+ */
 static inline u32 dstb_node_max_erase(const struct dstb_node *node, enum req_op op)
 {
-	u32 limit = op == REQ_OP_DISCARD ? READ_ONCE(node->disk.lim.max_discard_sectors) :
-					   READ_ONCE(node->disk.lim.max_write_zeroes_sectors);
+	const struct queue_limits *lim = &node->disk.lim;
+	u32 limit = DSTB_MIN_ZEROES;
 
-	return round_down(min(limit, SZ_1G >> SECTOR_SHIFT),
-			  node->set->map.geo.block_size >> SECTOR_SHIFT);
+	if (op == REQ_OP_DISCARD)
+		limit = min_t(u32, READ_ONCE(lim->max_discard_sectors), SZ_1G >> SECTOR_SHIFT);
+	else if (!dstb_node_emulates_zeroes(node))
+		limit = clamp(READ_ONCE(lim->max_write_zeroes_sectors), limit, DSTB_MAX_ZEROES);
+	return round_down(limit, node->set->map.geo.block_size >> SECTOR_SHIFT);
 }
 
 /* Returns true if the node has all data, so it may serve any read. */
@@ -721,6 +740,7 @@ u32 dstb_node_depth(const struct dstb_node *node);
 void dstb_node_update_depth(const struct dstb_node *node);
 int dstb_node_bdev_reopen(struct dstb_node *node, struct netlink_ext_ack *extack);
 void dstb_node_bdev_start(struct dstb_leg *leg);
+void dstb_node_bdev_init(struct dstb_node *node);
 
 /* open.c */
 const struct dstb_node_ops *dstb_node_ops_of(const struct dstb_node_config *cfg);

@@ -65,6 +65,7 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 	node->disk.map.side = 1;
 	node->trail.since = jiffies;
 	node->trail.streamed = jiffies - HZ;
+	dstb_node_bdev_init(node);
 	dstb_backlog_init(node);
 	dstb_heartbeat_init(node);
 	dstb_throttle_init(node);

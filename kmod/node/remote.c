@@ -26,8 +26,15 @@ static struct dstb_session *open_session(struct dstb_node *node, struct netlink_
 		.lease = &set->leased, .faults = &set->faults,
 		.data_digest = set->opts.data_digest, .digest_errors = &node->stats.digest_errors,
 	};
+	struct dstb_session *session = dstb_session_open(&cfg, extack);
 
-	return dstb_session_open(&cfg, extack);
+	if (IS_ERR(session) || set->opts.use != DSTB_USE_VOLUME || session->limits.read_only ||
+	    session->limits.max_write_zeroes >= DSTB_MIN_ZEROES)
+		return session;
+	dstb_session_close(session, true);
+	return ERR_PTR(dstb_error(extack, -EMEDIUMTYPE,
+				  "the target of export '%s' does not write zeroes. Update it",
+				  node->config.export));
 }
 
 /**
@@ -63,6 +70,7 @@ static void install_session(struct dstb_node *node, struct dstb_session *session
 	node->disk.volatile_cache = session->device & DST_WIRE_DEV_VWC;
 	node->disk.read_only = session->limits.read_only;
 	node->disk.lim = session->lim;
+	WRITE_ONCE(node->disk.emulates_zeroes, session->device & DST_WIRE_DEV_SLOW_ZEROES);
 	rcu_assign_pointer(node->session, session);
 }
 

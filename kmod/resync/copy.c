@@ -54,7 +54,7 @@ static bool is_zero(const void *buf, u32 at, u32 nr_sectors)
 			   min(nr_sectors - at, PIECE) << SECTOR_SHIFT);
 }
 
-/* @mio says how. Without FUA, pieces of zeroes take no space on a thin disk. */
+/* @mio says how. Without FUA, pieces of zeroes cross no link, and may take no space. */
 static int write_pieces(struct dstb_copier *copier, struct dstb_meta_io *mio,
 			const struct dstb_leg_addr *leg, u32 nr_sectors, void *buf)
 {
@@ -63,7 +63,6 @@ static int write_pieces(struct dstb_copier *copier, struct dstb_meta_io *mio,
 
 	mio->node = copier->sync->set->nodes[leg->node];
 	mio->bulk = &copier->bulk;
-	mio->op = REQ_OP_WRITE;
 	for (at = 0; at < nr_sectors && !mio->status; at = end) {
 		zero = !mio->fua && is_zero(buf, at, nr_sectors);
 		end = at + PIECE;
@@ -71,11 +70,9 @@ static int write_pieces(struct dstb_copier *copier, struct dstb_meta_io *mio,
 			end += PIECE;
 		mio->sector = leg->sector + at;
 		mio->nr_sectors = min(end, nr_sectors) - at;
-		mio->buf = buf + (at << SECTOR_SHIFT);
-		if (zero)
-			mio->status = errno_to_blk_status(dstb_node_zero(mio, copier->to));
-		else
-			dstb_meta_io_run(copier->sync->set, mio, 1);
+		mio->op = zero ? REQ_OP_WRITE_ZEROES : REQ_OP_WRITE;
+		mio->buf = zero ? NULL : buf + (at << SECTOR_SHIFT);
+		dstb_meta_io_run(copier->sync->set, mio, 1);
 	}
 	if (mio->status)
 		dstb_node_error(mio->node, mio->status, "writing for resync");

@@ -8,8 +8,13 @@
  * may be only in the node's cache, just like a copied one. The same rules cover both: the node is
  * flushed before it counts as in sync, and a lost cache starts a new resync.
  *
+ * A copy that lacks a region may never have got it. Space that nobody has written reads as zeroes or
+ * as ones, and may change when its neighbour is written. So such pieces are always written.
+ *
  * A failed digest never fails a node. The piece is copied instead, which shows any real fault.
  */
+#include <linux/once.h>
+
 #include "lib/compat.h"
 #include "resync/resync.h"
 
@@ -137,6 +142,40 @@ static u32 compare(const struct dstb_sync_digest *digest, u32 nr_sectors)
 	return differ;
 }
 
+/* The digests of a piece of zeroes, and of a piece of ones. */
+static u8 blank_digests[2][DST_WIRE_DIGEST_BYTES];
+
+static void compute_blank_digests(void *buf)
+{
+	memset(buf, 0, PIECE << SECTOR_SHIFT);
+	compute_digests(buf, PIECE, &blank_digests[0]);
+	memset(buf, 0xff, PIECE << SECTOR_SHIFT);
+	compute_digests(buf, PIECE, &blank_digests[1]);
+}
+
+/*
+ * Returns the pieces of the source that unwritten space may equal. Those that are zeroes get into
+ * copier->from, without a read.
+ */
+static u32 find_blank(struct dstb_copier *copier, u32 nr_sectors)
+{
+	struct dstb_sync_digest *digest = copier->digest;
+	u32 whole = nr_sectors / PIECE, blank = nr_sectors % PIECE ? BIT(whole) : 0, i;
+
+	if (whole)
+		DO_ONCE_SLEEPABLE(compute_blank_digests, copier->to);
+	for (i = 0; i < whole; i++) {
+		if (!memcmp(digest->from[i], blank_digests[1], DST_WIRE_DIGEST_BYTES))
+			blank |= BIT(i);
+		if (memcmp(digest->from[i], blank_digests[0], DST_WIRE_DIGEST_BYTES))
+			continue;
+		blank |= BIT(i);
+		memset(copier->from + (i * PIECE << SECTOR_SHIFT), 0, PIECE << SECTOR_SHIFT);
+		digest->have |= BIT(i);
+	}
+	return blank;
+}
+
 static u32 count_sectors(u32 pieces, u32 nr_sectors)
 {
 	u32 nr = 0, i;
@@ -205,16 +244,17 @@ static int sync_leg(struct dstb_copier *copier, struct dstb_copy *copy,
 		    u32 nr_sectors, bool lacks)
 {
 	int err = digest_other(copier, leg, nr_sectors, lacks);
-	u32 differ;
+	u32 differ, due;
 
 	/* A copy that lacks the run may be unreadable there, and still accept a write. */
 	if (err && !lacks)
 		return err;
 	differ = err ? GENMASK((nr_sectors - 1) / PIECE, 0) : compare(copier->digest, nr_sectors);
-	err = read_pieces(copier, from, nr_sectors, differ);
+	due = differ | (lacks ? find_blank(copier, nr_sectors) : 0);
+	err = read_pieces(copier, from, nr_sectors, due);
 	if (err)
 		return err;
-	if (write_pieces(copier, leg, nr_sectors, differ))
+	if (write_pieces(copier, leg, nr_sectors, due))
 		set_bit(leg->node, copy->missed);
 	else if (lacks)
 		atomic64_add(nr_sectors - count_sectors(differ, nr_sectors),

@@ -113,21 +113,16 @@ u32 dstb_export_io_vecs(struct dstb_msg *msg, u32 off, struct bio_vec *vecs, u32
 
 /* ---- the device ---- */
 
-/* A driver clears the limit if its device rejects the operation. blk-lib.c and dm.c test it too. */
-static bool op_was_disabled(const struct dstb_cmd *cmd)
-{
-	struct block_device *bdev = cmd->tc->session->bdev;
-
-	return cmd->op == DST_WIRE_DISCARD ? !bdev_max_discard_sectors(bdev) :
-					     !bdev_write_zeroes_sectors(bdev);
-}
+static_assert(DSTB_TARGET_RANGE <= DSTB_MAX_ZEROES);
 
 static u32 wire_status(const struct dstb_cmd *cmd, blk_status_t status)
 {
-	bool range = cmd->op == DST_WIRE_DISCARD || cmd->op == DST_WIRE_WRITE_ZEROES;
-
-	/* A SCSI disk says BLK_STS_TARGET when it rejects its first UNMAP or WRITE SAME. */
-	if (status && range && (status == BLK_STS_TARGET || op_was_disabled(cmd)))
+	/*
+	 * A SCSI disk says BLK_STS_TARGET when it rejects its first UNMAP. Other drivers clear the
+	 * limit. blk-lib.c and dm.c test it too.
+	 */
+	if (status && cmd->op == DST_WIRE_DISCARD &&
+	    (status == BLK_STS_TARGET || !bdev_max_discard_sectors(cmd->tc->session->bdev)))
 		return DST_WIRE_ENOTSUPP;
 	switch (status) {
 	case BLK_STS_OK:
@@ -228,11 +223,30 @@ static void note_error(struct dstb_tconn *tc, const struct bio *bio)
 		dstb_disk_note_loss(tc->session->bdev);
 }
 
+/* Only a write shows whether the device is at fault. The command keeps its turn meanwhile. */
+static noinline void zero_again(struct dstb_cmd *cmd, struct bio *bio)
+{
+	struct dstb_tconn *tc = cmd->tc;
+
+	if (dstb_zeroes_are_refused(bio->bi_status))
+		WRITE_ONCE(tc->session->export->refuses_zeroes, true);
+	bio_put(bio);
+	/* The command may complete at once. Keep the connection alive. */
+	atomic_inc(&tc->bios);
+	llist_add(&cmd->ready, &tc->unzeroed);
+	queue_work(tc->conn.wq, &tc->zero_work);
+	bios_put(tc);
+}
+
 static void cmd_end_io(struct bio *bio)
 {
 	struct dstb_cmd *cmd = bio->bi_private;
 	u32 status = wire_status(cmd, bio->bi_status);
 
+	if (unlikely(status) && bio_op(bio) == REQ_OP_WRITE_ZEROES) {
+		zero_again(cmd, bio);
+		return;
+	}
 	if (unlikely(status))
 		note_error(cmd->tc, bio);
 	bio_put(bio);
@@ -273,7 +287,23 @@ static blk_opf_t cmd_opf(const struct dstb_cmd *cmd)
 	}
 }
 
-static void cmd_submit(struct dstb_cmd *cmd)
+/* Turns the bio of a WRITE_ZEROES into a write, if the device needs that. */
+static noinline void prepare_zeroes(const struct dstb_cmd *cmd, struct bio *bio, bool failed)
+{
+	const struct dstb_tsession *sess = cmd->tc->session;
+
+	/* WRITE_ZEROES has no FUA. */
+	if (has_new_cache(cmd))
+		bio->bi_opf |= REQ_FUA;
+	if (failed || bio->bi_opf & REQ_FUA ||
+	    !dstb_disk_takes_zeroes(sess->bdev, READ_ONCE(sess->export->refuses_zeroes))) {
+		dstb_zeroes_emulate(bio);
+		bio->bi_opf |= REQ_IDLE;
+	}
+}
+
+/* With @failed, the device has failed the command as a WRITE_ZEROES. */
+static void cmd_submit(struct dstb_cmd *cmd, bool failed)
 {
 	const struct dstb_tsession *sess = cmd->tc->session;
 	bool data = !list_empty(&cmd->buf.pages);
@@ -281,9 +311,6 @@ static void cmd_submit(struct dstb_cmd *cmd)
 	struct page *page;
 	struct bio *bio;
 
-	/* WRITE_ZEROES has no FUA, so make the initiator fall back to ordinary writes. */
-	if (cmd->op == DST_WIRE_WRITE_ZEROES && has_new_cache(cmd) && !cmd->refusal)
-		cmd->refusal = DST_WIRE_ENOTSUPP;
 	if (unlikely(cmd->refusal)) {
 		cmd_done(cmd, cmd->refusal);
 		return;
@@ -299,7 +326,20 @@ static void cmd_submit(struct dstb_cmd *cmd)
 	}
 	if (!data && cmd->op != DST_WIRE_FLUSH)
 		bio->bi_iter.bi_size = cmd->length << 9;
+	if (unlikely(cmd->op == DST_WIRE_WRITE_ZEROES))
+		prepare_zeroes(cmd, bio, failed);
 	submit_bio(bio);
+}
+
+static void zero_work_fn(struct work_struct *work)
+{
+	struct dstb_tconn *tc = container_of(work, struct dstb_tconn, zero_work);
+	unsigned int noio = memalloc_noio_save();
+	struct dstb_cmd *cmd, *next;
+
+	llist_for_each_entry_safe(cmd, next, llist_del_all(&tc->unzeroed), ready)
+		cmd_submit(cmd, true);
+	memalloc_noio_restore(noio);
 }
 
 /* Returns the oldest ordered command that waits, if it may start now. */
@@ -335,9 +375,9 @@ static void submit_work_fn(struct work_struct *work)
 		if (unlikely(cmd->flags & DST_WIRE_F_ORDERED))
 			list_add_tail(&cmd->turn, &tc->ordered);
 		else
-			cmd_submit(cmd);
+			cmd_submit(cmd, false);
 	while (unlikely(!list_empty(&tc->ordered)) && (cmd = take_turn(tc)))
-		cmd_submit(cmd);
+		cmd_submit(cmd, false);
 	blk_finish_plug(&plug);
 	WRITE_ONCE(tc->submitter, NULL);
 	barrier(); /* clear the pointer before sending: see reply() */
@@ -486,6 +526,7 @@ void dstb_export_io_stop(struct dstb_tconn *tc)
 	bios_put(tc);
 	/* A disk that hangs sets no limit, and that is no hung task of ours. */
 	wait_for_completion_state(&tc->idle, TASK_IDLE);
+	cancel_work_sync(&tc->zero_work);
 	disable_work_sync(&tc->submit_work);
 }
 
@@ -504,6 +545,8 @@ int dstb_export_io_init(struct dstb_tconn *tc, u32 max_request)
 	INIT_LIST_HEAD(&tc->ordered);
 	spin_lock_init(&tc->order_lock);
 	INIT_WORK(&tc->submit_work, submit_work_fn);
+	init_llist_head(&tc->unzeroed);
+	INIT_WORK(&tc->zero_work, zero_work_fn);
 	atomic_set(&tc->bios, 1);
 	init_completion(&tc->idle);
 	tc->hdrs = alloc_pages(gfp | __GFP_COMP, get_order(tc->depth * sizeof(*hdr)));

@@ -76,7 +76,7 @@ static void read_limits(struct dstb_export *exp)
 	lim->block_size = bdev_logical_block_size(exp->bdev);
 	lim->size = round_down(bdev_nr_sectors(exp->bdev), lim->block_size >> SECTOR_SHIFT);
 	lim->max_discard = range_limit(exp, bdev_max_discard_sectors(exp->bdev));
-	lim->max_write_zeroes = range_limit(exp, bdev_write_zeroes_sectors(exp->bdev));
+	lim->max_write_zeroes = DSTB_TARGET_RANGE;
 	lim->read_only = exp->arb.config.read_only;
 }
 

@@ -168,6 +168,8 @@ static void fill_welcome(struct dstb_tconn *tc, struct dstb_tsession *sess)
 		sess->announced_cache = device & DST_WIRE_DEV_VWC;
 	if (bdev_get_queue(bdev)->limits.features & BLK_FEAT_ROTATIONAL)
 		device |= DST_WIRE_DEV_ROTATIONAL;
+	if (dstb_disk_emulates_zeroes(bdev) || READ_ONCE(sess->export->refuses_zeroes))
+		device |= DST_WIRE_DEV_SLOW_ZEROES;
 	if (below) {
 		device |= DST_WIRE_DEV_VOLUME;
 		export_uuid(w->volume, &below->uuid);

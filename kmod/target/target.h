@@ -24,6 +24,7 @@
 #include "arbiter/arbiter.h"
 #include "arbiter/order.h"
 #include "lib/device.h"
+#include "lib/zeroes.h"
 #include "net/conn.h"
 #include "net/tlshd.h"
 #include "target/export.h"
@@ -72,6 +73,7 @@ struct dstb_export {
 	struct dstb_listener *listeners[DSTB_MAX_LISTEN]; /* one for each address */
 	u64 instance;			/* random, not 0; changes if cached writes may be lost */
 	enum dstb_suspend_step step;
+	bool refuses_zeroes;		/* the device claims WRITE_ZEROES, but has refused it */
 	bool unflushed;			/* the suspend did not flush the device */
 	bool removed;			/* refuses sessions; also set while it is being added */
 	bool added;			/* was set up completely; else only its name is reserved */
@@ -119,7 +121,7 @@ struct dstb_tconn;
 /* A command. Each connection preallocates one for each tag. */
 struct dstb_cmd {
 	struct dstb_msg msg;		/* the reply */
-	struct llist_node ready;	/* in tc->ready, later in the queue of digests */
+	struct llist_node ready;	/* in tc->ready; later in tc->unzeroed, or with digests */
 	struct list_head turn;		/* in tc->ordered */
 	struct dstb_tconn *tc;
 	u8 refusal;			/* not 0: it gets this status, and is not executed */
@@ -179,6 +181,8 @@ struct dstb_tconn {
 	spinlock_t order_lock;		/* protects @order; irq-safe */
 	struct dstb_order order;
 	struct work_struct submit_work;
+	struct llist_head unzeroed;	/* commands whose WRITE_ZEROES has failed */
+	struct work_struct zero_work;	/* submits @unzeroed again, as writes */
 	struct task_struct *submitter;	/* the task that runs @submit_work: see reply() */
 	atomic_t bios;			/* commands in flight, plus 1 until the connection closes */
 	struct completion idle;		/* @bios has reached 0 */

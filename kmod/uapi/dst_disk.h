@@ -247,7 +247,6 @@ struct dst_disk_map {
 #define DST_DISK_POLICY_VOTES	(1U << 1)	/* the policy has quorum(), so requests need it */
 #define DST_DISK_MOVING		(1U << 2)	/* the operator has started a pass */
 #define DST_DISK_MOVES_PAUSED	(1U << 3)
-#define DST_DISK_ZERO		(1U << 4)	/* new extents are unwritten, on any disk */
 
 /* The volume was stopped cleanly, so no bit of the bitmap stands for a write in flight. */
 #define DST_DISK_CLEAN		(1U << 0)

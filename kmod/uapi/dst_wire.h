@@ -213,6 +213,7 @@ struct dst_wire_hello {
 #define DST_WIRE_DEV_READ_ONLY	(1U << 1)
 #define DST_WIRE_DEV_ROTATIONAL	(1U << 2)
 #define DST_WIRE_DEV_VOLUME	(1U << 3)	/* the export is a DST volume, @volume its uuid */
+#define DST_WIRE_DEV_SLOW_ZEROES (1U << 4)	/* the target emulates WRITE_ZEROES with writes */
 
 /**
  * struct dst_wire_welcome - the target's answer to HELLO

@@ -278,6 +278,8 @@ static int attach_node(struct change *c)
 		err = dstb_limits_check_node(c->vol, node, c->extack) ?: draft_addition(c);
 	if (c->r.effect->dry_run)
 		return err ?: dstb_check_new_disk(node, c->overwrite, c->extack);
+	if (!err && !node->config.witness)
+		dstb_limits_shorten(c->vol, node);
 	if (!err && dstb_node_is_inspected(node))
 		err = inspect_disk(c) ?: dstb_node_reopen(node, DSTB_OPEN_IF_FREE, c->extack);
 	if (!err)

@@ -102,17 +102,6 @@ int dstb_volume_check_witnesses(const struct dstb_node_set *set, const struct ds
 	return 0;
 }
 
-/* Returns true if new extents read as zeroes. Their first write is slow if a disk must be read. */
-bool dstb_volume_starts_unwritten(const struct dstb_node_set *set, bool zero)
-{
-	u32 i;
-
-	for (i = 0; i < set->nr_data && !zero; i++)
-		if (!set->nodes[i]->disk.lim.max_write_zeroes_sectors)
-			return false;
-	return true;
-}
-
 static int describe_disks(const struct dstb_node_set *set, const struct dstb_volume_config *cfg,
 			  struct dstb_shape *shape, struct netlink_ext_ack *extack)
 {
@@ -121,7 +110,6 @@ static int describe_disks(const struct dstb_node_set *set, const struct dstb_vol
 	shape->capacity = cfg->capacity;
 	shape->limit = cfg->limit;
 	shape->block_size = cfg->block_size ?: SECTOR_SIZE;
-	shape->unwritten = dstb_volume_starts_unwritten(set, cfg->mode & DST_DISK_ZERO);
 	for (i = 0; i < set->nr_data; i++) {
 		shape->sizes[i] = set->nodes[i]->disk.size;
 		block = set->nodes[i]->disk.lim.logical_block_size;
@@ -225,7 +213,6 @@ static void fill_super(struct dstb_volume *vol, const struct dstb_volume_config 
 	super->failover_ms = cfg->failover_ms;
 	super->shared = cfg->shared;
 	vol->set.client.failover_ms = cfg->failover_ms;
-	super->mode = cfg->mode;
 	dstb_super_fill_params(super, vol->set.binding.draft);
 	dstb_map_io_changed(&vol->members, true);
 	for (i = 0; i < vol->set.nr_nodes; i++) {
@@ -237,7 +224,7 @@ static void fill_super(struct dstb_volume *vol, const struct dstb_volume_config 
 	}
 }
 
-/* New disks may differ anywhere. So written extents are unclean until they have been compared. */
+/* All extents are unwritten, so the copies are equal, and the bitmap is empty. */
 static int begin_tracking(struct dstb_volume *vol)
 {
 	DECLARE_BITMAP(written, DSTB_MAX_NODES) = {};
@@ -249,9 +236,6 @@ static int begin_tracking(struct dstb_volume *vol)
 		dstb_moves_init(&vol->moves, &vol->members);
 	if (err)
 		return err;
-	for (i = 0; i < wi->nr_regions; i++)
-		__assign_bit(i, wi->bits, dstb_region_has_copies(wi, i));
-	bitmap_copy(wi->unclean, wi->bits, wi->nr_regions);
 	bitmap_set(written, 0, vol->set.nr_data);
 	dstb_bitmap_write_many(wi, written);
 	for (i = 0; i < vol->set.nr_data && !err; i++)

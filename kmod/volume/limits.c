@@ -15,6 +15,8 @@
 
 static void stack_node(struct queue_limits *lim, struct dstb_node *node)
 {
+	if (dstb_node_emulates_zeroes(node))
+		WRITE_ONCE(node->set->client.emulates_zeroes, true);
 	if (node->local.bdev)
 		queue_limits_stack_bdev(lim, node->local.bdev, node->set->map.geo.data_offset,
 					node->set->client.name);
@@ -46,24 +48,14 @@ static void limits_cap(struct queue_limits *lim)
 		lim->io_min = lim->physical_block_size;
 }
 
-static void set_erase_limits(struct dstb_volume *vol, struct queue_limits *lim, u32 discard,
-			     u32 zeroes)
+/* A discard of whole extents only changes the map, and every node writes zeroes. */
+static void set_erase_limits(struct queue_limits *lim)
 {
-	u32 block = lim->logical_block_size >> SECTOR_SHIFT;
-
-	/* The limits of a node need not be multiples of the volume's block size. */
-	discard = round_down(discard, block);
-	zeroes = round_down(zeroes, block);
-	vol->path.max_discard = discard;
-	vol->path.max_write_zeroes = zeroes;
-	/* A discard of whole extents only changes the map, however small those of the disks are. */
-	if (discard)
-		discard = MAX_DISCARD;
-	lim->max_hw_discard_sectors = discard;
-	lim->max_discard_sectors = discard;
-	lim->max_write_zeroes_sectors = zeroes;
+	lim->max_hw_discard_sectors = MAX_DISCARD;
+	lim->max_discard_sectors = MAX_DISCARD;
+	lim->max_write_zeroes_sectors = DSTB_MIN_ZEROES;
 	lim->max_secure_erase_sectors = 0;
-	if (discard && !lim->discard_granularity)
+	if (!lim->discard_granularity)
 		lim->discard_granularity = lim->logical_block_size;
 	dstb_limits_plain_zeroes(lim);
 }
@@ -75,7 +67,7 @@ static void set_erase_limits(struct dstb_volume *vol, struct queue_limits *lim, 
 int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 		      struct netlink_ext_ack *extack)
 {
-	u32 discard = UINT_MAX >> 9, zeroes = UINT_MAX >> 9, block, i;
+	u32 block, i;
 
 	blk_set_stacking_limits(lim);
 	lim->logical_block_size = vol->set.map.geo.block_size;
@@ -91,9 +83,6 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 			continue;
 		vol->set.client.depth = max(vol->set.client.depth, dstb_node_depth(node) + 1);
 		stack_node(lim, node);
-		discard = min_t(u32, discard, node->disk.lim.max_discard_sectors ?
-				node->disk.lim.max_hw_discard_sectors : 0);
-		zeroes = min_t(u32, zeroes, node->disk.lim.max_write_zeroes_sectors);
 		vol->set.max_sectors = min_not_zero(vol->set.max_sectors, node->disk.max_sectors);
 	}
 	lim->features &= ~NOT_FOR_VOLUMES;
@@ -107,7 +96,7 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 	 * second copy at any time, and file systems look at this flag only when they are mounted.
 	 */
 	lim->features |= BLK_FEAT_STABLE_WRITES;
-	set_erase_limits(vol, lim, discard, min(zeroes, vol->set.max_sectors));
+	set_erase_limits(lim);
 	limits_cap(lim);
 	if (vol->set.map.geo.chunk && vol->set.map.geo.chunk <= MAX_IO_MIN >> 9)
 		lim->io_min = max_t(u32, lim->io_min, vol->set.map.geo.chunk << 9);
@@ -122,15 +111,20 @@ int dstb_limits_check_node(const struct dstb_volume *vol, const struct dstb_node
 
 	if (node->disk.lim.logical_block_size > vol->set.map.geo.block_size)
 		why = "has larger blocks than the volume";
-	else if (node->disk.max_sectors && node->disk.max_sectors < vol->set.max_sectors)
-		why = "has a smaller maximum request size than the volume";
-	else if (node->disk.lim.max_write_zeroes_sectors < vol->path.max_write_zeroes)
-		why = "can't write zeroes or discard as the volume does";
 	else if (dstb_node_depth(node) >= DSTB_MAX_DEPTH)
 		why = "is a volume that is stacked too deeply";
 	if (!why)
 		return 0;
 	return dstb_error(extack, -EMEDIUMTYPE, "the new disk %s", why);
+}
+
+/*
+ * Shortens the legs of the volume for a node that is about to be added. The volume splits bios by
+ * itself, so its queue limits stay. The freeze of the addition ends all longer legs.
+ */
+void dstb_limits_shorten(struct dstb_volume *vol, const struct dstb_node *node)
+{
+	WRITE_ONCE(vol->set.max_sectors, min_not_zero(vol->set.max_sectors, node->disk.max_sectors));
 }
 
 /* Sets the queue limits of a frozen volume. May sleep. */
@@ -147,8 +141,7 @@ int dstb_limits_set(struct dstb_volume *vol, const struct queue_limits *lim)
 
 /*
  * Stacks the alignment and I/O hints of a new node onto a frozen volume. They stay if the node is
- * removed. The node has passed dstb_limits_check_node(), so the size of requests does not change.
- * @old gets the previous limits, for dstb_limits_set().
+ * removed. @old gets the previous limits, for dstb_limits_set().
  */
 int dstb_limits_add(struct dstb_volume *vol, struct dstb_node *node, struct queue_limits *old)
 {
@@ -159,11 +152,7 @@ int dstb_limits_add(struct dstb_volume *vol, struct dstb_node *node, struct queu
 	lim = *old;
 	stack_node(&lim, node);
 	lim.features &= ~NOT_FOR_VOLUMES;
-	lim.max_hw_discard_sectors = old->max_hw_discard_sectors;
-	lim.max_discard_sectors = old->max_discard_sectors;
-	lim.max_write_zeroes_sectors = old->max_write_zeroes_sectors;
-	lim.max_secure_erase_sectors = 0;
-	dstb_limits_plain_zeroes(&lim);
+	set_erase_limits(&lim);
 	limits_cap(&lim);
 	return dstb_limits_set(vol, &lim);
 }

@@ -5,13 +5,12 @@
  * The command first measures the disks, and lets the policy place the new extents. In a freeze
  * (relayout.c), it takes three steps:
  *
- * 1. It zeroes the rest of the last row, and writes the larger bitmap to every node. New extents
- *    that begin as written are marked: their copies differ.
+ * 1. It zeroes the rest of the last row, and writes the larger bitmap to every node.
  * 2. It commits the new map.
  * 3. It changes the size of the block device.
  *
  * After a crash before step 2 the volume has its old size, and ignores the additional bits. After a
- * later crash it has the new size, and the bitmap makes it compare the new regions.
+ * later crash it has the new size. The new extents are unwritten, so they need no bits.
  */
 #include <linux/rcupdate.h>
 #include <linux/sched/mm.h>
@@ -148,8 +147,6 @@ static int check_shrink(struct resize *z, const struct dstb_geometry *geo)
 	if (has_lost_beyond(&z->r.vol->wi, geo))
 		return dstb_error(z->r.extack, -EBUSY,
 				  "sectors beyond the new size are lost. Overwrite them first");
-	/* The free slots have its old data from now on. */
-	z->r.mode |= DST_DISK_ZERO;
 	return 0;
 }
 
@@ -190,11 +187,7 @@ static int draft_map(struct resize *z)
 	err = err ?: dstb_relayout_copy(r, &geo);
 	if (err || geo.nr_extents <= old->nr_extents)
 		return err;
-	err = dstb_shape_extend(r->draft, r->map, old->nr_extents, z->capacity,
-				dstb_volume_starts_unwritten(&r->vol->set,
-							     dstb_moves_have(&r->vol->moves,
-									     DST_DISK_ZERO)),
-				r->extack);
+	err = dstb_shape_extend(r->draft, r->map, old->nr_extents, z->capacity, r->extack);
 	r->effect->capacity = r->map->geo.capacity;
 	return err;
 }
@@ -240,21 +233,15 @@ static void swap_bitmaps(struct resize *z)
 	}
 }
 
-static int mark_new_regions(struct resize *z)
+static int add_regions(struct resize *z)
 {
 	struct dstb_volume *vol = z->r.vol;
 	struct dstb_write_intent *wi = &vol->wi;
-	u32 i = wi->nr_regions;
-	struct dstb_extent entry;
 	int result = 0, err;
+	u32 i;
 
 	swap_bitmaps(z);
 	dstb_bitmap_set_regions(wi, z->nr_regions);
-	for (; i < z->nr_regions; i++) {
-		dstb_map_get(z->r.map, dstb_region_extent(wi, i), &entry);
-		assign_bit(i, wi->bits, entry.written && entry.nr > 1);
-		assign_bit(i, wi->unclean, entry.written && entry.nr > 1);
-	}
 	/* Go on after an error: a bit that is set in memory must be on each node in service. */
 	for (i = 0; i < vol->set.nr_data; i++) {
 		/* Without memory, the node lacks the whole bitmap at its next join. */
@@ -319,8 +306,7 @@ static int change_size(struct dstb_relayout *r)
 				  vol->set.client.name);
 	err = check_state(vol, false, r->extack) ?: zero_new_space(z);
 	if (!err && z->nr_regions != vol->wi.nr_regions)
-		err = z->nr_regions > vol->wi.nr_regions ? mark_new_regions(z) :
-			clean_old_regions(z);
+		err = z->nr_regions > vol->wi.nr_regions ? add_regions(z) : clean_old_regions(z);
 	err = err ?: dstb_relayout_switch(r);
 	drop_regions(&vol->wi);
 	if (err)

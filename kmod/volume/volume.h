@@ -54,8 +54,6 @@ enum dstb_stop {
  * @capacity:	for a creation: see struct dstb_shape
  * @limit:	likewise
  * @block_size:	for a creation: in bytes; 0 for the largest of the nodes
- * @mode:	for a creation: the mode of its superblocks. With DST_DISK_ZERO, new extents are
- *		unwritten, even if the disks are slow to zero them
  * @failover_ms: for a creation: see struct dst_disk_super
  * @shared:	for a creation: each attached machine has the block device
  * @prefer:	as a standby, this machine claims the volume before the others
@@ -83,7 +81,6 @@ struct dstb_volume_config {
 	u64 capacity;
 	u64 limit;
 	u32 block_size;
-	u32 mode;
 	u32 failover_ms;
 	bool shared;
 	bool prefer;
@@ -293,7 +290,6 @@ void dstb_super_fill_node(struct dstb_super_node *entry, const struct dstb_node 
 void dstb_super_fill_params(struct dstb_super *super, const struct dstb_draft *draft);
 int dstb_volume_check_witnesses(const struct dstb_node_set *set, const struct dstb_geometry *geo,
 				struct netlink_ext_ack *extack);
-bool dstb_volume_starts_unwritten(const struct dstb_node_set *set, bool zero);
 int dstb_volume_check_links(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_create_nodes(struct dstb_volume *vol, const struct dstb_volume_config *cfg,
 		      struct netlink_ext_ack *extack);
@@ -326,6 +322,7 @@ int dstb_limits_stack(struct dstb_volume *vol, struct queue_limits *lim,
 		      struct netlink_ext_ack *extack);
 int dstb_limits_check_node(const struct dstb_volume *vol, const struct dstb_node *node,
 			   struct netlink_ext_ack *extack);
+void dstb_limits_shorten(struct dstb_volume *vol, const struct dstb_node *node);
 int dstb_limits_set(struct dstb_volume *vol, const struct queue_limits *lim);
 int dstb_limits_add(struct dstb_volume *vol, struct dstb_node *node, struct queue_limits *old);
 

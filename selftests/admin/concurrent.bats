@@ -152,7 +152,6 @@ here=dst://127.0.0.1
 }
 
 # Guards against: the requests use up the memory.
-# Without support for write zeroes, DST writes a page of zeroes repeatedly.
 @test "writing zeroes to a whole volume has about 1024 requests in flight, not all" {
 	local eraser nr
 	requires module dm_delay
@@ -161,7 +160,6 @@ here=dst://127.0.0.1
 	disk a 32 > /dev/null
 	dm_linear slow /dev/a > /dev/null
 	volume v --policy stripe --param stripe=4k /dev/mapper/slow "$(disk b 32)"
-	equal zeroes "$(queue v write_zeroes_max_bytes)" 0
 	dm_table slow "0 $(sectors /dev/a) delay /dev/a 0 0 /dev/a 0 600000"
 	background blkdiscard -z /dev/dst/v
 	eraser=$background

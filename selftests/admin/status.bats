@@ -101,13 +101,16 @@ load ../lib/members
 	done
 }
 
-@test "status shows the comparison of a new mirror, and wait --until in-sync waits for it" {
+@test "status shows the comparison after a crash, and wait --until in-sync waits for it" {
 	policies mirror
 	disk a 16 > /dev/null
 	disk b 16 > /dev/null
 	defer eval 'echo 0 > /sys/kernel/debug/dst/first_region_ms'
 	echo 1000 > /sys/kernel/debug/dst/first_region_ms
 	volume v --policy mirror /dev/a /dev/b
+	writes 0 3840
+	dstctl volume stop v --force
+	again v /dev/a /dev/b
 	refused "is still comparing its copies after 3 s, not in-sync" dstctl volume wait v --until in-sync --timeout 3
 	status_says '^  comparing the copies  \[=+> +\] [0-9]+ %, [0-9]+M left$'
 	in_sync v

@@ -110,7 +110,7 @@ load ../lib/volumes
 		--number_ios=500 --verify=crc32c --verify_fatal=1 > "$BATS_TEST_TMPDIR/fio"
 }
 
-@test "a volume supports discard if all its nodes do" {
+@test "a volume supports discard, whether or not its nodes do" {
 	policies linear
 	local a b c
 	a=$(disk a 16 discard=1)
@@ -127,11 +127,12 @@ load ../lib/volumes
 	got "$BATS_TEST_TMPDIR/first" /dev/dst/v 13
 	stop v
 	volume v --policy linear --overwrite dst://127.0.0.1/b "$c"
-	equal "discard" "$(queue v discard_max_bytes)" 0
-	not blkdiscard /dev/dst/v 2> /dev/null
+	put "$BATS_TEST_TMPDIR/data" /dev/dst/v 13
+	blkdiscard /dev/dst/v
+	zeroes /dev/dst/v 13M 4M
 }
 
-@test "a volume supports write zeroes if all its nodes do" {
+@test "a volume supports write zeroes, whether or not its nodes do" {
 	policies linear
 	local a b c
 	a=$(loop_disk a 16M)
@@ -142,8 +143,7 @@ load ../lib/volumes
 	[ "$(queue v write_zeroes_max_bytes)" -gt 0 ]
 	stop v
 	volume v --policy linear --overwrite dst://127.0.0.1/b "$c"
-	equal "write zeroes" "$(queue v write_zeroes_max_bytes)" 0
-	# Without this support the block layer writes zeroes as data.
+	[ "$(queue v write_zeroes_max_bytes)" -gt 0 ]
 	numbered "$BATS_TEST_TMPDIR/data" 2
 	put "$BATS_TEST_TMPDIR/data" /dev/dst/v 14
 	blkdiscard -z -o $((14 << 20)) -l $((2 << 20)) /dev/dst/v

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# Disks of dm-thin stay thin. Only the stock kernels have dm-thin.
+# Disks of dm-thin stay thin, and never show old data of their pool.
 # shellcheck disable=SC2154 # the helpers set these variables
 load ../lib/helpers
 load ../lib/volumes
@@ -27,7 +27,7 @@ maps() {
 	patterns 32
 	modprobe dm-thin-pool
 	dm_disk pool "0 $((400 << 11)) thin-pool $(loop_disk meta 8M) $(loop_disk data 400M) 128 0" > /dev/null
-	volume v --policy mirror "$(thin 0)" "$(thin 1)"
+	unwritten=1 volume v --policy mirror "$(thin 0)" "$(thin 1)"
 	in_sync v 300
 	maps 0 0 2
 	maps 1 0 2
@@ -36,9 +36,10 @@ maps() {
 	cp "$old" "$mnt/stays"
 	cp "$new" "$mnt/goes"
 	sync "$mnt"/*
-	maps 0 64 67
+	# dm-thin has no command for zeroes, so each MiB with metadata of ext4 counts.
+	maps 0 64 69
 	dstctl node add v "$(thin 2)" --wait
-	maps 2 64 67
+	maps 2 64 69
 	rm "$mnt/goes"
 	sync -f "$mnt"
 	fstrim "$mnt"
@@ -51,5 +52,36 @@ maps() {
 	mounted /dev/dst/v "$mnt"
 	cmp "$old" "$mnt/stays"
 	umount "$mnt"
+	stop v
+}
+
+# Space of such a pool reads as zeroes until its neighbour is written. Then it has the old data of the pool.
+@test "a pool that does not zero its chunks shows no old data after a resync, with or without checksums, or after a move" {
+	local data want=$BATS_TEST_TMPDIR/want n=0 option
+	policies linear
+	patterns 32
+	modprobe dm-thin-pool
+	data=$(loop_disk data 32M)
+	raw=1 put "$old" "$data"
+	dm_disk pool "0 $((32 << 11)) thin-pool $(loop_disk meta 8M) $data 512 0 1 skip_block_zeroing" > /dev/null
+	perl -e 'print "\0" x 65536, "d" x 196608 for 1 .. 16' > "$want"
+	disk a 5 > /dev/null
+	for option in "" --checksum; do
+		volume v --policy linear --overwrite $option /dev/a
+		put "$want" /dev/dst/v
+		dstctl node replace v 0 "$(thin $n)" --wait
+		n=$((n + 1))
+		got "$want" /dev/dst/v
+		stop v
+	done
+	volume v --policy linear --overwrite /dev/a
+	put "$want" /dev/dst/v
+	dstctl node add v "$(thin 2)"
+	dstctl node remove v 0 --wait
+	got "$want" /dev/dst/v
+	# A discard of some chunks must not make them undefined.
+	blkdiscard -f -o 256k -l 256k /dev/dst/v
+	writes $((256 << 10))
+	equal "other data" "$(dd if=/dev/dst/v bs=4k skip=65 count=63 iflag=direct status=none | tr -d 'd\0' | wc -c)" 0
 	stop v
 }

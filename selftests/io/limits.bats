@@ -32,11 +32,9 @@ load ../lib/members
 	remote b /dev/b
 	volume v --policy mirror "$a" "dst://$far/b"
 	in_sync v
-	equal zeroes "$(queue v write_zeroes_max_bytes)" 0
 	stop v
 	unexport b
 	again v --degraded "$a" "dst://$far/b"
-	not equal zeroes "$(queue v write_zeroes_max_bytes)" 0
 	writes 0 2048
 	remote b /dev/b
 	in_sync v
@@ -49,6 +47,21 @@ load ../lib/members
 	got "$BATS_TEST_TMPDIR/one" /dev/dst/v 5
 	zeroes /dev/dst/v 1M 3M
 	stopped_equal "$a" /dev/b
+}
+
+@test "a disk without commands for zeroes and discards is added to disks that have them, and replaces them" {
+	policies mirror
+	patterns 8
+	volume v --policy mirror "$(loop_disk a 10M)" "$(loop_disk b 10M)"
+	put "$old" /dev/dst/v
+	exported d "$(disk d 9 max_sectors=16)"
+	dstctl node add v "$(disk c 9)" --wait
+	dstctl node replace v 0 dst://127.0.0.1/d --wait
+	blkdiscard -f -z -o 1M -l 1M /dev/dst/v
+	blkdiscard -f -o 4M -l 2M /dev/dst/v
+	zeroes /dev/dst/v 4M 2M
+	zeroes /dev/c 1M 1M
+	stopped_equal /dev/c /dev/d
 }
 
 # Guards against: a request that waits for a free entry in the table of active regions is never woken,
@@ -80,9 +93,9 @@ load ../lib/members
 	echo 0 > "/sys/block/${a##*/}/queue/discard_max_bytes"
 	remote b "$a"
 	retry 30 works 0
-	# DST ignores the discard, which is not an error.
-	blkdiscard --force -o 3M -l 512k /dev/dst/v
-	works 0
 	got "$new" /dev/dst/v 3
+	blkdiscard --force -o 3M -l 1M /dev/dst/v
+	works 0
+	zeroes /dev/dst/v 3M 1M
 	stop v
 }

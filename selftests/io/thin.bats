@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: GPL-2.0
-# Thin disks stay thin (kmod/moves/discard.c, kmod/moves/fill.c, kmod/node/zero.c).
+# Thin disks stay thin (kmod/moves/discard.c, kmod/moves/fill.c, kmod/lib/zeroes.c).
 # shellcheck disable=SC2154 # the helpers set these variables
 load ../lib/helpers
 load ../lib/volumes

@@ -49,22 +49,67 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	not zeroes /dev/dst/v 5M 4k
 }
 
-@test "disks that can't write zeroes start written, unless --zero is given; they then get zeroes only where they have data" {
+@test "disks without a command for zeroes start unwritten, and no zeroes cross the link" {
+	local before target
 	policies mirror
-	disk a 16 > /dev/null
-	disk b 16 > /dev/null
-	volume v --policy mirror /dev/a /dev/b
-	written_is 15
-	stop v
-	spoil /dev/b $(((3 << 20) + 65536)) 4096
-	volume v --policy mirror /dev/a /dev/b --overwrite --zero
+	patterns 15
+	far
+	sent() { ip -j -s link show to-far | jq '.[0].stats64.tx.bytes'; }
+	put "$old" "$(disk a 16)"
+	put "$new" "$(disk b 16)"
+	put "$new" "$(disk c 16)"
+	put "$old" "$(disk d 16)"
+	remote b /dev/b
+	target=serve ns=far exported c /dev/c --listen "dst://$far:7701"
+	exported d /dev/d
+	unwritten=1 volume v --policy mirror --overwrite /dev/a "dst://$far/b" "dst://$far:7701/c" export:d
+	equal emulate "$(dstctl node show v --json | jq -c 'map(.emulates_zeroes)')" '[true,true,true,true]'
 	written_is 0
-	sleep 3
-	local before_a before_b
-	before_a=$(sectors_written a) before_b=$(sectors_written b)
+	volume_is v dirty 0
+	zeroes /dev/dst/v 0 15M
+	before=$(sent)
 	writes $((3 << 20))
-	equal "more sectors on b" $(($(sectors_written b) - before_b - $(sectors_written a) + before_a)) 128
-	zeroes /dev/b $(((3 << 20) + 4096)) $(((1 << 20) - 4096))
+	blkdiscard -f -z -o 4M -l 11M /dev/dst/v
+	[ $(($(sent) - before)) -lt $((1 << 20)) ]
+	flushed
+	for disk in /dev/{a,b,c,d}; do zeroes "$disk" $(((3 << 20) + 4096)) $(((12 << 20) - 4096)); done
+	stop v
+}
+
+@test "disks that claim a command for zeroes and refuse it get writes, and none fails" {
+	local name loops=()
+	policies mirror
+	patterns 8
+	# ramfs has no holes. A loop device claims them until its first attempt.
+	mounted none "$BATS_TEST_TMPDIR/ram" -t ramfs
+	for name in a b c; do loops+=("$(loop_disk ram/$name 10M)"); done
+	for name in "${loops[@]}"; do put "$old" "$name"; done
+	exported b "${loops[1]}"
+	target=serve exported c "${loops[2]}" --listen dst://127.0.0.1:7701
+	volume v --policy mirror --overwrite --same-machine "${loops[0]}" dst://127.0.0.1/b dst://127.0.0.1:7701/c
+	node_is v 0 emulates_zeroes false
+	writes $((3 << 20))
+	flushed
+	for name in "${loops[@]}"; do zeroes "$name" $(((3 << 20) + 4096)) $(((1 << 20) - 4096)); done
+	equal errors "$(dstctl node show v --json | jq -c 'map([.errors, .outages]) | flatten | unique')" '[0]'
+	node_is v 0 emulates_zeroes true
+	stop v
+}
+
+@test "new space shows no data that has moved away, and a disk without discards lets extents become unwritten" {
+	local size
+	policies spread
+	for n in 0 1 2 3; do disk "d$n" 9 > /dev/null; done
+	unwritten=1 volume v --policy spread --param spare=0 /dev/d{0,1,2}
+	size=$(blockdev --getsize64 /dev/dst/v)
+	patterns $((size >> 20))
+	put "$old" /dev/dst/v
+	dstctl node add v /dev/d3 --wait
+	dstctl volume resize v
+	zeroes /dev/dst/v "$size" $(($(blockdev --getsize64 /dev/dst/v) - size))
+	blkdiscard -f /dev/dst/v
+	written_is 0
+	zeroes /dev/dst/v 0 "$size"
 }
 
 @test "a first write is neither sent nor acknowledged before its commit, and a crash in between shows only zeroes" {
@@ -106,7 +151,7 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	because 1 failed "writing zeroes"
 	stop v
 	policies linear
-	volume v --policy linear --overwrite --zero /dev/mapper/slow
+	unwritten=1 volume v --policy linear --overwrite /dev/mapper/slow
 	eio writes $((5 << 20))
 	zeroes /dev/dst/v 5M 1M
 	writes $((6 << 20))

@@ -39,10 +39,14 @@ policies() {
 	done
 }
 
-# volume NAME ARGUMENT...: creates a volume, with the arguments of dstctl volume create
+# volume NAME ARGUMENT...: creates a volume, with the arguments of dstctl volume create. Most tests use null_blk, and are about
+# written extents. So a small volume whose disks all lack a command for zeroes is filled with zeroes, unless unwritten=1.
 volume() {
 	dst volume create "$@" || return
 	defer _volume_gone "$1" "${ns:-init}"
+	if [[ ${unwritten-} || " $* " == *" --raw "* ]] || (($(blockdev --getsize64 "/dev/dst/$1") > 1 << 30)); then return 0; fi
+	dst node show "$1" --json | jq -e 'all(.emulates_zeroes or .witness)' > /dev/null || return 0
+	blkdiscard --zeroout --force "/dev/dst/$1" 2> /dev/null && dd if=/dev/null of="/dev/dst/$1" conv=fsync,notrunc status=none
 }
 _volume_gone() {
 	local ns=$2

@@ -222,8 +222,10 @@ breaks() {
 	target named --sector 4096 --features 1
 	for fault in short-reply long-reply wrong-op odd-status no-reply; do
 		volume v --policy mirror --checksum --grace 1 --overwrite "$a" "dst+unix:///$fault?socket=$sock"
+		dstctl node suspend v 1
+		put "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
 		put "$BATS_TEST_TMPDIR/numbers" /dev/dst/v 4
-		# A new volume compares its copies, and requests digests for that.
+		dstctl node resume v 1
 		retry 20 grep -q "now: $fault" "$BATS_TEST_TMPDIR/named"
 		got "$BATS_TEST_TMPDIR/numbers" /dev/dst/v 4
 		equal local "$(node_field v 0 state)" in-sync

@@ -58,9 +58,10 @@ def replies(t):
         data = b"".join(conn.write(n * SECTORS) for n in range(3))
         conn.submit(op, tag=tag, flags=flags, sector=SECTORS, length=SECTORS)
         msg = conn.receive()
-        expect(msg and (msg.op, msg.tag) == (op, tag) and msg.status in (OK, ENOTSUPP), f"reply to opcode {op}: {msg}")
+        expect(msg and (msg.op, msg.tag) == (op, tag) and msg.status in (OK, ENOTSUPP if op == DISCARD else OK),
+               f"reply to opcode {op}: {msg}")
         expect(conn.read(0) + conn.read(2 * SECTORS) == data[:BLOCK] + data[-BLOCK:], f"opcode {op} exceeds its range")
-        expect(op == DISCARD or msg.status or conn.read(SECTORS) == bytes(BLOCK), "WRITE_ZEROES leaves data")
+        expect(op == DISCARD or conn.read(SECTORS) == bytes(BLOCK), "WRITE_ZEROES leaves data")
 
 
 @rule("T1")
@@ -217,7 +218,7 @@ def limits(t):
         conn = t.open(**wishes)
         w = conn.welcome
         conn.leave()
-        expect(w.version == 1 and not w.reserved and w.device < 16 and w.session and w.epoch and w.instance and
+        expect(w.version == 1 and not w.reserved and w.device < 32 and w.session and w.epoch and w.instance and
                1 <= w.nr_conns <= 64 and 1 <= w.depth <= 1024 and not w.features & ~(wishes["features"] & 3) and
                w.max_request in range(4096, (1 << 20) + 1, 4096) and w.max_request <= w.window <= 64 << 20 and
                w.block_size in (512, 1024, 2048, 4096) and w.physical_block_size in [1 << n for n in range(21)] and

@@ -37,15 +37,21 @@ replaced() {
 # carried: prints the number of bytes that were sent and received on the link to host far
 carried() { cat /sys/class/net/to-far/statistics/{rx,tx}_bytes | awk '{ n += $1 } END { printf "%d", n }'; }
 
+# fill: writes $new at 8 MiB of v, and other data around it. A resync would write zeroes even if they are equal.
+fill() {
+	patterns 31
+	put "$old" /dev/dst/v
+	truncate -s 20M "$new"
+	put "$new" /dev/dst/v 8
+	quiet v
+}
 # a_full_pair: creates v over the local disks a and b, and writes data
 a_full_pair() {
 	policies mirror
 	disk a 32 > /dev/null
 	disk b 32 > /dev/null
 	volume v --policy mirror --checksum /dev/a /dev/b
-	patterns 20
-	put "$new" /dev/dst/v 8
-	quiet v
+	fill
 }
 
 @test "a resync writes nothing to an identical local disk, and only the differences to another" {
@@ -62,9 +68,7 @@ a_full_pair() {
 @test "a resync sends no data to an identical remote disk, and only the differences to another" {
 	local before
 	pair 32 --checksum
-	patterns 20
-	put "$new" /dev/dst/v 8
-	quiet v
+	fill
 	twin c /dev/a
 	remote c /dev/c
 	before=$(carried)
@@ -86,9 +90,7 @@ a_full_pair() {
 	disk b 32 > /dev/null
 	remote b /dev/b
 	volume v --policy mirror --checksum "dst://$far/b" /dev/a
-	patterns 20
-	put "$new" /dev/dst/v 8
-	quiet v
+	fill
 	twin c /dev/b
 	some_differ /dev/c
 	before=$(carried)
@@ -128,6 +130,7 @@ a_full_pair() {
 
 @test "a resync copies only the blocks that differ, not whole regions" {
 	pair 32 --checksum --grace 1
+	fill
 	unexport b
 	retry 20 state_is 1 outdated
 	local before

@@ -71,7 +71,6 @@ marked() { "$superdump" --bitmap "/dev/d$1" | awk -F- -v n="$2" 'n >= $1 && n <=
 # After the crash DST does not compare it.
 @test "a crash after a region is marked as dirty, and before its data is written, leaves equal copies" {
 	mirrored 3 16
-	# All regions of a new volume are dirty until DST has compared them.
 	quiet v
 	files
 	put "$old" /dev/dst/v 5
@@ -489,7 +488,6 @@ valid() { "$superdump" "/dev/d$1" | jq '[.copies[] | select(.valid)] | length'; 
 # last_region: node 1 lacks only one region. The region is copied, but still counts as dirty.
 last_region() {
 	mirrored 2 16 --grace 1
-	# A new volume compares its copies. Wait for the end, so that the window only catches the resync.
 	quiet v
 	files
 	put "$old" /dev/dst/v 5

@@ -248,7 +248,7 @@ int volume_spec_new(struct dst_handle *dst, unsigned int m, unsigned int disks, 
 		 .grace_ms = volume.grace_ms, .checksum = volume.checksum,
 		 .data_digest = volume.data_digest, .shared = create && volume.shared,
 		 .failover_ms = create ? volume.failover_ms : 0,
-		 .size = create ? (u64)volume.size << 20 : 0, .zero = create && volume.moves);
+		 .size = create ? (u64)volume.size << 20 : 0);
 	DST_OPTS(dst_node_opts, witness, .witness = create);
 	DST_OPTS(dst_node_opts, node);
 	unsigned int i;

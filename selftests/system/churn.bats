@@ -104,7 +104,7 @@ one_load() {
 
 # small POLICY ARGUMENT...: creates volume v with two unwritten extents, and writes to the first one
 small() {
-	dstctl volume create v --policy "$@" --size 2M --zero --overwrite &&
+	dstctl volume create v --policy "$@" --size 2M --overwrite &&
 		dd if=/dev/zero of=/dev/dst/v bs=64k count=2 oflag=direct conv=notrunc status=none &&
 		volume_is v written $((1 << 20))
 }

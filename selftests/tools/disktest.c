@@ -54,7 +54,7 @@ static void fill_map(struct dstb_super *super)
 	geo->min_copies = 1;
 	super->map_crc = 0x80000001;
 	super->map_side = 1;
-	super->mode = DST_DISK_MOVING | DST_DISK_ZERO;
+	super->mode = DST_DISK_MOVING;
 	super->label.record.map_gen = (struct dstb_gen) { 7, 3 };
 }
 

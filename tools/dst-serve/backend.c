@@ -3,6 +3,7 @@
  * Gives each call to the file or to the NBD server. These functions may wait for the disk, so only
  * the threads of the export call them.
  */
+#include "arbiter/arbiter.h"
 #include "store.h"
 
 /* Returns false after an error, and leaves nothing open then. */
@@ -10,7 +11,9 @@ bool store_open(struct store *store, const struct store_config *config, char *er
 {
 	store->config = config;
 	store->lost = 0;
-	store->limits = (struct dstb_wire_limits) { .read_only = config->read_only };
+	store->limits = (struct dstb_wire_limits) {
+		.read_only = config->read_only, .max_write_zeroes = DSTB_TARGET_RANGE,
+	};
 	if (file_open(store, error) && (!*config->nbd || server_open(store, error)) &&
 	    (store->limits.size || fail(error, "%s has size 0", config->path)))
 		return true;
@@ -35,6 +38,33 @@ static u32 status_of(int err)
 	}
 }
 
+static int execute(struct store *store, const struct dstb_wire_msg *msg, void *data, u32 thread)
+{
+	return store->nbd ? server_execute(store, msg, data) :
+			    file_execute(store, msg, data, thread);
+}
+
+/* If the store has no command for zeroes, or fails it, it gets writes. */
+static int write_zeroes(struct store *store, const struct dstb_wire_msg *msg, u32 thread)
+{
+	static char zeroes[DST_WIRE_MAX_REQUEST];
+	struct dstb_wire_msg write = { .op = DST_WIRE_WRITE, .sector = msg->sector };
+	int err = store->emulates_zeroes ? EOPNOTSUPP : execute(store, msg, NULL, thread);
+	u64 left;
+
+	if (!err || store->lost)
+		return err;
+	/* tmpfs has holes, but no zeroes that keep their space. */
+	if (err == EOPNOTSUPP && !(msg->flags & DST_WIRE_F_NOUNMAP))
+		store->emulates_zeroes = true;
+	for (left = command_bytes(msg), err = 0; left && !err; left -= write.length) {
+		write.length = (u32)min_t(u64, left, sizeof(zeroes));
+		err = execute(store, &write, zeroes, thread);
+		write.sector += write.length >> 9;
+	}
+	return err;
+}
+
 /**
  * store_execute() - execute a command
  * @store:	the store
@@ -49,8 +79,8 @@ u32 store_execute(struct store *store, const struct dstb_wire_msg *msg, void *da
 	int err = store->lost;
 
 	if (!err)
-		err = store->nbd ? server_execute(store, msg, data) :
-				   file_execute(store, msg, data, thread);
+		err = msg->op == DST_WIRE_WRITE_ZEROES ? write_zeroes(store, msg, thread) :
+							 execute(store, msg, data, thread);
 	/* The error of a sync is never one of a missing feature: the data is not durable. */
 	if (store->lost)
 		return store->lost == ENOSPC ? DST_WIRE_ENOSPC : DST_WIRE_EIO;

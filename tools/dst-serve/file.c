@@ -13,6 +13,7 @@
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/uio.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -114,6 +115,35 @@ static bool open_first(struct store *store, struct stat *st, char *error)
 	return true;
 }
 
+/* @parent leads from a device in sysfs to its whole disk. */
+static bool disk_has_zeroes(dev_t dev, const char *parent)
+{
+	char path[96], digit = '0';
+	int fd;
+
+	snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/%s/queue/write_zeroes_max_bytes",
+		 major(dev), minor(dev), parent);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	if (read(fd, &digit, 1) != 1)
+		digit = '0';
+	close(fd);
+	return digit != '0';
+}
+
+/* A hole behind the end of a file changes nothing, and shows whether its file system has holes. */
+static bool zeroes_quickly(const struct store *store)
+{
+	struct stat st;
+
+	if (fstat(store->fds[0], &st))
+		return false;
+	if (store->is_block)
+		return disk_has_zeroes(st.st_rdev, ".") || disk_has_zeroes(st.st_rdev, "..");
+	return !fallocate(store->fds[0], FALLOC_FL_KEEP_SIZE | FALLOC_FL_PUNCH_HOLE, st.st_size, 1);
+}
+
 static bool read_limits(struct store *store, char *error)
 {
 	int logical = 512, read_only = 0, fd = store->fds[0];
@@ -131,9 +161,9 @@ static bool read_limits(struct store *store, char *error)
 			    store->config->path, logical, DST_WIRE_UNIT);
 	lim->block_size = (u32)logical;
 	lim->size = file_sectors(store) & ~(u64)((lim->block_size >> 9) - 1);
-	/* Only an attempt shows whether these work. The initiator accepts ENOTSUPP. */
+	/* Only an attempt shows whether this works. The initiator accepts ENOTSUPP. */
 	lim->max_discard = DSTB_TARGET_RANGE;
-	lim->max_write_zeroes = DSTB_TARGET_RANGE;
+	store->emulates_zeroes = !lim->read_only && !zeroes_quickly(store);
 	store->physical_block_size = physical;
 	return true;
 }

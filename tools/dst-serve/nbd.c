@@ -76,8 +76,7 @@ bool server_open(struct store *store, char *error)
 	/* A block device refuses these to the server, because dst-serve has it with O_EXCL. */
 	if (!store->is_block && nbd_can_trim(store->nbd) == 1)
 		lim->max_discard = DSTB_TARGET_RANGE;
-	if (!store->is_block && nbd_can_zero(store->nbd) == 1)
-		lim->max_write_zeroes = DSTB_TARGET_RANGE;
+	store->emulates_zeroes = store->is_block || nbd_can_zero(store->nbd) != 1;
 	store->physical_block_size = DST_WIRE_UNIT;
 	return true;
 }

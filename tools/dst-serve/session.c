@@ -77,6 +77,8 @@ void session_welcome(const struct session *sess, struct dst_wire_welcome *welcom
 
 	dstb_grant_welcome(&sess->grant, welcome);
 	welcome->device |= cpu_to_le16(DST_WIRE_DEV_VWC);
+	if (exp->store.emulates_zeroes)
+		welcome->device |= cpu_to_le16(DST_WIRE_DEV_SLOW_ZEROES);
 	welcome->physical_block_size = cpu_to_le32(exp->store.physical_block_size);
 	welcome->io_min = welcome->physical_block_size;
 	welcome->discard_granularity = cpu_to_le32(DST_WIRE_UNIT);

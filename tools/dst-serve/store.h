@@ -34,6 +34,7 @@ struct store_config {
  * @limits:	its size and what it supports. The epoch and what a session negotiates are 0
  * @physical_block_size: in bytes
  * @is_block:	it is a block device
+ * @emulates_zeroes: it has no command for zeroes, or has refused that
  * @lost:	a positive errno if acknowledged writes may be lost. Then all commands fail
  * @nbd:	the connection to the server, or NULL
  * @nbd_lock:	held for each command of @nbd
@@ -44,6 +45,7 @@ struct store {
 	struct dstb_wire_limits limits;
 	u32 physical_block_size;
 	bool is_block;
+	atomic_bool emulates_zeroes;
 	atomic_int lost;
 	struct nbd_handle *nbd;
 	pthread_mutex_t nbd_lock; /* one command at a time */

@@ -54,7 +54,6 @@ static const struct option_def volume_create_options[] = {
 	  .help = "limit of growth (default: 16 times its size, at least 4T; 4G if below 1G)" },
 	{ .name = "block-size", .arg = "SIZE",
 	  .help = "logical block size (default: the largest one of its disks)" },
-	{ .name = "zero", .help = "it reads as zeroes, even if its disks are slow to write them" },
 	{ .name = "failover", .arg = "SECONDS",
 	  .help = "a standby takes over when the primary is silent for so long, 10 to 3600" },
 	{ .name = "shared",

@@ -150,6 +150,7 @@ attribute-sets:
       - { name: outages, type: u32, doc: "how often it was lost while in service or flapping" }
       - { name: wrong, type: u64, doc: "bytes in which the last scrub of this assembly has found this copy to be the wrong one" }
       - { name: digest-errors, type: u64, doc: "how often a wrong data digest has broken a connection to it" }
+      - { name: emulates-zeroes, type: flag, doc: "its disk has no command for zeroes, so they are written like data" }
       - { name: flapping, type: flag, doc: "it has stalled writes so often that they no longer wait for it" }
       - { name: used, type: u64, doc: "bytes of its slots that hold extents" }
       - { name: leaving, type: flag, doc: "DST removes it when other nodes have its data" }
@@ -235,7 +236,6 @@ attribute-sets:
       - { name: primary, type: string, doc: "host name of the current or last primary; may be empty" }
       - { name: failed, type: flag, doc: "demote: a service has failed, so this machine abstains for a minute or more" }
       - { name: max-size, type: u64, doc: "bytes to which it can grow" }
-      - { name: zero, type: flag, doc: "a new volume reads as zeroes, even if its disks are slow to write them" }
       - { name: dry-run, type: flag, doc: "only check the command, and report what it would copy" }
       - { name: shrink, type: flag, doc: "resize: allow a smaller size. The data beyond it is lost" }
       - { name: pause, type: flag, doc: "rebalance: pause all moves. set: pause resyncs, moves and scrubs" }
@@ -388,7 +388,7 @@ operations:
         pre: dst-nl-do-admin
         request:
           attributes: [name, uuid, policy, param, node, read-only, role, connections, io-timeout-ms, overwrite, no-wait, grace-ms, checksum,
-                       data-digest, failover-ms, shared, raw, prefer, key, size, block-size, max-size, zero,
+                       data-digest, failover-ms, shared, raw, prefer, key, size, block-size, max-size,
                        resync-limit]
         reply:
           attributes: [name, uuid, major, minor, size]

@@ -307,8 +307,7 @@ struct dst_volume_opts {
 	uint64_t max_size;	/* of a new volume: it can grow to so many bytes; 0: the default */
 	uint64_t resync_limit;	/* as in struct dst_volume_settings */
 	uint32_t block_size;	/* of a new volume, in bytes; 0: the largest one of its disks */
-	bool zero;		/* a new volume reads as zeroes, on any disk */
-	bool reserved[3];
+	bool reserved[4];
 };
 
 /**

@@ -197,6 +197,10 @@ struct dst_node_info {
 	 */
 	uint64_t wrong;
 	uint64_t digest_errors; /* how often a wrong data digest has broken a connection to it */
+	/*
+	 * its disk has no command for zeroes, so they are written like data
+	 */
+	bool emulates_zeroes;
 	bool flapping; /* it has stalled writes so often that they no longer wait for it */
 	uint64_t used; /* bytes of its slots that hold extents */
 	bool leaving; /* DST removes it when other nodes have its data */

@@ -120,7 +120,7 @@ static int check_raw(const struct context *ctx)
 {
 	static const char *const others[] = {
 		"policy", "param", "witness", "overwrite", "failover", "prefer", "grace",
-		"checksum", "size", "max-size", "block-size", "zero", NULL,
+		"checksum", "size", "max-size", "block-size", NULL,
 	};
 	const char *const *name;
 
@@ -178,7 +178,7 @@ int volume_create(struct context *ctx)
 
 	DST_OPTS(dst_volume_opts, opts, .read_only = option(ctx, "read-only"),
 		 .shared = option(ctx, "shared"), .raw = option(ctx, "raw"),
-		 .overwrite = option(ctx, "overwrite"), .zero = option(ctx, "zero"));
+		 .overwrite = option(ctx, "overwrite"));
 	if (!volume_options(ctx, &opts) || !option_number(ctx, "failover", 10, 3600, &failover) ||
 	    !size_options(ctx, &opts) || check_kind(ctx))
 		return EXIT_USAGE;
