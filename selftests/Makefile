@@ -48,7 +48,7 @@ build/history: $(history) | build
 	$(say) CC $@
 	$(Q)$(CC) $(CFLAGS) -D_GNU_SOURCE $(attributes) -static -o $@ $(filter %.c,$^)
 # The scenarios in virtual time. They share the writers and the checker of history.
-build/sim: $(sort $(wildcard sim/*.c)) sim/sim.h $(filter-out %/main.c,$(history)) $(wildcard ../libdstbpf/include/dst/*.h) | build
+build/sim: $(sort $(wildcard sim/*.[ch] sim/rack/*.[ch])) $(filter-out %/main.c,$(history)) $(wildcard ../libdstbpf/include/dst/*.h) | build
 	$(say) CC $@
 	$(Q)$(CC) $(CFLAGS) -D_GNU_SOURCE $(attributes) -Itools/history -I../libdstbpf/include -I../kmod/uapi -o $@ $(filter %.c,$^) \
 		-L../libdstbpf/build -ldstbpf -lmnl

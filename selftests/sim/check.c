@@ -516,8 +516,7 @@ static bool reports_hung_server(const char *line)
 	return false;
 }
 
-/* Reads new lines of the kernel's log. */
-static void check_kernel(void)
+void kernel_check(void)
 {
 	static bool excused; /* the next call trace */
 	char line[4096];
@@ -617,6 +616,6 @@ void check_all(unsigned int round, bool repair)
 		check_without_faults(round);
 	volume.idle--;
 	volume.probed = false;
-	check_kernel();
+	kernel_check();
 	say("round %u: good; hash of all I/O: %016llx", round, hash);
 }

@@ -33,6 +33,31 @@ void disk_command(unsigned int disk, const char *format, ...)
 		fail("disk %u: %s: %s", disk, text, strerror(-err));
 }
 
+const struct model *model_draw(u64 *random)
+{
+	static const struct model models[] = {
+		{ "NVMe", true, true, 0, false },
+		{ "NVMe, used", true, true, 0, true },
+		{ "a SATA SSD", false, true, 0, false },
+		{ "a hard disk", false, false, 0, false },
+		{ "a hard disk, used", false, false, 0, true },
+		{ "a sparse file", true, true, 8, false },
+		{ "a thin volume", false, true, 128, false },
+		{ "a thin volume without zeroing", false, true, 512, true },
+		{ "a thin volume without zeroing, with large chunks", false, true, 4096, true },
+		{ "a thin LUN without zeroing", true, true, 512, true },
+	};
+
+	return &models[random_next(random) % ARRAY_SIZE(models)];
+}
+
+void model_apply(const struct model *model, unsigned int disk)
+{
+	disk_command(disk, "zeroes %d", model->zeroes);
+	disk_command(disk, "discard %d", model->discard);
+	disk_command(disk, "thin %u %d", model->chunk, model->stale);
+}
+
 void disk_clone(unsigned int disk)
 {
 	cloned = disk;

@@ -135,15 +135,22 @@ static int nothing(const struct dst_volume_info *info, void *arg)
 	return 0;
 }
 
-void machine_init(bool cache)
+void machine_init(u64 seed)
 {
 	unsigned int sectors = (volume.mebibytes << 11) + RESERVED_SECTORS, m, disk;
+	u64 random = random_start(seed, 1006);
 
 	for (disk = 0; disk < DISKS; disk++)
 		disk_command(disk, "add %u %d",
 			     (disk == WITNESS ? WITNESS_SECTORS : sectors) +
 				     (volume.extra[disk] << 11) + stacked * RESERVED_SECTORS,
-			     cache);
+			     volume.cache);
+	for (disk = 0; disk < SHARED && seed >= FIRST_RACK_SEED; disk++) {
+		const struct model *model = model_draw(&random);
+
+		say("disk %u is %s", disk, model->name);
+		model_apply(model, disk);
+	}
 	for (m = 0; m < MACHINES; m++) {
 		machine_enter(m);
 		machines[m].dst = dst_handle__new();

@@ -31,10 +31,40 @@ static void prepare(void)
 	net_init();
 }
 
+static void run(u64 seed, unsigned int rounds, const char *without)
+{
+	unsigned int round;
+
+	volume_draw(seed);
+	servers_draw(seed);
+	if (volume.trails && shell("dstctl policy load sites"))
+		fail("the policy sites is missing");
+	if (volume.moves &&
+	    shell("dstctl policy load spread && dstctl policy load /x/sim/random.bpf.o"))
+		fail("a policy is missing");
+	machine_init(seed);
+	if (volume.trails) {
+		disk_command(CLONE, "add 1 0");
+		disk_command(CLONE, "delay 10 100");
+	}
+	volume_create();
+	wait_until_in_sync();
+	for (round = 1; round <= rounds; round++) {
+		u64 random = random_start(seed, 3000 + round);
+		double begin = now();
+
+		events_draw(seed, round, begin, EVENTFUL);
+		events_run(begin + EVENTFUL, without);
+		check_all(round, round == rounds || random_next(&random) % 2);
+	}
+	if (!listed(without, round * 100) && events_lose_source(seed, round))
+		check_all(round, true);
+}
+
 int main(int argc, char **argv)
 {
 	const char *without = NULL, *complaints = "BUG:|WARNING:|Oops";
-	unsigned int rounds = 4, round;
+	unsigned int rounds = 4;
 	u64 seed = 1;
 	int letter;
 
@@ -59,30 +89,11 @@ int main(int argc, char **argv)
 	kernel_listen(complaints);
 	prepare();
 	say("seed %llu", seed);
-	volume_draw(seed);
-	servers_draw(seed);
-	if (volume.trails && shell("dstctl policy load sites"))
-		fail("the policy sites is missing");
-	if (volume.moves &&
-	    shell("dstctl policy load spread && dstctl policy load /x/sim/random.bpf.o"))
-		fail("a policy is missing");
-	machine_init(volume.cache);
-	if (volume.trails) {
-		disk_command(CLONE, "add 1 0");
-		disk_command(CLONE, "delay 10 100");
-	}
-	volume_create();
-	wait_until_in_sync();
-	for (round = 1; round <= rounds; round++) {
-		u64 random = random_start(seed, 3000 + round);
-		double begin = now();
-
-		events_draw(seed, round, begin, EVENTFUL);
-		events_run(begin + EVENTFUL, without);
-		check_all(round, round == rounds || random_next(&random) % 2);
-	}
-	if (!listed(without, round * 100) && events_lose_source(seed, round))
-		check_all(round, true);
+	/* A hundred racks and a hundred other scenarios take turns. */
+	if (seed >= FIRST_RACK_SEED && !(seed / 100 % 2))
+		rack_run(seed, rounds, without);
+	else
+		run(seed, rounds, without);
 	say("good");
 	return 0;
 }

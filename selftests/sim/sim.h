@@ -27,6 +27,7 @@
 #define MAX_EXTENTS 256
 #define FIRST_MOVING_SEED 10000 /* earlier seeds keep the scenarios that they always had */
 #define FIRST_TRAILING_SEED 20000
+#define FIRST_RACK_SEED 30000 /* from here on, disks are of all models */
 #define BACKLOG (8 << 20) /* bytes: the least that DST allows */
 #define HISTORY_LOG "/tmp/history"
 
@@ -63,6 +64,7 @@ void die_after(unsigned int ms);
 __printf(1, 2) void say(const char *format, ...);
 /* Reports a fault of DST with the state of all machines, and exits with HISTORY_VIOLATED. */
 __printf(1, 2) __noreturn void finding(const char *format, ...);
+extern void (*before_finding_ends)(void);
 /* Writes to a file of /sys or /proc. Returns 0 or a negative errno. */
 __printf(2, 3) int put(const char *path, const char *format, ...);
 /* Runs a shell command. Returns 0 if it succeeded. */
@@ -71,6 +73,18 @@ __printf(1, 2) int shell(const char *format, ...);
 /* ---- disk.c: commands for the driver simdisk ---- */
 
 __printf(2, 3) void disk_command(unsigned int disk, const char *format, ...);
+
+/* A model of disk. */
+struct model {
+	const char *name;
+	bool zeroes; /* it has a command that writes them */
+	bool discard;
+	unsigned int chunk; /* sectors that it allocates at a time; 0: it is not thin */
+	bool stale; /* space that nobody has written shows the data of an earlier user */
+};
+
+const struct model *model_draw(u64 *random);
+void model_apply(const struct model *model, unsigned int disk);
 
 extern unsigned int cloned; /* the disk whose contents CLONE has got */
 
@@ -196,7 +210,7 @@ extern struct machine machines[MACHINES];
 /* Moves the calling process to the machine. */
 void machine_enter(unsigned int m);
 unsigned int machine_here(void);
-void machine_init(bool cache);
+void machine_init(u64 seed);
 /* The machine loses power: its disks lose their caches. Then it boots, with the same disks. */
 void machine_off(unsigned int m);
 void machine_on(unsigned int m);
@@ -576,5 +590,11 @@ void wait_until_in_sync(void);
 void check_all(unsigned int round, bool repair);
 /* A line of the kernel's log that matches is a finding from now on. */
 void kernel_listen(const char *regex);
+/* Reads new lines of the kernel's log. */
+void kernel_check(void);
+
+/* ---- rack/: the other kind of scenario ---- */
+
+void rack_run(u64 seed, unsigned int rounds, const char *without);
 
 #endif /* _SIM_H */

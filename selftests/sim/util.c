@@ -12,6 +12,8 @@
 
 #include "sim.h"
 
+void (*before_finding_ends)(void);
+
 static double clock_now(void)
 {
 	struct timespec t;
@@ -90,6 +92,8 @@ void finding(const char *format, ...)
 		      m, m);
 	shell("dmesg | sed '1,/taints kernel/d; /%s/d; s/^/kernel: /' | tail -n 1000",
 	      "O error, dev sim\\|blk_print_req_error");
+	if (before_finding_ends)
+		before_finding_ends();
 	_exit(HISTORY_VIOLATED);
 }
 

@@ -11,7 +11,7 @@
  *	on			power on: the same contents, another device (diskseq)
  *	grow SECTORS		becomes larger by so many
  *	delay MIN MAX		how long a request takes, in microseconds
- *	rate MB			it moves so many MB in a second, one request at a time; 0: no limit
+ *	rate MB			it moves so many MB in a second; 0: no limit
  *	slow SECTOR COUNT MS	a write to one of these takes so much longer; COUNT 0 ends it
  *	zeroes CAN, discard CAN	0: it has no such command
  *	thin CHUNK STALE	it allocates chunks of so many sectors, and a discard frees only
@@ -19,18 +19,18 @@
  *				rest of a new chunk has old data, as in a pool that does not zero
  *	pool SECTORS		a thin disk has no space beyond so many; 0: no limit
  *	stale SECTOR COUNT	these have the data of an earlier user
- *	hang WHICH, fail WHICH	1: reads, 2: all others, 3: both, 4: flushes; until it is set to 0
+ *	hang WHICH, fail WHICH	1: reads, 2: all others, 3: both, 4: flushes; 0 ends it
  *	bad SECTOR COUNT	these can't be read until they are written
  *	mend SECTOR		all from this one on can be read again
  *	garble SECTOR		a byte of it changes
- *	save, restore		remember the contents; put the disk back to what was remembered
+ *	save, restore		remember the contents; put the disk back to them
  *	blank			as a new disk
- *	clone FROM PERCENT	while it is off: becomes what disk FROM would be after "off PERCENT"
+ *	clone FROM PERCENT	while it is off: gets what disk FROM has after "off PERCENT"
  *
  * /sys/kernel/debug/simdisk/DISK/ shows a disk, also one that is off or hangs:
  *	allocated		sectors that a thin disk has taken from its pool
- *	contents		its sectors. A bad one fails with ENODATA until a request has failed
- *				on it, and then with EIO
+ *	contents		its sectors. A bad one fails with ENODATA until a request has
+ *				failed on it, and then with EIO
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -45,7 +45,7 @@
 #define NR_DISKS 32
 #define UNREADABLE XA_MARK_0
 #define NOTICED XA_MARK_1 /* a request has failed on it */
-#define GIB (1U << 21) /* sectors */
+#define GIB 2097152U /* sectors */
 
 enum which {
 	READS = 1,
@@ -60,8 +60,8 @@ enum which {
  * @folder:	in debugfs
  * @lock:	protects what follows
  * @sectors:	size
- * @data:	the sectors, each an allocation of 512 bytes, ZEROES or STALE; none: zeroes. A chunk
- *		that is allocated has all its sectors here
+ * @data:	the sectors, each an allocation of 512 bytes, ZEROES or STALE; none: zeroes. A
+ *		chunk that is allocated has all its sectors here
  * @durable:	of each sector that was written and not flushed: what it was before, or ZEROES
  * @saved:	the sectors as they were remembered
  * @random:	decides how long a request takes, and what is lost

@@ -1,0 +1,351 @@
+// SPDX-License-Identifier: GPL-2.0
+/* sim: the operator of a rack ends its faults, and gets back all data that is left. */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "rack.h"
+
+#define RESYNC 900 /* seconds in which disks without faults must get in sync */
+#define TEND_EVERY 30
+
+static unsigned int exported;
+
+void disk_export(unsigned int disk)
+{
+	unsigned int m = rack.bays[disk].machine;
+
+	if (m && !dstctl(m, "export add d%u /dev/sim%u --listen %s --allow any", disk, disk,
+			 address(m)))
+		finding("disk %u can't be exported", disk);
+	exported |= m ? BIT(disk) : 0;
+}
+
+void disk_unexport(unsigned int disk)
+{
+	if (exported & BIT(disk))
+		dstctl(rack.bays[disk].machine, "export remove d%u --force", disk);
+	exported &= ~BIT(disk);
+}
+
+void rack_cut(unsigned int m, bool cut)
+{
+	unsigned int disk;
+
+	links[0][m].cut = cut;
+	links[m][0].cut = cut;
+	link_update(0, m);
+	link_update(m, 0);
+	for (disk = 0; disk < BAYS; disk++)
+		if (rack.bays[disk].machine == m)
+			faults.cut = (faults.cut & ~BIT(disk)) | (cut ? BIT(disk) : 0);
+	truth_disturb();
+}
+
+void faults_end(unsigned int disks)
+{
+	unsigned int disk;
+
+	for_each_disk(disk, disks & faults.cut)
+		rack_cut(rack.bays[disk].machine, false);
+	disks &= ~faults.dead;
+	for_each_disk(disk, disks & faults.slow)
+		disk_command(disk, "slow 0 0 0");
+	for_each_disk(disk, disks & faults.full)
+		disk_command(disk, "pool 0");
+	for_each_disk(disk, disks & faults.off) {
+		disk_unexport(disk);
+		disk_command(disk, "on");
+		disk_export(disk);
+		/* udev does that. */
+		if (!rack.bays[disk].machine)
+			dstctl(0, "node rejoin /dev/sim%u", disk);
+	}
+	faults.was_full |= faults.full & disks;
+	faults.was_full &= ~(faults.off | faults.slow);
+	faults.slow &= ~disks;
+	faults.full &= ~disks;
+	faults.off &= ~disks;
+	truth_disturb();
+}
+
+void nodes_tend(void)
+{
+	unsigned int disk;
+
+	for_each_disk(disk, view.members & ~view.working & ~faulty_disks() & ~faults.was_full) {
+		if (view.nameless & BIT(disk))
+			dstctl(0, "node replace v %u %s", view.nodes[disk],
+			       bay_names(BIT(disk), false));
+		else
+			dstctl(0, "node resume v %u", view.nodes[disk]);
+	}
+}
+
+bool dstctl_or_discard(bool agree, const char *format, ...)
+{
+	char line[256];
+	va_list args;
+	bool done;
+
+	va_start(args, format);
+	vsnprintf(line, sizeof(line), format, args);
+	va_end(args);
+	truth_disturb();
+	truth_forget();
+	done = dstctl(0, "%s", line);
+	if (!done && agree && dstctl_said("--discard")) {
+		has_word = true;
+		done = dstctl(0, "%s --discard", line);
+	}
+	truth_disturb();
+	return done;
+}
+
+void disk_renew(unsigned int disk)
+{
+	disk_unexport(disk);
+	bay_fill(disk);
+	faults.dead &= ~BIT(disk);
+	faults.off &= ~BIT(disk);
+	faults.slow &= ~BIT(disk);
+	faults.full &= ~BIT(disk);
+	faults.unfinished |= BIT(disk);
+	disk_export(disk);
+}
+
+void rack_stop(bool force)
+{
+	truth_survey(false);
+	truth_forget();
+	faults.sure = 0;
+	truth_disturb();
+	if (!force)
+		load_close();
+	if (!dstctl(0, "volume stop v%s", force ? " --force" : ""))
+		finding("the volume can't be stopped");
+	if (force)
+		load_close();
+}
+
+bool rack_assemble(const char *options)
+{
+	unsigned int disks = view.members & ~(faults.dead | faults.off | faults.cut);
+	bool done = dstctl(0, "volume assemble v %s%s%s", bay_names(disks, false),
+			   rack.checksum ? " --checksum" : "", options);
+
+	truth_disturb();
+	if (done)
+		load_open();
+	return done;
+}
+
+/* ---- after the faults ---- */
+
+/* Returns true if all members that live are in sync within that time. */
+static bool wait_for_nodes(double seconds)
+{
+	double limit = now() + seconds, tended = now() - TEND_EVERY + 3;
+
+	for (; view.members & ~faults.dead & ~view.in_sync; load_run(1)) {
+		if (now() > limit)
+			return false;
+		if (now() < tended + TEND_EVERY)
+			continue;
+		nodes_tend();
+		tended = now();
+	}
+	return true;
+}
+
+static void demand_nodes(void)
+{
+	if (!wait_for_nodes(RESYNC))
+		finding("disks %#x have no fault, and do not get in sync",
+			view.members & ~faults.dead & ~view.in_sync);
+	while (view.members & ~faults.dead & ~faults.sure && wait_for_nodes(RESYNC))
+		load_run(1);
+}
+
+static bool has_all_extents(void)
+{
+	unsigned int alive = view.in_sync & ~faults.dead, e;
+
+	for (e = 0; e < view.nr_extents; e++)
+		if (!(view.places[e].holders & alive))
+			return false;
+	return 2 * count(alive) > count(view.members) ||
+	       (count(alive) == 1 && count(view.members) == 2 && faults.sure);
+}
+
+static void read_all(void)
+{
+	struct cell *cell;
+
+	load_drain();
+	for_each_cell(cell)
+		load_request(cell, false);
+	load_drain();
+}
+
+static void give_dead_up(bool stopped)
+{
+	static struct view before;
+
+	truth_survey(false);
+	before = view;
+	truth_rescue(&before);
+	truth_forget();
+	if (stopped)
+		rack_stop(true);
+	faults.sure = 0;
+	has_word = true;
+	truth_disturb();
+	if (stopped ? !rack_assemble(" --rescue") : !dstctl(0, "volume assemble v --rescue"))
+		finding("--rescue fails, although disks %#x are left",
+			before.members & ~faults.dead);
+	truth_survey(true);
+	has_word = false;
+	demand_nodes();
+	read_all();
+	/* It refuses if nothing is lost. */
+	dstctl(0, "volume clear v");
+	truth_clear();
+}
+
+/* A sector that a holder has must be served when all disks are back. A scrub asks for that. */
+static void demand_stranded(void)
+{
+	struct cell *cell;
+	bool any = false;
+
+	for_each_cell(cell)
+		any |= cell->stranded && !cell->ruined && !cell->forgotten;
+	if (!any || view.members & faults.dead)
+		return;
+	dstctl(0, "volume scrub v --wait");
+	load_run(TEND_EVERY);
+	for_each_cell(cell)
+		cell->stranded &= cell->forgotten;
+	read_all();
+}
+
+/* --rescue may have removed a dead node. Otherwise the new disk replaces it. */
+static void replace_dead(unsigned int disk, unsigned int dead)
+{
+	unsigned int spare = disk, tries;
+
+	if (view.members & BIT(disk))
+		spare = (unsigned int)__builtin_ctz(~(view.members | dead));
+	if (spare >= BAYS)
+		spare = (unsigned int)__builtin_ctz(~view.members);
+	disk_unexport(spare);
+	rack.bays[spare].machine = rack.bays[disk].machine;
+	rack.bays[spare].weight = rack.bays[disk].weight;
+	rack.bays[spare].sectors = rack.bays[disk].sectors;
+	disk_renew(spare);
+	for (tries = 0; tries < 10; tries++) {
+		if (view.members & BIT(disk) ?
+		    dstctl_or_discard(true, "node replace v %u %s --overwrite", view.nodes[disk],
+				      bay_names(BIT(spare), false)) :
+		    dstctl_or_discard(true, "node add v %s --overwrite",
+				      bay_names(BIT(spare), true)))
+			return;
+		load_run(TEND_EVERY);
+	}
+	finding("disk %u is dead, and no new disk is accepted for it", disk);
+}
+
+static bool has_all_copies(void)
+{
+	unsigned int e;
+
+	for (e = 0; e < view.nr_extents; e++)
+		if (count(view.places[e].holders & view.in_sync) < view.info.copies)
+			return false;
+	return view.in_sync == view.members && !view.leaving && !view.info.moving;
+}
+
+/* Like an operator who buys larger disks if the pass does not end. */
+static void demand_copies(void)
+{
+	unsigned int tries, disk;
+	double limit;
+
+	for (tries = 0; !has_all_copies(); tries++) {
+		if (tries == 5)
+			finding("the volume does not get all its copies, although it has no fault");
+		if (tries > 1) {
+			for (disk = 0; disk < BAYS; disk++)
+				bay_enlarge(disk, view.nr_extents / 2);
+			dstctl_or_discard(false, "volume resize v --size %llu",
+					  (u64)view.info.size);
+		}
+		if (tries || !view.info.moving)
+			dstctl_or_discard(false, "volume rebalance v");
+		for (limit = now() + 90; now() < limit && !has_all_copies();)
+			load_run(1);
+		demand_nodes();
+	}
+}
+
+/* The operator restores each cell from a backup that has had damage. */
+static void rewrite_damage(void)
+{
+	struct cell *cell;
+
+	load_drain();
+	for_each_cell(cell)
+		if (cell->spoiled || cell->garbled || cell->ruined || cell->anything)
+			load_request(cell, true);
+	load_drain();
+}
+
+/* A volume reads only one copy. So look at all. */
+static void check_holders(void)
+{
+	unsigned int lacking = 0, tries;
+	struct cell *cell;
+
+	for_each_cell(cell) {
+		for (tries = 0; tries < 2; tries++, view_update(true)) {
+			lacking = view.places[cell->extent].holders & view.in_sync &
+				  ~cell_keepers(cell, view.in_sync);
+			if (!lacking || (cell->zeroes && view_is_unwritten(cell_offset(cell))))
+				break;
+		}
+		if (tries == 2)
+			finding("disks %#x are in sync, and have wrong data for %s", lacking,
+				cell_name(cell));
+	}
+}
+
+void rack_mend(u64 random)
+{
+	unsigned int dead = view.members & faults.dead, disk;
+
+	say("the operator ends all faults; disks %#x are dead", dead);
+	load_is_idle = true;
+	faults_end(BIT(BAYS) - 1);
+	if (dead) {
+		load_run(TEND_EVERY);
+		wait_for_nodes(4 * TEND_EVERY);
+	}
+	if (dead && !has_all_extents())
+		give_dead_up(draw(&random, 2));
+	else if (dead && !draw(&random, 4))
+		give_dead_up(true);
+	demand_nodes();
+	demand_stranded();
+	read_all();
+	for_each_disk(disk, dead) {
+		if (faults.dead & BIT(disk))
+			replace_dead(disk, dead);
+		demand_nodes();
+	}
+	rewrite_damage();
+	demand_copies();
+	rewrite_damage();
+	has_word = false;
+	check_holders();
+	load_check_gaps();
+}

@@ -1,0 +1,234 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * sim: rack scenarios. A volume has up to twelve disks of all kinds, and stays on machine 0. Few
+ * things happen, one after the other, so the oracle can know each sector on each disk. This header
+ * declares what the files share, lowest layer first. A set of disks has BIT(disk) for each of them.
+ */
+#ifndef _RACK_H
+#define _RACK_H
+
+#include "../sim.h"
+
+#define BAYS 15 /* disks, with the spare ones */
+#define MOST_NODES 12
+#define MOST_EXTENTS 48
+#define CELLS 8 /* in an extent */
+#define CELL_SECTORS 8
+#define CELL_BYTES (CELL_SECTORS * SECTOR_SIZE)
+#define MIB 1048576ULL
+
+#define for_each_disk(disk, set) \
+	for (unsigned int _left = (set); _left && ((disk) = __builtin_ctz(_left), true); \
+	     _left &= _left - 1)
+
+/* Returns a number below @limit. */
+static inline unsigned int draw(u64 *random, u64 limit)
+{
+	return (unsigned int)(random_next(random) % limit);
+}
+
+/* Returns one disk of a set that is not empty. */
+static inline unsigned int draw_disk(u64 *random, unsigned int disks)
+{
+	for (unsigned int n = draw(random, count(disks)); n; n--)
+		disks &= disks - 1;
+	return (unsigned int)__builtin_ctz(disks);
+}
+
+/* ---- layout.c: the disks, and the volume that is made of them ---- */
+
+struct bay {
+	unsigned int machine;
+	unsigned int weight;
+	u64 sectors;
+	const struct model *model;
+	int contents; /* simdisk's file */
+};
+
+struct rack {
+	struct bay bays[BAYS];
+	unsigned int nr_nodes; /* at first */
+	const char *policy; /* at first */
+	unsigned int copies; /* the parameter at first; 0: none */
+	unsigned int min_copies;
+	unsigned int heal; /* seconds */
+	unsigned int nr_extents; /* at first */
+	u64 extent_size;
+	bool zones; /* each machine is a zone */
+	bool checksum;
+	unsigned int thin; /* a set of disks */
+};
+
+extern struct rack rack;
+
+void rack_draw(u64 seed);
+/* Makes a new disk of the model that its bay has. */
+void bay_fill(unsigned int disk);
+void bay_enlarge(unsigned int disk, unsigned int extents);
+/* Returns the sectors that a thin disk has allocated. */
+u64 bay_allocated(unsigned int disk);
+/* Returns the names of these disks for dstctl. With @as_new, each has its zone and its weight. */
+const char *bay_names(unsigned int disks, bool as_new);
+/* Returns the options of dstctl that give a policy its parameters. */
+const char *policy_params(const char *policy, unsigned int copies, unsigned int min_copies);
+
+/* ---- view.c: what DST says ---- */
+
+struct place {
+	unsigned int holders; /* a set of disks */
+	u64 sectors[BAYS]; /* where the extent begins on each holder */
+	bool begins_written;
+};
+
+struct view {
+	bool runs;
+	struct dst_volume_info info; /* without the strings */
+	bool heals; /* its policy does */
+	unsigned int nodes[BAYS]; /* the index of each member */
+	/* Sets of disks: */
+	unsigned int members;
+	unsigned int in_sync;
+	unsigned int working; /* in sync, in a resync, or trailing */
+	unsigned int nameless; /* DST does not know where they are */
+	unsigned int leaving;
+	unsigned int roomy; /* have a free slot */
+	unsigned int nr_extents;
+	struct place places[MOST_EXTENTS];
+};
+
+extern struct view view;
+
+/* Reads the state. Reads the map if that may have changed, and with @anew. */
+void view_update(bool anew);
+/* Returns the offset in the volume of an offset in an extent, in bytes. */
+u64 view_offset(unsigned int extent, u64 within);
+bool view_is_unwritten(u64 offset);
+
+/* ---- truth.c: the faults, and what each cell must hold ---- */
+
+/* Sets of disks. */
+struct faults {
+	unsigned int dead;
+	unsigned int off;
+	unsigned int cut; /* their machine is */
+	unsigned int slow; /* in one place */
+	unsigned int full;
+	unsigned int was_full; /* must return by themselves */
+	unsigned int unfinished; /* new, and never in sync so far */
+	unsigned int sure; /* were in sync at a calm time, and had no fault since */
+};
+
+extern struct faults faults;
+
+/* A block of the volume that the load uses. Its writes have the versions 1, 2 and so on. */
+struct cell {
+	unsigned int extent;
+	u64 within; /* bytes from the start of the extent */
+	/* It may hold the versions from @oldest to @newest, and what the next two allow. */
+	unsigned int oldest;
+	unsigned int newest;
+	bool zeroes;
+	bool anything;
+	/* Since its last write: */
+	bool spoiled; /* a copy has got a bad sector */
+	bool garbled; /* a copy has changed silently */
+	bool reported; /* and a scrub has found that */
+	bool latent; /* at the last look, a holder had a bad sector that nothing had read */
+	bool ruined; /* no holder has it, and DST is not to blame */
+	bool stranded; /* no holder in sync had it at some time */
+	bool forgotten; /* DST need not know which holder has it: docs/user/limits.md */
+	bool cold; /* the load leaves it alone */
+	bool was_spoiled; /* ever */
+	bool busy; /* it has a request */
+};
+
+struct fate {
+	bool touched; /* written since its last discard */
+	double written_at;
+	double whole_at; /* when all its holders were last sure */
+	bool may_be_lost; /* after --rescue */
+	struct cell cells[CELLS];
+};
+
+extern struct fate fates[MOST_EXTENTS];
+extern bool has_word; /* the operator has allowed DST to give data up */
+
+#define for_each_cell(cell) \
+	for (unsigned int _n = 0; _n < view.nr_extents * CELLS && \
+	     ((cell) = &fates[_n / CELLS].cells[_n % CELLS], true); _n++)
+
+void truth_draw(u64 seed);
+unsigned int faulty_disks(void);
+/* A fault has begun or ended, or a command has run. */
+void truth_disturb(void);
+double calm_seconds(void);
+/* Returns true if the volume must serve requests for the extent that need so many copies. */
+bool is_owed(unsigned int extent, unsigned int copies);
+u64 cell_offset(const struct cell *cell);
+/* Returns its first sector on a holder. */
+u64 cell_sector(const struct cell *cell, unsigned int disk);
+const char *cell_name(const struct cell *cell);
+/* Returns true if it must hold a write. */
+bool cell_has_data(const struct cell *cell);
+/* Puts its next version into @buf. */
+void cell_begin_write(struct cell *cell, void *buf);
+/* It has its newest version now, or zeroes, and no damage. */
+void cell_renew(struct cell *cell, bool zeroes);
+/* Returns NULL if the cell may hold @buf, and else what is wrong. */
+const char *cell_judge(const struct cell *cell, const void *buf, bool allow_garbled);
+/* Returns those of @disks that hold the cell, and can read what it must have. */
+unsigned int cell_keepers(const struct cell *cell, unsigned int disks);
+/* Checks that DST has given no data up. With @excused, a fault or the operator has done that. */
+void truth_survey(bool excused);
+/* The same for the extents that have other holders or damage. Call this often. */
+void truth_watch(void);
+/* DST may forget on which copies a resync has passed lost sectors. */
+void truth_forget(void);
+/* --rescue has given the dead disks up. @before is the view from before that. */
+void truth_rescue(const struct view *before);
+/* volume clear has made the lost extents unwritten. */
+void truth_clear(void);
+
+/* ---- load.c: requests and commands ---- */
+
+extern bool load_is_idle;
+
+void load_open(void);
+/* Waits for the requests of a volume that was stopped, and closes it. */
+void load_close(void);
+/* Starts a request, unless the cell has one. */
+void load_request(struct cell *cell, bool write);
+/* Lets time pass, with a few random requests. */
+void load_run(double seconds);
+/* Waits for all requests that the volume must serve. */
+void load_drain(void);
+/* Discards a range, and waits for that. */
+void load_discard(u64 offset, u64 bytes);
+/* Reads the MiB around each cell. All but the cells must be zeroes. */
+void load_check_gaps(void);
+/* Runs dstctl on a machine, while the load goes on. Returns true if it succeeded. */
+__printf(2, 3) bool dstctl(unsigned int m, const char *format, ...);
+/* Returns true if the output of the last command has this text. */
+bool dstctl_said(const char *text);
+
+/* ---- mend.c: the operator ---- */
+
+void disk_export(unsigned int disk);
+void disk_unexport(unsigned int disk);
+/* Cuts a machine off, or connects it again. */
+void rack_cut(unsigned int m, bool cut);
+/* Ends the faults of these disks, unless they are dead. */
+void faults_end(unsigned int disks);
+/* Gives disks that work again back to the volume. */
+void nodes_tend(void);
+/* Runs a command. If DST asks for --discard, repeats it with that if @agree. */
+__printf(2, 3) bool dstctl_or_discard(bool agree, const char *format, ...);
+/* Puts a new disk into a bay that the volume does not use, or whose disk is dead. */
+void disk_renew(unsigned int disk);
+void rack_stop(bool force);
+/* Assembles the volume from the members that answer. */
+bool rack_assemble(const char *options);
+/* Ends all faults, gets all data back that is left, and checks it. */
+void rack_mend(u64 random);
+
+#endif /* _RACK_H */

@@ -1,0 +1,511 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * sim: the events of a rack. They come one after the other, and their faults stay until a later
+ * event or the end of the round. Many aim at the extents that an earlier fault has weakened.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "rack.h"
+
+#define STEPS 7 /* at most, in a round */
+#define HEALING 200 /* seconds beyond the parameter in which all extents must have healed */
+
+/* ---- choices ---- */
+
+static unsigned int absent_members(void)
+{
+	return view.members & (faults.dead | faults.off | faults.cut);
+}
+
+/* Returns the disks that share an extent with an absent disk, or a cell with a damaged copy. */
+static unsigned int partners(void)
+{
+	unsigned int found = 0;
+	struct cell *cell;
+
+	for_each_cell(cell) {
+		if (cell->spoiled || cell->garbled)
+			found |= cell_keepers(cell, view.members);
+		else if (view.places[cell->extent].holders & absent_members())
+			found |= view.places[cell->extent].holders;
+	}
+	return found;
+}
+
+/* Returns false if no member of @among is left. Two of three victims are partners. */
+static bool draw_victim(u64 *random, unsigned int among, unsigned int *disk)
+{
+	among &= view.members & ~faults.dead;
+	if (!among)
+		return false;
+	*disk = draw_disk(random, draw(random, 3) ? (among & partners()) ?: among : among);
+	return true;
+}
+
+/* Returns a cell with data and no damage, and a healthy disk that has it. */
+static struct cell *draw_copy(u64 *random, unsigned int *disk)
+{
+	unsigned int tries, disks;
+	struct cell *cell;
+
+	load_drain();
+	for (tries = 0; tries < 100; tries++) {
+		cell = &fates[draw(random, view.nr_extents)].cells[draw(random, CELLS)];
+		if (!cell_has_data(cell) || cell->busy || cell->oldest != cell->newest ||
+		    (tries < 20 && !(view.places[cell->extent].holders & absent_members())))
+			continue;
+		disks = cell_keepers(cell, view.in_sync & ~faulty_disks());
+		if (disks) {
+			truth_survey(false);
+			*disk = draw_disk(random, disks);
+			return cell;
+		}
+	}
+	return NULL;
+}
+
+/* Returns a new disk that the volume does not use, or BAYS. */
+static unsigned int draw_spare(u64 *random, u64 sectors)
+{
+	unsigned int spares = (BIT(BAYS) - 1) & ~view.members & ~faults.cut, disk;
+
+	if (count(view.members) >= BAYS - 1 || !spares)
+		return BAYS;
+	disk = draw_disk(random, spares);
+	if (rack.bays[disk].sectors < sectors)
+		rack.bays[disk].sectors = sectors;
+	disk_renew(disk);
+	return disk;
+}
+
+/* ---- faults ---- */
+
+static void switch_off(u64 *random, unsigned int disk)
+{
+	bool was_on = !(faults.off & BIT(disk));
+
+	faults.off |= BIT(disk);
+	truth_disturb();
+	if (was_on)
+		disk_command(disk, "off 0");
+	if (draw(random, 2))
+		disk_unexport(disk);
+}
+
+static void disk_leaves(u64 *random, unsigned int id)
+{
+	unsigned int disk;
+
+	if (!draw_victim(random, ~faults.off, &disk))
+		return;
+	say("%u: disk %u is off", id, disk);
+	switch_off(random, disk);
+}
+
+static void machine_leaves(u64 *random, unsigned int id)
+{
+	unsigned int disk;
+
+	if (!draw_victim(random, ~faults.cut, &disk) || !rack.bays[disk].machine)
+		return;
+	say("%u: machine %u is cut off", id, rack.bays[disk].machine);
+	rack_cut(rack.bays[disk].machine, true);
+}
+
+static void disk_dies(u64 *random, unsigned int id)
+{
+	unsigned int disk;
+
+	/* A new disk may have no superblock yet, so one of the others must be left. */
+	if (!draw_victim(random, ~0U, &disk) ||
+	    !(view.members & ~faults.dead & ~faults.unfinished & ~view.leaving & ~BIT(disk)))
+		return;
+	say("%u: disk %u dies", id, disk);
+	truth_survey(false);
+	faults.dead |= BIT(disk);
+	truth_survey(true);
+	switch_off(random, disk);
+}
+
+static void fault_ends(u64 *random, unsigned int id)
+{
+	unsigned int disks = view.members & faulty_disks() & ~faults.dead, disk;
+
+	if (!disks)
+		return;
+	disk = draw_disk(random, disks);
+	say("%u: the faults of disk %u end", id, disk);
+	faults_end(BIT(disk));
+	nodes_tend();
+}
+
+static void sector_goes_bad(u64 *random, unsigned int id)
+{
+	unsigned int disk, first = draw(random, CELL_SECTORS);
+	struct cell *cell = draw_copy(random, &disk);
+
+	if (!cell)
+		return;
+	say("%u: disk %u can't read %s", id, disk, cell_name(cell));
+	disk_command(disk, "bad %llu %u", cell_sector(cell, disk) + first,
+		     1 + draw(random, CELL_SECTORS - first));
+	cell->spoiled = true;
+	cell->was_spoiled = true;
+	cell->cold = draw(random, 4);
+	truth_survey(true);
+}
+
+static void data_changes(u64 *random, unsigned int id)
+{
+	unsigned int disk;
+	struct cell *cell = draw_copy(random, &disk);
+
+	if (!cell)
+		return;
+	say("%u: %s changes silently on disk %u", id, cell_name(cell), disk);
+	disk_command(disk, "garble %llu", cell_sector(cell, disk));
+	cell->garbled = true;
+	cell->reported = false;
+	cell->cold = true;
+	truth_survey(true);
+}
+
+static void place_gets_slow(u64 *random, unsigned int id)
+{
+	unsigned int disk;
+	struct cell *cell = draw_copy(random, &disk);
+
+	if (!cell)
+		return;
+	say("%u: disk %u needs 20 s for a write of %s", id, disk, cell_name(cell));
+	disk_command(disk, "slow %llu %u 20000", cell_sector(cell, disk), CELL_SECTORS);
+	faults.slow |= BIT(disk);
+	truth_disturb();
+	load_request(cell, true);
+}
+
+static void pool_fills(u64 *random, unsigned int id)
+{
+	unsigned int disk;
+
+	if (!draw_victim(random, rack.thin, &disk))
+		return;
+	say("%u: the pool of disk %u is nearly full", id, disk);
+	disk_command(disk, "pool %llu", bay_allocated(disk) + draw(random, 4) * 1024);
+	faults.full |= BIT(disk);
+	truth_disturb();
+}
+
+/* ---- commands ---- */
+
+/* A cell that two copies in sync hold in different ways must be found. */
+static void scrubbed(u64 *random, unsigned int id)
+{
+	unsigned int keepers;
+	struct cell *cell;
+
+	(void)random;
+	if (view.members != faults.sure || view.info.copies < 2 || view.info.moving)
+		return;
+	say("%u: scrub", id);
+	dstctl(0, "volume scrub v --wait");
+	if (!view.info.scrub_total || view.info.scrub_skipped)
+		return;
+	for_each_cell(cell) {
+		if (!cell->garbled || cell->spoiled || cell->busy || !cell_has_data(cell))
+			continue;
+		keepers = cell_keepers(cell, view.members);
+		cell->reported = keepers && keepers != view.places[cell->extent].holders;
+		if (cell->reported && !view.info.scrub_errors)
+			finding("a scrub misses that the copies of %s differ", cell_name(cell));
+	}
+}
+
+static void node_replaced(u64 *random, unsigned int id)
+{
+	unsigned int out = view.members & ~view.in_sync, spare;
+	unsigned int disk = draw_disk(random, out && draw(random, 4) ? out : view.members);
+
+	say("%u: disk %u is replaced", id, disk);
+	spare = draw_spare(random, rack.bays[disk].sectors);
+	if (spare < BAYS && view.members & BIT(disk))
+		dstctl_or_discard(!draw(random, 4), "node replace v %u %s --overwrite",
+				  view.nodes[disk], bay_names(BIT(spare), false));
+}
+
+static void node_added(u64 *random, unsigned int id)
+{
+	unsigned int spare;
+
+	if (count(view.members) >= MOST_NODES || view.info.copies > 3)
+		return;
+	say("%u: a disk is added", id);
+	spare = draw_spare(random, 0);
+	if (spare < BAYS)
+		dstctl_or_discard(false, "node add v %s --overwrite", bay_names(BIT(spare), true));
+}
+
+static void node_removed(u64 *random, unsigned int id)
+{
+	unsigned int disk;
+
+	if (!draw_victim(random, ~0U, &disk) ||
+	    !(view.members & ~faults.dead & ~view.leaving & ~BIT(disk)))
+		return;
+	say("%u: disk %u is removed", id, disk);
+	dstctl_or_discard(!draw(random, 4), "node remove v %u", view.nodes[disk]);
+}
+
+static void volume_grows(u64 *random, unsigned int id)
+{
+	unsigned int extents = view.nr_extents + view.info.columns * (1 + draw(random, 3));
+
+	if (extents > MOST_EXTENTS)
+		return;
+	say("%u: the volume grows to %u extents", id, extents);
+	/* The device grows a moment after the map. */
+	load_is_idle = true;
+	dstctl_or_discard(false, "volume resize v --size %llu", extents * rack.extent_size);
+}
+
+static void policy_replaced(u64 *random, unsigned int id)
+{
+	static const char *const policies[] = { "spread", "spread", "stripe", "linear", "tier" };
+	unsigned int which = draw(random, ARRAY_SIZE(policies)), before = view.info.copies;
+	unsigned int copies = which < 3 ? draw(random, 4) : 0;
+
+	say("%u: the policy becomes %s", id, policies[which]);
+	dstctl_or_discard(draw(random, 2), "volume policy v %s%s", policies[which],
+			  policy_params(policies[which], copies, 1));
+	/* A parameter that the operator has typed is a word, too. */
+	if (view.info.copies < before && !has_word && !copies)
+		finding("a new policy lowers the copies from %u to %u, unasked",
+			before, view.info.copies);
+}
+
+static void restarted(u64 *random, unsigned int id)
+{
+	bool force = draw(random, 2);
+	unsigned int e;
+
+	for (e = 0; e < view.nr_extents; e++)
+		if (!is_owed(e, view.info.min_copies))
+			return;
+	if (2 * count(faults.sure) <= count(view.members) || view.leaving ||
+	    view.members & (faults.slow | faults.full))
+		return;
+	say("%u: the volume is stopped%s, and assembled", id, force ? " by force" : "");
+	load_is_idle |= !force;
+	if (!force)
+		load_drain();
+	rack_stop(force);
+	if (!rack_assemble(""))
+		finding("the volume can't be assembled, although it has a copy of each extent");
+}
+
+/* A discard of whole rows must give zeroes. A shorter one may. */
+static void range_trimmed(u64 *random, unsigned int id)
+{
+	unsigned int columns = view.info.columns, e;
+	unsigned int first = draw(random, view.nr_extents / columns) * columns;
+	u64 row = columns * rack.extent_size;
+	u64 bytes = draw(random, 2) ? row : row >> draw(random, 5);
+	u64 offset = first * rack.extent_size + draw(random, row / bytes) * bytes;
+	struct cell *cell;
+
+	load_drain();
+	for (e = first; e < first + columns; e++)
+		if (!is_owed(e, view.info.min_copies) || faults.full | faults.was_full)
+			return;
+	say("%u: %llu sectors from %llu on are discarded", id, bytes >> SECTOR_SHIFT,
+	    offset >> SECTOR_SHIFT);
+	for_each_cell(cell)
+		cell->zeroes |= cell_offset(cell) - offset < bytes;
+	load_discard(offset, bytes);
+	for_each_cell(cell)
+		if (bytes == row && cell_offset(cell) - offset < bytes)
+			cell_renew(cell, true);
+}
+
+/* ---- what must follow ---- */
+
+static bool has_room(unsigned int holders)
+{
+	unsigned int disk, holder, fit = faults.sure & view.roomy & ~view.leaving & ~holders;
+
+	for_each_disk(disk, rack.zones ? fit : 0)
+		for_each_disk(holder, holders)
+			if (rack.bays[holder].machine == rack.bays[disk].machine)
+				fit &= ~BIT(disk);
+	return fit;
+}
+
+/* Returns an extent that must get another copy, or -1. */
+static int find_unhealed(unsigned int gone)
+{
+	unsigned int left, e, i;
+	bool damaged;
+
+	for (e = 0; e < view.nr_extents; e++) {
+		left = view.places[e].holders & ~gone;
+		for (damaged = false, i = 0; i < CELLS; i++)
+			damaged |= fates[e].cells[i].spoiled || fates[e].cells[i].garbled;
+		if (!damaged && is_owed(e, 1) && count(left) < view.info.copies &&
+		    left != view.places[e].holders && has_room(left))
+			return (int)e;
+	}
+	return -1;
+}
+
+/* The absent disks stay away until each extent that has a copy has healed. */
+static void time_passes(u64 *random, unsigned int id)
+{
+	unsigned int gone = view.members & ~view.in_sync & faulty_disks() & ~faults.full;
+	double limit = now() + rack.heal + HEALING;
+	struct cell *cell;
+	int e;
+
+	if (!gone || !view.heals)
+		return;
+	say("%u: disks %#x stay away for long", id, gone);
+	load_is_idle |= draw(random, 2);
+	for_each_cell(cell)
+		limit += cell->spoiled ? 90 : 0;
+	load_run(rack.heal + 70);
+	/* A disk that is full or slow may be the one that the policy chooses. */
+	while (!(view.members & (faults.full | (faults.slow & ~gone))) &&
+	       (e = find_unhealed(gone & ~view.in_sync)) >= 0) {
+		if (now() > limit)
+			finding("extent %d has a copy on disks %#x, and does not heal", e,
+				view.places[e].holders & faults.sure);
+		load_run(5);
+	}
+	for_each_cell(cell)
+		if (cell->spoiled && cell->stranded && now() < limit)
+			load_run(70);
+}
+
+/* Each extent that has enough healthy copies must take a request, whatever the others lack. */
+static void probe(u64 *random)
+{
+	struct cell *cell;
+	unsigned int e;
+
+	for (e = 0; e < view.nr_extents; e++) {
+		cell = &fates[e].cells[draw(random, CELLS)];
+		if (is_owed(e, 1) && !cell->cold)
+			load_request(cell, !load_is_idle && draw(random, 2));
+	}
+	load_drain();
+}
+
+/* ---- the scenario ---- */
+
+static const struct step {
+	void (*run)(u64 *random, unsigned int id);
+	unsigned int weight;
+} steps[] = {
+	{ disk_leaves, 5 },
+	{ machine_leaves, 2 },
+	{ disk_dies, 5 },
+	{ fault_ends, 4 },
+	{ sector_goes_bad, 5 },
+	{ data_changes, 2 },
+	{ place_gets_slow, 1 },
+	{ pool_fills, 2 },
+	{ scrubbed, 2 },
+	{ node_replaced, 4 },
+	{ node_added, 2 },
+	{ node_removed, 2 },
+	{ volume_grows, 2 },
+	{ policy_replaced, 1 },
+	{ restarted, 2 },
+	{ range_trimmed, 2 },
+};
+
+/* A scenario has only some kinds of events, as in schedule.c. */
+static const struct step *draw_step(u64 seed, u64 *random)
+{
+	u64 kinds_random = random_start(seed, 2100);
+	unsigned int among = (unsigned int)(random_next(&kinds_random) | 1), i;
+
+	do
+		i = draw(random, ARRAY_SIZE(steps));
+	while (!(among & BIT(i)) || draw(random, 5) >= steps[i].weight);
+	return &steps[i];
+}
+
+static void run_step(u64 seed, unsigned int id)
+{
+	u64 random = random_start(seed, 10000 + id);
+
+	load_is_idle = !draw(&random, 3);
+	draw_step(seed, &random)->run(&random, id);
+	/* The next event meets the work that this one has caused. */
+	if (!draw(&random, 4)) {
+		load_run(draw(&random, 1000) / 1000.0);
+		return;
+	}
+	load_run(30);
+	probe(&random);
+	if (!draw(&random, 3))
+		time_passes(&random, id);
+	truth_survey(false);
+	has_word &= view.info.moving;
+}
+
+static void begin(u64 seed)
+{
+	u64 random = random_start(seed, 1102);
+	unsigned int disk, share = 1 + draw(&random, 3);
+	char limit[48] = "";
+	struct cell *cell;
+
+	machine_enter(0);
+	machines[0].dst = dst_handle__new();
+	for (disk = 0; disk < rack.nr_nodes; disk++)
+		disk_renew(disk);
+	/* An extent is 2^-20 of the limit. */
+	if (rack.extent_size > MIB)
+		snprintf(limit, sizeof(limit), " --max-size %lluT", rack.extent_size / MIB);
+	if (!dstctl(0, "volume create v %s --overwrite --policy %s%s --size %llu%s%s",
+		    bay_names(BIT(rack.nr_nodes) - 1, true), rack.policy,
+		    policy_params(rack.policy, rack.copies, rack.min_copies),
+		    rack.nr_extents * rack.extent_size, limit, rack.checksum ? " --checksum" : ""))
+		finding("there is no volume");
+	if (view.info.extent_size != rack.extent_size)
+		fail("the extents have %llu bytes", (u64)view.info.extent_size);
+	load_open();
+	for_each_cell(cell)
+		if (cell->extent % 5 != 4 && draw(&random, 4) < share)
+			load_request(cell, true);
+	load_drain();
+}
+
+/* A process can't end while it has requests. */
+static void abandon(void)
+{
+	stop_by_force(machines[0].dst, VOLUME);
+}
+
+void rack_run(u64 seed, unsigned int rounds, const char *without)
+{
+	unsigned int round, nr, id;
+	u64 random;
+
+	before_finding_ends = abandon;
+	rack_draw(seed);
+	truth_draw(seed);
+	begin(seed);
+	for (round = 1; round <= (rounds + 2) / 3; round++) {
+		random = random_start(seed, 2100 + round);
+		nr = 3 + draw(&random, STEPS - 2);
+		for (id = round * 100; id < round * 100 + nr; id++)
+			if (!listed(without, id))
+				run_step(seed, id);
+		rack_mend(random);
+		kernel_check();
+		say("round %u: good", round);
+	}
+}

@@ -1,0 +1,373 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * sim: the oracle of a rack. It knows what each cell must hold, and looks at the disks themselves.
+ *
+ * Its rule: some holder of a cell can read its data. A fault may end that, and so may the word of
+ * the operator. DST may not, unless it has relied on a copy whose damage nothing had found.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "rack.h"
+
+#define RUN 0x7261636b /* of all writes */
+#define DIRTY 20 /* seconds for which the region of a write stays marked */
+#define CALM 25 /* seconds after which DST has noticed a fault that a request has met */
+
+struct faults faults;
+struct fate fates[MOST_EXTENTS];
+bool has_word;
+
+static double disturbed = -CALM;
+static unsigned int surveyed[MOST_EXTENTS]; /* the holders of each extent at its last survey */
+
+/* The cells of an extent lie in two of its MiB, so that most of a large extent stays unwritten. */
+void truth_draw(u64 seed)
+{
+	unsigned int blocks = MIB / CELL_BYTES / (CELLS / 2), e, i;
+	u64 random = random_start(seed, 1101), mibs = rack.extent_size / MIB, begins[2];
+
+	for (e = 0; e < MOST_EXTENTS; e++) {
+		begins[0] = draw(&random, 2) ? 0 : draw(&random, mibs) * MIB;
+		begins[1] = draw(&random, 2) ? (mibs - 1) * MIB : draw(&random, mibs) * MIB;
+		for (i = 0; i < CELLS; i++) {
+			u64 block = i / 2 * blocks + draw(&random, blocks / 2) * 2 + i % 2;
+
+			fates[e].cells[i] = (struct cell){
+				.extent = e,
+				.within = begins[i % 2] + block * CELL_BYTES,
+				.oldest = 1,
+				.zeroes = true,
+			};
+		}
+	}
+}
+
+/* ---- service ---- */
+
+unsigned int faulty_disks(void)
+{
+	return faults.dead | faults.off | faults.cut | faults.slow | faults.full;
+}
+
+void truth_disturb(void)
+{
+	disturbed = now();
+	faults.sure &= ~faulty_disks();
+}
+
+double calm_seconds(void)
+{
+	return now() - disturbed;
+}
+
+bool is_owed(unsigned int extent, unsigned int copies)
+{
+	return view.runs && 2 * count(faults.sure) >= count(view.members) &&
+	       count(faults.sure & view.places[extent].holders) >= copies &&
+	       !fates[extent].may_be_lost;
+}
+
+/* ---- cells ---- */
+
+u64 cell_offset(const struct cell *cell)
+{
+	return view_offset(cell->extent, cell->within);
+}
+
+u64 cell_sector(const struct cell *cell, unsigned int disk)
+{
+	return view.places[cell->extent].sectors[disk] + (cell->within >> SECTOR_SHIFT);
+}
+
+const char *cell_name(const struct cell *cell)
+{
+	static char text[96];
+
+	snprintf(text, sizeof(text), "sector %llu (extent %u, on disks %#x)",
+		 cell_offset(cell) >> SECTOR_SHIFT, cell->extent,
+		 view.places[cell->extent].holders);
+	return text;
+}
+
+bool cell_has_data(const struct cell *cell)
+{
+	return !cell->zeroes && !cell->anything;
+}
+
+void cell_begin_write(struct cell *cell, void *buf)
+{
+	struct key key = { .run = RUN, .seq = ++cell->newest };
+	u64 first = cell_offset(cell) >> SECTOR_SHIFT;
+	unsigned int i;
+
+	for (i = 0; i < CELL_SECTORS; i++)
+		sector_fill(buf + i * SECTOR_SIZE, &key, first + i, first, CELL_SECTORS);
+	fates[cell->extent].touched = true;
+	fates[cell->extent].written_at = now();
+}
+
+void cell_renew(struct cell *cell, bool zeroes)
+{
+	*cell = (struct cell){
+		.extent = cell->extent,
+		.within = cell->within,
+		.oldest = cell->newest + zeroes,
+		.newest = cell->newest,
+		.zeroes = zeroes,
+		.was_spoiled = cell->was_spoiled,
+	};
+}
+
+/* Returns true if sector @i of the cell has got this from one of its writes. */
+static bool is_own(const struct cell *cell, unsigned int i, const struct content *content)
+{
+	return content->kind == KIND_WRITTEN &&
+	       content->sector == (cell_offset(cell) >> SECTOR_SHIFT) + i;
+}
+
+const char *cell_judge(const struct cell *cell, const void *buf, bool allow_garbled)
+{
+	static char text[256];
+	struct content content;
+	char found[160];
+	unsigned int i;
+
+	for (i = 0; i < CELL_SECTORS && !cell->anything; i++) {
+		sector_read(buf + i * SECTOR_SIZE, &content);
+		if (content.kind == KIND_ZERO ? cell->zeroes :
+		    is_own(cell, i, &content) && content.key.seq >= cell->oldest &&
+		    content.key.seq <= cell->newest)
+			continue;
+		/* Only the first sector is garbled. */
+		if (!i && allow_garbled && cell->garbled && content.kind >= KIND_TORN)
+			continue;
+		content_text(&content, found, sizeof(found));
+		if (cell->oldest > cell->newest)
+			snprintf(text, sizeof(text), "%s in place of zeroes", found);
+		else
+			snprintf(text, sizeof(text), "%s in place of write %u", found,
+				 cell->oldest);
+		return text;
+	}
+	return NULL;
+}
+
+/* Returns 0, EIO or ENODATA, as simdisk says. */
+static int peek(unsigned int disk, u64 sector, void *buf)
+{
+	if (pread(rack.bays[disk].contents, buf, CELL_BYTES, (off_t)sector << SECTOR_SHIFT) ==
+	    CELL_BYTES)
+		return 0;
+	if (errno != EIO && errno != ENODATA)
+		fail("sector %llu of disk %u: %s", sector, disk, strerror(errno));
+	return errno;
+}
+
+static bool keeps(const struct cell *cell, unsigned int disk)
+{
+	u64 buf[CELL_BYTES / sizeof(u64)];
+
+	return !peek(disk, cell_sector(cell, disk), buf) && !cell_judge(cell, buf, false);
+}
+
+unsigned int cell_keepers(const struct cell *cell, unsigned int disks)
+{
+	unsigned int found = 0, disk;
+
+	for_each_disk(disk, disks & view.places[cell->extent].holders & ~faults.dead)
+		if (keeps(cell, disk))
+			found |= BIT(disk);
+	return found;
+}
+
+/* ---- the rule ---- */
+
+static bool is_kept(const struct cell *cell)
+{
+	unsigned int disk;
+
+	for_each_disk(disk, view.places[cell->extent].holders & ~faults.dead)
+		if (keeps(cell, disk))
+			return true;
+	return false;
+}
+
+static void watch_damage(struct cell *cell)
+{
+	const struct fate *fate = &fates[cell->extent];
+	u64 buf[CELL_BYTES / sizeof(u64)];
+	unsigned int disk;
+
+	cell->latent = false;
+	for_each_disk(disk, view.places[cell->extent].holders & ~faults.dead)
+		cell->latent |= peek(disk, cell_sector(cell, disk), buf) == ENODATA;
+	cell->stranded |= !cell_keepers(cell, faults.sure & view.in_sync);
+	cell->forgotten |= cell->stranded && fate->written_at > fate->whole_at - DIRTY;
+}
+
+/*
+ * DST can't tell which of two different copies is right. So a resync may spread a silent change.
+ * But it must keep all holders once a scrub has found that they differ.
+ */
+static const char *find_excuse(const struct cell *cell, unsigned int dropped)
+{
+	if (has_word)
+		return "the operator has agreed";
+	if (cell->latent)
+		return "nothing had found the bad sector of another copy";
+	if (cell->garbled && !(cell->reported && dropped))
+		return "another copy had changed silently";
+	return NULL;
+}
+
+static void survey_cell(struct cell *cell, bool excused)
+{
+	unsigned int dropped;
+	const char *why;
+
+	if (!cell_has_data(cell) || cell->ruined)
+		return;
+	/* The extent may have moved since the last look. */
+	if (!is_kept(cell))
+		view_update(true);
+	if (!is_kept(cell)) {
+		dropped = surveyed[cell->extent] & ~view.places[cell->extent].holders;
+		why = excused ? NULL : find_excuse(cell, dropped & ~faults.dead);
+		if (!excused && !why)
+			finding("DST has given up the last good copy of %s; it was on disks %#x",
+				cell_name(cell), surveyed[cell->extent]);
+		if (why)
+			say("    %s is lost: %s", cell_name(cell), why);
+		cell->ruined = true;
+	}
+	if (cell->spoiled)
+		watch_damage(cell);
+}
+
+static void survey_extent(unsigned int e, bool excused)
+{
+	unsigned int i;
+
+	for (i = 0; i < CELLS; i++)
+		survey_cell(&fates[e].cells[i], excused);
+	surveyed[e] = view.places[e].holders;
+}
+
+void truth_survey(bool excused)
+{
+	unsigned int e;
+
+	view_update(true);
+	for (e = 0; e < view.nr_extents; e++)
+		survey_extent(e, excused);
+}
+
+void truth_watch(void)
+{
+	struct cell *cell;
+	unsigned int e;
+
+	view_update(false);
+	if (!view.runs)
+		return;
+	if (calm_seconds() >= CALM)
+		faults.sure |= view.in_sync;
+	faults.sure &= view.members & ~faulty_disks();
+	faults.unfinished &= ~(view.in_sync & ~faulty_disks());
+	faults.was_full &= ~faults.sure;
+	for (e = 0; e < view.nr_extents; e++) {
+		if (!(view.places[e].holders & ~faults.sure))
+			fates[e].whole_at = now();
+		if (surveyed[e] == view.places[e].holders)
+			continue;
+		if (surveyed[e])
+			say("    extent %u goes from disks %#x to %#x", e, surveyed[e],
+			    view.places[e].holders);
+		survey_extent(e, false);
+	}
+	for_each_cell(cell)
+		if (cell->spoiled)
+			survey_cell(cell, false);
+}
+
+void truth_forget(void)
+{
+	struct cell *cell;
+
+	for_each_cell(cell)
+		cell->forgotten |= cell->spoiled;
+}
+
+/* ---- --rescue ---- */
+
+/* The cell may go back to what this old copy has. Returns true if that is data of the cell. */
+static bool accept_copy(struct cell *cell, unsigned int disk, u64 sector)
+{
+	u64 buf[CELL_BYTES / sizeof(u64)];
+	struct content content;
+	bool has_data = false;
+	unsigned int i;
+
+	if (peek(disk, sector, buf)) {
+		cell->spoiled = true;
+		cell->ruined = true;
+		return false;
+	}
+	for (i = 0; i < CELL_SECTORS; i++) {
+		sector_read((char *)buf + i * SECTOR_SIZE, &content);
+		if (is_own(cell, i, &content)) {
+			has_data = true;
+			if (content.key.seq < cell->oldest)
+				cell->oldest = (unsigned int)content.key.seq;
+		} else if (content.kind == KIND_TORN) {
+			cell->garbled = true;
+		} else {
+			/* The copy has never got this cell. See docs/user/limits.md for the two. */
+			cell->zeroes = true;
+			cell->anything |= cell->was_spoiled || faults.unfinished & BIT(disk);
+		}
+	}
+	return has_data;
+}
+
+void truth_rescue(const struct view *before)
+{
+	unsigned int e, i, disk;
+
+	for (e = 0; e < before->nr_extents; e++) {
+		const struct place *place = &before->places[e];
+		unsigned int left = place->holders & ~faults.dead;
+		struct fate *fate = &fates[e];
+		bool has_data = false;
+
+		if (left & before->in_sync)
+			continue;
+		for_each_disk(disk, left) {
+			for (i = 0; i < CELLS; i++) {
+				struct cell *cell = &fate->cells[i];
+				u64 sector = place->sectors[disk] + (cell->within >> SECTOR_SHIFT);
+
+				has_data |= accept_copy(cell, disk, sector) &&
+					    !(faults.unfinished & BIT(disk));
+				cell->ruined &= cell->spoiled;
+			}
+		}
+		fate->may_be_lost = !has_data && (fate->touched || place->begins_written);
+		say("    extent %u has no copy in sync, and old ones on disks %#x%s", e, left,
+		    fate->may_be_lost ? "; it may be lost" : "");
+	}
+}
+
+void truth_clear(void)
+{
+	struct cell *cell;
+	unsigned int e;
+
+	for_each_cell(cell)
+		cell->zeroes |= fates[cell->extent].may_be_lost;
+	for (e = 0; e < view.nr_extents; e++)
+		fates[e].may_be_lost = false;
+}

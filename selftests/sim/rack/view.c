@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: GPL-2.0
+/* sim: the state and the map of the volume of a rack, by disks. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "rack.h"
+
+struct view view;
+
+static uint8_t uuids[BAYS][16];
+
+struct reading {
+	struct view view;
+	unsigned int disks[BAYS]; /* of each node */
+	struct place *place;
+};
+
+static int see_volume(const struct dst_volume_info *info, void *arg)
+{
+	struct view *seen = arg;
+
+	seen->runs = true;
+	seen->info = *info;
+	seen->heals = info->policy && !strcmp(info->policy, "spread");
+	return 0;
+}
+
+/* The name of a disk ends in its number. A node without a name was seen before. */
+static unsigned int disk_of(const struct dst_node_info *info)
+{
+	const char *end = info->where + strlen(info->where);
+	unsigned int disk;
+
+	while (end > info->where && end[-1] >= '0' && end[-1] <= '9')
+		end--;
+	if (*end) {
+		disk = (unsigned int)atoi(end);
+		memcpy(uuids[disk], info->uuid, sizeof(info->uuid));
+		return disk;
+	}
+	for (disk = 0; disk < BAYS; disk++)
+		if (!memcmp(uuids[disk], info->uuid, sizeof(info->uuid)))
+			return disk;
+	finding("node %u is no disk of this rack", info->index);
+}
+
+static int see_node(const struct dst_node_info *info, void *arg)
+{
+	unsigned int disk = disk_of(info), bit = BIT(disk);
+	struct reading *reading = arg;
+	struct view *seen = &reading->view;
+
+	reading->disks[info->index] = disk;
+	seen->nodes[disk] = info->index;
+	seen->members |= bit;
+	if (info->state == DST_NODE_STATE_IN_SYNC)
+		seen->in_sync |= bit;
+	if (info->state == DST_NODE_STATE_IN_SYNC || info->state == DST_NODE_STATE_SYNCING ||
+	    info->state == DST_NODE_STATE_TRAILING)
+		seen->working |= bit;
+	if (!*info->where)
+		seen->nameless |= bit;
+	if (info->leaving)
+		seen->leaving |= bit;
+	if (info->used + seen->info.extent_size <= info->size)
+		seen->roomy |= bit;
+	return 0;
+}
+
+static int see_extent(const struct dst_map_info *info, void *arg)
+{
+	struct reading *reading = arg;
+	struct place *place = reading->place;
+	unsigned int i, disk;
+
+	*place = (struct place){ .begins_written = !info->unwritten };
+	for (i = 0; i < info->nr_legs; i++) {
+		disk = reading->disks[info->legs[i]->node];
+		place->holders |= BIT(disk);
+		place->sectors[disk] = info->legs[i]->sector +
+				       (reading->view.info.data_offset >> SECTOR_SHIFT);
+	}
+	return 0;
+}
+
+static u64 offset_in(const struct dst_volume_info *info, unsigned int extent, u64 within)
+{
+	u64 row = extent / info->columns * info->columns * info->extent_size;
+
+	if (info->columns == 1)
+		return row + within;
+	return row + (within / info->chunk * info->columns + extent % info->columns) * info->chunk +
+	       within % info->chunk;
+}
+
+/* Returns false if the volume has changed meanwhile. */
+static bool read_map(struct reading *reading)
+{
+	struct view *seen = &reading->view;
+	struct reading again = { 0 };
+	unsigned int e;
+
+	for (e = 0; e < seen->nr_extents; e++) {
+		reading->place = &seen->places[e];
+		if (dst_volume__map(machines[0].dst, VOLUME,
+				    offset_in(&seen->info, e, 0) >> SECTOR_SHIFT, see_extent,
+				    reading))
+			return false;
+	}
+	dst_volume__for_each(machines[0].dst, VOLUME, see_volume, &again.view);
+	dst_node__for_each(machines[0].dst, VOLUME, see_node, &again);
+	return again.view.info.generation == seen->info.generation &&
+	       !memcmp(again.disks, reading->disks, sizeof(again.disks));
+}
+
+/* A volume that is stopped keeps its members and its map. */
+void view_update(bool anew)
+{
+	static struct reading reading;
+	struct view *seen = &reading.view;
+
+	do {
+		memset(&reading, 0, sizeof(reading));
+		dst_volume__for_each(machines[0].dst, VOLUME, see_volume, seen);
+		if (seen->runs)
+			dst_node__for_each(machines[0].dst, VOLUME, see_node, &reading);
+		if (!seen->members) {
+			view.runs = false;
+			return;
+		}
+		seen->nr_extents = (unsigned int)(seen->info.size / seen->info.extent_size);
+		if (seen->nr_extents > MOST_EXTENTS)
+			fail("the volume has %u extents", seen->nr_extents);
+		memcpy(seen->places, view.places, sizeof(view.places));
+		anew |= !view.runs || seen->info.generation != view.info.generation ||
+			seen->members != view.members || seen->nr_extents != view.nr_extents;
+	} while (anew && !read_map(&reading));
+	if (seen->in_sync != view.in_sync || seen->members != view.members)
+		say("    disks %#x of %#x are in sync", seen->in_sync, seen->members);
+	view = *seen;
+}
+
+u64 view_offset(unsigned int extent, u64 within)
+{
+	return offset_in(&view.info, extent, within);
+}
+
+static int see_unwritten(const struct dst_map_info *info, void *arg)
+{
+	*(bool *)arg = info->unwritten;
+	return 0;
+}
+
+bool view_is_unwritten(u64 offset)
+{
+	bool unwritten = false;
+
+	dst_volume__map(machines[0].dst, VOLUME, offset >> SECTOR_SHIFT, see_unwritten, &unwritten);
+	return unwritten;
+}
