@@ -9,6 +9,7 @@
 #define _DSTB_CORE_H
 
 #include "recovery/election.h"
+#include "recovery/forget.h"
 #include "recovery/reservation.h"
 
 enum dstb_link {
@@ -231,6 +232,8 @@ bool dstb_core_stop(struct dstb_core *core);
 
 bool dstb_core_may_fill(const struct dstb_core *core, u32 i);
 bool dstb_core_may_switch(const struct dstb_core *core);
+enum dstb_stake dstb_core_stake(const struct dstb_core *core, const struct dstb_extent *entry,
+				u32 i);
 bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb_extent *from,
 				 const struct dstb_extent *to);
 bool dstb_core_switch_needs_bits(const struct dstb_core *core, const struct dstb_extent *from,

@@ -48,13 +48,34 @@ bool dstb_core_may_switch(const struct dstb_core *core)
 }
 
 /**
+ * dstb_core_stake() - find out what an extent could lose with a member
+ * @core:	the core
+ * @entry:	the extent, as for dstb_forget_stake(). Its other holders stay
+ * @i:		the member
+ *
+ * Return: as dstb_forget_stake().
+ */
+enum dstb_stake dstb_core_stake(const struct dstb_core *core, const struct dstb_extent *entry,
+				u32 i)
+{
+	u32 serving = 0, node, k;
+
+	for (k = 0; k < entry->nr; k++) {
+		node = dstb_slot_node(entry->slots[k]);
+		serving += node != i && is_serving(core, node);
+	}
+	return dstb_forget_stake(entry, serving);
+}
+
+/**
  * dstb_core_may_switch_extent() - decide whether an entry of the map may change
  * @core:	the core, after dstb_core_may_switch()
  * @from:	the entry now
  * @to:		the new entry
  *
  * Return: true if each holder that requests would wait for is ready, each new one is in sync or
- * trails, and the copies in sync do not get fewer, except down to what the policy wants.
+ * trails, those that go may be forgotten, and the copies in sync do not get fewer, except down to
+ * what the policy wants.
  */
 bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb_extent *from,
 				 const struct dstb_extent *to)
@@ -72,6 +93,10 @@ bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb
 		else if (core->members[i].data && core->members[i].link != DSTB_LINK_READY)
 			return false;
 	}
+	for (k = 0; k < from->nr; k++)
+		if (dstb_extent_find(to, dstb_slot_node(from->slots[k])) == to->nr &&
+		    dstb_forget_stake(from, after))
+			return false;
 	return after && (after >= before || after >= core->map->geo.copies);
 }
 

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Decides whether holders of an extent may be forgotten. Whatever takes a holder out of the map, or
+ * gives its slots to another disk, asks here. Only the operator can overrule the answer.
+ */
+#include "recovery/forget.h"
+
+/**
+ * dstb_forget_stake() - find out what could be lost if an extent forgets some holders
+ * @entry:	the extent, with DST_DISK_EXTENT_DOUBT if one of them may have better data
+ * @serving:	how many of the holders that stay are in sync, and in service
+ *
+ * A holder in sync that is away does not count. It may never return, and then an outdated copy is
+ * the best one.
+ *
+ * Return: DSTB_STAKE_NONE if they may be forgotten.
+ */
+enum dstb_stake dstb_forget_stake(const struct dstb_extent *entry, u32 serving)
+{
+	if (!entry->written || entry->flags & DST_DISK_EXTENT_LOST)
+		return DSTB_STAKE_NONE;
+	if (!serving)
+		return DSTB_STAKE_COPY;
+	return entry->flags & DST_DISK_EXTENT_DOUBT ? DSTB_STAKE_DOUBT : DSTB_STAKE_NONE;
+}

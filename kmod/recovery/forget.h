@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The rule that keeps the only good version of a sector.
+ */
+#ifndef _DSTB_FORGET_H
+#define _DSTB_FORGET_H
+
+#include "map/map.h"
+
+/* What could be lost with a holder. A higher value is worse. */
+enum dstb_stake {
+	DSTB_STAKE_NONE,
+	DSTB_STAKE_DOUBT,	/* the only good version of some sectors */
+	DSTB_STAKE_COPY,	/* the only copy of an extent that is left */
+};
+
+enum dstb_stake dstb_forget_stake(const struct dstb_extent *entry, u32 serving);
+
+#endif /* _DSTB_FORGET_H */
