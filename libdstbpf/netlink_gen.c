@@ -63,6 +63,8 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_ASYNCHRONOUS, "asynchronous", NULL },
 	{ DST_A_NODE_HEDGED, "hedged", NULL },
 	{ DST_A_NODE_HEAL_LEFT_MS, "heal-left-ms", NULL },
+	{ DST_A_NODE_IRREPLACEABLE, "irreplaceable", NULL },
+	{ DST_A_NODE_KEEPS_LOST, "keeps-lost", NULL },
 	{ 0 },
 };
 
@@ -159,6 +161,8 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_RESYNC_PAUSED, "resync-paused", NULL },
 	{ DST_A_VOLUME_RESYNC_DEFERRED, "resync-deferred", NULL },
 	{ DST_A_VOLUME_RESUME, "resume", NULL },
+	{ DST_A_VOLUME_DISCARD, "discard", NULL },
+	{ DST_A_VOLUME_DOUBTFUL, "doubtful", NULL },
 	{ 0 },
 };
 
@@ -724,6 +728,9 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_RESYNC_DEFERRED:
 			info->resync_deferred = true;
 			break;
+		case DST_A_VOLUME_DOUBTFUL:
+			info->doubtful = dsti_u64(attr);
+			break;
 		}
 	}
 }
@@ -865,6 +872,12 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_HEAL_LEFT_MS:
 			info->heal_left_ms = dsti_u64(attr);
+			break;
+		case DST_A_NODE_IRREPLACEABLE:
+			info->irreplaceable = true;
+			break;
+		case DST_A_NODE_KEEPS_LOST:
+			info->keeps_lost = true;
 			break;
 		}
 	}

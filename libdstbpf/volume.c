@@ -535,6 +535,7 @@ int dst_volume__set(struct dst_handle *handle, const char *name,
 		mnl_attr_put_u64(nlh, DST_A_VOLUME_RESYNC_LIMIT, known.resync_limit);
 	put_flag(nlh, DST_A_VOLUME_PAUSE, known.pause_resync);
 	put_flag(nlh, DST_A_VOLUME_RESUME, known.resume_resync);
+	put_flag(nlh, DST_A_VOLUME_DISCARD, known.discard);
 	if (known.has_failover)
 		mnl_attr_put_u32(nlh, DST_A_VOLUME_FAILOVER_MS, known.failover_ms);
 	for (i = 0; !err && i < known.nr_params; i++)

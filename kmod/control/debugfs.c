@@ -28,9 +28,8 @@ static void show_queue(struct seq_file *m, struct dstb_queue *queue)
 static void show_lost(struct seq_file *m, struct dstb_lost *lost)
 {
 	u64 first, end = 0;
-	u32 stale;
 
-	while (READ_ONCE(lost->nr) && dstb_lost_next(lost, &end, &stale)) {
+	while (READ_ONCE(lost->nr) && dstb_lost_next(lost, &end)) {
 		first = end++;
 		while (dstb_lost_has(lost, end, 1))
 			end++;

@@ -49,7 +49,7 @@ const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_RESOLVE + 1] = {
 	[DST_A_ADDR_RESOLVE] = { .type = NLA_FLAG, },
 };
 
-const struct nla_policy dstb_node_nl_policy[DST_A_NODE_HEAL_LEFT_MS + 1] = {
+const struct nla_policy dstb_node_nl_policy[DST_A_NODE_KEEPS_LOST + 1] = {
 	[DST_A_NODE_INDEX] = { .type = NLA_U32, },
 	[DST_A_NODE_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_NODE_ADDR] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
@@ -95,6 +95,8 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_HEAL_LEFT_MS + 1] = {
 	[DST_A_NODE_ASYNCHRONOUS] = { .type = NLA_FLAG, },
 	[DST_A_NODE_HEDGED] = { .type = NLA_U64, },
 	[DST_A_NODE_HEAL_LEFT_MS] = { .type = NLA_U64, },
+	[DST_A_NODE_IRREPLACEABLE] = { .type = NLA_FLAG, },
+	[DST_A_NODE_KEEPS_LOST] = { .type = NLA_FLAG, },
 };
 
 const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1] = {
@@ -197,12 +199,13 @@ static const struct nla_policy dstb_node_resume_nl_policy[DST_A_VOLUME_NODE + 1]
 };
 
 /* DST_CMD_NODE_REPLACE - do */
-static const struct nla_policy dstb_node_replace_nl_policy[DST_A_VOLUME_DRY_RUN + 1] = {
+static const struct nla_policy dstb_node_replace_nl_policy[DST_A_VOLUME_DISCARD + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
 	[DST_A_VOLUME_OVERWRITE] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_SAME_DISK] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_DISCARD] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_NODE_RESOLVE - do */
@@ -280,10 +283,11 @@ static const struct nla_policy dstb_node_add_nl_policy[DST_A_VOLUME_DRY_RUN + 1]
 };
 
 /* DST_CMD_NODE_REMOVE - do */
-static const struct nla_policy dstb_node_remove_nl_policy[DST_A_VOLUME_DRY_RUN + 1] = {
+static const struct nla_policy dstb_node_remove_nl_policy[DST_A_VOLUME_DISCARD + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
 	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_DISCARD] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_VOLUME_RESIZE - do */
@@ -301,7 +305,7 @@ static const struct nla_policy dstb_stats_get_nl_policy[DST_A_STATS_COUNT_MS + 1
 };
 
 /* DST_CMD_VOLUME_SET - do */
-static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_RESUME + 1] = {
+static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_DISCARD + 1] = {
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NEW_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_PARAM] = NLA_POLICY_NESTED(dstb_param_nl_policy),
@@ -313,6 +317,7 @@ static const struct nla_policy dstb_volume_set_nl_policy[DST_A_VOLUME_RESUME + 1
 	[DST_A_VOLUME_RESYNC_LIMIT] = { .type = NLA_U64, },
 	[DST_A_VOLUME_PAUSE] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_RESUME] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_DISCARD] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_EXPORT_SET - do */
@@ -442,7 +447,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_node_replace_doit,
 		.policy		= dstb_node_replace_nl_policy,
-		.maxattr	= DST_A_VOLUME_DRY_RUN,
+		.maxattr	= DST_A_VOLUME_DISCARD,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -564,7 +569,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_node_remove_doit,
 		.policy		= dstb_node_remove_nl_policy,
-		.maxattr	= DST_A_VOLUME_DRY_RUN,
+		.maxattr	= DST_A_VOLUME_DISCARD,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -588,7 +593,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_volume_set_doit,
 		.policy		= dstb_volume_set_nl_policy,
-		.maxattr	= DST_A_VOLUME_RESUME,
+		.maxattr	= DST_A_VOLUME_DISCARD,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{

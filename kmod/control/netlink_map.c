@@ -59,6 +59,8 @@ static int put_extents(struct sk_buff *skb, struct dstb_node_set *set)
 	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_WRITTEN,
 				     min((u64)set->map.nr_pieces << dstb_piece_shift(geo),
 					 geo->capacity)) ?:
+	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_DOUBTFUL,
+				     dstb_extent_sectors(geo, set->map.nr_doubted)) ?:
 	      nla_put_u32(skb, DST_A_VOLUME_LEAST_COPIES, count_least_copies(set)) ?:
 	      put_flag(skb, DST_A_VOLUME_ROOM_TO_HEAL, has_room_to_heal(set));
 	spin_unlock_irq(&set->lock);

@@ -243,6 +243,7 @@ static int run_job(struct genl_info *info,
 	job->cmd = info->genlhdr->cmd;
 	/* For the other commands, info->attrs is too short for these indexes. */
 	job->effect.dry_run = !change && info->attrs[DST_A_VOLUME_DRY_RUN];
+	job->effect.discard = !change && info->attrs[DST_A_VOLUME_DISCARD];
 	if (replace)
 		job->accept = parse_accept(info->attrs);
 	err = dstb_run_killable(genl_info_net(info), job_fn, job);
@@ -375,6 +376,12 @@ static bool is_needed(const struct dstb_node *node)
 	return !dstb_node_is_spare(node, DSTB_OTHERS_READY);
 }
 
+static bool keeps_lost(const struct dstb_node *node)
+{
+	return dstb_node_kept(dstb_members_of(node->set)->wi, node, 0, U64_MAX) >=
+	       DST_DISK_KEPT_CURRENT;
+}
+
 /* A failed read may be one bad sector. A heartbeat that is overdue shows as silence instead. */
 static bool is_failing(const struct dstb_node *node)
 {
@@ -424,6 +431,8 @@ static int put_member(struct sk_buff *skb, struct dstb_node *node)
 		done = 0;
 	if ((node->config.witness && nla_put_flag(skb, DST_A_NODE_WITNESS)) ||
 	    (dstb_node_emulates_zeroes(node) && nla_put_flag(skb, DST_A_NODE_EMULATES_ZEROES)) ||
+	    (dstb_member_stake(node, false) && nla_put_flag(skb, DST_A_NODE_IRREPLACEABLE)) ||
+	    (keeps_lost(node) && nla_put_flag(skb, DST_A_NODE_KEEPS_LOST)) ||
 	    (is_needed(node) && nla_put_flag(skb, DST_A_NODE_NEEDED)) ||
 	    (dstb_node_has_mark(node, DSTB_MARK_RECORDED) &&
 	     nla_put_flag(skb, DST_A_NODE_IN_SYNC)) ||

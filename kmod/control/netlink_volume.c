@@ -435,6 +435,7 @@ int dstb_nl_volume_set_doit(struct sk_buff *skb, struct genl_info *info)
 	new->grace_ms = dstb_netlink_u32(attrs[DST_A_VOLUME_GRACE_MS], DSTB_KEEP);
 	new->resync_limit = attrs[DST_A_VOLUME_RESYNC_LIMIT] ?
 				    nla_get_u64(attrs[DST_A_VOLUME_RESYNC_LIMIT]) : U64_MAX;
+	effect.discard = attrs[DST_A_VOLUME_DISCARD];
 	new->pause = attrs[DST_A_VOLUME_PAUSE];
 	new->resume = attrs[DST_A_VOLUME_RESUME];
 	if (new->pause && new->resume)

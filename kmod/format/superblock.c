@@ -147,12 +147,14 @@ static void put_label(struct dst_disk_super *disk, const struct dstb_label *labe
 static void put_lost(struct dst_disk_super *disk, const struct dstb_super *super)
 {
 	struct dst_disk_lost *lost = (void *)&disk->nodes[super->label.record.nr];
-	u32 i;
+	u32 i, k;
 
 	disk->nr_lost = cpu_to_le32(super->nr_lost);
 	for (i = 0; i < super->nr_lost; i++) {
 		lost[i].first = cpu_to_le64(super->lost[i].first);
 		lost[i].sectors = cpu_to_le64(super->lost[i].sectors);
+		for (k = 0; k < DST_DISK_KEEPERS; k++)
+			lost[i].keepers[k] = cpu_to_le32(super->lost[i].keepers[k]);
 	}
 }
 
@@ -346,12 +348,14 @@ static void get_label(struct dstb_label *label, const struct dst_disk_super *dis
 static void get_lost(struct dstb_super *super, const struct dst_disk_super *disk)
 {
 	const struct dst_disk_lost *lost = (const void *)&disk->nodes[super->label.record.nr];
-	u32 i;
+	u32 i, k;
 
 	super->nr_lost = le32_to_cpu(disk->nr_lost);
 	for (i = 0; i < super->nr_lost; i++) {
 		super->lost[i].first = le64_to_cpu(lost[i].first);
 		super->lost[i].sectors = le64_to_cpu(lost[i].sectors);
+		for (k = 0; k < DST_DISK_KEEPERS; k++)
+			super->lost[i].keepers[k] = le32_to_cpu(lost[i].keepers[k]);
 	}
 }
 

@@ -38,6 +38,7 @@ struct dstb_scrub_result {
 struct dstb_super_lost {
 	u64 first;
 	u64 sectors;
+	u32 keepers[DST_DISK_KEEPERS];
 };
 
 /* A struct dst_disk_super in the CPU's byte order. With about 70 KiB, it is not for the stack. */

@@ -72,6 +72,8 @@ static void link_up(void *arg)
 	dstb_nodes_publish(set);
 	spin_unlock_irq(&set->lock);
 	if (up) {
+		if (!a->label)
+			WRITE_ONCE(node->sync.blank, true);
 		node->disk.super_seq = a->super ? a->super->sequence : 0;
 		dstb_map_io_found(node, a->label ? a->super : NULL);
 		dstb_locations_update(dstb_members_of(set));
@@ -175,6 +177,13 @@ static void wipe_and_admit(struct dstb_node *node)
 		dstb_admit_new_disk(node);
 }
 
+/* With a new id, the old disk could never return. It may only be in the wrong place. */
+static bool may_forget_disk(const struct dstb_node *node)
+{
+	dstb_member_verify(node);
+	return !dstb_member_stake(node, true);
+}
+
 /* A blank disk is accepted without the operator, and gets all data (R4, R9). */
 static void admit_blank(struct admission *a)
 {
@@ -199,6 +208,9 @@ static void admit_blank(struct admission *a)
 	else if (!is_given_up(node))
 		reject(node, DST_REJECTION_WRONG_DISK,
 		       "the disk is blank, and this node was the last one with all data");
+	else if (!may_forget_disk(node))
+		reject(node, DST_REJECTION_WRONG_DISK,
+		       "the disk is blank, and the old one may have data that no other node has");
 	else if (is_writable(a, NULL))
 		wipe_and_admit(node);
 }
@@ -212,7 +224,8 @@ static void arbitrate(void *arg)
 	struct dstb_node *node = a->node;
 	struct dstb_members *members = dstb_members_of(node->set);
 
-	if (!dstb_commit(members) || !members->path->quorum || members->set->core->forced)
+	if (!dstb_commit(members) || !members->path->quorum || members->set->core->forced ||
+	    dstb_member_stake(node, false))
 		return;
 	a->discard = node->config.witness ||
 		     dstb_recovery_arbitrate(node, a->label->record.gen.index);

@@ -233,6 +233,7 @@ void dstb_member_synced(struct dstb_node *node)
 	spin_unlock_irq(&members->set->lock);
 	if (!ok && !news)
 		return;
+	WRITE_ONCE(node->sync.blank, false);
 	dstb_nodes_kick_commit(members->set);
 	dstb_write_intent_sweep(members->wi);
 	dstb_nodes_retry_reads(members->set);

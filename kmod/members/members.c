@@ -54,6 +54,8 @@ static bool commit_lost(struct dstb_node_set *set)
 
 static const struct dstb_sync_ops sync_ops = {
 	.commit_lost = commit_lost,
+	.commit_doubt = dstb_member_commit_doubt,
+	.commit_bit = dstb_member_commit_bit,
 	.synced = dstb_member_synced,
 };
 

@@ -196,6 +196,14 @@ bool dstb_member_has_data(struct dstb_node_set *set);
 int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ack *extack);
 void dstb_commit_clean(struct dstb_members *members);
 
+/* doubt.c */
+bool dstb_member_commit_doubt(struct dstb_node_set *set, u32 extent, bool doubt);
+bool dstb_member_commit_bit(struct dstb_node_set *set, u32 nr);
+enum dstb_stake dstb_member_stake(const struct dstb_node *node, bool unverified);
+void dstb_member_verify(const struct dstb_node *node);
+int dstb_member_check_stake(const struct dstb_node *node, bool unverified,
+			    struct netlink_ext_ack *extack);
+
 /* join.c */
 void dstb_join_failed(struct dstb_node *node, int err);
 bool dstb_join_together(struct dstb_members *members);

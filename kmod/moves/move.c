@@ -72,6 +72,21 @@ static int write_run(struct dstb_copier *copier, const struct dstb_leg_addr *to,
 	return err != -ENOLINK && READ_ONCE(node->ready) ? -EIO : -EAGAIN;
 }
 
+/* The new holders get no data for lost sectors. No election may forget that. */
+static int pass_lost(const struct dstb_move *m, u64 address, u32 nr_sectors)
+{
+	struct dstb_sync *sync = m->sync;
+	u32 node, i;
+
+	for (i = 0; i < m->s->to.nr; i++) {
+		node = dstb_slot_node(m->s->to.slots[i]);
+		if (dstb_extent_find(m->from, node) == m->from->nr)
+			dstb_lost_pass(&sync->wi->lost, address, nr_sectors,
+				       dstb_node_id(sync->set->nodes[node]), true);
+	}
+	return sync->ops->commit_lost(sync->set) ? 0 : -EAGAIN;
+}
+
 static int copy_run(struct dstb_copier *copier, const struct dstb_move *m, u64 address,
 		    u32 nr_sectors)
 {
@@ -92,11 +107,8 @@ static int copy_run(struct dstb_copier *copier, const struct dstb_move *m, u64 a
 		guard(mutex)(&m->moves->damage_lock);
 		err = read_damaged(copier, m, &place, leg, address);
 	}
-	/* The new holders get no data for lost sectors. No election may forget that. */
-	if (!err && dstb_lost_has(&sync->wi->lost, address, nr_sectors)) {
-		dstb_lost_mark_stale(&sync->wi->lost, address, nr_sectors, U32_MAX);
-		err = sync->ops->commit_lost(sync->set) ? 0 : -EAGAIN;
-	}
+	if (!err && dstb_lost_has(&sync->wi->lost, address, nr_sectors))
+		err = pass_lost(m, address, nr_sectors);
 	for (i = 0; i < m->s->to.nr && !err; i++) {
 		to.node = dstb_slot_node(m->s->to.slots[i]);
 		to.sector = dstb_slot_sector(&map->geo, m->s->to.slots[i]) + offset;
@@ -200,8 +212,13 @@ void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch)
 		.moves = moves, .sync = moves->members->sync, .gates = gates,
 		.s = &batch->switches[i], .from = &batch->from[i],
 	};
-	if (!batch->from[i].written || !dstb_count_new(&batch->from[i], &batch->switches[i].to))
+	if (!m->from->written)
 		return;
+	/* A new holder gets all data. Without one, those that stay must show that they have it. */
+	if (!dstb_count_new(m->from, &m->s->to)) {
+		m->s->err = dstb_verify_holders(m->sync, m->s->extent, &m->s->to);
+		return;
+	}
 	m->copying = &gates->copying[batch->nr_copying++];
 	dstb_gate_begin_copy(gates, m->copying, m->s->extent);
 	copy_stale(m);
@@ -259,15 +276,9 @@ static void reopen_if_failed(struct dstb_move *m)
 
 static void end_move(struct dstb_move *m)
 {
-	const struct dstb_geometry *geo = m->gates->geo;
-
 	if (m->copying)
 		dstb_gate_end_copy(m->gates, m->copying);
 	reopen(m);
-	/* The legs have other numbers now. */
-	if (!m->s->err)
-		dstb_lost_mark_stale(&m->sync->wi->lost, dstb_extent_sectors(geo, m->s->extent),
-				     dstb_extent_sectors(geo, 1), U32_MAX);
 }
 
 /**

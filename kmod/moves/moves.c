@@ -57,10 +57,11 @@ void dstb_moves_restart(struct dstb_moves *moves, u64 to_copy)
 
 static bool needs_healing(struct dstb_node_set *set)
 {
-	bool needs = false;
+	bool needs;
 	u32 i;
 
 	spin_lock_irq(&set->lock);
+	needs = dstb_map_most(&set->map) > set->map.geo.copies;
 	for (i = 0; i < set->nr_data; i++)
 		if (set->map.used[i] &&
 		    (!dstb_node_is_awaited(set->nodes[i]) || set->nodes[i]->config.leaving))
@@ -81,6 +82,16 @@ static bool has_left_slots(struct dstb_node_set *set)
 	return has;
 }
 
+/* A disk may need seconds to fail a read. So a doubt that is in nobody's way is verified rarely. */
+static void reverify(struct dstb_members *members)
+{
+	if (!needs_healing(members->set) &&
+	    time_before(jiffies, READ_ONCE(members->sync->verified) + 60 * MINUTE))
+		return;
+	WRITE_ONCE(members->wi->reverify, true);
+	dstb_resync_kick(members->sync);
+}
+
 static void minute_work_fn(struct work_struct *work)
 {
 	struct dstb_moves *moves =
@@ -90,6 +101,7 @@ static void minute_work_fn(struct work_struct *work)
 
 	scoped_guard(mutex, &members->set->nodes_lock)
 		dstb_gates_cool(&members->wi->gates);
+	reverify(members);
 	if (away < READ_ONCE(moves->left_out)) {
 		/* The policy had to do without a node that is back now. */
 		WRITE_ONCE(moves->left_out, away);

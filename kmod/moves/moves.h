@@ -65,7 +65,7 @@ struct dstb_batch {
 /* The extents that a pass asks about. A later kind includes those before it. */
 enum dstb_pass_kind {
 	DSTB_PASS_NONE,
-	DSTB_PASS_HEAL,		/* those with a holder that is outdated or leaving */
+	DSTB_PASS_HEAL,		/* those with a holder that is outdated, leaving or extra */
 	DSTB_PASS_ALL,		/* all, because the policy or the operator wants that */
 };
 

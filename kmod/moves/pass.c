@@ -27,7 +27,7 @@
  * @resume:	jiffies before which it does not go on
  * @pause:	the last such pause
  * @switching:	jiffies that the end of the last batch has taken
- * @wrong:	describes the last wrong answer of the policy; or empty
+ * @wrong:	describes the last wrong answer of the policy, or one that a doubt forbids; or empty
  * @todo:	a bit for each extent that is left
  */
 struct dstb_pass {
@@ -50,17 +50,27 @@ static struct dstb_node *holder(const struct dstb_moves *moves, const struct dst
 
 /* ---- beginning and ending ---- */
 
+/* A holder that a doubt keeps counts only while it works. When the doubt ends, it can go. */
 static bool needs_healing(const struct dstb_moves *moves, u32 extent)
 {
+	const struct dstb_map *map = &moves->members->set->map;
+	u32 good = 0, spare = 0, i;
+	const struct dstb_node *node;
 	struct dstb_extent entry;
-	u32 i;
+	bool works, kept;
 
-	dstb_map_get(&moves->members->set->map, extent, &entry);
-	for (i = 0; i < entry.nr; i++)
-		if (!dstb_node_is_awaited(holder(moves, &entry, i)) ||
-		    holder(moves, &entry, i)->config.leaving)
+	dstb_map_get(map, extent, &entry);
+	for (i = 0; i < entry.nr; i++) {
+		node = holder(moves, &entry, i);
+		works = dstb_node_is_awaited(node) && !node->config.leaving;
+		kept = (!works || entry.nr > map->geo.copies) && entry.written &&
+		       dstb_doubt_needs(moves->members->wi, extent, node->index);
+		if (!works && !kept)
 			return true;
-	return entry.nr < moves->members->set->map.geo.copies;
+		good += works;
+		spare += !kept;
+	}
+	return good < map->geo.copies ? entry.nr < map->geo.width : spare > map->geo.copies;
 }
 
 /* Forgets the pass under way. The worker is paused, or is the caller. */
@@ -178,6 +188,18 @@ static u32 find_obstacle(struct dstb_node_set *set, const struct dstb_extent *fr
 	return dstb_slot_node(to->slots[i]);
 }
 
+/* Lets the holders stay that may not be forgotten. Returns false if no move is left then. */
+static bool keep_holders(struct dstb_moves *moves, u32 extent, const struct dstb_extent *from,
+			 struct dstb_extent *to)
+{
+	if (dstb_doubt_keep(moves->members->wi, extent, from, to))
+		return to->nr != from->nr || dstb_count_new(from, to);
+	scnprintf(moves->pass->wrong, sizeof(moves->pass->wrong),
+		  "extent %u keeps its holders, because one may have the only good version of a sector",
+		  extent);
+	return false;
+}
+
 /* Asks the policy about an extent. Returns true if its move is the next element of the batch. */
 static bool consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 extent)
 {
@@ -201,6 +223,11 @@ static bool consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 ext
 		__clear_bit(extent, moves->pass->todo);
 	if (result <= 0 || dstb_plan_reserve(batch->plan, from, ctx.wanted, ctx.nr_wanted, &s->to))
 		return false;
+	if (!keep_holders(moves, extent, from, &s->to)) {
+		dstb_plan_release(batch->plan, &s->to, from);
+		__clear_bit(extent, moves->pass->todo);
+		return false;
+	}
 	s->extent = extent;
 	s->err = 0;
 	spin_lock_irq(&set->lock);

@@ -94,7 +94,8 @@ static int check(struct dstb_members *members, const struct dstb_baseline *basel
 	struct dstb_write_intent *wi = members->wi;
 	u32 nr;
 
-	if (!dstb_core_may_switch_extent(members->set->core, from, &s->to))
+	if (!dstb_core_may_switch_extent(members->set->core, from, &s->to) ||
+	    dstb_doubt_forbids(wi, s->extent, from, &s->to))
 		return -EAGAIN;
 	if (!s->to.written && !is_unchanged(members, baseline, &s->to))
 		return -EAGAIN;

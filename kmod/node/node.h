@@ -365,6 +365,7 @@ struct dstb_node_trail {
  * @same:	sectors in those regions that were already equal, and were not copied
  * @wrong:	sectors in which the last scrub has found this copy to be the wrong one
  * @stamp:	jiffies when its resync began
+ * @blank:	its disk is new, and has no older version of what it lacks
  */
 struct dstb_node_sync {
 	unsigned long *lacks;
@@ -377,6 +378,7 @@ struct dstb_node_sync {
 	u64 same;
 	u64 wrong;
 	unsigned long stamp;
+	bool blank;
 };
 
 /**

@@ -81,6 +81,7 @@ bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb
 				 const struct dstb_extent *to)
 {
 	u32 before = 0, after = 0, i, k;
+	bool forgets = false;
 
 	for (k = 0; k < from->nr; k++)
 		before += core->members[dstb_slot_node(from->slots[k])].data == DSTB_DATA_IN_SYNC;
@@ -94,10 +95,9 @@ bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb
 			return false;
 	}
 	for (k = 0; k < from->nr; k++)
-		if (dstb_extent_find(to, dstb_slot_node(from->slots[k])) == to->nr &&
-		    dstb_forget_stake(from, after))
-			return false;
-	return after && (after >= before || after >= core->map->geo.copies);
+		forgets |= dstb_extent_find(to, dstb_slot_node(from->slots[k])) == to->nr;
+	return after && (after >= before || after >= core->map->geo.copies) &&
+	       !(forgets && dstb_forget_stake(from, after));
 }
 
 /**

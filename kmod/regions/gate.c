@@ -144,13 +144,15 @@ int dstb_gate_array_alloc(struct dstb_gate_array *array, u32 nr_extents)
 {
 	array->all = kvcalloc(nr_extents, sizeof(*array->all), GFP_KERNEL);
 	array->closed = kvcalloc(BITS_TO_LONGS(nr_extents), sizeof(long), GFP_KERNEL);
-	return array->all && array->closed ? 0 : -ENOMEM;
+	array->doubted = kvcalloc(BITS_TO_LONGS(nr_extents), sizeof(long), GFP_KERNEL);
+	return array->all && array->closed && array->doubted ? 0 : -ENOMEM;
 }
 
 void dstb_gate_array_free(struct dstb_gate_array *array)
 {
 	kvfree(array->all);
 	kvfree(array->closed);
+	kvfree(array->doubted);
 }
 
 /* Exchanges the gates for those in @array. The first @nr_kept keep their state. Without users. */
@@ -158,6 +160,7 @@ void dstb_gates_swap(struct dstb_gates *gates, struct dstb_gate_array *array, u3
 {
 	memcpy(array->all, gates->array.all, nr_kept * sizeof(*array->all));
 	bitmap_copy(array->closed, gates->array.closed, nr_kept);
+	bitmap_copy_clear_tail(array->doubted, gates->array.doubted, nr_kept);
 	swap(*array, gates->array);
 }
 

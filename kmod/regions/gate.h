@@ -57,10 +57,12 @@ struct dstb_copying {
  * struct dstb_gate_array - the memory that depends on the number of extents
  * @all:	one gate for each extent
  * @closed:	a bit for each gate that may be closed. Only the meta_wq clears bits
+ * @doubted:	a bit for each extent whose holders are to be verified: doubt.c
  */
 struct dstb_gate_array {
 	struct dstb_gate *all;
 	unsigned long *closed;
+	unsigned long *doubted;
 };
 
 /**

@@ -33,7 +33,8 @@ int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super)
 	for (i = 0; i < super->nr_lost; i++) {
 		lost->entries[i].first = super->lost[i].first;
 		lost->entries[i].sectors = super->lost[i].sectors;
-		lost->entries[i].stale = U32_MAX;
+		memcpy(lost->entries[i].keepers, super->lost[i].keepers,
+		       sizeof(super->lost[i].keepers));
 	}
 	lost->nr = super->nr_lost;
 	return 0;
@@ -76,17 +77,66 @@ static bool has_room(const struct dstb_lost *lost, u64 sector, const unsigned lo
 	return needed <= DST_DISK_MAX_LOST;
 }
 
+static enum dst_disk_kept kept_of(u32 keeper)
+{
+	return keeper & DST_DISK_KEPT_MASK;
+}
+
+static enum dst_disk_kept kept_by(const struct dstb_lost_entry *entry, u64 id)
+{
+	u32 i;
+
+	for (i = 0; i < DST_DISK_KEEPERS; i++)
+		if (entry->keepers[i] == dstb_keeper(id, kept_of(entry->keepers[i])))
+			return kept_of(entry->keepers[i]);
+	return DST_DISK_KEPT_NOTHING;
+}
+
+/* In a full list, a node takes the place of one that has less. */
+static void set_kept(struct dstb_lost_entry *entry, u64 id, enum dst_disk_kept kept)
+{
+	u32 *least = entry->keepers, *keeper;
+
+	for (keeper = entry->keepers; keeper < entry->keepers + DST_DISK_KEEPERS; keeper++) {
+		if (*keeper == dstb_keeper(id, kept_of(*keeper)))
+			*keeper = 0;
+		if (kept_of(*keeper) < kept_of(*least))
+			least = keeper;
+	}
+	if (kept > kept_of(*least))
+		*least = dstb_keeper(id, kept);
+}
+
+/* An entry says the same of all its sectors. Nothing is trusted that may hold for only some. */
+static void add_keepers(struct dstb_lost_entry *entry, const struct dstb_keepers *keepers)
+{
+	enum dst_disk_kept before, now, kept;
+	u32 i;
+
+	for (i = 0; i < keepers->nr; i++) {
+		now = kept_of(keepers->all[i]);
+		before = entry->sectors ? kept_by(entry, keepers->all[i]) : now;
+		kept = max(before, now);
+		if (!before || !now)
+			kept = kept < DST_DISK_KEPT_CURRENT ? DST_DISK_KEPT_NOTHING :
+							      DST_DISK_KEPT_OLD;
+		set_kept(entry, keepers->all[i], kept);
+	}
+}
+
 /**
  * dstb_lost_add() - count sectors as lost, either all of them or none
  * @lost:	the list
  * @sector:	the sector that bit 0 of @bad stands for. Its region is locked
  * @bad:	a bit for each sector to add
  * @nr:		the length of @bad
+ * @keepers:	what the holders have of them
  *
  * Context: process.
  * Return: false if the list has no room for them.
  */
-bool dstb_lost_add(struct dstb_lost *lost, u64 sector, const unsigned long *bad, u32 nr)
+bool dstb_lost_add(struct dstb_lost *lost, u64 sector, const unsigned long *bad, u32 nr,
+		   const struct dstb_keepers *keepers)
 {
 	struct dstb_lost_entry *entry;
 	bool room;
@@ -100,6 +150,7 @@ bool dstb_lost_add(struct dstb_lost *lost, u64 sector, const unsigned long *bad,
 			*entry = (struct dstb_lost_entry) { .first = round_down(sector + i, SPAN) };
 			WRITE_ONCE(lost->nr, lost->nr + 1);
 		}
+		add_keepers(entry, keepers);
 		entry->sectors |= mask_of(entry, sector + i, 1);
 	}
 	spin_unlock_irq(&lost->lock);
@@ -149,25 +200,52 @@ u32 dstb_lost_extent(struct dstb_lost *lost, u64 sector, u32 nr, bool *is_lost)
 	return min_t(u64, nr, next - sector);
 }
 
-/* Notes that @legs may lack the data of the lost ones among @nr sectors. Process context. */
-void dstb_lost_mark_stale(struct dstb_lost *lost, u64 sector, u64 nr, u32 legs)
+static bool has_unwritten(const struct dstb_lost_entry *entry, u64 sector, u64 nr)
+{
+	return entry->sectors & ~entry->durable & mask_of(entry, sector, nr);
+}
+
+/* Returns the most that the node with this id has of the lost ones of @nr sectors. Any context. */
+enum dst_disk_kept dstb_lost_kept(struct dstb_lost *lost, u64 sector, u64 nr, u64 id)
+{
+	enum dst_disk_kept kept = DST_DISK_KEPT_NOTHING;
+	u32 i;
+
+	if (!READ_ONCE(lost->nr))
+		return kept;
+	guard(spinlock_irqsave)(&lost->lock);
+	for (i = 0; i < lost->nr; i++)
+		if (has_unwritten(&lost->entries[i], sector, nr))
+			kept = max(kept, kept_by(&lost->entries[i], id));
+	return kept;
+}
+
+/**
+ * dstb_lost_pass() - note that a node gets the data around lost sectors, but not their own
+ * @lost:	the list
+ * @sector:	the first sector of that data
+ * @nr:		its length
+ * @id:		of the node
+ * @blank:	it is a new holder. Otherwise it may have missed a write to the lost sectors
+ *
+ * Context: process.
+ */
+void dstb_lost_pass(struct dstb_lost *lost, u64 sector, u64 nr, u64 id, bool blank)
 {
 	struct dstb_lost_entry *entry;
 
-	spin_lock_irq(&lost->lock);
+	guard(spinlock_irq)(&lost->lock);
 	for (entry = lost->entries; entry < lost->entries + lost->nr; entry++)
-		if (entry->first < sector + nr && entry->first + SPAN > sector)
-			entry->stale |= legs;
-	spin_unlock_irq(&lost->lock);
+		if (entry->sectors & mask_of(entry, sector, nr))
+			set_kept(entry, id, blank || kept_by(entry, id) < DST_DISK_KEPT_CURRENT ?
+				 DST_DISK_KEPT_NOTHING : DST_DISK_KEPT_OLD);
 }
 
-/* Advances @sector to a lost one, and gets its @stale legs. Returns false if none is left. */
-bool dstb_lost_next(struct dstb_lost *lost, u64 *sector, u32 *stale)
+/* Advances @sector to a lost one. Returns false if none is left. */
+bool dstb_lost_next(struct dstb_lost *lost, u64 *sector)
 {
 	spin_lock_irq(&lost->lock);
 	*sector = next_unwritten(lost, *sector);
-	if (*sector != U64_MAX)
-		*stale = entry_of(lost, *sector)->stale;
 	spin_unlock_irq(&lost->lock);
 	return *sector != U64_MAX;
 }
@@ -236,6 +314,7 @@ bool dstb_lost_store(struct dstb_lost *lost, struct dstb_super *super)
 
 		if (!now.sectors)
 			continue;
+		memcpy(now.keepers, entry->keepers, sizeof(now.keepers));
 		changed |= !!memcmp(&super->lost[nr], &now, sizeof(now));
 		super->lost[nr++] = now;
 	}

@@ -17,9 +17,7 @@
  * @written:	those of them that all copies have got new data for
  * @flushing:	those that were written before the flush that is under way
  * @durable:	those that were written and flushed. The next record leaves them out
- * @stale:	a bit for each leg that may lack their data, because a resync has passed them there.
- *		Any other leg that has the region has their data. Not stored, so all bits are set
- *		after an assembly
+ * @keepers:	as in struct dst_disk_lost. A change is committed before it matters
  */
 struct dstb_lost_entry {
 	u64 first;
@@ -27,7 +25,7 @@ struct dstb_lost_entry {
 	u64 written;
 	u64 flushing;
 	u64 durable;
-	u32 stale;
+	u32 keepers[DST_DISK_KEEPERS];
 };
 
 /**
@@ -56,12 +54,30 @@ struct dstb_lost_summary {
 	u64 length;
 };
 
+/**
+ * struct dstb_keepers - what the holders of an extent have of sectors that are being lost
+ * @nr:		length of @all
+ * @all:	as in struct dst_disk_lost
+ */
+struct dstb_keepers {
+	u32 nr;
+	u32 all[DST_DISK_MAX_WIDTH];
+};
+
+/* Returns an element of dst_disk_lost.keepers for the node with this id. */
+static inline u32 dstb_keeper(u64 id, enum dst_disk_kept kept)
+{
+	return (lower_32_bits(id) & ~DST_DISK_KEPT_MASK) | kept;
+}
+
 int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super);
 bool dstb_lost_search(struct dstb_lost *lost, u64 sector, u64 nr, bool written);
-bool dstb_lost_add(struct dstb_lost *lost, u64 sector, const unsigned long *bad, u32 nr);
+bool dstb_lost_add(struct dstb_lost *lost, u64 sector, const unsigned long *bad, u32 nr,
+		   const struct dstb_keepers *keepers);
 u32 dstb_lost_extent(struct dstb_lost *lost, u64 sector, u32 nr, bool *is_lost);
-void dstb_lost_mark_stale(struct dstb_lost *lost, u64 sector, u64 nr, u32 legs);
-bool dstb_lost_next(struct dstb_lost *lost, u64 *sector, u32 *stale);
+enum dst_disk_kept dstb_lost_kept(struct dstb_lost *lost, u64 sector, u64 nr, u64 id);
+void dstb_lost_pass(struct dstb_lost *lost, u64 sector, u64 nr, u64 id, bool blank);
+bool dstb_lost_next(struct dstb_lost *lost, u64 *sector);
 bool dstb_lost_begin_flush(struct dstb_lost *lost);
 bool dstb_lost_doubt_writes(struct dstb_lost *lost, u32 losses);
 void dstb_lost_flushed(struct dstb_lost *lost);

@@ -121,6 +121,9 @@ struct dstb_write_intent_ops {
  * @wait:	the resync waits here for gates, and for the writes in the region that it locks
  * @gates:	the gates of the extents
  * @lost:	sectors that no copy can read
+ * @verify:	gates.array.doubted has a new bit
+ * @reverify:	the doubts that the map has may have ended
+ * @verifying:	1 + the extent whose doubt is being verified, or 0
  * @map:	state of bitmap.c
  */
 struct dstb_write_intent {
@@ -153,6 +156,9 @@ struct dstb_write_intent {
 	wait_queue_head_t wait;
 	struct dstb_gates gates;
 	struct dstb_lost lost;
+	bool verify;
+	bool reverify;
+	u32 verifying;
 	struct dstb_bitmap *map;
 };
 
@@ -208,6 +214,11 @@ static inline void dstb_bitmap_set_regions(struct dstb_write_intent *wi, u32 nr_
 	WRITE_ONCE(wi->nr_regions, nr_regions);
 }
 
+static inline u64 dstb_node_id(const struct dstb_node *node)
+{
+	return dstb_disk_id(node->disk.uuid.b);
+}
+
 typedef void dstb_bits_sent_fn(struct dstb_write_intent *wi, struct list_head *regions);
 
 /* bitmap.c */
@@ -229,6 +240,19 @@ unsigned long *dstb_bitmap_alloc(u32 nr_regions);
 int dstb_bitmap_init(struct dstb_write_intent *wi);
 void dstb_bitmap_exit(struct dstb_write_intent *wi);
 void dstb_write_intent_kick(struct dstb_write_intent *wi);
+
+/* doubt.c */
+void dstb_doubt_raise(struct dstb_write_intent *wi, u32 extent);
+bool dstb_doubt_lose(struct dstb_write_intent *wi, u64 address, const unsigned long *bad, u32 nr);
+enum dst_disk_kept dstb_node_kept(struct dstb_write_intent *wi, const struct dstb_node *node,
+				  u64 address, u64 nr);
+bool dstb_doubt_needs(struct dstb_write_intent *wi, u32 extent, u32 node);
+bool dstb_doubt_forbids(struct dstb_write_intent *wi, u32 extent, const struct dstb_extent *from,
+			const struct dstb_extent *to);
+bool dstb_doubt_keep(struct dstb_write_intent *wi, u32 extent, const struct dstb_extent *from,
+		     struct dstb_extent *to);
+enum dstb_stake dstb_node_stake(struct dstb_write_intent *wi, const struct dstb_node *node,
+				bool unverified);
 
 /* follow.c */
 bool dstb_follow_prepare(struct dstb_write_intent *wi);

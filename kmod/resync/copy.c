@@ -113,7 +113,6 @@ int dstb_sync_write_run(struct dstb_copier *copier, const struct dstb_placement 
 	u32 at, len;
 	int err = 0;
 
-	dstb_lost_mark_stale(&sync->wi->lost, sector, place->nr_sectors, BIT(leg));
 	for (at = 0; at < place->nr_sectors && !err; at += len, to.sector += len) {
 		len = dstb_lost_extent(&sync->wi->lost, sector + at, place->nr_sectors - at,
 				       &is_lost);

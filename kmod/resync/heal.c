@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Gets lost sectors back from a copy that has their data and can read it now. That is the source
- * of the resync that lost them, or a copy that was away and has missed nothing in their region.
+ * Gets lost sectors back from a copy that has their data and can read it now: one that could not
+ * read it before, or one that was away and has missed nothing in their region. A copy that has
+ * missed writes there may have an old version. It counts only if the operator names it for a repair.
  *
- * The other copies get the data as from a write request, but without a bit in the bitmap. So all
- * copies must be in service.
+ * The other copies get the data as from a write request.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -13,49 +13,72 @@
 /* A whole physical block, because a disk can't write a part of one that it can't read. */
 #define PART	(4096U >> SECTOR_SHIFT)
 
-static bool all_in_service(const struct dstb_sync *sync, const struct dstb_placement *place, u32 nr)
+static bool is_named(struct dstb_sync *sync, const struct dstb_node *node)
 {
-	u32 i;
-
-	for (i = 0; i < place->nr_legs; i++) {
-		const struct dstb_node *node = sync->set->nodes[place->legs[i].node];
-
-		if (!READ_ONCE(node->ready) || !dstb_node_has_region(node, nr))
-			return false;
-	}
-	return !test_bit(nr, sync->wi->unclean);
+	guard(spinlock_irq)(&sync->lock);
+	return sync->scrub && sync->repair && uuid_equal(&sync->source, &node->disk.uuid);
 }
 
-/* Reads the first copy that is not @stale and is readable. Returns its leg, or -1. */
-static int read_holder(struct dstb_copier *copier, const struct dstb_placement *place, u32 stale)
+static bool has_data(struct dstb_sync *sync, const struct dstb_node *node, u64 sector, u32 len)
+{
+	enum dst_disk_kept kept = dstb_node_kept(sync->wi, node, sector, len);
+
+	if (!kept || !READ_ONCE(node->ready) || READ_ONCE(node->sync.wrong) ||
+	    !dstb_node_has_region(node, dstb_write_intent_region(sync->wi, sector)))
+		return false;
+	return kept != DST_DISK_KEPT_OLD || is_named(sync, node);
+}
+
+/* Reads the first copy that has the data and is readable. Returns its leg, or -1. */
+static int read_holder(struct dstb_copier *copier, const struct dstb_placement *place, u64 sector)
 {
 	const struct dstb_leg_addr *leg;
 	u32 i;
 
 	for (i = 0; i < place->nr_legs; i++) {
 		leg = &place->legs[i];
-		if (!(stale & BIT(i)) &&
-		    !READ_ONCE(copier->sync->set->nodes[leg->node]->sync.wrong) &&
+		if (has_data(copier->sync, copier->sync->set->nodes[leg->node], sector,
+			     place->nr_sectors) &&
 		    !dstb_sync_read(copier, leg, 0, place->nr_sectors, copier->from))
 			return i;
 	}
 	return -1;
 }
 
-/* Returns true if all copies have the data of @place now, durably. Region @nr is locked. */
-static bool heal_page(struct dstb_copier *copier, const struct dstb_placement *place, u32 nr,
-		      u32 stale)
+/* Gets a bit for each leg that gets writes. Returns false if a write would wait for one of them. */
+static bool find_targets(const struct dstb_sync *sync, const struct dstb_placement *place, u32 nr,
+			 u32 *legs)
 {
-	int from;
+	bool needs_bit = false;
 	u32 i;
 
+	for (i = 0, *legs = 0; i < place->nr_legs; i++) {
+		const struct dstb_node *node = sync->set->nodes[place->legs[i].node];
+
+		if (READ_ONCE(node->ready))
+			*legs |= BIT(i);
+		else if (dstb_node_is_awaited(node))
+			return false;
+		needs_bit |= !dstb_node_in_sync(node);
+	}
+	return !needs_bit || sync->ops->commit_bit(sync->set, nr);
+}
+
+/* Returns true if all copies in service have the data of @place now. Region @nr is locked. */
+static bool heal_page(struct dstb_copier *copier, const struct dstb_placement *place, u64 sector,
+		      u32 nr)
+{
+	struct dstb_sync *sync = copier->sync;
+	u32 legs, i;
+	int from;
+
 	dstb_sync_begin(copier);
-	from = all_in_service(copier->sync, place, nr) ? read_holder(copier, place, stale) : -1;
-	if (from < 0 || !dstb_sync_is_valid(copier))
+	from = test_bit(nr, sync->wi->unclean) ? -1 : read_holder(copier, place, sector);
+	if (from < 0 || !find_targets(sync, place, nr, &legs) || !dstb_sync_is_valid(copier))
 		return false;
 	for (i = 0; i < place->nr_legs; i++)
-		if (i != from && dstb_sync_write(copier, &place->legs[i], place->nr_sectors,
-						 copier->from, true))
+		if (i != from && legs & BIT(i) &&
+		    dstb_sync_write(copier, &place->legs[i], place->nr_sectors, copier->from, true))
 			return false;
 	return dstb_sync_is_valid(copier);
 }
@@ -66,12 +89,12 @@ void dstb_heal_all(struct dstb_sync *sync)
 	struct dstb_write_intent *wi = sync->wi;
 	struct dstb_region_lock lock;
 	struct dstb_placement place;
-	u32 stale, nr, healed = 0;
+	u32 nr, healed = 0;
 	u64 sector, done;
 
 	for (done = 0; ; done = sector + place.nr_sectors) {
 		sector = done;
-		if (!dstb_lost_next(&wi->lost, &sector, &stale))
+		if (!dstb_lost_next(&wi->lost, &sector))
 			break;
 		sector = max(round_down(sector, PART), done);
 		nr = dstb_write_intent_region(wi, sector);
@@ -80,7 +103,7 @@ void dstb_heal_all(struct dstb_sync *sync)
 		    !dstb_write_intent_lock(wi, &lock, nr, &sync->stop))
 			break;
 		dstb_locate(&sync->set->map, sector, round_up(sector + 1, PART) - sector, &place);
-		if (heal_page(dstb_copier_get(sync), &place, nr, stale))
+		if (heal_page(dstb_copier_get(sync), &place, sector, nr))
 			healed += dstb_lost_written(&wi->lost, sector, place.nr_sectors);
 		dstb_write_intent_unlock(wi, &lock);
 	}

@@ -19,6 +19,23 @@ static bool is_stuck_for_long(const struct dstb_sync *sync)
 	return sync->stuck_since && time_after(jiffies, sync->stuck_since + PATIENCE);
 }
 
+/* The copies get no data for lost sectors. No election may forget that. */
+static bool pass_lost(struct dstb_copier *copier, const struct dstb_placement *place, u32 nr)
+{
+	struct dstb_sync *sync = copier->sync;
+	const struct dstb_node *node;
+	u32 i;
+
+	for (i = 0; i < place->nr_legs; i++) {
+		node = sync->set->nodes[place->legs[i].node];
+		if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING &&
+		    test_bit(nr, node->sync.lacks) && READ_ONCE(node->ready))
+			dstb_lost_pass(&sync->wi->lost, copier->address, place->nr_sectors,
+				       dstb_node_id(node), false);
+	}
+	return sync->ops->commit_lost(sync->set);
+}
+
 static int read_source(struct dstb_copier *copier, const struct dstb_placement *place, u32 from,
 		       u32 nr)
 {
@@ -28,9 +45,8 @@ static int read_source(struct dstb_copier *copier, const struct dstb_placement *
 	/* The next pass copies the rest of the run. */
 	if (err == -EIO && is_stuck_for_long(sync))
 		dstb_repair_salvage(copier, place, from, copier->address, nr);
-	/* The copies get no data for lost sectors. No election may forget that. */
 	if (dstb_lost_has(&sync->wi->lost, copier->address, place->nr_sectors) &&
-	    !sync->ops->commit_lost(sync->set))
+	    !pass_lost(copier, place, nr))
 		err = err ?: -EAGAIN;
 	return err ?: dstb_sync_is_valid(copier) ? 0 : -EAGAIN;
 }

@@ -243,6 +243,7 @@ int dstb_repair_read(struct dstb_copier *copier, const struct dstb_placement *pl
 	if (err != -EIO)
 		return err;
 	atomic64_inc(&node->stats.errors);
+	dstb_doubt_raise(sync->wi, dstb_region_extent(sync->wi, nr));
 	damage.repair = should_repair(sync, node, sector, place->nr_sectors);
 	return READ_ONCE(node->ready) ? read_damaged(&damage, buf) : -EAGAIN;
 }
@@ -347,7 +348,7 @@ void dstb_repair_salvage(struct dstb_copier *copier, const struct dstb_placement
 	u32 first, end;
 
 	if (find_control(&s) || find_bad_blocks(&s) || !dstb_sync_is_valid(copier) ||
-	    !dstb_lost_add(&sync->wi->lost, sector, s.bad, place->nr_sectors))
+	    !dstb_doubt_lose(sync->wi, sector, s.bad, place->nr_sectors))
 		return;
 	for_each_set_bitrange(first, end, s.bad, place->nr_sectors)
 		pr_err("volume %s: sectors %llu to %llu are lost: reads of them fail until they are written\n",

@@ -62,10 +62,14 @@ struct dstb_repair {
  * struct dstb_sync_ops - callbacks of the worker
  * @synced:	a syncing node has all regions, and was flushed
  * @commit_lost: commits the list of lost sectors; returns false if that is not possible now
+ * @commit_doubt: likewise, sets or clears DST_DISK_EXTENT_DOUBT. The caller has passed the gate
+ * @commit_bit:	likewise, lets a locked region change without its outdated holders
  */
 struct dstb_sync_ops {
 	void (*synced)(struct dstb_node *node);
 	bool (*commit_lost)(struct dstb_node_set *set);
+	bool (*commit_doubt)(struct dstb_node_set *set, u32 extent, bool doubt);
+	bool (*commit_bit)(struct dstb_node_set *set, u32 nr);
 };
 
 /**
@@ -186,6 +190,9 @@ struct dstb_sync {
 	unsigned long seen_from;	/* jiffies from which wi->seen has priority again */
 	u32 seen_after;			/* the search in wi->seen starts here */
 	u64 asked;			/* count_requests() when the policy was last asked */
+	const struct dstb_node *going;	/* a verification leaves this node out; or NULL */
+	unsigned long verified;		/* jiffies when the doubts of the map were last verified */
+	u32 verifications;		/* is odd while one is under way */
 	u8 votes[DSTB_META_IO_SECTORS];	/* for each sector of a run that a scrub finds to differ */
 	spinlock_t lock; /* protects the members below; irq-safe */
 	struct list_head idle_copiers;
@@ -260,6 +267,11 @@ void dstb_resync_drop_repairs(struct dstb_sync *sync, const struct dstb_node *go
 /* scrub.c */
 int dstb_scrub_run(struct dstb_copier *copier, const struct dstb_placement *place, u64 sector,
 		   u32 nr);
+
+/* verify.c */
+int dstb_verify_holders(struct dstb_sync *sync, u32 extent, const struct dstb_extent *holders);
+void dstb_verify_all(struct dstb_sync *sync);
+bool dstb_verify_now(struct dstb_sync *sync, const struct dstb_node *going);
 
 /* worker.c */
 bool dstb_resync_is_due(struct dstb_sync *sync);

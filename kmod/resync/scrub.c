@@ -175,6 +175,20 @@ static void count_differences(const struct run *run, u32 quorum, bool repair)
 	spin_unlock_irq(&sync->lock);
 }
 
+/* While copies differ, any of them may be the right one. So none may be forgotten. */
+static int note_doubt(const struct run *run, u32 quorum, bool repair)
+{
+	struct dstb_sync *sync = run->sync;
+	u32 extent = dstb_region_extent(sync->wi, run->nr), i;
+	bool differs = !repair;
+
+	for (i = 0; i < run->place->nr_sectors; i++)
+		differs |= sync->votes[i] < quorum;
+	if (!differs || dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_DOUBT)
+		return 0;
+	return sync->ops->commit_doubt(sync->set, extent, true) ? 0 : -EAGAIN;
+}
+
 static int resolve(const struct run *run)
 {
 	struct dstb_sync *sync = run->sync;
@@ -184,7 +198,7 @@ static int resolve(const struct run *run)
 	bool repair = READ_ONCE(sync->repair) && (source >= 0 || uuid_is_null(&sync->source));
 
 	err = source < 0 ? find_candidates(run) : read_copy(run, source, run->copier->from);
-	err = err ?: count_votes(run);
+	err = err ?: count_votes(run) ?: note_doubt(run, quorum, repair);
 	for_each_copy(leg, run)
 		err = err ?: judge_copy(run, leg, quorum, repair);
 	if (!err)

@@ -33,9 +33,11 @@ static bool is_under_way(const struct dstb_sync *sync, u32 nr)
 	return false;
 }
 
+/* A verification counts as a repair: moves and commands wait for it. */
 static bool has_repairs(struct dstb_sync *sync)
 {
-	return !kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock);
+	return !kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock) ||
+	       READ_ONCE(sync->wi->verify) || READ_ONCE(sync->wi->reverify);
 }
 
 /* Returns true if min_copies makes writes wait for a resync. No policy may put it off then. */
@@ -93,8 +95,12 @@ static void finish_nodes(struct dstb_sync *sync)
 		struct dstb_node *node = set->nodes[i];
 
 		if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING && READ_ONCE(node->ready) &&
-		    bitmap_empty(node->sync.lacks, sync->wi->nr_regions) && flush_node(node))
+		    bitmap_empty(node->sync.lacks, sync->wi->nr_regions) && flush_node(node)) {
 			sync->ops->synced(node);
+			/* It may be able to repair what no other copy could. */
+			if (READ_ONCE(set->map.nr_doubted) && dstb_node_in_sync(node))
+				WRITE_ONCE(sync->wi->reverify, true);
+		}
 	}
 }
 
@@ -414,6 +420,7 @@ static void finish_scrub(struct dstb_sync *sync)
 	spin_unlock_irq(&sync->lock);
 	if (!result)
 		return;
+	WRITE_ONCE(sync->wi->reverify, true);
 	pr_info("volume %s: the scrub has ended: %s\n", sync->set->client.name, result);
 	dstb_event_volume(&sync->set->client, "scrub", result, "");
 	dstb_nodes_kick_commit(sync->set);
@@ -480,6 +487,7 @@ static void sync_work_fn(struct work_struct *work)
 	/* Allocate before a region is locked, so that no request waits for this memory. */
 	if (dstb_copiers_init(sync)) {
 		dstb_repair_all(sync);
+		dstb_verify_all(sync);
 		err = resync(sync);
 		if (!err)
 			dstb_heal_all(sync);
@@ -488,7 +496,7 @@ static void sync_work_fn(struct work_struct *work)
 		dstb_copiers_exit(sync);
 	}
 	dstb_write_intent_sweep(sync->wi);
-	if ((err || sync->deferred) && !READ_ONCE(sync->stop))
+	if ((err || sync->deferred || has_repairs(sync)) && !READ_ONCE(sync->stop))
 		queue_delayed_work(sync->wq, &sync->work, RETRY);
 	memalloc_noio_restore(noio);
 }
@@ -644,8 +652,6 @@ void dstb_resync_resume(struct dstb_sync *sync)
 		return;
 	/* Nodes may have been added or removed, which changes the sum. */
 	sync->asked = count_requests(sync->set);
-	/* That also renumbers the legs. */
-	dstb_lost_mark_stale(&sync->wi->lost, 0, U64_MAX, U32_MAX);
 	WRITE_ONCE(sync->deferred, 0); /* the policy may have changed */
 	restart_worker(sync);
 }
@@ -673,6 +679,7 @@ int dstb_resync_init(struct dstb_sync **syncp, struct dstb_write_intent *wi,
 	sync->ops = ops;
 	sync->status.last = *last_scrub;
 	sync->seen_from = jiffies;
+	sync->verified = jiffies;
 	spin_lock_init(&sync->lock);
 	INIT_KFIFO(sync->repairs);
 	INIT_DELAYED_WORK(&sync->work, sync_work_fn);

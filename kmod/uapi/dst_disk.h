@@ -171,14 +171,28 @@ struct dst_disk_scrub {
 	__le64 unreadable;
 } __attribute__((packed));
 
+/* What a holder has of lost sectors. A higher value is a stronger reason to keep it. */
+enum dst_disk_kept {
+	DST_DISK_KEPT_NOTHING = 0,
+	DST_DISK_KEPT_UNREADABLE = 1,	/* their data, but it could not read that */
+	DST_DISK_KEPT_CURRENT = 2,	/* their data; it was away when they were lost */
+	DST_DISK_KEPT_OLD = 3,		/* a version that may be old: it has missed writes nearby */
+};
+
+#define DST_DISK_KEPT_MASK	3U
+#define DST_DISK_KEEPERS	4
+
 /**
  * struct dst_disk_lost - sectors that no copy could read. Reads of them fail until they are written
  * @first:	an address in the extents; a multiple of DST_DISK_LOST_SECTORS
  * @sectors:	bit n stands for sector @first + n; not 0
+ * @keepers:	the holders that may still have them: bits 2 to 31 of the id of a node, and an enum
+ *		dst_disk_kept. The other holders have nothing there
  */
 struct dst_disk_lost {
 	__le64 first;
 	__le64 sectors;
+	__le32 keepers[DST_DISK_KEEPERS];
 } __attribute__((packed));
 
 /**

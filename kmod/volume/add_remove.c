@@ -29,6 +29,7 @@
 #include "volume/volume.h"
 
 #define RETRY	(5 * HZ)	/* after the removal of a leaving node has failed */
+#define QUICK	(SZ_1G >> SECTOR_SHIFT)	/* the most that a removal reads while its command waits */
 
 /* The addition or removal of one node. */
 struct change {
@@ -37,6 +38,7 @@ struct change {
 	u32 index;
 	bool add;
 	bool overwrite;			/* accept a disk that is not blank */
+	bool unread;			/* a pass must first read the holders that stay */
 	u32 predecessor;		/* the node that the new one replaces, or DSTB_NO_NODE */
 	struct dstb_relayout r;		/* has no draft for a witness */
 	struct netlink_ext_ack *extack;
@@ -144,6 +146,9 @@ static int switch_table(struct change *c)
 	struct dstb_volume *vol = c->vol;
 	int err = dstb_commit_before_change(&vol->members, c->add ? NULL : c->node, c->extack);
 
+	/* Another copy may have failed since the command began. */
+	if (!err && !c->add && !c->r.effect->discard)
+		err = dstb_member_check_stake(c->node, true, c->extack);
 	guard(mutex)(&vol->set.nodes_lock);
 	/* Checked under nodes_lock, so that a later volume_kill() sees the new table. */
 	if (READ_ONCE(vol->set.client.dead))
@@ -500,6 +505,7 @@ static int draft_removal(struct change *c)
 	struct dstb_write_intent *wi = &c->vol->wi;
 	struct dstb_relayout *r = &c->r;
 	struct dstb_geometry geo;
+	bool later;
 	int err;
 
 	err = check_none_leaving(c) ?: dstb_relayout_begin(r);
@@ -509,8 +515,15 @@ static int draft_removal(struct change *c)
 	err = dstb_relayout_ask(r, &geo);
 	if (err)
 		return err;
-	if (!has_other_holders(&c->vol->set, c->index, geo.copies) ||
-	    must_await_resync(c->node, geo.copies))
+	later = !has_other_holders(&c->vol->set, c->index, geo.copies) ||
+		must_await_resync(c->node, geo.copies);
+	if (!later && !r->effect->discard) {
+		err = dstb_member_check_stake(c->node, false, c->extack);
+		if (err)
+			return err;
+		later = c->unread || dstb_member_stake(c->node, true);
+	}
+	if (later)
 		return dstb_relayout_copy(r, &geo) ?: dstb_relayout_plan_pass(r) ?: 1;
 	/* Data that was read from an unclean region may exist only on this node (R3). */
 	if (dstb_node_in_sync(c->node) && c->vol->set.map.used[c->index] &&
@@ -556,6 +569,42 @@ static int remove_node(struct change *c)
 	return 0;
 }
 
+/* Returns true if a pass takes the extents from a leaving node that could still repair them. */
+static bool is_being_emptied(const struct dstb_node *node)
+{
+	return node->config.leaving && dstb_node_in_sync(node) && READ_ONCE(node->ready) &&
+	       READ_ONCE(node->set->map.used[node->index]) &&
+	       dstb_moves_have(&dstb_volume_of(&node->set->client)->moves, DST_DISK_MOVING);
+}
+
+/*
+ * A copy may have a bad sector that nobody has read. So before a node that works is removed without
+ * a move, the other copies are read. Returns false if that takes too long, and is left to a pass.
+ */
+static bool read_other_copies(struct change *c)
+{
+	struct dstb_node_set *set = &c->vol->set;
+	u32 copies = min_t(u32, set->map.geo.copies, set->nr_data - 1), extent;
+	bool all = copies && dstb_node_in_sync(c->node) && READ_ONCE(c->node->ready) &&
+		   !c->node->config.witness && !c->node->config.leaving &&
+		   has_other_holders(set, c->index, copies) && !dstb_member_stake(c->node, false);
+	bool quick = !all || dstb_node_written(c->node) <= QUICK;
+
+	if (all && quick && !c->r.effect->dry_run)
+		for (extent = 0; extent < set->map.geo.nr_extents; extent++)
+			if (dstb_map_holds(&set->map, extent, c->index) &&
+			    !dstb_map_is_unwritten(&set->map, extent))
+				dstb_doubt_raise(&c->vol->wi, extent);
+	dstb_member_verify(c->node);
+	return quick && !is_being_emptied(c->node);
+}
+
+static int begin_removal(struct change *c)
+{
+	c->unread = !c->r.effect->discard && !read_other_copies(c);
+	return remove_node(c);
+}
+
 /**
  * dstb_node_remove() - remove a node from a running volume
  * @vol:	the volume
@@ -579,7 +628,7 @@ int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref, struct d
 	if (err)
 		return err;
 	c.node = dstb_node_of(vol, ref, extack);
-	err = check_volume(vol, extack) ?: PTR_ERR_OR_ZERO(c.node) ?: remove_node(&c);
+	err = check_volume(vol, extack) ?: PTR_ERR_OR_ZERO(c.node) ?: begin_removal(&c);
 	/* That takes time. A command sent meanwhile for this index must not hit the next node. */
 	if (!err && vol->table != ref.table)
 		WRITE_ONCE(vol->table, vol->table + 1);
@@ -596,8 +645,9 @@ static struct dstb_node *find_needless(struct dstb_node_set *set)
 
 	spin_lock_irq(&set->lock);
 	for (i = 0; !found && i < set->nr_data && dstb_core_may_amend(set->core); i++)
-		if (set->nodes[i]->config.leaving &&
+		if (set->nodes[i]->config.leaving && !is_being_emptied(set->nodes[i]) &&
 		    has_other_copies(set, i, set->map.geo.copies) &&
+		    !dstb_node_stake(dstb_members_of(set)->wi, set->nodes[i], true) &&
 		    dstb_nodes_have_data(set, i, DSTB_LINK_READY, 1))
 			found = set->nodes[i];
 	spin_unlock_irq(&set->lock);

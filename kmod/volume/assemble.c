@@ -549,19 +549,46 @@ static int leave_out_failed(struct dstb_volume *vol, const struct dstb_volume_co
 	return err;
 }
 
+/* Returns true if a disk was rolled back, or is the clone of a disk that has been used since. */
+static bool was_rolled_back(const struct assembly *as, const struct dstb_candidate *c)
+{
+	const struct dstb_record *record = &as->best->super->label.record;
+
+	return as->election.found[c->index] == DSTB_FOUND_INVALID &&
+	       c->super->label.stamp != DSTB_NO_STAMP &&
+	       !(record->entries[c->index].flags & DST_DISK_NODE_INVALID);
+}
+
+/* Who names only snapshots wants their data. The nodes that they name would overwrite it. */
+static int check_not_snapshots(const struct assembly *as, const struct dstb_volume_config *cfg,
+			       struct netlink_ext_ack *extack)
+{
+	const struct dstb_candidate *c, *named = NULL;
+
+	if (cfg->unattended || cfg->holder)
+		return 0;
+	for (c = as->all; c < as->all + as->nr; c++) {
+		if (cfg->nodes[c - as->all].learned || !c->node || !c->valid)
+			continue;
+		if (!was_rolled_back(as, c))
+			return 0;
+		named = c;
+	}
+	if (!named)
+		return 0;
+	return dstb_error(extack, -EUCLEAN,
+			  "the given disk is an old copy of node %u, such as a snapshot, and the other nodes would overwrite it. To allow that, also give a current node. --degraded starts the old data instead",
+			  named->index);
+}
+
 /* Returns true if a disk of this machine shows that the volume has gone on without it. */
 static bool was_passed(const struct assembly *as, const struct dstb_candidate *c)
 {
 	const struct dstb_record *record = &as->best->super->label.record;
 	const struct dstb_label *label = &c->super->label;
 
-	if (label->promised < record->gen.term &&
-	    is_other_writer(label->promised, record->gen.term))
-		return true;
-	/* It was rolled back, or it is the clone of a disk that has been used since. */
-	return as->election.found[c->index] == DSTB_FOUND_INVALID &&
-	       label->stamp != DSTB_NO_STAMP &&
-	       !(record->entries[c->index].flags & DST_DISK_NODE_INVALID);
+	return (label->promised < record->gen.term &&
+		is_other_writer(label->promised, record->gen.term)) || was_rolled_back(as, c);
 }
 
 static bool was_last_primary(const struct assembly *as, const char *host)
@@ -677,7 +704,8 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 		return err;
 	/* Elect again with the stamps. They can be compared only when no other writer is left. */
 	err = bind_policy(vol, cfg, extack) ?: acquire_all(as, cfg, extack) ?: read_map(as, true) ?:
-	      elect(as, cfg->risk, extack) ?: check_last_primary(as, cfg, extack);
+	      elect(as, cfg->risk, extack) ?: check_last_primary(as, cfg, extack) ?:
+	      check_not_snapshots(as, cfg, extack);
 	if (err)
 		return err;
 	if (as->election.rescued)

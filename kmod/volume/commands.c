@@ -117,6 +117,19 @@ int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
 	return 0;
 }
 
+/* Returns the sectors that a full resync of the node copies. Needs the control_lock. */
+u64 dstb_node_written(const struct dstb_node *node)
+{
+	const struct dstb_map *map = &node->set->map;
+	u64 sectors = 0;
+	u32 extent;
+
+	for (extent = 0; extent < map->geo.nr_extents; extent++)
+		if (dstb_map_holds(map, extent, node->index))
+			sectors += dstb_pieces_sectors(&map->geo, dstb_map_written(map, extent));
+	return sectors;
+}
+
 void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo)
 {
 	spin_lock_irq(&node->lock);

@@ -103,19 +103,6 @@ static bool works(const struct dstb_node *node)
 	       !node->config.witness && READ_ONCE(node->ready) && node->set->map.used[node->index];
 }
 
-/* Returns the sectors that a full resync of the node copies. Needs the control_lock. */
-static u64 written_on(const struct dstb_node *node)
-{
-	const struct dstb_map *map = &node->set->map;
-	u64 sectors = 0;
-	u32 extent;
-
-	for (extent = 0; extent < map->geo.nr_extents; extent++)
-		if (dstb_map_holds(map, extent, node->index))
-			sectors += dstb_pieces_sectors(&map->geo, dstb_map_written(map, extent));
-	return sectors;
-}
-
 /*
  * The caller holds the control_lock. After a failure the node has its old disk, and may be
  * suspended.
@@ -139,7 +126,13 @@ static int replace_disk(struct dstb_node *node, const struct dstb_node_config *c
 	if (dstb_node_is_only_holder(node))
 		return dstb_error(extack, -EINVAL, "no other node has the data of node %u",
 				  node->index);
-	effect->to_copy = written_on(node);
+	if (!effect->discard) {
+		dstb_member_verify(node);
+		err = dstb_member_check_stake(node, true, extack);
+		if (err)
+			return err;
+	}
+	effect->to_copy = dstb_node_written(node);
 	if (effect->dry_run)
 		return 0;
 	err = give_up_node(node, extack);

@@ -127,9 +127,8 @@ static int measure_all(struct resize *z)
 static bool has_lost_beyond(struct dstb_write_intent *wi, const struct dstb_geometry *geo)
 {
 	u64 end = dstb_address_end(geo), address;
-	u32 stale;
 
-	for (address = 0; dstb_lost_next(&wi->lost, &address, &stale); address++)
+	for (address = 0; dstb_lost_next(&wi->lost, &address); address++)
 		if (dstb_sector_of(geo, address) >= geo->capacity)
 			return true;
 	return dstb_lost_has(&wi->lost, end, dstb_address_end(&wi->set->map.geo) - end);

@@ -62,6 +62,57 @@ static int check_min_copies(const struct change *c, const struct dstb_geometry *
 			  geo->min_copies);
 }
 
+static bool gives(const struct dstb_settings *settings, const char *name)
+{
+	u32 i;
+
+	for (i = 0; i < settings->nr_params; i++)
+		if (!strcmp(settings->params[i].name, name))
+			return !(settings->removed & BIT(i));
+	return false;
+}
+
+/* Gives a new policy a parameter of the old one, if it accepts that. @geo gets the result. */
+static int inherit(struct change *c, const char *name, u32 value, struct dstb_geometry *geo)
+{
+	struct dstb_draft *draft = c->r.draft;
+	struct dstb_param *param = &draft->params[draft->nr_params];
+
+	if (draft->nr_params == DSTB_MAX_PARAMS)
+		return 0;
+	*param = (struct dstb_param) { .value = value };
+	strscpy(param->name, name);
+	draft->nr_params++;
+	if (dstb_draft_lay_out(draft, NULL))
+		draft->nr_params--;
+	return dstb_relayout_ask(&c->r, geo);
+}
+
+/* Data gets less redundancy only if the operator names the number, or accepts any. */
+static int keep_copies(struct change *c, const struct dstb_settings *settings, bool new_policy,
+		       struct dstb_geometry *geo)
+{
+	const struct dstb_geometry *old = &c->vol->set.map.geo;
+	bool copies = !gives(settings, "copies"), least = !gives(settings, "min_copies");
+	int err = 0;
+
+	if (new_policy && copies && geo->copies < old->copies)
+		err = inherit(c, "copies", old->copies, geo);
+	if (!err && new_policy && least && geo->min_copies < old->min_copies)
+		err = inherit(c, "min_copies", min(old->min_copies, geo->copies), geo);
+	if (err || c->r.effect->discard)
+		return err;
+	if (copies && geo->copies < old->copies)
+		return dstb_error(c->extack, -EINVAL,
+				  "the data has %u copies, and policy '%s' would keep only %u. --discard erases the others",
+				  old->copies, c->r.draft->policy, geo->copies);
+	if (new_policy && least && geo->min_copies < old->min_copies)
+		return dstb_error(c->extack, -EINVAL,
+				  "policy '%s' can't keep min_copies=%u. Lower that parameter first",
+				  c->r.draft->policy, old->min_copies);
+	return 0;
+}
+
 static int draft_layout(struct change *c, const struct dstb_settings *settings)
 {
 	struct dstb_param *params __free(kfree) =
@@ -69,10 +120,12 @@ static int draft_layout(struct change *c, const struct dstb_settings *settings)
 	int err = params ? dstb_relayout_begin(&c->r) : -ENOMEM;
 	struct dstb_draft *draft = c->r.draft;
 	struct dstb_geometry geo;
+	bool new_policy;
 
 	if (err)
 		return err;
-	if (settings->policy[0] && strcmp(settings->policy, draft->policy)) {
+	new_policy = settings->policy[0] && strcmp(settings->policy, draft->policy);
+	if (new_policy) {
 		strscpy(draft->policy, settings->policy);
 		draft->nr_params = 0;
 	}
@@ -81,8 +134,9 @@ static int draft_layout(struct change *c, const struct dstb_settings *settings)
 	if (err)
 		return err;
 	memcpy(draft->params, params, sizeof(draft->params));
-	return dstb_relayout_ask(&c->r, &geo) ?: check_min_copies(c, &geo) ?:
-	       dstb_relayout_copy(&c->r, &geo) ?: dstb_relayout_plan_pass(&c->r);
+	return dstb_relayout_ask(&c->r, &geo) ?: keep_copies(c, settings, new_policy, &geo) ?:
+	       check_min_copies(c, &geo) ?: dstb_relayout_copy(&c->r, &geo) ?:
+	       dstb_relayout_plan_pass(&c->r);
 }
 
 /* Changes both the name and the layout, or neither. */

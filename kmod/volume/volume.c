@@ -302,7 +302,10 @@ static const struct dstb_node_set_ops nodes_ops = {
 
 static bool repair_read(struct dstb_node *node, u64 sector, u32 nr_sectors)
 {
-	return dstb_resync_queue_repair(dstb_members_of(node->set)->sync, node, sector, nr_sectors);
+	struct dstb_members *members = dstb_members_of(node->set);
+
+	dstb_doubt_raise(members->wi, sector >> node->set->map.geo.shift);
+	return dstb_resync_queue_repair(members->sync, node, sector, nr_sectors);
 }
 
 /* Each object gets the objects below it, and the callbacks for its news. */

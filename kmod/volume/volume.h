@@ -170,12 +170,14 @@ struct dstb_settings {
 /**
  * struct dstb_effect - what a command does to the data
  * @dry_run:	in: only check the command, and fill in the rest
+ * @discard:	in: the operator accepts that data may be lost, or gets fewer copies
  * @to_copy:	out: sectors that are to be written to other nodes
  * @capacity:	out: the size of the volume afterwards, in sectors
  * @copies:	out: that the policy wants afterwards; 0 if it was not asked
  */
 struct dstb_effect {
 	bool dry_run;
+	bool discard;
 	u64 to_copy;
 	u64 capacity;
 	u32 copies;
@@ -267,6 +269,7 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 /* commands.c */
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
 			       struct netlink_ext_ack *extack);
+u64 dstb_node_written(const struct dstb_node *node);
 void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo);
 void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo);
 int dstb_node_suspend(struct dstb_volume *vol, struct dstb_node_ref ref,

@@ -57,7 +57,7 @@ full_mirror() {
 @test "a node that was away keeps the data of its own map, and gets its discards when it is back" {
 	full_mirror
 	dstctl node suspend v 1
-	dstctl volume policy v linear
+	dstctl volume policy v linear --discard
 	retry 30 node_is v 1 used 0
 	sleep 5
 	got "$old" "$b"

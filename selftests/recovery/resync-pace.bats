@@ -214,14 +214,12 @@ has_no_copiers() { [ "$(copier_mib)" = 0 ]; }
 	in_sync v 5
 }
 
-@test "a change of the policy warns if it drops min_copies" {
+@test "a change of the policy keeps min_copies" {
 	local_pair 10
 	policies night
 	dstctl volume set v --param min_copies=2
-	run dstctl volume policy v night --dry-run
-	[[ $output == *"does not keep min_copies=2"* ]]
-	run dstctl volume policy v night --param min_copies=2
-	[[ $output != *warning* ]]
+	dstctl volume policy v night
+	volume_is v min_copies 2
 }
 
 @test "night begins by itself when its window opens" {

@@ -280,7 +280,8 @@ static int set_policy(struct dst_handle *dst, unsigned int i, unsigned int min_c
 	char texts[3][32];
 	const char *const params[] = { texts[0], texts[1], texts[2] };
 
-	DST_OPTS(dst_volume_settings, settings, .policy = plans[i].policy, .params = params);
+	DST_OPTS(dst_volume_settings, settings, .policy = plans[i].policy, .params = params,
+		 .discard = true);
 
 	if (plans[i].copies)
 		sprintf(texts[settings.nr_params++], "copies=%u", plans[i].copies);

@@ -45,6 +45,9 @@ static const char param_help[] =
 static const char dry_run_help[] = "only say how much it would copy, or why it is refused";
 static const char wait_help[] = "show the progress, and wait until all data is copied";
 
+static const char fewer_help[] = "also if the data gets fewer copies. THE OTHERS ARE ERASED";
+static const char forget_help[] = "also if it may have data that no other node has. THAT IS LOST";
+
 static const struct option_def volume_create_options[] = {
 	{ .name = "policy", .arg = "NAME", .needed = true, .own_check = true,
 	  .help = "where data is stored: mirror, spread, stripe, or another of 'policy list'" },
@@ -142,6 +145,7 @@ static const struct option_def volume_set_options[] = {
 	  .arg = "KEY",
 	  .repeat = true,
 	  .help = "use the default of this parameter again" },
+	{ .name = "discard", .help = fewer_help },
 	{ .name = "dry-run", .help = dry_run_help },
 	{ .name = "wait", .help = wait_help },
 	{ 0 },
@@ -149,6 +153,7 @@ static const struct option_def volume_set_options[] = {
 
 static const struct option_def volume_policy_options[] = {
 	{ .name = "param", .arg = "KEY=VALUE", .repeat = true, .help = param_help },
+	{ .name = "discard", .help = fewer_help },
 	{ .name = "dry-run", .help = dry_run_help },
 	{ .name = "wait", .help = wait_help },
 	{ 0 },
@@ -191,6 +196,7 @@ static const struct option_def volume_scrub_options[] = {
 };
 
 static const struct option_def node_replace_options[] = {
+	{ .name = "discard", .help = forget_help },
 	{ .name = "overwrite", .help = "use a disk that is not blank. ALL DATA ON IT IS LOST" },
 	{ .name = "same-machine", .help = same_machine_help },
 	{ .name = "dry-run", .help = dry_run_help },
@@ -218,6 +224,7 @@ static const struct option_def node_set_options[] = {
 };
 
 static const struct option_def node_remove_options[] = {
+	{ .name = "discard", .help = forget_help },
 	{ .name = "dry-run", .help = dry_run_help },
 	{ .name = "wait", .help = "show the progress, and wait until the node is removed" },
 	{ 0 },

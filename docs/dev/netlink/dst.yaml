@@ -162,6 +162,8 @@ attribute-sets:
       - { name: asynchronous, type: flag, doc: "the policy means it to trail" }
       - { name: hedged, type: u64, doc: "reads that were late on it, and were also sent to another node" }
       - { name: heal-left-ms, type: u64, doc: "time until then. The pass begins within another minute" }
+      - { name: irreplaceable, type: flag, doc: "it may have data that no other node in service has. Only discard lets it be replaced or removed" }
+      - { name: keeps-lost, type: flag, doc: "it may have lost sectors. If it is in sync, its version of them may be old" }
   -
     name: volume
     doc: A volume.
@@ -258,6 +260,8 @@ attribute-sets:
       - { name: resync-paused, type: flag, doc: "the operator has paused resyncs, moves and scrubs" }
       - { name: resync-deferred, type: flag, doc: "the policy lets the resync of nodes wait" }
       - { name: resume, type: flag, doc: "set: end the pause of resyncs, moves and scrubs" }
+      - { name: discard, type: flag, doc: "replace, remove: also if data may be lost with the node. set: also if the data gets fewer copies" }
+      - { name: doubtful, type: u64, doc: "bytes of the extents that keep all their holders, because a copy is unreadable or differs" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -396,7 +400,8 @@ operations:
       name: volume-assemble
       doc: |
         Start an existing volume from the superblocks of its nodes. EBUSY means that another machine uses it, ETXTBSY that a local
-        disk is in use, ENODATA that no copy in sync is there, EREMCHG that unattended was refused.
+        disk is in use, ENODATA that no copy in sync is there, EREMCHG that unattended was refused,
+        EUCLEAN that each given disk was rolled back.
         Without degraded and rescue, the nodes that the superblocks name are used, too.
         The reply names the policy, which need not be loaded. If it must be, because it decides about the quorum, a reply with its
         name comes before the error ENOPKG. With uuid,
@@ -466,7 +471,7 @@ operations:
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, node, overwrite, same-disk, dry-run]
+          attributes: [name, node, overwrite, same-disk, dry-run, discard]
         reply: &plan-reply
           attributes: [to-copy, size, copies]
     -
@@ -503,7 +508,7 @@ operations:
                        too-few-copies, writes-lost, lost, lost-offset, lost-length, data-digest, failover-ms, shared, raw, prefer, key,
                        attached, standbys, has-primary, primary, max-size, extent-size, data-offset, columns, chunk, written,
                        least-copies, policy-missing, room-to-heal, moving, moves-paused, move-done, move-total, move-reason,
-                       no-room, resync-limit, resync-paused, resync-deferred]
+                       no-room, resync-limit, resync-paused, resync-deferred, doubtful]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply
@@ -627,7 +632,7 @@ operations:
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, node, dry-run]
+          attributes: [name, node, dry-run, discard]
         reply: *plan-reply
     -
       name: volume-resize
@@ -654,14 +659,14 @@ operations:
       name: volume-set
       doc: |
         Change settings of a running volume. What is not given stays. A parameter without a value is removed. After a refusal
-        nothing has changed, except for EIO: too few nodes have stored the change yet. Another policy gets only the parameters
-        that are given. A change of the policy or its parameters starts a pass.
+        nothing has changed, except for EIO: too few nodes have stored the change yet. Another policy gets the parameters that
+        are given, and inherits the copies. A change of the policy or its parameters starts a pass.
       attribute-set: volume
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [name, new-name, param, io-timeout-ms, grace-ms, failover-ms, policy, dry-run, resync-limit, pause, resume]
+          attributes: [name, new-name, param, io-timeout-ms, grace-ms, failover-ms, policy, dry-run, resync-limit, pause, resume, discard]
         reply: *plan-reply
     -
       name: export-set

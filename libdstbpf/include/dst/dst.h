@@ -548,7 +548,7 @@ int dst_volume__rebalance(struct dst_handle *handle, const char *name,
 struct dst_volume_settings {
 	size_t sz;
 	const char *name;
-	const char *policy;		/* another policy gets only the given parameters */
+	const char *policy;		/* another one inherits only copies and min_copies */
 	struct dst_plan *plan;		/* gets the result; or NULL */
 	const char *const *params;	/* "NAME=VALUE" sets a parameter, "NAME" removes it */
 	uint32_t nr_params;
@@ -563,7 +563,8 @@ struct dst_volume_settings {
 	bool has_resync_limit;		/* use resync_limit */
 	bool pause_resync;		/* pause resyncs, moves and scrubs */
 	bool resume_resync;		/* end that pause */
-	bool reserved[9];
+	bool discard;			/* also if the data gets fewer copies */
+	bool reserved[8];
 };
 
 /**
@@ -689,7 +690,8 @@ struct dst_node_replace_opts {
 	bool dry_run;	/* only check the change, and fill in the plan */
 	bool overwrite;	/* use a disk that is not blank: all data on it is lost */
 	bool same_disk;	/* accept only the node's own disk, under another name or address */
-	bool reserved[sizeof(size_t) - 3];
+	bool discard;	/* also if the old disk may have data that no other node has */
+	bool reserved[sizeof(size_t) - 4];
 };
 
 /**
@@ -768,7 +770,8 @@ struct dst_node_remove_opts {
 	size_t sz;
 	struct dst_plan *plan; /* gets the result; or NULL */
 	bool dry_run;	/* only check the change, and fill in the plan */
-	bool reserved[sizeof(size_t) - 1];
+	bool discard;	/* also if the node may have data that no other node has */
+	bool reserved[sizeof(size_t) - 2];
 };
 
 /**

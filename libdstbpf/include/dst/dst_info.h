@@ -153,6 +153,11 @@ struct dst_volume_info {
 	uint64_t resync_limit;
 	bool resync_paused; /* the operator has paused resyncs, moves and scrubs */
 	bool resync_deferred; /* the policy lets the resync of nodes wait */
+	/*
+	 * bytes of the extents that keep all their holders, because a copy is unreadable or
+	 * differs
+	 */
+	uint64_t doubtful;
 };
 
 /* A node of a volume. */
@@ -218,6 +223,15 @@ struct dst_node_info {
 	bool asynchronous; /* the policy means it to trail */
 	uint64_t hedged; /* reads that were late on it, and were also sent to another node */
 	uint64_t heal_left_ms; /* time until then. The pass begins within another minute */
+	/*
+	 * it may have data that no other node in service has. Only discard lets it be replaced or
+	 * removed
+	 */
+	bool irreplaceable;
+	/*
+	 * it may have lost sectors. If it is in sync, its version of them may be old
+	 */
+	bool keeps_lost;
 };
 
 /* One copy of some sectors. */

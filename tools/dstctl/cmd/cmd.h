@@ -81,6 +81,7 @@ int load_keys(json_t *loaded);
 /* moves.c */
 #define NO_NODE	(-1)
 bool check_plan_options(const struct context *ctx);
+void announce_fewer_copies(const struct context *ctx, const struct dst_plan *plan);
 void print_layout(const struct context *ctx, const char *name, const struct dst_plan *plan);
 int report_plan(const struct context *ctx, const char *name, const struct dst_plan *plan,
 		int64_t node, json_t *result);

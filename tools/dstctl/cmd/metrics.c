@@ -71,6 +71,8 @@ static const struct metric volume_metrics[] = {
 	METRIC("unverified_bytes", "unverified", "Data that is not compared yet, as after a crash"),
 	METRIC("differing_bytes", "differing",
 	       "Data in which a scrub has found the copies to differ"),
+	METRIC("doubtful_bytes", "doubtful",
+	       "Extents that keep all holders, because a copy is unreadable or differs"),
 	METRIC("writes_lost", "writes_lost", "1 if flushes fail, because a cache was lost"),
 	METRIC("unreadable_bytes", "unreadable", "Regions with sectors that no copy can read"),
 	METRIC("lost_bytes", "lost", "Sectors that fail reads until they are written"),

@@ -61,6 +61,8 @@ static const char *why_no_progress(const json_t *volume, const json_t *node)
 		return "its resync is paused";
 	if (json_flag(volume, "moving") && json_flag(volume, "policy_missing"))
 		return "its policy is missing";
+	if (json_find(json_object_get(volume, "problems"), "code", "node-kept"))
+		return "a leaving node may have the only good version of some sectors";
 	if (!json_flag(volume, "moving") && json_flag(volume, "moves_stuck") &&
 	    !json_find(nodes, "state", "syncing") && *json_text(volume, "move_reason"))
 		return json_text(volume, "move_reason");
@@ -106,6 +108,23 @@ static bool is_paused(const struct context *ctx, const char *name)
 
 	json_decref(volumes);
 	return paused;
+}
+
+static int copy_copies(const struct dst_volume_info *info, void *copies)
+{
+	*(uint32_t *)copies = info->copies;
+	return 0;
+}
+
+/* Tells the operator that a command is about to lower the number of copies. @plan: its dry run. */
+void announce_fewer_copies(const struct context *ctx, const struct dst_plan *plan)
+{
+	uint32_t before = 0;
+
+	dst_volume__for_each(ctx->dst, ctx->args[0], copy_copies, &before);
+	if (plan->copies && plan->copies < before)
+		warn("warning: volume %s has %u copies, and %s only %ju", ctx->args[0], before,
+		     option(ctx, "dry-run") ? "would keep" : "will keep", (uintmax_t)plan->copies);
 }
 
 /* Tells what a command that copies nothing has made of the volume: it may have fewer copies. */
@@ -177,7 +196,15 @@ int volume_rebalance(struct context *ctx)
 
 	if (ctx->nopts - ctx->json > 1)
 		return usage_error(ctx, "give only one of --pause, --cancel, --dry-run and --wait");
-	if (dst_volume__rebalance(ctx->dst, name, &opts))
+	/* A policy that was loaded again may want fewer copies. */
+	if (!opts.pause && !opts.end) {
+		DST_OPTS(dst_volume_rebalance_opts, trial, .plan = &plan, .dry_run = true);
+
+		if (dst_volume__rebalance(ctx->dst, name, &trial))
+			return refused(ctx);
+		announce_fewer_copies(ctx, &plan);
+	}
+	if (!opts.dry_run && dst_volume__rebalance(ctx->dst, name, &opts))
 		return refused(ctx);
 	if (!opts.pause && !opts.end) {
 		if (!plan.to_copy && !opts.dry_run && !ctx->json)

@@ -150,7 +150,7 @@ int node_replace(struct context *ctx)
 
 	DST_OPTS(dst_plan, plan);
 	DST_OPTS(dst_node_replace_opts, opts, .plan = &plan, .dry_run = option(ctx, "dry-run"),
-		 .overwrite = option(ctx, "overwrite"));
+		 .overwrite = option(ctx, "overwrite"), .discard = option(ctx, "discard"));
 	if (!check_plan_options(ctx) || !take_index(ctx, &index))
 		return EXIT_USAGE;
 	if (!take_node_options(ctx, ctx->args[2], &weight, &zone))
@@ -215,10 +215,15 @@ int node_remove(struct context *ctx)
 	uint32_t index;
 
 	DST_OPTS(dst_plan, plan);
-	DST_OPTS(dst_node_remove_opts, opts, .plan = &plan, .dry_run = option(ctx, "dry-run"));
+	DST_OPTS(dst_node_remove_opts, opts, .plan = &plan, .dry_run = true,
+		 .discard = option(ctx, "discard"));
 	if (!check_plan_options(ctx) || !take_index(ctx, &index))
 		return EXIT_USAGE;
 	if (dst_node__remove(ctx->dst, ctx->args[0], index, &opts))
+		return refused(ctx);
+	announce_fewer_copies(ctx, &plan);
+	opts.dry_run = option(ctx, "dry-run");
+	if (!opts.dry_run && dst_node__remove(ctx->dst, ctx->args[0], index, &opts))
 		return refused(ctx);
 	return report_removal(ctx, "removed", index, &plan, NO_NODE);
 }

@@ -62,6 +62,7 @@ static int check_volume(const struct dst_volume_info *info, void *arg)
 	} else {
 		advise_no_quorum(report->json);
 		advise_rescue(report->json);
+		advise_last_copies(report->json);
 		if (info->failover_ms)
 			check_failover(report->ctx, report->json);
 	}

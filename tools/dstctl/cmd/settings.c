@@ -183,6 +183,22 @@ static bool take_resync(const struct context *ctx, struct dst_volume_settings *s
 	return false;
 }
 
+/* Tries a change of the layout first, to say what it costs. Returns 0 or a negative errno. */
+static int try_and_set(const struct context *ctx, const struct dst_volume_settings *settings)
+{
+	struct dst_volume_settings trial = *settings;
+	int err;
+
+	if (!settings->policy && !settings->nr_params)
+		return dst_volume__set(ctx->dst, ctx->args[0], settings);
+	trial.dry_run = true;
+	err = dst_volume__set(ctx->dst, ctx->args[0], &trial);
+	if (err)
+		return err;
+	announce_fewer_copies(ctx, trial.plan);
+	return settings->dry_run ? 0 : dst_volume__set(ctx->dst, ctx->args[0], settings);
+}
+
 /* Sets the parameters: --param as "NAME=VALUE", then --unset-param as "NAME". */
 static int set_with_params(const struct context *ctx, struct dst_volume_settings *settings)
 {
@@ -202,53 +218,19 @@ static int set_with_params(const struct context *ctx, struct dst_volume_settings
 		params[settings->nr_params++] = opt->value;
 	}
 	settings->params = params;
-	if (!status && dst_volume__set(ctx->dst, ctx->args[0], settings))
+	if (!status && try_and_set(ctx, settings))
 		status = settings->policy && dst_handle__errno(ctx->dst) == ENOPKG ?
 				 no_such_policy(ctx, settings->policy) : refused(ctx);
 	free(params);
 	return status;
 }
 
-/* The copies that the policy of a volume wants, and those that a write needs. */
-struct copies {
-	uint32_t wanted;
-	uint32_t least;
-};
-
-static int copy_copies(const struct dst_volume_info *info, void *copies)
-{
-	*(struct copies *)copies = (struct copies) { info->copies, info->min_copies };
-	return 0;
-}
-
-static bool gives_min_copies(const struct context *ctx)
-{
-	const struct given *opt;
-
-	for (opt = ctx->opts; opt < ctx->opts + ctx->nopts; opt++)
-		if (!strcmp(opt->def->name, "param") && strstr(opt->value, "min_copies="))
-			return true;
-	return false;
-}
-
-/* A new policy has its own default for the copies, so the operator may not expect fewer. */
-static void warn_of_fewer_copies(const char *name, const struct dst_volume_settings *settings,
-				 uint32_t before)
-{
-	if (settings->plan->copies && settings->plan->copies < before)
-		warn("warning: volume %s %s %u copies, and %s only %ju with this policy", name,
-		     settings->dry_run ? "has" : "had", before,
-		     settings->dry_run ? "would keep" : "keeps", (uintmax_t)settings->plan->copies);
-}
-
 static int change_volume(const struct context *ctx, struct dst_volume_settings *settings)
 {
 	const char *name = settings->name && !settings->dry_run ? settings->name : ctx->args[0];
-	struct copies before = { 0 };
 	int status, err;
 
-	if (settings->policy)
-		dst_volume__for_each(ctx->dst, name, copy_copies, &before);
+	settings->discard = option(ctx, "discard");
 	hold_signals(true);
 	status = set_with_params(ctx, settings);
 	/* After EIO the volume has changed, although too few nodes have stored that. */
@@ -261,10 +243,6 @@ static int change_volume(const struct context *ctx, struct dst_volume_settings *
 	hold_signals(false);
 	if (status)
 		return status;
-	warn_of_fewer_copies(name, settings, before.wanted);
-	if (before.least > 1 && !gives_min_copies(ctx))
-		warn("warning: the new policy does not keep min_copies=%u. %s",
-		     before.least, "To keep it, give it with --param");
 	if (settings->policy || settings->nr_params)
 		print_layout(ctx, name, settings->plan);
 	return report_plan(ctx, name, settings->plan, NO_NODE, json_pack("{s:s}", "changed", name));
@@ -277,7 +255,8 @@ int volume_set(struct context *ctx)
 		 .dry_run = option(ctx, "dry-run"));
 	int status = 0;
 
-	if (ctx->nopts == ctx->json + settings.dry_run + !!option(ctx, "wait"))
+	if (ctx->nopts == ctx->json + settings.dry_run + !!option(ctx, "wait") +
+			  !!option(ctx, "discard"))
 		return usage_error(ctx, "give at least one setting");
 	if (!check_plan_options(ctx) || !take_timeouts(ctx, &settings) ||
 	    !take_resync(ctx, &settings))

@@ -91,6 +91,7 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "resync_limit", number_json(info->resync_limit));
 	json_object_set_new(json, "resync_paused", json_boolean(info->resync_paused));
 	json_object_set_new(json, "resync_deferred", json_boolean(info->resync_deferred));
+	json_object_set_new(json, "doubtful", number_json(info->doubtful));
 	return json;
 }
 
@@ -142,6 +143,8 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "asynchronous", json_boolean(info->asynchronous));
 	json_object_set_new(json, "hedged", number_json(info->hedged));
 	json_object_set_new(json, "heal_left_ms", number_json(info->heal_left_ms));
+	json_object_set_new(json, "irreplaceable", json_boolean(info->irreplaceable));
+	json_object_set_new(json, "keeps_lost", json_boolean(info->keeps_lost));
 	return json;
 }
 

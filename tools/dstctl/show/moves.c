@@ -200,5 +200,6 @@ void add_move_problems(json_t *volume)
 			    "dstctl volume rebalance %s", name);
 		stuck = true;
 	}
+	stuck = stuck || json_find(problems, "code", "node-kept");
 	json_object_set_new(volume, "moves_stuck", json_boolean(stuck));
 }

@@ -183,6 +183,8 @@ static void advise_rejected(json_t *problem, const struct dst_node_info *node, b
 
 static void advise_outdated(json_t *problem, const struct dst_node_info *node)
 {
+	if (node->needed)
+		return;
 	if (!*node->where) {
 		/* After such a start, all other nodes count as a split brain. */
 		add_advice(problem,
@@ -211,6 +213,22 @@ static bool advise_empty(json_t *problem, const struct dst_node_info *node)
 		add_advice(problem, "Otherwise resume it");
 		advise_resume(problem, node);
 	}
+	return true;
+}
+
+/* No command may be advised that forgets such a node. Returns true if it is one. */
+static bool advise_irreplaceable(json_t *problem, const struct dst_volume_info *volume,
+				 const struct dst_node_info *node)
+{
+	if (!node->irreplaceable || node->needed || node->state == DST_NODE_STATE_SYNCING ||
+	    node->state == DST_NODE_STATE_IN_SYNC)
+		return false;
+	add_advice(problem, "It may have data that no working node has, so keep its disk");
+	if (volume->least_copies)
+		add_advice(problem,
+			   "Only if that is lost for good, replace or remove it with --discard");
+	if (node->state == DST_NODE_STATE_FAILED || node->state == DST_NODE_STATE_SUSPENDED)
+		advise_resume(problem, node);
 	return true;
 }
 
@@ -249,7 +267,7 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 		}
 		return;
 	}
-	if (advise_empty(problem, node))
+	if (advise_empty(problem, node) || advise_irreplaceable(problem, volume, node))
 		return;
 	switch (node->state) {
 	case DST_NODE_STATE_FAILED:
@@ -426,6 +444,71 @@ void advise_rescue(json_t *volume)
 	add_command(problem, "dstctl volume stop %s --force", name);
 	add_command(problem, "dstctl volume assemble %s %s%s%s --degraded", name,
 		    shell_quote(other), other, shell_quote(other));
+}
+
+static void add_rescue_problem(json_t *volume)
+{
+	json_t *problem = add_problem(json_object_get(volume, "problems"), "no-copy-in-sync",
+				      "some data has no copy in sync. Bring its nodes back");
+
+	add_advice(problem, "If they are lost for good, see what it costs to give them up");
+	add_command(problem, "dstctl volume assemble %s --rescue --dry-run",
+		    json_text(volume, "name"));
+}
+
+/* A write would end the chance to get the data back. */
+static void advise_against_writing(json_t *problem, const json_t *node)
+{
+	bool here = json_is(node, "state", "in-sync");
+
+	if (!problem)
+		return;
+	json_array_clear(json_object_get(problem, "commands"));
+	json_object_set_new(problem, "text",
+			    json_sprintf("%s. But node %ju may still have them. %s",
+					 json_text(problem, "text"),
+					 (uintmax_t)json_number(node, "index"),
+					 !here ? "Bring it back first" :
+					 "Its version MAY BE OLD. To take it, run a repair with it as --source"));
+}
+
+static void add_kept_problem(json_t *volume, const json_t *node)
+{
+	json_t *problem = add_problem(json_object_get(volume, "problems"), "node-kept",
+				      "node %ju can't leave, because it may have the only good version of some sectors",
+				      (uintmax_t)json_number(node, "index"));
+
+	add_advice(problem, "It leaves when they are repaired or written");
+	add_advice(problem, "'dstctl node remove' with --discard gives that version up");
+	json_object_set(problem, "node", json_object_get(node, "index"));
+}
+
+/* Adds what the operator must know so that the only copy of some data survives. */
+void advise_last_copies(json_t *volume)
+{
+	const json_t *nodes = json_object_get(volume, "nodes"), *node, *keeper = NULL, *away = NULL;
+	json_t *problems = json_object_get(volume, "problems");
+	bool served = json_number(volume, "least_copies");
+	size_t i;
+
+	if (!json_is(volume, "state", "active") && !json_is(volume, "state", "degraded"))
+		return;
+	if (!served && json_flag(volume, "metadata"))
+		add_rescue_problem(volume);
+	for (i = 0; (node = json_array_get(nodes, i)); i++) {
+		if (json_flag(node, "keeps_lost"))
+			keeper = node;
+		if (json_flag(node, "irreplaceable") && !json_is(node, "state", "in-sync"))
+			away = node;
+		if (served && json_flag(node, "leaving") && json_flag(node, "irreplaceable") &&
+		    !json_flag(node, "needed") && !json_flag(volume, "moving") &&
+		    !json_find(nodes, "state", "syncing"))
+			add_kept_problem(volume, node);
+	}
+	if (keeper)
+		advise_against_writing(json_find(problems, "code", "sectors-lost"), keeper);
+	if (away)
+		advise_against_writing(json_find(problems, "code", "data-unreadable"), away);
 }
 
 static void add_lost_sectors(json_t *problems, const struct dst_volume_info *volume)

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Stores the doubts of the worker, and decides whether the disk of a node may be forgotten.
+ */
+#include "members/members.h"
+
+struct call {
+	struct dstb_members *members;
+	u32 nr;
+	bool doubt;
+	bool done;
+};
+
+static void commit_doubt_fn(void *arg)
+{
+	struct call *call = arg;
+	struct dstb_members *members = call->members;
+	struct dstb_node_set *set = members->set;
+	struct dstb_extent entry;
+
+	if (!dstb_commit_may_amend(members))
+		return;
+	scoped_guard(spinlock_irq, &set->lock) {
+		if (set->client.dead || !dstb_core_may_switch(set->core))
+			return;
+		dstb_map_get(&set->map, call->nr, &entry);
+		entry.flags &= ~DST_DISK_EXTENT_DOUBT;
+		entry.flags |= call->doubt ? DST_DISK_EXTENT_DOUBT : 0;
+		dstb_map_io_touch(members, call->nr);
+		dstb_map_set(&set->map, call->nr, &entry);
+		dstb_core_new_map(set->core);
+		dstb_nodes_publish(set);
+	}
+	dstb_map_io_changed(members, false);
+	call->done = dstb_commit(members);
+}
+
+/* For struct dstb_sync_ops. */
+bool dstb_member_commit_doubt(struct dstb_node_set *set, u32 extent, bool doubt)
+{
+	struct call call = { dstb_members_of(set), extent, doubt };
+
+	dstb_meta_call(&set->meta_wq, commit_doubt_fn, &call);
+	return call.done;
+}
+
+/* No election may choose a holder that misses the change, and it must get it when it returns. */
+static void commit_bit_fn(void *arg)
+{
+	struct call *call = arg;
+	struct dstb_write_intent *wi = call->members->wi;
+	struct dstb_node_set *set = wi->set;
+	u32 i;
+
+	if (!dstb_commit(call->members))
+		return;
+	set_bit(call->nr, wi->bits);
+	dstb_missed_set(wi, call->nr);
+	dstb_bitmap_mark(wi, call->nr);
+	if (!dstb_bitmap_write(wi, true) || dstb_bitmap_is_bad(wi, call->nr))
+		return;
+	guard(spinlock_irq)(&set->lock);
+	call->done = dstb_core_may_equalize(set->core);
+	for (i = 0; call->done && i < set->nr_data; i++)
+		dstb_core_skip(set->core, i);
+	dstb_nodes_publish(set);
+}
+
+/* For struct dstb_sync_ops. */
+bool dstb_member_commit_bit(struct dstb_node_set *set, u32 nr)
+{
+	struct call call = { dstb_members_of(set), nr };
+
+	dstb_meta_call(&set->meta_wq, commit_bit_fn, &call);
+	return call.done;
+}
+
+/* Like dstb_node_stake(), without its lock. Any context. */
+enum dstb_stake dstb_member_stake(const struct dstb_node *node, bool unverified)
+{
+	guard(spinlock_irqsave)(&node->set->lock);
+	return dstb_node_stake(dstb_members_of(node->set)->wi, node, unverified);
+}
+
+/* Tries to end the doubts that keep a node from going. Sleeps. The worker must not be paused. */
+void dstb_member_verify(const struct dstb_node *node)
+{
+	if (dstb_member_stake(node, true) == DSTB_STAKE_DOUBT)
+		dstb_verify_now(dstb_members_of(node->set)->sync, node);
+}
+
+/**
+ * dstb_member_check_stake() - refuse a command that could lose data with the disk of a node
+ * @node:	the node
+ * @unverified:	as for dstb_node_stake()
+ * @extack:	gets the error message; may be NULL
+ *
+ * Context: process.
+ * Return: 0 or -EBUSY.
+ */
+int dstb_member_check_stake(const struct dstb_node *node, bool unverified,
+			    struct netlink_ext_ack *extack)
+{
+	enum dstb_stake stake = dstb_member_stake(node, unverified);
+	const char *name = node->set->client.name;
+
+	if (stake == DSTB_STAKE_NONE)
+		return 0;
+	if (stake == DSTB_STAKE_DOUBT)
+		return dstb_error(extack, -EBUSY,
+				  "node %u may have the only good version of some sectors. See 'dstctl status %s'. --discard gives that version up",
+				  node->index, name);
+	if (dstb_node_in_sync(node))
+		return dstb_error(extack, -EBUSY, "node %u is the last one that has all data",
+				  node->index);
+	return dstb_error(extack, -EBUSY,
+			  "node %u may have the last copy of some data: no copy in sync is connected. See 'dstctl status %s'. --discard gives its copy up",
+			  node->index, name);
+}

@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Knows which holders may have the only good version of a sector, and asks recovery/forget.c about
+ * them. There are three reasons for doubt:
+ *
+ * - A read has failed, and resync/verify.c has not read the holders since. Only memory has that.
+ * - The map has DST_DISK_EXTENT_DOUBT: a holder stays unreadable, or a scrub has found a difference.
+ * - A holder was away or outdated when sectors were lost, so it may still have them.
+ *
+ * The functions run in any context, while the map is not replaced.
+ */
+#include "regions/regions.h"
+
+static bool is_flagged(const struct dstb_write_intent *wi, u32 extent)
+{
+	return dstb_map_flags(&wi->set->map, extent) & DST_DISK_EXTENT_DOUBT;
+}
+
+/* Look at the map after this: a doubt that is confirmed is there before it is gone here. */
+static bool is_unverified(const struct dstb_write_intent *wi, u32 extent)
+{
+	/* The worker sets @verifying before it clears the bit, and may set the bit again. */
+	return test_bit_acquire(extent, wi->gates.array.doubted) ||
+	       smp_load_acquire(&wi->verifying) == extent + 1 || /* pairs with verify_extent() */
+	       test_bit_acquire(extent, wi->gates.array.doubted);
+}
+
+/* Notes that a holder of an extent could not be read. The caller kicks the worker, or is it. */
+void dstb_doubt_raise(struct dstb_write_intent *wi, u32 extent)
+{
+	if (!is_flagged(wi, extent) && !test_and_set_bit(extent, wi->gates.array.doubted))
+		WRITE_ONCE(wi->verify, true);
+}
+
+static enum dst_disk_kept kept_at_loss(const struct dstb_node *node, u32 region)
+{
+	if (!READ_ONCE(node->ready))
+		return DST_DISK_KEPT_CURRENT;
+	if (dstb_node_has_region(node, region))
+		return DST_DISK_KEPT_UNREADABLE;
+	if (!test_bit(region, node->sync.lacks))
+		return DST_DISK_KEPT_CURRENT; /* it trails, so nobody has asked it */
+	return READ_ONCE(node->sync.blank) ? DST_DISK_KEPT_NOTHING : DST_DISK_KEPT_OLD;
+}
+
+/* Like dstb_lost_add(), after each holder in service that has the region has failed. Sleeps. */
+bool dstb_doubt_lose(struct dstb_write_intent *wi, u64 address, const unsigned long *bad, u32 nr)
+{
+	u32 region = dstb_write_intent_region(wi, address);
+	struct dstb_keepers keepers = {};
+	const struct dstb_node *node;
+	struct dstb_extent entry;
+
+	dstb_map_get(&wi->set->map, dstb_region_extent(wi, region), &entry);
+	for (; keepers.nr < entry.nr; keepers.nr++) {
+		node = wi->set->nodes[dstb_slot_node(entry.slots[keepers.nr])];
+		keepers.all[keepers.nr] =
+			dstb_keeper(dstb_node_id(node), kept_at_loss(node, region));
+	}
+	if (!dstb_lost_add(&wi->lost, address, bad, nr, &keepers))
+		return false;
+	/* The list says more exactly than the map who must stay. */
+	WRITE_ONCE(wi->reverify, true);
+	return true;
+}
+
+/* Returns the most that a node has of the lost ones among @nr sectors. */
+enum dst_disk_kept dstb_node_kept(struct dstb_write_intent *wi, const struct dstb_node *node,
+				  u64 address, u64 nr)
+{
+	return dstb_lost_kept(&wi->lost, address, nr, dstb_node_id(node));
+}
+
+/* Returns true if holder @node may have better data of an extent than the other holders. */
+bool dstb_doubt_needs(struct dstb_write_intent *wi, u32 extent, u32 node)
+{
+	const struct dstb_geometry *geo = &wi->set->map.geo;
+
+	return is_unverified(wi, extent) || is_flagged(wi, extent) ||
+	       dstb_node_kept(wi, wi->set->nodes[node], dstb_extent_sectors(geo, extent),
+			      dstb_extent_sectors(geo, 1)) >= DST_DISK_KEPT_CURRENT;
+}
+
+/* Whether the holders of @to serve is a question for the switch. */
+static bool must_stay(struct dstb_write_intent *wi, u32 extent, u32 slot,
+		      const struct dstb_extent *to)
+{
+	struct dstb_extent entry = { .written = to->written, .flags = to->flags };
+
+	if (dstb_extent_find(to, dstb_slot_node(slot)) < to->nr)
+		return false;
+	if (dstb_doubt_needs(wi, extent, dstb_slot_node(slot)))
+		entry.flags |= DST_DISK_EXTENT_DOUBT;
+	return dstb_forget_stake(&entry, to->nr);
+}
+
+/* Returns true if the new entry @to lacks a holder of @from that must stay. */
+bool dstb_doubt_forbids(struct dstb_write_intent *wi, u32 extent, const struct dstb_extent *from,
+			const struct dstb_extent *to)
+{
+	u32 i;
+
+	for (i = 0; i < from->nr; i++)
+		if (must_stay(wi, extent, from->slots[i], to))
+			return true;
+	return false;
+}
+
+/* Adds such holders to @to, as extra ones. Returns false if the map has no room for them. */
+bool dstb_doubt_keep(struct dstb_write_intent *wi, u32 extent, const struct dstb_extent *from,
+		     struct dstb_extent *to)
+{
+	u32 i;
+
+	for (i = 0; i < from->nr; i++) {
+		if (!must_stay(wi, extent, from->slots[i], to))
+			continue;
+		if (to->nr == wi->set->map.geo.width)
+			return false;
+		dstb_extent_add(to, from->slots[i]);
+	}
+	return true;
+}
+
+/**
+ * dstb_node_stake() - find out what the volume could lose with the disk of a node
+ * @wi:		the bitmap of the volume
+ * @node:	the node
+ * @unverified:	also count the doubts that the worker has not looked into yet
+ *
+ * Context: any, with the lock of the node set. Without @unverified, it rarely scans the map.
+ * Return: the worst answer of dstb_forget_stake() for its extents.
+ */
+enum dstb_stake dstb_node_stake(struct dstb_write_intent *wi, const struct dstb_node *node,
+				bool unverified)
+{
+	enum dstb_stake stake = DSTB_STAKE_NONE;
+	const struct dstb_node_set *set = wi->set;
+	struct dstb_extent entry;
+	bool covered, doubted;
+	u32 extent, end;
+
+	if (node->config.witness || !dstb_node_is_listed(node))
+		return stake;
+	if (dstb_node_kept(wi, node, 0, U64_MAX) >= DST_DISK_KEPT_CURRENT)
+		stake = DSTB_STAKE_DOUBT;
+	end = set->map.geo.nr_extents;
+	covered = dstb_nodes_have_data(set, node->index, DSTB_LINK_READY, 1);
+	if (covered && !unverified && !set->map.nr_doubted)
+		return stake;
+	for (extent = 0; extent < end; extent++) {
+		doubted = unverified && is_unverified(wi, extent);
+		if (covered && !doubted && !is_flagged(wi, extent))
+			continue;
+		dstb_map_get(&set->map, extent, &entry);
+		entry.flags |= doubted ? DST_DISK_EXTENT_DOUBT : 0;
+		if (dstb_extent_find(&entry, node->index) < entry.nr)
+			stake = max(stake, dstb_core_stake(set->core, &entry, node->index));
+		if (stake == (covered ? DSTB_STAKE_DOUBT : DSTB_STAKE_COPY))
+			break;
+	}
+	return stake;
+}

@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Ends doubts. A verification reads all of an extent from each holder in service, and repairs what
+ * it can't read. If that succeeds, no other holder has anything better. Otherwise the map gets the
+ * doubt, and the verification is repeated later.
+ *
+ * It compares nothing. So a doubt of the map stays while scrubs know of any difference.
+ */
+#include "resync/resync.h"
+
+#define PATIENCE	(10 * HZ)	/* of a command that waits for a verification */
+
+/* A policy may forbid the repair, so only the second read counts. */
+static int read_run(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
+		    u64 address)
+{
+	struct dstb_sync *sync = copier->sync;
+	u32 nr = dstb_write_intent_region(sync->wi, address);
+	struct dstb_region_lock lock;
+	int err;
+
+	err = dstb_sync_read(copier, &place->legs[leg], 0, place->nr_sectors, copier->from);
+	if (err != -EIO)
+		return err;
+	if (!dstb_write_intent_lock(sync->wi, &lock, nr, &sync->stop))
+		return -EAGAIN;
+	copier->locked = lock.region;
+	dstb_sync_begin(copier);
+	err = dstb_repair_read(copier, place, leg, address, nr, copier->from);
+	copier->locked = NULL;
+	dstb_write_intent_unlock(sync->wi, &lock);
+	return err ?: dstb_sync_read(copier, &place->legs[leg], 0, place->nr_sectors, copier->from);
+}
+
+/* Reads the sectors of a piece that are not lost, from one holder. */
+static int read_piece(struct dstb_sync *sync, u64 address, u32 node)
+{
+	const struct dstb_map *map = &sync->set->map;
+	u64 end = address + dstb_pieces_sectors(&map->geo, 1);
+	struct dstb_placement place;
+	struct dstb_copier *copier;
+	bool is_lost;
+	u32 len, leg;
+	int err = 0;
+
+	for (; address < end && !err; address += len) {
+		len = min_t(u32, DSTB_META_IO_SECTORS - (address & (DSTB_META_IO_SECTORS - 1)),
+			    dstb_sync_run_sectors(sync));
+		len = dstb_lost_extent(&sync->wi->lost, address, len, &is_lost);
+		if (is_lost)
+			continue;
+		dstb_locate(map, address, len, &place);
+		for (leg = 0; place.legs[leg].node != node; leg++)
+			;
+		copier = dstb_copier_get(sync);
+		copier->extent = address >> map->geo.shift;
+		err = READ_ONCE(sync->stop) ? -EAGAIN : read_run(copier, &place, leg, address);
+	}
+	return err;
+}
+
+static bool stays_and_serves(const struct dstb_sync *sync, const struct dstb_node *node)
+{
+	return dstb_node_in_sync(node) && READ_ONCE(node->ready) && !node->config.leaving &&
+	       node != READ_ONCE(sync->going);
+}
+
+/**
+ * dstb_verify_holders() - read all data of an extent from some holders
+ * @sync:	the worker
+ * @extent:	the number of the extent
+ * @holders:	some of its holders. Those that are leaving, or do not serve, are left out
+ *
+ * Context: the worker; sleeps.
+ * Return: 0; -EIO if one of them can't read it all, in spite of a repair; or -EAGAIN.
+ */
+int dstb_verify_holders(struct dstb_sync *sync, u32 extent, const struct dstb_extent *holders)
+{
+	const struct dstb_geometry *geo = &sync->set->map.geo;
+	unsigned long written = dstb_map_written(&sync->set->map, extent);
+	u64 base = dstb_extent_sectors(geo, extent);
+	u32 node, piece, i;
+	bool any = false;
+	int err = 0;
+
+	for (i = 0; i < holders->nr; i++) {
+		node = dstb_slot_node(holders->slots[i]);
+		if (!stays_and_serves(sync, sync->set->nodes[node]))
+			continue;
+		any = true;
+		for_each_set_bit(piece, &written, BIT(DST_DISK_PIECE_BITS))
+			err = err ?: read_piece(sync, base + ((u64)piece << dstb_piece_shift(geo)),
+						node);
+	}
+	return any || !written ? err : -EAGAIN;
+}
+
+/* A record that no disk can store would hold all requests. A dead disk fails reads, too. */
+static bool commit_doubt(struct dstb_sync *sync, u32 extent, bool doubt)
+{
+	struct dstb_node_set *set = sync->set;
+	bool done;
+	u32 i;
+
+	dstb_heartbeat_all(set);
+	for (i = 0; i < set->nr_data; i++)
+		if (READ_ONCE(set->nodes[i]->ready) &&
+		    READ_ONCE(set->nodes[i]->disk.failing) & BIT(WRITE))
+			return false;
+	if (!dstb_gate_enter(&sync->wi->gates, extent))
+		return false;
+	done = sync->ops->commit_doubt(set, extent, doubt);
+	dstb_gate_leave(&sync->wi->gates, extent);
+	return done;
+}
+
+/* A read that fails meanwhile raises the doubt again. So does a repair: then it reads once more. */
+static void verify_extent(struct dstb_sync *sync, u32 extent)
+{
+	unsigned long *doubted = sync->wi->gates.array.doubted;
+	struct dstb_extent entry;
+	int tries, err = 0;
+
+	dstb_map_get(&sync->set->map, extent, &entry);
+	WRITE_ONCE(sync->wi->verifying, extent + 1);
+	for (tries = 0; tries < 2 && !err && (!tries || test_bit(extent, doubted)); tries++) {
+		test_and_clear_bit(extent, doubted); /* a barrier: pairs with is_unverified() */
+		/* A single holder is read before it gets another one. */
+		err = entry.nr > 1 ? dstb_verify_holders(sync, extent, &entry) : 0;
+	}
+	if (entry.flags & DST_DISK_EXTENT_DOUBT) {
+		if (!err)
+			commit_doubt(sync, extent, false);
+	} else if (err == -EIO && commit_doubt(sync, extent, true)) {
+		clear_bit(extent, doubted);
+	} else if (err) {
+		set_bit(extent, doubted);
+	}
+	smp_store_release(&sync->wi->verifying, 0); /* pairs with is_unverified() */
+}
+
+static bool knows_differences(struct dstb_sync *sync)
+{
+	guard(spinlock_irq)(&sync->lock);
+	return sync->status.last.differing || sync->status.errors > sync->status.mended;
+}
+
+static bool is_due(const struct dstb_sync *sync, u32 extent, bool all)
+{
+	if (dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_DOUBT) {
+		clear_bit(extent, sync->wi->gates.array.doubted);
+		return all;
+	}
+	return test_bit(extent, sync->wi->gates.array.doubted);
+}
+
+/* Verifies the extents with a new doubt; with wi->reverify, also those of the map. The worker. */
+void dstb_verify_all(struct dstb_sync *sync)
+{
+	struct dstb_write_intent *wi = sync->wi;
+	const struct dstb_map *map = &sync->set->map;
+	u32 extent;
+	bool all;
+
+	if (!READ_ONCE(wi->verify) && !READ_ONCE(wi->reverify))
+		return;
+	WRITE_ONCE(sync->verifications, sync->verifications + 1);
+	WRITE_ONCE(wi->verify, false);
+	smp_mb(); /* clear the requests, then look: pairs with dstb_doubt_raise() */
+	all = READ_ONCE(wi->reverify);
+	if (all) {
+		WRITE_ONCE(wi->reverify, false);
+		WRITE_ONCE(sync->verified, jiffies);
+		all = READ_ONCE(map->nr_doubted) && !knows_differences(sync);
+	}
+	for (extent = 0; extent < map->geo.nr_extents && !READ_ONCE(sync->stop); extent++) {
+		if (!all)
+			extent = find_next_bit(wi->gates.array.doubted, map->geo.nr_extents, extent);
+		if (extent < map->geo.nr_extents && is_due(sync, extent, all)) {
+			verify_extent(sync, extent);
+			dstb_repair_all(sync);
+		}
+		cond_resched();
+	}
+	if (READ_ONCE(sync->stop))
+		WRITE_ONCE(wi->reverify, true);
+	WRITE_ONCE(sync->verifications, sync->verifications + 1);
+	wake_up_all(&wi->wait);
+}
+
+/**
+ * dstb_verify_now() - let the worker look into all doubts, and wait for some seconds
+ * @sync:	the worker
+ * @going:	a node that is about to be forgotten. It is not read, because it may hang
+ *
+ * Context: process; sleeps.
+ * Return: true if the verification has ended in time.
+ */
+bool dstb_verify_now(struct dstb_sync *sync, const struct dstb_node *going)
+{
+	u32 end = (READ_ONCE(sync->verifications) + 3) & ~1U;
+
+	WRITE_ONCE(sync->going, going);
+	smp_store_release(&sync->wi->reverify, true); /* after @going; the kick orders the rest */
+	dstb_resync_kick(sync);
+	wait_event_idle_timeout(sync->wi->wait,
+				(s32)(READ_ONCE(sync->verifications) - end) >= 0 ||
+				READ_ONCE(sync->stop), PATIENCE);
+	WRITE_ONCE(sync->going, NULL);
+	return (s32)(READ_ONCE(sync->verifications) - end) >= 0 && !READ_ONCE(sync->stop);
+}

@@ -1,0 +1,224 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# No healing, move, command or assembly erases the only good version of a sector, unless the operator asks for that.
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+
+export BATS_TEST_TIMEOUT=900
+# in_time COMMAND...: must succeed within five minutes. Healing looks only once a minute
+in_time() { for _ in {1..30}; do "$@" && return; sleep 10; done; "$@"; }
+
+# These disks exist only in virtual time. Their bad sectors can be written. sim N VERB...: see selftests/sim/disk/simdisk.c
+sim() { echo "$*" > /sys/module/simdisk/parameters/command; }
+# filled N POLICY [OPTION...]: v has 4 MiB with $old, on the first N of five such disks
+filled() {
+	requires module simdisk
+	modprobe simdisk
+	policies mirror spread linear stripe
+	for nr in {0..4}; do
+		sim "$nr" add $((12 * 2048)) 0
+		defer sim "$nr" remove
+		sim "$nr" delay 100 100
+	done
+	mapfile -t all < <(seq -f /dev/sim%g 0 $(($1 - 1)))
+	volume v --size 4M --policy "${@:2}" "${all[@]}"
+	patterns 4
+	put "$old" /dev/dst/v
+	in_sync v
+	quiet v
+	read -r good sick _ <<< "$(holders)"
+}
+# The tests are about the sectors 800 to 807. holders: prints their nodes. place NODE: their first sector on its disk
+holders() { dstctl map v 800 --json | jq -r '[.legs[].node] | join(" ")'; }
+place() { dstctl map v 800 --json | jq ".data_offset / 512 + (.legs[] | select(.node == $1) | .sector)"; }
+held_by() { [ "$(holders | wc -w)" = "$1" ]; }
+rot() { sim "$1" bad "$(place "$1")" 8; }
+# heals_around: node $good is away while the other copy has the bad sectors, and the volume heals
+heals_around() {
+	filled 4 spread --param heal=5
+	rot "$sick"
+	dstctl node suspend v "$good"
+	"$@"
+	in_time held_by 3
+	volume_is v lost 4096
+}
+
+@test "healing keeps the holder that has a lost sector; it gives that back after a restart and a change of nodes" {
+	heals_around true
+	node_is v "$good" irreplaceable true
+	not status_says 'blkdiscard|dstctl node re(place|move)'
+	refused "only good version" dstctl node remove v "$good"
+	refused "only good version" dstctl node replace v "$good" /dev/sim4
+	dstctl node add v /dev/sim4 --wait
+	stop v
+	again v "${all[@]}" /dev/sim4
+	retry 60 volume_is v lost 0
+	got "$old" /dev/dst/v
+	in_time held_by 2
+	got "$old" /dev/dst/v
+	dstctl volume scrub v --wait
+}
+
+@test "a lost sector comes back while another holder is away, and that one gets it later" {
+	heals_around true
+	dstctl volume rebalance v --pause
+	dstctl node suspend v "$sick"
+	dstctl node resume v "$good"
+	retry 60 volume_is v lost 0
+	dstctl node resume v "$sick"
+	in_sync v
+	dstctl volume scrub v --wait
+	volume_is v repaired 0
+	got "$old" /dev/dst/v
+}
+
+@test "a holder that has missed a write nearby keeps its version, which only the operator can accept" {
+	heals_around dd if="$BATS_TEST_TMPDIR/old" of=/dev/dst/v bs=4k count=1 oflag=direct status=none
+	dstctl node resume v "$good"
+	sleep 130
+	dstctl volume resize v --size 5M
+	held_by 3
+	not reads $((800 * 512))
+	status_says "node $good may still have them. Its version MAY BE OLD"
+	for nr in $(holders); do [ "$nr" = "$good" ] || dstctl volume scrub v --repair --source "$nr" --wait || true; done
+	volume_is v lost 4096
+	dstctl volume scrub v --repair --source "$good" --wait
+	got "$old" /dev/dst/v
+	in_time held_by 2
+}
+
+@test "--discard removes a node that may have lost sectors" {
+	heals_around true
+	in_time node_is v "$good" used $((1 << 20))
+	dstctl node remove v "$good" --discard
+	volume_is v nr_nodes 3
+	volume_is v lost 4096
+}
+
+@test "copies that differ all stay until a repair, also across a restart" {
+	filled 3 mirror
+	spoil /dev/sim0 $((800 * 512)) 4096
+	not dstctl volume scrub v --wait
+	stop v
+	again v "${all[@]}"
+	volume_is v doubtful $((1 << 20))
+	refused "only good version" dstctl node remove v 1
+	dstctl volume policy v linear --discard
+	sleep 130
+	held_by 3
+	dstctl volume scrub v --repair --source 1 --wait
+	in_time held_by 1
+	volume_is v doubtful 0
+	got "$old" /dev/dst/v
+}
+
+@test "a disk that is replaced stays while the copies differ" {
+	filled 2 mirror
+	spoil /dev/sim0 $((800 * 512)) 4096
+	not dstctl volume scrub v --wait
+	refused "only good version" dstctl node replace v 1 /dev/sim2 --wait
+	sleep 130
+	status_says "node 1 can't leave"
+	dstctl volume scrub v --repair --source 1 --wait
+	in_time volume_is v nr_nodes 2
+	got "$old" /dev/dst/v
+}
+
+@test "after a failed read, neither a command nor a blank disk takes the place of the copy that is away" {
+	filled 2 mirror
+	dstctl node suspend v 1
+	rot 0
+	not reads $((800 * 512))
+	refused "only good version" dstctl node replace v 1 /dev/sim2
+	refused "only good version" dstctl node remove v 1
+	dd if=/dev/sim1 of="$BATS_TEST_TMPDIR/disk" bs=1M status=none
+	dd if=/dev/sim2 of=/dev/sim1 bs=1M oflag=direct status=none
+	dstctl node resume v 1
+	because 1 rejected "the old one may have data"
+	dd if="$BATS_TEST_TMPDIR/disk" of=/dev/sim3 bs=1M oflag=direct status=none
+	dstctl node replace v 1 /dev/sim3
+	in_sync v
+	in_time volume_is v doubtful 0
+	got "$old" /dev/dst/v
+}
+
+@test "a failed read that was repaired keeps no node" {
+	filled 3 mirror
+	dstctl node suspend v 2
+	rot 0
+	for _ in {1..20}; do got "$old" /dev/dst/v; done
+	dstctl node replace v 2 /dev/sim3
+	in_sync v
+	volume_is v doubtful 0
+}
+
+@test "the removal of a copy first repairs a bad sector that nobody has read" {
+	filled 2 mirror
+	rot 0
+	dstctl node remove v 1
+	volume_is v nr_nodes 1
+	got "$old" /dev/dst/v
+}
+
+@test "a removal that can't read the other copies at once leaves that to a pass" {
+	filled 2 mirror
+	rot 0
+	sim 0 delay 3000000 100
+	dstctl node remove v 1
+	node_is v 1 leaving true
+	sim 0 delay 100 100
+	in_time volume_is v nr_nodes 1
+	got "$old" /dev/dst/v
+}
+
+@test "fewer copies: the copy that stays is read first, and one that is away stays if that fails" {
+	filled 2 mirror
+	rot 0
+	dstctl node suspend v 1
+	dstctl volume policy v linear --discard
+	sleep 130
+	equal used "$(used)" "4 1"
+	dstctl node resume v 1
+	in_time held_by 1
+	got "$old" /dev/dst/v
+}
+
+@test "a new policy inherits the copies, or needs --discard" {
+	filled 4 spread --param copies=3 --param min_copies=2 --param spare=0
+	dstctl volume policy v stripe --wait
+	equal copies "$(volume_field v least_copies) $(volume_field v min_copies)" "3 2"
+	refused "has 3 copies, and policy 'linear' would keep only 1" dstctl volume policy v linear
+	refused "would keep only 1" dstctl volume set v --unset-param copies --unset-param min_copies
+	run -0 dstctl volume set v --param copies=2
+	equal warning "${lines[0]}" "dstctl: warning: volume v has 3 copies, and will keep only 2"
+}
+
+@test "an outdated node with the last copy is not replaced, and the status does not advise that" {
+	filled 5 spread
+	dstctl node suspend v "$good"
+	put "$new" /dev/dst/v
+	dstctl node suspend v "$sick"
+	refused "last copy" dstctl node replace v "$good" "$(disk a 12)"
+	status_says 'dstctl volume assemble v --rescue --dry-run'
+	not status_says 'node replace'
+}
+
+@test "an assembly from a snapshot alone does not overwrite it" {
+	mirrored 3 8
+	patterns 1
+	put "$old" /dev/dst/v
+	quiet v
+	snapshot=$(disk s 8)
+	dd if=/dev/d1 of="$snapshot" bs=1M iflag=direct oflag=direct status=none
+	put "$new" /dev/dst/v
+	quiet v
+	stop v
+	before=$(sum "$snapshot")
+	refused "old copy of node 1" dstctl volume assemble v "$snapshot"
+	equal snapshot "$(sum "$snapshot")" "$before"
+	again v "$snapshot" "${where[0]}"
+	in_sync v
+	got "$new" "$snapshot"
+}
