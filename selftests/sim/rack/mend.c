@@ -73,7 +73,11 @@ void nodes_tend(void)
 	unsigned int disk;
 
 	for_each_disk(disk, view.members & ~view.working & ~faulty_disks() & ~faults.was_full) {
-		if (view.nameless & BIT(disk))
+		/* A change of the members has ended before the new disk got its superblock. */
+		if (view.rejected & faults.unfinished & BIT(disk))
+			dstctl_or_discard(false, "node replace v %u %s --overwrite",
+					  view.nodes[disk], bay_names(BIT(disk), false));
+		else if (view.nameless & BIT(disk))
 			dstctl(0, "node replace v %u %s", view.nodes[disk],
 			       bay_names(BIT(disk), false));
 		else
@@ -245,7 +249,7 @@ static void replace_dead(unsigned int disk, unsigned int dead)
 	disk_renew(spare);
 	for (tries = 0; tries < 10; tries++) {
 		if (view.members & BIT(disk) ?
-		    dstctl_or_discard(true, "node replace v %u %s --overwrite", view.nodes[disk],
+		    dstctl_or_discard(true, "node replace v %u %s --overwrite",
 				      bay_names(BIT(spare), false)) :
 		    dstctl_or_discard(true, "node add v %s --overwrite",
 				      bay_names(BIT(spare), true)))

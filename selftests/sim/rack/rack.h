@@ -89,6 +89,7 @@ struct view {
 	unsigned int members;
 	unsigned int in_sync;
 	unsigned int working; /* in sync, in a resync, or trailing */
+	unsigned int rejected;
 	unsigned int nameless; /* DST does not know where they are */
 	unsigned int leaving;
 	unsigned int roomy; /* have a free slot */

@@ -23,7 +23,10 @@ bool has_word;
 static double disturbed = -CALM;
 static unsigned int surveyed[MOST_EXTENTS]; /* the holders of each extent at its last survey */
 
-/* The cells of an extent lie in two of its MiB, so that most of a large extent stays unwritten. */
+/*
+ * The cells of an extent lie in two of its MiB, so that most of a large extent stays unwritten. No
+ * two touch: a disk would merge their requests, and a bad sector would fail both.
+ */
 void truth_draw(u64 seed)
 {
 	unsigned int blocks = MIB / CELL_BYTES / (CELLS / 2), e, i;
@@ -33,7 +36,7 @@ void truth_draw(u64 seed)
 		begins[0] = draw(&random, 2) ? 0 : draw(&random, mibs) * MIB;
 		begins[1] = draw(&random, 2) ? (mibs - 1) * MIB : draw(&random, mibs) * MIB;
 		for (i = 0; i < CELLS; i++) {
-			u64 block = i / 2 * blocks + draw(&random, blocks / 2) * 2 + i % 2;
+			u64 block = i / 2 * blocks + draw(&random, blocks / 4) * 4 + i % 2 * 2;
 
 			fates[e].cells[i] = (struct cell){
 				.extent = e,

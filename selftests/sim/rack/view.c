@@ -58,6 +58,8 @@ static int see_node(const struct dst_node_info *info, void *arg)
 	if (info->state == DST_NODE_STATE_IN_SYNC || info->state == DST_NODE_STATE_SYNCING ||
 	    info->state == DST_NODE_STATE_TRAILING)
 		seen->working |= bit;
+	if (info->state == DST_NODE_STATE_REJECTED)
+		seen->rejected |= bit;
 	if (!*info->where)
 		seen->nameless |= bit;
 	if (info->leaving)
