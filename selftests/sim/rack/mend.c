@@ -250,7 +250,7 @@ static void replace_dead(unsigned int disk, unsigned int dead)
 	for (tries = 0; tries < 10; tries++) {
 		if (view.members & BIT(disk) ?
 		    dstctl_or_discard(true, "node replace v %u %s --overwrite",
-				      bay_names(BIT(spare), false)) :
+				      view.nodes[disk], bay_names(BIT(spare), false)) :
 		    dstctl_or_discard(true, "node add v %s --overwrite",
 				      bay_names(BIT(spare), true)))
 			return;
