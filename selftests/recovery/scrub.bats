@@ -62,8 +62,11 @@ load ../lib/members
 	dm_heal flaw /dev/b
 	refused "4k differ" dstctl volume scrub v --wait
 	dstctl node replace v 1 /dev/d
-	in_sync v
+	# The old disk stays while the copies differ.
+	retry 60 works 2
+	got "$new" /dev/d
 	dstctl volume scrub v --wait --repair
+	in_sync v
 	got "$new" /dev/a
 }
 
