@@ -4,7 +4,7 @@
  * them. There are three reasons for doubt:
  *
  * - A read has failed, and resync/verify.c has not read the holders since. Only memory has that.
- * - The map has DST_DISK_EXTENT_DOUBT: a holder stays unreadable, or a scrub has found a difference.
+ * - The map has DST_DISK_EXTENT_DOUBT: a holder stays unreadable, or a scrub found a difference.
  * - A holder was away or outdated when sectors were lost, so it may still have them.
  *
  * The functions run in any context, while the map is not replaced.
@@ -122,6 +122,12 @@ bool dstb_doubt_keep(struct dstb_write_intent *wi, u32 extent, const struct dstb
 	return true;
 }
 
+/* A new disk gets data only after it has stored a record, and has joined. */
+static bool has_got_nothing(const struct dstb_member *m)
+{
+	return m->doubt == DSTB_DOUBT_INVALID && !m->gen.term;
+}
+
 /**
  * dstb_node_stake() - find out what the volume could lose with the disk of a node
  * @wi:		the bitmap of the volume
@@ -140,7 +146,8 @@ enum dstb_stake dstb_node_stake(struct dstb_write_intent *wi, const struct dstb_
 	bool covered, doubted;
 	u32 extent, end;
 
-	if (node->config.witness || !dstb_node_is_listed(node))
+	if (node->config.witness || !dstb_node_is_listed(node) ||
+	    has_got_nothing(&set->core->members[node->index]))
 		return stake;
 	if (dstb_node_kept(wi, node, 0, U64_MAX) >= DST_DISK_KEPT_CURRENT)
 		stake = DSTB_STAKE_DOUBT;

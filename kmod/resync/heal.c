@@ -2,7 +2,7 @@
 /*
  * Gets lost sectors back from a copy that has their data and can read it now: one that could not
  * read it before, or one that was away and has missed nothing in their region. A copy that has
- * missed writes there may have an old version. It counts only if the operator names it for a repair.
+ * missed writes there may have an old version. It counts only if a repair names it as its source.
  *
  * The other copies get the data as from a write request.
  */

@@ -175,7 +175,8 @@ void dstb_verify_all(struct dstb_sync *sync)
 	}
 	for (extent = 0; extent < map->geo.nr_extents && !READ_ONCE(sync->stop); extent++) {
 		if (!all)
-			extent = find_next_bit(wi->gates.array.doubted, map->geo.nr_extents, extent);
+			extent = find_next_bit(wi->gates.array.doubted, map->geo.nr_extents,
+					       extent);
 		if (extent < map->geo.nr_extents && is_due(sync, extent, all)) {
 			verify_extent(sync, extent);
 			dstb_repair_all(sync);
