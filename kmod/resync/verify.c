@@ -187,6 +187,7 @@ void dstb_verify_all(struct dstb_sync *sync)
 		WRITE_ONCE(wi->reverify, true);
 	WRITE_ONCE(sync->verifications, sync->verifications + 1);
 	wake_up_all(&wi->wait);
+	sync->set->ops->changed(sync->set); /* a leaving node may have waited for this */
 }
 
 /**
