@@ -217,6 +217,8 @@ void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch)
 	/* A new holder gets all data. Without one, those that stay must show that they have it. */
 	if (!dstb_count_new(m->from, &m->s->to)) {
 		m->s->err = dstb_verify_holders(m->sync, m->s->extent, &m->s->to);
+		if (m->s->err == -EIO)
+			dstb_doubt_raise(m->sync->wi, m->s->extent);
 		return;
 	}
 	m->copying = &gates->copying[batch->nr_copying++];

@@ -243,9 +243,12 @@ int dstb_repair_read(struct dstb_copier *copier, const struct dstb_placement *pl
 	if (err != -EIO)
 		return err;
 	atomic64_inc(&node->stats.errors);
-	dstb_doubt_raise(sync->wi, dstb_region_extent(sync->wi, nr));
 	damage.repair = should_repair(sync, node, sector, place->nr_sectors);
-	return READ_ONCE(node->ready) ? read_damaged(&damage, buf) : -EAGAIN;
+	err = READ_ONCE(node->ready) ? read_damaged(&damage, buf) : -EAGAIN;
+	/* Not if the data was found: a move that passes lost sectors would cancel itself. */
+	if (err == -EIO)
+		dstb_doubt_raise(sync->wi, dstb_region_extent(sync->wi, nr));
+	return err;
 }
 
 /* ---- sectors that no copy can read ---- */

@@ -114,7 +114,7 @@ static bool commit_doubt(struct dstb_sync *sync, u32 extent, bool doubt)
 	return done;
 }
 
-/* A read that fails meanwhile raises the doubt again. So does a repair: then it reads once more. */
+/* A read that fails meanwhile raises the doubt again. Then it reads once more. */
 static void verify_extent(struct dstb_sync *sync, u32 extent)
 {
 	unsigned long *doubted = sync->wi->gates.array.doubted;
