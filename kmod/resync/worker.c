@@ -441,6 +441,9 @@ static int scrub(struct dstb_sync *sync, bool stuck, bool moves)
 			finish_scrub(sync);
 			break;
 		}
+		/* Its source may have lost sectors, and it may have begun after the last try. */
+		if (!nr && READ_ONCE(sync->repair))
+			dstb_heal_all(sync);
 		if (scrub_region(sync, nr))
 			return -EAGAIN;
 		advance_scrub(sync, nr);

@@ -84,7 +84,8 @@ heals_around() {
 	status_says "node $good may still have them. Its version MAY BE OLD"
 	for nr in $(holders); do [ "$nr" = "$good" ] || dstctl volume scrub v --repair --source "$nr" --wait || true; done
 	volume_is v lost 4096
-	dstctl volume scrub v --repair --source "$good" --wait
+	dstctl volume scrub v --repair --source "$good"
+	retry 5 volume_is v lost 0
 	got "$old" /dev/dst/v
 	in_time held_by 2
 }
