@@ -15,6 +15,21 @@ stock_tests="boot data dm-thin howto-integrity load smoke tls"
 # shellcheck disable=SC2034 # likewise
 debug_tests="churn"
 
+# The outermost script of this run, or the make that has started it.
+if [ -z "${DST_RUN-}" ]; then
+	export DST_RUN=$$
+	[ "$(cat /proc/$PPID/comm 2> /dev/null)" != make ] || DST_RUN=$PPID
+fi
+
+# is_wanted: false if a script above this shell has ended, even by SIGKILL. Its children have got another parent then.
+is_wanted() {
+	local pid=$BASHPID stat
+	while [ "$pid" != "$DST_RUN" ]; do
+		read -r stat 2> /dev/null < "/proc/$pid/stat" || return
+		read -r _ pid _ <<< "${stat##*) }"
+	done
+}
+
 die() { echo "${0##*/}: $*" >&2; exit 2; }
 discard() { rm -rf --one-file-system "$1"; }    # keeps the contents of file systems that are mounted in there
 
