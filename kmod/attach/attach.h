@@ -111,6 +111,7 @@ struct dstb_attachment {
 static inline void dstb_attach_ask(struct dstb_attachment *att, enum dstb_request_bit request)
 {
 	set_bit(request, &att->requests);
+	smp_mb__after_atomic(); /* ask, then wake: pairs with thread_fn() */
 	complete(&att->news);
 }
 

@@ -166,7 +166,7 @@ static int thread_fn(void *arg)
 
 	for (;;) {
 		reinit_completion(&att->news);
-		smp_mb(); /* forget old news, then look: no request is lost */
+		smp_mb(); /* forget old news, then look: pairs with dstb_attach_ask() */
 		if (test_bit(DSTB_ASK_END, &att->requests))
 			break;
 		wait_for_completion_interruptible_timeout(&att->news, step(att));

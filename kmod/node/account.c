@@ -152,6 +152,7 @@ void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status)
 	/* All CPUs share this, so write it only once in a jiffy. */
 	if (unlikely(jiffies - READ_ONCE(node->health.answered)) && status != BLK_STS_TRANSPORT)
 		WRITE_ONCE(node->health.answered, jiffies);
+	smp_mb__before_atomic(); /* note the write, then count: pairs with dstb_node_busy() */
 	atomic_dec(&leg->counts->in_flight);
 	smp_mb__after_atomic(); /* count, then check the node: pairs with dstb_node_busy() */
 	if (unlikely(!READ_ONCE(node->ready)))

@@ -22,7 +22,8 @@ static void set_data_state(struct dstb_node *node, enum dstb_data_state data_sta
 	spin_lock_irqsave(&node->lock, flags);
 	/* Store after @lacks: pairs with dstb_node_has_region(). */
 	smp_store_release(&node->data_state, data_state);
-	WRITE_ONCE(node->ready, ready);
+	/* Store after set->joins: pairs with has_lost_its_bit(). */
+	smp_store_release(&node->ready, ready);
 	/* A write fails if it skips a node in sync. One that skips a joining node would succeed. */
 	node->pending.fail_fast &= !ready && data_state == DSTB_DATA_IN_SYNC;
 	if (ready && !list_empty(&node->pending.legs))
@@ -294,6 +295,8 @@ void dstb_node_report_loss(struct dstb_node *node)
 		pr_err("volume %s: node %u may have lost writes with its cache. All flushes fail until 'dstctl volume clear'\n",
 		       set->client.name, node->index);
 	atomic_inc(&set->losses);
+	/* Count, then call the node flushed: pairs with the end of the legs in dstb_flush_go(). */
+	smp_mb__after_atomic();
 }
 
 /**

@@ -186,7 +186,7 @@ static bool has_lost_its_bit(const struct dstb_leg *leg)
 {
 	if (likely(!leg->req->order) || leg->req->internal)
 		return false;
-	smp_rmb(); /* read node->ready, then the count: pairs with make_ready() */
+	smp_rmb(); /* read node->ready, then the count: pairs with set_data_state() */
 	return atomic_read(&leg->node->set->joins) != leg->req->joins;
 }
 

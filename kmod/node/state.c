@@ -142,6 +142,7 @@ u32 dstb_node_busy(struct dstb_node *node)
 	/* Read both under the lock, because a leg leaves the two counts one after the other. */
 	nr = dstb_counts_in_flight(node->stats.counts) - node->pending.nr;
 	spin_unlock_irqrestore(&node->lock, flags);
+	smp_mb(); /* the count, then what the legs have noted: pairs with dstb_node_leg_ended() */
 	return nr;
 }
 

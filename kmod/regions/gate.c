@@ -119,6 +119,7 @@ void dstb_gate_mark_stale(struct dstb_gates *gates, u64 address, u64 nr_sectors)
 	u64 offset = address - dstb_extent_sectors(gates->geo, extent);
 	struct dstb_copying *copying = gates->copying;
 
+	smp_mb(); /* change the entry, then mark: pairs with copy_stale() */
 	for (; copying < gates->copying + DSTB_MAX_COPYING; copying++) {
 		if (READ_ONCE(copying->extent) != extent)
 			continue;

@@ -302,7 +302,8 @@ bool dstb_write_intent_check_flush(struct dstb_write_intent *wi)
 		return false;
 	if (time_before(jiffies, wi->doubt_stamp + HZ))
 		return true;
-	WRITE_ONCE(wi->doubt, false);
+	/* Clear the flag, then read the bits: pairs with dstb_write_intent_flush_failed(). */
+	smp_store_mb(wi->doubt, false);
 	wi->doubt_stamp = jiffies;
 	dstb_write_intent_all_unclean(wi);
 	return false;
@@ -318,7 +319,8 @@ bool dstb_write_intent_check_flush(struct dstb_write_intent *wi)
  */
 void dstb_write_intent_flush_failed(struct dstb_write_intent *wi)
 {
-	WRITE_ONCE(wi->doubt, true);
+	/* Store after the bits of the writes: pairs with dstb_write_intent_check_flush(). */
+	smp_store_release(&wi->doubt, true);
 	dstb_nodes_kick_commit(wi->set);
 }
 
@@ -586,8 +588,8 @@ static u32 collect_bits(struct dstb_write_intent *wi, u32 max, struct list_head 
 	struct dstb_region *region;
 	u32 nr, found = 0;
 
-	/* Clear the flag first, so that a new request for a sweep is not lost. */
-	WRITE_ONCE(wi->sweep, false);
+	/* Clear the flag, then look: pairs with dstb_write_intent_sweep(). */
+	smp_store_mb(wi->sweep, false);
 	for_each_set_bit(nr, wi->bits, wi->nr_regions) {
 		if (found == max)
 			break;
@@ -742,7 +744,7 @@ void dstb_write_intent_sweep(struct dstb_write_intent *wi)
 {
 	if (!wi->bits)
 		return;
-	WRITE_ONCE(wi->sweep, true);
+	smp_store_release(&wi->sweep, true); /* after the reason: pairs with collect_bits() */
 	dstb_meta_later(&wi->clean_work, HZ);
 }
 

@@ -161,7 +161,7 @@ static void tconn_sent(struct dstb_conn *conn, struct dstb_msg *msg)
 		clear_bit_unlock(0, &tc->pong_busy);
 		dstb_conn_resume(conn);
 	} else if (msg == &tc->leaving) {
-		clear_bit(0, &tc->leaving_busy);
+		clear_bit_unlock(0, &tc->leaving_busy); /* pairs with dstb_tconn_leaving() */
 	} else if (msg != &tc->bye && msg != &tc->answer) {
 		dstb_export_io_sent(msg);
 	}
