@@ -61,6 +61,7 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_LAG, "lag", NULL },
 	{ DST_A_NODE_LAG_MS, "lag-ms", NULL },
 	{ DST_A_NODE_ASYNCHRONOUS, "asynchronous", NULL },
+	{ DST_A_NODE_RESYNC_PUT_OFF, "resync-put-off", NULL },
 	{ DST_A_NODE_HEDGED, "hedged", NULL },
 	{ DST_A_NODE_HEAL_LEFT_MS, "heal-left-ms", NULL },
 	{ DST_A_NODE_IRREPLACEABLE, "irreplaceable", NULL },
@@ -866,6 +867,9 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_ASYNCHRONOUS:
 			info->asynchronous = true;
+			break;
+		case DST_A_NODE_RESYNC_PUT_OFF:
+			info->resync_put_off = true;
 			break;
 		case DST_A_NODE_HEDGED:
 			info->hedged = dsti_u64(attr);

@@ -93,6 +93,7 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_KEEPS_LOST + 1] = {
 	[DST_A_NODE_LAG] = { .type = NLA_U64, },
 	[DST_A_NODE_LAG_MS] = { .type = NLA_U32, },
 	[DST_A_NODE_ASYNCHRONOUS] = { .type = NLA_FLAG, },
+	[DST_A_NODE_RESYNC_PUT_OFF] = { .type = NLA_FLAG, },
 	[DST_A_NODE_HEDGED] = { .type = NLA_U64, },
 	[DST_A_NODE_HEAL_LEFT_MS] = { .type = NLA_U64, },
 	[DST_A_NODE_IRREPLACEABLE] = { .type = NLA_FLAG, },

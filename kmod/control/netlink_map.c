@@ -83,7 +83,7 @@ int dstb_netlink_put_map(struct sk_buff *skb, struct dstb_volume *vol)
 	       put_flag(skb, DST_A_VOLUME_MOVES_PAUSED,
 			dstb_moves_have(&vol->moves, DST_DISK_MOVES_PAUSED)) ?:
 	       put_flag(skb, DST_A_VOLUME_RESYNC_PAUSED, sync && READ_ONCE(sync->paused)) ?:
-	       put_flag(skb, DST_A_VOLUME_RESYNC_DEFERRED, sync && READ_ONCE(sync->deferred)) ?:
+	       put_flag(skb, DST_A_VOLUME_RESYNC_DEFERRED, sync && dstb_resync_is_deferred(sync)) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_MOVE_DONE, status.done) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_MOVE_TOTAL, status.total) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_NO_ROOM, status.no_room) ?:

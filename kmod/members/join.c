@@ -82,14 +82,28 @@ static unsigned long probation(const struct dstb_node *node)
 									dstb_watch_probation(node);
 }
 
+/* A resync makes a whole copy useless until it ends. So it does not begin only to wait. */
+static enum dstb_put_off put_off(struct dstb_node *node)
+{
+	bool whole;
+
+	spin_lock_irq(&node->set->lock);
+	whole = dstb_core_is_old_copy(node->set->core, node->index);
+	spin_unlock_irq(&node->set->lock);
+	return whole ? dstb_resync_put_off(dstb_members_of(node->set)->sync, node) :
+		       DSTB_PUT_OFF_NO;
+}
+
 static enum dstb_join decide(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
+	enum dstb_put_off by = put_off(node);
 	enum dstb_join how;
 	bool loss;
 
 	spin_lock_irq(&members->set->lock);
-	how = dstb_core_join(members->set->core, node->index, !probation(node), &loss);
+	WRITE_ONCE(node->sync.put_off, by);
+	how = dstb_core_join(members->set->core, node->index, !by && !probation(node), &loss);
 	dstb_nodes_publish(members->set);
 	spin_unlock_irq(&members->set->lock);
 	if (loss) {
@@ -211,6 +225,10 @@ void dstb_join_explain(struct dstb_node *node)
 	else if (!dstb_node_in_sync(node) && probation(node))
 		strscpy(reason,
 			"connected; it has stalled writes repeatedly, so its resync waits until it is steady");
+	else if (node->sync.put_off == DSTB_PUT_OFF_OPERATOR)
+		strscpy(reason, "connected; its resync is paused");
+	else if (node->sync.put_off == DSTB_PUT_OFF_POLICY)
+		strscpy(reason, "connected; its resync waits for the policy");
 	if (*reason && node->up && !node->ready)
 		dstb_events_post(&node->events, DSTB_ON_WAITS, reason);
 	spin_unlock_irq(&set->lock);

@@ -293,6 +293,9 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	count_stalls(node, max(disk_ms, peer_ms), limit);
 	dstb_heartbeat_tick(node, disk_ms >= limit);
 	retry_if_missed(node);
+	/* The policy may have changed its mind. */
+	if (READ_ONCE(node->sync.put_off) == DSTB_PUT_OFF_POLICY)
+		dstb_nodes_kick_commit(node->set);
 	flaps = node->health.stalling && READ_ONCE(node->ready) && dstb_watch_is_flapping(node);
 	if (!ops->abort) {
 		if (disk_ms >= limit || flaps || holds_up_trailing(node))

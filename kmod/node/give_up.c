@@ -50,6 +50,8 @@ static void publish_member(struct dstb_node *node, const struct dstb_member *m, 
 
 	WRITE_ONCE(node->marks, m->marks | (m->data == DSTB_DATA_IN_SYNC ? DSTB_MARK_CURRENT : 0));
 	WRITE_ONCE(node->up, m->link);
+	if (m->link != DSTB_LINK_UP)
+		WRITE_ONCE(node->sync.put_off, DSTB_PUT_OFF_NO);
 	if (!m->link && dstb_node_trails(node))
 		node->backlog.ops->close(node);
 	if (node->ready && !ready)

@@ -351,6 +351,13 @@ struct dstb_node_trail {
 	unsigned long recorded;
 };
 
+/* Who keeps a whole copy from its resync. */
+enum dstb_put_off {
+	DSTB_PUT_OFF_NO,
+	DSTB_PUT_OFF_OPERATOR,
+	DSTB_PUT_OFF_POLICY,
+};
+
 /**
  * struct dstb_node_sync - the resync of a node
  * @lacks:	while the node is syncing, a bit for each region that it lacks. Allocated before the
@@ -366,6 +373,7 @@ struct dstb_node_trail {
  * @wrong:	sectors in which the last scrub has found this copy to be the wrong one
  * @stamp:	jiffies when its resync began
  * @blank:	its disk is new, and has no older version of what it lacks
+ * @put_off:	enum dstb_put_off, as of its last try to join with this link. Read anywhere
  */
 struct dstb_node_sync {
 	unsigned long *lacks;
@@ -379,6 +387,7 @@ struct dstb_node_sync {
 	u64 wrong;
 	unsigned long stamp;
 	bool blank;
+	u8 put_off;
 };
 
 /**

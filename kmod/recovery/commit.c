@@ -51,6 +51,22 @@ static bool is_quorum_up(const struct dstb_core *core, u16 without_mark)
 }
 
 /**
+ * dstb_core_keeps_old_map() - decide whether a member must not store the latest record
+ * @core:	the core
+ * @i:		the member
+ *
+ * A copy is whole only together with its map. So an outdated one gets no record with a later map,
+ * until it is marked as inconsistent: for its resync, or because the volume needs its vote or data.
+ *
+ * Return: true if it is outdated and whole, and the map has changed since its last record.
+ */
+bool dstb_core_keeps_old_map(const struct dstb_core *core, u32 i)
+{
+	return dstb_core_is_old_copy(core, i) &&
+	       dstb_gen_before(core->members[i].gen, core->record.map_gen);
+}
+
+/**
  * dstb_core_has_quorum() - decide whether this machine may write
  * @core:	the core
  *
@@ -154,6 +170,28 @@ static bool has_source(const struct dstb_core *core)
 	return false;
 }
 
+/* Marks as many whole copies as inconsistent as a commit needs. Returns true if there are any. */
+static bool enlist_votes(struct dstb_core *core)
+{
+	bool voters[DSTB_MAX_MEMBERS] = {}, any = false;
+	struct dstb_member *m = core->members;
+	u32 i;
+
+	if (!is_quorum_up(core, DSTB_MARK_MISSED))
+		return false;
+	for (i = 0; i < core->record.nr; i++)
+		voters[i] = m[i].link && !(m[i].marks & DSTB_MARK_MISSED) &&
+			    !dstb_core_keeps_old_map(core, i);
+	for (i = 0; i < core->record.nr && !is_quorum(core, voters, core->forced); i++) {
+		if (!m[i].link || !dstb_core_keeps_old_map(core, i))
+			continue;
+		m[i].marks |= DSTB_MARK_INCONSISTENT;
+		voters[i] = true;
+		any = true;
+	}
+	return any;
+}
+
 /**
  * dstb_core_propose() - make a new record, if there is news and a quorum could store it
  * @core:	the core
@@ -178,6 +216,8 @@ bool dstb_core_propose(struct dstb_core *core)
 		ignored = 0;
 	for (i = 0; i < record->nr; i++)
 		news |= changed_flags(core, i) & ~ignored;
+	if (news || core->phase != DSTB_COMMITTED)
+		news |= enlist_votes(core);
 	if (news)
 		dstb_core_new_record(core);
 	return news;
@@ -216,7 +256,8 @@ enum dstb_write dstb_core_begin_write(struct dstb_core *core, u32 i)
 	if (core->phase == DSTB_CLAIMING)
 		return m->marks & DSTB_MARK_PROMISED || !m->gen.term ? DSTB_WRITE_NOTHING :
 								       DSTB_WRITE_PROMISE;
-	if (core->record.gen.term != core->term || !dstb_gen_before(m->gen, core->record.gen))
+	if (core->record.gen.term != core->term || !dstb_gen_before(m->gen, core->record.gen) ||
+	    dstb_core_keeps_old_map(core, i))
 		return DSTB_WRITE_NOTHING;
 	/* Only its old superblock may show that its data is bad. Keep it until our record does. */
 	if (data_flags(core, i) & changed_flags(core, i) &

@@ -113,6 +113,15 @@ struct dstb_core {
 	struct dstb_member members[DSTB_MAX_MEMBERS];
 };
 
+/* Returns true if member @i is outdated and whole. */
+static inline bool dstb_core_is_old_copy(const struct dstb_core *core, u32 i)
+{
+	const struct dstb_member *m = &core->members[i];
+
+	return m->data == DSTB_DATA_OUTDATED && m->doubt != DSTB_DOUBT_INVALID &&
+	       !(m->marks & DSTB_MARK_INCONSISTENT) && !dstb_record_is_witness(&core->record, i);
+}
+
 /* ---- commit.c ---- */
 
 enum dstb_write {
@@ -130,6 +139,7 @@ static inline DSTB_COUNTER dstb_term_above(DSTB_COUNTER above, DSTB_COUNTER owne
 }
 
 void dstb_core_claim(struct dstb_core *core, DSTB_COUNTER above);
+bool dstb_core_keeps_old_map(const struct dstb_core *core, u32 i);
 bool dstb_core_has_quorum(const struct dstb_core *core);
 bool dstb_core_has_lease(const struct dstb_core *core, const bool *renewed);
 bool dstb_core_sync_changed(const struct dstb_core *core);
@@ -222,7 +232,7 @@ bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *l
 		       enum dstb_doubt doubt);
 bool dstb_core_has_source(const struct dstb_core *core, u32 i);
 u32 dstb_core_awaited(const struct dstb_core *core, u32 i);
-enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool steady, bool *loss);
+enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool resync, bool *loss);
 bool dstb_core_ready(struct dstb_core *core, u32 i);
 bool dstb_core_synced(struct dstb_core *core, u32 i);
 bool dstb_core_may_equalize(const struct dstb_core *core);

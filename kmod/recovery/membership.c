@@ -195,10 +195,9 @@ bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *l
 		return true;
 	if (dstb_record_is_survivor(&label->record, dstb_record_find(&label->record, label->id)))
 		m->marks |= DSTB_MARK_SURVIVOR;
-	/* It gets a later map, or its disk has this flag from a record that was never committed. */
+	/* Its disk may have this flag from a record that was never committed. */
 	if (m->data != DSTB_DATA_IN_SYNC && !dstb_record_is_witness(&core->record, i) &&
-	    (dstb_gen_before(m->gen, core->record.map_gen) ||
-	     dstb_label_own_flags(label) & DST_DISK_NODE_INCONSISTENT))
+	    dstb_label_own_flags(label) & DST_DISK_NODE_INCONSISTENT)
 		m->marks |= DSTB_MARK_INCONSISTENT;
 	/* A promise alone fences no writer: the other one may have given up. */
 	if (label->promised > core->term)
@@ -302,13 +301,13 @@ static enum dstb_join join_outdated(struct dstb_core *core, u32 i)
  * dstb_core_join() - ask how to bring a member whose link is up into service
  * @core:	the core, between two rounds of writes
  * @i:		the member
- * @steady:	false keeps an outdated member from its resync, because it fails too often
+ * @resync:	false puts the resync of an outdated member off
  * @loss:	gets true if the volume goes on with a copy that has lost its cache. Flushes
  *		must fail then, and all regions in the bitmap may differ
  *
  * Return: what to do.
  */
-enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool steady, bool *loss)
+enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool resync, bool *loss)
 {
 	struct dstb_member *m = &core->members[i];
 
@@ -326,10 +325,14 @@ enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool steady, bool *
 	    !dstb_core_is_redundant(core, i, DSTB_OTHERS_EXPECTED)) {
 		if (m->marks & DSTB_MARK_TRAILING)
 			return DSTB_JOIN_NOTHING;
+		if (dstb_core_keeps_old_map(core, i)) {
+			m->marks |= DSTB_MARK_INCONSISTENT;
+			return DSTB_JOIN_AGAIN;
+		}
 		m->doubt = DSTB_DOUBT_NONE;
 		return join_in_sync(core, i, loss);
 	}
-	return steady ? join_outdated(core, i) : DSTB_JOIN_NOTHING;
+	return resync ? join_outdated(core, i) : DSTB_JOIN_NOTHING;
 }
 
 /**

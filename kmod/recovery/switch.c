@@ -142,19 +142,11 @@ void dstb_core_switch_extent(struct dstb_core *core, const struct dstb_extent *f
  * dstb_core_new_map() - make the next record, with the map that the caller has just changed
  * @core:	the core
  *
- * A copy is whole only together with its map. A member that is not in sync stores this map without
- * the data that came before it, unless it trails: then it gets both in their order.
+ * A copy is whole only together with its map. A member that gets the writes has the data that came
+ * before this map, or is inconsistent already. For the others, see dstb_core_keeps_old_map().
  */
 void dstb_core_new_map(struct dstb_core *core)
 {
-	u32 i;
-
-	for (i = 0; i < core->record.nr && !dstb_record_is_witness(&core->record, i); i++) {
-		struct dstb_member *m = &core->members[i];
-
-		if (m->link && m->data != DSTB_DATA_IN_SYNC && !is_trailing(core, i))
-			m->marks |= DSTB_MARK_INCONSISTENT;
-	}
 	dstb_core_new_record(core);
 	core->record.map_gen = core->record.gen;
 }

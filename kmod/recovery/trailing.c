@@ -19,7 +19,8 @@ static bool is_quorum_without(const struct dstb_core *core, u32 i)
 	u32 k;
 
 	for (k = 0; k < core->record.nr; k++) {
-		if (k != i && core->members[k].link && !(core->members[k].marks & late))
+		if (k != i && core->members[k].link && !(core->members[k].marks & late) &&
+		    !dstb_core_keeps_old_map(core, k))
 			dstb_votes_add(&votes, &core->record, k);
 		else if (core->members[k].marks & DSTB_MARK_SURVIVOR)
 			return false;

@@ -189,10 +189,10 @@ struct dstb_sync {
 	unsigned long stuck_since;	/* jiffies of the first pass that left such regions, or 0 */
 	unsigned long seen_from;	/* jiffies from which wi->seen has priority again */
 	u32 seen_after;			/* the search in wi->seen starts here */
-	u64 asked;			/* count_requests() when the policy was last asked */
 	const struct dstb_node *going;	/* a verification leaves this node out; or NULL */
 	unsigned long verified;		/* jiffies when the doubts of the map were last verified */
 	u32 verifications;		/* is odd while one is under way */
+	atomic64_t asked;		/* count_requests() when the policy was last asked */
 	u8 votes[DSTB_META_IO_SECTORS];	/* for each sector of a run that a scrub finds to differ */
 	spinlock_t lock; /* protects the members below; irq-safe */
 	struct list_head idle_copiers;
@@ -274,6 +274,8 @@ void dstb_verify_all(struct dstb_sync *sync);
 bool dstb_verify_now(struct dstb_sync *sync, const struct dstb_node *going);
 
 /* worker.c */
+enum dstb_put_off dstb_resync_put_off(struct dstb_sync *sync, const struct dstb_node *node);
+bool dstb_resync_is_deferred(const struct dstb_sync *sync);
 bool dstb_resync_is_due(struct dstb_sync *sync);
 int dstb_resync_scrub(struct dstb_sync *sync, bool repair, const uuid_t *source, bool end);
 void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status);

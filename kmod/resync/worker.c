@@ -124,28 +124,33 @@ static u64 count_requests(const struct dstb_node_set *set)
 	return nr;
 }
 
+static struct dstb_resync_ctx new_question(struct dstb_sync *sync, u32 next)
+{
+	u64 now = count_requests(sync->set);
+
+	return (struct dstb_resync_ctx) {
+		.next = {
+			.region_sectors = 1ULL << sync->wi->shift,
+			.nr_regions = sync->wi->nr_regions,
+			.nr_nodes = sync->set->nr_nodes,
+			.busy = now - atomic64_xchg(&sync->asked, now),
+			.region = next,
+			.time = ktime_get_real_seconds(),
+		},
+		.sync = sync,
+	};
+}
+
 /*
  * Returns the region to copy, or nr_regions for none. The policy may override the defaults @next
  * and *@pause_ms.
  */
 static u32 ask_policy(struct dstb_sync *sync, u32 next, u32 *pause_ms)
 {
-	u64 now = count_requests(sync->set);
-	struct dstb_resync_ctx ctx = {
-		.next = {
-			.region_sectors = 1ULL << sync->wi->shift,
-			.nr_regions = sync->wi->nr_regions,
-			.nr_nodes = sync->set->nr_nodes,
-			.busy = now - sync->asked,
-			.region = next,
-			.time = ktime_get_real_seconds(),
-		},
-		.sync = sync,
-		.lacked = next_lacked,
-	};
+	struct dstb_resync_ctx ctx = new_question(sync, next);
 	int answer;
 
-	sync->asked = now;
+	ctx.lacked = next_lacked;
 	answer = dstb_ask_resync_next(&sync->set->binding, &ctx.next);
 	if (answer == DSTB_RESYNC_LATER && writes_wait(sync))
 		answer = -1;
@@ -463,6 +468,54 @@ static int scrub(struct dstb_sync *sync, bool stuck, bool moves)
 
 /* ---- control ---- */
 
+static u32 next_marked(const struct dstb_sync *sync, u32 from)
+{
+	return find_next_bit(sync->wi->bits, sync->wi->nr_regions, from);
+}
+
+static bool policy_says_later(struct dstb_sync *sync)
+{
+	struct dstb_resync_ctx ctx = new_question(sync, next_marked(sync, 0));
+
+	ctx.lacked = next_marked;
+	return dstb_ask_resync_next(&sync->set->binding, &ctx.next) == DSTB_RESYNC_LATER;
+}
+
+/**
+ * dstb_resync_put_off() - ask whether a whole copy would have to wait for its resync
+ * @sync:	the worker
+ * @node:	an outdated node
+ *
+ * Context: the volume's meta_wq, or while the volume is made.
+ * Return: who lets it wait. Nobody does if it has missed nothing.
+ */
+enum dstb_put_off dstb_resync_put_off(struct dstb_sync *sync, const struct dstb_node *node)
+{
+	bool paused = READ_ONCE(sync->paused);
+
+	if (!paused && (writes_wait(sync) || !dstb_policy_has(&sync->set->binding, resync_next)))
+		return DSTB_PUT_OFF_NO;
+	/* Each commit asks again, so do not count the regions each time. */
+	if (!READ_ONCE(node->sync.put_off) && !dstb_node_missing_sectors(sync->wi, node))
+		return DSTB_PUT_OFF_NO;
+	if (paused)
+		return DSTB_PUT_OFF_OPERATOR;
+	return policy_says_later(sync) ? DSTB_PUT_OFF_POLICY : DSTB_PUT_OFF_NO;
+}
+
+/* Returns true if the policy lets a resync wait, before it has begun or later. Any context. */
+bool dstb_resync_is_deferred(const struct dstb_sync *sync)
+{
+	const struct dstb_node *node;
+	u32 i;
+
+	guard(rcu)();
+	for (i = 0; (node = dstb_nodes_at(sync->set, i)); i++)
+		if (READ_ONCE(node->sync.put_off) == DSTB_PUT_OFF_POLICY)
+			return true;
+	return READ_ONCE(sync->deferred);
+}
+
 /* Returns true if a repair or a resync waits for the worker. Only the worker may call this. */
 bool dstb_resync_is_due(struct dstb_sync *sync)
 {
@@ -586,6 +639,7 @@ void dstb_resync_set_paused(struct dstb_sync *sync, bool paused)
 	if (!sync)
 		return;
 	WRITE_ONCE(sync->paused, paused);
+	dstb_nodes_kick_commit(sync->set);
 	dstb_resync_kick(sync);
 }
 
@@ -654,7 +708,7 @@ void dstb_resync_resume(struct dstb_sync *sync)
 	if (--sync->pauses)
 		return;
 	/* Nodes may have been added or removed, which changes the sum. */
-	sync->asked = count_requests(sync->set);
+	atomic64_set(&sync->asked, count_requests(sync->set));
 	WRITE_ONCE(sync->deferred, 0); /* the policy may have changed */
 	restart_worker(sync);
 }

@@ -492,6 +492,9 @@ struct dstb_policy_ops {
 	 * A region that no node lacks is a wrong answer, and so is a pause above the maximum.
 	 *
 	 * After DSTB_RESYNC_LATER, nodes get no regions for ten seconds. Then DST asks again.
+	 * DST also asks before the resync of a whole copy begins, and then uses only that answer:
+	 * the node stays outdated, and DST asks again within a second. Such a call may run beside
+	 * another one, and dstb_resync_lacked() finds the regions that any node may lack.
 	 * Copies that a crash or a failed write may have left different are still made equal.
 	 * That answer is ignored while writes wait, because too few copies are in sync.
 	 * Return: 0 to use the outputs in @next, DSTB_RESYNC_LATER, or a negative number for the

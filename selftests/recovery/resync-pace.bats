@@ -180,6 +180,56 @@ has_no_copiers() { [ "$(copier_mib)" = 0 ]; }
 	stopped_equal /dev/a /dev/b
 }
 
+# stays_whole: node 1 returns, first writes and discards change the map, and disk b alone starts with the old data
+stays_whole() {
+	patterns 2
+	put "$old" /dev/dst/v
+	quiet v
+	dstctl node suspend v 1
+	put "$new" /dev/dst/v
+	put "$new" /dev/dst/v 4
+	dstctl node resume v 1
+	because 1 outdated "$1"
+	put "$new" /dev/dst/v 8
+	blkdiscard -f -l 4M /dev/dst/v
+	sleep 20
+	node_is v 1 resync_put_off true
+	run dstctl status
+	[[ $output != *"node replace"* ]]
+	stop v
+	again v --degraded /dev/b
+	got "$old" /dev/dst/v
+	zeroes /dev/dst/v 4M 8M
+}
+
+@test "a copy whose resync is paused stays whole" {
+	policies mirror
+	unwritten=1 volume v --policy mirror "$(disk a 18)" "$(disk b 18)"
+	dstctl volume set v --resync pause
+	stays_whole "its resync is paused"
+}
+
+@test "a copy that waits for the night stays whole" {
+	policies night
+	unwritten=1 volume v --policy night --param from=$(((EPOCHSECONDS / 3600 + 3) % 24)) "$(disk a 18)" "$(disk b 18)"
+	stays_whole "waits for the policy"
+}
+
+@test "a copy whose resync is paused stores a new map when the volume needs its vote" {
+	policies mirror
+	unwritten=1 volume v --policy mirror "$(disk a 18)" "$(disk b 18)" "$(disk c 18)"
+	dstctl volume set v --resync pause
+	misses 2
+	dstctl node resume v 1
+	because 1 outdated "its resync is paused"
+	dstctl node suspend v 2
+	within 5 put "$data" /dev/dst/v 8
+	dstctl node resume v 2
+	dstctl volume set v --resync resume
+	in_sync v
+	got "$data" /dev/dst/v 8
+}
+
 @test "night resyncs only in its window" {
 	local hour=$((EPOCHSECONDS / 3600))
 	policies night

@@ -14,6 +14,18 @@ tests:
         exp_samples: [{labels: '{alertname="DstVolumeDown"}', value: 1}]
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 6m
+  - name: a resync that is put off needs a person only if it is paused
+    interval: 1m
+    input_series:
+      - {series: 'dst_node_state{volume="v",node="1",state="outdated"}', values: 1x40}
+      - {series: 'dst_node_resync_put_off{volume="v",node="1"}', values: 1x40}
+      - {series: 'dst_volume_resync_paused{volume="v"}', values: 0x20 1x20}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="DstResyncStalled"}', value: 1}]
   - name: a failed disk is named at once
     input_series:
       - {series: 'dst_node_state{instance="alpha",volume="v",node="1",address="/dev/b",state="failed"}', values: 0 1}

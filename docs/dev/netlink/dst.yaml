@@ -160,6 +160,7 @@ attribute-sets:
       - { name: lag, type: u64, doc: "bytes in its backlog, while it trails" }
       - { name: lag-ms, type: u32, doc: "age of the oldest write in its backlog" }
       - { name: asynchronous, type: flag, doc: "the policy means it to trail" }
+      - { name: resync-put-off, type: flag, doc: "it is connected, outdated and whole, and a pause or the policy lets its resync wait" }
       - { name: hedged, type: u64, doc: "reads that were late on it, and were also sent to another node" }
       - { name: heal-left-ms, type: u64, doc: "time until then. The pass begins within another minute" }
       - { name: irreplaceable, type: flag, doc: "it may have data that no other node in service has. Only discard lets it be replaced or removed" }

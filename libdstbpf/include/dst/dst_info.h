@@ -221,6 +221,10 @@ struct dst_node_info {
 	uint64_t lag; /* bytes in its backlog, while it trails */
 	uint32_t lag_ms; /* age of the oldest write in its backlog */
 	bool asynchronous; /* the policy means it to trail */
+	/*
+	 * it is connected, outdated and whole, and a pause or the policy lets its resync wait
+	 */
+	bool resync_put_off;
 	uint64_t hedged; /* reads that were late on it, and were also sent to another node */
 	uint64_t heal_left_ms; /* time until then. The pass begins within another minute */
 	/*

@@ -144,6 +144,23 @@ static bool is_flapping(json_t *links, const json_t *node)
 	return outages - first >= FLAPS;
 }
 
+/* Returns true if the resync of a node runs, or waits for a pause or the policy. */
+static bool is_in_resync(const json_t *node)
+{
+	return json_is(node, "state", "syncing") || json_flag(node, "resync_put_off");
+}
+
+static bool has_resync(const json_t *nodes)
+{
+	const json_t *node;
+	size_t i;
+
+	for (i = 0; (node = json_array_get(nodes, i)); i++)
+		if (is_in_resync(node))
+			return true;
+	return false;
+}
+
 static void add_node_alerts(const struct monitor *monitor, const json_t *volume, json_t *state,
 			    json_t *alerts)
 {
@@ -160,7 +177,7 @@ static void add_node_alerts(const struct monitor *monitor, const json_t *volume,
 	if (json_number(volume, "differing"))
 		add_alert(alerts, before, "copies-differ", "", 0);
 	for (i = 0; (node = json_array_get(nodes, i)); i++)
-		if (!json_is(node, "state", "in-sync") && !json_is(node, "state", "syncing") &&
+		if (!json_is(node, "state", "in-sync") && !is_in_resync(node) &&
 		    !json_is(node, "state", "failed") && !json_is(node, "state", "trailing"))
 			add_alert(alerts, before, "node-missing", json_text(node, "where"),
 				  monitor->delay_ms);
@@ -195,9 +212,9 @@ static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, 
 	snprintf(moved, sizeof(moved), "%ju", (uintmax_t)json_number(volume, "move_done"));
 	if (json_flag(volume, "moves_stuck"))
 		add_alert(alerts, before, "moves-stuck", moved, monitor->delay_ms);
-	if (json_flag(volume, "resync_paused") && json_find(nodes, "state", "syncing"))
+	if (json_flag(volume, "resync_paused") && has_resync(nodes))
 		add_alert(alerts, before, "resync-paused", "", monitor->delay_ms);
-	if (json_flag(volume, "failover_blocked") && !json_find(nodes, "state", "syncing"))
+	if (json_flag(volume, "failover_blocked") && !has_resync(nodes))
 		add_alert(alerts, before, "no-failover", "", monitor->delay_ms);
 	return alerts;
 }

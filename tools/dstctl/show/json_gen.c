@@ -141,6 +141,7 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "lag", number_json(info->lag));
 	json_object_set_new(json, "lag_ms", number_json(info->lag_ms));
 	json_object_set_new(json, "asynchronous", json_boolean(info->asynchronous));
+	json_object_set_new(json, "resync_put_off", json_boolean(info->resync_put_off));
 	json_object_set_new(json, "hedged", number_json(info->hedged));
 	json_object_set_new(json, "heal_left_ms", number_json(info->heal_left_ms));
 	json_object_set_new(json, "irreplaceable", json_boolean(info->irreplaceable));

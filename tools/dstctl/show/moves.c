@@ -158,7 +158,7 @@ static void add_resync_problem(json_t *problems, const json_t *volume)
 		add_command(add_problem(problems, "resync-paused",
 					"resyncs, moves and scrubs are paused. To go on"),
 			    "dstctl volume set %s --resync resume", name);
-	else if (syncing && json_flag(volume, "resync_deferred"))
+	else if (json_flag(volume, "resync_deferred"))
 		add_deferred_problem(problems, volume);
 	if (limit && (syncing || json_flag(volume, "moving")))
 		add_command(add_problem(problems, "resync-limited",

@@ -196,7 +196,7 @@ static void advise_outdated(json_t *problem, const struct dst_node_info *node)
 	} else if (node->flapping && node->connections) {
 		add_advice(problem, "Check its link and its disk. After a repair, end the wait");
 		advise_resume(problem, node);
-	} else {
+	} else if (!node->resync_put_off) { /* else add_resync_problem() has the advice */
 		advise_replace(problem, node, "If it is lost for good, replace it");
 	}
 }
