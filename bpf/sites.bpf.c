@@ -2,8 +2,9 @@
 /*
  * sites: a mirror that is synchronous in the zone of the primary, and asynchronous in the others.
  *
- * Use it for a copy at another site. Writes do not wait for that copy. It trails, and always holds
- * a state that a crash could have left, unless it is in a resync. Give each site its own zone.
+ * Use it for a copy at another site. Writes wait for that copy only if its backlog is full. It
+ * trails, and always holds a state that a crash could have left, unless it is in a resync. Give
+ * each site its own zone.
  *
  * The zone of the primary is that of its first local node, or else that of node 0. DST waits for
  * another zone all the same while it needs a vote or a copy from there. So more than half of the
@@ -13,7 +14,7 @@
  */
 #include "dst_policy.bpf.h"
 
-enum { BACKLOG, SYNC };	/* indexes of priv */
+enum { BACKLOG, SYNC, RESYNC };	/* indexes of priv */
 
 int DSTB_PROG(layout, sites_layout, struct dstb_layout_args *args)
 {
@@ -23,6 +24,7 @@ int DSTB_PROG(layout, sites_layout, struct dstb_layout_args *args)
 		return dstb_layout_refuse(args, "backlog must be from 8M to 64G");
 	args->priv[BACKLOG] = backlog;
 	args->priv[SYNC] = dstb_layout_param(args, "sync", 0);
+	args->priv[RESYNC] = dstb_layout_param(args, "prefer_resync", 0);
 	return dstb_mirror_layout(args);
 }
 
@@ -54,12 +56,14 @@ int DSTB_PROG(trail, sites_trail, struct dstb_layout *layout, struct dstb_trail 
 	if (dstb_node(nodes, trail->node)->zone == home_zone(layout, nodes))
 		return -1;
 	trail->copies = 1;
+	trail->resync = !!layout->priv[RESYNC];
 	return DSTB_TRAIL_ASYNC;
 }
 
 DSTB_POLICY(sites,
 	    .description = "a mirror whose copies in other zones are asynchronous",
 	    .parameters = "backlog: most bytes that wait for a copy (default 64M)\n"
+			  "prefer_resync: 1: a full backlog costs a resync, not speed (default 0)\n"
 			  "sync: 1 makes writes wait for all copies (default 0)\n"
 			  "min_copies: writes wait while fewer copies are in sync (default 1)",
 	    .layout = (void *)sites_layout,

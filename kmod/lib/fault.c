@@ -106,6 +106,7 @@ void dstb_fault_add(struct dstb_faults *faults, const char *name,
 	debugfs_create_u32("super_sectors", 0600, faults->dir, &faults->super_sectors);
 	debugfs_create_u32("region_ms", 0600, faults->dir, &faults->region_ms);
 	debugfs_create_u32("bye_ms", 0600, faults->dir, &faults->bye_ms);
+	debugfs_create_u32("backlog_bytes", 0600, faults->dir, &faults->backlog_bytes);
 	debugfs_create_atomic_t("waiting", 0400, faults->dir, &faults->waiting);
 	debugfs_create_file_unsafe("hold_legs", 0600, faults->dir, faults, &holds_fops);
 	debugfs_create_file_unsafe("lose_reply", 0600, faults->dir, faults, &lose_fops);

@@ -32,6 +32,7 @@ struct dentry;
  * @digest_ms:	at the target: delay for each digest
  * @hold_legs:	the legs for node n are held back while bit n is set
  * @lose_reply:	enum dst_wire_op: the next reply to such a command is dropped, which resets this
+ * @backlog_bytes: a backlog that has so many bytes gets no more memory for data
  * @waiting:	number of tasks that are in a delay now; read-only
  * @release:	called when @hold_legs has changed
  * @dir:	the folder
@@ -48,6 +49,7 @@ struct dstb_faults {
 	u32 digest_ms;
 	u32 hold_legs;
 	u32 lose_reply;
+	u32 backlog_bytes;
 	atomic_t waiting;
 	void (*release)(struct dstb_faults *faults);
 	struct dentry *dir;
@@ -110,6 +112,12 @@ static inline u32 dstb_fault_tear(const struct dstb_faults *faults, u32 nr)
 	return min_not_zero(nr, faults->super_sectors);
 }
 
+/* Returns true if a backlog of @bytes gets no more memory for data. */
+static inline bool dstb_fault_starves(const struct dstb_faults *faults, u64 bytes)
+{
+	return bytes >= (READ_ONCE(faults->backlog_bytes) ?: U64_MAX);
+}
+
 void dstb_fault_module_init(struct dentry *root);
 void dstb_fault_add(struct dstb_faults *faults, const char *name,
 		    void (*release)(struct dstb_faults *faults));
@@ -141,6 +149,11 @@ static inline bool dstb_fault_lose(struct dstb_faults *faults, u8 op)
 static inline u32 dstb_fault_tear(const struct dstb_faults *faults, u32 nr)
 {
 	return nr;
+}
+
+static inline bool dstb_fault_starves(const struct dstb_faults *faults, u64 bytes)
+{
+	return false;
 }
 
 static inline void dstb_fault_module_init(struct dentry *root)

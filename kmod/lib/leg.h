@@ -41,6 +41,7 @@ enum dstb_turn {
  * @scratch:	a read into pages that no reader has. It must not wait for a disk that hangs
  * @internal:	it is the module's own I/O. Only then can the following members be set
  * @digest:	a read that asks for the digest of its data
+ * @bulk:	data of a resync, a move or a scrub. No commit waits for it
  * @reach:	enum dstb_reach
  * @unmapped:	no record has data in its sectors, so a cache that loses it loses nothing
  * @order:	enum dstb_turn. Also for a write of the block device that follows its bit:
@@ -59,6 +60,7 @@ struct dstb_request {
 	bool scratch;
 	bool internal;
 	bool digest;
+	bool bulk;
 	u8 reach;
 	bool unmapped;
 	u8 order;

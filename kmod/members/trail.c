@@ -126,7 +126,11 @@ static enum dstb_trail_verdict decide(struct dstb_node *node)
 
 	question.slow = is_slow(node, &question);
 	verdict = dstb_ask_trail(&set->binding, &question);
-	WRITE_ONCE(node->backlog.limit, question.limit);
+	/* A node that is to catch up keeps its terms, or its backlog could overflow just then. */
+	if (verdict || !dstb_node_trails(node)) {
+		WRITE_ONCE(node->backlog.limit, question.limit);
+		WRITE_ONCE(node->backlog.slows, verdict == DSTB_TRAIL_ASYNC && !question.resync);
+	}
 	spin_lock_irq(&set->lock);
 	if (verdict == DSTB_TRAIL_SLOW)
 		question.copies += count_predecessors(node);
@@ -197,6 +201,7 @@ void dstb_trail_watch(struct dstb_members *members)
 	for (i = 0; i < set->nr_data && set->nr_data > 1 && !READ_ONCE(set->client.dead); i++) {
 		node = set->nodes[i];
 		note_verdict(node, decide(node));
+		dstb_backlog_watch(node);
 		if (READ_ONCE(node->backlog.mode) == DSTB_BACKLOG_ON)
 			dstb_meta_now(&members->trail_work);
 		else if (node->trail.verdict && !dstb_node_trails(node) &&
@@ -335,7 +340,6 @@ static void ask_receipt(struct dstb_node *node)
 	receipt = dstb_core_receipt(node->set->core, node->index);
 	news = dstb_gen_before(last->gen, receipt.gen) || last->stamp != receipt.stamp ||
 	       last->whole != receipt.whole;
-	*last = receipt;
 	if (probe)
 		node->heartbeat.due = jiffies;
 	whole = node->ready && READ_ONCE(node->backlog.whole) &&
@@ -347,8 +351,8 @@ static void ask_receipt(struct dstb_node *node)
 	/* A node that it replaces is removed after a commit. */
 	if (whole)
 		record_receipt(node);
-	if (news || probe)
-		dstb_backlog_ask_receipt(node);
+	if ((news || probe) && dstb_backlog_ask_receipt(node))
+		*last = receipt;
 }
 
 void dstb_trail_work_fn(void *arg)

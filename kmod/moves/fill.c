@@ -268,6 +268,10 @@ void dstb_fill_work_fn(void *arg)
 	u32 wanted, nr, i;
 	int why;
 
+	if (dstb_backlogs_delay_switches(members->set)) {
+		dstb_meta_later(&members->wi->gates.work, HZ / 50);
+		return;
+	}
 	for (why = DSTB_GATE_FILL; why <= DSTB_GATE_TRIM; why++) {
 		dstb_baseline_take(members->sync, &moves->baseline);
 		wanted = collect(moves, why, &left);

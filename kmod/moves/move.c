@@ -297,6 +297,9 @@ void dstb_move_all(struct dstb_moves *moves, struct dstb_batch *batch)
 	u32 i;
 
 	dstb_copiers_drain(moves->members->sync);
+	while (dstb_backlogs_delay_switches(moves->members->set) &&
+	       !READ_ONCE(moves->members->sync->stop))
+		schedule_timeout_idle(1);
 	for (i = 0; i < ROUNDS; i++)
 		each_move(moves, batch, copy_stale);
 	each_move(moves, batch, close_gate);

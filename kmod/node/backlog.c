@@ -7,8 +7,11 @@
  * Flushes, writes with FUA, and writes that overlap an earlier one are barriers. So the disk always
  * holds a state that a crash could have left. After any error, nothing more is sent.
  *
- * If the backlog is full, the node loses its link, and returns with a resync. In a resync its copy
- * is inconsistent anyway, so there it skips writes instead, and lacks their regions.
+ * The full backlog of an asynchronous copy slows the writes, as long as its entries end. So does a
+ * shortage of memory. Metadata and flushes pass the writes that wait, which are not acknowledged.
+ *
+ * Otherwise a node whose backlog is full loses its link, and returns with a resync. In a resync its
+ * copy is inconsistent anyway, so there it skips writes instead, and lacks their regions.
  */
 #include <linux/highmem.h>
 #include <linux/slab.h>
@@ -19,6 +22,10 @@
 #define MAX_SENT	1024	/* entries that are on their way at a time */
 /* Memory reclaim may wait for this volume, so a copy must not insist. */
 #define GFP_COPY	(GFP_NOIO | __GFP_NORETRY | __GFP_NOMEMALLOC | __GFP_NOWARN)
+/* If writes wait for the backlog, its metadata and its first bytes may use the kernel's reserve. */
+#define GFP_NEEDED	(GFP_NOIO | __GFP_NORETRY | __GFP_HIGH | __GFP_NOWARN)
+#define NEEDED_BYTES	SZ_1M
+#define PATIENCE	(5 * HZ)	/* writes stop waiting if no entry ends for so long */
 
 struct dstb_backlog_entry {
 	struct list_head list;		/* empty if it was sent, and the backlog has dropped it */
@@ -27,6 +34,7 @@ struct dstb_backlog_entry {
 	unsigned long since;		/* jiffies */
 	u32 bytes;			/* of memory */
 	bool ended;
+	bool is_meta;			/* it counts in meta_bytes */
 	bool is_receipt;
 	struct dstb_receipt receipt;
 	struct bio data;
@@ -107,14 +115,14 @@ static void copy_from_bio(void *to, const struct bio *from, struct bvec_iter *it
 }
 
 /* Copies the data of a write. Pages of zeroes take no memory. Returns false without memory. */
-static bool copy_data(struct dstb_backlog_entry *entry, const struct bio *from)
+static bool copy_data(struct dstb_backlog_entry *entry, const struct bio *from, gfp_t gfp)
 {
 	struct bvec_iter iter = from->bi_iter;
 	struct page *page = NULL;
 	struct bio_vec *vec;
 
 	while (iter.bi_size) {
-		page = page ?: alloc_page(GFP_COPY);
+		page = page ?: alloc_page(gfp);
 		if (!page)
 			return false;
 		vec = &entry->vecs[entry->data.bi_vcnt++];
@@ -132,12 +140,17 @@ static bool copy_data(struct dstb_backlog_entry *entry, const struct bio *from)
 	return true;
 }
 
+static u32 count_vecs(const struct dstb_request *req)
+{
+	return req->op == REQ_OP_WRITE ? PFN_UP(req->nr_sectors << SECTOR_SHIFT) : 0;
+}
+
 /* Returns an entry that does what @req does at @sector, or NULL without memory. */
 static struct dstb_backlog_entry *new_entry(struct dstb_node *node, const struct dstb_request *req,
-					    u64 sector)
+					    u64 sector, gfp_t gfp)
 {
-	u32 nr_vecs = req->op == REQ_OP_WRITE ? PFN_UP(req->nr_sectors << SECTOR_SHIFT) : 0;
-	struct dstb_backlog_entry *entry = kzalloc(struct_size(entry, vecs, nr_vecs), GFP_COPY);
+	u32 nr_vecs = count_vecs(req);
+	struct dstb_backlog_entry *entry = kzalloc(struct_size(entry, vecs, nr_vecs), gfp);
 	bool barrier = req->op == REQ_OP_FLUSH || req->opf & REQ_FUA;
 	struct bio *data;
 
@@ -155,7 +168,7 @@ static struct dstb_backlog_entry *new_entry(struct dstb_node *node, const struct
 	entry->leg = (struct dstb_leg) { .req = &entry->req, .node = node, .sector = sector };
 	entry->since = jiffies;
 	entry->bytes = struct_size(entry, vecs, nr_vecs);
-	if (!nr_vecs || copy_data(entry, req->data))
+	if (!nr_vecs || copy_data(entry, req->data, gfp))
 		return entry;
 	free_entry(entry);
 	return NULL;
@@ -164,10 +177,14 @@ static struct dstb_backlog_entry *new_entry(struct dstb_node *node, const struct
 static void append(struct dstb_backlog *backlog, struct dstb_backlog_entry *entry)
 {
 	lockdep_assert_held(&backlog->lock);
+	if (list_empty(&backlog->entries))
+		backlog->moved = jiffies;
 	list_add_tail(&entry->list, &backlog->entries);
 	backlog->next = backlog->next ?: entry;
 	backlog->added++;
 	WRITE_ONCE(backlog->bytes, backlog->bytes + entry->bytes);
+	if (entry->is_meta)
+		WRITE_ONCE(backlog->meta_bytes, backlog->meta_bytes + entry->bytes);
 	if (entry->req.op == REQ_OP_FLUSH)
 		backlog->unflushed = false;
 	else if (!(entry->req.opf & REQ_FUA))
@@ -194,6 +211,48 @@ bool dstb_backlog_has_room(const struct dstb_node *node, u64 bytes)
 	       READ_ONCE(node->backlog.bytes) + min(bytes, half / 2) <= half;
 }
 
+/* A copy in a resync has nothing to lose. */
+static bool slows_writes(const struct dstb_node *node)
+{
+	return READ_ONCE(node->backlog.slows) && !dstb_node_has_mark(node, DSTB_MARK_INCONSISTENT);
+}
+
+static bool can_be_slowed(const struct dstb_leg *leg)
+{
+	return leg->req->op != REQ_OP_FLUSH && (!leg->req->internal || leg->req->bulk);
+}
+
+static bool is_full_of_metadata(const struct dstb_node *node)
+{
+	const struct dstb_backlog *backlog = &node->backlog;
+	u64 limit = READ_ONCE(backlog->limit);
+
+	return READ_ONCE(backlog->meta_bytes) > limit / 8 &&
+	       READ_ONCE(backlog->bytes) > limit / 2 && slows_writes(node);
+}
+
+/**
+ * dstb_backlogs_delay_switches() - ask whether a change of the map should wait for a backlog
+ * @set:	the nodes of the volume
+ *
+ * A commit does not wait for room. So first writes, discards and moves wait before they ask for
+ * one, but only if the metadata has more than its share.
+ *
+ * Context: any.
+ * Return: true if the caller should ask again in a moment.
+ */
+bool dstb_backlogs_delay_switches(const struct dstb_node_set *set)
+{
+	const struct dstb_node *node;
+	u32 i;
+
+	guard(rcu)();
+	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
+		if (is_full_of_metadata(node))
+			return true;
+	return false;
+}
+
 static bool must_wait(const struct dstb_backlog *backlog, const struct dstb_leg *leg)
 {
 	const struct dstb_request *req = leg->req;
@@ -203,7 +262,7 @@ static bool must_wait(const struct dstb_backlog *backlog, const struct dstb_leg 
 	if (req->op == REQ_OP_READ)
 		return backlog->retired < leg->after;
 	/* The resync has waited for room before it locked its region, but that may be large. */
-	return req->internal && !req->unmapped && is_data(leg) &&
+	return req->internal && !req->unmapped && is_data(leg) && !slows_writes(leg->node) &&
 	       backlog->bytes > READ_ONCE(backlog->limit) / 4 * 3;
 }
 
@@ -238,35 +297,109 @@ static void overflow(struct dstb_node *node, bool has_memory)
 							     "there is no memory for its backlog");
 }
 
-/* Ends a write or flush, and returns true. Returns false if the backlog is no longer on. */
-static bool take_write(struct dstb_leg *leg)
+/*
+ * If writes are slowed, they leave an eighth to the metadata. That may also exceed the limit: one
+ * commit can bring both sides of a whole map.
+ */
+static bool fits(const struct dstb_leg *leg, u64 bytes, bool slows)
+{
+	const struct dstb_geometry *geo = &leg->node->set->map.geo;
+	u64 limit = READ_ONCE(leg->node->backlog.limit);
+
+	if (slows && can_be_slowed(leg))
+		limit = limit / 8 * 7;
+	else if (slows)
+		limit = 2 * (limit + (u64)dstb_geometry_granules(geo) * DSTB_MAP_GRANULE);
+	return leg->node->backlog.bytes + bytes <= limit;
+}
+
+static bool has_room_for(const struct dstb_leg *leg)
+{
+	u32 nr_vecs = count_vecs(leg->req);
+
+	return fits(leg, struct_size_t(struct dstb_backlog_entry, vecs, nr_vecs) +
+			 nr_vecs * PAGE_SIZE, true);
+}
+
+/* Returns true if a write waits now, because there is no room, or others wait for it. */
+static bool queue_up(struct dstb_leg *leg)
 {
 	struct dstb_backlog *backlog = &leg->node->backlog;
-	struct dstb_backlog_entry *entry = new_entry(leg->node, leg->req, leg->sector);
-	bool frees_slots = leg->req->internal && leg->req->op == REQ_OP_DISCARD;
-	bool on, fits;
+	bool wait;
 
 	spin_lock_irq(&backlog->lock);
-	on = backlog->mode == DSTB_BACKLOG_ON;
-	fits = entry && backlog->bytes + entry->bytes <= READ_ONCE(backlog->limit);
-	if (on && fits)
-		append(backlog, entry);
+	wait = backlog->mode == DSTB_BACKLOG_ON &&
+	       (!list_empty(&backlog->slowed) || !has_room_for(leg));
+	if (wait)
+		list_add_tail(&leg->wait, &backlog->slowed);
 	spin_unlock_irq(&backlog->lock);
-	if (entry && !(on && fits))
+	return wait;
+}
+
+/* A discard of free slots changes no region. */
+static bool note_unsettled(const struct dstb_leg *leg)
+{
+	return !is_data(leg) || (leg->req->internal && leg->req->op == REQ_OP_DISCARD) ||
+	       dstb_unsettled_add(leg);
+}
+
+/* Returns the entry for a write or flush, or NULL without memory. */
+static struct dstb_backlog_entry *copy_leg(const struct dstb_leg *leg, bool slows)
+{
+	u64 bytes = READ_ONCE(leg->node->backlog.bytes);
+	bool is_meta = !can_be_slowed(leg);
+	struct dstb_backlog_entry *entry;
+
+	if (!is_meta && dstb_fault_starves(&leg->node->set->faults, bytes))
+		return NULL;
+	/* This allocates what the same call needs later, when it is too late to wait. */
+	if (slows && !note_unsettled(leg))
+		return NULL;
+	entry = new_entry(leg->node, leg->req, leg->sector,
+			  slows && (is_meta || bytes < NEEDED_BYTES) ? GFP_NEEDED : GFP_COPY);
+	if (entry)
+		entry->is_meta = is_meta;
+	return entry;
+}
+
+/*
+ * Ends a write or flush, or lets it wait, and returns true. Returns false if the backlog is no
+ * longer on. With @its_turn, the leg has been the first of those that are slowed.
+ */
+static bool take_write(struct dstb_leg *leg, bool its_turn)
+{
+	struct dstb_backlog *backlog = &leg->node->backlog;
+	bool slows = slows_writes(leg->node), on, ok, wait;
+	struct dstb_backlog_entry *entry;
+
+	if (slows && can_be_slowed(leg) && !its_turn && queue_up(leg))
+		return true;
+	entry = copy_leg(leg, slows);
+	spin_lock_irq(&backlog->lock);
+	on = backlog->mode == DSTB_BACKLOG_ON;
+	ok = on && entry && fits(leg, entry->bytes, slows);
+	wait = on && !ok && slows && (!entry || can_be_slowed(leg));
+	if (ok)
+		append(backlog, entry);
+	if (wait)
+		list_add(&leg->wait, can_be_slowed(leg) ? &backlog->slowed : &backlog->held);
+	backlog->starved |= wait && !entry;
+	spin_unlock_irq(&backlog->lock);
+	if (entry && !ok)
 		free_entry(entry);
-	if (!on)
-		return false;
-	if (fits && (!is_data(leg) || frees_slots || dstb_unsettled_add(leg))) {
+	if (!on || wait)
+		return on;
+	if (ok && note_unsettled(leg)) {
 		dstb_leg_end(leg, BLK_STS_OK);
 	} else {
-		overflow(leg->node, entry && !fits);
+		overflow(leg->node, entry && !ok);
 		dstb_leg_end(leg, BLK_STS_TRANSPORT);
 	}
 	return true;
 }
 
 /* Returns false if the mode has changed meanwhile, so that the leg must be looked at again. */
-static bool take_leg(struct dstb_leg *leg)
+static bool take_leg(struct dstb_leg *leg, bool its_turn)
 {
 	struct dstb_backlog *backlog = &leg->node->backlog;
 	const struct dstb_request *req = leg->req;
@@ -293,13 +426,13 @@ static bool take_leg(struct dstb_leg *leg)
 		  req->nr_sectors > dstb_node_max_erase(leg->node, req->op)))
 		dstb_leg_end(leg, BLK_STS_NOTSUPP);
 	else
-		return take_write(leg);
+		return take_write(leg, its_turn);
 	return true;
 }
 
-static void take_leg_for_sure(struct dstb_leg *leg)
+static void take_leg_for_sure(struct dstb_leg *leg, bool its_turn)
 {
-	while (!take_leg(leg))
+	while (!take_leg(leg, its_turn))
 		;
 }
 
@@ -311,19 +444,18 @@ static void add_leg(struct dstb_leg *leg)
 	spin_lock_irq(&backlog->lock);
 	leg->after = backlog->added;
 	spin_unlock_irq(&backlog->lock);
-	take_leg_for_sure(leg);
+	take_leg_for_sure(leg, false);
 }
 
-static void add_receipt(struct dstb_node *node, enum dstb_backlog_mode then)
+/* Returns false without memory. */
+static bool add_receipt(struct dstb_node *node, enum dstb_backlog_mode then)
 {
 	static const struct dstb_request flush = { .op = REQ_OP_FLUSH };
-	struct dstb_backlog_entry *entry = new_entry(node, &flush, 0);
+	struct dstb_backlog_entry *entry = new_entry(node, &flush, 0, GFP_NEEDED);
 	struct dstb_backlog *backlog = &node->backlog;
 
-	if (!entry) {
-		overflow(node, false);
-		return;
-	}
+	if (!entry)
+		return false;
 	entry->is_receipt = true;
 	spin_lock_irq(&node->set->lock);
 	spin_lock(&backlog->lock);
@@ -335,12 +467,16 @@ static void add_receipt(struct dstb_node *node, enum dstb_backlog_mode then)
 	spin_unlock(&backlog->lock);
 	spin_unlock_irq(&node->set->lock);
 	kfree(entry);
+	return true;
 }
 
-/* Adds a flush, whose end tells the recovery core what the disk has. Runs on the meta_wq. */
-void dstb_backlog_ask_receipt(struct dstb_node *node)
+/*
+ * Adds a flush, whose end tells the recovery core what the disk has. Returns false without memory.
+ * Runs on the meta_wq.
+ */
+bool dstb_backlog_ask_receipt(struct dstb_node *node)
 {
-	add_receipt(node, DSTB_BACKLOG_ON);
+	return add_receipt(node, DSTB_BACKLOG_ON);
 }
 
 /* ---- the worker ---- */
@@ -367,7 +503,10 @@ static bool retire_one(struct dstb_backlog *backlog)
 		list_del(&entry->list);
 		backlog->nr_sent--;
 		backlog->retired++;
+		backlog->moved = jiffies;
 		WRITE_ONCE(backlog->bytes, backlog->bytes - entry->bytes);
+		if (entry->is_meta)
+			WRITE_ONCE(backlog->meta_bytes, backlog->meta_bytes - entry->bytes);
 	} else {
 		entry = NULL;
 	}
@@ -444,6 +583,22 @@ static void free_dropped(struct dstb_backlog *backlog)
 	}
 }
 
+/* Takes the oldest write that was slowed, if it may go on. */
+static struct dstb_leg *next_slowed(struct dstb_backlog *backlog)
+{
+	struct dstb_leg *leg;
+
+	spin_lock_irq(&backlog->lock);
+	leg = list_first_entry_or_null(&backlog->slowed, struct dstb_leg, wait);
+	if (leg && backlog->mode == DSTB_BACKLOG_ON && slows_writes(leg->node) &&
+	    (backlog->starved || !has_room_for(leg)))
+		leg = NULL;
+	if (leg)
+		list_del(&leg->wait);
+	spin_unlock_irq(&backlog->lock);
+	return leg;
+}
+
 static void work_fn(struct work_struct *work)
 {
 	struct dstb_backlog *backlog = container_of(work, struct dstb_backlog, work);
@@ -458,16 +613,47 @@ static void work_fn(struct work_struct *work)
 		cond_resched();
 	blk_finish_plug(&plug);
 	spin_lock_irq(&backlog->lock);
+	backlog->starved = false;
 	list_splice_init(&backlog->held, &held);
 	if (list_empty(&backlog->entries))
 		wake_up(&backlog->empty);
 	spin_unlock_irq(&backlog->lock);
 	list_for_each_entry_safe(leg, next, &held, wait)
-		take_leg_for_sure(leg);
+		take_leg_for_sure(leg, false);
+	while ((leg = next_slowed(backlog))) {
+		take_leg_for_sure(leg, true);
+		cond_resched();
+	}
 	free_dropped(backlog);
 }
 
 /* ---- control ---- */
+
+/**
+ * dstb_backlog_watch() - stop slowing the writes for a backlog that does not move
+ * @node:	any node with data
+ *
+ * Context: the watch.
+ */
+void dstb_backlog_watch(struct dstb_node *node)
+{
+	struct dstb_backlog *backlog = &node->backlog;
+	bool awaited, stuck, empty;
+
+	spin_lock_irq(&backlog->lock);
+	empty = list_empty(&backlog->entries);
+	awaited = backlog->mode == DSTB_BACKLOG_ON &&
+		  (backlog->starved || !list_empty(&backlog->slowed) || is_full_of_metadata(node));
+	if (empty && !awaited)
+		backlog->moved = jiffies;
+	stuck = awaited && time_after(jiffies, backlog->moved + PATIENCE);
+	/* There may be memory again, or another limit. */
+	if (awaited)
+		kick(backlog);
+	spin_unlock_irq(&backlog->lock);
+	if (stuck)
+		overflow(node, !empty);
+}
 
 /**
  * dstb_backlog_drain() - let the node catch up, and switch its backlog off
@@ -539,6 +725,7 @@ static void drop_all(struct dstb_node *node)
 		backlog->nr_sent = 0;
 		backlog->retired = backlog->added;
 		WRITE_ONCE(backlog->bytes, 0);
+		WRITE_ONCE(backlog->meta_bytes, 0);
 		WRITE_ONCE(backlog->whole, false);
 		kick(backlog);
 	}
@@ -570,6 +757,7 @@ void dstb_backlog_init(struct dstb_node *node)
 	spin_lock_init(&backlog->lock);
 	INIT_LIST_HEAD(&backlog->entries);
 	INIT_LIST_HEAD(&backlog->held);
+	INIT_LIST_HEAD(&backlog->slowed);
 	INIT_LIST_HEAD(&backlog->dropped);
 	xa_init(&backlog->regions);
 	INIT_WORK(&backlog->work, work_fn);

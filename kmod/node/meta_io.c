@@ -99,6 +99,7 @@ static void meta_start(struct dstb_node_set *set, const struct dstb_meta_io *mio
 		.opf = REQ_SYNC | REQ_META | (mio->fua ? REQ_FUA : 0),
 		.nr_sectors = bio ? mio->nr_sectors : 0, .nr_legs = 1, .internal = true,
 		.digest = mio->digest, .unmapped = mio->unmapped, .order = mio->order,
+		.bulk = mio->bulk,
 		.reach = mio->always ? DSTB_REACH_ANY :
 			 mio->joining ? DSTB_REACH_UP : DSTB_REACH_READY,
 	};

@@ -294,6 +294,8 @@ struct dstb_backlog_ops {
  * @mode:	enum dstb_backlog_mode. Read anywhere
  * @unflushed:	it has got a write without FUA since its last flush
  * @whole:	a receipt has shown that the disk has a whole copy
+ * @slows:	while the copy is whole, writes wait for room. Set by the watch
+ * @starved:	a leg has got no memory since @work has last begun
  * @refused:	the disk has refused a discard
  * @entries:	oldest first. Those before @next were sent
  * @next:	the first entry that was not sent, or NULL
@@ -301,11 +303,14 @@ struct dstb_backlog_ops {
  * @added:	counts the entries that were added
  * @retired:	counts those that have left it
  * @bytes:	memory of the entries
+ * @meta_bytes:	the part of @bytes that has not waited for room
  * @limit:	the most that @bytes may be. Set by the watch
+ * @moved:	jiffies at which an entry last retired, or the backlog last had nothing to do
  * @held:	legs that wait for their turn, for room, or until it is off
+ * @slowed:	writes that wait for room because of @slows, oldest first
  * @dropped:	entries that @work frees
  * @regions:	for each region of the disk whose last write is not settled, the stamp at that time
- * @work:	sends and retires entries, and starts @held
+ * @work:	sends and retires entries, and starts @held and @slowed
  * @empty:	woken when @entries becomes empty
  */
 struct dstb_backlog {
@@ -314,6 +319,8 @@ struct dstb_backlog {
 	u8 mode;
 	bool unflushed;
 	bool whole;
+	bool slows;
+	bool starved;
 	bool refused;
 	struct list_head entries;
 	struct dstb_backlog_entry *next;
@@ -321,8 +328,11 @@ struct dstb_backlog {
 	u64 added;
 	u64 retired;
 	u64 bytes;
+	u64 meta_bytes;
 	u64 limit;
+	unsigned long moved;
 	struct list_head held;
+	struct list_head slowed;
 	struct list_head dropped;
 	struct xarray regions;
 	struct work_struct work;
@@ -715,7 +725,9 @@ bool dstb_distance_writes_through(const struct dstb_leg *leg);
 
 /* backlog.c */
 bool dstb_backlog_has_room(const struct dstb_node *node, u64 bytes);
-void dstb_backlog_ask_receipt(struct dstb_node *node);
+bool dstb_backlogs_delay_switches(const struct dstb_node_set *set);
+void dstb_backlog_watch(struct dstb_node *node);
+bool dstb_backlog_ask_receipt(struct dstb_node *node);
 bool dstb_backlog_drain(struct dstb_node *node, unsigned long timeout);
 void dstb_backlog_open(struct dstb_node *node, bool trails);
 u32 dstb_backlog_lag_ms(struct dstb_node *node);

@@ -12,7 +12,7 @@ static unsigned long key_of(const struct dstb_node *node, u64 sector)
 	return (sector - geo->data_offset) >> dstb_geometry_region_shift(geo);
 }
 
-/* Notes a write of data that has just entered the backlog. Returns false without memory. */
+/* Notes a write of data that enters the backlog. Returns false without memory. */
 bool dstb_unsettled_add(const struct dstb_leg *leg)
 {
 	struct dstb_node *node = leg->node;
@@ -25,7 +25,7 @@ bool dstb_unsettled_add(const struct dstb_leg *leg)
 	/* Read it under the lock, so that no older stamp replaces a newer one. */
 	stamp = xa_mk_value(data_race(node->set->core->stamp) & LONG_MAX);
 	for (key = key_of(node, leg->sector); key <= last && !err; key++)
-		err = xa_err(__xa_store(regions, key, stamp, GFP_NOWAIT | __GFP_NOWARN));
+		err = xa_err(__xa_store(regions, key, stamp, GFP_ATOMIC | __GFP_NOWARN));
 	xa_unlock(regions);
 	return !err;
 }

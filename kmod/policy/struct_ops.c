@@ -410,7 +410,7 @@ static int struct_access(struct bpf_verifier_log *log, const struct bpf_reg_stat
 				  offsetofend(struct dstb_io_error, retry_ms));
 	else if (id == trail_id[0])
 		writable = inside(off, size, offsetof(struct dstb_trail, copies),
-				  offsetofend(struct dstb_trail, limit));
+				  offsetofend(struct dstb_trail, resync));
 	if (writable)
 		return SCALAR_VALUE;
 	bpf_log(log, "dstblk: the member at offset %d is read-only\n", off);

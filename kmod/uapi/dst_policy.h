@@ -356,6 +356,9 @@ enum dstb_trail_verdict {
  *		1..DSTB_MAX_LEGS. Preset to 2
  * @limit:	out: most bytes in its backlog: DSTB_BACKLOG_MIN..DSTB_BACKLOG_MAX. Preset to
  *		DSTB_BACKLOG_DEFAULT
+ * @resync:	out, with DSTB_TRAIL_ASYNC: 0 lets a full backlog slow the writes. Otherwise the
+ *		node gets a resync then, as a slow one does. Preset to 0
+ * @reserved:	0
  *
  * dstb_member_view() describes a node, including the latency of its reads.
  */
@@ -371,6 +374,8 @@ struct dstb_trail {
 	__u32 slow;
 	__u32 copies;
 	__u64 limit;
+	__u32 resync;
+	__u32 reserved;
 };
 
 /**

@@ -176,8 +176,81 @@ slow_down() {
 	same_bytes /dev/a "$loop" $((8 << 20))
 }
 
-@test "the backlog is bounded, and a copy that has overrun it gets a resync" {
-	two_sites 48 --param backlog=8M
+# thin_link MIB [OPTION...]: as two_sites, with 20 Mbit/s and the smallest backlog. Listens to the events.
+thin_link() {
+	unwritten=1 two_sites "$@" --param backlog=8M
+	slow_link init far delay 25ms rate 20mbit limit 100000
+	listen "$(disk e 4)"
+}
+# site_lost: the first site is lost when the backlog is empty. Disk c must have stayed whole, and starts alone.
+site_lost() {
+	retry 20 node_is v 2 lag 0
+	changes_are 2 ""
+	cut
+	dstctl volume stop v --force
+	unexport c
+	again v --degraded /dev/c
+}
+
+@test "a full backlog slows a burst of writes, but no commit and no read" {
+	thin_link 48
+	patterns 24
+	background dd if="$new" of=/dev/dst/v bs=1M seek=4 status=none conv=fsync
+	writer=$!
+	retry 5 node_has v 2 lag $((6 << 20))
+	at_most "the backlog in bytes" "$(node_field v 2 lag)" $((8 << 20))
+	within 1 blkdiscard -f -l 4M /dev/dst/v
+	within 1 dd if=/dev/dst/v of=/dev/null bs=1M skip=4 count=1 iflag=direct status=none
+	kill -0 "$writer"
+	wait "$writer"
+	site_lost
+	got "$new" /dev/dst/v 4
+}
+
+@test "bursts of first writes, discards and zeroes do not spoil an asynchronous copy" {
+	thin_link 18
+	for _ in {1..40}; do
+		fio --name=first --filename=/dev/dst/v --direct=1 --rw=write:4092k --size=16M --number_ios=4 --name=trim --stonewall \
+			--filename=/dev/dst/v --rw=trim --bs=4M --size=16M > /dev/null
+	done
+	blkdiscard -f -z /dev/dst/v
+	at_most "the backlog in bytes" "$(node_field v 2 lag)" $((8 << 20))
+	site_lost
+	zeroes /dev/dst/v 0 16M
+}
+
+@test "a shortage of memory slows the writes to an asynchronous copy" {
+	thin_link 16
+	fault backlog_bytes 65536
+	patterns 4
+	put "$new" /dev/dst/v
+	at_most "the backlog in bytes" "$(node_field v 2 lag)" $((2 << 20))
+	site_lost
+	got "$new" /dev/dst/v
+}
+
+@test "writes wait only seconds for a backlog that does not move, and its copy stays whole" {
+	thin_link 48 --io-timeout 60
+	patterns 24
+	cut_link far init
+	within 8 put "$new" /dev/dst/v
+	retry 1 told 2 outdated "backlog is full"
+	dstctl volume stop v --force
+	unexport c
+	again v --degraded /dev/c
+}
+
+@test "a slow copy of a mirror does not slow a burst of writes" {
+	three 100
+	slow_down c 2
+	slow_link init far rate 20mbit limit 100000
+	numbered "$BATS_TEST_TMPDIR/data" 80
+	within 3 put "$BATS_TEST_TMPDIR/data" /dev/dst/v
+	dstctl volume stop v --force
+}
+
+@test "with prefer_resync, a copy that has overrun its backlog gets a resync" {
+	two_sites 48 --param backlog=8M --param prefer_resync=1
 	slow_link init far delay 25ms rate 20mbit limit 100000
 	patterns 24
 	listen "$(disk e 4)"
