@@ -31,6 +31,8 @@
 #include "history.h"
 
 #define DISCARD_EVERY 24 /* writes of the first writer, on average */
+#define NO_TIME_US 200 /* in virtual time, system calls and the slack of a timer take less */
+#define DISK_US 1000 /* a request to a disk of the tests */
 
 struct thread {
 	pthread_t id;
@@ -39,8 +41,11 @@ struct thread {
 	u64 done;
 	u64 flushes;
 	u64 sectors;
+	u64 rested_us;
 	void *buf;
 };
+
+static bool is_virtual; /* the clock, in a kernel of selftests/sim/boot */
 
 static atomic_bool stopped;
 static atomic_uint errors;
@@ -195,10 +200,27 @@ static void discard_one(struct thread *t)
 	log_line("C %u %llu", t->index, t->done);
 }
 
+/*
+ * In virtual time, a page cache or an unwritten extent answers in no time. A thread with only such
+ * requests would never sleep, and the clock would stand still. Returns the microseconds to sleep.
+ */
+static u64 let_time_pass(struct thread *t)
+{
+	struct timespec now;
+	u64 before = t->rested_us;
+
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	t->rested_us = (u64)now.tv_sec * 1000000 + (u64)now.tv_nsec / 1000;
+	if (t->rested_us > before + NO_TIME_US)
+		return 0;
+	t->rested_us += DISK_US;
+	return DISK_US;
+}
+
 /* Pauses between requests. In virtual time, this makes a run long and keeps its log short. */
 static void rest(struct thread *t)
 {
-	u64 us = opt.pause ? below(t, opt.pause * 1000ULL) : 0;
+	u64 us = opt.pause ? below(t, opt.pause * 1000ULL) : is_virtual ? let_time_pass(t) : 0;
 	struct timespec time = { .tv_sec = (time_t)(us / 1000000),
 				 .tv_nsec = (long)(us % 1000000 * 1000) };
 
@@ -317,6 +339,7 @@ int command_write(void)
 
 	if (opt.nr_logs != 1)
 		fail("write wants one --log");
+	is_virtual = !strcmp(getenv("DST_KERNEL") ?: "", "uml");
 	device = device_open(opt.device, O_RDWR);
 	check_range();
 	if (getrandom(&run, sizeof(run), 0) != sizeof(run))
