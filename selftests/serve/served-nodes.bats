@@ -227,7 +227,9 @@ instance() { "$peer" --role reader hello "$far:7700" "$1" | sed -n 's/^instance=
 @test "an NBD server is a copy. It is started again when it dies, and ends with dst-serve" {
 	local command="nbdkit file $files/b"
 	truncate -s 17M "$files/b"
-	served_pair "$files/b" --nbd "$command"
+	# This server outlives dst-serve. SIGSTOP can't do that: the kernel continues a process group that loses its parent.
+	defer eval 'pkill -KILL nbdkit || :'
+	served_pair "$files/b" --nbd "env --block-signal=TERM $command"
 	history_start /dev/dst/v --size 4M
 	kill -KILL "$(pgrep -P "$served")"
 	logged b "may be lost"
@@ -237,10 +239,14 @@ instance() { "$peer" --role reader hello "$far:7700" "$1" | sed -n 's/^instance=
 	history_check
 	# A server that outlives dst-serve keeps the lock.
 	server=$(pgrep -P "$served")
-	kill -STOP "$server"
 	ends KILL 137
-	refused "is busy" dst-serve b "$files/b" --listen 127.0.0.1 --nbd "$command"
-	kill -CONT "$server" || :
+	refused "is busy" timeout 10 dst-serve b "$files/b" --listen 127.0.0.1 --nbd "$command"
+	kill -KILL "$server"
+	retry 5 not pgrep nbdkit
+	serves b "$files/b" --nbd "$command"
+	in_sync v
+	ends KILL 137
+	retry 5 not pgrep nbdkit
 	serves b "$files/b" --nbd "$command"
 	in_sync v
 	same_as_a "$files/b"
