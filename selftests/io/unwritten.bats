@@ -77,20 +77,22 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 }
 
 @test "disks that claim a command for zeroes and refuse it get writes, and none fails" {
-	local name loops=()
+	local a b c=$BATS_TEST_TMPDIR/c
 	policies mirror
 	patterns 8
-	# ramfs has no holes. A loop device claims them until its first attempt.
-	mounted none "$BATS_TEST_TMPDIR/ram" -t ramfs
-	for name in a b c; do loops+=("$(loop_disk ram/$name 10M)"); done
-	for name in "${loops[@]}"; do put "$old" "$name"; done
-	exported b "${loops[1]}"
-	target=serve exported c "${loops[2]}" --listen dst://127.0.0.1:7701
-	volume v --policy mirror --overwrite --same-machine "${loops[0]}" dst://127.0.0.1/b dst://127.0.0.1:7701/c
-	node_is v 0 emulates_zeroes false
-	writes $((3 << 20))
+	# tmpfs has holes, but refuses zeroes that keep their space.
+	a=$(loop_disk a 10M) b=$(loop_disk b 10M)
+	truncate -s 10M "$c"
+	exported b "$b"
+	target=serve exported c "$c" --listen dst://127.0.0.1:7701
+	volume v --policy mirror --same-machine "$a" dst://127.0.0.1/b dst://127.0.0.1:7701/c
+	put "$old" /dev/dst/v
+	equal emulate "$(dstctl node show v --json | jq -c 'map(.emulates_zeroes)')" '[false,false,false]'
+	blkdiscard -f -z -o 3M -l 4M /dev/dst/v
 	flushed
-	for name in "${loops[@]}"; do zeroes "$name" $(((3 << 20) + 4096)) $(((1 << 20) - 4096)); done
+	zeroes "$a" 3M 4M
+	zeroes "$b" 3M 4M
+	zeroes "$c" 4M 4M
 	equal errors "$(dstctl node show v --json | jq -c 'map([.errors, .outages]) | flatten | unique')" '[0]'
 	node_is v 0 emulates_zeroes true
 	stop v
