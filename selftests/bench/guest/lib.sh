@@ -107,6 +107,6 @@ dst_volume() {
 		return
 	echo "/dev/dst/$name"
 }
-# dst_synced NAME: waits until the first resync is done
+# dst_synced NAME: waits until all copies are in sync
 dst_synced() { dstctl volume wait "$1" --until in-sync --timeout 60 >&2; }
 dst_volume_gone() { dstctl volume stop "$1" >&2; }

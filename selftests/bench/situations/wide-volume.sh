@@ -14,6 +14,7 @@ figure "create" "$us" us '<=' 2000000
 dstctl volume stop v
 took dstctl volume assemble v "${nodes[@]}"
 figure "assemble" "$us" us '<=' 2000000
+blkdiscard --zeroout --length 1M "$dev"
 timed "$dev" 1 fsync
 before=$(flushes)
 timed "$dev" 10 write fsync

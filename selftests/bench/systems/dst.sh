@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 # SPDX-License-Identifier: GPL-2.0
 # DST, with default settings.
-modprobe dstblk
+modprobe -a dstblk dm-zero
 dev=/dev/dst/v
 
 # exported DISK: exports the disk on the other machine, and sets $url
@@ -9,7 +9,9 @@ exported() {
 	port=$((port + 1)) url=dst://$there:$port/e$port
 	far dstctl export add "e$port" "$1" --listen "dst://$there:$port" --allow any > /dev/null
 }
-create() { dstctl volume create v --overwrite --policy "$@" > /dev/null; }
+create_unwritten() { dstctl volume create v --overwrite --policy "$@" > /dev/null; }
+# The peers have no unwritten space, and only the situation new-volume is about it.
+create() { create_unwritten "$@"; blkdiscard --zeroout --force "$dev" 2> /dev/null; sync "$dev"; }
 is_clean() { dstctl volume show v --json | jq -e '.dirty == 0' > /dev/null; }
 mirror() {
 	local nodes=("$1") name
@@ -19,8 +21,13 @@ mirror() {
 }
 single() { exported "$1"; create linear "$url"; }
 rebuild() {
+	local lines
 	big "old$port"
+	# The first disk keeps its data while the volume is written.
+	mapfile -t lines < <(dmsetup table "${1##*/}")
+	table "${1##*/}" "${lines[0]}" "2048 $(($(blockdev --getsz "$1") - 2048)) zero"
 	create mirror "$1" "/dev/mapper/old$port"
+	table "${1##*/}" "${lines[@]}"
 	dstctl node suspend v 1 > /dev/null
 	exported "$2"
 	dstctl node replace v 1 "$url" --overwrite > /dev/null
