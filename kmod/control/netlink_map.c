@@ -92,7 +92,7 @@ int dstb_netlink_put_map(struct sk_buff *skb, struct dstb_volume *vol)
 
 static int put_healing(struct sk_buff *skb, const struct dstb_node *node)
 {
-	u64 absent_ms = jiffies64_to_msecs(jiffies - node->health.absent_since);
+	u64 absent_ms = dstb_node_absent_ms(node);
 	u32 heal_ms = READ_ONCE(node->health.heal_ms);
 
 	if (dstb_node_is_awaited(node) || !node->set->map.used[node->index] || !heal_ms ||

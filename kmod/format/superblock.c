@@ -14,7 +14,8 @@
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS << 9)
 #define MAX_SECTORS	(8ULL << (60 - 9)) /* 8 EiB: no block device has more */
 #define MODES		(DST_DISK_POLICY_VOTES | DST_DISK_MOVING | DST_DISK_MOVES_PAUSED)
-#define NOT_IN_RECORD	(DST_DISK_NODE_LEAVING | DST_DISK_NODE_ASYNC) /* flags of a node */
+/* flags of a node */
+#define NOT_IN_RECORD	(DST_DISK_NODE_LEAVING | DST_DISK_NODE_ASYNC | DST_DISK_NODE_EXCUSED)
 #define MAX_WEIGHT	1000000 /* the limit of netlink, on which policies rely */
 
 /* dstb_disk_pick() compares the address, to tell this result from damage. */
@@ -90,6 +91,7 @@ static void put_node(struct dst_disk_node *disk, const struct dstb_super_node *n
 	disk->weight = cpu_to_le32(node->weight);
 	disk->zone = cpu_to_le32(node->zone);
 	disk->flags = cpu_to_le32((node->leaving ? DST_DISK_NODE_LEAVING : 0) |
+				  (node->excused ? DST_DISK_NODE_EXCUSED : 0) |
 				  (node->async ? DST_DISK_NODE_ASYNC : 0));
 	disk->outdated = cpu_to_le32(node->outdated);
 	disk->location = node->location;
@@ -283,6 +285,7 @@ static void get_node(struct dstb_super_node *node, const struct dst_disk_node *d
 	node->zone = le32_to_cpu(disk->zone);
 	node->outdated = le32_to_cpu(disk->outdated);
 	node->leaving = le32_to_cpu(disk->flags) & DST_DISK_NODE_LEAVING;
+	node->excused = le32_to_cpu(disk->flags) & DST_DISK_NODE_EXCUSED;
 	node->async = le32_to_cpu(disk->flags) & DST_DISK_NODE_ASYNC;
 	node->location = disk->location;
 }

@@ -16,6 +16,7 @@ struct dstb_super_node {
 	u32 outdated;			/* see struct dst_disk_node */
 	bool leaving;			/* DST_DISK_NODE_LEAVING */
 	bool async;			/* DST_DISK_NODE_ASYNC */
+	bool excused;			/* DST_DISK_NODE_EXCUSED */
 	struct dst_disk_location location;
 };
 

@@ -143,6 +143,8 @@ static void replace_disk(void *arg)
 	spin_lock_irq(&members->set->lock);
 	may = may && dstb_core_may_change(members->set->core, node->index);
 	if (may) {
+		node->health.behind_ms = 0;
+		node->health.absent_since = jiffies;
 		uuid_gen(&node->disk.uuid);
 		export_uuid(uuid, &node->disk.uuid);
 		members->super->nodes[node->index].location = (struct dst_disk_location) {};

@@ -68,6 +68,8 @@ static void note_outdated(struct dstb_members *members)
 	for (i = 0; i < members->set->nr_data; i++) {
 		u32 *since = &members->super->nodes[i].outdated;
 
+		if (dstb_node_is_whole(members->set->nodes[i]))
+			members->super->nodes[i].excused = false;
 		if (dstb_record_in_sync(&members->set->core->record, i))
 			*since = 0;
 		else if (!*since || READ_ONCE(members->set->nodes[i]->backlog.whole))

@@ -128,6 +128,8 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
 	/* A region that is being copied just now does not count for this node. */
 	dstb_node_invalidate_reads(node);
 	atomic_inc(&members->set->joins); /* before the node is ready: has_lost_its_bit() */
+	if (!resync && !members->set->started)
+		node->sync.swept = node->sync.gen; /* it has missed no discard */
 	ok = dstb_core_ready(members->set->core, node->index);
 	dstb_nodes_publish(members->set);
 	if (ok)

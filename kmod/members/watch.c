@@ -143,6 +143,14 @@ void dstb_watch_forgive(struct dstb_node *node)
 	spin_unlock_irq(&node->set->lock);
 }
 
+/* No write waits for a node that trails. But a slow one that stalls its resync holds up healing. */
+static bool can_stall(const struct dstb_node *node)
+{
+	if (!dstb_node_trails(node))
+		return !node->config.witness;
+	return READ_ONCE(node->trail.verdict) != DSTB_TRAIL_ASYNC && !dstb_node_is_whole(node);
+}
+
 /* Counts each time that writes wait for seconds, only because of this node. */
 static void count_stalls(struct dstb_node *node, u32 silent_ms, u32 limit_ms)
 {
@@ -152,8 +160,7 @@ static void count_stalls(struct dstb_node *node, u32 silent_ms, u32 limit_ms)
 
 	stalls = ready ? silent_ms >= max_t(u32, limit_ms / 2, SHOW_MS) :
 			 lost && (health->stalling || jiffies - READ_ONCE(node->since) >= STALL);
-	stalls = stalls && !node->config.witness && !dstb_node_trails(node) &&
-		 dstb_node_is_spare(node, DSTB_OTHERS_READY);
+	stalls = stalls && can_stall(node) && dstb_node_is_spare(node, DSTB_OTHERS_READY);
 	if (!READ_ONCE(node->up) || stalls || (!ready && silent_ms >= SHOW_MS))
 		WRITE_ONCE(health->steady_since, jiffies);
 	spin_lock_irq(&node->set->lock);

@@ -5,12 +5,16 @@
  * A discard is a write to a free slot, so it has the rule of a move: dstb_core_may_fill(). It runs
  * in the resync's worker between two batches, and has ended before a slot is reserved again.
  *
+ * A node that returns may have missed any discard. So it gets them for all its free slots and
+ * unwritten pieces. The gate of an extent keeps first writes away meanwhile.
+ *
  * Only memory has the slots that are left. What a stop forgets costs space, but no data.
  */
 #include <linux/slab.h>
 
 #include "moves/moves.h"
 
+#define MAX_RUN	64U	/* extents whose gates one discard keeps closed */
 #define TURN	HZ	/* after which other work comes first */
 
 /* Notes that slots of a node may have data that no extent needs. Without memory they keep it. */
@@ -55,24 +59,41 @@ void dstb_discard_later(struct dstb_moves *moves, const struct dstb_extent *gone
 	}
 }
 
+/* Returns true if the node has returned since all its slots were noted. */
+static bool has_returned(const struct dstb_node *node)
+{
+	return READ_ONCE(node->sync.gen) != READ_ONCE(node->sync.swept);
+}
+
+/* Returns true if a node may need discards. Any context. */
+bool dstb_discard_is_left(const struct dstb_node *node)
+{
+	return READ_ONCE(node->sync.nr_left) || READ_ONCE(node->sync.to_sweep) || has_returned(node);
+}
+
+static void note_all(struct dstb_node *node)
+{
+	WRITE_ONCE(node->sync.swept, READ_ONCE(node->sync.gen));
+	note(node, 0, U32_MAX);
+	if (dstb_node_max_erase(node, REQ_OP_DISCARD))
+		WRITE_ONCE(node->sync.to_sweep, node->set->map.geo.nr_extents);
+}
+
 static bool is_due(struct dstb_node *node)
 {
 	struct dstb_node_set *set = node->set;
 	bool due;
 
 	spin_lock_irq(&set->lock);
-	due = node->sync.nr_left && !set->client.dead && !set->paused &&
+	due = dstb_discard_is_left(node) && !set->client.dead && !set->paused &&
 	      dstb_core_may_fill(set->core, node->index);
 	spin_unlock_irq(&set->lock);
 	return due;
 }
 
 /* Returns false if it must be repeated. A disk that refuses a discard is not at fault. */
-static bool discard_slots(struct dstb_moves *moves, struct dstb_node *node, u32 first, u32 nr)
+static bool discard_range(struct dstb_moves *moves, struct dstb_node *node, u64 sector, u64 end)
 {
-	const struct dstb_geometry *geo = &node->set->map.geo;
-	u64 sector = dstb_slot_sector(geo, dstb_slot(node->index, first));
-	u64 end = sector + dstb_extent_sectors(geo, nr);
 	u32 longest = dstb_node_max_erase(node, REQ_OP_DISCARD);
 	struct dstb_meta_io mio = { .node = node, .op = REQ_OP_DISCARD, .unmapped = true };
 
@@ -84,6 +105,14 @@ static bool discard_slots(struct dstb_moves *moves, struct dstb_node *node, u32 
 		dstb_meta_io_run(node->set, &mio, 1);
 	}
 	return mio.status != BLK_STS_TRANSPORT;
+}
+
+static bool discard_slots(struct dstb_moves *moves, struct dstb_node *node, u32 first, u32 nr)
+{
+	const struct dstb_geometry *geo = &node->set->map.geo;
+	u64 sector = dstb_slot_sector(geo, dstb_slot(node->index, first));
+
+	return discard_range(moves, node, sector, sector + dstb_extent_sectors(geo, nr));
 }
 
 /* Returns -EAGAIN if the time @end has come. After other obstacles, the next minute tries again. */
@@ -113,6 +142,99 @@ static int discard_node(struct dstb_moves *moves, const struct dstb_plan *plan,
 	return 0;
 }
 
+/* ---- unwritten pieces ---- */
+
+/**
+ * struct run - unwritten sectors that follow each other on a disk
+ * @sector:	the first one
+ * @end:	the one after the last
+ * @failed:	a discard was not sent, or was not answered
+ * @nr:		length of @extents
+ * @extents:	those that are closed for it
+ */
+struct run {
+	u64 sector;
+	u64 end;
+	bool failed;
+	u32 nr;
+	u32 extents[MAX_RUN];
+};
+
+/* Returns false if it must be repeated. */
+static bool send_run(struct dstb_moves *moves, struct dstb_node *node, struct run *run)
+{
+	run->failed = run->failed || !discard_range(moves, node, run->sector, run->end);
+	run->sector = run->end;
+	return !run->failed;
+}
+
+/* Closes an extent, and adds its unwritten pieces. Returns false if it must be repeated. */
+static bool add_extent(struct dstb_moves *moves, struct dstb_node *node, struct run *run, u32 extent)
+{
+	const struct dstb_map *map = &node->set->map;
+	u64 length = BIT_ULL(dstb_piece_shift(&map->geo)), sector;
+	struct dstb_extent entry;
+	u32 pieces;
+
+	if (dstb_map_written(map, extent) == dstb_all_pieces(&map->geo) ||
+	    !dstb_map_holds(map, extent, node->index))
+		return true;
+	if (!dstb_gate_close(&moves->members->wi->gates, extent, DSTB_GATE_MOVE))
+		return false;
+	run->extents[run->nr++] = extent;
+	/* Requests that have passed the gate use only written pieces. */
+	dstb_map_get(map, extent, &entry);
+	sector = dstb_slot_sector(&map->geo, entry.slots[dstb_extent_find(&entry, node->index)]);
+	for (pieces = dstb_all_pieces(&map->geo) & ~entry.written; pieces && !entry.flags;
+	     pieces >>= 1, sector += length) {
+		if (!(pieces & 1))
+			continue;
+		if (sector != run->end && !send_run(moves, node, run))
+			return false;
+		if (run->sector == run->end)
+			run->sector = sector;
+		run->end = sector + length;
+	}
+	return true;
+}
+
+/* Discards the unwritten pieces of the next extents. Returns false if it must be repeated. */
+static bool sweep_some(struct dstb_moves *moves, struct dstb_node *node)
+{
+	const struct dstb_geometry *geo = &node->set->map.geo;
+	u32 extent = geo->nr_extents - min(node->sync.to_sweep, geo->nr_extents);
+	struct run run = {};
+	bool ok = true;
+
+	/* Requests wait at the gates, so a run ends with its first gap. */
+	while (ok && extent < geo->nr_extents && run.nr < MAX_RUN &&
+	       dstb_extent_sectors(geo, run.nr) <= run.end - run.sector &&
+	       run.end - run.sector < SZ_1G >> SECTOR_SHIFT) {
+		ok = add_extent(moves, node, &run, extent);
+		extent += ok;
+		cond_resched();
+	}
+	if (send_run(moves, node, &run))
+		WRITE_ONCE(node->sync.to_sweep, geo->nr_extents - extent);
+	else
+		ok = false;
+	while (run.nr)
+		dstb_gate_set(&moves->members->wi->gates, run.extents[--run.nr], DSTB_GATE_OPEN, false);
+	dstb_io_kick_held(moves->members->path);
+	return ok;
+}
+
+/* Returns -EAGAIN if it must be called again. */
+static int sweep(struct dstb_moves *moves, struct dstb_node *node, unsigned long end)
+{
+	while (node->sync.to_sweep && is_due(node))
+		if (time_after(jiffies, end) || !sweep_some(moves, node))
+			return -EAGAIN;
+	return 0;
+}
+
+/* ---- all nodes ---- */
+
 /**
  * dstb_discard_left() - discard the slots that were left, on the nodes that allow it now
  * @moves:	the moves of the volume
@@ -129,7 +251,7 @@ int dstb_discard_left(struct dstb_moves *moves, const struct dstb_plan *plan)
 	u32 i;
 
 	for (i = 0; i < set->nr_data && !err; i++)
-		if (is_due(set->nodes[i]))
+		if (set->nodes[i]->sync.nr_left && is_due(set->nodes[i]))
 			err = discard_node(moves, plan, set->nodes[i], end);
 	return err;
 }
@@ -141,16 +263,21 @@ int dstb_discard_run(struct dstb_moves *moves)
 	struct dstb_draft *draft __free(kvfree) = NULL;
 	struct dstb_plan *plan __free(dstb_plan) = NULL;
 	bool all = atomic_xchg(&moves->discard_all, 0), due = false;
+	unsigned long end = jiffies + TURN;
+	struct dstb_node *node;
+	int err = 0;
 	u32 i;
 
 	for (i = 0; i < set->nr_data; i++) {
-		if (all)
-			note(set->nodes[i], 0, U32_MAX);
-		due |= is_due(set->nodes[i]);
+		node = set->nodes[i];
+		if (all || (has_returned(node) && is_due(node)))
+			note_all(node);
+		err = sweep(moves, node, end) ?: err;
+		due |= node->sync.nr_left && is_due(node);
 	}
 	if (due)
 		draft = dstb_draft_of(&set->binding);
 	if (draft)
 		plan = dstb_plan_new(draft, &set->map, NULL);
-	return plan ? dstb_discard_left(moves, plan) : 0;
+	return (plan ? dstb_discard_left(moves, plan) : 0) ?: err;
 }

@@ -3,7 +3,7 @@
  * Finds out whether the policy heals, for the operator. Only place() knows that, so it is asked
  * what it would answer if a node had been away for longer, or if each node had room.
  *
- * All functions run in the resync's worker. Their answers move nothing.
+ * Its questions run in the resync's worker. Their answers move nothing.
  */
 #include <linux/slab.h>
 
@@ -118,4 +118,43 @@ void dstb_healing_predict(struct dstb_moves *moves)
 				   asks ? find_delay(plan, i) : DSTB_NEVER_HEALS);
 	if (asks)
 		dstb_plan_end(plan);
+}
+
+/* Computes the room that a pass would lack. Extents with too few copies ask for no pass. */
+void dstb_healing_count_room(struct dstb_moves *moves)
+{
+	struct dstb_node_set *set = moves->members->set;
+	struct dstb_draft *draft __free(kvfree) = dstb_draft_of(&set->binding);
+	struct dstb_forecast forecast;
+
+	if (!draft || dstb_binding_lost(&set->binding) || draft->layout.copies != set->map.geo.copies)
+		return;
+	dstb_moves_describe(set, draft);
+	if (dstb_shape_forecast(draft, &set->map, &moves->members->wi->gates, NULL, &forecast, NULL))
+		return;
+	scoped_guard(spinlock_irq, &moves->lock)
+		moves->status.no_room = dstb_extent_sectors(&set->map.geo, forecast.no_room);
+}
+
+/*
+ * Takes from the record for how long each node has been outdated, so that neither a restart nor a
+ * failover sets its clock back. That of an asynchronous copy has not run. Process context.
+ */
+void dstb_healing_set_clocks(struct dstb_members *members)
+{
+	struct dstb_node_set *set = members->set;
+	time64_t now = ktime_get_real_seconds();
+	const struct dstb_super_node *entry;
+	struct dstb_node_health *health;
+	u32 i;
+
+	guard(spinlock_irq)(&set->lock);
+	for (i = 0; i < set->nr_data; i++) {
+		entry = &members->super->nodes[i];
+		health = &set->nodes[i]->health;
+		if (!entry->outdated || entry->outdated > now || entry->async)
+			continue;
+		health->behind_ms = (now - entry->outdated) * MSEC_PER_SEC;
+		health->absent_since = jiffies;
+	}
 }

@@ -77,7 +77,7 @@ static bool has_left_slots(struct dstb_node_set *set)
 
 	spin_lock_irq(&set->lock);
 	for (i = 0; i < set->nr_data; i++)
-		has |= set->nodes[i]->ready && READ_ONCE(set->nodes[i]->sync.nr_left);
+		has |= set->nodes[i]->ready && dstb_discard_is_left(set->nodes[i]);
 	spin_unlock_irq(&set->lock);
 	return has;
 }
@@ -90,6 +90,22 @@ static void reverify(struct dstb_members *members)
 		return;
 	WRITE_ONCE(members->wi->reverify, true);
 	dstb_resync_kick(members->sync);
+}
+
+/* Asks for what the state of the volume calls for. */
+static void look_after(struct dstb_moves *moves)
+{
+	struct dstb_node_set *set = moves->members->set;
+	bool too_few;
+
+	scoped_guard(spinlock_irq, &set->lock)
+		too_few = dstb_map_fewest(&set->map) < set->map.geo.copies;
+	if (needs_healing(set)) {
+		dstb_moves_want(moves, DSTB_PASS_HEAL);
+	} else if (too_few || has_left_slots(set)) {
+		atomic_set(&moves->recount, too_few);
+		dstb_resync_kick(moves->members->sync);
+	}
 }
 
 static void minute_work_fn(struct work_struct *work)
@@ -109,10 +125,8 @@ static void minute_work_fn(struct work_struct *work)
 	} else if (READ_ONCE(members->pass_wanted)) {
 		WRITE_ONCE(members->pass_wanted, false);
 		dstb_moves_want(moves, DSTB_PASS_ALL);
-	} else if (needs_healing(members->set)) {
-		dstb_moves_want(moves, DSTB_PASS_HEAL);
-	} else if (has_left_slots(members->set)) {
-		dstb_resync_kick(members->sync);
+	} else {
+		look_after(moves);
 	}
 	queue_delayed_work(dstb_watch_wq, &moves->minute_work, MINUTE);
 }
@@ -124,6 +138,8 @@ static int run_mover(struct dstb_mover *mover)
 
 	dstb_healing_predict(moves);
 	err = dstb_pass_run(moves);
+	if (!moves->pass && atomic_xchg(&moves->recount, 0))
+		dstb_healing_count_room(moves);
 	return dstb_discard_run(moves) ?: err;
 }
 
@@ -138,6 +154,7 @@ static int run_mover(struct dstb_mover *mover)
 int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members)
 {
 	moves->members = members;
+	dstb_healing_set_clocks(members);
 	moves->mover.run = run_mover;
 	members->sync->mover = &moves->mover;
 	spin_lock_init(&moves->lock);
@@ -150,13 +167,14 @@ int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members)
 }
 
 /**
- * dstb_moves_start() - go on with the pass that a crash or a stop has interrupted
+ * dstb_moves_start() - go on with the pass, or the healing, that a crash or a stop has interrupted
  * @moves:	the moves of a volume that has just started
  *
  * Context: process.
  */
 void dstb_moves_start(struct dstb_moves *moves)
 {
+	look_after(moves);
 	if (dstb_moves_have(moves, DST_DISK_MOVING)) {
 		/* Its last batch has left slots, or has begun to fill some. */
 		dstb_moves_discard(moves);

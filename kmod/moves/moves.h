@@ -74,7 +74,7 @@ enum dstb_pass_kind {
  * @running:	it has extents left that move, or wait
  * @done:	sectors that it has written to new holders
  * @total:	sectors that it is expected to write in all
- * @no_room:	sectors of the extents that have found no room, when a pass last ended
+ * @no_room:	sectors of the extents that find no room
  * @reason:	why extents wait, or have stayed where they were; or empty
  */
 struct dstb_move_status {
@@ -94,6 +94,7 @@ struct dstb_move_status {
  * @damage_lock: lets one copier at a time repair sectors, and change @unreadable_since
  * @left_out:	how many nodes were away when the operator's pass, or one that lacked room, ended
  * @discard_all: all free slots are to be discarded
+ * @recount:	the worker is to compute status.no_room
  * @fills:	the batch of fill.c
  * @baseline:	for @fills
  * @minute_work: asks for passes, and lets the extents cool down
@@ -109,6 +110,7 @@ struct dstb_moves {
 	struct mutex damage_lock; /* protects unreadable_since */
 	u32 left_out;
 	atomic_t discard_all;
+	atomic_t recount;
 	struct dstb_switch *fills;
 	struct dstb_baseline baseline;
 	struct delayed_work minute_work;
@@ -128,6 +130,7 @@ void dstb_discard_later(struct dstb_moves *moves, const struct dstb_extent *gone
 			const struct dstb_extent *kept);
 int dstb_discard_left(struct dstb_moves *moves, const struct dstb_plan *plan);
 int dstb_discard_run(struct dstb_moves *moves);
+bool dstb_discard_is_left(const struct dstb_node *node);
 
 /* fill.c */
 void dstb_fill_work_fn(void *arg);
@@ -137,6 +140,8 @@ bool dstb_fill_beyond_end(struct dstb_members *members);
 bool dstb_healing_lacks_room(const struct dstb_node_set *set, struct dstb_plan *plan, u32 extent,
 			     const struct dstb_extent *from);
 void dstb_healing_predict(struct dstb_moves *moves);
+void dstb_healing_count_room(struct dstb_moves *moves);
+void dstb_healing_set_clocks(struct dstb_members *members);
 
 /* move.c */
 void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch);

@@ -15,7 +15,7 @@
 
 #define BATCH_TIME	(1UL * HZ)	/* after which a batch gets no more moves, at least */
 #define MAX_BATCH_TIME	(10UL * HZ)
-#define SETTLE		(10 * HZ)	/* for which a node that is away delays the questions */
+#define SETTLE_MS	10000		/* for which a node that is away delays the questions */
 #define MAX_PAUSE	(10UL * HZ)	/* between two sweeps that only wait */
 
 /**
@@ -379,7 +379,7 @@ static bool awaits_node(struct dstb_node_set *set)
 
 	spin_lock_irq(&set->lock);
 	for (i = 0; i < set->nr_data; i++)
-		if (!set->nodes[i]->ready && jiffies - set->nodes[i]->health.absent_since < SETTLE)
+		if (!set->nodes[i]->ready && dstb_node_absent_ms(set->nodes[i]) < SETTLE_MS)
 			awaits = true;
 	spin_unlock_irq(&set->lock);
 	return awaits;

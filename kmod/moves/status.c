@@ -48,8 +48,7 @@ void dstb_moves_describe(struct dstb_node_set *set, struct dstb_draft *draft)
 		node = set->nodes[i];
 		draft->nodes[i].flags = dstb_recovery_flags(node);
 		draft->nodes[i].absent_ms = node->ready ? 0 :
-			clamp_t(u64, jiffies64_to_msecs(jiffies - node->health.absent_since), 1,
-				U32_MAX);
+			clamp_t(u64, dstb_node_absent_ms(node), 1, U32_MAX);
 	}
 	spin_unlock_irq(&set->lock);
 }

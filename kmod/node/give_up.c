@@ -44,6 +44,20 @@ void dstb_nodes_kick_commit(struct dstb_node_set *set)
 		set->ops->commit(set);
 }
 
+/* Runs the clock of dstb_node_absent_ms(), for a node that becomes ready, or stops being so. */
+static void note_absence(struct dstb_node *node)
+{
+	struct dstb_node_health *health = &node->health;
+
+	if (!node->ready) {
+		health->behind_ms = dstb_node_absent_ms(node);
+		return;
+	}
+	health->absent_since = jiffies;
+	if (dstb_node_is_whole(node))
+		health->behind_ms = 0;
+}
+
 static void publish_member(struct dstb_node *node, const struct dstb_member *m, bool needed)
 {
 	bool ready = m->link == DSTB_LINK_READY, given_up = node->data_state && !m->data;
@@ -52,10 +66,10 @@ static void publish_member(struct dstb_node *node, const struct dstb_member *m, 
 	WRITE_ONCE(node->up, m->link);
 	if (m->link != DSTB_LINK_UP)
 		WRITE_ONCE(node->sync.put_off, DSTB_PUT_OFF_NO);
+	if (node->ready != ready)
+		note_absence(node);
 	if (!m->link && dstb_node_trails(node))
 		node->backlog.ops->close(node);
-	if (node->ready && !ready)
-		node->health.absent_since = jiffies;
 	if (node->data_state != m->data || node->ready != ready) {
 		set_data_state(node, m->data, ready);
 		if (!ready)

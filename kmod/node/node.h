@@ -209,6 +209,7 @@ struct dstb_heartbeat {
  * @stalls:	how often it has lately made writes wait for seconds. Under set->lock
  * @stalling:	it does so now
  * @absent_since: jiffies at which it last stopped being ready. Under set->lock
+ * @behind_ms:	its earlier absences since it was last in sync. Under set->lock
  * @heal_ms:	the absence after which the policy moves its extents, or DSTB_NEVER_HEALS. It is 0
  *		until the node is outdated, and moves/healing.c has asked
  * @outages:	how often it was lost while in service or flapping. Counted by its worker
@@ -222,6 +223,7 @@ struct dstb_node_health {
 	u32 stalls;
 	bool stalling;
 	unsigned long absent_since;
+	u64 behind_ms;
 	u32 heal_ms;
 	u32 outages;
 };
@@ -376,6 +378,8 @@ enum dstb_put_off {
  *		bits that the volume's bitmap has too count. NULL until it first joins
  * @left:	a bit for each slot that moves/discard.c has still to discard; or NULL
  * @nr_left:	length of @left
+ * @swept:	what @gen was when moves/discard.c last noted all its slots
+ * @to_sweep:	so many extents from the end of the map have yet to get discards for unwritten pieces
  * @gen:	increases when the node stops being ready, or may have lost data
  * @total:	regions that @lacks began with
  * @done:	regions that are resynced
@@ -390,6 +394,8 @@ struct dstb_node_sync {
 	unsigned long *missed;
 	unsigned long *left;
 	u32 nr_left;
+	u32 swept;
+	u32 to_sweep;
 	u32 gen;
 	u32 total;
 	u32 done;
@@ -611,6 +617,21 @@ static inline bool dstb_node_trails(const struct dstb_node *node)
 static inline bool dstb_node_is_async_copy(const struct dstb_node *node)
 {
 	return READ_ONCE(node->trail.verdict) == DSTB_TRAIL_ASYNC && READ_ONCE(node->backlog.whole);
+}
+
+/* Returns true if the node is in sync, or trails with a whole copy. So it needs no resync. */
+static inline bool dstb_node_is_whole(const struct dstb_node *node)
+{
+	return dstb_node_in_sync(node) || READ_ONCE(node->backlog.whole);
+}
+
+/*
+ * Returns the clock of healing: for how many milliseconds a node that is away has been out of
+ * service since it was last in sync. A resync stops this clock, and only its end resets it.
+ */
+static inline u64 dstb_node_absent_ms(const struct dstb_node *node)
+{
+	return node->health.behind_ms + jiffies64_to_msecs(jiffies - node->health.absent_since);
 }
 
 /* Returns true if the node would lose data with its cache, even if its disk has none by now. */

@@ -76,10 +76,12 @@ struct dstb_sync_ops {
  * struct dstb_mover - moves extents in the worker, so that no resync runs during a move
  * @run:	moves until it is done, or must yield. Returns 0, or -EAGAIN to be called again
  * @due:	it has new work, to which a scrub yields
+ * @unfinished:	@run has asked to be called again. Only the worker uses this
  */
 struct dstb_mover {
 	int (*run)(struct dstb_mover *mover);
 	bool due;
+	bool unfinished;
 };
 
 /**

@@ -19,6 +19,7 @@
 #define RETRY		HZ	/* delay after a region could not be copied */
 #define DEFER		(10 * HZ)	/* until a policy that has said "later" is asked again */
 #define MAX_FAILED	16		/* regions, after which probably none has a source */
+#define RESYNC_TURN	(10 * HZ)	/* resync time between two batches of moves that heal */
 #define SCRUB_TURN	(10 * HZ)	/* scrub time between retries of unreadable regions */
 
 /* ---- which region ---- */
@@ -288,10 +289,26 @@ static bool start_region(struct dstb_sync *sync, u32 next, bool seen, const stru
 	return true;
 }
 
+/* Returns true if a pass may heal a lost node. A resync can take days, so that must not wait. */
+static bool healing_waits(const struct dstb_sync *sync)
+{
+	const struct dstb_node_set *set = sync->set;
+	u32 i;
+
+	if (!READ_ONCE(sync->mover->due) && !sync->mover->unfinished)
+		return false;
+	for (i = 0; i < set->nr_data; i++)
+		if (READ_ONCE(set->map.used[i]) && !dstb_node_is_awaited(set->nodes[i]) &&
+		    READ_ONCE(set->nodes[i]->health.heal_ms) != DSTB_NEVER_HEALS)
+			return true;
+	return false;
+}
+
 /* Returns 0 when done or stopped, -EIO if only unreadable regions are left, or -EAGAIN. */
 static int copy_regions(struct dstb_sync *sync, struct tally *tally)
 {
 	u32 total = sync->wi->nr_regions, next, seen;
+	unsigned long end = jiffies + RESYNC_TURN;
 	int err;
 
 	while (!READ_ONCE(sync->stop)) {
@@ -301,6 +318,10 @@ static int copy_regions(struct dstb_sync *sync, struct tally *tally)
 		if (tally->failed >= MAX_FAILED) {
 			reap_all(sync, tally);
 			finish_nodes(sync);
+			return -EAGAIN;
+		}
+		if (time_after(jiffies, end) && healing_waits(sync)) {
+			dstb_resync_kick(sync);
 			return -EAGAIN;
 		}
 		seen = next_seen(sync);
@@ -522,10 +543,18 @@ bool dstb_resync_is_due(struct dstb_sync *sync)
 	return has_repairs(sync) || next_lacked(sync, 0) < sync->wi->nr_regions;
 }
 
+static int run_mover(struct dstb_sync *sync)
+{
+	int again = sync->mover->run(sync->mover);
+
+	sync->mover->unfinished = again;
+	return again;
+}
+
 /* @err is the result of the resync. A pass that waits for a node does not hold the scrub up. */
 static int move_and_scrub(struct dstb_sync *sync, int err)
 {
-	int again = sync->mover->run(sync->mover);
+	int again = run_mover(sync);
 
 	return scrub(sync, err, again) ?: again ?: err;
 }
@@ -549,6 +578,8 @@ static void sync_work_fn(struct work_struct *work)
 			dstb_heal_all(sync);
 		if (!err || err == -EIO)
 			err = move_and_scrub(sync, err);
+		else if (!has_repairs(sync) && healing_waits(sync))
+			run_mover(sync);
 		dstb_copiers_exit(sync);
 	}
 	dstb_write_intent_sweep(sync->wi);

@@ -76,6 +76,8 @@ struct dst_disk_fork {
 #define DST_DISK_NODE_LEAVING	(1U << 8)	/* is removed when others have its data */
 /* It trails as an asynchronous copy, and needs no resync. This is only for the operator. */
 #define DST_DISK_NODE_ASYNC	(1U << 9)
+/* It was missing before another node began to leave. So that node does not wait for it. */
+#define DST_DISK_NODE_EXCUSED	(1U << 10)
 
 /* enum dst_disk_transport - how other machines connect to a node */
 enum dst_disk_transport {

@@ -38,7 +38,8 @@
  * @weight:	relative share of data, 100 by default
  * @zone:	failure domain, 0 by default
  * @flags:	DSTB_VIEW_*
- * @absent_ms:	for how long it has been out of service; 0 if it is in service
+ * @absent_ms:	for how long it has been out of service since it was last in sync; 0 if it is in
+ *		service now, also for a resync
  *
  * Only place() sees current values of @free_slots, @absent_ms, and the flags other than
  * DSTB_VIEW_LEAVING. dstb_layout_nodes() returns an array of DSTB_MAX_NODES of these, zero from

@@ -453,16 +453,23 @@ static bool has_other_holders(struct dstb_node_set *set, u32 index, u32 copies)
 	return has;
 }
 
-/* Returns true if the extents of node @of have so many other copies that need no resync. */
+static bool is_excused(const struct dstb_node *node)
+{
+	return dstb_members_of(node->set)->super->nodes[node->index].excused;
+}
+
+/*
+ * Returns true if the extents of node @of have so many other copies that need no resync. A copy
+ * that was missing before @of began to leave counts, too.
+ */
 static bool has_other_copies(const struct dstb_node_set *set, u32 of, u32 copies)
 {
 	bool counts[DSTB_MAX_NODES];
 	u32 i;
 
 	for (i = 0; i < set->nr_data; i++)
-		counts[i] = i != of && set->nodes[i]->ready &&
-			    (dstb_node_in_sync(set->nodes[i]) ||
-			     READ_ONCE(set->nodes[i]->backlog.whole));
+		counts[i] = i != of && (is_excused(set->nodes[i]) ||
+					(set->nodes[i]->ready && dstb_node_is_whole(set->nodes[i])));
 	return dstb_map_has_copies(&set->map, counts, set->nr_data, of, copies);
 }
 
@@ -486,11 +493,18 @@ static bool must_await_resync(const struct dstb_node *node, u32 copies)
 	return must;
 }
 
-/* The layout does not count a leaving node. So another one would leave too few copies. */
+/*
+ * The layout does not count a leaving node. So another one would leave too few copies, unless it is
+ * lost anyway. A new node that is lost was meant to take the place of the leaving one.
+ */
 static int check_none_leaving(const struct change *c)
 {
+	bool is_new = READ_ONCE(c->vol->set.core->record.entries[c->index].flags) &
+		      (DST_DISK_NODE_INCONSISTENT | DST_DISK_NODE_INVALID);
 	u32 i;
 
+	if (is_excused(c->node) || (!dstb_node_is_awaited(c->node) && !is_new))
+		return 0;
 	for (i = 0; i < c->vol->set.nr_data && !c->node->config.leaving; i++)
 		if (c->vol->set.nodes[i]->config.leaving)
 			return dstb_error(c->extack, -EBUSY,

@@ -222,6 +222,29 @@ static void exchange_maps(struct dstb_map *a, struct dstb_map *b)
 		swap(x[i], y[i]);
 }
 
+/*
+ * A node that begins to leave stays until the copies are as many as now. So it does not wait for
+ * nodes that are missing already. Without a successor, it waits for the resyncs under way.
+ */
+static void excuse_missing(struct dstb_relayout *r)
+{
+	struct dstb_node_set *set = &r->vol->set;
+	bool begins = false, leaves = false;
+	struct dstb_node *node;
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++) {
+		leaves |= set->nodes[i]->config.leaving;
+		begins |= r->draft->nodes[i].flags & DSTB_VIEW_LEAVING;
+	}
+	for (i = 0; i < set->nr_data && !(begins && leaves); i++) {
+		node = set->nodes[i];
+		r->vol->members.super->nodes[i].excused = begins && i != r->added &&
+			!dstb_node_is_whole(node) &&
+			(!node->up || r->added != DSTB_NO_NODE || dstb_watch_is_flapping(node));
+	}
+}
+
 static void apply_node(struct dstb_node *node, struct dstb_super_node *entry,
 		       const struct dstb_layout_node *drafted)
 {
@@ -250,6 +273,7 @@ void dstb_relayout_apply(struct dstb_relayout *r)
 	dstb_gates_swap(&vol->wi.gates, &r->gates, kept);
 	swap(vol->path.pools, r->pools);
 	set->nr_data = r->draft->layout.nr_nodes;
+	excuse_missing(r);
 	for (i = 0; i < set->nr_data; i++)
 		apply_node(set->nodes[i], &vol->members.super->nodes[i], &r->draft->nodes[i]);
 }

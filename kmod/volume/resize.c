@@ -32,15 +32,19 @@ struct resize {
 
 /* ---- preparing ---- */
 
-/* Every node with data must get the larger bitmap, so none of them may be missing. */
-static int check_state(const struct dstb_volume *vol, bool may_trail,
-		       struct netlink_ext_ack *extack)
+/*
+ * Every node with data must get the larger bitmap, so none of them may be missing. The present size
+ * only gives enlarged disks more slots. The healing of a missing node may wait for just that.
+ */
+static int check_state(const struct resize *z, bool may_trail)
 {
+	struct netlink_ext_ack *extack = z->r.extack;
+	const struct dstb_volume *vol = z->r.vol;
 	u32 i;
 
 	if (dstb_volume_check_serving(vol, extack))
 		return -EBUSY;
-	for (i = 0; i < vol->set.nr_data; i++) {
+	for (i = 0; i < vol->set.nr_data && z->capacity != vol->set.map.geo.capacity; i++) {
 		const struct dstb_node *node = vol->set.nodes[i];
 
 		if (dstb_node_in_sync(node) && READ_ONCE(node->ready))
@@ -103,7 +107,7 @@ static int measure_all(struct resize *z)
 		if (READ_ONCE(set->nodes[i]->ready))
 			measure(set->nodes[i], NULL);
 	for (i = 0; i < set->nr_data; i++) {
-		err = measure(set->nodes[i], z->r.extack);
+		err = READ_ONCE(set->nodes[i]->ready) ? measure(set->nodes[i], z->r.extack) : 0;
 		if (err)
 			return err;
 		z->sizes[i] = dstb_node_safe_capacity(&set->map.geo,
@@ -287,7 +291,7 @@ static int zero_new_space(struct resize *z)
 	if (z->r.map->geo.capacity <= vol->set.map.geo.capacity)
 		return 0;
 	if (dstb_fill_beyond_end(&vol->members))
-		return check_state(vol, false, z->r.extack);
+		return check_state(z, false);
 	return dstb_error(z->r.extack, -EIO,
 			  "a node can't zero the new space. The size is unchanged. See 'dstctl status %s'",
 			  vol->set.client.name);
@@ -303,7 +307,7 @@ static int change_size(struct dstb_relayout *r)
 	if (!dstb_commit_may_amend(&vol->members))
 		return dstb_error(r->extack, -EAGAIN, "volume '%s' has no quorum",
 				  vol->set.client.name);
-	err = check_state(vol, false, r->extack) ?: zero_new_space(z);
+	err = check_state(z, false) ?: zero_new_space(z);
 	if (!err && z->nr_regions != vol->wi.nr_regions)
 		err = z->nr_regions > vol->wi.nr_regions ? add_regions(z) : clean_old_regions(z);
 	err = err ?: dstb_relayout_switch(r);
@@ -328,7 +332,7 @@ static int change_size(struct dstb_relayout *r)
 static int resize(struct resize *z)
 {
 	struct dstb_volume *vol = z->r.vol;
-	int err = check_state(vol, z->r.effect->dry_run, z->r.extack) ?: draft_map(z);
+	int err = check_state(z, z->r.effect->dry_run) ?: draft_map(z);
 
 	if (err || z->r.effect->dry_run)
 		return err;
@@ -354,7 +358,7 @@ static int resize_in_sync(struct resize *z)
 {
 	const struct dstb_relayout unused = z->r;
 	struct dstb_members *members = &z->r.vol->members;
-	int err = check_state(z->r.vol, true, z->r.extack) ?: draft_map(z);
+	int err = check_state(z, true) ?: draft_map(z);
 
 	if (err)
 		return err;

@@ -416,6 +416,7 @@ static u32 make(void *buf, u32 nr_nodes, u64 sequence)
 		super.label.record.entries[i].flags = i % 2 ? 0 : DST_DISK_NODE_IN_SYNC;
 		super.nodes[i].leaving = i == 2;
 		super.nodes[i].async = i == 1;
+		super.nodes[i].excused = i == 1;
 		super.label.record.entries[i].gen = super.label.record.gen;
 	}
 	memcpy(super.node, super.nodes[0].uuid, sizeof(super.node));

@@ -66,6 +66,18 @@ full_mirror() {
 	got "$old" /dev/dst/v
 }
 
+@test "a node gets the discards that it has missed, also after a restart" {
+	full_mirror
+	dstctl node suspend v 1
+	blkdiscard -f -o 2M -l 4M /dev/dst/v
+	stop v
+	takes b 8
+	again v "$a" "$b" "$w"
+	retry 70 takes b 4
+	legs_equal v "$a" "$b"
+	cmp -n 2M "$old" "$b" 0 1M
+}
+
 @test "a rebalance and a shrink discard the free slots, and no others" {
 	full_mirror
 	dstctl volume resize v --size 6M --shrink
