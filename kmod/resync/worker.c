@@ -551,6 +551,14 @@ static int run_mover(struct dstb_sync *sync)
 	return again;
 }
 
+/* Gives healing a turn while the resync has work left. Repairs come first here, too. */
+static void heal_in_between(struct dstb_sync *sync)
+{
+	dstb_repair_all(sync);
+	dstb_verify_all(sync);
+	run_mover(sync);
+}
+
 /* @err is the result of the resync. A pass that waits for a node does not hold the scrub up. */
 static int move_and_scrub(struct dstb_sync *sync, int err)
 {
@@ -578,8 +586,8 @@ static void sync_work_fn(struct work_struct *work)
 			dstb_heal_all(sync);
 		if (!err || err == -EIO)
 			err = move_and_scrub(sync, err);
-		else if (!has_repairs(sync) && healing_waits(sync))
-			run_mover(sync);
+		else if (healing_waits(sync))
+			heal_in_between(sync);
 		dstb_copiers_exit(sync);
 	}
 	dstb_write_intent_sweep(sync->wi);
