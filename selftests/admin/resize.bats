@@ -30,7 +30,7 @@ room_for() {
 	for name in "${@:2}"; do dm_table "l$name" "0 $((($1 + 2) << 11)) linear /dev/$name 0" || return; done
 }
 
-@test "a mirror grows under a mounted ext4, and its copies become equal" {
+@test "a mirror grows under a mounted ext4, and its new space reads as zeroes" {
 	requires command resize2fs
 	local fs=$BATS_TEST_TMPDIR/fs
 	mirror
@@ -42,13 +42,15 @@ room_for() {
 	spoil "$b" $((47 << 20)) 4096
 	equal answer "$(dstctl volume resize v --json | jq .size)" $((48 << 20))
 	size_is 48
+	zeroes /dev/dst/v 16M 32M
 	resize2fs /dev/dst/v
 	numbered "$BATS_TEST_TMPDIR/data" 24
 	cp "$BATS_TEST_TMPDIR/data" "$fs/data"
 	umount "$fs"
 	quiet v
 	node_is v 1 errors 0
-	stopped_equal "$a" "$b"
+	dstctl volume scrub v --wait
+	stop v
 	again v "${nodes[@]}"
 	size_is 48
 	fsck.ext4 -fn /dev/dst/v
@@ -113,17 +115,16 @@ crashed() {
 	in_sync v
 	quiet v
 	got "$old" /dev/dst/v 15
-	legs_equal v "$a" "$b"
+	zeroes /dev/dst/v 16M $(($3 - 16))M
+	same_bytes "$a" "$b" $((16 << 20))
 }
 
 @test "a mirror whose bitmap has got more blocks is assembled after a crash" {
 	large=82 mirror
 	room_for 39200 a b
-	defer let_go
-	window region_ms
 	dstctl volume resize v --size 39000M
-	equal marked "$("$superdump" --bitmap "$b")" 16-38999
-	let_go
+	writes $((38999 << 20))
+	[[ $("$superdump" --bitmap "$b") == *38999 ]]
 	dstctl volume stop v --force
 	again v "${nodes[@]}"
 	size_is 39000

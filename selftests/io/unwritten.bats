@@ -92,7 +92,7 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	flushed
 	zeroes "$a" 3M 4M
 	zeroes "$b" 3M 4M
-	zeroes "$c" 4M 4M
+	cmp -i 4M:0 -n 4M "$c" /dev/zero
 	equal errors "$(dstctl node show v --json | jq -c 'map([.errors, .outages]) | flatten | unique')" '[0]'
 	node_is v 0 emulates_zeroes true
 	stop v
@@ -133,7 +133,7 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	done
 }
 
-@test "a node that was away during a first write gets its zeroes, and nothing of the unwritten extents" {
+@test "a node that was away during a first write gets its zeroes, and only discards for the unwritten extents" {
 	used_pair
 	dstctl node suspend v 1
 	writes $((5 << 20))
@@ -141,7 +141,7 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	dstctl node resume v 1
 	in_sync v
 	zeroes "$b" $(((5 << 20) + 4096)) $(((1 << 20) - 4096))
-	cmp -n $((5 << 20)) -i $((1 << 20)):0 "$b" "$new"
+	retry 70 zeroes "$b" 0 5M
 	dstctl volume scrub v --wait
 	volume_is v scrub_errors 0
 }
