@@ -3,6 +3,8 @@
  * Gives each call to the file or to the NBD server. These functions may wait for the disk, so only
  * the threads of the export call them.
  */
+#include <time.h>
+
 #include "arbiter/arbiter.h"
 #include "store.h"
 
@@ -14,6 +16,7 @@ bool store_open(struct store *store, const struct store_config *config, char *er
 	store->limits = (struct dstb_wire_limits) {
 		.read_only = config->read_only, .max_write_zeroes = DSTB_TARGET_RANGE,
 	};
+	pthread_mutex_init(&store->lock, NULL);
 	if (file_open(store, error) && (!*config->nbd || server_open(store, error)) &&
 	    (store->limits.size || fail(error, "%s has size 0", config->path)))
 		return true;
@@ -83,7 +86,9 @@ u32 store_execute(struct store *store, const struct dstb_wire_msg *msg, void *da
 							 execute(store, msg, data, thread);
 	/* The error of a sync is never one of a missing feature: the data is not durable. */
 	if (store->lost)
-		return store->lost == ENOSPC ? DST_WIRE_ENOSPC : DST_WIRE_EIO;
+		err = is_no_space(store->lost) || file_is_full(store) ? ENOSPC : EIO;
+	if (is_no_space(err))
+		store->full_at = time(NULL);
 	return status_of(err);
 }
 

@@ -10,18 +10,21 @@
 #include <libgen.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
+#include <stdlib.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <sys/uio.h>
 #include <sys/vfs.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "arbiter/arbiter.h"
 #include "store.h"
 
 #define LOCK_TRIES	20	/* one every 100 ms: a killed process may still be ending */
+#define FULL_SECONDS	600	/* for which a disk that was full is expected to be so again */
 
 static bool open_failed(const struct store_config *config, int err, char *error)
 {
@@ -168,15 +171,31 @@ static bool read_limits(struct store *store, char *error)
 	return true;
 }
 
+static bool open_again(const struct store *store, const struct stat *first, int flags, int *fd,
+		       char *error)
+{
+	const struct store_config *config = store->config;
+	struct stat st;
+
+	*fd = open(config->path, flags | O_CLOEXEC | (config->read_only ? O_RDONLY : O_RDWR));
+	if (*fd < 0 || fstat(*fd, &st))
+		return open_failed(config, errno, error);
+	if (st.st_dev != first->st_dev || st.st_ino != first->st_ino)
+		return fail(error, "%s was replaced while it was opened", config->path);
+	return true;
+}
+
 /* Locks and opens the file. The caller calls file_close(), also after an error. */
 bool file_open(struct store *store, char *error)
 {
 	const struct store_config *config = store->config;
-	struct stat first, st;
+	struct stat first;
 	int i;
 
 	for (i = 0; i < NR_THREADS; i++)
 		store->fds[i] = -1;
+	store->witness = -1;
+	store->direct = -1;
 	if (!open_first(store, &first, error))
 		return false;
 	/*
@@ -185,21 +204,24 @@ bool file_open(struct store *store, char *error)
 	 */
 	fdatasync(store->fds[0]);
 	posix_fadvise(store->fds[0], 0, 0, POSIX_FADV_DONTNEED);
-	for (i = 1; i < NR_THREADS && !*config->nbd; i++) {
-		store->fds[i] = open(config->path,
-				     O_CLOEXEC | (config->read_only ? O_RDONLY : O_RDWR));
-		if (store->fds[i] < 0 || fstat(store->fds[i], &st))
-			return open_failed(config, errno, error);
-		if (st.st_dev != first.st_dev || st.st_ino != first.st_ino)
-			return fail(error, "%s was replaced while it was opened", config->path);
-	}
-	return *config->nbd || read_limits(store, error);
+	if (*config->nbd)
+		return true;
+	for (i = 1; i < NR_THREADS; i++)
+		if (!open_again(store, &first, 0, &store->fds[i], error))
+			return false;
+	return open_again(store, &first, 0, &store->witness, error) &&
+	       (!store->is_block || open_again(store, &first, O_DIRECT, &store->direct, error)) &&
+	       read_limits(store, error);
 }
 
 void file_close(struct store *store)
 {
 	int i = NR_THREADS;
 
+	if (store->direct >= 0)
+		close(store->direct);
+	if (store->witness >= 0)
+		close(store->witness);
 	while (i--)
 		if (store->fds[i] >= 0)
 			close(store->fds[i]);
@@ -239,7 +261,7 @@ static int check_cache(struct store *store, int fd)
 {
 	if (!store->limits.read_only &&
 	    sync_file_range(fd, 1LL << 62, 1, SYNC_FILE_RANGE_WAIT_BEFORE) &&
-	    (errno == EIO || errno == ENOSPC))
+	    (errno == EIO || is_no_space(errno)))
 		store->lost = errno;
 	return store->lost;
 }
@@ -294,17 +316,84 @@ static int change_range(const struct store *store, const struct dstb_wire_msg *m
 	return err;
 }
 
+/*
+ * A file system refuses a write that it has no room for. A thin disk refuses it only when the cache
+ * writes it back, and then it is lost. So a disk that was full lately gets each write past the
+ * cache first. Such a write fails if another one changes its page in the cache meanwhile.
+ */
+static int write_twice(struct store *store, int fd, const struct dstb_wire_msg *msg, void *data,
+		       bool *refused)
+{
+	void *aligned;
+	int err;
+
+	if (posix_memalign(&aligned, (size_t)getpagesize(), msg->length))
+		return transfer(fd, msg, data);
+	memcpy(aligned, data, msg->length);
+	pthread_mutex_lock(&store->lock);
+	*refused = pwrite(store->direct, aligned, msg->length, (off_t)(msg->sector << 9)) < 0 &&
+		   errno == ENOSPC;
+	err = *refused ? ENOSPC : transfer(fd, msg, data);
+	pthread_mutex_unlock(&store->lock);
+	free(aligned);
+	return err;
+}
+
+/*
+ * The cache of a disk reports each error as EIO. This finds out whether space was the cause: it
+ * writes the end of the last writes again, with what the disk has there. The store is lost, so no
+ * other write succeeds meanwhile.
+ */
+bool file_is_full(struct store *store)
+{
+	size_t len = store->limits.block_size;
+	bool full = false;
+	void *block;
+	off_t end;
+	u32 i;
+
+	if (store->direct < 0 || posix_memalign(&block, DST_WIRE_UNIT, len))
+		return false;
+	pthread_mutex_lock(&store->lock);
+	for (i = 0; i < NR_RECENT && !full; i++) {
+		end = (off_t)store->recent[i];
+		if (end && pread(store->direct, block, len, end - (off_t)len) == (ssize_t)len)
+			full = pwrite(store->direct, block, len, end - (off_t)len) < 0 &&
+			       errno == ENOSPC;
+		/* The next caller gets the same answer soon. */
+		if (!full)
+			store->recent[i] = 0;
+	}
+	pthread_mutex_unlock(&store->lock);
+	free(block);
+	return full;
+}
+
+static bool was_full_lately(const struct store *store)
+{
+	return store->direct >= 0 && store->full_at && time(NULL) - store->full_at < FULL_SECONDS;
+}
+
 /* Returns 0 or a positive errno. Sets store->lost if earlier writes may be lost. */
 int file_execute(struct store *store, const struct dstb_wire_msg *msg, void *data, u32 thread)
 {
 	int fd = store->fds[thread], err;
+	bool refused = false;
 
 	switch (msg->op) {
 	case DST_WIRE_READ:
 	case DST_WIRE_DIGEST:
 		return transfer(fd, msg, data) ?: check_cache(store, fd);
 	case DST_WIRE_WRITE:
-		err = transfer(fd, msg, data);
+		if (store->is_block)
+			store->recent[store->nr_writes++ % NR_RECENT] =
+				(msg->sector << 9) + msg->length;
+		err = was_full_lately(store) ? write_twice(store, fd, msg, data, &refused) :
+					       transfer(fd, msg, data);
+		/* Without space, nothing is lost, unless the error is that of the sync. */
+		if (refused ||
+		    (is_no_space(err) && command_syncs(msg) && !fdatasync(store->witness)))
+			return err;
 		break;
 	case DST_WIRE_FLUSH:
 		err = fdatasync(fd) ? errno : 0;

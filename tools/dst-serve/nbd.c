@@ -59,7 +59,6 @@ bool server_open(struct store *store, char *error)
 	struct dstb_wire_limits *lim = &store->limits;
 	int64_t least, most;
 
-	pthread_mutex_init(&store->nbd_lock, NULL);
 	if (!launch(store, error))
 		return false;
 	least = nbd_get_block_size(store->nbd, LIBNBD_SIZE_MINIMUM);
@@ -102,16 +101,26 @@ static int send_command(struct nbd_handle *nbd, const struct dstb_wire_msg *msg,
 	}
 }
 
+/* Returns true if a write that was to be durable has failed before its sync, for lack of space. */
+static bool was_refused(struct nbd_handle *nbd, const struct dstb_wire_msg *msg, void *data)
+{
+	return msg->op == DST_WIRE_WRITE &&
+	       nbd_pwrite(nbd, data, msg->length, msg->sector << 9, 0) &&
+	       is_no_space(nbd_get_errno());
+}
+
 /* Like file_execute(). A server that has died has lost its cache. */
 int server_execute(struct store *store, const struct dstb_wire_msg *msg, void *data)
 {
 	int err;
 
-	pthread_mutex_lock(&store->nbd_lock);
+	pthread_mutex_lock(&store->lock);
 	err = send_command(store->nbd, msg, data) ? nbd_get_errno() ?: EIO : 0;
-	if (err && (command_syncs(msg) || nbd_aio_is_ready(store->nbd) != 1))
+	if (err && command_syncs(msg) && !(is_no_space(err) && was_refused(store->nbd, msg, data)))
 		store->lost = err;
-	pthread_mutex_unlock(&store->nbd_lock);
+	if (err && nbd_aio_is_ready(store->nbd) != 1)
+		store->lost = err;
+	pthread_mutex_unlock(&store->lock);
 	return err;
 }
 

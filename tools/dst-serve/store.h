@@ -5,6 +5,7 @@
 #ifndef DST_SERVE_STORE_H
 #define DST_SERVE_STORE_H
 
+#include <errno.h>
 #include <pthread.h>
 #include <stdatomic.h>
 
@@ -12,6 +13,7 @@
 #include "workers.h"
 
 #define COMMAND_SIZE	1024
+#define NR_RECENT	64
 
 /**
  * struct store_config - where the data is
@@ -31,24 +33,34 @@ struct store_config {
  * struct store - an open store
  * @config:	stays the same while it is open
  * @fds:	the file, opened once for each thread: see file.c. The first one has the lock
+ * @witness:	the file once more. It sees each error of the cache, whichever thread has got it
+ * @direct:	a block device with O_DIRECT, or -1
+ * @full_at:	when a write has last found no space, by time(); or 0. It outlasts a reopening
+ * @recent:	where the last writes to a block device have ended, in bytes; or 0
+ * @nr_writes:	counts these writes
  * @limits:	its size and what it supports. The epoch and what a session negotiates are 0
  * @physical_block_size: in bytes
  * @is_block:	it is a block device
  * @emulates_zeroes: it has no command for zeroes, or has refused that
  * @lost:	a positive errno if acknowledged writes may be lost. Then all commands fail
  * @nbd:	the connection to the server, or NULL
- * @nbd_lock:	held for each command of @nbd
+ * @lock:	held for each command of @nbd, and for each write to @direct
  */
 struct store {
 	const struct store_config *config;
 	int fds[NR_THREADS];
+	int witness;
+	int direct;
+	atomic_llong full_at;
+	atomic_ullong recent[NR_RECENT];
+	atomic_uint nr_writes;
 	struct dstb_wire_limits limits;
 	u32 physical_block_size;
 	bool is_block;
 	atomic_bool emulates_zeroes;
 	atomic_int lost;
 	struct nbd_handle *nbd;
-	pthread_mutex_t nbd_lock; /* one command at a time */
+	pthread_mutex_t lock; /* one command at a time */
 };
 
 /* Returns the bytes of the disk that a command covers. */
@@ -65,12 +77,18 @@ static inline bool command_syncs(const struct dstb_wire_msg *msg)
 	return msg->op == DST_WIRE_FLUSH || msg->flags & DST_WIRE_F_FUA;
 }
 
+static inline bool is_no_space(int err)
+{
+	return err == ENOSPC || err == EDQUOT;
+}
+
 /* file.c */
 bool file_open(struct store *store, char *error);
 u64 file_sectors(const struct store *store);
 bool file_is_deleted(const struct store *store);
 bool file_read_cached(struct store *store, const struct dstb_wire_msg *msg, void *data, u32 thread);
 int file_execute(struct store *store, const struct dstb_wire_msg *msg, void *data, u32 thread);
+bool file_is_full(struct store *store);
 void file_close(struct store *store);
 
 /* nbd.c */
