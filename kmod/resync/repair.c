@@ -3,7 +3,7 @@
  * Repairs unreadable sectors with the data of another copy. Resync and scrub repair as they read. A
  * read request that fails on one copy queues a repair, and continues with the next copy.
  *
- * Usually only the unreadable pages are replaced. repair_run() explains the exception.
+ * Usually only the unreadable blocks are replaced. repair_run() explains the exception.
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
@@ -12,7 +12,8 @@
 
 #include "resync/resync.h"
 
-#define PART	((u32)PAGE_SECTORS)
+/* A whole physical block, because a disk can't write a part of one that it can't read. */
+#define PART	(4096U >> SECTOR_SHIFT)
 #define MAX_LOCKED	(5 * HZ)	/* after this time, a repair yields to waiting writes */
 #define STRIDE	3209	/* a prime that is larger than the number of blocks in a run */
 
@@ -24,7 +25,7 @@ struct damage {
 	u32 leg;	/* the damaged copy */
 	u64 sector;	/* start of the run in the volume */
 	u32 nr;		/* its region */
-	bool repair;	/* overwrite the unreadable pages */
+	bool repair;	/* overwrite the unreadable blocks */
 	bool whole;	/* overwrite the whole run; this uses copier->to */
 	u32 repaired;	/* sectors repaired so far */
 };
@@ -32,6 +33,11 @@ struct damage {
 static struct dstb_node *node_of(const struct damage *d, u32 leg)
 {
 	return d->sync->set->nodes[d->place->legs[leg].node];
+}
+
+static u32 block_sectors(const struct damage *d)
+{
+	return d->sync->set->map.geo.block_size >> SECTOR_SHIFT;
 }
 
 static int read_part(const struct damage *d, u32 leg, u32 at, u32 len, void *buf)
@@ -69,7 +75,7 @@ static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 		if (result == -EAGAIN && may_differ(d->sync, d->sector))
 			break;
 	}
-	if (result == -EIO)
+	if (result == -EIO && len == block_sectors(d))
 		pr_warn_ratelimited("volume %s: sector %llu can't be read from any copy\n",
 				    d->sync->set->client.name,
 				    dstb_sector_of(&d->sync->set->map.geo, d->sector + at));
@@ -87,6 +93,9 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	err = dstb_meta_io_one(node, REQ_OP_WRITE, false, leg->sector + at, len, buf);
 	if (err == -ENOLINK || err == -ENOMEM)
 		return -EAGAIN;
+	/* The caller has the data. The next read that fails here tries again. */
+	if (err == -ENOSPC)
+		return 0;
 	if (!err)
 		err = read_part(d, d->leg, at, len, again);
 	if (err == -EAGAIN)
@@ -97,11 +106,6 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	}
 	d->repaired += len;
 	return 0;
-}
-
-static u32 block_sectors(const struct damage *d)
-{
-	return d->sync->set->map.geo.block_size >> SECTOR_SHIFT;
 }
 
 /* The last extents may reach beyond the volume. Returns true if a part does so. */
@@ -143,9 +147,22 @@ static int read_blocks(const struct damage *d, u32 at, u32 len, void *buf)
 }
 
 /*
- * Reads a run page by page, and takes unreadable pages from another copy. Each failed read may take
- * long. So a repair stops after MAX_LOCKED, and without a repair the damaged copy is not read after
- * its first error. Returns the errors of read_other().
+ * Gets a part that the damaged copy can't read, or is not to be asked for (@other). Each copy may
+ * have another bad block in it. If it is one physical block, its logical ones fail together.
+ */
+static int assemble_part(const struct damage *d, u32 at, u32 len, void *buf, bool other)
+{
+	int err = -EIO;
+
+	if (other || node_of(d, d->leg)->disk.lim.physical_block_size >= PART << SECTOR_SHIFT)
+		err = read_other(d, at, len, buf);
+	return err == -EIO ? read_blocks(d, at, len, buf) : err;
+}
+
+/*
+ * Reads a run part by part, and takes unreadable blocks from another copy. Each failed read may
+ * take long. So a repair stops after MAX_LOCKED, and without a repair the other copies come first
+ * after the first error. Returns the errors of read_other().
  */
 static int read_parts(struct damage *d, void *buf)
 {
@@ -168,11 +185,9 @@ static int read_parts(struct damage *d, void *buf)
 		err = other ? -EIO : read_part(d, d->leg, at, len, part);
 		if (err != -EIO)
 			continue;
-		err = read_other(d, at, len, part);
-		if (!err && d->repair)
+		err = assemble_part(d, at, len, part, other);
+		if (!err && d->repair && !ends_beyond(d, at, block_sectors(d)))
 			err = write_back(d, at, len, part);
-		else if (err == -EIO && ends_beyond(d, at, len))
-			err = read_blocks(d, at, len, part);
 		other = !d->repair;
 	}
 	return err;
@@ -187,8 +202,11 @@ static int replace_all(struct damage *d, void *buf)
 static int read_damaged(struct damage *d, void *buf)
 {
 	struct dstb_sync *sync = d->sync;
-	int err = d->whole ? replace_all(d, buf) : read_parts(d, buf);
+	int err = d->whole ? replace_all(d, buf) : -EIO;
 
+	/* If no other copy has the whole run either, none has served it. */
+	if (err == -EIO)
+		err = read_parts(d, buf);
 	if (!d->repaired)
 		return err;
 	spin_lock_irq(&sync->lock);
@@ -220,7 +238,7 @@ static bool should_repair(struct dstb_sync *sync, struct dstb_node *node, u64 se
 
 /*
  * Reads a run from copy @leg. The run begins at @sector of the volume, in the locked region @nr.
- * Unreadable pages come from another copy, and are repaired unless the policy objects. Call
+ * Unreadable blocks come from another copy, and are repaired unless the policy objects. Call
  * dstb_sync_begin() first. Returns -EIO if no copy is readable, or -EAGAIN to try again later.
  */
 int dstb_repair_read(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
@@ -394,7 +412,6 @@ static int repair_run(struct dstb_copier *copier, const struct dstb_placement *p
 static void repair_one(struct dstb_sync *sync, const struct dstb_repair *repair)
 {
 	u32 nr = dstb_write_intent_region(sync->wi, repair->sector);
-	/* Use whole pages: to write a part of a physical block, the disk would have to read it. */
 	u64 sector = round_down(repair->sector, PART);
 	u64 end = round_up(repair->sector + repair->nr_sectors, PART);
 	u32 longest = dstb_sync_run_sectors(sync);
