@@ -66,6 +66,7 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_HEAL_LEFT_MS, "heal-left-ms", NULL },
 	{ DST_A_NODE_IRREPLACEABLE, "irreplaceable", NULL },
 	{ DST_A_NODE_KEEPS_LOST, "keeps-lost", NULL },
+	{ DST_A_NODE_FULL, "full", NULL },
 	{ 0 },
 };
 
@@ -164,6 +165,10 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_RESUME, "resume", NULL },
 	{ DST_A_VOLUME_DISCARD, "discard", NULL },
 	{ DST_A_VOLUME_DOUBTFUL, "doubtful", NULL },
+	{ DST_A_VOLUME_FAILED_READS, "failed-reads", NULL },
+	{ DST_A_VOLUME_FAILED_READ_OFFSET, "failed-read-offset", NULL },
+	{ DST_A_VOLUME_FAILED_WRITES, "failed-writes", NULL },
+	{ DST_A_VOLUME_FAILED_WRITE_OFFSET, "failed-write-offset", NULL },
 	{ 0 },
 };
 
@@ -732,6 +737,18 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_DOUBTFUL:
 			info->doubtful = dsti_u64(attr);
 			break;
+		case DST_A_VOLUME_FAILED_READS:
+			info->failed_reads = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_FAILED_READ_OFFSET:
+			info->failed_read_offset = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_FAILED_WRITES:
+			info->failed_writes = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_FAILED_WRITE_OFFSET:
+			info->failed_write_offset = dsti_u64(attr);
+			break;
 		}
 	}
 }
@@ -882,6 +899,9 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 			break;
 		case DST_A_NODE_KEEPS_LOST:
 			info->keeps_lost = true;
+			break;
+		case DST_A_NODE_FULL:
+			info->full = true;
 			break;
 		}
 	}

@@ -49,7 +49,7 @@ const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_RESOLVE + 1] = {
 	[DST_A_ADDR_RESOLVE] = { .type = NLA_FLAG, },
 };
 
-const struct nla_policy dstb_node_nl_policy[DST_A_NODE_KEEPS_LOST + 1] = {
+const struct nla_policy dstb_node_nl_policy[DST_A_NODE_FULL + 1] = {
 	[DST_A_NODE_INDEX] = { .type = NLA_U32, },
 	[DST_A_NODE_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_NODE_ADDR] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
@@ -98,6 +98,7 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_KEEPS_LOST + 1] = {
 	[DST_A_NODE_HEAL_LEFT_MS] = { .type = NLA_U64, },
 	[DST_A_NODE_IRREPLACEABLE] = { .type = NLA_FLAG, },
 	[DST_A_NODE_KEEPS_LOST] = { .type = NLA_FLAG, },
+	[DST_A_NODE_FULL] = { .type = NLA_FLAG, },
 };
 
 const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1] = {

@@ -490,11 +490,21 @@ static int put_volume_state(struct sk_buff *skb, struct dstb_volume *vol)
 	return 0;
 }
 
+/* Puts the size and the start of the ranges in which reads or writes have failed. */
+static int put_failures(struct sk_buff *skb, struct dstb_volume *vol, int rw, int size, int offset)
+{
+	u64 first, total = dstb_failures_count(&vol->wi.failures[rw], &first);
+
+	return dstb_netlink_put_bytes(skb, size, total) ?:
+	       dstb_netlink_put_bytes(skb, offset, dstb_sector_of(&vol->set.map.geo, first));
+}
+
 static int put_scrub(struct sk_buff *skb, struct dstb_volume *vol)
 {
 	struct dstb_lost_summary lost = dstb_lost_summarize(&vol->wi.lost);
 	const struct dstb_geometry *geo = &vol->set.map.geo;
 	struct dstb_scrub_status scrub;
+	u64 first, known = lost.total + dstb_failures_count(&vol->wi.failures[READ], &first);
 
 	/* The next chunk of the extent is elsewhere in the volume. */
 	if (geo->columns > 1)
@@ -511,7 +521,11 @@ static int put_scrub(struct sk_buff *skb, struct dstb_volume *vol)
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_LAST_SCRUB_SKIPPED, scrub.last.skipped) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_DIFFERING, scrub.last.differing) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_UNREADABLE,
-				      max3(scrub.last.unreadable, scrub.stuck, lost.total)) ?:
+				      max3(scrub.last.unreadable, scrub.stuck, known)) ?:
+	       put_failures(skb, vol, READ, DST_A_VOLUME_FAILED_READS,
+			    DST_A_VOLUME_FAILED_READ_OFFSET) ?:
+	       put_failures(skb, vol, WRITE, DST_A_VOLUME_FAILED_WRITES,
+			    DST_A_VOLUME_FAILED_WRITE_OFFSET) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_LOST, lost.total) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_LOST_OFFSET, lost.first) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_LOST_LENGTH, lost.length);

@@ -119,6 +119,7 @@ struct dstb_io {
 	unsigned long start_time;	/* for I/O accounting; 0 if that is off */
 	u64 started_ns;			/* for the meter; 0 if that is off */
 	struct dstb_intent intent;	/* of a write with several legs */
+	struct bvec_iter whole;		/* of a bio that is read in parts; else bi_size is 0 */
 	struct dstb_range_lock_entry range_lock; /* its .wait links the request in any wait list */
 	bool range_locked;		/* the write holds @range_lock */
 	u32 losses;			/* set->losses: see flush_lost_cache(), count_good_leg() */
@@ -207,6 +208,16 @@ static inline bool dstb_io_lacks_copies(const struct dstb_io_path *path)
 static inline void dstb_io_kick_held(struct dstb_io_path *path)
 {
 	queue_work(path->set->workers->submit, &path->held_work);
+}
+
+/* Returns the error for a write that no copy in sync can take, and shows it to the operator. */
+static inline blk_status_t dstb_io_write_failed(struct dstb_io_path *path, u64 address,
+						u32 nr_sectors, blk_status_t status)
+{
+	/* The node shows that it is full. */
+	if (status != BLK_STS_NOSPC)
+		dstb_failures_add(&path->wi->failures[WRITE], address, nr_sectors);
+	return status;
 }
 
 /* flush.c */

@@ -47,12 +47,16 @@ static void handle_leg_error(struct dstb_leg *leg, blk_status_t status)
 			atomic64_inc(&leg->node->stats.errors);
 	} else if (is_refusal(leg, status)) {
 		atomic_inc(&io->refused);
+	} else if (status == BLK_STS_NOSPC && op_is_write(io->req.op)) {
+		/* The node leaves only if another copy takes the write: fail_others(). */
+		atomic64_inc(&leg->node->stats.errors);
 	} else {
 		atomic64_inc(&leg->node->stats.errors);
 		away = dstb_leg_failed(leg, status);
 		if (io->flush && dstb_node_flush_failed(leg->node))
 			dstb_write_intent_flush_failed(io->path->wi);
 	}
+	leg->error = status;
 	WRITE_ONCE(io->status, status);
 	/* The node is out of service. If it returns in sync, it gets a write or a flush again. */
 	WRITE_ONCE(leg->state, away && io->req.op != REQ_OP_READ ? LEG_UNUSED : LEG_FAILED);

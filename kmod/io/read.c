@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A read tries one copy after the other, until one returns the data.
+ * A read tries one copy after the other, until one returns the data. If none does, each copy may
+ * have another bad block. So the read then goes on in parts, until a block fails on all copies.
  */
 #include <linux/blkdev.h>
 
@@ -51,9 +52,72 @@ static __always_inline u32 candidates(struct dstb_io *io, u32 *index, bool *may_
 	return nr;
 }
 
-static blk_status_t read_error(const struct dstb_io *io)
+/* Makes the next @nr_sectors of the bio the request, and lets all copies try them. */
+static void begin_part(struct dstb_io *io, u32 nr_sectors)
 {
-	return io->status && io->status != BLK_STS_TRANSPORT ? io->status : BLK_STS_IOERR;
+	u32 i;
+
+	io->req.nr_sectors = nr_sectors;
+	io->req.bio->bi_iter.bi_size = nr_sectors << SECTOR_SHIFT;
+	io->status = BLK_STS_OK;
+	atomic_set(&io->good, 0);
+	for (i = 0; i < io->req.nr_legs; i++)
+		io->legs[i].state = LEG_UNUSED;
+	dstb_io_later(io, dstb_read_go);
+}
+
+/* Begins the part after a good one, with twice its length. Returns false if none is left. */
+static noinline bool next_part(struct dstb_io *io)
+{
+	struct bio *bio = io->req.bio;
+	u32 done = io->req.nr_sectors, i;
+	u32 left = io->whole.bi_sector + bvec_iter_sectors(io->whole) - bio_end_sector(bio);
+
+	if (!left)
+		return false;
+	bio_advance_iter(bio, &bio->bi_iter, done << SECTOR_SHIFT);
+	io->address += done;
+	for (i = 0; i < io->req.nr_legs; i++)
+		io->legs[i].sector += done;
+	begin_part(io, min(2 * done, left));
+	return true;
+}
+
+/* Gives the bio of a read in parts its length back. */
+static void end_parts(struct dstb_io *io)
+{
+	if (likely(!io->whole.bi_size))
+		return;
+	io->req.bio->bi_iter = io->whole;
+	io->req.nr_sectors = bvec_iter_sectors(io->whole);
+}
+
+static void read_end(struct dstb_io *io, blk_status_t status)
+{
+	end_parts(io);
+	dstb_io_finish(io, status);
+}
+
+/* No copy has returned the data. While copies may differ, a read must not mix them (R3). */
+static noinline void read_failed(struct dstb_io *io)
+{
+	struct dstb_write_intent *wi = io->path->wi;
+	u32 block = wi->set->map.geo.block_size >> SECTOR_SHIFT, sources = 0, i;
+
+	if (!io->status || io->status == BLK_STS_TRANSPORT) {
+		read_end(io, BLK_STS_IOERR);
+		return;
+	}
+	for (i = 0; i < io->req.nr_legs; i++)
+		sources += dstb_leg_readable(&io->legs[i]);
+	if (sources > 1 && io->req.nr_sectors > block && !test_bit(io->req.region, wi->unclean)) {
+		if (!io->whole.bi_size)
+			io->whole = io->req.bio->bi_iter;
+		begin_part(io, block);
+		return;
+	}
+	dstb_failures_add(&wi->failures[READ], io->address, io->req.nr_sectors);
+	read_end(io, io->status);
 }
 
 static __always_inline void describe(const struct dstb_io *io, const u32 *index, u32 nr,
@@ -70,14 +134,14 @@ static __always_inline struct dstb_leg *choose(struct dstb_io *io, struct dstb_c
 	u32 pick = 0;
 
 	if (dstb_read_is_lost(io)) {
-		dstb_io_finish(io, BLK_STS_MEDIUM);
+		read_end(io, BLK_STS_MEDIUM);
 		return NULL;
 	}
 	/* Read the count before the states of the nodes: pairs with dstb_nodes_retry_reads(). */
 	io->req.joins = atomic_read_acquire(&io->path->set->joins);
 	choice->nr = candidates(io, index, &choice->may_wait);
 	if (!choice->nr) {
-		dstb_io_finish(io, read_error(io));
+		read_failed(io);
 		return NULL;
 	}
 	if (choice->nr > 1) {
@@ -157,16 +221,18 @@ static bool read_again(struct dstb_io *io)
 void dstb_read_done(struct dstb_io *io)
 {
 	/* The resync may have passed a lost sector while this read was on its way. */
-	if (dstb_read_is_lost(io))
-		dstb_io_finish(io, BLK_STS_MEDIUM);
-	else if (likely(atomic_read(&io->good)))
-		dstb_io_finish(io, BLK_STS_OK);
-	else if (atomic_read(&io->refused))
-		dstb_io_finish(io, io->status);
-	else if (read_again(io))
+	if (dstb_read_is_lost(io)) {
+		read_end(io, BLK_STS_MEDIUM);
+	} else if (likely(atomic_read(&io->good))) {
+		if (likely(!io->whole.bi_size) || !next_part(io))
+			read_end(io, BLK_STS_OK);
+	} else if (atomic_read(&io->refused)) {
+		read_end(io, io->status);
+	} else if (read_again(io)) {
 		dstb_io_later(io, dstb_read_go);
-	else
-		dstb_io_finish(io, read_error(io));
+	} else {
+		read_failed(io);
+	}
 }
 
 /**
@@ -180,6 +246,7 @@ void dstb_read_detach(struct dstb_leg *leg)
 	struct dstb_io *io = dstb_leg_io(leg);
 
 	dstb_node_leg_ended(leg, BLK_STS_TRANSPORT);
+	end_parts(io);
 	if (io->start_time)
 		bio_end_io_acct(io->req.bio, io->start_time);
 	dstb_io_free(io);

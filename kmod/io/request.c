@@ -191,8 +191,9 @@ static bool may_repair(const struct dstb_leg *leg)
 {
 	const struct dstb_io *io = dstb_leg_io(leg);
 
+	/* A read in parts has asked for the whole already. */
 	return io->req.op == REQ_OP_READ && io->req.nr_legs > 1 &&
-	       io->path->repair(leg->node, io->address, io->req.nr_sectors);
+	       (io->whole.bi_size || io->path->repair(leg->node, io->address, io->req.nr_sectors));
 }
 
 /*
@@ -208,12 +209,10 @@ bool dstb_leg_failed(struct dstb_leg *leg, blk_status_t status)
 	if (may_repair(leg) ||
 	    (req->op == REQ_OP_READ && !dstb_node_is_spare(leg->node, DSTB_OTHERS_READY)))
 		return false;
-	/* A full disk may have room later. */
-	if (req->nr_legs == 1 && status == BLK_STS_NOSPC)
-		return false;
-	scnprintf(reason, sizeof(reason), "%s at sector %llu failed (error %d)%s", op_name(req->op),
-		  leg->sector, -blk_status_to_errno(status),
-		  status == BLK_STS_NOSPC ? ": no space is left. Free some, then resume it" : "");
+	if (status == BLK_STS_NOSPC)
+		return dstb_node_filled(leg->node, req->op != REQ_OP_FLUSH);
+	scnprintf(reason, sizeof(reason), "%s at sector %llu failed (error %d)", op_name(req->op),
+		  leg->sector, -blk_status_to_errno(status));
 	return dstb_node_failed(leg->node, reason);
 }
 

@@ -47,6 +47,7 @@ static struct dstb_io *io_alloc(struct dstb_io_path *path, struct bio *bio, memp
 	io->req.unmapped = false;
 	io->req.order = DSTB_TURN_ANY;
 	io->intent.region = NULL;
+	io->whole.bi_size = 0;
 	io->extent = DSTB_NO_EXTENT;
 	io->range_locked = false;
 	io->erases = false;
@@ -338,7 +339,7 @@ static void io_start(struct dstb_io_path *path, struct bio *bio)
 		if (err == -EAGAIN)
 			hold(path, bio, piece.extent);
 		else
-			bio_fail(path, bio, BLK_STS_IOERR);
+			bio_fail(path, bio, dstb_nodes_write_error(path->set));
 		return;
 	}
 	if (piece.nr_sectors < bio_sectors(bio)) {

@@ -42,17 +42,16 @@ static void send_again(struct dstb_io *io)
 /* ---- completion ---- */
 
 /*
- * Other nodes have done the write, so a node that has refused it has old data now. A node that has
- * failed it as the last copy may not be the last one any more.
+ * Other nodes have done the write, so a node that has refused it, or is full, has old data now. A
+ * node that has failed it as the last copy may not be the last one any more.
  */
 static void fail_others(struct dstb_io *io)
 {
-	blk_status_t status = io->status == BLK_STS_TRANSPORT ? BLK_STS_IOERR : io->status;
 	u32 i;
 
 	for (i = 0; i < io->req.nr_legs; i++)
 		if (io->legs[i].state == LEG_FAILED && dstb_node_is_awaited(io->legs[i].node) &&
-		    dstb_leg_failed(&io->legs[i], status))
+		    dstb_leg_failed(&io->legs[i], io->legs[i].error))
 			io->legs[i].state = LEG_UNUSED;
 }
 
@@ -86,6 +85,25 @@ static blk_status_t write_status(struct dstb_io *io)
 		return BLK_STS_OK;
 	/* If a leg was refused and none has succeeded, no copy is behind. */
 	return refused ? io->status : BLK_STS_IOERR;
+}
+
+/* Returns the error for a write that has failed with BLK_STS_IOERR. A disk may be the cause. */
+static blk_status_t blame_disk(struct dstb_io *io)
+{
+	const struct dstb_leg *leg;
+
+	for (leg = io->legs; leg < io->legs + io->req.nr_legs; leg++)
+		if (leg->state == LEG_FAILED && dstb_node_in_sync(leg->node))
+			return dstb_io_write_failed(io->path, io->address, io->req.nr_sectors,
+						    leg->error == BLK_STS_NOSPC ? BLK_STS_NOSPC :
+										  BLK_STS_IOERR);
+	return BLK_STS_IOERR;
+}
+
+static blk_status_t blame_bitmap(struct dstb_io *io)
+{
+	return dstb_io_write_failed(io->path, io->address, io->req.nr_sectors,
+				    dstb_nodes_write_error(io->path->set));
 }
 
 static void resume_waiter(struct dstb_range_lock_entry *waiter)
@@ -133,7 +151,7 @@ static noinline void handle_trouble(struct dstb_io *io)
 		write_release(io);
 		dstb_io_again(io);
 	} else {
-		write_end(io, status);
+		write_end(io, status == BLK_STS_IOERR ? blame_disk(io) : status);
 	}
 }
 
@@ -158,7 +176,7 @@ static noinline void confirm_bit(struct dstb_io *io)
 		return; /* dstb_write_resume() goes on */
 	case DSTB_INTENT_FAILS:
 		dstb_write_intent_unclean(io->path->wi, &io->intent);
-		write_end(io, BLK_STS_IOERR);
+		write_end(io, blame_bitmap(io));
 		return;
 	default:
 		io->req.order = DSTB_TURN_ANY;
@@ -280,7 +298,7 @@ void dstb_write_go(struct dstb_io *io)
 		write_end(io, BLK_STS_AGAIN);
 		break;
 	case DSTB_INTENT_FAILS:
-		write_end(io, BLK_STS_IOERR);
+		write_end(io, blame_bitmap(io));
 		break;
 	}
 }

@@ -76,6 +76,7 @@ struct dstb_request {
  * @sync_gen:	for a read: sync.gen of the node when it was found to have the data
  * @cached:	for a flush: disk.cache_gen of the node when it began
  * @state:	LEG_*
+ * @error:	its last error, in a request of the block device
  * @unflushed:	for a flush: the node was not flushed when it began
  * @sampled:	for a read: it counts for the latency of its node
  * @through:	a write gets FUA although its request has none: node/distance.c
@@ -95,6 +96,7 @@ struct dstb_leg {
 		u32 cached;
 	};
 	u8 state;
+	blk_status_t error;
 	bool unflushed;
 	bool sampled;
 	bool through;

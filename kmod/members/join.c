@@ -19,6 +19,8 @@ void dstb_join_failed(struct dstb_node *node, int err)
 	char reason[80];
 
 	scnprintf(reason, sizeof(reason), "checking the disk failed (error %d)", -err);
+	if (err == -ENOSPC)
+		strscpy(reason, DSTB_NO_SPACE);
 	if (err == -ENOLINK || err == -ENOMEM || dstb_node_is_breaking(node)) {
 		dstb_node_link_down(node, DSTB_ON_LOST, "");
 		return;
@@ -26,7 +28,7 @@ void dstb_join_failed(struct dstb_node *node, int err)
 	atomic64_inc(&node->stats.errors);
 	/* The other copies may be dead. Without a link, this one misses no write. */
 	if ((node->set->started && !dstb_node_is_spare(node, DSTB_OTHERS_READY)) ||
-	    !dstb_node_failed(node, reason))
+	    !(err == -ENOSPC ? dstb_node_filled(node, false) : dstb_node_failed(node, reason)))
 		dstb_node_link_down(node, DSTB_ON_UNREACHABLE, reason);
 }
 
@@ -94,6 +96,11 @@ static enum dstb_put_off put_off(struct dstb_node *node)
 		       DSTB_PUT_OFF_NO;
 }
 
+static bool waits_for_room(const struct dstb_node *node)
+{
+	return dstb_node_is_full(node) && READ_ONCE(node->room.has_left);
+}
+
 static enum dstb_join decide(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
@@ -103,7 +110,8 @@ static enum dstb_join decide(struct dstb_node *node)
 
 	spin_lock_irq(&members->set->lock);
 	WRITE_ONCE(node->sync.put_off, by);
-	how = dstb_core_join(members->set->core, node->index, !by && !probation(node), &loss);
+	how = dstb_core_join(members->set->core, node->index,
+			     !by && !probation(node) && !waits_for_room(node), &loss);
 	dstb_nodes_publish(members->set);
 	spin_unlock_irq(&members->set->lock);
 	if (loss) {
@@ -224,6 +232,8 @@ void dstb_join_explain(struct dstb_node *node)
 		strscpy(reason, "connected; waiting for a quorum");
 	else if (!dstb_node_in_sync(node) && !dstb_core_has_source(set->core, node->index))
 		strscpy(reason, "connected; waiting for a copy that is in sync");
+	else if (!dstb_node_in_sync(node) && waits_for_room(node))
+		strscpy(reason, DSTB_NO_SPACE);
 	else if (!dstb_node_in_sync(node) && probation(node))
 		strscpy(reason,
 			"connected; it has stalled writes repeatedly, so its resync waits until it is steady");

@@ -39,6 +39,7 @@ static const u8 shown[][2] = {
 	[DSTB_LIFE_IN_SYNC]	= SHOWN(IN_SYNC, IN_SYNC),
 	[DSTB_LIFE_FAILING]	= SHOWN(FAILED, FAILED),
 	[DSTB_LIFE_FAILED]	= SHOWN(FAILED, FAILED),
+	[DSTB_LIFE_FULL]	= SHOWN(RECONNECTING, OUTDATED),
 	[DSTB_LIFE_LEAVING]	= SHOWN(SUSPENDED, SUSPENDED),
 	[DSTB_LIFE_SUSPENDED]	= SHOWN(SUSPENDED, SUSPENDED),
 	[DSTB_LIFE_FENCED]	= SHOWN(REJECTED, REJECTED),
@@ -255,6 +256,13 @@ static void failed(struct dstb_life *life)
 		retry_in(life, ms);
 }
 
+/* A full node returns at once, to vote. Its resync waits for room: decide(). */
+static void filled(struct dstb_life *life)
+{
+	stop_waiting(life);
+	reconnect(life);
+}
+
 /* The other copies may be dead. So the failed one must return, and stay in use. */
 static void bring_back(struct dstb_life *life)
 {
@@ -275,6 +283,7 @@ static void resume(struct dstb_life *life)
 {
 	life->tries = 0;
 	dstb_watch_forgive(life->node);
+	dstb_room_found(life->node, NULL);
 	wait_for_node(life);
 	connect_node(life);
 	dstb_nodes_kick_commit(life->node->set);
@@ -293,7 +302,7 @@ static void end_life(struct dstb_life *life)
 #define SEEKING		(IN(CONNECTING) | IN(DISCARDING) | IN(AWAY) | IN(REJECTED))
 #define RETURNING	(SEEKING | IN(PAUSED))
 #define SERVING		(IN(SYNCING) | IN(TRAILING) | IN(IN_SYNC))
-#define BROKEN		(IN(FAILING) | IN(FAILED))
+#define BROKEN		(IN(FAILING) | IN(FAILED) | IN(FULL))
 #define MANAGED		(RETURNING | SERVING | BROKEN)
 #define ALIVE		(MANAGED | IN(LEAVING) | IN(SUSPENDED))
 #define SAME		U8_MAX
@@ -322,10 +331,13 @@ static const struct transition {
 	{ DSTB_ON_BUSY,		RETURNING,		DSTB_LIFE_AWAY,		retry_soon },
 	{ DSTB_ON_REJECTED,	RETURNING,		DSTB_LIFE_REJECTED,	reject },
 	{ DSTB_ON_FAILED,	RETURNING | SERVING,	DSTB_LIFE_FAILING,	stop_timers },
+	{ DSTB_ON_FAILED,	IN(FULL),		DSTB_LIFE_FAILING,	NULL },
+	{ DSTB_ON_FULL,		RETURNING | SERVING,	DSTB_LIFE_FULL,		stop_timers },
+	{ DSTB_ON_GIVEN_UP,	IN(FULL),		DSTB_LIFE_AWAY,		filled },
 	{ DSTB_ON_GIVEN_UP,	IN(FAILING),		DSTB_LIFE_FAILED,	failed },
 	{ DSTB_ON_GIVEN_UP,	IN(AWAY),		SAME,			given_up },
 	{ DSTB_ON_GIVEN_UP,	ALIVE,			SAME,			stop_waiting },
-	{ DSTB_ON_NEEDED,	IN(FAILING),		DSTB_LIFE_AWAY,		bring_back },
+	{ DSTB_ON_NEEDED,	IN(FAILING) | IN(FULL),	DSTB_LIFE_AWAY,		bring_back },
 	{ DSTB_ON_NEEDED,	SEEKING,		SAME,			report_needed },
 	{ DSTB_ON_LEAVE,	MANAGED,		DSTB_LIFE_LEAVING,	suspend },
 	{ DSTB_ON_CLOSED,	IN(LEAVING),		DSTB_LIFE_PAUSED,	retry_paused },

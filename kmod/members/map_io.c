@@ -214,6 +214,11 @@ static bool lacks_latest(const struct dstb_node *node)
 	return !has_latest(node);
 }
 
+static bool is_blank(const struct dstb_node *node)
+{
+	return !node->disk.map.gen.term && !has_latest(node);
+}
+
 /*
  * Writes the latest map to those nodes in @mios that lack it. Skips entries whose status is an
  * error. The others get their status.
@@ -221,6 +226,8 @@ static bool lacks_latest(const struct dstb_node *node)
 void dstb_map_io_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr)
 {
 	write_sides(members, mios, nr, lacks_latest, true);
+	/* A thin disk must give both sides their space before data takes it. */
+	write_sides(members, mios, nr, is_blank, false);
 }
 
 /* Notes the result of a write of the latest record, after dstb_map_io_write() has succeeded. */
@@ -258,6 +265,43 @@ void dstb_map_io_refresh(void *arg)
 			set->mios[nr++] = (struct dstb_meta_io) { .node = set->nodes[i] };
 	write_sides(members, set->mios, nr, is_settled, true);
 	write_sides(members, set->mios, nr, is_settled, false);
+}
+
+static u32 map_bytes(const struct dstb_geometry *geo)
+{
+	return round_up(dstb_entries_bytes(geo, geo->nr_extents), BLOCK);
+}
+
+/**
+ * dstb_map_io_reserve() - write the sectors that a larger map will need, on both sides
+ * @node:	a node
+ * @geo:	the shape of that map
+ *
+ * A thin disk then has room for them. A record that the last copy can't store would hold writes.
+ *
+ * Context: the volume's meta_wq.
+ * Return: 0 or a negative errno. A node that is away is left out.
+ */
+int dstb_map_io_reserve(struct dstb_node *node, const struct dstb_geometry *geo)
+{
+	struct dstb_members *members = dstb_members_of(node->set);
+	u32 at = map_bytes(&node->set->map.geo), len, side;
+	u64 sector;
+	int err = 0;
+
+	if (!READ_ONCE(node->ready) || !is_settled(node))
+		return 0;
+	memset(members->super_bufs, 0, DSTB_MAP_GRANULE);
+	for (; at < map_bytes(geo) && !err; at += len) {
+		len = min(map_bytes(geo) - at, DSTB_MAP_GRANULE - at % DSTB_MAP_GRANULE);
+		for (side = 0; side < 2 && !err; side++) {
+			sector = dstb_geometry_map_sector(side, at / DSTB_MAP_GRANULE) +
+				 (at % DSTB_MAP_GRANULE >> SECTOR_SHIFT);
+			err = dstb_meta_io_one(node, REQ_OP_WRITE, false, sector,
+					       len >> SECTOR_SHIFT, members->super_bufs);
+		}
+	}
+	return err;
 }
 
 /* Call dstb_map_io_exit() also after a failure. */

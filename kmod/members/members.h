@@ -31,6 +31,7 @@ enum dstb_life_state {
 	DSTB_LIFE_IN_SYNC,
 	DSTB_LIFE_FAILING,	/* its disk has failed, and it is not given up yet */
 	DSTB_LIFE_FAILED,
+	DSTB_LIFE_FULL,		/* its disk has no space left, and it is not given up yet */
 	DSTB_LIFE_LEAVING,	/* its export is being suspended, and waits until it is closed */
 	DSTB_LIFE_SUSPENDED,	/* by the operator */
 	DSTB_LIFE_FENCED,
@@ -244,6 +245,7 @@ u32 dstb_map_io_next_side(const struct dstb_node *node);
 void dstb_map_io_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr);
 void dstb_map_io_stored(struct dstb_node *node, bool ok);
 void dstb_map_io_refresh(void *arg);
+int dstb_map_io_reserve(struct dstb_node *node, const struct dstb_geometry *geo);
 int dstb_map_io_init(struct dstb_members *members);
 void dstb_map_io_exit(struct dstb_members *members);
 

@@ -294,6 +294,8 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	if (max(disk_ms, peer_ms) >= SHOW_MS)
 		scnprintf(reason, sizeof(reason), "no answer for %u s",
 			  max(disk_ms, peer_ms) / 1000);
+	else if (dstb_node_is_full(node))
+		strscpy(reason, DSTB_NO_SPACE);
 	else if (READ_ONCE(node->disk.one_super))
 		strscpy(reason, "one of its two superblocks can't be written");
 	note_trouble(node, reason);
@@ -324,6 +326,8 @@ void dstb_watch_work_fn(struct work_struct *work)
 	struct dstb_members *members =
 		container_of(to_delayed_work(work), struct dstb_members, watch_work);
 	struct dstb_node *node;
+	bool recheck = dstb_failures_are_due(&members->wi->failures[READ]) ||
+		       dstb_failures_are_due(&members->wi->failures[WRITE]);
 	unsigned long delay = HZ;
 	u32 aborted = 0, i;
 
@@ -334,10 +338,13 @@ void dstb_watch_work_fn(struct work_struct *work)
 	rcu_read_lock();
 	for (i = 0; (node = dstb_nodes_at(members->set, i)); i++) {
 		watch_node(node, &aborted);
+		recheck |= dstb_room_is_due(node);
 		/* Writes wait until its requests can be abandoned. */
 		if (READ_ONCE(node->trail.verdict) && jiffies - node->trail.since < HZ)
 			delay = HZ / 10;
 	}
 	rcu_read_unlock();
+	if (recheck && !READ_ONCE(members->set->paused))
+		dstb_resync_recheck(members->sync);
 	queue_delayed_work(dstb_watch_wq, &members->watch_work, delay);
 }

@@ -38,7 +38,7 @@ static void erase_run(struct erase *e)
 		if (!mio->status || __test_and_set_bit(mio->node->index, e->failed) ||
 		    e->op == REQ_OP_DISCARD)
 			continue;
-		dstb_node_error(mio->node, mio->status, "writing zeroes");
+		dstb_node_data_error(mio->node, mio->status, "writing zeroes");
 		if (mio->status != BLK_STS_TRANSPORT && READ_ONCE(mio->node->ready))
 			__set_bit(mio->node->index, e->broken);
 	}
@@ -121,6 +121,10 @@ static void zero_slots(struct dstb_members *members, struct dstb_switch *all, u3
 			node = dstb_slot_node(s->to.slots[i]);
 			if (test_bit(node, e.failed) && dstb_node_is_awaited(e.set->nodes[node]))
 				s->err = test_bit(node, e.broken) ? -EIO : -EAGAIN;
+			if (s->err == -EIO && !dstb_node_is_full(e.set->nodes[node]))
+				dstb_failures_add(&members->wi->failures[WRITE],
+						  dstb_extent_sectors(&e.set->map.geo, s->extent),
+						  dstb_extent_sectors(&e.set->map.geo, 1));
 		}
 	}
 }

@@ -61,15 +61,24 @@ static int read_damaged(struct dstb_copier *copier, const struct dstb_move *m,
 	return err;
 }
 
-/* Returns 0; -EIO if the disk has failed the write, and stays in service; or -EAGAIN. */
-static int write_run(struct dstb_copier *copier, const struct dstb_leg_addr *to, u32 nr_sectors)
+/* The slot is free, so an error costs the node no data. It only cancels the move: -EAGAIN. */
+static int write_run(struct dstb_copier *copier, const struct dstb_move *m,
+		     const struct dstb_leg_addr *to, u32 nr_sectors)
 {
-	const struct dstb_node *node = copier->sync->set->nodes[to->node];
+	struct dstb_node *node = m->sync->set->nodes[to->node];
 	int err = dstb_sync_fill(copier, to, nr_sectors, copier->from);
 
-	if (!err)
-		return 0;
-	return err != -ENOLINK && READ_ONCE(node->ready) ? -EIO : -EAGAIN;
+	if (!err || err == -ENOLINK)
+		return err ? -EAGAIN : 0;
+	atomic64_inc(&node->stats.errors);
+	WRITE_ONCE(node->sync.shunned, jiffies | 1);
+	if (err == -ENOSPC)
+		dstb_moves_explain(m->moves, "node %u: " DSTB_NO_SPACE, to->node);
+	else
+		dstb_moves_explain(m->moves,
+				   "node %u can't store extent %u (error %d). Its disk is bad, or has no space left",
+				   to->node, m->s->extent, -err);
+	return -EAGAIN;
 }
 
 /* The new holders get no data for lost sectors. No election may forget that. */
@@ -113,7 +122,7 @@ static int copy_run(struct dstb_copier *copier, const struct dstb_move *m, u64 a
 		to.node = dstb_slot_node(m->s->to.slots[i]);
 		to.sector = dstb_slot_sector(&map->geo, m->s->to.slots[i]) + offset;
 		if (dstb_extent_find(m->from, to.node) == m->from->nr)
-			err = write_run(copier, &to, nr_sectors);
+			err = write_run(copier, m, &to, nr_sectors);
 	}
 	return err;
 }

@@ -156,6 +156,7 @@ int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members)
 	moves->members = members;
 	dstb_healing_set_clocks(members);
 	moves->mover.run = run_mover;
+	moves->mover.recheck = dstb_recheck;
 	members->sync->mover = &moves->mover;
 	spin_lock_init(&moves->lock);
 	mutex_init(&moves->damage_lock);

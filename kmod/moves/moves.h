@@ -160,6 +160,9 @@ u32 dstb_pass_count_away(struct dstb_node_set *set);
 int dstb_pass_run(struct dstb_moves *moves);
 void dstb_pass_drop(struct dstb_moves *moves);
 
+/* recheck.c */
+void dstb_recheck(struct dstb_mover *mover);
+
 /* status.c */
 __printf(2, 3)
 void dstb_moves_explain(struct dstb_moves *moves, const char *format, ...);

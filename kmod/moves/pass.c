@@ -17,6 +17,7 @@
 #define MAX_BATCH_TIME	(10UL * HZ)
 #define SETTLE_MS	10000		/* for which a node that is away delays the questions */
 #define MAX_PAUSE	(10UL * HZ)	/* between two sweeps that only wait */
+#define SHUNNED		(180 * HZ)	/* healing avoids a node so long after a write error */
 
 /**
  * struct dstb_pass - a pass under way
@@ -177,7 +178,7 @@ static u32 find_obstacle(struct dstb_node_set *set, const struct dstb_extent *fr
 	for (i = 0; i < to->nr; i++) {
 		node = dstb_slot_node(to->slots[i]);
 		if (dstb_extent_find(from, node) == from->nr &&
-		    !dstb_core_may_fill(set->core, node))
+		    (!dstb_core_may_fill(set->core, node) || dstb_node_is_full(set->nodes[node])))
 			return node;
 	}
 	if (dstb_core_may_switch_extent(set->core, from, to))
@@ -238,6 +239,11 @@ static bool consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 ext
 		return true;
 	}
 	dstb_plan_release(batch->plan, &s->to, from);
+	if (dstb_node_is_full(set->nodes[obstacle])) {
+		moves->pass->waits = true;
+		dstb_moves_explain(moves, "node %u: " DSTB_NO_SPACE, obstacle);
+		return false;
+	}
 	/* Only the operator's pass waits. Another one follows in a minute. */
 	if (!dstb_moves_have(moves, DST_DISK_MOVING)) {
 		__clear_bit(extent, moves->pass->todo);
@@ -395,6 +401,20 @@ static bool must_yield(struct dstb_moves *moves)
 	       dstb_moves_have(moves, DST_DISK_MOVES_PAUSED) || awaits_node(members->set);
 }
 
+/* Healing must not wait for a disk that can't store data, if the policy finds another one. */
+static void hide_useless_slots(const struct dstb_node_set *set, struct dstb_draft *draft)
+{
+	unsigned long shunned;
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++) {
+		shunned = READ_ONCE(set->nodes[i]->sync.shunned);
+		if (dstb_node_is_full(set->nodes[i]) ||
+		    (shunned && time_before(jiffies, shunned + SHUNNED)))
+			draft->nodes[i].free_slots = 0;
+	}
+}
+
 static int run(struct dstb_moves *moves, struct dstb_draft *draft)
 {
 	struct dstb_batch *batch __free(kvfree) = kvmalloc(sizeof(*batch), GFP_KERNEL);
@@ -406,6 +426,8 @@ static int run(struct dstb_moves *moves, struct dstb_draft *draft)
 	if (!batch || !plan)
 		return -EAGAIN;
 	batch->plan = plan;
+	if (!dstb_moves_have(moves, DST_DISK_MOVING))
+		hide_useless_slots(members->set, draft);
 	while (result > 0 && !must_yield(moves)) {
 		result = run_batch(moves, batch);
 		if (!result && !READ_ONCE(members->sync->stop))

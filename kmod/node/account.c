@@ -115,6 +115,8 @@ static void note_result(const struct dstb_leg *leg, blk_status_t status)
 {
 	enum req_op op = leg->req->op;
 
+	if (status == BLK_STS_NOSPC)
+		dstb_room_refused(leg);
 	/* A healthy disk may refuse a request, and may lack other operations. */
 	if (status == BLK_STS_TRANSPORT || status == BLK_STS_AGAIN || status == BLK_STS_INVAL ||
 	    status == BLK_STS_NOTSUPP || op == REQ_OP_DISCARD)
@@ -122,7 +124,9 @@ static void note_result(const struct dstb_leg *leg, blk_status_t status)
 	/* Another flush may have succeeded meanwhile, only because this one dropped the cache. */
 	if (status && op == REQ_OP_FLUSH && leg->unflushed)
 		dstb_node_note_cached(leg->node);
-	assign_bit(op == REQ_OP_READ ? READ : WRITE, &leg->node->disk.failing, status);
+	/* A full disk works. So does one that fails only where it has no data. */
+	if (status != BLK_STS_NOSPC && !(status && leg->req->unmapped))
+		assign_bit(op == REQ_OP_READ ? READ : WRITE, &leg->node->disk.failing, status);
 }
 
 /**

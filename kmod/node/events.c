@@ -73,6 +73,8 @@ void dstb_events_last_trouble(struct dstb_events *events, char *reason)
 	const char *failed = events->reasons[DSTB_ON_FAILED], *lost = events->reasons[DSTB_ON_LOST];
 
 	spin_lock_irq(&events->lock);
+	if (!*failed)
+		failed = events->reasons[DSTB_ON_FULL];
 	strscpy(reason, *failed ? failed : *lost ? lost : "its metadata can't be written",
 		DSTB_REASON_LEN);
 	spin_unlock_irq(&events->lock);

@@ -11,7 +11,7 @@
 #include "lib/message.h"
 
 enum dstb_life_event {
-	/* From the recovery core. These and the next three are posted under its lock. */
+	/* From the recovery core. These and the next four are posted under its lock. */
 	DSTB_ON_IN_SYNC,	/* it has joined, or its resync has ended */
 	DSTB_ON_SYNCING,	/* it has joined, and its resync begins */
 	DSTB_ON_TRAILING,	/* it trails, and its disk has a whole copy */
@@ -22,6 +22,7 @@ enum dstb_life_event {
 	DSTB_ON_LOST,		/* its session broke, or its disk is silent */
 	DSTB_ON_TRAIL,		/* it leaves, to return with a backlog or without */
 	DSTB_ON_FAILED,		/* its disk has reported an error */
+	DSTB_ON_FULL,		/* its disk has had no space for a write */
 	DSTB_ON_LEAVE,		/* its export is suspended */
 	DSTB_ON_NOTE,		/* the watch has a remark for the operator, or none any more */
 	/* From the works that open and close it. */

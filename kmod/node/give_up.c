@@ -343,6 +343,25 @@ bool dstb_node_flush_failed(struct dstb_node *node)
 	return lost;
 }
 
+/* Returns false if the node has the last copy, and stays in service. */
+static bool take_out(struct dstb_node *node, enum dstb_life_event event, const char *reason)
+{
+	struct dstb_node_set *set = node->set;
+
+	lockdep_assert_held(&set->lock);
+	if (dstb_node_is_listed(node) && !dstb_core_fail(set->core, node->index))
+		return false;
+	dstb_events_post(&node->events, event, reason);
+	/* Its worker waits for the outcome, even if that has not changed. */
+	WRITE_ONCE(node->needed, false);
+	/* An outdated node that fails loses only its vote. */
+	if (!dstb_node_is_awaited(node))
+		dstb_events_post(&node->events, DSTB_ON_GIVEN_UP, "");
+	dstb_nodes_publish(set);
+	dstb_nodes_kick_commit(set);
+	return true;
+}
+
 /**
  * dstb_node_failed() - take a node out of service after a disk error
  * @node:	the node
@@ -353,24 +372,48 @@ bool dstb_node_flush_failed(struct dstb_node *node)
  */
 bool dstb_node_failed(struct dstb_node *node, const char *reason)
 {
-	struct dstb_node_set *set = node->set;
-	unsigned long flags;
-	bool out;
+	guard(spinlock_irqsave)(&node->set->lock);
+	return take_out(node, DSTB_ON_FAILED, reason);
+}
 
-	spin_lock_irqsave(&set->lock, flags);
-	out = !dstb_node_is_listed(node) || dstb_core_fail(set->core, node->index);
-	if (out) {
-		dstb_events_post(&node->events, DSTB_ON_FAILED, reason);
-		/* Its worker waits for the outcome, even if that has not changed. */
-		WRITE_ONCE(node->needed, false);
-		/* An outdated node that fails loses only its vote. */
-		if (!dstb_node_is_awaited(node))
-			dstb_events_post(&node->events, DSTB_ON_GIVEN_UP, "");
-		dstb_nodes_publish(set);
-		dstb_nodes_kick_commit(set);
+/**
+ * dstb_node_filled() - take a node out of service until its disk has room
+ * @node:	the node
+ * @data:	it has refused only a write to a slot. Then it also stays if min_copies needs it,
+ *		because all writes would wait without it, also those that make room
+ *
+ * Context: any.
+ * Return: as dstb_node_failed().
+ */
+bool dstb_node_filled(struct dstb_node *node, bool data)
+{
+	struct dstb_node_set *set = node->set;
+	u32 least = set->map.geo.min_copies;
+
+	guard(spinlock_irqsave)(&set->lock);
+	if (data && least > 1 && dstb_node_in_sync(node) &&
+	    !dstb_nodes_have_data(set, node->index, DSTB_LINK_DOWN, least))
+		return false;
+	if (!take_out(node, DSTB_ON_FULL, DSTB_NO_SPACE))
+		return false;
+	WRITE_ONCE(node->room.has_left, true);
+	return true;
+}
+
+static void report_error(struct dstb_node *node, blk_status_t status, const char *what, bool data)
+{
+	char reason[80];
+
+	if (status == BLK_STS_TRANSPORT)
+		return;
+	atomic64_inc(&node->stats.errors);
+	if (status == BLK_STS_NOSPC) {
+		dstb_node_filled(node, data);
+		return;
 	}
-	spin_unlock_irqrestore(&set->lock, flags);
-	return out;
+	scnprintf(reason, sizeof(reason), "%s failed (error %d)", what,
+		  -blk_status_to_errno(status));
+	dstb_node_failed(node, reason);
 }
 
 /**
@@ -383,14 +426,20 @@ bool dstb_node_failed(struct dstb_node *node, const char *reason)
  */
 void dstb_node_error(struct dstb_node *node, blk_status_t status, const char *what)
 {
-	char reason[80];
+	report_error(node, status, what, false);
+}
 
-	if (status == BLK_STS_TRANSPORT)
-		return;
-	atomic64_inc(&node->stats.errors);
-	scnprintf(reason, sizeof(reason), "%s failed (error %d)", what,
-		  -blk_status_to_errno(status));
-	dstb_node_failed(node, reason);
+/**
+ * dstb_node_data_error() - like dstb_node_error(), for a write to a slot that an extent has
+ * @node:	the node
+ * @status:	the error
+ * @what:	names the I/O in the message for the user
+ *
+ * Context: any.
+ */
+void dstb_node_data_error(struct dstb_node *node, blk_status_t status, const char *what)
+{
+	report_error(node, status, what, true);
 }
 
 /**

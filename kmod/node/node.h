@@ -228,6 +228,40 @@ struct dstb_node_health {
 	u32 outages;
 };
 
+#define DSTB_NO_SPACE		"no space is left on its disk"
+
+/**
+ * struct dstb_refusal - the last write for which a disk has had no space
+ * @sector:	its start on the disk
+ * @nr_sectors:	its length; 0 if no such write has gone to a slot
+ * @serial:	counts the refused writes
+ */
+struct dstb_refusal {
+	u64 sector;
+	u32 nr_sectors;
+	u32 serial;
+};
+
+/**
+ * struct dstb_room - whether the disk of a node is full: room.c
+ * @lock:	protects the rest; irq-safe, nests inside all other locks
+ * @full:	it has refused a write, and no test has found room since. Read anywhere
+ * @has_left:	it has left the service for that, so its resync waits for room. Read anywhere
+ * @place:	for the test
+ * @due:	jiffies of the next test. Read anywhere
+ * @pause:	jiffies from a refusal to the next test
+ * @found:	jiffies at which room was last found
+ */
+struct dstb_room {
+	spinlock_t lock; /* protects the rest */
+	bool full;
+	bool has_left;
+	struct dstb_refusal place;
+	unsigned long due;
+	unsigned long pause;
+	unsigned long found;
+};
+
 /**
  * struct dstb_stopwatch - times one leg of a node at a time, and at most one in a jiffy
  * @leg:	the leg that is being timed, or NULL. Its submitter owns the other members
@@ -388,6 +422,7 @@ enum dstb_put_off {
  * @stamp:	jiffies when its resync began
  * @blank:	its disk is new, and has no older version of what it lacks
  * @put_off:	enum dstb_put_off, as of its last try to join with this link. Read anywhere
+ * @shunned:	jiffies at which it has last failed a write to a free slot, or 0
  */
 struct dstb_node_sync {
 	unsigned long *lacks;
@@ -404,6 +439,7 @@ struct dstb_node_sync {
 	unsigned long stamp;
 	bool blank;
 	u8 put_off;
+	unsigned long shunned;
 };
 
 /**
@@ -455,6 +491,7 @@ struct dstb_pending {
  *		it
  * @stats:	its counters
  * @health:	how well it answers
+ * @room:	whether its disk is full
  * @timing:	how long its requests take
  * @throttle:	of its bulk I/O
  * @trail:	whether it is to trail
@@ -487,6 +524,7 @@ struct dstb_node {
 	u64 data_sectors;
 	struct dstb_node_stats stats;
 	struct dstb_node_health health;
+	struct dstb_room room;
 	struct dstb_node_timing timing;
 	struct dstb_throttle throttle;
 	struct dstb_node_trail trail;
@@ -605,6 +643,19 @@ static inline u32 dstb_node_max_erase(const struct dstb_node *node, enum req_op 
 static inline bool dstb_node_in_sync(const struct dstb_node *node)
 {
 	return READ_ONCE(node->data_state) == DSTB_DATA_IN_SYNC;
+}
+
+/* Returns true if the disk of the node has no space left. Any context. */
+static inline bool dstb_node_is_full(const struct dstb_node *node)
+{
+	return READ_ONCE(node->room.full);
+}
+
+/* Returns true if the node is to be tested for room now. Any context. */
+static inline bool dstb_room_is_due(const struct dstb_node *node)
+{
+	return dstb_node_is_full(node) && READ_ONCE(node->up) &&
+	       time_after_eq(jiffies, READ_ONCE(node->room.due));
 }
 
 /* Returns true if the legs of the node go through its backlog. */
@@ -801,6 +852,12 @@ void dstb_node_destroy(struct dstb_node *node);
 int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_config *to,
 		     bool is_new, struct dst_wire_welcome *welcome, struct netlink_ext_ack *extack);
 
+/* room.c */
+void dstb_room_refused(const struct dstb_leg *leg);
+struct dstb_refusal dstb_room_begin_test(struct dstb_node *node);
+bool dstb_room_found(struct dstb_node *node, const struct dstb_refusal *tested);
+blk_status_t dstb_nodes_write_error(const struct dstb_node_set *set);
+
 /* give_up.c */
 void dstb_nodes_publish(struct dstb_node_set *set);
 bool dstb_nodes_have_data(const struct dstb_node_set *set, u32 of, enum dstb_link link, u32 copies);
@@ -816,7 +873,9 @@ void dstb_nodes_kick_commit(struct dstb_node_set *set);
 void dstb_node_report_loss(struct dstb_node *node);
 bool dstb_node_flush_failed(struct dstb_node *node);
 bool dstb_node_failed(struct dstb_node *node, const char *reason);
+bool dstb_node_filled(struct dstb_node *node, bool data);
 void dstb_node_error(struct dstb_node *node, blk_status_t status, const char *what);
+void dstb_node_data_error(struct dstb_node *node, blk_status_t status, const char *what);
 int dstb_node_ask_io_error(struct dstb_node *node, struct dstb_io_error *question);
 
 /* heartbeat.c */

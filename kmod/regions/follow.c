@@ -28,7 +28,8 @@ static u64 find_gain(const struct dstb_write_intent *wi)
 		if (!dstb_node_is_awaited(node))
 			continue;
 		/* An ordered command that fails costs the session. */
-		if (!READ_ONCE(node->ready) || READ_ONCE(node->disk.failing))
+		if (!READ_ONCE(node->ready) || READ_ONCE(node->disk.failing) ||
+		    dstb_node_is_full(node))
 			return 0;
 		if (dstb_node_trails(node) || !dstb_node_distance(node))
 			continue;

@@ -13,6 +13,7 @@
 #include <linux/wait.h>
 
 #include "node/node.h"
+#include "regions/failures.h"
 #include "regions/gate.h"
 #include "regions/lost.h"
 
@@ -124,6 +125,7 @@ struct dstb_write_intent_ops {
  * @verify:	gates.array.doubted has a new bit
  * @reverify:	the doubts that the map has may have ended
  * @verifying:	1 + the extent whose doubt is being verified, or 0
+ * @failures:	where requests have failed, for READ and WRITE
  * @map:	state of bitmap.c
  */
 struct dstb_write_intent {
@@ -159,6 +161,7 @@ struct dstb_write_intent {
 	bool verify;
 	bool reverify;
 	u32 verifying;
+	struct dstb_failures failures[2];
 	struct dstb_bitmap *map;
 };
 

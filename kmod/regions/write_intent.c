@@ -803,6 +803,8 @@ int dstb_write_intent_init(struct dstb_write_intent *wi)
 	wi->shift = dstb_geometry_region_shift(&wi->set->map.geo);
 	wi->nr_regions = dstb_disk_regions(&wi->set->map.geo);
 	spin_lock_init(&wi->lock);
+	spin_lock_init(&wi->failures[READ].lock);
+	spin_lock_init(&wi->failures[WRITE].lock);
 	INIT_LIST_HEAD(&wi->free);
 	INIT_LIST_HEAD(&wi->pending);
 	INIT_LIST_HEAD(&wi->starved);

@@ -74,8 +74,8 @@ static int write_pieces(struct dstb_copier *copier, struct dstb_meta_io *mio,
 		mio->buf = zero ? NULL : buf + (at << SECTOR_SHIFT);
 		dstb_meta_io_run(copier->sync->set, mio, 1);
 	}
-	if (mio->status)
-		dstb_node_error(mio->node, mio->status, "writing for resync");
+	if (mio->status && !mio->unmapped)
+		dstb_node_data_error(mio->node, mio->status, "writing for resync");
 	return blk_status_to_errno(mio->status);
 }
 
@@ -91,7 +91,7 @@ int dstb_sync_write(struct dstb_copier *copier, const struct dstb_leg_addr *leg,
 	return write_pieces(copier, &mio, leg, nr_sectors, buf);
 }
 
-/* Like dstb_sync_write(), for a slot that is still free. */
+/* Like dstb_sync_write(), for a slot that is still free. An error there fails no node. */
 int dstb_sync_fill(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 nr_sectors,
 		   void *buf)
 {

@@ -77,11 +77,15 @@ struct dstb_sync_ops {
  * @run:	moves until it is done, or must yield. Returns 0, or -EAGAIN to be called again
  * @due:	it has new work, to which a scrub yields
  * @unfinished:	@run has asked to be called again. Only the worker uses this
+ * @recheck:	tests full nodes, and the ranges in which requests have failed
+ * @recheck_due: other work yields to @recheck, as to a repair
  */
 struct dstb_mover {
 	int (*run)(struct dstb_mover *mover);
 	bool due;
 	bool unfinished;
+	void (*recheck)(struct dstb_mover *mover);
+	bool recheck_due;
 };
 
 /**
@@ -282,6 +286,7 @@ bool dstb_resync_is_due(struct dstb_sync *sync);
 int dstb_resync_scrub(struct dstb_sync *sync, bool repair, const uuid_t *source, bool end);
 void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status);
 void dstb_resync_set_paused(struct dstb_sync *sync, bool paused);
+void dstb_resync_recheck(struct dstb_sync *sync);
 void dstb_resync_stop(struct dstb_sync *sync);
 int dstb_resync_pause(struct dstb_sync *sync, u32 ms);
 void dstb_resync_resume(struct dstb_sync *sync);

@@ -38,7 +38,8 @@ static bool is_under_way(const struct dstb_sync *sync, u32 nr)
 static bool has_repairs(struct dstb_sync *sync)
 {
 	return !kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock) ||
-	       READ_ONCE(sync->wi->verify) || READ_ONCE(sync->wi->reverify);
+	       READ_ONCE(sync->wi->verify) || READ_ONCE(sync->wi->reverify) ||
+	       READ_ONCE(sync->mover->recheck_due);
 }
 
 /* Returns true if min_copies makes writes wait for a resync. No policy may put it off then. */
@@ -581,6 +582,8 @@ static void sync_work_fn(struct work_struct *work)
 	if (dstb_copiers_init(sync)) {
 		dstb_repair_all(sync);
 		dstb_verify_all(sync);
+		WRITE_ONCE(sync->mover->recheck_due, false);
+		sync->mover->recheck(sync->mover);
 		err = resync(sync);
 		if (!err)
 			dstb_heal_all(sync);
@@ -644,9 +647,12 @@ int dstb_resync_scrub(struct dstb_sync *sync, bool repair, const uuid_t *source,
 	spin_unlock_irq(&sync->lock);
 	if (!err && end)
 		dstb_nodes_kick_commit(sync->set);
-	if (!err)
-		dstb_resync_kick(sync);
-	return err;
+	if (err)
+		return err;
+	/* The operator may have just repaired these ranges. */
+	WRITE_ONCE(sync->wi->failures[READ].due, jiffies);
+	dstb_resync_kick(sync);
+	return 0;
 }
 
 /**
@@ -679,6 +685,18 @@ void dstb_resync_set_paused(struct dstb_sync *sync, bool paused)
 		return;
 	WRITE_ONCE(sync->paused, paused);
 	dstb_nodes_kick_commit(sync->set);
+	dstb_resync_kick(sync);
+}
+
+/**
+ * dstb_resync_recheck() - make the worker test full nodes and failed ranges before other work
+ * @sync:	the worker
+ *
+ * Context: any.
+ */
+void dstb_resync_recheck(struct dstb_sync *sync)
+{
+	WRITE_ONCE(sync->mover->recheck_due, true);
 	dstb_resync_kick(sync);
 }
 

@@ -319,11 +319,26 @@ struct call {
 	int err;
 };
 
+/* The commit meets each other error again. A node that the volume can do without leaves then. */
+static int reserve_map(struct dstb_relayout *r)
+{
+	struct dstb_node_set *set = &r->vol->set;
+	u32 i;
+
+	for (i = 0; r->map && i < set->nr_nodes; i++)
+		if (dstb_map_io_reserve(set->nodes[i], &r->map->geo) == -ENOSPC &&
+		    !dstb_node_is_spare(set->nodes[i], DSTB_OTHERS_READY))
+			return dstb_error(r->extack, -ENOSPC,
+					  "node %u has no space left for a larger map. Free some in its pool or its file system",
+					  i);
+	return 0;
+}
+
 static void call_fn(void *arg)
 {
 	struct call *call = arg;
 
-	call->err = call->fn(call->r);
+	call->err = reserve_map(call->r) ?: call->fn(call->r);
 }
 
 /* Returns the result of @fn, which runs on the meta_wq while no request and no resync does. */

@@ -59,7 +59,7 @@ load ../lib/machines
 	dm_hole bad /dev/b $((3 << 11)) 8
 	dstctl node remove v 0
 	sleep 20
-	[[ $(volume_field v move_reason) == *"a holder can't store it" ]]
+	[[ $(volume_field v move_reason) == "node 1 can't store extent "* ]]
 	dm_heal bad /dev/b
 	in_sync v
 	got "$old" /dev/dst/v

@@ -143,7 +143,6 @@ instance() { "$peer" --role reader hello "$far:7700" "$1" | sed -n 's/^instance=
 	ns=far dst status | grep "failed commands: .* no space is left"
 	got "$BATS_TEST_TMPDIR/data" /dev/dst/v
 	rm "$files/full"
-	dstctl node resume v 1 || :
 	in_sync v 100
 	same_as_a "$files/b"
 }

@@ -18,11 +18,19 @@ groups:
           summary: "Disk {{ $labels.address }} of volume {{ $labels.volume }} on {{ $labels.instance }} has failed"
           description: "Run 'dstctl status {{ $labels.volume }}' there. It shows the commands for the repair."
 
-      # A node that is syncing needs nobody, and a failed one has its own alert. Only the primary reports a node.
+      - alert: DstNodeFull
+        expr: dst_node_full == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "Disk {{ $labels.address }} of volume {{ $labels.volume }} on {{ $labels.instance }} has no space left"
+          description: "Free space in its pool or its file system, or enlarge that. DST notices it by itself."
+
+      # A node that is syncing needs nobody. A failed or a full one has its own alert. Only the primary reports a node.
       - alert: DstNodeMissing
         expr: >-
           sum without (state) (dst_node_state{state!~"in-sync|syncing|trailing|failed"}) == 1
           unless dst_node_resync_put_off == 1
+          unless dst_node_full == 1
           unless on (instance, volume) dst_volume_state{state="standby"} == 1
         for: 5m
         labels: {severity: warning}
@@ -68,6 +76,13 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} has sectors that no copy can read"
+          description: "Run 'dstctl status {{ $labels.volume }}' there."
+
+      - alert: DstDataUnwritable
+        expr: dst_volume_unwritable_bytes > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} has sectors that can't be written"
           description: "Run 'dstctl status {{ $labels.volume }}' there."
 
       - alert: DstResyncStalled

@@ -38,6 +38,19 @@ tests:
             exp_annotations:
               summary: Disk /dev/b of volume v on alpha has failed
               description: Run 'dstctl status v' there. It shows the commands for the repair.
+  - name: a full node has its own alert, and so have writes that fail
+    interval: 1m
+    input_series:
+      - {series: 'dst_node_state{volume="v",node="1",state="outdated"}', values: 1x8 0x3}
+      - {series: 'dst_node_full{volume="v",node="1"}', values: 1x8 0x3}
+      - {series: 'dst_volume_unwritable_bytes{volume="v"}', values: 0x9 4096x2}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{labels: '{alertname="DstNodeFull"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples: [{labels: '{alertname="DstDataUnwritable"}', value: 1}]
   - name: a node that trails needs a person if it is slow, or far behind
     interval: 1m
     input_series:

@@ -165,6 +165,7 @@ attribute-sets:
       - { name: heal-left-ms, type: u64, doc: "time until then. The pass begins within another minute" }
       - { name: irreplaceable, type: flag, doc: "it may have data that no other node in service has. Only discard lets it be replaced or removed" }
       - { name: keeps-lost, type: flag, doc: "it may have lost sectors. If it is in sync, its version of them may be old" }
+      - { name: full, type: flag, doc: "its disk has refused a write for lack of space, and DST has found no room since" }
   -
     name: volume
     doc: A volume.
@@ -216,7 +217,7 @@ attribute-sets:
       - { name: differing, type: u64, doc: "bytes in which scrubs have found the copies to differ, and that were not repaired" }
       - { name: unverified, type: u64, doc: "bytes that DST still has to compare, as after a creation or a crash" }
       - { name: new-name, type: string, checks: { max-len: 27 } }
-      - { name: unreadable, type: u64, doc: "bytes of the regions in which a scrub or a resync has found sectors that no copy can read" }
+      - { name: unreadable, type: u64, doc: "bytes of the regions in which a scrub, a resync or a program has found sectors that no copy can read" }
       - { name: min-copies, type: u32, doc: "writes and flushes wait while fewer copies are in sync" }
       - { name: too-few-copies, type: flag, doc: "min-copies is above 1, and fewer copies are in sync" }
       - { name: writes-lost, type: flag, doc: "acknowledged writes may be gone with a cache; flushes fail until volume-clear" }
@@ -263,6 +264,10 @@ attribute-sets:
       - { name: resume, type: flag, doc: "set: end the pause of resyncs, moves and scrubs" }
       - { name: discard, type: flag, doc: "replace, remove: also if data may be lost with the node. set: also if the data gets fewer copies" }
       - { name: doubtful, type: u64, doc: "bytes of the extents that keep all their holders, because a copy is unreadable or differs" }
+      - { name: failed-reads, type: u64, doc: "bytes in which the disks have failed reads of programs, and that no test has read since" }
+      - { name: failed-read-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
+      - { name: failed-writes, type: u64, doc: "like failed-reads, for writes. A lack of space does not count" }
+      - { name: failed-write-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -509,7 +514,8 @@ operations:
                        too-few-copies, writes-lost, lost, lost-offset, lost-length, data-digest, failover-ms, shared, raw, prefer, key,
                        attached, standbys, has-primary, primary, max-size, extent-size, data-offset, columns, chunk, written,
                        least-copies, policy-missing, room-to-heal, moving, moves-paused, move-done, move-total, move-reason,
-                       no-room, resync-limit, resync-paused, resync-deferred, doubtful]
+                       no-room, resync-limit, resync-paused, resync-deferred, doubtful,
+                       failed-reads, failed-read-offset, failed-writes, failed-write-offset]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply

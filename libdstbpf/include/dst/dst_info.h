@@ -81,8 +81,8 @@ struct dst_volume_info {
 	 */
 	uint64_t unverified;
 	/*
-	 * bytes of the regions in which a scrub or a resync has found sectors that no copy can
-	 * read
+	 * bytes of the regions in which a scrub, a resync or a program has found sectors that no
+	 * copy can read
 	 */
 	uint64_t unreadable;
 	uint32_t min_copies; /* writes and flushes wait while fewer copies are in sync */
@@ -158,6 +158,13 @@ struct dst_volume_info {
 	 * differs
 	 */
 	uint64_t doubtful;
+	/*
+	 * bytes in which the disks have failed reads of programs, and that no test has read since
+	 */
+	uint64_t failed_reads;
+	uint64_t failed_read_offset; /* where the first of them is in the volume, in bytes */
+	uint64_t failed_writes; /* like failed-reads, for writes. A lack of space does not count */
+	uint64_t failed_write_offset; /* where the first of them is in the volume, in bytes */
 };
 
 /* A node of a volume. */
@@ -236,6 +243,10 @@ struct dst_node_info {
 	 * it may have lost sectors. If it is in sync, its version of them may be old
 	 */
 	bool keeps_lost;
+	/*
+	 * its disk has refused a write for lack of space, and DST has found no room since
+	 */
+	bool full;
 };
 
 /* One copy of some sectors. */

@@ -101,6 +101,9 @@ static bool report_volume(const struct context *ctx, const char *event, const js
 	if (!strcmp(event, "resync-paused"))
 		snprintf(summary, sizeof(summary), "the resync of volume %s is paused",
 			 json_text(volume, "name"));
+	if (!strcmp(event, "node-full"))
+		snprintf(summary, sizeof(summary), "a disk of volume %s has no space left",
+			 json_text(volume, "name"));
 	if (!strcmp(event, "node-slow"))
 		snprintf(summary, sizeof(summary), "a node of volume %s can't keep up",
 			 json_text(volume, "name"));
@@ -172,13 +175,19 @@ static void add_node_alerts(const struct monitor *monitor, const json_t *volume,
 		if (json_is(node, "state", "failed") ||
 		    (json_flag(node, "needed") && json_flag(node, "failing")))
 			add_alert(alerts, before, "node-failed", json_text(node, "where"), 0);
+	for (i = 0; (node = json_array_get(nodes, i)); i++)
+		if (json_flag(node, "full"))
+			add_alert(alerts, before, "node-full", json_text(node, "where"), 0);
 	if (json_number(volume, "unreadable"))
 		add_alert(alerts, before, "data-unreadable", "", 0);
+	if (json_number(volume, "failed_writes"))
+		add_alert(alerts, before, "data-unwritable", "", 0);
 	if (json_number(volume, "differing"))
 		add_alert(alerts, before, "copies-differ", "", 0);
 	for (i = 0; (node = json_array_get(nodes, i)); i++)
 		if (!json_is(node, "state", "in-sync") && !is_in_resync(node) &&
-		    !json_is(node, "state", "failed") && !json_is(node, "state", "trailing"))
+		    !json_is(node, "state", "failed") && !json_is(node, "state", "trailing") &&
+		    !json_flag(node, "full"))
 			add_alert(alerts, before, "node-missing", json_text(node, "where"),
 				  monitor->delay_ms);
 	for (i = 0; (node = json_array_get(nodes, i)); i++)

@@ -34,6 +34,7 @@ struct tally {
 	int64_t witnesses;
 	bool needs_one;		/* the volume can't go on without a certain node */
 	bool lacks_one;		/* such a node is not there */
+	bool full;		/* a node has no space left */
 };
 
 static struct tally count_nodes(const json_t *volume)
@@ -55,6 +56,7 @@ static struct tally count_nodes(const json_t *volume)
 		tally.working += here && json_number(node, "used");
 		tally.doubtful += !here && json_number(node, "used") &&
 				  json_is(node, "state", "in-sync");
+		tally.full |= json_flag(node, "full");
 		tally.needs_one |= json_flag(node, "needed");
 		tally.lacks_one |= json_flag(node, "needed") && !here;
 	}
@@ -138,6 +140,7 @@ static enum health judge(const json_t *volume, const struct tally *tally)
 	    lacks_copies(volume, tally) || json_flag(volume, "writes_lost"))
 		return DOWN;
 	if (json_number(volume, "differing") || json_number(volume, "unreadable") ||
+	    json_number(volume, "failed_writes") || tally->full ||
 	    has_problem(volume, "no-failover"))
 		return DEGRADED;
 	return degraded || tally->missing > tally->joining ? DEGRADED : HEALTHY;
@@ -166,6 +169,10 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 		return json_string(json_text(volume, "state"));
 	if (json_number(volume, "unreadable"))
 		return json_string("some data can't be read");
+	if (has_problem(volume, "node-full"))
+		return json_string("a disk has no space left");
+	if (json_number(volume, "failed_writes"))
+		return json_string("some data can't be written");
 	if (json_number(volume, "differing") && json_is(volume, "state", "active"))
 		return json_string("the copies differ");
 	if (has_problem(volume, "no-failover") && json_is(volume, "state", "active"))

@@ -92,6 +92,10 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "resync_paused", json_boolean(info->resync_paused));
 	json_object_set_new(json, "resync_deferred", json_boolean(info->resync_deferred));
 	json_object_set_new(json, "doubtful", number_json(info->doubtful));
+	json_object_set_new(json, "failed_reads", number_json(info->failed_reads));
+	json_object_set_new(json, "failed_read_offset", number_json(info->failed_read_offset));
+	json_object_set_new(json, "failed_writes", number_json(info->failed_writes));
+	json_object_set_new(json, "failed_write_offset", number_json(info->failed_write_offset));
 	return json;
 }
 
@@ -146,6 +150,7 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "heal_left_ms", number_json(info->heal_left_ms));
 	json_object_set_new(json, "irreplaceable", json_boolean(info->irreplaceable));
 	json_object_set_new(json, "keeps_lost", json_boolean(info->keeps_lost));
+	json_object_set_new(json, "full", json_boolean(info->full));
 	return json;
 }
 

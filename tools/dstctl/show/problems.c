@@ -296,6 +296,34 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 	}
 }
 
+/* A full disk has no defect, and another blank one of its pool would be as full. */
+static void add_full_node(json_t *problems, const struct dst_volume_info *volume,
+			  const struct dst_node_info *node)
+{
+	bool serves = node->state == DST_NODE_STATE_IN_SYNC;
+	json_t *problem;
+
+	problem = add_problem(problems, "node-full",
+			      "node %u (%s): no space is left on its disk. %s",
+			      node->index, node->where,
+			      !serves ? "The volume goes on without it" :
+			      node->needed ? "Writes that need more space fail" :
+					     "It stays in use while it can store the writes");
+	json_object_set_new(problem, "node", json_integer(node->index));
+	announce_healing(problem, volume, node);
+	add_advice(problem, "Free space in its pool or its file system, or enlarge that");
+	add_advice(problem, "DST notices that within three minutes");
+}
+
+/* Returns true if its lack of space explains the state of a node. */
+static bool is_only_full(const struct dst_node_info *node)
+{
+	return node->full && node->silent_ms < SILENT_MS &&
+	       (node->state == DST_NODE_STATE_IN_SYNC ? !node->failing :
+		(node->state == DST_NODE_STATE_OUTDATED ||
+		 node->state == DST_NODE_STATE_RECONNECTING) && strstr(node->reason, "no space"));
+}
+
 /* Appends the problem of a node to an array, if it has one. */
 void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 		      const struct dst_node_info *node)
@@ -312,6 +340,10 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 		if (!volume->differing)
 			add_advice(problem, "That was repaired, but its disk may be bad");
 		json_object_set_new(problem, "node", json_integer(node->index));
+	}
+	if (is_only_full(node)) {
+		add_full_node(problems, volume, node);
+		return;
 	}
 	/* The nodes of a fenced volume are healthy. Another machine uses them. */
 	if ((node->state == DST_NODE_STATE_IN_SYNC && !*node->reason &&
@@ -529,6 +561,30 @@ static void add_lost_sectors(json_t *problems, const struct dst_volume_info *vol
 		    (uintmax_t)volume->lost_offset, (uintmax_t)volume->lost_length, volume->name);
 }
 
+static void add_failed_requests(json_t *problems, const struct dst_volume_info *volume)
+{
+	json_t *problem;
+	char size[32];
+
+	if (volume->failed_reads) {
+		problem = add_problem(problems, "reads-fail",
+				      "reads have failed in %s that no copy can read, the first at sector %ju",
+				      size_text(volume->failed_reads, size),
+				      (uintmax_t)volume->failed_read_offset / 512);
+		add_advice(problem, "Check the disks. Restore the files that use these sectors");
+		add_advice(problem, "DST tries them again by itself. To look for more");
+		add_command(problem, "dstctl volume scrub %s", volume->name);
+	}
+	if (!volume->failed_writes)
+		return;
+	problem = add_problem(problems, "writes-fail",
+			      "writes have failed in %s, the first at sector %ju",
+			      size_text(volume->failed_writes, size),
+			      (uintmax_t)volume->failed_write_offset / 512);
+	add_advice(problem, "DST tries them again by itself. Check the disk that reports errors");
+	add_command(problem, "dstctl node show %s", volume->name);
+}
+
 /* Appends the problems of a volume to an array, except those of its nodes. */
 void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 {
@@ -554,7 +610,8 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 			    "%ju reads failed and were repaired from another copy",
 			    (uintmax_t)volume->repaired);
 	add_lost_sectors(problems, volume);
-	if (volume->unreadable > volume->lost) {
+	add_failed_requests(problems, volume);
+	if (volume->unreadable > volume->lost + volume->failed_reads) {
 		problem = add_problem(problems, "data-unreadable",
 				      "%s have sectors that no copy can read. The kernel's log names them",
 				      size_text(volume->unreadable, size));

@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Finds out whether the cause of an error has gone: whether a full node has room, and whether the
+ * ranges work in which requests have failed.
+ *
+ * A disk does not say if it has room, and only a write that needs room shows it. So a test reads
+ * the place that has failed, and writes the same data back, while the gate of its extent is closed.
+ * This runs in the resync's worker, so nothing else writes to that slot meanwhile.
+ */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
+#include "moves/moves.h"
+
+#define DRAIN	HZ	/* longest wait for the users of a gate */
+#define TURN	HZ	/* after which other work comes first */
+#define SHARE	20	/* a disk may need seconds for an error. Checks get this part of its time */
+
+static int transfer(struct dstb_meta_io mio, enum req_op op)
+{
+	mio.op = op;
+	mio.fua = op == REQ_OP_WRITE;
+	dstb_meta_io_run(mio.node->set, &mio, 1);
+	return blk_status_to_errno(mio.status);
+}
+
+/* Describes the I/O of a test. It changes no data, so an error says nothing about a cache. */
+static struct dstb_meta_io test_io(struct dstb_moves *moves, const struct dstb_leg_addr *at,
+				   u32 nr_sectors)
+{
+	return (struct dstb_meta_io) {
+		.node = moves->members->set->nodes[at->node], .joining = true, .unmapped = true,
+		.sector = at->sector, .nr_sectors = nr_sectors,
+		.buf = dstb_copier_get(moves->members->sync)->from,
+	};
+}
+
+static int write_same(struct dstb_meta_io mio)
+{
+	u32 gen = READ_ONCE(mio.node->sync.gen);
+	int err = transfer(mio, REQ_OP_READ);
+
+	if (!err && gen != READ_ONCE(mio.node->sync.gen))
+		return -EAGAIN;
+	err = err ?: transfer(mio, REQ_OP_WRITE);
+	/* A backlog takes each write. A read waits until the disk has it. */
+	return err ?: dstb_node_trails(mio.node) ? transfer(mio, REQ_OP_READ) : 0;
+}
+
+/* Writes a place of @extent again. Returns 0, the error of the disk, -ENOLINK or -EAGAIN. */
+static int rewrite(struct dstb_moves *moves, u32 extent, struct dstb_meta_io mio)
+{
+	struct dstb_gates *gates = &moves->members->wi->gates;
+	int err = -EAGAIN;
+
+	if (extent == DSTB_NO_EXTENT)
+		return write_same(mio);
+	if (!dstb_gate_close(gates, extent, DSTB_GATE_MOVE))
+		return err;
+	if (wait_event_idle_timeout(*gates->wait, dstb_gate_is_idle(gates, extent), DRAIN))
+		err = write_same(mio);
+	dstb_gate_set(gates, extent, DSTB_GATE_OPEN, false);
+	dstb_io_kick_held(moves->members->path);
+	return err;
+}
+
+/* ---- full nodes ---- */
+
+/* Returns the extent that has @slot, or DSTB_NO_EXTENT. */
+static u32 find_extent(struct dstb_node_set *set, u32 slot)
+{
+	struct dstb_extent entry;
+	u32 extent, i;
+
+	for (extent = 0; extent < set->map.geo.nr_extents; extent++) {
+		dstb_map_get(&set->map, extent, &entry);
+		for (i = 0; i < entry.nr; i++)
+			if (entry.slots[i] == slot)
+				return extent;
+		cond_resched();
+	}
+	return DSTB_NO_EXTENT;
+}
+
+/* Tests the end of a refused write, because the disk may have had room for its start. */
+static int test_place(struct dstb_moves *moves, struct dstb_node *node,
+		      const struct dstb_refusal *place)
+{
+	const struct dstb_geometry *geo = &node->set->map.geo;
+	u64 last = place->sector + place->nr_sectors - 1 - geo->data_offset;
+	struct dstb_extent unused = { .nr = 1, .written = 1 }, none = {};
+	struct dstb_leg_addr at = { .node = node->index };
+	u32 len, extent;
+	int err;
+
+	/* The volume may have shrunk. */
+	if (!place->nr_sectors ||
+	    last >> geo->shift >= dstb_geometry_slots(geo, node->data_sectors))
+		return 0;
+	len = min3(place->nr_sectors, dstb_sync_run_sectors(moves->members->sync),
+		   (u32)last % DSTB_GRANULE + 1);
+	at.sector = place->sector + place->nr_sectors - len;
+	unused.slots[0] = dstb_slot(node->index, last >> geo->shift);
+	extent = find_extent(node->set, unused.slots[0]);
+	err = rewrite(moves, extent, test_io(moves, &at, len));
+	if (extent == DSTB_NO_EXTENT)
+		dstb_discard_later(moves, &unused, &none);
+	return err;
+}
+
+/* After another error of its disk, the node has another problem. Its next write shows that. */
+static void test_room(struct dstb_moves *moves, struct dstb_node *node)
+{
+	struct dstb_refusal place = dstb_room_begin_test(node);
+	int err = test_place(moves, node, &place);
+
+	if (err == -ENOSPC || err == -ENOLINK || err == -EAGAIN || !dstb_room_found(node, &place))
+		return;
+	pr_info("volume %s: node %u has room again\n", node->set->client.name, node->index);
+	dstb_nodes_kick_commit(node->set);
+	dstb_write_intent_kick(moves->members->wi);
+}
+
+/* ---- failed requests ---- */
+
+/* Returns true if a read of some sectors in one granule would not fail at the disks. */
+static bool can_read(struct dstb_moves *moves, u64 address, u32 nr_sectors)
+{
+	struct dstb_write_intent *wi = moves->members->wi;
+	u32 nr = dstb_write_intent_region(wi, address), i;
+	struct dstb_placement place;
+
+	if (dstb_map_is_unwritten(&wi->set->map, dstb_region_extent(wi, nr)))
+		return true;
+	dstb_locate(&wi->set->map, address, nr_sectors, &place);
+	for (i = 0; i < place.nr_legs; i++)
+		if (dstb_node_has_region(wi->set->nodes[place.legs[i].node], nr) &&
+		    !transfer(test_io(moves, &place.legs[i], nr_sectors), REQ_OP_READ))
+			return true;
+	return false;
+}
+
+/* Likewise for a write. */
+static bool can_write(struct dstb_moves *moves, u64 address, u32 nr_sectors)
+{
+	struct dstb_write_intent *wi = moves->members->wi;
+	u32 nr = dstb_write_intent_region(wi, address), i;
+	struct dstb_placement place;
+
+	if (dstb_bitmap_is_bad(wi, nr))
+		return false;
+	dstb_locate(&wi->set->map, address, nr_sectors, &place);
+	for (i = 0; i < place.nr_legs; i++)
+		if (dstb_node_in_sync(wi->set->nodes[place.legs[i].node]) &&
+		    rewrite(moves, dstb_region_extent(wi, nr),
+			    test_io(moves, &place.legs[i], nr_sectors)))
+			return false;
+	return true;
+}
+
+/*
+ * Advances range->first over the blocks that work, until the time @end. Returns false if it has
+ * stopped at one that does not. Lost sectors count as working: the status shows them anyway.
+ */
+static bool check_range(struct dstb_moves *moves, int rw, struct dstb_failure *range,
+			unsigned long end)
+{
+	struct dstb_sync *sync = moves->members->sync;
+	const struct dstb_geometry *geo = &sync->set->map.geo;
+	u32 block = geo->block_size >> SECTOR_SHIFT, step = block, len;
+	bool is_lost;
+
+	while (range->first < range->end && time_before(jiffies, end) && !READ_ONCE(sync->stop)) {
+		/* The volume may have shrunk. */
+		if (dstb_sector_of(geo, range->first) >= geo->capacity) {
+			range->first = range->end;
+			break;
+		}
+		len = min_t(u64, range->end - range->first,
+			    min(step, DSTB_GRANULE - (u32)range->first % DSTB_GRANULE));
+		len = dstb_lost_extent(&sync->wi->lost, range->first, len, &is_lost);
+		if (is_lost || (rw == READ ? can_read : can_write)(moves, range->first, len)) {
+			range->first += len;
+			step = min(2 * step, dstb_sync_run_sectors(sync));
+		} else if (len > block) {
+			step = block;
+		} else {
+			return false;
+		}
+	}
+	return true;
+}
+
+/* One range that still fails keeps the alert up. So the others wait for the next turn. */
+static void check_failures(struct dstb_moves *moves, int rw)
+{
+	struct dstb_failures *failures = &moves->members->wi->failures[rw];
+	unsigned long began = jiffies;
+	struct dstb_failure range;
+	bool works = true;
+	u64 first;
+
+	while (works && dstb_failures_next(failures, &range)) {
+		if (time_after_eq(jiffies, began + TURN) || READ_ONCE(moves->members->sync->stop))
+			return;
+		first = range.first;
+		works = check_range(moves, rw, &range, began + TURN);
+		dstb_failures_checked(failures, first, range.first);
+	}
+	WRITE_ONCE(failures->due, jiffies + max(DSTB_RECHECK, SHARE * (jiffies - began)));
+}
+
+/**
+ * dstb_recheck() - do the tests that are due
+ * @mover:	of the moves of a volume
+ *
+ * Context: the resync's worker, while no copier runs.
+ */
+void dstb_recheck(struct dstb_mover *mover)
+{
+	struct dstb_moves *moves = container_of(mover, struct dstb_moves, mover);
+	struct dstb_node_set *set = moves->members->set;
+	u32 i;
+
+	/* Without a quorum, another machine may have the volume. */
+	if (READ_ONCE(set->client.dead) || READ_ONCE(set->paused))
+		return;
+	for (i = 0; i < set->nr_nodes && !READ_ONCE(moves->members->sync->stop); i++)
+		if (dstb_room_is_due(set->nodes[i]))
+			test_room(moves, set->nodes[i]);
+	for (i = READ; i <= WRITE; i++)
+		if (dstb_failures_are_due(&moves->members->wi->failures[i]))
+			check_failures(moves, i);
+}

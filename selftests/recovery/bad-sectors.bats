@@ -1,0 +1,90 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# A block that some copy has can be read. An error that a program has got shows in the status while its cause lasts.
+# shellcheck disable=SC2154 # the helpers set these variables
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+
+# on_sims POLICY NUMBER: v has $old, on so many of the disks that exist only in virtual time
+on_sims() {
+	local nr disks=()
+	requires module simdisk
+	modprobe simdisk
+	policies "$1"
+	for ((nr = 0; nr < $2; nr++)); do
+		simdisk $nr add $((8 * 2048)) 0
+		defer simdisk $nr remove
+		disks+=("/dev/sim$nr")
+	done
+	volume v --policy "$1" "${disks[@]}"
+	patterns 4
+	put "$old" /dev/dst/v
+	quiet v
+}
+simdisk() { echo "$*" > /sys/module/simdisk/parameters/command; }
+bad() { simdisk "$1" bad $((2048 + $2)) 1; }
+healthy() { dstctl status v > /dev/null; }
+
+@test "a read succeeds although each copy has another bad sector in its page, and both are repaired" {
+	on_sims mirror 2
+	bad 0 17; bad 1 21; bad 0 1500; bad 1 1510
+	got "$old" /dev/dst/v
+	sleep 5
+	healthy
+	for nr in 0 1; do got "$old" /dev/sim$nr; done
+}
+
+@test "a resync ends although each source has another bad sector in one page" {
+	on_sims mirror 2
+	bad 0 17; bad 1 21
+	simdisk 2 add $((8 * 2048)) 0
+	defer simdisk 2 remove
+	dstctl node add v /dev/sim2
+	in_sync v 30
+	got "$old" /dev/sim2
+	stop v
+}
+
+@test "sectors that no copy can read show in the status until the last one is written" {
+	on_sims mirror 2
+	for nr in 0 1; do bad $nr 801; bad $nr 4000; done
+	not reads $((800 * 512))
+	not reads $((4000 * 512))
+	not healthy
+	sleep 25
+	status_says "the first at sector 801"
+	dstctl metrics | grep '^dst_volume_unreadable_bytes.* 1024$'
+	writes $((4000 * 512))
+	sleep 25
+	not healthy
+	writes $((800 * 512))
+	retry 25 healthy
+}
+
+@test "an only copy that takes writes but fails reads is not healthy, until it reads again" {
+	on_sims linear 1
+	simdisk 0 fail 1
+	eio reads 0
+	writes 0
+	sleep 45
+	status_says "DEGRADED: some data can't be read"
+	simdisk 0 fail 0
+	retry 15 healthy
+}
+
+@test "a write that the only copy has failed shows in the status, until that place works" {
+	policies linear
+	volume v --policy linear "$(dm_linear flaw "$(disk a 8)")"
+	patterns 4
+	put "$old" /dev/dst/v
+	dm_hole flaw /dev/a 800 8
+	eio writes $((800 * 512))
+	sleep 45
+	status_says "DEGRADED: some data can't be written"
+	dstctl metrics | grep '^dst_volume_unwritable_bytes.* 4096$'
+	dm_heal flaw /dev/a
+	retry 15 healthy
+	got "$old" /dev/dst/v
+}

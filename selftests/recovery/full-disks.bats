@@ -1,0 +1,150 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# A full disk is a state (kmod/node/room.c, kmod/moves/recheck.c).
+# shellcheck disable=SC2154 # the helpers set these variables
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+load ../lib/served
+
+# shellcheck disable=SC2034 # for volume(): the disks are smaller than their volumes
+unwritten=1
+
+# thin NAME MIB [FEATURE]: creates a disk of 18 MiB in a pool of its own, which has MIB. DST's metadata takes two of them.
+# A full pool fails writes at once. With the feature "" it holds them for 60 s first, as those of LVM do.
+thin() {
+	local feature=${3-error_if_no_space}
+	modprobe dm-thin-pool
+	echo "thin-pool $(loop_disk "$1-meta" 4M) $(loop_disk "$1-data" 32M) 128 0 $(wc -w <<< "$feature") $feature" \
+		> "$BATS_TEST_TMPDIR/$1.table"
+	dm_disk "$1-pool" "0 $(($2 << 11)) $(< "$BATS_TEST_TMPDIR/$1.table")" > /dev/null
+	dmsetup message "$1-pool" 0 create_thin 0
+	dm_disk "$1" "0 $((18 << 11)) thin /dev/mapper/$1-pool 0"
+}
+# room NAME [MIB]: enlarges that pool
+room() { dm_table "$1-pool" "0 $((${2:-32} << 11)) $(< "$BATS_TEST_TMPDIR/$1.table")"; }
+no_space() {
+	local message
+	message=$("$@" 2>&1) && { echo "no error: $*"; return 1; }
+	[[ $message == *"No space left on device"* ]] || { echo "$message"; return 1; }
+}
+durably() { dd if="$1" of=/dev/dst/v bs=1M seek="${2:-0}" oflag=direct,dsync status=none; }
+healthy() { dstctl status v > /dev/null; }
+# says_full: the status names the cause, and no disk to replace
+says_full() {
+	retry 5 status_says "no space"
+	not healthy
+	not status_says 'blank|NEW-DISK' > /dev/null
+}
+
+@test "a mirror goes on without a copy whose pool is full, tells that, and resyncs it only when there is room" {
+	export told=$BATS_TEST_TMPDIR/told
+	policies mirror
+	patterns
+	exported x "$(thin x 6 '')"
+	volume v --policy mirror dst://127.0.0.1/x "$(thin y 32)"
+	listen "$(disk unused 4)"
+	background dstctl monitor --run 'echo $DST_EVENT >> $told'
+	put "$old" /dev/dst/v
+	retry 80 node_is v 0 full true
+	sleep 5
+	says_full
+	volume_is v votes 2
+	dstctl metrics | grep '^dst_node_full.*node="0".* 1$'
+	forget
+	sleep 15
+	changes_are 0 ""
+	grep -x node-full "$told"
+	room x
+	retry 20 healthy
+	dstctl volume scrub v --wait
+	got "$old" /dev/dst/v
+}
+
+# all_full OPTION...: the pools of v run full
+all_full() {
+	policies mirror
+	patterns 4
+	volume v --policy mirror "$@"
+	durably "$old"
+	no_space durably "$new" 4
+	no_space durably "$new" 12
+	sleep 30
+	says_full
+	not status_says DOWN > /dev/null
+	got "$old" /dev/dst/v
+	durably "$new"
+	got "$new" /dev/dst/v
+	volume_is v writes_lost false
+}
+recovers() {
+	retry 60 healthy
+	durably "$old" 8
+	got "$new" /dev/dst/v
+	dstctl volume scrub v --wait
+}
+
+@test "when all copies are full, the writer gets ENOSPC, and reads and overwrites go on" {
+	all_full "$(thin x 7)" "$(thin y 8)"
+	room x
+	room y
+	recovers
+}
+
+@test "three full copies keep their quorum" {
+	all_full "$(thin x 7)" "$(thin y 7)" "$(thin z 8)"
+	volume_is v votes 3
+	for name in x y z; do room $name; done
+	recovers
+}
+
+@test "a full copy that min_copies needs stays in use, and the writer gets ENOSPC" {
+	all_full "$(thin x 7)" "$(thin y 32)" --param min_copies=2
+	works 0
+	room x
+	recovers
+}
+
+@test "a full file system is no lost cache for dst-serve" {
+	files 16M
+	fallocate -l 2M "$files/other"
+	far
+	serves x "$files/x" --create 18M
+	port=7701 serves y "$files/y" --create 18M
+	all_full "dst://$far/x" "dst://$far:7701/y"
+	not grep "may be lost" "$BATS_TEST_TMPDIR"/serve.[xy]
+	mount -o remount,size=64M "$files"
+	recovers
+}
+
+@test "a thin disk of dst-serve that was full once refuses writes before its cache has them" {
+	policies mirror
+	patterns 4
+	far
+	serves x "$(thin x 7)"
+	volume v --policy mirror "dst://$far/x" "$(thin y 32)"
+	durably "$old"
+	durably "$new" 4
+	sleep 60
+	says_full
+	equal "lost caches" "$(ns=far field x .lost_caches)" 1
+	room x
+	retry 60 healthy
+	dstctl volume scrub v --wait
+}
+
+@test "a move that fills a pool waits for room, and costs no copy" {
+	policies spread
+	patterns 12
+	volume v --policy spread --size 12M "$(thin x 12)" "$(thin y 12)" "$(thin z 32)"
+	put "$old" /dev/dst/v
+	dstctl node remove v 2
+	sleep 40
+	volume_is v least_copies 2
+	[[ $(volume_field v move_reason) == *"no space is left"* ]]
+	room x
+	room y
+	retry 70 volume_is v nr_nodes 2
+	got "$old" /dev/dst/v
+}
