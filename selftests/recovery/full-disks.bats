@@ -48,9 +48,9 @@ says_full() {
 	background dstctl monitor --run 'echo $DST_EVENT >> $told'
 	put "$old" /dev/dst/v
 	retry 80 node_is v 0 full true
-	sleep 5
+	sleep 1
+	retry 10 volume_is v votes 2
 	says_full
-	volume_is v votes 2
 	dstctl metrics | grep '^dst_node_full.*node="0".* 1$'
 	forget
 	sleep 15
