@@ -151,13 +151,13 @@ static int put_legs(struct sk_buff *skb, struct dstb_node_set *set, u64 sector, 
 	struct dstb_placement place;
 	u32 i;
 
+	run = min(run, dstb_map_alike(&set->map, address));
 	dstb_locate(&set->map, address, min_t(u64, nr, run), &place);
 	if (nla_put_string(skb, DST_A_MAP_VOLUME, set->client.name) ||
 	    nla_put_u64_64bit(skb, DST_A_MAP_SECTOR, sector, 0) ||
 	    nla_put_u32(skb, DST_A_MAP_NR_SECTORS, place.nr_sectors) ||
 	    nla_put_u32(skb, DST_A_MAP_EXTENT, address >> geo->shift) ||
-	    put_flag(skb, DST_A_MAP_UNWRITTEN,
-		     dstb_map_is_unwritten(&set->map, address >> geo->shift)))
+	    put_flag(skb, DST_A_MAP_UNWRITTEN, !dstb_map_has_data(&set->map, address)))
 		return -EMSGSIZE;
 	for (i = 0; i < place.nr_legs; i++) {
 		const struct dstb_leg_addr *leg = &place.legs[i];

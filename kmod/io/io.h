@@ -263,13 +263,15 @@ extern struct kmem_cache *dstb_io_cache;
 int dstb_io_cache_create(void);
 void dstb_submit_bio(struct dstb_io_path *path, struct bio *bio);
 void dstb_io_release_held(struct dstb_io_path *path);
+void dstb_io_return_held(struct dstb_io_path *path, struct bio_list *bios, bool written);
 int dstb_io_pools_create(struct dstb_io_pools *pools, u32 width, u32 nodes);
 void dstb_io_pools_free(struct dstb_io_pools *pools);
 int dstb_io_init(struct dstb_io_path *path);
 void dstb_io_exit(struct dstb_io_path *path);
 
 /* trim.c */
-int dstb_trim(struct dstb_io_path *path, const struct bio *bio, u32 *extent);
+u32 dstb_trim_without_lost(struct dstb_io_path *path, u32 extent, u32 pieces);
+int dstb_trim(struct dstb_io_path *path, struct bio *bio, u32 *extent);
 
 /* write.c */
 void dstb_write_done(struct dstb_io *io);

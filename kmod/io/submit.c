@@ -18,6 +18,7 @@
 
 #define POOL_MIN	64	/* requests in reserve */
 #define MAX_ERASING	1024	/* discards and writes of zeroes in flight */
+#define MAX_WANTED	(SZ_64M >> SECTOR_SHIFT)	/* of a bio, are zeroed at a time */
 #define CACHE_BYTES	struct_size_t(struct dstb_io, legs, 4)
 
 static_assert(DSTB_GRANULE <= DSTB_MIN_ZEROES);
@@ -130,7 +131,7 @@ static void hold(struct dstb_io_path *path, struct bio *bio, u32 extent)
 	path->nr_held++;
 	/* The reason to wait may have ended before the bio was in the list. */
 	again = !must_hold(path, bio) &&
-		(extent == DSTB_NO_EXTENT || !dstb_gate_closed(&path->wi->gates, extent));
+		(extent == DSTB_NO_EXTENT || !dstb_gate_is_busy(&path->wi->gates, extent));
 	spin_unlock_irqrestore(&path->lock, flags);
 	if (again)
 		dstb_io_kick_held(path);
@@ -233,19 +234,50 @@ static void limit(const struct dstb_io_path *path, enum req_op op, struct piece 
 	piece->nr_sectors = min(piece->nr_sectors, max);
 }
 
-/* A write to an unwritten extent waits until its slots are zeroed. Returns -EAGAIN or -EIO. */
-static noinline int first_write(struct dstb_gates *gates, u32 extent)
+/* Returns true if a bio can't leave a piece unwritten. */
+static bool needs_slots(const struct dstb_io_path *path, const struct bio *bio)
 {
-	bool failed = dstb_gate_take_failure(gates, extent);
+	/* Without a lease, another machine may have written the piece. */
+	if (bio_op(bio) == REQ_OP_WRITE_ZEROES)
+		return bio->bi_opf & REQ_NOUNMAP || !dstb_io_may_read(path);
+	return bio_op(bio) == REQ_OP_WRITE;
+}
 
-	if (!failed)
-		dstb_gate_close(gates, extent, DSTB_GATE_FILL);
-	dstb_gate_leave(gates, extent);
-	return failed ? -EIO : -EAGAIN;
+/* Asks for all unwritten pieces of a bio that must wait, so that they share a commit. -EAGAIN. */
+static noinline int want_pieces(struct dstb_io_path *path, const struct bio *bio)
+{
+	const struct dstb_map *map = &path->set->map;
+	u64 start = bio->bi_iter.bi_sector;
+	struct dstb_span span;
+	u32 extent, pieces;
+	bool any = false;
+
+	if (!needs_slots(path, bio))
+		return -EAGAIN;
+	dstb_span_init(&span, &map->geo, start, start + min_t(u32, bio_sectors(bio), MAX_WANTED));
+	for (extent = span.first; extent < span.last; extent++) {
+		pieces = dstb_span_pieces(&span, extent, false) & ~dstb_map_written(map, extent);
+		if (!pieces || dstb_map_flags(map, extent) & DST_DISK_EXTENT_LOST)
+			continue;
+		dstb_gate_want(&path->wi->gates, extent, DSTB_GATE_FILL, pieces);
+		any |= dstb_gate_closed(&path->wi->gates, extent) == DSTB_GATE_FILL;
+	}
+	if (any)
+		dstb_meta_now(&path->wi->gates.work);
+	return -EAGAIN;
+}
+
+/* A write to an unwritten piece waits until that is zeroed. Returns -EAGAIN or -EIO. */
+static noinline int first_write(struct dstb_io_path *path, const struct bio *bio, u32 extent)
+{
+	bool failed = dstb_gate_take_failure(&path->wi->gates, extent);
+
+	dstb_gate_leave(&path->wi->gates, extent);
+	return failed ? -EIO : want_pieces(path, bio);
 }
 
 /* Finds the first piece of a bio. Returns 0, -EIO, or -EAGAIN if it must wait for piece->extent. */
-static int look_up(struct dstb_io_path *path, const struct bio *bio, struct piece *piece)
+static int look_up(struct dstb_io_path *path, struct bio *bio, struct piece *piece)
 {
 	const struct dstb_map *map = &path->set->map;
 	struct dstb_gates *gates = &path->wi->gates;
@@ -266,11 +298,13 @@ static int look_up(struct dstb_io_path *path, const struct bio *bio, struct piec
 	piece->extent = piece->address >> map->geo.shift;
 	piece->nr_sectors = min_t(u64, bio_sectors(bio), run);
 	if (unlikely(!dstb_gate_enter(gates, piece->extent)))
-		return -EAGAIN;
-	if (dstb_map_is_unwritten(map, piece->extent))
-		return op == REQ_OP_READ || op == REQ_OP_DISCARD ? 0 :
-								   first_write(gates,
-									       piece->extent);
+		return want_pieces(path, bio);
+	if (dstb_map_written(map, piece->extent) != dstb_all_pieces(&map->geo)) {
+		piece->nr_sectors = min_t(u64, piece->nr_sectors,
+					  dstb_map_alike(map, piece->address));
+		if (!dstb_map_has_data(map, piece->address))
+			return needs_slots(path, bio) ? first_write(path, bio, piece->extent) : 0;
+	}
 	dstb_gate_warm(gates, piece->extent, op != REQ_OP_READ);
 	piece->entry = dstb_map_entry(map, piece->extent);
 	piece->nr_legs = 1;
@@ -473,6 +507,37 @@ void dstb_io_release_held(struct dstb_io_path *path)
 		queue_work(path->set->workers->submit, &path->erase_work);
 	}
 	spin_unlock_irq(&path->lock);
+}
+
+/**
+ * dstb_io_return_held() - give back bios that were taken from path->held
+ * @path:	the I/O path of the volume; the caller has an inflight reference
+ * @bios:	the bios, all writes
+ * @written:	all copies in sync have their data durably, and the record says which copies lack it
+ *
+ * Context: process.
+ */
+void dstb_io_return_held(struct dstb_io_path *path, struct bio_list *bios, bool written)
+{
+	struct bio_list again = BIO_EMPTY_LIST;
+	struct bio *bio;
+	u32 ended = 0;
+
+	while ((bio = bio_list_pop(bios))) {
+		if (!written || must_hold(path, bio)) {
+			bio_list_add(&again, bio);
+			continue;
+		}
+		if (blk_queue_io_stat(path->disk->queue))
+			bio_end_io_acct(bio, bio_start_io_acct(bio));
+		bio_endio(bio);
+		ended++;
+	}
+	spin_lock_irq(&path->lock);
+	path->nr_held -= ended;
+	bio_list_merge_head(&path->held, &again);
+	spin_unlock_irq(&path->lock);
+	dstb_io_kick_held(path);
 }
 
 /* With a constructor, init_on_alloc clears a request once, not for each I/O. */

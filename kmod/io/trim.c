@@ -1,79 +1,177 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * A discard of whole extents makes them unwritten. With stripes, a range of the volume covers
- * extents only in whole rows.
- *
- * The discard closes their gates and waits. moves/fill.c switches them, and passes the discard to
- * the disks. The bio then starts again, and finds nothing left to do.
+ * A discard makes the pieces unwritten that it covers. It closes their gates and waits.
+ * moves/fill.c switches them, and passes the discard to the disks. The bio then starts again, and
+ * finds only its edges left to do.
  */
+#include <linux/blkdev.h>
+
 #include "io/io.h"
 
-/* Returns the whole rows with which @bio begins. The last row of a volume may be a short one. */
-static u32 whole_rows(const struct dstb_geometry *geo, const struct bio *bio, u64 *first)
-{
-	u64 row = dstb_extent_sectors(geo, geo->columns), offset, end = bio_end_sector(bio);
+/* ---- seams ---- */
 
-	*first = div64_u64_rem(bio->bi_iter.bi_sector, row, &offset);
-	if (offset)
-		return 0;
-	return div64_u64(end == geo->capacity ? dstb_address_end(geo) : end, row) - *first;
+/*
+ * The kernel splits a long discard into bios without regard to pieces, and submits them under one
+ * plug. So a bio that ends within a piece is kept from ending until the next one has come. One more
+ * discard then covers the seam between them, and both end after it.
+ */
+struct last_discard {
+	struct blk_plug_cb cb;
+	struct bio *bio;	/* NULL if there is none */
+	u64 start;		/* of its last row of pieces */
+	u64 end;
+};
+
+struct seam {
+	struct bio bio;
+	struct bio *parents[2];
+};
+
+static void seam_end(struct bio *bio)
+{
+	struct seam *seam = container_of(bio, struct seam, bio);
+
+	bio_uninit(bio);
+	bio_endio(seam->parents[0]);
+	bio_endio(seam->parents[1]);
+	kfree(seam);
 }
 
-/* Only a write takes sectors out of the list of lost ones. So their row gets an ordinary one. */
-static bool has_lost(struct dstb_io_path *path, u32 row)
+static void unplug(struct blk_plug_cb *cb, bool from_schedule)
+{
+	struct last_discard *last = container_of(cb, struct last_discard, cb);
+
+	if (last->bio)
+		bio_endio(last->bio);
+	kfree(last);
+}
+
+/* Discards the @row sectors that @before and @bio share. If that fails, they only stay written. */
+static void sew(struct dstb_io_path *path, struct bio *before, struct bio *bio, u64 start, u64 row)
+{
+	struct seam *seam = kzalloc(sizeof(*seam), GFP_NOWAIT | __GFP_NOWARN);
+
+	if (!seam)
+		return;
+	bio_init(&seam->bio, path->disk->part0, NULL, 0, REQ_OP_DISCARD);
+	seam->bio.bi_iter.bi_sector = start;
+	seam->bio.bi_iter.bi_size = min(row, bio_end_sector(bio) - start) << SECTOR_SHIFT;
+	seam->bio.bi_end_io = seam_end;
+	seam->parents[0] = before;
+	seam->parents[1] = bio;
+	bio_inc_remaining(before);
+	bio_inc_remaining(bio);
+	dstb_io_resubmit(path, &seam->bio);
+}
+
+static void watch_seams(struct dstb_io_path *path, struct bio *bio)
 {
 	const struct dstb_geometry *geo = &path->set->map.geo;
+	u64 row = (u64)geo->columns << dstb_piece_shift(geo), rest;
+	struct blk_plug_cb *cb = blk_check_plugged(unplug, path, sizeof(struct last_discard));
+	struct last_discard *last = container_of(cb, struct last_discard, cb);
+	struct bio *before;
 
-	return dstb_lost_has(&path->wi->lost, dstb_extent_sectors(geo, row * geo->columns),
-			     dstb_extent_sectors(geo, geo->columns));
+	if (!cb || last->bio == bio || row > UINT_MAX >> SECTOR_SHIFT)
+		return;
+	before = last->bio;
+	last->bio = NULL;
+	if (before && last->end == bio->bi_iter.bi_sector)
+		sew(path, before, bio, last->start, row);
+	div64_u64_rem(bio_end_sector(bio), row, &rest);
+	if (rest && bio_sectors(bio) > row) {
+		bio_inc_remaining(bio);
+		last->bio = bio;
+		last->end = bio_end_sector(bio);
+		last->start = last->end - rest;
+	}
+	if (before)
+		bio_endio(before);
 }
 
-/* Returns 0 if the extent is unwritten, -EAGAIN if it is to become so, or -EIO. */
-static int trim_extent(struct dstb_io_path *path, u32 extent)
-{
-	bool unwritten = dstb_map_is_unwritten(&path->set->map, extent);
-	struct dstb_gates *gates = &path->wi->gates;
+/* ---- pieces ---- */
 
-	/* Read the flag before the gate: it is committed if the gate is open afterwards. */
+/*
+ * Returns those of @pieces that have no lost sectors. Only a write takes sectors out of the list of
+ * lost ones, so the other pieces get an ordinary one.
+ */
+u32 dstb_trim_without_lost(struct dstb_io_path *path, u32 extent, u32 pieces)
+{
+	const struct dstb_geometry *geo = &path->set->map.geo;
+	u32 left;
+
+	for (left = READ_ONCE(path->wi->lost.nr) ? pieces : 0; left; left &= left - 1)
+		if (dstb_lost_has(&path->wi->lost, dstb_piece_address(geo, extent, __ffs(left)),
+				  dstb_pieces_sectors(geo, 1)))
+			pieces &= ~BIT(__ffs(left));
+	return pieces;
+}
+
+/*
+ * Returns 0 if no piece of an extent is left to switch, -EAGAIN or -EIO. Lowers @done to the first
+ * sector of the volume that may not be unwritten yet.
+ */
+static int trim_extent(struct dstb_io_path *path, const struct dstb_span *span, u32 extent,
+		       u64 *done)
+{
+	u32 left = dstb_span_pieces(span, extent, false), whole;
+	u32 written = dstb_map_written(&path->set->map, extent);
+	struct dstb_gates *gates = &path->wi->gates;
+	bool switched;
+
+	if (!left)
+		return 0;
+	/* Read the mask before the gate: it is committed unless the gate says otherwise. */
 	smp_rmb();
-	if (unwritten)
-		return dstb_gate_closed(gates, extent) ? -EAGAIN : 0;
+	switched = dstb_gate_closed(gates, extent) == DSTB_GATE_SWITCHED;
+	if (!switched)
+		left &= written;
+	if (!left)
+		return 0;
+	*done = min(*done, dstb_sector_of(span->geo,
+					  dstb_piece_address(span->geo, extent, __ffs(left))));
+	whole = dstb_trim_without_lost(path, extent, dstb_span_pieces(span, extent, true) & left);
+	if (!whole)
+		return 0;
+	if (switched)
+		return -EAGAIN;
 	if (dstb_gate_take_failure(gates, extent))
 		return -EIO;
-	dstb_gate_close(gates, extent, DSTB_GATE_TRIM);
+	dstb_gate_want(gates, extent, DSTB_GATE_TRIM, whole);
 	return -EAGAIN;
 }
 
 /**
- * dstb_trim() - make the whole extents at the start of a discard unwritten
+ * dstb_trim() - make the whole pieces of a discard unwritten
  * @path:	the I/O path of the volume; the caller has an inflight reference
  * @bio:	the discard
  * @extent:	gets the extent for which it must wait, with -EAGAIN
  *
  * Context: process.
  * Return: the sectors at its start that are done, because they are unwritten; 0 if it begins with
- * a part of an extent; -EAGAIN; or -EIO.
+ * a part of a written piece, and has no whole one; -EAGAIN; or -EIO.
  */
-int dstb_trim(struct dstb_io_path *path, const struct bio *bio, u32 *extent)
+int dstb_trim(struct dstb_io_path *path, struct bio *bio, u32 *extent)
 {
 	const struct dstb_geometry *geo = &path->set->map.geo;
-	u32 rows, done = 0, row, i;
+	u64 start = bio->bi_iter.bi_sector, done = bio_end_sector(bio);
+	struct dstb_span span;
 	int result = 0, err;
-	u64 first;
+	u32 i;
 
-	rows = whole_rows(geo, bio, &first);
-	for (row = first; row < first + rows && result != -EIO && !has_lost(path, row); row++) {
-		for (i = row * geo->columns; i < (row + 1) * geo->columns; i++) {
-			err = trim_extent(path, i);
-			if (err && !result)
-				*extent = i;
-			result = err == -EIO ? err : result ?: err;
-		}
-		done += !result;
+	watch_seams(path, bio);
+	/* The last pieces may reach beyond the volume. */
+	dstb_span_init(&span, geo, start, done == geo->capacity ? dstb_address_end(geo) : done);
+	for (i = span.first; i < span.last && result != -EIO; i++) {
+		err = trim_extent(path, &span, i, &done);
+		if (err && !result)
+			*extent = i;
+		result = err == -EIO ? err : result ?: err;
 	}
-	if (result)
+	/* If the switch is postponed, a kick would only start this bio again. */
+	if (result && !(dstb_gate_state(&path->wi->gates, *extent) & DSTB_GATE_POSTPONED))
 		dstb_meta_now(&path->wi->gates.work);
-	if (result == -EIO || !done)
-		return result;
-	return min_t(u64, bio_sectors(bio), dstb_extent_sectors(geo, done * geo->columns));
+	else if (result)
+		dstb_meta_later(&path->wi->gates.work, HZ / 4);
+	return result != -EIO && done > start ? done - start : result;
 }

@@ -107,7 +107,7 @@ static void runner_fn(struct work_struct *runner)
 		wake_up_all(&wq->done);
 	}
 	if (!list_empty(&wq->queued))
-		queue_work(wq->workers->meta, runner);
+		queue_work(wq->runs_on, runner);
 	spin_unlock_irq(&wq->lock);
 	memalloc_noio_restore(noio);
 }
@@ -116,7 +116,7 @@ static void enqueue(struct dstb_meta_work *work)
 {
 	list_add_tail(&work->list, &work->wq->queued);
 	if (!work->wq->running)
-		queue_work(work->wq->workers->meta, &work->wq->runner);
+		queue_work(work->wq->runs_on, &work->wq->runner);
 }
 
 /**

@@ -17,7 +17,8 @@
  * @level:	0, or one more than the highest level below the volumes
  * @users:	number of volumes
  * @io:		continues requests that need a process
- * @submit:	starts requests. They may wait for the mempool, which work on @io refills
+ * @submit:	starts requests. They may wait for the mempool, which work on @io refills. Also
+ *		zeroes pieces for first writes, which waits for @meta
  * @connect:	connects nodes
  * @meta:	runs the meta_wq of each volume
  */
@@ -37,7 +38,7 @@ struct dstb_workers {
  * @queued:	items that wait for their turn
  * @running:	the item that runs now, or NULL
  * @done:	woken after each item
- * @workers:	where @runner runs; set before the first item is queued
+ * @runs_on:	where @runner runs; set before the first item is queued
  * @runner:	runs the first item, with memalloc_noio_save()
  */
 struct dstb_meta_wq {
@@ -45,7 +46,7 @@ struct dstb_meta_wq {
 	struct list_head queued;
 	struct dstb_meta_work *running;
 	wait_queue_head_t done;
-	struct dstb_workers *workers;
+	struct workqueue_struct *runs_on;
 	struct work_struct runner;
 };
 

@@ -39,6 +39,64 @@ u64 dstb_sector_of(const struct dstb_geometry *geo, u64 address)
 }
 
 /**
+ * dstb_span_init() - find the extents that a range of the volume may touch
+ * @span:	gets the range
+ * @geo:	the shape of the volume
+ * @start:	the first sector, in the volume
+ * @end:	the sector after the last one; may lie beyond the extents
+ */
+void dstb_span_init(struct dstb_span *span, const struct dstb_geometry *geo, u64 start, u64 end)
+{
+	u32 first = start >> geo->shift;
+
+	*span = (struct dstb_span) { .geo = geo, .start = start, .end = end };
+	if (end > dstb_address_end(geo))
+		span->end = dstb_address_end(geo);
+	span->first = first - first % geo->columns;
+	span->last = dstb_geometry_extents(geo, span->end);
+}
+
+/* Returns how many sectors of an extent come before a @sector of the volume. */
+static u64 sectors_before(const struct dstb_geometry *geo, u32 extent, u64 sector)
+{
+	u64 row = dstb_extent_sectors(geo, extent / geo->columns), offset = sector;
+	u32 column = extent % geo->columns, at;
+	int bits;
+
+	if (geo->columns > 1) {
+		bits = __builtin_ctz(geo->chunk);
+		offset = div_u64_rem(sector >> bits, geo->columns, &at) << bits;
+		if (column <= at)
+			offset += column < at ? geo->chunk : sector & (geo->chunk - 1);
+	}
+	if (offset < row)
+		return 0;
+	return (offset - row) >> geo->shift ? dstb_extent_sectors(geo, 1) : offset - row;
+}
+
+/**
+ * dstb_span_pieces() - find the pieces of an extent that lie in a range of the volume
+ * @span:	the range
+ * @extent:	the number of the extent
+ * @whole:	count only the pieces that lie wholly in it
+ *
+ * Return: their mask.
+ */
+u32 dstb_span_pieces(const struct dstb_span *span, u32 extent, bool whole)
+{
+	u64 from = sectors_before(span->geo, extent, span->start);
+	u64 to = sectors_before(span->geo, extent, span->end);
+	u32 shift = dstb_piece_shift(span->geo);
+	u64 round = (1ULL << shift) - 1;
+
+	if (from >= to)
+		return 0;
+	from = (whole ? from + round : from) >> shift;
+	to = (whole ? to : to + round) >> shift;
+	return from < to ? (1ULL << to) - (1ULL << from) : 0;
+}
+
+/**
  * dstb_geometry_slots() - count the slots of a node
  * @geo:	the shape of the volume
  * @sectors:	the size of its data area

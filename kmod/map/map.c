@@ -82,6 +82,48 @@ void dstb_map_set(struct dstb_map *map, u32 extent, const struct dstb_extent *to
 }
 
 /**
+ * dstb_map_alike() - measure a run of pieces that are all written, or all unwritten
+ * @map:	the map
+ * @address:	where it begins
+ *
+ * Return: its sectors from @address on. It ends with the extent at the latest.
+ */
+u64 dstb_map_alike(const struct dstb_map *map, u64 address)
+{
+	u32 extent = address >> map->geo.shift, piece = dstb_piece_of(&map->geo, address);
+	u64 written = dstb_map_written(map, extent), all = dstb_all_pieces(&map->geo);
+	u64 others = (written >> piece & 1 ? ~written : written) | ~all;
+
+	do
+		piece++;
+	while (!(others >> piece & 1));
+	return dstb_piece_address(&map->geo, extent, piece) - address;
+}
+
+/**
+ * dstb_map_next_written() - find the next sectors that have data
+ * @map:	the map
+ * @address:	where to begin. Gets the first of these sectors
+ * @end:	the address at which to stop
+ * @most:	the most sectors to return
+ *
+ * Return: how many follow each other in one extent; 0 if there are none.
+ */
+u32 dstb_map_next_written(const struct dstb_map *map, u64 *address, u64 end, u32 most)
+{
+	u64 len;
+
+	for (; *address < end; *address += len) {
+		len = dstb_map_alike(map, *address);
+		if (len > end - *address)
+			len = end - *address;
+		if (dstb_map_has_data(map, *address))
+			return len < most ? len : most;
+	}
+	return 0;
+}
+
+/**
  * dstb_extent_find() - look for a holder
  * @extent:	a decoded entry
  * @node:	the index of a node

@@ -92,6 +92,22 @@ struct dstb_extent {
 	u32 slots[DST_DISK_MAX_WIDTH];
 };
 
+/**
+ * struct dstb_span - a range of sectors of the volume, as its extents see it
+ * @geo:	the shape of the volume
+ * @start:	its first sector
+ * @end:	the sector after it
+ * @first:	the first extent of the rows that it touches
+ * @last:	the extent after these rows
+ */
+struct dstb_span {
+	const struct dstb_geometry *geo;
+	u64 start;
+	u64 end;
+	u32 first;
+	u32 last;
+};
+
 static inline u32 dstb_slot(u32 node, u32 index)
 {
 	return node << DST_DISK_SLOT_BITS | index;
@@ -105,6 +121,11 @@ static inline u32 dstb_slot_node(u32 slot)
 static inline u32 dstb_slot_index(u32 slot)
 {
 	return slot & ((1U << DST_DISK_SLOT_BITS) - 1);
+}
+
+static inline bool dstb_same_holders(const struct dstb_extent *a, const struct dstb_extent *b)
+{
+	return a->nr == b->nr && !memcmp(a->slots, b->slots, a->nr * sizeof(*a->slots));
 }
 
 /* Returns the sector of its disk at which a slot begins. */
@@ -137,6 +158,18 @@ static inline u32 dstb_piece_shift(const struct dstb_geometry *geo)
 static inline u32 dstb_all_pieces(const struct dstb_geometry *geo)
 {
 	return (1ULL << (1U << (geo->shift - dstb_piece_shift(geo)))) - 1;
+}
+
+/* Returns the piece of its extent in which an address lies. */
+static inline u32 dstb_piece_of(const struct dstb_geometry *geo, u64 address)
+{
+	return (address & (dstb_extent_sectors(geo, 1) - 1)) >> dstb_piece_shift(geo);
+}
+
+/* Returns the address at which a piece begins. */
+static inline u64 dstb_piece_address(const struct dstb_geometry *geo, u32 extent, u32 piece)
+{
+	return dstb_extent_sectors(geo, extent) + ((u64)piece << dstb_piece_shift(geo));
 }
 
 /* Returns how many pieces a mask has. */
@@ -191,6 +224,13 @@ static inline bool dstb_map_is_unwritten(const struct dstb_map *map, u32 extent)
 	return !dstb_map_written(map, extent);
 }
 
+/* Returns true if the piece with this address is written. */
+static inline bool dstb_map_has_data(const struct dstb_map *map, u64 address)
+{
+	return dstb_map_written(map, address >> map->geo.shift) >>
+	       dstb_piece_of(&map->geo, address) & 1;
+}
+
 /* Returns the address of a sector of the volume. @run gets how many sectors follow it in order. */
 static inline u64 dstb_address_of(const struct dstb_geometry *geo, u64 sector, u64 *run)
 {
@@ -212,6 +252,8 @@ static inline u64 dstb_address_of(const struct dstb_geometry *geo, u64 sector, u
 
 /* geometry.c */
 u64 dstb_sector_of(const struct dstb_geometry *geo, u64 address);
+void dstb_span_init(struct dstb_span *span, const struct dstb_geometry *geo, u64 start, u64 end);
+u32 dstb_span_pieces(const struct dstb_span *span, u32 extent, bool whole);
 u32 dstb_geometry_slots(const struct dstb_geometry *geo, u64 sectors);
 u64 dstb_geometry_extents(const struct dstb_geometry *geo, u64 capacity);
 u32 dstb_geometry_granules(const struct dstb_geometry *geo);
@@ -226,6 +268,8 @@ const char *dstb_geometry_check(const struct dstb_geometry *geo);
 void dstb_map_init(struct dstb_map *map, const struct dstb_geometry *geo, void *entries);
 void dstb_map_get(const struct dstb_map *map, u32 extent, struct dstb_extent *out);
 void dstb_map_set(struct dstb_map *map, u32 extent, const struct dstb_extent *to);
+u64 dstb_map_alike(const struct dstb_map *map, u64 address);
+u32 dstb_map_next_written(const struct dstb_map *map, u64 *address, u64 end, u32 most);
 u32 dstb_extent_find(const struct dstb_extent *extent, u32 node);
 void dstb_extent_add(struct dstb_extent *extent, u32 slot);
 bool dstb_map_holds(const struct dstb_map *map, u32 extent, u32 node);

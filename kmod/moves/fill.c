@@ -1,140 +1,34 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Switches the extents that requests wait for. Before its first write, the slots of an unwritten
- * extent are zeroed. After a discard has made an extent unwritten, its slots are discarded.
+ * Switches the pieces that requests wait for. Before its first write, a piece is zeroed on all
+ * holders. After a discard has made a piece unwritten, the holders get the discard.
  *
- * Memory reclaim may wait for this. So it runs on the meta_wq, and needs no memory.
+ * This has its own queue, and only the switch runs on the meta_wq. So a node may join while the
+ * zeroes are written. The switch notices that by its baseline, and the batch is repeated.
+ *
+ * Memory reclaim may wait for this, so it needs no memory.
  */
 #include <linux/slab.h>
 
-#include "moves/moves.h"
+#include "moves/fill.h"
 
 #define MAX_SECTORS	(SZ_1G >> SECTOR_SHIFT)		/* in one batch, or else one extent */
-#define MAX_AHEAD	(SZ_256M >> SECTOR_SHIFT)	/* zeroed ahead of a sequential writer */
+#define MAX_SLOW	(SZ_64M >> SECTOR_SHIFT)	/* the same, if a holder emulates zeroes */
+#define MIN_AHEAD	(SZ_4M >> SECTOR_SHIFT)		/* zeroed ahead of a sequential writer */
+#define MAX_AHEAD	(SZ_256M >> SECTOR_SHIFT)
+#define AHEAD_NS	(20 * NSEC_PER_MSEC)		/* for which the writer waits for that */
+#define RETRY		(HZ / 4)
 
-/**
- * struct erase - discards or writes of zeroes on their way, in set->mios
- * @set:	the nodes
- * @op:		REQ_OP_DISCARD or REQ_OP_WRITE_ZEROES
- * @nr:		how many have not been sent
- * @failed:	a bit for each node that can't do them, or has failed one
- * @broken:	a bit for each node that has failed to write zeroes, and stays in service
- */
-struct erase {
-	struct dstb_node_set *set;
-	enum req_op op;
-	u32 nr;
-	DECLARE_BITMAP(failed, DSTB_MAX_NODES);
-	DECLARE_BITMAP(broken, DSTB_MAX_NODES);
-};
-
-static void erase_run(struct erase *e)
+static struct dstb_gates *gates_of(const struct dstb_fill *fill)
 {
-	const struct dstb_meta_io *mio;
-
-	dstb_meta_io_run(e->set, e->set->mios, e->nr);
-	while (e->nr) {
-		mio = &e->set->mios[--e->nr];
-		if (!mio->status || __test_and_set_bit(mio->node->index, e->failed) ||
-		    e->op == REQ_OP_DISCARD)
-			continue;
-		dstb_node_data_error(mio->node, mio->status, "writing zeroes");
-		if (mio->status != BLK_STS_TRANSPORT && READ_ONCE(mio->node->ready))
-			__set_bit(mio->node->index, e->broken);
-	}
+	return &fill->members->wi->gates;
 }
 
-/* Neighbouring extents often have neighbouring slots. Returns true if a request has got longer. */
-static bool erase_extend(struct erase *e, const struct dstb_node *node, u64 sector, u64 nr_sectors)
-{
-	struct dstb_meta_io *mio = e->set->mios + e->nr;
-
-	while (mio-- > e->set->mios) {
-		if (mio->node != node)
-			continue;
-		if (mio->sector + mio->nr_sectors != sector ||
-		    mio->nr_sectors + nr_sectors > dstb_node_max_erase(node, e->op))
-			return false;
-		mio->nr_sectors += nr_sectors;
-		return true;
-	}
-	return false;
-}
-
-/* Erases a slot, except for its first @skip sectors. */
-static void erase_slot(struct erase *e, u32 slot, u64 skip)
-{
-	struct dstb_node *node = e->set->nodes[dstb_slot_node(slot)];
-	u64 sector = dstb_slot_sector(&e->set->map.geo, slot) + skip;
-	u64 end = sector + dstb_extent_sectors(&e->set->map.geo, 1) - skip;
-	u32 longest = dstb_node_max_erase(node, e->op);
-
-	if (!longest)
-		__set_bit(node->index, e->failed);
-	else if (erase_extend(e, node, sector, end - sector))
-		return;
-	for (; sector < end && !test_bit(node->index, e->failed); sector += longest) {
-		e->set->mios[e->nr++] = (struct dstb_meta_io) {
-			.node = node, .op = e->op, .unmapped = true, .sector = sector,
-			.nr_sectors = min_t(u64, end - sector, longest),
-		};
-		if (e->nr == DSTB_MAX_NODES)
-			erase_run(e);
-	}
-}
-
-/* The own map of a node must not call a slot written that was discarded. */
-static bool may_erase(const struct erase *e, u32 node)
-{
-	bool may;
-
-	if (e->op == REQ_OP_WRITE_ZEROES)
-		return dstb_node_is_awaited(e->set->nodes[node]);
-	spin_lock_irq(&e->set->lock);
-	may = dstb_core_may_fill(e->set->core, node);
-	spin_unlock_irq(&e->set->lock);
-	return may;
-}
-
-/* Erases the slots of the extents that become @unwritten, or written. */
-static void erase_all(struct erase *e, const struct dstb_switch *all, u32 nr, bool unwritten)
-{
-	const struct dstb_switch *s;
-	u32 i;
-
-	for (s = all; s < all + nr; s++)
-		for (i = 0; !s->err && !s->to.written == unwritten && i < s->to.nr; i++)
-			if (may_erase(e, dstb_slot_node(s->to.slots[i])))
-				erase_slot(e, s->to.slots[i], 0);
-	erase_run(e);
-}
-
-static void zero_slots(struct dstb_members *members, struct dstb_switch *all, u32 nr)
-{
-	struct erase e = { .set = members->set, .op = REQ_OP_WRITE_ZEROES };
-	struct dstb_switch *s;
-	u32 node, i;
-
-	erase_all(&e, all, nr, false);
-	for (s = all; s < all + nr; s++) {
-		for (i = 0; !s->err && s->to.written && i < s->to.nr; i++) {
-			node = dstb_slot_node(s->to.slots[i]);
-			if (test_bit(node, e.failed) && dstb_node_is_awaited(e.set->nodes[node]))
-				s->err = test_bit(node, e.broken) ? -EIO : -EAGAIN;
-			if (s->err == -EIO && !dstb_node_is_full(e.set->nodes[node]))
-				dstb_failures_add(&members->wi->failures[WRITE],
-						  dstb_extent_sectors(&e.set->map.geo, s->extent),
-						  dstb_extent_sectors(&e.set->map.geo, 1));
-		}
-	}
-}
-
-/* Returns 0 if the holders are there; -EAGAIN; or -EIO if requests do not wait for them. */
+/* Returns 0 if an extent could be switched now; -EAGAIN; or -EIO if requests do not wait. */
 static int check_holders(struct dstb_node_set *set, const struct dstb_extent *entry)
 {
 	const struct dstb_node *node;
 	u32 i;
-	int err;
 
 	for (i = 0; i < entry->nr; i++) {
 		node = set->nodes[dstb_slot_node(entry->slots[i])];
@@ -142,206 +36,335 @@ static int check_holders(struct dstb_node_set *set, const struct dstb_extent *en
 		    dstb_node_in_sync(node))
 			return -EIO;
 	}
-	spin_lock_irq(&set->lock);
-	err = dstb_core_may_switch_extent(set->core, entry, entry) ? 0 : -EAGAIN;
-	spin_unlock_irq(&set->lock);
-	return err;
+	guard(spinlock_irq)(&set->lock);
+	return !READ_ONCE(set->paused) && dstb_core_may_switch_extent(set->core, entry, entry) ?
+	       0 : -EAGAIN;
 }
 
-static bool is_full(const struct dstb_geometry *geo, u32 nr)
-{
-	return nr == DSTB_MAX_FILLS || dstb_extent_sectors(geo, nr) >= MAX_SECTORS;
-}
-
-/* Fills in @s for an extent whose gate a request has closed. Returns false if it is not due. */
-static bool prepare(struct dstb_members *members, u32 extent, struct dstb_switch *s)
-{
-	struct dstb_gates *gates = &members->wi->gates;
-	const struct dstb_geometry *geo = gates->geo;
-	bool trim = dstb_gate_closed(gates, extent) == DSTB_GATE_TRIM;
-	int err;
-
-	if (!dstb_gate_is_idle(gates, extent))
-		return false;
-	*s = (struct dstb_switch) { .extent = extent };
-	dstb_map_get(&members->set->map, extent, &s->to);
-	err = check_holders(members->set, &s->to);
-	/* The extent may have changed since the request has looked at it. */
-	if (err == -EIO || !s->to.written == trim ||
-	    (trim && dstb_lost_has(&members->wi->lost, dstb_extent_sectors(geo, extent),
-				   dstb_extent_sectors(geo, 1)))) {
-		dstb_gate_set(gates, extent, DSTB_GATE_OPEN, err == -EIO);
-		dstb_io_kick_held(members->path);
-		return false;
-	}
-	s->to.written = trim ? 0 : dstb_all_pieces(geo);
-	return !err;
-}
-
-static bool zeroes_quickly(const struct dstb_node_set *set, const struct dstb_extent *entry)
+static bool zeroes_slowly(const struct dstb_node_set *set, const struct dstb_extent *entry)
 {
 	u32 i;
 
 	for (i = 0; i < entry->nr; i++)
 		if (dstb_node_emulates_zeroes(set->nodes[dstb_slot_node(entry->slots[i])]))
-			return false;
-	return true;
+			return true;
+	return false;
+}
+
+/* ---- making a batch ---- */
+
+static bool is_full(const struct dstb_fill *fill)
+{
+	return fill->nr == DSTB_MAX_FILLS || fill->sectors >= (fill->slow ? MAX_SLOW : MAX_SECTORS);
+}
+
+/* Changes some @pieces of element @i of the batch. */
+static void flip(struct dstb_fill *fill, u32 i, u32 pieces)
+{
+	fill->switches[i].to.written ^= pieces;
+	fill->pieces[i] |= pieces;
+	fill->sectors += dstb_pieces_sectors(gates_of(fill)->geo, pieces);
+}
+
+/* Adds an extent to the batch. Its gate is closed, and has no users. Returns its element. */
+static u32 append(struct dstb_fill *fill, u32 extent)
+{
+	fill->switches[fill->nr] = (struct dstb_switch) { .extent = extent };
+	dstb_map_get(&fill->members->set->map, extent, &fill->switches[fill->nr].to);
+	fill->pieces[fill->nr] = 0;
+	return fill->nr++;
+}
+
+/* Opens a gate without a switch. With -EAGAIN, requests that need none go on meanwhile. */
+static void give_up(struct dstb_fill *fill, u32 extent, int err)
+{
+	if (err == -EAGAIN)
+		dstb_gate_postpone(gates_of(fill), extent);
+	else
+		dstb_gate_set(gates_of(fill), extent, DSTB_GATE_OPEN, err == -EIO);
+}
+
+/* Looks at a gate that a request has closed for @why. Returns true if it has opened it. */
+static bool consider(struct dstb_fill *fill, u32 extent, enum dstb_closed why)
+{
+	struct dstb_node_set *set = fill->members->set;
+	struct dstb_gates *gates = gates_of(fill);
+	struct dstb_extent entry;
+	u32 pieces;
+	int err;
+
+	dstb_map_get(&set->map, extent, &entry);
+	err = check_holders(set, &entry);
+	if (!err && (is_full(fill) || !dstb_gate_is_idle(gates, extent)))
+		return false;
+	/* The extent may have changed since the requests have looked at it. */
+	pieces = dstb_gate_wanted(gates, extent);
+	if (why == DSTB_GATE_TRIM)
+		pieces = dstb_trim_without_lost(fill->members->path, extent, pieces & entry.written);
+	else
+		pieces &= ~entry.written;
+	if (err || !pieces) {
+		give_up(fill, extent, err);
+		return true;
+	}
+	flip(fill, append(fill, extent), pieces);
+	fill->slow |= why == DSTB_GATE_FILL && zeroes_slowly(set, &entry);
+	return false;
+}
+
+/* Makes a batch of the extents that are closed for @why. */
+static void collect(struct dstb_fill *fill, enum dstb_closed why)
+{
+	struct dstb_gates *gates = gates_of(fill);
+	bool opened = false;
+	u32 extent;
+
+	fill->nr = 0;
+	fill->sectors = 0;
+	fill->slow = false;
+	dstb_baseline_take(fill->members->sync, &fill->baseline);
+	dstb_for_each_busy_gate(extent, gates)
+		if (dstb_gate_closed(gates, extent) == why)
+			opened |= consider(fill, extent, why);
+	fill->nr_wanted = fill->nr;
+	if (opened)
+		dstb_io_kick_held(fill->members->path);
+}
+
+/* ---- zeroing ahead ---- */
+
+/* Returns the written sectors of its column that lie right before @piece, up to about @most. */
+static u64 written_before(const struct dstb_map *map, u32 extent, u32 piece, u64 most)
+{
+	u64 sectors = 0;
+
+	for (; sectors < most; sectors += BIT_ULL(dstb_piece_shift(&map->geo))) {
+		if (!piece && extent < map->geo.columns)
+			break;
+		if (!piece) {
+			extent -= map->geo.columns;
+			piece = fls(dstb_all_pieces(&map->geo));
+		}
+		if (!(dstb_map_written(map, extent) & BIT(--piece)))
+			break;
+	}
+	return sectors;
+}
+
+/* Adds those of @pieces to the batch that are unwritten, unless that would take long. */
+static void add_ahead(struct dstb_fill *fill, u32 extent, u32 pieces)
+{
+	struct dstb_node_set *set = fill->members->set;
+	struct dstb_gates *gates = gates_of(fill);
+	struct dstb_extent entry;
+	u32 i = 0;
+
+	while (i < fill->nr && fill->switches[i].extent != extent)
+		i++;
+	if (i == fill->nr) {
+		dstb_map_get(&set->map, extent, &entry);
+		if (!(pieces & ~entry.written) || entry.flags & DST_DISK_EXTENT_LOST ||
+		    is_full(fill) || zeroes_slowly(set, &entry) || check_holders(set, &entry) ||
+		    !dstb_gate_close(gates, extent, DSTB_GATE_FILL))
+			return;
+		if (!dstb_gate_is_idle(gates, extent)) {
+			give_up(fill, extent, 0);
+			return;
+		}
+		append(fill, extent);
+	}
+	flip(fill, i, pieces & ~fill->switches[i].to.written);
 }
 
 /*
- * A writer that has filled the extents before @extent will probably go on. So half as many of the
- * next ones join the batch, and the rest of the row. Returns the new length of the batch.
+ * A writer that has filled the pieces before those of element @i will probably go on. So half as
+ * many of the next ones join the batch, in all columns.
  */
-static u32 look_ahead(struct dstb_moves *moves, u32 extent, u32 nr)
+static void look_ahead(struct dstb_fill *fill, u32 i, u32 pieces, u64 budget)
 {
-	struct dstb_node_set *set = moves->members->set;
-	struct dstb_gates *gates = &moves->members->wi->gates;
-	const struct dstb_geometry *geo = gates->geo;
-	u32 run = 0, end;
+	const struct dstb_map *map = &fill->members->set->map;
+	const struct dstb_geometry *geo = &map->geo;
+	u32 extent = fill->switches[i].extent, shift = dstb_piece_shift(geo);
+	u64 run = written_before(map, extent, __ffs(pieces), 2 * MAX_AHEAD / geo->columns);
+	u64 row = dstb_extent_sectors(geo, extent / geo->columns);
+	u64 more = min(run / 2, div_u64(budget - min(budget, fill->sectors), geo->columns));
+	struct dstb_span span;
 
-	while (run < min(extent, 2 * MAX_AHEAD >> min_t(u32, geo->shift, 31)) &&
-	       !dstb_map_is_unwritten(&set->map, extent - run - 1))
-		run++;
-	end = min(extent + 1 + run / 2, geo->nr_extents);
-	for (extent++; extent < (run ? roundup(end, geo->columns) : end) && !is_full(geo, nr);
-	     extent++) {
-		struct dstb_switch *s = &moves->fills[nr];
-
-		dstb_map_get(&set->map, extent, &s->to);
-		if (s->to.written || !zeroes_quickly(set, &s->to) ||
-		    check_holders(set, &s->to) ||
-		    !dstb_gate_close(gates, extent, DSTB_GATE_FILL))
-			continue;
-		if (prepare(moves->members, extent, s))
-			nr++;
-		else
-			dstb_gate_set(gates, extent, DSTB_GATE_OPEN, false);
-	}
-	return nr;
+	if (!run || fill->sectors >= budget)
+		return;
+	dstb_span_init(&span, geo, (row + ((u64)__ffs(pieces) << shift)) * geo->columns,
+		       (row + ((fls(pieces) + (more >> shift)) << shift)) * geo->columns);
+	for (extent = span.first; extent < span.last && fill->sectors < budget; extent++)
+		add_ahead(fill, extent, dstb_span_pieces(&span, extent, false));
 }
 
-/* Adds the extents that are closed for @why to the batch. Sets @left if there are any. */
-static u32 collect(struct dstb_moves *moves, enum dstb_closed why, bool *left)
+static void look_ahead_all(struct dstb_fill *fill)
 {
-	struct dstb_gates *gates = &moves->members->wi->gates;
-	u32 nr = 0, extent;
+	u64 budget = fill->sectors + fill->ahead;
+	u32 wanted[DSTB_MAX_FILLS], i;
 
-	for (extent = 0; (extent = dstb_gates_next(gates,
-						   extent)) < gates->geo->nr_extents; extent++) {
-		if (dstb_gate_closed(gates, extent) != why)
-			continue;
-		*left = true;
-		if (is_full(gates->geo, nr))
-			break;
-		nr += prepare(moves->members, extent, &moves->fills[nr]);
-	}
-	return nr;
+	memcpy(wanted, fill->pieces, sizeof(wanted));
+	for (i = 0; i < fill->nr_wanted; i++)
+		look_ahead(fill, i, wanted[i], budget);
 }
 
-/* Switches a batch. Returns true if that has done anything for a request. */
-static bool run_batch(struct dstb_moves *moves, u32 nr, u32 nr_wanted)
+/* A command for zeroes may be as slow as a write. Zeroing ahead takes no longer than a commit. */
+static void learn_speed(struct dstb_fill *fill, u64 zeroing_ns, u64 commit_ns)
 {
-	struct erase e = { .set = moves->members->set, .op = REQ_OP_DISCARD };
-	struct dstb_members *members = moves->members;
-	struct dstb_switch *all = moves->fills;
-	bool progress = false;
+	u64 sectors = min_t(u64, fill->sectors, MAX_SECTORS);
+
+	commit_ns = clamp_t(u64, commit_ns, AHEAD_NS, NSEC_PER_SEC);
+	fill->ahead = clamp_t(u64, div64_u64(sectors * commit_ns, zeroing_ns ?: 1), MIN_AHEAD,
+			      MAX_AHEAD);
+}
+
+/* ---- running a batch ---- */
+
+static void switch_fn(void *arg)
+{
+	struct dstb_fill *fill = arg;
+	struct dstb_switch *s;
+
+	for (s = fill->switches; s < fill->switches + fill->nr; s++)
+		s->to.flags = dstb_map_flags(&fill->members->set->map, s->extent);
+	fill->committed = dstb_switch_all(fill->members, &fill->baseline, fill->switches, fill->nr);
+}
+
+/* Opens the gates that were not switched. Returns true if there are none. */
+static bool open_failed(struct dstb_fill *fill)
+{
+	bool none = true;
 	u32 i;
 
-	zero_slots(members, all, nr);
-	/*
-	 * Only work on the meta_wq uses the slots of an unwritten extent, so its gate may be open.
-	 */
-	if (dstb_switch_all(members, &moves->baseline, all, nr))
-		erase_all(&e, all, nr, true);
-	for (i = 0; i < nr; i++) {
-		progress |= all[i].err != -EAGAIN;
-		if (all[i].err == -EIO || (all[i].err && i >= nr_wanted))
-			dstb_gate_set(&members->wi->gates, all[i].extent, DSTB_GATE_OPEN,
-				      i < nr_wanted);
+	for (i = 0; i < fill->nr; i++) {
+		if (!fill->switches[i].err)
+			continue;
+		give_up(fill, fill->switches[i].extent,
+			i < fill->nr_wanted ? fill->switches[i].err : 0);
+		none = false;
 	}
-	dstb_io_kick_held(members->path);
-	return progress;
+	return none;
 }
 
-/* The work of the gates, on the meta_wq. Writes and discards take turns. */
-void dstb_fill_work_fn(void *arg)
+static void fill_batch(struct dstb_fill *fill)
 {
-	struct dstb_moves *moves = arg;
-	struct dstb_members *members = moves->members;
-	bool left = false, progress = false;
-	u32 wanted, nr, i;
-	int why;
+	struct dstb_cargo *cargo = NULL;
+	u64 began, zeroed;
 
-	if (dstb_backlogs_delay_switches(members->set)) {
-		dstb_meta_later(&members->wi->gates.work, HZ / 50);
+	if (fill->slow)
+		cargo = dstb_cargo_load(fill);
+	else
+		look_ahead_all(fill);
+	began = ktime_get_ns();
+	dstb_erase_batch(fill, REQ_OP_WRITE_ZEROES, cargo);
+	zeroed = ktime_get_ns();
+	dstb_meta_call(&fill->members->set->meta_wq, switch_fn, fill);
+	if (!fill->slow)
+		learn_speed(fill, zeroed - began, ktime_get_ns() - zeroed);
+	dstb_cargo_end(cargo, open_failed(fill) && fill->committed);
+	dstb_io_kick_held(fill->members->path);
+}
+
+/* The gates open with the commit. But no move may give the slots away before their discards end. */
+static void trim_batch(struct dstb_fill *fill)
+{
+	u32 i;
+
+	for (i = 0; i < fill->nr; i++)
+		dstb_gate_stay(gates_of(fill), fill->switches[i].extent);
+	dstb_meta_call(&fill->members->set->meta_wq, switch_fn, fill);
+	if (!open_failed(fill))
+		dstb_io_kick_held(fill->members->path);
+	if (fill->committed)
+		dstb_erase_batch(fill, REQ_OP_DISCARD, NULL);
+	for (i = 0; i < fill->nr; i++)
+		dstb_gate_leave(gates_of(fill), fill->switches[i].extent);
+}
+
+/* Lets requests ask again for the switches that were not possible, if they may be now. */
+static void resume_postponed(struct dstb_fill *fill)
+{
+	struct dstb_node_set *set = fill->members->set;
+	struct dstb_gates *gates = gates_of(fill);
+	struct dstb_extent entry;
+	bool any = false;
+	u32 extent;
+
+	dstb_for_each_busy_gate(extent, gates) {
+		if (!(dstb_gate_state(gates, extent) & DSTB_GATE_POSTPONED))
+			continue;
+		/* A move may change the entry, because the gate is open. */
+		scoped_guard(spinlock_irq, &set->lock)
+			dstb_map_get(&set->map, extent, &entry);
+		if (check_holders(set, &entry) == -EAGAIN)
+			continue;
+		dstb_gate_resume(gates, extent);
+		any = true;
+	}
+	if (any)
+		dstb_io_kick_held(fill->members->path);
+}
+
+/* Writes and discards take turns. Returns true if more of them are due than a batch takes. */
+static bool run_batches(struct dstb_fill *fill)
+{
+	bool more;
+
+	resume_postponed(fill);
+	collect(fill, DSTB_GATE_FILL);
+	more = is_full(fill);
+	if (fill->nr)
+		fill_batch(fill);
+	collect(fill, DSTB_GATE_TRIM);
+	if (fill->nr)
+		trim_batch(fill);
+	return more || is_full(fill);
+}
+
+/* The work of the gates. It counts as a request, so that the map and the nodes stay. */
+static void work_fn(void *arg)
+{
+	struct dstb_fill *fill = arg;
+	struct dstb_io_path *path = fill->members->path;
+	struct dstb_gates *gates = gates_of(fill);
+
+	if (READ_ONCE(path->set->client.dead) || !dstb_gates_any_busy(gates))
+		return;
+	if (dstb_backlogs_delay_switches(path->set)) {
+		dstb_meta_later(&gates->work, HZ / 50);
 		return;
 	}
-	for (why = DSTB_GATE_FILL; why <= DSTB_GATE_TRIM; why++) {
-		dstb_baseline_take(members->sync, &moves->baseline);
-		wanted = collect(moves, why, &left);
-		if (!wanted || READ_ONCE(members->set->paused) ||
-		    READ_ONCE(members->set->client.dead))
-			continue;
-		for (i = 0, nr = wanted; why == DSTB_GATE_FILL && i < wanted; i++)
-			nr = look_ahead(moves, moves->fills[i].extent, nr);
-		progress |= run_batch(moves, nr, wanted);
+	if (percpu_ref_tryget_live(&path->inflight)) {
+		if (run_batches(fill))
+			dstb_meta_now(&gates->work);
+		percpu_ref_put(&path->inflight);
 	}
-	if (progress)
-		dstb_meta_now(&members->wi->gates.work);
-	else if (left && !READ_ONCE(members->set->client.dead))
-		dstb_meta_later(&members->wi->gates.work, HZ / 4);
+	if (dstb_gates_any_busy(gates))
+		dstb_meta_later(&gates->work, RETRY);
 }
 
-/* ---- the end of the volume ---- */
-
-/* Zeroes all copies of an extent from @address on. Its bits cover a crash in between. */
-static int zero_rest(struct dstb_members *members, u64 address)
+/* Prepares the first writes and discards of a volume. Returns NULL without memory. May sleep. */
+struct dstb_fill *dstb_fill_new(struct dstb_members *members)
 {
-	struct erase e = { .set = members->set, .op = REQ_OP_WRITE_ZEROES };
-	const struct dstb_map *map = &members->set->map;
-	u32 extent = address >> map->geo.shift, i;
-	u64 skip = address - dstb_extent_sectors(&map->geo, extent);
-	struct dstb_extent entry;
+	struct dstb_fill *fill = kvzalloc(sizeof(*fill), GFP_KERNEL);
 
-	dstb_map_get(map, extent, &entry);
-	if (!entry.written)
-		return 0;
-	if (entry.nr > 1) {
-		dstb_bitmap_set(members->wi, extent);
-		if (!dstb_bitmap_write(members->wi, true) || dstb_bitmap_any_bad(members->wi))
-			return -EIO;
-	}
-	for (i = 0; i < entry.nr; i++)
-		erase_slot(&e, entry.slots[i], skip);
-	erase_run(&e);
-	return bitmap_empty(e.failed, DSTB_MAX_NODES) ? 0 : -EIO;
+	if (!fill)
+		return NULL;
+	fill->members = members;
+	fill->ahead = MIN_AHEAD;
+	fill->erase.set = members->set;
+	dstb_meta_wq_init(&fill->wq);
+	/* This work waits for the meta_wq, so it can't share a rescuer with that. */
+	fill->wq.runs_on = members->set->workers->submit;
+	dstb_meta_work_init(&gates_of(fill)->work, &fill->wq, work_fn, fill);
+	return fill;
 }
 
-/**
- * dstb_fill_beyond_end() - zero the part of the last row that lies beyond the size of the volume
- * @members:	the membership of a volume that is about to grow. All its nodes are in sync
- *
- * That part has old data if the volume was larger once.
- *
- * Context: the volume's meta_wq, in a freeze.
- * Return: true if the zeroes are durable.
- */
-bool dstb_fill_beyond_end(struct dstb_members *members)
+/* Ends the work of the gates for good. Nodes may still try to queue it. @fill may be NULL. */
+void dstb_fill_stop(struct dstb_fill *fill)
 {
-	const struct dstb_geometry *geo = &members->set->map.geo;
-	u64 sector = geo->capacity, run;
-	bool ok = true;
-	u32 i;
-
-	/* The next chunks are one in each extent of the row. */
-	for (i = 0; ok && i < geo->columns && sector < dstb_address_end(geo); i++, sector += run)
-		ok = !zero_rest(members, dstb_address_of(geo, sector, &run));
-	if (i && !(ok && dstb_write_intent_flush(members->wi, NULL))) {
-		dstb_write_intent_all_unclean(members->wi);
-		ok = false;
-	}
-	dstb_write_intent_sweep(members->wi);
-	if (dstb_bitmap_any_bad(members->wi))
-		dstb_meta_now(&members->wi->intent_work);
-	return ok;
+	if (!fill)
+		return;
+	dstb_meta_disable(&gates_of(fill)->work);
+	cancel_work_sync(&fill->wq.runner);
 }

@@ -47,8 +47,8 @@ static int read_damaged(struct dstb_copier *copier, const struct dstb_move *m,
 	unsigned long *since = &m->moves->unreadable_since;
 	int err = drain(m, jiffies + DRAIN);
 
-	/* A discard may have come first. The switch has made all parts stale. */
-	if (!err && !dstb_map_is_unwritten(&m->sync->set->map, m->s->extent)) {
+	/* A discard may have come first. A first write would make the piece stale again. */
+	if (!err && dstb_map_has_data(&m->sync->set->map, address)) {
 		dstb_sync_begin(copier);
 		err = dstb_repair_read(copier, place, leg, address, nr, copier->from);
 	}
@@ -170,6 +170,8 @@ static void copy_parts(struct dstb_move *m, u32 first, u32 end)
 	for (; address < stop && !READ_ONCE(m->s->err); address += len) {
 		len = min_t(u64, stop - address, DSTB_GRANULE - address % DSTB_GRANULE);
 		len = min(len, set->max_sectors);
+		if (!dstb_map_has_data(&set->map, address))
+			continue;
 		if (!is_closed(m))
 			wait_for_turn(m);
 		if (READ_ONCE(sync->stop) || READ_ONCE(sync->paused)) {
@@ -184,7 +186,7 @@ static void copy_parts(struct dstb_move *m, u32 first, u32 end)
 	}
 }
 
-/* Begins to copy the parts that are stale now. An unwritten extent has nothing to copy. */
+/* Begins to copy the parts that are stale now. An unwritten piece has nothing to copy. */
 static void copy_stale(struct dstb_move *m)
 {
 	const struct dstb_map *map = &m->sync->set->map;

@@ -161,10 +161,8 @@ int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members)
 	spin_lock_init(&moves->lock);
 	mutex_init(&moves->damage_lock);
 	INIT_DELAYED_WORK(&moves->minute_work, minute_work_fn);
-	dstb_meta_work_init(&members->wi->gates.work, &members->set->meta_wq, dstb_fill_work_fn,
-			    moves);
-	moves->fills = kcalloc(DSTB_MAX_FILLS, sizeof(*moves->fills), GFP_KERNEL);
-	return moves->fills ? 0 : -ENOMEM;
+	moves->fill = dstb_fill_new(members);
+	return moves->fill ? 0 : -ENOMEM;
 }
 
 /**
@@ -185,7 +183,7 @@ void dstb_moves_start(struct dstb_moves *moves)
 }
 
 /**
- * dstb_moves_stop() - end all moves for good, and free their memory
+ * dstb_moves_stop() - end all moves for good
  * @moves:	the moves of the volume; may be zeroed. No request runs, and the resync has stopped
  *
  * Context: process, may sleep.
@@ -195,7 +193,17 @@ void dstb_moves_stop(struct dstb_moves *moves)
 	if (!moves->members)
 		return;
 	disable_delayed_work_sync(&moves->minute_work);
-	dstb_meta_disable(&moves->members->wi->gates.work);
+	dstb_fill_stop(moves->fill);
 	dstb_pass_drop(moves);
-	kfree(moves->fills);
+}
+
+/**
+ * dstb_moves_exit() - free the memory of the moves
+ * @moves:	the moves of the volume, after dstb_moves_stop(). All nodes are closed
+ *
+ * Context: process, may sleep.
+ */
+void dstb_moves_exit(struct dstb_moves *moves)
+{
+	kvfree(moves->fill);
 }

@@ -10,7 +10,6 @@
 #include "moves/plan.h"
 
 #define DSTB_MAX_SWITCHES	256U	/* extents in one commit of a pass */
-#define DSTB_MAX_FILLS		64U	/* first writes or discards in one commit */
 
 /**
  * struct dstb_switch - a change of one entry of the map
@@ -95,8 +94,7 @@ struct dstb_move_status {
  * @left_out:	how many nodes were away when the operator's pass, or one that lacked room, ended
  * @discard_all: all free slots are to be discarded
  * @recount:	the worker is to compute status.no_room
- * @fills:	the batch of fill.c
- * @baseline:	for @fills
+ * @fill:	the first writes and discards
  * @minute_work: asks for passes, and lets the extents cool down
  * @lock:	protects the rest
  * @wanted:	enum dstb_pass_kind of the next pass
@@ -111,8 +109,7 @@ struct dstb_moves {
 	u32 left_out;
 	atomic_t discard_all;
 	atomic_t recount;
-	struct dstb_switch *fills;
-	struct dstb_baseline baseline;
+	struct dstb_fill *fill;
 	struct delayed_work minute_work;
 	spinlock_t lock; /* protects wanted, status */
 	u8 wanted;
@@ -132,9 +129,12 @@ int dstb_discard_left(struct dstb_moves *moves, const struct dstb_plan *plan);
 int dstb_discard_run(struct dstb_moves *moves);
 bool dstb_discard_is_left(const struct dstb_node *node);
 
+/* erase.c */
+bool dstb_erase_beyond_end(struct dstb_moves *moves);
+
 /* fill.c */
-void dstb_fill_work_fn(void *arg);
-bool dstb_fill_beyond_end(struct dstb_members *members);
+struct dstb_fill *dstb_fill_new(struct dstb_members *members);
+void dstb_fill_stop(struct dstb_fill *fill);
 
 /* healing.c */
 bool dstb_healing_lacks_room(const struct dstb_node_set *set, struct dstb_plan *plan, u32 extent,
@@ -154,6 +154,7 @@ void dstb_moves_restart(struct dstb_moves *moves, u64 to_copy);
 int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members);
 void dstb_moves_start(struct dstb_moves *moves);
 void dstb_moves_stop(struct dstb_moves *moves);
+void dstb_moves_exit(struct dstb_moves *moves);
 
 /* pass.c */
 u32 dstb_pass_count_away(struct dstb_node_set *set);

@@ -129,7 +129,7 @@ static bool can_read(struct dstb_moves *moves, u64 address, u32 nr_sectors)
 	u32 nr = dstb_write_intent_region(wi, address), i;
 	struct dstb_placement place;
 
-	if (dstb_map_is_unwritten(&wi->set->map, dstb_region_extent(wi, nr)))
+	if (!dstb_map_has_data(&wi->set->map, address))
 		return true;
 	dstb_locate(&wi->set->map, address, nr_sectors, &place);
 	for (i = 0; i < place.nr_legs; i++)

@@ -11,6 +11,15 @@ static struct dstb_node *holder(const struct dstb_members *members, const struct
 	return members->set->nodes[dstb_slot_node(entry->slots[i])];
 }
 
+/* Returns true if a switch relies on what slots have got: zeroes, or the data of a move. */
+static bool has_new_data(const struct dstb_members *members, const struct dstb_switch *s)
+{
+	struct dstb_extent from;
+
+	dstb_map_get(&members->set->map, s->extent, &from);
+	return s->to.written & ~from.written || (s->to.written && !dstb_same_holders(&from, &s->to));
+}
+
 /* Holders that stay are flushed, too: a write to a single copy has no bit that would cover it. */
 static void flush_holders(struct dstb_members *members, struct dstb_switch *all, u32 nr)
 {
@@ -19,21 +28,22 @@ static void flush_holders(struct dstb_members *members, struct dstb_switch *all,
 	u32 i;
 
 	for (s = all; s < all + nr; s++)
-		for (i = 0; !s->err && s->to.written && i < s->to.nr; i++)
+		for (i = 0; !s->err && has_new_data(members, s) && i < s->to.nr; i++)
 			__set_bit(holder(members, &s->to, i)->index, nodes);
 	if (bitmap_empty(nodes, DSTB_MAX_NODES) || dstb_write_intent_flush(members->wi, nodes))
 		return;
 	for (s = all; s < all + nr; s++)
-		for (i = 0; !s->err && s->to.written && i < s->to.nr; i++)
+		for (i = 0; !s->err && has_new_data(members, s) && i < s->to.nr; i++)
 			if (!test_bit(holder(members, &s->to, i)->index, nodes))
 				s->err = READ_ONCE(holder(members, &s->to, i)->ready) ? -EIO :
 					-EAGAIN;
 }
 
-static bool needs_bits(struct dstb_node_set *set, const struct dstb_switch *s)
+/* Returns the pieces whose bits must be on the disks before the switch. */
+static u32 needs_bits(struct dstb_node_set *set, const struct dstb_switch *s)
 {
 	struct dstb_extent from;
-	bool needs;
+	u32 needs;
 
 	spin_lock_irq(&set->lock);
 	dstb_map_get(&set->map, s->extent, &from);
@@ -51,8 +61,7 @@ static bool mark_bitmap(struct dstb_members *members, struct dstb_switch *all, u
 		if (s->err)
 			continue;
 		any = true;
-		if (needs_bits(members->set, s))
-			dstb_bitmap_set(members->wi, s->extent);
+		dstb_bitmap_set(members->wi, s->extent, needs_bits(members->set, s));
 		dstb_bitmap_mark(members->wi, dstb_extent_region(members->wi, s->extent));
 	}
 	return any;
@@ -92,27 +101,26 @@ static int check(struct dstb_members *members, const struct dstb_baseline *basel
 		 const struct dstb_switch *s, const struct dstb_extent *from)
 {
 	struct dstb_write_intent *wi = members->wi;
-	u32 nr;
+	bool new_data = has_new_data(members, s);
+	u32 left;
 
 	if (!dstb_core_may_switch_extent(members->set->core, from, &s->to) ||
 	    dstb_doubt_forbids(wi, s->extent, from, &s->to))
 		return -EAGAIN;
-	if (!s->to.written && !is_unchanged(members, baseline, &s->to))
+	if (!new_data && !is_unchanged(members, baseline, &s->to))
 		return -EAGAIN;
 	/* Only the stamp has tested the holders. A record that none stores would hold all I/O. */
-	if (!s->to.written)
+	if (!new_data)
 		return dstb_bitmap_is_bad(wi, dstb_extent_region(wi, s->extent)) ? -EIO : 0;
 	if (READ_ONCE(wi->doubt) || wi->doubts != baseline->doubts ||
 	    !is_unchanged(members, baseline, from) || !is_unchanged(members, baseline, &s->to))
 		return -EAGAIN;
 	/* The first copy serves the reads of an unclean region, so it must stay the first (R3). */
-	if (from->written && dstb_extent_is_unclean(wi, s->extent))
+	if (!dstb_same_holders(from, &s->to) && dstb_extent_is_unclean(wi, s->extent))
 		return -EAGAIN;
-	if (!dstb_core_switch_needs_bits(members->set->core, from, &s->to))
-		return 0;
-	nr = dstb_extent_region(wi, s->extent);
-	for (; nr < dstb_extent_region(wi, s->extent + 1); nr++)
-		if (dstb_bitmap_is_bad(wi, nr))
+	left = dstb_core_switch_needs_bits(members->set->core, from, &s->to);
+	for (; left; left &= left - 1)
+		if (dstb_bitmap_is_bad(wi, dstb_piece_region(wi, s->extent, __ffs(left))))
 			return -EIO;
 	return 0;
 }
@@ -122,15 +130,17 @@ static void switch_one(struct dstb_members *members, const struct dstb_switch *s
 {
 	struct dstb_node_set *set = members->set;
 	struct dstb_gates *gates = &members->wi->gates;
-	u64 address = dstb_extent_sectors(&set->map.geo, s->extent);
-	u64 sectors = dstb_extent_sectors(&set->map.geo, 1);
+	u32 left = s->to.written & ~from->written;
 
 	dstb_gate_set(gates, s->extent, DSTB_GATE_SWITCHED, false);
 	dstb_core_switch_extent(set->core, from, &s->to);
 	dstb_map_io_touch(members, s->extent);
 	dstb_map_set(&set->map, s->extent, &s->to);
-	/* A move may be copying an extent that becomes written or unwritten. */
-	dstb_gate_mark_stale(gates, address, sectors);
+	/* A move may have passed the new pieces. Mask first: pairs with copy_stale(). */
+	smp_mb();
+	for (; left && dstb_gate_state(gates, s->extent) & DSTB_GATE_COPYING; left &= left - 1)
+		dstb_gate_mark_stale(gates, dstb_piece_address(gates->geo, s->extent, __ffs(left)),
+				     dstb_pieces_sectors(gates->geo, 1));
 }
 
 /* Changes the entries that may change, and makes their record. Returns true if there are any. */

@@ -246,8 +246,8 @@ enum dstb_stake dstb_core_stake(const struct dstb_core *core, const struct dstb_
 				u32 i);
 bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb_extent *from,
 				 const struct dstb_extent *to);
-bool dstb_core_switch_needs_bits(const struct dstb_core *core, const struct dstb_extent *from,
-				 const struct dstb_extent *to);
+u32 dstb_core_switch_needs_bits(const struct dstb_core *core, const struct dstb_extent *from,
+				const struct dstb_extent *to);
 void dstb_core_switch_extent(struct dstb_core *core, const struct dstb_extent *from,
 			     const struct dstb_extent *to);
 void dstb_core_new_map(struct dstb_core *core);

@@ -101,25 +101,26 @@ bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb
 }
 
 /**
- * dstb_core_switch_needs_bits() - decide whether an extent must be in the bitmap before its switch
+ * dstb_core_switch_needs_bits() - find the pieces that must be in the bitmap before a switch
  * @core:	the core
  * @from:	the entry now
  * @to:		the new entry
  *
- * Return: true for a first write, because outdated holders have missed the zeroes. Also true if a
- * new holder trails, because it may never store what it has got.
+ * Return: the pieces of a first write, because outdated holders have missed the zeroes. All written
+ * ones if a new holder trails, because it may never store what it has got.
  */
-bool dstb_core_switch_needs_bits(const struct dstb_core *core, const struct dstb_extent *from,
-				 const struct dstb_extent *to)
+u32 dstb_core_switch_needs_bits(const struct dstb_core *core, const struct dstb_extent *from,
+				const struct dstb_extent *to)
 {
-	bool needs = to->written & ~from->written;
+	u32 needs = to->written & ~from->written;
 	u32 i, k;
 
 	for (k = 0; k < to->nr; k++) {
 		i = dstb_slot_node(to->slots[k]);
-		needs |= is_trailing(core, i) && dstb_extent_find(from, i) == from->nr;
+		if (is_trailing(core, i) && dstb_extent_find(from, i) == from->nr)
+			needs = to->written;
 	}
-	return needs && to->written && to->nr > 1;
+	return to->nr > 1 ? needs : 0;
 }
 
 /**

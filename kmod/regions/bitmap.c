@@ -254,14 +254,15 @@ void dstb_bitmap_mark(struct dstb_write_intent *wi, u32 nr)
 }
 
 /*
- * Sets the bits of an extent in memory, and marks their sectors for writing. Its gate must stay
+ * Sets the bits of some pieces in memory, and marks their sectors for writing. Their gate must stay
  * closed until they are written, because a write treats a bit in memory as durable.
  */
-void dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent)
+void dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent, u32 pieces)
 {
 	u32 i;
 
-	for (i = dstb_extent_region(wi, extent); i < dstb_extent_region(wi, extent + 1); i++) {
+	for (; pieces; pieces &= pieces - 1) {
+		i = dstb_piece_region(wi, extent, __ffs(pieces));
 		/* Atomic, because writes set other bits of the same word. */
 		set_bit(i, wi->bits);
 		dstb_missed_set(wi, i);

@@ -19,32 +19,77 @@ void dstb_gate_drained(struct dstb_gates *gates, u32 state)
 		dstb_meta_now(&gates->work);
 }
 
-/* Closes an open gate. Returns false if it is closed already. */
-bool dstb_gate_close(struct dstb_gates *gates, u32 extent, enum dstb_closed why)
+/* Replaces some bits of the state of a gate. Needs gates->lock. */
+static void change(struct dstb_gates *gates, u32 extent, u32 clear, u32 set)
 {
 	atomic_t *state = &gates->array.all[extent].state;
 	int old = atomic_read(state);
 
-	do {
-		if (old & DSTB_GATE_CLOSED)
-			return false;
-	} while (!atomic_try_cmpxchg(state, &old, old | FIELD_PREP(DSTB_GATE_CLOSED, why)));
-	set_bit(extent, gates->array.closed);
+	while (!atomic_try_cmpxchg(state, &old, (old & ~clear) | set))
+		;
+	if (clear & DSTB_GATE_CLOSED)
+		gates->array.all[extent].pieces = 0;
+	if (!dstb_gate_is_busy(gates, extent)) {
+		if (test_and_clear_bit(extent, gates->array.busy))
+			WRITE_ONCE(gates->nr_busy, gates->nr_busy - 1);
+	} else if (!test_and_set_bit(extent, gates->array.busy)) {
+		gates->first_busy = gates->nr_busy ? min(gates->first_busy, extent) : extent;
+		gates->end_busy = max(gates->nr_busy ? gates->end_busy : 0, extent + 1);
+		WRITE_ONCE(gates->nr_busy, gates->nr_busy + 1);
+	}
+}
+
+/* Closes an open gate. Returns false if it is closed already. */
+bool dstb_gate_close(struct dstb_gates *gates, u32 extent, enum dstb_closed why)
+{
+	guard(spinlock_irqsave)(&gates->lock);
+	if (dstb_gate_closed(gates, extent))
+		return false;
+	change(gates, extent, 0, FIELD_PREP(DSTB_GATE_CLOSED, why));
 	return true;
 }
 
 /* Opens a gate that the caller has closed, or gives it another reason. */
 void dstb_gate_set(struct dstb_gates *gates, u32 extent, enum dstb_closed why, bool failed)
 {
-	u32 bits = FIELD_PREP(DSTB_GATE_CLOSED, why) | (failed ? DSTB_GATE_FAILED : 0);
-	atomic_t *state = &gates->array.all[extent].state;
-	int old = atomic_read(state);
-
-	while (!atomic_try_cmpxchg(state, &old,
-				   (old & ~(DSTB_GATE_CLOSED | DSTB_GATE_FAILED)) | bits))
-		;
+	scoped_guard(spinlock_irqsave, &gates->lock)
+		change(gates, extent, DSTB_GATE_CLOSED | DSTB_GATE_FAILED | DSTB_GATE_POSTPONED,
+		       FIELD_PREP(DSTB_GATE_CLOSED, why) | (failed ? DSTB_GATE_FAILED : 0));
+	if (failed)
+		atomic_set_release(&gates->failed, 1);
 	if (!why)
 		wake_up_all(gates->wait);
+}
+
+/*
+ * Asks for a switch of @pieces, unless the gate is busy with something else. The request waits in
+ * any case, and asks again. Its caller kicks gates->work.
+ *
+ * The pieces are forgotten when the gate opens. So no write can come between a discard and its
+ * switch, even if the discard has failed meanwhile.
+ */
+void dstb_gate_want(struct dstb_gates *gates, u32 extent, enum dstb_closed why, u32 pieces)
+{
+	guard(spinlock_irqsave)(&gates->lock);
+	if (!dstb_gate_is_busy(gates, extent) &&
+	    !(dstb_gate_state(gates, extent) & DSTB_GATE_FAILED))
+		change(gates, extent, 0, FIELD_PREP(DSTB_GATE_CLOSED, why));
+	if (dstb_gate_closed(gates, extent) == why)
+		gates->array.all[extent].pieces |= pieces;
+}
+
+/* Opens a gate whose switch is not possible now. No request closes it until dstb_gate_resume(). */
+void dstb_gate_postpone(struct dstb_gates *gates, u32 extent)
+{
+	scoped_guard(spinlock_irqsave, &gates->lock)
+		change(gates, extent, DSTB_GATE_CLOSED, DSTB_GATE_POSTPONED);
+	wake_up_all(gates->wait);
+}
+
+void dstb_gate_resume(struct dstb_gates *gates, u32 extent)
+{
+	guard(spinlock_irqsave)(&gates->lock);
+	change(gates, extent, DSTB_GATE_POSTPONED, 0);
 }
 
 /* Returns true once after a switch of the extent has failed. Other requests try it again. */
@@ -63,22 +108,23 @@ void dstb_gates_forget_failures(struct dstb_gates *gates)
 {
 	u32 extent;
 
+	if (!atomic_xchg(&gates->failed, 0))
+		return;
 	for (extent = 0; extent < gates->geo->nr_extents; extent++)
 		dstb_gate_take_failure(gates, extent);
 }
 
-/* Returns the next closed gate, or the number of extents. On the meta_wq. */
-u32 dstb_gates_next(struct dstb_gates *gates, u32 from)
+/* Finds the next busy gate from *@extent on. Returns false if there is none. */
+bool dstb_gates_next(struct dstb_gates *gates, u32 *extent)
 {
-	for_each_set_bit_from(from, gates->array.closed, gates->geo->nr_extents) {
-		/* Clear the bit, then look: pairs with dstb_gate_close(). */
-		if (!test_and_clear_bit(from, gates->array.closed) ||
-		    !dstb_gate_closed(gates, from))
-			continue;
-		set_bit(from, gates->array.closed);
-		return from;
+	u32 end;
+
+	scoped_guard(spinlock_irqsave, &gates->lock) {
+		*extent = max(*extent, gates->first_busy);
+		end = gates->nr_busy ? min(gates->end_busy, gates->geo->nr_extents) : 0;
 	}
-	return gates->geo->nr_extents;
+	*extent = find_next_bit(gates->array.busy, end, *extent);
+	return *extent < end;
 }
 
 /* Opens the gates that have waited for a commit. Returns true if there were any. On the meta_wq. */
@@ -87,8 +133,7 @@ bool dstb_gates_committed(struct dstb_gates *gates)
 	bool any = false;
 	u32 extent;
 
-	for (extent = 0; (extent = dstb_gates_next(gates, extent)) < gates->geo->nr_extents;
-	     extent++) {
+	dstb_for_each_busy_gate(extent, gates) {
 		if (dstb_gate_closed(gates, extent) != DSTB_GATE_SWITCHED)
 			continue;
 		dstb_gate_set(gates, extent, DSTB_GATE_OPEN, false);
@@ -144,15 +189,15 @@ void dstb_gates_cool(struct dstb_gates *gates)
 int dstb_gate_array_alloc(struct dstb_gate_array *array, u32 nr_extents)
 {
 	array->all = kvcalloc(nr_extents, sizeof(*array->all), GFP_KERNEL);
-	array->closed = kvcalloc(BITS_TO_LONGS(nr_extents), sizeof(long), GFP_KERNEL);
+	array->busy = kvcalloc(BITS_TO_LONGS(nr_extents), sizeof(long), GFP_KERNEL);
 	array->doubted = kvcalloc(BITS_TO_LONGS(nr_extents), sizeof(long), GFP_KERNEL);
-	return array->all && array->closed && array->doubted ? 0 : -ENOMEM;
+	return array->all && array->busy && array->doubted ? 0 : -ENOMEM;
 }
 
 void dstb_gate_array_free(struct dstb_gate_array *array)
 {
 	kvfree(array->all);
-	kvfree(array->closed);
+	kvfree(array->busy);
 	kvfree(array->doubted);
 }
 
@@ -160,7 +205,8 @@ void dstb_gate_array_free(struct dstb_gate_array *array)
 void dstb_gates_swap(struct dstb_gates *gates, struct dstb_gate_array *array, u32 nr_kept)
 {
 	memcpy(array->all, gates->array.all, nr_kept * sizeof(*array->all));
-	bitmap_copy(array->closed, gates->array.closed, nr_kept);
+	bitmap_copy_clear_tail(array->busy, gates->array.busy, nr_kept);
+	WRITE_ONCE(gates->nr_busy, bitmap_weight(array->busy, nr_kept));
 	bitmap_copy_clear_tail(array->doubted, gates->array.doubted, nr_kept);
 	swap(*array, gates->array);
 }
@@ -173,6 +219,7 @@ int dstb_gates_init(struct dstb_gates *gates, const struct dstb_geometry *geo,
 
 	gates->geo = geo;
 	gates->wait = wait;
+	spin_lock_init(&gates->lock);
 	for (i = 0; i < DSTB_MAX_COPYING; i++)
 		gates->copying[i].extent = U32_MAX;
 	return dstb_gate_array_alloc(&gates->array, geo->nr_extents);

@@ -11,6 +11,7 @@
 #include <linux/bitfield.h>
 #include <linux/log2.h>
 #include <linux/sizes.h>
+#include <linux/spinlock.h>
 
 #include "lib/work.h"
 #include "map/map.h"
@@ -21,8 +22,8 @@
 /* Why a gate is closed. */
 enum dstb_closed {
 	DSTB_GATE_OPEN,
-	DSTB_GATE_FILL,		/* the extent is unwritten, and a write waits */
-	DSTB_GATE_TRIM,		/* a discard of the whole extent waits */
+	DSTB_GATE_FILL,		/* a write waits for unwritten pieces */
+	DSTB_GATE_TRIM,		/* a discard of whole pieces waits */
 	DSTB_GATE_MOVE,
 	DSTB_GATE_SWITCHED,	/* the entry has changed, and that is not committed yet */
 };
@@ -32,14 +33,17 @@ enum dstb_closed {
 #define DSTB_GATE_CLOSED	GENMASK(27, 25)	/* enum dstb_closed */
 #define DSTB_GATE_COPYING	BIT(28)		/* a move copies the extent */
 #define DSTB_GATE_FAILED	BIT(29)		/* the next request that needs a switch fails */
+#define DSTB_GATE_POSTPONED	BIT(30)		/* requests that need a switch wait, and others pass */
 
 /**
  * struct dstb_gate - the gate of an extent
  * @state:	DSTB_GATE_*
+ * @pieces:	that requests wait for, while it is closed for DSTB_GATE_FILL or DSTB_GATE_TRIM
  * @heat:	recent reads and writes. Concurrent requests may count as one
  */
 struct dstb_gate {
 	atomic_t state;
+	u32 pieces;
 	u16 heat[2];
 };
 
@@ -56,12 +60,12 @@ struct dstb_copying {
 /**
  * struct dstb_gate_array - the memory that depends on the number of extents
  * @all:	one gate for each extent
- * @closed:	a bit for each gate that may be closed. Only the meta_wq clears bits
+ * @busy:	a bit for each gate that is closed, or whose switch is postponed
  * @doubted:	a bit for each extent whose holders are to be verified: doubt.c
  */
 struct dstb_gate_array {
 	struct dstb_gate *all;
-	unsigned long *closed;
+	unsigned long *busy;
 	unsigned long *doubted;
 };
 
@@ -71,6 +75,11 @@ struct dstb_gate_array {
  * @geo:	the shape of the volume
  * @wait:	woken when a gate opens, or a closed one loses its last user
  * @work:	switches the extents that requests wait for; see moves/fill.c
+ * @lock:	is held to close or open a gate, and protects its pieces; irq-safe
+ * @nr_busy:	bits in array.busy. Under @lock
+ * @first_busy:	none of them is lower. Likewise
+ * @end_busy:	all of them are lower. Likewise
+ * @failed:	a gate may have DSTB_GATE_FAILED
  * @copying:	the extents that are being copied
  */
 struct dstb_gates {
@@ -78,15 +87,23 @@ struct dstb_gates {
 	const struct dstb_geometry *geo;
 	wait_queue_head_t *wait;
 	struct dstb_meta_work work;
+	spinlock_t lock; /* protects the reasons and pieces of the gates, and which are busy */
+	u32 nr_busy;
+	u32 first_busy;
+	u32 end_busy;
+	atomic_t failed;
 	struct dstb_copying copying[DSTB_MAX_COPYING];
 };
 
 void dstb_gate_drained(struct dstb_gates *gates, u32 state);
 bool dstb_gate_close(struct dstb_gates *gates, u32 extent, enum dstb_closed why);
 void dstb_gate_set(struct dstb_gates *gates, u32 extent, enum dstb_closed why, bool failed);
+void dstb_gate_want(struct dstb_gates *gates, u32 extent, enum dstb_closed why, u32 pieces);
+void dstb_gate_postpone(struct dstb_gates *gates, u32 extent);
+void dstb_gate_resume(struct dstb_gates *gates, u32 extent);
 bool dstb_gate_take_failure(struct dstb_gates *gates, u32 extent);
 void dstb_gates_forget_failures(struct dstb_gates *gates);
-u32 dstb_gates_next(struct dstb_gates *gates, u32 from);
+bool dstb_gates_next(struct dstb_gates *gates, u32 *extent);
 bool dstb_gates_committed(struct dstb_gates *gates);
 void dstb_gate_begin_copy(struct dstb_gates *gates, struct dstb_copying *copying, u32 extent);
 void dstb_gate_end_copy(struct dstb_gates *gates, struct dstb_copying *copying);
@@ -112,6 +129,27 @@ static inline u32 dstb_gate_state(const struct dstb_gates *gates, u32 extent)
 static inline enum dstb_closed dstb_gate_closed(const struct dstb_gates *gates, u32 extent)
 {
 	return FIELD_GET(DSTB_GATE_CLOSED, dstb_gate_state(gates, extent));
+}
+
+/* Returns true if a request that needs a switch of the extent will be started again later. */
+static inline bool dstb_gate_is_busy(const struct dstb_gates *gates, u32 extent)
+{
+	return dstb_gate_state(gates, extent) & (DSTB_GATE_CLOSED | DSTB_GATE_POSTPONED);
+}
+
+static inline bool dstb_gates_any_busy(const struct dstb_gates *gates)
+{
+	return READ_ONCE(gates->nr_busy);
+}
+
+#define dstb_for_each_busy_gate(extent, gates) \
+	for ((extent) = 0; dstb_gates_next(gates, &(extent)); (extent)++)
+
+/* Returns the pieces that requests wait for. More may follow while the gate stays closed. */
+static inline u32 dstb_gate_wanted(struct dstb_gates *gates, u32 extent)
+{
+	guard(spinlock_irqsave)(&gates->lock);
+	return gates->array.all[extent].pieces;
 }
 
 /* Returns true if an extent has no users. If its gate is closed, it gets no new ones. */
@@ -140,6 +178,12 @@ static inline bool dstb_gate_enter(struct dstb_gates *gates, u32 extent)
 			return false;
 	} while (!atomic_try_cmpxchg(state, &old, old + 1));
 	return true;
+}
+
+/* Begins to use an extent whose gate the caller keeps closed. */
+static inline void dstb_gate_stay(struct dstb_gates *gates, u32 extent)
+{
+	atomic_inc(&gates->array.all[extent].state);
 }
 
 /* Counts a request for the policy. Any context. */

@@ -22,20 +22,25 @@ void dstb_locate(const struct dstb_map *map, u64 address, u32 nr_sectors,
 	}
 }
 
-/* Returns true if the copies of region @nr have data that could differ. */
-bool dstb_region_has_copies(const struct dstb_write_intent *wi, u32 nr)
+/*
+ * Finds the next sectors of one extent whose copies could differ, as dstb_map_next_written() does.
+ * The slots of unwritten pieces may have anything.
+ */
+u32 dstb_next_to_compare(const struct dstb_map *map, u64 *address, u64 end, u32 most)
 {
 	struct dstb_extent entry;
 
-	dstb_map_get(&wi->set->map, dstb_region_extent(wi, nr), &entry);
-	return entry.written && entry.nr > 1;
+	if (*address >= end)
+		return 0;
+	dstb_map_get(map, *address >> map->geo.shift, &entry);
+	return entry.nr > 1 ? dstb_map_next_written(map, address, end, most) : 0;
 }
 
 /* Returns true if a resync of @node would have to copy region @nr. */
 bool dstb_region_is_on(const struct dstb_write_intent *wi, u32 nr, const struct dstb_node *node)
 {
-	u32 extent = dstb_region_extent(wi, nr);
+	u64 address = (u64)nr << wi->shift;
 
-	return !dstb_map_is_unwritten(&wi->set->map, extent) &&
-	       dstb_map_holds(&wi->set->map, extent, node->index);
+	return dstb_map_next_written(&wi->set->map, &address, address + BIT_ULL(wi->shift), 1) &&
+	       dstb_map_holds(&wi->set->map, dstb_region_extent(wi, nr), node->index);
 }

@@ -204,6 +204,12 @@ static inline u32 dstb_extent_region(const struct dstb_write_intent *wi, u32 ext
 	return extent << (wi->set->map.geo.shift - wi->shift);
 }
 
+/* Returns the region in which a piece lies. No region is smaller than a piece. */
+static inline u32 dstb_piece_region(const struct dstb_write_intent *wi, u32 extent, u32 piece)
+{
+	return dstb_piece_address(&wi->set->map.geo, extent, piece) >> wi->shift;
+}
+
 static inline bool dstb_extent_is_unclean(const struct dstb_write_intent *wi, u32 extent)
 {
 	u32 end = dstb_extent_region(wi, extent + 1);
@@ -226,7 +232,7 @@ typedef void dstb_bits_sent_fn(struct dstb_write_intent *wi, struct list_head *r
 
 /* bitmap.c */
 void dstb_bitmap_mark(struct dstb_write_intent *wi, u32 nr);
-void dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent);
+void dstb_bitmap_set(struct dstb_write_intent *wi, u32 extent, u32 pieces);
 bool dstb_bitmap_is_bad(const struct dstb_write_intent *wi, u32 nr);
 bool dstb_bitmap_write(struct dstb_write_intent *wi, bool needed);
 bool dstb_bitmap_commit(struct dstb_write_intent *wi, dstb_bits_sent_fn *sent,
@@ -266,7 +272,7 @@ enum dstb_write_intent_verdict dstb_follow_confirm(struct dstb_write_intent *wi,
 /* locate.c */
 void dstb_locate(const struct dstb_map *map, u64 address, u32 nr_sectors,
 		 struct dstb_placement *out);
-bool dstb_region_has_copies(const struct dstb_write_intent *wi, u32 nr);
+u32 dstb_next_to_compare(const struct dstb_map *map, u64 *address, u64 end, u32 most);
 bool dstb_region_is_on(const struct dstb_write_intent *wi, u32 nr, const struct dstb_node *node);
 
 /* missed.c */

@@ -166,11 +166,10 @@ static int start_runs(struct dstb_sync *sync, struct dstb_copy *copy)
 	}
 	if (copy->unclean)
 		dstb_missed_set(sync->wi, copy->nr);
-	for (; sector < end && dstb_region_has_copies(sync->wi, copy->nr); sector += len) {
+	for (; (len = dstb_sync_next_run(sync, &sector, end)); sector += len) {
 		copier = dstb_copier_get(sync);
 		if (READ_ONCE(sync->stop) || READ_ONCE(copy->err))
 			return -ESHUTDOWN;
-		len = min_t(u64, end - sector, dstb_sync_run_sectors(sync));
 		copier->baseline = copy->baseline;
 		copier->locked = copy->lock.region;
 		atomic_inc(&copy->users);

@@ -414,7 +414,6 @@ static void repair_one(struct dstb_sync *sync, const struct dstb_repair *repair)
 	u32 nr = dstb_write_intent_region(sync->wi, repair->sector);
 	u64 sector = round_down(repair->sector, PART);
 	u64 end = round_up(repair->sector + repair->nr_sectors, PART);
-	u32 longest = dstb_sync_run_sectors(sync);
 	struct dstb_region_lock lock;
 	struct dstb_placement place;
 	bool is_lost;
@@ -431,9 +430,8 @@ static void repair_one(struct dstb_sync *sync, const struct dstb_repair *repair)
 		return;
 	}
 	/* An error drops the repair. The next read that fails there queues a new one. */
-	for (; sector < end && !err && dstb_region_has_copies(sync->wi, nr); sector += len) {
-		len = dstb_lost_extent(&sync->wi->lost, sector, min_t(u64, end - sector, longest),
-				       &is_lost);
+	for (; !err && (len = dstb_sync_next_run(sync, &sector, end)); sector += len) {
+		len = dstb_lost_extent(&sync->wi->lost, sector, len, &is_lost);
 		if (is_lost)
 			continue;
 		dstb_locate(&sync->set->map, sector, len, &place);

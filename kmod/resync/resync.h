@@ -219,6 +219,12 @@ static inline u32 dstb_sync_run_sectors(const struct dstb_sync *sync)
 	return min_not_zero(sync->set->max_sectors, DSTB_META_IO_SECTORS);
 }
 
+/* Finds the next run before @end, in one region. Returns its sectors, or 0 if there is none. */
+static inline u32 dstb_sync_next_run(const struct dstb_sync *sync, u64 *sector, u64 end)
+{
+	return dstb_next_to_compare(&sync->set->map, sector, end, dstb_sync_run_sectors(sync));
+}
+
 /* copy.c */
 bool dstb_sync_lacks(const struct dstb_node *node, u32 nr);
 bool dstb_sync_gets(const struct dstb_node *node, const struct dstb_copy *copy);

@@ -372,6 +372,7 @@ static int scrub_region(struct dstb_sync *sync, u32 nr)
 	struct dstb_region_lock lock;
 	struct dstb_placement place;
 	int err = 0;
+	u32 len;
 
 	dstb_sync_begin(copier);
 	sync->scrub_gap = DSTB_SCRUB_COMPLETE;
@@ -379,9 +380,8 @@ static int scrub_region(struct dstb_sync *sync, u32 nr)
 		return -ESHUTDOWN;
 	copier->extent = dstb_region_extent(sync->wi, nr);
 	copier->locked = lock.region;
-	while (sector < end && !err && dstb_region_has_copies(sync->wi, nr)) {
-		dstb_locate(&sync->set->map, sector,
-			    min_t(u64, end - sector, dstb_sync_run_sectors(sync)), &place);
+	while (!err && (len = dstb_sync_next_run(sync, &sector, end))) {
+		dstb_locate(&sync->set->map, sector, len, &place);
 		err = READ_ONCE(sync->stop) ? -ESHUTDOWN :
 					      dstb_scrub_run(copier, &place, sector, nr);
 		dstb_sync_charge(sync, place.nr_sectors);

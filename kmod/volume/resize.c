@@ -290,7 +290,7 @@ static int zero_new_space(struct resize *z)
 
 	if (z->r.map->geo.capacity <= vol->set.map.geo.capacity)
 		return 0;
-	if (dstb_fill_beyond_end(&vol->members))
+	if (dstb_erase_beyond_end(&vol->moves))
 		return check_state(z, false);
 	return dstb_error(z->r.extack, -EIO,
 			  "a node can't zero the new space. The size is unchanged. See 'dstctl status %s'",

@@ -200,6 +200,7 @@ static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason
 	for (i = 0; vol->set.nodes && i < vol->set.nr_nodes; i++)
 		if (vol->set.nodes[i])
 			dstb_node_destroy(vol->set.nodes[i]);
+	dstb_moves_exit(&vol->moves);
 	dstb_resync_exit(vol->members.sync);
 	dstb_member_exit(&vol->members);
 	dstb_meta_io_exit(&vol->set);
@@ -244,9 +245,11 @@ static int join_workers(struct dstb_node_set *set)
 	for (i = 0; i < set->nr_nodes; i++)
 		level = max(level, dstb_stacking_level(set->nodes[i]->local.bdev));
 	set->client.level = level;
-	set->meta_wq.workers = dstb_workers_get(level);
-	set->workers = set->meta_wq.workers;
-	return set->workers ? 0 : -ENOMEM;
+	set->workers = dstb_workers_get(level);
+	if (!set->workers)
+		return -ENOMEM;
+	set->meta_wq.runs_on = set->workers->meta;
+	return 0;
 }
 
 static int volume_build(struct dstb_volume *vol, struct dstb_volume_config *cfg,

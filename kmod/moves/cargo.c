@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * A disk without a command for zeroes would write each new piece twice: zeroes, and then data. So
+ * if the writes that wait for a batch cover most of it, its pieces get their data in place of these
+ * zeroes. That data is the cargo of the batch. Its writes end with the commit.
+ *
+ * This only saves time. Without memory, or after any error, the writes start again as usual.
+ */
+#include <linux/delay.h>
+#include <linux/slab.h>
+
+#include "moves/fill.h"
+
+#define MIN_SECTORS	(SZ_4M >> SECTOR_SHIFT)		/* less is not worth the memory */
+#define MAX_SECTORS	(SZ_128M >> SECTOR_SHIFT)
+#define GFP_CARGO	(GFP_KERNEL | __GFP_NORETRY | __GFP_NOWARN)
+
+/**
+ * struct dstb_cargo - the writes that a batch carries
+ * @fill:	has the batch
+ * @bios:	the writes. Each lies wholly in its pieces
+ * @first:	for each extent of the batch, its first element of @data
+ * @nr:		length of @data
+ * @data:	for each piece of the batch, its new contents; NULL for zeroes
+ */
+struct dstb_cargo {
+	const struct dstb_fill *fill;
+	struct bio_list bios;
+	u32 first[DSTB_MAX_FILLS];
+	u32 nr;
+	void *data[];
+};
+
+/* Returns the element of cargo->data for a piece, or -1 if the batch does not have that. */
+static int find_piece(const struct dstb_cargo *cargo, u32 extent, u32 piece)
+{
+	const struct dstb_fill *fill = cargo->fill;
+	u32 i;
+
+	for (i = 0; i < fill->nr; i++)
+		if (fill->switches[i].extent == extent && fill->pieces[i] & BIT(piece))
+			return cargo->first[i] + hweight32(fill->pieces[i] & (BIT(piece) - 1));
+	return -1;
+}
+
+/* Like find_piece(), for the start of @iter. @offset and @bytes get its place in that piece. */
+static int locate(const struct dstb_cargo *cargo, const struct bvec_iter *iter, u32 *offset,
+		  u32 *bytes)
+{
+	const struct dstb_geometry *geo = &cargo->fill->members->set->map.geo;
+	u64 run, address = dstb_address_of(geo, iter->bi_sector, &run);
+	u32 size = BIT(dstb_piece_shift(geo)), at = address & (size - 1);
+
+	*offset = at << SECTOR_SHIFT;
+	*bytes = min_t(u64, min_t(u64, run, size - at) << SECTOR_SHIFT, iter->bi_size);
+	return find_piece(cargo, address >> geo->shift, dstb_piece_of(geo, address));
+}
+
+static bool fits(const struct dstb_cargo *cargo, const struct bio *bio)
+{
+	const struct dstb_geometry *geo = &cargo->fill->members->set->map.geo;
+	struct bvec_iter iter = bio->bi_iter;
+	u32 offset, bytes;
+
+	/* Bios that were held in a freeze have not been checked yet. */
+	if (bio_op(bio) != REQ_OP_WRITE || bio->bi_opf & REQ_PREFLUSH || !iter.bi_size ||
+	    bio_end_sector(bio) > geo->capacity ||
+	    (iter.bi_sector << SECTOR_SHIFT | iter.bi_size) & (geo->block_size - 1))
+		return false;
+	for (; iter.bi_size; iter.bi_size -= bytes, iter.bi_sector += bytes >> SECTOR_SHIFT)
+		if (locate(cargo, &iter, &offset, &bytes) < 0)
+			return false;
+	return true;
+}
+
+/* Returns false without memory. If writes overlap, all holders still get the same data. */
+static bool copy_bio(struct dstb_cargo *cargo, struct bio *bio)
+{
+	const struct dstb_geometry *geo = &cargo->fill->members->set->map.geo;
+	struct bvec_iter iter = bio->bi_iter, part, at;
+	u32 offset, bytes;
+	struct bio_vec vec;
+	void **data;
+
+	for (; iter.bi_size; bio_advance_iter(bio, &iter, bytes)) {
+		data = &cargo->data[locate(cargo, &iter, &offset, &bytes)];
+		*data = *data ?: kvzalloc(SECTOR_SIZE << dstb_piece_shift(geo), GFP_CARGO);
+		if (!*data)
+			return false;
+		part = iter;
+		part.bi_size = bytes;
+		__bio_for_each_segment(vec, bio, at, part) {
+			memcpy_from_bvec(*data + offset, &vec);
+			offset += vec.bv_len;
+		}
+	}
+	return true;
+}
+
+/* Takes the held writes that fit. Returns their sectors. */
+static u64 take_writes(struct dstb_cargo *cargo)
+{
+	struct dstb_io_path *path = cargo->fill->members->path;
+	struct bio_list held = BIO_EMPTY_LIST, others = BIO_EMPTY_LIST;
+	u64 sectors = 0;
+	struct bio *bio;
+	int i;
+
+	/* The last commit has started all held bios again. Most of them are about to return. */
+	for (i = 0; i < 10 && work_busy(&path->held_work); i++)
+		usleep_range(500, 1000);
+	scoped_guard(spinlock_irq, &path->lock)
+		bio_list_merge_init(&held, &path->held);
+	while ((bio = bio_list_pop(&held))) {
+		bool take = fits(cargo, bio);
+
+		bio_list_add(take ? &cargo->bios : &others, bio);
+		sectors += take ? bio_sectors(bio) : 0;
+	}
+	scoped_guard(spinlock_irq, &path->lock)
+		bio_list_merge_head(&path->held, &others);
+	/* The reason for which another one waits may have ended meanwhile. */
+	dstb_io_kick_held(path);
+	return sectors;
+}
+
+/* Data would fill the backlog of a node that trails, and zeroes don't. */
+static bool any_trails(const struct dstb_fill *fill)
+{
+	const struct dstb_switch *s;
+	u32 i;
+
+	for (s = fill->switches; s < fill->switches + fill->nr; s++)
+		for (i = 0; i < s->to.nr; i++)
+			if (dstb_node_trails(fill->members->set->nodes[dstb_slot_node(s->to.slots[i])]))
+				return true;
+	return false;
+}
+
+/**
+ * dstb_cargo_load() - take the writes that wait for a batch, and copy their data
+ * @fill:	has a batch of first writes
+ *
+ * Context: the queue of @fill.
+ * Return: the cargo, or NULL if all pieces are to get zeroes.
+ */
+struct dstb_cargo *dstb_cargo_load(const struct dstb_fill *fill)
+{
+	u32 nr = fill->sectors >> dstb_piece_shift(&fill->members->set->map.geo), i;
+	struct dstb_cargo *cargo;
+	struct bio *bio;
+	u64 sectors;
+	bool ok;
+
+	if (fill->sectors < MIN_SECTORS || fill->sectors > MAX_SECTORS || any_trails(fill))
+		return NULL;
+	cargo = kzalloc(struct_size(cargo, data, nr), GFP_CARGO);
+	if (!cargo)
+		return NULL;
+	cargo->fill = fill;
+	for (i = 0; i < fill->nr; cargo->nr += hweight32(fill->pieces[i++]))
+		cargo->first[i] = cargo->nr;
+	sectors = take_writes(cargo);
+	ok = sectors >= MIN_SECTORS && sectors >= fill->sectors / 2;
+	bio_list_for_each(bio, &cargo->bios)
+		ok = ok && copy_bio(cargo, bio);
+	if (ok)
+		return cargo;
+	dstb_cargo_end(cargo, false);
+	return NULL;
+}
+
+/* Returns the new contents of a piece of the batch, or NULL for zeroes. @cargo may be NULL. */
+void *dstb_cargo_data(const struct dstb_cargo *cargo, u32 extent, u32 piece)
+{
+	return cargo ? cargo->data[find_piece(cargo, extent, piece)] : NULL;
+}
+
+/**
+ * dstb_cargo_end() - end the writes of a cargo, or hold them again. Then free it
+ * @cargo:	the cargo, or NULL
+ * @stored:	all extents of the batch were switched, and that is committed
+ *
+ * Context: the queue of its batch.
+ */
+void dstb_cargo_end(struct dstb_cargo *cargo, bool stored)
+{
+	if (!cargo)
+		return;
+	dstb_io_return_held(cargo->fill->members->path, &cargo->bios, stored);
+	while (cargo->nr)
+		kvfree(cargo->data[--cargo->nr]);
+	kfree(cargo);
+}

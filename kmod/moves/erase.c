@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Zeroes and discards pieces of slots, on all their holders at the same time. The caller keeps
+ * everybody else away from these pieces. Memory reclaim may wait for this, so it needs no memory.
+ */
+#include "moves/fill.h"
+
+/* Zeroes that are written like data. A request for another extent waits behind so many. */
+#define MAX_QUEUED	(SZ_8M >> SECTOR_SHIFT)
+
+static void note_failure(struct dstb_erase *e, const struct dstb_meta_io *mio)
+{
+	/* A disk that refuses a discard is not at fault. */
+	if (__test_and_set_bit(mio->node->index, e->failed) || mio->op == REQ_OP_DISCARD)
+		return;
+	dstb_node_data_error(mio->node, mio->status, "writing zeroes");
+	if (mio->status != BLK_STS_TRANSPORT && READ_ONCE(mio->node->ready))
+		__set_bit(mio->node->index, e->broken);
+}
+
+static void run(struct dstb_erase *e)
+{
+	dstb_meta_io_run(e->set, e->mios, e->nr);
+	while (e->nr)
+		if (e->mios[--e->nr].status)
+			note_failure(e, &e->mios[e->nr]);
+}
+
+static void begin(struct dstb_erase *e, enum req_op op)
+{
+	e->op = op;
+	bitmap_zero(e->failed, DSTB_MAX_NODES);
+	bitmap_zero(e->broken, DSTB_MAX_NODES);
+}
+
+/* Neighbouring pieces often are neighbours on the disk. Returns true if a request got longer. */
+static bool extend(struct dstb_erase *e, const struct dstb_node *node, u64 sector, u64 nr_sectors)
+{
+	struct dstb_meta_io *mio = e->mios + e->nr;
+
+	while (mio-- > e->mios) {
+		if (mio->node != node)
+			continue;
+		if (mio->buf || mio->sector + mio->nr_sectors != sector ||
+		    mio->nr_sectors + nr_sectors > dstb_node_max_erase(node, e->op))
+			return false;
+		mio->nr_sectors += nr_sectors;
+		return true;
+	}
+	return false;
+}
+
+/* Erases a range of a disk, or writes @data to it if that is not NULL. */
+static void add(struct dstb_erase *e, struct dstb_node *node, u64 sector, u64 nr_sectors,
+		void *data)
+{
+	u32 longest = data ? READ_ONCE(e->set->max_sectors) : dstb_node_max_erase(node, e->op);
+	u64 at;
+
+	if (!longest || (!data && extend(e, node, sector, nr_sectors)))
+		return;
+	for (at = 0; at < nr_sectors && !test_bit(node->index, e->failed); at += longest) {
+		e->mios[e->nr++] = (struct dstb_meta_io) {
+			.node = node, .op = data ? REQ_OP_WRITE : e->op, .unmapped = true,
+			.sector = sector + at, .nr_sectors = min_t(u64, nr_sectors - at, longest),
+			.buf = data ? data + (at << SECTOR_SHIFT) : NULL,
+		};
+		if (e->nr == ARRAY_SIZE(e->mios))
+			run(e);
+	}
+}
+
+/* The own map of a node must not call a piece written that was discarded. */
+static bool may_erase(const struct dstb_erase *e, const struct dstb_node *node)
+{
+	if (e->op == REQ_OP_WRITE_ZEROES)
+		return dstb_node_is_awaited(node);
+	guard(spinlock_irq)(&e->set->lock);
+	return dstb_core_may_fill(e->set->core, node->index);
+}
+
+static void add_holders(struct dstb_erase *e, const struct dstb_extent *entry, u64 offset,
+			u64 nr_sectors, void *data)
+{
+	struct dstb_node *node;
+	u32 i;
+
+	for (i = 0; i < entry->nr; i++) {
+		node = e->set->nodes[dstb_slot_node(entry->slots[i])];
+		if (may_erase(e, node))
+			add(e, node, dstb_slot_sector(&e->set->map.geo, entry->slots[i]) + offset,
+			    nr_sectors, data);
+	}
+}
+
+/* Returns true if no holder of @entry has enough to do in this round. */
+static bool has_room(const struct dstb_erase *e, const struct dstb_extent *entry)
+{
+	const struct dstb_meta_io *mio;
+	u32 queued, i;
+
+	for (i = 0; i < entry->nr && e->op != REQ_OP_DISCARD; i++) {
+		for (mio = e->mios, queued = 0; mio < e->mios + e->nr; mio++)
+			if (mio->node->index == dstb_slot_node(entry->slots[i]) &&
+			    (mio->buf || dstb_node_emulates_zeroes(mio->node)))
+				queued += mio->nr_sectors;
+		if (queued >= MAX_QUEUED)
+			return false;
+	}
+	return true;
+}
+
+/* Returns what the holders of an extent have made of their zeroes: 0, -EAGAIN or -EIO. */
+static int result_of(struct dstb_fill *fill, const struct dstb_switch *s)
+{
+	const struct dstb_erase *e = &fill->erase;
+	const struct dstb_geometry *geo = &e->set->map.geo;
+	u32 node, i;
+
+	for (i = 0; i < s->to.nr; i++) {
+		node = dstb_slot_node(s->to.slots[i]);
+		if (!test_bit(node, e->failed) || !dstb_node_is_awaited(e->set->nodes[node]))
+			continue;
+		if (!test_bit(node, e->broken))
+			return -EAGAIN;
+		if (!dstb_node_is_full(e->set->nodes[node]))
+			dstb_failures_add(&fill->members->wi->failures[WRITE],
+					  dstb_extent_sectors(geo, s->extent),
+					  dstb_extent_sectors(geo, 1));
+		return -EIO;
+	}
+	return 0;
+}
+
+/**
+ * dstb_erase_batch() - zero or discard the pieces of a batch
+ * @fill:	has the batch. Extents with an error are skipped, and others may get one from zeroes
+ * @op:		REQ_OP_WRITE_ZEROES or REQ_OP_DISCARD
+ * @cargo:	has data that some pieces get instead of zeroes; or NULL
+ *
+ * Context: the queue of @fill.
+ */
+void dstb_erase_batch(struct dstb_fill *fill, enum req_op op, const struct dstb_cargo *cargo)
+{
+	struct dstb_erase *e = &fill->erase;
+	u32 shift = dstb_piece_shift(&e->set->map.geo), left[DSTB_MAX_FILLS], piece, i;
+	struct dstb_switch *s;
+	bool more;
+
+	begin(e, op);
+	for (i = 0; i < fill->nr; i++)
+		left[i] = fill->switches[i].err ? 0 : fill->pieces[i];
+	do {
+		for (i = 0, s = fill->switches, more = false; i < fill->nr; i++, s++) {
+			for (; left[i] && has_room(e, &s->to); left[i] &= left[i] - 1) {
+				piece = __ffs(left[i]);
+				add_holders(e, &s->to, (u64)piece << shift, BIT_ULL(shift),
+					    dstb_cargo_data(cargo, s->extent, piece));
+			}
+			more |= !!left[i];
+		}
+		run(e);
+	} while (more);
+	for (i = 0, s = fill->switches; i < fill->nr && op != REQ_OP_DISCARD; i++, s++)
+		s->err = s->err ?: result_of(fill, s);
+}
+
+/* ---- the end of the volume ---- */
+
+/* Zeroes the written pieces of an extent from @address on. Their bits cover a crash in between. */
+static int zero_rest(struct dstb_erase *e, struct dstb_write_intent *wi, u64 address)
+{
+	const struct dstb_map *map = &e->set->map;
+	u32 extent = address >> map->geo.shift, len;
+	u64 base = dstb_extent_sectors(&map->geo, extent);
+	u64 end = dstb_extent_sectors(&map->geo, extent + 1);
+	struct dstb_extent entry;
+
+	dstb_map_get(map, extent, &entry);
+	if (entry.written && entry.nr > 1) {
+		dstb_bitmap_set(wi, extent, entry.written);
+		if (!dstb_bitmap_write(wi, true) || dstb_bitmap_any_bad(wi))
+			return -EIO;
+	}
+	begin(e, REQ_OP_WRITE_ZEROES);
+	for (; (len = dstb_map_next_written(map, &address, end, U32_MAX)); address += len)
+		add_holders(e, &entry, address - base, len, NULL);
+	run(e);
+	return bitmap_empty(e->failed, DSTB_MAX_NODES) ? 0 : -EIO;
+}
+
+/**
+ * dstb_erase_beyond_end() - zero the part of the last row that lies beyond the size of the volume
+ * @moves:	the moves of a volume that is about to grow. All its nodes are in sync
+ *
+ * That part has old data if the volume was larger once.
+ *
+ * Context: the volume's meta_wq, in a freeze.
+ * Return: true if the zeroes are durable.
+ */
+bool dstb_erase_beyond_end(struct dstb_moves *moves)
+{
+	struct dstb_write_intent *wi = moves->members->wi;
+	const struct dstb_geometry *geo = &wi->set->map.geo;
+	u64 sector = geo->capacity, len;
+	bool ok = true;
+	u32 i;
+
+	/* The next chunks are one in each extent of the row. */
+	for (i = 0; ok && i < geo->columns && sector < dstb_address_end(geo); i++, sector += len)
+		ok = !zero_rest(&moves->fill->erase, wi, dstb_address_of(geo, sector, &len));
+	if (i && !(ok && dstb_write_intent_flush(wi, NULL))) {
+		dstb_write_intent_all_unclean(wi);
+		ok = false;
+	}
+	dstb_write_intent_sweep(wi);
+	if (dstb_bitmap_any_bad(wi))
+		dstb_meta_now(&wi->intent_work);
+	return ok;
+}
