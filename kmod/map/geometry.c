@@ -11,11 +11,26 @@
 #define MAX_SECTORS	(8 * GIB << 30)	/* 8 EiB: no block device has more */
 #define MIN_SHIFT	DST_DISK_MIN_REGION
 #define MAX_SHIFT	34
-#define GROWTH		16
+#define GROWTH		16		/* by default, a volume can grow so many times */
+#define HUGE_GROWTH	4		/* or so many, if that needs larger extents */
+#define USUAL_SHIFT	17		/* 64 MiB: extents are larger only if the map is full */
+#define HUGE_LIMIT	((u64)DST_DISK_MAX_EXTENTS << USUAL_SHIFT)	/* 1 PiB */
+#define MAX_META	(DST_DISK_MAX_EXTENTS / DST_DISK_LARGE_EXTENTS * DST_DISK_LARGE_META_SECTORS)
 
 static bool is_pow2(u32 n)
 {
 	return n && !(n & (n - 1));
+}
+
+/* Returns for how many extents the metadata area was sized. */
+static u32 planned_extents(const struct dstb_geometry *geo)
+{
+	return (geo->data_offset / DST_DISK_LARGE_META_SECTORS ?: 1) * DST_DISK_LARGE_EXTENTS;
+}
+
+static bool has_huge_bitmap(const struct dstb_geometry *geo)
+{
+	return planned_extents(geo) > DST_DISK_MAX_REGIONS;
 }
 
 /**
@@ -105,8 +120,11 @@ u32 dstb_span_pieces(const struct dstb_span *span, u32 extent, bool whole)
  */
 u32 dstb_geometry_slots(const struct dstb_geometry *geo, u64 sectors)
 {
+	/* Without the last one, no slot is DST_DISK_NO_SLOT, and those of all nodes fit a u32. */
+	u32 most = planned_extents(geo) - (planned_extents(geo) >> DST_DISK_SLOT_BITS);
+
 	sectors >>= geo->shift;
-	return sectors < DST_DISK_MAX_EXTENTS ? sectors : DST_DISK_MAX_EXTENTS;
+	return sectors < most ? sectors : most;
 }
 
 /**
@@ -147,6 +165,31 @@ u32 dstb_geometry_map_sector(u32 side, u32 granule)
 }
 
 /**
+ * dstb_geometry_bitmap_sector() - find the bitmap on a disk
+ * @geo:	the shape of the volume
+ *
+ * Return: its first sector.
+ */
+u32 dstb_geometry_bitmap_sector(const struct dstb_geometry *geo)
+{
+	return has_huge_bitmap(geo) ? geo->data_offset - DST_DISK_HUGE_BITMAP_SECTORS :
+				      DST_DISK_BITMAP_SECTOR;
+}
+
+/**
+ * dstb_geometry_max_granules() - measure the room for the map
+ * @geo:	the shape of the volume
+ *
+ * Return: the granules that each side has.
+ */
+u32 dstb_geometry_max_granules(const struct dstb_geometry *geo)
+{
+	u32 end = has_huge_bitmap(geo) ? dstb_geometry_bitmap_sector(geo) : geo->data_offset;
+
+	return (end - DST_DISK_MAP_SECTOR) / (2 * DST_DISK_MAP_GRANULE);
+}
+
+/**
  * dstb_geometry_max_extents() - find out how far a volume can grow
  * @geo:	the shape of the volume
  *
@@ -154,10 +197,9 @@ u32 dstb_geometry_map_sector(u32 side, u32 granule)
  */
 u32 dstb_geometry_max_extents(const struct dstb_geometry *geo)
 {
-	u32 granules = (geo->data_offset - DST_DISK_MAP_SECTOR) / (2 * DST_DISK_MAP_GRANULE);
-	u32 fit = granules * DSTB_MAP_GRANULE / dstb_entries_bytes(geo, 1);
+	u32 fit = dstb_geometry_max_granules(geo) * DSTB_MAP_GRANULE / dstb_entries_bytes(geo, 1);
 	u32 limit = geo->data_offset == DST_DISK_META_SECTORS ? SMALL_LIMIT >> MIN_SHIFT :
-								DST_DISK_MAX_EXTENTS;
+								planned_extents(geo);
 
 	if (fit > limit)
 		fit = limit;
@@ -172,8 +214,10 @@ u32 dstb_geometry_max_extents(const struct dstb_geometry *geo)
  */
 u32 dstb_geometry_region_shift(const struct dstb_geometry *geo)
 {
-	u32 shift = geo->shift - __builtin_ctz(DST_DISK_MAX_REGIONS / DST_DISK_MAX_EXTENTS);
+	u32 shift = geo->shift;
 
+	if (!has_huge_bitmap(geo))
+		shift -= __builtin_ctz(DST_DISK_MAX_REGIONS / planned_extents(geo));
 	return shift > MIN_SHIFT ? shift : MIN_SHIFT;
 }
 
@@ -187,8 +231,10 @@ u64 dstb_geometry_default_limit(u64 capacity)
 {
 	if (capacity < GIB)
 		return SMALL_LIMIT;
-	if (capacity > MAX_SECTORS / GROWTH)
+	if (capacity > MAX_SECTORS / HUGE_GROWTH)
 		return MAX_SECTORS;
+	if (capacity * GROWTH > HUGE_LIMIT)
+		return capacity * HUGE_GROWTH > HUGE_LIMIT ? capacity * HUGE_GROWTH : HUGE_LIMIT;
 	return capacity * GROWTH > LARGE_LIMIT ? capacity * GROWTH : LARGE_LIMIT;
 }
 
@@ -202,8 +248,12 @@ void dstb_geometry_choose(struct dstb_geometry *geo, u64 limit)
 	geo->data_offset = limit <= SMALL_LIMIT ? DST_DISK_META_SECTORS :
 						  DST_DISK_LARGE_META_SECTORS;
 	geo->shift = MIN_SHIFT;
-	while (geo->shift < MAX_SHIFT && dstb_extent_sectors(geo, DST_DISK_MAX_EXTENTS) < limit)
-		geo->shift++;
+	while (geo->shift < MAX_SHIFT && dstb_extent_sectors(geo, planned_extents(geo)) < limit) {
+		if (geo->shift == USUAL_SHIFT && geo->data_offset < MAX_META)
+			geo->data_offset *= 2;
+		else
+			geo->shift++;
+	}
 }
 
 static const char *check_stripes(const struct dstb_geometry *geo)
@@ -237,7 +287,8 @@ const char *dstb_geometry_check(const struct dstb_geometry *geo)
 	if (geo->shift < MIN_SHIFT || geo->shift > MAX_SHIFT)
 		return "extent size out of bounds";
 	if (geo->data_offset != DST_DISK_META_SECTORS &&
-	    geo->data_offset != DST_DISK_LARGE_META_SECTORS)
+	    (!is_pow2(geo->data_offset) || geo->data_offset < DST_DISK_LARGE_META_SECTORS ||
+	     geo->data_offset > MAX_META))
 		return "start of the data area out of bounds";
 	if (!geo->min_copies || geo->min_copies > geo->copies || geo->copies >= geo->width ||
 	    geo->width > DST_DISK_MAX_WIDTH)

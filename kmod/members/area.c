@@ -22,6 +22,7 @@
 int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super)
 {
 	struct dst_disk_bits *area __free(kvfree) = kvmalloc(AREA_BYTES, GFP_KERNEL);
+	u32 first = dstb_geometry_bitmap_sector(&super->geo);
 	u32 regions = dstb_disk_regions(&super->geo);
 	u32 nr = round_up(DIV_ROUND_UP(regions, DST_DISK_BITS), BLOCK_SECTORS);
 	u64 words[DST_DISK_BITS_WORDS], stamp = 0;
@@ -32,7 +33,7 @@ int dstb_super_read_stamp(struct dstb_node *node, struct dstb_super *super)
 		return 0;
 	for (i = 0; i < nr && !err; i++) {
 		if (!(i % AREA_SECTORS))
-			err = dstb_meta_io_one(node, REQ_OP_READ, true, DST_DISK_BITMAP_SECTOR + i,
+			err = dstb_meta_io_one(node, REQ_OP_READ, true, first + i,
 					       min(nr - i, AREA_SECTORS), area);
 		if (err)
 			return err == -ENOLINK || err == -ENOMEM ? err : 0;
@@ -106,11 +107,16 @@ static int blank_range(struct dstb_node *node, u64 first, u32 nr, u64 *sector)
  */
 int dstb_super_check_blank(struct dstb_node *node, u64 *sector)
 {
-	bool large = node->disk.size >= SZ_1G >> SECTOR_SHIFT;
+	int err = blank_range(node, 0, DST_DISK_META_SECTORS + BLANK_SECTORS, sector);
+	u64 start = DST_DISK_LARGE_META_SECTORS;
+	u32 extents = DST_DISK_LARGE_EXTENTS;
 
-	return blank_range(node, 0, DST_DISK_META_SECTORS + BLANK_SECTORS, sector) ?:
-	       blank_range(node, DST_DISK_LARGE_META_SECTORS, large ? BLANK_SECTORS : 0, sector) ?:
-	       blank_range(node, tail_of(node), DST_DISK_TAIL_SECTORS, sector);
+	/* A disk that is not much larger than a metadata area has hardly had one. */
+	for (; extents <= DST_DISK_MAX_EXTENTS && 16 * start <= node->disk.size; extents *= 2) {
+		err = err ?: blank_range(node, start, BLANK_SECTORS, sector);
+		start *= 2;
+	}
+	return err ?: blank_range(node, tail_of(node), DST_DISK_TAIL_SECTORS, sector);
 }
 
 /**

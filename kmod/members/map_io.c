@@ -17,7 +17,6 @@
 #include "members/members.h"
 
 #define BATCH		64U	/* granules in flight */
-#define MAX_GRANULES	(DST_DISK_LARGE_META_SECTORS / (2 * DST_DISK_MAP_GRANULE))
 
 /**
  * dstb_map_alloc() - allocate zeroed entries for a map, in whole granules
@@ -312,9 +311,18 @@ int dstb_map_io_init(struct dstb_members *members)
 	io->version = 1;
 	io->whole = 1;
 	dstb_meta_work_init(&io->work, &members->set->meta_wq, dstb_map_io_refresh, members);
-	io->changed = kvcalloc(MAX_GRANULES, sizeof(*io->changed), GFP_KERNEL);
 	io->mios = kcalloc(BATCH, sizeof(*io->mios), GFP_KERNEL);
-	return io->changed && io->mios ? 0 : -ENOMEM;
+	return io->mios ? 0 : -ENOMEM;
+}
+
+/* Goes on with that when the volume has its map. */
+int dstb_map_io_track(struct dstb_members *members)
+{
+	struct dstb_map_io *io = &members->map_io;
+
+	io->changed = kvcalloc(dstb_geometry_max_granules(&members->set->map.geo),
+			       sizeof(*io->changed), GFP_KERNEL);
+	return io->changed ? 0 : -ENOMEM;
 }
 
 void dstb_map_io_exit(struct dstb_members *members)

@@ -69,7 +69,7 @@ static const struct dstb_sync_ops sync_ops = {
 int dstb_member_init_regions(struct dstb_members *members)
 {
 	members->wi->ops = &write_intent_ops;
-	return dstb_write_intent_init(members->wi) ?:
+	return dstb_map_io_track(members) ?: dstb_write_intent_init(members->wi) ?:
 	       dstb_lost_init(&members->wi->lost, members->super) ?:
 	       dstb_resync_init(&members->sync, members->wi, &sync_ops, &members->super->scrub);
 }

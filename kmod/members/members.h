@@ -247,6 +247,7 @@ void dstb_map_io_stored(struct dstb_node *node, bool ok);
 void dstb_map_io_refresh(void *arg);
 int dstb_map_io_reserve(struct dstb_node *node, const struct dstb_geometry *geo);
 int dstb_map_io_init(struct dstb_members *members);
+int dstb_map_io_track(struct dstb_members *members);
 void dstb_map_io_exit(struct dstb_members *members);
 
 /* members.c */

@@ -235,7 +235,8 @@ static int choose_extents(struct dstb_draft *draft, struct dstb_geometry *geo,
 		for (i = 0; i < draft->layout.nr_nodes; i++)
 			largest = max(largest, shape->sizes[i]);
 		dstb_geometry_choose(geo, largest);
-		geo->data_offset = DST_DISK_META_SECTORS;
+		if (geo->data_offset == DST_DISK_LARGE_META_SECTORS)
+			geo->data_offset = DST_DISK_META_SECTORS;
 		/* The policy may need larger extents than these. It is asked again in any case. */
 		err = lay_out(draft, geo, shape, NULL);
 		capacity = err ? largest : dstb_extent_sectors(geo, offered(draft, geo));

@@ -26,7 +26,7 @@
 #define BLOCK_BITS	(BLOCK_SECTORS * DST_DISK_BITS)
 #define BATCH		16U	/* blocks in one I/O */
 #define SECTOR_LONGS	(DST_DISK_BITS / BITS_PER_LONG)
-#define MAX_BLOCKS	(DST_DISK_BITMAP_SECTORS / BLOCK_SECTORS)
+#define MAX_BLOCKS	(DST_DISK_HUGE_BITMAP_SECTORS / BLOCK_SECTORS)
 #define MAX_SECTORS	(MAX_BLOCKS * BLOCK_SECTORS)
 
 /* Consecutive sectors of the bitmap that one request writes. */
@@ -89,7 +89,8 @@ static int read_sectors(struct dstb_write_intent *wi, const struct reader *reade
 	u64 words[DST_DISK_BITS_WORDS];
 	struct dstb_meta_io mio = {
 		.node = node, .op = REQ_OP_READ, .joining = true,
-		.sector = DST_DISK_BITMAP_SECTOR + first, .nr_sectors = nr, .buf = reader->buf,
+		.sector = dstb_geometry_bitmap_sector(&wi->set->map.geo) + first,
+		.nr_sectors = nr, .buf = reader->buf,
 	};
 	u32 i;
 
@@ -194,7 +195,7 @@ static u32 write_round(struct dstb_write_intent *wi, const unsigned long *joinin
 {
 	struct dstb_node_set *set = wi->set;
 	struct dstb_bitmap *map = wi->map;
-	u32 i, k, nr = 0;
+	u32 base = dstb_geometry_bitmap_sector(&set->map.geo), i, k, nr = 0;
 
 	for (i = 0; i < set->nr_data; i++) {
 		struct dstb_node *node = set->nodes[i];
@@ -205,7 +206,7 @@ static u32 write_round(struct dstb_write_intent *wi, const unsigned long *joinin
 			set->mios[nr++] = (struct dstb_meta_io) {
 				.node = node, .op = REQ_OP_WRITE, .fua = true, .joining = joining,
 				.order = order_of(map, node, k),
-				.sector = DST_DISK_BITMAP_SECTOR + map->runs[k].first,
+				.sector = base + map->runs[k].first,
 				.nr_sectors = map->runs[k].nr, .buf = map->buf + map->runs[k].at,
 			};
 	}
@@ -625,7 +626,8 @@ int dstb_bitmap_init(struct dstb_write_intent *wi)
 	struct dstb_bitmap *map;
 
 	BUILD_BUG_ON(DST_DISK_BITMAP_SECTORS % BLOCK_SECTORS || DST_DISK_BITS % BITS_PER_LONG);
-	BUILD_BUG_ON(MAX_BLOCKS * BLOCK_BITS < DST_DISK_MAX_REGIONS);
+	BUILD_BUG_ON(DST_DISK_BITMAP_SECTORS * DST_DISK_BITS < DST_DISK_MAX_REGIONS);
+	BUILD_BUG_ON(MAX_BLOCKS * BLOCK_BITS < DST_DISK_MAX_EXTENTS);
 	map = kzalloc(sizeof(*map), GFP_KERNEL);
 	wi->map = map;
 	if (!map)

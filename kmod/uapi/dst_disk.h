@@ -14,7 +14,11 @@
 #define DST_DISK_MAGIC		"DSTSUPER"	/* 8 bytes, no terminating zero */
 #define DST_DISK_VERSION	7
 #define DST_DISK_META_SECTORS	2048U	/* the data_offset of a small volume */
-#define DST_DISK_LARGE_META_SECTORS 131072U /* that of a volume that can grow beyond 4 GiB */
+/*
+ * That of a volume that can grow beyond 4 GiB. It has room for DST_DISK_LARGE_EXTENTS. For more of
+ * them it doubles, up to DST_DISK_MAX_EXTENTS.
+ */
+#define DST_DISK_LARGE_META_SECTORS 131072U
 /* Never used for data, because md, GPT and ZFS look for their signatures at the end of a disk. */
 #define DST_DISK_TAIL_SECTORS	2048U
 /* room for one copy of the superblock; copy n begins at n * DST_DISK_SUPER_SECTORS */
@@ -25,13 +29,16 @@
 #define DST_DISK_UNUSED_SECTORS	256U
 #define DST_DISK_BITMAP_SECTOR	512U	/* where the bitmap begins in the metadata area */
 #define DST_DISK_BITMAP_SECTORS	1064U	/* room for DST_DISK_MAX_REGIONS */
+/* With more extents than that, each is a region, and the bitmap is in these last sectors instead. */
+#define DST_DISK_HUGE_BITMAP_SECTORS 4232U
 /*
  * The rest of the metadata area has two sides, each for a whole extent map. Their granules
  * alternate, so a witness needs only as much room as the map has now.
  */
 #define DST_DISK_MAP_SECTOR	(DST_DISK_BITMAP_SECTOR + DST_DISK_BITMAP_SECTORS)
 #define DST_DISK_MAP_GRANULE	32U	/* sectors */
-#define DST_DISK_MAX_EXTENTS	(1U << 20)
+#define DST_DISK_LARGE_EXTENTS	(1U << 20)
+#define DST_DISK_MAX_EXTENTS	(1U << 24)
 #define DST_DISK_MAX_WIDTH	17	/* one more than the most copies */
 #define DST_DISK_BITS_WORDS	62U
 #define DST_DISK_BITS		(64U * DST_DISK_BITS_WORDS)	/* regions per bitmap sector */
@@ -289,7 +296,8 @@ struct dst_disk_map {
  * @copies:	that the policy wants of each extent
  * @capacity:	of the volume in sectors
  * @region_shift: log2 of the sectors of a region
- * @data_offset: where slot 0 begins: DST_DISK_META_SECTORS or DST_DISK_LARGE_META_SECTORS
+ * @data_offset: where slot 0 begins: DST_DISK_META_SECTORS, or DST_DISK_LARGE_META_SECTORS times a
+ *		power of two
  * @policy:	name of the policy, with a terminating zero
  * @gen:	the generation
  * @forks:	the assemblies without a quorum, the latest first

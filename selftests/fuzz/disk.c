@@ -66,6 +66,7 @@ static void check_shape(const struct dstb_geometry *geo, u64 sector)
 	u32 regions = dstb_disk_regions(geo), shift = dstb_geometry_region_shift(geo);
 	u64 end = dstb_address_end(geo);
 	struct dstb_geometry grown = *geo;
+	u32 bitmap, bitmap_end, map_end;
 
 	MUST(geo->block_size >= 512 && geo->block_size <= 65536);
 	MUST(geo->min_copies && geo->min_copies <= geo->copies && geo->copies < geo->width);
@@ -74,8 +75,11 @@ static void check_shape(const struct dstb_geometry *geo, u64 sector)
 	MUST(regions && shift <= geo->shift && (u64)regions << shift == end);
 	grown.nr_extents = dstb_geometry_max_extents(geo);
 	MUST(grown.nr_extents >= geo->nr_extents && grown.nr_extents <= DST_DISK_MAX_EXTENTS);
-	MUST(dstb_disk_regions(&grown) <= DST_DISK_MAX_REGIONS);
-	MUST(dstb_geometry_map_sector(0, dstb_geometry_granules(&grown)) <= geo->data_offset);
+	bitmap = dstb_geometry_bitmap_sector(geo);
+	bitmap_end = bitmap + (dstb_disk_regions(&grown) + DST_DISK_BITS - 1) / DST_DISK_BITS;
+	map_end = dstb_geometry_map_sector(0, dstb_geometry_granules(&grown));
+	MUST(map_end <= geo->data_offset && bitmap_end <= geo->data_offset);
+	MUST(bitmap_end <= DST_DISK_MAP_SECTOR || bitmap >= map_end);
 	check_address(geo, 0);
 	check_address(geo, geo->capacity - 1);
 	check_address(geo, end - 1);

@@ -285,6 +285,10 @@ static const struct damage damages[] = {
 	{ AT(data_offset), 4, 2047, NULL, "start of the data area out of bounds" },
 	{ AT(data_offset), 4, 4096, NULL, "start of the data area out of bounds" },
 	{ AT(data_offset), 4, DST_DISK_LARGE_META_SECTORS, NULL, NULL },
+	{ AT(data_offset), 4, 3 * DST_DISK_LARGE_META_SECTORS, NULL,
+	  "start of the data area out of bounds" },
+	{ AT(data_offset), 4, 32 * DST_DISK_LARGE_META_SECTORS, NULL,
+	  "start of the data area out of bounds" },
 	{ AT(failover_ms), 4, 9999, NULL, "failover time out of bounds" },
 	{ AT(failover_ms), 4, 3600001, NULL, "failover time out of bounds" },
 	{ AT(failover_ms), 4, 0, NULL, "shared without failover" },
@@ -641,24 +645,39 @@ static void needs_newer(void)
 static void grown(u64 limit, u32 extent_shift, u32 region_shift)
 {
 	struct dstb_geometry geo = {
-		.capacity = limit, .block_size = 512, .columns = 1, .width = 3, .copies = 2,
+		.capacity = limit, .block_size = 512, .columns = 1, .width = 5, .copies = 4,
 		.min_copies = 1,
 	};
 	unsigned long long sectors = limit;
+	u32 bitmap, bitmap_end, map_end;
 
 	dstb_geometry_choose(&geo, limit);
 	geo.nr_extents = dstb_geometry_extents(&geo, limit);
 	CHECK(!dstb_geometry_check(&geo), "%llu sectors: %s", sectors, dstb_geometry_check(&geo));
 	CHECK(geo.shift == extent_shift, "%llu sectors: %u", sectors, geo.shift);
 	CHECK(dstb_geometry_region_shift(&geo) == region_shift, "%llu sectors", sectors);
-	CHECK(dstb_disk_regions(&geo) == geo.nr_extents << (extent_shift - region_shift) &&
-	      dstb_disk_regions(&geo) <= DST_DISK_MAX_REGIONS, "%llu sectors", sectors);
-	CHECK(dstb_geometry_map_sector(0, dstb_geometry_granules(&geo)) <= geo.data_offset,
-	      "%llu sectors: the map overlaps the data", sectors);
+	CHECK(dstb_disk_regions(&geo) == geo.nr_extents << (extent_shift - region_shift),
+	      "%llu sectors", sectors);
+	bitmap = dstb_geometry_bitmap_sector(&geo);
+	bitmap_end = bitmap + (dstb_disk_regions(&geo) + DST_DISK_BITS - 1) / DST_DISK_BITS;
+	map_end = dstb_geometry_map_sector(0, dstb_geometry_granules(&geo));
+	CHECK(map_end <= geo.data_offset && bitmap_end <= geo.data_offset,
+	      "%llu sectors: the metadata overlaps the data", sectors);
+	CHECK(bitmap_end <= DST_DISK_MAP_SECTOR || bitmap >= map_end,
+	      "%llu sectors: the map overlaps the bitmap", sectors);
+}
+
+/* Extents stay at 64 MiB from 64 TiB to 1 PiB. A region is never larger than an extent. */
+static void grown_to_power(u64 limit, u32 power)
+{
+	u32 extent_shift = power <= 37 ? power - 20 : power <= 41 ? 17 : power - 24;
+
+	grown(limit, extent_shift, power - 22 < extent_shift ? power - 22 : extent_shift);
 }
 
 static void regions(void)
 {
+	struct dstb_geometry geo;
 	u32 power;
 
 	grown(1, 11, 11);
@@ -667,11 +686,49 @@ static void regions(void)
 	grown(MIB << 20, 11, 11);		/* 1 TiB */
 	grown((MIB << 20) + 1, 12, 11);
 	for (power = 33; power < 54; power++) {
-		grown((1ULL << power) - 1, power - 20, power - 22);
-		grown(1ULL << power, power - 20, power - 22);
-		grown((1ULL << power) + 1, power - 19, power - 21);
+		grown_to_power((1ULL << power) - 1, power);
+		grown_to_power(1ULL << power, power);
+		grown_to_power((1ULL << power) + 1, power + 1);
 	}
-	grown((1ULL << 54) - 1, 34, 32);	/* 8 EiB less a sector */
+	grown_to_power((1ULL << 54) - 1, 54);	/* 8 EiB less a sector */
+	for (power = 21; power <= 39; power++) {	/* 1 GiB to 256 TiB */
+		dstb_geometry_choose(&geo, dstb_geometry_default_limit(1ULL << power));
+		CHECK(geo.shift <= 17 && dstb_piece_shift(&geo) <= 12, "2^%u sectors", power);
+	}
+}
+
+/* Compares dstb_span_pieces() with the addresses of single chunks. */
+static void spans(u16 columns, u8 shift)
+{
+	struct dstb_geometry geo = {
+		.nr_extents = 3 * columns, .chunk = 256, .columns = columns, .shift = shift,
+	};
+	u64 total = dstb_address_end(&geo), start, end, at, run, address;
+	static u32 inside[3 * 5][32];
+	u32 touched, whole, i, e, p;
+	struct dstb_span span;
+
+	for (i = 0; i < 40; i++) {
+		start = i * 0x9e3779b1ULL % total & ~(i % 2 ? 7ULL : 2047);
+		end = start + 8 + (i * i * 0x85ebca6bULL % (total - start) & ~7ULL);
+		memset(inside, 0, sizeof(inside));
+		for (at = start; at < end; at += run) {
+			address = dstb_address_of(&geo, at, &run);
+			run = 256 - at % 256 < end - at ? 256 - at % 256 : end - at;
+			inside[address >> shift][dstb_piece_of(&geo, address)] += run;
+		}
+		dstb_span_init(&span, &geo, start, end);
+		for (e = 0; e < geo.nr_extents; e++) {
+			for (p = 0, touched = 0, whole = 0; p < 32; p++) {
+				touched |= (u32)!!inside[e][p] << p;
+				whole |= (u32)(inside[e][p] == dstb_pieces_sectors(&geo, 1)) << p;
+			}
+			CHECK(dstb_span_pieces(&span, e, false) == touched &&
+			      dstb_span_pieces(&span, e, true) == whole &&
+			      (!touched || (e >= span.first && e < span.last)),
+			      "%u columns, range %u, extent %u", columns, i, e);
+		}
+	}
 }
 
 /* Tests a sector of the bitmap. It must be refused with any wrong bit, or at another position. */
@@ -767,6 +824,10 @@ int main(int argc, char **argv)
 	choices();
 	needs_newer();
 	regions();
+	spans(1, 11);
+	spans(1, 17);
+	spans(3, 13);
+	spans(5, 17);
 	marks();
 	if (!failed)
 		printf("disktest: superblocks, torn writes, regions and marks passed\n");

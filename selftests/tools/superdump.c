@@ -394,6 +394,17 @@ static void print(json_t *json)
 	json_decref(json);
 }
 
+/* The other functions expect the bitmap at its usual place. */
+static void check_bitmap_place(const char *path, const u8 *area)
+{
+	static struct dstb_super super;
+	const char *why;
+
+	if (dstb_disk_pick(area, &super, &why) == DSTB_DISK_VALID &&
+	    dstb_geometry_bitmap_sector(&super.geo) != DST_DISK_BITMAP_SECTOR)
+		fail(path, "the bitmap of a volume that can grow beyond 256 TiB is not supported", 0);
+}
+
 int main(int argc, char **argv)
 {
 	static const struct option options[] = {
