@@ -44,6 +44,51 @@ void dstb_map_get(const struct dstb_map *map, u32 extent, struct dstb_extent *ou
 	out->nr = i;
 }
 
+/* Counts an extent in the group of its holders. If there are too many groups, they are dropped. */
+static void count_group(struct dstb_map *map, const struct dstb_extent *entry, int by)
+{
+	struct dstb_groups *groups = map->groups;
+	struct dstb_group group = { .nr = entry->nr };
+	u32 hash = 0, i;
+	u16 *place;
+
+	for (i = 0; i < entry->nr; i++) {
+		group.nodes[i] = dstb_slot_node(entry->slots[i]);
+		hash = (hash + group.nodes[i] + 1) * 0x9e3779b1;
+	}
+	for (hash >>= 16; *(place = &groups->table[hash % (2 * DSTB_MAX_GROUPS)]); hash++)
+		if (groups->all[*place - 1].nr == group.nr &&
+		    !memcmp(groups->all[*place - 1].nodes, group.nodes, group.nr))
+			break;
+	if (!*place && groups->nr == DSTB_MAX_GROUPS) {
+		map->groups = NULL;
+		return;
+	}
+	if (!*place) {
+		groups->all[groups->nr] = group;
+		*place = ++groups->nr;
+	}
+	groups->all[*place - 1].nr_extents += by;
+}
+
+/**
+ * dstb_map_group() - keep track of the sets of holders, so that dstb_map_has_copies() is fast
+ * @map:	a map without groups
+ * @groups:	memory that lasts as long as its entries
+ */
+void dstb_map_group(struct dstb_map *map, struct dstb_groups *groups)
+{
+	struct dstb_extent entry;
+	u32 extent;
+
+	memset(groups, 0, sizeof(*groups));
+	map->groups = groups;
+	for (extent = 0; extent < map->geo.nr_extents && map->groups; extent++) {
+		dstb_map_get(map, extent, &entry);
+		count_group(map, &entry, 1);
+	}
+}
+
 static void count(struct dstb_map *map, u32 extent, const struct dstb_extent *entry, int by)
 {
 	u32 node, i;
@@ -53,6 +98,8 @@ static void count(struct dstb_map *map, u32 extent, const struct dstb_extent *en
 	map->nr_lost += entry->flags & DST_DISK_EXTENT_LOST ? by : 0;
 	map->nr_doubted += entry->flags & DST_DISK_EXTENT_DOUBT ? by : 0;
 	map->nr_with[entry->nr] += by;
+	if (map->groups)
+		count_group(map, entry, by);
 	for (i = 0; i < entry->nr; i++) {
 		node = dstb_slot_node(entry->slots[i]);
 		map->used[node] += by;
@@ -199,6 +246,21 @@ u32 dstb_map_most(const struct dstb_map *map)
 	return nr;
 }
 
+/* Gets the holders of group @i, or of extent @i in a map without groups. Only the nodes count. */
+static bool get_holders(const struct dstb_map *map, u32 i, struct dstb_extent *out)
+{
+	const struct dstb_group *group;
+
+	if (!map->groups) {
+		dstb_map_get(map, i, out);
+		return true;
+	}
+	group = &map->groups->all[i];
+	for (out->nr = 0; out->nr < group->nr; out->nr++)
+		out->slots[out->nr] = dstb_slot(group->nodes[out->nr], 0);
+	return group->nr_extents;
+}
+
 /**
  * dstb_map_has_copies() - check that some nodes have enough copies of some extents
  * @map:	the map
@@ -207,21 +269,23 @@ u32 dstb_map_most(const struct dstb_map *map)
  * @of:		the node whose extents to check; DSTB_ANY_NODE for all extents
  * @copies:	how many holders each of them needs among @nodes
  *
- * This scans the map only if so many holders are missing that the answer could be no.
+ * This scans the groups, or else the map, only if so many holders are missing that the answer could
+ * be no.
  *
  * Return: true if each has enough.
  */
 bool dstb_map_has_copies(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of, u32 copies)
 {
-	u32 missing = 0, found, extent, i;
+	u32 missing = 0, found, i, k;
 	struct dstb_extent entry;
 
 	for (i = 0; i < nr; i++)
 		missing += !nodes[i] && map->used[i];
 	if (missing + copies <= dstb_map_fewest(map) || (of != DSTB_ANY_NODE && !map->used[of]))
 		return true;
-	for (extent = 0; extent < map->geo.nr_extents; extent++) {
-		dstb_map_get(map, extent, &entry);
+	for (k = 0; k < (map->groups ? map->groups->nr : map->geo.nr_extents); k++) {
+		if (!get_holders(map, k, &entry))
+			continue;
 		for (i = 0, found = 0; i < entry.nr; i++)
 			found += nodes[dstb_slot_node(entry.slots[i])];
 		if (found < copies &&
@@ -258,6 +322,39 @@ bool dstb_map_is_plain(const struct dstb_map *map, u32 node)
 u32 dstb_map_crc(const struct dstb_map *map)
 {
 	return ~crc32c(~0U, map->entries, dstb_entries_bytes(&map->geo, map->geo.nr_extents));
+}
+
+/* Multiplies two polynomials modulo that of crc32c. Bit 31 stands for 1, and bit 0 for x^31. */
+static u32 multiply(u32 a, u32 b)
+{
+	u32 product = 0;
+
+	for (; a; a <<= 1, b = b >> 1 ^ (b & 1) * 0x82f63b78)
+		product ^= (a >> 31) * b;
+	return product;
+}
+
+/**
+ * dstb_map_crc_share() - compute what a granule adds to the checksum
+ * @map:	the map
+ * @granule:	its number
+ *
+ * A crc is linear. So a change of the granule changes dstb_map_crc() by the exclusive or of its
+ * shares before and after, and the rest of the map need not be read.
+ *
+ * Return: the share.
+ */
+u32 dstb_map_crc_share(const struct dstb_map *map, u32 granule)
+{
+	u32 bytes = dstb_granule_bytes(&map->geo, granule), start = granule * DSTB_MAP_GRANULE;
+	u32 after = dstb_entries_bytes(&map->geo, map->geo.nr_extents) - start - bytes;
+	u32 share = crc32c(0, (const u8 *)map->entries + start, bytes), power = 1U << 23;
+
+	/* Each byte that follows multiplies it by x^8. */
+	for (; after; after >>= 1, power = multiply(power, power))
+		if (after & 1)
+			share = multiply(share, power);
+	return share;
 }
 
 static bool has_shards(const struct dstb_geometry *geo, const struct dst_disk_extent *entry)
@@ -327,6 +424,7 @@ const char *dstb_map_decode(struct dstb_map *map, const u32 *slots, u32 nr, u8 *
 			scratch[bit / 8] |= 1 << bit % 8;
 		}
 	}
+	map->groups = NULL;
 	map->nr_written = 0;
 	map->nr_pieces = 0;
 	map->nr_lost = 0;

@@ -54,10 +54,37 @@ struct dstb_geometry {
 	u8 min_copies;
 };
 
+#define DSTB_MAX_GROUPS		16384U
+
+/**
+ * struct dstb_group - the extents that have the same holders
+ * @nr_extents:	how many there are; may be 0
+ * @nr:		length of @nodes
+ * @nodes:	the holders, ascending
+ */
+struct dstb_group {
+	u32 nr_extents;
+	u8 nr;
+	u8 nodes[DST_DISK_MAX_WIDTH];
+};
+
+/**
+ * struct dstb_groups - the groups of a map. A large map has far fewer of them than extents
+ * @nr:		length of @all
+ * @all:	the groups
+ * @table:	a hash table of their indexes plus 1
+ */
+struct dstb_groups {
+	u32 nr;
+	struct dstb_group all[DSTB_MAX_GROUPS];
+	u16 table[2 * DSTB_MAX_GROUPS];
+};
+
 /**
  * struct dstb_map - an extent map
  * @geo:	its shape
  * @entries:	one struct dst_disk_extent for each extent, as on the disks
+ * @groups:	NULL, or see dstb_map_group()
  * @nr_written:	extents whose pieces are all written
  * @nr_pieces:	written pieces
  * @nr_lost:	extents with DST_DISK_EXTENT_LOST
@@ -69,6 +96,7 @@ struct dstb_geometry {
 struct dstb_map {
 	struct dstb_geometry geo;
 	void *entries;
+	struct dstb_groups *groups;
 	u32 nr_written;
 	u32 nr_pieces;
 	u32 nr_lost;
@@ -201,6 +229,14 @@ static inline u32 dstb_entries_bytes(const struct dstb_geometry *geo, u32 nr)
 		     (geo->width + dstb_shard_words(geo)) * sizeof(__le32));
 }
 
+/* Returns the bytes of the entries in a granule. The last one may have less than the others. */
+static inline u32 dstb_granule_bytes(const struct dstb_geometry *geo, u32 granule)
+{
+	u32 left = dstb_entries_bytes(geo, geo->nr_extents) - granule * DSTB_MAP_GRANULE;
+
+	return left < DSTB_MAP_GRANULE ? left : DSTB_MAP_GRANULE;
+}
+
 static inline struct dst_disk_extent *dstb_map_entry(const struct dstb_map *map, u32 extent)
 {
 	return (void *)((u8 *)map->entries + dstb_entries_bytes(&map->geo, extent));
@@ -269,6 +305,7 @@ const char *dstb_geometry_check(const struct dstb_geometry *geo);
 /* map.c */
 void dstb_map_init(struct dstb_map *map, const struct dstb_geometry *geo, void *entries);
 void dstb_map_get(const struct dstb_map *map, u32 extent, struct dstb_extent *out);
+void dstb_map_group(struct dstb_map *map, struct dstb_groups *groups);
 void dstb_map_set(struct dstb_map *map, u32 extent, const struct dstb_extent *to);
 u64 dstb_map_alike(const struct dstb_map *map, u64 address);
 u32 dstb_map_next_written(const struct dstb_map *map, u64 *address, u64 end, u32 most);
@@ -281,6 +318,7 @@ bool dstb_map_has_copies(const struct dstb_map *map, const bool *nodes, u32 nr, 
 bool dstb_map_covers(const struct dstb_map *map, const bool *nodes, u32 nr, u32 of);
 bool dstb_map_is_plain(const struct dstb_map *map, u32 node);
 u32 dstb_map_crc(const struct dstb_map *map);
+u32 dstb_map_crc_share(const struct dstb_map *map, u32 granule);
 const char *dstb_map_decode(struct dstb_map *map, const u32 *slots, u32 nr, u8 *scratch);
 
 #endif /* _DSTB_MAP_H */

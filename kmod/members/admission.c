@@ -279,6 +279,7 @@ static void admit_member(struct admission *a, struct dstb_super *theirs)
 		       "the disk is an old copy, and no other node has its data. Attach the current disk");
 	} else if (is_writable(a, theirs)) {
 		a->super = theirs;
+		dstb_map_io_compare(node);
 		WRITE_ONCE(node->life->entering, true);
 		dstb_meta_call(&set->meta_wq, link_up, a);
 		WRITE_ONCE(node->life->entering, false);

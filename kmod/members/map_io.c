@@ -7,8 +7,8 @@
  * superblock. So a crash leaves the old record or the new one. A second later, both sides get the
  * latest map, and a reader tries both. So a sector that goes bad later loses nothing.
  *
- * Only the granules that a side lacks are written. After a reconnect, these are all of them. All
- * writes run in the context of dstb_commit().
+ * Only the granules that a side lacks are written. A disk that connects is read first, to find out
+ * which these are. All writes run in the context of dstb_commit(), and requests may wait for them.
  */
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
@@ -17,6 +17,7 @@
 #include "members/members.h"
 
 #define BATCH		64U	/* granules in flight */
+#define MIN_GROUPED	65536U	/* a map with so many extents has its groups behind its granules */
 
 /**
  * dstb_map_alloc() - allocate zeroed entries for a map, in whole granules
@@ -27,17 +28,24 @@
  */
 void *dstb_map_alloc(const struct dstb_geometry *geo)
 {
-	return vzalloc(dstb_geometry_granules(geo) * DSTB_MAP_GRANULE);
+	return vzalloc(dstb_geometry_granules(geo) * DSTB_MAP_GRANULE +
+		       (geo->nr_extents < MIN_GROUPED ? 0 : sizeof(struct dstb_groups)));
+}
+
+/* Prepares a map from dstb_map_alloc() for a volume, which asks about its copies under a lock. */
+void dstb_map_prepare(struct dstb_map *map)
+{
+	if (map->geo.nr_extents >= MIN_GROUPED)
+		dstb_map_group(map, map->entries +
+			       dstb_geometry_granules(&map->geo) * DSTB_MAP_GRANULE);
 }
 
 static struct dstb_meta_io granule_io(struct dstb_node *node, const struct dstb_map *map, u32 side,
 				      u32 granule)
 {
-	u32 left = dstb_entries_bytes(&map->geo, map->geo.nr_extents) - granule * DSTB_MAP_GRANULE;
-
 	return (struct dstb_meta_io) {
 		.node = node, .sector = dstb_geometry_map_sector(side, granule),
-		.nr_sectors = round_up(min(left, DSTB_MAP_GRANULE), BLOCK) >> SECTOR_SHIFT,
+		.nr_sectors = round_up(dstb_granule_bytes(&map->geo, granule), BLOCK) >> SECTOR_SHIFT,
 		.buf = map->entries + granule * DSTB_MAP_GRANULE,
 	};
 }
@@ -120,36 +128,131 @@ int dstb_map_read(struct dstb_node *node, const struct dstb_super *super, u32 si
 	return err ?: -EUCLEAN;
 }
 
-/* Notes what the superblock of a node says, after both of its places have got it. */
+/* Sets the bits of those of @nr granules in @buf that differ from the map, on each side. */
+static void compare_granules(struct dstb_node *node, const void *buf, u32 first, u32 nr)
+{
+	const struct dstb_map *map = &node->set->map;
+	u32 granule, i;
+
+	for (i = 0; i < 2 * nr; i++) {
+		granule = first + i / 2;
+		/* A command may replace the map. */
+		guard(spinlock_irq)(&node->set->lock);
+		if (granule >= dstb_geometry_granules(&map->geo) ||
+		    memcmp(buf + i * DSTB_MAP_GRANULE, map->entries + granule * DSTB_MAP_GRANULE,
+			   dstb_granule_bytes(&map->geo, granule)))
+			__set_bit(granule, node->disk.map.differs[i % 2]);
+	}
+}
+
+/**
+ * dstb_map_io_compare() - find the granules that the sides of a disk lack
+ * @node:	the node, open as a writer. It is down, or the volume is being assembled
+ *
+ * After an error, both sides lack all of them. What changes meanwhile gets a later version.
+ *
+ * Context: process, may sleep; not on the meta_wq.
+ */
+void dstb_map_io_compare(struct dstb_node *node)
+{
+	u32 pair = 2 * DST_DISK_MAP_GRANULE, total, room, first, nr, side;
+	u32 most = min_not_zero(node->disk.max_sectors, DSTB_META_IO_SECTORS) / pair ?: 1;
+	u64 version = data_race(dstb_members_of(node->set)->map_io.version);
+	struct dstb_node_map *disk = &node->disk.map;
+	void *buf __free(kvfree) = NULL;
+	int err = 0;
+
+	scoped_guard(spinlock_irq, &node->set->lock) {
+		total = dstb_geometry_granules(&node->set->map.geo);
+		room = dstb_geometry_max_granules(&node->set->map.geo);
+	}
+	for (side = 0; side < 2; side++) {
+		disk->has[side] = 0;
+		kfree(disk->differs[side]);
+		disk->differs[side] = kcalloc(BITS_TO_LONGS(room), sizeof(long), GFP_KERNEL);
+	}
+	buf = kvmalloc(min(most, total) * 2 * DSTB_MAP_GRANULE, GFP_KERNEL | __GFP_NOWARN);
+	if (!buf || !disk->differs[0] || !disk->differs[1])
+		return;
+	for (first = 0; first < total && !err; first += nr) {
+		nr = min(total - first, most);
+		err = dstb_meta_io_one(node, REQ_OP_READ, true, dstb_geometry_map_sector(0, first),
+				       nr * pair, buf);
+		if (!err)
+			compare_granules(node, buf, first, nr);
+	}
+	for (side = 0; side < 2 && !err; side++)
+		disk->has[side] = version;
+}
+
+/* Notes what the superblock of a node says, after both of its places have got it. NULL: none. */
 void dstb_map_io_found(struct dstb_node *node, const struct dstb_super *super)
 {
-	node->disk.map = (struct dstb_node_map) { .side = 1 };
+	struct dstb_node_map *disk = &node->disk.map;
+
+	disk->unsure = false;
+	disk->gen = super ? super->label.record.map_gen : (struct dstb_gen) {};
+	disk->side = super ? super->map_side : 1;
 	if (!super)
-		return;
-	node->disk.map.gen = super->label.record.map_gen;
-	node->disk.map.side = super->map_side;
+		memset(disk->has, 0, sizeof(disk->has));
 }
 
 /* ---- writing ---- */
+
+static void touch_granule(struct dstb_members *members, u32 granule)
+{
+	struct dstb_map_io *io = &members->map_io;
+
+	if (io->changed[granule] == io->version + 1)
+		return;
+	io->changed[granule] = io->version + 1;
+	io->old_shares ^= dstb_map_crc_share(&members->set->map, granule);
+}
 
 /* Notes that an entry is about to change. dstb_map_io_changed() must follow. */
 void dstb_map_io_touch(struct dstb_members *members, u32 extent)
 {
 	const struct dstb_geometry *geo = &members->set->map.geo;
-	struct dstb_map_io *io = &members->map_io;
 
-	io->changed[dstb_entries_bytes(geo, extent) / DSTB_MAP_GRANULE] = io->version + 1;
-	io->changed[(dstb_entries_bytes(geo, extent + 1) - 1) / DSTB_MAP_GRANULE] = io->version + 1;
+	touch_granule(members, dstb_entries_bytes(geo, extent) / DSTB_MAP_GRANULE);
+	touch_granule(members, (dstb_entries_bytes(geo, extent + 1) - 1) / DSTB_MAP_GRANULE);
 }
 
 /* Describes the changed map in the superblock. With @whole, any part of it may have changed. */
 void dstb_map_io_changed(struct dstb_members *members, bool whole)
 {
-	members->map_io.version++;
+	const struct dstb_map *map = &members->set->map;
+	u32 crc = members->super->map_crc, total = dstb_geometry_granules(&map->geo), i;
+	struct dstb_map_io *io = &members->map_io;
+
+	io->version++;
 	if (whole)
-		members->map_io.whole = members->map_io.version;
-	members->super->geo = members->set->map.geo;
-	members->super->map_crc = dstb_map_crc(&members->set->map);
+		io->whole = io->version;
+	for (i = 0; !whole && i < total; i++)
+		if (io->changed[i] == io->version)
+			crc ^= dstb_map_crc_share(map, i);
+	members->super->geo = map->geo;
+	members->super->map_crc = whole ? dstb_map_crc(map) : crc ^ io->old_shares;
+	io->old_shares = 0;
+}
+
+/* Like dstb_map_io_changed(), after the whole map has replaced @old. Often much is the same. */
+void dstb_map_io_replaced(struct dstb_members *members, const struct dstb_map *old)
+{
+	const struct dstb_map *map = &members->set->map;
+	struct dstb_map_io *io = &members->map_io;
+	u32 bytes, at, i;
+
+	io->version++;
+	for (i = 0; i < dstb_geometry_granules(&map->geo); i++) {
+		bytes = dstb_granule_bytes(&map->geo, i);
+		at = i * DSTB_MAP_GRANULE;
+		if (at + bytes > dstb_entries_bytes(&old->geo, old->geo.nr_extents) ||
+		    memcmp(map->entries + at, old->entries + at, bytes))
+			io->changed[i] = io->version;
+	}
+	members->super->geo = map->geo;
+	members->super->map_crc = dstb_map_crc(map);
 }
 
 static bool has_latest(const struct dstb_node *node)
@@ -177,6 +280,20 @@ static void run_batch(struct dstb_members *members, u32 nr, struct dstb_meta_io 
 	}
 }
 
+static bool has_granule(const struct dstb_map_io *io, const struct dstb_node_map *disk, u32 side,
+			u32 granule)
+{
+	return max(io->changed[granule], io->whole) <= disk->has[side] &&
+	       !(disk->differs[side] && test_bit(granule, disk->differs[side]));
+}
+
+static void note_written(const struct dstb_map_io *io, struct dstb_node_map *disk, u32 side)
+{
+	disk->has[side] = io->version;
+	kfree(disk->differs[side]);
+	disk->differs[side] = NULL;
+}
+
 /* Brings a side of some nodes up to date: the @other one, or the one that the superblock names. */
 static void write_sides(struct dstb_members *members, struct dstb_meta_io *nodes, u32 nr_nodes,
 			bool (*wanted)(const struct dstb_node *node), bool other)
@@ -191,7 +308,7 @@ static void write_sides(struct dstb_members *members, struct dstb_meta_io *nodes
 		for (i = 0; i < dstb_geometry_granules(&map->geo); i++) {
 			if (to->status || !wanted(to->node))
 				break;
-			if (max(io->changed[i], io->whole) <= to->node->disk.map.has[side])
+			if (has_granule(io, &to->node->disk.map, side, i))
 				continue;
 			io->mios[nr] = granule_io(to->node, map, side, i);
 			io->mios[nr].op = REQ_OP_WRITE;
@@ -205,7 +322,7 @@ static void write_sides(struct dstb_members *members, struct dstb_meta_io *nodes
 	run_batch(members, nr, nodes);
 	for (to = nodes; to < nodes + nr_nodes; to++)
 		if (!to->status && wanted(to->node))
-			to->node->disk.map.has[to->node->disk.map.side ^ other] = io->version;
+			note_written(io, &to->node->disk.map, to->node->disk.map.side ^ other);
 }
 
 static bool lacks_latest(const struct dstb_node *node)
@@ -320,6 +437,7 @@ int dstb_map_io_track(struct dstb_members *members)
 {
 	struct dstb_map_io *io = &members->map_io;
 
+	dstb_map_prepare(&members->set->map);
 	io->changed = kvcalloc(dstb_geometry_max_granules(&members->set->map.geo),
 			       sizeof(*io->changed), GFP_KERNEL);
 	return io->changed ? 0 : -ENOMEM;

@@ -97,6 +97,7 @@ static inline bool dstb_life_is_returning(const struct dstb_node *node)
  * @version:	counts the changes of the map since the volume has started, from 1
  * @whole:	the version in which all of the map has last changed
  * @changed:	for each granule, the version in which it has last changed
+ * @old_shares:	of the checksum, of the granules that the next version changes
  * @mios:	for a batch of granules
  * @work:	brings the second side of each disk up to date
  */
@@ -104,6 +105,7 @@ struct dstb_map_io {
 	u64 version;
 	u64 whole;
 	u64 *changed;
+	u32 old_shares;
 	struct dstb_meta_io *mios;
 	struct dstb_meta_work work;
 };
@@ -238,6 +240,9 @@ void dstb_locations_set_primary(struct dstb_members *members, const char *host);
 void *dstb_map_alloc(const struct dstb_geometry *geo);
 int dstb_map_read(struct dstb_node *node, const struct dstb_super *super, u32 side,
 		  struct dstb_map *map, const char **why);
+void dstb_map_prepare(struct dstb_map *map);
+void dstb_map_io_compare(struct dstb_node *node);
+void dstb_map_io_replaced(struct dstb_members *members, const struct dstb_map *old);
 void dstb_map_io_found(struct dstb_node *node, const struct dstb_super *super);
 void dstb_map_io_touch(struct dstb_members *members, u32 extent);
 void dstb_map_io_changed(struct dstb_members *members, bool whole);

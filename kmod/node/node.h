@@ -99,17 +99,20 @@ struct dstb_node_ops {
 };
 
 /**
- * struct dstb_node_map - the extent map on the disk of a node. Only the meta_wq uses this
+ * struct dstb_node_map - the extent map on the disk of a node. Only the meta_wq uses this while
+ * the node is up
  * @gen:	of the map that its superblock names
  * @side:	the side that its superblock names
  * @unsure:	a write of its superblock has failed, so it may name the other side
- * @has:	for each side, the version of the map that this writer has put there; 0: none
+ * @has:	for each side, the version of the map that this writer has put or found there; 0: none
+ * @differs:	for each side, NULL or a bit for each granule that it lacks all the same
  */
 struct dstb_node_map {
 	struct dstb_gen gen;
 	u8 side;
 	bool unsure;
 	u64 has[2];
+	unsigned long *differs[2];
 };
 
 /**

@@ -153,6 +153,8 @@ void dstb_node_destroy(struct dstb_node *node)
 {
 	dstb_node_close_for_good(node);
 	kfree(node->life);
+	kfree(node->disk.map.differs[0]);
+	kfree(node->disk.map.differs[1]);
 	kvfree(node->sync.lacks);
 	kvfree(node->sync.left);
 	kvfree(node->sync.missed);

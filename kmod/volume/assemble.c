@@ -754,6 +754,8 @@ static int read_bitmap(struct dstb_candidate *c, struct netlink_ext_ack *extack)
 	struct dstb_node *node = c->node;
 	int err;
 
+	if (node->disk.super_seq && READ_ONCE(node->up))
+		dstb_map_io_compare(node);
 	if (node->config.witness || !dstb_node_in_sync(node))
 		return 0;
 	err = dstb_bitmap_load(dstb_members_of(node->set)->wi, node);

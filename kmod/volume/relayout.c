@@ -192,6 +192,7 @@ int dstb_relayout_plan_pass(struct dstb_relayout *r)
 /* Allocates what the new map needs. */
 static int prepare(struct dstb_relayout *r)
 {
+	dstb_map_prepare(r->map);
 	return dstb_gate_array_alloc(&r->gates, r->map->geo.nr_extents) ?:
 	       dstb_io_pools_create(&r->pools, r->map->geo.width, r->draft->layout.nr_nodes);
 }
@@ -286,7 +287,7 @@ void dstb_relayout_applied(struct dstb_relayout *r)
 
 	dstb_super_fill_params(super, r->draft);
 	WRITE_ONCE(super->mode, (super->mode & ~PASS_MODES) | r->mode);
-	dstb_map_io_changed(&vol->members, true);
+	dstb_map_io_replaced(&vol->members, r->map);
 	dstb_recovery_policy_changed(&vol->members);
 	dstb_moves_restart(&vol->moves, r->effect->to_copy);
 }

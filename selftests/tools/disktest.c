@@ -731,6 +731,44 @@ static void spans(u16 columns, u8 shift)
 	}
 }
 
+/* The checksum of a large map follows from the shares, and its groups give the same answers. */
+static void short_cuts(void)
+{
+	struct dstb_geometry geo = { .nr_extents = 3000, .width = 3, .shift = 17 };
+	static u32 entries[3000 * 5];
+	static struct dstb_groups groups;
+	struct dstb_map map, plain;
+	u32 crc, extent, i, k;
+	bool nodes[7];
+
+	dstb_map_init(&map, &geo, entries);
+	dstb_map_group(&map, &groups);
+	for (i = 0, crc = dstb_map_crc(&map); i < 3100; i++) {
+		struct dstb_extent entry = { i, 0, 2, { dstb_slot(i % 3, i) } };
+
+		entry.slots[1] = dstb_slot(i < 3000 ? 3 + i % 3 : 6, i);
+		extent = i * 7 % 3000;
+		for (k = 0; k < 8 && i % 100 == 99; k++) {
+			if (k == 0)
+				crc = dstb_map_crc(&map);
+			if (k == 4)
+				dstb_map_set(&map, extent, &entry);
+			crc ^= dstb_map_crc_share(&map, k % 4);
+		}
+		CHECK(i % 100 != 99 || crc == dstb_map_crc(&map), "crc after change %u", i);
+		dstb_map_set(&map, extent, &entry);
+	}
+	plain = map;
+	plain.groups = NULL;
+	for (i = 0; i < 128 * 8; i++) {
+		for (k = 0; k < 7; k++)
+			nodes[k] = i >> k & 1;
+		k = i / 128 < 7 ? i / 128 : DSTB_ANY_NODE;
+		CHECK(map.groups && dstb_map_covers(&map, nodes, 7, k) ==
+		      dstb_map_covers(&plain, nodes, 7, k), "groups, case %u", i);
+	}
+}
+
 /* Tests a sector of the bitmap. It must be refused with any wrong bit, or at another position. */
 static void marks(void)
 {
@@ -824,6 +862,7 @@ int main(int argc, char **argv)
 	choices();
 	needs_newer();
 	regions();
+	short_cuts();
 	spans(1, 11);
 	spans(1, 17);
 	spans(3, 13);
