@@ -439,6 +439,8 @@ int main(int argc, char **argv)
 		return 2;
 	}
 	area = read_area(argv[optind]);
+	if (clear || bitmap)
+		check_bitmap_place(argv[optind], area);
 	if (clear)
 		unmark(argv[optind], area);
 	else if (bitmap)

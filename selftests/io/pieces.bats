@@ -1,0 +1,233 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# Large extents, of which only some pieces are written (kmod/moves/fill.c, kmod/io/trim.c). With --max-size 64T, an extent has 64 MiB,
+# a piece 2 MiB, and the data area begins at 64 MiB.
+# shellcheck disable=SC2154 # the helpers set these variables
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+
+written() { echo $(($(volume_field v written) >> 20)); }
+# large POLICY ARGUMENT...: creates volume v with extents of 64 MiB
+large() { policies "$1" && unwritten=1 volume v --policy "$@" --max-size 64T; }
+# hard_disk NAME MIB: creates a disk without a command for zeroes, which takes 5 ms for each request of up to 1 MiB
+hard_disk() { disk "$1" "$2" irqmode=2 completion_nsec=5000000 max_sectors=2048 hw_queue_depth=1 discard=1 > /dev/null; }
+# space NAME: prints the MiB that the file of a loop disk takes
+space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
+# took COMMAND...: sets $took to its milliseconds
+took() {
+	local begin=${EPOCHREALTIME/./}
+	"$@" > /dev/null
+	took=$(((${EPOCHREALTIME/./} - begin) / 1000))
+}
+below() { [ "$2" -lt "$3" ] || { echo "$1: $2, which is not below $3"; return 1; }; }
+# on DISK MIB FILE: the data area of the disk has the file at that offset
+on() { raw=1 got "$3" "$1" $((64 + $2)); }
+
+@test "a first write zeroes one piece, and a write to another extent does not wait for that" {
+	local before first
+	hard_disk a 260
+	hard_disk b 260
+	large mirror /dev/a /dev/b
+	writes 0
+	sleep 2
+	before=$(sectors_written a)
+	took writes $((70 << 20))
+	echo "# a first write: $took ms" >&3
+	below "ms" "$took" 70
+	below "sectors" $(($(sectors_written a) - before)) $((3 << 11))
+	equal written "$(written)" 4
+	zeroes /dev/dst/v 64M 6M
+	zeroes /dev/dst/v $(((70 << 20) + 4096)) 8M
+	background blkdiscard -f -z -o 128M -l 64M /dev/dst/v
+	first=$background
+	sleep 0.05
+	# Its region needs a bit, too.
+	took writes $((70 << 20))
+	kill -0 "$first"
+	below "ms beside 64 MiB of zeroes" "$took" 150
+	wait "$first"
+}
+
+@test "the first write after an assembly or a reconnect does not write the whole map" {
+	local a b
+	a=$(loop_disk a 5T) b=$(loop_disk b 5T)
+	large mirror "$a" "$b"
+	stop v
+	again v "$a" "$b"
+	# first MIB: writes there. The map has 1.6 MiB, and one piece 2 MiB.
+	first() {
+		writes $(($1 << 20))
+		writes $((($1 + 1000000) << 20))
+		sleep 2
+		below "sectors" $(($(sectors_written "$b") - before)) $((2 * 4096 + 2048))
+	}
+	before=$(sectors_written "$b")
+	first 100
+	dstctl node suspend v 1
+	writes $((200 << 20))
+	dstctl node resume v 1
+	in_sync v
+	before=$(sectors_written "$b")
+	first 300
+	stop v
+	again v "$b" --degraded
+	equal written "$(written)" 10
+}
+
+@test "resyncs, moves and scrubs leave unwritten pieces alone" {
+	local a b c d
+	patterns 2
+	a=$(loop_disk a 200M) b=$(loop_disk b 200M) c=$(loop_disk c 200M) d=$(loop_disk d 200M)
+	raw=1 put "$new" "$a" 66
+	raw=1 put "$new" "$c" 70
+	large spread --overwrite "$a" "$b" --size 128M
+	dstctl node suspend v 1
+	put "$old" /dev/dst/v 4
+	put "$old" /dev/dst/v 100
+	dstctl node resume v 1
+	in_sync v
+	dstctl volume scrub v --wait
+	volume_is v scrub_errors 0
+	dstctl node replace v 1 "$c" --overwrite --wait
+	dstctl node add v "$d" --wait
+	dstctl node remove v 0 --wait
+	on "$c" 6 "$new"
+	for name in b c d; do below "MiB on $name" "$(space $name)" 12; done
+	got "$old" /dev/dst/v 4
+	got "$old" /dev/dst/v 100
+	zeroes /dev/dst/v 0 4M
+	zeroes /dev/dst/v 6M 8M
+	dstctl volume scrub v --wait
+	volume_is v scrub_errors 0
+}
+
+@test "a piece that is written for the first time during a move reaches the new holder" {
+	local a b
+	patterns 2
+	a=$(loop_disk a 200M) b=$(loop_disk b 200M)
+	raw=1 put "$new" "$b" 66
+	large linear "$a" --size 64M
+	put "$old" /dev/dst/v 10
+	dstctl node add v "$b" --overwrite
+	defer let_go
+	window region_ms
+	dstctl node remove v 0
+	in_window
+	writes $((2 << 20))
+	let_go
+	retry 60 volume_is v moving false
+	not zeroes /dev/dst/v 2M 4k
+	zeroes /dev/dst/v 2052k 8188k
+	got "$old" /dev/dst/v 10
+}
+
+@test "written pieces can be read while a first write or a discard of their extent waits for a node" {
+	patterns 4
+	exported b "$(loop_disk b 200M)"
+	large mirror "$(loop_disk a 200M)" dst://127.0.0.1/b --grace 20
+	put "$old" /dev/dst/v
+	put "$old" /dev/dst/v 64
+	dstctl export remove --force b
+	background writes $((20 << 20))
+	local first=$background
+	background blkdiscard -f -o 66M -l 2M /dev/dst/v
+	sleep 1
+	within 1 got "$old" /dev/dst/v
+	within 1 cmp -n 2M -i 64M:0 /dev/dst/v "$old"
+	wait "$first" "$background"
+	zeroes /dev/dst/v 66M 2M
+}
+
+@test "a discard makes whole pieces unwritten in each column of a stripe" {
+	patterns 30
+	large stripe "$(loop_disk a 140M)" "$(loop_disk b 140M)" "$(loop_disk c 140M)"
+	put "$old" /dev/dst/v
+	blkdiscard -f -o 30M /dev/dst/v
+	equal written "$(written)" 30
+	blkdiscard -f -o 5M -l 20M /dev/dst/v
+	equal written "$(written)" 12
+	cmp -n 5M /dev/dst/v "$old"
+	zeroes /dev/dst/v 5M 20M
+	cmp -i 25M -n 5M /dev/dst/v "$old"
+}
+
+@test "a piece across a place where the kernel splits a discard becomes unwritten" {
+	large stripe "$(loop_disk a 4G)" "$(loop_disk b 4G)" "$(loop_disk c 4G)"
+	patterns 2
+	for at in 4095 8191; do put "$old" /dev/dst/v $at; done
+	blkdiscard -f /dev/dst/v
+	equal written "$(written)" 0
+}
+
+@test "fstrim of ext4 and of XFS gives space back" {
+	local type a b before folder=$BATS_TEST_TMPDIR/mnt
+	a=$(loop_disk a 580M) b=$(loop_disk b 580M)
+	large mirror "$a" "$b"
+	for type in ext4 xfs; do
+		blkdiscard -f /dev/dst/v
+		"mkfs.$type" -q /dev/dst/v
+		mounted /dev/dst/v "$folder"
+		dd if=/dev/urandom of="$folder/file" bs=1M count=40 oflag=direct status=none
+		sync
+		before=$(space a)
+		rm "$folder/file"
+		# XFS frees the blocks in the background.
+		umount "$folder"
+		mount /dev/dst/v "$folder"
+		fstrim "$folder"
+		sleep 1
+		below "MiB after fstrim of $type" "$(space a)" $((before - 35))
+		below "written" "$(written)" 100
+		umount "$folder"
+	done
+}
+
+@test "space that returns after a shrink reads as zeroes, and its unwritten pieces stay so" {
+	patterns 8
+	large mirror "$(loop_disk a 200M)" "$(loop_disk b 200M)"
+	put "$old" /dev/dst/v
+	put "$old" /dev/dst/v 40
+	quiet v
+	dstctl volume resize v --size 3M --shrink
+	dstctl volume resize v --size 128M
+	cmp -n 3M /dev/dst/v "$old"
+	zeroes /dev/dst/v 3M 61M
+	below written "$(written)" 32
+}
+
+@test "a volume that can grow to 1 PiB has extents of 64 MiB, and finds its bitmap again" {
+	local a b
+	policies mirror
+	patterns 2
+	a=$(loop_disk a 2G) b=$(loop_disk b 2G)
+	volume v --policy mirror "$a" "$b" --max-size 1024T
+	equal shape "$(volume_field v extent_size) $(volume_field v data_offset) $(volume_field v max_size)" "$((64 << 20)) $((1 << 30)) $((1 << 50))"
+	dstctl node suspend v 1
+	put "$old" /dev/dst/v 70
+	stop v
+	again v "$a" "$b"
+	in_sync v
+	raw=1 got "$old" "$b" $((1024 + 70))
+}
+
+# stream TARGET [OPERAND...]: writes $old, which has 128 MiB
+stream() { dd if="$old" of="$1" conv=fsync,notrunc status=none "${@:2}"; }
+
+@test "figures: a restore to disks without a command for zeroes writes its data only once" {
+	local plain before
+	patterns 128
+	for name in a b; do hard_disk $name 200; done
+	took stream /dev/a bs=32M oflag=direct
+	plain=$took
+	large mirror /dev/a /dev/b --overwrite
+	before=$(sectors_written a)
+	took stream /dev/dst/v bs=32M oflag=direct
+	echo "# 128 MiB in requests of 32 MiB: $took ms, and $plain ms on a plain disk" >&3
+	below "MiB written" $((($(sectors_written a) - before) >> 11)) 140
+	below ms "$took" $((plain * 3 / 2))
+	got "$old" /dev/dst/v
+	stop v
+	for name in a b; do on /dev/$name 0 "$old"; done
+}
