@@ -393,14 +393,14 @@ somebody_listens() { awk '$2 == 16 && $4 !~ /^0000[08]000$/ { found = 1 } END { 
 	exported top /dev/dst/high --read-only --shared --listen dst://127.0.0.1:7701 --listen 'dst://[::1]:7702'
 	dstctl config save
 	defer rm -rf /etc/dst/config.json
-	before=$(dstctl tree --json | jq -S 'del(.. | .in_flight?, .reads?, .since_ms?, .latency_ns?, .write_latency_ns?, .major?, .minor?, .id?, .sessions?, .generation?)')
+	before=$(dstctl tree --json | jq -S 'del(.. | .in_flight?, .reads?, .writes?, .since_ms?, .latency_ns?, .write_latency_ns?, .major?, .minor?, .id?, .sessions?, .generation?)')
 	dstctl export remove --force top
 	stop high
 	dstctl export remove --force mid
 	stop low
 	dstctl policy unload linear
 	dstctl config restore
-	equal tree "$(dstctl tree --json | jq -S 'del(.. | .in_flight?, .reads?, .since_ms?, .latency_ns?, .write_latency_ns?, .major?, .minor?, .id?, .sessions?, .generation?)')" \
+	equal tree "$(dstctl tree --json | jq -S 'del(.. | .in_flight?, .reads?, .writes?, .since_ms?, .latency_ns?, .write_latency_ns?, .major?, .minor?, .id?, .sessions?, .generation?)')" \
 		"$before"
 	dstctl config restore
 	equal files "$(ls /etc/dst/config.json*)" /etc/dst/config.json

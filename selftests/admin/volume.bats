@@ -169,10 +169,11 @@ load ../lib/volumes
 
 @test "a volume has the same I/O statistics as other block devices" {
 	policies stripe
-	local a b before after
+	local a b before after first second
 	a=$(disk a 16)
 	b=$(disk b 16)
 	volume v --policy stripe "$a" "$b"
+	first=$(node_field v 0 writes) second=$(node_field v 1 writes)
 	read -ra before < "$(sysfs v)/stat"
 	dd if=/dev/zero of=/dev/dst/v bs=64k count=16 oflag=direct conv=notrunc status=none
 	dd if=/dev/dst/v of=/dev/null bs=64k count=8 iflag=direct status=none
@@ -181,8 +182,8 @@ load ../lib/volumes
 	equal "sectors written" $((after[6] - before[6])) 2048
 	equal "sectors read" $((after[2] - before[2])) 1024
 	equal "under way" "${after[8]}" 0
-	equal "writes to node 0" "$(node_field v 0 writes)" 8
-	equal "writes to node 1" "$(node_field v 1 writes)" 8
+	equal "writes to node 0" $(($(node_field v 0 writes) - first)) 8
+	equal "writes to node 1" $(($(node_field v 1 writes) - second)) 8
 }
 
 @test "map shows which nodes store a sector" {
