@@ -77,6 +77,7 @@ _commands() {
 	local n dev
 	dm=1 cluster --shared
 	dev=$(device b)
+	make_written "$dev"
 	hang a
 	for n in 1 2 3 4; do dd if="$dev" of=/dev/null bs=4k count=1 skip=$((n * 700)) iflag=direct 3>&- 4>&- > /dev/null 2>&1 & done
 	sleep 20

@@ -46,8 +46,10 @@ volume() {
 	defer _volume_gone "$1" "${ns:-init}"
 	if [[ ${unwritten-} || " $* " == *" --raw "* ]] || (($(blockdev --getsize64 "/dev/dst/$1") > 1 << 30)); then return 0; fi
 	dst node show "$1" --json | jq -e 'all(.emulates_zeroes or .witness)' > /dev/null || return 0
-	blkdiscard --zeroout --force "/dev/dst/$1" 2> /dev/null && dd if=/dev/null of="/dev/dst/$1" conv=fsync,notrunc status=none
+	make_written "/dev/dst/$1"
 }
+# make_written DEVICE: fills a volume with zeroes, so that each request reaches its disks
+make_written() { blkdiscard --zeroout --force "$1" 2> /dev/null && dd if=/dev/null of="$1" conv=fsync,notrunc status=none; }
 _volume_gone() {
 	local ns=$2
 	sysfs "$1" > /dev/null || return 0
