@@ -327,7 +327,7 @@ attribute-sets:
       - { name: nr-sectors, type: u32, doc: "request: sectors to look up; reply: length of the contiguous run" }
       - { name: leg, type: nest, nested-attributes: leg, multi-attr: true }
       - { name: extent, type: u32 }
-      - { name: unwritten, type: flag, doc: "the extent reads as zeroes" }
+      - { name: unwritten, type: flag, doc: "these sectors are unwritten, and read as zeroes" }
   -
     name: trial-node
     doc: A node that need not exist.

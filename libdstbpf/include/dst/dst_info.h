@@ -266,7 +266,7 @@ struct dst_map_info {
 	const struct dst_leg_info *const *legs;
 	uint32_t nr_legs;
 	uint32_t extent;
-	bool unwritten; /* the extent reads as zeroes */
+	bool unwritten; /* these sectors are unwritten, and read as zeroes */
 };
 
 /* A block device that is offered to other machines. */
