@@ -98,7 +98,7 @@ static enum dstb_put_off put_off(struct dstb_node *node)
 
 static bool waits_for_room(const struct dstb_node *node)
 {
-	return dstb_node_is_full(node) && READ_ONCE(node->room.has_left);
+	return dstb_node_is_full(node) && READ_ONCE(node->disk.room.has_left);
 }
 
 static enum dstb_join decide(struct dstb_node *node)

@@ -9,7 +9,7 @@
 #include <linux/delay.h>
 #include <linux/slab.h>
 
-#include "moves/fill.h"
+#include "moves/pieces.h"
 
 #define MIN_SECTORS	(SZ_4M >> SECTOR_SHIFT)		/* less is not worth the memory */
 #define MAX_SECTORS	(SZ_128M >> SECTOR_SHIFT)

@@ -3,7 +3,7 @@
  * Zeroes and discards pieces of slots, on all their holders at the same time. The caller keeps
  * everybody else away from these pieces. Memory reclaim may wait for this, so it needs no memory.
  */
-#include "moves/fill.h"
+#include "moves/pieces.h"
 
 /* Zeroes that are written like data. A request for another extent waits behind so many. */
 #define MAX_QUEUED	(SZ_8M >> SECTOR_SHIFT)

@@ -10,7 +10,7 @@
  */
 #include <linux/slab.h>
 
-#include "moves/fill.h"
+#include "moves/pieces.h"
 
 #define MAX_SECTORS	(SZ_1G >> SECTOR_SHIFT)		/* in one batch, or else one extent */
 #define MAX_SLOW	(SZ_64M >> SECTOR_SHIFT)	/* the same, if a holder emulates zeroes */

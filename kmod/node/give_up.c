@@ -396,7 +396,7 @@ bool dstb_node_filled(struct dstb_node *node, bool data)
 		return false;
 	if (!take_out(node, DSTB_ON_FULL, DSTB_NO_SPACE))
 		return false;
-	WRITE_ONCE(node->room.has_left, true);
+	WRITE_ONCE(node->disk.room.has_left, true);
 	return true;
 }
 

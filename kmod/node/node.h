@@ -18,6 +18,7 @@
 #include "node/bulk.h"
 #include "node/events.h"
 #include "node/set.h"
+#include "node/space.h"
 
 struct dstb_life;
 struct dstb_local_session;
@@ -127,6 +128,7 @@ struct dstb_node_map {
  *		grows, and further writes only read it
  * @flushed:	what @cache_gen was when the last successful flush was sent
  * @failing:	bit READ or WRITE: it has failed the last leg of that direction
+ * @room:	whether it is full
  * @instance:	of the export or the disk, when it was last in service
  * @uuid:	identifies the disk in the record
  * @super_seq:	sequence number of the superblock written last
@@ -143,6 +145,7 @@ struct dstb_node_disk {
 	atomic_t cache_gen;
 	u32 flushed;
 	unsigned long failing;
+	struct dstb_room room;
 	u64 instance;
 	uuid_t uuid;
 	u64 super_seq;
@@ -229,40 +232,6 @@ struct dstb_node_health {
 	u64 behind_ms;
 	u32 heal_ms;
 	u32 outages;
-};
-
-#define DSTB_NO_SPACE		"no space is left on its disk"
-
-/**
- * struct dstb_refusal - the last write for which a disk has had no space
- * @sector:	its start on the disk
- * @nr_sectors:	its length; 0 if no such write has gone to a slot
- * @serial:	counts the refused writes
- */
-struct dstb_refusal {
-	u64 sector;
-	u32 nr_sectors;
-	u32 serial;
-};
-
-/**
- * struct dstb_room - whether the disk of a node is full: room.c
- * @lock:	protects the rest; irq-safe, nests inside all other locks
- * @full:	it has refused a write, and no test has found room since. Read anywhere
- * @has_left:	it has left the service for that, so its resync waits for room. Read anywhere
- * @place:	for the test
- * @due:	jiffies of the next test. Read anywhere
- * @pause:	jiffies from a refusal to the next test
- * @found:	jiffies at which room was last found
- */
-struct dstb_room {
-	spinlock_t lock; /* protects the rest */
-	bool full;
-	bool has_left;
-	struct dstb_refusal place;
-	unsigned long due;
-	unsigned long pause;
-	unsigned long found;
 };
 
 /**
@@ -494,7 +463,6 @@ struct dstb_pending {
  *		it
  * @stats:	its counters
  * @health:	how well it answers
- * @room:	whether its disk is full
  * @timing:	how long its requests take
  * @throttle:	of its bulk I/O
  * @trail:	whether it is to trail
@@ -527,7 +495,6 @@ struct dstb_node {
 	u64 data_sectors;
 	struct dstb_node_stats stats;
 	struct dstb_node_health health;
-	struct dstb_room room;
 	struct dstb_node_timing timing;
 	struct dstb_throttle throttle;
 	struct dstb_node_trail trail;
@@ -651,14 +618,14 @@ static inline bool dstb_node_in_sync(const struct dstb_node *node)
 /* Returns true if the disk of the node has no space left. Any context. */
 static inline bool dstb_node_is_full(const struct dstb_node *node)
 {
-	return READ_ONCE(node->room.full);
+	return READ_ONCE(node->disk.room.full);
 }
 
 /* Returns true if the node is to be tested for room now. Any context. */
 static inline bool dstb_room_is_due(const struct dstb_node *node)
 {
 	return dstb_node_is_full(node) && READ_ONCE(node->up) &&
-	       time_after_eq(jiffies, READ_ONCE(node->room.due));
+	       time_after_eq(jiffies, READ_ONCE(node->disk.room.due));
 }
 
 /* Returns true if the legs of the node go through its backlog. */

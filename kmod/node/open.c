@@ -59,7 +59,7 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 	node->since = jiffies;
 	spin_lock_init(&node->lock);
 	spin_lock_init(&node->events.lock);
-	spin_lock_init(&node->room.lock);
+	spin_lock_init(&node->disk.room.lock);
 	node->health.answered = jiffies;
 	node->health.steady_since = jiffies;
 	node->health.absent_since = jiffies;

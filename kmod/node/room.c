@@ -23,7 +23,7 @@
 void dstb_room_refused(const struct dstb_leg *leg)
 {
 	struct dstb_node *node = leg->node;
-	struct dstb_room *room = &node->room;
+	struct dstb_room *room = &node->disk.room;
 	unsigned long flags;
 	bool news;
 
@@ -59,9 +59,9 @@ void dstb_room_refused(const struct dstb_leg *leg)
  */
 struct dstb_refusal dstb_room_begin_test(struct dstb_node *node)
 {
-	guard(spinlock_irq)(&node->room.lock);
-	WRITE_ONCE(node->room.due, jiffies + node->room.pause);
-	return node->room.place;
+	guard(spinlock_irq)(&node->disk.room.lock);
+	WRITE_ONCE(node->disk.room.due, jiffies + node->disk.room.pause);
+	return node->disk.room.place;
 }
 
 /**
@@ -74,7 +74,7 @@ struct dstb_refusal dstb_room_begin_test(struct dstb_node *node)
  */
 bool dstb_room_found(struct dstb_node *node, const struct dstb_refusal *tested)
 {
-	struct dstb_room *room = &node->room;
+	struct dstb_room *room = &node->disk.room;
 
 	guard(spinlock_irq)(&room->lock);
 	if (!room->full || (tested && tested->serial != room->place.serial))

@@ -2,8 +2,8 @@
 /*
  * Makes pieces written and unwritten, for the requests that wait at their gates.
  */
-#ifndef _DSTB_FILL_H
-#define _DSTB_FILL_H
+#ifndef _DSTB_PIECES_H
+#define _DSTB_PIECES_H
 
 #include "moves/moves.h"
 
@@ -67,4 +67,4 @@ void dstb_cargo_end(struct dstb_cargo *cargo, bool stored);
 /* erase.c */
 void dstb_erase_batch(struct dstb_fill *fill, enum req_op op, const struct dstb_cargo *cargo);
 
-#endif /* _DSTB_FILL_H */
+#endif /* _DSTB_PIECES_H */
