@@ -111,23 +111,14 @@ static bool has_room(const struct dstb_erase *e, const struct dstb_extent *entry
 }
 
 /* Returns what the holders of an extent have made of their zeroes: 0, -EAGAIN or -EIO. */
-static int result_of(struct dstb_fill *fill, const struct dstb_switch *s)
+static int result_of(const struct dstb_erase *e, const struct dstb_extent *entry)
 {
-	const struct dstb_erase *e = &fill->erase;
-	const struct dstb_geometry *geo = &e->set->map.geo;
 	u32 node, i;
 
-	for (i = 0; i < s->to.nr; i++) {
-		node = dstb_slot_node(s->to.slots[i]);
-		if (!test_bit(node, e->failed) || !dstb_node_is_awaited(e->set->nodes[node]))
-			continue;
-		if (!test_bit(node, e->broken))
-			return -EAGAIN;
-		if (!dstb_node_is_full(e->set->nodes[node]))
-			dstb_failures_add(&fill->members->wi->failures[WRITE],
-					  dstb_extent_sectors(geo, s->extent),
-					  dstb_extent_sectors(geo, 1));
-		return -EIO;
+	for (i = 0; i < entry->nr; i++) {
+		node = dstb_slot_node(entry->slots[i]);
+		if (test_bit(node, e->failed) && dstb_node_is_awaited(e->set->nodes[node]))
+			return test_bit(node, e->broken) ? -EIO : -EAGAIN;
 	}
 	return 0;
 }
@@ -162,7 +153,7 @@ void dstb_erase_batch(struct dstb_fill *fill, enum req_op op, const struct dstb_
 		run(e);
 	} while (more);
 	for (i = 0, s = fill->switches; i < fill->nr && op != REQ_OP_DISCARD; i++, s++)
-		s->err = s->err ?: result_of(fill, s);
+		s->err = s->err ?: result_of(e, &s->to);
 }
 
 /* ---- the end of the volume ---- */

@@ -55,7 +55,8 @@ static bool zeroes_slowly(const struct dstb_node_set *set, const struct dstb_ext
 
 static bool is_full(const struct dstb_fill *fill)
 {
-	return fill->nr == DSTB_MAX_FILLS || fill->sectors >= (fill->slow ? MAX_SLOW : MAX_SECTORS);
+	return fill->nr == (fill->singly ? 1 : DSTB_MAX_FILLS) ||
+	       fill->sectors >= (fill->slow ? MAX_SLOW : MAX_SECTORS);
 }
 
 /* Changes some @pieces of element @i of the batch. */
@@ -246,18 +247,44 @@ static bool open_failed(struct dstb_fill *fill)
 	return none;
 }
 
+/*
+ * An error of a disk counts for all its pieces in the batch. A write must not fail for those of
+ * other extents, or for zeroes ahead. So such a batch is repeated, one extent at a time.
+ */
+static void blame(struct dstb_fill *fill, bool alone)
+{
+	const struct dstb_geometry *geo = gates_of(fill)->geo;
+	struct dstb_switch *s;
+	u32 left;
+
+	fill->singly = false;
+	for (s = fill->switches; s < fill->switches + fill->nr; s++) {
+		fill->singly |= s->err == -EIO;
+		if (s->err == -EIO && !alone)
+			s->err = -ECANCELED;
+	}
+	s = fill->switches;
+	if (s->err != -EIO || dstb_nodes_write_error(fill->members->set) == BLK_STS_NOSPC)
+		return;
+	for (left = fill->pieces[0]; left; left &= left - 1)
+		dstb_failures_add(&fill->members->wi->failures[WRITE],
+				  dstb_piece_address(geo, s->extent, __ffs(left)),
+				  dstb_pieces_sectors(geo, 1));
+}
+
 static void fill_batch(struct dstb_fill *fill)
 {
 	struct dstb_cargo *cargo = NULL;
-	u64 began, zeroed;
+	u64 wanted = fill->sectors, began, zeroed;
 
 	if (fill->slow)
 		cargo = dstb_cargo_load(fill);
-	else
+	else if (!fill->singly)
 		look_ahead_all(fill);
 	began = ktime_get_ns();
 	dstb_erase_batch(fill, REQ_OP_WRITE_ZEROES, cargo);
 	zeroed = ktime_get_ns();
+	blame(fill, fill->nr == 1 && fill->sectors == wanted);
 	dstb_meta_call(&fill->members->set->meta_wq, switch_fn, fill);
 	if (!fill->slow)
 		learn_speed(fill, zeroed - began, ktime_get_ns() - zeroed);

@@ -39,6 +39,7 @@ struct dstb_erase {
  * @nr_wanted:	the first so many of them have requests that wait
  * @sectors:	of its pieces
  * @slow:	a holder of the batch emulates zeroes
+ * @singly:	the last zeroes have failed. So a batch has one extent, and nothing is zeroed ahead
  * @committed:	its switch is committed
  * @switches:	the new entries
  * @pieces:	for each of them, the pieces that change
@@ -53,6 +54,7 @@ struct dstb_fill {
 	u32 nr_wanted;
 	u64 sectors;
 	bool slow;
+	bool singly;
 	bool committed;
 	struct dstb_switch switches[DSTB_MAX_FILLS];
 	u32 pieces[DSTB_MAX_FILLS];

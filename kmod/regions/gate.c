@@ -4,9 +4,12 @@
  * The functions run in any context, unless they say otherwise. The caller keeps the map from being
  * replaced, and resubmits the held bios after it has opened a gate.
  */
+#include <linux/jiffies.h>
 #include <linux/slab.h>
 
 #include "regions/gate.h"
+
+#define FAILURE_LASTS	(2 * HZ)
 
 /* The slow path of dstb_gate_leave(). */
 void dstb_gate_drained(struct dstb_gates *gates, u32 state)
@@ -52,6 +55,8 @@ bool dstb_gate_close(struct dstb_gates *gates, u32 extent, enum dstb_closed why)
 /* Opens a gate that the caller has closed, or gives it another reason. */
 void dstb_gate_set(struct dstb_gates *gates, u32 extent, enum dstb_closed why, bool failed)
 {
+	if (failed)
+		WRITE_ONCE(gates->failed_at, jiffies);
 	scoped_guard(spinlock_irqsave, &gates->lock)
 		change(gates, extent, DSTB_GATE_CLOSED | DSTB_GATE_FAILED | DSTB_GATE_POSTPONED,
 		       FIELD_PREP(DSTB_GATE_CLOSED, why) | (failed ? DSTB_GATE_FAILED : 0));
@@ -92,12 +97,16 @@ void dstb_gate_resume(struct dstb_gates *gates, u32 extent)
 	change(gates, extent, DSTB_GATE_POSTPONED, 0);
 }
 
-/* Returns true once after a switch of the extent has failed. Other requests try it again. */
+/*
+ * Returns true once after a switch of the extent has failed. Other requests try it again. So does
+ * one that comes much later: the request that asked may have failed in another of its extents.
+ */
 bool dstb_gate_take_failure(struct dstb_gates *gates, u32 extent)
 {
 	return dstb_gate_state(gates, extent) & DSTB_GATE_FAILED &&
 	       atomic_fetch_andnot(DSTB_GATE_FAILED, &gates->array.all[extent].state) &
-		       DSTB_GATE_FAILED;
+		       DSTB_GATE_FAILED &&
+	       jiffies - READ_ONCE(gates->failed_at) < FAILURE_LASTS;
 }
 
 /*

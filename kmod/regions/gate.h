@@ -80,6 +80,7 @@ struct dstb_gate_array {
  * @first_busy:	none of them is lower. Likewise
  * @end_busy:	all of them are lower. Likewise
  * @failed:	a gate may have DSTB_GATE_FAILED
+ * @failed_at:	jiffies at which one has last got it
  * @copying:	the extents that are being copied
  */
 struct dstb_gates {
@@ -92,6 +93,7 @@ struct dstb_gates {
 	u32 first_busy;
 	u32 end_busy;
 	atomic_t failed;
+	unsigned long failed_at;
 	struct dstb_copying copying[DSTB_MAX_COPYING];
 };
 

@@ -159,6 +159,45 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	writes $((6 << 20))
 }
 
+@test "a place that can't be zeroed on the last copy fails no first write beside it" {
+	local mib pids=()
+	used_pair
+	stop v
+	dm_hole slow "$b" $((5 << 11)) 8
+	policies linear
+	unwritten=1 volume v --policy linear --overwrite /dev/mapper/slow
+	for mib in 0 1 2 3 4; do writes $((mib << 20)); done
+	volume_is v failed_writes 0
+	# The writes wait for the first one, and then share a batch.
+	dmsetup suspend slow
+	background writes $((12 << 20))
+	sleep 0.1
+	background eio writes $((5 << 20))
+	pids+=("$background")
+	for mib in 7 9; do
+		background writes $((mib << 20))
+		pids+=("$background")
+	done
+	sleep 0.1
+	dmsetup resume slow
+	for pid in "${pids[@]}"; do wait "$pid"; done
+	volume_is v failed_writes $((1 << 20))
+}
+
+@test "a first write that has failed in two extents leaves no error for a later one" {
+	used_pair
+	stop v
+	dm_hole slow "$b" $((5 << 11)) $((2 << 11))
+	policies linear
+	unwritten=1 volume v --policy linear --overwrite /dev/mapper/slow
+	eio dd if=/dev/zero of=/dev/dst/v bs=8k count=1 seek=$(((6 << 20) - 4096))B oflag=direct
+	sleep 1
+	dm_heal slow "$b"
+	sleep 5
+	writes $((6 << 20))
+	writes $((5 << 20))
+}
+
 @test "a first write waits for its own nodes only; with --no-wait it fails when they stay away" {
 	policies linear
 	exported b "$(loop_disk b 10M)"
