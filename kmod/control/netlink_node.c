@@ -356,6 +356,14 @@ static enum dst_rejection rejection_of(const struct dstb_node *node)
 	return READ_ONCE(node->life->rejection);
 }
 
+/* A full node may also be unreachable, or have failed. Its reason says so then. Needs its lock. */
+static bool waits_for_room(const struct dstb_node *node)
+{
+	return dstb_node_is_full(node) && strstr(node->reason, DSTB_NO_SPACE) &&
+	       (node->state == DST_NODE_STATE_OUTDATED ||
+		node->state == DST_NODE_STATE_RECONNECTING);
+}
+
 /* The lock also covers the location, which "node replace" changes. */
 static int put_state(struct sk_buff *skb, struct dstb_node *node)
 {
@@ -366,6 +374,7 @@ static int put_state(struct sk_buff *skb, struct dstb_node *node)
 	err = dstb_netlink_put_place(skb, &node->config) ?:
 	      nla_put_u32(skb, DST_A_NODE_STATE, node->state) ?:
 	      nla_put_u32(skb, DST_A_NODE_REJECTION, rejection_of(node)) ?:
+	      (waits_for_room(node) ? nla_put_flag(skb, DST_A_NODE_WAITS_FOR_ROOM) : 0) ?:
 	      nla_put_string(skb, DST_A_NODE_REASON, node->reason);
 	spin_unlock_irqrestore(&node->lock, flags);
 	return err;

@@ -319,9 +319,7 @@ static void add_full_node(json_t *problems, const struct dst_volume_info *volume
 static bool is_only_full(const struct dst_node_info *node)
 {
 	return node->full && node->silent_ms < SILENT_MS &&
-	       (node->state == DST_NODE_STATE_IN_SYNC ? !node->failing :
-		(node->state == DST_NODE_STATE_OUTDATED ||
-		 node->state == DST_NODE_STATE_RECONNECTING) && strstr(node->reason, "no space"));
+	       (node->state == DST_NODE_STATE_IN_SYNC ? !node->failing : node->waits_for_room);
 }
 
 /* Appends the problem of a node to an array, if it has one. */
