@@ -151,6 +151,7 @@ slowest() {
 @test "a large read fails on each machine if only its first part can't be read" {
 	local m
 	size=8 dm=1 cluster --shared
+	make_written "$(device a)"
 	for m in a b; do dm_hole $m "/dev/$m" 8 8; done
 	for m in a b; do not dd if="$(device $m)" of=/dev/null bs=4M count=1 iflag=direct; done
 }
