@@ -8,6 +8,8 @@
 #include <linux/wait.h>
 #include <linux/workqueue.h>
 
+#include "lib/guard.h"
+
 /* Work items that one volume may have on a shared workqueue without delaying other volumes. */
 #define DSTB_WORK_SHARE	16
 

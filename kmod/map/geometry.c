@@ -15,7 +15,8 @@
 #define HUGE_GROWTH	4		/* or so many, if that needs larger extents */
 #define USUAL_SHIFT	17		/* 64 MiB: extents are larger only if the map is full */
 #define HUGE_LIMIT	((u64)DST_DISK_MAX_EXTENTS << USUAL_SHIFT)	/* 1 PiB */
-#define MAX_META	(DST_DISK_MAX_EXTENTS / DST_DISK_LARGE_EXTENTS * DST_DISK_LARGE_META_SECTORS)
+#define MAX_META	(DST_DISK_MAX_EXTENTS / DST_DISK_LARGE_EXTENTS * \
+			 DST_DISK_LARGE_META_SECTORS)
 
 static bool is_pow2(u32 n)
 {

@@ -44,8 +44,8 @@ void dstb_map_get(const struct dstb_map *map, u32 extent, struct dstb_extent *ou
 	out->nr = i;
 }
 
-/* Counts an extent in the group of its holders. If there are too many groups, they are dropped. */
-static void count_group(struct dstb_map *map, const struct dstb_extent *entry, int by)
+/* Counts an extent in the group of its holders. With too many groups, drops all: returns false. */
+static bool count_group(struct dstb_map *map, const struct dstb_extent *entry, int by)
 {
 	struct dstb_groups *groups = map->groups;
 	struct dstb_group group = { .nr = entry->nr };
@@ -62,13 +62,14 @@ static void count_group(struct dstb_map *map, const struct dstb_extent *entry, i
 			break;
 	if (!*place && groups->nr == DSTB_MAX_GROUPS) {
 		map->groups = NULL;
-		return;
+		return false;
 	}
 	if (!*place) {
 		groups->all[groups->nr] = group;
 		*place = ++groups->nr;
 	}
 	groups->all[*place - 1].nr_extents += by;
+	return true;
 }
 
 /**
@@ -83,9 +84,10 @@ void dstb_map_group(struct dstb_map *map, struct dstb_groups *groups)
 
 	memset(groups, 0, sizeof(*groups));
 	map->groups = groups;
-	for (extent = 0; extent < map->geo.nr_extents && map->groups; extent++) {
+	for (extent = 0; extent < map->geo.nr_extents; extent++) {
 		dstb_map_get(map, extent, &entry);
-		count_group(map, &entry, 1);
+		if (!count_group(map, &entry, 1))
+			break;
 	}
 }
 

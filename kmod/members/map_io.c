@@ -45,7 +45,8 @@ static struct dstb_meta_io granule_io(struct dstb_node *node, const struct dstb_
 {
 	return (struct dstb_meta_io) {
 		.node = node, .sector = dstb_geometry_map_sector(side, granule),
-		.nr_sectors = round_up(dstb_granule_bytes(&map->geo, granule), BLOCK) >> SECTOR_SHIFT,
+		.nr_sectors = round_up(dstb_granule_bytes(&map->geo, granule), BLOCK) >>
+			      SECTOR_SHIFT,
 		.buf = map->entries + granule * DSTB_MAP_GRANULE,
 	};
 }
@@ -157,10 +158,11 @@ void dstb_map_io_compare(struct dstb_node *node)
 {
 	u32 pair = 2 * DST_DISK_MAP_GRANULE, total, room, first, nr, side;
 	u32 most = min_not_zero(node->disk.max_sectors, DSTB_META_IO_SECTORS) / pair ?: 1;
+	/* A version that is too old only makes the node get more granules. */
 	u64 version = data_race(dstb_members_of(node->set)->map_io.version);
 	struct dstb_node_map *disk = &node->disk.map;
-	void *buf __free(kvfree) = NULL;
 	int err = 0;
+	void *buf;
 
 	scoped_guard(spinlock_irq, &node->set->lock) {
 		total = dstb_geometry_granules(&node->set->map.geo);
@@ -173,7 +175,7 @@ void dstb_map_io_compare(struct dstb_node *node)
 	}
 	buf = kvmalloc(min(most, total) * 2 * DSTB_MAP_GRANULE, GFP_KERNEL | __GFP_NOWARN);
 	if (!buf || !disk->differs[0] || !disk->differs[1])
-		return;
+		err = -ENOMEM;
 	for (first = 0; first < total && !err; first += nr) {
 		nr = min(total - first, most);
 		err = dstb_meta_io_one(node, REQ_OP_READ, true, dstb_geometry_map_sector(0, first),
@@ -183,6 +185,7 @@ void dstb_map_io_compare(struct dstb_node *node)
 	}
 	for (side = 0; side < 2 && !err; side++)
 		disk->has[side] = version;
+	kvfree(buf);
 }
 
 /* Notes what the superblock of a node says, after both of its places have got it. NULL: none. */

@@ -127,12 +127,13 @@ static u64 take_writes(struct dstb_cargo *cargo)
 /* Data would fill the backlog of a node that trails, and zeroes don't. */
 static bool any_trails(const struct dstb_fill *fill)
 {
+	const struct dstb_node_set *set = fill->members->set;
 	const struct dstb_switch *s;
 	u32 i;
 
 	for (s = fill->switches; s < fill->switches + fill->nr; s++)
 		for (i = 0; i < s->to.nr; i++)
-			if (dstb_node_trails(fill->members->set->nodes[dstb_slot_node(s->to.slots[i])]))
+			if (dstb_node_trails(set->nodes[dstb_slot_node(s->to.slots[i])]))
 				return true;
 	return false;
 }

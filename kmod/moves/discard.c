@@ -68,7 +68,8 @@ static bool has_returned(const struct dstb_node *node)
 /* Returns true if a node may need discards. Any context. */
 bool dstb_discard_is_left(const struct dstb_node *node)
 {
-	return READ_ONCE(node->sync.nr_left) || READ_ONCE(node->sync.to_sweep) || has_returned(node);
+	return READ_ONCE(node->sync.nr_left) || READ_ONCE(node->sync.to_sweep) ||
+	       has_returned(node);
 }
 
 static void note_all(struct dstb_node *node)
@@ -169,7 +170,8 @@ static bool send_run(struct dstb_moves *moves, struct dstb_node *node, struct ru
 }
 
 /* Closes an extent, and adds its unwritten pieces. Returns false if it must be repeated. */
-static bool add_extent(struct dstb_moves *moves, struct dstb_node *node, struct run *run, u32 extent)
+static bool add_extent(struct dstb_moves *moves, struct dstb_node *node, struct run *run,
+		       u32 extent)
 {
 	const struct dstb_map *map = &node->set->map;
 	u64 length = BIT_ULL(dstb_piece_shift(&map->geo)), sector;
@@ -219,7 +221,8 @@ static bool sweep_some(struct dstb_moves *moves, struct dstb_node *node)
 	else
 		ok = false;
 	while (run.nr)
-		dstb_gate_set(&moves->members->wi->gates, run.extents[--run.nr], DSTB_GATE_OPEN, false);
+		dstb_gate_set(&moves->members->wi->gates, run.extents[--run.nr], DSTB_GATE_OPEN,
+			      false);
 	dstb_io_kick_held(moves->members->path);
 	return ok;
 }

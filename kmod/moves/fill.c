@@ -101,7 +101,8 @@ static bool consider(struct dstb_fill *fill, u32 extent, enum dstb_closed why)
 	/* The extent may have changed since the requests have looked at it. */
 	pieces = dstb_gate_wanted(gates, extent);
 	if (why == DSTB_GATE_TRIM)
-		pieces = dstb_trim_without_lost(fill->members->path, extent, pieces & entry.written);
+		pieces = dstb_trim_without_lost(fill->members->path, extent,
+						pieces & entry.written);
 	else
 		pieces &= ~entry.written;
 	if (err || !pieces) {
@@ -124,7 +125,7 @@ static void collect(struct dstb_fill *fill, enum dstb_closed why)
 	fill->sectors = 0;
 	fill->slow = false;
 	dstb_baseline_take(fill->members->sync, &fill->baseline);
-	dstb_for_each_busy_gate(extent, gates)
+	for (extent = 0; dstb_gates_next(gates, &extent); extent++)
 		if (dstb_gate_closed(gates, extent) == why)
 			opened |= consider(fill, extent, why);
 	fill->nr_wanted = fill->nr;
@@ -317,7 +318,7 @@ static void resume_postponed(struct dstb_fill *fill)
 	bool any = false;
 	u32 extent;
 
-	dstb_for_each_busy_gate(extent, gates) {
+	for (extent = 0; dstb_gates_next(gates, &extent); extent++) {
 		if (!(dstb_gate_state(gates, extent) & DSTB_GATE_POSTPONED))
 			continue;
 		/* A move may change the entry, because the gate is open. */

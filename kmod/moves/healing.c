@@ -127,10 +127,12 @@ void dstb_healing_count_room(struct dstb_moves *moves)
 	struct dstb_draft *draft __free(kvfree) = dstb_draft_of(&set->binding);
 	struct dstb_forecast forecast;
 
-	if (!draft || dstb_binding_lost(&set->binding) || draft->layout.copies != set->map.geo.copies)
+	if (!draft || dstb_binding_lost(&set->binding) ||
+	    draft->layout.copies != set->map.geo.copies)
 		return;
 	dstb_moves_describe(set, draft);
-	if (dstb_shape_forecast(draft, &set->map, &moves->members->wi->gates, NULL, &forecast, NULL))
+	if (dstb_shape_forecast(draft, &set->map, &moves->members->wi->gates, NULL, &forecast,
+				NULL))
 		return;
 	scoped_guard(spinlock_irq, &moves->lock)
 		moves->status.no_room = dstb_extent_sectors(&set->map.geo, forecast.no_room);

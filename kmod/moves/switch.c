@@ -17,7 +17,8 @@ static bool has_new_data(const struct dstb_members *members, const struct dstb_s
 	struct dstb_extent from;
 
 	dstb_map_get(&members->set->map, s->extent, &from);
-	return s->to.written & ~from.written || (s->to.written && !dstb_same_holders(&from, &s->to));
+	return s->to.written & ~from.written ||
+	       (s->to.written && !dstb_same_holders(&from, &s->to));
 }
 
 /* Holders that stay are flushed, too: a write to a single copy has no bit that would cover it. */

@@ -424,7 +424,7 @@ static void release_work_fn(struct work_struct *work)
 	module_put(THIS_MODULE);
 }
 
-/* Starts to track a disk. @end gets the legs that it ends. May sleep; returns NULL without memory. */
+/* Starts to track a disk. @end gets the legs that it ends. May sleep; NULL without memory. */
 struct dstb_tracker *dstb_tracker_open(struct block_device *bdev,
 				       const struct dstb_tracker_ops *ops, dstb_tracker_end_fn *end)
 {

@@ -24,7 +24,8 @@ struct dstb_tracker_ops {
 };
 
 struct dstb_tracker *dstb_tracker_open(struct block_device *bdev,
-				       const struct dstb_tracker_ops *ops, dstb_tracker_end_fn *end);
+				       const struct dstb_tracker_ops *ops,
+				       dstb_tracker_end_fn *end);
 void dstb_tracker_close(struct dstb_tracker *tracker, void (*release)(void *arg), void *arg);
 struct bio *dstb_tracker_alloc(struct dstb_tracker *tracker, const struct dstb_request *req,
 			       bool own);

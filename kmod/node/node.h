@@ -105,7 +105,7 @@ struct dstb_node_ops {
  * @gen:	of the map that its superblock names
  * @side:	the side that its superblock names
  * @unsure:	a write of its superblock has failed, so it may name the other side
- * @has:	for each side, the version of the map that this writer has put or found there; 0: none
+ * @has:	for each side, the version of the map that this writer knows to be there; 0: none
  * @differs:	for each side, NULL or a bit for each granule that it lacks all the same
  */
 struct dstb_node_map {
@@ -385,7 +385,7 @@ enum dstb_put_off {
  * @left:	a bit for each slot that moves/discard.c has still to discard; or NULL
  * @nr_left:	length of @left
  * @swept:	what @gen was when moves/discard.c last noted all its slots
- * @to_sweep:	so many extents from the end of the map have yet to get discards for unwritten pieces
+ * @to_sweep:	so many extents at the end of the map still need discards for unwritten pieces
  * @gen:	increases when the node stops being ready, or may have lost data
  * @total:	regions that @lacks began with
  * @done:	regions that are resynced

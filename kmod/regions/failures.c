@@ -2,10 +2,10 @@
 /*
  * The list of the ranges in which requests have failed.
  */
-#include <linux/cleanup.h>
 #include <linux/minmax.h>
 #include <linux/string.h>
 
+#include "lib/guard.h"
 #include "regions/failures.h"
 
 /* Notes a failed request. A list that is full shows the trouble without it. Any context. */

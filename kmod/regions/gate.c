@@ -142,7 +142,7 @@ bool dstb_gates_committed(struct dstb_gates *gates)
 	bool any = false;
 	u32 extent;
 
-	dstb_for_each_busy_gate(extent, gates) {
+	for (extent = 0; dstb_gates_next(gates, &extent); extent++) {
 		if (dstb_gate_closed(gates, extent) != DSTB_GATE_SWITCHED)
 			continue;
 		dstb_gate_set(gates, extent, DSTB_GATE_OPEN, false);

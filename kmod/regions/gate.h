@@ -33,7 +33,7 @@ enum dstb_closed {
 #define DSTB_GATE_CLOSED	GENMASK(27, 25)	/* enum dstb_closed */
 #define DSTB_GATE_COPYING	BIT(28)		/* a move copies the extent */
 #define DSTB_GATE_FAILED	BIT(29)		/* the next request that needs a switch fails */
-#define DSTB_GATE_POSTPONED	BIT(30)		/* requests that need a switch wait, and others pass */
+#define DSTB_GATE_POSTPONED	BIT(30)		/* only requests that need a switch wait */
 
 /**
  * struct dstb_gate - the gate of an extent
@@ -143,9 +143,6 @@ static inline bool dstb_gates_any_busy(const struct dstb_gates *gates)
 {
 	return READ_ONCE(gates->nr_busy);
 }
-
-#define dstb_for_each_busy_gate(extent, gates) \
-	for ((extent) = 0; dstb_gates_next(gates, &(extent)); (extent)++)
 
 /* Returns the pieces that requests wait for. More may follow while the gate stays closed. */
 static inline u32 dstb_gate_wanted(struct dstb_gates *gates, u32 extent)

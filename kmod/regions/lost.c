@@ -9,6 +9,7 @@
 #include <linux/bitops.h>
 #include <linux/slab.h>
 
+#include "lib/guard.h"
 #include "regions/lost.h"
 
 #define SPAN	DST_DISK_LOST_SECTORS

@@ -8,8 +8,8 @@
  * may be only in the node's cache, just like a copied one. The same rules cover both: the node is
  * flushed before it counts as in sync, and a lost cache starts a new resync.
  *
- * A copy that lacks a region may never have got it. Space that nobody has written reads as zeroes or
- * as ones, and may change when its neighbour is written. So such pieces are always written.
+ * A copy that lacks a region may never have got it. Space that nobody has written reads as zeroes
+ * or as ones, and may change when its neighbour is written. So such pieces are always written.
  *
  * A failed digest never fails a node. The piece is copied instead, which shows any real fault.
  */

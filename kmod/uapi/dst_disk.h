@@ -29,7 +29,7 @@
 #define DST_DISK_UNUSED_SECTORS	256U
 #define DST_DISK_BITMAP_SECTOR	512U	/* where the bitmap begins in the metadata area */
 #define DST_DISK_BITMAP_SECTORS	1064U	/* room for DST_DISK_MAX_REGIONS */
-/* With more extents than that, each is a region, and the bitmap is in these last sectors instead. */
+/* With more extents than that, each is a region, and the bitmap is in these last sectors. */
 #define DST_DISK_HUGE_BITMAP_SECTORS 4232U
 /*
  * The rest of the metadata area has two sides, each for a whole extent map. Their granules

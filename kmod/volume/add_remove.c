@@ -469,7 +469,8 @@ static bool has_other_copies(const struct dstb_node_set *set, u32 of, u32 copies
 
 	for (i = 0; i < set->nr_data; i++)
 		counts[i] = i != of && (is_excused(set->nodes[i]) ||
-					(set->nodes[i]->ready && dstb_node_is_whole(set->nodes[i])));
+					(set->nodes[i]->ready &&
+					 dstb_node_is_whole(set->nodes[i])));
 	return dstb_map_has_copies(&set->map, counts, set->nr_data, of, copies);
 }
 

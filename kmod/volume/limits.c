@@ -124,7 +124,8 @@ int dstb_limits_check_node(const struct dstb_volume *vol, const struct dstb_node
  */
 void dstb_limits_shorten(struct dstb_volume *vol, const struct dstb_node *node)
 {
-	WRITE_ONCE(vol->set.max_sectors, min_not_zero(vol->set.max_sectors, node->disk.max_sectors));
+	WRITE_ONCE(vol->set.max_sectors,
+		   min_not_zero(vol->set.max_sectors, node->disk.max_sectors));
 }
 
 /* Sets the queue limits of a frozen volume. May sleep. */

@@ -101,7 +101,7 @@ static void shape(const u8 *data, size_t len, u8 flags)
 
 #define PIECES	8	/* of an extent */
 
-/* An entry has a word with its pieces, one with its flags and shards, its slots, and more shards. */
+/* An entry has a word with its pieces, one with flags and shards, its slots, and more shards. */
 static u32 words_of(const struct dstb_map *map)
 {
 	return 2 + map->geo.width + (map->geo.width > 6) + (map->geo.width > 14);

@@ -50,7 +50,7 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 }
 
 @test "disks without a command for zeroes start unwritten, and no zeroes cross the link" {
-	local before target
+	local before
 	policies mirror
 	patterns 15
 	far

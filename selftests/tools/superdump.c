@@ -402,7 +402,8 @@ static void check_bitmap_place(const char *path, const u8 *area)
 
 	if (dstb_disk_pick(area, &super, &why) == DSTB_DISK_VALID &&
 	    dstb_geometry_bitmap_sector(&super.geo) != DST_DISK_BITMAP_SECTOR)
-		fail(path, "the bitmap of a volume that can grow beyond 256 TiB is not supported", 0);
+		fail(path, "the bitmap of a volume that can grow beyond 256 TiB is not supported",
+		     0);
 }
 
 int main(int argc, char **argv)

@@ -489,7 +489,8 @@ static void add_rescue_problem(json_t *volume)
 /* A write would end the chance to get the data back. */
 static void advise_against_writing(json_t *problem, const json_t *node)
 {
-	bool here = json_is(node, "state", "in-sync");
+	const char *next = !json_is(node, "state", "in-sync") ? "Bring it back first" :
+		"Its version MAY BE OLD. To take it, run a repair with it as --source";
 
 	if (!problem)
 		return;
@@ -497,9 +498,7 @@ static void advise_against_writing(json_t *problem, const json_t *node)
 	json_object_set_new(problem, "text",
 			    json_sprintf("%s. But node %ju may still have them. %s",
 					 json_text(problem, "text"),
-					 (uintmax_t)json_number(node, "index"),
-					 !here ? "Bring it back first" :
-					 "Its version MAY BE OLD. To take it, run a repair with it as --source"));
+					 (uintmax_t)json_number(node, "index"), next));
 }
 
 static void add_kept_problem(json_t *volume, const json_t *node)
