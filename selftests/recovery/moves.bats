@@ -233,3 +233,18 @@ crash() {
 	writes $((14 << 40))
 	stop v
 }
+
+@test "figures: the map of 256 TiB with three copies takes at most 256 MiB of memory" {
+	policies mirror
+	available() { awk '$1 == "MemAvailable:" { print int($2 / 1024) }' /proc/meminfo; }
+	local before name
+	# These disks store nothing. Otherwise their maps would count, too.
+	for name in a b c; do disk $name $((257 << 20)) memory_backed=0 > /dev/null; done
+	before=$(available)
+	volume v --policy mirror --overwrite --size 256T /dev/{a,b,c}
+	writes $((255 << 40))
+	echo "# 256 TiB with three copies: $((before - $(available))) MiB" >&3
+	[ $((before - $(available))) -le 256 ]
+	volume_is v extent_size $((64 << 20))
+	stop v
+}
