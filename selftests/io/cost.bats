@@ -22,14 +22,15 @@ huge() {
 
 @test "random writes over 3 TiB reach 45 % of the rate over 2 GiB, and mark at most 64 GiB" {
 	policies mirror
-	disks=("$(huge a)" "$(huge b)")
-	volume v --policy mirror "${disks[@]}"
-	stop v
-	for disk in "${disks[@]}"; do "$BATS_TEST_DIRNAME/../build/superdump" --unmark "$disk"; done
-	dst volume assemble v "${disks[@]}"
-	iops 2G 64 12000    # sets the bits
+	volume v --policy mirror "$(huge a)" "$(huge b)"
 	# Depth 4 is four processes that pause after each write, so their writes do not arrive together.
 	apart=(--ioengine=psync --numjobs=4 --thread --thinktime=30us)
+	# The same writes come again below. So none of those is a first write.
+	iops 3T 32 20000
+	iops 3T 1 400 "${apart[@]}"
+	blkdiscard --zeroout --length 2G /dev/dst/v
+	quiet v
+	iops 2G 64 12000    # sets the bits
 	near=([4]=$(iops 2G 1 200 "${apart[@]}") [32]=$(iops 2G 32 4000))
 	far=([32]=$(iops 3T 32 20000) [4]=$(iops 3T 1 400 "${apart[@]}"))
 	dirty=$(volume_field v dirty)

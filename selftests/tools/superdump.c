@@ -25,7 +25,6 @@ static const char usage[] =
 	"       superdump --copy N DEVICE   copy 0 or 1, as JSON\n"
 	"       superdump --bitmap DEVICE   marked regions, a range FIRST-LAST a line\n"
 	"       superdump --map DEVICE      the extent map, and which sides have it, as JSON\n"
-	"       superdump --unmark DEVICE   clears the bitmap: a test skips the first resync\n"
 	"DEVICE may be a file. Status 0 whatever the medium holds, 1 when marks are damaged,\n"
 	"2 when it can't be read.\n";
 
@@ -371,20 +370,6 @@ static bool print_bitmap(const char *path, u8 *area)
 	return !damaged;
 }
 
-static void unmark(const char *path, u8 *area)
-{
-	struct dst_disk_bits *bitmap = (void *)(area + DST_DISK_BITMAP_SECTOR * 512);
-	const u64 words[DST_DISK_BITS_WORDS] = {};
-	int fd = open(path, O_WRONLY | O_SYNC | O_EXCL | O_CLOEXEC);
-	u32 n;
-
-	for (n = 0; n < DST_DISK_BITMAP_SECTORS; n++)
-		dstb_disk_bits_encode(&bitmap[n], n, le64_to_cpu(bitmap[n].stamp), words);
-	if (fd < 0 || pwrite(fd, area, AREA_BYTES, 0) != AREA_BYTES)
-		fail(path, "write", errno);
-	close(fd);
-}
-
 static void print(json_t *json)
 {
 	if (!json)
@@ -412,11 +397,10 @@ int main(int argc, char **argv)
 		{ "copy", required_argument, NULL, 'c' },
 		{ "bitmap", no_argument, NULL, 'b' },
 		{ "map", no_argument, NULL, 'm' },
-		{ "unmark", no_argument, NULL, 'u' },
 		{ "help", no_argument, NULL, 'h' },
 		{},
 	};
-	bool bitmap = false, map = false, clear = false;
+	bool bitmap = false, map = false;
 	int o, copy = -1;
 	bool ok = true;
 	u8 *area;
@@ -426,8 +410,6 @@ int main(int argc, char **argv)
 			bitmap = true;
 		} else if (o == 'm') {
 			map = true;
-		} else if (o == 'u') {
-			clear = true;
 		} else if (o == 'c' && (!strcmp(optarg, "0") || !strcmp(optarg, "1"))) {
 			copy = *optarg - '0';
 		} else {
@@ -440,11 +422,9 @@ int main(int argc, char **argv)
 		return 2;
 	}
 	area = read_area(argv[optind]);
-	if (clear || bitmap)
+	if (bitmap)
 		check_bitmap_place(argv[optind], area);
-	if (clear)
-		unmark(argv[optind], area);
-	else if (bitmap)
+	if (bitmap)
 		ok = print_bitmap(argv[optind], area);
 	else if (map)
 		print(map_json(argv[optind], area));
