@@ -22,6 +22,8 @@ took() {
 	took=$(((${EPOCHREALTIME/./} - begin) / 1000))
 }
 below() { [ "$2" -lt "$3" ] || { echo "$1: $2, which is not below $3"; return 1; }; }
+# alias_of_v: creates /dev/mapper/alias. blkdiscard locks the inode of its device, so each seek on that device waits for it.
+alias_of_v() { dm_linear alias /dev/dst/v > /dev/null; }
 # on DISK MIB FILE: the data area of the disk has the file at that offset
 on() { raw=1 got "$3" "$1" $((64 + $2)); }
 
@@ -40,13 +42,14 @@ on() { raw=1 got "$3" "$1" $((64 + $2)); }
 	equal written "$(written)" 4
 	zeroes /dev/dst/v 64M 6M
 	zeroes /dev/dst/v $(((70 << 20) + 4096)) 8M
-	background blkdiscard -f -z -o 128M -l 64M /dev/dst/v
+	alias_of_v
+	background blkdiscard -f -z -o 128M -l 64M /dev/mapper/alias
 	first=$background
 	sleep 0.05
 	# Its region needs a bit, too.
 	took writes $((70 << 20))
-	kill -0 "$first"
 	below "ms beside 64 MiB of zeroes" "$took" 150
+	kill -0 "$first"
 	wait "$first"
 }
 
@@ -81,7 +84,6 @@ on() { raw=1 got "$3" "$1" $((64 + $2)); }
 	patterns 2
 	a=$(loop_disk a 200M) b=$(loop_disk b 200M) c=$(loop_disk c 200M) d=$(loop_disk d 200M)
 	raw=1 put "$new" "$a" 66
-	raw=1 put "$new" "$c" 70
 	large spread --overwrite "$a" "$b" --size 128M
 	dstctl node suspend v 1
 	put "$old" /dev/dst/v 4
@@ -93,7 +95,7 @@ on() { raw=1 got "$3" "$1" $((64 + $2)); }
 	dstctl node replace v 1 "$c" --overwrite --wait
 	dstctl node add v "$d" --wait
 	dstctl node remove v 0 --wait
-	on "$c" 6 "$new"
+	for disk in "$c" "$d"; do below "MiB written to $disk" $(($(sectors_written "$disk") >> 11)) 12; done
 	for name in b c d; do below "MiB on $name" "$(space $name)" 12; done
 	got "$old" /dev/dst/v 4
 	got "$old" /dev/dst/v 100
@@ -129,10 +131,11 @@ on() { raw=1 got "$3" "$1" $((64 + $2)); }
 	large mirror "$(loop_disk a 200M)" dst://127.0.0.1/b --grace 20
 	put "$old" /dev/dst/v
 	put "$old" /dev/dst/v 64
+	alias_of_v
 	dstctl export remove --force b
 	background writes $((20 << 20))
 	local first=$background
-	background blkdiscard -f -o 66M -l 2M /dev/dst/v
+	background blkdiscard -f -o 66M -l 2M /dev/mapper/alias
 	sleep 1
 	within 1 got "$old" /dev/dst/v
 	within 1 cmp -n 2M -i 64M:0 /dev/dst/v "$old"
