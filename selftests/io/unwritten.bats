@@ -261,7 +261,7 @@ space() { du -m "$BATS_TEST_TMPDIR/$1.img" | awk '{ print $1 }'; }
 	policies mirror
 	a=$(loop_disk a 5G) b=$(loop_disk b 5G)
 	volume v --policy mirror "$a" "$b"
-	for ((i = 256; i < 1024; i++)); do echo "pwrite -q $((i * 4))m 4k"; done | xfs_io -d /dev/dst/v
+	for ((i = 1024; i < 4096; i++)); do echo "pwrite -q ${i}m 4k"; done | xfs_io -d /dev/dst/v
 	local generation discards written
 	written=$(volume_field v written)
 	generation=$(volume_field v generation) discards=$(awk '{ print $12 }' "/sys/block/${b#/dev/}/stat")
