@@ -199,19 +199,22 @@ breaks() {
 }
 
 @test "a mirror continues when one of its targets violates the protocol after each reconnect" {
-	local a
+	local a fault
 	a=$(disk a 64)
 	policies mirror
-	target named --sector 4096
-	volume v --policy mirror --grace 1 "$a" "dst+unix:///unknown-tag?socket=$sock"
 	numbered "$BATS_TEST_TMPDIR/numbers" 4
-	at_most 30 dd if="$BATS_TEST_TMPDIR/numbers" of=/dev/dst/v bs=1M oflag=direct conv=notrunc status=none
-	retry 10 volume_is v state degraded
-	got "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
-	node_has v 1 errors 1
-	equal local "$(node_field v 0 state)" in-sync
-	equal errors "$(node_field v 0 errors)" 0
-	at_most 30 dstctl volume stop v
+	target named --sector 4096
+	# It gives a wrong reply to the write itself, or to the zeroes before a first write.
+	for fault in unknown-tag zeroes-tag; do
+		volume v --policy mirror --grace 1 --overwrite "$a" "dst+unix:///$fault?socket=$sock"
+		at_most 30 dd if="$BATS_TEST_TMPDIR/numbers" of=/dev/dst/v bs=1M oflag=direct conv=notrunc status=none
+		retry 10 volume_is v state degraded
+		got "$BATS_TEST_TMPDIR/numbers" /dev/dst/v
+		[ $fault = zeroes-tag ] || node_has v 1 errors 1
+		equal local "$(node_field v 0 state)" in-sync
+		equal errors "$(node_field v 0 errors)" 0
+		at_most 30 dstctl volume stop v
+	done
 }
 
 @test "a mirror with --checksum continues when a target sends invalid digest replies" {

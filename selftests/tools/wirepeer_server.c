@@ -278,7 +278,7 @@ static bool misbehave(int fd, const struct dstb_wire_msg *cmd)
 		msg.length = 0;
 		return reply_with(fd, &msg, 0);
 	}
-	if (!strcmp(opt.mode, "unknown-tag"))
+	if (!strcmp(opt.mode, "unknown-tag") || !strcmp(opt.mode, "zeroes-tag"))
 		msg.tag = DEPTH + 5;
 	else if (!strcmp(opt.mode, "free-tag"))
 		msg.tag = (cmd->tag + 7) % DEPTH;
@@ -345,8 +345,12 @@ static bool misbehave(int fd, const struct dstb_wire_msg *cmd)
 
 static bool hits(const struct dstb_wire_msg *cmd)
 {
-	uint64_t n = cmd->op == DST_WIRE_WRITE_ZEROES ? cmd->length : cmd->length >> 9;
+	bool zeroes = cmd->op == DST_WIRE_WRITE_ZEROES;
+	uint64_t n = zeroes ? cmd->length : cmd->length >> 9;
 
+	/* A volume sends zeroes before a first write. Only one mode is about those. */
+	if (zeroes != !strcmp(opt.mode, "zeroes-tag"))
+		return false;
 	return strcmp(opt.mode, "good") && n && cmd->sector <= opt.sector &&
 	       opt.sector - cmd->sector < n;
 }
@@ -457,6 +461,7 @@ static const struct {
 	{ "close", serve_session },
 	{ "eio", serve_session },
 	{ "unknown-tag", serve_session },
+	{ "zeroes-tag", serve_session },
 	{ "free-tag", serve_session },
 	{ "short-reply", serve_session },
 	{ "long-reply", serve_session },
