@@ -71,6 +71,20 @@ static int parse(struct trial *t, struct genl_info *info)
 	return err;
 }
 
+/* A pass copies only what is written. The trial shows the cost for a full volume. */
+static void fill_volume(struct dstb_map *map)
+{
+	struct dstb_extent entry;
+	u32 extent;
+
+	for (extent = 0; extent < map->geo.nr_extents; extent++) {
+		dstb_map_get(map, extent, &entry);
+		entry.written = dstb_all_pieces(&map->geo);
+		dstb_map_set(map, extent, &entry);
+		cond_resched();
+	}
+}
+
 /* The nodes that are added later must be zero for the policy until then. */
 static int make_volume(struct trial *t, struct netlink_ext_ack *extack)
 {
@@ -184,6 +198,7 @@ static int run_trial(struct trial *t, struct genl_info *info)
 	err = parse(t, info) ?: make_volume(t, info->extack);
 	if (err)
 		return err;
+	fill_volume(&t->before);
 	err = change_nodes(t, &refusal);
 	if (err && !refusal._msg)
 		return err;
