@@ -39,6 +39,19 @@ def example(op):
 
 # ---- messages, and opening a session
 
+# This comes first. After a device has refused WRITE_ZEROES, its WELCOME has another bit.
+@rule("T1")
+def example_bytes(t):
+    """the example HELLO gets the example WELCOME, except for its random numbers"""
+    t.needs("example")
+    conn = t.dial()
+    conn.send(example(HELLO))
+    got, wanted = conn.gets(WELCOME).bytes, example(WELCOME)
+    ours = WELCOME_BODY.unpack(wanted[HEADER_BYTES:])
+    theirs = {**vars(WELCOME_BODY.unpack(got[HEADER_BYTES:])), "session": ours.session, "epoch": ours.epoch, "instance": ours.instance}
+    expect(got[:HEADER_BYTES] + WELCOME_BODY.pack(**theirs) == wanted, f"got {got.hex()}")
+
+
 @rule("T1")
 def replies(t):
     """each reply has the fields of its opcode, and the commands do what they say"""
@@ -62,18 +75,6 @@ def replies(t):
                f"reply to opcode {op}: {msg}")
         expect(conn.read(0) + conn.read(2 * SECTORS) == data[:BLOCK] + data[-BLOCK:], f"opcode {op} exceeds its range")
         expect(op == DISCARD or conn.read(SECTORS) == bytes(BLOCK), "WRITE_ZEROES leaves data")
-
-
-@rule("T1")
-def example_bytes(t):
-    """the example HELLO gets the example WELCOME, except for its random numbers"""
-    t.needs("example")
-    conn = t.dial()
-    conn.send(example(HELLO))
-    got, wanted = conn.gets(WELCOME).bytes, example(WELCOME)
-    ours = WELCOME_BODY.unpack(wanted[HEADER_BYTES:])
-    theirs = {**vars(WELCOME_BODY.unpack(got[HEADER_BYTES:])), "session": ours.session, "epoch": ours.epoch, "instance": ours.instance}
-    expect(got[:HEADER_BYTES] + WELCOME_BODY.pack(**theirs) == wanted, f"got {got.hex()}")
 
 
 @rule("T2")
