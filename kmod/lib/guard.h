@@ -10,7 +10,7 @@
 
 #ifdef __CHECKER__
 #undef guard
-#define guard(name) dstb_unseen_guard
+#define guard(...) dstb_unseen_guard
 #define dstb_unseen_guard(...) ((void)(0, ##__VA_ARGS__))
 #endif
 
