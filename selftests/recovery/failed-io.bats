@@ -450,10 +450,13 @@ failed_soon() {
 # Guards against: the same as in the next test, for a discard.
 @test "a discard that fails on the only copy returns an I/O error, and the node stays in sync" {
 	policies linear
-	disk a 16 discard=1 > /dev/null
-	dm_linear flaw /dev/a > /dev/null
+	# A part of a piece gets zeroes, if the disk has a command for that.
+	local a
+	a=$(loop_disk a 17M)
+	dm_linear flaw "$a" > /dev/null
 	volume v --policy linear /dev/mapper/flaw
-	dm_hole flaw /dev/a 4096 2048
+	writes $((2 << 20))
+	dm_hole flaw "$a" 4096 2048
 	eio blkdiscard --force -o 2M -l 512k /dev/dst/v
 	works 0
 	# A whole extent becomes unwritten, which needs nothing of its slot. The next write does.
