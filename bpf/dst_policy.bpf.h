@@ -125,7 +125,7 @@ static __always_inline bool dstb_fits(const struct dstb_layout_node *nodes,
 	return !(node->flags & DSTB_VIEW_LEAVING) && (node->free_slots || dstb_holds(where, i));
 }
 
-/* For place(): returns a holder that is not leaving, if possible one in sync; or -1. */
+/* For place(): returns a holder that is not leaving or abandoned, at best one in sync; or -1. */
 static __always_inline int dstb_best_holder(const struct dstb_layout_node *nodes,
 					    struct dstb_place *where)
 {
@@ -136,7 +136,7 @@ static __always_inline int dstb_best_holder(const struct dstb_layout_node *nodes
 		int holder = dstb_place_holder(where, k);
 		__u32 flags = dstb_node(nodes, holder)->flags;
 
-		if (flags & DSTB_VIEW_LEAVING)
+		if (flags & (DSTB_VIEW_LEAVING | DSTB_VIEW_ABANDONED))
 			continue;
 		if (flags & DSTB_VIEW_IN_SYNC)
 			return holder;

@@ -4,7 +4,7 @@
  *
  * Use it for a volume that is larger than a node. The nodes may have any sizes. There is no
  * redundancy: if a node is lost, its part of the volume is lost. Sequential I/O uses one node at a
- * time. An extent moves only if its node is removed.
+ * time. An extent moves only if its node is removed, or given up.
  *
  * It works like the built-in default. As an example, it shows a place() that keeps holders. It
  * needs no layout(), because the default is one copy on all nodes.
@@ -18,7 +18,7 @@ static __always_inline int find_room(const struct dstb_layout_node *nodes, __u32
 	bpf_for(i, 0, nr_nodes) {
 		const struct dstb_layout_node *node = dstb_node(nodes, i);
 
-		if (node->free_slots && !(node->flags & DSTB_VIEW_LEAVING))
+		if (node->free_slots && !(node->flags & (DSTB_VIEW_LEAVING | DSTB_VIEW_ABANDONED)))
 			return i;
 	}
 	return -1;

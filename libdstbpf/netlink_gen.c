@@ -68,6 +68,8 @@ static const struct dsti_attr_name node_names[] = {
 	{ DST_A_NODE_IRREPLACEABLE, "irreplaceable", NULL },
 	{ DST_A_NODE_KEEPS_LOST, "keeps-lost", NULL },
 	{ DST_A_NODE_FULL, "full", NULL },
+	{ DST_A_NODE_HEIR, "heir", NULL },
+	{ DST_A_NODE_ABANDONED, "abandoned", NULL },
 	{ 0 },
 };
 
@@ -170,6 +172,10 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_FAILED_READ_OFFSET, "failed-read-offset", NULL },
 	{ DST_A_VOLUME_FAILED_WRITES, "failed-writes", NULL },
 	{ DST_A_VOLUME_FAILED_WRITE_OFFSET, "failed-write-offset", NULL },
+	{ DST_A_VOLUME_UNAVAILABLE, "unavailable", NULL },
+	{ DST_A_VOLUME_LOST_EXTENTS, "lost-extents", NULL },
+	{ DST_A_VOLUME_OLD_EXTENTS, "old-extents", NULL },
+	{ DST_A_VOLUME_ABSENT, "absent", NULL },
 	{ 0 },
 };
 
@@ -238,6 +244,7 @@ static const struct dsti_attr_name map_names[] = {
 	{ DST_A_MAP_LEG, "leg", leg_names },
 	{ DST_A_MAP_EXTENT, "extent", NULL },
 	{ DST_A_MAP_UNWRITTEN, "unwritten", NULL },
+	{ DST_A_MAP_LOST, "lost", NULL },
 	{ 0 },
 };
 
@@ -354,6 +361,8 @@ const struct dsti_attr_name *dsti_attr_names(uint8_t cmd)
 	case DST_CMD_POLICY_TRY:
 		return trial_names;
 	case DST_CMD_NODE_SET:
+		return volume_names;
+	case DST_CMD_VOLUME_RESCUE:
 		return volume_names;
 	}
 	return NULL;
@@ -750,6 +759,12 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 		case DST_A_VOLUME_FAILED_WRITE_OFFSET:
 			info->failed_write_offset = dsti_u64(attr);
 			break;
+		case DST_A_VOLUME_UNAVAILABLE:
+			info->unavailable = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_LOST_EXTENTS:
+			info->lost_extents = dsti_u64(attr);
+			break;
 		}
 	}
 }
@@ -907,6 +922,12 @@ void dsti_decode_node(struct dsti_pool *pool, struct dsti_attrs attrs, struct ds
 		case DST_A_NODE_FULL:
 			info->full = true;
 			break;
+		case DST_A_NODE_HEIR:
+			info->heir = true;
+			break;
+		case DST_A_NODE_ABANDONED:
+			info->abandoned = true;
+			break;
 		}
 	}
 }
@@ -967,6 +988,9 @@ void dsti_decode_map(struct dsti_pool *pool, struct dsti_attrs attrs, struct dst
 			break;
 		case DST_A_MAP_UNWRITTEN:
 			info->unwritten = true;
+			break;
+		case DST_A_MAP_LOST:
+			info->lost = true;
 			break;
 		}
 	}

@@ -225,6 +225,7 @@ static int make(struct dst_handle *handle, uint8_t cmd, const struct dst_volume_
 		return -ENOMEM;
 	put_flag(nlh, DST_A_VOLUME_DEGRADED, opts->degraded);
 	put_flag(nlh, DST_A_VOLUME_RESCUE, opts->rescue);
+	put_flag(nlh, DST_A_VOLUME_DRY_RUN, opts->dry_run);
 	put_flag(nlh, DST_A_VOLUME_TAKEOVER, opts->takeover);
 	put_flag(nlh, DST_A_VOLUME_UNATTENDED, opts->unattended);
 	if (!put_spec(nlh, size, spec)) {
@@ -295,6 +296,23 @@ static void offer_policy(struct dst_handle *handle, const char *policy)
 		strcpy(handle->warning, before);
 }
 
+static void take_toll(const struct dsti_answer *answer, struct dst_toll *toll)
+{
+	const struct nlattr *tb[DST_A_VOLUME_MAX + 1] = { 0 }, *absent;
+
+	if (!toll || toll->sz < sizeof(*toll))
+		return;
+	if (answer->len)
+		dsti_parse(tb, DST_A_VOLUME_MAX, (void *)answer->buf);
+	absent = tb[DST_A_VOLUME_ABSENT];
+	memset(toll->absent, 0, sizeof(toll->absent));
+	if (absent && mnl_attr_get_payload_len(absent) == sizeof(toll->absent))
+		memcpy(toll->absent, mnl_attr_get_payload(absent), sizeof(toll->absent));
+	toll->old = dsti_u64(tb[DST_A_VOLUME_OLD_EXTENTS]);
+	toll->lost = dsti_u64(tb[DST_A_VOLUME_LOST_EXTENTS]);
+	toll->no_quorum = tb[DST_A_VOLUME_DEGRADED];
+}
+
 /* If the volume can't start without its policy, the kernel names it, and has changed nothing. */
 static int assemble(struct dst_handle *handle, const struct dst_volume_spec *spec,
 		    const struct dst_volume_assemble_opts *opts)
@@ -303,6 +321,7 @@ static int assemble(struct dst_handle *handle, const struct dst_volume_spec *spe
 	int err = make(handle, DST_CMD_VOLUME_ASSEMBLE, spec, opts, &answer);
 
 	if (!err) {
+		take_toll(&answer, opts->toll);
 		offer_policy(handle, named_policy(&answer));
 	} else if (err == -ENOPKG && answer.len) {
 		err = dsti_require_policy(handle, named_policy(&answer));
@@ -327,6 +346,33 @@ int dst_volume__assemble(struct dst_handle *handle, const struct dst_volume_spec
 				  "can't assemble volume %s with these options: %s", spec->name,
 				  why);
 	return assemble(handle, spec, &known);
+}
+
+int dst_volume__rescue(struct dst_handle *handle, const char *name,
+		       const struct dst_volume_rescue_opts *opts)
+{
+	struct dst_volume_rescue_opts known;
+	int err = dsti_opts(handle, opts, &known, DSTI_KNOWN(dst_volume_rescue_opts));
+	struct dsti_answer answer = { 0 };
+	struct nlmsghdr *nlh;
+
+	if (!err)
+		err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
+	if (err)
+		return err;
+	nlh = dsti_request(handle, DST_CMD_VOLUME_RESCUE, 0, NULL);
+	if (!nlh)
+		return -handle->err;
+	mnl_attr_put_strz(nlh, DST_A_VOLUME_NAME, name);
+	put_flag(nlh, DST_A_VOLUME_DRY_RUN, known.dry_run);
+	if (known.agreed)
+		mnl_attr_put(nlh, DST_A_VOLUME_ABSENT, sizeof(known.agreed->absent),
+			     known.agreed->absent);
+	err = dsti_talk(handle, nlh, &answer);
+	if (!err)
+		take_toll(&answer, known.toll);
+	free(answer.buf);
+	return err;
 }
 
 int dst_volume__attach(struct dst_handle *handle, const struct dst_volume_spec *spec,
@@ -641,4 +687,41 @@ int dst_volume__map(struct dst_handle *handle, const char *name, uint64_t sector
 	mnl_attr_put_strz(nlh, DST_A_MAP_VOLUME, name);
 	mnl_attr_put_u64(nlh, DST_A_MAP_SECTOR, sector);
 	return dsti_talk_each(handle, nlh, visit_map, &call);
+}
+
+struct lost_call {
+	struct map_call call;
+	uint32_t next;	/* the extent after the last one that was found */
+};
+
+static int visit_lost(const struct dst_map_info *info, void *arg)
+{
+	struct lost_call *lost = arg;
+
+	lost->next = info->extent + 1;
+	return lost->call.fn(info, lost->call.arg);
+}
+
+int dst_lost_extent__for_each(struct dst_handle *handle, const char *name,
+			      int (*fn)(const struct dst_map_info *info, void *arg), void *arg)
+{
+	int err = dsti_check_name(handle, "volume", name, DST_VOLUME_NAME_MAX);
+	struct lost_call lost = { .call = { fn, arg } };
+	struct map_call call = { visit_lost, &lost };
+	struct nlmsghdr *nlh;
+	uint32_t first;
+
+	while (!err) {
+		nlh = dsti_request(handle, DST_CMD_MAP_GET, 0, NULL);
+		if (!nlh)
+			return -handle->err;
+		first = lost.next;
+		mnl_attr_put_strz(nlh, DST_A_MAP_VOLUME, name);
+		mnl_attr_put_u32(nlh, DST_A_MAP_EXTENT, first);
+		put_flag(nlh, DST_A_MAP_LOST, true);
+		err = dsti_talk_each(handle, nlh, visit_map, &call);
+		if (lost.next == first)
+			return err == -ENODATA ? 0 : err;
+	}
+	return err;
 }

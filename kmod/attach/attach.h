@@ -26,12 +26,14 @@ enum dstb_request_bit {
  * @forward:	takes the requests of the standbys of a shared volume
  * @disk:	of the volume, with a reference
  * @contact:	jiffies at which it last had a quorum and a copy in sync
+ * @unrivalled:	jiffies at which it last had all extents, or no standby was ready
  * @generation:	of the volume, when the attachment last copied its nodes
  */
 struct dstb_primary {
 	struct dstb_forward forward;
 	struct gendisk *disk;
 	unsigned long contact;
+	unsigned long unrivalled;
 	u64 generation;
 };
 

@@ -90,6 +90,7 @@ static void read_super(struct dstb_watched *w)
 	int err = super ? dstb_super_read(w->node, super, &state, &why) : -ENOMEM;
 
 	w->read_time = jiffies;
+	WRITE_ONCE(w->answered, jiffies);
 	if (!err && state == DSTB_DISK_VALID) {
 		publish(w, super, "");
 		return;

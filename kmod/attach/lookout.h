@@ -12,6 +12,7 @@
  * @node:	the node. Only @work opens and closes it
  * @work:	connects, and reads the superblock
  * @lost:	its session has ended, or must end
+ * @answered:	jiffies at which its disk has last ended a read
  * @read_time:	jiffies at which the superblock was read
  * @was_silent:	its writers were silent then
  * @super:	its superblock; NULL if it has no valid one, or is not connected
@@ -21,6 +22,7 @@ struct dstb_watched {
 	struct dstb_node *node;
 	struct delayed_work work;
 	bool lost;
+	unsigned long answered;
 	unsigned long read_time;
 	bool was_silent;
 	struct dstb_super *super;

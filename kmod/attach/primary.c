@@ -91,7 +91,9 @@ int dstb_primary_begin(struct dstb_attachment *att, struct dstb_volume *vol,
 	if (!percpu_ref_tryget_live(&vol->users))
 		return dstb_error(extack, -ENODEV, "the volume was stopped meanwhile");
 	kref_get(&vol->kref);
-	att->primary = (struct dstb_primary) { .disk = vol->path.disk, .contact = jiffies };
+	att->primary = (struct dstb_primary) {
+		.disk = vol->path.disk, .contact = jiffies, .unrivalled = jiffies,
+	};
 	INIT_LIST_HEAD(&att->primary.forward.list);
 	get_device(disk_to_dev(vol->path.disk));
 	mutex_lock(&att->lock);
@@ -202,12 +204,41 @@ static bool is_cut_off(struct dstb_attachment *att)
 	       !dstb_export_instance_of(att->client.net, home);
 }
 
+static bool serves_any(const struct dstb_node_set *set)
+{
+	const struct dstb_member *m = set->core->members;
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++)
+		if (m[i].link == DSTB_LINK_READY && set->map.used[i] &&
+		    (m[i].data == DSTB_DATA_IN_SYNC || m[i].rank))
+			return true;
+	return false;
+}
+
+/*
+ * An assembly needs a copy of each extent. So a primary keeps the part that it has, unless a
+ * standby is still ready after it has read all nodes again.
+ */
+static bool has_enough_data(struct dstb_attachment *att)
+{
+	struct dstb_node_set *set = &att->vol->set;
+	bool alone = !dstb_watch_standbys(set);
+
+	guard(spinlock_irq)(&set->lock);
+	if (!serves_any(set))
+		return false;
+	if (alone || !dstb_core_count_unavailable(set->core))
+		att->primary.unrivalled = jiffies;
+	return jiffies - att->primary.unrivalled < 2 * DSTB_READ_AGAIN;
+}
+
 /* Returns why the primary must step down, or NULL. The volume is held. */
 static const char *check(struct dstb_attachment *att)
 {
 	struct dstb_volume *vol = att->vol;
 	u32 ms = READ_ONCE(vol->set.client.failover_ms);
-	bool has_data = dstb_member_has_data(&vol->set);
+	bool has_data = has_enough_data(att);
 	unsigned long contact;
 
 	if (READ_ONCE(vol->state) == DST_VOLUME_STATE_FENCED)

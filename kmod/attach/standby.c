@@ -21,6 +21,7 @@
 #define TURN		(RANK_DELAY / 4)
 #define NOTICE		(HZ + POLL) /* a standby learns of a release with its next PING */
 #define REREAD		(3 * HZ / 2) /* until the lookout reads a node that has fallen silent */
+#define OVERDUE		(DSTB_READ_AGAIN + 5 * HZ) /* a disk that was not read for so long hangs */
 #define HAND_OVER_LIMIT	(DSTB_HAND_OVER_WAIT + HZ / 4) /* then the primary has not released */
 
 /**
@@ -181,6 +182,35 @@ static const char *outcome_text(const struct survey *s, bool has_primary)
 	}
 }
 
+/*
+ * Returns false if some extent may have no current copy on the nodes that this machine reaches. A
+ * standby has no map, so it assumes that any nodes may share an extent.
+ */
+static bool reaches_all_data(struct dstb_attachment *att)
+{
+	const struct dstb_record *record = &att->super->label.record;
+	DECLARE_BITMAP(reached, DSTB_MAX_NODES + 1) = {};
+	const struct dstb_super *super;
+	u32 missing = 0, stale = 0, i;
+
+	guard(mutex)(&att->lookout->lock);
+	for (i = 0; i < att->lookout->nr; i++) {
+		super = dstb_sight_super(att, i);
+		if (super && is_silent(att->lookout, i, 0) &&
+		    jiffies - READ_ONCE(att->lookout->nodes[i].answered) < OVERDUE)
+			__set_bit(dstb_record_find(record, super->label.id), reached);
+	}
+	for (i = 0; i < record->nr && !dstb_record_is_witness(record, i); i++) {
+		if (record->entries[i].rank && !test_bit(i, reached))
+			return false;
+		if (dstb_record_in_sync(record, i))
+			missing += !test_bit(i, reached);
+		else
+			stale++;
+	}
+	return !missing || missing + stale < att->super->geo.copies;
+}
+
 /* The primary counts only the standbys that would take over. */
 static void tell_ready(struct dstb_lookout *lookout, bool ready)
 {
@@ -197,11 +227,12 @@ static bool judge(struct dstb_attachment *att, struct survey *s)
 {
 	u32 hearing = count_hearing(att);
 	bool has_primary = 2 * hearing >= att->super->label.record.nr;
+	bool has_data = reaches_all_data(att);
 	const char *why, *obstacle;
 
 	elect(att, s, 0, has_primary);
 	why = abstains(att, s);
-	tell_ready(att->lookout, !why);
+	tell_ready(att->lookout, !why && has_data);
 	if (has_primary) {
 		att->standby.error[0] = 0;
 		att->standby.tries = 0;
@@ -213,6 +244,8 @@ static bool judge(struct dstb_attachment *att, struct survey *s)
 		obstacle = "it reaches only some nodes, and one of them still hears a primary";
 	else
 		obstacle = outcome_text(s, has_primary);
+	if (!obstacle && !has_data)
+		obstacle = "it does not reach a node that may have the last copy of some data";
 	guard(mutex)(&att->lock);
 	att->standby.has_primary = has_primary;
 	strscpy(att->reason, why ?: obstacle ?: att->standby.error);

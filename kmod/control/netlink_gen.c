@@ -49,7 +49,7 @@ const struct nla_policy dstb_addr_nl_policy[DST_A_ADDR_RESOLVE + 1] = {
 	[DST_A_ADDR_RESOLVE] = { .type = NLA_FLAG, },
 };
 
-const struct nla_policy dstb_node_nl_policy[DST_A_NODE_FULL + 1] = {
+const struct nla_policy dstb_node_nl_policy[DST_A_NODE_ABANDONED + 1] = {
 	[DST_A_NODE_INDEX] = { .type = NLA_U32, },
 	[DST_A_NODE_PATH] = { .type = NLA_NUL_STRING, .len = 255, },
 	[DST_A_NODE_ADDR] = NLA_POLICY_NESTED(dstb_addr_nl_policy),
@@ -100,6 +100,8 @@ const struct nla_policy dstb_node_nl_policy[DST_A_NODE_FULL + 1] = {
 	[DST_A_NODE_IRREPLACEABLE] = { .type = NLA_FLAG, },
 	[DST_A_NODE_KEEPS_LOST] = { .type = NLA_FLAG, },
 	[DST_A_NODE_FULL] = { .type = NLA_FLAG, },
+	[DST_A_NODE_HEIR] = { .type = NLA_FLAG, },
+	[DST_A_NODE_ABANDONED] = { .type = NLA_FLAG, },
 };
 
 const struct nla_policy dstb_param_nl_policy[DST_A_PARAM_VALUE + 1] = {
@@ -169,6 +171,7 @@ static const struct nla_policy dstb_volume_assemble_nl_policy[DST_A_VOLUME_RESYN
 	[DST_A_VOLUME_UNATTENDED] = { .type = NLA_FLAG, },
 	[DST_A_VOLUME_KEY] = { .type = NLA_NUL_STRING, .len = 31, },
 	[DST_A_VOLUME_PREFER] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_VOLUME_SUSPEND - do */
@@ -271,10 +274,12 @@ static const struct nla_policy dstb_session_get_nl_policy[DST_A_EXPORT_NAME + 1]
 };
 
 /* DST_CMD_MAP_GET - do */
-static const struct nla_policy dstb_map_get_nl_policy[DST_A_MAP_NR_SECTORS + 1] = {
+static const struct nla_policy dstb_map_get_nl_policy[DST_A_MAP_LOST + 1] = {
 	[DST_A_MAP_VOLUME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_MAP_SECTOR] = { .type = NLA_U64, },
 	[DST_A_MAP_NR_SECTORS] = { .type = NLA_U32, },
+	[DST_A_MAP_EXTENT] = { .type = NLA_U32, },
+	[DST_A_MAP_LOST] = { .type = NLA_FLAG, },
 };
 
 /* DST_CMD_NODE_ADD - do */
@@ -385,6 +390,13 @@ static const struct nla_policy dstb_node_set_nl_policy[DST_A_VOLUME_DRY_RUN + 1]
 	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
 	[DST_A_VOLUME_NODE] = NLA_POLICY_NESTED(dstb_node_nl_policy),
 	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
+};
+
+/* DST_CMD_VOLUME_RESCUE - do */
+static const struct nla_policy dstb_volume_rescue_nl_policy[DST_A_VOLUME_ABSENT + 1] = {
+	[DST_A_VOLUME_NAME] = { .type = NLA_NUL_STRING, .len = 27, },
+	[DST_A_VOLUME_DRY_RUN] = { .type = NLA_FLAG, },
+	[DST_A_VOLUME_ABSENT] = NLA_POLICY_EXACT_LEN(32),
 };
 
 /* Ops table for dst */
@@ -556,7 +568,7 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.pre_doit	= dstb_nl_do_admin,
 		.doit		= dstb_nl_map_get_doit,
 		.policy		= dstb_map_get_nl_policy,
-		.maxattr	= DST_A_MAP_NR_SECTORS,
+		.maxattr	= DST_A_MAP_LOST,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 	{
@@ -661,6 +673,14 @@ static const struct genl_split_ops dstb_nl_ops[] = {
 		.doit		= dstb_nl_node_set_doit,
 		.policy		= dstb_node_set_nl_policy,
 		.maxattr	= DST_A_VOLUME_DRY_RUN,
+		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
+	},
+	{
+		.cmd		= DST_CMD_VOLUME_RESCUE,
+		.pre_doit	= dstb_nl_do_admin,
+		.doit		= dstb_nl_volume_rescue_doit,
+		.policy		= dstb_volume_rescue_nl_policy,
+		.maxattr	= DST_A_VOLUME_ABSENT,
 		.flags		= GENL_ADMIN_PERM | GENL_CMD_CAP_DO,
 	},
 };

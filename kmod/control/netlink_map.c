@@ -12,13 +12,36 @@ static int put_flag(struct sk_buff *skb, int type, bool set)
 	return set ? nla_put_flag(skb, type) : 0;
 }
 
+static u32 count_serving(const struct dstb_core *core, u32 extent)
+{
+	struct dstb_extent entry;
+	u32 nr = 0, k;
+
+	dstb_map_get(core->map, extent, &entry);
+	for (k = 0; k < entry.nr; k++)
+		nr += dstb_core_serves(core, &entry, dstb_slot_node(entry.slots[k]));
+	return nr;
+}
+
+/* An heir serves only extents that have no holder in sync. Lost extents need no copy. */
 static u32 count_least_copies(const struct dstb_node_set *set)
 {
-	u32 copies = dstb_map_fewest(&set->map);
+	u32 copies = dstb_map_fewest(&set->map), extent;
 
 	while (copies && !dstb_nodes_have_data(set, DSTB_ANY_NODE, DSTB_LINK_READY, copies))
 		copies--;
+	if (copies && !set->map.nr_lost)
+		return copies;
+	copies = dstb_map_most(&set->map);
+	for (extent = 0; copies && extent < set->map.geo.nr_extents; extent++)
+		if (!(dstb_map_flags(&set->map, extent) & DST_DISK_EXTENT_LOST))
+			copies = min(copies, count_serving(set->core, extent));
 	return copies;
+}
+
+static int put_extent_bytes(struct sk_buff *skb, int type, const struct dstb_geometry *geo, u32 nr)
+{
+	return dstb_netlink_put_bytes(skb, type, min(dstb_extent_sectors(geo, nr), geo->capacity));
 }
 
 /* This counts only slots. A policy may also need them in a certain zone. */
@@ -61,6 +84,9 @@ static int put_extents(struct sk_buff *skb, struct dstb_node_set *set)
 					 geo->capacity)) ?:
 	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_DOUBTFUL,
 				     dstb_extent_sectors(geo, set->map.nr_doubted)) ?:
+	      put_extent_bytes(skb, DST_A_VOLUME_UNAVAILABLE, geo,
+			       dstb_core_count_unavailable(set->core)) ?:
+	      put_extent_bytes(skb, DST_A_VOLUME_LOST_EXTENTS, geo, set->map.nr_lost) ?:
 	      nla_put_u32(skb, DST_A_VOLUME_LEAST_COPIES, count_least_copies(set)) ?:
 	      put_flag(skb, DST_A_VOLUME_ROOM_TO_HEAL, has_room_to_heal(set));
 	spin_unlock_irq(&set->lock);
@@ -148,6 +174,7 @@ static int put_legs(struct sk_buff *skb, struct dstb_node_set *set, u64 sector, 
 {
 	const struct dstb_geometry *geo = &set->map.geo;
 	u64 run, address = dstb_address_of(geo, sector, &run);
+	bool lost = dstb_map_flags(&set->map, address >> geo->shift) & DST_DISK_EXTENT_LOST;
 	struct dstb_placement place;
 	u32 i;
 
@@ -157,7 +184,8 @@ static int put_legs(struct sk_buff *skb, struct dstb_node_set *set, u64 sector, 
 	    nla_put_u64_64bit(skb, DST_A_MAP_SECTOR, sector, 0) ||
 	    nla_put_u32(skb, DST_A_MAP_NR_SECTORS, place.nr_sectors) ||
 	    nla_put_u32(skb, DST_A_MAP_EXTENT, address >> geo->shift) ||
-	    put_flag(skb, DST_A_MAP_UNWRITTEN, !dstb_map_has_data(&set->map, address)))
+	    put_flag(skb, DST_A_MAP_LOST, lost) ||
+	    put_flag(skb, DST_A_MAP_UNWRITTEN, !lost && !dstb_map_has_data(&set->map, address)))
 		return -EMSGSIZE;
 	for (i = 0; i < place.nr_legs; i++) {
 		const struct dstb_leg_addr *leg = &place.legs[i];
@@ -172,6 +200,23 @@ static int put_legs(struct sk_buff *skb, struct dstb_node_set *set, u64 sector, 
 	return 0;
 }
 
+/* Finds the start of the first lost extent from the one in the request on. */
+static int find_lost(struct genl_info *info, const struct dstb_map *map, u64 *sector, u32 *nr)
+{
+	u32 extent = dstb_netlink_u32(info->attrs[DST_A_MAP_EXTENT], 0);
+	const struct dstb_geometry *geo = &map->geo;
+
+	for (; map->nr_lost && extent < geo->nr_extents; extent++) {
+		if (!(dstb_map_flags(map, extent) & DST_DISK_EXTENT_LOST))
+			continue;
+		*sector = dstb_sector_of(geo, dstb_extent_sectors(geo, extent));
+		*nr = min(dstb_extent_sectors(geo, 1), geo->capacity - *sector);
+		if (*sector < geo->capacity)
+			return 0;
+	}
+	return dstb_error(info->extack, -ENODATA, "no further extent is lost");
+}
+
 static int put_run(struct sk_buff *skb, struct genl_info *info, struct dstb_volume *vol)
 {
 	u64 sector;
@@ -179,7 +224,9 @@ static int put_run(struct sk_buff *skb, struct genl_info *info, struct dstb_volu
 	int err;
 
 	spin_lock_irq(&vol->set.lock);
-	err = map_range(info, vol, &sector, &nr) ?: put_legs(skb, &vol->set, sector, nr);
+	err = info->attrs[DST_A_MAP_LOST] ? find_lost(info, &vol->set.map, &sector, &nr) :
+					    map_range(info, vol, &sector, &nr);
+	err = err ?: put_legs(skb, &vol->set, sector, nr);
 	spin_unlock_irq(&vol->set.lock);
 	return err;
 }

@@ -203,7 +203,18 @@ static int parse_assemble(struct genl_info *info, struct dstb_volume_config *cfg
 		cfg->risk = DSTB_RISK_RESCUE;
 	else if (info->attrs[DST_A_VOLUME_DEGRADED])
 		cfg->risk = DSTB_RISK_DEGRADED;
+	cfg->rescue.dry_run = info->attrs[DST_A_VOLUME_DRY_RUN];
+	if (cfg->rescue.dry_run && cfg->risk != DSTB_RISK_RESCUE)
+		return dstb_error(info->extack, -EINVAL, "assemble: a dry run needs rescue");
 	return parse_common(info, true, cfg);
+}
+
+static int put_rescue(struct sk_buff *skb, const struct dstb_rescue *rescue)
+{
+	return dstb_netlink_put_bytes(skb, DST_A_VOLUME_OLD_EXTENTS, rescue->old) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_LOST_EXTENTS, rescue->lost) ?:
+	       nla_put(skb, DST_A_VOLUME_ABSENT, sizeof(rescue->absent), rescue->absent) ?:
+	       rescue->forks ? nla_put_flag(skb, DST_A_VOLUME_DEGRADED) : 0;
 }
 
 static int put_policy(struct sk_buff *skb, const struct dstb_binding *binding)
@@ -256,6 +267,11 @@ static int make_volume(struct genl_info *info, bool assemble)
 		err = dstb_attach_raw(genl_info_net(info), cfg, info->extack);
 	else if (!err)
 		err = dstb_attach_make(genl_info_net(info), cfg, assemble, &vol, info->extack);
+	if (err == -ECANCELED && cfg->rescue.dry_run)
+		err = 0;
+	/* The reply has room for that. */
+	if (!err && cfg->risk == DSTB_RISK_RESCUE)
+		put_rescue(reply, &cfg->rescue);
 	/* Only the superblocks know the policy, and the sender needs its name to load it. */
 	if (err == -ENOPKG && assemble)
 		dstb_netlink_reply_end(reply, info,
@@ -276,6 +292,29 @@ int dstb_nl_volume_create_doit(struct sk_buff *skb, struct genl_info *info)
 int dstb_nl_volume_assemble_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return make_volume(info, true);
+}
+
+int dstb_nl_volume_rescue_doit(struct sk_buff *skb, struct genl_info *info)
+{
+	struct dstb_rescue *rescue __free(kfree) = kzalloc(sizeof(*rescue), GFP_KERNEL);
+	const struct nlattr *absent = info->attrs[DST_A_VOLUME_ABSENT];
+	struct dstb_volume *vol;
+	struct sk_buff *reply;
+	int err;
+
+	if (!rescue)
+		return -ENOMEM;
+	rescue->dry_run = info->attrs[DST_A_VOLUME_DRY_RUN];
+	rescue->has_absent = absent;
+	if (absent)
+		nla_memcpy(rescue->absent, absent, sizeof(rescue->absent));
+	vol = dstb_netlink_get_volume(info, info->attrs[DST_A_VOLUME_NAME]);
+	if (IS_ERR(vol))
+		return PTR_ERR(vol);
+	reply = dstb_netlink_reply_new(info);
+	err = reply ? dstb_volume_rescue(vol, rescue, info->extack) : -ENOMEM;
+	dstb_netlink_put_volume(vol);
+	return dstb_netlink_reply_end(reply, info, err ?: put_rescue(reply, rescue));
 }
 
 int dstb_nl_volume_attach_doit(struct sk_buff *skb, struct genl_info *info)

@@ -90,10 +90,11 @@ static void put_node(struct dst_disk_node *disk, const struct dstb_super_node *n
 	disk->size = cpu_to_le64(node->size);
 	disk->weight = cpu_to_le32(node->weight);
 	disk->zone = cpu_to_le32(node->zone);
-	disk->flags = cpu_to_le32((node->leaving ? DST_DISK_NODE_LEAVING : 0) |
+	disk->flags = cpu_to_le16((node->leaving ? DST_DISK_NODE_LEAVING : 0) |
 				  (node->excused ? DST_DISK_NODE_EXCUSED : 0) |
 				  (node->async ? DST_DISK_NODE_ASYNC : 0));
 	disk->outdated = cpu_to_le32(node->outdated);
+	disk->blank = cpu_to_le32(node->blank);
 	disk->location = node->location;
 }
 
@@ -140,7 +141,8 @@ static void put_label(struct dst_disk_super *disk, const struct dstb_label *labe
 		disk->forks[i].from = put_gen(record->forks[i].from);
 	}
 	for (i = 0; i < record->nr; i++) {
-		disk->nodes[i].flags |= cpu_to_le32(record->entries[i].flags);
+		disk->nodes[i].flags |= cpu_to_le16(record->entries[i].flags);
+		disk->nodes[i].rank = cpu_to_le16(record->entries[i].rank);
 		disk->nodes[i].gen = put_gen(record->entries[i].gen);
 		disk->nodes[i].stamp = cpu_to_le64(record->entries[i].stamp);
 	}
@@ -268,11 +270,16 @@ static const char *check_unused(const struct dst_disk_super *disk)
 	for (i = 0; i < nr_nodes; i++) {
 		const struct dst_disk_node *node = &disk->nodes[i];
 
-		if (le32_to_cpu(node->flags) & ~(DST_DISK_NODE_IN_SYNC | DST_DISK_NODE_WITNESS |
+		if (le16_to_cpu(node->flags) & ~(DST_DISK_NODE_IN_SYNC | DST_DISK_NODE_WITNESS |
 						 DST_DISK_NODE_INVALID | DST_DISK_NODE_NEW |
 						 DST_DISK_NODE_SYNCING | NOT_IN_RECORD |
-						 DST_DISK_NODE_INCONSISTENT))
+						 DST_DISK_NODE_INCONSISTENT |
+						 DST_DISK_NODE_ABANDONED))
 			return "unknown flag of a node";
+		if (le16_to_cpu(node->rank) > 0xff ||
+		    (node->rank &&
+		     le16_to_cpu(node->flags) & (DST_DISK_NODE_IN_SYNC | DST_DISK_NODE_WITNESS)))
+			return "invalid rank of a node";
 	}
 	return NULL;
 }
@@ -284,9 +291,10 @@ static void get_node(struct dstb_super_node *node, const struct dst_disk_node *d
 	node->weight = le32_to_cpu(disk->weight);
 	node->zone = le32_to_cpu(disk->zone);
 	node->outdated = le32_to_cpu(disk->outdated);
-	node->leaving = le32_to_cpu(disk->flags) & DST_DISK_NODE_LEAVING;
-	node->excused = le32_to_cpu(disk->flags) & DST_DISK_NODE_EXCUSED;
-	node->async = le32_to_cpu(disk->flags) & DST_DISK_NODE_ASYNC;
+	node->blank = le32_to_cpu(disk->blank);
+	node->leaving = le16_to_cpu(disk->flags) & DST_DISK_NODE_LEAVING;
+	node->excused = le16_to_cpu(disk->flags) & DST_DISK_NODE_EXCUSED;
+	node->async = le16_to_cpu(disk->flags) & DST_DISK_NODE_ASYNC;
 	node->location = disk->location;
 }
 
@@ -342,7 +350,8 @@ static void get_label(struct dstb_label *label, const struct dst_disk_super *dis
 	}
 	for (i = 0; i < record->nr; i++) {
 		record->entries[i].id = dstb_disk_id(disk->nodes[i].uuid);
-		record->entries[i].flags = le32_to_cpu(disk->nodes[i].flags) & ~NOT_IN_RECORD;
+		record->entries[i].flags = le16_to_cpu(disk->nodes[i].flags) & ~NOT_IN_RECORD;
+		record->entries[i].rank = le16_to_cpu(disk->nodes[i].rank);
 		record->entries[i].gen = get_gen(disk->nodes[i].gen);
 		record->entries[i].stamp = le64_to_cpu(disk->nodes[i].stamp);
 	}

@@ -14,6 +14,7 @@ struct dstb_super_node {
 	u32 weight;
 	u32 zone;
 	u32 outdated;			/* see struct dst_disk_node */
+	u32 blank;			/* likewise */
 	bool leaving;			/* DST_DISK_NODE_LEAVING */
 	bool async;			/* DST_DISK_NODE_ASYNC */
 	bool excused;			/* DST_DISK_NODE_EXCUSED */

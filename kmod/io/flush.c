@@ -3,6 +3,7 @@
  * A flush goes to each node in service that has acknowledged writes in a volatile cache (R7).
  */
 #include "io/io.h"
+#include "node/heirs.h"
 
 /* Only a volume that is dead gives a last copy up. Its acknowledged data is not flushed then. */
 static bool flush_lost_data(const struct dstb_io *io)
@@ -56,6 +57,55 @@ static bool flush_skipped_node(const struct dstb_io *io)
 	return false;
 }
 
+static void flush_end(struct dstb_io *io, blk_status_t status)
+{
+	if (!status && bio_sectors(io->req.bio)) {
+		dstb_io_meter(io);
+		queue_flush_data(io);
+	} else {
+		dstb_io_finish(io, status);
+	}
+}
+
+static bool has_missed_cache(const struct dstb_leg *leg)
+{
+	return leg->state != LEG_DONE && dstb_node_is_unflushed(leg->node);
+}
+
+/* Returns true if an extent needs the cache of a node, because it has too few other copies. */
+static bool needs_cache(struct dstb_io_path *path, const struct dstb_node *node, u32 extent)
+{
+	if (!dstb_gate_is_cached(&path->wi->gates, extent, READ_ONCE(node->disk.epoch)))
+		return false;
+	scoped_guard(spinlock_irq, &path->set->lock)
+		if (!dstb_map_holds(&path->set->map, extent, node->index))
+			return false;
+	return dstb_node_is_heir_of(node, extent) ||
+	       (dstb_nodes_access(path->set, extent, true) &&
+		!dstb_node_has_mark(node, DSTB_MARK_ABANDONED));
+}
+
+/* Ends a flush, unless it must wait for writes that only the cache of a missing node has. */
+static void check_caches(struct dstb_io *io)
+{
+	struct dstb_node_set *set = io->path->set;
+	u32 extent, i;
+
+	for (i = 0; i < set->nr_data; i++) {
+		if (!has_missed_cache(&io->legs[i]))
+			continue;
+		for (extent = 0; extent < set->map.geo.nr_extents; extent++) {
+			if (needs_cache(io->path, set->nodes[i], extent)) {
+				dstb_io_hold_flush(io);
+				return;
+			}
+		}
+		cond_resched();
+	}
+	/* A node that has returned meanwhile may have reported a loss. */
+	flush_end(io, flush_lost_cache(io) ? BLK_STS_IOERR : BLK_STS_OK);
+}
+
 /* Ends, parks or repeats a flush whose legs have all ended. Any context. */
 void dstb_flush_done(struct dstb_io *io)
 {
@@ -71,16 +121,12 @@ void dstb_flush_done(struct dstb_io *io)
 	}
 	if (dstb_io_park(io, &status))
 		return;
-	if (!status && !dstb_io_skip_nodes(io)) {
+	if (!status && !dstb_io_skip_nodes(io))
 		dstb_io_later(io, dstb_flush_go);
-	} else if (!status && dstb_io_lacks_copies(io->path)) {
-		dstb_io_again(io);
-	} else if (!status && bio_sectors(io->req.bio)) {
-		dstb_io_meter(io);
-		queue_flush_data(io);
-	} else {
-		dstb_io_finish(io, status);
-	}
+	else if (!status && dstb_nodes_some_wait(io->path->set))
+		dstb_io_later(io, check_caches);
+	else
+		flush_end(io, status);
 }
 
 /*

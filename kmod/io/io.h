@@ -108,8 +108,6 @@ enum dstb_leg_state {
 	LEG_FAILED,	/* its node has failed or refused it; a read also if it was not reachable */
 };
 
-#define DSTB_NO_EXTENT	U32_MAX
-
 /* A request of the block device. It holds one reference of path->inflight. */
 struct dstb_io {
 	struct dstb_request req;	/* the part that nodes see */
@@ -197,11 +195,22 @@ static inline bool dstb_io_may_read(const struct dstb_io_path *path)
 	return time_before(jiffies, READ_ONCE(path->lease_end));
 }
 
-/* Returns true if no write or flush may be acknowledged, because too few copies are in sync. */
+/* Returns true if all bios of this kind wait now, for the lease or for a pause to end. */
+static inline bool dstb_io_must_hold(const struct dstb_io_path *path, enum req_op op)
+{
+	if (op == REQ_OP_READ)
+		return dstb_io_reads_paused(path) || !dstb_io_may_read(path);
+	/* A discard may find nothing to do in a map that another machine has changed meanwhile. */
+	if (unlikely(op == REQ_OP_DISCARD) && !dstb_io_may_read(path))
+		return true;
+	return READ_ONCE(path->set->paused);
+}
+
+/* Returns true if some extents have too few copies in sync for min_copies. */
 static inline bool dstb_io_lacks_copies(const struct dstb_io_path *path)
 {
 	smp_rmb(); /* the states of the nodes, then this: pairs with dstb_nodes_publish() */
-	return unlikely(READ_ONCE(path->set->lacks_copies));
+	return unlikely(READ_ONCE(path->set->shortage.below_min));
 }
 
 /* Resubmits the held bios in a worker, because their reason to wait may have ended. Any context. */
@@ -232,6 +241,11 @@ void dstb_io_thaw(struct dstb_io_path *path);
 /* hedge.c */
 void dstb_attempt_done(struct dstb_io *io);
 void dstb_hedge_read(struct dstb_io *io);
+
+/* hold.c */
+void dstb_bio_fail(struct dstb_io_path *path, struct bio *bio, blk_status_t status);
+void dstb_io_hold(struct dstb_io_path *path, struct bio *bio, u32 extent, bool copies);
+void dstb_io_hold_flush(struct dstb_io *io);
 
 /* leg.c */
 void dstb_io_leg_end(struct dstb_leg *leg, blk_status_t status);

@@ -8,6 +8,7 @@
 #include "io/io.h"
 #include "lib/compat.h"
 #include "node/account.h"
+#include "node/heirs.h"
 
 /*
  * Returns true if the read has stopped waiting for a lost node that still has the data. That does
@@ -98,6 +99,18 @@ static void read_end(struct dstb_io *io, blk_status_t status)
 	dstb_io_finish(io, status);
 }
 
+/* Returns true if the holders have changed since the read was admitted, so it must ask again. */
+static bool must_restart(const struct dstb_io *io)
+{
+	struct dstb_node_set *set = io->path->set;
+	bool in_sync = false;
+	u32 i;
+
+	for (i = 0; i < io->req.nr_legs; i++)
+		in_sync |= dstb_node_in_sync(io->legs[i].node);
+	return (!in_sync && dstb_nodes_some_wait(set)) || atomic_read(&set->joins) != io->req.joins;
+}
+
 /* No copy has returned the data. While copies may differ, a read must not mix them (R3). */
 static noinline void read_failed(struct dstb_io *io)
 {
@@ -105,7 +118,11 @@ static noinline void read_failed(struct dstb_io *io)
 	u32 block = wi->set->map.geo.block_size >> SECTOR_SHIFT, sources = 0, i;
 
 	if (!io->status || io->status == BLK_STS_TRANSPORT) {
-		read_end(io, BLK_STS_IOERR);
+		end_parts(io);
+		if (must_restart(io))
+			dstb_io_again(io);
+		else
+			dstb_io_finish(io, BLK_STS_IOERR);
 		return;
 	}
 	for (i = 0; i < io->req.nr_legs; i++)

@@ -203,6 +203,7 @@ static bool may_repair(const struct dstb_leg *leg)
 bool dstb_leg_failed(struct dstb_leg *leg, blk_status_t status)
 {
 	const struct dstb_request *req = leg->req;
+	u32 extent = dstb_leg_io(leg)->extent;
 	char reason[128];
 
 	/* A failed read changes nothing, so its node stays unless another copy is in service. */
@@ -210,10 +211,10 @@ bool dstb_leg_failed(struct dstb_leg *leg, blk_status_t status)
 	    (req->op == REQ_OP_READ && !dstb_node_is_spare(leg->node, DSTB_OTHERS_READY)))
 		return false;
 	if (status == BLK_STS_NOSPC)
-		return dstb_node_filled(leg->node, req->op != REQ_OP_FLUSH);
+		return dstb_node_filled(leg->node, extent, req->op != REQ_OP_FLUSH);
 	scnprintf(reason, sizeof(reason), "%s at sector %llu failed (error %d)", op_name(req->op),
 		  leg->sector, -blk_status_to_errno(status));
-	return dstb_node_failed(leg->node, reason);
+	return dstb_node_failed(leg->node, extent, reason);
 }
 
 /* Returns true if a write or flush must still be sent to a node, or wait for it. Any context. */

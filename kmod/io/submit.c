@@ -15,6 +15,7 @@
 #include "io/io.h"
 #include "lib/compat.h"
 #include "lib/trace.h"
+#include "node/heirs.h"
 
 #define POOL_MIN	64	/* requests in reserve */
 #define MAX_ERASING	1024	/* discards and writes of zeroes in flight */
@@ -75,67 +76,6 @@ static void flush_start(struct dstb_io_path *path, struct bio *bio)
 	io->req.nr_sectors = 0;
 	io->losses = READ_ONCE(path->set->losses_seen);
 	dstb_flush_go(io);
-}
-
-static void bio_fail(struct dstb_io_path *path, struct bio *bio, blk_status_t status)
-{
-	if (status == BLK_STS_AGAIN && dstb_io_piece_may_wait(path, bio)) {
-		dstb_io_resubmit(path, bio);
-	} else {
-		bio->bi_status = status;
-		bio_endio(bio);
-	}
-	percpu_ref_put(&path->inflight);
-}
-
-static bool must_hold(const struct dstb_io_path *path, const struct bio *bio)
-{
-	if (bio_op(bio) == REQ_OP_READ)
-		return dstb_io_reads_paused(path) || !dstb_io_may_read(path);
-	/* A discard may find nothing to do in a map that another machine has changed meanwhile. */
-	if (unlikely(bio_op(bio) == REQ_OP_DISCARD) && !dstb_io_may_read(path))
-		return true;
-	return READ_ONCE(path->set->paused) || dstb_io_lacks_copies(path);
-}
-
-/* Returns true if @bio fails instead of waiting. Needs path->lock. */
-static bool must_not_wait(const struct dstb_io_path *path, const struct bio *bio)
-{
-	/* Nothing could end the wait while the volume is being created. */
-	if (path->set->client.dead || !path->added || path->park_fails)
-		return true;
-	return path->set->opts.no_wait && bio_op(bio) != REQ_OP_READ && !path->suspended &&
-	       dstb_io_lacks_copies(path);
-}
-
-/*
- * Holds a bio until the lease or enough copies are back, the pause ends, or the gate of @extent
- * opens. Fails it if it may not wait. Drops its inflight reference.
- */
-static void hold(struct dstb_io_path *path, struct bio *bio, u32 extent)
-{
-	unsigned long flags;
-	bool again;
-
-	if (bio->bi_opf & REQ_NOWAIT) {
-		bio_fail(path, bio, BLK_STS_AGAIN);
-		return;
-	}
-	spin_lock_irqsave(&path->lock, flags);
-	if (must_not_wait(path, bio)) {
-		spin_unlock_irqrestore(&path->lock, flags);
-		bio_fail(path, bio, BLK_STS_IOERR);
-		return;
-	}
-	bio_list_add(&path->held, bio);
-	path->nr_held++;
-	/* The reason to wait may have ended before the bio was in the list. */
-	again = !must_hold(path, bio) &&
-		(extent == DSTB_NO_EXTENT || !dstb_gate_is_busy(&path->wi->gates, extent));
-	spin_unlock_irqrestore(&path->lock, flags);
-	if (again)
-		dstb_io_kick_held(path);
-	percpu_ref_put(&path->inflight);
 }
 
 /* Detects the writes of the zero page with which the block layer emulates WRITE_ZEROES. */
@@ -267,16 +207,31 @@ static noinline int want_pieces(struct dstb_io_path *path, const struct bio *bio
 	return -EAGAIN;
 }
 
-/* A write to an unwritten piece waits until that is zeroed. Returns -EAGAIN or -EIO. */
-static noinline int first_write(struct dstb_io_path *path, const struct bio *bio, u32 extent)
+/* Leaves the gate of an extent whose holders can't serve a request now. Returns -EBUSY. */
+static noinline int wait_for_copies(struct dstb_io_path *path, u32 extent)
 {
-	bool failed = dstb_gate_take_failure(&path->wi->gates, extent);
-
 	dstb_gate_leave(&path->wi->gates, extent);
-	return failed ? -EIO : want_pieces(path, bio);
+	return -EBUSY;
 }
 
-/* Finds the first piece of a bio. Returns 0, -EIO, or -EAGAIN if it must wait for piece->extent. */
+/* A write to an unwritten piece waits until that is zeroed. Returns as look_up(). */
+static noinline int find_unwritten(struct dstb_io_path *path, const struct bio *bio, u32 extent)
+{
+	bool lost = dstb_map_flags(&path->set->map, extent) & DST_DISK_EXTENT_LOST, failed;
+
+	if (!lost && !needs_slots(path, bio))
+		return 0;
+	if (!lost && dstb_nodes_access(path->set, extent, true))
+		return wait_for_copies(path, extent);
+	failed = dstb_gate_take_failure(&path->wi->gates, extent);
+	dstb_gate_leave(&path->wi->gates, extent);
+	return lost ? -ENODATA : failed ? -EIO : want_pieces(path, bio);
+}
+
+/*
+ * Finds the first piece of a bio. Returns 0; -EAGAIN if it must wait for the gate of piece->extent,
+ * or -EBUSY for its copies; -ENODATA if that extent is lost; or -EIO.
+ */
 static int look_up(struct dstb_io_path *path, struct bio *bio, struct piece *piece)
 {
 	const struct dstb_map *map = &path->set->map;
@@ -303,8 +258,11 @@ static int look_up(struct dstb_io_path *path, struct bio *bio, struct piece *pie
 		piece->nr_sectors = min_t(u64, piece->nr_sectors,
 					  dstb_map_alike(map, piece->address));
 		if (!dstb_map_has_data(map, piece->address))
-			return needs_slots(path, bio) ? first_write(path, bio, piece->extent) : 0;
+			return find_unwritten(path, bio, piece->extent);
 	}
+	if (unlikely(READ_ONCE(path->set->shortage.some_wait)) &&
+	    dstb_nodes_access(path->set, piece->extent, op != REQ_OP_READ))
+		return wait_for_copies(path, piece->extent);
 	dstb_gate_warm(gates, piece->extent, op != REQ_OP_READ);
 	piece->entry = dstb_map_entry(map, piece->extent);
 	piece->nr_legs = 1;
@@ -357,7 +315,7 @@ static void piece_fail(struct dstb_io_path *path, struct bio *bio, const struct 
 {
 	if (piece->extent != DSTB_NO_EXTENT)
 		dstb_gate_leave(&path->wi->gates, piece->extent);
-	bio_fail(path, bio, bio->bi_opf & REQ_NOWAIT ? BLK_STS_AGAIN : BLK_STS_IOERR);
+	dstb_bio_fail(path, bio, bio->bi_opf & REQ_NOWAIT ? BLK_STS_AGAIN : BLK_STS_IOERR);
 }
 
 /* Starts the first piece of a bio, and resubmits the rest. Consumes an inflight reference. */
@@ -370,10 +328,12 @@ static void io_start(struct dstb_io_path *path, struct bio *bio)
 	struct dstb_io *io;
 
 	if (unlikely(err)) {
-		if (err == -EAGAIN)
-			hold(path, bio, piece.extent);
+		if (err == -EAGAIN || err == -EBUSY)
+			dstb_io_hold(path, bio, piece.extent, err == -EBUSY);
+		else if (err == -ENODATA)
+			dstb_bio_fail(path, bio, BLK_STS_IOERR);
 		else
-			bio_fail(path, bio, dstb_nodes_write_error(path->set));
+			dstb_bio_fail(path, bio, dstb_nodes_write_error(path->set));
 		return;
 	}
 	if (piece.nr_sectors < bio_sectors(bio)) {
@@ -439,9 +399,9 @@ void dstb_submit_bio(struct dstb_io_path *path, struct bio *bio)
 			return;
 	status = check_bio(path, bio);
 	if (unlikely(status))
-		bio_fail(path, bio, status);
-	else if (unlikely(must_hold(path, bio)))
-		hold(path, bio, DSTB_NO_EXTENT);
+		dstb_bio_fail(path, bio, status);
+	else if (unlikely(dstb_io_must_hold(path, bio_op(bio))))
+		dstb_io_hold(path, bio, DSTB_NO_EXTENT, false);
 	else if (bio->bi_opf & REQ_PREFLUSH)
 		flush_start(path, bio);
 	else
@@ -524,7 +484,7 @@ void dstb_io_return_held(struct dstb_io_path *path, struct bio_list *bios, bool 
 	u32 ended = 0;
 
 	while ((bio = bio_list_pop(bios))) {
-		if (!written || must_hold(path, bio)) {
+		if (!written || dstb_io_must_hold(path, bio_op(bio))) {
 			bio_list_add(&again, bio);
 			continue;
 		}

@@ -7,6 +7,7 @@
 #include <linux/blkdev.h>
 
 #include "io/io.h"
+#include "node/heirs.h"
 
 /* ---- seams ---- */
 
@@ -108,8 +109,8 @@ u32 dstb_trim_without_lost(struct dstb_io_path *path, u32 extent, u32 pieces)
 }
 
 /*
- * Returns 0 if no piece of an extent is left to switch, -EAGAIN or -EIO. Lowers @done to the first
- * sector of the volume that may not be unwritten yet.
+ * Returns 0 if no piece of an extent is left to switch, or an error of dstb_trim(). Lowers @done to
+ * the first sector of the volume that may not be unwritten yet.
  */
 static int trim_extent(struct dstb_io_path *path, const struct dstb_span *span, u32 extent,
 		       u64 *done)
@@ -135,6 +136,8 @@ static int trim_extent(struct dstb_io_path *path, const struct dstb_span *span, 
 		return 0;
 	if (switched)
 		return -EAGAIN;
+	if (dstb_nodes_access(path->set, extent, true))
+		return -EBUSY;
 	if (dstb_gate_take_failure(gates, extent))
 		return -EIO;
 	dstb_gate_want(gates, extent, DSTB_GATE_TRIM, whole);
@@ -145,11 +148,12 @@ static int trim_extent(struct dstb_io_path *path, const struct dstb_span *span, 
  * dstb_trim() - make the whole pieces of a discard unwritten
  * @path:	the I/O path of the volume; the caller has an inflight reference
  * @bio:	the discard
- * @extent:	gets the extent for which it must wait, with -EAGAIN
+ * @extent:	gets the extent for which it must wait
  *
  * Context: process.
  * Return: the sectors at its start that are done, because they are unwritten; 0 if it begins with
- * a part of a written piece, and has no whole one; -EAGAIN; or -EIO.
+ * a part of a written piece, and has no whole one; -EAGAIN to wait for the gate of @extent, or
+ * -EBUSY for its copies; or -EIO.
  */
 int dstb_trim(struct dstb_io_path *path, struct bio *bio, u32 *extent)
 {
@@ -169,7 +173,8 @@ int dstb_trim(struct dstb_io_path *path, struct bio *bio, u32 *extent)
 		result = err == -EIO ? err : result ?: err;
 	}
 	/* If the switch is postponed, a kick would only start this bio again. */
-	if (result && !(dstb_gate_state(&path->wi->gates, *extent) & DSTB_GATE_POSTPONED))
+	if (result && result != -EBUSY &&
+	    !(dstb_gate_state(&path->wi->gates, *extent) & DSTB_GATE_POSTPONED))
 		dstb_meta_now(&path->wi->gates.work);
 	else if (result)
 		dstb_meta_later(&path->wi->gates.work, HZ / 4);

@@ -9,6 +9,7 @@
 #include <linux/slab.h>
 
 #include "io/io.h"
+#include "node/heirs.h"
 
 /*
  * Returns true if a node that stays in sync may have lost this write with its cache. The write must
@@ -23,14 +24,15 @@ static bool lost_meanwhile(const struct dstb_io *io)
 	       dstb_lost_has(&io->path->wi->lost, io->address, io->req.nr_sectors);
 }
 
-/* Sends the legs that have not reached their nodes, except to outdated ones. */
+/* Sends the legs that have not reached their nodes, if these get the writes. */
 static void send_again(struct dstb_io *io)
 {
 	u32 i;
 
 	atomic_set(&io->left, 1);
 	for (i = 0; i < io->req.nr_legs; i++) {
-		if (io->legs[i].state != LEG_UNUSED || !dstb_node_is_awaited(io->legs[i].node))
+		if (io->legs[i].state != LEG_UNUSED ||
+		    !dstb_node_gets_writes(io->legs[i].node, io->req.region))
 			continue;
 		atomic_inc(&io->left);
 		dstb_leg_start(&io->legs[i], true);
@@ -93,7 +95,8 @@ static blk_status_t blame_disk(struct dstb_io *io)
 	const struct dstb_leg *leg;
 
 	for (leg = io->legs; leg < io->legs + io->req.nr_legs; leg++)
-		if (leg->state == LEG_FAILED && dstb_node_in_sync(leg->node))
+		if (leg->state == LEG_FAILED &&
+		    (dstb_node_in_sync(leg->node) || dstb_node_is_heir_of(leg->node, io->extent)))
 			return dstb_io_write_failed(io->path, io->address, io->req.nr_sectors,
 						    leg->error == BLK_STS_NOSPC ? BLK_STS_NOSPC :
 										  BLK_STS_IOERR);
@@ -122,32 +125,65 @@ static void write_release(struct dstb_io *io)
 
 static void write_end(struct dstb_io *io, blk_status_t status)
 {
+	if (!status && !(io->req.opf & REQ_FUA))
+		dstb_gate_cached(&io->path->wi->gates, io->extent,
+				 atomic_read(&io->path->set->epoch));
 	write_release(io);
 	dstb_io_finish(io, status);
+}
+
+/*
+ * Checks a write against the copies that its extent has now. Returns true if it must start again,
+ * and wait for more of them. Sets @status if a current copy has failed it.
+ */
+static bool must_restart(struct dstb_io *io, blk_status_t *status)
+{
+	struct dstb_node_set *set = io->path->set;
+	const struct dstb_leg *leg;
+	u32 heirs = 0, i;
+	bool restart, in_sync;
+
+	if (*status && *status != BLK_STS_IOERR)
+		return false;
+	restart = dstb_nodes_some_wait(set) && dstb_nodes_ask_access(set, io->extent, true, &heirs);
+	for (i = 0, leg = io->legs; i < io->req.nr_legs; i++, leg++) {
+		in_sync = dstb_node_in_sync(leg->node);
+		if (leg->state == LEG_FAILED && (heirs & BIT(i) || in_sync)) {
+			*status = BLK_STS_IOERR;
+			return false;
+		}
+		/* A node that has returned as an heir serves reads, even if it is none by now. */
+		restart |= leg->state != LEG_DONE &&
+			   (heirs & BIT(i) || (!in_sync && dstb_leg_readable(leg)));
+	}
+	return restart;
 }
 
 static noinline void handle_trouble(struct dstb_io *io)
 {
 	blk_status_t status = write_status(io);
+	bool restart;
 
 	if (unlikely(must_send_again(io))) {
 		dstb_io_later(io, send_again);
 		return;
 	}
+	restart = must_restart(io, &status);
 	if (!status && lost_meanwhile(io))
 		status = BLK_STS_IOERR;
 	/* A failed write needs no commit. */
-	if (!status && dstb_io_park(io, &status))
+	if (!status && !restart && dstb_io_park(io, &status))
 		return;
-	if (!status && unlikely(!dstb_io_skip_nodes(io))) {
+	if (!status && !restart && unlikely(!dstb_io_skip_nodes(io))) {
 		dstb_io_later(io, send_again);
 		return;
 	}
+	/* Ask again: a node that was skipped just now may have become an heir before. */
+	restart = restart || (!status && must_restart(io, &status));
 	/* The copies in service may differ now. */
-	if (unlikely(status) && io->intent.region)
+	if ((status || restart) && io->intent.region)
 		dstb_write_intent_unclean(io->path->wi, &io->intent);
-	/* Ask before the unlock: a copy that has missed the write can't be resynced until then. */
-	if (!status && dstb_io_lacks_copies(io->path)) {
+	if (restart) {
 		write_release(io);
 		dstb_io_again(io);
 	} else {
@@ -210,10 +246,10 @@ static bool write_legs(struct dstb_io *io)
 	/* Set the bit of the region before reading the data states: pairs with begin_resync(). */
 	smp_mb();
 	for (i = 0; i < io->req.nr_legs; i++) {
-		bool outdated = READ_ONCE(io->legs[i].node->data_state) == DSTB_DATA_OUTDATED;
+		bool gets = dstb_node_gets_writes(io->legs[i].node, io->req.region);
 
-		io->legs[i].state = outdated ? LEG_UNUSED : LEG_STARTED;
-		readable = readable || (!outdated && dstb_leg_readable(&io->legs[i]));
+		io->legs[i].state = gets ? LEG_STARTED : LEG_UNUSED;
+		readable = readable || (gets && dstb_leg_readable(&io->legs[i]));
 	}
 	return readable;
 }
@@ -237,7 +273,13 @@ static void write_start(struct dstb_io *io)
 {
 	u32 i;
 
-	if (!write_legs(io) || (unlikely(io->path->set->opts.no_wait) && must_fail_fast(io))) {
+	/* The last holders have left since the write was admitted, or the volume is dead. */
+	if (unlikely(!write_legs(io))) {
+		write_release(io);
+		dstb_io_again(io);
+		return;
+	}
+	if (unlikely(io->path->set->opts.no_wait) && must_fail_fast(io)) {
 		write_end(io, BLK_STS_IOERR);
 		return;
 	}

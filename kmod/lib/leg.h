@@ -75,6 +75,7 @@ struct dstb_request {
  * @started_ns:	start time; 0 if the latency is not measured
  * @sync_gen:	for a read: sync.gen of the node when it was found to have the data
  * @cached:	for a flush: disk.cache_gen of the node when it began
+ * @epoch:	for a flush: its number among those of the volume
  * @state:	LEG_*
  * @error:	its last error, in a request of the block device
  * @unflushed:	for a flush: the node was not flushed when it began
@@ -95,6 +96,7 @@ struct dstb_leg {
 		u32 sync_gen;
 		u32 cached;
 	};
+	u32 epoch;
 	u8 state;
 	blk_status_t error;
 	bool unflushed;

@@ -26,6 +26,7 @@
 #include "uapi/dst_disk.h"
 
 #define DSTB_ANY_NODE		(~0U)
+#define DSTB_NO_EXTENT		(~0U)
 #define DSTB_MAP_GRANULE	(DST_DISK_MAP_GRANULE << 9)	/* bytes */
 
 /**

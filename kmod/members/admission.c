@@ -73,7 +73,7 @@ static void link_up(void *arg)
 	spin_unlock_irq(&set->lock);
 	if (up) {
 		if (!a->label)
-			WRITE_ONCE(node->sync.blank, true);
+			WRITE_ONCE(node->sync.blank, 1);
 		node->disk.super_seq = a->super ? a->super->sequence : 0;
 		dstb_map_io_found(node, a->label ? a->super : NULL);
 		dstb_locations_update(dstb_members_of(set));
@@ -238,7 +238,7 @@ static bool is_discarded(struct admission *a)
 	if (!is_given_up(a->node))
 		return false;
 	a->discard = dstb_life_state(a->node) == DSTB_LIFE_DISCARDING;
-	if (!a->discard)
+	if (!a->discard && !dstb_node_has_mark(a->node, DSTB_MARK_ABANDONED))
 		dstb_meta_call(&a->node->set->meta_wq, arbitrate, a);
 	a->label = NULL;
 	return a->discard;
@@ -260,10 +260,12 @@ static void admit_member(struct admission *a, struct dstb_super *theirs)
 	int err = dstb_super_read_stamp(node, theirs);
 	struct dstb_node_set *set = node->set;
 	enum dstb_verdict verdict;
+	bool forked;
 
 	a->label = &theirs->label;
 	spin_lock_irq(&set->lock);
 	verdict = dstb_core_inspect(set->core, node->index, a->label);
+	forked = dstb_record_relate(&a->label->record, &set->core->record) == DSTB_DIVERGED;
 	spin_unlock_irq(&set->lock);
 	if (verdict == DSTB_VERDICT_FENCED) {
 		fence(node, a->label->record.gen.index);
@@ -271,7 +273,8 @@ static void admit_member(struct admission *a, struct dstb_super *theirs)
 		reject(node, DST_REJECTION_NOT_BLANK, "its superblock is damaged (term too high)");
 	} else if (verdict == DSTB_VERDICT_DIVERGED && !is_discarded(a)) {
 		reject(node, DST_REJECTION_SPLIT_BRAIN,
-		       "split brain: it was written independently of this volume");
+		       forked ? "split brain: it was written independently of this volume" :
+				"it was given up for good, and may have data that the volume lacks");
 	} else if (err) {
 		dstb_join_failed(node, err);
 	} else if (verdict == DSTB_VERDICT_INVALID && !is_given_up(node)) {

@@ -60,6 +60,18 @@ static void note_async(struct dstb_members *members)
 	}
 }
 
+/* Notes how far the first resync of each new disk has got. A rescue needs that. */
+static void note_blank(struct dstb_members *members)
+{
+	u32 blank, i;
+
+	for (i = 0; i < members->set->nr_data; i++) {
+		blank = READ_ONCE(members->set->nodes[i]->sync.blank);
+		members->amended |= blank && members->super->nodes[i].blank != blank;
+		members->super->nodes[i].blank = blank;
+	}
+}
+
 /* Notes since when each copy is outdated. A trailing one has all writes before this record. */
 static void note_outdated(struct dstb_members *members)
 {
@@ -96,6 +108,7 @@ static void propose(struct dstb_members *members)
 	note_scrub(members);
 	note_policy(members);
 	note_async(members);
+	note_blank(members);
 	members->amended |= dstb_lost_store(&members->wi->lost, members->super);
 	spin_lock_irq(&set->lock);
 	/* A dead volume gives up its nodes one by one. They missed nothing, so don't record it. */
@@ -279,7 +292,8 @@ static bool is_unflushed(const struct dstb_node_set *set)
 	u32 i;
 
 	for (i = 0; i < set->nr_data; i++)
-		if (dstb_node_is_awaited(set->nodes[i]) && dstb_node_is_unflushed(set->nodes[i]))
+		if ((dstb_node_is_awaited(set->nodes[i]) || dstb_node_is_heir(set->nodes[i])) &&
+		    dstb_node_is_unflushed(set->nodes[i]))
 			return true;
 	return false;
 }

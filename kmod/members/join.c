@@ -6,6 +6,7 @@
 #include <linux/slab.h>
 
 #include "members/members.h"
+#include "node/heirs.h"
 
 /**
  * dstb_join_failed() - handle an error in the metadata of a returning node
@@ -28,7 +29,8 @@ void dstb_join_failed(struct dstb_node *node, int err)
 	atomic64_inc(&node->stats.errors);
 	/* The other copies may be dead. Without a link, this one misses no write. */
 	if ((node->set->started && !dstb_node_is_spare(node, DSTB_OTHERS_READY)) ||
-	    !(err == -ENOSPC ? dstb_node_filled(node, false) : dstb_node_failed(node, reason)))
+	    !(err == -ENOSPC ? dstb_node_filled(node, DSTB_NO_EXTENT, false) :
+			       dstb_node_failed(node, DSTB_NO_EXTENT, reason)))
 		dstb_node_link_down(node, DSTB_ON_UNREACHABLE, reason);
 }
 
@@ -60,21 +62,45 @@ static int begin_resync(struct dstb_node *node, bool full)
 	if (full) {
 		WRITE_ONCE(node->sync.wrong, 0);
 		dstb_bitmap_fill(wi, node);
-	} else if (!dstb_node_trails(node) || !node->sync.missed) {
+	} else if (!node->ready && (!dstb_node_trails(node) || !node->sync.missed)) {
 		err = dstb_bitmap_merge(wi, node);
 	}
 	err = err ?: dstb_missed_track(wi, node, full);
 	if (err)
 		return err;
-	bitmap_and(node->sync.lacks, wi->bits, node->sync.missed, wi->nr_regions);
+	/* An heir that serves has some regions already, and the worker may be clearing others. */
+	scoped_guard(spinlock_irq, &node->set->lock) {
+		bitmap_and(node->sync.lacks, node->sync.lacks, wi->bits, wi->nr_regions);
+		bitmap_and(node->sync.lacks, node->sync.lacks, node->sync.missed, wi->nr_regions);
+	}
 	for_each_set_bit(nr, node->sync.lacks, wi->nr_regions)
 		if (!dstb_region_is_on(wi, nr, node))
 			clear_bit(nr, node->sync.lacks);
+	if (full && READ_ONCE(node->sync.blank))
+		WRITE_ONCE(node->sync.blank, 1);
 	node->sync.total = bitmap_weight(node->sync.lacks, wi->nr_regions);
 	node->sync.done = 0;
 	WRITE_ONCE(node->sync.same, 0);
 	node->sync.stamp = jiffies;
 	return 0;
+}
+
+/* An heir has all regions of its last copies. It lacks the others until its resync begins. */
+static int begin_partial(struct dstb_node *node)
+{
+	struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
+	u32 extent;
+
+	for (extent = 0; extent < node->set->map.geo.nr_extents; extent++) {
+		if (dstb_node_is_heir_of(node, extent))
+			bitmap_clear(node->sync.lacks, dstb_extent_region(wi, extent),
+				     dstb_extent_region(wi, 1));
+		cond_resched();
+	}
+	node->sync.total = 0;
+	node->sync.done = 0;
+	node->sync.stamp = jiffies;
+	return dstb_bitmap_merge(wi, node);
 }
 
 /* A node that keeps failing must first be steady for a while, unless writes wait for it anyway. */
@@ -128,10 +154,15 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
 	bool resync = how != DSTB_JOIN_KEEP, ok;
 	char reason[64] = "";
 
-	if (resync)
+	if (how == DSTB_JOIN_PARTIAL)
+		strscpy(reason, "serves the data that no other node has; its resync waits");
+	else if (resync)
 		scnprintf(reason, sizeof(reason), "%s: %llu MiB to be copied",
 			  how == DSTB_JOIN_FULL_RESYNC ? "full resync" : "may have missed writes",
 			  (u64)node->sync.total << (members->wi->shift - DST_DISK_MIN_REGION));
+	/* A rescue has accepted what its disk has. */
+	if (!resync)
+		WRITE_ONCE(node->sync.blank, 0);
 	spin_lock_irq(&members->set->lock);
 	/* A region that is being copied just now does not count for this node. */
 	dstb_node_invalidate_reads(node);
@@ -186,18 +217,25 @@ bool dstb_join(struct dstb_node *node)
 	struct dstb_members *members = dstb_members_of(node->set);
 	bool has_bitmap = !node->config.witness;
 	bool awaited = dstb_node_is_awaited(node);
+	bool partial = dstb_node_has_mark(node, DSTB_MARK_PARTIAL);
 	enum dstb_join how = DSTB_JOIN_NOTHING;
 	int err = 0;
 
-	if (!READ_ONCE(node->up) || READ_ONCE(node->ready) || READ_ONCE(members->set->client.dead))
+	if (!READ_ONCE(node->up) || (READ_ONCE(node->ready) && !partial) ||
+	    READ_ONCE(members->set->client.dead))
 		return false;
-	if (has_bitmap && !dstb_node_in_sync(node))
+	if (has_bitmap && !dstb_node_in_sync(node) && !partial)
 		err = prepare_lacks(node);
 	if (!err)
 		how = decide(node);
+	/* Other nodes have its last copies now. It waits for its resync like any outdated one. */
+	if (!how && partial && !dstb_node_is_heir(node))
+		dstb_node_link_down(node, DSTB_ON_TRAIL, "");
 	if (!err && how < DSTB_JOIN_KEEP)
 		return how;
-	if (how > DSTB_JOIN_KEEP)
+	if (how == DSTB_JOIN_PARTIAL)
+		err = begin_partial(node);
+	else if (how > DSTB_JOIN_KEEP)
 		err = begin_resync(node, how == DSTB_JOIN_FULL_RESYNC);
 	else if (!err && has_bitmap)
 		err = dstb_missed_track(members->wi, node, false);
@@ -253,7 +291,8 @@ void dstb_member_synced(struct dstb_node *node)
 	bool news, ok;
 
 	spin_lock_irq(&members->set->lock);
-	news = dstb_node_has_mark(node, DSTB_MARK_INCONSISTENT);
+	news = dstb_node_has_mark(node, DSTB_MARK_INCONSISTENT) &&
+	       bitmap_empty(node->sync.lacks, members->wi->nr_regions);
 	/* The node may have been lost meanwhile, and have begun another resync. */
 	ok = bitmap_empty(node->sync.lacks, members->wi->nr_regions) &&
 	     dstb_core_synced(members->set->core, node->index);
@@ -263,7 +302,7 @@ void dstb_member_synced(struct dstb_node *node)
 	spin_unlock_irq(&members->set->lock);
 	if (!ok && !news)
 		return;
-	WRITE_ONCE(node->sync.blank, false);
+	WRITE_ONCE(node->sync.blank, 0);
 	dstb_nodes_kick_commit(members->set);
 	dstb_write_intent_sweep(members->wi);
 	dstb_nodes_retry_reads(members->set);

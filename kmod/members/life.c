@@ -13,6 +13,7 @@
 #include "lib/message.h"
 #include "members/members.h"
 #include "net/lookup.h"
+#include "node/heirs.h"
 #include "policy/recovery.h"
 
 #define RETRY_FIRST_MS	50
@@ -104,6 +105,11 @@ static void report_needed(struct dstb_life *life)
 		  fail ? "fail" : "wait");
 	if (!fail)
 		return;
+	/* It is about to become an heir. Then only the requests for its last copies fail. */
+	if (dstb_node_may_bequeath(node)) {
+		mod_timer(&life->grace, jiffies + HZ);
+		return;
+	}
 	spin_lock_irq(&node->lock);
 	node->pending.fail_fast = !node->ready && dstb_node_in_sync(node);
 	spin_unlock_irq(&node->lock);
@@ -337,7 +343,7 @@ static const struct transition {
 	{ DSTB_ON_GIVEN_UP,	IN(FAILING),		DSTB_LIFE_FAILED,	failed },
 	{ DSTB_ON_GIVEN_UP,	IN(AWAY),		SAME,			given_up },
 	{ DSTB_ON_GIVEN_UP,	ALIVE,			SAME,			stop_waiting },
-	{ DSTB_ON_NEEDED,	IN(FAILING) | IN(FULL),	DSTB_LIFE_AWAY,		bring_back },
+	{ DSTB_ON_NEEDED,	BROKEN,			DSTB_LIFE_AWAY,		bring_back },
 	{ DSTB_ON_NEEDED,	SEEKING,		SAME,			report_needed },
 	{ DSTB_ON_LEAVE,	MANAGED,		DSTB_LIFE_LEAVING,	suspend },
 	{ DSTB_ON_CLOSED,	IN(LEAVING),		DSTB_LIFE_PAUSED,	retry_paused },

@@ -26,7 +26,8 @@ static void flush_last_copy(struct dstb_node *node)
 	if (!same)
 		WRITE_ONCE(node->disk.flushed, flushed);
 	/* Another copy may have returned meanwhile, so that this node was given up. */
-	if (err && err != -ENOLINK && dstb_node_in_sync(node) && dstb_node_flush_failed(node))
+	if (err && err != -ENOLINK && (dstb_node_in_sync(node) || dstb_node_is_heir(node)) &&
+	    dstb_node_flush_failed(node))
 		dstb_write_intent_all_unclean(dstb_members_of(node->set)->wi);
 }
 

@@ -14,8 +14,7 @@
 #define SHOW_MS		3000	/* status names a node that is silent for so long */
 #define SILENT_MS	7000	/* a node is lost then, unless --io-timeout is given */
 #define STALL		(2 * HZ)	/* a node that is lost for so long has stalled writes */
-#define FLAPPING	3		/* stalls after which writes no longer wait for a node */
-#define PROBATION	(15UL * HZ)	/* it must then be steady so long; a stall doubles it */
+#define PROBATION	(15UL * HZ)	/* of a node that flaps; each stall doubles it */
 #define DOUBLINGS	5U
 #define RETRY_FAILED	(10 * HZ)
 #define FORGIVEN	(120 * HZ)	/* stalls are forgotten after so long in steady service */
@@ -117,14 +116,14 @@ u32 dstb_watch_standbys(const struct dstb_node_set *set)
 /* Returns true if the node has stalled writes so often that they no longer wait for it. */
 bool dstb_watch_is_flapping(const struct dstb_node *node)
 {
-	return READ_ONCE(node->health.stalls) >= FLAPPING;
+	return READ_ONCE(node->health.stalls) >= DSTB_FLAPPING;
 }
 
 static unsigned long probation_time(const struct dstb_node *node)
 {
 	u32 stalls = READ_ONCE(node->health.stalls);
 
-	return stalls < FLAPPING ? 0 : PROBATION << min(stalls - FLAPPING, DOUBLINGS);
+	return stalls < DSTB_FLAPPING ? 0 : PROBATION << min(stalls - DSTB_FLAPPING, DOUBLINGS);
 }
 
 /* Returns the jiffies for which the node must still be steady, before it gets writes again. */
@@ -205,8 +204,9 @@ static bool is_about_to_join(const struct dstb_node *node)
 }
 
 /*
- * Returns true if a silent disk may lose its link. Even the last copy in service does, if another
- * copy with all data is about to join: that needs the meta_wq, which may wait for the silent disk.
+ * Returns true if a silent disk may lose its link. Even a last copy does, if it holds up other
+ * extents, or if another copy with all data is about to join: that needs the meta_wq, which may
+ * wait for the silent disk.
  */
 static bool may_lose(const struct dstb_node *node, enum dstb_others others)
 {
@@ -216,18 +216,22 @@ static bool may_lose(const struct dstb_node *node, enum dstb_others others)
 	for (i = 0; (other = dstb_nodes_at(node->set, i)) && !other->config.witness; i++)
 		if (other != node && is_about_to_join(other))
 			return true;
-	return dstb_node_is_spare(node, others);
+	guard(spinlock_irq)(&node->set->lock);
+	return !dstb_node_is_listed(node) ||
+	       dstb_core_may_lose(node->set->core, node->index, others);
 }
 
 /*
  * A silent local disk counts as lost, like a broken connection. Its metadata I/O is abandoned at
  * once, which lets the meta_wq go on. Data follows when a commit calls the disk outdated. Before
- * that, an election could choose the disk with pages that were changed (R10).
+ * that, an election could choose the disk with pages that were changed (R10). The writes to the
+ * last copies of an heir start again, so they keep their pages, unless they may not wait.
  */
 static void lose_local_disk(struct dstb_node *node, const char *reason)
 {
 	bool outdated = !dstb_node_is_awaited(node) &&
-			!dstb_node_has_mark(node, DSTB_MARK_RECORDED);
+			!dstb_node_has_mark(node, DSTB_MARK_RECORDED) &&
+			!(dstb_node_has_mark(node, DSTB_MARK_HEIR) && node->set->opts.no_wait);
 
 	if (!may_lose(node, DSTB_OTHERS_ANY))
 		return;
@@ -302,8 +306,9 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	count_stalls(node, max(disk_ms, peer_ms), limit);
 	dstb_heartbeat_tick(node, disk_ms >= limit);
 	retry_if_missed(node);
-	/* The policy may have changed its mind. */
-	if (READ_ONCE(node->sync.put_off) == DSTB_PUT_OFF_POLICY)
+	/* The policy may have changed its mind, and an heir may be ready for its resync. */
+	if (READ_ONCE(node->sync.put_off) == DSTB_PUT_OFF_POLICY ||
+	    dstb_node_has_mark(node, DSTB_MARK_PARTIAL))
 		dstb_nodes_kick_commit(node->set);
 	flaps = node->health.stalling && READ_ONCE(node->ready) && dstb_watch_is_flapping(node);
 	if (!ops->abort) {

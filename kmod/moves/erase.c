@@ -13,9 +13,7 @@ static void note_failure(struct dstb_erase *e, const struct dstb_meta_io *mio)
 	/* A disk that refuses a discard is not at fault. */
 	if (__test_and_set_bit(mio->node->index, e->failed) || mio->op == REQ_OP_DISCARD)
 		return;
-	dstb_node_data_error(mio->node, mio->status, "writing zeroes");
-	if (mio->status != BLK_STS_TRANSPORT && READ_ONCE(mio->node->ready))
-		__set_bit(mio->node->index, e->broken);
+	e->errors[mio->node->index] = mio->status;
 }
 
 static void run(struct dstb_erase *e)
@@ -30,7 +28,6 @@ static void begin(struct dstb_erase *e, enum req_op op)
 {
 	e->op = op;
 	bitmap_zero(e->failed, DSTB_MAX_NODES);
-	bitmap_zero(e->broken, DSTB_MAX_NODES);
 }
 
 /* Neighbouring pieces often are neighbours on the disk. Returns true if a request got longer. */
@@ -71,23 +68,23 @@ static void add(struct dstb_erase *e, struct dstb_node *node, u64 sector, u64 nr
 }
 
 /* The own map of a node must not call a piece written that was discarded. */
-static bool may_erase(const struct dstb_erase *e, const struct dstb_node *node)
+static bool may_erase(const struct dstb_erase *e, const struct dstb_node *node, u32 extent)
 {
 	if (e->op == REQ_OP_WRITE_ZEROES)
-		return dstb_node_is_awaited(node);
+		return dstb_extent_is_written_to(extent, node);
 	guard(spinlock_irq)(&e->set->lock);
 	return dstb_core_may_fill(e->set->core, node->index);
 }
 
-static void add_holders(struct dstb_erase *e, const struct dstb_extent *entry, u64 offset,
-			u64 nr_sectors, void *data)
+static void add_holders(struct dstb_erase *e, u32 extent, const struct dstb_extent *entry,
+			u64 offset, u64 nr_sectors, void *data)
 {
 	struct dstb_node *node;
 	u32 i;
 
 	for (i = 0; i < entry->nr; i++) {
 		node = e->set->nodes[dstb_slot_node(entry->slots[i])];
-		if (may_erase(e, node))
+		if (may_erase(e, node, extent))
 			add(e, node, dstb_slot_sector(&e->set->map.geo, entry->slots[i]) + offset,
 			    nr_sectors, data);
 	}
@@ -110,17 +107,27 @@ static bool has_room(const struct dstb_erase *e, const struct dstb_extent *entry
 	return true;
 }
 
-/* Returns what the holders of an extent have made of their zeroes: 0, -EAGAIN or -EIO. */
-static int result_of(const struct dstb_erase *e, const struct dstb_extent *entry)
+/*
+ * Reports the errors of the holders of an extent. Returns 0; -EAGAIN if requests wait for one that
+ * has no zeroes; or -EIO if that stays in service.
+ */
+static int result_of(struct dstb_erase *e, u32 extent, const struct dstb_extent *entry)
 {
-	u32 node, i;
+	struct dstb_node *node;
+	int err = 0;
+	u32 i;
 
-	for (i = 0; i < entry->nr; i++) {
-		node = dstb_slot_node(entry->slots[i]);
-		if (test_bit(node, e->failed) && dstb_node_is_awaited(e->set->nodes[node]))
-			return test_bit(node, e->broken) ? -EIO : -EAGAIN;
+	for (i = 0; i < entry->nr && err != -EIO; i++) {
+		node = e->set->nodes[dstb_slot_node(entry->slots[i])];
+		if (!test_bit(node->index, e->failed) || !dstb_extent_is_written_to(extent, node))
+			continue;
+		dstb_node_data_error(node, extent, e->errors[node->index], "writing zeroes");
+		if (e->errors[node->index] != BLK_STS_TRANSPORT && READ_ONCE(node->ready))
+			err = -EIO;
+		else if (dstb_node_is_awaited(node))
+			err = -EAGAIN;
 	}
-	return 0;
+	return err;
 }
 
 /**
@@ -145,7 +152,8 @@ void dstb_erase_batch(struct dstb_fill *fill, enum req_op op, const struct dstb_
 		for (i = 0, s = fill->switches, more = false; i < fill->nr; i++, s++) {
 			for (; left[i] && has_room(e, &s->to); left[i] &= left[i] - 1) {
 				piece = __ffs(left[i]);
-				add_holders(e, &s->to, (u64)piece << shift, BIT_ULL(shift),
+				add_holders(e, s->extent, &s->to, (u64)piece << shift,
+					    BIT_ULL(shift),
 					    dstb_cargo_data(cargo, s->extent, piece));
 			}
 			more |= !!left[i];
@@ -153,7 +161,7 @@ void dstb_erase_batch(struct dstb_fill *fill, enum req_op op, const struct dstb_
 		run(e);
 	} while (more);
 	for (i = 0, s = fill->switches; i < fill->nr && op != REQ_OP_DISCARD; i++, s++)
-		s->err = s->err ?: result_of(e, &s->to);
+		s->err = s->err ?: result_of(e, s->extent, &s->to);
 }
 
 /* ---- the end of the volume ---- */
@@ -175,9 +183,9 @@ static int zero_rest(struct dstb_erase *e, struct dstb_write_intent *wi, u64 add
 	}
 	begin(e, REQ_OP_WRITE_ZEROES);
 	for (; (len = dstb_map_next_written(map, &address, end, U32_MAX)); address += len)
-		add_holders(e, &entry, address - base, len, NULL);
+		add_holders(e, extent, &entry, address - base, len, NULL);
 	run(e);
-	return bitmap_empty(e->failed, DSTB_MAX_NODES) ? 0 : -EIO;
+	return result_of(e, extent, &entry) || !bitmap_empty(e->failed, DSTB_MAX_NODES) ? -EIO : 0;
 }
 
 /**

@@ -11,6 +11,7 @@
 #include <linux/slab.h>
 
 #include "moves/pieces.h"
+#include "node/heirs.h"
 
 #define MAX_SECTORS	(SZ_1G >> SECTOR_SHIFT)		/* in one batch, or else one extent */
 #define MAX_SLOW	(SZ_64M >> SECTOR_SHIFT)	/* the same, if a holder emulates zeroes */
@@ -37,8 +38,8 @@ static int check_holders(struct dstb_node_set *set, const struct dstb_extent *en
 			return -EIO;
 	}
 	guard(spinlock_irq)(&set->lock);
-	return !READ_ONCE(set->paused) && dstb_core_may_switch_extent(set->core, entry, entry) ?
-	       0 : -EAGAIN;
+	return !READ_ONCE(set->paused) && dstb_core_may_switch_extent(set->core, entry, entry) &&
+	       !dstb_core_access(set->core, entry, true) ? 0 : -EAGAIN;
 }
 
 static bool zeroes_slowly(const struct dstb_node_set *set, const struct dstb_extent *entry)
@@ -248,6 +249,17 @@ static bool open_failed(struct dstb_fill *fill)
 	return none;
 }
 
+/* Returns true if the writes that the batch has carried may be acknowledged. */
+static bool has_enough_copies(const struct dstb_fill *fill)
+{
+	u32 i;
+
+	for (i = 0; i < fill->nr; i++)
+		if (dstb_nodes_access(fill->members->set, fill->switches[i].extent, true))
+			return false;
+	return true;
+}
+
 /*
  * An error of a disk counts for all its pieces in the batch. A write must not fail for those of
  * other extents, or for zeroes ahead. So such a batch is repeated, one extent at a time.
@@ -289,7 +301,7 @@ static void fill_batch(struct dstb_fill *fill)
 	dstb_meta_call(&fill->members->set->meta_wq, switch_fn, fill);
 	if (!fill->slow)
 		learn_speed(fill, zeroed - began, ktime_get_ns() - zeroed);
-	dstb_cargo_end(cargo, open_failed(fill) && fill->committed);
+	dstb_cargo_end(cargo, open_failed(fill) && fill->committed && has_enough_copies(fill));
 	dstb_io_kick_held(fill->members->path);
 }
 

@@ -58,7 +58,7 @@ bool dstb_healing_lacks_room(const struct dstb_node_set *set, struct dstb_plan *
 
 	for (i = 0; i < from->nr && !lacks; i++) {
 		node = dstb_slot_node(from->slots[i]);
-		if (dstb_node_is_awaited(set->nodes[node]))
+		if (dstb_node_keeps_up(set->nodes[node]))
 			continue;
 		lacks = pretend_room(plan->draft, full) && replaces(plan, extent, node);
 		for_each_set_bit(k, full, DSTB_MAX_NODES)
@@ -88,7 +88,7 @@ static u32 find_delay(struct dstb_plan *plan, u32 node)
 
 static bool needs_delay(const struct dstb_node *node, bool again)
 {
-	return !dstb_node_is_awaited(node) && (again || !READ_ONCE(node->health.heal_ms));
+	return !dstb_node_keeps_up(node) && (again || !READ_ONCE(node->health.heal_ms));
 }
 
 /* Sets health.heal_ms of the lost nodes: when they are new, and again before each pass. */

@@ -129,6 +129,13 @@ int dstb_discard_left(struct dstb_moves *moves, const struct dstb_plan *plan);
 int dstb_discard_run(struct dstb_moves *moves);
 bool dstb_discard_is_left(const struct dstb_node *node);
 
+/* Returns true if a holder of @extent gets the writes to it. An heir has all of it or nothing. */
+static inline bool dstb_extent_is_written_to(u32 extent, const struct dstb_node *node)
+{
+	return dstb_node_gets_writes(node,
+				     dstb_extent_region(dstb_members_of(node->set)->wi, extent));
+}
+
 /* erase.c */
 bool dstb_erase_beyond_end(struct dstb_moves *moves);
 

@@ -12,6 +12,7 @@
 
 #include "lib/event.h"
 #include "moves/moves.h"
+#include "node/heirs.h"
 
 #define BATCH_TIME	(1UL * HZ)	/* after which a batch gets no more moves, at least */
 #define MAX_BATCH_TIME	(10UL * HZ)
@@ -63,7 +64,7 @@ static bool needs_healing(const struct dstb_moves *moves, u32 extent)
 	dstb_map_get(map, extent, &entry);
 	for (i = 0; i < entry.nr; i++) {
 		node = holder(moves, &entry, i);
-		works = dstb_node_is_awaited(node) && !node->config.leaving;
+		works = dstb_node_keeps_up(node) && !node->config.leaving;
 		kept = (!works || entry.nr > map->geo.copies) && entry.written &&
 		       dstb_doubt_needs(moves->members->wi, extent, node->index);
 		if (!works && !kept)
@@ -211,6 +212,15 @@ static bool consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 ext
 	u32 obstacle;
 	int result;
 
+	/* Another pass follows in a minute, or when the nodes are back. */
+	if (from->written && dstb_nodes_access(set, extent, false)) {
+		if (dstb_moves_have(moves, DST_DISK_MOVING))
+			scnprintf(moves->pass->wrong, sizeof(moves->pass->wrong),
+				  "extent %u stays, because no node with its data is there",
+				  extent);
+		__clear_bit(extent, moves->pass->todo);
+		return false;
+	}
 	result = dstb_plan_ask(batch->plan, extent, from, &ctx);
 	if (result == -EINVAL) {
 		atomic64_inc(&set->binding.faults);

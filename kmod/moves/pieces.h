@@ -17,7 +17,7 @@ struct dstb_cargo;
  * @op:		REQ_OP_DISCARD or REQ_OP_WRITE_ZEROES
  * @nr:		how many of @mios have not been sent
  * @failed:	a bit for each node that has failed one
- * @broken:	a bit for each node that has failed to write zeroes, and stays in service
+ * @errors:	for each of these, its first error in writing zeroes
  * @mios:	the requests
  */
 struct dstb_erase {
@@ -25,7 +25,7 @@ struct dstb_erase {
 	enum req_op op;
 	u32 nr;
 	DECLARE_BITMAP(failed, DSTB_MAX_NODES);
-	DECLARE_BITMAP(broken, DSTB_MAX_NODES);
+	blk_status_t errors[DSTB_MAX_NODES];
 	struct dstb_meta_io mios[64];
 };
 

@@ -30,12 +30,14 @@ static void flush_holders(struct dstb_members *members, struct dstb_switch *all,
 
 	for (s = all; s < all + nr; s++)
 		for (i = 0; !s->err && has_new_data(members, s) && i < s->to.nr; i++)
-			__set_bit(holder(members, &s->to, i)->index, nodes);
+			if (dstb_extent_is_written_to(s->extent, holder(members, &s->to, i)))
+				__set_bit(holder(members, &s->to, i)->index, nodes);
 	if (bitmap_empty(nodes, DSTB_MAX_NODES) || dstb_write_intent_flush(members->wi, nodes))
 		return;
 	for (s = all; s < all + nr; s++)
 		for (i = 0; !s->err && has_new_data(members, s) && i < s->to.nr; i++)
-			if (!test_bit(holder(members, &s->to, i)->index, nodes))
+			if (!test_bit(holder(members, &s->to, i)->index, nodes) &&
+			    dstb_extent_is_written_to(s->extent, holder(members, &s->to, i)))
 				s->err = READ_ONCE(holder(members, &s->to, i)->ready) ? -EIO :
 					-EAGAIN;
 }

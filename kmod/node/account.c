@@ -103,11 +103,15 @@ static void note_write(const struct dstb_leg *leg)
 	/* The cache of a local disk can be switched on at any time. */
 	struct block_device *bdev = READ_ONCE(node->local.bdev);
 
-	if (leg->req->op == REQ_OP_FLUSH)
+	if (leg->req->op == REQ_OP_FLUSH) {
 		WRITE_ONCE(node->disk.flushed, leg->cached);
-	else if (!dstb_leg_has_fua(leg) && !leg->req->unmapped &&
-		 (node->disk.volatile_cache || (bdev && bdev_write_cache(bdev))))
+		/* A node that is out of service may have dropped its cache before. */
+		if (READ_ONCE(node->ready))
+			WRITE_ONCE(node->disk.epoch, leg->epoch);
+	} else if (!dstb_leg_has_fua(leg) && !leg->req->unmapped &&
+		   (node->disk.volatile_cache || (bdev && bdev_write_cache(bdev)))) {
 		dstb_node_note_cached(node);
+	}
 }
 
 /* The last copy stays in sync although its disk fails, so its state does not tell the operator. */

@@ -36,6 +36,7 @@ static inline void dstb_node_leg_begins(struct dstb_leg *leg)
 	if (unlikely(jiffies - READ_ONCE(leg->node->throttle.jiffy)))
 		dstb_throttle_time_leg(leg);
 	if (leg->req->op == REQ_OP_FLUSH) {
+		leg->epoch = atomic_inc_return(&leg->node->set->epoch);
 		leg->cached = dstb_node_cover_cache(leg->node);
 		leg->unflushed = dstb_node_is_unflushed(leg->node);
 	}

@@ -44,12 +44,12 @@ void dstb_nodes_kick_commit(struct dstb_node_set *set)
 		set->ops->commit(set);
 }
 
-/* Runs the clock of dstb_node_absent_ms(), for a node that becomes ready, or stops being so. */
-static void note_absence(struct dstb_node *node)
+/* Runs the clock of dstb_node_absent_ms(), for a node that begins to get all writes, or stops. */
+static void note_absence(struct dstb_node *node, bool present)
 {
 	struct dstb_node_health *health = &node->health;
 
-	if (!node->ready) {
+	if (present) {
 		health->behind_ms = dstb_node_absent_ms(node);
 		return;
 	}
@@ -60,14 +60,22 @@ static void note_absence(struct dstb_node *node)
 
 static void publish_member(struct dstb_node *node, const struct dstb_member *m, bool needed)
 {
-	bool ready = m->link == DSTB_LINK_READY, given_up = node->data_state && !m->data;
+	bool ready = m->link == DSTB_LINK_READY, partial = m->marks & DSTB_MARK_PARTIAL;
+	bool was_partial = dstb_node_has_mark(node, DSTB_MARK_PARTIAL);
+	bool outdated = node->data_state && !m->data;
+	/* Requests still wait for an heir, if only for some extents. */
+	bool given_up = (node->data_state || node->sync.heir) && !m->data && !m->rank;
 
+	WRITE_ONCE(node->sync.heir, m->rank);
+	/* A copy or a switch that is under way has left the node out. */
+	if (was_partial && !partial)
+		dstb_node_invalidate_reads(node);
 	WRITE_ONCE(node->marks, m->marks | (m->data == DSTB_DATA_IN_SYNC ? DSTB_MARK_CURRENT : 0));
 	WRITE_ONCE(node->up, m->link);
 	if (m->link != DSTB_LINK_UP)
 		WRITE_ONCE(node->sync.put_off, DSTB_PUT_OFF_NO);
-	if (node->ready != ready)
-		note_absence(node);
+	if ((node->ready && !was_partial) != (ready && !partial))
+		note_absence(node, ready && !partial);
 	if (!m->link && dstb_node_trails(node))
 		node->backlog.ops->close(node);
 	if (node->data_state != m->data || node->ready != ready) {
@@ -75,24 +83,30 @@ static void publish_member(struct dstb_node *node, const struct dstb_member *m, 
 		if (!ready)
 			dstb_node_invalidate_reads(node);
 	}
-	if (given_up || (needed && !node->needed)) {
+	if (given_up || (needed && !node->needed))
 		dstb_events_post(&node->events, given_up ? DSTB_ON_GIVEN_UP : DSTB_ON_NEEDED, "");
+	if (outdated || given_up || (needed && !node->needed))
 		dstb_nodes_kick_commit(node->set);
-	}
 	WRITE_ONCE(node->needed, needed);
 }
 
 /* A copy counts towards min_copies only if each later election would use it (R1). */
-static bool lacks_copies(const struct dstb_core *core)
+static void publish_copies(struct dstb_node_set *set)
 {
+	const struct dstb_core *core = set->core;
+	u32 least = set->map.geo.min_copies, missing = 0, marks = 0, i;
 	bool counts[DSTB_MAX_MEMBERS];
-	u32 i;
 
-	for (i = 0; i < core->record.nr; i++)
+	for (i = 0; i < core->record.nr; i++) {
 		counts[i] = core->members[i].data == DSTB_DATA_IN_SYNC &&
 			    core->members[i].marks & DSTB_MARK_COMMITTED;
-	return !dstb_map_has_copies(core->map, counts, core->record.nr, DSTB_ANY_NODE,
-				    core->map->geo.min_copies);
+		missing += !counts[i] && set->map.used[i];
+		marks |= core->members[i].marks;
+	}
+	WRITE_ONCE(set->shortage.some_wait,
+		   marks & DSTB_MARK_HEIR || missing + max(least, 1U) > dstb_map_fewest(&set->map));
+	WRITE_ONCE(set->shortage.below_min,
+		   least > 1 && !dstb_map_has_copies(&set->map, counts, i, DSTB_ANY_NODE, least));
 }
 
 /**
@@ -110,8 +124,8 @@ void dstb_nodes_publish(struct dstb_node_set *set)
 
 	lockdep_assert_held(&set->lock);
 	/* First, because a request that sees a node as outdated may be acknowledged at once. */
-	WRITE_ONCE(set->lacks_copies, set->map.geo.min_copies > 1 && lacks_copies(core));
-	smp_wmb(); /* pairs with dstb_io_lacks_copies() */
+	publish_copies(set);
+	smp_wmb(); /* pairs with dstb_nodes_some_wait() and dstb_io_lacks_copies() */
 	for (i = 0; i < core->record.nr; i++) {
 		publish_member(set->nodes[i], &core->members[i], dstb_core_is_needed(core, i));
 		if (urgent && dstb_core_counts(core, i, DSTB_OTHERS_READY))
@@ -149,7 +163,7 @@ bool dstb_nodes_have_data(const struct dstb_node_set *set, u32 of, enum dstb_lin
  * @node:	the node, listed
  *
  * Context: any.
- * Return: true if it has, whatever the state of the other nodes is.
+ * Return: true if it has, whatever the state of the other nodes is. An abandoned node has no copy.
  */
 bool dstb_node_is_only_holder(const struct dstb_node *node)
 {
@@ -160,9 +174,10 @@ bool dstb_node_is_only_holder(const struct dstb_node *node)
 	spin_lock_irqsave(&node->set->lock, flags);
 	memset(others, true, sizeof(others));
 	others[node->index] = false;
-	only = !dstb_map_covers(&node->set->map, others, node->set->nr_data, node->index);
+	only = !dstb_node_has_mark(node, DSTB_MARK_ABANDONED) &&
+	       !dstb_map_covers(&node->set->map, others, node->set->nr_data, node->index);
 	spin_unlock_irqrestore(&node->set->lock, flags);
-	return only;
+	return only && !dstb_node_has_mark(node, DSTB_MARK_ABANDONED);
 }
 
 /**
@@ -248,13 +263,14 @@ void dstb_node_give_up(struct dstb_node *node, bool even_if_up)
  * @timeout:	in jiffies
  *
  * Context: process, sleeps.
- * Return: true if the node is outdated.
+ * Return: true if the node is outdated, and no heir.
  */
 bool dstb_node_wait_given_up(struct dstb_node *node, unsigned long timeout)
 {
 	wait_var_event_timeout(node->set, !dstb_node_is_awaited(node) || READ_ONCE(node->needed),
 			       timeout);
-	return !dstb_node_is_awaited(node);
+	guard(spinlock_irq)(&node->set->lock);
+	return !dstb_node_is_awaited(node) && !node->sync.heir;
 }
 
 /**
@@ -343,19 +359,37 @@ bool dstb_node_flush_failed(struct dstb_node *node)
 	return lost;
 }
 
-/* Returns false if the node has the last copy, and stays in service. */
-static bool take_out(struct dstb_node *node, enum dstb_life_event event, const char *reason)
+/* Returns false if the node has a last copy, and stays in service. */
+static bool fail_member(struct dstb_node *node, u32 extent)
+{
+	struct dstb_node_set *set = node->set;
+	bool spare = dstb_core_is_spare(set->core, node->index, DSTB_OTHERS_EXPECTED);
+	struct dstb_extent entry;
+
+	if (extent != DSTB_NO_EXTENT)
+		dstb_map_get(&set->map, extent, &entry);
+	if (!dstb_core_fail(set->core, node->index, extent != DSTB_NO_EXTENT ? &entry : NULL))
+		return false;
+	/* It returns at once, for its last copies. It must not hold up the other extents again. */
+	if (!spare)
+		WRITE_ONCE(node->health.stalls, max(node->health.stalls + 1, DSTB_FLAPPING));
+	return true;
+}
+
+/* Returns as fail_member(). */
+static bool take_out(struct dstb_node *node, u32 extent, enum dstb_life_event event,
+		     const char *reason)
 {
 	struct dstb_node_set *set = node->set;
 
 	lockdep_assert_held(&set->lock);
-	if (dstb_node_is_listed(node) && !dstb_core_fail(set->core, node->index))
+	if (dstb_node_is_listed(node) && !fail_member(node, extent))
 		return false;
 	dstb_events_post(&node->events, event, reason);
 	/* Its worker waits for the outcome, even if that has not changed. */
 	WRITE_ONCE(node->needed, false);
 	/* An outdated node that fails loses only its vote. */
-	if (!dstb_node_is_awaited(node))
+	if (!dstb_node_is_awaited(node) && !node->sync.heir)
 		dstb_events_post(&node->events, DSTB_ON_GIVEN_UP, "");
 	dstb_nodes_publish(set);
 	dstb_nodes_kick_commit(set);
@@ -365,27 +399,29 @@ static bool take_out(struct dstb_node *node, enum dstb_life_event event, const c
 /**
  * dstb_node_failed() - take a node out of service after a disk error
  * @node:	the node
+ * @extent:	in whose slot the error has occurred, or DSTB_NO_EXTENT
  * @reason:	the message for the user
  *
  * Context: any.
  * Return: false if the node has the last copy. It stays in service, and only the request fails.
  */
-bool dstb_node_failed(struct dstb_node *node, const char *reason)
+bool dstb_node_failed(struct dstb_node *node, u32 extent, const char *reason)
 {
 	guard(spinlock_irqsave)(&node->set->lock);
-	return take_out(node, DSTB_ON_FAILED, reason);
+	return take_out(node, extent, DSTB_ON_FAILED, reason);
 }
 
 /**
  * dstb_node_filled() - take a node out of service until its disk has room
  * @node:	the node
+ * @extent:	as for dstb_node_failed()
  * @data:	it has refused only a write to a slot. Then it also stays if min_copies needs it,
  *		because all writes would wait without it, also those that make room
  *
  * Context: any.
  * Return: as dstb_node_failed().
  */
-bool dstb_node_filled(struct dstb_node *node, bool data)
+bool dstb_node_filled(struct dstb_node *node, u32 extent, bool data)
 {
 	struct dstb_node_set *set = node->set;
 	u32 least = set->map.geo.min_copies;
@@ -394,13 +430,14 @@ bool dstb_node_filled(struct dstb_node *node, bool data)
 	if (data && least > 1 && dstb_node_in_sync(node) &&
 	    !dstb_nodes_have_data(set, node->index, DSTB_LINK_DOWN, least))
 		return false;
-	if (!take_out(node, DSTB_ON_FULL, DSTB_NO_SPACE))
+	if (!take_out(node, extent, DSTB_ON_FULL, DSTB_NO_SPACE))
 		return false;
 	WRITE_ONCE(node->disk.room.has_left, true);
 	return true;
 }
 
-static void report_error(struct dstb_node *node, blk_status_t status, const char *what, bool data)
+static void report_error(struct dstb_node *node, u32 extent, blk_status_t status, const char *what,
+			 bool data)
 {
 	char reason[80];
 
@@ -408,12 +445,12 @@ static void report_error(struct dstb_node *node, blk_status_t status, const char
 		return;
 	atomic64_inc(&node->stats.errors);
 	if (status == BLK_STS_NOSPC) {
-		dstb_node_filled(node, data);
+		dstb_node_filled(node, extent, data);
 		return;
 	}
 	scnprintf(reason, sizeof(reason), "%s failed (error %d)", what,
 		  -blk_status_to_errno(status));
-	dstb_node_failed(node, reason);
+	dstb_node_failed(node, extent, reason);
 }
 
 /**
@@ -426,20 +463,22 @@ static void report_error(struct dstb_node *node, blk_status_t status, const char
  */
 void dstb_node_error(struct dstb_node *node, blk_status_t status, const char *what)
 {
-	report_error(node, status, what, false);
+	report_error(node, DSTB_NO_EXTENT, status, what, false);
 }
 
 /**
  * dstb_node_data_error() - like dstb_node_error(), for a write to a slot that an extent has
  * @node:	the node
+ * @extent:	that extent; DSTB_NO_EXTENT will do if another holder has the data
  * @status:	the error
  * @what:	names the I/O in the message for the user
  *
  * Context: any.
  */
-void dstb_node_data_error(struct dstb_node *node, blk_status_t status, const char *what)
+void dstb_node_data_error(struct dstb_node *node, u32 extent, blk_status_t status,
+			  const char *what)
 {
-	report_error(node, status, what, true);
+	report_error(node, extent, status, what, true);
 }
 
 /**

@@ -10,7 +10,6 @@
 #include <linux/mutex.h>
 #include <linux/spinlock.h>
 #include <linux/types.h>
-#include <linux/xarray.h>
 
 #include "format/superblock.h"
 #include "lib/meter.h"
@@ -19,6 +18,7 @@
 #include "node/events.h"
 #include "node/set.h"
 #include "node/space.h"
+#include "node/trailing.h"
 
 struct dstb_life;
 struct dstb_local_session;
@@ -127,6 +127,7 @@ struct dstb_node_map {
  * @cache_gen:	odd if a write has ended in a volatile cache since the last flush was sent. It only
  *		grows, and further writes only read it
  * @flushed:	what @cache_gen was when the last successful flush was sent
+ * @epoch:	set->epoch of that flush
  * @failing:	bit READ or WRITE: it has failed the last leg of that direction
  * @room:	whether it is full
  * @instance:	of the export or the disk, when it was last in service
@@ -144,6 +145,7 @@ struct dstb_node_disk {
 	bool emulates_zeroes;
 	atomic_t cache_gen;
 	u32 flushed;
+	u32 epoch;
 	unsigned long failing;
 	struct dstb_room room;
 	u64 instance;
@@ -204,6 +206,7 @@ struct dstb_heartbeat {
 };
 
 #define DSTB_NEVER_HEALS	U32_MAX
+#define DSTB_FLAPPING		3U	/* stalls after which writes no longer wait for a node */
 
 /**
  * struct dstb_node_health - how well a node answers. Only the watch changes this, except as noted
@@ -276,99 +279,6 @@ struct dstb_distance {
 	u32 in_time;
 };
 
-enum dstb_backlog_mode {
-	DSTB_BACKLOG_OFF,	/* legs go to the node */
-	DSTB_BACKLOG_ON,	/* writes and flushes end as soon as they are in the backlog */
-	DSTB_BACKLOG_DRAINING,	/* legs wait until it is off */
-	DSTB_BACKLOG_CLOSED,	/* the link is down, so legs end with BLK_STS_TRANSPORT */
-};
-
-struct dstb_backlog_entry;
-
-/**
- * struct dstb_backlog_ops - the ways into a backlog. Like a disk, it can take its node's link down
- * @add:	starts a leg of a node whose backlog is not off. As dstb_node_ops.start()
- * @close:	drops the backlog of a node whose link is down. Any context, with interrupts off
- */
-struct dstb_backlog_ops {
-	void (*add)(struct dstb_leg *leg);
-	void (*close)(struct dstb_node *node);
-};
-
-/**
- * struct dstb_backlog - the writes that a trailing node has yet to store, with their data
- * @ops:	its functions
- * @lock:	protects the rest, except @regions; irq-safe, nests inside the lock of the node set
- * @mode:	enum dstb_backlog_mode. Read anywhere
- * @unflushed:	it has got a write without FUA since its last flush
- * @whole:	a receipt has shown that the disk has a whole copy
- * @slows:	while the copy is whole, writes wait for room. Set by the watch
- * @starved:	a leg has got no memory since @work has last begun
- * @refused:	the disk has refused a discard
- * @entries:	oldest first. Those before @next were sent
- * @next:	the first entry that was not sent, or NULL
- * @nr_sent:	entries before @next
- * @added:	counts the entries that were added
- * @retired:	counts those that have left it
- * @bytes:	memory of the entries
- * @meta_bytes:	the part of @bytes that has not waited for room
- * @limit:	the most that @bytes may be. Set by the watch
- * @moved:	jiffies at which an entry last retired, or the backlog last had nothing to do
- * @held:	legs that wait for their turn, for room, or until it is off
- * @slowed:	writes that wait for room because of @slows, oldest first
- * @dropped:	entries that @work frees
- * @regions:	for each region of the disk whose last write is not settled, the stamp at that time
- * @work:	sends and retires entries, and starts @held and @slowed
- * @empty:	woken when @entries becomes empty
- */
-struct dstb_backlog {
-	const struct dstb_backlog_ops *ops;
-	spinlock_t lock; /* protects the lists and the counts */
-	u8 mode;
-	bool unflushed;
-	bool whole;
-	bool slows;
-	bool starved;
-	bool refused;
-	struct list_head entries;
-	struct dstb_backlog_entry *next;
-	u32 nr_sent;
-	u64 added;
-	u64 retired;
-	u64 bytes;
-	u64 meta_bytes;
-	u64 limit;
-	unsigned long moved;
-	struct list_head held;
-	struct list_head slowed;
-	struct list_head dropped;
-	struct xarray regions;
-	struct work_struct work;
-	wait_queue_head_t empty;
-};
-
-/**
- * struct dstb_node_trail - whether a node is to trail: members/trail.c
- * @verdict:	enum dstb_trail_verdict. The watch sets it; read anywhere
- * @since:	jiffies of its last change
- * @times:	how often the node has lately become slow
- * @streamed:	jiffies at which it last took a stream of writes. Any context
- * @waiting_ns:	for how long it had made no progress when the watch last looked
- * @asked:	the last receipt in its backlog. Only the meta_wq uses this
- * @tries:	to catch up, which have failed in a row. Likewise
- * @recorded:	jiffies at which a record was last made for its receipts. Likewise
- */
-struct dstb_node_trail {
-	u8 verdict;
-	unsigned long since;
-	u32 times;
-	unsigned long streamed;
-	u64 waiting_ns;
-	struct dstb_receipt asked;
-	u32 tries;
-	unsigned long recorded;
-};
-
 /* Who keeps a whole copy from its resync. */
 enum dstb_put_off {
 	DSTB_PUT_OFF_NO,
@@ -392,7 +302,8 @@ enum dstb_put_off {
  * @same:	sectors in those regions that were already equal, and were not copied
  * @wrong:	sectors in which the last scrub has found this copy to be the wrong one
  * @stamp:	jiffies when its resync began
- * @blank:	its disk is new, and has no older version of what it lacks
+ * @blank:	see struct dst_disk_node
+ * @heir:	it has a rank in the recovery core. Read anywhere
  * @put_off:	enum dstb_put_off, as of its last try to join with this link. Read anywhere
  * @shunned:	jiffies at which it has last failed a write to a free slot, or 0
  */
@@ -409,7 +320,8 @@ struct dstb_node_sync {
 	u64 same;
 	u64 wrong;
 	unsigned long stamp;
-	bool blank;
+	u32 blank;
+	bool heir;
 	u8 put_off;
 	unsigned long shunned;
 };
@@ -554,6 +466,18 @@ static inline bool dstb_node_is_awaited(const struct dstb_node *node)
 	return READ_ONCE(node->data_state) != DSTB_DATA_OUTDATED;
 }
 
+/* Returns true if the node is not in sync, but has the last current copy of some extent. */
+static inline bool dstb_node_is_heir(const struct dstb_node *node)
+{
+	return READ_ONCE(node->sync.heir);
+}
+
+/* Returns true if the node gets the writes to all its extents, or they wait for it. */
+static inline bool dstb_node_keeps_up(const struct dstb_node *node)
+{
+	return dstb_node_is_awaited(node) && !dstb_node_has_mark(node, DSTB_MARK_PARTIAL);
+}
+
 /* Returns how many sectors of data fit on a disk of @size sectors. */
 static inline u64 dstb_node_capacity(const struct dstb_geometry *geo, u64 size)
 {
@@ -649,9 +573,12 @@ static inline bool dstb_node_is_whole(const struct dstb_node *node)
 /*
  * Returns the clock of healing: for how many milliseconds a node that is away has been out of
  * service since it was last in sync. A resync stops this clock, and only its end resets it.
+ * Nobody waits for a node that was given up for good.
  */
 static inline u64 dstb_node_absent_ms(const struct dstb_node *node)
 {
+	if (dstb_node_has_mark(node, DSTB_MARK_ABANDONED))
+		return U32_MAX;
 	return node->health.behind_ms + jiffies64_to_msecs(jiffies - node->health.absent_since);
 }
 
@@ -700,6 +627,18 @@ static inline bool dstb_node_has_region(const struct dstb_node *node, u32 region
 	return likely(data_state == DSTB_DATA_IN_SYNC) ||
 	       (data_state == DSTB_DATA_SYNCING && !dstb_node_trails(node) &&
 		!test_bit(region, node->sync.lacks));
+}
+
+/* Returns true if the writes to @region go to the node, or wait for it. */
+static inline bool dstb_node_gets_writes(const struct dstb_node *node, u32 region)
+{
+	/* Read the data state before the marks and @lacks: pairs with set_data_state(). */
+	u8 data_state = smp_load_acquire(&node->data_state);
+
+	return likely(data_state == DSTB_DATA_IN_SYNC) ||
+	       (data_state == DSTB_DATA_SYNCING &&
+		!(dstb_node_has_mark(node, DSTB_MARK_PARTIAL) &&
+		  test_bit(region, node->sync.lacks)));
 }
 
 /* Invalidates the reads in flight, because the node may have lost data. Needs set->lock. */
@@ -842,10 +781,11 @@ bool dstb_node_skip(struct dstb_node *node);
 void dstb_nodes_kick_commit(struct dstb_node_set *set);
 void dstb_node_report_loss(struct dstb_node *node);
 bool dstb_node_flush_failed(struct dstb_node *node);
-bool dstb_node_failed(struct dstb_node *node, const char *reason);
-bool dstb_node_filled(struct dstb_node *node, bool data);
+bool dstb_node_failed(struct dstb_node *node, u32 extent, const char *reason);
+bool dstb_node_filled(struct dstb_node *node, u32 extent, bool data);
 void dstb_node_error(struct dstb_node *node, blk_status_t status, const char *what);
-void dstb_node_data_error(struct dstb_node *node, blk_status_t status, const char *what);
+void dstb_node_data_error(struct dstb_node *node, u32 extent, blk_status_t status,
+			  const char *what);
 int dstb_node_ask_io_error(struct dstb_node *node, struct dstb_io_error *question);
 
 /* heartbeat.c */

@@ -92,7 +92,7 @@ bool dstb_room_found(struct dstb_node *node, const struct dstb_refusal *tested)
  * @set:	the nodes of the volume
  *
  * Context: any.
- * Return: BLK_STS_NOSPC if a copy in sync is full, else BLK_STS_IOERR.
+ * Return: BLK_STS_NOSPC if a copy in sync or an heir is full, else BLK_STS_IOERR.
  */
 blk_status_t dstb_nodes_write_error(const struct dstb_node_set *set)
 {
@@ -101,7 +101,7 @@ blk_status_t dstb_nodes_write_error(const struct dstb_node_set *set)
 
 	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
-		if (dstb_node_is_full(node) && dstb_node_in_sync(node))
+		if (dstb_node_is_full(node) && (dstb_node_in_sync(node) || dstb_node_is_heir(node)))
 			return BLK_STS_NOSPC;
 	return BLK_STS_IOERR;
 }

@@ -85,6 +85,16 @@ struct dstb_node_set_ops {
 };
 
 /**
+ * struct dstb_shortage - what dstb_nodes_publish() has found about the copies. Read anywhere
+ * @below_min:	an extent has fewer than min_copies
+ * @some_wait:	requests for some extents may have to wait for copies: dstb_nodes_access()
+ */
+struct dstb_shortage {
+	bool below_min;
+	bool some_wait;
+};
+
+/**
  * struct dstb_node_set - the nodes of a volume
  * @client:	identifies the volume to the lower layers
  * @opts:	the options of the volume
@@ -103,10 +113,11 @@ struct dstb_node_set_ops {
  * @started:	the volume runs, so nodes may come and go
  * @paused:	writes wait, for a quorum or the operator. Under the lock of the I/O path
  * @leased:	reads need a lease, so remote nodes get a PING each second
- * @lacks_copies: dstb_nodes_publish() has found an extent with fewer than min_copies
+ * @shortage:	whether some extents lack copies
  * @write_through: each write of a user has FUA, so no cache can lose it. True for a shared volume
  * @losses:	how often written data was lost, for example with the cache of the last copy
  * @losses_seen: what @losses was at the last dstb_volume_clear(). Flushes fail while they differ
+ * @epoch:	counts the flushes that were sent to any node
  * @joins:	grows when a node joins, or finishes its resync: dstb_nodes_retry_reads()
  * @lock:	irq-safe. The locks of a node and of the I/O path nest inside it
  * @core:	decides which nodes are in sync. Its record changes only on @meta_wq
@@ -135,10 +146,11 @@ struct dstb_node_set {
 	bool started;
 	bool paused;
 	bool leased;
-	bool lacks_copies;
+	struct dstb_shortage shortage;
 	bool write_through;
 	atomic_t losses;
 	u32 losses_seen;
+	atomic_t epoch;
 	atomic_t joins;
 	spinlock_t lock; /* protects core */
 	struct dstb_core *core;

@@ -36,16 +36,24 @@ static void want(const struct dstb_draft *draft, struct dstb_place_ctx *ctx, u32
 	ctx->wanted[ctx->nr_wanted++] = node;
 }
 
-/* Keeps the holders that are not leaving, and adds the first nodes with room. */
-int dstb_default_place(const struct dstb_draft *draft, struct dstb_place_ctx *ctx)
+/* Names holders, and then nodes with room, that have none of the flags in @except. */
+static void want_all(const struct dstb_draft *draft, struct dstb_place_ctx *ctx, u32 except)
 {
 	u32 i;
 
 	for (i = 0; i < ctx->where.nr_holders; i++)
-		want(draft, ctx, ctx->holders[i]);
+		if (!(draft->nodes[ctx->holders[i]].flags & except))
+			want(draft, ctx, ctx->holders[i]);
 	for (i = 0; i < draft->layout.nr_nodes && ctx->nr_wanted < draft->layout.copies; i++)
-		if (draft->nodes[i].free_slots)
+		if (draft->nodes[i].free_slots && !(draft->nodes[i].flags & except))
 			want(draft, ctx, i);
+}
+
+/* Keeps the holders that stay, and adds the first nodes with room. Abandoned ones come last. */
+int dstb_default_place(const struct dstb_draft *draft, struct dstb_place_ctx *ctx)
+{
+	want_all(draft, ctx, DSTB_VIEW_ABANDONED);
+	want_all(draft, ctx, 0);
 	return ctx->nr_wanted == draft->layout.copies ? DSTB_PLACE_NAMED : DSTB_PLACE_FULL;
 }
 

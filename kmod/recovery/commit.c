@@ -25,6 +25,19 @@ void dstb_core_claim(struct dstb_core *core, DSTB_COUNTER above)
 		core->members[i].marks &= ~DSTB_MARK_PROMISED;
 }
 
+/**
+ * dstb_core_fork() - start a lineage, in which one vote is a quorum for now
+ * @core:	the core, after dstb_core_claim()
+ */
+void dstb_core_fork(struct dstb_core *core)
+{
+	struct dstb_record *record = &core->record;
+
+	core->forced = true;
+	memmove(record->forks + 1, record->forks, sizeof(record->forks) - sizeof(record->forks[0]));
+	record->forks[0] = (struct dstb_fork) { .lineage = core->term, .from = record->gen };
+}
+
 /* Returns true if no election can succeed without one of the members in @set. */
 static bool is_quorum(const struct dstb_core *core, const bool *set, bool forced)
 {
@@ -97,6 +110,7 @@ static u8 data_flags(const struct dstb_core *core, u32 i)
 	const struct dstb_member *m = &core->members[i];
 	u8 flags = m->marks & DSTB_MARK_INCONSISTENT ? DST_DISK_NODE_INCONSISTENT : 0;
 
+	flags |= m->marks & DSTB_MARK_ABANDONED ? DST_DISK_NODE_ABANDONED : 0;
 	if (dstb_record_is_witness(&core->record, i))
 		return DST_DISK_NODE_WITNESS;
 	if (m->data == DSTB_DATA_IN_SYNC)
@@ -112,7 +126,7 @@ static u8 changed_flags(const struct dstb_core *core, u32 i)
 }
 
 /**
- * dstb_core_sync_changed() - compare the members in sync with the latest record
+ * dstb_core_sync_changed() - compare the members in sync, and the heirs, with the latest record
  * @core:	the core
  *
  * Return: true if they differ.
@@ -122,7 +136,8 @@ bool dstb_core_sync_changed(const struct dstb_core *core)
 	u32 i;
 
 	for (i = 0; i < core->record.nr; i++)
-		if (changed_flags(core, i) & DST_DISK_NODE_IN_SYNC)
+		if (changed_flags(core, i) & DST_DISK_NODE_IN_SYNC ||
+		    core->members[i].rank != core->record.entries[i].rank)
 			return true;
 	return false;
 }
@@ -150,6 +165,7 @@ void dstb_core_new_record(struct dstb_core *core)
 			entry->flags &= ~DST_DISK_NODE_NEW;
 		entry->gen = m->gen;
 		entry->stamp = m->stamp;
+		entry->rank = m->rank;
 		m->marks &= ~DSTB_MARK_SENT;
 		if (dstb_record_in_sync(record, i))
 			m->marks |= DSTB_MARK_RECORDED;
@@ -165,7 +181,7 @@ static bool has_source(const struct dstb_core *core)
 	u32 i;
 
 	for (i = 0; i < core->record.nr; i++)
-		if (dstb_record_in_sync(&core->record, i) && core->members[i].link)
+		if (dstb_record_standing(&core->record, i) && core->members[i].link)
 			return true;
 	return false;
 }
@@ -205,6 +221,7 @@ bool dstb_core_propose(struct dstb_core *core)
 	u8 ignored = DST_DISK_NODE_SYNCING;
 	u32 i;
 
+	dstb_core_settle_ranks(core);
 	if (core->phase == DSTB_CLAIMING || core->old_lease || !is_quorum_up(core, 0))
 		return false;
 	if (record->nr_before && core->phase == DSTB_COMMITTED) {
@@ -215,7 +232,8 @@ bool dstb_core_propose(struct dstb_core *core)
 	if (has_source(core))
 		ignored = 0;
 	for (i = 0; i < record->nr; i++)
-		news |= changed_flags(core, i) & ~ignored;
+		news |= changed_flags(core, i) & ~ignored ||
+			core->members[i].rank != record->entries[i].rank;
 	if (news || core->phase != DSTB_COMMITTED)
 		news |= enlist_votes(core);
 	if (news)
@@ -307,7 +325,7 @@ static void count_promises(struct dstb_core *core)
 		if (m->marks & DSTB_MARK_PROMISED)
 			dstb_votes_add(&votes, &core->record, i);
 		/* Another writer respects a survivor only if its disk says that it is one. */
-		if (dstb_record_in_sync(&core->record, i) && !(m->marks & DSTB_MARK_SURVIVOR))
+		if (dstb_record_standing(&core->record, i) && !(m->marks & DSTB_MARK_SURVIVOR))
 			on_disk &= !dstb_gen_before(m->gen, core->record.gen);
 		if (m->marks & DSTB_MARK_PROMISED || dstb_record_is_witness(&core->record, i))
 			continue;
@@ -317,7 +335,7 @@ static void count_promises(struct dstb_core *core)
 		copy_left = true;
 	}
 	if (!on_disk)
-		votes.in_sync = 0;
+		votes.current_data = 0;
 	if (core->forced ? votes.all : dstb_votes_elect(&votes, &core->record))
 		core->phase = DSTB_CLAIMED;
 	/*
@@ -327,6 +345,21 @@ static void count_promises(struct dstb_core *core)
 	core->old_lease &= copy_left || core->map->nr_written < core->map->geo.nr_extents;
 }
 
+/* Returns true if holders of an extent are in sync, and none of them has stored the record. */
+static bool is_unproven(const struct dstb_core *core, const struct dstb_extent *entry,
+			const bool *working)
+{
+	bool any = false;
+	u32 k;
+
+	for (k = 0; k < entry->nr; k++) {
+		if (working[dstb_slot_node(entry->slots[k])])
+			return false;
+		any |= dstb_record_in_sync(&core->record, dstb_slot_node(entry->slots[k]));
+	}
+	return any;
+}
+
 /*
  * The evidence on which a copy was given up may be old when a quorum returns. While that copy has
  * missed nothing, copies in sync of its extents must store the record, which shows that they work.
@@ -334,15 +367,23 @@ static void count_promises(struct dstb_core *core)
 static bool lacks_evidence(const struct dstb_core *core, const bool *stored)
 {
 	const u16 marks = DSTB_MARK_CURRENT | DSTB_MARK_RECORDED;
+	u32 nr = core->record.nr, extent, i;
 	bool working[DSTB_MAX_MEMBERS];
-	u32 nr = core->record.nr, i;
+	struct dstb_extent entry;
 
 	for (i = 0; i < nr; i++)
 		working[i] = stored[i] && dstb_record_in_sync(&core->record, i);
-	for (i = 0; i < nr && core->phase == DSTB_COMMITTING; i++)
-		if ((core->members[i].marks & marks) == marks &&
-		    !dstb_map_covers(core->map, working, nr, i))
-			return true;
+	for (i = 0; i < nr && core->phase == DSTB_COMMITTING; i++) {
+		if ((core->members[i].marks & marks) != marks ||
+		    dstb_map_covers(core->map, working, nr, i))
+			continue;
+		for (extent = 0; extent < core->map->geo.nr_extents; extent++) {
+			dstb_map_get(core->map, extent, &entry);
+			if (dstb_extent_find(&entry, i) < entry.nr &&
+			    is_unproven(core, &entry, working))
+				return true;
+		}
+	}
 	return false;
 }
 
@@ -370,6 +411,8 @@ void dstb_core_count(struct dstb_core *core)
 			core->members[i].marks |= DSTB_MARK_COMMITTED;
 		else
 			core->members[i].marks &= ~DSTB_MARK_RECORDED;
+		if (!core->members[i].rank && !core->record.entries[i].rank)
+			core->members[i].marks &= ~DSTB_MARK_HEIR;
 	}
 }
 

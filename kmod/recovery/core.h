@@ -60,6 +60,12 @@ enum dstb_mark {
 	DSTB_MARK_TRAILING = 2048,
 	/* The latest record is in that backlog, or has passed it. */
 	DSTB_MARK_SENT = 4096,
+	/* It has a rank, or has one in a record that could win an election. */
+	DSTB_MARK_HEIR = 8192,
+	/* It serves as an heir, but its resync has not begun. Other writes skip it. */
+	DSTB_MARK_PARTIAL = 16384,
+	/* The operator has given it up for good. Its disk counts as diverged. */
+	DSTB_MARK_ABANDONED = 32768,
 };
 
 /**
@@ -69,6 +75,7 @@ enum dstb_mark {
  * @link:	enum dstb_link
  * @data:	enum dstb_data_state. A witness is "in sync" until it is given up
  * @doubt:	enum dstb_doubt
+ * @rank:	not 0 for an heir: see heirs.c
  * @marks:	enum dstb_mark
  */
 struct dstb_member {
@@ -77,6 +84,7 @@ struct dstb_member {
 	u8 link;
 	u8 data;
 	u8 doubt;
+	u8 rank;
 	u16 marks;
 };
 
@@ -140,6 +148,7 @@ static inline DSTB_COUNTER dstb_term_above(DSTB_COUNTER above, DSTB_COUNTER owne
 
 void dstb_core_claim(struct dstb_core *core, DSTB_COUNTER above);
 bool dstb_core_keeps_old_map(const struct dstb_core *core, u32 i);
+void dstb_core_fork(struct dstb_core *core);
 bool dstb_core_has_quorum(const struct dstb_core *core);
 bool dstb_core_has_lease(const struct dstb_core *core, const bool *renewed);
 bool dstb_core_sync_changed(const struct dstb_core *core);
@@ -164,6 +173,25 @@ static inline void dstb_core_lease_expired(struct dstb_core *core)
 	core->old_lease = false;
 }
 
+/* ---- heirs.c ---- */
+
+enum dstb_permit {
+	DSTB_ACCESS_GOES,
+	DSTB_ACCESS_SOON,	/* after the next commit */
+	DSTB_ACCESS_WAITS,	/* for copies */
+};
+
+bool dstb_core_is_current(const struct dstb_core *core, const struct dstb_extent *entry, u32 i);
+bool dstb_core_is_heir(const struct dstb_core *core, const struct dstb_extent *entry, u32 i);
+bool dstb_core_serves(const struct dstb_core *core, const struct dstb_extent *entry, u32 i);
+enum dstb_permit dstb_core_access(const struct dstb_core *core, const struct dstb_extent *entry,
+				  bool write);
+u32 dstb_core_count_unavailable(const struct dstb_core *core);
+void dstb_core_free_rank(struct dstb_core *core, u32 rank);
+void dstb_core_settle_ranks(struct dstb_core *core);
+void dstb_core_bequeath(struct dstb_core *core, const bool *leave);
+bool dstb_core_promote(struct dstb_core *core, u32 i);
+
 /* ---- leaving.c ---- */
 
 /* Which other copies in sync count, if a member is to be spared. Each level is stricter. */
@@ -177,9 +205,11 @@ enum dstb_others {
 bool dstb_core_counts(const struct dstb_core *core, u32 k, enum dstb_others others);
 bool dstb_core_is_redundant(const struct dstb_core *core, u32 i, enum dstb_others others);
 bool dstb_core_is_spare(const struct dstb_core *core, u32 i, enum dstb_others others);
+bool dstb_core_may_bequeath(const struct dstb_core *core, u32 i, enum dstb_others others);
+bool dstb_core_may_lose(const struct dstb_core *core, u32 i, enum dstb_others others);
 void dstb_core_link_down(struct dstb_core *core, u32 i);
 void dstb_core_give_up(struct dstb_core *core, u32 i);
-bool dstb_core_fail(struct dstb_core *core, u32 i);
+bool dstb_core_fail(struct dstb_core *core, u32 i, const struct dstb_extent *entry);
 void dstb_core_drop(struct dstb_core *core, u32 i);
 bool dstb_core_is_needed(const struct dstb_core *core, u32 i);
 bool dstb_core_needs_evidence(const struct dstb_core *core);
@@ -219,7 +249,8 @@ enum dstb_join {
 	DSTB_JOIN_NOTHING,
 	DSTB_JOIN_AGAIN,	/* there is news: ask again after the commit */
 	DSTB_JOIN_KEEP,		/* write the bitmap to it, then call dstb_core_ready() */
-	DSTB_JOIN_RESYNC,	/* the same, but first add its bitmap to ours */
+	DSTB_JOIN_PARTIAL,	/* the same, but first add its bitmap to ours. No resync follows */
+	DSTB_JOIN_RESYNC,	/* likewise, with a resync. An heir may be ready already */
 	DSTB_JOIN_FULL_RESYNC,	/* the same, but first set all bits */
 };
 
@@ -237,6 +268,40 @@ bool dstb_core_ready(struct dstb_core *core, u32 i);
 bool dstb_core_synced(struct dstb_core *core, u32 i);
 bool dstb_core_may_equalize(const struct dstb_core *core);
 bool dstb_core_stop(struct dstb_core *core);
+
+/* ---- rescue.c ---- */
+
+/**
+ * struct dstb_toll - what it costs to give the absent members up
+ * @left:	extents of which some copy is left
+ * @old:	those of them that have data, and only a stale copy
+ * @lost:	extents that have data, and no copy
+ * @absent:	for each member, whether it is given up
+ */
+struct dstb_toll {
+	u32 left;
+	u32 old;
+	u32 lost;
+	bool absent[DSTB_MAX_MEMBERS];
+};
+
+/**
+ * struct dstb_remains - what the caller knows about the stale copies
+ * @outdated:	for each member, the time since which it is outdated; 0 if it was in sync
+ * @blank:	for each member, as in struct dst_disk_node
+ * @pieces:	returns the pieces of @extent that member @i may have got. NULL: all
+ */
+struct dstb_remains {
+	u32 outdated[DSTB_MAX_MEMBERS];
+	u32 blank[DSTB_MAX_MEMBERS];
+	u32 (*pieces)(const struct dstb_remains *remains, u32 i, u32 extent);
+};
+
+void dstb_core_forecast_rescue(const struct dstb_core *core, const struct dstb_remains *remains,
+			       struct dstb_toll *toll);
+void dstb_core_strand(struct dstb_core *core);
+void dstb_core_rescue(struct dstb_core *core, struct dstb_map *map,
+		      const struct dstb_remains *remains);
 
 /* ---- switch.c ---- */
 

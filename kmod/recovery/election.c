@@ -56,7 +56,8 @@ static enum dstb_found classify_node(const struct dstb_record *record, u32 i,
 {
 	const struct dstb_entry *entry = &record->entries[i];
 
-	if (dstb_record_relate(&label->record, record) != DSTB_ANCESTOR)
+	if (dstb_record_relate(&label->record, record) != DSTB_ANCESTOR ||
+	    entry->flags & DST_DISK_NODE_ABANDONED)
 		return DSTB_FOUND_DIVERGED;
 	if (dstb_record_is_witness(record, i))
 		return DSTB_FOUND_VOTER;
@@ -113,6 +114,23 @@ static void classify_nodes(struct dstb_election *e, const struct dstb_label *con
 	}
 }
 
+/*
+ * The nodes that a rescue has left may be no majority. If all those with data are there, no other
+ * writer of this lineage has any data to write to.
+ */
+static bool is_unanimous(const struct dstb_election *e, const struct dstb_record *record)
+{
+	bool rescued = false;
+	u32 i;
+
+	for (i = 0; i < record->nr && !dstb_record_is_witness(record, i); i++)
+		if (record->entries[i].flags & DST_DISK_NODE_ABANDONED)
+			rescued = true;
+		else if (e->found[i] < DSTB_FOUND_INVALID)
+			return false;
+	return rescued && !record->nr_before;
+}
+
 static enum dstb_outcome check_votes(struct dstb_election *e, const struct dstb_record *record)
 {
 	struct dstb_votes votes = {};
@@ -120,7 +138,8 @@ static enum dstb_outcome check_votes(struct dstb_election *e, const struct dstb_
 	u32 i;
 
 	for (i = 0; i < record->nr; i++) {
-		diverged |= e->found[i] == DSTB_FOUND_DIVERGED;
+		diverged |= e->found[i] == DSTB_FOUND_DIVERGED &&
+			    !(record->entries[i].flags & DST_DISK_NODE_ABANDONED);
 		if (e->found[i] >= DSTB_FOUND_INVALID)
 			dstb_votes_add(&votes, record, i);
 	}
@@ -130,101 +149,47 @@ static enum dstb_outcome check_votes(struct dstb_election *e, const struct dstb_
 	return dstb_votes_elect(&votes, record) ? DSTB_ELECTED : DSTB_NO_QUORUM;
 }
 
+/* Returns true if an extent has a current copy that is there, or needs none. Sets the culprit. */
+static bool has_copy(struct dstb_election *e, const struct dstb_record *record,
+		     const struct dstb_extent *entry)
+{
+	bool there = !entry->written;
+	u32 top = 0, i, k;
+
+	for (k = 0; k < entry->nr; k++) {
+		i = dstb_slot_node(entry->slots[k]);
+		if (dstb_record_standing(record, i) > top) {
+			top = dstb_record_standing(record, i);
+			e->culprit = i;
+			there = false;
+		}
+		there |= top && dstb_record_standing(record, i) == top &&
+			 e->found[i] >= DSTB_FOUND_VOTER;
+	}
+	return there;
+}
+
 static enum dstb_outcome check_data(struct dstb_election *e, const struct dstb_record *record,
 				    const struct dstb_map *map)
 {
 	bool there[DSTB_MAX_MEMBERS] = {};
-	u32 i;
+	struct dstb_extent entry;
+	u32 extent, i;
 
-	for (i = 0; i < record->nr; i++)
-		there[i] = e->found[i] >= DSTB_FOUND_BEHIND;
+	for (i = record->nr; i--;) {
+		there[i] = e->found[i] >= DSTB_FOUND_BEHIND ||
+			   (!map && record->entries[i].rank && e->found[i] == DSTB_FOUND_VOTER);
+		if (!there[i] && dstb_record_standing(record, i))
+			e->culprit = i;
+	}
 	if (covers(map, there, record->nr, DSTB_ANY_NODE))
 		return DSTB_ELECTED;
-	while (i--)
-		if (!there[i] && dstb_record_in_sync(record, i) &&
-		    !covers(map, there, record->nr, i))
-			e->culprit = i;
-	return DSTB_NO_COPY;
-}
-
-/* Returns true if the volume has several copies, and each member that is there has all or none. */
-static bool is_mirror(const struct dstb_election *e, const struct dstb_record *record,
-		      const struct dstb_map *map)
-{
-	u32 i;
-
-	for (i = 0; i < record->nr; i++)
-		if (e->found[i] >= DSTB_FOUND_INVALID && map->used[i] &&
-		    map->used[i] < map->geo.nr_extents)
-			return false;
-	return dstb_map_most(map) > 1;
-}
-
-static enum dstb_stale how_stale(const struct dstb_election *e, const struct dstb_record *record,
-				 u32 i)
-{
-	if (e->found[i] == DSTB_FOUND_VOTER)
-		return DSTB_STALE_OUTDATED;
-	if (e->found[i] != DSTB_FOUND_INVALID)
-		return DSTB_STALE_NO;
-	return dstb_record_in_sync(record, i) ? DSTB_STALE_ROLLED_BACK : DSTB_STALE_INVALID;
-}
-
-/* Accepts each member that is not in sync, but has the best copy of some extent. */
-static enum dstb_outcome salvage(struct dstb_election *e, const struct dstb_record *record,
-				 const struct dstb_map *map)
-{
-	bool there[DSTB_MAX_MEMBERS] = {};
-	u32 stale, i;
-
-	for (i = 0; i < record->nr; i++)
-		there[i] = e->found[i] >= DSTB_FOUND_BEHIND;
-	for (stale = DSTB_STALE_OUTDATED; stale <= DSTB_STALE_INVALID; stale++) {
-		for (i = 0; i < record->nr; i++) {
-			if (how_stale(e, record, i) != stale || covers(map, there, record->nr, i))
-				continue;
-			e->found[i] = DSTB_FOUND_IN_SYNC;
-			e->stale[i] = stale;
-			there[i] = true;
-		}
+	for (extent = 0; map && extent < map->geo.nr_extents; extent++) {
+		dstb_map_get(map, extent, &entry);
+		if (!has_copy(e, record, &entry))
+			return DSTB_NO_COPY;
 	}
-	e->forced = true;
-	e->salvaged = true;
-	return check_data(e, record, map);
-}
-
-/**
- * dstb_elect_trim() - take the copies out of a map that --rescue has made incomplete
- * @election:	from dstb_elect(), with @election->salvaged
- * @map:	its map. Call this before dstb_core_assemble()
- *
- * The bitmap does not say how a stale member differs from the others. So it keeps only the extents
- * of which it has the best copy, and it becomes their only holder.
- */
-void dstb_elect_trim(const struct dstb_election *election, struct dstb_map *map)
-{
-	struct dstb_extent from, to;
-	u32 extent, best, node, k;
-
-	for (extent = 0; extent < map->geo.nr_extents; extent++) {
-		dstb_map_get(map, extent, &from);
-		to = (struct dstb_extent) { .written = from.written, .flags = from.flags };
-		best = DST_DISK_NO_SLOT;
-		for (k = 0; k < from.nr; k++) {
-			node = dstb_slot_node(from.slots[k]);
-			if (!election->stale[node])
-				dstb_extent_add(&to, from.slots[k]);
-			if (election->found[node] >= DSTB_FOUND_BEHIND &&
-			    (best == DST_DISK_NO_SLOT ||
-			     election->stale[node] < election->stale[dstb_slot_node(best)]))
-				best = from.slots[k];
-		}
-		if (election->stale[dstb_slot_node(best)]) {
-			to.nr = 0;
-			dstb_extent_add(&to, best);
-		}
-		dstb_map_set(map, extent, &to);
-	}
+	return map ? DSTB_ELECTED : DSTB_NO_COPY;
 }
 
 /**
@@ -239,24 +204,37 @@ bool dstb_label_is_whole(const struct dstb_label *label)
 		 (DST_DISK_NODE_WITNESS | DST_DISK_NODE_INVALID | DST_DISK_NODE_INCONSISTENT));
 }
 
-/* With several disks, nothing says which one is best. So the operator must give only one. */
-static enum dstb_outcome rescue(struct dstb_election *e, const struct dstb_label *const *labels,
-				u32 nr, const struct dstb_map *map)
+/* Returns how many extents the fullest member that is there holds. Without a map: if any is. */
+static u32 most_held(const struct dstb_election *e, const struct dstb_record *record,
+		     const struct dstb_map *map)
+{
+	u32 most = 0, i;
+
+	for (i = 0; i < record->nr && !dstb_record_is_witness(record, i); i++)
+		if (e->found[i] >= DSTB_FOUND_INVALID && (map ? map->used[i] : 1) > most)
+			most = map ? map->used[i] : 1;
+	return most;
+}
+
+/* --rescue takes whatever is there. --degraded takes a whole copy of all data, given alone. */
+static enum dstb_outcome salvage(struct dstb_election *e, const struct dstb_label *const *labels,
+				 u32 nr, enum dstb_risk risk, const struct dstb_map *map)
 {
 	const struct dstb_label *label = labels[e->winner];
-	const struct dstb_record *record = &label->record;
-	u32 self = dstb_record_find(record, label->id), i;
+	u32 most = most_held(e, &label->record, map), given = 0, i;
 
 	for (i = 0; i < nr; i++)
-		if (labels[i] && i != e->winner)
-			return DSTB_NO_COPY;
-	/* It must be a copy of all data. */
-	if (dstb_record_is_witness(record, self) || (map && map->used[self] < map->geo.nr_extents))
+		given += !!labels[i];
+	if (!most)
 		return DSTB_NO_COPY;
-	e->found[self] = DSTB_FOUND_IN_SYNC;
-	e->stamp = label->stamp == DSTB_NO_STAMP ? 0 : label->stamp;
-	e->forced = true;
-	e->rescued = true;
+	if (risk != DSTB_RISK_RESCUE &&
+	    (given > 1 || !dstb_label_is_whole(label) || (map && most < map->geo.nr_extents)))
+		return DSTB_NO_COPY;
+	e->salvaged = true;
+	e->alone = given == 1;
+	e->forced |= e->alone;
+	if (e->alone && label->stamp != DSTB_NO_STAMP)
+		e->stamp = label->stamp;
 	return DSTB_ELECTED;
 }
 
@@ -286,15 +264,12 @@ enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_l
 	if (has_rival(labels, nr, election->winner))
 		return DSTB_SPLIT_BRAIN;
 	votes = check_votes(election, record);
-	if (votes == DSTB_SPLIT_BRAIN || (votes && !risk))
+	election->unanimous = votes == DSTB_NO_QUORUM && is_unanimous(election, record);
+	if (votes == DSTB_SPLIT_BRAIN || (votes && !risk && !election->unanimous))
 		return votes;
 	election->forced = votes;
-	if (!check_data(election, record, map))
-		return DSTB_ELECTED;
-	/* The operator can't choose one copy, so the disks may be from different times. */
-	if (risk == DSTB_RISK_RESCUE && map && !is_mirror(election, record, map))
-		return salvage(election, record, map);
-	if (risk == DSTB_RISK_RESCUE || (risk && dstb_label_is_whole(labels[election->winner])))
-		return rescue(election, labels, nr, map);
-	return DSTB_NO_COPY;
+	if (check_data(election, record, map))
+		return risk ? salvage(election, labels, nr, risk, map) : DSTB_NO_COPY;
+	election->salvaged = risk == DSTB_RISK_RESCUE;
+	return DSTB_ELECTED;
 }

@@ -29,15 +29,7 @@ enum dstb_outcome {
 enum dstb_risk {
 	DSTB_RISK_NONE,
 	DSTB_RISK_DEGRADED,	/* writes that only missing nodes have are lost */
-	DSTB_RISK_RESCUE,	/* the data need not be from one point in time */
-};
-
-/* Why --rescue was needed to accept a member. A higher value is worse. */
-enum dstb_stale {
-	DSTB_STALE_NO,
-	DSTB_STALE_OUTDATED,
-	DSTB_STALE_ROLLED_BACK,
-	DSTB_STALE_INVALID,
+	DSTB_RISK_RESCUE,	/* the missing nodes are given up, with all that only they have */
 };
 
 /**
@@ -47,11 +39,11 @@ enum dstb_stale {
  * @culprit:	see enum dstb_outcome
  * @promised:	the highest term that one of them has promised
  * @stamp:	the highest stamp of a copy in sync
- * @forced:	the election has succeeded only because of --degraded
- * @rescued:	the only label is that of a copy that is not in sync; implies @forced
- * @salvaged:	some extents have only a stale copy, so dstb_elect_trim() must follow. Sets @forced
+ * @unanimous:	the nodes that a rescue has left are all there, but are no quorum
+ * @forced:	the election has succeeded only because of that, or of --degraded
+ * @salvaged:	dstb_core_rescue() must follow dstb_core_assemble()
+ * @alone:	the only label is that of a disk that lacks current data. Implies the two above
  * @found:	enum dstb_found of each member
- * @stale:	enum dstb_stale of each member
  */
 struct dstb_election {
 	u32 winner;
@@ -59,17 +51,16 @@ struct dstb_election {
 	u32 culprit;
 	DSTB_COUNTER promised;
 	DSTB_COUNTER stamp;
+	bool unanimous;
 	bool forced;
-	bool rescued;
 	bool salvaged;
+	bool alone;
 	u8 found[DSTB_MAX_MEMBERS];
-	u8 stale[DSTB_MAX_MEMBERS];
 };
 
 u32 dstb_elect_record(const struct dstb_label *const *labels, u32 nr);
 bool dstb_label_is_whole(const struct dstb_label *label);
 enum dstb_outcome dstb_elect(struct dstb_election *election, const struct dstb_label *const *labels,
 			     u32 nr, enum dstb_risk risk, const struct dstb_map *map);
-void dstb_elect_trim(const struct dstb_election *election, struct dstb_map *map);
 
 #endif /* _DSTB_ELECTION_H */

@@ -17,7 +17,7 @@
  */
 enum dstb_stake dstb_forget_stake(const struct dstb_extent *entry, u32 serving)
 {
-	if (!entry->written || entry->flags & DST_DISK_EXTENT_LOST)
+	if (!entry->written)
 		return DSTB_STAKE_NONE;
 	if (!serving)
 		return DSTB_STAKE_COPY;

@@ -5,6 +5,9 @@
  * A copy that looks connected may be dead. So a copy is given up only on evidence: the other copies
  * must store a heartbeat, a small durable write, that was sent after it began to leave. Until then
  * it is out of service, and requests wait for it. A commit follows.
+ *
+ * Members that have last copies leave together, and become heirs: heirs.c. So they do not hold up
+ * the extents that have other copies.
  */
 #include "recovery/core.h"
 
@@ -69,21 +72,64 @@ bool dstb_core_is_redundant(const struct dstb_core *core, u32 i, enum dstb_other
  */
 bool dstb_core_is_spare(const struct dstb_core *core, u32 i, enum dstb_others others)
 {
-	return !is_copy_in_sync(core, i) || (!(core->members[i].marks & DSTB_MARK_SURVIVOR) &&
-					     dstb_core_is_redundant(core, i, others));
+	if (!is_copy_in_sync(core, i))
+		return !core->members[i].rank;
+	return !(core->members[i].marks & DSTB_MARK_SURVIVOR) &&
+	       dstb_core_is_redundant(core, i, others);
+}
+
+static bool others_have_data(const struct dstb_core *core, u32 i, enum dstb_others others)
+{
+	u32 k;
+
+	for (k = 0; k < core->record.nr; k++)
+		if (k != i && core->map->used[k] && dstb_core_counts(core, k, others))
+			return true;
+	return false;
+}
+
+/**
+ * dstb_core_may_bequeath() - decide whether a member that is not spare may be given up
+ * @core:	the core
+ * @i:		the member
+ * @others:	which other members count
+ *
+ * If each extent has one holder, a member holds up no request for the other ones.
+ *
+ * Return: true if it is in sync, and other members have data that the volume could go on with.
+ */
+bool dstb_core_may_bequeath(const struct dstb_core *core, u32 i, enum dstb_others others)
+{
+	return is_copy_in_sync(core, i) && !(core->members[i].marks & DSTB_MARK_SURVIVOR) &&
+	       core->members[i].doubt != DSTB_DOUBT_BEHIND && core->phase >= DSTB_COMMITTING &&
+	       dstb_map_most(core->map) > 1 && others_have_data(core, i, others);
+}
+
+/**
+ * dstb_core_may_lose() - decide whether anything is gained if a silent member loses its link
+ * @core:	the core
+ * @i:		the member
+ * @others:	which other members count
+ *
+ * Return: true if it is spare, or if other members could serve some extents without it.
+ */
+bool dstb_core_may_lose(const struct dstb_core *core, u32 i, enum dstb_others others)
+{
+	return dstb_core_is_spare(core, i, others) || dstb_core_may_bequeath(core, i, others) ||
+	       (core->members[i].rank && others_have_data(core, i, others));
 }
 
 /**
  * dstb_core_link_down() - report that a member is out of service
  * @core:	the core
- * @i:		the member. Requests wait for it, unless it is outdated or has trailed
+ * @i:		the member. Requests wait for it, unless it is outdated, or got only some writes
  */
 void dstb_core_link_down(struct dstb_core *core, u32 i)
 {
 	core->members[i].link = DSTB_LINK_DOWN;
-	core->members[i].marks &= ~EVIDENCE;
-	if (core->members[i].marks & DSTB_MARK_TRAILING)
+	if (core->members[i].marks & (DSTB_MARK_TRAILING | DSTB_MARK_PARTIAL))
 		core->members[i].data = DSTB_DATA_OUTDATED;
+	core->members[i].marks &= ~(EVIDENCE | DSTB_MARK_PARTIAL);
 }
 
 static void forget_evidence(struct dstb_core *core, u16 marks)
@@ -111,16 +157,38 @@ void dstb_core_give_up(struct dstb_core *core, u32 i)
 	}
 }
 
+/* Returns true if no other holder of an extent can stand in for holder @i. */
+static bool has_last_copy(const struct dstb_core *core, const struct dstb_extent *entry, u32 i)
+{
+	u32 k;
+
+	for (k = 0; k < entry->nr; k++)
+		if (dstb_slot_node(entry->slots[k]) != i &&
+		    dstb_core_counts(core, dstb_slot_node(entry->slots[k]), DSTB_OTHERS_EXPECTED))
+			return false;
+	return dstb_core_is_current(core, entry, i);
+}
+
 /**
  * dstb_core_fail() - report an error of a member's disk
  * @core:	the core
  * @i:		the member
+ * @entry:	the extent in whose slot it has occurred; NULL if there is none
  *
- * Return: true if it is out of service now. False for the last copy: only the request fails.
+ * A member with last copies leaves if it holds up other data. It returns as their heir.
+ *
+ * Return: true if it is out of service now. Otherwise only the request fails.
  */
-bool dstb_core_fail(struct dstb_core *core, u32 i)
+bool dstb_core_fail(struct dstb_core *core, u32 i, const struct dstb_extent *entry)
 {
-	if (!dstb_core_is_spare(core, i, DSTB_OTHERS_EXPECTED))
+	const struct dstb_member *m = &core->members[i];
+
+	if (entry && has_last_copy(core, entry, i))
+		return false;
+	if (m->rank && (m->link != DSTB_LINK_READY || (!entry && m->marks & DSTB_MARK_PARTIAL)))
+		return false;
+	if (!m->rank && !dstb_core_is_spare(core, i, DSTB_OTHERS_EXPECTED) &&
+	    !dstb_core_may_bequeath(core, i, DSTB_OTHERS_EXPECTED))
 		return false;
 	dstb_core_link_down(core, i);
 	dstb_core_give_up(core, i);
@@ -144,15 +212,72 @@ static bool may_leave(const struct dstb_core *core, u32 i, enum dstb_others othe
 	return core->members[i].marks & DSTB_MARK_LEAVING && dstb_core_is_spare(core, i, others);
 }
 
+/* Returns true if those in @leave would leave an extent to a holder that has shown nothing. */
+static bool rests_on_unproven(const struct dstb_core *core, const struct dstb_extent *entry,
+			      const bool *leave, enum dstb_others others)
+{
+	bool leaves = false, stays = false;
+	u32 i, k;
+
+	for (k = 0; k < entry->nr; k++) {
+		i = dstb_slot_node(entry->slots[k]);
+		if (dstb_core_counts(core, i, others))
+			return false;
+		leaves |= leave[i];
+		stays |= !leave[i] && is_copy_in_sync(core, i);
+	}
+	return leaves && stays;
+}
+
+/* Returns true if all leaving members may go together. @leave gets them. */
+static bool may_all_leave(const struct dstb_core *core, enum dstb_others others, bool *leave)
+{
+	bool any = false, unproven = false;
+	struct dstb_extent entry;
+	u32 extent, i;
+
+	for (i = 0; i < core->record.nr; i++) {
+		leave[i] = core->members[i].marks & DSTB_MARK_LEAVING &&
+			   dstb_core_may_bequeath(core, i, others);
+		any |= leave[i];
+		unproven |= !leave[i] && is_copy_in_sync(core, i) &&
+			    !dstb_core_counts(core, i, others);
+	}
+	for (extent = 0; any && unproven && extent < core->map->geo.nr_extents; extent++) {
+		dstb_map_get(core->map, extent, &entry);
+		if (rests_on_unproven(core, &entry, leave, others))
+			return false;
+	}
+	return any;
+}
+
+/* Who was given up earlier, but has missed nothing, is as good an heir as those who leave now. */
+static void leave_together(struct dstb_core *core)
+{
+	const struct dstb_member *m = core->members;
+	bool leave[DSTB_MAX_MEMBERS];
+	u32 i;
+
+	if (!may_all_leave(core, DSTB_OTHERS_PROVEN, leave))
+		return;
+	for (i = 0; i < core->record.nr; i++)
+		leave[i] |= m[i].marks & DSTB_MARK_CURRENT && m[i].doubt < DSTB_DOUBT_BEHIND &&
+			    !(m[i].link && m[i].marks & DSTB_MARK_TRAILING);
+	dstb_core_bequeath(core, leave);
+}
+
 /**
- * dstb_core_is_needed() - find out whether a leaving member has to stay
+ * dstb_core_is_needed() - find out whether requests must wait for a member that is away
  * @core:	the core
  * @i:		the member
  *
- * Return: true if it is leaving, and the members in service can't give the evidence.
+ * Return: true for an heir without a link. Also true if it is leaving, and the members in service
+ * lack some of its data.
  */
 bool dstb_core_is_needed(const struct dstb_core *core, u32 i)
 {
+	if (core->members[i].rank)
+		return !core->members[i].link;
 	return core->members[i].marks & DSTB_MARK_LEAVING && !may_leave(core, i, DSTB_OTHERS_READY);
 }
 
@@ -164,12 +289,13 @@ bool dstb_core_is_needed(const struct dstb_core *core, u32 i)
  */
 bool dstb_core_needs_evidence(const struct dstb_core *core)
 {
+	bool leave[DSTB_MAX_MEMBERS];
 	u32 i;
 
 	for (i = 0; i < core->record.nr; i++)
 		if (may_leave(core, i, DSTB_OTHERS_READY))
 			return true;
-	return false;
+	return may_all_leave(core, DSTB_OTHERS_READY, leave);
 }
 
 /**
@@ -195,6 +321,7 @@ void dstb_core_end_heartbeat(struct dstb_core *core, u32 i, bool ok)
 		m[k].marks &= ~(DSTB_MARK_LEAVING | DSTB_MARK_FAILING);
 		m[k].marks |= DSTB_MARK_CURRENT;
 	}
+	leave_together(core);
 	/* Evidence that is not used now would be old when it is used. */
 	if (!dstb_core_needs_evidence(core))
 		forget_evidence(core, DSTB_MARK_PROVEN);

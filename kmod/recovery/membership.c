@@ -42,8 +42,8 @@ static void apply_found(struct dstb_core *core, u32 i, const struct dstb_electio
 	/* A missing copy that got the stamps was at most one behind the others. */
 	if (dstb_record_is_stamped(record, i) && m->stamp + 1 < election->stamp)
 		m->stamp = election->stamp - 1;
-	if (election->stale[i])
-		m->stamp = 0;
+	if (entry->flags & DST_DISK_NODE_ABANDONED)
+		m->marks |= DSTB_MARK_ABANDONED;
 	if (found >= DSTB_FOUND_BEHIND)
 		m->data = DSTB_DATA_IN_SYNC;
 	if (found == DSTB_FOUND_BEHIND)
@@ -52,34 +52,25 @@ static void apply_found(struct dstb_core *core, u32 i, const struct dstb_electio
 		m->doubt = DSTB_DOUBT_INVALID;
 }
 
-/* Makes the copy with @label the only one in sync. The bitmap does not say what the others lack. */
-static void make_only_copy(struct dstb_record *record, const struct dstb_label *label)
+/* A missing copy in sync may have last copies only before dstb_core_rescue(), which needs that. */
+static void apply_ranks(struct dstb_core *core, const struct dstb_election *election)
 {
-	u32 self = dstb_record_find(record, label->id), i;
-
-	record->flags = 0;
-	for (i = 0; i < record->nr && !dstb_record_is_witness(record, i); i++) {
-		record->entries[i].flags &= DST_DISK_NODE_NEW;
-		record->entries[i].flags |= i == self ? DST_DISK_NODE_IN_SYNC :
-							DST_DISK_NODE_INVALID;
-	}
-	record->entries[self].gen = record->gen;
-	record->entries[self].stamp = 0;
-}
-
-/* Calls the stale members in sync. The first record of the term has the trimmed map. */
-static void accept_stale(struct dstb_core *core, const struct dstb_election *election)
-{
-	struct dstb_record *record = &core->record;
+	const struct dstb_record *record = &core->record;
+	bool missing[DSTB_MAX_MEMBERS];
 	u32 i;
 
-	record->map_gen = (struct dstb_gen) { core->term, record->gen.index + 1 };
 	for (i = 0; i < record->nr; i++) {
-		if (!election->stale[i])
-			continue;
-		record->entries[i].flags &= DST_DISK_NODE_NEW;
-		record->entries[i].flags |= DST_DISK_NODE_IN_SYNC;
+		missing[i] = dstb_record_in_sync(record, i) &&
+			     election->found[i] < DSTB_FOUND_BEHIND;
+		if (record->entries[i].rank)
+			core->members[i].marks |= DSTB_MARK_HEIR;
+		if (election->salvaged || election->found[i] != DSTB_FOUND_INVALID)
+			core->members[i].rank = record->entries[i].rank;
 	}
+	if (election->salvaged)
+		dstb_core_bequeath(core, missing);
+	for (i = 0; i < record->nr; i++)
+		core->members[i].marks &= ~DSTB_MARK_CURRENT;
 }
 
 /**
@@ -100,38 +91,29 @@ void dstb_core_assemble(struct dstb_core *core, const struct dstb_election *elec
 	memset(core, 0, sizeof(*core));
 	core->map = map;
 	*record = labels[election->winner]->record;
-	if (election->rescued)
-		make_only_copy(record, labels[election->winner]);
 	core->term = owner;
 	dstb_core_claim(core, election->promised);
 	core->committed = core->term;
 	core->stamp = election->stamp;
-	core->forced = election->forced;
-	core->old_lease = !core->forced && !(record->flags & DST_DISK_CLEAN);
-	if (election->salvaged)
-		accept_stale(core, election);
+	core->old_lease = (!election->forced || election->unanimous) &&
+			  !(record->flags & DST_DISK_CLEAN);
 	for (i = 0; i < record->nr; i++)
 		apply_found(core, i, election);
 	for (k = 0; k < nr; k++) {
 		i = labels[k] ? dstb_record_find(record, labels[k]->id) : record->nr;
-		/* After --rescue, such a disk may be older than its entry says. */
-		if (i < record->nr && election->found[i] == DSTB_FOUND_IN_SYNC)
-			core->members[i].gen = labels[k]->record.gen;
 		if (i < record->nr && election->found[i] >= DSTB_FOUND_INVALID)
 			dstb_core_link_up(core, i, labels[k], DSTB_DOUBT_NONE);
 		if (i < record->nr && labels[k]->stamp == election->stamp)
 			core->members[i].stamp = election->stamp;
 	}
-	if (!core->forced)
-		return;
+	apply_ranks(core, election);
+	if (election->forced)
+		dstb_core_fork(core);
 	/* An outdated copy stores records without their data. So it continues no lineage. */
-	if (election->rescued) {
+	if (election->alone) {
 		memset(record->forks, 0, sizeof(record->forks));
 		record->forks[0].lineage = core->term;
-		return;
 	}
-	memmove(record->forks + 1, record->forks, sizeof(record->forks) - sizeof(record->forks[0]));
-	record->forks[0] = (struct dstb_fork) { .lineage = core->term, .from = record->gen };
 }
 
 /* ---- returning ---- */
@@ -154,6 +136,8 @@ enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
 		return DSTB_VERDICT_DAMAGED;
 	if (relation != DSTB_ANCESTOR)
 		return relation == DSTB_LEADS ? DSTB_VERDICT_FENCED : DSTB_VERDICT_DIVERGED;
+	if (m->marks & DSTB_MARK_ABANDONED)
+		return DSTB_VERDICT_DIVERGED;
 	if (m->doubt == DSTB_DOUBT_INVALID || dstb_label_is_invalid(label, m->gen, m->stamp))
 		return DSTB_VERDICT_INVALID;
 	/* A damaged bitmap may hide a rollback. So such a copy is trusted only if it is needed. */
@@ -171,7 +155,7 @@ enum dstb_verdict dstb_core_inspect(const struct dstb_core *core, u32 i,
  *		a diverged one that the operator has discarded
  * @doubt:	whether it has restarted since its link was up
  *
- * Return: false if the disk is invalid, and the member must be given up first.
+ * Return: false if the disk is invalid, and the member must be given up first, or is an heir.
  */
 bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *label,
 		       enum dstb_doubt doubt)
@@ -180,13 +164,14 @@ bool dstb_core_link_up(struct dstb_core *core, u32 i, const struct dstb_label *l
 
 	if (!label || dstb_core_inspect(core, i, label) == DSTB_VERDICT_INVALID) {
 		dstb_core_give_up(core, i);
-		if (m->data == DSTB_DATA_IN_SYNC)
+		if (m->data == DSTB_DATA_IN_SYNC || m->rank)
 			return false;
 		doubt = DSTB_DOUBT_INVALID;
 	}
 	m->link = DSTB_LINK_UP;
 	m->marks &= ~(DSTB_MARK_SURVIVOR | DSTB_MARK_PROMISED | DSTB_MARK_MISSED |
-		      DSTB_MARK_LEAVING | DSTB_MARK_TRAILING | DSTB_MARK_SENT);
+		      DSTB_MARK_LEAVING | DSTB_MARK_TRAILING | DSTB_MARK_SENT |
+		      DSTB_MARK_ABANDONED);
 	if (m->data == DSTB_DATA_SYNCING)
 		m->data = DSTB_DATA_OUTDATED;
 	dstb_core_doubt(core, i, doubt);
@@ -238,6 +223,14 @@ u32 dstb_core_awaited(const struct dstb_core *core, u32 i)
 	return core->record.nr;
 }
 
+/* The member takes the place of the heirs of its extents. */
+static void set_in_sync(struct dstb_core *core, u32 i)
+{
+	core->members[i].data = DSTB_DATA_IN_SYNC;
+	core->members[i].rank = 0;
+	dstb_core_settle_ranks(core);
+}
+
 static enum dstb_join join_in_sync(struct dstb_core *core, u32 i, bool *loss)
 {
 	struct dstb_member *m = &core->members[i];
@@ -255,9 +248,24 @@ static enum dstb_join join_in_sync(struct dstb_core *core, u32 i, bool *loss)
 		return DSTB_JOIN_NOTHING;
 	*loss = m->doubt == DSTB_DOUBT_CACHE_LOST;
 	m->doubt = DSTB_DOUBT_NONE;
-	m->data = DSTB_DATA_IN_SYNC;
+	set_in_sync(core, i);
 	m->marks &= ~(DSTB_MARK_LEAVING | DSTB_MARK_CURRENT | DSTB_MARK_INCONSISTENT);
 	return DSTB_JOIN_KEEP;
+}
+
+/* An extent without data needs no source, unless requests wait for a holder in sync. */
+static bool has_source_for(const struct dstb_core *core, const struct dstb_extent *entry)
+{
+	bool needs = entry->written || core->phase != DSTB_COMMITTED;
+	u32 i, k;
+
+	for (k = 0; k < entry->nr; k++) {
+		i = dstb_slot_node(entry->slots[k]);
+		if (dstb_core_serves(core, entry, i) && core->members[i].doubt < DSTB_DOUBT_BEHIND)
+			return true;
+		needs |= core->members[i].data == DSTB_DATA_IN_SYNC;
+	}
+	return !needs;
 }
 
 /**
@@ -265,17 +273,76 @@ static enum dstb_join join_in_sync(struct dstb_core *core, u32 i, bool *loss)
  * @core:	the core
  * @i:		the member
  *
- * Return: true if each of its extents has a copy in sync that is ready.
+ * Return: true if each of its extents has a current copy that is ready.
  */
 bool dstb_core_has_source(const struct dstb_core *core, u32 i)
 {
 	bool sources[DSTB_MAX_MEMBERS];
-	u32 k;
+	struct dstb_extent entry;
+	u32 extent, k;
 
 	for (k = 0; k < core->record.nr; k++)
 		sources[k] = dstb_core_counts(core, k, DSTB_OTHERS_ANY) &&
 			     core->members[k].link == DSTB_LINK_READY;
-	return dstb_map_covers(core->map, sources, core->record.nr, i);
+	if (dstb_map_covers(core->map, sources, core->record.nr, i))
+		return true;
+	for (extent = 0; extent < core->map->geo.nr_extents; extent++) {
+		dstb_map_get(core->map, extent, &entry);
+		if (dstb_extent_find(&entry, i) < entry.nr && !has_source_for(core, &entry))
+			return false;
+	}
+	return true;
+}
+
+/* Returns true if a member that has left together with heir @i is back, and has lost less. */
+static bool has_better_peer(const struct dstb_core *core, u32 i)
+{
+	const struct dstb_member *m = core->members;
+	u32 k;
+
+	for (k = 0; k < core->record.nr; k++)
+		if (m[k].rank == m[i].rank && m[k].link && m[i].doubt == DSTB_DOUBT_CACHE_LOST &&
+		    m[k].doubt < m[i].doubt)
+			return true;
+	return false;
+}
+
+/*
+ * An heir serves its last copies at once, whatever else it lacks. Like any last copy, it does so
+ * even if it can't store a record. No election may choose another heir by then.
+ */
+static enum dstb_join join_heir(struct dstb_core *core, u32 i, bool *loss)
+{
+	struct dstb_member *m = &core->members[i];
+
+	if (!(m->marks & DSTB_MARK_INCONSISTENT)) {
+		m->marks |= DSTB_MARK_INCONSISTENT;
+		return DSTB_JOIN_AGAIN;
+	}
+	if ((dstb_gen_before(m->gen, core->record.gen) && !(m->marks & DSTB_MARK_MISSED)) ||
+	    !(core->record.entries[i].flags & DST_DISK_NODE_INCONSISTENT) ||
+	    has_better_peer(core, i))
+		return DSTB_JOIN_NOTHING;
+	if (dstb_core_promote(core, i))
+		return DSTB_JOIN_AGAIN;
+	if (!dstb_core_may_equalize(core))
+		return DSTB_JOIN_NOTHING;
+	*loss = m->doubt == DSTB_DOUBT_CACHE_LOST;
+	m->doubt = DSTB_DOUBT_NONE;
+	m->data = DSTB_DATA_SYNCING;
+	m->marks = (m->marks & ~DSTB_MARK_CURRENT) | DSTB_MARK_PARTIAL;
+	return DSTB_JOIN_PARTIAL;
+}
+
+/* An heir that serves gets its resync like any other member. */
+static enum dstb_join resync_heir(struct dstb_core *core, u32 i)
+{
+	struct dstb_member *m = &core->members[i];
+
+	if (m->marks & (DSTB_MARK_MISSED | DSTB_MARK_FAILING) || !dstb_core_has_source(core, i))
+		return DSTB_JOIN_NOTHING;
+	m->marks &= ~DSTB_MARK_PARTIAL;
+	return DSTB_JOIN_RESYNC;
 }
 
 /* A resync makes a copy inconsistent. No election may choose it then, and its disk must say so. */
@@ -298,10 +365,10 @@ static enum dstb_join join_outdated(struct dstb_core *core, u32 i)
 }
 
 /**
- * dstb_core_join() - ask how to bring a member whose link is up into service
+ * dstb_core_join() - ask how to bring a member whose link is up into service, or into its resync
  * @core:	the core, between two rounds of writes
  * @i:		the member
- * @resync:	false puts the resync of an outdated member off
+ * @resync:	false puts the resync of an outdated member off. An heir then gets only its extents
  * @loss:	gets true if the volume goes on with a copy that has lost its cache. Flushes
  *		must fail then, and all regions in the bitmap may differ
  *
@@ -312,8 +379,11 @@ enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool resync, bool *
 	struct dstb_member *m = &core->members[i];
 
 	*loss = false;
-	if (m->link != DSTB_LINK_UP || core->phase < DSTB_COMMITTING)
+	if (!m->link || core->phase < DSTB_COMMITTING)
 		return DSTB_JOIN_NOTHING;
+	if (m->link == DSTB_LINK_READY)
+		return resync && m->marks & DSTB_MARK_PARTIAL ? resync_heir(core, i) :
+								DSTB_JOIN_NOTHING;
 	if (dstb_record_is_witness(&core->record, i)) {
 		m->data = DSTB_DATA_IN_SYNC;
 		return DSTB_JOIN_KEEP;
@@ -321,7 +391,7 @@ enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool resync, bool *
 	if (m->data == DSTB_DATA_IN_SYNC)
 		return join_in_sync(core, i, loss);
 	/* The copies for which it was given up are gone, and it has missed nothing. */
-	if (m->marks & DSTB_MARK_CURRENT && m->doubt < DSTB_DOUBT_BEHIND &&
+	if (m->marks & DSTB_MARK_CURRENT && m->doubt < DSTB_DOUBT_BEHIND && (resync || !m->rank) &&
 	    !dstb_core_is_redundant(core, i, DSTB_OTHERS_EXPECTED)) {
 		if (m->marks & DSTB_MARK_TRAILING)
 			return DSTB_JOIN_NOTHING;
@@ -332,6 +402,8 @@ enum dstb_join dstb_core_join(struct dstb_core *core, u32 i, bool resync, bool *
 		m->doubt = DSTB_DOUBT_NONE;
 		return join_in_sync(core, i, loss);
 	}
+	if (m->rank)
+		return join_heir(core, i, loss);
 	return resync ? join_outdated(core, i) : DSTB_JOIN_NOTHING;
 }
 
@@ -364,12 +436,13 @@ bool dstb_core_synced(struct dstb_core *core, u32 i)
 {
 	struct dstb_member *m = &core->members[i];
 
-	if (m->link != DSTB_LINK_READY || m->data != DSTB_DATA_SYNCING)
+	if (m->link != DSTB_LINK_READY || m->data != DSTB_DATA_SYNCING ||
+	    m->marks & DSTB_MARK_PARTIAL)
 		return false;
 	m->marks &= ~DSTB_MARK_INCONSISTENT;
 	if (m->marks & DSTB_MARK_TRAILING)
 		return false;
-	m->data = DSTB_DATA_IN_SYNC;
+	set_in_sync(core, i);
 	return true;
 }
 
@@ -388,14 +461,14 @@ bool dstb_core_may_equalize(const struct dstb_core *core)
  * dstb_core_stop() - ask for a last record, which says that all copies in sync are equal
  * @core:	the core. No request is under way, and all members that are ready were flushed
  *
- * Return: false if a copy in sync is missing. The stop then counts as a crash.
+ * Return: false if a copy in sync or an heir is missing. The stop then counts as a crash.
  */
 bool dstb_core_stop(struct dstb_core *core)
 {
 	u32 i;
 
 	for (i = 0; i < core->record.nr && !dstb_record_is_witness(&core->record, i); i++)
-		if (core->members[i].data == DSTB_DATA_IN_SYNC &&
+		if ((core->members[i].data == DSTB_DATA_IN_SYNC || core->members[i].rank) &&
 		    core->members[i].link != DSTB_LINK_READY)
 			return false;
 	core->wanted |= DST_DISK_CLEAN;

@@ -96,7 +96,7 @@ void dstb_votes_add(struct dstb_votes *votes, const struct dstb_record *record, 
 {
 	votes->all++;
 	votes->old += !(record->entries[i].flags & DST_DISK_NODE_NEW);
-	votes->in_sync += dstb_record_in_sync(record, i);
+	votes->current_data += !!dstb_record_standing(record, i);
 }
 
 /**
@@ -125,12 +125,12 @@ static bool is_majority(u32 votes, u32 nr, bool has_all_copies)
  */
 bool dstb_votes_elect(const struct dstb_votes *votes, const struct dstb_record *record)
 {
-	u32 in_sync = 0, i;
+	u32 all = 0, i;
 
 	for (i = 0; i < record->nr; i++)
-		in_sync += dstb_record_in_sync(record, i);
-	return is_majority(votes->all, record->nr, votes->in_sync == in_sync) &&
-	       is_majority(votes->old, record->nr_before, votes->in_sync == in_sync);
+		all += !!dstb_record_standing(record, i);
+	return is_majority(votes->all, record->nr, votes->current_data == all) &&
+	       is_majority(votes->old, record->nr_before, votes->current_data == all);
 }
 
 /**

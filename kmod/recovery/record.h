@@ -37,12 +37,14 @@ struct dstb_gen {
  * @gen:	the last record that the disk is known to have stored
  * @stamp:	the last write of the bitmap that the disk is known to have stored
  * @flags:	DST_DISK_NODE_*
+ * @rank:	not 0 for an heir: see heirs.c
  */
 struct dstb_entry {
 	DSTB_COUNTER id;
 	struct dstb_gen gen;
 	DSTB_COUNTER stamp;
 	u8 flags;
+	u8 rank;
 };
 
 /**
@@ -93,12 +95,12 @@ struct dstb_label {
  * struct dstb_votes - a count of members; start with zeroes
  * @all:	how many
  * @old:	how many of them were members before the change that is not committed yet
- * @in_sync:	how many of them the record calls in sync
+ * @current_data: how many of them the record calls in sync, or heirs
  */
 struct dstb_votes {
 	u32 all;
 	u32 old;
-	u32 in_sync;
+	u32 current_data;
 };
 
 enum dstb_relation {
@@ -121,6 +123,15 @@ static inline bool dstb_label_is_far_ahead(const struct dstb_label *label, DSTB_
 static inline bool dstb_record_in_sync(const struct dstb_record *record, u32 i)
 {
 	return record->entries[i].flags & DST_DISK_NODE_IN_SYNC;
+}
+
+/* Above all ranks. */
+#define DSTB_RANK_IN_SYNC	0x100U
+
+/* Among the holders of an extent, those with the highest result have its current data. 0: none. */
+static inline u32 dstb_record_standing(const struct dstb_record *record, u32 i)
+{
+	return dstb_record_in_sync(record, i) ? DSTB_RANK_IN_SYNC : record->entries[i].rank;
 }
 
 /* Returns true if the member gets each write of the bitmap. */

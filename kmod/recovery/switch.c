@@ -87,7 +87,8 @@ bool dstb_core_may_switch_extent(const struct dstb_core *core, const struct dstb
 		before += core->members[dstb_slot_node(from->slots[k])].data == DSTB_DATA_IN_SYNC;
 	for (k = 0; k < to->nr; k++) {
 		i = dstb_slot_node(to->slots[k]);
-		if (is_serving(core, i))
+		if (is_serving(core, i) ||
+		    (dstb_extent_find(from, i) < from->nr && dstb_core_serves(core, from, i)))
 			after++;
 		else if (dstb_extent_find(from, i) == from->nr && !is_trailing(core, i))
 			return false;

@@ -32,7 +32,7 @@ u32 dstb_core_votes_missing(const struct dstb_core *core, u32 leaving)
  */
 bool dstb_core_may_change(const struct dstb_core *core, u32 leaving)
 {
-	if (leaving < core->record.nr && dstb_record_in_sync(&core->record, leaving))
+	if (leaving < core->record.nr && dstb_record_standing(&core->record, leaving))
 		return false;
 	return core->phase == DSTB_COMMITTED && !core->record.nr_before &&
 	       !dstb_core_sync_changed(core) && !dstb_core_votes_missing(core, leaving);

@@ -221,21 +221,21 @@ static u32 write_round(struct dstb_write_intent *wi, const unsigned long *joinin
 }
 
 /*
- * Returns 0 if a node in sync stored run @k; a syncing node may be gone when the bits are needed.
- * Returns -EIO if the last copy can't store the run, and -EAGAIN if no node in sync was connected.
+ * Returns 0 if a node in sync or an heir stored run @k; another syncing node may be gone when the
+ * bits are needed. Returns -EIO if the last copy can't store the run, and -EAGAIN if none of them
+ * was connected.
  */
 static int run_result(const struct dstb_write_intent *wi, u32 k, u32 nr_mios)
 {
 	int err = -EAGAIN;
 
 	for (; k < nr_mios; k += wi->map->nr_runs) {
-		enum dstb_data_state data_state = READ_ONCE(wi->set->mios[k].node->data_state);
+		const struct dstb_node *node = wi->set->mios[k].node;
 		blk_status_t status = wi->set->mios[k].status;
 
-		if (!status && data_state == DSTB_DATA_IN_SYNC)
+		if (!status && (dstb_node_in_sync(node) || dstb_node_is_heir(node)))
 			return 0;
-		if (status && status != BLK_STS_TRANSPORT &&
-		    READ_ONCE(wi->set->mios[k].node->ready))
+		if (status && status != BLK_STS_TRANSPORT && READ_ONCE(node->ready))
 			err = -EIO;
 	}
 	return err;
@@ -493,7 +493,13 @@ int dstb_bitmap_write_all(struct dstb_write_intent *wi, struct dstb_node *node)
 	for (first = 0; first < nr_blocks(wi) && !err; first += nr) {
 		nr = min(nr_blocks(wi) - first, BATCH);
 		err = write_joining(wi, node, first * BLOCK_SECTORS, nr * BLOCK_SECTORS);
-		if (is_disk_error(err) && !dstb_node_is_spare(node, DSTB_OTHERS_EXPECTED))
+		if (!is_disk_error(err))
+			continue;
+		/* An heir serves its last copies despite errors. Its resync asks again. */
+		if (dstb_node_has_mark(node, DSTB_MARK_PARTIAL))
+			err = 0;
+		else if (!dstb_node_is_heir(node) &&
+			 !dstb_node_is_spare(node, DSTB_OTHERS_EXPECTED))
 			err = write_joining_units(wi, node, first, nr);
 	}
 	return err;

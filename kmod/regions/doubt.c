@@ -147,7 +147,8 @@ enum dstb_stake dstb_node_stake(struct dstb_write_intent *wi, const struct dstb_
 	u32 extent, end;
 
 	if (node->config.witness || !dstb_node_is_listed(node) ||
-	    has_got_nothing(&set->core->members[node->index]))
+	    has_got_nothing(&set->core->members[node->index]) ||
+	    set->core->members[node->index].marks & DSTB_MARK_ABANDONED)
 		return stake;
 	if (dstb_node_kept(wi, node, 0, U64_MAX) >= DST_DISK_KEPT_CURRENT)
 		stake = DSTB_STAKE_DOUBT;

@@ -39,11 +39,14 @@ enum dstb_closed {
  * struct dstb_gate - the gate of an extent
  * @state:	DSTB_GATE_*
  * @pieces:	that requests wait for, while it is closed for DSTB_GATE_FILL or DSTB_GATE_TRIM
+ * @epoch:	the epoch of its set when a write without FUA last ended, or 0. Flushes with a
+ *		later one cover that write
  * @heat:	recent reads and writes. Concurrent requests may count as one
  */
 struct dstb_gate {
 	atomic_t state;
 	u32 pieces;
+	u32 epoch;
 	u16 heat[2];
 };
 
@@ -183,6 +186,25 @@ static inline bool dstb_gate_enter(struct dstb_gates *gates, u32 extent)
 static inline void dstb_gate_stay(struct dstb_gates *gates, u32 extent)
 {
 	atomic_inc(&gates->array.all[extent].state);
+}
+
+/* Notes a write that the caches of the holders may have. Any context. */
+static inline void dstb_gate_cached(struct dstb_gates *gates, u32 extent, u32 epoch)
+{
+	u32 *last = &gates->array.all[extent].epoch, old = READ_ONCE(*last);
+
+	/* 0 means never, and a later epoch is always safe. */
+	epoch = epoch ?: 1;
+	while (unlikely(!old || (s32)(epoch - old) > 0) && !try_cmpxchg(last, &old, epoch))
+		;
+}
+
+/* Returns true if the flush with this @epoch may not cover all writes to an extent. */
+static inline bool dstb_gate_is_cached(const struct dstb_gates *gates, u32 extent, u32 epoch)
+{
+	u32 last = READ_ONCE(gates->array.all[extent].epoch);
+
+	return last && (s32)(epoch - last) <= 0;
 }
 
 /* Counts a request for the policy. Any context. */

@@ -134,7 +134,7 @@ u64 dstb_node_missing_sectors(const struct dstb_write_intent *wi, const struct d
 	if (!wi->bits || node->config.witness || READ_ONCE(node->data_state) == DSTB_DATA_IN_SYNC)
 		return 0;
 	guard(rcu)(); /* resize.c replaces the bitmaps */
-	if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING)
+	if (dstb_node_keeps_up(node))
 		return (u64)bitmap_weight(node->sync.lacks, wi->nr_regions) << wi->shift;
 	lacks = READ_ONCE(node->sync.missed) ?: wi->bits;
 	return min((u64)bitmap_weight_and(lacks, wi->bits, wi->nr_regions) << wi->shift,

@@ -19,9 +19,10 @@ bool dstb_sync_gets(const struct dstb_node *node, const struct dstb_copy *copy)
 	/* Read the data state before sync.lacks: pairs with set_data_state(). */
 	u8 data_state = smp_load_acquire(&node->data_state);
 
-	if (copy->unclean)
-		return data_state != DSTB_DATA_OUTDATED;
-	return data_state == DSTB_DATA_SYNCING && test_bit(copy->nr, node->sync.lacks);
+	if (!dstb_node_gets_writes(node, copy->nr))
+		return false;
+	return copy->unclean ||
+	       (data_state == DSTB_DATA_SYNCING && test_bit(copy->nr, node->sync.lacks));
 }
 
 /*
@@ -75,7 +76,7 @@ static int write_pieces(struct dstb_copier *copier, struct dstb_meta_io *mio,
 		dstb_meta_io_run(copier->sync->set, mio, 1);
 	}
 	if (mio->status && !mio->unmapped)
-		dstb_node_data_error(mio->node, mio->status, "writing for resync");
+		dstb_node_data_error(mio->node, DSTB_NO_EXTENT, mio->status, "writing for resync");
 	return blk_status_to_errno(mio->status);
 }
 

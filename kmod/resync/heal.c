@@ -8,6 +8,7 @@
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
+#include "node/heirs.h"
 #include "resync/resync.h"
 
 /* A whole physical block, because a disk can't write a part of one that it can't read. */
@@ -52,13 +53,16 @@ static bool find_targets(const struct dstb_sync *sync, const struct dstb_placeme
 	bool needs_bit = false;
 	u32 i;
 
+	if (dstb_nodes_access(sync->set, dstb_region_extent(sync->wi, nr), false))
+		return false;
 	for (i = 0, *legs = 0; i < place->nr_legs; i++) {
 		const struct dstb_node *node = sync->set->nodes[place->legs[i].node];
 
-		if (READ_ONCE(node->ready))
+		if (dstb_node_gets_writes(node, nr)) {
+			if (!READ_ONCE(node->ready))
+				return false;
 			*legs |= BIT(i);
-		else if (dstb_node_is_awaited(node))
-			return false;
+		}
 		needs_bit |= !dstb_node_in_sync(node);
 	}
 	return !needs_bit || sync->ops->commit_bit(sync->set, nr);

@@ -7,6 +7,7 @@
  */
 #include <linux/slab.h>
 
+#include "node/heirs.h"
 #include "resync/resync.h"
 
 #define PATIENCE	(60 * HZ)	/* until a resync passes sectors that no copy can read */
@@ -28,7 +29,7 @@ static bool pass_lost(struct dstb_copier *copier, const struct dstb_placement *p
 
 	for (i = 0; i < place->nr_legs; i++) {
 		node = sync->set->nodes[place->legs[i].node];
-		if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING &&
+		if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING && dstb_node_keeps_up(node) &&
 		    test_bit(nr, node->sync.lacks) && READ_ONCE(node->ready))
 			dstb_lost_pass(&sync->wi->lost, copier->address, place->nr_sectors,
 				       dstb_node_id(node), false);
@@ -109,7 +110,8 @@ static void end_region(struct dstb_sync *sync, const struct dstb_copy *copy)
 
 		/* A node that is not ready may be joining, which rewrites sync.lacks. */
 		if (node->data_state != DSTB_DATA_SYNCING || !node->ready ||
-		    test_bit(i, copy->missed) || !test_bit(nr, node->sync.lacks))
+		    !dstb_node_keeps_up(node) || test_bit(i, copy->missed) ||
+		    !test_bit(nr, node->sync.lacks))
 			continue;
 		clear_bit(nr, node->sync.lacks);
 		node->sync.done++;
@@ -164,6 +166,9 @@ static int start_runs(struct dstb_sync *sync, struct dstb_copy *copy)
 		dstb_nodes_kick_commit(sync->set);
 		return -EAGAIN;
 	}
+	/* Other copies must not be made equal without an heir that is away. */
+	if (dstb_nodes_access(sync->set, dstb_region_extent(sync->wi, copy->nr), false))
+		return -EAGAIN;
 	if (copy->unclean)
 		dstb_missed_set(sync->wi, copy->nr);
 	for (; (len = dstb_sync_next_run(sync, &sector, end)); sector += len) {

@@ -101,7 +101,7 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	if (err == -EAGAIN)
 		return err;
 	if (err || memcmp(buf, again, len << SECTOR_SHIFT)) {
-		dstb_node_failed(node, "a read failed and could not be repaired");
+		dstb_node_failed(node, DSTB_NO_EXTENT, "a read failed and could not be repaired");
 		return -EAGAIN;
 	}
 	d->repaired += len;
@@ -232,7 +232,7 @@ static bool should_repair(struct dstb_sync *sync, struct dstb_node *node, u64 se
 		return true;
 	verdict = dstb_node_ask_io_error(node, &question);
 	if (verdict == DSTB_IO_DROP && dstb_node_is_spare(node, DSTB_OTHERS_READY))
-		dstb_node_failed(node, "a read failed");
+		dstb_node_failed(node, DSTB_NO_EXTENT, "a read failed");
 	return verdict < 0;
 }
 

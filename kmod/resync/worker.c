@@ -10,6 +10,7 @@
 #include <linux/slab.h>
 
 #include "lib/event.h"
+#include "node/heirs.h"
 #include "policy/policy.h"
 #include "policy/recovery.h"
 #include "resync/resync.h"
@@ -20,6 +21,7 @@
 #define DEFER		(10 * HZ)	/* until a policy that has said "later" is asked again */
 #define MAX_FAILED	16		/* regions, after which probably none has a source */
 #define RESYNC_TURN	(10 * HZ)	/* resync time between two batches of moves that heal */
+#define PROGRESS	(5 * HZ)	/* between two records of what a new disk has got */
 #define SCRUB_TURN	(10 * HZ)	/* scrub time between retries of unreadable regions */
 
 /* ---- which region ---- */
@@ -45,13 +47,20 @@ static bool has_repairs(struct dstb_sync *sync)
 /* Returns true if min_copies makes writes wait for a resync. No policy may put it off then. */
 static bool writes_wait(const struct dstb_sync *sync)
 {
-	return READ_ONCE(sync->set->lacks_copies);
+	return READ_ONCE(sync->set->shortage.below_min);
 }
 
 static bool nodes_must_wait(const struct dstb_sync *sync)
 {
 	return READ_ONCE(sync->paused) ||
 	       (sync->deferred && time_before(jiffies, sync->deferred) && !writes_wait(sync));
+}
+
+/* A region without a source must not hold up the other ones, or healing. */
+static bool is_out_of_reach(const struct dstb_sync *sync, u32 nr)
+{
+	return nr < sync->wi->nr_regions &&
+	       dstb_nodes_access(sync->set, dstb_region_extent(sync->wi, nr), false);
 }
 
 /* Returns the first region from @from on that is due for a resync, or nr_regions. */
@@ -66,11 +75,11 @@ static u32 next_lacked(const struct dstb_sync *sync, u32 from)
 			const struct dstb_node *node = sync->set->nodes[i];
 
 			if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING &&
-			    READ_ONCE(node->ready))
+			    READ_ONCE(node->ready) && dstb_node_keeps_up(node))
 				next = find_next_bit(node->sync.lacks, next, from);
 		}
 		from = next + 1;
-	} while (is_under_way(sync, next));
+	} while (is_under_way(sync, next) || is_out_of_reach(sync, next));
 	return next;
 }
 
@@ -85,6 +94,31 @@ static bool flush_node(struct dstb_node *node)
 	if (mio.status)
 		dstb_node_error(node, mio.status, "a flush after resync");
 	return !mio.status;
+}
+
+/* The rest of a new disk has whatever was there before. So the record says where that begins. */
+static void note_progress(struct dstb_sync *sync)
+{
+	const struct dstb_write_intent *wi = sync->wi;
+	u32 blank, next, gen, i;
+
+	sync->noted = jiffies;
+	for (i = 0; i < sync->set->nr_data; i++) {
+		struct dstb_node *node = sync->set->nodes[i];
+
+		blank = READ_ONCE(node->sync.blank);
+		gen = READ_ONCE(node->sync.gen);
+		if (!blank || !READ_ONCE(node->ready) || !dstb_node_keeps_up(node) ||
+		    READ_ONCE(node->data_state) != DSTB_DATA_SYNCING)
+			continue;
+		next = find_next_bit(node->sync.lacks, wi->nr_regions,
+				     dstb_extent_region(wi, blank - 1));
+		if (next == wi->nr_regions || dstb_region_extent(wi, next) < blank ||
+		    !flush_node(node) || gen != READ_ONCE(node->sync.gen))
+			continue;
+		cmpxchg(&node->sync.blank, blank, 1 + dstb_region_extent(wi, next));
+		dstb_nodes_kick_commit(sync->set);
+	}
 }
 
 /* Tells the owner which syncing nodes have all regions. */
@@ -186,7 +220,7 @@ static u32 next_seen(const struct dstb_sync *sync)
 	for_each_set_bit_wrap(nr, wi->seen, total, sync->seen_after) {
 		if (!test_bit(nr, wi->unclean))
 			clear_bit(nr, wi->seen);
-		else if (!is_under_way(sync, nr))
+		else if (!is_under_way(sync, nr) && !is_out_of_reach(sync, nr))
 			return nr;
 	}
 	return total;
@@ -299,7 +333,7 @@ static bool healing_waits(const struct dstb_sync *sync)
 	if (!READ_ONCE(sync->mover->due) && !sync->mover->unfinished)
 		return false;
 	for (i = 0; i < set->nr_data; i++)
-		if (READ_ONCE(set->map.used[i]) && !dstb_node_is_awaited(set->nodes[i]) &&
+		if (READ_ONCE(set->map.used[i]) && !dstb_node_keeps_up(set->nodes[i]) &&
 		    READ_ONCE(set->nodes[i]->health.heal_ms) != DSTB_NEVER_HEALS)
 			return true;
 	return false;
@@ -316,6 +350,8 @@ static int copy_regions(struct dstb_sync *sync, struct tally *tally)
 		dstb_sync_obey_limit(sync);
 		dstb_copier_get(sync); /* a locked region should not wait for its first copier */
 		reap(sync, tally);
+		if (time_after(jiffies, sync->noted + PROGRESS))
+			note_progress(sync);
 		if (tally->failed >= MAX_FAILED) {
 			reap_all(sync, tally);
 			finish_nodes(sync);
@@ -360,6 +396,8 @@ static int resync(struct dstb_sync *sync)
 	err = err ?: tally.err;
 	if (!err)
 		finish_nodes(sync);
+	if (!err || READ_ONCE(sync->stop))
+		note_progress(sync);
 	return err;
 }
 
@@ -794,6 +832,7 @@ int dstb_resync_init(struct dstb_sync **syncp, struct dstb_write_intent *wi,
 	sync->status.last = *last_scrub;
 	sync->seen_from = jiffies;
 	sync->verified = jiffies;
+	sync->noted = jiffies;
 	spin_lock_init(&sync->lock);
 	INIT_KFIFO(sync->repairs);
 	INIT_DELAYED_WORK(&sync->work, sync_work_fn);

@@ -80,6 +80,8 @@ struct dst_disk_fork {
 #define DST_DISK_NODE_SYNCING	(1U << 4)	/* is in a resync, and gets the bitmap */
 /* It may have got a resync or a later map, so its data is not from one point in time. */
 #define DST_DISK_NODE_INCONSISTENT (1U << 5)
+/* The operator has given it up for good. Its disk may have writes that the volume lacks. */
+#define DST_DISK_NODE_ABANDONED	(1U << 6)
 #define DST_DISK_NODE_LEAVING	(1U << 8)	/* is removed when others have its data */
 /* It trails as an asynchronous copy, and needs no resync. This is only for the operator. */
 #define DST_DISK_NODE_ASYNC	(1U << 9)
@@ -121,7 +123,11 @@ struct dst_disk_location {
  * @weight:	as in the layout
  * @zone:	as in the layout
  * @flags:	DST_DISK_NODE_*
+ * @rank:	not 0 if it is not in sync, but has the last current copy of some extent. Among the
+ *		holders of an extent, those with the highest rank have left last
  * @outdated:	when it stopped being in sync, in seconds since 1970 (UTC); 0 while it is in sync
+ * @blank:	0, unless its disk is new and its first resync has not ended. Then it is 1 + the
+ *		first extent that the disk may not have got
  * @gen:	the last generation that its disk is known to have stored
  * @stamp:	the last stamp that its disk is known to have stored
  * @location:	where the primary has last found it
@@ -131,8 +137,10 @@ struct dst_disk_node {
 	__le64 size;
 	__le32 weight;
 	__le32 zone;
-	__le32 flags;
+	__le16 flags;
+	__le16 rank;
 	__le32 outdated;
+	__le32 blank;
 	struct dst_disk_gen gen;
 	__le64 stamp;
 	struct dst_disk_location location;
@@ -219,7 +227,7 @@ struct dst_disk_primary {
 /* An extent consists of at most 32 equal pieces, each of at least 1 MiB. */
 #define DST_DISK_PIECE_BITS	5
 #define DST_DISK_MIN_PIECE	11	/* log2 of sectors */
-#define DST_DISK_EXTENT_LOST	(1U << 0)	/* no copy of its data is left */
+#define DST_DISK_EXTENT_LOST	(1U << 0)	/* some unwritten pieces had data */
 #define DST_DISK_EXTENT_DOUBT	(1U << 1)	/* a copy may be wrong, or unreadable */
 #define DST_DISK_SLOT_BITS	24
 #define DST_DISK_NO_SLOT	(~0U)

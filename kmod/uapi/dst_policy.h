@@ -29,6 +29,7 @@
 #define DSTB_VIEW_HERE		(1U << 2)	/* connected, and its vote counts */
 #define DSTB_VIEW_WITNESS	(1U << 3)	/* votes, holds no data */
 #define DSTB_VIEW_LEAVING	(1U << 4)	/* is being removed, and must get no extent */
+#define DSTB_VIEW_ABANDONED	(1U << 5)	/* --rescue has given it up; it has no data */
 
 /**
  * struct dstb_layout_node - a node in the layout

@@ -46,15 +46,18 @@ struct change {
 
 /* ---- preparing ---- */
 
-static int check_volume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+/* After a rescue without a quorum, the removal of abandoned nodes brings a real one back. */
+static int check_volume(struct dstb_volume *vol, const struct dstb_node *leaving,
+			struct netlink_ext_ack *extack)
 {
+	bool abandoned = leaving && dstb_node_has_mark(leaving, DSTB_MARK_ABANDONED);
 	bool quorum;
 
 	if (!READ_ONCE(vol->set.started) || READ_ONCE(vol->set.client.dead))
 		return dstb_error(extack, -EBUSY, "volume '%s' is fenced, or not in service",
 				  vol->set.client.name);
 	spin_lock_irq(&vol->path.lock);
-	quorum = vol->path.quorum && !vol->set.core->forced;
+	quorum = vol->path.quorum && (abandoned || !vol->set.core->forced);
 	spin_unlock_irq(&vol->path.lock);
 	if (!quorum)
 		return dstb_error(extack, -EAGAIN, "volume '%s' has no quorum",
@@ -356,7 +359,7 @@ int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, b
 	if (err)
 		return err;
 	c.index = cfg->witness ? vol->set.nr_nodes : vol->set.nr_data;
-	err = check_volume(vol, extack) ?: add_node(&c, cfg);
+	err = check_volume(vol, NULL, extack) ?: add_node(&c, cfg);
 	mutex_unlock(&vol->control_lock);
 	*index = c.index;
 	return err;
@@ -383,14 +386,15 @@ int dstb_node_add_successor(struct dstb_node *old, const struct dstb_node_config
 		return dstb_error(extack, -EALREADY, "node %u is leaving already", old->index);
 	new->weight = old->config.weight;
 	new->zone = old->config.zone;
-	return check_volume(vol, extack) ?: add_node(&c, new);
+	return check_volume(vol, NULL, extack) ?: add_node(&c, new);
 }
 
 /* ---- removing ---- */
 
 /*
  * Frees a removed disk for other uses. The removal must be fully committed, and the disk must still
- * be this node's and must not have diverged. With a reader's session, this only checks.
+ * be this node's and must not have diverged, or have been abandoned with data that the volume
+ * lacks. With a reader's session, this only checks.
  */
 static int erase_super(struct change *c)
 {
@@ -405,7 +409,7 @@ static int erase_super(struct change *c)
 	err = theirs ? dstb_super_read(c->node, theirs, &state, &why) : -ENOMEM;
 	if (err)
 		return err;
-	if (state != DSTB_DISK_VALID ||
+	if (state != DSTB_DISK_VALID || dstb_node_has_mark(c->node, DSTB_MARK_ABANDONED) ||
 	    memcmp(theirs->volume, c->vol->members.super->volume, UUID_SIZE) ||
 	    memcmp(theirs->node, &c->node->disk.uuid, UUID_SIZE) ||
 	    dstb_record_relate(&theirs->label.record, record) != DSTB_ANCESTOR)
@@ -560,7 +564,8 @@ static int check_removal(struct change *c)
 		return dstb_error(c->extack, -EBUSY,
 				  "node %u is the only one with data. Replace it, or add another node first",
 				  c->index);
-	err = dstb_failover_check_removal(c->vol, c->extack) ?: check_no_waiting(c) ?:
+	err = dstb_node_check_not_heir(c->node, c->extack) ?:
+	      dstb_failover_check_removal(c->vol, c->extack) ?: check_no_waiting(c) ?:
 	      dstb_commit_check_votes(set, c->node, c->extack);
 	return err || c->node->config.witness ? err : draft_removal(c);
 }
@@ -643,7 +648,7 @@ int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref, struct d
 	if (err)
 		return err;
 	c.node = dstb_node_of(vol, ref, extack);
-	err = check_volume(vol, extack) ?: PTR_ERR_OR_ZERO(c.node) ?: begin_removal(&c);
+	err = PTR_ERR_OR_ZERO(c.node) ?: check_volume(vol, c.node, extack) ?: begin_removal(&c);
 	/* That takes time. A command sent meanwhile for this index must not hit the next node. */
 	if (!err && vol->table != ref.table)
 		WRITE_ONCE(vol->table, vol->table + 1);
@@ -683,7 +688,7 @@ void dstb_leave_work_fn(struct work_struct *work)
 	mutex_lock(&vol->control_lock);
 	c.node = READ_ONCE(vol->set.client.dead) ? NULL : find_needless(&vol->set);
 	c.index = c.node ? c.node->index : 0;
-	if (c.node && (check_volume(vol, &extack) ?: remove_node(&c))) {
+	if (c.node && (check_volume(vol, c.node, &extack) ?: remove_node(&c))) {
 		dstb_moves_explain(&vol->moves, "node %u can't be removed yet: %s", c.index,
 				   extack._msg ?: "out of memory");
 		/*

@@ -317,7 +317,9 @@ static int elect(struct assembly *as, enum dstb_risk risk, struct netlink_ext_ac
 	switch (outcome) {
 	case DSTB_ELECTED:
 		/* Another node that was given may have newer data, and be only unreachable. */
-		if ((as->election.rescued && as->nr > 1) || (as->election.salvaged && error))
+		if (as->election.salvaged && error && risk == DSTB_RISK_RESCUE)
+			return dstb_error(extack, -EHOSTDOWN, "%s", error);
+		if (as->election.salvaged && error)
 			return report_no_copy(as, extack);
 		break;
 	case DSTB_NO_LABEL:
@@ -624,36 +626,53 @@ static int check_last_primary(const struct assembly *as, const struct dstb_volum
 }
 
 /* The command succeeds, so its message is a warning. */
-static void report_rescue(const struct assembly *as, struct netlink_ext_ack *extack)
+static void report_old_copy(const struct assembly *as, struct netlink_ext_ack *extack)
 {
 	const struct dstb_super *super = as->best->super;
 	time64_t since = super->nodes[super->index].outdated;
 
+	if (!as->election.alone || !since)
+		return;
 	if (dstb_label_is_whole(&super->label))
 		dstb_set_error_msg(extack,
 				   "this copy has been outdated since %ptTs UTC. The volume may lack all later writes",
 				   &since);
 	else
 		dstb_set_error_msg(extack,
-				   "the resync of this copy did not end. The rest of its data is old, or was never copied if the disk was new. Check its contents");
-	pr_warn("volume %s: %s\n", as->vol->set.client.name, extack->_msg);
+				   "the resync of this copy did not end. The rest of its data is old, or lost if the disk was new. Check its contents");
 }
 
-/* Makes the stale copies that --rescue has accepted the only ones of their extents, and warns. */
-static void salvage(struct assembly *as, struct netlink_ext_ack *extack)
+static void load_blank(struct dstb_volume *vol, const struct dstb_super *super)
 {
-	struct dstb_volume *vol = as->vol;
-	u64 extents = 0;
 	u32 i;
 
-	dstb_elect_trim(&as->election, &vol->set.map);
-	dstb_map_io_changed(&vol->members, true);
 	for (i = 0; i < vol->set.nr_data; i++)
-		extents += as->election.stale[i] ? vol->set.map.used[i] : 0;
-	dstb_set_error_msg(extack,
-			   "%llu MiB of the volume had no copy in sync. Their data is old, or was never copied. Check the contents",
-			   dstb_extent_sectors(&vol->set.map.geo, extents) >> (20 - SECTOR_SHIFT));
-	pr_warn("volume %s: %s\n", vol->set.client.name, extack->_msg);
+		vol->set.nodes[i]->sync.blank = super->nodes[i].blank;
+}
+
+/* Returns -ECANCELED after a dry run. It takes the nodes from no writer, and changes nothing. */
+static int forecast(struct assembly *as, struct dstb_volume_config *cfg,
+		    struct netlink_ext_ack *extack)
+{
+	struct dstb_core *core __free(kvfree) = kvzalloc(sizeof(*core), GFP_KERNEL);
+	struct dstb_candidate *c;
+	int err;
+
+	if (!core)
+		return -ENOMEM;
+	for (c = as->all; c < as->all + as->nr; c++)
+		if (c->valid && !c->excluded && dstb_super_read_stamp(c->node, c->super))
+			leave_out(as, c, "node %u can't be read any more", c->index);
+	err = read_map(as, true) ?: elect(as, cfg->risk, extack);
+	if (err)
+		return err;
+	core->map = as->map;
+	dstb_core_assemble(core, &as->election, as->labels, as->nr, as->vol->set.client.instance);
+	load_blank(as->vol, as->best->super);
+	dstb_survey_begin(&cfg->rescue.survey, as->vol, as->best->super);
+	dstb_rescue_forecast(&cfg->rescue, core);
+	report_old_copy(as, extack);
+	return -ECANCELED;
 }
 
 static int bind_policy(struct dstb_volume *vol, struct dstb_volume_config *cfg,
@@ -685,6 +704,31 @@ static bool has_no_other_writer(const struct dstb_volume *vol, const struct dstb
 	return !strcmp(super->primary_host, cfg->host);
 }
 
+static void start_core(struct assembly *as, struct dstb_volume_config *cfg)
+{
+	struct dstb_volume *vol = as->vol;
+	struct dstb_core *core = vol->set.core;
+	struct dstb_survey *survey = &cfg->rescue.survey;
+
+	load_blank(vol, vol->members.super);
+	scoped_guard(spinlock_irq, &vol->set.lock)
+		dstb_core_assemble(core, &as->election, as->labels, as->nr,
+				   vol->set.client.instance);
+	if (as->election.salvaged) {
+		dstb_survey_begin(survey, vol, vol->members.super);
+		dstb_survey_read(survey);
+		dstb_rescue_forecast(&cfg->rescue, core);
+		scoped_guard(spinlock_irq, &vol->set.lock)
+			dstb_core_rescue(core, &vol->set.map, &survey->remains);
+		dstb_survey_end(survey);
+	}
+	guard(spinlock_irq)(&vol->set.lock);
+	/* With IF_SILENT, each voter has confirmed that it has heard no writer for a lease. */
+	if (cfg->opts.open_mode == DSTB_OPEN_IF_SILENT || has_no_other_writer(vol, cfg))
+		dstb_core_lease_expired(core);
+	dstb_nodes_publish(&vol->set);
+}
+
 static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 		    struct netlink_ext_ack *extack)
 {
@@ -702,24 +746,20 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	      leave_out_unfit(as);
 	if (err)
 		return err;
+	if (cfg->rescue.dry_run)
+		return forecast(as, cfg, extack);
 	/* Elect again with the stamps. They can be compared only when no other writer is left. */
 	err = bind_policy(vol, cfg, extack) ?: acquire_all(as, cfg, extack) ?: read_map(as, true) ?:
 	      elect(as, cfg->risk, extack) ?: check_last_primary(as, cfg, extack) ?:
 	      check_not_snapshots(as, cfg, extack);
 	if (err)
 		return err;
-	if (as->election.rescued)
-		report_rescue(as, extack);
-	if (as->election.salvaged)
-		salvage(as, extack);
-	spin_lock_irq(&vol->set.lock);
-	dstb_core_assemble(vol->set.core, &as->election, as->labels, as->nr,
-			   vol->set.client.instance);
-	/* With IF_SILENT, each voter has confirmed that it has heard no writer for a lease. */
-	if (cfg->opts.open_mode == DSTB_OPEN_IF_SILENT || has_no_other_writer(vol, cfg))
-		dstb_core_lease_expired(vol->set.core);
-	dstb_nodes_publish(&vol->set);
-	spin_unlock_irq(&vol->set.lock);
+	start_core(as, cfg);
+	if (as->election.salvaged) {
+		dstb_map_io_changed(&vol->members, true);
+		dstb_rescue_log(&cfg->rescue, vol);
+		report_old_copy(as, extack);
+	}
 	err = dstb_volume_check_links(vol, extack);
 	return err ? leave_out_failed(vol, cfg, err) : 0;
 }
@@ -756,7 +796,7 @@ static int read_bitmap(struct dstb_candidate *c, struct netlink_ext_ack *extack)
 
 	if (node->disk.super_seq && READ_ONCE(node->up))
 		dstb_map_io_compare(node);
-	if (node->config.witness || !dstb_node_in_sync(node))
+	if (node->config.witness || !(dstb_node_in_sync(node) || (node->sync.heir && node->up)))
 		return 0;
 	err = dstb_bitmap_load(dstb_members_of(node->set)->wi, node);
 	if (err)

@@ -117,6 +117,20 @@ int dstb_node_resume(struct dstb_volume *vol, struct dstb_node_ref ref,
 	return 0;
 }
 
+/* Only a rescue gives an heir up, because its extents need another copy. Returns 0 or -EBUSY. */
+int dstb_node_check_not_heir(const struct dstb_node *node, struct netlink_ext_ack *extack)
+{
+	if (!dstb_node_is_heir(node))
+		return 0;
+	if (READ_ONCE(node->ready))
+		return dstb_error(extack, -EBUSY,
+				  "node %u has the last current copy of some data. Wait until it is in sync",
+				  node->index);
+	return dstb_error(extack, -EBUSY,
+			  "node %u has the last current copy of some data. Bring it back. If it is lost for good, see 'dstctl volume assemble %s --rescue --dry-run'",
+			  node->index, node->set->client.name);
+}
+
 /* Returns the sectors that a full resync of the node copies. Needs the control_lock. */
 u64 dstb_node_written(const struct dstb_node *node)
 {
@@ -181,6 +195,8 @@ int dstb_node_resolve(struct dstb_volume *vol, struct dstb_node_ref ref,
 	if (dstb_node_is_only_holder(node))
 		return dstb_error(extack, -EINVAL, "no other node has the data of node %u",
 				  ref.index);
+	if (dstb_node_check_not_heir(node, extack))
+		return -EBUSY;
 	dstb_life_command(node, DSTB_ON_RESOLVE, "");
 	return 0;
 }
@@ -314,25 +330,6 @@ int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 				  vol->set.client.name);
 	dstb_volume_update(vol);
 	dstb_io_kick_held(&vol->path);
-	return 0;
-}
-
-/**
- * dstb_volume_clear() - confirm that writes were lost with a cache, so that flushes succeed again
- * @vol:	the volume
- * @extack:	gets the error message
- *
- * Context: process.
- * Return: 0, or -EALREADY if there is no such loss.
- */
-int dstb_volume_clear(struct dstb_volume *vol, struct netlink_ext_ack *extack)
-{
-	u32 losses = atomic_read(&vol->set.losses);
-
-	if (vol->set.write_through || xchg(&vol->set.losses_seen, losses) == losses)
-		return dstb_error(extack, -EALREADY, "volume '%s' has lost no writes",
-				  vol->set.client.name);
-	pr_info("volume %s: the loss of writes was confirmed\n", vol->set.client.name);
 	return 0;
 }
 

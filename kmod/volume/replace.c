@@ -126,6 +126,8 @@ static int replace_disk(struct dstb_node *node, const struct dstb_node_config *c
 	if (dstb_node_is_only_holder(node))
 		return dstb_error(extack, -EINVAL, "no other node has the data of node %u",
 				  node->index);
+	if (dstb_node_check_not_heir(node, extack))
+		return -EBUSY;
 	if (!effect->discard) {
 		dstb_member_verify(node);
 		err = dstb_member_check_stake(node, true, extack);

@@ -140,6 +140,10 @@ static u32 derive_state(const struct dstb_volume *vol, char *reason)
 		strscpy(reason, "by an administrator", DSTB_REASON_LEN);
 		return DST_VOLUME_STATE_SUSPENDED;
 	}
+	if (READ_ONCE(vol->set.map.nr_lost)) {
+		strscpy(reason, "some extents are lost", DSTB_REASON_LEN);
+		return DST_VOLUME_STATE_DEGRADED;
+	}
 	if (lacks_node(&vol->set)) {
 		node_reason(&vol->set, reason);
 		return DST_VOLUME_STATE_DEGRADED;

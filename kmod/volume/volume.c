@@ -38,8 +38,8 @@ static bool volume_is_blocked(const struct dstb_client *client)
 
 	guard(rcu)();
 	for (i = 0; (node = dstb_nodes_at(&vol->set, i)); i++)
-		blocked |= !node->config.witness && READ_ONCE(node->data_state) !=
-			   DSTB_DATA_OUTDATED && !READ_ONCE(node->ready);
+		blocked |= !node->config.witness && !READ_ONCE(node->ready) &&
+			   (dstb_node_is_awaited(node) || dstb_node_is_heir(node));
 	return blocked;
 }
 

@@ -41,6 +41,40 @@ enum dstb_stop {
 };
 
 /**
+ * struct dstb_survey - what the stale copies of a volume have: remains.c
+ * @remains:	for the recovery core
+ * @vol:	the volume
+ * @written:	for each node, NULL or the written pieces of each extent by its own map
+ */
+struct dstb_survey {
+	struct dstb_remains remains;
+	struct dstb_volume *vol;
+	u32 *written[DSTB_MAX_NODES];
+};
+
+/**
+ * struct dstb_rescue - what it costs to give the absent nodes up
+ * @dry_run:	in: only fill in the rest
+ * @has_absent:	in: @absent is the result of a dry run. Other nodes must not be given up
+ * @absent:	a bit for each node that is given up
+ * @forks:	the nodes that stay are no quorum
+ * @toll:	in extents
+ * @old:	sectors of the extents that go back to a stale copy
+ * @lost:	sectors of those that have no copy left
+ * @survey:	what the stale copies have
+ */
+struct dstb_rescue {
+	bool dry_run;
+	bool has_absent;
+	u8 absent[DSTB_MAX_NODES / BITS_PER_BYTE];
+	bool forks;
+	struct dstb_toll toll;
+	u64 old;
+	u64 lost;
+	struct dstb_survey survey;
+};
+
+/**
  * struct dstb_volume_config - the arguments of a creation or an assembly
  * @name:	1 to 27 characters
  * @uuid:	null to generate one, or to assemble the volume that has @name
@@ -48,6 +82,7 @@ enum dstb_stop {
  * @opts:	how the volume uses its nodes
  * @overwrite:	accept disks that are not blank
  * @risk:	what an assembly may lose
+ * @rescue:	what it does lose
  * @unattended:	no person has asked for it, so this machine must have been the last primary
  * @host:	the name of this machine; valid or empty
  * @key:	for nodes with TLS that the superblocks name: the pre-shared key, or empty
@@ -75,6 +110,7 @@ struct dstb_volume_config {
 	struct dstb_options opts;
 	bool overwrite;
 	enum dstb_risk risk;
+	struct dstb_rescue rescue;
 	bool unattended;
 	char host[DSTB_HOST_LEN];
 	char key[DSTB_KEY_LEN];
@@ -269,6 +305,7 @@ int dstb_assemble_metadata(struct dstb_volume *vol, const struct dstb_volume_con
 /* commands.c */
 struct dstb_node *dstb_node_of(struct dstb_volume *vol, struct dstb_node_ref ref,
 			       struct netlink_ext_ack *extack);
+int dstb_node_check_not_heir(const struct dstb_node *node, struct netlink_ext_ack *extack);
 u64 dstb_node_written(const struct dstb_node *node);
 void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo);
 void dstb_node_restore(struct dstb_node *node, const struct dstb_node_memo *memo);
@@ -284,7 +321,6 @@ int dstb_volume_freeze(struct dstb_volume *vol, const char **what);
 void dstb_volume_thaw(struct dstb_volume *vol);
 int dstb_volume_suspend(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_volume_resume(struct dstb_volume *vol, struct netlink_ext_ack *extack);
-int dstb_volume_clear(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 int dstb_volume_scrub(struct dstb_volume *vol, bool repair, u32 source, bool end,
 		      struct netlink_ext_ack *extack);
 
@@ -387,6 +423,19 @@ enum dstb_accept {
 int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 		      const struct dstb_node_config *cfg, enum dstb_accept accept,
 		      struct dstb_effect *effect, struct netlink_ext_ack *extack);
+
+/* remains.c */
+void dstb_survey_begin(struct dstb_survey *survey, struct dstb_volume *vol,
+		       const struct dstb_super *super);
+void dstb_survey_read(struct dstb_survey *survey);
+void dstb_survey_end(struct dstb_survey *survey);
+
+/* rescue.c */
+void dstb_rescue_forecast(struct dstb_rescue *rescue, const struct dstb_core *core);
+void dstb_rescue_log(const struct dstb_rescue *rescue, const struct dstb_volume *vol);
+int dstb_volume_rescue(struct dstb_volume *vol, struct dstb_rescue *rescue,
+		       struct netlink_ext_ack *extack);
+int dstb_volume_clear(struct dstb_volume *vol, struct netlink_ext_ack *extack);
 
 /* resize.c */
 int dstb_volume_resize(struct dstb_volume *vol, u64 capacity, bool shrink,

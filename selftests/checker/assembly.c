@@ -36,17 +36,89 @@ enum dstb_outcome elect(const struct world *w, u32 set, enum dstb_risk risk,
 }
 
 /* With --rescue, the operator accepts what a disk holds, even if it is new. */
-static void accept_data(struct world *w, struct host *h, u32 i)
+static void accept_data(struct world *w, struct host *h, u32 e, u32 i)
 {
-	disk_of(w, h, i)->mixed = false;
-	for_each_extent() {
-		struct slot *slot = slot_of(w, h, entry_of(h, e), i);
+	struct slot *slot = slot_of(w, h, entry_of(h, e), i);
 
-		if (holders(h, e) & BIT(i) && value_of(e, slot->data) == GARBAGE)
-			slot->data = data_of(e, 0);
-		if (holders(h, e) & BIT(i) && value_of(e, slot->stable) == GARBAGE)
-			slot->stable = data_of(e, 0);
+	disk_of(w, h, i)->mixed = false;
+	if (value_of(e, slot->data) == GARBAGE)
+		slot->data = data_of(e, 0);
+	if (value_of(e, slot->stable) == GARBAGE)
+		slot->stable = data_of(e, 0);
+}
+
+/* Returns the holders of extent @e that are there, and have its current data. */
+static u8 current_holders(const struct host *h, u32 e)
+{
+	u8 set = ((IN_SYNC(h) & holders(h, e)) | heirs(h, e)) & LINKED_COPIES(h);
+
+	for_each_member(h)
+		set &= ~((h->core.members[i].doubt == DSTB_DOUBT_INVALID) << i);
+	return set;
+}
+
+/* Only the extents without a current copy may change, and only those without any copy be lost. */
+static void give_up_absent(struct world *w, struct host *h, bool accepts_any)
+{
+	u8 current[EXTENTS] = {}, there[EXTENTS] = {};
+
+	for_each_extent() {
+		current[e] = current_holders(h, e);
+		there[e] = holders(h, e) & LINKED_COPIES(h);
 	}
+	layout_rescue(&h->core, layout_of(h));
+	for_each_extent() {
+		if (there[e] && !current_holders(h, e))
+			broken("--rescue leaves an extent without a copy, although one is there");
+		if (current[e] || (entry_of(h, e).unwritten && !entry_of(h, e).lost))
+			continue;
+		w->readable[e] = BIT(GARBAGE) - 1;
+		w->flushed[e] = w->readable[e];
+		other_host(w, h)->given_up |= other_host(w, h)->core.term ? BIT(e) : 0;
+		h->has[e] = 0;
+		if (there[e] && accepts_any)
+			accept_data(w, h, e, __builtin_ctz(current_holders(h, e)));
+	}
+	w->excuses |= h->core.forced ? FORKED : DESTROYED;
+}
+
+/* The first step of --rescue on a volume that runs. */
+bool strand(struct world *w, struct host *h, u32 unused)
+{
+	h->rescuing = ALL(h) & ~LINKED_COPIES(h);
+	if (!h->rescuing || !(layout_of(h)->used & LINKED_COPIES(h)))
+		return false;
+	dstb_core_strand(&h->core);
+	w->excuses |= h->core.forced ? FORKED : 0;
+	return true;
+}
+
+/* The second one. It is refused if other nodes are absent by now. */
+bool rescue_running(struct world *w, struct host *h, u32 unused)
+{
+	bool refused = h->rescuing != (ALL(h) & ~LINKED_COPIES(h)) || IN_SYNC(h) & h->rescuing;
+
+	if (!h->rescuing || h->write || is_changing(h) || !dstb_core_may_equalize(&h->core))
+		return false;
+	h->rescuing = 0;
+	if (refused)
+		return true;
+	give_up_absent(w, h, true);
+	dstb_core_new_map(&h->core);
+	return true;
+}
+
+bool clear_lost(struct world *w, struct host *h, u32 e)
+{
+	struct entry map[EXTENTS];
+
+	if (!entry_of(h, e).lost || is_changing(h) || !dstb_core_may_switch(&h->core))
+		return false;
+	memcpy(map, layout_of(h)->entries, sizeof(map));
+	map[e].lost = false;
+	h->core.map = &layout_with(map)->map;
+	dstb_core_new_map(&h->core);
+	return true;
 }
 
 static void take_copy(struct world *w, struct host *h, u32 i)
@@ -80,21 +152,18 @@ static bool assemble(struct world *w, struct host *h, u32 set, enum dstb_risk ri
 			end_sessions(w, d);
 	w->released &= ~set;
 	h->core.map = &layout_by_id(w->disks[election.winner].layout)->map;
-	if (election.salvaged)
-		h->core.map = &layout_trimmed(layout_of(h), &election)->map;
 	dstb_core_assemble(&h->core, &election, labels, DISKS, ++w->assemblies);
 	find_disks(w, h);
 	memset(h->terms, h->core.committed, sizeof(h->terms));
-	for_each_member(h) {
-		if (!(IN_SYNC(h) & BIT(i)))
-			continue;
-		if (risk == DSTB_RISK_RESCUE && (election.rescued || election.stale[i]))
-			accept_data(w, h, i);
-		take_copy(w, h, i);
-	}
+	if (election.salvaged)
+		give_up_absent(w, h, risk == DSTB_RISK_RESCUE);
+	for_each_member(h)
+		if (IN_SYNC(h) & BIT(i))
+			take_copy(w, h, i);
 	h->unclean = h->core.record.flags & DST_DISK_CLEAN ? 0 : h->bits;
 	h->unflushed = h->core.record.flags & DST_DISK_CLEAN ? 0 : BIT(DISKS) - 1;
-	w->excuses |= risk ? FORKED : 0;
+	h->cached = h->unflushed && !config.mirror ? BIT(EXTENTS) - 1 : 0;
+	w->excuses |= risk && election.forced ? FORKED : 0;
 	return true;
 }
 

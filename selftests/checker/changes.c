@@ -34,7 +34,8 @@ static bool prepare(struct world *w, struct host *h, struct change *change)
 	struct dstb_extent from = extent_of(entry_of(h, change->extent));
 	struct dstb_extent to = extent_of(change->to);
 	u8 bits = dstb_core_switch_needs_bits(&h->core, &from, &to) << change->extent;
-	u8 keepers = change->to.holders & WRITTEN(h);
+	u8 keepers = change->to.holders & WRITTEN(h) &
+		     (~change->from | receivers(h, change->extent));
 
 	if (is_writing(h, change->extent) || !may_switch(h, change))
 		return false;
@@ -137,10 +138,11 @@ bool copy_extent(struct world *w, struct host *h, u32 unused)
 	u8 to = move->to.holders & ~move->from, from = first_of(sources(h, move->extent));
 	struct slot source;
 
-	if (move->stage != FILLING || move->filled == to || !from || !can_reach(w, h, from | to))
+	if (move->stage != FILLING || move->filled == to || !can_reach(w, h, from | to) ||
+	    (!from && !entry_of(h, move->extent).unwritten))
 		return false;
 	move->filled = to;
-	source = *slot_of(w, h, entry_of(h, move->extent), __builtin_ctz(from));
+	source = *slot_of(w, h, entry_of(h, move->extent), __builtin_ctz(from ?: move->from));
 	for_each_member(h) {
 		if (!(to & BIT(i)))
 			continue;
@@ -178,7 +180,8 @@ static bool begin_flip(struct world *w, struct host *h, u32 e, bool unwritten)
 	struct entry to = entry_of(h, e);
 
 	if (w->writes == config.writes || h->flip.stage || is_gated(h, e) ||
-	    to.unwritten == unwritten || !dstb_core_has_quorum(&h->core))
+	    to.unwritten == unwritten || to.lost || !dstb_core_has_quorum(&h->core) ||
+	    !may_access(h, e, true))
 		return false;
 	to.unwritten = unwritten;
 	begin_change(h, &h->flip, e, to);
@@ -190,7 +193,7 @@ bool zero_extent(struct world *w, struct host *h, u32 e)
 {
 	if (!begin_flip(w, h, e, false))
 		return false;
-	h->flip.filled = holders(h, e) & WRITTEN(h);
+	h->flip.filled = receivers(h, e);
 	for_each_member(h)
 		if (h->flip.filled & BIT(i))
 			store_data(w, h, h->flip.to, i, data_of(e, ZEROES));
@@ -255,7 +258,7 @@ void settle_changes(struct world *w, struct host *h)
 	if (flip->stage == SWITCHED && flip->to.unwritten && h->core.phase == DSTB_COMMITTED)
 		end_discard(w, h, flip->extent);
 	/* A holder that has joined since has not got the zeroes. */
-	if (flip->stage == FILLING && flip->from & WRITTEN(h) & ~flip->filled)
+	if (flip->stage == FILLING && receivers(h, flip->extent) & ~flip->filled)
 		end_change(flip);
 	settle_change(h, &h->move);
 	settle_change(h, &h->moved);

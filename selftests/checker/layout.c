@@ -2,15 +2,17 @@
 /* The extent maps of the checker's world, built with the module's functions. */
 #include "model.h"
 
-#define ENTRY_BITS	(2 * DISKS + 1)
-#define MOST_ENTRIES	(2 * 3 * 3 * 3 * 3) /* unwritten or not; each member has no slot, 0 or 1 */
+#define ENTRY_BITS	(2 * DISKS + 2)
+#define MOST_ENTRIES	(3 * 81) /* written, unwritten or lost; each member has no slot, 0 or 1 */
 
 static struct layout layouts[1 + MOST_ENTRIES * MOST_ENTRIES];
 static u16 ids[BIT(EXTENTS * ENTRY_BITS)], last_id;
 
 struct dstb_extent extent_of(struct entry entry)
 {
-	struct dstb_extent extent = { .written = !entry.unwritten };
+	struct dstb_extent extent = {
+		.written = !entry.unwritten, .flags = entry.lost ? DST_DISK_EXTENT_LOST : 0,
+	};
 
 	for (u32 i = 0; i < DISKS; i++)
 		if (entry.holders & BIT(i))
@@ -33,6 +35,7 @@ static u16 make_layout(const struct entry *entries)
 			broken("an extent has no holder");
 		dstb_map_set(&layout->map, e, &extent);
 		layout->entries[e] = entries[e];
+		layout->extents[e] = extent;
 		layout->used |= entries[e].holders;
 	}
 	return last_id;
@@ -43,31 +46,34 @@ const struct layout *layout_with(const struct entry *entries)
 	u32 key = 0;
 
 	for_each_extent()
-		key = key << ENTRY_BITS | entries[e].unwritten << 2 * DISKS |
+		key = key << ENTRY_BITS | (entries[e].unwritten + entries[e].lost) << 2 * DISKS |
 		      entries[e].upper << DISKS | entries[e].holders;
 	if (!ids[key])
 		ids[key] = make_layout(entries);
 	return &layouts[ids[key]];
 }
 
-const struct layout *layout_trimmed(const struct layout *layout,
-				    const struct dstb_election *election)
+/* Gives the absent members of a core up. All stale copies count as equally old. */
+void layout_rescue(struct dstb_core *core, const struct layout *layout)
 {
+	static const struct dstb_remains remains;
 	struct entry entries[EXTENTS] = {};
 	struct layout copy = *layout;
 	struct dstb_extent extent;
 
 	copy.map.entries = copy.encoded;
-	dstb_elect_trim(election, &copy.map);
+	core->map = &copy.map;
+	dstb_core_rescue(core, &copy.map, &remains);
 	for_each_extent() {
 		dstb_map_get(&copy.map, e, &extent);
 		entries[e].unwritten = !extent.written;
+		entries[e].lost = extent.flags & DST_DISK_EXTENT_LOST;
 		for (const u32 *slot = extent.slots; slot < extent.slots + extent.nr; slot++) {
 			entries[e].holders |= BIT(dstb_slot_node(*slot));
 			entries[e].upper |= dstb_slot_index(*slot) << dstb_slot_node(*slot);
 		}
 	}
-	return layout_with(entries);
+	core->map = &layout_with(entries)->map;
 }
 
 const struct layout *layout_by_id(u16 id)

@@ -183,8 +183,8 @@ static void parse(int argc, char **argv)
 {
 	static const char *const names[FAULTS] = {
 		"cut", "crash", "stop", "takeover", "power", "error", "swap", "rollback", "table",
-		"degraded", "amend", "death", "rot", "failover", "release", "force", "forward",
-		"discard", "peek", "trail",
+		"degraded", "amend", "death", "rot", "failover", "release", "rescue", "force",
+		"forward", "discard", "peek", "trail",
 	};
 	int i, kind;
 

@@ -92,6 +92,7 @@ static inline u8 copies(const struct host *h, enum dstb_link link, enum dstb_dat
 }
 
 #define ALL(h)		copies(h, DSTB_LINK_DOWN, DSTB_DATA_OUTDATED, 0)
+#define LINKED_COPIES(h) copies(h, DSTB_LINK_UP, DSTB_DATA_OUTDATED, 0)
 #define WRITTEN(h)	copies(h, DSTB_LINK_DOWN, DSTB_DATA_SYNCING, 0)
 #define IN_SYNC(h)	copies(h, DSTB_LINK_DOWN, DSTB_DATA_IN_SYNC, 0)
 #define READY(h)	copies(h, DSTB_LINK_READY, DSTB_DATA_SYNCING, 0)
@@ -123,6 +124,28 @@ static inline u8 first_of(u8 set)
 static inline bool are_several(u8 set)
 {
 	return set & (set - 1);
+}
+
+/* Returns the holders of extent @e that are its heirs. */
+static inline u8 heirs(const struct host *h, u32 e)
+{
+	u8 set = 0;
+
+	for (u32 i = 0; i < h->nodes; i++)
+		if (h->core.members[i].rank && holders(h, e) & BIT(i))
+			set |= dstb_core_is_heir(&h->core, &layout_of(h)->extents[e], i) << i;
+	return set;
+}
+
+static inline bool may_access(const struct host *h, u32 e, bool write)
+{
+	return dstb_core_access(&h->core, &layout_of(h)->extents[e], write) == DSTB_ACCESS_GOES;
+}
+
+/* Returns the holders that get the writes to extent @e. */
+static inline u8 receivers(const struct host *h, u32 e)
+{
+	return holders(h, e) & WRITTEN(h) & ~(h->lacks[e] & MARKED(h, PARTIAL));
 }
 
 /* Returns the members that may serve a read, a resync or a move. */
@@ -231,6 +254,9 @@ void find_disks(struct world *w, struct host *h);
 bool restart(struct world *w, struct host *h, u32 set);
 bool force(struct world *w, struct host *h, u32 set);
 bool rescue(struct world *w, struct host *h, u32 set);
+bool strand(struct world *w, struct host *h, u32 unused);
+bool rescue_running(struct world *w, struct host *h, u32 unused);
+bool clear_lost(struct world *w, struct host *h, u32 e);
 bool fail_over(struct world *w, struct host *h, u32 set);
 bool release(struct world *w, struct host *h, u32 unused);
 

@@ -4,7 +4,7 @@
 
 static void check_extent(const struct world *w, const struct host *h, u32 e)
 {
-	u8 from = sources(h, e), values = 0;
+	u8 from = may_access(h, e, false) ? sources(h, e) : 0, values = 0;
 
 	for_each_member(h)
 		if (from & BIT(i))
@@ -24,7 +24,7 @@ void check_reads(const struct world *w, const struct host *h)
 	if (!h->lease || is_stopping(h))
 		return;
 	for_each_extent()
-		if (!is_gated(h, e))
+		if (!is_gated(h, e) && !entry_of(h, e).lost)
 			check_extent(w, h, e);
 }
 
@@ -58,7 +58,8 @@ void check_degraded(const struct world *w)
 		if (elect(w, set, DSTB_RISK_DEGRADED, &election))
 			continue;
 		for (u32 i = 0; i < DISKS; i++)
-			if (election.found[i] >= DSTB_FOUND_BEHIND)
+			if (election.found[i] >= (election.alone ? DSTB_FOUND_INVALID :
+								   DSTB_FOUND_BEHIND))
 				check_copy(w, &w->disks[election.winner], i, !are_several(set));
 	}
 }
@@ -100,9 +101,28 @@ static bool has_living_quorum(const struct world *w)
 	return true;
 }
 
+/* Extents that have no copy left must not hold up the writes to the others. */
+static void check_survivors(const struct world *w, const struct host *h)
+{
+	u8 living = ALL(h) & ~dead_members(w, h);
+
+	if (!h->started || !has_living_quorum(w) || MARKED(h, SURVIVOR) & ~living)
+		return;
+	for_each_extent() {
+		if (!(((IN_SYNC(h) & holders(h, e)) | heirs(h, e)) & living))
+			continue;
+		if (h->core.phase != DSTB_COMMITTED || !may_access(h, e, true) ||
+		    receivers(h, e) & ~READY(h) || is_writing(h, e))
+			broken("R9: an extent has a current copy, and is not served");
+	}
+}
+
 /* Nothing but a fault or a request can change this state any more. */
 void check_end(const struct world *w)
 {
+	if (w->dead && !config.mirror && !w->hosts[1].core.term &&
+	    !(w->excuses & (FORKED | DESTROYED)))
+		check_survivors(w, w->hosts);
 	if (w->excuses & (FORKED | DESTROYED | LAST_DIED))
 		return;
 	if (w->dead && has_living_quorum(w) && !serves(w->hosts) && !serves(w->hosts + 1))
@@ -121,13 +141,13 @@ static bool has_all_extents(const struct disk *disk)
 }
 
 /*
- * Whatever has happened, some command starts the volume from each disk that has all extents. If
- * there is none, it starts from all disks together, unless they lack an extent or have diverged.
+ * Whatever has happened, some command starts the volume from each disk that has all extents. It
+ * also starts from all disks together, unless they have no extent or have diverged.
  */
 void check_way_out(const struct world *w)
 {
 	struct dstb_election election;
-	u8 labelled = 0, whole = 0, voters = 0;
+	u8 labelled = 0, voters = 0;
 
 	for (u32 d = 0; d < DISKS; d++) {
 		const struct disk *disk = &w->disks[d];
@@ -136,17 +156,14 @@ void check_way_out(const struct world *w)
 		labelled |= label->id ? BIT(d) & ~w->dead : 0;
 		if (!label->id || !has_all_extents(disk))
 			continue;
-		whole |= BIT(d) & ~w->dead;
 		if (dstb_elect(&election, &label, 1, DSTB_RISK_RESCUE,
 			       &layout_by_id(disk->layout)->map))
 			broken("a disk with data can't be brought back into a volume");
 	}
-	if (whole || elect(w, labelled, DSTB_RISK_RESCUE, &election) != DSTB_NO_COPY)
+	if (elect(w, labelled, DSTB_RISK_RESCUE, &election) != DSTB_NO_COPY)
 		return;
 	for (u32 i = 0; i < DISKS; i++)
 		voters |= election.found[i] >= DSTB_FOUND_INVALID ? BIT(i) : 0;
-	for_each_extent()
-		if (!(layout_by_id(w->disks[election.winner].layout)->entries[e].holders & voters))
-			return;
-	broken("disks with all extents can't be brought back into a volume");
+	if (layout_by_id(w->disks[election.winner].layout)->used & voters)
+		broken("disks with some extents can't be brought back into a volume");
 }

@@ -162,8 +162,11 @@ static void forget_history(struct world *w)
 	}
 	for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
 		h->unflushed &= h->restarted;
-	if (!(w->excuses & CACHE_LOST))
-		memset(w->flushed, 0, sizeof(w->flushed));
+	if (w->excuses & CACHE_LOST)
+		return;
+	memset(w->flushed, 0, sizeof(w->flushed));
+	w->hosts[0].cached = 0;
+	w->hosts[1].cached = 0;
 }
 
 /* Returns true if a deposed machine has no session, and can only learn that it is fenced. */

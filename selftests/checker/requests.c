@@ -102,6 +102,7 @@ static bool copy_region(struct world *w, struct host *h, u32 e, u8 to)
 	struct slot source;
 
 	if (!from || to & ~READY(h) || (from | to) & dead_members(w, h) ||
+	    !may_access(h, e, false) ||
 	    (h->unclean & BIT(e) && !dstb_core_may_equalize(&h->core)))
 		return false;
 	source = *slot_of(w, h, entry, __builtin_ctz(from));
@@ -118,7 +119,7 @@ static bool copy_region(struct world *w, struct host *h, u32 e, u8 to)
 
 bool resync(struct world *w, struct host *h, u32 e)
 {
-	u8 to = h->unclean & BIT(e) ? holders(h, e) & WRITTEN(h) : h->lacks[e] & READY(h);
+	u8 to = receivers(h, e) & (h->unclean & BIT(e) ? ALL(h) : h->lacks[e] & READY(h));
 
 	if (!to || is_writing(h, e) || is_gated(h, e) || h->move.stage)
 		return false;
@@ -170,7 +171,8 @@ bool begin_write(struct world *w, struct host *h, u32 e)
 
 	if (h->write || (w->writes == config.writes && !w->pending) || (is_forwarding() && e) ||
 	    is_gated(h, e) || entry_of(h, e).unwritten || !dstb_core_has_quorum(&h->core) ||
-	    !(READY(h) & IN_SYNC(h) & holders(h, e)) || (marks && is_busy(h)))
+	    !(READY(h) & ((IN_SYNC(h) & holders(h, e)) | heirs(h, e))) ||
+	    !may_access(h, e, true) || (marks && is_busy(h)))
 		return false;
 	h->write = w->pending ?: ++w->writes;
 	h->extent = e;
@@ -183,7 +185,7 @@ bool begin_write(struct world *w, struct host *h, u32 e)
 	begin_request(w, e, h->write);
 	if (marks)
 		begin_marking(h, BIT(e));
-	h->todo = holders(h, e) & WRITTEN(h);
+	h->todo = receivers(h, e);
 	return true;
 }
 
@@ -198,14 +200,17 @@ bool write_leg(struct world *w, struct host *h, u32 i)
 	store_data(w, h, entry_of(h, h->extent), i, data_of(h->extent, h->write));
 	flush(w, h, is_forwarding() ? BIT(i) : 0);
 	h->done |= BIT(i);
+	h->cached |= config.mirror ? 0 : BIT(h->extent);
 	return true;
 }
 
 static void acknowledge(struct world *w, struct host *h, u32 e)
 {
-	if (!h->orphan)
+	bool counts = !h->orphan && !(h->given_up & BIT(e));
+
+	if (counts)
 		w->readable[e] &= -BIT(h->write);
-	if (!h->orphan && w->discards[e] < h->write)
+	if (counts && w->discards[e] < h->write)
 		w->readable[e] &= ~BIT(ZEROES);
 	add_overlapping(w, h, e);
 	if (is_forwarding() && !h->orphan)
@@ -223,8 +228,12 @@ bool end_write(struct world *w, struct host *h, u32 unused)
 {
 	u32 e = h->extent;
 
-	if (!h->write || h->todo || h->setting & BIT(e) ||
-	    (!h->failed && holders(h, e) & MARKED(h, RECORDED) & ~(h->done & IN_SYNC(h))))
+	if (!h->write || h->todo || h->setting & BIT(e))
+		return false;
+	/* The module starts such a write again, which is the same as another write. */
+	h->failed |= !may_access(h, e, true) || heirs(h, e) & ~h->done;
+	h->failed |= !!(receivers(h, e) & ~(h->lacks[e] | IN_SYNC(h) | TRAILING(h) | h->done));
+	if (!h->failed && holders(h, e) & MARKED(h, RECORDED) & ~(h->done & IN_SYNC(h)))
 		return false;
 	if (h->failed)
 		h->unclean |= h->bits & BIT(e);
@@ -247,6 +256,13 @@ bool flush_volume(struct world *w, struct host *h, u32 unused)
 	    (WRITTEN(h) | MARKED(h, RECORDED)) & ~READY(h) || other_host(w, h)->core.term ||
 	    READY(h) & dead_members(w, h))
 		return false;
+	for_each_extent()
+		for_each_member(h)
+			if (h->cached & BIT(e) && heirs(h, e) & ~READY(h) & BIT(i) &&
+			    (h->unflushed & BIT(h->disks[i]) ||
+			     h->core.members[i].doubt == DSTB_DOUBT_CACHE_LOST))
+				return false;
+	h->cached = 0;
 	for_each_member(h)
 		if (ALL(h) & ~READY(h) & BIT(i) && h->unflushed & BIT(h->disks[i]))
 			skip(w, h, i);
@@ -264,11 +280,12 @@ void read_block(struct world *w, struct host *h, u32 e)
 	const struct host *other = other_host(w, h);
 
 	if (!h->started || is_stopping(h) || !h->lease || is_gated(h, e) || is_writing(h, e) ||
-	    is_writing(other, e) || is_discarding(other, e))
+	    is_writing(other, e) || is_discarding(other, e) || entry_of(h, e).lost ||
+	    h->given_up & BIT(e))
 		return;
 	if (entry_of(h, e).unwritten)
 		w->readable[e] &= BIT(ZEROES);
-	else if (!(h->unclean & BIT(e)) && sources(h, e))
+	else if (!(h->unclean & BIT(e)) && sources(h, e) && may_access(h, e, false))
 		w->readable[e] &= BIT(value_on(w, h, e, __builtin_ctz(sources(h, e))));
 }
 

@@ -123,7 +123,7 @@ static bool works_again(struct world *w, struct host *h, u32 i)
 static bool is_given_up(struct host *h, u32 i)
 {
 	dstb_core_give_up(&h->core, i);
-	return h->core.members[i].data == DSTB_DATA_OUTDATED;
+	return h->core.members[i].data == DSTB_DATA_OUTDATED && !h->core.members[i].rank;
 }
 
 static bool connect_blank(struct world *w, struct host *h, u32 i)
@@ -185,7 +185,7 @@ static bool connect(struct world *w, struct host *h, u32 i)
 	case DSTB_VERDICT_FENCED:
 		return crash(w, h, 0);
 	case DSTB_VERDICT_DIVERGED:
-		if (!(w->excuses & FORKED))
+		if (!(w->excuses & FORKED) && !(MARKED(h, ABANDONED) & BIT(i)))
 			broken("R9: a split brain without --degraded");
 		return false;
 	default:
@@ -199,17 +199,23 @@ static bool connect(struct world *w, struct host *h, u32 i)
 /* Flushes fail until the operator knows, and so does the write under way. */
 static void report_loss(struct world *w, struct host *h, u32 i)
 {
+	bool reports = !h->core.members[i].rank;
+
 	h->unflushed &= ~BIT(h->disks[i]);
+	/* Other copies have the rest of what an heir has lost. */
 	for_each_extent()
-		w->readable[e] |= w->flushed[e];
+		reports |= h->cached & BIT(e) && heirs(h, e) & BIT(i);
+	for_each_extent()
+		w->readable[e] |= reports ? w->flushed[e] : 0;
 	h->unclean = h->bits;
 	h->failed = h->done != 0;
 	other_host(w, h)->failed = other_host(w, h)->done != 0;
 	cancel_changes(h);
 }
 
-static void begin_resync(struct world *w, struct host *h, u32 i, bool full)
+static void begin_resync(struct world *w, struct host *h, u32 i, enum dstb_join how)
 {
+	bool full = how == DSTB_JOIN_FULL_RESYNC, serves = READY(h) & BIT(i);
 	bool known = trails(h, i) && h->joined & BIT(h->disks[i]);
 	u8 bits = full || known ? 0 : disk_of(w, h, i)->bits;
 
@@ -223,8 +229,11 @@ static void begin_resync(struct world *w, struct host *h, u32 i, bool full)
 			bits |= BIT(e);
 		if (full || h->unclean & BIT(e))
 			h->has[e] &= ~BIT(h->disks[i]);
-		if ((h->bits | bits) & BIT(e) && !(h->has[e] & BIT(h->disks[i])))
+		if (!serves && !(heirs(h, e) & BIT(i)))
 			h->lacks[e] |= BIT(i);
+		if (how != DSTB_JOIN_PARTIAL &&
+		    (!((h->bits | bits) & BIT(e)) || h->has[e] & BIT(h->disks[i])))
+			h->lacks[e] &= ~BIT(i);
 		if (slot_of(w, h, entry_of(h, e), i)->acked & ~h->acked && w->excuses == FORKED)
 			broken("R8: a resync overwrites an acknowledged write of another lineage");
 	}
@@ -233,7 +242,7 @@ static void begin_resync(struct world *w, struct host *h, u32 i, bool full)
 		store_bits(w, h, READY(h) & ~dead_members(w, h));
 }
 
-static bool join(struct world *w, struct host *h, u32 i)
+static bool join_as(struct world *w, struct host *h, u32 i, bool resync)
 {
 	struct dstb_member before = h->core.members[i];
 	enum dstb_join how;
@@ -241,9 +250,9 @@ static bool join(struct world *w, struct host *h, u32 i)
 
 	if (dead_members(w, h) & BIT(i))
 		return false;
-	how = dstb_core_join(&h->core, i, true, &loss);
+	how = dstb_core_join(&h->core, i, resync, &loss);
 	if (how < DSTB_JOIN_KEEP)
-		return h->core.members[i].marks != before.marks;
+		return how == DSTB_JOIN_AGAIN || h->core.members[i].marks != before.marks;
 	/* It is one stamp behind, and needed for one extent. So it is trusted with both. */
 	if (how == DSTB_JOIN_KEEP && before.doubt == DSTB_DOUBT_BEHIND &&
 	    w->excuses & ROLLED_BACK && holders(h, 0) & holders(h, 1) & BIT(i) &&
@@ -252,13 +261,24 @@ static bool join(struct world *w, struct host *h, u32 i)
 	if (loss)
 		report_loss(w, h, i);
 	if (how != DSTB_JOIN_KEEP)
-		begin_resync(w, h, i, how == DSTB_JOIN_FULL_RESYNC);
+		begin_resync(w, h, i, how);
 	for_each_extent()
 		if (h->unclean & BIT(e))
 			h->has[e] &= ~BIT(h->disks[i]);
 	store_bits(w, h, ALL(h) & BIT(i));
 	h->joined |= w->backlog.wanted & BIT(h->disks[i]);
 	return dstb_core_ready(&h->core, i);
+}
+
+static bool join(struct world *w, struct host *h, u32 i)
+{
+	return join_as(w, h, i, true);
+}
+
+/* An heir that has missed nothing could return in sync, but it may keep failing. */
+static bool join_partly(struct world *w, struct host *h, u32 i)
+{
+	return h->core.members[i].rank && MARKED(h, CURRENT) & BIT(i) && join_as(w, h, i, false);
 }
 
 /* ---- faults ---- */
@@ -315,14 +335,20 @@ static bool lose_power(struct world *w, struct host *h, u32 i)
 
 static bool fail(struct world *w, struct host *h, u32 i)
 {
-	return READY(h) & BIT(i) && dstb_core_fail(&h->core, i);
+	if (!(READY(h) & BIT(i)))
+		return false;
+	for_each_extent()
+		if (holders(h, e) & BIT(i) &&
+		    dstb_core_fail(&h->core, i, &layout_of(h)->extents[e]))
+			return true;
+	return dstb_core_fail(&h->core, i, NULL);
 }
 
 static bool fail_heartbeat(struct world *w, struct host *h, u32 i)
 {
 	if (!(READY(h) & BIT(i)))
 		return false;
-	dstb_core_fail(&h->core, i);
+	dstb_core_fail(&h->core, i, NULL);
 	dstb_core_end_heartbeat(&h->core, i, false);
 	return true;
 }
@@ -333,7 +359,7 @@ static bool fail_label(struct world *w, struct host *h, u32 i)
 		return false;
 	h->round &= ~BIT(i);
 	dstb_core_end_write(&h->core, i, dstb_core_begin_write(&h->core, i), false);
-	if (!dstb_core_fail(&h->core, i) && config.kinds & BIT(PEEK))
+	if (!dstb_core_fail(&h->core, i, NULL) && config.kinds & BIT(PEEK))
 		disk_of(w, h, i)->stuck = disk_of(w, h, i)->layout != layout_of(h)->id;
 	return true;
 }
@@ -579,6 +605,7 @@ static const struct rule {
 	{ end_heartbeat, LINKED, FAULTS, "gets the last answer of member %u" },
 	{ connect, DOWN | META, FAULTS, "connects to member %u" },
 	{ join, LINKED | META, FAULTS, "member %u joins" },
+	{ join_partly, LINKED | META, FAULTS, "member %u joins only as an heir" },
 	{ resync, EXTENT, FAULTS, "resyncs extent %u" },
 	{ end_resync, LINKED, FAULTS, "member %u is in sync" },
 	{ begin_write, EXTENT | OPTIONAL, FAULTS, "begins a write to extent %u" },
@@ -604,6 +631,8 @@ static const struct rule {
 	{ catch_up, BACKLOG | LINKED | META, FAULTS, "member %u catches up" },
 	{ remove_member, DOWN | META | OPTIONAL, FAULTS, "removes member %u" },
 	{ replace_member, DOWN | META | OPTIONAL, FAULTS, "replaces member %u" },
+	{ rescue_running, META, FAULTS, "gives its absent members up" },
+	{ clear_lost, EXTENT | META | OPTIONAL, FAULTS, "clears extent %u" },
 	{ restart, ALONE, FAULTS, "assembles from disks %#x" },
 	{ restart, BESIDE, TAKEOVER, "takes over disks %#x" },
 	{ fail_over, BESIDE, FAILOVER, "claims the silent or released disks %#x" },
@@ -612,6 +641,7 @@ static const struct rule {
 	{ rescue, SETS, DEGRADED, "assembles from disks %#x with --rescue" },
 	{ force, ALONE, FORCE, "assembles from disks %#x with --degraded" },
 	{ rescue, ALONE, FORCE, "assembles from disks %#x with --rescue" },
+	{ strand, META, RESCUE, "begins to give its absent members up" },
 	{ cut, LINKED | ANY_TIME, CUT, "loses member %u" },
 	{ cut_after_label, EACH | ANY_TIME, CUT, "loses member %u, which has stored its label" },
 	{ cut_after_data, EACH, CUT, "loses member %u, which has stored the data" },

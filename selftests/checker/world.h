@@ -29,6 +29,7 @@
 enum fault {
 	CUT, CRASH, STOP, TAKEOVER, POWER, ERROR, SWAP, ROLLBACK, TABLE, DEGRADED, AMEND, DEATH,
 	ROT, FAILOVER, RELEASE,
+	RESCUE,		/* of a running volume */
 	FORCE,		/* like DEGRADED, but only while no machine has the volume */
 	/* These are no faults. */
 	FORWARD,	/* is_forwarding() */
@@ -43,11 +44,13 @@ struct entry {
 	u8 holders;
 	u8 upper;	/* the holders that have it in slot 1 */
 	u8 unwritten;
+	u8 lost;
 };
 
 /* An extent map. Each exists only once, and never changes. So a state just refers to it. */
 struct layout {
 	struct entry entries[EXTENTS];
+	struct dstb_extent extents[EXTENTS];	/* the same, as the core wants them */
 	u8 used;	/* the members that hold any extent */
 	u16 id;
 	struct dstb_map map;
@@ -107,6 +110,9 @@ struct host {
 	u8 beating;	/* a bit for each disk that has stored a heartbeat, and not answered yet */
 	u8 restarted;	/* a bit for each disk that has lost power since its link was up */
 	u8 unflushed;	/* a bit for each disk that has answered a write since its last flush */
+	u8 cached;	/* a bit for each extent that was written since the last flush */
+	u8 rescuing;	/* the members that the operator is giving up for good */
+	u8 given_up;	/* a bit for each extent whose data the operator has given up elsewhere */
 	u8 started;	/* its assembly has ended */
 	u8 joined;	/* a bit for the disk that is to trail, if it has been in service here */
 	u8 round;	/* members whose superblock is being written */
@@ -182,8 +188,7 @@ void broken(const char *promise);
 
 /* layout.c */
 const struct layout *layout_with(const struct entry *entries);
-const struct layout *layout_trimmed(const struct layout *layout,
-				    const struct dstb_election *election);
+void layout_rescue(struct dstb_core *core, const struct layout *layout);
 const struct layout *layout_by_id(u16 id);
 struct dstb_extent extent_of(struct entry entry);
 

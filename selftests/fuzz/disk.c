@@ -421,6 +421,7 @@ static u32 make(void *buf, u32 nr_nodes, u64 sequence)
 		super.nodes[i].leaving = i == 2;
 		super.nodes[i].async = i == 1;
 		super.nodes[i].excused = i == 1;
+		super.nodes[i].blank = i == 1;
 		super.label.record.entries[i].gen = super.label.record.gen;
 	}
 	memcpy(super.node, super.nodes[0].uuid, sizeof(super.node));

@@ -75,10 +75,10 @@ load ../lib/members
 	heal_host 1
 	refused "node 0 is missing.*--rescue" dstctl volume assemble v "${where[1]}" --degraded --takeover
 	before=$(sum /dev/d0)
-	refused "give only one copy, and no witness" dstctl volume assemble v "${where[1]}" "${where[0]}-gone" --rescue --takeover
+	refused "To give it up, do not name it" dstctl volume assemble v "${where[1]}" "${where[0]}-gone" --rescue --takeover
 	again v "${where[1]}" --rescue --takeover 2> "$BATS_TEST_TMPDIR/said"
-	grep "never copied if the disk was new" "$BATS_TEST_TMPDIR/said"
-	status_says "node 0 .*unless you have started from an old copy"
+	grep "lost if the disk was new" "$BATS_TEST_TMPDIR/said"
+	status_says "node 0 .*given up for good"
 	got "$old" /dev/dst/v
 	writes 0
 	stop v

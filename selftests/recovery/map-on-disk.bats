@@ -293,13 +293,15 @@ first_write_in() {
 		dd if="${!from[extent]}" bs=1M skip="$extent" count=1 status=none
 	done > "$BATS_TEST_TMPDIR/wanted"
 	refused "node 1 is missing.*--rescue" dstctl volume assemble v /dev/a /dev/c --degraded
-	refused "node 1 has the only copy" dstctl volume assemble v /dev/a "$(dm_error gone "$(sectors /dev/b)")" /dev/c --rescue
+	refused "To give it up, do not name it" dstctl volume assemble v /dev/a "$(dm_error gone "$(sectors /dev/b)")" /dev/c --rescue
 	again v /dev/a /dev/c --rescue 2> "$BATS_TEST_TMPDIR/said"
-	grep "MiB of the volume had no copy in sync" "$BATS_TEST_TMPDIR/said"
+	grep "2M of volume v are old or mixed" "$BATS_TEST_TMPDIR/said"
 	got "$BATS_TEST_TMPDIR/wanted" /dev/dst/v
 	stop v
-	equal holders "$(mapped /dev/a '[.extents[].nodes] | unique')" '[[0],[1,2],[2]]'
+	equal abandoned "$("$superdump" /dev/a | jq -c '[.super.nodes[].abandoned]')" '[false,true,false]'
 	again v /dev/a /dev/b /dev/c
+	because 1 rejected "given up for good"
+	dstctl node resolve v 1 --discard
 	retry 30 works 1
 	dstctl volume rebalance v
 	in_sync v

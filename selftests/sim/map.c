@@ -66,6 +66,7 @@ static bool may_differ(const struct status *old, const struct status *new)
 {
 	return !old->there || old->info.generation != new->info.generation || volume.unplaced ||
 	       old->recorded != new->recorded || old->needed != new->needed ||
+	       old->heirs != new->heirs ||
 	       memcmp(old->states, new->states, sizeof(old->states));
 }
 

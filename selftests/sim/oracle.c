@@ -340,8 +340,8 @@ static void watch_intact(unsigned int stores)
 static void check_keepers(const struct status *status)
 {
 	/* A copy that has missed nothing is in sync again before a quorum can record that. */
-	unsigned int kept = (status->recorded | status->in_sync | status->needed) &
-			    ~status->outdated, e;
+	unsigned int kept = ((status->recorded | status->in_sync | status->needed) &
+			     ~status->outdated) | status->heirs, e;
 
 	if (!status->there || home_is_claimed() || doubtful || changing || excuse ||
 	    volume.unplaced)
@@ -508,10 +508,14 @@ bool oracle_is_perfect(void)
 
 bool oracle_has_data(void)
 {
+	unsigned int left = volume_copies() & ~oracle_ruined(), e;
+
 	if (volume_is_mirror())
-		return volume_copies() & ~oracle_ruined();
-	/* Only a copy of all data can start without the last copy in sync. */
-	return !doubtful && !(keepers_beside(0) & oracle_ruined());
+		return left;
+	for (e = 0; e < map.nr; e++)
+		if (map_extent_has(e, left, 1))
+			return true;
+	return false;
 }
 
 const char *oracle_excuse(void)

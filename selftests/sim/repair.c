@@ -158,6 +158,13 @@ static int assemble_with(struct dst_handle *dst, unsigned int disks, unsigned in
 	return assemble_disks(dst, (unsigned int)volume.home, disks, &opts);
 }
 
+static int clear_extents(struct dst_handle *dst, unsigned int a, unsigned int b)
+{
+	(void)a;
+	(void)b;
+	return dst_volume__clear(dst, VOLUME);
+}
+
 static bool try_disks(unsigned int disks, enum risk risk)
 {
 	static const char *const what[] = { "volume assemble --takeover",
@@ -170,6 +177,12 @@ static bool try_disks(unsigned int disks, enum risk risk)
 	oracle_forced(disks);
 	claims[volume.home] = (struct claim){ .has_volume = true, .since = now() };
 	volume.wanted = false;
+	if (!volume_status((unsigned int)volume.home).info.lost_extents)
+		return true;
+	if (!oracle_excuse())
+		finding("extents are lost, although disks %#x have all data", disks);
+	if (operator_did((unsigned int)volume.home, "volume clear", clear_extents, 0, 0))
+		finding("the lost extents can't be cleared");
 	return true;
 }
 
@@ -203,13 +216,14 @@ void repair_volume(void)
 	/* A plain assembly has failed already, or has given a volume that does not serve. */
 	for (risk = DEGRADED; risk < NR_RISKS && !found; risk++)
 		for (disks = all; disks && !found; disks = (disks - 1) & all)
-			if (disks & volume_copies() && (disks == all || count(disks) == 1))
+			if (disks & volume_copies() &&
+			    (disks == all || count(disks) == 1 || risk == RESCUE))
 				found = try_disks(disks, risk);
 	volume.by_hand = false;
 	if (found)
 		return;
 	if (oracle_has_data())
 		finding("no command brings the volume back, although a disk has data");
-	say("good: the events have destroyed all copies of some data");
+	say("good: the events have destroyed all copies of all data");
 	exit(0);
 }

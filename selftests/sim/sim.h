@@ -124,6 +124,7 @@ struct status {
 	unsigned int lagging; /* their backlog is not empty */
 	unsigned int distant; /* trail as slow, and are far from the home. Only in volume.status */
 	unsigned int complete; /* in sync, trailing as asynchronous copies, or distant */
+	unsigned int heirs; /* are not in sync, but have last copies */
 	unsigned int needed; /* have data that no other node has */
 	unsigned int leaving;
 	unsigned int in_sync; /* their state is in-sync */

@@ -13,7 +13,7 @@
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512)
 #define AREA_BYTES	(DST_DISK_COPIES * COPY_BYTES)
 #define HEAD_BYTES	1408
-#define NODE_BYTES	216
+#define NODE_BYTES	220
 #define MIB		2048ULL /* in sectors */
 #define ARRAY_SIZE(a)	(sizeof(a) / sizeof((a)[0]))
 
@@ -370,12 +370,17 @@ static const struct damage damages[] = {
 	{ AT(nodes[0].flags), 4, 0, NULL, NULL },
 	{ AT(nodes[0].flags), 4, DST_DISK_NODE_WITNESS, NULL,
 	  "a witness before a node with data" },
-	{ AT(nodes[0].flags), 4, 1U << 6, NULL, "unknown flag of a node" },
+	{ AT(nodes[0].flags), 4, DST_DISK_NODE_ABANDONED, NULL, NULL },
+	{ AT(nodes[0].flags), 4, 1U << 7, NULL, "unknown flag of a node" },
+	{ AT(nodes[0].flags), 4, 255U << 16, NULL, NULL },
+	{ AT(nodes[0].flags), 4, 256U << 16, NULL, "invalid rank of a node" },
+	{ AT(nodes[0].flags), 4, DST_DISK_NODE_IN_SYNC | 1U << 16, NULL, "invalid rank of a node" },
 	{ AT(nodes[0].flags), 4, DST_DISK_NODE_LEAVING, NULL, NULL },
 	{ AT(nodes[2].flags), 4, DST_DISK_NODE_WITNESS | DST_DISK_NODE_LEAVING, NULL,
 	  "a witness is leaving" },
-	{ AT(nodes[2].flags), 4, 1U << 31, NULL, "unknown flag of a node" },
+	{ AT(nodes[2].flags), 4, 1U << 15, NULL, "unknown flag of a node" },
 	{ AT(nodes[1].outdated), 4, ~0U, NULL, NULL },
+	{ AT(nodes[1].blank), 4, ~0U, NULL, NULL },
 	{ AT(nodes[0].gen), 16, 0, NULL, NULL },
 	{ AT(nodes[0].gen.index), 8, 6, NULL, "a node has a newer generation than the volume" },
 	{ AT(nodes[0].gen.term), 8, 9, NULL, "a node has a newer generation than the volume" },

@@ -130,7 +130,7 @@ static json_t *location_json(const struct dst_disk_location *at)
 
 static json_t *node_json(const struct dstb_super_node *node, const struct dstb_entry *entry)
 {
-	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:b, s:b, s:b, s:b, s:b, s:o, s:o}",
+	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:b, s:b, s:b, s:b, s:b, s:b, s:i, s:o, s:o}",
 			 "uuid", uuid(node->uuid), "location", location_json(&node->location),
 			 "size", number(node->size), "weight", number(node->weight), "zone",
 			 number(node->zone), "in_sync", !!(entry->flags & DST_DISK_NODE_IN_SYNC),
@@ -138,7 +138,9 @@ static json_t *node_json(const struct dstb_super_node *node, const struct dstb_e
 			 "invalid", !!(entry->flags & DST_DISK_NODE_INVALID),
 			 "inconsistent", !!(entry->flags & DST_DISK_NODE_INCONSISTENT),
 			 "leaving", node->leaving,
-			 "gen", gen_json(entry->gen), "stamp", number(entry->stamp));
+			 "abandoned", !!(entry->flags & DST_DISK_NODE_ABANDONED),
+			 "rank", entry->rank, "gen", gen_json(entry->gen),
+			 "stamp", number(entry->stamp));
 }
 
 static void add_lists(json_t *json, const struct dstb_super *super)

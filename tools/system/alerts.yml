@@ -71,6 +71,13 @@ groups:
           summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} loses node {{ $labels.node }} ({{ $labels.address }}) again and again"
           description: "Writes wait at each outage. Check its link and its disk."
 
+      - alert: DstExtentsLost
+        expr: dst_volume_lost_extent_bytes > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Volume {{ $labels.volume }} on {{ $labels.instance }} has extents of which no copy is left"
+          description: "Run 'dstctl status {{ $labels.volume }}' there."
+
       - alert: DstDataUnreadable
         expr: dst_volume_unreadable_bytes > 0
         labels: {severity: critical}

@@ -156,6 +156,16 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 11m
         exp_samples: [{labels: '{alertname="DstNodeFlapping"}', value: 1}]
+  - name: lost extents need somebody until they are cleared
+    interval: 1m
+    input_series:
+      - {series: 'dst_volume_lost_extent_bytes{volume="v"}', values: 0 1048576 1048576 0}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{alertname="DstExtentsLost"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 3m
   - name: metrics that are no longer written
     interval: 1m
     input_series:

@@ -167,6 +167,8 @@ attribute-sets:
       - { name: irreplaceable, type: flag, doc: "it may have data that no other node in service has. Only discard lets it be replaced or removed" }
       - { name: keeps-lost, type: flag, doc: "it may have lost sectors. If it is in sync, its version of them may be old" }
       - { name: full, type: flag, doc: "its disk has refused a write for lack of space, and DST has found no room since" }
+      - { name: heir, type: flag, doc: "it is not in sync, but has the last current copy of some extent" }
+      - { name: abandoned, type: flag, doc: "the operator has given it up for good" }
   -
     name: volume
     doc: A volume.
@@ -223,7 +225,7 @@ attribute-sets:
       - { name: too-few-copies, type: flag, doc: "min-copies is above 1, and fewer copies are in sync" }
       - { name: writes-lost, type: flag, doc: "acknowledged writes may be gone with a cache; flushes fail until volume-clear" }
       - { name: source, type: u32, checks: { max: 255 }, doc: "scrub: with repair, the index of the node that is right" }
-      - { name: rescue, type: flag, doc: "assemble from one copy that is outdated, or in the middle of a resync; implies degraded" }
+      - { name: rescue, type: flag, doc: "give the nodes that are not named up for good; implies degraded" }
       - { name: data-digest, type: flag, doc: "the data to and from remote nodes has a checksum" }
       - { name: lost, type: u64, doc: "bytes that no copy could read in a resync. Reads of them fail until they are written" }
       - { name: lost-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
@@ -250,7 +252,7 @@ attribute-sets:
       - { name: columns, type: u32, doc: "extents that get the chunks of the volume in turn; 1 without stripes" }
       - { name: chunk, type: u32, doc: "bytes; 0 without stripes" }
       - { name: written, type: u64, doc: "bytes of the extents that were written. The others read as zeroes, and are never copied" }
-      - { name: least-copies, type: u32, doc: "the fewest copies in sync that any extent has" }
+      - { name: least-copies, type: u32, doc: "the fewest current copies in service that any extent has, unless it is lost" }
       - { name: policy-missing, type: flag, doc: "the policy is not loaded, or has refused the volume. No data moves" }
       - { name: room-to-heal, type: flag, doc: "whichever node is lost, the others have enough free slots for its extents" }
       - { name: moving, type: flag, doc: "a pass is under way, or paused" }
@@ -269,6 +271,10 @@ attribute-sets:
       - { name: failed-read-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
       - { name: failed-writes, type: u64, doc: "like failed-reads, for writes. A lack of space does not count" }
       - { name: failed-write-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
+      - { name: unavailable, type: u64, doc: "bytes of the extents that no node serves now. Requests for them wait" }
+      - { name: lost-extents, type: u64, doc: "bytes of the extents of which no copy is left. Requests for them fail until volume-clear" }
+      - { name: old-extents, type: u64, doc: "rescue: bytes of the extents that go back to a stale copy" }
+      - { name: absent, type: binary, checks: { exact-len: 32 }, doc: "rescue: bit n % 8 of byte n / 8 says that node n is given up" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -329,6 +335,7 @@ attribute-sets:
       - { name: leg, type: nest, nested-attributes: leg, multi-attr: true }
       - { name: extent, type: u32 }
       - { name: unwritten, type: flag, doc: "these sectors are unwritten, and read as zeroes" }
+      - { name: lost, type: flag, doc: "no copy of the extent is left, so requests for it fail" }
   -
     name: trial-node
     doc: A node that need not exist.
@@ -410,6 +417,7 @@ operations:
         disk is in use, ENODATA that no copy in sync is there, EREMCHG that unattended was refused,
         EUCLEAN that each given disk was rolled back.
         Without degraded and rescue, the nodes that the superblocks name are used, too.
+        With rescue, the reply also has what volume-rescue has, dry-run is allowed, and EHOSTDOWN means that a given node is unusable.
         The reply names the policy, which need not be loaded. If it must be, because it decides about the quorum, a reply with its
         name comes before the error ENOPKG. With uuid,
         the nodes must belong to that volume, and it gets the name whatever its name was.
@@ -420,9 +428,9 @@ operations:
         request:
           attributes: [name, uuid, node, connections, io-timeout-ms, no-wait, grace-ms, degraded, takeover, checksum, rescue, data-digest,
                        resync-limit,
-                       unattended, key, prefer]
+                       unattended, key, prefer, dry-run]
         reply:
-          attributes: [name, uuid, major, minor, size, policy]
+          attributes: [name, uuid, major, minor, size, policy, old-extents, lost-extents, absent, degraded]
     -
       name: volume-suspend
       doc: Finish the requests in flight. New requests wait until volume-resume.
@@ -516,7 +524,7 @@ operations:
                        attached, standbys, has-primary, primary, max-size, extent-size, data-offset, columns, chunk, written,
                        least-copies, policy-missing, room-to-heal, moving, moves-paused, move-done, move-total, move-reason,
                        no-room, resync-limit, resync-paused, resync-deferred, doubtful,
-                       failed-reads, failed-read-offset, failed-writes, failed-write-offset]
+                       failed-reads, failed-read-offset, failed-writes, failed-write-offset, unavailable, lost-extents]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply
@@ -603,15 +611,17 @@ operations:
           attributes: [name, link-id, callbacks, volumes, description, parameters]
     -
       name: map-get
-      doc: Show where sectors are stored, and which copies are in sync.
+      doc: |
+        Show where sectors are stored, and which copies are in sync.
+        With lost, show the start of the first lost extent from extent on instead; ENODATA if there is none.
       attribute-set: map
       flags: [admin-perm]
       do:
         pre: dst-nl-do-admin
         request:
-          attributes: [volume, sector, nr-sectors]
+          attributes: [volume, sector, nr-sectors, extent, lost]
         reply:
-          attributes: [volume, sector, nr-sectors, leg, extent, unwritten]
+          attributes: [volume, sector, nr-sectors, leg, extent, unwritten, lost]
     -
       name: event
       doc: A change of state.
@@ -687,7 +697,7 @@ operations:
           attributes: [name, allow, force]
     -
       name: volume-clear
-      doc: Confirm that writes were lost with a cache, so that flushes succeed again.
+      doc: Confirm a loss. Flushes succeed again after a cache was lost, and lost extents become unwritten.
       attribute-set: volume
       flags: [admin-perm]
       do:
@@ -759,6 +769,20 @@ operations:
         request:
           attributes: [name, node, dry-run]
         reply: *plan-reply
+    -
+      name: volume-rescue
+      doc: |
+        Give the absent nodes of a running volume up for good. Each extent goes to its best copy that is left, or is lost.
+        A request with absent is refused with EAGAIN if other nodes are absent now. In the reply, degraded means that the nodes
+        that stay are no quorum.
+      attribute-set: volume
+      flags: [admin-perm]
+      do:
+        pre: dst-nl-do-admin
+        request:
+          attributes: [name, dry-run, absent]
+        reply:
+          attributes: [old-extents, lost-extents, absent, degraded]
 
 mcast-groups:
   list:

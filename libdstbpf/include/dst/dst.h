@@ -375,14 +375,26 @@ void dst_volume_spec__free(struct dst_volume_spec *spec);
  */
 int dst_volume__create(struct dst_handle *handle, const struct dst_volume_spec *spec);
 
+/** struct dst_toll - what it costs to give the absent nodes up. Define it with DST_OPTS() */
+struct dst_toll {
+	size_t sz;
+	uint64_t old;		/* bytes of the extents that go back to a stale copy */
+	uint64_t lost;		/* bytes of the extents of which no copy is left */
+	uint8_t absent[32];	/* bit n % 8 of byte n / 8: node n is given up */
+	bool no_quorum;		/* the nodes that stay are too few to rule out another writer */
+	bool reserved[sizeof(size_t) - 1];
+};
+
 /** struct dst_volume_assemble_opts - options of dst_volume__assemble() */
 struct dst_volume_assemble_opts {
 	size_t sz;
+	struct dst_toll *toll; /* with @rescue: gets the costs; may be NULL */
 	bool degraded;	/* without a quorum, or from one outdated copy: new data may be lost */
 	bool takeover;	/* end the access of the machine that has the volume now */
-	bool rescue;	/* from disks that mix old and new data */
+	bool rescue;	/* give all other nodes up for good: see dst_volume__rescue() */
 	bool unattended; /* only if this machine was the last primary, as at boot */
-	bool reserved[sizeof(size_t) - 4];
+	bool dry_run;	/* with @rescue: only find the costs out */
+	bool reserved[sizeof(size_t) - 5];
 };
 
 /**
@@ -399,10 +411,47 @@ struct dst_volume_assemble_opts {
  *
  * Return: 0 or a negative errno: -EAGAIN without a quorum, -EBUSY if another machine has the
  * volume, -ETXTBSY if a local disk is in use, -ENOPKG if a policy is missing that decides about
- * the quorum, -EREMCHG if @opts->unattended is refused.
+ * the quorum, -EREMCHG if @opts->unattended is refused, -EHOSTDOWN if @opts->rescue can't use a
+ * given node.
  */
 int dst_volume__assemble(struct dst_handle *handle, const struct dst_volume_spec *spec,
 			 const struct dst_volume_assemble_opts *opts);
+
+/** struct dst_volume_rescue_opts - options of dst_volume__rescue() */
+struct dst_volume_rescue_opts {
+	size_t sz;
+	struct dst_toll *toll;		/* gets the costs; may be NULL */
+	const struct dst_toll *agreed;	/* from a dry run: give up only its nodes; may be NULL */
+	bool dry_run;			/* only find the costs out */
+	bool reserved[sizeof(size_t) - 1];
+};
+
+/**
+ * dst_volume__rescue() - give the absent nodes of a running volume up for good
+ * @handle:	the handle
+ * @name:	the volume
+ * @opts:	options, or NULL
+ *
+ * Each extent goes to its best copy that is left, whose data may be old. An extent without any is
+ * lost: requests for it fail until dst_volume__clear(). No other machine may use the absent nodes.
+ *
+ * Return: 0 or a negative errno: -EALREADY if no node is absent, -ENODATA if no data is left,
+ * -EAGAIN if a node has left or returned meanwhile.
+ */
+int dst_volume__rescue(struct dst_handle *handle, const char *name,
+		       const struct dst_volume_rescue_opts *opts);
+
+/**
+ * dst_lost_extent__for_each() - list the lost extents of a volume, in their order
+ * @handle:	the handle
+ * @name:	the volume
+ * @fn:		gets the first sectors of each. A result other than 0 ends the loop
+ * @arg:	for @fn
+ *
+ * Return: 0, the result of @fn, or a negative errno.
+ */
+int dst_lost_extent__for_each(struct dst_handle *handle, const char *name,
+			      int (*fn)(const struct dst_map_info *info, void *arg), void *arg);
 
 /** struct dst_volume_attach_opts - options of dst_volume__attach() */
 struct dst_volume_attach_opts {
@@ -481,14 +530,15 @@ int dst_volume__suspend(struct dst_handle *handle, const char *name);
 int dst_volume__resume(struct dst_handle *handle, const char *name);
 
 /**
- * dst_volume__clear() - confirm that a volume has lost writes, so that flushes succeed again
+ * dst_volume__clear() - confirm that a volume has lost writes or extents
  * @handle:	the handle
  * @name:	the volume
  *
  * While dst_volume_info.writes_lost is set, all flushes fail. Stop the users of the volume first:
- * after this call, nothing tells them that their writes are gone.
+ * after this call, nothing tells them that their writes are gone. Lost extents become unwritten,
+ * and read as zeroes from then on.
  *
- * Return: 0, -EALREADY if the volume has lost no writes, or another negative errno.
+ * Return: 0, -EALREADY if the volume has lost neither, or another negative errno.
  */
 int dst_volume__clear(struct dst_handle *handle, const char *name);
 
@@ -650,157 +700,6 @@ int dst_volume__map(struct dst_handle *handle, const char *name, uint64_t sector
 		    int (*fn)(const struct dst_map_info *info, void *arg), void *arg);
 
 /**
- * dst_node__for_each() - call a function for each node of a volume, in order
- * @handle:	the handle
- * @volume:	the volume, or NULL for all
- * @fn:		is called for each
- * @arg:	for @fn
- *
- * Return: 0, what @fn returned, or a negative errno; -ENOENT if @volume does not exist.
- */
-int dst_node__for_each(struct dst_handle *handle, const char *volume,
-		       int (*fn)(const struct dst_node_info *info, void *arg), void *arg);
-
-/**
- * dst_node__suspend() - stop using a node for a while
- * @handle:	the handle
- * @volume:	the volume
- * @index:	index of the node
- *
- * When it is resumed, DST copies to it what it missed.
- *
- * Return: 0 or a negative errno.
- */
-int dst_node__suspend(struct dst_handle *handle, const char *volume, uint32_t index);
-
-/**
- * dst_node__resume() - use a node again that was suspended or has failed
- * @handle:	the handle
- * @volume:	the volume
- * @index:	index of the node
- *
- * Return: 0 or a negative errno.
- */
-int dst_node__resume(struct dst_handle *handle, const char *volume, uint32_t index);
-
-/** struct dst_node_replace_opts - options of dst_node__replace() */
-struct dst_node_replace_opts {
-	size_t sz;
-	struct dst_plan *plan; /* gets the result; or NULL */
-	bool dry_run;	/* only check the change, and fill in the plan */
-	bool overwrite;	/* use a disk that is not blank: all data on it is lost */
-	bool same_disk;	/* accept only the node's own disk, under another name or address */
-	bool discard;	/* also if the old disk may have data that no other node has */
-	bool reserved[sizeof(size_t) - 4];
-};
-
-/**
- * dst_node__replace() - use another disk in place of a node
- * @handle:	the handle
- * @volume:	the volume
- * @index:	index of the node
- * @where:	the new disk, as for dst_volume_spec__add_node()
- * @opts:	options, or NULL
- *
- * DST copies the node's data to the new disk. If the node is in service and in sync, the new disk
- * joins after it, and DST removes the old one when the new one is complete. If the node is away,
- * and @where is its own disk under another name or address, it gets only what it missed.
- *
- * Return: 0 or a negative errno. After an error the volume has its old node: DST uses it again if
- * it was in use, otherwise it is suspended. With @opts->same_disk, -EMEDIUMTYPE means another disk,
- * and -EALREADY that the node is in service or has that address.
- */
-int dst_node__replace(struct dst_handle *handle, const char *volume, uint32_t index,
-		      const char *where, const struct dst_node_replace_opts *opts);
-
-/** struct dst_node_add_opts - options of dst_node__add() */
-struct dst_node_add_opts {
-	size_t sz;
-	struct dst_plan *plan; /* gets the result; or NULL */
-	uint32_t weight; /* 0: the default, 100 */
-	uint32_t zone;	/* 0: none */
-	bool overwrite;	/* use a disk that is not blank: all data on it is lost */
-	bool witness;	/* votes, stores no data */
-	bool dry_run;	/* only check the change, and fill in the plan */
-	bool reserved[sizeof(size_t) - 3];
-};
-
-/**
- * dst_node__add() - add a node to a volume that runs
- * @handle:	the handle
- * @volume:	the volume
- * @where:	the new disk, as for dst_volume_spec__add_node()
- * @opts:	options, or NULL
- * @index:	gets the index of the new node; or NULL
- *
- * The policy decides which data the new node gets. The size of the volume does not change.
- *
- * Nodes with data come before witnesses, so the indices of witnesses change.
- *
- * Return: 0 or a negative errno. After an error the volume and the disk are unchanged.
- */
-int dst_node__add(struct dst_handle *handle, const char *volume, const char *where,
-		  const struct dst_node_add_opts *opts, uint32_t *index);
-
-/** struct dst_node_settings - the changes for dst_node__set() */
-struct dst_node_settings {
-	size_t sz;
-	struct dst_plan *plan; /* gets the result; or NULL */
-	uint32_t weight; /* 0: it stays */
-	uint32_t zone;	/* 0: none */
-	bool has_zone;	/* without this, the zone stays */
-	bool dry_run;	/* only check the change, and fill in the plan */
-	bool reserved[sizeof(size_t) - 2];
-};
-
-/**
- * dst_node__set() - change the zone or the weight of a node, and move data accordingly
- * @handle:	the handle
- * @volume:	the volume
- * @index:	index of a node with data
- * @settings:	the changes
- *
- * Return: 0 or a negative errno. Only after -EIO has the node changed.
- */
-int dst_node__set(struct dst_handle *handle, const char *volume, uint32_t index,
-		  const struct dst_node_settings *settings);
-
-/** struct dst_node_remove_opts - options of dst_node__remove() */
-struct dst_node_remove_opts {
-	size_t sz;
-	struct dst_plan *plan; /* gets the result; or NULL */
-	bool dry_run;	/* only check the change, and fill in the plan */
-	bool discard;	/* also if the node may have data that no other node has */
-	bool reserved[sizeof(size_t) - 2];
-};
-
-/**
- * dst_node__remove() - remove a node from a volume that runs
- * @handle:	the handle
- * @volume:	the volume
- * @index:	index of the node. The indices of the nodes after it change
- * @opts:	options, or NULL
- *
- * If its extents must move first, the node is only marked as leaving, and DST removes it when it is
- * empty. The node keeps its data. If it can be reached, its superblock is removed.
- *
- * Return: 0 or a negative errno. After an error the volume still has the node: DST uses it again if
- * it was in use, otherwise it is suspended.
- */
-int dst_node__remove(struct dst_handle *handle, const char *volume, uint32_t index,
-		     const struct dst_node_remove_opts *opts);
-
-/**
- * dst_node__resolve() - after a split brain, overwrite a node with the data of the volume
- * @handle:	the handle
- * @volume:	the volume
- * @index:	index of the node
- *
- * Return: 0 or a negative errno.
- */
-int dst_node__resolve(struct dst_handle *handle, const char *volume, uint32_t index);
-
-/**
  * dst_stats__for_each() - call a function with the counters of each volume and each node
  * @handle:	the handle
  * @volume:	only this volume and its nodes; NULL: all
@@ -815,6 +714,8 @@ int dst_node__resolve(struct dst_handle *handle, const char *volume, uint32_t in
  */
 int dst_stats__for_each(struct dst_handle *handle, const char *volume, uint32_t count_ms,
 			int (*fn)(const struct dst_stats_info *info, void *arg), void *arg);
+
+#include "dst_node.h"
 
 #include "dst_export.h"
 

@@ -126,7 +126,10 @@ struct dst_volume_info {
 	 * bytes of the extents that were written. The others read as zeroes, and are never copied
 	 */
 	uint64_t written;
-	uint32_t least_copies; /* the fewest copies in sync that any extent has */
+	/*
+	 * the fewest current copies in service that any extent has, unless it is lost
+	 */
+	uint32_t least_copies;
 	/*
 	 * the policy is not loaded, or has refused the volume. No data moves
 	 */
@@ -165,6 +168,14 @@ struct dst_volume_info {
 	uint64_t failed_read_offset; /* where the first of them is in the volume, in bytes */
 	uint64_t failed_writes; /* like failed-reads, for writes. A lack of space does not count */
 	uint64_t failed_write_offset; /* where the first of them is in the volume, in bytes */
+	/*
+	 * bytes of the extents that no node serves now. Requests for them wait
+	 */
+	uint64_t unavailable;
+	/*
+	 * bytes of the extents of which no copy is left. Requests for them fail until volume-clear
+	 */
+	uint64_t lost_extents;
 };
 
 /* A node of a volume. */
@@ -248,6 +259,8 @@ struct dst_node_info {
 	 * its disk has refused a write for lack of space, and DST has found no room since
 	 */
 	bool full;
+	bool heir; /* it is not in sync, but has the last current copy of some extent */
+	bool abandoned; /* the operator has given it up for good */
 };
 
 /* One copy of some sectors. */
@@ -268,6 +281,7 @@ struct dst_map_info {
 	uint32_t nr_legs;
 	uint32_t extent;
 	bool unwritten; /* these sectors are unwritten, and read as zeroes */
+	bool lost; /* no copy of the extent is left, so requests for it fail */
 };
 
 /* A block device that is offered to other machines. */

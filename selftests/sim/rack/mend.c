@@ -191,7 +191,19 @@ static void read_all(void)
 	load_drain();
 }
 
-static void give_dead_up(bool stopped)
+/* Returns true if some extent has a holder that lives, and must not be lost. */
+static bool has_remains(const struct view *before)
+{
+	unsigned int e;
+
+	for (e = 0; e < before->nr_extents; e++)
+		if (before->places[e].holders & ~faults.dead && !fates[e].may_be_lost)
+			return true;
+	return false;
+}
+
+/* Returns false if nothing is left of the volume. */
+static bool give_dead_up(bool stopped)
 {
 	static struct view before;
 
@@ -204,9 +216,14 @@ static void give_dead_up(bool stopped)
 	faults.sure = 0;
 	has_word = true;
 	truth_disturb();
-	if (stopped ? !rack_assemble(" --rescue") : !dstctl(0, "volume assemble v --rescue"))
-		finding("--rescue fails, although disks %#x are left",
-			before.members & ~faults.dead);
+	if (stopped ? !rack_assemble(" --rescue") : !dstctl(0, "volume assemble v --rescue")) {
+		if (has_remains(&before))
+			finding("--rescue fails, although disks %#x are left",
+				before.members & ~faults.dead);
+		if (!stopped)
+			rack_stop(true);
+		return false;
+	}
 	truth_survey(true);
 	has_word = false;
 	demand_nodes();
@@ -214,6 +231,7 @@ static void give_dead_up(bool stopped)
 	/* It refuses if nothing is lost. */
 	dstctl(0, "volume clear v");
 	truth_clear();
+	return true;
 }
 
 /* A sector that a holder has must be served when all disks are back. A scrub asks for that. */
@@ -323,7 +341,7 @@ static void check_holders(void)
 	}
 }
 
-void rack_mend(u64 random)
+bool rack_mend(u64 random)
 {
 	unsigned int dead = view.members & faults.dead, disk;
 
@@ -334,13 +352,16 @@ void rack_mend(u64 random)
 		load_run(TEND_EVERY);
 		wait_for_nodes(4 * TEND_EVERY);
 	}
-	if (dead && !has_all_extents())
-		give_dead_up(draw(&random, 2));
-	else if (dead && !draw(&random, 4))
+	if (dead && !has_all_extents()) {
+		if (!give_dead_up(draw(&random, 2)))
+			return false;
+	} else if (dead && !draw(&random, 4)) {
 		give_dead_up(true);
+	}
 	demand_nodes();
 	demand_stranded();
 	read_all();
+	dead |= view.members & faults.dead;
 	for_each_disk(disk, dead) {
 		if (faults.dead & BIT(disk))
 			replace_dead(disk, dead);
@@ -352,4 +373,5 @@ void rack_mend(u64 random)
 	has_word = false;
 	check_holders();
 	load_check_gaps();
+	return true;
 }

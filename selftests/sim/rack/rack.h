@@ -229,7 +229,7 @@ void disk_renew(unsigned int disk);
 void rack_stop(bool force);
 /* Assembles the volume from the members that answer. */
 bool rack_assemble(const char *options);
-/* Ends all faults, gets all data back that is left, and checks it. */
-void rack_mend(u64 random);
+/* Ends all faults, gets all data back that is left, and checks it. False if none is left. */
+bool rack_mend(u64 random);
 
 #endif /* _RACK_H */

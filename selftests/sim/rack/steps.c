@@ -492,19 +492,20 @@ static void abandon(void)
 void rack_run(u64 seed, unsigned int rounds, const char *without)
 {
 	unsigned int round, nr, id;
+	bool is_left = true;
 	u64 random;
 
 	before_finding_ends = abandon;
 	rack_draw(seed);
 	truth_draw(seed);
 	begin(seed);
-	for (round = 1; round <= (rounds + 2) / 3; round++) {
+	for (round = 1; is_left && round <= (rounds + 2) / 3; round++) {
 		random = random_start(seed, 2100 + round);
 		nr = 3 + draw(&random, STEPS - 2);
 		for (id = round * 100; id < round * 100 + nr; id++)
 			if (!listed(without, id))
 				run_step(seed, id);
-		rack_mend(random);
+		is_left = rack_mend(random);
 		kernel_check();
 		say("round %u: good", round);
 	}

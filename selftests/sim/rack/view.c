@@ -41,6 +41,22 @@ static unsigned int disk_of(const struct dst_node_info *info)
 	for (disk = 0; disk < BAYS; disk++)
 		if (!memcmp(uuids[disk], info->uuid, sizeof(info->uuid)))
 			return disk;
+	/*
+	 * A replacement has reached a record, but never its new disk. That disk was still blank, so
+	 * an assembly has taken it for another node. An unused bay stands for the missing one.
+	 */
+	for_each_disk(disk, view.members & faults.unfinished) {
+		unsigned int bay = (unsigned int)__builtin_ctz(~(view.members | faults.dead));
+
+		if (view.nodes[disk] != info->index || bay >= BAYS)
+			continue;
+		rack.bays[bay].weight = rack.bays[disk].weight;
+		if (rack.bays[bay].sectors < rack.bays[disk].sectors)
+			rack.bays[bay].sectors = rack.bays[disk].sectors;
+		faults.dead |= BIT(bay);
+		memcpy(uuids[bay], info->uuid, sizeof(info->uuid));
+		return bay;
+	}
 	finding("node %u is no disk of this rack", info->index);
 }
 

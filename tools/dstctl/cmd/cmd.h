@@ -112,6 +112,11 @@ json_t *unit_properties(const char *unit);
 int no_such_policy(const struct context *ctx, const char *policy);
 bool volume_options(const struct context *ctx, struct dst_volume_opts *opts);
 
+/* volume_rescue.c */
+void announce_toll(const struct context *ctx, const struct dst_toll *toll);
+int report_toll(const struct context *ctx, const struct dst_toll *toll);
+int rescue_running(const struct context *ctx);
+
 /* volume_wait.c */
 int wait_until(const struct context *ctx, int64_t end, int (*check)(void *arg), void *arg);
 

@@ -11,6 +11,69 @@
 #define MAX_PARTS	40	/* characters of the picture of a node */
 #define MAX_SAMPLES	2560
 
+/* ---- lost extents ---- */
+
+static void set_number(json_t *object, const char *key, uint64_t value)
+{
+	json_object_set_new(object, key, number_json(value));
+}
+
+/* Returns true if the range of an earlier extent now also has these @count runs. */
+static bool extend_range(json_t *range, const struct dst_map_info *info, uint64_t count)
+{
+	uint64_t first = json_number(range, "sector"), nr = json_number(range, "nr_sectors");
+	uint64_t stride = json_number(range, "stride"), before = json_number(range, "count");
+
+	if (!stride && first + nr == info->sector)
+		set_number(range, "nr_sectors", nr + info->nr_sectors);
+	else if (stride && first + before * stride == info->sector && nr == info->nr_sectors)
+		set_number(range, "count", before + count);
+	else
+		return false;
+	return true;
+}
+
+/* An extent of a stripe has "count" runs, one every "stride" sectors. */
+static int add_lost(const struct dst_map_info *info, void *volume)
+{
+	uint64_t columns = json_number(volume, "columns");
+	uint64_t chunk = json_number(volume, "chunk") >> 9;
+	uint64_t extent = json_number(volume, "extent_size") >> 9, stride = 0, count = 1, room;
+	json_t *ranges = json_object_get(volume, "lost_ranges"), *range;
+	size_t i = json_array_size(ranges), least = i > columns ? i - columns : 0;
+
+	if (columns > 1 && chunk <= extent) {
+		stride = columns * chunk;
+		room = ((json_number(volume, "size") >> 9) - info->sector + stride - 1) / stride;
+		count = extent / chunk < room ? extent / chunk : room;
+	}
+	while (i-- > least)
+		if (extend_range(json_array_get(ranges, i), info, count))
+			return 0;
+	range = json_pack("{s:o, s:o, s:o, s:o}", "sector", number_json(info->sector), "nr_sectors",
+			  number_json(info->nr_sectors), "count", number_json(count), "stride",
+			  number_json(stride));
+	return json_array_append_new(ranges, range) ? -ENOMEM : 0;
+}
+
+static void print_lost(const json_t *volume)
+{
+	const json_t *ranges = json_object_get(volume, "lost_ranges"), *range;
+	uint64_t first;
+	size_t i;
+
+	for (i = 0; (range = json_array_get(ranges, i)); i++) {
+		first = json_number(range, "sector");
+		printf("lost     sectors %ju to %ju", (uintmax_t)first,
+		       (uintmax_t)(first + json_number(range, "nr_sectors") - 1));
+		if (json_number(range, "count") > 1)
+			printf(", and again every %ju sectors, %ju times in all",
+			       (uintmax_t)json_number(range, "stride"),
+			       (uintmax_t)json_number(range, "count"));
+		putchar('\n');
+	}
+}
+
 /* ---- the picture ---- */
 
 /* Returns true if the node holds the extent. Without a node: if the extent was written. */
@@ -82,6 +145,7 @@ static void print_picture(const json_t *volume)
 	       percent(json_number(volume, "written"), size), text[0]);
 	printf("The volume runs from left to right. # all of a part, + some, . none%s\n",
 	       nr > MAX_SAMPLES ? " (sampled)" : "");
+	print_lost(volume);
 }
 
 static int draw_map(const struct context *ctx, json_t *volume)
@@ -100,6 +164,9 @@ static int draw_map(const struct context *ctx, json_t *volume)
 		json_object_set_new(node, "picture", draw_parts(volume, samples, node));
 	json_object_set_new(volume, "picture", draw_parts(volume, samples, NULL));
 	json_decref(samples);
+	json_object_set_new(volume, "lost_ranges", json_array());
+	if (dst_lost_extent__for_each(ctx->dst, ctx->args[0], add_lost, volume))
+		return refused(ctx);
 	if (ctx->json)
 		return print_json(json_incref(volume));
 	print_picture(volume);
@@ -130,10 +197,11 @@ static int print_sector_json(const struct dst_map_info *info, void *arg)
 						      where(mapping, info->legs[i]->node), "sector",
 						      (json_int_t)info->legs[i]->sector, "in_sync",
 						      info->legs[i]->in_sync));
-	return print_json(json_pack("{s:s, s:I, s:I, s:I, s:b, s:O, s:o}", "volume", info->volume,
-				    "sector", (json_int_t)info->sector, "nr_sectors",
+	return print_json(json_pack("{s:s, s:I, s:I, s:I, s:b, s:b, s:O, s:o}", "volume",
+				    info->volume, "sector", (json_int_t)info->sector, "nr_sectors",
 				    (json_int_t)info->nr_sectors, "extent",
 				    (json_int_t)info->extent, "unwritten", info->unwritten,
+				    "lost", info->lost,
 				    "data_offset", json_object_get(mapping->volume, "data_offset"),
 				    "legs", legs));
 }
@@ -146,6 +214,7 @@ static int print_sector(const struct dst_map_info *info, void *arg)
 
 	printf("volume %s, sectors %ju to %ju%s:\n", info->volume, (uintmax_t)info->sector,
 	       (uintmax_t)info->sector + info->nr_sectors - 1,
+	       info->lost ? ", which are lost" :
 	       info->unwritten ? ", which are unwritten and read as zeroes" : "");
 	for (i = 0; i < info->nr_legs; i++)
 		printf("  node %u (%s), sector %ju of its data, %ju of its disk%s\n",

@@ -210,6 +210,8 @@ static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, 
 
 	if (json_flag(volume, "writes_lost"))
 		add_alert(alerts, before, "writes-lost", "", 0);
+	if (json_number(volume, "lost_extents"))
+		add_alert(alerts, before, "extents-lost", "", 0);
 	if (health_of(volume) == DOWN)
 		add_alert(alerts, before, "down", "", monitor->delay_ms);
 	/* The nodes of a fenced volume are healthy. A standby leaves its nodes to the primary. */

@@ -90,6 +90,10 @@ static void show_extents(const struct dst_volume_info *info)
 	if (!info->metadata || info->state == DST_VOLUME_STATE_STANDBY)
 		return;
 	print_field("least copies", "%u in sync", info->least_copies);
+	if (info->unavailable)
+		print_field("unavailable", "%s", size_text(info->unavailable, size));
+	if (info->lost_extents)
+		print_field("lost extents", "%s", size_text(info->lost_extents, size));
 	print_field("written", "%s", size_text(info->written, size));
 	print_field("max size", "%s", size_text(info->max_size, size));
 	print_field("extent size", "%s", size_text(info->extent_size, size));

@@ -251,11 +251,14 @@ static int not_assembled(const struct context *ctx, int err)
 			      dst_handle__error(ctx->dst),
 			      "assemble that node alone with --degraded. All later writes are lost then");
 	if (err == -ENODATA && !option(ctx, "rescue"))
-		return refuse("%s. If that is lost for good, %s. Its data is old or mixed",
+		return refuse("%s. If that is lost for good, name all nodes that are left. %s",
 			      dst_handle__error(ctx->dst),
-			      "--rescue starts a mirror from one other copy without any witness, or another volume from all its disks");
-	if (err == -ENODATA && ctx->nargs > 2)
-		return refuse("%s. To rescue a mirror, give only one copy, and no witness",
+			      "--rescue --dry-run then says how much data is old or lost");
+	if (err == -EHOSTDOWN && option(ctx, "rescue"))
+		return refuse("%s. Repair that node. To give it up, do not name it",
+			      dst_handle__error(ctx->dst));
+	if (err == -EEXIST && option(ctx, "rescue"))
+		return refuse("%s. To rescue a volume that runs, name no nodes",
 			      dst_handle__error(ctx->dst));
 	if (err == -ENOPKG)
 		return refuse_with(ENOPKG, "%s. Load it with 'dstctl policy load FILE'",
@@ -267,13 +270,33 @@ static int not_assembled(const struct context *ctx, int err)
 		      "--takeover fences the other machine: all its requests then fail");
 }
 
+static int assemble_spec(struct context *ctx, const char *name, const struct dst_volume_spec *spec)
+{
+	DST_OPTS(dst_toll, toll);
+	DST_OPTS(dst_volume_assemble_opts, how, .degraded = option(ctx, "degraded"),
+		 .takeover = option(ctx, "takeover"), .rescue = option(ctx, "rescue"),
+		 .dry_run = option(ctx, "rescue"), .toll = &toll);
+	int err = dst_volume__assemble(ctx->dst, spec, &how);
+
+	if (!err && how.rescue && !option(ctx, "dry-run")) {
+		announce_toll(ctx, &toll);
+		how.dry_run = false;
+		err = dst_volume__assemble(ctx->dst, spec, &how);
+	}
+	if (err)
+		return not_assembled(ctx, err);
+	if (*dst_handle__warning(ctx->dst))
+		warn("warning: %s", dst_handle__warning(ctx->dst));
+	if (!how.rescue)
+		return report_started(ctx, name);
+	return !how.dry_run && wait_for_link(name) ? EXIT_REFUSED : report_toll(ctx, &toll);
+}
+
 static int assemble(struct context *ctx, const char *name, const struct scan *scan)
 {
-	DST_OPTS(dst_volume_assemble_opts, how, .degraded = option(ctx, "degraded"),
-		 .takeover = option(ctx, "takeover"), .rescue = option(ctx, "rescue"));
 	DST_OPTS(dst_volume_opts, opts);
 	struct dst_volume_spec *spec;
-	int status, err = 0;
+	int status;
 
 	if (!volume_options(ctx, &opts))
 		return EXIT_USAGE;
@@ -281,16 +304,9 @@ static int assemble(struct context *ctx, const char *name, const struct scan *sc
 		return refused(ctx);
 	status = add_nodes(ctx, name, spec, scan);
 	if (!status)
-		err = dst_volume__assemble(ctx->dst, spec, &how);
-	if (err)
-		status = not_assembled(ctx, err);
+		status = assemble_spec(ctx, name, spec);
 	dst_volume_spec__free(spec);
-	if (!status && *dst_handle__warning(ctx->dst))
-		warn("warning: %s", dst_handle__warning(ctx->dst));
-	if (!status && how.rescue)
-		warn("warning: the data of volume %s may be old or mixed. Check it before use",
-		     name);
-	return status ? status : report_started(ctx, name);
+	return status;
 }
 
 int volume_assemble(struct context *ctx)
@@ -300,8 +316,12 @@ int volume_assemble(struct context *ctx)
 	struct scan scan = { 0 };
 	int status = 0;
 
-	if (option(ctx, "rescue") && scans)
+	if (option(ctx, "dry-run") && !option(ctx, "rescue"))
+		return usage_error(ctx, "--dry-run needs --rescue");
+	if (option(ctx, "rescue") && option(ctx, "scan"))
 		return usage_error(ctx, "--rescue does not scan. Name the disks");
+	if (option(ctx, "rescue") && ctx->nargs < 2)
+		return rescue_running(ctx);
 	if (option(ctx, "degraded") && ctx->nargs < 2 && !option(ctx, "scan"))
 		return usage_error(ctx, "--degraded uses only the nodes that you name. Name them");
 	if (scans)

@@ -41,11 +41,12 @@ static struct tally count_nodes(const json_t *volume)
 {
 	const json_t *nodes = json_object_get(volume, "nodes"), *node;
 	struct tally tally = { 0 };
-	bool here;
+	bool here, inherits;
 	size_t i;
 
 	for (i = 0; (node = json_array_get(nodes, i)); i++) {
 		here = node_works(node);
+		inherits = json_flag(node, "heir") && json_is(node, "state", "syncing");
 		tally.witnesses += json_flag(node, "witness");
 		tally.missing += !here && !json_flag(node, "witness") &&
 				 !(json_is(node, "state", "trailing") &&
@@ -53,12 +54,12 @@ static struct tally count_nodes(const json_t *volume)
 		tally.joining += !json_flag(node, "witness") && !json_number(node, "used") &&
 				 (json_is(node, "state", "connecting") ||
 				  json_is(node, "state", "syncing"));
-		tally.working += here && json_number(node, "used");
+		tally.working += (here || inherits) && json_number(node, "used");
 		tally.doubtful += !here && json_number(node, "used") &&
 				  json_is(node, "state", "in-sync");
 		tally.full |= json_flag(node, "full");
 		tally.needs_one |= json_flag(node, "needed");
-		tally.lacks_one |= json_flag(node, "needed") && !here;
+		tally.lacks_one |= json_flag(node, "needed") && !here && !inherits;
 	}
 	return tally;
 }
@@ -137,11 +138,12 @@ static enum health judge(const json_t *volume, const struct tally *tally)
 		       has_problem(volume, "no-failover") || tally->missing ? DEGRADED : HEALTHY;
 	/* A degraded volume may have a quorum, but no copy of some sectors. */
 	if ((!degraded && !json_is(volume, "state", "active")) || tally->lacks_one ||
-	    lacks_copies(volume, tally) || json_flag(volume, "writes_lost"))
+	    lacks_copies(volume, tally) || json_flag(volume, "writes_lost") ||
+	    json_number(volume, "unavailable"))
 		return DOWN;
 	if (json_number(volume, "differing") || json_number(volume, "unreadable") ||
 	    json_number(volume, "failed_writes") || tally->full ||
-	    has_problem(volume, "no-failover"))
+	    json_number(volume, "lost_extents") || has_problem(volume, "no-failover"))
 		return DEGRADED;
 	return degraded || tally->missing > tally->joining ? DEGRADED : HEALTHY;
 }
@@ -167,6 +169,8 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 		return json_string("some data has no copy that works");
 	if (health == DOWN)
 		return json_string(json_text(volume, "state"));
+	if (json_number(volume, "lost_extents"))
+		return json_string("some data is lost");
 	if (json_number(volume, "unreadable"))
 		return json_string("some data can't be read");
 	if (has_problem(volume, "node-full"))

@@ -96,6 +96,8 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "failed_read_offset", number_json(info->failed_read_offset));
 	json_object_set_new(json, "failed_writes", number_json(info->failed_writes));
 	json_object_set_new(json, "failed_write_offset", number_json(info->failed_write_offset));
+	json_object_set_new(json, "unavailable", number_json(info->unavailable));
+	json_object_set_new(json, "lost_extents", number_json(info->lost_extents));
 	return json;
 }
 
@@ -152,6 +154,8 @@ json_t *node_fields(const struct dst_node_info *info)
 	json_object_set_new(json, "irreplaceable", json_boolean(info->irreplaceable));
 	json_object_set_new(json, "keeps_lost", json_boolean(info->keeps_lost));
 	json_object_set_new(json, "full", json_boolean(info->full));
+	json_object_set_new(json, "heir", json_boolean(info->heir));
+	json_object_set_new(json, "abandoned", json_boolean(info->abandoned));
 	return json;
 }
 
@@ -177,6 +181,7 @@ json_t *map_fields(const struct dst_map_info *info)
 		json_array_append_new(json_object_get(json, "legs"), leg_fields(info->legs[i]));
 	json_object_set_new(json, "extent", number_json(info->extent));
 	json_object_set_new(json, "unwritten", json_boolean(info->unwritten));
+	json_object_set_new(json, "lost", json_boolean(info->lost));
 	return json;
 }
 

@@ -68,7 +68,7 @@ static void describe_absent(const struct dst_node_info *node, const char *until,
 {
 	char bytes[32];
 
-	if (!*node->where)
+	if (!*node->where || node->abandoned)
 		return;
 	fprintf(out, ", until %s", until);
 	if (node->dirty)
@@ -216,6 +216,26 @@ static bool advise_empty(json_t *problem, const struct dst_node_info *node)
 	return true;
 }
 
+/* Only a rescue gives an heir up: add_rescue_problem(). Returns true if it is one. */
+static bool advise_heir(json_t *problem, const struct dst_node_info *node)
+{
+	if (!node->heir)
+		return false;
+	add_advice(problem, "It has the last current copy of some data, so keep its disk");
+	if (node->state == DST_NODE_STATE_FAILED || node->state == DST_NODE_STATE_SUSPENDED)
+		advise_resume(problem, node);
+	return true;
+}
+
+/* Returns true if a node was given up for good, and its disk has not returned. */
+static bool advise_abandoned(json_t *problem, const struct dst_node_info *node)
+{
+	if (!node->abandoned || node->state == DST_NODE_STATE_REJECTED)
+		return false;
+	advise_replace(problem, node, "It was given up for good. Replace it, or remove it");
+	return true;
+}
+
 /* No command may be advised that forgets such a node. Returns true if it is one. */
 static bool advise_irreplaceable(json_t *problem, const struct dst_volume_info *volume,
 				 const struct dst_node_info *node)
@@ -239,7 +259,7 @@ static void announce_healing(json_t *problem, const struct dst_volume_info *volu
 	char text[128], left[32];
 
 	if (!node->heals || volume->state != DST_VOLUME_STATE_DEGRADED || volume->moves_paused ||
-	    volume->policy_missing)
+	    volume->policy_missing || node->heir)
 		return;
 	if (node->heal_left_ms) {
 		snprintf(text, sizeof(text), "In %s, DST begins to rebuild its data on other nodes",
@@ -267,7 +287,8 @@ static void advise_node(json_t *problem, const struct dst_volume_info *volume,
 		}
 		return;
 	}
-	if (advise_empty(problem, node) || advise_irreplaceable(problem, volume, node))
+	if (advise_heir(problem, node) || advise_empty(problem, node) ||
+	    advise_irreplaceable(problem, volume, node) || advise_abandoned(problem, node))
 		return;
 	switch (node->state) {
 	case DST_NODE_STATE_FAILED:
@@ -412,7 +433,14 @@ static void add_state_problem(json_t *problems, const struct dst_volume_info *vo
 	}
 }
 
-/* Adds the way out to the problem "no-quorum" of a volume, if its "nodes" may have all data. */
+static void advise_dry_run(json_t *problem, const json_t *volume)
+{
+	add_advice(problem, "If they are lost for good, see what it costs to give them up");
+	add_command(problem, "dstctl volume assemble %s --rescue --dry-run",
+		    json_text(volume, "name"));
+}
+
+/* Adds the way out to the problem "no-quorum" of a volume, if its "nodes" have some data. */
 void advise_no_quorum(json_t *volume)
 {
 	json_t *problems = json_object_get(volume, "problems");
@@ -435,6 +463,8 @@ void advise_no_quorum(json_t *volume)
 		len += (size_t)snprintf(places + len, sizeof(places) - len, " %s%s%s",
 					shell_quote(where), where, shell_quote(where));
 	}
+	if (held && held < json_number(volume, "size"))
+		advise_dry_run(problem, volume);
 	if (held < json_number(volume, "size") || !len || len >= sizeof(places))
 		return;
 	add_advice(problem, "If the other nodes are lost for good, start the volume without them");
@@ -476,14 +506,41 @@ void advise_rescue(json_t *volume)
 		    shell_quote(other), other, shell_quote(other));
 }
 
+/* Returns true if a node that holds data does not work, and was not given up for good. */
+static bool misses_holder(const json_t *nodes, bool needed)
+{
+	const json_t *node;
+	size_t i;
+
+	for (i = 0; (node = json_array_get(nodes, i)); i++)
+		if (json_number(node, "used") && !node_works(node) &&
+		    !json_flag(node, "abandoned") && !json_is(node, "state", "syncing") &&
+		    (!needed || json_flag(node, "needed")))
+			return true;
+	return false;
+}
+
 static void add_rescue_problem(json_t *volume)
 {
-	json_t *problem = add_problem(json_object_get(volume, "problems"), "no-copy-in-sync",
-				      "some data has no copy in sync. Bring its nodes back");
+	json_t *problems = json_object_get(volume, "problems");
+	const json_t *nodes = json_object_get(volume, "nodes");
+	uint64_t unavailable = json_number(volume, "unavailable");
+	const char *fate = json_flag(volume, "no_wait") ? "fail" : "wait";
+	char size[32];
 
-	add_advice(problem, "If they are lost for good, see what it costs to give them up");
-	add_command(problem, "dstctl volume assemble %s --rescue --dry-run",
-		    json_text(volume, "name"));
+	size_text(unavailable, size);
+	if (unavailable && misses_holder(nodes, false))
+		advise_dry_run(add_problem(problems, "no-copy-in-sync",
+					   "%s have no copy in sync, so requests for them %s. Bring their nodes back",
+					   size, fate), volume);
+	else if (unavailable)
+		add_problem(problems, "no-holder",
+			    "%s are unwritten, and have no node in service. Writes to them %s until they have one",
+			    size, fate);
+	else if (misses_holder(nodes, true) && !json_find(problems, "code", "no-copy-left"))
+		advise_dry_run(add_problem(problems, "no-copy-in-sync",
+					   "some data is only on disks that do not work. %s",
+					   "Repair them"), volume);
 }
 
 /* A write would end the chance to get the data back. */
@@ -512,6 +569,29 @@ static void add_kept_problem(json_t *volume, const json_t *node)
 	json_object_set(problem, "node", json_object_get(node, "index"));
 }
 
+/* A removal gives the later nodes other numbers. So removals come last, the highest one first. */
+void order_removals(json_t *volume)
+{
+	json_t *problems = json_object_get(volume, "problems"), *problem;
+	const json_t *nodes = json_object_get(volume, "nodes"), *node;
+	size_t i, k;
+
+	for (i = json_array_size(nodes); i--;) {
+		node = json_array_get(nodes, i);
+		if (json_number(node, "used") || json_flag(node, "witness") ||
+		    !(json_is(node, "state", "outdated") || json_is(node, "state", "failed")))
+			continue;
+		json_array_foreach(problems, k, problem) {
+			if (!json_equal(json_object_get(problem, "node"),
+					json_object_get(node, "index")))
+				continue;
+			json_array_append(problems, problem);
+			json_array_remove(problems, k);
+			break;
+		}
+	}
+}
+
 /* Adds what the operator must know so that the only copy of some data survives. */
 void advise_last_copies(json_t *volume)
 {
@@ -522,7 +602,7 @@ void advise_last_copies(json_t *volume)
 
 	if (!json_is(volume, "state", "active") && !json_is(volume, "state", "degraded"))
 		return;
-	if (!served && json_flag(volume, "metadata"))
+	if (json_flag(volume, "metadata"))
 		add_rescue_problem(volume);
 	for (i = 0; (node = json_array_get(nodes, i)); i++) {
 		if (json_flag(node, "keeps_lost"))
@@ -538,6 +618,22 @@ void advise_last_copies(json_t *volume)
 		advise_against_writing(json_find(problems, "code", "sectors-lost"), keeper);
 	if (away)
 		advise_against_writing(json_find(problems, "code", "data-unreadable"), away);
+}
+
+static void add_lost_extents(json_t *problems, const struct dst_volume_info *volume)
+{
+	json_t *problem;
+	char size[32];
+
+	if (!volume->lost_extents)
+		return;
+	problem = add_problem(problems, "extents-lost",
+			      "%s are lost with the nodes that were given up. Requests for them fail",
+			      size_text(volume->lost_extents, size));
+	add_advice(problem, "List their sectors, and find the files that use them");
+	add_advice(problem, "Then confirm the loss. AFTER THAT THEY READ AS ZEROES");
+	add_command(problem, "dstctl map %s", volume->name);
+	add_command(problem, "dstctl volume clear %s", volume->name);
 }
 
 static void add_lost_sectors(json_t *problems, const struct dst_volume_info *volume)
@@ -606,6 +702,7 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 		add_problem(problems, "reads-repaired",
 			    "%ju reads failed and were repaired from another copy",
 			    (uintmax_t)volume->repaired);
+	add_lost_extents(problems, volume);
 	add_lost_sectors(problems, volume);
 	add_failed_requests(problems, volume);
 	if (volume->unreadable > volume->lost + volume->failed_reads) {

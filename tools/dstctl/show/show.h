@@ -81,6 +81,7 @@ void add_node_problem(json_t *problems, const struct dst_volume_info *volume,
 void advise_no_quorum(json_t *volume);
 void advise_rescue(json_t *volume);
 void advise_last_copies(json_t *volume);
+void order_removals(json_t *volume);
 void add_volume_problems(json_t *problems, const struct dst_volume_info *volume);
 
 /* roles.c */

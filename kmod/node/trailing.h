@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * The state of a node that trails. members/trail.c decides whether it does, and backlog.c keeps its
+ * writes.
+ */
+#ifndef _DSTB_TRAILING_H
+#define _DSTB_TRAILING_H
+
+#include <linux/spinlock.h>
+#include <linux/wait.h>
+#include <linux/workqueue.h>
+#include <linux/xarray.h>
+
+#include "recovery/core.h"
+
+struct dstb_leg;
+struct dstb_node;
+
+enum dstb_backlog_mode {
+	DSTB_BACKLOG_OFF,	/* legs go to the node */
+	DSTB_BACKLOG_ON,	/* writes and flushes end as soon as they are in the backlog */
+	DSTB_BACKLOG_DRAINING,	/* legs wait until it is off */
+	DSTB_BACKLOG_CLOSED,	/* the link is down, so legs end with BLK_STS_TRANSPORT */
+};
+
+struct dstb_backlog_entry;
+
+/**
+ * struct dstb_backlog_ops - the ways into a backlog. Like a disk, it can take its node's link down
+ * @add:	starts a leg of a node whose backlog is not off. As dstb_node_ops.start()
+ * @close:	drops the backlog of a node whose link is down. Any context, with interrupts off
+ */
+struct dstb_backlog_ops {
+	void (*add)(struct dstb_leg *leg);
+	void (*close)(struct dstb_node *node);
+};
+
+/**
+ * struct dstb_backlog - the writes that a trailing node has yet to store, with their data
+ * @ops:	its functions
+ * @lock:	protects the rest, except @regions; irq-safe, nests inside the lock of the node set
+ * @mode:	enum dstb_backlog_mode. Read anywhere
+ * @unflushed:	it has got a write without FUA since its last flush
+ * @whole:	a receipt has shown that the disk has a whole copy
+ * @slows:	while the copy is whole, writes wait for room. Set by the watch
+ * @starved:	a leg has got no memory since @work has last begun
+ * @refused:	the disk has refused a discard
+ * @entries:	oldest first. Those before @next were sent
+ * @next:	the first entry that was not sent, or NULL
+ * @nr_sent:	entries before @next
+ * @added:	counts the entries that were added
+ * @retired:	counts those that have left it
+ * @bytes:	memory of the entries
+ * @meta_bytes:	the part of @bytes that has not waited for room
+ * @limit:	the most that @bytes may be. Set by the watch
+ * @moved:	jiffies at which an entry last retired, or the backlog last had nothing to do
+ * @held:	legs that wait for their turn, for room, or until it is off
+ * @slowed:	writes that wait for room because of @slows, oldest first
+ * @dropped:	entries that @work frees
+ * @regions:	for each region of the disk whose last write is not settled, the stamp at that time
+ * @work:	sends and retires entries, and starts @held and @slowed
+ * @empty:	woken when @entries becomes empty
+ */
+struct dstb_backlog {
+	const struct dstb_backlog_ops *ops;
+	spinlock_t lock; /* protects the lists and the counts */
+	u8 mode;
+	bool unflushed;
+	bool whole;
+	bool slows;
+	bool starved;
+	bool refused;
+	struct list_head entries;
+	struct dstb_backlog_entry *next;
+	u32 nr_sent;
+	u64 added;
+	u64 retired;
+	u64 bytes;
+	u64 meta_bytes;
+	u64 limit;
+	unsigned long moved;
+	struct list_head held;
+	struct list_head slowed;
+	struct list_head dropped;
+	struct xarray regions;
+	struct work_struct work;
+	wait_queue_head_t empty;
+};
+
+/**
+ * struct dstb_node_trail - whether a node is to trail: members/trail.c
+ * @verdict:	enum dstb_trail_verdict. The watch sets it; read anywhere
+ * @since:	jiffies of its last change
+ * @times:	how often the node has lately become slow
+ * @streamed:	jiffies at which it last took a stream of writes. Any context
+ * @waiting_ns:	for how long it had made no progress when the watch last looked
+ * @asked:	the last receipt in its backlog. Only the meta_wq uses this
+ * @tries:	to catch up, which have failed in a row. Likewise
+ * @recorded:	jiffies at which a record was last made for its receipts. Likewise
+ */
+struct dstb_node_trail {
+	u8 verdict;
+	unsigned long since;
+	u32 times;
+	unsigned long streamed;
+	u64 waiting_ns;
+	struct dstb_receipt asked;
+	u32 tries;
+	unsigned long recorded;
+};
+
+#endif /* _DSTB_TRAILING_H */

@@ -1,0 +1,380 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Gives the absent nodes of a volume up for good. recovery/rescue.c has the rules, and assemble.c
+ * applies them to a volume that was stopped. For one that runs, these are the steps:
+ *
+ * 1. Find out which nodes are absent, and what that costs. A dry run ends here.
+ * 2. Stop waiting for them, and commit that. Their requests end, or are held. Nothing is lost yet.
+ * 3. In a freeze, each extent goes to its best copy that is left, or is lost. A commit follows.
+ */
+#define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
+
+#include <linux/slab.h>
+
+#include "volume/volume.h"
+
+#define HUNG_MS		3000	/* a disk with an overdue heartbeat is not read after so long */
+#define PAUSE_MS	10000
+
+struct job {
+	struct dstb_volume *vol;
+	struct dstb_rescue *rescue;
+	struct netlink_ext_ack *extack;
+	int err;
+};
+
+static u64 sectors_of(const struct dstb_geometry *geo, u32 extents)
+{
+	return min(dstb_extent_sectors(geo, extents), geo->capacity);
+}
+
+/* Finds out what dstb_core_rescue() would do to @core, after dstb_survey_begin(). */
+void dstb_rescue_forecast(struct dstb_rescue *rescue, const struct dstb_core *core)
+{
+	u32 i;
+
+	dstb_core_forecast_rescue(core, &rescue->survey.remains, &rescue->toll);
+	memset(rescue->absent, 0, sizeof(rescue->absent));
+	for (i = 0; i < core->record.nr; i++)
+		rescue->absent[i / BITS_PER_BYTE] |= rescue->toll.absent[i] << i % BITS_PER_BYTE;
+	rescue->forks = core->forced;
+	rescue->old = sectors_of(&core->map->geo, rescue->toll.old);
+	rescue->lost = sectors_of(&core->map->geo, rescue->toll.lost);
+}
+
+void dstb_rescue_log(const struct dstb_rescue *rescue, const struct dstb_volume *vol)
+{
+	pr_warn("volume %s: its absent nodes are given up. Up to %llu MiB are old, and up to %llu MiB are lost\n",
+		vol->set.client.name, dstb_mib(rescue->old), dstb_mib(rescue->lost));
+}
+
+/* ---- a volume that runs ---- */
+
+/* A last copy keeps its link although its disk has died. One that can still be read stays. */
+static bool has_died(struct dstb_node *node, struct dstb_super *scratch)
+{
+	enum dstb_disk_state state;
+	const char *why;
+	int err;
+
+	if (!READ_ONCE(node->up) || !dstb_node_has_mark(node, DSTB_MARK_FAILING | DSTB_MARK_MISSED))
+		return false;
+	if (READ_ONCE(node->health.silent_ms) >= HUNG_MS)
+		return true;
+	dstb_link_wait_for_disk(node);
+	guard(mutex)(&node->life->lock);
+	err = READ_ONCE(node->up) ? dstb_super_read(node, scratch, &state, &why) : 0;
+	return err && err != -ENOMEM;
+}
+
+/* Fills in the costs. @dead gets the nodes that count as absent although they are up. */
+static int forecast(struct job *job, unsigned long *dead)
+{
+	struct dstb_super *scratch __free(kvfree) = kvzalloc(sizeof(*scratch), GFP_KERNEL);
+	struct dstb_core *core __free(kvfree) = kvzalloc(sizeof(*core), GFP_KERNEL);
+	struct dstb_node_set *set = &job->vol->set;
+	u32 i;
+
+	if (!scratch || !core)
+		return -ENOMEM;
+	dstb_heartbeat_all(set);
+	for (i = 0; i < set->nr_nodes; i++)
+		__assign_bit(i, dead, has_died(set->nodes[i], scratch));
+	guard(spinlock_irq)(&set->lock);
+	*core = *set->core;
+	for_each_set_bit(i, dead, set->nr_nodes)
+		dstb_core_link_down(core, i);
+	dstb_core_strand(core);
+	dstb_survey_begin(&job->rescue->survey, job->vol, job->vol->members.super);
+	dstb_rescue_forecast(job->rescue, core);
+	return 0;
+}
+
+static int report_change(struct job *job)
+{
+	return dstb_error(job->extack, -EAGAIN,
+			  "a node has left or returned meanwhile, so none was given up. Look at the costs again");
+}
+
+static int plan(struct job *job, unsigned long *dead)
+{
+	struct dstb_rescue *rescue = job->rescue;
+	const char *name = job->vol->set.client.name;
+	u8 announced[sizeof(rescue->absent)];
+	int err;
+
+	if (!READ_ONCE(job->vol->set.started) || READ_ONCE(job->vol->set.client.dead))
+		return dstb_error(job->extack, -EBUSY, "volume '%s' is fenced, or not in service",
+				  name);
+	memcpy(announced, rescue->absent, sizeof(announced));
+	err = forecast(job, dead);
+	if (err)
+		return err;
+	if (rescue->has_absent && memcmp(announced, rescue->absent, sizeof(announced)))
+		return report_change(job);
+	if (!rescue->toll.left)
+		return dstb_error(job->extack, -ENODATA,
+				  "no node that holds data of volume '%s' is there. Bring one back",
+				  name);
+	if (!rescue->forks && !memchr_inv(rescue->absent, 0, sizeof(rescue->absent)))
+		return dstb_error(job->extack, -EALREADY,
+				  "no node of volume '%s' is absent. To give up a disk that can still be read, suspend its node first",
+				  name);
+	return 0;
+}
+
+/* Takes back the I/O that a node without a link has not answered: see lose_local_disk(). */
+static void take_requests(struct dstb_node *node, bool outdated)
+{
+	const struct dstb_node_ops *ops = READ_ONCE(node->ops);
+
+	if (READ_ONCE(node->up) || !dstb_node_busy(node))
+		return;
+	if (ops->abort)
+		ops->abort(node, "its disk does not work");
+	else
+		dstb_node_bdev_abandon(node, outdated);
+}
+
+/* Returns true if just the nodes of the forecast are absent. Needs the lock of the node set. */
+static bool is_as_planned(const struct job *job)
+{
+	const struct dstb_node_set *set = &job->vol->set;
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++)
+		if (job->rescue->toll.absent[i] != !set->core->members[i].link)
+			return false;
+	return !set->client.dead;
+}
+
+static int report_no_commit(struct job *job)
+{
+	return dstb_error(job->extack, -EIO,
+			  "the nodes that stay can't store the metadata. See 'dstctl status %s'",
+			  job->vol->set.client.name);
+}
+
+static int strand(struct job *job)
+{
+	struct dstb_members *members = &job->vol->members;
+	struct dstb_node_set *set = members->set;
+
+	dstb_trail_end_all(members);
+	scoped_guard(spinlock_irq, &set->lock) {
+		if (!is_as_planned(job))
+			return report_change(job);
+		dstb_core_strand(set->core);
+		members->degraded_ok = true;
+		dstb_nodes_publish(set);
+	}
+	return dstb_commit(members) ? 0 : report_no_commit(job);
+}
+
+static void strand_fn(void *arg)
+{
+	struct job *job = arg;
+
+	job->err = strand(job);
+}
+
+/* Needs the lock of the node set. */
+static bool is_settled(const struct job *job)
+{
+	const struct dstb_core *core = job->vol->set.core;
+	const struct dstb_member *m = core->members;
+	u32 i;
+
+	for (i = 0; i < job->vol->set.nr_data; i++)
+		if (m[i].link ? m[i].marks & DSTB_MARK_TRAILING : m[i].data == DSTB_DATA_IN_SYNC)
+			return false;
+	return dstb_core_may_equalize(core) && !core->record.nr_before;
+}
+
+static int give_up(struct job *job)
+{
+	struct dstb_members *members = &job->vol->members;
+	struct dstb_node_set *set = members->set;
+	u32 i;
+
+	if (!dstb_commit(members))
+		return report_no_commit(job);
+	scoped_guard(spinlock_irq, &set->lock) {
+		if (!is_as_planned(job) || !is_settled(job))
+			return report_change(job);
+		dstb_rescue_forecast(job->rescue, set->core);
+		dstb_core_rescue(set->core, &set->map, &job->rescue->survey.remains);
+		dstb_core_new_map(set->core);
+		dstb_nodes_publish(set);
+	}
+	/* The other copies may differ from a stale source where they have missed nothing. */
+	for (i = 0; i < set->nr_data; i++)
+		if (set->nodes[i]->sync.missed && !dstb_node_in_sync(set->nodes[i]))
+			dstb_missed_track(members->wi, set->nodes[i], true);
+	dstb_map_io_changed(members, true);
+	dstb_moves_restart(&job->vol->moves, 0);
+	dstb_rescue_log(job->rescue, job->vol);
+	/* As with any other record, requests wait if a quorum is missing just now. */
+	dstb_commit(members);
+	return 0;
+}
+
+static void give_up_fn(void *arg)
+{
+	struct job *job = arg;
+
+	job->err = give_up(job);
+}
+
+static int carry_out(struct job *job, const unsigned long *dead)
+{
+	struct dstb_volume *vol = job->vol;
+	struct dstb_node_set *set = &vol->set;
+	const char *what;
+	int err;
+	u32 i;
+
+	/* First, because the meta_wq may wait for these disks. */
+	for_each_set_bit(i, dead, set->nr_nodes)
+		dstb_member_lost(set->nodes[i], 0, "its disk does not work");
+	for (i = 0; i < set->nr_nodes; i++)
+		take_requests(set->nodes[i], false);
+	dstb_meta_call(&set->meta_wq, strand_fn, job);
+	if (job->err)
+		return job->err;
+	for (i = 0; i < set->nr_data; i++)
+		if (job->rescue->toll.absent[i])
+			take_requests(set->nodes[i], true);
+	err = dstb_volume_freeze(vol, &what);
+	if (err)
+		return dstb_error(job->extack, err,
+				  "%s while waiting for %s, so no node was given up. Try again, or stop the volume with --force and name the nodes that stay",
+				  err == -EINTR ? "interrupted" : "timed out", what);
+	dstb_meta_call(&set->meta_wq, give_up_fn, job);
+	dstb_volume_thaw(vol);
+	if (!job->err)
+		dstb_moves_want(&vol->moves, DSTB_PASS_HEAL);
+	return job->err;
+}
+
+/**
+ * dstb_volume_rescue() - give the absent nodes of a running volume up for good
+ * @vol:	the volume
+ * @rescue:	gets the costs
+ * @extack:	gets the error message
+ *
+ * Context: process; sleeps for seconds.
+ * Return: 0, or a negative errno. No data is lost then, but a lineage may have begun.
+ */
+int dstb_volume_rescue(struct dstb_volume *vol, struct dstb_rescue *rescue,
+		       struct netlink_ext_ack *extack)
+{
+	struct job job = { vol, rescue, extack };
+	DECLARE_BITMAP(dead, DSTB_MAX_NODES) = {};
+	int err = dstb_volume_lock(vol, extack);
+
+	if (err)
+		return err;
+	err = plan(&job, dead);
+	if (!err && !rescue->dry_run) {
+		dstb_trail_ban(&vol->members);
+		dstb_trail_wait(&vol->members);
+		dstb_survey_read(&rescue->survey);
+		err = carry_out(&job, dead);
+		dstb_survey_end(&rescue->survey);
+		dstb_trail_allow(&vol->members);
+	}
+	mutex_unlock(&vol->control_lock);
+	return err;
+}
+
+/* ---- lost extents ---- */
+
+static void clear_extent(struct dstb_members *members, u32 extent)
+{
+	struct dstb_map *map = &members->set->map;
+	struct dstb_extent entry;
+
+	dstb_map_get(map, extent, &entry);
+	entry.flags &= ~DST_DISK_EXTENT_LOST;
+	dstb_map_io_touch(members, extent);
+	dstb_map_set(map, extent, &entry);
+	if (!entry.written)
+		dstb_lost_written(&members->wi->lost, dstb_extent_sectors(&map->geo, extent),
+				  dstb_extent_sectors(&map->geo, 1));
+}
+
+/* No request uses a lost extent, so its gate can stay open. */
+static bool clear_extents(struct dstb_members *members)
+{
+	struct dstb_node_set *set = members->set;
+	u32 extent;
+
+	if (!dstb_commit_may_amend(members))
+		return false;
+	scoped_guard(spinlock_irq, &set->lock) {
+		if (set->client.dead || !dstb_core_may_switch(set->core))
+			return false;
+		for (extent = 0; set->map.nr_lost; extent++)
+			if (dstb_map_flags(&set->map, extent) & DST_DISK_EXTENT_LOST)
+				clear_extent(members, extent);
+		dstb_core_new_map(set->core);
+		dstb_nodes_publish(set);
+	}
+	dstb_map_io_changed(members, false);
+	dstb_nodes_kick_commit(set); /* for the lost sectors */
+	return dstb_commit(members);
+}
+
+static void clear_fn(void *arg)
+{
+	struct job *job = arg;
+
+	if (!clear_extents(&job->vol->members))
+		job->err = dstb_error(job->extack, -EAGAIN, "volume '%s' has no quorum",
+				      job->vol->set.client.name);
+}
+
+/* Lets all lost extents be used again. Returns 0 or a negative errno. Sleeps. */
+static int clear_lost(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+{
+	struct job job = { .vol = vol, .extack = extack };
+	int err = dstb_volume_lock(vol, extack);
+
+	if (err)
+		return err;
+	err = dstb_resync_pause(vol->members.sync, PAUSE_MS);
+	if (err) {
+		dstb_set_error_msg(extack, "the resync does not pause. Nothing was changed");
+	} else {
+		dstb_meta_call(&vol->set.meta_wq, clear_fn, &job);
+		dstb_resync_resume(vol->members.sync);
+	}
+	mutex_unlock(&vol->control_lock);
+	return err ?: job.err;
+}
+
+/**
+ * dstb_volume_clear() - confirm a loss: flushes succeed again, and lost extents become unwritten
+ * @vol:	the volume
+ * @extack:	gets the error message
+ *
+ * Context: process, may sleep.
+ * Return: 0, -EALREADY if there is no such loss, or another negative errno.
+ */
+int dstb_volume_clear(struct dstb_volume *vol, struct netlink_ext_ack *extack)
+{
+	bool extents = READ_ONCE(vol->set.map.nr_lost);
+	u32 losses = atomic_read(&vol->set.losses);
+	int err = extents ? clear_lost(vol, extack) : 0;
+
+	if (err)
+		return err;
+	if ((vol->set.write_through || xchg(&vol->set.losses_seen, losses) == losses) && !extents)
+		return dstb_error(extack, -EALREADY,
+				  "volume '%s' has lost no writes and no extents",
+				  vol->set.client.name);
+	pr_info("volume %s: the loss of %s was confirmed\n", vol->set.client.name,
+		extents ? "extents" : "writes");
+	return 0;
+}

@@ -1,0 +1,364 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: GPL-2.0
+# --rescue gives dead nodes up, says beforehand what that costs, and leaves a volume that runs. Lost extents fail until they are cleared.
+# shellcheck disable=SC2154 # the helpers set these variables
+load ../lib/helpers
+load ../lib/volumes
+load ../lib/recovery
+load ../lib/members
+
+# Healing waits for its passes.
+export BATS_TEST_TIMEOUT=400
+
+# over NUMBER POLICY [OPTION...]: v has 12 MiB with $old, on so many disks that can fail. ${on[E]} are the holders of extent E
+over() {
+	local i
+	policies "$2"
+	disks=()
+	for ((i = 0; i < $1; i++)); do disks+=("$(dm_linear "n$i" "$(disk "d$i" 17)")"); done
+	volume v --size 12M --grace 1 --policy "${@:2}" "${disks[@]}"
+	patterns 12
+	put "$old" /dev/dst/v
+	quiet v
+	mapfile -t on < <(for i in {0..11}; do dstctl map v $((i << 11)) --json; done | jq -r '[.legs[].node] | sort | join("")')
+}
+# spread: $x and $y have both copies of the extents in $shared, and 0 is one of these. $others are the other disks
+spread() {
+	local i
+	over 5 spread
+	x=${on[0]:0:1} y=${on[0]:1:1} shared=() others=()
+	for i in "${!on[@]}"; do [ "${on[i]}" != "$x$y" ] || shared+=("$i"); done
+	for i in {0..4}; do [[ $x$y == *$i* ]] || others+=("${disks[i]}"); done
+}
+dies() { for node; do dm_fail "n$node"; done; }
+# toll [ARGUMENT...]: prints the absent nodes, the old MiB and the lost MiB of a rescue
+toll() { dstctl volume assemble v --rescue --json "$@" | jq -c '[.absent, .old / 1048576, .lost / 1048576]'; }
+would_cost() { [ "$(toll --dry-run)" = "$1" ]; }
+# forgets EXTENT...: $old has zeroes there
+forgets() { for extent; do dd if=/dev/zero of="$old" bs=1M seek="$extent" count=1 conv=notrunc status=none; done; }
+# only_lost EXTENT...: requests for these fail, and all others have the data of $old
+only_lost() {
+	local i
+	for i in {0..11}; do
+		if [[ " $* " == *" $i "* ]]; then
+			eio reads $((i << 20))
+			eio writes $((i << 20))
+		else
+			cmp <(dd if=/dev/dst/v bs=1M skip="$i" count=1 iflag=direct status=none) <(dd if="$old" bs=1M skip="$i" count=1 status=none)
+		fi
+	done
+	equal listed "$(dstctl map v --json | jq -r '[.lost_ranges[] | range(.sector; .sector + .nr_sectors; 2048) / 2048] | join(" ")')" "$*"
+}
+
+@test "a dry run says what two dead disks cost, and changes nothing" {
+	spread
+	refused "no node of volume 'v' is absent" dstctl volume assemble v --rescue --dry-run
+	dies "$x" "$y"
+	run -0 dstctl volume assemble v --rescue --dry-run
+	equal nodes "${lines[0]}" "Nodes to give up for good: $x, $y"
+	equal cost "${lines[1]}" "Lost: up to ${#shared[@]}M have no copy left"
+	retry 30 node_is v "$x" heir true
+	volume_is v unavailable $((${#shared[@]} << 20))
+	status_says DOWN
+	status_says 'dstctl volume assemble v --rescue --dry-run'
+	not status_says 'node replace|node remove|--discard'
+	disk spare 17 > /dev/null
+	refused "last current copy.*--rescue --dry-run" dstctl node replace v "$x" /dev/spare --overwrite --discard
+	refused "last current copy" dstctl node remove v "$y" --discard
+	dstctl volume stop v --force
+	before=$(sum "${others[0]}")
+	equal toll "$(toll --dry-run "${others[@]}")" "[[$x,$y],0,${#shared[@]}]"
+	equal disk "$(sum "${others[0]}")" "$before"
+	refused "does not run.*name all its nodes" dstctl volume assemble v --rescue
+	refused "To give it up, do not name it" dstctl volume assemble v --rescue "${disks[@]}"
+	dm_heal "n$y" "/dev/d$y"
+	again v "${disks[@]}"
+	got "$old" /dev/dst/v
+}
+
+@test "a running volume loses only the extents of two dead disks, heals, and fails them until they are cleared" {
+	spread
+	dies "$x" "$y"
+	background reads 0
+	reader=$background
+	export told=$BATS_TEST_TMPDIR/alerts
+	# shellcheck disable=SC2016 # for the shell of the monitor
+	background dstctl monitor --run 'echo $DST_EVENT >> $told'
+	equal toll "$(toll)" "[[$x,$y],0,${#shared[@]}]"
+	not wait "$reader"
+	retry 10 grep -x extents-lost "$told"
+	only_lost "${shared[@]}"
+	retry 200 node_is v "$x" used 0
+	retry 200 node_is v "$y" used 0
+	dstctl node remove v "$y"
+	dstctl node remove v "$x"
+	status_says 'DEGRADED: some data is lost'
+	dstctl metrics | grep -x "dst_volume_lost_extent_bytes{.*} $((${#shared[@]} << 20))"
+	stop v
+	again v "${others[@]}"
+	only_lost "${shared[@]}"
+	dstctl volume clear v
+	refused "has lost no" dstctl volume clear v
+	forgets "${shared[@]}"
+	got "$old" /dev/dst/v
+	retry 30 status_says HEALTHY
+	put "$new" /dev/dst/v
+	dstctl volume scrub v --wait
+	got "$new" /dev/dst/v
+}
+
+@test "a stopped volume loses only the extents of two dead disks" {
+	spread
+	stop v
+	dies "$x" "$y"
+	refused "--rescue --dry-run" dstctl volume assemble v "${others[@]}" --degraded
+	again v "${others[@]}" --rescue > "$BATS_TEST_TMPDIR/said"
+	grep "Lost: up to ${#shared[@]}" "$BATS_TEST_TMPDIR/said"
+	only_lost "${shared[@]}"
+	dstctl volume clear v
+	forgets "${shared[@]}"
+	dstctl node replace v "$x" "$(disk a 17)"
+	dstctl node replace v "$y" "$(disk b 17)"
+	in_sync v 200
+	dstctl volume scrub v --wait
+	got "$old" /dev/dst/v
+}
+
+@test "an extent goes back to its outdated copy, and the node that was given up does not return by itself" {
+	spread
+	dstctl node suspend v "$x"
+	put "$new" /dev/dst/v
+	dies "$y"
+	dstctl node resume v "$x"
+	retry 30 would_cost "[[$y],${#shared[@]},0]"
+	equal toll "$(toll)" "[[$y],${#shared[@]},0]"
+	for i in "${shared[@]}"; do dd if="$old" of="$new" bs=1M skip="$i" seek="$i" count=1 conv=notrunc status=none; done
+	got "$new" /dev/dst/v
+	retry 60 node_is v "$x" state in-sync
+	dm_heal "n$y" "/dev/d$y"
+	before=$(sum "/dev/d$y")
+	dstctl node resume v "$y"
+	because "$y" rejected "given up for good"
+	status_says "dstctl node resolve v $y --discard"
+	stop v
+	again v "${disks[@]}"
+	because "$y" rejected "given up for good"
+	equal disk "$(sum "/dev/d$y")" "$before"
+	dstctl node resolve v "$y" --discard
+	in_sync v 200
+	dstctl volume scrub v --wait
+	got "$new" /dev/dst/v
+}
+
+@test "without a quorum, a rescue lets the running volume go on, and the dead nodes can be removed" {
+	over 3 mirror
+	dies 1 2
+	background writes $((13 << 19))
+	retry 60 volume_is v state no-quorum
+	run -0 dstctl volume assemble v --rescue
+	[[ $output == *"No data is old or lost"*"NO OTHER MACHINE"* ]]
+	within 5 wait "$background"
+	put "$new" /dev/dst/v
+	dstctl node remove v 2
+	dstctl node replace v 1 "$(disk a 17)"
+	in_sync v
+	stop v
+	again v /dev/a "${disks[0]}"
+	got "$new" /dev/dst/v
+}
+
+@test "a stripe loses the chunks of its dead disk, and takes a new one" {
+	over 3 stripe
+	chunk=$(volume_field v chunk)
+	dies 1
+	not writes "$chunk"
+	status_says 'dstctl volume assemble v --rescue --dry-run'
+	equal toll "$(toll)" "[[1],0,4]"
+	equal ranges "$(dstctl map v --json | jq -c '[.lost_ranges[][]]')" "[$((chunk >> 9)),$((chunk >> 9)),$(((4 << 20) / chunk)),$((3 * chunk >> 9))]"
+	eio reads "$chunk"
+	reads 0
+	dstctl node replace v 1 "$(disk a 17)"
+	in_sync v
+	eio reads "$chunk"
+	dstctl volume clear v
+	for ((i = 1; i * chunk < 12 << 20; i += 3)); do dd if=/dev/zero of="$old" bs="$chunk" seek="$i" count=1 conv=notrunc status=none; done
+	got "$old" /dev/dst/v
+	put "$new" /dev/dst/v
+	got "$new" /dev/dst/v
+}
+
+@test "an unwritten extent loses nothing" {
+	spread
+	blkdiscard --force /dev/dst/v
+	volume_is v written 0
+	dies "$x" "$y"
+	equal toll "$(toll)" "[[$x,$y],0,0]"
+	within 200 put "$new" /dev/dst/v
+	got "$new" /dev/dst/v
+}
+
+@test "the last copy of a mirror hangs, and a rescue goes on with the outdated one" {
+	over 2 mirror
+	dstctl node suspend v 1
+	put "$new" /dev/dst/v
+	dmsetup suspend --noudevsync --noflush n0
+	defer dmsetup resume --noudevsync n0
+	background writes 0
+	dstctl node resume v 1
+	sleep 20
+	equal toll "$(within 60 toll)" "[[0],12,0]"
+	within 10 wait "$background"
+	dd if=/dev/dst/v of="$old" bs=4k count=1 iflag=direct conv=notrunc status=none
+	got "$old" /dev/dst/v
+}
+
+@test "of two outdated copies the newer one stays, and the other one gets its data" {
+	over 3 mirror
+	dstctl node suspend v 1
+	put "$new" /dev/dst/v
+	sleep 2
+	dstctl node add v "$(disk w 2)" --witness
+	dstctl node suspend v 2
+	dd if=/dev/zero of=/dev/dst/v bs=1M count=2 oflag=direct,dsync status=none
+	dies 0
+	dstctl node resume v 1
+	dstctl node resume v 2
+	retry 30 would_cost "[[0],12,0]"
+	equal toll "$(toll)" "[[0],12,0]"
+	got "$new" /dev/dst/v
+	retry 200 volume_is v least_copies 2
+	dstctl node remove v 0
+	in_sync v
+	dstctl volume scrub v --wait
+	got "$new" /dev/dst/v
+}
+
+# junk NAME: prints a disk that has been used before
+junk() { dd if=/dev/urandom of="$(disk "$1" 17)" bs=1M count=17 oflag=direct status=none && echo "/dev/$1"; }
+# half_replaced: node 1 of a pair is a used disk that has got a part of its data, when node 0 dies. $gone are the other extents
+half_replaced() {
+	over 2 mirror
+	dstctl volume set v --resync-limit 256K
+	dstctl node suspend v 1
+	dstctl node replace v 1 "$(junk a)" --overwrite
+	sleep 25
+	dies 0
+	sleep 30
+}
+# lost_ones: prints the extents that are lost. They must be some, but not all
+lost_ones() { dstctl map v --json | jq -er '[.lost_ranges[] | range(.sector; .sector + .nr_sectors; 2048) / 2048] | select(length > 2 and length < 10) | join(" ")'; }
+
+@test "a new disk is a copy only of what it has got, in a running volume" {
+	half_replaced
+	dstctl volume assemble v --rescue
+	gone=$(lost_ones)
+	# shellcheck disable=SC2086 # a list of words
+	only_lost $gone
+}
+
+@test "a new disk is a copy only of what it has got, after a crash" {
+	half_replaced
+	dstctl volume stop v --force
+	again v /dev/a --rescue
+	gone=$(lost_ones)
+	# shellcheck disable=SC2086 # a list of words
+	only_lost $gone
+	dstctl volume clear v
+	# shellcheck disable=SC2086 # a list of words
+	forgets $gone
+	got "$old" /dev/dst/v
+}
+
+@test "a rescue prefers a copy in a resync to a new disk" {
+	over 3 mirror
+	dstctl node add v "$(disk w 2)" --witness
+	dstctl volume set v --resync-limit 64K
+	dstctl node suspend v 1
+	put "$old" /dev/dst/v
+	dstctl node resume v 1
+	sleep 5
+	dstctl node suspend v 2
+	dstctl node replace v 2 "$(junk a)" --overwrite
+	sleep 5
+	dies 0
+	retry 60 would_cost "[[0],12,0]"
+	equal toll "$(toll)" "[[0],12,0]"
+	got "$old" /dev/dst/v
+	dstctl volume set v --resync-limit none
+	dstctl node remove v 0
+	in_sync v 200
+	dstctl volume scrub v --wait
+	got "$old" /dev/dst/v
+}
+
+@test "a piece whose first write the stale copy has missed reads as zeroes" {
+	policies mirror
+	volume v --size 12M --grace 1 --policy mirror "$(dm_linear n0 "$(junk a)")" "$(junk b)" --overwrite
+	writes 0
+	dstctl node suspend v 1
+	writes $((4 << 20))
+	dies 0
+	dstctl node resume v 1
+	sleep 30
+	dstctl volume assemble v --rescue
+	cmp -n 1M <(dd if=/dev/dst/v bs=1M skip=4 count=1 iflag=direct status=none) /dev/zero
+}
+
+@test "the older of two stale copies gives a sector that the newer one can't read" {
+	over 3 mirror
+	dstctl node add v "$(disk w 2)" --witness
+	dstctl node suspend v 1
+	dd if="$old" of=/dev/dst/v bs=4k count=1 oflag=direct,dsync status=none
+	sleep 2
+	dstctl node suspend v 2
+	dd if="$old" of=/dev/dst/v bs=4k count=1 oflag=direct,dsync status=none
+	dm_hole n2 /dev/d2 $(((1 + 5) << 11)) 8
+	dies 0
+	dstctl node resume v 1
+	dstctl node resume v 2
+	retry 30 would_cost "[[0],12,0]"
+	dstctl volume assemble v --rescue
+	sleep 200
+	got "$old" /dev/dst/v
+}
+
+@test "the nodes that a rescue has left start again, although they are no majority" {
+	over 5 spread
+	dies 2 3 4
+	retry 60 volume_is v state no-quorum
+	dstctl volume assemble v --rescue
+	dstctl volume clear v
+	within 200 put "$new" /dev/dst/v
+	stop v
+	refused "quorum|only 1 of" dstctl volume assemble v "${disks[0]}"
+	again v "${disks[@]:0:2}"
+	got "$new" /dev/dst/v
+	stop v
+	for i in 2 3 4; do dm_heal "n$i" "/dev/d$i"; done
+	again v "${disks[@]}"
+	because 2 rejected "given up for good"
+	got "$new" /dev/dst/v
+}
+
+@test "linear gives the extents of a dead disk to free room" {
+	over 3 linear
+	dstctl volume resize v --size 20M
+	dstctl node add v "$(disk w 2)" --witness
+	dies 0
+	not writes 0
+	equal toll "$(toll)" "[[0],0,12]"
+	dstctl volume clear v
+	within 200 put "$new" /dev/dst/v
+	got "$new" /dev/dst/v
+}
+
+@test "the commands of the status remove the dead nodes, although each removal changes numbers" {
+	over 6 spread --param heal=1
+	for i in 1 2; do
+		dies "$i"
+		retry 200 node_is v "$i" used 0
+	done
+	dstctl status v --json | jq -r '.[0].problems[].commands[0]' | bash -e
+	retry 30 status_says HEALTHY
+	equal nodes "$(dstctl node show v --json | jq length)" 4
+}

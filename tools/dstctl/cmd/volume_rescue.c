@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * dstctl volume assemble --rescue: says what that costs, and rescues a volume that runs.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cmd/cmd.h"
+
+static json_t *absent_nodes(const struct dst_toll *toll)
+{
+	json_t *nodes = json_array();
+	unsigned int i;
+
+	for (i = 0; i < 8 * sizeof(toll->absent); i++)
+		if (toll->absent[i / 8] >> i % 8 & 1)
+			json_array_append_new(nodes, json_integer(i));
+	return nodes;
+}
+
+/* Prints what a rescue is going to do, unless the output is JSON. */
+void announce_toll(const struct context *ctx, const struct dst_toll *toll)
+{
+	json_t *nodes;
+	char size[32];
+	size_t i;
+
+	if (ctx->json)
+		return;
+	nodes = absent_nodes(toll);
+	fputs(json_array_size(nodes) ? "Nodes to give up for good:" : "No node to give up", stdout);
+	for (i = 0; i < json_array_size(nodes); i++)
+		printf("%s %d", i ? "," : "", (int)json_integer_value(json_array_get(nodes, i)));
+	json_decref(nodes);
+	putchar('\n');
+	if (toll->old)
+		printf("Old: up to %s go back to a stale copy, and may lack writes\n",
+		       size_text(toll->old, size));
+	if (toll->lost)
+		printf("Lost: up to %s have no copy left\n", size_text(toll->lost, size));
+	if (!toll->old && !toll->lost)
+		puts(toll->no_quorum ? "No data is old or lost, as far as these nodes know" :
+				       "No data is old or lost");
+	if (toll->no_quorum)
+		puts("The nodes that stay are no quorum. NO OTHER MACHINE MAY USE THE VOLUME");
+	fflush(stdout);
+}
+
+/* Prints the result of a rescue, or of its dry run. Returns the exit status. */
+int report_toll(const struct context *ctx, const struct dst_toll *toll)
+{
+	const char *name = ctx->args[0];
+	char size[32];
+
+	if (ctx->json)
+		return print_json(json_pack("{s:s, s:o, s:o, s:o, s:o, s:b, s:b}", "volume", name,
+					    "device", json_sprintf("/dev/dst/%s", name), "absent",
+					    absent_nodes(toll), "old", number_json(toll->old),
+					    "lost", number_json(toll->lost), "no_quorum",
+					    toll->no_quorum, "dry_run", !!option(ctx, "dry-run")));
+	if (option(ctx, "dry-run")) {
+		announce_toll(ctx, toll);
+		puts("Nothing was changed. To do it, leave --dry-run out");
+		return 0;
+	}
+	printf("/dev/dst/%s runs without the absent nodes. See 'dstctl status %s'\n", name, name);
+	if (toll->old)
+		warn("warning: up to %s of volume %s are old or mixed. Check its contents",
+		     size_text(toll->old, size), name);
+	if (toll->lost)
+		warn("warning: requests for %s of volume %s fail. 'dstctl map %s' lists them",
+		     size_text(toll->lost, size), name, name);
+	return 0;
+}
+
+static int not_rescued(const struct context *ctx, int err)
+{
+	if (err != -ENOENT && err != -EREMOTE)
+		return refused(ctx);
+	return refuse("volume %s does not run on this machine. %s", ctx->args[0],
+		      "To start it with --rescue, name all its nodes that are left");
+}
+
+int rescue_running(const struct context *ctx)
+{
+	DST_OPTS(dst_toll, toll);
+	DST_OPTS(dst_volume_rescue_opts, opts, .toll = &toll, .dry_run = true);
+	const char *name;
+	int err, i;
+
+	for (i = 0; i < ctx->nopts; i++) {
+		name = ctx->opts[i].def->name;
+		if (strcmp(name, "rescue") && strcmp(name, "dry-run") && strcmp(name, "json"))
+			return usage_error(ctx, "--%s needs the nodes of a volume that was stopped",
+					   name);
+	}
+	err = dst_volume__rescue(ctx->dst, ctx->args[0], &opts);
+	if (!err && !option(ctx, "dry-run")) {
+		announce_toll(ctx, &toll);
+		opts.dry_run = false;
+		opts.agreed = &toll;
+		err = dst_volume__rescue(ctx->dst, ctx->args[0], &opts);
+	}
+	return err ? not_rescued(ctx, err) : report_toll(ctx, &toll);
+}
