@@ -105,6 +105,7 @@ static void count(struct dstb_map *map, u32 extent, const struct dstb_extent *en
 	for (i = 0; i < entry->nr; i++) {
 		node = dstb_slot_node(entry->slots[i]);
 		map->used[node] += by;
+		map->pieces[node] += dstb_count_pieces(entry->written) * by;
 		map->in_place[node] += dstb_slot_index(entry->slots[i]) == extent ? by : 0;
 	}
 }
@@ -433,6 +434,7 @@ const char *dstb_map_decode(struct dstb_map *map, const u32 *slots, u32 nr, u8 *
 	map->nr_doubted = 0;
 	memset(map->nr_with, 0, sizeof(map->nr_with));
 	memset(map->used, 0, sizeof(map->used));
+	memset(map->pieces, 0, sizeof(map->pieces));
 	memset(map->in_place, 0, sizeof(map->in_place));
 	for (extent = 0; extent < map->geo.nr_extents; extent++) {
 		dstb_map_get(map, extent, &entry);

@@ -92,7 +92,8 @@ struct dstb_groups {
  * @nr_doubted:	extents with DST_DISK_EXTENT_DOUBT
  * @nr_with:	for each number of holders, how many extents have so many
  * @used:	for each node, how many extents it holds
- * @in_place:	for each node, how many of these have the number of their slot
+ * @pieces:	for each node, the written pieces of these
+ * @in_place:	for each node, how many extents have the number of their slot
  */
 struct dstb_map {
 	struct dstb_geometry geo;
@@ -104,6 +105,7 @@ struct dstb_map {
 	u32 nr_doubted;
 	u32 nr_with[DST_DISK_MAX_WIDTH + 1];
 	u32 used[DST_DISK_MAX_NODES];
+	u32 pieces[DST_DISK_MAX_NODES];
 	u32 in_place[DST_DISK_MAX_NODES];
 };
 

@@ -122,9 +122,15 @@ static enum dstb_put_off put_off(struct dstb_node *node)
 		       DSTB_PUT_OFF_NO;
 }
 
+/*
+ * A whole copy keeps its old map, and so gets no discards. If they could make room, it takes the
+ * first step of its resync: it becomes inconsistent, and stores the latest map. Needs set->lock.
+ */
 static bool waits_for_room(const struct dstb_node *node)
 {
-	return dstb_node_is_full(node) && READ_ONCE(node->disk.room.has_left);
+	return dstb_room_is_awaited(node) &&
+	       !(dstb_room_may_be_made(node) && !dstb_node_is_heir(node) &&
+		 dstb_core_is_old_copy(node->set->core, node->index));
 }
 
 static enum dstb_join decide(struct dstb_node *node)
@@ -270,7 +276,7 @@ void dstb_join_explain(struct dstb_node *node)
 		strscpy(reason, "connected; waiting for a quorum");
 	else if (!dstb_node_in_sync(node) && !dstb_core_has_source(set->core, node->index))
 		strscpy(reason, "connected; waiting for a copy that is in sync");
-	else if (!dstb_node_in_sync(node) && waits_for_room(node))
+	else if (!dstb_node_in_sync(node) && dstb_room_is_awaited(node))
 		strscpy(reason, DSTB_NO_SPACE);
 	else if (!dstb_node_in_sync(node) && probation(node))
 		strscpy(reason,

@@ -2,11 +2,12 @@
 /*
  * Discards the slots that moves have left, so that a thin disk gets their space back.
  *
- * A discard is a write to a free slot, so it has the rule of a move: dstb_core_may_fill(). It runs
- * in the resync's worker between two batches, and has ended before a slot is reserved again.
+ * dstb_core_may_discard() has the rule. The discards run in the resync's worker between two
+ * batches, and have ended before a slot is reserved again.
  *
  * A node that returns may have missed any discard. So it gets them for all its free slots and
- * unwritten pieces. The gate of an extent keeps first writes away meanwhile.
+ * unwritten pieces. The gate of an extent keeps first writes away meanwhile. A full node gets
+ * them while it is out of service, because it can't return before it has room.
  *
  * Only memory has the slots that are left. What a stop forgets costs space, but no data.
  */
@@ -24,7 +25,7 @@ static void note(struct dstb_node *node, u32 first, u32 nr)
 	struct dstb_node_sync *sync = &node->sync;
 	unsigned long *left;
 
-	if (READ_ONCE(node->ready) && !dstb_node_max_erase(node, REQ_OP_DISCARD))
+	if (READ_ONCE(node->up) && !dstb_node_max_erase(node, REQ_OP_DISCARD))
 		return;
 	if (sync->nr_left < slots) {
 		left = kvcalloc(BITS_TO_LONGS(slots), sizeof(long), GFP_KERNEL | __GFP_NOWARN);
@@ -87,7 +88,8 @@ static bool is_due(struct dstb_node *node)
 
 	spin_lock_irq(&set->lock);
 	due = dstb_discard_is_left(node) && !set->client.dead && !set->paused &&
-	      dstb_core_may_fill(set->core, node->index);
+	      (node->ready || dstb_room_is_awaited(node)) &&
+	      dstb_core_may_discard(set->core, node->index);
 	spin_unlock_irq(&set->lock);
 	return due;
 }
@@ -96,7 +98,10 @@ static bool is_due(struct dstb_node *node)
 static bool discard_range(struct dstb_moves *moves, struct dstb_node *node, u64 sector, u64 end)
 {
 	u32 longest = dstb_node_max_erase(node, REQ_OP_DISCARD);
-	struct dstb_meta_io mio = { .node = node, .op = REQ_OP_DISCARD, .unmapped = true };
+	struct dstb_meta_io mio = {
+		.node = node, .op = REQ_OP_DISCARD, .unmapped = true,
+		.joining = dstb_room_is_awaited(node),
+	};
 
 	for (; longest && sector < end && !mio.status; sector += longest) {
 		if (READ_ONCE(moves->members->sync->stop) || !is_due(node))
@@ -283,4 +288,31 @@ int dstb_discard_run(struct dstb_moves *moves)
 	if (draft)
 		plan = dstb_plan_new(draft, &set->map, NULL);
 	return (plan ? dstb_discard_left(moves, plan) : 0) ?: err;
+}
+
+/**
+ * dstb_discard_for_room() - give a node that waits for room the discards that it has missed
+ * @moves:	the moves of the volume
+ * @node:	a full node
+ *
+ * Context: the resync's worker.
+ * Return: false if some are still to be sent.
+ */
+bool dstb_discard_for_room(struct dstb_moves *moves, struct dstb_node *node)
+{
+	struct dstb_node_set *set = node->set;
+	bool again;
+
+	if (!dstb_room_is_awaited(node))
+		return true;
+	spin_lock_irq(&set->lock);
+	/* A long sweep must not begin again with each trim. */
+	again = !node->sync.to_sweep && dstb_room_may_be_made(node) &&
+		dstb_core_may_discard(set->core, node->index);
+	if (again)
+		node->disk.room.pieces = set->map.pieces[node->index];
+	spin_unlock_irq(&set->lock);
+	if (again)
+		note_all(node);
+	return !is_due(node) || !dstb_discard_run(moves) || !is_due(node);
 }

@@ -73,7 +73,7 @@ static bool may_erase(const struct dstb_erase *e, const struct dstb_node *node, 
 	if (e->op == REQ_OP_WRITE_ZEROES)
 		return dstb_extent_is_written_to(extent, node);
 	guard(spinlock_irq)(&e->set->lock);
-	return dstb_core_may_fill(e->set->core, node->index);
+	return node->ready && dstb_core_may_discard(e->set->core, node->index);
 }
 
 static void add_holders(struct dstb_erase *e, u32 extent, const struct dstb_extent *entry,

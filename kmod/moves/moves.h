@@ -127,6 +127,7 @@ void dstb_discard_later(struct dstb_moves *moves, const struct dstb_extent *gone
 			const struct dstb_extent *kept);
 int dstb_discard_left(struct dstb_moves *moves, const struct dstb_plan *plan);
 int dstb_discard_run(struct dstb_moves *moves);
+bool dstb_discard_for_room(struct dstb_moves *moves, struct dstb_node *node);
 bool dstb_discard_is_left(const struct dstb_node *node);
 
 /* Returns true if a holder of @extent gets the writes to it. An heir has all of it or nothing. */

@@ -112,7 +112,7 @@ static int test_place(struct dstb_moves *moves, struct dstb_node *node,
 static void test_room(struct dstb_moves *moves, struct dstb_node *node)
 {
 	struct dstb_refusal place = dstb_room_begin_test(node);
-	int err = test_place(moves, node, &place);
+	int err = dstb_discard_for_room(moves, node) ? test_place(moves, node, &place) : -EAGAIN;
 
 	if (err == -ENOSPC || err == -ENOLINK || err == -EAGAIN || !dstb_room_found(node, &place))
 		return;

@@ -765,6 +765,8 @@ int dstb_nodes_probe(const struct dstb_node_set *set, const struct dstb_node_con
 void dstb_room_refused(const struct dstb_leg *leg);
 struct dstb_refusal dstb_room_begin_test(struct dstb_node *node);
 bool dstb_room_found(struct dstb_node *node, const struct dstb_refusal *tested);
+bool dstb_room_is_awaited(const struct dstb_node *node);
+bool dstb_room_may_be_made(const struct dstb_node *node);
 blk_status_t dstb_nodes_write_error(const struct dstb_node_set *set);
 
 /* give_up.c */

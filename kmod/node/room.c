@@ -87,6 +87,25 @@ bool dstb_room_found(struct dstb_node *node, const struct dstb_refusal *tested)
 	return true;
 }
 
+/* Returns true if a node has left the service, and its resync waits for room. Any context. */
+bool dstb_room_is_awaited(const struct dstb_node *node)
+{
+	return dstb_node_is_full(node) && READ_ONCE(node->disk.room.has_left);
+}
+
+/**
+ * dstb_room_may_be_made() - check whether discards could end the wait of a node for room
+ * @node:	the node
+ *
+ * Context: any, with the lock of the node set.
+ * Return: true if trims or moves have left it less data to hold than it had when it was full.
+ */
+bool dstb_room_may_be_made(const struct dstb_node *node)
+{
+	return dstb_room_is_awaited(node) && dstb_node_max_erase(node, REQ_OP_DISCARD) &&
+	       node->set->map.pieces[node->index] < node->disk.room.pieces;
+}
+
 /**
  * dstb_nodes_write_error() - name the error of a write whose zeroes or metadata were not stored
  * @set:	the nodes of the volume

@@ -306,6 +306,7 @@ void dstb_core_rescue(struct dstb_core *core, struct dstb_map *map,
 /* ---- switch.c ---- */
 
 bool dstb_core_may_fill(const struct dstb_core *core, u32 i);
+bool dstb_core_may_discard(const struct dstb_core *core, u32 i);
 bool dstb_core_may_switch(const struct dstb_core *core);
 enum dstb_stake dstb_core_stake(const struct dstb_core *core, const struct dstb_extent *entry,
 				u32 i);

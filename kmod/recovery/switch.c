@@ -22,7 +22,7 @@ static bool is_trailing(const struct dstb_core *core, u32 i)
 }
 
 /**
- * dstb_core_may_fill() - decide whether free slots of a member may be written or discarded
+ * dstb_core_may_fill() - decide whether free slots of a member may be written
  * @core:	the core
  * @i:		the member
  *
@@ -34,6 +34,24 @@ bool dstb_core_may_fill(const struct dstb_core *core, u32 i)
 	return core->phase == DSTB_COMMITTED && (is_serving(core, i) || is_trailing(core, i)) &&
 	       (!dstb_gen_before(core->members[i].gen, core->record.map_gen) ||
 		core->members[i].marks & DSTB_MARK_SENT);
+}
+
+/**
+ * dstb_core_may_discard() - decide whether a member may lose its free slots and unwritten pieces
+ * @core:	the core
+ * @i:		the member
+ *
+ * It need not be in sync. But an outdated copy that keeps an old map also keeps the data of that.
+ *
+ * Return: true if no record that could count, not even the member's own, has data there.
+ */
+bool dstb_core_may_discard(const struct dstb_core *core, u32 i)
+{
+	const struct dstb_member *m = &core->members[i];
+
+	return dstb_core_may_fill(core, i) ||
+	       (core->phase == DSTB_COMMITTED && m->link &&
+		(!dstb_gen_before(m->gen, core->record.gen) || m->marks & DSTB_MARK_SENT));
 }
 
 /**

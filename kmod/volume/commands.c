@@ -135,13 +135,8 @@ int dstb_node_check_not_heir(const struct dstb_node *node, struct netlink_ext_ac
 u64 dstb_node_written(const struct dstb_node *node)
 {
 	const struct dstb_map *map = &node->set->map;
-	u64 sectors = 0;
-	u32 extent;
 
-	for (extent = 0; extent < map->geo.nr_extents; extent++)
-		if (dstb_map_holds(map, extent, node->index))
-			sectors += dstb_pieces_sectors(&map->geo, dstb_map_written(map, extent));
-	return sectors;
+	return READ_ONCE(map->pieces[node->index]) * dstb_pieces_sectors(&map->geo, 1);
 }
 
 void dstb_node_remember(struct dstb_node *node, struct dstb_node_memo *memo)

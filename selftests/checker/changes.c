@@ -219,7 +219,7 @@ bool begin_discard(struct world *w, struct host *h, u32 e)
 static void end_discard(struct world *w, struct host *h, u32 e)
 {
 	for_each_member(h)
-		if (holders(h, e) & BIT(i) && dstb_core_may_fill(&h->core, i))
+		if (holders(h, e) & BIT(i) && dstb_core_may_discard(&h->core, i))
 			spoil(slot_of(w, h, entry_of(h, e), i));
 	w->readable[e] &= -BIT(h->flip.number);
 	add_overlapping(w, h, e);

@@ -10,6 +10,8 @@ load ../lib/served
 
 # shellcheck disable=SC2034 # for volume(): the disks are smaller than their volumes
 unwritten=1
+# Healing waits for its passes.
+export BATS_TEST_TIMEOUT=300
 
 # thin NAME MIB [FEATURE]: creates a disk of 18 MiB in a pool of its own, which has MIB. DST's metadata takes two of them.
 # A full pool fails writes at once. With the feature "" it holds them for 60 s first, as those of LVM do.
@@ -90,6 +92,75 @@ recovers() {
 	room x
 	room y
 	recovers
+}
+
+# monitored COMMAND...: a full pool may notice its free blocks only when its status is read, as LVM's monitor does
+monitored() { dmsetup status > /dev/null && "$@"; }
+
+@test "a discard makes room on all full copies" {
+	all_full "$(thin x 7)" "$(thin y 8)"
+	blkdiscard -f /dev/dst/v
+	retry 40 monitored healthy
+}
+
+# used NAME: prints the blocks that this pool has given out
+used() { dmsetup status "$1-pool" | awk '{ print $6 + 0 }'; }
+
+@test "a full copy keeps its old data until a discard lets the rest fit, and then returns" {
+	local before
+	policies mirror
+	patterns 4
+	volume v --policy mirror "$(thin x 7)" "$(thin y 32)"
+	durably "$old"
+	durably "$new" 4
+	durably "$new" 8
+	says_full
+	sleep 15
+	before=$(used x)
+	# Too much is left, and then the operator wants the old copy.
+	blkdiscard -f -l 4M /dev/dst/v
+	sleep 30
+	equal "blocks of x" "$(used x)" "$before"
+	dstctl volume set v --resync pause
+	blkdiscard -f -o 4M -l 5M /dev/dst/v
+	sleep 30
+	equal "blocks of x" "$(used x)" "$before"
+	dstctl volume set v --resync resume
+	retry 40 monitored healthy
+	dstctl node suspend v 1
+	cmp -i 9M:1M -n 3M /dev/dst/v "$new"
+	cmp -n 9M /dev/dst/v /dev/zero
+}
+
+@test "a full node that healing has emptied gets its space back, and returns" {
+	policies spread
+	patterns 12
+	volume v --policy spread --size 12M --param heal=20 "$(thin x 6)" "$(thin y 32)" "$(thin z 32)"
+	durably "$old"
+	says_full
+	retry 200 monitored node_is v 0 full false
+	retry 10 node_is v 0 state in-sync
+	got "$old" /dev/dst/v
+}
+
+@test "an heir gets the discards of its last copies, so that they can make room" {
+	local before
+	policies spread
+	patterns 12
+	volume v --policy spread --size 12M "$(thin x 32)" "$(thin y 32)" "$(thin z 32)" "$(thin w 32)"
+	durably "$old"
+	dstctl node suspend v 1
+	durably "$new"
+	dstctl volume set v --resync pause
+	dstctl node suspend v 0
+	durably "$old" & sleep 15
+	dstctl node resume v 0
+	wait $!
+	node_is v 0 heir true
+	before=$(used x)
+	blkdiscard -f /dev/dst/v
+	sleep 2
+	(($(used x) < before))
 }
 
 @test "three full copies keep their quorum" {
