@@ -53,6 +53,8 @@ enum dstb_life_state {
  * @retry_due:	jiffies at which the last attempt is or was due
  * @tries:	attempts to connect since its last loss, and sessions that broke at once
  * @entering:	its admission waits for the meta_wq. Set by @connect_work
+ * @obstructs:	for so many rounds of the watch, it has held up switches of other nodes. Set there
+ * @opened:	gates.opened at the last one. Likewise
  * @lock:	held by whoever opens, inspects or closes the node, once the volume has started
  * @lookup:	looks up the name of its host; or NULL. Only @connect_work uses it
  * @looked_up:	jiffies at which the last lookup ended. Likewise
@@ -74,6 +76,8 @@ struct dstb_life {
 	unsigned long retry_due;
 	u32 tries;
 	bool entering;
+	u32 obstructs;
+	u32 opened;
 	struct mutex lock; /* serializes opening, inspecting and closing */
 	struct dstb_lookup *lookup;
 	unsigned long looked_up;

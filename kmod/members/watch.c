@@ -13,6 +13,7 @@
 #define LEASE_MS	5000	/* below DST_WIRE_LEASE_MS, because clocks differ */
 #define SHOW_MS		3000	/* status names a node that is silent for so long */
 #define SILENT_MS	7000	/* a node is lost then, unless --io-timeout is given */
+#define OBSTRUCTS	2	/* rounds of the watch in which no gate opens */
 #define STALL		(2 * HZ)	/* a node that is lost for so long has stalled writes */
 #define PROBATION	(15UL * HZ)	/* of a node that flaps; each stall doubles it */
 #define DOUBLINGS	5U
@@ -197,6 +198,39 @@ static u32 measure_silence(struct dstb_node *node)
 	return health->silent_ms;
 }
 
+/* Returns true if the gate of an extent is closed that the node does not hold. */
+static bool others_wait(struct dstb_gates *gates, const struct dstb_node *node)
+{
+	u32 extent;
+
+	for (extent = 0; dstb_gates_next(gates, &extent); extent++) {
+		guard(spinlock_irq)(&node->set->lock);
+		if (dstb_gate_closed(gates, extent) &&
+		    !dstb_map_holds(&node->set->map, extent, node->index))
+			return true;
+	}
+	return false;
+}
+
+/* Each node gets the record of a switch. So a silent one holds up first writes on all others. */
+static void watch_gates(struct dstb_members *members)
+{
+	struct dstb_gates *gates = &members->wi->gates;
+	u32 opened = READ_ONCE(gates->opened), i;
+	struct dstb_node *node;
+
+	guard(mutex)(&members->set->nodes_lock);
+	for (i = 0; i < members->set->nr_data; i++) {
+		node = members->set->nodes[i];
+		if (node->life->opened == opened && node->health.silent_ms >= SHOW_MS &&
+		    others_wait(gates, node))
+			node->life->obstructs++;
+		else
+			node->life->obstructs = 0;
+		node->life->opened = opened;
+	}
+}
+
 static bool is_about_to_join(const struct dstb_node *node)
 {
 	return dstb_node_has_mark(node, DSTB_MARK_CURRENT) && !READ_ONCE(node->ready) &&
@@ -218,7 +252,9 @@ static bool may_lose(const struct dstb_node *node, enum dstb_others others)
 			return true;
 	guard(spinlock_irq)(&node->set->lock);
 	return !dstb_node_is_listed(node) ||
-	       dstb_core_may_lose(node->set->core, node->index, others);
+	       dstb_core_may_lose(node->set->core, node->index, others) ||
+	       (node->life->obstructs >= OBSTRUCTS &&
+		dstb_core_has_quorum_without(node->set->core, node->index));
 }
 
 /*
@@ -340,6 +376,7 @@ void dstb_watch_work_fn(struct work_struct *work)
 	if (READ_ONCE(members->path->nr_held) && !dstb_io_reads_paused(members->path))
 		dstb_io_kick_held(members->path);
 	dstb_trail_watch(members);
+	watch_gates(members);
 	rcu_read_lock();
 	for (i = 0; (node = dstb_nodes_at(members->set, i)); i++) {
 		watch_node(node, &aborted);

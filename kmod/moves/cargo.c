@@ -142,7 +142,7 @@ static bool any_trails(const struct dstb_fill *fill)
  * dstb_cargo_load() - take the writes that wait for a batch, and copy their data
  * @fill:	has a batch of first writes
  *
- * Context: the queue of @fill.
+ * Context: the work of @fill.
  * Return: the cargo, or NULL if all pieces are to get zeroes.
  */
 struct dstb_cargo *dstb_cargo_load(const struct dstb_fill *fill)
@@ -182,7 +182,7 @@ void *dstb_cargo_data(const struct dstb_cargo *cargo, u32 extent, u32 piece)
  * @cargo:	the cargo, or NULL
  * @stored:	all extents of the batch were switched, and that is committed
  *
- * Context: the queue of its batch.
+ * Context: the work of its batch.
  */
 void dstb_cargo_end(struct dstb_cargo *cargo, bool stored)
 {

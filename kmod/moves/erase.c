@@ -18,6 +18,7 @@ static void note_failure(struct dstb_erase *e, const struct dstb_meta_io *mio)
 
 static void run(struct dstb_erase *e)
 {
+	WRITE_ONCE(e->sent, jiffies);
 	dstb_meta_io_run(e->set, e->mios, e->nr);
 	while (e->nr)
 		if (e->mios[--e->nr].status)
@@ -67,13 +68,21 @@ static void add(struct dstb_erase *e, struct dstb_node *node, u64 sector, u64 nr
 	}
 }
 
-/* The own map of a node must not call a piece written that was discarded. */
+/* Notes which nodes may get the discards of a switch. On the meta_wq, before the next record. */
+void dstb_erase_allow_discards(struct dstb_erase *e)
+{
+	u32 i;
+
+	guard(spinlock_irq)(&e->set->lock);
+	for (i = 0; i < e->set->nr_data; i++)
+		__assign_bit(i, e->may_discard, dstb_core_may_discard(e->set->core, i));
+}
+
 static bool may_erase(const struct dstb_erase *e, const struct dstb_node *node, u32 extent)
 {
 	if (e->op == REQ_OP_WRITE_ZEROES)
 		return dstb_extent_is_written_to(extent, node);
-	guard(spinlock_irq)(&e->set->lock);
-	return node->ready && dstb_core_may_discard(e->set->core, node->index);
+	return test_bit(node->index, e->may_discard);
 }
 
 static void add_holders(struct dstb_erase *e, u32 extent, const struct dstb_extent *entry,
@@ -136,7 +145,7 @@ static int result_of(struct dstb_erase *e, u32 extent, const struct dstb_extent 
  * @op:		REQ_OP_WRITE_ZEROES or REQ_OP_DISCARD
  * @cargo:	has data that some pieces get instead of zeroes; or NULL
  *
- * Context: the queue of @fill.
+ * Context: the work of @fill.
  */
 void dstb_erase_batch(struct dstb_fill *fill, enum req_op op, const struct dstb_cargo *cargo)
 {
@@ -200,6 +209,7 @@ static int zero_rest(struct dstb_erase *e, struct dstb_write_intent *wi, u64 add
 bool dstb_erase_beyond_end(struct dstb_moves *moves)
 {
 	struct dstb_write_intent *wi = moves->members->wi;
+	struct dstb_erase *e = &moves->lanes->all[0].erase;
 	const struct dstb_geometry *geo = &wi->set->map.geo;
 	u64 sector = geo->capacity, len;
 	bool ok = true;
@@ -207,7 +217,7 @@ bool dstb_erase_beyond_end(struct dstb_moves *moves)
 
 	/* The next chunks are one in each extent of the row. */
 	for (i = 0; ok && i < geo->columns && sector < dstb_address_end(geo); i++, sector += len)
-		ok = !zero_rest(&moves->fill->erase, wi, dstb_address_of(geo, sector, &len));
+		ok = !zero_rest(e, wi, dstb_address_of(geo, sector, &len));
 	if (i && !(ok && dstb_write_intent_flush(wi, NULL))) {
 		dstb_write_intent_all_unclean(wi);
 		ok = false;

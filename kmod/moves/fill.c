@@ -3,13 +3,11 @@
  * Switches the pieces that requests wait for. Before its first write, a piece is zeroed on all
  * holders. After a discard has made a piece unwritten, the holders get the discard.
  *
- * This has its own queue, and only the switch runs on the meta_wq. So a node may join while the
+ * A batch runs in a lane, and only its switch runs on the meta_wq. So a node may join while the
  * zeroes are written. The switch notices that by its baseline, and the batch is repeated.
  *
  * Memory reclaim may wait for this, so it needs no memory.
  */
-#include <linux/slab.h>
-
 #include "moves/pieces.h"
 #include "node/heirs.h"
 
@@ -18,7 +16,6 @@
 #define MIN_AHEAD	(SZ_4M >> SECTOR_SHIFT)		/* zeroed ahead of a sequential writer */
 #define MAX_AHEAD	(SZ_256M >> SECTOR_SHIFT)
 #define AHEAD_NS	(20 * NSEC_PER_MSEC)		/* for which the writer waits for that */
-#define RETRY		(HZ / 4)
 
 static struct dstb_gates *gates_of(const struct dstb_fill *fill)
 {
@@ -115,25 +112,6 @@ static bool consider(struct dstb_fill *fill, u32 extent, enum dstb_closed why)
 	return false;
 }
 
-/* Makes a batch of the extents that are closed for @why. */
-static void collect(struct dstb_fill *fill, enum dstb_closed why)
-{
-	struct dstb_gates *gates = gates_of(fill);
-	bool opened = false;
-	u32 extent;
-
-	fill->nr = 0;
-	fill->sectors = 0;
-	fill->slow = false;
-	dstb_baseline_take(fill->members->sync, &fill->baseline);
-	for (extent = 0; dstb_gates_next(gates, &extent); extent++)
-		if (dstb_gate_closed(gates, extent) == why)
-			opened |= consider(fill, extent, why);
-	fill->nr_wanted = fill->nr;
-	if (opened)
-		dstb_io_kick_held(fill->members->path);
-}
-
 /* ---- zeroing ahead ---- */
 
 /* Returns the written sectors of its column that lie right before @piece, up to about @most. */
@@ -221,6 +199,39 @@ static void learn_speed(struct dstb_fill *fill, u64 zeroing_ns, u64 commit_ns)
 			      MAX_AHEAD);
 }
 
+/**
+ * dstb_fill_collect() - make a batch
+ * @fill:	a lane without one
+ * @why:	it takes the extents that are closed for this
+ * @must_wait:	returns true for those that it must leave alone
+ *
+ * Context: the dispatcher.
+ * Return: true if there is one. dstb_fill_run() must follow.
+ */
+bool dstb_fill_collect(struct dstb_fill *fill, enum dstb_closed why,
+		       bool (*must_wait)(struct dstb_fill *fill, u32 extent))
+{
+	struct dstb_gates *gates = gates_of(fill);
+	bool opened = false;
+	u32 extent;
+
+	fill->nr = 0;
+	fill->sectors = 0;
+	fill->slow = false;
+	dstb_baseline_take(fill->members->sync, &fill->baseline);
+	for (extent = 0; dstb_gates_next(gates, &extent); extent++)
+		if (dstb_gate_closed(gates, extent) == why && !must_wait(fill, extent))
+			opened |= consider(fill, extent, why);
+	fill->nr_wanted = fill->nr;
+	fill->wanted = fill->sectors;
+	if (why == DSTB_GATE_FILL && !fill->slow && !fill->singly)
+		look_ahead_all(fill);
+	if (opened)
+		dstb_io_kick_held(fill->members->path);
+	fill->why = fill->nr ? why : DSTB_GATE_OPEN;
+	return fill->nr;
+}
+
 /* ---- running a batch ---- */
 
 static void switch_fn(void *arg)
@@ -231,6 +242,8 @@ static void switch_fn(void *arg)
 	for (s = fill->switches; s < fill->switches + fill->nr; s++)
 		s->to.flags = dstb_map_flags(&fill->members->set->map, s->extent);
 	fill->committed = dstb_switch_all(fill->members, &fill->baseline, fill->switches, fill->nr);
+	if (fill->why == DSTB_GATE_TRIM)
+		dstb_erase_allow_discards(&fill->erase);
 }
 
 /* Opens the gates that were not switched. Returns true if there are none. */
@@ -287,17 +300,14 @@ static void blame(struct dstb_fill *fill, bool alone)
 
 static void fill_batch(struct dstb_fill *fill)
 {
-	struct dstb_cargo *cargo = NULL;
-	u64 wanted = fill->sectors, began, zeroed;
+	struct dstb_cargo *cargo = fill->slow ? dstb_cargo_load(fill) : NULL;
+	u64 began = ktime_get_ns(), zeroed;
 
-	if (fill->slow)
-		cargo = dstb_cargo_load(fill);
-	else if (!fill->singly)
-		look_ahead_all(fill);
-	began = ktime_get_ns();
+	WRITE_ONCE(fill->zeroing, jiffies ?: 1);
 	dstb_erase_batch(fill, REQ_OP_WRITE_ZEROES, cargo);
+	WRITE_ONCE(fill->zeroing, 0);
 	zeroed = ktime_get_ns();
-	blame(fill, fill->nr == 1 && fill->sectors == wanted);
+	blame(fill, fill->nr == 1 && fill->sectors == fill->wanted);
 	dstb_meta_call(&fill->members->set->meta_wq, switch_fn, fill);
 	if (!fill->slow)
 		learn_speed(fill, zeroed - began, ktime_get_ns() - zeroed);
@@ -321,8 +331,17 @@ static void trim_batch(struct dstb_fill *fill)
 		dstb_gate_leave(gates_of(fill), fill->switches[i].extent);
 }
 
+/* Carries out the batch of a lane. Sleeps. */
+void dstb_fill_run(struct dstb_fill *fill)
+{
+	if (fill->why == DSTB_GATE_FILL)
+		fill_batch(fill);
+	else
+		trim_batch(fill);
+}
+
 /* Lets requests ask again for the switches that were not possible, if they may be now. */
-static void resume_postponed(struct dstb_fill *fill)
+void dstb_fill_resume_postponed(struct dstb_fill *fill)
 {
 	struct dstb_node_set *set = fill->members->set;
 	struct dstb_gates *gates = gates_of(fill);
@@ -345,66 +364,9 @@ static void resume_postponed(struct dstb_fill *fill)
 		dstb_io_kick_held(fill->members->path);
 }
 
-/* Writes and discards take turns. Returns true if more of them are due than a batch takes. */
-static bool run_batches(struct dstb_fill *fill)
+void dstb_fill_init(struct dstb_fill *fill, struct dstb_members *members)
 {
-	bool more;
-
-	resume_postponed(fill);
-	collect(fill, DSTB_GATE_FILL);
-	more = is_full(fill);
-	if (fill->nr)
-		fill_batch(fill);
-	collect(fill, DSTB_GATE_TRIM);
-	if (fill->nr)
-		trim_batch(fill);
-	return more || is_full(fill);
-}
-
-/* The work of the gates. It counts as a request, so that the map and the nodes stay. */
-static void work_fn(void *arg)
-{
-	struct dstb_fill *fill = arg;
-	struct dstb_io_path *path = fill->members->path;
-	struct dstb_gates *gates = gates_of(fill);
-
-	if (READ_ONCE(path->set->client.dead) || !dstb_gates_any_busy(gates))
-		return;
-	if (dstb_backlogs_delay_switches(path->set)) {
-		dstb_meta_later(&gates->work, HZ / 50);
-		return;
-	}
-	if (percpu_ref_tryget_live(&path->inflight)) {
-		if (run_batches(fill))
-			dstb_meta_now(&gates->work);
-		percpu_ref_put(&path->inflight);
-	}
-	if (dstb_gates_any_busy(gates))
-		dstb_meta_later(&gates->work, RETRY);
-}
-
-/* Prepares the first writes and discards of a volume. Returns NULL without memory. May sleep. */
-struct dstb_fill *dstb_fill_new(struct dstb_members *members)
-{
-	struct dstb_fill *fill = kvzalloc(sizeof(*fill), GFP_KERNEL);
-
-	if (!fill)
-		return NULL;
 	fill->members = members;
 	fill->ahead = MIN_AHEAD;
 	fill->erase.set = members->set;
-	dstb_meta_wq_init(&fill->wq);
-	/* This work waits for the meta_wq, so it can't share a rescuer with that. */
-	fill->wq.runs_on = members->set->workers->submit;
-	dstb_meta_work_init(&gates_of(fill)->work, &fill->wq, work_fn, fill);
-	return fill;
-}
-
-/* Ends the work of the gates for good. Nodes may still try to queue it. @fill may be NULL. */
-void dstb_fill_stop(struct dstb_fill *fill)
-{
-	if (!fill)
-		return;
-	dstb_meta_disable(&gates_of(fill)->work);
-	cancel_work_sync(&fill->wq.runner);
 }

@@ -161,8 +161,8 @@ int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members)
 	spin_lock_init(&moves->lock);
 	mutex_init(&moves->damage_lock);
 	INIT_DELAYED_WORK(&moves->minute_work, minute_work_fn);
-	moves->fill = dstb_fill_new(members);
-	return moves->fill ? 0 : -ENOMEM;
+	moves->lanes = dstb_lanes_new(members);
+	return moves->lanes ? 0 : -ENOMEM;
 }
 
 /**
@@ -193,7 +193,7 @@ void dstb_moves_stop(struct dstb_moves *moves)
 	if (!moves->members)
 		return;
 	disable_delayed_work_sync(&moves->minute_work);
-	dstb_fill_stop(moves->fill);
+	dstb_lanes_stop(moves->lanes);
 	dstb_pass_drop(moves);
 }
 
@@ -205,5 +205,5 @@ void dstb_moves_stop(struct dstb_moves *moves)
  */
 void dstb_moves_exit(struct dstb_moves *moves)
 {
-	kvfree(moves->fill);
+	kvfree(moves->lanes);
 }

@@ -94,7 +94,7 @@ struct dstb_move_status {
  * @left_out:	how many nodes were away when the operator's pass, or one that lacked room, ended
  * @discard_all: all free slots are to be discarded
  * @recount:	the worker is to compute status.no_room
- * @fill:	the first writes and discards
+ * @lanes:	the first writes and discards
  * @minute_work: asks for passes, and lets the extents cool down
  * @lock:	protects the rest
  * @wanted:	enum dstb_pass_kind of the next pass
@@ -109,7 +109,7 @@ struct dstb_moves {
 	u32 left_out;
 	atomic_t discard_all;
 	atomic_t recount;
-	struct dstb_fill *fill;
+	struct dstb_lanes *lanes;
 	struct delayed_work minute_work;
 	spinlock_t lock; /* protects wanted, status */
 	u8 wanted;
@@ -140,16 +140,16 @@ static inline bool dstb_extent_is_written_to(u32 extent, const struct dstb_node 
 /* erase.c */
 bool dstb_erase_beyond_end(struct dstb_moves *moves);
 
-/* fill.c */
-struct dstb_fill *dstb_fill_new(struct dstb_members *members);
-void dstb_fill_stop(struct dstb_fill *fill);
-
 /* healing.c */
 bool dstb_healing_lacks_room(const struct dstb_node_set *set, struct dstb_plan *plan, u32 extent,
 			     const struct dstb_extent *from);
 void dstb_healing_predict(struct dstb_moves *moves);
 void dstb_healing_count_room(struct dstb_moves *moves);
 void dstb_healing_set_clocks(struct dstb_members *members);
+
+/* lanes.c */
+struct dstb_lanes *dstb_lanes_new(struct dstb_members *members);
+void dstb_lanes_stop(struct dstb_lanes *lanes);
 
 /* move.c */
 void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch);

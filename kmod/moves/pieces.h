@@ -8,6 +8,7 @@
 #include "moves/moves.h"
 
 #define DSTB_MAX_FILLS	64U	/* extents whose first writes or discards share a commit */
+#define DSTB_LANES	4U	/* batches at a time. The last one is for discards */
 
 struct dstb_cargo;
 
@@ -16,6 +17,8 @@ struct dstb_cargo;
  * @set:	the nodes
  * @op:		REQ_OP_DISCARD or REQ_OP_WRITE_ZEROES
  * @nr:		how many of @mios have not been sent
+ * @sent:	jiffies at which the last ones were sent. Read anywhere
+ * @may_discard: a bit for each node that has stored the map that allows the discards
  * @failed:	a bit for each node that has failed one
  * @errors:	for each of these, its first error in writing zeroes
  * @mios:	the requests
@@ -24,20 +27,26 @@ struct dstb_erase {
 	struct dstb_node_set *set;
 	enum req_op op;
 	u32 nr;
+	unsigned long sent;
+	DECLARE_BITMAP(may_discard, DSTB_MAX_NODES);
 	DECLARE_BITMAP(failed, DSTB_MAX_NODES);
 	blk_status_t errors[DSTB_MAX_NODES];
 	struct dstb_meta_io mios[64];
 };
 
 /**
- * struct dstb_fill - the first writes and discards of a volume. Only work on @wq uses the rest
- * @members:	its membership
- * @wq:		runs the work of the gates. Commits and bits don't wait for it
+ * struct dstb_fill - a lane, which runs one batch of first writes or discards at a time
+ * @members:	the membership of the volume
+ * @work:	runs the batch. Until it has ended, others only read which extents that has
+ * @why:	enum dstb_closed of its gates; DSTB_GATE_OPEN if it has none. Set by the dispatcher
+ * @ended:	@work is done with the batch
+ * @zeroing:	jiffies since which the batch writes its zeroes, or 0. Read anywhere
  * @ahead:	sectors that may be zeroed ahead of a writer, at the last speed of the disks
  * @baseline:	from before the batch
  * @nr:		extents in the batch
  * @nr_wanted:	the first so many of them have requests that wait
  * @sectors:	of its pieces
+ * @wanted:	so many of these have requests that wait
  * @slow:	a holder of the batch emulates zeroes
  * @singly:	the last zeroes have failed. So a batch has one extent, and nothing is zeroed ahead
  * @committed:	its switch is committed
@@ -47,18 +56,32 @@ struct dstb_erase {
  */
 struct dstb_fill {
 	struct dstb_members *members;
-	struct dstb_meta_wq wq;
+	struct work_struct work;
+	u8 why;
+	bool ended;
+	unsigned long zeroing;
 	u32 ahead;
 	struct dstb_baseline baseline;
 	u32 nr;
 	u32 nr_wanted;
 	u64 sectors;
+	u64 wanted;
 	bool slow;
 	bool singly;
 	bool committed;
 	struct dstb_switch switches[DSTB_MAX_FILLS];
 	u32 pieces[DSTB_MAX_FILLS];
 	struct dstb_erase erase;
+};
+
+/**
+ * struct dstb_lanes - the first writes and discards of a volume
+ * @wq:		runs the dispatcher, which is the work of the gates. It waits for nothing
+ * @all:	the lanes
+ */
+struct dstb_lanes {
+	struct dstb_meta_wq wq;
+	struct dstb_fill all[DSTB_LANES];
 };
 
 /* cargo.c */
@@ -68,5 +91,13 @@ void dstb_cargo_end(struct dstb_cargo *cargo, bool stored);
 
 /* erase.c */
 void dstb_erase_batch(struct dstb_fill *fill, enum req_op op, const struct dstb_cargo *cargo);
+void dstb_erase_allow_discards(struct dstb_erase *e);
+
+/* fill.c */
+bool dstb_fill_collect(struct dstb_fill *fill, enum dstb_closed why,
+		       bool (*must_wait)(struct dstb_fill *fill, u32 extent));
+void dstb_fill_run(struct dstb_fill *fill);
+void dstb_fill_resume_postponed(struct dstb_fill *fill);
+void dstb_fill_init(struct dstb_fill *fill, struct dstb_members *members);
 
 #endif /* _DSTB_PIECES_H */

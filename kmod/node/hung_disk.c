@@ -335,11 +335,11 @@ void dstb_tracker_oldest(struct dstb_tracker *tracker, struct dstb_oldest *oldes
 /*
  * Returns true if a leg stays with a disk that may return in sync. The pages of a write could
  * change once it has ended. A read would lose its error, and could go to this disk forever.
- * A backlog has pages of its own.
+ * A backlog has pages of its own. No map names what an abandoned move or first write has written.
  */
 static bool needs_outdated(const struct tracked *io, const struct dstb_request *req)
 {
-	if (io->bounced || (req->internal && req->order))
+	if (io->bounced || (req->internal && (req->order || req->unmapped)))
 		return false;
 	return req->op == REQ_OP_READ || (io->nr_vecs && req->data == req->bio);
 }

@@ -93,6 +93,17 @@ bool dstb_core_has_quorum(const struct dstb_core *core)
 	return core->phase >= DSTB_COMMITTING && is_quorum_up(core, DSTB_MARK_MISSED);
 }
 
+/* Returns true if the other members that are up could store a record without member @i. */
+bool dstb_core_has_quorum_without(const struct dstb_core *core, u32 i)
+{
+	bool up[DSTB_MAX_MEMBERS] = {};
+	u32 k;
+
+	for (k = 0; k < core->record.nr; k++)
+		up[k] = k != i && core->members[k].link;
+	return is_quorum(core, up, core->forced);
+}
+
 /**
  * dstb_core_has_lease() - decide whether this machine may read
  * @core:	the core

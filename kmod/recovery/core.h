@@ -150,6 +150,7 @@ void dstb_core_claim(struct dstb_core *core, DSTB_COUNTER above);
 bool dstb_core_keeps_old_map(const struct dstb_core *core, u32 i);
 void dstb_core_fork(struct dstb_core *core);
 bool dstb_core_has_quorum(const struct dstb_core *core);
+bool dstb_core_has_quorum_without(const struct dstb_core *core, u32 i);
 bool dstb_core_has_lease(const struct dstb_core *core, const bool *renewed);
 bool dstb_core_sync_changed(const struct dstb_core *core);
 void dstb_core_new_record(struct dstb_core *core);

@@ -32,6 +32,8 @@ static void change(struct dstb_gates *gates, u32 extent, u32 clear, u32 set)
 		;
 	if (clear & DSTB_GATE_CLOSED)
 		gates->array.all[extent].pieces = 0;
+	if (old & DSTB_GATE_CLOSED && !dstb_gate_closed(gates, extent))
+		WRITE_ONCE(gates->opened, gates->opened + 1);
 	if (!dstb_gate_is_busy(gates, extent)) {
 		if (test_and_clear_bit(extent, gates->array.busy))
 			WRITE_ONCE(gates->nr_busy, gates->nr_busy - 1);

@@ -77,11 +77,12 @@ struct dstb_gate_array {
  * @array:	is replaced together with the map
  * @geo:	the shape of the volume
  * @wait:	woken when a gate opens, or a closed one loses its last user
- * @work:	switches the extents that requests wait for; see moves/fill.c
+ * @work:	switches the extents that requests wait for; see moves/lanes.c
  * @lock:	is held to close or open a gate, and protects its pieces; irq-safe
  * @nr_busy:	bits in array.busy. Under @lock
  * @first_busy:	none of them is lower. Likewise
  * @end_busy:	all of them are lower. Likewise
+ * @opened:	counts the gates that were opened. Likewise; read anywhere
  * @failed:	a gate may have DSTB_GATE_FAILED
  * @failed_at:	jiffies at which one has last got it
  * @copying:	the extents that are being copied
@@ -95,6 +96,7 @@ struct dstb_gates {
 	u32 nr_busy;
 	u32 first_busy;
 	u32 end_busy;
+	u32 opened;
 	atomic_t failed;
 	unsigned long failed_at;
 	struct dstb_copying copying[DSTB_MAX_COPYING];

@@ -53,6 +53,77 @@ on() { raw=1 got "$3" "$1" $((64 + $2)); }
 	wait "$first"
 }
 
+# three NODE: v is linear, with two extents on each of NODE, /dev/b and /dev/c. The disk "slow" is there for NODE.
+three() {
+	local name
+	for name in a b c; do disk $name 200 discard=1 > /dev/null; done
+	dm_linear slow /dev/a > /dev/null
+	[ "$1" = /dev/mapper/slow ] || { far && remote a /dev/mapper/slow; }
+	large linear "${1/FAR/${far-}}" /dev/b /dev/c
+	alias_of_v
+	patterns 8
+}
+# delay MIB MIBS MS: writes and discards take so long in that part of the data area of "slow"
+delay() {
+	local first=$(((64 + $1) << 11)) end=$(((64 + $1 + $2) << 11))
+	modprobe dm_delay
+	dm_table slow "$(printf '%s\n' "0 $first linear /dev/a 0" "$first $(($2 << 11)) delay /dev/a $first 0 /dev/a $first $3" \
+		"$end $(($(sectors /dev/a) - end)) linear /dev/a $end")"
+}
+hangs_in_first_write() {
+	three "$1"
+	writes $((128 << 20))
+	dmsetup suspend --noudevsync --noflush --nolockfs slow
+	defer dmsetup resume --noudevsync slow
+	background dd if="$old" of=/dev/dst/v bs=8M oflag=direct status=none
+	sleep 30
+	# It keeps its link while it is in nobody's way.
+	state_is 0 in-sync
+	within 10 writes $((200 << 20))
+	within 1 writes $((300 << 20))
+	within 1 blkdiscard -f -o 128M -l 2M /dev/mapper/alias
+	kill -0 "$background"
+	dmsetup resume --noudevsync slow
+	within 30 wait "$background"
+	in_sync v
+	got "$old" /dev/dst/v
+}
+
+@test "a local disk that hangs with the only copy of its extents holds up no first write on the others" {
+	hangs_in_first_write /dev/mapper/slow
+}
+
+@test "a remote disk that hangs with the only copy of its extents holds up no first write on the others" {
+	hangs_in_first_write dst://FAR/a
+}
+
+@test "a first write does not wait for zeroes that are slow on another disk, or stuck on its own" {
+	three /dev/mapper/slow
+	delay 0 2 20000
+	background writes 0
+	sleep 0.05
+	took writes $((128 << 20))
+	below "ms on another disk" "$took" 100
+	took writes $((64 << 20))
+	below "ms on the same disk" "$took" 700
+	within 45 wait "$background"
+	equal written "$(written)" 6
+	node_is v 0 outages 0
+}
+
+@test "a first write does not wait for the discards of another extent" {
+	three /dev/mapper/slow
+	writes 0
+	delay 0 2 5000
+	blkdiscard -f -l 2M /dev/mapper/alias
+	took writes $((64 << 20))
+	below "ms" "$took" 100
+	# Its own extent waits for them.
+	put "$old" /dev/dst/v
+	sleep 6
+	got "$old" /dev/dst/v
+}
+
 @test "the first write after an assembly or a reconnect does not write the whole map" {
 	local a b
 	a=$(loop_disk a 5T) b=$(loop_disk b 5T)
