@@ -256,7 +256,7 @@ void command_submit(struct conn *conn)
 	}
 }
 
-/* The connection is closed, and no thread has a command of it. */
+/* The connection is closed, and no thread has a command of it. Its session still exists. */
 void commands_free(struct conn *conn)
 {
 	u32 tag;

@@ -105,6 +105,7 @@ void conn_new(struct listener *listener, int fd, const struct sockaddr_storage *
 
 static void conn_free(struct conn *conn)
 {
+	commands_free(conn);
 	if (conn->session) {
 		session_part(conn);
 	} else {
@@ -113,7 +114,6 @@ static void conn_free(struct conn *conn)
 		list_del(&conn->login.list);
 		loop_changed();
 	}
-	commands_free(conn);
 	tls_free(conn->tls);
 	list_del(&conn->list);
 	free(conn);
