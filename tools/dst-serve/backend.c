@@ -51,7 +51,9 @@ static int execute(struct store *store, const struct dstb_wire_msg *msg, void *d
 static int write_zeroes(struct store *store, const struct dstb_wire_msg *msg, u32 thread)
 {
 	static char zeroes[DST_WIRE_MAX_REQUEST];
-	struct dstb_wire_msg write = { .op = DST_WIRE_WRITE, .sector = msg->sector };
+	struct dstb_wire_msg write = {
+		.op = DST_WIRE_WRITE, .epoch = msg->epoch, .sector = msg->sector,
+	};
 	int err = store->emulates_zeroes ? EOPNOTSUPP : execute(store, msg, NULL, thread);
 	u64 left;
 
