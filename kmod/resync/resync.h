@@ -285,6 +285,7 @@ void dstb_verify_all(struct dstb_sync *sync);
 bool dstb_verify_now(struct dstb_sync *sync, const struct dstb_node *going);
 
 /* worker.c */
+bool dstb_resync_must_wait(const struct dstb_sync *sync, const struct dstb_node *node);
 enum dstb_put_off dstb_resync_put_off(struct dstb_sync *sync, const struct dstb_node *node);
 bool dstb_resync_is_deferred(const struct dstb_sync *sync);
 bool dstb_resync_is_due(struct dstb_sync *sync);

@@ -52,8 +52,26 @@ static bool writes_wait(const struct dstb_sync *sync)
 
 static bool nodes_must_wait(const struct dstb_sync *sync)
 {
+	unsigned long deferred = READ_ONCE(sync->deferred);
+
 	return READ_ONCE(sync->paused) ||
-	       (sync->deferred && time_before(jiffies, sync->deferred) && !writes_wait(sync));
+	       (deferred && time_before(jiffies, deferred) && !writes_wait(sync));
+}
+
+/**
+ * dstb_resync_must_wait() - ask whether the operator or the policy holds up a resync that has begun
+ * @sync:	the worker
+ * @node:	a syncing node
+ *
+ * An asynchronous copy is useless until its resync ends. So that goes on, unless its disk is new.
+ *
+ * Context: any.
+ * Return: true if the node gets no regions now.
+ */
+bool dstb_resync_must_wait(const struct dstb_sync *sync, const struct dstb_node *node)
+{
+	return nodes_must_wait(sync) &&
+	       (READ_ONCE(node->trail.verdict) != DSTB_TRAIL_ASYNC || READ_ONCE(node->sync.blank));
 }
 
 /* A region without a source must not hold up the other ones, or healing. */
@@ -71,11 +89,12 @@ static u32 next_lacked(const struct dstb_sync *sync, u32 from)
 
 	do {
 		next = find_next_bit(wi->unclean, wi->nr_regions, from);
-		for (i = 0; i < sync->set->nr_data && !nodes_must_wait(sync); i++) {
+		for (i = 0; i < sync->set->nr_data; i++) {
 			const struct dstb_node *node = sync->set->nodes[i];
 
 			if (READ_ONCE(node->data_state) == DSTB_DATA_SYNCING &&
-			    READ_ONCE(node->ready) && dstb_node_keeps_up(node))
+			    READ_ONCE(node->ready) && dstb_node_keeps_up(node) &&
+			    !dstb_resync_must_wait(sync, node))
 				next = find_next_bit(node->sync.lacks, next, from);
 		}
 		from = next + 1;

@@ -303,6 +303,22 @@ site_lost() {
 	e2fsck -fn /dev/dst/v
 }
 
+@test "a pause does not leave an asynchronous copy in the middle of its resync" {
+	two_sites 16
+	patterns 12
+	dstctl node suspend v 2
+	put "$new" /dev/dst/v
+	dstctl volume set v --resync-limit 1M
+	dstctl node resume v 2
+	retry 10 node_is v 2 state syncing
+	sleep 2
+	dstctl volume set v --resync pause
+	state_is 2 syncing
+	retry 30 node_is v 2 state trailing
+	stop v
+	got "$new" /dev/c
+}
+
 @test "a stop brings an asynchronous copy into sync, and an assembly lets it trail again" {
 	two_sites 16
 	patterns 4
