@@ -162,10 +162,14 @@ static void replace_disk(void *arg)
  * @node:	the node, given up and open
  *
  * Context: process, with life->lock; sleeps.
+ * Return: false if a quorum was missing, so that no record has the new disk.
  */
-void dstb_admit_new_disk(struct dstb_node *node)
+bool dstb_admit_new_disk(struct dstb_node *node)
 {
+	uuid_t old = node->disk.uuid;
+
 	dstb_meta_call(&node->set->meta_wq, replace_disk, node);
+	return !uuid_equal(&old, &node->disk.uuid);
 }
 
 /* Space that only reads as zeroes may change when its neighbour is written. */

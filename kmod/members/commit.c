@@ -377,6 +377,24 @@ int dstb_commit_before_change(struct dstb_members *members, const struct dstb_no
 	return dstb_error(extack, -EBUSY, "volume '%s' has no quorum", set->client.name);
 }
 
+/**
+ * dstb_commit_check_stored() - check that a change of the table is committed
+ * @set:	the nodes of the volume, after a command has made that change
+ * @extack:	gets the error message
+ *
+ * Context: process.
+ * Return: 0, or -EINPROGRESS if the quorum was lost just then. The change can't be taken back.
+ */
+int dstb_commit_check_stored(struct dstb_node_set *set, struct netlink_ext_ack *extack)
+{
+	scoped_guard(spinlock_irq, &set->lock)
+		if (!set->core->record.nr_before || set->core->phase == DSTB_COMMITTED)
+			return 0;
+	return dstb_error(extack, -EINPROGRESS,
+			  "the change is not stored yet, because volume '%s' has lost its quorum. It ends when the nodes return. Keep all disks until then",
+			  set->client.name);
+}
+
 /* Commits all pending changes. Returns true if a record without news may follow. On the meta_wq. */
 bool dstb_commit_may_amend(struct dstb_members *members)
 {

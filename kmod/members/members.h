@@ -170,7 +170,7 @@ static inline struct dstb_members *dstb_members_of(const struct dstb_node_set *s
 /* admission.c */
 enum dstb_doubt dstb_admit_instance(struct dstb_node *node);
 void dstb_admit_added(struct dstb_node *node);
-void dstb_admit_new_disk(struct dstb_node *node);
+bool dstb_admit_new_disk(struct dstb_node *node);
 void dstb_admit(struct dstb_node *node);
 
 /* area.c */
@@ -198,6 +198,7 @@ int dstb_commit_check_votes(struct dstb_node_set *set, const struct dstb_node *l
 			    struct netlink_ext_ack *extack);
 int dstb_commit_before_change(struct dstb_members *members, const struct dstb_node *leaving,
 			      struct netlink_ext_ack *extack);
+int dstb_commit_check_stored(struct dstb_node_set *set, struct netlink_ext_ack *extack);
 bool dstb_commit_may_amend(struct dstb_members *members);
 bool dstb_member_has_data(struct dstb_node_set *set);
 int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ack *extack);

@@ -345,7 +345,8 @@ static int add_node(struct change *c, const struct dstb_node_config *cfg)
  * Nodes with data come before witnesses, so the index of a witness may change.
  *
  * Context: process, may sleep.
- * Return: 0 if the node is a member; its resync or a pass starts. After an error nothing changed.
+ * Return: 0 if the node is a member; its resync or a pass starts. After an error nothing changed,
+ * except with -EINPROGRESS.
  */
 int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, bool overwrite,
 		  u32 *index, struct dstb_effect *effect, struct netlink_ext_ack *extack)
@@ -360,6 +361,8 @@ int dstb_node_add(struct dstb_volume *vol, const struct dstb_node_config *cfg, b
 		return err;
 	c.index = cfg->witness ? vol->set.nr_nodes : vol->set.nr_data;
 	err = check_volume(vol, NULL, extack) ?: add_node(&c, cfg);
+	if (!err && !effect->dry_run)
+		err = dstb_commit_check_stored(&vol->set, extack);
 	mutex_unlock(&vol->control_lock);
 	*index = c.index;
 	return err;
@@ -653,6 +656,8 @@ int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref, struct d
 	if (!err && vol->table != ref.table)
 		WRITE_ONCE(vol->table, vol->table + 1);
 	dstb_relayout_end(&c.r);
+	if (!err && !effect->dry_run)
+		err = dstb_commit_check_stored(&vol->set, extack);
 	mutex_unlock(&vol->control_lock);
 	return err;
 }

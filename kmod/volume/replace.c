@@ -37,8 +37,10 @@ static int admit_disk(struct dstb_node *node, bool overwrite, struct netlink_ext
 	dstb_trail_forget(node);
 	/* The connect work waits for life->lock, and finds the node admitted. */
 	dstb_life_command(node, DSTB_ON_RESUME, "");
-	dstb_admit_new_disk(node);
-	return 0;
+	if (dstb_admit_new_disk(node))
+		return 0;
+	return dstb_error(extack, -EAGAIN, "volume '%s' has no quorum, so node %u keeps its disk",
+			  node->set->client.name, node->index);
 }
 
 /* Returns true if the node is away, and its own disk is at @to. It then has that location. */
@@ -166,7 +168,7 @@ static int replace_disk(struct dstb_node *node, const struct dstb_node_config *c
  * @effect:	of the command
  * @extack:	gets the error message
  *
- * After a failure the node keeps its old disk.
+ * After a failure the node keeps its old disk, except with -EINPROGRESS.
  *
  * Context: process, may sleep.
  * Return: 0 or a negative errno.
@@ -194,5 +196,7 @@ int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 		err = replace_disk(node, cfg, accept == DSTB_ACCEPT_ANY, effect, extack);
 	if (err)
 		dstb_node_restore(node, &memo);
+	else if (accept != DSTB_ACCEPT_OWN && !effect->dry_run)
+		err = dstb_commit_check_stored(&vol->set, extack);
 	return err;
 }

@@ -364,6 +364,45 @@ alone() {
 }
 held() { [ "$(node_field v 1 in_flight)" -gt 0 ]; }
 
+not_stored() {
+	local said
+	! said=$("$@" 2>&1) && [[ $said == *"not stored yet"* ]]
+}
+# loses_quorum COMMAND...: nodes 0 and 1 of v go away just before the commit of that command, and then return
+loses_quorum() {
+	local command
+	window commit_before_ms
+	background not_stored "$@"
+	command=$background
+	in_window
+	dstctl export remove --force a
+	dstctl export remove --force b
+	let_go
+	wait "$command"
+	exported a /dev/a
+	exported b /dev/b
+	in_sync v
+}
+
+@test "add, replace and remove report no success if the quorum is lost before their commit" {
+	local name
+	policies mirror
+	for name in a b c d e; do disk $name 16 > /dev/null; done
+	exported a /dev/a
+	exported b /dev/b
+	volume v --policy mirror dst://127.0.0.1/a dst://127.0.0.1/b /dev/c --grace 60
+	quiet v
+	loses_quorum dstctl node add v /dev/d
+	dstctl node suspend v 3
+	sleep 2
+	loses_quorum dstctl node remove v 3
+	dstctl node suspend v 2
+	sleep 2
+	loses_quorum dstctl node replace v 2 /dev/e
+	volume_is v nr_nodes 3
+	node_is v 2 where /dev/e
+}
+
 @test "a forced stop works while a node is being added" {
 	mirrored 32
 	fault commit_before_ms 2000
