@@ -97,6 +97,7 @@ void bay_fill(unsigned int disk)
 	}
 	say("    disk %u, in machine %u: %s", disk, bay->machine, bay->model->name);
 	disk_command(disk, "add %llu 0", bay->sectors);
+	bay->filled_at = now();
 	disk_command(disk, "delay 500 5000");
 	model_apply(bay->model, disk);
 	if (bay->model->chunk)

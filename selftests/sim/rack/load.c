@@ -223,7 +223,7 @@ void load_discard(u64 offset, u64 bytes)
 	load_is_idle = was_idle;
 }
 
-/* Returns false if a cell of this MiB may fail, or may hold anything. */
+/* Returns false if a cell of this MiB may fail. */
 static bool mask_cells(u64 offset, char *buf)
 {
 	struct cell *cell;
@@ -231,7 +231,7 @@ static bool mask_cells(u64 offset, char *buf)
 	for_each_cell(cell) {
 		if (cell_offset(cell) / MIB != offset / MIB)
 			continue;
-		if (cell->anything || cell->spoiled)
+		if (cell->spoiled)
 			return false;
 		if (buf)
 			memset(buf + cell_offset(cell) % MIB, 0, CELL_BYTES);

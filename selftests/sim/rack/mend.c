@@ -95,7 +95,6 @@ bool dstctl_or_discard(bool agree, const char *format, ...)
 	vsnprintf(line, sizeof(line), format, args);
 	va_end(args);
 	truth_disturb();
-	truth_forget();
 	done = dstctl(0, "%s", line);
 	if (!done && agree && dstctl_said("--discard")) {
 		has_word = true;
@@ -120,7 +119,6 @@ void disk_renew(unsigned int disk)
 void rack_stop(bool force)
 {
 	truth_survey(false);
-	truth_forget();
 	faults.sure = 0;
 	truth_disturb();
 	if (!force)
@@ -192,12 +190,12 @@ static void read_all(void)
 }
 
 /* Returns true if some extent has a holder that lives, and must not be lost. */
-static bool has_remains(const struct view *before)
+static bool has_remains(void)
 {
 	unsigned int e;
 
-	for (e = 0; e < before->nr_extents; e++)
-		if (before->places[e].holders & ~faults.dead && !fates[e].may_be_lost)
+	for (e = 0; e < view.nr_extents; e++)
+		if (view.places[e].holders & ~faults.dead && !fates[e].may_be_lost)
 			return true;
 	return false;
 }
@@ -205,26 +203,21 @@ static bool has_remains(const struct view *before)
 /* Returns false if nothing is left of the volume. */
 static bool give_dead_up(bool stopped)
 {
-	static struct view before;
-
 	truth_survey(false);
-	before = view;
-	truth_rescue(&before);
-	truth_forget();
+	truth_rescue();
 	if (stopped)
 		rack_stop(true);
 	faults.sure = 0;
-	has_word = true;
 	truth_disturb();
 	if (stopped ? !rack_assemble(" --rescue") : !dstctl(0, "volume assemble v --rescue")) {
-		if (has_remains(&before))
+		if (has_remains())
 			finding("--rescue fails, although disks %#x are left",
-				before.members & ~faults.dead);
+				view.members & ~faults.dead);
 		if (!stopped)
 			rack_stop(true);
 		return false;
 	}
-	truth_survey(true);
+	truth_survey(false);
 	has_word = false;
 	demand_nodes();
 	read_all();
@@ -317,7 +310,7 @@ static void rewrite_damage(void)
 
 	load_drain();
 	for_each_cell(cell)
-		if (cell->spoiled || cell->garbled || cell->ruined || cell->anything)
+		if (cell->spoiled || cell->garbled || cell->ruined)
 			load_request(cell, true);
 	load_drain();
 }

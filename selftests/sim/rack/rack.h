@@ -43,6 +43,7 @@ struct bay {
 	u64 sectors;
 	const struct model *model;
 	int contents; /* simdisk's file */
+	double filled_at;
 };
 
 struct rack {
@@ -125,11 +126,11 @@ extern struct faults faults;
 struct cell {
 	unsigned int extent;
 	u64 within; /* bytes from the start of the extent */
-	/* It may hold the versions from @oldest to @newest, and what the next two allow. */
+	/* It may hold the versions from @oldest to @newest, and zeroes if that is set. */
 	unsigned int oldest;
 	unsigned int newest;
 	bool zeroes;
-	bool anything;
+	double filled_at; /* since when it can't hold zeroes */
 	/* Since its last write: */
 	bool spoiled; /* a copy has got a bad sector */
 	bool garbled; /* a copy has changed silently */
@@ -137,9 +138,9 @@ struct cell {
 	bool latent; /* at the last look, a holder had a bad sector that nothing had read */
 	bool ruined; /* no holder has it, and DST is not to blame */
 	bool stranded; /* no holder in sync had it at some time */
-	bool forgotten; /* DST need not know which holder has it: docs/user/limits.md */
+	bool forgotten; /* its region was written, so DST can't know that a holder has it */
 	bool cold; /* the load leaves it alone */
-	bool was_spoiled; /* ever */
+	bool was_garbled; /* ever */
 	bool busy; /* it has a request */
 };
 
@@ -183,10 +184,8 @@ unsigned int cell_keepers(const struct cell *cell, unsigned int disks);
 void truth_survey(bool excused);
 /* The same for the extents that have other holders or damage. Call this often. */
 void truth_watch(void);
-/* DST may forget on which copies a resync has passed lost sectors. */
-void truth_forget(void);
-/* --rescue has given the dead disks up. @before is the view from before that. */
-void truth_rescue(const struct view *before);
+/* --rescue is about to give the dead disks up. */
+void truth_rescue(void);
 /* volume clear has made the lost extents unwritten. */
 void truth_clear(void);
 

@@ -113,12 +113,12 @@ static void machine_leaves(u64 *random, unsigned int id)
 	rack_cut(rack.bays[disk].machine, true);
 }
 
-static void disk_dies(u64 *random, unsigned int id)
+static void kill_one(u64 *random, unsigned int id, unsigned int among)
 {
 	unsigned int disk;
 
 	/* A new disk may have no superblock yet, so one of the others must be left. */
-	if (!draw_victim(random, ~0U, &disk) ||
+	if (!draw_victim(random, among, &disk) ||
 	    !(view.members & ~faults.dead & ~faults.unfinished & ~view.leaving & ~BIT(disk)))
 		return;
 	say("%u: disk %u dies", id, disk);
@@ -126,6 +126,11 @@ static void disk_dies(u64 *random, unsigned int id)
 	faults.dead |= BIT(disk);
 	truth_survey(true);
 	switch_off(random, disk);
+}
+
+static void disk_dies(u64 *random, unsigned int id)
+{
+	kill_one(random, id, ~0U);
 }
 
 static void fault_ends(u64 *random, unsigned int id)
@@ -151,7 +156,6 @@ static void sector_goes_bad(u64 *random, unsigned int id)
 	disk_command(disk, "bad %llu %u", cell_sector(cell, disk) + first,
 		     1 + draw(random, CELL_SECTORS - first));
 	cell->spoiled = true;
-	cell->was_spoiled = true;
 	cell->cold = draw(random, 4);
 	truth_survey(true);
 }
@@ -166,6 +170,7 @@ static void data_changes(u64 *random, unsigned int id)
 	say("%u: %s changes silently on disk %u", id, cell_name(cell), disk);
 	disk_command(disk, "garble %llu", cell_sector(cell, disk));
 	cell->garbled = true;
+	cell->was_garbled = true;
 	cell->reported = false;
 	cell->cold = true;
 	truth_survey(true);
@@ -455,6 +460,48 @@ static void run_step(u64 seed, unsigned int id)
 	has_word &= view.info.moving;
 }
 
+static void slow_resync(unsigned int ms)
+{
+	shell("for f in /sys/kernel/debug/dst/faults/*/region_ms; do echo %u > $f; done", ms);
+}
+
+/* Returns the disks in sync that share an extent with one that is not. */
+static unsigned int sources(void)
+{
+	unsigned int found = 0, e;
+
+	for (e = 0; e < view.nr_extents; e++)
+		if (view.places[e].holders & ~view.in_sync & ~faults.dead)
+			found |= view.places[e].holders & view.in_sync;
+	return found;
+}
+
+/* Leaves --rescue only bad choices: old copies, new disks, and those in the middle of a resync. */
+static void source_dies(u64 seed, unsigned int id)
+{
+	u64 random = random_start(seed, 10000 + id);
+	unsigned int n;
+
+	if (view.info.copies < 2 || draw(&random, 2))
+		return;
+	load_is_idle = false;
+	for (n = draw(&random, view.info.copies); n; n--) {
+		disk_leaves(&random, id);
+		load_run(45);
+	}
+	if (!draw(&random, 3))
+		sector_goes_bad(&random, id);
+	slow_resync(300);
+	if (draw(&random, 2))
+		fault_ends(&random, id);
+	if (draw(&random, 2))
+		node_replaced(&random, id);
+	load_run(draw(&random, 2000) / 1000.0);
+	for (n = 1 + draw(&random, view.info.copies - 1); n; n--)
+		kill_one(&random, id, sources());
+	slow_resync(0);
+}
+
 static void begin(u64 seed)
 {
 	u64 random = random_start(seed, 1102);
@@ -505,6 +552,8 @@ void rack_run(u64 seed, unsigned int rounds, const char *without)
 		for (id = round * 100; id < round * 100 + nr; id++)
 			if (!listed(without, id))
 				run_step(seed, id);
+		if (!listed(without, id))
+			source_dies(seed, id);
 		is_left = rack_mend(random);
 		kernel_check();
 		say("round %u: good", round);

@@ -97,7 +97,7 @@ const char *cell_name(const struct cell *cell)
 
 bool cell_has_data(const struct cell *cell)
 {
-	return !cell->zeroes && !cell->anything;
+	return !cell->zeroes;
 }
 
 void cell_begin_write(struct cell *cell, void *buf)
@@ -120,7 +120,8 @@ void cell_renew(struct cell *cell, bool zeroes)
 		.oldest = cell->newest + zeroes,
 		.newest = cell->newest,
 		.zeroes = zeroes,
-		.was_spoiled = cell->was_spoiled,
+		.was_garbled = cell->was_garbled,
+		.filled_at = cell->zeroes ? now() : cell->filled_at,
 	};
 }
 
@@ -138,7 +139,7 @@ const char *cell_judge(const struct cell *cell, const void *buf, bool allow_garb
 	char found[160];
 	unsigned int i;
 
-	for (i = 0; i < CELL_SECTORS && !cell->anything; i++) {
+	for (i = 0; i < CELL_SECTORS; i++) {
 		sector_read(buf + i * SECTOR_SIZE, &content);
 		if (content.kind == KIND_ZERO ? cell->zeroes :
 		    is_own(cell, i, &content) && content.key.seq >= cell->oldest &&
@@ -296,27 +297,22 @@ void truth_watch(void)
 			survey_cell(cell, false);
 }
 
-void truth_forget(void)
-{
-	struct cell *cell;
-
-	for_each_cell(cell)
-		cell->forgotten |= cell->spoiled;
-}
-
 /* ---- --rescue ---- */
 
-/* The cell may go back to what this old copy has. Returns true if that is data of the cell. */
-static bool accept_copy(struct cell *cell, unsigned int disk, u64 sector)
+/*
+ * The cell may go back to the writes that this old copy has. Returns true if it has any. In place
+ * of anything else it must read as zeroes, and only with @may_lack.
+ */
+static bool accept_copy(struct cell *cell, unsigned int disk, bool may_lack)
 {
 	u64 buf[CELL_BYTES / sizeof(u64)];
 	struct content content;
 	bool has_data = false;
 	unsigned int i;
 
-	if (peek(disk, sector, buf)) {
+	if (peek(disk, cell_sector(cell, disk), buf)) {
 		cell->spoiled = true;
-		cell->ruined = true;
+		cell->stranded = true;
 		return false;
 	}
 	for (i = 0; i < CELL_SECTORS; i++) {
@@ -325,42 +321,54 @@ static bool accept_copy(struct cell *cell, unsigned int disk, u64 sector)
 			has_data = true;
 			if (content.key.seq < cell->oldest)
 				cell->oldest = (unsigned int)content.key.seq;
-		} else if (content.kind == KIND_TORN) {
+		} else if (!i && cell->was_garbled && content.kind >= KIND_TORN) {
 			cell->garbled = true;
 		} else {
-			/* The copy has never got this cell. See docs/user/limits.md for the two. */
-			cell->zeroes = true;
-			cell->anything |= cell->was_spoiled || faults.unfinished & BIT(disk);
+			cell->zeroes |= may_lack;
 		}
 	}
 	return has_data;
 }
 
-void truth_rescue(const struct view *before)
+/*
+ * A copy may have missed the first write of a cell. A new disk that lacks older data is no copy. It
+ * counts only if it is the last holder, and may have got another piece of the extent.
+ */
+static bool may_lack(const struct cell *cell, unsigned int disk, unsigned int left)
 {
-	unsigned int e, i, disk;
+	if (!(faults.unfinished & BIT(disk)))
+		return true;
+	if (left & ~faults.unfinished)
+		return false;
+	return rack.extent_size > MIB || cell->filled_at >= rack.bays[disk].filled_at;
+}
 
-	for (e = 0; e < before->nr_extents; e++) {
-		const struct place *place = &before->places[e];
-		unsigned int left = place->holders & ~faults.dead;
-		struct fate *fate = &fates[e];
-		bool has_data = false;
+static void rescue_extent(unsigned int e, unsigned int left)
+{
+	struct fate *fate = &fates[e];
+	bool has_data = false;
+	unsigned int disk;
+	struct cell *cell;
 
-		if (left & before->in_sync)
-			continue;
-		for_each_disk(disk, left) {
-			for (i = 0; i < CELLS; i++) {
-				struct cell *cell = &fate->cells[i];
-				u64 sector = place->sectors[disk] + (cell->within >> SECTOR_SHIFT);
+	for (cell = fate->cells; cell < fate->cells + CELLS; cell++) {
+		for_each_disk(disk, left)
+			has_data |= accept_copy(cell, disk, may_lack(cell, disk, left)) &&
+				    !(faults.unfinished & BIT(disk));
+		cell->ruined &= !is_kept(cell);
+	}
+	fate->may_be_lost = !has_data && (fate->touched || view.places[e].begins_written);
+	say("    extent %u has no copy in sync, and old ones on disks %#x%s", e, left,
+	    fate->may_be_lost ? "; it may be lost" : "");
+}
 
-				has_data |= accept_copy(cell, disk, sector) &&
-					    !(faults.unfinished & BIT(disk));
-				cell->ruined &= cell->spoiled;
-			}
-		}
-		fate->may_be_lost = !has_data && (fate->touched || place->begins_written);
-		say("    extent %u has no copy in sync, and old ones on disks %#x%s", e, left,
-		    fate->may_be_lost ? "; it may be lost" : "");
+void truth_rescue(void)
+{
+	unsigned int left, e;
+
+	for (e = 0; e < view.nr_extents; e++) {
+		left = view.places[e].holders & ~faults.dead;
+		if (!(left & view.in_sync))
+			rescue_extent(e, left);
 	}
 }
 
