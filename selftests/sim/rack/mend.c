@@ -336,7 +336,7 @@ static void check_holders(void)
 
 bool rack_mend(u64 random)
 {
-	unsigned int dead = view.members & faults.dead, disk;
+	unsigned int dead = view.members & faults.dead, left, disk;
 
 	say("the operator ends all faults; disks %#x are dead", dead);
 	load_is_idle = true;
@@ -355,7 +355,9 @@ bool rack_mend(u64 random)
 	demand_stranded();
 	read_all();
 	dead |= view.members & faults.dead;
-	for_each_disk(disk, dead) {
+	/* Dead members first: with their votes missing, a larger table may have no quorum. */
+	for (left = dead; left; left &= ~BIT(disk)) {
+		disk = (unsigned int)__builtin_ctz(left & view.members ?: left);
 		if (faults.dead & BIT(disk))
 			replace_dead(disk, dead);
 		demand_nodes();
