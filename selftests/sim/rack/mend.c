@@ -336,7 +336,7 @@ static void check_holders(void)
 
 bool rack_mend(u64 random)
 {
-	unsigned int dead = view.members & faults.dead, left, disk;
+	unsigned int dead = view.members & faults.dead, disk;
 
 	say("the operator ends all faults; disks %#x are dead", dead);
 	load_is_idle = true;
@@ -355,9 +355,7 @@ bool rack_mend(u64 random)
 	demand_stranded();
 	read_all();
 	dead |= view.members & faults.dead;
-	/* Dead members first: with their votes missing, a larger table may have no quorum. */
-	for (left = dead; left; left &= ~BIT(disk)) {
-		disk = (unsigned int)__builtin_ctz(left & view.members ?: left);
+	for_each_disk(disk, dead) {
 		if (faults.dead & BIT(disk))
 			replace_dead(disk, dead);
 		demand_nodes();
