@@ -355,7 +355,7 @@ static int clear_lost(struct dstb_volume *vol, struct netlink_ext_ack *extack)
 }
 
 /**
- * dstb_volume_clear() - confirm a loss: flushes succeed again, and lost extents become unwritten
+ * dstb_volume_clear() - confirm a loss: flushes succeed again, and so do requests for lost extents
  * @vol:	the volume
  * @extack:	gets the error message
  *
