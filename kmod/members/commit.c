@@ -348,8 +348,9 @@ int dstb_commit_check_votes(struct dstb_node_set *set, const struct dstb_node *l
 	if (!missing)
 		return 0;
 	return dstb_error(extack, -EAGAIN,
-			  "no quorum: %u of the %snodes are connected, %u are needed", votes,
-			  leaving ? "other " : "", votes + missing);
+			  "no quorum: %u of the %snodes are connected, %u are needed%s", votes,
+			  leaving ? "other " : "", votes + missing,
+			  leaving ? "" : ". First bring a missing node back, or replace it");
 }
 
 /**

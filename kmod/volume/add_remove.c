@@ -60,7 +60,8 @@ static int check_volume(struct dstb_volume *vol, const struct dstb_node *leaving
 	quorum = vol->path.quorum && (abandoned || !vol->set.core->forced);
 	spin_unlock_irq(&vol->path.lock);
 	if (!quorum)
-		return dstb_error(extack, -EAGAIN, "volume '%s' has no quorum",
+		return dstb_error(extack, -EAGAIN,
+				  "volume '%s' has no quorum. First bring a missing node back, or replace it",
 				  vol->set.client.name);
 	return 0;
 }

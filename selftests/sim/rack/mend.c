@@ -270,6 +270,14 @@ static void replace_dead(unsigned int disk, unsigned int dead)
 	finding("disk %u is dead, and no new disk is accepted for it", disk);
 }
 
+/* With only half of the votes, a larger table would have no quorum. So a member comes first then. */
+static unsigned int next_to_replace(unsigned int left)
+{
+	if (2 * count(view.members & ~faults.dead) <= count(view.members) && left & view.members)
+		left &= view.members;
+	return (unsigned int)__builtin_ctz(left);
+}
+
 static bool has_all_copies(void)
 {
 	unsigned int e;
@@ -336,7 +344,7 @@ static void check_holders(void)
 
 bool rack_mend(u64 random)
 {
-	unsigned int dead = view.members & faults.dead, disk;
+	unsigned int dead = view.members & faults.dead, left, disk;
 
 	say("the operator ends all faults; disks %#x are dead", dead);
 	load_is_idle = true;
@@ -355,7 +363,8 @@ bool rack_mend(u64 random)
 	demand_stranded();
 	read_all();
 	dead |= view.members & faults.dead;
-	for_each_disk(disk, dead) {
+	for (left = dead; left; left &= ~BIT(disk)) {
+		disk = next_to_replace(left);
 		if (faults.dead & BIT(disk))
 			replace_dead(disk, dead);
 		demand_nodes();
