@@ -15,7 +15,8 @@
 #define MAX_SECTORS	(8ULL << (60 - 9)) /* 8 EiB: no block device has more */
 #define MODES		(DST_DISK_POLICY_VOTES | DST_DISK_MOVING | DST_DISK_MOVES_PAUSED)
 /* flags of a node */
-#define NOT_IN_RECORD	(DST_DISK_NODE_LEAVING | DST_DISK_NODE_ASYNC | DST_DISK_NODE_EXCUSED)
+#define NOT_IN_RECORD	(DST_DISK_NODE_LEAVING | DST_DISK_NODE_ASYNC | DST_DISK_NODE_EXCUSED | \
+			 DST_DISK_NODE_BLANK)
 #define MAX_WEIGHT	1000000 /* the limit of netlink, on which policies rely */
 
 /* dstb_disk_pick() compares the address, to tell this result from damage. */
@@ -92,9 +93,9 @@ static void put_node(struct dst_disk_node *disk, const struct dstb_super_node *n
 	disk->zone = cpu_to_le32(node->zone);
 	disk->flags = cpu_to_le16((node->leaving ? DST_DISK_NODE_LEAVING : 0) |
 				  (node->excused ? DST_DISK_NODE_EXCUSED : 0) |
+				  (node->blank ? DST_DISK_NODE_BLANK : 0) |
 				  (node->async ? DST_DISK_NODE_ASYNC : 0));
 	disk->outdated = cpu_to_le32(node->outdated);
-	disk->blank = cpu_to_le32(node->blank);
 	disk->location = node->location;
 }
 
@@ -119,6 +120,7 @@ static void put_map(struct dst_disk_super *disk, const struct dstb_super *super)
 	disk->map.nr_extents = cpu_to_le32(geo->nr_extents);
 	disk->map.crc = cpu_to_le32(super->map_crc);
 	disk->map.side = cpu_to_le32(super->map_side);
+	disk->flags |= cpu_to_le32(super->inventory ? DST_DISK_INVENTORY : 0);
 	disk->map.extent_shift = cpu_to_le32(geo->shift);
 	disk->map.width = cpu_to_le32(geo->width);
 	disk->map.columns = cpu_to_le32(geo->columns);
@@ -259,7 +261,7 @@ static const char *check_unused(const struct dst_disk_super *disk)
 {
 	u32 nr_nodes = le32_to_cpu(disk->nr_nodes), nr_params = le32_to_cpu(disk->nr_params), i;
 
-	if (le32_to_cpu(disk->flags) & ~DST_DISK_CLEAN ||
+	if (le32_to_cpu(disk->flags) & ~(DST_DISK_CLEAN | DST_DISK_INVENTORY) ||
 	    le32_to_cpu(disk->mode) & ~(DST_DISK_SHARED | MODES))
 		return "unknown flag";
 	if (disk->reserved || disk->primary.reserved)
@@ -291,7 +293,7 @@ static void get_node(struct dstb_super_node *node, const struct dst_disk_node *d
 	node->weight = le32_to_cpu(disk->weight);
 	node->zone = le32_to_cpu(disk->zone);
 	node->outdated = le32_to_cpu(disk->outdated);
-	node->blank = le32_to_cpu(disk->blank);
+	node->blank = le16_to_cpu(disk->flags) & DST_DISK_NODE_BLANK;
 	node->leaving = le16_to_cpu(disk->flags) & DST_DISK_NODE_LEAVING;
 	node->excused = le16_to_cpu(disk->flags) & DST_DISK_NODE_EXCUSED;
 	node->async = le16_to_cpu(disk->flags) & DST_DISK_NODE_ASYNC;
@@ -325,6 +327,7 @@ static void get_map(struct dstb_super *super, const struct dst_disk_super *disk)
 	geo->nr_extents = le32_to_cpu(disk->map.nr_extents);
 	super->map_crc = le32_to_cpu(disk->map.crc);
 	super->map_side = le32_to_cpu(disk->map.side);
+	super->inventory = le32_to_cpu(disk->flags) & DST_DISK_INVENTORY;
 	geo->shift = get_small(disk->map.extent_shift, 64);
 	geo->width = get_small(disk->map.width, DST_DISK_MAX_WIDTH);
 	geo->columns = get_small(disk->map.columns, DST_DISK_MAX_NODES);
@@ -341,7 +344,7 @@ static void get_label(struct dstb_label *label, const struct dst_disk_super *dis
 	label->promised = le64_to_cpu(disk->promised);
 	label->stamp = DSTB_NO_STAMP;
 	record->gen = get_gen(disk->gen);
-	record->flags = le32_to_cpu(disk->flags);
+	record->flags = le32_to_cpu(disk->flags) & DST_DISK_CLEAN;
 	record->nr = le32_to_cpu(disk->nr_nodes);
 	record->nr_before = le32_to_cpu(disk->nr_before);
 	for (i = 0; i < DST_DISK_FORKS; i++) {

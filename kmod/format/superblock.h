@@ -14,7 +14,7 @@ struct dstb_super_node {
 	u32 weight;
 	u32 zone;
 	u32 outdated;			/* see struct dst_disk_node */
-	u32 blank;			/* likewise */
+	bool blank;			/* DST_DISK_NODE_BLANK */
 	bool leaving;			/* DST_DISK_NODE_LEAVING */
 	bool async;			/* DST_DISK_NODE_ASYNC */
 	bool excused;			/* DST_DISK_NODE_EXCUSED */
@@ -57,6 +57,7 @@ struct dstb_super {
 	struct dstb_geometry geo;
 	u32 map_crc;
 	u32 map_side;
+	bool inventory;			/* DST_DISK_INVENTORY */
 	char policy[16];
 	u32 failover_ms;
 	bool shared;

@@ -177,6 +177,28 @@ u32 dstb_geometry_bitmap_sector(const struct dstb_geometry *geo)
 				      DST_DISK_BITMAP_SECTOR;
 }
 
+/* Returns how many extents a volume can have if its map is narrow. */
+static u32 most_extents(const struct dstb_geometry *geo)
+{
+	return geo->data_offset == DST_DISK_META_SECTORS ? SMALL_LIMIT >> MIN_SHIFT :
+							   planned_extents(geo);
+}
+
+/**
+ * dstb_geometry_inventory_sector() - find the inventory on a disk
+ * @geo:	the shape of the volume
+ *
+ * Return: its first sector.
+ */
+u32 dstb_geometry_inventory_sector(const struct dstb_geometry *geo)
+{
+	u32 end = has_huge_bitmap(geo) ? dstb_geometry_bitmap_sector(geo) : geo->data_offset;
+
+	if (geo->data_offset == DST_DISK_META_SECTORS)
+		end = DST_DISK_MAP_SECTOR;
+	return end - 8 * (2 + most_extents(geo) / DST_DISK_INVENTORY_EXTENTS);
+}
+
 /**
  * dstb_geometry_max_granules() - measure the room for the map
  * @geo:	the shape of the volume
@@ -185,7 +207,8 @@ u32 dstb_geometry_bitmap_sector(const struct dstb_geometry *geo)
  */
 u32 dstb_geometry_max_granules(const struct dstb_geometry *geo)
 {
-	u32 end = has_huge_bitmap(geo) ? dstb_geometry_bitmap_sector(geo) : geo->data_offset;
+	u32 end = geo->data_offset == DST_DISK_META_SECTORS ? geo->data_offset :
+							      dstb_geometry_inventory_sector(geo);
 
 	return (end - DST_DISK_MAP_SECTOR) / (2 * DST_DISK_MAP_GRANULE);
 }
@@ -199,11 +222,9 @@ u32 dstb_geometry_max_granules(const struct dstb_geometry *geo)
 u32 dstb_geometry_max_extents(const struct dstb_geometry *geo)
 {
 	u32 fit = dstb_geometry_max_granules(geo) * DSTB_MAP_GRANULE / dstb_entries_bytes(geo, 1);
-	u32 limit = geo->data_offset == DST_DISK_META_SECTORS ? SMALL_LIMIT >> MIN_SHIFT :
-								planned_extents(geo);
 
-	if (fit > limit)
-		fit = limit;
+	if (fit > most_extents(geo))
+		fit = most_extents(geo);
 	return fit - fit % geo->columns;
 }
 

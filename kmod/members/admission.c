@@ -9,7 +9,7 @@
 #include <linux/netlink.h>
 #include <linux/slab.h>
 
-#include "members/members.h"
+#include "members/inventory.h"
 
 #define EVIDENCE_MS	(2 * DST_WIRE_DEAD_MS) /* longest wait until a node is given up */
 
@@ -18,6 +18,7 @@ struct admission {
 	struct dstb_node *node;
 	const struct dstb_label *label; /* from its superblock; NULL if its data does not count */
 	const struct dstb_super *super; /* NULL if it has none */
+	struct dstb_inventory *inventory; /* NULL if it has needed none */
 	bool discard; /* result of arbitrate() */
 	enum dstb_open_mode next; /* how to open it for a second inspection, if that must follow */
 };
@@ -53,9 +54,14 @@ enum dstb_doubt dstb_admit_instance(struct dstb_node *node)
 	return dstb_node_is_unflushed(node) ? DSTB_DOUBT_CACHE_LOST : DSTB_DOUBT_RESTARTED;
 }
 
+static bool needs_inventory(const struct admission *a)
+{
+	return a->label && !a->inventory && !a->node->config.witness && !dstb_node_in_sync(a->node);
+}
+
 static void link_up(void *arg)
 {
-	const struct admission *a = arg;
+	struct admission *a = arg;
 	struct dstb_node *node = a->node;
 	struct dstb_node_set *set = node->set;
 	u64 instance = node->disk.instance;
@@ -65,7 +71,7 @@ static void link_up(void *arg)
 	/* Nothing of the old backlog may follow the new link. */
 	dstb_backlog_exit(node);
 	spin_lock_irq(&set->lock);
-	up = dstb_life_is_returning(node) && !dstb_node_is_breaking(node) &&
+	up = dstb_life_is_returning(node) && !dstb_node_is_breaking(node) && !needs_inventory(a) &&
 	     dstb_core_link_up(set->core, node->index, a->label, doubt);
 	if (up)
 		dstb_trail_link_up(node);
@@ -73,7 +79,8 @@ static void link_up(void *arg)
 	spin_unlock_irq(&set->lock);
 	if (up) {
 		if (!a->label)
-			WRITE_ONCE(node->sync.blank, 1);
+			WRITE_ONCE(node->sync.blank, true);
+		dstb_inventory_set(node, no_free_ptr(a->inventory));
 		node->disk.super_seq = a->super ? a->super->sequence : 0;
 		dstb_map_io_found(node, a->label ? a->super : NULL);
 		dstb_locations_update(dstb_members_of(set));
@@ -258,6 +265,24 @@ static void fence(struct dstb_node *node, u64 theirs)
 	dstb_member_fence(dstb_members_of(node->set), reason);
 }
 
+static void enter(struct admission *a, const struct dstb_super *theirs)
+{
+	struct dstb_node *node = a->node;
+	int err;
+
+	a->super = theirs;
+	dstb_map_io_compare(node);
+	err = needs_inventory(a) ? dstb_inventory_read(node, theirs, &a->inventory) : 0;
+	if (err) {
+		dstb_join_failed(node, err);
+		return;
+	}
+	WRITE_ONCE(node->life->entering, true);
+	dstb_meta_call(&node->set->meta_wq, link_up, a);
+	WRITE_ONCE(node->life->entering, false);
+	kvfree(a->inventory);
+}
+
 static void admit_member(struct admission *a, struct dstb_super *theirs)
 {
 	struct dstb_node *node = a->node;
@@ -285,11 +310,7 @@ static void admit_member(struct admission *a, struct dstb_super *theirs)
 		reject(node, DST_REJECTION_WRONG_DISK,
 		       "the disk is an old copy, and no other node has its data. Attach the current disk");
 	} else if (is_writable(a, theirs)) {
-		a->super = theirs;
-		dstb_map_io_compare(node);
-		WRITE_ONCE(node->life->entering, true);
-		dstb_meta_call(&set->meta_wq, link_up, a);
-		WRITE_ONCE(node->life->entering, false);
+		enter(a, theirs);
 	}
 }
 

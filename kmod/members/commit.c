@@ -5,7 +5,7 @@
  */
 #include <linux/timekeeping.h>
 
-#include "members/members.h"
+#include "members/inventory.h"
 
 #define RETRY	HZ	/* delay after a failed write, or without a quorum */
 
@@ -60,14 +60,15 @@ static void note_async(struct dstb_members *members)
 	}
 }
 
-/* Notes how far the first resync of each new disk has got. A rescue needs that. */
+/* Notes which disks are new. A rescue needs that. */
 static void note_blank(struct dstb_members *members)
 {
-	u32 blank, i;
+	bool blank;
+	u32 i;
 
 	for (i = 0; i < members->set->nr_data; i++) {
 		blank = READ_ONCE(members->set->nodes[i]->sync.blank);
-		members->amended |= blank && members->super->nodes[i].blank != blank;
+		members->amended |= blank && !members->super->nodes[i].blank;
 		members->super->nodes[i].blank = blank;
 	}
 }
@@ -238,6 +239,7 @@ static bool commit_round(struct dstb_members *members)
 
 	if (policy_agrees(members))
 		propose(members);
+	dstb_inventory_keep(members);
 	progress = write_superblocks(members);
 	committed = count(members);
 	/* An entry that no record ever had goes without a new record. */
@@ -492,6 +494,7 @@ void dstb_commit_clean(struct dstb_members *members)
 	bool clean;
 
 	end_trailing(members);
+	dstb_inventory_work_fn(members);
 	dstb_map_io_refresh(members);
 	if (dstb_write_intent_clean_now(wi) || !dstb_write_intent_flush(wi, NULL) ||
 	    !bitmap_empty(wi->unclean, wi->nr_regions))

@@ -76,8 +76,6 @@ static int begin_resync(struct dstb_node *node, bool full)
 	for_each_set_bit(nr, node->sync.lacks, wi->nr_regions)
 		if (!dstb_region_is_on(wi, nr, node))
 			clear_bit(nr, node->sync.lacks);
-	if (full && READ_ONCE(node->sync.blank))
-		WRITE_ONCE(node->sync.blank, 1);
 	node->sync.total = bitmap_weight(node->sync.lacks, wi->nr_regions);
 	node->sync.done = 0;
 	WRITE_ONCE(node->sync.same, 0);
@@ -168,7 +166,7 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
 			  (u64)node->sync.total << (members->wi->shift - DST_DISK_MIN_REGION));
 	/* A rescue has accepted what its disk has. */
 	if (!resync)
-		WRITE_ONCE(node->sync.blank, 0);
+		WRITE_ONCE(node->sync.blank, false);
 	spin_lock_irq(&members->set->lock);
 	/* A region that is being copied just now does not count for this node. */
 	dstb_node_invalidate_reads(node);
@@ -308,7 +306,7 @@ void dstb_member_synced(struct dstb_node *node)
 	spin_unlock_irq(&members->set->lock);
 	if (!ok && !news)
 		return;
-	WRITE_ONCE(node->sync.blank, 0);
+	WRITE_ONCE(node->sync.blank, false);
 	dstb_nodes_kick_commit(members->set);
 	dstb_write_intent_sweep(members->wi);
 	dstb_nodes_retry_reads(members->set);

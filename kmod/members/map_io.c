@@ -14,7 +14,7 @@
 #include <linux/vmalloc.h>
 
 #include "members/area.h"
-#include "members/members.h"
+#include "members/inventory.h"
 
 #define BATCH		64U	/* granules in flight */
 #define MIN_GROUPED	65536U	/* a map with so many extents has its groups behind its granules */
@@ -344,9 +344,14 @@ static bool is_blank(const struct dstb_node *node)
  */
 void dstb_map_io_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr)
 {
+	u32 i;
+
 	write_sides(members, mios, nr, lacks_latest, true);
-	/* A thin disk must give both sides their space before data takes it. */
+	/* A thin disk must give all metadata its space before data takes it. */
 	write_sides(members, mios, nr, is_blank, false);
+	for (i = 0; i < nr; i++)
+		if (is_blank(mios[i].node) && !mios[i].node->sync.inventory && !mios[i].status)
+			dstb_inventory_reserve(mios[i].node, 0, members->set->map.geo.nr_extents);
 }
 
 /* Notes the result of a write of the latest record, after dstb_map_io_write() has succeeded. */
@@ -420,7 +425,7 @@ int dstb_map_io_reserve(struct dstb_node *node, const struct dstb_geometry *geo)
 					       len >> SECTOR_SHIFT, members->super_bufs);
 		}
 	}
-	return err;
+	return err ?: dstb_inventory_reserve(node, node->set->map.geo.nr_extents, geo->nr_extents);
 }
 
 /* Call dstb_map_io_exit() also after a failure. */

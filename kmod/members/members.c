@@ -2,7 +2,7 @@
 /*
  * Starts and stops the membership of a volume, and sets the callbacks of the lower layers.
  */
-#include "members/members.h"
+#include "members/inventory.h"
 
 /**
  * dstb_member_init() - prepare the membership of a volume
@@ -17,6 +17,8 @@ int dstb_member_init(struct dstb_members *members)
 			    members);
 	dstb_meta_work_init(&members->trail_work, &members->set->meta_wq, dstb_trail_work_fn,
 			    members);
+	dstb_meta_work_init(&members->inventory_work, &members->set->meta_wq,
+			    dstb_inventory_work_fn, members);
 	INIT_DELAYED_WORK(&members->watch_work, dstb_watch_work_fn);
 	return dstb_map_io_init(members) ?: dstb_super_init(members);
 }
@@ -123,6 +125,7 @@ void dstb_member_stop(struct dstb_members *members, bool clean)
 	dstb_meta_disable(&members->commit_work);
 	dstb_meta_disable(&members->trail_work);
 	dstb_meta_disable(&members->map_io.work);
+	dstb_meta_disable(&members->inventory_work);
 	dstb_write_intent_stop(members->wi);
 	if (clean && !members->set->client.dead)
 		dstb_commit_clean(members);

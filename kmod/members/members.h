@@ -125,6 +125,7 @@ struct dstb_map_io {
  * @map_io:	writes the extent map
  * @commit_work: runs dstb_commit() on the meta_wq
  * @trail_work:	looks after the nodes that trail, on the meta_wq
+ * @inventory_work: stores what the resyncs have brought, on the meta_wq
  * @trail_bans:	how many callers need all nodes in sync. Under set->nodes_lock
  * @generation:	index of the last committed record
  * @votes:	nodes that vote now
@@ -148,6 +149,7 @@ struct dstb_members {
 	struct dstb_map_io map_io;
 	struct dstb_meta_work commit_work;
 	struct dstb_meta_work trail_work;
+	struct dstb_meta_work inventory_work;
 	u32 trail_bans;
 	u64 generation;
 	u32 votes;

@@ -12,7 +12,7 @@
 #include <linux/string.h>
 
 #include "members/area.h"
-#include "members/members.h"
+#include "members/inventory.h"
 
 #define BATCH		8U		/* disks that are written at a time, at most */
 #define BUF_BYTES	(DSTB_SUPER_BUF_SECTORS << SECTOR_SHIFT) /* for their superblocks */
@@ -227,6 +227,7 @@ void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u
 			super->index = node->index;
 			memcpy(super->node, super->nodes[super->index].uuid, sizeof(super->node));
 			super->map_side = dstb_map_io_next_side(node);
+			super->inventory = node->sync.inventory && node->sync.inventory->stored;
 			map_status[i] = mios[i].status;
 			mios[i] = encode(node, super, members->super_bufs + i * bytes);
 			mios[i].status = map_status[i] ?: mios[i].status;

@@ -302,7 +302,8 @@ enum dstb_put_off {
  * @same:	sectors in those regions that were already equal, and were not copied
  * @wrong:	sectors in which the last scrub has found this copy to be the wrong one
  * @stamp:	jiffies when its resync began
- * @blank:	see struct dst_disk_node
+ * @inventory:	NULL, or what its disk has while it is not whole: members/inventory.c
+ * @blank:	DST_DISK_NODE_BLANK
  * @heir:	it has a rank in the recovery core. Read anywhere
  * @put_off:	enum dstb_put_off, as of its last try to join with this link. Read anywhere
  * @shunned:	jiffies at which it has last failed a write to a free slot, or 0
@@ -320,7 +321,8 @@ struct dstb_node_sync {
 	u64 same;
 	u64 wrong;
 	unsigned long stamp;
-	u32 blank;
+	struct dstb_inventory *inventory;
+	bool blank;
 	bool heir;
 	u8 put_off;
 	unsigned long shunned;

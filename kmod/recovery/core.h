@@ -289,7 +289,7 @@ struct dstb_toll {
 /**
  * struct dstb_remains - what the caller knows about the stale copies
  * @outdated:	for each member, the time since which it is outdated; 0 if it was in sync
- * @blank:	for each member, as in struct dst_disk_node
+ * @blank:	for each member, 0 unless it has DST_DISK_NODE_BLANK. Higher if it has got more
  * @pieces:	returns the pieces of @extent that member @i may have got. NULL: all
  */
 struct dstb_remains {
@@ -298,6 +298,8 @@ struct dstb_remains {
 	u32 (*pieces)(const struct dstb_remains *remains, u32 i, u32 extent);
 };
 
+u32 dstb_core_fallback(const struct dstb_core *core, const struct dstb_remains *remains,
+		       u32 extent);
 void dstb_core_forecast_rescue(const struct dstb_core *core, const struct dstb_remains *remains,
 			       struct dstb_toll *toll);
 void dstb_core_strand(struct dstb_core *core);

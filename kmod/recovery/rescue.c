@@ -68,6 +68,25 @@ static bool is_lost(const struct dstb_core *core, const struct dstb_remains *rem
 }
 
 /**
+ * dstb_core_fallback() - find the stale copy that a rescue gives to an extent
+ * @core:	the core
+ * @remains:	what the stale copies have
+ * @extent:	the extent
+ *
+ * Return: that member, or DSTB_ANY_NODE if the extent has a current copy there, or no copy at all.
+ */
+u32 dstb_core_fallback(const struct dstb_core *core, const struct dstb_remains *remains, u32 extent)
+{
+	struct dstb_extent entry;
+	bool fresh;
+	u32 best;
+
+	dstb_map_get(core->map, extent, &entry);
+	best = find_best(core, remains, &entry, &fresh);
+	return best < entry.nr && !fresh ? dstb_slot_node(entry.slots[best]) : DSTB_ANY_NODE;
+}
+
+/**
  * dstb_core_forecast_rescue() - find out what dstb_core_rescue() would cost
  * @core:	the core
  * @remains:	what the stale copies have
@@ -226,16 +245,14 @@ static void abandon(struct dstb_member *m)
 void dstb_core_rescue(struct dstb_core *core, struct dstb_map *map,
 		      const struct dstb_remains *remains)
 {
-	struct dstb_extent from, to;
 	struct takers t = {};
-	u32 extent, best, i;
-	bool fresh;
+	struct dstb_extent to;
+	u32 extent, i;
 
 	for (extent = 0; extent < map->geo.nr_extents; extent++) {
-		dstb_map_get(map, extent, &from);
-		best = find_best(core, remains, &from, &fresh);
-		if (best < from.nr && !fresh)
-			t.takes[dstb_slot_node(from.slots[best])] = true;
+		i = dstb_core_fallback(core, remains, extent);
+		if (i != DSTB_ANY_NODE)
+			t.takes[i] = true;
 	}
 	for (extent = 0; extent < map->geo.nr_extents; extent++) {
 		trim(core, remains, &t, extent, &to);

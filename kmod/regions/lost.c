@@ -133,7 +133,7 @@ static void add_keepers(struct dstb_lost_entry *entry, const struct dstb_keepers
  * @nr:		the length of @bad
  * @keepers:	what the holders have of them
  *
- * Context: process.
+ * Context: any.
  * Return: false if the list has no room for them.
  */
 bool dstb_lost_add(struct dstb_lost *lost, u64 sector, const unsigned long *bad, u32 nr,
@@ -143,7 +143,7 @@ bool dstb_lost_add(struct dstb_lost *lost, u64 sector, const unsigned long *bad,
 	bool room;
 	u32 i;
 
-	spin_lock_irq(&lost->lock);
+	guard(spinlock_irqsave)(&lost->lock);
 	room = has_room(lost, sector, bad, nr);
 	for_each_set_bit(i, bad, room ? nr : 0) {
 		entry = entry_of(lost, sector + i);
@@ -154,7 +154,6 @@ bool dstb_lost_add(struct dstb_lost *lost, u64 sector, const unsigned long *bad,
 		add_keepers(entry, keepers);
 		entry->sectors |= mask_of(entry, sector + i, 1);
 	}
-	spin_unlock_irq(&lost->lock);
 	return room;
 }
 

@@ -191,7 +191,6 @@ struct dstb_sync {
 	u32 cursor;			/* the search for the next region starts here */
 	u32 unreadable;			/* regions before @cursor that have no readable copy */
 	unsigned long stuck_since;	/* jiffies of the first pass that left such regions, or 0 */
-	unsigned long noted;		/* jiffies when the progress of new disks was noted */
 	unsigned long seen_from;	/* jiffies from which wi->seen has priority again */
 	u32 seen_after;			/* the search in wi->seen starts here */
 	const struct dstb_node *going;	/* a verification leaves this node out; or NULL */

@@ -21,7 +21,6 @@
 #define DEFER		(10 * HZ)	/* until a policy that has said "later" is asked again */
 #define MAX_FAILED	16		/* regions, after which probably none has a source */
 #define RESYNC_TURN	(10 * HZ)	/* resync time between two batches of moves that heal */
-#define PROGRESS	(5 * HZ)	/* between two records of what a new disk has got */
 #define SCRUB_TURN	(10 * HZ)	/* scrub time between retries of unreadable regions */
 
 /* ---- which region ---- */
@@ -113,31 +112,6 @@ static bool flush_node(struct dstb_node *node)
 	if (mio.status)
 		dstb_node_error(node, mio.status, "a flush after resync");
 	return !mio.status;
-}
-
-/* The rest of a new disk has whatever was there before. So the record says where that begins. */
-static void note_progress(struct dstb_sync *sync)
-{
-	const struct dstb_write_intent *wi = sync->wi;
-	u32 blank, next, gen, i;
-
-	sync->noted = jiffies;
-	for (i = 0; i < sync->set->nr_data; i++) {
-		struct dstb_node *node = sync->set->nodes[i];
-
-		blank = READ_ONCE(node->sync.blank);
-		gen = READ_ONCE(node->sync.gen);
-		if (!blank || !READ_ONCE(node->ready) || !dstb_node_keeps_up(node) ||
-		    READ_ONCE(node->data_state) != DSTB_DATA_SYNCING)
-			continue;
-		next = find_next_bit(node->sync.lacks, wi->nr_regions,
-				     dstb_extent_region(wi, blank - 1));
-		if (next == wi->nr_regions || dstb_region_extent(wi, next) < blank ||
-		    !flush_node(node) || gen != READ_ONCE(node->sync.gen))
-			continue;
-		cmpxchg(&node->sync.blank, blank, 1 + dstb_region_extent(wi, next));
-		dstb_nodes_kick_commit(sync->set);
-	}
 }
 
 /* Tells the owner which syncing nodes have all regions. */
@@ -369,8 +343,6 @@ static int copy_regions(struct dstb_sync *sync, struct tally *tally)
 		dstb_sync_obey_limit(sync);
 		dstb_copier_get(sync); /* a locked region should not wait for its first copier */
 		reap(sync, tally);
-		if (time_after(jiffies, sync->noted + PROGRESS))
-			note_progress(sync);
 		if (tally->failed >= MAX_FAILED) {
 			reap_all(sync, tally);
 			finish_nodes(sync);
@@ -415,8 +387,6 @@ static int resync(struct dstb_sync *sync)
 	err = err ?: tally.err;
 	if (!err)
 		finish_nodes(sync);
-	if (!err || READ_ONCE(sync->stop))
-		note_progress(sync);
 	return err;
 }
 
@@ -851,7 +821,6 @@ int dstb_resync_init(struct dstb_sync **syncp, struct dstb_write_intent *wi,
 	sync->status.last = *last_scrub;
 	sync->seen_from = jiffies;
 	sync->verified = jiffies;
-	sync->noted = jiffies;
 	spin_lock_init(&sync->lock);
 	INIT_KFIFO(sync->repairs);
 	INIT_DELAYED_WORK(&sync->work, sync_work_fn);

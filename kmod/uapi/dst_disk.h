@@ -12,7 +12,7 @@
 #include <linux/types.h>
 
 #define DST_DISK_MAGIC		"DSTSUPER"	/* 8 bytes, no terminating zero */
-#define DST_DISK_VERSION	7
+#define DST_DISK_VERSION	8
 #define DST_DISK_META_SECTORS	2048U	/* the data_offset of a small volume */
 /*
  * That of a volume that can grow beyond 4 GiB. It has room for DST_DISK_LARGE_EXTENTS. For more of
@@ -87,6 +87,8 @@ struct dst_disk_fork {
 #define DST_DISK_NODE_ASYNC	(1U << 9)
 /* It was missing before another node began to leave. So that node does not wait for it. */
 #define DST_DISK_NODE_EXCUSED	(1U << 10)
+/* Its disk is new, and its first resync has not ended. */
+#define DST_DISK_NODE_BLANK	(1U << 11)
 
 /* enum dst_disk_transport - how other machines connect to a node */
 enum dst_disk_transport {
@@ -126,8 +128,6 @@ struct dst_disk_location {
  * @rank:	not 0 if it is not in sync, but has the last current copy of some extent. Among the
  *		holders of an extent, those with the highest rank have left last
  * @outdated:	when it stopped being in sync, in seconds since 1970 (UTC); 0 while it is in sync
- * @blank:	0, unless its disk is new and its first resync has not ended. Then it is 1 + the
- *		first extent that the disk may not have got
  * @gen:	the last generation that its disk is known to have stored
  * @stamp:	the last stamp that its disk is known to have stored
  * @location:	where the primary has last found it
@@ -140,7 +140,6 @@ struct dst_disk_node {
 	__le16 flags;
 	__le16 rank;
 	__le32 outdated;
-	__le32 blank;
 	struct dst_disk_gen gen;
 	__le64 stamp;
 	struct dst_disk_location location;
@@ -171,6 +170,16 @@ struct dst_disk_bits {
 	__le32 index;
 	__le32 crc;
 } __attribute__((packed, aligned(8)));
+
+/*
+ * An inventory says what the slots of this disk have, while it is not in sync. It consists of blocks
+ * of 8 struct dst_disk_bits. Their stamp is 0, and their index counts from DST_DISK_BITMAP_SECTOR.
+ * The first block has pairs of words: dst_disk_lost.first and .sectors of what the disk lacks. The
+ * others have 32 bits for each extent, least significant first: the pieces that it has.
+ *
+ * It follows the room for the map. With DST_DISK_META_SECTORS, it ends where the map begins.
+ */
+#define DST_DISK_INVENTORY_EXTENTS (8 * 2 * DST_DISK_BITS_WORDS)	/* in one block */
 
 /**
  * struct dst_disk_scrub - the result of the scrubs so far. All zero: there was none
@@ -281,6 +290,8 @@ struct dst_disk_map {
 
 /* The volume was stopped cleanly, so no bit of the bitmap stands for a write in flight. */
 #define DST_DISK_CLEAN		(1U << 0)
+/* This disk has only what its inventory lists. The flag is no part of the record. */
+#define DST_DISK_INVENTORY	(1U << 1)
 
 /**
  * struct dst_disk_super - a superblock
@@ -288,7 +299,7 @@ struct dst_disk_map {
  * @version:	DST_DISK_VERSION
  * @bytes:	total length, up to the end of the lost sectors
  * @crc:	crc32c of @bytes bytes, computed with this member set to 0
- * @flags:	DST_DISK_CLEAN
+ * @flags:	DST_DISK_CLEAN, DST_DISK_INVENTORY
  * @sequence:	counts the superblock writes to this disk. A write goes to copy (sequence mod 2)
  * @compat:	features that older versions may ignore; none yet
  * @ro_compat:	features that limit older versions to reading; none yet

@@ -16,6 +16,7 @@
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
+#include "members/inventory.h"
 #include "volume/inspect.h"
 
 #define MAX_CHANGES	3 /* so often a takeover begins again if the old writer commits meanwhile */
@@ -642,12 +643,28 @@ static void report_old_copy(const struct assembly *as, struct netlink_ext_ack *e
 				   "the resync of this copy did not end. The rest of its data is old, or lost if the disk was new. Check its contents");
 }
 
-static void load_blank(struct dstb_volume *vol, const struct dstb_super *super)
+/* Finds out what the disks have that are not in sync. Returns 0, -ERESTART or -ENOMEM. */
+static int read_inventories(struct assembly *as)
 {
+	struct dstb_inventory *inventory;
+	struct dstb_candidate *c;
+	int err;
 	u32 i;
 
-	for (i = 0; i < vol->set.nr_data; i++)
-		vol->set.nodes[i]->sync.blank = super->nodes[i].blank;
+	for (i = 0; i < as->vol->set.nr_data; i++)
+		as->vol->set.nodes[i]->sync.blank = as->best->super->nodes[i].blank;
+	for (c = as->all; c < as->all + as->nr; c++) {
+		if (!c->node || !c->valid || c->excluded || c->node->config.witness ||
+		    as->election.found[c->index] >= DSTB_FOUND_BEHIND)
+			continue;
+		err = dstb_inventory_read(c->node, c->super, &inventory);
+		if (err == -ENOLINK)
+			leave_out(as, c, "node %u can't be read any more", c->index);
+		if (err)
+			return err == -ENOLINK ? -ERESTART : err;
+		dstb_inventory_set(c->node, inventory);
+	}
+	return 0;
 }
 
 /* Returns -ECANCELED after a dry run. It takes the nodes from no writer, and changes nothing. */
@@ -663,12 +680,11 @@ static int forecast(struct assembly *as, struct dstb_volume_config *cfg,
 	for (c = as->all; c < as->all + as->nr; c++)
 		if (c->valid && !c->excluded && dstb_super_read_stamp(c->node, c->super))
 			leave_out(as, c, "node %u can't be read any more", c->index);
-	err = read_map(as, true) ?: elect(as, cfg->risk, extack);
+	err = read_map(as, true) ?: elect(as, cfg->risk, extack) ?: read_inventories(as);
 	if (err)
 		return err;
 	core->map = as->map;
 	dstb_core_assemble(core, &as->election, as->labels, as->nr, as->vol->set.client.instance);
-	load_blank(as->vol, as->best->super);
 	dstb_survey_begin(&cfg->rescue.survey, as->vol, as->best->super);
 	dstb_rescue_forecast(&cfg->rescue, core);
 	report_old_copy(as, extack);
@@ -704,29 +720,22 @@ static bool has_no_other_writer(const struct dstb_volume *vol, const struct dstb
 	return !strcmp(super->primary_host, cfg->host);
 }
 
-static void start_core(struct assembly *as, struct dstb_volume_config *cfg)
+static int start_core(struct assembly *as, struct dstb_volume_config *cfg)
 {
 	struct dstb_volume *vol = as->vol;
 	struct dstb_core *core = vol->set.core;
-	struct dstb_survey *survey = &cfg->rescue.survey;
+	int err;
 
-	load_blank(vol, vol->members.super);
 	scoped_guard(spinlock_irq, &vol->set.lock)
 		dstb_core_assemble(core, &as->election, as->labels, as->nr,
 				   vol->set.client.instance);
-	if (as->election.salvaged) {
-		dstb_survey_begin(survey, vol, vol->members.super);
-		dstb_survey_read(survey);
-		dstb_rescue_forecast(&cfg->rescue, core);
-		scoped_guard(spinlock_irq, &vol->set.lock)
-			dstb_core_rescue(core, &vol->set.map, &survey->remains);
-		dstb_survey_end(survey);
-	}
+	err = as->election.salvaged ? dstb_rescue_assembled(&cfg->rescue, vol) : 0;
 	guard(spinlock_irq)(&vol->set.lock);
 	/* With IF_SILENT, each voter has confirmed that it has heard no writer for a lease. */
 	if (cfg->opts.open_mode == DSTB_OPEN_IF_SILENT || has_no_other_writer(vol, cfg))
 		dstb_core_lease_expired(core);
 	dstb_nodes_publish(&vol->set);
+	return err;
 }
 
 static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
@@ -751,15 +760,11 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 	/* Elect again with the stamps. They can be compared only when no other writer is left. */
 	err = bind_policy(vol, cfg, extack) ?: acquire_all(as, cfg, extack) ?: read_map(as, true) ?:
 	      elect(as, cfg->risk, extack) ?: check_last_primary(as, cfg, extack) ?:
-	      check_not_snapshots(as, cfg, extack);
+	      check_not_snapshots(as, cfg, extack) ?: read_inventories(as) ?: start_core(as, cfg);
 	if (err)
 		return err;
-	start_core(as, cfg);
-	if (as->election.salvaged) {
-		dstb_map_io_changed(&vol->members, true);
-		dstb_rescue_log(&cfg->rescue, vol);
+	if (as->election.salvaged)
 		report_old_copy(as, extack);
-	}
 	err = dstb_volume_check_links(vol, extack);
 	return err ? leave_out_failed(vol, cfg, err) : 0;
 }

@@ -1,122 +1,92 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Finds out what the stale copies of a volume really have, before a rescue falls back on them.
- *
- * The map says which pieces are written on the current copies. A stale copy may never have got
- * them: a new disk, or one that has missed a first write. Its slot then has whatever the disk had.
+ * Tells a rescue what the stale copies of a volume really have, by their inventories. The functions
+ * need the lock of the node set, unless the volume is being assembled.
  */
-#include <linux/slab.h>
-#include <linux/vmalloc.h>
-
+#include "members/inventory.h"
 #include "volume/volume.h"
-
-/* Returns the pieces of an extent that a new disk has got. After a restart, it knows less. */
-static u32 find_copied(const struct dstb_volume *vol, const struct dstb_node *node, u32 extent)
-{
-	u32 pieces = 0, left;
-
-	if (extent + 1 < READ_ONCE(node->sync.blank))
-		return ~0U;
-	if (!node->ready || node->data_state != DSTB_DATA_SYNCING)
-		return 0;
-	for (left = dstb_all_pieces(&vol->set.map.geo); left; left &= left - 1)
-		if (!test_bit(dstb_piece_region(&vol->wi, extent, __ffs(left)), node->sync.lacks))
-			pieces |= BIT(__ffs(left));
-	return pieces;
-}
 
 static u32 find_pieces(const struct dstb_remains *remains, u32 i, u32 extent)
 {
 	const struct dstb_survey *survey = container_of(remains, struct dstb_survey, remains);
 
-	if (remains->blank[i])
-		return find_copied(survey->vol, survey->vol->set.nodes[i], extent);
-	return survey->written[i] ? survey->written[i][extent] : ~0U;
+	return dstb_inventory_pieces(survey->vol->set.nodes[i], extent);
 }
 
-/* Fills in what the superblock @super says about the nodes of @vol. Any context. */
+static u32 count_extents(const struct dstb_inventory *inventory)
+{
+	u32 nr = 0, i;
+
+	for (i = 0; inventory && i < inventory->nr; i++)
+		nr += !!READ_ONCE(inventory->pieces[i]);
+	return nr;
+}
+
+/* Fills in what the superblock @super and the inventories say about the nodes of @vol. */
 void dstb_survey_begin(struct dstb_survey *survey, struct dstb_volume *vol,
 		       const struct dstb_super *super)
 {
+	const struct dstb_node_sync *sync;
 	u32 i;
 
 	survey->vol = vol;
 	survey->remains.pieces = find_pieces;
 	for (i = 0; i < vol->set.nr_data; i++) {
+		sync = &vol->set.nodes[i]->sync;
 		survey->remains.outdated[i] = READ_ONCE(super->nodes[i].outdated);
-		survey->remains.blank[i] = READ_ONCE(vol->set.nodes[i]->sync.blank);
+		survey->remains.blank[i] =
+			READ_ONCE(sync->blank) ? 1 + count_extents(sync->inventory) : 0;
 	}
 }
 
-/* Returns the written pieces of each slot of a node by the map @own, in which it is node @index. */
-static u32 *list_written(const struct dstb_node *node, const struct dstb_map *own, u32 index)
+/* Without room in the list, the whole extent fails until the operator has seen it. */
+static void keep_lost(struct dstb_node_set *set, struct dstb_lost *lost, u32 extent,
+		      const struct dstb_super_lost *theirs)
 {
-	const struct dstb_map *map = &node->set->map;
-	u32 *written = kvcalloc(map->geo.nr_extents, sizeof(*written), GFP_KERNEL);
+	DECLARE_BITMAP(bad, DST_DISK_LOST_SECTORS);
+	struct dstb_keepers keepers = {};
 	struct dstb_extent entry;
-	u32 nr = min(map->geo.nr_extents, own->geo.nr_extents), extent;
+	u32 i;
 
-	for (extent = 0; written && extent < nr; extent++) {
-		dstb_map_get(own, extent, &entry);
-		if (dstb_extent_find(&entry, index) < entry.nr)
-			written[extent] = entry.written;
-	}
-	return written;
+	bitmap_from_u64(bad, theirs->sectors);
+	for_each_set_bit(i, bad, DST_DISK_LOST_SECTORS)
+		__assign_bit(i, bad, !dstb_lost_has(lost, theirs->first + i, 1));
+	dstb_map_get(&set->map, extent, &entry);
+	for (i = 0; i < entry.nr; i++)
+		keepers.all[keepers.nr++] =
+			dstb_keeper(dstb_node_id(set->nodes[dstb_slot_node(entry.slots[i])]),
+				    DST_DISK_KEPT_NOTHING);
+	if (dstb_lost_add(lost, theirs->first, bad, DST_DISK_LOST_SECTORS, &keepers))
+		return;
+	entry.flags |= DST_DISK_EXTENT_LOST;
+	dstb_map_set(&set->map, extent, &entry);
 }
 
-/* Returns NULL if the node has no older map than the volume, or that can't be read. */
-static u32 *read_written(struct dstb_node *node)
+/* Returns true if an extent falls back on @node, which does not have the sectors at @address. */
+static bool is_lost_again(const struct dstb_survey *survey, const struct dstb_node *node,
+			  u64 address)
 {
-	struct dstb_super *theirs __free(kvfree) = kvzalloc(sizeof(*theirs), GFP_KERNEL);
-	struct dstb_map *own __free(kvfree) = kvzalloc(sizeof(*own), GFP_KERNEL);
-	enum dstb_disk_state state;
-	u32 *written = NULL;
-	const char *why;
+	const struct dstb_node_set *set = &survey->vol->set;
+	u32 extent = address >> set->map.geo.shift;
 
-	if (!theirs || !own || dstb_super_read(node, theirs, &state, &why) ||
-	    state != DSTB_DISK_VALID ||
-	    theirs->map_crc == READ_ONCE(dstb_members_of(node->set)->super->map_crc))
-		return NULL;
-	own->geo = theirs->geo;
-	own->entries = dstb_map_alloc(&own->geo);
-	if (own->entries && !dstb_map_read(node, theirs, theirs->map_side, own, &why))
-		written = list_written(node, own, theirs->index);
-	vfree(own->entries);
-	return written;
+	return address < dstb_address_end(&set->map.geo) &&
+	       dstb_core_fallback(set->core, &survey->remains, extent) == node->index &&
+	       dstb_inventory_pieces(node, extent) & BIT(dstb_piece_of(&set->map.geo, address)) &&
+	       !dstb_inventory_is_current(node, address);
 }
 
-/**
- * dstb_survey_read() - read the maps that the stale nodes have kept
- * @survey:	after dstb_survey_begin(). dstb_survey_end() must follow
- *
- * Call this before a commit gives them the latest map.
- *
- * Context: process, sleeps. The table of nodes and the size of the volume do not change.
- */
-void dstb_survey_read(struct dstb_survey *survey)
+/* Adds the lost sectors of the stale copies to the volume's list, before dstb_core_rescue(). */
+void dstb_survey_keep_lost(const struct dstb_survey *survey, struct dstb_lost *lost)
 {
 	struct dstb_node_set *set = &survey->vol->set;
-	bool stale;
-	u32 i;
+	const struct dstb_inventory *inventory;
+	u32 i, k;
 
 	for (i = 0; i < set->nr_data; i++) {
-		scoped_guard(spinlock_irq, &set->lock)
-			stale = set->core->members[i].link &&
-				set->core->members[i].data == DSTB_DATA_OUTDATED;
-		if (!stale || survey->remains.blank[i])
-			continue;
-		guard(mutex)(&set->nodes[i]->life->lock);
-		survey->written[i] = read_written(set->nodes[i]);
-	}
-}
-
-/* Frees what dstb_survey_read() has allocated. Process context. */
-void dstb_survey_end(struct dstb_survey *survey)
-{
-	u32 i;
-
-	for (i = 0; i < ARRAY_SIZE(survey->written); i++) {
-		kvfree(survey->written[i]);
-		survey->written[i] = NULL;
+		inventory = set->nodes[i]->sync.inventory;
+		for (k = 0; inventory && k < inventory->nr_lost; k++)
+			if (is_lost_again(survey, set->nodes[i], inventory->lost[k].first))
+				keep_lost(set, lost, inventory->lost[k].first >> set->map.geo.shift,
+					  &inventory->lost[k]);
 	}
 }

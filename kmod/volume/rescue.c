@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Gives the absent nodes of a volume up for good. recovery/rescue.c has the rules, and assemble.c
- * applies them to a volume that was stopped. For one that runs, these are the steps:
+ * Gives the absent nodes of a volume up for good. recovery/rescue.c has the rules. An assembly
+ * applies them in one step. For a volume that runs, these are the steps:
  *
  * 1. Find out which nodes are absent, and what that costs. A dry run ends here.
  * 2. Stop waiting for them, and commit that. Their requests end, or are held. Nothing is lost yet.
@@ -42,10 +42,33 @@ void dstb_rescue_forecast(struct dstb_rescue *rescue, const struct dstb_core *co
 	rescue->lost = sectors_of(&core->map->geo, rescue->toll.lost);
 }
 
-void dstb_rescue_log(const struct dstb_rescue *rescue, const struct dstb_volume *vol)
+static void log_rescue(const struct dstb_rescue *rescue, const struct dstb_volume *vol)
 {
 	pr_warn("volume %s: its absent nodes are given up. Up to %llu MiB are old, and up to %llu MiB are lost\n",
 		vol->set.client.name, dstb_mib(rescue->old), dstb_mib(rescue->lost));
+}
+
+/* Rescues a volume after dstb_core_assemble(), in memory. Returns 0 or -ENOMEM. Sleeps. */
+int dstb_rescue_assembled(struct dstb_rescue *rescue, struct dstb_volume *vol)
+{
+	struct dstb_super *super = vol->members.super;
+	struct dstb_survey *survey = &rescue->survey;
+	struct dstb_node_set *set = &vol->set;
+	struct dstb_lost lost = {};
+
+	if (dstb_lost_init(&lost, super))
+		return -ENOMEM;
+	dstb_survey_begin(survey, vol, super);
+	dstb_rescue_forecast(rescue, set->core);
+	scoped_guard(spinlock_irq, &set->lock) {
+		dstb_survey_keep_lost(survey, &lost);
+		dstb_core_rescue(set->core, &set->map, &survey->remains);
+	}
+	dstb_lost_store(&lost, super);
+	kfree(lost.entries);
+	dstb_map_io_changed(&vol->members, true);
+	log_rescue(rescue, vol);
+	return 0;
 }
 
 /* ---- a volume that runs ---- */
@@ -203,6 +226,7 @@ static int give_up(struct job *job)
 		if (!is_as_planned(job) || !is_settled(job))
 			return report_change(job);
 		dstb_rescue_forecast(job->rescue, set->core);
+		dstb_survey_keep_lost(&job->rescue->survey, &members->wi->lost);
 		dstb_core_rescue(set->core, &set->map, &job->rescue->survey.remains);
 		dstb_core_new_map(set->core);
 		dstb_nodes_publish(set);
@@ -213,7 +237,7 @@ static int give_up(struct job *job)
 			dstb_missed_track(members->wi, set->nodes[i], true);
 	dstb_map_io_changed(members, true);
 	dstb_moves_restart(&job->vol->moves, 0);
-	dstb_rescue_log(job->rescue, job->vol);
+	log_rescue(job->rescue, job->vol);
 	/* As with any other record, requests wait if a quorum is missing just now. */
 	dstb_commit(members);
 	return 0;
@@ -279,9 +303,7 @@ int dstb_volume_rescue(struct dstb_volume *vol, struct dstb_rescue *rescue,
 	if (!err && !rescue->dry_run) {
 		dstb_trail_ban(&vol->members);
 		dstb_trail_wait(&vol->members);
-		dstb_survey_read(&rescue->survey);
 		err = carry_out(&job, dead);
-		dstb_survey_end(&rescue->survey);
 		dstb_trail_allow(&vol->members);
 	}
 	mutex_unlock(&vol->control_lock);

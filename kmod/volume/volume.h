@@ -44,12 +44,10 @@ enum dstb_stop {
  * struct dstb_survey - what the stale copies of a volume have: remains.c
  * @remains:	for the recovery core
  * @vol:	the volume
- * @written:	for each node, NULL or the written pieces of each extent by its own map
  */
 struct dstb_survey {
 	struct dstb_remains remains;
 	struct dstb_volume *vol;
-	u32 *written[DSTB_MAX_NODES];
 };
 
 /**
@@ -427,12 +425,11 @@ int dstb_node_replace(struct dstb_volume *vol, struct dstb_node_ref ref,
 /* remains.c */
 void dstb_survey_begin(struct dstb_survey *survey, struct dstb_volume *vol,
 		       const struct dstb_super *super);
-void dstb_survey_read(struct dstb_survey *survey);
-void dstb_survey_end(struct dstb_survey *survey);
+void dstb_survey_keep_lost(const struct dstb_survey *survey, struct dstb_lost *lost);
 
 /* rescue.c */
 void dstb_rescue_forecast(struct dstb_rescue *rescue, const struct dstb_core *core);
-void dstb_rescue_log(const struct dstb_rescue *rescue, const struct dstb_volume *vol);
+int dstb_rescue_assembled(struct dstb_rescue *rescue, struct dstb_volume *vol);
 int dstb_volume_rescue(struct dstb_volume *vol, struct dstb_rescue *rescue,
 		       struct netlink_ext_ack *extack);
 int dstb_volume_clear(struct dstb_volume *vol, struct netlink_ext_ack *extack);

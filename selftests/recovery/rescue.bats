@@ -269,6 +269,102 @@ lost_ones() { dstctl map v --json | jq -er '[.lost_ranges[] | range(.sector; .se
 	got "$old" /dev/dst/v
 }
 
+@test "a new disk is a copy of what it has got beyond a place where its resync was stuck" {
+	over 3 mirror
+	dstctl node add v "$(disk w 2)" --witness
+	dies 2
+	dm_hole n0 /dev/d0 2048 2048
+	dstctl node suspend v 1
+	dstctl node replace v 1 "$(junk a)" --overwrite
+	sleep 30
+	dstctl volume stop v --force
+	again v /dev/a /dev/w --rescue
+	only_lost 1
+}
+
+# half_resynced: node 1 of a pair on used disks has missed all first writes but one. It has got some of them, when node 0 dies
+half_resynced() {
+	policies mirror
+	volume v --size 12M --grace 1 --policy mirror "$(dm_linear n0 "$(junk a)")" "$(junk b)" --overwrite
+	patterns 12
+	dd if="$old" of=/dev/dst/v bs=1M skip=11 seek=11 oflag=direct status=none
+	dstctl node suspend v 1
+	put "$new" /dev/dst/v
+	dstctl volume set v --resync-limit 256K
+	dstctl node resume v 1
+	sleep 25
+	dies 0
+	sleep 30
+}
+# is_mixed: v begins with some MiB of $new. Zeroes follow, and the last MiB of $old
+is_mixed() {
+	local i=0
+	while cmp -s -n 1M -i $((i << 20)) "$new" /dev/dst/v; do i=$((i + 1)); done
+	((i > 2 && i < 10))
+	cmp -n $(((11 - i) << 20)) -i $((i << 20)):0 /dev/dst/v /dev/zero
+	cmp -i 11M "$old" /dev/dst/v
+}
+
+@test "a copy in a resync shows no former contents of its disk, in a running volume" {
+	half_resynced
+	dstctl volume assemble v --rescue
+	is_mixed
+}
+
+@test "a copy in a resync shows no former contents of its disk, after it has reconnected" {
+	half_resynced
+	dstctl node suspend v 1
+	dstctl node resume v 1
+	retry 30 would_cost "[[0],12,0]"
+	dstctl volume assemble v --rescue
+	is_mixed
+}
+
+@test "a copy in a resync shows no former contents of its disk, after a crash" {
+	half_resynced
+	dstctl volume stop v --force
+	again v /dev/b --rescue
+	is_mixed
+}
+
+# rewritten: node 1 of a pair is a used disk that never got sector 2051, which was lost. It was away when that was written again
+rewritten() {
+	over 2 mirror
+	dm_hole n0 /dev/d0 2051 1
+	dstctl node suspend v 1
+	dstctl node replace v 1 "$(junk a)" --overwrite
+	in_sync v 90
+	volume_is v lost 512
+	dm_heal n0 /dev/d0
+	dstctl node suspend v 1
+	dd if="$old" of=/dev/dst/v bs=512 skip=2051 seek=2051 count=1 oflag=direct status=none
+	volume_is v lost 0
+}
+is_lost_again() {
+	volume_is v lost 512
+	not dd if=/dev/dst/v of=/dev/null bs=512 skip=2051 count=1 iflag=direct
+	cmp -n $((2051 * 512)) "$old" <(dd if=/dev/dst/v bs=$((2051 * 512)) count=1 iflag=direct status=none)
+}
+
+@test "a lost sector that was written without the stale copy is lost again after a rescue" {
+	rewritten
+	dies 0
+	dstctl node resume v 1
+	retry 30 would_cost "[[0],12,0]"
+	dstctl volume assemble v --rescue
+	is_lost_again
+}
+
+@test "a lost sector is lost again after --degraded, although the stale copy has stored the latest record" {
+	rewritten
+	dstctl volume set v --resync pause
+	dstctl node resume v 1
+	sleep 10
+	dstctl volume stop v --force
+	again v /dev/a --degraded
+	is_lost_again
+}
+
 @test "a rescue prefers a copy in a resync to a new disk" {
 	over 3 mirror
 	dstctl node add v "$(disk w 2)" --witness
@@ -338,6 +434,16 @@ lost_ones() { dstctl map v --json | jq -er '[.lost_ranges[] | range(.sector; .se
 	again v "${disks[@]}"
 	because 2 rejected "given up for good"
 	got "$new" /dev/dst/v
+}
+
+@test "after a rescue that leaves no majority, a disk can be added once another one is replaced" {
+	over 4 spread
+	dies 2 3
+	dstctl volume stop v --force
+	again v "${disks[@]:0:2}" --rescue
+	refused "no quorum.*or replace it" dstctl node add v "$(disk a 17)"
+	dstctl node replace v 2 /dev/a
+	dstctl node add v "$(disk b 17)"
 }
 
 @test "linear gives the extents of a dead disk to free room" {

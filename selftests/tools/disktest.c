@@ -13,7 +13,7 @@
 #define COPY_BYTES	(DST_DISK_SUPER_SECTORS * 512)
 #define AREA_BYTES	(DST_DISK_COPIES * COPY_BYTES)
 #define HEAD_BYTES	1408
-#define NODE_BYTES	220
+#define NODE_BYTES	216
 #define MIB		2048ULL /* in sectors */
 #define ARRAY_SIZE(a)	(sizeof(a) / sizeof((a)[0]))
 
@@ -223,6 +223,7 @@ static const struct damage damages[] = {
 	{ AT(bytes), 4, COPY_BYTES + 1, NULL, "length out of bounds" },
 	{ AT(bytes), 4, ~0U, NULL, "length out of bounds" },
 	{ AT(flags), 4, DST_DISK_CLEAN, NULL, NULL },
+	{ AT(flags), 4, DST_DISK_INVENTORY, NULL, NULL },
 	{ AT(flags), 4, 1U << 2, NULL, "unknown flag" },
 	{ AT(flags), 4, 1U << 31, NULL, "unknown flag" },
 	{ AT(sequence), 8, 0, NULL, NULL },
@@ -380,7 +381,7 @@ static const struct damage damages[] = {
 	  "a witness is leaving" },
 	{ AT(nodes[2].flags), 4, 1U << 15, NULL, "unknown flag of a node" },
 	{ AT(nodes[1].outdated), 4, ~0U, NULL, NULL },
-	{ AT(nodes[1].blank), 4, ~0U, NULL, NULL },
+	{ AT(nodes[0].flags), 4, DST_DISK_NODE_BLANK, NULL, NULL },
 	{ AT(nodes[0].gen), 16, 0, NULL, NULL },
 	{ AT(nodes[0].gen.index), 8, 6, NULL, "a node has a newer generation than the volume" },
 	{ AT(nodes[0].gen.term), 8, 9, NULL, "a node has a newer generation than the volume" },
