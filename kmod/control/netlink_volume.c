@@ -538,6 +538,16 @@ static int put_failures(struct sk_buff *skb, struct dstb_volume *vol, int rw, in
 	       dstb_netlink_put_bytes(skb, offset, dstb_sector_of(&vol->set.map.geo, first));
 }
 
+/* Until the worker has read them after a start, doubts without a difference count as unreadable. */
+static u64 count_unverified(const struct dstb_volume *vol, const struct dstb_scrub_status *scrub)
+{
+	const struct dstb_sync *sync = vol->members.sync;
+
+	if (!sync || scrub->last.differing || READ_ONCE(sync->verifications) >= 2)
+		return 0;
+	return dstb_extent_sectors(&vol->set.map.geo, READ_ONCE(vol->set.map.nr_doubted));
+}
+
 static int put_scrub(struct sk_buff *skb, struct dstb_volume *vol)
 {
 	struct dstb_lost_summary lost = dstb_lost_summarize(&vol->wi.lost);
@@ -550,6 +560,7 @@ static int put_scrub(struct sk_buff *skb, struct dstb_volume *vol)
 		lost.length = min(lost.length, geo->chunk - (lost.first & (geo->chunk - 1)));
 	lost.first = dstb_sector_of(geo, lost.first);
 	dstb_resync_status(vol->members.sync, &scrub);
+	known = max(known, count_unverified(vol, &scrub));
 	return dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_DONE, scrub.done) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_TOTAL, scrub.total) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_SKIPPED, scrub.skipped) ?:

@@ -174,6 +174,8 @@ int dstb_moves_init(struct dstb_moves *moves, struct dstb_members *members)
 void dstb_moves_start(struct dstb_moves *moves)
 {
 	look_after(moves);
+	if (READ_ONCE(moves->members->wi->reverify))
+		dstb_resync_kick(moves->members->sync);
 	if (dstb_moves_have(moves, DST_DISK_MOVING)) {
 		/* Its last batch has left slots, or has begun to fill some. */
 		dstb_moves_discard(moves);

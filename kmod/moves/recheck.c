@@ -209,6 +209,9 @@ static void check_failures(struct dstb_moves *moves, int rw)
 		works = check_range(moves, rw, &range, began + TURN);
 		dstb_failures_checked(failures, first, range.first);
 	}
+	/* The doubts of these ranges end, or the next bad sector shows. */
+	if (works && rw == READ)
+		WRITE_ONCE(moves->members->wi->reverify, true);
 	WRITE_ONCE(failures->due, jiffies + max(DSTB_RECHECK, SHARE * (jiffies - began)));
 }
 

@@ -129,6 +129,9 @@ static int read_block(const struct damage *d, u32 at, void *buf)
 		err = read_part(d, d->leg, at, len, buf);
 		if (err == -EIO)
 			err = read_other(d, at, len, buf);
+		/* A program may have met this block before the volume was last stopped. */
+		if (err == -EIO && !ends_beyond(d, at, len) && READ_ONCE(d->sync->wi->verifying))
+			dstb_failures_add(&d->sync->wi->failures[READ], d->sector + at, len);
 		if (err != -EIO || !ends_beyond(d, at, len))
 			return err;
 	}

@@ -2,7 +2,8 @@
 /*
  * Ends doubts. A verification reads all of an extent from each holder in service, and repairs what
  * it can't read. If that succeeds, no other holder has anything better. Otherwise the map gets the
- * doubt, and the verification is repeated later.
+ * doubt, and the verification is repeated later: also after each start, so that the status shows
+ * the sectors again that no copy can read.
  *
  * It compares nothing. So a doubt of the map stays while scrubs know of any difference.
  */
@@ -114,6 +115,12 @@ static bool commit_doubt(struct dstb_sync *sync, u32 extent, bool doubt)
 	return done;
 }
 
+/* Returns true if an extent has a single holder, which is leaving. Its move finds bad sectors. */
+static bool is_read_by_move(const struct dstb_sync *sync, const struct dstb_extent *entry)
+{
+	return entry->nr == 1 && sync->set->nodes[dstb_slot_node(entry->slots[0])]->config.leaving;
+}
+
 /* A read that fails meanwhile raises the doubt again. Then it reads once more. */
 static void verify_extent(struct dstb_sync *sync, u32 extent)
 {
@@ -125,8 +132,7 @@ static void verify_extent(struct dstb_sync *sync, u32 extent)
 	WRITE_ONCE(sync->wi->verifying, extent + 1);
 	for (tries = 0; tries < 2 && !err && (!tries || test_bit(extent, doubted)); tries++) {
 		test_and_clear_bit(extent, doubted); /* a barrier: pairs with is_unverified() */
-		/* A single holder is read before it gets another one. */
-		err = entry.nr > 1 ? dstb_verify_holders(sync, extent, &entry) : 0;
+		err = is_read_by_move(sync, &entry) ? 0 : dstb_verify_holders(sync, extent, &entry);
 	}
 	if (entry.flags & DST_DISK_EXTENT_DOUBT) {
 		if (!err)

@@ -821,6 +821,7 @@ int dstb_resync_init(struct dstb_sync **syncp, struct dstb_write_intent *wi,
 	sync->status.last = *last_scrub;
 	sync->seen_from = jiffies;
 	sync->verified = jiffies;
+	wi->reverify = wi->set->map.nr_doubted;
 	spin_lock_init(&sync->lock);
 	INIT_KFIFO(sync->repairs);
 	INIT_DELAYED_WORK(&sync->work, sync_work_fn);

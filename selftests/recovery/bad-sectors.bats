@@ -88,3 +88,33 @@ healthy() { dstctl status v > /dev/null; }
 	retry 15 healthy
 	got "$old" /dev/dst/v
 }
+
+# outlasts_restart POLICY NUMBER: two sectors of one extent are bad on so many copies
+outlasts_restart() {
+	local nr disks=()
+	on_sims "$@"
+	for ((nr = 0; nr < $2; nr++)); do
+		bad $nr 801; bad $nr 1601
+		simdisk $nr delay 20000 20000
+		disks+=("/dev/sim$nr")
+	done
+	not reads $((800 * 512))
+	sleep 30
+	stop v
+	again v "${disks[@]}"
+	not healthy
+	retry 60 status_says "the first at sector 801"
+	writes $((800 * 512))
+	retry 60 status_says "the first at sector 1601"
+	writes $((1600 * 512))
+	retry 60 healthy
+	retry 10 volume_is v doubtful 0
+}
+
+@test "a sector that no copy can read shows again after a restart, until it is written" {
+	outlasts_restart mirror 2
+}
+
+@test "a sector that the only copy can't read shows again after a restart" {
+	outlasts_restart linear 1
+}

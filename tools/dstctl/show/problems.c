@@ -712,6 +712,11 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 		add_advice(problem, "Write them again, for example from a backup. Then check");
 		add_command(problem, "dstctl volume scrub %s", volume->name);
 	}
+	if (volume->doubtful && !volume->unreadable && !volume->differing)
+		add_command(add_problem(problems, "copies-in-doubt",
+					"%s keep all their copies, until DST has read each of them without an error. To try that now",
+					size_text(volume->doubtful, size)),
+			    "dstctl volume scrub %s", volume->name);
 	if (!volume->differing)
 		return;
 	problem = add_problem(problems, "copies-differ", "a scrub has found that %s differ",
