@@ -8,6 +8,9 @@
 #include "members/members.h"
 #include "node/heirs.h"
 
+#define HUNG_MS		3000	/* a source that is silent for so long may never answer */
+#define TEST_SECTORS	(4096U >> SECTOR_SHIFT)
+
 /**
  * dstb_join_failed() - handle an error in the metadata of a returning node
  * @node:	the node
@@ -120,6 +123,71 @@ static enum dstb_put_off put_off(struct dstb_node *node)
 		       DSTB_PUT_OFF_NO;
 }
 
+/* A disk that only fails writes is still a source. That may be the last chance for its data. */
+static bool seems_dead(const struct dstb_node *node)
+{
+	return READ_ONCE(node->ready) &&
+	       dstb_node_has_mark(node, DSTB_MARK_FAILING | DSTB_MARK_MISSED) &&
+	       (READ_ONCE(node->health.silent_ms) >= HUNG_MS ||
+		READ_ONCE(node->disk.failing) & BIT(READ));
+}
+
+/* Reads each node that fails writes, for seems_dead(). One bad sector must not decide that. */
+static void test_sources(struct dstb_node_set *set)
+{
+	void *buf __free(kfree) = NULL;
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++) {
+		struct dstb_node *node = set->nodes[i];
+
+		if (!READ_ONCE(node->ready) || READ_ONCE(node->health.silent_ms) >= HUNG_MS ||
+		    !dstb_node_has_mark(node, DSTB_MARK_FAILING | DSTB_MARK_MISSED))
+			continue;
+		buf = buf ?: kmalloc(PAGE_SIZE, GFP_NOIO);
+		if (buf && dstb_meta_io_one(node, REQ_OP_READ, false, 0, TEST_SECTORS, buf))
+			dstb_meta_io_one(node, REQ_OP_READ, false, set->map.geo.data_offset,
+					 TEST_SECTORS, buf);
+	}
+}
+
+static bool is_served_by_dead(const struct dstb_node_set *set, const struct dstb_extent *entry)
+{
+	bool any = false;
+	u32 i, k;
+
+	for (k = 0; k < entry->nr; k++) {
+		i = dstb_slot_node(entry->slots[k]);
+		if (!dstb_core_serves(set->core, entry, i))
+			continue;
+		if (!seems_dead(set->nodes[i]))
+			return false;
+		any = true;
+	}
+	return any;
+}
+
+/* Returns true if a resync would spoil a whole copy, and could not end. Needs set->lock. */
+static bool has_dead_source(const struct dstb_node *node)
+{
+	const struct dstb_node_set *set = node->set;
+	struct dstb_extent entry;
+	bool any = false;
+	u32 extent, i;
+
+	for (i = 0; i < set->nr_data; i++)
+		any |= seems_dead(set->nodes[i]);
+	if (!any || !dstb_core_is_old_copy(set->core, node->index))
+		return false;
+	for (extent = 0; extent < set->map.geo.nr_extents; extent++) {
+		dstb_map_get(&set->map, extent, &entry);
+		if (entry.written && dstb_extent_find(&entry, node->index) < entry.nr &&
+		    is_served_by_dead(set, &entry))
+			return true;
+	}
+	return false;
+}
+
 /*
  * A whole copy keeps its old map, and so gets no discards. If they could make room, it takes the
  * first step of its resync: it becomes inconsistent, and stores the latest map. Needs set->lock.
@@ -135,15 +203,20 @@ static enum dstb_join decide(struct dstb_node *node)
 {
 	struct dstb_members *members = dstb_members_of(node->set);
 	enum dstb_put_off by = put_off(node);
+	bool loss, stranded;
 	enum dstb_join how;
-	bool loss;
 
+	if (!dstb_node_in_sync(node) && !node->config.witness && !READ_ONCE(node->ready))
+		test_sources(members->set);
 	spin_lock_irq(&members->set->lock);
 	WRITE_ONCE(node->sync.put_off, by);
+	stranded = has_dead_source(node);
 	how = dstb_core_join(members->set->core, node->index,
-			     !by && !probation(node) && !waits_for_room(node), &loss);
+			     !by && !stranded && !probation(node) && !waits_for_room(node), &loss);
 	dstb_nodes_publish(members->set);
 	spin_unlock_irq(&members->set->lock);
+	if (stranded)
+		dstb_meta_later(&members->commit_work, HZ);
 	if (loss) {
 		dstb_node_report_loss(node);
 		dstb_write_intent_all_unclean(members->wi);
@@ -274,6 +347,8 @@ void dstb_join_explain(struct dstb_node *node)
 		strscpy(reason, "connected; waiting for a quorum");
 	else if (!dstb_node_in_sync(node) && !dstb_core_has_source(set->core, node->index))
 		strscpy(reason, "connected; waiting for a copy that is in sync");
+	else if (has_dead_source(node))
+		strscpy(reason, "connected; waiting for a copy in sync that can be read");
 	else if (!dstb_node_in_sync(node) && dstb_room_is_awaited(node))
 		strscpy(reason, DSTB_NO_SPACE);
 	else if (!dstb_node_in_sync(node) && probation(node))

@@ -118,3 +118,22 @@ outlasts_restart() {
 @test "a sector that the only copy can't read shows again after a restart" {
 	outlasts_restart linear 1
 }
+
+@test "a whole copy stays whole while the last copy can't be read, and gets a resync from one that only fails writes" {
+	on_sims mirror 2
+	simdisk 2 add $((8 * 2048)) 0
+	defer simdisk 2 remove
+	dstctl node add v /dev/sim2 --witness
+	dstctl node suspend v 1
+	put "$new" /dev/dst/v
+	simdisk 0 fail 3
+	sleep 40
+	dstctl node resume v 1
+	because 1 outdated "a copy in sync that can be read"
+	sleep 20
+	node_is v 1 state outdated
+	equal inconsistent "$("$superdump" /dev/sim1 | jq -c '[.. | .inconsistent? | values] | unique')" '[false]'
+	simdisk 0 fail 2
+	retry 30 node_is v 1 state in-sync
+	got "$new" /dev/sim1
+}
