@@ -155,9 +155,11 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 	dstctl node resume v 1
 	sleep 20
 	node_is v 0 failing false
-	not status_says 'DOWN|--degraded'
+	not status_says 'DOWN|--degraded|--rescue'
 	sim 0 fail 3
 	retry 60 status_says 'DOWN: its last copy does not work'
+	status_says 'dstctl volume assemble v --rescue --dry-run'
+	not status_says 'volume stop|--degraded'
 	sim 0 fail 0
 }
 

@@ -477,8 +477,8 @@ void advise_no_quorum(json_t *volume)
 void advise_rescue(json_t *volume)
 {
 	const json_t *nodes = json_object_get(volume, "nodes"), *node;
-	const char *name = json_text(volume, "name"), *other = NULL;
 	uint64_t broken = 0;
+	bool other = false;
 	json_t *problem;
 	size_t i;
 
@@ -489,7 +489,7 @@ void advise_rescue(json_t *volume)
 			broken++;
 		else if (*json_text(node, "where") && !json_is(node, "state", "failed") &&
 			 json_number(node, "used") >= json_number(volume, "size"))
-			other = json_text(node, "where");
+			other = true;
 	}
 	if (broken != 1 || !other)
 		return;
@@ -500,10 +500,10 @@ void advise_rescue(json_t *volume)
 	problem = add_problem(json_object_get(volume, "problems"), "no-copy-left",
 			      "the only copy in sync does not work. Repair its disk if you can");
 	add_advice(problem, "The last resort is another copy. ITS DATA IS OLD");
-	add_advice(problem, "If a resync has begun to change it, DST refuses, and names --rescue");
-	add_command(problem, "dstctl volume stop %s --force", name);
-	add_command(problem, "dstctl volume assemble %s %s%s%s --degraded", name,
-		    shell_quote(other), other, shell_quote(other));
+	add_advice(problem, "Bring all other nodes back, so that DST can take the best one");
+	add_advice(problem, "Then see what that costs");
+	add_command(problem, "dstctl volume assemble %s --rescue --dry-run",
+		    json_text(volume, "name"));
 }
 
 /* Returns true if a node that holds data does not work, and was not given up for good. */
