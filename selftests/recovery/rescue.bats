@@ -468,3 +468,42 @@ is_lost_again() {
 	retry 30 status_says HEALTHY
 	equal nodes "$(dstctl node show v --json | jq length)" 4
 }
+
+@test "a dry run names the nodes that it would give up although their disks work" {
+	over 2 mirror
+	dstctl node suspend v 1
+	put "$new" /dev/dst/v
+	run -0 dstctl volume assemble v --rescue --dry-run
+	[[ $output == *"node 1 is only suspended"*"dstctl node resume v 1"* ]]
+	dies 0
+	run -1 dstctl volume assemble v --rescue --dry-run
+	[[ $output == *"Bring one back"*"dstctl node resume v 1"* ]]
+}
+
+@test "a dry run says how to keep the data of a disk that was rolled back" {
+	mirrored 2 8 --grace 1
+	dstctl node suspend v 1
+	writes 0
+	sleep 20
+	dd if=/dev/d0 of="$BATS_TEST_TMPDIR/snapshot" bs=1M iflag=direct status=none
+	writes 0
+	sleep 8
+	unexport_host 0
+	dd if="$BATS_TEST_TMPDIR/snapshot" of=/dev/d0 bs=1M oflag=direct status=none
+	export_host 0
+	dstctl node resume v 1
+	retry 20 status_says "old copy"
+	sleep 5
+	run -0 dstctl volume assemble v --rescue --dry-run
+	[[ $output == *"node 0 ("*") is an old copy"*"stop the volume, and name that disk"* ]]
+}
+
+@test "a rescue of a stopped volume warns of a disk that was not named, and of writes that it can't know" {
+	policies mirror
+	volume v --policy mirror "$(disk a 8)" "$(disk b 8)"
+	stop v
+	run -0 dstctl volume assemble v /dev/a --rescue --dry-run
+	[[ $output == *"/dev/b is a node of volume v, too"*"ALL WRITES SINCE THEN ARE LOST"* ]]
+	run -0 dstctl volume assemble v /dev/a /dev/b --rescue --dry-run
+	[[ $output != *"too"* && $output != *"ALL WRITES"* ]]
+}

@@ -113,6 +113,8 @@ int no_such_policy(const struct context *ctx, const char *policy);
 bool volume_options(const struct context *ctx, struct dst_volume_opts *opts);
 
 /* volume_rescue.c */
+bool is_given(const struct context *ctx, const char *path);
+void warn_of_other_disks(const struct context *ctx);
 void announce_toll(const struct context *ctx, const struct dst_toll *toll);
 int report_toll(const struct context *ctx, const struct dst_toll *toll);
 int rescue_running(const struct context *ctx);

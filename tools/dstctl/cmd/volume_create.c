@@ -200,16 +200,6 @@ int volume_create(struct context *ctx)
 
 /* ---- assemble ---- */
 
-static bool is_given(const struct context *ctx, const char *path)
-{
-	int i;
-
-	for (i = 1; i < ctx->nargs; i++)
-		if (same_device(ctx->args[i], path))
-			return true;
-	return false;
-}
-
 /* Adds the nodes of the command line or else the own exports, then those that the scan found. */
 static int add_nodes(const struct context *ctx, const char *name, struct dst_volume_spec *spec,
 		     const struct scan *scan)
@@ -278,6 +268,8 @@ static int assemble_spec(struct context *ctx, const char *name, const struct dst
 		 .dry_run = option(ctx, "rescue"), .toll = &toll);
 	int err = dst_volume__assemble(ctx->dst, spec, &how);
 
+	if (!err && how.rescue)
+		warn_of_other_disks(ctx);
 	if (!err && how.rescue && !option(ctx, "dry-run")) {
 		announce_toll(ctx, &toll);
 		how.dry_run = false;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cmd/cmd.h"
+#include "disk/disk.h"
 
 static json_t *absent_nodes(const struct dst_toll *toll)
 {
@@ -42,6 +43,8 @@ void announce_toll(const struct context *ctx, const struct dst_toll *toll)
 	if (!toll->old && !toll->lost)
 		puts(toll->no_quorum ? "No data is old or lost, as far as these nodes know" :
 				       "No data is old or lost");
+	if (toll->no_quorum && ctx->nargs > 1)
+		puts("If the other nodes went on without these, ALL WRITES SINCE THEN ARE LOST");
 	if (toll->no_quorum)
 		puts("The nodes that stay are no quorum. NO OTHER MACHINE MAY USE THE VOLUME");
 	fflush(stdout);
@@ -74,6 +77,65 @@ int report_toll(const struct context *ctx, const struct dst_toll *toll)
 	return 0;
 }
 
+/* Returns true if the command names this disk as a node. */
+bool is_given(const struct context *ctx, const char *path)
+{
+	int i;
+
+	for (i = 1; i < ctx->nargs; i++)
+		if (same_device(ctx->args[i], path))
+			return true;
+	return false;
+}
+
+/* Warns of each unused disk of this machine that is a node of the volume, but was not named. */
+void warn_of_other_disks(const struct context *ctx)
+{
+	const struct dstb_super *named = NULL;
+	const struct found *disk;
+	struct scan scan;
+	size_t i;
+
+	/* After an error, it has the disks that it has found so far. */
+	scan_all(ctx->args[0], &scan);
+	for (i = 0; i < scan.nr; i++)
+		if (is_given(ctx, scan.found[i].path) &&
+		    (!named || dstb_gen_before(named->label.record.gen,
+					       scan.found[i].super->label.record.gen)))
+			named = scan.found[i].super;
+	for (i = 0; i < scan.nr; i++) {
+		disk = &scan.found[i];
+		if (is_given(ctx, disk->path) ||
+		    (named && memcmp(named->volume, disk->super->volume, sizeof(named->volume))) ||
+		    (named && !has_node(named, disk->super->node) &&
+		     dstb_gen_before(disk->super->label.record.gen, named->label.record.gen)))
+			continue;
+		warn("warning: %s is a node of volume %s, too. To keep its data, also name it",
+		     disk->path, ctx->args[0]);
+	}
+	scan_free(&scan);
+}
+
+/* Warns of each node that a rescue gives up, although its disk may work. */
+static void warn_of_usable_nodes(const struct context *ctx)
+{
+	json_t *volumes = running_status(ctx, ctx->args[0]);
+	const json_t *nodes = json_object_get(json_array_get(volumes, 0), "nodes"), *node;
+	size_t i;
+
+	for (i = 0; (node = json_array_get(nodes, i)); i++) {
+		if (!json_number(node, "used") || json_flag(node, "abandoned"))
+			continue;
+		if (json_is(node, "state", "suspended"))
+			warn("warning: node %zu is only suspended. To keep its data, run 'dstctl node resume %s %zu' first",
+			     i, ctx->args[0], i);
+		else if (strstr(json_text(node, "reason"), "is an old copy"))
+			warn("warning: node %zu (%s) is an old copy, which a running volume can't use. To keep its data, stop the volume, and name that disk and all other nodes for --rescue",
+			     i, json_text(node, "where"));
+	}
+	json_decref(volumes);
+}
+
 static int not_rescued(const struct context *ctx, int err)
 {
 	if (err != -ENOENT && err != -EREMOTE)
@@ -87,7 +149,7 @@ int rescue_running(const struct context *ctx)
 	DST_OPTS(dst_toll, toll);
 	DST_OPTS(dst_volume_rescue_opts, opts, .toll = &toll, .dry_run = true);
 	const char *name;
-	int err, i;
+	int err, status, i;
 
 	for (i = 0; i < ctx->nopts; i++) {
 		name = ctx->opts[i].def->name;
@@ -102,5 +164,9 @@ int rescue_running(const struct context *ctx)
 		opts.agreed = &toll;
 		err = dst_volume__rescue(ctx->dst, ctx->args[0], &opts);
 	}
-	return err ? not_rescued(ctx, err) : report_toll(ctx, &toll);
+	status = err ? not_rescued(ctx, err) : report_toll(ctx, &toll);
+	fflush(stdout);
+	if (err == -ENODATA || (!err && opts.dry_run))
+		warn_of_usable_nodes(ctx);
+	return status;
 }

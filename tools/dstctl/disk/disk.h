@@ -139,6 +139,7 @@ void survey_forget_answers(struct survey *survey);
 void survey_free(struct survey *survey);
 
 /* scan.c */
+int scan_all(const char *volume, struct scan *scan);
 int scan_sort(const char *volume, struct scan *scan);
 int scan_for(const char *volume, struct scan *scan);
 const struct dstb_super *newest_super(const struct scan *scan);

@@ -80,7 +80,7 @@ static int check_scan(const char *volume, const struct scan *scan)
 }
 
 /* Like survey_pick(), with a new and complete survey. */
-static int scan_all(const char *volume, struct scan *scan)
+int scan_all(const char *volume, struct scan *scan)
 {
 	struct survey survey = { 0 };
 	int status = survey_update(&survey), left;
