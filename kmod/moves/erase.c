@@ -5,9 +5,6 @@
  */
 #include "moves/pieces.h"
 
-/* Zeroes that are written like data. A request for another extent waits behind so many. */
-#define MAX_QUEUED	(SZ_8M >> SECTOR_SHIFT)
-
 static void note_failure(struct dstb_erase *e, const struct dstb_meta_io *mio)
 {
 	/* A disk that refuses a discard is not at fault. */
@@ -110,7 +107,7 @@ static bool has_room(const struct dstb_erase *e, const struct dstb_extent *entry
 			if (mio->node->index == dstb_slot_node(entry->slots[i]) &&
 			    (mio->buf || dstb_node_emulates_zeroes(mio->node)))
 				queued += mio->nr_sectors;
-		if (queued >= MAX_QUEUED)
+		if (queued >= DSTB_MAX_QUEUED)
 			return false;
 	}
 	return true;
@@ -137,6 +134,10 @@ static int result_of(struct dstb_erase *e, u32 extent, const struct dstb_extent 
 			err = -EAGAIN;
 	}
 	return err;
+}
+
+static void nothing_fn(void *arg)
+{
 }
 
 /**
@@ -168,6 +169,9 @@ void dstb_erase_batch(struct dstb_fill *fill, enum req_op op, const struct dstb_
 			more |= !!left[i];
 		}
 		run(e);
+		/* A commit has several steps. Each one would wait behind another round. */
+		if (more)
+			dstb_meta_call(&e->set->meta_wq, nothing_fn, NULL);
 	} while (more);
 	for (i = 0, s = fill->switches; i < fill->nr && op != REQ_OP_DISCARD; i++, s++)
 		s->err = s->err ?: result_of(e, s->extent, &s->to);

@@ -199,6 +199,17 @@ static void learn_speed(struct dstb_fill *fill, u64 zeroing_ns, u64 commit_ns)
 			      MAX_AHEAD);
 }
 
+/* Full batches begin at one waiting extent after the other, so that a stream keeps none out. */
+static u32 first_extent(const struct dstb_fill *fill)
+{
+	struct dstb_gates *gates = gates_of(fill);
+	u32 skip = fill->turn % max(READ_ONCE(gates->nr_busy), 1U), extent = 0;
+
+	while (skip-- && dstb_gates_next(gates, &extent))
+		extent++;
+	return extent;
+}
+
 /**
  * dstb_fill_collect() - make a batch
  * @fill:	a lane without one
@@ -212,16 +223,20 @@ bool dstb_fill_collect(struct dstb_fill *fill, enum dstb_closed why,
 		       bool (*must_wait)(struct dstb_fill *fill, u32 extent))
 {
 	struct dstb_gates *gates = gates_of(fill);
+	u32 first = first_extent(fill), extent;
 	bool opened = false;
-	u32 extent;
 
 	fill->nr = 0;
 	fill->sectors = 0;
 	fill->slow = false;
 	dstb_baseline_take(fill->members->sync, &fill->baseline);
-	for (extent = 0; dstb_gates_next(gates, &extent); extent++)
+	for (extent = first; dstb_gates_next(gates, &extent); extent++)
 		if (dstb_gate_closed(gates, extent) == why && !must_wait(fill, extent))
 			opened |= consider(fill, extent, why);
+	for (extent = 0; dstb_gates_next(gates, &extent) && extent < first; extent++)
+		if (dstb_gate_closed(gates, extent) == why && !must_wait(fill, extent))
+			opened |= consider(fill, extent, why);
+	fill->turn = is_full(fill) ? fill->turn + fill->nr : 0;
 	fill->nr_wanted = fill->nr;
 	fill->wanted = fill->sectors;
 	if (why == DSTB_GATE_FILL && !fill->slow && !fill->singly)

@@ -3,8 +3,8 @@
  * Decides when a batch of first writes or discards begins. Each batch runs in a lane.
  *
  * Discards have a lane of their own. First writes usually take turns, because a longer batch saves
- * commits. But a batch whose zeroes take long holds up only the extents on its own disks. If it
- * gets no answers, it holds up none.
+ * commits. But a batch whose zeroes take long holds up only the extents on its own disks, and small
+ * first writes pass it even there. If it gets no answers, it holds up none.
  */
 #include <linux/sched/mm.h>
 #include <linux/slab.h>
@@ -14,6 +14,7 @@
 #define LONG	(HZ / 50)	/* zeroes that take longer are not waited for on other disks */
 #define STUCK	(HZ / 2)	/* nor on the same ones, after so long without an answer */
 #define RETRY	(HZ / 4)
+#define SMALL	(SZ_4M >> SECTOR_SHIFT)	/* a batch that passes another one has at most so much */
 
 static struct dstb_lanes *lanes_of(const struct dstb_fill *fill)
 {
@@ -55,6 +56,16 @@ static bool is_taken(struct dstb_fill *fill, u32 extent)
 	return false;
 }
 
+/* The next pieces of a stream wait, because their data can replace the zeroes of a long batch. */
+static bool may_pass(const struct dstb_fill *fill, const struct dstb_fill *lane, u32 extent)
+{
+	struct dstb_gates *gates = &fill->members->wi->gates;
+
+	return lane->sectors > DSTB_MAX_QUEUED &&
+	       fill->sectors + dstb_pieces_sectors(gates->geo, dstb_gate_wanted(gates, extent)) <=
+	       SMALL;
+}
+
 static bool waits_for_zeroes(struct dstb_fill *fill, u32 extent)
 {
 	const struct dstb_fill *lane = lanes_of(fill)->all;
@@ -65,7 +76,8 @@ static bool waits_for_zeroes(struct dstb_fill *fill, u32 extent)
 	/* The first lane takes any extent. Otherwise two batches could keep one out by turns. */
 	for (i = 0; i < DSTB_LANES && fill != lane; i++)
 		if (lane[i].why == DSTB_GATE_FILL && shares_holder(&lane[i], extent) &&
-		    time_before(jiffies, READ_ONCE(lane[i].erase.sent) + STUCK))
+		    time_before(jiffies, READ_ONCE(lane[i].erase.sent) + STUCK) &&
+		    !may_pass(fill, &lane[i], extent))
 			return true;
 	return false;
 }

@@ -10,6 +10,9 @@
 #define DSTB_MAX_FILLS	64U	/* extents whose first writes or discards share a commit */
 #define DSTB_LANES	4U	/* batches at a time. The last one is for discards */
 
+/* Zeroes that are written like data. A request for another extent waits behind so many. */
+#define DSTB_MAX_QUEUED	(SZ_8M >> SECTOR_SHIFT)
+
 struct dstb_cargo;
 
 /**
@@ -42,6 +45,7 @@ struct dstb_erase {
  * @ended:	@work is done with the batch
  * @zeroing:	jiffies since which the batch writes its zeroes, or 0. Read anywhere
  * @ahead:	sectors that may be zeroed ahead of a writer, at the last speed of the disks
+ * @turn:	extents that it has taken since its last batch that was not full
  * @baseline:	from before the batch
  * @nr:		extents in the batch
  * @nr_wanted:	the first so many of them have requests that wait
@@ -61,6 +65,7 @@ struct dstb_fill {
 	bool ended;
 	unsigned long zeroing;
 	u32 ahead;
+	u32 turn;
 	struct dstb_baseline baseline;
 	u32 nr;
 	u32 nr_wanted;

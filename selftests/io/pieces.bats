@@ -305,3 +305,38 @@ stream() { dd if="$old" of="$1" conv=fsync,notrunc status=none "${@:2}"; }
 	stop v
 	for name in a b; do on /dev/$name 0 "$old"; done
 }
+
+# beside_stream: a mirror of two hard disks has a writer that keeps 128 MiB of new pieces waiting, for five seconds
+beside_stream() {
+	local nr
+	requires module simdisk
+	modprobe simdisk
+	for nr in 0 1; do
+		for command in "add $((8 << 21)) 1" "delay 100 100" "rate 200" "zeroes 0"; do simdisk $nr "$command"; done
+		defer simdisk $nr remove
+	done
+	large mirror /dev/sim0 /dev/sim1
+	background fio --name=stream --filename=/dev/dst/v --direct=1 --ioengine=io_uring --rw=write --bs=32M --iodepth=4 --size=1G \
+		--zero_buffers --output=/dev/null
+	retry 10 not volume_is v written 0
+}
+simdisk() { echo "$*" > /sys/module/simdisk/parameters/command; }
+
+@test "a small first write passes the batches of a stream on its own disks" {
+	beside_stream
+	# The queue of a disk has 8 MiB, or 42 ms. The zeroes, the commit and the write each wait there.
+	for gib in 2 3 4 5 6 7; do
+		took writes $((gib << 30))
+		below ms "$took" 200
+		sleep 0.1
+	done
+	kill -0 "$background"
+	wait "$background"
+}
+
+@test "a stream does not keep a large first write out of the batches" {
+	beside_stream
+	took dd if=/dev/zero of=/dev/dst/v bs=16M seek=256 count=1 oflag=direct status=none
+	below ms "$took" 2000
+	wait "$background"
+}
