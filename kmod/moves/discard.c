@@ -94,10 +94,17 @@ static bool is_due(struct dstb_node *node)
 	return due;
 }
 
+/* A full node gets one slot after the other: see has_room() in erase.c. */
+static u32 longest_discard(const struct dstb_node *node)
+{
+	return min_t(u64, dstb_node_max_erase(node, REQ_OP_DISCARD),
+		     dstb_node_is_full(node) ? BIT_ULL(node->set->map.geo.shift) : U32_MAX);
+}
+
 /* Returns false if it must be repeated. A disk that refuses a discard is not at fault. */
 static bool discard_range(struct dstb_moves *moves, struct dstb_node *node, u64 sector, u64 end)
 {
-	u32 longest = dstb_node_max_erase(node, REQ_OP_DISCARD);
+	u32 longest = longest_discard(node);
 	struct dstb_meta_io mio = {
 		.node = node, .op = REQ_OP_DISCARD, .unmapped = true,
 		.joining = dstb_room_is_awaited(node),
@@ -125,8 +132,7 @@ static bool discard_slots(struct dstb_moves *moves, struct dstb_node *node, u32 
 static int discard_node(struct dstb_moves *moves, const struct dstb_plan *plan,
 			struct dstb_node *node, unsigned long end)
 {
-	u32 most = max_t(u64, (u64)dstb_node_max_erase(node, REQ_OP_DISCARD) >>
-			      plan->map->geo.shift, 1);
+	u32 most = max_t(u64, (u64)longest_discard(node) >> plan->map->geo.shift, 1);
 	u32 slots = min(node->sync.nr_left, plan->draft->nodes[node->index].slots);
 	unsigned long *left = node->sync.left;
 	u32 first, nr;

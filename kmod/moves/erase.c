@@ -96,17 +96,27 @@ static void add_holders(struct dstb_erase *e, u32 extent, const struct dstb_exte
 	}
 }
 
-/* Returns true if no holder of @entry has enough to do in this round. */
+/*
+ * Returns true if no holder of @entry has enough to do in this round.
+ *
+ * A full pool of dm-thin notices the blocks that a discard has freed only with its next change. It
+ * refuses all writes that would make one. So a full node gets one discard after the other.
+ */
 static bool has_room(const struct dstb_erase *e, const struct dstb_extent *entry)
 {
 	const struct dstb_meta_io *mio;
 	u32 queued, i;
 
-	for (i = 0; i < entry->nr && e->op != REQ_OP_DISCARD; i++) {
-		for (mio = e->mios, queued = 0; mio < e->mios + e->nr; mio++)
-			if (mio->node->index == dstb_slot_node(entry->slots[i]) &&
+	for (i = 0; i < entry->nr; i++) {
+		for (mio = e->mios, queued = 0; mio < e->mios + e->nr; mio++) {
+			if (mio->node->index != dstb_slot_node(entry->slots[i]))
+				continue;
+			if (e->op == REQ_OP_DISCARD && dstb_node_is_full(mio->node))
+				return false;
+			if (e->op != REQ_OP_DISCARD &&
 			    (mio->buf || dstb_node_emulates_zeroes(mio->node)))
 				queued += mio->nr_sectors;
+		}
 		if (queued >= DSTB_MAX_QUEUED)
 			return false;
 	}

@@ -94,13 +94,10 @@ recovers() {
 	recovers
 }
 
-# monitored COMMAND...: a full pool may notice its free blocks only when its status is read, as LVM's monitor does
-monitored() { dmsetup status > /dev/null && "$@"; }
-
 @test "a discard makes room on all full copies" {
 	all_full "$(thin x 7)" "$(thin y 8)"
 	blkdiscard -f /dev/dst/v
-	retry 40 monitored healthy
+	retry 40 healthy
 }
 
 # used NAME: prints the blocks that this pool has given out
@@ -126,7 +123,7 @@ used() { dmsetup status "$1-pool" | awk '{ print $6 + 0 }'; }
 	sleep 30
 	equal "blocks of x" "$(used x)" "$before"
 	dstctl volume set v --resync resume
-	retry 40 monitored healthy
+	retry 40 healthy
 	dstctl node suspend v 1
 	cmp -i 9M:1M -n 3M /dev/dst/v "$new"
 	cmp -n 9M /dev/dst/v /dev/zero
@@ -138,7 +135,7 @@ used() { dmsetup status "$1-pool" | awk '{ print $6 + 0 }'; }
 	volume v --policy spread --size 12M --param heal=20 "$(thin x 6)" "$(thin y 32)" "$(thin z 32)"
 	durably "$old"
 	says_full
-	retry 200 monitored node_is v 0 full false
+	retry 200 node_is v 0 full false
 	retry 10 node_is v 0 state in-sync
 	got "$old" /dev/dst/v
 }
