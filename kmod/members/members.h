@@ -53,7 +53,7 @@ enum dstb_life_state {
  * @retry_due:	jiffies at which the last attempt is or was due
  * @tries:	attempts to connect since its last loss, and sessions that broke at once
  * @entering:	its admission waits for the meta_wq. Set by @connect_work
- * @obstructs:	for so many rounds of the watch, it has held up switches of other nodes. Set there
+ * @obstructs:	for so many rounds of the watch, it has held up work on other nodes. Set there
  * @opened:	gates.opened at the last one. Likewise
  * @lock:	held by whoever opens, inspects or closes the node, once the volume has started
  * @lookup:	looks up the name of its host; or NULL. Only @connect_work uses it

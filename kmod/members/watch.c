@@ -14,6 +14,7 @@
 #define SHOW_MS		3000	/* status names a node that is silent for so long */
 #define SILENT_MS	7000	/* a node is lost then, unless --io-timeout is given */
 #define OBSTRUCTS	2	/* rounds of the watch in which no gate opens */
+#define HUNG_MS		110000	/* longer than a disk tries to read a bad sector */
 #define STALL		(2 * HZ)	/* a node that is lost for so long has stalled writes */
 #define PROBATION	(15UL * HZ)	/* of a node that flaps; each stall doubles it */
 #define DOUBLINGS	5U
@@ -212,6 +213,13 @@ static bool others_wait(struct dstb_gates *gates, const struct dstb_node *node)
 	return false;
 }
 
+/* One worker does all moves. It can wait for a late answer, but not for ever. */
+static bool holds_up_worker(const struct dstb_members *members, const struct dstb_node *node)
+{
+	return node->health.silent_ms >= HUNG_MS && members->sync &&
+	       work_busy(&members->sync->work.work) & WORK_BUSY_RUNNING;
+}
+
 /* Each node gets the record of a switch. So a silent one holds up first writes on all others. */
 static void watch_gates(struct dstb_members *members)
 {
@@ -222,8 +230,9 @@ static void watch_gates(struct dstb_members *members)
 	guard(mutex)(&members->set->nodes_lock);
 	for (i = 0; i < members->set->nr_data; i++) {
 		node = members->set->nodes[i];
-		if (node->life->opened == opened && node->health.silent_ms >= SHOW_MS &&
-		    others_wait(gates, node))
+		if (holds_up_worker(members, node) ||
+		    (node->life->opened == opened && node->health.silent_ms >= SHOW_MS &&
+		     others_wait(gates, node)))
 			node->life->obstructs++;
 		else
 			node->life->obstructs = 0;

@@ -9,6 +9,9 @@ load ../lib/policies
 load ../lib/members
 load ../lib/machines
 
+# A disk that hangs keeps its link for almost two minutes.
+export BATS_TEST_TIMEOUT=300
+
 @test "a pass that has waited for a node does not say so after its end" {
 	policies linear mirror
 	hosts 3 10
@@ -192,5 +195,27 @@ load ../lib/machines
 	within 5 eio reads 0
 	within 5 eio writes 0
 	dm_heal bad "$a"
+	got "$old" /dev/dst/v
+}
+
+@test "a disk that hangs with the only copy of its extents holds up no other move for long" {
+	local name
+	policies linear spread
+	patterns 12
+	for name in a b c d; do disk $name 8 > /dev/null; done
+	dm_linear hung /dev/a > /dev/null
+	volume v --policy linear --size 12M /dev/mapper/hung /dev/b /dev/c /dev/d
+	put "$old" /dev/dst/v
+	dstctl volume set v --resync pause
+	dstctl volume policy v spread
+	dmsetup suspend --noudevsync --noflush --nolockfs hung
+	defer dmsetup resume --noudevsync hung
+	dstctl volume set v --resync resume
+	# Its answer may just be late.
+	sleep 60
+	state_is 0 in-sync
+	retry 100 not node_is v 3 used 0
+	dmsetup resume --noudevsync hung
+	retry 60 volume_is v moving false
 	got "$old" /dev/dst/v
 }
