@@ -280,6 +280,7 @@ static void lose_local_disk(struct dstb_node *node, const char *reason)
 
 	if (!may_lose(node, DSTB_OTHERS_ANY))
 		return;
+	WRITE_ONCE(node->unanswered.collects, true);
 	if (READ_ONCE(node->up))
 		dstb_member_lost(node, 0, reason);
 	dstb_node_bdev_abandon(node, outdated);
@@ -288,9 +289,11 @@ static void lose_local_disk(struct dstb_node *node, const char *reason)
 /* An abort takes effect later. So only one slow disk is aborted in a round. */
 static void lose_remote_disk(struct dstb_node *node, const struct dstb_node_ops *ops, u32 *aborted)
 {
-	if (may_lose(node, DSTB_OTHERS_READY) && !(*aborted)++)
-		ops->abort(node, dstb_watch_is_flapping(node) ? "its link or disk stalls again" :
-								"its disk stopped responding");
+	if (!may_lose(node, DSTB_OTHERS_READY) || (*aborted)++)
+		return;
+	WRITE_ONCE(node->unanswered.collects, true);
+	ops->abort(node, dstb_watch_is_flapping(node) ? "its link or disk stalls again" :
+							"its disk stopped responding");
 }
 
 static void note_trouble(struct dstb_node *node, const char *reason)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
  * Finds out whether the cause of an error has gone: whether a full node has room, and whether the
- * ranges work in which requests have failed.
+ * ranges work in which requests have failed. Also rewrites what a silent disk could not read.
  *
  * A disk does not say if it has room, and only a write that needs room shows it. So a test reads
  * the place that has failed, and writes the same data back, while the gate of its extent is closed.
@@ -47,20 +47,36 @@ static int write_same(struct dstb_meta_io mio)
 	return err ?: dstb_node_trails(mio.node) ? transfer(mio, REQ_OP_READ) : 0;
 }
 
+static void open_gate(struct dstb_moves *moves, u32 extent)
+{
+	dstb_gate_set(&moves->members->wi->gates, extent, DSTB_GATE_OPEN, false);
+	dstb_io_kick_held(moves->members->path);
+}
+
+/* Returns true if the gate is closed now, and has no users. */
+static bool close_gate(struct dstb_moves *moves, u32 extent)
+{
+	struct dstb_gates *gates = &moves->members->wi->gates;
+
+	if (!dstb_gate_close(gates, extent, DSTB_GATE_MOVE))
+		return false;
+	if (wait_event_idle_timeout(*gates->wait, dstb_gate_is_idle(gates, extent), DRAIN))
+		return true;
+	open_gate(moves, extent);
+	return false;
+}
+
 /* Writes a place of @extent again. Returns 0, the error of the disk, -ENOLINK or -EAGAIN. */
 static int rewrite(struct dstb_moves *moves, u32 extent, struct dstb_meta_io mio)
 {
-	struct dstb_gates *gates = &moves->members->wi->gates;
-	int err = -EAGAIN;
+	int err;
 
 	if (extent == DSTB_NO_EXTENT)
 		return write_same(mio);
-	if (!dstb_gate_close(gates, extent, DSTB_GATE_MOVE))
-		return err;
-	if (wait_event_idle_timeout(*gates->wait, dstb_gate_is_idle(gates, extent), DRAIN))
-		err = write_same(mio);
-	dstb_gate_set(gates, extent, DSTB_GATE_OPEN, false);
-	dstb_io_kick_held(moves->members->path);
+	if (!close_gate(moves, extent))
+		return -EAGAIN;
+	err = write_same(mio);
+	open_gate(moves, extent);
 	return err;
 }
 
@@ -119,6 +135,82 @@ static void test_room(struct dstb_moves *moves, struct dstb_node *node)
 	pr_info("volume %s: node %u has room again\n", node->set->client.name, node->index);
 	dstb_nodes_kick_commit(node->set);
 	dstb_write_intent_kick(moves->members->wi);
+}
+
+/* ---- reads without an answer ---- */
+
+/* Returns true if @node has nothing at @address that the copies in sync could lack. */
+static bool may_overwrite(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
+			  u32 nr_sectors)
+{
+	u32 nr = dstb_write_intent_region(wi, address);
+
+	return dstb_node_gets_writes(node, nr) && !test_bit(nr, wi->unclean) &&
+	       !dstb_doubt_needs(wi, dstb_region_extent(wi, nr), node->index) &&
+	       !dstb_lost_has(&wi->lost, address, nr_sectors);
+}
+
+/* Overwrites a run of @node from a copy in sync, if one can be read. Its gate is closed. */
+static void overwrite_run(struct dstb_moves *moves, struct dstb_node *node, u64 sector, u64 address,
+			  u32 nr_sectors)
+{
+	struct dstb_copier *copier = dstb_copier_get(moves->members->sync);
+	struct dstb_placement place;
+	struct dstb_node *source;
+	int err = -EIO;
+	u32 i;
+
+	dstb_sync_begin(copier);
+	dstb_locate(&node->set->map, address, nr_sectors, &place);
+	for (i = 0; i < place.nr_legs && err; i++) {
+		source = node->set->nodes[place.legs[i].node];
+		if (source != node && dstb_node_in_sync(source))
+			err = dstb_meta_io_one(source, REQ_OP_READ, false, place.legs[i].sector,
+					       nr_sectors, copier->from);
+	}
+	if (err || !may_overwrite(moves->members->wi, node, address, nr_sectors) ||
+	    !dstb_sync_is_valid(copier))
+		return;
+	err = dstb_meta_io_one(node, REQ_OP_WRITE, false, sector, nr_sectors, copier->from);
+	if (err)
+		dstb_node_error(node, errno_to_blk_status(err), "a write to repair a read");
+}
+
+/* Overwrites whole physical blocks, because a disk can't write a part of one that it can't read. */
+static void overwrite(struct dstb_moves *moves, struct dstb_node *node, u64 sector, u32 nr_sectors)
+{
+	const struct dstb_geometry *geo = &node->set->map.geo;
+	u64 index = (sector - geo->data_offset) >> geo->shift, offset, address, end;
+	u32 extent, len;
+
+	if (index >= dstb_geometry_slots(geo, node->data_sectors))
+		return;
+	extent = find_extent(node->set, dstb_slot(node->index, index));
+	if (extent == DSTB_NO_EXTENT || !close_gate(moves, extent))
+		return;
+	offset = dstb_slot_sector(geo, dstb_slot(node->index, index)) -
+		 dstb_extent_sectors(geo, extent);
+	address = round_down(sector - offset, SZ_4K >> SECTOR_SHIFT);
+	end = min(round_up(sector - offset + nr_sectors, SZ_4K >> SECTOR_SHIFT),
+		  dstb_extent_sectors(geo, extent + 1));
+	for (; (len = dstb_sync_next_run(moves->members->sync, &address, end)); address += len)
+		overwrite_run(moves, node, address + offset, address, len);
+	open_gate(moves, extent);
+}
+
+/*
+ * A disk may try to read a bad sector for a minute, and so loses its link before it reports the
+ * error. Another read would end the same way. So these places are overwritten without one.
+ */
+static void overwrite_unanswered(struct dstb_moves *moves, struct dstb_node *node)
+{
+	struct dstb_unanswered *list = &node->unanswered;
+	int i;
+
+	while (READ_ONCE(node->ready) && !READ_ONCE(moves->members->sync->stop) &&
+	       (i = atomic_dec_if_positive(&list->nr)) >= 0)
+		overwrite(moves, node, READ_ONCE(list->reads[i].sector),
+			  READ_ONCE(list->reads[i].nr_sectors));
 }
 
 /* ---- failed requests ---- */
@@ -233,6 +325,8 @@ void dstb_recheck(struct dstb_mover *mover)
 	for (i = 0; i < set->nr_nodes && !READ_ONCE(moves->members->sync->stop); i++)
 		if (dstb_room_is_due(set->nodes[i]))
 			test_room(moves, set->nodes[i]);
+	for (i = 0; i < set->nr_data; i++)
+		overwrite_unanswered(moves, set->nodes[i]);
 	for (i = READ; i <= WRITE; i++)
 		if (dstb_failures_are_due(&moves->members->wi->failures[i]))
 			check_failures(moves, i);

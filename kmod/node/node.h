@@ -238,6 +238,21 @@ struct dstb_node_health {
 };
 
 /**
+ * struct dstb_unanswered - reads that a silent disk had when it lost its link: moves/recheck.c
+ * @collects:	it has lost its link for that, and has not joined since
+ * @nr:		used elements of @reads. Further reads are forgotten
+ * @reads:	their places on the disk. They are only hints, so no lock protects them
+ */
+struct dstb_unanswered {
+	bool collects;
+	atomic_t nr;
+	struct {
+		u64 sector;
+		u32 nr_sectors;
+	} reads[64];
+};
+
+/**
  * struct dstb_stopwatch - times one leg of a node at a time, and at most one in a jiffy
  * @leg:	the leg that is being timed, or NULL. Its submitter owns the other members
  * @jiffy:	in which it began
@@ -377,6 +392,7 @@ struct dstb_pending {
  *		it
  * @stats:	its counters
  * @health:	how well it answers
+ * @unanswered:	the reads that it had when it was last lost for its silence
  * @timing:	how long its requests take
  * @throttle:	of its bulk I/O
  * @trail:	whether it is to trail
@@ -409,6 +425,7 @@ struct dstb_node {
 	u64 data_sectors;
 	struct dstb_node_stats stats;
 	struct dstb_node_health health;
+	struct dstb_unanswered unanswered;
 	struct dstb_node_timing timing;
 	struct dstb_throttle throttle;
 	struct dstb_node_trail trail;

@@ -137,3 +137,56 @@ outlasts_restart() {
 	retry 30 node_is v 1 state in-sync
 	got "$new" /dev/sim1
 }
+
+# readable DISK SECTOR: true if that sector of the data area is not bad. This does not reach the disk.
+readable() { dd if="/sys/kernel/debug/simdisk/$1/contents" of=/dev/null skip=$((2048 + $2)) count=1 status=none 2> /dev/null; }
+# retries DISK SECTOR: that sector is bad, and the disk needs 30 s to say so
+retries() { simdisk "$1" retry 30000 && bad "$@"; }
+read_overwrites() {
+	simdisk 1 delay 30000 30000
+	got "$old" /dev/dst/v
+	retries 0 17
+	# Some reads go to the slower disk.
+	for _ in {1..4}; do got "$old" /dev/dst/v; done
+	retry 60 readable 0 17
+	in_sync v
+	dstctl volume scrub v --wait
+	node_is v 0 outages 1
+}
+
+@test "a sector is repaired although its disk is lost before it reports the error" {
+	on_sims mirror 2
+	read_overwrites
+}
+
+@test "a sector is repaired although its remote disk is lost before it reports the error" {
+	on_sims mirror 2
+	stop v
+	exported a /dev/sim0
+	again v dst://127.0.0.1/a /dev/sim1
+	read_overwrites
+	stop v
+}
+
+@test "a scrub that loses a disk at a bad sector repairs that, so the next one is complete" {
+	on_sims mirror 2
+	retries 1 5000
+	not dstctl volume scrub v --wait
+	retry 60 readable 1 5000
+	in_sync v
+	dstctl volume scrub v --wait
+	got "$old" /dev/sim1
+}
+
+@test "a read without an answer does not overwrite a copy that a scrub has found to differ" {
+	on_sims mirror 2
+	simdisk 1 garble $((2048 + 20))
+	not dstctl volume scrub v --wait
+	retries 0 17
+	not dstctl volume scrub v --wait
+	sleep 30
+	in_sync v
+	node_is v 0 outages 1
+	simdisk 0 mend 0
+	got "$old" /dev/sim0
+}

@@ -21,6 +21,7 @@
  *	stale SECTOR COUNT	these have the data of an earlier user
  *	hang WHICH, fail WHICH	1: reads, 2: all others, 3: both, 4: flushes; 0 ends it
  *	bad SECTOR COUNT	these can't be read until they are written
+ *	retry MS		a read of a bad sector keeps the whole disk busy for so long
  *	mend SECTOR		all from this one on can be read again
  *	garble SECTOR		a byte of it changes
  *	save, restore		remember the contents; put the disk back to them
@@ -73,6 +74,8 @@ enum which {
  * @max_us:	and at most so long
  * @rate:	bytes in a microsecond, or 0
  * @busy_until:	when it has moved the data of all requests so far
+ * @retry_ms:	for which it tries to read a bad sector
+ * @retry_until: when it gives that up
  * @slow:	the place that is slow: its first sector, its length and the delay
  * @no_zeroes:	has no command that writes zeroes
  * @no_discard:	has no command that discards
@@ -99,6 +102,8 @@ struct sim_disk {
 	u32 max_us;
 	u32 rate;
 	ktime_t busy_until;
+	u32 retry_ms;
+	ktime_t retry_until;
 	struct {
 		u64 first;
 		u64 count;
@@ -389,8 +394,14 @@ static enum hrtimer_restart end_request(struct hrtimer *timer)
 static u64 draw_time(struct sim_disk *d, struct request *rq)
 {
 	u64 us = d->min_us + below(d, d->max_us - d->min_us + 1), first = blk_rq_pos(rq);
+	unsigned long bad = first;
 	ktime_t now = ktime_get();
 
+	if (d->retry_ms && req_op(rq) == REQ_OP_READ &&
+	    xa_find(&d->data, &bad, first + blk_rq_sectors(rq) - 1, UNREADABLE))
+		d->retry_until = ktime_add_ms(max(d->retry_until, now), d->retry_ms);
+	if (d->retry_until > now)
+		us += ktime_us_delta(d->retry_until, now);
 	if (d->rate && (req_op(rq) == REQ_OP_READ || req_op(rq) == REQ_OP_WRITE)) {
 		d->busy_until = ktime_add_us(max(d->busy_until, now), blk_rq_bytes(rq) / d->rate);
 		us += ktime_us_delta(d->busy_until, now);
@@ -665,6 +676,8 @@ static int set(struct sim_disk *d, const char *verb, u64 a, u64 b, u64 c)
 		d->max_us = max(a, b);
 	} else if (!strcmp(verb, "rate")) {
 		d->rate = a;
+	} else if (!strcmp(verb, "retry")) {
+		d->retry_ms = a;
 	} else if (!strcmp(verb, "slow")) {
 		d->slow.first = a;
 		d->slow.count = b;
