@@ -7,7 +7,7 @@
 struct call {
 	struct dstb_members *members;
 	u32 nr;
-	bool doubt;
+	u8 flags;
 	bool done;
 };
 
@@ -24,8 +24,8 @@ static void commit_doubt_fn(void *arg)
 		if (set->client.dead || !dstb_core_may_switch(set->core))
 			return;
 		dstb_map_get(&set->map, call->nr, &entry);
-		entry.flags &= ~DST_DISK_EXTENT_DOUBT;
-		entry.flags |= call->doubt ? DST_DISK_EXTENT_DOUBT : 0;
+		entry.flags &= ~(DST_DISK_EXTENT_DOUBT | DST_DISK_EXTENT_COPIED);
+		entry.flags |= call->flags;
 		dstb_map_io_touch(members, call->nr);
 		dstb_map_set(&set->map, call->nr, &entry);
 		dstb_core_new_map(set->core);
@@ -36,9 +36,9 @@ static void commit_doubt_fn(void *arg)
 }
 
 /* For struct dstb_sync_ops. */
-bool dstb_member_commit_doubt(struct dstb_node_set *set, u32 extent, bool doubt)
+bool dstb_member_commit_doubt(struct dstb_node_set *set, u32 extent, u8 flags)
 {
-	struct call call = { dstb_members_of(set), extent, doubt };
+	struct call call = { dstb_members_of(set), extent, flags };
 
 	dstb_meta_call(&set->meta_wq, commit_doubt_fn, &call);
 	return call.done;

@@ -207,7 +207,7 @@ int dstb_member_first_commit(struct dstb_members *members, struct netlink_ext_ac
 void dstb_commit_clean(struct dstb_members *members);
 
 /* doubt.c */
-bool dstb_member_commit_doubt(struct dstb_node_set *set, u32 extent, bool doubt);
+bool dstb_member_commit_doubt(struct dstb_node_set *set, u32 extent, u8 flags);
 bool dstb_member_commit_bit(struct dstb_node_set *set, u32 nr);
 enum dstb_stake dstb_member_stake(const struct dstb_node *node, bool unverified);
 void dstb_member_verify(const struct dstb_node *node);

@@ -247,6 +247,8 @@ static void finish_copy(const struct dstb_move *m, unsigned long end)
 		return;
 	s->to.written = dstb_map_written(&m->sync->set->map, s->extent);
 	s->to.flags = dstb_map_flags(&m->sync->set->map, s->extent);
+	if (dstb_count_new(m->from, &s->to) && dstb_sync_may_copy_wrong(m->sync, s->extent))
+		s->to.flags |= DST_DISK_EXTENT_COPIED;
 	if (s->to.written && !m->copying && dstb_count_new(m->from, &s->to))
 		s->err = -EAGAIN;
 }

@@ -201,6 +201,29 @@ int dstb_sync_source(const struct dstb_node_set *set, const struct dstb_placemen
 	return blamed;
 }
 
+/*
+ * Returns true if a copy of an extent could be made of a wrong version. That is so in any doubt,
+ * unless a scrub has blamed a holder, and dstb_sync_source() can take another one.
+ */
+bool dstb_sync_may_copy_wrong(const struct dstb_sync *sync, u32 extent)
+{
+	bool blamed = false, other = false;
+	const struct dstb_node *node;
+	struct dstb_extent entry;
+	u32 i;
+
+	dstb_map_get(&sync->set->map, extent, &entry);
+	if (!(entry.flags & DST_DISK_EXTENT_DOUBT) || !READ_ONCE(sync->status.last.differing))
+		return false;
+	for (i = 0; i < entry.nr; i++) {
+		node = sync->set->nodes[dstb_slot_node(entry.slots[i])];
+		blamed |= !!READ_ONCE(node->sync.wrong);
+		other |= !READ_ONCE(node->sync.wrong) && READ_ONCE(node->ready) &&
+			 dstb_node_in_sync(node);
+	}
+	return !blamed || !other || dstb_extent_is_unclean(sync->wi, extent);
+}
+
 /**
  * dstb_resync_kick() - run the worker now, to look for work
  * @sync:	the worker, or NULL

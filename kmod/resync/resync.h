@@ -62,13 +62,14 @@ struct dstb_repair {
  * struct dstb_sync_ops - callbacks of the worker
  * @synced:	a syncing node has all regions, and was flushed
  * @commit_lost: commits the list of lost sectors; returns false if that is not possible now
- * @commit_doubt: likewise, sets or clears DST_DISK_EXTENT_DOUBT. The caller has passed the gate
+ * @commit_doubt: likewise, sets DST_DISK_EXTENT_DOUBT and _COPIED to @flags. The caller has passed
+ *		the gate
  * @commit_bit:	likewise, lets a locked region change without its outdated holders
  */
 struct dstb_sync_ops {
 	void (*synced)(struct dstb_node *node);
 	bool (*commit_lost)(struct dstb_node_set *set);
-	bool (*commit_doubt)(struct dstb_node_set *set, u32 extent, bool doubt);
+	bool (*commit_doubt)(struct dstb_node_set *set, u32 extent, u8 flags);
 	bool (*commit_bit)(struct dstb_node_set *set, u32 nr);
 };
 
@@ -239,6 +240,7 @@ void dstb_baseline_take(const struct dstb_sync *sync, struct dstb_baseline *base
 bool dstb_baseline_holds(const struct dstb_sync *sync, const struct dstb_baseline *baseline);
 void dstb_sync_begin(struct dstb_copier *copier);
 bool dstb_sync_is_valid(const struct dstb_copier *copier);
+bool dstb_sync_may_copy_wrong(const struct dstb_sync *sync, u32 extent);
 int dstb_sync_source(const struct dstb_node_set *set, const struct dstb_placement *place, u32 nr,
 		     bool first);
 void dstb_resync_kick(struct dstb_sync *sync);

@@ -186,14 +186,24 @@ static int note_doubt(const struct run *run, u32 quorum, bool repair)
 		differs |= sync->votes[i] < quorum;
 	if (!differs || dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_DOUBT)
 		return 0;
-	return sync->ops->commit_doubt(sync->set, extent, true) ? 0 : -EAGAIN;
+	return sync->ops->commit_doubt(sync->set, extent, DST_DISK_EXTENT_DOUBT) ? 0 : -EAGAIN;
+}
+
+/* A copy that was made while the copies differed only repeats a vote. Then no majority counts. */
+static u32 votes_needed(const struct run *run)
+{
+	u32 extent = dstb_region_extent(run->sync->wi, run->nr);
+
+	if (dstb_map_flags(&run->sync->set->map, extent) & DST_DISK_EXTENT_COPIED)
+		return run->copies;
+	return run->copies / 2 + 1;
 }
 
 static int resolve(const struct run *run)
 {
 	struct dstb_sync *sync = run->sync;
 	int source = named_source(run), err;
-	u32 quorum = source < 0 ? run->copies / 2 + 1 : 1, leg;
+	u32 quorum = source < 0 ? votes_needed(run) : 1, leg;
 	/* If the named copy is missing, the others must not decide in its place. */
 	bool repair = READ_ONCE(sync->repair) && (source >= 0 || uuid_is_null(&sync->source));
 

@@ -110,7 +110,7 @@ static bool commit_doubt(struct dstb_sync *sync, u32 extent, bool doubt)
 			return false;
 	if (!dstb_gate_enter(&sync->wi->gates, extent))
 		return false;
-	done = sync->ops->commit_doubt(set, extent, doubt);
+	done = sync->ops->commit_doubt(set, extent, doubt ? DST_DISK_EXTENT_DOUBT : 0);
 	dstb_gate_leave(&sync->wi->gates, extent);
 	return done;
 }

@@ -238,6 +238,7 @@ struct dst_disk_primary {
 #define DST_DISK_MIN_PIECE	11	/* log2 of sectors */
 #define DST_DISK_EXTENT_LOST	(1U << 0)	/* some unwritten pieces had data */
 #define DST_DISK_EXTENT_DOUBT	(1U << 1)	/* a copy may be wrong, or unreadable */
+#define DST_DISK_EXTENT_COPIED	(1U << 2)	/* copied in doubt: its copies are no fair vote */
 #define DST_DISK_SLOT_BITS	24
 #define DST_DISK_NO_SLOT	(~0U)
 

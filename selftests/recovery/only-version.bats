@@ -223,3 +223,35 @@ heals_around() {
 	in_sync v
 	got "$new" "$snapshot"
 }
+
+# no_majority: a repair without a source leaves the only right copy, on node 1, alone
+no_majority() {
+	refused "differ" dstctl volume scrub v --repair --wait
+	equal blamed "$(dstctl node show v --json | jq 'map(.wrong) | add')" 0
+	dstctl volume scrub v --repair --source 1 --wait
+	got "$old" /dev/dst/v
+	in_time volume_is v doubtful 0
+}
+
+@test "a copy that is added after a scrub has found a difference makes no majority" {
+	filled 2 mirror
+	spoil /dev/sim0 $((800 * 512)) 4096
+	not dstctl volume scrub v --wait
+	dstctl node add v /dev/sim2
+	in_sync v
+	no_majority
+}
+
+@test "a resync from the wrong one of three copies makes no majority, also after a restart" {
+	filled 3 mirror
+	spoil /dev/sim0 $((800 * 512)) 4096
+	not dstctl volume scrub v --wait
+	dstctl node suspend v 2
+	dd if="$old" of=/dev/dst/v bs=4k count=1 oflag=direct status=none
+	stop v
+	again v "${all[@]}"
+	in_sync v
+	stop v
+	again v "${all[@]}"
+	no_majority
+}
