@@ -412,17 +412,35 @@ static bool must_yield(struct dstb_moves *moves)
 }
 
 /* Healing must not wait for a disk that can't store data, if the policy finds another one. */
-static void hide_useless_slots(const struct dstb_node_set *set, struct dstb_draft *draft)
+static bool hide_useless_slots(const struct dstb_node_set *set, struct dstb_draft *draft)
 {
 	unsigned long shunned;
+	bool any = false;
 	u32 i;
 
 	for (i = 0; i < set->nr_data; i++) {
 		shunned = READ_ONCE(set->nodes[i]->sync.shunned);
-		if (dstb_node_is_full(set->nodes[i]) ||
-		    (shunned && time_before(jiffies, shunned + SHUNNED)))
-			draft->nodes[i].free_slots = 0;
+		if (!dstb_node_is_full(set->nodes[i]) &&
+		    !(shunned && time_before(jiffies, shunned + SHUNNED)))
+			continue;
+		draft->nodes[i].free_slots = 0;
+		any = true;
 	}
+	return any;
+}
+
+/* The operator's pass waits for such a disk, except in its sweeps for extents that lack copies. */
+static bool is_healing(struct dstb_moves *moves)
+{
+	struct dstb_node_set *set = moves->members->set;
+	bool lost = false;
+	u32 i;
+
+	if (!dstb_moves_have(moves, DST_DISK_MOVING))
+		return true;
+	for (i = 0; i < set->nr_data; i++)
+		lost |= READ_ONCE(set->map.used[i]) && !dstb_node_keeps_up(set->nodes[i]);
+	return lost && moves->pass->level < set->map.geo.copies;
 }
 
 static int run(struct dstb_moves *moves, struct dstb_draft *draft)
@@ -431,14 +449,14 @@ static int run(struct dstb_moves *moves, struct dstb_draft *draft)
 	struct dstb_members *members = moves->members;
 	struct dstb_plan *plan __free(dstb_plan) =
 		dstb_plan_new(draft, &members->set->map, &members->wi->gates);
+	bool hidden;
 	int result = 1;
 
 	if (!batch || !plan)
 		return -EAGAIN;
 	batch->plan = plan;
-	if (!dstb_moves_have(moves, DST_DISK_MOVING))
-		hide_useless_slots(members->set, draft);
-	while (result > 0 && !must_yield(moves)) {
+	hidden = is_healing(moves) && hide_useless_slots(members->set, draft);
+	while (result > 0 && !must_yield(moves) && (!hidden || is_healing(moves))) {
 		result = run_batch(moves, batch);
 		if (!result && !READ_ONCE(members->sync->stop))
 			result = end_sweep(moves);

@@ -216,3 +216,20 @@ used() { dmsetup status "$1-pool" | awk '{ print $6 + 0 }'; }
 	retry 70 volume_is v nr_nodes 2
 	got "$old" /dev/dst/v
 }
+
+@test "a pass that waits for a full node does not hold up healing" {
+	policies spread
+	patterns 12
+	for n in 0 1 2 3; do disk "d$n" 17 > /dev/null; done
+	thin x 2 > /dev/null
+	volume v --policy spread --param heal=5 --size 12M --grace 1 "$(dm_linear n0 /dev/d0)" /dev/d{1,2,3}
+	put "$old" /dev/dst/v
+	dstctl node add v /dev/mapper/x
+	sleep 20
+	[[ $(volume_field v move_reason) == *"no space is left"* ]]
+	dm_fail n0
+	put "$old" /dev/dst/v
+	retry 80 node_is v 0 used 0
+	volume_is v least_copies 2
+	got "$old" /dev/dst/v
+}
