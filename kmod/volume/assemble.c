@@ -571,7 +571,8 @@ static int check_not_snapshots(const struct assembly *as, const struct dstb_volu
 	if (cfg->unattended || cfg->holder)
 		return 0;
 	for (c = as->all; c < as->all + as->nr; c++) {
-		if (cfg->nodes[c - as->all].learned || !c->node || !c->valid)
+		if (cfg->nodes[c - as->all].learned || !c->node || !c->valid ||
+		    c->node->config.witness)
 			continue;
 		if (!was_rolled_back(as, c))
 			return 0;
@@ -580,7 +581,7 @@ static int check_not_snapshots(const struct assembly *as, const struct dstb_volu
 	if (!named)
 		return 0;
 	return dstb_error(extack, -EUCLEAN,
-			  "the given disk is an old copy of node %u, such as a snapshot, and the other nodes would overwrite it. To allow that, also give a current node. --degraded starts the old data instead",
+			  "the given disk is an old copy of node %u, such as a snapshot, and the other nodes would overwrite it. To allow that, also give a current copy. --degraded starts the old data instead",
 			  named->index);
 }
 

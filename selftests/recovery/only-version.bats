@@ -255,3 +255,18 @@ no_majority() {
 	again v "${all[@]}"
 	no_majority
 }
+
+@test "a witness beside a snapshot is no consent to overwrite it" {
+	mirrored 2 8
+	dstctl node add v "$(disk w 4)" --witness
+	patterns 1
+	put "$old" /dev/dst/v
+	quiet v
+	dd if=/dev/d1 of="$(disk s 8)" bs=1M iflag=direct oflag=direct status=none
+	put "$new" /dev/dst/v
+	quiet v
+	stop v
+	before=$(sum /dev/s)
+	refused "old copy of node 1" dstctl volume assemble v /dev/s /dev/w
+	equal snapshot "$(sum /dev/s)" "$before"
+}
