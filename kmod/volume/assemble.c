@@ -12,6 +12,7 @@
  */
 #define pr_fmt(fmt) KBUILD_MODNAME ": " fmt
 
+#include <linux/ctype.h>
 #include <linux/netlink.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
@@ -28,6 +29,8 @@ struct assembly {
 	struct dstb_candidate *best;			/* has the elected record */
 	const struct dstb_label **labels;	/* NULL for a node without a valid superblock */
 	struct dstb_left_out *left_out;		/* in the order of the command */
+	const struct dstb_node_config *nodes;	/* likewise */
+	char *error;				/* DSTB_MSG_LEN bytes for error_of() */
 	struct dstb_election election;
 	const struct dstb_map *map;		/* of the elected record; NULL until it is read */
 };
@@ -52,13 +55,47 @@ static void leave_out(struct assembly *as, struct dstb_candidate *c, const char 
 	c->node->ops->close(c->node);
 }
 
+/* Returns true if each disk that was read has its place in the command as its index. */
+static bool is_in_order(const struct assembly *as)
+{
+	u32 winner = dstb_elect_record(as->labels, as->nr), i;
+
+	for (i = 0; i < as->nr; i++)
+		if (as->labels[i] &&
+		    dstb_record_find(&as->labels[winner]->record, as->labels[i]->id) != i)
+			return false;
+	return true;
+}
+
+/*
+ * The error of a node that shows no superblock names it by its place in the command. If that may be
+ * the index of another node, this names its disk instead. The result lasts until the next call.
+ */
+static const char *error_of(const struct assembly *as, u32 i)
+{
+	const struct dstb_node_config *place = &as->nodes[i];
+	const char *why = as->left_out[i].why, *at, *rest;
+	char number[16];
+	int len = scnprintf(number, sizeof(number), "node %u", i);
+
+	at = strstr(why, number);
+	if (!at || isdigit(at[len]) || is_in_order(as))
+		return why;
+	rest = at + len;
+	if (at == why && str_has_prefix(rest, ": /"))
+		return rest + 2;
+	scnprintf(as->error, DSTB_MSG_LEN, "%.*s%s%s", (int)(at - why), why,
+		  place->path[0] ? place->path : place->export, rest);
+	return as->error;
+}
+
 static const char *first_error(const struct assembly *as)
 {
 	u32 i;
 
 	for (i = 0; i < as->nr; i++)
 		if (as->all[i].why[0])
-			return as->all[i].why;
+			return error_of(as, i);
 	return NULL;
 }
 
@@ -69,7 +106,7 @@ static const char *most_useful_error(const struct assembly *as)
 
 	for (i = 0; i < as->nr; i++)
 		if (as->left_out[i].why[0] && !as->left_out[i].unreachable)
-			return as->left_out[i].why;
+			return error_of(as, i);
 	return first_error(as);
 }
 
@@ -777,7 +814,11 @@ static int assemble(struct assembly *as, struct dstb_volume_config *cfg,
 int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 			struct netlink_ext_ack *extack)
 {
-	struct assembly as = { .vol = vol, .nr = cfg->nr_nodes, .left_out = cfg->left_out };
+	char *error __free(kfree) = kmalloc(DSTB_MSG_LEN, GFP_KERNEL);
+	struct assembly as = {
+		.vol = vol, .nr = cfg->nr_nodes, .left_out = cfg->left_out, .nodes = cfg->nodes,
+		.error = error,
+	};
 	u32 i;
 	int err;
 
@@ -785,7 +826,7 @@ int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
 	if (!as.all)
 		return -ENOMEM;
 	as.labels = kcalloc(as.nr, sizeof(*as.labels), GFP_KERNEL);
-	err = as.labels ? assemble(&as, cfg, extack) : -ENOMEM;
+	err = as.labels && error ? assemble(&as, cfg, extack) : -ENOMEM;
 	kfree(as.labels);
 	for (i = 0; i < as.nr; i++)
 		kvfree(as.all[i].super);

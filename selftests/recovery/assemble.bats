@@ -302,3 +302,12 @@ promise_most() {
 	starts_without "$loop" "larger blocks"
 	starts_without "$(disk d 16 blocksize=4096)" "larger blocks"
 }
+
+@test "an error does not give a disk the number of another node" {
+	policies linear
+	volume v --policy linear "$(disk a 8)" "$(disk b 8)" "$(disk c 8)"
+	writes 0
+	stop v
+	refused "node 0 has the only copy; /dev/blank has no DST superblock" \
+		dstctl volume assemble v /dev/b /dev/c "$(disk blank 8; dd if=/dev/urandom of=/dev/blank bs=1M count=1 oflag=direct status=none)"
+}

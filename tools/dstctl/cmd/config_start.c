@@ -310,6 +310,16 @@ static int needs_person(const struct context *ctx, struct saved *item, const cha
 	return -1;
 }
 
+/* Another try does not help if the nodes are dead. */
+static int lacks_nodes(const struct context *ctx, struct saved *item)
+{
+	free(item->why);
+	if (asprintf(&item->why, "%s. If nodes are lost for good, 'dstctl volume assemble %s' %s",
+		     dst_handle__error(ctx->dst), item->name, "says how to go on") < 0)
+		item->why = NULL;
+	return -1;
+}
+
 /* Finds the disks of this machine that belong to the volume. */
 static int find_disks(const struct saved *item, const struct survey *survey, struct scan *scan)
 {
@@ -345,6 +355,8 @@ static int assemble(const struct context *ctx, struct saved *item, const struct 
 	scan_free(&scan);
 	if (err == -EREMCHG)
 		return needs_person(ctx, item, "assemble");
+	if (err == -EAGAIN || err == -ESTALE || err == -ENODATA)
+		return lacks_nodes(ctx, item);
 	return err ? failed(ctx, item) : 0;
 }
 
