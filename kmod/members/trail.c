@@ -20,6 +20,8 @@
 #define DOUBLINGS	6U
 #define FORGIVEN	(600 * HZ)		/* relapses are forgotten after so long */
 #define CATCH_UP	(3 * HZ / 2)	/* requests wait so long for a backlog at first */
+#define MAX_REPEATED	(16U << 11)	/* sectors in the resync of a copy that begins to trail */
+#define FORGETTING	(30 * HZ)	/* it waits so long for fewer */
 #define SETTLE		(5 * HZ)		/* between records that only store receipts */
 
 static const char *const reasons[] = {
@@ -110,6 +112,31 @@ static u32 count_predecessors(const struct dstb_node *node)
 	return nr;
 }
 
+/*
+ * A copy in sync is not whole for a while when it begins to trail. So that waits while another copy
+ * is not whole either, and for a while if the resync would be long. Needs the lock of the node set.
+ */
+static bool is_bad_time(const struct dstb_node *node)
+{
+	const struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
+	const struct dstb_node *other;
+	const unsigned long *missed;
+	u32 i;
+
+	if (node->trail.verdict || !node->ready || !dstb_node_in_sync(node))
+		return false;
+	for (i = 0; i < node->set->nr_data; i++) {
+		other = node->set->nodes[i];
+		if (other->up && !other->trail.verdict && node->set->map.used[i] &&
+		    dstb_node_has_mark(other, DSTB_MARK_INCONSISTENT))
+			return true;
+	}
+	guard(rcu)(); /* resize.c replaces the bitmaps */
+	missed = READ_ONCE(node->sync.missed);
+	return missed && jiffies - node->trail.since < FORGETTING &&
+	       (u64)bitmap_weight_and(missed, wi->bits, wi->nr_regions) << wi->shift > MAX_REPEATED;
+}
+
 static enum dstb_trail_verdict decide(struct dstb_node *node)
 {
 	struct dstb_node_set *set = node->set;
@@ -134,6 +161,8 @@ static enum dstb_trail_verdict decide(struct dstb_node *node)
 	spin_lock_irq(&set->lock);
 	if (verdict == DSTB_TRAIL_SLOW)
 		question.copies += count_predecessors(node);
+	if (verdict == DSTB_TRAIL_ASYNC && is_bad_time(node))
+		verdict = DSTB_TRAIL_NO;
 	if (verdict && (dstb_members_of(set)->trail_bans ||
 			!dstb_core_may_trail(set->core, node->index, question.copies)))
 		verdict = DSTB_TRAIL_NO;

@@ -384,3 +384,18 @@ site_lost() {
 	dstctl node replace v 0 "$(disk n 16)" --wait
 	in_sync v 5
 }
+
+@test "an asynchronous copy that is in sync stays so until the resync of a near copy has ended" {
+	two_sites 16
+	patterns 8
+	dstctl node suspend v 1
+	retry 30 node_is v 2 state in-sync
+	put "$new" /dev/dst/v
+	dstctl volume set v --resync-limit 256K
+	dstctl node resume v 1
+	sleep 15
+	node_is v 1 state syncing
+	node_is v 2 state in-sync
+	dstctl volume set v --resync-limit none
+	because 2 trailing asynchronous
+}
