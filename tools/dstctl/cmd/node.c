@@ -110,6 +110,7 @@ static bool is_witness(const struct context *ctx, uint32_t index)
 
 struct leaving_node {
 	uint32_t index;
+	bool abandoned;
 	char where[MESSAGE_SIZE];
 };
 
@@ -120,6 +121,7 @@ static int find_leaving(const struct dst_node_info *info, void *arg)
 	if (info->index != node->index || !info->leaving)
 		return 0;
 	snprintf(node->where, sizeof(node->where), "%s", *info->where ? info->where : "not given");
+	node->abandoned = info->abandoned;
 	return 1;
 }
 
@@ -138,7 +140,8 @@ static int report_removal(const struct context *ctx, const char *what, uint32_t 
 	status = report_plan(ctx, ctx->args[0], plan, successor, json);
 	if (leaving && !ctx->json)
 		printf("Node %u (%s) is leaving. %s\n", index, node.where,
-		       "Keep its disk connected until DST has removed it.");
+		       node.abandoned ? "DST removes it when its data has been rebuilt." :
+					"Keep its disk connected until DST has removed it.");
 	return status;
 }
 

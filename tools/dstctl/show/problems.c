@@ -607,7 +607,8 @@ void advise_last_copies(json_t *volume)
 	for (i = 0; (node = json_array_get(nodes, i)); i++) {
 		if (json_flag(node, "keeps_lost"))
 			keeper = node;
-		if (json_flag(node, "irreplaceable") && !json_is(node, "state", "in-sync"))
+		if (json_flag(node, "irreplaceable") && !json_is(node, "state", "in-sync") &&
+		    !json_is(node, "state", "syncing"))
 			away = node;
 		if (served && json_flag(node, "leaving") && json_flag(node, "irreplaceable") &&
 		    !json_flag(node, "needed") && !json_flag(volume, "moving") &&
