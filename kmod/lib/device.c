@@ -49,6 +49,18 @@ static const struct attribute_group *groups[] = { &group, NULL };
 
 /* ---- links to the underlying disks ---- */
 
+/* A disk that returns gets its old name, while another node may still have the dead one open. */
+static bool is_name_shown(const struct dstb_device *device, const struct block_device *bdev)
+{
+	const struct dstb_device_link *link;
+
+	list_for_each_entry(link, &device->links, list)
+		if (link->shown && link->bdev != bdev &&
+		    !strcmp(dev_name(&link->bdev->bd_device), dev_name(&bdev->bd_device)))
+			return true;
+	return false;
+}
+
 /*
  * The block layer links only disks that are open exclusively. The disk of a shared export is not. A
  * missing link is no error: only programs like lsblk read it.
@@ -56,6 +68,7 @@ static const struct attribute_group *groups[] = { &group, NULL };
 static void show_link(struct dstb_device *device, struct dstb_device_link *link)
 {
 	link->shown = device->disk && READ_ONCE(link->bdev->bd_holder) &&
+		      !is_name_shown(device, link->bdev) &&
 		      !bd_link_disk_holder(link->bdev, device->disk);
 }
 
