@@ -105,6 +105,18 @@ static bool works(const struct dstb_node *node)
 	       !node->config.witness && READ_ONCE(node->ready) && node->set->map.used[node->index];
 }
 
+/* Returns true if a node fails its heartbeats, and no record can be committed without it. */
+static bool blocks_commits(const struct dstb_node *node)
+{
+	u32 i;
+
+	for (i = 0; i < node->set->nr_data; i++)
+		if (i != node->index && dstb_node_in_sync(node->set->nodes[i]) &&
+		    works(node->set->nodes[i]))
+			return false;
+	return dstb_node_has_mark(node, DSTB_MARK_FAILING);
+}
+
 /*
  * The caller holds the control_lock. After a failure the node has its old disk, and may be
  * suspended.
@@ -122,11 +134,16 @@ static int replace_disk(struct dstb_node *node, const struct dstb_node_config *c
 		return err;
 	if (works(node))
 		dstb_heartbeat_all(node->set);
+	if (works(node) && blocks_commits(node))
+		return dstb_error(extack, -EIO,
+				  "node %u has the last copy, and its disk fails writes, so it can't store the change. See 'dstctl status %s'",
+				  node->index, node->set->client.name);
 	/* A disk can't be its own successor. */
 	if (works(node) && !dstb_check_location(vol, NULL, cfg, NULL))
 		return dstb_node_add_successor(node, cfg, overwrite, effect, extack);
 	if (dstb_node_is_only_holder(node))
-		return dstb_error(extack, -EINVAL, "no other node has the data of node %u",
+		return dstb_error(extack, -EINVAL,
+				  "no other node has the data of node %u. Bring it back or resume it first",
 				  node->index);
 	if (dstb_node_check_not_heir(node, extack))
 		return -EBUSY;

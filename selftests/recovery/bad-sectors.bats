@@ -190,3 +190,16 @@ read_overwrites() {
 	simdisk 0 mend 0
 	got "$old" /dev/sim0
 }
+
+@test "the replacement of a dead disk with the only copy is refused, and changes nothing" {
+	on_sims linear 1
+	simdisk 1 add $((8 * 2048)) 0
+	defer simdisk 1 remove
+	simdisk 0 fail 3
+	refused "has the last copy, and its disk fails writes" dstctl node replace v 0 /dev/sim1
+	volume_is v nr_nodes 1
+	simdisk 0 fail 0
+	retry 15 healthy
+	got "$old" /dev/dst/v
+	stop v
+}
