@@ -232,7 +232,8 @@ static bool advise_abandoned(json_t *problem, const struct dst_node_info *node)
 {
 	if (!node->abandoned || node->state == DST_NODE_STATE_REJECTED)
 		return false;
-	advise_replace(problem, node, "It was given up for good. Replace it, or remove it");
+	advise_replace(problem, node,
+		       "It was given up for good. If the others have room, you can remove it. Or replace it");
 	return true;
 }
 
@@ -701,8 +702,8 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 			    volume->policy, (uintmax_t)volume->policy_faults);
 	if (volume->repaired)
 		add_problem(problems, "reads-repaired",
-			    "%ju reads failed and were repaired from another copy",
-			    (uintmax_t)volume->repaired);
+			    "%ju %s repaired from another copy", (uintmax_t)volume->repaired,
+			    volume->repaired > 1 ? "reads failed and were" : "read failed and was");
 	add_lost_extents(problems, volume);
 	add_lost_sectors(problems, volume);
 	add_failed_requests(problems, volume);
