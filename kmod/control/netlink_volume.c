@@ -543,7 +543,8 @@ static u64 count_unverified(const struct dstb_volume *vol, const struct dstb_scr
 {
 	const struct dstb_sync *sync = vol->members.sync;
 
-	if (!sync || scrub->last.differing || READ_ONCE(sync->verifications) >= 2)
+	if (!sync || scrub->last.differing || scrub->last.repaired ||
+	    READ_ONCE(sync->verifications) >= 2)
 		return 0;
 	return dstb_extent_sectors(&vol->set.map.geo, READ_ONCE(vol->set.map.nr_doubted));
 }

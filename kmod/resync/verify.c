@@ -135,8 +135,8 @@ static void verify_extent(struct dstb_sync *sync, u32 extent)
 		err = is_read_by_move(sync, &entry) ? 0 : dstb_verify_holders(sync, extent, &entry);
 	}
 	if (entry.flags & DST_DISK_EXTENT_DOUBT) {
-		if (!err)
-			commit_doubt(sync, extent, false);
+		if (!err && commit_doubt(sync, extent, false))
+			WRITE_ONCE(sync->wi->failures[READ].due, jiffies);
 	} else if (err == -EIO && commit_doubt(sync, extent, true)) {
 		clear_bit(extent, doubted);
 	} else if (err) {

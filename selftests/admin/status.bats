@@ -180,7 +180,7 @@ load ../lib/members
 	retry 1 node_is v 0 failing true
 	run -4 dstctl status v
 	status_says "node 0 .*: its disk reports errors"
-	status_says "^ *dstctl volume assemble v /dev/b --degraded$"
+	status_says "^ *dstctl volume assemble v --rescue --dry-run$"
 	dm_heal flaw /dev/a
 	reads 0
 	writes 0
