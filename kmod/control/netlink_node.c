@@ -347,9 +347,10 @@ int dstb_nl_node_add_doit(struct sk_buff *skb, struct genl_info *info)
 
 /* ---- the dump of nodes ---- */
 
+/* A rejected node that requests wait for is shown as reconnecting. */
 static enum dst_rejection rejection_of(const struct dstb_node *node)
 {
-	if (node->state != DST_NODE_STATE_REJECTED)
+	if (node->state != DST_NODE_STATE_REJECTED && dstb_life_state(node) != DSTB_LIFE_REJECTED)
 		return DST_REJECTION_NONE;
 	if (READ_ONCE(node->set->client.dead))
 		return DST_REJECTION_FENCED;

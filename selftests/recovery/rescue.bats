@@ -495,7 +495,7 @@ is_lost_again() {
 	retry 20 status_says "old copy"
 	sleep 5
 	run -0 dstctl volume assemble v --rescue --dry-run
-	[[ $output == *"node 0 ("*") is an old copy"*"stop the volume, and name that disk"* ]]
+	[[ $output == *"node 0 ("*") is rejected. If it is an old copy"*"stop the volume, and name that disk"* ]]
 }
 
 @test "a rescue of a stopped volume warns of a disk that was not named, and of writes that it can't know" {

@@ -129,8 +129,8 @@ static void warn_of_usable_nodes(const struct context *ctx)
 		if (json_is(node, "state", "suspended"))
 			warn("warning: node %zu is only suspended. To keep its data, run 'dstctl node resume %s %zu' first",
 			     i, ctx->args[0], i);
-		else if (strstr(json_text(node, "reason"), "is an old copy"))
-			warn("warning: node %zu (%s) is an old copy, which a running volume can't use. To keep its data, stop the volume, and name that disk and all other nodes for --rescue",
+		else if (json_is(node, "rejection", "wrong-disk"))
+			warn("warning: the disk of node %zu (%s) is rejected. If it is an old copy, you can keep its data: stop the volume, and name that disk and all other nodes for --rescue",
 			     i, json_text(node, "where"));
 	}
 	json_decref(volumes);
