@@ -29,7 +29,7 @@ make_ext4() { mkfs.ext4 -q -F "$dev" 256G; }
 make_xfs() { mkfs.xfs -q -f -d size=256g "$dev"; }
 # The disks store no zeroes, and DST does not look at the data of a write.
 restore() { dd if=/dev/zero of="$dev" bs=1M count=256 conv=fsync status=none; }
-for step in ext4 xfs restore random; do
+for step in ext4 xfs restore random scattered beside; do
 	for kind in plain mirrored; do
 		$kind
 		label=${kind/mirrored/mirror}
@@ -43,6 +43,18 @@ for step in ext4 xfs restore random; do
 			figure "$label: a random first write" "$p50" us
 			if [ $kind = plain ]; then continue; fi
 			figure "$label: the slowest of 100" "$most" us '<=' 55000
+			;;
+		scattered)
+			load --rw=randwrite --bs=4k --iodepth=32 --number_ios=500 --zero_buffers
+			figure "$label: scattered first writes at depth 32" "$iops" "a second"
+			;;
+		beside)
+			if [ $kind = plain ]; then continue; fi
+			load --rw=write --bs=1M --iodepth=64 --size=1G --offset=7T --zero_buffers &
+			sleep 1
+			timed "$dev" 8 write stride=1024 pause=50
+			wait $!
+			figure "$label: the slowest of 8 first writes beside a stream" "$most" us
 			;;
 		*)
 			took "make_$step"
