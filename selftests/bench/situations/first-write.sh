@@ -5,6 +5,7 @@
 # systems: dst md drbd
 wire 200 10
 for name in a b; do disk $name 514 cache_size=16; done
+used="0:100 $(seq -f %g:1 130 65 455)"
 mirror /dev/{a,b}
 wire 10000 10
 timed "$dev" 20 write

@@ -11,7 +11,14 @@ exported() {
 }
 create_unwritten() { dstctl volume create v --overwrite --policy "$@" > /dev/null; }
 # The peers have no unwritten space, and only the situation new-volume is about it.
-create() { create_unwritten "$@"; blkdiscard --zeroout --force "$dev" 2> /dev/null; sync "$dev"; }
+# If the disks are larger than the memory, $used names the ranges that are written, as FIRST:LENGTH in MiB.
+create() {
+	local range
+	create_unwritten "$@"
+	[ "${used-}" ] || blkdiscard --zeroout --force "$dev" 2> /dev/null
+	for range in ${used-}; do blkdiscard --zeroout --force --offset "${range%:*}M" --length "${range#*:}M" "$dev" 2> /dev/null; done
+	sync "$dev"
+}
 is_clean() { dstctl volume show v --json | jq -e '.dirty == 0' > /dev/null; }
 mirror() {
 	local nodes=("$1") name
