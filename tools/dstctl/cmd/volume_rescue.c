@@ -127,11 +127,13 @@ static void warn_of_usable_nodes(const struct context *ctx)
 		if (!json_number(node, "used") || json_flag(node, "abandoned"))
 			continue;
 		if (json_is(node, "state", "suspended"))
-			warn("warning: node %zu is only suspended. To keep its data, run 'dstctl node resume %s %zu' first",
-			     i, ctx->args[0], i);
+			warn("warning: node %zu is only suspended. %s 'dstctl node resume %s %zu'",
+			     i, "To keep its data, first run", ctx->args[0], i);
 		else if (json_is(node, "rejection", "wrong-disk"))
-			warn("warning: the disk of node %zu (%s) is rejected. If it is an old copy, you can keep its data: stop the volume, and name that disk and all other nodes for --rescue",
-			     i, json_text(node, "where"));
+			warn("warning: the disk of node %zu (%s) is rejected. %s %s", i,
+			     json_text(node, "where"),
+			     "If it is an old copy, you can keep its data: stop the volume,",
+			     "and name that disk and all other nodes for --rescue");
 	}
 	json_decref(volumes);
 }
