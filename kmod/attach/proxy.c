@@ -12,6 +12,7 @@
 #include "node/account.h"
 
 #define POOL_MIN	64
+#define REMEMBERED	(600 * HZ)	/* a proxy sends no requests of its own to test a failure */
 
 struct proxy_io {
 	struct dstb_proxy *proxy;
@@ -59,6 +60,26 @@ static void report_broken(struct dstb_proxy *proxy)
 	complete(proxy->news);
 }
 
+/* A flush has no sectors, and counts as a write of one. A failed discard harms no program. */
+static void note_failure(struct dstb_proxy *proxy, const struct bio *bio)
+{
+	if (bio_op(bio) == REQ_OP_DISCARD)
+		return;
+	guard(spinlock_irqsave)(&proxy->lock);
+	proxy->failed[bio_data_dir(bio)] = (struct dstb_proxy_failure) {
+		bio->bi_iter.bi_sector, bio_sectors(bio) ?: 1, get_jiffies_64()
+	};
+}
+
+/* Returns the last READ or WRITE that has failed, unless that is long ago. Process context. */
+struct dstb_proxy_failure dstb_proxy_last_failure(struct dstb_proxy *proxy, int rw)
+{
+	guard(spinlock_irq)(&proxy->lock);
+	if (get_jiffies_64() - proxy->failed[rw].time > REMEMBERED)
+		return (struct dstb_proxy_failure) {};
+	return proxy->failed[rw];
+}
+
 /* BLK_STS_TRANSPORT means that the route has ended. */
 static void end_io(struct proxy_io *io, blk_status_t status)
 {
@@ -69,6 +90,8 @@ static void end_io(struct proxy_io *io, blk_status_t status)
 	if (!flush && io->start_time)
 		bio_end_io_acct(bio, io->start_time);
 	mempool_free(io, &proxy->pool);
+	if (unlikely(status) && status != BLK_STS_TRANSPORT && status != BLK_STS_NOTSUPP)
+		note_failure(proxy, bio);
 	if (flush && !status && dstb_nodes_lost_writes(&proxy->set))
 		status = BLK_STS_IOERR;
 	if (status == BLK_STS_TRANSPORT) {

@@ -16,6 +16,13 @@ enum dstb_proxy_gate {
 	DSTB_PROXY_FAILS,	/* requests fail */
 };
 
+/* A request that has failed at @time. There is none if @nr_sectors is 0. */
+struct dstb_proxy_failure {
+	u64 sector;
+	u32 nr_sectors;
+	u64 time;
+};
+
 /**
  * struct dstb_proxy - a proxy
  * @set:	a bare set. Its client is the private_data of @disk
@@ -28,11 +35,12 @@ enum dstb_proxy_gate {
  * @pool:	of requests
  * @inflight:	a reference for each request on the route; live only while @gate is open
  * @drained:	completes when @inflight reaches zero
- * @lock:	protects @gate, @held, @nr_held and @why; irq-safe
+ * @lock:	protects @gate, @held, @nr_held, @why and @failed; irq-safe
  * @gate:	what happens to a new request
  * @broken:	the route has ended
  * @fenced:	a session has ended because another writer took the export over
  * @why:	why it has, or why there is none
+ * @failed:	the last READ and the last WRITE that a route has failed
  * @held:	bios that wait for a route
  * @nr_held:	their number
  * @held_work:	submits them again
@@ -49,11 +57,12 @@ struct dstb_proxy {
 	mempool_t pool;
 	struct percpu_ref inflight;
 	struct completion drained;
-	spinlock_t lock; /* protects gate, held, nr_held, why */
+	spinlock_t lock; /* protects gate, held, nr_held, why, failed */
 	enum dstb_proxy_gate gate;
 	bool broken;
 	bool fenced;
 	char why[DSTB_REASON_LEN];
+	struct dstb_proxy_failure failed[2];
 	struct bio_list held;
 	u32 nr_held;
 	struct work_struct held_work;
@@ -62,6 +71,7 @@ struct dstb_proxy {
 
 struct dstb_proxy *dstb_proxy_create(const struct dstb_client *like,
 				     const struct dstb_options *opts, struct completion *news);
+struct dstb_proxy_failure dstb_proxy_last_failure(struct dstb_proxy *proxy, int rw);
 int dstb_proxy_add(struct dstb_proxy *proxy, struct queue_limits *lim, u64 sectors,
 		   struct netlink_ext_ack *extack);
 void dstb_proxy_destroy(struct dstb_proxy *proxy);

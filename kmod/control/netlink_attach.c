@@ -182,6 +182,18 @@ static int put_standby(struct sk_buff *skb, const struct dstb_attachment *att)
 	       nla_put_string(skb, DST_A_VOLUME_PRIMARY, super->primary_host);
 }
 
+static int put_failures(struct sk_buff *skb, struct dstb_proxy *proxy)
+{
+	struct dstb_proxy_failure read = dstb_proxy_last_failure(proxy, READ);
+	struct dstb_proxy_failure write = dstb_proxy_last_failure(proxy, WRITE);
+
+	return dstb_netlink_put_bytes(skb, DST_A_VOLUME_UNREADABLE, read.nr_sectors) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_FAILED_READS, read.nr_sectors) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_FAILED_READ_OFFSET, read.sector) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_FAILED_WRITES, write.nr_sectors) ?:
+	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_FAILED_WRITE_OFFSET, write.sector);
+}
+
 static int put_attachment(struct sk_buff *skb, struct dstb_attachment *att)
 {
 	guard(mutex)(&att->lock);
@@ -192,6 +204,7 @@ static int put_attachment(struct sk_buff *skb, struct dstb_attachment *att)
 	       nla_put_u32(skb, DST_A_VOLUME_HELD,
 			   att->proxy ? READ_ONCE(att->proxy->nr_held) : 0) ?:
 	       dstb_netlink_put_options(skb, &att->cfg->opts) ?: put_attached(skb, att) ?:
+	       (att->proxy ? put_failures(skb, att->proxy) : 0) ?:
 	       (att->super ? put_standby : put_raw)(skb, att);
 }
 

@@ -6,6 +6,9 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/machines
 
+# One test waits for ten minutes.
+export BATS_TEST_TIMEOUT=900
+
 # both_write: writers on a and b share one history. $on_a and $on_b are their processes.
 both_write() {
 	history_start "$(device a)" --size 8M --pause 20
@@ -154,6 +157,25 @@ slowest() {
 	make_written "$(device a)"
 	for m in a b; do dm_hole $m "/dev/$m" 8 8; done
 	for m in a b; do not dd if="$(device $m)" of=/dev/null bs=4M count=1 iflag=direct; done
+}
+
+@test "a standby shows for ten minutes that a request of its program has failed, and alerts" {
+	local m
+	export told=$BATS_TEST_TMPDIR/told
+	size=8 dm=1 cluster --shared
+	make_written "$(device a)"
+	# shellcheck disable=SC2016 # for the shell of the monitor
+	background in_ns b dstctl monitor --run 'echo $DST_EVENT >> $told'
+	for m in a b; do dm_hole $m "/dev/$m" 8 8; done
+	not dd if="$(device b)" of=/dev/null bs=4k skip=1 count=1 iflag=direct
+	tells b "DEGRADED: requests have failed.*reads have failed here"
+	retry 15 grep -qsx data-unreadable "$told"
+	for m in a b; do dm_heal $m "/dev/$m"; done
+	[ "${DST_KERNEL-}" = uml ] || return 0
+	sleep 560
+	tells b "DEGRADED: requests have failed"
+	sleep 40
+	all_well a b
 }
 
 @test "a stop by force ends the requests that wait for a primary" {

@@ -124,6 +124,10 @@ restarted() { unexport e && because 0 reconnecting . && remote e "${1:-/dev/a}";
 	fails at_most 20 dd if=/dev/dst/v of=/dev/null bs=4k skip=256 count=1 iflag=direct status=none
 	reads
 	equal "errors and outages" "$(node_field v 0 errors) $(node_field v 0 outages)" "1 0"
+	status_says "DEGRADED: requests have failed"
+	equal offset "$(volume_field v failed_read_offset)" $((1 << 20))
+	fails at_most 20 dd if=/dev/zero of=/dev/dst/v bs=4k seek=256 count=1 oflag=direct status=none
+	status_says "reads and writes have failed here"
 }
 
 # ---- who may use the export

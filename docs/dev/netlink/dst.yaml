@@ -267,9 +267,9 @@ attribute-sets:
       - { name: resume, type: flag, doc: "set: end the pause of resyncs, moves and scrubs" }
       - { name: discard, type: flag, doc: "replace, remove: also if data may be lost with the node. set: also if the data gets fewer copies" }
       - { name: doubtful, type: u64, doc: "bytes of the extents that keep all their holders, because a copy is unreadable or differs" }
-      - { name: failed-reads, type: u64, doc: "bytes in which the disks have failed reads of programs, and that no test has read since" }
+      - { name: failed-reads, type: u64, doc: "bytes in which the disks have failed reads of programs, and that no test has read since. A standby and a raw volume give only the last such read, for ten minutes" }
       - { name: failed-read-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
-      - { name: failed-writes, type: u64, doc: "like failed-reads, for writes. A lack of space does not count" }
+      - { name: failed-writes, type: u64, doc: "like failed-reads, for writes. A lack of space counts only on a standby and in a raw volume" }
       - { name: failed-write-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
       - { name: unavailable, type: u64, doc: "bytes of the extents that no node serves now. Requests for them wait" }
       - { name: lost-extents, type: u64, doc: "bytes of the extents of which no copy is left. Requests for them fail until volume-clear" }

@@ -162,11 +162,16 @@ struct dst_volume_info {
 	 */
 	uint64_t doubtful;
 	/*
-	 * bytes in which the disks have failed reads of programs, and that no test has read since
+	 * bytes in which the disks have failed reads of programs, and that no test has read since.
+	 * A standby and a raw volume give only the last such read, for ten minutes
 	 */
 	uint64_t failed_reads;
 	uint64_t failed_read_offset; /* where the first of them is in the volume, in bytes */
-	uint64_t failed_writes; /* like failed-reads, for writes. A lack of space does not count */
+	/*
+	 * like failed-reads, for writes. A lack of space counts only on a standby and in a raw
+	 * volume
+	 */
+	uint64_t failed_writes;
 	uint64_t failed_write_offset; /* where the first of them is in the volume, in bytes */
 	/*
 	 * bytes of the extents that no node serves now. Requests for them wait

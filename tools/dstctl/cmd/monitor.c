@@ -164,6 +164,14 @@ static bool has_resync(const json_t *nodes)
 	return false;
 }
 
+static void add_error_alerts(const json_t *volume, const json_t *before, json_t *alerts)
+{
+	if (json_number(volume, "unreadable"))
+		add_alert(alerts, before, "data-unreadable", "", 0);
+	if (json_number(volume, "failed_writes"))
+		add_alert(alerts, before, "data-unwritable", "", 0);
+}
+
 static void add_node_alerts(const struct monitor *monitor, const json_t *volume, json_t *state,
 			    json_t *alerts)
 {
@@ -178,10 +186,7 @@ static void add_node_alerts(const struct monitor *monitor, const json_t *volume,
 	for (i = 0; (node = json_array_get(nodes, i)); i++)
 		if (json_flag(node, "full"))
 			add_alert(alerts, before, "node-full", json_text(node, "where"), 0);
-	if (json_number(volume, "unreadable"))
-		add_alert(alerts, before, "data-unreadable", "", 0);
-	if (json_number(volume, "failed_writes"))
-		add_alert(alerts, before, "data-unwritable", "", 0);
+	add_error_alerts(volume, before, alerts);
 	if (json_number(volume, "differing"))
 		add_alert(alerts, before, "copies-differ", "", 0);
 	for (i = 0; (node = json_array_get(nodes, i)); i++)
@@ -215,7 +220,9 @@ static json_t *find_alerts(const struct monitor *monitor, const json_t *volume, 
 	if (health_of(volume) == DOWN)
 		add_alert(alerts, before, "down", "", monitor->delay_ms);
 	/* The nodes of a fenced volume are healthy. A standby leaves its nodes to the primary. */
-	if (!json_is(volume, "state", "fenced") && !json_is(volume, "state", "standby"))
+	if (json_is(volume, "state", "standby"))
+		add_error_alerts(volume, before, alerts);
+	else if (!json_is(volume, "state", "fenced"))
 		add_node_alerts(monitor, volume, state, alerts);
 	if (json_flag(volume, "policy_missing"))
 		add_alert(alerts, before, "policy-missing", "", monitor->delay_ms);

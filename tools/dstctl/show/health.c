@@ -135,7 +135,8 @@ static enum health judge(const json_t *volume, const struct tally *tally)
 
 	if (json_is(volume, "state", "standby"))
 		return !json_flag(volume, "has_primary") ? DOWN :
-		       has_problem(volume, "no-failover") || tally->missing ? DEGRADED : HEALTHY;
+		       has_problem(volume, "no-failover") || tally->missing ||
+		       has_problem(volume, "requests-failed") ? DEGRADED : HEALTHY;
 	/* A degraded volume may have a quorum, but no copy of some sectors. */
 	if ((!degraded && !json_is(volume, "state", "active")) || tally->lacks_one ||
 	    lacks_copies(volume, tally) || json_flag(volume, "writes_lost") ||
@@ -152,6 +153,8 @@ static json_t *summarize(const json_t *volume, enum health health, int64_t toler
 {
 	const char *more = health == DEGRADED ? " more" : "";
 
+	if (health != DOWN && has_problem(volume, "requests-failed"))
+		return json_string("requests have failed");
 	if (json_is(volume, "state", "standby"))
 		return json_string(health == DOWN ? "no primary" :
 				   has_problem(volume, "no-failover") ? "can't take over" :

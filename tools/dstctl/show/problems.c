@@ -656,11 +656,33 @@ static void add_lost_sectors(json_t *problems, const struct dst_volume_info *vol
 		    (uintmax_t)volume->lost_offset, (uintmax_t)volume->lost_length, volume->name);
 }
 
+/* A standby and a raw volume only pass requests on, so they know neither the cause nor its end. */
+void add_passed_failures(json_t *problems, const struct dst_volume_info *volume)
+{
+	json_t *problem;
+
+	if (!volume->failed_reads && !volume->failed_writes)
+		return;
+	problem = add_problem(problems, "requests-failed",
+			      "%s have failed here in the last ten minutes. To see why, run this %s",
+			      !volume->failed_writes ? "reads" :
+			      volume->failed_reads ? "reads and writes" : "writes",
+			      volume->raw ? "where its export is" : "on the primary");
+	if (volume->raw)
+		add_command(problem, "dstctl status");
+	else
+		add_command(problem, "dstctl status %s", volume->name);
+}
+
 static void add_failed_requests(json_t *problems, const struct dst_volume_info *volume)
 {
 	json_t *problem;
 	char size[32];
 
+	if (volume->raw) {
+		add_passed_failures(problems, volume);
+		return;
+	}
 	if (volume->failed_reads) {
 		problem = add_problem(problems, "reads-fail",
 				      "reads have failed in %s that no copy can read, the first at sector %ju",

@@ -82,6 +82,7 @@ void advise_no_quorum(json_t *volume);
 void advise_rescue(json_t *volume);
 void advise_last_copies(json_t *volume);
 void order_removals(json_t *volume);
+void add_passed_failures(json_t *problems, const struct dst_volume_info *volume);
 void add_volume_problems(json_t *problems, const struct dst_volume_info *volume);
 
 /* roles.c */
