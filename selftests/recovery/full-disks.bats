@@ -186,20 +186,38 @@ used() { dmsetup status "$1-pool" | awk '{ print $6 + 0 }'; }
 	recovers
 }
 
-@test "a thin disk of dst-serve that was full once refuses writes before its cache has them" {
-	policies mirror
-	patterns 4
+@test "a full thin disk is no lost cache for dst-serve" {
 	far
 	serves x "$(thin x 7)"
-	volume v --policy mirror "dst://$far/x" "$(thin y 32)"
-	durably "$old"
-	durably "$new" 4
-	sleep 60
-	says_full
-	equal "lost caches" "$(ns=far field x .lost_caches)" 1
+	port=7701 serves y "$(thin y 8)"
+	all_full "dst://$far/x" "dst://$far:7701/y"
+	no_space dd if="$new" of=/dev/dst/v bs=1M seek=8 oflag=direct status=none
+	flushed
+	not grep "may be lost" "$BATS_TEST_TMPDIR"/serve.[xy]
 	room x
-	retry 60 healthy
-	dstctl volume scrub v --wait
+	room y
+	recovers
+}
+
+@test "a mirror loses nothing when the pool below the file system of dst-serve runs full" {
+	policies mirror
+	patterns 8
+	far
+	files
+	mkfs.ext4 -q -O ^has_journal "$(thin x 7)"
+	mounted /dev/mapper/x "$files/mnt"
+	serves x "$files/mnt/x" --create 12M
+	volume v --policy mirror "dst://$far/x" "$(thin y 32)"
+	put "$old" /dev/dst/v
+	flushed
+	logged x "may be lost"
+	not healthy
+	room x
+	dstctl node resume v 0 || :
+	retry 200 healthy
+	dstctl node suspend v 1
+	echo 3 > /proc/sys/vm/drop_caches
+	got "$old" /dev/dst/v
 }
 
 @test "a move that fills a pool waits for room, and costs no copy" {

@@ -14,6 +14,20 @@ setup() {
 	files
 }
 instance() { "$peer" --role reader hello "$far:7700" "$1" | sed -n 's/^instance=//p'; }
+# file_on_disk: makes $file with 17 MiB, in a file system on /dev/mapper/b. Its blocks are one range, from sector $first on
+file_on_disk() {
+	file=$files/mnt/b
+	mkfs.ext4 -q -b 4096 -O ^has_journal "$(dm_linear b "$(disk b 32)")"
+	mounted /dev/mapper/b "$files/mnt"
+	fallocate -l 17M "$file"
+	dd if=/dev/zero of="$file" bs=1M count=17 conv=notrunc,fsync status=none
+	first=$(filefrag -e -b512 "$file" | awk '$1 == "0:" && /eof/ { print $4 + 0 }')
+	[ "$first" ] || { filefrag -e "$file"; return 1; }
+}
+# file_fails MIB NUMBER: the disk fails so many MiB of $file, from that one on
+file_fails() { raw=1 dm_hole b /dev/b $((first + ($1 << 11))) $(($2 << 11)); }
+# forget_cache: the pages of $file that can't be written are lost
+forget_cache() { sync; echo 3 > /proc/sys/vm/drop_caches; }
 
 @test "a user without root serves a new file as a copy, where io_uring is forbidden" {
 	as_nobody
@@ -57,26 +71,25 @@ instance() { "$peer" --role reader hello "$far:7700" "$1" | sed -n 's/^instance=
 	same_as_a "$files/b"
 }
 
-# The device loses all that was not flushed: the page cache can't reach it, and is dropped when the process ends.
 @test "a kill that loses the page cache loses nothing of a mirror, at any moment" {
 	local n
-	dm_linear b "$(disk b 16)" > /dev/null
-	served_pair /dev/mapper/b
+	file_on_disk
+	served_pair "$file"
 	for n in 0.003 0.05 0.13; do
 		history_start /dev/dst/v --size 8M --fua 0 --flush-every 200
 		sleep $n
-		dm_fail b
+		file_fails 0 17
 		ends KILL 137
+		forget_cache
 		dm_heal b /dev/b
-		serves b /dev/mapper/b
+		serves b "$file"
 		history_stop
 		dstctl node resume v 1 || :
 		in_sync v 30
 	done
 	history_check
-	stop v
-	ends TERM
-	same_bytes /dev/a /dev/b $((15 << 20))
+	forget_cache
+	same_as_a "$file"
 }
 
 @test "with one copy, a flush fails after a kill if writes were not flushed" {
@@ -93,12 +106,12 @@ instance() { "$peer" --role reader hello "$far:7700" "$1" | sed -n 's/^instance=
 
 @test "a failed flush ends all sessions, changes the instance, and leaves no lost write in the cache" {
 	local before
-	dm_linear b "$(disk b 16)" > /dev/null
-	served_pair /dev/mapper/b
+	file_on_disk
+	served_pair "$file"
 	before=$(instance b)
 	background "$peer" --role reader --seconds 60 watch "$far:7700" b > "$BATS_TEST_TMPDIR/reader"
 	retry 5 grep -q welcome "$BATS_TEST_TMPDIR/reader"
-	dm_hole b /dev/b 0 2048
+	file_fails 1 1
 	dd if=/dev/urandom of=/dev/dst/v bs=1M count=1 oflag=direct conv=fsync status=none
 	logged b "Writes since the last flush may be lost"
 	retry 5 grep -q 'bye .*status=37' "$BATS_TEST_TMPDIR/reader"
@@ -108,26 +121,46 @@ instance() { "$peer" --role reader hello "$far:7700" "$1" | sed -n 's/^instance=
 	ns=far dst status | grep "failed flushes"
 	dstctl node resume v 1 || :
 	in_sync v 100
-	stop v
-	ends TERM
-	same_bytes /dev/a /dev/b $((15 << 20))
+	forget_cache
+	same_as_a "$file"
 }
 
 # Guards against: the kernel drops a page that it could not write. A read then gets the old data, without an error.
 @test "a read does not return old data after the kernel has failed to write a page back" {
-	dm_linear b "$(disk b 16)" > /dev/null
-	serves b /dev/mapper/b
+	file_on_disk
+	serves b "$file"
 	volume v --raw --no-wait "dst://$far/b"
 	numbered "$BATS_TEST_TMPDIR/new" 1
 	put "$BATS_TEST_TMPDIR/new" /dev/dst/v
-	dmsetup suspend --noudevsync --nolockfs b
-	dmsetup load b --table "0 $(sectors /dev/b) error"
-	dmsetup resume --noudevsync --nolockfs b
-	sync
+	file_fails 0 17
+	forget_cache
 	dm_heal b /dev/b
-	echo 3 > /proc/sys/vm/drop_caches
 	refused "Input/output error" dd if=/dev/dst/v of=/dev/null bs=4k count=1 iflag=direct status=none
 	logged b "may be lost"
+}
+
+@test "a bad sector of a block device fails only its own requests, and a scrub finds it" {
+	local flag
+	served_pair "$(dm_linear b "$(disk b 16 blocksize=4096)")"
+	patterns 4
+	put "$old" /dev/dst/v
+	got "$old" /dev/dst/v
+	blkdiscard -f -z -o 4096 -l 8192 /dev/dst/v
+	dstctl volume scrub v --wait
+	ns=far dst status | grep -w v
+	dm_hole b /dev/b 8 8
+	dstctl volume scrub v --wait || :
+	not works 1
+	dm_heal b /dev/b
+	dstctl node resume v 1
+	in_sync v
+	dstctl node suspend v 0
+	dm_hole b /dev/b 8 8
+	for flag in direct direct,dsync; do
+		refused "Input/output error" dd if=/dev/zero of=/dev/dst/v bs=4k seek=1 count=1 oflag=$flag status=none
+	done
+	flushed
+	equal "lost caches" "$(ns=far field b .lost_caches)" 0
 }
 
 @test "a full file system fails writes, and a mirror goes on with its other copy" {

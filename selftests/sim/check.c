@@ -564,8 +564,6 @@ static void repair_spots(void)
 {
 	unsigned int left = volume.trails ? SCRUBS : 1;
 
-	/* A scrub can't repair a sector that the page cache hides. */
-	servers_drop_caches();
 	do {
 		operator_did((unsigned int)volume.home, "volume scrub", volume_scrub, 0, 0);
 		wait_until_in_sync();

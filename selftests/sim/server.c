@@ -185,20 +185,3 @@ void servers_watch(void)
 			finding("dst-serve on machine %u has ended by itself, with status %#x", m,
 				servers[m].status);
 }
-
-void servers_drop_caches(void)
-{
-	unsigned int disk;
-	char path[16];
-	int fd;
-
-	for (disk = 0; disk < DISKS; disk++) {
-		if (!(served_disks() & BIT(disk)))
-			continue;
-		snprintf(path, sizeof(path), "/dev/sim%u", disk);
-		fd = open(path, O_RDONLY | O_CLOEXEC);
-		if (fd < 0 || posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED))
-			fail("can't drop the cache of %s", path);
-		close(fd);
-	}
-}

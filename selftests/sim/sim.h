@@ -193,8 +193,6 @@ void server_start(unsigned int m);
 void server_stop(unsigned int m, int signal);
 /* A dst-serve that ends by itself is a finding. */
 void servers_watch(void);
-/* Drops the clean pages of their disks, so the next read shows what is on the disk. */
-void servers_drop_caches(void);
 
 /* ---- machine.c: machines with their disks and exports ---- */
 
@@ -286,7 +284,7 @@ struct volume {
 	unsigned int failover_ms;
 	bool shared;
 	bool cache; /* disks have volatile caches */
-	bool paged; /* a copy is or was in the page cache of a dst-serve */
+	bool paged; /* a copy is or was at a dst-serve, which always claims a cache */
 	bool discards; /* the load includes discards */
 	unsigned int writers;
 	unsigned int flush_every; /* so many writes of a writer */

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Gives each call to the file or to the NBD server. These functions may wait for the disk, so only
- * the threads of the export call them.
+ * Gives each call to the file or to the NBD server. Only the threads of the export call the
+ * functions that may wait for the disk.
  */
-#include <time.h>
+#include <stdlib.h>
 
 #include "arbiter/arbiter.h"
 #include "store.h"
@@ -22,6 +22,16 @@ bool store_open(struct store *store, const struct store_config *config, char *er
 		return true;
 	store_close(store);
 	return false;
+}
+
+/* Returns memory for the data of a command, or NULL. O_DIRECT needs it aligned. Never waits. */
+void *store_alloc(const struct store *store, size_t bytes)
+{
+	void *data;
+
+	if (!store->is_block)
+		return malloc(bytes);
+	return posix_memalign(&data, DST_WIRE_UNIT, bytes) ? NULL : data;
 }
 
 static u32 status_of(int err)
@@ -50,7 +60,7 @@ static int execute(struct store *store, const struct dstb_wire_msg *msg, void *d
 /* If the store has no command for zeroes, or fails it, it gets writes. */
 static int write_zeroes(struct store *store, const struct dstb_wire_msg *msg, u32 thread)
 {
-	static char zeroes[DST_WIRE_MAX_REQUEST];
+	static _Alignas(DST_WIRE_UNIT) char zeroes[DST_WIRE_MAX_REQUEST];
 	struct dstb_wire_msg write = {
 		.op = DST_WIRE_WRITE, .epoch = msg->epoch, .sector = msg->sector,
 	};
@@ -74,7 +84,7 @@ static int write_zeroes(struct store *store, const struct dstb_wire_msg *msg, u3
  * store_execute() - execute a command
  * @store:	the store
  * @msg:	the command, validated. DIGEST only reads
- * @data:	msg->length bytes, if the command has data
+ * @data:	msg->length bytes from store_alloc(), if the command has data
  * @thread:	the number of the calling thread
  *
  * Return: enum dst_wire_status. If it is an error, the caller must look at @store->lost.
@@ -88,9 +98,7 @@ u32 store_execute(struct store *store, const struct dstb_wire_msg *msg, void *da
 							 execute(store, msg, data, thread);
 	/* The error of a sync is never one of a missing feature: the data is not durable. */
 	if (store->lost)
-		err = is_no_space(store->lost) || file_is_full(store) ? ENOSPC : EIO;
-	if (is_no_space(err))
-		store->full_at = time(NULL);
+		err = is_no_space(store->lost) ? ENOSPC : EIO;
 	return status_of(err);
 }
 

@@ -175,11 +175,12 @@ static void give_to_threads(struct command *cmd)
 {
 	const struct session *sess = cmd->conn->session;
 	enum lane lane = sess->grant.right == DST_RIGHT_READ ? LANE_READERS : LANE_OTHER;
-	bool checksums = dstb_wire_has_data_digest(&sess->grant.limits);
+	bool quick = !sess->export->store.is_block &&
+		     !dstb_wire_has_data_digest(&sess->grant.limits);
 
-	if (!checksums && cmd->msg.op == DST_WIRE_READ)
+	if (quick && cmd->msg.op == DST_WIRE_READ)
 		cmd->job.quick = read_quickly;
-	if (!checksums && is_plain_write(&cmd->msg)) {
+	if (quick && is_plain_write(&cmd->msg)) {
 		cmd->job.quick = write_quickly;
 		lane = LANE_WRITES;
 	}
@@ -234,7 +235,8 @@ bool command_begin(struct conn *conn)
 	}
 	if (!set_window(conn, conn->window + window_of(msg)))
 		return false;
-	conn->input.into = has_data(msg) ? malloc(msg->length) : NULL;
+	conn->input.into = has_data(msg) ?
+		store_alloc(&conn->session->export->store, msg->length) : NULL;
 	*cmd = (struct command) { .conn = conn, .msg = *msg, .data = conn->input.into };
 	if (has_data(msg) && !cmd->data)
 		conn_fail(conn, "out of memory");

@@ -75,7 +75,7 @@ static void step_head(struct client *client, struct export *exp)
 	char *copy;
 
 	if (!head->data && export_is_open(exp)) {
-		head->data = malloc(CONTROL_HEAD_BYTES);
+		head->data = store_alloc(&exp->store, CONTROL_HEAD_BYTES);
 		head->job = (struct job) { .run = read_head, .done = head_done };
 		head->busy = head->data;
 		if (head->busy)

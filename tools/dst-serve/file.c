@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0
 /*
- * Files and block devices, through the page cache.
+ * Files, through the page cache, and block devices, past it. The cache of a device would take
+ * writes that a thin disk has no room for, and hide bad sectors.
  *
  * If the kernel can't write a cached page, it drops the new data. It reports that once for each
  * open file, to the next sync. If two threads shared an open file, one of them could get the error,
@@ -10,21 +11,18 @@
 #include <libgen.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
-#include <stdlib.h>
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <sys/uio.h>
 #include <sys/vfs.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "arbiter/arbiter.h"
 #include "store.h"
 
 #define LOCK_TRIES	20	/* one every 100 ms: a killed process may still be ending */
-#define FULL_SECONDS	600	/* for which a disk that was full is expected to be so again */
 
 static bool open_failed(const struct store_config *config, int err, char *error)
 {
@@ -37,15 +35,22 @@ static bool open_failed(const struct store_config *config, int err, char *error)
 	return fail(error, "can't open %s: %s", config->path, strerror(err));
 }
 
+static int open_flags(const struct store *store)
+{
+	return O_CLOEXEC | O_NOCTTY | (store->config->read_only ? O_RDONLY : O_RDWR) |
+	       (store->is_block ? O_DIRECT : 0);
+}
+
 /*
  * flock() and O_EXCL last until the last write of a killed process has ended (R6). A lock of
  * fcntl() does not. Returns the file, or -1 with errno.
  */
-static int open_locked(const struct store_config *config, bool is_block)
+static int open_locked(const struct store *store)
 {
-	int flags = O_CLOEXEC | O_NOCTTY | (config->read_only ? O_RDONLY : O_RDWR), fd, err;
+	const struct store_config *config = store->config;
+	int flags = open_flags(store), fd, err;
 
-	if (is_block)
+	if (store->is_block)
 		return open(config->path, flags | (config->read_only ? 0 : O_EXCL));
 	fd = open(config->path, flags | (config->create ? O_CREAT : 0), 0600);
 	if (fd < 0 || !flock(fd, LOCK_NB | (config->read_only ? LOCK_SH : LOCK_EX)))
@@ -94,7 +99,7 @@ static bool open_first(struct store *store, struct stat *st, char *error)
 	    !str_has_prefix(config->path, "/dev/shm/"))
 		return fail(error, "%s does not exist, and --create makes no devices",
 			    config->path);
-	while ((fd = open_locked(config, store->is_block)) < 0 &&
+	while ((fd = open_locked(store)) < 0 &&
 	       (errno == EBUSY || errno == EWOULDBLOCK) && --tries)
 		usleep(100 * 1000);
 	store->fds[0] = fd;
@@ -171,13 +176,12 @@ static bool read_limits(struct store *store, char *error)
 	return true;
 }
 
-static bool open_again(const struct store *store, const struct stat *first, int flags, int *fd,
-		       char *error)
+static bool open_again(const struct store *store, const struct stat *first, int *fd, char *error)
 {
 	const struct store_config *config = store->config;
 	struct stat st;
 
-	*fd = open(config->path, flags | O_CLOEXEC | (config->read_only ? O_RDONLY : O_RDWR));
+	*fd = open(config->path, open_flags(store));
 	if (*fd < 0 || fstat(*fd, &st))
 		return open_failed(config, errno, error);
 	if (st.st_dev != first->st_dev || st.st_ino != first->st_ino)
@@ -195,7 +199,6 @@ bool file_open(struct store *store, char *error)
 	for (i = 0; i < NR_THREADS; i++)
 		store->fds[i] = -1;
 	store->witness = -1;
-	store->direct = -1;
 	if (!open_first(store, &first, error))
 		return false;
 	/*
@@ -207,19 +210,15 @@ bool file_open(struct store *store, char *error)
 	if (*config->nbd)
 		return true;
 	for (i = 1; i < NR_THREADS; i++)
-		if (!open_again(store, &first, 0, &store->fds[i], error))
+		if (!open_again(store, &first, &store->fds[i], error))
 			return false;
-	return open_again(store, &first, 0, &store->witness, error) &&
-	       (!store->is_block || open_again(store, &first, O_DIRECT, &store->direct, error)) &&
-	       read_limits(store, error);
+	return open_again(store, &first, &store->witness, error) && read_limits(store, error);
 }
 
 void file_close(struct store *store)
 {
 	int i = NR_THREADS;
 
-	if (store->direct >= 0)
-		close(store->direct);
 	if (store->witness >= 0)
 		close(store->witness);
 	while (i--)
@@ -259,7 +258,7 @@ bool file_is_deleted(const struct store *store)
  */
 static int check_cache(struct store *store, int fd)
 {
-	if (!store->limits.read_only &&
+	if (!store->limits.read_only && !store->is_block &&
 	    sync_file_range(fd, 1LL << 62, 1, SYNC_FILE_RANGE_WAIT_BEFORE) &&
 	    (errno == EIO || is_no_space(errno)))
 		store->lost = errno;
@@ -278,16 +277,15 @@ bool file_read_cached(struct store *store, const struct dstb_wire_msg *msg, void
 	       !check_cache(store, fd);
 }
 
-static int transfer(int fd, const struct dstb_wire_msg *msg, void *data)
+static int transfer(int fd, const struct dstb_wire_msg *msg, void *data, int flags)
 {
 	struct iovec vec = { data, msg->length };
 	off_t at = (off_t)(msg->sector << 9);
 	ssize_t done;
 
 	while (vec.iov_len) {
-		/* Unlike fdatasync(), RWF_DSYNC does not wait for the other dirty pages. */
 		if (msg->op == DST_WIRE_WRITE)
-			done = pwritev2(fd, &vec, 1, at, command_syncs(msg) ? RWF_DSYNC : 0);
+			done = pwritev2(fd, &vec, 1, at, flags);
 		else
 			done = pread(fd, vec.iov_base, vec.iov_len, at);
 		if (done < 0 && errno == EINTR)
@@ -316,93 +314,46 @@ static int change_range(const struct store *store, const struct dstb_wire_msg *m
 	return err;
 }
 
-/*
- * A file system refuses a write that it has no room for. A thin disk refuses it only when the cache
- * writes it back, and then it is lost. So a disk that was full lately gets each write past the
- * cache first. Such a write fails if another one changes its page in the cache meanwhile.
- */
-static int write_twice(struct store *store, int fd, const struct dstb_wire_msg *msg, void *data,
-		       bool *refused)
+/* The error of a sync may be about any earlier write, and the next sync would succeed. */
+static int sync_all(struct store *store, int fd)
 {
-	void *aligned;
-	int err;
+	int err = fdatasync(fd) ? errno : 0;
 
-	if (posix_memalign(&aligned, (size_t)getpagesize(), msg->length))
-		return transfer(fd, msg, data);
-	memcpy(aligned, data, msg->length);
-	pthread_mutex_lock(&store->lock);
-	*refused = pwrite(store->direct, aligned, msg->length, (off_t)(msg->sector << 9)) < 0 &&
-		   errno == ENOSPC;
-	err = *refused ? ENOSPC : transfer(fd, msg, data);
-	pthread_mutex_unlock(&store->lock);
-	free(aligned);
+	if (err)
+		store->lost = err;
 	return err;
 }
 
-/*
- * The cache of a disk reports each error as EIO. This finds out whether space was the cause: it
- * writes the end of the last writes again, with what the disk has there. The store is lost, so no
- * other write succeeds meanwhile.
- */
-bool file_is_full(struct store *store)
+static int write_durably(struct store *store, int fd, const struct dstb_wire_msg *msg, void *data)
 {
-	size_t len = store->limits.block_size;
-	bool full = false;
-	void *block;
-	off_t end;
-	u32 i;
+	int err;
 
-	if (store->direct < 0 || posix_memalign(&block, DST_WIRE_UNIT, len))
-		return false;
-	pthread_mutex_lock(&store->lock);
-	for (i = 0; i < NR_RECENT && !full; i++) {
-		end = (off_t)store->recent[i];
-		if (end && pread(store->direct, block, len, end - (off_t)len) == (ssize_t)len)
-			full = pwrite(store->direct, block, len, end - (off_t)len) < 0 &&
-			       errno == ENOSPC;
-		/* The next caller gets the same answer soon. */
-		if (!full)
-			store->recent[i] = 0;
-	}
-	pthread_mutex_unlock(&store->lock);
-	free(block);
-	return full;
-}
-
-static bool was_full_lately(const struct store *store)
-{
-	return store->direct >= 0 && store->full_at && time(NULL) - store->full_at < FULL_SECONDS;
+	/* In two steps, because a device that fails the write itself loses no other one. */
+	if (store->is_block)
+		return transfer(fd, msg, data, 0) ?: sync_all(store, fd);
+	/* Unlike fdatasync(), RWF_DSYNC does not wait for the other dirty pages. */
+	err = transfer(fd, msg, data, RWF_DSYNC);
+	/* Without space, nothing is lost, unless the error is that of the sync. */
+	if (err && (!is_no_space(err) || fdatasync(store->witness)))
+		store->lost = err;
+	return err;
 }
 
 /* Returns 0 or a positive errno. Sets store->lost if earlier writes may be lost. */
 int file_execute(struct store *store, const struct dstb_wire_msg *msg, void *data, u32 thread)
 {
-	int fd = store->fds[thread], err;
-	bool refused = false;
+	int fd = store->fds[thread];
 
 	switch (msg->op) {
 	case DST_WIRE_READ:
 	case DST_WIRE_DIGEST:
-		return transfer(fd, msg, data) ?: check_cache(store, fd);
+		return transfer(fd, msg, data, 0) ?: check_cache(store, fd);
 	case DST_WIRE_WRITE:
-		if (store->is_block)
-			store->recent[store->nr_writes++ % NR_RECENT] =
-				(msg->sector << 9) + msg->length;
-		err = was_full_lately(store) ? write_twice(store, fd, msg, data, &refused) :
-					       transfer(fd, msg, data);
-		/* Without space, nothing is lost, unless the error is that of the sync. */
-		if (refused ||
-		    (is_no_space(err) && command_syncs(msg) && !fdatasync(store->witness)))
-			return err;
-		break;
+		return command_syncs(msg) ? write_durably(store, fd, msg, data) :
+					    transfer(fd, msg, data, 0);
 	case DST_WIRE_FLUSH:
-		err = fdatasync(fd) ? errno : 0;
-		break;
+		return sync_all(store, fd);
 	default:
 		return change_range(store, msg);
 	}
-	/* The error of a sync may be about any page, and the next sync would succeed. */
-	if (err && command_syncs(msg))
-		store->lost = err;
-	return err;
 }

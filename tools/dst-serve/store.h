@@ -13,7 +13,6 @@
 #include "workers.h"
 
 #define COMMAND_SIZE	1024
-#define NR_RECENT	64
 
 /**
  * struct store_config - where the data is
@@ -34,26 +33,18 @@ struct store_config {
  * @config:	stays the same while it is open
  * @fds:	the file, opened once for each thread: see file.c. The first one has the lock
  * @witness:	the file once more. It sees each error of the cache, whichever thread has got it
- * @direct:	a block device with O_DIRECT, or -1
- * @full_at:	when a write has last found no space, by time(); or 0. It outlasts a reopening
- * @recent:	where the last writes to a block device have ended, in bytes; or 0
- * @nr_writes:	counts these writes
  * @limits:	its size and what it supports. The epoch and what a session negotiates are 0
  * @physical_block_size: in bytes
  * @is_block:	it is a block device
  * @emulates_zeroes: it has no command for zeroes, or has refused that
  * @lost:	a positive errno if acknowledged writes may be lost. Then all commands fail
  * @nbd:	the connection to the server, or NULL
- * @lock:	held for each command of @nbd, and for each write to @direct
+ * @lock:	held for each command of @nbd
  */
 struct store {
 	const struct store_config *config;
 	int fds[NR_THREADS];
 	int witness;
-	int direct;
-	atomic_llong full_at;
-	atomic_ullong recent[NR_RECENT];
-	atomic_uint nr_writes;
 	struct dstb_wire_limits limits;
 	u32 physical_block_size;
 	bool is_block;
@@ -88,7 +79,6 @@ u64 file_sectors(const struct store *store);
 bool file_is_deleted(const struct store *store);
 bool file_read_cached(struct store *store, const struct dstb_wire_msg *msg, void *data, u32 thread);
 int file_execute(struct store *store, const struct dstb_wire_msg *msg, void *data, u32 thread);
-bool file_is_full(struct store *store);
 void file_close(struct store *store);
 
 /* nbd.c */
@@ -98,6 +88,7 @@ void server_close(struct store *store);
 
 /* backend.c */
 bool store_open(struct store *store, const struct store_config *config, char *error);
+void *store_alloc(const struct store *store, size_t bytes);
 u32 store_execute(struct store *store, const struct dstb_wire_msg *msg, void *data, u32 thread);
 void store_close(struct store *store);
 
