@@ -176,6 +176,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_LOST_EXTENTS, "lost-extents", NULL },
 	{ DST_A_VOLUME_OLD_EXTENTS, "old-extents", NULL },
 	{ DST_A_VOLUME_ABSENT, "absent", NULL },
+	{ DST_A_VOLUME_LOST_UNPLACED, "lost-unplaced", NULL },
 	{ 0 },
 };
 
@@ -764,6 +765,9 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_VOLUME_LOST_EXTENTS:
 			info->lost_extents = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_LOST_UNPLACED:
+			info->lost_unplaced = dsti_u64(attr);
 			break;
 		}
 	}

@@ -39,6 +39,21 @@ static u32 count_least_copies(const struct dstb_node_set *set)
 	return copies;
 }
 
+/* Returns how many lost extents could take no write if they were cleared now. */
+static u32 count_unplaced(const struct dstb_node_set *set)
+{
+	struct dstb_extent entry;
+	u32 nr = 0, extent;
+
+	for (extent = 0; set->map.nr_lost && extent < set->map.geo.nr_extents; extent++) {
+		if (!(dstb_map_flags(&set->map, extent) & DST_DISK_EXTENT_LOST))
+			continue;
+		dstb_map_get(&set->map, extent, &entry);
+		nr += dstb_core_access(set->core, &entry, true) == DSTB_ACCESS_WAITS;
+	}
+	return nr;
+}
+
 static int put_extent_bytes(struct sk_buff *skb, int type, const struct dstb_geometry *geo, u32 nr)
 {
 	return dstb_netlink_put_bytes(skb, type, min(dstb_extent_sectors(geo, nr), geo->capacity));
@@ -87,6 +102,7 @@ static int put_extents(struct sk_buff *skb, struct dstb_node_set *set)
 	      put_extent_bytes(skb, DST_A_VOLUME_UNAVAILABLE, geo,
 			       dstb_core_count_unavailable(set->core)) ?:
 	      put_extent_bytes(skb, DST_A_VOLUME_LOST_EXTENTS, geo, set->map.nr_lost) ?:
+	      put_extent_bytes(skb, DST_A_VOLUME_LOST_UNPLACED, geo, count_unplaced(set)) ?:
 	      nla_put_u32(skb, DST_A_VOLUME_LEAST_COPIES, count_least_copies(set)) ?:
 	      put_flag(skb, DST_A_VOLUME_ROOM_TO_HEAL, has_room_to_heal(set));
 	spin_unlock_irq(&set->lock);

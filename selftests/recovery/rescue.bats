@@ -15,7 +15,7 @@ over() {
 	local i
 	policies "$2"
 	disks=()
-	for ((i = 0; i < $1; i++)); do disks+=("$(dm_linear "n$i" "$(disk "d$i" 17)")"); done
+	for ((i = 0; i < $1; i++)); do disks+=("$(dm_linear "n$i" "$(disk "d$i" "${mib:-17}")")"); done
 	volume v --size 12M --grace 1 --policy "${@:2}" "${disks[@]}"
 	patterns 12
 	put "$old" /dev/dst/v
@@ -122,6 +122,32 @@ only_lost() {
 	in_sync v 200
 	dstctl volume scrub v --wait
 	got "$old" /dev/dst/v
+}
+
+# crowded MIB: like spread, but six disks of that size have the 12 extents. Then $x and $y die, and are given up
+crowded() {
+	mib=$1 over 6 spread --param spare=0
+	x=${on[0]:0:1} y=${on[0]:1:1}
+	dies "$x" "$y"
+	dstctl volume assemble v --rescue
+}
+
+@test "lost extents without room are not cleared, and the commands of the status lead to a healthy volume" {
+	crowded 5
+	sleep 100
+	status_says 'DEGRADED: some data is lost'
+	not status_says 'volume clear' > /dev/null
+	refused "no node yet.*First replace" dstctl volume clear v
+	eio writes 0
+	status_says "dstctl node replace v $x NEW-DISK"
+	dstctl node replace v "$x" "$(disk a 5)"
+	dstctl node replace v "$y" "$(disk b 5)"
+	retry 30 status_says 'dstctl volume clear v'
+	dstctl volume clear v
+	within 10 put "$new" /dev/dst/v
+	retry 100 status_says HEALTHY
+	retry 5 eval 'dstctl status v --json | jq -e ".[0].problems == []"' || { dstctl status v; false; }
+	got "$new" /dev/dst/v
 }
 
 @test "an extent goes back to its outdated copy, and the node that was given up does not return by itself" {

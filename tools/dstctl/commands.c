@@ -241,6 +241,11 @@ static const struct option_def node_resolve_options[] = {
 	{ 0 },
 };
 
+static const struct option_def clear_options[] = {
+	{ .name = "force", .help = "also if lost extents have no node. Writes to them then wait" },
+	{ 0 },
+};
+
 static const struct option_def status_options[] = {
 	{ .name = "watch", .help = "update it until interrupted" },
 	{ 0 },
@@ -376,7 +381,7 @@ const struct command all_commands[] = {
 	{ "volume", "resume", "VOL", 1, 1, "serve requests again after a suspend", no_options,
 	  volume_resume },
 	{ "volume", "clear", "VOL", 1, 1,
-	  "confirm a loss: flushes succeed again, and lost extents read as zeroes", no_options,
+	  "confirm a loss: flushes succeed again, and lost extents read as zeroes", clear_options,
 	  volume_clear },
 	{ "volume", "links", "", 0, 0, "update the links in /dev/dst on a machine without udev",
 	  no_options, volume_links },

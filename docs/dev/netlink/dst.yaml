@@ -275,6 +275,7 @@ attribute-sets:
       - { name: lost-extents, type: u64, doc: "bytes of the extents of which no copy is left. Requests for them fail until volume-clear" }
       - { name: old-extents, type: u64, doc: "rescue: bytes of the extents that go back to a stale copy" }
       - { name: absent, type: binary, checks: { exact-len: 32 }, doc: "rescue: bit n % 8 of byte n / 8 says that node n is given up" }
+      - { name: lost-unplaced, type: u64, doc: "bytes of lost-extents that lack nodes in service. After volume-clear, writes to them would wait" }
   -
     name: export
     doc: A block device that is offered to other machines.
@@ -524,7 +525,8 @@ operations:
                        attached, standbys, has-primary, primary, max-size, extent-size, data-offset, columns, chunk, written,
                        least-copies, policy-missing, room-to-heal, moving, moves-paused, move-done, move-total, move-reason,
                        no-room, resync-limit, resync-paused, resync-deferred, doubtful,
-                       failed-reads, failed-read-offset, failed-writes, failed-write-offset, unavailable, lost-extents]
+                       failed-reads, failed-read-offset, failed-writes, failed-write-offset, unavailable, lost-extents,
+                       lost-unplaced]
       dump:
         pre: dst-nl-dump-admin
         reply: *volume-reply

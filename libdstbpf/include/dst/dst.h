@@ -536,7 +536,7 @@ int dst_volume__resume(struct dst_handle *handle, const char *name);
  *
  * While dst_volume_info.writes_lost is set, all flushes fail. Stop the users of the volume first:
  * after this call, nothing tells them that their writes are gone. Lost extents become unwritten,
- * and read as zeroes from then on.
+ * and read as zeroes from then on. Wait until dst_volume_info.lost_unplaced is 0, or writes wait.
  *
  * Return: 0, -EALREADY if the volume has lost neither, or another negative errno.
  */

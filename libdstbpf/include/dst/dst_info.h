@@ -181,6 +181,11 @@ struct dst_volume_info {
 	 * bytes of the extents of which no copy is left. Requests for them fail until volume-clear
 	 */
 	uint64_t lost_extents;
+	/*
+	 * bytes of lost-extents that lack nodes in service. After volume-clear, writes to them
+	 * would wait
+	 */
+	uint64_t lost_unplaced;
 };
 
 /* A node of a volume. */

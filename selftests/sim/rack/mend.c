@@ -221,8 +221,8 @@ static bool give_dead_up(bool stopped)
 	has_word = false;
 	demand_nodes();
 	read_all();
-	/* It refuses if nothing is lost. */
-	dstctl(0, "volume clear v");
+	/* It refuses if nothing is lost. The new disks come later. */
+	dstctl(0, "volume clear v --force");
 	truth_clear();
 	return true;
 }

@@ -12,6 +12,7 @@
 #include "disk/disk.h"
 
 #define UDEV_READ_MS	3000
+#define PLACE_MS	20000	/* in which healing gives lost extents nodes, if there is room */
 
 static int list_row(const struct dst_volume_info *info, void *arg)
 {
@@ -229,8 +230,32 @@ int volume_stop(struct context *ctx)
 	return ctx->json ? print_json(json_pack("{s:s}", "stopped", ctx->args[0])) : 0;
 }
 
+static int copy_unplaced(const struct dst_volume_info *info, void *bytes)
+{
+	*(uint64_t *)bytes = info->lost_unplaced;
+	return 0;
+}
+
+static int check_placed(void *arg)
+{
+	const struct context *ctx = arg;
+	uint64_t unplaced = 0;
+
+	if (dst_volume__for_each(ctx->dst, ctx->args[0], copy_unplaced, &unplaced))
+		return -refused(ctx);
+	return !unplaced;
+}
+
 int volume_clear(struct context *ctx)
 {
+	int placed = option(ctx, "force") ? 1 :
+		     wait_until(ctx, now_ms() + PLACE_MS, check_placed, ctx);
+
+	if (placed < 0)
+		return EXIT_REFUSED;
+	if (!placed)
+		return refuse("some lost extents of volume %s have no node yet, so writes to them would wait. First replace the nodes that were given up: see 'dstctl status %s'",
+			      ctx->args[0], ctx->args[0]);
 	if (dst_volume__clear(ctx->dst, ctx->args[0]))
 		return refused(ctx);
 	return ctx->json ? print_json(json_pack("{s:s}", "cleared", ctx->args[0])) : 0;

@@ -98,6 +98,7 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "failed_write_offset", number_json(info->failed_write_offset));
 	json_object_set_new(json, "unavailable", number_json(info->unavailable));
 	json_object_set_new(json, "lost_extents", number_json(info->lost_extents));
+	json_object_set_new(json, "lost_unplaced", number_json(info->lost_unplaced));
 	return json;
 }
 

@@ -633,8 +633,13 @@ static void add_lost_extents(json_t *problems, const struct dst_volume_info *vol
 			      "%s are lost with the nodes that were given up. Requests for them fail",
 			      size_text(volume->lost_extents, size));
 	add_advice(problem, "List their sectors, and find the files that use them");
-	add_advice(problem, "Then confirm the loss. AFTER THAT THEY READ AS ZEROES");
 	add_command(problem, "dstctl map %s", volume->name);
+	if (volume->lost_unplaced) {
+		add_advice(problem, "Before you can confirm the loss, they need other nodes");
+		add_advice(problem, "Replace those that were given up, unless healing finds room");
+		return;
+	}
+	add_advice(problem, "Then confirm the loss. AFTER THAT THEY READ AS ZEROES");
 	add_command(problem, "dstctl volume clear %s", volume->name);
 }
 
