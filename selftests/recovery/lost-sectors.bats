@@ -6,7 +6,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-# rebuild SECTOR NUMBER: the second disk of v is replaced by c, while these sectors of the first one can't be read
+# rebuild SECTOR NUMBER [OPTION]: the second disk of v is replaced by c, while these sectors of the first one can't be read
 rebuild() {
 	policies mirror
 	for name in a b c; do disk $name 8 > /dev/null; done
@@ -16,7 +16,7 @@ rebuild() {
 	quiet v
 	dm_hole flaw /dev/a "$1" "$2"
 	dstctl node suspend v 1
-	dstctl node replace v 1 /dev/c
+	dstctl node replace v 1 /dev/c "${@:3}"
 }
 sector() { dd if=/dev/dst/v bs=512 skip="$1" count=1 iflag=direct status=none; }
 
@@ -220,7 +220,20 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 	equal list "$(grep -o 'lost: .*' /sys/kernel/debug/dst/volumes | xargs)" "lost: sectors 60 to 69 lost: sectors 1001 to 1001"
 	run dstctl volume scrub v --wait
 	[ "$status" != 0 ]
-	[[ $output = *"are still lost"* ]]
+	[[ $output = *"compared, some data can't be read"*"are still lost"* ]]
+}
+
+@test "a replacement that has lost a sector does not just say done" {
+	rebuild 2051 2 --wait > "$BATS_TEST_TMPDIR/said"
+	tail -n 1 "$BATS_TEST_TMPDIR/said" | grep "^v: ended, but SOME DATA CAN'T BE READ"
+}
+
+@test "a scrub says that it has found sectors that no copy can read" {
+	behind
+	dstctl node resume v 1
+	in_sync v
+	for nr in 0 1; do spoil $nr 800 8; done
+	refused "compared, some data can't be read" dstctl volume scrub v --wait
 }
 
 @test "a move takes a bad sector from another copy, and repairs it" {

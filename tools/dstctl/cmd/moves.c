@@ -15,6 +15,7 @@ struct progress {
 	const char *name;
 	int64_t node;		/* the index of a node that must get in sync, or NO_NODE */
 	int64_t print_at;
+	bool damaged;		/* at the end, some data can't be read */
 };
 
 /* Returns false after an error message. */
@@ -94,6 +95,8 @@ static int check_progress(void *arg)
 		if (*json_text(volume, "move_reason"))
 			warn("warning: some data stays where it is: %s",
 			     json_text(volume, "move_reason"));
+		progress->damaged = json_number(volume, "unreadable") ||
+				    json_number(volume, "lost_extents");
 		result = 1;
 	}
 	json_decref(volumes);
@@ -169,7 +172,7 @@ static void print_plan(const struct context *ctx, const char *name, uint64_t to_
 int report_plan(const struct context *ctx, const char *name, const struct dst_plan *plan,
 		int64_t node, json_t *result)
 {
-	struct progress progress = { ctx, name, node, now_ms() + LOG_MS };
+	struct progress progress = { ctx, name, node, now_ms() + LOG_MS, false };
 
 	if (!ctx->json)
 		print_plan(ctx, name, plan->to_copy);
@@ -181,7 +184,10 @@ int report_plan(const struct context *ctx, const char *name, const struct dst_pl
 	json_object_set_new(result, "dry_run", json_boolean(option(ctx, "dry-run")));
 	if (ctx->json)
 		return print_json(result);
-	if (option(ctx, "wait"))
+	if (progress.damaged)
+		printf("%s: ended, but SOME DATA CAN'T BE READ. See 'dstctl status %s'\n", name,
+		       name);
+	else if (option(ctx, "wait"))
 		printf("%s: done\n", name);
 	json_decref(result);
 	return 0;

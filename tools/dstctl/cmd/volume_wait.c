@@ -135,6 +135,7 @@ struct scrub {
 	uint64_t errors;
 	uint64_t repaired;
 	uint64_t lost;
+	bool unreadable;
 };
 
 static int copy_scrub(const struct dst_volume_info *info, void *arg)
@@ -147,6 +148,7 @@ static int copy_scrub(const struct dst_volume_info *info, void *arg)
 	scrub->errors = info->scrub_errors;
 	scrub->repaired = info->last_scrub_repaired;
 	scrub->lost = info->lost;
+	scrub->unreadable = info->lost || (info->scrub_skipped && info->unreadable);
 	return 0;
 }
 
@@ -176,6 +178,8 @@ static int report_scrub(const struct scrub *scrub, bool repair)
 				     scrub->errors && repaired, "lost", (json_int_t)scrub->lost));
 		return good ? 0 : EXIT_REFUSED;
 	}
+	if (scrub->unreadable)
+		strcpy(text, "some data can't be read ('dstctl status' shows what to do)");
 	if (scrub->errors)
 		snprintf(text, sizeof(text), repaired ? "%s differed and were repaired" :
 			 "%s differ ('dstctl status' shows what to do)",
