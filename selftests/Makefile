@@ -25,11 +25,12 @@ peer := $(sort $(wildcard tools/wirepeer*.c)) ../kmod/format/wire.c
 history := $(sort $(wildcard tools/history/*.c)) tools/history/history.h
 
 .PHONY: all clean
-all: $(hostile) build/disktest build/wirepeer build/superdump build/history build/sim build/policies.md
+all: $(hostile) build/disktest build/wirepeer build/superdump build/history build/sim build/policies.md \
+     build/operation.md
 build build/hostile:
 	$(Q)mkdir -p $@
-# policy/guide.bats runs its examples, and a test machine has only this folder.
-build/policies.md: ../docs/user/policies.md | build
+# Tests run the examples of these pages, and a test machine has only this folder.
+build/%.md: ../docs/user/%.md | build
 	$(Q)cp $< $@
 build/disktest: tools/disktest.c $(disk) | build
 	$(say) CC $@

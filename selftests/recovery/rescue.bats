@@ -150,6 +150,28 @@ crowded() {
 	got "$new" /dev/dst/v
 }
 
+@test "the commands of the manual name the files that a rescue has damaged" {
+	local i damaged
+	cd "$BATS_TEST_TMPDIR"
+	spread
+	mkdir tree
+	for i in {10..29}; do head -c 400k /dev/urandom > "tree/file$i"; done
+	mkfs.ext4 -q -F -b 4096 -O ^has_journal -N 64 -d tree /dev/dst/v
+	# The metadata is in extent 0.
+	for i in 3 4 5 6; do [ "${on[i]}" = "${on[0]}" ] || x=${on[i]:0:1} y=${on[i]:1:1}; done
+	dies "$x" "$y"
+	dstctl volume assemble v --rescue
+	dstctl map v --json > lost.json
+	sed -n "/^    jq '.lost_ranges/,/^$/ { s,/dev/dst/data,/dev/dst/v,; p }" "$BATS_TEST_DIRNAME/../build/operation.md" > recipe
+	bash -e recipe > named
+	dstctl volume clear v
+	e2fsck -fn /dev/dst/v
+	mounted /dev/dst/v "$PWD/mnt" -o ro
+	damaged=$(for i in {10..29}; do cmp -s {tree,mnt}/file"$i" || echo "file$i"; done | xargs)
+	[ "$damaged" ]
+	equal files "$(grep -o 'file[0-9]*' named | sort | xargs)" "$damaged"
+}
+
 @test "an extent goes back to its outdated copy, and the node that was given up does not return by itself" {
 	spread
 	dstctl node suspend v "$x"
