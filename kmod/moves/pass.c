@@ -99,7 +99,7 @@ static int extend(struct dstb_moves *moves, struct dstb_draft *draft, enum dstb_
 	if (!pass)
 		return -ENOMEM;
 	moves->pass = pass;
-	*pass = (struct dstb_pass) { .level = 1, .resume = jiffies };
+	*pass = (struct dstb_pass) { .resume = jiffies };
 	for (extent = 0; extent < nr; extent++)
 		if (kind == DSTB_PASS_ALL || needs_healing(moves, extent))
 			__set_bit(extent, pass->todo);
@@ -374,7 +374,7 @@ static int end_sweep(struct dstb_moves *moves)
 		return 1;
 	if (bitmap_empty(pass->todo, geo->nr_extents) || (!moved && !waits))
 		return 0;
-	pass->level = 1;
+	pass->level = 0;
 	pass->moved = false;
 	pass->waits = false;
 	pass->pause = moved ? 0 : clamp(2 * pass->pause, HZ / 2UL, MAX_PAUSE);

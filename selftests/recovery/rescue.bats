@@ -172,6 +172,16 @@ crowded() {
 	equal files "$(grep -o 'file[0-9]*' named | sort | xargs)" "$damaged"
 }
 
+@test "lost extents get nodes before healing copies any data" {
+	over 6 spread
+	dstctl volume set v --resync-limit 64K
+	dies "${on[11]:0:1}" "${on[11]:1:1}"
+	dstctl volume assemble v --rescue
+	dstctl volume clear v
+	within 5 writes $((11 << 20))
+	volume_is v least_copies 1
+}
+
 @test "an extent goes back to its outdated copy, and the node that was given up does not return by itself" {
 	spread
 	dstctl node suspend v "$x"
