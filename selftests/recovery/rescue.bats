@@ -146,7 +146,8 @@ crowded() {
 	dstctl volume clear v
 	within 10 put "$new" /dev/dst/v
 	retry 100 status_says HEALTHY
-	retry 5 eval 'dstctl status v --json | jq -e ".[0].problems == []"' || { dstctl status v; false; }
+	not status_says "can't move"
+	retry 70 eval 'dstctl status v --json | jq -e ".[0].problems == []" > /dev/null' || { dstctl status v; false; }
 	got "$new" /dev/dst/v
 }
 

@@ -119,20 +119,28 @@ static void add_policy_problem(json_t *problems, const json_t *volume)
 		    "dstctl policy load %s", policy);
 }
 
+static bool lacks_copies(const json_t *volume)
+{
+	return json_number(volume, "least_copies") < json_number(volume, "copies");
+}
+
 static void add_room_problem(json_t *problems, const json_t *volume)
 {
 	char size[32];
 
+	size_text(json_number(volume, "no_room"), size);
+	/* For example, new disks have replaced the nodes that could not be healed. */
+	if (!needs_healing(volume) && !is_moving(volume) && !lacks_copies(volume)) {
+		add_command(add_problem(problems, "no-room",
+					"no copy is missing, but the last pass has found no room for %s. To try again",
+					size),
+			    "dstctl volume rebalance %s", json_text(volume, "name"));
+		return;
+	}
 	add_command(add_problem(problems, "no-room",
 				"%s can't %s, because the nodes that the policy wants are full. Add a node",
-				size_text(json_number(volume, "no_room"), size),
-				needs_healing(volume) ? "heal" : "move"),
+				size, needs_healing(volume) ? "heal" : "move"),
 		    "dstctl node add %s NEW-DISK", json_text(volume, "name"));
-}
-
-static bool lacks_copies(const json_t *volume)
-{
-	return json_number(volume, "least_copies") < json_number(volume, "copies");
 }
 
 static void add_deferred_problem(json_t *problems, const json_t *volume)
