@@ -283,6 +283,7 @@ int dstb_scrub_run(struct dstb_copier *copier, const struct dstb_placement *plac
 /* verify.c */
 int dstb_verify_holders(struct dstb_sync *sync, u32 extent, const struct dstb_extent *holders);
 void dstb_verify_all(struct dstb_sync *sync);
+bool dstb_verify_accept(struct dstb_sync *sync, const uuid_t *source);
 bool dstb_verify_now(struct dstb_sync *sync, const struct dstb_node *going);
 
 /* worker.c */

@@ -196,6 +196,41 @@ void dstb_verify_all(struct dstb_sync *sync)
 	sync->set->ops->changed(sync->set); /* a leaving node may have waited for this */
 }
 
+static bool is_held_by(const struct dstb_node_set *set, u32 extent, const uuid_t *disk)
+{
+	u32 i;
+
+	for (i = 0; i < set->nr_data; i++)
+		if (uuid_equal(&set->nodes[i]->disk.uuid, disk))
+			return dstb_map_holds(&set->map, extent, i);
+	return false;
+}
+
+/**
+ * dstb_verify_accept() - accept the data of a disk in the extents that were copied in doubt
+ * @sync:	the worker, whose scrub has just compared all copies
+ * @source:	the disk that the operator has called right; or null
+ *
+ * A resync can make the copies agree on the wrong version. So no scrub ends such a doubt by itself.
+ *
+ * Context: the worker; sleeps.
+ * Return: true if no such extent is left.
+ */
+bool dstb_verify_accept(struct dstb_sync *sync, const uuid_t *source)
+{
+	const struct dstb_map *map = &sync->set->map;
+	bool all = true;
+	u32 extent;
+
+	for (extent = 0; READ_ONCE(map->nr_doubted) && extent < map->geo.nr_extents; extent++) {
+		if (dstb_map_flags(map, extent) & DST_DISK_EXTENT_COPIED)
+			all &= !uuid_is_null(source) && is_held_by(sync->set, extent, source) &&
+			       commit_doubt(sync, extent, true);
+		cond_resched();
+	}
+	return all;
+}
+
 /**
  * dstb_verify_now() - let the worker look into all doubts, and wait for some seconds
  * @sync:	the worker

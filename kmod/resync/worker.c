@@ -454,16 +454,29 @@ static void advance_scrub(struct dstb_sync *sync, u32 nr)
 		dstb_nodes_kick_commit(sync->set);
 }
 
+/* With skipped sectors, a scrub can't prove that known differences are gone. */
+static bool settles_differences(struct dstb_sync *sync)
+{
+	uuid_t source;
+
+	scoped_guard(spinlock_irq, &sync->lock) {
+		if (!sync->scrub || sync->scrub_next < sync->wi->nr_regions || sync->status.skipped)
+			return false;
+		source = sync->source;
+	}
+	return dstb_verify_accept(sync, &source);
+}
+
 static void finish_scrub(struct dstb_sync *sync)
 {
 	struct dstb_scrub_status *status = &sync->status;
+	bool settles = settles_differences(sync);
 	const char *result = NULL;
 
 	spin_lock_irq(&sync->lock);
 	if (sync->scrub && sync->scrub_next >= sync->wi->nr_regions) {
 		WRITE_ONCE(sync->scrub, false);
-		/* With skipped sectors, it can't prove that known differences are gone. */
-		if (!status->skipped)
+		if (settles)
 			status->last.differing = status->errors - status->mended;
 		status->last.unreadable = status->unreadable;
 		status->last.time = ktime_get_real_seconds();
@@ -501,8 +514,7 @@ static int scrub(struct dstb_sync *sync, bool stuck, bool moves)
 		if (scrub_region(sync, nr))
 			return -EAGAIN;
 		advance_scrub(sync, nr);
-		/* Not after the wait: whoever sees that all is done expects the result. */
-		finish_scrub(sync);
+		finish_scrub(sync); /* not after the wait for the limit */
 		dstb_sync_obey_limit(sync);
 		/* A scrub takes hours, so it yields to repairs, to moves and to the resync. */
 		if (has_repairs(sync) || READ_ONCE(sync->mover->due) ||
@@ -696,6 +708,9 @@ void dstb_resync_status(struct dstb_sync *sync, struct dstb_scrub_status *status
 		return;
 	spin_lock_irq(&sync->lock);
 	*status = sync->status;
+	/* Whoever sees that all is done expects the result. */
+	if (sync->scrub)
+		status->done = min(status->done, status->total - 1);
 	spin_unlock_irq(&sync->lock);
 }
 

@@ -361,10 +361,13 @@ static int find_source(struct dstb_volume *vol, u32 source, uuid_t *disk,
 int dstb_volume_scrub(struct dstb_volume *vol, bool repair, u32 source, bool end,
 		      struct netlink_ext_ack *extack)
 {
+	struct dstb_scrub_status status;
 	uuid_t disk = uuid_null;
 	int err = 0;
 
-	if (!end && dstb_map_most(&vol->set.map) == 1)
+	/* Only a scrub takes a difference back, also if the other copies have been given up. */
+	dstb_resync_status(vol->members.sync, &status);
+	if (!end && dstb_map_most(&vol->set.map) == 1 && !status.last.differing)
 		return dstb_error(extack, -EOPNOTSUPP,
 				  "volume '%s' has no redundant copies to compare",
 				  vol->set.client.name);

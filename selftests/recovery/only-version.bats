@@ -256,6 +256,38 @@ no_majority() {
 	no_majority
 }
 
+@test "copies that a resync has made equal after a scrub stay in doubt until the operator accepts them" {
+	filled 2 mirror
+	spoil /dev/sim0 $((800 * 512)) 4096
+	not dstctl volume scrub v --wait
+	dstctl node suspend v 1
+	dd if="$old" of=/dev/dst/v bs=4k count=1 oflag=direct status=none
+	dstctl node resume v 1
+	in_sync v
+	stop v
+	again v "${all[@]}"
+	refused "may agree on wrong data" dstctl volume scrub v --wait
+	sleep 130
+	status_says "DEGRADED"
+	status_says "THE DATA MAY BE WRONG"
+	put "$old" /dev/dst/v
+	dstctl volume scrub v --repair --source 1 --wait
+	in_time volume_is v doubtful 0
+	status_says "HEALTHY"
+}
+
+@test "the warning about a difference can be ended when only one copy is left" {
+	filled 2 mirror
+	spoil /dev/sim0 $((800 * 512)) 4096
+	not dstctl volume scrub v --wait
+	dstctl node suspend v 0
+	dstctl node remove v 0 --discard
+	dstctl volume scrub v --repair --source 0 --wait
+	volume_is v differing 0
+	in_time volume_is v doubtful 0
+	got "$old" /dev/dst/v
+}
+
 @test "a witness beside a snapshot is no consent to overwrite it" {
 	mirrored 2 8
 	dstctl node add v "$(disk w 4)" --witness

@@ -136,6 +136,7 @@ struct scrub {
 	uint64_t repaired;
 	uint64_t lost;
 	bool unreadable;
+	uint64_t differing;
 };
 
 static int copy_scrub(const struct dst_volume_info *info, void *arg)
@@ -149,6 +150,7 @@ static int copy_scrub(const struct dst_volume_info *info, void *arg)
 	scrub->repaired = info->last_scrub_repaired;
 	scrub->lost = info->lost;
 	scrub->unreadable = info->lost || (info->scrub_skipped && info->unreadable);
+	scrub->differing = info->differing;
 	return 0;
 }
 
@@ -169,7 +171,7 @@ static int report_scrub(const struct scrub *scrub, bool repair)
 	char text[96] = "nothing differs", compared[32], other[32], skipped[128] = "";
 	uint64_t done = scrub->done - scrub->skipped;
 	bool repaired = repair && scrub->repaired == scrub->errors;
-	bool good = !scrub->skipped && !scrub->lost && (!scrub->errors || repaired);
+	bool good = !scrub->skipped && !scrub->lost && !scrub->differing;
 
 	if (scrub->ctx->json) {
 		print_json(json_pack("{s:s, s:I, s:I, s:I, s:b, s:I}", "volume", name, "compared",
@@ -187,6 +189,8 @@ static int report_scrub(const struct scrub *scrub, bool repair)
 	if (scrub->skipped)
 		snprintf(skipped, sizeof(skipped), "; %s not compared on every copy",
 			 size_text(scrub->skipped, other));
+	else if (scrub->differing && scrub->errors == scrub->repaired)
+		strcpy(skipped, "; but copies that differed may agree on wrong data ('dstctl status')");
 	if (scrub->lost)
 		snprintf(skipped + strlen(skipped), sizeof(skipped) - strlen(skipped),
 			 "; %s are still lost", size_text(scrub->lost, other));

@@ -707,6 +707,33 @@ static void add_failed_requests(json_t *problems, const struct dst_volume_info *
 	add_command(problem, "dstctl node show %s", volume->name);
 }
 
+static void add_differences(json_t *problems, const struct dst_volume_info *volume)
+{
+	json_t *problem;
+	char size[32];
+
+	if (!volume->differing)
+		return;
+	problem = add_problem(problems, "copies-differ", "a scrub has found that %s differ",
+			      size_text(volume->differing, size));
+	if (volume->scrub_total && volume->scrub_done == volume->scrub_total &&
+	    !volume->scrub_skipped && volume->scrub_errors == volume->last_scrub_repaired) {
+		add_advice(problem,
+			   "They agree now, but were copied meanwhile, so THE DATA MAY BE WRONG");
+		add_advice(problem, "Check or restore the sectors that the kernel's log names");
+		add_advice(problem, "Then accept them, with a node that holds them");
+	} else {
+		if (volume->copies > 2) {
+			add_advice(problem, "Repair them from the majority");
+			add_command(problem, "dstctl volume scrub %s --repair", volume->name);
+		}
+		add_advice(problem,
+			   "Without a majority, read the sectors that the kernel's log names");
+		add_advice(problem, "Then name the right node. ITS DATA OVERWRITES THE OTHER COPIES");
+	}
+	add_command(problem, "dstctl volume scrub %s --repair --source INDEX", volume->name);
+}
+
 /* Appends the problems of a volume to an array, except those of its nodes. */
 void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 {
@@ -746,15 +773,5 @@ void add_volume_problems(json_t *problems, const struct dst_volume_info *volume)
 					"%s keep all their copies, until DST has read each of them without an error. To try that now",
 					size_text(volume->doubtful, size)),
 			    "dstctl volume scrub %s", volume->name);
-	if (!volume->differing)
-		return;
-	problem = add_problem(problems, "copies-differ", "a scrub has found that %s differ",
-			      size_text(volume->differing, size));
-	if (volume->copies > 2) {
-		add_advice(problem, "Repair them from the majority");
-		add_command(problem, "dstctl volume scrub %s --repair", volume->name);
-	}
-	add_advice(problem, "Without a majority, read the sectors that the kernel's log names");
-	add_advice(problem, "Then name the right node. ITS DATA OVERWRITES THE OTHER COPIES");
-	add_command(problem, "dstctl volume scrub %s --repair --source INDEX", volume->name);
+	add_differences(problems, volume);
 }
