@@ -707,7 +707,7 @@ static int mode_flood(int fd)
 		.op = is("read-flood") ? DST_WIRE_READ : DST_WIRE_DIGEST,
 		.length = opt.length, .epoch = grant.epoch,
 	};
-	int64_t end = now_ms() + opt.seconds * 1000;
+	int64_t end = now_ms() + opt.seconds * 1000, round = 0;
 	uint32_t replies;
 
 	say_welcome();
@@ -717,6 +717,12 @@ static int mode_flood(int fd)
 			break;
 		msg.tag = reply.tag;
 		send_many(fd, &msg, 1, false);
+		if (replies % (4 * opt.count))
+			continue;
+		/* Reads from a page cache take no virtual time, so they would stop its clock. */
+		if (now_ms() == round)
+			usleep(10 * 1000);
+		round = now_ms();
 	}
 	say("replies=%u", replies);
 	return now_ms() < end ? PEER_OTHER : PEER_DONE;
