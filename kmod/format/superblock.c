@@ -85,6 +85,21 @@ u32 dstb_disk_bytes(u32 nr_nodes, u32 nr_lost)
 	       nr_lost * sizeof(struct dst_disk_lost);
 }
 
+/**
+ * dstb_disk_max_lost() - measure the room that a superblock has for lost sectors
+ * @nr_nodes:	nodes of the layout
+ *
+ * Context: any.
+ * Return: the most entries.
+ */
+u32 dstb_disk_max_lost(u32 nr_nodes)
+{
+	u32 left = DST_DISK_SUPER_SECTORS * 512 - dstb_disk_bytes(nr_nodes, 0);
+	u32 fit = left / sizeof(struct dst_disk_lost);
+
+	return fit < DST_DISK_MAX_LOST ? fit : DST_DISK_MAX_LOST;
+}
+
 static void put_node(struct dst_disk_node *disk, const struct dstb_super_node *node)
 {
 	memcpy(disk->uuid, node->uuid, sizeof(disk->uuid));
@@ -247,7 +262,7 @@ static const char *check_frame(const struct dst_disk_super *disk, u32 len)
 	if (!nr_nodes || nr_nodes > DST_DISK_MAX_NODES ||
 	    le32_to_cpu(disk->nr_before) > DST_DISK_MAX_NODES)
 		return "number of nodes out of bounds";
-	if (le32_to_cpu(disk->nr_lost) > DST_DISK_MAX_LOST)
+	if (le32_to_cpu(disk->nr_lost) > dstb_disk_max_lost(nr_nodes))
 		return "number of lost sectors out of bounds";
 	if (bytes != dstb_disk_bytes(nr_nodes, le32_to_cpu(disk->nr_lost)))
 		return "length does not fit the number of nodes";

@@ -43,7 +43,7 @@ struct dstb_super_lost {
 	u32 keepers[DST_DISK_KEEPERS];
 };
 
-/* A struct dst_disk_super in the CPU's byte order. With about 70 KiB, it is not for the stack. */
+/* A struct dst_disk_super in the CPU's byte order. With over 100 KiB, it is not for the stack. */
 struct dstb_super {
 	u64 sequence;
 	u64 compat;
@@ -80,6 +80,7 @@ enum dstb_disk_state {
 };
 
 u32 dstb_disk_bytes(u32 nr_nodes, u32 nr_lost);
+u32 dstb_disk_max_lost(u32 nr_nodes);
 u32 dstb_disk_encode(const struct dstb_super *super, void *buf);
 void dstb_disk_set_sequence(void *buf, u64 sequence);
 const char *dstb_disk_check_label(const struct dstb_label *label);

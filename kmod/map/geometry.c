@@ -196,7 +196,8 @@ u32 dstb_geometry_inventory_sector(const struct dstb_geometry *geo)
 
 	if (geo->data_offset == DST_DISK_META_SECTORS)
 		end = DST_DISK_MAP_SECTOR;
-	return end - 8 * (2 + most_extents(geo) / DST_DISK_INVENTORY_EXTENTS);
+	return end - 8 * (DST_DISK_INVENTORY_LOST + 1 +
+			  most_extents(geo) / DST_DISK_INVENTORY_EXTENTS);
 }
 
 /**

@@ -17,6 +17,9 @@
 #define SEARCH		(1U << 18)	/* extents in one search. Requests may wait for it */
 #define BATCH		(DSTB_SUPER_BUF_SECTORS / BLOCK_SECTORS)
 #define WORDS		DST_DISK_BITS_WORDS
+#define LOST_SECTORS	(DST_DISK_INVENTORY_LOST * BLOCK_SECTORS)	/* that have the lost ones */
+
+static_assert(LOST_SECTORS * WORDS / 2 >= DST_DISK_MAX_LOST);
 
 static struct dstb_inventory *alloc(u32 nr_extents)
 {
@@ -31,12 +34,12 @@ static struct dstb_inventory *alloc(u32 nr_extents)
 /* Returns the extent whose pieces are in the low half of a word of the inventory's sectors. */
 static u32 extent_at(u32 sector, u32 word)
 {
-	return 2 * ((sector - BLOCK_SECTORS) * WORDS + word);
+	return 2 * ((sector - LOST_SECTORS) * WORDS + word);
 }
 
 static u32 block_of(u32 extent)
 {
-	return 1 + extent / DST_DISK_INVENTORY_EXTENTS;
+	return DST_DISK_INVENTORY_LOST + extent / DST_DISK_INVENTORY_EXTENTS;
 }
 
 static u32 number_of(const struct dstb_geometry *geo, u32 sector)
@@ -79,9 +82,9 @@ static void apply_sector(struct dstb_inventory *inventory, const struct dstb_geo
 	u32 i;
 
 	dstb_disk_bits_decode(disk, number_of(geo, sector), words);
-	for (i = 0; sector < BLOCK_SECTORS && i < WORDS; i += 2)
+	for (i = 0; sector < LOST_SECTORS && i < WORDS; i += 2)
 		add_lost(inventory, geo, words[i], words[i + 1]);
-	for (i = 0; sector >= BLOCK_SECTORS && i < WORDS; i++) {
+	for (i = 0; sector >= LOST_SECTORS && i < WORDS; i++) {
 		limit_pieces(inventory, extent_at(sector, i), lower_32_bits(words[i]));
 		limit_pieces(inventory, extent_at(sector, i) + 1, upper_32_bits(words[i]));
 	}
@@ -224,9 +227,9 @@ static u64 word_at(const struct dstb_inventory *inventory, u32 sector, u32 word)
 {
 	u32 i = (sector * WORDS + word) / 2;
 
-	if (sector < BLOCK_SECTORS && i >= inventory->nr_lost)
+	if (sector < LOST_SECTORS && i >= inventory->nr_lost)
 		return 0;
-	if (sector < BLOCK_SECTORS)
+	if (sector < LOST_SECTORS)
 		return word % 2 ? inventory->lost[i].sectors : inventory->lost[i].first;
 	i = extent_at(sector, word);
 	return (i < inventory->nr ? inventory->pieces[i] : 0) |
@@ -379,7 +382,7 @@ static void note_progress(struct dstb_node *node)
 	    !dstb_write_intent_flush(dstb_members_of(node->set)->wi, one) || !is_in_resync(node))
 		return;
 	if (lost)
-		store(node, inventory, 0, 0);
+		store(node, inventory, 0, DST_DISK_INVENTORY_LOST - 1);
 	if (first < end)
 		store(node, inventory, block_of(first), block_of(last));
 }

@@ -23,12 +23,11 @@
 static blk_status_t read_blocks(struct dstb_meta_io mio, u32 copy)
 {
 	u32 at = copy * DST_DISK_SUPER_SECTORS, i;
-	u32 nr = dstb_disk_bytes(DST_DISK_MAX_NODES, DST_DISK_MAX_LOST);
 
 	mio.sector = at;
 	mio.nr_sectors = BLOCK_SECTORS;
 	mio.buf += at << SECTOR_SHIFT;
-	for (i = 0; i < DIV_ROUND_UP(nr, BLOCK); i++) {
+	for (i = 0; i < DST_DISK_SUPER_SECTORS / BLOCK_SECTORS; i++) {
 		dstb_meta_io_run(mio.node->set, &mio, 1);
 		if (mio.status) {
 			memset(mio.buf, 0, BLOCK);

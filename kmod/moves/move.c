@@ -52,8 +52,9 @@ static int read_damaged(struct dstb_copier *copier, const struct dstb_move *m,
 		dstb_sync_begin(copier);
 		err = dstb_repair_read(copier, place, leg, address, nr, copier->from);
 	}
-	if (err == -EIO && *since && time_after(jiffies, *since + PATIENCE))
-		dstb_repair_salvage(copier, place, leg, address, nr);
+	if (err == -EIO && *since && time_after(jiffies, *since + PATIENCE) &&
+	    dstb_repair_salvage(copier, place, leg, address, nr))
+		err = dstb_repair_read(copier, place, leg, address, nr, copier->from);
 	if (err == -EIO)
 		*since = *since ?: jiffies | 1;
 	if (closes)
@@ -110,7 +111,9 @@ static int copy_run(struct dstb_copier *copier, const struct dstb_move *m, u64 a
 	dstb_locate(map, address, nr_sectors, &place);
 	leg = dstb_sync_source(sync->set, &place, dstb_write_intent_region(sync->wi, address),
 			       false);
-	err = leg < 0 ? -EAGAIN :
+	if (leg < 0)
+		return -EAGAIN;
+	err = dstb_lost_has(&sync->wi->lost, address, nr_sectors) ? -EIO :
 		dstb_sync_read(copier, &place.legs[leg], 0, nr_sectors, copier->from);
 	if (err == -EIO) {
 		guard(mutex)(&m->moves->damage_lock);

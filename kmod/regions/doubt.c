@@ -43,24 +43,27 @@ static enum dst_disk_kept kept_at_loss(const struct dstb_node *node, u32 region)
 	return READ_ONCE(node->sync.blank) ? DST_DISK_KEPT_NOTHING : DST_DISK_KEPT_OLD;
 }
 
-/* Like dstb_lost_add(), after each holder in service that has the region has failed. Sleeps. */
-bool dstb_doubt_lose(struct dstb_write_intent *wi, u64 address, const unsigned long *bad, u32 nr)
+/* Counts a block as lost, after each holder in service that has the region has failed. Sleeps. */
+bool dstb_doubt_lose(struct dstb_write_intent *wi, u64 address)
 {
-	u32 region = dstb_write_intent_region(wi, address);
+	u32 region = dstb_write_intent_region(wi, address), extent = dstb_region_extent(wi, region);
+	u64 block = BIT_ULL(wi->set->map.geo.block_size >> SECTOR_SHIFT) - 1;
+	u32 at = address & (DST_DISK_LOST_SECTORS - 1);
 	struct dstb_keepers keepers = {};
 	const struct dstb_node *node;
 	struct dstb_extent entry;
 
-	dstb_map_get(&wi->set->map, dstb_region_extent(wi, region), &entry);
+	dstb_map_get(&wi->set->map, extent, &entry);
 	for (; keepers.nr < entry.nr; keepers.nr++) {
 		node = wi->set->nodes[dstb_slot_node(entry.slots[keepers.nr])];
 		keepers.all[keepers.nr] =
 			dstb_keeper(dstb_node_id(node), kept_at_loss(node, region));
 	}
-	if (!dstb_lost_add(&wi->lost, address, bad, nr, &keepers))
+	if (!dstb_lost_add(&wi->lost, address - at, block << at, &keepers, wi->set->nr_nodes))
 		return false;
 	/* The list says more exactly than the map who must stay. */
-	WRITE_ONCE(wi->reverify, true);
+	set_bit(extent, wi->gates.array.doubted);
+	WRITE_ONCE(wi->verify, true);
 	return true;
 }
 

@@ -8,6 +8,7 @@
  */
 #include <linux/bitops.h>
 #include <linux/slab.h>
+#include <linux/sort.h>
 
 #include "lib/guard.h"
 #include "regions/lost.h"
@@ -22,13 +23,43 @@ static u64 mask_of(const struct dstb_lost_entry *entry, u64 sector, u64 nr)
 	return from < to ? ~0ULL >> (SPAN - (to - from)) << (from - entry->first) : 0;
 }
 
-/* Loads the list of a superblock. Returns 0 or -ENOMEM. The caller frees lost->entries. */
+/* Returns the entry for @sector, or else the next one, or else the first unused one. */
+static struct dstb_lost_entry *entry_from(const struct dstb_lost *lost, u64 sector)
+{
+	u32 low = 0, high = lost->nr, middle;
+
+	while (low < high) {
+		middle = low + (high - low) / 2;
+		if (lost->entries[middle].first + SPAN <= sector)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return lost->entries + low;
+}
+
+static bool begins_before(const struct dstb_lost *lost, const struct dstb_lost_entry *entry, u64 end)
+{
+	return entry < lost->entries + lost->nr && entry->first < end;
+}
+
+#define for_each_entry(entry, lost, sector, end) \
+	for (entry = entry_from(lost, sector); begins_before(lost, entry, end); entry++)
+
+static int compare(const void *a, const void *b)
+{
+	const struct dstb_lost_entry *x = a, *y = b;
+
+	return (x->first > y->first) - (x->first < y->first);
+}
+
+/* Loads the list of a superblock. Returns 0 or -ENOMEM. The caller kvfree()s lost->entries. */
 int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super)
 {
 	u32 i;
 
 	spin_lock_init(&lost->lock);
-	lost->entries = kcalloc(DST_DISK_MAX_LOST, sizeof(*lost->entries), GFP_KERNEL);
+	lost->entries = kvcalloc(DST_DISK_MAX_LOST, sizeof(*lost->entries), GFP_KERNEL);
 	if (!lost->entries)
 		return -ENOMEM;
 	for (i = 0; i < super->nr_lost; i++) {
@@ -38,6 +69,7 @@ int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super)
 		       sizeof(super->lost[i].keepers));
 	}
 	lost->nr = super->nr_lost;
+	sort(lost->entries, lost->nr, sizeof(*lost->entries), compare, NULL);
 	return 0;
 }
 
@@ -49,33 +81,13 @@ bool dstb_lost_search(struct dstb_lost *lost, u64 sector, u64 nr, bool written)
 	u64 hit, any = 0;
 
 	spin_lock_irqsave(&lost->lock, flags);
-	for (entry = lost->entries; entry < lost->entries + lost->nr; entry++) {
+	for_each_entry(entry, lost, sector, sector + nr) {
 		hit = entry->sectors & mask_of(entry, sector, nr);
 		entry->written |= written ? hit : 0;
 		any |= hit;
 	}
 	spin_unlock_irqrestore(&lost->lock, flags);
 	return any;
-}
-
-/* Returns the entry for @sector, or else the first unused one. */
-static struct dstb_lost_entry *entry_of(const struct dstb_lost *lost, u64 sector)
-{
-	struct dstb_lost_entry *entry = lost->entries;
-
-	while (entry < lost->entries + lost->nr && !mask_of(entry, sector, 1))
-		entry++;
-	return entry;
-}
-
-static bool has_room(const struct dstb_lost *lost, u64 sector, const unsigned long *bad, u32 nr)
-{
-	u32 needed = lost->nr, i;
-
-	for (i = find_first_bit(bad, nr); i < nr;
-	     i = find_next_bit(bad, nr, round_up(sector + i + 1, SPAN) - sector))
-		needed += entry_of(lost, sector + i) == lost->entries + lost->nr;
-	return needed <= DST_DISK_MAX_LOST;
 }
 
 static enum dst_disk_kept kept_of(u32 keeper)
@@ -126,51 +138,51 @@ static void add_keepers(struct dstb_lost_entry *entry, const struct dstb_keepers
 }
 
 /**
- * dstb_lost_add() - count sectors as lost, either all of them or none
+ * dstb_lost_add() - count sectors as lost
  * @lost:	the list
- * @sector:	the sector that bit 0 of @bad stands for. Its region is locked
- * @bad:	a bit for each sector to add
- * @nr:		the length of @bad
+ * @first:	a multiple of DST_DISK_LOST_SECTORS. Its region is locked
+ * @sectors:	bit n stands for sector @first + n
  * @keepers:	what the holders have of them
+ * @nr_nodes:	of the volume. They share the superblock with the list
  *
  * Context: any.
  * Return: false if the list has no room for them.
  */
-bool dstb_lost_add(struct dstb_lost *lost, u64 sector, const unsigned long *bad, u32 nr,
-		   const struct dstb_keepers *keepers)
+bool dstb_lost_add(struct dstb_lost *lost, u64 first, u64 sectors,
+		   const struct dstb_keepers *keepers, u32 nr_nodes)
 {
 	struct dstb_lost_entry *entry;
-	bool room;
-	u32 i;
 
+	if (!sectors)
+		return true;
 	guard(spinlock_irqsave)(&lost->lock);
-	room = has_room(lost, sector, bad, nr);
-	for_each_set_bit(i, bad, room ? nr : 0) {
-		entry = entry_of(lost, sector + i);
-		if (entry == lost->entries + lost->nr) {
-			*entry = (struct dstb_lost_entry) { .first = round_down(sector + i, SPAN) };
-			WRITE_ONCE(lost->nr, lost->nr + 1);
-		}
-		add_keepers(entry, keepers);
-		entry->sectors |= mask_of(entry, sector + i, 1);
+	entry = entry_from(lost, first);
+	if (!begins_before(lost, entry, first + SPAN)) {
+		if (lost->nr >= dstb_disk_max_lost(nr_nodes))
+			return false;
+		memmove(entry + 1, entry, (lost->entries + lost->nr - entry) * sizeof(*entry));
+		*entry = (struct dstb_lost_entry) { .first = first };
+		WRITE_ONCE(lost->nr, lost->nr + 1);
 	}
-	return room;
+	add_keepers(entry, keepers);
+	entry->sectors |= sectors;
+	return true;
 }
 
 /* Returns the first of the sectors from @sector on that are lost and not written, or U64_MAX. */
 static u64 next_unwritten(const struct dstb_lost *lost, u64 sector)
 {
 	const struct dstb_lost_entry *entry;
-	u64 next = U64_MAX, bits;
+	u64 bits;
 
-	for (entry = lost->entries; entry < lost->entries + lost->nr; entry++) {
+	for_each_entry(entry, lost, sector, U64_MAX) {
 		bits = entry->sectors & ~entry->written;
 		if (entry->first < sector)
 			bits &= mask_of(entry, sector, SPAN);
 		if (bits)
-			next = min(next, entry->first + __ffs64(bits));
+			return entry->first + __ffs64(bits);
 	}
-	return next;
+	return U64_MAX;
 }
 
 /**
@@ -192,7 +204,7 @@ u32 dstb_lost_extent(struct dstb_lost *lost, u64 sector, u32 nr, bool *is_lost)
 	next = next_unwritten(lost, sector);
 	*is_lost = next == sector;
 	if (*is_lost) {
-		entry = entry_of(lost, sector);
+		entry = entry_from(lost, sector);
 		others = (~entry->sectors | entry->written) & mask_of(entry, sector, SPAN);
 		next = entry->first + (others ? __ffs64(others) : SPAN);
 	}
@@ -209,14 +221,14 @@ static bool has_unwritten(const struct dstb_lost_entry *entry, u64 sector, u64 n
 enum dst_disk_kept dstb_lost_kept(struct dstb_lost *lost, u64 sector, u64 nr, u64 id)
 {
 	enum dst_disk_kept kept = DST_DISK_KEPT_NOTHING;
-	u32 i;
+	const struct dstb_lost_entry *entry;
 
 	if (!READ_ONCE(lost->nr))
 		return kept;
 	guard(spinlock_irqsave)(&lost->lock);
-	for (i = 0; i < lost->nr; i++)
-		if (has_unwritten(&lost->entries[i], sector, nr))
-			kept = max(kept, kept_by(&lost->entries[i], id));
+	for_each_entry(entry, lost, sector, sector + nr)
+		if (has_unwritten(entry, sector, nr))
+			kept = max(kept, kept_by(entry, id));
 	return kept;
 }
 
@@ -235,7 +247,7 @@ void dstb_lost_pass(struct dstb_lost *lost, u64 sector, u64 nr, u64 id, bool bla
 	struct dstb_lost_entry *entry;
 
 	guard(spinlock_irq)(&lost->lock);
-	for (entry = lost->entries; entry < lost->entries + lost->nr; entry++)
+	for_each_entry(entry, lost, sector, sector + nr)
 		if (entry->sectors & mask_of(entry, sector, nr))
 			set_kept(entry, id, blank || kept_by(entry, id) < DST_DISK_KEPT_CURRENT ?
 				 DST_DISK_KEPT_NOTHING : DST_DISK_KEPT_OLD);
@@ -366,20 +378,20 @@ bool dstb_lost_committed(struct dstb_lost *lost, const struct dstb_super *super)
 struct dstb_lost_summary dstb_lost_summarize(struct dstb_lost *lost)
 {
 	struct dstb_lost_summary summary = {};
-	u64 first;
-	u32 i;
+	const struct dstb_lost_entry *entry;
+	u64 end, others;
 
-	if (!READ_ONCE(lost->nr))
+	guard(spinlock_irq)(&lost->lock);
+	if (!lost->nr)
 		return summary;
-	spin_lock_irq(&lost->lock);
-	for (i = 0; i < lost->nr; i++) {
-		first = lost->entries[i].first + __ffs64(lost->entries[i].sectors);
-		summary.first = i ? min(summary.first, first) : first;
-		summary.total += hweight64(lost->entries[i].sectors);
+	summary.first = lost->entries->first + __ffs64(lost->entries->sectors);
+	end = summary.first;
+	for_each_entry(entry, lost, 0, U64_MAX) {
+		summary.total += hweight64(entry->sectors);
+		others = ~entry->sectors & mask_of(entry, end, SPAN);
+		if (mask_of(entry, end, 1))
+			end = entry->first + (others ? __ffs64(others) : SPAN);
 	}
-	spin_unlock_irq(&lost->lock);
-	while (summary.length < summary.total &&
-	       dstb_lost_has(lost, summary.first + summary.length, 1))
-		summary.length++;
+	summary.length = end - summary.first;
 	return summary;
 }

@@ -32,7 +32,7 @@ struct dstb_lost_entry {
  * struct dstb_lost - the lost sectors of a volume
  * @lock:	protects the rest; irq-safe, nests inside the lock of the I/O path
  * @nr:		length of @entries. Read anywhere
- * @entries:	DST_DISK_MAX_LOST at most, in no order
+ * @entries:	DST_DISK_MAX_LOST at most, by ascending address
  * @losses:	what dstb_lost_doubt_writes() has seen last; meta_wq only
  */
 struct dstb_lost {
@@ -72,8 +72,8 @@ static inline u32 dstb_keeper(u64 id, enum dst_disk_kept kept)
 
 int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super);
 bool dstb_lost_search(struct dstb_lost *lost, u64 sector, u64 nr, bool written);
-bool dstb_lost_add(struct dstb_lost *lost, u64 sector, const unsigned long *bad, u32 nr,
-		   const struct dstb_keepers *keepers);
+bool dstb_lost_add(struct dstb_lost *lost, u64 first, u64 sectors,
+		   const struct dstb_keepers *keepers, u32 nr_nodes);
 u32 dstb_lost_extent(struct dstb_lost *lost, u64 sector, u32 nr, bool *is_lost);
 enum dst_disk_kept dstb_lost_kept(struct dstb_lost *lost, u64 sector, u64 nr, u64 id);
 void dstb_lost_pass(struct dstb_lost *lost, u64 sector, u64 nr, u64 id, bool blank);

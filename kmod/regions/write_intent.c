@@ -839,7 +839,7 @@ void dstb_write_intent_exit(struct dstb_write_intent *wi)
 {
 	dstb_bitmap_exit(wi);
 	dstb_gate_array_free(&wi->gates.array);
-	kfree(wi->lost.entries);
+	kvfree(wi->lost.entries);
 	kvfree(wi->slots);
 	kvfree(wi->buckets);
 	vfree(wi->seen);

@@ -239,6 +239,24 @@ static bool should_repair(struct dstb_sync *sync, struct dstb_node *node, u64 se
 	return verdict < 0;
 }
 
+/* A disk may need long to fail at a lost sector. So these are left out, and read as zeroes. */
+static int read_around_lost(const struct damage *d, void *buf)
+{
+	u32 nr_sectors = d->place->nr_sectors, at, len;
+	bool is_lost;
+	int err = 0;
+
+	for (at = 0; at < nr_sectors && !err; at += len, buf += len << SECTOR_SHIFT) {
+		len = dstb_lost_extent(&d->sync->wi->lost, d->sector + at, nr_sectors - at,
+				       &is_lost);
+		if (is_lost)
+			memset(buf, 0, len << SECTOR_SHIFT);
+		else
+			err = read_part(d, d->leg, at, len, buf);
+	}
+	return err;
+}
+
 /*
  * Reads a run from copy @leg. The run begins at @sector of the volume, in the locked region @nr.
  * Unreadable blocks come from another copy, and are repaired unless the policy objects. Call
@@ -257,10 +275,8 @@ int dstb_repair_read(struct dstb_copier *copier, const struct dstb_placement *pl
 		.nr = nr,
 	};
 	struct dstb_node *node = node_of(&damage, leg);
-	int err = read_part(&damage, leg, 0, place->nr_sectors, buf);
+	int err = read_around_lost(&damage, buf);
 
-	if (!err)
-		dstb_sync_blank_lost(sync, sector, place->nr_sectors, buf);
 	if (err != -EIO)
 		return err;
 	atomic64_inc(&node->stats.errors);
@@ -278,13 +294,13 @@ int dstb_repair_read(struct dstb_copier *copier, const struct dstb_placement *pl
 struct search {
 	struct damage d;
 	unsigned long end;	/* jiffies after which it yields to waiting writes */
-	u32 control;		/* a block that the source can read */
-	DECLARE_BITMAP(bad, DSTB_META_IO_SECTORS);
+	struct dstb_leg_addr control;	/* a block that the source can read */
+	DECLARE_BITMAP(lost, DSTB_META_IO_SECTORS);
 };
 
 static int read_control(const struct search *s)
 {
-	return read_part(&s->d, s->d.leg, s->control, block_sectors(&s->d), s->d.copier->part);
+	return dstb_sync_read(s->d.copier, &s->control, 0, block_sectors(&s->d), s->d.copier->part);
 }
 
 static bool must_yield(const struct search *s)
@@ -292,22 +308,41 @@ static bool must_yield(const struct search *s)
 	return time_after(jiffies, s->end) || READ_ONCE(s->d.sync->stop);
 }
 
-/* Finds a block that the source can read. Bad blocks are often neighbours, so it jumps around. */
+/* A cache may have this block although its disk is dead. So it counts only if it can be written. */
+static bool may_use_test_block(const struct search *s)
+{
+	struct dstb_meta_io mio = {
+		.node = node_of(&s->d, s->d.leg), .op = REQ_OP_WRITE, .fua = true, .unmapped = true,
+		.sector = DST_DISK_UNUSED_SECTOR, .nr_sectors = PART, .buf = s->d.copier->part,
+	};
+
+	memset(mio.buf, 0, PART << SECTOR_SHIFT);
+	dstb_meta_io_run(mio.node->set, &mio, 1);
+	return !mio.status;
+}
+
+/*
+ * Finds a block that the source can read: in its metadata, because all of the run may be bad; or
+ * else in the run. Bad blocks are often neighbours, so it jumps around there.
+ */
 static int find_control(struct search *s)
 {
 	u32 len = block_sectors(&s->d), blocks = s->d.place->nr_sectors / len, i;
-	int err = -EIO;
+	const struct dstb_leg_addr *run = &s->d.place->legs[s->d.leg];
+	int err;
 
+	s->control = (struct dstb_leg_addr) { .node = run->node, .sector = DST_DISK_UNUSED_SECTOR };
+	err = may_use_test_block(s) ? read_control(s) : -EIO;
 	for (i = 0; i < blocks && err == -EIO && !(i > 1 && must_yield(s)); i++) {
-		s->control = i * STRIDE % blocks * len;
+		s->control.sector = run->sector + i * STRIDE % blocks * len;
 		err = read_control(s);
 	}
 	return err;
 }
 
 /*
- * Marks a block as bad if it fails twice, and the source reads the control block after each try.
- * Returns an error if that shows nothing about the block.
+ * Counts a block as lost if it fails twice, and the source reads the control block after each try.
+ * Returns an error if that shows nothing about the block, or if the list is full.
  */
 static int try_block(struct search *s, u32 at)
 {
@@ -321,12 +356,14 @@ static int try_block(struct search *s, u32 at)
 		if (err)
 			return err;
 	}
-	bitmap_set(s->bad, at, block_sectors(&s->d));
+	if (!dstb_sync_is_valid(s->d.copier) || !dstb_doubt_lose(s->d.sync->wi, s->d.sector + at))
+		return -EAGAIN;
+	bitmap_set(s->lost, at, block_sectors(&s->d));
 	return 0;
 }
 
 /* Yields only after it has found a bad block, so that each search gets further than the last. */
-static int find_bad_blocks(struct search *s)
+static void find_bad_blocks(struct search *s)
 {
 	const struct damage *d = &s->d;
 	u32 nr_sectors = d->place->nr_sectors, at, len, i;
@@ -338,11 +375,10 @@ static int find_bad_blocks(struct search *s)
 			continue;
 		for (i = at; i < at + len && !err; i += block_sectors(d)) {
 			err = try_block(s, i);
-			if (test_bit(i, s->bad) && must_yield(s))
-				return 0;
+			if (test_bit(i, s->lost) && must_yield(s))
+				return;
 		}
 	}
-	return err;
 }
 
 /**
@@ -353,12 +389,13 @@ static int find_bad_blocks(struct search *s)
  * @sector:	start of the run in the volume
  * @nr:		its region, locked
  *
- * A disk that can't read the blocks nearby either may have failed as a whole, and may return. So
+ * A disk that can't read any other block either may have failed as a whole, and may return. So
  * nothing counts as lost then. After MAX_LOCKED, the remaining blocks are left to the next call.
  *
  * Context: the copier, sleeps.
+ * Return: true if it has added any.
  */
-void dstb_repair_salvage(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
+bool dstb_repair_salvage(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
 			 u64 sector, u32 nr)
 {
 	struct dstb_sync *sync = copier->sync;
@@ -371,13 +408,13 @@ void dstb_repair_salvage(struct dstb_copier *copier, const struct dstb_placement
 	};
 	u32 first, end;
 
-	if (find_control(&s) || find_bad_blocks(&s) || !dstb_sync_is_valid(copier) ||
-	    !dstb_doubt_lose(sync->wi, sector, s.bad, place->nr_sectors))
-		return;
-	for_each_set_bitrange(first, end, s.bad, place->nr_sectors)
+	if (!find_control(&s))
+		find_bad_blocks(&s);
+	for_each_set_bitrange(first, end, s.lost, place->nr_sectors)
 		pr_err("volume %s: sectors %llu to %llu are lost: reads of them fail until they are written\n",
 		       sync->set->client.name, dstb_sector_of(&sync->set->map.geo, sector + first),
 		       dstb_sector_of(&sync->set->map.geo, sector + end - 1));
+	return !bitmap_empty(s.lost, place->nr_sectors);
 }
 
 /* ---- failed read requests ---- */

@@ -269,7 +269,7 @@ struct dstb_copy *dstb_copy_start(struct dstb_sync *sync, u32 nr);
 /* repair.c */
 int dstb_repair_read(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
 		     u64 sector, u32 nr, void *buf);
-void dstb_repair_salvage(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
+bool dstb_repair_salvage(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
 			 u64 sector, u32 nr);
 void dstb_repair_all(struct dstb_sync *sync);
 bool dstb_resync_queue_repair(struct dstb_sync *sync, struct dstb_node *node, u64 sector,

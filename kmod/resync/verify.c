@@ -151,13 +151,13 @@ static bool knows_differences(struct dstb_sync *sync)
 	return sync->status.last.differing || sync->status.errors > sync->status.mended;
 }
 
-static bool is_due(const struct dstb_sync *sync, u32 extent, bool all)
+static bool is_due(struct dstb_sync *sync, u32 extent, bool all)
 {
-	if (dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_DOUBT) {
-		clear_bit(extent, sync->wi->gates.array.doubted);
-		return all;
-	}
-	return test_bit(extent, sync->wi->gates.array.doubted);
+	unsigned long *doubted = sync->wi->gates.array.doubted;
+
+	if (dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_DOUBT)
+		return (test_and_clear_bit(extent, doubted) && !knows_differences(sync)) || all;
+	return test_bit(extent, doubted);
 }
 
 /* Verifies the extents with a new doubt; with wi->reverify, also those of the map. The worker. */

@@ -12,7 +12,7 @@
 #include <linux/types.h>
 
 #define DST_DISK_MAGIC		"DSTSUPER"	/* 8 bytes, no terminating zero */
-#define DST_DISK_VERSION	8
+#define DST_DISK_VERSION	9
 #define DST_DISK_META_SECTORS	2048U	/* the data_offset of a small volume */
 /*
  * That of a volume that can grow beyond 4 GiB. It has room for DST_DISK_LARGE_EXTENTS. For more of
@@ -47,7 +47,7 @@
 #define DST_DISK_FORKS		16
 #define DST_DISK_MAX_NODES	256
 #define DST_DISK_MAX_PARAMS	16
-#define DST_DISK_MAX_LOST	128
+#define DST_DISK_MAX_LOST	1536	/* or as many as the superblock has room for */
 #define DST_DISK_HOST		68	/* room for the name of a host, with a terminating zero */
 #define DST_DISK_MIN_FAILOVER	10000U	/* milliseconds */
 #define DST_DISK_MAX_FAILOVER	3600000U
@@ -174,11 +174,12 @@ struct dst_disk_bits {
 /*
  * An inventory says what the slots of this disk have, while it is not in sync. It consists of blocks
  * of 8 struct dst_disk_bits. Their stamp is 0, and their index counts from DST_DISK_BITMAP_SECTOR.
- * The first block has pairs of words: dst_disk_lost.first and .sectors of what the disk lacks. The
+ * The first blocks have pairs of words: dst_disk_lost.first and .sectors of what the disk lacks. The
  * others have 32 bits for each extent, least significant first: the pieces that it has.
  *
  * It follows the room for the map. With DST_DISK_META_SECTORS, it ends where the map begins.
  */
+#define DST_DISK_INVENTORY_LOST	7	/* blocks with such pairs */
 #define DST_DISK_INVENTORY_EXTENTS (8 * 2 * DST_DISK_BITS_WORDS)	/* in one block */
 
 /**

@@ -150,6 +150,9 @@ static int switch_table(struct change *c)
 	struct dstb_volume *vol = c->vol;
 	int err = dstb_commit_before_change(&vol->members, c->add ? NULL : c->node, c->extack);
 
+	if (!err && c->add && vol->wi.lost.nr > dstb_disk_max_lost(vol->set.nr_nodes + 1))
+		err = dstb_error(c->extack, -ENOSPC,
+				 "the superblock has no room for another node. First write some of the lost sectors");
 	/* Another copy may have failed since the command began. */
 	if (!err && !c->add && !c->r.effect->discard)
 		err = dstb_member_check_stake(c->node, true, c->extack);

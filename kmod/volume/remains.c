@@ -43,20 +43,20 @@ void dstb_survey_begin(struct dstb_survey *survey, struct dstb_volume *vol,
 static void keep_lost(struct dstb_node_set *set, struct dstb_lost *lost, u32 extent,
 		      const struct dstb_super_lost *theirs)
 {
-	DECLARE_BITMAP(bad, DST_DISK_LOST_SECTORS);
+	u64 sectors = theirs->sectors;
 	struct dstb_keepers keepers = {};
 	struct dstb_extent entry;
 	u32 i;
 
-	bitmap_from_u64(bad, theirs->sectors);
-	for_each_set_bit(i, bad, DST_DISK_LOST_SECTORS)
-		__assign_bit(i, bad, !dstb_lost_has(lost, theirs->first + i, 1));
+	for (i = 0; i < DST_DISK_LOST_SECTORS; i++)
+		if (dstb_lost_has(lost, theirs->first + i, 1))
+			sectors &= ~BIT_ULL(i);
 	dstb_map_get(&set->map, extent, &entry);
 	for (i = 0; i < entry.nr; i++)
 		keepers.all[keepers.nr++] =
 			dstb_keeper(dstb_node_id(set->nodes[dstb_slot_node(entry.slots[i])]),
 				    DST_DISK_KEPT_NOTHING);
-	if (dstb_lost_add(lost, theirs->first, bad, DST_DISK_LOST_SECTORS, &keepers))
+	if (dstb_lost_add(lost, theirs->first, sectors, &keepers, set->nr_nodes))
 		return;
 	entry.flags |= DST_DISK_EXTENT_LOST;
 	dstb_map_set(&set->map, extent, &entry);

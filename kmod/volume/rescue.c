@@ -65,7 +65,7 @@ int dstb_rescue_assembled(struct dstb_rescue *rescue, struct dstb_volume *vol)
 		dstb_core_rescue(set->core, &set->map, &survey->remains);
 	}
 	dstb_lost_store(&lost, super);
-	kfree(lost.entries);
+	kvfree(lost.entries);
 	dstb_map_io_changed(&vol->members, true);
 	log_rescue(rescue, vol);
 	return 0;

@@ -81,7 +81,8 @@ static void check_shape(const struct dstb_geometry *geo, u64 sector)
 	MUST(map_end <= geo->data_offset && bitmap_end <= geo->data_offset);
 	MUST(bitmap_end <= DST_DISK_MAP_SECTOR || bitmap >= map_end);
 	inventory = dstb_geometry_inventory_sector(geo);
-	inventory_end = inventory + 8 * (2 + (grown.nr_extents - 1) / DST_DISK_INVENTORY_EXTENTS);
+	inventory_end = inventory + 8 * (DST_DISK_INVENTORY_LOST + 1 +
+					 (grown.nr_extents - 1) / DST_DISK_INVENTORY_EXTENTS);
 	MUST(inventory_end <= geo->data_offset && !(inventory % 8));
 	MUST(inventory_end <= DST_DISK_MAP_SECTOR || inventory >= map_end);
 	MUST(inventory_end <= bitmap || inventory >= bitmap_end);

@@ -124,7 +124,7 @@ static void mend(void *buf)
 static void format(void)
 {
 	struct dst_disk_super *disk = (void *)image.bytes;
-	u32 bytes;
+	u32 bytes, nr;
 
 	CHECK(~crc32c(~0U, "123456789", 9) == 0xe3069283, "not crc32c");
 	CHECK(sizeof(*disk) == HEAD_BYTES, "%zu", sizeof(*disk));
@@ -134,12 +134,15 @@ static void format(void)
 	CHECK(offsetof(struct dst_disk_super, gen) == 176, "gen");
 	CHECK(offsetof(struct dst_disk_super, params) == 576, "params");
 	CHECK(offsetof(struct dst_disk_super, map) == 1216, "map");
-	CHECK(dstb_disk_bytes(DST_DISK_MAX_NODES, DST_DISK_MAX_LOST) <= COPY_BYTES, "no room");
+	for (nr = 1; nr <= DST_DISK_MAX_NODES; nr++)
+		CHECK(dstb_disk_bytes(nr, dstb_disk_max_lost(nr)) <= COPY_BYTES, "no room");
+	CHECK(dstb_disk_max_lost(69) == DST_DISK_MAX_LOST, "%u", dstb_disk_max_lost(69));
+	CHECK(dstb_disk_max_lost(256) == 276, "%u", dstb_disk_max_lost(256));
 
 	fill(&good, 2, 1, 7);
 	bytes = dstb_disk_encode(&good, image.bytes);
 	CHECK(bytes == HEAD_BYTES + 2 * NODE_BYTES, "%u bytes", bytes);
-	CHECK(!memcmp(image.bytes, "DSTSUPER\10\0\0\0\60\7\0\0", 16), "head");
+	CHECK(!memcmp(image.bytes, "DSTSUPER\11\0\0\0\60\7\0\0", 16), "head");
 	CHECK(image.bytes[24] == 7, "sequence");
 	bytes = disk->crc;
 	mend(image.bytes);
