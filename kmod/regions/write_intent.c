@@ -340,6 +340,20 @@ static bool is_quiet(struct dstb_write_intent *wi, u32 nr)
 	return quiet;
 }
 
+/* A lock would set the bit again, as a write does. A node that is away would seem to miss one. */
+static void let_cleaning_end(struct dstb_write_intent_bucket *bucket, u32 nr)
+{
+	unsigned long end = jiffies + HZ;
+	const struct dstb_region *region;
+
+	while ((region = find_region(bucket, nr)) && region->state == REGION_CLEANING &&
+	       time_before(jiffies, end)) {
+		spin_unlock_irq(&bucket->lock);
+		schedule_timeout_idle(1);
+		spin_lock_irq(&bucket->lock);
+	}
+}
+
 /**
  * dstb_write_intent_lock() - block new writes to a region, and wait for the running ones
  * @wi:		the bitmap of the volume
@@ -362,6 +376,7 @@ bool dstb_write_intent_lock(struct dstb_write_intent *wi, struct dstb_region_loc
 				     dstb_gate_enter(&wi->gates, dstb_region_extent(wi, nr)), HZ))
 		return false;
 	spin_lock_irq(&bucket->lock);
+	let_cleaning_end(bucket, nr);
 	region = find_region(bucket, nr);
 	if (!region) {
 		region = &lock->spare;
