@@ -221,6 +221,23 @@ u32 dstb_inventory_pieces(const struct dstb_node *node, u32 extent)
 	return pieces;
 }
 
+/* For struct dstb_node_set_ops. The inventory may lag, so the resync must lack the pieces, too. */
+bool dstb_inventory_never_got(const struct dstb_node *node, u32 extent, u32 pieces)
+{
+	const struct dstb_write_intent *wi = dstb_members_of(node->set)->wi;
+	u64 address;
+
+	if (!READ_ONCE(node->sync.blank) || !node->sync.inventory ||
+	    dstb_inventory_pieces(node, extent) & pieces)
+		return false;
+	for (; pieces && node->sync.lacks; pieces &= pieces - 1) {
+		address = dstb_piece_address(&node->set->map.geo, extent, __ffs(pieces));
+		if (!test_bit(dstb_write_intent_region(wi, address), node->sync.lacks))
+			return false;
+	}
+	return true;
+}
+
 /* ---- writing. All of this runs in the context of dstb_commit() ---- */
 
 static u64 word_at(const struct dstb_inventory *inventory, u32 sector, u32 word)

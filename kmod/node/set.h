@@ -75,6 +75,7 @@ static inline u32 dstb_default_grace_ms(u32 copies)
  * @init_node:	a node was allocated. Returns 0 or -ENOMEM
  * @commit:	the recovery core has something to commit. Any context
  * @changed:	the state that users see may have changed. Any context
+ * @never_got:	returns true if a new disk has got none of these pieces of an extent. Needs the lock
  */
 struct dstb_node_set_ops {
 	struct dstb_session_ops session;
@@ -82,6 +83,7 @@ struct dstb_node_set_ops {
 	int (*init_node)(struct dstb_node *node);
 	void (*commit)(struct dstb_node_set *set);
 	void (*changed)(struct dstb_node_set *set);
+	bool (*never_got)(const struct dstb_node *node, u32 extent, u32 pieces);
 };
 
 /**

@@ -32,8 +32,14 @@ void dstb_doubt_raise(struct dstb_write_intent *wi, u32 extent)
 		WRITE_ONCE(wi->verify, true);
 }
 
-static enum dst_disk_kept kept_at_loss(const struct dstb_node *node, u32 region)
+static enum dst_disk_kept kept_at_loss(const struct dstb_node *node, u32 region, u64 address)
 {
+	struct dstb_node_set *set = node->set;
+
+	guard(spinlock_irq)(&set->lock);
+	if (set->ops->never_got(node, address >> set->map.geo.shift,
+				BIT(dstb_piece_of(&set->map.geo, address))))
+		return DST_DISK_KEPT_NOTHING;
 	if (!READ_ONCE(node->ready))
 		return DST_DISK_KEPT_CURRENT;
 	if (dstb_node_has_region(node, region))
@@ -57,7 +63,7 @@ bool dstb_doubt_lose(struct dstb_write_intent *wi, u64 address)
 	for (; keepers.nr < entry.nr; keepers.nr++) {
 		node = wi->set->nodes[dstb_slot_node(entry.slots[keepers.nr])];
 		keepers.all[keepers.nr] =
-			dstb_keeper(dstb_node_id(node), kept_at_loss(node, region));
+			dstb_keeper(dstb_node_id(node), kept_at_loss(node, region, address));
 	}
 	if (!dstb_lost_add(&wi->lost, address - at, block << at, &keepers, wi->set->nr_nodes))
 		return false;
@@ -165,7 +171,8 @@ enum dstb_stake dstb_node_stake(struct dstb_write_intent *wi, const struct dstb_
 			continue;
 		dstb_map_get(&set->map, extent, &entry);
 		entry.flags |= doubted ? DST_DISK_EXTENT_DOUBT : 0;
-		if (dstb_extent_find(&entry, node->index) < entry.nr)
+		if (dstb_extent_find(&entry, node->index) < entry.nr &&
+		    !set->ops->never_got(node, extent, entry.written))
 			stake = max(stake, dstb_core_stake(set->core, &entry, node->index));
 		if (stake == (covered ? DSTB_STAKE_DOUBT : DSTB_STAKE_COPY))
 			break;

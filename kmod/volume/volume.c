@@ -17,6 +17,7 @@
 #include <net/net_namespace.h>
 
 #include "lib/compat.h"
+#include "members/inventory.h"
 #include "target/target.h"
 #include "volume/volume.h"
 
@@ -301,6 +302,7 @@ static const struct dstb_node_set_ops nodes_ops = {
 	.init_node = dstb_life_init,
 	.commit = nodes_commit,
 	.changed = nodes_changed,
+	.never_got = dstb_inventory_never_got,
 };
 
 static bool repair_read(struct dstb_node *node, u64 sector, u32 nr_sectors)
