@@ -75,10 +75,6 @@ static int read_other(const struct damage *d, u32 at, u32 len, void *buf)
 		if (result == -EAGAIN && may_differ(d->sync, d->sector))
 			break;
 	}
-	if (result == -EIO && len == block_sectors(d))
-		pr_warn_ratelimited("volume %s: sector %llu can't be read from any copy\n",
-				    d->sync->set->client.name,
-				    dstb_sector_of(&d->sync->set->map.geo, d->sector + at));
 	return result;
 }
 
@@ -116,6 +112,44 @@ static bool ends_beyond(const struct damage *d, u32 at, u32 len)
 	return dstb_sector_of(geo, d->sector + at + len - 1) >= geo->capacity;
 }
 
+/* Returns true if there are other copies, and all disks can read less than a block. */
+static bool may_split_block(const struct damage *d)
+{
+	u32 others = 0, i;
+
+	for (i = 0; i < d->place->nr_legs; i++) {
+		if (i != d->leg && !dstb_node_has_region(node_of(d, i), d->nr))
+			continue;
+		if (node_of(d, i)->disk.lim.logical_block_size > SECTOR_SIZE)
+			return false;
+		others += i != d->leg;
+	}
+	return others && block_sectors(d) > 1;
+}
+
+static int read_any(const struct damage *d, u32 at, u32 len, void *buf)
+{
+	int err = read_part(d, d->leg, at, len, buf);
+
+	return err == -EIO ? read_other(d, at, len, buf) : err;
+}
+
+/* Each copy may have another bad sector in one block of the volume. */
+static int assemble_block(const struct damage *d, u32 at, void *buf)
+{
+	int err = read_any(d, at, block_sectors(d), buf);
+	u32 i;
+
+	if (err == -EIO && may_split_block(d))
+		for (i = 0, err = 0; i < block_sectors(d) && !err; i++)
+			err = read_any(d, at + i, 1, buf + (i << SECTOR_SHIFT));
+	if (err == -EIO)
+		pr_warn_ratelimited("volume %s: sector %llu can't be read from any copy\n",
+				    d->sync->set->client.name,
+				    dstb_sector_of(&d->sync->set->map.geo, d->sector + at));
+	return err;
+}
+
 /*
  * Reads a logical block from any copy. A block that is known to be lost reads as zeroes. So does an
  * unreadable one beyond the volume, which must not count as lost: no write could bring it back.
@@ -126,9 +160,7 @@ static int read_block(const struct damage *d, u32 at, void *buf)
 	int err;
 
 	if (!has_lost(d, at, len)) {
-		err = read_part(d, d->leg, at, len, buf);
-		if (err == -EIO)
-			err = read_other(d, at, len, buf);
+		err = assemble_block(d, at, buf);
 		/* A program may have met this block before the volume was last stopped. */
 		if (err == -EIO && !ends_beyond(d, at, len) && READ_ONCE(d->sync->wi->verifying))
 			dstb_failures_add(&d->sync->wi->failures[READ], d->sector + at, len);

@@ -7,7 +7,7 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
-# on_sims POLICY NUMBER: v has $old, on so many of the disks that exist only in virtual time
+# on_sims POLICY NUMBER [OPTION...]: v has $old, on so many of the disks that exist only in virtual time
 on_sims() {
 	local nr disks=()
 	requires module simdisk
@@ -18,7 +18,7 @@ on_sims() {
 		defer simdisk $nr remove
 		disks+=("/dev/sim$nr")
 	done
-	volume v --policy "$1" "${disks[@]}"
+	volume v --policy "$1" "${@:3}" "${disks[@]}"
 	patterns 4
 	put "$old" /dev/dst/v
 	quiet v
@@ -34,6 +34,17 @@ healthy() { dstctl status v > /dev/null; }
 	sleep 5
 	healthy
 	for nr in 0 1; do got "$old" /dev/sim$nr; done
+}
+
+@test "a block of 4 KiB is repaired although each copy has another bad sector in it" {
+	on_sims mirror 2 --block-size 4k
+	bad 0 17; bad 1 21
+	dstctl volume scrub v --wait
+	got "$old" /dev/dst/v
+	for nr in 0 1; do got "$old" /dev/sim$nr; done
+	bad 0 17; bad 1 21
+	retry 5 got "$old" /dev/dst/v
+	retry 30 healthy
 }
 
 @test "a resync ends although each source has another bad sector in one page" {
