@@ -82,3 +82,17 @@ void dstb_io_hold_flush(struct dstb_io *io)
 	if (try_hold(path, bio, DSTB_ACCESS_WAITS))
 		percpu_ref_put(&path->inflight);
 }
+
+/* Likewise for a read that must wait for the search in node/unanswered.c. */
+void dstb_io_hold_read(struct dstb_io *io)
+{
+	struct dstb_io_path *path = io->path;
+	struct bio *bio = io->req.bio;
+
+	if (io->start_time)
+		bio_end_io_acct(bio, io->start_time);
+	percpu_ref_get(&path->inflight);
+	dstb_io_free(io);
+	if (try_hold(path, bio, DSTB_ACCESS_GOES))
+		percpu_ref_put(&path->inflight);
+}

@@ -246,6 +246,7 @@ void dstb_hedge_read(struct dstb_io *io);
 void dstb_bio_fail(struct dstb_io_path *path, struct bio *bio, blk_status_t status);
 void dstb_io_hold(struct dstb_io_path *path, struct bio *bio, u32 extent, bool copies);
 void dstb_io_hold_flush(struct dstb_io *io);
+void dstb_io_hold_read(struct dstb_io *io);
 
 /* leg.c */
 void dstb_io_leg_end(struct dstb_leg *leg, blk_status_t status);

@@ -150,8 +150,11 @@ static bool may_overwrite(struct dstb_write_intent *wi, const struct dstb_node *
 	       !dstb_lost_has(&wi->lost, address, nr_sectors);
 }
 
-/* Overwrites a run of @node from a copy in sync, if one can be read. Its gate is closed. */
-static void overwrite_run(struct dstb_moves *moves, struct dstb_node *node, u64 sector, u64 address,
+/*
+ * Overwrites a run of @node from a copy in sync, if one can be read. Its gate is closed. Returns
+ * false if the volume may need to read that run of @node.
+ */
+static bool overwrite_run(struct dstb_moves *moves, struct dstb_node *node, u64 sector, u64 address,
 			  u32 nr_sectors)
 {
 	struct dstb_copier *copier = dstb_copier_get(moves->members->sync);
@@ -170,47 +173,56 @@ static void overwrite_run(struct dstb_moves *moves, struct dstb_node *node, u64 
 	}
 	if (err || !may_overwrite(moves->members->wi, node, address, nr_sectors) ||
 	    !dstb_sync_is_valid(copier))
-		return;
+		return !err && !moves->pass && !READ_ONCE(moves->wanted) &&
+		       !dstb_resync_is_due(moves->members->sync);
 	err = dstb_meta_io_one(node, REQ_OP_WRITE, false, sector, nr_sectors, copier->from);
 	if (err)
 		dstb_node_error(node, errno_to_blk_status(err), "a write to repair a read");
-}
-
-/* Overwrites whole physical blocks, because a disk can't write a part of one that it can't read. */
-static void overwrite(struct dstb_moves *moves, struct dstb_node *node, u64 sector, u32 nr_sectors)
-{
-	const struct dstb_geometry *geo = &node->set->map.geo;
-	u64 index = (sector - geo->data_offset) >> geo->shift, offset, address, end;
-	u32 extent, len;
-
-	if (index >= dstb_geometry_slots(geo, node->data_sectors))
-		return;
-	extent = find_extent(node->set, dstb_slot(node->index, index));
-	if (extent == DSTB_NO_EXTENT || !close_gate(moves, extent))
-		return;
-	offset = dstb_slot_sector(geo, dstb_slot(node->index, index)) -
-		 dstb_extent_sectors(geo, extent);
-	address = round_down(sector - offset, SZ_4K >> SECTOR_SHIFT);
-	end = min(round_up(sector - offset + nr_sectors, SZ_4K >> SECTOR_SHIFT),
-		  dstb_extent_sectors(geo, extent + 1));
-	for (; (len = dstb_sync_next_run(moves->members->sync, &address, end)); address += len)
-		overwrite_run(moves, node, address + offset, address, len);
-	open_gate(moves, extent);
+	return true;
 }
 
 /*
- * A disk may try to read a bad sector for a minute, and so loses its link before it reports the
- * error. Another read would end the same way. So these places are overwritten without one.
+ * Overwrites whole physical blocks, because a disk can't write a part of one that it can't read.
+ * Returns as overwrite_run().
  */
-static void overwrite_unanswered(struct dstb_moves *moves, struct dstb_node *node)
+static bool overwrite(struct dstb_moves *moves, struct dstb_node *node, struct dstb_stretch read)
 {
-	struct dstb_unanswered *list = &node->unanswered;
-	int i;
+	const struct dstb_geometry *geo = &node->set->map.geo;
+	u64 index = (read.sector - geo->data_offset) >> geo->shift, offset, address, end;
+	u32 extent, len, runs = 0, settled = 0;
 
-	while (READ_ONCE(node->ready) && !READ_ONCE(moves->members->sync->stop) &&
-	       (i = atomic_dec_if_positive(&list->nr)) >= 0)
-		overwrite(moves, node, READ_ONCE(list->reads[i].sector),
-			  READ_ONCE(list->reads[i].nr_sectors));
+	if (index >= dstb_geometry_slots(geo, node->data_sectors))
+		return true;
+	extent = find_extent(node->set, dstb_slot(node->index, index));
+	if (extent == DSTB_NO_EXTENT)
+		return true;
+	offset = dstb_slot_sector(geo, dstb_slot(node->index, index)) -
+		 dstb_extent_sectors(geo, extent);
+	if (dstb_lost_has(&moves->members->wi->lost, read.sector - offset, read.nr_sectors))
+		return true;
+	if (!close_gate(moves, extent))
+		return false;
+	address = round_down(read.sector - offset, SZ_4K >> SECTOR_SHIFT);
+	end = min(round_up(read.sector - offset + read.nr_sectors, SZ_4K >> SECTOR_SHIFT),
+		  dstb_extent_sectors(geo, extent + 1));
+	for (; (len = dstb_sync_next_run(moves->members->sync, &address, end)); address += len) {
+		settled += overwrite_run(moves, node, address + offset, address, len);
+		runs++;
+	}
+	open_gate(moves, extent);
+	return runs && settled == runs;
+}
+
+/* An overwrite needs no read. Only where that is not possible, a search finds the bad block. */
+static void settle_unanswered(struct dstb_moves *moves, struct dstb_node *node)
+{
+	struct dstb_sync *sync = moves->members->sync;
+	struct dstb_stretch read, none = {};
+
+	while (READ_ONCE(node->ready) && !READ_ONCE(sync->stop) &&
+	       dstb_unanswered_search(node, dstb_copier_get(sync)->from, &sync->stop) &&
+	       dstb_unanswered_next(node, &read))
+		dstb_unanswered_suspect(node, overwrite(moves, node, read) ? none : read);
 }
 
 /* ---- failed requests ---- */
@@ -326,7 +338,7 @@ void dstb_recheck(struct dstb_mover *mover)
 		if (dstb_room_is_due(set->nodes[i]))
 			test_room(moves, set->nodes[i]);
 	for (i = 0; i < set->nr_data; i++)
-		overwrite_unanswered(moves, set->nodes[i]);
+		settle_unanswered(moves, set->nodes[i]);
 	for (i = READ; i <= WRITE; i++)
 		if (dstb_failures_are_due(&moves->members->wi->failures[i]))
 			check_failures(moves, i);

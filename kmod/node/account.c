@@ -103,6 +103,8 @@ static void note_write(const struct dstb_leg *leg)
 	/* The cache of a local disk can be switched on at any time. */
 	struct block_device *bdev = READ_ONCE(node->local.bdev);
 
+	if (unlikely(READ_ONCE(node->unanswered.searched)) && leg->req->op != REQ_OP_FLUSH)
+		dstb_unanswered_forget(node, leg->sector, leg->req->nr_sectors);
 	if (leg->req->op == REQ_OP_FLUSH) {
 		WRITE_ONCE(node->disk.flushed, leg->cached);
 		/* A node that is out of service may have dropped its cache before. */
@@ -133,22 +135,6 @@ static void note_result(const struct dstb_leg *leg, blk_status_t status)
 		assign_bit(op == REQ_OP_READ ? READ : WRITE, &leg->node->disk.failing, status);
 }
 
-/* Only reads of programs and of copiers count. So the rewrite of one causes no further ones. */
-static noinline void note_unanswered(const struct dstb_leg *leg)
-{
-	struct dstb_unanswered *list = &leg->node->unanswered;
-	u32 i;
-
-	if (leg->req->op != REQ_OP_READ || (leg->req->internal && !leg->req->bulk) ||
-	    !READ_ONCE(list->collects))
-		return;
-	i = atomic_fetch_add_unless(&list->nr, 1, ARRAY_SIZE(list->reads));
-	if (i == ARRAY_SIZE(list->reads))
-		return;
-	WRITE_ONCE(list->reads[i].sector, leg->sector);
-	WRITE_ONCE(list->reads[i].nr_sectors, leg->req->nr_sectors);
-}
-
 /**
  * dstb_node_leg_ended() - account for a leg that has ended
  * @leg:	the leg; it counts as in flight until this returns
@@ -173,8 +159,8 @@ void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status)
 	}
 	if (unlikely(status || READ_ONCE(node->disk.failing))) {
 		note_result(leg, status);
-		if (status == BLK_STS_TRANSPORT)
-			note_unanswered(leg);
+		if (status)
+			dstb_unanswered_note(leg);
 	}
 	/* All CPUs share this, so write it only once in a jiffy. */
 	if (unlikely(jiffies - READ_ONCE(node->health.answered)) && status != BLK_STS_TRANSPORT)

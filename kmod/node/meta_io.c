@@ -125,7 +125,6 @@ static void start_chunks(struct dstb_node_set *set, struct dstb_meta_io *whole,
 	struct dstb_meta_io mio = *whole;
 	struct dstb_chunk chunk;
 
-	whole->status = BLK_STS_OK;
 	dstb_throttle_queue(&waiter, bare ? DSTB_BULK_BARE :
 			    mio.op == REQ_OP_READ ? DSTB_BULK_READ : DSTB_BULK_WRITE, left);
 	for (; left && !READ_ONCE(whole->status); left -= chunk.nr_sectors) {
@@ -175,9 +174,16 @@ void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 
 	u32 i;
 
 	for (i = 0; i < nr; i++) {
-		if (mios[i].node && mios[i].bulk) {
+		if (!mios[i].node)
+			continue;
+		mios[i].status = mios[i].op != REQ_OP_READ ? BLK_STS_OK :
+			dstb_unanswered_check(mios[i].node, mios[i].sector, mios[i].nr_sectors,
+					      mios[i].bulk);
+		if (mios[i].status)
+			continue;
+		if (mios[i].bulk) {
 			start_chunks(set, &mios[i], &batch);
-		} else if (mios[i].node) {
+		} else {
 			mios[i].status = BLK_STS_TIMEOUT; /* until it has ended */
 			meta_start(set, &mios[i], &mios[i], (struct dstb_chunk) {}, &batch);
 		}

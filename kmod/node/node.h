@@ -19,6 +19,7 @@
 #include "node/set.h"
 #include "node/space.h"
 #include "node/trailing.h"
+#include "node/unanswered.h"
 
 struct dstb_life;
 struct dstb_local_session;
@@ -238,21 +239,6 @@ struct dstb_node_health {
 };
 
 /**
- * struct dstb_unanswered - reads that a silent disk had when it lost its link: moves/recheck.c
- * @collects:	it has lost its link for that, and has not joined since
- * @nr:		used elements of @reads. Further reads are forgotten
- * @reads:	their places on the disk. They are only hints, so no lock protects them
- */
-struct dstb_unanswered {
-	bool collects;
-	atomic_t nr;
-	struct {
-		u64 sector;
-		u32 nr_sectors;
-	} reads[64];
-};
-
-/**
  * struct dstb_stopwatch - times one leg of a node at a time, and at most one in a jiffy
  * @leg:	the leg that is being timed, or NULL. Its submitter owns the other members
  * @jiffy:	in which it began
@@ -322,6 +308,7 @@ enum dstb_put_off {
  * @heir:	it has a rank in the recovery core. Read anywhere
  * @put_off:	enum dstb_put_off, as of its last try to join with this link. Read anywhere
  * @shunned:	jiffies at which it has last failed a write to a free slot, or 0
+ * @heal_ns:	until when its failed reads of lost sectors use its share of time: resync/heal.c
  */
 struct dstb_node_sync {
 	unsigned long *lacks;
@@ -341,6 +328,7 @@ struct dstb_node_sync {
 	bool heir;
 	u8 put_off;
 	unsigned long shunned;
+	u64 heal_ns;
 };
 
 /**
@@ -392,7 +380,7 @@ struct dstb_pending {
  *		it
  * @stats:	its counters
  * @health:	how well it answers
- * @unanswered:	the reads that it had when it was last lost for its silence
+ * @unanswered:	the places that its disk needs too long to read
  * @timing:	how long its requests take
  * @throttle:	of its bulk I/O
  * @trail:	whether it is to trail

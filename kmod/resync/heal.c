@@ -13,6 +13,8 @@
 
 /* A whole physical block, because a disk can't write a part of one that it can't read. */
 #define PART	(4096U >> SECTOR_SHIFT)
+#define SHARE	60			/* failed tries get this part of the time of a disk */
+#define BURST	(SHARE * NSEC_PER_SEC)	/* so they may take a second in a row */
 
 static bool is_named(struct dstb_sync *sync, const struct dstb_node *node)
 {
@@ -30,8 +32,30 @@ static bool has_data(struct dstb_sync *sync, const struct dstb_node *node, u64 s
 	return kept != DST_DISK_KEPT_OLD || is_named(sync, node);
 }
 
+/*
+ * Returns true if a copy can be read. Each error may take seconds, and other work waits meanwhile.
+ * So only a scrub (@all) tries each page. A disk that loses its link here waits for the next one.
+ */
+static bool try_holder(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 nr_sectors,
+		       bool all)
+{
+	struct dstb_node *node = copier->sync->set->nodes[leg->node];
+	u64 began = ktime_get_ns(), busy = READ_ONCE(node->sync.heal_ns);
+
+	if (busy == U64_MAX || (!all && busy > began + BURST))
+		return false;
+	if (!dstb_sync_read(copier, leg, 0, nr_sectors, copier->from))
+		return true;
+	if (READ_ONCE(node->unanswered.collects))
+		WRITE_ONCE(node->sync.heal_ns, U64_MAX);
+	else if (!all)
+		WRITE_ONCE(node->sync.heal_ns, max(busy, began) + SHARE * (ktime_get_ns() - began));
+	return false;
+}
+
 /* Reads the first copy that has the data and is readable. Returns its leg, or -1. */
-static int read_holder(struct dstb_copier *copier, const struct dstb_placement *place, u64 sector)
+static int read_holder(struct dstb_copier *copier, const struct dstb_placement *place, u64 sector,
+		       bool all)
 {
 	const struct dstb_leg_addr *leg;
 	u32 i;
@@ -40,7 +64,7 @@ static int read_holder(struct dstb_copier *copier, const struct dstb_placement *
 		leg = &place->legs[i];
 		if (has_data(copier->sync, copier->sync->set->nodes[leg->node], sector,
 			     place->nr_sectors) &&
-		    !dstb_sync_read(copier, leg, 0, place->nr_sectors, copier->from))
+		    try_holder(copier, leg, place->nr_sectors, all))
 			return i;
 	}
 	return -1;
@@ -70,14 +94,14 @@ static bool find_targets(const struct dstb_sync *sync, const struct dstb_placeme
 
 /* Returns true if all copies in service have the data of @place now. Region @nr is locked. */
 static bool heal_page(struct dstb_copier *copier, const struct dstb_placement *place, u64 sector,
-		      u32 nr)
+		      u32 nr, bool all)
 {
 	struct dstb_sync *sync = copier->sync;
 	u32 legs, i;
 	int from;
 
 	dstb_sync_begin(copier);
-	from = test_bit(nr, sync->wi->unclean) ? -1 : read_holder(copier, place, sector);
+	from = test_bit(nr, sync->wi->unclean) ? -1 : read_holder(copier, place, sector, all);
 	if (from < 0 || !find_targets(sync, place, nr, &legs) || !dstb_sync_is_valid(copier))
 		return false;
 	for (i = 0; i < place->nr_legs; i++)
@@ -87,8 +111,8 @@ static bool heal_page(struct dstb_copier *copier, const struct dstb_placement *p
 	return dstb_sync_is_valid(copier);
 }
 
-/* Tries each page with lost sectors once. It yields to repairs, after which it is called again. */
-void dstb_heal_all(struct dstb_sync *sync)
+/* Tries each page with lost sectors once. It yields to repairs. */
+static void heal_range(struct dstb_sync *sync, u64 first, u64 end, bool all)
 {
 	struct dstb_write_intent *wi = sync->wi;
 	struct dstb_region_lock lock;
@@ -96,9 +120,9 @@ void dstb_heal_all(struct dstb_sync *sync)
 	u32 nr, healed = 0;
 	u64 sector, done;
 
-	for (done = 0; ; done = sector + place.nr_sectors) {
+	for (done = first; ; done = sector + place.nr_sectors) {
 		sector = done;
-		if (!dstb_lost_next(&wi->lost, &sector))
+		if (!dstb_lost_next(&wi->lost, &sector) || sector >= end)
 			break;
 		sector = max(round_down(sector, PART), done);
 		nr = dstb_write_intent_region(wi, sector);
@@ -107,7 +131,7 @@ void dstb_heal_all(struct dstb_sync *sync)
 		    !dstb_write_intent_lock(wi, &lock, nr, &sync->stop))
 			break;
 		dstb_locate(&sync->set->map, sector, round_up(sector + 1, PART) - sector, &place);
-		if (heal_page(dstb_copier_get(sync), &place, sector, nr))
+		if (heal_page(dstb_copier_get(sync), &place, sector, nr, all))
 			healed += dstb_lost_written(&wi->lost, sector, place.nr_sectors);
 		dstb_write_intent_unlock(wi, &lock);
 	}
@@ -116,4 +140,16 @@ void dstb_heal_all(struct dstb_sync *sync)
 	pr_info("volume %s: lost sectors in %u pages could be read again, and were repaired\n",
 		sync->set->client.name, healed);
 	dstb_nodes_kick_commit(sync->set);
+}
+
+/* Tries the lost sectors, as far as that does not keep a disk busy. For the worker. */
+void dstb_heal_all(struct dstb_sync *sync)
+{
+	heal_range(sync, 0, U64_MAX, false);
+}
+
+/* Tries all lost sectors of region @nr, which is not locked. For a scrub. */
+void dstb_heal_region(struct dstb_sync *sync, u32 nr)
+{
+	heal_range(sync, (u64)nr << sync->wi->shift, (nr + 1ULL) << sync->wi->shift, true);
 }

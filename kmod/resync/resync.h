@@ -251,6 +251,7 @@ int dstb_sync_digest_run(struct dstb_copier *copier, struct dstb_copy *copy,
 
 /* heal.c */
 void dstb_heal_all(struct dstb_sync *sync);
+void dstb_heal_region(struct dstb_sync *sync, u32 nr);
 
 /* copiers.c */
 bool dstb_copiers_init(struct dstb_sync *sync);

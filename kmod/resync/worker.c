@@ -511,6 +511,7 @@ static int scrub(struct dstb_sync *sync, bool stuck, bool moves)
 		/* Its source may have lost sectors, and it may have begun after the last try. */
 		if (!nr && READ_ONCE(sync->repair))
 			dstb_heal_all(sync);
+		dstb_heal_region(sync, nr);
 		if (scrub_region(sync, nr))
 			return -EAGAIN;
 		advance_scrub(sync, nr);
@@ -638,14 +639,17 @@ static void sync_work_fn(struct work_struct *work)
 	memalloc_noio_restore(noio);
 }
 
-static void forget_wrong_copies(const struct dstb_node_set *set)
+static void forget_findings(const struct dstb_node_set *set)
 {
 	struct dstb_node *node;
 	u32 i;
 
 	guard(rcu)();
-	for (i = 0; (node = dstb_nodes_at(set, i)); i++)
+	for (i = 0; (node = dstb_nodes_at(set, i)); i++) {
 		WRITE_ONCE(node->sync.wrong, 0);
+		WRITE_ONCE(node->sync.heal_ns, 0);
+		dstb_unanswered_forget(node, 0, U64_MAX);
+	}
 }
 
 /**
@@ -674,7 +678,7 @@ int dstb_resync_scrub(struct dstb_sync *sync, bool repair, const uuid_t *source,
 		sync->repair = repair;
 		sync->source = *source;
 		sync->status.mended = 0;
-		forget_wrong_copies(sync->set);
+		forget_findings(sync->set);
 		sync->scrub_next = 0;
 		sync->status.done = 0;
 		sync->status.skipped = 0;

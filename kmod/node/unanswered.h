@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: GPL-2.0 */
+/*
+ * A disk may try to read a bad sector for a minute, and so loses its link before it reports the
+ * error. Another read would end the same way. So each node remembers these places.
+ */
+#ifndef _DSTB_UNANSWERED_H
+#define _DSTB_UNANSWERED_H
+
+#include <linux/blk_types.h>
+#include <linux/list.h>
+#include <linux/spinlock.h>
+
+struct dstb_leg;
+struct dstb_node;
+
+/* Some sectors of a disk. */
+struct dstb_stretch {
+	u64 sector;
+	u32 nr_sectors;
+};
+
+/**
+ * struct dstb_unanswered - what a disk did not read in time
+ * @collects:	it has lost its link for its silence, and has not joined since. Read anywhere
+ * @searched:	@suspect or @bad have ever been used. Read anywhere
+ * @lock:	protects the rest; irq-safe
+ * @nr:		used elements of @reads. Further reads are forgotten
+ * @reads:	that it had when it lost its link, until moves/recheck.c has looked into them
+ * @suspect:	the one of them in which a bad block is being searched, or what is left of it
+ * @step:	sectors that the search reads at a time
+ * @failed:	its last read has failed, and no other read that the disk had can be the cause
+ * @strikes:	how often the first block of @suspect has failed so
+ * @bad:	the blocks that the search has found, until they are written
+ */
+struct dstb_unanswered {
+	bool collects;
+	bool searched;
+	spinlock_t lock; /* protects the members below */
+	u32 nr;
+	struct dstb_stretch reads[64];
+	struct dstb_stretch suspect;
+	u32 step;
+	bool failed;
+	u32 strikes;
+	struct list_head bad;
+};
+
+void dstb_unanswered_init(struct dstb_node *node);
+void dstb_unanswered_note(const struct dstb_leg *leg);
+void dstb_unanswered_forget(struct dstb_node *node, u64 sector, u64 nr_sectors);
+blk_status_t dstb_unanswered_check(struct dstb_node *node, u64 sector, u32 nr_sectors,
+				   bool can_wait);
+bool dstb_unanswered_next(struct dstb_node *node, struct dstb_stretch *read);
+void dstb_unanswered_suspect(struct dstb_node *node, struct dstb_stretch read);
+bool dstb_unanswered_search(struct dstb_node *node, void *buf, const bool *stop);
+
+#endif /* _DSTB_UNANSWERED_H */
