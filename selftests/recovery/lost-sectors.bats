@@ -6,6 +6,8 @@ load ../lib/volumes
 load ../lib/recovery
 load ../lib/members
 
+export BATS_TEST_TIMEOUT=900
+
 # rebuild SECTOR NUMBER [OPTION]: the second disk of v is replaced by c, while these sectors of the first one can't be read
 rebuild() {
 	policies mirror
@@ -24,13 +26,13 @@ sector() { dd if=/dev/dst/v bs=512 skip="$1" count=1 iflag=direct status=none; }
 sim() { echo "$*" > /sys/module/simdisk/parameters/command; }
 # spoil N SECTOR NUMBER: disk N can't read these sectors of the volume
 spoil() { sim "$1" bad $((2048 + $2)) "$3"; }
-# behind [CACHE]: v is a mirror of the disks 0 and 1, and has $old. Node 1 is suspended
+# behind [CACHE]: v is a mirror of the disks 0 and 1, which have $mib MiB, and has $old. Node 1 is suspended
 behind() {
 	requires module simdisk
 	modprobe simdisk
 	policies mirror
 	for nr in 0 1; do
-		sim $nr add $((12 * 2048)) "${1:-0}"
+		sim $nr add $((${mib:-12} * 2048)) "${1:-0}"
 		defer sim $nr remove
 		sim $nr delay 100 100
 	done
@@ -58,6 +60,7 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 	in_sync v 90
 	volume_is v lost 1024
 	status_says "The first 1024 bytes of them begin at sector 2051"
+	quiet v
 	dm_fail flaw
 	dstctl volume stop v --force
 	again v /dev/c --degraded
@@ -83,13 +86,34 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 	got "$old" /dev/dst/v
 }
 
-@test "a disk that can read nothing of a MiB loses no sector, and the resync waits" {
-	rebuild 2048 2048
-	sleep 90
-	volume_is v lost 0
+@test "a resync passes a scratch of 2 MiB, and a scrub gets it back when the disk can read it again" {
+	rebuild 2048 4096
+	in_sync v 300
+	volume_is v lost $((2 << 20))
+	status_says "The first 2097152 bytes of them begin at sector 2048"
+	not status_says "may still have"
+	for nr in 2048 4000 6143; do not sector $nr; done
+	for nr in 2047 6144; do cmp <(sector $nr) <(dd if="$old" bs=512 skip=$nr count=1 status=none); done
 	dm_heal flaw /dev/a
-	in_sync v
+	dstctl volume scrub v
+	retry 60 volume_is v lost 0
 	got "$old" /dev/dst/v
+	legs_equal v /dev/a /dev/c
+}
+
+# A cache can have the metadata of a disk that is dead.
+@test "a disk that can read nothing of a MiB, and fails all writes, loses no sector" {
+	behind
+	zero 0
+	spoil 0 0 2048
+	dstctl node resume v 1
+	sleep 10
+	sim 0 fail 2
+	sleep 120
+	volume_is v lost 0
+	sim 0 fail 0
+	sim 0 mend 0
+	in_sync v
 }
 
 @test "a disk that fails all reads but for a moment loses no sector" {
@@ -123,17 +147,81 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 	volume_is v lost $((512 * 512))
 }
 
-@test "sectors that don't fit into the list are not lost, and can be written" {
-	behind
+# scattered NUMBER: like behind, but node 1 has missed all, and disk 0 can't read so many sectors, 32 KiB apart
+scattered() {
+	local nr
+	mib=54 behind
+	patterns 50
 	put "$new" /dev/dst/v
-	for nr in {1..129}; do spoil 0 $((nr * 64)) 1; done
+	for ((nr = 1; nr <= $1; nr++)); do spoil 0 $((nr * 64)) 1; done
 	dstctl node resume v 1
-	sleep 90
-	# The fifth MiB has two of them, and only one would fit.
-	volume_is v lost $((127 * 512))
-	zero $((128 * 64))
+}
+
+@test "a resync passes as many places as the list has. Further ones wait until some are written" {
+	scattered 1537
+	sleep 300
+	volume_is v lost $((1536 * 512))
+	node_is v 1 state syncing
+	zero 64
 	in_sync v
-	volume_is v lost $((128 * 512))
+	volume_is v lost $((1536 * 512))
+	stop v
+	again v /dev/sim0 /dev/sim1
+	volume_is v lost $((1536 * 512))
+	for nr in 128 $((1537 * 64)); do not sector $nr; done
+	cmp <(sector 129) <(dd if="$new" bs=512 skip=129 count=1 status=none)
+}
+
+@test "a full list of lost sectors leaves room for 69 nodes" {
+	scattered 1536
+	in_sync v 300
+	for nr in {2..69}; do disk "w$nr" 2 > /dev/null; done
+	defer _volume_gone v init
+	for nr in {2..68}; do dstctl node add v "/dev/w$nr" --witness; done
+	refused "no room for another node" dstctl node add v /dev/w69 --witness
+	for nr in {1..6}; do zero $((nr * 64)); done
+	dstctl node add v /dev/w69 --witness
+}
+
+@test "hundreds of lost sectors that were written without the stale copy are lost again after a rescue" {
+	scattered 400
+	in_sync v 300
+	dstctl node suspend v 1
+	put "$old" /dev/dst/v
+	volume_is v lost 0
+	dstctl volume set v --resync-limit 64K
+	dstctl node resume v 1
+	retry 10 node_is v 1 state syncing
+	dstctl volume stop v --force
+	again v /dev/sim1 --rescue
+	not sector $((400 * 64))
+	cmp <(sector $((400 * 64 + 1))) <(dd if="$new" bs=512 skip=$((400 * 64 + 1)) count=1 status=none)
+}
+
+@test "lost sectors on a disk with slow errors do not hold up other work" {
+	behind
+	zero 0
+	spoil 0 800 1024
+	dstctl node resume v 1
+	in_sync v 120
+	sim 0 retry 2000
+	sim 2 add $((12 * 2048)) 0
+	defer sim 2 remove
+	defer _volume_gone v init
+	dstctl volume set v --resync resume
+	sleep 5
+	dstctl node add v /dev/sim2
+	in_sync v 30
+}
+
+@test "a new disk that is away is not said to have what it has never got" {
+	rebuild 2051 2
+	retry 30 status_says "no copy can read"
+	sleep 10
+	dstctl node suspend v 1
+	status_says "no copy can read"
+	not status_says "may still have"
+	dm_heal flaw /dev/a
 }
 
 @test "a write to a lost sector fails if the last copy can't flush it, and the sector stays lost" {
