@@ -368,7 +368,8 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	if (!READ_ONCE(node->up) && !dstb_node_busy(node))
 		return;
 	/* With --io-timeout, the session has its own limit for each request. */
-	if (timeout_ms && disk_ms + 2 * MSEC_PER_SEC > timeout_ms && disk_ms > peer_ms + MSEC_PER_SEC)
+	if (timeout_ms && disk_ms + 2 * MSEC_PER_SEC > timeout_ms &&
+	    disk_ms > peer_ms + MSEC_PER_SEC)
 		WRITE_ONCE(node->unanswered.collects, true);
 	if (!timeout_ms && peer_ms >= limit)
 		ops->abort(node, "the peer stopped responding");

@@ -39,7 +39,7 @@ void dstb_unanswered_init(struct dstb_node *node)
 	INIT_LIST_HEAD(&node->unanswered.bad);
 }
 
-/* Notes a leg that has failed, if its disk was lost. Only reads of programs and of copiers count. */
+/* Notes a leg that has failed, if its disk was lost. Only reads of programs and copiers count. */
 void dstb_unanswered_note(const struct dstb_leg *leg)
 {
 	struct dstb_unanswered *list = &leg->node->unanswered;
@@ -50,7 +50,8 @@ void dstb_unanswered_note(const struct dstb_leg *leg)
 	guard(spinlock_irqsave)(&list->lock);
 	list->failed = false;
 	if (list->nr < ARRAY_SIZE(list->reads))
-		list->reads[list->nr++] = (struct dstb_stretch) { leg->sector, leg->req->nr_sectors };
+		list->reads[list->nr++] =
+			(struct dstb_stretch) { leg->sector, leg->req->nr_sectors };
 }
 
 /* Forgets that some sectors have failed, because they may be readable now. Any context. */

@@ -38,7 +38,8 @@ static struct dstb_lost_entry *entry_from(const struct dstb_lost *lost, u64 sect
 	return lost->entries + low;
 }
 
-static bool begins_before(const struct dstb_lost *lost, const struct dstb_lost_entry *entry, u64 end)
+static bool begins_before(const struct dstb_lost *lost, const struct dstb_lost_entry *entry,
+			  u64 end)
 {
 	return entry < lost->entries + lost->nr && entry->first < end;
 }

@@ -60,7 +60,8 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 	in_sync v 90
 	volume_is v lost 1024
 	status_says "The first 1024 bytes of them begin at sector 2051"
-	quiet v
+	# The record that calls node 1 in sync follows in a moment.
+	sleep 0.5
 	dm_fail flaw
 	dstctl volume stop v --force
 	again v /dev/c --degraded
