@@ -17,7 +17,7 @@
 #define SEARCH		(1U << 18)	/* extents in one search. Requests may wait for it */
 #define BATCH		(DSTB_SUPER_BUF_SECTORS / BLOCK_SECTORS)
 #define WORDS		DST_DISK_BITS_WORDS
-#define LOST_SECTORS	(DST_DISK_INVENTORY_LOST * BLOCK_SECTORS)	/* that have the lost ones */
+#define LOST_SECTORS	(DST_DISK_INVENTORY_LOST * BLOCK_SECTORS)	/* for the lost ones */
 
 static_assert(LOST_SECTORS * WORDS / 2 >= DST_DISK_MAX_LOST);
 

@@ -18,7 +18,7 @@
 
 #define PART		(4096U >> SECTOR_SHIFT)
 #define STRIKES		2
-#define SLOW		(3 * HZ)	/* an error that takes so long may cost the link next time */
+#define SLOW		(3 * HZ)	/* an error that takes so long may cost the link */
 #define SETTLE_MS	1000	/* for the requests that have waited for the node */
 
 struct bad_block {

@@ -7,8 +7,8 @@
  * committed. Only then is the write acknowledged.
  */
 #include <linux/bitops.h>
-#include <linux/slab.h>
 #include <linux/sort.h>
+#include <linux/vmalloc.h>
 
 #include "lib/guard.h"
 #include "regions/lost.h"
@@ -44,9 +44,6 @@ static bool begins_before(const struct dstb_lost *lost, const struct dstb_lost_e
 	return entry < lost->entries + lost->nr && entry->first < end;
 }
 
-#define for_each_entry(entry, lost, sector, end) \
-	for (entry = entry_from(lost, sector); begins_before(lost, entry, end); entry++)
-
 static int compare(const void *a, const void *b)
 {
 	const struct dstb_lost_entry *x = a, *y = b;
@@ -60,7 +57,7 @@ int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super)
 	u32 i;
 
 	spin_lock_init(&lost->lock);
-	lost->entries = kvcalloc(DST_DISK_MAX_LOST, sizeof(*lost->entries), GFP_KERNEL);
+	lost->entries = vcalloc(DST_DISK_MAX_LOST, sizeof(*lost->entries));
 	if (!lost->entries)
 		return -ENOMEM;
 	for (i = 0; i < super->nr_lost; i++) {
@@ -82,7 +79,7 @@ bool dstb_lost_search(struct dstb_lost *lost, u64 sector, u64 nr, bool written)
 	u64 hit, any = 0;
 
 	spin_lock_irqsave(&lost->lock, flags);
-	for_each_entry(entry, lost, sector, sector + nr) {
+	for (entry = entry_from(lost, sector); begins_before(lost, entry, sector + nr); entry++) {
 		hit = entry->sectors & mask_of(entry, sector, nr);
 		entry->written |= written ? hit : 0;
 		any |= hit;
@@ -176,7 +173,7 @@ static u64 next_unwritten(const struct dstb_lost *lost, u64 sector)
 	const struct dstb_lost_entry *entry;
 	u64 bits;
 
-	for_each_entry(entry, lost, sector, U64_MAX) {
+	for (entry = entry_from(lost, sector); begins_before(lost, entry, U64_MAX); entry++) {
 		bits = entry->sectors & ~entry->written;
 		if (entry->first < sector)
 			bits &= mask_of(entry, sector, SPAN);
@@ -227,7 +224,7 @@ enum dst_disk_kept dstb_lost_kept(struct dstb_lost *lost, u64 sector, u64 nr, u6
 	if (!READ_ONCE(lost->nr))
 		return kept;
 	guard(spinlock_irqsave)(&lost->lock);
-	for_each_entry(entry, lost, sector, sector + nr)
+	for (entry = entry_from(lost, sector); begins_before(lost, entry, sector + nr); entry++)
 		if (has_unwritten(entry, sector, nr))
 			kept = max(kept, kept_by(entry, id));
 	return kept;
@@ -248,7 +245,7 @@ void dstb_lost_pass(struct dstb_lost *lost, u64 sector, u64 nr, u64 id, bool bla
 	struct dstb_lost_entry *entry;
 
 	guard(spinlock_irq)(&lost->lock);
-	for_each_entry(entry, lost, sector, sector + nr)
+	for (entry = entry_from(lost, sector); begins_before(lost, entry, sector + nr); entry++)
 		if (entry->sectors & mask_of(entry, sector, nr))
 			set_kept(entry, id, blank || kept_by(entry, id) < DST_DISK_KEPT_CURRENT ?
 				 DST_DISK_KEPT_NOTHING : DST_DISK_KEPT_OLD);
@@ -387,7 +384,7 @@ struct dstb_lost_summary dstb_lost_summarize(struct dstb_lost *lost)
 		return summary;
 	summary.first = lost->entries->first + __ffs64(lost->entries->sectors);
 	end = summary.first;
-	for_each_entry(entry, lost, 0, U64_MAX) {
+	for (entry = entry_from(lost, 0); begins_before(lost, entry, U64_MAX); entry++) {
 		summary.total += hweight64(entry->sectors);
 		others = ~entry->sectors & mask_of(entry, end, SPAN);
 		if (mask_of(entry, end, 1))
