@@ -81,7 +81,9 @@ static void apply_sector(struct dstb_inventory *inventory, const struct dstb_geo
 	u64 words[WORDS] = {};
 	u32 i;
 
-	dstb_disk_bits_decode(disk, number_of(geo, sector), words);
+	if (!dstb_disk_bits_decode(disk, number_of(geo, sector), words) && sector >= LOST_SECTORS &&
+	    extent_at(sector, 0) < inventory->nr)
+		inventory->damaged = true;
 	for (i = 0; sector < LOST_SECTORS && i < WORDS; i += 2)
 		add_lost(inventory, geo, words[i], words[i + 1]);
 	for (i = 0; sector >= LOST_SECTORS && i < WORDS; i++) {
@@ -90,7 +92,25 @@ static void apply_sector(struct dstb_inventory *inventory, const struct dstb_geo
 	}
 }
 
-/* What can't be read takes nothing away: the map of the disk is still a bound. */
+/* Reads sectors of the inventory. Those that can't be read get zeroes, which are not valid. */
+static int read_stored(struct dstb_node *node, u32 sector, u32 nr, struct dst_disk_bits *area)
+{
+	int err = dstb_meta_io_one(node, REQ_OP_READ, true, sector, nr, area);
+	u32 i;
+
+	if (!err || err == -ENOLINK || err == -ENOMEM)
+		return err;
+	for (i = 0; i < nr; i += BLOCK_SECTORS) {
+		err = dstb_meta_io_one(node, REQ_OP_READ, true, sector + i, BLOCK_SECTORS,
+				       area + i);
+		if (err == -ENOLINK || err == -ENOMEM)
+			return err;
+		if (err)
+			memset(area + i, 0, BLOCK_SECTORS * sizeof(*area));
+	}
+	return 0;
+}
+
 static int apply_stored(struct dstb_inventory *inventory, struct dstb_node *node,
 			const struct dstb_geometry *geo)
 {
@@ -98,10 +118,9 @@ static int apply_stored(struct dstb_inventory *inventory, struct dstb_node *node
 	u32 total = (block_of(geo->nr_extents - 1) + 1) * BLOCK_SECTORS, first, nr, i;
 	int err = area ? 0 : -ENOMEM;
 
-	for (first = 0; first < total && err != -ENOLINK && err != -ENOMEM; first += nr) {
+	for (first = 0; first < total && !err; first += nr) {
 		nr = min(total - first, AREA_SECTORS);
-		err = dstb_meta_io_one(node, REQ_OP_READ, true,
-				       dstb_geometry_inventory_sector(geo) + first, nr, area);
+		err = read_stored(node, dstb_geometry_inventory_sector(geo) + first, nr, area);
 		for (i = 0; i < nr && !err; i++)
 			apply_sector(inventory, geo, &area[i], first + i);
 	}
@@ -140,7 +159,8 @@ static int apply_map(struct dstb_inventory *inventory, struct dstb_node *node,
 	for (extent = 0; !err && extent < inventory->nr; extent++) {
 		dstb_map_get(own, extent, &entry);
 		k = dstb_extent_find(&entry, theirs->index);
-		if (k == entry.nr || (entry.written && !has_same_slot(node, extent, entry.slots[k])))
+		if (k == entry.nr ||
+		    (entry.written && !has_same_slot(node, extent, entry.slots[k])))
 			entry.written = 0;
 		limit_pieces(inventory, extent, entry.written);
 		cond_resched();
@@ -208,12 +228,12 @@ u32 dstb_inventory_pieces(const struct dstb_node *node, u32 extent)
 {
 	const struct dstb_inventory *inventory = node->sync.inventory;
 	const struct dstb_map *map = &node->set->map;
-	u32 written = dstb_map_written(map, extent), pieces, left;
+	u32 written = dstb_map_written(map, extent), pieces = 0, left;
 
-	if (inventory)
-		pieces = extent < inventory->nr ? READ_ONCE(inventory->pieces[extent]) & written : 0;
-	else
+	if (!inventory)
 		pieces = READ_ONCE(node->sync.blank) ? 0 : written;
+	else if (extent < inventory->nr)
+		pieces = READ_ONCE(inventory->pieces[extent]) & written;
 	for (left = written & ~pieces; left; left &= left - 1)
 		if (dstb_inventory_is_current(node,
 					      dstb_piece_address(&map->geo, extent, __ffs(left))))
@@ -265,7 +285,8 @@ static void encode(struct dst_disk_bits *disk, const struct dstb_inventory *inve
 }
 
 /* Writes the blocks from @first to @last durably. A failure leaves an inventory that lags. */
-static int store(struct dstb_node *node, const struct dstb_inventory *inventory, u32 first, u32 last)
+static blk_status_t store(struct dstb_node *node, const struct dstb_inventory *inventory, u32 first,
+			  u32 last)
 {
 	const struct dstb_geometry *geo = &node->set->map.geo;
 	struct dst_disk_bits *buf = dstb_members_of(node->set)->super_bufs;
@@ -281,7 +302,7 @@ static int store(struct dstb_node *node, const struct dstb_inventory *inventory,
 			encode(&buf[i], inventory, geo, first * BLOCK_SECTORS + i);
 		dstb_meta_io_run(node->set, &mio, 1);
 	}
-	return blk_status_to_errno(mio.status);
+	return mio.status;
 }
 
 /**
@@ -299,7 +320,8 @@ int dstb_inventory_reserve(struct dstb_node *node, u32 from, u32 to)
 {
 	if (node->config.witness)
 		return 0;
-	return store(node, NULL, from ? block_of(from - 1) + 1 : 0, block_of(to - 1));
+	return blk_status_to_errno(store(node, NULL, from ? block_of(from - 1) + 1 : 0,
+					 block_of(to - 1)));
 }
 
 /* A node without an inventory is new, or has just had all data. An old one may be too short. */
@@ -312,8 +334,10 @@ static void renew(struct dstb_node *node)
 
 	if (!new)
 		return;
-	for (i = 0; i < new->nr; i++)
-		new->pieces[i] = dstb_inventory_pieces(node, i);
+	/* What a resync has brought may not be durable yet. */
+	for (i = 0; i < min(new->nr, old ? old->nr : U32_MAX); i++)
+		new->pieces[i] = old ? old->pieces[i] : dstb_inventory_pieces(node, i);
+	new->damaged = old && old->damaged;
 	new->nr_lost = old ? old->nr_lost : super->nr_lost;
 	memcpy(new->lost, old ? old->lost : super->lost, sizeof(new->lost));
 	dstb_inventory_set(node, new);
@@ -332,10 +356,21 @@ static void keep(struct dstb_node *node)
 	if (!inventory || inventory->nr != nr)
 		renew(node);
 	inventory = node->sync.inventory;
-	if (inventory && !inventory->tried)
-		inventory->stored = !store(node, inventory, 0, block_of(nr - 1));
-	if (inventory)
-		inventory->tried = true;
+	if (!inventory || inventory->stored)
+		return;
+	inventory->failure = store(node, inventory, 0, block_of(nr - 1));
+	inventory->stored = !inventory->failure;
+}
+
+/*
+ * Returns the error for which a node must not get a record: with a later map and no inventory, its
+ * disk would claim data that it never got. An heir gets it anyway, because requests wait for it.
+ */
+blk_status_t dstb_inventory_failure(const struct dstb_node *node)
+{
+	if (!node->sync.inventory || READ_ONCE(node->sync.heir))
+		return BLK_STS_OK;
+	return node->sync.inventory->failure;
 }
 
 /* Gives each node that is up and not whole an inventory on its disk, before it gets a record. */

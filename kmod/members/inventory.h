@@ -10,7 +10,8 @@
 /**
  * struct dstb_inventory - the data of the volume that a disk has, in any version
  * @stored:	its disk has this inventory, or an earlier one with less data
- * @tried:	it was written to its disk, perhaps in vain
+ * @failure:	of the last try to store it for the first time
+ * @damaged:	the disk could not say for all extents what it has. These count as empty
  * @next:	the extent from which the next search for progress begins
  * @nr_lost:	length of @lost
  * @lost:	sectors in @pieces that it does not have. The keepers are unused
@@ -21,7 +22,8 @@
  */
 struct dstb_inventory {
 	bool stored;
-	bool tried;
+	blk_status_t failure;
+	bool damaged;
 	u32 next;
 	u32 nr_lost;
 	struct dstb_super_lost lost[DST_DISK_MAX_LOST];
@@ -36,6 +38,7 @@ u32 dstb_inventory_pieces(const struct dstb_node *node, u32 extent);
 bool dstb_inventory_never_got(const struct dstb_node *node, u32 extent, u32 pieces);
 bool dstb_inventory_is_current(const struct dstb_node *node, u64 address);
 int dstb_inventory_reserve(struct dstb_node *node, u32 from, u32 to);
+blk_status_t dstb_inventory_failure(const struct dstb_node *node);
 void dstb_inventory_keep(struct dstb_members *members);
 void dstb_inventory_work_fn(void *arg);
 

@@ -14,7 +14,7 @@
 #include <linux/vmalloc.h>
 
 #include "members/area.h"
-#include "members/inventory.h"
+#include "members/members.h"
 
 #define BATCH		64U	/* granules in flight */
 #define MIN_GROUPED	65536U	/* a map with so many extents has its groups behind its granules */
@@ -333,7 +333,8 @@ static bool lacks_latest(const struct dstb_node *node)
 	return !has_latest(node);
 }
 
-static bool is_blank(const struct dstb_node *node)
+/* Returns true if the disk of a node has never stored a map. */
+bool dstb_map_io_is_blank(const struct dstb_node *node)
 {
 	return !node->disk.map.gen.term && !has_latest(node);
 }
@@ -344,14 +345,9 @@ static bool is_blank(const struct dstb_node *node)
  */
 void dstb_map_io_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr)
 {
-	u32 i;
-
 	write_sides(members, mios, nr, lacks_latest, true);
 	/* A thin disk must give all metadata its space before data takes it. */
-	write_sides(members, mios, nr, is_blank, false);
-	for (i = 0; i < nr; i++)
-		if (is_blank(mios[i].node) && !mios[i].node->sync.inventory && !mios[i].status)
-			dstb_inventory_reserve(mios[i].node, 0, members->set->map.geo.nr_extents);
+	write_sides(members, mios, nr, dstb_map_io_is_blank, false);
 }
 
 /* Notes the result of a write of the latest record, after dstb_map_io_write() has succeeded. */
@@ -398,13 +394,13 @@ static u32 map_bytes(const struct dstb_geometry *geo)
 
 /**
  * dstb_map_io_reserve() - write the sectors that a larger map will need, on both sides
- * @node:	a node
+ * @node:	a node that is ready
  * @geo:	the shape of that map
  *
  * A thin disk then has room for them. A record that the last copy can't store would hold writes.
  *
  * Context: the volume's meta_wq.
- * Return: 0 or a negative errno. A node that is away is left out.
+ * Return: 0 or a negative errno.
  */
 int dstb_map_io_reserve(struct dstb_node *node, const struct dstb_geometry *geo)
 {
@@ -413,7 +409,7 @@ int dstb_map_io_reserve(struct dstb_node *node, const struct dstb_geometry *geo)
 	u64 sector;
 	int err = 0;
 
-	if (!READ_ONCE(node->ready) || !is_settled(node))
+	if (!is_settled(node))
 		return 0;
 	memset(members->super_bufs, 0, DSTB_MAP_GRANULE);
 	for (; at < map_bytes(geo) && !err; at += len) {
@@ -425,7 +421,7 @@ int dstb_map_io_reserve(struct dstb_node *node, const struct dstb_geometry *geo)
 					       len >> SECTOR_SHIFT, members->super_bufs);
 		}
 	}
-	return err ?: dstb_inventory_reserve(node, node->set->map.geo.nr_extents, geo->nr_extents);
+	return err;
 }
 
 /* Call dstb_map_io_exit() also after a failure. */

@@ -254,6 +254,7 @@ void dstb_map_io_found(struct dstb_node *node, const struct dstb_super *super);
 void dstb_map_io_touch(struct dstb_members *members, u32 extent);
 void dstb_map_io_changed(struct dstb_members *members, bool whole);
 u32 dstb_map_io_next_side(const struct dstb_node *node);
+bool dstb_map_io_is_blank(const struct dstb_node *node);
 void dstb_map_io_write(struct dstb_members *members, struct dstb_meta_io *mios, u32 nr);
 void dstb_map_io_stored(struct dstb_node *node, bool ok);
 void dstb_map_io_refresh(void *arg);

@@ -209,12 +209,16 @@ void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u
 	u32 bytes, batch, i;
 
 	for (i = 0; i < nr; i++) {
-		mios[i].status = BLK_STS_OK;
+		mios[i].status = dstb_inventory_failure(mios[i].node);
 		/* Either side of the map may count. Rewriting the superblock settles which one. */
-		if (mios[i].node->disk.map.unsure)
+		if (!mios[i].status && mios[i].node->disk.map.unsure)
 			mios[i].status = dstb_super_promise(mios[i].node);
 	}
 	dstb_map_io_write(members, mios, nr);
+	for (i = 0; i < nr; i++)
+		if (dstb_map_io_is_blank(mios[i].node) && !mios[i].node->sync.inventory &&
+		    !mios[i].status)
+			dstb_inventory_reserve(mios[i].node, 0, members->set->map.geo.nr_extents);
 	super->label.record = members->set->core->record;
 	super->label.promised = members->set->core->term;
 	bytes = bytes_of(super);

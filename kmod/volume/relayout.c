@@ -13,6 +13,7 @@
 #include <linux/slab.h>
 #include <linux/vmalloc.h>
 
+#include "members/inventory.h"
 #include "volume/volume.h"
 
 #define PAUSE_MS	10000
@@ -314,6 +315,14 @@ int dstb_relayout_switch(struct dstb_relayout *r)
 	return 0;
 }
 
+static int reserve_on(struct dstb_node *node, const struct dstb_geometry *geo)
+{
+	if (!READ_ONCE(node->ready))
+		return 0;
+	return dstb_map_io_reserve(node, geo) ?:
+	       dstb_inventory_reserve(node, node->set->map.geo.nr_extents, geo->nr_extents);
+}
+
 struct call {
 	struct dstb_relayout *r;
 	int (*fn)(struct dstb_relayout *r);
@@ -327,7 +336,7 @@ static int reserve_map(struct dstb_relayout *r)
 	u32 i;
 
 	for (i = 0; r->map && i < set->nr_nodes; i++)
-		if (dstb_map_io_reserve(set->nodes[i], &r->map->geo) == -ENOSPC &&
+		if (reserve_on(set->nodes[i], &r->map->geo) == -ENOSPC &&
 		    !dstb_node_is_spare(set->nodes[i], DSTB_OTHERS_READY))
 			return dstb_error(r->extack, -ENOSPC,
 					  "node %u has no space left for a larger map. Free some in its pool or its file system",

@@ -34,8 +34,11 @@ void dstb_survey_begin(struct dstb_survey *survey, struct dstb_volume *vol,
 	for (i = 0; i < vol->set.nr_data; i++) {
 		sync = &vol->set.nodes[i]->sync;
 		survey->remains.outdated[i] = READ_ONCE(super->nodes[i].outdated);
-		survey->remains.blank[i] =
-			READ_ONCE(sync->blank) ? 1 + count_extents(sync->inventory) : 0;
+		/* What a damaged inventory does not list is lost, as on a new disk. */
+		if (READ_ONCE(sync->blank) || (sync->inventory && sync->inventory->damaged))
+			survey->remains.blank[i] = 1 + count_extents(sync->inventory);
+		else
+			survey->remains.blank[i] = 0;
 	}
 }
 
