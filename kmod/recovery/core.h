@@ -289,7 +289,7 @@ struct dstb_toll {
 /**
  * struct dstb_remains - what the caller knows about the stale copies
  * @outdated:	for each member, the time since which it is outdated; 0 if it was in sync
- * @blank:	for each member, 0 unless it has DST_DISK_NODE_BLANK. Higher if it has got more
+ * @blank:	for each member, 0 unless it is new, or forgot what it has. Higher if it has more
  * @pieces:	returns the pieces of @extent that member @i may have got. NULL: all
  */
 struct dstb_remains {

@@ -6,6 +6,8 @@
  */
 #include "recovery/core.h"
 
+enum kind { INVALID = 1, INCONSISTENT, WHOLE };
+
 /* Returns true if member @i holds data, and is given up. */
 static bool is_absent(const struct dstb_core *core, u32 i)
 {
@@ -16,7 +18,8 @@ static bool is_absent(const struct dstb_core *core, u32 i)
 static u64 quality(const struct dstb_core *core, const struct dstb_remains *remains, u32 i)
 {
 	const struct dstb_member *m = &core->members[i];
-	u64 kind = m->doubt == DSTB_DOUBT_INVALID ? 1 : m->marks & DSTB_MARK_INCONSISTENT ? 2 : 3;
+	u64 kind = m->doubt == DSTB_DOUBT_INVALID ? INVALID :
+		   m->marks & DSTB_MARK_INCONSISTENT ? INCONSISTENT : WHOLE;
 
 	if (!m->link)
 		return 0;
@@ -32,12 +35,32 @@ static u32 pieces_of(const struct dstb_core *core, const struct dstb_remains *re
 	return remains->pieces ? remains->pieces(remains, i, extent) : ~0U;
 }
 
+/*
+ * Of the copies that are not whole, the one with the most pieces of this extent is the best, and
+ * then the newest. Only here a new disk can be better than an old one.
+ */
+static u64 merit(const struct dstb_core *core, const struct dstb_remains *remains, u32 i,
+		 u32 extent)
+{
+	u64 overall = quality(core, remains, i), kind = overall >> 32, pieces = 0, time = 0;
+	u32 left;
+
+	if (!overall || kind == WHOLE)
+		return overall ? overall | 1ULL << 63 : 0;
+	for (left = pieces_of(core, remains, i, extent); left; left &= left - 1)
+		pieces++;
+	if (pieces && core->members[i].doubt != DSTB_DOUBT_INVALID)
+		time = remains->outdated[i] ?: ~0U;
+	/* A new disk has got its pieces after that time. */
+	return pieces << 36 | time << 4 | (pieces && remains->blank[i] ? WHOLE + 1 : kind + 1);
+}
+
 /* Returns the position of the holder whose copy an extent keeps, or entry->nr if none is there. */
-static u32 find_best(const struct dstb_core *core, const struct dstb_remains *remains,
+static u32 find_best(const struct dstb_core *core, const struct dstb_remains *remains, u32 extent,
 		     const struct dstb_extent *entry, bool *fresh)
 {
 	u32 best = entry->nr, i, k;
-	u64 most = 0;
+	u64 most = 0, its;
 
 	*fresh = false;
 	for (k = 0; k < entry->nr; k++) {
@@ -46,8 +69,9 @@ static u32 find_best(const struct dstb_core *core, const struct dstb_remains *re
 			 dstb_core_is_current(core, entry, i);
 		if (*fresh)
 			return k;
-		if (quality(core, remains, i) > most) {
-			most = quality(core, remains, i);
+		its = merit(core, remains, i, extent);
+		if (its > most) {
+			most = its;
 			best = k;
 		}
 	}
@@ -59,7 +83,7 @@ static bool is_lost(const struct dstb_core *core, const struct dstb_remains *rem
 		    const struct dstb_extent *entry)
 {
 	bool fresh;
-	u32 best = find_best(core, remains, entry, &fresh), i;
+	u32 best = find_best(core, remains, extent, entry, &fresh), i;
 
 	if (best == entry->nr || fresh || !entry->written)
 		return best == entry->nr && entry->written;
@@ -82,7 +106,7 @@ u32 dstb_core_fallback(const struct dstb_core *core, const struct dstb_remains *
 	u32 best;
 
 	dstb_map_get(core->map, extent, &entry);
-	best = find_best(core, remains, &entry, &fresh);
+	best = find_best(core, remains, extent, &entry, &fresh);
 	return best < entry.nr && !fresh ? dstb_slot_node(entry.slots[best]) : DSTB_ANY_NODE;
 }
 
@@ -106,7 +130,7 @@ void dstb_core_forecast_rescue(const struct dstb_core *core, const struct dstb_r
 		dstb_map_get(core->map, extent, &entry);
 		if (is_lost(core, remains, extent, &entry)) {
 			toll->lost++;
-		} else if (find_best(core, remains, &entry, &fresh) < entry.nr) {
+		} else if (find_best(core, remains, extent, &entry, &fresh) < entry.nr) {
 			toll->left++;
 			toll->old += !fresh && entry.written;
 		}
@@ -149,14 +173,24 @@ struct takers {
 	bool shares[DSTB_MAX_MEMBERS];	/* it holds an extent with another one that is there */
 };
 
+/* Returns true if accept_all() takes member @i before member @other. */
+static bool comes_first(const struct dstb_core *core, const struct dstb_remains *remains, u32 i,
+			u32 other)
+{
+	u64 its = quality(core, remains, i), theirs = quality(core, remains, other);
+
+	return its > theirs || (its == theirs && i < other);
+}
+
 /*
  * Returns true if the bitmap says how holder @i differs from the best copy, and that one will be
  * the source. So @i can stay, and may still have a sector that the best copy can't read.
  */
-static bool may_stay(const struct dstb_core *core, const struct takers *t, u32 i, u32 best,
-		     bool fresh)
+static bool may_stay(const struct dstb_core *core, const struct dstb_remains *remains,
+		     const struct takers *t, u32 i, u32 best, bool fresh)
 {
-	if (t->takes[i] && core->members[i].doubt == DSTB_DOUBT_INVALID)
+	if (t->takes[i] && (core->members[i].doubt == DSTB_DOUBT_INVALID ||
+			    (!fresh && comes_first(core, remains, i, best))))
 		return false;
 	return fresh || (core->members[best].doubt != DSTB_DOUBT_INVALID && !core->members[i].rank);
 }
@@ -170,17 +204,20 @@ static void trim(const struct dstb_core *core, const struct dstb_remains *remain
 	bool fresh;
 
 	dstb_map_get(core->map, extent, &from);
-	k = find_best(core, remains, &from, &fresh);
+	k = find_best(core, remains, extent, &from, &fresh);
 	best = k < from.nr ? dstb_slot_node(from.slots[k]) : DSTB_ANY_NODE;
 	*to = from;
 	to->nr = 0;
 	if (is_lost(core, remains, extent, &from))
-		to->flags = DST_DISK_EXTENT_LOST;
+		to->flags |= DST_DISK_EXTENT_LOST;
 	if (!fresh)
 		to->written &= k < from.nr ? pieces_of(core, remains, best, extent) : 0;
+	if (from.written && !to->written)
+		to->flags &= DST_DISK_EXTENT_LOST;
 	for (k = 0; k < from.nr; k++) {
 		i = dstb_slot_node(from.slots[k]);
-		if (i != best && core->members[i].link && !may_stay(core, t, i, best, fresh))
+		if (i != best && core->members[i].link &&
+		    !may_stay(core, remains, t, i, best, fresh))
 			continue;
 		there += !!core->members[i].link;
 		dstb_extent_add(to, from.slots[k]);
@@ -217,14 +254,22 @@ static void accept_all(struct dstb_core *core, const struct dstb_remains *remain
 	for (;;) {
 		for (i = 0, best = core->record.nr; i < core->record.nr; i++)
 			if (t->takes[i] &&
-			    (best == core->record.nr ||
-			     quality(core, remains, i) > quality(core, remains, best)))
+			    (best == core->record.nr || comes_first(core, remains, i, best)))
 				best = i;
 		if (best == core->record.nr)
 			return;
 		t->takes[best] = false;
 		accept_stale(core, best, t->shares[best]);
 	}
+}
+
+/* What a resync has brought may differ from the stale source. So it begins again. */
+static void restart_resync(struct dstb_member *m)
+{
+	if (m->link != DSTB_LINK_READY || m->data != DSTB_DATA_SYNCING)
+		return;
+	m->link = DSTB_LINK_UP;
+	m->data = DSTB_DATA_OUTDATED;
 }
 
 static void abandon(struct dstb_member *m)
@@ -247,12 +292,14 @@ void dstb_core_rescue(struct dstb_core *core, struct dstb_map *map,
 {
 	struct takers t = {};
 	struct dstb_extent to;
+	bool stale = false;
 	u32 extent, i;
 
 	for (extent = 0; extent < map->geo.nr_extents; extent++) {
 		i = dstb_core_fallback(core, remains, extent);
 		if (i != DSTB_ANY_NODE)
 			t.takes[i] = true;
+		stale |= i != DSTB_ANY_NODE;
 	}
 	for (extent = 0; extent < map->geo.nr_extents; extent++) {
 		trim(core, remains, &t, extent, &to);
@@ -263,6 +310,8 @@ void dstb_core_rescue(struct dstb_core *core, struct dstb_map *map,
 			abandon(&core->members[i]);
 		else if (!t.takes[i] && core->members[i].doubt == DSTB_DOUBT_INVALID)
 			core->members[i].rank = 0;
+		if (stale)
+			restart_resync(&core->members[i]);
 	}
 	accept_all(core, remains, &t);
 	dstb_core_settle_ranks(core);

@@ -9,6 +9,8 @@ load ../lib/members
 
 # Healing waits for its passes.
 export BATS_TEST_TIMEOUT=400
+# Where the inventory of a small disk lists the pieces of the first extents, in sectors from its data.
+INVENTORY_OF_EXTENTS=-512
 
 # over NUMBER POLICY [OPTION...]: v has 12 MiB with $old, on so many disks that can fail. ${on[E]} are the holders of extent E
 over() {
@@ -384,6 +386,86 @@ is_mixed() {
 	dstctl volume stop v --force
 	again v /dev/b --rescue
 	is_mixed
+}
+
+@test "a copy in a resync shows no former contents of its disk, although its inventory can't be read" {
+	half_resynced
+	dstctl volume stop v --force
+	dm_linear n1 /dev/b
+	dm_hole n1 /dev/b "$INVENTORY_OF_EXTENTS" 1
+	equal toll "$(toll /dev/mapper/n1 --dry-run)" "[[0],0,12]"
+	dm_hole n1 /dev/b $((INVENTORY_OF_EXTENTS - 1)) 1
+	equal toll "$(toll /dev/mapper/n1)" "[[0],12,0]"
+	is_mixed
+	stop v
+}
+
+@test "a copy that can't store its inventory gets no resync, and stays whole" {
+	policies mirror
+	volume v --size 12M --grace 1 --policy mirror "$(dm_linear n0 "$(junk a)")" "$(dm_linear n1 "$(junk b)")" --overwrite
+	patterns 12
+	dstctl node suspend v 1
+	put "$old" /dev/dst/v
+	dstctl volume set v --resync-limit 256K
+	dm_hole n1 /dev/b "$INVENTORY_OF_EXTENTS" 1
+	dstctl node resume v 1 || :
+	sleep 20
+	node_is v 1 state failed
+	dies 0
+	dstctl volume stop v --force
+	dm_heal n1 /dev/b
+	again v /dev/mapper/n1 --rescue
+	cmp -n 12M /dev/dst/v /dev/zero
+}
+
+@test "a copy in a resync gets the data of the whole copy that a rescue has chosen" {
+	over 3 mirror
+	dstctl node add v "$(disk w 2)" --witness
+	dstctl node suspend v 1
+	dstctl node suspend v 2
+	put "$new" /dev/dst/v
+	dstctl volume set v --resync-limit 256K
+	dstctl node resume v 2
+	sleep 25
+	dstctl volume set v --resync pause
+	dstctl node resume v 1
+	dies 0
+	retry 90 would_cost "[[0],12,0]"
+	dstctl volume assemble v --rescue
+	got "$old" /dev/dst/v
+	dstctl volume set v --resync-limit none --resync resume
+	dstctl node remove v 0
+	in_sync v 200
+	dstctl volume scrub v --wait
+	got "$old" /dev/dst/v
+}
+
+@test "of the copies that are not whole, each extent takes the one that has most of it" {
+	policies mirror
+	volume v --size 12M --grace 1 --policy mirror "$(dm_linear n0 "$(junk a)")" "$(junk b)" "$(junk c)" --witness "$(disk w 2)" --overwrite
+	patterns 12
+	dd if="$old" of=/dev/dst/v bs=1M skip=11 seek=11 oflag=direct status=none
+	dstctl node suspend v 1
+	dd if="$old" of=/dev/dst/v bs=1M count=11 oflag=direct status=none
+	dstctl volume set v --resync-limit 256K
+	dstctl node suspend v 2
+	dstctl node replace v 2 "$(junk d)" --overwrite
+	sleep 36
+	dstctl volume set v --resync-limit 64K
+	sleep 6
+	dstctl node resume v 1
+	sleep 12
+	dies 0
+	sleep 60
+	dstctl volume assemble v --rescue
+	cmp -n 8M "$old" /dev/dst/v
+	cmp -i 11M "$old" /dev/dst/v
+	dstctl volume set v --resync-limit none
+	dstctl node remove v 0
+	dstctl volume rebalance v --wait
+	retry 60 status_says HEALTHY
+	dstctl volume scrub v --wait
+	cmp -n 8M "$old" /dev/dst/v
 }
 
 # rewritten: node 1 of a pair is a used disk that never got sector 2051, which was lost. It was away when that was written again
