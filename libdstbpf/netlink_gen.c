@@ -168,6 +168,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_RESUME, "resume", NULL },
 	{ DST_A_VOLUME_DISCARD, "discard", NULL },
 	{ DST_A_VOLUME_DOUBTFUL, "doubtful", NULL },
+	{ DST_A_VOLUME_COPIED_IN_DOUBT, "copied-in-doubt", NULL },
 	{ DST_A_VOLUME_FAILED_READS, "failed-reads", NULL },
 	{ DST_A_VOLUME_FAILED_READ_OFFSET, "failed-read-offset", NULL },
 	{ DST_A_VOLUME_FAILED_WRITES, "failed-writes", NULL },
@@ -747,6 +748,9 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_VOLUME_DOUBTFUL:
 			info->doubtful = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_COPIED_IN_DOUBT:
+			info->copied_in_doubt = dsti_u64(attr);
 			break;
 		case DST_A_VOLUME_FAILED_READS:
 			info->failed_reads = dsti_u64(attr);

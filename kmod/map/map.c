@@ -99,6 +99,7 @@ static void count(struct dstb_map *map, u32 extent, const struct dstb_extent *en
 	map->nr_pieces += dstb_count_pieces(entry->written) * by;
 	map->nr_lost += entry->flags & DST_DISK_EXTENT_LOST ? by : 0;
 	map->nr_doubted += entry->flags & DST_DISK_EXTENT_DOUBT ? by : 0;
+	map->nr_copied += entry->flags & DST_DISK_EXTENT_COPIED ? by : 0;
 	map->nr_with[entry->nr] += by;
 	if (map->groups)
 		count_group(map, entry, by);
@@ -432,6 +433,7 @@ const char *dstb_map_decode(struct dstb_map *map, const u32 *slots, u32 nr, u8 *
 	map->nr_pieces = 0;
 	map->nr_lost = 0;
 	map->nr_doubted = 0;
+	map->nr_copied = 0;
 	memset(map->nr_with, 0, sizeof(map->nr_with));
 	memset(map->used, 0, sizeof(map->used));
 	memset(map->pieces, 0, sizeof(map->pieces));

@@ -90,6 +90,7 @@ struct dstb_groups {
  * @nr_pieces:	written pieces
  * @nr_lost:	extents with DST_DISK_EXTENT_LOST
  * @nr_doubted:	extents with DST_DISK_EXTENT_DOUBT
+ * @nr_copied:	extents with DST_DISK_EXTENT_COPIED
  * @nr_with:	for each number of holders, how many extents have so many
  * @used:	for each node, how many extents it holds
  * @pieces:	for each node, the written pieces of these
@@ -103,6 +104,7 @@ struct dstb_map {
 	u32 nr_pieces;
 	u32 nr_lost;
 	u32 nr_doubted;
+	u32 nr_copied;
 	u32 nr_with[DST_DISK_MAX_WIDTH + 1];
 	u32 used[DST_DISK_MAX_NODES];
 	u32 pieces[DST_DISK_MAX_NODES];

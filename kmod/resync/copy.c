@@ -201,27 +201,26 @@ int dstb_sync_source(const struct dstb_node_set *set, const struct dstb_placemen
 	return blamed;
 }
 
-/*
- * Returns true if a copy of an extent could be made of a wrong version. That is so in any doubt,
- * unless a scrub has blamed a holder, and dstb_sync_source() can take another one.
- */
+/* Returns true if a copy of an extent could be made of a wrong version. */
 bool dstb_sync_may_copy_wrong(const struct dstb_sync *sync, u32 extent)
 {
-	bool blamed = false, other = false;
-	const struct dstb_node *node;
-	struct dstb_extent entry;
-	u32 i;
+	return dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_DOUBT &&
+	       READ_ONCE(sync->status.last.differing);
+}
 
-	dstb_map_get(&sync->set->map, extent, &entry);
-	if (!(entry.flags & DST_DISK_EXTENT_DOUBT) || !READ_ONCE(sync->status.last.differing))
-		return false;
-	for (i = 0; i < entry.nr; i++) {
-		node = sync->set->nodes[dstb_slot_node(entry.slots[i])];
-		blamed |= !!READ_ONCE(node->sync.wrong);
-		other |= !READ_ONCE(node->sync.wrong) && READ_ONCE(node->ready) &&
-			 dstb_node_in_sync(node);
-	}
-	return !blamed || !other || dstb_extent_is_unclean(sync->wi, extent);
+/*
+ * Tells later scrubs that a version is about to be copied which may be the wrong one. Returns false
+ * if that can't be committed now. Sleeps. The caller has passed or closed the gate of @extent.
+ */
+bool dstb_sync_note_copy(struct dstb_sync *sync, u32 extent)
+{
+	const struct dstb_map *map = &sync->set->map;
+
+	if (dstb_map_flags(map, extent) & DST_DISK_EXTENT_COPIED ||
+	    !dstb_sync_may_copy_wrong(sync, extent))
+		return true;
+	sync->ops->commit_doubt(sync->set, extent, DST_DISK_EXTENT_DOUBT | DST_DISK_EXTENT_COPIED);
+	return dstb_map_flags(map, extent) & DST_DISK_EXTENT_COPIED;
 }
 
 /**

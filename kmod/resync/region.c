@@ -154,18 +154,6 @@ static bool may_equalize(struct dstb_node_set *set)
 	return may;
 }
 
-/* Tells later scrubs that a version is about to be copied which may be the wrong one. */
-static bool note_copy(struct dstb_sync *sync, u32 extent)
-{
-	const struct dstb_map *map = &sync->set->map;
-
-	if (dstb_map_flags(map, extent) & DST_DISK_EXTENT_COPIED ||
-	    !dstb_sync_may_copy_wrong(sync, extent))
-		return true;
-	sync->ops->commit_doubt(sync->set, extent, DST_DISK_EXTENT_DOUBT | DST_DISK_EXTENT_COPIED);
-	return dstb_map_flags(map, extent) & DST_DISK_EXTENT_COPIED;
-}
-
 static int start_runs(struct dstb_sync *sync, struct dstb_copy *copy)
 {
 	u64 sector = (u64)copy->nr << sync->wi->shift, end = sector + BIT_ULL(sync->wi->shift);
@@ -181,7 +169,7 @@ static int start_runs(struct dstb_sync *sync, struct dstb_copy *copy)
 	/* Other copies must not be made equal without an heir that is away. */
 	if (dstb_nodes_access(sync->set, dstb_region_extent(sync->wi, copy->nr), false))
 		return -EAGAIN;
-	if (!note_copy(sync, dstb_region_extent(sync->wi, copy->nr)))
+	if (!dstb_sync_note_copy(sync, dstb_region_extent(sync->wi, copy->nr)))
 		return -EAGAIN;
 	if (copy->unclean)
 		dstb_missed_set(sync->wi, copy->nr);

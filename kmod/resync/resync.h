@@ -241,6 +241,7 @@ bool dstb_baseline_holds(const struct dstb_sync *sync, const struct dstb_baselin
 void dstb_sync_begin(struct dstb_copier *copier);
 bool dstb_sync_is_valid(const struct dstb_copier *copier);
 bool dstb_sync_may_copy_wrong(const struct dstb_sync *sync, u32 extent);
+bool dstb_sync_note_copy(struct dstb_sync *sync, u32 extent);
 int dstb_sync_source(const struct dstb_node_set *set, const struct dstb_placement *place, u32 nr,
 		     bool first);
 void dstb_resync_kick(struct dstb_sync *sync);

@@ -222,7 +222,7 @@ bool dstb_verify_accept(struct dstb_sync *sync, const uuid_t *source)
 	bool all = true;
 	u32 extent;
 
-	for (extent = 0; READ_ONCE(map->nr_doubted) && extent < map->geo.nr_extents; extent++) {
+	for (extent = 0; READ_ONCE(map->nr_copied) && extent < map->geo.nr_extents; extent++) {
 		if (dstb_map_flags(map, extent) & DST_DISK_EXTENT_COPIED)
 			all &= !uuid_is_null(source) && is_held_by(sync->set, extent, source) &&
 			       commit_doubt(sync, extent, true);

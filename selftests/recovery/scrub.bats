@@ -65,7 +65,8 @@ load ../lib/members
 	# The old disk stays while the copies differ.
 	retry 60 works 2
 	got "$new" /dev/d
-	dstctl volume scrub v --wait --repair
+	refused "4k differ" dstctl volume scrub v --wait --repair
+	dstctl volume scrub v --wait --repair --source 2
 	in_sync v
 	got "$new" /dev/a
 }

@@ -162,6 +162,11 @@ struct dst_volume_info {
 	 */
 	uint64_t doubtful;
 	/*
+	 * bytes of doubtful that were copied while copies differed, so they may agree on wrong
+	 * data
+	 */
+	uint64_t copied_in_doubt;
+	/*
 	 * bytes in which the disks have failed reads of programs, and that no test has read since.
 	 * A standby and a raw volume give only the last such read, for ten minutes
 	 */

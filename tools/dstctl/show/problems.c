@@ -548,7 +548,7 @@ static void add_rescue_problem(json_t *volume)
 static void advise_against_writing(json_t *problem, const json_t *node)
 {
 	const char *next = !json_is(node, "state", "in-sync") ? "Bring it back first" :
-		"Its version MAY BE OLD. To take it, run a repair with it as --source";
+		"A scrub tries its disk again; a slow one needs a longer --io-timeout. If it has missed writes, its version MAY BE OLD. To take that, run a repair with it as --source";
 
 	if (!problem)
 		return;
@@ -716,12 +716,10 @@ static void add_differences(json_t *problems, const struct dst_volume_info *volu
 		return;
 	problem = add_problem(problems, "copies-differ", "a scrub has found that %s differ",
 			      size_text(volume->differing, size));
-	if (volume->scrub_total && volume->scrub_done == volume->scrub_total &&
-	    !volume->scrub_skipped && volume->scrub_errors == volume->last_scrub_repaired) {
+	if (volume->copied_in_doubt) {
 		add_advice(problem,
-			   "They agree now, but were copied meanwhile, so THE DATA MAY BE WRONG");
+			   "They were copied since, so THE DATA MAY BE WRONG also where copies agree");
 		add_advice(problem, "Check or restore the sectors that the kernel's log names");
-		add_advice(problem, "Then accept them, with a node that holds them");
 	} else {
 		if (volume->copies > 2) {
 			add_advice(problem, "Repair them from the majority");
@@ -729,8 +727,8 @@ static void add_differences(json_t *problems, const struct dst_volume_info *volu
 		}
 		add_advice(problem,
 			   "Without a majority, read the sectors that the kernel's log names");
-		add_advice(problem, "Then name the right node. ITS DATA OVERWRITES THE OTHER COPIES");
 	}
+	add_advice(problem, "Then name the right node. ITS DATA OVERWRITES THE OTHER COPIES");
 	add_command(problem, "dstctl volume scrub %s --repair --source INDEX", volume->name);
 }
 
