@@ -163,6 +163,16 @@ forget_cache() { sync; echo 3 > /proc/sys/vm/drop_caches; }
 	equal "lost caches" "$(ns=far field b .lost_caches)" 0
 }
 
+@test "a block device that has lost its sectors is not called full" {
+	served_pair "$(dm_linear b "$(disk b 16)")"
+	patterns 1
+	put "$old" /dev/dst/v
+	dstctl node suspend v 0
+	dm_table b "0 2048 linear /dev/b 0"
+	refused "Input/output error" dd if=/dev/zero of=/dev/dst/v bs=4k seek=1 count=1 oflag=direct status=none
+	not status_says "no space"
+}
+
 @test "a full file system fails writes, and a mirror goes on with its other copy" {
 	mount -o remount,size=20M "$files"
 	served_pair "$files/b" --create 17M

@@ -342,15 +342,17 @@ static int write_durably(struct store *store, int fd, const struct dstb_wire_msg
 /* Returns 0 or a positive errno. Sets store->lost if earlier writes may be lost. */
 int file_execute(struct store *store, const struct dstb_wire_msg *msg, void *data, u32 thread)
 {
-	int fd = store->fds[thread];
+	int fd = store->fds[thread], err;
 
 	switch (msg->op) {
 	case DST_WIRE_READ:
 	case DST_WIRE_DIGEST:
 		return transfer(fd, msg, data, 0) ?: check_cache(store, fd);
 	case DST_WIRE_WRITE:
-		return command_syncs(msg) ? write_durably(store, fd, msg, data) :
-					    transfer(fd, msg, data, 0);
+		err = command_syncs(msg) ? write_durably(store, fd, msg, data) :
+					   transfer(fd, msg, data, 0);
+		/* A disk that was pulled has no sectors. A write beyond its end gets ENOSPC. */
+		return err && store->is_block && msg->sector >= file_sectors(store) ? EIO : err;
 	case DST_WIRE_FLUSH:
 		return sync_all(store, fd);
 	default:
