@@ -192,7 +192,7 @@ static __always_inline struct dstb_leg *choose(struct dstb_io *io, struct dstb_c
 		describe(io, index, choice->nr, legs);
 		pick = dstb_pick_read(&io->path->set->binding, io->req.bio->bi_iter.bi_sector,
 				      io->req.nr_sectors, legs, choice->nr, &choice->hedge_us);
-	} else if (unlikely(READ_ONCE(io->legs[index[0]].node->unanswered.searched)) &&
+	} else if (unlikely(READ_ONCE(io->legs[index[0]].node->disk.unanswered.searched)) &&
 		   avoids_silence(io, &io->legs[index[0]])) {
 		return NULL;
 	}
@@ -240,7 +240,7 @@ void dstb_read_go(struct dstb_io *io)
 	/* A healthy single copy leaves no choice. */
 	if (unlikely(io->req.nr_legs > 1 || io->status || READ_ONCE(io->path->wi->lost.nr) ||
 		     !dstb_node_in_sync(leg->node) || !READ_ONCE(leg->node->ready) ||
-		     READ_ONCE(leg->node->unanswered.searched))) {
+		     READ_ONCE(leg->node->disk.unanswered.searched))) {
 		choose_and_start(io);
 		return;
 	}

@@ -240,7 +240,7 @@ static int make_ready(struct dstb_node *node, enum dstb_join how)
 	/* A rescue has accepted what its disk has. */
 	if (!resync)
 		WRITE_ONCE(node->sync.blank, false);
-	WRITE_ONCE(node->unanswered.collects, false);
+	WRITE_ONCE(node->disk.unanswered.collects, false);
 	spin_lock_irq(&members->set->lock);
 	/* A region that is being copied just now does not count for this node. */
 	dstb_node_invalidate_reads(node);

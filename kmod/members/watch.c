@@ -280,7 +280,7 @@ static void lose_local_disk(struct dstb_node *node, const char *reason)
 
 	if (!may_lose(node, DSTB_OTHERS_ANY))
 		return;
-	WRITE_ONCE(node->unanswered.collects, true);
+	WRITE_ONCE(node->disk.unanswered.collects, true);
 	if (READ_ONCE(node->up))
 		dstb_member_lost(node, 0, reason);
 	dstb_node_bdev_abandon(node, outdated);
@@ -291,7 +291,7 @@ static void lose_remote_disk(struct dstb_node *node, const struct dstb_node_ops 
 {
 	if (!may_lose(node, DSTB_OTHERS_READY) || (*aborted)++)
 		return;
-	WRITE_ONCE(node->unanswered.collects, true);
+	WRITE_ONCE(node->disk.unanswered.collects, true);
 	ops->abort(node, dstb_watch_is_flapping(node) ? "its link or disk stalls again" :
 							"its disk stopped responding");
 }
@@ -339,7 +339,7 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	u32 limit = max_t(u32, timeout_ms ?: SILENT_MS, SHOW_MS);
 	u32 disk_ms = measure_silence(node), peer_ms = 0;
 	char reason[48] = "";
-	bool flaps;
+	bool flaps, hangs;
 
 	if (ops->silence)
 		peer_ms = jiffies_to_msecs(ops->silence(node));
@@ -359,8 +359,10 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	    dstb_node_has_mark(node, DSTB_MARK_PARTIAL))
 		dstb_nodes_kick_commit(node->set);
 	flaps = node->health.stalling && READ_ONCE(node->ready) && dstb_watch_is_flapping(node);
+	hangs = (disk_ms >= limit && !(timeout_ms && ops->abort)) || flaps;
+	hangs &= disk_ms >= HUNG_MS || !dstb_unanswered_is_patient(node);
 	if (!ops->abort) {
-		if (disk_ms >= limit || flaps || holds_up_trailing(node))
+		if (hangs || holds_up_trailing(node))
 			lose_local_disk(node, reason);
 		return;
 	}
@@ -370,10 +372,10 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 	/* With --io-timeout, the session has its own limit for each request. */
 	if (timeout_ms && disk_ms + 2 * MSEC_PER_SEC > timeout_ms &&
 	    disk_ms > peer_ms + MSEC_PER_SEC)
-		WRITE_ONCE(node->unanswered.collects, true);
+		WRITE_ONCE(node->disk.unanswered.collects, true);
 	if (!timeout_ms && peer_ms >= limit)
 		ops->abort(node, "the peer stopped responding");
-	else if ((!timeout_ms && disk_ms >= limit) || flaps)
+	else if (hangs)
 		lose_remote_disk(node, ops, aborted);
 }
 

@@ -213,16 +213,22 @@ static bool overwrite(struct dstb_moves *moves, struct dstb_node *node, struct d
 	return runs && settled == runs;
 }
 
-/* An overwrite needs no read. Only where that is not possible, a search finds the bad block. */
+/* A place that has failed twice is overwritten. Where that is not possible, a search goes on. */
 static void settle_unanswered(struct dstb_moves *moves, struct dstb_node *node)
 {
 	struct dstb_sync *sync = moves->members->sync;
+	void *buf = dstb_copier_get(sync)->from;
 	struct dstb_stretch read, none = {};
+	int err = 0;
 
-	while (READ_ONCE(node->ready) && !READ_ONCE(sync->stop) &&
-	       dstb_unanswered_search(node, dstb_copier_get(sync)->from, &sync->stop) &&
-	       dstb_unanswered_next(node, &read))
-		dstb_unanswered_suspect(node, overwrite(moves, node, read) ? none : read);
+	while (err != -EAGAIN && READ_ONCE(node->ready) && !READ_ONCE(sync->stop) &&
+	       dstb_unanswered_search(node, buf, &sync->stop) &&
+	       dstb_unanswered_next(node, &read)) {
+		err = dstb_unanswered_repeat(node, read, buf);
+		if (err != -EIO || overwrite(moves, node, read))
+			read = none;
+		dstb_unanswered_suspect(node, read);
+	}
 }
 
 /* ---- failed requests ---- */

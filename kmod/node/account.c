@@ -103,7 +103,7 @@ static void note_write(const struct dstb_leg *leg)
 	/* The cache of a local disk can be switched on at any time. */
 	struct block_device *bdev = READ_ONCE(node->local.bdev);
 
-	if (unlikely(READ_ONCE(node->unanswered.searched)) && leg->req->op != REQ_OP_FLUSH)
+	if (unlikely(READ_ONCE(node->disk.unanswered.searched)) && leg->req->op != REQ_OP_FLUSH)
 		dstb_unanswered_forget(node, leg->sector, leg->req->nr_sectors);
 	if (leg->req->op == REQ_OP_FLUSH) {
 		WRITE_ONCE(node->disk.flushed, leg->cached);

@@ -131,6 +131,7 @@ struct dstb_node_map {
  * @epoch:	set->epoch of that flush
  * @failing:	bit READ or WRITE: it has failed the last leg of that direction
  * @room:	whether it is full
+ * @unanswered:	the places that it needs too long to read
  * @instance:	of the export or the disk, when it was last in service
  * @uuid:	identifies the disk in the record
  * @super_seq:	sequence number of the superblock written last
@@ -149,6 +150,7 @@ struct dstb_node_disk {
 	u32 epoch;
 	unsigned long failing;
 	struct dstb_room room;
+	struct dstb_unanswered unanswered;
 	u64 instance;
 	uuid_t uuid;
 	u64 super_seq;
@@ -380,7 +382,6 @@ struct dstb_pending {
  *		it
  * @stats:	its counters
  * @health:	how well it answers
- * @unanswered:	the places that its disk needs too long to read
  * @timing:	how long its requests take
  * @throttle:	of its bulk I/O
  * @trail:	whether it is to trail
@@ -413,7 +414,6 @@ struct dstb_node {
 	u64 data_sectors;
 	struct dstb_node_stats stats;
 	struct dstb_node_health health;
-	struct dstb_unanswered unanswered;
 	struct dstb_node_timing timing;
 	struct dstb_throttle throttle;
 	struct dstb_node_trail trail;

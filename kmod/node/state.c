@@ -100,6 +100,9 @@ void dstb_node_pend(struct dstb_leg *leg)
 	/* The partition scan of a new volume must not wait: no node is reconnected yet. */
 	if (leg->req->op == REQ_OP_READ && !READ_ONCE(node->set->started))
 		wait = false;
+	/* Such a read does not end with the link. */
+	if (wait && leg->req->nr_legs == 1)
+		dstb_unanswered_note(leg);
 	if (wait) {
 		spin_lock_irqsave(&node->lock, flags);
 		wait = keeps_legs(node);
@@ -242,8 +245,10 @@ void dstb_node_pend_work(struct work_struct *work)
 		spin_unlock_irq(&node->lock);
 	}
 	list_for_each_entry_safe(leg, next, &legs, wait) {
-		/* The node may have returned without the data of this read. */
-		if (leg->req->op == REQ_OP_READ && !dstb_leg_may_read(leg))
+		/* The node may have returned without the data of this read, or was lost for it. */
+		if (leg->req->op == REQ_OP_READ &&
+		    (!dstb_leg_may_read(leg) ||
+		     dstb_unanswered_check(node, leg->sector, leg->req->nr_sectors, true)))
 			dstb_leg_end(leg, BLK_STS_TRANSPORT);
 		else if (READ_ONCE(node->ready))
 			dstb_node_start(leg);

@@ -3,6 +3,7 @@
  * Finds the bad block in a read that a disk did not answer. The search reads that place alone, in
  * shorter and shorter steps. Each read that fails may cost the link, so it goes on when the node is
  * back. A block is bad if it fails twice, and the disk answers for another one before each try.
+ * The last try waits for the answer, because the disk may still succeed.
  *
  * Reads of a bad block then fail at once, as on a disk that reports errors in time.
  * So repairs, resyncs and moves treat it like any other bad sector.
@@ -19,11 +20,13 @@
 #define PART		(4096U >> SECTOR_SHIFT)
 #define STRIKES		2
 #define SLOW		(3 * HZ)	/* an error that takes so long may cost the link */
+#define PATIENT		(600 * HZ)	/* in which a copier can get a block that is only slow */
 #define SETTLE_MS	1000	/* for the requests that have waited for the node */
 
 struct bad_block {
 	struct list_head list;
 	struct dstb_stretch span;
+	bool silent;	/* the disk has never said that it is bad */
 };
 
 static bool overlaps(const struct dstb_stretch *span, u64 sector, u64 nr_sectors)
@@ -35,29 +38,34 @@ static bool overlaps(const struct dstb_stretch *span, u64 sector, u64 nr_sectors
 /* Prepares a new node. dstb_unanswered_forget() frees what it gets later. */
 void dstb_unanswered_init(struct dstb_node *node)
 {
-	spin_lock_init(&node->unanswered.lock);
-	INIT_LIST_HEAD(&node->unanswered.bad);
+	spin_lock_init(&node->disk.unanswered.lock);
+	INIT_LIST_HEAD(&node->disk.unanswered.bad);
+}
+
+static void add_read(struct dstb_unanswered *list, struct dstb_stretch read)
+{
+	WRITE_ONCE(list->searched, true);
+	if (list->nr < ARRAY_SIZE(list->reads))
+		list->reads[list->nr++] = read;
 }
 
 /* Notes a leg that has failed, if its disk was lost. Only reads of programs and copiers count. */
 void dstb_unanswered_note(const struct dstb_leg *leg)
 {
-	struct dstb_unanswered *list = &leg->node->unanswered;
+	struct dstb_unanswered *list = &leg->node->disk.unanswered;
 
 	if (leg->req->op != REQ_OP_READ || (leg->req->internal && !leg->req->bulk) ||
 	    !READ_ONCE(list->collects))
 		return;
 	guard(spinlock_irqsave)(&list->lock);
 	list->failed = false;
-	if (list->nr < ARRAY_SIZE(list->reads))
-		list->reads[list->nr++] =
-			(struct dstb_stretch) { leg->sector, leg->req->nr_sectors };
+	add_read(list, (struct dstb_stretch) { leg->sector, leg->req->nr_sectors });
 }
 
 /* Forgets that some sectors have failed, because they may be readable now. Any context. */
 void dstb_unanswered_forget(struct dstb_node *node, u64 sector, u64 nr_sectors)
 {
-	struct dstb_unanswered *list = &node->unanswered;
+	struct dstb_unanswered *list = &node->disk.unanswered;
 	struct bad_block *block, *next;
 
 	guard(spinlock_irqsave)(&list->lock);
@@ -95,7 +103,7 @@ static bool has_bad(const struct dstb_unanswered *list, u64 sector, u32 nr_secto
 blk_status_t dstb_unanswered_check(struct dstb_node *node, u64 sector, u32 nr_sectors,
 				   bool can_wait)
 {
-	struct dstb_unanswered *list = &node->unanswered;
+	struct dstb_unanswered *list = &node->disk.unanswered;
 	bool waits;
 	u32 i;
 
@@ -108,10 +116,31 @@ blk_status_t dstb_unanswered_check(struct dstb_node *node, u64 sector, u32 nr_se
 	return waits && can_wait ? BLK_STS_TRANSPORT : BLK_STS_OK;
 }
 
+/* Returns true if a block counts as bad, but its disk may still be able to read it. Any context. */
+bool dstb_unanswered_is_silent(struct dstb_node *node, u64 sector)
+{
+	struct dstb_unanswered *list = &node->disk.unanswered;
+	const struct bad_block *block;
+
+	guard(spinlock_irqsave)(&list->lock);
+	list_for_each_entry(block, &list->bad, list)
+		if (overlaps(&block->span, sector, 1))
+			return block->silent;
+	return false;
+}
+
+/* Returns true if the volume needs a block for which the disk takes long. Any context. */
+bool dstb_unanswered_is_patient(const struct dstb_node *node)
+{
+	unsigned long until = READ_ONCE(node->disk.unanswered.patient);
+
+	return until && time_before(jiffies, until);
+}
+
 /* Takes a read from the list, or returns false. dstb_unanswered_suspect() must follow. */
 bool dstb_unanswered_next(struct dstb_node *node, struct dstb_stretch *read)
 {
-	struct dstb_unanswered *list = &node->unanswered;
+	struct dstb_unanswered *list = &node->disk.unanswered;
 
 	guard(spinlock_irq)(&list->lock);
 	if (!list->nr)
@@ -133,13 +162,11 @@ static u32 block_sectors(const struct dstb_node *node)
 /* Begins to search in the read that was taken last. An empty one needs no search. */
 void dstb_unanswered_suspect(struct dstb_node *node, struct dstb_stretch read)
 {
-	struct dstb_unanswered *list = &node->unanswered;
+	struct dstb_unanswered *list = &node->disk.unanswered;
 	u64 first = round_down(read.sector, block_sectors(node));
 	u64 end = round_up(read.sector + read.nr_sectors, block_sectors(node));
 
 	guard(spinlock_irq)(&list->lock);
-	if (end)
-		WRITE_ONCE(list->searched, true);
 	list->suspect = (struct dstb_stretch) { first, end - first };
 	list->step = min_not_zero(node->set->max_sectors, DSTB_META_IO_SECTORS);
 	list->failed = false;
@@ -155,7 +182,7 @@ static struct dstb_stretch next_step(const struct dstb_unanswered *list)
 	return step;
 }
 
-/* Returns 0 for any answer in time, -EIO for silence or a slow error, or else -EAGAIN. */
+/* Returns 0 for data or a quick error, -EIO for a slow one, -ETIME for silence, or -EAGAIN. */
 static int probe(struct dstb_node *node, struct dstb_stretch span, void *buf)
 {
 	struct dstb_meta_io mio = {
@@ -168,15 +195,41 @@ static int probe(struct dstb_node *node, struct dstb_stretch span, void *buf)
 		return -EAGAIN;
 	dstb_meta_io_run(node->set, &mio, 1);
 	if (mio.status == BLK_STS_TRANSPORT)
-		return READ_ONCE(node->unanswered.collects) ? -EIO : -EAGAIN;
+		return READ_ONCE(node->disk.unanswered.collects) ? -ETIME : -EAGAIN;
 	return mio.status && jiffies - began >= SLOW ? -EIO : 0;
+}
+
+/**
+ * dstb_unanswered_repeat() - read a place once more, because the whole disk may have hung
+ * @node:	the node
+ * @read:	the one that was taken last
+ * @buf:	for DSTB_META_IO_SECTORS
+ *
+ * Context: the resync's worker; sleeps.
+ * Return: 0 if the disk has answered in time; -EIO if the place has failed twice; or -EAGAIN if
+ * the link is lost. The read is in the list again then.
+ */
+int dstb_unanswered_repeat(struct dstb_node *node, struct dstb_stretch read, void *buf)
+{
+	struct dstb_unanswered *list = &node->disk.unanswered;
+	int err = -EIO;
+
+	if (!overlaps(&list->repeated, read.sector, read.nr_sectors) &&
+	    read.nr_sectors <= DSTB_META_IO_SECTORS)
+		err = probe(node, read, buf);
+	guard(spinlock_irq)(&list->lock);
+	list->repeated = err == -ETIME ? read : (struct dstb_stretch) {};
+	if (!err || err == -EIO)
+		return err;
+	add_read(list, read);
+	return -EAGAIN;
 }
 
 /* The disk works again after a step has failed. So the bad block is in that step. */
 static void narrow(struct dstb_node *node)
 {
 	struct bad_block *block __free(kfree) = kmalloc(sizeof(*block), GFP_KERNEL);
-	struct dstb_unanswered *list = &node->unanswered;
+	struct dstb_unanswered *list = &node->disk.unanswered;
 	struct dstb_stretch step = next_step(list);
 
 	guard(spinlock_irq)(&list->lock);
@@ -194,22 +247,30 @@ static void narrow(struct dstb_node *node)
 	pr_warn("volume %s: node %u: its disk does not read sector %llu in time\n",
 		node->set->client.name, node->index, step.sector);
 	block->span = step;
+	block->silent = list->silent;
 	list_add(&no_free_ptr(block)->list, &list->bad);
 }
 
 /* Reads the next step. Returns as probe(). */
 static int take_step(struct dstb_node *node, void *buf)
 {
-	struct dstb_unanswered *list = &node->unanswered;
+	struct dstb_unanswered *list = &node->disk.unanswered;
 	struct dstb_stretch step = next_step(list);
+	bool last = list->strikes == STRIKES - 1;
+	unsigned long began = jiffies;
 	int err;
 
 	/* Before the read: another one that ends with the link takes this back. */
 	scoped_guard(spinlock_irq, &list->lock)
 		list->failed = true;
+	if (last)
+		WRITE_ONCE(list->patient, (began + PATIENT) | 1);
 	err = probe(node, step, buf);
+	if (last && (err || jiffies - began < SLOW))
+		WRITE_ONCE(list->patient, 0);
 	guard(spinlock_irq)(&list->lock);
-	list->failed &= err == -EIO;
+	list->failed &= err == -EIO || err == -ETIME;
+	list->silent = err == -ETIME;
 	if (err)
 		return err;
 	list->suspect.sector += step.nr_sectors;
@@ -230,7 +291,7 @@ static int take_step(struct dstb_node *node, void *buf)
 bool dstb_unanswered_search(struct dstb_node *node, void *buf, const bool *stop)
 {
 	const struct dstb_stretch control = { DST_DISK_UNUSED_SECTOR, PART };
-	struct dstb_unanswered *list = &node->unanswered;
+	struct dstb_unanswered *list = &node->disk.unanswered;
 	int err;
 
 	while (list->suspect.nr_sectors && READ_ONCE(node->ready) && !READ_ONCE(*stop)) {

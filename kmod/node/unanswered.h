@@ -22,25 +22,31 @@ struct dstb_stretch {
 /**
  * struct dstb_unanswered - what a disk did not read in time
  * @collects:	it has lost its link for its silence, and has not joined since. Read anywhere
- * @searched:	@suspect or @bad have ever been used. Read anywhere
+ * @searched:	@reads has ever been used. Read anywhere
+ * @patient:	jiffies until which its disk may be silent for long; or 0. Read anywhere
  * @lock:	protects the rest; irq-safe
  * @nr:		used elements of @reads. Further reads are forgotten
  * @reads:	that it had when it lost its link, until moves/recheck.c has looked into them
+ * @repeated:	the last of them that was read once more, and has cost the link again
  * @suspect:	the one of them in which a bad block is being searched, or what is left of it
  * @step:	sectors that the search reads at a time
  * @failed:	its last read has failed, and no other read that the disk had can be the cause
+ * @silent:	it has got no answer at all
  * @strikes:	how often the first block of @suspect has failed so
  * @bad:	the blocks that the search has found, until they are written
  */
 struct dstb_unanswered {
 	bool collects;
 	bool searched;
+	unsigned long patient;
 	spinlock_t lock; /* protects the members below */
 	u32 nr;
 	struct dstb_stretch reads[64];
+	struct dstb_stretch repeated;
 	struct dstb_stretch suspect;
 	u32 step;
 	bool failed;
+	bool silent;
 	u32 strikes;
 	struct list_head bad;
 };
@@ -50,7 +56,10 @@ void dstb_unanswered_note(const struct dstb_leg *leg);
 void dstb_unanswered_forget(struct dstb_node *node, u64 sector, u64 nr_sectors);
 blk_status_t dstb_unanswered_check(struct dstb_node *node, u64 sector, u32 nr_sectors,
 				   bool can_wait);
+bool dstb_unanswered_is_silent(struct dstb_node *node, u64 sector);
+bool dstb_unanswered_is_patient(const struct dstb_node *node);
 bool dstb_unanswered_next(struct dstb_node *node, struct dstb_stretch *read);
+int dstb_unanswered_repeat(struct dstb_node *node, struct dstb_stretch read, void *buf);
 void dstb_unanswered_suspect(struct dstb_node *node, struct dstb_stretch read);
 bool dstb_unanswered_search(struct dstb_node *node, void *buf, const bool *stop);
 

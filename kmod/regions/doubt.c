@@ -32,15 +32,17 @@ void dstb_doubt_raise(struct dstb_write_intent *wi, u32 extent)
 		WRITE_ONCE(wi->verify, true);
 }
 
-static enum dst_disk_kept kept_at_loss(const struct dstb_node *node, u32 region, u64 address)
+static enum dst_disk_kept kept_at_loss(struct dstb_node_set *set, u32 slot, u32 region, u64 address)
 {
-	struct dstb_node_set *set = node->set;
+	u64 offset = address & (BIT_ULL(set->map.geo.shift) - 1);
+	struct dstb_node *node = set->nodes[dstb_slot_node(slot)];
 
 	guard(spinlock_irq)(&set->lock);
 	if (set->ops->never_got(node, address >> set->map.geo.shift,
 				BIT(dstb_piece_of(&set->map.geo, address))))
 		return DST_DISK_KEPT_NOTHING;
-	if (!READ_ONCE(node->ready))
+	if (!READ_ONCE(node->ready) ||
+	    dstb_unanswered_is_silent(node, dstb_slot_sector(&set->map.geo, slot) + offset))
 		return DST_DISK_KEPT_CURRENT;
 	if (dstb_node_has_region(node, region))
 		return DST_DISK_KEPT_UNREADABLE;
@@ -49,8 +51,11 @@ static enum dst_disk_kept kept_at_loss(const struct dstb_node *node, u32 region,
 	return READ_ONCE(node->sync.blank) ? DST_DISK_KEPT_NOTHING : DST_DISK_KEPT_OLD;
 }
 
-/* Counts a block as lost, after each holder in service that has the region has failed. Sleeps. */
-bool dstb_doubt_lose(struct dstb_write_intent *wi, u64 address)
+/*
+ * Counts a block as lost, after each holder in service that has the region has failed. Without
+ * @sure, a large part of a disk may only be away, so these holders must stay. Sleeps.
+ */
+bool dstb_doubt_lose(struct dstb_write_intent *wi, u64 address, bool sure)
 {
 	u32 region = dstb_write_intent_region(wi, address), extent = dstb_region_extent(wi, region);
 	u64 block = BIT_ULL(wi->set->map.geo.block_size >> SECTOR_SHIFT) - 1;
@@ -58,12 +63,15 @@ bool dstb_doubt_lose(struct dstb_write_intent *wi, u64 address)
 	struct dstb_keepers keepers = {};
 	const struct dstb_node *node;
 	struct dstb_extent entry;
+	enum dst_disk_kept kept;
 
 	dstb_map_get(&wi->set->map, extent, &entry);
 	for (; keepers.nr < entry.nr; keepers.nr++) {
 		node = wi->set->nodes[dstb_slot_node(entry.slots[keepers.nr])];
-		keepers.all[keepers.nr] =
-			dstb_keeper(dstb_node_id(node), kept_at_loss(node, region, address));
+		kept = kept_at_loss(wi->set, entry.slots[keepers.nr], region, address);
+		if (kept == DST_DISK_KEPT_UNREADABLE && !sure)
+			kept = DST_DISK_KEPT_CURRENT;
+		keepers.all[keepers.nr] = dstb_keeper(dstb_node_id(node), kept);
 	}
 	if (!dstb_lost_add(&wi->lost, address - at, block << at, &keepers, wi->set->nr_nodes))
 		return false;

@@ -252,7 +252,7 @@ void dstb_write_intent_kick(struct dstb_write_intent *wi);
 
 /* doubt.c */
 void dstb_doubt_raise(struct dstb_write_intent *wi, u32 extent);
-bool dstb_doubt_lose(struct dstb_write_intent *wi, u64 address);
+bool dstb_doubt_lose(struct dstb_write_intent *wi, u64 address, bool sure);
 enum dst_disk_kept dstb_node_kept(struct dstb_write_intent *wi, const struct dstb_node *node,
 				  u64 address, u64 nr);
 bool dstb_doubt_needs(struct dstb_write_intent *wi, u32 extent, u32 node);

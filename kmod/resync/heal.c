@@ -46,7 +46,7 @@ static bool try_holder(struct dstb_copier *copier, const struct dstb_leg_addr *l
 		return false;
 	if (!dstb_sync_read(copier, leg, 0, nr_sectors, copier->from))
 		return true;
-	if (READ_ONCE(node->unanswered.collects))
+	if (READ_ONCE(node->disk.unanswered.collects))
 		WRITE_ONCE(node->sync.heal_ns, U64_MAX);
 	else if (!all)
 		WRITE_ONCE(node->sync.heal_ns, max(busy, began) + SHARE * (ktime_get_ns() - began));

@@ -15,6 +15,7 @@
 /* A whole physical block, because a disk can't write a part of one that it can't read. */
 #define PART	(4096U >> SECTOR_SHIFT)
 #define MAX_LOCKED	(5 * HZ)	/* after this time, a repair yields to waiting writes */
+#define JUMPS	4	/* tries that find_control() makes in any case */
 #define STRIDE	3209	/* a prime that is larger than the number of blocks in a run */
 
 /* A run that can't be read from one of its copies. */
@@ -86,6 +87,8 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	void *again = len > PART ? d->copier->to : d->copier->part;
 	int err;
 
+	if (!dstb_sync_note_copy(d->sync, dstb_region_extent(d->sync->wi, d->nr)))
+		return -EAGAIN;
 	err = dstb_meta_io_one(node, REQ_OP_WRITE, false, leg->sector + at, len, buf);
 	if (err == -ENOLINK || err == -ENOMEM)
 		return -EAGAIN;
@@ -327,6 +330,7 @@ struct search {
 	struct damage d;
 	unsigned long end;	/* jiffies after which it yields to waiting writes */
 	struct dstb_leg_addr control;	/* a block that the source can read */
+	bool nearby;		/* it is in the run */
 	DECLARE_BITMAP(lost, DSTB_META_IO_SECTORS);
 };
 
@@ -354,22 +358,27 @@ static bool may_use_test_block(const struct search *s)
 }
 
 /*
- * Finds a block that the source can read: in its metadata, because all of the run may be bad; or
- * else in the run. Bad blocks are often neighbours, so it jumps around there.
+ * Finds a block that the source can read: in the run; or else in its metadata, because all of the
+ * run may be bad. Bad blocks are often neighbours, so it jumps around in the run.
  */
 static int find_control(struct search *s)
 {
 	u32 len = block_sectors(&s->d), blocks = s->d.place->nr_sectors / len, i;
 	const struct dstb_leg_addr *run = &s->d.place->legs[s->d.leg];
-	int err;
+	int spare, err = -EIO;
 
 	s->control = (struct dstb_leg_addr) { .node = run->node, .sector = DST_DISK_UNUSED_SECTOR };
-	err = may_use_test_block(s) ? read_control(s) : -EIO;
-	for (i = 0; i < blocks && err == -EIO && !(i > 1 && must_yield(s)); i++) {
+	spare = may_use_test_block(s) ? read_control(s) : -EIO;
+	for (i = 0; i < blocks && err == -EIO && !(i >= JUMPS && (!spare || must_yield(s))); i++) {
 		s->control.sector = run->sector + i * STRIDE % blocks * len;
-		err = read_control(s);
+		if (!has_lost(&s->d, s->control.sector - run->sector, len))
+			err = read_control(s);
 	}
-	return err;
+	s->nearby = !err;
+	if (err != -EIO)
+		return err;
+	s->control.sector = DST_DISK_UNUSED_SECTOR;
+	return spare;
 }
 
 /*
@@ -388,7 +397,8 @@ static int try_block(struct search *s, u32 at)
 		if (err)
 			return err;
 	}
-	if (!dstb_sync_is_valid(s->d.copier) || !dstb_doubt_lose(s->d.sync->wi, s->d.sector + at))
+	if (!dstb_sync_is_valid(s->d.copier) ||
+	    !dstb_doubt_lose(s->d.sync->wi, s->d.sector + at, s->nearby))
 		return -EAGAIN;
 	bitmap_set(s->lost, at, block_sectors(&s->d));
 	return 0;

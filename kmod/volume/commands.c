@@ -347,6 +347,16 @@ static int find_source(struct dstb_volume *vol, u32 source, uuid_t *disk,
 	return 0;
 }
 
+/* A scrub takes findings back, and tries bad sectors again. A single copy needs that, too. */
+static bool has_findings(struct dstb_volume *vol)
+{
+	struct dstb_scrub_status status;
+
+	dstb_resync_status(vol->members.sync, &status);
+	return status.last.differing || status.last.unreadable || READ_ONCE(vol->wi.lost.nr) ||
+	       READ_ONCE(vol->set.map.nr_doubted);
+}
+
 /**
  * dstb_volume_scrub() - start or stop a background comparison of all copies
  * @vol:	the volume
@@ -361,13 +371,10 @@ static int find_source(struct dstb_volume *vol, u32 source, uuid_t *disk,
 int dstb_volume_scrub(struct dstb_volume *vol, bool repair, u32 source, bool end,
 		      struct netlink_ext_ack *extack)
 {
-	struct dstb_scrub_status status;
 	uuid_t disk = uuid_null;
 	int err = 0;
 
-	/* Only a scrub takes a difference back, also if the other copies have been given up. */
-	dstb_resync_status(vol->members.sync, &status);
-	if (!end && dstb_map_most(&vol->set.map) == 1 && !status.last.differing)
+	if (!end && dstb_map_most(&vol->set.map) == 1 && !has_findings(vol))
 		return dstb_error(extack, -EOPNOTSUPP,
 				  "volume '%s' has no redundant copies to compare",
 				  vol->set.client.name);

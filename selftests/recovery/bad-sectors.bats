@@ -159,10 +159,10 @@ read_overwrites() {
 	retries 0 17
 	# Some reads go to the slower disk.
 	for _ in {1..4}; do got "$old" /dev/dst/v; done
-	retry 60 readable 0 17
+	retry 120 readable 0 17
 	in_sync v
 	dstctl volume scrub v --wait
-	node_is v 0 outages 1
+	node_is v 0 outages 2
 }
 
 @test "a sector is repaired although its disk is lost before it reports the error" {
@@ -183,7 +183,7 @@ read_overwrites() {
 	on_sims mirror 2
 	retries 1 5000
 	not dstctl volume scrub v --wait
-	retry 60 readable 1 5000
+	retry 120 readable 1 5000
 	in_sync v
 	dstctl volume scrub v --wait
 	got "$old" /dev/sim1
@@ -195,9 +195,9 @@ read_overwrites() {
 	not dstctl volume scrub v --wait
 	retries 0 17
 	not dstctl volume scrub v --wait
-	sleep 30
+	sleep 90
 	in_sync v
-	node_is v 0 outages 1
+	node_is v 0 outages 2
 	simdisk 0 mend 0
 	got "$old" /dev/sim0
 }

@@ -92,7 +92,7 @@ zero() { timeout 60 dd if=/dev/zero of=/dev/dst/v bs=512 seek="$1" count=1 oflag
 	in_sync v 300
 	volume_is v lost $((2 << 20))
 	status_says "The first 2097152 bytes of them begin at sector 2048"
-	not status_says "may still have"
+	status_says "node 0 may still have"
 	for nr in 2048 4000 6143; do not sector $nr; done
 	for nr in 2047 6144; do cmp <(sector $nr) <(dd if="$old" bs=512 skip=$nr count=1 status=none); done
 	dm_heal flaw /dev/a

@@ -81,7 +81,7 @@ heals_around() {
 	dstctl volume resize v --size 5M
 	held_by 3
 	not reads $((800 * 512))
-	status_says "node $good may still have them. Its version MAY BE OLD"
+	status_says "node $good may still have them.* its version MAY BE OLD"
 	for nr in $(holders); do [ "$nr" = "$good" ] || dstctl volume scrub v --repair --source "$nr" --wait || true; done
 	volume_is v lost 4096
 	dstctl volume scrub v --repair --source "$good"
@@ -264,6 +264,7 @@ no_majority() {
 	dd if="$old" of=/dev/dst/v bs=4k count=1 oflag=direct status=none
 	dstctl node resume v 1
 	in_sync v
+	status_says "THE DATA MAY BE WRONG"
 	stop v
 	again v "${all[@]}"
 	refused "may agree on wrong data" dstctl volume scrub v --wait
@@ -274,6 +275,31 @@ no_majority() {
 	dstctl volume scrub v --repair --source 1 --wait
 	in_time volume_is v doubtful 0
 	status_says "HEALTHY"
+}
+
+@test "the repair of a bad sector does not end the warning about a difference" {
+	filled 2 mirror
+	spoil /dev/sim0 $((800 * 512)) 4096
+	not dstctl volume scrub v --wait
+	rot 1
+	not dstctl volume scrub v --wait
+	sleep 130
+	refused "may agree on wrong data" dstctl volume scrub v --wait
+	volume_is v copied_in_doubt $((1 << 20))
+}
+
+@test "what a hung disk has not read is not overwritten" {
+	filled 2 mirror
+	spoil /dev/sim0 $((800 * 512)) 4096
+	sim 1 hang 3
+	dstctl volume scrub v
+	sleep 20
+	sim 1 hang 0
+	in_sync v
+	sleep 60
+	not dstctl volume scrub v --wait
+	dstctl volume scrub v --repair --source 1 --wait
+	got "$old" /dev/dst/v
 }
 
 @test "the warning about a difference can be ended when only one copy is left" {

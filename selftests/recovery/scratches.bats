@@ -77,13 +77,28 @@ stays_connected() {
 	got "$old" /dev/dst/v
 }
 
-@test "the replacement of an only copy ends although it has a scratch" {
+@test "an only copy with a scratch is replaced, but only --discard gives the scratch up" {
 	sims 2
 	filled linear /dev/sim0
 	sim 0 bad 5000 5000
 	dstctl node replace v 0 /dev/sim1
-	minutes 15 node_is v 0 where /dev/sim1
+	minutes 15 volume_is v lost $((5000 * 512))
+	minutes 5 status_says "node 0 can't leave"
+	dstctl node remove v 0 --discard
+	node_is v 0 where /dev/sim1
 	only_lost 2952 5000
+}
+
+@test "a move keeps a holder that can read only its metadata for some minutes" {
+	sims 2
+	filled spread --param copies=1 --param spare=0 /dev/sim0
+	sim 0 bad 2048 $((12 * 2048))
+	dstctl node add v /dev/sim1
+	sleep 300
+	not volume_is v lost 0
+	sim 0 mend 0
+	minutes 5 volume_is v lost 0
+	got "$old" /dev/dst/v
 }
 
 # heals_past_retries: the last copy of an extent needs 30 s to report a bad sector
@@ -158,6 +173,49 @@ reader_fails() {
 	exported a /dev/sim0
 	last_copy dst://127.0.0.1/a
 	reader_fails
+}
+
+# resyncs_past_slow_block NODE [OPTION...]: a mirror gets a new disk, while NODE needs 12 s to read one block of /dev/mapper/n0
+resyncs_past_slow_block() {
+	filled mirror "$@" /dev/sim1
+	dstctl node suspend v 1
+	dm_table n0 "$(printf '%s\n' "0 7048 linear /dev/sim0 0" "7048 8 delay /dev/sim0 7048 12000 /dev/sim0 7048 0" "7056 25712 linear /dev/sim0 7056")"
+	dstctl node replace v 1 /dev/sim2
+	minutes 30 node_is v 1 state in-sync
+}
+
+@test "a block that the last copy reads only slowly is copied" {
+	sims 3
+	resyncs_past_slow_block "$(dm_linear n0 /dev/sim0)"
+	volume_is v lost 0
+	got "$old" /dev/sim2
+}
+
+@test "a disk stays if --io-timeout has cut off each read of a lost block" {
+	sims 3
+	exported a "$(dm_linear n0 /dev/sim0)"
+	resyncs_past_slow_block dst://127.0.0.1/a --io-timeout 10
+	status_says "longer --io-timeout"
+	refused "only good version" dstctl node remove v 0
+	stop v
+	again v dst://127.0.0.1/a /dev/sim2 --io-timeout 30
+	dstctl volume scrub v --wait || :
+	minutes 2 volume_is v lost 0
+	got "$old" /dev/sim2
+}
+
+@test "a scrub makes a single copy try a slow bad sector again" {
+	sims 1
+	exported a /dev/sim0
+	filled linear dst://127.0.0.1/a --io-timeout 10
+	sim 0 retry 30000
+	sim 0 bad $((2048 + 5000)) 1
+	within 900 not dd if=/dev/dst/v of=/dev/null bs=4k skip=625 count=1 iflag=direct
+	minutes 10 volume_is v doubtful $((1 << 20))
+	sim 0 mend 0
+	dstctl volume scrub v --wait
+	got "$old" /dev/dst/v
+	minutes 2 status_says HEALTHY
 }
 
 @test "a last copy that hangs at all reads for ten minutes loses no sector" {
