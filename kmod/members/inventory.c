@@ -284,44 +284,77 @@ static void encode(struct dst_disk_bits *disk, const struct dstb_inventory *inve
 	dstb_disk_bits_encode(disk, number_of(geo, sector), 0, words);
 }
 
-/* Writes the blocks from @first to @last durably. A failure leaves an inventory that lags. */
-static blk_status_t store(struct dstb_node *node, const struct dstb_inventory *inventory, u32 first,
-			  u32 last)
+/* Writes the blocks from @first to @last durably to the nodes of @mios, until one of them fails. */
+static blk_status_t store_all(struct dstb_meta_io *mios, u32 nr,
+			      const struct dstb_inventory *inventory, u32 first, u32 last)
 {
-	const struct dstb_geometry *geo = &node->set->map.geo;
-	struct dst_disk_bits *buf = dstb_members_of(node->set)->super_bufs;
-	struct dstb_meta_io mio = {
-		.node = node, .op = REQ_OP_WRITE, .fua = true, .joining = true, .buf = buf,
-	};
+	struct dstb_node_set *set = mios->node->set;
+	struct dst_disk_bits *buf = dstb_members_of(set)->super_bufs;
+	struct dstb_meta_io mio = { .op = REQ_OP_WRITE, .fua = true, .joining = true, .buf = buf };
 	u32 i;
 
 	for (; first <= last && !mio.status; first += BATCH) {
-		mio.sector = dstb_geometry_inventory_sector(geo) + first * BLOCK_SECTORS;
+		mio.sector = dstb_geometry_inventory_sector(&set->map.geo) + first * BLOCK_SECTORS;
 		mio.nr_sectors = min(last + 1 - first, BATCH) * BLOCK_SECTORS;
 		for (i = 0; i < mio.nr_sectors; i++)
-			encode(&buf[i], inventory, geo, first * BLOCK_SECTORS + i);
-		dstb_meta_io_run(node->set, &mio, 1);
+			encode(&buf[i], inventory, &set->map.geo, first * BLOCK_SECTORS + i);
+		for (i = 0; i < nr; i++) {
+			mio.node = mios[i].node;
+			mios[i] = mio;
+		}
+		dstb_meta_io_run(set, mios, nr);
+		for (i = 0; i < nr; i++)
+			mio.status = mio.status ?: mios[i].status;
 	}
 	return mio.status;
 }
 
+/* A failure leaves an inventory that lags. */
+static blk_status_t store(struct dstb_node *node, const struct dstb_inventory *inventory, u32 first,
+			  u32 last)
+{
+	struct dstb_meta_io mio = { .node = node };
+
+	return store_all(&mio, 1, inventory, first, last);
+}
+
+/* Like dstb_inventory_reserve(), at once for all new disks in @mios whose status is no error. */
+void dstb_inventory_reserve_new(const struct dstb_meta_io *mios, u32 nr)
+{
+	struct dstb_meta_io *new __free(kfree) = NULL;
+	struct dstb_node *node;
+	u32 nr_new = 0, i;
+
+	for (i = 0; i < nr; i++) {
+		node = mios[i].node;
+		if (mios[i].status || node->config.witness || node->sync.inventory ||
+		    !dstb_map_io_is_blank(node))
+			continue;
+		new = new ?: kcalloc(nr, sizeof(*new), GFP_NOIO);
+		if (new)
+			new[nr_new++].node = node;
+	}
+	if (nr_new)
+		store_all(new, nr_new, NULL, 0, block_of(new->node->set->map.geo.nr_extents - 1));
+}
+
 /**
- * dstb_inventory_reserve() - write the sectors that an inventory will need
+ * dstb_inventory_reserve() - write the sectors that the inventory of a larger volume will need
  * @node:	a node
- * @from:	it has them for so many extents already
- * @to:		the number of extents that it needs them for
+ * @nr:		the new number of extents
  *
  * A thin disk then has room for them. It needs an inventory just when it has run full.
  *
  * Context: that of dstb_commit().
  * Return: 0 or a negative errno.
  */
-int dstb_inventory_reserve(struct dstb_node *node, u32 from, u32 to)
+int dstb_inventory_reserve(struct dstb_node *node, u32 nr)
 {
+	u32 first = block_of(node->set->map.geo.nr_extents - 1) + 1;
+
 	if (node->config.witness)
 		return 0;
-	return blk_status_to_errno(store(node, NULL, from ? block_of(from - 1) + 1 : 0,
-					 block_of(to - 1)));
+	return blk_status_to_errno(store(node, NULL, first, block_of(nr - 1)));
 }
 
 /* A node without an inventory is new, or has just had all data. An old one may be too short. */

@@ -37,7 +37,8 @@ void dstb_inventory_set(struct dstb_node *node, struct dstb_inventory *inventory
 u32 dstb_inventory_pieces(const struct dstb_node *node, u32 extent);
 bool dstb_inventory_never_got(const struct dstb_node *node, u32 extent, u32 pieces);
 bool dstb_inventory_is_current(const struct dstb_node *node, u64 address);
-int dstb_inventory_reserve(struct dstb_node *node, u32 from, u32 to);
+void dstb_inventory_reserve_new(const struct dstb_meta_io *mios, u32 nr);
+int dstb_inventory_reserve(struct dstb_node *node, u32 nr);
 blk_status_t dstb_inventory_failure(const struct dstb_node *node);
 void dstb_inventory_keep(struct dstb_members *members);
 void dstb_inventory_work_fn(void *arg);

@@ -215,10 +215,7 @@ void dstb_super_write(struct dstb_members *members, struct dstb_meta_io *mios, u
 			mios[i].status = dstb_super_promise(mios[i].node);
 	}
 	dstb_map_io_write(members, mios, nr);
-	for (i = 0; i < nr; i++)
-		if (dstb_map_io_is_blank(mios[i].node) && !mios[i].node->sync.inventory &&
-		    !mios[i].status)
-			dstb_inventory_reserve(mios[i].node, 0, members->set->map.geo.nr_extents);
+	dstb_inventory_reserve_new(mios, nr);
 	super->label.record = members->set->core->record;
 	super->label.promised = members->set->core->term;
 	bytes = bytes_of(super);

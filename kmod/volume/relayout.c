@@ -319,8 +319,7 @@ static int reserve_on(struct dstb_node *node, const struct dstb_geometry *geo)
 {
 	if (!READ_ONCE(node->ready))
 		return 0;
-	return dstb_map_io_reserve(node, geo) ?:
-	       dstb_inventory_reserve(node, node->set->map.geo.nr_extents, geo->nr_extents);
+	return dstb_map_io_reserve(node, geo) ?: dstb_inventory_reserve(node, geo->nr_extents);
 }
 
 struct call {
