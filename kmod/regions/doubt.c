@@ -73,7 +73,8 @@ bool dstb_doubt_lose(struct dstb_write_intent *wi, u64 address, bool sure)
 			kept = DST_DISK_KEPT_CURRENT;
 		keepers.all[keepers.nr] = dstb_keeper(dstb_node_id(node), kept);
 	}
-	if (!dstb_lost_add(&wi->lost, address - at, block << at, &keepers, wi->set->nr_nodes))
+	if (dstb_lost_prepare(&wi->lost) ||
+	    !dstb_lost_add(&wi->lost, address - at, block << at, &keepers, wi->set->nr_nodes))
 		return false;
 	/* The list says more exactly than the map who must stay. */
 	set_bit(extent, wi->gates.array.doubted);

@@ -7,6 +7,7 @@
  * committed. Only then is the write acknowledged.
  */
 #include <linux/bitops.h>
+#include <linux/slab.h>
 #include <linux/sort.h>
 #include <linux/vmalloc.h>
 
@@ -51,14 +52,27 @@ static int compare(const void *a, const void *b)
 	return (x->first > y->first) - (x->first < y->first);
 }
 
+/* Most volumes never lose a sector. So only this allocates the list. 0 or -ENOMEM. Sleeps. */
+int dstb_lost_prepare(struct dstb_lost *lost)
+{
+	struct dstb_lost_entry *entries __free(kvfree) = NULL;
+
+	if (READ_ONCE(lost->entries))
+		return 0;
+	entries = __vmalloc_array(DST_DISK_MAX_LOST, sizeof(*entries), GFP_NOIO | __GFP_ZERO);
+	guard(spinlock_irq)(&lost->lock);
+	if (!lost->entries)
+		WRITE_ONCE(lost->entries, no_free_ptr(entries));
+	return lost->entries ? 0 : -ENOMEM;
+}
+
 /* Loads the list of a superblock. Returns 0 or -ENOMEM. The caller kvfree()s lost->entries. */
 int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super)
 {
 	u32 i;
 
 	spin_lock_init(&lost->lock);
-	lost->entries = vcalloc(DST_DISK_MAX_LOST, sizeof(*lost->entries));
-	if (!lost->entries)
+	if (super->nr_lost && dstb_lost_prepare(lost))
 		return -ENOMEM;
 	for (i = 0; i < super->nr_lost; i++) {
 		lost->entries[i].first = super->lost[i].first;
@@ -137,7 +151,7 @@ static void add_keepers(struct dstb_lost_entry *entry, const struct dstb_keepers
 
 /**
  * dstb_lost_add() - count sectors as lost
- * @lost:	the list
+ * @lost:	the list, after dstb_lost_prepare()
  * @first:	a multiple of DST_DISK_LOST_SECTORS. Its region is locked
  * @sectors:	bit n stands for sector @first + n
  * @keepers:	what the holders have of them

@@ -32,7 +32,7 @@ struct dstb_lost_entry {
  * struct dstb_lost - the lost sectors of a volume
  * @lock:	protects the rest; irq-safe, nests inside the lock of the I/O path
  * @nr:		length of @entries. Read anywhere
- * @entries:	DST_DISK_MAX_LOST at most, by ascending address
+ * @entries:	DST_DISK_MAX_LOST at most, by ascending address. NULL until it is needed
  * @losses:	what dstb_lost_doubt_writes() has seen last; meta_wq only
  */
 struct dstb_lost {
@@ -70,6 +70,7 @@ static inline u32 dstb_keeper(u64 id, enum dst_disk_kept kept)
 	return (lower_32_bits(id) & ~DST_DISK_KEPT_MASK) | kept;
 }
 
+int dstb_lost_prepare(struct dstb_lost *lost);
 int dstb_lost_init(struct dstb_lost *lost, const struct dstb_super *super);
 bool dstb_lost_search(struct dstb_lost *lost, u64 sector, u64 nr, bool written);
 bool dstb_lost_add(struct dstb_lost *lost, u64 first, u64 sectors,

@@ -56,7 +56,7 @@ int dstb_rescue_assembled(struct dstb_rescue *rescue, struct dstb_volume *vol)
 	struct dstb_node_set *set = &vol->set;
 	struct dstb_lost lost = {};
 
-	if (dstb_lost_init(&lost, super))
+	if (dstb_lost_init(&lost, super) || dstb_lost_prepare(&lost))
 		return -ENOMEM;
 	dstb_survey_begin(survey, vol, super);
 	dstb_rescue_forecast(rescue, set->core);
@@ -220,6 +220,8 @@ static int give_up(struct job *job)
 	struct dstb_node_set *set = members->set;
 	u32 i;
 
+	if (dstb_lost_prepare(&members->wi->lost))
+		return -ENOMEM;
 	if (!dstb_commit(members))
 		return report_no_commit(job);
 	scoped_guard(spinlock_irq, &set->lock) {
