@@ -83,7 +83,7 @@ void dstb_io_hold_flush(struct dstb_io *io)
 		percpu_ref_put(&path->inflight);
 }
 
-/* Likewise for a read that must wait for the search in node/unanswered.c. */
+/* Likewise for a read that must wait for the search in node/search.c. */
 void dstb_io_hold_read(struct dstb_io *io)
 {
 	struct dstb_io_path *path = io->path;

@@ -153,7 +153,8 @@ static __always_inline void describe(const struct dstb_io *io, const u32 *index,
  */
 static noinline bool avoids_silence(struct dstb_io *io, struct dstb_leg *leg)
 {
-	blk_status_t status = dstb_unanswered_check(leg->node, leg->sector, io->req.nr_sectors,
+	blk_status_t status = dstb_unanswered_check(&leg->node->disk.unanswered, leg->sector,
+						    io->req.nr_sectors,
 						    !io->path->set->opts.no_wait);
 
 	if (status == BLK_STS_TRANSPORT) {

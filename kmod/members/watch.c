@@ -360,7 +360,7 @@ static void watch_node(struct dstb_node *node, u32 *aborted)
 		dstb_nodes_kick_commit(node->set);
 	flaps = node->health.stalling && READ_ONCE(node->ready) && dstb_watch_is_flapping(node);
 	hangs = (disk_ms >= limit && !(timeout_ms && ops->abort)) || flaps;
-	hangs &= disk_ms >= HUNG_MS || !dstb_unanswered_is_patient(node);
+	hangs &= disk_ms >= HUNG_MS || !dstb_unanswered_is_patient(&node->disk.unanswered);
 	if (!ops->abort) {
 		if (hangs || holds_up_trailing(node))
 			lose_local_disk(node, reason);

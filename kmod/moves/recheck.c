@@ -11,6 +11,7 @@
 
 #include "moves/moves.h"
 #include "node/heirs.h"
+#include "node/search.h"
 
 #define DRAIN	HZ	/* longest wait for the users of a gate */
 #define TURN	HZ	/* after which other work comes first */
@@ -222,12 +223,12 @@ static void settle_unanswered(struct dstb_moves *moves, struct dstb_node *node)
 	int err = 0;
 
 	while (err != -EAGAIN && READ_ONCE(node->ready) && !READ_ONCE(sync->stop) &&
-	       dstb_unanswered_search(node, buf, &sync->stop) &&
-	       dstb_unanswered_next(node, &read)) {
-		err = dstb_unanswered_repeat(node, read, buf);
+	       dstb_search_run(node, buf, &sync->stop) &&
+	       dstb_unanswered_next(&node->disk.unanswered, &read)) {
+		err = dstb_search_repeat(node, read, buf);
 		if (err != -EIO || overwrite(moves, node, read))
 			read = none;
-		dstb_unanswered_suspect(node, read);
+		dstb_search_begin(node, read);
 	}
 }
 

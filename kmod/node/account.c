@@ -104,7 +104,7 @@ static void note_write(const struct dstb_leg *leg)
 	struct block_device *bdev = READ_ONCE(node->local.bdev);
 
 	if (unlikely(READ_ONCE(node->disk.unanswered.searched)) && leg->req->op != REQ_OP_FLUSH)
-		dstb_unanswered_forget(node, leg->sector, leg->req->nr_sectors);
+		dstb_unanswered_forget(&node->disk.unanswered, leg->sector, leg->req->nr_sectors);
 	if (leg->req->op == REQ_OP_FLUSH) {
 		WRITE_ONCE(node->disk.flushed, leg->cached);
 		/* A node that is out of service may have dropped its cache before. */
@@ -160,7 +160,7 @@ void dstb_node_leg_ended(const struct dstb_leg *leg, blk_status_t status)
 	if (unlikely(status || READ_ONCE(node->disk.failing))) {
 		note_result(leg, status);
 		if (status)
-			dstb_unanswered_note(leg);
+			dstb_unanswered_note(&node->disk.unanswered, leg);
 	}
 	/* All CPUs share this, so write it only once in a jiffy. */
 	if (unlikely(jiffies - READ_ONCE(node->health.answered)) && status != BLK_STS_TRANSPORT)

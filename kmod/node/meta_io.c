@@ -177,8 +177,8 @@ void dstb_meta_io_run(struct dstb_node_set *set, struct dstb_meta_io *mios, u32 
 		if (!mios[i].node)
 			continue;
 		mios[i].status = mios[i].op != REQ_OP_READ ? BLK_STS_OK :
-			dstb_unanswered_check(mios[i].node, mios[i].sector, mios[i].nr_sectors,
-					      mios[i].bulk);
+			dstb_unanswered_check(&mios[i].node->disk.unanswered, mios[i].sector,
+					      mios[i].nr_sectors, mios[i].bulk);
 		if (mios[i].status)
 			continue;
 		if (mios[i].bulk) {

@@ -70,7 +70,7 @@ struct dstb_node *dstb_node_alloc(struct dstb_node_set *set, u32 index,
 	dstb_backlog_init(node);
 	dstb_heartbeat_init(node);
 	dstb_throttle_init(node);
-	dstb_unanswered_init(node);
+	dstb_unanswered_init(&node->disk.unanswered);
 	INIT_LIST_HEAD(&node->pending.legs);
 	INIT_WORK(&node->pending.work, dstb_node_pend_work);
 	node->ops = dstb_node_ops_of(cfg);
@@ -153,7 +153,7 @@ void dstb_node_close_for_good(struct dstb_node *node)
 void dstb_node_destroy(struct dstb_node *node)
 {
 	dstb_node_close_for_good(node);
-	dstb_unanswered_forget(node, 0, U64_MAX);
+	dstb_unanswered_forget(&node->disk.unanswered, 0, U64_MAX);
 	kfree(node->life);
 	kfree(node->disk.map.differs[0]);
 	kfree(node->disk.map.differs[1]);

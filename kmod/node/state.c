@@ -102,7 +102,7 @@ void dstb_node_pend(struct dstb_leg *leg)
 		wait = false;
 	/* Such a read does not end with the link. */
 	if (wait && leg->req->nr_legs == 1)
-		dstb_unanswered_note(leg);
+		dstb_unanswered_note(&node->disk.unanswered, leg);
 	if (wait) {
 		spin_lock_irqsave(&node->lock, flags);
 		wait = keeps_legs(node);
@@ -248,7 +248,8 @@ void dstb_node_pend_work(struct work_struct *work)
 		/* The node may have returned without the data of this read, or was lost for it. */
 		if (leg->req->op == REQ_OP_READ &&
 		    (!dstb_leg_may_read(leg) ||
-		     dstb_unanswered_check(node, leg->sector, leg->req->nr_sectors, true)))
+		     dstb_unanswered_check(&node->disk.unanswered, leg->sector,
+					   leg->req->nr_sectors, true)))
 			dstb_leg_end(leg, BLK_STS_TRANSPORT);
 		else if (READ_ONCE(node->ready))
 			dstb_node_start(leg);

@@ -11,7 +11,6 @@
 #include <linux/spinlock.h>
 
 struct dstb_leg;
-struct dstb_node;
 
 /* Some sectors of a disk. */
 struct dstb_stretch {
@@ -51,16 +50,26 @@ struct dstb_unanswered {
 	struct list_head bad;
 };
 
-void dstb_unanswered_init(struct dstb_node *node);
-void dstb_unanswered_note(const struct dstb_leg *leg);
-void dstb_unanswered_forget(struct dstb_node *node, u64 sector, u64 nr_sectors);
-blk_status_t dstb_unanswered_check(struct dstb_node *node, u64 sector, u32 nr_sectors,
+struct dstb_bad_block {
+	struct list_head list;
+	struct dstb_stretch span;
+	bool silent;	/* the disk has never said that it is bad */
+};
+
+static inline bool dstb_stretch_overlaps(const struct dstb_stretch *span, u64 sector, u64 nr)
+{
+	return span->nr_sectors && span->sector < sector + nr &&
+	       sector < span->sector + span->nr_sectors;
+}
+
+void dstb_unanswered_init(struct dstb_unanswered *list);
+void dstb_unanswered_add(struct dstb_unanswered *list, struct dstb_stretch read);
+void dstb_unanswered_note(struct dstb_unanswered *list, const struct dstb_leg *leg);
+void dstb_unanswered_forget(struct dstb_unanswered *list, u64 sector, u64 nr_sectors);
+blk_status_t dstb_unanswered_check(struct dstb_unanswered *list, u64 sector, u32 nr_sectors,
 				   bool can_wait);
-bool dstb_unanswered_is_silent(struct dstb_node *node, u64 sector);
-bool dstb_unanswered_is_patient(const struct dstb_node *node);
-bool dstb_unanswered_next(struct dstb_node *node, struct dstb_stretch *read);
-int dstb_unanswered_repeat(struct dstb_node *node, struct dstb_stretch read, void *buf);
-void dstb_unanswered_suspect(struct dstb_node *node, struct dstb_stretch read);
-bool dstb_unanswered_search(struct dstb_node *node, void *buf, const bool *stop);
+bool dstb_unanswered_is_silent(struct dstb_unanswered *list, u64 sector);
+bool dstb_unanswered_is_patient(const struct dstb_unanswered *list);
+bool dstb_unanswered_next(struct dstb_unanswered *list, struct dstb_stretch *read);
 
 #endif /* _DSTB_UNANSWERED_H */

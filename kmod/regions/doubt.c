@@ -42,7 +42,8 @@ static enum dst_disk_kept kept_at_loss(struct dstb_node_set *set, u32 slot, u32 
 				BIT(dstb_piece_of(&set->map.geo, address))))
 		return DST_DISK_KEPT_NOTHING;
 	if (!READ_ONCE(node->ready) ||
-	    dstb_unanswered_is_silent(node, dstb_slot_sector(&set->map.geo, slot) + offset))
+	    dstb_unanswered_is_silent(&node->disk.unanswered,
+				      dstb_slot_sector(&set->map.geo, slot) + offset))
 		return DST_DISK_KEPT_CURRENT;
 	if (dstb_node_has_region(node, region))
 		return DST_DISK_KEPT_UNREADABLE;
