@@ -14,7 +14,7 @@
 #include "members/inventory.h"
 
 #define PROGRESS	(5 * HZ)	/* between two searches for what a resync has brought */
-#define SEARCH		(1U << 18)	/* extents in one search. Requests may wait for it */
+#define SEARCH		262144U		/* extents in one search. Requests may wait for it */
 #define BATCH		(DSTB_SUPER_BUF_SECTORS / BLOCK_SECTORS)
 #define WORDS		DST_DISK_BITS_WORDS
 #define LOST_SECTORS	(DST_DISK_INVENTORY_LOST * BLOCK_SECTORS)	/* for the lost ones */

@@ -172,7 +172,7 @@ struct dst_disk_bits {
 } __attribute__((packed, aligned(8)));
 
 /*
- * An inventory says what the slots of this disk have, while it is not in sync. It consists of blocks
+ * An inventory says what the slots of this disk have, while it is not in sync. It has blocks
  * of 8 struct dst_disk_bits. Their stamp is 0, and their index counts from DST_DISK_BITMAP_SECTOR.
  * The first blocks have pairs of words: dst_disk_lost.first and .sectors of what the disk lacks.
  * The others have 32 bits for each extent, least significant first: the pieces that it has.

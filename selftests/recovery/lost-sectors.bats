@@ -32,9 +32,9 @@ behind() {
 	modprobe simdisk
 	policies mirror
 	for nr in 0 1; do
-		sim $nr add $((${mib:-12} * 2048)) "${1:-0}"
-		defer sim $nr remove
-		sim $nr delay 100 100
+		sim "$nr" add $((${mib:-12} * 2048)) "${1:-0}"
+		defer sim "$nr" remove
+		sim "$nr" delay 100 100
 	done
 	volume v --policy mirror /dev/sim0 /dev/sim1
 	patterns 8

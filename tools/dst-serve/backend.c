@@ -3,6 +3,7 @@
  * Gives each call to the file or to the NBD server. Only the threads of the export call the
  * functions that may wait for the disk.
  */
+#include <stdalign.h>
 #include <stdlib.h>
 
 #include "arbiter/arbiter.h"
@@ -60,7 +61,7 @@ static int execute(struct store *store, const struct dstb_wire_msg *msg, void *d
 /* If the store has no command for zeroes, or fails it, it gets writes. */
 static int write_zeroes(struct store *store, const struct dstb_wire_msg *msg, u32 thread)
 {
-	static _Alignas(DST_WIRE_UNIT) char zeroes[DST_WIRE_MAX_REQUEST];
+	static alignas(DST_WIRE_UNIT) char zeroes[DST_WIRE_MAX_REQUEST];
 	struct dstb_wire_msg write = {
 		.op = DST_WIRE_WRITE, .epoch = msg->epoch, .sector = msg->sector,
 	};

@@ -270,7 +270,7 @@ static void replace_dead(unsigned int disk, unsigned int dead)
 	finding("disk %u is dead, and no new disk is accepted for it", disk);
 }
 
-/* With only half of the votes, a larger table would have no quorum. So a member comes first then. */
+/* With only half of the votes, a larger table would have no quorum. So a member comes first. */
 static unsigned int next_to_replace(unsigned int left)
 {
 	if (2 * count(view.members & ~faults.dead) <= count(view.members) && left & view.members)

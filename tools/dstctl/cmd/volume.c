@@ -254,8 +254,9 @@ int volume_clear(struct context *ctx)
 	if (placed < 0)
 		return EXIT_REFUSED;
 	if (!placed)
-		return refuse("some lost extents of volume %s have no node yet, so writes to them would wait. First replace the nodes that were given up: see 'dstctl status %s'",
-			      ctx->args[0], ctx->args[0]);
+		return refuse("volume %s: %s: see 'dstctl status %s'", ctx->args[0],
+			      "some lost extents have no node yet, so writes to them would wait. First replace the nodes that were given up",
+			      ctx->args[0]);
 	if (dst_volume__clear(ctx->dst, ctx->args[0]))
 		return refused(ctx);
 	return ctx->json ? print_json(json_pack("{s:s}", "cleared", ctx->args[0])) : 0;

@@ -190,7 +190,8 @@ static int report_scrub(const struct scrub *scrub, bool repair)
 		snprintf(skipped, sizeof(skipped), "; %s not compared on every copy",
 			 size_text(scrub->skipped, other));
 	else if (scrub->differing && scrub->errors == scrub->repaired)
-		strcpy(skipped, "; but copies that differed may agree on wrong data ('dstctl status')");
+		strcpy(skipped,
+		       "; but copies that differed may agree on wrong data ('dstctl status')");
 	if (scrub->lost)
 		snprintf(skipped + strlen(skipped), sizeof(skipped) - strlen(skipped),
 			 "; %s are still lost", size_text(scrub->lost, other));

@@ -547,16 +547,18 @@ static void add_rescue_problem(json_t *volume)
 /* A write would end the chance to get the data back. */
 static void advise_against_writing(json_t *problem, const json_t *node)
 {
-	const char *next = !json_is(node, "state", "in-sync") ? "Bring it back first" :
-		"A scrub tries its disk again; a slow one needs a longer --io-timeout. If it has missed writes, its version MAY BE OLD. To take that, run a repair with it as --source";
-
 	if (!problem)
 		return;
 	json_array_clear(json_object_get(problem, "commands"));
 	json_object_set_new(problem, "text",
-			    json_sprintf("%s. But node %ju may still have them. %s",
+			    json_sprintf("%s. But node %ju may still have them",
 					 json_text(problem, "text"),
-					 (uintmax_t)json_number(node, "index"), next));
+					 (uintmax_t)json_number(node, "index")));
+	if (json_is(node, "state", "in-sync"))
+		add_advice(problem,
+			   "A scrub tries its disk again; a slow one needs a longer --io-timeout. If it has missed writes, its version MAY BE OLD. To take that, run a repair with it as --source");
+	else
+		add_advice(problem, "Bring it back first");
 }
 
 static void add_kept_problem(json_t *volume, const json_t *node)
