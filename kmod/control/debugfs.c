@@ -25,15 +25,20 @@ static void show_queue(struct seq_file *m, struct dstb_queue *queue)
 		   READ_ONCE(queue->pace.lanes[DSTB_LANE_WRITE].limit));
 }
 
-static void show_lost(struct seq_file *m, struct dstb_lost *lost)
+/* Lists the lost sectors, or with a @base of DST_DISK_DISPUTED the disputed ones. */
+static void show_listed(struct seq_file *m, struct dstb_write_intent *wi, u64 base,
+			const char *what)
 {
-	u64 first, end = 0;
+	const struct dstb_geometry *geo = &wi->set->map.geo;
+	u64 first, nr, at = base;
 
-	while (READ_ONCE(lost->nr) && dstb_lost_next(lost, &end)) {
-		first = end++;
-		while (dstb_lost_has(lost, end, 1))
-			end++;
-		seq_printf(m, "  lost: sectors %llu to %llu\n", first, end - 1);
+	while (READ_ONCE(wi->lost.nr) && dstb_lost_next(&wi->lost, &at)) {
+		first = dstb_sector_of(geo, at - base);
+		/* In a stripe, the next chunk of an extent is elsewhere in the volume. */
+		for (nr = 1, at++; dstb_sector_of(geo, at - base) == first + nr; nr++, at++)
+			if (!dstb_lost_has(&wi->lost, at, 1))
+				break;
+		seq_printf(m, "  %s: sectors %llu to %llu\n", what, first, first + nr - 1);
 	}
 }
 
@@ -56,7 +61,8 @@ static void show_volume(struct seq_file *m, struct dstb_volume *vol)
 			show_queue(m, session->queues[j]);
 	}
 	rcu_read_unlock();
-	show_lost(m, &vol->wi.lost);
+	show_listed(m, &vol->wi, 0, "lost");
+	show_listed(m, &vol->wi, DST_DISK_DISPUTED, "differ");
 }
 
 static int volumes_show(struct seq_file *m, void *unused)

@@ -101,6 +101,7 @@ static int put_extents(struct sk_buff *skb, struct dstb_node_set *set)
 				     dstb_extent_sectors(geo, set->map.nr_doubted)) ?:
 	      dstb_netlink_put_bytes(skb, DST_A_VOLUME_COPIED_IN_DOUBT,
 				     dstb_extent_sectors(geo, set->map.nr_copied)) ?:
+	      put_extent_bytes(skb, DST_A_VOLUME_UNLISTED, geo, set->map.nr_unlisted) ?:
 	      put_extent_bytes(skb, DST_A_VOLUME_UNAVAILABLE, geo,
 			       dstb_core_count_unavailable(set->core)) ?:
 	      put_extent_bytes(skb, DST_A_VOLUME_LOST_EXTENTS, geo, set->map.nr_lost) ?:

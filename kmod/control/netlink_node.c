@@ -388,7 +388,7 @@ static bool is_needed(const struct dstb_node *node)
 
 static bool keeps_lost(const struct dstb_node *node)
 {
-	return dstb_node_kept(dstb_members_of(node->set)->wi, node, 0, U64_MAX) >=
+	return dstb_node_kept(dstb_members_of(node->set)->wi, node, 0, DST_DISK_DISPUTED) >=
 	       DST_DISK_KEPT_CURRENT;
 }
 

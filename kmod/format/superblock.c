@@ -474,13 +474,15 @@ static const char *check_names(const struct dstb_super *super)
 	return NULL;
 }
 
+/* Disputed sectors may lie beyond the end of a volume that has shrunk. */
 static const char *check_lost(const struct dstb_super *super)
 {
 	const struct dstb_super_lost *lost;
 
 	for (lost = super->lost; lost < super->lost + super->nr_lost; lost++)
 		if (lost->first % DST_DISK_LOST_SECTORS || !lost->sectors ||
-		    lost->first >= dstb_address_end(&super->geo))
+		    (lost->first >= dstb_address_end(&super->geo) &&
+		     lost->first / DST_DISK_DISPUTED != 1))
 			return "lost sectors out of bounds";
 	return NULL;
 }

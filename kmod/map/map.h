@@ -27,6 +27,8 @@
 
 #define DSTB_ANY_NODE		(~0U)
 #define DSTB_NO_EXTENT		(~0U)
+#define DSTB_DOUBT_FLAGS	(DST_DISK_EXTENT_DOUBT | DST_DISK_EXTENT_COPIED | \
+				 DST_DISK_EXTENT_UNLISTED)
 #define DSTB_MAP_GRANULE	(DST_DISK_MAP_GRANULE << 9)	/* bytes */
 
 /**
@@ -91,6 +93,7 @@ struct dstb_groups {
  * @nr_lost:	extents with DST_DISK_EXTENT_LOST
  * @nr_doubted:	extents with DST_DISK_EXTENT_DOUBT
  * @nr_copied:	extents with DST_DISK_EXTENT_COPIED
+ * @nr_unlisted: extents with DST_DISK_EXTENT_UNLISTED
  * @nr_with:	for each number of holders, how many extents have so many
  * @used:	for each node, how many extents it holds
  * @pieces:	for each node, the written pieces of these
@@ -105,6 +108,7 @@ struct dstb_map {
 	u32 nr_lost;
 	u32 nr_doubted;
 	u32 nr_copied;
+	u32 nr_unlisted;
 	u32 nr_with[DST_DISK_MAX_WIDTH + 1];
 	u32 used[DST_DISK_MAX_NODES];
 	u32 pieces[DST_DISK_MAX_NODES];

@@ -106,11 +106,11 @@ static void propose(struct dstb_members *members)
 {
 	struct dstb_node_set *set = members->set;
 
-	note_scrub(members);
 	note_policy(members);
 	note_async(members);
 	note_blank(members);
 	members->amended |= dstb_lost_store(&members->wi->lost, members->super);
+	note_scrub(members); /* after the list, so that no dispute is stored without its warning */
 	spin_lock_irq(&set->lock);
 	/* A dead volume gives up its nodes one by one. They missed nothing, so don't record it. */
 	if (!set->client.dead)

@@ -24,8 +24,7 @@ static void commit_doubt_fn(void *arg)
 		if (set->client.dead || !dstb_core_may_switch(set->core))
 			return;
 		dstb_map_get(&set->map, call->nr, &entry);
-		entry.flags &= ~(DST_DISK_EXTENT_DOUBT | DST_DISK_EXTENT_COPIED);
-		entry.flags |= call->flags;
+		entry.flags = (entry.flags & ~DSTB_DOUBT_FLAGS) | call->flags;
 		dstb_map_io_touch(members, call->nr);
 		dstb_map_set(&set->map, call->nr, &entry);
 		dstb_core_new_map(set->core);

@@ -64,6 +64,7 @@ static int begin_resync(struct dstb_node *node, bool full)
 	smp_mb();
 	if (full) {
 		WRITE_ONCE(node->sync.wrong, 0);
+		dstb_dispute_exclude(wi, node);
 		dstb_bitmap_fill(wi, node);
 	} else if (!node->ready && (!dstb_node_trails(node) || !node->sync.missed)) {
 		err = dstb_bitmap_merge(wi, node);

@@ -243,6 +243,7 @@ void dstb_move_begin(struct dstb_moves *moves, struct dstb_batch *batch)
 /* With its gate closed, it is certain whether the extent is written. */
 static void finish_copy(const struct dstb_move *m, unsigned long end)
 {
+	const struct dstb_geometry *geo = &m->sync->set->map.geo;
 	struct dstb_switch *s = m->s;
 
 	s->err = s->err ?: drain(m, end);
@@ -250,7 +251,9 @@ static void finish_copy(const struct dstb_move *m, unsigned long end)
 		return;
 	s->to.written = dstb_map_written(&m->sync->set->map, s->extent);
 	s->to.flags = dstb_map_flags(&m->sync->set->map, s->extent);
-	if (dstb_count_new(m->from, &s->to) && dstb_sync_may_copy_wrong(m->sync, s->extent))
+	if (dstb_count_new(m->from, &s->to) &&
+	    dstb_dispute_has(m->sync->wi, dstb_extent_sectors(geo, s->extent),
+			     dstb_extent_sectors(geo, 1)))
 		s->to.flags |= DST_DISK_EXTENT_COPIED;
 	if (s->to.written && !m->copying && dstb_count_new(m->from, &s->to))
 		s->err = -EAGAIN;

@@ -128,6 +128,16 @@ static int check(struct dstb_members *members, const struct dstb_baseline *basel
 	return 0;
 }
 
+/* A piece that is discarded or zeroed has new contents on all holders. */
+static void end_disputes(struct dstb_write_intent *wi, u32 extent, u32 pieces)
+{
+	const struct dstb_geometry *geo = &wi->set->map.geo;
+
+	for (; pieces; pieces &= pieces - 1)
+		dstb_dispute_end(wi, dstb_piece_address(geo, extent, __ffs(pieces)),
+				 dstb_pieces_sectors(geo, 1));
+}
+
 static void switch_one(struct dstb_members *members, const struct dstb_switch *s,
 		       const struct dstb_extent *from)
 {
@@ -137,6 +147,7 @@ static void switch_one(struct dstb_members *members, const struct dstb_switch *s
 
 	dstb_gate_set(gates, s->extent, DSTB_GATE_SWITCHED, false);
 	dstb_core_switch_extent(set->core, from, &s->to);
+	end_disputes(members->wi, s->extent, s->to.written ^ from->written);
 	dstb_map_io_touch(members, s->extent);
 	dstb_map_set(&set->map, s->extent, &s->to);
 	/* A move may have passed the new pieces. Mask first: pairs with copy_stale(). */

@@ -169,7 +169,7 @@ enum dstb_stake dstb_node_stake(struct dstb_write_intent *wi, const struct dstb_
 	    has_got_nothing(&set->core->members[node->index]) ||
 	    set->core->members[node->index].marks & DSTB_MARK_ABANDONED)
 		return stake;
-	if (dstb_node_kept(wi, node, 0, U64_MAX) >= DST_DISK_KEPT_CURRENT)
+	if (dstb_node_kept(wi, node, 0, DST_DISK_DISPUTED) >= DST_DISK_KEPT_CURRENT)
 		stake = DSTB_STAKE_DOUBT;
 	end = set->map.geo.nr_extents;
 	covered = dstb_nodes_have_data(set, node->index, DSTB_LINK_READY, 1);

@@ -140,13 +140,22 @@ static void add_keepers(struct dstb_lost_entry *entry, const struct dstb_keepers
 
 	for (i = 0; i < keepers->nr; i++) {
 		now = kept_of(keepers->all[i]);
-		before = entry->sectors ? kept_by(entry, keepers->all[i]) : now;
+		before = entry->sectors & ~entry->durable ? kept_by(entry, keepers->all[i]) : now;
 		kept = max(before, now);
 		if (!before || !now)
 			kept = kept < DST_DISK_KEPT_CURRENT ? DST_DISK_KEPT_NOTHING :
 							      DST_DISK_KEPT_OLD;
 		set_kept(entry, keepers->all[i], kept);
 	}
+}
+
+/* A resync can't end without room for lost sectors. So disputed ones get only half of the list. */
+static bool has_room(const struct dstb_lost *lost, u64 first, u32 nr_nodes)
+{
+	u32 disputed = lost->entries + lost->nr - entry_from(lost, DST_DISK_DISPUTED);
+	u32 most = dstb_disk_max_lost(nr_nodes);
+
+	return lost->nr < most && (first < DST_DISK_DISPUTED || disputed < most / 2);
 }
 
 /**
@@ -170,14 +179,20 @@ bool dstb_lost_add(struct dstb_lost *lost, u64 first, u64 sectors,
 	guard(spinlock_irqsave)(&lost->lock);
 	entry = entry_from(lost, first);
 	if (!begins_before(lost, entry, first + SPAN)) {
-		if (lost->nr >= dstb_disk_max_lost(nr_nodes))
+		if (!has_room(lost, first, nr_nodes))
 			return false;
 		memmove(entry + 1, entry, (lost->entries + lost->nr - entry) * sizeof(*entry));
 		*entry = (struct dstb_lost_entry) { .first = first };
 		WRITE_ONCE(lost->nr, lost->nr + 1);
 	}
+	/* The entry was about to go. Its keepers know nothing of these sectors. */
+	if (entry->sectors == entry->durable)
+		memset(entry->keepers, 0, sizeof(entry->keepers));
 	add_keepers(entry, keepers);
 	entry->sectors |= sectors;
+	entry->written &= ~sectors;
+	entry->flushing &= ~sectors;
+	entry->durable &= ~sectors;
 	return true;
 }
 
@@ -265,13 +280,29 @@ void dstb_lost_pass(struct dstb_lost *lost, u64 sector, u64 nr, u64 id, bool bla
 				 DST_DISK_KEPT_NOTHING : DST_DISK_KEPT_OLD);
 }
 
-/* Advances @sector to a lost one. Returns false if none is left. */
+/* Lets the next record leave @nr sectors out. Writes to them wait for its commit. Any context. */
+void dstb_lost_drop(struct dstb_lost *lost, u64 sector, u64 nr)
+{
+	struct dstb_lost_entry *entry;
+
+	if (!READ_ONCE(lost->nr))
+		return;
+	guard(spinlock_irqsave)(&lost->lock);
+	for (entry = entry_from(lost, sector); begins_before(lost, entry, sector + nr); entry++) {
+		entry->durable |= entry->sectors & mask_of(entry, sector, nr);
+		entry->written |= entry->durable;
+	}
+}
+
+/* Advances @sector to a lost one, or among the disputed ones. Returns false if none is left. */
 bool dstb_lost_next(struct dstb_lost *lost, u64 *sector)
 {
+	u64 end = round_up(*sector + 1, DST_DISK_DISPUTED);
+
 	spin_lock_irq(&lost->lock);
 	*sector = next_unwritten(lost, *sector);
 	spin_unlock_irq(&lost->lock);
-	return *sector != U64_MAX;
+	return *sector < end;
 }
 
 /* Returns true if the nodes must be flushed, and dstb_lost_flushed() called. On the meta_wq. */
@@ -394,11 +425,11 @@ struct dstb_lost_summary dstb_lost_summarize(struct dstb_lost *lost)
 	u64 end, others;
 
 	guard(spinlock_irq)(&lost->lock);
-	if (!lost->nr)
+	if (!begins_before(lost, lost->entries, DST_DISK_DISPUTED))
 		return summary;
 	summary.first = lost->entries->first + __ffs64(lost->entries->sectors);
 	end = summary.first;
-	for (entry = entry_from(lost, 0); begins_before(lost, entry, U64_MAX); entry++) {
+	for (entry = lost->entries; begins_before(lost, entry, DST_DISK_DISPUTED); entry++) {
 		summary.total += hweight64(entry->sectors);
 		others = ~entry->sectors & mask_of(entry, end, SPAN);
 		if (mask_of(entry, end, 1))

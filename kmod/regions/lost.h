@@ -2,6 +2,8 @@
 /*
  * The sectors that no copy could read. A resync passes them, so that one bad sector
  * does not keep a new disk from counting. Reads of them fail until they are written.
+ *
+ * From DST_DISK_DISPUTED on, the list has the disputed sectors: dispute.c.
  */
 #ifndef _DSTB_LOST_H
 #define _DSTB_LOST_H
@@ -78,6 +80,7 @@ bool dstb_lost_add(struct dstb_lost *lost, u64 first, u64 sectors,
 u32 dstb_lost_extent(struct dstb_lost *lost, u64 sector, u32 nr, bool *is_lost);
 enum dst_disk_kept dstb_lost_kept(struct dstb_lost *lost, u64 sector, u64 nr, u64 id);
 void dstb_lost_pass(struct dstb_lost *lost, u64 sector, u64 nr, u64 id, bool blank);
+void dstb_lost_drop(struct dstb_lost *lost, u64 sector, u64 nr);
 bool dstb_lost_next(struct dstb_lost *lost, u64 *sector);
 bool dstb_lost_begin_flush(struct dstb_lost *lost);
 bool dstb_lost_doubt_writes(struct dstb_lost *lost, u32 losses);
@@ -95,7 +98,12 @@ static inline bool dstb_lost_has(struct dstb_lost *lost, u64 sector, u64 nr)
 /* Notes that all copies have a write. Returns true if it must wait for a commit. Any context. */
 static inline bool dstb_lost_written(struct dstb_lost *lost, u64 sector, u32 nr)
 {
-	return unlikely(READ_ONCE(lost->nr)) && dstb_lost_search(lost, sector, nr, true);
+	bool disputed;
+
+	if (likely(!READ_ONCE(lost->nr)))
+		return false;
+	disputed = dstb_lost_search(lost, DST_DISK_DISPUTED + sector, nr, true);
+	return dstb_lost_search(lost, sector, nr, true) || disputed;
 }
 
 #endif /* _DSTB_LOST_H */

@@ -250,6 +250,16 @@ int dstb_bitmap_init(struct dstb_write_intent *wi);
 void dstb_bitmap_exit(struct dstb_write_intent *wi);
 void dstb_write_intent_kick(struct dstb_write_intent *wi);
 
+/* dispute.c */
+u32 dstb_dispute_extent(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
+			u32 nr, bool *keeps);
+bool dstb_dispute_has(struct dstb_write_intent *wi, u64 address, u64 nr);
+bool dstb_dispute_spreads(struct dstb_write_intent *wi, const struct dstb_node *node, u32 nr);
+bool dstb_dispute_add(struct dstb_write_intent *wi, const struct dstb_placement *place,
+		      unsigned long legs, u64 address);
+void dstb_dispute_end(struct dstb_write_intent *wi, u64 address, u64 nr);
+void dstb_dispute_exclude(struct dstb_write_intent *wi, const struct dstb_node *node);
+
 /* doubt.c */
 void dstb_doubt_raise(struct dstb_write_intent *wi, u32 extent);
 bool dstb_doubt_lose(struct dstb_write_intent *wi, u64 address, bool sure);

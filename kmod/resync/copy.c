@@ -103,22 +103,25 @@ int dstb_sync_fill(struct dstb_copier *copier, const struct dstb_leg_addr *leg, 
 
 /*
  * Writes a run that begins at @sector of the volume to copy @leg, like dstb_sync_write(). It leaves
- * the lost sectors out, because that copy may be the only one that can still read them.
+ * the lost sectors out, because that copy may be the only one that can still read them. The copy
+ * also keeps its version of disputed sectors, except in the @repair of a scrub, which has FUA.
  */
 int dstb_sync_write_run(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
-			u64 sector, void *buf, bool fua)
+			u64 sector, void *buf, bool repair)
 {
+	struct dstb_write_intent *wi = copier->sync->wi;
 	struct dstb_leg_addr to = place->legs[leg];
-	struct dstb_sync *sync = copier->sync;
-	bool is_lost;
 	u32 at, len;
 	int err = 0;
+	bool keeps;
 
 	for (at = 0; at < place->nr_sectors && !err; at += len, to.sector += len) {
-		len = dstb_lost_extent(&sync->wi->lost, sector + at, place->nr_sectors - at,
-				       &is_lost);
-		if (!is_lost)
-			err = dstb_sync_write(copier, &to, len, buf + (at << SECTOR_SHIFT), fua);
+		len = dstb_lost_extent(&wi->lost, sector + at, place->nr_sectors - at, &keeps);
+		if (!keeps && !repair)
+			len = dstb_dispute_extent(wi, wi->set->nodes[to.node], sector + at, len,
+						  &keeps);
+		if (!keeps)
+			err = dstb_sync_write(copier, &to, len, buf + (at << SECTOR_SHIFT), repair);
 	}
 	return err;
 }
@@ -201,26 +204,37 @@ int dstb_sync_source(const struct dstb_node_set *set, const struct dstb_placemen
 	return blamed;
 }
 
-/* Returns true if a copy of an extent could be made of a wrong version. */
-bool dstb_sync_may_copy_wrong(const struct dstb_sync *sync, u32 extent)
+/* Returns true if a resync of region @nr could overwrite disputed sectors that the list lacks. */
+bool dstb_sync_would_erase(const struct dstb_sync *sync, u32 nr)
 {
-	return dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_DOUBT &&
-	       READ_ONCE(sync->status.last.differing);
+	u32 extent = dstb_region_extent(sync->wi, nr), versions = 0, i;
+	const struct dstb_node *node;
+	struct dstb_extent entry;
+
+	if (!(dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_UNLISTED))
+		return false;
+	dstb_map_get(&sync->set->map, extent, &entry);
+	for (i = 0; i < entry.nr; i++) {
+		node = sync->set->nodes[dstb_slot_node(entry.slots[i])];
+		if (READ_ONCE(node->sync.blank) || !dstb_node_gets_writes(node, nr))
+			continue;
+		if (dstb_sync_lacks(node, nr))
+			return true;
+		versions++;
+	}
+	return versions > 1 && test_bit(nr, sync->wi->unclean);
 }
 
 /*
- * Tells later scrubs that a version is about to be copied which may be the wrong one. Returns false
- * if that can't be committed now. Sleeps. The caller has passed or closed the gate of @extent.
+ * Puts an extent in doubt, with further DSTB_DOUBT_FLAGS. Returns false if that can't be committed
+ * now. Sleeps. The caller has passed or closed the gate of @extent.
  */
-bool dstb_sync_note_copy(struct dstb_sync *sync, u32 extent)
+bool dstb_sync_note_doubt(struct dstb_sync *sync, u32 extent, u8 flags)
 {
-	const struct dstb_map *map = &sync->set->map;
+	u8 before = dstb_map_flags(&sync->set->map, extent) & DSTB_DOUBT_FLAGS;
 
-	if (dstb_map_flags(map, extent) & DST_DISK_EXTENT_COPIED ||
-	    !dstb_sync_may_copy_wrong(sync, extent))
-		return true;
-	sync->ops->commit_doubt(sync->set, extent, DST_DISK_EXTENT_DOUBT | DST_DISK_EXTENT_COPIED);
-	return dstb_map_flags(map, extent) & DST_DISK_EXTENT_COPIED;
+	flags |= before | DST_DISK_EXTENT_DOUBT;
+	return flags == before || sync->ops->commit_doubt(sync->set, extent, flags);
 }
 
 /**

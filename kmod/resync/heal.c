@@ -104,11 +104,28 @@ static bool heal_page(struct dstb_copier *copier, const struct dstb_placement *p
 	from = test_bit(nr, sync->wi->unclean) ? -1 : read_holder(copier, place, sector, all);
 	if (from < 0 || !find_targets(sync, place, nr, &legs) || !dstb_sync_is_valid(copier))
 		return false;
+	if (dstb_dispute_has(sync->wi, sector, place->nr_sectors) &&
+	    !dstb_sync_note_doubt(sync, dstb_region_extent(sync->wi, nr), DST_DISK_EXTENT_COPIED))
+		return false;
 	for (i = 0; i < place->nr_legs; i++)
 		if (i != from && legs & BIT(i) &&
 		    dstb_sync_write(copier, &place->legs[i], place->nr_sectors, copier->from, true))
 			return false;
 	return dstb_sync_is_valid(copier);
+}
+
+/* Finds what to copy for a lost @sector: its page from @done on, unless copies differ in that. */
+static void locate_page(struct dstb_write_intent *wi, u64 *sector, u64 done,
+			struct dstb_placement *place)
+{
+	u64 first = max(round_down(*sector, PART), done);
+	u32 len = round_up(*sector + 1, PART) - first;
+
+	if (dstb_dispute_has(wi, first, len))
+		len = wi->set->map.geo.block_size >> SECTOR_SHIFT;
+	else
+		*sector = first;
+	dstb_locate(&wi->set->map, *sector, len, place);
 }
 
 /* Tries each page with lost sectors once. It yields to repairs. */
@@ -124,13 +141,12 @@ static void heal_range(struct dstb_sync *sync, u64 first, u64 end, bool all)
 		sector = done;
 		if (!dstb_lost_next(&wi->lost, &sector) || sector >= end)
 			break;
-		sector = max(round_down(sector, PART), done);
 		nr = dstb_write_intent_region(wi, sector);
 		if (READ_ONCE(sync->stop) ||
 		    !kfifo_is_empty_spinlocked(&sync->repairs, &sync->lock) ||
 		    !dstb_write_intent_lock(wi, &lock, nr, &sync->stop))
 			break;
-		dstb_locate(&sync->set->map, sector, round_up(sector + 1, PART) - sector, &place);
+		locate_page(wi, &sector, done, &place);
 		if (heal_page(dstb_copier_get(sync), &place, sector, nr, all))
 			healed += dstb_lost_written(&wi->lost, sector, place.nr_sectors);
 		dstb_write_intent_unlock(wi, &lock);

@@ -83,7 +83,8 @@ static int sync_run(struct dstb_copier *copier, struct dstb_copy *copy)
 	from = dstb_sync_source(sync->set, &place, copy->nr, copy->unclean);
 	if (from < 0)
 		return -EAGAIN;
-	if (copier->digest && !dstb_lost_has(&sync->wi->lost, copier->address, place.nr_sectors)) {
+	if (copier->digest && !dstb_lost_has(&sync->wi->lost, copier->address, place.nr_sectors) &&
+	    !dstb_dispute_has(sync->wi, copier->address, place.nr_sectors)) {
 		err = dstb_sync_digest_run(copier, copy, &place, from);
 		if (err != -EIO)
 			return err;
@@ -154,6 +155,22 @@ static bool may_equalize(struct dstb_node_set *set)
 	return may;
 }
 
+/* Tells later scrubs if a node gets a version that may be wrong. Returns false if that fails. */
+static bool note_spreading(struct dstb_sync *sync, const struct dstb_copy *copy)
+{
+	u32 extent = dstb_region_extent(sync->wi, copy->nr), i;
+	const struct dstb_node *node;
+	struct dstb_extent entry;
+
+	dstb_map_get(&sync->set->map, extent, &entry);
+	for (i = 0; i < entry.nr; i++) {
+		node = sync->set->nodes[dstb_slot_node(entry.slots[i])];
+		if (dstb_sync_gets(node, copy) && dstb_dispute_spreads(sync->wi, node, copy->nr))
+			return dstb_sync_note_doubt(sync, extent, DST_DISK_EXTENT_COPIED);
+	}
+	return true;
+}
+
 static int start_runs(struct dstb_sync *sync, struct dstb_copy *copy)
 {
 	u64 sector = (u64)copy->nr << sync->wi->shift, end = sector + BIT_ULL(sync->wi->shift);
@@ -169,7 +186,7 @@ static int start_runs(struct dstb_sync *sync, struct dstb_copy *copy)
 	/* Other copies must not be made equal without an heir that is away. */
 	if (dstb_nodes_access(sync->set, dstb_region_extent(sync->wi, copy->nr), false))
 		return -EAGAIN;
-	if (!dstb_sync_note_copy(sync, dstb_region_extent(sync->wi, copy->nr)))
+	if (dstb_sync_would_erase(sync, copy->nr) || !note_spreading(sync, copy))
 		return -EAGAIN;
 	if (copy->unclean)
 		dstb_missed_set(sync->wi, copy->nr);

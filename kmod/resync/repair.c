@@ -87,7 +87,9 @@ static int write_back(struct damage *d, u32 at, u32 len, void *buf)
 	void *again = len > PART ? d->copier->to : d->copier->part;
 	int err;
 
-	if (!dstb_sync_note_copy(d->sync, dstb_region_extent(d->sync->wi, d->nr)))
+	if (dstb_dispute_has(d->sync->wi, d->sector + at, len) &&
+	    !dstb_sync_note_doubt(d->sync, dstb_region_extent(d->sync->wi, d->nr),
+				  DST_DISK_EXTENT_COPIED))
 		return -EAGAIN;
 	err = dstb_meta_io_one(node, REQ_OP_WRITE, false, leg->sector + at, len, buf);
 	if (err == -ENOLINK || err == -ENOMEM)
@@ -463,7 +465,7 @@ bool dstb_repair_salvage(struct dstb_copier *copier, const struct dstb_placement
 
 /*
  * Another copy has served the whole request. In an unclean region, later reads of this copy must
- * return the same data (R3), so the whole run is replaced.
+ * return the same data (R3), so the whole run is replaced, unless it has disputed sectors.
  */
 static int repair_run(struct dstb_copier *copier, const struct dstb_placement *place,
 		      const struct dstb_node *node, u64 sector, u32 nr)
@@ -476,7 +478,8 @@ static int repair_run(struct dstb_copier *copier, const struct dstb_placement *p
 		.sector = sector,
 		.nr = nr,
 		.repair = true,
-		.whole = may_differ(sync, sector),
+		.whole = may_differ(sync, sector) &&
+			 !dstb_dispute_has(sync->wi, sector, place->nr_sectors),
 	};
 	int err;
 

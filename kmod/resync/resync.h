@@ -62,8 +62,7 @@ struct dstb_repair {
  * struct dstb_sync_ops - callbacks of the worker
  * @synced:	a syncing node has all regions, and was flushed
  * @commit_lost: commits the list of lost sectors; returns false if that is not possible now
- * @commit_doubt: likewise, sets DST_DISK_EXTENT_DOUBT and _COPIED to @flags. The caller has passed
- *		the gate
+ * @commit_doubt: likewise, sets DSTB_DOUBT_FLAGS to @flags. The caller has passed the gate
  * @commit_bit:	likewise, lets a locked region change without its outdated holders
  */
 struct dstb_sync_ops {
@@ -234,14 +233,14 @@ int dstb_sync_write(struct dstb_copier *copier, const struct dstb_leg_addr *leg,
 int dstb_sync_fill(struct dstb_copier *copier, const struct dstb_leg_addr *leg, u32 nr_sectors,
 		   void *buf);
 int dstb_sync_write_run(struct dstb_copier *copier, const struct dstb_placement *place, u32 leg,
-			u64 sector, void *buf, bool fua);
+			u64 sector, void *buf, bool repair);
 void dstb_sync_blank_lost(struct dstb_sync *sync, u64 sector, u32 nr_sectors, void *buf);
 void dstb_baseline_take(const struct dstb_sync *sync, struct dstb_baseline *baseline);
 bool dstb_baseline_holds(const struct dstb_sync *sync, const struct dstb_baseline *baseline);
 void dstb_sync_begin(struct dstb_copier *copier);
 bool dstb_sync_is_valid(const struct dstb_copier *copier);
-bool dstb_sync_may_copy_wrong(const struct dstb_sync *sync, u32 extent);
-bool dstb_sync_note_copy(struct dstb_sync *sync, u32 extent);
+bool dstb_sync_would_erase(const struct dstb_sync *sync, u32 nr);
+bool dstb_sync_note_doubt(struct dstb_sync *sync, u32 extent, u8 flags);
 int dstb_sync_source(const struct dstb_node_set *set, const struct dstb_placement *place, u32 nr,
 		     bool first);
 void dstb_resync_kick(struct dstb_sync *sync);
@@ -285,7 +284,7 @@ int dstb_scrub_run(struct dstb_copier *copier, const struct dstb_placement *plac
 /* verify.c */
 int dstb_verify_holders(struct dstb_sync *sync, u32 extent, const struct dstb_extent *holders);
 void dstb_verify_all(struct dstb_sync *sync);
-bool dstb_verify_accept(struct dstb_sync *sync, const uuid_t *source);
+bool dstb_verify_accept(struct dstb_sync *sync, const uuid_t *source, u8 flag);
 bool dstb_verify_now(struct dstb_sync *sync, const struct dstb_node *going);
 
 /* worker.c */

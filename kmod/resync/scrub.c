@@ -21,7 +21,7 @@ struct run {
 	u64 sector;		/* in the volume */
 	u32 nr;			/* its region */
 	unsigned long legs;	/* a bit for each copy that votes */
-	u32 copies;		/* that have the region; those that can't be read abstain */
+	unsigned long current_legs; /* those that have the region. Unreadable ones abstain */
 };
 
 #define for_each_copy(leg, run)	for_each_set_bit(leg, &(run)->legs, DST_DISK_MAX_WIDTH)
@@ -175,28 +175,53 @@ static void count_differences(const struct run *run, u32 quorum, bool repair)
 	spin_unlock_irq(&sync->lock);
 }
 
+/* Returns true if the copies differ in the block that begins at sector @at, also after a repair. */
+static bool is_disputed(const struct run *run, u32 at, u32 len, u32 quorum, bool repair)
+{
+	u32 enough = repair ? quorum : hweight_long(run->legs), i;
+
+	for (i = at; i < at + len; i++)
+		if (run->sync->votes[i] < enough)
+			return true;
+	return false;
+}
+
 /* While copies differ, any of them may be the right one. So none may be forgotten. */
-static int note_doubt(const struct run *run, u32 quorum, bool repair)
+static int note_disputes(const struct run *run, u32 quorum, bool repair)
 {
 	struct dstb_sync *sync = run->sync;
-	u32 extent = dstb_region_extent(sync->wi, run->nr), i;
-	bool differs = !repair;
+	u32 block = sync->set->map.geo.block_size >> SECTOR_SHIFT, at;
+	u32 extent = dstb_region_extent(sync->wi, run->nr);
+	/* An unfinished write may explain the difference. The resync must end that (R3). */
+	bool lists = !test_bit(run->nr, sync->wi->unclean);
 
-	for (i = 0; i < run->place->nr_sectors; i++)
-		differs |= sync->votes[i] < quorum;
-	if (!differs || dstb_map_flags(&sync->set->map, extent) & DST_DISK_EXTENT_DOUBT)
-		return 0;
-	return sync->ops->commit_doubt(sync->set, extent, DST_DISK_EXTENT_DOUBT) ? 0 : -EAGAIN;
+	for (at = 0; at < run->place->nr_sectors; at += block) {
+		if (!is_disputed(run, at, block, quorum, repair)) {
+			if (hweight_long(run->legs) == run->place->nr_legs)
+				dstb_dispute_end(sync->wi, run->sector + at, block);
+			continue;
+		}
+		scoped_guard(spinlock_irq, &sync->lock)
+			sync->status.last.differing = sync->status.last.differing ?: 1;
+		if (!dstb_sync_note_doubt(sync, extent, 0))
+			return -EAGAIN;
+		if (lists &&
+		    !dstb_dispute_add(sync->wi, run->place, run->current_legs, run->sector + at) &&
+		    !dstb_sync_note_doubt(sync, extent, DST_DISK_EXTENT_UNLISTED))
+			return -EAGAIN;
+	}
+	return !READ_ONCE(sync->wi->lost.nr) || sync->ops->commit_lost(sync->set) ? 0 : -EAGAIN;
 }
 
 /* A copy that was made while the copies differed only repeats a vote. Then no majority counts. */
 static u32 votes_needed(const struct run *run)
 {
 	u32 extent = dstb_region_extent(run->sync->wi, run->nr);
+	u32 copies = hweight_long(run->current_legs);
 
 	if (dstb_map_flags(&run->sync->set->map, extent) & DST_DISK_EXTENT_COPIED)
-		return run->copies;
-	return run->copies / 2 + 1;
+		return copies;
+	return copies / 2 + 1;
 }
 
 static int resolve(const struct run *run)
@@ -208,9 +233,10 @@ static int resolve(const struct run *run)
 	bool repair = READ_ONCE(sync->repair) && (source >= 0 || uuid_is_null(&sync->source));
 
 	err = source < 0 ? find_candidates(run) : read_copy(run, source, run->copier->from);
-	err = err ?: count_votes(run) ?: note_doubt(run, quorum, repair);
+	err = err ?: count_votes(run);
 	for_each_copy(leg, run)
 		err = err ?: judge_copy(run, leg, quorum, repair);
+	err = err ?: note_disputes(run, quorum, repair);
 	if (!err)
 		count_differences(run, quorum, repair);
 	return err;
@@ -242,7 +268,7 @@ int dstb_scrub_run(struct dstb_copier *copier, const struct dstb_placement *plac
 		if (can_compare(node_of(&run, leg), nr))
 			all |= BIT(leg);
 	run.legs = all;
-	run.copies = hweight_long(all);
+	run.current_legs = all;
 	err = all ? compare(&run, false) : -EAGAIN;
 	/* Repair only from copies that agree. Otherwise wrong data could get a second vote. */
 	if (!err && run.legs != all) {
@@ -253,6 +279,8 @@ int dstb_scrub_run(struct dstb_copier *copier, const struct dstb_placement *plac
 		sync->scrub_gap = DSTB_SCRUB_MISSED;
 	if (err > 0)
 		err = resolve(&run);
+	else if (!err && hweight_long(run.legs) == place->nr_legs)
+		dstb_dispute_end(sync->wi, sector, place->nr_sectors);
 	if (err == -EIO)
 		sync->scrub_gap = DSTB_SCRUB_UNREADABLE;
 	return err == -EIO ? 0 : err;

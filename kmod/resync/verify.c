@@ -97,7 +97,7 @@ int dstb_verify_holders(struct dstb_sync *sync, u32 extent, const struct dstb_ex
 }
 
 /* A record that no disk can store would hold all requests. A dead disk fails reads, too. */
-static bool commit_doubt(struct dstb_sync *sync, u32 extent, bool doubt)
+static bool commit_doubt(struct dstb_sync *sync, u32 extent, u8 flags)
 {
 	struct dstb_node_set *set = sync->set;
 	bool done;
@@ -110,7 +110,7 @@ static bool commit_doubt(struct dstb_sync *sync, u32 extent, bool doubt)
 			return false;
 	if (!dstb_gate_enter(&sync->wi->gates, extent))
 		return false;
-	done = sync->ops->commit_doubt(set, extent, doubt ? DST_DISK_EXTENT_DOUBT : 0);
+	done = sync->ops->commit_doubt(set, extent, flags);
 	dstb_gate_leave(&sync->wi->gates, extent);
 	return done;
 }
@@ -135,9 +135,9 @@ static void verify_extent(struct dstb_sync *sync, u32 extent)
 		err = is_read_by_move(sync, &entry) ? 0 : dstb_verify_holders(sync, extent, &entry);
 	}
 	if (entry.flags & DST_DISK_EXTENT_DOUBT) {
-		if (!err && commit_doubt(sync, extent, false))
+		if (!err && commit_doubt(sync, extent, 0))
 			WRITE_ONCE(sync->wi->failures[READ].due, jiffies);
-	} else if (err == -EIO && commit_doubt(sync, extent, true)) {
+	} else if (err == -EIO && commit_doubt(sync, extent, DST_DISK_EXTENT_DOUBT)) {
 		clear_bit(extent, doubted);
 	} else if (err) {
 		set_bit(extent, doubted);
@@ -200,32 +200,34 @@ static bool is_held_by(const struct dstb_node_set *set, u32 extent, const uuid_t
 {
 	u32 i;
 
-	for (i = 0; i < set->nr_data; i++)
+	for (i = 0; i < set->nr_data && !uuid_is_null(disk); i++)
 		if (uuid_equal(&set->nodes[i]->disk.uuid, disk))
-			return dstb_map_holds(&set->map, extent, i);
+			return dstb_node_in_sync(set->nodes[i]) &&
+			       dstb_map_holds(&set->map, extent, i);
 	return false;
 }
 
 /**
- * dstb_verify_accept() - accept the data of a disk in the extents that were copied in doubt
- * @sync:	the worker, whose scrub has just compared all copies
- * @source:	the disk that the operator has called right; or null
- *
- * A resync can make the copies agree on the wrong version. So no scrub ends such a doubt by itself.
+ * dstb_verify_accept() - accept the data of a disk in the extents that have a flag of doubt
+ * @sync:	the worker, whose scrub has just ended
+ * @source:	the disk that the operator has called right; a null uuid for none. NULL for any
+ * @flag:	DST_DISK_EXTENT_COPIED or _UNLISTED. The extents of @source lose it
  *
  * Context: the worker; sleeps.
- * Return: true if no such extent is left.
+ * Return: true if no extent with @flag is left.
  */
-bool dstb_verify_accept(struct dstb_sync *sync, const uuid_t *source)
+bool dstb_verify_accept(struct dstb_sync *sync, const uuid_t *source, u8 flag)
 {
 	const struct dstb_map *map = &sync->set->map;
 	bool all = true;
 	u32 extent;
+	u8 flags;
 
-	for (extent = 0; READ_ONCE(map->nr_copied) && extent < map->geo.nr_extents; extent++) {
-		if (dstb_map_flags(map, extent) & DST_DISK_EXTENT_COPIED)
-			all &= !uuid_is_null(source) && is_held_by(sync->set, extent, source) &&
-			       commit_doubt(sync, extent, true);
+	for (extent = 0; READ_ONCE(map->nr_doubted) && extent < map->geo.nr_extents; extent++) {
+		flags = dstb_map_flags(map, extent) & DSTB_DOUBT_FLAGS;
+		if (flags & flag)
+			all &= (!source || is_held_by(sync->set, extent, source)) &&
+			       commit_doubt(sync, extent, flags & ~flag);
 		cond_resched();
 	}
 	return all;

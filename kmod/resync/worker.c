@@ -73,11 +73,12 @@ bool dstb_resync_must_wait(const struct dstb_sync *sync, const struct dstb_node 
 	       (READ_ONCE(node->trail.verdict) != DSTB_TRAIL_ASYNC || READ_ONCE(node->sync.blank));
 }
 
-/* A region without a source must not hold up the other ones, or healing. */
+/* A region that waits for a source or for the operator must not hold up others, or healing. */
 static bool is_out_of_reach(const struct dstb_sync *sync, u32 nr)
 {
 	return nr < sync->wi->nr_regions &&
-	       dstb_nodes_access(sync->set, dstb_region_extent(sync->wi, nr), false);
+	       (dstb_nodes_access(sync->set, dstb_region_extent(sync->wi, nr), false) ||
+		dstb_sync_would_erase(sync, nr));
 }
 
 /* Returns the first region from @from on that is due for a resync, or nr_regions. */
@@ -422,12 +423,10 @@ static int scrub_region(struct dstb_sync *sync, u32 nr)
 static bool note_findings(struct dstb_sync *sync)
 {
 	struct dstb_scrub_status *status = &sync->status;
-	u64 differing = status->errors - status->mended;
-	bool first = (differing && !status->last.differing) ||
-		     (status->unreadable && !status->last.unreadable);
+	bool first = status->unreadable && !status->last.unreadable;
 
 	lockdep_assert_held(&sync->lock);
-	status->last.differing = max(status->last.differing, differing);
+	status->last.differing = max(status->last.differing, status->errors - status->mended);
 	status->last.unreadable = max(status->last.unreadable, status->unreadable);
 	return first;
 }
@@ -454,17 +453,27 @@ static void advance_scrub(struct dstb_sync *sync, u32 nr)
 		dstb_nodes_kick_commit(sync->set);
 }
 
-/* With skipped sectors, a scrub can't prove that known differences are gone. */
+/*
+ * With skipped sectors, a scrub can't prove that known differences are gone. Copies of a disputed
+ * version may agree on wrong data, so only the operator ends the doubt about these.
+ */
 static bool settles_differences(struct dstb_sync *sync)
 {
+	bool complete, equal;
 	uuid_t source;
 
 	scoped_guard(spinlock_irq, &sync->lock) {
-		if (!sync->scrub || sync->scrub_next < sync->wi->nr_regions || sync->status.skipped)
+		if (!sync->scrub || sync->scrub_next < sync->wi->nr_regions)
 			return false;
 		source = sync->source;
+		complete = !sync->status.skipped;
+		equal = complete && sync->status.errors == sync->status.mended;
 	}
-	return dstb_verify_accept(sync, &source);
+	if (equal)
+		dstb_dispute_end(sync->wi, 0, DST_DISK_DISPUTED);
+	if (!dstb_verify_accept(sync, equal ? NULL : &source, DST_DISK_EXTENT_UNLISTED) && equal)
+		return false;
+	return complete && dstb_verify_accept(sync, &source, DST_DISK_EXTENT_COPIED);
 }
 
 static void finish_scrub(struct dstb_sync *sync)

@@ -208,10 +208,12 @@ enum dst_disk_kept {
 
 #define DST_DISK_KEPT_MASK	3U
 #define DST_DISK_KEEPERS	4
+/* In dst_disk_lost.first: the sectors can be read, but the keepers have different versions. */
+#define DST_DISK_DISPUTED	(1ULL << 62)
 
 /**
  * struct dst_disk_lost - sectors that no copy could read. Reads of them fail until they are written
- * @first:	an address in the extents; a multiple of DST_DISK_LOST_SECTORS
+ * @first:	an address; a multiple of DST_DISK_LOST_SECTORS. See DST_DISK_DISPUTED
  * @sectors:	bit n stands for sector @first + n; not 0
  * @keepers:	the holders that may still have them: bits 2 to 31 of the id of a node, and an enum
  *		dst_disk_kept. The other holders have nothing there
@@ -240,6 +242,7 @@ struct dst_disk_primary {
 #define DST_DISK_EXTENT_LOST	(1U << 0)	/* some unwritten pieces had data */
 #define DST_DISK_EXTENT_DOUBT	(1U << 1)	/* a copy may be wrong, or unreadable */
 #define DST_DISK_EXTENT_COPIED	(1U << 2)	/* copied in doubt: its copies are no fair vote */
+#define DST_DISK_EXTENT_UNLISTED (1U << 3)	/* the list lacks some of its disputed sectors */
 #define DST_DISK_SLOT_BITS	24
 #define DST_DISK_NO_SLOT	(~0U)
 

@@ -341,7 +341,10 @@ static int find_source(struct dstb_volume *vol, u32 source, uuid_t *disk,
 				  "two copies have no majority. Name the node that is right with --source");
 	guard(rcu)();
 	node = dstb_nodes_at(&vol->set, source);
-	if (!node || node->config.witness || !dstb_node_in_sync(node))
+	/* A resync may wait for this repair. Its node counts in the regions that it has. */
+	if (!node || node->config.witness ||
+	    !(READ_ONCE(vol->set.map.nr_unlisted) ? dstb_node_keeps_up(node) :
+						    dstb_node_in_sync(node)))
 		return dstb_error(extack, -EINVAL, "node %u is no copy that is in sync", source);
 	*disk = node->disk.uuid;
 	return 0;

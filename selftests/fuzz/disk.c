@@ -260,7 +260,8 @@ static void check_taken(void)
 	MUST(super.map_side <= 1);
 	MUST(record->map_gen.term && !dstb_gen_before(record->gen, record->map_gen));
 	for (i = 0; i < super.nr_lost; i++)
-		MUST(super.lost[i].first < dstb_address_end(&super.geo));
+		MUST(super.lost[i].first < dstb_address_end(&super.geo) ||
+		     super.lost[i].first - DST_DISK_DISPUTED < DST_DISK_DISPUTED);
 	MUST(memchr(super.name, 0, sizeof(super.name)) && super.name[0]);
 	MUST(memchr(super.policy, 0, sizeof(super.policy)) && super.policy[0]);
 	for (i = 0; i < super.nr_params; i++)

@@ -136,7 +136,7 @@ first_write_in() {
 	forge /dev/a 0 2
 	refused "extent map of node 0 is damaged: a piece is outside its extent" dstctl volume assemble v /dev/a
 	forge /dev/a 0 0
-	forge /dev/a 1 8
+	forge /dev/a 1 128
 	refused "extent map of node 0 is damaged: unknown flag" dstctl volume assemble v /dev/a
 	forge /dev/a 1 256
 	refused "extent map of node 0 is damaged: a holder has a shard" dstctl volume assemble v /dev/a

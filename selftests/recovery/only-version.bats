@@ -242,39 +242,121 @@ no_majority() {
 	no_majority
 }
 
-@test "a resync from the wrong one of three copies makes no majority, also after a restart" {
-	filled 3 mirror
+# disputed N [OPTION...]: a scrub has found that node 0 of N differs from the others
+disputed() {
+	filled "$1" mirror "${@:2}"
 	spoil /dev/sim0 $((800 * 512)) 4096
 	not dstctl volume scrub v --wait
-	dstctl node suspend v 2
-	dd if="$old" of=/dev/dst/v bs=4k count=1 oflag=direct status=none
-	stop v
+}
+# rewrite BLOCK: gives 4 KiB of v and of $old the data of $new
+rewrite() {
+	dd if="$new" of="$old" bs=4k skip="$1" seek="$1" count=1 conv=notrunc status=none
+	dd if="$new" of=/dev/dst/v bs=4k skip="$1" seek="$1" count=1 oflag=direct status=none
+}
+# misses NODE COMMAND...: the node is away during the command, and returns after a crash
+misses() {
+	dstctl node suspend v "$1"
+	"${@:2}"
+	dstctl volume stop v --force
 	again v "${all[@]}"
 	in_sync v
-	stop v
-	again v "${all[@]}"
-	no_majority
+}
+# repairs [OPTION...]: after such a repair v has $old on all nodes, and is healthy
+repairs() {
+	dstctl volume scrub v --repair "$@" --wait
+	for nr in "${all[@]}"; do got "$old" "$nr"; done
+	in_time volume_is v doubtful 0
+	status_says HEALTHY
 }
 
-@test "copies that a resync has made equal after a scrub stay in doubt until the operator accepts them" {
-	filled 2 mirror
-	spoil /dev/sim0 $((800 * 512)) 4096
-	not dstctl volume scrub v --wait
+@test "a resync from the wrong one of three copies leaves the majority as it is" {
+	disputed 3
+	misses 2 rewrite 0
+	repairs
+}
+
+@test "a resync leaves the right one of two copies its version" {
+	disputed 2
+	misses 1 rewrite 101
+	status_says DEGRADED
+	volume_is v copied_in_doubt 0
+	grep -q 'differ: sectors 800 to 807' /sys/kernel/debug/dst/volumes
+	repairs --source 1
+}
+
+@test "so does a resync with digests" {
+	disputed 2 --checksum
 	dstctl node suspend v 1
-	dd if="$old" of=/dev/dst/v bs=4k count=1 oflag=direct status=none
+	rewrite 101
 	dstctl node resume v 1
 	in_sync v
-	status_says "THE DATA MAY BE WRONG"
-	stop v
+	repairs --source 1
+}
+
+@test "so does the comparison after a crash" {
+	disputed 2
+	rewrite 101
+	dstctl volume stop v --force
 	again v "${all[@]}"
-	refused "may agree on wrong data" dstctl volume scrub v --wait
-	sleep 130
-	status_says "DEGRADED"
+	quiet v
+	repairs --source 1
+}
+
+@test "a copy that has missed a write to disputed sectors gets that" {
+	disputed 2
+	misses 1 rewrite 100
+	got "$old" /dev/sim1
+	dstctl volume scrub v --wait
+}
+
+# renew: discards the first MiB, and writes its first block
+renew() {
+	blkdiscard -f --length 1M /dev/dst/v
+	dd if=/dev/zero of="$old" bs=1M count=1 conv=notrunc status=none
+	rewrite 0
+}
+
+@test "a copy that has missed the discard of disputed sectors gets their zeroes" {
+	disputed 2
+	misses 1 renew
+	got "$old" /dev/sim1
+}
+
+@test "a disk that was rolled back keeps no version of disputed sectors" {
+	filled 2 mirror
+	dd if=/dev/sim0 of=/dev/sim4 bs=1M iflag=direct oflag=direct status=none
+	rewrite 100
+	spoil /dev/sim0 $((800 * 512)) 4096
+	not dstctl volume scrub v --wait
+	misses 0 dd if=/dev/sim4 of=/dev/sim0 bs=1M iflag=direct oflag=direct status=none
+	got "$old" /dev/sim0
 	status_says "THE DATA MAY BE WRONG"
+	refused "may agree on wrong data" dstctl volume scrub v --wait
+	repairs --source 1
+}
+
+@test "a resync waits for the operator where the copies differ in too many places" {
+	policies mirror
+	all=("$(disk a 40)" "$(disk b 40)")
+	volume v --size 32M --policy mirror "${all[@]}"
+	patterns 32
 	put "$old" /dev/dst/v
-	dstctl volume scrub v --repair --source 1 --wait
-	in_time volume_is v doubtful 0
-	status_says "HEALTHY"
+	quiet v
+	spoil /dev/a 0 $((30 << 20))
+	not dstctl volume scrub v --wait
+	volume_is v unlisted $((6 << 20))
+	dstctl node suspend v 1
+	for block in 0 $((29 * 256)) $((31 * 256)); do rewrite $block; done
+	dstctl node resume v 1
+	sleep 120
+	node_is v 1 dirty $((1 << 20))
+	status_says "too many places"
+	dstctl volume scrub v --repair --source 1 --wait || :
+	cmp -n $((29 << 20)) "$old" /dev/dst/v
+	dd if=/dev/b of=/dev/dst/v bs=4k skip=$((30 * 256 + 1)) seek=$((29 * 256 + 1)) count=255 iflag=direct oflag=direct status=none
+	dstctl volume scrub v --repair --source 0 --wait || :
+	in_sync v
+	repairs --source 0
 }
 
 @test "the repair of a bad sector does not end the warning about a difference" {

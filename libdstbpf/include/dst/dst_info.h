@@ -167,6 +167,11 @@ struct dst_volume_info {
 	 */
 	uint64_t copied_in_doubt;
 	/*
+	 * bytes of doubtful that differ in too many places to remember. Their resync waits for a
+	 * repair
+	 */
+	uint64_t unlisted;
+	/*
 	 * bytes in which the disks have failed reads of programs, and that no test has read since.
 	 * A standby and a raw volume give only the last such read, for ten minutes
 	 */

@@ -502,6 +502,18 @@ static void source_dies(u64 seed, unsigned int id)
 	slow_resync(0);
 }
 
+/* Some rounds begin with copies that are known to differ. The later events aim at them. */
+static void difference_is_found(u64 seed, unsigned int id)
+{
+	u64 random = random_start(seed, 10000 + id);
+
+	if (view.info.copies < 2 || draw(&random, 4))
+		return;
+	load_run(30);
+	data_changes(&random, id);
+	scrubbed(&random, id);
+}
+
 static void begin(u64 seed)
 {
 	u64 random = random_start(seed, 1102);
@@ -549,6 +561,8 @@ void rack_run(u64 seed, unsigned int rounds, const char *without)
 	for (round = 1; is_left && round <= (rounds + 2) / 3; round++) {
 		random = random_start(seed, 2100 + round);
 		nr = 3 + draw(&random, STEPS - 2);
+		if (!listed(without, round * 100 - 1))
+			difference_is_found(seed, round * 100 - 1);
 		for (id = round * 100; id < round * 100 + nr; id++)
 			if (!listed(without, id))
 				run_step(seed, id);

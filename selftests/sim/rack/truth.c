@@ -214,22 +214,21 @@ static void watch_damage(struct cell *cell)
 
 /*
  * DST can't tell which of two different copies is right. So a resync may spread a silent change.
- * But it must keep all holders once a scrub has found that they differ.
+ * But it must keep all versions once a scrub has found that they differ.
  */
-static const char *find_excuse(const struct cell *cell, unsigned int dropped)
+static const char *find_excuse(const struct cell *cell)
 {
 	if (has_word)
 		return "the operator has agreed";
 	if (cell->latent)
 		return "nothing had found the bad sector of another copy";
-	if (cell->garbled && !(cell->reported && dropped))
+	if (cell->garbled && !cell->reported)
 		return "another copy had changed silently";
 	return NULL;
 }
 
 static void survey_cell(struct cell *cell, bool excused)
 {
-	unsigned int dropped;
 	const char *why;
 
 	if (!cell_has_data(cell) || cell->ruined)
@@ -238,8 +237,7 @@ static void survey_cell(struct cell *cell, bool excused)
 	if (!is_kept(cell))
 		view_update(true);
 	if (!is_kept(cell)) {
-		dropped = surveyed[cell->extent] & ~view.places[cell->extent].holders;
-		why = excused ? NULL : find_excuse(cell, dropped & ~faults.dead);
+		why = excused ? NULL : find_excuse(cell);
 		if (!excused && !why)
 			finding("DST has given up the last good copy of %s; it was on disks %#x",
 				cell_name(cell), surveyed[cell->extent]);

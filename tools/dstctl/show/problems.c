@@ -11,6 +11,8 @@
 
 #include "show/show.h"
 
+#define SECTOR_LIST "/sys/kernel/debug/dst/volumes"
+
 /* Appends a problem to an array, and returns it. */
 json_t *add_problem(json_t *problems, const char *code, const char *format, ...)
 {
@@ -657,7 +659,7 @@ static void add_lost_sectors(json_t *problems, const struct dst_volume_info *vol
 			      size_text(volume->lost, size), (uintmax_t)volume->lost_length,
 			      (uintmax_t)volume->lost_offset / 512);
 	if (volume->lost > volume->lost_length)
-		add_advice(problem, "/sys/kernel/debug/dst/volumes lists all of them");
+		add_advice(problem, SECTOR_LIST " lists all of them");
 	add_advice(problem, "Reads of them fail. Restore the files that use them, or write zeroes");
 	add_command(problem, "blkdiscard --zeroout --force --offset %ju --length %ju /dev/dst/%s",
 		    (uintmax_t)volume->lost_offset, (uintmax_t)volume->lost_length, volume->name);
@@ -728,10 +730,14 @@ static void add_differences(json_t *problems, const struct dst_volume_info *volu
 			add_command(problem, "dstctl volume scrub %s --repair", volume->name);
 		}
 		add_advice(problem,
-			   "Without a majority, read the sectors that the kernel's log names");
+			   "Without a majority, read the sectors that " SECTOR_LIST " lists");
 	}
 	add_advice(problem, "Then name the right node. ITS DATA OVERWRITES THE OTHER COPIES");
 	add_command(problem, "dstctl volume scrub %s --repair --source INDEX", volume->name);
+	if (volume->unlisted)
+		add_problem(problems, "too-many-differences",
+			    "%s differ in too many places to remember. A resync could erase the right data there, so it waits for a repair with a --source that is in sync. If a syncing node is right, name that one first",
+			    size_text(volume->unlisted, size));
 }
 
 /* Appends the problems of a volume to an array, except those of its nodes. */

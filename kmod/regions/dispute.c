@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: GPL-2.0
+/*
+ * Remembers the sectors in which a scrub has found the copies to differ. Any version may be the
+ * right one, so a resync leaves such a disputed sector as it is on the copies that were compared.
+ *
+ * That is safe only while these copies have missed no write to it. So disputed sectors are in the
+ * list of lost ones, at their address plus DST_DISK_DISPUTED: a write takes them out of the record
+ * before it is acknowledged. Reads of them succeed.
+ */
+#include "regions/regions.h"
+
+#define SPAN	DST_DISK_LOST_SECTORS
+
+/* Like dstb_lost_extent(), for the sectors of which a node keeps a version of its own. */
+u32 dstb_dispute_extent(struct dstb_write_intent *wi, const struct dstb_node *node, u64 address,
+			u32 nr, bool *keeps)
+{
+	nr = dstb_lost_extent(&wi->lost, DST_DISK_DISPUTED + address, nr, keeps);
+	*keeps = *keeps && dstb_node_kept(wi, node, DST_DISK_DISPUTED + address, nr);
+	return nr;
+}
+
+static bool is_unlisted(const struct dstb_write_intent *wi, u64 address)
+{
+	const struct dstb_map *map = &wi->set->map;
+
+	return dstb_map_flags(map, address >> map->geo.shift) & DST_DISK_EXTENT_UNLISTED;
+}
+
+/* Returns true if the copies may be known to differ in @nr sectors of one extent. Any context. */
+bool dstb_dispute_has(struct dstb_write_intent *wi, u64 address, u64 nr)
+{
+	return is_unlisted(wi, address) || dstb_lost_has(&wi->lost, DST_DISK_DISPUTED + address, nr);
+}
+
+/* Returns true if a resync of the locked region @nr would give a node a disputed version. */
+bool dstb_dispute_spreads(struct dstb_write_intent *wi, const struct dstb_node *node, u32 nr)
+{
+	u64 address = (u64)nr << wi->shift, end = address + BIT_ULL(wi->shift);
+	bool disputed;
+	u32 len;
+
+	if (is_unlisted(wi, address))
+		return true;
+	for (; READ_ONCE(wi->lost.nr) && address < end; address += len) {
+		len = dstb_lost_extent(&wi->lost, DST_DISK_DISPUTED + address,
+				       min_t(u64, end - address, INT_MAX), &disputed);
+		if (disputed && !dstb_node_kept(wi, node, DST_DISK_DISPUTED + address, len))
+			return true;
+	}
+	return false;
+}
+
+/**
+ * dstb_dispute_add() - note that the copies differ in a block
+ * @wi:		the bitmap of the volume
+ * @place:	the holders of the block
+ * @legs:	a bit for each of them that has missed no write to it
+ * @address:	of the block. Its region is locked
+ *
+ * Context: process; sleeps.
+ * Return: false if the list can't take it.
+ */
+bool dstb_dispute_add(struct dstb_write_intent *wi, const struct dstb_placement *place,
+		      unsigned long legs, u64 address)
+{
+	u64 block = BIT_ULL(wi->set->map.geo.block_size >> SECTOR_SHIFT) - 1;
+	u64 first = DST_DISK_DISPUTED + round_down(address, SPAN);
+	struct dstb_keepers keepers = {};
+	const struct dstb_node *node;
+	bool is_listed;
+	u32 i;
+
+	dstb_lost_extent(&wi->lost, DST_DISK_DISPUTED + address, 1, &is_listed);
+	for (i = 0; i < place->nr_legs; i++) {
+		node = wi->set->nodes[place->legs[i].node];
+		/* The sectors of an entry share its keepers, and this one may lack the block. */
+		if (!(legs & BIT(i)) && !is_listed && dstb_node_kept(wi, node, first, SPAN))
+			return false;
+		if (legs & BIT(i))
+			keepers.all[keepers.nr++] =
+				dstb_keeper(dstb_node_id(node), DST_DISK_KEPT_CURRENT);
+	}
+	return !dstb_lost_prepare(&wi->lost) &&
+	       dstb_lost_add(&wi->lost, first, block << address % SPAN, &keepers,
+			     wi->set->nr_nodes);
+}
+
+/* Ends the dispute about @nr sectors, with the next record. Any context. */
+void dstb_dispute_end(struct dstb_write_intent *wi, u64 address, u64 nr)
+{
+	dstb_lost_drop(&wi->lost, DST_DISK_DISPUTED + address, nr);
+}
+
+/* A node whose disk was rolled back, or has diverged, may have any old version. Process context. */
+void dstb_dispute_exclude(struct dstb_write_intent *wi, const struct dstb_node *node)
+{
+	dstb_lost_pass(&wi->lost, DST_DISK_DISPUTED, DST_DISK_DISPUTED, dstb_node_id(node), true);
+}
