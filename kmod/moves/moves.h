@@ -92,6 +92,7 @@ struct dstb_move_status {
  * @unreadable_since: jiffies since which moves meet sectors that no copy can read, or 0. Likewise
  * @damage_lock: lets one copier at a time repair sectors, and change @unreadable_since
  * @left_out:	how many nodes were away when the operator's pass, or one that lacked room, ended
+ * @needs_width: an extent can heal only if the map gets room for one more holder
  * @discard_all: all free slots are to be discarded
  * @recount:	the worker is to compute status.no_room
  * @lanes:	the first writes and discards
@@ -107,6 +108,7 @@ struct dstb_moves {
 	unsigned long unreadable_since;
 	struct mutex damage_lock; /* protects unreadable_since */
 	u32 left_out;
+	bool needs_width;
 	atomic_t discard_all;
 	atomic_t recount;
 	struct dstb_lanes *lanes;

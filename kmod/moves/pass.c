@@ -52,27 +52,39 @@ static struct dstb_node *holder(const struct dstb_moves *moves, const struct dst
 
 /* ---- beginning and ending ---- */
 
+static bool works(const struct dstb_node *node)
+{
+	return dstb_node_keeps_up(node) && !node->config.leaving;
+}
+
+static u32 count_working(const struct dstb_moves *moves, const struct dstb_extent *entry)
+{
+	u32 nr = 0, i;
+
+	for (i = 0; i < entry->nr; i++)
+		nr += works(holder(moves, entry, i));
+	return nr;
+}
+
 /* A holder that a doubt keeps counts only while it works. When the doubt ends, it can go. */
 static bool needs_healing(const struct dstb_moves *moves, u32 extent)
 {
 	const struct dstb_map *map = &moves->members->set->map;
-	u32 good = 0, spare = 0, i;
 	const struct dstb_node *node;
 	struct dstb_extent entry;
-	bool works, kept;
+	u32 spare = 0, i;
+	bool kept;
 
 	dstb_map_get(map, extent, &entry);
 	for (i = 0; i < entry.nr; i++) {
 		node = holder(moves, &entry, i);
-		works = dstb_node_keeps_up(node) && !node->config.leaving;
-		kept = (!works || entry.nr > map->geo.copies) && entry.written &&
+		kept = (!works(node) || entry.nr > map->geo.copies) && entry.written &&
 		       dstb_doubt_needs(moves->members->wi, extent, node->index);
-		if (!works && !kept)
+		if (!works(node) && !kept)
 			return true;
-		good += works;
 		spare += !kept;
 	}
-	return good < map->geo.copies ? entry.nr < map->geo.width : spare > map->geo.copies;
+	return count_working(moves, &entry) < map->geo.copies || spare > map->geo.copies;
 }
 
 /* Forgets the pass under way. The worker is paused, or is the caller. */
@@ -194,8 +206,15 @@ static u32 find_obstacle(struct dstb_node_set *set, const struct dstb_extent *fr
 static bool keep_holders(struct dstb_moves *moves, u32 extent, const struct dstb_extent *from,
 			 struct dstb_extent *to)
 {
+	struct dstb_node_set *set = moves->members->set;
+
 	if (dstb_doubt_keep(moves->members->wi, extent, from, to))
 		return to->nr != from->nr || dstb_count_new(from, to);
+	/* Only a lack of copies is worth the memory of a wider map. */
+	if (count_working(moves, from) < set->map.geo.copies) {
+		WRITE_ONCE(moves->needs_width, true);
+		set->ops->changed(set);
+	}
 	scnprintf(moves->pass->wrong, sizeof(moves->pass->wrong),
 		  "extent %u keeps its holders, because one may have the only good version of a sector",
 		  extent);

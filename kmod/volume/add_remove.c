@@ -683,18 +683,13 @@ static struct dstb_node *find_needless(struct dstb_node_set *set)
 	return found;
 }
 
-/* Removes a leaving node, if it is no longer needed. Each commit of the volume queues this. */
-void dstb_leave_work_fn(struct work_struct *work)
+/* Removes a leaving node, if it is no longer needed. The caller holds the control_lock. */
+static void remove_needless(struct dstb_volume *vol)
 {
-	struct dstb_volume *vol = container_of(to_delayed_work(work), struct dstb_volume,
-					       leave_work);
 	struct netlink_ext_ack extack = {};
 	struct dstb_effect effect = {};
 	struct change c = { .vol = vol, .r = { vol, &effect, &extack }, .extack = &extack };
 
-	if (!percpu_ref_tryget_live(&vol->users))
-		return;
-	mutex_lock(&vol->control_lock);
 	c.node = READ_ONCE(vol->set.client.dead) ? NULL : find_needless(&vol->set);
 	c.index = c.node ? c.node->index : 0;
 	if (c.node && (check_volume(vol, c.node, &extack) ?: remove_node(&c))) {
@@ -703,9 +698,23 @@ void dstb_leave_work_fn(struct work_struct *work)
 		/*
 		 * The attempt may have caused commits, which must not start the next one at once.
 		 */
-		mod_delayed_work(dstb_run_wq, &vol->leave_work, RETRY);
+		mod_delayed_work(dstb_run_wq, &vol->layout_work, RETRY);
 	}
 	dstb_relayout_end(&c.r);
+}
+
+/* Makes the changes of the layout that need no command. Commits and passes queue this. */
+void dstb_layout_work_fn(struct work_struct *work)
+{
+	struct dstb_volume *vol = container_of(to_delayed_work(work), struct dstb_volume,
+					       layout_work);
+
+	if (!percpu_ref_tryget_live(&vol->users))
+		return;
+	mutex_lock(&vol->control_lock);
+	remove_needless(vol);
+	if (READ_ONCE(vol->moves.needs_width))
+		dstb_volume_widen(vol);
 	mutex_unlock(&vol->control_lock);
 	percpu_ref_put(&vol->users);
 }

@@ -2,6 +2,8 @@
 /*
  * Starts, pauses and cancels a pass. The superblocks store that, so it outlasts a failover.
  */
+#include <linux/netlink.h>
+
 #include "volume/volume.h"
 
 static int refuse_without_quorum(struct dstb_relayout *r)
@@ -136,4 +138,26 @@ int dstb_volume_rebalance(struct dstb_volume *vol, bool pause, bool end, struct 
 	dstb_relayout_end(&r);
 	mutex_unlock(&vol->control_lock);
 	return err;
+}
+
+/* Gives each entry of the map room for one more holder, for healing. Needs the control_lock. */
+void dstb_volume_widen(struct dstb_volume *vol)
+{
+	struct netlink_ext_ack extack = {};
+	struct dstb_effect effect = {};
+	struct dstb_relayout r = { .vol = vol, .effect = &effect, .extack = &extack };
+	struct dstb_geometry geo = vol->set.map.geo;
+	int err;
+
+	geo.width++;
+	err = dstb_volume_check_serving(vol, &extack) ?: dstb_relayout_begin(&r);
+	WRITE_ONCE(vol->moves.needs_width, false);
+	err = err ?: dstb_draft_lay_out(r.draft, &extack) ?: dstb_relayout_copy(&r, &geo) ?:
+	      dstb_relayout_frozen(&r, dstb_relayout_commit);
+	dstb_relayout_end(&r);
+	if (err)
+		dstb_moves_explain(&vol->moves, "an extent in doubt can't heal: %s",
+				   extack._msg ?: "out of memory");
+	else
+		dstb_moves_want(&vol->moves, DSTB_PASS_HEAL);
 }

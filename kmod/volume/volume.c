@@ -184,7 +184,7 @@ static void volume_destroy(struct dstb_volume *vol, enum dstb_exit_reason reason
 	dstb_tick_stop(&vol->members);
 	/* A write of the resync to a disk that hangs ends only when its grace time does. */
 	dstb_resync_stop(vol->members.sync);
-	disable_delayed_work_sync(&vol->leave_work);
+	disable_delayed_work_sync(&vol->layout_work);
 	dstb_moves_stop(&vol->moves);
 	dstb_member_quiesce(&vol->set);
 	dstb_member_stop(&vol->members, reason == DSTB_EXIT_STOPPED && !vol->set.client.dead);
@@ -288,8 +288,8 @@ static void nodes_changed(struct dstb_node_set *set)
 	dstb_volume_update(vol);
 	guard(rcu)();
 	for (i = 0; READ_ONCE(set->started) && (node = dstb_nodes_at(set, i)); i++)
-		if (READ_ONCE(node->config.leaving))
-			queue_delayed_work(dstb_run_wq, &vol->leave_work, 0);
+		if (READ_ONCE(node->config.leaving) || READ_ONCE(vol->moves.needs_width))
+			queue_delayed_work(dstb_run_wq, &vol->layout_work, 0);
 }
 
 static const struct dstb_node_set_ops nodes_ops = {
@@ -356,7 +356,7 @@ static struct dstb_volume *volume_alloc(struct net *net, const struct dstb_volum
 	init_completion(&vol->path.drained);
 	spin_lock_init(&vol->path.lock);
 	INIT_WORK(&vol->path.held_work, held_work_fn);
-	INIT_DELAYED_WORK(&vol->leave_work, dstb_leave_work_fn);
+	INIT_DELAYED_WORK(&vol->layout_work, dstb_layout_work_fn);
 	dstb_tick_init(&vol->members);
 	vol->state = DST_VOLUME_STATE_ASSEMBLING;
 	vol->set.opts = cfg->opts;

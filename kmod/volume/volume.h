@@ -136,7 +136,7 @@ struct dstb_volume_config {
  * @path:	its requests
  * @members:	its membership and resync
  * @moves:	its passes and first writes
- * @leave_work:	removes a leaving node when other nodes have its data
+ * @layout_work: removes a leaving node when other nodes have its data, and widens the map
  * @list:	in the list of volumes, under its mutex
  * @serial:	increases with each new volume; the list is in this order
  * @kref:	held by the list, the disk and each caller of dstb_volume_get()
@@ -157,7 +157,7 @@ struct dstb_volume {
 	struct dstb_io_path path;
 	struct dstb_members members;
 	struct dstb_moves moves;
-	struct delayed_work leave_work;
+	struct delayed_work layout_work;
 	struct list_head list;
 	u64 serial;
 	struct kref kref;
@@ -292,7 +292,7 @@ int dstb_node_add_successor(struct dstb_node *old, const struct dstb_node_config
 			    struct netlink_ext_ack *extack);
 int dstb_node_remove(struct dstb_volume *vol, struct dstb_node_ref ref, struct dstb_effect *effect,
 		     struct netlink_ext_ack *extack);
-void dstb_leave_work_fn(struct work_struct *work);
+void dstb_layout_work_fn(struct work_struct *work);
 
 /* assemble.c */
 int dstb_assemble_nodes(struct dstb_volume *vol, struct dstb_volume_config *cfg,
@@ -393,6 +393,7 @@ int dstb_check_location(struct dstb_volume *vol, const struct dstb_node *node,
 
 /* rebalance.c */
 int dstb_relayout_commit(struct dstb_relayout *r);
+void dstb_volume_widen(struct dstb_volume *vol);
 int dstb_volume_rebalance(struct dstb_volume *vol, bool pause, bool end, struct dstb_effect *effect,
 			  struct netlink_ext_ack *extack);
 

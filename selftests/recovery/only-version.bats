@@ -90,6 +90,23 @@ heals_around() {
 	in_time held_by 2
 }
 
+@test "an extent in doubt heals each loss, and keeps all its holders" {
+	filled 5 spread --param heal=5
+	spoil "/dev/sim$sick" $((($(place "$sick") - 2048) * 512)) 4096
+	not dstctl volume scrub v --wait
+	dstctl node suspend v "$good"
+	in_time held_by 3
+	dstctl node suspend v "$sick"
+	in_time held_by 4
+	in_time volume_is v least_copies 2
+	stop v
+	again v "${all[@]}"
+	in_sync v
+	dstctl volume scrub v --repair --source "$good" --wait
+	in_time held_by 2
+	got "$old" /dev/dst/v
+}
+
 @test "--discard removes a node that may have lost sectors" {
 	heals_around true
 	in_time node_is v "$good" used $((1 << 20))

@@ -355,7 +355,7 @@ static int find_unhealed(unsigned int gone)
 	for (e = 0; e < view.nr_extents; e++) {
 		left = view.places[e].holders & ~gone;
 		for (damaged = false, i = 0; i < CELLS; i++)
-			damaged |= fates[e].cells[i].spoiled || fates[e].cells[i].garbled;
+			damaged |= fates[e].cells[i].spoiled;
 		if (!damaged && is_owed(e, 1) && count(left) < view.info.copies &&
 		    left != view.places[e].holders && has_room(left))
 			return (int)e;
