@@ -170,6 +170,7 @@ static const struct dsti_attr_name volume_names[] = {
 	{ DST_A_VOLUME_DOUBTFUL, "doubtful", NULL },
 	{ DST_A_VOLUME_COPIED_IN_DOUBT, "copied-in-doubt", NULL },
 	{ DST_A_VOLUME_UNLISTED, "unlisted", NULL },
+	{ DST_A_VOLUME_LOST_FULL, "lost-full", NULL },
 	{ DST_A_VOLUME_FAILED_READS, "failed-reads", NULL },
 	{ DST_A_VOLUME_FAILED_READ_OFFSET, "failed-read-offset", NULL },
 	{ DST_A_VOLUME_FAILED_WRITES, "failed-writes", NULL },
@@ -755,6 +756,9 @@ void dsti_decode_volume(struct dsti_pool *pool, struct dsti_attrs attrs, struct 
 			break;
 		case DST_A_VOLUME_UNLISTED:
 			info->unlisted = dsti_u64(attr);
+			break;
+		case DST_A_VOLUME_LOST_FULL:
+			info->lost_full = true;
 			break;
 		case DST_A_VOLUME_FAILED_READS:
 			info->failed_reads = dsti_u64(attr);

@@ -562,6 +562,9 @@ static int put_scrub(struct sk_buff *skb, struct dstb_volume *vol)
 	lost.first = dstb_sector_of(geo, lost.first);
 	dstb_resync_status(vol->members.sync, &scrub);
 	known = max(known, count_unverified(vol, &scrub));
+	if (READ_ONCE(vol->wi.lost.nr) >= dstb_disk_max_lost(READ_ONCE(vol->set.nr_nodes)) &&
+	    nla_put_flag(skb, DST_A_VOLUME_LOST_FULL))
+		return -EMSGSIZE;
 	return dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_DONE, scrub.done) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_TOTAL, scrub.total) ?:
 	       dstb_netlink_put_bytes(skb, DST_A_VOLUME_SCRUB_SKIPPED, scrub.skipped) ?:

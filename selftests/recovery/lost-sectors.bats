@@ -163,6 +163,7 @@ scattered() {
 	sleep 300
 	volume_is v lost $((1536 * 512))
 	node_is v 1 state syncing
+	status_says "That list is full"
 	zero 64
 	in_sync v
 	volume_is v lost $((1536 * 512))

@@ -269,6 +269,7 @@ attribute-sets:
       - { name: doubtful, type: u64, doc: "bytes of the extents that keep all their holders, because a copy is unreadable or differs" }
       - { name: copied-in-doubt, type: u64, doc: "bytes of doubtful that were copied while copies differed, so they may agree on wrong data" }
       - { name: unlisted, type: u64, doc: "bytes of doubtful that differ in too many places to remember. Their resync waits for a repair" }
+      - { name: lost-full, type: flag, doc: "the list of lost sectors is full, so a resync or a move waits at further ones" }
       - { name: failed-reads, type: u64, doc: "bytes in which the disks have failed reads of programs, and that no test has read since. A standby and a raw volume give only the last such read, for ten minutes" }
       - { name: failed-read-offset, type: u64, doc: "where the first of them is in the volume, in bytes" }
       - { name: failed-writes, type: u64, doc: "like failed-reads, for writes. A lack of space counts only on a standby and in a raw volume" }
@@ -526,7 +527,7 @@ operations:
                        too-few-copies, writes-lost, lost, lost-offset, lost-length, data-digest, failover-ms, shared, raw, prefer, key,
                        attached, standbys, has-primary, primary, max-size, extent-size, data-offset, columns, chunk, written,
                        least-copies, policy-missing, room-to-heal, moving, moves-paused, move-done, move-total, move-reason,
-                       no-room, resync-limit, resync-paused, resync-deferred, doubtful, copied-in-doubt, unlisted,
+                       no-room, resync-limit, resync-paused, resync-deferred, doubtful, copied-in-doubt, unlisted, lost-full,
                        failed-reads, failed-read-offset, failed-writes, failed-write-offset, unavailable, lost-extents,
                        lost-unplaced]
       dump:

@@ -172,6 +172,10 @@ struct dst_volume_info {
 	 */
 	uint64_t unlisted;
 	/*
+	 * the list of lost sectors is full, so a resync or a move waits at further ones
+	 */
+	bool lost_full;
+	/*
 	 * bytes in which the disks have failed reads of programs, and that no test has read since.
 	 * A standby and a raw volume give only the last such read, for ten minutes
 	 */

@@ -94,6 +94,7 @@ json_t *volume_fields(const struct dst_volume_info *info)
 	json_object_set_new(json, "doubtful", number_json(info->doubtful));
 	json_object_set_new(json, "copied_in_doubt", number_json(info->copied_in_doubt));
 	json_object_set_new(json, "unlisted", number_json(info->unlisted));
+	json_object_set_new(json, "lost_full", json_boolean(info->lost_full));
 	json_object_set_new(json, "failed_reads", number_json(info->failed_reads));
 	json_object_set_new(json, "failed_read_offset", number_json(info->failed_read_offset));
 	json_object_set_new(json, "failed_writes", number_json(info->failed_writes));

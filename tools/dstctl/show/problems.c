@@ -660,6 +660,9 @@ static void add_lost_sectors(json_t *problems, const struct dst_volume_info *vol
 			      (uintmax_t)volume->lost_offset / 512);
 	if (volume->lost > volume->lost_length)
 		add_advice(problem, SECTOR_LIST " lists all of them");
+	if (volume->lost_full)
+		add_advice(problem,
+			   "That list is full, so resyncs and moves wait at further bad sectors until you write these");
 	add_advice(problem, "Reads of them fail. Restore the files that use them, or write zeroes");
 	add_command(problem, "blkdiscard --zeroout --force --offset %ju --length %ju /dev/dst/%s",
 		    (uintmax_t)volume->lost_offset, (uintmax_t)volume->lost_length, volume->name);
