@@ -137,6 +137,19 @@ static bool is_bad_time(const struct dstb_node *node)
 	       (u64)bitmap_weight_and(missed, wi->bits, wi->nr_regions) << wi->shift > MAX_REPEATED;
 }
 
+/*
+ * No move trades a copy in sync for one that trails, and a distant node never gets fast. So a slow
+ * node that has held up the operator's pass stays in sync while that runs, unless it hangs.
+ */
+static bool pass_needs(struct dstb_node *node)
+{
+	u32 mode = READ_ONCE(dstb_members_of(node->set)->super->mode);
+
+	if ((mode & (DST_DISK_MOVING | DST_DISK_MOVES_PAUSED)) != DST_DISK_MOVING)
+		WRITE_ONCE(node->trail.holds_pass, false);
+	return READ_ONCE(node->trail.holds_pass) && node->trail.waiting_ns < STALL_NS;
+}
+
 static enum dstb_trail_verdict decide(struct dstb_node *node)
 {
 	struct dstb_node_set *set = node->set;
@@ -153,6 +166,8 @@ static enum dstb_trail_verdict decide(struct dstb_node *node)
 
 	question.slow = is_slow(node, &question);
 	verdict = dstb_ask_trail(&set->binding, &question);
+	if (pass_needs(node) && verdict == DSTB_TRAIL_SLOW)
+		verdict = DSTB_TRAIL_NO;
 	/* A node that is to catch up keeps its terms, or its backlog could overflow just then. */
 	if (verdict || !dstb_node_trails(node)) {
 		WRITE_ONCE(node->backlog.limit, question.limit);

@@ -279,6 +279,8 @@ static bool consider(struct dstb_moves *moves, struct dstb_batch *batch, u32 ext
 		return false;
 	}
 	moves->pass->waits = true;
+	if (dstb_node_trails(set->nodes[obstacle]))
+		WRITE_ONCE(set->nodes[obstacle]->trail.holds_pass, true);
 	dstb_moves_explain(moves, "extents wait until node %u is in sync%s", obstacle,
 			   dstb_node_is_async_copy(set->nodes[obstacle]) ?
 			   ". It is asynchronous; with sites, set sync=1 for now" : "");

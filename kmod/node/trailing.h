@@ -90,6 +90,7 @@ struct dstb_backlog {
 /**
  * struct dstb_node_trail - whether a node is to trail: members/trail.c
  * @verdict:	enum dstb_trail_verdict. The watch sets it; read anywhere
+ * @holds_pass:	the operator's pass has waited for it while it trailed
  * @since:	jiffies of its last change
  * @times:	how often the node has lately become slow
  * @streamed:	jiffies at which it last took a stream of writes. Any context
@@ -100,6 +101,7 @@ struct dstb_backlog {
  */
 struct dstb_node_trail {
 	u8 verdict;
+	bool holds_pass;
 	unsigned long since;
 	u32 times;
 	unsigned long streamed;

@@ -61,6 +61,19 @@ slow_down() {
 	legs_equal v /dev/mapper/{a,b,c}
 }
 
+@test "a pass does not wait for ever for a copy that stays slow" {
+	three 16
+	policies stripe
+	patterns 12
+	put "$old" /dev/dst/v
+	slow_down c 2
+	put "$old" /dev/dst/v
+	dstctl volume policy v stripe --param copies=2
+	retry 90 volume_is v moving false
+	in_sync v
+	got "$old" /dev/dst/v
+}
+
 @test "a copy that dies stalls writes for at most two seconds" {
 	three 16
 	commits 1
